@@ -153,5 +153,13 @@
 #define CL_FEATURE_RIDERS 10u
 /* The local indexes of a table on many nodes get entry tables. */
 #define CL_FEATURE_ENTRY_TABLES 10u
+/* The functions of PostgreSQL 16 to 18, and jsonpath's additions. */
+#define CL_FEATURE_NEWER_FUNCTIONS 10u
+/* The text of a number may have underscores, or another base. */
+#define CL_FEATURE_NUMBER_FORMS 10u
+/* The intervals infinity and -infinity. */
+#define CL_FEATURE_INFINITE_INTERVALS 10u
+/* INDEX_CHECK, and the extensions amcheck, pgstattuple and tablefunc. */
+#define CL_FEATURE_INSPECTION 10u
 
 #endif

@@ -158,9 +158,17 @@ cl_function_level(uint64_t id)
 	    442, 443, 444, 445, 447, 449, 450, 451, 452, 453, 455, 949, 988,
 	    989, 990, 992, 1406, 1407, 1441, 1442, 1443, 1444, 2140004,
 	    2140005};
+	/* These include volatile ones, which stored SQL can name. */
+	static const uint32_t newer[] = {3813, 4549, 6099, 6105, 6210, 6211,
+	    6212, 6215, 6216, 6219, 6220, 6221, 6222, 6223, 6273, 6274, 6276,
+	    6280, 6281, 6282, 6284, 6288, 6289, 6290, 6291, 6315, 6317, 6330,
+	    6331, 6332, 6333, 6334, 6335, 6336, 6338, 6339, 6340, 6341, 6342,
+	    6343, 6428, 6429, 6430};
 
 	if (is_listed(geometry, sizeof geometry / sizeof *geometry, id))
 		return CL_FEATURE_GEOMETRY;
+	if (is_listed(newer, sizeof newer / sizeof *newer, id))
+		return CL_FEATURE_NEWER_FUNCTIONS;
 	if (id == 2140013) /* skaidb.in_block_sample */
 		return CL_FEATURE_BLOCK_SAMPLES;
 	if (is_listed(lsn, sizeof lsn / sizeof *lsn, id) ||

@@ -1,10 +1,11 @@
 /* generate_series over integers, numeric and timestamps. */
-#include "expr/datetime/datetime.h"
+#include "expr/datetime/infinity.h"
 #include "expr/func_int.h"
 #include "expr/numeric/numeric.h"
 
 #define FN_TIMESTAMP_PLUS   2032
 #define FN_TIMESTAMPTZ_PLUS 1189
+#define FN_DATE_ADD_IN_ZONE 6222
 
 static struct err *
 zero_step(const struct ex_ctx *ctx)
@@ -98,7 +99,7 @@ SET_NEXT(numeric_next)
 /* ---- timestamps ---- */
 
 struct time_series {
-	struct val at_step[2];
+	struct val at_step[3]; /* the arguments of `plus` */
 	int64_t stop;
 	bool rising;
 	const struct ex_func *plus;
@@ -108,15 +109,22 @@ SET_OPEN(time_open)
 {
 	struct time_series *s = NEW(ctx->arena, struct time_series);
 	__int128 span = dt_interval_span(args[2].u.iv);
+	struct dt_zone zone;
 
-	UNUSED(n);
 	s->at_step[0] = args[0];
 	s->at_step[1] = args[2];
+	s->at_step[2] = args[n - 1];
 	s->stop = args[1].u.i;
 	s->rising = span > 0;
-	s->plus = ex_func(args[0].type == EX_TIMESTAMP ? FN_TIMESTAMP_PLUS
-						       : FN_TIMESTAMPTZ_PLUS);
+	s->plus = ex_func(n > 3                          ? FN_DATE_ADD_IN_ZONE
+			  : args[0].type == EX_TIMESTAMP ? FN_TIMESTAMP_PLUS
+							 : FN_TIMESTAMPTZ_PLUS);
 	*state = s;
+	if (n > 3)
+		TRY(dt_zone_find(ctx->arena, args[3].u.s, &zone));
+	if (dt_infinite(args[2].u.iv))
+		return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "step size cannot be infinite");
 	return span ? NULL : zero_step(ctx);
 }
 
@@ -130,7 +138,7 @@ SET_NEXT(time_next)
 	if (*done)
 		return NULL;
 	ex_set_int(out, at);
-	TRY(s->plus->fn(ctx, s->at_step, 2, &next));
+	TRY(s->plus->fn(ctx, s->at_step, s->plus->n_args, &next));
 	s->at_step[0].u.i = next.u.i;
 	return NULL;
 }
@@ -153,5 +161,7 @@ static const struct ex_func funcs[] = {
     {FN_HEAD(939, NAME, EX_TIMESTAMPTZ, EX_TIMESTAMPTZ, EX_TIMESTAMPTZ,
 	 EX_INTERVAL),
 	.set = &times, .strict = true, .volatility = EX_STABLE},
+    FN_SET(6274, NAME, &times, EX_TIMESTAMPTZ, EX_TIMESTAMPTZ, EX_TIMESTAMPTZ,
+	EX_INTERVAL, EX_TEXT),
 };
 EX_FUNCS(ex_funcs_series);

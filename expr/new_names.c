@@ -4,6 +4,7 @@
 #include "cluster/feature.h"
 #include "cluster/level.h"
 #include "cluster/roles.h"
+#include "expr/agg/agg.h"
 #include "expr/op.h"
 #include "expr/register.h"
 
@@ -28,6 +29,12 @@ ex_is_new_function(const struct ex_func *f)
 }
 
 bool
+ex_is_new_aggregate(const struct ex_agg *g)
+{
+	return cl_function_level(g->id) == CL_FEATURE_NEWER_FUNCTIONS;
+}
+
+bool
 ex_role_had_name(const struct cl_role *r, struct str name)
 {
 	struct cur in = cur_of(r->kept_names);
@@ -42,7 +49,11 @@ static bool
 names_new_function(struct str name)
 {
 	const struct ex_func *f;
+	const struct ex_agg *g;
 
+	for (size_t at = 0; (g = ex_agg_at(at)); at++)
+		if (str_eq(name, str_c(g->name)) && ex_is_new_aggregate(g))
+			return true;
 	if (!ex_func_count(name))
 		return false;
 	for (size_t at = 0; (f = ex_func_at(at)); at++)

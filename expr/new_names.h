@@ -1,4 +1,4 @@
-/* The names that the built-ins of CL_FEATURE_GEOMETRY have taken, and the roles
+/* The names that the built-ins of feature level 10 have taken, and the roles
  * that used them first (see sql/bind/new_names.h). */
 #ifndef EXPR_NEW_NAMES_H
 #define EXPR_NEW_NAMES_H
@@ -6,8 +6,11 @@
 #include "cluster/ddl.h"
 #include "expr/func.h"
 
+struct ex_agg;
+
 bool ex_is_new_type(uint32_t type);
 bool ex_is_new_function(const struct ex_func *f);
+bool ex_is_new_aggregate(const struct ex_agg *g);
 
 /* If raising the cluster to `level` enables the feature, notes in each role
  * which of these names its objects have. */

@@ -4,6 +4,7 @@
 #include "cluster/msg.h"
 #include "cluster/row.h"
 #include "cluster/shape.h"
+#include "expr/datetime/infinity.h"
 #include "expr/expr_int.h"
 #include "expr/extension/extension.h"
 #include "expr/large.h"
@@ -279,6 +280,9 @@ ex_table_row(struct arena *a, const struct cl_table *t, const struct val *vals,
 			out->p[before + 1] |= CL_ROW_LARGE;
 			continue;
 		}
+		/* A node may have computed it without knowing the level. */
+		if (dt_is_infinite_interval(vals[i]))
+			TRY(dt_infinity_check(a));
 		TRY(put_column(t, c, vals[i], &body, out, &bytes));
 		if (!largest || bytes.len > most) {
 			largest = c;

@@ -96,6 +96,8 @@ struct ex_user_types {
 	/* Applies that cast to *v, which may run a stored function. */
 	struct err *(*cast)(void *arg, struct arena *a, struct val *v,
 	    uint32_t to, int32_t typmod);
+	/* The cluster's feature level (expr/level.h). May be NULL. */
+	uint32_t (*level)(void *arg);
 };
 
 /* Sets the hook of the calling fiber (of the thread, outside fibers); NULL

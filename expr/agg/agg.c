@@ -218,6 +218,8 @@ ex_agg_accepts(
 		return false;
 	if (ex_agg_extreme(g))
 		return types[0] == type && t->cmp && t->row_enc && t->row_dec;
+	if (g->ops == &ex_agg_any_value)
+		return types[0] == type && t->row_enc && t->row_dec;
 	if (ex_agg_picks_by_time(g))
 		return types[0] == type && types[1] == g->args[1] &&
 		       t->row_enc && t->row_dec;

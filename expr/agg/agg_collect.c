@@ -1,10 +1,12 @@
 /* Aggregates that collect their input into one value, in order: string_agg,
  * array_agg, range_agg, xmlagg and those of JSON. */
+#include "base/map.h"
 #include "expr/agg/agg_int.h"
 #include "expr/array/array.h"
 #include "expr/json/jsonb.h"
 #include "expr/json/to_json.h"
 #include "expr/range/range.h"
+#include "expr/type_impl.h"
 #include "expr/xml/xml.h"
 
 /* ---- text ---- */
@@ -165,47 +167,107 @@ static const struct ex_agg_ops ranges = {.size = sizeof(struct ex_spans),
 
 /* ---- JSON ---- */
 
-/* The state is the text of the result without its closing bracket. */
+/* The bits of `variant`. */
+enum { OMITS_NULLS = 1, UNIQUE_KEYS = 2 };
+
+struct document {
+	struct buf text; /* without its closing bracket */
+	bool has_parts;
+	struct map
+	    *keys; /* with UNIQUE_KEYS, including those of omitted NULLs */
+};
+
+/* Starts the next element or member. */
+static void
+separate(struct document *d)
+{
+	if (d->has_parts)
+		buf_str(&d->text, STR(", "));
+	d->has_parts = true;
+}
+
 AGG_ADD(json_element_add)
 {
-	struct buf *b = state;
+	struct document *d = state;
 	uint32_t type = args[0].type;
+	bool later = d->has_parts;
 
-	if (!b->arena)
-		buf_init(b, c->keep);
-	buf_str(b, b->len ? STR(", ") : STR("["));
-	if (b->len > 1 && !args[0].null &&
+	if (!d->text.arena) {
+		buf_init(&d->text, c->keep);
+		buf_u8(&d->text, '[');
+	}
+	if (args[0].null && c->agg->variant & OMITS_NULLS)
+		return NULL;
+	separate(d);
+	if (later && !args[0].null &&
 	    (ex_type_elem(type) || ex_type_is_record(type)))
-		buf_str(b, STR("\n "));
-	TRY(ex_json_put(&c->ex, b, args[0]));
-	return check_size(c, b);
+		buf_str(&d->text, STR("\n "));
+	TRY(ex_json_put(&c->ex, &d->text, args[0]));
+	return check_size(c, &d->text);
+}
+
+static struct err *
+claim_key(const struct ex_agg_ctx *c, struct document *d, struct val key)
+{
+	struct buf quoted;
+
+	buf_init(&quoted, c->ex.arena);
+	TRY(ex_json_put_key(&c->ex, &quoted, key));
+	if (!d->keys)
+		d->keys = map_new(c->keep);
+	if (map_get(d->keys, buf_view(&quoted)))
+		return ERR(c->ex.arena, ERRCODE_DUPLICATE_JSON_OBJECT_KEY_VALUE,
+		    "duplicate JSON object key value%s%s",
+		    c->type == EX_JSON ? ": " : "",
+		    c->type == EX_JSON ? buf_cstr(&quoted) : "");
+	map_put(d->keys, buf_view(&quoted), d);
+	return check_size(c, &d->text);
+}
+
+/* As in PostgreSQL, a jsonb object omits JSON's null too. */
+static bool
+omits_member(const struct ex_agg_ctx *c, struct val v)
+{
+	return c->agg->variant & OMITS_NULLS &&
+	       (v.null || (c->type == EX_JSONB &&
+			      (v.type == EX_JSONB || v.type == EX_JSON) &&
+			      str_eq(ex_trim(v.u.s), STR("null"))));
 }
 
 AGG_ADD(json_member_add)
 {
-	struct buf *b = state;
+	struct document *d = state;
 
+	if (args[0].null && c->agg->variant && c->type == EX_JSON)
+		return ERR(c->ex.arena, ERRCODE_NULL_VALUE_NOT_ALLOWED,
+		    "null value not allowed for object key");
 	if (args[0].null)
 		return ERR(c->ex.arena, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "field name must not be null");
-	if (!b->arena)
-		buf_init(b, c->keep);
-	buf_str(b, b->len ? STR(", ") : STR("{ "));
-	TRY(ex_json_put_key(&c->ex, b, args[0]));
-	buf_str(b, STR(" : "));
-	TRY(ex_json_put(&c->ex, b, args[1]));
-	return check_size(c, b);
+	if (!d->text.arena) {
+		buf_init(&d->text, c->keep);
+		buf_str(&d->text, STR("{ "));
+	}
+	if (c->agg->variant & UNIQUE_KEYS)
+		TRY(claim_key(c, d, args[0]));
+	if (omits_member(c, args[1]))
+		return NULL;
+	separate(d);
+	TRY(ex_json_put_key(&c->ex, &d->text, args[0]));
+	buf_str(&d->text, STR(" : "));
+	TRY(ex_json_put(&c->ex, &d->text, args[1]));
+	return check_size(c, &d->text);
 }
 
 AGG_FINISH(json_finish)
 {
-	const struct buf *b = state;
+	const struct document *d = state;
 	struct buf text;
 
-	if (!b->arena)
+	if (!d->text.arena)
 		return NULL;
 	buf_init(&text, c->ex.arena);
-	buf_str(&text, buf_view(b));
+	buf_str(&text, buf_view(&d->text));
 	buf_str(&text, c->agg->n_args == 1 ? STR("]") : STR(" }"));
 	ex_set_str(out, buf_view(&text));
 	return c->type == EX_JSONB
@@ -213,16 +275,31 @@ AGG_FINISH(json_finish)
 		   : NULL;
 }
 
-static const struct ex_agg_ops json_elements = {
-    .size = sizeof(struct buf), .add = json_element_add, .finish = json_finish};
-static const struct ex_agg_ops json_members = {
-    .size = sizeof(struct buf), .add = json_member_add, .finish = json_finish};
+static const struct ex_agg_ops json_elements = {.size = sizeof(struct document),
+    .add = json_element_add,
+    .finish = json_finish};
+static const struct ex_agg_ops json_members = {.size = sizeof(struct document),
+    .add = json_member_add,
+    .finish = json_finish};
+
+/* The ids are those of the json and of the jsonb form. */
+#define OBJECT_AGGS(id, id_b, name, variant)                                   \
+	AGG(id, "json_" name, json_members, variant, EX_JSON, EX_ANY, EX_ANY), \
+	    AGG(id_b, "jsonb_" name, json_members, variant, EX_JSONB, EX_ANY,  \
+		EX_ANY)
 
 static const struct ex_agg aggs[] = {
     AGG(3175, "json_agg", json_elements, 0, EX_JSON, EX_ANYELEMENT),
     AGG(3267, "jsonb_agg", json_elements, 0, EX_JSONB, EX_ANYELEMENT),
-    AGG(3197, "json_object_agg", json_members, 0, EX_JSON, EX_ANY, EX_ANY),
-    AGG(3270, "jsonb_object_agg", json_members, 0, EX_JSONB, EX_ANY, EX_ANY),
+    AGG(6276, "json_agg_strict", json_elements, OMITS_NULLS, EX_JSON,
+	EX_ANYELEMENT),
+    AGG(6284, "jsonb_agg_strict", json_elements, OMITS_NULLS, EX_JSONB,
+	EX_ANYELEMENT),
+    OBJECT_AGGS(3197, 3270, "object_agg", 0),
+    OBJECT_AGGS(6280, 6288, "object_agg_strict", OMITS_NULLS),
+    OBJECT_AGGS(6281, 6289, "object_agg_unique", UNIQUE_KEYS),
+    OBJECT_AGGS(
+	6282, 6290, "object_agg_unique_strict", UNIQUE_KEYS | OMITS_NULLS),
     AGG(3538, "string_agg", strings, 0, EX_TEXT, EX_TEXT, EX_TEXT),
     AGG(3545, "string_agg", strings, 0, EX_BYTEA, EX_BYTEA, EX_BYTEA),
     AGG(2901, "xmlagg", xml, 0, EX_XML, EX_XML),

@@ -1,6 +1,7 @@
 /* count, and the sums, averages and variances of integers, numerics and
  * intervals. These are exact, so a row can also be removed from a state. */
 #include "expr/agg/agg_int.h"
+#include "expr/datetime/infinity.h"
 #include "expr/datetime/interval_int.h"
 #include "expr/numeric/small.h"
 
@@ -346,15 +347,32 @@ static const struct ex_agg_ops variances = DECIMAL_OPS(1);
 /* ---- intervals ---- */
 
 struct intervals {
-	struct ex_interval sum;
+	struct ex_interval sum; /* of the finite values */
 	int64_t count;
+	int64_t below, above; /* values that are -infinity, and infinity */
 };
+
+/* A partial state with infinities ends with one more byte. */
+enum { HAS_BELOW = 1, HAS_ABOVE = 2 };
+
+/* Adds or removes a row. Returns false if its value is finite. */
+static bool
+count_interval(struct intervals *s, struct ex_interval x, int rows)
+{
+	int sign = dt_infinite(x);
+
+	s->count += rows;
+	if (sign)
+		*(sign < 0 ? &s->below : &s->above) += rows;
+	return sign != 0;
+}
 
 AGG_ADD(intervals_add)
 {
 	struct intervals *s = state;
 
-	s->count++;
+	if (count_interval(s, args[0].u.iv, 1))
+		return NULL;
 	return ex_interval_add(c->ex.arena, s->sum, args[0].u.iv, &s->sum);
 }
 
@@ -363,7 +381,8 @@ AGG_REMOVE(intervals_remove)
 	struct intervals *s = state;
 
 	UNUSED(done);
-	s->count--;
+	if (count_interval(s, args[0].u.iv, -1))
+		return NULL;
 	return ex_interval_sub(c->ex.arena, s->sum, args[0].u.iv, &s->sum);
 }
 
@@ -376,6 +395,9 @@ AGG_ENCODE(intervals_encode)
 	buf_le64(b, (uint64_t)s->sum.us);
 	buf_le32(b, (uint32_t)s->sum.days);
 	buf_le32(b, (uint32_t)s->sum.months);
+	if (s->below || s->above)
+		buf_u8(
+		    b, (s->below ? HAS_BELOW : 0) | (s->above ? HAS_ABOVE : 0));
 	return NULL;
 }
 
@@ -388,7 +410,15 @@ AGG_COMBINE(intervals_combine)
 	x.us = (int64_t)cur_le64(in);
 	x.days = (int32_t)cur_le32(in);
 	x.months = (int32_t)cur_le32(in);
-	return ex_interval_add(c->ex.arena, s->sum, x, &s->sum);
+	if (in->left) {
+		uint8_t has = cur_u8(in);
+
+		in->bad |= !has || has > (HAS_BELOW | HAS_ABOVE);
+		s->below += (has & HAS_BELOW) != 0;
+		s->above += (has & HAS_ABOVE) != 0;
+	}
+	return ex_interval_add(
+	    c->ex.arena, s->sum, dt_interval_fields(x), &s->sum);
 }
 
 AGG_FINISH(intervals_finish)
@@ -398,6 +428,9 @@ AGG_FINISH(intervals_finish)
 	if (s->count == 0)
 		return NULL;
 	ex_set_interval(out, s->sum);
+	if (s->below || s->above)
+		return ex_interval_add_infinite(
+		    c->ex.arena, -(s->below > 0), s->above > 0, &out->u.iv);
 	if (c->agg->variant == EX_SUM)
 		return NULL;
 	return ex_interval_div(

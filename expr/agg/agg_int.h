@@ -17,6 +17,7 @@ extern const struct ex_aggs ex_aggs_collect, ex_aggs_exact, ex_aggs_float,
 
 /* The operations of min and max, for any type with an order. */
 extern const struct ex_agg_ops ex_agg_extremes;
+extern const struct ex_agg_ops ex_agg_any_value;
 
 #define AGG_OF(kind, id, name, ops, variant, ret, ...)                         \
 	{                                                                      \

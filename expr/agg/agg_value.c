@@ -98,6 +98,20 @@ ex_agg_extreme(const struct ex_agg *g)
 	return g->ops == &ex_agg_extremes ? g->variant : 0;
 }
 
+/* ---- any_value ---- */
+
+AGG_ADD(first_add)
+{
+	struct extreme *s = state;
+
+	if (!s->best.type)
+		keep(c, s, args[0]);
+	return NULL;
+}
+
+const struct ex_agg_ops ex_agg_any_value = {sizeof(struct extreme), 1,
+    first_add, NULL, extreme_encode, value_combine, extreme_finish, NULL};
+
 /* ---- bool_and and bool_or ---- */
 
 enum logic { AND, OR, XOR };
@@ -230,6 +244,7 @@ static const struct ex_agg aggs[] = {
     MIN_MAX(4190, 4189, EX_PG_LSN),
     MIN_MAX(2051, 2050, EX_ANYARRAY),
     MIN_MAX(3527, 3526, EX_ANYENUM),
+    AGG(6291, "any_value", ex_agg_any_value, 0, EX_ANYELEMENT, EX_ANYELEMENT),
     AGG(2517, "bool_and", votes, AND, EX_BOOL, EX_BOOL),
     AGG(2518, "bool_or", votes, OR, EX_BOOL, EX_BOOL),
     AGG(2519, "every", votes, AND, EX_BOOL, EX_BOOL),

@@ -2,7 +2,7 @@
 
 #include <math.h>
 
-#include "expr/datetime/datetime.h"
+#include "expr/datetime/infinity.h"
 #include "expr/expr_int.h"
 #include "expr/numeric/numeric.h"
 
@@ -100,6 +100,18 @@ interval_operator(uint32_t type, bool subtract)
 	return ex_func(plus + subtract);
 }
 
+/* Whether moving `base` by the offset adds opposite infinities. As with floats,
+ * the frame then includes every value. */
+static bool
+infinities_cancel(struct val base, struct val offset, bool subtract)
+{
+	if (!dt_infinite(offset.u.iv))
+		return false;
+	if (base.type == EX_INTERVAL)
+		return dt_infinite(base.u.iv) == (subtract ? 1 : -1);
+	return base.u.i == (subtract ? DT_TS_INF : DT_TS_NEGINF);
+}
+
 static struct err *
 compare_datetimes(const struct ex_ctx *ctx, struct val v, struct val base,
     struct val offset, bool subtract, int *order)
@@ -112,6 +124,9 @@ compare_datetimes(const struct ex_ctx *ctx, struct val v, struct val base,
 		TRY(call(ctx, cast, &v, &v));
 		TRY(call(ctx, cast, args, args));
 	}
+	*order = 0;
+	if (infinities_cancel(args[0], offset, subtract))
+		return NULL;
 	TRY(call(ctx, interval_operator(v.type, subtract), args, &base));
 	*order = ex_cmp(v, base);
 	return NULL;

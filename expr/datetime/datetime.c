@@ -1,6 +1,8 @@
 /* The calendar, and conversions between the date and time types. */
 #include "expr/datetime/datetime.h"
 
+#include "expr/datetime/infinity.h"
+
 const char *const dt_month_name[12] = {"January", "February", "March", "April",
     "May", "June", "July", "August", "September", "October", "November",
     "December"};
@@ -222,5 +224,7 @@ dt_tstz_to_ts(
 __int128
 dt_interval_span(struct ex_interval iv)
 {
+	if (dt_infinite(iv))
+		return dt_infinite(iv) * DT_INFINITY_SPAN;
 	return (__int128)iv.us + ((__int128)iv.months * 30 + iv.days) * DT_DAY;
 }

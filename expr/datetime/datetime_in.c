@@ -378,7 +378,7 @@ take_forever(struct reader *r, struct str s, unsigned *got)
 	} words[] = {
 	    {STR("epoch"), DT_K_EPOCH},
 	    {STR("infinity"), DT_K_INF},
-
+	    {STR("+infinity"), DT_K_INF},
 	    {STR("-infinity"), DT_K_NEG_INF},
 	};
 

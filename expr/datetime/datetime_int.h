@@ -36,6 +36,9 @@ struct dt_zone ex_zone(const struct ex_ctx *ctx);
 /* The zone that a text or an interval names in AT TIME ZONE. */
 struct err *ex_zone_of(
     const struct ex_ctx *ctx, struct val v, struct dt_zone *z);
+/* Returns 22008 for an infinite interval, which a time of day cannot take. */
+struct err *ex_time_step_check(
+    const struct ex_ctx *ctx, struct ex_interval iv, bool subtract);
 /* 22008 "timestamp out of range" unless us is in range. */
 struct err *ex_ts_check(const struct ex_ctx *ctx, int64_t us);
 

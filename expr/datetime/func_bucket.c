@@ -4,6 +4,7 @@
 
 #include "expr/agg/agg_series.h"
 #include "expr/datetime/datetime.h"
+#include "expr/datetime/infinity.h"
 #include "expr/func_define.h"
 
 /* 2000-01-03, so that weeks begin on Monday. */
@@ -70,6 +71,8 @@ BODY(time_bucket)
 		return NULL;
 	if (!dt_ts_finite(origin))
 		return out_of_range(ctx->arena, "origin");
+	if (dt_infinite(iv))
+		return bad_width(ctx->arena, "must be finite");
 	if (iv.months)
 		return month_bucket(ctx->arena, iv, us, origin, &out->u.i);
 	if (__builtin_mul_overflow((int64_t)iv.days, DT_DAY, &width) ||

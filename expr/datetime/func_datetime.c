@@ -2,6 +2,7 @@
  * and timestamps stay what they are under arithmetic. */
 #include "expr/datetime/datetime_int.h"
 #include "expr/datetime/datetime_text.h"
+#include "expr/datetime/infinity.h"
 #include "expr/datetime/interval_int.h"
 
 #include <math.h>
@@ -177,39 +178,53 @@ add_us(const struct ex_ctx *ctx, int64_t us, int64_t more, struct val *out)
 	return NULL;
 }
 
+/* As dt_infinite, for a timestamp. */
+static int
+ts_infinite(int64_t us)
+{
+	return (us == DT_TS_INF) - (us == DT_TS_NEGINF);
+}
+
+/* At least one operand is infinite. */
+static struct err *
+ts_add_infinite(const struct ex_ctx *ctx, int64_t us, struct ex_interval iv,
+    struct val *out)
+{
+	int sum = ts_infinite(us) + dt_infinite(iv);
+
+	ex_set_int(out, sum > 0 ? DT_TS_INF : DT_TS_NEGINF);
+	return sum ? NULL : overflow(ctx, "timestamp");
+}
+
 static struct err *
 ts_add(const struct ex_ctx *ctx, int64_t us, struct ex_interval iv,
     struct val *out)
 {
-	if (!dt_ts_finite(us)) {
-		ex_set_int(out, us);
-		return NULL;
-	}
+	if (!dt_ts_finite(us) || dt_infinite(iv))
+		return ts_add_infinite(ctx, us, iv, out);
 	if (iv.months || iv.days)
 		TRY(add_months_days(ctx, us, iv, &us));
 	return add_us(ctx, us, iv.us, out);
 }
 
-/* Months and days move the local clock of the session's zone; the rest is
- * elapsed time. */
+/* Months and days move the local clock of the zone, or of the session's if that
+ * is NULL; the rest is elapsed time. */
 static struct err *
-tstz_add(const struct ex_ctx *ctx, int64_t us, struct ex_interval iv,
-    struct val *out)
+tstz_add(const struct ex_ctx *ctx, const struct dt_zone *zone, int64_t us,
+    struct ex_interval iv, struct val *out)
 {
 	struct dt_zone z;
 	int64_t local;
 
-	if (!dt_ts_finite(us)) {
-		ex_set_int(out, us);
-		return NULL;
-	}
+	if (!dt_ts_finite(us) || dt_infinite(iv))
+		return ts_add_infinite(ctx, us, iv, out);
 	for (int i = 0; i < 2; i++) {
 		struct ex_interval step = {
 		    0, i ? iv.days : 0, i ? 0 : iv.months};
 
 		if (!step.days && !step.months)
 			continue;
-		z = ex_zone(ctx);
+		z = zone ? *zone : ex_zone(ctx);
 		TRY(add_months_days(ctx, dt_to_local(&z, us), step, &local));
 		us = dt_to_utc(&z, local);
 	}
@@ -239,19 +254,22 @@ BODY(ts_minus)
 	return ts_add(ctx, args[0].u.i, iv, out);
 }
 
+/* A third argument names the zone. */
 BODY(tstz_plus)
 {
-	UNUSED(n);
-	return tstz_add(ctx, args[0].u.i, args[1].u.iv, out);
+	struct dt_zone z;
+
+	if (n > 2)
+		TRY(dt_zone_find(ctx->arena, args[2].u.s, &z));
+	return tstz_add(ctx, n > 2 ? &z : NULL, args[0].u.i, args[1].u.iv, out);
 }
 
 BODY(tstz_minus)
 {
-	struct ex_interval iv;
+	struct val sum[3] = {args[0], args[1], args[n - 1]};
 
-	UNUSED(n);
-	TRY(negated(ctx, args[1].u.iv, &iv));
-	return tstz_add(ctx, args[0].u.i, iv, out);
+	TRY(negated(ctx, args[1].u.iv, &sum[1].u.iv));
+	return tstz_plus(ctx, sum, n, out);
 }
 
 BODY(date_plus_interval)
@@ -285,6 +303,15 @@ SWAPPED(interval_plus_ts, ts_plus)
 SWAPPED(interval_plus_tstz, tstz_plus)
 SWAPPED(interval_plus_date, date_plus_interval)
 
+/* At least one of the timestamps is infinite. */
+static struct err *
+infinite_diff(const struct ex_ctx *ctx, int64_t x, int64_t y, struct val *out)
+{
+	out->null = false;
+	return ex_interval_add_infinite(
+	    ctx->arena, ts_infinite(x), -ts_infinite(y), &out->u.iv);
+}
+
 BODY(ts_diff)
 {
 	int64_t x = args[0].u.i, y = args[1].u.i, us;
@@ -292,8 +319,7 @@ BODY(ts_diff)
 
 	UNUSED(n);
 	if (!dt_ts_finite(x) || !dt_ts_finite(y))
-		return ERR(ctx->arena, ERRCODE_DATETIME_FIELD_OVERFLOW,
-		    "cannot subtract infinite timestamps");
+		return infinite_diff(ctx, x, y, out);
 	if (__builtin_sub_overflow(x, y, &us))
 		return overflow(ctx, "interval");
 	iv.days = (int32_t)(us / DT_DAY);
@@ -315,17 +341,28 @@ time_add(int64_t time, int64_t us, struct val *out)
 	return NULL;
 }
 
+struct err *
+ex_time_step_check(
+    const struct ex_ctx *ctx, struct ex_interval iv, bool subtract)
+{
+	if (!dt_infinite(iv))
+		return NULL;
+	return ERR(ctx->arena, ERRCODE_DATETIME_FIELD_OVERFLOW,
+	    "cannot %s infinite interval %s time",
+	    subtract ? "subtract" : "add", subtract ? "from" : "to");
+}
+
 BODY(time_plus)
 {
-	UNUSED(ctx);
 	UNUSED(n);
+	TRY(ex_time_step_check(ctx, args[1].u.iv, false));
 	return time_add(args[0].u.i, args[1].u.iv.us, out);
 }
 
 BODY(time_minus)
 {
-	UNUSED(ctx);
 	UNUSED(n);
+	TRY(ex_time_step_check(ctx, args[1].u.iv, true));
 	return time_add(args[0].u.i, -(args[1].u.iv.us % DT_DAY), out);
 }
 SWAPPED(interval_plus_time, time_plus)
@@ -349,8 +386,10 @@ BODY(time_interval)
 
 BODY(interval_time)
 {
-	UNUSED(ctx);
 	UNUSED(n);
+	if (dt_infinite(args[0].u.iv))
+		return ERR(ctx->arena, ERRCODE_DATETIME_FIELD_OVERFLOW,
+		    "cannot convert infinite interval to time");
 	return time_add(0, args[0].u.iv.us, out);
 }
 
@@ -422,8 +461,9 @@ ex_zone_of(const struct ex_ctx *ctx, struct val v, struct dt_zone *z)
 		buf_init(&b, ctx->arena);
 		ex_out(&b, ctx->env ? ctx->env : &ex_env_default, v);
 		return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "interval time zone \"%s\" must not include months or days",
-		    buf_cstr(&b));
+		    "interval time zone \"%s\" must %s", buf_cstr(&b),
+		    dt_infinite(iv) ? "be finite"
+				    : "not include months or days");
 	}
 	if (iv.us < -DT_DAY * 7 || iv.us > DT_DAY * 7)
 		return overflow(ctx, "interval");
@@ -535,14 +575,14 @@ BODY(justify_hours)
 {
 	UNUSED(n);
 	ex_set_interval(out, args[0].u.iv);
-	return carry_hours(ctx, &out->u.iv);
+	return dt_infinite(out->u.iv) ? NULL : carry_hours(ctx, &out->u.iv);
 }
 
 BODY(justify_days)
 {
 	UNUSED(n);
 	ex_set_interval(out, args[0].u.iv);
-	return carry_days(ctx, &out->u.iv);
+	return dt_infinite(out->u.iv) ? NULL : carry_days(ctx, &out->u.iv);
 }
 
 BODY(justify_interval)
@@ -551,6 +591,9 @@ BODY(justify_interval)
 	int64_t days = iv.days + iv.us / DT_DAY;
 
 	UNUSED(n);
+	ex_set_interval(out, iv);
+	if (dt_infinite(iv))
+		return NULL;
 	iv.us %= DT_DAY;
 	if (__builtin_add_overflow(iv.months, days / 30, &iv.months))
 		return overflow(ctx, "interval");
@@ -607,7 +650,7 @@ static struct err *
 age(const struct ex_ctx *ctx, int64_t x, int64_t y, struct val *out)
 {
 	if (!dt_ts_finite(x) || !dt_ts_finite(y))
-		return overflow(ctx, "interval");
+		return infinite_diff(ctx, x, y, out);
 	ex_set_interval(out, symbolic_diff(x, y));
 	return NULL;
 }
@@ -782,7 +825,7 @@ BODY(make_interval)
 	if (__builtin_add_overflow(
 		v[4] * DT_HOUR + v[5] * DT_MIN, (int64_t)secs, &iv.us))
 		return overflow(ctx, "interval");
-	ex_set_interval(out, iv);
+	ex_set_interval(out, dt_interval_fields(iv));
 	return NULL;
 }
 
@@ -828,9 +871,8 @@ BODY(ts_isfinite)
 BODY(interval_isfinite)
 {
 	UNUSED(ctx);
-	UNUSED(args);
 	UNUSED(n);
-	ex_set_bool(out, true);
+	ex_set_bool(out, !dt_infinite(args[0].u.iv));
 	return NULL;
 }
 
@@ -956,6 +998,12 @@ static const struct ex_func funcs[] = {
     FN_IS(EX_CHECKS_FIRST, 1159, "timezone", tstz_at_zone, TS, TXT, TZ),
     FN_IS(EX_CHECKS_FIRST, 2070, "timezone", ts_at_zone, TZ, IV, TS),
     FN_IS(EX_CHECKS_FIRST, 1026, "timezone", tstz_at_zone, TS, IV, TZ),
+    FN_STABLE_IS(EX_ROBUST, 6334, "timezone", tstz_ts, TS, TZ),
+    FN_STABLE_IS(EX_ROBUST, 6335, "timezone", ts_tstz, TZ, TS),
+    FN_STABLE_IS(EX_ROBUST, 6221, "date_add", tstz_plus, TZ, TZ, IV),
+    FN_IS(EX_CHECKS_LAST, 6222, "date_add", tstz_plus, TZ, TZ, IV, TXT),
+    FN_STABLE_IS(EX_ROBUST, 6223, "date_subtract", tstz_minus, TZ, TZ, IV),
+    FN_IS(EX_CHECKS_LAST, 6273, "date_subtract", tstz_minus, TZ, TZ, IV, TXT),
     {FN_HEAD(3464, "make_interval", IV, I4, I4, I4, I4, I4, I4, F8),
 	.fn = make_interval, .strict = true,
 	FN_DEFAULTS("0", "0", "0", "0", "0", "0", "0"),

@@ -2,6 +2,7 @@
 #include <math.h>
 
 #include "expr/datetime/datetime_int.h"
+#include "expr/datetime/infinity.h"
 #include "expr/numeric/numeric.h"
 #include "expr/text/text_int.h"
 
@@ -500,6 +501,18 @@ interval_field(enum ex_unit u, struct ex_interval iv, int64_t *out)
 	}
 }
 
+/* The hours and days of an interval do not wrap around. */
+static struct err *
+infinite_interval_field(const struct ex_ctx *ctx, struct str name,
+    enum ex_unit u, bool negative, struct val *out)
+{
+	if (u > EX_UNIT_EPOCH)
+		return unit_unsupported(ctx, name, EX_INTERVAL);
+	return u == EX_UNIT_HOUR || u == EX_UNIT_DAY
+		   ? give_infinite(ctx, negative, out)
+		   : infinite_field(ctx, u, negative, out);
+}
+
 BODY(extract_interval)
 {
 	enum ex_unit u = unit_of(args[0].u.s);
@@ -510,6 +523,9 @@ BODY(extract_interval)
 	UNUSED(n);
 	if (u == EX_UNIT_NONE)
 		return unit_unknown(ctx, args[0].u.s, EX_INTERVAL);
+	if (dt_infinite(iv))
+		return infinite_interval_field(
+		    ctx, args[0].u.s, u, iv.us < 0, out);
 	if (u == EX_UNIT_EPOCH)
 		return interval_epoch(ctx, iv, out);
 	if (interval_field(u, iv, &v) || time_field(u, iv.us, &v, &scale))
@@ -678,7 +694,7 @@ BODY(trunc_interval)
 	} else {
 		return unit_unknown(ctx, args[0].u.s, EX_INTERVAL);
 	}
-	ex_set_interval(out, iv);
+	ex_set_interval(out, dt_infinite(args[1].u.iv) ? args[1].u.iv : iv);
 	return NULL;
 }
 

@@ -1,6 +1,7 @@
 /* Functions over periods of time: OVERLAPS, date_bin and the sleeps. */
 #include "expr/datetime/datetime_int.h"
 #include "expr/datetime/datetime_text.h"
+#include "expr/datetime/infinity.h"
 
 #define FN_PG_SLEEP 2626
 
@@ -76,6 +77,9 @@ BODY(date_bin)
 		return NULL;
 	if (!dt_ts_finite(origin))
 		return out_of_range(ctx, "origin");
+	if (dt_infinite(args[0].u.iv))
+		return ERR(ctx->arena, ERRCODE_DATETIME_FIELD_OVERFLOW,
+		    "timestamps cannot be binned into infinite intervals");
 	if (args[0].u.iv.months)
 		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "timestamps cannot be binned into intervals containing "

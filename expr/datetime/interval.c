@@ -1,4 +1,6 @@
+#include "expr/datetime/infinity.h"
 #include "expr/datetime/interval_int.h"
+#include "expr/level.h"
 
 #include <math.h>
 
@@ -11,16 +13,49 @@ out_of_range(struct arena *a)
 }
 
 struct err *
+dt_infinity_check(struct arena *a)
+{
+	return ex_need_level(
+	    a, CL_FEATURE_INFINITE_INTERVALS, "an infinite interval");
+}
+
+static int
+sign_of(double x)
+{
+	return (x > 0) - (x < 0);
+}
+
+/* Sign 0 stands for an undefined result. Below the feature level an infinite
+ * result is out of range too, as in earlier releases. */
+static struct err *
+infinite(struct arena *a, int sign, struct ex_interval *out)
+{
+	if (!sign || !ex_has_level(CL_FEATURE_INFINITE_INTERVALS))
+		return out_of_range(a);
+	*out = dt_infinity(sign);
+	return NULL;
+}
+
+struct err *
+ex_interval_add_infinite(struct arena *a, int x, int y, struct ex_interval *out)
+{
+	return infinite(a, sign_of(x + y), out);
+}
+
+struct err *
 ex_interval_add(struct arena *a, struct ex_interval x, struct ex_interval y,
     struct ex_interval *out)
 {
 	struct ex_interval r;
 
+	if (dt_infinite(x) || dt_infinite(y))
+		return ex_interval_add_infinite(
+		    a, dt_infinite(x), dt_infinite(y), out);
 	if (__builtin_add_overflow(x.us, y.us, &r.us) ||
 	    __builtin_add_overflow(x.days, y.days, &r.days) ||
 	    __builtin_add_overflow(x.months, y.months, &r.months))
 		return out_of_range(a);
-	*out = r;
+	*out = dt_interval_fields(r);
 	return NULL;
 }
 
@@ -30,11 +65,14 @@ ex_interval_sub(struct arena *a, struct ex_interval x, struct ex_interval y,
 {
 	struct ex_interval r;
 
+	if (dt_infinite(x) || dt_infinite(y))
+		return ex_interval_add_infinite(
+		    a, dt_infinite(x), -dt_infinite(y), out);
 	if (__builtin_sub_overflow(x.us, y.us, &r.us) ||
 	    __builtin_sub_overflow(x.days, y.days, &r.days) ||
 	    __builtin_sub_overflow(x.months, y.months, &r.months))
 		return out_of_range(a);
-	*out = r;
+	*out = dt_interval_fields(r);
 	return NULL;
 }
 
@@ -83,6 +121,9 @@ struct err *
 ex_interval_mul(
     struct arena *a, struct ex_interval x, double by, struct ex_interval *out)
 {
+	if (dt_infinite(x) || isinf(by))
+		return infinite(
+		    a, sign_of((double)dt_interval_span(x) * by), out);
 	return scaled(a, x.months * by, x.days * by, (double)x.us * by, out);
 }
 
@@ -92,5 +133,7 @@ ex_interval_div(
 {
 	if (by == 0)
 		return ERR(a, ERRCODE_DIVISION_BY_ZERO, "division by zero");
+	if (dt_infinite(x))
+		return infinite(a, sign_of(dt_infinite(x) / by), out);
 	return scaled(a, x.months / by, x.days / by, (double)x.us / by, out);
 }

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "expr/datetime/infinity.h"
 #include "expr/datetime/interval_text.h"
 
 /* ---- sums ---- */
@@ -421,15 +422,34 @@ read_fields(struct arena *a, const struct ex_env *env, struct str text,
 	return DT_OK;
 }
 
+/* Returns the sign if the text names an infinity, and otherwise 0. */
+static int
+infinity_named(struct arena *a, struct str text)
+{
+	struct dt_field f[DT_FIELDS_MAX];
+	size_t n;
+
+	if (!dt_fields(a, text, f, &n) || n != 1)
+		return 0;
+	if (str_eq(f->s, STR("-infinity")))
+		return -1;
+	return str_eq(f->s, STR("infinity")) || str_eq(f->s, STR("+infinity"));
+}
+
 struct err *
 iv_read(struct arena *a, const struct ex_env *env, struct str text,
     int32_t range, struct ex_interval *out)
 {
 	struct iv_sum s = {0};
 	enum dt_fail bad = read_fields(a, env, text, range, &s);
+	int sign = bad == DT_BAD ? infinity_named(a, text) : 0;
 	int32_t months;
 
 	memset(out, 0, sizeof(*out));
+	if (sign) {
+		*out = dt_infinity(sign);
+		return dt_infinity_check(a);
+	}
 	if (bad == DT_BAD) {
 		memset(&s, 0, sizeof(s));
 		bad = iv_read_iso(text, &s);
@@ -442,6 +462,6 @@ iv_read(struct arena *a, const struct ex_env *env, struct str text,
 	    __builtin_add_overflow(months, s.months, &months))
 		return ERR(a, ERRCODE_DATETIME_FIELD_OVERFLOW,
 		    "interval out of range");
-	*out = (struct ex_interval){s.us, s.days, months};
+	*out = dt_interval_fields((struct ex_interval){s.us, s.days, months});
 	return NULL;
 }

@@ -5,6 +5,10 @@
 
 #include "expr/val.h"
 
+/* Adds values of which at least one is infinite. Each is given as dt_infinite
+ * returns it. */
+struct err *ex_interval_add_infinite(
+    struct arena *a, int x, int y, struct ex_interval *out);
 struct err *ex_interval_add(struct arena *a, struct ex_interval x,
     struct ex_interval y, struct ex_interval *out);
 struct err *ex_interval_sub(struct arena *a, struct ex_interval x,

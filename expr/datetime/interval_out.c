@@ -1,6 +1,7 @@
 /* Writing intervals in the four IntervalStyles. */
 #include <stdlib.h>
 
+#include "expr/datetime/infinity.h"
 #include "expr/datetime/interval_text.h"
 
 /* Fields with one sign per group, as they are shown. */
@@ -192,6 +193,10 @@ iv_write(struct buf *b, enum ex_intervalstyle style, struct ex_interval iv)
 {
 	struct shown s = show(iv);
 
+	if (dt_infinite(iv)) {
+		buf_str(b, iv.us > 0 ? STR("infinity") : STR("-infinity"));
+		return;
+	}
 	switch (style) {
 	case EX_IV_POSTGRES:
 		put_postgres(b, &s);

@@ -1,5 +1,6 @@
 /* to_char of timestamps and intervals. */
 #include "expr/datetime/datetime_int.h"
+#include "expr/datetime/infinity.h"
 #include "expr/datetime/tochar_int.h"
 #include "expr/text/text_int.h"
 
@@ -403,6 +404,8 @@ BODY(interval_to_char)
 	int64_t us = iv.us;
 
 	UNUSED(n);
+	if (dt_infinite(iv))
+		return NULL;
 	f.year = iv.months / 12;
 	f.month = iv.months % 12;
 	f.day = iv.days;

@@ -167,6 +167,8 @@ BODY(text_to_timestamp)
 	TRY(read_moment(ctx, args, &r, &days));
 	if (days < DT_TS_MIN / DT_DAY - 1 || days > DT_TS_END / DT_DAY)
 		return ex_ts_check(ctx, DT_TS_END);
+	if (r.f.zone)
+		z = dt_zone_of_abbrev(r.f.zone);
 	if (r.f.zone_sign)
 		z = dt_zone_fixed(
 		    (int32_t)(r.f.zone_sign *

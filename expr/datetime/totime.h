@@ -3,6 +3,7 @@
 #define EXPR_DATETIME_TOTIME_H
 
 #include "expr/datetime/tochar_int.h"
+#include "expr/datetime/zone_abbrev.h"
 
 enum dt_calendar { DT_CALENDAR_ANY, DT_CALENDAR_GREGORIAN, DT_CALENDAR_ISO };
 
@@ -15,6 +16,7 @@ struct dt_scanned {
 	int64_t hour, min, sec, ms, us, seconds_of_day;
 	int64_t pm, bc;
 	int64_t zone_sign, zone_hour, zone_min;
+	const struct dt_abbrev *zone;
 	int year_digits; /* of the pattern */
 	int precision;   /* FF1 .. FF6 */
 	bool clock12;

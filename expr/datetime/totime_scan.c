@@ -222,6 +222,30 @@ zone_hour(struct scan *k)
 	return number(k, 2, &k->f->zone_hour);
 }
 
+static struct err *
+zone_offset(struct scan *k)
+{
+	TRY(zone_hour(k));
+	if (!str_has_prefix(k->s, STR(":")))
+		return NULL;
+	advance(k, 1);
+	return number(k, 2, &k->f->zone_min);
+}
+
+static struct err *
+zone_name(struct scan *k)
+{
+	k->f->zone = dt_abbrev_take(&k->s);
+	if (k->f->zone) {
+		k->f->zone_sign = 0;
+		return NULL;
+	}
+	if (k->s.len && isalpha((unsigned char)k->s.p[0]))
+		return err_detail(invalid_value(k, k->s),
+		    "Time zone abbreviation is not recognized.");
+	return zone_offset(k);
+}
+
 /* ---- names ---- */
 
 /* Stores `first` plus the index of the longest of n names that matches, each
@@ -277,13 +301,8 @@ word_field(struct scan *k)
 		return name(k, dt_month_name, 12, limit, 1, &f->month);
 	case DCH_RM:
 		return name(k, dt_roman_month, 12, limit, 1, &f->month);
-	case DCH_DY:
-	case DCH_DAY:
-		return name(k, dt_day_name, 7, limit, 1, &f->weekday);
 	default:
-		return ERR(k->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "formatting field \"%.*s\" is only supported in to_char",
-		    STR_FMT(k->t->text));
+		return name(k, dt_day_name, 7, limit, 1, &f->weekday);
 	}
 }
 
@@ -313,6 +332,10 @@ time_field(struct scan *k)
 		return fraction(k, (size_t)k->t->width, 6, &f->us);
 	case DCH_SSSS:
 		return number(k, k->t->text.len, &f->seconds_of_day);
+	case DCH_TZ:
+		return zone_name(k);
+	case DCH_OF:
+		return zone_offset(k);
 	case DCH_TZH:
 		return zone_hour(k);
 	case DCH_TZM:

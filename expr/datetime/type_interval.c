@@ -1,5 +1,10 @@
+#include "expr/datetime/infinity.h"
 #include "expr/datetime/interval_text.h"
+#include "expr/level.h"
 #include "expr/type_impl.h"
+
+/* The row form of an infinity is one byte. Any other has at least three. */
+enum { ROW_MINUS_INFINITY = 1, ROW_INFINITY = 2 };
 
 /* Cuts us to whole units. */
 static int64_t
@@ -18,7 +23,7 @@ apply_typmod(struct arena *a, struct ex_interval iv, int32_t typmod,
 	int32_t precision = typmod & IV_PRECISION_FULL;
 
 	*out = iv;
-	if (typmod < 0)
+	if (typmod < 0 || dt_infinite(iv))
 		return NULL;
 	if (range != IV_FULL) {
 		/* Fields below the range's last are dropped. */
@@ -69,6 +74,28 @@ interval_out(struct buf *b, const struct ex_env *env, struct val v)
 	iv_write(b, env->intervalstyle, v.u.iv);
 }
 
+/* The binary form of an infinity, which is PostgreSQL's. */
+static struct ex_interval
+extreme(int sign)
+{
+	struct ex_interval iv = dt_infinity(sign);
+
+	iv.us = sign > 0 ? INT64_MAX : INT64_MIN;
+	return iv;
+}
+
+static struct ex_interval
+received(struct ex_interval iv)
+{
+	int sign = iv.us < 0 ? -1 : 1;
+	struct ex_interval e = extreme(sign);
+
+	return iv.us == e.us && iv.days == e.days && iv.months == e.months &&
+		       ex_has_level(CL_FEATURE_INFINITE_INTERVALS)
+		   ? dt_infinity(sign)
+		   : dt_interval_fields(iv);
+}
+
 static struct err *
 interval_recv(
     struct arena *a, struct str bytes, int32_t typmod, struct val *out)
@@ -80,12 +107,15 @@ interval_recv(
 	out->u.iv.days = (int32_t)cur_be32(&c);
 	out->u.iv.months = (int32_t)cur_be32(&c);
 	TRY(ex_recv_end(a, &c));
+	out->u.iv = received(out->u.iv);
 	return interval_typmod(a, *out, typmod, false, out);
 }
 
 static void
 interval_send(struct buf *b, struct val v)
 {
+	if (dt_infinite(v.u.iv))
+		v.u.iv = extreme(dt_infinite(v.u.iv));
 	buf_be64(b, (uint64_t)v.u.iv.us);
 	buf_be32(b, (uint32_t)v.u.iv.days);
 	buf_be32(b, (uint32_t)v.u.iv.months);
@@ -121,6 +151,10 @@ interval_key_dec(
 	if (!cl_key_read_int128(c, o, &hi, &lo))
 		return false;
 	span = (__int128)(((unsigned __int128)(uint64_t)hi << 64) | lo);
+	if (span == DT_INFINITY_SPAN || span == -DT_INFINITY_SPAN) {
+		v->u.iv = dt_infinity(span > 0 ? 1 : -1);
+		return true;
+	}
 	days = span / DT_DAY;
 	v->u.iv.months = 0;
 	if (days / 30 > INT32_MAX || days / 30 < INT32_MIN)
@@ -133,12 +167,17 @@ interval_key_dec(
 	v->u.iv.days = (int32_t)days;
 	us = span - ((__int128)v->u.iv.months * 30 + days) * DT_DAY;
 	v->u.iv.us = (int64_t)us;
+	v->u.iv = dt_interval_fields(v->u.iv);
 	return us >= INT64_MIN && us <= INT64_MAX;
 }
 
 static void
 interval_row_enc(struct buf *b, struct val v)
 {
+	if (dt_infinite(v.u.iv)) {
+		buf_u8(b, v.u.iv.us > 0 ? ROW_INFINITY : ROW_MINUS_INFINITY);
+		return;
+	}
 	buf_varint(b, ex_zigzag(v.u.iv.us));
 	buf_varint(b, ex_zigzag(v.u.iv.days));
 	buf_varint(b, ex_zigzag(v.u.iv.months));
@@ -153,10 +192,16 @@ interval_row_dec(struct arena *a, struct str bytes, struct val *v)
 	int64_t months = ex_unzigzag(cur_varint(&c));
 
 	(void)a;
+	if (bytes.len == 1) {
+		v->u.iv = dt_infinity(bytes.p[0] == ROW_INFINITY ? 1 : -1);
+		return bytes.p[0] == ROW_INFINITY ||
+		       bytes.p[0] == ROW_MINUS_INFINITY;
+	}
 	if (!cur_done(&c) || days < INT32_MIN || days > INT32_MAX ||
 	    months < INT32_MIN || months > INT32_MAX)
 		return false;
-	v->u.iv = (struct ex_interval){us, (int32_t)days, (int32_t)months};
+	v->u.iv = dt_interval_fields(
+	    (struct ex_interval){us, (int32_t)days, (int32_t)months});
 	return true;
 }
 

@@ -201,16 +201,16 @@ BODY(plus_interval)
 	bool swapped = args[0].type == EX_INTERVAL;
 	struct ex_interval time = args[swapped].u.iv;
 
-	UNUSED(ctx);
 	UNUSED(n);
+	TRY(ex_time_step_check(ctx, args[!swapped].u.iv, false));
 	*out = wrapped(time.us + args[!swapped].u.iv.us % DT_DAY, time.days);
 	return NULL;
 }
 
 BODY(minus_interval)
 {
-	UNUSED(ctx);
 	UNUSED(n);
+	TRY(ex_time_step_check(ctx, args[1].u.iv, true));
 	*out = wrapped(
 	    args[0].u.iv.us - args[1].u.iv.us % DT_DAY, args[0].u.iv.days);
 	return NULL;
@@ -278,10 +278,12 @@ BODY(at_zone)
 	struct dt_zone z;
 	int32_t east;
 
-	UNUSED(n);
-	TRY(ex_zone_of(ctx, args[0], &z));
+	if (n > 1)
+		TRY(ex_zone_of(ctx, args[0], &z));
+	else
+		z = ex_zone(ctx);
 	east = dt_zone_offset(&z, now_of(ctx), NULL);
-	*out = wrapped(utc_of(args[1]) + east * DT_SEC, east);
+	*out = wrapped(utc_of(args[n - 1]) + east * DT_SEC, east);
 	return NULL;
 }
 
@@ -300,6 +302,7 @@ static const struct ex_func funcs[] = {
     FN_STABLE_IS(EX_ROBUST, 2047, "timetz", of_time, TZ, EX_TIME),
     FN(2046, "time", to_time, EX_TIME, TZ),
     FN_STABLE_IS(EX_CHECKS_FIRST, 2037, "timezone", at_zone, TZ, EX_TEXT, TZ),
+    FN_STABLE(6336, "timezone", at_zone, TZ, TZ),
     FN_IS(EX_CHECKS_FIRST, 2038, "timezone", at_zone, TZ, IV, TZ),
 };
 static const struct ex_op ops[] = {

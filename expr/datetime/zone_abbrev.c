@@ -200,3 +200,19 @@ const struct dt_abbrev dt_abbrevs[] = {
     {"zulu", 0, false, NULL},
 };
 const size_t dt_abbrevs_n = sizeof(dt_abbrevs) / sizeof(dt_abbrevs[0]);
+
+const struct dt_abbrev *
+dt_abbrev_take(struct str *text)
+{
+	for (size_t len = sizeof dt_abbrevs->name - 1; len > 0; len--) {
+		const struct dt_abbrev *ab =
+		    len <= text->len ? dt_abbrev_find(str_of(text->p, len))
+				     : NULL;
+
+		if (ab) {
+			*text = str_skip(*text, len);
+			return ab;
+		}
+	}
+	return NULL;
+}

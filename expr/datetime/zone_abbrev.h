@@ -17,6 +17,8 @@ extern const size_t dt_abbrevs_n;
 
 /* NULL when there is none; any case. */
 const struct dt_abbrev *dt_abbrev_find(struct str name);
+/* Takes the longest abbreviation with which *text begins, or returns NULL. */
+const struct dt_abbrev *dt_abbrev_take(struct str *text);
 struct dt_zone dt_zone_of_abbrev(const struct dt_abbrev *ab);
 /* IANA names and POSIX forms only. */
 bool dt_zone_named(struct str name, struct dt_zone *out);

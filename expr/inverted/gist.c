@@ -5,6 +5,7 @@
 
 #include "cluster/feature.h"
 #include "expr/array/item.h"
+#include "expr/datetime/infinity.h"
 #include "expr/extension/extension.h"
 #include "expr/index_libraries.h"
 #include "expr/inverted/opclass.h"
@@ -190,6 +191,8 @@ of_interval(struct ex_interval iv)
 	int64_t days = (int64_t)iv.months * 30 + iv.days;
 	int64_t ms = iv.us / 1000 - (iv.us % 1000 < 0);
 
+	if (dt_infinite(iv))
+		return iv.us > 0 ? UINT64_MAX : 0;
 	return (uint64_t)(days * 86400000 + ms) ^ ZERO;
 }
 

@@ -3,6 +3,7 @@
 #include "expr/array/array.h"
 #include "expr/domain.h"
 #include "expr/func_int.h"
+#include "expr/input_error.h"
 #include "expr/json/json_int.h"
 #include "expr/record/record.h"
 
@@ -209,6 +210,20 @@ BODY(one_record)
 	return s.json.null ? NULL : make_result(ctx, &s, s.json.u.s, out);
 }
 
+BODY(record_is_valid)
+{
+	struct source s;
+	struct val record;
+	struct err *e;
+
+	TRY(open_source(ctx, args, n, &s));
+	if (s.json.null)
+		return NULL;
+	e = make_result(ctx, &s, s.json.u.s, &record);
+	ex_set_bool(out, !e);
+	return e && ex_is_input_error(e) ? NULL : e;
+}
+
 SET_OPEN(records_open)
 {
 	struct source *s = NEW(ctx->arena, struct source);
@@ -258,6 +273,8 @@ static const struct ex_func funcs[] = {
     {FN_HEAD(3961, "json_populate_recordset", ANY, ANY, EX_JSON, EX_BOOL), SET,
 	JSON_ARGUMENTS},
     {FN_HEAD(3209, "jsonb_populate_record", ANY, ANY, EX_JSONB), ONE},
+    {FN_HEAD(6338, "jsonb_populate_record_valid", EX_BOOL, ANY, EX_JSONB),
+	.fn = record_is_valid, .wants_call = true, .volatility = EX_STABLE},
     {FN_HEAD(3475, "jsonb_populate_recordset", ANY, ANY, EX_JSONB), SET},
     {FN_HEAD(3204, "json_to_record", EX_RECORD, EX_JSON), ONE, .strict = true},
     {FN_HEAD(3205, "json_to_recordset", EX_RECORD, EX_JSON), SET},

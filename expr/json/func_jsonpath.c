@@ -3,6 +3,7 @@
 #include "expr/func_int.h"
 #include "expr/json/json_int.h"
 #include "expr/json/jsonpath.h"
+#include "expr/level.h"
 #include "expr/type_impl.h"
 
 #define WIRE_VERSION 1
@@ -17,6 +18,9 @@ path_in(struct arena *a, const struct ex_env *env, struct str text,
 	UNUSED(typmod);
 	TRY(ex_check_utf8(a, text));
 	TRY(ex_jsonpath_parse(a, text, &path));
+	if (path.newer)
+		TRY(ex_need_level(
+		    a, CL_FEATURE_NEWER_FUNCTIONS, "this jsonpath"));
 	*out = val_str(EX_JSONPATH, arena_str(a, text));
 	return NULL;
 }

@@ -54,6 +54,18 @@ enum jp_kind {
 	JP_DOUBLE,
 	JP_KEYVALUE,
 	JP_DATETIME,
+	/* Methods of CL_FEATURE_NEWER_FUNCTIONS; the operands are arguments */
+	JP_DATE,
+	JP_TIME,
+	JP_TIME_TZ,
+	JP_TIMESTAMP,
+	JP_TIMESTAMP_TZ,
+	JP_BIGINT,
+	JP_BOOLEAN,
+	JP_DECIMAL,
+	JP_INTEGER,
+	JP_NUMBER,
+	JP_STRING,
 	JP_KINDS
 };
 
@@ -77,6 +89,7 @@ struct jp_node {
 struct jp_path {
 	bool strict;
 	struct jp_node *root;
+	bool newer; /* it needs CL_FEATURE_NEWER_FUNCTIONS */
 };
 
 struct err *ex_jsonpath_parse(
@@ -105,8 +118,12 @@ struct jp_lexer {
 	struct str value; /* with escapes decoded */
 	struct str near;  /* what a syntax error quotes; empty: the end */
 	struct err *err;  /* the first error; all later tokens are JP_T_END */
+	bool spelled; /* the token is a number in a form of numeric/digits.h */
 };
 void ex_jsonpath_next(struct jp_lexer *l);
+/* Reads a token such as 1_000 again as a word. Earlier releases took it for a
+ * key, and have stored such paths. */
+void ex_jsonpath_expect_key(struct jp_lexer *l);
 /* Records `err`, or a syntax error of that kind at the current token. */
 void ex_jsonpath_fail(struct jp_lexer *l, struct err *err);
 void ex_jsonpath_refuse(struct jp_lexer *l, const char *what);
@@ -145,6 +162,14 @@ struct err *ex_jsonpath_run(const struct ex_ctx *ctx, struct jp_query *q);
 /* Reads text by a template, or in an ISO 8601 form if template.p is NULL. */
 struct err *ex_jsonpath_moment(
     struct arena *a, struct str text, struct str template, struct jp_item *out);
+/* Applies a method from .date() to .timestamp_tz(). `env` is as below. */
+struct err *ex_jsonpath_moment_as(struct arena *a, const struct ex_env *env,
+    const struct jp_node *method, struct str text, struct jp_item *out);
+/* Applies a method from .bigint() on. Only 22036 is about the document. */
+struct err *ex_jsonpath_convert(
+    struct arena *a, const struct jp_node *method, struct jp_item *v);
+/* Whether a template has the fields TZ or OF. */
+bool ex_jsonpath_names_zone(struct str template);
 const char *ex_jsonpath_moment_type(const struct jp_moment *m);
 /* Compares moments that both have a date or both have none. `env` is NULL if
  * the time zone must not be used; then 0A000 if it is needed. */

@@ -1,6 +1,7 @@
 /* The tokens of the SQL/JSON path language. */
 #include "base/guard.h"
 #include "expr/json/jsonpath.h"
+#include "expr/numeric/digits.h"
 #include "expr/text/text_int.h"
 
 void
@@ -185,25 +186,43 @@ take(struct jp_lexer *l, enum jp_token token, size_t len)
 	l->rest = str_skip(l->rest, len);
 }
 
+/* The length of an integer such as 0x1F, or 0. */
+static size_t
+prefixed_len(struct str s)
+{
+	int radix = num_radix(s);
+	size_t end = radix == 10 ? 0 : num_digits_end(s, 2, radix);
+
+	return end > 2 && s.p[2] != '_' ? end : 0;
+}
+
 /* False if the digits start a word. */
 static bool
 lex_number(struct jp_lexer *l)
 {
 	struct str s = l->rest;
-	size_t n = s.p[0] == '0' ? 1 : span(s, 0, DIGITS);
+	size_t n = prefixed_len(s);
 
+	if (n) {
+		l->spelled = word_end(s, 0) == n;
+		if (l->spelled)
+			take(l, JP_T_NUMBER, n);
+		return l->spelled;
+	}
+	n = s.p[0] == '0' ? 1 : num_digits_end(s, 0, 10);
 	if (is_at(s, n, "."))
-		n = span(s, n + 1, DIGITS);
+		n = num_digits_end(s, n + 1, 10);
 	if (is_at(s, n, "eE")) {
 		size_t digits = n + 1 + is_at(s, n + 1, "+-");
 
 		if (is_at(s, digits, DIGITS)) {
-			n = span(s, digits, DIGITS);
+			n = num_digits_end(s, digits, 10);
 		} else if (digits > n + 1) {
 			refuse_at(l, "invalid numeric literal", digits);
 			return true;
 		}
 	}
+	l->spelled = memchr(s.p, '_', n) != NULL;
 	if (word_end(s, 0) > n + 1)
 		return false;
 	if (word_end(s, n) > n)
@@ -244,6 +263,18 @@ symbol_len(struct str s)
 }
 
 void
+ex_jsonpath_expect_key(struct jp_lexer *l)
+{
+	const char *start = l->near.p;
+
+	if (l->token != JP_T_NUMBER || !l->spelled || start[0] == '.')
+		return;
+	l->rest = str_of(start, (size_t)(l->rest.p - start) + l->rest.len);
+	l->token = JP_T_WORD;
+	lex_text(l, false);
+}
+
+void
 ex_jsonpath_next(struct jp_lexer *l)
 {
 	struct str s;
@@ -251,6 +282,7 @@ ex_jsonpath_next(struct jp_lexer *l)
 	guard_poll();
 	skip_blanks(l);
 	s = l->rest;
+	l->spelled = false;
 	if (is_at(s, is_at(s, 0, "."), DIGITS) && lex_number(l))
 		return;
 	if (!s.len) {

@@ -1,6 +1,8 @@
-/* The .datetime() method of SQL/JSON paths. Unlike to_timestamp() it follows
+/* The datetime methods of SQL/JSON paths. Unlike to_timestamp() they follow
  * the standard: separators must match, and the text must fit the template. */
-#include "expr/datetime/datetime.h"
+#include <stdlib.h>
+
+#include "expr/datetime/zone_abbrev.h"
 #include "expr/json/jsonpath.h"
 
 enum field {
@@ -16,6 +18,8 @@ enum field {
 	FRACTION,
 	ZONE_HOUR,
 	ZONE_MINUTE,
+	ZONE_OFFSET,
+	ZONE_NAME,
 	FIELDS
 };
 
@@ -31,7 +35,8 @@ static const struct keyword {
     {"MI", MINUTE, 2}, {"SS", SECOND, 2}, {"MS", FRACTION, 3},
     {"US", FRACTION, 6}, {"FF1", FRACTION, 1}, {"FF2", FRACTION, 2},
     {"FF3", FRACTION, 3}, {"FF4", FRACTION, 4}, {"FF5", FRACTION, 5},
-    {"FF6", FRACTION, 6}, {"TZH", ZONE_HOUR, 2}, {"TZM", ZONE_MINUTE, 2}};
+    {"FF6", FRACTION, 6}, {"TZH", ZONE_HOUR, 2}, {"TZM", ZONE_MINUTE, 2},
+    {"TZ", ZONE_NAME, 2}, {"OF", ZONE_OFFSET, 2}};
 
 #define SEPARATORS "-./,':; "
 
@@ -41,6 +46,7 @@ struct reader {
 	int64_t value[FIELDS];
 	unsigned seen; /* bits by enum field */
 	bool west;
+	const struct dt_abbrev *zone;
 };
 
 #define BAD(r, ...)                                                            \
@@ -123,6 +129,30 @@ read_number(struct reader *r, const struct keyword *k)
 	return NULL;
 }
 
+/* Reads hours with optional minutes, or for TZ also an abbreviation. */
+static struct err *
+read_zone(struct reader *r, const struct keyword *k)
+{
+	if (k->field == ZONE_NAME && (r->zone = dt_abbrev_take(&r->text)))
+		return NULL;
+	TRY(read_number(r, &(struct keyword){k->name, ZONE_HOUR, 2}));
+	return eat(&r->text, STR(":"))
+		   ? read_number(r, &(struct keyword){k->name, ZONE_MINUTE, 2})
+		   : NULL;
+}
+
+bool ex_jsonpath_names_zone(struct str template)
+{
+	while (template.len) {
+		if (eat(&template, STR("TZH")) || eat(&template, STR("TZM")))
+			continue;
+		if (eat(&template, STR("TZ")) || eat(&template, STR("OF")))
+			return true;
+		template = str_skip(template, 1);
+	}
+	return false;
+}
+
 static struct err *
 read_literal(struct reader *r, const char *what)
 {
@@ -162,6 +192,8 @@ read_piece(struct reader *r)
 			return BAD(
 			    r, "input string is too short for datetime format");
 		r->seen |= 1u << k->field;
+		if (k->field >= ZONE_OFFSET)
+			return read_zone(r, k);
 		return k->field == MONTH_NAME || k->field == MERIDIEM
 			   ? read_word(r, k)
 			   : read_number(r, k);
@@ -207,6 +239,12 @@ assemble(struct reader *r, struct str text, struct jp_moment *m)
 		v[FRACTION];
 	m->offset = (int32_t)(v[ZONE_HOUR] * 3600 + v[ZONE_MINUTE] * 60) *
 		    (r->west ? -1 : 1);
+	if (r->zone) {
+		struct dt_zone zone = dt_zone_of_abbrev(r->zone);
+
+		m->offset =
+		    dt_zone_local_offset(&zone, m->days * DT_DAY + m->us);
+	}
 	return NULL;
 }
 
@@ -226,11 +264,28 @@ read_moment(
 	return assemble(&r, text, m);
 }
 
-/* Picks the template by the punctuation of the text. */
 static struct err *
-read_iso(struct arena *a, struct str text, struct jp_moment *m)
+unrecognized(struct arena *a, enum jp_kind method, struct str text)
 {
-	static const char *const zones[] = {"", "TZH", "TZH:TZM"};
+	struct err *e =
+	    ERR(a, ERRCODE_INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION,
+		"%s format is not recognized: \"%.*s\"",
+		ex_jsonpath_name(method), STR_FMT(text));
+
+	return method != JP_DATETIME
+		   ? e
+		   : err_hint(e, "Use a datetime template argument to specify "
+				 "the input data format.");
+}
+
+/* Picks the template by the punctuation of the text. Plain .datetime() reads no
+ * abbreviations, because indexes hold its results from earlier releases. */
+static struct err *
+read_iso(
+    struct arena *a, enum jp_kind method, struct str text, struct jp_moment *m)
+{
+	const char *const zones[] = {
+	    "", "TZH", method == JP_DATETIME ? "TZH:TZM" : "TZ"};
 	const char *colon = text.len ? memchr(text.p, ':', text.len) : NULL;
 	size_t head = colon ? (size_t)(colon - text.p) : 0;
 	const char *date = !colon                      ? "YYYY-MM-DD"
@@ -248,11 +303,7 @@ read_iso(struct arena *a, struct str text, struct jp_moment *m)
 			    a, "%s%s\"\"%s", date, time, zones[i])),
 			m))
 			return NULL;
-	return err_hint(
-	    ERR(a, ERRCODE_INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION,
-		"datetime format is not recognized: \"%.*s\"", STR_FMT(text)),
-	    "Use a datetime template argument to specify the input data "
-	    "format.");
+	return unrecognized(a, method, text);
 }
 
 static void
@@ -262,15 +313,30 @@ put_moment(struct buf *b, const struct jp_moment *m)
 	int minutes = (m->offset < 0 ? -m->offset : m->offset) / 60;
 
 	if (m->has_date)
-		buf_printf(b, "%04d-%02d-%02d%s", d.year ? (int)d.year : 1,
-		    d.month, d.day, m->has_time ? "T" : "");
+		buf_printf(b, "%04d-%02d-%02d%s",
+		    (int)(d.year > 0 ? d.year : 1 - d.year), d.month, d.day,
+		    m->has_time ? "T" : "");
 	if (m->has_time)
 		ex_out(b, &ex_env_default, val_int(EX_TIME, m->us));
 	if (m->has_zone)
 		buf_printf(b, "%c%02d:%02d", m->offset < 0 ? '-' : '+',
 		    minutes / 60, minutes % 60);
-	if (!d.year)
+	if (m->offset % 60)
+		buf_printf(b, ":%02d", abs(m->offset % 60));
+	if (d.year <= 0)
 		buf_str(b, STR(" BC"));
+}
+
+static struct jp_item
+item_of(struct arena *a, const struct jp_moment *m)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	buf_u8(&b, '"');
+	put_moment(&b, m);
+	buf_u8(&b, '"');
+	return (struct jp_item){buf_view(&b), m};
 }
 
 struct err *
@@ -278,15 +344,10 @@ ex_jsonpath_moment(
     struct arena *a, struct str text, struct str template, struct jp_item *out)
 {
 	struct jp_moment *m = NEW(a, struct jp_moment);
-	struct buf b;
 
 	TRY(template.p ? read_moment(a, text, template, m)
-		       : read_iso(a, text, m));
-	buf_init(&b, a);
-	buf_u8(&b, '"');
-	put_moment(&b, m);
-	buf_u8(&b, '"');
-	*out = (struct jp_item){buf_view(&b), m};
+		       : read_iso(a, JP_DATETIME, text, m));
+	*out = item_of(a, m);
 	return NULL;
 }
 
@@ -316,6 +377,102 @@ assumed_offset(const struct ex_env *env, const struct jp_moment *m)
 		   : 0;
 }
 
+static const char *
+short_type(const struct jp_moment *m)
+{
+	if (!m->has_time)
+		return "date";
+	if (m->has_date)
+		return m->has_zone ? "timestamptz" : "timestamp";
+	return m->has_zone ? "timetz" : "time";
+}
+
+static struct err *
+needs_zone(
+    struct arena *a, const struct jp_moment *from, const struct jp_moment *to)
+{
+	return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "cannot convert value from %s to %s without time "
+			    "zone usage",
+			    short_type(from), short_type(to)),
+	    "Use *_tz() function for time zone support.");
+}
+
+static void
+set_local(struct jp_moment *m, int64_t us)
+{
+	m->days = dt_floor_days(us, &m->us);
+}
+
+/* Gives `to`, whose kind is set, the value of `from`. */
+static struct err *
+convert(struct arena *a, const struct ex_env *env, struct jp_moment from,
+    struct jp_moment *to)
+{
+	bool localized =
+	    from.has_zone && from.has_date && !(to->has_zone && to->has_date);
+
+	if (!env && (localized || from.has_zone != to->has_zone))
+		return needs_zone(a, &from, to);
+	if (to->has_time && from.days >= DT_TS_END / DT_DAY - 1)
+		return ERR(a, ERRCODE_DATETIME_FIELD_OVERFLOW,
+		    "date out of range for timestamp");
+	if (localized) {
+		struct dt_zone zone = dt_zone_env(env);
+		int64_t utc =
+		    from.days * DT_DAY + from.us - from.offset * DT_SEC;
+
+		from.offset = dt_zone_offset(&zone, utc, NULL);
+		set_local(&from, utc + from.offset * DT_SEC);
+	} else if (to->has_zone && !from.has_zone) {
+		from.offset = assumed_offset(env, &from);
+	}
+	to->days = to->has_date ? from.days : 0;
+	to->us = to->has_time ? from.us : 0;
+	to->offset = to->has_zone ? from.offset : 0;
+	return NULL;
+}
+
+static struct err *
+round_seconds(
+    struct arena *a, const struct jp_node *method, struct jp_moment *m)
+{
+	uint64_t digits;
+
+	if (!str_u64(method->left->text, &digits) || digits > INT32_MAX)
+		return ERR(a,
+		    ERRCODE_INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION,
+		    "time precision of jsonpath item method .%s() is out of "
+		    "range for type integer",
+		    ex_jsonpath_name(method->kind));
+	if (digits < 6 && m->has_date)
+		set_local(m, dt_round(m->days * DT_DAY + m->us, (int)digits));
+	else if (digits < 6)
+		m->us = dt_round(m->us, (int)digits);
+	return NULL;
+}
+
+struct err *
+ex_jsonpath_moment_as(struct arena *a, const struct ex_env *env,
+    const struct jp_node *method, struct str text, struct jp_item *out)
+{
+	struct jp_moment from = {0}, *m = NEW(a, struct jp_moment);
+	enum jp_kind k = method->kind;
+
+	m->has_date = k != JP_TIME && k != JP_TIME_TZ;
+	m->has_time = k != JP_DATE;
+	m->has_zone = k == JP_TIME_TZ || k == JP_TIMESTAMP_TZ;
+	TRY(read_iso(a, k, text, &from));
+	if ((m->has_date ? !from.has_date : !from.has_time) ||
+	    (k == JP_TIME_TZ && from.has_date && !from.has_zone))
+		return unrecognized(a, k, text);
+	TRY(convert(a, env, from, m));
+	if (method->left)
+		TRY(round_seconds(a, method, m));
+	*out = item_of(a, m);
+	return NULL;
+}
+
 struct err *
 ex_jsonpath_moment_cmp(struct arena *a, const struct ex_env *env,
     const struct jp_moment *pair[2], int *out)
@@ -328,15 +485,7 @@ ex_jsonpath_moment_cmp(struct arena *a, const struct ex_env *env,
 		bool converted = !m->has_zone && pair[!i]->has_zone;
 
 		if (converted && !env)
-			return err_hint(
-			    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-				"cannot convert value from %s to %s without "
-				"time zone usage",
-				!m->has_date  ? "time"
-				: m->has_time ? "timestamp"
-					      : "date",
-				m->has_date ? "timestamptz" : "timetz"),
-			    "Use *_tz() function for time zone support.");
+			return needs_zone(a, m, pair[!i]);
 		offset[i] = converted ? assumed_offset(env, m) : m->offset;
 		utc[i] =
 		    (__int128)m->days * DT_DAY + m->us - offset[i] * DT_SEC;

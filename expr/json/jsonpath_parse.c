@@ -2,6 +2,7 @@
  * error the lexer gives only JP_T_END, so the parser unwinds by itself. */
 #include "expr/json/json_int.h"
 #include "expr/json/jsonpath.h"
+#include "expr/numeric/digits.h"
 #include "expr/numeric/numeric.h"
 #include "expr/text/are.h"
 #include "expr/text/text_int.h"
@@ -10,6 +11,7 @@ struct parser {
 	struct jp_lexer l;
 	int depth, filters, subscripts;
 	const char *misplaced; /* reported if the syntax is right */
+	bool newer;
 };
 
 const char *
@@ -18,7 +20,9 @@ ex_jsonpath_name(enum jp_kind kind)
 	static const char *const names[JP_KINDS] = {"||", "&&", "==", "!=", "<",
 	    "<=", ">", ">=", "starts with", "like_regex", [JP_ADD] = "+", "-",
 	    "*", "/", "%", "+", "-", [JP_TYPE] = "type", "size", "abs", "floor",
-	    "ceiling", "double", "keyvalue", "datetime"};
+	    "ceiling", "double", "keyvalue", "datetime", "date", "time",
+	    "time_tz", "timestamp", "timestamp_tz", "bigint", "boolean",
+	    "decimal", "integer", "number", "string"};
 
 	ASSERT(names[kind]);
 	return names[kind];
@@ -180,16 +184,37 @@ subscripts(struct parser *p)
 	return n;
 }
 
+static void set_number(
+    struct parser *p, struct jp_node *n, struct str text, bool negate);
+
+static struct jp_node *
+integer(struct parser *p, bool negate)
+{
+	struct jp_node *n = node(p, JP_LITERAL, NULL, NULL);
+	struct str v = p->l.value;
+	int radix = num_radix(v);
+
+	if (p->l.token != JP_T_NUMBER ||
+	    num_digits_end(v, radix == 10 ? 0 : 2, radix) < v.len)
+		syntax_error(p);
+	else
+		set_number(p, n, v, negate);
+	ex_jsonpath_next(&p->l);
+	return n;
+}
+
 static uint32_t
 level(struct parser *p)
 {
+	struct str near = p->l.near;
 	uint64_t v = 0;
 
 	if (eat(p, "last"))
 		return JP_LAST;
-	if (!str_u64(p->l.value, &v) || v > INT32_MAX)
+	if (!str_u64(integer(p, false)->text, &v) || v > INT32_MAX) {
+		p->l.near = near;
 		syntax_error(p);
-	take(p, JP_T_NUMBER);
+	}
 	return (uint32_t)v;
 }
 
@@ -207,28 +232,63 @@ descendants(struct parser *p)
 	return n;
 }
 
+static struct jp_node *
+signed_integer(struct parser *p)
+{
+	return integer(p, !eat(p, "+") && eat(p, "-"));
+}
+
+static void
+decimal_arguments(struct parser *p, struct jp_node *n)
+{
+	n->left = signed_integer(p);
+	if (eat(p, ","))
+		n->right = signed_integer(p);
+	if (sees(p, ","))
+		ex_jsonpath_fail(&p->l,
+		    err_detail(ERR(p->l.arena, ERRCODE_SYNTAX_ERROR,
+				   "invalid input syntax for type jsonpath"),
+			".decimal() can only have an optional "
+			"precision[,scale]."));
+}
+
+/* Reads what follows a method's opening parenthesis. */
+static void
+arguments(struct parser *p, struct jp_node *n)
+{
+	n->text = STR_NONE;
+	if (n->kind == JP_DATETIME && p->l.token == JP_T_STRING)
+		n->text = take(p, JP_T_STRING);
+	else if (n->kind == JP_DECIMAL && !sees(p, ")"))
+		decimal_arguments(p, n);
+	else if (n->kind >= JP_TIME && n->kind <= JP_TIMESTAMP_TZ &&
+		 !sees(p, ")"))
+		n->left = integer(p, false);
+	expect(p, ")");
+	p->newer |= n->kind > JP_DATETIME || ex_jsonpath_names_zone(n->text);
+}
+
 /* Reads what follows a dot. */
 static struct jp_node *
 member(struct parser *p)
 {
-	bool word = p->l.token == JP_T_WORD;
 	struct jp_node *n;
+	bool word;
 
 	if (eat(p, "*"))
 		return node(p, JP_ANY_MEMBER, NULL, NULL);
 	if (eat(p, "**"))
 		return descendants(p);
+	ex_jsonpath_expect_key(&p->l);
+	word = p->l.token == JP_T_WORD;
 	n = node(p, JP_MEMBER, NULL, NULL);
 	n->text = take(p, word ? JP_T_WORD : JP_T_STRING);
-	for (enum jp_kind k = JP_TYPE; word && k <= JP_DATETIME; k++) {
+	for (enum jp_kind k = JP_TYPE; word && k < JP_KINDS; k++) {
 		if (!str_ieq(n->text, str_c(ex_jsonpath_name(k))) ||
 		    !eat(p, "("))
 			continue;
 		n->kind = k;
-		n->text = k == JP_DATETIME && p->l.token == JP_T_STRING
-			      ? take(p, JP_T_STRING)
-			      : STR_NONE;
-		expect(p, ")");
+		arguments(p, n);
 		break;
 	}
 	return n;
@@ -266,9 +326,10 @@ static void
 set_number(struct parser *p, struct jp_node *n, struct str text, bool negate)
 {
 	struct str x;
-	struct err *err = num_parse(p->l.arena, text, &x);
+	struct err *err = num_parse_spelled(p->l.arena, text, &x);
 	struct buf b;
 
+	p->newer |= p->l.token == JP_T_NUMBER && p->l.spelled;
 	if (err) {
 		ex_jsonpath_fail(&p->l, err);
 		return;
@@ -481,7 +542,7 @@ ex_jsonpath_parse(struct arena *a, struct str text, struct jp_path *out)
 {
 	struct parser p = {.l = {.arena = a, .rest = text}};
 
-	*out = (struct jp_path){false, NULL};
+	*out = (struct jp_path){0};
 	ex_jsonpath_next(&p.l);
 	if (p.l.token == JP_T_END && !p.l.err)
 		return ERR(a, ERRCODE_INVALID_TEXT_REPRESENTATION,
@@ -490,6 +551,7 @@ ex_jsonpath_parse(struct arena *a, struct str text, struct jp_path *out)
 	out->strict = !eat(&p, "lax") && eat(&p, "strict");
 	out->root = disjunction(&p);
 	take(&p, JP_T_END);
+	out->newer = p.newer;
 	if (!p.l.err && p.misplaced)
 		return ERR(a, ERRCODE_SYNTAX_ERROR, "%s", p.misplaced);
 	return p.l.err;

@@ -65,6 +65,10 @@ print_accessor(struct buf *b, const struct jp_node *n)
 		buf_printf(b, ".%s(", ex_jsonpath_name(n->kind));
 		if (n->text.p)
 			json_quote(b, n->text);
+		if (n->left)
+			print(b, n->left, false);
+		if (n->right)
+			print_between(b, ",", n->right, "");
 		buf_u8(b, ')');
 	} else if (n->kind == JP_MEMBER) {
 		buf_u8(b, '.');

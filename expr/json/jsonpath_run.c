@@ -650,8 +650,22 @@ to_moment(const struct step *s, struct jp_item v)
 		    ERRCODE_INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION,
 		    "a string");
 	TRY(ex_json_unquote(s->r->arena, v.json, &text));
-	err = ex_jsonpath_moment(s->r->arena, text, s->n->text, &v);
+	if (s->n->kind == JP_DATETIME)
+		err = ex_jsonpath_moment(s->r->arena, text, s->n->text, &v);
+	else
+		err = ex_jsonpath_moment_as(s->r->arena,
+		    s->r->q->uses_zone ? s->r->ctx->env : NULL, s->n, text, &v);
 	if (err && err_is(err, ERRCODE_FEATURE_NOT_SUPPORTED))
+		return fatal(s->r, err);
+	return err ? err : emit(s, v);
+}
+
+static struct err *
+converted(const struct step *s, struct jp_item v)
+{
+	struct err *err = ex_jsonpath_convert(s->r->arena, s->n, &v);
+
+	if (err && !err_is(err, ERRCODE_NON_NUMERIC_SQL_JSON_ITEM))
 		return fatal(s->r, err);
 	return err ? err : emit(s, v);
 }
@@ -702,9 +716,11 @@ apply_kind(const struct step *s, struct jp_item v)
 		return to_double(s, v);
 	case JP_KEYVALUE:
 		return keyvalue(s, v);
-	case JP_DATETIME:
-		return to_moment(s, v);
 	default:
+		if (s->n->kind >= JP_BIGINT)
+			return converted(s, v);
+		if (s->n->kind >= JP_DATETIME)
+			return to_moment(s, v);
 		return s->n->kind <= JP_EXISTS ? predicate(s) : binary(s);
 	}
 }

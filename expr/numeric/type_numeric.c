@@ -1,3 +1,5 @@
+#include "expr/level.h"
+#include "expr/numeric/digits.h"
 #include "expr/numeric/numeric_int.h"
 #include "expr/numeric/small.h"
 #include "expr/type_impl.h"
@@ -7,9 +9,12 @@ numeric_in(struct arena *a, const struct ex_env *env, struct str text,
     int32_t typmod, struct val *out)
 {
 	struct str s;
+	struct err *e = num_parse(a, text, &s);
 
 	(void)env;
-	TRY(num_parse(a, text, &s));
+	if (e && ex_has_level(CL_FEATURE_NUMBER_FORMS))
+		e = num_parse_spelled(a, text, &s);
+	TRY(e);
 	TRY(num_typmod(a, s, typmod, &s));
 	*out = val_str(EX_NUMERIC, s);
 	return NULL;

@@ -2,6 +2,7 @@
 
 #include "cluster/msg.h"
 #include "cluster/row.h"
+#include "expr/datetime/infinity.h"
 #include "expr/large.h"
 #include "expr/table.h"
 
@@ -183,6 +184,9 @@ apply_sets(const struct ex_ctx *old, const struct ex_change *c,
 		    cl_table_in_key(t, t->columns[s->column].id) ||
 		    ex_eval(s->generated ? &new : old, s->e, &v) ||
 		    (!v.null && v.type != t->columns[s->column].type))
+			return false;
+		/* The gateway decides whether the feature level allows it. */
+		if (dt_is_infinite_interval(v))
 			return false;
 		v.type = t->columns[s->column].type;
 		next[s->column] = v;

@@ -169,6 +169,8 @@ PLAIN(float_sinh, sinh(x))
 PLAIN(float_tanh, tanh(x))
 PLAIN(float_cosh, cosh(x))
 PLAIN(float_asinh, asinh(x))
+PLAIN(float_erf, erf(x))
+PLAIN(float_erfc, erfc(x))
 
 BODY(float_sqrt)
 {
@@ -525,6 +527,8 @@ static const struct ex_func funcs[] = {
     FN(1602, "atan", float_atan, F8, F8),
     FN(2467, "atanh", float_atanh, F8, F8),
     FN(1345, "cbrt", float_cbrt, F8, F8),
+    FN_ROBUST(6219, "erf", float_erf, F8, F8),
+    FN_ROBUST(6220, "erfc", float_erfc, F8, F8),
     FN_ROBUST(2308, "ceil", float_ceil, F8, F8),
     FN(2320, "ceiling", float_ceil, F8, F8),
     FN(1605, "cos", float_cos, F8, F8),

@@ -224,5 +224,6 @@ static const struct ex_func funcs[] = {
     FN_VOLATILE(1000401, "skaidb.txn_id", txn_id, EX_UUID),
     FN_VOLATILE(1000402, "skaidb.txn_status", txn_status, EX_TEXT, EX_UUID),
     FN_VOLATILE_IS(EX_NO_EFFECT, 3432, "gen_random_uuid", random_uuid, EX_UUID),
+    FN_VOLATILE_IS(EX_NO_EFFECT, 6428, "uuidv4", random_uuid, EX_UUID),
 };
 EX_FUNCS(ex_funcs_system);

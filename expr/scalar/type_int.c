@@ -2,6 +2,8 @@
 #include <ctype.h>
 
 #include "expr/extension/extension.h"
+#include "expr/level.h"
+#include "expr/numeric/digits.h"
 #include "expr/scalar/oid.h"
 #include "expr/type_impl.h"
 
@@ -16,11 +18,33 @@ static const struct width w8 = {EX_INT8, "bigint", INT64_MIN, INT64_MAX};
 static const struct width wo = {EX_OID, "oid", 0, UINT32_MAX};
 static const struct width wr = {EX_REGCLASS, "regclass", 0, UINT32_MAX};
 
+/* Reads a number with underscores or a prefix. `t` is the text after its sign.
+ */
+__attribute__((noinline)) static struct err *
+spelled_in(struct arena *a, const struct width *w, struct str text,
+    struct str t, bool neg, struct val *out)
+{
+	int radix = num_radix(t);
+	size_t from = radix == 10 ? 0 : 2, end = num_digits_end(t, from, radix);
+	int64_t v = 0;
+
+	for (size_t i = from; i < end; i++)
+		if (t.p[i] != '_' &&
+		    (__builtin_mul_overflow(v, radix, &v) ||
+			__builtin_sub_overflow(v, str_hex_digit(t.p[i]), &v) ||
+			v < (neg ? w->min : -w->max)))
+			return ex_bad_range(a, w->name, text);
+	if (end == from || ex_trim(str_skip(t, end)).len)
+		return ex_bad_text(a, w->name, text);
+	*out = val_int(w->type, neg ? v : -v);
+	return NULL;
+}
+
 /* As PostgreSQL, an overflow is told before garbage behind it is seen. */
 static struct err *
 int_in(struct arena *a, const struct width *w, struct str text, struct val *out)
 {
-	struct str t = text;
+	struct str t = text, digits;
 	bool neg = false;
 	int64_t v = 0;
 
@@ -32,6 +56,7 @@ int_in(struct arena *a, const struct width *w, struct str text, struct val *out)
 	}
 	if (!t.len || !isdigit((unsigned char)t.p[0]))
 		return ex_bad_text(a, w->name, text);
+	digits = t;
 	for (; t.len && isdigit((unsigned char)t.p[0]); t = str_skip(t, 1)) {
 		int d = t.p[0] - '0';
 
@@ -43,6 +68,9 @@ int_in(struct arena *a, const struct width *w, struct str text, struct val *out)
 	}
 	while (t.len && isspace((unsigned char)t.p[0]))
 		t = str_skip(t, 1);
+	if (t.len && w->type != EX_OID && w->type != EX_REGCLASS &&
+	    ex_has_level(CL_FEATURE_NUMBER_FORMS))
+		return spelled_in(a, w, text, digits, neg, out);
 	if (t.len)
 		return ex_bad_text(a, w->name, text);
 	*out = val_int(w->type, neg ? v : -v);

@@ -1,4 +1,6 @@
+#include "expr/datetime/infinity.h"
 #include "expr/t/type_case.h"
+#include "expr/type_impl.h"
 #include "regress/lib/cu.h"
 
 static const struct type_case texts[] = {
@@ -60,7 +62,57 @@ fields_of_a_typmod_give_units_and_cut(void)
 	arena_free(a);
 }
 
+static const char *
+text_of_row(struct arena *a, struct str row)
+{
+	struct val v = {.type = EX_INTERVAL};
+	struct buf b;
+
+	if (!ex_type(EX_INTERVAL)->row_dec(a, row, &v))
+		return "malformed";
+	buf_init(&b, a);
+	ex_out(&b, &ex_env_default, v);
+	return buf_cstr(&b);
+}
+
+/* The released row form of these fields. */
+static struct str
+finite_row(struct arena *a, int64_t us, int32_t days_and_months)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	buf_varint(&b, ex_zigzag(us));
+	for (int i = 0; i < 2; i++)
+		buf_varint(&b, ex_zigzag(days_and_months));
+	return buf_view(&b);
+}
+
+static void
+infinities_have_forms_of_their_own(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct val v = {.type = EX_INTERVAL, .u.iv = dt_infinity(1)};
+	struct buf key, wanted;
+
+	CHECK_STR(text_of_row(a, STR("\1")), "-infinity");
+	CHECK_STR(text_of_row(a, STR("\2")), "infinity");
+	CHECK_STR(text_of_row(a, STR("\3")), "malformed");
+	CHECK_STR(text_of_row(a, finite_row(a, INT64_MAX, INT32_MAX)),
+	    "178956970 years 7 mons 2147483647 days 2562047788:00:54.775807");
+	CHECK_STR(text_of_row(a, finite_row(a, -DT_INFINITY_US, INT32_MIN)),
+	    "-178956970 years -8 mons -2147483647 days "
+	    "-2500000024:00:00.000001");
+	buf_init(&key, a);
+	buf_init(&wanted, a);
+	ex_key_put(&key, CL_TAG_NONE, CL_KEY_ASC, v);
+	cl_key_int128(&wanted, CL_TAG_NONE, CL_KEY_ASC, 0x10000, 0);
+	CHECK(str_eq(buf_view(&key), buf_view(&wanted)));
+	arena_free(a);
+}
+
 CU_MAIN("type_interval",
+    {"infinities_have_forms_of_their_own", infinities_have_forms_of_their_own},
     {"texts_wire_rows_and_keys_are_postgresql_s",
 	texts_wire_rows_and_keys_are_postgresql_s},
     {"order_is_postgresql_s_and_keys_have_it",

@@ -578,6 +578,34 @@ BODY(text_to_hex)
 	return NULL;
 }
 
+/* The two's complement of v, with `bits` bits in each digit. */
+static struct str
+binary_digits(struct arena *a, struct val v, int bits)
+{
+	uint64_t rest = v.type == EX_INT4 ? (uint32_t)v.u.i : (uint64_t)v.u.i;
+	char text[64];
+	size_t at = sizeof text;
+
+	do
+		text[--at] = (char)('0' + (rest & ((1u << bits) - 1)));
+	while (rest >>= bits);
+	return arena_str(a, str_of(text + at, sizeof text - at));
+}
+
+BODY(text_to_bin)
+{
+	UNUSED(n);
+	ex_set_str(out, binary_digits(ctx->arena, args[0], 1));
+	return NULL;
+}
+
+BODY(text_to_oct)
+{
+	UNUSED(n);
+	ex_set_str(out, binary_digits(ctx->arena, args[0], 3));
+	return NULL;
+}
+
 #define TXT EX_TEXT
 #define I4  EX_INT4
 
@@ -632,6 +660,10 @@ static const struct ex_func funcs[] = {
     FN(1621, "chr", text_chr, TXT, I4),
     FN(2089, "to_hex", text_to_hex, TXT, I4),
     FN(2090, "to_hex", text_to_hex, TXT, EX_INT8),
+    FN_ROBUST(6330, "to_bin", text_to_bin, TXT, I4),
+    FN_ROBUST(6331, "to_bin", text_to_bin, TXT, EX_INT8),
+    FN_ROBUST(6332, "to_oct", text_to_oct, TXT, I4),
+    FN_ROBUST(6333, "to_oct", text_to_oct, TXT, EX_INT8),
     FN(2160, "text_pattern_lt", pattern_lt, EX_BOOL, TXT, TXT),
     FN(2161, "text_pattern_le", pattern_le, EX_BOOL, TXT, TXT),
     FN(2163, "text_pattern_ge", pattern_ge, EX_BOOL, TXT, TXT),

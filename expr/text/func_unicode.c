@@ -1,4 +1,5 @@
 /* Unicode normalization and escapes, and conversions between encodings. */
+#include <unicode/uchar.h>
 #include <unicode/unorm2.h>
 
 #include "base/guard.h"
@@ -283,6 +284,33 @@ BODY(encoded_length)
 	return NULL;
 }
 
+/* ---- the version of Unicode, which is ICU's ---- */
+
+BODY(unicode_version)
+{
+	UVersionInfo v;
+
+	UNUSED(args);
+	UNUSED(n);
+	u_getUnicodeVersion(v);
+	ex_set_str(out, str_c(arena_printf(ctx->arena, "%d.%d", v[0], v[1])));
+	return NULL;
+}
+
+BODY(unicode_assigned)
+{
+	struct str s = args[0].u.s;
+
+	UNUSED(ctx);
+	UNUSED(n);
+	while (s.len && u_charType((UChar32)ex_char_first(s)) != U_UNASSIGNED) {
+		guard_poll();
+		s = str_skip(s, ex_char_len(s));
+	}
+	ex_set_bool(out, !s.len);
+	return NULL;
+}
+
 #define TXT EX_TEXT
 #define BYT EX_BYTEA
 
@@ -292,6 +320,10 @@ static const struct ex_func funcs[] = {
     {FN_HEAD(4351, "is_normalized", EX_BOOL, TXT, TXT), .fn = is_normalized,
 	.strict = true, FN_DEFAULTS("NFC")},
     FN(6198, "unistr", unistr, TXT, TXT),
+    /* Gateways and nodes can have different versions of ICU. */
+    FN_STABLE(4549, "unicode_version", unicode_version, TXT),
+    FN_STABLE(6099, "icu_unicode_version", unicode_version, TXT),
+    FN_STABLE(6105, "unicode_assigned", unicode_assigned, EX_BOOL, TXT),
     FN(1714, "convert_from", convert_from, TXT, BYT, EX_NAME),
     FN(1717, "convert_to", convert_to, BYT, TXT, EX_NAME),
     FN_STABLE(1813, "convert", convert, BYT, BYT, EX_NAME, EX_NAME),

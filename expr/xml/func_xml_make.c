@@ -1,4 +1,5 @@
 /* Functions that construct XML. The binder has mapped names and values. */
+#include "base/guard.h"
 #include "base/guard_copy.h"
 #include "expr/func_define.h"
 #include "expr/xml/xml.h"
@@ -143,8 +144,28 @@ BODY(root)
 	return finish(ctx, &b, out);
 }
 
+/* Unlike the content of an element, this also escapes double quotes. */
+BODY(text_node)
+{
+	struct buf b = {.arena = ctx->arena};
+	struct str s = args[0].u.s;
+
+	UNUSED(n);
+	for (size_t i = 0; i < s.len && b.len <= EX_VALUE_MAX; i++) {
+		guard_poll();
+		if (s.p[i] == '"')
+			buf_str(&b, STR("&quot;"));
+		else if (s.p[i] == '\r')
+			buf_str(&b, STR("&#13;"));
+		else
+			ex_xml_escape(&b, str_of(s.p + i, 1));
+	}
+	return finish(ctx, &b, out);
+}
+
 static const struct ex_func funcs[] = {
     FN(2895, "xmlcomment", comment, EX_XML, EX_TEXT),
+    FN(3813, "xmltext", text_node, EX_XML, EX_TEXT),
     FN_NULLS(
 	2900, "xmlconcat2", concat_two, EX_IMMUTABLE, EX_XML, EX_XML, EX_XML),
     FN(EX_FN_XML_VALUE, "skaidb.xml_value", value, EX_TEXT, EX_ANY, EX_BOOL),

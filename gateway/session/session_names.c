@@ -5,6 +5,7 @@
 #include "expr/type_impl.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/text_objects.h"
+#include "gateway/session/type_name.h"
 #include "gateway/system/dump.h"
 #include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/stored_routines.h"
@@ -47,16 +48,17 @@ system_row_type(
 }
 
 /* The parser reads the name as the target of a cast, which is never run. */
-static struct err *
-find_type(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
+struct err *
+gw_session_type_named(struct gw_session *s, struct arena *a, struct str text,
+    struct sql_declared *out)
 {
 	const struct sql_expr *cast;
 	struct sql_stmt *stmts;
 	struct gw_env env;
-	struct sql_declared type;
 	struct err *e;
 	size_t n;
 
+	*out = (struct sql_declared){0};
 	if (!ex_trim(text).len || !stays_enclosed(text))
 		return ERR(a, ERRCODE_SYNTAX_ERROR,
 		    "invalid type name \"%.*s\"", STR_FMT(text));
@@ -67,11 +69,21 @@ find_type(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
 	cast = stmts->u.select->targets.items[0].expr;
 	ASSERT(cast->kind == SQL_E_CAST);
 	gw_env_now(s, &env);
-	e = sql_type_find(a, &env.sql, cast->u.type, &type);
-	*id = type.domain ? type.domain : type.type;
+	e = sql_type_find(a, &env.sql, cast->u.type, out);
 	if (e)
-		*id = system_row_type(a, &env.sql, cast->u.type);
-	return *id ? NULL : e;
+		*out = (struct sql_declared){
+		    system_row_type(a, &env.sql, cast->u.type), -1, 0};
+	return out->type ? NULL : e;
+}
+
+static struct err *
+find_type(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
+{
+	struct sql_declared type;
+	struct err *e = gw_session_type_named(s, a, text, &type);
+
+	*id = type.domain ? type.domain : type.type;
+	return e;
 }
 
 static struct err *

@@ -87,6 +87,12 @@ quotes_all_ev(void *arg)
 	return s->settings && gw_settings_derived(s->settings)->ex.quote_all;
 }
 
+static uint32_t
+level_ev(void *arg)
+{
+	return gw_level(gw_session_worker(((struct gw_types *)arg)->session));
+}
+
 static bool
 has_cast_ev(void *arg, uint32_t from, uint32_t to)
 {
@@ -128,6 +134,7 @@ gw_types_new(struct gw_session *s)
 	    .inherits = inherits_ev,
 	    .has_cast = has_cast_ev,
 	    .cast = cast_ev,
+	    .level = level_ev,
 	    .arg = t};
 	t->session = s;
 	t->domains = sql_domains_new(s->arena);

@@ -1,9 +1,12 @@
 /* Calls of aggregates, of window functions and of GROUPING(). */
 #include "expr/agg/agg_series.h"
+#include "expr/level.h"
+#include "expr/new_names.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/equality.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/stored.h"
 #include "sql/bind/user_value.h"
 #include "sql/routine/aggregate.h"
 
@@ -199,6 +202,11 @@ find_built_in(struct binding *g)
 	const char *schema = g->call->name.schema;
 
 	TRY(sql_find_agg(g->arena, env, schema, &form, &g->out.agg));
+	/* Every gateway binds stored text again. */
+	if (env->stored && env->stored->recording &&
+	    ex_is_new_aggregate(g->out.agg))
+		TRY(ex_need_level(g->arena, CL_FEATURE_NEWER_FUNCTIONS,
+		    "storing this expression"));
 	return sql_member_use(
 	    g->arena, env, ex_extension_of_name(g->out.agg->name), schema);
 }

@@ -1,5 +1,5 @@
 /* Keeps the meaning of users' objects whose names the built-ins of
- * CL_FEATURE_GEOMETRY have taken, such as a table box or a function width.
+ * feature level 10 have taken, such as a table box or a function uuidv7.
  * Such an object is preferred although pg_catalog comes first in the path. */
 #ifndef SQL_BIND_NEW_NAMES_H
 #define SQL_BIND_NEW_NAMES_H

@@ -14,7 +14,8 @@ static const struct {
     {"array_replace", 7, false}, {"first_value", 1, true}, {"lag", 5, true},
     {"last_value", 1, true}, {"lead", 5, true}, {"max", 1, false},
     {"min", 1, false}, {"nth_value", 1, true}, {"trim_array", 1, false},
-    {"unnest", 1, false}};
+    {"unnest", 1, false}, {"any_value", 1, true}, {"array_sample", 1, false},
+    {"array_shuffle", 1, false}};
 
 static uint32_t
 of_all(struct expr *const *es, uint32_t n)

@@ -265,12 +265,11 @@ add_routines(struct search *s)
 	return sql_require_schema(s->b->arena, env, schema);
 }
 
-/* Whether the call keeps the meaning that it had before f was built in. */
+/* Whether the call keeps the meaning that it had before a new function or
+ * aggregate was built in. */
 static bool
-yields_to_routines(const struct search *s, const struct ex_func *f)
+yields_to_routines(const struct search *s)
 {
-	if (!ex_is_new_function(f))
-		return false;
 	for (uint32_t i = 0; i < s->n; i++)
 		if (ex_is_new_type(s->types[i]))
 			return false;
@@ -298,13 +297,14 @@ add_built_in(struct search *s)
 	const struct ex_agg *g;
 
 	if (ex_agg_exists(form.name) && s->n <= EX_AGG_ARGS_MAX &&
-	    !sql_find_agg(a, env, schema, &form, &g)) {
+	    !sql_find_agg(a, env, schema, &form, &g) &&
+	    !(ex_is_new_aggregate(g) && yields_to_routines(s))) {
 		m.rank =
 		    sql_member_rank(env, ex_extension_of_name(g->name), schema);
 		memcpy(m.declared, g->args, s->n * sizeof *g->args);
 		add(s, &m);
 	} else if (!sql_find_function(a, env, schema, &form, &f) &&
-		   !yields_to_routines(s, f)) {
+		   !(ex_is_new_function(f) && yields_to_routines(s))) {
 		m.rank = sql_member_rank(env, sql_extension_of(f), schema);
 		for (uint32_t i = 0; i < s->n; i++)
 			m.declared[i] = ex_func_arg(

@@ -67,6 +67,7 @@ ex_func_register(const struct ex_func *f)
 {
 	ASSERT(f->volatility != EX_IMMUTABLE);
 	index_one(f);
+	ex_extension_add_member(f->name);
 }
 
 __attribute__((constructor(EX_TYPES_READY - 1))) static void
@@ -118,6 +119,11 @@ ex_properties_named(struct str name)
 	for (uint32_t i = by_name[hash_name(name)]; i; i = next_name[i - 1])
 		if (str_eq(str_c(all[i - 1]->name), name))
 			properties |= all[i - 1]->properties;
+	/* Of the members of extensions, only registered ones have effects. */
+	if (ex_extension_next_with(name, &(size_t){0}))
+		for (uint32_t i = n_builtin; i < n_all; i++)
+			if (str_eq(str_c(ex_member_name(all[i]->name)), name))
+				properties |= all[i]->properties;
 	return properties;
 }
 

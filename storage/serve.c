@@ -33,6 +33,7 @@
 #include "storage/read/snapshot.h"
 #include "storage/recover/survivor.h"
 #include "storage/relay.h"
+#include "storage/repair/index_check.h"
 #include "storage/repair/pages.h"
 #include "storage/repair/reclaim.h"
 #include "storage/repair/scrub.h"
@@ -1042,6 +1043,7 @@ static const struct {
     {CL_MSG_RESYNC_ASK, serve_resync_ask},
     {CL_MSG_REPAIR, serve_repair},
     {CL_MSG_PAGES_CHECK, st_pages_serve},
+    {CL_MSG_INDEX_CHECK, st_index_check_serve},
     {CL_MSG_REJOIN, st_rejoin_serve},
     {CL_MSG_REDUNDANCY_CHECK, st_redundancy_serve},
     {CL_MSG_RECLAIM, serve_reclaim},

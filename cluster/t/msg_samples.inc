@@ -233,6 +233,8 @@ static const struct cl_resync_ask resync_ask = {
     .placement = 1, .slot = 2, .epoch = 3};
 static const struct cl_rejoin rejoin = {{"c", 1}, 2, {"a", 1}, {"j", 1}};
 static const struct cl_redundancy_check redundancy_check = {1, 2, 3, 4};
+static const struct cl_index_check index_check = {7};
+static const struct cl_index_checked index_checked = {1, 2};
 static const struct cl_pages_check pages_check = {{"p", 1}, 1};
 static const struct cl_pages_checked pages_checked = {
     {"p", 1}, {"d", 1}, {"o", 1}};
@@ -652,6 +654,8 @@ static const struct sample {
     {CL_MSG_REJOIN, &rejoin, "0163 02000000 0161 016a"},
     {CL_MSG_REDUNDANCY_CHECK, &redundancy_check,
 	"01000000 0200 03000000 04000000"},
+    {CL_MSG_INDEX_CHECK, &index_check, "07000000"},
+    {CL_MSG_INDEX_CHECKED, &index_checked, "01 02000000"},
     {CL_MSG_PAGES_CHECK, &pages_check, "0170 01"},
     {CL_MSG_PAGES_CHECKED, &pages_checked, "0170 0164 016f"},
     {CL_MSG_FORWARD, &forward, "03613a31"},

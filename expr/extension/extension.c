@@ -75,6 +75,14 @@ index_extensions(void)
 	}
 }
 
+void
+ex_extension_add_member(const char *name)
+{
+	for (size_t i = 0; i < N_EXTENSIONS; i++)
+		if (extensions[i] == ex_extension_of_name(name))
+			index_name(i, name);
+}
+
 const struct ex_extension *
 ex_extension_at(size_t n)
 {

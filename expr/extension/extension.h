@@ -90,6 +90,8 @@ const struct ex_extension *ex_extension_of_type(uint32_t oid);
 const struct ex_extension *ex_extension_of_op(const struct ex_op *op);
 const struct ex_extension *ex_extension_of_cast(const struct ex_cast *cast);
 
+/* Lets names find a member that is in no area (ex_func_register). */
+void ex_extension_add_member(const char *name);
 /* Returns the name of a function or aggregate without its extension. */
 const char *ex_member_name(const char *name);
 /* Returns the next extension that may have a function, aggregate or type of

@@ -67,6 +67,44 @@ def a_role_keeps_the_names_that_it_used_below_level_10():
 
 
 @claim
+def the_additions_of_postgresql_17_wait_for_level_10():
+    refused = (
+        ("select interval 'infinity'", "55000"),
+        ("update t set length = timestamp 'infinity' - since where k = 1", "22008"),
+        ("update t set length = max from (select max(until - since) from t) m",
+         "55000 22008"),  # by whether the node computes it
+        ("select '0x1F'::int", "22P02"),
+        ("select '1_0'::numeric", "22P02"),
+        ("select '$.integer()'::jsonpath", "55000"),
+        ("create view v as select pg_catalog.any_value(k) from t", "55000"),
+        ("create index on t (to_bin(k))", "55000"),
+        ("alter table t add id uuid default pg_catalog.uuidv7()", "55000"),
+        ("create extension amcheck", "55000"))
+    call = "set role app; select uuidv7(), any_value(2)"
+    with Cluster(1, 1, level=9) as cluster:
+        cluster.query("""create role maker; create role app;
+            grant create on schema public to maker;
+            create table t (k int primary key, since timestamp, until timestamp,
+                length interval);
+            insert into t values (1, '2024-01-01', 'infinity')""")
+        cluster.query("""set role maker;
+            create function uuidv7() returns int language sql return 7;
+            create aggregate any_value(int) (sfunc = int4pl, stype = int, initcond = 1)""")
+        for sql, states in refused:
+            e = cluster.refusal(sql)
+            check(e and e.pgcode in states, f"{sql}: {e}")
+        cluster.stop()
+        cluster.settings = {}
+        cluster.start()
+        cluster.wait_works()
+        wait_for(lambda: not cluster.refusal(refused[0][0]), 60, "the level is raised")
+        for sql, _ in refused:
+            cluster.query(sql)
+        equal(cluster.query("select length::text from t"), [("infinity",)])
+        equal(cluster.query(call), [(7, 3)])
+
+
+@claim
 def the_objects_of_level_8_are_refused_until_the_level_is_raised():
     with Cluster(3, 1, level=2) as cluster:
         cluster.wait_voters(3)

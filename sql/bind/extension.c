@@ -1,5 +1,6 @@
 #include "sql/bind/extension.h"
 
+#include "cluster/feature.h"
 #include "expr/agg/agg.h"
 #include "expr/resolve_parts.h"
 #include "expr/scalar/reg.h"
@@ -52,6 +53,12 @@ sql_member_schema(const struct sql_env *env, const struct ex_extension *x)
 	return o ? o->u.extension.schema : 0;
 }
 
+static bool
+predates_notes(const struct ex_extension *x)
+{
+	return x->level && x->level < CL_LEVEL_9;
+}
+
 /* A note says that names with its qualifier found the extension. For the
  * extensions of earlier releases, notes may lack the qualifier. */
 static bool
@@ -62,7 +69,8 @@ is_noted(const struct sql_stored_names *s, const struct ex_extension *x,
 		const struct cl_reference *r = &s->references[i];
 
 		if (r->kind == CL_EXTENSION && r->id == id &&
-		    (x->level || str_eq(r->qualifier, str_c(qualifier))))
+		    (predates_notes(x) ||
+			str_eq(r->qualifier, str_c(qualifier))))
 			return true;
 	}
 	return false;
@@ -83,7 +91,7 @@ sql_member_rank(const struct sql_env *env, const struct ex_extension *x,
 	if (env->stored && !env->stored->recording) {
 		if (is_noted(env->stored, x, o->id, qualifier))
 			return 2;
-		if (!x->level)
+		if (!predates_notes(x))
 			return 0;
 	}
 	if (!qualifier)

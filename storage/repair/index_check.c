@@ -19,7 +19,8 @@ struct check {
 	const struct cl_index *def;
 	struct st_gid *groups; /* with shards of the table on this node */
 	uint32_t n_groups;
-	/* A catalog in which the first of them has the shards of all. */
+	/* A catalog in which the first of them has the shards of all; NULL for
+	 * a hashed table. */
 	struct cl_catalog *united;
 	bool *wrong; /* by position in `groups` */
 };
@@ -57,7 +58,7 @@ check_job(struct kv *kv, void *arg)
 {
 	struct check *x = arg;
 	bool right =
-	    all_are_filled(kv, x) &&
+	    x->united && all_are_filled(kv, x) &&
 	    st_index_right(kv, x->arena, x->united, x->def, x->groups[0]);
 
 	for (uint32_t i = 0; i < x->n_groups; i++)
@@ -74,17 +75,18 @@ find_groups(struct check *x, uint32_t member)
 {
 	const struct cl_table *t = cl_catalog_table(x->catalog, x->def->table);
 	const struct cl_placement *p =
-	    t && t->ordered ? cl_catalog_placement(x->catalog, t->placement)
-			    : NULL;
-	const uint32_t *shares;
+	    t ? cl_catalog_placement(x->catalog, t->placement) : NULL;
+	const uint32_t *shares = NULL;
 
 	if (!p || !p->n_slots)
 		return false;
-	shares = cl_owners_by_group(x->arena, cl_owners_of(x->catalog, p, t));
+	if (t->ordered)
+		shares = cl_owners_by_group(
+		    x->arena, cl_owners_of(x->catalog, p, t));
 	x->groups = NEW_N(x->arena, struct st_gid, p->n_slots);
 	x->wrong = NEW_N(x->arena, bool, p->n_slots);
 	for (uint32_t i = 0; i < p->n_slots; i++)
-		if (shares[i] && cl_slot_has(&p->slots[i], member))
+		if ((!shares || shares[i]) && cl_slot_has(&p->slots[i], member))
 			x->groups[x->n_groups++] = (struct st_gid){
 			    p->id, (uint16_t)i, p->slots[i].epoch};
 	return x->n_groups > 0;
@@ -143,7 +145,8 @@ st_index_check_step(struct st_node *n, uint32_t from)
 
 	while (!next && (o = cl_each(x.catalog, CL_INDEX, &at))) {
 		x.def = &o->u.index;
-		if (!find_groups(&x, n->id.member))
+		if (!cl_rows_are_ordered(x.catalog, x.def->table) ||
+		    !find_groups(&x, n->id.member))
 			continue;
 		unite_groups(&x);
 		engine_run_slow(
@@ -152,4 +155,59 @@ st_index_check_step(struct st_node *n, uint32_t from)
 	}
 	st_scratch_free(s);
 	return next;
+}
+
+/* Whether the group's rows and entries are those that the check expected. */
+static bool
+is_settled(struct st_node *n, const struct check *x, struct st_gid gid)
+{
+	enum cl_refusal why;
+	struct st_group *g =
+	    st_group_open(n, gid, 0, world_mono_us(n->world) + OPEN_US, &why);
+
+	return g && st_group_complete(g) && !st_adopted_is_behind(g) &&
+	       !st_group_left(g, x->def->table) &&
+	       cl_catalog_index(n->catalog.snap, x->def->id) &&
+	       st_extent_version(x->catalog, gid) ==
+		   st_extent_version(n->catalog.snap, gid);
+}
+
+static void
+check_index(struct st_node *n, struct check *x, struct cl_index_checked *out)
+{
+	if (cl_rows_are_ordered(x->catalog, x->def->table))
+		unite_groups(x);
+	engine_run_slow(n->engine, ST_LANE_SCRUB, ENGINE_READ, check_job, x);
+	for (uint32_t i = 0; i < x->n_groups; i++) {
+		if (!x->wrong[i])
+			continue;
+		if (is_settled(n, x, x->groups[i]))
+			out->wrong++;
+		else
+			out->changed = 1;
+	}
+}
+
+struct err *
+st_index_check_serve(struct st_request *r, void *msg)
+{
+	const struct cl_index_check *m = msg;
+	struct cl_index_checked out = {0};
+	struct st_node *n = r->node;
+	struct st_scratch *s;
+	struct check x;
+
+	if (n->state != ST_NODE_SERVING ||
+	    !st_catalog_wait(n, r->frame.catalog, r->deadline_us))
+		return ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
+		    "the node is starting, stopping or behind");
+	s = st_scratch_new(n, "index check");
+	x = (struct check){s->arena, .catalog = st_catalog_pin(n, s->arena)};
+	x.def = cl_catalog_index(x.catalog, m->index);
+	out.changed = !x.def;
+	if (x.def && find_groups(&x, n->id.member))
+		check_index(n, &x, &out);
+	st_scratch_free(s);
+	st_reply(r, CL_MSG_INDEX_CHECKED, &out);
+	return NULL;
 }

@@ -5,6 +5,7 @@
 #define STORAGE_REPAIR_INDEX_CHECK_H
 
 #include "storage/raft/group.h"
+#include "storage/runtime/conn.h"
 
 /* Checks the first such index whose id is at least `from`, and starts the
  * rebuild of wrong entries. Returns the id to continue with, or 0 at the end.
@@ -12,5 +13,7 @@
 uint32_t st_index_check_step(struct st_node *n, uint32_t from);
 /* Reports a replica's entries as wrong, and starts their rebuild. Yields. */
 void st_index_repair(struct st_group *g, const struct cl_index *def);
+/* Serves INDEX_CHECK, for tables of both kinds. */
+struct err *st_index_check_serve(struct st_request *r, void *msg);
 
 #endif

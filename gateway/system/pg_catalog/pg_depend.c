@@ -463,9 +463,6 @@ static struct err *
 members_in(
     struct gw_fill *f, const struct cl_object *o, const struct ex_funcs *area)
 {
-	for (size_t i = 0; i < area->n; i++)
-		if (sql_extension_of(&area->p[i]))
-			TRY(member(f, o, GW_PG_PROC, area->p[i].id));
 	for (size_t i = 0; i < area->n_ops; i++)
 		TRY(member(f, o, GW_PG_OPERATOR,
 		    EX_OPERATOR_BASE + area->ops[i].func));
@@ -484,9 +481,13 @@ of_extension(struct gw_fill *f, const struct ex_extension *x)
 {
 	const struct cl_object *o = sql_extension_installed(f->env, x);
 	const struct ex_cast *cast;
+	const struct ex_func *func;
 
 	if (!o)
 		return NULL;
+	for (size_t i = 0; (func = ex_func_at(i)); i++)
+		if (sql_extension_of(func) == x)
+			TRY(member(f, o, GW_PG_PROC, func->id));
 	for (size_t i = 0; i < x->n_areas; i++)
 		TRY(members_in(f, o, x->areas[i]));
 	for (size_t i = 0; i < x->n_aggs; i++)

@@ -1,0 +1,305 @@
+#include "gateway/kv/index_check.h"
+
+#include <inttypes.h>
+#include <xxhash.h>
+
+#include "cluster/entry_table.h"
+#include "cluster/oid.h"
+#include "cluster/shape.h"
+#include "expr/index.h"
+#include "gateway/kv/committed.h"
+#include "gateway/kv/snapshot.h"
+#include "gateway/worker/worker.h"
+
+#define ATTEMPTS_MAX 5u
+
+/* One attempt. */
+struct check {
+	struct gw_committed read;
+	struct str name;
+	const struct cl_table *table;
+	const struct cl_index *index;
+};
+
+static struct err *
+damaged(const struct check *c, struct arena *a)
+{
+	return ERR(a, ERRCODE_INDEX_CORRUPTED,
+	    "index \"%.*s\" does not match its table", STR_FMT(c->name));
+}
+
+static struct err *
+unable(const struct check *c, const char *why)
+{
+	return err_detail(
+	    ERR(c->read.arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		"cannot check index \"%.*s\"", STR_FMT(c->name)),
+	    "%s", why);
+}
+
+/* ---- local entries ---- */
+
+struct asked {
+	const struct cl_member *member;
+	struct gw_call call;
+};
+
+static bool
+stores_part(const struct cl_placement *p, uint32_t member)
+{
+	for (uint32_t i = 0; p && i < p->n_slots; i++)
+		if (cl_slot_has(&p->slots[i], member))
+			return true;
+	return false;
+}
+
+static struct err *
+verdict(struct check *c, const struct asked *n)
+{
+	const struct cl_index_checked *out = n->call.reply;
+	struct arena *a = c->read.arena;
+
+	if (n->call.result != GW_OK ||
+	    n->call.reply_kind != CL_MSG_INDEX_CHECKED)
+		return gw_stmt_unreached(&c->read.stmt, a,
+		    arena_printf(a,
+			"Node \"%.*s\" has not checked its entries.",
+			STR_FMT(n->member->alias)));
+	if (out->wrong)
+		return err_hint(
+		    err_detail(damaged(c, a),
+			"The entries on node \"%.*s\" differ from its rows in "
+			"%u Raft groups.",
+			STR_FMT(n->member->alias), out->wrong),
+		    "Run REPAIR CLUSTER, or REINDEX the index.");
+	return out->changed ? unable(c, "Its shards are changing.") : NULL;
+}
+
+/* A node answers after it has read all its rows, so only the end of the
+ * statement limits the wait. */
+static struct err *
+check_nodes(struct check *c)
+{
+	struct gw_stmt *s = &c->read.stmt;
+	const struct cl_placement *p =
+	    cl_catalog_placement(s->catalog, c->table->placement);
+	const struct cl_index_check request = {c->index->id};
+	struct asked *nodes = NULL;
+	const struct cl_object *o;
+	struct err *first = NULL;
+	uint32_t n = 0, cap = 0;
+	struct cond wake;
+
+	cond_init(&wake, s->worker->world);
+	for (size_t at = 0; (o = cl_each(s->catalog, CL_MEMBER, &at));) {
+		if (!stores_part(p, o->id))
+			continue;
+		nodes =
+		    arena_more(c->read.arena, nodes, n, &cap, sizeof *nodes);
+		nodes[n++] = (struct asked){
+		    &o->u.member, {.arena = c->read.arena, .wake = &wake}};
+	}
+	for (uint32_t i = 0; i < n; i++)
+		gw_call_begin(gw_peers_member(s->worker->peers, s->catalog,
+				  nodes[i].member->id),
+		    &nodes[i].call, CL_MSG_INDEX_CHECK, &request);
+	for (uint32_t i = 0; i < n; i++) {
+		struct err *e;
+
+		gw_call_wait(
+		    &nodes[i].call, gw_stmt_cancelled(s) ? 0 : s->end_us);
+		e = verdict(c, &nodes[i]);
+		if (!first || err_is(e, ERRCODE_INDEX_CORRUPTED))
+			first = e;
+	}
+	gw_stmt_progress(s);
+	return first;
+}
+
+/* ---- entry rows ---- */
+
+/* A checksum of a set of entries, which does not depend on their order. */
+struct tally {
+	uint64_t count, sum;
+};
+
+struct comparison {
+	const struct cl_table *table;
+	struct ex_index *keys;
+	const uint32_t *inputs;
+	uint32_t n_inputs;
+	bool has_owner; /* the last column of an entry is its row's primary key
+			 */
+	struct tally wanted, found;
+};
+
+static void
+count_entry(struct tally *t, struct str key, struct str owner)
+{
+	t->count++;
+	t->sum += XXH3_64bits_withSeed(
+	    key.p, key.len, XXH3_64bits(owner.p, owner.len));
+}
+
+static struct err *
+count_wanted(void *arg, struct arena *a, const struct sql_row *row)
+{
+	struct comparison *x = arg;
+	const struct cl_table *t = x->table;
+	struct val *vals = NEW_N(a, struct val, t->n_columns + 1);
+	struct ex_entry entry;
+
+	for (uint32_t i = 0; i < x->n_inputs; i++)
+		vals[cl_table_column_id(t, x->inputs[i]) - t->columns] =
+		    row->stored[i];
+	TRY(ex_index_entry(a, x->keys, vals, row->key, &entry));
+	if (entry.in)
+		count_entry(
+		    &x->wanted, entry.key, x->has_owner ? row->key : STR(""));
+	return NULL;
+}
+
+static struct err *
+count_found(void *arg, struct arena *a, const struct sql_row *row)
+{
+	struct comparison *x = arg;
+
+	(void)a;
+	count_entry(&x->found, row->key,
+	    x->has_owner && !row->vals->null ? row->vals->u.s : STR(""));
+	return NULL;
+}
+
+/* `def` is the index, or the copy in its entry table. */
+static struct err *
+check_entry_rows(struct check *c, const struct cl_index *def, cl_stamp since)
+{
+	struct comparison x = {
+	    c->table, .has_owner = !def->ordered && !def->exclusion};
+	const uint32_t owner = def->entries->n_columns;
+	struct arena *a = c->read.arena;
+
+	TRY(ex_index_open(a, c->table, def, &x.keys));
+	x.inputs = ex_index_inputs(x.keys, &x.n_inputs);
+	TRY(gw_committed_scan(&c->read,
+	    (struct sql_scan_req){.table = c->table,
+		.columns = x.inputs,
+		.n_columns = x.n_inputs},
+	    since, count_wanted, &x));
+	/* A backward scan reads the stored rows, not the scan cache. */
+	TRY(gw_committed_scan(&c->read,
+	    (struct sql_scan_req){.table = def->entries,
+		.columns = &owner,
+		.n_columns = x.has_owner,
+		.ordered = true,
+		.reverse = true},
+	    since, count_found, &x));
+	if (x.found.count == x.wanted.count && x.found.sum == x.wanted.sum)
+		return NULL;
+	return err_hint(
+	    err_detail(damaged(c, a),
+		"Its %" PRIu64 " replicated entries are not the %" PRIu64
+		" that the rows need.",
+		x.found.count, x.wanted.count),
+	    "REINDEX the index.");
+}
+
+static struct err *
+check_secondary(struct check *c)
+{
+	const struct cl_entry_table *e =
+	    cl_entry_table_of(c->read.stmt.catalog, c->index);
+	bool ready = e && e->state == CL_ENTRIES_READY && e->def.entries;
+
+	TRY(check_nodes(c));
+	if (ready)
+		TRY(check_entry_rows(c, &e->def, e->since));
+	return c->index->entries ? check_entry_rows(c, c->index, 0) : NULL;
+}
+
+/* ---- the primary key, whose entries are the rows ---- */
+
+struct ascent {
+	const struct check *check;
+	struct buf last;
+};
+
+static struct err *
+follow_key(void *arg, struct arena *a, const struct sql_row *row)
+{
+	struct ascent *x = arg;
+
+	if (str_cmp(buf_view(&x->last), row->key) >= 0)
+		return err_detail(damaged(x->check, a),
+		    "A primary key is repeated or out of order.");
+	x->last.len = 0;
+	buf_str(&x->last, row->key);
+	return NULL;
+}
+
+/* Asking for the key's columns also makes the source decode them. */
+static struct err *
+check_primary(struct check *c)
+{
+	struct ascent x = {.check = c};
+
+	buf_init(&x.last, c->read.arena);
+	return gw_committed_scan(&c->read,
+	    (struct sql_scan_req){.table = c->table,
+		.columns = c->table->pkey,
+		.n_columns = c->table->n_pkey,
+		.ordered = true},
+	    0, follow_key, &x);
+}
+
+/* ---- attempts ---- */
+
+static struct err *
+attempt(struct check *c, uint32_t oid, bool primary)
+{
+	const struct cl_catalog *catalog = c->read.stmt.catalog;
+	const struct cl_object *o = cl_relation_by_oid(catalog, oid);
+
+	if (!o || o->kind != (primary ? CL_TABLE : CL_INDEX) ||
+	    (!primary && o->u.index.state != CL_INDEX_PUBLIC))
+		return unable(c, "Index is not valid.");
+	c->index = primary ? NULL : &o->u.index;
+	c->table =
+	    primary ? &o->u.table : cl_catalog_table(catalog, c->index->table);
+	if (!c->table || cl_find(catalog, CL_HOLD, c->table->id))
+		return unable(c, "An open transaction is changing its table.");
+	return primary ? check_primary(c) : check_secondary(c);
+}
+
+/* Nothing is locked, so a schema change or a move can overtake an attempt. For
+ * that reason damage counts only if two attempts in a row find it. */
+struct err *
+gw_index_check(struct gw_stmt *s, struct arena *a, uint32_t oid, bool primary,
+    struct str name)
+{
+	bool suspected = false;
+
+	for (unsigned n = 1;; n++) {
+		struct arena *own = arena_new(a, "index check");
+		struct check c = {.name = name};
+		bool corrupt, transient;
+		struct err *e;
+
+		gw_committed_open(&c.read, s, own);
+		e = attempt(&c, oid, primary);
+		e = e ? err_copy(a, e) : NULL;
+		corrupt = err_is(e, ERRCODE_INDEX_CORRUPTED);
+		transient = c.read.stmt.stale ||
+			    c.read.stmt.snapshot->outdated ||
+			    err_is(e, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE);
+		gw_committed_close(&c.read);
+		arena_free(own);
+		gw_stmt_progress(s);
+		if (!e ||
+		    (corrupt ? suspected : !transient || n >= ATTEMPTS_MAX))
+			return e;
+		suspected = corrupt;
+		if (!gw_stmt_backoff(s, n))
+			TRY(gw_stmt_check(s, a));
+	}
+}

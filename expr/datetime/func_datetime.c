@@ -297,7 +297,8 @@ BODY(date_minus_interval)
 	{                                                                      \
 		struct val swapped[2] = {args[1], args[0]};                    \
                                                                                \
-		return body(ctx, swapped, n, out);                             \
+		UNUSED(n);                                                     \
+		return body(ctx, swapped, 2, out);                             \
 	}
 SWAPPED(interval_plus_ts, ts_plus)
 SWAPPED(interval_plus_tstz, tstz_plus)

@@ -13,6 +13,16 @@ whole(int64_t us, int64_t unit)
 	return us / unit * unit;
 }
 
+static bool
+can_round(int64_t us, int precision)
+{
+	int64_t half = DT_SEC / 2;
+
+	for (int i = 0; i < precision; i++)
+		half /= 10;
+	return !half || (us <= INT64_MAX - half && us >= half - INT64_MAX);
+}
+
 /* Adjusts fields and precision to an interval typmod (range << 16 |
  * precision). */
 static struct err *
@@ -43,6 +53,9 @@ apply_typmod(struct arena *a, struct ex_interval iv, int32_t typmod,
 			return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 			    "interval(%d) precision must be between 0 and 6",
 			    precision);
+		if (!can_round(out->us, precision))
+			return ERR(a, ERRCODE_DATETIME_FIELD_OVERFLOW,
+			    "interval out of range");
 		out->us = dt_round(out->us, precision);
 	}
 	return NULL;

@@ -69,7 +69,7 @@ verdict(struct check *c, const struct asked *n)
 		return err_hint(
 		    err_detail(damaged(c, a),
 			"The entries on node \"%.*s\" differ from its rows in "
-			"%u Raft groups.",
+			"%u of the table's Raft groups.",
 			STR_FMT(n->member->alias), out->wrong),
 		    "Run REPAIR CLUSTER, or REINDEX the index.");
 	return out->changed ? unable(c, "Its shards are changing.") : NULL;

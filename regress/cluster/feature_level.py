@@ -89,7 +89,8 @@ def the_additions_of_postgresql_17_wait_for_level_10():
             insert into t values (1, '2024-01-01', 'infinity')""")
         cluster.query("""set role maker;
             create function uuidv7() returns int language sql return 7;
-            create aggregate any_value(int) (sfunc = int4pl, stype = int, initcond = 1)""")
+            create aggregate any_value(int) (
+                sfunc = int4pl, stype = int, initcond = 1)""")
         for sql, states in refused:
             e = cluster.refusal(sql)
             check(e and e.pgcode in states, f"{sql}: {e}")

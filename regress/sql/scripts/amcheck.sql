@@ -26,11 +26,21 @@ create index on hashed (b);
 insert into hashed select g % 7, g, g from generate_series(1, 100) g;
 alter table hashed add d int default 4;
 create unique index on hashed (d, c);
+create table loose (primary key (id));
+insert into loose (id, v) values (1, 1), (2, 2.5);
+create unique index on loose (v);
+insert into loose (id, v) values ('three', 'x');
+create timeseries table power (series key (site));
+insert into power (site, ts, watts) values ('a', '2024-01-01', 1), ('a', '2024-01-02', 2), ('b', '2024-01-01', 3);
+create materialized view copied as select a, c from hashed;
+create unique index on copied (c);
+create index on copied using search (a);
 select c.relname, bt_index_check(c.oid), bt_index_parent_check(index => c.oid, heapallindexed => true)
 from pg_class c where relkind = 'i' and relnamespace = 'public'::regnamespace order by 1;
 -- Only committed rows count, whatever the transaction sees.
 begin isolation level repeatable read;
 insert into hashed values ('new', 0, 0);
+lock table hashed;
 select bt_index_check('hashed_c_key', true, true), tuple_count from pgstattuple('hashed');
 create index uncommitted on hashed (a);
 select bt_index_check('uncommitted');

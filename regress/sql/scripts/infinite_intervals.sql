@@ -12,6 +12,7 @@ exception when others then
 end $$;
 select interval ' Infinity ', interval '+infinity', interval '-infinity' year, interval(0) 'infinity', date '+infinity';
 select try(format('%L::interval', t)) from unnest('{infinity ago,1 day infinity,infinity days,inf}'::text[]) t;
+select try(format('%L::interval(2)', t)) from unnest('{2562047788:00:54.775807,-2562047788:00:54.775807,2562047788:00:54.77}'::text[]) t;
 set intervalstyle = iso_8601;
 select '{infinity,-infinity,1 day}'::interval[], to_json(interval 'infinity'), interval_send('infinity'), interval_send('-infinity');
 reset intervalstyle;

@@ -9,7 +9,7 @@ select * from crosstab3('select shop, month, amount::text from sale order by 1, 
 select crosstab2('select shop, month, amount::text from sale order by 1, 2');
 create view pivot as select * from crosstab('select shop, region, month, amount from sale order by 1, 3', 'select generate_series(1, 3)')
   as t (shop text, region varchar(3), jan float8, feb text, mar numeric(4,1));
-select * from pivot;
+select * from pivot order by shop;
 -- The query sees the caller's writes.
 create function after_insert() returns bigint language plpgsql as $$
 begin
@@ -19,9 +19,9 @@ end $$;
 select after_insert();
 create table staff (id int primary key, boss int, name text);
 insert into staff values (1, null, 'a'), (2, 1, 'z'), (3, 1, 'b'), (4, 2, 'c'), (5, 4, 'd'), (6, 6, 'e');
-select * from connectby('staff', 'id', 'boss', 'name', '1', 0, '/') as t (id int, boss int, level int, branch text, pos int);
-select * from connectby('staff', 'id', 'boss', 'id', '1', 2) as t (id int, boss int, level int, pos int);
-select * from connectby('staff', 'id', 'boss', '2', 0, '') as t (id int, boss int, level int, branch text);
+select * from connectby('staff', 'id', 'boss', 'name', '1', 0, '/') as t (id int, boss int, level int, branch text, pos int) order by pos;
+select * from connectby('staff', 'id', 'boss', 'id', '1', 2) as t (id int, boss int, level int, pos int) order by pos;
+select * from connectby('staff', 'id', 'boss', '2', 0, '') as t (id int, boss int, level int, branch text) order by level;
 select * from connectby('staff', 'id', 'boss', '6', 0) as t (id int, boss int, level int);
 select * from connectby('staff', 'name', 'id::text', 'it''s \', 0) as t (id text, boss text, level int);
 select count(*), abs(avg(x) - 5) < 0.5, abs(stddev(x) - 2) < 0.5 from normal_rand(2000, 5, 2) x;

@@ -147,6 +147,8 @@
 /* brin indexes have entries, and so have gist and spgist indexes on shapes,
  * networks, tsvector and text. */
 #define CL_FEATURE_ALL_INDEX_CLASSES 10u
+/* The extension vector, and the entries and scans of its indexes. */
+#define CL_FEATURE_VECTORS 10u
 /* Tables are cut by ranges of their keys, which pass between groups. */
 #define CL_FEATURE_ORDERED_SHARDS 10u
 /* Commits ride in other log entries, and share RESOLVE_ALL. */

@@ -173,4 +173,8 @@ bool cl_ranges_have(const struct cl_key_range *r, uint32_t n, struct str key);
 struct cl_key_range cl_range_intersection(
     struct cl_key_range x, struct cl_key_range y);
 
+/* In the entry of a vector index, these bytes precede the primary key. They
+ * stand for an empty term of the first column. */
+#define CL_CODE_HEAD STR("\0\0")
+
 #endif

@@ -113,6 +113,15 @@ is_figure(uint32_t type)
 	return is_listed(types, sizeof types / sizeof *types, type);
 }
 
+/* The extension vector: its types with their arrays and I/O functions, and its
+ * other functions. */
+static bool
+is_of_vectors(uint64_t id)
+{
+	return (id >= 2900200 && id < 2900220) ||
+	       (id >= 2163400 && id < 2163500);
+}
+
 bool
 cl_is_late_type(uint32_t type)
 {
@@ -128,6 +137,8 @@ cl_type_level(uint32_t type)
 
 	if (is_figure(type))
 		return CL_FEATURE_GEOMETRY;
+	if (is_of_vectors(type))
+		return CL_FEATURE_VECTORS;
 	if (cl_is_extension_type(type) || cl_is_late_type(type) ||
 	    type == 1263 /* cstring[] */)
 		return CL_LEVEL_9;
@@ -169,6 +180,8 @@ cl_function_level(uint64_t id)
 		return CL_FEATURE_GEOMETRY;
 	if (is_listed(newer, sizeof newer / sizeof *newer, id))
 		return CL_FEATURE_NEWER_FUNCTIONS;
+	if (is_of_vectors(id))
+		return CL_FEATURE_VECTORS;
 	if (id == 2140013) /* skaidb.in_block_sample */
 		return CL_FEATURE_BLOCK_SAMPLES;
 	if (is_listed(lsn, sizeof lsn / sizeof *lsn, id) ||

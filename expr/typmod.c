@@ -179,6 +179,8 @@ ex_type_format(struct arena *a, uint32_t oid, int32_t typmod)
 		return plain_name(a, t);
 	if (t->typmod_out)
 		return t->typmod_out(a, typmod);
+	if (t->typmod_in)
+		return arena_printf(a, "%s(%d)", plain_name(a, t), typmod);
 	switch (oid) {
 	case EX_VARCHAR:
 	case EX_BPCHAR:

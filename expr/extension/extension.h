@@ -58,6 +58,8 @@ struct ex_extension {
 #define EX_QUERY_INT           EX_EXTENSION_TYPE(8)
 #define EX_CUBE                EX_EXTENSION_TYPE(9)
 #define EX_EARTH               EX_EXTENSION_TYPE(10)
+#define EX_VECTOR              EX_EXTENSION_TYPE(20)
+#define EX_HALFVEC             EX_EXTENSION_TYPE(21)
 enum { EX_IO_IN = 2, EX_IO_OUT, EX_IO_RECV, EX_IO_SEND };
 
 /* The OID of a cast is this plus its position in ex_cast_at. */

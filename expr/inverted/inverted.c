@@ -5,6 +5,7 @@
 #include "base/guard.h"
 #include "expr/array/array.h"
 #include "expr/extension/extension.h"
+#include "expr/extension/vector/code.h"
 #include "expr/func.h"
 #include "expr/index_libraries.h"
 #include "expr/inverted/classes.h"
@@ -56,9 +57,9 @@ list_postings(struct arena *a, const struct cl_index *index,
 			ex_term_key(&key, &(struct ex_term_query){
 					      EX_TERM_IS, c, .term = t->bytes});
 			shortened |= t->bytes.len > EX_TERM_BYTES_MAX;
-			out->list[out->n++] =
-			    (struct ex_posting){arena_str(a, buf_view(&key)),
-				ranks ? t->count : 0, out->lengths[c]};
+			out->list[out->n++] = (struct ex_posting){
+			    arena_str(a, buf_view(&key)), ranks ? t->count : 0,
+			    out->lengths[c], STR_NONE};
 		}
 	if (shortened)
 		sort_again(out);
@@ -101,6 +102,7 @@ find_postings(struct arena *a, const struct ex_index *x,
 	const struct cl_index *index = ex_index_definition(x);
 	struct ex_terms terms[CL_INDEX_COLUMNS_MAX];
 	struct val v[CL_INDEX_COLUMNS_MAX];
+	enum ex_vec_metric metric;
 	uint64_t n = 0;
 	struct err *e;
 
@@ -111,6 +113,12 @@ find_postings(struct arena *a, const struct ex_index *x,
 		return NULL;
 	}
 	TRY(e);
+	if (out->in && ex_code_metric(index, &metric)) {
+		out->list = NEW(a, struct ex_posting);
+		out->list[out->n++] = (struct ex_posting){
+		    CL_CODE_HEAD, .code = ex_code_of(a, v[0])};
+		return NULL;
+	}
 	for (uint32_t i = 0; out->in && i < index->n_columns; i++) {
 		const struct cl_index_column *c = &index->columns[i];
 
@@ -197,7 +205,13 @@ ex_inverted_define(
 {
 	bool gin = str_eq(x->method, STR("gin"));
 	bool computes = ex_index_is_search(x) || x->where.len;
+	enum ex_vec_metric metric;
 
+	if (ex_code_metric(x, &metric)) {
+		x->inverted = true;
+		x->term_libraries = ex_index_libraries(a, x);
+		return;
+	}
 	if (gin)
 		x->inverted = !t->open;
 	for (uint32_t i = 0; gin && i < x->n_columns; i++) {
@@ -425,7 +439,10 @@ ex_inverted_query(struct arena *a, const struct cl_index *index,
     const struct expr *const *columns, const struct expr *condition)
 {
 	const struct indexed x = {a, index, columns};
-	struct ex_term_query q = query_of(&x, condition, 0);
+	struct ex_term_query q = {.op = EX_TERM_ANY};
+	enum ex_vec_metric metric;
 
+	if (!ex_code_metric(index, &metric))
+		q = query_of(&x, condition, 0);
 	return ex_term_limit(a, &q);
 }

@@ -15,6 +15,7 @@ struct ex_posting {
 	struct str key; /* as ex_term_key makes it */
 	/* Of the term and its column; 0 unless it is a search index. */
 	uint32_t count, length;
+	struct str code; /* of a vector index (extension/vector/code.h) */
 };
 
 struct ex_postings {

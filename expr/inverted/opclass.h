@@ -11,7 +11,9 @@ enum ex_index_method { /* OIDs in pg_am */
 	EX_BTREE = 403,
 	EX_HASH = 405,
 	EX_GIST = 783,
-	EX_GIN = 2742
+	EX_GIN = 2742,
+	EX_HNSW = 9001,
+	EX_IVFFLAT = 9002
 };
 
 /* A Boolean call on an indexed column. All other arguments are constants that

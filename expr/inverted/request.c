@@ -12,7 +12,8 @@
 static bool
 is_leaf(enum ex_term_op op)
 {
-	return op == EX_TERM_IS || op == EX_TERM_PREFIX || ex_is_region(op);
+	return op == EX_TERM_IS || op == EX_TERM_PREFIX ||
+	       op == EX_TERM_NEAREST || ex_is_region(op);
 }
 
 static bool
@@ -107,7 +108,8 @@ shortened(const struct ex_term_query *leaf, uint8_t *room)
 
 	if (leaf->op == EX_TERM_PREFIX && term.len > EX_TERM_KEPT)
 		return str_of(term.p, EX_TERM_KEPT);
-	if (term.len <= EX_TERM_BYTES_MAX || ex_is_region(leaf->op))
+	if (term.len <= EX_TERM_BYTES_MAX || ex_is_region(leaf->op) ||
+	    leaf->op == EX_TERM_NEAREST)
 		return term;
 	hash = htobe64(XXH3_64bits(term.p, term.len));
 	memcpy(room, term.p, EX_TERM_KEPT);
@@ -186,7 +188,7 @@ get_query(struct decoder *d, uint32_t depth, struct ex_term_query *q)
 	unsigned op = cur_u8(&d->in);
 	uint64_t n;
 
-	if (op > EX_TERM_RANGE || depth == EX_TERM_DEPTH_MAX)
+	if (op > EX_TERM_NEAREST || depth == EX_TERM_DEPTH_MAX)
 		return false;
 	*q = (struct ex_term_query){.op = (enum ex_term_op)op};
 	if (!is_leaf(q->op) && !has_args(q->op))
@@ -195,6 +197,8 @@ get_query(struct decoder *d, uint32_t depth, struct ex_term_query *q)
 	if (is_leaf(q->op)) {
 		q->column = (uint32_t)n;
 		q->term = cur_lenstr(&d->in);
+		if (q->op == EX_TERM_NEAREST)
+			return !depth && !n;
 		if (ex_is_region(q->op))
 			return n < CL_INDEX_COLUMNS_MAX &&
 			       ex_region_is_valid(q);

@@ -3,7 +3,8 @@
  * Format 1 (golden vectors in expr/t/inverted_test.c), with varints:
  *
  *   format (1) kind (1) from_rows (1) query
- *   query:  op (1); for IS, PREFIX and regions: column, term with its length;
+ *   query:  op (1); for IS, PREFIX, NEAREST and regions: column, term with its
+ *           length;
  *           for AND and OR: n { query }; for SOME: n least { query }
  *
  * A page of statistics has rows with an empty key. The value of each is a list

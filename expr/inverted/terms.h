@@ -30,7 +30,11 @@ enum ex_term_op {
 	/* The column has a term in the window or range that `term` encodes
 	 * (region.h). Only for indexes with cl_index.all_classes. */
 	EX_TERM_WINDOW,
-	EX_TERM_RANGE
+	EX_TERM_RANGE,
+	/* No condition, and never a part of another query: the scan's TOP
+	 * program orders by the distance from the vector that `term` encodes
+	 * (extension/vector/code.h). From CL_FEATURE_VECTORS on. */
+	EX_TERM_NEAREST
 };
 
 #define EX_TERM_DEPTH_MAX 32u

@@ -113,6 +113,54 @@ neighbour(uint32_t type, char *text, double v)
 	return false;
 }
 
+/* Writes digits / 10^scale in the form of "%e". The scale is at most 22. */
+static void
+put_decimal(uint32_t digits, int scale, char *text)
+{
+	int n = 0, exp;
+
+	for (uint32_t rest = digits; rest; rest /= 10)
+		n++;
+	for (int i = n; i-- > 0; digits /= 10)
+		text[i] = (char)('0' + digits % 10);
+	exp = n - 1 - scale;
+	memcpy(text + n,
+	    (char[]){'e', exp < 0 ? '-' : '+', (char)('0' + abs(exp) / 10),
+		(char)('0' + abs(exp) % 10), 0},
+	    5);
+}
+
+/* Finds the shortest digits of a float4 with doubles, which is many times
+ * faster than printf. Returns false where their precision might not decide. */
+static bool
+shortest_small(double v, char *text)
+{
+	const double doubt = 1e-5;
+	double power = 1, reach;
+	int e, scale = 0;
+
+	if (v < 1e-13 || v >= 1e9 || frexp(v, &e) == 0.5)
+		return false;
+	for (; v * power < 1e8; power *= 10)
+		scale++;
+	/* v now has nine digits. Numbers within this distance read back as v.
+	 */
+	v *= power;
+	reach = ldexp(power, e - FLT_MANT_DIG - 1);
+	for (uint32_t unit = 1000; unit; unit /= 10) {
+		uint32_t digits = (uint32_t)(v / unit + 0.5) * unit;
+		double off = fabs(v - digits);
+
+		if (fabs(off - reach) < doubt || unit / 2.0 - off < doubt)
+			return false;
+		if (off < reach) {
+			put_decimal(digits, scale, text);
+			return true;
+		}
+	}
+	return false;
+}
+
 /* The shortest digits that read back as v > 0, as "d.ddde+xx". Any decimal of
  * DIG digits survives the trip through a normal number, so shorter ones need no
  * search: they show as zeros at the end. */
@@ -125,6 +173,8 @@ shortest(uint32_t type, double v, char *text, size_t size)
 	bool power2;
 	int e;
 
+	if (small && shortest_small(v, text))
+		return;
 	if (v < (small ? (double)FLT_MIN : DBL_MIN))
 		n = 1;
 	power2 = frexp(v, &e) == 0.5;

@@ -38,7 +38,8 @@ check_area(const struct ex_extension *x, const struct ex_funcs *area)
 
 		CHECK(ex_extension_type_named(x, str_c(t->name)) == t->oid);
 		CHECK(t->array == t->oid + 1 && ex_func(t->oid + EX_IO_SEND));
-		CHECK(cl_type_level(t->array) == CL_LEVEL_9);
+		CHECK(cl_type_level(t->array) ==
+		      (x->level ? x->level : CL_LEVEL_9));
 	}
 }
 

@@ -433,6 +433,12 @@ const struct setting gw_setting_table[] = {
     UNUSED(REAL, "hash_mem_multiplier", "2", 1, 1000),
     SHOWN(TEXT, "hba_file", "",
 	"Shows this gateway's file of client authentication rules."),
+    INT("hnsw.ef_search", "40", 1, 1000,
+	"Sets the recall of searches by hnsw indexes; a higher value reads "
+	"more rows."),
+    UNUSED_ENUM("hnsw.iterative_scan", "off", "off,relaxed_order,strict_order"),
+    UNUSED(INT, "hnsw.max_scan_tuples", "20000", 1, INT32_MAX),
+    UNUSED(REAL, "hnsw.scan_mem_multiplier", "1", 1, 1000),
     SHOWN(BOOL, "hot_standby", "on", "Always on: a witness accepts queries."),
     SHOWN(
 	TEXT, "ident_file", "", "Shows this gateway's file of user name maps."),
@@ -450,6 +456,11 @@ const struct setting gw_setting_table[] = {
 	"Sets the display format for interval values."),
     {"is_superuser", SETTING_BOOL, "off", SETTING_REPORT | SETTING_READONLY, 0,
 	0, NULL, NULL, "Shows whether the current user is a superuser."},
+    UNUSED_ENUM("ivfflat.iterative_scan", "off", "off,relaxed_order"),
+    UNUSED(INT, "ivfflat.max_probes", "32768", 1, 32768),
+    INT("ivfflat.probes", "1", 1, 32768,
+	"Sets the recall of searches by ivfflat indexes; a higher value reads "
+	"more rows."),
     UNUSED_BOOL("jit", "off"),
     UNUSED(REAL, "jit_above_cost", "100000", -1, DBL_MAX),
     UNUSED_BOOL("jit_expressions", "on"),

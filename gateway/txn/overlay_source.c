@@ -3,6 +3,7 @@
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "cluster/skip.h"
+#include "expr/inverted/terms.h"
 #include "gateway/kv/source_large.h"
 #include "gateway/kv/xmin.h"
 
@@ -488,7 +489,8 @@ program_around_writes(const struct sql_scan *sc)
 	size_t bytes = 0;
 	uint32_t cap = 0;
 
-	if (!what->program || what->terms)
+	if (!what->program ||
+	    (what->terms && what->terms->op != EX_TERM_NEAREST))
 		return NULL;
 	p = arena_dup(sc->arena, what->program, sizeof *p);
 	while (

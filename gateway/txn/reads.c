@@ -232,7 +232,7 @@ gw_reads_range(struct gw_reads *r, const struct sql_scan_req *what)
 		    what->n_columns * sizeof *what->columns);
 		x->n_columns = what->n_columns;
 	}
-	if (what->terms) {
+	if (what->terms && what->terms->op != EX_TERM_NEAREST) {
 		buf_init(&filter, r->arena);
 		ex_term_request_encode(
 		    &filter, &(struct ex_term_request){

@@ -1,5 +1,6 @@
 /* Requests to inverted indexes. One that decodes is within the limits, and
  * encodes to the same bytes. */
+#include "expr/extension/vector/code.h"
 #include "expr/inverted/region.h"
 #include "expr/inverted/request.h"
 
@@ -19,6 +20,30 @@ search_region(struct arena *a, const struct ex_term_query *leaf)
 		ASSERT(to.len <= EX_TERM_KEPT);
 }
 
+/* The request's bytes also replace parts of a stored code. */
+static void
+search_codes(struct arena *a, struct str term)
+{
+	const struct ex_code_query *q =
+	    ex_code_query_new(a, (enum ex_vec_metric)(term.len / 4 % 3), term);
+	struct ex_code_interval d;
+	struct buf code;
+	void *block;
+
+	if (!q)
+		return;
+	buf_init(&code, a);
+	buf_str(&code, ex_code_of(a, val_str(EX_VECTOR, str_skip(term, 4))));
+	block = arena_alloc(a, ex_code_block_size(q));
+	for (size_t i = code.len; i-- > 0 && i + 1000 > code.len;) {
+		d = ex_code_interval(q, buf_view(&code));
+		ASSERT(d.low <= d.high);
+		ex_code_block_put(q, block, 0, buf_view(&code));
+		(void)ex_code_block_test(q, block, d.high);
+		code.p[i] = (uint8_t)term.p[i % term.len];
+	}
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -32,6 +57,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		ASSERT(str_eq(buf_view(&b), str_of(data, size)));
 		if (ex_is_region(r.query.op))
 			search_region(a, &r.query);
+		if (r.query.op == EX_TERM_NEAREST)
+			search_codes(a, r.query.term);
 		r.kind = EX_TERM_CANDIDATES;
 		r.query = ex_term_limit(a, &r.query);
 		b.len = 0;

@@ -167,6 +167,8 @@ BY_TYPE = {
     "ltxtquery": texts("a", "!(a* & b_c%) | A@"),
     "query_int": texts("1", "!(1 & 2147483647) | -2147483648"),
     "cube": texts("()", "1", "(1,2),(-3,4)", "(NaN,1e308,-Infinity)"),
+    "vector": texts("[0]", "[1,-2]", "[3e38,1e-45]", "[" + "7," * 40 + "-0]"),
+    "halfvec": texts("[0]", "[1,-2]", "[65504,6e-8]", "[" + "7," * 40 + "-0]"),
     "earth": texts("(6378168,0,0)", "(0,0,-6378168)"),
     "hstore": texts("", '""=>""', "a=>1, b=>NULL", r'"é\""=>t, a=>1e999999'),
     "xml": texts("", "é<a/>", '<?xml version="1.0" standalone="no"?><a b="">c</a>'),

@@ -1,6 +1,7 @@
 /* Documents with a gin index and a search index, while leaders change, slots
  * move and another index is built again and again. In one snapshot, a query has
- * the same answer with the indexes and without. */
+ * the same answer with the indexes and without. The scenario "nearest" does the
+ * same with a vector index. */
 #include "regress/sim/scenarios.h"
 
 #define ROWS   240u
@@ -94,9 +95,8 @@ ask(struct client *c, uint64_t connection, struct sim_pg_result *r,
 }
 
 static void
-read_both_ways(struct client *c)
+read_both_ways(struct client *c, const char *sql)
 {
-	const char *sql = any_query(c);
 	struct sim_pg_result r, indexed, plain;
 	uint64_t on;
 	bool well;
@@ -202,7 +202,7 @@ search_work(struct client *c)
 	else if (!rng_below(&c->rng, 8))
 		write_serializably(c);
 	else if (rng_below(&c->rng, 4))
-		read_both_ways(c);
+		read_both_ways(c, any_query(c));
 	else
 		count_steady(c);
 }
@@ -251,5 +251,105 @@ const struct scenario scenario_search_resync = {
     .setup = search_setup,
     .work = search_work,
     .check = search_check,
+    .apart = true,
+};
+
+/* ---- a vector index ----
+ *
+ * The points lie on a small grid, so that their distances differ by much more
+ * than the errors of codes, and the index gives exact answers. */
+
+#define GRID 6u
+
+static void
+nearest_setup(struct client *c)
+{
+	static const char *const statements[] = {
+	    "CREATE EXTENSION IF NOT EXISTS vector",
+	    "CREATE TABLE IF NOT EXISTS doc (id int PRIMARY KEY, v vector(2))",
+	    "CREATE INDEX IF NOT EXISTS doc_v ON doc USING hnsw "
+	    "(v vector_l2_ops)"};
+	struct sim_pg_result r;
+
+	for (size_t i = 0; i < sizeof statements / sizeof *statements; i++)
+		if (!client_insist(c, &r, "%s", statements[i]))
+			return;
+	client_insist(c, &r,
+	    "INSERT INTO doc SELECT g, ARRAY[g %% %u - 2, g / %u %% %u - 2] "
+	    "FROM generate_series(1, %u) g ON CONFLICT DO NOTHING",
+	    GRID, GRID, GRID, ROWS);
+}
+
+static const char *
+any_point(struct client *c)
+{
+	int x = (int)rng_below(&c->rng, GRID),
+	    y = (int)rng_below(&c->rng, GRID);
+
+	return arena_printf(c->arena, "'[%d,%d]'", x - 2, y - 2);
+}
+
+static const char *
+nearest_query(struct client *c)
+{
+	static const char *const filters[] = {
+	    "true", "true", "id % 3 = 0", "id % 16 = 0", "id > 100"};
+	const char *filter = filters[rng_below(&c->rng, 5)];
+
+	return arena_printf(c->arena,
+	    "SELECT string_agg(id::text, ',') FROM (SELECT id FROM doc WHERE "
+	    "%s "
+	    "ORDER BY v <-> %s, id LIMIT 3) x",
+	    filter, any_point(c));
+}
+
+static void
+write_point(struct client *c)
+{
+	unsigned id = (unsigned)rng_between(&c->rng, 1, ROWS);
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (rng_below(&c->rng, 8)
+		? client_query(c, &r, &started,
+		      "INSERT INTO doc VALUES (%u, %s) ON CONFLICT (id) DO "
+		      "UPDATE SET v = excluded.v",
+		      id, any_point(c))
+		: client_query(
+		      c, &r, &started, "DELETE FROM doc WHERE id = %u", id))
+		client_expect_fair(c, &r);
+}
+
+static void
+nearest_work(struct client *c)
+{
+	static const char *const what[] = {"CLUSTER", "CLUSTER", "TABLE doc"};
+
+	if (c->index == 1)
+		move_somewhere(c, what, 3);
+	else if (c->index == 2 || c->index == 3)
+		write_point(c);
+	else
+		read_both_ways(c, nearest_query(c));
+}
+
+static void
+nearest_check(struct client *c)
+{
+	for (int i = 0; i < 8 && (i || move_ends(c)); i++)
+		read_both_ways(c, nearest_query(c));
+}
+
+const struct scenario scenario_nearest = {
+    .name = "nearest",
+    .claim = "a vector index finds the nearest rows of a snapshot",
+    .clients = 6,
+    .faults = CHAOS_NODE_KILL | CHAOS_PARTITION,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .think_us = 150000,
+    .shape = search_shape,
+    .setup = nearest_setup,
+    .work = nearest_work,
+    .check = nearest_check,
     .apart = true,
 };

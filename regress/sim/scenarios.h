@@ -108,6 +108,7 @@ extern const struct scenario scenario_routines;
 extern const struct scenario scenario_speculation;
 extern const struct scenario scenario_search;
 extern const struct scenario scenario_search_resync;
+extern const struct scenario scenario_nearest;
 extern const struct scenario scenario_serial, scenario_skew;
 extern const struct scenario scenario_serial_open;
 extern const struct scenario scenario_series;

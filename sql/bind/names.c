@@ -4,6 +4,7 @@
 
 #include <ctype.h>
 
+#include "expr/extension/extension.h"
 #include "sql/bind/standard_domain.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
@@ -70,6 +71,7 @@ sql_type_find(struct arena *a, const struct sql_env *env,
 	bool system = sql_means_builtin_type(env, n);
 	struct err *e = NULL;
 	uint32_t oid = 0;
+	int32_t typmod = -1;
 
 	*out = (struct sql_declared){.typmod = -1};
 	if (sql_standard_domain_find(env, t, out))
@@ -78,13 +80,17 @@ sql_type_find(struct arena *a, const struct sql_env *env,
 		e = sql_user_type_find(a, env, n, &oid);
 	if (!e && !oid)
 		return sql_type_resolve(a, t, &out->type, &out->typmod);
-	if (!e && t->n_mods)
+	if (!e && ex_is_extension_type(oid))
+		e = ex_typmod_in(a, ex_type(oid), t->mods, t->n_mods, &typmod);
+	else if (!e && t->n_mods)
 		e = ERR(a, ERRCODE_SYNTAX_ERROR,
 		    "type modifier is not allowed for type \"%s\"", n->name);
 	if (e)
 		return err_at(e, n->position);
 	*out = sql_type_declared(env->catalog,
 	    t->dims && ex_type_array(oid) ? ex_type_array(oid) : oid);
+	if (typmod >= 0)
+		out->typmod = typmod;
 	return out->type ? NULL
 			 : sql_unsupported_at(
 			       a, n->position, "arrays of domains over arrays");

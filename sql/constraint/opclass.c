@@ -28,6 +28,8 @@ static const struct sql_index_method methods[] = {
     {BRIN, "brin", .multicolumn = true},
     {SPGIST, "spgist", .include = true},
     {SEARCH, "search", .multicolumn = true},
+    {EX_HNSW, "hnsw", .extension = "vector"},
+    {EX_IVFFLAT, "ivfflat", .extension = "vector"},
 };
 
 static const struct sql_opclass classes[] = {

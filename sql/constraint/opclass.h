@@ -12,6 +12,7 @@ struct sql_index_method {
 	bool ordered; /* it also supports unique indexes */
 	bool multicolumn;
 	bool include;
+	const char *extension; /* that has to be installed; or NULL */
 };
 
 struct sql_opclass {

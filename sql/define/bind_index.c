@@ -2,6 +2,7 @@
 #include "cluster/catalog_kind.h"
 #include "expr/extension/extension.h"
 #include "expr/index.h"
+#include "expr/inverted/opclass.h"
 #include "expr/search/search.h"
 #include "expr/text/collation.h"
 #include "sql/bind/bind_int.h"
@@ -245,6 +246,28 @@ bind_options(struct indexing *x, const struct sql_index_elem *el,
 	return NULL;
 }
 
+/* These are pgvector's limits, so that a dump loads there too. */
+static struct err *
+check_dimensions(const struct indexing *x, uint32_t type, int32_t typmod)
+{
+	int32_t most = type == EX_VECTOR ? 2000 : type == EX_BIT ? 64000 : 4000;
+	struct arena *a = x->b.arena;
+
+	if (x->method->oid != EX_HNSW && x->method->oid != EX_IVFFLAT)
+		return NULL;
+	if (type == EX_VARBIT)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "type not supported for %s index", x->method->name);
+	if (typmod < 0)
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "column does not have dimensions");
+	if (typmod > most)
+		return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+		    "column cannot have more than %d dimensions for %s index",
+		    most, x->method->name);
+	return NULL;
+}
+
 /* A call stays an expression even if it is inlined to a column, so that REINDEX
  * can take a new body of the function. */
 static bool
@@ -261,7 +284,7 @@ bind_column(struct indexing *x, const struct sql_index_elem *el,
 {
 	const struct cl_column *col = NULL;
 	const struct sql_expr *tree;
-	struct expr *e;
+	struct expr *e = NULL;
 
 	if (el->column) {
 		col = cl_table_column(x->t, str_c(el->column));
@@ -294,7 +317,8 @@ bind_column(struct indexing *x, const struct sql_index_elem *el,
 			tree = tree->args[0];
 		out->expr_sql = str_c(sql_deparse(x->b.arena, tree));
 	}
-	return bind_options(x, el, out);
+	TRY(bind_options(x, el, out));
+	return check_dimensions(x, out->type, col ? col->typmod : e->typmod);
 }
 
 static struct err *
@@ -364,7 +388,7 @@ static struct err *
 bind_method(struct indexing *x, const struct sql_create_index *ci)
 {
 	x->method = sql_index_method(str_c(ci->method));
-	if (!x->method)
+	if (!sql_has_index_method(x->b.env, x->method))
 		return ERR(x->b.arena, ERRCODE_UNDEFINED_OBJECT,
 		    "access method \"%s\" does not exist", ci->method);
 	x->out->method = x->method == sql_index_method(STR_NONE)

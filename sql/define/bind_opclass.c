@@ -92,6 +92,15 @@ bind_options(struct arena *a, const struct sql_opclass *c, const char *schema,
 	return NULL;
 }
 
+bool
+sql_has_index_method(
+    const struct sql_env *env, const struct sql_index_method *m)
+{
+	return m &&
+	       (!m->extension || sql_extension_installed(env,
+				     ex_extension_named(str_c(m->extension))));
+}
+
 struct err *
 sql_bind_opclass(struct arena *a, const struct sql_env *env,
     const struct sql_index_method *m, const struct sql_index_elem *el,

@@ -21,4 +21,8 @@ struct sql_number_option {
 struct err *sql_check_number_option(
     struct arena *a, const struct sql_number_option *o, const char *text);
 
+/* Whether the method, which may be NULL, exists in the current database. */
+bool sql_has_index_method(
+    const struct sql_env *env, const struct sql_index_method *m);
+
 #endif

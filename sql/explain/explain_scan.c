@@ -3,6 +3,7 @@
 
 #include "cluster/scan_hints.h"
 #include "cluster/skip.h"
+#include "expr/inverted/terms.h"
 #include "sql/bind/match.h"
 #include "sql/explain/explain_plan.h"
 #include "sql/plan/plan_tid.h"
@@ -24,6 +25,9 @@ set_title(struct sql_node *n, const struct sql_scan_spec *s)
 	else if (s->access.key && sql_key_is_tid(s->access.key))
 		n->title = arena_printf(
 		    a, "Tid Scan on %.*s%s", STR_FMT(t->name), alias);
+	else if (s->req.terms && s->req.terms->op == EX_TERM_NEAREST)
+		n->title = arena_printf(a, "Index Scan using %.*s on %.*s%s",
+		    STR_FMT(s->req.inverted->name), STR_FMT(t->name), alias);
 	else if (s->access.inverted)
 		n->title = arena_printf(a,
 		    "Inverted Index Scan using %.*s on %.*s%s",

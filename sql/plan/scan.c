@@ -10,6 +10,7 @@
 #include "sql/plan/fallible.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/plan_tid.h"
+#include "sql/plan/plan_vector.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/time_zone.h"
 #include "sql/rewrite/replace.h"
@@ -511,6 +512,7 @@ sql_scan_run(struct sql_plan_node *scan, const struct ex_program *base,
 	if (!s->req.program)
 		deduct_sending(&scan->estimate);
 	s->req.program = p;
+	sql_use_vector_index(s, base);
 	return true;
 }
 

@@ -7,6 +7,7 @@
  * A row that a range tombstone covers is read as a tombstone. */
 #include "storage/engine/kv.h"
 
+#include "base/mutate.h"
 #include "cluster/key.h"
 
 #define SLOT_AT    4u
@@ -16,6 +17,16 @@ static bool
 has_slots(const struct kv *kv, enum kv_file f)
 {
 	return (f == KV_ROWS || f == KV_INDEX) && !kv->is_view;
+}
+
+/* Whether the scan cache may have a copy of what is stored under the key. */
+static bool
+is_cacheable(enum kv_file f, struct str key)
+{
+	return f == KV_ROWS ||
+	       (f == KV_INDEX && cl_key_is_interleaved(key) &&
+		   str_has_prefix(str_skip(key, CL_KEY_PREFIX), CL_CODE_HEAD) &&
+		   !mutate("code_outlives_write"));
 }
 
 struct arena *
@@ -122,7 +133,7 @@ static void
 store(struct kv *kv, enum kv_file f, struct str key, struct str val)
 {
 	ASSERT(f < KV_FILES && key.len > 0);
-	if (f == KV_ROWS)
+	if (is_cacheable(f, key))
 		st_segments_write(&kv->cached, key, key);
 	if (has_slots(kv, f) && cl_key_is_interleaved(key)) {
 		buf_be16(emptied(kv, &kv->value), cl_key_slot_of(key));
@@ -172,7 +183,7 @@ kv_del(struct kv *kv, enum kv_file f, struct str key)
 	ASSERT(f < KV_FILES && key.len > 0);
 	if (has_slots(kv, f) && cl_key_is_interleaved(key))
 		key = stored_key(kv, &kv->key, key);
-	if (f == KV_ROWS)
+	if (is_cacheable(f, key))
 		st_segments_write(&kv->cached, key, key);
 	kv->ops->del(kv, f, key);
 }
@@ -185,7 +196,7 @@ kv_del_range(struct kv *kv, enum kv_file f, struct str from, struct str to)
 		from = stored_key(kv, &kv->key, from);
 	if (has_slots(kv, f) && cl_key_is_interleaved(to))
 		to = stored_key(kv, &kv->value, to);
-	if (f == KV_ROWS)
+	if (f == KV_ROWS || f == KV_INDEX)
 		st_segments_write(&kv->cached, from, to);
 	if (str_cmp(from, to) < 0)
 		kv->ops->del_range(kv, f, from, to);

@@ -4,8 +4,8 @@
  * scan_keys.c (an index' rows by primary key), scan_candidates.c (rows that
  * several indexes name), scan_list.c (the keys that these two collect),
  * scan_row.c (what becomes of a row), scan_program.c and scan_join.c
- * (pushed-down work), scan_versions.c (raw rows for backups), scan_cached.c
- * (the scan cache). */
+ * (pushed-down work), scan_versions.c (raw rows for backups), scan_segments.c
+ * and scan_cached.c (the scan cache). */
 #ifndef STORAGE_READ_SCAN_INT_H
 #define STORAGE_READ_SCAN_INT_H
 
@@ -238,6 +238,12 @@ struct cl_row st_scan_page_row(
 /* Takes in a row that has passed the filter. Errors live in s->row. */
 struct err *st_scan_accept(
     struct st_scan *s, struct kv *kv, const struct st_scan_found *f);
+
+/* Computes the first key of a TOP program for a stored row, without taking the
+ * row in. Returns false if the row would not reach the program, or with s->err.
+ */
+bool st_scan_first_key(struct st_scan *s, struct kv *kv, struct str key,
+    struct str value, struct val *out);
 
 /* Ends a page that has read enough. */
 static inline void

@@ -484,7 +484,7 @@ cursor_of(struct st_postings *p, const struct ex_term_query *q, enum place at)
 		return c;
 	}
 	c = NEW(a, struct st_cursor);
-	c->op = q->op;
+	c->op = q->op == EX_TERM_NEAREST ? EX_TERM_ANY : q->op;
 	c->args = NEW_N(a, struct st_cursor *, q->n_args + 1);
 	c->least = q->least;
 	p->has_and |= q->op == EX_TERM_AND || q->op == EX_TERM_SOME;

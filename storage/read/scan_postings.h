@@ -1,5 +1,6 @@
 /* Scans by an inverted index: scan_postings.c (cursors over posting lists),
- * scan_terms.c (candidates and the top-k shortcut) and scan_statistics.c. */
+ * scan_terms.c (candidates and the top-k shortcut), scan_statistics.c and
+ * scan_nearest.c (vector indexes). */
 #ifndef STORAGE_READ_SCAN_POSTINGS_H
 #define STORAGE_READ_SCAN_POSTINGS_H
 
@@ -19,6 +20,7 @@ struct st_scan_terms {
 	bool decided; /* then: they also tell whether a row passes the filter */
 	uint32_t
 	    *rows_walk; /* 1 + a walk whose statistics come from its rows */
+	const struct ex_code_query *nearest; /* of a vector index; else NULL */
 };
 
 /* Sets s->terms and the candidates, after st_scan_open. */
@@ -29,6 +31,12 @@ bool st_scan_by_terms(
     struct kv *kv, struct st_scan_slice *sl, uint64_t *looked);
 bool st_scan_statistics(
     struct kv *kv, struct st_scan_slice *sl, uint64_t *looked);
+bool st_scan_nearest(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked);
+/* Returns NULL if the index cannot serve the scan's EX_TERM_NEAREST. */
+const struct ex_code_query *st_scan_nearest_open(
+    const struct st_scan *s, const struct st_scan_terms *t);
+/* In a thread, gives a slice its full time again. */
+void st_scan_restart_clock(struct st_scan_slice *sl);
 
 /* ---- scan_postings.c ---- */
 

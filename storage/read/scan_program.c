@@ -15,6 +15,7 @@
 #define GROUP_MEMORY_FACTOR     4u
 #define RECURRING_MEMORY_FACTOR 48u
 #define RECURRING_RESULT_FACTOR 9u
+#define TOP_RESULT_FACTOR       6u
 /* It leaves room for the matches of the last row. */
 #define RECURRING_ROWS_FULL (CL_PAGE_ROWS_MAX - 2 * EX_SIDES_FANOUT_MAX)
 
@@ -120,6 +121,18 @@ st_scan_program_groups(const struct st_scan *s)
 	return s->sink->groups;
 }
 
+/* If the first rows do not fit into a page, every page ends before it has
+ * discarded a row. So wide rows, such as embeddings, get more room. */
+static size_t
+top_bytes_max(const struct st_scan *s)
+{
+	size_t most = (size_t)s->bytes_max * TOP_RESULT_FACTOR;
+
+	if (s->program->n_group_keys || s->program->ties)
+		return s->bytes_max;
+	return most < ST_SCAN_BYTES_MAX / 2 ? most : ST_SCAN_BYTES_MAX / 2;
+}
+
 static struct err *
 offer_top(struct st_scan *s, const struct st_scan_found *f)
 {
@@ -133,7 +146,7 @@ offer_top(struct st_scan *s, const struct st_scan_found *f)
 	if (!admitted)
 		return NULL;
 	ex_top_keep(s->sink->top, st_scan_page_row(s, s->row, f));
-	s->full |= ex_top_bytes(s->sink->top) >= s->bytes_max;
+	s->full |= ex_top_bytes(s->sink->top) >= top_bytes_max(s);
 	return NULL;
 }
 

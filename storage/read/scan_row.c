@@ -213,10 +213,10 @@ st_scan_accept(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
 }
 
 static inline struct err *
-take_live(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
+test_row(
+    struct st_scan *s, struct kv *kv, const struct st_scan_found *f, bool *yes)
 {
-	bool yes = true;
-
+	*yes = true;
 	if (s->reader)
 		TRY(decode(s, kv, f));
 	if (s->filter && !s->mismatch) {
@@ -225,9 +225,49 @@ take_live(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
 		    .row = s->vals,
 		    .n_row = s->wanted.n};
 
-		TRY(ex_filter_test(s->filter, &ctx, &yes));
+		TRY(ex_filter_test(s->filter, &ctx, yes));
 	}
-	return yes && !s->mismatch ? st_scan_accept(s, kv, f) : NULL;
+	*yes &= !s->mismatch;
+	return NULL;
+}
+
+static inline struct err *
+take_live(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
+{
+	bool yes;
+
+	TRY(test_row(s, kv, f, &yes));
+	return yes ? st_scan_accept(s, kv, f) : NULL;
+}
+
+bool
+st_scan_first_key(struct st_scan *s, struct kv *kv, struct str key,
+    struct str value, struct val *out)
+{
+	struct st_scan_found f = {key, str_skip(key, CL_KEY_PREFIX), value};
+	struct ex_ctx ctx = {.arena = s->row,
+	    .env = s->env,
+	    .row = s->vals,
+	    .n_row = s->wanted.n};
+	struct cl_row_head h;
+	struct err *e;
+	bool yes;
+
+	s->scanned++;
+	if (!cl_row_head(value, &h))
+		s->err = malformed(s, "a row");
+	if (s->err || h.flags & CL_ROW_TOMBSTONE || cl_is_chunk(f.pk) ||
+	    (s->program->n_plain && ex_program_leaves_plain(s->program, f.pk)))
+		return false;
+	arena_reset(s->row);
+	if (h.flags & CL_ROW_LARGE)
+		f.value = arena_str(s->row, value);
+	e = test_row(s, kv, &f, &yes);
+	if (!e && yes)
+		e = ex_program_eval(&ctx, s->program->keys[0].e, out);
+	if (e)
+		s->err = err_copy(s->job, e);
+	return !e && yes;
 }
 
 /* `key` is the row's own, or that of the entry by which it was found; `pk` is

@@ -78,6 +78,9 @@ st_scan_terms_open(struct st_scan *s, uint32_t index, struct str request)
 				     "the storage node has no search index %u",
 				     index);
 	t->index = def;
+	if (t->request.query.op == EX_TERM_NEAREST &&
+	    !(t->nearest = st_scan_nearest_open(s, t)))
+		return NULL;
 	t->current = ex_inverted_is_current(s->arena, def);
 	find_score(s, t);
 	t->rows_walk = NEW(s->arena, uint32_t);
@@ -289,8 +292,8 @@ list_candidates(struct st_postings *p)
 }
 
 /* A slice works at least as long as its lists took. */
-static void
-restart_clock(struct st_scan_slice *sl)
+void
+st_scan_restart_clock(struct st_scan_slice *sl)
 {
 	struct st_scan *s = sl->scan;
 
@@ -314,6 +317,8 @@ st_scan_by_terms(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 		return st_scan_list_take(kv, sl, NULL, looked);
 	if (!s->ranged && !st_scan_slot_rows(sl, kv, s->at.slot))
 		return true;
+	if (s->terms->nearest)
+		return st_scan_nearest(kv, sl, looked);
 	usable = st_postings_open(&p, kv, sl, &s->terms->request.query);
 	if (usable)
 		ranking_open(&r, &p);
@@ -322,12 +327,12 @@ st_scan_by_terms(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 	} else if (!usable) {
 		s->at.by_rows = true;
 	} else if (r.score || p.listed <= LISTED_OFTEN) {
-		restart_clock(sl);
+		st_scan_restart_clock(sl);
 		if (sl->rows_max < p.listed)
 			sl->rows_max = p.listed;
 		done = take_candidates(kv, &p, &r, looked);
 	} else if (list_candidates(&p)) {
-		restart_clock(sl);
+		st_scan_restart_clock(sl);
 		done = st_scan_list_take(kv, sl, NULL, looked);
 	}
 	st_postings_close(&p);

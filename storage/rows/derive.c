@@ -72,6 +72,7 @@ st_derived_put(struct buf *b, const struct st_derived *d, uint32_t n_columns)
 		buf_lenstr(b, p->list[i].key);
 		buf_varint(b, p->list[i].count);
 		buf_varint(b, p->list[i].length);
+		buf_lenstr(b, p->list[i].code);
 	}
 }
 
@@ -101,6 +102,7 @@ st_derived_get(struct arena *a, struct cur *c, struct st_derived *d)
 		p->list[i].key = cur_lenstr(c);
 		p->list[i].count = (uint32_t)cur_varint(c);
 		p->list[i].length = (uint32_t)cur_varint(c);
+		p->list[i].code = cur_lenstr(c);
 	}
 	return cur_ok(c);
 }

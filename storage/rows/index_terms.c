@@ -47,6 +47,7 @@ posting_value(struct buf *b, const struct ex_posting *p)
 		buf_varint(b, p->count);
 		buf_varint(b, p->length);
 	}
+	buf_str(b, p->code);
 	return buf_view(b);
 }
 
@@ -267,8 +268,10 @@ queue_difference(struct change *c, const struct ex_postings *old,
 		if (order < 0 && !mutate("posting_kept"))
 			queue(c, &old->list[i], false);
 		if (order > 0 ||
-		    (!order && (old->list[i].count != new->list[k].count ||
-				   old->list[i].length != new->list[k].length)))
+		    (!order &&
+			(old->list[i].count != new->list[k].count ||
+			    old->list[i].length != new->list[k].length ||
+			    !str_eq(old->list[i].code, new->list[k].code))))
 			queue(c, &new->list[k], true);
 		i += order <= 0;
 		k += order >= 0;

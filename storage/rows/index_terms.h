@@ -2,6 +2,7 @@
  * id and the slot, and their values begin with format 1. Numbers are varints.
  *
  *   column (1) term, 0, primary key   -> count, length (search indexes only)
+ *   0, 0, primary key                 -> the code (vector indexes only)
  *   0xfc, primary key                 too many terms, or over a limit
  *   0xfd, slot (2)                    the slot's entries are unreliable
  *   0xfe, primary key                 -> 1, the length of each column

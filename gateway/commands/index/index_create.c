@@ -105,7 +105,8 @@ gw_exclusion_allowed(struct arena *a, const struct cl_table *t)
 static struct err *
 check_method(struct arena *a, const char *method)
 {
-	static const char *const unfit[] = {"gin", "brin", "search"};
+	static const char *const unfit[] = {
+	    "gin", "brin", "search", "hnsw", "ivfflat"};
 
 	for (size_t i = 0; i < sizeof unfit / sizeof *unfit; i++)
 		if (strcmp(method, unfit[i]) == 0)

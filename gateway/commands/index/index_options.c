@@ -23,6 +23,9 @@ static const struct parameter {
     {"brin", "autosummarize", BOOLEAN, 0, 0},
     {"search", "analyzer", WORD, 0, 0}, /* index_search.c checks it */
     {"search", "refresh_ms", INTEGER, 0, INT32_MAX},
+    {"hnsw", "m", INTEGER, 2, 100},
+    {"hnsw", "ef_construction", INTEGER, 4, 1000},
+    {"ivfflat", "lists", INTEGER, 1, 32768},
 };
 
 static struct err *

@@ -8,7 +8,7 @@
 #include "gateway/system/pg_catalog/class.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/text_object.h"
-#include "sql/constraint/opclass.h"
+#include "sql/define/bind_opclass.h"
 
 #define ENCODING_ANY  (-1)
 #define ENCODING_UTF8 6
@@ -31,7 +31,8 @@ fill_am(struct gw_fill *f)
 
 	TRY(emit_am(f, GW_AM_HEAP, "heap", 't'));
 	for (size_t i = 0; (m = sql_index_method_at(i)); i++)
-		TRY(emit_am(f, m->oid, m->name, 'i'));
+		if (sql_has_index_method(f->env, m))
+			TRY(emit_am(f, m->oid, m->name, 'i'));
 	return NULL;
 }
 

@@ -1,0 +1,36 @@
+/* Vector instructions for distances and codes.
+ *
+ * A kernel is written once over eight lanes, and compiled both for SSE2 and for
+ * AVX2. Each lane does the same IEEE 754 operations in both, and no
+ * multiplication is fused with an addition. So all machines get the same bits,
+ * which replicas and indexes depend on. */
+#ifndef EXPR_EXTENSION_VECTOR_SIMD_H
+#define EXPR_EXTENSION_VECTOR_SIMD_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* gcc does not fuse operations under -std=c11, and lacks this pragma. */
+#ifdef __clang__
+#pragma STDC FP_CONTRACT OFF
+#endif
+
+#define EX_LANES 8u
+typedef float ex_floats __attribute__((vector_size(32)));
+typedef int32_t ex_ints __attribute__((vector_size(32)));
+typedef uint16_t ex_shorts __attribute__((vector_size(16)));
+
+/* Lanes are passed by pointer, because their calling convention depends on the
+ * instruction set. */
+#ifdef __OPTIMIZE__
+#define EX_KERNEL static inline __attribute__((always_inline))
+#else
+#define EX_KERNEL static inline /* inlining would make huge stack frames */
+#endif
+
+#define EX_AVX2 __attribute__((target("avx2")))
+
+/* Set before main. Tests clear it, to compare the two forms of a kernel. */
+extern bool ex_has_avx2;
+
+#endif

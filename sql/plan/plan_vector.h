@@ -1,0 +1,14 @@
+/* Searches for the nearest rows by a vector index (doc/internals/vectors.md).
+ */
+#ifndef SQL_PLAN_PLAN_VECTOR_H
+#define SQL_PLAN_PLAN_VECTOR_H
+
+#include "sql/plan/scan.h"
+
+/* Call this when a scan gets a program, which is over the base row. If that
+ * keeps the rows nearest to a constant, an index lets the nodes skip the
+ * others.
+ */
+void sql_use_vector_index(struct sql_scan_spec *s, const struct ex_program *p);
+
+#endif

@@ -1,9 +1,11 @@
 /* ORDER BY, DISTINCT, DISTINCT ON and LIMIT. */
 #include "expr/extension/extension.h"
+#include "expr/extension/vector/vector.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/operator.h"
 #include "sql/bind/user_cast.h"
+#include "sql/routine/resolve.h"
 
 #define NONE UINT32_MAX
 
@@ -243,6 +245,9 @@ sql_bind_order(
 		TRY(find_or_add_output(&order, q, o->expr, &k->out, &x));
 		TRY(sql_bind_sort_key(c, o, q->outs[k->out].expr, k));
 		TRY(collate_output(c->b, q, o, x, &k->out));
+		/* An index may serve it, as it does a condition. */
+		if (ex_vec_is_distance(q->outs[k->out].expr))
+			sql_routines_in_condition(q->outs[k->out].expr, 0);
 		if (!sql_sorts_by(q->sort, q->n_sort, k->out))
 			q->n_sort++;
 	}

@@ -3,6 +3,7 @@
  * A call registers its OVER clause unbound. The definitions are bound after the
  * rest of the query, in order, since each may copy an earlier one. */
 #include "expr/agg/in_range.h"
+#include "expr/extension/vector/vector.h"
 #include "expr/set.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
@@ -391,13 +392,16 @@ postpone_arguments(struct layout *l, struct sql_window_call *c)
 	return NULL;
 }
 
-/* Columns pass through the window row, and so do set-returning calls that a
- * window sorts by. */
+/* Columns pass through the window row, and so do set-returning calls and
+ * distances that a window sorts by. */
 static struct err *
 to_input(struct expr *e, void *arg, struct expr **out)
 {
 	struct layout *l = arg;
-	uint32_t i = ex_is_set(e) ? find_input(l->w, e) : NONE;
+	uint32_t i =
+	    ex_is_set(e) || (ex_vec_is_distance(e) && !sql_expr_volatile(e))
+		? find_input(l->w, e)
+		: NONE;
 
 	*out = NULL;
 	if (e->node == EX_COLUMN && e->u.col < SQL_WINDOW_COL)

@@ -94,12 +94,22 @@ sql_build_merge(
 
 struct staged {
 	struct sql_node node;
-	uint64_t count;
-	bool first_done;
+	const struct sql_plan_node *plan;
+	struct buf last,
+	    key; /* of the first stage's last row; of a later row */
+	bool first_done, caught_up;
 };
 
-/* The first stage ends between two different keys. So the second one begins
- * with the same set of rows, however it orders ties. */
+static struct err *
+staged_key(const struct staged *s, struct buf *key, struct val *row)
+{
+	key->len = 0;
+	return sql_sort_key_put(key, s->plan->keys, s->plan->n_keys, row);
+}
+
+/* The first stage ends between two different keys, and the second one continues
+ * above its last key. So no row comes twice, even if a vector index has left
+ * some out of the first stage. */
 static struct err *
 staged_next(struct sql_node *n, struct val **row)
 {
@@ -109,11 +119,18 @@ staged_next(struct sql_node *n, struct val **row)
 	if (!s->first_done)
 		TRY(sql_pull(n->left, row));
 	s->first_done = !*row;
-	if (*row || n->left->rows < s->count)
+	if (*row)
+		return staged_key(s, &s->last, *row);
+	if (n->left->rows < s->plan->u.limit.count)
 		return NULL;
-	do
-		TRY(sql_pull(n->right, row));
-	while (*row && n->right->rows <= n->left->rows);
+	TRY(sql_pull(n->right, row));
+	while (*row && !s->caught_up) {
+		TRY(staged_key(s, &s->key, *row));
+		s->caught_up =
+		    str_cmp(buf_view(&s->key), buf_view(&s->last)) > 0;
+		if (!s->caught_up)
+			TRY(sql_pull(n->right, row));
+	}
 	return NULL;
 }
 
@@ -125,7 +142,9 @@ sql_build_staged(
 	    sql_node_new(x, sizeof *s, "Staged Sort", staged_next);
 
 	*out = &s->node;
-	s->count = plan->u.limit.count;
+	s->plan = plan;
+	buf_init(&s->last, x->arena);
+	buf_init(&s->key, x->arena);
 	TRY(sql_build(x, plan->left, &s->node.left));
 	return sql_build(x, plan->right, &s->node.right);
 }

@@ -12,6 +12,7 @@
 #include "sql/plan/join_facts.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/nearest.h"
+#include "sql/plan/plan_vector.h"
 #include "sql/plan/pushdown.h"
 #include "sql/rewrite/leakproof.h"
 
@@ -337,8 +338,10 @@ build_key(const struct search *s, const struct candidate *c,
 /* ---- by a sort below the joins ---- */
 
 static bool
-never_fails(const struct expr *e)
+never_fails(struct sql_exec *x, struct expr *e)
 {
+	if (sql_distance_never_fails(x, e))
+		return true;
 	return !sql_has_subquery(e) &&
 	       sql_is_leakproof(
 		   sql_is_call_of(e, EX_FN_COLLATION_KEY) ? e->args[0] : e);
@@ -351,7 +354,8 @@ add_safe_terms(const struct search *s, struct candidate *c, bool all_rows)
 {
 	const struct sql_goal *g = s->goal;
 
-	while (c->n < g->n_terms && (all_rows || never_fails(g->terms[c->n].e)))
+	while (c->n < g->n_terms &&
+	       (all_rows || never_fails(s->p.x, g->terms[c->n].e)))
 		if (!add_term(s, c, g->terms[c->n]))
 			break;
 }
@@ -469,8 +473,8 @@ build_sort(const struct search *s, const struct candidate *c,
 		TRY(sql_build_from(&s->p, &s->part, c->rel, none, &all));
 		n = sql_limit_plan(s->p.x, n, 0, stage.first, l.keys, c->n);
 		n = SQL_PLAN(n->x, STAGED, .left = n,
-		    .right = sorted(s, c, &l, all),
-		    .u.limit.count = stage.first);
+		    .right = sorted(s, c, &l, all), .keys = l.keys,
+		    .n_keys = c->n, .u.limit.count = stage.first);
 	}
 	*out = SQL_PLAN(n->x, SCATTER, .left = n, .width = l.n,
 	    .flat = s->p.flat, .u.scatter.positions = l.positions);

@@ -14,6 +14,7 @@
 #include "sql/plan/goal.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/plan_vector.h"
 #include "sql/plan/pushdown.h"
 
 #define NOWHERE   UINT32_MAX
@@ -460,8 +461,9 @@ sql_push_first_rows(struct sql_plan_node *scan, const struct sql_query *q,
 		const struct sql_term *t = &g->terms[i];
 
 		if (!sql_is_among(t->e, g->groups, g->n_groups))
-			p.keys[p.n_keys++] = (struct ex_program_key){
-			    sql_fold(x, t->e), {t->desc, t->nulls_first}};
+			p.keys[p.n_keys++] =
+			    (struct ex_program_key){sql_fold_top_key(x, t->e),
+				{t->desc, t->nulls_first}};
 	}
 	return sql_is_scan_plan(scan) ? sql_scan_run(scan, &p, NULL)
 				      : sql_append_run(scan, &p);

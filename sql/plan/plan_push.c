@@ -3,6 +3,7 @@
 
 #include "sql/plan/append.h"
 #include "sql/plan/goal.h"
+#include "sql/plan/plan_vector.h"
 #include "sql/plan/push_choice.h"
 #include "sql/plan/union_groups.h"
 
@@ -220,7 +221,7 @@ sql_push_top(
 	p.keys = NEW_N(x->arena, struct ex_program_key, q->n_sort);
 	for (uint32_t i = 0; i < q->n_sort; i++)
 		p.keys[i] = (struct ex_program_key){
-		    sql_fold(x, q->outs[q->sort[i].out].expr),
+		    sql_fold_top_key(x, q->outs[q->sort[i].out].expr),
 		    {q->sort[i].desc, q->sort[i].nulls_first}};
 	sql_scan_run(scan, &p, NULL);
 }

@@ -13,6 +13,32 @@
 /* At the default, an interval reaches 2.2 standard deviations. */
 #define WIDTH_FACTOR 0.8
 
+struct expr *
+sql_fold_top_key(struct sql_exec *x, struct expr *e)
+{
+	e = sql_fold(x, e);
+	return ex_vec_is_distance(e) ? x->services->run_ahead(x, e) : e;
+}
+
+/* Returns a negative number unless e is a column or constant that tells. */
+static int32_t
+dimensions_of(const struct expr *e)
+{
+	if (e->node == EX_CONST && !e->u.con.null)
+		return (int32_t)ex_vec_dims(e->u.con);
+	return e->node == EX_COLUMN ? e->typmod : -1;
+}
+
+bool
+sql_distance_never_fails(struct sql_exec *x, struct expr *e)
+{
+	if (!ex_vec_is_distance(e))
+		return false;
+	e = sql_fold_top_key(x, e);
+	return ex_vec_is_distance(e) && dimensions_of(e->args[0]) > 0 &&
+	       dimensions_of(e->args[0]) == dimensions_of(e->args[1]);
+}
+
 /* Returns the width of the confidence intervals. It grows as the extreme of
  * hnsw.ef_search normal variables does. */
 static double
@@ -70,7 +96,7 @@ sql_use_vector_index(struct sql_scan_spec *s, const struct ex_program *p)
 	    s->req.n_candidates || x->env->disabled & SQL_METHOD_INDEXSCAN)
 		return;
 	call = p->keys->e;
-	if (call->node != EX_CALL || call->n_args != 2)
+	if (!ex_vec_is_distance(call))
 		return;
 	side = call->args[0]->node == EX_CONST;
 	from = call->args[!side];

@@ -10,5 +10,10 @@
  * others.
  */
 void sql_use_vector_index(struct sql_scan_spec *s, const struct ex_program *p);
+/* Folds a key of a TOP program. In a distance it also runs the subqueries that
+ * supply the other vector, so that the key can travel. */
+struct expr *sql_fold_top_key(struct sql_exec *x, struct expr *e);
+/* Whether e is a distance between vectors with the same known dimensions. */
+bool sql_distance_never_fails(struct sql_exec *x, struct expr *e);
 
 #endif

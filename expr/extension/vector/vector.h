@@ -25,6 +25,14 @@ enum ex_vec_metric {
  * its metric as the number. */
 #define EX_VEC_FN(type, n) (2163400u + ((type) == EX_HALFVEC) * 50u + (n))
 
+/* Whether e calls one of the distance operators of the two types. */
+static inline bool
+ex_vec_is_distance(const struct expr *e)
+{
+	return e->node == EX_CALL && e->n_args == 2 && !e->u.func->stored &&
+	       e->u.func->id - EX_VEC_FN(e->args[0]->type, 0) <= EX_VEC_L1;
+}
+
 static inline size_t
 ex_vec_width(uint32_t type)
 {

@@ -25,6 +25,9 @@ INSERT INTO search VALUES
   ('ties', 'SELECT count(*) FROM (SELECT FROM doc ORDER BY v <=> $1 FETCH FIRST 3 ROWS WITH TIES) s'),
   ('scalar subquery', 'SELECT id FROM doc ORDER BY v <-> (SELECT v FROM doc ORDER BY id LIMIT 1) LIMIT 5'),
   ('join', 'SELECT d.id FROM doc d LEFT JOIN doc e ON e.id = d.kind ORDER BY d.v <-> $1 LIMIT 5'),
+  ('inner join', 'SELECT d.id FROM doc d JOIN doc e ON e.id = d.kind WHERE e.note IS NULL ORDER BY d.v <-> $1 LIMIT 2'),
+  ('function', 'SELECT id FROM doc ORDER BY v <-> embedding(5) LIMIT 5'),
+  ('window', 'SELECT id, rank() OVER (ORDER BY v <-> $1) FROM doc ORDER BY v <-> $1 LIMIT 5'),
   ('locked', 'SELECT id FROM doc ORDER BY v <-> $1 LIMIT 5 FOR UPDATE'),
   ('farthest', 'SELECT id FROM doc ORDER BY v <-> $1 DESC LIMIT 5'),
   ('blocks', 'SELECT id FROM doc ORDER BY v <+> $1 LIMIT 5');

@@ -3,6 +3,7 @@
 #include <endian.h>
 
 #include "cluster/row.h"
+#include "expr/extension/vector/vector.h"
 #include "expr/numeric/numeric.h"
 #include "expr/scalar/tid.h"
 
@@ -233,8 +234,11 @@ is_short_ascii(struct str bytes)
 static inline bool
 is_in_place(const struct column *col, struct str bytes)
 {
-	return col->is_text ? is_short_ascii(bytes) || str_utf8(bytes, NULL)
-			    : col->oid == EX_NUMERIC && num_check(bytes);
+	if (col->is_text)
+		return is_short_ascii(bytes) || str_utf8(bytes, NULL);
+	if (col->oid == EX_VECTOR || col->oid == EX_HALFVEC)
+		return ex_vec_is_valid(col->oid, bytes);
+	return col->oid == EX_NUMERIC && num_check(bytes);
 }
 
 /* Passes short columns that are not wanted, with the checks of cl_row_step. */

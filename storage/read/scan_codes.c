@@ -13,6 +13,7 @@
 /* So many entries of a segment count as the work of one at a cursor. */
 #define SKIMMED_PER_ENTRY 16u
 #define CACHE_LINE        64u
+#define OFFSETS_A_LINE    8u /* rows whose offsets share one */
 #define BLOCK_ROWS        EX_CODE_BLOCK_ROWS
 
 /* ---- the least numbers ---- */
@@ -213,6 +214,9 @@ take_segment(struct walk *w)
 			rows &= UINT32_MAX << (first - base);
 		if (end - base < BLOCK_ROWS)
 			rows &= (1u << (end - base)) - 1;
+		for (uint32_t i = 0; i < BLOCK_ROWS && base + i < end;
+		     i += OFFSETS_A_LINE)
+			__builtin_prefetch(&g->offsets[2 * (base + i)]);
 		if (blocks)
 			rows &= ex_code_block_test(w->query,
 			    blocks + base / BLOCK_ROWS * size,

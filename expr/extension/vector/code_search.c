@@ -13,6 +13,9 @@
 #define WIDTH_MAX 16
 /* The largest entry of a table. Four of them fit into a byte. */
 #define ENTRY_MAX 63
+/* Blocks follow each other, but the processor does not prefetch across pages.
+ */
+#define PREFETCH_BYTES 4096u
 /* It allows for the rounding errors of an exact distance. */
 #define SLACK 1e-5
 
@@ -119,12 +122,14 @@ const struct ex_code_query *
 ex_code_query_new(struct arena *a, enum ex_vec_metric metric, struct str term)
 {
 	struct ex_code_query *q = NEW(a, struct ex_code_query);
-	struct val v = {.type = EX_VECTOR};
+	struct val v;
 	const float *x;
 	double norm;
 
-	if (term.len < sizeof(float) ||
-	    !ex_type_def_vector.row_dec(a, str_skip(term, sizeof(float)), &v))
+	if (term.len < sizeof(float))
+		return NULL;
+	v = val_str(EX_VECTOR, str_skip(term, sizeof(float)));
+	if (!ex_vec_is_valid(v.type, v.u.s))
 		return NULL;
 	q->width = ex_code_float_at(term, 0);
 	x = ex_code_direction(a, v, &norm);
@@ -351,6 +356,8 @@ test_block_avx2(
 		__m256i four =
 		    _mm256_add_epi8(look_up(q, b, g), look_up(q, b, g + 1));
 
+		__builtin_prefetch(
+		    (const void *)((uintptr_t)b->signs[g] + PREFETCH_BYTES));
 		even = _mm256_add_epi16(even, four);
 		odd = _mm256_add_epi16(odd, _mm256_srli_epi16(four, 8));
 	}

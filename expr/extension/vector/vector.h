@@ -49,6 +49,8 @@ ex_vec_dims(struct val v)
 
 extern const struct ex_type ex_type_def_vector, ex_type_def_halfvec;
 
+/* Whether the bytes are a value of the type. */
+bool ex_vec_is_valid(uint32_t type, struct str bytes);
 float ex_vec_get(struct val v, uint32_t i);
 /* Returns all elements, in `a`. */
 float *ex_vec_floats(struct arena *a, struct val v);

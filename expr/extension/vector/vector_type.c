@@ -328,15 +328,20 @@ is_finite(struct val v)
 	return !(all & ones << (half ? 15 : 31));
 }
 
-static bool
-row_dec(struct arena *a, struct str bytes, struct val *v)
+bool
+ex_vec_is_valid(uint32_t type, struct str bytes)
 {
-	size_t width = ex_vec_width(v->type);
+	size_t width = ex_vec_width(type);
 
 	return bytes.len && bytes.len % width == 0 &&
 	       bytes.len <= EX_VEC_DIMS_MAX * width &&
-	       is_finite(val_str(v->type, bytes)) &&
-	       ex_row_dec_bytes(a, bytes, v);
+	       is_finite(val_str(type, bytes));
+}
+
+static bool
+row_dec(struct arena *a, struct str bytes, struct val *v)
+{
+	return ex_vec_is_valid(v->type, bytes) && ex_row_dec_bytes(a, bytes, v);
 }
 
 /* ---- order: by the elements, and then by their number ---- */

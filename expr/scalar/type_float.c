@@ -141,8 +141,8 @@ shortest_small(double v, char *text)
 
 	if (v < 1e-13 || v >= 1e9 || frexp(v, &e) == 0.5)
 		return false;
-	for (; v * power < 1e8; power *= 10)
-		scale++;
+	for (; v * power < 1e8; scale++)
+		power *= 10;
 	/* v now has nine digits. Numbers within this distance read back as v.
 	 */
 	v *= power;

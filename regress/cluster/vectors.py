@@ -132,7 +132,7 @@ def a_dump_and_a_backup_keep_the_index():
         cluster.query("create database copy")
         subprocess.run(["psql", "-XqAt", "-v", "ON_ERROR_STOP=1", *server, "copy"],
                        check=True, input=dump, stdout=subprocess.PIPE)
-        check(b"USING hnsw (v public.vector_l2_ops)" in dump, "the dump lacks the index")
+        check(b"USING hnsw (v public.vector_l2_ops)" in dump, "no index in the dump")
         items.check("from the dump", database="copy")
         cluster.query("drop database copy")
         cluster.query("backup to %s", (os.path.join(scratch, "backup"),))

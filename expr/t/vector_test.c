@@ -82,10 +82,14 @@ stored_forms_do_not_change(void)
 	CHECK_STR(hex(a, ex_code_of(a, parse(a, EX_VECTOR, "[1e9]"))),
 	    "0101000000807f");
 	CHECK_STR(hex(a, ex_code_of(a, x)),
-	    "01960065db0241c040b53d8f9e463c2f23ec3b6996a87c65acd689953c86"
-	    "995b73c5a86bab3568f88b5777482978337366757b9a76a48b8b87baa7aa"
-	    "5d8967ac76c5aabf3a44486377571c36997c69378dd7b7b1575db68697bb"
-	    "7376437756aa8da66c8a755bb5b903a9bcab90658a564d628a");
+	    "01960065db0241c040b53d19ae913a632c273a8c7285b265ae6f8d62b173"
+	    "94a64b688aa7a2618780a27e788992874e4d7066a59f6d5da1ab7a9b799f"
+	    "bd9375b171629fd89c5f874e7979b0708bb18a7ebe78793b7eb770737da2"
+	    "4c6e4a796a9fb671ae9c5fa861904d8cada232629773c14296738f9f776c"
+	    "96be86944e86905f7cab986f954c72d68262755549764f7f717f7e947c96"
+	    "808a88a59f966088739b75ab97a54d5e5f717e623b4e9079734c87b9a0a3"
+	    "6562a28692a17b7e5a79699c859d6f8a7768a9a43197a7968e6d80655a6f"
+	    "82");
 	CHECK_STR(arena_printf(a, "%a %a", ex_vec_distance(EX_VEC_L2, x, y),
 		      ex_vec_distance(EX_VEC_COSINE, x, y)),
 	    "0x1.1589d29f5f40dp+4 0x1.08ccc59c6cd78p+0");

@@ -5,8 +5,8 @@
 #include "expr/extension/vector/code_int.h"
 
 #define ROUNDS 4u
-/* The best step of 16 uniform levels for a standard normal variable. */
-#define STEP 0.3352
+/* The best step of 256 uniform levels for a standard normal variable. */
+#define STEP 0.0308
 
 bool
 ex_code_metric(const struct cl_index *x, enum ex_vec_metric *metric)
@@ -117,34 +117,30 @@ ex_code_direction(struct arena *a, struct val v, double *norm)
 
 /* ---- quantization ---- */
 
-/* Level k stands for the number 2k - 15, so its top bit is the sign. A scale is
- * 1 over the inner product of the signs or of these numbers with the direction,
- * which makes estimates unbiased. */
+/* Level k stands for the number 2k - 255, so its top bit is the sign. A scale
+ * is 1 over the inner product of the signs or of these numbers with the
+ * direction, which makes estimates unbiased. */
 static void
 quantize(struct buf *b, const float *x, uint32_t n)
 {
-	uint8_t *bytes = arena_alloc(b->arena, n / 2);
+	uint8_t *bytes = arena_alloc_raw(b->arena, n);
 	double per_step = sqrt(n) / STEP;
 	double by_signs = 0, product = 0, squares = 0, tangent2;
 
 	for (uint32_t i = 0; i < n; i++) {
 		double size = fabs((double)x[i]), steps = size * per_step;
-		int magnitude = steps < 7 ? (int)steps : 7;
-		int level = 8 + (magnitude ^ -(x[i] < 0));
+		int magnitude = steps < 127 ? (int)steps : 127;
 
 		by_signs += size;
 		product += size * (2 * magnitude + 1);
 		squares += (2 * magnitude + 1) * (2 * magnitude + 1);
-		if (i < n / 2)
-			bytes[i] = (uint8_t)level;
-		else
-			bytes[i - n / 2] |= (uint8_t)(level << 4);
+		bytes[i] = (uint8_t)(128 + (magnitude ^ -(x[i] < 0)));
 	}
 	tangent2 = fmax(0, squares / (product * product) - 1);
 	ex_code_put_float(b, (float)(1 / by_signs));
 	ex_code_put_float(b, (float)(1 / product));
 	ex_code_put_float(b, (float)sqrt(tangent2 / (n - 1)));
-	buf_put(b, bytes, n / 2);
+	buf_put(b, bytes, n);
 }
 
 struct str

@@ -1,12 +1,12 @@
 /* Codes: the entries of hnsw and ivfflat indexes (doc/internals/vectors.md).
  *
- * A code has four bits for each element of a vector that was normalized, padded
+ * A code has one byte for each element of a vector that was normalized, padded
  * to a multiple of 64 dimensions and rotated. It gives a confidence interval
  * for the vector's distance from any other. Format 1 (golden vectors in
  * expr/t/vector_test.c), with little-endian numbers:
  *
  *   format (1) dimensions (2) norm, scale of the signs, scale, error (floats)
- *   bytes: byte i has element i in its low half, and element i + n/2 above
+ *   the level of each element (1)
  *
  * The code of NULL is empty. A vector whose norm is 0 or extreme has only the
  * first three fields, with a norm of 0 or infinity. */

@@ -13,6 +13,8 @@
 #define WIDTH_MAX 16
 /* The largest entry of a table. Four of them fit into a byte. */
 #define ENTRY_MAX 63
+/* The largest element of a query. It keeps inner products within 32 bits. */
+#define ELEMENT_MAX 2047
 /* Blocks follow each other, but the processor does not prefetch across pages.
  */
 #define PREFETCH_BYTES 4096u
@@ -24,7 +26,7 @@ struct ex_code_query {
 	uint32_t dims, n; /* n: with the padding */
 	float norm, width;
 	/* The direction in multiples of `step`, and the sum of these. */
-	int8_t *elements;
+	int16_t *elements;
 	int32_t sum;
 	float step, noise;
 	/* For each byte of signs, two tables of 16 entries. They give the inner
@@ -33,7 +35,7 @@ struct ex_code_query {
 	float table_step, table_base, table_noise;
 };
 
-/* Byte g of a row's signs has those of the code's bytes 4g to 4g + 3. */
+/* Byte g of a row's signs has those of the code's levels 8g to 8g + 7. */
 struct block {
 	float norms[ROWS]; /* NaN: the row passes every test */
 	float scales[ROWS];
@@ -70,11 +72,12 @@ round_elements(struct arena *a, struct ex_code_query *q, const float *x)
 
 	for (uint32_t i = 0; i < q->n; i++)
 		most = fabsf(x[i]) > most ? fabsf(x[i]) : most;
-	q->step = most / INT8_MAX;
+	q->step = most / ELEMENT_MAX;
 	q->noise = q->width * ROUNDING * q->step;
-	q->elements = NEW_N(a, int8_t, q->n);
+	q->elements = NEW_N(a, int16_t, q->n);
 	for (uint32_t i = 0; i < q->n; i++) {
-		q->elements[i] = (int8_t)((int)(x[i] / q->step + 128.5f) - 128);
+		q->elements[i] =
+		    (int16_t)(x[i] / q->step + copysignf(0.5f, x[i]));
 		q->sum += q->elements[i];
 	}
 }
@@ -112,10 +115,8 @@ make_tables(struct arena *a, struct ex_code_query *q, const float *x)
 	q->table_noise =
 	    q->width * ROUNDING * q->table_step * sqrtf((float)q->n / 4);
 	q->tables = NEW_N(a, uint8_t, 4 * q->n);
-	for (size_t g = 0; g < q->n / 8; g++) {
-		make_table(q, x + 4 * g, q->tables + 32 * g);
-		make_table(q, x + q->n / 2 + 4 * g, q->tables + 32 * g + 16);
-	}
+	for (size_t i = 0; i < q->n; i += 4)
+		make_table(q, x + i, q->tables + 4 * i);
 }
 
 const struct ex_code_query *
@@ -165,11 +166,10 @@ has_form(const struct ex_code_query *q, struct str code, size_t size)
 static int32_t
 product_of_levels(const struct ex_code_query *q, const uint8_t *bytes)
 {
-	const int8_t *low = q->elements, *high = low + q->n / 2;
 	int32_t sum = 0;
 
-	for (uint32_t i = 0; i < q->n / 2; i++)
-		sum += (bytes[i] & 15) * low[i] + (bytes[i] >> 4) * high[i];
+	for (uint32_t i = 0; i < q->n; i++)
+		sum += bytes[i] * q->elements[i];
 	return sum;
 }
 
@@ -178,19 +178,12 @@ product_of_levels(const struct ex_code_query *q, const uint8_t *bytes)
 EX_AVX2 static int32_t
 product_of_levels_avx2(const struct ex_code_query *q, const uint8_t *bytes)
 {
-	const int8_t *low = q->elements, *high = low + q->n / 2;
-	const __m256i mask = _mm256_set1_epi8(15), ones = _mm256_set1_epi16(1);
 	ex_ints sums = {0};
 
-	for (uint32_t i = 0; i < q->n / 2; i += sizeof(__m256i)) {
-		__m256i levels = LOAD(bytes + i);
-		__m256i pairs = _mm256_add_epi16(
-		    _mm256_maddubs_epi16(levels & mask, LOAD(low + i)),
-		    _mm256_maddubs_epi16(
-			_mm256_srli_epi16(levels, 4) & mask, LOAD(high + i)));
-
-		sums += (ex_ints)_mm256_madd_epi16(pairs, ones);
-	}
+	for (uint32_t i = 0; i < q->n; i += sizeof(__m128i))
+		sums += (ex_ints)_mm256_madd_epi16(LOAD(q->elements + i),
+		    _mm256_cvtepu8_epi16(
+			_mm_loadu_si128((const void *)(bytes + i))));
 	return sums[0] + sums[1] + sums[2] + sums[3] + sums[4] + sums[5] +
 	       sums[6] + sums[7];
 }
@@ -226,12 +219,12 @@ ex_code_interval(const struct ex_code_query *q, struct str code)
 		    (struct ex_code_interval){d * (1 - SLACK), d * (1 + SLACK)};
 		return q->metric == EX_VEC_COSINE ? last : out;
 	}
-	if (!has_form(q, code, EX_CODE_AT_BYTES + q->n / 2))
+	if (!has_form(q, code, EX_CODE_AT_BYTES + q->n))
 		return any;
 	product = (ex_has_avx2 ? product_of_levels_avx2 : product_of_levels)(
 	    q, (const uint8_t *)code.p + EX_CODE_AT_BYTES);
-	cosine = (double)((float)(2 * product - 15 * q->sum) * q->step *
-			  ex_code_float_at(code, EX_CODE_AT_SCALE));
+	cosine = (2.0 * product - 255.0 * q->sum) * (double)q->step *
+		 (double)ex_code_float_at(code, EX_CODE_AT_SCALE);
 	error = (double)(q->width * ex_code_float_at(code, EX_CODE_AT_ERROR));
 	error *= fabs(cosine) < 1 ? sqrt(1 - cosine * cosine) : 0;
 	error += (double)q->noise;
@@ -256,17 +249,17 @@ ex_code_block_put(
 	struct block *b = block;
 
 	b->norms[row] = NAN;
-	if (!has_form(q, code, EX_CODE_AT_BYTES + q->n / 2))
+	if (!has_form(q, code, EX_CODE_AT_BYTES + q->n))
 		return;
 	b->norms[row] = ex_code_float_at(code, EX_CODE_AT_NORM);
 	b->scales[row] = ex_code_float_at(code, EX_CODE_AT_SIGN_SCALE);
 	for (size_t g = 0; g < q->n / 8; g++) {
-		uint32_t four, signs;
+		uint64_t eight;
 
-		memcpy(&four, code.p + EX_CODE_AT_BYTES + 4 * g, sizeof four);
-		signs = le32toh(four) >> 3 & 0x11111111u;
-		b->signs[g][row] =
-		    (uint8_t)(signs | signs >> 7 | signs >> 14 | signs >> 21);
+		memcpy(&eight, code.p + EX_CODE_AT_BYTES + 8 * g, sizeof eight);
+		/* The multiplication gathers the bits in the top byte. */
+		eight = le64toh(eight) >> 7 & 0x0101010101010101u;
+		b->signs[g][row] = (uint8_t)(eight * 0x0102040810204080u >> 56);
 	}
 }
 

@@ -66,7 +66,7 @@ ALTER TABLE item ALTER v TYPE halfvec(3);
 CREATE VIEW nearest AS SELECT id FROM item ORDER BY h <=> '[1,2,3]'::halfvec(3) LIMIT 1;
 CREATE SCHEMA other;
 ALTER EXTENSION vector SET SCHEMA other;
-SELECT format_type(atttypid, atttypmod), atttypmod FROM pg_attribute WHERE attrelid = 'item'::regclass AND attnum > 3;
+SELECT format_type(atttypid, atttypmod), atttypmod FROM pg_attribute WHERE attrelid = 'item'::regclass AND attnum > 3 ORDER BY attnum;
 TABLE nearest;
 ALTER EXTENSION vector SET SCHEMA public;
 

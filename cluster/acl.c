@@ -36,7 +36,7 @@ cl_privilege_name(uint32_t privilege)
 {
 	static const char *const names[] = {"INSERT", "SELECT", "UPDATE",
 	    "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER", "EXECUTE", "USAGE",
-	    "CREATE", "TEMPORARY", "CONNECT"};
+	    "CREATE", "TEMPORARY", "CONNECT", [14] = "MAINTAIN"};
 
 	ASSERT(privilege & CL_PRIVILEGES);
 	return names[__builtin_ctz(privilege)];
@@ -201,6 +201,17 @@ cl_acl_replace_role(
 		cl_acl_add(a, &out, g);
 	}
 	*acl = out;
+}
+
+void
+cl_grant_show_maintain(struct cl_grant *g, bool shown)
+{
+	const uint32_t others = cl_acl_privileges(CL_ACL_RELATION);
+
+	if (g->grantee != g->grantor || (g->rights & others) != others ||
+	    CL_OPTIONS_OF(g->rights) & CL_MAINTAIN)
+		return;
+	g->rights = shown ? g->rights | CL_MAINTAIN : g->rights & ~CL_MAINTAIN;
 }
 
 /* ---- rights ---- */

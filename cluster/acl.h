@@ -22,7 +22,10 @@
 #define CL_CREATE            (1u << 9)
 #define CL_TEMPORARY         (1u << 10)
 #define CL_CONNECT           (1u << 11)
-#define CL_PRIVILEGES        0xfffu
+/* From CL_FEATURE_POSTGRES_17 on. The owner of a relation always has it, so
+ * neither cl_acl_privileges nor a default ACL includes it. */
+#define CL_MAINTAIN   (1u << 14)
+#define CL_PRIVILEGES 0x4fffu
 /* A set of *rights* has privileges in its low half, and grant options above. */
 #define CL_GRANT_OPTION(privileges) ((uint32_t)(privileges) << 16)
 #define CL_OPTIONS_OF(rights)       ((uint32_t)(rights) >> 16)
@@ -56,6 +59,14 @@ struct cl_acl {
 uint32_t cl_acl_privileges(enum cl_acl_kind kind);
 /* The keyword of one privilege: "SELECT". */
 const char *cl_privilege_name(uint32_t privilege);
+
+/* The privilege after this one; 0 after the last. */
+static inline uint32_t
+cl_next_privilege(uint32_t privilege)
+{
+	return privilege == CL_CONNECT ? CL_MAINTAIN
+				       : privilege << 1 & CL_PRIVILEGES;
+}
 
 /* ---- the stored form ---- */
 
@@ -91,6 +102,10 @@ bool cl_acl_equal(const struct cl_acl *x, const struct cl_acl *y);
 /* Replaces a role as grantee and as grantor, and merges equal entries. */
 void cl_acl_replace_role(
     struct arena *a, struct cl_acl *acl, uint32_t from, uint32_t to);
+
+/* PostgreSQL 17 lists MAINTAIN among the owner's privileges. This adds or
+ * removes it in an entry of a role for itself that has all other privileges. */
+void cl_grant_show_maintain(struct cl_grant *g, bool shown);
 
 /* An ACL with what is needed to interpret it. */
 struct cl_acl_context {

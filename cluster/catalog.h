@@ -110,6 +110,7 @@ struct cl_cluster {
 	uint32_t min_groups; /* of a ranged placement; 0: one */
 	/* A node that has been down this long is declared dead. 0: never. */
 	uint32_t repair_after_s;
+	bool postgres_17; /* the version that clients see by default; else 15 */
 	bool maintenance; /* no node is declared dead */
 	bool ordered;     /* new tables are ordered unless they need hashing */
 	uint32_t local_index_nodes; /* plus 1; 0: the default (entry_table.h) */
@@ -149,11 +150,16 @@ cl_member_stays(const struct cl_member *m)
 /* The `options` and `settings` below are lists of "name=value" entries, each
  * followed by a zero byte (cluster/options.h). */
 
+/* The numbers are on disk. */
+enum cl_inherit { CL_INHERIT_AS_MEMBER, CL_INHERIT_ALWAYS, CL_INHERIT_NEVER };
+
 /* A role's direct membership in another role. */
 struct cl_membership {
 	uint32_t role;
 	uint32_t grantor; /* may have been dropped */
 	bool admin;       /* WITH ADMIN OPTION */
+	bool no_set;      /* WITH SET FALSE */
+	enum cl_inherit inherit;
 };
 
 #define CL_MEMBERSHIPS_MAX 10000u /* direct ones of one role */
@@ -173,7 +179,7 @@ struct cl_role {
 	bool expires;              /* it has a VALID UNTIL */
 	int64_t valid_until;       /* a timestamptz value */
 	uint32_t n_member_of;
-	const struct cl_membership *member_of; /* by role */
+	const struct cl_membership *member_of; /* by role, then grantor */
 	struct str default_acl; /* ALTER DEFAULT PRIVILEGES; cluster/acl.h */
 	struct str kept_names;  /* each after its length; expr/new_names.h */
 };

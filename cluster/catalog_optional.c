@@ -207,6 +207,7 @@ static const struct field fields[] = {
     /* From here on, level 10. */
     [164] = {CL_INDEX, FLAG, IN_OBJECT(u.index.all_classes), 0},
     [165] = {CL_ROLE, TEXT, IN_OBJECT(u.role.kept_names), 0},
+    [184] = {CL_CLUSTER, FLAG, IN_OBJECT(u.cluster.postgres_17), 0},
     [166] = {CL_CLUSTER, FLAG, IN_OBJECT(u.cluster.ordered), 0},
     [167] = {CL_TABLE, FLAG, IN_OBJECT(u.table.ordered), 0},
     [168] = {CL_INDEX, FLAG, IN_OBJECT(u.index.ordered), 0},
@@ -320,9 +321,22 @@ level_of_tag(size_t tag)
 	return level;
 }
 
+/* Earlier releases know one grant of each role, and only its ADMIN OPTION. */
+static bool
+has_newer_memberships(const struct cl_role *r)
+{
+	for (uint32_t i = 0; i < r->n_member_of; i++)
+		if (r->member_of[i].no_set || r->member_of[i].inherit ||
+		    (i && r->member_of[i].role == r->member_of[i - 1].role))
+			return true;
+	return false;
+}
+
 uint32_t
 cl_optional_level(const struct cl_object *o)
 {
+	if (o->kind == CL_ROLE && has_newer_memberships(&o->u.role))
+		return CL_FEATURE_POSTGRES_17;
 	for (size_t tag = N_TAGS - 1; tag; tag--) {
 		struct holders h;
 
@@ -343,7 +357,9 @@ put_memberships(struct buf *b, const struct cl_membership *list, uint32_t n)
 	for (uint32_t i = 0; i < n; i++) {
 		buf_varint(b, list[i].role);
 		buf_varint(b, list[i].grantor);
-		buf_varint(b, list[i].admin);
+		buf_varint(b, (unsigned)list[i].admin |
+				  (unsigned)list[i].no_set << 1 |
+				  list[i].inherit << 2);
 	}
 }
 
@@ -355,10 +371,18 @@ read_memberships(struct reader *r, uint32_t *n)
 	*n = read_count(r, CL_MEMBERSHIPS_MAX, 3);
 	list = NEW_N(r->arena, struct cl_membership, *n);
 	for (uint32_t i = 0; i < *n; i++) {
+		uint32_t flags;
+
 		list[i].role = read_u32(r);
 		list[i].grantor = read_u32(r);
-		list[i].admin = read_flags(r, 1);
-		if (list[i].role <= (i ? list[i - 1].role : 0))
+		flags = read_flags(r, 15);
+		list[i].admin = flags & 1;
+		list[i].no_set = flags & 2;
+		list[i].inherit = (enum cl_inherit)(flags >> 2);
+		if (!list[i].role || list[i].inherit > CL_INHERIT_NEVER ||
+		    (i && (list[i].role == list[i - 1].role
+				  ? list[i].grantor <= list[i - 1].grantor
+				  : list[i].role < list[i - 1].role)))
 			r->c.bad = true;
 	}
 	return list;

@@ -113,6 +113,10 @@
 /* Nodes compare their system clocks, and give gateways the expiry time. */
 #define CL_FEATURE_TIME_SYNC 10u
 
+/* Stored SQL in the grammar of PostgreSQL 17, and the functions of SQL/JSON. */
+#define CL_FEATURE_GRAMMAR_17 10u
+/* MAINTAIN, the options of memberships, and the version that clients see. */
+#define CL_FEATURE_POSTGRES_17 10u
 /* Nodes report their sickness, and forward requests around a broken link. */
 #define CL_FEATURE_SICKNESS 10u
 /* Nodes store and announce generations, which expose copies of directories. */

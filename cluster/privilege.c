@@ -114,6 +114,9 @@ predefined_rights(const struct cl_securable *s, uint32_t role)
 		return 0;
 	if (cl_acl_applies(&s->context, role, CL_ROLE_READ_ALL_DATA))
 		rights |= schema ? CL_USAGE : CL_SELECT;
+	if (s->kind == CL_ACL_RELATION &&
+	    cl_acl_applies(&s->context, role, CL_ROLE_MAINTAIN))
+		rights |= CL_MAINTAIN;
 	if (cl_acl_applies(&s->context, role, CL_ROLE_WRITE_ALL_DATA))
 		rights |= schema ? CL_USAGE : CL_INSERT | CL_UPDATE | CL_DELETE;
 	return rights;

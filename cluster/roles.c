@@ -8,9 +8,9 @@
 /* ---- predefined roles ---- */
 
 static const struct cl_membership of_monitor[] = {
-    {CL_ROLE_READ_ALL_SETTINGS, CL_ROLE_POSTGRES, false},
-    {CL_ROLE_READ_ALL_STATS, CL_ROLE_POSTGRES, false},
-    {CL_ROLE_STAT_SCAN_TABLES, CL_ROLE_POSTGRES, false},
+    {.role = CL_ROLE_READ_ALL_SETTINGS, .grantor = CL_ROLE_POSTGRES},
+    {.role = CL_ROLE_READ_ALL_STATS, .grantor = CL_ROLE_POSTGRES},
+    {.role = CL_ROLE_STAT_SCAN_TABLES, .grantor = CL_ROLE_POSTGRES},
 };
 
 #define PREDEFINED(oid, text, n, list)                                         \
@@ -37,6 +37,8 @@ static const struct cl_object predefined[] = {
 	CL_ROLE_EXECUTE_SERVER_PROGRAM, "pg_execute_server_program", 0, NULL),
     PREDEFINED(CL_ROLE_SIGNAL_BACKEND, "pg_signal_backend", 0, NULL),
     PREDEFINED(CL_ROLE_CHECKPOINT, "pg_checkpoint", 0, NULL),
+    PREDEFINED(CL_ROLE_MAINTAIN, "pg_maintain", 0, NULL),
+    PREDEFINED(CL_ROLE_USE_RESERVED, "pg_use_reserved_connections", 0, NULL),
 };
 
 #define N_PREDEFINED (sizeof predefined / sizeof *predefined)
@@ -98,10 +100,40 @@ cl_role_membership(const struct cl_role *member, uint32_t role)
 	return NULL;
 }
 
+bool
+cl_role_holds_admin(const struct cl_role *member, uint32_t role)
+{
+	for (uint32_t i = 0; i < member->n_member_of; i++)
+		if (member->member_of[i].role == role &&
+		    member->member_of[i].admin)
+			return true;
+	return false;
+}
+
+uint32_t
+cl_membership_grantor(const struct cl_catalog *c, const struct cl_role *member,
+    const struct cl_membership *m)
+{
+	const struct cl_role *grantor = cl_catalog_role(c, m->grantor);
+
+	return grantor && cl_role_holds_admin(grantor, m->role) &&
+		       !(m->admin && grantor->id == member->id)
+		   ? m->grantor
+		   : CL_ROLE_POSTGRES;
+}
+
+static bool
+links(const struct cl_role *member, const struct cl_membership *m,
+    enum cl_role_links by)
+{
+	return by == CL_INHERITED_ROLES ? cl_membership_inherits(member, m)
+					: by == CL_ALL_ROLES || !m->no_set;
+}
+
 /* A breadth-first search. */
 const uint32_t *
 cl_role_closure(struct arena *a, const struct cl_catalog *c, uint32_t member,
-    bool inherited, uint32_t *n)
+    enum cl_role_links by, uint32_t *n)
 {
 	struct map *seen = map_new(a);
 	uint32_t cap = 0, *found = arena_more(a, NULL, 0, &cap, sizeof *found);
@@ -114,12 +146,11 @@ cl_role_closure(struct arena *a, const struct cl_catalog *c, uint32_t member,
 	for (uint32_t next = 0; next < *n; next++) {
 		const struct cl_role *r = cl_catalog_role(c, found[next]);
 
-		if (!r || (inherited && r->noinherit))
-			continue;
-		for (uint32_t i = 0; i < r->n_member_of; i++) {
+		for (uint32_t i = 0; r && i < r->n_member_of; i++) {
 			uint32_t id = r->member_of[i].role;
 
-			if (map_get(seen, MAP_KEY(&id)) ||
+			if (!links(r, &r->member_of[i], by) ||
+			    map_get(seen, MAP_KEY(&id)) ||
 			    !cl_catalog_role(c, id))
 				continue;
 			map_put(seen, MAP_KEY(&id), seen);
@@ -131,8 +162,8 @@ cl_role_closure(struct arena *a, const struct cl_catalog *c, uint32_t member,
 }
 
 static bool
-reaches(
-    const struct cl_catalog *c, uint32_t member, uint32_t role, bool inherited)
+reaches(const struct cl_catalog *c, uint32_t member, uint32_t role,
+    enum cl_role_links by)
 {
 	const struct cl_role *r = cl_catalog_role(c, member);
 	const uint32_t *all;
@@ -142,10 +173,10 @@ reaches(
 
 	if (!r || member == role)
 		return r;
-	if (!r->n_member_of || (inherited && r->noinherit))
+	if (!r->n_member_of)
 		return false;
 	a = arena_new(NULL, "role membership");
-	all = cl_role_closure(a, c, member, inherited, &n);
+	all = cl_role_closure(a, c, member, by, &n);
 	for (uint32_t i = 0; i < n && !found; i++)
 		found = all[i] == role;
 	arena_free(a);
@@ -165,20 +196,20 @@ cl_role_has_privileges_of(
     const struct cl_catalog *c, uint32_t member, uint32_t role)
 {
 	return cl_role_is_superuser(c, member) ||
-	       reaches(c, member, role, true);
+	       reaches(c, member, role, CL_INHERITED_ROLES);
 }
 
 bool
 cl_role_reaches(const struct cl_catalog *c, uint32_t member, uint32_t role)
 {
-	return reaches(c, member, role, false);
+	return reaches(c, member, role, CL_ALL_ROLES);
 }
 
 bool
 cl_role_is_member(const struct cl_catalog *c, uint32_t member, uint32_t role)
 {
 	return cl_role_is_superuser(c, member) ||
-	       reaches(c, member, role, false);
+	       reaches(c, member, role, CL_ALL_ROLES);
 }
 
 /* Returns the owner of the database if `role` is pg_database_owner, else NULL.
@@ -201,7 +232,7 @@ cl_role_has_privileges_in(const struct cl_catalog *c, uint32_t database,
 
 	return cl_role_has_privileges_of(c, member, role) ||
 	       (owner && !owner->noinherit &&
-		   reaches(c, member, owner->id, true));
+		   reaches(c, member, owner->id, CL_INHERITED_ROLES));
 }
 
 bool
@@ -211,7 +242,18 @@ cl_role_is_member_in(const struct cl_catalog *c, uint32_t database,
 	const struct cl_role *owner = implicit_member(c, database, role);
 
 	return cl_role_is_member(c, member, role) ||
-	       (owner && reaches(c, member, owner->id, false));
+	       (owner && reaches(c, member, owner->id, CL_ALL_ROLES));
+}
+
+bool
+cl_role_may_become(const struct cl_catalog *c, uint32_t database,
+    uint32_t member, uint32_t role)
+{
+	const struct cl_role *owner = implicit_member(c, database, role);
+
+	return cl_role_is_superuser(c, member) ||
+	       reaches(c, member, role, CL_SETTABLE_ROLES) ||
+	       (owner && reaches(c, member, owner->id, CL_SETTABLE_ROLES));
 }
 
 bool
@@ -225,13 +267,11 @@ cl_role_is_admin(const struct cl_catalog *c, uint32_t member, uint32_t role)
 	if (cl_role_is_superuser(c, member))
 		return true;
 	a = arena_new(NULL, "role membership");
-	all = cl_role_closure(a, c, member, false, &n);
+	all = cl_role_closure(a, c, member, CL_ALL_ROLES, &n);
 	for (uint32_t i = 0; i < n && !found; i++) {
 		const struct cl_role *r = cl_catalog_role(c, all[i]);
-		const struct cl_membership *m =
-		    r ? cl_role_membership(r, role) : NULL;
 
-		found = m && m->admin;
+		found = r && cl_role_holds_admin(r, role);
 	}
 	arena_free(a);
 	return found;

@@ -147,6 +147,7 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	out->advertise = *more ? more : socket;
 	out->alias = conf_text(c, "alias");
 	out->init = out->init_if_empty = true;
+	out->postgres_version = (uint32_t)conf_int(c, "postgres_version");
 	out->slots = (uint32_t)conf_int(c, "slots");
 	out->shard_bytes = (uint64_t)conf_int(c, "storage.shard_size");
 	out->shuffle_shards = conf_bool(c, "storage.shuffle_shards");

@@ -99,7 +99,8 @@ struct sql_inserter {
 	struct sql_change change;
 	struct sql_batch batch;
 	uint32_t n;
-	uint32_t *at; /* where each value goes */
+	uint32_t *at;                 /* where each value goes */
+	struct expr **given_defaults; /* by value; NULL: none */
 	struct arena *scratch;
 	struct val *row;
 	struct expr *where; /* may be NULL */
@@ -118,8 +119,11 @@ inserter_defaults(struct sql_inserter *in, const struct sql_env *env)
 		if (sql_column_visible(&t->columns[i]))
 			TRY(sql_bind_default(
 			    &b, t, i, &in->change.defaults[i]));
-	for (uint32_t i = 0; i < in->n; i++)
+	in->given_defaults = NEW_N(in->arena, struct expr *, in->n + 1);
+	for (uint32_t i = 0; i < in->n; i++) {
+		in->given_defaults[i] = in->change.defaults[in->at[i]];
 		in->change.defaults[in->at[i]] = NULL;
+	}
 	return NULL;
 }
 
@@ -236,6 +240,20 @@ flush_rows(struct sql_inserter *in)
 		return sql_batch_flush(&in->batch);
 	TRY(sql_batch_begin(&in->batch));
 	return sql_fire_after_statement(in->batch.on_insert);
+}
+
+struct err *
+sql_insert_default(
+    struct sql_inserter *in, struct arena *a, uint32_t i, struct val *out)
+{
+	struct ex_ctx ctx = sql_ctx(in->exec, a, NULL, 0);
+
+	if (in->given_defaults[i])
+		return ex_eval(&ctx, in->given_defaults[i], out);
+	return err_detail(ERR(a, ERRCODE_BAD_COPY_FILE_FORMAT,
+			      "unexpected default marker in COPY data"),
+	    "Column \"%.*s\" has no default value.",
+	    STR_FMT(in->change.table->columns[in->at[i]].name));
 }
 
 struct err *

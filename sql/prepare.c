@@ -6,7 +6,6 @@
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/prediction.h"
 #include "sql/explain/explain.h"
-#include "sql/parse/newer_syntax.h"
 #include "sql/plan/point.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/xmin_order.h"
@@ -61,7 +60,7 @@ explain_options(struct arena *a, const struct sql_options *o, bool unbound,
 {
 	static const char *const known[] = {"analyze", "verbose", "costs",
 	    "buffers", "settings", "generic_plan", "timing", "summary", "wal",
-	    NULL};
+	    "memory", NULL};
 
 	p->costs = true;
 	for (uint32_t i = 0; i < o->n; i++) {
@@ -73,9 +72,11 @@ explain_options(struct arena *a, const struct sql_options *o, bool unbound,
 			TRY(explain_format(a, x));
 			continue;
 		}
+		if (strcmp(x->name, "serialize") == 0)
+			return sql_unsupported_at(a, x->position,
+			    "measurements of EXPLAIN (SERIALIZE)");
 		while (known[k] && strcmp(known[k], x->name) != 0)
 			k++;
-		TRY(sql_newer_option(a, "EXPLAIN", x->name));
 		if (!known[k])
 			return err_at(
 			    ERR(a, ERRCODE_SYNTAX_ERROR,

@@ -34,6 +34,7 @@ struct sql_env {
 	uint32_t role;         /* whose privileges count; 0: a superuser's */
 	bool refuses_policies; /* row_security is off */
 	bool in_cascade;       /* FORCE ROW LEVEL SECURITY has no effect */
+	bool postgres_17; /* the version that the session sees; otherwise 15 */
 	/* Set while SQL of the catalog is bound (bind/stored.h), else NULL. */
 	struct sql_stored_names *stored;
 	/* The virtual table of that name, if need be made in `a`; NULL: none.
@@ -271,6 +272,10 @@ struct err *sql_insert_begin(struct arena *a, const struct sql_env *env,
  * row. */
 struct err *sql_insert_where(
     struct sql_inserter *in, const struct sql_expr *where);
+/* Computes the default of the column of value i, in `a`; 22P04 if it has none.
+ */
+struct err *sql_insert_default(
+    struct sql_inserter *in, struct arena *a, uint32_t i, struct val *out);
 struct err *sql_insert_row(struct sql_inserter *in, const struct val *vals);
 struct err *sql_insert_end(struct sql_inserter *in, uint64_t *rows);
 

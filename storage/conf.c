@@ -217,6 +217,7 @@ st_conf_defaults(struct st_conf *c)
 	    .join = "",
 	    .cluster_id = "",
 	    .witness_databases = "",
+	    .postgres_version = 15,
 	    .slots = 256,
 	    .sharding = "hash",
 	    .replication = 1,
@@ -337,6 +338,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->log_retention = (uint64_t)conf_int(c, "storage.log_retention");
 	out->resync_rate = (uint64_t)conf_int(c, "storage.resync_rate");
 	out->move_rate = (uint64_t)conf_int(c, "storage.move_rate");
+	out->postgres_version = (uint32_t)conf_int(c, "postgres_version");
 	out->min_groups = (uint32_t)conf_int(c, "min_groups");
 	out->sharding = conf_text(c, "sharding");
 	out->shard_bytes = (uint64_t)conf_int(c, "storage.shard_size");

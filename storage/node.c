@@ -187,6 +187,9 @@ check_conf(struct arena *a, const struct st_node *n)
 	    strcmp(c->sharding, "hash") != 0)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "sharding must be \"range\" or \"hash\"");
+	if (c->postgres_version != 15 && c->postgres_version != 17)
+		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		    "postgres_version must be 15 or 17");
 	if (!c->replication || c->replication > CL_COPIES_MAX)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "replication must be between 1 and %d", CL_COPIES_MAX);

@@ -18,6 +18,7 @@ struct wire_copy_opts {
 	char quote;  /* CSV */
 	char escape; /* CSV */
 	struct str null;
+	struct str default_marker; /* on input; p is NULL if there is none */
 	bool header;
 	bool header_match;
 	/* By column position, CSV only; NULL = none. */
@@ -32,6 +33,7 @@ void wire_copy_defaults(struct wire_copy_opts *o, bool csv);
 struct wire_copy_field {
 	bool null;
 	struct str bytes;
+	bool is_default; /* it is the default marker */
 };
 
 struct wire_copy_in;

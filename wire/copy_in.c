@@ -292,7 +292,15 @@ add_field(struct fields *f, bool null, struct str bytes)
 		    f->a, f->v, f->cap * sizeof *f->v, cap * sizeof *f->v);
 		f->cap = cap;
 	}
-	f->v[f->n++] = (struct wire_copy_field){null, bytes};
+	f->v[f->n++] = (struct wire_copy_field){.null = null, .bytes = bytes};
+}
+
+/* `raw` is the last field as it was written. */
+static void
+note_default(const struct wire_copy_opts *o, struct fields *f, struct str raw)
+{
+	f->v[f->n - 1].is_default =
+	    o->default_marker.p && str_eq(raw, o->default_marker);
 }
 
 /* One escape after its backslash at s.p[*i]; *i moves to its last character. */
@@ -363,6 +371,7 @@ text_fields(const struct wire_copy_opts *o, struct str line, struct fields *f)
 
 		if (plain_field(line, start, o->delimiter, '\\', &raw)) {
 			add_field(f, str_eq(raw, o->null), raw);
+			note_default(o, f, raw);
 			start += raw.len + 1;
 			if (start > line.len)
 				return;
@@ -383,6 +392,7 @@ text_fields(const struct wire_copy_opts *o, struct str line, struct fields *f)
 		}
 		raw = str_of(line.p + start, i - start);
 		add_field(f, str_eq(raw, o->null), buf_view(&b));
+		note_default(o, f, raw);
 		if (i >= line.len)
 			return;
 		start = i + 1;
@@ -440,6 +450,8 @@ csv_fields(const struct wire_copy_opts *o, uint32_t n_columns, struct str line,
 		bool null = str_eq(v, o->null) && quoted == forced;
 
 		add_field(f, null, v);
+		if (!quoted)
+			note_default(o, f, v);
 		if (i >= line.len)
 			return;
 		i++;

@@ -2,7 +2,8 @@
 #include "cluster/roles.h"
 #include "cluster/t/vec.h"
 
-static const struct cl_membership two[] = {{7, 10, false}, {9, 11, true}};
+static const struct cl_membership two[] = {
+    {.role = 7, .grantor = 10}, {.role = 9, .grantor = 11, .admin = true}};
 static const struct cl_column column[] = {
     {.id = 1, .name = STR("a"), .type = 23, .typmod = -1, .acl = STR("C")}};
 
@@ -82,13 +83,36 @@ fields_have_golden_encodings_and_need_level_4(void)
 }
 
 static void
+options_of_version_17_need_level_10(void)
+{
+	static const struct cl_membership grants[] = {
+	    {.role = 7, .grantor = 10, .no_set = true},
+	    {.role = 7, .grantor = 11, .inherit = CL_INHERIT_NEVER}};
+	const struct cl_object role = {.kind = CL_ROLE,
+	    .u.role = {
+		.name = STR("r"), .n_member_of = 2, .member_of = grants}};
+	const char *hex = "81 0172 00 00  3200 02 070a02 070b08  00";
+	struct arena *a = vec_arena();
+	struct cl_object back;
+	struct buf b;
+
+	buf_init(&b, a);
+	cl_object_encode(&b, &role);
+	GOLDEN(&b, hex);
+	MUST(!cl_object_decode(a, CL_ROLE, 1, vec_unhex(hex), &back));
+	CHECK(back.u.role.member_of[0].no_set);
+	CHECK(back.u.role.member_of[1].inherit == CL_INHERIT_NEVER);
+	CHECK(cl_object_level(&back) == CL_FEATURE_POSTGRES_17);
+}
+
+static void
 malformed_memberships_are_refused(void)
 {
 	/* None, out of order, repeated, an unknown flag, too few. */
 	static const char *const bad[] = {"81 0172 00 00 3200 00 00",
 	    "81 0172 00 00 3200 02 090a00 070a00 00",
 	    "81 0172 00 00 3200 02 070a00 070a00 00",
-	    "81 0172 00 00 3200 01 070a02 00",
+	    "81 0172 00 00 3200 01 070a10 00",
 	    "81 0172 00 00 3200 7f 070a00 00"};
 	struct cl_object o;
 
@@ -144,5 +168,7 @@ membership_is_transitive(void)
 CU_MAIN("roles",
     {"fields_have_golden_encodings_and_need_level_4",
 	fields_have_golden_encodings_and_need_level_4},
+    {"options_of_version_17_need_level_10",
+	options_of_version_17_need_level_10},
     {"malformed_memberships_are_refused", malformed_memberships_are_refused},
     {"membership_is_transitive", membership_is_transitive})

@@ -27,6 +27,8 @@ not_array(const struct filling *x, int dim)
 	    ERRCODE_INVALID_TEXT_REPRESENTATION, "expected JSON array");
 	struct buf b;
 
+	if (!x->element.name)
+		return err;
 	if (!dim)
 		return err_hint(
 		    err, "See the value of key \"%s\".", x->element.name);
@@ -142,6 +144,18 @@ populate(const struct ex_ctx *ctx, const struct ex_user_type *t,
 	return ex_record_make(a, v->type, &t->shape, fields, t->shape.n, v);
 }
 
+struct err *
+ex_json_container(const struct ex_ctx *ctx, const struct ex_field *f,
+    struct str json, struct val *v)
+{
+	struct ex_user_type record;
+
+	if (ex_type_elem(f->type))
+		return array_value(ctx, f, json, v);
+	TRY(describe(ctx, *v, NULL, &record));
+	return populate(ctx, &record, json, v);
+}
+
 /* Converts a JSON value. On entry *v is the field's old value. */
 static struct err *
 field_value(const struct ex_ctx *ctx, const struct ex_field *f, struct str json,
@@ -149,18 +163,14 @@ field_value(const struct ex_ctx *ctx, const struct ex_field *f, struct str json,
 {
 	const struct ex_type *type = ex_type(f->type);
 	enum json_kind kind = json_kind(json);
-	struct ex_user_type record;
 
 	if (kind == JSON_NULL) {
 		*v = val_null(f->type);
 		return NULL;
 	}
-	if (kind != JSON_STRING && ex_type_elem(f->type))
-		return array_value(ctx, f, json, v);
-	if (kind != JSON_STRING && ex_type_is_record(f->type)) {
-		TRY(describe(ctx, *v, NULL, &record));
-		return populate(ctx, &record, json, v);
-	}
+	if (kind != JSON_STRING &&
+	    (ex_type_elem(f->type) || ex_type_is_record(f->type)))
+		return ex_json_container(ctx, f, json, v);
 	if (kind == JSON_STRING && f->type != EX_JSON && f->type != EX_JSONB)
 		TRY(ex_json_unquote(ctx->arena, json, &json));
 	TRY(ex_in(ctx->arena, ctx->env ? ctx->env : &ex_env_default, f->type,

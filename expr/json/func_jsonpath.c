@@ -82,9 +82,9 @@ static const struct ex_type type = {
     .row_dec = path_row_dec,
 };
 
-/* Parses a constant path once for its call site, and any other each time. */
-static struct err *
-path_of(const struct ex_ctx *ctx, struct str text, const struct jp_path **out)
+struct err *
+ex_jsonpath_of_call(
+    const struct ex_ctx *ctx, struct str text, const struct jp_path **out)
 {
 	struct arena *a = ctx->arena;
 	struct jp_path parsed, *path;
@@ -113,7 +113,7 @@ run(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 	q->variables = n > 2 ? args[2].u.s : STR("{}");
 	q->silent = n < 4 || args[3].u.b;
 	q->uses_zone = ctx->call->u.func->volatility == EX_STABLE;
-	TRY(path_of(ctx, args[1].u.s, &q->path));
+	TRY(ex_jsonpath_of_call(ctx, args[1].u.s, &q->path));
 	return ex_jsonpath_run(ctx, q);
 }
 

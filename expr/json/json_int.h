@@ -78,5 +78,9 @@ struct err *ex_json_part(struct arena *a, struct str part, struct val *out);
 /* Sets *out to the JSON text in b, made canonical if out is a jsonb. */
 struct err *ex_json_result(
     const struct ex_ctx *ctx, const struct buf *b, struct val *out);
+/* Converts an array or object to f's array or record type. On entry *v is the
+ * old value, or NULL. f->name is for hints, and may be NULL. */
+struct err *ex_json_container(const struct ex_ctx *ctx,
+    const struct ex_field *f, struct str json, struct val *v);
 
 #endif

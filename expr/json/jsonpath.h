@@ -148,9 +148,16 @@ struct jp_items {
 	uint32_t n, cap;
 };
 
+struct jp_variable {
+	struct str name;
+	struct jp_item item;
+};
+
 struct jp_query {
 	const struct jp_path *path;
-	struct str target, variables; /* jsonb */
+	struct str target, variables;     /* jsonb */
+	const struct jp_variable *passed; /* further variables */
+	uint32_t n_passed;
 	bool silent;    /* errors about the document end the query quietly */
 	bool uses_zone; /* comparisons may use the session's time zone */
 	bool any;       /* the caller asks only whether there is an item */
@@ -158,6 +165,10 @@ struct jp_query {
 	bool failed; /* an error was silenced */
 };
 struct err *ex_jsonpath_run(const struct ex_ctx *ctx, struct jp_query *q);
+/* Parses the second argument of ctx->call: a constant once for its call site,
+ * and any other each time. */
+struct err *ex_jsonpath_of_call(
+    const struct ex_ctx *ctx, struct str text, const struct jp_path **out);
 
 /* Reads text by a template, or in an ISO 8601 form if template.p is NULL. */
 struct err *ex_jsonpath_moment(

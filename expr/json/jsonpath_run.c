@@ -413,6 +413,9 @@ variable(const struct step *s)
 	struct run *r = s->r;
 	struct str v;
 
+	for (uint32_t i = 0; i < r->q->n_passed; i++)
+		if (str_eq(r->q->passed[i].name, s->n->text))
+			return emit(s, r->q->passed[i].item);
 	TRY(ex_json_member(r->arena, r->q->variables, s->n->text, &v));
 	if (v.p)
 		return emit(s, item(v));

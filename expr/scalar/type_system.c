@@ -187,7 +187,7 @@ static struct err *
 aclitem_in(struct arena *a, const struct ex_env *env, struct str text,
     int32_t typmod, struct val *out)
 {
-	static const char modes[] = "arwdDxtXUCTcsA";
+	static const char modes[] = "arwdDxtXUCTcsAm";
 	size_t i;
 
 	(void)env;
@@ -200,8 +200,9 @@ aclitem_in(struct arena *a, const struct ex_env *env, struct str text,
 		    "missing \"=\" sign");
 	for (i++; i < text.len && text.p[i] != '/'; i++)
 		if (text.p[i] != '*' && !strchr(modes, text.p[i]))
+			/* The message is that of PostgreSQL 15, without m. */
 			return ERR(a, ERRCODE_INVALID_TEXT_REPRESENTATION,
-			    "invalid mode character: must be one of \"%s\"",
+			    "invalid mode character: must be one of \"%.14s\"",
 			    modes);
 	if (i + 1 >= text.len)
 		return ERR(a, ERRCODE_INVALID_TEXT_REPRESENTATION,

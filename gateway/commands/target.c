@@ -2,6 +2,7 @@
 
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
+#include "cluster/privilege.h"
 #include "cluster/roles.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/depend.h"
@@ -188,6 +189,33 @@ gw_target_owns(const struct gw_portal *p, const struct cl_object *o)
 		   gw_owns(s, o->u.schema.database, CL_ROLE_DATABASE_OWNER));
 }
 
+bool
+gw_has_maintain(const struct gw_portal *p, const struct cl_table *t)
+{
+	return cl_may(
+	    p->env.catalog, p->env.role, CL_TABLE, t->id, CL_MAINTAIN);
+}
+
+struct err *
+gw_target_must_maintain(struct gw_portal *p, const struct gw_target *t)
+{
+	const struct cl_object *o = t->object;
+	const struct cl_table *table =
+	    o->kind == CL_TABLE ? &o->u.table
+	    : o->kind == CL_INDEX
+		? cl_catalog_table(p->env.catalog, o->u.index.table)
+		: NULL;
+	struct err *e;
+
+	if (table && gw_has_maintain(p, table))
+		return NULL;
+	e = gw_target_must_own(p, t);
+	if (e && p->env.postgres_17)
+		e->message = arena_printf(p->arena, "permission denied for %s",
+		    e->message + strlen("must be owner of "));
+	return e;
+}
+
 struct err *
 gw_target_must_own(struct gw_portal *p, const struct gw_target *t)
 {
@@ -216,11 +244,12 @@ gw_new_owner(
 	TRY(gw_target_named(
 	    p, SQL_OBJ_ROLE, &(struct sql_name){.name = name}, &t));
 	*role = t.object->id;
-	if (cl_role_is_member_in(
+	if (cl_role_may_become(
 		p->env.catalog, p->env.database, p->env.role, *role))
 		return NULL;
 	return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
-	    "must be member of role \"%s\"", name);
+	    "must be %s \"%s\"",
+	    p->env.postgres_17 ? "able to SET ROLE" : "member of role", name);
 }
 
 struct err *

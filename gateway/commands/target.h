@@ -59,4 +59,9 @@ gw_command gw_util_alter_relation;
 /* RENAME TO; passes on the kinds that have a command of their own. */
 gw_command gw_util_rename_object;
 
+bool gw_has_maintain(const struct gw_portal *p, const struct cl_table *t);
+/* As gw_target_must_own, but MAINTAIN on the table is enough. */
+struct err *gw_target_must_maintain(
+    struct gw_portal *p, const struct gw_target *t);
+
 #endif

@@ -23,6 +23,7 @@
 #include "gateway/commands/routine/trigger.h"
 #include "gateway/commands/table/statistics.h"
 #include "sql/bind/system.h"
+#include "sql/parse/parse.h"
 
 void
 gw_util_notice(struct gw_portal *p, const char *sqlstate, const char *fmt, ...)
@@ -140,6 +141,12 @@ gw_utility(struct gw_session *s, struct gw_portal *p)
 	if (kind == SQL_STMT_UNSUPPORTED)
 		return err_copy(p->arena, p->st->stmt->u.unsupported.error);
 	ASSERT(kind < sizeof handlers / sizeof *handlers && handlers[kind].run);
+	if (handlers[kind].writes &&
+	    !gw_has_level(&p->stmt, CL_FEATURE_GRAMMAR_17) &&
+	    sql_has_newer_syntax(p->st->stmt))
+		return gw_need_level(p->stmt.worker, p->arena,
+		    CL_FEATURE_GRAMMAR_17,
+		    "a definition in the syntax of PostgreSQL 17");
 	TRY(gw_restricted_check(p));
 	TRY(gw_deferred_allow(s, p));
 	if (gw_is_trigger_command(p->st->stmt))

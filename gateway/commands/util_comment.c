@@ -1,4 +1,5 @@
 /* COMMENT ON. */
+#include "gateway/commands/access/role_commands.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/checks.h"
 #include "gateway/worker/access.h"
@@ -105,6 +106,9 @@ may_comment_role(struct gw_portal *p, const struct cl_role *role)
 	const struct cl_object *self =
 	    cl_find(p->env.catalog, CL_ROLE, gw_session_info(p->session).role);
 
+	if (p->env.postgres_17)
+		return gw_role_may_manage(p->arena, p->env.catalog,
+		    gw_session_info(p->session).role, role, "comment on");
 	if (gw_session_info(p->session).superuser ||
 	    (!role->superuser && self && self->u.role.createrole))
 		return NULL;

@@ -9,7 +9,6 @@
 #include "gateway/worker/access.h"
 #include "sql/bind/large_object.h"
 #include "sql/bind/system.h"
-#include "sql/parse/newer_syntax.h"
 
 /* ---- CREATE ---- */
 
@@ -39,7 +38,6 @@ check_database_option(struct gw_portal *p, const struct sql_option *o)
 
 	while (i < n && strcmp(database_options[i].name, o->name) != 0)
 		i++;
-	TRY(sql_newer_option(a, "CREATE DATABASE", o->name));
 	if (i == n)
 		return err_at(ERR(a, ERRCODE_SYNTAX_ERROR,
 				  "option \"%s\" not recognized", o->name),

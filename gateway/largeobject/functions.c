@@ -342,7 +342,7 @@ BODY(large_object_acl)
 
 	UNUSED(n);
 	TRY(gw_caller_of(ctx, &call));
-	return gw_acl_array(ctx->arena, call.catalog, &acl, out);
+	return gw_acl_array(ctx->arena, &call.env, &acl, out);
 }
 
 #define FN_LO(...) FN_VOLATILE_IS(EX_RUNS_STATEMENTS, __VA_ARGS__)

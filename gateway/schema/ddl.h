@@ -145,6 +145,7 @@ struct gw_cluster_change {
 	uint32_t replication;
 	enum gw_flag joins; /* nodes join by themselves */
 	enum gw_flag maintenance;
+	enum gw_flag postgres_17;
 	bool sets_repair_after;
 	uint32_t repair_after_s;
 	uint32_t local_index_nodes; /* plus 1; 0: it stays */

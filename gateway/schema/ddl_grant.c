@@ -56,6 +56,25 @@ begin_try(struct granting *x, struct gw_change *ch)
 	return NULL;
 }
 
+/* What the statement grants or revokes on objects of the kind. */
+static uint32_t
+privileges_of(const struct gw_grant *g, enum cl_acl_kind kind)
+{
+	uint32_t known = cl_acl_privileges(kind);
+
+	if (kind == CL_ACL_RELATION && (!g->all || g->postgres_17 || g->revoke))
+		known |= CL_MAINTAIN;
+	return g->all ? known : g->privileges & known;
+}
+
+static void
+show_maintain(struct cl_acl *acl, uint32_t owner, bool shown)
+{
+	for (uint32_t i = 0; i < acl->n; i++)
+		if (acl->items[i].grantee == owner)
+			cl_grant_show_maintain(&acl->items[i], shown);
+}
+
 /* Grants or revokes `by.rights` for every grantee, in the name of by.grantor.
  */
 static struct err *
@@ -65,6 +84,8 @@ apply(const struct granting *x, const struct cl_acl_context *context,
 	const struct gw_grant *g = x->g;
 	struct arena *a = x->ch->own;
 
+	if (g->postgres_17)
+		show_maintain(acl, context->owner, true);
 	if (g->grant_option)
 		by.rights =
 		    CL_GRANT_OPTION(by.rights) | (g->revoke ? 0 : by.rights);
@@ -81,6 +102,7 @@ apply(const struct granting *x, const struct cl_acl_context *context,
 		if (e)
 			return err_copy(x->ch->arena, e);
 	}
+	show_maintain(acl, context->owner, false);
 	return NULL;
 }
 
@@ -105,6 +127,8 @@ check_any_right(const struct granting *x, const struct change *c)
 	uint32_t all =
 	    cl_acl_privileges(c->column.len ? CL_ACL_COLUMN : s->kind);
 
+	if (!c->column.len && s->kind == CL_ACL_RELATION)
+		all |= CL_MAINTAIN;
 	if ((cl_securable_rights(s, x->g->role) |
 		cl_acl_rights(&s->context, &c->held, x->g->role)) &
 	    (all | CL_GRANT_OPTION(all)))
@@ -216,15 +240,14 @@ static struct err *
 privileges_for(
     struct granting *x, const struct cl_securable *s, uint32_t *privileges)
 {
-	uint32_t known = cl_acl_privileges(s->kind);
 	struct arena *a = x->ch->arena;
 
-	*privileges = x->g->all ? known : x->g->privileges & known;
+	*privileges = privileges_of(x->g, s->kind);
 	if (s->kind == CL_ACL_SEQUENCE && x->g->n_columns)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "privileges on the columns of a sequence are not "
 		    "supported");
-	if (!(x->g->privileges & ~known))
+	if (!(x->g->privileges & ~*privileges))
 		return NULL;
 	if (s->kind != CL_ACL_SEQUENCE)
 		return ERR(a, ERRCODE_INVALID_GRANT_OPERATION,
@@ -371,9 +394,8 @@ change_default(struct granting *x, struct cl_role *r, uint32_t schema)
 		return ERR(ch->arena, ERRCODE_INVALID_SCHEMA_NAME,
 		    "the schema was dropped while the statement ran");
 	TRY(apply(x, &context, &acl,
-	    (struct cl_grant){.grantor = r->id,
-		.rights =
-		    x->g->all ? cl_acl_privileges(d.kind) : x->g->privileges}));
+	    (struct cl_grant){
+		.grantor = r->id, .rights = privileges_of(x->g, d.kind)}));
 	cl_acl_sort(&acl);
 	if (!cl_acl_equal(&acl, &usual))
 		d.acl = cl_acl_encode(ch->own, &acl);

@@ -74,6 +74,8 @@ struct sql_env *gw_env_now(struct gw_session *s, struct gw_env *room);
  * give, which is e unless the catalog could not be asked. */
 struct err *gw_session_missing(
     struct gw_session *s, struct arena *a, struct err *e, uint64_t version);
+/* How the client has authenticated, as method:identity; NULL if it has not. */
+const char *gw_session_system_user(const struct gw_session *s);
 void gw_session_notice(void *session, struct err *e); /* sql_env.notice */
 /* A warning that is made in `a`. */
 void gw_session_warn(struct gw_session *s, struct arena *a,

@@ -87,7 +87,7 @@ may_be_current_role(struct gw_session *s, uint32_t role)
 
 	return may_be_session_role(s, session) &&
 	       cl_catalog_role(catalog_of(s), role) &&
-	       cl_role_is_member_in(catalog_of(s), s->database, session, role);
+	       cl_role_may_become(catalog_of(s), s->database, session, role);
 }
 
 /* Returns whether the session may still act as its roles. If it may not, it

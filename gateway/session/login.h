@@ -27,6 +27,7 @@ struct gw_login {
 	/* How the client has authenticated. */
 	uint32_t role;           /* 0: not yet */
 	struct gw_hba_rule rule; /* without its lists of names */
+	const char *system_user; /* method:identity; NULL under trust */
 	struct gw_occupant occupant;
 };
 

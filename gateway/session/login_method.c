@@ -4,6 +4,7 @@
 #include "base/tls.h"
 #include "cluster/password.h"
 #include "cluster/roles.h"
+#include "gateway/session/context.h"
 #include "gateway/session/login.h"
 #include "wire/scram.h"
 
@@ -248,11 +249,23 @@ check_password(struct gw_session *s)
 
 /* ---- names that others vouch for ---- */
 
+/* The first method that identifies the client gives SYSTEM_USER. */
+static void
+note_identity(struct gw_session *s, struct str name)
+{
+	struct gw_login *l = s->login;
+
+	if (!l->system_user && l->rule.method != GW_HBA_TRUST)
+		l->system_user = arena_printf(s->arena, "%s:%.*s",
+		    gw_hba_method_name(l->rule.method), STR_FMT(name));
+}
+
 static struct err *
 check_name(struct gw_session *s, const struct gw_rules *rules, const char *name)
 {
 	struct gw_login *l = s->login;
 
+	note_identity(s, str_c(name));
 	if (gw_ident_allows(
 		&rules->ident, l->arena, l->rule.map, str_c(name), l->user))
 		return NULL;
@@ -329,12 +342,20 @@ run_method(struct gw_session *s, const struct gw_rules *rules)
 	ASSERT(r->method != GW_HBA_REJECT);
 	if (r->clientcert != GW_HBA_NO_CERT)
 		TRY(need_certificate(s));
-	if (uses_password(r->method))
+	if (uses_password(r->method)) {
 		TRY(check_password(s));
+		note_identity(s, s->login->user);
+	}
 	if (r->method == GW_HBA_PEER)
 		TRY(check_peer(s, rules));
 	return r->clientcert == GW_HBA_VERIFY_FULL ? check_subject(s, rules)
 						   : NULL;
+}
+
+const char *
+gw_session_system_user(const struct gw_session *s)
+{
+	return s->login ? s->login->system_user : NULL;
 }
 
 struct err *

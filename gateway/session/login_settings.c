@@ -59,12 +59,29 @@ apply_defaults(struct gw_session *s, struct arena *a,
 
 	gw_settings_source(s->settings, source);
 	while (cl_options_next(&list, &name, &value)) {
-		struct err *e = gw_setting_set(s->settings, a,
-		    arena_cstr(a, name), arena_cstr(a, value), GW_SET_DEFAULT);
+		struct err *e;
 
+		if (str_eq(name, STR(GW_VERSION_SETTING)))
+			continue;
+		e = gw_setting_set(s->settings, a, arena_cstr(a, name),
+		    arena_cstr(a, value), GW_SET_DEFAULT);
 		if (e)
 			gw_session_warn(s, a, e->sqlstate, "%s", e->message);
 	}
+}
+
+static bool
+sees_17(struct gw_session *s, struct arena *a)
+{
+	const struct cl_catalog *c = gw_worker_catalog(s->w);
+	struct str list =
+	    gw_defaults_of(a, c, (struct gw_defaults_key){s->database, 0});
+	struct str name, value;
+
+	while (cl_options_next(&list, &name, &value))
+		if (str_eq(name, STR(GW_VERSION_SETTING)))
+			return str_eq(value, STR("17"));
+	return cl_catalog_cluster(c)->postgres_17;
 }
 
 void
@@ -75,6 +92,8 @@ gw_settings_login(struct gw_session *s)
 
 	gw_identity_start(s);
 	apply_presets(s, a);
+	if (sees_17(s, a))
+		gw_settings_show_17(s->settings);
 	gw_settings_trust(s->settings, true);
 	gw_timing_login(s, a);
 	apply_defaults(

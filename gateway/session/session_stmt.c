@@ -19,6 +19,9 @@
 #include "sql/partition/cache.h"
 #include "sql/plan/methods.h"
 
+#define VERSION_TEXT(v)                                                        \
+	STR("PostgreSQL " v " (skaidb " PACKAGE_VERSION "), compatible")
+
 /* How long news of the catalog are waited for before an error is told: longer
  * than it takes to leave a node that hangs. */
 #define NEWS_US 3000000u
@@ -194,9 +197,10 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	ex->session_user = gw_identity_session_user(s);
 	ex->database = s->database_name;
 	ex->backend_pid = s->pid;
-	ex->version =
-	    STR("PostgreSQL 15.4 (skaidb " PACKAGE_VERSION "), compatible");
 	memset(env, 0, sizeof *env);
+	env->postgres_17 = gw_settings_derived(s->settings)->postgres_17;
+	ex->version = env->postgres_17 ? VERSION_TEXT(GW_VERSION_17)
+				       : VERSION_TEXT(GW_VERSION_15);
 	env->catalog = c;
 	env->database = s->database;
 	env->path = path;

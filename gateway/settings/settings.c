@@ -293,6 +293,7 @@ derive(struct gw_settings *s)
 	d->pushdown = on(s, "skaidb.pushdown") && nodes_agree(&d->ex);
 	derive_planning(s, d);
 	d->trace = on(s, "skaidb.trace");
+	d->postgres_17 = strcmp(now(s, GW_VERSION_SETTING), "17") == 0;
 	d->drop_unreachable = on(s, "skaidb.drop_unreachable");
 	d->validate_writes = now(s, "skaidb.validate_writes");
 	d->transaction_bytes = bytes(s, "transaction_size_limit");
@@ -653,6 +654,15 @@ gw_setting_preset(struct gw_settings *s, const char *name, const char *value)
 	put(s, &s->values[i].now, value);
 	put(s, &s->values[i].reset, value);
 	s->values[i].source = "override";
+}
+
+void
+gw_settings_show_17(struct gw_settings *s)
+{
+	gw_setting_preset(s, GW_VERSION_SETTING, "17");
+	gw_setting_preset(s, "server_version", GW_VERSION_17);
+	gw_setting_preset(s, "server_version_num", "170004");
+	derive(s);
 }
 
 bool

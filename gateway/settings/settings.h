@@ -15,6 +15,11 @@
 
 struct gw_settings;
 
+/* The version that clients see, which only ALTER DATABASE can set. */
+#define GW_VERSION_SETTING "skaidb.postgres_version"
+#define GW_VERSION_15      "15.4"
+#define GW_VERSION_17      "17.4"
+
 /* What statements need at hand. */
 struct gw_derived {
 	struct ex_env ex; /* styles and zone; times are the statement's */
@@ -49,6 +54,7 @@ struct gw_derived {
 	bool track_statements, track_utilities; /* pg_stat_statements */
 	struct keepalive keepalive;             /* the tcp_* parameters */
 	bool drop_unreachable;
+	bool postgres_17;
 };
 
 /* Facts that some read-only parameters show. */

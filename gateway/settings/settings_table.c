@@ -247,6 +247,21 @@ check_fixed(struct arena *a, const struct setting *d, const char *text,
 	return NULL;
 }
 
+static struct err *
+check_self_grant(struct arena *a, const struct setting *d, const char *text,
+    const char *old, const char **out)
+{
+	char *rest = arena_strdup(a, text);
+
+	(void)old;
+	for (char *word; (word = strsep(&rest, ", "));)
+		if (*word && strcasecmp(word, "set") != 0 &&
+		    strcasecmp(word, "inherit") != 0)
+			return gw_setting_invalid(a, d, text);
+	*out = text;
+	return NULL;
+}
+
 #define BOOL(n, v, h)                                                          \
 	{                                                                      \
 		n, SETTING_BOOL, v, 0, 0, 0, NULL, NULL, h                     \
@@ -342,6 +357,10 @@ const struct setting gw_setting_table[] = {
     UNUSED(REAL, "cpu_index_tuple_cost", "0.005", 0, DBL_MAX),
     UNUSED(REAL, "cpu_operator_cost", "0.0025", 0, DBL_MAX),
     UNUSED(REAL, "cpu_tuple_cost", "0.01", 0, DBL_MAX),
+    {"createrole_self_grant", SETTING_TEXT, "", SETTING_LIST, 0, 0, NULL,
+	check_self_grant,
+	"Sets the options, of set and inherit, with which a role that is no "
+	"superuser gets the roles that it creates (PostgreSQL version 17)."},
     {"cursor_tuple_fraction", SETTING_REAL, "0.1", 0, 0, 1, NULL, NULL,
 	"Sets the fraction of a sorted cursor's rows that the planner expects "
 	"to be fetched."},
@@ -355,6 +374,7 @@ const struct setting gw_setting_table[] = {
 	NULL, check_datestyle,
 	"Sets the display format for date and time values."},
     RESERVED(MS, "deadlock_timeout", "1s", 1, INT32_MAX),
+    UNUSED_ENUM("debug_parallel_query", "off", "off,on,regress"),
     UNUSED_BOOL("debug_pretty_print", "on"),
     UNUSED_BOOL("debug_print_parse", "off"),
     UNUSED_BOOL("debug_print_plan", "off"),
@@ -383,6 +403,7 @@ const struct setting gw_setting_table[] = {
 	"Lets the planner combine indexes, and use inverted indexes if "
 	"enable_indexscan is on too."),
     UNUSED_BOOL("enable_gathermerge", "on"),
+    UNUSED_BOOL("enable_group_by_reordering", "on"),
     BOOL("enable_hashagg", "on",
 	"Lets the gateway group rows and remove duplicates by hashing."),
     BOOL("enable_hashjoin", "on", "Lets the planner use hash joins."),
@@ -407,6 +428,7 @@ const struct setting gw_setting_table[] = {
 	"Lets a query skip the partitions that its conditions exclude."),
     UNUSED_BOOL("enable_partitionwise_aggregate", "off"),
     UNUSED_BOOL("enable_partitionwise_join", "off"),
+    UNUSED_BOOL("enable_presorted_aggregate", "on"),
     BOOL("enable_seqscan", "on",
 	"Lets the planner read a whole table where an index would do."),
     BOOL("enable_sort", "on",
@@ -561,6 +583,7 @@ const struct setting gw_setting_table[] = {
 	"When generating SQL fragments, quote all identifiers."),
     UNUSED(REAL, "random_page_cost", "4", 0, DBL_MAX),
     UNUSED(REAL, "recursive_worktable_factor", "10", 0.001, 1e+06),
+    SHOWN(INT, "reserved_connections", "0", NO_EFFECT),
     UNUSED_TEXT("restrict_nonsystem_relation_kind", ""),
     TEXT("role", "none", SETTING_READONLY, "Sets the current role."),
     BOOL("row_security", "on", "Enable row security."),
@@ -570,7 +593,7 @@ const struct setting gw_setting_table[] = {
     UNUSED(REAL, "seq_page_cost", "1", 0, DBL_MAX),
     TEXT("server_encoding", "UTF8", SETTING_REPORT | SETTING_READONLY,
 	"Shows the server (database) character set encoding."),
-    TEXT("server_version", "15.4", SETTING_REPORT | SETTING_READONLY,
+    TEXT("server_version", GW_VERSION_15, SETTING_REPORT | SETTING_READONLY,
 	"Shows the server version."),
     {"server_version_num", SETTING_INT, "150004", SETTING_READONLY, 0,
 	INT32_MAX, NULL, NULL, "Shows the server version as an integer."},
@@ -597,6 +620,10 @@ const struct setting gw_setting_table[] = {
     BOOL("skaidb.network_costs", "on",
 	"Lets plans depend on the number of nodes and the measured latency; "
 	"with off, the planner assumes three nearby nodes."),
+    ENUM(GW_VERSION_SETTING, "15", SETTING_READONLY | SETTING_SUPERUSER,
+	"15,17",
+	"Shows the version of PostgreSQL that the session sees. ALTER CLUSTER "
+	"and ALTER DATABASE set it for new sessions."),
     BOOL("skaidb.pushdown", "on",
 	"Lets storage nodes evaluate filters, aggregates, top-k and joins."),
     BOOL("skaidb.statement_atomicity", "on",
@@ -664,6 +691,7 @@ const struct setting gw_setting_table[] = {
     {"transaction_timeout", SETTING_MS, "0", 0, 0, INT32_MAX, NULL, check_fixed,
 	"Accepted only with its default value."},
     FIXED(BOOL, "transform_null_equals", "off"),
+    UNUSED(KB, "vacuum_buffer_usage_limit", "2MB", 0, 16777216),
     UNUSED(MS, "vacuum_cost_delay", "0", 0, 100),
     UNUSED(INT, "vacuum_cost_limit", "200", 1, 10000),
     UNUSED(INT, "vacuum_freeze_min_age", "50000000", 0, 1000000000),

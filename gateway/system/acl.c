@@ -7,10 +7,10 @@
 #include "expr/array/array.h"
 
 /* In the order in which an aclitem lists them. */
-static const char letters[] = "arwdDxtXUCTcsA";
+static const char letters[] = "arwdDxtXUCTcsAm";
 static const char *const words[] = {"INSERT", "SELECT", "UPDATE", "DELETE",
     "TRUNCATE", "REFERENCES", "TRIGGER", "EXECUTE", "USAGE", "CREATE",
-    "TEMPORARY", "CONNECT", "SET", "ALTER SYSTEM"};
+    "TEMPORARY", "CONNECT", "SET", "ALTER SYSTEM", "MAINTAIN"};
 
 BODY(get_userbyid)
 {
@@ -100,15 +100,26 @@ item_of(struct arena *a, const struct cl_catalog *c, struct cl_grant g)
 	return item(a, c, g.grantee, modes, g.grantor);
 }
 
+/* pg_dump 15 fails on the letter of MAINTAIN. */
 struct err *
-gw_acl_array(struct arena *a, const struct cl_catalog *c,
+gw_acl_array(struct arena *a, const struct sql_env *env,
     const struct cl_acl *acl, struct val *out)
 {
 	struct val *items = NEW_N(a, struct val, acl->n + 1);
+	uint32_t n = 0;
 
-	for (uint32_t i = 0; i < acl->n; i++)
-		items[i] = item_of(a, c, acl->items[i]);
-	return ex_array_make(a, EX_ACLITEM, items, acl->n, out);
+	for (uint32_t i = 0; i < acl->n; i++) {
+		struct cl_grant g = acl->items[i];
+
+		if (env->postgres_17)
+			cl_grant_show_maintain(&g, true);
+		else
+			g.rights &=
+			    ~(CL_MAINTAIN | CL_GRANT_OPTION(CL_MAINTAIN));
+		if (g.rights)
+			items[n++] = item_of(a, env->catalog, g);
+	}
+	return ex_array_make(a, EX_ACLITEM, items, n, out);
 }
 
 struct err *
@@ -119,7 +130,7 @@ gw_set_acl_list(struct gw_fill *f, const char *column, const struct cl_acl *acl)
 
 	if (!gw_wants(f, column))
 		return NULL;
-	e = gw_acl_array(f->scratch, f->catalog, acl, &array);
+	e = gw_acl_array(f->scratch, f->env, acl, &array);
 	if (e)
 		return err_copy(f->arena, e);
 	gw_set(f, column, array);
@@ -182,7 +193,10 @@ BODY(acldefault)
 			    defaults[i].public, owner);
 		if (*defaults[i].owner)
 			items[count++] = item(ctx->arena, call.catalog, owner,
-			    defaults[i].owner, owner);
+			    kind == 'r' && call.env.postgres_17
+				? "arwdDxtm"
+				: defaults[i].owner,
+			    owner);
 		return ex_array_make(ctx->arena, EX_ACLITEM, items, count, out);
 	}
 	return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,

@@ -12,7 +12,7 @@ struct err *gw_set_acl_list(
     struct gw_fill *f, const char *column, const struct cl_acl *acl);
 
 /* Makes an aclitem[]. */
-struct err *gw_acl_array(struct arena *a, const struct cl_catalog *c,
+struct err *gw_acl_array(struct arena *a, const struct sql_env *env,
     const struct cl_acl *acl, struct val *out);
 
 /* Describes a row of pg_class, also a system relation or an index. */

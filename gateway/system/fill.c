@@ -2,12 +2,37 @@
 #include "expr/array/array.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/session/context.h"
+#include "gateway/system/postgres_17.h"
 #include "gateway/system/relation.h"
 #include "sql/access/need.h"
 
 #define ROWS_PER_BREATH 256u
 
 /* ---- columns ---- */
+
+/* Finds a renamed column. For one that only the other form has, returns the
+ * spare place after the row. */
+static uint32_t
+other_column(struct gw_fill *f, const char *name)
+{
+	const struct gw_system *s = f->system;
+	const struct gw_column_change *c =
+	    gw_column_change(s->table.name, name);
+	uint32_t i = 0;
+
+	ASSERT(s->other);
+	while (c && c->edit == GW_RENAME && i < s->table.n_columns &&
+	       !str_eq(str_c(s->table.columns[i].name),
+		   str_of(c->columns, strcspn(c->columns, " "))))
+		i++;
+	if (c && c->edit == GW_RENAME)
+		return f->at = i;
+	while (strcmp(s->other->table.columns[i].name, name) != 0) {
+		i++;
+		ASSERT(i < s->other->table.n_columns);
+	}
+	return s->table.n_columns;
+}
 
 /* The search starts at the column that was named last. */
 static uint32_t
@@ -17,7 +42,8 @@ column_named(struct gw_fill *f, const char *name)
 
 	for (uint32_t tried = 0; strcmp(t->columns[f->at].name, name) != 0;
 	     tried++) {
-		ASSERT(tried < t->n_columns);
+		if (tried == t->n_columns)
+			return other_column(f, name);
 		f->at = f->at + 1 < t->n_columns ? f->at + 1 : 0;
 	}
 	return f->at;
@@ -54,7 +80,9 @@ gw_key_name(const struct gw_fill *f, const char *column, struct str *name)
 bool
 gw_wants(struct gw_fill *f, const char *column)
 {
-	return sql_virtual_wants(f->out, column_named(f, column));
+	uint32_t i = column_named(f, column);
+
+	return i < f->system->table.n_columns && sql_virtual_wants(f->out, i);
 }
 
 /* ---- values ---- */
@@ -187,7 +215,7 @@ gw_emit(struct gw_fill *f)
 static struct val *
 blank_row(struct arena *a, const struct gw_system *s)
 {
-	struct val *row = NEW_N(a, struct val, s->table.n_columns);
+	struct val *row = NEW_N(a, struct val, s->table.n_columns + 1);
 
 	for (uint32_t i = 0; i < s->table.n_columns; i++) {
 		uint32_t type = s->table.columns[i].type;
@@ -234,6 +262,8 @@ gw_system_fill(const struct sql_virtual *t, const struct sql_env *env,
 	    .out = out};
 	struct err *e;
 
+	if (f.system->other && t->columns == f.system->other->table.columns)
+		f.system = f.system->other;
 	/* In PostgreSQL these views call a restricted function, and a view does
 	 * not lend its owner's EXECUTE privilege. */
 	if (t->restricted && !t->is_table && !t->secret)
@@ -242,7 +272,7 @@ gw_system_fill(const struct sql_virtual *t, const struct sql_env *env,
 		return NULL;
 	f.scratch = arena_new(a, "catalog row");
 	f.blank = blank_row(a, f.system);
-	f.row = arena_dup(a, f.blank, t->n_columns * sizeof *f.row);
+	f.row = arena_dup(a, f.blank, (t->n_columns + 1) * sizeof *f.row);
 	e = fill_keys(&f);
 	if (e)
 		e = err_copy(a, e);

@@ -4,6 +4,7 @@
 
 #include "expr/register.h"
 #include "gateway/session/context.h"
+#include "gateway/system/postgres_17.h"
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/virtual.h"
 #include "sql/bind/extension.h"
@@ -17,12 +18,15 @@
 #undef FUNCTIONS
 
 #define SYSTEM_MAX     320
-#define COLUMNS_MAX    4096
+#define FORMS_17_MAX   32
+#define COLUMNS_MAX    5120
 #define NAME_BYTES_MAX (COLUMNS_MAX * 20)
 
 static struct gw_system systems[SYSTEM_MAX]; /* by OID */
 static const struct gw_system *by_name[SYSTEM_MAX];
 static size_t n_systems;
+static struct gw_system forms_17[FORMS_17_MAX];
+static size_t n_forms_17;
 static struct sql_virtual_column columns[COLUMNS_MAX];
 static size_t n_columns;
 static char names[NAME_BYTES_MAX];
@@ -68,6 +72,13 @@ add_column(struct gw_system *s, const char *p)
 }
 
 static void
+add_columns(struct gw_system *s, const char *list)
+{
+	while (*list)
+		list = add_column(s, list);
+}
+
+static void
 add_relation(const struct gw_relation *def)
 {
 	struct gw_system *s = &systems[n_systems++];
@@ -89,13 +100,48 @@ add_relation(const struct gw_relation *def)
 		s->schema = SQL_SCHEMA_CATALOG;
 	if (strcmp(s->table.schema, "information_schema") == 0)
 		s->schema = SQL_SCHEMA_INFORMATION;
-	for (const char *p = def->columns; *p;)
-		p = add_column(s, p);
+	add_columns(s, def->columns);
 	s->row_type = def->row_type;
 	s->array_type = def->array_type;
-	if (s->schema && !s->row_type) {
+	if (s->schema && !s->row_type && !def->only_17) {
 		s->row_type = sql_system_row_define(&s->table, s->schema);
 		s->array_type = s->row_type | EX_USER_ARRAY;
+	}
+}
+
+static void
+derive_form_17(struct gw_system *old)
+{
+	const char *rest = old->def->columns;
+	struct gw_system *s = &forms_17[n_forms_17];
+	uint32_t i = 0;
+
+	while (i < old->table.n_columns &&
+	       !gw_column_change(old->table.name, old->table.columns[i].name))
+		i++;
+	if (i == old->table.n_columns)
+		return;
+	n_forms_17++;
+	ASSERT(n_forms_17 < FORMS_17_MAX);
+	*s = *old;
+	s->is_17 = true;
+	s->other = old;
+	old->other = s;
+	s->table.columns = &columns[n_columns];
+	s->table.n_columns = 0;
+	s->not_null = s->table.keys = s->table.coarse_keys = 0;
+	for (i = 0; i < old->table.n_columns; i++) {
+		const struct gw_column_change *c = gw_column_change(
+		    old->table.name, old->table.columns[i].name);
+
+		if (c && c->edit != GW_ADD_AFTER)
+			add_columns(s, c->columns);
+		if (!c || c->edit < GW_REPLACE)
+			add_column(s, rest);
+		if (c && c->edit == GW_ADD_AFTER)
+			add_columns(s, c->columns);
+		rest += strcspn(rest, ",");
+		rest += strspn(rest, ", ");
 	}
 }
 
@@ -144,8 +190,10 @@ register_all(void)
 #define FUNCTIONS(x) add_functions(&gw_functions_##x);
 #include "gateway/system/registry.def"
 	qsort(systems, n_systems, sizeof *systems, order_oids);
-	for (size_t i = 0; i < n_systems; i++)
+	for (size_t i = 0; i < n_systems; i++) {
 		by_name[i] = &systems[i];
+		derive_form_17(&systems[i]);
+	}
 	qsort(by_name, n_systems, sizeof *by_name, order_names);
 	for (size_t i = 1; i < n_systems; i++)
 		ASSERT(order_oids(&systems[i - 1], &systems[i]) &&
@@ -153,6 +201,14 @@ register_all(void)
 }
 
 /* ---- finding ---- */
+
+const struct gw_system *
+gw_system_as(const struct gw_system *s, bool of_17)
+{
+	if (!s || (s->def->only_17 && !of_17))
+		return NULL;
+	return s->other && s->is_17 != of_17 ? s->other : s;
+}
 
 const struct gw_system *
 gw_system_at(size_t n)
@@ -225,6 +281,8 @@ gw_system_find(
 		if (schema || strcmp(name->schema, "skaidb") == 0)
 			s = gw_system_by_name(schema, str_c(name->name));
 	}
+	if (s && (s->other || s->def->only_17))
+		s = gw_system_as(s, sql_sees_catalogs_17(env));
 	if (!s)
 		return gw_virtual_find(a, env, name);
 	if (s->table.is_table || s->table.query ||

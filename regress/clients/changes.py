@@ -71,6 +71,17 @@ def merge_chooses_its_action_again() -> None:
 
 
 @claim
+def merge_finds_target_rows_without_a_source_again() -> None:
+    if b"skaidb" not in w.rows(w.Conn().query("select version()"))[0][0]:
+        return  # PostgreSQL 15 lacks BY SOURCE
+    by_source = " when not matched by source then update set n = -t.n"
+    after_waiting(sets(100), MERGE + by_source, {1: -100, 2: 1, 11: -1})
+    alone = MERGE.replace("(1), ", "") + by_source
+    after_waiting(sets(7), alone, {1: -7, 2: 1})
+    after_waiting("delete from racing where id = 1", alone, {2: 1})
+
+
+@claim
 def a_writing_with_query_returns_what_it_wrote() -> None:
     after_waiting(sets(7), "with d as (delete from racing returning *) "
                   "insert into racing select id + 10, n from d",

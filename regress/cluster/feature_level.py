@@ -106,6 +106,42 @@ def the_additions_of_postgresql_17_wait_for_level_10():
 
 
 @claim
+def the_stored_forms_of_postgresql_17_need_level_10():
+    statements = (
+        "create view a as select * from (select 1)",
+        "create view b as select json_value(j, '$') from t",
+        "create view c as select system_user",
+        "alter table t add check (k < 1_000)",
+        "alter table t add check (j is json)",
+        "grant maintain on t to ann",
+        "alter default privileges grant maintain on tables to ann",
+        "grant readers to ann with set false",
+        "grant pg_maintain to ann",
+        "alter database postgres set skaidb.postgres_version = 15",
+        "alter cluster set (postgres_version = 17)")
+    with Cluster(1, 1, level=9) as cluster:
+        cluster.query("create table t (k int primary key, j jsonb); "
+                      "create role ann; create role readers")
+        equal(cluster.query("select json_value('[0]', '$[0]'), * from (select 0x10)"),
+              [("0", 16)])
+        for sql in statements:
+            check("feature level 10" in str(cluster.refusal(sql)), sql)
+        cluster.stop()
+        cluster.settings = {}
+        cluster.start()
+        wait_for(lambda: not cluster.refusal("alter cluster set feature level 10"), 60,
+                 "the feature level is raised")
+        for sql in statements:
+            cluster.query(sql)
+        equal(cluster.query("show server_version_num"), [("150004",)])
+        cluster.query("alter database postgres reset skaidb.postgres_version")
+        cluster.stop()
+        cluster.start()
+        cluster.wait_works()
+        equal(cluster.query("show server_version_num"), [("170004",)])
+
+
+@claim
 def the_objects_of_level_8_are_refused_until_the_level_is_raised():
     with Cluster(3, 1, level=2) as cluster:
         cluster.wait_voters(3)

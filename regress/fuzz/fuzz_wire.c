@@ -114,6 +114,8 @@ opts_of(uint8_t how, struct wire_copy_opts *o)
 		o->delimiter = '|';
 	if (how & 4)
 		o->null = STR("NULL");
+	if (how & 16)
+		o->default_marker = STR("\\D");
 	if (how & 8 && o->csv)
 		o->escape = '\\';
 }

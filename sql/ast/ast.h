@@ -328,6 +328,7 @@ struct sql_stmt {
 	int position;      /* of its first token, where known */
 	struct str text;   /* its part of the whole text, trimmed */
 	uint32_t n_params; /* the highest $n in it */
+	bool newer_syntax; /* see sql_has_newer_syntax */
 	/* The argument of AS OF SYSTEM TIME, or NULL. Under EXPLAIN, PREPARE
 	 * and COPY, the inner statement has it. */
 	struct sql_expr *as_of;

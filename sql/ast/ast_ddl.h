@@ -113,6 +113,7 @@ struct sql_column_def {
 	struct sql_typename *type; /* NULL only in PARTITION OF */
 	const struct sql_name *collation;
 	const char *compression; /* COMPRESSION x, or NULL */
+	const char *storage;     /* STORAGE x, or NULL */
 	struct sql_constraints constraints;
 };
 
@@ -279,6 +280,7 @@ enum sql_alter_kind {
 	SQL_ALTER_SET_IDENTITY,  /* name, options: a sequence's and generated */
 	SQL_ALTER_DROP_IDENTITY, /* name, if_exists */
 	SQL_ALTER_DROP_EXPRESSION, /* name, if_exists */
+	SQL_ALTER_SET_EXPRESSION,  /* name, expr */
 	SQL_ALTER_STATISTICS,      /* name (NULL: by position), number */
 	SQL_ALTER_STORAGE,         /* name, word */
 	SQL_ALTER_COMPRESSION,     /* name, word */

@@ -11,6 +11,7 @@
 
 struct sql_select;
 struct sql_expr;
+struct sql_json;
 
 /* [[catalog.]schema.]name of a table, function, type, collation ...; the first
  * two may be NULL. */
@@ -199,9 +200,10 @@ struct sql_call {
 	const int *arg_positions; /* of those names */
 	bool star;                /* count(*) */
 	bool distinct;
-	bool variadic;           /* VARIADIC before the last argument */
-	struct sql_orders order; /* inside the parentheses */
-	struct sql_expr *filter; /* FILTER (WHERE ...), or NULL */
+	bool variadic;               /* VARIADIC before the last argument */
+	struct sql_orders order;     /* inside the parentheses */
+	struct sql_expr *filter;     /* FILTER (WHERE ...), or NULL */
+	const struct sql_json *json; /* json.h; or NULL */
 };
 
 struct sql_expr {
@@ -253,6 +255,9 @@ struct sql_expr {
 /* Same tree, positions apart. NULL equals only NULL. Expressions with queries
  * in them are never equal to any but themselves. */
 bool sql_expr_equal(const struct sql_expr *x, const struct sql_expr *y);
+
+bool sql_typename_equal(
+    const struct sql_typename *x, const struct sql_typename *y);
 
 /* Whether two window definitions are the same, their own names apart. */
 bool sql_window_equal(const struct sql_window *x, const struct sql_window *y);

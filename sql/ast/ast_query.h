@@ -64,6 +64,7 @@ struct sql_from {
 	int position;
 	struct sql_alias alias;
 	bool lateral;
+	bool one_column; /* a subquery must have exactly one */
 	union {
 		struct {
 			struct sql_name name;
@@ -114,7 +115,7 @@ struct sql_cte {
 	int position;
 	const char **columns;
 	uint32_t n_columns;
-	struct sql_stmt *query; /* SELECT, INSERT, UPDATE or DELETE */
+	struct sql_stmt *query; /* SELECT or a data change */
 	bool materialized, not_materialized;
 	struct sql_search *search; /* or NULL */
 	struct sql_cycle *cycle;   /* or NULL */
@@ -290,9 +291,10 @@ enum sql_action_kind {
 	SQL_ACTION_DELETE
 };
 
-/* WHEN [NOT] MATCHED [AND condition] THEN action. */
+/* WHEN [NOT] MATCHED [BY SOURCE] [AND condition] THEN action. */
 struct sql_when {
-	bool matched;
+	bool matched;               /* there is a target row */
+	bool lacks_source;          /* NOT MATCHED BY SOURCE */
 	struct sql_expr *condition; /* or NULL */
 	enum sql_action_kind action;
 	struct sql_assigns set;
@@ -309,6 +311,7 @@ struct sql_merge {
 	struct sql_expr *on;
 	struct sql_when *whens;
 	uint32_t n_whens;
+	struct sql_targets returning;
 };
 
 #endif

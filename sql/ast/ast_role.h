@@ -2,6 +2,7 @@
 #ifndef SQL_AST_AST_ROLE_H
 #define SQL_AST_AST_ROLE_H
 
+#include "sql/ast/ast_ddl.h"
 #include "sql/ast/ast_grant.h"
 
 /* The memberships in CREATE ROLE and ALTER GROUP. */
@@ -15,7 +16,9 @@ struct sql_role_lists {
 /* GRANT role TO role, and REVOKE role FROM role. */
 struct sql_grant_role {
 	bool revoke;
-	bool admin_option; /* WITH ADMIN OPTION, ADMIN OPTION FOR */
+	bool cascade, has_grantor;
+	/* ADMIN, INHERIT and SET. Those of REVOKE ... OPTION FOR are false. */
+	struct sql_options options;
 	const char **roles;
 	uint32_t n_roles;
 	struct sql_grantees members;

@@ -1,5 +1,6 @@
 /* Questions about trees. */
 #include "sql/ast/ast.h"
+#include "sql/ast/json.h"
 #include "sql/ast/xml.h"
 
 /* Equality recurses into every argument but the first, which it loops on:
@@ -26,8 +27,8 @@ op_equal(struct sql_op x, struct sql_op y)
 	return text_equal(x.schema, y.schema) && text_equal(x.name, y.name);
 }
 
-static bool
-typename_equal(const struct sql_typename *x, const struct sql_typename *y)
+bool
+sql_typename_equal(const struct sql_typename *x, const struct sql_typename *y)
 {
 	if (!name_equal(&x->name, &y->name) || x->n_mods != y->n_mods ||
 	    x->dims != y->dims || x->setof != y->setof ||
@@ -159,12 +160,14 @@ node_equal(const struct sql_expr *x, const struct sql_expr *y, int depth)
 		       x->u.cases.other == y->u.cases.other;
 	case SQL_E_CALL:
 		return arg_names_equal(x, y) &&
-		       call_equal(x->u.call, y->u.call, depth);
+		       call_equal(x->u.call, y->u.call, depth) &&
+		       sql_json_equal(
+			   x->u.call->json, y->u.call->json, x->n_args);
 	case SQL_E_INDEX:
 	case SQL_E_SLICE:
 		return x->u.continued == y->u.continued;
 	case SQL_E_CAST:
-		return typename_equal(x->u.type, y->u.type);
+		return sql_typename_equal(x->u.type, y->u.type);
 	case SQL_E_COLLATE:
 		return name_equal(x->u.collation, y->u.collation);
 	case SQL_E_SUBQUERY:
@@ -265,7 +268,9 @@ own_name(const struct sql_expr *e)
 	case SQL_E_FIELD:
 		return e->u.text;
 	case SQL_E_CALL:
-		return sql_xml_kind(e) == SQL_XML_IS_DOCUMENT
+		return sql_xml_kind(e) == SQL_XML_IS_DOCUMENT ||
+			       (e->u.call->json &&
+				   e->u.call->json->kind == SQL_JSON_IS)
 			   ? NULL
 			   : e->u.call->name.name;
 	case SQL_E_VALUE_FUNC:

@@ -1,7 +1,9 @@
 /* Calls of functions. */
 #include "expr/property.h"
 #include "expr/xml/xml.h"
+#include "sql/bind/bind_json.h"
 #include "sql/bind/bind_xml.h"
+#include "sql/bind/change.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/match.h"
@@ -291,6 +293,18 @@ bind_qualified(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	    e->position);
 }
 
+/* json(x) stays a cast or a field, as in PostgreSQL 15, where it can be one. */
+static bool
+is_plain_json(const struct sql_expr *e, struct expr *const *args)
+{
+	const struct sql_json *j = sql_json_of(e);
+
+	return j && (j->kind != SQL_JSON_PARSE ||
+			(!ex_type_is_record(args[0]->type) &&
+			    !ex_func_is_cast(
+				STR("json"), args[0]->type, &(uint32_t){0})));
+}
+
 struct err *
 sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
     uint32_t n, struct expr **out)
@@ -299,10 +313,17 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 
 	if (sql_xml_kind(e))
 		return sql_bind_xml(c->b, e, args, out);
+	if (call->json)
+		return sql_bind_json(c, e, args, out);
 	TRY(sql_check_argument_names(c->b, e));
 	TRY(sql_bind_routine_call(c, e, args, n, out));
 	if (*out)
 		return NULL;
+	if (is_plain_json(e, args))
+		return sql_bind_json(c, e, args, out);
+	if (!n && !call->name.schema &&
+	    strcmp(call->name.name, "merge_action") == 0)
+		return sql_bind_merge_action(c, e, out);
 	if (is_ours(&call->name))
 		return bind_func(c, e, args, n, out);
 	if (call->name.schema && strcmp(call->name.schema, "pg_catalog") != 0)

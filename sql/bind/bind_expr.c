@@ -456,13 +456,11 @@ static struct err *
 check_level(const struct sql_bind *b, const struct sql_expr *written,
     const struct expr *e)
 {
-	const struct cl_cluster *cluster;
 	uint32_t level = CL_FEATURE_TEXT_SEARCH;
 	bool is_new;
 
 	if (!b->env->stored || !b->env->stored->recording)
 		return NULL;
-	cluster = cl_catalog_cluster(b->env->catalog);
 	is_new = cl_type_level(e->type) == CL_FEATURE_TEXT_SEARCH ||
 		 (e->node == EX_CALL && cl_function_level(e->u.func->id) ==
 					    CL_FEATURE_TEXT_SEARCH);
@@ -477,16 +475,9 @@ check_level(const struct sql_bind *b, const struct sql_expr *written,
 		is_new = true;
 		level = CL_FEATURE_GEOMETRY;
 	}
-	if (!is_new || !cluster || cluster->level >= level)
-		return NULL;
-	level = CL_RELEASED_LEVEL(level);
-	return err_at(
-	    err_hint(ERR(b->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			 "storing this expression needs feature level %u, and "
-			 "the cluster is at level %u",
-			 level, cluster->level),
-		"Use ALTER CLUSTER SET FEATURE LEVEL %u.", level),
-	    written->position);
+	return is_new ? sql_stored_need_level(
+			    b->arena, b->env, level, written->position)
+		      : NULL;
 }
 
 /* Binds the newest frame's arguments up to one that needs its own frame; when

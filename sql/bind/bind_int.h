@@ -35,6 +35,8 @@ struct sql_out {
 };
 
 struct sql_query {
+	/* Set while the RETURNING list of a MERGE is bound over it. */
+	struct sql_joining *merge;
 	enum sql_select_kind kind; /* PLAIN, VALUES, UNION */
 	uint32_t n_rels;
 	struct sql_rel **rels;
@@ -98,6 +100,7 @@ enum sql_conflict_do { SQL_DO_ERROR, SQL_DO_NOTHING, SQL_DO_UPDATE };
  * columns in table order; DO UPDATE has the excluded row behind it. */
 struct sql_change {
 	enum sql_stmt_kind kind;
+	uint32_t events;        /* MERGE: of its actions, as CL_TRIGGER_ bits */
 	const char *current_of; /* the cursor of WHERE CURRENT OF, or NULL */
 	struct sql_need *need;  /* of `table` */
 	/* The views that it writes through (rewrite/target.h), or NULL. */

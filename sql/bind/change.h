@@ -15,6 +15,7 @@
 struct sql_action {
 	enum sql_action_kind kind;
 	bool matched;           /* it is for rows with a target row */
+	bool lacks_source;      /* NOT MATCHED BY SOURCE */
 	struct expr *condition; /* NULL: none */
 	/* Its `set`; that of INSERT lists the values of all columns. */
 	struct sql_change *change;
@@ -28,6 +29,12 @@ struct sql_joining {
 	struct sql_action *actions; /* the first that applies is taken */
 	uint32_t n_actions;
 	bool repeats; /* a target row may be in several joined rows */
+	/* MERGE: whether a joined row has a source row, and a target row. NULL:
+	 * it always has a source row; the key tells if it has a target row. */
+	struct expr *has_source, *has_target;
+	bool *of_source; /* by position in the joined row */
+	/* 1 + the position of merge_action() in the joined row, or 0. */
+	uint32_t action_pos;
 };
 
 /* ---- bind_change.c ---- */
@@ -45,19 +52,22 @@ void sql_finish_changes(struct sql_bind *b, struct sql_plan *p);
 void sql_add_row_keys(struct sql_bind *b, struct sql_prepared *p);
 
 /* ---- bind_update.c ---- */
-/* Finds the target, and makes ch->query over its columns. */
-struct err *sql_bind_target(struct sql_bind *b, enum sql_stmt_kind kind,
-    const struct sql_name *name, const char *alias, struct sql_change **out);
+/* Finds the target of a change whose kind is set, and makes ch->query over its
+ * columns. */
+struct err *sql_bind_target(struct sql_bind *b, struct sql_change *ch,
+    const struct sql_name *name, const char *alias);
 /* Makes the change reach the partitions or children of its target. */
 struct err *sql_expand_target(
     struct sql_bind *b, struct sql_change *ch, bool only);
-/* Gives ch->query its outputs, once all expressions of ch->joining are bound.
- */
-struct err *sql_settle_joining(struct sql_bind *b, struct sql_change *ch);
+/* Completes an UPDATE, DELETE or MERGE whose clauses are all bound. */
+struct err *sql_settle_change(struct sql_bind *b, struct sql_change *ch);
 
 /* ---- bind_merge.c, bind_insert.c, bind_table.c ---- */
 struct err *sql_bind_merge(
     struct sql_bind *b, const struct sql_merge *s, struct sql_change **out);
+/* Binds the call e of merge_action(). */
+struct err *sql_bind_merge_action(
+    struct sql_ectx *c, const struct sql_expr *e, struct expr **out);
 /* Binds the INSERT of a WHEN clause to ch->set. */
 struct err *sql_bind_merge_insert(
     struct sql_ectx *c, const struct sql_when *w, struct sql_change *ch);

@@ -233,7 +233,11 @@ bind_subquery(struct sql_bind *b, struct sql_scope *s, const struct sql_from *f,
 	if (f->lateral)
 		view.exit = sql_boundary_open(b, &place);
 	TRY(sql_bind_select(b, &view, f->u.subquery, &q));
-	*out = sql_rel_query(b, q, "?subquery?");
+	if (f->one_column && q->n_visible != 1)
+		return err_at(ERR(b->arena, ERRCODE_SYNTAX_ERROR,
+				  "subquery must return only one column"),
+		    f->position);
+	*out = sql_rel_query(b, q, "unnamed_subquery");
 	if (!f->lateral)
 		return NULL;
 	sql_boundary_close(b);
@@ -320,6 +324,8 @@ sql_bind_from_item(struct sql_bind *b, struct sql_scope *s,
 	TRY(apply_alias(b, r, &f->alias));
 	*out = sql_leaf_of(b, r);
 	TRY(add_named(b, s->query, r, f->position));
+	if (f->kind == SQL_FROM_SUBQUERY && !f->alias.name)
+		s->query->items.list[s->query->items.n - 1]->renamed = true;
 	return f->kind == SQL_FROM_TABLE && f->u.table.sample
 		   ? sql_bind_sample(b, s, f, r)
 		   : NULL;

@@ -161,7 +161,7 @@ struct sql_item {
 	uint32_t n_cols;
 	uint32_t first_rel, n_rels; /* the relations that it is made of */
 	bool covered;  /* a join lists its columns; only `name.column` works */
-	bool renamed;  /* the alias of a join hides it entirely */
+	bool renamed;  /* it has no alias, or that of a join hides it */
 	bool nullable; /* an outer join may find no row here */
 	bool no_lateral; /* a LATERAL reference to it is an error */
 };
@@ -325,6 +325,9 @@ struct sql_item *sql_item_of_rel(struct sql_bind *b, struct sql_query *q);
 void sql_item_add(struct sql_bind *b, struct sql_query *q, struct sql_item *it);
 struct expr *sql_item_expr(struct sql_bind *b, struct sql_query *q,
     const struct sql_item_col *col, int position);
+/* An expression that is NULL where an outer join found no row for the item. */
+struct expr *sql_item_has_row(
+    struct sql_bind *b, struct sql_query *q, const struct sql_item *it);
 /* Whether arg is a bare name in a call that usually takes a whole row. There
  * the name of an open table means its row, not a column that was never written.
  */

@@ -1,6 +1,7 @@
 /* Binds functions in FROM: ROWS FROM, column definition lists, ORDINALITY. */
 #include "expr/set.h"
 #include "expr/text/collation.h"
+#include "sql/bind/bind_json.h"
 #include "sql/bind/bind_xml.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/stored.h"
@@ -197,7 +198,8 @@ add_columns(struct sql_bind *b, struct sql_rel *r, uint32_t *cap,
 		add_column(b, r, cap, sql_column_like(name, e, 0));
 	for (uint32_t i = 0; c->shape && i < c->shape->n; i++) {
 		const struct ex_field *field = &c->shape->fields[i];
-		uint32_t domain = sql_xml_column_domain(e, i);
+		uint32_t domain =
+		    sql_xml_column_domain(e, i) | sql_json_column_domain(e, i);
 		struct ex_collation collation =
 		    domain ? sql_declared_collation(b, domain, NULL)
 			   : sql_declared_collation(b, e->type, field->name);

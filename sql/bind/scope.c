@@ -1,4 +1,5 @@
 /* Names of columns and relations. */
+#include "cluster/feature.h"
 #include "expr/scalar/system_types.h"
 #include "sql/bind/column_use.h"
 #include "sql/bind/extension.h"
@@ -327,8 +328,9 @@ unseen(struct arena *a, int position)
 }
 
 /* Returns a condition that is true where the item has a row. */
-static struct expr *
-has_row(struct sql_bind *b, struct sql_query *q, const struct sql_item *it)
+struct expr *
+sql_item_has_row(
+    struct sql_bind *b, struct sql_query *q, const struct sql_item *it)
 {
 	struct expr **marks = NEW_N(b->arena, struct expr *, it->n_rels);
 
@@ -389,7 +391,7 @@ whole_row(
 	TRY(sql_make_record(
 	    b, row_type_of(b, it, n), fields, names, n, position, &row));
 	if (it->nullable) {
-		args[0] = has_row(b, q, it);
+		args[0] = sql_item_has_row(b, q, it);
 		args[1] = row;
 		row = ex_op(b->arena, EX_CASE, row->type, args, 2);
 		row->shape = args[1]->shape;
@@ -419,7 +421,7 @@ system_column(struct sql_ectx *c, const struct found *f, const char *name,
 	e->position = position;
 	sql_need_column(f->item->rel->need, 0, CL_SELECT);
 	if (f->item->nullable) {
-		args[0] = has_row(b, f->scope->query, f->item);
+		args[0] = sql_item_has_row(b, f->scope->query, f->item);
 		args[1] = e;
 		e = ex_op(b->arena, EX_CASE, e->type, args, 2);
 		e->position = position;
@@ -475,6 +477,23 @@ is_shadowed(struct sql_ectx *c, const char *name, const struct found *f)
 	return false;
 }
 
+static bool
+is_system_user(const char *name)
+{
+	return strcmp(name, "system_user") == 0;
+}
+
+static struct err *
+bind_system_user(struct sql_bind *b, int position, struct expr **out)
+{
+	const struct ex_func *f;
+
+	TRY(sql_stored_need_level(
+	    b->arena, b->env, CL_FEATURE_GRAMMAR_17, position));
+	TRY(ex_find_func(b->arena, STR("system_user"), NULL, 0, &f));
+	return sql_make_call(b, f, NULL, 0, position, out);
+}
+
 static struct err *
 bare_column(struct sql_ectx *c, const char *name, bool wants_row, int position,
     struct expr **out)
@@ -493,6 +512,9 @@ bare_column(struct sql_ectx *c, const char *name, bool wants_row, int position,
 	/* An open table may yet get a column of its own name. */
 	if (f.item && (wants_row || !has_open_table(f.scope->query, f.item)))
 		return whole_row(c, &f, position, out);
+	/* Unlike in PostgreSQL 17, a column of this name comes first. */
+	if (!open && is_system_user(name))
+		return bind_system_user(c->b, position, out);
 	if (!open)
 		return sql_missing_column(c, NULL, name, position);
 	*out = sql_bind_types_column(c, name);
@@ -582,7 +604,7 @@ sql_scope_column(
 	TRY(variable(c, e, out));
 	if (*out)
 		return NULL;
-	if (c->no_columns && !c->scope)
+	if (c->no_columns && !c->scope && !(n == 1 && is_system_user(name)))
 		return no_columns(c, e->position);
 	if (!name)
 		return err_at(

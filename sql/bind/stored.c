@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "cluster/catalog_text.h"
+#include "cluster/feature.h"
 #include "cluster/oid.h"
 #include "expr/numeric/currency.h"
 #include "sql/bind/bind_int.h"
@@ -121,6 +122,38 @@ sql_recorded(const struct sql_env *env, struct str text)
 	    .date_order = env->ex->dateorder,
 	    .interval_style = env->ex->intervalstyle,
 	    .now_us = env->ex->now_us};
+}
+
+struct err *
+sql_stored_need_level(
+    struct arena *a, const struct sql_env *env, uint32_t level, int position)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(env->catalog);
+
+	if (!env->stored || !env->stored->recording || !cluster ||
+	    cluster->level >= level)
+		return NULL;
+	level = CL_RELEASED_LEVEL(level);
+	return err_at(
+	    err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			 "storing this expression needs feature level %u, and "
+			 "the cluster is at level %u",
+			 level, cluster->level),
+		"Use ALTER CLUSTER SET FEATURE LEVEL %u.", level),
+	    position);
+}
+
+/* The note has the form of a label of the type integer, which has no labels. So
+ * nothing depends on it, and a restore copies it unchanged. */
+bool
+sql_sees_catalogs_17(const struct sql_env *env)
+{
+	if (!env->stored)
+		return env->postgres_17;
+	return label_rank_ev(env->stored, EX_INT4, STR("postgres_version"),
+		   env->stored->recording && env->postgres_17 ? STR("17")
+							      : STR(""))
+		   .len > 0;
 }
 
 struct err *

@@ -28,6 +28,15 @@ struct sql_env *sql_stored_env(
 /* What the catalog keeps of a text that was bound in a recording env. */
 struct cl_stored_sql sql_recorded(const struct sql_env *env, struct str text);
 
+/* 55000 if env is recording and the cluster is below that feature level. Every
+ * gateway binds stored text again, so it may use only what all of them have. */
+struct err *sql_stored_need_level(
+    struct arena *a, const struct sql_env *env, uint32_t level, int position);
+/* Whether the text sees the system catalogs of PostgreSQL 17. Stored text keeps
+ * the version under which it was written. Ask only about a relation whose
+ * columns differ, because this takes a note. */
+bool sql_sees_catalogs_17(const struct sql_env *env);
+
 /* Parses a stored expression.  XX001 if it is none. */
 struct err *sql_stored_expr(
     struct arena *a, struct str text, const struct sql_expr **out);

@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 
+#include "sql/ast/json.h"
 #include "sql/ast/xml.h"
 #include "sql/parse/parse.h"
 #include "sql/parse/pgparse.h"
@@ -457,6 +458,31 @@ cases(struct deparse *d, const struct sql_expr *e)
 }
 
 static void
+call_order(struct deparse *d, const struct sql_call *c)
+{
+	for (uint32_t i = 0; i < c->order.n; i++) {
+		const struct sql_order *o = &c->order.items[i];
+
+		text(d, i ? ", " : " ORDER BY ");
+		expr(d, o->expr);
+		text(d, o->desc ? " DESC" : "");
+		text(d, o->nulls == SQL_NULLS_FIRST  ? " NULLS FIRST"
+			: o->nulls == SQL_NULLS_LAST ? " NULLS LAST"
+						     : "");
+	}
+}
+
+static void
+call_filter(struct deparse *d, const struct sql_call *c)
+{
+	if (c->filter) {
+		text(d, " FILTER (WHERE ");
+		expr(d, c->filter);
+		text(d, ")");
+	}
+}
+
+static void
 call(struct deparse *d, const struct sql_expr *e)
 {
 	const struct sql_call *c = e->u.call;
@@ -473,22 +499,9 @@ call(struct deparse *d, const struct sql_expr *e)
 		}
 		expr(d, e->args[i]);
 	}
-	for (uint32_t i = 0; i < c->order.n; i++) {
-		const struct sql_order *o = &c->order.items[i];
-
-		text(d, i ? ", " : " ORDER BY ");
-		expr(d, o->expr);
-		text(d, o->desc ? " DESC" : "");
-		text(d, o->nulls == SQL_NULLS_FIRST  ? " NULLS FIRST"
-			: o->nulls == SQL_NULLS_LAST ? " NULLS LAST"
-						     : "");
-	}
+	call_order(d, c);
 	text(d, ")");
-	if (c->filter) {
-		text(d, " FILTER (WHERE ");
-		expr(d, c->filter);
-		text(d, ")");
-	}
+	call_filter(d, c);
 }
 
 static void
@@ -504,6 +517,28 @@ xml(struct deparse *d, const struct sql_expr *e)
 		else if (p->role != SQL_XML_AS_NOTHING)
 			expr(d, e->args[p->arg]);
 	}
+}
+
+static void
+json(struct deparse *d, const struct sql_expr *e)
+{
+	const struct sql_call *c = e->u.call;
+
+	for (const struct sql_json_piece *p =
+		 sql_json_syntax(d->scratch, c->json, e->n_args);
+	     p; p = p->next) {
+		text(d, p->words);
+		if (p->role == SQL_JSON_AS_NAME)
+			text(d, made(d, put_ident_of, p->name));
+		else if (p->role == SQL_JSON_AS_TYPE)
+			text(d, made(d, put_type_of, p->of->type));
+		else if (p->role == SQL_JSON_AS_ORDER)
+			call_order(d, c);
+		else if (p->role >= SQL_JSON_AS_VALUE &&
+			 p->role <= SQL_JSON_AS_DEFAULT)
+			expr(d, e->args[p->arg]);
+	}
+	call_filter(d, c);
 }
 
 /* (x).f, (x)[1], (x)[1:2] */
@@ -639,7 +674,10 @@ node(struct deparse *d, const struct sql_expr *e)
 	if (row(d, e))
 		return;
 	ASSERT(nodes[e->kind]);
-	(sql_xml_kind(e) ? xml : nodes[e->kind])(d, e);
+	if (e->kind == SQL_E_CALL && e->u.call->json)
+		json(d, e);
+	else
+		(sql_xml_kind(e) ? xml : nodes[e->kind])(d, e);
 }
 
 /* Pieces come off the end: turn round those just added. */

@@ -1,6 +1,5 @@
 #include "sql/parse/grammar_error.h"
 #include "sql/parse/lex.h"
-#include "sql/parse/newer_syntax.h"
 
 /* The library reports text and position only; what PostgreSQL's own report
  * says besides is looked up by the words of the message. */
@@ -18,6 +17,9 @@ static const struct known_error {
 	ERRCODE_FEATURE_NOT_SUPPORTED,
 	"String constants with Unicode escapes cannot be used when "
 	"standard_conforming_strings is off."},
+    {"only string constants are supported", ERRCODE_FEATURE_NOT_SUPPORTED,
+	NULL},
+    {"unrecognized JSON encoding", ERRCODE_INVALID_PARAMETER_VALUE, NULL},
     {"cannot be marked", ERRCODE_FEATURE_NOT_SUPPORTED, NULL},
     {"WITH CHECK OPTION not supported", ERRCODE_FEATURE_NOT_SUPPORTED, NULL},
     {"current database cannot be changed", ERRCODE_FEATURE_NOT_SUPPORTED, NULL},
@@ -57,28 +59,12 @@ known_error(const char *sql, const char *message, size_t at)
 	return NULL;
 }
 
-/* The message for a number or parameter that runs into a word. The versions of
- * the library quote different amounts of that word. */
-static const char *
-junk_message(struct arena *a, const char *token)
-{
-	struct sql_lexer x = {str_c(token), 0};
-	bool number = sql_lex_next(&x).kind == SQL_TOK_NUMBER;
-	const char *junk = token + x.at;
-	bool sign = number && (*junk | 0x20) == 'e' &&
-		    (junk[1] == '+' || junk[1] == '-');
-
-	return arena_printf(a, "trailing junk after %s at or near \"%.*s\"",
-	    number ? "numeric literal" : "parameter", (int)x.at + 1 + sign,
-	    token);
-}
-
 static struct err *
 translate(
     struct arena *a, struct sql_pg_input *in, const char *message, size_t at)
 {
 	const struct known_error *k = known_error(in->sql, message, at);
-	struct err *e = NULL;
+	struct err *e;
 	size_t valid;
 
 	if (str_has_prefix(str_c(message), str_c("memory exhausted")))
@@ -86,23 +72,11 @@ translate(
 		    "stack depth limit exceeded");
 	if (str_has_prefix(str_c(message), str_c("out of memory")))
 		return ERR(a, ERRCODE_OUT_OF_MEMORY, "out of memory");
-	if (str_has_prefix(str_c(message), str_c("subquery in FROM must")) ||
-	    str_has_prefix(str_c(message), str_c("VALUES in FROM must")))
-		return sql_newer_error(a, SQL_NEWER_NO_ALIAS);
 	if (str_has_prefix(
 		str_c(message), str_c("syntax error at end of input")))
 		in->failure = SQL_PG_INCOMPLETE;
-	if (str_has_prefix(str_c(message), str_c("trailing junk after"))) {
+	if (str_has_prefix(str_c(message), str_c("trailing junk after")))
 		in->failure = SQL_PG_JUNK;
-		message = junk_message(a, in->sql + at);
-		e = sql_newer_number(a, in->sql + at);
-	} else if (str_has_prefix(str_c(message), str_c("syntax error")) ||
-		   str_has_prefix(
-		       str_c(message), str_c("dropping an enum value"))) {
-		e = sql_newer_clause(a, in->sql, at);
-	}
-	if (e)
-		return e;
 	/* The token at the end of a message may stop inside a character. */
 	if (!str_utf8(str_c(message), &valid))
 		message = arena_printf(a, "%.*s\"", (int)valid, message);

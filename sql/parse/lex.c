@@ -145,21 +145,52 @@ dollar(struct sql_lexer *x)
 	return SQL_TOK_LITERAL;
 }
 
+static bool
+is_digit_of(char c, int base)
+{
+	return str_hex_digit(c) >= 0 && str_hex_digit(c) < base;
+}
+
+/* One underscore may stand before each digit; before the first only if
+ * `leading`. */
+static void
+skip_digits(struct sql_lexer *x, int base, bool leading)
+{
+	for (;; leading = true) {
+		size_t gap = leading && peek(x, 0) == '_';
+
+		if (!is_digit_of(peek(x, gap), base))
+			return;
+		x->at += gap + 1;
+	}
+}
+
 static enum sql_token_kind
 number(struct sql_lexer *x)
 {
-	while (is_digit(peek(x, 0)))
-		x->at++;
+	char prefix = peek(x, 0) == '0' ? peek(x, 1) | 0x20 : 0;
+	int base = prefix == 'x'   ? 16
+		   : prefix == 'o' ? 8
+		   : prefix == 'b' ? 2
+				   : 0;
+
+	if (base && is_digit_of(peek(x, 2 + (peek(x, 2) == '_')), base)) {
+		x->at += 2;
+		skip_digits(x, base, true);
+		return SQL_TOK_NUMBER;
+	}
+	skip_digits(x, 10, false);
 	if (peek(x, 0) == '.' && peek(x, 1) != '.') {
-		for (x->at++; is_digit(peek(x, 0));)
-			x->at++;
+		x->at++;
+		skip_digits(x, 10, false);
 	}
 	if ((peek(x, 0) | 0x20) == 'e') {
 		size_t sign = peek(x, 1) == '+' || peek(x, 1) == '-';
 
-		if (is_digit(peek(x, 1 + sign)))
-			for (x->at += 1 + sign; is_digit(peek(x, 0));)
-				x->at++;
+		if (is_digit(peek(x, 1 + sign))) {
+			x->at += 1 + sign;
+			skip_digits(x, 10, false);
+		}
 	}
 	return SQL_TOK_NUMBER;
 }

@@ -1,6 +1,7 @@
 #include "sql/parse/parse.h"
 #include "expr/text/charset.h"
 #include "sql/parse/annotation.h"
+#include "sql/parse/lex.h"
 #include "sql/parse/long_text.h"
 #include "sql/parse/pgparse.h"
 #include "sql/parse/prepass.h"
@@ -41,6 +42,25 @@ sql_parse(struct arena *a, struct str text, struct sql_stmt **stmts, size_t *n)
 	if (e)
 		*n = 0;
 	return e;
+}
+
+bool
+sql_has_newer_syntax(const struct sql_stmt *s)
+{
+	struct sql_lexer x = {s->text, 0};
+	bool after_matched = false;
+
+	/* The tree keeps neither the spelling of numbers nor BY TARGET. */
+	for (struct sql_token t; (t = sql_lex_next(&x)).kind != SQL_TOK_END;) {
+		for (size_t i = t.start; t.kind == SQL_TOK_NUMBER && i < t.end;
+		     i++)
+			if (strchr("_xXoObB", s->text.p[i]))
+				return true;
+		if (after_matched && sql_token_is_word(s->text, t, "by"))
+			return true;
+		after_matched = sql_token_is_word(s->text, t, "matched");
+	}
+	return s->newer_syntax;
 }
 
 struct err *

@@ -12,4 +12,9 @@
  * the one built against is noticed at start and not by a client. XX000. */
 struct err *sql_parser_selftest(struct arena *a);
 
+/* Whether the statement has an expression or a query that only the grammar of
+ * PostgreSQL 17 accepts. Earlier releases could not read it from the catalog.
+ */
+bool sql_has_newer_syntax(const struct sql_stmt *s);
+
 #endif

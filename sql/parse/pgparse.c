@@ -2,7 +2,7 @@
  * so its text lives in parts, each included once, below, and nowhere else:
  *
  *   pgparse_conv.inc   the conversion's context, names, lists, types, options
- *   pgparse_version.inc all that differs between libpg_query 15 and 17
+ *   pgparse_library.inc runs the library's grammar
  *   pgparse_expr.inc   expressions
  *   pgparse_query.inc  SELECT
  *   pgparse_change.inc INSERT, UPDATE, DELETE, MERGE
@@ -18,6 +18,7 @@
 #include "sql/parse/pgparse.h"
 #include "base/guard.h"
 #include "base/stack.h"
+#include "expr/json/json_lex.h"
 #include "sql/ast/ast_define.h"
 #include "sql/ast/ast_partition.h"
 #include "sql/ast/ast_policy.h"
@@ -25,10 +26,10 @@
 #include "sql/ast/ast_routine.h"
 #include "sql/ast/ast_statistics.h"
 #include "sql/ast/ast_trigger.h"
+#include "sql/ast/json.h"
 #include "sql/ast/xml.h"
 #include "sql/parse/duration.h"
 #include "sql/parse/grammar_error.h"
-#include "sql/parse/newer_syntax.h"
 #include "sql/parse/parse.h"
 #include "sql/sql.h"
 
@@ -52,11 +53,13 @@ static const char NO_PARAMETER[] = ERRCODE_UNDEFINED_PARAMETER;
 #include <nodes/value.h>
 
 #include "sql/parse/pgparse_conv.inc"
-#include "sql/parse/pgparse_version.inc"
+#include "sql/parse/pgparse_library.inc"
 
 #include "sql/parse/pgparse_partition.inc"
 #include "sql/parse/pgparse_window.inc"
 #include "sql/parse/pgparse_xml.inc"
+/* After the windows, which its aggregates have. */
+#include "sql/parse/pgparse_json.inc"
 
 #include "sql/parse/pgparse_ddl.inc"
 #include "sql/parse/pgparse_expr.inc"
@@ -93,8 +96,6 @@ run_tasks(struct conv *c)
 		}
 		if (c->n_done++ % 256 == 0)
 			c->err = arena_check(c->arena);
-		if (reject_newer(c, t.node))
-			return;
 		switch (t.kind) {
 		case TASK_EXPR:
 			convert_expr(c, t.node, t.out);
@@ -122,6 +123,7 @@ convert_one(struct conv *c, const RawStmt *raw, struct sql_stmt *s)
 	c->feature = NULL;
 	c->n_tasks = 0;
 	c->n_params = 0;
+	c->newer_syntax = false;
 	c->depth = 0;
 	defer(c, TASK_STMT, raw->stmt, s);
 	run_tasks(c);
@@ -136,6 +138,7 @@ convert_one(struct conv *c, const RawStmt *raw, struct sql_stmt *s)
 	s->position = sql_text_position(
 	    c->in->text, (size_t)(text.p - c->in->text->text.p));
 	s->n_params = c->n_params;
+	s->newer_syntax = c->newer_syntax;
 	return NULL;
 }
 
@@ -224,7 +227,6 @@ parse_text(struct conv *c, const char *sql, struct sql_stmt **stmts, size_t *n)
 	*stmts = NULL;
 	*n = 0;
 	c->in->failure = SQL_PG_OTHER;
-	c->parsed = r.sql;
 	if (!parse_raw(&r)) {
 		e = sql_grammar_error(c->arena, c->in, "out of memory", -1);
 	} else if (r.message) {
@@ -236,7 +238,6 @@ parse_text(struct conv *c, const char *sql, struct sql_stmt **stmts, size_t *n)
 		e = guard_run(&(struct guard){.arena = c->arena}, convert_all,
 		    &(struct conversion){c, r.tree, stmts, n});
 	}
-	release_call(&r);
 	pg_query_exit_memory_context(ctx);
 	guard_resume(guard);
 	return e;
@@ -288,10 +289,20 @@ sql_pg_needs_quotes(const char *word)
 	       ScanKeywordCategories[k] != UNRESERVED_KEYWORD;
 }
 
-const char *
-sql_pg_keyword(int i, int *category)
+bool
+sql_pg_is_newer_name(const char *word)
 {
-	for (int k = 0; k <= i && k < ScanKeywords.num_keywords; k++)
+	int k = ScanKeywordLookup(word, &ScanKeywords);
+
+	return k >= 0 && is_newer_keyword(k) &&
+	       ScanKeywordCategories[k] != UNRESERVED_KEYWORD;
+}
+
+const char *
+sql_pg_keyword(int i, bool with_newer, int *category)
+{
+	for (int k = 0; !with_newer && k <= i && k < ScanKeywords.num_keywords;
+	     k++)
 		i += is_newer_keyword(k);
 	if (i >= ScanKeywords.num_keywords)
 		return NULL;

@@ -46,8 +46,11 @@ struct err *sql_pg_parse(struct arena *a, struct sql_pg_input *in,
 /* Whether an identifier in lower case must be quoted because the grammar gives
  * the word a meaning. */
 bool sql_pg_needs_quotes(const char *word);
+/* Whether it must be quoted only for PostgreSQL 17. */
+bool sql_pg_is_newer_name(const char *word);
 /* The i-th keyword in alphabetical order; NULL past the last. Its category is
- * 0 unreserved, 1 column name, 2 type or function name, or 3 reserved. */
-const char *sql_pg_keyword(int i, int *category);
+ * 0 unreserved, 1 column name, 2 type or function name, or 3 reserved.
+ * `with_newer` includes those that PostgreSQL 15 lacks. */
+const char *sql_pg_keyword(int i, bool with_newer, int *category);
 
 #endif

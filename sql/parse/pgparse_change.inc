@@ -17,12 +17,14 @@ has_star(const RowExpr *row)
 {
 	const ListCell *lc;
 
-	foreach (lc, row->args) {
+	foreach(lc, row->args)
+	{
 		const Node *n = lfirst(lc);
 		const List *parts =
-		    IsA(n, ColumnRef)       ? ((const ColumnRef *)n)->fields
-		    : IsA(n, A_Indirection) ? ((const A_Indirection *)n)->indirection
-					    : NIL;
+		    IsA(n, ColumnRef) ? ((const ColumnRef *)n)->fields
+		    : IsA(n, A_Indirection)
+			? ((const A_Indirection *)n)->indirection
+			: NIL;
 
 		if (parts && IsA(llast(parts), A_Star))
 			return true;
@@ -56,7 +58,8 @@ assigns(struct conv *c, const List *list)
 	size_t i = 0;
 
 	as.items = NEW_N(c->arena, struct sql_assign, as.n);
-	foreach (lc, list) {
+	foreach(lc, list)
+	{
 		const ResTarget *r = lfirst_node(ResTarget, lc);
 		struct sql_assign *a = &as.items[i++];
 
@@ -84,7 +87,8 @@ insert_target(struct conv *c, const List *columns, OverridingKind kind,
 
 	s->columns = NEW_N(
 	    c->arena, struct sql_column_name, (size_t)list_length(columns));
-	foreach (lc, columns) {
+	foreach(lc, columns)
+	{
 		const ResTarget *r = lfirst_node(ResTarget, lc);
 
 		s->columns[s->n_columns++] = (struct sql_column_name){
@@ -174,7 +178,8 @@ static struct sql_delete *delete (struct conv *c, const DeleteStmt *q)
 static void
 merge_when(struct conv *c, const MergeWhenClause *w, struct sql_when *out)
 {
-	out->matched = merge_matched(w);
+	out->matched = w->matchKind != MERGE_WHEN_NOT_MATCHED_BY_TARGET;
+	out->lacks_source = w->matchKind == MERGE_WHEN_NOT_MATCHED_BY_SOURCE;
 	defer_expr(c, w->condition, &out->condition);
 	if (w->commandType == CMD_UPDATE) {
 		out->action = SQL_ACTION_UPDATE;
@@ -204,8 +209,11 @@ merge(struct conv *c, const MergeStmt *q)
 	defer_expr(c, q->joinCondition, &s->on);
 	s->whens = NEW_N(c->arena, struct sql_when,
 	    (size_t)list_length(q->mergeWhenClauses));
-	foreach (lc, q->mergeWhenClauses)
-		merge_when(c, lfirst_node(MergeWhenClause, lc),
-		    &s->whens[s->n_whens++]);
+	foreach(lc, q->mergeWhenClauses) merge_when(
+	    c, lfirst_node(MergeWhenClause, lc), &s->whens[s->n_whens++]);
+	s->returning = targets(c, q->returningList);
+	c->newer_syntax |= s->returning.n > 0;
+	for (uint32_t i = 0; i < s->n_whens; i++)
+		c->newer_syntax |= s->whens[i].lacks_source;
 	return s;
 }

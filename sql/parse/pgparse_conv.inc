@@ -20,13 +20,13 @@ struct conv {
 	struct arena *arena;
 	struct arena *scratch; /* of the task list */
 	struct sql_pg_input *in;
-	struct str parsed; /* the text that locations refer to */
 	struct task *tasks;
 	size_t n_tasks;
 	size_t cap_tasks;
 	size_t n_done;
 	uint32_t depth; /* of the task being done */
 	uint32_t n_params;
+	bool newer_syntax;
 	uint32_t columns_cap; /* of in->columns */
 	struct sql_durations durations;
 	/* The first thing that went wrong.  Conversion of what surrounds it
@@ -109,8 +109,7 @@ exprs(struct conv *c, const List *list)
 	size_t i = 0;
 
 	es.items = NEW_N(c->arena, struct sql_expr *, es.n);
-	foreach (lc, list)
-		defer_expr(c, lfirst(lc), &es.items[i++]);
+	foreach(lc, list) defer_expr(c, lfirst(lc), &es.items[i++]);
 	return es;
 }
 
@@ -123,8 +122,7 @@ strings(struct conv *c, const List *list, uint32_t *n)
 	const ListCell *lc;
 
 	*n = 0;
-	foreach (lc, list)
-		s[(*n)++] = dup(c, strVal(lfirst(lc)));
+	foreach(lc, list) s[(*n)++] = dup(c, strVal(lfirst(lc)));
 	return s;
 }
 
@@ -146,6 +144,20 @@ name_of(struct conv *c, const List *parts, int location)
 	if (len > 2)
 		n.catalog = dup(c, strVal(linitial(parts)));
 	return n;
+}
+
+/* The grammar puts the type json and the function json_object in pg_catalog.
+ * Stored SQL has them without a schema, and a user may overload the function.
+ */
+static void
+keep_unqualified(const struct conv *c, int location, struct sql_name *n)
+{
+	const char *text = c->in->sql + (location < 0 ? 0 : location);
+
+	if (n->schema && !n->catalog && location >= 0 &&
+	    strncasecmp(text, "json", 4) == 0 &&
+	    strcmp(n->schema, "pg_catalog") == 0)
+		n->schema = NULL;
 }
 
 static const struct sql_name *
@@ -175,8 +187,8 @@ relations(struct conv *c, const List *list)
 	size_t i = 0;
 
 	ns.items = NEW_N(c->arena, struct sql_name, ns.n);
-	foreach (lc, list)
-		ns.items[i++] = relation(c, lfirst_node(RangeVar, lc));
+	foreach(lc, list) ns.items[i++] =
+	    relation(c, lfirst_node(RangeVar, lc));
 	return ns;
 }
 
@@ -210,7 +222,8 @@ type_mods(struct conv *c, const TypeName *t, struct sql_typename *out)
 	    NEW_N(c->arena, int32_t, (size_t)list_length(t->typmods));
 	const ListCell *lc;
 
-	foreach (lc, t->typmods) {
+	foreach(lc, t->typmods)
+	{
 		const Node *m = lfirst(lc);
 		const A_Const *k = (const A_Const *)m;
 
@@ -234,6 +247,7 @@ type_into(struct conv *c, const TypeName *t, struct sql_typename *out)
 	    .setof = t->setof,
 	    .of_column = t->pct_type,
 	};
+	keep_unqualified(c, t->location, &out->name);
 	type_mods(c, t, out);
 }
 
@@ -277,7 +291,8 @@ option_list(struct conv *c, const List *list, int location)
 	size_t i = 0;
 
 	es.items = NEW_N(c->arena, struct sql_expr *, es.n);
-	foreach (lc, list) {
+	foreach(lc, list)
+	{
 		struct sql_expr *e = new_expr(c, SQL_E_STRING, location);
 		const Node *n = lfirst(lc);
 
@@ -357,7 +372,8 @@ option_duration(struct conv *c, const DefElem *d)
 
 	if (!c->durations.n || d->location < 0)
 		return NULL;
-	x = (struct sql_lexer){{c->in->sql, c->durations.text_len}, (size_t)d->location};
+	x = (struct sql_lexer){
+	    {c->in->sql, c->durations.text_len}, (size_t)d->location};
 	sql_lex_next(&x);
 	if (!sql_token_is_char(x.text, sql_lex_next(&x), '='))
 		return NULL;
@@ -400,8 +416,7 @@ options(struct conv *c, const List *list)
 	size_t i = 0;
 
 	os.items = NEW_N(c->arena, struct sql_option, os.n);
-	foreach (lc, list)
-		os.items[i++] = option(c, lfirst_node(DefElem, lc));
+	foreach(lc, list) os.items[i++] = option(c, lfirst_node(DefElem, lc));
 	return os;
 }
 
@@ -415,7 +430,8 @@ orders(struct conv *c, const List *list)
 	size_t i = 0;
 
 	os.items = NEW_N(c->arena, struct sql_order, os.n);
-	foreach (lc, list) {
+	foreach(lc, list)
+	{
 		const SortBy *s = lfirst_node(SortBy, lc);
 		struct sql_order *o = &os.items[i++];
 
@@ -463,8 +479,8 @@ index_elems(struct conv *c, const List *list, uint32_t *n)
 	const ListCell *lc;
 
 	*n = 0;
-	foreach (lc, list)
-		index_elem(c, lfirst_node(IndexElem, lc), &es[(*n)++]);
+	foreach(lc, list)
+	    index_elem(c, lfirst_node(IndexElem, lc), &es[(*n)++]);
 	return es;
 }
 

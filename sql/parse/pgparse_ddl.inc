@@ -124,8 +124,8 @@ drop(struct conv *c, const DropStmt *q, struct sql_drop *s)
 	s->concurrently = q->concurrent;
 	s->names.items =
 	    NEW_N(c->arena, struct sql_name, (size_t)list_length(q->objects));
-	foreach (lc, q->objects)
-		s->names.items[s->names.n++] = object_name(c, lfirst(lc));
+	foreach(lc, q->objects) s->names.items[s->names.n++] =
+	    object_name(c, lfirst(lc));
 }
 
 static void
@@ -138,7 +138,8 @@ drop_role(struct conv *c, const DropRoleStmt *q, struct sql_drop *s)
 	s->if_exists = q->missing_ok;
 	s->names.items =
 	    NEW_N(c->arena, struct sql_name, (size_t)list_length(q->roles));
-	foreach (lc, q->roles) {
+	foreach(lc, q->roles)
+	{
 		const RoleSpec *r = lfirst_node(RoleSpec, lc);
 
 		if (r->roletype != ROLESPEC_CSTRING)
@@ -413,7 +414,8 @@ constraints(struct conv *c, const List *list)
 
 	cs.items =
 	    NEW_N(c->arena, struct sql_constraint, (size_t)list_length(list));
-	foreach (lc, list) {
+	foreach(lc, list)
+	{
 		const Constraint *q = lfirst_node(Constraint, lc);
 		const char *wrong;
 
@@ -441,6 +443,7 @@ column_def(struct conv *c, const ColumnDef *q, struct sql_column_def *s)
 		s->collation = name_ptr(
 		    c, q->collClause->collname, q->collClause->location);
 	s->compression = dup(c, q->compression);
+	s->storage = dup(c, q->storage_name);
 	s->constraints = constraints(c, q->constraints);
 	if (q->fdwoptions)
 		refuse(c, q->location, "options of foreign columns");
@@ -484,7 +487,8 @@ table_elements(struct conv *c, const List *list, struct sql_create_table *s)
 	s->columns = NEW_N(c->arena, struct sql_column_def, n);
 	s->constraints.items = NEW_N(c->arena, struct sql_constraint, n);
 	s->likes = NEW_N(c->arena, struct sql_like, n);
-	foreach (lc, list) {
+	foreach(lc, list)
+	{
 		const Node *e = lfirst(lc);
 
 		if (IsA(e, ColumnDef))
@@ -592,9 +596,8 @@ composite_type(
 	s->name = relation(c, q->typevar);
 	s->fields = NEW_N(c->arena, struct sql_column_def,
 	    (size_t)list_length(q->coldeflist));
-	foreach (lc, q->coldeflist)
-		column_def(
-		    c, lfirst_node(ColumnDef, lc), &s->fields[s->n_fields++]);
+	foreach(lc, q->coldeflist) column_def(
+	    c, lfirst_node(ColumnDef, lc), &s->fields[s->n_fields++]);
 }
 
 static void
@@ -605,7 +608,8 @@ range_type(struct conv *c, const CreateRangeStmt *q, struct sql_create_type *s)
 	s->form = SQL_TYPE_RANGE;
 	s->name = name_of(c, q->typeName, -1);
 	s->options = options(c, q->params);
-	foreach (lc, q->params) {
+	foreach(lc, q->params)
+	{
 		const DefElem *d = lfirst_node(DefElem, lc);
 
 		if (strcmp(d->defname, "subtype") == 0 && d->arg &&
@@ -681,6 +685,10 @@ alter_domain(struct conv *c, const AlterDomainStmt *q)
 		s->action = SQL_DOMAIN_DROP_NOT_NULL;
 		break;
 	case 'C':
+		if (castNode(Constraint, q->def)->contype == CONSTR_NOTNULL) {
+			s->action = SQL_DOMAIN_SET_NOT_NULL;
+			break;
+		}
 		s->action = SQL_DOMAIN_ADD_CONSTRAINT;
 		s->constraint = NEW(c->arena, struct sql_constraint);
 		constraint(c, castNode(Constraint, q->def), s->constraint);
@@ -768,6 +776,7 @@ static const struct alter_name {
     {AT_ResetRelOptions, SQL_ALTER_RESET_OPTIONS, NULL},
     {AT_ChangeOwner, SQL_ALTER_OWNER, NULL},
     {AT_DropExpression, SQL_ALTER_DROP_EXPRESSION, NULL},
+    {AT_SetExpression, SQL_ALTER_SET_EXPRESSION, NULL},
     {AT_SetStatistics, SQL_ALTER_STATISTICS, NULL},
     {AT_SetOptions, SQL_ALTER_COLUMN_SET, NULL},
     {AT_ResetOptions, SQL_ALTER_COLUMN_RESET, NULL},
@@ -799,7 +808,8 @@ static const struct alter_name {
     {AT_NoForceRowSecurity, SQL_ALTER_NO_FORCE_ROW_SECURITY, NULL},
     {AT_AttachPartition, SQL_ALTER_ATTACH, NULL},
     {AT_DetachPartition, SQL_ALTER_DETACH, NULL},
-    {AT_DetachPartitionFinalize, SQL_ALTER_OTHER, "DETACH PARTITION ... FINALIZE"},
+    {AT_DetachPartitionFinalize, SQL_ALTER_OTHER,
+	"DETACH PARTITION ... FINALIZE"},
     {AT_AddIdentity, SQL_ALTER_ADD_IDENTITY, NULL},
     {AT_SetIdentity, SQL_ALTER_SET_IDENTITY, NULL},
     {AT_DropIdentity, SQL_ALTER_DROP_IDENTITY, NULL},
@@ -845,6 +855,7 @@ alter_cmd(struct conv *c, const AlterTableCmd *q, struct sql_alter_cmd *s)
 		    c, ((const ColumnDef *)q->def)->raw_default, &s->expr);
 		break;
 	case SQL_ALTER_SET_DEFAULT:
+	case SQL_ALTER_SET_EXPRESSION:
 		defer_expr(c, q->def, &s->expr);
 		break;
 	case SQL_ALTER_ADD_CONSTRAINT:
@@ -870,7 +881,7 @@ alter_cmd(struct conv *c, const AlterTableCmd *q, struct sql_alter_cmd *s)
 		s->parent = relation(c, castNode(RangeVar, q->def));
 		break;
 	case SQL_ALTER_STATISTICS:
-		s->number = intVal(q->def);
+		s->number = q->def ? intVal(q->def) : -1;
 		s->column_number = (uint32_t)q->num;
 		break;
 	case SQL_ALTER_STORAGE:
@@ -913,9 +924,8 @@ alter_table(struct conv *c, const AlterTableStmt *q, struct sql_alter_table *s)
 	s->if_exists = q->missing_ok;
 	s->cmds =
 	    NEW_N(c->arena, struct sql_alter_cmd, (size_t)list_length(q->cmds));
-	foreach (lc, q->cmds)
-		alter_cmd(
-		    c, lfirst_node(AlterTableCmd, lc), &s->cmds[s->n_cmds++]);
+	foreach(lc, q->cmds)
+	    alter_cmd(c, lfirst_node(AlterTableCmd, lc), &s->cmds[s->n_cmds++]);
 }
 
 /* ---- sequences ---- */
@@ -952,7 +962,8 @@ create_schema(
 	s->if_not_exists = q->if_not_exists;
 	s->elements = NEW_N(
 	    c->arena, struct sql_stmt *, (size_t)list_length(q->schemaElts));
-	foreach (lc, q->schemaElts) {
+	foreach(lc, q->schemaElts)
+	{
 		s->elements[s->n_elements] = NEW(c->arena, struct sql_stmt);
 		defer(c, TASK_STMT, lfirst(lc), s->elements[s->n_elements++]);
 	}

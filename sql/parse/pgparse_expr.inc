@@ -31,8 +31,7 @@ expr_with_list(struct conv *c, enum sql_expr_kind kind, const A_Expr *x)
 
 	need_args(c, e, 1 + (size_t)list_length(list));
 	defer_expr(c, x->lexpr, &e->args[0]);
-	foreach (lc, list)
-		defer_expr(c, lfirst(lc), &e->args[i++]);
+	foreach(lc, list) defer_expr(c, lfirst(lc), &e->args[i++]);
 	return e;
 }
 
@@ -94,23 +93,55 @@ a_expr(struct conv *c, const A_Expr *x)
 	return NULL;
 }
 
+/* Reads digits after a prefix such as 0x. Returns false beyond bigint. */
+static bool
+prefixed_integer(const char *text, int64_t *out)
+{
+	bool negative = *text == '-';
+	const char *p = text + negative;
+	int base = p[0] != '0'            ? 0
+		   : (p[1] | 0x20) == 'x' ? 16
+		   : (p[1] | 0x20) == 'o' ? 8
+		   : (p[1] | 0x20) == 'b' ? 2
+					  : 0;
+	int64_t n = 0;
+
+	if (!base)
+		return false;
+	for (p += 2; *p; p++)
+		if (__builtin_mul_overflow(n, base, &n) ||
+		    __builtin_add_overflow(n,
+			negative ? -str_hex_digit(*p) : str_hex_digit(*p), &n))
+			return false;
+	*out = n;
+	return true;
+}
+
 /* Integers that the lexer found too large come as text. */
 static void
-number(struct conv *c, const char *text, struct sql_expr *e)
+number(struct conv *c, const char *written, struct sql_expr *e)
 {
-	if (str_i64(str_c(text), &e->u.integer)) {
+	char *text = dup(c, written), *to = text;
+
+	for (const char *p = written; *p; p++)
+		if (*p != '_')
+			*to++ = *p;
+	*to = '\0';
+	if (str_i64(str_c(text), &e->u.integer) ||
+	    prefixed_integer(text, &e->u.integer)) {
 		e->kind = SQL_E_INT;
 		return;
 	}
 	e->kind = SQL_E_NUMERIC;
-	e->u.text = dup(c, text);
+	e->u.text = text;
 }
 
 /* The grammar moves a constant's location to a minus sign before it. */
 static size_t
 skip_sign(const struct conv *c, int location)
 {
-	struct sql_lexer x = {{c->in->sql, c->durations.text_len}, (size_t)location};
+	struct sql_lexer x = {
+	    {c->in->sql, c->durations.text_len}, (size_t)location};
 	struct sql_token t;
 
 	do
@@ -123,7 +154,10 @@ skip_sign(const struct conv *c, int location)
 static struct sql_expr *
 as_duration(struct conv *c, struct sql_expr *e, int location)
 {
-	const char *text = c->durations.n && location >= 0 ? sql_durations_take(&c->durations, skip_sign(c, location)) : NULL;
+	const char *text =
+	    c->durations.n && location >= 0
+		? sql_durations_take(&c->durations, skip_sign(c, location))
+		: NULL;
 	struct sql_typename *type;
 	struct sql_expr *cast;
 
@@ -131,8 +165,9 @@ as_duration(struct conv *c, struct sql_expr *e, int location)
 		return e;
 	e->u.text = text;
 	type = NEW(c->arena, struct sql_typename);
-	type->name = (struct sql_name){
-	    .schema = "pg_catalog", .name = "interval", .position = e->position};
+	type->name = (struct sql_name){.schema = "pg_catalog",
+	    .name = "interval",
+	    .position = e->position};
 	cast = new_expr(c, SQL_E_CAST, location);
 	cast->u.type = type;
 	need_args(c, cast, 1);
@@ -186,11 +221,31 @@ note_reference(struct conv *c, struct sql_expr *e)
 	return e;
 }
 
+/* The library reads $1a as a parameter and a name, which PostgreSQL refuses. */
+static void
+check_parameter_end(struct conv *c, int location)
+{
+	const char *start = c->in->sql + location, *end = start + 1;
+	struct sql_lexer x;
+
+	end += strspn(end, "0123456789");
+	if (c->err || !((unsigned char)*end >= 0x80 || *end == '_' ||
+			  isalpha((unsigned char)*end)))
+		return;
+	x = (struct sql_lexer){str_c(end), 0};
+	end += sql_lex_next(&x).end;
+	fail(c, location, SYNTAX_ERROR,
+	    arena_printf(c->arena,
+		"trailing junk after parameter at or near \"%.*s\"",
+		(int)(end - start), start));
+}
+
 static struct sql_expr *
 parameter(struct conv *c, const ParamRef *p)
 {
 	struct sql_expr *e = new_expr(c, SQL_E_PARAM, p->location);
 
+	check_parameter_end(c, p->location);
 	if (p->number < 1 || (uint32_t)p->number > SQL_PARAMS_MAX) {
 		if (!c->err)
 			c->err =
@@ -213,7 +268,8 @@ column(struct conv *c, const ColumnRef *r)
 	    NEW_N(c->arena, const char *, (size_t)list_length(r->fields));
 	const ListCell *lc;
 
-	foreach (lc, r->fields) {
+	foreach(lc, r->fields)
+	{
 		const Node *f = lfirst(lc);
 
 		if (IsA(f, A_Star))
@@ -226,7 +282,8 @@ column(struct conv *c, const ColumnRef *r)
 }
 
 static void
-call_args(struct conv *c, const List *args, struct sql_expr *e, struct sql_call *k)
+call_args(
+    struct conv *c, const List *args, struct sql_expr *e, struct sql_call *k)
 {
 	const char **names = NULL;
 	int *positions = NULL;
@@ -238,7 +295,8 @@ call_args(struct conv *c, const List *args, struct sql_expr *e, struct sql_call 
 
 		if (IsA(arg, NamedArgExpr)) {
 			if (!names) {
-				names = NEW_N(c->arena, const char *, e->n_args);
+				names =
+				    NEW_N(c->arena, const char *, e->n_args);
 				positions = NEW_N(c->arena, int, e->n_args);
 			}
 			names[i] = dup(c, named->name);
@@ -261,6 +319,10 @@ call(struct conv *c, const FuncCall *f)
 	k->within_group = f->agg_within_group;
 	call_args(c, f->args, e, k);
 	k->name = name_of(c, f->funcname, f->location);
+	keep_unqualified(c, f->location, &k->name);
+	c->newer_syntax |= f->funcformat == COERCE_SQL_SYNTAX &&
+			   e->n_args == 1 &&
+			   strcmp(k->name.name, "timezone") == 0;
 	k->star = f->agg_star;
 	k->distinct = f->agg_distinct;
 	k->variadic = f->func_variadic;
@@ -286,7 +348,8 @@ case_expr(struct conv *c, const CaseExpr *k)
 	e->u.cases.whens = whens;
 	if (k->arg)
 		defer_expr(c, k->arg, &e->args[i++]);
-	foreach (lc, k->args) {
+	foreach(lc, k->args)
+	{
 		const CaseWhen *w = lfirst_node(CaseWhen, lc);
 
 		*whens++ = at(c, w->location);
@@ -312,7 +375,8 @@ expr_over(
 
 #define SUBQUERY_COMPARED_MAX 16384u /* bytes */
 
-/* Returns the tokens from `location` to the parenthesis that closes the first. */
+/* Returns the tokens from `location` to the parenthesis that closes the first.
+ */
 static const char *
 subquery_tokens(struct conv *c, int location)
 {
@@ -329,12 +393,15 @@ subquery_tokens(struct conv *c, int location)
 		if (t.kind == SQL_TOK_END || t.kind == SQL_TOK_BROKEN)
 			break;
 		for (size_t i = t.start; i < t.end; i++)
-			buf_u8(&b, t.kind == SQL_TOK_WORD && from[i] >= 'A' && from[i] <= 'Z'
+			buf_u8(&b, t.kind == SQL_TOK_WORD && from[i] >= 'A' &&
+					   from[i] <= 'Z'
 				       ? (uint8_t)(from[i] - 'A' + 'a')
 				       : (uint8_t)from[i]);
 		/* The lexer splits an operator into characters. */
-		if (t.kind != SQL_TOK_CHAR || !ispunct((unsigned char)from[t.end]) ||
-		    strchr("(),", from[t.start]) || strchr("(),'\"$", from[t.end]))
+		if (t.kind != SQL_TOK_CHAR ||
+		    !ispunct((unsigned char)from[t.end]) ||
+		    strchr("(),", from[t.start]) ||
+		    strchr("(),'\"$", from[t.end]))
 			buf_u8(&b, ' ');
 		depth += sql_token_is_char(x.text, t, '(');
 		if (sql_token_is_char(x.text, t, ')') && --depth == 0)
@@ -405,7 +472,8 @@ indirection(struct conv *c, const A_Indirection *x, struct sql_expr **out)
 
 	/* All of them count as deep as the innermost. */
 	c->depth += (uint32_t)list_length(x->indirection);
-	foreach (lc, x->indirection) {
+	foreach(lc, x->indirection)
+	{
 		struct sql_expr *e = new_expr(c, SQL_E_FIELD, -1);
 		const Node *n = lfirst(lc);
 
@@ -518,6 +586,19 @@ min_max(struct conv *c, const MinMaxExpr *m)
 	    m->location, m->args);
 }
 
+/* An ordinary call, because a user may have a function of this name. */
+static struct sql_expr *
+merge_action(struct conv *c, const MergeSupportFunc *f)
+{
+	struct sql_expr *e = expr_of(c, SQL_E_CALL, f->location, NIL);
+	struct sql_call *k = NEW(c->arena, struct sql_call);
+
+	k->name =
+	    (struct sql_name){.name = "merge_action", .position = e->position};
+	e->u.call = k;
+	return e;
+}
+
 /* Kinds that take no part in anything here. */
 static void
 refuse_expr(struct conv *c, const Node *n)
@@ -610,7 +691,12 @@ convert_expr(struct conv *c, const Node *n, struct sql_expr **out)
 		*out = new_expr(
 		    c, SQL_E_DEFAULT, ((const SetToDefault *)n)->location);
 		break;
+	case T_MergeSupportFunc:
+		*out = merge_action(c, (const MergeSupportFunc *)n);
+		break;
 	default:
-		refuse_expr(c, n);
+		*out = json_expr(c, n);
+		if (!*out)
+			refuse_expr(c, n);
 	}
 }

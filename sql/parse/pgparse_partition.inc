@@ -6,10 +6,13 @@ partition_by(struct conv *c, const PartitionSpec *q)
 	struct sql_partition_by *s = NEW(c->arena, struct sql_partition_by);
 	const ListCell *lc;
 
-	s->strategy = dup(c, partition_strategy(q));
+	s->strategy = q->strategy == PARTITION_STRATEGY_LIST    ? "list"
+		      : q->strategy == PARTITION_STRATEGY_RANGE ? "range"
+								: "hash";
 	s->elements = NEW_N(c->arena, struct sql_index_elem,
 	    (size_t)list_length(q->partParams));
-	foreach (lc, q->partParams) {
+	foreach(lc, q->partParams)
+	{
 		const PartitionElem *from = lfirst_node(PartitionElem, lc);
 		struct sql_index_elem *e = &s->elements[s->n++];
 
@@ -59,7 +62,6 @@ only_flags(struct conv *c, const List *relations)
 	const ListCell *lc;
 	size_t i = 0;
 
-	foreach (lc, relations)
-		only[i++] = !lfirst_node(RangeVar, lc)->inh;
+	foreach(lc, relations) only[i++] = !lfirst_node(RangeVar, lc)->inh;
 	return only;
 }

@@ -8,7 +8,8 @@ targets(struct conv *c, const List *list)
 	size_t i = 0;
 
 	ts.items = NEW_N(c->arena, struct sql_target, ts.n);
-	foreach (lc, list) {
+	foreach(lc, list)
+	{
 		const ResTarget *r = lfirst_node(ResTarget, lc);
 		struct sql_target *t = &ts.items[i++];
 
@@ -36,8 +37,7 @@ from_list(struct conv *c, const List *list, uint32_t *n)
 	const ListCell *lc;
 
 	*n = 0;
-	foreach (lc, list)
-		defer(c, TASK_FROM, lfirst(lc), &f[(*n)++]);
+	foreach(lc, list) defer(c, TASK_FROM, lfirst(lc), &f[(*n)++]);
 	return f;
 }
 
@@ -69,14 +69,17 @@ static struct sql_field_defs
 field_defs(struct conv *c, const List *list)
 {
 	struct sql_field_defs defs = {
-	    NEW_N(c->arena, struct sql_field_def, (size_t)list_length(list)), 0};
+	    NEW_N(c->arena, struct sql_field_def, (size_t)list_length(list)),
+	    0};
 	const ListCell *lc;
 
-	foreach (lc, list) {
+	foreach(lc, list)
+	{
 		const ColumnDef *d = lfirst_node(ColumnDef, lc);
 
-		defs.items[defs.n++] = (struct sql_field_def){dup(c, d->colname),
-		    type_of(c, d->typeName), at(c, d->location), NULL};
+		defs.items[defs.n++] =
+		    (struct sql_field_def){dup(c, d->colname),
+			type_of(c, d->typeName), at(c, d->location), NULL};
 		if (d->collClause)
 			defs.items[defs.n - 1].collation = name_ptr(c,
 			    d->collClause->collname, d->collClause->location);
@@ -96,7 +99,8 @@ from_function(struct conv *c, const RangeFunction *r, struct sql_from *f)
 	f->u.function.defs = field_defs(c, r->coldeflist);
 	f->u.function.calls = NEW_N(
 	    c->arena, struct sql_from_call, (size_t)list_length(r->functions));
-	foreach (lc, r->functions) {
+	foreach(lc, r->functions)
+	{
 		const List *pair = lfirst_node(List, lc);
 		struct sql_from_call *call =
 		    &f->u.function.calls[f->u.function.n_calls++];
@@ -147,12 +151,17 @@ convert_from(struct conv *c, const Node *n, struct sql_from **out)
 		f->kind = SQL_FROM_SUBQUERY;
 		f->lateral = r->lateral;
 		defer_select(c, r->subquery, &f->u.subquery);
+		c->newer_syntax |= !r->alias;
 		alias(c, r->alias, &f->alias);
 		break;
 	}
 	case T_RangeTableFunc:
 		xml_table(c, (const RangeTableFunc *)n, f);
 		alias(c, ((const RangeTableFunc *)n)->alias, &f->alias);
+		break;
+	case T_JsonTable:
+		json_table(c, (const JsonTable *)n, f);
+		alias(c, ((const JsonTable *)n)->alias, &f->alias);
 		break;
 	case T_RangeFunction:
 		from_function(c, (const RangeFunction *)n, f);
@@ -220,8 +229,8 @@ with(struct conv *c, const WithClause *w)
 	out->position = at(c, w->location);
 	out->items =
 	    NEW_N(c->arena, struct sql_cte, (size_t)list_length(w->ctes));
-	foreach (lc, w->ctes)
-		cte(c, lfirst_node(CommonTableExpr, lc), &out->items[out->n++]);
+	foreach(lc, w->ctes)
+	    cte(c, lfirst_node(CommonTableExpr, lc), &out->items[out->n++]);
 	return out;
 }
 
@@ -243,7 +252,8 @@ locking(struct conv *c, const List *list, struct sql_select *s)
 
 	s->locking =
 	    NEW_N(c->arena, struct sql_locking, (size_t)list_length(list));
-	foreach (lc, list) {
+	foreach(lc, list)
+	{
 		const LockingClause *l = lfirst_node(LockingClause, lc);
 		struct sql_locking *out = &s->locking[s->n_locking++];
 
@@ -261,8 +271,8 @@ values(struct conv *c, const List *lists, struct sql_select *s)
 	s->kind = SQL_SELECT_VALUES;
 	s->values =
 	    NEW_N(c->arena, struct sql_exprs, (size_t)list_length(lists));
-	foreach (lc, lists)
-		s->values[s->n_values++] = exprs(c, lfirst_node(List, lc));
+	foreach(lc, lists) s->values[s->n_values++] =
+	    exprs(c, lfirst_node(List, lc));
 }
 
 static void
@@ -332,6 +342,6 @@ convert_select(struct conv *c, const Node *n, struct sql_select **out)
 	if (!is_null_const(q->limitCount))
 		defer_expr(c, q->limitCount, &s->limit);
 	defer_expr(c, q->limitOffset, &s->offset);
-	s->with_ties = (int)q->limitOption == LIBRARY_WITH_TIES;
+	s->with_ties = q->limitOption == LIMIT_OPTION_WITH_TIES;
 	locking(c, q->lockingClause, s);
 }

@@ -6,7 +6,8 @@ role_lists(struct conv *c, const List *role_options)
 	struct sql_role_lists *s = NEW(c->arena, struct sql_role_lists);
 	const ListCell *lc;
 
-	foreach (lc, role_options) {
+	foreach(lc, role_options)
+	{
 		const DefElem *d = lfirst_node(DefElem, lc);
 
 		if (strcmp(d->defname, "addroleto") == 0)
@@ -47,10 +48,12 @@ grant_role(struct conv *c, const GrantRoleStmt *q)
 	const ListCell *lc;
 
 	s->revoke = !q->is_grant;
-	s->admin_option = has_admin_option(q);
+	s->options = options(c, q->opt);
+	s->cascade = q->behavior == DROP_CASCADE;
 	s->roles = NEW_N(
 	    c->arena, const char *, (size_t)list_length(q->granted_roles));
-	foreach (lc, q->granted_roles) {
+	foreach(lc, q->granted_roles)
+	{
 		const AccessPriv *role = lfirst_node(AccessPriv, lc);
 
 		if (!role->priv_name || role->cols)
@@ -61,7 +64,8 @@ grant_role(struct conv *c, const GrantRoleStmt *q)
 	}
 	s->members = grantees(c, q->grantee_roles);
 	s->grantor.kind = SQL_GRANTEE_CURRENT_USER;
-	if (q->is_grant && q->grantor)
+	s->has_grantor = q->grantor != NULL;
+	if (q->grantor)
 		s->grantor = grantee(c, q->grantor);
 	return s;
 }
@@ -77,7 +81,8 @@ owned(struct conv *c, const Node *n)
 		s->to = grantee(c, ((const ReassignOwnedStmt *)n)->newrole);
 	} else {
 		s->roles = grantees(c, ((const DropOwnedStmt *)n)->roles);
-		s->cascade = ((const DropOwnedStmt *)n)->behavior == DROP_CASCADE;
+		s->cascade =
+		    ((const DropOwnedStmt *)n)->behavior == DROP_CASCADE;
 	}
 	return s;
 }

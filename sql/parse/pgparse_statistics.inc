@@ -29,7 +29,8 @@ create_statistics(struct conv *c, const CreateStatsStmt *q)
 	s->kinds = strings(c, q->stat_types, &s->n_kinds);
 	s->keys = NEW_N(
 	    c->arena, struct sql_index_elem, (size_t)list_length(q->exprs));
-	foreach (lc, q->exprs) {
+	foreach(lc, q->exprs)
+	{
 		const StatsElem *key = lfirst_node(StatsElem, lc);
 
 		s->keys[s->n_keys].column = dup(c, key->name);
@@ -48,8 +49,8 @@ drop_statistics(struct conv *c, const DropStmt *q)
 	s->if_exists = q->missing_ok;
 	s->names.items =
 	    NEW_N(c->arena, struct sql_name, (size_t)list_length(q->objects));
-	foreach (lc, q->objects)
-		s->names.items[s->names.n++] = name_of(c, lfirst(lc), -1);
+	foreach(lc, q->objects) s->names.items[s->names.n++] =
+	    name_of(c, lfirst(lc), -1);
 	return s;
 }
 
@@ -60,7 +61,7 @@ set_statistics_target(struct conv *c, const AlterStatsStmt *q)
 	    statistics_stmt(c, SQL_STATISTICS_TARGET, q->defnames, NULL);
 
 	s->if_exists = q->missing_ok;
-	s->target = statistics_target(q);
+	s->target = q->stxstattarget ? intVal(q->stxstattarget) : -1;
 	return s;
 }
 

@@ -1,4 +1,5 @@
-/* Part of pgparse.c: the SQL/XML constructs, as sql/ast/xml.h describes them. */
+/* Part of pgparse.c: the SQL/XML constructs, as sql/ast/xml.h describes them.
+ */
 
 /* A call whose arguments are added one by one. */
 struct xml_call {
@@ -63,16 +64,20 @@ static const char *
 xml_implied_label(struct conv *c, const ResTarget *t, bool attribute)
 {
 	const Node *last = IsA(t->val, ColumnRef)
-	    ? llast(((const ColumnRef *)t->val)->fields) : NULL;
+			       ? llast(((const ColumnRef *)t->val)->fields)
+			       : NULL;
 
 	if (!last || !IsA(last, String)) {
-		fail(c, t->location, "42601", attribute
-		    ? "unnamed XML attribute value must be a column reference"
-		    : "unnamed XML element value must be a column reference");
+		fail(c, t->location, "42601",
+		    attribute ? "unnamed XML attribute value must be a column "
+				"reference"
+			      : "unnamed XML element value must be a column "
+				"reference");
 		return NULL;
 	}
 	return strchr(strVal(last), ':') || !strncasecmp(strVal(last), "xml", 3)
-	    ? SQL_XML_OWN_NAME : strVal(last);
+		   ? SQL_XML_OWN_NAME
+		   : strVal(last);
 }
 
 static struct sql_expr *
@@ -96,16 +101,17 @@ xml_expr(struct conv *c, const XmlExpr *n)
 	if (n->op == IS_XMLPARSE)
 		xml_add_new(&x, SQL_E_BOOL)->u.boolean =
 		    n->xmloption == XMLOPTION_DOCUMENT;
-	foreach (lc, n->named_args) {
+	foreach(lc, n->named_args)
+	{
 		const ResTarget *t = lfirst_node(ResTarget, lc);
 
-		xml_label(&x, t->name ? t->name
-		    : xml_implied_label(c, t, n->op == IS_XMLELEMENT),
+		xml_label(&x,
+		    t->name ? t->name
+			    : xml_implied_label(c, t, n->op == IS_XMLELEMENT),
 		    t->location);
 		xml_add(&x, t->val);
 	}
-	foreach (lc, n->args)
-		xml_add(&x, lfirst(lc));
+	foreach(lc, n->args) xml_add(&x, lfirst(lc));
 	return x.e;
 }
 
@@ -116,6 +122,8 @@ xml_serialize(struct conv *c, const XmlSerialize *n)
 
 	xml_add_new(&x, SQL_E_BOOL)->u.boolean =
 	    n->xmloption == XMLOPTION_DOCUMENT;
+	if (n->indent)
+		refuse(c, n->location, "XMLSERIALIZE ... INDENT");
 	xml_add(&x, n->expr);
 	xml_add_type(&x, n->typeName);
 	return x.e;
@@ -149,7 +157,8 @@ xml_table(struct conv *c, const RangeTableFunc *n, struct sql_from *f)
 	xml_add_new(&x, SQL_E_INT)->u.integer = list_length(n->namespaces);
 	xml_add(&x, n->rowexpr);
 	xml_add(&x, n->docexpr);
-	foreach (lc, n->namespaces) {
+	foreach(lc, n->namespaces)
+	{
 		const ResTarget *t = lfirst_node(ResTarget, lc);
 
 		if (!t->name)
@@ -157,8 +166,8 @@ xml_table(struct conv *c, const RangeTableFunc *n, struct sql_from *f)
 		xml_label(&x, t->name, t->location);
 		xml_add(&x, t->val);
 	}
-	foreach (lc, n->columns)
-		xml_add_column(&x, lfirst_node(RangeTableFuncCol, lc));
+	foreach(lc, n->columns)
+	    xml_add_column(&x, lfirst_node(RangeTableFuncCol, lc));
 	f->kind = SQL_FROM_FUNCTION;
 	f->lateral = n->lateral;
 	f->u.function.n_calls = 1;

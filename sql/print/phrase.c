@@ -1,6 +1,7 @@
 /* Phrases: building them, their parentheses, and writing them out. */
 #include <stdarg.h>
 
+#include "sql/parse/pgparse.h"
 #include "sql/print/print_int.h"
 
 enum piece_kind { TEXT, PHRASE, ITEM, BREAK, INDENT };
@@ -58,7 +59,10 @@ append_format(struct sql_printer *p, struct sql_phrase *to, const char *format,
 		} else {
 			ASSERT(at[1] == 's' || at[1] == 'i');
 			text = va_arg(ap, const char *);
-			if (at[1] == 'i')
+			if (at[1] == 'i' && p->session->postgres_17 &&
+			    sql_pg_is_newer_name(text))
+				text = arena_printf(p->arena, "\"%s\"", text);
+			else if (at[1] == 'i')
 				text = sql_print_ident(p->arena, str_c(text));
 			append_text(p, to, str_c(text));
 		}

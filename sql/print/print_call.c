@@ -1,5 +1,6 @@
 /* Calls of functions and aggregates, windows and sort keys. */
 #include "expr/agg/agg.h"
+#include "sql/ast/json.h"
 #include "sql/ast/xml.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/system.h"
@@ -59,6 +60,12 @@ order_by(struct sql_printer *p, const struct sql_orders *order,
 		    p, x, i ? ", %p" : "%p", key ? key : key_of(p, o->expr, o));
 	}
 	return x;
+}
+
+struct sql_phrase *
+sql_print_order(struct sql_printer *p, const struct sql_orders *order)
+{
+	return order_by(p, order, NULL, NULL);
 }
 
 /* An interval literal is read with the stored settings, so it needs its type.
@@ -265,6 +272,7 @@ static const struct syntax {
     {"overlay", 4, "OVERLAY(0 PLACING 1 FROM 2 FOR 3)"},
     {"overlaps", 4, "((0, 1) OVERLAPS (2, 3))"},
     {"timezone", 2, "(1 AT TIME ZONE 0)"},
+    {"timezone", 1, "(0 AT LOCAL)"},
     {"xmlexists", 2, "XMLEXISTS((0) PASSING (1))"},
     {"pg_collation_for", 1, "COLLATION FOR (0)"},
 };
@@ -311,7 +319,8 @@ special_syntax(struct sql_printer *p, const struct sql_expr *e,
 		if (strcmp(name, syntaxes[i].name) != 0 ||
 		    e->n_args != syntaxes[i].n_args)
 			continue;
-		for (uint32_t k = 0; k < 2 && !strcmp(name, "timezone"); k++)
+		for (uint32_t k = 0; k < e->n_args && !strcmp(name, "timezone");
+		     k++)
 			args[k] =
 			    sql_phrase_operand(p, args[k], SQL_FORM_CAST, 0);
 		return by_pattern(p, syntaxes[i].pattern, args);
@@ -365,6 +374,20 @@ add_arguments(struct sql_printer *p, struct sql_phrase *x,
 	sql_phrase_add(p, x, ")");
 }
 
+static struct sql_phrase *
+add_filter_and_window(
+    struct sql_printer *p, struct sql_phrase *x, const struct sql_call *c)
+{
+	if (c->filter)
+		sql_phrase_add(
+		    p, x, " FILTER (WHERE %p)", sql_print_expr(p, c->filter));
+	if (c->over && c->over->name)
+		sql_phrase_add(p, x, " OVER %i", c->over->name);
+	else if (c->over)
+		sql_phrase_add(p, x, " OVER %p", sql_print_window(p, c->over));
+	return x;
+}
+
 struct sql_phrase *
 sql_print_call(
     struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
@@ -382,7 +405,12 @@ sql_print_call(
 	if (c->form != SQL_CALL_FUNCTION)
 		return sql_phrase(
 		    p, SQL_FORM_CALL, "GROUPING(%l)", args, e->n_args);
-	stored = routine_called(p, e, args);
+	stored = c->json ? NULL : routine_called(p, e, args);
+	if (!stored && sql_json_of(e) &&
+	    (c->json || sql_json_of(e)->kind != SQL_JSON_PARSE))
+		return add_filter_and_window(p, sql_print_json(p, e, args), c);
+	if (!stored && !e->n_args && strcmp(c->name.name, "merge_action") == 0)
+		return sql_phrase(p, SQL_FORM_CALL, "MERGE_ACTION()");
 	schema = system ? NULL : c->name.schema;
 	if (!stored && !coerce_arguments(p, e, args, &schema) &&
 	    !c->within_group) {
@@ -407,15 +435,10 @@ sql_print_call(
 		x = sql_phrase(p, SQL_FORM_CALL, "%s", type);
 	else if (schema)
 		x = sql_phrase(p, SQL_FORM_CALL, "%i.%i", schema, c->name.name);
+	else if (sql_json_of(e)) /* json(x), which must not be quoted */
+		x = sql_phrase(p, SQL_FORM_CALL, "%s", c->name.name);
 	else
 		x = sql_phrase(p, SQL_FORM_CALL, "%i", c->name.name);
 	add_arguments(p, x, e, args, stored);
-	if (c->filter)
-		sql_phrase_add(
-		    p, x, " FILTER (WHERE %p)", sql_print_expr(p, c->filter));
-	if (c->over && c->over->name)
-		sql_phrase_add(p, x, " OVER %i", c->over->name);
-	else if (c->over)
-		sql_phrase_add(p, x, " OVER %p", sql_print_window(p, c->over));
-	return x;
+	return add_filter_and_window(p, x, c);
 }

@@ -342,13 +342,16 @@ add_merge(struct changing *g, const struct sql_merge *s)
 	add_condition(g, "ON ", s->on);
 	for (const struct sql_when *w = s->whens; w < s->whens + s->n_whens;
 	     w++) {
-		clause(g, w->matched ? "WHEN MATCHED" : "WHEN NOT MATCHED");
+		clause(g, w->lacks_source ? "WHEN NOT MATCHED BY SOURCE"
+			  : w->matched    ? "WHEN MATCHED"
+					  : "WHEN NOT MATCHED");
 		add_condition(g, "AND ", w->condition);
 		clause(g, actions[w->action]);
 		add_set(g, &w->set);
 		if (w->action == SQL_ACTION_INSERT)
 			add_rows(g, w->insert, &w->values, w->values.n > 0);
 	}
+	add_returning(g, &s->returning);
 }
 
 struct sql_phrase *

@@ -42,6 +42,9 @@ column(struct sql_printer *p, const struct sql_expr *e)
 
 	if (c)
 		return sql_print_column(p, c);
+	if (n == 1 && !p->table &&
+	    strcmp(e->u.column.parts[0], "system_user") == 0)
+		return sql_phrase(p, SQL_FORM_ATOM, "SYSTEM_USER");
 	/* A system column. */
 	x = sql_phrase(p, SQL_FORM_COLUMN, "");
 	if (n > 1 && (!p->table || p->n_scope > 1))

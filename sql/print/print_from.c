@@ -1,4 +1,5 @@
 /* The items of FROM. */
+#include "sql/ast/json.h"
 #include "sql/ast/xml.h"
 #include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
@@ -34,6 +35,15 @@ add_definitions(
 	}
 }
 
+bool
+sql_print_names_columns(const struct sql_from *f)
+{
+	const struct sql_expr *call = f->u.function.calls->call;
+
+	return sql_xml_kind(call) == SQL_XML_TABLE ||
+	       (sql_json_of(call) && sql_json_of(call)->kind == SQL_JSON_TABLE);
+}
+
 static void
 add_function(struct sql_printer *p, struct sql_phrase *to,
     const struct sql_from *f, const struct sql_shown_item *x)
@@ -58,8 +68,8 @@ add_function(struct sql_printer *p, struct sql_phrase *to,
 		    call, c->defs.n ? " AS " : "");
 		add_definitions(p, to, c->defs);
 	}
-	if (sql_xml_kind(f->u.function.calls->call) == SQL_XML_TABLE &&
-	    !f->alias.name && !x->n_aliases && !strcmp(x->name, "xmltable"))
+	if (sql_print_names_columns(f) && !f->alias.name && !x->n_aliases &&
+	    !strcmp(x->name, f->u.function.calls->call->u.call->name.name))
 		return;
 	sql_phrase_add(p, to, "%s%s %i", list ? ")" : "",
 	    f->u.function.ordinality ? " WITH ORDINALITY" : "", x->name);

@@ -88,6 +88,8 @@ struct sql_printer {
 	const struct sql_query *policy;
 	/* The query whose USING columns may be printed without a qualifier. */
 	const struct sql_query *bare;
+	/* The query none of whose columns gets a qualifier, or NULL. */
+	const struct sql_query *lone;
 	uint32_t n_using_aliases;
 	/* The relation that the statement changes, and its names. */
 	const struct cl_object *changed;
@@ -179,12 +181,18 @@ struct sql_phrase *sql_print_statement(
 sql_print_fn sql_print_call;
 struct sql_phrase *sql_print_window(
     struct sql_printer *p, const struct sql_window *w);
+struct sql_phrase *sql_print_order(
+    struct sql_printer *p, const struct sql_orders *order);
 /* x as an item of ORDER BY, or of GROUP BY if `o` is NULL. */
 struct sql_phrase *sql_print_key(
     struct sql_printer *p, struct sql_phrase *x, const struct sql_order *o);
 
 /* ---- print_xml.c ---- */
 sql_print_fn sql_print_xml;
+
+/* ---- print_json.c ---- */
+/* Prints a call for which sql_json_of is not NULL, without FILTER and OVER. */
+sql_print_fn sql_print_json;
 
 /* ---- print_expr.c ---- */
 struct sql_phrase *sql_print_expr(
@@ -228,6 +236,8 @@ struct sql_phrase *sql_print_column(
 const char *sql_print_item_name(const struct sql_printer *p, const char *name);
 
 /* ---- print_from.c ---- */
+/* Whether the function item is an XMLTABLE or a JSON_TABLE. */
+bool sql_print_names_columns(const struct sql_from *f);
 void sql_print_from(struct sql_printer *p, struct sql_phrase *to,
     const char *keyword, struct sql_from_list from);
 
@@ -237,6 +247,7 @@ struct sql_wanted {
 	const struct cl_column *columns; /* their names; or NULL */
 	const struct sql_query *setop;   /* their types; or NULL */
 	bool anonymous;                  /* nothing reads their names */
+	bool is_view; /* the outermost query of a view; it has `columns` */
 };
 struct sql_phrase *sql_print_query(
     struct sql_printer *p, const struct sql_select *s, struct sql_wanted w);

@@ -4,7 +4,6 @@
  * stored. The printed text uses the current ones and qualifies every column, so
  * items get names that are unique in their scope. */
 #include "base/utf8.h"
-#include "sql/ast/xml.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
@@ -414,9 +413,7 @@ name_item(struct sql_printer *p, const struct sql_query *q,
 		if (it->rel)
 			list_results(p, it);
 		x->n_aliases =
-		    f->kind == SQL_FROM_FUNCTION &&
-			    sql_xml_kind(f->u.function.calls->call) !=
-				SQL_XML_TABLE
+		    f->kind == SQL_FROM_FUNCTION && !sql_print_names_columns(f)
 			? x->n_all
 			: f->alias.n_columns;
 		choose_names(p, q, it, SQL_COLUMN_LATER);
@@ -543,7 +540,8 @@ item_column(struct sql_printer *p, const struct sql_traced_column *c)
 	}
 	qualifier = owner->name ? owner->name : using_qualifier(p, owner, c);
 	/* The rows of VALUES are not an item that the text can name. */
-	if (qualifier && c->query->kind != SQL_SELECT_VALUES)
+	if (qualifier && c->query->kind != SQL_SELECT_VALUES &&
+	    c->query != p->lone)
 		sql_phrase_add(p, x, "%i.", qualifier);
 	x->name = owner->columns[i];
 	sql_phrase_add(p, x, "%i", x->name);

@@ -201,6 +201,22 @@ is_recognizable(struct printing *g, uint32_t i)
 	return true;
 }
 
+/* Whether x is a bare column that ORDER BY would take for another output. */
+static bool
+is_hidden_by_output(const struct printing *g, const struct sql_phrase *x)
+{
+	if (!g->p->lone || !x || x->form != SQL_FORM_COLUMN || !x->name)
+		return false;
+	for (uint32_t i = 0; i < g->targets.n && i < g->q->n_visible; i++) {
+		const struct sql_phrase *t = g->targets.items[i];
+
+		if (str_eq(g->wanted.columns[i].name, str_c(x->name)))
+			return t->form != SQL_FORM_COLUMN || !t->name ||
+			       strcmp(t->name, x->name) != 0;
+	}
+	return false;
+}
+
 static struct sql_phrase *
 key(struct printing *g, const struct sql_expr *e, const struct sql_order *o)
 {
@@ -213,6 +229,11 @@ key(struct printing *g, const struct sql_expr *e, const struct sql_order *o)
 		x = i < g->targets.n && is_recognizable(g, i)
 			? g->targets.items[i]
 			: NULL;
+	if (is_hidden_by_output(g, x)) {
+		g->p->lone = NULL;
+		x = i >= g->q->n_visible ? settled(g->p, e, EX_TEXT) : NULL;
+		g->p->lone = g->q;
+	}
 	/* A constant would be read as a position. */
 	if (x && x->form == SQL_FORM_CONSTANT)
 		x = x->unlabeled != x
@@ -334,7 +355,8 @@ add_setop(struct printing *g)
 	static const char *const words[] = {[SQL_SELECT_UNION] = "UNION",
 	    [SQL_SELECT_INTERSECT] = "INTERSECT",
 	    [SQL_SELECT_EXCEPT] = "EXCEPT"};
-	struct sql_wanted w = {g->wanted.columns, g->q, g->wanted.anonymous};
+	struct sql_wanted w = {
+	    g->wanted.columns, g->q, g->wanted.anonymous, false};
 	const struct sql_select **chain = NULL, *s = g->s;
 	struct sql_printer *p = g->p;
 	uint32_t n = 0, cap = 0;
@@ -413,7 +435,7 @@ sql_print_query(
 {
 	struct printing g = {p, s, sql_traced_query(p->trace, s), w,
 	    sql_phrase(p, SQL_FORM_ATOM, ""), {0}, NULL};
-	const struct sql_query *bare = p->bare;
+	const struct sql_query *bare = p->bare, *lone = p->lone;
 	uint32_t n_scope = p->n_scope, n_ctes = p->n_ctes;
 
 	if (!g.q && !p->failure)
@@ -424,6 +446,11 @@ sql_print_query(
 	g.out->is_query = true;
 	/* In ORDER BY and DISTINCT ON, a bare name may mean an output. */
 	p->bare = s->order.n || s->distinct_on.n ? NULL : g.q;
+	/* PostgreSQL 17 qualifies no column of a view's only FROM item. */
+	p->lone = w.is_view && p->session->postgres_17 &&
+			  s->kind == SQL_SELECT_PLAIN && g.q->items.n == 1
+		      ? g.q
+		      : NULL;
 	sql_print_name_ctes(p, s->with);
 	if (s->kind == SQL_SELECT_PLAIN)
 		sql_print_name_items(p, from_list(&g));
@@ -438,6 +465,7 @@ sql_print_query(
 		add_values(&g);
 	add_tail(&g);
 	p->bare = bare;
+	p->lone = lone;
 	p->n_scope = n_scope;
 	p->n_ctes = n_ctes;
 	return g.out;

@@ -282,8 +282,8 @@ print_view(struct sql_printer *p, const struct cl_view *v,
 	const struct sql_query *q;
 	struct sql_phrase *x;
 
-	x = sql_print_query(
-	    p, query, (struct sql_wanted){.columns = v->columns});
+	x = sql_print_query(p, query,
+	    (struct sql_wanted){.columns = v->columns, .is_view = true});
 	q = sql_traced_query(p->trace, query);
 	if (!names_columns(query, v) || !keeps_types(q, v))
 		x = with_columns(p, x, q, v);

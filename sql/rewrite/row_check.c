@@ -99,8 +99,8 @@ check_action(struct restricting *x, const struct sql_action *a)
 {
 	switch (a->kind) {
 	case SQL_ACTION_INSERT:
-		return check_policies(
-		    x, a->change, SQL_CHECK_INSERTED, SQL_POLICY_INSERT, false);
+		return check_policies(x, a->change, SQL_CHECK_INSERTED,
+		    SQL_POLICY_INSERT, x->ch->n_returning > 0);
 	case SQL_ACTION_UPDATE:
 		TRY(check_policies(
 		    x, a->change, SQL_CHECK_MERGED, SQL_POLICY_UPDATE, false));
@@ -179,7 +179,10 @@ sql_restrict_change(struct sql_bind *b, struct sql_change *ch)
 		return NULL;
 	if (ch->kind != SQL_STMT_INSERT)
 		TRY(filter_rows(&x));
-	if (ch->views && ch->kind != SQL_STMT_DELETE)
+	if (ch->views && ch->kind == SQL_STMT_MERGE)
+		for (uint32_t i = 0; i < ch->joining->n_actions; i++)
+			check_views(b->arena, ch->joining->actions[i].change);
+	else if (ch->views && ch->kind != SQL_STMT_DELETE)
 		check_views(b->arena, ch);
 	return x.secured ? check_rows(&x) : NULL;
 }

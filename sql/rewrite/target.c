@@ -25,17 +25,48 @@ static const struct event {
 
 /* ---- from the named view to the table ---- */
 
-static struct err *
-not_updatable(struct arena *a, const struct event *ev, const struct cl_view *v,
-    const char *why)
+static uint32_t
+events_of(const struct sql_change *ch)
 {
-	struct err *e = ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	    "cannot %s view \"%.*s\"", ev->verb, STR_FMT(v->name));
+	return ch->events | events[ch->kind].trigger;
+}
 
-	return err_hint(err_detail(e, "%s", why),
+/* `missing`: the events of the change that the view has no trigger for. */
+static struct err *
+not_updatable(struct arena *a, const struct sql_change *ch, uint32_t missing,
+    const struct cl_view *v, const char *why)
+{
+	const struct event *ev = &events[SQL_STMT_INSERT];
+	struct err *e;
+
+	while (!(ev->trigger & missing))
+		ev++;
+	e = err_detail(
+	    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		"cannot %s view \"%.*s\"", ev->verb, STR_FMT(v->name)),
+	    "%s", why);
+	if (ch->kind == SQL_STMT_MERGE)
+		return err_hint(e,
+		    "To enable %s the view using MERGE, provide an INSTEAD OF "
+		    "%s trigger.",
+		    ev->gerund, ev->name);
+	return err_hint(e,
 	    "To enable %s the view, provide an INSTEAD OF %s trigger or an "
 	    "unconditional ON %s DO INSTEAD rule.",
 	    ev->gerund, ev->name, ev->name);
+}
+
+static struct err *
+lacks_some_triggers(struct arena *a, const struct cl_view *v)
+{
+	struct err *e = ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "cannot merge into view \"%.*s\"", STR_FMT(v->name));
+
+	return err_hint(
+	    err_detail(e, "MERGE is not supported for views with INSTEAD OF "
+			  "triggers for some actions but not all."),
+	    "To enable merging into the view, either provide a full set of "
+	    "INSTEAD OF triggers or drop the existing INSTEAD OF triggers.");
 }
 
 static struct err *
@@ -60,7 +91,9 @@ descend(struct sql_bind *b, struct sql_change *ch, const struct cl_object **o)
 {
 	const struct cl_view *v = &(*o)->u.view;
 	struct sql_view_path *p = ch->views;
-	bool has_target = ch->kind == SQL_STMT_DELETE;
+	uint32_t missing =
+	    events_of(ch) & ~sql_instead_events(b->env->catalog, v);
+	bool has_target = events_of(ch) == CL_TRIGGER_DELETE;
 	struct sql_view_query q;
 
 	TRY(check_depth(b->arena, p, v));
@@ -71,7 +104,9 @@ descend(struct sql_bind *b, struct sql_change *ch, const struct cl_object **o)
 		q.refusal = "Views that have no updatable columns are not "
 			    "automatically updatable.";
 	if (q.refusal)
-		return not_updatable(b->arena, &events[ch->kind], v, q.refusal);
+		return not_updatable(b->arena, ch, missing, v, q.refusal);
+	if (missing != events_of(ch))
+		return lacks_some_triggers(b->arena, v);
 	p->levels =
 	    arena_more(b->arena, p->levels, p->n, &p->cap, sizeof *p->levels);
 	p->levels[p->n++] =
@@ -138,15 +173,10 @@ sql_open_target(
 		    sql_bind_need(b, CL_TABLE, ch->table->id, ev->privilege);
 		return NULL;
 	}
-	if (ch->kind == SQL_STMT_MERGE)
-		return err_detail(
-		    ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-			"cannot execute MERGE on relation \"%s\"", name->name),
-		    "This operation is not supported for views.");
 	ch->views = NEW(b->arena, struct sql_view_path);
 	ch->need = sql_bind_need(b, CL_VIEW, o->id, ev->privilege);
 	while (o->kind == CL_VIEW &&
-	       !(sql_instead_events(b->env->catalog, &o->u.view) & ev->trigger))
+	       events_of(ch) & ~sql_instead_events(b->env->catalog, &o->u.view))
 		TRY(descend(b, ch, &o));
 	ch->views->instead = o->kind == CL_VIEW ? o : NULL;
 	ch->table = o->kind == CL_VIEW ? sql_view_as_table(b->arena, &o->u.view)
@@ -162,6 +192,14 @@ sql_open_target(
 			    "changes through views with conditions on system "
 			    "columns");
 	return NULL;
+}
+
+void
+sql_target_requires(const struct sql_change *ch, uint32_t privilege)
+{
+	ch->need->privileges |= privilege;
+	for (uint32_t k = 0; ch->views && k < ch->views->n; k++)
+		ch->views->levels[k].need->privileges |= privilege;
 }
 
 /* ---- the statement's names ---- */
@@ -296,8 +334,9 @@ follow(struct arena *a, const struct sql_change *ch, uint32_t k, uint32_t index,
 			return err_detail(
 			    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				"cannot %s column \"%.*s\" of view \"%.*s\"",
-				privilege == CL_INSERT ? "insert into"
-						       : "update",
+				ch->kind == SQL_STMT_MERGE ? "merge into"
+				: privilege == CL_INSERT   ? "insert into"
+							   : "update",
 				STR_FMT(l->view->columns[index].name),
 				STR_FMT(l->view->name)),
 			    "%s", l->columns[index].refusal);

@@ -50,6 +50,8 @@ sql_change_maps_columns(const struct sql_change *ch)
  * for a view that does not take such a change. */
 struct err *sql_open_target(
     struct sql_bind *b, const struct sql_name *name, struct sql_change *ch);
+/* Requires a privilege on the table and on each of the views. */
+void sql_target_requires(const struct sql_change *ch, uint32_t privilege);
 /* Makes a query over the table row in which the target has its names. */
 struct err *sql_target_query(struct sql_bind *b, const struct sql_change *ch,
     const char *alias, struct sql_query **out);

@@ -1,78 +1,44 @@
-/* The language does not depend on the version of libpg_query. */
+/* The grammar is that of PostgreSQL 17, and text written for 15 keeps its
+ * meaning. */
 #include "sql/parse/pgparse.h"
 #include "sql/t/parse_case.h"
 
 #define MERGE "merge into t using s on true "
 
-static void
-newer_syntax_is_not_supported(void)
+static bool
+is_newer(const char *sql)
 {
-	/* A statement, and words of its error. */
-	static const char *const cases[][2] = {
-	    {"select now() at local", "AT LOCAL"},
-	    {"select 1 from (select 1)", "alias"},
-	    {"select 1; select 1 from t, lateral (values (1))", "alias"},
-	    {"select 0x1F", "prefix"},
-	    {"select 0o17", "prefix"},
-	    {"select 0b_1", "prefix"},
-	    {"select 1h, 1_000", "underscores"},
-	    {"select 1.0_1", "underscores"},
-	    {"select 1e1_0", "underscores"},
-	    {"create table t (a varchar(1_0))", "underscores"},
-	    {"create table t (a text storage plain)", "STORAGE in"},
-	    {"create schema s create table t (a text storage main)",
-		"STORAGE in"},
-	    {"alter table t add a text storage default", "STORAGE in"},
-	    {"alter table t alter a set storage default", "DEFAULT for"},
-	    {"alter table t alter a set statistics default", "DEFAULT for"},
-	    {"alter index i alter 1 set statistics default", "DEFAULT for"},
-	    {"alter table t set access method default", "DEFAULT for"},
-	    {"alter table t alter a set expression as (1)", "EXPRESSION"},
-	    {"alter domain d add not null", "ADD NOT NULL"},
-	    {"alter domain d add constraint c not null", "ADD NOT NULL"},
-	    {"alter type e drop value 'a'", "DROP VALUE"},
-	    {"copy t from stdin csv force not null *", "FORCE"},
-	    {"copy t from stdin csv force null *", "FORCE"},
-	    {"copy t from stdin (null default)", "COPY option"},
-	    {"grant a to b with inherit false", "membership"},
-	    {"grant a to b with admin false", "membership"},
-	    {"grant a to b with admin option, set true", "membership"},
-	    {"revoke set option for a from b", "membership"},
-	    {"reindex database", "REINDEX"},
-	    {"reindex (verbose) system concurrently;", "REINDEX"},
-	    {"create statistics on a, b from t", "STATISTICS"},
-	    {MERGE "when matched then delete returning *", "RETURNING"},
-	    {MERGE "when not matched by source then delete", "MATCHED BY"},
-	    {MERGE "when not matched by target then do nothing", "MATCHED BY"},
-	    {"select xmlserialize(content x as text indent)", "INDENT"},
-	    {"select a is json", "JSON"},
-	    {"select a is not json object", "JSON"},
-	    {"select json('1' with unique keys)", "JSON"},
-	    {"select json_object('a': 1)", "JSON"},
-	    {"select json_objectagg(k value v)", "JSON"},
-	    {"select json_array(select 1)", "JSON"},
-	    {"select json_arrayagg(a null on null)", "JSON"},
-	    {"select json_value(j, '$' returning int)", "JSON"},
-	    {"select * from json_table(j, '$' columns (a int))", "JSON"},
-	};
+	struct sql_stmt *s;
+	size_t n;
 
-	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		struct sql_stmt *s;
-		const struct err *e;
-		size_t n;
-		bool right;
+	fresh();
+	return !sql_parse(arena, str_c(sql), &s, &n) &&
+	       s->kind != SQL_STMT_UNSUPPORTED && sql_has_newer_syntax(s);
+}
 
-		fresh();
-		e = sql_parse(arena, str_c(cases[i][0]), &s, &n);
-		if (!e && s->kind == SQL_STMT_UNSUPPORTED)
-			e = s->u.unsupported.error;
-		right =
-		    e && err_is(e, "0A000") && strstr(e->message, cases[i][1]);
-		if (!right)
-			fprintf(stderr, "%s: %s\n", cases[i][0],
-			    e ? e->message : "accepted");
-		CHECK(right);
+/* Earlier releases could not read such text from the catalog. */
+static void
+newer_syntax_is_marked(void)
+{
+	static const char *const newer[] = {"select now() at local",
+	    "select 1 from (select 1)", "select 0x1F", "select 0o17",
+	    "select 1.0_1", "create table t (a varchar(1_0))",
+	    MERGE "when matched then delete returning *",
+	    MERGE "when not matched by source then delete",
+	    MERGE "when not matched by target then do nothing",
+	    "select a is json", "select json('1' with unique keys)",
+	    "select json_object('a': 1)", "select json_objectagg(k value v)",
+	    "select json_array(select 1)",
+	    "select json_value(j, '$' returning int)",
+	    "select * from json_table(j, '$' columns (a int))"};
+
+	for (size_t i = 0; i < sizeof newer / sizeof *newer; i++) {
+		if (!is_newer(newer[i]))
+			fprintf(stderr, "%s\n", newer[i]);
+		CHECK(is_newer(newer[i]));
 	}
+	CHECK(!is_newer("select '0x1', 1e5, a_1 from (select 1) x"));
+	CHECK(!is_newer("select json_object('{a,1}'), json_value(j, '$')"));
 }
 
 static void
@@ -111,23 +77,21 @@ newer_keywords_are_names(void)
 		CHECK_STR(sql_deparse(arena, e), sql + strlen("select "));
 		CHECK(!sql_pg_needs_quotes(w));
 	}
-	while (sql_pg_keyword(n, &category))
+	while (sql_pg_keyword(n, false, &category))
 		n++;
 	CHECK(n == 460);
-	CHECK_STR(sql_pg_keyword(1, &category), "absolute");
+	CHECK_STR(sql_pg_keyword(1, false, &category), "absolute");
 }
 
 static void
-tokens_are_those_of_version_15(void)
+tokens_keep_their_meaning(void)
 {
 	CHECK_STR(
 	    target("select E'\\v\\\\v'\n'\\' 0x1 \\v'")->u.text, "v\\v' 0x1 v");
 	CHECK_STR(target("select /* \v 1_0 */ '\\v\v'")->u.text, "\\v\v");
-	CHECK_STR(refused(STR("select\v1"))->sqlstate, "42601");
 	check_refused("select 0xyz", "42601", 8,
-	    "trailing junk after numeric literal at or near \"0x\"");
-	check_refused("select $1_0", "42601", 8,
-	    "trailing junk after parameter at or near \"$1_\"");
+	    "trailing junk after numeric literal at or near \"0xyz\"");
+	CHECK_STR(refused(STR("select $1a"))->sqlstate, "42601");
 	check_refused(
 	    "select ), 1_0", "42601", 8, "syntax error at or near \")\"");
 	check_refused("select json_object(,)", "42601", 20,
@@ -136,8 +100,7 @@ tokens_are_those_of_version_15(void)
 	arena = NULL;
 }
 
-CU_MAIN("dialect",
-    {"newer_syntax_is_not_supported", newer_syntax_is_not_supported},
+CU_MAIN("dialect", {"newer_syntax_is_marked", newer_syntax_is_marked},
     {"similar_older_syntax_is_accepted", similar_older_syntax_is_accepted},
     {"newer_keywords_are_names", newer_keywords_are_names},
-    {"tokens_are_those_of_version_15", tokens_are_those_of_version_15})
+    {"tokens_keep_their_meaning", tokens_keep_their_meaning})

@@ -38,7 +38,7 @@ other_junk_and_other_places_are_errors(void)
 	check_refused("select 1d, 2x", "42601", 12,
 	    "trailing junk after numeric literal at or near \"2x\"");
 	check_refused("select 1h30", "42601", 8,
-	    "trailing junk after numeric literal at or near \"1h\"");
+	    "trailing junk after numeric literal at or near \"1h30\"");
 	check_refused(
 	    "select 1d from", "42601", 15, "syntax error at end of input");
 	check_refused(

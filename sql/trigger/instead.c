@@ -1,16 +1,18 @@
 #include "sql/trigger/instead.h"
 
 #include "sql/exec/constraint/exec_check.h"
+#include "sql/exec/modify/actions.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/trigger/fire.h"
 
 struct instead {
 	struct sql_node node;
 	const struct sql_change *ch;
-	struct sql_triggers *triggers;
+	const struct sql_joining *joining; /* made up, except for MERGE */
+	struct sql_ready_action *actions;
+	struct sql_triggers *triggers[SQL_N_EVENTS];
 	uint32_t width; /* of the input rows */
-	struct expr **set;
-	bool *given; /* INSERT: by column of the view */
+	bool *given;    /* INSERT: by column of the view */
 	struct sql_returning returning;
 	uint64_t done;
 	struct sql_steps steps;
@@ -36,35 +38,44 @@ inserted_row(struct instead *in, const struct ex_ctx *ctx, struct val **out)
 	return NULL;
 }
 
-/* An input row of UPDATE and DELETE starts with the view's row. RETURNING sees
- * the row that the triggers return in its place. */
+/* An input row of UPDATE, DELETE and MERGE starts with the view's row.
+ * RETURNING sees the row that the triggers return in its place. */
 static struct err *
 change_row(struct instead *in, const struct val *input)
 {
 	const struct sql_change *ch = in->ch;
+	const struct sql_ready_action *action;
 	struct sql_exec *x = in->node.x;
 	struct arena *a = in->node.scratch;
 	struct val *row = sql_row_copy(a, input, in->width);
 	struct ex_ctx ctx = sql_ctx(x, a, row, in->width);
-	struct sql_edit e = {.old = ch->kind == SQL_STMT_INSERT ? NULL : row};
-	bool keep;
+	struct sql_edit e = {0};
+	bool keep, has_target = ch->kind != SQL_STMT_INSERT;
 
+	if (in->joining->has_target)
+		TRY(ex_test(&ctx, in->joining->has_target, &has_target));
+	TRY(sql_choose_action(
+	    &ctx, in->joining, in->actions, has_target, &action));
+	if (!action)
+		return NULL;
+	e.old = has_target ? row : NULL;
 	if (ch->kind == SQL_STMT_INSERT)
 		TRY(inserted_row(in, &ctx, &e.next));
-	if (ch->kind == SQL_STMT_UPDATE)
-		TRY(sql_apply_set(&ctx, ch, in->set, &e));
+	else if (action->bound->kind != SQL_ACTION_DELETE)
+		TRY(sql_apply_set(&ctx, action->change, action->set, &e));
 	if (e.next)
 		TRY(sql_check_domains(x, ch->table, e.next));
-	TRY(sql_fire_before_row(in->triggers, a, &e, &keep));
+	TRY(sql_fire_before_row(action->triggers, a, &e, &keep));
 	if (!keep)
 		return NULL;
 	in->done++;
 	if (e.next)
-		TRY(sql_check_options(x, ch, a, e.next));
-	if (!e.old)
+		TRY(sql_check_options(x, action->change, a, e.next));
+	if (ch->kind == SQL_STMT_INSERT)
 		ctx = sql_ctx(x, a, e.next, ch->table->n_columns);
 	else if (e.next)
 		memcpy(row, e.next, ch->table->n_columns * sizeof *row);
+	sql_place_action(in->joining, action->bound, row);
 	return sql_return_row(x, &in->returning, &ctx);
 }
 
@@ -73,7 +84,9 @@ begin(struct sql_node *n)
 {
 	struct instead *in = (struct instead *)(void *)n;
 
-	return sql_fire_before_statement(in->triggers);
+	for (size_t i = 0; i < SQL_N_EVENTS; i++)
+		TRY(sql_fire_before_statement(in->triggers[i]));
+	return NULL;
 }
 
 /* The input reads the write buffer as it was at the start, so it does not meet
@@ -86,8 +99,10 @@ step(struct sql_node *n)
 
 	TRY(sql_pull(in->node.left, &row));
 	in->steps.ended = !row;
+	for (size_t i = SQL_N_EVENTS; !row && i-- > 0;)
+		TRY(sql_fire_after_statement(in->triggers[i]));
 	if (!row)
-		return sql_fire_after_statement(in->triggers);
+		return NULL;
 	arena_reset(in->node.scratch);
 	TRY(change_row(in, row));
 	return sql_tick(in->node.x);
@@ -105,13 +120,12 @@ struct err *
 sql_instead_node(
     struct sql_exec *x, const struct sql_change *ch, struct sql_node **out)
 {
-	bool inserts = ch->kind == SQL_STMT_INSERT;
-	bool updates = ch->kind == SQL_STMT_UPDATE;
+	static const char *const verbs[] = {[SQL_STMT_INSERT] = "Insert",
+	    [SQL_STMT_UPDATE] = "Update",
+	    [SQL_STMT_DELETE] = "Delete",
+	    [SQL_STMT_MERGE] = "Merge"};
 	struct instead *in = sql_node_new(x, sizeof *in,
-	    arena_printf(x->arena, "%s on %.*s",
-		inserts   ? "Insert"
-		: updates ? "Update"
-			  : "Delete",
+	    arena_printf(x->arena, "%s on %.*s", verbs[ch->kind],
 		STR_FMT(ch->table->name)),
 	    instead_next);
 
@@ -120,16 +134,15 @@ sql_instead_node(
 	in->node.changed = &in->done;
 	in->ch = ch;
 	in->width = ch->query->n_visible;
-	in->set = sql_fold_set(x, ch);
+	in->joining = ch->joining ? ch->joining : sql_one_action(x->arena, ch);
+	in->actions = sql_ready_actions(x, in->joining);
 	in->given = NEW_N(x->arena, bool, ch->table->n_columns + 1);
 	for (uint32_t i = 0; i < ch->n_targets; i++)
 		in->given[ch->targets[i]] = true;
 	sql_returning_init(&in->returning, x, ch);
-	TRY(sql_triggers_open(x, ch->table,
-	    inserts   ? CL_TRIGGER_INSERT
-	    : updates ? CL_TRIGGER_UPDATE
-		      : CL_TRIGGER_DELETE,
-	    ch->set, ch->n_set, &in->triggers));
+	for (size_t i = 0; i < SQL_N_EVENTS; i++)
+		TRY(sql_open_action_triggers(x, in->joining, in->actions,
+		    sql_events[i], &in->triggers[i]));
 	/* Plain VALUES have no outputs of their own: see bind_insert.c. */
 	if (ch->query->kind != SQL_SELECT_VALUES || ch->query->outs)
 		return sql_query_node(x, ch->query, &in->node.left);

@@ -153,7 +153,8 @@ what_is_written_reads_back(void)
 			struct arena *a = arena_new(NULL, "test");
 			struct str x = str_c(nasty[i / n]);
 			struct str y = str_c(nasty[i % n]);
-			struct wire_copy_field f[2] = {{false, x}, {false, y}};
+			struct wire_copy_field f[2] = {
+			    {.bytes = x}, {.bytes = y}};
 			struct wire_copy_opts o;
 			struct err *e;
 			struct buf b;

@@ -8,6 +8,30 @@ gw_roles_denied(struct gw_roles *x, const char *message)
 	return ERR(x->arena, ERRCODE_INSUFFICIENT_PRIVILEGE, "%s", message);
 }
 
+struct err *
+gw_role_may_manage(struct arena *a, const struct cl_catalog *c, uint32_t actor,
+    const struct cl_role *role, const char *verb)
+{
+	const struct cl_role *self = cl_catalog_role(c, actor);
+	struct err *e;
+
+	if (self &&
+	    (self->superuser || (!role->superuser && self->createrole &&
+				    cl_role_is_admin(c, actor, role->id))))
+		return NULL;
+	e = ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+	    "permission denied to %s role", verb);
+	if (role->superuser)
+		return err_detail(e,
+		    "Only roles with the SUPERUSER attribute may %s roles with "
+		    "the SUPERUSER attribute.",
+		    verb);
+	return err_detail(e,
+	    "Only roles with the CREATEROLE attribute and the ADMIN option on "
+	    "role \"%.*s\" may %s this role.",
+	    STR_FMT(role->name), verb);
+}
+
 void
 gw_roles_notice(struct gw_roles *x, enum err_severity severity, struct err *e)
 {
@@ -65,7 +89,7 @@ way_to_superuser(struct arena *a, const struct cl_catalog *c, uint32_t *n)
 
 		if (!o->u.role.login)
 			continue;
-		roles = cl_role_closure(a, c, o->id, false, &count);
+		roles = cl_role_closure(a, c, o->id, CL_SETTABLE_ROLES, &count);
 		for (*n = 1; *n <= count; (*n)++)
 			if (cl_role_is_superuser(c, roles[*n - 1]))
 				return roles;
@@ -134,6 +158,7 @@ gw_roles_run(
 	struct running r = {{.p = p,
 				.stmt = p->st->stmt,
 				.arena = p->arena,
+				.rules_17 = p->env.postgres_17,
 				.actor = gw_session_info(p->session).role,
 				.arg = arg},
 	    decide};

@@ -18,6 +18,7 @@ struct gw_roles {
 	uint32_t actor;      /* the current role */
 	bool superuser;      /* the actor is one */
 	bool createrole;     /* the actor is a superuser or has CREATEROLE */
+	bool rules_17;       /* of PostgreSQL 17; otherwise those of 15 */
 	struct err **notices;
 	uint32_t n_notices, cap;
 	void *arg;
@@ -44,11 +45,21 @@ struct err *gw_roles_denied(struct gw_roles *x, const char *message);
 
 /* ---- role_members.c ---- */
 
+/* A REVOKE with a flag other than GW_KEEP changes only the options. */
+struct gw_role_grant {
+	enum gw_flag admin, inherit, set;
+	uint32_t grantor; /* 0: none is named */
+	bool cascade;
+};
+
 /* GRANT and REVOKE of one role, with their privilege checks. */
 struct err *gw_roles_add_members(struct gw_roles *x, uint32_t role,
-    const struct sql_grantees *members, uint32_t grantor, bool admin);
+    const struct sql_grantees *members, struct gw_role_grant how);
 struct err *gw_roles_remove_members(struct gw_roles *x, uint32_t role,
-    const struct sql_grantees *members, bool only_admin_option);
+    const struct sql_grantees *members, struct gw_role_grant how);
+/* One GRANT without a privilege check. It needs a grantor. */
+struct err *gw_roles_add_member(struct gw_roles *x, uint32_t role,
+    const struct cl_object *member, const struct gw_role_grant *how);
 /* Takes a role from all its members, without any check. */
 void gw_roles_disband(struct gw_roles *x, uint32_t role);
 

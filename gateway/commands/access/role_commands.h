@@ -14,4 +14,9 @@ gw_command gw_util_grant_role;
 /* REASSIGN OWNED and DROP OWNED. */
 gw_command gw_util_owned;
 
+/* The rule of PostgreSQL 17 for changing a role: the actor is a superuser, or
+ * has CREATEROLE and ADMIN OPTION on the role. `verb` is for the 42501. */
+struct err *gw_role_may_manage(struct arena *a, const struct cl_catalog *c,
+    uint32_t actor, const struct cl_role *role, const char *verb);
+
 #endif

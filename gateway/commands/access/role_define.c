@@ -4,6 +4,8 @@
 #include "gateway/session/identity.h"
 #include "wire/scram.h"
 
+static const struct gw_role_grant plain;
+
 /* What PostgreSQL would keep as an MD5 hash of the password. */
 static bool
 is_md5(const char *text)
@@ -175,6 +177,37 @@ check_new_name(struct gw_roles *x, const char *name)
 	    "role \"%s\" already exists", name);
 }
 
+/* By the rules of 17, a role passes on only the attributes that it has. `made`
+ * is a new role, or NULL if the statement alters one. */
+static struct err *
+check_attributes(struct gw_roles *x, const struct cl_role *made)
+{
+	static const struct cl_role none;
+	const struct cl_role *self = cl_catalog_role(x->ch->catalog, x->actor);
+	const struct cl_role *has = self ? self : &none,
+			     *r = made ? made : &none;
+	const struct {
+		const char *option, *word;
+		bool held, given;
+	} all[] = {{"superuser", "SUPERUSER", false, r->superuser},
+	    {"createdb", "CREATEDB", has->createdb, r->createdb},
+	    {"isreplication", "REPLICATION", has->replication, r->replication},
+	    {"bypassrls", "BYPASSRLS", has->bypassrls, r->bypassrls}};
+
+	for (size_t i = 0; !x->superuser && i < sizeof all / sizeof *all; i++)
+		if (!all[i].held &&
+		    (made ? all[i].given : mentions(x, all[i].option)))
+			return err_detail(
+			    ERR(x->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+				"permission denied to %s role",
+				made ? "create" : "alter"),
+			    "Only roles with the %s attribute may %s the %s "
+			    "attribute.",
+			    all[i].word, made ? "create roles with" : "change",
+			    all[i].word);
+	return NULL;
+}
+
 /* ---- CREATE ROLE ---- */
 
 static struct err *
@@ -185,12 +218,41 @@ may_create(struct gw_roles *x, const struct cl_role *r)
 			       : r->bypassrls   ? "bypassrls users"
 						: NULL;
 
+	if (x->rules_17 && !x->createrole)
+		return err_detail(
+		    gw_roles_denied(x, "permission denied to create role"),
+		    "Only roles with the CREATEROLE attribute may create "
+		    "roles.");
+	if (x->rules_17)
+		return check_attributes(x, r);
 	if (reserved && !x->superuser)
 		return ERR(x->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 		    "must be superuser to create %s", reserved);
 	return x->createrole
 		   ? NULL
 		   : gw_roles_denied(x, "permission denied to create role");
+}
+
+/* By the rules of 17 the creator administers the role, and is a member only if
+ * createrole_self_grant says so. */
+static struct err *
+grant_to_creator(struct gw_roles *x, uint32_t role)
+{
+	const char *wanted = gw_setting_get(
+	    gw_session_settings(x->p->session), "createrole_self_grant");
+	const struct gw_role_grant own = {
+	    .inherit = strcasestr(wanted, "inherit") ? GW_SET : GW_CLEAR,
+	    .set = strcasestr(wanted, "set") ? GW_SET : GW_CLEAR,
+	    .grantor = x->actor};
+
+	TRY(gw_roles_add_member(x, role,
+	    cl_find(x->ch->catalog, CL_ROLE, x->actor),
+	    &(struct gw_role_grant){
+		GW_SET, GW_CLEAR, GW_CLEAR, CL_ROLE_POSTGRES, false}));
+	return own.inherit == GW_SET || own.set == GW_SET
+		   ? gw_roles_add_member(x, role,
+			 cl_find(x->ch->catalog, CL_ROLE, x->actor), &own)
+		   : NULL;
 }
 
 static struct err *
@@ -213,21 +275,52 @@ decide_create(struct gw_roles *x)
 		const struct cl_object *group;
 
 		TRY(gw_roles_find(x, &q->lists->in_roles.items[i], &group));
-		TRY(gw_roles_add_members(x, group->id,
-		    &(struct sql_grantees){&self, 1}, x->actor, false));
+		TRY(gw_roles_add_members(
+		    x, group->id, &(struct sql_grantees){&self, 1}, plain));
 	}
-	TRY(gw_roles_add_members(x, o.id, &q->lists->admins, x->actor, true));
-	return gw_roles_add_members(
-	    x, o.id, &q->lists->members, x->actor, false);
+	if (x->rules_17 && !x->superuser)
+		TRY(grant_to_creator(x, o.id));
+	TRY(gw_roles_add_members(x, o.id, &q->lists->admins,
+	    (struct gw_role_grant){.admin = GW_SET}));
+	return gw_roles_add_members(x, o.id, &q->lists->members, plain);
 }
 
 /* ---- ALTER ROLE ---- */
+
+/* ALTER GROUP is a GRANT or a REVOKE, which has its own checks. */
+static struct err *
+may_alter_17(struct gw_roles *x, const struct cl_role *r)
+{
+	if (x->stmt->u.role.options.n == 1 &&
+	    (mentions(x, "rolemembers") ||
+		(r->id == x->actor && mentions(x, "password"))))
+		return NULL;
+	TRY(gw_role_may_manage(x->arena, x->ch->catalog, x->actor, r, "alter"));
+	return check_attributes(x, NULL);
+}
+
+/* By the rules of 17, INHERIT is only the default of later grants. */
+static void
+keep_inheritance(struct arena *a, const struct cl_role *old, struct cl_role *r)
+{
+	struct cl_membership *list =
+	    NEW_N(a, struct cl_membership, r->n_member_of + 1);
+
+	for (uint32_t i = 0; i < r->n_member_of; i++) {
+		list[i] = old->member_of[i];
+		cl_membership_set_inherit(
+		    r, &list[i], cl_membership_inherits(old, &list[i]));
+	}
+	r->member_of = list;
+}
 
 static struct err *
 may_alter(struct gw_roles *x, const struct cl_role *r)
 {
 	if (x->superuser)
 		return NULL;
+	if (x->rules_17)
+		return may_alter_17(x, r);
 	if (r->superuser || mentions(x, "superuser"))
 		return gw_roles_denied(x,
 		    "must be superuser to alter superuser "
@@ -263,9 +356,11 @@ decide_alter(struct gw_roles *x)
 	TRY(may_alter(x, &old->u.role));
 	if (q->lists->drop_members)
 		return gw_roles_remove_members(
-		    x, old->id, &q->lists->members, false);
+		    x, old->id, &q->lists->members, plain);
 	o = *old;
 	apply_options(x, &o.u.role);
+	if (x->rules_17)
+		keep_inheritance(x->ch->own, &old->u.role, &o.u.role);
 	if (o.id == CL_ROLE_POSTGRES && old->u.role.superuser &&
 	    !o.u.role.superuser)
 		return err_detail(ERR(x->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
@@ -273,8 +368,7 @@ decide_alter(struct gw_roles *x)
 		    "The bootstrap superuser must have the SUPERUSER "
 		    "attribute.");
 	gw_roles_put(x, &o);
-	return gw_roles_add_members(
-	    x, o.id, &q->lists->members, x->actor, false);
+	return gw_roles_add_members(x, o.id, &q->lists->members, plain);
 }
 
 struct err *
@@ -308,6 +402,9 @@ decide_rename(struct gw_roles *x)
 		    "current user cannot be renamed");
 	TRY(check_unreserved(x, q->name.name, NULL));
 	TRY(check_new_name(x, q->to));
+	if (x->rules_17)
+		TRY(gw_role_may_manage(x->arena, x->ch->catalog, x->actor,
+		    &old->u.role, "rename"));
 	if (old->u.role.superuser && !x->superuser)
 		return gw_roles_denied(
 		    x, "must be superuser to rename superusers");

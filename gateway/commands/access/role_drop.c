@@ -230,6 +230,9 @@ check_drop(struct gw_roles *x, const struct cl_role *role)
 	if (role->id == gw_identity_session_role(s))
 		return ERR(x->arena, ERRCODE_OBJECT_IN_USE,
 		    "session user cannot be dropped");
+	if (x->rules_17)
+		TRY(gw_role_may_manage(
+		    x->arena, x->ch->catalog, x->actor, role, "drop"));
 	if (role->superuser && !x->superuser)
 		return gw_roles_denied(
 		    x, "must be superuser to drop superusers");

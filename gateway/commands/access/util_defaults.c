@@ -28,6 +28,9 @@ find_role(struct gw_portal *p, const struct sql_alter_set *x, uint32_t *id)
 	*id = o->id;
 	if (gw_session_info(s).superuser)
 		return NULL;
+	if (p->env.postgres_17 && o != me)
+		return gw_role_may_manage(p->arena, p->env.catalog,
+		    gw_session_info(s).role, &o->u.role, "alter");
 	if (o->u.role.superuser)
 		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 		    "must be superuser to alter superusers");
@@ -60,6 +63,30 @@ find_key(struct gw_portal *p, const struct sql_alter_set *x,
 			     "database", o->u.database.name);
 }
 
+/* The version decides what CREATEROLE allows, so only superusers choose it. */
+static struct err *
+set_version(struct gw_portal *p, struct gw_defaults_key key, const char *value)
+{
+	if (key.role)
+		return ERR(p->arena, ERRCODE_CANT_CHANGE_RUNTIME_PARAM,
+		    "parameter \"%s\" cannot be set for a role",
+		    GW_VERSION_SETTING);
+	if (!gw_session_info(p->session).superuser)
+		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+		    "permission denied to set parameter \"%s\"",
+		    GW_VERSION_SETTING);
+	if (value && strcmp(value, "15") != 0 && strcmp(value, "17") != 0)
+		return err_hint(
+		    ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+			"invalid value for parameter \"%s\": \"%s\"",
+			GW_VERSION_SETTING, value),
+		    "Available values: 15, 17.");
+	TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_POSTGRES_17,
+	    GW_VERSION_SETTING));
+	return gw_ddl_set_default(
+	    &p->stmt, p->arena, key, GW_VERSION_SETTING, value);
+}
+
 struct err *
 gw_util_set_default(struct gw_session *s, struct gw_portal *p)
 {
@@ -87,6 +114,8 @@ gw_util_set_default(struct gw_session *s, struct gw_portal *p)
 		    "this form of SET cannot be stored as a default for a role "
 		    "or database");
 	}
+	if (str_ieq(str_c(name), STR(GW_VERSION_SETTING)))
+		return set_version(p, key, value);
 	TRY(gw_setting_validate(gw_session_settings(s), p->arena, name, value));
 	if (gw_setting_name(gw_session_settings(s), name))
 		name = gw_setting_name(gw_session_settings(s), name);

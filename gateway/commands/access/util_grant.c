@@ -14,7 +14,6 @@
 #include "sql/bind/system.h"
 #include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
-#include "sql/parse/newer_syntax.h"
 #include "sql/routine/signature.h"
 
 struct command {
@@ -100,7 +99,7 @@ read_privilege(struct arena *a, const char *name, uint32_t allowed,
 	/* PostgreSQL still accepts RULE, which means nothing. */
 	if (strcmp(name, "rule") == 0)
 		return NULL;
-	for (uint32_t bit = 1; bit & CL_PRIVILEGES; bit <<= 1) {
+	for (uint32_t bit = 1; bit; bit = cl_next_privilege(bit)) {
 		const char *word = cl_privilege_name(bit);
 
 		if (str_ieq(str_c(name), str_c(word)) ||
@@ -109,7 +108,6 @@ read_privilege(struct arena *a, const char *name, uint32_t allowed,
 			shown = bit == CL_TEMPORARY ? "TEMP" : word;
 		}
 	}
-	TRY(sql_newer_option(a, "GRANT", name));
 	if (!shown)
 		return ERR(a, ERRCODE_SYNTAX_ERROR,
 		    "unrecognized privilege type \"%s\"", name);
@@ -150,6 +148,9 @@ read_privileges(struct command *c)
 
 	if (t->object == SQL_OBJ_OTHER)
 		allowed = GW_LO_PRIVILEGES;
+	if (t->object == SQL_OBJ_TABLE)
+		allowed |= CL_MAINTAIN;
+	c->grant.postgres_17 = c->p->env.postgres_17;
 	/* ON TABLE may name sequences. */
 	if (t->object == SQL_OBJ_TABLE && t->target != SQL_GRANT_DEFAULTS)
 		allowed |= CL_USAGE;
@@ -166,7 +167,10 @@ read_privileges(struct command *c)
 		    t->routine ? t->routine : kinds[t->object].word, &one));
 		c->grant.privileges |= one;
 	}
-	return NULL;
+	return c->grant.privileges & CL_MAINTAIN
+		   ? gw_need_level(c->p->stmt.worker, c->a,
+			 CL_FEATURE_POSTGRES_17, "the privilege MAINTAIN")
+		   : NULL;
 }
 
 /* ---- objects ---- */
@@ -356,8 +360,13 @@ read_owners(struct command *c, struct gw_default_scope *scope)
 	scope->n_owners = list->n ? list->n : 1;
 	for (uint32_t i = 0; i < list->n; i++) {
 		TRY(find_role(c, &list->items[i], false, &ids[i]));
-		if (!cl_role_is_member_in(
-			env->catalog, env->database, env->role, ids[i]))
+		if (env->postgres_17 && !cl_role_has_privileges_in(env->catalog,
+					    env->database, env->role, ids[i]))
+			return ERR(c->a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+			    "permission denied to change default privileges");
+		if (!cl_role_may_become(
+			env->catalog, env->database, env->role, ids[i]) &&
+		    !env->postgres_17)
 			return ERR(c->a, ERRCODE_INSUFFICIENT_PRIVILEGE,
 			    "must be member of role \"%s\"",
 			    list->items[i].name);

@@ -22,6 +22,8 @@ decide_cluster(struct gw_change *ch, void *arg)
 		o.u.cluster.closed = change->joins == GW_CLEAR;
 	if (change->maintenance != GW_KEEP)
 		o.u.cluster.maintenance = change->maintenance == GW_SET;
+	if (change->postgres_17 != GW_KEEP)
+		o.u.cluster.postgres_17 = change->postgres_17 == GW_SET;
 	if (change->sets_repair_after)
 		o.u.cluster.repair_after_s = change->repair_after_s;
 	if (change->local_index_nodes)

@@ -62,6 +62,19 @@ read_local_index_nodes(
 }
 
 static struct err *
+read_version(struct arena *a, const struct sql_option *o, enum gw_flag *is_17)
+{
+	int64_t version;
+
+	TRY(sql_option_int(a, o, &version));
+	if (version != 15 && version != 17)
+		return gw_option_error(
+		    a, o, "postgres_version must be 15 or 17");
+	*is_17 = version == 17 ? GW_SET : GW_CLEAR;
+	return NULL;
+}
+
+static struct err *
 read_option(struct arena *a, const struct sql_option *o,
     struct gw_cluster_change *change)
 {
@@ -77,6 +90,8 @@ read_option(struct arena *a, const struct sql_option *o,
 	}
 	if (strcmp(name, "local_index_nodes") == 0)
 		return read_local_index_nodes(a, o, &change->local_index_nodes);
+	if (strcmp(name, "postgres_version") == 0)
+		return read_version(a, o, &change->postgres_17);
 	if (strcmp(name, "sharding") == 0)
 		return gw_sharding_read(a, o, &change->sharding);
 	if (strcmp(name, "replication") != 0)

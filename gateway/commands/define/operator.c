@@ -323,6 +323,49 @@ create(struct gw_portal *p, const struct sql_define *stmt)
 /* ---- ALTER ... SET ---- */
 
 static struct err *
+already_set(struct arena *a, const char *attribute)
+{
+	return ERR(a, ERRCODE_INVALID_FUNCTION_DEFINITION,
+	    "operator attribute \"%s\" cannot be changed if it has already "
+	    "been "
+	    "set",
+	    attribute);
+}
+
+static struct err *
+alter_attribute(struct definition *d, const struct sql_attribute *x)
+{
+	if (is(x, "restrict") || is(x, "join") || is(x, "hashes") ||
+	    is(x, "merges") || is(x, "commutator") || is(x, "negator"))
+		return read_attribute(d, x);
+	return ERR(d->p->arena, ERRCODE_SYNTAX_ERROR,
+	    "operator attribute \"%s\" %s", x->option.name,
+	    place_of(d, x) ? "cannot be changed" : "not recognized");
+}
+
+/* Unlike CREATE OPERATOR, this makes no shell. */
+static struct err *
+alter_link(struct gw_change *ch, const struct definition *d, enum link link,
+    struct cl_operator *self)
+{
+	const struct sql_name *name = &d->links[link]->name;
+	const bool swap = link == COMMUTATOR;
+	const uint32_t args[] = {self->args[swap], self->args[!swap]};
+	const uint32_t was = *link_of(self, link);
+	struct sql_operator other;
+
+	if (!look_up(ch->own, &d->p->env, name, args, &other))
+		return ERR(ch->arena, ERRCODE_UNDEFINED_FUNCTION,
+		    "operator does not exist: %s",
+		    ex_op_signature(
+			ch->arena, str_c(name->name), args[0], args[1]));
+	if (was != sql_operator_oid(&other) &&
+	    sql_operator_by_oid(&d->p->env, was, &other))
+		return already_set(ch->arena, swap ? "commutator" : "negator");
+	return add_link(ch, d, link, self);
+}
+
+static struct err *
 decide_alter(struct gw_change *ch, void *arg)
 {
 	struct definition d = *(const struct definition *)arg;
@@ -334,20 +377,18 @@ decide_alter(struct gw_change *ch, void *arg)
 	if (!old)
 		return cl_undefined(ch->arena, CL_OPERATOR, d.op.name);
 	o = *old;
-	for (uint32_t i = 0; i < stmt->n_attributes; i++) {
-		const struct sql_attribute *x = &stmt->attributes[i];
-
-		if (!is(x, "restrict") && !is(x, "join"))
-			return ERR(ch->arena, ERRCODE_SYNTAX_ERROR,
-			    "operator attribute \"%s\" %s", x->option.name,
-			    place_of(&d, x) || is(x, "hashes") ||
-				    is(x, "merges")
-				? "cannot be changed"
-				: "not recognized");
-		TRY(read_estimator(d.p, x, &o.u.op));
-	}
 	d.op = o.u.op;
+	for (uint32_t i = 0; i < stmt->n_attributes; i++)
+		TRY(alter_attribute(&d, &stmt->attributes[i]));
+	if (o.u.op.merges > d.op.merges)
+		return already_set(ch->arena, "merges");
+	if (o.u.op.hashes > d.op.hashes)
+		return already_set(ch->arena, "hashes");
 	TRY(check_attributes(&d));
+	o.u.op = d.op;
+	for (enum link link = COMMUTATOR; link < LINKS; link++)
+		if (d.links[link])
+			TRY(alter_link(ch, &d, link, &o.u.op));
 	return store(ch, &o);
 }
 

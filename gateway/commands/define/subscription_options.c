@@ -1,10 +1,14 @@
 #include "gateway/commands/define/subscription_options.h"
 
+#include <strings.h>
+
 #include "gateway/replication/slot.h"
 #include "wire/conninfo.h"
 #include "wire/replication.h"
 
-#define STORED "slot_name,synchronous_commit,binary,streaming,disable_on_error"
+#define STORED                                                                 \
+	"slot_name,synchronous_commit,binary,streaming,disable_on_error,"      \
+	"failover,origin,password_required,run_as_owner"
 
 static bool
 is_among(const char *words, const char *word)
@@ -58,6 +62,13 @@ read_text_option(
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "invalid WAL location (LSN): %s", text);
 	}
+	if (strcmp(o->name, "origin") == 0)
+		return strcasecmp(text, "any") == 0
+			   ? NULL
+			   : ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				 "subscriptions with origin = %s are not "
+				 "supported",
+				 text);
 	s->synchronous_commit = str_c(text);
 	if (is_among(
 		"local,remote_write,remote_apply,on,off,true,false,yes,no,1,0",
@@ -71,7 +82,7 @@ static struct err *
 read_option(struct arena *a, const struct sql_option *o,
     struct cl_subscription *s, struct gw_subscribing *how)
 {
-	bool two_phase = false;
+	bool unsupported = false, ignored;
 	const struct {
 		const char *name;
 		bool *value;
@@ -79,16 +90,20 @@ read_option(struct arena *a, const struct sql_option *o,
 	    {"disable_on_error", &s->disable_on_error},
 	    {"enabled", &s->enabled}, {"connect", &how->connect},
 	    {"create_slot", &how->create_slot}, {"copy_data", &how->copy_data},
-	    {"refresh", &how->refresh}, {"two_phase", &two_phase}};
+	    {"refresh", &how->refresh}, {"two_phase", &unsupported},
+	    {"failover", &unsupported},
+	    /* Only superusers own subscriptions, so these change nothing. */
+	    {"password_required", &ignored}, {"run_as_owner", &ignored}};
 	size_t i = 0;
 
 	while (strcmp(o->name, flags[i].name) != 0)
 		if (++i == sizeof flags / sizeof *flags)
 			return read_text_option(a, o, s);
 	TRY(sql_option_bool(a, o, flags[i].value));
-	return two_phase ? ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			       "subscriptions with two_phase are not supported")
-			 : NULL;
+	return unsupported
+		   ? ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			 "subscriptions with %s are not supported", o->name)
+		   : NULL;
 }
 
 /* `cause` rules the option out. It turns its default off if `implies`. */

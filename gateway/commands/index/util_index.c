@@ -164,7 +164,9 @@ gw_index_find(struct gw_portal *p, const struct sql_name *name, bool if_exists,
 		out->table =
 		    cl_catalog_table(p->env.catalog, out->index->table);
 	}
-	return gw_target_must_own(p, &t);
+	return p->st->stmt->kind == SQL_STMT_REINDEX
+		   ? gw_target_must_maintain(p, &t)
+		   : gw_target_must_own(p, &t);
 }
 
 /* ---- ALTER INDEX ---- */

@@ -2,6 +2,7 @@
  * rows again (gateway/commands/table/rewrite.h). CONCURRENTLY replaces each
  * index by a new one instead (gateway/commands/index/reindex.c). */
 #include "cluster/oid.h"
+#include "cluster/roles.h"
 #include "expr/index.h"
 #include "expr/inverted/gin.h"
 #include "expr/inverted/gist.h"
@@ -11,6 +12,7 @@
 #include "gateway/commands/target.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/session/identity.h"
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
@@ -236,8 +238,7 @@ reindex_named_table(struct reindexing *x, const struct sql_name *name)
 	if (o->kind != CL_TABLE)
 		return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
 		    "\"%s\" is not a table or materialized view", name->name);
-	TRY(gw_must_own(
-	    &p->stmt, p->arena, o->u.table.owner, "table", o->u.table.name));
+	TRY(gw_target_must_maintain(p, &(struct gw_target){.object = o}));
 	if (!cl_table_has_key(&o->u.table) &&
 	    !cl_index_each(p->env.catalog, o->id, &at))
 		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
@@ -288,6 +289,8 @@ reindex_schema(
 	if (!id)
 		return ERR(p->arena, ERRCODE_INVALID_SCHEMA_NAME,
 		    "schema \"%.*s\" does not exist", STR_FMT(name));
+	if (gw_identity_has(p->session, CL_ROLE_MAINTAIN))
+		return reindex_all(x, id);
 	TRY(o ? gw_target_must_own(p, &(struct gw_target){.object = o})
 	      : gw_must_own(&p->stmt, p->arena, db->owner, "schema", name));
 	return reindex_all(x, id);
@@ -310,11 +313,12 @@ reindex_object(struct reindexing *x)
 		    "the database was dropped while the statement ran");
 	if (r->object == SQL_OBJ_SCHEMA)
 		return reindex_schema(x, &db->u.database, str_c(r->name.name));
-	if (!str_eq(db->u.database.name, str_c(r->name.name)))
+	if (r->name.name && !str_eq(db->u.database.name, str_c(r->name.name)))
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "can only reindex the currently open database");
-	TRY(gw_must_own(&p->stmt, p->arena, db->u.database.owner, "database",
-	    db->u.database.name));
+	if (!gw_identity_has(p->session, CL_ROLE_MAINTAIN))
+		TRY(gw_must_own(&p->stmt, p->arena, db->u.database.owner,
+		    "database", db->u.database.name));
 	/* The system catalogs have no indexes. */
 	return r->system ? NULL : reindex_all(x, 0);
 }

@@ -146,6 +146,7 @@ is_inheritable(
 	case SQL_ALTER_DROP_COLUMN:
 	case SQL_ALTER_COLUMN_TYPE:
 	case SQL_ALTER_DROP_EXPRESSION:
+	case SQL_ALTER_SET_EXPRESSION:
 		return cl_table_column(t, str_c(cmd->name)) != NULL;
 	case SQL_ALTER_ADD_COLUMN:
 		return true;

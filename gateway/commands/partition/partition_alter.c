@@ -282,6 +282,7 @@ translate(struct gw_alter_run *x, const struct cl_table *parent,
 	case SQL_ALTER_SET_NOT_NULL:
 	case SQL_ALTER_DROP_NOT_NULL:
 	case SQL_ALTER_DROP_EXPRESSION:
+	case SQL_ALTER_SET_EXPRESSION:
 	case SQL_ALTER_STATISTICS:
 	case SQL_ALTER_STORAGE:
 		return true;

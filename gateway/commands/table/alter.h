@@ -92,7 +92,7 @@ gw_is_identity(const struct cl_column *c)
 
 /* ---- alter_add.c ---- */
 
-gw_alter_binder gw_alter_add_column;
+gw_alter_binder gw_alter_add_column, gw_alter_set_expression;
 
 /* ---- alter_column.c ---- */
 
@@ -165,5 +165,8 @@ struct err *gw_storage_parameters(
 /* The value of cl_column.compression for a method, which may be NULL. */
 struct err *gw_compression_of(
     struct arena *a, const char *method, struct cl_column *c);
+/* The same for cl_column.storage. */
+struct err *gw_storage_of(
+    struct arena *a, const char *mode, struct cl_column *c);
 
 #endif

@@ -1,5 +1,6 @@
 /* ADD COLUMN. Existing rows get a constant default as the column's missing
- * value, without being written. Any other value needs a table rewrite. */
+ * value, without being written. Any other value needs a table rewrite, as does
+ * SET EXPRESSION. */
 #include "expr/table.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/routine/event.h"
@@ -185,4 +186,26 @@ gw_alter_add_column(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	if (c && c->flags & CL_COL_NOT_NULL && !c->missing.len)
 		return gw_alter_check_not_null(x, cmd->name);
 	return NULL;
+}
+
+static struct err *
+set_expression(struct gw_edit *e)
+{
+	struct cl_stored_sql *generated = NEW(e->a, struct cl_stored_sql);
+
+	if (!e->column->generated)
+		return gw_column_error(e->a,
+		    ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE, e->table->name,
+		    e->cmd->name, "is not a generated column");
+	e->column->generated = generated;
+	return gw_without_position(sql_generated_define(
+	    e->a, &e->env, e->table, e->column, e->cmd->expr, generated));
+}
+
+struct err *
+gw_alter_set_expression(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	TRY(gw_alter_atomic(x));
+	TRY(gw_alter_edit_column(x, cmd, set_expression, NULL));
+	return fill_rows(x, cmd->name);
 }

@@ -173,6 +173,29 @@ gw_compression_of(struct arena *a, const char *method, struct cl_column *c)
 	return NULL;
 }
 
+struct err *
+gw_storage_of(struct arena *a, const char *mode, struct cl_column *c)
+{
+	static const char *const names[] = {
+	    "plain", "external", "extended", "main"};
+	size_t i = 0, n = sizeof names / sizeof *names;
+
+	c->storage = 0;
+	if (!mode || strcasecmp(mode, "default") == 0)
+		return NULL;
+	while (i < n && strcasecmp(names[i], mode) != 0)
+		i++;
+	if (i == n)
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "invalid storage type \"%s\"", mode);
+	if (i && ex_type(c->type)->len >= 0)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "column data type %s can only have storage PLAIN",
+		    ex_type_format(a, c->type, -1));
+	c->storage = (uint8_t) "pexm"[i];
+	return NULL;
+}
+
 static struct err *
 set_statistics(struct gw_edit *e)
 {
@@ -192,26 +215,6 @@ set_statistics(struct gw_edit *e)
 }
 
 static struct err *
-set_storage(struct gw_edit *e)
-{
-	static const char *const names[] = {
-	    "plain", "external", "extended", "main"};
-	size_t i = 0, n = sizeof names / sizeof *names;
-
-	while (i < n && strcasecmp(names[i], e->cmd->word) != 0)
-		i++;
-	if (i == n)
-		return ERR(e->a, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "invalid storage type \"%s\"", e->cmd->word);
-	if (i && ex_type(e->column->type)->len >= 0)
-		return ERR(e->a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "column data type %s can only have storage PLAIN",
-		    ex_type_format(e->a, e->column->type, -1));
-	e->column->storage = (uint8_t) "pexm"[i];
-	return NULL;
-}
-
-static struct err *
 edit_column(struct gw_edit *e)
 {
 	const struct sql_alter_cmd *cmd = e->cmd;
@@ -221,7 +224,7 @@ edit_column(struct gw_edit *e)
 	case SQL_ALTER_STATISTICS:
 		return set_statistics(e);
 	case SQL_ALTER_STORAGE:
-		return set_storage(e);
+		return gw_storage_of(e->a, cmd->word, e->column);
 	case SQL_ALTER_COMPRESSION:
 		return gw_compression_of(e->a, cmd->word, e->column);
 	case SQL_ALTER_COLUMN_SET:

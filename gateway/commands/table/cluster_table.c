@@ -52,7 +52,7 @@ cluster_table(
 	    target.part == GW_TARGET_KEY_INDEX)
 		return ERR(x.a, ERRCODE_WRONG_OBJECT_TYPE,
 		    "\"%s\" is not a table or materialized view", name->name);
-	TRY(gw_target_must_own(p, &target));
+	TRY(gw_target_must_maintain(p, &target));
 	x.t = &target.object->u.table;
 	if (index) {
 		TRY(check_method(p, x.t, index));

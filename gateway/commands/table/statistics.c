@@ -111,6 +111,26 @@ read_kinds(struct arena *a, const struct sql_statistics_stmt *s,
 	return NULL;
 }
 
+/* Returns table_columns_stat, with a number if that is taken. */
+static struct str
+choose_name(
+    struct gw_change *ch, const struct command *c, const struct cl_table *t)
+{
+	const struct sql_statistics_stmt *s = c->stmt;
+	struct str *keys = NEW_N(ch->own, struct str, s->n_keys + 1);
+	struct str columns, name;
+
+	for (uint32_t i = 0; i < s->n_keys; i++)
+		keys[i] = str_c(s->keys[i].column ? s->keys[i].column : "expr");
+	columns = gw_columns_name(ch->own, keys, s->n_keys);
+	name = gw_object_name(ch->own, t->name, columns, "stat");
+	for (uint32_t i = 1;
+	     cl_find_name(ch->catalog, CL_STATISTICS, c->def.schema, name); i++)
+		name = gw_object_name(ch->own, t->name, columns,
+		    arena_printf(ch->own, "stat%u", i));
+	return name;
+}
+
 static struct err *
 decide_create(struct gw_change *ch, void *arg)
 {
@@ -127,6 +147,8 @@ decide_create(struct gw_change *ch, void *arg)
 	if (!table)
 		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
 		    "the table was dropped while the statement ran");
+	if (!c->stmt->names.n)
+		def->name = choose_name(ch, c, &table->u.table);
 	ch->nothing = c->skipped =
 	    cl_find_name(ch->catalog, CL_STATISTICS, def->schema, def->name);
 	if (c->skipped)
@@ -180,13 +202,21 @@ create(struct command *c)
 	TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_STATISTICS,
 	    "CREATE STATISTICS"));
 	TRY(find_table(p, &c->stmt->table, &c->def.table));
-	TRY(gw_creation_schema(
-	    p, name, cl_id_is_temp(c->def.table), &c->def.schema));
+	if (c->stmt->names.n) {
+		c->def.name = str_c(name->name);
+		TRY(gw_creation_schema(
+		    p, name, cl_id_is_temp(c->def.table), &c->def.schema));
+	} else {
+		c->def.schema = cl_relation_by_oid(p->env.catalog, c->def.table)
+				    ->u.table.schema;
+		if (!cl_id_is_temp(c->def.schema))
+			TRY(gw_may(&p->stmt, p->arena, CL_SCHEMA, c->def.schema,
+			    CL_CREATE));
+	}
 	if (cl_id_is_temp(c->def.schema) && !cl_id_is_temp(c->def.table))
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "a temporary statistics object on a permanent table is not "
 		    "supported");
-	c->def.name = str_c(name->name);
 	c->def.owner = gw_session_info(p->session).role;
 	TRY(gw_change_run(&p->stmt, p->arena, decide_create, c));
 	if (c->skipped)

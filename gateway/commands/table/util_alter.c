@@ -747,6 +747,8 @@ static const struct {
 	gw_alter_drop_identity, DROPS},
     [SQL_ALTER_DROP_EXPRESSION] = {"ALTER COLUMN ... DROP EXPRESSION",
 	gw_alter_drop_expression, DROPS},
+    [SQL_ALTER_SET_EXPRESSION] = {"ALTER COLUMN ... SET EXPRESSION",
+	gw_alter_set_expression, NOT_NULLS},
     [SQL_ALTER_STATISTICS] = {"ALTER COLUMN ... SET STATISTICS",
 	gw_alter_column_storage, OTHERS},
     [SQL_ALTER_STORAGE] = {"ALTER COLUMN ... SET STORAGE",

@@ -400,6 +400,7 @@ add_column(struct making *m, const struct sql_column_def *d)
 		TRY(gw_check_column_type(m->a, d->name, col->type));
 	TRY(gw_declare_collation(m->p, d->collation, col));
 	TRY(gw_compression_of(m->a, d->compression, col));
+	TRY(gw_storage_of(m->a, d->storage, col));
 	/* Only an annotation lists the columns of an open table. */
 	if (m->t->open && col->type != EX_UNKNOWN)
 		TRY(gw_declare_open(m->a, col));

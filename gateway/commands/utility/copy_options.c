@@ -2,8 +2,6 @@
 
 #include <strings.h>
 
-#include "sql/parse/newer_syntax.h"
-
 enum option {
 	FORMAT,
 	FREEZE,
@@ -16,19 +14,23 @@ enum option {
 	FORCE_NOT_NULL,
 	FORCE_NULL,
 	ENCODING,
+	DEFAULT_TEXT,
+	ON_ERROR,
+	LOG_VERBOSITY,
 	N_OPTIONS
 };
 
 static const char *const option_names[N_OPTIONS] = {"format", "freeze",
     "delimiter", "null", "header", "quote", "escape", "force_quote",
-    "force_not_null", "force_null", "encoding"};
+    "force_not_null", "force_null", "encoding", "default", "on_error",
+    "log_verbosity"};
 
 struct reading {
 	struct arena *a;
 	const struct sql_copy *copy;
 	const struct gw_copy_columns *columns;
 	struct wire_copy_opts *out;
-	const struct ex_charset **charset;
+	struct gw_copy_format *format;
 	const struct sql_option *given[N_OPTIONS];
 	const char *text[N_OPTIONS]; /* of those that take a string */
 };
@@ -87,6 +89,21 @@ read_header(struct reading *r, const struct sql_option *o)
 	return NULL;
 }
 
+/* Reads an option that has two values. */
+static struct err *
+read_choice(const struct reading *r, enum option which, const char *keyword,
+    const char *off, const char *on, bool *out)
+{
+	const char *text = r->text[which];
+
+	*out = strcasecmp(text, on) == 0;
+	if (*out || strcasecmp(text, off) == 0)
+		return NULL;
+	return err_at(ERR(r->a, ERRCODE_INVALID_PARAMETER_VALUE,
+			  "COPY %s \"%s\" not recognized", keyword, text),
+	    r->given[which]->position);
+}
+
 static struct err *
 read_option(struct reading *r, enum option which, const struct sql_option *o)
 {
@@ -103,11 +120,21 @@ read_option(struct reading *r, enum option which, const struct sql_option *o)
 	TRY(sql_option_text(r->a, o, &r->text[which]));
 	if (which == FORMAT)
 		return read_format(r, o, r->text[which]);
+	if (which == ON_ERROR && !r->copy->from)
+		return err_at(
+		    invalid(r, "COPY ON_ERROR cannot be used with COPY TO"),
+		    o->position);
+	if (which == ON_ERROR)
+		return read_choice(r, which, "ON_ERROR", "stop", "ignore",
+		    &r->format->skips_bad_rows);
+	if (which == LOG_VERBOSITY)
+		return read_choice(r, which, "LOG_VERBOSITY", "default",
+		    "verbose", &r->format->reports_skipped);
 	if (which != ENCODING)
 		return NULL;
-	*r->charset = ex_charset_find(str_c(r->text[which]));
-	return *r->charset ? ex_charset_usable(r->a, *r->charset)
-			   : bad_argument(r, o, "a valid encoding name");
+	r->format->charset = ex_charset_find(str_c(r->text[which]));
+	return r->format->charset ? ex_charset_usable(r->a, r->format->charset)
+				  : bad_argument(r, o, "a valid encoding name");
 }
 
 static struct err *
@@ -117,7 +144,6 @@ note_option(struct reading *r, const struct sql_option *o)
 
 	while (which < N_OPTIONS && strcmp(o->name, option_names[which]) != 0)
 		which++;
-	TRY(sql_newer_option(r->a, "COPY", o->name));
 	if (which == N_OPTIONS)
 		return err_at(ERR(r->a, ERRCODE_SYNTAX_ERROR,
 				  "option \"%s\" not recognized", o->name),
@@ -160,10 +186,16 @@ settle_syntax(const struct reading *r)
 	struct wire_copy_opts *o = r->out, defaults;
 	const char *null = r->text[NULL_TEXT];
 
-	if (o->binary && (r->given[DELIMITER] || null))
+	if (o->binary &&
+	    (r->given[DELIMITER] || null || r->given[DEFAULT_TEXT]))
 		return ERR(r->a, ERRCODE_SYNTAX_ERROR,
 		    "cannot specify %s in BINARY mode",
-		    r->given[DELIMITER] ? "DELIMITER" : "NULL");
+		    r->given[DELIMITER] ? "DELIMITER"
+		    : null              ? "NULL"
+					: "DEFAULT");
+	if (o->binary && r->format->skips_bad_rows)
+		return ERR(r->a, ERRCODE_SYNTAX_ERROR,
+		    "only ON_ERROR STOP is allowed in BINARY mode");
 	wire_copy_defaults(&defaults, o->csv);
 	o->delimiter = defaults.delimiter;
 	o->quote = defaults.quote;
@@ -186,17 +218,39 @@ settle_syntax(const struct reading *r)
 }
 
 static struct err *
-check_null(const struct reading *r)
+check_marker(const struct reading *r, struct str marker, const char *keyword)
 {
 	const struct wire_copy_opts *o = r->out;
+	const char *clash = memchr(marker.p, o->delimiter, marker.len)
+				? "COPY delimiter"
+			    : o->csv && memchr(marker.p, o->quote, marker.len)
+				? "CSV quote character"
+				: NULL;
 
-	if (memchr(o->null.p, o->delimiter, o->null.len))
-		return unsupported(r,
-		    "COPY delimiter must not appear in the NULL specification");
-	if (o->csv && memchr(o->null.p, o->quote, o->null.len))
-		return unsupported(r, "CSV quote character must not appear in "
-				      "the NULL specification");
-	return NULL;
+	return clash ? ERR(r->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			   "%s must not appear in the %s specification", clash,
+			   keyword)
+		     : NULL;
+}
+
+static struct err *
+settle_default(const struct reading *r)
+{
+	const char *text = r->text[DEFAULT_TEXT];
+
+	if (!text)
+		return NULL;
+	if (strpbrk(text, "\r\n"))
+		return invalid(r, "COPY default representation cannot use "
+				  "newline or carriage return");
+	if (!r->copy->from)
+		return unsupported(
+		    r, "COPY DEFAULT cannot be used with COPY TO");
+	r->out->default_marker = str_c(text);
+	if (str_eq(r->out->default_marker, r->out->null))
+		return unsupported(r, "NULL specification and DEFAULT "
+				      "specification cannot be the same");
+	return check_marker(r, r->out->default_marker, "DEFAULT");
 }
 
 /* ---- FORCE_QUOTE, FORCE_NOT_NULL, FORCE_NULL ---- */
@@ -271,7 +325,7 @@ gw_copy_options(struct arena *a, const struct sql_copy *copy,
 	    .copy = copy,
 	    .columns = columns,
 	    .out = &out->opts,
-	    .charset = &out->charset};
+	    .format = out};
 
 	out->opts = (struct wire_copy_opts){0};
 	for (uint32_t i = 0; i < copy->options.n; i++)
@@ -283,5 +337,6 @@ gw_copy_options(struct arena *a, const struct sql_copy *copy,
 	TRY(read_force(&r, &forces[0], &out->opts.force_quote));
 	TRY(read_force(&r, &forces[1], &out->opts.force_not_null));
 	TRY(read_force(&r, &forces[2], &out->opts.force_null));
-	return check_null(&r);
+	TRY(check_marker(&r, out->opts.null, "NULL"));
+	return settle_default(&r);
 }

@@ -10,6 +10,8 @@ struct gw_copy_format {
 	struct wire_copy_opts opts;
 	/* In: the client's encoding. Out: that of the data. */
 	const struct ex_charset *charset;
+	bool skips_bad_rows;  /* ON_ERROR ignore */
+	bool reports_skipped; /* LOG_VERBOSITY verbose */
 };
 
 /* The columns that a COPY reads or writes. */

@@ -1,6 +1,7 @@
 #include "gateway/commands/utility/util_analyze.h"
 
 #include "cluster/oid.h"
+#include "gateway/commands/target.h"
 #include "gateway/txn/own_rows.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
@@ -13,6 +14,7 @@ gw_may_maintain(const struct gw_portal *p, const struct cl_table *t)
 	    cl_find(p->env.catalog, CL_DATABASE, t->database);
 
 	return gw_owns(&p->stmt, t->database, t->owner) ||
+	       gw_has_maintain(p, t) ||
 	       (db && gw_owns(&p->stmt, t->database, db->u.database.owner));
 }
 

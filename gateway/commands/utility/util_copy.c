@@ -3,7 +3,9 @@
 #include "base/utf8.h"
 #include "cluster/roles.h"
 #include "expr/datetime/func_bucket.h"
+#include "expr/domain.h"
 #include "expr/guarded.h"
+#include "expr/input_error.h"
 #include "expr/xml/xml.h"
 #include "gateway/commands/utility/copy_options.h"
 #include "gateway/commands/utility/utility.h"
@@ -87,6 +89,7 @@ struct copy_from {
 	struct sql_inserter *ins;
 	struct arena *line;
 	bool header_checked;
+	uint64_t skipped; /* rows, by ON_ERROR ignore */
 	bool with_types;  /* each line ends with the types column */
 	uint32_t *types;  /* which it lists, by column of the table; or NULL */
 	bool *registered; /* by field: register_text has run */
@@ -98,12 +101,12 @@ struct copy_from {
 #define CONTEXT_TEXT_MAX 100
 
 /* As much of it as an error shows. */
-static void
-put_shown(struct buf *b, struct str text)
+static const char *
+shown(struct arena *a, struct str text)
 {
 	size_t n = utf8_clip(text, CONTEXT_TEXT_MAX).len;
 
-	buf_printf(b, ": \"%.*s%s\"", STR_FMT(str_of(text.p, n)),
+	return arena_printf(a, ": \"%.*s%s\"", STR_FMT(str_of(text.p, n)),
 	    n < text.len ? "..." : "");
 }
 
@@ -120,7 +123,7 @@ at_line(struct copy_from *c, struct err *e)
 	if (c->column)
 		buf_printf(&b, ", column %.*s", STR_FMT(c->column->name));
 	if (c->text.p)
-		put_shown(&b, c->text);
+		buf_str(&b, str_c(shown(c->p->arena, c->text)));
 	return err_context(e, "%s", buf_cstr(&b));
 }
 
@@ -200,6 +203,10 @@ field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
 	struct str text = f->bytes;
 
 	*out = val_null(type);
+	if (!c->format.opts.binary)
+		about_line(c);
+	if (f->is_default)
+		return sql_insert_default(c->ins, c->line, i, out);
 	if (f->null)
 		return NULL;
 	if (col->type == EX_UNKNOWN && !c->registered[i])
@@ -210,7 +217,6 @@ field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
 		    c->line, c->format.charset, type, f->bytes, out));
 		TRY(ex_xml_check_received(c->line, &c->p->ex, *out));
 	} else {
-		about_line(c);
 		/* An escape sequence may stand for any byte. */
 		TRY(ex_charset_decode(
 		    c->line, ex_charset_find(STR("UTF8")), text, &text));
@@ -226,10 +232,40 @@ field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
 	return t->apply_typmod(c->line, *out, col->typmod, false, out);
 }
 
+/* ON_ERROR ignore: sets *skips if the column's type or domain rejects the
+ * field. Errors in its encoding or in a default still end the COPY. */
+static struct err *
+try_field(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
+    struct val *out, bool *skips)
+{
+	const struct cl_column *col = c->cols[i];
+	struct err *e = field_value(c, i, f, out);
+
+	if (f->is_default || (e && !c->column))
+		return e;
+	if (!e && col->domain)
+		e = ex_domain_check(c->line, col->domain, *out);
+	*skips = e && ex_is_input_error(e);
+	if (!*skips)
+		return e;
+	c->skipped++;
+	if (!c->format.reports_skipped)
+		return NULL;
+	e = ERR(c->line, ERRCODE_SUCCESSFUL_COMPLETION,
+	    "skipping row due to data type incompatibility at line %llu for "
+	    "column \"%.*s\"%s",
+	    (unsigned long long)wire_copy_in_line(c->in), STR_FMT(col->name),
+	    f->null ? ": null input" : shown(c->line, f->bytes));
+	e->severity = ERR_NOTICE;
+	gw_session_notice(c->s, e);
+	return NULL;
+}
+
 static struct err *
 insert_line(struct copy_from *c, const struct wire_copy_field *f, uint32_t n)
 {
 	struct val *vals = NEW_N(c->line, struct val, c->n + 1);
+	bool skips = false;
 	struct err *e;
 
 	c->types = NULL;
@@ -239,8 +275,12 @@ insert_line(struct copy_from *c, const struct wire_copy_field *f, uint32_t n)
 	if (n > c->n)
 		return ERR(c->line, ERRCODE_BAD_COPY_FILE_FORMAT,
 		    "extra data after last expected column");
-	for (uint32_t i = 0; i < n; i++)
-		TRY(field_value(c, i, &f[i], &vals[i]));
+	for (uint32_t i = 0; i < n && !skips; i++)
+		TRY(c->format.skips_bad_rows
+			? try_field(c, i, &f[i], &vals[i], &skips)
+			: field_value(c, i, &f[i], &vals[i]));
+	if (skips)
+		return gw_session_push(c->s, c->line);
 	about_line(c);
 	if (n < c->n)
 		return ERR(c->line, ERRCODE_BAD_COPY_FILE_FORMAT,
@@ -387,6 +427,11 @@ copy_from(
 			TRY(copy_data(&c, in));
 	}
 	TRY(sql_insert_end(c.ins, &rows));
+	if (c.skipped)
+		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
+		    "%llu %s skipped due to data type incompatibility",
+		    (unsigned long long)c.skipped,
+		    c.skipped == 1 ? "row was" : "rows were");
 	p->tag = arena_printf(a, "COPY %llu", (unsigned long long)rows);
 	return NULL;
 }
@@ -554,9 +599,6 @@ query_of(
 	uint32_t *ids, n;
 	bool with_types;
 
-	if (copy->query && copy->query->kind == SQL_STMT_MERGE)
-		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "MERGE not supported in COPY");
 	if (copy->query) {
 		st->stmt = copy->query;
 		return NULL;

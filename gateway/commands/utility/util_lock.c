@@ -38,10 +38,12 @@ may_lock(struct gw_portal *p, const struct cl_object *o, uint32_t role)
 	int mode = p->st->stmt->u.lock.mode;
 	uint32_t any = CL_UPDATE | CL_DELETE | CL_TRUNCATE;
 
-	if (mode == CL_ACCESS_SHARE)
-		any = CL_SELECT;
-	else if (mode == CL_ROW_EXCLUSIVE)
+	if (mode == CL_ROW_EXCLUSIVE ||
+	    (mode < CL_ROW_EXCLUSIVE && p->env.postgres_17))
 		any |= CL_INSERT;
+	if (mode == CL_ACCESS_SHARE)
+		any = CL_SELECT | (p->env.postgres_17 ? any : 0);
+	any |= CL_MAINTAIN;
 	return cl_require(p->arena, p->env.catalog, role, o->kind, o->id, any);
 }
 

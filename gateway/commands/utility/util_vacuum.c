@@ -18,7 +18,6 @@
 #include "gateway/txn/temp.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
-#include "sql/parse/newer_syntax.h"
 #include "sql/partition/tree.h"
 
 static struct err *
@@ -30,7 +29,9 @@ check_options(struct gw_portal *p, const struct sql_vacuum *v)
 	} known[] = {{"verbose", true}, {"skip_locked", true},
 	    {"analyze", false}, {"freeze", false}, {"full", false},
 	    {"disable_page_skipping", false}, {"index_cleanup", false},
-	    {"process_toast", false}, {"truncate", false}, {"parallel", false}};
+	    {"process_toast", false}, {"truncate", false}, {"parallel", false},
+	    {"buffer_usage_limit", true}, {"process_main", false},
+	    {"skip_database_stats", false}, {"only_database_stats", false}};
 
 	for (uint32_t i = 0; i < v->options.n; i++) {
 		const struct sql_option *o = &v->options.items[i];
@@ -39,7 +40,6 @@ check_options(struct gw_portal *p, const struct sql_vacuum *v)
 		for (size_t k = 0; k < sizeof known / sizeof *known; k++)
 			found |= strcmp(known[k].name, o->name) == 0 &&
 				 (!v->analyze_only || known[k].of_analyze);
-		TRY(sql_newer_option(p->arena, sql_tag(p->st->stmt), o->name));
 		if (!found)
 			return err_at(ERR(p->arena, ERRCODE_SYNTAX_ERROR,
 					  "unrecognized %s option \"%s\"",
@@ -139,7 +139,9 @@ is_full(struct gw_portal *p, const struct sql_vacuum *v, bool *full)
 		e->position = 0;
 		return e;
 	}
-	*full = *full && gw_pending_possible(&p->stmt);
+	*full = *full && gw_pending_possible(&p->stmt) &&
+		(!sql_option_find(&v->options, "process_main") ||
+		    gw_maintenance_option(p, "process_main"));
 	return NULL;
 }
 
@@ -204,6 +206,13 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 		return gw_cluster_tables(p, v);
 	TRY(check_options(p, v));
 	TRY(is_full(p, v, &full));
+	/* There are no statistics of the whole database to update. */
+	if (gw_maintenance_option(p, "only_database_stats"))
+		return v->tables.n
+			   ? ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+				 "ONLY_DATABASE_STATS cannot be specified "
+				 "with a list of tables")
+			   : NULL;
 	while (!v->tables.n && (o = cl_each(p->env.catalog, CL_TABLE, &at)))
 		TRY(refresh(s, p, &o->u.table));
 	if (!v->tables.n && full)
@@ -225,6 +234,10 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 			    arena_printf(p->arena,
 				"cannot %s non-tables or special system tables",
 				verb));
+		else if (!gw_may_maintain(p, &o->u.table) && p->env.postgres_17)
+			gw_session_warn(s, p->arena, ERRCODE_WARNING,
+			    "permission denied to %s \"%s\", skipping it", verb,
+			    name);
 		else if (!gw_may_maintain(p, &o->u.table))
 			skip(p, name,
 			    arena_printf(p->arena,

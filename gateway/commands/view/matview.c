@@ -188,7 +188,7 @@ lock_view(struct gw_portal *p, const struct sql_name *name,
 		struct gw_target t;
 
 		TRY(gw_target_relation(p, name, false, &t));
-		TRY(gw_target_must_own(p, &t));
+		TRY(gw_target_must_maintain(p, &t));
 		if (t.part != GW_TARGET_WHOLE || !gw_is_matview(t.object))
 			return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 			    "\"%s\" is not a materialized view", name->name);

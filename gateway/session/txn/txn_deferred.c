@@ -85,6 +85,7 @@ disturbs_descendants(enum sql_alter_kind kind)
 {
 	return kind == SQL_ALTER_ADD_COLUMN || kind == SQL_ALTER_DROP_COLUMN ||
 	       kind == SQL_ALTER_COLUMN_TYPE ||
+	       kind == SQL_ALTER_SET_EXPRESSION ||
 	       kind == SQL_ALTER_ADD_CONSTRAINT ||
 	       kind == SQL_ALTER_DROP_CONSTRAINT;
 }

@@ -86,6 +86,8 @@ find_class(struct inquiry *q, struct gw_class *c, struct cl_securable *s)
 	q->exists = c->kind != 0;
 	*s = gw_class_securable(q->ctx->arena, &q->call.env, c);
 	q->rights = cl_securable_rights(s, q->role);
+	if (cl_acl_applies(&s->context, q->role, s->context.owner))
+		q->rights |= CL_MAINTAIN;
 	return NULL;
 }
 
@@ -223,6 +225,10 @@ find_role(struct inquiry *q)
 		else if (cl_role_is_member_in(
 			     env->catalog, env->database, q->role, o->id))
 			q->open = ",MEMBER,";
+		if (cl_role_may_become(
+			env->catalog, env->database, q->role, o->id))
+			q->open =
+			    arena_printf(q->ctx->arena, "%sSET,", q->open);
 		q->admin = cl_role_is_admin(env->catalog, q->role, o->id);
 	}
 	return o ? NULL : missing(q, ERRCODE_UNDEFINED_OBJECT, "role");
@@ -325,7 +331,7 @@ take_suffix(struct str *word, const char *suffix)
 static uint32_t
 privilege_named(struct str word)
 {
-	for (uint32_t bit = 1; bit & CL_PRIVILEGES; bit <<= 1)
+	for (uint32_t bit = 1; bit; bit = cl_next_privilege(bit))
 		if (str_ieq(word, str_c(cl_privilege_name(bit))))
 			return bit;
 	return str_ieq(word, STR("TEMP")) ? CL_TEMPORARY : 0;
@@ -389,13 +395,13 @@ has_privilege(const struct ex_ctx *ctx, const struct kind *k,
 		return has_privilege(ctx, &k, args, n, out);                   \
 	}
 #define OF_COLUMNS ",SELECT,INSERT,UPDATE,REFERENCES,"
-KIND(of_table, find_table, 1, OF_COLUMNS "DELETE,TRUNCATE,TRIGGER,")
+KIND(of_table, find_table, 1, OF_COLUMNS "DELETE,TRUNCATE,TRIGGER,MAINTAIN,")
 KIND(of_any_column, find_any_column, 1, OF_COLUMNS)
 KIND(of_column, find_column, 2, OF_COLUMNS)
 KIND(of_sequence, find_sequence, 1, ",USAGE,SELECT,UPDATE,")
 KIND(of_schema, find_schema, 1, ",USAGE,CREATE,")
 KIND(of_database, find_database, 1, ",CREATE,CONNECT,TEMPORARY,TEMP,")
-KIND(of_role, find_role, 1, ",USAGE,MEMBER,")
+KIND(of_role, find_role, 1, ",USAGE,MEMBER,SET,")
 KIND(of_function, find_function, 1, ",EXECUTE,")
 KIND(of_type, find_type, 1, ",USAGE,")
 KIND(of_language, find_language, 1, ",USAGE,")

@@ -264,12 +264,15 @@ SET_OPEN(get_keywords)
 	    "unreserved (cannot be function or type name)",
 	    "reserved (can be function or type name)", "reserved"};
 	const char *word;
+	struct gw_caller call;
 	int category;
 
 	UNUSED(args);
 	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
 	*state = gw_row_list_new(ctx->arena, 5);
-	for (int i = 0; (word = sql_pg_keyword(i, &category)); i++) {
+	for (int i = 0;
+	     (word = sql_pg_keyword(i, call.env.postgres_17, &category)); i++) {
 		bool bare = is_bare_label(ctx->arena, word);
 
 		gw_row_list_add(ctx->arena, *state,

@@ -79,6 +79,19 @@ BODY(multixact_age)
 	return NULL;
 }
 
+BODY(system_user)
+{
+	struct gw_session *s;
+	const char *name;
+
+	UNUSED(args);
+	UNUSED(n);
+	TRY(gw_running_session(ctx, &s));
+	name = gw_session_system_user(s);
+	*out = name ? val_str(EX_TEXT, str_c(name)) : val_null(EX_TEXT);
+	return NULL;
+}
+
 static const struct ex_func funcs[] = {
     FN_VOLATILE(2849, "pg_current_wal_lsn", current_lsn, EX_PG_LSN),
     FN_VOLATILE(2852, "pg_current_wal_insert_lsn", current_lsn, EX_PG_LSN),
@@ -92,6 +105,7 @@ static const struct ex_func funcs[] = {
 	    {"system_identifier", EX_INT8, -1},
 	    {"pg_control_last_modified", EX_TIMESTAMPTZ, -1})},
     FN_STABLE(3939, "mxid_age", multixact_age, EX_INT4, EX_XID),
+    FN_STABLE(6311, "system_user", system_user, EX_TEXT),
 };
 GW_FUNCTIONS(server_state);
 

@@ -69,7 +69,8 @@ walk_classes(const struct walk *w, const char *key)
 		     (o = gw_next_candidate(&list, kinds[i], &at));)
 			TRY(visit_object(w, o));
 	for (size_t i = 0; (s = gw_system_at(i)); i++)
-		if (s->schema && (!f->key || str_eq(name, str_c(s->def->name))))
+		if (s->schema && gw_system_as(s, f->env->postgres_17) &&
+		    (!f->key || str_eq(name, str_c(s->def->name))))
 			TRY(visit(
 			    w, gw_class_of(f->arena, f->env, s->def->oid)));
 	return NULL;

@@ -68,8 +68,10 @@ emit_attribute(struct gw_fill *f, const struct cl_table *t, uint32_t oid,
 	    dropped ? str_c(arena_printf(f->scratch,
 			  "........pg.dropped.%lld........", (long long)attnum))
 		    : c->name);
-	gw_set_int(f, "attstattarget",
-	    dropped || attnum < 0 ? 0 : (int64_t)c->statistics - 1);
+	/* PostgreSQL 17 has NULL for the default. */
+	if (!f->system->is_17 || (c->statistics && !dropped))
+		gw_set_int(f, "attstattarget",
+		    dropped || attnum < 0 ? 0 : (int64_t)c->statistics - 1);
 	set_type(f, c);
 	gw_set_bool(f, "attnotnull", !dropped && c->flags & CL_COL_NOT_NULL);
 	gw_set_bool(f, "atthasdef", gw_has_default(c));

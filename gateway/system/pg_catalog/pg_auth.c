@@ -76,6 +76,7 @@ fill_rules(struct gw_fill *f)
 	    gw_auth_conf(gw_session_worker(f->session)->auth);
 	struct gw_lines lines;
 	struct gw_hba hba;
+	uint32_t valid = 0;
 
 	TRY(read_lines(f, c->hba_file, &lines));
 	gw_hba_parse(f->arena, &lines, &hba);
@@ -83,8 +84,10 @@ fill_rules(struct gw_fill *f)
 		const struct gw_hba_rule *r = &hba.rules[i];
 		const char *error = gw_auth_rule_error(c, r);
 
+		gw_set_text(f, "file_name", c->hba_file);
 		gw_set_int(f, "line_number", r->line);
 		if (!error) {
+			gw_set_int(f, "rule_number", ++valid);
 			gw_set_text(f, "type", gw_hba_type_name(r->type));
 			set_names(f, "database", &r->databases);
 			set_names(f, "user_name", &r->users);
@@ -105,16 +108,19 @@ fill_mappings(struct gw_fill *f)
 {
 	struct gw_lines lines;
 	struct gw_ident ident;
+	const char *file =
+	    gw_auth_conf(gw_session_worker(f->session)->auth)->ident_file;
+	uint32_t valid = 0;
 
-	TRY(read_lines(f,
-	    gw_auth_conf(gw_session_worker(f->session)->auth)->ident_file,
-	    &lines));
+	TRY(read_lines(f, file, &lines));
 	gw_ident_parse(f->arena, &lines, &ident);
 	for (uint32_t i = 0; i < ident.n; i++) {
 		const struct gw_ident_entry *m = &ident.entries[i];
 
+		gw_set_text(f, "file_name", file);
 		gw_set_int(f, "line_number", m->line);
 		if (!m->error) {
+			gw_set_int(f, "map_number", ++valid);
 			gw_set_str(f, "map_name", m->map);
 			gw_set_str(f, "sys_name", m->system);
 			gw_set_str(f, "pg_username", m->role);

@@ -115,6 +115,9 @@ pg_slot_row(struct gw_fill *f, const struct shown *x)
 	    gw_lsn_after(gw_slot_confirmed(s, &x->status)));
 	gw_set_text(f, "wal_status", lost ? "lost" : "reserved");
 	gw_set_bool(f, "two_phase", false);
+	gw_set_bool(f, "conflicting", false);
+	gw_set_bool(f, "failover", false);
+	gw_set_bool(f, "synced", false);
 	return gw_emit(f);
 }
 FILL(pg_slot, CL_REPLICATION_SLOT)
@@ -161,7 +164,12 @@ pg_subscription_row(struct gw_fill *f, const struct cl_object *o)
 	gw_set_int(f, "subowner", s->owner);
 	gw_set_bool(f, "subenabled", cl_subscription_runs(f->catalog, s));
 	gw_set_bool(f, "subbinary", s->binary);
-	gw_set_bool(f, "substream", s->streaming);
+	if (f->system->is_17)
+		gw_set_char(f, "substream", s->streaming ? 't' : 'f');
+	else
+		gw_set_bool(f, "substream", s->streaming);
+	gw_set_bool(f, "subpasswordrequired", true);
+	gw_set_text(f, "suborigin", "any");
 	gw_set_char(f, "subtwophasestate", 'd');
 	gw_set_bool(f, "subdisableonerr", s->disable_on_error);
 	gw_set_str(f, "subconninfo", s->conninfo);
@@ -225,6 +233,7 @@ worker_row(struct gw_fill *f, const struct shown *x)
 	gw_set_int(f, "subid", x->object->id);
 	gw_set_str(f, "subname", x->object->u.subscription.name);
 	if (x->active && x->status.pid) {
+		gw_set_text(f, "worker_type", "apply");
 		gw_set_int(f, "pid", (int64_t)x->status.pid);
 		set_lsn(f, "received_lsn", x->status.sent);
 		set_time(f, "last_msg_send_time", x->status.sent_us);

@@ -122,6 +122,16 @@ fill_defaults(struct gw_fill *f)
 	return emit_role_defaults(f, 0);
 }
 
+static void
+set_result_types(struct gw_fill *f, const struct sql_prepared *pr)
+{
+	uint32_t *types = NEW_N(f->scratch, uint32_t, pr->n_columns + 1);
+
+	for (uint32_t i = 0; i < pr->n_columns; i++)
+		types[i] = pr->columns[i].type;
+	gw_set_ints(f, "result_types", types, pr->n_columns);
+}
+
 static struct err *
 fill_prepared(struct gw_fill *f)
 {
@@ -141,6 +151,8 @@ fill_prepared(struct gw_fill *f)
 		    gw_timestamp_of((uint64_t)st->prepared_us));
 		gw_set_ints(f, "parameter_types", pr ? pr->params : NULL,
 		    pr ? pr->n_params : 0);
+		if (pr && pr->returns_rows)
+			set_result_types(f, pr);
 		gw_set_bool(f, "from_sql", st->by_sql);
 		TRY(gw_emit(f));
 	}

@@ -3,12 +3,29 @@
 #include "gateway/system/information_schema/standard.h"
 
 #define HIDDEN_PASSWORD "********"
+/* A membership has no id of its own, so the rows are numbered from here. */
+#define FIRST_MEMBERSHIP_OID 0x0e000000u
 
 /* REPLICATION or BYPASSRLS, from its stored form. */
 static bool
 attribute(const struct cl_role *r, bool stored)
 {
 	return stored != (r->id == CL_ROLE_POSTGRES);
+}
+
+/* Clients of PostgreSQL 15 see a newer predefined role only if it has members.
+ */
+static bool
+is_hidden(const struct gw_fill *f, uint32_t role)
+{
+	const struct cl_object *o;
+
+	if (f->env->postgres_17 || !cl_is_role_of_17(role))
+		return false;
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_ROLE, &at));)
+		if (cl_role_membership(&o->u.role, role))
+			return false;
+	return true;
 }
 
 static struct err *
@@ -19,7 +36,7 @@ emit_roles(struct gw_fill *f, bool with_passwords)
 	for (size_t at = 0; (o = cl_role_each(f->catalog, &at));) {
 		const struct cl_role *r = &o->u.role;
 
-		if (o->unnamed)
+		if (o->unnamed || is_hidden(f, o->id))
 			continue;
 		gw_set_int(f, "oid", r->id);
 		gw_set_str(f, "rolname", r->name);
@@ -59,16 +76,24 @@ fill_authid(struct gw_fill *f)
 static struct err *
 fill_members(struct gw_fill *f)
 {
+	uint32_t oid = FIRST_MEMBERSHIP_OID;
 	const struct cl_object *o;
 
 	for (size_t at = 0; (o = cl_role_each(f->catalog, &at));)
 		for (uint32_t i = 0; i < o->u.role.n_member_of; i++) {
 			const struct cl_membership *m = &o->u.role.member_of[i];
 
+			gw_set_int(f, "oid", oid++);
 			gw_set_int(f, "roleid", m->role);
 			gw_set_int(f, "member", o->id);
-			gw_set_int(f, "grantor", m->grantor);
+			gw_set_int(f, "grantor",
+			    f->env->postgres_17 ? cl_membership_grantor(
+						      f->catalog, &o->u.role, m)
+						: m->grantor);
 			gw_set_bool(f, "admin_option", m->admin);
+			gw_set_bool(f, "inherit_option",
+			    cl_membership_inherits(&o->u.role, m));
+			gw_set_bool(f, "set_option", !m->no_set);
 			TRY(gw_emit(f));
 		}
 	return NULL;

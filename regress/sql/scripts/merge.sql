@@ -45,8 +45,6 @@ merge into account a using movement on true when matched and delta then delete;
 merge into account a using movement on true when matched and count(*) > 0 then delete;
 merge into account a using movement on true when matched then update set nope = 1;
 with recursive r as (select 1) merge into account using r on true when matched then delete;
-with m as (merge into account using movement on true when matched then delete) select 1;
-copy (merge into account using movement on true when matched then delete) to stdout;
 begin read only;
 merge into account using movement on true when matched then delete;
 rollback;

@@ -21,7 +21,7 @@ create operator !~~~ (leftarg = int, rightarg = int, procedure = far, negator = 
 create operator @@@ (rightarg = text, function = upper, colour = red);
 select @@@ 'a', 1 !~~~ 9, '@@@(none,text)'::regoperator, 'public.~~~'::regoper;
 alter operator ~~~ (int, int) set (restrict = none, join = neqjoinsel);
-alter operator ~~~ (int, int) set (negator = ===);
+alter operator ~~~ (int, int) set (leftarg = int);
 alter operator ~~~ (int, int) set (colour = red);
 comment on operator ~~~ (int, int) is 'nearly';
 select * from ops order by op collate "C";

@@ -35,7 +35,6 @@ INSERT INTO above VALUES (1);
 UPDATE ranked SET id = 1;
 UPDATE doubled SET p = 1;
 DELETE FROM doubled WHERE p = 1000;
-MERGE INTO cheap USING item ON false WHEN MATCHED THEN DELETE;
 CREATE VIEW bad AS SELECT DISTINCT id FROM item WITH CHECK OPTION;
 ALTER VIEW total SET (check_option = local);
 ALTER VIEW paid SET (check_option = sometimes);

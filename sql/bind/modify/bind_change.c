@@ -1,6 +1,9 @@
 /* Binds data changes as statements and as WITH queries. */
+#include "cluster/feature.h"
 #include "sql/bind/change.h"
 #include "sql/bind/modify/series_rules.h"
+#include "sql/bind/stored.h"
+#include "sql/rewrite/target.h"
 
 struct err *
 sql_bind_change(
@@ -58,9 +61,8 @@ sql_bind_writing_cte(struct sql_bind *b, struct sql_bound_cte *cte)
 	const struct sql_cte *ast = cte->ast;
 
 	if (ast->query->kind == SQL_STMT_MERGE)
-		return err_at(ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-				  "MERGE not supported in WITH query"),
-		    ast->position);
+		TRY(sql_stored_need_level(
+		    b->arena, b->env, CL_FEATURE_GRAMMAR_17, ast->position));
 	if (!is_at_top(b, ast))
 		return err_at(ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 				  "WITH clause containing a data-modifying "
@@ -89,7 +91,7 @@ add_key_and_stamp(struct sql_bind *b, struct sql_query *q, struct sql_rel *r)
 static void
 finish_change(struct sql_bind *b, const struct sql_change *ch)
 {
-	if (!ch->joining)
+	if (!ch->joining || sql_change_is_instead(ch))
 		return;
 	ASSERT(ch->query->n_outs == ch->joining->width);
 	add_key_and_stamp(b, ch->query, ch->joining->target);

@@ -493,13 +493,18 @@ sql_bind_merge_insert(
 	struct expr **values = NEW_N(c->b->arena, struct expr *, row->n + 1);
 	struct named *cols;
 	uint32_t n;
+	bool mapped = sql_change_maps_columns(ch);
 
 	TRY(bind_defaults(c->b, ch));
-	TRY(insert_columns(c->b, t, w->insert, &cols, &n));
+	TRY(mapped ? view_columns(c->b, ch, w->insert, &cols, &n)
+		   : insert_columns(c->b, t, w->insert, &cols, &n));
 	TRY(count_matches(c->b, w->insert, cols, n, row->n,
 	    row->n > n ? sql_expr_position(row->items[n]) : 0));
 	TRY(insert_row(c, ch, w->insert, cols, row, values));
 	need_columns(c->b, t, sql_target_need(c->scope), cols, row->n);
+	for (uint32_t i = 0; mapped && i < row->n; i++)
+		sql_view_need(ch, cols[i].of_view, CL_INSERT);
+	TRY(sql_view_check_defaults(c->b->arena, ch));
 	for (uint32_t i = 0; i < row->n; i++)
 		if (cols[i].col)
 			ch->defaults[cols[i].col - t->columns] = values[i];

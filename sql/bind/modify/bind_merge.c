@@ -1,21 +1,30 @@
 /* Binds MERGE. */
+#include "cluster/feature.h"
 #include "sql/bind/change.h"
 #include "sql/bind/privilege.h"
+#include "sql/bind/stored.h"
 #include "sql/partition/tree.h"
-#include "sql/rewrite/row_check.h"
+#include "sql/rewrite/target.h"
+
+static const struct {
+	uint32_t event, privilege;
+} effects[] = {[SQL_ACTION_NOTHING] = {0, CL_SELECT},
+    [SQL_ACTION_INSERT] = {CL_TRIGGER_INSERT, CL_INSERT},
+    [SQL_ACTION_UPDATE] = {CL_TRIGGER_UPDATE, CL_UPDATE},
+    [SQL_ACTION_DELETE] = {CL_TRIGGER_DELETE, CL_DELETE}};
 
 static struct err *
 check_reachable(struct sql_bind *b, const struct sql_merge *s)
 {
-	bool ended[2] = {false, false};
+	bool ended[3] = {false};
 
 	for (const struct sql_when *w = s->whens; w < s->whens + s->n_whens;
 	     w++) {
-		if (ended[w->matched])
+		if (ended[w->matched + w->lacks_source])
 			return ERR(b->arena, ERRCODE_SYNTAX_ERROR,
 			    "unreachable WHEN clause specified after "
 			    "unconditional WHEN clause");
-		ended[w->matched] = !w->condition;
+		ended[w->matched + w->lacks_source] = !w->condition;
 	}
 	return NULL;
 }
@@ -29,7 +38,7 @@ bind_source(struct sql_bind *b, struct sql_query *q, const struct sql_merge *s)
 
 	if (!name && f->kind == SQL_FROM_TABLE)
 		name = f->u.table.name.name;
-	if (name && strcmp(name, q->rels[0]->name) == 0)
+	if (name && strcmp(name, q->items.list[0]->name) == 0)
 		return err_detail(
 		    ERR(b->arena, ERRCODE_DUPLICATE_ALIAS,
 			"name \"%s\" specified more than once", name),
@@ -49,18 +58,17 @@ bind_action(struct sql_bind *b, const struct sql_change *ch,
 
 	*out = (struct sql_action){.kind = w->action,
 	    .matched = w->matched,
+	    .lacks_source = w->lacks_source,
 	    .change = NEW(b->arena, struct sql_change)};
+	out->change->kind = SQL_STMT_MERGE;
 	out->change->table = ch->table;
+	out->change->views = ch->views;
 	if (w->condition) {
 		TRY(sql_bind_expr(&c, w->condition, &out->condition));
 		TRY(sql_coerce_bool(
 		    b, out->condition, "WHEN", &out->condition));
 	}
-	if (w->action == SQL_ACTION_DELETE)
-		sql_target_need(&scope)->privileges |= CL_DELETE;
-	else if (w->action != SQL_ACTION_UPDATE &&
-		 w->action != SQL_ACTION_INSERT)
-		sql_target_need(&scope)->privileges |= CL_SELECT;
+	sql_target_requires(ch, effects[w->action].privilege);
 	c.clause = w->matched ? "UPDATE" : "VALUES";
 	if (w->action == SQL_ACTION_UPDATE)
 		return sql_bind_set(&c, out->change, &w->set);
@@ -69,24 +77,101 @@ bind_action(struct sql_bind *b, const struct sql_change *ch,
 		   : NULL;
 }
 
-/* Source rows without a target row are needed only for an INSERT. */
-static void
-join_source(struct sql_query *q, const struct sql_joining *j)
+static struct err *
+bind_actions(
+    struct sql_bind *b, const struct sql_change *ch, const struct sql_merge *s)
 {
-	struct sql_join_node *top = q->from, *target = top->left;
+	struct sql_joining *j = ch->joining;
+	struct sql_items *items = &ch->query->items;
+	uint32_t n_items = items->n;
 
-	top->on = j->match;
+	j->actions = NEW_N(b->arena, struct sql_action, s->n_whens);
+	for (; j->n_actions < s->n_whens; j->n_actions++) {
+		const struct sql_when *w = &s->whens[j->n_actions];
+
+		/* NOT MATCHED BY SOURCE sees only the target. */
+		items->n = w->lacks_source ? 1 : n_items;
+		TRY(bind_action(b, ch, w, &j->actions[j->n_actions]));
+	}
+	items->n = n_items;
+	return NULL;
+}
+
+/* The join keeps the rows without a partner that an action may apply to. */
+static void
+join_source(struct sql_bind *b, const struct sql_change *ch)
+{
+	struct sql_joining *j = ch->joining;
+	struct sql_query *q = ch->query;
+	struct sql_join_node *top = q->from, *target = top->left;
+	bool all_sources = ch->events & CL_TRIGGER_INSERT, all_targets = false;
+
 	for (uint32_t i = 0; i < j->n_actions; i++)
-		if (j->actions[i].kind == SQL_ACTION_INSERT)
-			top->kind = SQL_FROM_LEFT;
-	top->left = top->right;
-	top->right = target;
+		all_targets |= j->actions[i].lacks_source;
+	top->on = j->match;
+	if (all_sources || all_targets)
+		top->kind =
+		    all_sources && all_targets ? SQL_FROM_FULL : SQL_FROM_LEFT;
+	if (sql_change_is_instead(ch))
+		j->has_target =
+		    sql_item_has_row(b, q, &(struct sql_item){.n_rels = 1});
+	if (!all_targets) {
+		top->left = top->right;
+		top->right = target;
+		return;
+	}
+	j->has_source = sql_item_has_row(b, q, q->items.list[q->items.n - 1]);
+	for (uint32_t i = 1; i < q->items.n; i++)
+		q->items.list[i]->nullable = true;
+}
+
+/* RETURNING * lists the columns of the source before those of the target. */
+static struct err *
+bind_returning(
+    struct sql_bind *b, struct sql_change *ch, const struct sql_targets *t)
+{
+	struct sql_query *q = ch->query;
+	struct sql_items written = q->items;
+
+	q->items = (struct sql_items){0};
+	for (uint32_t i = 1; i <= written.n; i++)
+		sql_item_add(b, q, written.list[i % written.n]);
+	q->merge = ch->joining;
+	TRY(sql_bind_returning_over(b, ch, q, t));
+	q->merge = NULL;
+	q->items = written;
+	return NULL;
+}
+
+struct err *
+sql_bind_merge_action(
+    struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
+{
+	const struct sql_scope *s = c->scope;
+	struct sql_joining *j;
+
+	while (s && !s->query->merge)
+		s = s->outer;
+	if (!s)
+		return err_at(ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,
+				  "MERGE_ACTION() can only be used in the "
+				  "RETURNING list of a MERGE command"),
+		    e->position);
+	j = s->query->merge;
+	if (!j->action_pos)
+		j->action_pos = ++s->query->width;
+	*out = ex_column(c->b->arena, j->action_pos - 1, EX_TEXT, -1);
+	(*out)->position = e->position;
+	if (s != c->scope)
+		*out = sql_capture(c->b, s->exit, *out);
+	return NULL;
 }
 
 struct err *
 sql_bind_merge(
     struct sql_bind *b, const struct sql_merge *s, struct sql_change **out)
 {
+	struct sql_change *ch = *out = NEW(b->arena, struct sql_change);
 	struct sql_joining *j = NEW(b->arena, struct sql_joining);
 	struct sql_scope scope = {0};
 	struct sql_ectx c = {
@@ -97,19 +182,22 @@ sql_bind_merge(
 		    "WITH RECURSIVE is not supported for MERGE statement");
 	TRY(sql_with_open(b, s->with));
 	TRY(check_reachable(b, s));
-	TRY(sql_bind_target(b, SQL_STMT_MERGE, &s->table, s->alias, out));
-	TRY(sql_expand_target(b, *out, s->only));
-	scope.query = (*out)->query;
-	(*out)->joining = j;
+	ch->kind = SQL_STMT_MERGE;
+	for (uint32_t i = 0; i < s->n_whens; i++)
+		ch->events |= effects[s->whens[i].action].event;
+	TRY(sql_bind_target(b, ch, &s->table, s->alias));
+	if (ch->views)
+		TRY(sql_stored_need_level(b->arena, b->env,
+		    CL_FEATURE_GRAMMAR_17, s->table.position));
+	TRY(sql_expand_target(b, ch, s->only));
+	scope.query = ch->query;
+	ch->joining = j;
 	j->repeats = true;
 	TRY(bind_source(b, scope.query, s));
 	TRY(sql_bind_expr(&c, s->on, &j->match));
 	TRY(sql_coerce_bool(b, j->match, "JOIN/ON", &j->match));
-	j->actions = NEW_N(b->arena, struct sql_action, s->n_whens);
-	for (; j->n_actions < s->n_whens; j->n_actions++)
-		TRY(bind_action(b, *out, &s->whens[j->n_actions],
-		    &j->actions[j->n_actions]));
-	join_source(scope.query, j);
-	TRY(sql_restrict_change(b, *out));
-	return sql_settle_joining(b, *out);
+	TRY(bind_actions(b, ch, s));
+	join_source(b, ch);
+	TRY(bind_returning(b, ch, &s->returning));
+	return sql_settle_change(b, ch);
 }

@@ -13,12 +13,9 @@
 #include "sql/routine/trigger_fields.h"
 
 struct err *
-sql_bind_target(struct sql_bind *b, enum sql_stmt_kind kind,
-    const struct sql_name *name, const char *alias, struct sql_change **out)
+sql_bind_target(struct sql_bind *b, struct sql_change *ch,
+    const struct sql_name *name, const char *alias)
 {
-	struct sql_change *ch = *out = NEW(b->arena, struct sql_change);
-
-	ch->kind = kind;
 	TRY(sql_open_target(b, name, ch));
 	TRY(sql_target_rows(b, ch, alias));
 	sql_trace_column(
@@ -134,18 +131,20 @@ mark_action(const struct sql_action *a, bool *used)
 		memset(used, true, ch->table->n_columns);
 }
 
-struct err *
-sql_settle_joining(struct sql_bind *b, struct sql_change *ch)
+static struct err *
+settle_joining(struct sql_bind *b, struct sql_change *ch)
 {
 	struct sql_joining *j = ch->joining;
 	struct sql_query *q = ch->query;
 	bool *used = needed_columns(b, ch, j->match);
 
+	mark_columns(j->has_source, used);
 	for (uint32_t i = 0; i < j->n_actions; i++)
 		mark_action(&j->actions[i], used);
 	j->target = q->rels[0];
 	j->width = q->n_outs = q->n_visible = q->width;
 	q->outs = NEW_N(b->arena, struct sql_out, q->width);
+	j->of_source = NEW_N(b->arena, bool, q->width + 1);
 	for (uint32_t i = 0; i < q->width; i++) {
 		const struct sql_rel *r;
 		const struct sql_rel_col *col;
@@ -158,6 +157,9 @@ sql_settle_joining(struct sql_bind *b, struct sql_change *ch)
 		    used[i] && sql_query_column(q, i, &r, &col)
 			? ex_column(b->arena, i, col->type, col->typmod)
 			: ex_const(b->arena, val_null(type));
+		j->of_source[i] = j->has_source && used[i] &&
+				  sql_query_column(q, i, &r, &col) &&
+				  r != j->target;
 	}
 	read_only_these(j->target, used);
 	ch->system = sql_system_places_of(b, q);
@@ -185,15 +187,14 @@ settle_instead(struct sql_bind *b, struct sql_query *q)
 	return sql_query_bound(b, q);
 }
 
-/* Completes an UPDATE or DELETE whose clauses are all bound. */
-static struct err *
-settle(struct sql_bind *b, struct sql_change *ch)
+struct err *
+sql_settle_change(struct sql_bind *b, struct sql_change *ch)
 {
 	TRY(sql_restrict_change(b, ch));
 	if (sql_change_is_instead(ch))
 		return settle_instead(b, ch->query);
 	if (ch->joining)
-		return sql_settle_joining(b, ch);
+		return settle_joining(b, ch);
 	if (ch->kind == SQL_STMT_DELETE)
 		read_only_these(ch->query->rels[0],
 		    needed_columns(b, ch, ch->query->where));
@@ -295,9 +296,10 @@ bind_rows(struct sql_ectx *c, const struct sql_update *s,
 		return sql_unsupported_at(b->arena, s->table.position,
 		    "WHERE CURRENT OF clauses with FROM or USING");
 	TRY(sql_with_open(b, s->with));
-	TRY(sql_bind_target(b,
-	    kind == SQL_ACTION_UPDATE ? SQL_STMT_UPDATE : SQL_STMT_DELETE,
-	    &s->table, s->alias, out));
+	*out = NEW(b->arena, struct sql_change);
+	(*out)->kind =
+	    kind == SQL_ACTION_UPDATE ? SQL_STMT_UPDATE : SQL_STMT_DELETE;
+	TRY(sql_bind_target(b, *out, &s->table, s->alias));
 	if (s->current_of && (*out)->views)
 		return ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "WHERE CURRENT OF on a view is not implemented");
@@ -321,7 +323,7 @@ sql_bind_update(
 	TRY(bind_rows(&c, s, SQL_ACTION_UPDATE, out));
 	c.clause = "UPDATE";
 	TRY(sql_bind_set(&c, *out, &s->set));
-	return settle(b, *out);
+	return sql_settle_change(b, *out);
 }
 
 struct err *
@@ -341,7 +343,7 @@ sql_bind_delete(
 	    .returning = s->returning};
 
 	TRY(bind_rows(&c, &rows, SQL_ACTION_DELETE, out));
-	return settle(b, *out);
+	return sql_settle_change(b, *out);
 }
 
 struct err *

@@ -5,7 +5,7 @@
  * row, the new version takes its place in the joined row, and the join
  * condition and the choice of the action are evaluated again; the other
  * relations keep the values that were read. A joined row that matches no more
- * is NOT MATCHED.
+ * is NOT MATCHED, and its target row NOT MATCHED BY SOURCE.
  *
  * A *plain* change has no joins. It has one action, and its joined row is the
  * target row, which comes straight from a scan or a cursor. */
@@ -16,6 +16,7 @@
 #include "sql/bind/modify/carried.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
+#include "sql/exec/modify/actions.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/modify/system_values.h"
 #include "sql/exec/partition/route.h"
@@ -23,26 +24,13 @@
 #include "sql/plan/scan.h"
 #include "sql/trigger/fire.h"
 
-/* In the order in which BEFORE STATEMENT triggers fire. */
-static const uint32_t events[] = {
-    CL_TRIGGER_INSERT, CL_TRIGGER_UPDATE, CL_TRIGGER_DELETE};
-#define N_EVENTS (sizeof events / sizeof *events)
-
-struct action {
-	const struct sql_action *bound;
-	struct expr *condition; /* folded, as `set` */
-	struct expr **set;
-	const struct sql_change *change;
-	struct sql_triggers *triggers;
-};
-
 /* A joined row on its way to being written. */
 struct item {
 	struct sql_edit edit; /* `old` is NULL if it is not matched */
 	struct val *row;
-	const struct action *action; /* NULL: to be chosen */
-	bool made;                   /* the action has made the edit */
-	bool locked;                 /* refresh has read the target row */
+	const struct sql_ready_action *action; /* NULL: to be chosen */
+	bool made;   /* the action has made the edit */
+	bool locked; /* refresh has read the target row */
 };
 
 struct items {
@@ -56,7 +44,7 @@ struct modify {
 	const struct sql_joining *joining;
 	bool plain;
 	struct sql_plan_node *scan; /* if plain, unless it has CURRENT OF */
-	struct action *actions;
+	struct sql_ready_action *actions;
 	struct expr *match;  /* folded when a row is first evaluated again */
 	struct map *written; /* keys of target rows; NULL if none can repeat */
 	struct arena *arena; /* of the batch */
@@ -70,7 +58,7 @@ struct modify {
 	uint64_t done;
 	struct sql_returning returning;
 	struct sql_indexes indexes;
-	struct sql_triggers *triggers[N_EVENTS];
+	struct sql_triggers *triggers[SQL_N_EVENTS];
 	bool stepwise;    /* see sql_fires_stepwise */
 	bool locks_first; /* BEFORE ROW triggers see the target rows */
 	struct sql_steps steps;
@@ -148,26 +136,18 @@ place_old(struct modify *m, struct item *it)
 static struct err *
 choose_action(struct modify *m, struct item *it)
 {
-	for (uint32_t i = 0; !it->action && i < m->joining->n_actions; i++) {
-		const struct action *a = &m->actions[i];
-		bool applies = a->bound->matched == (it->edit.old != NULL);
+	struct ex_ctx ctx = ctx_of(m, it);
 
-		if (applies && a->condition)
-			TRY(test(m, it, a->condition, &applies));
-		if (!applies)
-			continue;
-		if (a->bound->kind != SQL_ACTION_NOTHING)
-			it->action = a;
-		break;
-	}
-	return NULL;
+	return it->action ? NULL
+			  : sql_choose_action(&ctx, m->joining, m->actions,
+				it->edit.old != NULL, &it->action);
 }
 
 /* Takes the action away if a trigger skips the row. */
 static struct err *
 make_edit(struct modify *m, struct item *it)
 {
-	const struct action *action = it->action;
+	const struct sql_ready_action *action = it->action;
 	const struct sql_action *a = action->bound;
 	bool keep;
 	struct ex_ctx ctx = ctx_of(m, it);
@@ -240,13 +220,42 @@ note_written(struct modify *m, struct item *it)
 
 /* ---- rows that others have changed ---- */
 
+/* Whether policies and views still show the target row. */
+static struct err *
+is_visible(struct modify *m, const struct item *it, bool *out)
+{
+	struct expr *security = m->joining->target->security;
+
+	*out = true;
+	return security ? test(m, it, sql_fold(m->node.x, security), out)
+			: NULL;
+}
+
+/* Gives a target row that has lost its source row an item of its own. */
+static struct err *
+split_target(struct modify *m, const struct item *joined)
+{
+	const struct sql_joining *j = m->joining;
+	struct item *it = arena_dup(m->arena, joined, sizeof *it);
+	bool visible;
+
+	it->row = sql_row_copy(m->arena, joined->row, j->width + 2);
+	for (uint32_t i = 0; i < j->width; i++)
+		if (j->of_source[i])
+			it->row[i] = val_null(it->row[i].type);
+	TRY(is_visible(m, it, &visible));
+	if (visible)
+		push(m, &m->singles, it);
+	return NULL;
+}
+
 /* Discards what the action has made. If `retests` is false, the row is known to
  * match unless it is gone. */
 static struct err *
 match_again(struct modify *m, struct item *it, bool retests)
 {
 	struct expr *match = m->joining->match;
-	bool matches = it->edit.old != NULL;
+	bool matches = it->edit.old != NULL, has_source = true;
 
 	it->action = NULL;
 	it->made = false;
@@ -255,8 +264,15 @@ match_again(struct modify *m, struct item *it, bool retests)
 				    : sql_fold(m->node.x, match);
 	if (matches)
 		TRY(place_old(m, it));
-	if (matches && m->match && retests)
+	if (m->joining->has_source)
+		TRY(test(m, it, m->joining->has_source, &has_source));
+	if (matches && retests && !has_source)
+		TRY(is_visible(m, it, &matches));
+	if (matches && retests && has_source && m->match) {
 		TRY(test(m, it, m->match, &matches));
+		if (!matches && m->joining->has_source)
+			TRY(split_target(m, it));
+	}
 	if (!matches)
 		it->edit = (struct sql_edit){0};
 	return NULL;
@@ -468,6 +484,9 @@ complete(struct modify *m, const struct items *all)
 
 		if (e->done && (e->next || m->plain))
 			TRY(place_target(m, it, e->next ? e->next : e->old));
+		if (e->done)
+			sql_place_action(
+			    m->joining, it->action->bound, it->row);
 		if (e->done && m->ch->system)
 			sql_system_fill_written(
 			    m->node.x, m->arena, m->ch, e, it->row);
@@ -724,7 +743,7 @@ end(struct modify *m)
 {
 	m->steps.ended = true;
 	TRY(flush(m, sql_change_ends_writes(m->node.x)));
-	for (size_t i = N_EVENTS; i-- > 0;)
+	for (size_t i = SQL_N_EVENTS; i-- > 0;)
 		TRY(sql_fire_after_statement(m->triggers[i]));
 	return NULL;
 }
@@ -732,7 +751,7 @@ end(struct modify *m)
 static struct err *
 begin_plain(struct modify *m)
 {
-	const struct action *a = m->actions;
+	const struct sql_ready_action *a = m->actions;
 
 	if (!m->scan) {
 		TRY(add_current(m));
@@ -755,7 +774,7 @@ begin(struct sql_node *n)
 {
 	struct modify *m = (struct modify *)(void *)n;
 
-	for (size_t i = 0; i < N_EVENTS; i++)
+	for (size_t i = 0; i < SQL_N_EVENTS; i++)
 		TRY(sql_fire_before_statement(m->triggers[i]));
 	if (m->plain)
 		return begin_plain(m);
@@ -784,63 +803,23 @@ modify_next(struct sql_node *n, struct val **row)
 	return sql_change_next(n, &m->steps, &m->returning, row);
 }
 
-/* UPDATE OF counts the columns that any of the actions assigns. */
 static struct err *
 open_triggers(struct modify *m, uint32_t event, struct sql_triggers **out)
 {
 	const struct sql_joining *j = m->joining;
-	struct sql_exec *x = m->node.x;
-	struct sql_set_col *set = NULL;
-	uint32_t n = 0, cap = 0;
-	bool occurs = false;
 
-	for (uint32_t i = 0; i < j->n_actions; i++) {
-		const struct sql_change *ch = j->actions[i].change;
-
-		if (sql_action_event(&j->actions[i]) != event)
-			continue;
-		occurs = true;
-		if (j->n_actions == 1) {
-			set = ch->set;
-			n = ch->n_set;
-			break;
-		}
-		for (uint32_t k = 0; k < ch->n_set; k++) {
-			set = arena_more(x->arena, set, n, &cap, sizeof *set);
-			set[n++] = ch->set[k];
-		}
-	}
-	if (!occurs)
-		return NULL;
-	TRY(sql_triggers_open(x, m->ch->table, event, set, n, out));
+	TRY(sql_open_action_triggers(m->node.x, j, m->actions, event, out));
 	m->stepwise |= sql_fires_stepwise(*out);
 	if (event != CL_TRIGGER_INSERT)
 		m->locks_first |=
 		    m->stepwise || (!m->plain && sql_fires_before_row(*out));
-	for (struct action *a = m->actions; a < m->actions + j->n_actions; a++)
+	for (struct sql_ready_action *a = m->actions;
+	     a < m->actions + j->n_actions; a++)
 		if (sql_action_event(a->bound) == event) {
-			a->triggers = *out;
 			a->change = sql_change_under(*out, a->change);
 			m->one_batch |= a->change->key_set;
 		}
 	return NULL;
-}
-
-static const struct sql_joining *
-plain_joining(struct arena *a, const struct sql_change *ch)
-{
-	struct sql_joining *j = NEW(a, struct sql_joining);
-
-	j->width = ch->system ? ch->system->width : ch->table->n_columns;
-	j->match = ch->query->where;
-	j->n_actions = 1;
-	j->actions = NEW(a, struct sql_action);
-	*j->actions = (struct sql_action){.kind = ch->kind == SQL_STMT_DELETE
-						      ? SQL_ACTION_DELETE
-						      : SQL_ACTION_UPDATE,
-	    .matched = true,
-	    .change = (struct sql_change *)(uintptr_t)ch};
-	return j;
 }
 
 static struct err *
@@ -873,7 +852,7 @@ sql_modify_node(
     struct sql_exec *x, const struct sql_change *ch, struct sql_node **out)
 {
 	const struct sql_joining *j =
-	    ch->joining ? ch->joining : plain_joining(x->arena, ch);
+	    ch->joining ? ch->joining : sql_one_action(x->arena, ch);
 	const char *verb = ch->kind == SQL_STMT_MERGE    ? "Merge"
 			   : ch->kind == SQL_STMT_UPDATE ? "Update"
 							 : "Delete";
@@ -886,18 +865,15 @@ sql_modify_node(
 	m->ch = ch;
 	m->joining = j;
 	m->plain = !ch->joining;
-	m->actions = NEW_N(x->arena, struct action, j->n_actions);
+	m->actions = sql_ready_actions(x, j);
 	for (uint32_t i = 0; i < j->n_actions; i++) {
 		const struct sql_action *a = &j->actions[i];
 
-		m->actions[i] = (struct action){a,
-		    a->condition ? sql_fold(x, a->condition) : NULL,
-		    sql_fold_set(x, a->change), a->change, NULL};
 		m->sites[a->matched] = sql_sites_of_set(
 		    x, m->sites[a->matched], a->change, a->condition);
 	}
-	for (size_t i = 0; i < N_EVENTS && !x->no_ties; i++)
-		TRY(open_triggers(m, events[i], &m->triggers[i]));
+	for (size_t i = 0; i < SQL_N_EVENTS && !x->no_ties; i++)
+		TRY(open_triggers(m, sql_events[i], &m->triggers[i]));
 	m->returning_sites = sql_sites_of_returning(x, ch);
 	sql_returning_init(&m->returning, x, ch);
 	TRY(plan_input(m));

@@ -1,0 +1,111 @@
+#include "gateway/system/postgres_17.h"
+
+#include "gateway/system/pg_catalog/pg_counters.h"
+#include "gateway/system/relation.h"
+
+#define ADD(relation, after, columns)                                          \
+	{                                                                      \
+		relation, after, GW_ADD_AFTER, columns                         \
+	}
+#define REPLACE(relation, name, columns)                                       \
+	{                                                                      \
+		relation, name, GW_REPLACE, columns                            \
+	}
+#define DROP(relation, name)  REPLACE(relation, name, "")
+#define LAST_INDEX_SCAN(view) ADD(view, "idx_scan", "last_idx_scan timestamptz")
+#define NEW_PAGES(view)       ADD(view, "n_tup_hot_upd", "n_tup_newpage_upd int8")
+#define COUNTERS(which)                                                        \
+	ADD("pg_stat_" which "_tables", "seq_scan",                            \
+	    "last_seq_scan timestamptz"),                                      \
+	    LAST_INDEX_SCAN("pg_stat_" which "_tables"),                       \
+	    LAST_INDEX_SCAN("pg_stat_" which "_indexes"),                      \
+	    NEW_PAGES("pg_stat_" which "_tables"),                             \
+	    NEW_PAGES("pg_stat_xact_" which "_tables")
+
+static const struct gw_column_change changes[] = {
+    DROP("element_types", "domain_default"),
+    DROP("pg_attribute", "attstattarget"),
+    DROP("pg_attribute", "attndims"),
+    ADD("pg_attribute", "atttypmod", "attndims int2!"),
+    REPLACE("pg_attribute", "attinhcount", "attinhcount int2!"),
+    ADD("pg_attribute", "attcollation", "attstattarget int2"),
+    {"pg_auth_members", "roleid", GW_ADD_BEFORE, "oid oid!"},
+    ADD("pg_auth_members", "admin_option",
+	"inherit_option bool!, set_option bool!"),
+    {"pg_collation", "colliculocale", GW_RENAME,
+	"colllocale text, collicurules text"},
+    REPLACE("pg_constraint", "coninhcount", "coninhcount int2!"),
+    ADD("pg_database", "datallowconn", "dathasloginevt bool!"),
+    {"pg_database", "daticulocale", GW_RENAME,
+	"datlocale text, daticurules text"},
+    {"pg_hba_file_rules", "line_number", GW_ADD_BEFORE,
+	"rule_number int4, file_name text"},
+    {"pg_ident_file_mappings", "line_number", GW_ADD_BEFORE,
+	"map_number int4, file_name text"},
+    ADD("pg_prepared_statements", "parameter_types", "result_types regtype[]"),
+    ADD("pg_replication_slots", "two_phase",
+	"inactive_since timestamptz, conflicting bool, "
+	"invalidation_reason text, failover bool, synced bool"),
+    COUNTERS("all"),
+    COUNTERS("sys"),
+    COUNTERS("user"),
+    DROP("pg_stat_bgwriter", "checkpoints_timed"),
+    DROP("pg_stat_bgwriter", "checkpoints_req"),
+    DROP("pg_stat_bgwriter", "checkpoint_write_time"),
+    DROP("pg_stat_bgwriter", "checkpoint_sync_time"),
+    DROP("pg_stat_bgwriter", "buffers_checkpoint"),
+    DROP("pg_stat_bgwriter", "buffers_backend"),
+    DROP("pg_stat_bgwriter", "buffers_backend_fsync"),
+    ADD("pg_stat_database_conflicts", "confl_deadlock",
+	"confl_active_logicalslot int8"),
+    ADD("pg_stat_gssapi", "encrypted", "credentials_delegated bool"),
+    ADD("pg_stat_progress_copy", "tuples_excluded", "tuples_skipped int8"),
+    DROP("pg_stat_progress_vacuum", "max_dead_tuples"),
+    REPLACE("pg_stat_progress_vacuum", "num_dead_tuples",
+	"max_dead_tuple_bytes int8, dead_tuple_bytes int8, "
+	"num_dead_item_ids int8, indexes_total int8, indexes_processed int8"),
+    ADD("pg_stat_subscription", "subname", "worker_type text"),
+    ADD("pg_stat_subscription", "pid", "leader_pid int4"),
+    DROP("pg_statistic_ext", "stxstattarget"),
+    ADD("pg_statistic_ext", "stxkeys", "stxstattarget int2"),
+    ADD("pg_stats", "elem_count_histogram",
+	"range_length_histogram anyarray, range_empty_frac float4, "
+	"range_bounds_histogram anyarray"),
+    REPLACE("pg_subscription", "substream", "substream char!"),
+    ADD("pg_subscription", "subdisableonerr",
+	"subpasswordrequired bool!, subrunasowner bool!, subfailover bool!"),
+    ADD("pg_subscription", "subpublications", "suborigin text"),
+};
+
+const struct gw_column_change *
+gw_column_change(const char *relation, const char *column)
+{
+	for (size_t i = 0; i < sizeof changes / sizeof *changes; i++)
+		if (strcmp(changes[i].relation, relation) == 0 &&
+		    strcmp(changes[i].column, column) == 0)
+			return &changes[i];
+	return NULL;
+}
+
+/* Like pg_stat_bgwriter, they are about processes that a cluster lacks. */
+static const struct gw_relation relations[] = {
+    {.oid = 12901,
+	.name = "pg_stat_checkpointer",
+	.columns = "num_timed int8, num_requested int8, restartpoints_timed "
+		   "int8, restartpoints_req int8, restartpoints_done int8, "
+		   "write_time float8, sync_time float8, buffers_written int8, "
+		   "stats_reset timestamptz",
+	.fill = gw_fill_idle_process,
+	.rows = 1,
+	.only_17 = true},
+    {.oid = 12905,
+	.name = "pg_stat_io",
+	.columns = "backend_type text, object text, context text, reads int8, "
+		   "read_time float8, writes int8, write_time float8, "
+		   "writebacks int8, writeback_time float8, extends int8, "
+		   "extend_time float8, op_bytes int8, hits int8, evictions "
+		   "int8, reuses int8, fsyncs int8, fsync_time float8, "
+		   "stats_reset timestamptz",
+	.only_17 = true},
+};
+GW_RELATIONS(postgres_17);

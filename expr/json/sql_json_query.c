@@ -21,11 +21,16 @@ env_of(const struct ex_ctx *ctx)
 static struct err *
 item_of(const struct ex_ctx *ctx, struct val v, struct jp_item *out)
 {
+	struct ex_env env = *env_of(ctx);
+	struct ex_ctx in_utc = *ctx;
 	struct str text;
 	struct buf b;
 
+	/* A path sees a timestamptz in UTC, whatever the session's zone. */
+	env.timezone = "UTC";
+	in_utc.env = &env;
 	buf_init(&b, ctx->arena);
-	TRY(ex_json_put(ctx, &b, v));
+	TRY(ex_json_put(v.type == EX_TIMESTAMPTZ ? &in_utc : ctx, &b, v));
 	*out = (struct jp_item){buf_view(&b), NULL};
 	if (v.null || v.type == EX_JSONB)
 		return NULL;

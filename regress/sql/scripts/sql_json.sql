@@ -24,6 +24,9 @@ select id, json_exists(doc, '$.items[*] ? (@.price > $least)' passing 1 as least
 	json_query(doc, '$.name' returning text omit quotes),
 	json_query(doc, '$.staff' returning text[] empty array on empty)
 from shop order by id;
+set timezone = 'Asia/Tokyo';
+select json_query('1', '$t' passing timestamptz '2024-01-01 12:00+02' as t);
+reset timezone;
 select json_value(null::jsonb, '$' default 1 on empty);
 select json_value(doc, '$.items[*].n' error on error) from shop where id = 1;
 select json_value(doc, '$.items' error on error) from shop where id = 1;

@@ -96,8 +96,8 @@ create_database(struct cl_ddl *d, const struct cl_database *db, uint32_t public,
 }
 
 static void
-create_template(
-    struct arena *a, struct cl_ddl *d, const struct cl_catalog *c, uint32_t id)
+create_template(struct arena *a, struct cl_ddl *d, const struct cl_catalog *c,
+    uint32_t id, struct cl_locale locale)
 {
 	static const struct cl_grant grants[] = {
 	    {CL_PUBLIC, CL_ROLE_POSTGRES, CL_CONNECT},
@@ -119,25 +119,32 @@ create_template(
 	}
 	o.u.database = (struct cl_database){o.id, CL_ROLE_POSTGRES, name,
 	    .no_connections = sealed, .is_template = true,
-	    .acl = cl_acl_encode(a, &acl)};
+	    .acl = cl_acl_encode(a, &acl), .locale = locale};
 	o.comment = sealed ? STR("unmodifiable empty database")
 			   : STR("default template for new databases");
 	cl_ddl_create(d, &o);
 	cl_ddl_create_public(d, public, o.id, CL_FEATURE_TEMPLATES);
 }
 
-void
-cl_ddl_create_templates(
-    struct cl_ddl *d, const struct cl_catalog *c, uint32_t level)
+static void
+create_templates(struct cl_ddl *d, const struct cl_catalog *c, uint32_t level,
+    struct cl_locale locale)
 {
 	struct arena *a;
 
 	if (level < CL_FEATURE_TEMPLATES)
 		return;
 	a = arena_new(NULL, "templates");
-	create_template(a, d, c, CL_DB_TEMPLATE1);
-	create_template(a, d, c, CL_DB_TEMPLATE0);
+	create_template(a, d, c, CL_DB_TEMPLATE1, locale);
+	create_template(a, d, c, CL_DB_TEMPLATE0, locale);
 	arena_free(a);
+}
+
+void
+cl_ddl_create_templates(
+    struct cl_ddl *d, const struct cl_catalog *c, uint32_t level)
+{
+	create_templates(d, c, level, *cl_database_locale(c, CL_DB_POSTGRES));
 }
 
 void
@@ -148,25 +155,29 @@ cl_catalog_bootstrap(
 	struct cl_ddl *d = cl_ddl_new(a, none);
 	struct cl_object counter = {.kind = CL_COUNTER};
 	uint32_t next = CL_ID_FIRST;
+	struct cl_locale locale = {0};
 	struct err *e;
 
+	if (how->level >= CL_FEATURE_LOCALES)
+		locale = how->locale;
 	create_cluster(d, how);
 	create_placements(d);
 	create_role(d, CL_ROLE_POSTGRES, STR("postgres"), how->verifier);
 	create_database(d,
-	    &(struct cl_database){
-		CL_DB_POSTGRES, CL_ROLE_POSTGRES, .name = STR("postgres")},
+	    &(struct cl_database){CL_DB_POSTGRES, CL_ROLE_POSTGRES,
+		.name = STR("postgres"), .locale = locale},
 	    CL_SCHEMA_PUBLIC, how->level);
 	if (how->user.len && !str_eq(how->user, STR("postgres"))) {
 		create_role(d, next, how->user, how->verifier);
 		create_database(d,
-		    &(struct cl_database){next + 1, next, .name = how->user},
+		    &(struct cl_database){
+			next + 1, next, .name = how->user, .locale = locale},
 		    next + 2, how->level);
 		next += 3;
 	}
 	if (!str_eq(how->user, STR("template0")) &&
 	    !str_eq(how->user, STR("template1")))
-		cl_ddl_create_templates(d, none, how->level);
+		create_templates(d, none, how->level, locale);
 	counter.u.counter =
 	    (struct cl_counter){next, 2, CL_PLACEMENT_DEFAULT + 1};
 	cl_ddl_create(d, &counter);

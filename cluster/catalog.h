@@ -22,6 +22,7 @@
 #include "cluster/catalog_replication.h"
 #include "cluster/catalog_shards.h"
 #include "cluster/feature.h"
+#include "cluster/locale.h"
 #include "cluster/stamp.h"
 #include "cluster/token.h"
 
@@ -193,6 +194,7 @@ struct cl_database {
 	bool no_connections;       /* ALLOW_CONNECTIONS false */
 	bool is_template;
 	struct str acl; /* cluster/acl.h; empty: the default privileges */
+	struct cl_locale locale;
 };
 
 struct cl_schema {
@@ -430,7 +432,18 @@ struct cl_index_column {
 	struct str locale;
 	struct str opclass_options; /* cluster/options.h */
 	uint32_t statistics;        /* SET STATISTICS plus 1; 0: the default */
+	/* The ICU locale of a deterministic collation, or empty. Keys then hold
+	 * the value's order key (expr/text/order_key.h). The entries of a
+	 * unique or global index still hold the value itself. */
+	struct str order_locale;
 };
+
+/* Whether the index holds a collation's key for the column's value. */
+static inline bool
+cl_index_column_is_keyed(const struct cl_index_column *c)
+{
+	return c->locale.len || c->order_locale.len;
+}
 
 /* A local secondary index: each member derives its own from the rows that it
  * has.  Key: index id, slot, the columns, the primary key (key.h). */
@@ -487,6 +500,9 @@ struct cl_index {
 	 * operator classes of CL_FEATURE_ALL_INDEX_CLASSES. */
 	bool all_classes;
 	bool ordered; /* it is the definition in a cl_entry_table */
+	/* It has the primary key in the order of its collations, and is not
+	 * shown to users. */
+	bool sorts_pkey;
 };
 
 enum cl_entries_state {          /* numbers are on disk */

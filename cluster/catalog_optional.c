@@ -221,6 +221,14 @@ static const struct field fields[] = {
     [178] = {CL_SHARDS, FLAG, IN_OBJECT(u.shards.is_cut), 0},
     [179] = {CL_PLACEMENT, FLAG, IN_OBJECT(u.placement.paused), 0},
     [180] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.local_index_nodes), 0},
+    [190] = {CL_DATABASE, NUMBER, IN_OBJECT(u.database.locale.provider), 0},
+    [191] = {CL_DATABASE, TEXT, IN_OBJECT(u.database.locale.collate), 0},
+    [192] = {CL_DATABASE, TEXT, IN_OBJECT(u.database.locale.ctype), 0},
+    [193] = {CL_DATABASE, TEXT, IN_OBJECT(u.database.locale.name), 0},
+    [194] = {CL_DATABASE, TEXT, IN_OBJECT(u.database.locale.version), 0},
+    [195] = {INDEX_COLUMN, TEXT, offsetof(struct cl_index_column, order_locale),
+	0},
+    [196] = {CL_INDEX, FLAG, IN_OBJECT(u.index.sorts_pkey), 0},
 };
 
 /* By feature level: the first tag that needs it. */

@@ -108,6 +108,8 @@ struct cl_bootstrap {
 	struct str verifier; /* of the superusers' password, or empty */
 	uint32_t min_groups;
 	bool ordered; /* as in struct cl_cluster */
+	struct cl_locale
+	    locale; /* of the databases, from CL_FEATURE_LOCALES on */
 };
 /* Counter, cluster, member 1, the catalog's placement (on member 1) and the
  * default one (slots not handed out), role postgres, database postgres with

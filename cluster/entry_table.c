@@ -176,7 +176,7 @@ cl_index_follows_rows(const struct cl_table *t, const struct cl_index *x)
 
 		while (k < n && x->columns[k].column != t->pkey[i])
 			k++;
-		if (k == n || x->columns[k].locale.len)
+		if (k == n || cl_index_column_is_keyed(&x->columns[k]))
 			return false;
 	}
 	return true;
@@ -192,7 +192,7 @@ cl_index_entries_in_order(const struct cl_table *t, const struct cl_index *x)
 		const struct cl_column *of = cl_table_column_id(t, c->column);
 
 		if (x->entries->pkey[i] != i + 1 || c->desc || c->nulls_first ||
-		    c->locale.len)
+		    cl_index_column_is_keyed(c))
 			return false;
 		if (x->n_columns > 1 && !x->nulls_not_distinct &&
 		    !(of && of->flags & CL_COL_NOT_NULL))

@@ -167,5 +167,7 @@
 #define CL_FEATURE_INFINITE_INTERVALS 10u
 /* INDEX_CHECK, and the extensions amcheck, pgstattuple and tablefunc. */
 #define CL_FEATURE_INSPECTION 10u
+/* Databases have locales, and nodes and indexes order text by collations. */
+#define CL_FEATURE_LOCALES 10u
 
 #endif

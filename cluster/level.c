@@ -185,6 +185,9 @@ cl_function_level(uint64_t id)
 	/* The functions of SQL/JSON, and system_user. */
 	if ((id >= 1063200 && id <= 1063210) || id == 6311)
 		return CL_FEATURE_GRAMMAR_17;
+	if ((id >= CL_LOCALE_FUNCTIONS_FROM && id <= CL_LOCALE_FUNCTIONS_TO) ||
+	    id >= CL_UTF8_VARIANTS)
+		return CL_FEATURE_LOCALES;
 	if (id == 2140013) /* skaidb.in_block_sample */
 		return CL_FEATURE_BLOCK_SAMPLES;
 	if (is_listed(lsn, sizeof lsn / sizeof *lsn, id) ||

@@ -21,6 +21,12 @@
 #define CL_ZONED_FUNCTIONS_FROM 3100000u
 #define CL_ZONED_FUNCTIONS_TO   3109999u
 
+/* The ids of functions that need CL_FEATURE_LOCALES. So do the ids from
+ * CL_UTF8_VARIANTS on (ex_utf8_variant). */
+#define CL_LOCALE_FUNCTIONS_FROM 1063000u
+#define CL_LOCALE_FUNCTIONS_TO   1063199u
+#define CL_UTF8_VARIANTS         200000000u
+
 /* The lowest feature level whose builds know the type with this OID. */
 uint32_t cl_type_level(uint32_t type);
 /* The same for the function or aggregate with this id. */

@@ -1,4 +1,5 @@
 #include "base/guard.h"
+#include "cluster/level.h"
 #include "expr/cast_int.h"
 #include "expr/extension/extension.h"
 #include "expr/func_int.h"
@@ -29,6 +30,12 @@ static uint16_t n_all, n_builtin;
 static uint16_t by_id[BUCKETS], by_name[BUCKETS]; /* index + 1; 0 ends */
 static uint16_t next_id[FUNCS_MAX], next_name[FUNCS_MAX];
 
+/* Only their ids find the variants. */
+#define VARIANTS_MAX 255
+_Static_assert(EX_UTF8_VARIANTS == CL_UTF8_VARIANTS, "levels go by these ids");
+static struct ex_func variants[VARIANTS_MAX];
+static uint8_t n_variants, variant_of[FUNCS_MAX]; /* index + 1; 0: none */
+
 static uint32_t
 hash_id(uint32_t id)
 {
@@ -45,6 +52,22 @@ hash_name(struct str s)
 	return (h ^ h >> 16) & (BUCKETS - 1);
 }
 
+static uint8_t
+add_variant(const struct ex_func *f)
+{
+	struct ex_func *v;
+
+	ASSERT(n_variants < VARIANTS_MAX);
+	v = &variants[n_variants++];
+	*v = *f;
+	v->id += EX_UTF8_VARIANTS;
+	if (f->utf8)
+		v->fn = f->utf8;
+	else
+		v->wants_call = true;
+	return n_variants;
+}
+
 static void
 index_one(const struct ex_func *f)
 {
@@ -55,6 +78,8 @@ index_one(const struct ex_func *f)
 	ASSERT(f->n_args <= EX_ARGS_MAX && f->n_opt <= f->n_args);
 	ASSERT(!f->fn != !f->set);
 	ASSERT(f->volatility != EX_VOLATILE || !(f->properties & EX_SAFE));
+	if (f->properties & (EX_BY_COLLATION | EX_BY_LOCALE))
+		variant_of[n_all] = add_variant(f);
 	all[n_all++] = f;
 	next_id[n_all - 1] = by_id[hi];
 	by_id[hi] = n_all;
@@ -86,6 +111,8 @@ index_all(void)
 bool
 ex_func_is_builtin(const struct ex_func *f)
 {
+	if (ex_is_utf8_variant(f) && f == ex_func(f->id))
+		f = ex_func(ex_plain_id(f));
 	for (uint32_t i = by_id[hash_id(f->id)]; i; i = next_id[i - 1])
 		if (all[i - 1] == f)
 			return i <= n_builtin;
@@ -95,10 +122,22 @@ ex_func_is_builtin(const struct ex_func *f)
 const struct ex_func *
 ex_func(uint32_t id)
 {
-	for (uint32_t i = by_id[hash_id(id)]; i; i = next_id[i - 1])
-		if (all[i - 1]->id == id)
-			return all[i - 1];
-	return NULL;
+	uint32_t plain = id >= EX_UTF8_VARIANTS ? id - EX_UTF8_VARIANTS : id;
+	uint32_t i = by_id[hash_id(plain)];
+
+	while (i && all[i - 1]->id != plain)
+		i = next_id[i - 1];
+	if (!i || id == plain)
+		return i ? all[i - 1] : NULL;
+	return variant_of[i - 1] ? &variants[variant_of[i - 1] - 1] : NULL;
+}
+
+const struct ex_func *
+ex_utf8_variant(const struct ex_func *f)
+{
+	return f->properties & (EX_BY_COLLATION | EX_BY_LOCALE)
+		   ? ex_func(ex_plain_id(f) + EX_UTF8_VARIANTS)
+		   : f;
 }
 
 unsigned

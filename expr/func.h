@@ -63,9 +63,40 @@ struct ex_func {
 	/* For a stable function: returns an immutable call that has the current
 	 * settings as arguments, so that it can travel; or else `call`. */
 	struct expr *(*specialize)(const struct ex_ctx *ctx, struct expr *call);
+	/* The body of its ex_utf8_variant. If it is NULL, both have the same
+	 * body, which asks ex_call_is_utf8. */
+	struct err *(*utf8)(const struct ex_ctx *ctx, const struct val *args,
+	    uint32_t n, struct val *out);
 };
 
 const struct ex_func *ex_func(uint32_t id);
+
+/* A function with EX_BY_COLLATION or EX_BY_LOCALE follows the locale C. Its
+ * variant follows C.UTF-8. The variant has the same name and its own id, so
+ * nodes and indexes need no locale. Only the binder selects it. Returns f if
+ * there is none. */
+const struct ex_func *ex_utf8_variant(const struct ex_func *f);
+#define EX_UTF8_VARIANTS 200000000u /* is added to the id */
+
+static inline bool
+ex_is_utf8_variant(const struct ex_func *f)
+{
+	return !f->stored && f->id >= EX_UTF8_VARIANTS;
+}
+
+/* The id of the function that SQL names. */
+static inline uint32_t
+ex_plain_id(const struct ex_func *f)
+{
+	return ex_is_utf8_variant(f) ? f->id - EX_UTF8_VARIANTS : f->id;
+}
+
+static inline bool
+ex_call_is_utf8(const struct ex_ctx *ctx)
+{
+	return ctx->call && ex_is_utf8_variant(ctx->call->u.func);
+}
+
 /* The n-th function, for pg_proc; NULL past the end. */
 const struct ex_func *ex_func_at(size_t n);
 /* Declared type of argument i of a call, variadic ones included: what the

@@ -116,6 +116,13 @@ const struct ex_funcs *ex_area_at(size_t n);
 	FN_WITH(properties, EX_STABLE, __VA_ARGS__)
 #define FN_VOLATILE_IS(properties, ...)                                        \
 	FN_WITH(properties, EX_VOLATILE, __VA_ARGS__)
+/* With a second body for the variant (ex_utf8_variant). */
+#define FN_CASED(is, id, name, body, utf8_body, ret, ...)                      \
+	{                                                                      \
+		FN_HEAD(id, name, ret, __VA_ARGS__),                           \
+		    .fn = body, .utf8 = utf8_body, .strict = true,             \
+		    .properties = (is) | EX_BY_COLLATION                       \
+	}
 #define FN_SAFE(...)   FN_IS(EX_SAFE, __VA_ARGS__)
 #define FN_ROBUST(...) FN_IS(EX_ROBUST, __VA_ARGS__)
 

@@ -8,6 +8,7 @@
 #include "expr/inverted/gist.h"
 #include "expr/property.h"
 #include "expr/table.h"
+#include "expr/text/collation.h"
 #include "expr/text/equality.h"
 
 _Static_assert(EX_INDEX_KEY_MAX + 64 <= CL_KEY_MAX, "a key travels");
@@ -69,6 +70,17 @@ decode_tree(struct arena *a, const struct cl_index *index, struct str tree,
 	return NULL;
 }
 
+static bool
+can_order(
+    struct arena *a, const struct cl_table *t, const struct cl_index_column *c)
+{
+	const struct cl_column *of = cl_table_column_id(t, c->column);
+
+	return !t->open && !c->locale.len && ex_order_key_suits(c->type) &&
+	       (!of || ex_order_key_suits(of->type)) &&
+	       !ex_locale_version(a, c->order_locale, &(struct str){0});
+}
+
 static struct err *
 decode_trees(struct arena *a, struct ex_index *x)
 {
@@ -80,6 +92,8 @@ decode_trees(struct arena *a, struct ex_index *x)
 
 		if (!x->table->open &&
 		    (!type || (!type->key_enc && !index->inverted)))
+			return malformed(a, index);
+		if (c->order_locale.len && !can_order(a, x->table, c))
 			return malformed(a, index);
 		if (index->exclusion && !ex_exclusion_op(c->excludes, c->type))
 			return malformed(a, index);
@@ -143,11 +157,19 @@ void
 ex_index_put(struct buf *out, const struct cl_table *t,
     const struct cl_index *index, uint32_t i, struct val v)
 {
+	static const char filler[EX_INDEX_KEY_MAX];
 	enum cl_tag tag = CL_TAG_NONE;
+	struct str locale;
 
 	ASSERT(i < index->n_columns);
+	locale = index->columns[i].order_locale;
 	if (t->open && !v.null)
 		tag = ex_type(v.type)->tag;
+	/* A value whose order key is too long makes the whole key too long, so
+	 * that no row has it. */
+	if (locale.len && !ex_short_order_key(locale, v, &v) &&
+	    v.u.s.len < sizeof filler)
+		v.u.s = str_of(filler, sizeof filler);
 	ex_key_put(out, tag, order_of(&index->columns[i]), v);
 }
 

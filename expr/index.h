@@ -84,7 +84,8 @@ void ex_entry_text(struct buf *out, const struct ex_env *env,
     const struct cl_table *entries, const struct val *vals);
 
 /* Appends the i-th column alone: bounds of a range are made of these. The value
- * has the column's type (open tables: any). */
+ * has the column's type (open tables: any). Under a deterministic collation
+ * this writes its order key. */
 void ex_index_put(struct buf *out, const struct cl_table *t,
     const struct cl_index *index, uint32_t i, struct val v);
 /* The primary key at the end of a key without its prefix; a view into it.

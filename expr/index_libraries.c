@@ -47,7 +47,7 @@ of_function(const struct ex_func *f)
 	if ((f->id >= EX_FN_COLLATED_LOWER && f->id <= EX_FN_COLLATED_FOLD) ||
 	    (f->id >= EX_FN_WITH_LOCALE(EX_FN_COLLATED_LOWER) &&
 		f->id <= EX_FN_EQUALITY_KEYS) ||
-	    f->id - EX_UNICODE_ID < EX_UNICODE_IDS)
+	    f->id - EX_UNICODE_ID < EX_UNICODE_IDS || f->id == EX_FN_ORDER_KEY)
 		return EX_LIBRARY_ICU;
 	for (size_t i = 0; i < sizeof users / sizeof *users; i++)
 		if (strstr(f->name, users[i].part))
@@ -74,8 +74,9 @@ of_encoded(struct arena *a, struct str bytes)
 	return bytes.len && !ex_decode(a, bytes, &e) ? of_tree(e) : 0;
 }
 
-struct str
-ex_index_libraries(struct arena *a, const struct cl_index *x)
+/* Apart from the order of the keys. */
+static unsigned
+of_values(struct arena *a, const struct cl_index *x)
 {
 	unsigned libraries = of_encoded(a, x->where);
 
@@ -88,6 +89,17 @@ ex_index_libraries(struct arena *a, const struct cl_index *x)
 		if (class && class->uses_icu)
 			libraries |= EX_LIBRARY_ICU;
 	}
+	return libraries;
+}
+
+struct str
+ex_index_libraries(struct arena *a, const struct cl_index *x)
+{
+	unsigned libraries = of_values(a, x);
+
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		if (x->columns[i].order_locale.len)
+			libraries |= EX_LIBRARY_ICU;
 	return ex_library_versions(a, libraries);
 }
 
@@ -110,6 +122,14 @@ ex_index_check_libraries(struct arena *a, const struct cl_index *x)
 		STR_FMT(x->name), STR_FMT(x->term_libraries), STR_FMT(own)),
 	    "Install the same versions of ICU and libstemmer on all machines, "
 	    "and run REINDEX.");
+}
+
+struct err *
+ex_index_check_entries(struct arena *a, const struct cl_index *x)
+{
+	struct err *e = ex_index_check_libraries(a, x);
+
+	return e && ex_index_is_stored(x) && !of_values(a, x) ? NULL : e;
 }
 
 void

@@ -14,6 +14,9 @@ struct str ex_library_versions(struct arena *a, unsigned libraries);
 struct str ex_index_libraries(struct arena *a, const struct cl_index *x);
 /* Returns 55000 if the index records other versions than this process has. */
 struct err *ex_index_check_libraries(struct arena *a, const struct cl_index *x);
+/* The same for the entries of a unique or global index, which do not depend on
+ * the order of a deterministic collation. */
+struct err *ex_index_check_entries(struct arena *a, const struct cl_index *x);
 /* For the change that raises the feature level of `c` to `level`: records the
  * present versions in the indexes from before CL_FEATURE_INDEX_LIBRARIES. */
 void ex_index_record_libraries(

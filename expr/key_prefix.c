@@ -18,7 +18,7 @@ ex_key_column(
 	if (index && i < index->n_columns) {
 		struct cl_index_column own = index->columns[i];
 
-		if (own.locale.len)
+		if (cl_index_column_is_keyed(&own))
 			own.column = 0;
 		return own;
 	}

@@ -56,9 +56,11 @@ ex_op_at(size_t n)
 const struct ex_op *
 ex_op_of(const struct ex_func *f)
 {
-	for (uint32_t i = first_of_func[f->id % FUNC_BUCKETS]; i;
+	uint32_t id = ex_plain_id(f);
+
+	for (uint32_t i = first_of_func[id % FUNC_BUCKETS]; i;
 	     i = next_of_func[i - 1])
-		if (ops[i - 1].func == f->id)
+		if (ops[i - 1].func == id)
 			return &ops[i - 1];
 	return NULL;
 }

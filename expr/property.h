@@ -33,7 +33,13 @@ enum ex_property {
 	EX_USES_SEQUENCE_STATE = 1 << 12,
 	EX_SETS_CONFIG = 1 << 13,
 	EX_SEES_WRITES = 1 << 14, /* those of the calling statement */
-	EX_RUNS_STATEMENTS = 1 << 15
+	EX_RUNS_STATEMENTS = 1 << 15,
+
+	/* The result depends on which characters are letters or have case: by
+	 * the collation of the arguments, or by the locale of the database.
+	 * Such a function has a variant (ex_utf8_variant). */
+	EX_BY_COLLATION = 1 << 24,
+	EX_BY_LOCALE = 1 << 25
 };
 
 #define EX_SAFE (EX_INFALLIBLE | EX_LEAKPROOF)

@@ -153,6 +153,7 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	out->shuffle_shards = conf_bool(c, "storage.shuffle_shards");
 	out->min_groups = (uint32_t)conf_int(c, "min_groups");
 	out->sharding = conf_text(c, "sharding");
+	out->locale = conf_text(c, "locale");
 	if (conf_int(c, "feature_level"))
 		out->level = (uint32_t)conf_int(c, "feature_level");
 	out->bootstrap_user = conf_text(c, "bootstrap_user");

@@ -220,6 +220,7 @@ st_conf_defaults(struct st_conf *c)
 	    .postgres_version = 15,
 	    .slots = 256,
 	    .sharding = "hash",
+	    .locale = "C",
 	    .replication = 1,
 	    .bootstrap_user = "",
 	    .cache_bytes = 64u << 20,
@@ -341,6 +342,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->postgres_version = (uint32_t)conf_int(c, "postgres_version");
 	out->min_groups = (uint32_t)conf_int(c, "min_groups");
 	out->sharding = conf_text(c, "sharding");
+	out->locale = conf_text(c, "locale");
 	out->shard_bytes = (uint64_t)conf_int(c, "storage.shard_size");
 	out->shuffle_shards = conf_bool(c, "storage.shuffle_shards");
 	out->split_bytes = (uint64_t)conf_int(c, "storage.split_size");

@@ -47,6 +47,7 @@ struct st_conf {
 	uint32_t replication;
 	uint32_t min_groups;
 	const char *sharding;          /* "hash" or "range" */
+	const char *locale;            /* of its databases */
 	const char *bootstrap_user;    /* also a role and database of a cluster
 					* being formed; "" = none */
 	struct str bootstrap_verifier; /* cluster/secrets.h */
@@ -153,6 +154,9 @@ void st_conf_without_shortcuts(struct st_conf *c);
     {"sharding", CONF_TEXT, "range", 1, 0, "KIND", \
 	"How a new cluster cuts tables into shards by default: by ranges " \
 	"of their keys (range), or by their hashes (hash)."}, \
+    {"locale", CONF_TEXT, "C.UTF-8", 1, 0, "NAME", \
+	"Locale of a new cluster's databases, such as en_US.UTF-8 or " \
+	"de-x-icu. It decides how text is sorted and what its case is."}, \
     {"min_groups", CONF_INT, "1", 1, 4096, "N", \
 	"Fewest Raft groups of each placement in a new cluster, at most " \
 	"--slots. More groups split off as they are needed. Transactions " \

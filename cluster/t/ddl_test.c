@@ -124,7 +124,8 @@ new_cluster(const char *user)
 	struct arena *a = vec_arena();
 	struct group g = {a, map_new(a), NULL, 100};
 	struct cl_bootstrap how = {{1, 2, 3}, 256, 3, 7, 1, STR("skai1"),
-	    STR("127.0.0.1:7000"), STR("z1"), str_c(user), STR_NONE, 0, false};
+	    STR("127.0.0.1:7000"), STR("z1"), str_c(user), STR_NONE,
+	    .ordered = false};
 	struct cl_propose p;
 
 	memset(&p, 0, sizeof p);

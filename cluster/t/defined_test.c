@@ -22,6 +22,8 @@ static const struct cl_label labels[] = {
     {STR("x"), STR("\x01"), 0}, {STR("y"), STR("\x01\x80"), 0}};
 static const struct cl_check checks[] = {
     {STR("c"), {.text = STR("v"), .timezone = STR("Z")}, .validated = true}};
+static const struct cl_index_column collated[] = {
+    {.column = 1, .order_locale = STR("de")}};
 static const struct cl_stored_sql formula = {.text = STR("b")};
 static const struct cl_column added[] = {{.id = 1,
 					     .name = STR("a"),
@@ -118,6 +120,20 @@ static const struct sample {
 	     .n_columns = 1,
 	     .columns = sampled}},
 	"81 00 07 00 02 00 01 01 00 00 00 00 00 00 00 00  9501 00 65  00"},
+    {{.kind = CL_INDEX,
+	 .u.index = {.table = 7,
+	     .state = CL_INDEX_PUBLIC,
+	     .n_columns = 1,
+	     .columns = collated,
+	     .sorts_pkey = true}},
+	"81 00 07 00 02 00 01 01 00 00 00 00 00 00 00 00  c301 00 026465  c401 "
+	"00  00"},
+    {{.kind = CL_DATABASE,
+	 .u.database = {0, 10, STR("d"),
+	     .locale = {CL_PROVIDER_ICU, STR("a"), STR("b"), STR("c"),
+		 STR("1")}}},
+	"81 0a 0164  be01 00 01  bf01 00 0161  c001 00 0162  c101 00 0163  "
+	"c201 00 0131  00"},
     {{.kind = CL_SCHEMA,
 	 .u.schema = {0, 5, STR("s"), .owner = 10},
 	 .comment = STR("c"),
@@ -154,6 +170,9 @@ encoded(const struct cl_object *o)
 static uint32_t
 level_of(const struct cl_object *o)
 {
+	if ((o->kind == CL_DATABASE && o->u.database.locale.provider) ||
+	    (o->kind == CL_INDEX && o->u.index.sorts_pkey))
+		return CL_FEATURE_LOCALES;
 	if ((o->kind == CL_SEQUENCE && o->u.sequence.unlogged) ||
 	    (o->kind == CL_TRIGGER && o->u.trigger.constraint_comment.len) ||
 	    (o->kind == CL_TRIGGER && o->u.trigger.extension) ||

@@ -24,6 +24,10 @@ struct ex_extension {
 	/* The feature level that CREATE EXTENSION needs; 0 stands for level 9.
 	 */
 	uint32_t level;
+	/* An extension whose stored values depend on the locale has a variant,
+	 * with members of its own, for the databases that know the case of all
+	 * letters. Only the name of the plain one is shown. */
+	const struct ex_extension *utf8_variant, *variant_of;
 	const char *prerequisite; /* an extension that it needs, or NULL */
 	bool always; /* installed in every database, in pg_catalog */
 	/* Tables of functions, operators, casts and types (EX_AREA). Functions
@@ -60,6 +64,7 @@ struct ex_extension {
 #define EX_EARTH               EX_EXTENSION_TYPE(10)
 #define EX_VECTOR              EX_EXTENSION_TYPE(20)
 #define EX_HALFVEC             EX_EXTENSION_TYPE(21)
+#define EX_CITEXT_UTF8         EX_EXTENSION_TYPE(31)
 enum { EX_IO_IN = 2, EX_IO_OUT, EX_IO_RECV, EX_IO_SEND };
 
 /* The OID of a cast is this plus its position in ex_cast_at. */
@@ -71,6 +76,19 @@ ex_is_extension_type(uint32_t oid)
 {
 	return oid >= EX_EXTENSION_TYPE(0) &&
 	       oid < EX_EXTENSION_TYPE(EX_EXTENSION_TYPES_MAX);
+}
+
+static inline bool
+ex_is_citext(uint32_t oid)
+{
+	return oid == EX_CITEXT || oid == EX_CITEXT_UTF8;
+}
+
+/* The name in SQL and in the catalog. */
+static inline const char *
+ex_extension_label(const struct ex_extension *x)
+{
+	return (x->variant_of ? x->variant_of : x)->name;
 }
 
 /* The table lines of the I/O functions, which every type needs because drivers

@@ -314,8 +314,9 @@ struct expr *
 ex_ts_define_call(const struct ex_ctx *ctx, struct expr *call)
 {
 	const struct ex_func *variant =
-	    call->u.func->stored ? NULL
-				 : ex_func(EX_FN_DEFINED(call->u.func->id));
+	    call->u.func->stored
+		? NULL
+		: ex_func(EX_FN_DEFINED(ex_plain_id(call->u.func)));
 	struct expr *oid = call->args[0], *definition = NULL;
 	struct str bytes;
 
@@ -334,7 +335,9 @@ ex_ts_define_call(const struct ex_ctx *ctx, struct expr *call)
 	call->args = arena_dup(
 	    ctx->arena, call->args, call->n_args * sizeof(struct expr *));
 	call->args[0] = definition;
-	call->u.func = variant;
+	call->u.func = ex_is_utf8_variant(call->u.func)
+			   ? ex_utf8_variant(variant)
+			   : variant;
 	return call;
 }
 
@@ -381,10 +384,10 @@ ex_ts_config_read(struct arena *a, struct str definition, struct ts_config *out)
 }
 
 static bool
-recognizes(struct ts_rule r, struct str *word, struct buf *room)
+recognizes(struct ts_rule r, struct str *word, bool utf8, struct buf *room)
 {
-	struct str lower = ex_ts_lexize((struct ts_dictionary){0}, *word,
-	    (char *)buf_reserve(room, word->len + 1));
+	struct str lower =
+	    ex_ts_lexize((struct ts_dictionary){0}, *word, utf8, room);
 
 	if (!lower.len ||
 	    (r.stop_words &&
@@ -400,7 +403,7 @@ recognizes(struct ts_rule r, struct str *word, struct buf *room)
 }
 
 enum ts_verdict
-ex_ts_apply(struct str rules, struct str *word, struct buf room[2])
+ex_ts_apply(struct str rules, struct str *word, bool utf8, struct buf room[2])
 {
 	enum ts_verdict verdict = TS_UNRECOGNIZED;
 	struct ts_rule r;
@@ -409,7 +412,7 @@ ex_ts_apply(struct str rules, struct str *word, struct buf room[2])
 	while (next_rule(&rules, &r)) {
 		guard_poll();
 		if (r.template != CL_TS_UNACCENT &&
-		    recognizes(r, word, &room[0]))
+		    recognizes(r, word, utf8, &room[0]))
 			return TS_RECOGNIZED;
 		/* A second pass would find no accents. */
 		if (r.template == CL_TS_UNACCENT && verdict != TS_FILTERED &&
@@ -434,7 +437,7 @@ ex_ts_look_up(const struct ex_ctx *ctx, struct val dictionary, struct str *word,
 	TRY(ex_room(ctx, word->len));
 	buf_init(&room[0], ctx->arena);
 	buf_init(&room[1], ctx->arena);
-	*out = ex_ts_apply(rule, word, room);
+	*out = ex_ts_apply(rule, word, ex_call_is_utf8(ctx), room);
 	/* A stem is in the thread's cache. */
 	if (*out == TS_RECOGNIZED)
 		*word = arena_str(ctx->arena, *word);

@@ -13,8 +13,8 @@
 #define EX_FLOAT4_ARRAY        1021u
 #define EX_REGDICTIONARY_ARRAY 3770u
 
-/* Characters are classified as in the C locale, which every database has: all
- * that are not ASCII are letters. */
+/* Characters are classified as in the C locale, where all that are not ASCII
+ * are letters. For C.UTF-8, see ex_ts_utf8_byte. */
 static inline bool
 ts_is_space(int c)
 {
@@ -84,10 +84,15 @@ struct ts_token {
 	struct str text;
 };
 
-/* Starts zeroed but for `text`. The parts of a URL or a hyphenated word follow
- * it as tokens of their own. */
+/* For a byte of a character beyond ASCII, returns a byte that the C locale
+ * classifies as C.UTF-8 does that character. */
+int ex_ts_utf8_byte(struct str text, size_t at);
+
+/* Starts zeroed but for `text` and `utf8`. The parts of a URL or a hyphenated
+ * word follow it as tokens of their own. */
 struct ts_parser {
 	struct str text;
+	bool utf8; /* it follows C.UTF-8 */
 	size_t at;
 	size_t host_end, url_end; /* of a URL whose parts are still to come */
 	bool in_parts;            /* of a hyphenated word */
@@ -111,9 +116,10 @@ struct err *ex_ts_current_config(const struct ex_ctx *ctx, struct val *out);
  * *args and *n, or else default_text_search_config. */
 struct err *ex_ts_call_config(const struct ex_ctx *ctx, const struct val **args,
     uint32_t *n, struct ts_config *out);
-/* The lexeme of a word; empty for a stop word. `room` has word.len bytes. The
- * result is valid until the next call or yield. */
-struct str ex_ts_lexize(struct ts_dictionary d, struct str word, char *room);
+/* The lexeme of a word; empty for a stop word. It overwrites `room`. The result
+ * is valid until the next call or yield. */
+struct str ex_ts_lexize(
+    struct ts_dictionary d, struct str word, bool utf8, struct buf *room);
 
 /* Reads a text as tokens with their lexemes. */
 struct ts_reader {
@@ -123,11 +129,12 @@ struct ts_reader {
 	struct ts_token token;
 	struct str lexeme; /* of the token, as ex_ts_lexize; empty: none */
 	uint32_t count;    /* words so far, stop words included */
-	char room[TS_LEXEME_MAX];
-	struct buf rule_room[2];
+	struct buf room[2];
 };
 void ex_ts_reader_init(
     struct ts_reader *r, const struct ex_ctx *ctx, const struct ts_config *c);
+/* Starts on another text. The words are counted on. */
+void ex_ts_reader_start(struct ts_reader *r, struct str text);
 /* Advances to the next token; its type is TS_END after the last. */
 struct err *ex_ts_read(struct ts_reader *r);
 
@@ -225,10 +232,12 @@ struct err *ex_ts_test_span(struct ts_matcher *m,
 
 /* Table lines of a function whose configuration may be left out. */
 #define FN_CONFIGURED_IS(is, id, default_id, name, body, ret, ...)             \
-	FN_IS(is, id, name, body, ret, EX_REGCONFIG, __VA_ARGS__),             \
-	    FN_IS(is, EX_FN_DEFINED(id), "skaidb_" name, body, ret, EX_BYTEA,  \
-		__VA_ARGS__),                                                  \
-	    FN_STABLE_IS(is, default_id, name, body, ret, __VA_ARGS__)
+	FN_IS((is) | EX_BY_LOCALE, id, name, body, ret, EX_REGCONFIG,          \
+	    __VA_ARGS__),                                                      \
+	    FN_IS((is) | EX_BY_LOCALE, EX_FN_DEFINED(id), "skaidb_" name,      \
+		body, ret, EX_BYTEA, __VA_ARGS__),                             \
+	    FN_STABLE_IS(                                                      \
+		(is) | EX_BY_LOCALE, default_id, name, body, ret, __VA_ARGS__)
 #define FN_CONFIGURED(...) FN_CONFIGURED_IS(0, __VA_ARGS__)
 
 #endif

@@ -21,7 +21,7 @@ add_text(struct document *d, struct str text)
 	struct ts_reader *r = &d->reader;
 	bool any = false;
 
-	r->parser = (struct ts_parser){.text = text};
+	ex_ts_reader_start(r, text);
 	do {
 		TRY(ex_ts_read(r));
 		if (!r->lexeme.len)
@@ -244,6 +244,7 @@ SET_OPEN(parser_open)
 
 	if (n > 1)
 		l->parser.text = args[1].u.s;
+	l->parser.utf8 = ex_call_is_utf8(ctx);
 	return check_parser(ctx->arena, args[0]);
 }
 
@@ -279,6 +280,7 @@ SET_OPEN(debug_open)
 	if (n == 1)
 		TRY(ex_ts_current_config(ctx, &config));
 	l->parser.text = args[n - 1].u.s;
+	l->parser.utf8 = ex_call_is_utf8(ctx);
 	return ex_ts_mappings(ctx->arena, ex_ts_catalog(ctx->env),
 	    (uint32_t)config.u.i, &l->config);
 }
@@ -321,10 +323,11 @@ static const struct ex_set debug = {debug_open, debug_next, NULL};
 	FN_COLUMNS({"tokid", EX_INT4, -1}, {"alias", EX_TEXT, -1},             \
 	    {"description", EX_TEXT, -1})
 #define TOKEN_ROWS                                                             \
-	.set = &tokens, .strict = true,                                        \
+	.set = &tokens, .strict = true, .properties = EX_BY_LOCALE,            \
 	FN_COLUMNS({"tokid", EX_INT4, -1}, {"token", EX_TEXT, -1})
 #define DEBUG_ROWS                                                             \
-	.set = &debug, .strict = true, .volatility = EX_STABLE,                \
+	.set = &debug, .strict = true, .properties = EX_BY_LOCALE,             \
+	.volatility = EX_STABLE,                                               \
 	FN_COLUMNS({"alias", EX_TEXT, -1}, {"description", EX_TEXT, -1},       \
 	    {"token", EX_TEXT, -1},                                            \
 	    {"dictionaries", EX_REGDICTIONARY_ARRAY, -1},                      \
@@ -343,9 +346,10 @@ static const struct ex_func funcs[] = {
 	EX_JSONB),
     FN_CONFIGURED(
 	4216, 4215, "json_to_tsvector", ex_ts_to_vector, V, EX_JSON, EX_JSONB),
-    FN(3723, "ts_lexize", lexize, EX_TEXT_ARRAY, EX_REGDICTIONARY, EX_TEXT),
-    FN(EX_FN_DEFINED(3723), "skaidb_ts_lexize", lexize, EX_TEXT_ARRAY, EX_BYTEA,
-	EX_TEXT),
+    FN_IS(EX_BY_LOCALE, 3723, "ts_lexize", lexize, EX_TEXT_ARRAY,
+	EX_REGDICTIONARY, EX_TEXT),
+    FN_IS(EX_BY_LOCALE, EX_FN_DEFINED(3723), "skaidb_ts_lexize", lexize,
+	EX_TEXT_ARRAY, EX_BYTEA, EX_TEXT),
     FN(EX_FN_TS_DEFINITION, "skaidb_ts_definition", ex_ts_choose, EX_BYTEA,
 	EX_ANYELEMENT, EX_ANYARRAY, BYTEA_ARRAY),
     FN_STABLE(3759, "get_current_ts_config", current_config, EX_REGCONFIG),

@@ -200,9 +200,10 @@ static const struct ex_func funcs[] = {
     /* The deprecated @@@; an operator's OID comes from its function's. */
     FN(1700007, "skaidb_ts_match_vq", match, EX_BOOL, V, Q),
     FN(1700008, "skaidb_ts_match_qv", match, EX_BOOL, Q, V),
-    FN_STABLE_IS(
-	EX_ROBUST, 3760, "ts_match_tt", match, EX_BOOL, EX_TEXT, EX_TEXT),
-    FN_STABLE_IS(EX_ROBUST, 3761, "ts_match_tq", match, EX_BOOL, EX_TEXT, Q),
+    FN_STABLE_IS(EX_ROBUST | EX_BY_LOCALE, 3760, "ts_match_tt", match, EX_BOOL,
+	EX_TEXT, EX_TEXT),
+    FN_STABLE_IS(EX_ROBUST | EX_BY_LOCALE, 3761, "ts_match_tq", match, EX_BOOL,
+	EX_TEXT, Q),
 };
 static const struct ex_op ops[] = {
     {"&&", Q, Q, 3669},

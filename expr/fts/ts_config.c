@@ -2,6 +2,7 @@
 #include "expr/fts/fts_int.h"
 #include "expr/scalar/reg.h"
 #include "expr/text/text_int.h"
+#include "expr/text/utf8_ctype.h"
 
 /* Stored values hold these OIDs. Each language has two: first its dictionary's,
  * then its configuration's. */
@@ -183,13 +184,22 @@ ex_ts_notice(const struct ex_env *env, struct err *e)
 }
 
 struct str
-ex_ts_lexize(struct ts_dictionary d, struct str word, char *room)
+ex_ts_lexize(
+    struct ts_dictionary d, struct str word, bool utf8, struct buf *room)
 {
 	bool stop = false;
 
-	for (size_t i = 0; i < word.len; i++)
-		room[i] = ex_lower(word.p[i]);
-	word.p = room;
+	room->len = 0;
+	if (utf8 && !ex_is_ascii(word)) {
+		ex_utf8_map(room, word, ex_utf8_lower);
+	} else {
+		uint8_t *lower = buf_reserve(room, word.len + 1);
+
+		for (size_t i = 0; i < word.len; i++)
+			lower[i] = (uint8_t)ex_lower(word.p[i]);
+		room->len = word.len;
+	}
+	word = buf_view(room);
 	if (d.language)
 		word = ex_stem(d.language, word, &stop);
 	return stop ? STR_NONE : word;
@@ -201,10 +211,17 @@ ex_ts_reader_init(
 {
 	r->config = *c;
 	r->effort = (struct ts_effort){.ctx = ctx};
-	r->parser = (struct ts_parser){.text = STR_NONE};
+	ex_ts_reader_start(r, STR_NONE);
 	r->count = 0;
-	buf_init(&r->rule_room[0], ctx->arena);
-	buf_init(&r->rule_room[1], ctx->arena);
+	buf_init(&r->room[0], ctx->arena);
+	buf_init(&r->room[1], ctx->arena);
+}
+
+void
+ex_ts_reader_start(struct ts_reader *r, struct str text)
+{
+	r->parser = (struct ts_parser){
+	    .text = text, .utf8 = ex_call_is_utf8(r->effort.ctx)};
 }
 
 /* A word that no dictionary recognizes takes no position. */
@@ -213,7 +230,7 @@ apply_rules(struct ts_reader *r)
 {
 	struct str word = r->token.text;
 	bool known = ex_ts_apply(r->config.rules[r->token.type], &word,
-			 r->rule_room) == TS_RECOGNIZED;
+			 r->parser.utf8, r->room) == TS_RECOGNIZED;
 
 	r->lexeme = known && word.len <= TS_LEXEME_MAX ? word : STR_NONE;
 	r->count += known;
@@ -240,7 +257,12 @@ ex_ts_read(struct ts_reader *r)
 		return NULL;
 	}
 	d = ex_ts_dictionary_for(&r->config, r->token.type);
-	r->lexeme = d.oid ? ex_ts_lexize(d, r->token.text, r->room) : STR_NONE;
+	r->lexeme =
+	    d.oid ? ex_ts_lexize(d, r->token.text, r->parser.utf8, r->room)
+		  : STR_NONE;
+	/* A lower-case letter may be longer. */
+	if (r->parser.utf8 && r->lexeme.len > TS_LEXEME_MAX)
+		r->lexeme = STR_NONE;
 	r->count += d.oid != 0;
 	return NULL;
 }

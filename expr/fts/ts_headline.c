@@ -472,7 +472,7 @@ headline_of(struct call *c, struct str text, struct str *out)
 	struct headline h = {.options = &c->options, .matcher = &c->matcher};
 	struct buf b;
 
-	c->reader.parser = (struct ts_parser){.text = text};
+	ex_ts_reader_start(&c->reader, text);
 	c->reader.count = 0;
 	TRY(read_pieces(&h, &c->reader));
 	*out = STR("");

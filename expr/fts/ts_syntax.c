@@ -10,12 +10,22 @@ struct input {
 	struct str text;
 	size_t at;
 	struct buf word;
+	bool utf8; /* white space is that of C.UTF-8 */
 };
 
 static int
 peek(const struct input *in)
 {
 	return ts_byte(in->text, in->at);
+}
+
+static bool
+at_space(const struct input *in)
+{
+	int c = peek(in);
+
+	return ts_is_space(
+	    c >= 128 && in->utf8 ? ex_ts_utf8_byte(in->text, in->at) : c);
 }
 
 static bool
@@ -31,7 +41,7 @@ take(struct input *in, int c)
 static int
 peek_visible(struct input *in)
 {
-	while (ts_is_space(peek(in))) {
+	while (at_space(in)) {
 		guard_poll();
 		in->at++;
 	}
@@ -64,7 +74,7 @@ read_word(struct input *in, const char *ends)
 
 		guard_poll();
 		if (!quoted && in->word.len &&
-		    (!c || ts_is_space(c) || strchr(ends, c)))
+		    (!c || at_space(in) || strchr(ends, c)))
 			return NULL;
 		if (!c)
 			return syntax_error(in);
@@ -252,7 +262,7 @@ emit_lexemes(struct query_input *p, struct ts_node operand, enum ts_kind join)
 	struct ts_reader *r = p->reader;
 	uint32_t last = 0;
 
-	r->parser = (struct ts_parser){.text = operand.word};
+	ex_ts_reader_start(r, operand.word);
 	r->count = 0;
 	do {
 		struct ts_node op = node_of(join);
@@ -405,8 +415,7 @@ read_web(struct query_input *p)
 		for (from = in->at; peek(in) && peek(in) != '"'; in->at++) {
 			guard_poll();
 			if (!quoted && in->at > from &&
-			    (ts_is_space(peek(in)) ||
-				strchr(OPERATORS ":", peek(in))))
+			    (at_space(in) || strchr(OPERATORS ":", peek(in))))
 				break;
 		}
 		operand.word = str_of(in->text.p + from, in->at - from);
@@ -481,8 +490,10 @@ ex_ts_query_in(struct arena *a, const struct ex_env *env,
     struct ts_reader *reader, enum ts_syntax syntax, struct str text,
     struct str *out)
 {
-	struct query_input p = {
-	    .in = {.arena = a, .type = "tsquery", .text = text},
+	struct query_input p = {.in = {.arena = a,
+				    .type = "tsquery",
+				    .text = text,
+				    .utf8 = reader && reader->parser.utf8},
 	    .reader = reader};
 	bool whole = syntax == TS_PLAIN || syntax == TS_SEQUENCE;
 

@@ -4,8 +4,12 @@
  * change. */
 #include "base/guard.h"
 #include "expr/fts/fts_int.h"
+#include "expr/text/text_int.h"
+#include "expr/text/utf8_ctype.h"
 
 #define NESTING_MAX 16
+/* What ex_ts_utf8_byte returns. */
+enum { AS_LETTER = 0x80, AS_SPACE = '\v', AS_OTHER = 0x7f };
 
 struct found {
 	enum ts_token_type type; /* TS_END: nothing */
@@ -15,10 +19,30 @@ struct found {
 
 static struct found scan_token(struct ts_parser *p, size_t at);
 
+static enum ex_utf8_class
+class_at(struct str text, size_t at)
+{
+	for (int i = 0; i < 3 && at && (text.p[at] & 0xc0) == 0x80; i++)
+		at--;
+	return ex_utf8_class(ex_char_first(str_skip(text, at)));
+}
+
+int
+ex_ts_utf8_byte(struct str text, size_t at)
+{
+	enum ex_utf8_class class = class_at(text, at);
+
+	return class >= EX_UTF8_ALPHA   ? AS_LETTER
+	       : class == EX_UTF8_SPACE ? AS_SPACE
+					: AS_OTHER;
+}
+
 static inline int
 byte(const struct ts_parser *p, size_t at)
 {
-	return ts_byte(p->text, at);
+	int c = ts_byte(p->text, at);
+
+	return c >= 128 && p->utf8 ? ex_ts_utf8_byte(p->text, at) : c;
 }
 
 static inline size_t
@@ -234,17 +258,19 @@ scan_signed(const struct ts_parser *p, size_t at)
 
 enum { ASCII_LETTERS = 1, OTHER_LETTERS = 2, DIGITS = 4 };
 
-/* A run of letters and digits; adds what it consists of to *classes. */
+/* A run of letters and digits; adds what it consists of to *classes. A mark
+ * continues a run, but starts none. */
 static inline size_t
 scan_run(const struct ts_parser *p, size_t at, unsigned *classes)
 {
-	for (;; at++) {
+	for (const size_t from = at;; at++) {
 		int c = byte(p, at);
 
 		guard_poll();
 		if (ts_is_ascii_letter(c))
 			*classes |= ASCII_LETTERS;
-		else if (c >= 128)
+		else if (c >= 128 || (c == AS_OTHER && at > from &&
+					 class_at(p->text, at) == EX_UTF8_MARK))
 			*classes |= OTHER_LETTERS;
 		else if (ts_is_digit(c))
 			*classes |= DIGITS;

@@ -311,7 +311,7 @@ ex_gin_query(struct arena *a, const struct cl_index *index, uint32_t column,
 {
 	const struct cl_index_column *c = &index->columns[column];
 	struct val v = call->args[!side]->u.con;
-	uint32_t func = call->u.func->id;
+	uint32_t func = ex_plain_id(call->u.func);
 	struct ex_term_set g = ex_term_set_new(a);
 
 	if (v.null)

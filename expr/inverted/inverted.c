@@ -291,8 +291,7 @@ query_of_class(const struct indexed *x, const struct ex_opclass *class,
 	const struct expr *call = c->call, *e = call->args[c->side];
 
 	/* The class allows for the case mapping of a collated ILIKE. */
-	if (call->u.func->id == FUNC_TEXT_ILIKE && e->node == EX_CALL &&
-	    e->u.func->id == EX_FN_COLLATED_FOLD)
+	if (call->u.func->id == FUNC_TEXT_ILIKE && ex_is_collated_fold(e))
 		e = e->args[0];
 	if (!call->u.func->strict ||
 	    !ex_equal(as_stored(x->columns[c->column]), as_stored(e)))

@@ -197,7 +197,7 @@ static const struct ex_set query = {query_open, query_next, NULL};
 	{                                                                      \
 		FN_HEAD(id, name, ret, JB, EX_JSONPATH, JB, EX_BOOL), field,   \
 		    .strict = true, .wants_call = true,                        \
-		    .volatility = volatility_,                                 \
+		    .volatility = volatility_, .properties = EX_BY_LOCALE,     \
 		    FN_NAMES("target", "path", "vars", "silent"),              \
 		    FN_DEFAULTS("{}", "false")                                 \
 	}
@@ -212,10 +212,11 @@ static const struct ex_func funcs[] = {
     PATH_FNS(4008, 2023, "jsonb_path_query_first", .fn = path_first, JB),
     PATH_FNS(4009, 2030, "jsonb_path_match", .fn = path_match, EX_BOOL),
     {FN_HEAD(4010, "jsonb_path_exists_opr", EX_BOOL, JB, EX_JSONPATH),
-	.fn = path_exists, .strict = true, .wants_call = true},
-    {FN_HEAD(4011, "jsonb_path_match_opr", EX_BOOL, JB, EX_JSONPATH),
-	.properties = EX_ROBUST, .fn = path_match, .strict = true,
+	.properties = EX_BY_LOCALE, .fn = path_exists, .strict = true,
 	.wants_call = true},
+    {FN_HEAD(4011, "jsonb_path_match_opr", EX_BOOL, JB, EX_JSONPATH),
+	.properties = EX_ROBUST | EX_BY_LOCALE, .fn = path_match,
+	.strict = true, .wants_call = true},
 };
 static const struct ex_op ops[] = {
     {"@?", JB, EX_JSONPATH, 4010},

@@ -4,6 +4,7 @@
 
 #include "base/fiber.h"
 #include "base/guard.h"
+#include "expr/func.h"
 #include "expr/json/json_int.h"
 #include "expr/json/jsonb.h"
 #include "expr/json/jsonpath.h"
@@ -210,8 +211,11 @@ test_pair(
 	TRY(ex_json_unquote(r->arena, y.json, &prefix));
 	yes = str_has_prefix(text, prefix);
 	if (s->n->kind == JP_LIKE_REGEX)
-		TRY(fatal(r, ex_are_test(r->ctx, s->n->text,
-				 ex_jsonpath_regex_flags(s->n), text, &yes)));
+		TRY(fatal(
+		    r, ex_are_test(r->ctx, s->n->text,
+			   ex_jsonpath_regex_flags(s->n) |
+			       (ex_call_is_utf8(r->ctx) ? EX_ARE_UTF8 : 0),
+			   text, &yes)));
 	*out = yes ? IS_TRUE : IS_FALSE;
 	return NULL;
 }

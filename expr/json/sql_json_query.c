@@ -307,7 +307,7 @@ BODY(by_path)
 		FN_HEAD(id, name, EX_ANY, EX_JSONB, EX_JSONPATH, EX_INT4,      \
 		    EX_INT4, EX_OID, EX_ANY),                                  \
 		    .fn = by_path, .variadic = true, .wants_call = true,       \
-		    .volatility = volatility_                                  \
+		    .volatility = volatility_, .properties = EX_BY_LOCALE      \
 	}
 
 static const struct ex_func funcs[] = {

@@ -17,7 +17,8 @@ enum ex_are_flag {
 	EX_ARE_LITERAL = 16,
 	EX_ARE_BASIC = 32,
 	EX_ARE_EXTENDED = 64,
-	EX_ARE_UNICODE = 128 /* classes and case cover more than ASCII */
+	EX_ARE_UNICODE = 128, /* classes and case are ICU's */
+	EX_ARE_UTF8 = 256     /* they are those of C.UTF-8 */
 };
 /* Applies one option letter to *flags; false if it is not an option. */
 bool ex_are_option(char letter, unsigned *flags);

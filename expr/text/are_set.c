@@ -4,6 +4,7 @@
 
 #include "expr/text/are_int.h"
 #include "expr/text/text_int.h"
+#include "expr/text/utf8_ctype.h"
 
 bool
 ex_are_class_named(struct str name, enum are_class *out)
@@ -55,6 +56,36 @@ ex_are_char_named(struct str name, uint32_t *out)
 	return false;
 }
 
+/* For a character beyond ASCII. */
+static bool
+in_utf8_class(enum are_class which, uint32_t c)
+{
+	enum { LINE_SEPARATOR = 0x2028, PARAGRAPH_SEPARATOR };
+	enum ex_utf8_class class = ex_utf8_class(c);
+
+	switch (which) {
+	case ARE_ALNUM:
+	case ARE_ALPHA:
+	case ARE_WORD:
+		return class >= EX_UTF8_ALPHA;
+	case ARE_GRAPH:
+		return class > EX_UTF8_SPACE;
+	case ARE_LOWER:
+		return class == EX_UTF8_LOWER || ex_utf8_upper(c) != c;
+	case ARE_PRINT:
+		return class != EX_UTF8_NONE && c != LINE_SEPARATOR &&
+		       c != PARAGRAPH_SEPARATOR;
+	case ARE_PUNCT:
+		return class == EX_UTF8_PUNCT || class == EX_UTF8_MARK;
+	case ARE_SPACE:
+		return class == EX_UTF8_SPACE;
+	case ARE_UPPER:
+		return class == EX_UTF8_UPPER || ex_utf8_lower(c) != c;
+	default:
+		return false;
+	}
+}
+
 bool
 ex_are_in_class(enum are_class which, uint32_t c, unsigned flags)
 {
@@ -63,6 +94,8 @@ ex_are_in_class(enum are_class which, uint32_t c, unsigned flags)
 
 	if (which == ARE_CNTRL)
 		return c < 0x20 || (c >= 0x7f && c <= 0x9f);
+	if (c > 0x7f && flags & EX_ARE_UTF8)
+		return in_utf8_class(which, c);
 	if (c > (unicode ? 0x10ffffu : 0x7fu))
 		return false;
 	switch (which) {
@@ -98,6 +131,8 @@ ex_are_in_class(enum are_class which, uint32_t c, unsigned flags)
 uint32_t
 ex_are_lower(uint32_t c, unsigned flags)
 {
+	if (flags & EX_ARE_UTF8)
+		return ex_utf8_lower(c);
 	return c < 0x80 || (flags & EX_ARE_UNICODE)
 		   ? (uint32_t)u_tolower((UChar32)c)
 		   : c;
@@ -106,6 +141,8 @@ ex_are_lower(uint32_t c, unsigned flags)
 static uint32_t
 upper(uint32_t c, unsigned flags)
 {
+	if (flags & EX_ARE_UTF8)
+		return ex_utf8_upper(c);
 	return c < 0x80 || (flags & EX_ARE_UNICODE)
 		   ? (uint32_t)u_toupper((UChar32)c)
 		   : c;
@@ -158,7 +195,8 @@ static void
 add_cases(struct arena *a, struct are_set *s, unsigned flags)
 {
 	/* Only the first two planes of Unicode have letters with case. */
-	const uint32_t last_cased = flags & EX_ARE_UNICODE ? 0x1ffff : 'z';
+	const uint32_t last_cased =
+	    flags & (EX_ARE_UNICODE | EX_ARE_UTF8) ? 0x1ffff : 'z';
 
 	if (s->classes & (1u << ARE_LOWER | 1u << ARE_UPPER))
 		s->classes |= 1u << ARE_ALPHA;

@@ -9,7 +9,6 @@
 
 #include "base/guard.h"
 #include "cluster/catalog.h"
-#include "expr/array/array.h"
 #include "expr/extension/citext/citext.h"
 #include "expr/text/regexp_int.h"
 #include "expr/text/text_int.h"
@@ -20,7 +19,6 @@
 #define LONG_TEXT    2048  /* UTF-16 units whose sort key may take long */
 #define CASE_PIECE   16384 /* units whose case is mapped at a time */
 #define CASE_SEAM    2048
-#define KEY_END      '\1' /* between the sort key and the text */
 
 /* The positions in these four lists are stored: only append. */
 static const char *const fixed_names[] = {
@@ -204,7 +202,7 @@ ex_type_is_collatable(uint32_t type)
 	if (ex_type_elem(type))
 		type = ex_type_elem(type);
 	return type == EX_TEXT || type == EX_VARCHAR || type == EX_BPCHAR ||
-	       type == EX_NAME || type == EX_CITEXT;
+	       type == EX_NAME || ex_is_citext(type);
 }
 
 const struct ex_func *
@@ -267,34 +265,78 @@ locale_arg(const struct ex_ctx *ctx, struct val v, char out[LOCALE_SIZE])
 	    "collation %u does not exist", collation);
 }
 
-/* The collator is valid until the caller yields. */
+/* A collator is valid until the caller yields. */
+static UCollator *
+cached_collator(struct val v)
+{
+	for (unsigned i = 0; i < CACHE_MAX; i++)
+		if (cache[i].collator &&
+		    (v.type == EX_TEXT ? str_eq(v.u.s, str_c(cache[i].locale))
+				       : v.u.i && cache[i].collation == v.u.i))
+			return cache[i].collator;
+	return NULL;
+}
+
+static UCollator *
+open_collator(uint32_t collation, const char *locale, UErrorCode *status)
+{
+	UCollator *collator = ucol_open(locale, status);
+	unsigned i;
+
+	if (U_FAILURE(*status))
+		return NULL;
+	i = next_victim++ % CACHE_MAX;
+	if (cache[i].collator)
+		ucol_close(cache[i].collator);
+	cache[i].collator = collator;
+	cache[i].collation = collation;
+	memcpy(cache[i].locale, locale, strlen(locale) + 1);
+	return collator;
+}
+
 static struct err *
 collator_of(const struct ex_ctx *ctx, struct val v, UCollator **out)
 {
 	UErrorCode status = U_ZERO_ERROR;
 	char locale[LOCALE_SIZE];
-	unsigned i;
 
-	for (i = 0; i < CACHE_MAX; i++) {
-		*out = cache[i].collator;
-		if (*out &&
-		    (v.type == EX_TEXT ? str_eq(v.u.s, str_c(cache[i].locale))
-				       : v.u.i && cache[i].collation == v.u.i))
-			return NULL;
-	}
+	if ((*out = cached_collator(v)))
+		return NULL;
 	TRY(locale_arg(ctx, v, locale));
-	*out = ucol_open(locale, &status);
-	if (U_FAILURE(status))
-		return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "could not open collator for locale \"%s\": %s", locale,
-		    u_errorName(status));
-	i = next_victim++ % CACHE_MAX;
-	if (cache[i].collator)
-		ucol_close(cache[i].collator);
-	cache[i].collator = *out;
-	cache[i].collation = v.type == EX_TEXT ? 0 : (uint32_t)v.u.i;
-	memcpy(cache[i].locale, locale, strlen(locale) + 1);
-	return NULL;
+	*out = open_collator(
+	    v.type == EX_TEXT ? 0 : (uint32_t)v.u.i, locale, &status);
+	return *out ? NULL
+		    : ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+			  "could not open collator for locale \"%s\": %s",
+			  locale, u_errorName(status));
+}
+
+size_t
+ex_sort_key_into(struct str locale, const uint16_t *text, int32_t len,
+    uint8_t *key, size_t size)
+{
+	UCollator *collator = cached_collator(val_str(EX_TEXT, locale));
+
+	if (!collator && locale.len <= EX_LOCALE_MAX) {
+		UErrorCode status = U_ZERO_ERROR;
+		char name[LOCALE_SIZE];
+
+		(void)snprintf(name, sizeof name, "%.*s", STR_FMT(locale));
+		collator = open_collator(0, name, &status);
+	}
+	return collator ? (size_t)ucol_getSortKey(
+			      collator, text, len, key, (int32_t)size)
+			: 0;
+}
+
+int
+ex_icu_version(void)
+{
+	static _Thread_local UVersionInfo version;
+
+	if (!version[0])
+		u_getVersion(version);
+	return version[0];
 }
 
 struct err *
@@ -424,55 +466,6 @@ ex_sort_key(const struct ex_ctx *ctx, struct val collation, struct val v,
 	return ex_room(ctx, key->len * 2);
 }
 
-/* Each byte of ICU's key becomes one character, in the same order, so that the
- * key is text. The original follows; it breaks ties. */
-static struct err *
-make_key(const struct ex_ctx *ctx, struct val collation, struct val *v)
-{
-	/* The key of a citext must have no letters, which it would fold. */
-	uint32_t first = v->type == EX_CITEXT ? 'z' + 1 : KEY_END;
-	struct val compared = *v;
-	struct buf key, b;
-
-	if (v->type == EX_CITEXT)
-		compared.u.s = ex_citext_fold(ctx->arena, v->u.s);
-	TRY(ex_sort_key(ctx, collation, compared, &key));
-	buf_init(&b, ctx->arena);
-	for (size_t i = 0; i < key.len; i++) {
-		guard_poll();
-		ex_char_put(&b, key.p[i] + first);
-	}
-	buf_u8(&b, KEY_END);
-	buf_str(&b, v->u.s);
-	v->u.s = buf_view(&b);
-	return NULL;
-}
-
-/* Makes a key with a collation, and takes one apart without. */
-static struct err *
-convert(const struct ex_ctx *ctx, const struct val *collation, struct val *v)
-{
-	struct ex_array_builder b;
-	struct ex_array array;
-	struct val element;
-
-	if (v->null)
-		return NULL;
-	if (!ex_type_elem(v->type)) {
-		if (collation)
-			return make_key(ctx, *collation, v);
-		v->u.s = str_skip(v->u.s, ex_find(v->u.s, STR("\1"), 0) + 1);
-		return NULL;
-	}
-	array = ex_array_open(*v);
-	ex_array_begin(&b, ctx->arena, array.elem);
-	while (ex_array_next(&array, &element)) {
-		TRY(convert(ctx, collation, &element));
-		TRY(ex_array_add(&b, element));
-	}
-	return ex_array_finish(&b, ctx->arena, &array.dims, v);
-}
-
 static struct err *
 check_type(const struct ex_ctx *ctx, uint32_t type, bool arrays)
 {
@@ -487,13 +480,6 @@ struct err *
 ex_check_collatable(struct arena *a, uint32_t type)
 {
 	return check_type(&(struct ex_ctx){.arena = a}, type, true);
-}
-
-BODY(key_or_value)
-{
-	TRY(check_type(ctx, args[0].type, true));
-	*out = args[0];
-	return convert(ctx, n > 1 ? &args[1] : NULL, out);
 }
 
 typedef int32_t case_fn(UChar *to, int32_t size, const UChar *from, int32_t len,
@@ -560,6 +546,14 @@ map_case(const struct ex_ctx *ctx, const struct val *args, case_fn *fn,
 	return NULL;
 }
 
+bool
+ex_is_collated_fold(const struct expr *e)
+{
+	return e->node == EX_CALL && !e->u.func->stored &&
+	       (e->u.func->id == EX_FN_COLLATED_FOLD ||
+		   e->u.func->id == EX_FN_WITH_LOCALE(EX_FN_COLLATED_FOLD));
+}
+
 BODY(lower)
 {
 	UNUSED(n);
@@ -593,16 +587,10 @@ BODY(collation_for)
 #define I4  EX_INT4
 
 static const struct ex_func funcs[] = {
-    FN_STABLE_IS(EX_ROBUST, EX_FN_COLLATION_KEY, "skaidb_collation_key",
-	key_or_value, ANY, ANY, I4),
-    FN_STABLE(EX_FN_COLLATION_VALUE, "skaidb_collation_value", key_or_value,
-	ANY, ANY),
     FN(EX_FN_COLLATED_LOWER, "skaidb_lower", lower, TXT, TXT, I4),
     FN(EX_FN_COLLATED_FOLD, "skaidb_fold", lower, ANY, ANY, I4),
     FN(EX_FN_COLLATED_UPPER, "skaidb_upper", upper, TXT, TXT, I4),
     FN(EX_FN_COLLATED_INITCAP, "skaidb_initcap", initcap, TXT, TXT, I4),
-    FN_STABLE(EX_FN_WITH_LOCALE(EX_FN_COLLATION_KEY), "skaidb_collation_key",
-	key_or_value, ANY, ANY, TXT),
     FN(EX_FN_WITH_LOCALE(EX_FN_COLLATED_LOWER), "skaidb_lower", lower, TXT, TXT,
 	TXT),
     FN(EX_FN_WITH_LOCALE(EX_FN_COLLATED_FOLD), "skaidb_fold", lower, ANY, ANY,

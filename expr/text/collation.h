@@ -1,7 +1,7 @@
-/* Collations. The default one orders text by its bytes and knows the case of
- * ASCII letters only. The others come from ICU. The built-in ones are
- * deterministic: texts are equal only if their bytes are. For the others see
- * equality.h.
+/* Collations. The default one follows the locale of the database, which the
+ * functions here do not know: they describe it as C (see sql/bind/locale.h).
+ * Those of languages come from ICU. The built-in ones are deterministic: texts
+ * are equal only if their bytes are. For the others see equality.h.
  *
  * A built-in collation's number spells its name, so it needs no catalog and
  * means the same in every version. Catalogs store it (golden values in
@@ -15,7 +15,7 @@
 #ifndef EXPR_TEXT_COLLATION_H
 #define EXPR_TEXT_COLLATION_H
 
-#include "expr/func.h"
+#include "expr/text/order_key.h"
 
 #define EX_COLLATION_DEFAULT 0u
 
@@ -55,12 +55,13 @@ struct err *ex_locale_version(
 /* ICU's sort key for a string. `collation` is a built-in number or a locale. */
 struct err *ex_sort_key(const struct ex_ctx *ctx, struct val collation,
     struct val v, struct buf *key);
+/* The same for UTF-16, without yielding. Returns the size that the key needs
+ * with a final zero, or 0 for a bad locale. */
+size_t ex_sort_key_into(struct str locale, const uint16_t *text, int32_t len,
+    uint8_t *key, size_t size);
+/* The major version of the library. Sort keys can change with it. */
+int ex_icu_version(void);
 
-/* (value, collation) gives a value of the same type whose byte order is the
- * collation's order; (key) gives the original value back. Keys depend on the
- * version of ICU, so they are neither stored nor sent to nodes. */
-#define EX_FN_COLLATION_KEY   1420210u
-#define EX_FN_COLLATION_VALUE 1420211u
 /* (text, collation) */
 #define EX_FN_COLLATED_LOWER   1420212u
 #define EX_FN_COLLATED_UPPER   1420213u
@@ -70,9 +71,11 @@ struct err *ex_sort_key(const struct ex_ctx *ctx, struct val collation,
 /* The variant of one of these that takes an ICU locale instead of a number. */
 #define EX_FN_WITH_LOCALE(id) ((id) + 2080000u - EX_FN_COLLATION_KEY)
 #define EX_FN_COLLATION_FOR   3162u /* the binder computes it */
+/* Whether e calls either variant of EX_FN_COLLATED_FOLD. */
+bool ex_is_collated_fold(const struct expr *e);
 
 /* The variant of a function on regular expressions for the collations that
- * know Unicode; NULL for any other function. */
+ * use ICU's classes; NULL for any other function. */
 const struct ex_func *ex_unicode_variant(const struct ex_func *f);
 
 /* Closes the thread's collators. */

@@ -1,7 +1,5 @@
 #include "expr/text/equality.h"
 
-#include <unicode/uversion.h>
-
 #include "base/guard.h"
 #include "expr/array/array.h"
 #include "expr/array/item.h"
@@ -12,16 +10,6 @@
 #include "expr/type_impl.h"
 
 /* ---- keys ---- */
-
-static int
-icu_version(void)
-{
-	static _Thread_local UVersionInfo version;
-
-	if (!version[0])
-		u_getVersion(version);
-	return version[0];
-}
 
 /* Writes six bits per character, which keeps the order and avoids blanks. */
 static struct str
@@ -52,7 +40,7 @@ convert(const struct ex_ctx *ctx, struct str locale, struct val *v)
 
 	if (v->null)
 		return NULL;
-	if (v->type == EX_CITEXT)
+	if (ex_is_citext(v->type))
 		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "nondeterministic collations are not supported for citext");
 	TRY(ex_check_collatable(ctx->arena, v->type));
@@ -101,7 +89,7 @@ is_cast_to_text(const struct expr *e)
 	const struct ex_func *cast;
 
 	if (e->type != EX_TEXT || e->n_args != 1 ||
-	    e->args[0]->type == EX_CITEXT || ex_type_elem(e->args[0]->type) ||
+	    ex_is_citext(e->args[0]->type) || ex_type_elem(e->args[0]->type) ||
 	    !ex_type_is_collatable(e->args[0]->type))
 		return false;
 	return e->node == EX_TYPMOD || (e->node == EX_CALL &&
@@ -118,7 +106,7 @@ ex_equality_key_of(struct arena *a, struct expr *e, struct str locale)
 
 	args[0] = is_cast_to_text(e) ? e->args[0] : e;
 	args[1] = ex_const(a, val_str(EX_TEXT, arena_str(a, locale)));
-	args[2] = ex_const(a, val_int(EX_INT4, icu_version()));
+	args[2] = ex_const(a, val_int(EX_INT4, ex_icu_version()));
 	key = ex_call(a,
 	    ex_func(array ? EX_FN_EQUALITY_KEYS : EX_FN_EQUALITY_KEY), args, 3);
 	key->type = array ? e->type : EX_TEXT;
@@ -129,12 +117,12 @@ ex_equality_key_of(struct arena *a, struct expr *e, struct str locale)
 BODY(equality_key)
 {
 	UNUSED(n);
-	if (args[2].u.i != icu_version())
+	if (args[2].u.i != ex_icu_version())
 		return err_hint(
 		    ERR(ctx->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 			"a nondeterministic comparison needs ICU %d, and this "
 			"server has ICU %d",
-			(int)args[2].u.i, icu_version()),
+			(int)args[2].u.i, ex_icu_version()),
 		    "Install the same version of ICU on all machines, and run "
 		    "REINDEX.");
 	if (ex_type_elem(args[0].type) != ex_type_elem(out->type))

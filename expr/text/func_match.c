@@ -8,6 +8,7 @@
 #include "expr/text/regex.h"
 #include "expr/text/retired.h"
 #include "expr/text/text_int.h"
+#include "expr/text/utf8_ctype.h"
 
 /* ---- LIKE ---- */
 
@@ -46,6 +47,21 @@ like_one(struct str *s, struct str *p, bool fold, bool bytes)
 	*s = str_skip(*s, 1);
 	*p = str_skip(*p, 1);
 	return LIKE_YES;
+}
+
+/* Skips text where the pattern cannot start, because its first byte is a
+ * literal that differs. It may stop within a character. */
+static struct str
+skip_to_literal(struct str s, struct str p, bool fold)
+{
+	enum { SKIP_MAX = 256 }; /* keeps a step short */
+	size_t n = s.len < SKIP_MAX ? s.len : SKIP_MAX, i = 0;
+
+	if (*p.p == '%' || *p.p == '_' || *p.p == '\\')
+		return s;
+	while (i < n && !same_byte(s.p[i], *p.p, fold))
+		i++;
+	return str_skip(s, i);
 }
 
 #define LIKE_STEPS 65536 /* between two looks at the clock */
@@ -87,7 +103,9 @@ like(
 		*out = r;
 		if (r == LIKE_BAD_ESCAPE || !retry || !retry_s.len)
 			return NULL;
-		retry_s = str_skip(retry_s, char_len(retry_s, bytes));
+		retry_s = skip_to_literal(str_skip(retry_s, 1), retry_p, fold);
+		while (!bytes && retry_s.len && (*retry_s.p & 0xc0) == 0x80)
+			retry_s = str_skip(retry_s, 1);
 		s = retry_s;
 		p = retry_p;
 	}
@@ -129,6 +147,38 @@ BODY(text_not_ilike)
 {
 	UNUSED(n);
 	return do_like(ctx, args, true, true, out);
+}
+
+/* Characters of ASCII are folded while they are compared. */
+static struct err *
+do_utf8_ilike(const struct ex_ctx *ctx, const struct val *args, bool negate,
+    struct val *out)
+{
+	struct val folded[2] = {args[0], args[1]};
+
+	for (int i = 0; i < 2; i++) {
+		struct buf b;
+
+		if (ex_is_ascii(args[i].u.s))
+			continue;
+		TRY(ex_room(ctx, args[i].u.s.len));
+		buf_init(&b, ctx->arena);
+		ex_utf8_map(&b, args[i].u.s, ex_utf8_lower);
+		folded[i].u.s = buf_view(&b);
+	}
+	return do_like(ctx, folded, true, negate, out);
+}
+
+BODY(utf8_ilike)
+{
+	UNUSED(n);
+	return do_utf8_ilike(ctx, args, false, out);
+}
+
+BODY(utf8_not_ilike)
+{
+	UNUSED(n);
+	return do_utf8_ilike(ctx, args, true, out);
 }
 
 static struct err *
@@ -513,6 +563,9 @@ BODY(similar_escape)
 #define YES           EX_BOOL
 #define I4            EX_INT4
 #define RETIRED(name) EX_RETIRED_PREFIX name
+#define ILIKE(id, name, body, type)                                            \
+	FN_CASED(EX_CHECKS_LIKE, id, name, text_##body, utf8_##body, YES,      \
+	    type, TXT)
 
 static const struct ex_func funcs[] = {
     FN_IS(
@@ -529,18 +582,12 @@ static const struct ex_func funcs[] = {
 	EX_CHECKS_LIKE, 859, "namenlike", text_not_like, YES, EX_NAME, EX_TEXT),
     FN_IS(
 	EX_CHECKS_LIKE, 851, "textnlike", text_not_like, YES, EX_TEXT, EX_TEXT),
-    FN_IS(EX_CHECKS_LIKE, 1660, "bpchariclike", text_ilike, YES, EX_BPCHAR,
-	EX_TEXT),
-    FN_IS(
-	EX_CHECKS_LIKE, 1635, "nameiclike", text_ilike, YES, EX_NAME, EX_TEXT),
-    FN_IS(
-	EX_CHECKS_LIKE, 1633, "texticlike", text_ilike, YES, EX_TEXT, EX_TEXT),
-    FN_IS(EX_CHECKS_LIKE, 1661, "bpcharicnlike", text_not_ilike, YES, EX_BPCHAR,
-	EX_TEXT),
-    FN_IS(EX_CHECKS_LIKE, 1636, "nameicnlike", text_not_ilike, YES, EX_NAME,
-	EX_TEXT),
-    FN_IS(EX_CHECKS_LIKE, 1634, "texticnlike", text_not_ilike, YES, EX_TEXT,
-	EX_TEXT),
+    ILIKE(1660, "bpchariclike", ilike, EX_BPCHAR),
+    ILIKE(1635, "nameiclike", ilike, EX_NAME),
+    ILIKE(1633, "texticlike", ilike, EX_TEXT),
+    ILIKE(1661, "bpcharicnlike", not_ilike, EX_BPCHAR),
+    ILIKE(1636, "nameicnlike", not_ilike, EX_NAME),
+    ILIKE(1634, "texticnlike", not_ilike, EX_TEXT),
     FN(1658, RETIRED("bpcharregexeq"), regex_eq, YES, EX_BPCHAR, EX_TEXT),
     FN(79, RETIRED("nameregexeq"), regex_eq, YES, EX_NAME, EX_TEXT),
     FN(1254, RETIRED("textregexeq"), regex_eq, YES, EX_TEXT, EX_TEXT),

@@ -33,7 +33,9 @@ ex_regexp_options(
 {
 	bool g = false;
 
-	*flags = ex_is_unicode_call(ctx) ? EX_ARE_UNICODE : 0;
+	*flags = ex_is_unicode_call(ctx) ? EX_ARE_UNICODE
+		 : ex_call_is_utf8(ctx)  ? EX_ARE_UTF8
+					 : 0;
 	for (size_t i = 0; i < letters.len; i++) {
 		char c = letters.p[i];
 

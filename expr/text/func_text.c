@@ -4,6 +4,7 @@
 #include "base/guard_copy.h"
 #include "expr/func_int.h"
 #include "expr/text/text_int.h"
+#include "expr/text/utf8_ctype.h"
 
 BODY(text_length)
 {
@@ -107,6 +108,60 @@ BODY(text_initcap)
 	}
 	ex_set_str(out, str_of(p, s.len));
 	return NULL;
+}
+
+static struct err *
+set_mapped(const struct ex_ctx *ctx, const struct buf *b, struct val *out)
+{
+	ex_set_str(out, buf_view(b));
+	return b->len > EX_VALUE_MAX ? ex_room(ctx, b->len) : NULL;
+}
+
+static struct err *
+map_utf8(const struct ex_ctx *ctx, struct str s, uint32_t (*to)(uint32_t),
+    struct val *out)
+{
+	struct buf b;
+
+	TRY(ex_room(ctx, s.len));
+	buf_init(&b, ctx->arena);
+	ex_utf8_map(&b, s, to);
+	return set_mapped(ctx, &b, out);
+}
+
+BODY(utf8_lower)
+{
+	return ex_is_ascii(args[0].u.s)
+		   ? text_lower(ctx, args, n, out)
+		   : map_utf8(ctx, args[0].u.s, ex_utf8_lower, out);
+}
+
+BODY(utf8_upper)
+{
+	return ex_is_ascii(args[0].u.s)
+		   ? text_upper(ctx, args, n, out)
+		   : map_utf8(ctx, args[0].u.s, ex_utf8_upper, out);
+}
+
+BODY(utf8_initcap)
+{
+	struct str s = args[0].u.s;
+	bool in_word = false;
+	struct buf b;
+
+	UNUSED(n);
+	TRY(ex_room(ctx, s.len));
+	buf_init(&b, ctx->arena);
+	while (s.len) {
+		uint32_t c = ex_char_first(s);
+		uint8_t *to = buf_reserve(&b, 4);
+
+		guard_poll();
+		b.len += ex_utf8_map_next(
+		    &s, in_word ? ex_utf8_lower : ex_utf8_upper, to);
+		in_word = ex_utf8_class(c) >= EX_UTF8_DIGIT;
+	}
+	return set_mapped(ctx, &b, out);
 }
 
 /* ---- parts ---- */
@@ -625,9 +680,9 @@ static const struct ex_func funcs[] = {
     FN(1810, "bit_length", text_bits, I4, EX_BYTEA),
     FN_IS(EX_LENGTH_LIMIT, 1258, "textcat", text_cat, TXT, TXT, TXT),
     FN_ROBUST(2011, "byteacat", text_cat, EX_BYTEA, EX_BYTEA, EX_BYTEA),
-    FN_IS(EX_INFALLIBLE, 870, "lower", text_lower, TXT, TXT),
-    FN_IS(EX_INFALLIBLE, 871, "upper", text_upper, TXT, TXT),
-    FN(872, "initcap", text_initcap, TXT, TXT),
+    FN_CASED(EX_INFALLIBLE, 870, "lower", text_lower, utf8_lower, TXT, TXT),
+    FN_CASED(EX_INFALLIBLE, 871, "upper", text_upper, utf8_upper, TXT, TXT),
+    FN_CASED(0, 872, "initcap", text_initcap, utf8_initcap, TXT, TXT),
     FN_IS(EX_CHECKS_LAST, 936, "substring", text_substr, TXT, TXT, I4, I4),
     FN_IS(EX_CHECKS_LAST, 937, "substring", text_substr, TXT, TXT, I4),
     FN_IS(EX_CHECKS_LAST, 877, "substr", text_substr, TXT, TXT, I4, I4),

@@ -6,14 +6,14 @@
 #include "expr/text/are.h"
 
 /* A function whose result depends on the collation has two table lines in a
- * row: the one that SQL names, and its variant for the collations that know
- * Unicode. The binder chooses between them (ex_unicode_variant). */
+ * row: the one that SQL names, and its variant for the collations that use
+ * ICU's classes. The binder chooses between them (ex_unicode_variant). */
 #define EX_UNICODE_PREFIX "skaidb_unicode_"
 #define EX_UNICODE_ID     1420100u /* the variants are numbered from here */
 #define EX_UNICODE_IDS    100u
 #define FN_PAIR_IS(is, id, number, name, field, ret, ...)                      \
 	{FN_HEAD(id, name, ret, __VA_ARGS__), field, .strict = true,           \
-	    .wants_call = true, .properties = is},                             \
+	    .wants_call = true, .properties = (is) | EX_BY_COLLATION},         \
 	{                                                                      \
 		FN_HEAD(EX_UNICODE_ID + (number), EX_UNICODE_PREFIX name, ret, \
 		    __VA_ARGS__),                                              \

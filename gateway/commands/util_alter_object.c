@@ -1,5 +1,6 @@
 /* ALTER ... RENAME TO, SET SCHEMA and OWNER TO. */
 #include "gateway/commands/access/role_commands.h"
+#include "gateway/commands/database_locale.h"
 #include "gateway/commands/ddl_define.h"
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/table/ddl_alter.h"
@@ -196,6 +197,8 @@ alter_object(struct gw_portal *p, const struct sql_alter_object *ao)
 		return set_owner(p, ao, &t);
 	case SQL_OBJECT_OPTIONS:
 		return gw_alter_database(p, t.object->id, &ao->options);
+	case SQL_OBJECT_REFRESH:
+		return gw_refresh_database_locale(p, t.object->id);
 	}
 	UNREACHABLE();
 }

@@ -205,6 +205,8 @@ gw_util_extension(struct gw_session *s, struct gw_portal *p)
 	const struct ex_extension *x = ex_extension_named(str_c(r.stmt->name));
 
 	(void)s;
+	if (x && x->variant_of)
+		x = NULL;
 	TRY(read_options(p->arena, &r));
 	return r.stmt->update ? update(p, &r, x) : create(p, &r, x);
 }

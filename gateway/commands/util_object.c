@@ -1,5 +1,6 @@
 /* CREATE DATABASE, the options of ALTER DATABASE, and DROP. */
 #include "gateway/commands/access/role_commands.h"
+#include "gateway/commands/database_locale.h"
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/restore/template.h"
 #include "gateway/commands/target.h"
@@ -19,12 +20,6 @@ static const struct {
 } database_options[] = {
     {"encoding", {NULL}},
     {"strategy", {"wal_log", "file_copy"}},
-    {"locale", {"c", "posix"}},
-    {"lc_collate", {"c", "posix", "c.utf-8", "c.utf8"}},
-    {"lc_ctype", {"c", "posix"}},
-    {"icu_locale", {NULL}},
-    {"locale_provider", {"libc"}},
-    {"collation_version", {NULL}},
     {"oid", {NULL}},
 };
 
@@ -32,7 +27,6 @@ static struct err *
 check_database_option(struct gw_portal *p, const struct sql_option *o)
 {
 	struct arena *a = p->arena;
-	struct err *e;
 	size_t i = 0, n = sizeof database_options / sizeof *database_options;
 	const char *text;
 
@@ -48,14 +42,10 @@ check_database_option(struct gw_portal *p, const struct sql_option *o)
 	for (size_t k = 0; k < 4 && database_options[i].same[k]; k++)
 		if (str_ieq(str_c(text), str_c(database_options[i].same[k])))
 			return NULL;
-	e = err_at(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		       "%s with %s \"%s\" is not supported yet",
-		       sql_tag(p->st->stmt), o->name, text),
+	return err_at(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			  "%s with %s \"%s\" is not supported yet",
+			  sql_tag(p->st->stmt), o->name, text),
 	    o->position);
-	if (strcmp(o->name, "locale") == 0 || strncmp(o->name, "lc_", 3) == 0)
-		err_hint(e, "Every database has the locale \"C\". Use COLLATE "
-			    "on the columns that need another order.");
-	return e;
 }
 
 /* Every database stores UTF-8. *same: the option says so. */
@@ -118,7 +108,7 @@ database_option(
 		return gw_check_tablespace(p->arena, text);
 	if (text && strcmp(o->name, "encoding") == 0)
 		TRY(read_encoding(p->arena, o, text, &same));
-	if (strcmp(o->name, "template") == 0)
+	if (strcmp(o->name, "template") == 0 || gw_is_locale_option(o->name))
 		return NULL;
 	return same ? NULL : check_database_option(p, o);
 }
@@ -205,7 +195,7 @@ create_database(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_may_create_database(&p->stmt, p->arena));
 	if (template && template->kind != SQL_OPT_NONE)
 		TRY(sql_option_text(p->arena, template, &source));
-	return gw_create_from_template(p, &db, source);
+	return gw_create_from_template(p, &db, source, &cd->options);
 }
 
 /* ---- DROP ---- */

@@ -101,6 +101,15 @@ extern const struct cl_column gw_hidden_columns[2];
 /* A new index of t, which is changed so that its writers know the index; id,
  * schema, table and version are filled in. */
 void gw_index_add(struct gw_change *ch, struct cl_table *t, struct cl_index *x);
+/* Gives the plain columns of a new index the order of their collations. An
+ * index that serves only equality is better without. */
+void gw_index_follow_collations(
+    struct gw_change *ch, const struct cl_table *t, struct cl_index *x);
+/* Rows are stored in the byte order of their primary key. If that has a
+ * language's collation, this describes the index for its order. */
+bool gw_index_for_pkey_order(
+    struct gw_change *ch, const struct cl_table *t, struct cl_index *out);
+struct str gw_pkey_order_name(struct gw_change *ch, const struct cl_table *t);
 /* Decides whether a new index is inverted, and by which libraries. */
 void gw_index_define_terms(
     struct gw_change *ch, const struct cl_table *t, struct cl_index *x);

@@ -34,7 +34,8 @@ gw_need_target(const struct cl_catalog *c, const struct cl_need *need)
 	if (need->kind == CL_TYPE && ex_extension_of_type(*need->number))
 		return cl_find_name(c, CL_EXTENSION,
 		    cl_object_database(c, need->of),
-		    str_c(ex_extension_of_type(*need->number)->name));
+		    str_c(ex_extension_label(
+			ex_extension_of_type(*need->number))));
 	if (need->kind == CL_TYPE)
 		return sql_type_object(c, *need->number);
 	if (need->reference && need->kind != CL_ROUTINE)

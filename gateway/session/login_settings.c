@@ -4,6 +4,7 @@
 #include "base/conf.h"
 #include "base/tls.h"
 #include "cluster/options.h"
+#include "expr/text/locale.h"
 #include "gateway/auth/auth.h"
 #include "gateway/schema/ddl_settings.h"
 #include "gateway/session/identity.h"
@@ -34,6 +35,30 @@ preset_authentication(struct gw_session *s, struct arena *a)
 }
 
 static void
+preset_locale(struct gw_session *s, struct arena *a)
+{
+	const struct cl_locale *l =
+	    cl_database_locale(gw_worker_catalog(s->w), s->database);
+	struct str actual;
+
+	if (l->collate.len)
+		gw_setting_preset(
+		    s->settings, "lc_collate", arena_cstr(a, l->collate));
+	if (l->ctype.len)
+		gw_setting_preset(
+		    s->settings, "lc_ctype", arena_cstr(a, l->ctype));
+	if (l->version.len && !ex_locale_actual_version(a, l, &actual) &&
+	    !str_eq(actual, l->version))
+		gw_session_warn(s, a, ERRCODE_WARNING,
+		    "database \"%.*s\" has a collation version mismatch: it "
+		    "has "
+		    "%.*s, and ICU provides %.*s; run REINDEX DATABASE and "
+		    "ALTER DATABASE ... REFRESH COLLATION VERSION",
+		    STR_FMT(s->database_name), STR_FMT(l->version),
+		    STR_FMT(actual));
+}
+
+static void
 apply_presets(struct gw_session *s, struct arena *a)
 {
 	const struct gw_worker *w = s->w;
@@ -44,6 +69,7 @@ apply_presets(struct gw_session *s, struct arena *a)
 		gw_setting_preset(s->settings, "listen_addresses",
 		    conf_text(w->settings, "listen"));
 	preset_authentication(s, a);
+	preset_locale(s, a);
 	if (port && str_i64(str_c(port + 1), &number))
 		gw_setting_preset(s->settings, "port", port + 1);
 }

@@ -12,7 +12,7 @@ TABLE = """create table t (k int primary key, name text collate "und-x-icu", v i
     create unique index folded on t (lower(name));
     create index composed on t (normalize(name));
     create index letters on t (v) where name ~ '\\w';
-    create unique index plain on t (name, lower(name collate "C"));
+    create unique index plain on t (name collate "C", lower(name collate "C"));
     create table p (like t) partition by list (k);
     create table p0 partition of p default;
     create index on p (upper(name));
@@ -79,6 +79,42 @@ def nondeterministic_keys_are_not_mixed_between_versions():
         equal(cluster.query("select v from u where name = 'aNN'"), [(1,)])
         cluster.query("reindex table u")
         equal(cluster.refusal("insert into u values ('ANN')").pgcode, "23505")
+
+
+ORDERED = """create table o (id text collate "und-x-icu" primary key,
+        name text collate "und-x-icu" unique);
+    insert into o values ('a', 'a'), ('C', 'C')"""
+PAGE = "select name from o where name > 'a' order by name limit 5"
+
+
+@claim
+def an_index_with_an_outdated_order_hides_no_row():
+    with Cluster(0, 1) as cluster:
+        cluster.query(ORDERED)
+        cluster.stop()
+        with other_icu(cluster):
+            cluster.start()
+        equal(outdated(cluster), ["o_name_key", "o_pkey_order_idx"])
+        cluster.query("insert into o values ('b', 'b')")
+        equal(cluster.refusal("insert into o values ('x', 'C')").pgcode, "23505")
+        equal(cluster.query(PAGE), [("b",), ("C",)])
+        check("o_name_key" not in str(cluster.query("explain " + PAGE)), "it is used")
+        cluster.query("reindex table o")
+        equal(outdated(cluster), [])
+        equal(cluster.query(PAGE), [("b",), ("C",)])
+
+
+@claim
+def a_node_with_another_version_leaves_sorting_to_the_gateway():
+    with Cluster(1, 1) as cluster:
+        cluster.query("""create table o (name text collate "und-x-icu");
+            insert into o values ('a'), ('C'), ('b')""")
+        cluster.nodes[0].terminate()
+        with other_icu(cluster):
+            cluster.nodes[0].start()
+        cluster.wait_works()
+        equal(cluster.query(PAGE), [("b",), ("C",)])
+        equal(cluster.query("select max(name) from o"), [("C",)])
 
 
 @claim

@@ -68,7 +68,9 @@ cluster_start() {
 	[[ " $* " == *" --nodes "[2-9]" "* ]] && groups=16
 	groups=${SKAIDB_MIN_GROUPS:-$groups}
 	[[ $groups -gt 1 ]] && sharding='hash'
+	# The expected outputs are those of the locale C.
 	SKAIDB_MIN_GROUPS=$groups SKAIDB_SHARDING=${SKAIDB_SHARDING:-$sharding} \
+		SKAIDB_LOCALE=${SKAIDB_LOCALE:-C} \
 		"$cluster_top/contrib/start" --no-build --detach --dir "$dir" \
 		--port "$port" "$@" >"$TEST_TMP/$name.start.log" 2>&1 || {
 		cat "$TEST_TMP/$name.start.log" "$dir"/*.log 2>/dev/null

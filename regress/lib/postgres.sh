@@ -17,15 +17,17 @@ postgres_as() {
 }
 
 postgres_start() {
-	local name=$1 dir=$TEST_TMP/$1 port
+	local name=$1 dir=$TEST_TMP/$1 port locale=("--locale=${SKAIDB_LOCALE:-C}")
 	shift
+	[[ ${SKAIDB_LOCALE:-} != *-x-icu ]] ||
+		locale=(--locale=C.UTF-8 --locale-provider=icu "--icu-locale=${SKAIDB_LOCALE%-x-icu}")
 	port=$(free_port)
 	mkdir -p "$dir"
 	if [[ $(id -u) == 0 ]]; then
 		chmod 711 "$TEST_TMP"
 		chown postgres "$dir"
 	fi
-	postgres_as $postgres_bin/initdb -D "$dir" -U postgres --locale=C \
+	postgres_as $postgres_bin/initdb -D "$dir" -U postgres "${locale[@]}" \
 		--encoding=UTF8 -A trust >/dev/null || return 1
 	postgres_dirs[$name]=$dir
 	postgres_as $postgres_bin/pg_ctl -D "$dir" -w -s -l "$dir/log" \

@@ -346,9 +346,10 @@ struct sql_rename {
 };
 
 enum sql_object_action {
-	SQL_OBJECT_SCHEMA, /* SET SCHEMA to */
-	SQL_OBJECT_OWNER,  /* OWNER TO to; relations use SQL_ALTER_OWNER */
-	SQL_OBJECT_OPTIONS /* of a database */
+	SQL_OBJECT_SCHEMA,  /* SET SCHEMA to */
+	SQL_OBJECT_OWNER,   /* OWNER TO to; relations use SQL_ALTER_OWNER */
+	SQL_OBJECT_OPTIONS, /* of a database */
+	SQL_OBJECT_REFRESH  /* the collation version of a database */
 };
 
 struct sql_alter_object {

@@ -139,8 +139,9 @@ sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
 	(*out)->type = ret;
 	(*out)->position = position;
 	if (f->columns.n > 1)
-		return resolve_columns(b, *out);
-	(*out)->shape = inherited_shape(*out);
+		TRY(resolve_columns(b, *out));
+	else
+		(*out)->shape = inherited_shape(*out);
 	return sql_apply_collation(b, out);
 }
 

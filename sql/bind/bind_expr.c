@@ -9,6 +9,7 @@
 #include "expr/set.h"
 #include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/trace.h"
 #include "sql/bind/user_value.h"
@@ -513,6 +514,7 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 	if ((*out)->domain)
 		sql_domain_collation(
 		    c->b, f->e, f->args, f->n, (*out)->domain, &collation);
+	collation = sql_type_collation(c->b->env, (*out)->type, collation);
 	if (collation.id || collation.is_explicit || collation.of_field)
 		*out = sql_with_collation(c->b, *out, collation);
 	*out = sql_with_domain(c->b, *out, domain);

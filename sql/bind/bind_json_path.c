@@ -2,6 +2,7 @@
 #include "expr/json/jsonpath.h"
 #include "sql/bind/bind_json.h"
 #include "sql/bind/breathe.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/value.h"
 
@@ -244,6 +245,8 @@ bind_function(struct sql_json_call *x, struct expr **out)
 		stable |= sql_json_reads_settings(pairs[i]->type, EX_TEXT);
 	*out = sql_call_of(x->b, EX_FN_JSON_PATH + (uint32_t)stable,
 	    o.field.type, args, EX_JSON_PATH_ARGS + n_pairs, x->e->position);
+	if (sql_ctype(x->b->env, 0) != CL_CTYPE_ASCII)
+		(*out)->u.func = ex_utf8_variant((*out)->u.func);
 	(*out)->typmod = o.field.typmod;
 	(*out)->domain = o.domain;
 	return NULL;
@@ -351,6 +354,9 @@ bind_table(struct sql_json_call *x, struct expr **out)
 	t.defaults = args + 1;
 	TRY(bind_variables(x, t.defaults + 2 * (size_t)t.n));
 	t.table->func = ex_json_table_func;
+	/* It is not registered, so this copy is its own variant. */
+	if (sql_ctype(x->b->env, 0) != CL_CTYPE_ASCII)
+		t.table->func.id += EX_UTF8_VARIANTS;
 	t.table->columns = NEW_N(a, struct ex_json_column, t.n);
 	t.n = 0;
 	TRY(bind_rows(&t, x->j, &t.table->rows));

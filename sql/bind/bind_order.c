@@ -2,7 +2,7 @@
 #include "expr/extension/extension.h"
 #include "expr/extension/vector/vector.h"
 #include "sql/bind/bind_int.h"
-#include "sql/bind/collate.h"
+#include "sql/bind/equality.h"
 #include "sql/bind/operator.h"
 #include "sql/bind/user_cast.h"
 #include "sql/routine/resolve.h"
@@ -196,6 +196,57 @@ find_or_add_output(struct sql_ectx *c, struct sql_query *q,
 	return sql_check_targets(c->b, q->n_outs);
 }
 
+/* A volatile output must not be computed again for its key. */
+static struct err *
+key_in_place(struct sql_bind *b, const struct expr *x, struct expr *key,
+    struct sql_out *out)
+{
+	struct expr *value = sql_collated_value(b, key);
+
+	if (key->type != x->type || sql_needs_equality_key(b, x))
+		return sql_unsupported_at(b->arena, x->position,
+		    "this collation on a volatile output column in ORDER BY");
+	value->typmod = out->expr->typmod;
+	value->domain = out->expr->domain;
+	value->shape = out->expr->shape;
+	value->collation = out->expr->collation;
+	out->expr = value;
+	out->keyed = true;
+	return NULL;
+}
+
+struct err *
+sql_unkey_outputs(struct sql_bind *b, struct sql_query **query)
+{
+	struct sql_query *q = *query;
+	struct sql_out *written = NULL;
+
+	for (uint32_t i = 0; i < q->n_visible; i++) {
+		if (!q->outs[i].keyed)
+			continue;
+		if (!written)
+			written = arena_dup(
+			    b->arena, q->outs, q->n_visible * sizeof *written);
+		q->outs[i].expr = q->outs[i].expr->args[0];
+		q->outs[i].keyed = false;
+	}
+	TRY(sql_key_query(b, query));
+	if (!written)
+		return NULL;
+	TRY(sql_wrap_query(b, query));
+	for (uint32_t i = 0; i < q->n_visible; i++) {
+		struct expr *column = (*query)->outs[i].expr;
+
+		if (written[i].keyed)
+			written[i].expr->args[0] = column;
+		else
+			written[i].expr = column;
+		written[i].keyed = false;
+		(*query)->outs[i] = written[i];
+	}
+	return NULL;
+}
+
 /* If x sorts by a collation key, makes *out a hidden output with that key. The
  * key is unique to the value, so it can stand for it in DISTINCT ON too. */
 static struct err *
@@ -204,12 +255,13 @@ collate_output(struct sql_bind *b, struct sql_query *q,
 {
 	struct expr *key = x;
 
+	if (q->outs[*out].keyed)
+		return NULL;
 	TRY(sql_collated_key(b, o, &key));
 	if (key == x)
 		return NULL;
 	if (*out < q->n_visible && sql_expr_volatile(x))
-		return sql_unsupported_at(b->arena, x->position,
-		    "collations on volatile output columns in ORDER BY");
+		return key_in_place(b, x, key, &q->outs[*out]);
 	for (*out = 0; *out < q->n_outs; ++*out)
 		if (ex_equal(q->outs[*out].expr, key))
 			return NULL;

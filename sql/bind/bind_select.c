@@ -356,7 +356,7 @@ sql_bind_select(struct sql_bind *b, struct sql_scope *outer,
 	e = bind_kind(b, outer, s, *out);
 	b->query_depth--;
 	b->ctes = saved;
-	return e ? e : sql_key_query(b, out);
+	return e ? e : sql_unkey_outputs(b, out);
 }
 
 /* ---- questions about a bound query ---- */

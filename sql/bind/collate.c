@@ -3,8 +3,10 @@
 #include "base/map.h"
 #include "expr/extension/citext/citext.h"
 #include "expr/op.h"
+#include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
 #include "sql/bind/equality.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
@@ -77,14 +79,31 @@ no_conflict(struct sql_bind *b, struct ex_collation c)
 	    "one or both expressions.");
 }
 
+/* The ICU locale of a collation's order; empty for byte order. */
+static struct str
+order_of(struct sql_bind *b, uint32_t collation)
+{
+	return sql_order_locale(
+	    b->arena, b->env->catalog, b->env->database, collation);
+}
+
 /* Of two collations of fields, the one that restricts a record more. */
 static uint32_t
 stricter(uint32_t x, uint32_t y)
 {
-	return ex_collation_class(y) > ex_collation_class(x) &&
-		       !ex_collation_orders_bytes(y)
-		   ? y
-		   : x;
+	return !x || ex_collation_class(y) > ex_collation_class(x) ? y : x;
+}
+
+/* A field's collation if it restricts its record, or else 0. A record's key
+ * orders fields of type name by bytes, and the others by the default. */
+static uint32_t
+restricting(struct sql_bind *b, uint32_t type, uint32_t collation)
+{
+	if (!collation || !ex_collation_orders_bytes(collation))
+		return collation;
+	return type != EX_NAME && type != EX_NAME_ARRAY && order_of(b, 0).len
+		   ? collation
+		   : 0;
 }
 
 /* An explicit collation prevails, and an implicit one over the default. */
@@ -276,7 +295,8 @@ sql_field_collation(struct sql_bind *b, const struct expr *e)
 		for (uint32_t i = 0; i < n; i++) {
 			if (!sql_column_visible(&fields[i]))
 				continue;
-			found = stricter(found, fields[i].collation);
+			found = stricter(found, restricting(b, fields[i].type,
+						    fields[i].collation));
 			search_type(&s, fields[i].type);
 		}
 	}
@@ -290,12 +310,12 @@ sql_note_field_collations(struct sql_bind *b, struct expr *row)
 		const struct expr *field = row->args[i];
 
 		row->collation.of_field = stricter(row->collation.of_field,
-		    stricter(
-			sql_field_collation(b, field), field->collation.id));
+		    stricter(sql_field_collation(b, field),
+			restricting(b, field->type, field->collation.id)));
 	}
 }
 
-/* Records compare their fields by bytes, which would ignore a collation. */
+/* The order of a record would ignore the collation of a field. */
 static struct err *
 check_record_order(struct sql_bind *b, const struct expr *e)
 {
@@ -314,37 +334,67 @@ check_record_order(struct sql_bind *b, const struct expr *e)
 
 /* ---- keys ---- */
 
+/* Calls a function of ICU, which takes a built-in collation by its number. */
 static struct expr *
 with_number(struct sql_bind *b, uint32_t func, uint32_t type, struct expr *e,
     uint32_t collation)
 {
 	struct expr *args[2] = {
 	    e, ex_const(b->arena, val_int(EX_INT4, collation))};
+	struct str locale;
 
-	if (cl_collation_id(collation)) {
+	if (collation && !cl_collation_id(collation))
+		return sql_call_of(b, func, type, args, 2, e->position);
+	if (func == EX_FN_COLLATION_KEY) {
+		locale = order_of(b, collation);
+	} else if (collation) {
 		struct cl_collation c =
 		    sql_collation(b->arena, b->env->catalog, collation);
-		struct str locale =
-		    sql_collation_locale(&c, func != EX_FN_COLLATION_KEY);
 
-		args[1] = ex_const(
-		    b->arena, val_str(EX_TEXT, arena_str(b->arena, locale)));
-		func = EX_FN_WITH_LOCALE(func);
+		locale = sql_collation_locale(&c, true);
+	} else {
+		locale = cl_locale_case(sql_locale(b->env));
 	}
-	return sql_call_of(b, func, type, args, 2, e->position);
+	args[1] =
+	    ex_const(b->arena, val_str(EX_TEXT, arena_str(b->arena, locale)));
+	return sql_call_of(
+	    b, EX_FN_WITH_LOCALE(func), type, args, 2, e->position);
+}
+
+/* Whether keys of that type may go to nodes and into indexes. A key is longer
+ * than a name may be. */
+static bool
+keys_travel(const struct sql_bind *b, uint32_t type)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(b->env->catalog);
+
+	return cluster && cluster->level >= CL_FEATURE_LOCALES &&
+	       type != EX_NAME && type != EX_NAME_ARRAY;
 }
 
 static struct expr *
 key_of(struct sql_bind *b, struct expr *e, uint32_t collation)
 {
-	return with_number(b, EX_FN_COLLATION_KEY, e->type, e, collation);
+	return keys_travel(b, e->type)
+		   ? ex_order_key_of(b->arena, e, order_of(b, collation))
+		   : with_number(b, EX_FN_COLLATION_KEY, e->type, e, collation);
 }
 
 struct expr *
 sql_collated_value(struct sql_bind *b, struct expr *key)
 {
-	return sql_call_of(
-	    b, EX_FN_COLLATION_VALUE, key->type, &key, 1, key->position);
+	return sql_call_of(b,
+	    keys_travel(b, key->type) ? EX_FN_ORDER_VALUE
+				      : EX_FN_COLLATION_VALUE,
+	    key->type, &key, 1, key->position);
+}
+
+/* Whether values of that type are ordered by their keys. */
+static bool
+needs_keys(struct sql_bind *b, uint32_t type, uint32_t collation)
+{
+	return (ex_type_is_collatable(type) || holds_records(type)) &&
+	       order_of(b, collation).len;
 }
 
 struct err *
@@ -355,7 +405,7 @@ sql_collated_key(struct sql_bind *b, const struct sql_order *o, struct expr **e)
 	TRY(no_conflict(b, c));
 	TRY(check_record_order(b, *e));
 	/* USING ~<~ asks for byte order. */
-	if (ex_collation_orders_bytes(c.id) ||
+	if (!needs_keys(b, (*e)->type, c.id) ||
 	    (o && o->using_op && o->using_op[0] == '~'))
 		return NULL;
 	if (sql_needs_equality_key(b, *e))
@@ -405,11 +455,11 @@ static struct err *
 order_by_keys(struct sql_bind *b, struct ex_collation c, struct expr **e)
 {
 	TRY(sql_collation_determined(b, c, "string comparison"));
-	if (ex_collation_orders_bytes(c.id))
+	if (!needs_keys(b, (*e)->args[0]->type, c.id))
 		return NULL;
 	for (uint32_t i = 0; i < (*e)->n_args; i++)
 		(*e)->args[i] = key_of(b, (*e)->args[i], c.id);
-	if ((*e)->node != EX_CALL)
+	if ((*e)->type == (*e)->args[0]->type)
 		*e = sql_collated_value(b, *e);
 	return NULL;
 }
@@ -429,7 +479,7 @@ static struct err *
 fold_for_like(struct sql_bind *b, struct ex_collation c, struct expr *call)
 {
 	TRY(sql_collation_determined(b, c, "ILIKE"));
-	if (!ex_collation_knows_unicode(c.id))
+	if (sql_ctype(b->env, c.id) != CL_CTYPE_ICU)
 		return NULL;
 	for (uint32_t i = 0; i < 2; i++) {
 		struct expr **arg = &call->args[i];
@@ -451,7 +501,7 @@ map_case(struct sql_bind *b, struct ex_collation c, struct expr **e)
 
 	TRY(sql_collation_determined(
 	    b, c, arena_printf(b->arena, "%s() function", name)));
-	if (ex_collation_knows_unicode(c.id))
+	if (sql_ctype(b->env, c.id) == CL_CTYPE_ICU)
 		*e = with_number(b, func, EX_TEXT, (*e)->args[0], c.id);
 	return NULL;
 }
@@ -466,15 +516,31 @@ collation_for(struct sql_bind *b, struct ex_collation c)
 			  str_c(sql_collation_name(b->arena, b->env, c.id))));
 }
 
-static struct err *
-check_record_call(struct sql_bind *b, struct expr *call)
+/* These compare their arguments, or return one of them by their order. */
+static bool
+follows_order(const char *op)
 {
-	const char *op;
+	return sql_name_listed(op,
+	    "<, <=, >, >=, bttextcmp, btnamecmp, bpcharcmp, btarraycmp, "
+	    "text_larger, text_smaller, bpchar_larger, bpchar_smaller, "
+	    "array_larger, array_smaller, citext_cmp, citext_larger, "
+	    "citext_smaller, btrecordcmp, width_bucket");
+}
 
-	if (!call->n_args || !holds_records(call->args[0]->type))
-		return NULL;
-	op = call->node == EX_CALL ? operation_of(call->u.func) : "<";
-	if (!sql_name_listed(op, "<, <=, >, >="))
+static const char *
+operation_of_node(const struct expr *e)
+{
+	return e->node == EX_CALL ? ex_member_name(operation_of(e->u.func))
+				  : "<";
+}
+
+static struct err *
+apply_to_records(struct sql_bind *b, struct expr **e)
+{
+	struct expr *call = *e;
+	const char *op = operation_of_node(call);
+
+	if (!follows_order(op))
 		return call->n_args > 1 &&
 			       (sql_needs_equality_key(b, call->args[0]) ||
 				   sql_needs_equality_key(b, call->args[1]))
@@ -482,7 +548,72 @@ check_record_call(struct sql_bind *b, struct expr *call)
 			   : NULL;
 	for (uint32_t i = 0; i < call->n_args; i++)
 		TRY(check_record_order(b, call->args[i]));
+	return order_by_keys(b, (struct ex_collation){0}, e);
+}
+
+/* For the operations that depend on case or on classes of characters. */
+static struct err *
+apply_ctype(
+    struct sql_bind *b, struct ex_collation c, const char *op, struct expr **e)
+{
+	enum cl_ctype ctype = sql_ctype(b->env, c.id);
+	struct expr *call = *e;
+
+	if (ctype == CL_CTYPE_UTF8) {
+		call->u.func = ex_utf8_variant(call->u.func);
+		return NULL;
+	}
+	if (sql_name_listed(op, "~~*, !~~*"))
+		return c.id || !ex_is_citext(call->args[0]->type)
+			   ? fold_for_like(b, c, call)
+			   : NULL;
+	if (sql_name_listed(op, "lower, upper, initcap"))
+		return map_case(b, c, e);
+	if (ex_citext_is_match(call->u.func) && ctype == CL_CTYPE_ICU)
+		return strstr(op, "~~")
+			   ? fold_for_like(b, c, call)
+			   : sql_unsupported_at(b->arena, call->position,
+				 "Unicode collations in this function of "
+				 "citext");
+	if (ex_unicode_variant(call->u.func)) {
+		TRY(sql_collation_determined(b, c, "regular expression"));
+		if (ctype == CL_CTYPE_ICU)
+			call->u.func = ex_unicode_variant(call->u.func);
+	}
 	return NULL;
+}
+
+static struct err *
+apply_to_strings(struct sql_bind *b, struct ex_collation c, struct expr **e)
+{
+	struct expr *call = *e;
+	const char *op = operation_of_node(call);
+
+	if (call->node != EX_CALL)
+		return order_by_keys(b, c, e);
+	if (!ex_collation_is_deterministic(c.id) &&
+	    sql_name_listed(op, "bttextcmp, btnamecmp, bpcharcmp, btarraycmp"))
+		return compare_by_keys(b, call);
+	if (!c.rival && !ex_collation_is_deterministic(c.id))
+		TRY(sql_equality_call(b, op, call));
+	else if (follows_order(op))
+		return order_by_keys(b, c, e);
+	if (sql_name_listed(op, "=, <>"))
+		return sql_collation_determined(b, c, "string comparison");
+	if (call->u.func->id != EX_FN_COLLATION_FOR)
+		return apply_ctype(b, c, op, e);
+	if (c.id)
+		*e = collation_for(b, c);
+	return NULL;
+}
+
+/* With the default collation, most calls stay as they are. */
+static bool
+default_applies(struct sql_bind *b, const struct expr *call)
+{
+	return (call->node == EX_CALL &&
+		   call->u.func->properties & EX_BY_COLLATION) ||
+	       order_of(b, 0).len;
 }
 
 struct err *
@@ -490,43 +621,18 @@ sql_apply_collation(struct sql_bind *b, struct expr **e)
 {
 	struct expr *call = *e;
 	struct ex_collation c;
-	const char *op;
 
-	TRY(check_record_call(b, call));
-	TRY(sql_common_collation(b, call->args, call->n_args, &c));
-	if (!c.id || !ex_type_is_collatable(call->args[0]->type))
+	if (!call->n_args)
 		return NULL;
-	if (call->node != EX_CALL)
-		return order_by_keys(b, c, e);
-	op = operation_of(call->u.func);
-	if (sql_name_listed(
-		op, "bttextcmp, btnamecmp, bpcharcmp, btarraycmp") &&
-	    !ex_collation_is_deterministic(c.id))
-		return compare_by_keys(b, call);
-	if (!c.rival && !ex_collation_is_deterministic(c.id))
-		TRY(sql_equality_call(b, op, call));
-	else if (sql_name_listed(op, "<, <=, >, >="))
-		return order_by_keys(b, c, e);
-	if (sql_name_listed(op, "=, <>"))
-		return sql_collation_determined(b, c, "string comparison");
-	if (sql_name_listed(op, "~~*, !~~*"))
-		return fold_for_like(b, c, call);
-	if (sql_name_listed(op, "lower, upper, initcap"))
-		return map_case(b, c, e);
-	if (ex_citext_is_match(call->u.func) &&
-	    ex_collation_knows_unicode(c.id))
-		return strstr(op, "~~")
-			   ? fold_for_like(b, c, call)
-			   : sql_unsupported_at(b->arena, call->position,
-				 "Unicode collations in this function of "
-				 "citext");
-	if (call->u.func->id == EX_FN_COLLATION_FOR) {
-		*e = collation_for(b, c);
-	} else if (ex_unicode_variant(call->u.func)) {
-		TRY(sql_collation_determined(b, c, "regular expression"));
-		if (ex_collation_knows_unicode(c.id))
-			call->u.func = ex_unicode_variant(call->u.func);
-	}
+	TRY(sql_common_collation(b, call->args, call->n_args, &c));
+	if (holds_records(call->args[0]->type))
+		return apply_to_records(b, e);
+	if (ex_type_is_collatable(call->args[0]->type) &&
+	    (c.id || default_applies(b, call)))
+		TRY(apply_to_strings(b, c, e));
+	if (call->node == EX_CALL && call->u.func->properties & EX_BY_LOCALE &&
+	    sql_ctype(b->env, 0) != CL_CTYPE_ASCII)
+		call->u.func = ex_utf8_variant(call->u.func);
 	return NULL;
 }
 
@@ -550,7 +656,7 @@ sql_collate_aggregate(
 		TRY(check_record_order(b, call->args[i]));
 		TRY(sql_common_collation(b, pair, 2, &c));
 		TRY(sql_collation_determined(b, c, "string comparison"));
-		if (ex_collation_orders_bytes(c.id))
+		if (!needs_keys(b, pair[0]->type, c.id))
 			continue;
 		if (!ex_collation_is_deterministic(c.id) && hypothetical) {
 			TRY(sql_equality_keys(b, pair, 2));

@@ -2,8 +2,8 @@
  *
  * The binder derives them as PostgreSQL does and then applies them itself: an
  * operation that depends on a collation is rewritten to one on collation keys,
- * or to a variant of its function. The planner, the executor and the indexes
- * therefore know byte order only. */
+ * or to a variant of its function. The executor therefore knows byte order
+ * only. */
 #ifndef SQL_BIND_COLLATE_H
 #define SQL_BIND_COLLATE_H
 
@@ -43,6 +43,10 @@ struct err *sql_apply_collation(struct sql_bind *b, struct expr **e);
  * collations conflict. */
 struct err *sql_collated_key(
     struct sql_bind *b, const struct sql_order *o, struct expr **e);
+/* Completes a bound query, with sql_key_query. If it sorts by the key of a
+ * volatile output, it returns that key, and another query above it takes the
+ * value out. */
+struct err *sql_unkey_outputs(struct sql_bind *b, struct sql_query **query);
 /* For an aggregate that returns one of its inputs by their order, replaces the
  * arguments by keys. Then *keyed is set, and sql_collated_value turns the
  * result back. */
@@ -50,12 +54,13 @@ struct err *sql_collate_aggregate(
     struct sql_bind *b, struct sql_agg_call *call, bool *keyed);
 struct expr *sql_collated_value(struct sql_bind *b, struct expr *key);
 
-/* Marks an anonymous record that has a field with a language's collation. The
- * mark is derived like a collation, and such records cannot be ordered. */
+/* Marks an anonymous record that has a field with another order than the
+ * default. The mark is derived like a collation, and such records cannot be
+ * ordered. */
 void sql_note_field_collations(struct sql_bind *b, struct expr *row);
 
-/* The collation of a field of e, at any depth, that does not order bytes. A
- * nondeterministic one is preferred. */
+/* The collation of a field of e, at any depth, that keeps e from being ordered.
+ * A nondeterministic one is preferred. */
 uint32_t sql_field_collation(struct sql_bind *b, const struct expr *e);
 /* 42P22 if c has a conflict. */
 struct err *sql_collation_determined(

@@ -16,12 +16,27 @@ sql_extension_of(const struct ex_func *f)
 	return ex_extension_of_name(f->name);
 }
 
+const struct ex_extension *
+sql_extension_variant(
+    const struct cl_catalog *c, uint32_t database, const struct ex_extension *x)
+{
+	if (x && x->variant_of)
+		x = x->variant_of;
+	return x && x->utf8_variant &&
+		       cl_locale_ctype(cl_database_locale(c, database)) !=
+			   CL_CTYPE_ASCII
+		   ? x->utf8_variant
+		   : x;
+}
+
 const struct cl_object *
 sql_extension_installed(const struct sql_env *env, const struct ex_extension *x)
 {
 	ASSERT(x);
-	return cl_find_name(
-	    env->catalog, CL_EXTENSION, env->database, str_c(x->name));
+	if (x != sql_extension_variant(env->catalog, env->database, x))
+		return NULL;
+	return cl_find_name(env->catalog, CL_EXTENSION, env->database,
+	    str_c(ex_extension_label(x)));
 }
 
 /* ---- visibility ---- */

@@ -8,6 +8,9 @@
 
 /* Returns the extension that a function belongs to, or NULL. */
 const struct ex_extension *sql_extension_of(const struct ex_func *f);
+/* Returns the variant of x that a database uses; NULL if x is. */
+const struct ex_extension *sql_extension_variant(const struct cl_catalog *c,
+    uint32_t database, const struct ex_extension *x);
 /* Returns the catalog object of the extension in the database, or NULL. */
 const struct cl_object *sql_extension_installed(
     const struct sql_env *env, const struct ex_extension *x);

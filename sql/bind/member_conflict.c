@@ -120,7 +120,9 @@ struct err *
 sql_extension_fits(struct arena *a, const struct cl_catalog *c,
     struct str extension, uint32_t schema)
 {
-	const struct ex_extension *x = ex_extension_named(extension);
+	const struct cl_object *in = cl_find(c, CL_SCHEMA, schema);
+	const struct ex_extension *x = sql_extension_variant(
+	    c, in ? in->u.schema.database : 0, ex_extension_named(extension));
 	const struct cl_object *o;
 
 	for (size_t at = 0;

@@ -5,6 +5,7 @@
 #include <ctype.h>
 
 #include "expr/extension/extension.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/standard_domain.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
@@ -150,6 +151,8 @@ qualified(struct arena *a, const struct sql_env *env, const struct sql_name *n,
 
 	if (o && o->id != env->database)
 		e = sql_require_database(a, env, &o->u.database);
+	if (o && !e)
+		e = sql_check_same_locale(a, env, &o->u.database);
 	if (o && (o = cl_find_name(c, CL_SCHEMA, o->id, STR("public"))))
 		schema = o->id;
 	if (!e)

@@ -3,6 +3,7 @@
 #include "expr/scalar/system_types.h"
 #include "sql/bind/column_use.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/routine.h"
 #include "sql/bind/stored.h"
@@ -65,7 +66,8 @@ sql_rel_expr(struct sql_bind *b, struct sql_query *q, struct sql_rel *r,
 	    !strcmp(r->virtual->columns[col].name, r->virtual->secret))
 		sql_bind_need(b, CL_VIEW, 0, 0)->system = r->virtual;
 	e->shape = r->cols[col].shape;
-	e->collation = r->cols[col].collation;
+	e->collation =
+	    sql_type_collation(b->env, e->type, r->cols[col].collation);
 	e->domain = r->cols[col].domain;
 	e->position = position;
 	return e;

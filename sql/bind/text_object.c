@@ -211,15 +211,6 @@ sql_text_object_name(
 
 /* ---- collations ---- */
 
-/* A libc locale without its encoding. */
-static struct str
-language_of(struct str locale)
-{
-	const char *dot = locale.len ? memchr(locale.p, '.', locale.len) : NULL;
-
-	return dot ? str_of(locale.p, (size_t)(dot - locale.p)) : locale;
-}
-
 static bool
 is_c(struct str locale)
 {
@@ -232,7 +223,7 @@ class_of(const struct cl_collation *c)
 {
 	if (c->nondeterministic)
 		return EX_COLLATE_NONDETERMINISTIC;
-	if (c->icu || !is_c(language_of(c->locale)))
+	if (c->icu || cl_locale_language(c->locale).len)
 		return EX_COLLATE_LANGUAGE;
 	return is_c(c->ctype) ? EX_COLLATE_ASCII : EX_COLLATE_UNICODE;
 }
@@ -301,9 +292,10 @@ struct str
 sql_collation_locale(const struct cl_collation *c, bool ctype)
 {
 	struct str locale =
-	    c->icu ? c->locale : language_of(ctype ? c->ctype : c->locale);
+	    c->icu ? c->locale
+		   : cl_locale_language(ctype ? c->ctype : c->locale);
 
-	return !locale.len || (!c->icu && is_c(locale)) ? STR("und") : locale;
+	return locale.len ? locale : STR("und");
 }
 
 struct err *

@@ -62,7 +62,7 @@ sql_foreign_types(uint32_t child, uint32_t parent)
 	if (!ex_find_cast(child, key_type(parent), EX_IMPLICIT, &f))
 		return SQL_INCOMPARABLE;
 	/* The child's index would also find other spellings of the key. */
-	if (child == EX_CITEXT)
+	if (ex_is_citext(child))
 		return SQL_MANY_TO_ONE;
 	/* Blanks at the end, and digits, that the parent's type forgets. */
 	return parent == EX_BPCHAR || family(parent) == 2 ? SQL_MANY_TO_ONE

@@ -118,7 +118,7 @@ accepts(const struct sql_opclass *c, uint32_t type)
 	case EX_VARCHAR:
 	case EX_BPCHAR:
 		return type == c->type ||
-		       (type == EX_CITEXT && c->type != EX_BPCHAR) ||
+		       (ex_is_citext(type) && c->type != EX_BPCHAR) ||
 		       type == EX_TEXT || type == EX_VARCHAR;
 	case EX_CUBE:
 		return type == EX_CUBE || type == EX_EARTH;
@@ -153,14 +153,16 @@ sql_default_opclass(const struct sql_index_method *m, uint32_t type)
 }
 
 const struct sql_opclass *
-sql_opclass_named(const struct sql_index_method *m, struct str name)
+sql_opclass_named(
+    const struct sql_index_method *m, struct str name, uint32_t type)
 {
-	const struct sql_opclass *c;
+	const struct sql_opclass *c, *found = NULL;
 
 	for (size_t i = 0; (c = sql_opclass_at(i)); i++)
-		if (c->method == m->oid && str_eq(name, str_c(c->name)))
-			break;
-	return c;
+		if (c->method == m->oid && str_eq(name, str_c(c->name)) &&
+		    (!found || c->type == type))
+			found = c;
+	return found;
 }
 
 static const char *
@@ -195,7 +197,7 @@ sql_check_opclass(struct arena *a, const struct sql_index_method *m,
 	*stored = STR_NONE;
 	if (!name)
 		return usual ? NULL : sql_no_opclass(a, m, NULL, type);
-	c = sql_opclass_named(m, str_c(name->name));
+	c = sql_opclass_named(m, str_c(name->name), type);
 	if (!c || (!c->extension && name->schema &&
 		      strcmp(name->schema, "pg_catalog") != 0))
 		return sql_no_opclass(a, m, name, type);

@@ -34,9 +34,10 @@ const struct sql_index_method *sql_index_method_at(size_t n);
 /* Returns the n-th class, or NULL past the end. These functions also find the
  * classes of extensions that are not installed. */
 const struct sql_opclass *sql_opclass_at(size_t n);
-/* Returns NULL if the method has no class of that name. */
+/* Returns NULL if the method has no class of that name. The type only chooses
+ * between the variants of an extension. */
 const struct sql_opclass *sql_opclass_named(
-    const struct sql_index_method *m, struct str name);
+    const struct sql_index_method *m, struct str name, uint32_t type);
 /* Returns NULL if the type has no default class for the method. */
 const struct sql_opclass *sql_default_opclass(
     const struct sql_index_method *m, uint32_t type);

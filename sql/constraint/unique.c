@@ -125,7 +125,7 @@ static struct err *
 check_libraries(const struct sql_unique *u, uint32_t i, struct arena *a,
     const struct sql_unique_row *was, const struct sql_unique_row *is)
 {
-	struct err *e = ex_index_check_libraries(a, u->entries[i]->index);
+	struct err *e = ex_index_check_entries(a, u->entries[i]->index);
 
 	return e && was->vals && is->vals && str_eq(was->key, is->key) &&
 		       ex_index_same_rows(a, u->items[i], was->vals, is->vals)

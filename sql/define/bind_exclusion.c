@@ -44,9 +44,9 @@ static const char *
 family_name(const struct cl_index *x, const struct cl_index_column *c)
 {
 	const struct sql_index_method *m = sql_index_method(x->method);
-	const struct sql_opclass *class = c->opclass.len
-					      ? sql_opclass_named(m, c->opclass)
-					      : sql_default_opclass(m, c->type);
+	const struct sql_opclass *class =
+	    c->opclass.len ? sql_opclass_named(m, c->opclass, c->type)
+			   : sql_default_opclass(m, c->type);
 
 	return class ? class->family_name : m->name;
 }

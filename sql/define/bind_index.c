@@ -8,6 +8,7 @@
 #include "sql/bind/bind_int.h"
 #include "sql/bind/equality.h"
 #include "sql/bind/literal.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/text_object.h"
 #include "sql/define/bind_opclass.h"
@@ -199,9 +200,10 @@ bind_equality(struct indexing *x, bool written, struct cl_index_column *out)
 	return sql_check_key_fields(a, c, out->type);
 }
 
-/* COLLATE, the operator class and the order. */
+/* COLLATE, the operator class and the order. `own` is the collation of the
+ * column or expression. */
 static struct err *
-bind_options(struct indexing *x, const struct sql_index_elem *el,
+bind_options(struct indexing *x, const struct sql_index_elem *el, uint32_t own,
     struct cl_index_column *out)
 {
 	struct arena *a = x->b.arena;
@@ -218,8 +220,8 @@ bind_options(struct indexing *x, const struct sql_index_elem *el,
 	else if (!x->t->open || el->opclass || !ex_index_is_stored(x->out))
 		TRY(sql_bind_opclass(a, x->b.env, x->method, el, out));
 	/* The keys are those of the type, whatever the class is. */
-	if (x->out->unique && out->type == EX_CITEXT && out->opclass.len &&
-	    !sql_opclass_named(x->method, out->opclass)->extension)
+	if (x->out->unique && ex_is_citext(out->type) && out->opclass.len &&
+	    !sql_opclass_named(x->method, out->opclass, out->type)->extension)
 		return err_hint(sql_unsupported_at(a, 0,
 				    "unique indexes on citext with an operator "
 				    "class of text"),
@@ -239,6 +241,8 @@ bind_options(struct indexing *x, const struct sql_index_elem *el,
 		return method_lacks(x, "ASC/DESC options");
 	if (!x->method->ordered && el->nulls != SQL_NULLS_DEFAULT)
 		return method_lacks(x, "NULLS FIRST/LAST options");
+	out->order_locale = sql_index_order_locale(a, x->b.env->catalog, x->t,
+	    x->out, out, collation ? out->collation : own);
 	out->desc = el->desc;
 	out->nulls_first = el->nulls == SQL_NULLS_DEFAULT
 			       ? el->desc
@@ -285,6 +289,7 @@ bind_column(struct indexing *x, const struct sql_index_elem *el,
 	const struct cl_column *col = NULL;
 	const struct sql_expr *tree;
 	struct expr *e = NULL;
+	uint32_t collation;
 
 	if (el->column) {
 		col = cl_table_column(x->t, str_c(el->column));
@@ -301,8 +306,10 @@ bind_column(struct indexing *x, const struct sql_index_elem *el,
 	if (col) {
 		out->column = col->id;
 		out->type = col->type;
+		collation = col->collation;
 	} else {
 		out->type = e->type;
+		collation = e->collation.id;
 		out->locale = sql_equality_locale(
 		    x->b.arena, x->b.env->catalog, e->collation.id);
 		if (e->type == EX_RECORD)
@@ -317,7 +324,7 @@ bind_column(struct indexing *x, const struct sql_index_elem *el,
 			tree = tree->args[0];
 		out->expr_sql = str_c(sql_deparse(x->b.arena, tree));
 	}
-	TRY(bind_options(x, el, out));
+	TRY(bind_options(x, el, collation, out));
 	return check_dimensions(x, out->type, col ? col->typmod : e->typmod);
 }
 

@@ -109,7 +109,7 @@ sql_bind_opclass(struct arena *a, const struct sql_env *env,
 	const struct sql_name *name = el->opclass;
 	const char *schema = name ? name->schema : NULL;
 	const struct sql_opclass *c =
-	    name ? sql_opclass_named(m, str_c(name->name))
+	    name ? sql_opclass_named(m, str_c(name->name), out->type)
 		 : sql_default_opclass(m, out->type);
 	/* A default or stored class is found outside the search path too. */
 	bool by_path = name && (!env->stored || env->stored->recording);

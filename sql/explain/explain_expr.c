@@ -4,6 +4,7 @@
 #include "expr/guarded.h"
 #include "expr/op.h"
 #include "expr/record/record.h"
+#include "expr/text/order_key.h"
 #include "sql/exec/exec_int.h"
 #include "sql/explain/explain_search.h"
 
@@ -158,6 +159,23 @@ prefix_name(const struct ex_func *f)
 	return NULL;
 }
 
+/* A constant that is compared with an order key is one too. */
+static void
+show_operand(struct buf *b, struct shown *s, const struct expr *e,
+    const struct expr *other)
+{
+	struct expr plain = *e;
+
+	if (e->node != EX_CONST || e->u.con.null ||
+	    !ex_order_key_suits(e->type) ||
+	    !ex_order_key_operand(other, &(struct str){0})) {
+		show(b, s, e);
+		return;
+	}
+	plain.u.con.u.s = ex_order_key_text(e->u.con.u.s);
+	show(b, s, &plain);
+}
+
 static void
 show_call(struct buf *b, struct shown *s, const struct expr *e)
 {
@@ -169,16 +187,23 @@ show_call(struct buf *b, struct shown *s, const struct expr *e)
 					  : NULL;
 	const struct expr *search = sql_search_as_written(s->arena, e);
 	const struct ex_func *cast;
+	struct str locale;
 
 	if (op) {
 		buf_u8(b, '(');
 		if (e->n_args == 2) {
-			show(b, s, e->args[0]);
+			show_operand(b, s, e->args[0], e->args[1]);
 			buf_u8(b, ' ');
 		}
 		buf_printf(b, "%s ", op);
-		show(b, s, e->args[e->n_args - 1]);
+		show_operand(b, s, e->args[e->n_args - 1], e->args[0]);
 		buf_u8(b, ')');
+		return;
+	}
+	if (ex_order_key_operand(e, &locale)) {
+		buf_u8(b, '(');
+		show(b, s, e->args[0]);
+		buf_printf(b, " COLLATE \"%.*s\")", STR_FMT(locale));
 		return;
 	}
 	if (e->n_args > 0 &&

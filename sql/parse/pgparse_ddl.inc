@@ -257,6 +257,11 @@ alter_object(struct conv *c, const Node *n, struct sql_alter_object *s)
 		s->action = SQL_OBJECT_OWNER;
 		s->to = role_name(c, give->newowner);
 		s->special = is_session_role(give->newowner);
+	} else if (IsA(n, AlterDatabaseRefreshCollStmt)) {
+		s->object = SQL_OBJ_DATABASE;
+		s->action = SQL_OBJECT_REFRESH;
+		s->name.name =
+		    dup(c, ((const AlterDatabaseRefreshCollStmt *)n)->dbname);
 	} else {
 		s->object = SQL_OBJ_DATABASE;
 		s->action = SQL_OBJECT_OPTIONS;

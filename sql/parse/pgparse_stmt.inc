@@ -304,7 +304,6 @@ static const struct {
     {T_AlterPolicyStmt, "ALTER POLICY"},
     {T_RuleStmt, "CREATE RULE"},
     {T_SecLabelStmt, "SECURITY LABEL"},
-    {T_AlterDatabaseRefreshCollStmt, "ALTER DATABASE"},
     {T_AlterSystemStmt, "ALTER SYSTEM"},
     {T_AlterObjectDependsStmt, "ALTER ... DEPENDS ON EXTENSION"},
     {T_LoadStmt, "LOAD"},
@@ -427,6 +426,7 @@ convert_alter(struct conv *c, const Node *n, struct sql_stmt *s)
 	case T_AlterObjectSchemaStmt:
 	case T_AlterOwnerStmt:
 	case T_AlterDatabaseStmt:
+	case T_AlterDatabaseRefreshCollStmt:
 		s->kind = SQL_STMT_ALTER_OBJECT;
 		alter_object(c, n, &s->u.alter_object);
 		return true;

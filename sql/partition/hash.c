@@ -41,8 +41,8 @@ hash_value(struct arena *a, struct val v)
 			v.u.s.len--;
 		return ex_lookup3(v.u.s, SEED);
 	case EX_CITEXT:
-		return ex_lookup3(
-		    str_of(ex_citext_fold(a, v.u.s).p, v.u.s.len), SEED);
+	case EX_CITEXT_UTF8:
+		return ex_lookup3(ex_citext_fold(a, v), SEED);
 	case EX_TEXT:
 	case EX_VARCHAR:
 	case EX_NAME:

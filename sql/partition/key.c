@@ -3,6 +3,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/equality.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/stored.h"
 #include "sql/partition/tree.h"
 
@@ -165,6 +166,9 @@ bind_element(struct sql_ectx *c, const struct cl_table *t,
 	if (key->strategy == 'r' ||
 	    sql_needs_equality_key(c->b, key->values[i]))
 		TRY(sql_collated_key(c->b, NULL, &key->orders[i]));
+	key->outdated |= key->orders[i] != key->values[i] &&
+			 sql_order_is_outdated(c->b->arena, c->b->env,
+			     key->values[i]->collation.id);
 	if (key->values[i]->node == EX_COLUMN)
 		key->columns[i] = cl_table_column(
 		    t, layout->columns[key->values[i]->u.col].name)
@@ -193,7 +197,7 @@ sql_part_key_bind(struct arena *a, const struct sql_env *env,
 	    row->n_args, (const struct sql_expr *const *)row->args,
 	    NEW_N(a, struct expr *, row->n_args),
 	    NEW_N(a, struct expr *, row->n_args),
-	    NEW_N(a, uint32_t, row->n_args)};
+	    NEW_N(a, uint32_t, row->n_args), false};
 	for (uint32_t i = 0; i < out->n; i++)
 		TRY(bind_element(&c, t, layout, out, i));
 	return NULL;

@@ -3,6 +3,7 @@
  * partition. */
 #include "expr/op.h"
 #include "expr/scalar/integer.h"
+#include "expr/text/order_key.h"
 #include "sql/partition/tree.h"
 
 #define DEPTH_MAX 16 /* of AND and OR */
@@ -54,11 +55,42 @@ is_lossless_cast(const struct expr *e)
 	       cast == e->u.func;
 }
 
+static const struct expr *
+without_lossless_cast(const struct expr *e)
+{
+	return is_lossless_cast(e) ? e->args[0] : e;
+}
+
+/* If key i is the order key of e, returns its locale. Otherwise it is empty. */
+static struct str
+keyed_by(const struct pruning *p, uint32_t i, const struct expr *e)
+{
+	struct str locale;
+	const struct expr *operand =
+	    p->keys[i] ? ex_order_key_operand(p->keys[i], &locale) : NULL;
+
+	return operand && ex_equal(without_lossless_cast(operand),
+			      without_lossless_cast(e))
+		   ? locale
+		   : STR_NONE;
+}
+
+static bool
+is_same_key(const struct pruning *p, uint32_t i, const struct expr *e)
+{
+	struct str locale;
+	const struct expr *operand = ex_order_key_operand(e, &locale);
+
+	if (operand && locale.len)
+		return str_eq(locale, keyed_by(p, i, operand));
+	return p->keys[i] && ex_equal(p->keys[i], e);
+}
+
 static bool
 is_key(const struct pruning *p, const struct expr *e, uint32_t *column)
 {
 	for (*column = 0; *column < p->node->key.n; ++*column)
-		if (p->keys[*column] && ex_equal(p->keys[*column], e))
+		if (is_same_key(p, *column, e))
 			return true;
 	return is_lossless_cast(e) && is_key(p, e->args[0], column);
 }
@@ -228,6 +260,38 @@ matches_of_list(const struct pruning *p, const struct expr *e)
 	return set;
 }
 
+static struct expr *
+fold(struct arena *a, struct expr *e)
+{
+	return ex_fold(&(struct ex_ctx){.arena = a, .env = &ex_env_default}, e);
+}
+
+/* The binder leaves = and IN of texts as they are, and bounds are order keys.
+ * Returns the same test of keys, or else e. */
+static const struct expr *
+by_order_keys(const struct pruning *p, const struct expr *e)
+{
+	const struct ex_op *op =
+	    e->node == EX_CALL && e->n_args == 2 ? ex_op_of(e->u.func) : NULL;
+	struct str locale = STR_NONE;
+	struct expr *keyed;
+
+	if (e->node != EX_IN && !(op && strcmp(op->name, "=") == 0))
+		return e;
+	for (uint32_t i = 0; i < p->node->key.n && !locale.len; i++)
+		locale =
+		    keyed_by(p, i, e->args[op && e->args[0]->node == EX_CONST]);
+	if (!locale.len)
+		return e;
+	keyed = arena_dup(p->arena, e, sizeof *e);
+	keyed->site = NULL;
+	keyed->args = NEW_N(p->arena, struct expr *, e->n_args);
+	for (uint32_t i = 0; i < e->n_args; i++)
+		keyed->args[i] = fold(
+		    p->arena, ex_order_key_of(p->arena, e->args[i], locale));
+	return keyed;
+}
+
 static bool *matches_of_all(
     const struct pruning *p, struct expr *const *es, uint32_t n, int depth);
 
@@ -240,6 +304,7 @@ matches_of(const struct pruning *p, const struct expr *e, int depth)
 
 	if (e->node == EX_AND && depth < DEPTH_MAX)
 		return matches_of_all(p, e->args, e->n_args, depth + 1);
+	e = by_order_keys(p, e);
 	if (e->node == EX_IN)
 		return matches_of_list(p, e);
 	set = new_set(p);
@@ -298,7 +363,8 @@ matches_of_all(
 	struct atom t, low = {0}, high = {0};
 
 	for (uint32_t i = 0; i < n; i++) {
-		if (!read_atom(p, es[i], &t) || strcmp(t.op, "<>") == 0)
+		if (!read_atom(p, by_order_keys(p, es[i]), &t) ||
+		    strcmp(t.op, "<>") == 0)
 			continue;
 		if (t.op[0] != '=') {
 			*(t.op[0] == '>' ? &low : &high) = t;
@@ -329,17 +395,12 @@ is_unread(const struct expr *e, void *arg)
 	return e->node == EX_COLUMN && !(*(struct expr *const **)arg)[e->u.col];
 }
 
-static struct expr *
-fold(struct arena *a, struct expr *e)
-{
-	return ex_fold(&(struct ex_ctx){.arena = a, .env = &ex_env_default}, e);
-}
-
 struct expr *
 sql_part_key_over(struct arena *a, const struct sql_part_node *node,
     struct expr *const *columns, uint32_t i)
 {
-	return sql_expr_any(node->key.orders[i], is_unread, &columns)
+	return node->key.outdated ||
+		       sql_expr_any(node->key.orders[i], is_unread, &columns)
 		   ? NULL
 		   : fold(a, sql_substitute(a, node->key.orders[i], columns));
 }

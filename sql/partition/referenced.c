@@ -72,7 +72,9 @@ static struct err *
 load_tree(const struct sql_foreign *k)
 {
 	struct sql_foreign_routes *r = k->routes;
-	const struct sql_env bare = {.catalog = r->catalog, .ex = k->ex};
+	const struct sql_env bare = {.catalog = r->catalog,
+	    .database = k->parent->database,
+	    .ex = k->ex};
 	const struct sql_part_node *tree;
 
 	TRY(sql_part_cached(

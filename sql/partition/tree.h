@@ -17,6 +17,9 @@ struct sql_part_key {
 	struct expr **values;
 	struct expr **orders; /* `values`, or their collation keys */
 	uint32_t *columns;    /* ids in its own table; 0 for an expression */
+	/* The order of a collation has changed, so a row may lie outside the
+	 * bounds of its partition. */
+	bool outdated;
 };
 
 struct sql_part_datum {

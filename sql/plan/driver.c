@@ -343,8 +343,10 @@ never_fails(struct sql_exec *x, struct expr *e)
 	if (sql_distance_never_fails(x, e))
 		return true;
 	return !sql_has_subquery(e) &&
-	       sql_is_leakproof(
-		   sql_is_call_of(e, EX_FN_COLLATION_KEY) ? e->args[0] : e);
+	       sql_is_leakproof(sql_is_call_of(e, EX_FN_COLLATION_KEY) ||
+					sql_is_call_of(e, EX_FN_ORDER_KEY)
+				    ? e->args[0]
+				    : e);
 }
 
 /* Adds the goal's first terms. Unless `all_rows` of the relation reach the

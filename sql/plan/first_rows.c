@@ -11,6 +11,7 @@
 
 #include "cluster/feature.h"
 #include "cluster/skip.h"
+#include "expr/text/order_key.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
@@ -58,9 +59,19 @@ column_of(const struct sql_key *k, struct expr *e)
 {
 	e = sql_sorted_value(e);
 	for (uint32_t i = 0; i < k->n_all; i++)
-		if (sql_key_is(k, &k->cols[i], e))
+		if (sql_key_orders_by(k, &k->cols[i], e))
 			return i;
 	return NOWHERE;
+}
+
+/* Equal values are adjacent in the order of any deterministic collation. */
+static uint32_t
+group_column_of(const struct sql_key *k, struct expr *e)
+{
+	for (uint32_t i = 0; i < k->n_all; i++)
+		if (sql_key_is(k, &k->cols[i], sql_sorted_value(e)))
+			return i;
+	return column_of(k, e);
 }
 
 static bool
@@ -117,7 +128,7 @@ match_key(const struct sql_key *k, const struct sql_goal *g, struct match *m)
 			m->reverse =
 			    g->terms[i].desc != k->cols[prefix].order.desc;
 	for (uint32_t i = 0; i < g->n_groups; i++) {
-		uint32_t at = column_of(k, g->groups[i]);
+		uint32_t at = group_column_of(k, g->groups[i]);
 
 		if (at == NOWHERE && g->groups[i]->node != EX_CONST)
 			return false;
@@ -171,12 +182,15 @@ key_query(const struct sql_planning *p, const struct match *m, double wanted)
 	    NEW_N(p->x->arena, struct sql_term, m->n_columns);
 
 	for (uint32_t i = 0; i < m->n_columns; i++) {
-		struct cl_key_order order = m->key->cols[i].order;
+		const struct sql_key_col *c = &m->key->cols[i];
+		struct expr *e = column_expr(m->key, i);
 
-		terms[i] = (struct sql_term){
-		    column_expr(m->key, i), order.desc, order.nulls_first};
-		if (!terms[i].e)
+		if (!e)
 			return NULL;
+		if (c->order_locale.len)
+			e = ex_order_key_of(p->x->arena, e, c->order_locale);
+		terms[i] =
+		    (struct sql_term){e, c->order.desc, c->order.nulls_first};
 	}
 	return sql_sorted_query(p, p->q->rels[0], terms, m->n_columns, wanted);
 }

@@ -1,6 +1,7 @@
 /* Scans and estimates that the plans for a goal share. */
 #include <math.h>
 
+#include "expr/text/order_key.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/partition_cost.h"
@@ -34,9 +35,10 @@ sql_may_be_keyed(struct sql_exec *x, const struct sql_query *q,
 	const struct sql_rel_col *col;
 	const struct sql_rel *of;
 	uint32_t id = 0; /* as an index has it for an expression */
+	const struct expr *operand = ex_order_key_operand(e, &(struct str){0});
 	size_t at = 0;
 
-	e = without_cast(e);
+	e = without_cast(operand ? operand : e);
 	if (r->table->open)
 		return false;
 	if (e->node == EX_COLUMN && sql_query_column(q, e->u.col, &of, &col))

@@ -2,6 +2,7 @@
 #include "expr/geometry/shape.h"
 #include "expr/op.h"
 #include "expr/scalar/oid.h"
+#include "expr/text/order_key.h"
 #include "sql/plan/plan_int.h"
 
 const char *
@@ -73,6 +74,38 @@ key_col(const struct sql_key *k, const struct expr *e)
 		    (inner && sql_key_is(k, &k->cols[i], inner))) {
 			k->cols[i].eq_expr = e;
 			return &k->cols[i];
+		}
+	return NULL;
+}
+
+bool
+sql_key_orders_by(
+    const struct sql_key *k, const struct sql_key_col *c, const struct expr *e)
+{
+	struct expr *operand;
+	struct str locale;
+
+	if (!c->order_locale.len)
+		return sql_key_is(k, c, e);
+	operand = ex_order_key_operand(e, &locale);
+	return operand && str_eq(locale, c->order_locale) &&
+	       (sql_key_is(k, c, operand) ||
+		   sql_key_is(k, c, sql_sorted_value(operand)));
+}
+
+/* The column that a range of e bounds. */
+static struct sql_key_col *
+range_col(const struct sql_key *k, const struct expr *e)
+{
+	struct sql_key_col *c = key_col(k, e);
+
+	if (c && !c->order_locale.len)
+		return c;
+	for (c = k->cols; c < k->cols + k->n; c++)
+		if (c->order_locale.len && sql_key_orders_by(k, c, e)) {
+			if (!c->has_eq)
+				c->eq_expr = e;
+			return c;
 		}
 	return NULL;
 }
@@ -204,7 +237,8 @@ note_null(struct sql_key *k, struct sql_conj *conj)
 	struct sql_key_col *c;
 
 	if (conj->e->node == EX_IS_NOT_NULL && !k->t->open &&
-	    (c = key_col(k, conj->e->args[0])))
+	    ((c = key_col(k, conj->e->args[0])) ||
+		(c = range_col(k, conj->e->args[0]))))
 		c->not_null = true;
 	if (conj->e->node != EX_IS_NULL)
 		return false;
@@ -242,13 +276,39 @@ note_bool(struct sql_key *k, struct sql_conj *conj)
 
 /* ---- ranges ---- */
 
+static struct val
+in_order(const struct sql_key *k, const struct sql_key_col *c, struct val v)
+{
+	return c->order_locale.len && ex_short_order_key(c->order_locale, v, &v)
+		   ? val_copy(k->x->arena, v)
+		   : v;
+}
+
+static int
+compare(const struct sql_key *k, const struct sql_key_col *c, struct val x,
+    struct val y)
+{
+	return ex_type(x.type)->cmp(in_order(k, c, x), in_order(k, c, y));
+}
+
+/* Turns an order key into the value that the index makes it from. */
+static bool
+from_order_key(const struct sql_key_col *c, struct val *v)
+{
+	struct val key = *v, again;
+
+	v->u.s = ex_order_key_text(key.u.s);
+	return ex_short_order_key(c->order_locale, *v, &again) &&
+	       str_eq(again.u.s, key.u.s);
+}
+
 /* Of two bounds on one side the narrower is used; the other remains a filter.
  */
 static void
-set_lower(struct sql_key_col *c, struct val v, bool incl, bool loose,
-    struct sql_conj *conj)
+set_lower(const struct sql_key *k, struct sql_key_col *c, struct val v,
+    bool incl, bool loose, struct sql_conj *conj)
 {
-	int order = c->lo_conj ? ex_type(v.type)->cmp(v, c->lo) : 1;
+	int order = c->lo_conj ? compare(k, c, v, c->lo) : 1;
 
 	if (order < 0 || (order == 0 && incl))
 		return;
@@ -260,10 +320,10 @@ set_lower(struct sql_key_col *c, struct val v, bool incl, bool loose,
 }
 
 static void
-set_upper(struct sql_key_col *c, struct val v, bool incl, bool loose,
-    struct sql_conj *conj)
+set_upper(const struct sql_key *k, struct sql_key_col *c, struct val v,
+    bool incl, bool loose, struct sql_conj *conj)
 {
-	int order = c->hi_conj ? ex_type(v.type)->cmp(v, c->hi) : -1;
+	int order = c->hi_conj ? compare(k, c, v, c->hi) : -1;
 
 	if (order > 0 || (order == 0 && incl))
 		return;
@@ -295,7 +355,8 @@ note_bound(struct sql_key *k, struct sql_key_col *c, const char *op,
 	default:
 		return;
 	}
-	(lower ? set_lower : set_upper)(c, out, incl, false, conj);
+	if (!c->order_locale.len || from_order_key(c, &out))
+		(lower ? set_lower : set_upper)(k, c, out, incl, false, conj);
 }
 
 /* ---- patterns ---- */
@@ -349,7 +410,7 @@ sql_pattern_range(
 	buf_init(&b, a);
 	if (e->u.func->id == FUNC_TEXTLIKE)
 		like_prefix(e->args[1]->u.con.u.s, &b);
-	else if (e->u.func->id == FUNC_TEXTREGEXEQ)
+	else if (ex_plain_id(e->u.func) == FUNC_TEXTREGEXEQ)
 		regex_prefix(e->args[1]->u.con.u.s, &b);
 	else if (e->u.func->id == FUNC_STARTS_WITH)
 		buf_str(&b, e->args[1]->u.con.u.s);
@@ -367,13 +428,14 @@ note_pattern(struct sql_key *k, struct sql_key_col *c, struct sql_conj *conj)
 {
 	struct val lo, hi;
 
-	if (k->t->open || (c->type != EX_TEXT && c->type != EX_VARCHAR) ||
+	if (k->t->open || c->order_locale.len ||
+	    (c->type != EX_TEXT && c->type != EX_VARCHAR) ||
 	    !sql_pattern_range(k->x->arena, conj->e, &lo, &hi))
 		return;
 	lo.type = hi.type = c->type;
-	set_lower(c, lo, true, true, conj);
+	set_lower(k, c, lo, true, true, conj);
 	if (hi.u.s.len)
-		set_upper(c, hi, false, true, conj);
+		set_upper(k, c, hi, false, true, conj);
 }
 
 /* ---- comparisons ---- */
@@ -397,31 +459,30 @@ sql_is_comparison(const char *op)
 static void
 note_call(struct sql_key *k, struct sql_conj *conj)
 {
-	const struct expr *e = conj->e, *con = NULL;
-	struct sql_key_col *c = NULL;
+	const struct expr *e = conj->e, *con;
+	struct sql_key_col *c;
 	const char *op;
+	bool first;
 
 	if (e->node != EX_CALL || e->n_args != 2)
 		return;
-	if (e->args[1]->node == EX_CONST)
-		c = key_col(k, (con = e->args[1], e->args[0]));
-	else if (e->args[0]->node == EX_CONST)
-		c = key_col(k, (con = e->args[0], e->args[1]));
-	if (con && con->u.con.null && sql_is_comparison(sql_op_name(e->u.func)))
+	first = e->args[1]->node != EX_CONST;
+	con = e->args[!first];
+	if (con->node != EX_CONST)
+		return;
+	op = sql_op_name(e->u.func);
+	c = (sql_is_comparison(op) && op[0] != '=' ? range_col : key_col)(
+	    k, e->args[first]);
+	if (con->u.con.null && sql_is_comparison(op))
 		k->empty = true; /* never true */
 	if (!c || con->u.con.null)
 		return;
-	op = sql_op_name(e->u.func);
-	if (!sql_is_comparison(op)) {
+	if (!sql_is_comparison(op))
 		note_pattern(k, c, conj);
-		return;
-	}
-	if (con == e->args[0])
-		op = swapped(op);
-	if (op[0] == '=')
+	else if (op[0] == '=')
 		note_eq(k, c, &con->u.con, 1, conj);
 	else
-		note_bound(k, c, op, con->u.con, conj);
+		note_bound(k, c, first ? swapped(op) : op, con->u.con, conj);
 }
 
 void
@@ -453,7 +514,7 @@ sql_key_note_lookup(struct sql_key *k, const struct sql_lookup *lookup)
 		c->eq_conj = NULL;
 		c->n_eq = 1;
 	}
-	c = lookup->range && !k->t->open ? key_col(k, lookup->range) : NULL;
+	c = lookup->range && !k->t->open ? range_col(k, lookup->range) : NULL;
 	if (!c || c->has_eq)
 		return;
 	c->looked_up = true;

@@ -11,6 +11,7 @@
 #include "expr/index_libraries.h"
 #include "expr/json/json_func.h"
 #include "expr/text/equality.h"
+#include "expr/text/order_key.h"
 #include "sql/define/computed.h"
 #include "sql/plan/demand.h"
 #include "sql/plan/goal.h"
@@ -237,6 +238,7 @@ key_of_index(struct sql_exec *x, const struct sql_rel *r,
 					? EX_TEXT
 					: c->type,
 			    .nullable = true};
+		k->cols[i].order_locale = c->order_locale;
 		k->cols[i].order.desc = c->desc;
 		k->cols[i].order.nulls_first = c->nulls_first;
 	}
@@ -253,8 +255,11 @@ key_of_index(struct sql_exec *x, const struct sql_rel *r,
 static bool
 is_pinned(const struct sql_key *k, uint32_t n_pinned, const struct expr *e)
 {
+	const struct expr *operand = ex_order_key_operand(e, &(struct str){0});
+
 	for (uint32_t i = 0; i < n_pinned; i++)
-		if (sql_key_is(k, &k->cols[i], e))
+		if (sql_key_is(k, &k->cols[i], e) ||
+		    (operand && sql_key_is(k, &k->cols[i], operand)))
 			return true;
 	return false;
 }
@@ -289,7 +294,8 @@ sql_key_order(const struct sql_key *k, uint32_t n_pinned,
 
 		if (is_pinned(k, n_pinned, e))
 			continue; /* one value */
-		if (!sql_key_is(k, c, e) || (at > n_pinned && back != *reverse))
+		if (!sql_key_orders_by(k, c, e) ||
+		    (at > n_pinned && back != *reverse))
 			return false;
 		if (c->nullable && !c->not_null && !c->has_lo && !c->has_hi &&
 		    s->nulls_first != (c->order.nulls_first != back))

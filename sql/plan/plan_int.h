@@ -21,6 +21,9 @@ struct sql_key_col {
 				      * cannot have it */
 	uint32_t type;
 	struct cl_key_order order;
+	/* The index has it in the order of this ICU locale, or else of bytes.
+	 * The values below are plain ones in both cases. */
+	struct str order_locale;
 	bool nullable;
 	bool has_eq;
 	struct val *eq; /* NULL is one: IS NULL */
@@ -221,6 +224,10 @@ bool sql_pattern_range(
     struct arena *a, const struct expr *call, struct val *lo, struct val *hi);
 /* Whether e is that column of the key. */
 bool sql_key_is(
+    const struct sql_key *k, const struct sql_key_col *c, const struct expr *e);
+/* Whether the key has that column in the order of e. For a column under a
+ * collation, e must be its order key. */
+bool sql_key_orders_by(
     const struct sql_key *k, const struct sql_key_col *c, const struct expr *e);
 /* The argument of an implicit cast; NULL for other expressions. */
 const struct expr *sql_behind_cast(const struct expr *e);

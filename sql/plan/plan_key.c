@@ -489,6 +489,15 @@ entries_tell(const struct sql_key *k, const struct sql_key_col *c)
 				     cl_table_in_key(k->t, c->col->id));
 }
 
+static bool
+has_order_keys(const struct sql_key *k)
+{
+	for (uint32_t c = 0; c < k->n; c++)
+		if (k->cols[c].order_locale.len)
+			return true;
+	return false;
+}
+
 /* Of ranges that are one value of all columns each. */
 static bool
 may_probe(const struct sql_key *k, const struct sql_reach *r)
@@ -497,9 +506,10 @@ may_probe(const struct sql_key *k, const struct sql_reach *r)
 
 	if (!k->index || !k->index->entries || !is_spread(k->x->env->catalog))
 		return false;
-	/* The source reads ordered entry rows by itself, but only from leaders.
-	 */
-	if (k->index->entries->ordered && !(k->x->src && k->x->src->lags))
+	/* The source reads ordered entry rows by itself, but only from leaders,
+	 * and only if they have the index's keys. */
+	if (k->index->entries->ordered && !has_order_keys(k) &&
+	    !(k->x->src && k->x->src->lags))
 		return false;
 	/* The transaction's own rows may lack their entries. */
 	if (k->index->deferrable)

@@ -139,7 +139,8 @@ converts(const struct expr *call)
 	    is_number(call->type))
 		return true;
 	return sql_op_name(f) ||
-	       (!f->stored && sql_is_one_of(f->name, "abs lpad to_number")) ||
+	       (!f->stored && sql_is_one_of(f->name,
+				  "abs lpad to_number skaidb_order_key")) ||
 	       (call->n_args &&
 		   ex_find_cast(
 		       call->args[0]->type, call->type, EX_EXPLICIT, &cast) &&

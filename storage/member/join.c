@@ -10,6 +10,7 @@
 #include "cluster/templates.h"
 #include "expr/index_libraries.h"
 #include "expr/new_names.h"
+#include "expr/text/locale.h"
 #include "storage/member/seeds.h"
 #include "storage/member/successor.h"
 #include "storage/raft/catalog.h"
@@ -178,6 +179,7 @@ write_first_catalog(struct st_node *n, struct arena *a)
 	struct cl_propose m = {.placement = 0};
 	struct cl_proposed out;
 
+	TRY(ex_locale_read(a, str_c(n->conf.locale), &how.locale));
 	memcpy(how.cluster, n->id.cluster, sizeof how.cluster);
 	cl_catalog_bootstrap(a, &how, &m);
 	TRY(propose(n, a, &m, &out));

@@ -4,6 +4,7 @@
 #include "cluster/scan_hints.h"
 #include "expr/index_cover.h"
 #include "expr/pushdown/trial.h"
+#include "expr/text/order_key.h"
 
 #define UNWANTED UINT32_MAX
 /* Deeper conditions wait for the row: a request's stack is small. */
@@ -14,7 +15,8 @@ struct field {
 	const struct cl_column *column; /* NULL: an expression */
 	uint32_t type;
 	struct cl_key_order order;
-	uint32_t at; /* among the wanted columns, or UNWANTED */
+	uint32_t at;   /* among the wanted columns, or UNWANTED */
+	bool collated; /* the entry has its order key */
 };
 
 struct st_entry_reader {
@@ -106,6 +108,7 @@ field_of(const struct st_scan *s, uint32_t i)
 		if (own->locale.len)
 			f.at = UNWANTED;
 		f.type = own->type;
+		f.collated = own->order_locale.len;
 		f.order.desc = own->desc;
 		f.order.nulls_first = own->nulls_first;
 	}
@@ -173,6 +176,8 @@ decode(const struct st_entry_reader *r, struct arena *a, struct str entry)
 		if (!ex_key_get(&c, f->order, a, f->type, v))
 			return false;
 		v->type = f->type;
+		if (f->collated && !v->null)
+			v->u.s = ex_order_key_text(v->u.s);
 	}
 	return true;
 }

@@ -104,7 +104,8 @@ static bool
 has_plain_keys(const struct cl_index *x)
 {
 	for (uint32_t i = 0; i < x->n_columns; i++)
-		if (!x->columns[i].column || x->columns[i].locale.len)
+		if (!x->columns[i].column ||
+		    cl_index_column_is_keyed(&x->columns[i]))
 			return false;
 	return ex_index_is_stored(x) && !x->where.len && !x->exclusion;
 }

@@ -5,12 +5,13 @@
 #include "expr/cast_int.h"
 #include "expr/inverted/opclass.h"
 #include "expr/text/text_int.h"
+#include "expr/text/utf8_ctype.h"
 #include "expr/type_impl.h"
 
 enum { FN_HASHTEXT = 400, FN_HASHTEXT_EXTENDED = 448 };
 
-struct str
-ex_citext_fold(struct arena *a, struct str s)
+static struct str
+fold_ascii(struct arena *a, struct str s)
 {
 	size_t i = 0;
 	char *folded;
@@ -24,6 +25,20 @@ ex_citext_fold(struct arena *a, struct str s)
 		folded[i] = ex_lower(s.p[i]);
 	return str_of(folded, s.len);
 }
+
+struct str
+ex_citext_fold(struct arena *a, struct val v)
+{
+	struct buf b;
+
+	if (v.type != EX_CITEXT_UTF8 || ex_is_ascii(v.u.s))
+		return fold_ascii(a, v.u.s);
+	buf_init(&b, a);
+	ex_utf8_map(&b, v.u.s, ex_utf8_lower);
+	return buf_view(&b);
+}
+
+/* ---- with the case of ASCII ---- */
 
 static struct err *
 citext_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
@@ -76,7 +91,7 @@ citext_key_dec(
     struct cur *c, struct cl_key_order o, struct arena *a, struct val *v)
 {
 	return ex_type_def_text.key_dec(c, o, a, v) &&
-	       ex_citext_fold(a, v->u.s).p == v->u.s.p;
+	       fold_ascii(a, v->u.s).p == v->u.s.p;
 }
 
 static bool
@@ -85,24 +100,77 @@ citext_row_dec(struct arena *a, struct str bytes, struct val *v)
 	return ex_type_def_text.row_dec(a, bytes, v);
 }
 
-static const struct ex_type type = {
-    .oid = EX_CITEXT,
-    .name = "citext",
-    .sql_name = "citext",
-    .len = -1,
-    .category = 'S',
-    .array = EX_CITEXT + 1,
-    .tag = CL_TAG_TEXT,
-    .in = citext_in,
-    .out = ex_out_bytes,
-    .recv = citext_recv,
-    .send = ex_send_bytes,
-    .cmp = citext_cmp,
-    .key_enc = citext_key_enc,
-    .key_dec = citext_key_dec,
-    .row_enc = ex_row_enc_bytes,
-    .row_dec = citext_row_dec,
-};
+/* ---- with the case of C.UTF-8 ---- */
+
+static struct err *
+utf8_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
+{
+	TRY(citext_recv(a, bytes, typmod, out));
+	out->type = EX_CITEXT_UTF8;
+	return NULL;
+}
+
+static struct err *
+utf8_in(struct arena *a, const struct ex_env *env, struct str text,
+    int32_t typmod, struct val *out)
+{
+	UNUSED(env);
+	return utf8_recv(a, text, typmod, out);
+}
+
+static int
+utf8_cmp(struct val left, struct val right)
+{
+	struct str x = left.u.s, y = right.u.s;
+
+	while (x.len && y.len) {
+		uint8_t p[4], q[4];
+		size_t n = ex_utf8_map_next(&x, ex_utf8_lower, p),
+		       m = ex_utf8_map_next(&y, ex_utf8_lower, q);
+		int order = str_cmp(str_of(p, n), str_of(q, m));
+
+		if (order)
+			return order < 0 ? -1 : 1;
+	}
+	return (x.len > 0) - (y.len > 0);
+}
+
+/* The folded text goes between the mark and the terminator of an empty key. */
+static void
+utf8_key_enc(
+    struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
+{
+	size_t body = b->len + 1;
+	uint8_t end[2], mask = o.desc ? 0xff : 0;
+
+	if (ex_is_ascii(v.u.s)) {
+		citext_key_enc(b, tag, o, v);
+		return;
+	}
+	cl_key_bytes(b, tag, o, STR_NONE);
+	ASSERT(b->len == body + sizeof end);
+	memcpy(end, b->p + body, sizeof end);
+	b->len = body;
+	while (v.u.s.len) {
+		uint8_t *to = buf_reserve(b, 4);
+
+		b->len += ex_utf8_map_next(&v.u.s, ex_utf8_lower, to);
+	}
+	for (size_t i = body; i < b->len; i++)
+		b->p[i] ^= mask;
+	buf_put(b, end, sizeof end);
+}
+
+static bool
+utf8_key_dec(
+    struct cur *c, struct cl_key_order o, struct arena *a, struct val *v)
+{
+	return ex_type_def_text.key_dec(c, o, a, v) &&
+	       str_eq(
+		   ex_citext_fold(a, val_str(EX_CITEXT_UTF8, v->u.s)), v->u.s);
+}
+
+/* ---- both ---- */
 
 BODY(as_text)
 {
@@ -116,8 +184,7 @@ BODY(as_text)
 BODY(hash)
 {
 	const struct val folded[2] = {
-	    val_str(EX_TEXT, ex_citext_fold(ctx->arena, args[0].u.s)),
-	    args[n - 1]};
+	    val_str(EX_TEXT, ex_citext_fold(ctx->arena, args[0])), args[n - 1]};
 
 	return ex_func(n == 1 ? FN_HASHTEXT : FN_HASHTEXT_EXTENDED)
 	    ->fn(ctx, folded, n, out);
@@ -127,7 +194,7 @@ BODY(smaller)
 {
 	UNUSED(ctx);
 	UNUSED(n);
-	*out = args[citext_cmp(args[0], args[1]) >= 0];
+	*out = args[ex_type(args[0].type)->cmp(args[0], args[1]) >= 0];
 	return NULL;
 }
 
@@ -135,70 +202,29 @@ BODY(larger)
 {
 	UNUSED(ctx);
 	UNUSED(n);
-	*out = args[citext_cmp(args[0], args[1]) <= 0];
+	*out = args[ex_type(args[0].type)->cmp(args[0], args[1]) <= 0];
 	return NULL;
 }
 
-#define CI EX_CITEXT
+extern const struct ex_extension ex_extension_citext, ex_extension_citext_utf8;
 
-static const struct ex_func funcs[] = {
-    EX_TYPE_IO("citext.citext", CI),
-    ORDER_FUNCS("citext.citext_", CI, 2020000, 2020001, 2020002, 2020003,
-	2020004, 2020005),
-    FN(2020006, "citext.citext_cmp", ex_order_cmp, EX_INT4, CI, CI),
-    FN(2020007, "citext.citext_pattern_lt", ex_order_lt, EX_BOOL, CI, CI),
-    FN(2020008, "citext.citext_pattern_le", ex_order_le, EX_BOOL, CI, CI),
-    FN(2020009, "citext.citext_pattern_gt", ex_order_gt, EX_BOOL, CI, CI),
-    FN(2020010, "citext.citext_pattern_ge", ex_order_ge, EX_BOOL, CI, CI),
-    FN(2020011, "citext.citext_pattern_cmp", ex_order_cmp, EX_INT4, CI, CI),
-    FN(2020012, "citext.citext_hash", hash, EX_INT4, CI),
-    FN(2020013, "citext.citext_hash_extended", hash, EX_INT8, CI, EX_INT8),
-    FN(2020014, "citext.citext_smaller", smaller, CI, CI, CI),
-    FN(2020015, "citext.citext_larger", larger, CI, CI, CI),
-    FN(2020016, "citext.citext", as_text, CI, EX_BPCHAR),
-    FN(2020017, "citext.citext", as_text, CI, EX_BOOL),
-    FN(2020018, "citext.citext", as_text, CI, EX_INET),
-    /* The casts from all other types, which every string type needs. */
-    FN(EX_FN_OUT + CI, "skaidb.out_citext", ex_io_output, CI, EX_ANY),
-    FN_STABLE(EX_FN_OUT_STABLE + CI, "skaidb.out_stable_citext", ex_io_output,
-	CI, EX_ANY),
-};
+#define CI          EX_CITEXT
+#define ID(n)       (2020000u + (n))
+#define NAME        "citext"
+#define OWN(symbol) citext_##symbol
+#define MATCH       ex_funcs_citext_match
+#include "expr/extension/citext/citext_members.def"
+EX_EXTENSION(citext, .utf8_variant = &ex_extension_citext_utf8, MEMBERS);
+#undef CI
+#undef ID
+#undef NAME
+#undef OWN
+#undef MATCH
 
-static const struct ex_op ops[] = {
-    ORDER_OPS(CI, 2020000, 2020001, 2020002, 2020003, 2020004, 2020005),
-    {"~<~", CI, CI, 2020007},
-    {"~<=~", CI, CI, 2020008},
-    {"~>~", CI, CI, 2020009},
-    {"~>=~", CI, CI, 2020010},
-};
-
-static const struct ex_cast casts[] = {
-    {CI, EX_TEXT, EX_IMPLICIT, 0},
-    {CI, EX_VARCHAR, EX_IMPLICIT, 0},
-    {CI, EX_BPCHAR, EX_ASSIGNMENT, 0},
-    {EX_TEXT, CI, EX_ASSIGNMENT, 0},
-    {EX_VARCHAR, CI, EX_ASSIGNMENT, 0},
-    {EX_BPCHAR, CI, EX_ASSIGNMENT, 2020016},
-    {EX_BOOL, CI, EX_ASSIGNMENT, 2020017},
-    {EX_INET, CI, EX_ASSIGNMENT, 2020018},
-};
-
-static const struct ex_type *const types[] = {&type};
-static EX_AREA(area, EX_WITH(ops), EX_WITH(casts), EX_WITH(types));
-
-static const struct ex_agg aggs[] = {
-    AGG(2020020, "citext.min", ex_agg_extremes, EX_MIN, CI, CI),
-    AGG(2020021, "citext.max", ex_agg_extremes, EX_MAX, CI, CI),
-};
-
-static const struct ex_opclass opclasses[] = {
-    {2020030, "citext_ops", EX_BTREE, CI, .is_default = true},
-    {2020031, "citext_ops", EX_HASH, CI, .is_default = true},
-    {2020032, "citext_pattern_ops", EX_BTREE, CI, .is_default = false},
-};
-
-static const struct ex_funcs *const areas[] = {&area, &ex_funcs_citext_match};
-
-EX_EXTENSION(citext, .name = "citext", .version = "1.6",
-    .comment = "text that compares without regard to case", EX_WITH(areas),
-    EX_WITH(aggs), EX_WITH(opclasses));
+#define CI          EX_CITEXT_UTF8
+#define ID(n)       (2020000u + EX_CITEXT_UTF8_IDS + (n))
+#define NAME        "citext_utf8"
+#define OWN(symbol) utf8_##symbol
+#define MATCH       ex_funcs_citext_utf8_match
+#include "expr/extension/citext/citext_members.def"
+EX_EXTENSION(citext_utf8, .variant_of = &ex_extension_citext, MEMBERS);

@@ -1,5 +1,8 @@
-/* citext: text that compares as lower() of it does under the database's locale,
- * which is C. Only ASCII letters are folded, so keys depend on no library.
+/* citext: text that compares as lower() of it does.
+ *
+ * Comparing values needs no catalog, so there are two types of that name. In a
+ * database with the locale C it is EX_CITEXT, which folds only ASCII letters.
+ * In the others it is EX_CITEXT_UTF8, which folds as C.UTF-8 does.
  *
  * The row form is the text as written. The key form is the folded text. */
 #ifndef EXPR_EXTENSION_CITEXT_CITEXT_H
@@ -7,12 +10,15 @@
 
 #include "expr/extension/extension.h"
 
-/* Returns the text in lower case. It copies only if that differs. */
-struct str ex_citext_fold(struct arena *a, struct str s);
+/* The ids of the members of EX_CITEXT_UTF8 are higher by this. */
+#define EX_CITEXT_UTF8_IDS 200u
+
+/* Returns the text of a citext in lower case. */
+struct str ex_citext_fold(struct arena *a, struct val v);
 
 /* Pattern matching and the string functions. */
-extern const struct ex_funcs ex_funcs_citext_match;
-/* Whether f is one of those. */
+extern const struct ex_funcs ex_funcs_citext_match, ex_funcs_citext_utf8_match;
+/* Whether f is one of those for EX_CITEXT. */
 bool ex_citext_is_match(const struct ex_func *f);
 
 #endif

@@ -31,6 +31,8 @@ delegate(struct delegate *d, const struct ex_ctx *ctx, enum text_function id,
     const struct val *args, uint32_t n)
 {
 	*d = (struct delegate){ex_func(id), *ctx, .call = *ctx->call};
+	if (ctx->call->u.func->args[0] == EX_CITEXT_UTF8)
+		d->f = ex_utf8_variant(d->f);
 	ASSERT(n <= d->f->n_args);
 	d->call.u.func = d->f;
 	d->ctx.call = &d->call;
@@ -96,8 +98,10 @@ SET_OPEN(open_rows)
 SET_NEXT(next_row)
 {
 	const struct rows *r = state;
+	struct ex_ctx own = *ctx;
 
-	return r->d.f->set->next(ctx, r->state, out, done);
+	own.call = &r->d.call;
+	return r->d.f->set->next(&own, r->state, out, done);
 }
 
 BODY(position)
@@ -106,7 +110,7 @@ BODY(position)
 
 	delegate(&d, ctx, STRPOS, args, n);
 	for (uint32_t i = 0; i < n; i++)
-		d.args[i].u.s = ex_citext_fold(ctx->arena, args[i].u.s);
+		d.args[i].u.s = ex_citext_fold(ctx->arena, args[i]);
 	return run(&d, out);
 }
 
@@ -145,7 +149,7 @@ BODY(translate)
 	struct delegate d, upper;
 
 	delegate(&d, ctx, TRANSLATE, args, n);
-	d.args[1].u.s = ex_citext_fold(ctx->arena, args[1].u.s);
+	d.args[1].u.s = ex_citext_fold(ctx->arena, args[1]);
 	TRY(run(&d, out));
 	d.args[0] = *out;
 	delegate(&upper, ctx, UPPER, args + 1, 1);
@@ -155,14 +159,13 @@ BODY(translate)
 
 static const struct ex_set pieces = {open_rows, next_row, NULL};
 
-#define CI    EX_CITEXT
 #define TXT   EX_TEXT
 #define TXTS  EX_TEXT_ARRAY
 #define FIRST 2020100u
 #define LAST  2020199u
 #define LINE_IS(is, n, name, body, ...)                                        \
 	{                                                                      \
-		FN_HEAD(FIRST + (n), "citext." name, __VA_ARGS__), body,       \
+		FN_HEAD(FIRST + IDS + (n), PREFIX name, __VA_ARGS__), body,    \
 		    .strict = true, .wants_call = true, .properties = is       \
 	}
 #define LINE(...) LINE_IS(0, __VA_ARGS__)
@@ -173,40 +176,57 @@ static const struct ex_set pieces = {open_rows, next_row, NULL};
 	LINE(n, name, body, __VA_ARGS__),                                      \
 	    LINE((n) + 1, name, body, __VA_ARGS__, TXT)
 #define OPERATORS(n, name)                                                     \
-	OPERATOR_LINE(name, CI, CI, FIRST + (n)),                              \
-	    OPERATOR_LINE(name, CI, TXT, FIRST + (n) + 1)
+	OPERATOR_LINE(name, CI, CI, FIRST + IDS + (n)),                        \
+	    OPERATOR_LINE(name, CI, TXT, FIRST + IDS + (n) + 1)
 
-static const struct ex_func funcs[] = {
-    OPERATOR_FUNCS(EX_CHECKS_LIKE, 0, "texticlike", like),
-    OPERATOR_FUNCS(EX_CHECKS_LIKE, 2, "texticnlike", not_like),
-    OPERATOR_FUNCS(EX_CHECKS_LAST, 4, "texticregexeq", matches),
-    OPERATOR_FUNCS(EX_CHECKS_LAST, 6, "texticregexne", not_matches),
-    OPERATOR_FUNCS(EX_CHECKS_LIKE, 8, "citext_like", like),
-    OPERATOR_FUNCS(EX_CHECKS_LIKE, 10, "citext_nlike", not_like),
-    OPERATOR_FUNCS(EX_CHECKS_LAST, 12, "citext_regexeq", matches),
-    OPERATOR_FUNCS(EX_CHECKS_LAST, 14, "citext_regexne", not_matches),
-    WITH_FLAGS(16, "regexp_match", .fn = regexp_match, TXTS, CI, CI),
-    WITH_FLAGS(18, "regexp_matches", .set = &pieces, TXTS, CI, CI),
-    WITH_FLAGS(20, "regexp_replace", .fn = regexp_replace, TXT, CI, CI, TXT),
-    WITH_FLAGS(22, "regexp_split_to_array", .fn = split_to_array, TXTS, CI, CI),
-    WITH_FLAGS(24, "regexp_split_to_table", .set = &pieces, TXT, CI, CI),
-    LINE(26, "strpos", .fn = position, EX_INT4, CI, CI),
-    LINE(27, "replace", .fn = replace, TXT, CI, CI, CI),
-    LINE(28, "split_part", .fn = split_part, TXT, CI, CI, EX_INT4),
-    LINE(29, "translate", .fn = translate, TXT, CI, CI, TXT),
-};
+/* clang-format off */
+#define FUNCS \
+    OPERATOR_FUNCS(EX_CHECKS_LIKE, 0, "texticlike", like), \
+    OPERATOR_FUNCS(EX_CHECKS_LIKE, 2, "texticnlike", not_like), \
+    OPERATOR_FUNCS(EX_CHECKS_LAST, 4, "texticregexeq", matches), \
+    OPERATOR_FUNCS(EX_CHECKS_LAST, 6, "texticregexne", not_matches), \
+    OPERATOR_FUNCS(EX_CHECKS_LIKE, 8, "citext_like", like), \
+    OPERATOR_FUNCS(EX_CHECKS_LIKE, 10, "citext_nlike", not_like), \
+    OPERATOR_FUNCS(EX_CHECKS_LAST, 12, "citext_regexeq", matches), \
+    OPERATOR_FUNCS(EX_CHECKS_LAST, 14, "citext_regexne", not_matches), \
+    WITH_FLAGS(16, "regexp_match", .fn = regexp_match, TXTS, CI, CI), \
+    WITH_FLAGS(18, "regexp_matches", .set = &pieces, TXTS, CI, CI), \
+    WITH_FLAGS(20, "regexp_replace", .fn = regexp_replace, TXT, CI, CI, TXT), \
+    WITH_FLAGS(22, "regexp_split_to_array", .fn = split_to_array, TXTS, CI, CI), \
+    WITH_FLAGS(24, "regexp_split_to_table", .set = &pieces, TXT, CI, CI), \
+    LINE(26, "strpos", .fn = position, EX_INT4, CI, CI), \
+    LINE(27, "replace", .fn = replace, TXT, CI, CI, CI), \
+    LINE(28, "split_part", .fn = split_part, TXT, CI, CI, EX_INT4), \
+    LINE(29, "translate", .fn = translate, TXT, CI, CI, TXT)
+#define OPS \
+    OPERATORS(0, "~~*"), \
+    OPERATORS(2, "!~~*"), \
+    OPERATORS(4, "~*"), \
+    OPERATORS(6, "!~*"), \
+    OPERATORS(8, "~~"), \
+    OPERATORS(10, "!~~"), \
+    OPERATORS(12, "~"), \
+    OPERATORS(14, "!~")
+/* clang-format on */
+#define COUNT(array) (sizeof(array) / sizeof *(array))
 
-static const struct ex_op ops[] = {
-    OPERATORS(0, "~~*"),
-    OPERATORS(2, "!~~*"),
-    OPERATORS(4, "~*"),
-    OPERATORS(6, "!~*"),
-    OPERATORS(8, "~~"),
-    OPERATORS(10, "!~~"),
-    OPERATORS(12, "~"),
-    OPERATORS(14, "!~"),
-};
+#define CI     EX_CITEXT
+#define IDS    0
+#define PREFIX "citext."
+static const struct ex_func funcs[] = {FUNCS};
+static const struct ex_op ops[] = {OPS};
 EX_AREA(ex_funcs_citext_match, EX_WITH(ops));
+#undef CI
+#undef IDS
+#undef PREFIX
+
+#define CI     EX_CITEXT_UTF8
+#define IDS    EX_CITEXT_UTF8_IDS
+#define PREFIX "citext_utf8."
+static const struct ex_func utf8_funcs[] = {FUNCS};
+static const struct ex_op utf8_ops[] = {OPS};
+const struct ex_funcs ex_funcs_citext_utf8_match = {
+    utf8_funcs, COUNT(utf8_funcs), .ops = utf8_ops, .n_ops = COUNT(utf8_ops)};
 
 bool
 ex_citext_is_match(const struct ex_func *f)

@@ -151,7 +151,7 @@ ilike_query(struct arena *a, const struct ex_term_condition *c)
 	const struct expr *text = c->call->args[0];
 	struct buf b;
 
-	if (text->node != EX_CALL || text->u.func->id != EX_FN_COLLATED_FOLD)
+	if (!ex_is_collated_fold(text))
 		return like_query(a, c->value.u.s, c->column);
 	if (!folds_as_usual(a, text))
 		return any;
@@ -211,7 +211,9 @@ similarity_query(
 struct ex_term_query
 ex_trigram_query(struct arena *a, const struct ex_term_condition *c)
 {
-	uint32_t func = c->call->u.func->id, first = EX_TRGM_ID(REACHES, 0);
+	uint32_t func = ex_plain_id(c->call->u.func),
+		 first = EX_TRGM_ID(REACHES, 0);
+	unsigned utf8 = ex_is_utf8_variant(c->call->u.func) ? EX_ARE_UTF8 : 0;
 
 	if (func >= first && func <= first + EX_TRGM_STRICT_FLIPPED)
 		return similarity_query(
@@ -223,9 +225,9 @@ ex_trigram_query(struct arena *a, const struct ex_term_condition *c)
 	case TEXT_ILIKE:
 		return ilike_query(a, c);
 	case REGEX:
-		return regex_query(a, c, 0);
+		return regex_query(a, c, utf8);
 	case REGEX_ICASE:
-		return regex_query(a, c, EX_ARE_ICASE);
+		return regex_query(a, c, utf8 | EX_ARE_ICASE);
 	case UNICODE_REGEX:
 		return regex_query(a, c, EX_ARE_UNICODE);
 	case UNICODE_REGEX_ICASE:

@@ -14,6 +14,7 @@
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
 #include "gateway/worker/worker.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/text_object.h"
 
 /* ---- names ---- */
@@ -167,6 +168,59 @@ gw_index_define_terms(
 }
 
 void
+gw_index_follow_collations(
+    struct gw_change *ch, const struct cl_table *t, struct cl_index *x)
+{
+	struct cl_index_column *columns =
+	    arena_dup(ch->arena, x->columns, x->n_columns * sizeof *columns);
+
+	for (struct cl_index_column *c = columns; c < columns + x->n_columns;
+	     c++) {
+		const struct cl_column *of = cl_table_column_id(t, c->column);
+
+		if (x->exclusion || (of && !c->order_locale.len))
+			c->order_locale = sql_index_order_locale(ch->arena,
+			    ch->catalog, t, x, c,
+			    c->collation || !of ? c->collation : of->collation);
+	}
+	x->columns = columns;
+}
+
+struct str
+gw_pkey_order_name(struct gw_change *ch, const struct cl_table *t)
+{
+	return gw_relation_name(
+	    ch, t->schema, t->name, STR_NONE, "pkey_order_idx", NULL);
+}
+
+bool
+gw_index_for_pkey_order(
+    struct gw_change *ch, const struct cl_table *t, struct cl_index *out)
+{
+	struct cl_index_column *columns =
+	    NEW_N(ch->arena, struct cl_index_column, t->n_pkey + 1);
+	bool collated = false;
+
+	if (t->partitioning.strategy || t->series.window_us)
+		return false;
+	for (uint32_t i = 0; i < t->n_pkey; i++) {
+		columns[i].column = t->pkey[i];
+		columns[i].type = cl_table_column_id(t, t->pkey[i])->type;
+	}
+	*out = (struct cl_index){.schema = t->schema,
+	    .state = CL_INDEX_PUBLIC,
+	    .columns = columns,
+	    .n_columns = t->n_pkey,
+	    .sorts_pkey = true};
+	gw_index_follow_collations(ch, t, out);
+	for (uint32_t i = 0; i < t->n_pkey; i++)
+		collated |= out->columns[i].order_locale.len > 0;
+	if (collated)
+		out->name = gw_pkey_order_name(ch, t);
+	return collated;
+}
+
+void
 gw_index_add(struct gw_change *ch, struct cl_table *t, struct cl_index *x)
 {
 	struct cl_object o = {.kind = CL_INDEX};
@@ -217,6 +271,7 @@ make(struct gw_change *ch, const struct cl_object *table,
 	cl_ddl_replace(ch->ddl, &t);
 	x.state = CL_INDEX_BUILDING;
 	TRY(gw_index_choose_name(ch, &t.u.table, def, &x.name));
+	gw_index_follow_collations(ch, &t.u.table, &x);
 	gw_index_add(ch, &t.u.table, &x);
 	c->id = x.id;
 	c->name = arena_str(ch->arena, x.name);

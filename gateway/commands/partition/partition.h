@@ -102,8 +102,8 @@ struct err *gw_alter_run_commands(struct gw_alter_run *x);
  * stands for the key by which the rows are stored. */
 struct sql_constraint gw_key_constraint(
     struct arena *a, const struct cl_table *t, const struct cl_index *x);
-/* Whether the index exists only to serve a foreign key. */
-bool gw_serves_foreign_key(
-    const struct cl_catalog *c, const struct cl_index *x);
+/* Whether the index exists only to serve a foreign key, or the order of the
+ * primary key. */
+bool gw_index_is_implicit(const struct cl_catalog *c, const struct cl_index *x);
 
 #endif

@@ -236,7 +236,7 @@ equivalent_index(const struct pair *x, const struct cl_index *i)
 
 	while ((own = cl_index_each(c, x->child->id, &at)))
 		if (!own->inherited_from && same_index(x, i, own) &&
-		    !gw_serves_foreign_key(c, own))
+		    !gw_index_is_implicit(c, own))
 			break;
 	return own;
 }
@@ -473,7 +473,7 @@ inherit_all(struct pair *x, const struct cl_catalog *c)
 		TRY(add_key(x, NULL));
 	for (size_t at = 0; (i = cl_index_each(c, t->id, &at));)
 		if (!(old && cl_relation_by_oid(x->before, cl_index_oid(i))) &&
-		    !i->copy_of && !gw_serves_foreign_key(c, i) &&
+		    !i->copy_of && !gw_index_is_implicit(c, i) &&
 		    !gw_partition_index(
 			x->p->env.catalog, x->child, cl_index_oid(i)))
 			TRY(inherit_index(x, i));

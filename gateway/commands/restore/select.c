@@ -375,9 +375,32 @@ assign_ids(struct gw_restore *r, struct gw_change *ch)
 	return NULL;
 }
 
+/* The keys, partitions and stored expressions of a table follow its database's
+ * locale. */
+static struct err *
+check_locale(struct gw_restore *r)
+{
+	const struct cl_object *schema =
+	    cl_find(r->target, CL_SCHEMA, r->schema);
+	const struct cl_object *into =
+	    schema ? cl_object_parent(r->target, schema)
+		   : gw_restore_item(r, r->database)->existing;
+
+	if (!into || cl_locale_same(&into->u.database.locale,
+			 &r->database->u.database.locale))
+		return NULL;
+	return err_hint(ERR(r->arena, ERRCODE_DATATYPE_MISMATCH,
+			    "database \"%.*s\" has another locale than the "
+			    "table had in the backup",
+			    STR_FMT(into->u.database.name)),
+	    "Restore the whole database under another name.");
+}
+
 struct err *
 gw_restore_select(struct gw_restore *r, struct gw_change *ch)
 {
+	if (r->root->kind == CL_TABLE)
+		TRY(check_locale(r));
 	(r->root->kind == CL_TABLE ? request_table : request_database)(r);
 	for (uint32_t i = 0; i < r->n_work; i++)
 		trim(r, r->work[i]);

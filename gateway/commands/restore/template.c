@@ -4,6 +4,7 @@
 
 #include "cluster/catalog_link.h"
 #include "expr/seq_row.h"
+#include "gateway/commands/database_locale.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/commands/restore/stale_oid.h"
 #include "gateway/kv/snapshot.h"
@@ -269,6 +270,16 @@ find_template(struct gw_portal *p, const struct cl_catalog *c,
 	return NULL;
 }
 
+/* A standard template may have been dropped. */
+static const struct cl_locale *
+template_locale(const struct cl_catalog *c, const char *name)
+{
+	const struct cl_object *o =
+	    cl_find_name(c, CL_DATABASE, 0, str_c(name ? name : "template1"));
+
+	return cl_database_locale(c, o ? o->id : CL_DB_POSTGRES);
+}
+
 static struct err *
 await_sessions(struct gw_portal *p, const struct cl_object *template)
 {
@@ -281,8 +292,8 @@ await_sessions(struct gw_portal *p, const struct cl_object *template)
 }
 
 struct err *
-gw_create_from_template(
-    struct gw_portal *p, const struct cl_database *db, const char *name)
+gw_create_from_template(struct gw_portal *p, struct cl_database *db,
+    const char *name, const struct sql_options *options)
 {
 	struct gw_restore r = {.portal = p,
 	    .same_cluster = true,
@@ -305,6 +316,9 @@ gw_create_from_template(
 		TRY(newest_catalog(p, &r.source));
 		TRY(find_template(p, r.source, name, &r.root));
 	}
+	TRY(gw_database_locale(p, options,
+	    template_locale(r.source ? r.source : p->env.catalog, name),
+	    !r.root, &db->locale));
 	if (!r.root)
 		return gw_ddl_create_database(&p->stmt, p->arena, db);
 	r.database = r.root;

@@ -4,8 +4,9 @@
 
 #include "gateway/session/portal.h"
 
-/* Creates `db` as a copy of the database of that name; NULL means template1. */
-struct err *gw_create_from_template(
-    struct gw_portal *p, const struct cl_database *db, const char *name);
+/* Creates `db` as a copy of the database of that name; NULL means template1.
+ * Its locale follows from the template and the options. */
+struct err *gw_create_from_template(struct gw_portal *p, struct cl_database *db,
+    const char *name, const struct sql_options *options);
 
 #endif

@@ -140,6 +140,7 @@ table_uniques(
 		TRY(gw_unique_index(ch, t, &def->uniques[i], &x));
 		x.state = CL_INDEX_PUBLIC;
 		x.primary = def->uniques[i].primary;
+		gw_index_follow_collations(ch, t, &x);
 		gw_index_add(ch, t, &x);
 	}
 	return NULL;
@@ -407,6 +408,7 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	struct cl_object o = {.kind = CL_TABLE};
 	struct map *taken = map_new(ch->own);
 	struct cl_table *t = &o.u.table;
+	struct cl_index sorted;
 
 	TRY(table_check(ch, def));
 	cl_ddl_require(ch->ddl, CL_SCHEMA, def->schema);
@@ -444,6 +446,8 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	TRY(table_sequences(ch, def, t, taken));
 	gw_grant_initial(ch, &o);
 	cl_ddl_create(ch->ddl, &o);
+	if (gw_index_for_pkey_order(ch, t, &sorted))
+		gw_index_add(ch, t, &sorted);
 	TRY(table_uniques(ch, def, t));
 	TRY(table_copied_indexes(ch, def, t));
 	return table_foreigns(ch, def, t);

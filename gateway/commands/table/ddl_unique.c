@@ -176,6 +176,7 @@ begin_add(struct gw_altering *x, void *arg)
 	add->table = x->table->id;
 	x->table->version++;
 	x->changed = true;
+	gw_index_follow_collations(x->ch, x->table, &index);
 	gw_index_add(x->ch, x->table, &index);
 	add->index = index.id;
 	return NULL;

@@ -193,6 +193,35 @@ drop_key_index(struct gw_change *ch, const struct gw_rewrite *r)
 	gw_change_see(ch);
 }
 
+/* The new table has its own index for the order of its primary key. */
+static void
+drop_pkey_order(struct gw_change *ch, const struct gw_rewrite *r)
+{
+	const struct cl_index *x;
+
+	for (size_t at = 0;
+	     (x = cl_index_each(ch->catalog, r->bound->id, &at));)
+		if (x->sorts_pkey)
+			cl_ddl_drop(ch->ddl, CL_INDEX, x->id);
+	gw_change_see(ch);
+}
+
+static void
+name_pkey_order(struct gw_change *ch, const struct gw_rewrite *r)
+{
+	for (uint32_t i = 0; i < r->n_indexes; i++) {
+		struct cl_object o =
+		    *cl_find(ch->catalog, CL_INDEX, r->indexes[i].id);
+
+		if (!o.u.index.sorts_pkey)
+			continue;
+		o.u.index.name = gw_pkey_order_name(
+		    ch, cl_catalog_table(ch->catalog, r->id));
+		o.unnamed = false;
+		cl_ddl_replace(ch->ddl, &o);
+	}
+}
+
 static struct err *
 name_key(struct gw_change *ch, const struct gw_rewrite *r)
 {
@@ -229,6 +258,7 @@ decide_swap(struct gw_change *ch, void *arg)
 	TRY(find_old(ch, r, &old));
 	if (r->key_index)
 		drop_key_index(ch, r);
+	drop_pkey_order(ch, r);
 	gw_renumber(m, &old, r->id);
 	for (uint32_t i = 0; i < r->n_indexes && r->indexes[i].old; i++)
 		gw_renumber(m,
@@ -236,6 +266,7 @@ decide_swap(struct gw_change *ch, void *arg)
 		    r->indexes[i].id);
 	gw_renumber_apply(m);
 	gw_change_see(ch);
+	name_pkey_order(ch, r);
 	TRY(name_key(ch, r));
 	if (!r->added)
 		return NULL;

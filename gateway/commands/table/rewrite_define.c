@@ -5,11 +5,13 @@
 #include "expr/text/collation.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/index/index_create.h"
+#include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/published.h"
 #include "gateway/schema/renumber.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/stored.h"
 #include "sql/define/bind_exclusion.h"
 
@@ -293,6 +295,12 @@ rebind_index(struct arena *a, const struct sql_env *env,
 			columns[i].collation = 0;
 		if (!columns[i].collation)
 			columns[i].locale = bound.columns[i].locale;
+		columns[i].order_locale =
+		    columns[i].collation || columns[i].opclass.len ||
+			    x->exclusion
+			? sql_index_order_locale(a, env->catalog, t, x,
+			      &columns[i], columns[i].collation)
+			: bound.columns[i].order_locale;
 		columns[i].computed = bound.columns[i].computed;
 		columns[i].expr_sql = bound.columns[i].expr_sql;
 	}
@@ -347,6 +355,8 @@ create_index(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
 		return e;
 	}
 	TRY(sql_computed_attach(ch->arena, t, x));
+	if (!old || !gw_index_is_implicit(ch->catalog, x))
+		gw_index_follow_collations(ch, t, x);
 	x->id = o.id = cl_ddl_ids_in(ch->ddl, t->id, GW_INDEX_IDS(x));
 	gw_index_define_terms(ch, t, x);
 	x->table = t->id;
@@ -361,6 +371,7 @@ create_index(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
 static struct err *
 create_indexes(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t)
 {
+	struct cl_object sorted = {.kind = CL_INDEX};
 	const struct cl_index *x;
 	uint32_t n = 0;
 	size_t at = 0;
@@ -368,13 +379,15 @@ create_indexes(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t)
 	for (; (x = cl_index_each(ch->catalog, r->bound->id, &at)); n++)
 		if (sql_index_is_computed(x))
 			sql_computed_detach(ch->own, t, x);
-	r->indexes = NEW_N(r->arena, struct gw_rewrite_index, n + 1);
+	r->indexes = NEW_N(r->arena, struct gw_rewrite_index, n + 2);
 	r->n_indexes = 0;
 	for (at = 0; (x = cl_index_each(ch->catalog, r->bound->id, &at));)
-		if (x->id != r->key_index)
+		if (x->id != r->key_index && !x->sorts_pkey)
 			TRY(create_index(
 			    ch, r, t, *cl_find(ch->catalog, CL_INDEX, x->id)));
-	return NULL;
+	return gw_index_for_pkey_order(ch, t, &sorted.u.index)
+		   ? create_index(ch, r, t, sorted)
+		   : NULL;
 }
 
 static struct err *

@@ -15,7 +15,7 @@ struct gw_rewrite_value {
 
 /* An index, and its counterpart on the new table. */
 struct gw_rewrite_index {
-	uint32_t old, id; /* `old` is 0 for the added index */
+	uint32_t old, id; /* `old` is 0 for an added index */
 };
 
 struct gw_rewrite {

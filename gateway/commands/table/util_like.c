@@ -72,7 +72,7 @@ gw_key_constraint(
 }
 
 bool
-gw_serves_foreign_key(const struct cl_catalog *c, const struct cl_index *x)
+gw_index_is_implicit(const struct cl_catalog *c, const struct cl_index *x)
 {
 	const struct cl_foreign *f;
 	size_t at = 0;
@@ -80,7 +80,7 @@ gw_serves_foreign_key(const struct cl_catalog *c, const struct cl_index *x)
 	while ((f = cl_foreign_of(c, x->table, &at)))
 		if (f->index == x->id)
 			return true;
-	return false;
+	return x->sorts_pkey;
 }
 
 static void
@@ -101,7 +101,7 @@ read_indexes(struct gw_portal *p, const struct cl_table *t, struct gw_like *out)
 		keys[out->n_keys++] = gw_key_constraint(p->arena, t, key.index);
 	for (at = 0; (x = cl_index_each(c, t->id, &at));) {
 		if (x->primary || x->copy_of || x->state != CL_INDEX_PUBLIC ||
-		    gw_serves_foreign_key(c, x))
+		    gw_index_is_implicit(c, x))
 			continue;
 		if (x->constraint && !x->exclusion)
 			keys[out->n_keys++] = unique_of(p->arena, t, x);

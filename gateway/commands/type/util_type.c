@@ -1,11 +1,13 @@
 /* CREATE TYPE, ALTER TYPE, and finding the type that DROP names. */
 #include "expr/enum.h"
 #include "expr/func.h"
+#include "expr/text/collation.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/ddl_define.h"
 #include "gateway/schema/ddl_object.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/system.h"
 #include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
@@ -308,6 +310,13 @@ define_range(
 		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
 		    "range subtype cannot be %s",
 		    ex_type_format(a, t->base.type, -1));
+	if (ex_type_is_collatable(t->base.type) && t->base.type != EX_NAME &&
+	    !sql_option_find(&ct->options, "collation") &&
+	    cl_locale_order(sql_locale(&p->env)).len)
+		return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				    "range types with a language's collation "
+				    "are not supported"),
+		    "Add collation = \"C\".");
 	/* Older gateways would not test the bounds. */
 	if (t->base.domain)
 		TRY(gw_need_level(p->stmt.worker, a, CL_FEATURE_DOMAIN_RANGES,

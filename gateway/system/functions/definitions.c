@@ -86,7 +86,7 @@ put_opclass(const struct sql_print *p, struct buf *b, const struct cl_index *x,
     const struct cl_index_column *k)
 {
 	const struct sql_opclass *c =
-	    sql_opclass_named(sql_index_method(x->method), k->opclass);
+	    sql_opclass_named(sql_index_method(x->method), k->opclass, k->type);
 	const char *schema = c && c->extension ? sql_member_qualifier(b->arena,
 						     p->env, c->extension)
 					       : NULL;

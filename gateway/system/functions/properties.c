@@ -3,6 +3,7 @@
 
 #include "cluster/publication.h"
 #include "expr/array/array.h"
+#include "expr/text/locale.h"
 #include "gateway/system/objects.h"
 #include "sql/access/need.h"
 #include "sql/bind/text_object.h"
@@ -304,6 +305,19 @@ BODY(collation_version)
 	return NULL;
 }
 
+BODY(database_collation_version)
+{
+	uint32_t database = (uint32_t)args[0].u.i;
+	struct gw_caller call;
+
+	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
+	TRY(ex_locale_actual_version(
+	    ctx->arena, cl_database_locale(call.catalog, database), &out->u.s));
+	out->null = !out->u.s.len;
+	return NULL;
+}
+
 static const struct ex_func funcs[] = {
     FN_STABLE(3842, "pg_relation_is_updatable", relation_is_updatable, EX_INT4,
 	CLASS, EX_BOOL),
@@ -338,6 +352,7 @@ static const struct ex_func funcs[] = {
     ABSENT(3034, "pg_relation_filepath", EX_TEXT, CLASS),
     FN_VOLATILE(3448, "pg_collation_actual_version", collation_version, EX_TEXT,
 	EX_OID),
-    ABSENT(6249, "pg_database_collation_actual_version", EX_TEXT, EX_OID),
+    FN_VOLATILE(6249, "pg_database_collation_actual_version",
+	database_collation_version, EX_TEXT, EX_OID),
 };
 GW_FUNCTIONS(properties);

@@ -93,9 +93,10 @@ system_class(const struct gw_system *s, struct gw_pg_class *out)
 	return s->schema != 0;
 }
 
-/* PostgreSQL makes no index for a foreign key, so tools expect none. */
+/* PostgreSQL makes no index for a foreign key, and no second one for a primary
+ * key, so tools expect none. */
 static bool
-serves_foreign_key(const struct cl_catalog *c, const struct cl_index *x)
+is_implicit(const struct cl_catalog *c, const struct cl_index *x)
 {
 	const struct cl_foreign *k;
 	size_t at = 0;
@@ -103,7 +104,7 @@ serves_foreign_key(const struct cl_catalog *c, const struct cl_index *x)
 	while (!x->unique && (k = cl_foreign_of(c, x->table, &at)))
 		if (k->index == x->id)
 			return true;
-	return false;
+	return x->sorts_pkey;
 }
 
 bool
@@ -125,7 +126,7 @@ gw_class_by_oid(
 	if (table)
 		return key_index_of(&c, out);
 	*out = c;
-	return !c.index || !serves_foreign_key(env->catalog, c.index);
+	return !c.index || !is_implicit(env->catalog, c.index);
 }
 
 bool
@@ -134,7 +135,7 @@ gw_has_index(const struct cl_catalog *c, uint32_t table)
 	const struct cl_object *o;
 
 	for (size_t at = 0; (o = cl_linked(c, CL_LINK_INDEXES, table, &at));)
-		if (!o->unnamed && !serves_foreign_key(c, &o->u.index))
+		if (!o->unnamed && !is_implicit(c, &o->u.index))
 			return true;
 	return false;
 }
@@ -166,7 +167,7 @@ visit_object(
 	struct gw_pg_class c, key;
 
 	if (!class_of(f->env, o, &c) ||
-	    (c.index && serves_foreign_key(f->catalog, c.index)))
+	    (c.index && is_implicit(f->catalog, c.index)))
 		return NULL;
 	TRY(visit(f, &c));
 	return key_index_of(&c, &key) ? visit(f, &key) : NULL;

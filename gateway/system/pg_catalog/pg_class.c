@@ -275,7 +275,7 @@ class_oid(const struct gw_pg_class *c, uint32_t i, uint32_t type)
 	    sql_index_method(c->index ? c->index->method : STR_NONE);
 	struct str name = c->index ? c->index->columns[i].opclass : STR_NONE;
 	const struct sql_opclass *found = name.len
-					      ? sql_opclass_named(m, name)
+					      ? sql_opclass_named(m, name, type)
 					      : sql_default_opclass(m, type);
 
 	/* An older gist index may be on a type that btree_gist lacks. */

@@ -7,6 +7,25 @@
 #define TABLESPACE_DEFAULT 1663u
 #define TABLESPACE_GLOBAL  1664u
 
+/* Clients of PostgreSQL 15 do not know the provider builtin. Its locales are
+ * the same as those of libc. */
+static void
+set_locale(struct gw_fill *f, struct cl_locale l)
+{
+	if (l.provider == CL_PROVIDER_BUILTIN && !f->env->postgres_17)
+		l = (struct cl_locale){.collate = l.name, .ctype = l.name};
+	gw_set_char(f, "datlocprovider",
+	    l.provider == CL_PROVIDER_ICU       ? 'i'
+	    : l.provider == CL_PROVIDER_BUILTIN ? 'b'
+						: 'c');
+	gw_set_str(f, "datcollate", l.collate.len ? l.collate : STR("C"));
+	gw_set_str(f, "datctype", l.ctype.len ? l.ctype : STR("C"));
+	if (l.name.len)
+		gw_set_str(f, "daticulocale", l.name);
+	if (l.version.len)
+		gw_set_str(f, "datcollversion", l.version);
+}
+
 static struct err *
 fill_database(struct gw_fill *f)
 {
@@ -17,7 +36,6 @@ fill_database(struct gw_fill *f)
 		gw_set_str(f, "datname", o->u.database.name);
 		gw_set_int(f, "datdba", o->u.database.owner);
 		gw_set_int(f, "encoding", ENCODING_UTF8);
-		gw_set_char(f, "datlocprovider", 'c');
 		gw_set_bool(f, "datistemplate", o->u.database.is_template);
 		gw_set_bool(f, "datallowconn", !o->u.database.no_connections);
 		gw_set_int(f, "datconnlimit",
@@ -25,8 +43,7 @@ fill_database(struct gw_fill *f)
 		gw_set_int(f, "datfrozenxid", sql_catalog_xid(f->catalog));
 		gw_set_int(f, "datminmxid", 1);
 		gw_set_int(f, "dattablespace", TABLESPACE_DEFAULT);
-		gw_set_text(f, "datcollate", "C");
-		gw_set_text(f, "datctype", "C");
+		set_locale(f, o->u.database.locale);
 		TRY(gw_set_acl(f, "datacl", o->u.database.acl));
 		TRY(gw_emit(f));
 	}

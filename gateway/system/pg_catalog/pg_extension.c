@@ -20,7 +20,7 @@ fill_extension(struct gw_fill *f)
 		if (!is_installed(f, x))
 			continue;
 		gw_set_int(f, "oid", o ? o->id : GW_PLPGSQL_EXTENSION);
-		gw_set_text(f, "extname", x->name);
+		gw_set_text(f, "extname", ex_extension_label(x));
 		gw_set_int(f, "extowner",
 		    o ? cl_object_owner(f->catalog, o) : CL_ROLE_POSTGRES);
 		gw_set_int(f, "extnamespace",
@@ -38,7 +38,9 @@ fill_available(struct gw_fill *f)
 	const struct ex_extension *x;
 
 	for (size_t i = 0; (x = ex_extension_at(i)); i++) {
-		gw_set_text(f, "name", x->name);
+		if (x != sql_extension_variant(f->catalog, f->env->database, x))
+			continue;
+		gw_set_text(f, "name", ex_extension_label(x));
 		gw_set_text(f, "default_version", x->version);
 		gw_set_text(f, "installed_version",
 		    is_installed(f, x) ? x->version : NULL);
@@ -54,7 +56,9 @@ fill_versions(struct gw_fill *f)
 	const struct ex_extension *x;
 
 	for (size_t i = 0; (x = ex_extension_at(i)); i++) {
-		gw_set_text(f, "name", x->name);
+		if (x != sql_extension_variant(f->catalog, f->env->database, x))
+			continue;
+		gw_set_text(f, "name", ex_extension_label(x));
 		gw_set_text(f, "version", x->version);
 		gw_set_bool(f, "installed", is_installed(f, x));
 		gw_set_bool(f, "superuser", true);

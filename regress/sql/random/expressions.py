@@ -3,12 +3,16 @@
 No expression can fail or depend on the order of rows, so PostgreSQL and skaidb
 must agree on every value. In a template, {type} stands for an argument.
 """
+import os
 import re
 from collections import namedtuple
 
 Column = namedtuple("Column", "sql type")
 
 TYPES = ("int", "int", "int", "text", "text", "bool", "num", "date", "array", "json")
+# How texts begin. The second set has another order under a language's collation.
+STEMS = (["a", "ab", "b"] if os.environ.get("SKAIDB_LOCALE", "C") == "C"
+         else ["a", "Äb", "B"])
 ORDERED = ("int", "int", "int", "text", "num", "date")
 NAMES = {"int": "int", "text": "text", "bool": "bool", "num": "numeric(10,2)",
          "date": "date", "array": "int[]", "json": "jsonb"}
@@ -52,7 +56,7 @@ def constant(r, kind):
     small = r.choice([r.randrange(6), r.randrange(40), r.randrange(-2, 1300)])
     return {
         "int": f"({small})",
-        "text": f"'{r.choice(['a', 'ab', 'b'])}{abs(small) % 30}'::text",
+        "text": f"'{r.choice(STEMS)}{abs(small) % 30}'::text",
         "bool": r.choice(["true", "false"]),
         "num": f"{small % 50}.{r.choice(['00', '25', '50'])}",
         "date": f"(date '2024-01-01' + {small % 90})",
@@ -103,7 +107,8 @@ class Expressions:
         if luck < 0.6:
             return f"({column} is {r.choice(['', 'not '])}null)"
         if luck < 0.67:
-            return f"({self.column('text')} like '{r.choice(['a1', 'ab', 'b_'])}%')"
+            prefixes = ["a1", STEMS[1], STEMS[2] + "_"]
+            return f"({self.column('text')} like '{r.choice(prefixes)}%')"
         if luck < 0.77:
             return (f"({column} = {constant(r, kind)}"
                     f" or {self.column('int')} = {constant(r, 'int')})")

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Compares text search with PostgreSQL 15 on random documents and queries.
 
-Both databases need the encoding UTF8 and the locale C. Each difference is printed
+Both databases need the encoding UTF8 and the same locale. Each difference is printed
 as a statement with both results."""
 import argparse
 import gzip
@@ -10,9 +10,9 @@ import sys
 
 import psycopg2
 
-PIECES = ("a b e x ab com org E1 12 3 0 é Zü the running script style http - - . . .. "
-          "/ / _ @ : :// ~ + & ; # < > </ /> <!-- --> <?x <!D \" ' = ? , ( a.com a-b "
-          "1.2 e-5 &#x :80").split() + [" "] * 5
+PIECES = ("a b e x ab com org E1 12 3 0 é Zü “ — Ж the running script style http - - "
+          ". . .. / / _ @ : :// ~ + & ; # < > </ /> <!-- --> <?x <!D \" ' = ? , ( "
+          "a.com a-b 1.2 e-5 &#x :80").split() + [" "] * 5
 WORDS = "cat cats dog dogs do the of a run running bird big-dog 12 a.com/x <i>".split()
 LEXEMES = ["a", "ab", "abc", "b", "c", "d"]
 SYNTAX = "a b the cat-s or OR - ! & | <-> <2> < ( ) : :* :A :1 ,2B \" ' \\".split()

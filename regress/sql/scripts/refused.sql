@@ -7,8 +7,6 @@ create index on t using heap (a);
 alter table t add constraint i unique using index i;
 create database refused_2 template nosuch;
 create database refused_2 encoding 'LATIN1';
-create database refused_2 lc_collate 'fr_FR.UTF-8';
-create database refused_2 locale_provider icu;
 drop database refused_2;
 drop table t;
 -- types

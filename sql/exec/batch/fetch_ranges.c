@@ -144,6 +144,7 @@ bound_key(struct reading *g)
 		    .tree = from->cols[i].tree,
 		    .type = from->cols[i].type,
 		    .order = from->cols[i].order,
+		    .order_locale = from->cols[i].order_locale,
 		    .nullable = from->cols[i].nullable};
 	for (uint32_t i = 0; i < g->n_conjs; i++)
 		sql_key_note(&k, &g->conjs[i]);

@@ -1,0 +1,78 @@
+#include "cluster/locale.h"
+
+#include "cluster/catalog.h"
+
+static const struct cl_locale locale_c;
+
+static bool
+is_c(struct str name)
+{
+	return !name.len || str_eq(name, STR("C")) ||
+	       str_eq(name, STR("POSIX"));
+}
+
+struct str
+cl_locale_language(struct str name)
+{
+	const char *dot = name.len ? memchr(name.p, '.', name.len) : NULL;
+
+	if (dot)
+		name.len = (size_t)(dot - name.p);
+	return is_c(name) ? STR_NONE : name;
+}
+
+struct str
+cl_locale_order(const struct cl_locale *l)
+{
+	return l->provider == CL_PROVIDER_ICU ? l->name
+	       : l->provider == CL_PROVIDER_LIBC
+		   ? cl_locale_language(l->collate)
+		   : STR_NONE;
+}
+
+/* In the C library, only Turkish and Azerbaijani have case rules of their own.
+ */
+struct str
+cl_locale_case(const struct cl_locale *l)
+{
+	if (l->provider == CL_PROVIDER_ICU)
+		return l->name;
+	return l->provider == CL_PROVIDER_LIBC &&
+		       (str_has_prefix(l->ctype, STR("tr_")) ||
+			   str_has_prefix(l->ctype, STR("az_")))
+		   ? cl_locale_language(l->ctype)
+		   : STR_NONE;
+}
+
+enum cl_ctype
+cl_locale_ctype(const struct cl_locale *l)
+{
+	if (cl_locale_case(l).len)
+		return CL_CTYPE_ICU;
+	return is_c(l->provider == CL_PROVIDER_LIBC ? l->ctype : l->name)
+		   ? CL_CTYPE_ASCII
+		   : CL_CTYPE_UTF8;
+}
+
+bool
+cl_locale_same(const struct cl_locale *x, const struct cl_locale *y)
+{
+	return cl_locale_ctype(x) == cl_locale_ctype(y) &&
+	       str_eq(cl_locale_case(x), cl_locale_case(y)) &&
+	       str_eq(cl_locale_order(x), cl_locale_order(y));
+}
+
+bool
+cl_locale_is_c(const struct cl_locale *l)
+{
+	return cl_locale_same(l, &locale_c);
+}
+
+const struct cl_locale *
+cl_database_locale(const struct cl_catalog *c, uint32_t database)
+{
+	const struct cl_object *o =
+	    c ? cl_find(c, CL_DATABASE, database) : NULL;
+
+	return o ? &o->u.database.locale : &locale_c;
+}

@@ -1,0 +1,46 @@
+/* The locale of a database, which its default collation follows. It never
+ * changes, because keys depend on it. Zeroed, it is the locale C. */
+#ifndef CLUSTER_LOCALE_H
+#define CLUSTER_LOCALE_H
+
+#include "base/buf.h"
+
+enum cl_locale_provider { /* numbers are on disk */
+	CL_PROVIDER_LIBC = 0,
+	CL_PROVIDER_ICU = 1,
+	CL_PROVIDER_BUILTIN = 2
+};
+
+struct cl_locale {
+	uint32_t provider;
+	struct str collate, ctype; /* LC_COLLATE and LC_CTYPE; empty: C */
+	struct str name;           /* of the providers ICU and builtin */
+	struct str version;        /* of the order; empty: it has none */
+};
+
+/* Which characters have case, and which are letters. */
+enum cl_ctype {
+	CL_CTYPE_ASCII,
+	CL_CTYPE_UTF8, /* as in C.UTF-8 (expr/text/utf8_ctype.h) */
+	CL_CTYPE_ICU
+};
+
+/* A name of the C library without its encoding; empty for C, POSIX and
+ * C.UTF-8. */
+struct str cl_locale_language(struct str name);
+/* The ICU locale that orders text; empty for byte order. */
+struct str cl_locale_order(const struct cl_locale *l);
+enum cl_ctype cl_locale_ctype(const struct cl_locale *l);
+/* The ICU locale that maps case, for CL_CTYPE_ICU; otherwise empty. */
+struct str cl_locale_case(const struct cl_locale *l);
+/* Whether two locales treat text alike, however they are spelled. */
+bool cl_locale_same(const struct cl_locale *x, const struct cl_locale *y);
+/* Whether it treats text as the locale C does. */
+bool cl_locale_is_c(const struct cl_locale *l);
+
+struct cl_catalog;
+/* Returns the locale C if there is no such database. */
+const struct cl_locale *cl_database_locale(
+    const struct cl_catalog *c, uint32_t database);
+
+#endif

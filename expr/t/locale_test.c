@@ -1,0 +1,124 @@
+/* What keys store of a locale: the tables of C.UTF-8, and order keys. */
+#include "cluster/key.h"
+#include "expr/extension/citext/citext.h"
+#include "expr/index.h"
+#include "expr/t/calc.h"
+#include "expr/text/collation.h"
+#include "expr/text/text_int.h"
+#include "expr/text/utf8_ctype.h"
+#include "regress/lib/cu.h"
+
+static size_t
+utf8_length(uint32_t c)
+{
+	return 1u + (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
+}
+
+static void
+the_tables_never_change(void)
+{
+	uint32_t sum = 0;
+
+	for (uint32_t c = 0; c < 0x110000; c++) {
+		uint32_t lower = ex_utf8_lower(c), upper = ex_utf8_upper(c);
+
+		sum = (sum * 31 + lower) * 31 + upper;
+		sum = sum * 31 + ex_utf8_class(c);
+		/* Keys are folded again, and buffers grow by half. */
+		MUST(ex_utf8_lower(lower) == lower);
+		MUST(2 * utf8_length(lower) <= 3 * utf8_length(c));
+		MUST(2 * utf8_length(upper) <= 3 * utf8_length(c));
+	}
+	CHECK(sum == 1408114220u);
+}
+
+static void
+malformed_bytes_are_copied(void)
+{
+	struct buf b;
+
+	buf_init(&b, calc_arena());
+	ex_utf8_map(&b, STR("\x80\xc3\x89\xe2\x82X\xf0"), ex_utf8_lower);
+	CHECK(str_eq(buf_view(&b), STR("\x80\xc3\xa9\xe2\x82x\xf0")));
+	calc_fini();
+}
+
+static void
+variants_have_fixed_ids(void)
+{
+	const struct ex_func *lower = ex_func(870), *v = ex_utf8_variant(lower);
+
+	CHECK(v == ex_func(200000870) && ex_plain_id(v) == 870);
+	CHECK(ex_utf8_variant(v) == v && !ex_func(200001257));
+	CHECK(ex_utf8_variant(ex_func(1257)) == ex_func(1257));
+}
+
+static void
+citext_keys_are_folded_text(void)
+{
+	for (int desc = 0; desc < 2; desc++) {
+		struct cl_key_order order = {desc, false};
+		struct buf own, text;
+
+		buf_init(&own, calc_arena());
+		buf_init(&text, calc_arena());
+		ex_key_put(&own, CL_TAG_NONE, order,
+		    val_str(EX_CITEXT_UTF8, STR("A\u023a\u0416")));
+		ex_key_put(&text, CL_TAG_NONE, order,
+		    val_str(EX_TEXT, STR("a\u2c65\u0436")));
+		CHECK(str_eq(buf_view(&own), buf_view(&text)));
+	}
+	CHECK(EX_CITEXT_UTF8 == 2900310);
+	calc_fini();
+}
+
+/* An index makes its keys in one way, and a query those of long texts in
+ * another. */
+static void
+check_key(uint32_t type, uint32_t first, size_t repeats)
+{
+	struct arena *a = calc_arena();
+	struct ex_ctx ctx = {.arena = a, .env = &ex_env_default};
+	struct buf text, sort_key, want;
+	struct val v, key;
+
+	buf_init(&text, a);
+	buf_init(&want, a);
+	for (size_t i = 0; i < repeats; i++)
+		buf_str(&text, STR("\u00c9tude a"));
+	v = val_str(type, buf_view(&text));
+	MUST(!ex_sort_key(&ctx, val_str(EX_TEXT, STR("en")),
+	    ex_is_citext(type) ? val_str(EX_TEXT, ex_citext_fold(a, v)) : v,
+	    &sort_key));
+	for (size_t i = 0; i < sort_key.len; i++)
+		ex_char_put(&want, sort_key.p[i] + first);
+	buf_u8(&want, 1);
+	buf_str(&want, v.u.s);
+	MUST(!ex_eval(
+	    &ctx, ex_order_key_of(a, ex_const(a, v), STR("en")), &key));
+	CHECK(str_eq(key.u.s, buf_view(&want)));
+	CHECK(str_eq(ex_order_key_text(key.u.s), v.u.s));
+	CHECK(ex_short_order_key(STR("en"), v, &key)
+		  ? str_eq(key.u.s, buf_view(&want))
+		  : want.len > EX_INDEX_KEY_MAX);
+}
+
+static void
+order_keys_are_golden(void)
+{
+	static const size_t repeats[] = {0, 1, 200, 300, 400, 2000};
+
+	for (size_t i = 0; i < sizeof repeats / sizeof *repeats; i++) {
+		check_key(EX_TEXT, 1, repeats[i]);
+		check_key(EX_CITEXT, 0x7b, repeats[i]);
+		check_key(EX_CITEXT_UTF8, 0x4e00, repeats[i]);
+	}
+	ex_collations_fini();
+	calc_fini();
+}
+
+CU_MAIN("locale", {"the_tables_never_change", the_tables_never_change},
+    {"malformed_bytes_are_copied", malformed_bytes_are_copied},
+    {"variants_have_fixed_ids", variants_have_fixed_ids},
+    {"citext_keys_are_folded_text", citext_keys_are_folded_text},
+    {"order_keys_are_golden", order_keys_are_golden})

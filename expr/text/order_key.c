@@ -1,0 +1,252 @@
+#include "expr/text/order_key.h"
+
+#include <unicode/utf16.h>
+#include <unicode/utf8.h>
+
+#include "base/guard.h"
+#include "expr/array/array.h"
+#include "expr/extension/citext/citext.h"
+#include "expr/func_define.h"
+#include "expr/index.h"
+#include "expr/record/record.h"
+#include "expr/text/collation.h"
+#include "expr/text/text_int.h"
+#include "expr/text/utf8_ctype.h"
+
+#define KEY_END    '\1' /* between the sort key and the text */
+#define QUICK_TEXT 1024 /* bytes whose key takes too little time to poll */
+
+/* ---- keys of texts ---- */
+
+/* The character that stands for the byte 0 of a sort key. The key of a citext
+ * must have no letters with case, which it would fold. */
+static uint32_t
+first_character(uint32_t type)
+{
+	return type == EX_CITEXT_UTF8 ? 0x4e00
+	       : type == EX_CITEXT    ? 'z' + 1
+				      : KEY_END;
+}
+
+/* Converts the text as its type compares it. Returns the number of units. */
+static int32_t
+to_utf16(struct val v, uint16_t *out)
+{
+	const uint8_t *p = (const uint8_t *)v.u.s.p;
+	int32_t len = (int32_t)v.u.s.len, n = 0;
+
+	while (v.type == EX_BPCHAR && len && p[len - 1] == ' ')
+		len--;
+	for (int32_t i = 0; i < len;) {
+		UChar32 c;
+
+		U8_NEXT_OR_FFFD(p, i, len, c);
+		if (v.type == EX_CITEXT_UTF8 ||
+		    (v.type == EX_CITEXT && c < 0x80))
+			c = (UChar32)ex_utf8_lower((uint32_t)c);
+		U16_APPEND_UNSAFE(out, n, c);
+	}
+	return n;
+}
+
+bool
+ex_short_order_key(struct str locale, struct val v, struct val *out)
+{
+	static _Thread_local uint16_t text[EX_INDEX_KEY_MAX];
+	static _Thread_local uint8_t sort_key[EX_INDEX_KEY_MAX],
+	    key[EX_INDEX_KEY_MAX + U8_MAX_LENGTH];
+	uint32_t first = first_character(v.type);
+	size_t n, len = 0;
+
+	*out = v;
+	if (v.null)
+		return true;
+	if (v.u.s.len >= EX_INDEX_KEY_MAX)
+		return false;
+	n = ex_sort_key_into(
+	    locale, text, to_utf16(v, text), sort_key, sizeof sort_key);
+	if (!n || n > sizeof sort_key)
+		return false;
+	for (size_t i = 0; i + 1 < n && len < EX_INDEX_KEY_MAX; i++)
+		U8_APPEND_UNSAFE(key, len, sort_key[i] + first);
+	if (len + 1 + v.u.s.len > EX_INDEX_KEY_MAX)
+		return false;
+	key[len++] = KEY_END;
+	if (v.u.s.len)
+		memcpy(key + len, v.u.s.p, v.u.s.len);
+	out->u.s = str_of(key, len + v.u.s.len);
+	return true;
+}
+
+static struct err *
+make_key(const struct ex_ctx *ctx, struct val collation, struct val *v)
+{
+	uint32_t first = first_character(v->type);
+	struct val compared = *v;
+	struct buf key, b;
+
+	if (collation.type == EX_TEXT && v->u.s.len <= QUICK_TEXT &&
+	    ex_short_order_key(collation.u.s, *v, &compared)) {
+		v->u.s = arena_str(ctx->arena, compared.u.s);
+		return NULL;
+	}
+	if (ex_is_citext(v->type))
+		compared.u.s = ex_citext_fold(ctx->arena, *v);
+	TRY(ex_sort_key(ctx, collation, compared, &key));
+	buf_init(&b, ctx->arena);
+	for (size_t i = 0; i < key.len; i++) {
+		guard_poll();
+		ex_char_put(&b, key.p[i] + first);
+	}
+	buf_u8(&b, KEY_END);
+	buf_str(&b, v->u.s);
+	v->u.s = buf_view(&b);
+	return NULL;
+}
+
+struct str
+ex_order_key_text(struct str key)
+{
+	return str_skip(key, ex_find(key, STR("\1"), 0) + 1);
+}
+
+bool
+ex_order_key_suits(uint32_t type)
+{
+	return ex_type_is_collatable(type) && type != EX_NAME &&
+	       !ex_type_elem(type);
+}
+
+/* ---- keys of arrays and records ---- */
+
+static struct err *convert(
+    const struct ex_ctx *ctx, const struct val *collation, struct val *v);
+
+static uint32_t
+element_or_self(uint32_t type)
+{
+	return ex_type_elem(type) ? ex_type_elem(type) : type;
+}
+
+/* A field of type name has the collation C. */
+static struct err *
+convert_record(
+    const struct ex_ctx *ctx, const struct val *collation, struct val *v)
+{
+	struct ex_shape names = {0};
+	uint32_t n;
+	struct val *fields = ex_record_values(ctx->arena, *v, &n);
+	bool named = ex_record_open(*v).named;
+
+	for (uint32_t i = 0; i < n; i++) {
+		uint32_t type = element_or_self(fields[i].type);
+
+		if (ex_order_key_suits(type) || ex_type_is_record(type))
+			TRY(convert(ctx, collation, &fields[i]));
+	}
+	if (named)
+		names = ex_record_shape(ctx->arena, *v);
+	return ex_record_make(
+	    ctx->arena, v->type, named ? &names : NULL, fields, n, v);
+}
+
+/* Makes a key with a collation, and takes one apart without. Values have a
+ * limited depth. */
+static struct err *
+convert(const struct ex_ctx *ctx, const struct val *collation, struct val *v)
+{
+	struct ex_array_builder b;
+	struct ex_array array;
+	struct val element;
+
+	guard_poll();
+	if (v->null)
+		return NULL;
+	if (ex_type_is_record(v->type))
+		return convert_record(ctx, collation, v);
+	if (!ex_type_elem(v->type)) {
+		if (collation)
+			return make_key(ctx, *collation, v);
+		v->u.s = ex_order_key_text(v->u.s);
+		return NULL;
+	}
+	array = ex_array_open(*v);
+	ex_array_begin(&b, ctx->arena, array.elem);
+	while (ex_array_next(&array, &element)) {
+		TRY(convert(ctx, collation, &element));
+		TRY(ex_array_add(&b, element));
+	}
+	return ex_array_finish(&b, ctx->arena, &array.dims, v);
+}
+
+/* ---- expressions ---- */
+
+struct expr *
+ex_order_key_of(struct arena *a, struct expr *e, struct str locale)
+{
+	struct expr **args = NEW_N(a, struct expr *, 3), *key;
+
+	args[0] = e;
+	args[1] = ex_const(a, val_str(EX_TEXT, arena_str(a, locale)));
+	args[2] = ex_const(a, val_int(EX_INT4, ex_icu_version()));
+	key = ex_call(a, ex_func(EX_FN_ORDER_KEY), args, 3);
+	key->type = e->type;
+	key->position = e->position;
+	return key;
+}
+
+static bool
+is_value(const struct expr *e)
+{
+	return e->node == EX_CONST && !e->u.con.null;
+}
+
+struct expr *
+ex_order_key_operand(const struct expr *e, struct str *locale)
+{
+	if (e->node != EX_CALL || e->u.func->id != EX_FN_ORDER_KEY ||
+	    e->u.func->stored || !is_value(e->args[1]) ||
+	    !is_value(e->args[2]) || e->args[2]->u.con.u.i != ex_icu_version())
+		return NULL;
+	*locale = e->args[1]->u.con.u.s;
+	return e->args[0];
+}
+
+BODY(key_or_value)
+{
+	if (!ex_type_is_record(element_or_self(args[0].type)))
+		TRY(ex_check_collatable(ctx->arena, args[0].type));
+	*out = args[0];
+	return convert(ctx, n > 1 ? &args[1] : NULL, out);
+}
+
+BODY(order_key)
+{
+	if (args[2].u.i != ex_icu_version())
+		return err_hint(ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+				    "a collated comparison needs ICU %d, and "
+				    "this server has "
+				    "ICU %d",
+				    (int)args[2].u.i, ex_icu_version()),
+		    "Install the same version of ICU on all machines, and run "
+		    "REINDEX.");
+	if (element_or_self(args[0].type) == EX_NAME)
+		return ERR(ctx->arena, ERRCODE_DATATYPE_MISMATCH,
+		    "a collation key does not fit type name");
+	return key_or_value(ctx, args, n, out);
+}
+
+#define ANY EX_ANYELEMENT
+
+static const struct ex_func funcs[] = {
+    FN_ROBUST(EX_FN_ORDER_KEY, "skaidb_order_key", order_key, ANY, ANY, EX_TEXT,
+	EX_INT4),
+    FN(EX_FN_ORDER_VALUE, "skaidb_order_value", key_or_value, ANY, ANY),
+    FN_STABLE_IS(EX_ROBUST, EX_FN_COLLATION_KEY, "skaidb_collation_key",
+	key_or_value, ANY, ANY, EX_INT4),
+    FN_STABLE(EX_FN_WITH_LOCALE(EX_FN_COLLATION_KEY), "skaidb_collation_key",
+	key_or_value, ANY, ANY, EX_TEXT),
+    FN_STABLE(EX_FN_COLLATION_VALUE, "skaidb_collation_value", key_or_value,
+	ANY, ANY),
+};
+EX_FUNCS(ex_funcs_order_key);

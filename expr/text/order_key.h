@@ -1,0 +1,41 @@
+/* Order under a deterministic collation.
+ *
+ * The order key of a text is a value of the same type whose byte order is the
+ * collation's order: ICU's sort key with a character for each byte, the
+ * character 1, and the text itself. So keys are equal only if the texts are,
+ * and a text can be read back from its key. The key of an array or a record has
+ * the keys of the texts in it.
+ *
+ * Indexes store keys (golden values in t/locale_test.c), and record the version
+ * of ICU (expr/index_libraries.h). */
+#ifndef EXPR_TEXT_ORDER_KEY_H
+#define EXPR_TEXT_ORDER_KEY_H
+
+#include "expr/func.h"
+
+/* (value, locale, major version of ICU). A node with another version raises
+ * 0A000, so that the gateway does its work. */
+#define EX_FN_ORDER_KEY   1063000u
+#define EX_FN_ORDER_VALUE 1063001u /* (key) */
+/* The same for gateways alone, which need no feature level: (value, number or
+ * locale) and (key). */
+#define EX_FN_COLLATION_KEY   1420210u
+#define EX_FN_COLLATION_VALUE 1420211u
+
+/* Returns the expression for the key of e. */
+struct expr *ex_order_key_of(
+    struct arena *a, struct expr *e, struct str locale);
+/* If e is such an expression for this process's ICU, returns its operand and
+ * sets *locale. Otherwise returns NULL. */
+struct expr *ex_order_key_operand(const struct expr *e, struct str *locale);
+
+/* Whether an index can hold the keys of this type. */
+bool ex_order_key_suits(uint32_t type);
+/* Makes the key of such a value, without allocating or yielding. It is valid
+ * until the next call or yield. Returns false if it is longer than
+ * EX_INDEX_KEY_MAX, or if ICU rejects the locale. */
+bool ex_short_order_key(struct str locale, struct val v, struct val *out);
+/* Returns the text in a key. */
+struct str ex_order_key_text(struct str key);
+
+#endif

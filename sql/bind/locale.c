@@ -1,0 +1,90 @@
+#include "sql/bind/locale.h"
+
+#include "expr/scalar/system_types.h"
+#include "expr/text/collation.h"
+#include "expr/text/locale.h"
+#include "sql/bind/text_object.h"
+
+const struct cl_locale *
+sql_locale(const struct sql_env *env)
+{
+	return cl_database_locale(env->catalog, env->database);
+}
+
+struct str
+sql_order_locale(struct arena *a, const struct cl_catalog *c, uint32_t database,
+    uint32_t collation)
+{
+	struct cl_collation def;
+
+	if (!collation)
+		return cl_locale_order(cl_database_locale(c, database));
+	if (ex_collation_orders_bytes(collation))
+		return STR_NONE;
+	def = sql_collation(a, c, collation);
+	return sql_collation_locale(&def, false);
+}
+
+enum cl_ctype
+sql_ctype(const struct sql_env *env, uint32_t collation)
+{
+	if (!collation)
+		return cl_locale_ctype(sql_locale(env));
+	return ex_collation_knows_unicode(collation) ? CL_CTYPE_ICU
+						     : CL_CTYPE_ASCII;
+}
+
+bool
+sql_order_is_outdated(
+    struct arena *a, const struct sql_env *env, uint32_t collation)
+{
+	struct str recorded =
+	    collation ? sql_collation(a, env->catalog, collation).version
+		      : sql_locale(env)->version;
+	struct str order =
+	    sql_order_locale(a, env->catalog, env->database, collation);
+	struct str actual;
+
+	return recorded.len && order.len &&
+	       (ex_locale_version(a, order, &actual) ||
+		   !str_eq(recorded, actual));
+}
+
+/* Where the default is C too, the binder need not know. */
+struct ex_collation
+sql_type_collation(
+    const struct sql_env *env, uint32_t type, struct ex_collation derived)
+{
+	if ((type == EX_NAME || type == EX_NAME_ARRAY) && !derived.id &&
+	    !derived.is_explicit && !cl_locale_is_c(sql_locale(env)))
+		(void)ex_collation_find(STR("C"), &derived.id);
+	return derived;
+}
+
+struct str
+sql_index_order_locale(struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t, const struct cl_index *x,
+    const struct cl_index_column *column, uint32_t collation)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+
+	if (!cluster || cluster->level < CL_FEATURE_LOCALES || t->open ||
+	    x->method.len || x->exclusion ||
+	    !ex_order_key_suits(column->type) ||
+	    !ex_collation_is_deterministic(collation) ||
+	    strstr(arena_cstr(a, column->opclass), "_pattern_ops"))
+		return STR_NONE;
+	return arena_str(a, sql_order_locale(a, c, t->database, collation));
+}
+
+struct err *
+sql_check_same_locale(
+    struct arena *a, const struct sql_env *env, const struct cl_database *other)
+{
+	if (cl_locale_same(sql_locale(env), &other->locale))
+		return NULL;
+	return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "references to a database with another locale are "
+			    "not supported"),
+	    "Connect to database \"%.*s\".", STR_FMT(other->name));
+}

@@ -516,11 +516,14 @@ static bool
 run_until(struct run *r, bool (*done)(const struct run *r), uint64_t limit_us)
 {
 	uint64_t until = sim_now(r->sim) + limit_us;
+	/* A condition can read every disk, so a large cluster polls less often.
+	 */
+	uint64_t poll = POLL * (1 + r->fleet->conf.nodes / 10);
 
 	while (!done(r)) {
 		if (sim_now(r->sim) >= until)
 			return false;
-		sim_run(r->sim, sim_now(r->sim) + POLL, &r->stop);
+		sim_run(r->sim, sim_now(r->sim) + poll, &r->stop);
 	}
 	return true;
 }

@@ -1,6 +1,6 @@
-/* Tables grow to twice the square of the number of nodes in shards, which are
- * 20,000 with --nodes 100. The shards must spread evenly and come to rest, and
- * then cause no messages. */
+/* Tables grow to at least twice the square of the number of nodes in shards,
+ * which are 20,000 with --nodes 100. The shards must spread evenly and come to
+ * rest, and then cause no messages. */
 #include "cluster/catalog.h"
 #include "cluster/msg.h"
 #include "regress/sim/net_sim.h"
@@ -20,7 +20,7 @@ struct traffic {
 	uint64_t beats, surveys, others;
 };
 
-/* Two rows make half a shard, which is what a split leaves. */
+/* A shard has room for three rows. */
 static void
 shape(struct fleet_conf *f)
 {
@@ -46,7 +46,7 @@ rows_of_table(const struct client *c)
 {
 	uint32_t nodes = c->run->fleet->conf.nodes;
 
-	return 4 * nodes * nodes / TABLES;
+	return (6 * nodes * nodes + TABLES - 1) / TABLES;
 }
 
 static void
@@ -125,12 +125,16 @@ listen_at_rest(struct client *c)
 		run_fail(c->run, "an idle cluster sends too many frames");
 }
 
+/* The query returns the verdict, and the figures behind it. */
 static void
 expect(struct client *c, const char *claim, const char *sql)
 {
 	struct sim_pg_result r;
 
-	if (client_insist(c, &r, "%s", sql) && !str_eq(r.values[0], STR("t")))
+	if (!client_insist(c, &r, "%s", sql))
+		return;
+	printf("%s: %.*s\n", claim, STR_FMT(r.values[1]));
+	if (!str_eq(r.values[0], STR("t")))
 		run_fail(c->run, "it is not true that %s", claim);
 }
 
@@ -152,19 +156,22 @@ check(struct client *c)
 	expect(c, "the shards have split and arrived",
 	    arena_printf(c->arena,
 		"SELECT count(*) >= %u AND max(bytes) <= 400 AND "
-		"count(moving_to) = 0 AND sum(rows) = %u FROM skaidb.shards",
+		"count(moving_to) = 0 AND sum(rows) = %u, (count(*), "
+		"max(bytes), count(moving_to), sum(rows)) FROM skaidb.shards",
 		2 * nodes * nodes, TABLES * rows));
 	expect(c, "each node leads one group, and an even share",
 	    arena_printf(c->arena,
 		"SELECT count(*) = %u AND max(groups) = 1 AND max(b) - min(b) "
-		"<= greatest(avg(b) / 5, 600) FROM (SELECT sum(bytes) AS b, "
+		"<= greatest(avg(b) / 5, 600), (count(*), max(groups), min(b), "
+		"max(b)) FROM (SELECT sum(bytes) AS b, "
 		"count(DISTINCT slot) AS groups FROM skaidb.shards GROUP BY "
 		"nodes[1]) x",
 		nodes));
 	for (uint32_t t = 0; t < TABLES; t++)
 		expect(c, "all rows are there",
 		    arena_printf(c->arena,
-			"SELECT count(DISTINCT k) = %u FROM t%u", rows, t));
+			"SELECT count(DISTINCT k) = %u, count(*) FROM t%u",
+			rows, t));
 }
 
 const struct scenario scenario_many_shards = {

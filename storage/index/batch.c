@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/entry_table.h"
 #include "cluster/row.h"
 #include "cluster/shape.h"
 #include "expr/index_libraries.h"
@@ -11,6 +12,8 @@
 #include "storage/index/unique_int.h"
 #include "storage/raft/link.h"
 #include "storage/rows/chunks.h"
+#include "storage/rows/derive.h"
+#include "storage/rows/index.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/peer.h"
 
@@ -31,6 +34,7 @@ struct reading {
 	size_t bytes;
 	bool full;
 	const struct cl_shards *shards; /* of an ordered table, or NULL */
+	bool needs_trials; /* the sandbox may not have evaluated every row */
 };
 
 /* A column became NOT NULL with the index, for a primary key: writers that know
@@ -51,6 +55,33 @@ check_nulls(const struct st_claims *c, const struct val *vals)
 			    STR_FMT(col->name), STR_FMT(c->table->name));
 	}
 	return NULL;
+}
+
+/* A row that crashes the sandbox is stored together with the failure of the
+ * local index, so the job that reads the row also sees that record. An index
+ * that needed no backfill has no record. */
+static bool
+needs_trials(const struct reading *r, uint16_t group)
+{
+	const struct st_claims *c = r->c;
+	const struct cl_entry_table *x =
+	    cl_entry_table_find(c->catalog, c->def->id);
+	struct st_index_record local;
+
+	if (!st_index_is_computed(c->def) ||
+	    mutate("entry_table_of_failed_index"))
+		return false;
+	st_index_read(r->kv, r->row, x ? x->index : c->def->id, group, &local);
+	return local.state != ST_INDEX_WHOLE && local.state != ST_INDEX_NONE;
+}
+
+static struct err *
+trial_run(const struct reading *r, struct str pk, struct str row)
+{
+	struct st_derived d = {.pk = pk, .row = row};
+
+	st_derive(r->row, r->c->table, r->c->def, &d, 1);
+	return d.error;
 }
 
 /* Sets r->full if the batch has to end before this row. */
@@ -76,6 +107,8 @@ add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
 	/* A commit that is still being applied maintains the entry itself. */
 	if (!row.len)
 		return NULL;
+	if (r->needs_trials)
+		TRY(trial_run(r, k.pk, row));
 	TRY(ex_index_row_entry(
 	    r->row, r->index, k.pk, arena_str(r->row, row), &e));
 	r->bytes += row.len / 8; /* bounds the work on wide rows */
@@ -269,6 +302,7 @@ read_claims(struct kv *kv, struct st_claims *c, struct map *values)
 
 		*s = (struct st_span){.slot = s->slot, .after = s->after};
 		r.span_of[s->slot] = s;
+		r.needs_trials |= needs_trials(&r, s->slot);
 	}
 	for (uint32_t i = 0; i < c->n_spans && !e && !r.full; i += together)
 		e = read_spans(&r, cur, &c->spans[i], together);

@@ -1,7 +1,6 @@
 #include "storage/index/build.h"
 
 #include "base/log.h"
-#include "base/mutate.h"
 #include "cluster/catalog_link.h"
 #include "cluster/ddl.h"
 #include "cluster/entry_table.h"
@@ -70,8 +69,8 @@ progress_of(
 	enum st_index_state values = ST_INDEX_WHOLE;
 	struct str why = STR_NONE;
 
-	/* The unique backfill evaluates rows outside the sandbox, so it waits
-	 * until the local one has evaluated them inside. */
+	/* The unique backfill would have to try each row in the sandbox, so it
+	 * waits until the local one has evaluated them there in batches. */
 	if (s->def->entries && !s->def->entries_supplied &&
 	    (s->def->ordered || s->def->state == CL_INDEX_BUILDING) &&
 	    (local == ST_INDEX_WHOLE || !st_index_is_computed(s->def)))
@@ -85,19 +84,6 @@ progress_of(
 			   s->def->version
 		   ? CL_SLOT_DONE
 		   : CL_SLOT_UNDER_WAY;
-}
-
-/* An entry table depends on its local index only if that is computed: a row
- * that has failed in the sandbox must not be evaluated outside it. An index
- * that needed no backfill has no record. */
-static enum st_index_state
-local_state(const struct serving *s, enum st_index_state recorded)
-{
-	return s->def->ordered && (recorded == ST_INDEX_NONE ||
-				      !st_index_is_computed(s->def) ||
-				      mutate("entry_table_of_failed_index"))
-		   ? ST_INDEX_WHOLE
-		   : recorded;
 }
 
 /* What the records of this member say; true when there is nothing to wait for.
@@ -123,8 +109,9 @@ look(struct serving *s)
 			o->state = CL_SLOT_ELSEWHERE;
 			o->leader = s->who[i].leader;
 		} else {
-			o->state = (uint8_t)progress_of(
-			    s, g, local_state(s, states[o->slot]));
+			/* An entry table does not depend on the local index. */
+			o->state = (uint8_t)progress_of(s, g,
+			    s->def->ordered ? ST_INDEX_WHOLE : states[o->slot]);
 			done &= o->state != CL_SLOT_UNDER_WAY;
 		}
 	}

@@ -331,6 +331,8 @@ run(struct repair *r)
 {
 	for (bool first = true;; first = false) {
 		TRY(run_pass(r, first));
+		/* A split may have given unchecked rows to a new group. */
+		list_groups(r, gw_repair_catalog(r->stmt, r->arena));
 		if ((!count_skipped(r) && !r->pages.skipped) ||
 		    mutate("skips_unreported"))
 			return NULL;

@@ -165,10 +165,12 @@ disturb(struct client *c)
 		return;
 	switch (rng_below(&c->rng, 4)) {
 	case 0:
-		/* One at a time: of three copies two tell the truth. */
+		/* At most two rows, so that one of three replicas is sound. */
 		if (!resync_of(c->run)->damaging ||
 		    resync_of(c->run)->damages > 0 || !damage(c))
 			return;
+		if (c->run->opts.seed % 4 == 1)
+			(void)damage(c);
 		break;
 	case 1:
 		break;

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/mutate.h"
 #include "cluster/row.h"
 #include "cluster/shard_walk.h"
 #include "storage/raft/adopted.h"
@@ -510,12 +511,32 @@ tell_odd(struct scrub *s, uint32_t member)
 		    world_mono_us(n->world) + CALL_US, &reply);
 }
 
+/* A replica that is rebuilt cannot lead. If the leader is among the `odd` ones
+ * and the others are no majority, all of those may lack a committed entry, and
+ * nothing could be elected. So one of them gets the whole log and the
+ * leadership first. Returns whether the odd replicas may be rebuilt. */
+static bool
+leave_a_leader(struct scrub *s, const struct st_opinion *o, uint32_t odd)
+{
+	uint32_t sound = 1;
+
+	if (!o[0].odd || 2 * odd < s->n || mutate("scrub_leaves_no_leader"))
+		return true;
+	if (!st_group_leads(s->group, &s->ballot))
+		return false;
+	while (o[sound].odd)
+		sound++;
+	st_group_hand_over(s->group, s->askers[sound].member);
+	return s->group->promise.member == s->askers[sound].member;
+}
+
 static enum scrubbed
 judge(struct scrub *s, const struct cl_catalog *before, uint32_t *different)
 {
 	struct st_node *n = s->node;
 	struct st_opinion o[CL_COPIES_MAX];
 	const struct cl_catalog *after;
+	uint32_t odd;
 
 	for (uint32_t i = 0; i < s->n; i++)
 		if (!st_catalog_wait(n, s->askers[i].catalog,
@@ -530,7 +551,10 @@ judge(struct scrub *s, const struct cl_catalog *before, uint32_t *different)
 		o[i] = (struct st_opinion){.sum = sum_of(&s->askers[i].out,
 					       before, after, s->group->gid),
 		    .wrong = s->askers[i].wrong};
-	*different = st_scrub_judge(o, s->n);
+	odd = st_scrub_judge(o, s->n);
+	if (!leave_a_leader(s, o, odd))
+		return SCRUB_SKIPPED;
+	*different = odd;
 	/* Of all copies none is right: there is nothing to mend it from. */
 	for (uint32_t i = 0; i < s->n; i++)
 		if (o[i].wrong && !o[i].odd) {

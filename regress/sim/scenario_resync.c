@@ -165,12 +165,10 @@ disturb(struct client *c)
 		return;
 	switch (rng_below(&c->rng, 4)) {
 	case 0:
-		/* At most two rows, so that one of three replicas is sound. */
+		/* One at a time: of three copies two tell the truth. */
 		if (!resync_of(c->run)->damaging ||
 		    resync_of(c->run)->damages > 0 || !damage(c))
 			return;
-		if (c->run->opts.seed % 4 == 1)
-			(void)damage(c);
 		break;
 	case 1:
 		break;
@@ -180,6 +178,20 @@ disturb(struct client *c)
 	}
 	if (client_query(c, &r, &started, "REPAIR CLUSTER"))
 		(void)take_repaired(c, &r, &out);
+}
+
+/* Two damaged rows leave at least one of three replicas sound. */
+static void
+damage_two(struct client *c)
+{
+	struct sim_pg_result r;
+	struct repaired out;
+	uint64_t started;
+
+	if (client_query(c, &r, &started, "REPAIR CLUSTER") &&
+	    take_repaired(c, &r, &out) && !out.different &&
+	    c->run->phase == RUN_WORK && damage(c))
+		(void)damage(c);
 }
 
 /* Anywhere, so that pages under way are of rows that change. Their values are
@@ -202,7 +214,9 @@ work(struct client *c)
 	static const enum reg_kind kinds[] = {REG_INSERT, REG_INSERT,
 	    REG_UPDATE, REG_UPDATE, REG_READ, REG_DELETE, REG_UPSERT};
 
-	if (c->index == 1)
+	if (c->index == 1 && c->run->opts.seed % 8 == 7)
+		damage_two(c);
+	else if (c->index == 1)
 		disturb(c);
 	else if (c->index > 3)
 		write_anywhere(c);

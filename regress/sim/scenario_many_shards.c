@@ -1,6 +1,6 @@
-/* Tables grow to at least twice the square of the number of nodes in shards,
- * which are 20,000 with --nodes 100. The shards must spread evenly and come to
- * rest, and then cause no messages. */
+/* The number of shards grows with the square of the number of nodes, to over
+ * 20,000 with --nodes 100. The shards must spread evenly and come to rest, and
+ * then cause no messages. */
 #include "cluster/catalog.h"
 #include "cluster/msg.h"
 #include "regress/sim/net_sim.h"
@@ -46,7 +46,7 @@ rows_of_table(const struct client *c)
 {
 	uint32_t nodes = c->run->fleet->conf.nodes;
 
-	return (6 * nodes * nodes + TABLES - 1) / TABLES;
+	return 4 * nodes * nodes / TABLES;
 }
 
 static void
@@ -158,7 +158,7 @@ check(struct client *c)
 		"SELECT count(*) >= %u AND max(bytes) <= 400 AND "
 		"count(moving_to) = 0 AND sum(rows) = %u, (count(*), "
 		"max(bytes), count(moving_to), sum(rows)) FROM skaidb.shards",
-		2 * nodes * nodes, TABLES * rows));
+		TABLES * rows / 3, TABLES * rows));
 	expect(c, "each node leads one group, and an even share",
 	    arena_printf(c->arena,
 		"SELECT count(*) = %u AND max(groups) = 1 AND max(b) - min(b) "

@@ -99,13 +99,18 @@ campaign_unref(struct campaign *c)
 }
 
 /* What a member promised only rises: one that promised a higher ballot than one
- * of its own leads in that one no more. */
+ * of its own leads in that one no more. A group that moves can meet more nodes
+ * than the list holds, so a new one replaces the oldest promise. */
 static void
 note_promise(struct st_group *g, uint32_t member, const struct st_ballot *b)
 {
+	struct st_heard *oldest = g->heard;
+
 	for (uint32_t i = 0; i < CL_COPIES_MAX; i++) {
 		struct st_heard *h = &g->heard[i];
 
+		if (st_ballot_cmp(&h->promise, &oldest->promise) < 0)
+			oldest = h;
 		if (h->member && h->member != member)
 			continue;
 		if (!h->member || st_ballot_cmp(b, &h->promise) > 0)
@@ -113,6 +118,8 @@ note_promise(struct st_group *g, uint32_t member, const struct st_ballot *b)
 		h->member = member;
 		return;
 	}
+	if (!mutate("new_promises_dropped"))
+		*oldest = (struct st_heard){member, *b};
 }
 
 static void

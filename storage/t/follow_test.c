@@ -364,6 +364,37 @@ a_leader_that_voted_for_another_is_not_waited_for(void)
 	on_cluster(deposed);
 }
 
+/* The followers of a leader that has handed over vote only for a candidate that
+ * passes on that leader's promise. */
+static void
+handed_over_by_many(struct rig *r)
+{
+	struct cl_lead m = {.epoch = 1};
+
+	(void)r;
+	(void)second_is_gone(&m.placement);
+	m.incarnation = nr.node->id.incarnation;
+	for (uint32_t from = 3; from < 3 * CL_COPIES_MAX; from++) {
+		const struct st_group *g;
+		bool kept = false;
+
+		m.round = 10 * (uint64_t)from;
+		MUST(st_lead_serve(nr.node, from, &m));
+		g = st_group_find(nr.node, m.placement, m.slot);
+		for (uint32_t i = 0; i < CL_COPIES_MAX; i++)
+			kept |= g->heard[i].member == from &&
+				g->heard[i].promise.round == m.round;
+		CHECK(kept);
+	}
+	nr_node_stop(&nr);
+}
+
+static void
+the_last_promise_is_kept_after_any_number_of_leaders(void)
+{
+	on_cluster(handed_over_by_many);
+}
+
 /* The first st_lease_open() records a long lease. The second is that of the
  * next start, when the node has forgotten which leaders hold one. */
 static void
@@ -665,6 +696,8 @@ CU_MAIN("follow",
 	a_leader_believes_a_copy_only_of_the_same_entry},
     {"a_leader_that_voted_for_another_is_not_waited_for",
 	a_leader_that_voted_for_another_is_not_waited_for},
+    {"the_last_promise_is_kept_after_any_number_of_leaders",
+	the_last_promise_is_kept_after_any_number_of_leaders},
     {"a_restarted_node_does_not_vote_for_one_lease",
 	a_restarted_node_does_not_vote_for_one_lease},
     {"a_log_that_differs_gives_way_to_a_state",

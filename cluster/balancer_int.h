@@ -9,10 +9,10 @@ struct plan_shard {
 	struct cl_shard is;
 	struct cl_shard_fact fact;
 	struct plan_table *table;
-	struct plan_shard *next; /* of its home, if it may move */
-	double position;         /* of its middle in the table, from 0 to 1 */
-	bool stays;              /* it keeps its target in this plan */
-	bool follows; /* it counts in its bands, and gets their target */
+	uint32_t number; /* among the movable ones; the higher wins a tie */
+	double position; /* of its middle in the table, from 0 to 1 */
+	bool stays;      /* it keeps its target in this plan */
+	bool follows;    /* it counts in its bands, and gets their target */
 };
 
 struct plan_table {

@@ -3,6 +3,8 @@
  * the nodes by balancing the groups. */
 #include "cluster/balancer_int.h"
 
+#include <stdlib.h>
+
 #include "base/mutate.h"
 
 /* A group sheds load above the first percentage of the mean, and takes loaded
@@ -23,7 +25,8 @@ struct home {
 	uint16_t group;
 	double position; /* of the part of each table that suits it best */
 	uint64_t bytes, load, incoming;
-	struct plan_shard *movable;
+	struct plan_shard **movable; /* by position */
+	uint32_t n_movable, cap_movable;
 	bool up, busy;
 	bool spent; /* it has no shard to give in this pass */
 };
@@ -33,7 +36,7 @@ struct homes {
 	struct home *list, *end;
 	struct home **of_group; /* NULL for other groups */
 	uint64_t mean_bytes, mean_load;
-	uint32_t steps;
+	uint32_t steps, n_movable;
 };
 
 /* The last part goes to group 0, where growth would leave it too. New rows of
@@ -94,10 +97,22 @@ add_table(struct homes *x, struct plan_table *t)
 		count_in(h, s);
 		h->busy |= s->fact.busy;
 		if (may_move(s) && !is_tail(s)) {
-			s->next = h->movable;
-			h->movable = s;
+			h->movable =
+			    arena_more(x->plan->arena, h->movable, h->n_movable,
+				&h->cap_movable, sizeof(struct plan_shard *));
+			h->movable[h->n_movable++] = s;
+			s->number = x->n_movable++;
 		}
 	}
+}
+
+static int
+by_position(const void *left, const void *right)
+{
+	const struct plan_shard *x = *(struct plan_shard *const *)left;
+	const struct plan_shard *y = *(struct plan_shard *const *)right;
+
+	return (x->position > y->position) - (x->position < y->position);
 }
 
 static struct homes
@@ -120,6 +135,10 @@ homes_of(struct plan *p)
 		add_table(&x, &p->tables[i]);
 	for (struct plan_family *f = p->families; f; f = f->next)
 		add_table(&x, &f->bands);
+	for (struct home *h = x.list; h < x.end; h++)
+		if (h->n_movable)
+			qsort(h->movable, h->n_movable,
+			    sizeof(struct plan_shard *), by_position);
 	x.mean_bytes = p->bytes / p->n_homes;
 	x.mean_load = p->load / p->n_homes;
 	return x;
@@ -240,11 +259,40 @@ cost(const struct plan_shard *s, const struct home *to, bool by_load)
 			       : 1 + 1 / (double)s->fact.bytes;
 }
 
+static bool
+is_better(const struct plan_shard *s, const struct plan_shard *best,
+    const struct home *to, bool by_load)
+{
+	double own = cost(s, to, by_load), other = cost(best, to, by_load);
+
+	return own < other || (!(own > other) && s->number > best->number);
+}
+
+/* The index of the first movable shard at or after the position. */
+static uint32_t
+first_at(const struct home *h, double position)
+{
+	uint32_t low = 0, high = h->n_movable;
+
+	while (low < high) {
+		uint32_t middle = low + (high - low) / 2;
+
+		if (h->movable[middle]->position < position)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+/* Searches in both directions from the target's position. No shard costs less
+ * than its squared distance, so a choice for bytes looks at few of them. */
 static struct plan_shard *
 choose(struct homes *x, const struct home *from, const struct home *to,
     bool by_load)
 {
 	uint64_t gap = weight(from, by_load) - weight(to, by_load);
+	int64_t start = first_at(from, to->position);
 	struct plan_shard *best = NULL;
 
 	if (by_load
@@ -253,12 +301,21 @@ choose(struct homes *x, const struct home *from, const struct home *to,
 		: gap <= x->plan->in->shard_bytes ||
 		      gap <= x->mean_bytes / SLACK_DIVISOR)
 		return NULL;
-	for (struct plan_shard *s = from->movable; s; s = s->next, x->steps++)
-		if (!s->stays &&
-		    (by_load ? evens_load(x, s, gap)
-			     : evens_bytes(x, s, to, gap)) &&
-		    (!best || cost(s, to, by_load) < cost(best, to, by_load)))
-			best = s;
+	for (int step = -1; step <= 1; step += 2)
+		for (int64_t i = step < 0 ? start - 1 : start;
+		     i >= 0 && i < from->n_movable; i += step, x->steps++) {
+			struct plan_shard *s = from->movable[i];
+			double distance = s->position - to->position;
+
+			if (!by_load && best &&
+			    distance * distance > cost(best, to, false))
+				break;
+			if (!s->stays &&
+			    (by_load ? evens_load(x, s, gap)
+				     : evens_bytes(x, s, to, gap)) &&
+			    (!best || is_better(s, best, to, by_load)))
+				best = s;
+		}
 	return best;
 }
 

@@ -116,9 +116,10 @@ listen_at_rest(struct client *c)
 	t->sim = c->run->sim;
 	sim_net_tap(t->sim, frame_ev, t);
 	client_sleep(c, LISTEN_S * SECOND);
-	printf("at rest: %u surveys, and %.1f heartbeats and %.1f other frames "
-	       "for each node and second\n",
-	    (unsigned)(t->surveys / nodes), (double)t->beats / (double)each,
+	printf(
+	    "at rest: %.2f surveys, and %.1f heartbeats and %.1f other frames "
+	    "for each node and second\n",
+	    (double)t->surveys / (double)nodes, (double)t->beats / (double)each,
 	    (double)t->others / (double)each);
 	if (t->surveys > nodes || t->others > FRAMES_MAX * each ||
 	    t->beats > 2 * (nodes + 160) * each)

@@ -112,6 +112,7 @@ struct walk {
 	bool (*take)(void *arg, struct str key, struct str val);
 	void *arg;
 	const struct cl_index *index; /* NULL: the keys are of rows */
+	bool has_shards;              /* if the table is ordered */
 };
 
 static bool
@@ -119,7 +120,8 @@ walk_ev(void *arg, struct str key, struct str val)
 {
 	struct walk *w = arg;
 
-	if (!cl_key_is_under(key, w->prefix))
+	if (!cl_key_is_under(key, w->prefix) ||
+	    (cl_key_is_ordered(key) && !w->has_shards))
 		return false;
 	return !(w->index ? st_index_entry_is_in(&w->extent, w->index, key, val)
 			  : st_extent_has(&w->extent, key)) ||
@@ -130,8 +132,12 @@ static void
 walk(const struct fleet_node *n, enum kv_file f, struct arena *a, uint32_t id,
     struct walk w)
 {
+	struct cl_key_range run;
 	struct buf prefix;
+	uint32_t at = 0;
 
+	w.has_shards =
+	    cl_shards_next_run(w.extent.shards, w.extent.group, &at, &run);
 	buf_init(&prefix, a);
 	cl_key_prefix(&prefix, id, st_span_prefix(w.extent.slots));
 	w.prefix = buf_view(&prefix);

@@ -19,11 +19,13 @@
 /* With so many workers the machine has processors to spare, and the loop keeps
  * only INLINE_MAX reads of one turn. */
 #define SPARE_WORKERS 3
-/* The flush thread polls for POLL_US before it sleeps, if its last flush was of
- * at most LONE_BYTES and it had waited at most LONE_GAP_US for that. */
-#define POLL_US     250u
-#define LONE_BYTES  2048u
-#define LONE_GAP_US 1000u
+/* The flush thread polls for POLL_US before it sleeps, if its last LONE_FLUSHES
+ * look like those of one client: each was of at most LONE_BYTES, had been
+ * awaited for at most LONE_GAP_US, and ended with no other waiting. */
+#define LONE_FLUSHES 4u
+#define POLL_US      250u
+#define LONE_BYTES   2048u
+#define LONE_GAP_US  1000u
 
 /* ---- back to the loop ---- */
 
@@ -208,7 +210,7 @@ flusher_main(void *arg)
 	struct arena *arena = arena_new(NULL, "flush thread");
 	struct list jobs, flushes;
 	struct wt_kv kv = {.session = NULL};
-	uint64_t idle_since = 0;
+	uint64_t idle_since = 0, lone_flushes = 0;
 
 	list_init(&jobs);
 	list_init(&flushes);
@@ -220,9 +222,11 @@ flusher_main(void *arg)
 		run_all(&kv, &jobs);
 		lone &= atomic_load(&e->store.committed) <= LONE_BYTES;
 		st_wt_flush(&kv);
+		lone &= !atomic_load(&e->flush_wanted);
+		lone_flushes = lone ? lone_flushes + 1 : 0;
 		hand_back(e, &jobs, &flushes);
 		idle_since = world_mono_us(e->base.world);
-		if (lone)
+		if (lone_flushes >= LONE_FLUSHES)
 			poll_flushes(e, idle_since);
 	}
 	(void)kv.session->close(kv.session, NULL);

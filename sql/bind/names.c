@@ -149,12 +149,14 @@ qualified(struct arena *a, const struct sql_env *env, const struct sql_name *n,
 	const struct cl_object *o = schema ? NULL : qualifying_database(env, n);
 	struct err *e = NULL;
 
-	if (o && o->id != env->database)
-		e = sql_require_database(a, env, &o->u.database);
-	if (o && !e)
-		e = sql_check_same_locale(a, env, &o->u.database);
-	if (o && (o = cl_find_name(c, CL_SCHEMA, o->id, STR("public"))))
-		schema = o->id;
+	if (o) {
+		if (o->id != env->database)
+			e = sql_require_database(a, env, &o->u.database);
+		if (!e)
+			e = sql_check_same_locale(a, env, &o->u.database);
+		o = cl_find_name(c, CL_SCHEMA, o->id, STR("public"));
+		schema = o ? o->id : 0;
+	}
 	if (!e)
 		e = sql_require_schema(a, env, schema);
 	if (e)

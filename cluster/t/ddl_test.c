@@ -123,7 +123,7 @@ new_cluster(const char *user)
 {
 	struct arena *a = vec_arena();
 	struct group g = {a, map_new(a), NULL, 100};
-	struct cl_bootstrap how = {{1, 2, 3}, 256, 3, 7, 1, STR("skai1"),
+	struct cl_bootstrap how = {{1, 2, 3}, 256, 3, 7, false, 1, STR("skai1"),
 	    STR("127.0.0.1:7000"), STR("z1"), str_c(user), STR_NONE,
 	    .ordered = false};
 	struct cl_propose p;

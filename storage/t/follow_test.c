@@ -395,6 +395,35 @@ the_last_promise_is_kept_after_any_number_of_leaders(void)
 	on_cluster(handed_over_by_many);
 }
 
+/* The frame names a catalog that never comes. The wait for it takes a second,
+ * and must not repeat for each group. */
+static void
+many_unknown_groups(struct rig *r)
+{
+	struct cl_append m = {.n_groups = 40};
+	struct cl_appended out;
+	uint32_t placement;
+	uint64_t begun;
+
+	(void)second_is_gone(&placement);
+	m.groups = NEW_N(r->arena, struct cl_append_head, m.n_groups);
+	for (uint32_t i = 0; i < m.n_groups; i++)
+		m.groups[i] = (struct cl_append_head){
+		    .placement = placement + 1 + i, .round = 1, .member = 2};
+	begun = world_mono_us(nr.node->world);
+	MUST(!st_append_serve(nr.node, r->arena, 2, &m,
+	    st_node_catalog_version(nr.node) + 1000, &out));
+	CHECK(out.n_acks == m.n_groups && out.acks[0].result != CL_APPEND_OK);
+	CHECK(world_mono_us(nr.node->world) - begun < m.n_groups * 400000ull);
+	nr_node_stop(&nr);
+}
+
+static void
+a_frame_waits_for_the_catalog_once(void)
+{
+	on_cluster(many_unknown_groups);
+}
+
 /* The first st_lease_open() records a long lease. The second is that of the
  * next start, when the node has forgotten which leaders hold one. */
 static void
@@ -698,6 +727,7 @@ CU_MAIN("follow",
 	a_leader_that_voted_for_another_is_not_waited_for},
     {"the_last_promise_is_kept_after_any_number_of_leaders",
 	the_last_promise_is_kept_after_any_number_of_leaders},
+    {"a_frame_waits_for_the_catalog_once", a_frame_waits_for_the_catalog_once},
     {"a_restarted_node_does_not_vote_for_one_lease",
 	a_restarted_node_does_not_vote_for_one_lease},
     {"a_log_that_differs_gives_way_to_a_state",

@@ -63,7 +63,7 @@ def the_readme_starts_a_server_a_cluster_and_tls():
 @claim
 def the_installation_page_starts_a_cluster_by_hand():
     with Page("install") as p:
-        p.take("contrib/deps build")  # operations/package.py installs from source.
+        p.take("autoreconf -fi")  # operations/package.py installs from source.
         for command in lines(p.take("--gateways 2")):
             p.sh(command)
             p.sql(ORDERS)

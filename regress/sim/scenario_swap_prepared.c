@@ -29,16 +29,16 @@ play(struct script *s)
 	s->held.when = is_vote;
 	script_send(s, writer, "COMMIT");
 	client_sleep(s->client, 30 * SCRIPT_MS);
-	/* With two tables, the snapshot is fixed before the write commits. */
+	/* A cursor keeps its snapshot, where another statement would restart.
+	 */
 	script_send(s, migration,
 	    "BEGIN; ALTER TABLE fast RENAME TO old; "
-	    "INSERT INTO one SELECT k + 1, (SELECT v FROM old) FROM one");
+	    "DECLARE c CURSOR FOR SELECT old.v FROM one, old");
 	client_sleep(s->client, 700 * SCRIPT_MS);
 	s->held.when = NULL;
 	script_await(s, writer);
 	script_await(s, migration);
-	script_expect(s,
-	    script_run(s, migration, "SELECT v FROM one WHERE k = 2"), "1",
+	script_expect(s, script_run(s, migration, "FETCH c"), "1",
 	    "a migration must copy a write that was prepared before it");
 	script_run(s, migration, "ROLLBACK");
 }

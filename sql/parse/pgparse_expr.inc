@@ -123,6 +123,7 @@ number(struct conv *c, const char *written, struct sql_expr *e)
 {
 	char *text = dup(c, written), *to = text;
 
+	ASSERT(written);
 	for (const char *p = written; *p; p++)
 		if (*p != '_')
 			*to++ = *p;

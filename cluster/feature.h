@@ -143,6 +143,8 @@
 /* Snapshots ask only the nodes that they read, heartbeats carry read bounds,
  * and followers serve AS OF. */
 #define CL_FEATURE_LOCAL_SNAPSHOTS 10u
+/* Nodes carry out long work in pages, and gateways list it. */
+#define CL_FEATURE_TASKS 10u
 /* Nodes store the archive's hold. */
 #define CL_FEATURE_STORED_HOLDS 10u
 /* The types box, polygon and circle, the operators of points, and the hash

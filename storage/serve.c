@@ -5,6 +5,7 @@
 #include "storage/facts.h"
 #include "storage/index/build.h"
 #include "storage/index/entry_tables.h"
+#include "storage/index/progress.h"
 #include "storage/member/invite.h"
 #include "storage/member/join.h"
 #include "storage/member/mirrored.h"
@@ -43,6 +44,8 @@
 #include "storage/runtime/conn.h"
 #include "storage/runtime/holds.h"
 #include "storage/runtime/tallies.h"
+#include "storage/runtime/yield.h"
+#include "storage/tasks.h"
 #include "storage/txn/change_row.h"
 #include "storage/txn/coordinate.h"
 #include "storage/txn/decide.h"
@@ -1044,6 +1047,8 @@ static const struct {
     {CL_MSG_REPAIR, serve_repair},
     {CL_MSG_PAGES_CHECK, st_pages_serve},
     {CL_MSG_INDEX_CHECK, st_index_check_serve},
+    {CL_MSG_TASK_PAGE, st_task_serve},
+    {CL_MSG_BACKFILL_GET, st_backfill_serve},
     {CL_MSG_REJOIN, st_rejoin_serve},
     {CL_MSG_REDUNDANCY_CHECK, st_redundancy_serve},
     {CL_MSG_RECLAIM, serve_reclaim},
@@ -1098,6 +1103,7 @@ dispatch(struct st_request *r)
 			continue;
 		TRY(cl_msg_decode(
 		    r->arena, r->frame.kind, r->frame.body, &msg));
+		st_yield_count(r, msg);
 		return requests[i].serve(r, msg);
 	}
 	return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,

@@ -648,6 +648,35 @@ static const struct sample {
 	"01 04000000 05000000 0600000000000000"},
     {CL_MSG_RESYNC_ASK, &resync_ask, "01000000 0200 03000000"},
     {CL_MSG_REPAIR, &repair, "01 01000000 0200 03000000 04000000"},
+    {CL_MSG_REPAIR,
+	&(const struct cl_repair){
+	    NULL, 0, (struct cl_recount[]){{5, 1, 0}}, 1},
+	"00 01 05000000 01 00"},
+    {CL_MSG_TASK_PAGE,
+	&(const struct cl_task_page){
+	    1, 2, 3, 1, {"a", 1}, {"i", 1}, {"p", 1}, {"s", 1}},
+	"0100000000000000 0200000000000000 03 01 0161 0169 0170 0173"},
+    {CL_MSG_TASK_PAGED,
+	&(const struct cl_task_paged){
+	    2, elsewhere, 1, 1, {"p", 1}, 3, 4, 5, {"o", 1}},
+	"02 01 01000000 0200 03000000 04000000 01 0170 0300000000000000 "
+	"0400000000000000 0500000000000000 016f"},
+    {CL_MSG_TASKS_GET, &(const struct cl_tasks_get){7}, "0700000000000000"},
+    {CL_MSG_TASKS,
+	&(const struct cl_tasks){
+	    (struct cl_task_info[]){{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13,
+		14, {"g", 1}, {"p", 1}, {"d", 1}}},
+	    1},
+	"01 0100000000000000 02 03000000 04000000 05000000 06000000 07000000 "
+	"0800000000000000 0900000000000000 0a00000000000000 0b00000000000000 "
+	"0c00000000000000 0d000000 0e000000 0167 0170 0164"},
+    {CL_MSG_RECOUNTED,
+	&(const struct cl_recounted){
+	    (struct cl_wrong_rows[]){{1, 2, {"a", 1}, {"b", 1}}}, 1},
+	"01 01000000 0200 0161 0162"},
+    {CL_MSG_BACKFILL_GET, &(const struct cl_backfill_get){7}, "07000000"},
+    {CL_MSG_BACKFILL, &(const struct cl_backfill){1, 2},
+	"0100000000000000 0200000000000000"},
     {CL_MSG_REPAIRED, &repaired,
 	"03000000 0400000000000000 0500000000000000 "
 	"01 01000000 0200 03000000 04000000"},

@@ -10,8 +10,8 @@
 
 /* ---- encoding ---- */
 
-static bool
-put_expr(struct buf *b, const struct expr *e)
+bool
+ex_change_put_expr(struct buf *b, const struct expr *e)
 {
 	struct buf tree;
 
@@ -30,18 +30,18 @@ ex_change_encode(struct buf *b, const struct ex_change *c)
 	buf_u8(b, CHANGE_FORMAT);
 	buf_u8(b, c->deletes);
 	buf_varint(b, c->row_max);
-	if (!put_expr(b, c->where))
+	if (!ex_change_put_expr(b, c->where))
 		return false;
 	buf_varint(b, c->n_sets);
 	for (uint32_t i = 0; i < c->n_sets; i++) {
 		buf_varint(b, c->sets[i].column);
 		buf_u8(b, c->sets[i].generated);
-		if (!put_expr(b, c->sets[i].e))
+		if (!ex_change_put_expr(b, c->sets[i].e))
 			return false;
 	}
 	buf_varint(b, c->n_checks);
 	for (uint32_t i = 0; i < c->n_checks; i++)
-		if (!put_expr(b, c->checks[i]))
+		if (!ex_change_put_expr(b, c->checks[i]))
 			return false;
 	buf_varint(b, c->n_returned);
 	for (uint32_t i = 0; i < c->n_returned; i++)

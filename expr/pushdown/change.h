@@ -52,6 +52,9 @@ struct ex_changed {
 	struct str returned; /* a row value; empty if n_returned is 0 */
 };
 
+/* Appends an expression, which may be NULL, with its length. Returns false if
+ * it cannot travel. */
+bool ex_change_put_expr(struct buf *b, const struct expr *e);
 /* Returns false if an expression cannot travel. */
 bool ex_change_encode(struct buf *b, const struct ex_change *c);
 /* Safe on any bytes. Fails as ex_decode does. */

@@ -1,6 +1,7 @@
 /* Row changes: their encoding, and what they make of a row. */
 #include "expr/pushdown/change.h"
 
+#include "expr/pushdown/conversion.h"
 #include "expr/t/calc.h"
 #include "expr/table.h"
 #include "regress/lib/cu.h"
@@ -145,7 +146,38 @@ whatever_is_wrong_is_declined(void)
 	calc_fini();
 }
 
-CU_MAIN("expr/change", {"a_change_keeps_its_bytes", a_change_keeps_its_bytes},
+static void
+a_conversion_keeps_its_bytes(void)
+{
+	struct arena *a = calc_arena();
+	struct ex_new_column new[] = {{1, EX_INT4, 0, NULL, false},
+	    {2, EX_INT4, 0, n_op("-", "int4:1"), true}};
+	const struct expr *checks[] = {NULL, n_op(">=", "int4:0")};
+	struct ex_conversion c = {7, 8, 300, new, 2, checks, 2}, *back;
+	struct buf b, again, hex;
+
+	buf_init(&b, a);
+	buf_init(&again, a);
+	buf_init(&hex, a);
+	CHECK(ex_conversion_encode(&b, &c));
+	for (size_t i = 0; i < b.len; i++)
+		buf_printf(&hex, "%02x", (uint8_t)b.p[i]);
+	CHECK_STR(buf_cstr(&hex),
+	    "010708ac0202011700000217011101041700b50102021700010117000001020200"
+	    "110104100096010202170001011700000100");
+	MUST(!ex_conversion_decode(a, buf_view(&b), &back));
+	CHECK(ex_conversion_encode(&again, back));
+	CHECK(str_eq(buf_view(&again), buf_view(&b)));
+	for (size_t n = 0; n < b.len; n++)
+		CHECK(ex_conversion_decode(a, str_of(b.p, n), &back) != NULL);
+	new[1].domain = 16384;
+	CHECK(!ex_conversion_encode(&b, &c));
+	calc_fini();
+}
+
+CU_MAIN("expr/change",
+    {"a_conversion_keeps_its_bytes", a_conversion_keeps_its_bytes},
+    {"a_change_keeps_its_bytes", a_change_keeps_its_bytes},
     {"a_change_updates_inserts_or_deletes",
 	a_change_updates_inserts_or_deletes},
     {"whatever_is_wrong_is_declined", whatever_is_wrong_is_declined})

@@ -66,4 +66,11 @@ size_t gw_batch_bytes(const struct gw_stmt *s);
 bool gw_batch_is_full(
     const struct cl_ddl *d, size_t limit, const struct cl_hold *next);
 
+/* Objects of the other kinds take effect at once, and survive a rollback. */
+static inline bool
+gw_is_transactional(enum cl_kind kind)
+{
+	return kind >= CL_ROLE && kind != CL_SHARDS;
+}
+
 #endif

@@ -69,7 +69,8 @@ gw_claims_of(struct gw_change *ch)
 	struct gw_claims all = {.dropped = map_new(ch->own)};
 
 	for (size_t i = 0; i < n; i++) {
-		if (changed[i]->kind < CL_ROLE || cl_id_is_temp(changed[i]->id))
+		if (!gw_is_transactional(changed[i]->kind) ||
+		    cl_id_is_temp(changed[i]->id))
 			continue;
 		claim(ch->own, &all, changed[i])->changed = true;
 		if (changed[i]->deleted)

@@ -61,8 +61,8 @@ take_ids(struct staging *x, const struct cl_counter *to)
 	    x->ddl, to->next_placement - from->next_placement);
 }
 
-/* Ids and placements are not transactional. A placement that goes with a
- * dropped table goes when that is published. */
+/* Ids, placements and shard lists are not transactional. A placement that goes
+ * with a dropped table goes when that is published. */
 static void
 pass_through(struct staging *x)
 {
@@ -82,7 +82,7 @@ pass_through(struct staging *x)
 	for (size_t i = 0; i < n; i++) {
 		const struct cl_object *o = changed[i];
 
-		if (o->kind >= CL_ROLE || o->deleted)
+		if (gw_is_transactional(o->kind) || o->deleted)
 			continue;
 		if (o->kind == CL_COUNTER)
 			take_ids(x, &o->u.counter);

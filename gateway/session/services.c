@@ -8,6 +8,7 @@
 #include "gateway/session/session_int.h"
 #include "gateway/stats/counters.h"
 #include "gateway/stats/statement_stats.h"
+#include "gateway/task/task.h"
 #include "sql/access/need.h"
 
 /* A CancelRequest needs no login, so few are relayed at a time, and briefly. */
@@ -41,6 +42,8 @@ letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
 		gw_counters_serve(v->counters, msg, answer);
 	else if (kind == CL_MSG_ANALYZED)
 		gw_analyze_receive(v->w, msg);
+	else if (kind == CL_MSG_TASKS_GET)
+		gw_tasks_serve(v->w, msg, answer);
 	else if (kind == CL_MSG_SIGNAL)
 		gw_activity_serve_signal(v, msg);
 }

@@ -375,6 +375,7 @@ lane_of(uint16_t kind)
 	case CL_MSG_COUNTS_GET:
 	case CL_MSG_LINKS_GET:
 	case CL_MSG_INDEX_CHECK:
+	case CL_MSG_TASK_PAGE:
 	case CL_MSG_SAMPLE_GET:
 	case CL_MSG_ANALYSES_GET:
 	case CL_MSG_ANALYSIS_PUT:

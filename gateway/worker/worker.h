@@ -107,6 +107,7 @@ struct gw_worker {
 	/* session/txn/block_scope.c; NULL at first. */
 	struct gw_block_kind *block_kinds;
 	struct gw_ceilings *ceilings; /* kv/ceiling.c; NULL at first */
+	struct list *tasks;           /* task/task.c; NULL at first */
 };
 
 /* `conf` must outlive the worker. Starts following the catalog. */

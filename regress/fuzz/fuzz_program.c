@@ -4,6 +4,7 @@
  * row change and a filter. */
 #include "cluster/row.h"
 #include "expr/pushdown/change.h"
+#include "expr/pushdown/conversion.h"
 #include "expr/pushdown/filter.h"
 #include "expr/pushdown/groups.h"
 #include "expr/pushdown/reader.h"
@@ -195,6 +196,17 @@ try_change(struct arena *a, struct str bytes)
 		ASSERT(c->deletes == !to.row.len);
 }
 
+static void
+try_conversion(struct arena *a, struct str bytes)
+{
+	struct ex_conversion *c;
+	struct buf b;
+
+	buf_init(&b, a);
+	ASSERT(
+	    ex_conversion_decode(a, bytes, &c) || ex_conversion_encode(&b, c));
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -205,6 +217,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		try_filter(a, str_of(data, size));
 		try_row(a, str_of(data, size));
 		try_change(a, str_of(data, size));
+		try_conversion(a, str_of(data, size));
 	}
 	arena_free(a);
 	return 0;

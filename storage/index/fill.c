@@ -16,6 +16,7 @@
 #include "storage/rows/history.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/clock.h"
+#include "storage/runtime/yield.h"
 
 #define SLICE_ROWS 500u
 /* Of a group without recent writes, which a long slice does not delay. */
@@ -38,6 +39,7 @@ enum slot_state {
 struct st_seen {
 	struct arena *arena;
 	uint8_t *slots; /* enum slot_state */
+	uint64_t *rows; /* by slot: backfilled by this process */
 	uint32_t n_slots;
 	bool whole; /* all slots that this member had at ... */
 	uint64_t slots_version;
@@ -161,6 +163,7 @@ seen_of(struct st_node *n, uint32_t index, uint32_t n_slots)
 	s->arena = a;
 	s->slots = NEW_N(a, uint8_t, n_slots + 1);
 	s->derived = NEW_N(a, bool, n_slots + 1);
+	s->rows = NEW_N(a, uint64_t, n_slots + 1);
 	s->n_slots = n_slots;
 	s->since = n->newest_write;
 	s->slice_rows = FIRST_ROWS;
@@ -168,6 +171,20 @@ seen_of(struct st_node *n, uint32_t index, uint32_t n_slots)
 	map_put(n->fill.seen, MAP_KEY(&index), s);
 	load_seen(n, index, s);
 	return s;
+}
+
+uint64_t
+st_fill_rows(const struct st_node *n, uint32_t index, uint16_t slot)
+{
+	const struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&index));
+
+	return s && slot < s->n_slots ? s->rows[slot] : 0;
+}
+
+bool
+st_fill_is_urgent(const struct st_node *n, const struct cl_index *def)
+{
+	return cl_find(n->catalog.snap, CL_HOLD, def->table) != NULL;
 }
 
 static void
@@ -482,8 +499,10 @@ run_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen,
 		: engine_run(n->engine, lane, ENGINE_WRITE, slice_job, &s);
 	bool ended = r == ENGINE_OK && s.r.state >= ST_INDEX_WHOLE;
 
-	if (r == ENGINE_OK)
+	if (r == ENGINE_OK) {
 		metric_add(M_NODE_INDEX_ROWS, s.rows);
+		seen->rows[s.gid.slot] += s.rows;
+	}
 	seen->outdated |= ahead && !s.held;
 	if (ended)
 		note_end(g, &s);
@@ -696,7 +715,13 @@ fill_slots(struct st_node *n, const struct cl_placement *p,
 
 		while (s->slots[i] == SLOT_ROWS &&
 		       (!s->only_led || leads(n, p, i))) {
+			/* Scans wait for a leader's public index. */
+			bool yields =
+			    !st_fill_is_urgent(n, def) &&
+			    !(def->state == CL_INDEX_PUBLIC && leads(n, p, i));
+			uint64_t begun_us = yields ? st_yield_begin(n) : 0;
 			struct st_group *g = open_slot(n, p, i, def->id);
+			uint32_t ran = 1;
 
 			if (!g)
 				break;
@@ -705,16 +730,14 @@ fill_slots(struct st_node *n, const struct cl_placement *p,
 				n->fill.wanted = true;
 				return;
 			}
-			if (together) {
-				uint32_t ran = fill_together(n, p, def, s, i);
-
-				slices += ran;
-				together = ran > 0;
-				continue;
-			}
-			slices++;
-			if (one_slice(g, def, s, NULL))
+			if (together)
+				ran = fill_together(n, p, def, s, i);
+			else if (one_slice(g, def, s, NULL))
 				s->slots[i] = SLOT_DONE;
+			slices += ran;
+			together &= ran > 0;
+			if (yields)
+				st_yield_end(n, begun_us);
 		}
 	}
 }

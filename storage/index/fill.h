@@ -21,6 +21,12 @@ void st_fill_wake(struct st_node *n);
  * deadline. */
 bool st_fill_wait(struct st_node *n, uint64_t deadline_us);
 
+/* The rows that this process has backfilled in a group. */
+uint64_t st_fill_rows(const struct st_node *n, uint32_t index, uint16_t slot);
+/* Whether a transaction holds the table, so that its writers may be waiting for
+ * the build. The backfill then does not yield to other clients. */
+bool st_fill_is_urgent(const struct st_node *n, const struct cl_index *def);
+
 /* Reads the records of an index: states[slot] for n slots. *text, in `a`, is
  * why the first of those that failed did. */
 void st_fill_states(struct st_node *n, struct arena *a, uint32_t index,

@@ -7,8 +7,10 @@
 #include "cluster/transfer.h"
 #include "expr/enum.h"
 #include "expr/table.h"
+#include "storage/index/fill.h"
 #include "storage/index/unique_int.h"
 #include "storage/raft/catalog.h"
+#include "storage/runtime/yield.h"
 #include "storage/state/txns.h"
 #include "storage/txn/settle.h"
 
@@ -29,6 +31,7 @@ struct walk {
 	struct st_ballot ballot; /* in which the batch is read */
 	bool clear;              /* they have ended */
 	struct buf upto; /* the whole key of the last row that is done */
+	uint64_t rows;   /* that this process has given entries */
 };
 
 /* One index at this node. */
@@ -103,6 +106,16 @@ st_unique_ask(struct st_node *n, const struct cl_index *def, struct st_gid gid,
 	b->wanted = b->walks[gid.slot].wanted = true;
 	st_unique_wake(n);
 	return ST_INDEX_FILL;
+}
+
+uint64_t
+st_unique_rows(const struct st_node *n, uint32_t index, uint16_t slot)
+{
+	const struct backfill *b = map_get(n->unique.walks, MAP_KEY(&index));
+
+	if (!b || slot >= b->n_slots)
+		return 0;
+	return b->walks[slot].whole ? UINT64_MAX : b->walks[slot].rows;
 }
 
 /* ---- stored positions ----
@@ -198,6 +211,7 @@ advance(const struct st_claims *c, const struct st_span *s, struct walk *w)
 		done++;
 	if (done < s->n)
 		upto = done ? c->list[s->first + done - 1].key : STR_NONE;
+	w->rows += done;
 	w->whole = done == s->n && s->end;
 	if (w->whole)
 		cond_broadcast(&c->node->fill.done);
@@ -590,7 +604,7 @@ schedule(struct backfill *b, const struct st_claims *c, bool on, uint64_t from)
 /* A batch that was read ahead counts only if the previous one was loaded whole.
  * Otherwise the positions would pass rows that have no entries. */
 static void
-one_turn(struct st_node *n, struct backfill *b)
+one_turn(struct st_node *n, struct backfill *b, uint32_t batches)
 {
 	uint64_t from = world_mono_us(n->world);
 	struct batch *x = batch_new(n, b);
@@ -602,7 +616,7 @@ one_turn(struct st_node *n, struct backfill *b)
 		bool on = !c->n_spans && !b->wanted, whole;
 
 		if (x->read) {
-			next = i < TURN_BATCHES ? begin_next(c, b) : NULL;
+			next = i < batches ? begin_next(c, b) : NULL;
 			save_positions(n, b);
 			await_end_of(x, LOADING);
 			c->again = b->again;
@@ -645,6 +659,22 @@ next_backfill(struct st_node *n)
 }
 
 static void
+yielding_turn(struct st_node *n, struct backfill *b)
+{
+	uint64_t begun_us;
+
+	if (st_fill_is_urgent(n, cl_backfill_of(n->catalog.snap, b->index))) {
+		one_turn(n, b, TURN_BATCHES);
+		return;
+	}
+	begun_us = st_yield_begin(n);
+	if (n->state == ST_NODE_SERVING &&
+	    cl_backfill_of(n->catalog.snap, b->index))
+		one_turn(n, b, st_yield_is_wanted(n) ? 1 : TURN_BATCHES);
+	st_yield_end(n, begun_us);
+}
+
+static void
 filler(void *arg)
 {
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
@@ -654,7 +684,7 @@ filler(void *arg)
 		    n->state == ST_NODE_SERVING ? next_backfill(n) : NULL;
 
 		if (b && b->next_us <= world_mono_us(n->world))
-			one_turn(n, b);
+			yielding_turn(n, b);
 		else
 			cond_wait(
 			    &n->unique.wake, b ? b->next_us : WORLD_FOREVER);

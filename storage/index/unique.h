@@ -30,5 +30,7 @@ void st_unique_wake(struct st_node *n);
  * which broadcasts n->fill.done when a shard ends. */
 enum st_index_state st_unique_ask(struct st_node *n, const struct cl_index *def,
     struct st_gid gid, struct str *why);
+/* The rows of a shard that this process has done; UINT64_MAX: all of them. */
+uint64_t st_unique_rows(const struct st_node *n, uint32_t index, uint16_t slot);
 
 #endif

@@ -25,8 +25,8 @@ struct check {
 	bool *wrong; /* by position in `groups` */
 };
 
-void
-st_index_repair(struct st_group *g, const struct cl_index *def)
+static void
+repair(struct st_group *g, const struct cl_index *def)
 {
 	/* The table's next group has taken the index's state as it was. */
 	if (st_group_left(g, def->table))
@@ -112,49 +112,55 @@ unite_groups(struct check *x)
 	cl_catalog_keep(x->united, x->arena);
 }
 
-/* Returns false if the check must be repeated, because the wrong entries may
- * belong to another group by now. */
-static bool
-repair_groups(struct st_node *n, const struct check *x)
+/* A posting cannot be checked without all terms of its row, so only a count in
+ * one transaction finds stray ones at a bearable cost. */
+static void
+check_inverted(struct st_check *of, const struct cl_index *def)
 {
-	for (uint32_t i = 0; i < x->n_groups; i++) {
-		enum cl_refusal why;
+	struct check x = {of->arena, of->catalog, .def = def};
+	uint32_t slots = of->placement->n_slots;
+
+	x.groups = NEW_N(x.arena, struct st_gid, slots);
+	x.wrong = NEW_N(x.arena, bool, slots);
+	for (uint32_t i = 0; i < slots; i++)
+		if (of->wanted[i])
+			x.groups[x.n_groups++] = st_check_gid(of, i);
+	if (of->shards)
+		unite_groups(&x);
+	engine_run_slow(
+	    of->node->engine, ST_LANE_SCRUB, ENGINE_READ, check_job, &x);
+	for (uint32_t i = 0; i < x.n_groups; i++)
+		of->wrong[x.groups[i].slot] = x.wrong[i];
+}
+
+bool
+st_index_check_step(
+    struct st_check *x, const struct cl_index *def, struct buf *state)
+{
+	bool done = true;
+	struct buf next;
+
+	buf_init(&next, x->arena);
+	if (def->inverted)
+		check_inverted(x, def);
+	else
+		done = st_entry_check_slice(x, def, buf_view(state), &next);
+	for (uint32_t i = 0; i < x->placement->n_slots; i++) {
+		enum st_suspicion verdict;
 		struct st_group *g;
 
 		if (!x->wrong[i])
 			continue;
-		g = st_group_open(n, x->groups[i], 0,
-		    world_mono_us(n->world) + OPEN_US, &why);
-		if (st_extent_version(x->catalog, x->groups[i]) !=
-		    st_extent_version(n->catalog.snap, x->groups[i]))
+		verdict = st_check_confirm(x, i, &g);
+		if (verdict == ST_SUSPICION_OUTDATED)
 			return false;
-		if (g && st_group_complete(g) && !st_adopted_is_behind(g))
-			st_index_repair(g, x->def);
+		if (verdict == ST_SUSPICION_HOLDS)
+			repair(g, def);
 	}
-	return true;
-}
-
-uint32_t
-st_index_check_step(struct st_node *n, uint32_t from)
-{
-	struct st_scratch *s = st_scratch_new(n, "index check");
-	struct check x = {s->arena, .catalog = st_catalog_pin(n, s->arena)};
-	const struct cl_object *o;
-	uint32_t next = 0;
-	size_t at = from;
-
-	while (!next && (o = cl_each(x.catalog, CL_INDEX, &at))) {
-		x.def = &o->u.index;
-		if (!cl_rows_are_ordered(x.catalog, x.def->table) ||
-		    !find_groups(&x, n->id.member))
-			continue;
-		unite_groups(&x);
-		engine_run_slow(
-		    n->engine, ST_LANE_SCRUB, ENGINE_READ, check_job, &x);
-		next = o->id + repair_groups(n, &x);
-	}
-	st_scratch_free(s);
-	return next;
+	state->len = 0;
+	if (!done)
+		buf_str(state, buf_view(&next));
+	return done;
 }
 
 /* Whether the group's rows and entries are those that the check expected. */

@@ -5,13 +5,11 @@
 #include "storage/engine/damage.h"
 #include "storage/member/successor.h"
 #include "storage/raft/link.h"
-#include "storage/repair/index_check.h"
+#include "storage/runtime/yield.h"
 
 #define SCRUBS_PER_CHECK 24u
 #define FIRST_CHECK_US   60000000u /* after the start, on average */
 #define STEP_US          1000000u
-/* In place of a file: the indexes are next, from the id in `offset` on. */
-#define INDEXES UINT32_MAX
 
 struct step {
 	struct engine_damage *engine;
@@ -115,24 +113,6 @@ run_step(struct st_node *n, struct arena *a, struct step *s, bool may_rebuild)
 		s->engine->abandon(s->engine, s->error->message);
 }
 
-/* REPAIR CLUSTER goes on to the indexes when all pages are sound. */
-static void
-run_repair_step(struct st_request *r, struct step *s, bool may_rebuild)
-{
-	uint32_t next = 0;
-
-	if (s->at.file == INDEXES) {
-		next = (uint32_t)s->at.offset;
-	} else if (r->node->successor) {
-		run_step(r->node, r->arena, s, may_rebuild);
-		if (s->error || has_more(s))
-			return;
-	}
-	next = st_index_check_step(r->node, next);
-	s->at.file = next ? INDEXES : 0;
-	s->at.offset = next;
-}
-
 struct err *
 st_pages_serve(struct st_request *r, void *msg)
 {
@@ -140,6 +120,7 @@ st_pages_serve(struct st_request *r, void *msg)
 	struct cl_pages_checked out = {.position = STR_NONE};
 	struct cur c = cur_of(m->position);
 	struct step s = {.error = NULL};
+	uint64_t begun_us;
 	struct buf next;
 
 	if (r->node->state != ST_NODE_SERVING)
@@ -152,7 +133,10 @@ st_pages_serve(struct st_request *r, void *msg)
 	if (!cur_done(&c))
 		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed position of a page check");
-	run_repair_step(r, &s, m->rebuild);
+	begun_us = st_yield_begin(r->node);
+	if (r->node->successor)
+		run_step(r->node, r->arena, &s, m->rebuild);
+	st_yield_end(r->node, begun_us);
 	if (found_damage(&s)) {
 		out.damage = str_c(s.error->message);
 		out.obstacle = str_c(s.obstacle ? s.obstacle : "");

@@ -6,18 +6,15 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
-#include "cluster/row.h"
-#include "cluster/shard_walk.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
-#include "storage/repair/index_check.h"
+#include "storage/repair/recount.h"
 #include "storage/repair/resync.h"
 #include "storage/rows/books.h"
-#include "storage/rows/chunks.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/peer.h"
 
@@ -27,7 +24,6 @@
 #define POLL_US      200000u
 #define ATTEMPTS     5
 #define PAUSE_MIN_US 10000u
-#define INDEXES_MAX  64u /* mended in one go, of one group */
 
 /* ---- deciding ---- */
 
@@ -107,140 +103,6 @@ digest_job(struct kv *kv, void *arg)
 	}
 }
 
-/* Reads all rows, and compares with what is kept of them. */
-struct recount_job {
-	struct arena *arena; /* a root */
-	struct st_gid gid;
-	const struct cl_catalog *catalog;
-	uint64_t rows;
-	bool wrong;
-	bool incomplete;
-	uint32_t indexes[INDEXES_MAX]; /* that are not those of the rows */
-	uint32_t n_indexes;
-};
-
-static void
-compare(struct kv *kv, struct recount_job *j, uint32_t table,
-    const struct st_count *real)
-{
-	struct cl_extent e = st_extent_of(j->catalog, j->gid, table);
-	struct st_count kept = st_count_extent(kv, j->arena, table, &e);
-
-	j->wrong |= kept.rows != real->rows || kept.bytes != real->bytes ||
-		    kept.digest != real->digest;
-}
-
-/* Tables of which there is no row, but a count. */
-static void
-compare_empty(struct kv *kv, struct recount_job *j, uint32_t from, uint32_t to)
-{
-	const struct st_count none = {0, 0, 0};
-	uint32_t table;
-	size_t at = 0;
-
-	while (st_slice_each(j->catalog, j->gid, &at, &table))
-		if (table > from && table < to)
-			compare(kv, j, table, &none);
-}
-
-/* Indexes are this copy's own: what is wrong with one is no difference. */
-static void
-look_at_indexes(struct kv *kv, struct recount_job *j)
-{
-	const struct cl_index *def;
-	uint32_t table;
-	size_t at = 0;
-
-	while (st_slice_each(j->catalog, j->gid, &at, &table)) {
-		size_t i = 0;
-
-		if (cl_rows_are_ordered(j->catalog, table))
-			continue; /* index_check.h */
-		while ((def = cl_index_each(j->catalog, table, &i)) != NULL)
-			if (j->n_indexes < INDEXES_MAX &&
-			    !st_index_right(
-				kv, j->arena, j->catalog, def, j->gid))
-				j->indexes[j->n_indexes++] = def->id;
-	}
-}
-
-static void
-recount_job(struct kv *kv, void *arg)
-{
-	struct recount_job *j = arg;
-	struct st_count n = {0, 0, 0};
-	uint32_t table = 0;
-	struct st_slice s;
-	struct str k, v;
-	bool more;
-
-	j->rows = 0;
-	j->wrong = false;
-	j->n_indexes = 0;
-	j->incomplete = st_scrub_is_incomplete(kv, j->arena, j->gid);
-	if (j->incomplete)
-		return;
-	look_at_indexes(kv, j);
-	st_slice_open(&s, kv, j->arena, j->catalog, j->gid);
-	more = st_slice_seek(&s, STR_NONE, &k, &v);
-	while (more) {
-		struct cl_row_head h;
-
-		if (s.table != table) {
-			if (table)
-				compare(kv, j, table, &n);
-			compare_empty(kv, j, table, s.table);
-			table = s.table;
-			n = (struct st_count){0, 0, 0};
-		}
-		j->rows++;
-		if (!cl_row_head(v, &h)) {
-			j->wrong = true;
-		} else {
-			n.digest += cl_row_digest(k, h.flags, h.stamp);
-			if (!(h.flags & CL_ROW_TOMBSTONE)) {
-				n.rows += st_row_weight(k, v);
-				n.bytes += (int64_t)(k.len + v.len);
-			}
-		}
-		more = st_slice_next(&s, &k, &v);
-	}
-	if (table)
-		compare(kv, j, table, &n);
-	if (!s.unknown)
-		compare_empty(kv, j, table, UINT32_MAX);
-	st_slice_close(&s);
-}
-
-/* Entries are made anew from the rows, by this member alone. */
-static void
-mend_indexes(struct st_group *g, const struct recount_job *j)
-{
-	for (uint32_t i = 0; i < j->n_indexes; i++)
-		st_index_repair(g, cl_catalog_index(j->catalog, j->indexes[i]));
-}
-
-static enum cl_refusal
-recount(struct st_group *g, bool *wrong)
-{
-	struct st_scratch *s = st_scratch_new(g->node, "recount");
-	struct recount_job j = {.arena = s->arena,
-	    .gid = g->gid,
-	    .catalog = st_catalog_pin(g->node, s->arena)};
-
-	engine_run_slow(
-	    g->node->engine, ST_LANE_SCRUB, ENGINE_READ, recount_job, &j);
-	/* Another group may have been replacing some of those rows. */
-	if (st_extent_version(j.catalog, j.gid) !=
-	    st_extent_version(g->node->catalog.snap, j.gid))
-		j = (struct recount_job){.incomplete = true};
-	mend_indexes(g, &j);
-	st_scratch_free(s);
-	metric_add(M_NODE_SCRUB_ROWS, j.rows);
-	*wrong = j.wrong;
-	return j.incomplete ? CL_REFUSE_LEADER : CL_REFUSE_NONE;
-}
-
 /* Lets the copy come to that index, and stop there for the moment. */
 static bool
 stop_at(struct st_group *g, uint64_t index)
@@ -297,7 +159,7 @@ digests_of(struct st_group *g, struct arena *a, const struct cl_digest_get *m,
 	if ((m->deep || m->index) && st_adopted_is_behind(g))
 		why = CL_REFUSE_BUSY;
 	else if (m->deep && st_group_complete(g))
-		why = recount(g, &wrong);
+		wrong = st_recount_group(g);
 	if (!why && m->index && st_group_complete(g))
 		why = digests_at(g, a, m->index, out);
 	/* It must not be one that is being made anew. */
@@ -306,11 +168,6 @@ digests_of(struct st_group *g, struct arena *a, const struct cl_digest_get *m,
 	out->reason = (uint8_t)why;
 	out->wrong = wrong;
 	out->index = why || !m->index ? g->applied : m->index;
-	if (wrong)
-		LOG(g->node->world, LOG_ERROR, "scrub", "recount",
-		    "placement=%u slot=%u: the rows do not match their stored "
-		    "count and checksum",
-		    g->gid.placement, g->gid.slot);
 }
 
 struct err *
@@ -587,8 +444,35 @@ open_scrub(struct scrub *s, struct st_group *g, struct arena *a)
 		s->askers[i].scrub = s;
 }
 
+/* Returns false if a replica has not been recounted. */
+static bool
+take_recounts(struct scrub *s, const struct cl_repair *m)
+{
+	for (struct asker *k = s->askers; k < s->askers + s->n; k++) {
+		uint32_t i = 0;
+
+		while (i < m->n_recounts && m->recounts[i].member != k->member)
+			i++;
+		if (i == m->n_recounts || !m->recounts[i].done)
+			return false;
+		k->wrong = m->recounts[i].wrong;
+	}
+	return true;
+}
+
+/* For REPAIR CLUSTER: learns which replicas differ from their own digests. A
+ * recount reads all rows, so it starts only if every replica is available. */
+static bool
+find_wrong(struct scrub *s, const struct cl_repair *m)
+{
+	return ask_all(s, 0, false) &&
+	       (m->n_recounts ? take_recounts(s, m) : ask_all(s, 0, true));
+}
+
+/* `repair` is NULL for the timer. */
 static enum scrubbed
-scrub_group(struct st_group *g, struct arena *a, bool deep, uint32_t *different)
+scrub_group(struct st_group *g, struct arena *a, const struct cl_repair *repair,
+    uint32_t *different)
 {
 	struct scrub *s = NEW(a, struct scrub);
 	const struct cl_catalog *before = st_catalog_pin(g->node, a);
@@ -598,10 +482,7 @@ scrub_group(struct st_group *g, struct arena *a, bool deep, uint32_t *different)
 	if (g->state != ST_GROUP_LEADING)
 		return r;
 	open_scrub(s, g, a);
-	/* Rows against digests first: each copy by itself, at any index. That
-	 * reads all rows, so it starts only if every replica is available. */
-	if ((!deep || (ask_all(s, 0, false) && ask_all(s, 0, true))) &&
-	    align(s))
+	if ((!repair || find_wrong(s, repair)) && align(s))
 		r = judge(s, before, different);
 	metric_inc(r ? M_NODE_SCRUBS : M_NODE_SCRUBS_SKIPPED);
 	return r;
@@ -652,7 +533,7 @@ scrub_fiber(void *arg)
 			uint32_t different;
 
 			if (all[i]->state == ST_GROUP_LEADING)
-				scrub_group(all[i], one, false, &different);
+				scrub_group(all[i], one, NULL, &different);
 			arena_free(one);
 			next += step > PAUSE_MIN_US ? step : PAUSE_MIN_US;
 			if (!pause_until(n, next))
@@ -719,6 +600,7 @@ wait_mended(struct st_node *n, struct mend *m, uint64_t deadline_us)
 struct repair {
 	struct st_node *node;
 	struct arena *arena;
+	const struct cl_repair *m;
 	struct mend *mends;
 	uint32_t n_mends;
 	struct cl_repaired *out;
@@ -730,7 +612,7 @@ repair_group(struct repair *r, struct st_group *g)
 	struct arena *a = arena_new(r->arena, "repair group");
 	struct st_resync was = g->resync;
 	uint32_t different;
-	enum scrubbed s = scrub_group(g, a, true, &different);
+	enum scrubbed s = scrub_group(g, a, r->m, &different);
 	struct mend *m;
 
 	arena_free(a);
@@ -763,13 +645,16 @@ struct err *
 st_repair_serve(struct st_node *n, struct arena *a, const struct cl_repair *m,
     uint64_t catalog, uint64_t deadline_us, struct cl_repaired *out)
 {
-	struct repair r = {.node = n, .arena = a, .out = out};
+	struct repair r = {.node = n, .arena = a, .m = m, .out = out};
 	size_t count = m->n_groups;
 	struct st_group **all = NULL;
 
 	memset(out, 0, sizeof *out);
 	/* The reply must arrive in time. The gateway then asks for the rest. */
 	deadline_us = deadline_us / 2 + world_mono_us(n->world) / 2;
+	/* The sender takes a group's rows from its own catalog. */
+	if (m->n_recounts && !st_catalog_wait(n, catalog, deadline_us))
+		return NULL;
 	if (!count)
 		all = all_groups(n, a, &count);
 	if (count > CL_OBJECTS_MAX)

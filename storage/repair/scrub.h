@@ -1,6 +1,6 @@
-/* Scrub (CONSENSUS 6): at one log index, members compare digests of each table
- * in a slot.  On a timer, by the groups' leaders; and by REPAIR CLUSTER, which
- * reads all rows, too, to see if the digests kept are theirs. */
+/* Scrubbing: at one log index, the replicas of a group compare the digests of
+ * their tables. Leaders do that periodically, and for REPAIR CLUSTER, which has
+ * first compared the digests with the rows (recount.h). */
 #ifndef STORAGE_REPAIR_SCRUB_H
 #define STORAGE_REPAIR_SCRUB_H
 

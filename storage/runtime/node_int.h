@@ -220,6 +220,7 @@ struct st_node {
 	/* Of newest_write; empty until the logs have been read. */
 	struct st_timeline writes;
 	struct st_audience audience;
+	struct st_yield *yield; /* runtime/yield.h; NULL before any long work */
 };
 
 /* An arena that an engine thread may use while its owner waits: a root, since

@@ -13,7 +13,7 @@
 #include "storage/raft/ownership.h"
 #include "storage/raft/replicate.h"
 #include "storage/read/read.h"
-#include "storage/repair/index_check.h"
+#include "storage/repair/recount.h"
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
 #include "storage/runtime/record.h"
@@ -602,12 +602,17 @@ lose_row_job(struct kv *kv, void *arg)
 
 /* Returns the number of groups whose entries were wrong. */
 static uint64_t
-check_index(uint32_t id)
+check_indexes(void)
 {
 	uint64_t before = metric_total(M_NODE_INDEX_MENDED);
+	struct st_task_page p = {.out.done = false};
 
-	CHECK(st_index_check_step(nr.node, 0) == id + 1);
-	CHECK(st_index_check_step(nr.node, id + 1) == 0);
+	while (!p.out.done) {
+		struct cl_task_page m = {.position = p.out.position};
+
+		p = (struct st_task_page){nr.node, nr.r.arena, .m = &m};
+		MUST(!st_recount_page(&p));
+	}
 	return metric_total(M_NODE_INDEX_MENDED) - before;
 }
 
@@ -627,13 +632,13 @@ checking(struct rig *r)
 	id = nr_index(&nr, &def);
 	MUST(nr_index_built(&nr, id) == CL_INDEX_PUBLIC);
 	transfer_to(AWAY);
-	CHECK(check_index(id) == 0);
+	CHECK(check_indexes() == 0);
 	for (int row = MOVES; row >= STAYS; row--) {
 		struct str key = key_of(row);
 
 		MUST(engine_run(nr.node->engine, ST_LANE_META, ENGINE_WRITE,
 			 lose_row_job, &key) == ENGINE_OK);
-		CHECK(check_index(id) == 1);
+		CHECK(check_indexes() == 1);
 	}
 	end_scene();
 }

@@ -1,22 +1,21 @@
 #include "gateway/commands/cluster/repair_pages.h"
 
+#include "gateway/task/phase.h"
 #include "gateway/worker/worker.h"
 
 struct node {
 	const struct cl_member *member;
-	struct gw_peer *peer;
-	struct gw_call call;
-	struct cl_pages_check request;
+	struct buf position;
+	bool rebuilds;
 	const struct cl_pages_checked *damaged;
 	const char *failure;
-	bool finished;
 };
 
 struct check {
+	struct gw_task *task;
 	struct gw_stmt *stmt;
 	struct arena *arena;
 	const struct cl_catalog *catalog;
-	struct cond wake;
 	struct node *nodes;
 	uint32_t n_nodes;
 };
@@ -51,49 +50,66 @@ replicas_of(const struct cl_catalog *c, uint32_t member)
 	return n;
 }
 
-static void
-begin_step(struct check *c, struct node *n)
+static uint16_t
+request(void *arg, struct arena *a, struct gw_unit *u, const void **msg)
 {
-	n->call = (struct gw_call){.arena = c->arena, .wake = &c->wake};
-	gw_call_begin(n->peer, &n->call, CL_MSG_PAGES_CHECK, &n->request);
+	const struct node *n = u->tag;
+	const struct cl_pages_check m = {buf_view(&n->position), n->rebuilds};
+
+	(void)arg;
+	*msg = arena_dup(a, &m, sizeof m);
+	return CL_MSG_PAGES_CHECK;
 }
 
 static void
-end_step(struct check *c, struct node *n)
+translate(
+    void *arg, struct gw_unit *u, const void *msg, struct cl_task_paged *page)
 {
-	enum gw_result result = gw_call_wait(&n->call, c->stmt->deadline_us);
-	const struct cl_pages_checked *out = n->call.reply;
+	const struct cl_pages_checked *in = msg;
+	struct arena *a = ((struct check *)arg)->arena;
+	struct node *n = u->tag;
 
-	n->finished = true;
-	if (result != GW_OK || n->call.reply_kind != CL_MSG_PAGES_CHECKED) {
-		n->failure = result == GW_FAILED ? arena_cstr(c->arena,
-						       n->call.failure->message)
-						 : "it does not answer";
+	page->done = !in->position.len || n->rebuilds;
+	n->damaged = NULL;
+	if (in->damage.len) {
+		n->damaged = arena_dup(a,
+		    &(struct cl_pages_checked){
+			.damage = arena_str(a, in->damage),
+			.obstacle = arena_str(a, in->obstacle)},
+		    sizeof *in);
 		return;
 	}
-	n->damaged = out->damage.len ? out : NULL;
-	if (n->damaged)
-		return;
-	n->request.position = out->position;
-	n->finished = !out->position.len;
+	n->position.len = 0;
+	buf_str(&n->position, in->position);
 }
 
-static void
-check_all(struct check *c)
+static struct err *
+failed(void *arg, struct gw_unit *u, struct err *e)
 {
-	for (bool more = true; more;) {
-		more = false;
-		for (uint32_t i = 0; i < c->n_nodes; i++)
-			if (!c->nodes[i].finished)
-				begin_step(c, &c->nodes[i]);
-		for (uint32_t i = 0; i < c->n_nodes; i++) {
-			if (!c->nodes[i].finished)
-				end_step(c, &c->nodes[i]);
-			more |= !c->nodes[i].finished;
-		}
-		if (more)
-			gw_stmt_progress(c->stmt);
-	}
+	struct node *n = u->tag;
+
+	(void)arg;
+	n->failure = err_is(e, ERRCODE_CANNOT_CONNECT_NOW)
+			 ? "it does not answer"
+			 : e->message;
+	return NULL;
+}
+
+static struct err *
+check_nodes(struct check *c, struct node *nodes, uint32_t n)
+{
+	const struct gw_phase_def def = {.name = "verifying pages",
+	    .patience_us = GW_REPAIR_PATIENCE_US,
+	    .arg = c,
+	    .failed = failed,
+	    .request = request,
+	    .translate = translate,
+	    .reply = CL_MSG_PAGES_CHECKED};
+	struct gw_phase *p = gw_phase_new(c->task, c->arena, &def);
+
+	for (uint32_t i = 0; i < n; i++)
+		gw_phase_add_node(p, nodes[i].member->id)->tag = &nodes[i];
+	return gw_phase_run(p);
 }
 
 static struct err *
@@ -138,9 +154,8 @@ rebuild(struct check *c, struct node *n, struct gw_page_repair *r)
 	struct gw_catalog *now = c->stmt->worker->catalog;
 
 	if (!n->damaged->obstacle.len) {
-		n->request.rebuild = 1;
-		begin_step(c, n);
-		end_step(c, n);
+		n->rebuilds = true;
+		TRY(check_nodes(c, n, 1));
 	}
 	if (!n->damaged) {
 		r->skipped = "A checkpoint interrupted the check of the pages.";
@@ -163,10 +178,10 @@ rebuild(struct check *c, struct node *n, struct gw_page_repair *r)
 }
 
 struct err *
-gw_repair_pages(struct gw_stmt *s, struct arena *a, struct gw_page_repair *r)
+gw_repair_pages(struct gw_task *t, struct arena *a, struct gw_page_repair *r)
 {
-	struct check c = {
-	    .stmt = s, .arena = a, .catalog = gw_repair_catalog(s, a)};
+	struct gw_stmt *s = t->stmt;
+	struct check c = {t, s, a, .catalog = gw_repair_catalog(s, a)};
 	struct node *damaged = NULL;
 	const struct cl_object *o;
 	uint32_t capacity = 0;
@@ -175,17 +190,15 @@ gw_repair_pages(struct gw_stmt *s, struct arena *a, struct gw_page_repair *r)
 	r->skipped = NULL;
 	if (!gw_has_level(s, CL_FEATURE_DAMAGE_REPAIR))
 		return NULL;
-	cond_init(&c.wake, s->worker->world);
 	while ((o = cl_each(c.catalog, CL_MEMBER, &at))) {
 		if (map_get(r->verified, key_of(&o->u.member)))
 			continue;
 		c.nodes = arena_more(
 		    a, c.nodes, c.n_nodes, &capacity, sizeof *c.nodes);
-		c.nodes[c.n_nodes++] = (struct node){.member = &o->u.member,
-		    .peer =
-			gw_peers_member(s->worker->peers, c.catalog, o->id)};
+		c.nodes[c.n_nodes] = (struct node){.member = &o->u.member};
+		buf_init(&c.nodes[c.n_nodes++].position, a);
 	}
-	check_all(&c);
+	TRY(check_nodes(&c, c.nodes, c.n_nodes));
 	for (uint32_t i = 0; i < c.n_nodes; i++) {
 		struct node *n = &c.nodes[i];
 

@@ -1,11 +1,14 @@
-/* The first step of REPAIR CLUSTER: the nodes verify their pages on disk. It
+/* The first phase of REPAIR CLUSTER: the nodes verify their pages on disk. It
  * precedes the comparison of rows, because reading a damaged page takes a node
  * out of service even if the cluster cannot do without it. */
 #ifndef GATEWAY_COMMANDS_CLUSTER_REPAIR_PAGES_H
 #define GATEWAY_COMMANDS_CLUSTER_REPAIR_PAGES_H
 
 #include "base/map.h"
-#include "gateway/worker/stmt.h"
+#include "gateway/task/task.h"
+
+/* REPAIR CLUSTER repeats its phases, so each tries a node only briefly. */
+#define GW_REPAIR_PATIENCE_US 1u
 
 struct gw_page_repair {
 	struct map *verified; /* by member id */
@@ -17,7 +20,7 @@ struct gw_page_repair {
 /* Checks the nodes that are not verified yet. If one is damaged, this has it
  * rebuilt and waits for that. XX001: damage remains. */
 struct err *gw_repair_pages(
-    struct gw_stmt *s, struct arena *a, struct gw_page_repair *r);
+    struct gw_task *t, struct arena *a, struct gw_page_repair *r);
 
 /* The newest catalog, which stays valid as long as the arena. */
 const struct cl_catalog *gw_repair_catalog(struct gw_stmt *s, struct arena *a);

@@ -1,12 +1,15 @@
-/* REPAIR CLUSTER compares the replicas of all groups, and resynchronizes those
- * that differ. Each node first takes the groups that it leads. The remaining
- * groups are offered to each of their replicas in turn, in passes, because an
- * election, a move or a restart makes a group unavailable only briefly. */
+/* REPAIR CLUSTER is a task with three phases: the nodes verify their pages on
+ * disk, they recount their rows, and the leaders compare the replicas of their
+ * groups and resynchronize those that differ. It repeats the phases in passes
+ * for what is left, because an election, a move or a restart makes a group
+ * unavailable only briefly. */
 #include <inttypes.h>
 
 #include "base/mutate.h"
 #include "gateway/commands/cluster/cluster.h"
 #include "gateway/commands/cluster/repair_pages.h"
+#include "gateway/commands/cluster/repair_recount.h"
+#include "gateway/task/phase.h"
 #include "gateway/worker/worker.h"
 
 #define PAUSE_US    200000u
@@ -39,23 +42,29 @@ struct asked {
 	const struct cl_member *member;
 	struct gw_peer *peer;
 	struct gw_call call;
-	struct cl_repair msg;
-	uint32_t capacity; /* of msg.groups */
 	bool unreachable;
 };
 
 struct repair {
 	struct gw_stmt *stmt;
+	struct arena *stmt_arena;
+	struct gw_task *task;
 	struct cond wake;
 	struct gw_page_repair pages;
-	struct map *checked; /* by placement and group */
+	struct gw_recounts *recounts; /* NULL below CL_FEATURE_TASKS */
+	struct map *checked;          /* by placement and group */
 	uint64_t different, rows, bytes;
-	uint64_t progress_us; /* when a group was last checked */
+	uint64_t progress_us; /* when rows or a group were last checked */
+	uint64_t retries;     /* of the task, before this pass */
+	/* By which `groups` is listed; NULL before the first comparison. */
+	const struct cl_catalog *catalog;
+	struct arena *listed; /* holds that catalog and `groups` */
+	struct group *groups;
+	uint32_t n_groups;
 
 	/* Of the present pass. */
 	struct arena *arena;
-	struct group *groups;
-	uint32_t n_groups;
+	bool node_failed;
 	struct asked *members;
 	uint32_t n_members;
 };
@@ -64,12 +73,6 @@ static uint64_t
 now_us(const struct repair *r)
 {
 	return world_mono_us(r->stmt->worker->world);
-}
-
-static bool
-out_of_time(const struct repair *r)
-{
-	return now_us(r) >= r->stmt->deadline_us || gw_stmt_cancelled(r->stmt);
 }
 
 static void
@@ -81,7 +84,7 @@ list_groups(struct repair *r, const struct cl_catalog *c)
 
 	while ((o = cl_each(c, CL_PLACEMENT, &at)))
 		n += o->u.placement.n_slots;
-	r->groups = NEW_N(r->arena, struct group, n + 1);
+	r->groups = NEW_N(r->listed, struct group, n + 1);
 	r->n_groups = 0;
 	at = 0;
 	while ((o = cl_each(c, CL_PLACEMENT, &at))) {
@@ -141,7 +144,6 @@ note_checked(struct repair *r, const struct cl_group_at *at)
 
 	map_put(r->checked, str_of(key, sizeof key), r);
 	r->progress_us = now_us(r);
-	gw_stmt_progress(r->stmt);
 }
 
 static uint32_t
@@ -154,83 +156,144 @@ count_skipped(const struct repair *r)
 	return n;
 }
 
-/* ---- a pass ---- */
+/* ---- rows that change their group ---- */
 
 static void
-take_answer(struct repair *r, struct asked *m)
+forget(struct repair *r, uint32_t placement, uint32_t group)
 {
-	const struct cl_repaired *out;
+	const uint32_t key[] = {placement, group};
 
-	if (gw_call_wait(&m->call, r->stmt->deadline_us) != GW_OK ||
-	    m->call.reply_kind != CL_MSG_REPAIRED) {
-		m->unreachable = !out_of_time(r);
-		return;
-	}
-	out = m->call.reply;
-	r->different += out->different;
-	r->rows += out->rows;
-	r->bytes += out->bytes;
-	for (uint32_t i = 0; i < out->n_groups; i++)
-		note_checked(r, &out->groups[i]);
+	if (!mutate("repair_misses_arrivals"))
+		(void)map_del(r->checked, str_of(key, sizeof key));
 }
 
-/* All that have something to do, side by side. */
 static void
-ask(struct repair *r, bool all)
+forget_adopters(struct repair *r, const struct cl_catalog *now)
 {
-	for (uint32_t i = 0; i < r->n_members; i++) {
-		struct asked *m = &r->members[i];
+	uint32_t id = 0, placement, was;
 
-		m->call = (struct gw_call){.arena = r->arena, .wake = &r->wake};
-		if (m->peer && (all || m->msg.n_groups))
-			gw_call_begin(
-			    m->peer, &m->call, CL_MSG_REPAIR, &m->msg);
-	}
-	for (uint32_t i = 0; i < r->n_members; i++) {
-		struct asked *m = &r->members[i];
+	while (cl_catalog_rows_next(now, &id, &placement)) {
+		const struct cl_placement *p =
+		    cl_catalog_placement(now, placement);
 
-		if (m->peer && (all || m->msg.n_groups))
-			take_answer(r, m);
-	}
-}
-
-/* Offers each remaining group to its k-th replica. */
-static void
-hand_out(struct repair *r, uint32_t k)
-{
-	for (uint32_t i = 0; i < r->n_members; i++)
-		r->members[i].msg.n_groups = 0;
-	for (uint32_t i = 0; i < r->n_groups; i++) {
-		const struct group *g = &r->groups[i];
-		struct asked *m =
-		    is_checked(r, &g->at) ? NULL : replica(r, g, k);
-
-		if (!m || m->unreachable || m->msg.n_groups == CL_OBJECTS_MAX)
+		if (!p || !cl_catalog_rows_of(r->catalog, id, &was) ||
+		    was == placement)
 			continue;
-		m->msg.groups = arena_more(r->arena, m->msg.groups,
-		    m->msg.n_groups, &m->capacity, sizeof *m->msg.groups);
-		m->msg.groups[m->msg.n_groups++] = g->at;
+		for (uint32_t i = 0; i < p->n_slots; i++)
+			forget(r, placement, i);
 	}
+}
+
+/* Lists the groups by the newest catalog. A group that has gained rows may have
+ * them from one that was not compared, so it is compared again. */
+static void
+follow_catalog(struct repair *r)
+{
+	struct arena *before = r->listed;
+	const struct cl_catalog *now;
+
+	r->listed = arena_new(r->stmt_arena, "groups");
+	now = gw_repair_catalog(r->stmt, r->listed);
+	for (struct group *g = r->groups; g < r->groups + r->n_groups; g++) {
+		const struct cl_placement *p =
+		    cl_catalog_placement(now, g->at.placement);
+
+		if (p && g->at.slot < p->n_slots &&
+		    p->slots[g->at.slot].received != g->map->received)
+			forget(r, p->id, g->at.slot);
+	}
+	if (r->catalog)
+		forget_adopters(r, now);
+	r->catalog = now;
+	list_groups(r, now);
+	arena_free(before);
+}
+
+/* ---- comparing ---- */
+
+static uint16_t
+request(void *arg, struct arena *a, struct gw_unit *u, const void **msg)
+{
+	const struct repair *r = arg;
+	struct cl_repair *m = NEW(a, struct cl_repair);
+
+	m->groups = &((struct group *)u->tag)->at;
+	m->n_groups = 1;
+	if (r->recounts)
+		gw_recounts_list(r->recounts, a, r->catalog, m);
+	*msg = m;
+	return CL_MSG_REPAIR;
+}
+
+/* A node does not say why it has skipped the group. */
+static void
+translate(
+    void *arg, struct gw_unit *u, const void *msg, struct cl_task_paged *page)
+{
+	const struct cl_repaired *in = msg;
+	const struct group *g = u->tag;
+	struct repair *r = arg;
+
+	r->different += in->different;
+	r->rows += in->rows;
+	r->bytes += in->bytes;
+	page->done = in->n_groups > 0;
+	page->reason = page->done ? CL_REFUSE_NONE : CL_REFUSE_LEADER;
+	if (page->done)
+		note_checked(r, &g->at);
+	if (page->done && r->recounts)
+		gw_recounts_used(r->recounts, r->catalog, g->at);
 }
 
 static struct err *
-run_pass(struct repair *r, bool first)
+skip(void *arg, struct gw_unit *u, struct err *e)
 {
-	const struct cl_catalog *c;
+	(void)arg;
+	(void)u;
+	return err_is(e, ERRCODE_CANNOT_CONNECT_NOW) ? NULL : e;
+}
+
+static struct err *
+compare(struct repair *r)
+{
+	const struct gw_phase_def def = {.name = "comparing replicas",
+	    .per_node = 1,
+	    .patience_us = GW_REPAIR_PATIENCE_US,
+	    .arg = r,
+	    .failed = skip,
+	    .request = request,
+	    .translate = translate,
+	    .reply = CL_MSG_REPAIRED};
+	struct gw_phase *p = gw_phase_new(r->task, r->arena, &def);
+
+	for (struct group *g = r->groups; g < r->groups + r->n_groups; g++)
+		if (!is_checked(r, &g->at))
+			gw_phase_add_group(p, g->at.placement, g->at.slot)
+			    ->tag = g;
+	return gw_phase_run(p);
+}
+
+/* Returns with *complete if nothing is left to check. */
+static struct err *
+run_pass(struct repair *r, bool *complete)
+{
+	uint64_t rows = r->task->info.rows;
 
 	arena_reset(r->arena);
-	TRY(gw_repair_pages(r->stmt, r->arena, &r->pages));
-	c = gw_repair_catalog(r->stmt, r->arena);
-	list_groups(r, c);
-	list_members(r, c);
-	if (first) {
+	r->node_failed = false;
+	TRY(gw_repair_pages(r->task, r->arena, &r->pages));
+	if (r->recounts)
+		TRY(gw_recounts_run(r->recounts, r->task, r->arena,
+		    r->pages.verified, &r->node_failed));
+	if (!r->catalog || r->task->info.rows > rows)
 		r->progress_us = now_us(r);
-		ask(r, true);
-	}
-	for (uint32_t k = 0; !out_of_time(r) && k < CL_COPIES_MAX; k++) {
-		hand_out(r, k);
-		ask(r, false);
-	}
+	follow_catalog(r);
+	TRY(compare(r));
+	/* The leaders may have compared by a newer catalog. */
+	*complete = gw_catalog_wait(r->stmt->worker->catalog,
+	    gw_catalog_shown(r->stmt->worker->catalog), r->stmt->deadline_us);
+	follow_catalog(r);
+	*complete &= !count_skipped(r) && !r->pages.skipped;
 	return NULL;
 }
 
@@ -239,12 +302,14 @@ run_pass(struct repair *r, bool first)
 static bool
 is_worth_retrying(const struct repair *r)
 {
-	bool node_failed = r->pages.skipped != NULL;
+	bool node_failed = r->node_failed || r->pages.skipped;
 
 	for (uint32_t i = 0; i < r->n_members; i++)
 		node_failed |= r->members[i].unreachable;
-	return !out_of_time(r) &&
-	       (!node_failed || now_us(r) < r->progress_us + PATIENCE_US);
+	return now_us(r) <
+	       r->progress_us +
+		   (node_failed ? PATIENCE_US
+				: r->stmt->worker->conf->statement_timeout_us);
 }
 
 static void
@@ -253,6 +318,7 @@ probe_members(struct repair *r)
 	static const struct cl_member_get get = {0};
 	uint64_t until = now_us(r) + PROBE_US;
 
+	list_members(r, r->catalog);
 	for (uint32_t i = 0; i < r->n_members; i++) {
 		struct asked *m = &r->members[i];
 
@@ -301,7 +367,6 @@ skipped_error(struct repair *r)
 
 	if (!skipped)
 		e->message = "repair is incomplete: not all pages were checked";
-	probe_members(r);
 	buf_init(&b, r->arena);
 	for (uint32_t i = 0; i < r->n_groups && listed < LISTED_MAX; i++) {
 		const struct group *g = &r->groups[i];
@@ -329,23 +394,27 @@ skipped_error(struct repair *r)
 static struct err *
 run(struct repair *r)
 {
-	for (bool first = true;; first = false) {
-		TRY(run_pass(r, first));
-		/* A split may have given unchecked rows to a new group. */
-		list_groups(r, gw_repair_catalog(r->stmt, r->arena));
-		if ((!count_skipped(r) && !r->pages.skipped) ||
-		    mutate("skips_unreported"))
+	for (;;) {
+		bool complete;
+
+		TRY(run_pass(r, &complete));
+		if (complete || mutate("skips_unreported"))
 			return NULL;
-		fiber_sleep(r->stmt->worker->world, now_us(r) + PAUSE_US);
+		probe_members(r);
 		if (!is_worth_retrying(r))
 			return skipped_error(r);
+		/* Rows that have only changed their group need no pause. */
+		if (r->task->info.retries > r->retries)
+			fiber_sleep(
+			    r->stmt->worker->world, now_us(r) + PAUSE_US);
+		r->retries = r->task->info.retries;
 	}
 }
 
 struct err *
 gw_util_repair(struct gw_session *s, struct gw_portal *p)
 {
-	struct repair r = {.stmt = &p->stmt};
+	struct repair r = {.stmt = &p->stmt, .stmt_arena = p->arena};
 	struct err *e;
 	struct val *v;
 
@@ -356,7 +425,11 @@ gw_util_repair(struct gw_session *s, struct gw_portal *p)
 	r.arena = arena_new(p->arena, "repair pass");
 	r.checked = map_new(p->arena);
 	r.pages.verified = map_new(p->arena);
+	if (gw_has_level(r.stmt, CL_FEATURE_TASKS))
+		r.recounts = gw_recounts_new(p->arena);
+	r.task = gw_task_begin(r.stmt, p->arena, CL_TASK_REPAIR);
 	e = run(&r);
+	gw_task_end(r.task);
 	if (gw_stmt_cancelled(r.stmt) || now_us(&r) >= r.stmt->end_us)
 		TRY(gw_stmt_check(r.stmt, p->arena));
 	TRY(e);

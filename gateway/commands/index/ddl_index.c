@@ -13,6 +13,7 @@
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
+#include "gateway/task/task.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/text_object.h"
@@ -390,13 +391,25 @@ is_building(const struct gw_stmt *s, uint32_t id)
 	return x && x->state == CL_INDEX_BUILDING;
 }
 
-struct err *
-gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
+static void
+describe(struct gw_task *task, struct arena *a, const struct cl_catalog *c,
+    const struct cl_index *x)
 {
+	const struct cl_table *t = x ? cl_catalog_table(c, x->table) : NULL;
+
+	if (!t || task->info.relation)
+		return;
+	task->info.database = t->database;
+	task->info.relation = cl_table_oid(t);
+	task->info.detail = arena_str(a, x->name);
+}
+
+static struct err *
+await_outcome(struct gw_task *task, struct arena *a, uint32_t id)
+{
+	struct gw_stmt *s = task->stmt;
 	struct gw_catalog *c = s->worker->catalog;
 
-	if (cl_id_is_temp(id))
-		return gw_temp_index_build(s, a, id);
 	for (;;) {
 		uint64_t version = gw_catalog_version(c);
 		const struct cl_index *x =
@@ -406,6 +419,7 @@ gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
 			return NULL;
 		if (x && x->state == CL_INDEX_FAILED)
 			return failure_error(a, x);
+		describe(task, a, gw_catalog_now(c), x);
 		/* The first wait may end before its own change is seen. */
 		TRY(gw_stmt_check(s, a));
 		if (!x && gw_catalog_confirm(c, s->deadline_us) &&
@@ -431,6 +445,22 @@ gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
 		if (gw_catalog_version(c) == version)
 			TRY(show_wait(s, a, id));
 	}
+}
+
+struct err *
+gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
+{
+	struct gw_task *task;
+	struct err *e;
+
+	if (cl_id_is_temp(id))
+		return gw_temp_index_build(s, a, id);
+	task = gw_task_begin(s, a, CL_TASK_INDEX);
+	task->info.index = id;
+	task->info.phase = STR("building index");
+	e = await_outcome(task, a, id);
+	gw_task_end(task);
+	return e;
 }
 
 /* ---- the statement ---- */

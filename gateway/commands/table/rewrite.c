@@ -3,6 +3,7 @@
  */
 #include "base/mutate.h"
 #include "cluster/hierarchy.h"
+#include "cluster/oid.h"
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/table/rewrite_int.h"
@@ -16,6 +17,7 @@
 
 struct running {
 	struct gw_stmt *stmt;
+	struct gw_task *task;
 	struct gw_rewrite *r;
 	bool created;   /* the new table */
 	bool online;    /* writers go on during the first pass */
@@ -153,23 +155,85 @@ await_writes(struct running *x)
 }
 
 static struct err *
+stop_writers(struct running *x)
+{
+	x->task->info.phase = STR("waiting for writers");
+	if (x->online)
+		TRY(change(x, decide_hold));
+	return await_writes(x);
+}
+
+/* Nodes read only committed rows, and write no xmin. */
+static bool
+suits_nodes(const struct running *x)
+{
+	const struct cl_table *t = x->r->bound;
+
+	return gw_has_level(x->stmt, CL_FEATURE_TASKS) && !t->open &&
+	       !cl_id_is_temp(t->id) && !t->series.window_us &&
+	       !gw_pending_has_written(x->stmt, t->id) &&
+	       !x->stmt->ops->stores_xmin;
+}
+
+static struct err *
+copy_at_nodes(
+    struct running *x, struct gw_copier *c, const struct gw_node_copy_def *def)
+{
+	struct gw_node_copy *copy;
+
+	TRY(gw_node_copy_run(x->task, c, def, &copy));
+	if (!x->online)
+		return NULL;
+	TRY(gw_node_copy_approach(copy));
+	TRY(stop_writers(x));
+	return gw_node_copy_finish(copy);
+}
+
+static struct err *
+copy_at_gateway(struct running *x, struct gw_copier *c)
+{
+	x->task->info.phase = STR("copying rows at the gateway");
+	if (!x->online)
+		return gw_copy_all(c);
+	TRY(gw_copy_online(c));
+	TRY(stop_writers(x));
+	x->task->info.phase = STR("catching up, writers wait");
+	return gw_copy_catch_up(c);
+}
+
+static struct err *
 copy(struct running *x)
 {
 	struct gw_stmt *s = x->stmt;
 	struct arena *a = x->r->arena;
+	struct gw_node_copy_def def = {.env = &x->env,
+	    .to = cl_catalog_table(x->env.catalog, x->r->id),
+	    .online = x->online};
+	struct sql_source *source;
+	struct buf conversion;
 	struct gw_copier *c;
+	struct err *e;
 
-	if (!x->online) {
-		TRY(await_writes(x));
-		TRY(gw_copier_new(
-		    s, x->r, &x->env, gw_stmt_source(s, a, &x->env), &c));
-		return gw_copy_all(c);
-	}
-	TRY(gw_copier_new(s, x->r, &x->env, gw_source_new(a, s), &c));
-	TRY(gw_copy_online(c));
-	TRY(change(x, decide_hold));
-	TRY(await_writes(x));
-	return gw_copy_catch_up(c);
+	if (!x->online)
+		TRY(stop_writers(x));
+	source =
+	    x->online ? gw_source_new(a, s) : gw_stmt_source(s, a, &x->env);
+	if (source->ops->table_rows)
+		x->task->info.rows_total =
+		    source->ops->table_rows(source, x->r->bound);
+	TRY(gw_copier_new(x->task, x->r, &x->env, source, &c));
+	buf_init(&conversion, a);
+	if (!suits_nodes(x) ||
+	    !gw_converter_encode(gw_copier_converter(c), &conversion) ||
+	    conversion.len > CL_EXPR_MAX)
+		return copy_at_gateway(x, c);
+	def.conversion = buf_view(&conversion);
+	def.arena = arena_new(a, "copy at nodes");
+	e = copy_at_nodes(x, c, &def);
+	if (e)
+		e = err_copy(a, e);
+	arena_free(def.arena);
+	return e;
 }
 
 /* ---- swap ---- */
@@ -378,12 +442,22 @@ run(struct running *x)
 	if (!x->r->id)
 		return NULL;
 	TRY(copy(x));
+	x->task->info.phase = STR("swapping tables");
 	TRY(change(x, decide_swap));
 	TRY(check_exclusions(x));
 	TRY(check_foreign_keys(x));
 	if (x->r->cascaded && ops->notice)
 		ops->notice(ops->notice_arg, x->r->cascaded);
 	return NULL;
+}
+
+static struct str
+command_of(const struct gw_rewrite *r)
+{
+	return r->added       ? STR("CREATE INDEX")
+	       : r->reindexes ? STR("REINDEX")
+	       : r->forced    ? STR("VACUUM FULL")
+			      : STR("ALTER TABLE");
 }
 
 /* The rewrite reads every row, whatever the session's role and consistency
@@ -395,9 +469,15 @@ gw_rewrite_run(struct gw_stmt *s, struct gw_rewrite *r, uint32_t *id)
 	const struct gw_stmt before = *s;
 	struct err *e;
 
+	x.task = gw_task_begin(s, r->arena, CL_TASK_REWRITE);
+	x.task->info.database = r->bound->database;
+	x.task->info.relation = cl_table_oid(r->bound);
+	x.task->info.detail = command_of(r);
+	x.task->info.phase = STR("initializing");
 	s->as_role = 0;
 	s->consistency = CL_QUORUM;
 	e = run(&x);
+	gw_task_end(x.task);
 	/* Only the undoing of the transaction, by another gateway that has
 	 * taken this one for dead, can drop either table. */
 	if (x.created && s->stale && err_is(e, ERRCODE_UNDEFINED_TABLE))

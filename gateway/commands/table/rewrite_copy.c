@@ -1,4 +1,5 @@
-/* Copies the rows of a table rewrite.
+/* Copies the rows of a table rewrite at the gateway: all of them if the nodes
+ * cannot convert them, and otherwise those that rewrite_nodes.c passes on.
  *
  * No other session sees the new table, so rows and index entries are written
  * directly, in batches of single-group proposals.  The condition that a key is
@@ -25,7 +26,7 @@
 /* After so many rows that cannot be copied the statement will most likely
  * fail, and the online pass stops. */
 #define FAILURES_MAX   1000u
-#define LOOKUP_ROWS    256u    /* read by key at once */
+#define LOOKUP_ROWS    GW_REWRITE_LOOKUP
 #define SORT_ROWS_MAX  500000u /* sorted without yielding */
 #define WINDOW_BATCHES 16u     /* a window's size, in insert_batch */
 
@@ -50,6 +51,7 @@ struct slot_rows {
 };
 
 struct gw_copier {
+	struct gw_task *task;
 	struct gw_stmt *stmt;
 	struct arena *arena;
 	struct sql_source *source, *target;
@@ -57,6 +59,9 @@ struct gw_copier {
 	struct gw_converter *converter;
 	struct sql_scan_req request;
 	bool online; /* a row that fails is logged and is no error */
+	void (*missing)(void *arg, struct str key, struct str new_key);
+	void *missing_arg;
+	int64_t n_rows;
 
 	uint32_t *columns; /* the ids of all columns of `to` */
 
@@ -109,15 +114,17 @@ batch_source(struct gw_stmt *s, struct arena *a, const struct sql_env *env)
 }
 
 struct err *
-gw_copier_new(struct gw_stmt *s, const struct gw_rewrite *r,
+gw_copier_new(struct gw_task *task, const struct gw_rewrite *r,
     const struct sql_env *env, struct sql_source *source,
     struct gw_copier **out)
 {
+	struct gw_stmt *s = task->stmt;
 	struct arena *a = r->arena;
 	struct gw_copier *c = *out = NEW(a, struct gw_copier);
 	const struct cl_placement *p;
 
-	*c = (struct gw_copier){.stmt = s,
+	*c = (struct gw_copier){.task = task,
+	    .stmt = s,
 	    .arena = a,
 	    .source = source,
 	    .target = gw_temp_source(a, s, batch_source(s, a, env), env),
@@ -131,9 +138,38 @@ gw_copier_new(struct gw_stmt *s, const struct gw_rewrite *r,
 	for (uint32_t i = 0; i < c->to->n_columns; i++)
 		c->columns[i] = c->to->columns[i].id;
 	reset_window(c);
-	TRY(gw_converter_new(r, env, c->target, &c->converter));
+	TRY(gw_converter_new(r, a, env, c->target, &c->converter));
 	c->request = gw_converter_request(c->converter);
 	return NULL;
+}
+
+struct gw_converter *
+gw_copier_converter(const struct gw_copier *c)
+{
+	return c->converter;
+}
+
+int64_t
+gw_copier_rows(const struct gw_copier *c)
+{
+	return c->n_rows;
+}
+
+void
+gw_copier_tolerate(struct gw_copier *c,
+    void (*missing)(void *arg, struct str key, struct str new_key), void *arg)
+{
+	c->missing = missing;
+	c->missing_arg = arg;
+	c->failures = 0;
+}
+
+/* Counts a row that cannot be copied, and returns whether that is no error. */
+static bool
+tolerates(struct gw_copier *c)
+{
+	c->failures++;
+	return c->online || (c->missing && c->failures <= FAILURES_MAX);
 }
 
 /* ---- the log ---- */
@@ -187,8 +223,7 @@ static struct err *
 duplicate(struct gw_copier *c, const struct sql_write *w, struct copied *row)
 {
 	row->stamp = 0;
-	c->failures++;
-	return c->online && !mutate("rewrite_fails_early")
+	return tolerates(c) && !mutate("rewrite_fails_early")
 		   ? NULL
 		   : gw_converter_duplicate(c->converter, c->batch, w);
 }
@@ -206,6 +241,7 @@ write_batch(struct gw_copier *c)
 		const struct sql_write *w = &c->writes[i];
 
 		if (w->result == SQL_WRITE_DONE) {
+			c->n_rows++;
 			TRY(gw_convert_entries(
 			    c->converter, c->batch, w->key, w->vals, &entries));
 		} else {
@@ -274,8 +310,8 @@ write_slot(struct gw_copier *c, const struct slot_rows *slot)
 	return gw_stmt_breathe(c->stmt, c->batch);
 }
 
-static struct err *
-flush(struct gw_copier *c)
+struct err *
+gw_copy_flush(struct gw_copier *c)
 {
 	struct buf record;
 
@@ -284,9 +320,12 @@ flush(struct gw_copier *c)
 			TRY(write_slot(c, &c->slots[i]));
 	TRY(write_batch(c));
 	buf_init(&record, c->batch);
-	for (struct converted *row = c->first; c->online && row;
-	     row = row->next)
-		TRY(log_row(c, &record, &row->record));
+	for (struct converted *row = c->first; row; row = row->next)
+		if (c->online)
+			TRY(log_row(c, &record, &row->record));
+		else if (c->missing && !row->record.stamp)
+			c->missing(c->missing_arg, row->record.key,
+			    row->record.new_key);
 	reset_window(c);
 	return NULL;
 }
@@ -302,10 +341,8 @@ add_row(struct gw_copier *c, const struct sql_row *old)
 	*c->end = row;
 	c->end = &row->next;
 	row->record.key = arena_str(c->window, old->key);
-	if (e) {
-		c->failures++;
-		return c->online ? NULL : e;
-	}
+	if (e)
+		return tolerates(c) ? NULL : e;
 	row->record.stamp = old->stamp;
 	row->record.new_key = arena_str(c->window, key);
 	row->value = arena_str(c->window, value);
@@ -331,6 +368,13 @@ is_full(const struct gw_copier *c)
 		   WINDOW_BATCHES * conf->insert_batch;
 }
 
+struct err *
+gw_copy_row(struct gw_copier *c, const struct sql_row *old)
+{
+	TRY(add_row(c, old));
+	return is_full(c) ? gw_copy_flush(c) : NULL;
+}
+
 /* ---- a whole pass ---- */
 
 static struct err *
@@ -347,11 +391,10 @@ copy_scan(struct gw_copier *c, struct sql_scan *scan, struct arena *scratch)
 		TRY(ops->scan_next(scan, scratch, &row, &more));
 		if (!more)
 			break;
-		TRY(add_row(c, &row));
-		if (is_full(c))
-			TRY(flush(c));
+		TRY(gw_copy_row(c, &row));
+		c->task->info.rows++;
 	}
-	return flush(c);
+	return gw_copy_flush(c);
 }
 
 typedef struct err *scanner(
@@ -489,8 +532,22 @@ remove_copies(struct gw_copier *c, struct lookup *l)
 	if (!mutate("rewrite_keeps_entries"))
 		TRY(remove_all_entries(c, l));
 	TRY(write_target(c, c->writes, c->n_writes));
+	c->n_rows -= l->n;
 	l->n = 0;
 	reset_batch(c);
+	return NULL;
+}
+
+struct err *
+gw_copy_remove(struct gw_copier *c, const struct str *new_keys, uint32_t n)
+{
+	struct arena *a = arena_new(c->arena, "copies");
+	struct lookup *l = NEW(a, struct lookup);
+
+	for (; l->n < n; l->n++)
+		l->keys[l->n] = new_keys[l->n];
+	TRY(remove_copies(c, l));
+	arena_free(a);
 	return NULL;
 }
 
@@ -550,9 +607,9 @@ copy_keys(struct gw_copier *c, struct arena *scratch, struct lookup *l)
 	    c->source, scratch, &what, l->keys, l->n, l->rows, l->found));
 	for (uint32_t i = 0; i < l->n; i++)
 		if (l->found[i])
-			TRY(add_row(c, &l->rows[i]));
+			TRY(gw_copy_row(c, &l->rows[i]));
 	l->n = 0;
-	return is_full(c) ? flush(c) : NULL;
+	return NULL;
 }
 
 static struct err *
@@ -572,7 +629,7 @@ copy_missing(struct gw_copier *c)
 			arena_reset(scratch);
 		}
 	} while (key.p);
-	return flush(c);
+	return gw_copy_flush(c);
 }
 
 struct err *

@@ -492,5 +492,5 @@ gw_rewrite_create(
 		TRY(create_index(ch, r, t, added));
 	if (t->columns != columns)
 		cl_ddl_replace(ch->ddl, &o);
-	return NULL;
+	return gw_rewrite_shards(ch, r, t);
 }

@@ -2,8 +2,10 @@
 #ifndef GATEWAY_COMMANDS_TABLE_REWRITE_INT_H
 #define GATEWAY_COMMANDS_TABLE_REWRITE_INT_H
 
+#include "expr/pushdown/conversion.h"
 #include "gateway/commands/table/rewrite.h"
 #include "gateway/schema/ddl_int.h"
+#include "gateway/task/task.h"
 #include "sql/constraint/unique.h"
 
 /* How a column gets its new value. */
@@ -47,6 +49,9 @@ struct gw_rewrite {
 	struct gw_rewrite_index *indexes;
 	uint32_t n_indexes;
 	struct err *cascaded; /* a notice about dropped foreign keys */
+	bool sampled;
+	const struct str *sample; /* of the new primary keys, sorted */
+	uint32_t n_sample;
 };
 
 /* ---- rewrite_define.c ---- */
@@ -76,16 +81,25 @@ struct err *gw_index_refresh(struct arena *a, const struct sql_env *env,
 struct err *gw_rewrite_key(struct gw_change *ch, struct gw_rewrite *r,
     struct cl_table *t, struct cl_column *columns);
 
+/* ---- rewrite_shards.c ---- */
+
+/* Adds the shard lists of the new table to the change that creates it. Yields.
+ */
+struct err *gw_rewrite_shards(
+    struct gw_change *ch, struct gw_rewrite *r, const struct cl_table *to);
+
 /* ---- rewrite_row.c ---- */
 
 /* Converts rows of the old table to rows of the new one. */
 struct gw_converter;
 /* `env` has both tables.  `target` supplies hidden keys. */
-struct err *gw_converter_new(const struct gw_rewrite *r,
+struct err *gw_converter_new(const struct gw_rewrite *r, struct arena *a,
     const struct sql_env *env, struct sql_source *target,
     struct gw_converter **out);
 /* The request that reads all that the conversion needs of an old row. */
 struct sql_scan_req gw_converter_request(const struct gw_converter *c);
+/* Encodes the conversion for nodes. Returns false if it needs a gateway. */
+bool gw_converter_encode(const struct gw_converter *c, struct buf *out);
 /* Makes the key and stored value of the new row, and checks the row against all
  * constraints that concern no other row.  The results and an error are valid
  * until the next call. */
@@ -95,7 +109,8 @@ struct err *gw_convert_row(struct gw_converter *c, const struct sql_row *old,
  * deferrable ones included. */
 struct err *gw_convert_entries(const struct gw_converter *c, struct arena *a,
     struct str key, const struct val *row, struct sql_writes *out);
-/* 23505 for an insertion into the new table or one of its unique indexes. */
+/* 23505 for an insertion into the new table or one of its unique indexes.
+ * Without `w` it is for an unknown primary key. */
 struct err *gw_converter_duplicate(
     const struct gw_converter *c, struct arena *a, const struct sql_write *w);
 
@@ -103,7 +118,7 @@ struct err *gw_converter_duplicate(
 
 struct gw_copier;
 /* `source` reads the old table; `env` has both tables. */
-struct err *gw_copier_new(struct gw_stmt *s, const struct gw_rewrite *r,
+struct err *gw_copier_new(struct gw_task *task, const struct gw_rewrite *r,
     const struct sql_env *env, struct sql_source *source,
     struct gw_copier **out);
 /* Copies all rows of a table that has no writers. */
@@ -113,5 +128,41 @@ struct err *gw_copy_all(struct gw_copier *c);
 struct err *gw_copy_online(struct gw_copier *c);
 /* After gw_copy_online, when the writers have stopped: makes the copy exact. */
 struct err *gw_copy_catch_up(struct gw_copier *c);
+
+/* For rows that the caller reads. */
+#define GW_REWRITE_LOOKUP 256u /* keys at once */
+struct gw_converter *gw_copier_converter(const struct gw_copier *c);
+/* From now on a row that cannot be copied is passed to `missing`, with the key
+ * of its incomplete copy, if any. It is an error only if `missing` is NULL, or
+ * after many such rows. */
+void gw_copier_tolerate(struct gw_copier *c,
+    void (*missing)(void *arg, struct str key, struct str new_key), void *arg);
+/* Copies a row, by gw_copy_flush at the latest. */
+struct err *gw_copy_row(struct gw_copier *c, const struct sql_row *old);
+struct err *gw_copy_flush(struct gw_copier *c);
+/* Deletes up to GW_REWRITE_LOOKUP rows of the new table, with their entries. */
+struct err *gw_copy_remove(
+    struct gw_copier *c, const struct str *new_keys, uint32_t n);
+/* The rows that it has inserted, less those that it has deleted. */
+int64_t gw_copier_rows(const struct gw_copier *c);
+
+/* ---- rewrite_nodes.c ---- */
+
+struct gw_node_copy_def {
+	struct arena *arena; /* freeing it releases the history */
+	const struct sql_env *env;
+	const struct cl_table *to;
+	struct str conversion; /* from gw_converter_encode */
+	bool online;           /* the old table has writers */
+};
+
+struct gw_node_copy;
+/* Has the nodes copy a snapshot. `copier` takes the rows that they decline. */
+struct err *gw_node_copy_run(struct gw_task *task, struct gw_copier *copier,
+    const struct gw_node_copy_def *def, struct gw_node_copy **out);
+/* Catches up with the writers, until little is left or they keep pace. */
+struct err *gw_node_copy_approach(struct gw_node_copy *c);
+/* When the writers have stopped: makes the copy exact. */
+struct err *gw_node_copy_finish(struct gw_node_copy *c);
 
 #endif

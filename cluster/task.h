@@ -1,0 +1,26 @@
+/* The numbers in the messages of tasks (doc/internals/tasks.md). */
+#ifndef CLUSTER_TASK_H
+#define CLUSTER_TASK_H
+
+/* What a node does for a page. storage/tasks.c has the functions. */
+enum cl_page_kind {
+	CL_PAGE_RECOUNT = 1, /* storage/repair/recount.h */
+	CL_PAGE_REWRITE = 2  /* storage/task/rewrite.h */
+};
+
+/* Clients are waiting for the task, so the page does not yield to them. */
+#define CL_PAGE_URGENT 1u
+/* An earlier attempt at this unit's work went unanswered or failed. It may have
+ * had effects, also beyond the position, and may still be running. */
+#define CL_PAGE_REPEATED 2u
+
+/* The statement or service that a task belongs to. */
+enum cl_task_kind {
+	CL_TASK_REPAIR = 1,
+	CL_TASK_INDEX = 2,
+	CL_TASK_REWRITE = 3,
+	CL_TASK_BACKUP = 4,
+	CL_TASK_RESTORE = 5
+};
+
+#endif

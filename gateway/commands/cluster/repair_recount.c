@@ -1,0 +1,197 @@
+#include "gateway/commands/cluster/repair_recount.h"
+
+#include "base/mutate.h"
+#include "cluster/shard_walk.h"
+#include "gateway/commands/cluster/repair_pages.h"
+#include "gateway/task/phase.h"
+
+/* Wrong rows are kept by their keys or slots, because they may pass to other
+ * groups before those are compared. */
+struct finding {
+	struct cl_wrong_rows rows;
+	struct map *compared; /* the groups that have been told */
+};
+
+struct node {
+	struct buf position;
+	bool done;
+	struct finding *findings;
+	uint32_t n, cap;
+};
+
+struct gw_recounts {
+	struct arena *arena;
+	struct map *nodes; /* by member */
+	bool missed;
+};
+
+struct gw_recounts *
+gw_recounts_new(struct arena *a)
+{
+	struct gw_recounts *r = NEW(a, struct gw_recounts);
+
+	r->arena = a;
+	r->nodes = map_new(a);
+	return r;
+}
+
+static bool
+is_known(const struct node *n, const struct cl_wrong_rows *w)
+{
+	const struct cl_wrong_rows *last =
+	    n->n ? &n->findings[n->n - 1].rows : NULL;
+
+	return last && last->table == w->table && last->range == w->range &&
+	       str_eq(last->end, w->end);
+}
+
+static struct err *
+accept(void *arg, struct arena *a, struct gw_unit *u,
+    const struct cl_task_paged *page)
+{
+	struct gw_recounts *r = arg;
+	struct arena *scratch = arena_new(a, "findings");
+	const struct cl_recounted *found;
+	struct node *n = u->tag;
+	void *msg;
+
+	TRY(cl_msg_decode(scratch, CL_MSG_RECOUNTED, page->output, &msg));
+	found = msg;
+	for (uint32_t i = 0; i < found->n_wrong; i++) {
+		struct cl_wrong_rows w = found->wrong[i];
+
+		if (is_known(n, &w))
+			continue;
+		w.start = arena_str(r->arena, w.start);
+		w.end = arena_str(r->arena, w.end);
+		n->findings = arena_more(
+		    r->arena, n->findings, n->n, &n->cap, sizeof *n->findings);
+		n->findings[n->n++] = (struct finding){w, map_new(r->arena)};
+	}
+	n->position.len = 0;
+	buf_str(&n->position, page->position);
+	n->done = page->done;
+	arena_free(scratch);
+	return NULL;
+}
+
+static struct err *
+failed(void *arg, struct gw_unit *u, struct err *e)
+{
+	struct gw_recounts *r = arg;
+
+	(void)u;
+	r->missed = true;
+	return err_is(e, ERRCODE_CANNOT_CONNECT_NOW) ? NULL : e;
+}
+
+struct err *
+gw_recounts_run(struct gw_recounts *r, struct gw_task *t, struct arena *a,
+    const struct map *verified, bool *missed)
+{
+	const struct gw_phase_def def = {.name = "checking rows and indexes",
+	    .kind = CL_PAGE_RECOUNT,
+	    .patience_us = GW_REPAIR_PATIENCE_US,
+	    .arg = r,
+	    .accept = accept,
+	    .failed = failed};
+	const struct cl_catalog *c = gw_repair_catalog(t->stmt, a);
+	struct gw_phase *p = gw_phase_new(t, a, &def);
+	const struct cl_object *o;
+	struct err *e;
+
+	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));) {
+		struct node *n = map_get(r->nodes, MAP_KEY(&o->id));
+		struct gw_unit *u;
+
+		if ((n && n->done) || !map_get(verified, MAP_KEY(&o->id)))
+			continue;
+		if (!n) {
+			n = NEW(r->arena, struct node);
+			buf_init(&n->position, r->arena);
+			map_put(r->nodes, MAP_KEY(&o->id), n);
+		}
+		u = gw_phase_add_node(p, o->id);
+		u->tag = n;
+		u->position = buf_view(&n->position);
+	}
+	r->missed = false;
+	e = gw_phase_run(p);
+	*missed = r->missed;
+	return e;
+}
+
+static bool
+owns_some(const struct cl_catalog *c, struct cl_group_at at,
+    const struct cl_wrong_rows *w)
+{
+	const struct cl_placement *p = cl_catalog_placement(c, at.placement);
+	struct cl_shard_walk walk = {
+	    .shards = cl_shards_of(c, w->table), .left = {w->start, w->end}};
+	uint32_t placement = CL_PLACEMENT_CATALOG;
+	struct cl_span span, own;
+	struct cl_shard_run run;
+
+	if ((!cl_catalog_rows_of(c, w->table, &placement) &&
+		w->table >= CL_ID_FIRST) ||
+	    placement != at.placement)
+		return false;
+	if (!cl_rows_are_ordered(c, w->table)) {
+		span = cl_range_span(w->range);
+		own = cl_group_span(p, at.slot);
+		return own.first <= own.last && own.first <= span.last &&
+		       span.first <= own.last;
+	}
+	while (cl_shard_walk_next(&walk, UINT32_MAX, &run))
+		if (run.group == at.slot)
+			return true;
+	return false;
+}
+
+static bool
+concerns(
+    const struct finding *f, const struct cl_catalog *c, struct cl_group_at at)
+{
+	const uint32_t key[] = {at.placement, at.slot};
+
+	return !map_get(f->compared, str_of(key, sizeof key)) &&
+	       owns_some(c, at, &f->rows) && !mutate("wrong_rows_forgotten");
+}
+
+void
+gw_recounts_list(const struct gw_recounts *r, struct arena *a,
+    const struct cl_catalog *c, struct cl_repair *m)
+{
+	const struct cl_group_at at = m->groups[0];
+	const struct cl_slot_map *map =
+	    &cl_catalog_placement(c, at.placement)->slots[at.slot];
+
+	m->recounts = NEW_N(a, struct cl_recount, map->n + 1);
+	for (m->n_recounts = 0; m->n_recounts < map->n; m->n_recounts++) {
+		struct cl_recount *x = &m->recounts[m->n_recounts];
+		const struct node *n =
+		    map_get(r->nodes, MAP_KEY(&map->members[m->n_recounts]));
+
+		x->member = map->members[m->n_recounts];
+		x->done = n && n->done;
+		for (uint32_t i = 0; n && i < n->n && !x->wrong; i++)
+			x->wrong = concerns(&n->findings[i], c, at);
+	}
+}
+
+void
+gw_recounts_used(
+    struct gw_recounts *r, const struct cl_catalog *c, struct cl_group_at at)
+{
+	const uint32_t key[] = {at.placement, at.slot};
+	void *v;
+
+	for (size_t k = 0; map_next(r->nodes, &k, NULL, &v);) {
+		struct node *n = v;
+
+		for (uint32_t i = 0; i < n->n; i++)
+			if (concerns(&n->findings[i], c, at))
+				map_put(n->findings[i].compared,
+				    str_of(key, sizeof key), r);
+	}
+}

@@ -1,0 +1,23 @@
+/* The second phase of REPAIR CLUSTER: each node compares its rows with its
+ * checksums, and its indexes with its rows (storage/repair/recount.h). */
+#ifndef GATEWAY_COMMANDS_CLUSTER_REPAIR_RECOUNT_H
+#define GATEWAY_COMMANDS_CLUSTER_REPAIR_RECOUNT_H
+
+#include "base/map.h"
+#include "gateway/task/task.h"
+
+struct gw_recounts;
+
+struct gw_recounts *gw_recounts_new(struct arena *a);
+/* Continues the recounts that have not ended, of the nodes in `verified`.
+ * *missed tells whether one of them could not be reached. */
+struct err *gw_recounts_run(struct gw_recounts *r, struct gw_task *t,
+    struct arena *a, const struct map *verified, bool *missed);
+/* Lists in m->recounts what is known of the replicas of its one group. */
+void gw_recounts_list(const struct gw_recounts *r, struct arena *a,
+    const struct cl_catalog *c, struct cl_repair *m);
+/* The replicas of that group have been compared with that list. */
+void gw_recounts_used(
+    struct gw_recounts *r, const struct cl_catalog *c, struct cl_group_at at);
+
+#endif

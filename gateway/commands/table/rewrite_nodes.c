@@ -1,0 +1,418 @@
+/* A table rewrite whose rows the nodes copy (storage/task/rewrite.h).
+ *
+ * The new table always stands for one snapshot of the old one: each row of that
+ * snapshot has its exact copy, or is *missing* because it has an error or is a
+ * duplicate. A catch-up passes to a later snapshot. It first removes the copies
+ * of all changed and missing rows, and then copies those rows again, so that an
+ * error or a duplicate is true of that snapshot. */
+#include "base/mutate.h"
+#include "cluster/chunk.h"
+#include "cluster/rewritten.h"
+#include "gateway/commands/table/rewrite_int.h"
+#include "gateway/kv/snapshot.h"
+#include "gateway/kv/source.h"
+#include "gateway/task/phase.h"
+#include "gateway/worker/retry.h"
+#include "sql/exec/spill/store.h"
+
+/* Writers are stopped after a pass that was this short, or after one that was
+ * hardly shorter than the pass before. */
+#define SHORT_PASS_US 200000u
+
+struct missing {
+	struct str new_key; /* of a copy that lacks an entry, or empty */
+	bool changed;
+};
+
+struct gw_node_copy {
+	struct gw_task *task;
+	struct gw_stmt *stmt;
+	struct arena *arena, *scratch;
+	struct gw_copier *copier;
+	struct gw_converter *converter;
+	struct sql_source *source;
+	struct sql_temp *temp;
+	struct sql_scan_req request;
+	struct gw_raw_table table;
+
+	struct gw_snapshot *snapshot;
+	struct arena *missing_arena;
+	struct map *missing;       /* by primary key */
+	uint64_t copied, presumed; /* by the nodes */
+	uint64_t pass_us;          /* the duration of the last pass */
+
+	struct str keys[GW_REWRITE_LOOKUP];
+	struct sql_row rows[GW_REWRITE_LOOKUP];
+	bool found[GW_REWRITE_LOOKUP];
+	struct str copies[GW_REWRITE_LOOKUP]; /* to remove */
+	uint32_t n_keys, n_copies;
+};
+
+static uint64_t
+now_us(const struct gw_node_copy *c)
+{
+	return world_mono_us(c->stmt->worker->world);
+}
+
+/* ---- snapshots ---- */
+
+static bool
+covers_table(const struct gw_node_copy *c, const struct gw_snapshot *snap)
+{
+	uint32_t placement = gw_route_placement(
+	    gw_catalog_now(c->stmt->worker->catalog), c->request.table);
+
+	for (uint32_t i = 0; i < snap->n_uncovered; i++)
+		if (snap->uncovered[i] == placement)
+			return false;
+	return true;
+}
+
+/* The snapshot has every acknowledged write of the table, and holds the history
+ * until it is released. */
+static struct err *
+take_snapshot(struct gw_node_copy *c, struct gw_snapshot **out)
+{
+	struct gw_stmt *s = c->stmt;
+	uint64_t deadline_us;
+
+	gw_stmt_progress(s);
+	deadline_us = s->deadline_us;
+	for (unsigned n = 1;; n++) {
+		*out = gw_snapshot_new(c->arena, s->worker);
+		(*out)->uncapped = true;
+		TRY(gw_snapshot_take(*out, s, c->arena, s->ops->seen));
+		if (covers_table(c, *out))
+			break;
+		gw_snapshot_unref(*out);
+		s->deadline_us = deadline_us;
+		TRY(gw_retry(s, c->arena, n,
+		    "Most replicas of a Raft group do not answer."));
+	}
+	gw_snapshot_fix(*out, (*out)->kept.stamp);
+	gw_stmt_saw(s, (*out)->kept.stamp);
+	return NULL;
+}
+
+/* ---- batches of keys ---- */
+
+static struct err *
+read_keys(struct gw_node_copy *c)
+{
+	struct sql_get_req what = {.read = c->request.read};
+	struct gw_snapshot *own = c->stmt->snapshot;
+	struct err *e;
+
+	if (!c->n_keys)
+		return NULL;
+	what.in_snapshot = true;
+	c->stmt->snapshot = c->snapshot;
+	gw_stmt_progress(c->stmt);
+	e = c->source->ops->get(c->source, c->scratch, &what, c->keys,
+	    c->n_keys, c->rows, c->found);
+	c->stmt->snapshot = own;
+	return e;
+}
+
+static struct err *
+end_batch(struct gw_node_copy *c)
+{
+	c->n_keys = c->n_copies = 0;
+	arena_reset(c->scratch);
+	return gw_stmt_breathe(c->stmt, c->arena);
+}
+
+static void
+add_key(struct gw_node_copy *c, struct str key)
+{
+	c->keys[c->n_keys++] = arena_str(c->scratch, key);
+}
+
+static void
+add_copy(struct gw_node_copy *c, struct str new_key)
+{
+	if (new_key.len)
+		c->copies[c->n_copies++] = arena_str(c->scratch, new_key);
+}
+
+static void
+note_missing(void *arg, struct str key, struct str new_key)
+{
+	struct gw_node_copy *c = arg;
+	struct missing *m = NEW(c->missing_arena, struct missing);
+
+	m->new_key = arena_str(c->missing_arena, new_key);
+	map_put(c->missing, key, m);
+}
+
+static void
+reset_missing(struct gw_node_copy *c, bool tolerant)
+{
+	arena_reset(c->missing_arena);
+	c->missing = map_new(c->missing_arena);
+	gw_copier_tolerate(c->copier, tolerant ? note_missing : NULL, c);
+}
+
+/* Removes c->copies, and copies the rows c->keys. */
+static struct err *
+copy_batch(struct gw_node_copy *c)
+{
+	TRY(gw_copy_remove(c->copier, c->copies, c->n_copies));
+	TRY(read_keys(c));
+	for (uint32_t i = 0; i < c->n_keys; i++)
+		if (c->found[i])
+			TRY(gw_copy_row(c->copier, &c->rows[i]));
+	return end_batch(c);
+}
+
+/* ---- the first pass ---- */
+
+static struct err *
+accept(void *arg, struct arena *a, struct gw_unit *u,
+    const struct cl_task_paged *page)
+{
+	struct gw_node_copy *c = arg;
+	struct cur in = cur_of(page->output);
+
+	(void)u;
+	in.bad |= cur_u8(&in) != CL_REWRITTEN_FORMAT;
+	c->copied += cur_varint(&in);
+	c->presumed += cur_varint(&in);
+	while (cur_ok(&in) && in.left) {
+		struct str key = cur_lenstr(&in), new_key = cur_lenstr(&in);
+
+		if (!cur_ok(&in))
+			break;
+		add_key(c, key);
+		add_copy(c, new_key);
+		if (c->n_keys == GW_REWRITE_LOOKUP || !in.left)
+			TRY(copy_batch(c));
+	}
+	return cur_ok(&in) ? NULL
+			   : ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+				 "a node sent a malformed page of a rewrite");
+}
+
+/* A repeated page cannot tell its own copy of a row from that of an equal row
+ * with another key. The new table then has fewer rows than the pages report. */
+static struct err *
+check_presumed(struct gw_node_copy *c, const struct cl_table *to)
+{
+	const struct sql_scan_req all = {.table = to, .count_only = true};
+	uint64_t rows;
+
+	if (!c->presumed || mutate("rewrite_presumes_rows"))
+		return NULL;
+	TRY(c->source->ops->scan_count(c->source, c->arena, &all, &rows));
+	return rows == c->copied + (uint64_t)gw_copier_rows(c->copier)
+		   ? NULL
+		   : gw_converter_duplicate(c->converter, c->arena, NULL);
+}
+
+struct err *
+gw_node_copy_run(struct gw_task *task, struct gw_copier *copier,
+    const struct gw_node_copy_def *def, struct gw_node_copy **out)
+{
+	struct arena *a = def->arena;
+	struct gw_node_copy *c = *out = NEW(a, struct gw_node_copy);
+	const struct gw_phase_def pages = {.name = "copying rows",
+	    .kind = CL_PAGE_REWRITE,
+	    .args = def->conversion,
+	    .urgent = !def->online,
+	    .arg = c,
+	    .accept = accept};
+	struct gw_phase *phase = gw_phase_new(task, a, &pages);
+
+	c->task = task;
+	c->stmt = task->stmt;
+	c->arena = a;
+	c->scratch = arena_new(a, "rows");
+	c->missing_arena = arena_new(a, "missing rows");
+	c->copier = copier;
+	c->converter = gw_copier_converter(copier);
+	c->source = gw_source_new(a, c->stmt);
+	c->temp = sql_temp_new(a, def->env);
+	c->request = gw_converter_request(c->converter);
+	c->table = (struct gw_raw_table){
+	    c->request.table->id, c->request.table->placement};
+	c->pass_us = now_us(c);
+	reset_missing(c, def->online);
+	TRY(take_snapshot(c, &c->snapshot));
+	gw_phase_add_rows(phase, &(struct gw_raw_request){c->table,
+				     .until = c->snapshot->kept.stamp});
+	TRY(gw_phase_run(phase));
+	TRY(gw_copy_flush(copier));
+	c->pass_us = now_us(c) - c->pass_us;
+	return check_presumed(c, def->to);
+}
+
+/* ---- catching up ---- */
+
+static struct err *
+add_changed(const struct gw_raw_page *page, struct sql_store *keys)
+{
+	for (uint32_t i = 0; i < page->n_rows; i++) {
+		struct str key = page->rows[i].key;
+
+		if (!cl_key_is_chunk(key) &&
+		    !(i && str_eq(key, page->rows[i - 1].key)))
+			TRY(sql_store_add_bytes(
+			    keys, str_skip(key, CL_KEY_PREFIX)));
+	}
+	return NULL;
+}
+
+/* Lists the keys that were written up to `until`. *keys is NULL if a row has
+ * too many versions in that time. */
+static struct err *
+list_changed(struct gw_node_copy *c, cl_stamp until, struct sql_store **keys)
+{
+	const struct gw_raw_request what = {
+	    c->table, until, .since = c->snapshot->kept.stamp};
+	struct gw_raw_page page = {.status = GW_RAW_ROWS};
+	struct gw_raw_scan *scan;
+	struct err *e = NULL;
+
+	*keys = sql_store_new(c->temp, c->arena, 1);
+	TRY(gw_raw_open(c->stmt, c->arena, &what, &scan));
+	while (!e && page.status == GW_RAW_ROWS)
+		if (!(e = gw_raw_next(scan, c->arena, &page)))
+			e = add_changed(&page, *keys);
+	gw_raw_close(scan);
+	TRY(e);
+	if (page.status == GW_RAW_LOST)
+		return err_detail(
+		    ERR(c->arena, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old"),
+		    "The changes during the rewrite are unknown, because %s.",
+		    page.why);
+	if (page.status == GW_RAW_TOO_MANY) {
+		sql_store_free(*keys);
+		*keys = NULL;
+	}
+	return NULL;
+}
+
+/* The conversion is deterministic, so a row's old version leads to its copy. */
+static struct err *
+remove_batch(struct gw_node_copy *c)
+{
+	TRY(read_keys(c));
+	for (uint32_t i = 0; i < c->n_keys; i++) {
+		struct missing *m = map_get(c->missing, c->keys[i]);
+		struct str new_key, value;
+
+		if (m)
+			m->changed = true;
+		if (m || !c->found[i])
+			continue;
+		TRY(gw_convert_row(
+		    c->converter, &c->rows[i], &new_key, &value));
+		add_copy(c, new_key);
+	}
+	TRY(gw_copy_remove(c->copier, c->copies, c->n_copies));
+	return end_batch(c);
+}
+
+static struct err *
+each_batch(struct gw_node_copy *c, struct sql_store *keys,
+    struct err *(*take)(struct gw_node_copy *c))
+{
+	struct sql_reader *reader = sql_reader_new(keys);
+	struct str key;
+
+	do {
+		TRY(sql_reader_bytes(reader, &key));
+		if (key.p)
+			add_key(c, key);
+		if (c->n_keys == GW_REWRITE_LOOKUP || !key.p)
+			TRY(take(c));
+	} while (key.p);
+	return NULL;
+}
+
+/* Removes what there is of the missing rows, and lists the unchanged ones. */
+static struct err *
+remove_missing(struct gw_node_copy *c, struct sql_store *keys)
+{
+	struct str key;
+	void *v;
+
+	for (size_t at = 0; map_next(c->missing, &at, &key, &v);) {
+		const struct missing *m = v;
+
+		if (!m->changed && !mutate("rewrite_forgets_missing"))
+			TRY(sql_store_add_bytes(keys, key));
+		add_copy(c, m->new_key);
+		if (c->n_copies == GW_REWRITE_LOOKUP)
+			TRY(copy_batch(c));
+	}
+	return copy_batch(c);
+}
+
+static struct err *
+advance(struct gw_node_copy *c, struct sql_store *changed, cl_stamp to,
+    bool tolerant)
+{
+	struct sql_store *unchanged = sql_store_new(c->temp, c->arena, 1);
+
+	TRY(each_batch(c, changed, remove_batch));
+	TRY(remove_missing(c, unchanged));
+	gw_snapshot_unref(c->snapshot);
+	c->snapshot = gw_snapshot_new(c->arena, c->stmt->worker);
+	gw_snapshot_fix(c->snapshot, to);
+	reset_missing(c, tolerant);
+	TRY(each_batch(c, unchanged, copy_batch));
+	TRY(each_batch(c, changed, copy_batch));
+	sql_store_free(unchanged);
+	sql_store_free(changed);
+	return gw_copy_flush(c->copier);
+}
+
+/* One page must hold all versions of a row, so this may take several steps. */
+static struct err *
+catch_up(struct gw_node_copy *c, bool last)
+{
+	struct gw_snapshot *target;
+	cl_stamp end, step;
+
+	TRY(take_snapshot(c, &target));
+	end = target->kept.stamp;
+	step = end - c->snapshot->kept.stamp;
+	for (cl_stamp to = 0; to != end;) {
+		cl_stamp from = c->snapshot->kept.stamp;
+		struct sql_store *changed;
+
+		to = step < end - from ? from + step : end;
+		TRY(list_changed(c, to, &changed));
+		step = changed ? 2 * (to - from) : (to - from + 1) / 2;
+		if (changed)
+			TRY(advance(c, changed, to, !last || to != end));
+		else
+			to = 0;
+	}
+	gw_snapshot_unref(target);
+	return NULL;
+}
+
+struct err *
+gw_node_copy_approach(struct gw_node_copy *c)
+{
+	uint64_t before_us = UINT64_MAX;
+
+	c->task->info.phase = STR("catching up");
+	while (c->pass_us > SHORT_PASS_US && c->pass_us < before_us / 4 * 3) {
+		uint64_t begun_us = now_us(c);
+
+		before_us = c->pass_us;
+		TRY(catch_up(c, false));
+		c->pass_us = now_us(c) - begun_us;
+	}
+	return NULL;
+}
+
+struct err *
+gw_node_copy_finish(struct gw_node_copy *c)
+{
+	c->task->info.phase = STR("catching up, writers wait");
+	return catch_up(c, true);
+}

@@ -1,0 +1,325 @@
+/* skaidb.jobs, skaidb.cancel_job(), and the progress views that have rows. A
+ * job is a task (gateway/task/task.h), or an index build without a statement.
+ */
+#include "cluster/catalog_kind.h"
+#include "cluster/catalog_link.h"
+#include "cluster/oid.h"
+#include "cluster/roles.h"
+#include "gateway/session/identity.h"
+#include "gateway/system/caller.h"
+#include "gateway/system/skaidb/facts.h"
+#include "gateway/task/task.h"
+
+static const char *const kinds[] = {[CL_TASK_REPAIR] = "repair",
+    [CL_TASK_INDEX] = "index",
+    [CL_TASK_REWRITE] = "rewrite",
+    [CL_TASK_BACKUP] = "backup",
+    [CL_TASK_RESTORE] = "restore"};
+
+/* ---- the list ---- */
+
+/* Nodes finish an index whose gateway has died, and build entry tables. */
+static void
+add_build(struct arena *a, const struct cl_catalog *c,
+    const struct cl_object *o, const struct cl_index *def, struct cl_tasks *all)
+{
+	const struct cl_table *t = cl_catalog_table(c, def->table);
+	uint32_t cap = all->n_items;
+
+	for (uint32_t i = 0; i < all->n_items; i++)
+		if (all->items[i].index == def->id)
+			return;
+	if (!t)
+		return;
+	all->items =
+	    arena_more(a, all->items, all->n_items, &cap, sizeof *all->items);
+	all->items[all->n_items++] = (struct cl_task_info){.id = def->id,
+	    .kind = CL_TASK_INDEX,
+	    .database = t->database,
+	    .role = t->owner,
+	    .relation = cl_table_oid(t),
+	    .index = def->id,
+	    .started = cl_stamp_us(o->stamp),
+	    .phase = def->ordered ? STR("building entry table")
+				  : STR("building index"),
+	    .detail = def->name};
+}
+
+static struct err *
+list_jobs(struct gw_stmt *s, struct arena *a, struct cl_tasks *all)
+{
+	const struct cl_catalog *c;
+	const struct cl_object *o;
+
+	TRY(gw_tasks_ask(s, a, 0, all));
+	c = gw_catalog_now(s->worker->catalog);
+	cl_catalog_keep(cl_catalog_ref(gw_catalog_now(s->worker->catalog)), a);
+	for (size_t at = 0;
+	     (o = cl_linked(c, CL_LINK_INDEX_STATE, CL_INDEX_BUILDING, &at));)
+		add_build(a, c, o, &o->u.index, all);
+	for (size_t at = 0; (o = cl_each(c, CL_ENTRY_TABLE, &at));)
+		if (o->u.entry_table.state == CL_ENTRIES_BUILDING)
+			add_build(a, c, o, &o->u.entry_table.def, all);
+	return NULL;
+}
+
+static void
+count_backfill(struct gw_stmt *s, struct arena *a, struct cl_task_info *x)
+{
+	const struct cl_backfill_get get = {x->index};
+	const struct gw_question q = {
+	    CL_MSG_BACKFILL_GET, CL_MSG_BACKFILL, &get, gw_facts_deadline(s)};
+	const struct gw_asked *asked;
+	uint32_t n;
+
+	if (!x->index || !gw_has_level(s, CL_FEATURE_TASKS))
+		return;
+	asked = gw_facts_ask(s->worker, a, &q, &n);
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_backfill *in = asked[i].call.reply;
+
+		if (!gw_facts_answered(&asked[i], &q))
+			continue;
+		x->rows += in->done;
+		x->rows_total += in->total;
+	}
+}
+
+/* Only superusers have the role 0. */
+static bool
+is_own(struct gw_session *s, const struct cl_task_info *x)
+{
+	return gw_session_info(s).superuser ||
+	       (x->role && gw_identity_has(s, x->role));
+}
+
+static bool
+may_see(struct gw_session *s, const struct cl_task_info *x)
+{
+	return is_own(s, x) || gw_identity_has(s, CL_ROLE_READ_ALL_STATS);
+}
+
+/* ---- the views ---- */
+
+typedef void job_row(struct gw_fill *f, const struct cl_task_info *x);
+
+/* As in PostgreSQL, a progress view shows whose work it is to every role. */
+static struct err *
+fill_kind(struct gw_fill *f, enum cl_task_kind kind, job_row *details)
+{
+	struct gw_stmt *s = gw_session_stmt(f->session);
+	struct cl_tasks all;
+
+	TRY(list_jobs(s, f->arena, &all));
+	for (struct cl_task_info *x = all.items; x < all.items + all.n_items;
+	     x++) {
+		const struct cl_object *database =
+		    cl_find(f->catalog, CL_DATABASE, x->database);
+
+		if (kind ? x->kind != kind || !x->pid : !may_see(f->session, x))
+			continue;
+		if (x->pid)
+			gw_set_int(f, "pid", x->pid);
+		if (database && kind != CL_TASK_BACKUP) {
+			gw_set_int(f, "datid", x->database);
+			gw_set_str(f, "datname", database->u.database.name);
+		}
+		if (may_see(f->session, x)) {
+			count_backfill(s, f->scratch, x);
+			details(f, x);
+		}
+		TRY(gw_emit(f));
+	}
+	return NULL;
+}
+
+static void
+set_text(struct gw_fill *f, const char *column, struct str text)
+{
+	if (text.len)
+		gw_set_str(f, column, text);
+}
+
+static void
+job_details(struct gw_fill *f, const struct cl_task_info *x)
+{
+	const struct cl_object *o = cl_relation_by_oid(f->catalog, x->relation);
+	double done = x->rows_total ? (double)x->rows / (double)x->rows_total
+		      : x->units    ? (double)x->units_done / x->units
+				    : -1;
+
+	gw_set_int(f, "id", (int64_t)x->id);
+	if (x->kind < sizeof kinds / sizeof *kinds)
+		gw_set_text(f, "kind", kinds[x->kind]);
+	if (x->relation)
+		gw_set_int(f, "relid", x->relation);
+	if (o)
+		gw_set_str(f, "relname", cl_object_label(o));
+	set_text(f, "detail", x->detail);
+	set_text(f, "phase", x->phase);
+	if (done >= 0)
+		gw_set(
+		    f, "progress", val_double(EX_FLOAT8, done < 1 ? done : 1));
+	gw_set_int(f, "rows_done", (int64_t)x->rows);
+	if (x->rows_total)
+		gw_set_int(f, "rows_total", (int64_t)x->rows_total);
+	gw_set_int(f, "bytes_done", (int64_t)x->bytes);
+	gw_set_int(f, "retries", (int64_t)x->retries);
+	gw_set_int(f, "started", gw_timestamp_of(x->started));
+	set_text(f, "gateway", x->gateway);
+}
+
+static void
+set_zeros(struct gw_fill *f, const char *const *columns)
+{
+	while (*columns)
+		gw_set_int(f, *columns++, 0);
+}
+
+static void
+index_details(struct gw_fill *f, const struct cl_task_info *x)
+{
+	const struct cl_index *def = cl_catalog_index(
+	    gw_catalog_now(gw_session_worker(f->session)->catalog), x->index);
+
+	gw_set_int(f, "relid", x->relation);
+	gw_set_int(f, "index_relid", def ? cl_index_oid(def) : 0);
+	gw_set_text(f, "command",
+	    def && def->copy_of ? "REINDEX CONCURRENTLY" : "CREATE INDEX");
+	gw_set_str(f, "phase", x->phase);
+	gw_set_int(f, "tuples_total", (int64_t)x->rows_total);
+	gw_set_int(f, "tuples_done", (int64_t)x->rows);
+	set_zeros(f, (const char *const[]){"lockers_total", "lockers_done",
+			 "current_locker_pid", "blocks_total", "blocks_done",
+			 "partitions_total", "partitions_done", NULL});
+}
+
+static void
+rewrite_details(struct gw_fill *f, const struct cl_task_info *x)
+{
+	gw_set_int(f, "relid", x->relation);
+	gw_set_str(f, "command", x->detail);
+	gw_set_str(f, "phase", x->phase);
+	gw_set_int(f, "heap_tuples_scanned", (int64_t)x->rows);
+	gw_set_int(f, "heap_tuples_written", (int64_t)x->rows);
+	set_zeros(
+	    f, (const char *const[]){"cluster_index_relid", "heap_blks_total",
+		   "heap_blks_scanned", "index_rebuild_count", NULL});
+}
+
+static void
+backup_details(struct gw_fill *f, const struct cl_task_info *x)
+{
+	gw_set_str(f, "phase", x->phase);
+	gw_set_int(f, "backup_streamed", (int64_t)x->bytes);
+	set_zeros(f, (const char *const[]){
+			 "tablespaces_total", "tablespaces_streamed", NULL});
+}
+
+static struct err *
+fill_jobs(struct gw_fill *f)
+{
+	return fill_kind(f, 0, job_details);
+}
+
+static struct err *
+fill_indexes(struct gw_fill *f)
+{
+	return fill_kind(f, CL_TASK_INDEX, index_details);
+}
+
+static struct err *
+fill_rewrites(struct gw_fill *f)
+{
+	return fill_kind(f, CL_TASK_REWRITE, rewrite_details);
+}
+
+static struct err *
+fill_backups(struct gw_fill *f)
+{
+	return fill_kind(f, CL_TASK_BACKUP, backup_details);
+}
+
+static const struct gw_relation relations[] = {
+    {.oid = 12317,
+	.name = "pg_stat_progress_basebackup",
+	.fill = fill_backups,
+	.columns = "pid int4, phase text, backup_total int8, "
+		   "backup_streamed int8, tablespaces_total int8, "
+		   "tablespaces_streamed int8"},
+    {.oid = 12307,
+	.name = "pg_stat_progress_cluster",
+	.fill = fill_rewrites,
+	.columns = "pid int4, datid oid, datname name, relid oid, "
+		   "command text, phase text, cluster_index_relid oid, "
+		   "heap_tuples_scanned int8, heap_tuples_written int8, "
+		   "heap_blks_total int8, heap_blks_scanned int8, "
+		   "index_rebuild_count int8"},
+    {.oid = 12312,
+	.name = "pg_stat_progress_create_index",
+	.fill = fill_indexes,
+	.columns = "pid int4, datid oid, datname name, relid oid, "
+		   "index_relid oid, command text, phase text, "
+		   "lockers_total int8, lockers_done int8, "
+		   "current_locker_pid int8, blocks_total int8, "
+		   "blocks_done int8, tuples_total int8, tuples_done int8, "
+		   "partitions_total int8, partitions_done int8"},
+    {.oid = 14764,
+	.schema = "skaidb",
+	.name = "jobs",
+	.fill = fill_jobs,
+	.rows = 5,
+	.columns = "id int8, kind text, pid int4, datid oid, datname name, "
+		   "relid oid, relname name, detail text, phase text, "
+		   "progress float8, rows_done int8, rows_total int8, "
+		   "bytes_done int8, retries int8, started timestamptz, "
+		   "gateway text"},
+};
+GW_RELATIONS(progress);
+
+/* ---- cancelling ---- */
+
+static struct err *
+check_cancel(
+    struct gw_session *s, struct arena *a, const struct cl_task_info *x)
+{
+	if (!is_own(s, x) &&
+	    !(x->role && gw_identity_has(s, CL_ROLE_SIGNAL_BACKEND)))
+		return err_detail(ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+				      "permission denied to cancel job"),
+		    "Only superusers may cancel a superuser's job. Other jobs "
+		    "need the privileges of their role or of "
+		    "pg_signal_backend.");
+	if (x->id != x->index)
+		return NULL;
+	return err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			    "no statement is waiting for the build of index "
+			    "\"%.*s\"",
+			    STR_FMT(x->detail)),
+	    "Use DROP INDEX to end the build.");
+}
+
+BODY(cancel_job)
+{
+	uint64_t id = (uint64_t)args[0].u.i;
+	struct gw_session *s;
+	struct cl_tasks all;
+
+	UNUSED(n);
+	TRY(gw_running_session(ctx, &s));
+	TRY(list_jobs(gw_session_stmt(s), ctx->arena, &all));
+	*out = val_bool(false);
+	for (uint32_t i = 0; i < all.n_items; i++) {
+		if (all.items[i].id != id)
+			continue;
+		TRY(check_cancel(s, ctx->arena, &all.items[i]));
+		*out = val_bool(true);
+		return gw_tasks_ask(gw_session_stmt(s), ctx->arena, id, &all);
+	}
+	return NULL;
+}
+
+static const struct ex_func funcs[] = {
+    FN_VOLATILE(1000464, "skaidb.cancel_job", cancel_job, EX_BOOL, EX_INT8),
+};
+GW_FUNCTIONS(progress);

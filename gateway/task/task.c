@@ -1,0 +1,155 @@
+#include "gateway/task/task.h"
+
+#include "base/conf.h"
+#include "cluster/locks.h"
+#include "gateway/relay/relay.h"
+
+/* Ids are above those of the catalog, which name builds without a statement,
+ * and short enough for a double. */
+#define ID_FIRST (UINT64_C(1) << 40)
+#define ID_COUNT (UINT64_C(1) << 48)
+/* A worker's answer has at most so many tasks, so that it fits a letter. */
+#define LISTED_MAX 512u
+
+static struct list *
+tasks_of(struct gw_worker *w)
+{
+	if (!w->tasks) {
+		w->tasks = NEW(w->world->arena, struct list);
+		list_init(w->tasks);
+	}
+	return w->tasks;
+}
+
+static void
+end_ev(void *arg)
+{
+	gw_task_end(arg);
+}
+
+struct gw_task *
+gw_task_begin(struct gw_stmt *s, struct arena *a, enum cl_task_kind kind)
+{
+	struct gw_worker *w = s->worker;
+	struct gw_task *t = NEW(a, struct gw_task);
+
+	t->stmt = s;
+	t->fiber = fiber_self();
+	t->info = (struct cl_task_info){
+	    .id = ID_FIRST + world_random_below(w->world, ID_COUNT),
+	    .kind = (uint8_t)kind,
+	    .pid = s->ops->usage ? cl_session_pid(s->ops->session) : 0,
+	    .role = s->as_role,
+	    .started = world_wall_us(w->world),
+	    .gateway =
+		str_c(w->settings ? conf_text(w->settings, "listen") : "")};
+	list_push(tasks_of(w), &t->link);
+	arena_cleanup(a, end_ev, t);
+	return t;
+}
+
+void
+gw_task_end(struct gw_task *t)
+{
+	list_del(&t->link);
+}
+
+/* Copies the text, without a character that the limit would cut. */
+static struct str
+clipped(struct arena *a, struct str text)
+{
+	size_t bad;
+
+	if (text.len > CL_NAME_MAX)
+		text.len = CL_NAME_MAX;
+	if (!str_utf8(text, &bad))
+		text.len = bad;
+	return arena_str(a, text);
+}
+
+static struct cl_tasks
+serve_here(struct gw_worker *w, struct arena *a, uint64_t cancel)
+{
+	struct cl_tasks out = {.n_items = 0};
+	uint32_t cap = 0;
+
+	LIST_FOREACH(at, tasks_of(w))
+	{
+		const struct gw_task *t = LIST_ENTRY(at, struct gw_task, link);
+		struct cl_task_info *x;
+
+		if (t->info.id == cancel)
+			fiber_cancel(t->fiber);
+		if (out.n_items == LISTED_MAX)
+			continue;
+		out.items = arena_more(
+		    a, out.items, out.n_items, &cap, sizeof *out.items);
+		x = &out.items[out.n_items++];
+		*x = t->info;
+		x->gateway = clipped(a, x->gateway);
+		x->phase = clipped(a, x->phase);
+		x->detail = clipped(a, x->detail);
+	}
+	return out;
+}
+
+void
+gw_tasks_serve(
+    struct gw_worker *w, const struct cl_tasks_get *m, struct buf *answer)
+{
+	struct cl_tasks out = serve_here(w, answer->arena, m->cancel);
+
+	if (out.n_items)
+		cl_msg_encode(answer, CL_MSG_TASKS, &out);
+}
+
+static struct err *
+add_answer(struct arena *a, const struct cl_relay_answer *answer,
+    struct cl_tasks *out, uint32_t *cap)
+{
+	const struct cl_tasks *in;
+	void *msg;
+
+	TRY(cl_msg_decode(a, CL_MSG_TASKS, answer->body, &msg));
+	in = msg;
+	for (uint32_t i = 0; i < in->n_items; i++) {
+		out->items = arena_more(
+		    a, out->items, out->n_items, cap, sizeof *out->items);
+		out->items[out->n_items++] = in->items[i];
+	}
+	return NULL;
+}
+
+struct err *
+gw_tasks_ask(
+    struct gw_stmt *s, struct arena *a, uint64_t cancel, struct cl_tasks *out)
+{
+	struct gw_relay *relay = s->worker->relay;
+	const struct cl_tasks_get get = {cancel};
+	struct gw_letter letter = {0, CL_MSG_TASKS_GET, &get, s->deadline_us};
+	const struct cl_relay_sent *all;
+	uint32_t cap = 0;
+
+	*out = (struct cl_tasks){.n_items = 0};
+	if (!relay || !gw_has_level(s, CL_FEATURE_TASKS) ||
+	    !gw_relay_possible(relay)) {
+		*out = serve_here(s->worker, a, cancel);
+		return NULL;
+	}
+	if (!(all = gw_relay_send(relay, a, &letter)))
+		return gw_relay_unreached(s, a);
+	for (uint32_t i = 0; i < all->n_answers; i++) {
+		const struct cl_relay_sent *one;
+
+		if (!all->answers[i].omitted) {
+			TRY(add_answer(a, &all->answers[i], out, &cap));
+			continue;
+		}
+		letter.to = all->answers[i].id;
+		if (!(one = gw_relay_send(relay, a, &letter)))
+			return gw_relay_unreached(s, a);
+		if (one->n_answers && !one->answers[0].omitted)
+			TRY(add_answer(a, &one->answers[0], out, &cap));
+	}
+	return NULL;
+}

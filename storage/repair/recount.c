@@ -1,0 +1,426 @@
+/* A position, in format 1, with varints for numbers:
+ *
+ *   format (1) indexes (1) id state
+ *
+ * `id` is the table or index that is being checked, and `state` says how far.
+ * For an ordered table that is a stored key. For a hashed one:
+ *
+ *   fingerprint (8) key (with its length) { the count of a group (24) } */
+#include "storage/repair/recount.h"
+
+#include "base/log.h"
+#include "base/metrics.h"
+#include "base/mutate.h"
+#include "cluster/locks.h"
+#include "cluster/row.h"
+#include "storage/raft/catalog.h"
+#include "storage/repair/index_check.h"
+#include "storage/repair/walk.h"
+#include "storage/rows/chunks.h"
+#include "storage/rows/counts.h"
+
+#define FORMAT       1u
+#define PAGE_US      100000u
+#define FINDINGS_MAX 64u /* after which a page ends */
+
+struct recount {
+	struct st_node *node;
+	struct arena *arena;
+	const struct st_gid *only;
+	bool indexes, done;
+	uint32_t id;
+	struct buf state; /* empty: the start */
+	uint64_t rows, bytes;
+	struct cl_recounted found;
+	uint32_t found_cap;
+};
+
+struct slice {
+	struct st_check check;
+	struct str from;
+	struct buf next;          /* empty: the table is done */
+	struct cl_key_range rows; /* of the shards that were read */
+};
+
+/* Returns false if the row is malformed. */
+static bool
+count_row(struct st_count *n, struct str key, struct str value)
+{
+	struct cl_row_head h;
+
+	if (!cl_row_head(value, &h))
+		return false;
+	n->digest += cl_row_digest(key, h.flags, h.stamp);
+	if (!(h.flags & CL_ROW_TOMBSTONE)) {
+		n->rows += st_row_weight(key, value);
+		n->bytes += (int64_t)(key.len + value.len);
+	}
+	return true;
+}
+
+static bool
+counts_differ(const struct st_count *x, const struct st_count *y)
+{
+	return x->rows != y->rows || x->bytes != y->bytes ||
+	       x->digest != y->digest;
+}
+
+/* ---- ordered tables: a bucket at a time ---- */
+
+/* Finds the first stored range of a wanted group that ends after `from`. */
+static bool
+next_run(
+    struct slice *s, struct str from, uint16_t *group, struct cl_key_range *run)
+{
+	const struct st_check *x = &s->check;
+
+	while (str_cmp(from, ST_CHUNKS_END) < 0) {
+		uint32_t at = cl_shard_at(x->shards, from);
+		const struct cl_extent e = {CL_SPAN_NONE, x->shards,
+		    *group = x->shards->list[at].group};
+
+		if (*group < x->placement->n_slots && x->wanted[*group])
+			return cl_shards_next_run(
+				   x->shards, *group, &at, &s->rows) &&
+			       st_extent_next(&e, x->arena, from, run);
+		from = st_stored_shard(x->arena, x->shards, from).end;
+	}
+	return false;
+}
+
+static bool
+range_is_right(struct kv *kv, struct st_check *x, const struct st_buckets *b,
+    struct cl_key_range range)
+{
+	struct kv_cur *c = kv_open(kv, KV_ROWS);
+	uint64_t sums[ST_ROW_SUMS] = {0};
+	struct st_count real = {0, 0, 0};
+	bool right = true;
+	struct buf from;
+	struct str k, v;
+
+	buf_init(&from, x->arena);
+	cl_key_prefix(&from, x->table, CL_SLOT_ORDERED);
+	buf_str(&from, range.start);
+	for (bool more = kv_seek(c, buf_view(&from), &k, &v);
+	     more && st_check_within(k, x->table) &&
+	     str_cmp(str_skip(k, CL_KEY_PREFIX), range.end) < 0;
+	     more = kv_next(c, &k, &v)) {
+		right &= count_row(&real, k, v);
+		(void)st_check_spend(x, k, v);
+	}
+	kv_close(c);
+	st_buckets_sum(b, range, sums);
+	return right &&
+	       !counts_differ(&real,
+		   &(struct st_count){(int64_t)sums[ST_SUM_ROWS],
+		       (int64_t)sums[ST_SUM_BYTES], sums[ST_SUM_DIGEST]});
+}
+
+static void
+ordered_job(struct kv *kv, void *arg)
+{
+	struct slice *s = arg;
+	struct st_check *x = &s->check;
+	struct st_buckets b = st_count_buckets(kv, x->arena, x->table, NULL);
+	struct cl_key_range range;
+	struct st_bucket_walk w;
+	uint16_t group;
+
+	s->next.len = 0;
+	st_check_begin(x, kv);
+	if (!next_run(s, s->from, &group, &range))
+		return;
+	st_bucket_walk_open(&w, &b,
+	    cl_range_intersection(
+		range, (struct cl_key_range){s->from, STR_NONE}));
+	if (st_bucket_walk_next(&w))
+		range = cl_range_intersection(range, w.at.keys);
+	range.start = arena_str(x->arena, range.start);
+	range.end = arena_str(x->arena, range.end);
+	st_bucket_walk_close(&w);
+	x->wrong[group] = !range_is_right(kv, x, &b, range);
+	if (str_cmp(range.end, ST_CHUNKS_END) < 0)
+		buf_str(&s->next, range.end);
+}
+
+/* ---- hashed tables ----
+ * Their counts are by slot, and a slot's rows are spread over the whole table.
+ * So the sums of several transactions count only if nothing was written between
+ * them. Otherwise one transaction reads the table again, however long it is. */
+
+struct kept {
+	const struct cl_placement *placement;
+	struct st_count *counts; /* by group */
+};
+
+static void
+add_term(void *arg, const struct st_count_term *t)
+{
+	const struct kept *k = arg;
+	uint16_t group = cl_slot_group(k->placement, t->slot);
+
+	if (group < k->placement->n_slots)
+		st_count_add(&k->counts[group], &t->n);
+}
+
+static void
+compare_groups(struct kv *kv, struct st_check *x, const struct st_count *real)
+{
+	struct kept k = {x->placement,
+	    NEW_N(x->arena, struct st_count, x->placement->n_slots)};
+
+	(void)st_count_each(kv, x->table, x->table, add_term, &k);
+	for (uint32_t i = 0; i < x->placement->n_slots; i++)
+		x->wrong[i] |=
+		    x->wanted[i] && counts_differ(&real[i], &k.counts[i]);
+}
+
+/* Returns the key to continue at, or an empty one if the sums are outdated. */
+static struct str
+get_sums(const struct slice *s, uint64_t fingerprint, struct st_count *real)
+{
+	const struct st_check *x = &s->check;
+	struct cur c = cur_of(s->from);
+	bool same =
+	    cur_le64(&c) == fingerprint || mutate("recount_across_writes");
+	struct str key = cur_lenstr(&c);
+
+	for (uint32_t i = 0; same && i < x->placement->n_slots; i++) {
+		if (!x->wanted[i])
+			continue;
+		real[i].rows = (int64_t)cur_le64(&c);
+		real[i].bytes = (int64_t)cur_le64(&c);
+		real[i].digest = cur_le64(&c);
+	}
+	if (same && cur_done(&c) && st_check_within(key, x->table))
+		return key;
+	memset(real, 0, x->placement->n_slots * sizeof *real);
+	return STR_NONE;
+}
+
+static void
+put_sums(struct slice *s, uint64_t fingerprint, struct str key,
+    const struct st_count *real)
+{
+	buf_le64(&s->next, fingerprint);
+	buf_lenstr(&s->next, key);
+	for (uint32_t i = 0; i < s->check.placement->n_slots; i++) {
+		if (!s->check.wanted[i])
+			continue;
+		buf_le64(&s->next, (uint64_t)real[i].rows);
+		buf_le64(&s->next, (uint64_t)real[i].bytes);
+		buf_le64(&s->next, real[i].digest);
+	}
+}
+
+static void
+hashed_job(struct kv *kv, void *arg)
+{
+	struct slice *s = arg;
+	struct st_check *x = &s->check;
+	struct st_count *real =
+	    NEW_N(x->arena, struct st_count, x->placement->n_slots);
+	struct kv_cur *c = kv_open(kv, KV_ROWS);
+	bool more, whole, spent = false;
+	struct str from, k, v;
+	uint64_t fingerprint;
+
+	s->next.len = 0;
+	st_check_begin(x, kv);
+	fingerprint = st_check_fingerprint(x, kv);
+	from = get_sums(s, fingerprint, real);
+	whole = s->from.len && !from.len;
+	more = kv_seek(
+	    c, from.len ? from : st_check_first_key(x, x->table), &k, &v);
+	while (more && st_check_within(k, x->table)) {
+		int group = st_check_group(x, k);
+
+		if (spent && !whole) {
+			put_sums(s, fingerprint, k, real);
+			break;
+		}
+		spent = st_check_spend(x, k, v);
+		if (group >= 0 && !count_row(&real[group], k, v))
+			x->wrong[group] = true;
+		more = group < 0 ? st_check_skip(x, c, &k, &v)
+				 : kv_next(c, &k, &v);
+	}
+	kv_close(c);
+	if (!s->next.len)
+		compare_groups(kv, x, real);
+}
+
+/* ---- a step ---- */
+
+static void
+report(struct recount *r, const struct slice *s, const struct st_group *g)
+{
+	struct cl_recounted *found = &r->found;
+
+	LOG(r->node->world, LOG_ERROR, "scrub", "recount",
+	    "placement=%u slot=%u table=%u: the rows do not match their stored "
+	    "count and checksum",
+	    g->gid.placement, g->gid.slot, s->check.table);
+	found->wrong = arena_more(r->arena, found->wrong, found->n_wrong,
+	    &r->found_cap, sizeof *found->wrong);
+	found->wrong[found->n_wrong++] = (struct cl_wrong_rows){s->check.table,
+	    s->check.shards ? 0 : cl_range_id(s->check.placement, g->gid.slot),
+	    arena_str(r->arena, s->rows.start),
+	    arena_str(r->arena, s->rows.end)};
+}
+
+static void
+check_rows(struct recount *r, struct st_check *x)
+{
+	struct slice s = {*x, .from = arena_str(x->arena, buf_view(&r->state))};
+	bool outdated = false;
+
+	buf_init(&s.next, x->arena);
+	engine_run_slow(r->node->engine, ST_LANE_SCRUB, ENGINE_READ,
+	    x->shards ? ordered_job : hashed_job, &s);
+	*x = s.check;
+	metric_add(M_NODE_SCRUB_ROWS, x->rows);
+	for (uint32_t i = 0; i < x->placement->n_slots; i++) {
+		enum st_suspicion verdict;
+		struct st_group *g;
+
+		if (!x->wrong[i])
+			continue;
+		verdict = st_check_confirm(x, i, &g);
+		outdated |= verdict == ST_SUSPICION_OUTDATED;
+		if (verdict == ST_SUSPICION_HOLDS)
+			report(r, &s, g);
+	}
+	if (outdated)
+		return;
+	r->state.len = 0;
+	buf_str(&r->state, buf_view(&s.next));
+	r->id += !r->state.len;
+}
+
+/* Returns the first id with rows from r->id on, or 0. */
+static uint32_t
+next_table(const struct recount *r, const struct cl_catalog *c)
+{
+	uint32_t id = r->id - 1, placement;
+
+	if (r->id <= CL_TABLE_OUTCOMES || r->id == CL_TABLE_LOCK_LOG)
+		return r->id;
+	if (r->id < CL_TABLE_LOCK_LOG)
+		return CL_TABLE_LOCK_LOG;
+	return cl_catalog_rows_next(c, &id, &placement) ? id : 0;
+}
+
+/* Sets r->id to the next table or index. Returns false at the end. */
+static bool
+find_next(struct recount *r, const struct cl_catalog *c)
+{
+	uint32_t id = r->indexes ? 0 : next_table(r, c);
+	const struct cl_object *o;
+	size_t at = r->indexes ? r->id : 0;
+
+	if (!id && (o = cl_each(c, CL_INDEX, &at))) {
+		r->indexes = true;
+		id = o->id;
+	}
+	if (id != r->id)
+		r->state.len = 0;
+	r->id = id;
+	return id != 0;
+}
+
+static void
+step(struct recount *r)
+{
+	struct st_scratch *s = st_scratch_new(r->node, "recount");
+	struct st_check x = {
+	    r->node, s->arena, .catalog = st_catalog_pin(r->node, s->arena)};
+	const struct cl_index *def;
+
+	r->done = !find_next(r, x.catalog);
+	def = r->indexes ? cl_catalog_index(x.catalog, r->id) : NULL;
+	if (r->done || !st_check_open(&x, def ? def->table : r->id, r->only)) {
+		r->state.len = 0;
+		r->id++;
+	} else if (def) {
+		r->id += st_index_check_step(&x, def, &r->state);
+	} else {
+		check_rows(r, &x);
+	}
+	r->rows += x.rows;
+	r->bytes += x.bytes;
+	st_scratch_free(s);
+}
+
+/* ---- pages ---- */
+
+static struct err *
+get_position(struct recount *r, struct str position)
+{
+	struct cur c = cur_of(position);
+	unsigned format = cur_u8(&c), indexes = cur_u8(&c);
+	uint64_t id = cur_varint(&c);
+
+	if (!cur_ok(&c) || format != FORMAT || indexes > 1 || !id ||
+	    id >= CL_ID_TEMP)
+		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "malformed position of a recount");
+	r->indexes = indexes;
+	r->id = (uint32_t)id;
+	buf_str(&r->state, str_of(c.p, c.left));
+	return NULL;
+}
+
+static struct str
+position_of(const struct recount *r)
+{
+	struct buf b;
+
+	buf_init(&b, r->arena);
+	buf_u8(&b, FORMAT);
+	buf_u8(&b, r->indexes);
+	buf_varint(&b, r->id);
+	buf_str(&b, buf_view(&r->state));
+	return buf_view(&b);
+}
+
+struct err *
+st_recount_page(struct st_task_page *p)
+{
+	struct st_node *n = p->node;
+	struct recount r = {n, p->arena, .id = CL_TABLE_OBJECTS};
+	uint64_t until_us = world_mono_us(n->world) + PAGE_US;
+	struct buf output;
+
+	buf_init(&r.state, r.arena);
+	if (p->m->position.len)
+		TRY(get_position(&r, p->m->position));
+	do
+		step(&r);
+	while (!r.done && r.bytes < n->conf.resync_page &&
+	       r.found.n_wrong < FINDINGS_MAX &&
+	       world_mono_us(n->world) < until_us);
+	buf_init(&output, r.arena);
+	cl_msg_encode(&output, CL_MSG_RECOUNTED, &r.found);
+	p->out = (struct cl_task_paged){.done = r.done,
+	    .position = position_of(&r),
+	    .rows = r.rows,
+	    .bytes = r.bytes,
+	    .output = buf_view(&output)};
+	return NULL;
+}
+
+bool
+st_recount_group(struct st_group *g)
+{
+	const struct st_gid gid = g->gid;
+	struct recount r = {g->node, arena_new(g->node->arena, "recount"), &gid,
+	    .id = CL_TABLE_OBJECTS};
+
+	buf_init(&r.state, r.arena);
+	while (!r.done && r.node->state == ST_NODE_SERVING)
+		step(&r);
+	arena_free(r.arena);
+	return r.found.n_wrong > 0;
+}

@@ -1,0 +1,17 @@
+/* The part of REPAIR CLUSTER that reads all data, in pages. A node compares the
+ * rows of each table with their stored counts and checksums, and then each
+ * local index with the rows. It rebuilds wrong index entries itself. Wrong rows
+ * are reported, because only the comparison of the replicas can mend them. */
+#ifndef STORAGE_REPAIR_RECOUNT_H
+#define STORAGE_REPAIR_RECOUNT_H
+
+#include "storage/raft/group.h"
+#include "storage/task/page.h"
+
+/* CL_PAGE_RECOUNT. The output is an encoded RECOUNTED. */
+struct err *st_recount_page(struct st_task_page *p);
+/* Runs all pages for one replica, as gateways below CL_FEATURE_TASKS request.
+ * Returns whether its rows are wrong. Yields. */
+bool st_recount_group(struct st_group *g);
+
+#endif

@@ -1,0 +1,18 @@
+/* Long work yields to clients: each step is followed by a pause that grows with
+ * the node's rate of client requests (doc/internals/tasks.md). All long work on
+ * a node shares these pauses. */
+#ifndef STORAGE_RUNTIME_YIELD_H
+#define STORAGE_RUNTIME_YIELD_H
+
+#include "storage/runtime/conn.h"
+
+/* Counts the request if a client is likely to be waiting for it. */
+void st_yield_count(const struct st_request *r, const void *msg);
+/* Waits until a step may begin, or until the node stops. Returns the time, for
+ * st_yield_end. */
+uint64_t st_yield_begin(struct st_node *n);
+void st_yield_end(struct st_node *n, uint64_t begun_us);
+/* Whether clients are active, so that steps should be short. */
+bool st_yield_is_wanted(const struct st_node *n);
+
+#endif

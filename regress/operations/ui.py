@@ -260,6 +260,7 @@ def a_lock_wait_names_its_blocker_which_can_be_terminated():
     update.join(30)
     equal(cluster.query("select n from locked"), [(2,)])
     page.sees("[aria-label='Lock waits']", "No session is waiting")
+    page.sees("[aria-label='Jobs']", "No job is running")
     holder.close()
     waiter.close()
 

@@ -1,4 +1,4 @@
-// The Activity tab: lock waits, sessions and transactions.
+// The Activity tab: lock waits, jobs, sessions and transactions.
 import { ApiError, administer, number, select } from './api.js';
 import { confirmAction } from './dialog.js';
 import { button, h, update } from './dom.js';
@@ -20,6 +20,7 @@ const WAITS = `SELECT l.pid, locktype, mode, relation, datname,
   FROM (SELECT * FROM pg_locks WHERE NOT granted ORDER BY waitstart LIMIT 50) l
   LEFT JOIN pg_database d ON d.oid = l.database ORDER BY waitstart`;
 const RELATION_NAMES = 'SELECT oid, oid::regclass::text AS name FROM pg_class WHERE oid = ANY ($1::oid[])';
+const JOBS = 'SELECT *, extract(epoch FROM now() - started) AS age FROM skaidb.jobs ORDER BY started';
 const TRANSACTIONS = 'SELECT * FROM skaidb.transactions ORDER BY age_ms DESC LIMIT 100';
 
 /**
@@ -60,7 +61,8 @@ async function loadWaits(signal) {
  */
 async function load(signal) {
   const sessions = await select(SESSIONS, signal);
-  return { sessions, waits: await part(loadWaits(signal)), transactions: await part(select(TRANSACTIONS, signal)) };
+  const jobs = await part(select(JOBS, signal));
+  return { sessions, jobs, waits: await part(loadWaits(signal)), transactions: await part(select(TRANSACTIONS, signal)) };
 }
 
 /**
@@ -116,6 +118,28 @@ function waitList(waits, sessions) {
   ], waits, { key: (wait) => wait.pid });
 }
 
+/**
+ * @param {Row[]} jobs
+ * @param {Row[]} sessions
+ */
+function jobList(jobs, sessions) {
+  if (jobs.length === 0) return empty('No job is running.');
+  /** @param {Row} job */
+  const cancel = (job) => {
+    const session = sessions.find((row) => row.pid === job.pid);
+    return session && signalButton(session, false, 'Cancel');
+  };
+  return table('Jobs', [
+    { title: 'Job', look: 'wrap', cell: (job) => [h('b', {}, job.kind), note(job.detail)] },
+    { title: 'Table', cell: (job) => [job.relname ?? NONE, note(job.datname && `in ${job.datname}`)] },
+    { title: 'Progress', look: 'wrap', cell: (job) => h('div', { class: 'move' }, job.phase,
+      job.progress && h('progress', { value: Number(job.progress), 'aria-label': 'Progress of the job' })) },
+    { title: 'Rows', look: 'number', cell: (job) => count(number(job.rows_done)) },
+    { title: 'Running', look: 'number', cell: (job) => duration(number(job.age)) },
+    { title: 'Actions', look: 'number', cell: (job) => h('div', { class: 'buttons' }, cancel(job)) },
+  ], jobs, { key: (job) => job.id });
+}
+
 /** @param {Row} session */
 function stateBadge({ state, wait_event_type: waiting }) {
   if (!state) return badge('plain', 'hidden');
@@ -154,8 +178,8 @@ function transactionList(transactions) {
   ], transactions, { look: 'tall' });
 }
 
-/** @param {{sessions: Row[], waits: Part, transactions: Part}} activity */
-function show({ sessions, waits, transactions }) {
+/** @param {{sessions: Row[], jobs: Part, waits: Part, transactions: Part}} activity */
+function show({ sessions, jobs, waits, transactions }) {
   const open = sessions.filter((s) => s.transaction_age);
   const idle = open.filter((s) => s.state !== 'active');
   const longestWait = waits.value?.[0];
@@ -169,6 +193,7 @@ function show({ sessions, waits, transactions }) {
         longestWait ? `Session ${longestWait.pid}` : 'No session waits'],
     ]),
     panel('Lock waits', 'Longest first', loaded(waits, (rows) => waitList(rows, sessions))),
+    panel('Jobs', 'Long work on the nodes, oldest first', loaded(jobs, (rows) => jobList(rows, sessions))),
     panel('Sessions', `Oldest transaction first${sessions.length > MOST_SESSIONS ? `; ${MOST_SESSIONS} shown` : ''}`,
       sessionList(sessions)),
     panel('Transactions', 'Those that hold row locks or are committing, oldest first',

@@ -758,7 +758,7 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_counters, &scenario_witness_crash, &scenario_backfill,
     &scenario_entry_tables, &scenario_index_pages, &scenario_own_duplicate,
     &scenario_bulk, &scenario_reindex_writers, &scenario_riders,
-    &scenario_amcheck, &scenario_nearest, NULL};
+    &scenario_amcheck, &scenario_tasks, &scenario_nearest, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

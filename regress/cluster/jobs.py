@@ -1,0 +1,115 @@
+#!/usr/bin/python3
+"""Long work runs on the nodes, shows its progress, resumes and can be cancelled."""
+import threading
+
+import psycopg2
+
+from lib import Cluster, main
+from claims import check, claim, equal, wait_for
+
+ROWS = 4000
+# Takes about half a millisecond.
+SLOW = "length(md5(repeat(body, 2000)))"
+
+
+class Background(threading.Thread):
+    def __init__(self, c: Cluster, sql: str):
+        super().__init__(daemon=True)
+        self.connection, self.sql, self.code = c.connect(), sql, None
+        self.pid = self.connection.get_backend_pid()
+        self.start()
+
+    def run(self) -> None:
+        try:
+            self.connection.cursor().execute(self.sql)
+        except psycopg2.Error as e:
+            self.code = e.pgcode
+
+    def outcome(self):
+        self.join(120)
+        check(not self.is_alive(), "the statement has not ended")
+        return self.code
+
+
+def loaded(rows: int) -> Cluster:
+    c = Cluster(nodes=3, gateways=2, groups=1)
+    c.wait_works()
+    c.wait_voters(3)
+    c.query("create table t (id int primary key, n int, body text)")
+    c.query(f"insert into t select g, g, md5(g::text) from generate_series(1, {rows}) g")
+    return c
+
+
+def seen(c: Cluster, sql: str) -> tuple:
+    """Waits until the other gateway returns a row."""
+    rows = []
+    wait_for(lambda: rows.extend(c.query(sql, gateway=1)) or rows, 60, sql)
+    return rows[0]
+
+
+@claim
+def an_index_build_is_listed_and_cancelled() -> None:
+    with loaded(10 * ROWS) as c:
+        build = Background(c, f"create index slow on t ({SLOW})")
+        equal(
+            seen(
+                c,
+                "select pid, relid::regclass::text, command, tuples_total "
+                "from pg_stat_progress_create_index where tuples_done > 0",
+            ),
+            (build.pid, "t", "CREATE INDEX", 10 * ROWS),
+        )
+        job, *rest = seen(c, "select id, kind, relname, detail from skaidb.jobs")
+        equal(rest, ["index", "t", "slow"])
+        c.query("create role outsider")
+        as_outsider = "set role outsider; "
+        equal(c.query(as_outsider + "select * from skaidb.jobs"), [])
+        equal(
+            c.query(as_outsider + "select pid, relid from pg_stat_progress_create_index"),
+            [(build.pid, None)],
+        )
+        equal(c.refusal(as_outsider + f"select skaidb.cancel_job({job})").pgcode, "42501")
+        equal(c.query(f"select skaidb.cancel_job({job})", gateway=1), [(True,)])
+        equal(build.outcome(), "57014")
+        equal(c.query(f"select skaidb.cancel_job({job}), to_regclass('slow')"), [(False, None)])
+        equal(c.query("select * from skaidb.jobs"), [])
+
+
+@claim
+def a_rewrite_outlasts_a_node_and_keeps_the_shards() -> None:
+    with loaded(ROWS) as c:
+        c.query("select skaidb.split('t', 8)")
+        c.query(
+            "update t set body = (select string_agg(md5(g::text), '') "
+            "from generate_series(1, 1000) g) where id = 7"
+        )
+        rewrite = Background(
+            c,
+            "alter table t alter n type bigint using -n + 32 - "
+            + SLOW.replace("body", "left(body, 32)"),
+        )
+        equal(
+            seen(
+                c,
+                "select pid, command, phase from pg_stat_progress_cluster "
+                "where heap_tuples_written > 0",
+            ),
+            (rewrite.pid, "ALTER TABLE", "copying rows"),
+        )
+        c.query("delete from t where id = 1; update t set n = 0 where id = 2")
+        c.nodes[0].kill()
+        equal(rewrite.outcome(), None)
+        equal(
+            c.query("select count(*), sum(n + id), max(length(body)) from t"),
+            [(ROWS - 1, 2, 32000)],
+        )
+        c.nodes[0].start()
+        c.wait_works()
+        c.query("alter table t drop constraint t_pkey, add primary key (n)")
+        shards = c.query("select rows from skaidb.shards where name = 't'")
+        equal(len(shards), 8)
+        check(max(shards)[0] < ROWS / 3, "uneven shards:", shards)
+
+
+if __name__ == "__main__":
+    main()

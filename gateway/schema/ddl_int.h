@@ -109,7 +109,8 @@ void gw_index_follow_collations(
  * language's collation, this describes the index for its order. */
 bool gw_index_for_pkey_order(
     struct gw_change *ch, const struct cl_table *t, struct cl_index *out);
-struct str gw_pkey_order_name(struct gw_change *ch, const struct cl_table *t);
+struct str gw_pkey_order_name(
+    struct gw_change *ch, uint32_t schema, struct str table);
 /* Decides whether a new index is inverted, and by which libraries. */
 void gw_index_define_terms(
     struct gw_change *ch, const struct cl_table *t, struct cl_index *x);

@@ -161,7 +161,12 @@ move_linked(struct gw_change *ch, enum cl_link link, uint32_t table,
 	for (size_t at = 0; (old = cl_linked(ch->catalog, link, table, &at));) {
 		struct cl_object o = *old;
 
-		TRY(relation_fits(ch, cl_object_label(old), to));
+		/* Users do not see this name, so it must not be in their way.
+		 */
+		if (o.kind == CL_INDEX && o.u.index.sorts_pkey)
+			o.u.index.name = gw_pkey_order_name(ch, to->id,
+			    cl_catalog_table(ch->catalog, table)->name);
+		TRY(relation_fits(ch, cl_object_label(&o), to));
 		CL_FIELD(uint32_t, &o, parent_at) = to->id;
 		cl_ddl_replace(ch->ddl, &o);
 	}

@@ -7,6 +7,7 @@
 #include "cluster/level.h"
 #include "expr/corrected.h"
 #include "expr/set.h"
+#include "expr/text/collation.h"
 #include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/locale.h"
@@ -85,11 +86,13 @@ bind_leaf(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 		    b, val_str(EX_UNKNOWN, str_c(e->u.text)), e->position);
 		return NULL;
 	case SQL_E_PARAM:
-		return sql_param_ref(b, e, out);
+		TRY(sql_param_ref(b, e, out));
+		break;
 	case SQL_E_COLUMN:
 		return sql_scope_column(c, e, out);
 	case SQL_E_VALUE_FUNC:
-		return sql_bind_value_func(b, e, out);
+		TRY(sql_bind_value_func(b, e, out));
+		break;
 	case SQL_E_DEFAULT:
 		return err_at(ERR(b->arena, ERRCODE_SYNTAX_ERROR,
 				  "DEFAULT is not allowed in this context"),
@@ -97,6 +100,9 @@ bind_leaf(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 	default:
 		return sql_bind_subquery(c, e, out);
 	}
+	*out = sql_with_collation(b, *out,
+	    sql_type_collation(b->env, (*out)->type, (*out)->collation));
+	return NULL;
 }
 
 /* ---- conditions ---- */
@@ -481,6 +487,17 @@ check_level(const struct sql_bind *b, const struct sql_expr *written,
 		      : NULL;
 }
 
+/* Only a result without such arguments has the collation of its type. */
+static bool
+has_collatable(struct expr *const *args, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		if (args[i] && args[i]->type != EX_UNKNOWN &&
+		    ex_type_is_collatable(args[i]->type))
+			return true;
+	return false;
+}
+
 /* Binds the newest frame's arguments up to one that needs its own frame; when
  * there is none, the node itself: *out, which is NULL otherwise. */
 static struct err *
@@ -489,6 +506,7 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 	struct bframe *f = s->top;
 	struct ex_collation collation;
 	uint32_t domain;
+	bool derives;
 
 	*out = NULL;
 	for (; f->next < f->n; f->next++) {
@@ -506,6 +524,7 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 	}
 	TRY(sql_derive_collation(c->b, f->e, f->args, f->n, &collation));
 	domain = sql_derive_domain(f->e, f->args, f->n);
+	derives = has_collatable(f->args, f->n);
 	if (f->e->kind == SQL_E_ARRAY)
 		TRY(bind_array(c, f, out));
 	else
@@ -514,7 +533,9 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 	if ((*out)->domain)
 		sql_domain_collation(
 		    c->b, f->e, f->args, f->n, (*out)->domain, &collation);
-	collation = sql_type_collation(c->b->env, (*out)->type, collation);
+	if (!derives)
+		collation =
+		    sql_type_collation(c->b->env, (*out)->type, collation);
 	if (collation.id || collation.is_explicit || collation.of_field)
 		*out = sql_with_collation(c->b, *out, collation);
 	*out = sql_with_domain(c->b, *out, domain);

@@ -32,7 +32,7 @@ struct sql_out {
 	uint32_t table; /* of a plain column, for RowDescription */
 	int16_t attnum;
 	int position;
-	bool keyed; /* see sql_unkey_outputs */
+	struct expr *key; /* see sql_unkey_outputs */
 };
 
 struct sql_query {

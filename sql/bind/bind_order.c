@@ -196,23 +196,44 @@ find_or_add_output(struct sql_ectx *c, struct sql_query *q,
 	return sql_check_targets(c->b, q->n_outs);
 }
 
-/* A volatile output must not be computed again for its key. */
+/* A volatile output must not be computed again for its key. The output itself
+ * stays as written until the query is bound, since other clauses refer to it.
+ */
 static struct err *
-key_in_place(struct sql_bind *b, const struct expr *x, struct expr *key,
-    struct sql_out *out)
+key_in_place(struct sql_bind *b, struct sql_query *q, const struct expr *x,
+    struct expr *key, uint32_t out)
 {
-	struct expr *value = sql_collated_value(b, key);
-
+	/* The earlier order leaves only equal values. */
+	if (sql_sorts_by(q->sort, q->n_sort, out))
+		return NULL;
 	if (key->type != x->type || sql_needs_equality_key(b, x))
 		return sql_unsupported_at(b->arena, x->position,
 		    "this collation on a volatile output column in ORDER BY");
-	value->typmod = out->expr->typmod;
-	value->domain = out->expr->domain;
-	value->shape = out->expr->shape;
-	value->collation = out->expr->collation;
-	out->expr = value;
-	out->keyed = true;
+	q->outs[out].key = key;
 	return NULL;
+}
+
+/* Returns the call `key` with another value. */
+static struct expr *
+key_for(struct arena *a, const struct expr *key, struct expr *value)
+{
+	struct expr *call = arena_dup(a, key, sizeof *key);
+
+	call->args = arena_dup(a, key->args, key->n_args * sizeof *key->args);
+	call->args[0] = value;
+	return call;
+}
+
+static struct expr *
+value_of_key(struct sql_bind *b, struct expr *key, const struct expr *like)
+{
+	struct expr *value = sql_collated_value(b, key);
+
+	value->typmod = like->typmod;
+	value->domain = like->domain;
+	value->shape = like->shape;
+	value->collation = like->collation;
+	return value;
 }
 
 struct err *
@@ -222,13 +243,15 @@ sql_unkey_outputs(struct sql_bind *b, struct sql_query **query)
 	struct sql_out *written = NULL;
 
 	for (uint32_t i = 0; i < q->n_visible; i++) {
-		if (!q->outs[i].keyed)
+		struct sql_out *o = &q->outs[i];
+
+		if (!o->key)
 			continue;
 		if (!written)
 			written = arena_dup(
 			    b->arena, q->outs, q->n_visible * sizeof *written);
-		q->outs[i].expr = q->outs[i].expr->args[0];
-		q->outs[i].keyed = false;
+		o->expr = key_for(b->arena, o->key, o->expr);
+		o->key = NULL;
 	}
 	TRY(sql_key_query(b, query));
 	if (!written)
@@ -237,11 +260,10 @@ sql_unkey_outputs(struct sql_bind *b, struct sql_query **query)
 	for (uint32_t i = 0; i < q->n_visible; i++) {
 		struct expr *column = (*query)->outs[i].expr;
 
-		if (written[i].keyed)
-			written[i].expr->args[0] = column;
-		else
-			written[i].expr = column;
-		written[i].keyed = false;
+		written[i].expr = written[i].key
+				      ? value_of_key(b, column, written[i].expr)
+				      : column;
+		written[i].key = NULL;
 		(*query)->outs[i] = written[i];
 	}
 	return NULL;
@@ -255,13 +277,13 @@ collate_output(struct sql_bind *b, struct sql_query *q,
 {
 	struct expr *key = x;
 
-	if (q->outs[*out].keyed)
+	if (q->outs[*out].key)
 		return NULL;
 	TRY(sql_collated_key(b, o, &key));
 	if (key == x)
 		return NULL;
 	if (*out < q->n_visible && sql_expr_volatile(x))
-		return key_in_place(b, x, key, &q->outs[*out]);
+		return key_in_place(b, q, x, key, *out);
 	for (*out = 0; *out < q->n_outs; ++*out)
 		if (ex_equal(q->outs[*out].expr, key))
 			return NULL;

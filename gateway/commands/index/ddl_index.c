@@ -188,10 +188,10 @@ gw_index_follow_collations(
 }
 
 struct str
-gw_pkey_order_name(struct gw_change *ch, const struct cl_table *t)
+gw_pkey_order_name(struct gw_change *ch, uint32_t schema, struct str table)
 {
 	return gw_relation_name(
-	    ch, t->schema, t->name, STR_NONE, "pkey_order_idx", NULL);
+	    ch, schema, table, STR_NONE, "pkey_order_idx", NULL);
 }
 
 bool
@@ -217,7 +217,7 @@ gw_index_for_pkey_order(
 	for (uint32_t i = 0; i < t->n_pkey; i++)
 		collated |= out->columns[i].order_locale.len > 0;
 	if (collated)
-		out->name = gw_pkey_order_name(ch, t);
+		out->name = gw_pkey_order_name(ch, t->schema, t->name);
 	return collated;
 }
 

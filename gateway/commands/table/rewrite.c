@@ -279,8 +279,8 @@ name_pkey_order(struct gw_change *ch, const struct gw_rewrite *r)
 
 		if (!o.u.index.sorts_pkey)
 			continue;
-		o.u.index.name = gw_pkey_order_name(
-		    ch, cl_catalog_table(ch->catalog, r->id));
+		o.u.index.name = gw_pkey_order_name(ch, o.u.index.schema,
+		    cl_catalog_table(ch->catalog, r->id)->name);
 		o.unnamed = false;
 		cl_ddl_replace(ch->ddl, &o);
 	}

@@ -52,7 +52,8 @@ BODY(index_check)
 	UNUSED(n);
 	TRY(gw_running_session(ctx, &s));
 	TRY(gw_caller_of(ctx, &call));
-	if (!gw_class_by_oid(&call.env, oid, &relation))
+	/* pg_class hides some indexes, but they have names. */
+	if (!gw_class_by_oid(&call.env, oid, &relation) && !relation.index)
 		return ERR(a, ERRCODE_UNDEFINED_TABLE,
 		    "could not open relation with OID %u", oid);
 	o = cl_relation_by_oid(call.catalog, keyed ? keyed : oid);

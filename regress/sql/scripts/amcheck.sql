@@ -66,3 +66,7 @@ set role amcheck_user;
 select tuple_count from pgstattuple('t'::regclass);
 reset role;
 drop role amcheck_user;
+-- an index that pg_class hides
+create table word (w text collate "en-x-icu" primary key);
+insert into word values ('a'), ('B');
+select bt_index_check('word_pkey_order_idx');

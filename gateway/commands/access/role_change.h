@@ -60,6 +60,11 @@ struct err *gw_roles_remove_members(struct gw_roles *x, uint32_t role,
 /* One GRANT without a privilege check. It needs a grantor. */
 struct err *gw_roles_add_member(struct gw_roles *x, uint32_t role,
     const struct cl_object *member, const struct gw_role_grant *how);
+/* Whether `grantor` has made the grant m, as the rules of 17 see it. */
+bool gw_roles_granted(const struct gw_roles *x, uint32_t grantor,
+    const struct cl_role *member, const struct cl_membership *m);
+/* Revokes the grants that `grantor` has made, and those that rest on them. */
+struct err *gw_roles_revoke_granted(struct gw_roles *x, uint32_t grantor);
 /* Takes a role from all its members, without any check. */
 void gw_roles_disband(struct gw_roles *x, uint32_t role);
 

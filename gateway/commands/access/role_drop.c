@@ -125,6 +125,25 @@ add_defaults(struct dependents *d, const struct cl_role *holder)
 	}
 }
 
+static void
+add_memberships(struct dependents *d, const struct cl_role *member)
+{
+	struct gw_change *ch = d->x->ch;
+
+	for (uint32_t i = 0; i < member->n_member_of; i++) {
+		const struct cl_membership *m = &member->member_of[i];
+		const struct cl_role *of =
+		    cl_catalog_role(ch->catalog, m->role);
+
+		if (member->id != d->role && m->role != d->role &&
+		    gw_roles_granted(d->x, d->role, member, m))
+			add(d, 0, UINT32_MAX, "privileges for",
+			    arena_printf(ch->own,
+				"membership of role %.*s in role %.*s",
+				STR_FMT(member->name), STR_FMT(of->name)));
+	}
+}
+
 /* x->arg keeps the empty results, or a long scan could lose every race for the
  * catalog. */
 static struct err *
@@ -205,6 +224,8 @@ check_dependents(struct gw_roles *x, const struct cl_role *role)
 			add_defaults(&d, &o->u.role);
 		else
 			add_object(&d, o);
+	for (size_t at = 0; x->rules_17 && (o = cl_each(c, CL_ROLE, &at));)
+		add_memberships(&d, &o->u.role);
 	/* The scans yield. */
 	cl_catalog_keep(cl_catalog_ref(x->ch->catalog), x->arena);
 	for (size_t at = 0; (o = cl_each(c, CL_DATABASE, &at));)

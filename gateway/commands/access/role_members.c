@@ -451,6 +451,29 @@ gw_roles_remove_members(struct gw_roles *x, uint32_t id,
 	return NULL;
 }
 
+bool
+gw_roles_granted(const struct gw_roles *x, uint32_t grantor,
+    const struct cl_role *member, const struct cl_membership *m)
+{
+	return x->rules_17 && grantor != CL_ROLE_POSTGRES &&
+	       m->grantor == grantor &&
+	       cl_membership_grantor(x->ch->catalog, member, m) == grantor;
+}
+
+struct err *
+gw_roles_revoke_granted(struct gw_roles *x, uint32_t grantor)
+{
+	const struct cl_role *r = cl_catalog_role(x->ch->catalog, grantor);
+
+	if (!x->rules_17 || grantor == CL_ROLE_POSTGRES)
+		return NULL;
+	for (uint32_t i = 0; i < r->n_member_of; i++)
+		if (r->member_of[i].admin)
+			TRY(revoke_dependents(
+			    x, r->member_of[i].role, grantor, true));
+	return NULL;
+}
+
 void
 gw_roles_disband(struct gw_roles *x, uint32_t role)
 {

@@ -203,6 +203,9 @@ decide_owned(struct gw_roles *x)
 	TRY(drop_objects(x, &w));
 	gw_policies_forget(x->ch, x->p->env.database, w.ids, w.n);
 	revoke_all(x, &w);
+	gw_change_see(x->ch);
+	for (uint32_t i = 0; i < w.n; i++)
+		TRY(gw_roles_revoke_granted(x, w.ids[i]));
 	return NULL;
 }
 

@@ -83,8 +83,11 @@ static struct err *
 read_slot_option(
     struct arena *a, const struct wire_param_pair *p, struct str *snapshot)
 {
-	bool two_phase;
+	bool two_phase, failover;
 
+	/* Every slot is replicated. */
+	if (str_eq(p->name, STR("failover")))
+		return gw_option_bool(a, p, &failover);
 	if (str_eq(p->name, STR("two_phase"))) {
 		TRY(gw_option_bool(a, p, &two_phase));
 		return two_phase ? ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,

@@ -1,5 +1,5 @@
 /* The pgoutput plugin. Transactions are sent only after they have committed, so
- * the messages of protocol version 1 also serve versions 2 and 3. */
+ * the messages of protocol version 1 also serve versions 2 to 4. */
 #include "base/map.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/oid.h"
@@ -12,7 +12,7 @@
 #include "wire/pgoutput.h"
 #include "wire/replication.h"
 
-#define VERSION_MAX     3u
+#define VERSION_MAX     4u
 #define FIRST_USER_TYPE 10000u /* clients know the lower OIDs */
 
 struct state {
@@ -22,6 +22,18 @@ struct state {
 };
 
 /* ---- options ---- */
+
+static struct err *
+read_origin(struct arena *a, struct str value)
+{
+	if (str_ieq(value, STR("any")))
+		return NULL;
+	if (str_ieq(value, STR("none")))
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "origin = none is not supported");
+	return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+	    "unrecognized origin value: \"%.*s\"", STR_FMT(value));
+}
 
 static struct err *
 read_option(struct gw_output *o, struct arena *a,
@@ -43,6 +55,11 @@ read_option(struct gw_output *o, struct arena *a,
 				 "invalid publication_names syntax");
 	if (str_eq(p->name, STR("binary")))
 		return gw_option_bool(a, p, &s->binary);
+	if (str_eq(p->name, STR("origin")))
+		return read_origin(a, p->value);
+	if (str_eq(p->name, STR("streaming")) &&
+	    str_ieq(p->value, STR("parallel")))
+		return NULL;
 	if (str_eq(p->name, STR("messages")) ||
 	    str_eq(p->name, STR("streaming")) ||
 	    str_eq(p->name, STR("two_phase")))

@@ -64,6 +64,14 @@ static const struct gw_column_change changes[] = {
     REPLACE("pg_stat_progress_vacuum", "num_dead_tuples",
 	"max_dead_tuple_bytes int8, dead_tuple_bytes int8, "
 	"num_dead_item_ids int8, indexes_total int8, indexes_processed int8"),
+    /* Monitors choose by the version of the server or of the extension, so the
+     * old names stay. */
+    ADD("pg_stat_statements", "blk_write_time",
+	"shared_blk_read_time float8, shared_blk_write_time float8, "
+	"local_blk_read_time float8, local_blk_write_time float8"),
+    ADD("pg_stat_statements", "jit_emission_time",
+	"jit_deform_count int8, jit_deform_time float8, "
+	"stats_since timestamptz, minmax_stats_since timestamptz"),
     ADD("pg_stat_subscription", "subname", "worker_type text"),
     ADD("pg_stat_subscription", "pid", "leader_pid int4"),
     DROP("pg_statistic_ext", "stxstattarget"),

@@ -258,10 +258,10 @@ BODY(advance_subscription)
 
 static const struct ex_func funcs[] = {
     {FN_HEAD(FN_CREATE_SLOT, "pg_create_logical_replication_slot", EX_RECORD,
-	 EX_NAME, EX_NAME, EX_BOOL, EX_BOOL),
+	 EX_NAME, EX_NAME, EX_BOOL, EX_BOOL, EX_BOOL),
 	.fn = create_slot, .strict = true, .volatility = EX_VOLATILE,
-	FN_NAMES("slot_name", "plugin", "temporary", "twophase"),
-	FN_DEFAULTS("false", "false"),
+	FN_NAMES("slot_name", "plugin", "temporary", "twophase", "failover"),
+	FN_DEFAULTS("false", "false", "false"),
 	FN_COLUMNS({"slot_name", EX_NAME, -1}, {"lsn", EX_PG_LSN, -1})},
     FN_VOLATILE(3780, "pg_drop_replication_slot", drop_slot, EX_VOID, EX_NAME),
     {FN_HEAD(FN_ADVANCE_SLOT, "pg_replication_slot_advance", EX_RECORD, EX_NAME,

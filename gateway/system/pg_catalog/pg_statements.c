@@ -101,6 +101,9 @@ next_row(struct reading *r, struct arena *a, struct val *row)
 static struct err *
 fill_statements(struct gw_fill *f)
 {
+	static const char *const of_17[] = {"shared_blk_read_time",
+	    "shared_blk_write_time", "local_blk_read_time",
+	    "local_blk_write_time", "jit_deform_count", "jit_deform_time"};
 	struct reading r;
 
 	TRY(reading_start(&r, f->session, f->arena, gw_wants(f, "query")));
@@ -110,6 +113,8 @@ fill_statements(struct gw_fill *f)
 		TRY(next_row(&r, f->scratch, row));
 		for (size_t i = 0; i < N_COLUMNS; i++)
 			gw_set(f, fields[i].name, row[i]);
+		for (size_t i = 0; i < sizeof of_17 / sizeof *of_17; i++)
+			gw_set_int(f, of_17[i], 0);
 		TRY(gw_emit(f));
 	}
 	return NULL;

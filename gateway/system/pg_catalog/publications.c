@@ -176,6 +176,51 @@ static const struct gw_relation relations[] = {
 };
 GW_RELATIONS(publications);
 
+/* Fills relid, attrs and qual. Without a column list, attrs is NULL unless
+ * `all_columns` is set. */
+static struct err *
+describe_published(const struct ex_ctx *ctx, const struct cl_catalog *c,
+    const struct cl_object *pub, const struct cl_coverage *how,
+    bool all_columns, struct val *row)
+{
+	const struct cl_table *t = how->as;
+	const struct cl_object *o =
+	    how->unfiltered ? NULL
+			    : cl_publication_entry(c, CL_PUBLICATION_TABLE,
+				  pub->id, cl_table_oid(t));
+	uint32_t n_listed = o ? o->u.entry.n_columns : 0;
+	struct buf numbers;
+
+	row[0] = val_int(EX_OID, cl_table_oid(t));
+	row[1] = val_null(EX_INT2VECTOR);
+	row[2] = o && o->u.entry.filter
+		     ? val_str(EX_PG_NODE_TREE, str_c(gw_tree_handle(ctx->arena,
+						    "PUBLICATION", o->id, 0)))
+		     : val_null(EX_PG_NODE_TREE);
+	buf_init(&numbers, ctx->arena);
+	for (uint32_t i = 0; i < n_listed; i++)
+		buf_printf(&numbers, " %u",
+		    cl_column_attnum(
+			t, cl_table_column_id(t, o->u.entry.columns[i])));
+	for (uint32_t i = 0; all_columns && !n_listed && i < t->n_columns; i++)
+		if (cl_table_column(t, t->columns[i].name) == &t->columns[i] &&
+		    !t->columns[i].generated)
+			buf_printf(&numbers, " %u",
+			    cl_column_attnum(t, &t->columns[i]));
+	return numbers.len ? ex_in(ctx->arena, ctx->env, EX_INT2VECTOR, -1,
+				 buf_view(&numbers), &row[1])
+			   : NULL;
+}
+
+static struct err *
+find_publication(struct arena *a, const struct gw_caller *call, struct str name,
+    const struct cl_object **out)
+{
+	*out = cl_find_name(
+	    call->catalog, CL_PUBLICATION, call->env.database, name);
+	return *out ? NULL : cl_undefined(a, CL_PUBLICATION, name);
+}
+
 /* A PostgreSQL subscriber reads column lists and row filters through this. */
 SET_OPEN(publication_tables)
 {
@@ -183,39 +228,72 @@ SET_OPEN(publication_tables)
 	const struct cl_object *pub;
 	struct cl_coverage how;
 	struct gw_caller call;
+	struct val row[3];
 
 	UNUSED(n);
 	TRY(gw_caller_of(ctx, &call));
-	pub = cl_find_name(
-	    call.catalog, CL_PUBLICATION, call.env.database, args[0].u.s);
-	if (!pub)
-		return cl_undefined(ctx->arena, CL_PUBLICATION, args[0].u.s);
+	TRY(find_publication(ctx->arena, &call, args[0].u.s, &pub));
 	for (size_t at = 0; next_published(call.catalog, pub, &at, &how);) {
-		const struct cl_table *t = how.as;
-		const struct cl_object *entry =
-		    how.unfiltered
-			? NULL
-			: cl_publication_entry(call.catalog,
-			      CL_PUBLICATION_TABLE, pub->id, cl_table_oid(t));
-		struct val row[] = {val_int(EX_OID, cl_table_oid(t)),
-		    val_null(EX_INT2VECTOR), val_null(EX_PG_NODE_TREE)};
-		struct buf numbers;
-
-		buf_init(&numbers, ctx->arena);
-		for (uint32_t i = 0; entry && i < entry->u.entry.n_columns; i++)
-			buf_printf(&numbers, " %u",
-			    cl_column_attnum(
-				t, cl_table_column_id(
-				       t, entry->u.entry.columns[i])));
-		if (numbers.len)
-			TRY(ex_in(ctx->arena, ctx->env, EX_INT2VECTOR, -1,
-			    buf_view(&numbers), &row[1]));
-		if (entry && entry->u.entry.filter)
-			row[2] = val_str(
-			    EX_PG_NODE_TREE, str_c(gw_tree_handle(ctx->arena,
-						 "PUBLICATION", entry->id, 0)));
+		TRY(describe_published(
+		    ctx, call.catalog, pub, &how, false, row));
 		gw_row_list_add(ctx->arena, rows, row);
 	}
+	*state = rows;
+	return NULL;
+}
+
+/* Whether one of the publications sends t under the name of an ancestor. */
+static bool
+is_sent_as_ancestor(const struct cl_catalog *c,
+    const struct cl_object *const *pubs, uint32_t n, const struct cl_table *t)
+{
+	struct cl_coverage how;
+
+	for (uint32_t i = 0; i < n; i++)
+		if (cl_publishes(c, pubs[i], t, &how) && how.depth)
+			return true;
+	return false;
+}
+
+/* Since version 16, a subscriber lists all its publications in one call. */
+SET_OPEN(tables_of_publications)
+{
+	struct gw_row_list *rows = gw_row_list_new(ctx->arena, 4);
+	struct ex_array names = ex_array_open(args[0]);
+	const struct cl_object **pubs = NULL;
+	uint32_t n_pubs = 0, cap = 0;
+	struct val name, row[4];
+	struct cl_coverage how;
+	struct gw_caller call;
+
+	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
+	while (ex_array_next(&names, &name)) {
+		const struct cl_object *pub;
+		uint32_t i = 0;
+
+		if (name.null)
+			return ERR(ctx->arena, ERRCODE_NULL_VALUE_NOT_ALLOWED,
+			    "null array element not allowed in this context");
+		TRY(find_publication(ctx->arena, &call, name.u.s, &pub));
+		while (i < n_pubs && pubs[i] != pub)
+			i++;
+		pubs = arena_more(
+		    ctx->arena, pubs, n_pubs, &cap, sizeof(struct cl_object *));
+		pubs[i] = pub;
+		n_pubs += i == n_pubs;
+	}
+	for (uint32_t i = 0; i < n_pubs; i++)
+		for (size_t at = 0;
+		     next_published(call.catalog, pubs[i], &at, &how);) {
+			if (is_sent_as_ancestor(
+				call.catalog, pubs, n_pubs, how.as))
+				continue;
+			row[0] = val_int(EX_OID, pubs[i]->id);
+			TRY(describe_published(
+			    ctx, call.catalog, pubs[i], &how, true, row + 1));
+			gw_row_list_add(ctx->arena, rows, row);
+		}
 	*state = rows;
 	return NULL;
 }
@@ -226,5 +304,10 @@ static const struct ex_func funcs[] = {
 	FN_NAMES("pubname"),
 	FN_COLUMNS({"relid", EX_OID, -1}, {"attrs", EX_INT2VECTOR, -1},
 	    {"qual", EX_PG_NODE_TREE, -1})},
+    {GW_SET_FUNCTION(2120002, "pg_get_publication_tables",
+	 tables_of_publications, EX_RECORD, EX_TEXT_ARRAY),
+	.typed_args = 1, FN_NAMES("pubname"),
+	FN_COLUMNS({"pubid", EX_OID, -1}, {"relid", EX_OID, -1},
+	    {"attrs", EX_INT2VECTOR, -1}, {"qual", EX_PG_NODE_TREE, -1})},
 };
 GW_FUNCTIONS(publications);

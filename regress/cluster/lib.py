@@ -24,8 +24,10 @@ from claims import Failed, check, equal, wait_for  # noqa: E402
 import psycopg2  # noqa: E402
 
 START = os.path.join(TOP, "contrib", "start")
-PG_BIN = "/usr/lib/postgresql/%d/bin/" % int(subprocess.check_output(
-    [os.path.join(TOP, "contrib", "system-version"), "postgresql"]))
+PG_BIN = os.path.join(
+    os.environ.get("SKAIDB_POSTGRES_BIN") or "/usr/lib/postgresql/%d/bin" % int(
+        subprocess.check_output(
+            [os.path.join(TOP, "contrib", "system-version"), "postgresql"])), "")
 # What contrib/check --long sets: more and longer rounds.
 LONG = os.environ.get("SKAIDB_LONG") == "1"
 

@@ -1,17 +1,25 @@
 #!/usr/bin/python3
-"""Runs the commands of doc/manual/migrating.md under pgbench: from PostgreSQL to five
-nodes, and on to a second PostgreSQL, while gateways and nodes are killed and a table
-moves."""
+"""Runs the commands of doc/manual/migrating.md: from PostgreSQL to a cluster, and on to
+a second PostgreSQL. SKAIDB_POSTGRES_BIN names the programs of another PostgreSQL."""
+import getpass
 import os
+import re
 import subprocess
 import tempfile
 import threading
 
 import psycopg2
-from lib import PG_BIN, Cluster, check, equal, main, wait_for
+from lib import HERE, PG_BIN, Cluster, check, equal, main, wait_for
 from claims import claim
 from manual_lib import blocks
-from replication_lib import Database, Postgres, caught_up, of_cluster, same_rows
+from replication_lib import (
+    Database,
+    Postgres,
+    caught_up,
+    compiled_locale,
+    of_cluster,
+    same_rows,
+)
 
 TABLES = ["pgbench_" + t for t in ("accounts", "tellers", "branches", "history")] + [
     "orders"
@@ -128,37 +136,120 @@ def disturb(cluster, db, auditor, view, nodes):
     wait_for(lambda: not db("table skaidb.transitions"), 120, "the table has moved")
 
 
+class Page:
+    """The page's commands, for the database `shop` of three servers."""
+
+    def __init__(self, place, old, cluster, back):
+        self.steps = [t for language, t in blocks("migrating") if language == "sh"]
+        self.unused, self.place = set(self.steps), place
+        self.databases = [
+            Database(s.ports, "shop") for s in (old, of_cluster(cluster), back)
+        ]
+
+    def shell(self, text):
+        env = {**os.environ, "PATH": PG_BIN + ":" + os.environ["PATH"]}
+        env.update(zip(("OLD", "NEW", "BACK"), (d.conninfo() for d in self.databases)))
+        p = subprocess.run(
+            ["bash", "-eo", "pipefail", "-c", text],
+            cwd=self.place,
+            env=env,
+            capture_output=True,
+            encoding="utf-8",
+            timeout=180,
+            check=False,
+        )
+        equal(p.returncode, 0, text + p.stdout + p.stderr)
+        return p.stdout
+
+    def run(self, about, returning=False):
+        """Runs the step that mentions `about`; on the way back, with its names."""
+        (text,) = (t for t in self.steps if about in t)
+        self.unused.discard(text)
+        if returning:
+            text = text.replace("$NEW", "$BACK").replace("$OLD", "$NEW")
+            text = text.replace("move_in", "way_back")
+        return self.shell(text)
+
+    def prepare(self):
+        for about in "postgres_version", "--roles-only", "--schema-only", "distribute_":
+            self.run(about)
+
+    def copy(self):
+        self.run("CREATE SUBSCRIPTION move_in")
+        wait_for(lambda: self.run("tables_copied") == "t|\n", 120, "the copy ends")
+        self.run("lag")
+
+    def switch(self, returning=False):
+        for about in "confirmed_flush_lsn", "checksums", "setval", "DROP SUBSCRIPTION":
+            self.run(about, returning)
+
+    def definitions(self, server):
+        """The statements of a dump of the roles and the database, in any order."""
+        text = self.shell(
+            f'pg_dumpall --roles-only -d "${server}"; '
+            f'pg_dump --create --schema-only --no-subscriptions "${server}"'
+        )
+        text = re.sub(r"(?m)^(--|\\).*\n| /\* skaidb: .*? \*/", "", text)
+        text = text.replace("GRANTED BY founder", "GRANTED BY postgres")
+        own = re.compile(r"(CREATE|ALTER) ROLE (postgres|%s)\b" % getpass.getuser())
+        return {s for s in map(str.strip, text.split(";\n")) if not own.match(s)}
+
+
+@claim
+def the_manual_moves_roles_privileges_and_a_locale_in_and_out():
+    with (
+        compiled_locale("en_US") as locale,
+        Postgres(locale=locale) as first,
+        Postgres(locale=locale) as second,
+        Cluster(groups=1, options=["--hba-file", HERE + "/migration.hba"]) as cluster,
+        tempfile.TemporaryDirectory() as place,
+    ):
+        page = Page(place, first, cluster, second)
+        old, new, back = page.databases
+        page.shell(f'psql -X -f "{HERE}/migration.sql" "$OLD dbname=postgres"')
+        equal(page.run("relreplident"), "")
+        equal(page.run("rolpassword"), "visitor\n")
+        old("alter role visitor password 'grün'")
+        page.prepare()
+        page.copy()
+        old("update plant set name = 'Ölweide' where name = 'fern'")
+        page.switch()
+        wanted = page.definitions("OLD")
+        equal(page.definitions("NEW") ^ wanted, set())
+
+        ordered = "select name from plant order by 1"
+        equal(new(ordered), [("Érable",), ("Ölweide",), ("Zinnia",), ("樹",)])
+        for user in "gardener", "visitor":
+            new.connect(user, password="grün").close()
+            try:
+                new.connect(user, password="wrong").close()
+            except psycopg2.OperationalError:
+                continue
+            check(False, user, "needs no password")
+
+        page.run("CREATE SUBSCRIPTION way_back")
+        caught_up(new, back, "way_back")
+        new(
+            "update plant set name = 'éclair' where name = 'Zinnia'",
+            "delete from plant where name = 'Érable'",
+            "insert into orders (tenant, plant) values (1, '樹')",
+        )
+        page.switch(returning=True)
+        equal(page.unused, set())
+        equal(page.definitions("BACK") ^ wanted, set())
+        equal(back(ordered), [("éclair",), ("Ölweide",), ("樹",)])
+        equal(back("insert into orders (tenant) values (1) returning id"), [(6,)])
+
+
 @claim
 def the_manual_moves_a_database_in_and_out_under_load_and_faults():
-    steps = iter(text for language, text in blocks("migrating") if language == "sh")
-    with Postgres() as old, Postgres() as back, Cluster(
+    with Postgres() as first, Postgres() as second, Cluster(
         nodes=5, groups=8
     ) as cluster, tempfile.TemporaryDirectory() as place:
-        new = of_cluster(cluster)
-        env = {
-            **os.environ,
-            "OLD": old.conninfo(),
-            "NEW": new.conninfo(),
-            "BACK": back.conninfo(),
-            "PATH": PG_BIN + ":" + os.environ["PATH"],
-        }
-
-        def run(about, text=None):
-            text = text or next(steps)
-            check(about in text, "the manual's next step is another:", text)
-            p = subprocess.run(
-                ["bash", "-eo", "pipefail", "-c", text],
-                cwd=place,
-                env=env,
-                capture_output=True,
-                text=True,
-                timeout=180,
-                check=False,
-            )
-            equal(p.returncode, 0, text + p.stdout + p.stderr)
-            return p.stdout
-
-        run("pgbench", 'pgbench -qi "$OLD"')
+        page = Page(place, first, cluster, second)
+        old, new, back = page.databases
+        first("create database shop")
+        page.shell('pgbench -qi "$OLD"')
         old(
             "create table orders (tenant int, id serial, primary key (tenant, id))",
             "insert into orders select g % 3 from generate_series(1, 10) g",
@@ -166,19 +257,12 @@ def the_manual_moves_a_database_in_and_out_under_load_and_faults():
             "alter sequence unused restart with 50",
         )
         with pgbench(old):
-            equal(run("relreplident"), "pgbench_history\n")
-            run("pg_dump")
-            run("distribute_by")
+            equal(page.run("relreplident"), "pgbench_history\n")
+            page.prepare()
             with Auditor(new) as auditor:
-                run("CREATE SUBSCRIPTION move_in")
-                copied = next(steps)
-                wait_for(
-                    lambda: run("tables_copied", copied) == "t|\n", 120, "the copy ends"
-                )
-                run("lag")
+                page.copy()
                 disturb(cluster, new, auditor, "subscriptions", (1, 2, 3))
-        for about in "confirmed_flush_lsn", "checksums", "setval", "DROP SUBSCRIPTION":
-            run(about)
+        page.switch()
         same_rows(old, new, *TABLES)
         equal(old("table pg_replication_slots"), [])
         equal(
@@ -187,7 +271,7 @@ def the_manual_moves_a_database_in_and_out_under_load_and_faults():
         )
 
         with pgbench(new):
-            run("CREATE SUBSCRIPTION way_back")
+            page.run("CREATE SUBSCRIPTION way_back")
             caught_up(new, back, "way_back", 120)
             wait_for(
                 lambda: len(new("table pg_replication_slots")) == 1,
@@ -198,7 +282,6 @@ def the_manual_moves_a_database_in_and_out_under_load_and_faults():
                 disturb(cluster, new, auditor, "replication_slots", (3, 4, 5))
         caught_up(new, back, "way_back", 120)
         same_rows(new, back, *TABLES)
-        equal(list(steps), [])
         check(
             set(old.contents("pgbench_history")) < set(back.contents("pgbench_history"))
         )

@@ -1,8 +1,10 @@
 """Servers and checks for the tests of logical replication."""
+import contextlib
 import os
 import shutil
 import subprocess
 import tempfile
+from unittest import mock
 
 import psycopg2
 from lib import PG_BIN, Failed, check, equal, free_ports, wait_for
@@ -66,7 +68,7 @@ def of_cluster(cluster):
 class Postgres(Database):
     """A PostgreSQL server of the test's own."""
 
-    def __init__(self, settings="", hba=""):
+    def __init__(self, settings="", hba="", locale="C"):
         super().__init__([free_ports(1)])
         self.dir = tempfile.mkdtemp(prefix="skaidb-postgres.")
         if os.getuid() == 0:
@@ -78,7 +80,7 @@ class Postgres(Database):
             self.dir,
             "-U",
             "postgres",
-            "--locale=C",
+            "--locale=" + locale,
             "--encoding=UTF8",
             "-A",
             "trust",
@@ -145,6 +147,21 @@ class Postgres(Database):
         if kind is not None:
             print(self.log()[-3000:])
         shutil.rmtree(self.dir)
+
+
+@contextlib.contextmanager
+def compiled_locale(language):
+    """Yields the name of a locale for Postgres, which the system need not have."""
+    name = language + ".UTF-8"
+    with tempfile.TemporaryDirectory() as place:
+        os.chmod(place, 0o755)
+        subprocess.run(
+            ["localedef", "-i", language, "-f", "UTF-8", os.path.join(place, name)],
+            check=True,
+            umask=0o022,
+        )
+        with mock.patch.dict(os.environ, LOCPATH=place):
+            yield name
 
 
 def caught_up(source, target, slot, seconds=60):

@@ -44,6 +44,15 @@ family_of(uint32_t type)
 	return ex_multirange_range(type) ? EX_ANYMULTIRANGE : type;
 }
 
+/* pgvector declares that its types are not compressed. */
+static char
+extension_storage(uint32_t type)
+{
+	return ex_extension_of_type(type) == ex_extension_of_type(EX_VECTOR)
+		   ? 'e'
+		   : 'x';
+}
+
 struct gw_type_form
 gw_type_form(uint32_t type)
 {
@@ -63,7 +72,7 @@ gw_type_form(uint32_t type)
 		    .receive = type + EX_IO_RECV,
 		    .send = type + EX_IO_SEND,
 		    .align = 'i',
-		    .storage = 'x'};
+		    .storage = extension_storage(family)};
 	form.length = family == EX_ANYENUM ? 4 : t ? t->len : -1;
 	form.by_value = form.length > 0 && form.length <= 8 && type != EX_TID &&
 			type != EX_MACADDR && type != EX_MACADDR8;

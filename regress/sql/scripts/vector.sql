@@ -1,6 +1,7 @@
 -- skaidb: the types of the extension vector. PostgreSQL with pgvector 0.8.1 gives the same output.
 SELECT '[1]'::vector;
 CREATE EXTENSION vector;
+SELECT typname, typstorage FROM pg_type WHERE typname IN ('vector', 'halfvec', '_vector') ORDER BY 1;
 SELECT ' [ 1.5 , -0,3e-7, 1.17549e-38 ,0x10, 1e-50, 123456792] '::vector, '[0.1,65519,-6e-8,2049,2051]'::halfvec;
 SET extra_float_digits = -3;
 SELECT '[0.1234567]'::vector::text;

@@ -20,6 +20,10 @@ SET password_encryption = md5;
 CREATE ROLE visitor LOGIN PASSWORD 'grün';
 COMMENT ON ROLE staff IS 'Gärtner';
 ALTER ROLE gardener SET search_path = garden, public;
+ALTER ROLE manager SET wal_sender_timeout = 0;
+ALTER ROLE manager SET logical_decoding_work_mem = '1GB';
+ALTER ROLE manager SET log_statement_sample_rate = 0.5;
+ALTER ROLE manager SET vacuum_cost_page_miss = 5;
 GRANT staff TO manager WITH ADMIN OPTION;
 GRANT pg_monitor, pg_read_all_data, pg_checkpoint TO manager;
 SET ROLE manager;
@@ -74,6 +78,7 @@ ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT SELECT, MAINTAIN ON TABLES TO ma
 \if :has_vector
 CREATE EXTENSION vector;
 ALTER TABLE plant ADD shape vector(3) DEFAULT '[1,0.5,-2e-7]', ADD colour halfvec(2);
+ALTER TABLE plant ALTER shape SET STORAGE EXTENDED;
 UPDATE plant SET colour = ARRAY[length(name), 0.1];
 CREATE INDEX ON plant USING hnsw (shape vector_cosine_ops) WITH (m = 8);
 CREATE INDEX ON plant USING ivfflat (colour halfvec_l2_ops) WITH (lists = 1);

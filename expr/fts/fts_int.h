@@ -224,6 +224,18 @@ struct ts_occurrences {
 };
 void ex_ts_occurs(struct arena *a, struct ts_occurrences *o, uint32_t index,
     uint32_t position);
+/* The number of occurrences whose `key`, an index or a position, is lower. */
+uint32_t ex_ts_count_below(const uint32_t *keys, uint32_t n, uint32_t key);
+/* The places of a match: it needs a position from each of these sets. */
+struct ts_places {
+	struct ts_hits *sets;
+	uint32_t n;
+};
+/* Finds them among all words, in the arena of the matcher's context. Negations
+ * are left out, so a span that has a position of each set may still not match.
+ * There are no sets if the words do not match. */
+struct err *ex_ts_locate(struct ts_matcher *m,
+    const struct ts_occurrences *operands, struct ts_places *out);
 /* Tests the query on the words from index `first` to `last`. `operands` has an
  * entry for each node. */
 struct err *ex_ts_test_span(struct ts_matcher *m,

@@ -34,6 +34,11 @@ struct headline {
 	struct piece *pieces;
 	int32_t n;
 	struct ts_occurrences *operands, hits;
+	/* Indexes of earlier releases may hold results of the locale C, which
+	 * therefore keeps the covers of PostgreSQL 15. */
+	bool covers_of_15;
+	struct ts_places places;
+	uint32_t next; /* where the search for covers continues */
 };
 
 /* ---- options ---- */
@@ -180,7 +185,8 @@ read_pieces(struct headline *h, struct ts_reader *r)
 				continue;
 			ex_ts_occurs(
 			    a, &h->operands[i], n + copies, ts_clamp(r->count));
-			ex_ts_occurs(a, &h->hits, n + copies++, 0);
+			ex_ts_occurs(
+			    a, &h->hits, n + copies++, ts_clamp(r->count));
 		}
 		for (uint32_t i = 0; !i || i < copies; i++) {
 			h->pieces = arena_more(
@@ -281,6 +287,75 @@ cover_from(struct headline *h, uint32_t k, int32_t *last)
 	return NULL;
 }
 
+static struct err *
+next_cover_of_15(struct headline *h, int32_t *first, int32_t *last)
+{
+	for (*last = -1; *last < 0 && h->next < h->hits.n; h->next++) {
+		*first = (int32_t)h->hits.index[h->next];
+		TRY(cover_from(h, h->next, last));
+	}
+	return NULL;
+}
+
+/* The shortest range of positions from h->next on that ends as early as it can
+ * and has one from each set of places; false if there is none. */
+static bool
+next_range(const struct headline *h, uint32_t *from, uint32_t *to)
+{
+	const struct ts_hits *sets = h->places.sets;
+
+	*to = 0;
+	for (uint32_t i = 0; i < h->places.n; i++) {
+		uint32_t k = ex_ts_count_below(sets[i].at, sets[i].n, h->next);
+
+		if (k == sets[i].n)
+			return false;
+		*to = sets[i].at[k] > *to ? sets[i].at[k] : *to;
+	}
+	*from = *to;
+	for (uint32_t i = 0; i < h->places.n; i++) {
+		uint32_t width = sets[i].width;
+		uint32_t k =
+		    ex_ts_count_below(sets[i].at, sets[i].n, *to + width + 1);
+		uint32_t start =
+		    sets[i].at[k - 1] > width ? sets[i].at[k - 1] - width : 0;
+
+		*from = start < *from ? start : *from;
+	}
+	/* A phrase may begin earlier, while its alternative does not. */
+	*from = *from > h->next ? *from : h->next;
+	return h->places.n > 0;
+}
+
+/* The pieces of the next cover; *last is -1 after the last one. */
+static struct err *
+next_cover(struct headline *h, int32_t *first, int32_t *last)
+{
+	const struct ts_occurrences *hits = &h->hits;
+	bool found = false;
+	uint32_t from, to;
+
+	if (h->covers_of_15)
+		return next_cover_of_15(h, first, last);
+	if (!h->next)
+		TRY(ex_ts_locate(h->matcher, h->operands, &h->places));
+	while (!found && next_range(h, &from, &to)) {
+		h->next = from + 1;
+		from = ex_ts_count_below(hits->position, hits->n, from);
+		to = ex_ts_count_below(hits->position, hits->n, to + 1);
+		TRY(ts_spend(&h->matcher->effort, h->places.n));
+		if (from >= to)
+			continue;
+		*first = (int32_t)hits->index[from];
+		*last = (int32_t)hits->index[to - 1];
+		TRY(ex_ts_test_span(h->matcher, h->operands, hits->index[from],
+		    hits->index[to - 1], &found));
+	}
+	if (!found)
+		*last = -1;
+	return NULL;
+}
+
 /* ---- one excerpt ---- */
 
 static struct excerpt
@@ -315,15 +390,15 @@ choose_excerpt(struct headline *h)
 	struct excerpt best = take_words(h, 0, h->n - 1, h->options->min_words);
 	int64_t best_merit = -1;
 
-	for (uint32_t k = 0; k < h->hits.n; k++) {
+	for (;;) {
+		int32_t first = 0, last;
 		struct excerpt e;
 		int64_t merit;
-		int32_t last;
 
-		TRY(cover_from(h, k, &last));
+		TRY(next_cover(h, &first, &last));
 		if (last < 0)
-			continue;
-		e = fit_cover(h, (int32_t)h->hits.index[k], last);
+			break;
+		e = fit_cover(h, first, last);
 		h->matcher->effort.steps += (size_t)(e.last + 1 - e.first);
 		merit = (int64_t)(e.last >= last) << 40 | (int64_t)e.hits << 1 |
 			is_good_end(h, e.last);
@@ -392,12 +467,10 @@ choose_fragments(struct headline *h)
 	const struct options *o = h->options;
 	struct fragments f = {NULL, 0, 0};
 
-	for (uint32_t k = 0; k < h->hits.n; k++) {
-		int32_t last;
-
+	for (int32_t first = 0, last = 0; last >= 0;) {
 		guard_poll();
-		TRY(cover_from(h, k, &last));
-		cut_cover(h, (int32_t)h->hits.index[k], last, &f);
+		TRY(next_cover(h, &first, &last));
+		cut_cover(h, first, last, &f);
 		TRY(ex_room(h->matcher->effort.ctx, f.n * sizeof *f.list));
 	}
 	if (!f.n || o->max_fragments < 0)
@@ -469,7 +542,9 @@ struct call {
 static struct err *
 headline_of(struct call *c, struct str text, struct str *out)
 {
-	struct headline h = {.options = &c->options, .matcher = &c->matcher};
+	struct headline h = {.options = &c->options,
+	    .matcher = &c->matcher,
+	    .covers_of_15 = !ex_call_is_utf8(c->reader.effort.ctx)};
 	struct buf b;
 
 	ex_ts_reader_start(&c->reader, text);

@@ -88,6 +88,34 @@ join_positions(struct arena *a, const struct ts_node *op, struct ts_hits l,
 	return h;
 }
 
+/* Applies node i to the stack, and returns the new top. With `positions`, an
+ * operand outside a phrase gets its positions too. */
+static inline struct ts_hits *
+step(struct ts_matcher *m, uint32_t i, struct ts_hits *top, bool positions)
+{
+	const struct ts_node *node = &m->query.nodes[i];
+
+	if (node->kind == TS_WORD) {
+		top += i > 0;
+		*top = (struct ts_hits){.truth = TS_NO};
+		m->find(m, i, positions || m->in_phrase[i], top);
+	} else if (node->kind == TS_NOT && m->in_phrase[i]) {
+		negate(top);
+	} else if (node->kind == TS_NOT) {
+		top->truth = top->truth ? TS_NO : TS_YES;
+	} else if (node->kind == TS_PHRASE || m->in_phrase[i]) {
+		top--;
+		*top = join_positions(m->scratch, node, top[0], top[1]);
+		if (!m->in_phrase[i] && top->truth == TS_UNKNOWN)
+			top->truth = TS_NO;
+	} else {
+		top--;
+		if ((node->kind == TS_OR) == (top[1].truth == TS_YES))
+			top->truth = top[1].truth;
+	}
+	return top;
+}
+
 struct err *
 ex_ts_test(struct ts_matcher *m, bool *out)
 {
@@ -95,26 +123,7 @@ ex_ts_test(struct ts_matcher *m, bool *out)
 
 	top->truth = TS_NO;
 	for (uint32_t i = 0; i < m->query.n; i++) {
-		const struct ts_node *node = &m->query.nodes[i];
-
-		if (node->kind == TS_WORD) {
-			top += i > 0;
-			*top = (struct ts_hits){.truth = TS_NO};
-			m->find(m, i, m->in_phrase[i], top);
-		} else if (node->kind == TS_NOT && m->in_phrase[i]) {
-			negate(top);
-		} else if (node->kind == TS_NOT) {
-			top->truth = top->truth ? TS_NO : TS_YES;
-		} else if (node->kind == TS_PHRASE || m->in_phrase[i]) {
-			top--;
-			*top = join_positions(m->scratch, node, top[0], top[1]);
-			if (!m->in_phrase[i] && top->truth == TS_UNKNOWN)
-				top->truth = TS_NO;
-		} else {
-			top--;
-			if ((node->kind == TS_OR) == (top[1].truth == TS_YES))
-				top->truth = top[1].truth;
-		}
+		top = step(m, i, top, false);
 		TRY(ts_spend(&m->effort, 4 + top->n));
 	}
 	*out = top->truth == TS_YES;
@@ -217,15 +226,15 @@ ex_ts_occurs(struct arena *a, struct ts_occurrences *o, uint32_t index,
 	o->position[o->n++] = position;
 }
 
-static uint32_t
-count_before(const struct ts_occurrences *o, uint32_t index)
+uint32_t
+ex_ts_count_below(const uint32_t *keys, uint32_t n, uint32_t key)
 {
-	uint32_t low = 0, high = o->n;
+	uint32_t low = 0, high = n;
 
 	while (low < high) {
 		uint32_t middle = low + (high - low) / 2;
 
-		if (o->index[middle] < index)
+		if (keys[middle] < key)
 			low = middle + 1;
 		else
 			high = middle;
@@ -239,8 +248,8 @@ find_in_span(
 {
 	const struct span *s = m->arg;
 	const struct ts_occurrences *o = &s->operands[node];
-	uint32_t from = count_before(o, s->first);
-	uint32_t to = count_before(o, s->last + 1);
+	uint32_t from = ex_ts_count_below(o->index, o->n, s->first);
+	uint32_t to = ex_ts_count_below(o->index, o->n, s->last + 1);
 	uint32_t *at;
 
 	out->truth = from < to ? TS_YES : TS_NO;
@@ -263,5 +272,89 @@ ex_ts_test_span(struct ts_matcher *m, const struct ts_occurrences *operands,
 	m->arg = &s;
 	e = ex_ts_test(m, out);
 	m->arg = NULL;
+	return e;
+}
+
+/* ---- the places of a match ---- */
+
+static struct err *
+both_places(struct ts_matcher *m, struct ts_places *l, struct ts_places r)
+{
+	struct ts_hits *sets = NEW_N(m->scratch, struct ts_hits, l->n + r.n);
+
+	for (uint32_t i = 0; i < l->n + r.n; i++)
+		sets[i] = i < l->n ? l->sets[i] : r.sets[i - l->n];
+	*l = (struct ts_places){sets, l->n + r.n};
+	return ts_spend(&m->effort, l->n * sizeof *sets);
+}
+
+/* (a & b) | c needs a position of a or c, and one of b or c. */
+static struct err *
+either_places(struct ts_matcher *m, struct ts_places *l, struct ts_places r)
+{
+	size_t n = (size_t)l->n * r.n;
+	struct ts_hits *sets;
+
+	if (!n)
+		return both_places(m, l, r);
+	TRY(ex_room(m->effort.ctx, n * sizeof *sets));
+	sets = NEW_N(m->scratch, struct ts_hits, n);
+	for (size_t i = 0; i < n; i++) {
+		const struct ts_hits *x = &l->sets[i / r.n],
+				     *y = &r.sets[i % r.n];
+
+		sets[i] = merge(m->scratch, true, x, 0, y, 0);
+		sets[i].width = x->width > y->width ? x->width : y->width;
+		TRY(ts_spend(&m->effort, 4 + sets[i].n));
+	}
+	*l = (struct ts_places){sets, (uint32_t)n};
+	return NULL;
+}
+
+/* `places` has an entry for each one of the matcher's stack. */
+static struct err *
+locate(struct ts_matcher *m, struct ts_places *places)
+{
+	struct ts_hits *top = m->stack;
+
+	for (uint32_t i = 0; i < m->query.n; i++) {
+		const struct ts_node *node = &m->query.nodes[i];
+		struct ts_places *p;
+
+		top = step(m, i, top, true);
+		p = places + (top - m->stack);
+		TRY(ts_spend(&m->effort, 4 + top->n));
+		if (m->in_phrase[i] || top->truth != TS_YES ||
+		    node->kind == TS_NOT)
+			*p = (struct ts_places){0};
+		else if (node->kind == TS_AND)
+			TRY(both_places(m, p, p[1]));
+		else if (node->kind == TS_OR)
+			TRY(either_places(m, p, p[1]));
+		else
+			*p = (struct ts_places){
+			    arena_dup(m->scratch, top, sizeof *top),
+			    !top->negated};
+	}
+	return NULL;
+}
+
+struct err *
+ex_ts_locate(struct ts_matcher *m, const struct ts_occurrences *operands,
+    struct ts_places *out)
+{
+	struct arena *a = m->effort.ctx->arena, *scratch = m->scratch;
+	struct ts_places *places =
+	    NEW_N(a, struct ts_places, m->query.n / 2 + 1);
+	struct span all = {operands, 0, UINT32_MAX - 1};
+	struct err *e;
+
+	m->find = find_in_span;
+	m->arg = &all;
+	m->scratch = a;
+	e = locate(m, places);
+	m->scratch = scratch;
+	m->arg = NULL;
+	*out = *places;
 	return e;
 }

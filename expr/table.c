@@ -8,6 +8,7 @@
 #include "expr/expr_int.h"
 #include "expr/extension/extension.h"
 #include "expr/large.h"
+#include "expr/level.h"
 #include "expr/scalar/tid.h"
 #include "expr/table_missing.h"
 
@@ -263,6 +264,7 @@ ex_table_row(struct arena *a, const struct cl_table *t, const struct val *vals,
 {
 	const struct cl_column *largest = NULL;
 	size_t before = out->len, most = 0;
+	bool finite_only = !ex_has_level(CL_FEATURE_INFINITE_INTERVALS);
 	struct buf body;
 
 	buf_init(&body, a);
@@ -281,7 +283,7 @@ ex_table_row(struct arena *a, const struct cl_table *t, const struct val *vals,
 			continue;
 		}
 		/* A node may have computed it without knowing the level. */
-		if (dt_is_infinite_interval(vals[i]))
+		if (finite_only && dt_has_infinite_interval(vals[i]))
 			TRY(dt_infinity_check(a));
 		TRY(put_column(t, c, vals[i], &body, out, &bytes));
 		if (!largest || bytes.len > most) {

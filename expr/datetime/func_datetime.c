@@ -826,7 +826,8 @@ BODY(make_interval)
 	if (__builtin_add_overflow(
 		v[4] * DT_HOUR + v[5] * DT_MIN, (int64_t)secs, &iv.us))
 		return overflow(ctx, "interval");
-	ex_set_interval(out, dt_interval_fields(iv));
+	TRY(dt_interval_computed(ctx->arena, iv, &iv));
+	ex_set_interval(out, iv);
 	return NULL;
 }
 

@@ -45,11 +45,19 @@ dt_interval_fields(struct ex_interval iv)
 	return iv;
 }
 
-static inline bool
-dt_is_infinite_interval(struct val v)
-{
-	return v.type == EX_INTERVAL && !v.null && dt_infinite(v.u.iv);
-}
+/* Returns the sign of the infinity that PostgreSQL 17 represents by these
+ * fields, or 0. Always 0 below the feature level. From that level on, no
+ * statement makes such a finite interval, which the binary format could not
+ * tell from the infinity. */
+int dt_extreme_fields(struct ex_interval iv);
+/* The interval that a client means by the fields. */
+struct ex_interval dt_interval_given(struct ex_interval iv);
+/* The interval with computed fields; 22008 if they are extreme. */
+struct err *dt_interval_computed(
+    struct arena *a, struct ex_interval iv, struct ex_interval *out);
+
+/* Whether v is an infinite interval, or an array, record or range with one. */
+bool dt_has_infinite_interval(struct val v);
 
 /* Returns 55000 below the feature level that has infinite intervals. */
 struct err *dt_infinity_check(struct arena *a);

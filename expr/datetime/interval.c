@@ -12,13 +12,6 @@ out_of_range(struct arena *a)
 	return ERR(a, ERRCODE_DATETIME_FIELD_OVERFLOW, "interval out of range");
 }
 
-struct err *
-dt_infinity_check(struct arena *a)
-{
-	return ex_need_level(
-	    a, CL_FEATURE_INFINITE_INTERVALS, "an infinite interval");
-}
-
 static int
 sign_of(double x)
 {
@@ -55,8 +48,7 @@ ex_interval_add(struct arena *a, struct ex_interval x, struct ex_interval y,
 	    __builtin_add_overflow(x.days, y.days, &r.days) ||
 	    __builtin_add_overflow(x.months, y.months, &r.months))
 		return out_of_range(a);
-	*out = dt_interval_fields(r);
-	return NULL;
+	return dt_interval_computed(a, r, out);
 }
 
 struct err *
@@ -72,8 +64,7 @@ ex_interval_sub(struct arena *a, struct ex_interval x, struct ex_interval y,
 	    __builtin_sub_overflow(x.days, y.days, &r.days) ||
 	    __builtin_sub_overflow(x.months, y.months, &r.months))
 		return out_of_range(a);
-	*out = dt_interval_fields(r);
-	return NULL;
+	return dt_interval_computed(a, r, out);
 }
 
 /* Hides the noise of binary fractions beyond a microsecond. */

@@ -462,6 +462,6 @@ iv_read(struct arena *a, const struct ex_env *env, struct str text,
 	    __builtin_add_overflow(months, s.months, &months))
 		return ERR(a, ERRCODE_DATETIME_FIELD_OVERFLOW,
 		    "interval out of range");
-	*out = dt_interval_fields((struct ex_interval){s.us, s.days, months});
+	*out = dt_interval_given((struct ex_interval){s.us, s.days, months});
 	return NULL;
 }

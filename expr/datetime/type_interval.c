@@ -1,6 +1,5 @@
 #include "expr/datetime/infinity.h"
 #include "expr/datetime/interval_text.h"
-#include "expr/level.h"
 #include "expr/type_impl.h"
 
 /* The row form of an infinity is one byte. Any other has at least three. */
@@ -97,18 +96,6 @@ extreme(int sign)
 	return iv;
 }
 
-static struct ex_interval
-received(struct ex_interval iv)
-{
-	int sign = iv.us < 0 ? -1 : 1;
-	struct ex_interval e = extreme(sign);
-
-	return iv.us == e.us && iv.days == e.days && iv.months == e.months &&
-		       ex_has_level(CL_FEATURE_INFINITE_INTERVALS)
-		   ? dt_infinity(sign)
-		   : dt_interval_fields(iv);
-}
-
 static struct err *
 interval_recv(
     struct arena *a, struct str bytes, int32_t typmod, struct val *out)
@@ -120,7 +107,7 @@ interval_recv(
 	out->u.iv.days = (int32_t)cur_be32(&c);
 	out->u.iv.months = (int32_t)cur_be32(&c);
 	TRY(ex_recv_end(a, &c));
-	out->u.iv = received(out->u.iv);
+	out->u.iv = dt_interval_given(out->u.iv);
 	return interval_typmod(a, *out, typmod, false, out);
 }
 

@@ -186,7 +186,7 @@ apply_sets(const struct ex_ctx *old, const struct ex_change *c,
 		    (!v.null && v.type != t->columns[s->column].type))
 			return false;
 		/* The gateway decides whether the feature level allows it. */
-		if (dt_is_infinite_interval(v))
+		if (dt_has_infinite_interval(v))
 			return false;
 		v.type = t->columns[s->column].type;
 		next[s->column] = v;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <xxhash.h>
 
+#include "base/mutate.h"
 #include "cluster/entry_table.h"
 #include "cluster/oid.h"
 #include "cluster/shape.h"
@@ -136,6 +137,8 @@ struct comparison {
 static void
 count_entry(struct tally *t, struct str key, struct str owner)
 {
+	if (mutate("amcheck_ignores_owners"))
+		owner = STR("");
 	t->count++;
 	t->sum += XXH3_64bits_withSeed(
 	    key.p, key.len, XXH3_64bits(owner.p, owner.len));

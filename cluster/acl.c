@@ -73,7 +73,8 @@ cl_acl_valid(struct str stored)
 	struct cl_grant g;
 
 	for (uint32_t i = 0; cl_acl_entry(stored, i, &g); i++)
-		if (!g.grantor || !g.rights || g.rights & ~CL_ALL_RIGHTS ||
+		if (!g.grantor || !g.rights ||
+		    g.rights & ~(CL_ALL_RIGHTS | CL_LACKS_MAINTAIN) ||
 		    CL_OPTIONS_OF(g.rights) & ~g.rights ||
 		    (g.grantee == CL_PUBLIC && CL_OPTIONS_OF(g.rights)))
 			return false;
@@ -207,11 +208,30 @@ void
 cl_grant_show_maintain(struct cl_grant *g, bool shown)
 {
 	const uint32_t others = cl_acl_privileges(CL_ACL_RELATION);
+	bool lacks = g->rights & CL_LACKS_MAINTAIN;
 
+	g->rights &= ~CL_LACKS_MAINTAIN;
 	if (g->grantee != g->grantor || (g->rights & others) != others ||
 	    CL_OPTIONS_OF(g->rights) & CL_MAINTAIN)
 		return;
-	g->rights = shown ? g->rights | CL_MAINTAIN : g->rights & ~CL_MAINTAIN;
+	if (shown)
+		g->rights |= lacks ? 0 : CL_MAINTAIN;
+	else
+		g->rights ^=
+		    g->rights & CL_MAINTAIN ? CL_MAINTAIN : CL_LACKS_MAINTAIN;
+}
+
+bool
+cl_acl_owner_maintains(struct str stored, uint32_t owner)
+{
+	struct cl_grant g;
+
+	for (uint32_t i = 0; cl_acl_entry(stored, i, &g); i++) {
+		cl_grant_show_maintain(&g, true);
+		if (g.grantee == owner && g.rights & CL_MAINTAIN)
+			return true;
+	}
+	return cl_acl_is_default(stored);
 }
 
 /* ---- rights ---- */

@@ -22,10 +22,14 @@
 #define CL_CREATE            (1u << 9)
 #define CL_TEMPORARY         (1u << 10)
 #define CL_CONNECT           (1u << 11)
-/* From CL_FEATURE_POSTGRES_17 on. The owner of a relation always has it, so
- * neither cl_acl_privileges nor a default ACL includes it. */
+/* From CL_FEATURE_POSTGRES_17 on. The owner's own entry implies it if that has
+ * all other privileges, so neither cl_acl_privileges nor a default ACL includes
+ * it. */
 #define CL_MAINTAIN   (1u << 14)
 #define CL_PRIVILEGES 0x4fffu
+/* Not a privilege: it marks an entry that would imply MAINTAIN, but lacks it.
+ */
+#define CL_LACKS_MAINTAIN (1u << 15)
 /* A set of *rights* has privileges in its low half, and grant options above. */
 #define CL_GRANT_OPTION(privileges) ((uint32_t)(privileges) << 16)
 #define CL_OPTIONS_OF(rights)       ((uint32_t)(rights) >> 16)
@@ -103,9 +107,11 @@ bool cl_acl_equal(const struct cl_acl *x, const struct cl_acl *y);
 void cl_acl_replace_role(
     struct arena *a, struct cl_acl *acl, uint32_t from, uint32_t to);
 
-/* PostgreSQL 17 lists MAINTAIN among the owner's privileges. This adds or
- * removes it in an entry of a role for itself that has all other privileges. */
+/* Converts an entry between the stored form, in which MAINTAIN may be implied,
+ * and the form of PostgreSQL 17, in which it is `shown`. */
 void cl_grant_show_maintain(struct cl_grant *g, bool shown);
+/* Whether a relation's owner has MAINTAIN by its own entry. */
+bool cl_acl_owner_maintains(struct str stored, uint32_t owner);
 
 /* An ACL with what is needed to interpret it. */
 struct cl_acl_context {

@@ -182,8 +182,8 @@ cl_function_level(uint64_t id)
 		return CL_FEATURE_NEWER_FUNCTIONS;
 	if (is_of_vectors(id))
 		return CL_FEATURE_VECTORS;
-	/* The functions of SQL/JSON, and system_user. */
-	if ((id >= 1063200 && id <= 1063210) || id == 6311)
+	/* The functions of SQL/JSON and of XML's INDENT, and system_user. */
+	if ((id >= 1063200 && id <= 1063211) || id == 6311)
 		return CL_FEATURE_GRAMMAR_17;
 	if ((id >= CL_LOCALE_FUNCTIONS_FROM && id <= CL_LOCALE_FUNCTIONS_TO) ||
 	    id >= CL_UTF8_VARIANTS)

@@ -214,8 +214,10 @@ cl_acl_initial(struct arena *a, const struct cl_catalog *c,
 
 	key.schema = schema;
 	found = schema ? cl_defaults_find(all, &key) : STR_NONE;
-	for (uint32_t i = 0; cl_acl_entry(found, i, &g); i++)
+	for (uint32_t i = 0; cl_acl_entry(found, i, &g); i++) {
+		g.rights &= ~CL_LACKS_MAINTAIN; /* a schema's entry only adds */
 		cl_acl_add(a, &acl, g);
+	}
 	cl_acl_sort(&acl);
 	if (!cl_acl_equal(&acl, &usual))
 		return cl_acl_encode(a, &acl);

@@ -16,6 +16,7 @@
 #include "expr/expr_int.h"
 #include "expr/guarded.h"
 #include "expr/lenient.h"
+#include "expr/property.h"
 #include "expr/pushdown/trial.h"
 #include "expr/scalar/oid.h"
 
@@ -228,6 +229,8 @@ step_call(const struct ex_ctx *ctx, struct frame *f, struct want *w)
 	uint32_t n = e->n_args;
 	struct ex_ctx inner;
 
+	if (e->u.func->properties & EX_LAZY_LAST_TWO)
+		n -= 2;
 	if (f->next < n) {
 		ask(f, &f->args[f->next], w);
 		return NULL;
@@ -237,7 +240,7 @@ step_call(const struct ex_ctx *ctx, struct frame *f, struct want *w)
 		    "set-valued function called in context that cannot "
 		    "accept a set");
 	*f->out = val_null(e->type);
-	if (ex_spreads(e))
+	if (ex_spreads(e) && n == e->n_args)
 		TRY(ex_spread(ctx, e, &args, &n));
 	inner = *ctx;
 	inner.call = e;

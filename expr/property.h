@@ -39,7 +39,12 @@ enum ex_property {
 	 * the collation of the arguments, or by the locale of the database.
 	 * Such a function has a variant (ex_utf8_variant). */
 	EX_BY_COLLATION = 1 << 24,
-	EX_BY_LOCALE = 1 << 25
+	EX_BY_LOCALE = 1 << 25,
+
+	/* The body evaluates these arguments of ctx->call itself, if it needs
+	 * them. They are not passed to it. */
+	EX_LAZY_AFTER_FIRST = 1 << 28, /* of a set-returning function */
+	EX_LAZY_LAST_TWO = 1 << 29     /* of any other function */
 };
 
 #define EX_SAFE (EX_INFALLIBLE | EX_LEAKPROOF)

@@ -3,9 +3,9 @@
 
 #include "expr/expr_int.h"
 #include "expr/guarded.h"
+#include "expr/property.h"
 #include "expr/record/record.h"
 #include "expr/routines.h"
-#include "expr/xml/xml.h"
 
 struct ex_rows {
 	struct ex_ctx ctx;
@@ -58,8 +58,8 @@ open_set(struct ex_rows *r)
 	const struct expr *e = r->e;
 	struct arena *a = r->ctx.arena;
 	struct val *args = NEW_N(a, struct val, e->n_args + 1);
-	/* XMLTABLE evaluates its other arguments itself. */
-	uint32_t n = r->set == ex_xml_table_func.set ? 1 : e->n_args;
+	uint32_t n =
+	    e->u.func->properties & EX_LAZY_AFTER_FIRST ? 1 : e->n_args;
 
 	for (uint32_t i = 0; i < n; i++) {
 		TRY(ex_eval(&r->ctx, e->args[i], &args[i]));

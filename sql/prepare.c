@@ -61,6 +61,7 @@ explain_options(struct arena *a, const struct sql_options *o, bool unbound,
 	static const char *const known[] = {"analyze", "verbose", "costs",
 	    "buffers", "settings", "generic_plan", "timing", "summary", "wal",
 	    "memory", NULL};
+	const char *serialize;
 
 	p->costs = true;
 	for (uint32_t i = 0; i < o->n; i++) {
@@ -73,8 +74,7 @@ explain_options(struct arena *a, const struct sql_options *o, bool unbound,
 			continue;
 		}
 		if (strcmp(x->name, "serialize") == 0)
-			return sql_unsupported_at(a, x->position,
-			    "measurements of EXPLAIN (SERIALIZE)");
+			continue;
 		while (known[k] && strcmp(known[k], x->name) != 0)
 			k++;
 		if (!known[k])
@@ -97,6 +97,10 @@ explain_options(struct arena *a, const struct sql_options *o, bool unbound,
 				x->position),
 			    "Use PREPARE and EXPLAIN EXECUTE.");
 	}
+	TRY(sql_explain_serialize(a, o, &serialize));
+	if (serialize && !p->analyze)
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "EXPLAIN option SERIALIZE requires ANALYZE");
 	return NULL;
 }
 
@@ -513,9 +517,7 @@ start(struct sql_exec *x, const struct sql_prepared *p, struct sql_node **out)
 	if (!x->plan->explain)
 		return sql_plan_root(x, out);
 	TRY(sql_explain_node(x, p->needs, out));
-	if (p->columns[0].type == EX_JSON)
-		sql_explain_as_json(*out);
-	return NULL;
+	return sql_explain_use_options(*out, p->stmt);
 }
 
 struct err *

@@ -59,6 +59,22 @@ the_stored_forms_do_not_change(void)
 }
 
 static void
+the_owner_s_entry_implies_maintain_unless_it_is_marked(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct cl_grant g = {OWNER, OWNER, cl_acl_privileges(CL_ACL_RELATION)};
+	struct cl_acl acl = {&g, 1, 1};
+	struct str stored = cl_acl_encode(a, &acl);
+
+	CHECK(cl_acl_owner_maintains(stored, OWNER));
+	cl_grant_show_maintain(&g, false);
+	stored = cl_acl_encode(a, &acl);
+	CHECK(str_eq(stored, STR("\1\0\x20\x4e\0\0\x20\x4e\0\0\x7f\x80\0\0")));
+	CHECK(cl_acl_valid(stored) && !cl_acl_owner_maintains(stored, OWNER));
+	arena_free(a);
+}
+
+static void
 a_damaged_list_grants_nothing(void)
 {
 	struct arena *a = arena_new(NULL, "test");
@@ -125,6 +141,8 @@ a_long_chain_of_grants_is_revoked_and_the_size_is_limited(void)
 
 CU_MAIN("acl",
     {"the_stored_forms_do_not_change", the_stored_forms_do_not_change},
+    {"the_owner_s_entry_implies_maintain_unless_it_is_marked",
+	the_owner_s_entry_implies_maintain_unless_it_is_marked},
     {"a_damaged_list_grants_nothing", a_damaged_list_grants_nothing},
     {"a_schema_of_an_earlier_release_keeps_its_meaning",
 	a_schema_of_an_earlier_release_keeps_its_meaning},

@@ -20,7 +20,7 @@ struct scan {
 
 struct table {
 	const struct ex_json_table *def;
-	const struct val *defaults;
+	struct expr *const *defaults;
 	struct jp_query query; /* with the variables */
 	struct val *row;
 	struct scan *top;
@@ -130,17 +130,21 @@ SET_OPEN(table_open)
 {
 	const struct ex_shape *shape = ctx->call->shape;
 	struct table *t = *state = NEW(ctx->arena, struct table);
-	uint32_t variables = 1 + 2 * shape->n;
+	uint32_t first = 1 + 2 * shape->n, n_pairs = ctx->call->n_args - first;
+	struct val *pairs = NEW_N(ctx->arena, struct val, n_pairs);
 
+	UNUSED(n);
 	t->def = (const void *)ctx->call->u.func;
-	t->defaults = args + 1;
+	t->defaults = ctx->call->args + 1;
 	t->top = new_scan(ctx->arena, &t->def->rows);
 	t->row = NEW_N(ctx->arena, struct val, shape->n);
 	for (uint32_t i = 0; i < shape->n; i++)
 		t->row[i] = val_null(shape->fields[i].type);
 	if (args[0].null)
 		return NULL;
-	TRY(ex_json_pass(ctx, args + variables, n - variables, &t->query));
+	for (uint32_t i = 0; i < n_pairs; i++)
+		TRY(ex_eval(ctx, ctx->call->args[first + i], &pairs[i]));
+	TRY(ex_json_pass(ctx, pairs, n_pairs, &t->query));
 	return start(ctx, t, t->top, args[0].u.s);
 }
 
@@ -160,4 +164,5 @@ static const struct ex_set rows = {table_open, table_next, NULL};
 
 const struct ex_func ex_json_table_func = {
     FN_HEAD(EX_FN_JSON_TABLE, "json_table", EX_RECORD, EX_JSONB, EX_ANY),
-    .variadic = true, .volatility = EX_STABLE, .set = &rows};
+    .variadic = true, .volatility = EX_STABLE, .set = &rows,
+    .properties = EX_LAZY_AFTER_FIRST};

@@ -278,14 +278,13 @@ unrecognized(struct arena *a, enum jp_kind method, struct str text)
 				 "the input data format.");
 }
 
-/* Picks the template by the punctuation of the text. Plain .datetime() reads no
- * abbreviations, because indexes hold its results from earlier releases. */
+/* Picks the template by the punctuation of the text. With `named`, the zone may
+ * be an abbreviation. */
 static struct err *
-read_iso(
-    struct arena *a, enum jp_kind method, struct str text, struct jp_moment *m)
+read_iso(struct arena *a, enum jp_kind method, bool named, struct str text,
+    struct jp_moment *m)
 {
-	const char *const zones[] = {
-	    "", "TZH", method == JP_DATETIME ? "TZH:TZM" : "TZ"};
+	const char *const zones[] = {"", "TZH", named ? "TZ" : "TZH:TZM"};
 	const char *colon = text.len ? memchr(text.p, ':', text.len) : NULL;
 	size_t head = colon ? (size_t)(colon - text.p) : 0;
 	const char *date = !colon                      ? "YYYY-MM-DD"
@@ -346,7 +345,7 @@ ex_jsonpath_moment(
 	struct jp_moment *m = NEW(a, struct jp_moment);
 
 	TRY(template.p ? read_moment(a, text, template, m)
-		       : read_iso(a, JP_DATETIME, text, m));
+		       : read_iso(a, JP_DATETIME, false, text, m));
 	*out = item_of(a, m);
 	return NULL;
 }
@@ -459,10 +458,15 @@ ex_jsonpath_moment_as(struct arena *a, const struct ex_env *env,
 	struct jp_moment from = {0}, *m = NEW(a, struct jp_moment);
 	enum jp_kind k = method->kind;
 
+	TRY(read_iso(a, k, true, text, &from));
+	if (k == JP_DATETIME) {
+		*m = from;
+		*out = item_of(a, m);
+		return NULL;
+	}
 	m->has_date = k != JP_TIME && k != JP_TIME_TZ;
 	m->has_time = k != JP_DATE;
 	m->has_zone = k == JP_TIME_TZ || k == JP_TIMESTAMP_TZ;
-	TRY(read_iso(a, k, text, &from));
 	if ((m->has_date ? !from.has_date : !from.has_time) ||
 	    (k == JP_TIME_TZ && from.has_date && !from.has_zone))
 		return unrecognized(a, k, text);

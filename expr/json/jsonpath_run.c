@@ -657,7 +657,11 @@ to_moment(const struct step *s, struct jp_item v)
 		    ERRCODE_INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION,
 		    "a string");
 	TRY(ex_json_unquote(s->r->arena, v.json, &text));
-	if (s->n->kind == JP_DATETIME)
+	/* Indexes of earlier releases hold results of the immutable functions
+	 * of the locale C, so there .datetime() still reads no zone's name. */
+	if (s->n->kind == JP_DATETIME &&
+	    (s->n->text.p ||
+		!(s->r->q->uses_zone || ex_call_is_utf8(s->r->ctx))))
 		err = ex_jsonpath_moment(s->r->arena, text, s->n->text, &v);
 	else
 		err = ex_jsonpath_moment_as(s->r->arena,

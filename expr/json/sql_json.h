@@ -10,8 +10,8 @@ enum {
 	EX_FN_JSON_OBJECT = 1063200, /* (options, {key, value}...) */
 	EX_FN_JSON_ARRAY = 1063202,  /* (options, value...) */
 	EX_FN_JSON_SCALAR = 1063204, /* (value) */
-	/* (document, path, options, typmod, domain, the values for ON EMPTY and
-	 * ON ERROR, {name, value}...) */
+	/* (document, path, options, typmod, domain, {name, value}..., the
+	 * defaults for ON EMPTY and ON ERROR) */
 	EX_FN_JSON_PATH = 1063206,
 	EX_FN_JSON_IS = 1063208,     /* (text, options) */
 	EX_FN_JSON_UNIQUE = 1063209, /* (text) */
@@ -72,7 +72,7 @@ struct ex_json_output {
 	uint32_t domain;
 };
 
-#define EX_JSON_PATH_ARGS 7u /* before the variables */
+#define EX_JSON_PATH_ARGS 5u /* before the variables */
 
 /* The options of EX_FN_JSON_PATH. */
 int32_t ex_json_options(const struct ex_json_output *o);
@@ -84,10 +84,10 @@ struct jp_query;
 struct err *ex_json_pass(const struct ex_ctx *ctx, const struct val *pairs,
     uint32_t n, struct jp_query *q);
 /* Runs the query, whose target, path and variables are set. `defaults` are the
- * values for ON EMPTY and ON ERROR. */
+ * expressions for ON EMPTY and ON ERROR; at most one of them is evaluated. */
 struct err *ex_json_extract(const struct ex_ctx *ctx,
     const struct ex_json_output *o, struct jp_query q,
-    const struct val *defaults, struct val *out);
+    struct expr *const *defaults, struct val *out);
 /* Whether the result of a path can depend on the session's time zone. `pairs`
  * are the names and values of its variables. With `as_text`, a date or time
  * that it finds depends on DateStyle too. */

@@ -8,7 +8,10 @@
 #include "expr/json/jsonpath.h"
 #include "expr/json/sql_json.h"
 
-enum { DOCUMENT, PATH, OPTIONS, TYPMOD, DOMAIN, DEFAULTS };
+enum { DOCUMENT, PATH, OPTIONS, TYPMOD, DOMAIN };
+
+/* Bounds the recursion through defaults that have defaults of their own. */
+#define INNER_CALLS_MAX 8u
 
 static const struct ex_env *
 env_of(const struct ex_ctx *ctx)
@@ -184,36 +187,76 @@ from_items(const struct ex_ctx *ctx, const struct ex_json_output *o,
 	return from_json(ctx, o, buf_view(&b), false, out);
 }
 
+static struct err *
+not_coerced(const struct ex_ctx *ctx, const struct ex_json_output *o, int event,
+    struct err *cause)
+{
+	if (o->on[EX_JSON_ON_ERROR] == EX_JSON_GIVE_ERROR)
+		return cause;
+	return err_detail(ERR(ctx->arena, ERRCODE_DATATYPE_MISMATCH,
+			      "could not coerce ON %s expression (%s) to the "
+			      "RETURNING type",
+			      event == EX_JSON_ON_EMPTY ? "EMPTY" : "ERROR",
+			      ex_json_behavior_name(o->on[event])),
+	    "%s", cause->message);
+}
+
+static bool
+exceeds_inner_calls(const struct expr *e, void *count)
+{
+	return e->node == EX_CALL && e->u.func->properties & EX_LAZY_LAST_TWO &&
+	       ++*(uint32_t *)count > INNER_CALLS_MAX;
+}
+
+/* As in PostgreSQL, a text or a domain that rejects a value anywhere in the
+ * expression counts as a failed coercion. */
+static struct err *
+compute_default(const struct ex_ctx *ctx, const struct ex_json_output *o,
+    int event, const struct expr *given, struct val *out)
+{
+	struct ex_ctx outside = *ctx;
+	struct err *e;
+
+	outside.call = NULL;
+	if (given->n_args &&
+	    ex_any_node(given, exceeds_inner_calls, &(uint32_t){0}))
+		return ERR(ctx->arena, ERRCODE_STATEMENT_TOO_COMPLEX,
+		    "a DEFAULT expression can have at most %u SQL/JSON query "
+		    "functions",
+		    INNER_CALLS_MAX);
+	e = ex_eval(&outside, given, out);
+	return err_is(e, ERRCODE_INVALID_TEXT_REPRESENTATION) ||
+		       err_is(e, ERRCODE_INVALID_DATETIME_FORMAT) ||
+		       err_is(e, ERRCODE_CHECK_VIOLATION) ||
+		       err_is(e, ERRCODE_NOT_NULL_VIOLATION)
+		   ? not_coerced(ctx, o, event, e)
+		   : e;
+}
+
 /* The value of a behavior other than ERROR. */
 static struct err *
 substitute(const struct ex_ctx *ctx, const struct ex_json_output *o, int event,
-    struct val given, struct val *out)
+    struct expr *const *defaults, struct val *out)
 {
 	enum ex_json_behavior how = o->on[event];
+	struct val given = *out = val_null(o->field.type);
 	struct err *e;
 
-	*out = val_null(o->field.type);
+	if (how == EX_JSON_GIVE_DEFAULT)
+		TRY(compute_default(ctx, o, event, defaults[event], &given));
 	if (how == EX_JSON_GIVE_TRUE || how == EX_JSON_GIVE_FALSE)
 		e = from_truth(ctx, o, how == EX_JSON_GIVE_TRUE, out);
 	else if (how == EX_JSON_GIVE_ARRAY || how == EX_JSON_GIVE_OBJECT)
 		e = from_json(ctx, o,
 		    how == EX_JSON_GIVE_ARRAY ? STR("[]") : STR("{}"),
 		    o->omit_quotes, out);
-	else if (how != EX_JSON_GIVE_DEFAULT || given.null)
+	else if (given.null)
 		e = check_domain(ctx, o, *out);
 	else if (given.type == EX_JSONB && o->field.type != EX_JSONB)
 		e = from_json(ctx, o, given.u.s, o->omit_quotes, out);
 	else
 		e = check_domain(ctx, o, *out = given);
-	if (!e || !ex_is_input_error(e) ||
-	    o->on[EX_JSON_ON_ERROR] == EX_JSON_GIVE_ERROR)
-		return e;
-	return err_detail(ERR(ctx->arena, ERRCODE_DATATYPE_MISMATCH,
-			      "could not coerce ON %s expression (%s) to the "
-			      "RETURNING type",
-			      event == EX_JSON_ON_EMPTY ? "EMPTY" : "ERROR",
-			      ex_json_behavior_name(how)),
-	    "%s", e->message);
+	return e && ex_is_input_error(e) ? not_coerced(ctx, o, event, e) : e;
 }
 
 static struct err *
@@ -226,7 +269,7 @@ no_item(struct arena *a, const char *column)
 
 struct err *
 ex_json_extract(const struct ex_ctx *ctx, const struct ex_json_output *o,
-    struct jp_query q, const struct val *defaults, struct val *out)
+    struct jp_query q, struct expr *const *defaults, struct val *out)
 {
 	struct err *e;
 
@@ -239,16 +282,15 @@ ex_json_extract(const struct ex_ctx *ctx, const struct ex_json_output *o,
 	if (q.target.p && !q.failed && !q.found.n && !q.any)
 		return o->on[EX_JSON_ON_EMPTY] == EX_JSON_GIVE_ERROR
 			   ? no_item(ctx->arena, o->field.name)
-			   : substitute(ctx, o, EX_JSON_ON_EMPTY,
-				 defaults[EX_JSON_ON_EMPTY], out);
+			   : substitute(
+				 ctx, o, EX_JSON_ON_EMPTY, defaults, out);
 	if (!q.failed) {
 		e = q.target.p ? from_items(ctx, o, q.found, out)
 			       : check_domain(ctx, o, *out);
 		if (!e || !q.silent || !ex_is_input_error(e))
 			return e;
 	}
-	return substitute(
-	    ctx, o, EX_JSON_ON_ERROR, defaults[EX_JSON_ON_ERROR], out);
+	return substitute(ctx, o, EX_JSON_ON_ERROR, defaults, out);
 }
 
 /* ---- the function ---- */
@@ -264,7 +306,8 @@ ex_json_options(const struct ex_json_output *o)
 
 /* The call may have come from a socket. */
 static bool
-read_output(const struct val *args, uint32_t type, struct ex_json_output *o)
+read_output(const struct val *args, struct expr *const *defaults, uint32_t type,
+    struct ex_json_output *o)
 {
 	uint32_t bits = (uint32_t)args[OPTIONS].u.i;
 
@@ -275,8 +318,8 @@ read_output(const struct val *args, uint32_t type, struct ex_json_output *o)
 	    {bits >> 5 & 7, bits >> 8 & 7},
 	    {NULL, type, (int32_t)args[TYPMOD].u.i},
 	    (uint32_t)args[DOMAIN].u.i};
-	for (int i = DEFAULTS; i < DEFAULTS + 2; i++)
-		if (args[i].type != type && args[i].type != EX_JSONB)
+	for (int i = 0; i < 2; i++)
+		if (defaults[i]->type != type && defaults[i]->type != EX_JSONB)
 			return false;
 	return bits >> 11 == 0 && o->task <= EX_JSON_VALUE &&
 	       o->wrapper <= EX_JSON_WRAP_ALWAYS;
@@ -284,10 +327,12 @@ read_output(const struct val *args, uint32_t type, struct ex_json_output *o)
 
 BODY(by_path)
 {
+	struct expr *const *defaults = ctx->call->args + n;
 	struct jp_query q = {0};
 	struct ex_json_output o;
 
-	if (n < EX_JSON_PATH_ARGS || !read_output(args, out->type, &o))
+	if (n < EX_JSON_PATH_ARGS || n + 2 != ctx->call->n_args ||
+	    !read_output(args, defaults, out->type, &o))
 		return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "malformed call of an SQL/JSON query function");
 	if (!args[DOCUMENT].null && !args[PATH].null) {
@@ -296,7 +341,7 @@ BODY(by_path)
 		TRY(ex_json_pass(
 		    ctx, args + EX_JSON_PATH_ARGS, n - EX_JSON_PATH_ARGS, &q));
 	}
-	TRY(ex_json_extract(ctx, &o, q, args + DEFAULTS, out));
+	TRY(ex_json_extract(ctx, &o, q, defaults, out));
 	/* An item may point into the path, which the call site owns. */
 	*out = val_copy(ctx->arena, *out);
 	return NULL;
@@ -307,7 +352,8 @@ BODY(by_path)
 		FN_HEAD(id, name, EX_ANY, EX_JSONB, EX_JSONPATH, EX_INT4,      \
 		    EX_INT4, EX_OID, EX_ANY),                                  \
 		    .fn = by_path, .variadic = true, .wants_call = true,       \
-		    .volatility = volatility_, .properties = EX_BY_LOCALE      \
+		    .volatility = volatility_,                                 \
+		    .properties = EX_BY_LOCALE | EX_LAZY_LAST_TWO              \
 	}
 
 static const struct ex_func funcs[] = {

@@ -150,7 +150,8 @@ error_ev(void *arg, const xmlError *e)
 	/* An external DTD might declare the entity. Only XPath needs correct
 	 * namespaces. */
 	if (e->level < XML_ERR_ERROR || e->code == XML_WAR_UNDECLARED_ENTITY ||
-	    (!syntax && j->request.task <= EX_XML_CHECK_DOCUMENT))
+	    (!syntax && (j->request.task <= EX_XML_CHECK_DOCUMENT ||
+			    ex_xml_indents(j))))
 		return;
 	if (b->len > MESSAGES_MAX ||
 	    (b->len && e->code == XML_ERR_NOT_WELL_BALANCED))
@@ -214,7 +215,8 @@ work(void *arg)
 	ex_xml_running = j;
 	j->error = ex_xml_parse(j, &doc);
 	if (!j->error && !j->stop && j->request.task > EX_XML_CHECK_DOCUMENT)
-		j->error = ex_xml_query(j, doc);
+		j->error =
+		    (ex_xml_indents(j) ? ex_xml_indent : ex_xml_query)(j, doc);
 	ex_xml_running = NULL;
 	xmlFreeDoc(doc);
 	xmlResetLastError();

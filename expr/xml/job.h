@@ -33,6 +33,12 @@ struct xml_job {
 /* For callbacks that the library gives no argument. A job never yields. */
 extern _Thread_local struct xml_job *ex_xml_running;
 
+static inline bool
+ex_xml_indents(const struct xml_job *j)
+{
+	return j->request.task >= EX_XML_INDENT_DOCUMENT;
+}
+
 /* Stops the job with 54000. */
 void ex_xml_job_exceed(struct xml_job *j, const char *message);
 bool ex_xml_job_stopped(struct xml_job *j);
@@ -45,5 +51,6 @@ struct err *ex_xml_job_error(
 /* The caller frees *doc, also after an error. A check may leave it NULL. */
 struct err *ex_xml_parse(struct xml_job *j, xmlDoc **doc);
 struct err *ex_xml_query(struct xml_job *j, xmlDoc *doc);
+struct err *ex_xml_indent(struct xml_job *j, xmlDoc *doc);
 
 #endif

@@ -194,9 +194,8 @@ measure(const xmlNode *n, unsigned depth, bool in_entity)
 	}
 }
 
-/* Whether a DOCTYPE follows the leading comments and instructions. */
-static bool
-has_doctype(const char *s)
+bool
+ex_xml_has_doctype(const char *s)
 {
 	for (;;) {
 		const char *end;
@@ -221,7 +220,8 @@ run_parser(struct parsing *p, bool document, xmlDoc **doc)
 	if (!p->parser)
 		return false;
 	xmlCtxtUseOptions(
-	    p->parser, XML_PARSE_NONET | XML_PARSE_IGNORE_ENC | XML_PARSE_HUGE);
+	    p->parser, XML_PARSE_NONET | XML_PARSE_IGNORE_ENC | XML_PARSE_HUGE |
+			   (ex_xml_indents(p->job) ? XML_PARSE_NOBLANKS : 0));
 	set_handlers(p->parser->sax, p->builds);
 	ok = (document ? xmlParseDocument(p->parser)
 		       : xmlParseExtParsedEnt(p->parser)) == 0;
@@ -238,7 +238,7 @@ ex_xml_parse(struct xml_job *j, xmlDoc **doc)
 {
 	enum ex_xml_task task = j->request.task;
 	struct ex_xml_parts x = ex_xml_split(j->request.text);
-	bool doctype = has_doctype(x.body.p);
+	bool doctype = ex_xml_has_doctype(x.body.p);
 	bool document = doctype || task != EX_XML_CHECK_CONTENT, ok;
 	struct parsing p = {.job = j,
 	    .left = x.body,
@@ -249,7 +249,7 @@ ex_xml_parse(struct xml_job *j, xmlDoc **doc)
 		    ERR(j->arena, EX_INVALID_XML_CONTENT,
 			"invalid XML content: invalid XML declaration"),
 		    "%s", x.problem);
-	if (document && task <= EX_XML_CHECK_DOCUMENT)
+	if (document && (task <= EX_XML_CHECK_DOCUMENT || ex_xml_indents(j)))
 		p.left = j->request.text;
 	/* The parser would refuse empty content, and accept a second
 	 * declaration. */

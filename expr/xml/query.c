@@ -1,5 +1,6 @@
-/* Evaluates the XPath expressions of a job, and turns the results into items.
- */
+/* Turns the document of a job into items: the results of its XPath expressions,
+ * or its indented text. */
+#include <libxml/xmlsave.h>
 #include <libxml/xpathInternals.h>
 
 #include "expr/func_define.h"
@@ -67,7 +68,9 @@ static bool
 has_room(struct query *q, size_t more)
 {
 	if (q->item.len + more > EX_VALUE_MAX)
-		ex_xml_job_exceed(q->job, "XPath result is too large");
+		ex_xml_job_exceed(q->job, ex_xml_indents(q->job)
+					      ? "indented XML is too large"
+					      : "XPath result is too large");
 	return !ex_xml_job_stopped(q->job);
 }
 
@@ -292,4 +295,41 @@ ex_xml_query(struct xml_job *j, xmlDoc *doc)
 	xmlXPathFreeCompExpr(path);
 	xmlXPathFreeContext(context);
 	return e;
+}
+
+/* ---- INDENT ---- */
+
+/* Each node but a text starts a new line. */
+static void
+save_children(struct query *q, xmlSaveCtxt *out, const xmlNode *root)
+{
+	for (xmlNode *n = root->children; n && has_room(q, 1); n = n->next) {
+		if (n->prev && n->type != XML_TEXT_NODE)
+			buf_u8(&q->item, '\n');
+		xmlSaveTree(out, n);
+		xmlSaveFlush(out);
+	}
+}
+
+struct err *
+ex_xml_indent(struct xml_job *j, xmlDoc *doc)
+{
+	bool declared = ex_xml_split(j->request.text).version.p;
+	struct query q = {.job = j};
+	xmlSaveCtxt *out;
+
+	buf_init(&q.item, j->arena);
+	out = xmlSaveToIO(write_ev, NULL, &q, "UTF-8",
+	    XML_SAVE_FORMAT | XML_SAVE_NO_XHTML |
+		(declared ? 0 : XML_SAVE_NO_DECL));
+	if (!out)
+		return ex_xml_job_error(
+		    j, ERRCODE_OUT_OF_MEMORY, "out of memory");
+	if (j->request.task == EX_XML_INDENT_DOCUMENT)
+		xmlSaveDoc(out, doc);
+	else
+		save_children(&q, out, xmlDocGetRootElement(doc));
+	xmlSaveClose(out);
+	end_item(&q, false);
+	return NULL;
 }

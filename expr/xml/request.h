@@ -10,7 +10,10 @@ enum ex_xml_task {
 	EX_XML_CHECK_DOCUMENT,
 	EX_XML_EXISTS, /* one item if the path selects anything */
 	EX_XML_SELECT, /* one item for each node, or for a scalar result */
-	EX_XML_ROWS    /* for each node, one item for each column */
+	EX_XML_ROWS,   /* for each node, one item for each column */
+	/* One item: the document, or the children of its root, indented. */
+	EX_XML_INDENT_DOCUMENT,
+	EX_XML_INDENT_CHILDREN
 };
 
 struct ex_xml_column {
@@ -30,6 +33,9 @@ struct ex_xml_request {
 /* Runs in a guard, and may yield. The items are in `a`. */
 struct err *ex_xml_run(
     struct arena *a, const struct ex_xml_request *r, struct cur *items);
+
+/* Whether a DOCTYPE follows the leading comments and instructions. */
+bool ex_xml_has_doctype(const char *s);
 
 /* An item is its length plus one, or 0 for NULL, and then its bytes. */
 static inline struct val

@@ -146,6 +146,28 @@ BODY(serialize)
 	return NULL;
 }
 
+/* Content may have several roots or none, so it is parsed inside an element. */
+BODY(indent)
+{
+	struct ex_xml_request r = {
+	    .task = EX_XML_INDENT_DOCUMENT, .text = args[1].u.s};
+	const char *body = arena_cstr(ctx->arena, ex_xml_split(r.text).body);
+	struct cur items;
+	struct str text;
+
+	TRY(serialize(ctx, args, n, out));
+	if (!args[0].u.b && !ex_xml_has_doctype(body)) {
+		r.task = EX_XML_INDENT_CHILDREN;
+		r.text = str_c(arena_printf(ctx->arena, "<r>%s</r>", body));
+	}
+	TRY(ex_xml_run(ctx->arena, &r, &items));
+	text = ex_xml_next_item(&items).u.s;
+	while (args[0].u.b && text.len && text.p[text.len - 1] == '\n')
+		text.len--;
+	ex_set_str(out, text);
+	return NULL;
+}
+
 /* ---- XPath ---- */
 
 static struct err *
@@ -233,6 +255,7 @@ static const struct ex_func funcs[] = {
     FN(EX_FN_XML_PARSE, "skaidb.xml_parse", xmlparse, EX_XML, EX_BOOL, EX_TEXT),
     FN(EX_FN_XML_SERIALIZE, "skaidb.xml_serialize", serialize, EX_TEXT, EX_BOOL,
 	EX_XML),
+    FN(EX_FN_XML_INDENT, "skaidb.xml_indent", indent, EX_TEXT, EX_BOOL, EX_XML),
     FN(EX_FN_XML_IS_DOCUMENT, "skaidb.xml_is_document", is_document, EX_BOOL,
 	EX_XML),
 };

@@ -33,7 +33,8 @@ enum {
 	EX_FN_XML_ROOT,      /* (xml, version, enum ex_xml_standalone) */
 	EX_FN_XML_SERIALIZE, /* (as document, xml) */
 	EX_FN_XML_IS_DOCUMENT,
-	EX_FN_XML_TABLE
+	EX_FN_XML_TABLE,
+	EX_FN_XML_INDENT = 1063211 /* as EX_FN_XML_SERIALIZE */
 };
 
 /* Applies xmloption to a value of any type from ex_recv, which has no session.

@@ -3,6 +3,7 @@
 #include "expr/domain.h"
 #include "expr/func_define.h"
 #include "expr/guarded.h"
+#include "expr/property.h"
 #include "expr/record/record.h"
 #include "expr/xml/request.h"
 
@@ -162,4 +163,5 @@ static const struct ex_set rows = {table_open, table_next, NULL};
 
 const struct ex_func ex_xml_table_func = {
     FN_HEAD(EX_FN_XML_TABLE, "xmltable", EX_RECORD, EX_XML, EX_ANY),
-    .variadic = true, .volatility = EX_STABLE, .set = &rows};
+    .variadic = true, .volatility = EX_STABLE, .set = &rows,
+    .properties = EX_LAZY_AFTER_FIRST};

@@ -1,5 +1,6 @@
 #include "gateway/commands/target.h"
 
+#include "cluster/acl.h"
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "cluster/privilege.h"
@@ -193,7 +194,10 @@ bool
 gw_has_maintain(const struct gw_portal *p, const struct cl_table *t)
 {
 	return cl_may(
-	    p->env.catalog, p->env.role, CL_TABLE, t->id, CL_MAINTAIN);
+		   p->env.catalog, p->env.role, CL_TABLE, t->id, CL_MAINTAIN) ||
+	       (gw_owns(&p->stmt, t->database, t->owner) &&
+		   (!p->env.postgres_17 ||
+		       cl_acl_owner_maintains(t->acl, t->owner)));
 }
 
 struct err *
@@ -210,6 +214,9 @@ gw_target_must_maintain(struct gw_portal *p, const struct gw_target *t)
 	if (table && gw_has_maintain(p, table))
 		return NULL;
 	e = gw_target_must_own(p, t);
+	if (!e && table && p->env.postgres_17)
+		return cl_require(p->arena, p->env.catalog, p->env.role,
+		    CL_TABLE, table->id, CL_MAINTAIN);
 	if (e && p->env.postgres_17)
 		e->message = arena_printf(p->arena, "permission denied for %s",
 		    e->message + strlen("must be owner of "));

@@ -75,6 +75,15 @@ show_maintain(struct cl_acl *acl, uint32_t owner, bool shown)
 			cl_grant_show_maintain(&acl->items[i], shown);
 }
 
+static bool
+owner_lacks_maintain(const struct cl_acl *acl)
+{
+	for (uint32_t i = 0; i < acl->n; i++)
+		if (acl->items[i].rights & CL_LACKS_MAINTAIN)
+			return true;
+	return false;
+}
+
 /* Grants or revokes `by.rights` for every grantee, in the name of by.grantor.
  */
 static struct err *
@@ -83,8 +92,10 @@ apply(const struct granting *x, const struct cl_acl_context *context,
 {
 	const struct gw_grant *g = x->g;
 	struct arena *a = x->ch->own;
+	/* Under version 15, all other privileges bring MAINTAIN with them. */
+	bool shown = g->postgres_17 || owner_lacks_maintain(acl);
 
-	if (g->postgres_17)
+	if (shown)
 		show_maintain(acl, context->owner, true);
 	if (g->grant_option)
 		by.rights =
@@ -102,6 +113,8 @@ apply(const struct granting *x, const struct cl_acl_context *context,
 		if (e)
 			return err_copy(x->ch->arena, e);
 	}
+	if (!shown)
+		show_maintain(acl, context->owner, true);
 	show_maintain(acl, context->owner, false);
 	return NULL;
 }

@@ -22,7 +22,8 @@
 #define RECHECK_US     2000u /* at first; it doubles */
 #define RECHECK_MAX_US 100000u
 /* Leaves 43 bits of a positive int8 for the milliseconds. */
-#define XID_TICKS_PER_MS 64u
+#define XID_TICKS_PER_MS    64u
+#define TRANSACTION_TIMEOUT "25P04"
 
 struct gw_activity {
 	struct list link;
@@ -31,6 +32,9 @@ struct gw_activity {
 	bool active; /* between a query's first message and ReadyForQuery */
 	uint64_t started_us, query_us, changed_us; /* wall clock */
 	struct err *ending;
+	struct timer limit; /* of transaction_timeout */
+	bool limited;       /* that timer is set */
+	uint64_t limit_of;  /* gw_session.transactions_ended, when it was set */
 	uint64_t xid, xid_of; /* see gw_activity_xid */
 	struct gw_counts_cache *counts;
 	struct arena *snapshot_arena; /* NULL: there is no snapshot */
@@ -76,6 +80,7 @@ gw_activity_end(struct gw_session *s)
 	if (!s->activity)
 		return;
 	change_state(s->activity, false);
+	timer_clear(s->world, &s->activity->limit);
 	gw_counting_end(s);
 	list_del(&s->activity->link);
 }
@@ -93,6 +98,40 @@ gw_activity_query(struct gw_session *s, struct str text)
 	t->query_us = t->changed_us;
 }
 
+static void
+limit_ev(void *arg)
+{
+	struct gw_session *s = arg;
+
+	s->activity->limited = false;
+	if (s->activity->limit_of == s->transactions_ended &&
+	    s->txn != GW_TXN_FAILED)
+		gw_activity_terminate(s, TRANSACTION_TIMEOUT,
+		    "terminating connection due to transaction timeout", NULL);
+}
+
+void
+gw_activity_limit(struct gw_session *s)
+{
+	uint64_t us = gw_settings_derived(s->settings)->transaction_timeout_us;
+	struct gw_activity *t = s->activity;
+
+	if (!t)
+		return;
+	if (!s->running && s->txn == GW_TXN_IDLE)
+		us = 0;
+	if (t->limited && (!us || t->limit_of != s->transactions_ended)) {
+		timer_clear(s->world, &t->limit);
+		t->limited = false;
+	}
+	if (!us || t->limited)
+		return;
+	t->limited = true;
+	t->limit_of = s->transactions_ended;
+	timer_set(
+	    s->world, &t->limit, world_mono_us(s->world) + us, limit_ev, s);
+}
+
 void
 gw_activity_ready(struct gw_session *s)
 {
@@ -100,6 +139,7 @@ gw_activity_ready(struct gw_session *s)
 
 	if (t->active)
 		change_state(t, false);
+	gw_activity_limit(s);
 	gw_counts_forget(&t->counts);
 	if (s->txn == GW_TXN_IDLE)
 		gw_activity_clear_snapshot(s);

@@ -31,6 +31,9 @@ void gw_activity_end(struct gw_session *s);
 void gw_activity_query(struct gw_session *s, struct str text);
 /* The session has sent ReadyForQuery. */
 void gw_activity_ready(struct gw_session *s);
+/* Starts or stops the timer of transaction_timeout. As in PostgreSQL, a change
+ * to another value than 0 leaves a running timer as it is. */
+void gw_activity_limit(struct gw_session *s);
 /* Ends the session, as soon as its fiber runs, with a FATAL error. The strings
  * are literals; `detail` may be NULL. */
 void gw_activity_terminate(struct gw_session *s, const char *sqlstate,

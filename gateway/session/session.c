@@ -130,6 +130,7 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	if (gw_activity_ending(s))
 		fiber_cancel(s->fiber);
 	s->statements_run++;
+	gw_activity_limit(s);
 	gw_stmt_begin(
 	    &p->stmt, s->w, &s->ops, p->plan->catalog, d->statement_timeout_us);
 	/* The hidden keys of nested statements continue the outer one's. */

@@ -274,6 +274,8 @@ derive(struct gw_settings *s)
 	    (uint64_t)gw_setting_ms(
 		now(s, "idle_in_transaction_session_timeout")) *
 	    1000;
+	d->transaction_timeout_us =
+	    (uint64_t)gw_setting_ms(now(s, "transaction_timeout")) * 1000;
 	d->idle_timeout_us =
 	    (uint64_t)gw_setting_ms(now(s, "idle_session_timeout")) * 1000;
 	d->charset = ex_charset_find(str_c(now(s, "client_encoding")));

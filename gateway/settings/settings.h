@@ -55,6 +55,7 @@ struct gw_derived {
 	struct keepalive keepalive;             /* the tcp_* parameters */
 	bool drop_unreachable;
 	bool postgres_17;
+	uint64_t transaction_timeout_us; /* 0 = none */
 };
 
 /* Facts that some read-only parameters show. */

@@ -700,9 +700,8 @@ const struct setting gw_setting_table[] = {
     KB("transaction_size_limit", "8MB", 0, 0x1p40,
 	"Sets the maximum size of the uncommitted writes of a BEGIN ATOMIC "
 	"transaction."),
-    /* pg_dump and pg_restore 17 set it, whatever the server's version. */
-    {"transaction_timeout", SETTING_MS, "0", 0, 0, INT32_MAX, NULL, check_fixed,
-	"Accepted only with its default value."},
+    MS("transaction_timeout", "0",
+	"Ends a session whose transaction lasts longer than this."),
     FIXED(BOOL, "transform_null_equals", "off"),
     RESERVED_BOOL("update_process_title", "on"),
     UNUSED(KB, "vacuum_buffer_usage_limit", "2MB", 0, 16777216),

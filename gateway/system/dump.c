@@ -9,8 +9,8 @@
 #include "sql/bind/modify/series_rules.h"
 #include "sql/parse/annotation.h"
 
-bool
-gw_session_dumps(const struct gw_session *s)
+static bool
+is_dumper(const struct gw_session *s, const char *program)
 {
 	const char *mode =
 	    gw_setting_get(gw_session_settings(s), "skaidb.dump_mode");
@@ -19,7 +19,19 @@ gw_session_dumps(const struct gw_session *s)
 		return strcmp(mode, "on") == 0;
 	return !strcmp(
 	    gw_setting_get(gw_session_settings(s), "application_name"),
-	    "pg_dump");
+	    program);
+}
+
+bool
+gw_session_dumps(const struct gw_session *s)
+{
+	return is_dumper(s, "pg_dump");
+}
+
+bool
+gw_session_dumps_roles(const struct gw_session *s)
+{
+	return is_dumper(s, "pg_dumpall");
 }
 
 static void

@@ -15,6 +15,8 @@ struct gw_session;
 
 /* Whether the client is to be treated as pg_dump, by skaidb.dump_mode. */
 bool gw_session_dumps(const struct gw_session *s);
+/* The same for pg_dumpall. */
+bool gw_session_dumps_roles(const struct gw_session *s);
 /* Whether a restore must create t with its primary key: t is open, a
  * time-series table, or too wide for a hidden key. */
 bool gw_dump_creates_key(const struct cl_table *t);

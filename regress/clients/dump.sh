@@ -32,9 +32,16 @@ is_restored() { # DATABASE
 	same "$(contents "$1" | diff "$dir/expected" -)" ''
 }
 
-claim_the_timeout_that_pg_dump_17_disables_cannot_be_enabled() {
-	same "$(q postgres -c 'set transaction_timeout = 0')" ''
-	holds "$(q postgres -c "set transaction_timeout = '1s'")" '*can only be 0'
+claim_pg_dumpall_15_refuses_a_membership_that_it_would_widen() {
+	local option
+	same "$(q postgres -c 'create role dump_group; create role dump_member')" ''
+	for option in set inherit; do
+		q postgres -c "grant dump_group to dump_member with $option false"
+		holds "$(pg_dumpall -r 2>&1 >/dev/null)" '*that a dump of version 15 would lose*'
+		q postgres -c "grant dump_group to dump_member with $option true"
+	done
+	same "$(pg_dumpall -r | grep -c '^GRANT dump_group')" 1
+	same "$(q postgres -c 'drop role dump_group, dump_member')" ''
 }
 
 claim_a_plain_dump_restores_in_one_transaction() {

@@ -73,6 +73,9 @@ def the_additions_of_postgresql_17_wait_for_level_10():
         ("update t set length = timestamp 'infinity' - since where k = 1", "22008"),
         ("update t set length = max from (select max(until - since) from t) m",
          "55000 22008"),  # by whether the node computes it
+        ("update t set lengths = array[until - since] where k = 1", "55000 22008"),
+        ("update t set lengths = l from (select array[until - since] l from t "
+         "group by 1) m", "55000 22008"),
         ("select '0x1F'::int", "22P02"),
         ("select '1_0'::numeric", "22P02"),
         ("select '$.integer()'::jsonpath", "55000"),
@@ -85,7 +88,7 @@ def the_additions_of_postgresql_17_wait_for_level_10():
         cluster.query("""create role maker; create role app;
             grant create on schema public to maker;
             create table t (k int primary key, since timestamp, until timestamp,
-                length interval);
+                length interval, lengths interval[]);
             insert into t values (1, '2024-01-01', 'infinity')""")
         cluster.query("""set role maker;
             create function uuidv7() returns int language sql return 7;
@@ -111,6 +114,7 @@ def the_stored_forms_of_postgresql_17_need_level_10():
         "create view a as select * from (select 1)",
         "create view b as select json_value(j, '$') from t",
         "create view c as select system_user",
+        "create view d as select xmlserialize(content '<a/>' as text indent)",
         "alter table t add check (k < 1_000)",
         "alter table t add check (j is json)",
         "grant maintain on t to ann",

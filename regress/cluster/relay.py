@@ -87,6 +87,25 @@ def sessions_and_signals_cross_gateways() -> None:
 
 
 @claim
+def transaction_timeout_ends_a_busy_or_idle_transaction() -> None:
+    between = connect(0)
+    between.query("set transaction_timeout = '1s'")
+    between.query("begin; commit")
+    lifted = connect(0)
+    lifted.query("begin; set local transaction_timeout = '1s'")
+    lifted.query("set local transaction_timeout = 0")
+    victims = []
+    for sql in ("select pg_sleep(60)", "begin", "begin; commit and chain"):
+        victims.append(connect(0))
+        victims[-1].query("set transaction_timeout = '1s'")
+        victims[-1].send(w.message("Q", w.string(sql)))
+    for c in victims:
+        equal(w.error(c.until("E"))["C"], "25P04")
+    for c in between, lifted:
+        equal(w.tags(c.query("select 1")), ["SELECT 1"])
+
+
+@claim
 def a_database_in_use_at_another_gateway_is_not_dropped() -> None:
     here = connect(0)
     here.query("create database used")

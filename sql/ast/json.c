@@ -1,4 +1,5 @@
 #include "sql/ast/json.h"
+#include "sql/ast/ast_query.h"
 
 static const struct {
 	const char *name, *opening;
@@ -22,6 +23,22 @@ const char *
 sql_json_name(enum sql_json_kind kind)
 {
 	return constructs[kind].name;
+}
+
+bool
+sql_json_is_array_query(const struct sql_select *s)
+{
+	return s->n_from && s->from[0]->one_column;
+}
+
+bool
+sql_json_reserves(const char *name)
+{
+	for (int kind = SQL_JSON_ARRAY; kind <= SQL_JSON_TABLE; kind++)
+		if (kind != SQL_JSON_IS &&
+		    strcmp(name, constructs[kind].name) == 0)
+			return true;
+	return false;
 }
 
 const struct sql_json *

@@ -68,6 +68,10 @@ struct sql_json {
 const char *sql_json_name(enum sql_json_kind kind);
 /* The construct that the call means unless a user's function fits, or NULL. */
 const struct sql_json *sql_json_of(const struct sql_expr *e);
+/* Whether a subquery stands for JSON_ARRAY(query). */
+bool sql_json_is_array_query(const struct sql_select *s);
+/* Whether PostgreSQL 17 has no function of this name, but only a construct. */
+bool sql_json_reserves(const char *name);
 /* Whether two calls with n arguments have the same clauses. */
 bool sql_json_equal(
     const struct sql_json *x, const struct sql_json *y, uint32_t n);

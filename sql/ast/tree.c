@@ -318,7 +318,11 @@ sql_figure_colname(const struct sql_expr *e)
 			   e->kind == SQL_E_SLICE) {
 			next = e->args[0];
 		} else if (e->kind == SQL_E_SUBQUERY) {
-			name = subquery_name(e->u.query.select, &next);
+			const struct sql_select *s = e->u.query.select;
+
+			name = sql_json_is_array_query(s)
+				   ? "json_array"
+				   : subquery_name(s, &next);
 			if (name)
 				return name;
 			/* Its column has a name of its own, whatever is

@@ -168,6 +168,8 @@ sql_xml_syntax(struct arena *a, const struct sql_expr *e)
 					  : "XMLSERIALIZE(CONTENT ",
 		    SQL_XML_AS_XML, 1);
 		add(&s, " AS ", SQL_XML_AS_TYPE, 2);
+		if (e->args[3]->u.boolean)
+			add_words(&s, " INDENT");
 		break;
 	case SQL_XML_IS_DOCUMENT:
 		add(&s, "(", SQL_XML_AS_XML, 0);

@@ -8,12 +8,13 @@
 enum sql_xml_kind {
 	SQL_XML_NONE,
 	SQL_XML_CONCAT,
-	SQL_XML_ELEMENT,   /* name, labelled attributes..., content... */
-	SQL_XML_FOREST,    /* labelled values... */
-	SQL_XML_PARSE,     /* is document, text, preserves white space */
-	SQL_XML_PI,        /* target [, text] */
-	SQL_XML_ROOT,      /* value, version, enum ex_xml_standalone */
-	SQL_XML_SERIALIZE, /* is document, value, NULL cast to the type */
+	SQL_XML_ELEMENT, /* name, labelled attributes..., content... */
+	SQL_XML_FOREST,  /* labelled values... */
+	SQL_XML_PARSE,   /* is document, text, preserves white space */
+	SQL_XML_PI,      /* target [, text] */
+	SQL_XML_ROOT,    /* value, version, enum ex_xml_standalone */
+	/* is document, value, NULL cast to the type, INDENT */
+	SQL_XML_SERIALIZE,
 	SQL_XML_IS_DOCUMENT,
 	SQL_XML_TABLE
 };

@@ -322,6 +322,11 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		return NULL;
 	if (is_plain_json(e, args))
 		return sql_bind_json(c, e, args, out);
+	if (c->b->env->postgres_17 && !call->name.schema && n != 1 &&
+	    sql_json_reserves(call->name.name))
+		return err_at(ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,
+				  "invalid arguments for %s", call->name.name),
+		    e->position);
 	if (!n && !call->name.schema &&
 	    strcmp(call->name.name, "merge_action") == 0)
 		return sql_bind_merge_action(c, e, out);

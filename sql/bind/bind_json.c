@@ -31,8 +31,9 @@ sql_json_reads_settings(uint32_t from, uint32_t to)
 
 	from = ex_type_elem(from) ? ex_type_elem(from) : from;
 	to = ex_type_elem(to) ? ex_type_elem(to) : to;
-	/* JSON has dates in ISO 8601, whatever DateStyle is. */
-	if (from == EX_DATE || from == EX_TIMESTAMP)
+	/* JSON has dates and times in ISO 8601, whatever DateStyle is. */
+	if (from == EX_DATE || from == EX_TIMESTAMP || from == EX_TIME ||
+	    from == EX_TIMETZ)
 		return false;
 	return ex_type_is_record(from) || ex_type_is_record(to) ||
 	       (ex_find_cast(from, to, EX_EXPLICIT, &cast) && cast &&
@@ -116,7 +117,7 @@ sql_json_returning(struct sql_json_call *x, const struct sql_json *j,
 		    "functions");
 	x->b->calls_routines |= sql_type_calls_routines(
 	    x->b->env->catalog, out->domain ? out->domain : out->type);
-	if (j->kind >= SQL_JSON_EXISTS && j->returning.given &&
+	if (j->kind == SQL_JSON_QUERY && j->returning.given &&
 	    out->type != EX_BYTEA && !is_json(out->type) &&
 	    !is_string(out->type))
 		refusal = "cannot use JSON format with non-string output types";
@@ -150,6 +151,25 @@ deliver(struct sql_bind *b, struct sql_declared to, struct expr **e)
 	return NULL;
 }
 
+/* Argument i of a constructor. A user's scalar type may have a function that
+ * casts it to json. */
+static struct err *
+bind_member(struct sql_json_call *x, uint32_t i)
+{
+	const struct cl_cast *k;
+	uint32_t type;
+
+	TRY(sql_json_value(x, i, 0));
+	type = x->args[i]->type;
+	if (ex_type_kind(type) == EX_KIND_BUILTIN || ex_type_elem(type) ||
+	    ex_type_is_record(type))
+		return NULL;
+	k = sql_user_cast(x->b->env, type, EX_JSON, EX_EXPLICIT);
+	return k && k->method == 'f' ? sql_coerce(x->b, x->args[i], EX_JSON, -1,
+					   EX_EXPLICIT, &x->args[i])
+				     : NULL;
+}
+
 /* ---- objects and arrays ---- */
 
 static struct err *
@@ -180,7 +200,7 @@ bind_container(struct sql_json_call *x, struct expr **out)
 
 	args[0] = ex_const(x->b->arena, val_int(EX_INT4, j->options));
 	for (uint32_t i = 0; i < n; i++) {
-		TRY(sql_json_value(x, i, 0));
+		TRY(bind_member(x, i));
 		args[i + 1] = x->args[i];
 		type = x->args[i]->type == EX_JSONB ? EX_JSONB : type;
 		stable |= sql_json_reads_settings(x->args[i]->type, EX_TEXT);
@@ -270,7 +290,7 @@ bind_construct(struct sql_json_call *x, struct expr **out)
 		*out = x->args[0];
 		return NULL;
 	case SQL_JSON_SCALAR:
-		TRY(sql_json_value(x, 0, 0));
+		TRY(bind_member(x, 0));
 		return sql_make_call(x->b,
 		    ex_func(
 			EX_FN_JSON_SCALAR + (uint32_t)sql_json_reads_settings(

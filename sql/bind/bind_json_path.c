@@ -222,8 +222,8 @@ bind_function(struct sql_json_call *x, struct expr **out)
 {
 	struct arena *a = x->b->arena;
 	uint32_t n_pairs = 2 * x->j->n_variables;
-	struct expr **args =
-	    NEW_N(a, struct expr *, EX_JSON_PATH_ARGS + n_pairs);
+	uint32_t n_args = EX_JSON_PATH_ARGS + n_pairs + 2;
+	struct expr **args = NEW_N(a, struct expr *, n_args);
 	struct expr **pairs = args + EX_JSON_PATH_ARGS;
 	const struct jp_path *path;
 	struct ex_json_output o;
@@ -231,7 +231,7 @@ bind_function(struct sql_json_call *x, struct expr **out)
 
 	TRY(bind_path(x, x->j->path, &path));
 	TRY(bind_variables(x, pairs));
-	TRY(bind_output(x, x->j, &o, pairs - 2));
+	TRY(bind_output(x, x->j, &o, pairs + n_pairs));
 	args[0] = x->args[0];
 	args[1] = x->args[x->j->path];
 	args[2] = ex_const(a, val_int(EX_INT4, ex_json_options(&o)));
@@ -244,7 +244,7 @@ bind_function(struct sql_json_call *x, struct expr **out)
 	for (uint32_t i = 1; i < n_pairs; i += 2)
 		stable |= sql_json_reads_settings(pairs[i]->type, EX_TEXT);
 	*out = sql_call_of(x->b, EX_FN_JSON_PATH + (uint32_t)stable,
-	    o.field.type, args, EX_JSON_PATH_ARGS + n_pairs, x->e->position);
+	    o.field.type, args, n_args, x->e->position);
 	if (sql_ctype(x->b->env, 0) != CL_CTYPE_ASCII)
 		(*out)->u.func = ex_utf8_variant((*out)->u.func);
 	(*out)->typmod = o.field.typmod;

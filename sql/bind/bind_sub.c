@@ -1,6 +1,7 @@
 /* Binds subqueries in expressions. */
 #include "expr/array/array.h"
 #include "expr/property.h"
+#include "sql/ast/json.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/operator.h"
 #include "sql/bind/value.h"
@@ -57,6 +58,9 @@ sql_output_name(const struct sql_bind *b, const struct sql_expr *e)
 		source =
 		    source->args[source->kind == SQL_E_CASE ? source->n_args - 1
 							    : 0];
+	if (source->kind == SQL_E_SUBQUERY &&
+	    sql_json_is_array_query(source->u.query.select))
+		return sql_figure_colname(e);
 	for (uint32_t i = found->n_subs;
 	     source->kind == SQL_E_SUBQUERY && i-- > 0;)
 		if (found->subs[i]->ast == source->u.query.select)

@@ -283,6 +283,8 @@ sql_bind_xml(struct sql_bind *b, const struct sql_expr *e, struct expr **args,
 		/* White space is always preserved, as in PostgreSQL. */
 		return sql_make_call(b, f, args, 2, e->position, out);
 	case SQL_XML_SERIALIZE:
+		if (e->args[3]->u.boolean)
+			f = ex_func(EX_FN_XML_INDENT);
 		TRY(sql_make_call(b, f, args, 2, e->position, out));
 		return cast_serialized(b, out, type_of(b, args[2]));
 	case SQL_XML_PI:

@@ -14,8 +14,9 @@
 #include "sql/routine/trigger_bind.h"
 
 /* Types of PostgreSQL that are not there yet. */
-static const char *const other_types[] = {
-    "jsonpath", "line", "lseg", "path", "xid8"};
+static const char *const other_types[] = {"jsonpath", "line", "lseg", "path",
+    "xid8", "tablefunc_crosstab_2", "tablefunc_crosstab_3",
+    "tablefunc_crosstab_4"};
 
 /* A name that finds no type here. */
 static struct err *

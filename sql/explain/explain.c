@@ -1,6 +1,7 @@
 /* EXPLAIN: the tree of nodes as lines of text, or as JSON. */
 #include "sql/explain/explain.h"
 
+#include "expr/guarded.h"
 #include "expr/json/to_json.h"
 #include "sql/exec/nested.h"
 #include "sql/explain/explain_cost.h"
@@ -21,6 +22,8 @@ struct explain {
 	bool json;
 	int open;            /* JSON: nodes whose objects are not closed yet */
 	const char *subplan; /* JSON: the name of the next node's plan */
+	const char *serialize; /* the format of that option, or NULL */
+	uint64_t serialized;   /* bytes of the result's DataRow messages */
 };
 
 static void
@@ -173,6 +176,23 @@ json_costs(struct explain *e, const struct sql_node *n)
 /* Closes the open nodes at `depth` and below. The list of plans that holds the
  * node at `depth` stays open. */
 static void
+show_serialization(struct explain *e)
+{
+	unsigned long long kb = (e->serialized + 1023) / 1024;
+
+	if (e->serialize && e->json)
+		buf_printf(&e->text,
+		    ",\n    \"Serialization\": {\n      \"Output Volume\": "
+		    "%llu,\n"
+		    "      \"Format\": \"%s\"\n    }",
+		    kb, e->serialize);
+	else if (e->serialize)
+		buf_printf(&e->text,
+		    "Serialization: output=%llukB  format=%s\n", kb,
+		    e->serialize);
+}
+
+static void
 json_close(struct explain *e, int depth)
 {
 	while (e->open > depth) {
@@ -180,8 +200,10 @@ json_close(struct explain *e, int depth)
 		if (e->open > depth)
 			json_line(&e->text, 2 * e->open + 1, "]");
 	}
-	if (depth == 0)
-		json_line(&e->text, 1, "}");
+	if (depth > 0)
+		return;
+	show_serialization(e);
+	json_line(&e->text, 1, "}");
 }
 
 /* Opens the object of a node. Nodes arrive in preorder. */
@@ -326,16 +348,52 @@ count_result(struct explain *e)
 	top->loops = 1;
 }
 
+/* Converts a row as if it were sent, and counts its bytes. */
+static struct err *
+serialize_row(struct explain *e, struct arena *a, const struct val *row)
+{
+	const struct sql_exec *x = e->node.x;
+	uint32_t n = x->plan->query ? x->plan->query->n_visible
+				    : x->plan->change->n_returning;
+	struct buf b;
+
+	buf_init(&b, a);
+	for (uint32_t i = 0; i < n; i++)
+		if (!row[i].null)
+			TRY(ex_output(
+			    &b, a, x->env->ex, row[i], *e->serialize == 'b'));
+	e->serialized += sizeof(int16_t) + n * sizeof(int32_t) + b.len;
+	return NULL;
+}
+
+static struct err *
+run_plan(struct explain *e)
+{
+	struct arena *a = e->node.x->arena,
+		     *scratch = arena_new(a, "serialized row");
+
+	for (;;) {
+		struct err *failed;
+		struct val *row;
+
+		TRY(sql_pull(e->root, &row));
+		if (!row)
+			return NULL;
+		if (!e->serialize)
+			continue;
+		arena_reset(scratch);
+		if ((failed = serialize_row(e, scratch, row)))
+			return err_copy(a, failed);
+	}
+}
+
 static struct err *
 make(struct explain *e)
 {
 	struct sql_exec *x = e->node.x;
-	struct val *row;
 
 	if (x->plan->analyze) {
-		do
-			TRY(sql_pull(e->root, &row));
-		while (row);
+		TRY(run_plan(e));
 		/* Nested runs that are still open report when they close. */
 		sql_close_nodes(x);
 		if (e->run->concealed)
@@ -352,6 +410,8 @@ make(struct explain *e)
 		json_close(e, 0);
 	if (e->json)
 		json_line(&e->text, 0, "]");
+	else
+		show_serialization(e);
 	return NULL;
 }
 
@@ -418,10 +478,42 @@ sql_explain_node(
 		   : NULL;
 }
 
-void
-sql_explain_as_json(struct sql_node *n)
+struct err *
+sql_explain_serialize(
+    struct arena *a, const struct sql_options *o, const char **format)
 {
-	((struct explain *)(void *)n)->json = true;
+	*format = NULL;
+	for (uint32_t i = 0; i < o->n; i++) {
+		const struct sql_option *x = &o->items[i];
+
+		if (strcmp(x->name, "serialize") != 0)
+			continue;
+		*format = "text";
+		if (x->kind != SQL_OPT_NONE)
+			TRY(sql_option_text(a, x, format));
+		if (!strcmp(*format, "off") || !strcmp(*format, "none"))
+			*format = NULL;
+		else if (strcmp(*format, "text") != 0 &&
+			 strcmp(*format, "binary") != 0)
+			return err_at(
+			    ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+				"unrecognized value for EXPLAIN option "
+				"\"serialize\": \"%s\"",
+				*format),
+			    x->position);
+	}
+	return NULL;
+}
+
+struct err *
+sql_explain_use_options(struct sql_node *n, const struct sql_stmt *stmt)
+{
+	struct explain *e = (struct explain *)(void *)n;
+	struct arena *a = n->x->arena;
+
+	e->json = sql_explain_type(a, stmt) == EX_JSON;
+	return sql_explain_serialize(
+	    a, &stmt->u.explain.options, &e->serialize);
 }
 
 uint32_t

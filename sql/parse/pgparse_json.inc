@@ -162,7 +162,7 @@ json_array_query(struct conv *c, const JsonArrayQueryConstructor *n)
 	s->from[s->n_from++] = f;
 	s->targets.items = NEW(c->arena, struct sql_target);
 	s->targets.items[s->targets.n++] =
-	    (struct sql_target){agg, "json_array", e->position};
+	    (struct sql_target){agg, NULL, e->position};
 	e->u.query.select = s;
 	return e;
 }

@@ -118,14 +118,14 @@ xml_expr(struct conv *c, const XmlExpr *n)
 static struct sql_expr *
 xml_serialize(struct conv *c, const XmlSerialize *n)
 {
-	struct xml_call x = xml_call(c, SQL_XML_SERIALIZE, n->location, 3);
+	struct xml_call x = xml_call(c, SQL_XML_SERIALIZE, n->location, 4);
 
 	xml_add_new(&x, SQL_E_BOOL)->u.boolean =
 	    n->xmloption == XMLOPTION_DOCUMENT;
-	if (n->indent)
-		refuse(c, n->location, "XMLSERIALIZE ... INDENT");
 	xml_add(&x, n->expr);
 	xml_add_type(&x, n->typeName);
+	xml_add_new(&x, SQL_E_BOOL)->u.boolean = n->indent;
+	c->newer_syntax |= n->indent;
 	return x.e;
 }
 

@@ -177,6 +177,15 @@ routine_name(struct sql_printer *p, const struct sql_match *m,
 	    arena_cstr(p->arena, sql_schema_name(c, m->routine->schema)), name);
 }
 
+/* The schema of a built-in function or aggregate, which `x` may own. */
+static const char *
+home_schema(struct sql_printer *p, const struct ex_extension *x)
+{
+	return x ? arena_cstr(p->arena, sql_schema_name(p->session->catalog,
+					    sql_member_schema(p->session, x)))
+		 : "pg_catalog";
+}
+
 /* A built-in function can hide a member, as gen_random_uuid does. */
 static const char *
 member_schema(struct sql_printer *p, const struct ex_func *f,
@@ -187,14 +196,37 @@ member_schema(struct sql_printer *p, const struct ex_func *f,
 
 	if (!sql_find_function(p->arena, env, NULL, form, &found) && found == f)
 		return NULL;
-	return arena_cstr(
-	    p->arena, sql_schema_name(env->catalog,
-			  sql_member_schema(env, sql_extension_of(f))));
+	return home_schema(p, sql_extension_of(f));
+}
+
+/* Whether the reader of the text would take the bare name for a stored routine.
+ * The arguments are printed with their casts to the `declared` types. */
+static bool
+is_hidden(struct sql_printer *p, const struct sql_expr *e,
+    const uint32_t *types, const uint32_t *declared)
+{
+	struct expr **typed = NEW_N(p->arena, struct expr *, e->n_args + 1);
+	struct sql_bind reader = {.arena = p->arena, .env = p->session};
+	struct sql_call call = *e->u.call;
+	struct sql_expr bare = *e;
+	const struct sql_match *m;
+
+	call.name.schema = NULL;
+	bare.u.call = &call;
+	for (uint32_t i = 0; i < e->n_args; i++)
+		typed[i] = ex_const(p->arena,
+		    val_null(declared[i] == EX_ANY ||
+				     ex_type_is_polymorphic(declared[i])
+				 ? types[i]
+				 : declared[i]));
+	return sql_routine_resolve(
+		   &reader, &bare, typed, e->n_args, false, &m) ||
+	       m;
 }
 
 /* The declared types of the arguments; false if no function or aggregate of
- * that name takes them. For a member of an extension, it sets *schema to the
- * qualifier that the reader of the text needs. */
+ * that name takes them. It sets *schema if the reader of the text needs a
+ * qualifier. */
 static bool
 declared_types(struct sql_printer *p, const struct sql_expr *e,
     const uint32_t *types, uint32_t *declared, const char **schema)
@@ -212,6 +244,8 @@ declared_types(struct sql_printer *p, const struct sql_expr *e,
 		*schema = sql_member_qualifier(
 		    p->arena, p->session, ex_extension_of_name(g->name));
 		memcpy(declared, g->args, e->n_args * sizeof *declared);
+		if (!*schema && is_hidden(p, e, types, declared))
+			*schema = home_schema(p, ex_extension_of_name(g->name));
 		return true;
 	}
 	if (sql_find_function(p->arena, env, c->name.schema, &form, &f))
@@ -225,6 +259,8 @@ declared_types(struct sql_printer *p, const struct sql_expr *e,
 				       : i);
 	if (c->variadic && f->variadic)
 		declared[e->n_args - 1] = EX_ANY;
+	if (!*schema && is_hidden(p, e, types, declared))
+		*schema = home_schema(p, sql_extension_of(f));
 	return true;
 }
 

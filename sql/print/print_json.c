@@ -67,6 +67,8 @@ complete_table(struct printing *g, struct sql_json *j)
 			complete_table(g, c);
 		c->kind = sql_json_column_kind(c, type);
 		complete_clauses(c);
+		c->returning.given |=
+		    c->kind == SQL_JSON_QUERY && ex_type(type)->category == 'S';
 	}
 }
 

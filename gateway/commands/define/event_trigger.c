@@ -85,6 +85,9 @@ create(struct gw_portal *p, const struct sql_define *d)
 			"permission denied to create event trigger \"%.*s\"",
 			STR_FMT(t.name)),
 		    "Must be superuser to create an event trigger.");
+	if (strcmp(d->event, "login") == 0)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "event triggers on login are not supported");
 	while (strcmp(d->event, cl_event_names[t.event]) != 0)
 		if (++t.event == CL_EVENTS)
 			return ERR(a, ERRCODE_SYNTAX_ERROR,

@@ -297,6 +297,9 @@ read_force(const struct reading *r, const struct force *f, const bool **out)
 	if (!r->out->csv)
 		return ERR(r->a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "COPY %s available only in CSV mode", f->words);
+	if (f->from && !r->copy->from && r->format->postgres_17)
+		return ERR(r->a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "COPY %s cannot be used with COPY TO", f->keyword);
 	if (r->copy->from != f->from)
 		return ERR(r->a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "COPY %s only available using COPY %s", f->words,

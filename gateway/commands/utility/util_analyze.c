@@ -13,8 +13,7 @@ gw_may_maintain(const struct gw_portal *p, const struct cl_table *t)
 	const struct cl_object *db =
 	    cl_find(p->env.catalog, CL_DATABASE, t->database);
 
-	return gw_owns(&p->stmt, t->database, t->owner) ||
-	       gw_has_maintain(p, t) ||
+	return gw_has_maintain(p, t) ||
 	       (db && gw_owns(&p->stmt, t->database, db->u.database.owner));
 }
 

@@ -375,6 +375,7 @@ copy_columns(struct copy_from *c)
 		names[i] = arena_cstr(c->p->arena, c->cols[i]->name);
 	}
 	c->format.charset = gw_session_charset(c->s);
+	c->format.postgres_17 = c->p->env.postgres_17;
 	return gw_copy_options(c->p->arena, c->copy,
 	    &(struct gw_copy_columns){c->table, names, c->n}, &c->format);
 }
@@ -393,6 +394,16 @@ check_row_security(struct gw_portal *p, const struct cl_table *t)
 	    "Use INSERT statements instead.");
 }
 
+/* PostgreSQL refuses a view only after it has asked for the data. psql then
+ * skips the data in a script, instead of running it as SQL. */
+static struct err *
+refuse_input(struct copy_from *c, struct err *why)
+{
+	TRY(copy_columns(c));
+	wire_copy_in(gw_session_output(c->s), c->format.opts.binary, c->n);
+	return why;
+}
+
 static struct err *
 copy_from(
     struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
@@ -401,8 +412,12 @@ copy_from(
 	struct arena *a = p->arena;
 	struct gw_copy_input in = {0};
 	uint64_t rows;
+	struct err *e;
 
-	TRY(find_table(p, copy, &c.table));
+	e = find_table(p, copy, &c.table);
+	if (err_is(e, ERRCODE_WRONG_OBJECT_TYPE) && c.table)
+		return refuse_input(&c, e);
+	TRY(e);
 	TRY(gw_txn_may_write(s, a, c.table));
 	TRY(copy_columns(&c));
 	TRY(sql_require_columns(
@@ -637,6 +652,7 @@ copy_out(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
 	cols.names = NEW_N(p->arena, const char *, cols.n + 1);
 	for (uint32_t i = 0; i < cols.n; i++)
 		cols.names[i] = in->plan->columns[i].name;
+	c.format.postgres_17 = p->env.postgres_17;
 	TRY(gw_copy_options(p->arena, copy, &cols, &c.format));
 	TRY(gw_settings_check_charset(
 	    gw_session_settings(s), p->arena, c.format.charset));

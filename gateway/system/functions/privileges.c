@@ -86,7 +86,9 @@ find_class(struct inquiry *q, struct gw_class *c, struct cl_securable *s)
 	q->exists = c->kind != 0;
 	*s = gw_class_securable(q->ctx->arena, &q->call.env, c);
 	q->rights = cl_securable_rights(s, q->role);
-	if (cl_acl_applies(&s->context, q->role, s->context.owner))
+	if (cl_acl_applies(&s->context, q->role, s->context.owner) &&
+	    (!q->call.env.postgres_17 ||
+		cl_acl_owner_maintains(s->stored, s->context.owner)))
 		q->rights |= CL_MAINTAIN;
 	return NULL;
 }

@@ -283,9 +283,11 @@ emit_check(struct gw_fill *f, const struct constraint *k)
 	} else if (gw_wants(f, "check_clause")) {
 		TRY(gw_check_condition(&p, k->of->object, k->check, &text));
 		gw_set_text(f, "check_clause",
-		    arena_printf(f->scratch, "(%.*s)%s%s", STR_FMT(text),
-			k->check->no_inherit ? " NO INHERIT" : "",
-			k->check->validated ? "" : " NOT VALID"));
+		    f->env->postgres_17
+			? arena_cstr(f->scratch, text)
+			: arena_printf(f->scratch, "(%.*s)%s%s", STR_FMT(text),
+			      k->check->no_inherit ? " NO INHERIT" : "",
+			      k->check->validated ? "" : " NOT VALID"));
 	}
 	return gw_emit(f);
 }

@@ -305,7 +305,8 @@ signal_backend(struct gw_session *s, struct arena *a, enum gw_signal action,
 {
 	struct gw_sessions found = {0};
 
-	if (pid == gw_session_info(s).pid) {
+	/* Another current role may lack the right, even for its own session. */
+	if (pid == gw_session_info(s).pid && gw_session_info(s).superuser) {
 		ex_set_bool(out, true);
 		return gw_activity_signal(s, a, action, gw_session_info(s).pid);
 	}

@@ -1,5 +1,6 @@
 /* The catalogs and views of roles and their members. */
 #include "cluster/roles.h"
+#include "gateway/system/dump.h"
 #include "gateway/system/information_schema/standard.h"
 
 #define HIDDEN_PASSWORD "********"
@@ -73,6 +74,25 @@ fill_authid(struct gw_fill *f)
 	return emit_roles(f, true);
 }
 
+/* pg_dumpall 15 would write a plain GRANT, which can give the member more. */
+static struct err *
+check_dumped(const struct gw_fill *f, const struct cl_role *member,
+    const struct cl_membership *m)
+{
+	if (f->env->postgres_17 ||
+	    (!m->no_set &&
+		cl_membership_inherits(member, m) != member->noinherit) ||
+	    !gw_session_dumps_roles(f->session))
+		return NULL;
+	return err_hint(
+	    ERR(f->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		"a membership of role \"%.*s\" has a SET or INHERIT "
+		"option that a dump of version 15 would lose",
+		STR_FMT(member->name)),
+	    "Set skaidb.postgres_version = 17 for the database that pg_dumpall "
+	    "connects to first, and use pg_dumpall 17.");
+}
+
 static struct err *
 fill_members(struct gw_fill *f)
 {
@@ -83,6 +103,7 @@ fill_members(struct gw_fill *f)
 		for (uint32_t i = 0; i < o->u.role.n_member_of; i++) {
 			const struct cl_membership *m = &o->u.role.member_of[i];
 
+			TRY(check_dumped(f, &o->u.role, m));
 			gw_set_int(f, "oid", oid++);
 			gw_set_int(f, "roleid", m->role);
 			gw_set_int(f, "member", o->id);

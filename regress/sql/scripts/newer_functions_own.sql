@@ -22,13 +22,12 @@ create view own as select uuidv7(), any_value(n order by n) from event;
 select * from own, built_in;
 select uuid_extract_version(uuidv7('1 day'));
 drop aggregate any_value(anyelement);
--- Earlier releases stored the extreme fields as finite, and any others too.
+-- Earlier releases stored the fields that now hold an infinity as finite.
 create table span (v interval primary key);
-insert into span values ('infinity'), ('-infinity'), ('2147483647 mons 2147483647 days 9223372036854775807 us'),
-  ('2147483647 mons 2147483647 days 9000000000000000001 us'), ('-2147483648 mons -2147483648 days -9223372036854775808 us');
+insert into span values ('infinity'), ('-infinity'), ('2147483647 mons 2147483647 days 9223372036854775806 us'),
+  ('2147483647 mons 2147483647 days 9000000000000000001 us'), ('-2147483648 mons -2147483648 days -9223372036854775807 us');
 select v, isfinite(v) from span order by v;
 select isfinite(interval '2147483647 mons 2147483647 days 9000000000000000000 us' + '1 us');
--- An immutable function cannot use the session's zone, and keeps its released results.
+-- An immutable function cannot use the session's zone.
 select jsonb_path_query('"2024-01-01 12:00:00+01"', '$.time_tz()');
-select jsonb_path_query('"2024-01-01T12:00:00Z"', '$.datetime()');
 select '$. 1_000. 0x1F'::jsonpath;

@@ -229,7 +229,7 @@ uint32_t ex_ts_count_below(const uint32_t *keys, uint32_t n, uint32_t key);
 /* The places of a match: it needs a position from each of these sets. */
 struct ts_places {
 	struct ts_hits *sets;
-	uint32_t n;
+	uint32_t n, cap;
 };
 /* Finds them among all words, in the arena of the matcher's context. Negations
  * are left out, so a span that has a position of each set may still not match.

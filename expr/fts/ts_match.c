@@ -280,12 +280,12 @@ ex_ts_test_span(struct ts_matcher *m, const struct ts_occurrences *operands,
 static struct err *
 both_places(struct ts_matcher *m, struct ts_places *l, struct ts_places r)
 {
-	struct ts_hits *sets = NEW_N(m->scratch, struct ts_hits, l->n + r.n);
-
-	for (uint32_t i = 0; i < l->n + r.n; i++)
-		sets[i] = i < l->n ? l->sets[i] : r.sets[i - l->n];
-	*l = (struct ts_places){sets, l->n + r.n};
-	return ts_spend(&m->effort, l->n * sizeof *sets);
+	for (uint32_t i = 0; i < r.n; i++) {
+		l->sets = arena_more(
+		    m->scratch, l->sets, l->n, &l->cap, sizeof *l->sets);
+		l->sets[l->n++] = r.sets[i];
+	}
+	return ts_spend(&m->effort, r.n * sizeof *r.sets);
 }
 
 /* (a & b) | c needs a position of a or c, and one of b or c. */
@@ -307,7 +307,7 @@ either_places(struct ts_matcher *m, struct ts_places *l, struct ts_places r)
 		sets[i].width = x->width > y->width ? x->width : y->width;
 		TRY(ts_spend(&m->effort, 4 + sets[i].n));
 	}
-	*l = (struct ts_places){sets, (uint32_t)n};
+	*l = (struct ts_places){sets, (uint32_t)n, (uint32_t)n};
 	return NULL;
 }
 
@@ -334,7 +334,7 @@ locate(struct ts_matcher *m, struct ts_places *places)
 		else
 			*p = (struct ts_places){
 			    arena_dup(m->scratch, top, sizeof *top),
-			    !top->negated};
+			    !top->negated, 1};
 	}
 	return NULL;
 }

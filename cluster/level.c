@@ -118,8 +118,8 @@ is_figure(uint32_t type)
 static bool
 is_of_vectors(uint64_t id)
 {
-	return (id >= 2900200 && id < 2900220) ||
-	       (id >= 2163400 && id < 2163500);
+	return (id >= 2900200 && id < 2900230) ||
+	       (id >= 2163400 && id < 2163600);
 }
 
 bool

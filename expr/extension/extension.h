@@ -64,6 +64,7 @@ struct ex_extension {
 #define EX_EARTH               EX_EXTENSION_TYPE(10)
 #define EX_VECTOR              EX_EXTENSION_TYPE(20)
 #define EX_HALFVEC             EX_EXTENSION_TYPE(21)
+#define EX_SPARSEVEC           EX_EXTENSION_TYPE(22)
 #define EX_CITEXT_UTF8         EX_EXTENSION_TYPE(31)
 enum { EX_IO_IN = 2, EX_IO_OUT, EX_IO_RECV, EX_IO_SEND };
 

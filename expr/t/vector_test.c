@@ -67,6 +67,7 @@ stored_forms_do_not_change(void)
 {
 	struct arena *a = arena_new(NULL, "test");
 	struct val v = parse(a, 2900200, "[1,-2]");
+	struct val sparse = parse(a, 2900220, "{3:-2,1:1}/3");
 	struct val x = sawtooth(a, 150, 7), y = sawtooth(a, 150, 11);
 	struct ex_term_request r = {EX_TERM_CANDIDATES,
 	    .query = {EX_TERM_NEAREST, .term = ex_code_term(a, v, 2)}};
@@ -77,6 +78,13 @@ stored_forms_do_not_change(void)
 	buf_init(&b, a);
 	ex_key_put(&b, CL_TAG_NONE, CL_KEY_ASC, v);
 	CHECK_STR(hex(a, buf_view(&b)), "40bf8000ff00ff4000ff00ff00ff0001");
+	CHECK_STR(
+	    hex(a, sparse.u.s), "03000000000000000000803f02000000000000c0");
+	b.len = 0;
+	ex_key_put(&b, CL_TAG_NONE, CL_KEY_ASC, sparse);
+	CHECK_STR(
+	    hex(a, buf_view(&b)), "40ffffffff3f8000ff00ff00ff00ff00ff053fffffff"
+				  "00ff00ff00ff0600ff00ff00ff00ff0001");
 	CHECK_STR(hex(a, ex_code_of(a, parse(a, EX_VECTOR, "[0]"))),
 	    "01010000000000");
 	CHECK_STR(hex(a, ex_code_of(a, parse(a, EX_VECTOR, "[1e9]"))),
@@ -110,6 +118,20 @@ keys_sort_as_values(void)
 
 	CHECK(case_order(EX_VECTOR, ranks, sizeof ranks / sizeof *ranks) == 0);
 	CHECK(case_order(EX_HALFVEC, ranks, sizeof ranks / sizeof *ranks) == 0);
+}
+
+static void
+sparse_keys_sort_as_dense_values(void)
+{
+	static const struct case_rank ranks[] = {{0, "{1:-2}/1"},
+	    {1, "{1:-1}/1"}, {2, "{1:-1,2:5}/2"}, {3, "{}/1"}, {3, "{1:-0}/1"},
+	    {4, "{2:-1}/9"}, {5, "{}/2"}, {6, "{1000000000:-1}/1000000000"},
+	    {7, "{}/1000000000"}, {8, "{1000000000:1}/1000000000"},
+	    {9, "{2:1e-45}/2"}, {10, "{1:1,2:-9}/2"}, {11, "{1:1}/2"},
+	    {12, "{1:3e38}/1"}};
+
+	CHECK(
+	    case_order(EX_SPARSEVEC, ranks, sizeof ranks / sizeof *ranks) == 0);
 }
 
 static void
@@ -269,6 +291,7 @@ a_malformed_code_never_hides_its_row(void)
 
 CU_MAIN("vector", {"stored_forms_do_not_change", stored_forms_do_not_change},
     {"keys_sort_as_values", keys_sort_as_values},
+    {"sparse_keys_sort_as_dense_values", sparse_keys_sort_as_dense_values},
     {"only_finite_halves_are_read_and_each_is_exact",
 	only_finite_halves_are_read_and_each_is_exact},
     {"elements_are_printed_with_the_fewest_digits",

@@ -265,7 +265,7 @@ check_dimensions(const struct indexing *x, uint32_t type, int32_t typmod)
 	if (typmod < 0)
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "column does not have dimensions");
-	if (typmod > most)
+	if (typmod > most && type != EX_SPARSEVEC)
 		return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "column cannot have more than %d dimensions for %s index",
 		    most, x->method->name);

@@ -15,9 +15,6 @@
 #define ENTRY_MAX 63
 /* The largest element of a query. It keeps inner products within 32 bits. */
 #define ELEMENT_MAX 2047
-/* Blocks follow each other, but the processor does not prefetch across pages.
- */
-#define PREFETCH_BYTES 4096u
 /* It allows for the rounding errors of an exact distance. */
 #define SLACK 1e-5
 
@@ -349,8 +346,7 @@ test_block_avx2(
 		__m256i four =
 		    _mm256_add_epi8(look_up(q, b, g), look_up(q, b, g + 1));
 
-		__builtin_prefetch(
-		    (const void *)((uintptr_t)b->signs[g] + PREFETCH_BYTES));
+		ex_prefetch_next_page(b->signs[g]);
 		even = _mm256_add_epi16(even, four);
 		odd = _mm256_add_epi16(odd, _mm256_srli_epi16(four, 8));
 	}

@@ -81,6 +81,14 @@ total(const ex_floats *a, const ex_floats *b, const ex_floats *c,
 	       ((s[4] + s[5]) + (s[6] + s[7]));
 }
 
+/* Prefetches one cache line for each vector, since either may be the column. */
+EX_KERNEL void
+look_ahead(const struct val *pair, size_t byte)
+{
+	ex_prefetch_next_page(pair[0].u.s.p + byte);
+	ex_prefetch_next_page(pair[1].u.s.p + byte);
+}
+
 /* Sums the whole groups of eight elements. */
 EX_KERNEL struct sums
 sum_groups(enum ex_vec_metric metric, bool half, const struct val *pair)
@@ -89,6 +97,9 @@ sum_groups(enum ex_vec_metric metric, bool half, const struct val *pair)
 	size_t n = ex_vec_dims(pair[0]), at = 0;
 
 	for (; at + CHAINS * EX_LANES <= n; at += CHAINS * EX_LANES) {
+		look_ahead(pair, (half ? 2 : 4) * at);
+		if (!half)
+			look_ahead(pair, 4 * (at + 2 * EX_LANES));
 		add_lanes(&a, metric, half, pair, at);
 		add_lanes(&b, metric, half, pair, at + EX_LANES);
 		add_lanes(&c, metric, half, pair, at + 2 * EX_LANES);
@@ -155,17 +166,25 @@ ex_vec_squared_distance(struct val x, struct val y)
 }
 
 double
-ex_vec_distance(enum ex_vec_metric metric, struct val x, struct val y)
+ex_vec_distance_of_sums(
+    enum ex_vec_metric metric, float sum, float xx, float yy)
 {
-	struct sums s = sums_of(metric, x, y);
-	double d = (double)s.main;
+	double d = (double)sum;
 
 	if (metric == EX_VEC_COSINE)
-		d /= sqrt((double)s.xx * (double)s.yy);
+		d /= sqrt((double)xx * (double)yy);
 	/* The sign of a computed NaN differs between processors. */
 	if (isnan(d))
 		return (double)NAN;
 	if (metric == EX_VEC_COSINE)
 		return 1 - (d > 1 ? 1 : d < -1 ? -1 : d);
 	return metric == EX_VEC_L2 ? sqrt(d) : metric == EX_VEC_INNER ? -d : d;
+}
+
+double
+ex_vec_distance(enum ex_vec_metric metric, struct val x, struct val y)
+{
+	struct sums s = sums_of(metric, x, y);
+
+	return ex_vec_distance_of_sums(metric, s.main, s.xx, s.yy);
 }

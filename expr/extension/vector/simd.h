@@ -30,6 +30,14 @@ typedef uint16_t ex_shorts __attribute__((vector_size(16)));
 
 #define EX_AVX2 __attribute__((target("avx2")))
 
+/* The rows and the codes of the scan cache follow each other, but the processor
+ * does not prefetch across pages. The address need not be valid. */
+EX_KERNEL void
+ex_prefetch_next_page(const void *p)
+{
+	__builtin_prefetch((const void *)((uintptr_t)p + 4096));
+}
+
 /* Set before main. Tests clear it, to compare the two forms of a kernel. */
 extern bool ex_has_avx2;
 

@@ -7,6 +7,7 @@
 #include "base/guard.h"
 #include "cluster/feature.h"
 #include "expr/array/array.h"
+#include "expr/extension/vector/sparse.h"
 #include "expr/inverted/opclass.h"
 #include "expr/scalar/bits.h"
 
@@ -252,6 +253,7 @@ BODY(from_array)
 	for (uint32_t i = 0; ex_array_next(&array, &v); i++) {
 		struct val number = v;
 
+		guard_poll();
 		if (v.null)
 			return ERR(a, ERRCODE_NULL_VALUE_NOT_ALLOWED,
 			    "array must not contain nulls");
@@ -286,6 +288,7 @@ BODY(convert)
 
 #define V  EX_VECTOR
 #define H  EX_HALFVEC
+#define S  EX_SPARSEVEC
 #define F8 EX_FLOAT8
 #define I4 EX_INT4
 #define ID EX_VEC_FN
@@ -332,6 +335,16 @@ static const struct ex_func funcs[] = {
     FUNCS(H, "halfvec", V, "vector", "l2_norm"),
     MEASURE(ID(V, 30), "hamming_distance", hamming, EX_BIT),
     MEASURE(ID(V, 31), "jaccard_distance", jaccard, EX_BIT),
+    FN(EX_SPARSE_FN(22), "vector.array_to_sparsevec", from_array, S,
+	EX_INT4_ARRAY),
+    FN(EX_SPARSE_FN(23), "vector.array_to_sparsevec", from_array, S,
+	FLOAT4_ARRAY),
+    FN(EX_SPARSE_FN(24), "vector.array_to_sparsevec", from_array, S,
+	FLOAT8_ARRAY),
+    FN(EX_SPARSE_FN(25), "vector.array_to_sparsevec", from_array, S,
+	NUMERIC_ARRAY),
+    FN(EX_SPARSE_FN(28), "vector.vector_to_sparsevec", convert, S, V),
+    FN(EX_SPARSE_FN(29), "vector.halfvec_to_sparsevec", convert, S, H),
 };
 
 #define OPS(t)                                                                 \
@@ -366,6 +379,12 @@ static const struct ex_cast casts[] = {
     {NUMERIC_ARRAY, H, EX_ASSIGNMENT, ID(H, 25)},
     {H, FLOAT4_ARRAY, EX_ASSIGNMENT, ID(H, 26)},
     {H, V, EX_ASSIGNMENT, ID(H, 27)},
+    {EX_INT4_ARRAY, S, EX_ASSIGNMENT, EX_SPARSE_FN(22)},
+    {FLOAT4_ARRAY, S, EX_ASSIGNMENT, EX_SPARSE_FN(23)},
+    {FLOAT8_ARRAY, S, EX_ASSIGNMENT, EX_SPARSE_FN(24)},
+    {NUMERIC_ARRAY, S, EX_ASSIGNMENT, EX_SPARSE_FN(25)},
+    {V, S, EX_IMPLICIT, EX_SPARSE_FN(28)},
+    {H, S, EX_IMPLICIT, EX_SPARSE_FN(29)},
 };
 
 static const struct ex_opclass opclasses[] = {
@@ -388,17 +407,21 @@ static const struct ex_opclass opclasses[] = {
     {2163520, "bit_hamming_ops", EX_HNSW, EX_BIT, .is_default = false},
     {2163521, "bit_jaccard_ops", EX_HNSW, EX_BIT, .is_default = false},
     {2163522, "bit_hamming_ops", EX_IVFFLAT, EX_BIT, .is_default = false},
+    {2163530, "sparsevec_ops", EX_BTREE, S, .is_default = true},
+    {2163531, "sparsevec_l2_ops", EX_HNSW, S, .is_default = false},
+    {2163532, "sparsevec_ip_ops", EX_HNSW, S, .is_default = false},
+    {2163533, "sparsevec_cosine_ops", EX_HNSW, S, .is_default = false},
+    {2163534, "sparsevec_l1_ops", EX_HNSW, S, .is_default = false},
 };
 
-static const char *const unsupported[] = {"sparsevec", "vector_accum",
-    "vector_avg", "vector_combine", "vector_spherical_distance",
-    "halfvec_accum", "halfvec_avg", "halfvec_combine",
-    "halfvec_spherical_distance"};
+static const char *const unsupported[] = {"vector_accum", "vector_avg",
+    "vector_combine", "vector_spherical_distance", "halfvec_accum",
+    "halfvec_avg", "halfvec_combine", "halfvec_spherical_distance"};
 
 static const struct ex_type *const types[] = {
     &ex_type_def_vector, &ex_type_def_halfvec};
 static EX_AREA(area, EX_WITH(ops), EX_WITH(casts), EX_WITH(types));
-static const struct ex_funcs *const areas[] = {&area};
+static const struct ex_funcs *const areas[] = {&area, &ex_sparse_area};
 
 EX_EXTENSION(vector, .name = "vector", .version = "0.8.1",
     .comment = "vectors of numbers, and the search for the nearest ones",

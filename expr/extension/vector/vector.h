@@ -13,6 +13,7 @@
 #include "expr/type_impl.h"
 
 #define EX_VEC_DIMS_MAX 16000u
+#define EX_VEC_SPACES   " \t\n\r\v\f"
 
 enum ex_vec_metric {
 	EX_VEC_L2,
@@ -56,6 +57,13 @@ float ex_vec_get(struct val v, uint32_t i);
 float *ex_vec_floats(struct arena *a, struct val v);
 /* Returns the nearest element of the type, which may be infinite. */
 float ex_vec_round(uint32_t type, float x);
+/* Appends an element to a value that is being made, if the type can hold it. */
+struct err *ex_vec_append(struct buf *b, uint32_t type, float x);
+/* The same for the number at *at in `text`. It passes the spaces around it. */
+struct err *ex_vec_read_element(
+    struct buf *b, uint32_t type, struct str text, const char **at);
+struct err *ex_vec_typmod_in(struct arena *a, uint32_t type,
+    const int32_t *args, size_t n, int32_t *out);
 /* Sets *out, whose type stays. Fails for a number that the type cannot hold. */
 struct err *ex_vec_make(
     struct arena *a, const float *elements, uint32_t n, struct val *out);
@@ -79,6 +87,10 @@ extern const struct ex_agg ex_vec_aggs[4];
 
 /* Returns the distance of two values of the same type and dimensions. */
 double ex_vec_distance(enum ex_vec_metric metric, struct val x, struct val y);
+/* Completes a distance from the sum over all elements. Only the cosine needs
+ * xx and yy, the squares of the two norms. */
+double ex_vec_distance_of_sums(
+    enum ex_vec_metric metric, float sum, float xx, float yy);
 /* As the metric EX_VEC_L2, without the square root. */
 double ex_vec_squared_distance(struct val x, struct val y);
 

@@ -4,9 +4,8 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "expr/extension/vector/vector.h"
+#include "expr/extension/vector/sparse.h"
 
-#define SPACES         " \t\n\r\v\f"
 #define FLOAT_EXPONENT 0x7f800000u
 #define HALF_EXPONENT  0x7c00u
 #define HALF_SIGN      0x8000u
@@ -16,7 +15,15 @@
 static const char *
 name_of(uint32_t type)
 {
-	return type == EX_HALFVEC ? "halfvec" : "vector";
+	return type == EX_HALFVEC     ? "halfvec"
+	       : type == EX_SPARSEVEC ? "sparsevec"
+				      : "vector";
+}
+
+static uint32_t
+dims_max(uint32_t type)
+{
+	return type == EX_SPARSEVEC ? EX_SPARSE_DIMS_MAX : EX_VEC_DIMS_MAX;
 }
 
 static float
@@ -100,9 +107,8 @@ out_of_range(struct arena *a, uint32_t type, struct str number)
 	    name_of(type));
 }
 
-/* Appends an element to a value that is being made. */
-static struct err *
-append(struct buf *b, uint32_t type, float x)
+struct err *
+ex_vec_append(struct buf *b, uint32_t type, float x)
 {
 	uint32_t bits;
 
@@ -131,10 +137,10 @@ ex_vec_check_dims(struct arena *a, uint32_t type, int64_t n)
 	if (n < 1)
 		return ERR(a, ERRCODE_DATA_EXCEPTION,
 		    "%s must have at least 1 dimension", name_of(type));
-	if (n > EX_VEC_DIMS_MAX)
+	if (n > dims_max(type))
 		return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "%s cannot have more than %u dimensions", name_of(type),
-		    EX_VEC_DIMS_MAX);
+		    dims_max(type));
 	return NULL;
 }
 
@@ -144,10 +150,12 @@ ex_vec_make(struct arena *a, const float *elements, uint32_t n, struct val *out)
 	struct buf b;
 
 	TRY(ex_vec_check_dims(a, out->type, n));
+	if (out->type == EX_SPARSEVEC)
+		return ex_sparse_make(a, elements, n, out);
 	buf_init(&b, a);
 	(void)buf_reserve(&b, n * ex_vec_width(out->type));
 	for (uint32_t i = 0; i < n; i++)
-		TRY(append(&b, out->type, elements[i]));
+		TRY(ex_vec_append(&b, out->type, elements[i]));
 	ex_set_str(out, buf_view(&b));
 	return NULL;
 }
@@ -173,8 +181,8 @@ apply_typmod(struct arena *a, struct val v, int32_t typmod, bool is_explicit,
 		   : ex_vec_check_expected(a, (uint32_t)typmod, ex_vec_dims(v));
 }
 
-static struct err *
-read_typmod(
+struct err *
+ex_vec_typmod_in(
     struct arena *a, uint32_t type, const int32_t *args, size_t n, int32_t *out)
 {
 	if (n != 1)
@@ -183,21 +191,21 @@ read_typmod(
 	if (args[0] < 1)
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "dimensions for type %s must be at least 1", name_of(type));
-	if (args[0] > (int32_t)EX_VEC_DIMS_MAX)
+	if (args[0] > (int32_t)dims_max(type))
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "dimensions for type %s cannot exceed %u", name_of(type),
-		    EX_VEC_DIMS_MAX);
+		    dims_max(type));
 	*out = args[0];
 	return NULL;
 }
 
 /* ---- text ---- */
 
-/* Reads a number at *at, and the white space around it. */
-static struct err *
-read_element(struct buf *b, uint32_t type, struct str text, const char **at)
+struct err *
+ex_vec_read_element(
+    struct buf *b, uint32_t type, struct str text, const char **at)
 {
-	const char *start = *at + strspn(*at, SPACES);
+	const char *start = *at + strspn(*at, EX_VEC_SPACES);
 	char *end;
 	float x;
 
@@ -205,12 +213,14 @@ read_element(struct buf *b, uint32_t type, struct str text, const char **at)
 	x = strtof(start, &end);
 	if (end == start)
 		return ex_bad_text(b->arena, name_of(type), text);
-	if (isinf(x) ? errno == ERANGE
-		     : !isnan(x) && isinf(ex_vec_round(type, x)))
+	/* An underflow would make an element of a sparsevec disappear. */
+	if (isinf(x) || (x == 0 && type == EX_SPARSEVEC)
+		? errno == ERANGE
+		: !isnan(x) && isinf(ex_vec_round(type, x)))
 		return out_of_range(
 		    b->arena, type, str_of(start, (size_t)(end - start)));
-	*at = end + strspn(end, SPACES);
-	return append(b, type, x);
+	*at = end + strspn(end, EX_VEC_SPACES);
+	return ex_vec_append(b, type, x);
 }
 
 static struct err *
@@ -223,20 +233,20 @@ text_in(struct arena *a, const struct ex_env *env, struct str text,
 
 	UNUSED(env);
 	buf_init(&b, a);
-	at += strspn(at, SPACES);
+	at += strspn(at, EX_VEC_SPACES);
 	if (*at != '[')
 		return err_detail(ex_bad_text(a, name, text),
 		    "Vector contents must start with \"[\".");
-	if (at[1 + strspn(at + 1, SPACES)] == ']')
+	if (at[1 + strspn(at + 1, EX_VEC_SPACES)] == ']')
 		return ex_vec_check_dims(a, out->type, 0);
 	do {
 		at++;
 		TRY(ex_vec_check_dims(a, out->type, ++n));
-		TRY(read_element(&b, out->type, text, &at));
+		TRY(ex_vec_read_element(&b, out->type, text, &at));
 	} while (*at == ',');
 	if (*at++ != ']')
 		return ex_bad_text(a, name, text);
-	if (at[strspn(at, SPACES)])
+	if (at[strspn(at, EX_VEC_SPACES)])
 		return err_detail(ex_bad_text(a, name, text),
 		    "Junk after closing right brace.");
 	return apply_typmod(
@@ -291,7 +301,7 @@ binary_in(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 		    "expected unused to be 0, not %d", unused);
 	buf_init(&b, a);
 	for (int i = 0; i < n && cur_ok(&c); i++)
-		TRY(append(&b, out->type,
+		TRY(ex_vec_append(&b, out->type,
 		    from_bits(out->type, get_be(&c, out->type))));
 	ex_set_str(out, buf_view(&b));
 	return ex_recv_end(a, &c);
@@ -399,7 +409,7 @@ key_dec(struct cur *c, struct cl_key_order o, struct arena *a, struct val *v)
 		uint32_t bits =
 		    rank < sign ? sign | (sign - rank) : rank - sign;
 
-		if (!rank || append(&b, type, from_bits(type, bits)))
+		if (!rank || ex_vec_append(&b, type, from_bits(type, bits)))
 			return false;
 	}
 	return cur_ok(&ranks) && row_dec(a, buf_view(&b), v);
@@ -409,7 +419,7 @@ key_dec(struct cur *c, struct cl_key_order o, struct arena *a, struct val *v)
 	static struct err *id##_typmod_in(                                     \
 	    struct arena *a, const int32_t *args, size_t n, int32_t *out)      \
 	{                                                                      \
-		return read_typmod(a, oid_, args, n, out);                     \
+		return ex_vec_typmod_in(a, oid_, args, n, out);                \
 	}                                                                      \
 	const struct ex_type ex_type_def_##id = {.oid = (oid_),                \
 	    .name = #id,                                                       \

@@ -1,5 +1,5 @@
-/* Partial aggregates. The nodes compute them; rows that the source returns as
- * they are get aggregated here in the same way. */
+/* Partial aggregates, and the values of a ROWS program. The nodes compute them;
+ * rows that the source returns as they are get the same treatment here. */
 #include "expr/pushdown/groups.h"
 #include "sql/exec/broadcast.h"
 #include "sql/exec/build.h"
@@ -77,14 +77,34 @@ partial_next(struct sql_node *n, struct val **row)
 	}
 }
 
+static struct err *
+values_next(struct sql_node *n, struct val **row)
+{
+	struct partial *p = (struct partial *)(void *)n;
+	struct ex_ctx ctx;
+
+	TRY(sql_pull(n->left, row));
+	if (!*row || is_computed(p->scan))
+		return NULL;
+	arena_reset(n->scratch);
+	ctx = sql_ctx(n->x, n->scratch, *row, n->plan->width);
+	for (uint32_t i = 0; i < p->program->n_keys; i++)
+		TRY(ex_eval(&ctx, p->program->keys[i].e, &p->row[i]));
+	*row = p->row;
+	return NULL;
+}
+
 struct sql_node *
 sql_build_partial(const struct sql_plan_node *plan, struct sql_node *child)
 {
 	const struct ex_program *program = plan->u.partial.program;
 	struct sql_exec *x = child->x;
+	bool groups = program->kind == EX_PROGRAM_GROUP;
 	struct partial *p = sql_node_above(plan, child, sizeof *p,
-	    program->n_keys ? "Partial HashAggregate" : "Partial Aggregate",
-	    partial_next);
+	    !groups           ? NULL
+	    : program->n_keys ? "Partial HashAggregate"
+			      : "Partial Aggregate",
+	    groups ? partial_next : values_next);
 
 	if (plan->u.partial.at_nodes)
 		p->scan = plan->left->kind == SQL_PLAN_COLOCATED ? child->left

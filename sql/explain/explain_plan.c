@@ -152,7 +152,8 @@ sql_explain_plan(struct sql_node *n, const struct sql_plan_node *plan)
 		sql_explain_scan(n, plan->u.scan);
 	else if (plan->kind == SQL_PLAN_SORT)
 		cost_sort(n, plan->u.sort.top, plan->u.sort.presorted > 0);
-	else if (plan->kind == SQL_PLAN_PARTIAL)
+	else if (plan->kind == SQL_PLAN_PARTIAL &&
+		 plan->u.partial.program->kind == EX_PROGRAM_GROUP)
 		cost_partial(n, plan->query, plan->u.partial.program);
 	else if (plan->kind == SQL_PLAN_WINDOW)
 		cost_window(n);

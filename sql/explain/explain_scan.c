@@ -78,7 +78,7 @@ program_text(struct arena *a, const struct ex_program *p)
 		    p->n_group_keys ? " of each group" : "",
 		    p->ties ? ", with ties" : "");
 	if (p->kind == EX_PROGRAM_ROWS)
-		return "join";
+		return p->join.table || p->n_sides ? "join" : "distances";
 	return p->join.table || p->n_sides ? "join, partial aggregates"
 					   : "partial aggregates";
 }

@@ -8,6 +8,7 @@
 #include "sql/plan/condition.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/plan_vector.h"
 
 #define COST_RANGE      2.0  /* encoding a range, and sending it */
 #define COST_ENTRY      0.7  /* passing an index entry */
@@ -20,15 +21,17 @@
 #define COST_FUNCTION   1.0
 #define COST_SEARCH     10.0 /* matching a document */
 #define COST_TOP        0.5  /* offering a row to a bounded sort */
+#define COST_CODE       0.04 /* passing an entry of a vector index */
+#define COST_MEASURED   20.0 /* a row that its code selects, with its distance \
+			      */
 /* A row in the scan cache costs 1/20 of one under a cursor, and so do its
  * comparisons. This allows for changed rows, and for filling the cache. */
-#define CACHED           0.15
-#define CACHED_ROWS_MAX  4e6 /* of each node */
-#define COST_PER_US      5.0
-#define ROWS_PER_PAGE    50.0
-#define NODES_ASKED_MAX  3.0 /* further nodes work in parallel */
-#define NODES_ASSUMED    3u  /* with skaidb.network_costs off */
-#define TOP_AT_NODES_MAX 2000.0
+#define CACHED          0.15
+#define CACHED_ROWS_MAX 4e6 /* of each node */
+#define COST_PER_US     5.0
+#define ROWS_PER_PAGE   50.0
+#define NODES_ASKED_MAX 3.0 /* further nodes work in parallel */
+#define NODES_ASSUMED   3u  /* with skaidb.network_costs off */
 /* SQL_COST_ROUND_TRIP includes so much latency. */
 #define LOCAL_TRIP_US 256u
 /* Matching rows are not spread evenly along a key. */
@@ -503,11 +506,27 @@ price_candidates(struct sql_choice *c, struct sql_access_path *a, double share)
 		a->kind = SQL_ACCESS_RANGES;
 }
 
+/* A node reads rows in the order of their codes until enough have passed the
+ * filter. It passes the codes again each time that it needs four times the rows
+ * (storage/read/scan_nearest.c). */
+static void
+price_nearest(const struct sql_choice *c, struct sql_access_path *a)
+{
+	double tried = fmax(1, a->rows / c->matches);
+	double passes = fmax(1, log2(tried) / 2);
+
+	a->cost = a->startup + a->rows * passes * COST_CODE +
+		  c->wanted * c->net.nodes * tried * UNEVEN * COST_MEASURED;
+}
+
 static unsigned
-methods_of(const struct sql_choice *c, const struct sql_access_path *a)
+methods_of(
+    const struct sql_choice *c, const struct sql_access_path *a, bool nearest)
 {
 	unsigned sort = c->wants_order && !a->sorted ? SQL_METHOD_SORT : 0;
 
+	if (nearest)
+		return sort | SQL_METHOD_INDEXSCAN;
 	if (a->n_parts || a->inverted)
 		return sort | SQL_METHOD_BITMAPSCAN;
 	return sort | (a->key->index || a->sorted || sql_key_rank(a->key)
@@ -521,6 +540,8 @@ sql_access_price(struct sql_choice *c, struct sql_access_path *a)
 	double partitions = count_partitions(c), sent = c->matches, share;
 	double nodes = times_wanted(c, a);
 	bool by_key = !a->n_parts && !a->inverted;
+	bool nearest = by_key && !a->key->index && !sql_key_is_exact(a->key) &&
+		       sql_will_use_vector_index(a->key->x, c);
 
 	if (by_key)
 		a->rows = a->key->size.rows;
@@ -532,12 +553,15 @@ sql_access_price(struct sql_choice *c, struct sql_access_path *a)
 	(by_key ? price_key : price_candidates)(c, a, share);
 	a->cost += a->rows * share *
 		   filter_cost(c, a->key, cache_discount(c, a, share));
-	if (c->wanted > 0 && (share < 1 || c->wanted <= TOP_AT_NODES_MAX))
+	if (nearest)
+		price_nearest(c, a);
+	if (c->wanted > 0 && (share < 1 || c->wanted <= SQL_TOP_MAX))
 		sent = fmin(sent, c->wanted * nodes);
 	a->cost += sent * SQL_COST_ROW_SENT;
 	if (c->wants_order && !a->sorted)
-		a->cost += sql_sort_cost(c->matches, c->wanted);
+		a->cost +=
+		    sql_sort_cost(nearest ? sent : c->matches, c->wanted);
 	a->disabled =
-	    SQL_COST_DISABLED *
-	    __builtin_popcount(methods_of(c, a) & a->key->x->env->disabled);
+	    SQL_COST_DISABLED * __builtin_popcount(methods_of(c, a, nearest) &
+						   a->key->x->env->disabled);
 }

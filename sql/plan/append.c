@@ -318,7 +318,8 @@ sql_append_run(struct sql_plan_node *n, const struct ex_program *program)
 {
 	struct sql_append_spec *p = append_of(n);
 
-	if (n->sorted || p->limit || p->top || !p->leaves.n ||
+	if (n->sorted || p->limit || !p->leaves.n ||
+	    (p->top && program->kind != EX_PROGRAM_ROWS) ||
 	    program->join.table ||
 	    !sql_can_run(n->x, p->leaves.rel, program->kind))
 		return false;

@@ -7,8 +7,6 @@
 #include "sql/plan/push_choice.h"
 #include "sql/plan/union_groups.h"
 
-/* Beyond this a page of the first rows saves little over a page of all. */
-#define TOP_MAX 2000u
 /* What one page of a GROUP program holds and reads, roughly. */
 #define PAGE_GROUPS     40000.0
 #define PAGE_ROWS       200000.0
@@ -211,7 +209,7 @@ sql_push_top(
 	struct sql_exec *x = scan->x;
 	struct ex_program p = {.kind = EX_PROGRAM_TOP, .limit = (uint32_t)top};
 
-	if (!top || top > TOP_MAX)
+	if (!top || top > SQL_TOP_MAX)
 		return;
 	/* A volatile output may be computed for every row. */
 	for (uint32_t i = 0; i < q->n_outs; i++)

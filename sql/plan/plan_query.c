@@ -10,6 +10,7 @@
 #include "sql/plan/goal.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/nearest.h"
+#include "sql/plan/plan_vector.h"
 #include "sql/plan/pushdown.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/simplify.h"
@@ -545,6 +546,10 @@ project_early(struct planning *p)
 			p->late[i] = sql_column_for(a, i, p->outs[i]);
 	reserve_draws(
 	    p, p->outs, c.n, p->sorted && (q->distinct || q->n_distinct_on));
+	/* A sort reads all rows, so the nodes compute nothing in excess. */
+	if (!p->sorted && !p->presorted && !q->returns_sets)
+		sql_keep_vectors_at_nodes(
+		    q, &p->node, &p->width, &p->outs, c.n);
 	project(p, p->outs, c.n);
 }
 

@@ -5,6 +5,11 @@
 
 #include "sql/plan/scan.h"
 
+struct sql_choice;
+
+/* Whether a scan of the choice's table by its primary key would get a TOP
+ * program that a vector index serves. */
+bool sql_will_use_vector_index(struct sql_exec *x, const struct sql_choice *c);
 /* Call this when a scan gets a program, which is over the base row. If that
  * keeps the rows nearest to a constant, an index lets the nodes skip the
  * others.
@@ -15,5 +20,11 @@ void sql_use_vector_index(struct sql_scan_spec *s, const struct ex_program *p);
 struct expr *sql_fold_top_key(struct sql_exec *x, struct expr *e);
 /* Whether e is a distance between vectors with the same known dimensions. */
 bool sql_distance_never_fails(struct sql_exec *x, struct expr *e);
+/* For n expressions that are computed for every base row of *node: if only
+ * their results are needed of the table's vectors, lets the nodes compute
+ * these. It then replaces *node, *width and *es. */
+void sql_keep_vectors_at_nodes(const struct sql_query *q,
+    struct sql_plan_node **node, uint32_t *width, struct expr ***es,
+    uint32_t n);
 
 #endif

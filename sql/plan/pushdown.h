@@ -10,6 +10,9 @@
 #include "sql/plan/path.h"
 #include "sql/plan/tree.h"
 
+/* Beyond this a page of the first rows saves little over a page of all. */
+#define SQL_TOP_MAX 2000u
+
 /* ---- plan_push.c ---- */
 /* Plans FROM and WHERE as sql_plan_from does, or as a join at the nodes. */
 struct err *sql_plan_base(

@@ -172,7 +172,8 @@ struct sql_plan_node *sql_select_plan(struct sql_exec *x,
 /* Turns base rows into group rows. */
 struct sql_plan_node *sql_agg_plan(
     struct sql_exec *x, const struct sql_query *q, struct sql_plan_node *child);
-/* Returns the computed rows of a GROUP program over the base rows of q. */
+/* Returns the computed rows of a GROUP program over the base rows of q, or of a
+ * ROWS program without joins. */
 struct sql_plan_node *sql_partial_plan(struct sql_plan_node *child,
     const struct sql_query *q, const struct ex_program *p, bool at_nodes);
 /* A stable sort. */

@@ -84,3 +84,25 @@ SELECT id FROM part ORDER BY v <-> embedding(42) LIMIT 1;
 CREATE TEMP TABLE scratch AS TABLE part;
 CREATE INDEX ON scratch USING hnsw (v vector_l2_ops);
 SELECT id FROM scratch ORDER BY v <-> embedding(42) LIMIT 1;
+
+-- Without a small LIMIT, the nodes send distances in place of vectors.
+EXPLAIN (COSTS OFF) SELECT id FROM part ORDER BY v <-> '[1,2,3,4,5,6,7,8,9,0,1,2]' LIMIT 3000;
+CREATE VIEW ranking AS
+  SELECT id, (SELECT count(*) FROM doc WHERE doc.id = p.id), 1 - (v <=> embedding(7)) AS likeness FROM part1 p ORDER BY v <-> embedding(7);
+BEGIN;
+UPDATE part SET v = embedding(7) WHERE id = (SELECT max(id) FROM part1);
+DELETE FROM part WHERE id = 1;
+SELECT md5(string_agg(r::text, '')) AS at_nodes FROM ranking r \gset
+SET LOCAL skaidb.pushdown = off;
+SELECT md5(string_agg(r::text, '')) = :'at_nodes' AS same FROM ranking r;
+ROLLBACK;
+
+-- The index of a filter wins only if it leaves few rows.
+CREATE TABLE spot (id int PRIMARY KEY, owner int, v vector(2));
+INSERT INTO spot SELECT n, greatest(n % 400 - 200, 0), ARRAY[sin(n), cos(3 * n)] FROM generate_series(1, 4000) n;
+CREATE INDEX by_owner ON spot (owner);
+CREATE INDEX by_place ON spot USING hnsw (v vector_l2_ops);
+ANALYZE spot;
+SET enable_seqscan = off;
+SELECT owner, index_of(format('SELECT id FROM spot WHERE owner = %s ORDER BY v <-> ''[1,1]'' LIMIT 5', owner))
+  FROM (VALUES (0), (7)) t (owner);

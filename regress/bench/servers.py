@@ -107,10 +107,11 @@ class Server:
     """pids(): lists of process ids by kind."""
     together = ""  # the option that puts a tenant's rows in one place
     min_groups = 1
+    database = "postgres"
 
     def connect(self):
         c = psycopg2.connect(host="127.0.0.1", port=self.port, user="postgres",
-                             dbname="postgres")
+                             dbname=self.database)
         c.autocommit = True
         return c
 

@@ -10,9 +10,9 @@ from collections import namedtuple
 Column = namedtuple("Column", "sql type")
 
 TYPES = ("int", "int", "int", "text", "text", "bool", "num", "date", "array", "json")
-# How texts begin. The second set has another order under a language's collation.
-STEMS = (["a", "ab", "b"] if os.environ.get("SKAIDB_LOCALE", "C") == "C"
-         else ["a", "Äb", "B"])
+HAS_LOCALE = os.environ.get("SKAIDB_LOCALE", "C") != "C"
+# How texts begin. The first set has another order under a language's collation.
+STEMS = ["a", "Äb", "B", "ä", "ßa", "Жé", "ab"] if HAS_LOCALE else ["a", "ab", "b"]
 ORDERED = ("int", "int", "int", "text", "num", "date")
 NAMES = {"int": "int", "text": "text", "bool": "bool", "num": "numeric(10,2)",
          "date": "date", "array": "int[]", "json": "jsonb"}
@@ -47,6 +47,15 @@ TEMPLATES = {
         "(({int}, {text}) < ({int}, {text}))", "({int} between {int} and {int})",
         "({int} is distinct from {int})", "({int}::int <@ int4range(2, 30))"),
 }
+if HAS_LOCALE:
+    TEMPLATES["text"] += (
+        "lower({text})", "initcap({text})", "greatest({text}, {text})",
+        "regexp_replace({text}, '[[:upper:]]', 'É')", "substring({text} from '\\w\\w')")
+    TEMPLATES["bool"] += (
+        "({text} ilike 'ä%')", "({text} not ilike '%É_%')", "({text} ~* '^[äж]')",
+        "({text} between {text} and {text})", "({json} < {json})",
+        "(to_jsonb({text}) >= to_jsonb({text}))", "(array[{text}] < array[{text}])",
+        "({text} < any (array[{text}, {text}]))", "starts_with({text}, 'ß')")
 ARGUMENT = re.compile(r"\{(\w+)\}")
 
 

@@ -47,7 +47,7 @@ def fill(r, name):
     rows = ROWS[name]
     values = [
         "g", nullable(spread(max(10, rows // 3))), nullable(spread(max(6, rows // 8))),
-        nullable(f"(array{STEMS})[1 + g % 3] || {spread(30)}"),
+        nullable(f"(array{STEMS})[1 + g % {len(STEMS)}] || {spread(30)}"),
         nullable(f"{spread(3)} = 0"), nullable(f"({spread(200)}) / 4.0"),
         nullable(f"date '2024-01-01' + {spread(90)}"),
         nullable(f"(array[{spread(5)}, {nullable(spread(8))}, g % 9])[1:g % 4]"),

@@ -8,9 +8,12 @@ import random
 import re
 from collections import namedtuple
 
+from expressions import HAS_LOCALE
+
 # Numbers of a statement: not those within texts and names.
 NUMBER = re.compile(r"(?<=[ (-])\d+")
 
+LETTERS = "xéßXÉZ" if HAS_LOCALE else "xyzXYZ"
 LENGTH = 60  # statements of a script, beside those that make its tables
 
 SETTINGS = ("set default_transaction_isolation = 'serializable'",
@@ -97,7 +100,8 @@ def catalogue(r):
            " primary key (k, i))" + place)
     for index in r.sample(INDEXES, r.randint(0, 3)):
         yield f"create index on item {index}"
-    yield ("insert into item select g % 6, g / 3, g % 13, chr(120 + g % 3),"
+    letter = f"substr('{LETTERS}', 1 + g % 5, 1)" if HAS_LOCALE else "chr(120 + g % 3)"
+    yield (f"insert into item select g % 6, g / 3, g % 13, {letter},"
            " g * 7 % 101 - 50, g % 4 = 0 from generate_series(1, 200) g")
 
 
@@ -146,7 +150,7 @@ class Writer:
 
     def literal(self, column):
         if column.type == "text":
-            return "'%s'" % (self.r.choice("xyzXYZ") * self.r.randint(1, 2))
+            return "'%s'" % (self.r.choice(LETTERS) * self.r.randint(1, 2))
         if column.type == "boolean":
             return self.one("true", "false")
         return str(self.r.randint(column.low, column.high))

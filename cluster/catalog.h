@@ -325,6 +325,9 @@ struct cl_series {
 /* Declarative partitioning. A partitioned table has no rows of its own. */
 struct cl_partitioning {
 	uint32_t strategy; /* 'l', 'r' or 'h'; 0: it is not partitioned */
+	/* The major version of ICU by which the rows were assigned to
+	 * partitions, if the key has a collation; 0: not recorded. */
+	uint32_t icu_version;
 	const struct cl_stored_sql *key;
 	uint32_t parent; /* the OID of the table that it is a partition of */
 	const struct cl_stored_sql *bound;
@@ -503,6 +506,8 @@ struct cl_index {
 	/* It has the primary key in the order of its collations, and is not
 	 * shown to users. */
 	bool sorts_pkey;
+	/* Only the order of its keys depends on `term_libraries`. */
+	bool portable_values;
 };
 
 enum cl_entries_state {          /* numbers are on disk */
@@ -742,6 +747,7 @@ struct cl_collation {
 	struct str name;
 	bool icu; /* the provider; otherwise libc */
 	bool nondeterministic;
+	bool builtin;       /* the provider; `ctype` is then its locale too */
 	struct str locale;  /* for libc: LC_COLLATE */
 	struct str ctype;   /* for libc only */
 	struct str version; /* empty: none */

@@ -229,6 +229,9 @@ static const struct field fields[] = {
     [195] = {INDEX_COLUMN, TEXT, offsetof(struct cl_index_column, order_locale),
 	0},
     [196] = {CL_INDEX, FLAG, IN_OBJECT(u.index.sorts_pkey), 0},
+    [197] = {CL_INDEX, FLAG, IN_OBJECT(u.index.portable_values), 0},
+    [198] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.partitioning.icu_version), 0},
+    [199] = {CL_COLLATION, FLAG, IN_OBJECT(u.collation.builtin), 0},
 };
 
 /* By feature level: the first tag that needs it. */

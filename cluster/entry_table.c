@@ -164,8 +164,9 @@ cl_table_is_wider(
 	return found > nodes;
 }
 
-bool
-cl_index_follows_rows(const struct cl_table *t, const struct cl_index *x)
+/* With `by_value`, only equal values have to lie together. */
+static bool
+follows_rows(const struct cl_table *t, const struct cl_index *x, bool by_value)
 {
 	uint32_t n = t->ordered ? 1 : cl_table_placing(t);
 
@@ -176,10 +177,27 @@ cl_index_follows_rows(const struct cl_table *t, const struct cl_index *x)
 
 		while (k < n && x->columns[k].column != t->pkey[i])
 			k++;
-		if (k == n || cl_index_column_is_keyed(&x->columns[k]))
+		if (k == n || x->columns[k].locale.len ||
+		    (x->columns[k].order_locale.len && !by_value))
 			return false;
 	}
 	return true;
+}
+
+bool
+cl_index_follows_rows(const struct cl_table *t, const struct cl_index *x)
+{
+	return follows_rows(t, x, false);
+}
+
+uint32_t
+cl_index_collated_width(const struct cl_index *x)
+{
+	uint32_t n = x->n_columns;
+
+	while (n && !x->columns[n - 1].order_locale.len)
+		n--;
+	return n;
 }
 
 bool
@@ -202,13 +220,18 @@ cl_index_entries_in_order(const struct cl_table *t, const struct cl_index *x)
 }
 
 /* Keys that depend on a library are left out: a gateway with another version of
- * it could no longer write the table. */
+ * it could no longer write the table. So under a language's order an entry
+ * table has plain values, and serves only lookups of those. A primary key or a
+ * probe may serve them already. */
 static bool
 suits_entry_table(const struct cl_table *t, const struct cl_index *x)
 {
 	if (x->state != CL_INDEX_PUBLIC || x->copy_of || x->exclusion ||
-	    x->term_libraries.len || t->partitioning.strategy ||
-	    t->series.window_us)
+	    t->partitioning.strategy || t->series.window_us)
+		return false;
+	if (x->term_libraries.len &&
+	    (!x->portable_values || follows_rows(t, x, true) ||
+		(x->entries && cl_index_collated_width(x) == x->n_columns)))
 		return false;
 	return (!x->method.len || str_eq(x->method, STR("hash"))) &&
 	       !cl_index_follows_rows(t, x) && !cl_index_entries_in_order(t, x);

@@ -85,6 +85,8 @@ bool cl_table_is_wider(
     const struct cl_catalog *c, const struct cl_table *t, uint32_t nodes);
 /* Whether the first columns of the index determine the shards of its rows. */
 bool cl_index_follows_rows(const struct cl_table *t, const struct cl_index *x);
+/* The number of columns up to the last one in a language's order, or 0. */
+uint32_t cl_index_collated_width(const struct cl_index *x);
 /* Whether a unique or global index's own entry rows are in the order of its
  * keys. They lack the rows with a NULL, which only an index of one column may
  * have. */

@@ -21,7 +21,10 @@
 
 #define CL_KEY_MAX   8192u
 #define CL_VALUE_MAX (3u << 20)
-#define CL_ENTRY_MAX (NET_FRAME_MAX - (64u << 10)) /* of a group's log */
+/* A key in a scan. Only those of an index in a language's order are longer than
+ * CL_KEY_MAX (expr/index.h). */
+#define CL_SCAN_KEY_MAX (384u << 10)
+#define CL_ENTRY_MAX    (NET_FRAME_MAX - (64u << 10)) /* of a group's log */
 /* What a transaction does in one group, as one entry: it is a value, too, when
  * a copy is made anew. */
 #define CL_PART_MAX      (CL_VALUE_MAX - (64u << 10))

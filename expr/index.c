@@ -2,6 +2,7 @@
 
 #include "base/arena_room.h"
 #include "base/guard.h"
+#include "cluster/entry_table.h"
 #include "cluster/msg.h"
 #include "expr/exclusion/footprint.h"
 #include "expr/func.h"
@@ -12,6 +13,8 @@
 #include "expr/text/equality.h"
 
 _Static_assert(EX_INDEX_KEY_MAX + 64 <= CL_KEY_MAX, "a key travels");
+/* Unicode's longest expansion, repeated in a citext, stays below this. */
+#define SORT_KEYS_MAX (CL_SCAN_KEY_MAX - 3 * CL_KEY_MAX)
 
 /* What the index looks at, by `ids`: first the inputs of its trees, in the
  * order in which they count them, then its plain columns. */
@@ -153,24 +156,73 @@ order_of(const struct cl_index_column *c)
 	return (struct cl_key_order){c->desc, c->nulls_first};
 }
 
+/* Returns how many of the bytes are a sort key, or SIZE_MAX if the value is too
+ * long to have one. It then writes the empty text, which is no order key. */
+static size_t
+put_column(struct buf *out, const struct cl_table *t,
+    const struct cl_index *index, uint32_t i, struct val v)
+{
+	const struct cl_index_column *c = &index->columns[i];
+	enum cl_tag tag = CL_TAG_NONE;
+	size_t added = 0;
+
+	if (t->open && !v.null)
+		tag = ex_type(v.type)->tag;
+	if (c->order_locale.len && !index->ordered && !v.null) {
+		struct val text = ex_without_padding(v);
+
+		if (ex_index_order_key(out->arena, c->order_locale, text, &v)) {
+			added = v.u.s.len - text.u.s.len;
+		} else {
+			v.u.s = STR("");
+			added = SIZE_MAX;
+		}
+	}
+	ex_key_put(out, tag, order_of(c), v);
+	return added;
+}
+
 void
 ex_index_put(struct buf *out, const struct cl_table *t,
     const struct cl_index *index, uint32_t i, struct val v)
 {
-	static const char filler[EX_INDEX_KEY_MAX];
-	enum cl_tag tag = CL_TAG_NONE;
-	struct str locale;
-
 	ASSERT(i < index->n_columns);
-	locale = index->columns[i].order_locale;
-	if (t->open && !v.null)
-		tag = ex_type(v.type)->tag;
-	/* A value whose order key is too long makes the whole key too long, so
-	 * that no row has it. */
-	if (locale.len && !ex_short_order_key(locale, v, &v) &&
-	    v.u.s.len < sizeof filler)
-		v.u.s = str_of(filler, sizeof filler);
-	ex_key_put(out, tag, order_of(&index->columns[i]), v);
+	(void)put_column(out, t, index, i, v);
+}
+
+bool
+ex_index_convert_key(struct buf *out, const struct cl_table *t,
+    const struct cl_index *index, bool to_plain, struct str *key)
+{
+	struct cur c = cur_of(*key);
+	struct buf again;
+
+	buf_init(&again, out->arena);
+	for (uint32_t i = 0, n = cl_index_collated_width(index); i < n; i++) {
+		const struct cl_index_column *col = &index->columns[i];
+		size_t from = key->len - c.left;
+		struct str bytes;
+		struct val v;
+
+		if (!ex_key_get(&c, order_of(col), out->arena, col->type, &v))
+			return false;
+		bytes = str_of(key->p + from, key->len - c.left - from);
+		v.type = col->type;
+		if (!col->order_locale.len || v.null) {
+			buf_str(out, bytes);
+		} else if (!to_plain) {
+			ex_index_put(out, t, index, i, v);
+		} else {
+			v.u.s = ex_order_key_text(v.u.s);
+			again.len = 0;
+			ex_index_put(&again, t, index, i, v);
+			if (!str_eq(buf_view(&again), bytes))
+				return false;
+			ex_key_put(out, CL_TAG_NONE, order_of(col), v);
+		}
+	}
+	*key = str_skip(*key, key->len - c.left);
+	return true;
 }
 
 bool
@@ -301,7 +353,7 @@ put_key(struct arena *a, const struct ex_index *x, const struct val *vals,
     struct str pk, struct buf *out, bool *in)
 {
 	struct val columns[CL_INDEX_COLUMNS_MAX];
-	size_t before = out->len, size;
+	size_t before = out->len, sort_keys = 0, size;
 
 	if (x->index->inverted)
 		return check_inverted(a, x, vals);
@@ -313,12 +365,23 @@ put_key(struct arena *a, const struct ex_index *x, const struct val *vals,
 		TRY(ex_equality_key(
 		    a, x->index->columns[i].locale, &columns[i]));
 	/* A key that is far too long is not worth the memory to complete it. */
-	for (uint32_t i = 0;
-	     i < x->index->n_columns && out->len - before < ARENA_ROOM_MIN; i++)
-		ex_index_put(out, x->table, x->index, i, columns[i]);
+	for (uint32_t i = 0; i < x->index->n_columns &&
+			     out->len - before - sort_keys < ARENA_ROOM_MIN;
+	     i++) {
+		size_t added =
+		    put_column(out, x->table, x->index, i, columns[i]);
+
+		if (added > SORT_KEYS_MAX - sort_keys)
+			return too_long(a, x, columns[i].u.s.len);
+		sort_keys += added;
+	}
 	buf_str(out, pk);
-	size = out->len - before;
-	return size > EX_INDEX_KEY_MAX ? too_long(a, x, size) : NULL;
+	size = out->len - before - sort_keys;
+	/* The hidden index has the primary key twice, and must take every row.
+	 */
+	return size > (x->index->sorts_pkey ? 2 * CL_KEY_MAX : EX_INDEX_KEY_MAX)
+		   ? too_long(a, x, size)
+		   : NULL;
 }
 
 /* What the index looks at, of a row by position in table->columns. */

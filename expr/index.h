@@ -12,7 +12,9 @@
 #include "expr/expr.h"
 
 /* Of columns and primary key together: with what travels around it, a key stays
- * within CL_KEY_MAX. */
+ * within CL_KEY_MAX. The sort keys of a language's order do not count, so the
+ * same rows fit under every collation. With them the limit is CL_SCAN_KEY_MAX.
+ */
 #define EX_INDEX_KEY_MAX 8128u
 
 /* An index made ready to compute keys; read-only, for any number of rows. */
@@ -85,9 +87,15 @@ void ex_entry_text(struct buf *out, const struct ex_env *env,
 
 /* Appends the i-th column alone: bounds of a range are made of these. The value
  * has the column's type (open tables: any). Under a deterministic collation
- * this writes its order key. */
+ * this writes its order key, except for an entry table. */
 void ex_index_put(struct buf *out, const struct cl_table *t,
     const struct cl_index *index, uint32_t i, struct val v);
+/* Converts between the keys of an index in a language's order and those of its
+ * entry table. Takes the columns up to the last collated one off *key, and
+ * appends their other form. Returns false if the key lacks them, or if no row
+ * has them. */
+bool ex_index_convert_key(struct buf *out, const struct cl_table *t,
+    const struct cl_index *index, bool to_plain, struct str *key);
 /* The primary key at the end of a key without its prefix; a view into it.
  * Values on the way are read into `scratch`. False on malformed bytes. */
 bool ex_index_pk(struct arena *scratch, const struct cl_table *t,

@@ -124,12 +124,37 @@ ex_index_check_libraries(struct arena *a, const struct cl_index *x)
 	    "and run REINDEX.");
 }
 
+void
+ex_index_set_libraries(struct arena *a, struct cl_index *x)
+{
+	x->term_libraries = ex_index_libraries(a, x);
+	x->portable_values = x->term_libraries.len && !of_values(a, x);
+}
+
 struct err *
 ex_index_check_entries(struct arena *a, const struct cl_index *x)
 {
-	struct err *e = ex_index_check_libraries(a, x);
+	return x->portable_values ? NULL : ex_index_check_libraries(a, x);
+}
 
-	return e && ex_index_is_stored(x) && !of_values(a, x) ? NULL : e;
+/* Which keys have a collation is known only to the binder. */
+static void
+record_partitioned_tables(struct cl_ddl *d, const struct cl_catalog *c)
+{
+	const struct cl_object *old;
+	uint32_t n = 0;
+	size_t at = 0;
+
+	while (n < RECORDED_MAX && (old = cl_each(c, CL_TABLE, &at))) {
+		struct cl_object o = *old;
+
+		if (!o.u.table.partitioning.strategy || cl_id_is_temp(o.id) ||
+		    cl_find(c, CL_HOLD, o.id))
+			continue;
+		o.u.table.partitioning.icu_version = (uint32_t)ex_icu_version();
+		cl_ddl_replace(d, &o);
+		n++;
+	}
 }
 
 void
@@ -141,6 +166,8 @@ ex_index_record_libraries(
 	struct arena *a;
 	size_t at = 0;
 
+	if (from < CL_FEATURE_LOCALES && level >= CL_FEATURE_LOCALES)
+		record_partitioned_tables(d, c);
 	if (from < CL_FEATURE_INVERTED_INDEXES ||
 	    from >= CL_FEATURE_INDEX_LIBRARIES ||
 	    level < CL_FEATURE_INDEX_LIBRARIES)

@@ -12,13 +12,16 @@ enum ex_library { EX_LIBRARY_ICU = 1, EX_LIBRARY_STEMMER = 2 };
 struct str ex_library_versions(struct arena *a, unsigned libraries);
 /* Those that the expressions and predicate of a btree or hash index use. */
 struct str ex_index_libraries(struct arena *a, const struct cl_index *x);
+/* Records them in a btree or hash index. */
+void ex_index_set_libraries(struct arena *a, struct cl_index *x);
 /* Returns 55000 if the index records other versions than this process has. */
 struct err *ex_index_check_libraries(struct arena *a, const struct cl_index *x);
 /* The same for the entries of a unique or global index, which do not depend on
  * the order of a deterministic collation. */
 struct err *ex_index_check_entries(struct arena *a, const struct cl_index *x);
 /* For the change that raises the feature level of `c` to `level`: records the
- * present versions in the indexes from before CL_FEATURE_INDEX_LIBRARIES. */
+ * present versions in the indexes from before CL_FEATURE_INDEX_LIBRARIES,
+ * and in the partitioned tables from before CL_FEATURE_LOCALES. */
 void ex_index_record_libraries(
     struct cl_ddl *d, const struct cl_catalog *c, uint32_t level);
 

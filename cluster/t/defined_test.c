@@ -125,9 +125,20 @@ static const struct sample {
 	     .state = CL_INDEX_PUBLIC,
 	     .n_columns = 1,
 	     .columns = collated,
-	     .sorts_pkey = true}},
+	     .sorts_pkey = true,
+	     .portable_values = true}},
 	"81 00 07 00 02 00 01 01 00 00 00 00 00 00 00 00  c301 00 026465  c401 "
-	"00  00"},
+	"00  c501 00  00"},
+    {{.kind = CL_COLLATION, .u.collation = {.name = STR("c"), .builtin = true}},
+	"81 00 00 0163 00 00 00 00  c701 00  00"},
+    {{.kind = CL_TABLE,
+	 .u.table = {.name = STR("t"),
+	     .n_columns = 1,
+	     .columns = &added[1],
+	     .next_column = 3,
+	     .partitioning.icu_version = 72}},
+	"81 00 00 00 0174 00 00 00 00 01 02 0162 17 00 00 00 00 00 03  "
+	"03 00 020207  c601 00 48  00"},
     {{.kind = CL_DATABASE,
 	 .u.database = {0, 10, STR("d"),
 	     .locale = {CL_PROVIDER_ICU, STR("a"), STR("b"), STR("c"),
@@ -171,6 +182,8 @@ static uint32_t
 level_of(const struct cl_object *o)
 {
 	if ((o->kind == CL_DATABASE && o->u.database.locale.provider) ||
+	    (o->kind == CL_COLLATION && o->u.collation.builtin) ||
+	    (o->kind == CL_TABLE && o->u.table.partitioning.icu_version) ||
 	    (o->kind == CL_INDEX && o->u.index.sorts_pkey))
 		return CL_FEATURE_LOCALES;
 	if ((o->kind == CL_SEQUENCE && o->u.sequence.unlogged) ||

@@ -256,23 +256,32 @@ jsonb_cmp(struct str x, struct str y)
  * A stream of tokens: rank, then for containers the count of members and (for
  * arrays) whether it is a real one, for scalars their own key encoding. */
 
+static struct err *
+put_string(struct arena *scratch, struct buf *b, struct str t,
+    jsonb_string_map *map, void *arg)
+{
+	struct buf s;
+	int c;
+
+	buf_init(&s, scratch);
+	t = str_skip(t, 1);
+	while ((c = string_byte(&t)) >= 0)
+		buf_u8(&s, (uint8_t)c);
+	t = buf_view(&s);
+	if (map)
+		TRY(map(arg, scratch, &t));
+	cl_key_bytes(b, CL_TAG_NONE, CL_KEY_ASC, t);
+	return NULL;
+}
+
 static void
 put_scalar(struct arena *scratch, struct buf *b, struct str t, enum rank rank)
 {
-	struct buf s;
 	struct cl_num n;
 	struct str num;
 	struct err *e;
-	int c;
 
 	switch (rank) {
-	case RANK_STRING:
-		buf_init(&s, scratch);
-		t = str_skip(t, 1);
-		while ((c = string_byte(&t)) >= 0)
-			buf_u8(&s, (uint8_t)c);
-		cl_key_bytes(b, CL_TAG_NONE, CL_KEY_ASC, buf_view(&s));
-		break;
 	case RANK_NUMBER:
 		/* Canonical text holds what numeric wrote: this succeeds. */
 		e = num_parse(scratch, t, &num);
@@ -289,8 +298,9 @@ put_scalar(struct arena *scratch, struct buf *b, struct str t, enum rank rank)
 	}
 }
 
-void
-jsonb_to_key(struct buf *b, struct str x)
+struct err *
+jsonb_to_mapped_key(
+    struct buf *b, struct str x, jsonb_string_map *map, void *arg)
 {
 	struct arena *scratch = arena_new(b->arena, "jsonb key");
 
@@ -316,12 +326,22 @@ jsonb_to_key(struct buf *b, struct str x)
 				buf_u8(b, 1);
 		} else if (rank != RANK_END) {
 			n = scalar_len(x);
-			put_scalar(scratch, b, str_of(x.p, n), rank);
+			if (rank == RANK_STRING)
+				TRY(put_string(scratch, b, x, map, arg));
+			else
+				put_scalar(scratch, b, str_of(x.p, n), rank);
 			arena_reset(scratch);
 		}
 		x = str_skip(x, n);
 	}
 	arena_free(scratch);
+	return NULL;
+}
+
+void
+jsonb_to_key(struct buf *b, struct str x)
+{
+	(void)jsonb_to_mapped_key(b, x, NULL, NULL);
 }
 
 static bool

@@ -4,6 +4,7 @@
 
 #include "expr/pushdown/filter.h"
 #include "expr/pushdown/ranked.h"
+#include "expr/text/collation.h"
 
 /* Replaced rows are garbage until this much has gathered. */
 #define GARBAGE_MAX (256u << 10)
@@ -37,6 +38,9 @@ struct ex_top {
 	struct val loser;
 	char loser_bytes[LOSER_BYTES_MAX];
 	int (*compare)(struct val x, struct val y);
+	/* The text whose order key is the first key, if `compare` is set. */
+	const struct expr *collated;
+	struct str locale, loser_text;
 	/* With groups or ties, in place of the heap. */
 	struct ex_ranked *ranked;
 	const struct cl_row *ranked_rows;
@@ -64,6 +68,8 @@ ex_top_new(struct arena *a, const struct ex_program *p)
 	t->loser.null = true;
 	if (!p->n_group_keys && compares_quickly(p->keys[0].e->type))
 		t->compare = ex_type(p->keys[0].e->type)->cmp;
+	if (t->compare && ex_order_key_suits(p->keys[0].e->type))
+		t->collated = ex_order_key_operand(p->keys[0].e, &t->locale);
 	if (p->n_group_keys || p->ties)
 		t->ranked = ex_ranked_new(t->rows, p->limit, p->ties);
 	return t;
@@ -96,6 +102,21 @@ follows_loser(const struct ex_top *t)
 	return t->p->keys[0].order.desc ? order < 0 : order > 0;
 }
 
+/* Two texts mostly differ in their first letters, so comparing them is much
+ * cheaper than making a key. */
+static struct err *
+text_follows_loser(struct ex_top *t, const struct ex_ctx *ctx, bool *yes)
+{
+	struct val v;
+	int order = 0;
+
+	TRY(ex_program_eval(ctx, t->collated, &v));
+	if (!v.null && v.type == t->loser.type && v.u.s.len <= LOSER_BYTES_MAX)
+		order = ex_collated_compare(t->locale, v.u.s, t->loser_text);
+	*yes = t->p->keys[0].order.desc ? order < 0 : order > 0;
+	return NULL;
+}
+
 static void
 note_loser(struct ex_top *t)
 {
@@ -110,6 +131,8 @@ note_loser(struct ex_top *t)
 	if (bytes)
 		t->loser.u.s.p =
 		    memcpy(t->loser_bytes, t->first.u.s.p, t->first.u.s.len);
+	if (t->collated)
+		t->loser_text = ex_order_key_text(t->loser.u.s);
 }
 
 struct err *
@@ -117,8 +140,13 @@ ex_top_admits(struct ex_top *t, const struct ex_ctx *ctx, bool *yes)
 {
 	const struct ex_program *p = t->p;
 	size_t group = 0;
+	bool loses = false;
 
 	*yes = false;
+	if (t->collated && !t->loser.null)
+		TRY(text_follows_loser(t, ctx, &loses));
+	if (loses)
+		return NULL;
 	TRY(ex_program_eval(ctx, p->keys[0].e, &t->first));
 	if (loses_at_once(t) || follows_loser(t))
 		return NULL;

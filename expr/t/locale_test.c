@@ -1,7 +1,7 @@
 /* What keys store of a locale: the tables of C.UTF-8, and order keys. */
 #include "cluster/key.h"
+#include "cluster/msg.h"
 #include "expr/extension/citext/citext.h"
-#include "expr/index.h"
 #include "expr/t/calc.h"
 #include "expr/text/collation.h"
 #include "expr/text/text_int.h"
@@ -98,15 +98,15 @@ check_key(uint32_t type, uint32_t first, size_t repeats)
 	    &ctx, ex_order_key_of(a, ex_const(a, v), STR("en")), &key));
 	CHECK(str_eq(key.u.s, buf_view(&want)));
 	CHECK(str_eq(ex_order_key_text(key.u.s), v.u.s));
-	CHECK(ex_short_order_key(STR("en"), v, &key)
+	CHECK(ex_index_order_key(a, STR("en"), v, &key)
 		  ? str_eq(key.u.s, buf_view(&want))
-		  : want.len > EX_INDEX_KEY_MAX);
+		  : v.u.s.len >= CL_KEY_MAX);
 }
 
 static void
 order_keys_are_golden(void)
 {
-	static const size_t repeats[] = {0, 1, 200, 300, 400, 2000};
+	static const size_t repeats[] = {0, 1, 200, 300, 400, 1000, 2000};
 
 	for (size_t i = 0; i < sizeof repeats / sizeof *repeats; i++) {
 		check_key(EX_TEXT, 1, repeats[i]);
@@ -117,8 +117,66 @@ order_keys_are_golden(void)
 	calc_fini();
 }
 
+/* Among these are contractions, marks, ignorable characters and digits. */
+static const char *const pieces[] = {"", "a", "A", "c", "h", "l", "\u00b7", "-",
+    " ", "1", "0", "\u00e9", "\u0301", "\u0306", "\u0438", "\u0e40", "\u0e01",
+    "\u00ad", "\u4e00", "\uffff"};
+#define N_PIECES (sizeof pieces / sizeof *pieces)
+static const char *const locales[] = {"und", "cs", "da", "th", "fr-CA",
+    "en-u-kn", "de-u-ka-shifted", "und\n&z < ah < c"};
+
+static struct str
+three_pieces(struct arena *a, size_t i)
+{
+	return str_c(arena_printf(a, "%s%s%s", pieces[i / N_PIECES / N_PIECES],
+	    pieces[i / N_PIECES % N_PIECES], pieces[i % N_PIECES]));
+}
+
+static struct str
+index_key(struct arena *a, struct str locale, struct str text)
+{
+	struct val key;
+
+	CHECK(ex_index_order_key(a, locale, val_str(EX_TEXT, text), &key));
+	return arena_str(a, key.u.s);
+}
+
+static void
+check_shortcuts(struct arena *a, struct str locale)
+{
+	struct str from, to, previous = STR("");
+	size_t bounded = 0;
+
+	for (size_t i = 0; i < N_PIECES * N_PIECES * N_PIECES; i++) {
+		struct str text = three_pieces(a, i);
+		struct str key = index_key(a, locale, text);
+		int order = ex_collated_compare(locale, text, previous);
+
+		CHECK(
+		    order * str_cmp(key, index_key(a, locale, previous)) >= 0);
+		previous = text;
+		if (!ex_order_key_range(a, locale,
+			three_pieces(a, i - i % N_PIECES), &from, &to))
+			continue;
+		CHECK(str_cmp(from, key) <= 0 && str_cmp(key, to) < 0);
+		bounded++;
+	}
+	CHECK(bounded > N_PIECES * N_PIECES * N_PIECES / 4);
+}
+
+static void
+prefixes_and_comparisons_agree_with_keys(void)
+{
+	for (size_t i = 0; i < sizeof locales / sizeof *locales; i++)
+		check_shortcuts(calc_arena(), str_c(locales[i]));
+	ex_collations_fini();
+	calc_fini();
+}
+
 CU_MAIN("locale", {"the_tables_never_change", the_tables_never_change},
     {"malformed_bytes_are_copied", malformed_bytes_are_copied},
     {"variants_have_fixed_ids", variants_have_fixed_ids},
     {"citext_keys_are_folded_text", citext_keys_are_folded_text},
-    {"order_keys_are_golden", order_keys_are_golden})
+    {"order_keys_are_golden", order_keys_are_golden},
+    {"prefixes_and_comparisons_agree_with_keys",
+	prefixes_and_comparisons_agree_with_keys})

@@ -5,24 +5,27 @@
 #include <unicode/uchar.h>
 #include <unicode/ucol.h>
 #include <unicode/uloc.h>
+#include <unicode/unorm2.h>
+#include <unicode/uset.h>
 #include <unicode/ustring.h>
 
 #include "base/guard.h"
 #include "cluster/catalog.h"
 #include "expr/extension/citext/citext.h"
 #include "expr/text/regexp_int.h"
+#include "expr/text/tailoring.h"
 #include "expr/text/text_int.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 #define LOCALE_SIZE  (EX_LOCALE_MAX + 1)
-#define CACHE_MAX    8
+#define CACHE_MAX    16
 #define LONG_TEXT    2048  /* UTF-16 units whose sort key may take long */
 #define CASE_PIECE   16384 /* units whose case is mapped at a time */
 #define CASE_SEAM    2048
 
 /* The positions in these four lists are stored: only append. */
 static const char *const fixed_names[] = {
-    "default", "C", "POSIX", "ucs_basic", "C.utf8"};
+    "default", "C", "POSIX", "ucs_basic", "C.utf8", "pg_c_utf8", "unicode"};
 enum { C_UTF8 = 4 };
 enum style { FIXED, ICU, LIBC_UTF8, LIBC };
 static const char *const suffixes[] = {"", "-x-icu", ".utf8", ""};
@@ -177,9 +180,9 @@ ex_collation_find(struct str name, uint32_t *out)
 enum ex_collation_class
 ex_collation_class(uint32_t collation)
 {
-	if (style_of(collation) != FIXED)
+	if (style_of(collation) != FIXED || collation == EX_COLLATION_UNICODE)
 		return EX_COLLATE_LANGUAGE;
-	return collation == C_UTF8
+	return collation == C_UTF8 || collation == EX_COLLATION_PG_C_UTF8
 		   ? EX_COLLATE_UNICODE
 		   : (enum ex_collation_class)(collation >> 27 & 3);
 }
@@ -220,21 +223,33 @@ ex_unicode_variant(const struct ex_func *f)
 
 /* ---- ICU ---- */
 
-static _Thread_local struct {
+struct collator {
+	UCollator *icu;     /* NULL: the entry is free */
 	uint32_t collation; /* 0: it was opened by its locale */
-	char locale[LOCALE_SIZE];
-	UCollator *collator;
-} cache[CACHE_MAX];
+	size_t len;
+	char locale[LOCALE_SIZE + EX_RULES_MAX]; /* with its rules */
+	/* The characters that a contraction can continue; made on demand. */
+	USet *continued;
+};
+static _Thread_local struct collator cache[CACHE_MAX];
 static _Thread_local unsigned next_victim;
+
+static void
+evict(struct collator *c)
+{
+	if (c->icu)
+		ucol_close(c->icu);
+	if (c->continued)
+		uset_close(c->continued);
+	c->icu = NULL;
+	c->continued = NULL;
+}
 
 void
 ex_collations_fini(void)
 {
-	for (size_t i = 0; i < CACHE_MAX; i++) {
-		if (cache[i].collator)
-			ucol_close(cache[i].collator);
-		cache[i].collator = NULL;
-	}
+	for (size_t i = 0; i < CACHE_MAX; i++)
+		evict(&cache[i]);
 }
 
 static struct err *
@@ -252,6 +267,7 @@ locale_arg(const struct ex_ctx *ctx, struct val v, char out[LOCALE_SIZE])
 	uint32_t collation = (uint32_t)v.u.i;
 
 	if (v.type == EX_TEXT) {
+		v.u.s = ex_tailored_locale(v.u.s);
 		if (v.u.s.len > EX_LOCALE_MAX)
 			return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 			    "locale name is too long");
@@ -259,74 +275,174 @@ locale_arg(const struct ex_ctx *ctx, struct val v, char out[LOCALE_SIZE])
 		return NULL;
 	}
 	if (!cl_collation_id(collation) &&
-	    locale_of(collation == C_UTF8 ? 0 : collation, '_', out))
+	    locale_of(collation == C_UTF8 || ex_collation_is_recent(collation)
+			  ? 0
+			  : collation,
+		'_', out))
 		return NULL;
 	return ERR(ctx->arena, ERRCODE_UNDEFINED_OBJECT,
 	    "collation %u does not exist", collation);
 }
 
 /* A collator is valid until the caller yields. */
-static UCollator *
+static struct collator *
 cached_collator(struct val v)
 {
-	for (unsigned i = 0; i < CACHE_MAX; i++)
-		if (cache[i].collator &&
-		    (v.type == EX_TEXT ? str_eq(v.u.s, str_c(cache[i].locale))
-				       : v.u.i && cache[i].collation == v.u.i))
-			return cache[i].collator;
+	for (struct collator *c = cache; c < cache + CACHE_MAX; c++)
+		if (c->icu && (v.type == EX_TEXT
+				      ? str_eq(v.u.s, str_of(c->locale, c->len))
+				      : v.u.i && c->collation == v.u.i))
+			return c;
 	return NULL;
 }
 
-static UCollator *
-open_collator(uint32_t collation, const char *locale, UErrorCode *status)
+static struct collator *
+open_collator(uint32_t collation, struct str locale, UErrorCode *status)
 {
-	UCollator *collator = ucol_open(locale, status);
-	unsigned i;
+	struct str name = ex_tailored_locale(locale);
+	char text[LOCALE_SIZE];
+	struct collator *c;
+	UCollator *icu;
 
+	if (name.len > EX_LOCALE_MAX || locale.len > sizeof c->locale) {
+		*status = U_ILLEGAL_ARGUMENT_ERROR;
+		return NULL;
+	}
+	(void)snprintf(text, sizeof text, "%.*s", STR_FMT(name));
+	icu = ucol_open(text, status);
+	if (U_SUCCESS(*status) && name.len < locale.len)
+		icu = ex_tailor(icu, ex_tailored_rules(locale), status);
 	if (U_FAILURE(*status))
 		return NULL;
-	i = next_victim++ % CACHE_MAX;
-	if (cache[i].collator)
-		ucol_close(cache[i].collator);
-	cache[i].collator = collator;
-	cache[i].collation = collation;
-	memcpy(cache[i].locale, locale, strlen(locale) + 1);
-	return collator;
+	c = &cache[next_victim++ % CACHE_MAX];
+	evict(c);
+	c->icu = icu;
+	c->collation = collation;
+	c->len = locale.len;
+	if (locale.len)
+		memcpy(c->locale, locale.p, locale.len);
+	return c;
 }
 
 static struct err *
 collator_of(const struct ex_ctx *ctx, struct val v, UCollator **out)
 {
+	struct collator *c = cached_collator(v);
 	UErrorCode status = U_ZERO_ERROR;
 	char locale[LOCALE_SIZE];
+	struct str rules = STR_NONE;
 
-	if ((*out = cached_collator(v)))
+	if (!c) {
+		TRY(locale_arg(ctx, v, locale));
+		c = v.type == EX_TEXT ? open_collator(0, v.u.s, &status)
+				      : open_collator((uint32_t)v.u.i,
+					    str_c(locale), &status);
+	}
+	*out = c ? c->icu : NULL;
+	if (c)
 		return NULL;
-	TRY(locale_arg(ctx, v, locale));
-	*out = open_collator(
-	    v.type == EX_TEXT ? 0 : (uint32_t)v.u.i, locale, &status);
-	return *out ? NULL
-		    : ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
-			  "could not open collator for locale \"%s\": %s",
-			  locale, u_errorName(status));
+	if (v.type == EX_TEXT)
+		rules = ex_tailored_rules(v.u.s);
+	if (!rules.len)
+		return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "could not open collator for locale \"%s\": %s", locale,
+		    u_errorName(status));
+	return status == U_UNSUPPORTED_ERROR
+		   ? ex_rules_unsupported(ctx->arena)
+		   : ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+			 "could not open collator for locale \"%s\" with rules "
+			 "\"%.*s\": %s",
+			 locale, STR_FMT(rules), u_errorName(status));
+}
+
+/* Returns NULL for a bad locale. */
+static struct collator *
+collator_for(struct str locale)
+{
+	struct collator *c = cached_collator(val_str(EX_TEXT, locale));
+
+	return c ? c : open_collator(0, locale, &(UErrorCode){U_ZERO_ERROR});
 }
 
 size_t
 ex_sort_key_into(struct str locale, const uint16_t *text, int32_t len,
     uint8_t *key, size_t size)
 {
-	UCollator *collator = cached_collator(val_str(EX_TEXT, locale));
+	struct collator *c = collator_for(locale);
 
-	if (!collator && locale.len <= EX_LOCALE_MAX) {
-		UErrorCode status = U_ZERO_ERROR;
-		char name[LOCALE_SIZE];
+	return c ? (size_t)ucol_getSortKey(
+		       c->icu, text, len, key, (int32_t)size)
+		 : 0;
+}
 
-		(void)snprintf(name, sizeof name, "%.*s", STR_FMT(locale));
-		collator = open_collator(0, name, &status);
+int
+ex_collated_compare(struct str locale, struct str x, struct str y)
+{
+	struct collator *c = collator_for(locale);
+
+	return c ? (int)ucol_strcollUTF8(c->icu, x.p, (int32_t)x.len, y.p,
+		       (int32_t)y.len, &(UErrorCode){U_ZERO_ERROR})
+		 : 0;
+}
+
+/* Returns NULL if ICU fails. */
+static USet *
+find_continued(const UCollator *icu)
+{
+	USet *contractions = uset_openEmpty(), *out = uset_openEmpty();
+	UErrorCode status = U_ZERO_ERROR;
+
+	ucol_getContractionsAndExpansions(
+	    icu, contractions, NULL, true, &status);
+	for (int32_t i = 0;
+	     U_SUCCESS(status) && i < uset_getItemCount(contractions); i++) {
+		UChar units[64];
+		UChar32 c;
+		int32_t n = uset_getItem(
+		    contractions, i, &c, &c, units, COUNT(units), &status);
+
+		for (int32_t at = 0; U_SUCCESS(status) && at < n;) {
+			U16_NEXT(units, at, n, c);
+			if (at < n)
+				uset_add(out, c);
+		}
 	}
-	return collator ? (size_t)ucol_getSortKey(
-			      collator, text, len, key, (int32_t)size)
-			: 0;
+	uset_close(contractions);
+	if (U_SUCCESS(status))
+		return out;
+	uset_close(out);
+	return NULL;
+}
+
+/* A character is a safe end if no mark can be reordered with it, no contraction
+ * continues it, and it is not part of a number that is weighed as a whole. */
+struct str
+ex_stable_prefix(struct str locale, struct str prefix)
+{
+	UErrorCode status = U_ZERO_ERROR;
+	const UNormalizer2 *nfd = unorm2_getNFDInstance(&status);
+	const uint8_t *p = (const uint8_t *)prefix.p;
+	struct collator *c = collator_for(locale);
+	int32_t at = prefix.len < LONG_TEXT ? (int32_t)prefix.len : LONG_TEXT;
+	bool numbers;
+
+	if (c && !c->continued)
+		c->continued = find_continued(c->icu);
+	if (!c || !c->continued || U_FAILURE(status))
+		return STR("");
+	numbers = ucol_getAttribute(c->icu, UCOL_NUMERIC_COLLATION, &status) ==
+		  UCOL_ON;
+	while (at) {
+		size_t end = (size_t)at;
+		UChar32 last;
+
+		U8_PREV(p, 0, at, last);
+		if (last >= 0 && unorm2_isInert(nfd, last) &&
+		    !uset_contains(c->continued, last) &&
+		    !(numbers && u_isdigit(last)))
+			return str_of(p, end);
+	}
+	return STR("");
 }
 
 int
@@ -457,10 +573,8 @@ struct err *
 ex_sort_key(const struct ex_ctx *ctx, struct val collation, struct val v,
     struct buf *key)
 {
-	struct str s = v.u.s;
+	struct str s = ex_without_padding(v).u.s;
 
-	while (v.type == EX_BPCHAR && s.len && s.p[s.len - 1] == ' ')
-		s.len--;
 	TRY(ex_room(ctx, s.len * 4));
 	TRY(icu_key(ctx, collation, s, key));
 	return ex_room(ctx, key->len * 2);

@@ -28,7 +28,18 @@ enum ex_collation_class {   /* numbers are stored */
 #define EX_USER_COLLATION(class, id) ((uint32_t)(class) << 27 | (id))
 #define EX_LOCALE_MAX                150
 
+/* The built-in collations of PostgreSQL 17, from CL_FEATURE_LOCALES on. */
+#define EX_COLLATION_PG_C_UTF8 5u
+#define EX_COLLATION_UNICODE   6u
+
 enum ex_collation_class ex_collation_class(uint32_t collation);
+
+static inline bool
+ex_collation_is_recent(uint32_t collation)
+{
+	return collation == EX_COLLATION_PG_C_UTF8 ||
+	       collation == EX_COLLATION_UNICODE;
+}
 
 static inline bool
 ex_collation_is_deterministic(uint32_t collation)
@@ -48,6 +59,9 @@ bool ex_type_is_collatable(uint32_t type);
 /* 42804 for any other type. */
 struct err *ex_check_collatable(struct arena *a, uint32_t type);
 
+/* Wherever a function takes an ICU locale, that may have rules (tailoring.h).
+ */
+
 /* Returns the version of the rules for an ICU locale; 22023 for a bad locale.
  */
 struct err *ex_locale_version(
@@ -59,6 +73,11 @@ struct err *ex_sort_key(const struct ex_ctx *ctx, struct val collation,
  * with a final zero, or 0 for a bad locale. */
 size_t ex_sort_key_into(struct str locale, const uint16_t *text, int32_t len,
     uint8_t *key, size_t size);
+/* Compares two short texts, without their bytes as the last resort. Returns 0
+ * for a bad locale too. */
+int ex_collated_compare(struct str locale, struct str x, struct str y);
+/* Returns as much of a prefix as has the same weights whatever follows it. */
+struct str ex_stable_prefix(struct str locale, struct str prefix);
 /* The major version of the library. Sort keys can change with it. */
 int ex_icu_version(void);
 

@@ -10,7 +10,8 @@ is_known(struct str base)
 	return str_eq(base, STR("C")) || str_eq(base, STR("POSIX")) ||
 	       (base.len && !memchr(base.p, '-', base.len) &&
 		   ex_collation_find(base, &number) &&
-		   !ex_collation_orders_bytes(number));
+		   !ex_collation_orders_bytes(number) &&
+		   !ex_collation_is_recent(number));
 }
 
 struct err *
@@ -32,6 +33,18 @@ ex_locale_check_name(struct arena *a, const char *option, struct str name)
 		"encoding \"UTF8\" does not match locale \"%.*s\"",
 		STR_FMT(name)),
 	    "Every database has the encoding \"UTF8\".");
+}
+
+struct err *
+ex_locale_check_builtin(struct arena *a, struct str *name)
+{
+	if (str_eq(*name, STR("C.UTF8")))
+		*name = STR("C.UTF-8");
+	return str_eq(*name, STR("C")) || str_eq(*name, STR("C.UTF-8"))
+		   ? NULL
+		   : ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
+			 "invalid locale name \"%.*s\" for builtin provider",
+			 STR_FMT(*name));
 }
 
 struct err *

@@ -10,6 +10,8 @@
  * unknown name, and 22023 for another encoding than UTF-8. */
 struct err *ex_locale_check_name(
     struct arena *a, const char *option, struct str name);
+/* Checks a locale of the provider builtin, and gives it its usual spelling. */
+struct err *ex_locale_check_builtin(struct arena *a, struct str *name);
 /* Returns the present version of the order; empty for byte order. 22023 if ICU
  * rejects the locale. */
 struct err *ex_locale_actual_version(

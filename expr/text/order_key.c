@@ -4,17 +4,20 @@
 #include <unicode/utf8.h>
 
 #include "base/guard.h"
+#include "cluster/msg.h"
 #include "expr/array/array.h"
 #include "expr/extension/citext/citext.h"
 #include "expr/func_define.h"
-#include "expr/index.h"
+#include "expr/json/jsonb.h"
 #include "expr/record/record.h"
 #include "expr/text/collation.h"
 #include "expr/text/text_int.h"
 #include "expr/text/utf8_ctype.h"
 
-#define KEY_END    '\1' /* between the sort key and the text */
-#define QUICK_TEXT 1024 /* bytes whose key takes too little time to poll */
+#define KEY_END        '\1' /* between the sort key and the text */
+#define QUICK_TEXT     1024 /* bytes whose key takes too little time to poll */
+#define SHORT_SORT_KEY 4096
+#define CHARACTER_MAX  3 /* bytes that stand for one of a sort key */
 
 /* ---- keys of texts ---- */
 
@@ -28,15 +31,22 @@ first_character(uint32_t type)
 				      : KEY_END;
 }
 
+struct val
+ex_without_padding(struct val v)
+{
+	while (
+	    v.type == EX_BPCHAR && v.u.s.len && v.u.s.p[v.u.s.len - 1] == ' ')
+		v.u.s.len--;
+	return v;
+}
+
 /* Converts the text as its type compares it. Returns the number of units. */
 static int32_t
 to_utf16(struct val v, uint16_t *out)
 {
 	const uint8_t *p = (const uint8_t *)v.u.s.p;
-	int32_t len = (int32_t)v.u.s.len, n = 0;
+	int32_t len = (int32_t)ex_without_padding(v).u.s.len, n = 0;
 
-	while (v.type == EX_BPCHAR && len && p[len - 1] == ' ')
-		len--;
 	for (int32_t i = 0; i < len;) {
 		UChar32 c;
 
@@ -50,31 +60,67 @@ to_utf16(struct val v, uint16_t *out)
 }
 
 bool
-ex_short_order_key(struct str locale, struct val v, struct val *out)
+ex_index_order_key(
+    struct arena *a, struct str locale, struct val v, struct val *out)
 {
-	static _Thread_local uint16_t text[EX_INDEX_KEY_MAX];
-	static _Thread_local uint8_t sort_key[EX_INDEX_KEY_MAX],
-	    key[EX_INDEX_KEY_MAX + U8_MAX_LENGTH];
+	static _Thread_local uint16_t text[CL_KEY_MAX];
+	static _Thread_local uint8_t short_sort_key[SHORT_SORT_KEY],
+	    short_key[CHARACTER_MAX * SHORT_SORT_KEY + CL_KEY_MAX];
+	uint8_t *sort_key = short_sort_key, *key = short_key;
 	uint32_t first = first_character(v.type);
 	size_t n, len = 0;
+	int32_t units;
 
 	*out = v;
 	if (v.null)
 		return true;
-	if (v.u.s.len >= EX_INDEX_KEY_MAX)
+	if (v.u.s.len >= CL_KEY_MAX)
 		return false;
-	n = ex_sort_key_into(
-	    locale, text, to_utf16(v, text), sort_key, sizeof sort_key);
-	if (!n || n > sizeof sort_key)
+	units = to_utf16(v, text);
+	n = ex_sort_key_into(locale, text, units, sort_key, SHORT_SORT_KEY);
+	if (!n || n > CL_SCAN_KEY_MAX)
 		return false;
-	for (size_t i = 0; i + 1 < n && len < EX_INDEX_KEY_MAX; i++)
+	if (n > SHORT_SORT_KEY) {
+		sort_key = arena_alloc_raw(a, n);
+		key = arena_alloc_raw(a, CHARACTER_MAX * n + v.u.s.len);
+		(void)ex_sort_key_into(locale, text, units, sort_key, n);
+	}
+	for (size_t i = 0; i + 1 < n; i++)
 		U8_APPEND_UNSAFE(key, len, sort_key[i] + first);
-	if (len + 1 + v.u.s.len > EX_INDEX_KEY_MAX)
-		return false;
 	key[len++] = KEY_END;
 	if (v.u.s.len)
 		memcpy(key + len, v.u.s.p, v.u.s.len);
 	out->u.s = str_of(key, len + v.u.s.len);
+	return true;
+}
+
+/* A sort key begins with the primary weights of all characters. Those of a
+ * prefix stay the same in a longer text, unless its end combines with what
+ * follows. */
+bool
+ex_order_key_range(struct arena *a, struct str locale, struct str prefix,
+    struct str *from, struct str *to)
+{
+	const uint32_t level_end = first_character(EX_TEXT) + 1;
+	struct val key;
+	struct buf b;
+	size_t last;
+
+	prefix = ex_stable_prefix(locale, prefix);
+	if (!ex_index_order_key(a, locale, val_str(EX_TEXT, prefix), &key))
+		return false;
+	*from = str_of(key.u.s.p, 0);
+	while ((uint8_t)from->p[from->len] > level_end)
+		from->len++;
+	if (!from->len)
+		return false;
+	*from = arena_str(a, *from);
+	/* The last byte of a character in UTF-8 is below 0xff. */
+	buf_init(&b, a);
+	buf_str(&b, *from);
+	last = b.len - 1;
+	b.p[last]++;
+	*to = buf_view(&b);
 	return true;
 }
 
@@ -86,7 +132,7 @@ make_key(const struct ex_ctx *ctx, struct val collation, struct val *v)
 	struct buf key, b;
 
 	if (collation.type == EX_TEXT && v->u.s.len <= QUICK_TEXT &&
-	    ex_short_order_key(collation.u.s, *v, &compared)) {
+	    ex_index_order_key(ctx->arena, collation.u.s, *v, &compared)) {
 		v->u.s = arena_str(ctx->arena, compared.u.s);
 		return NULL;
 	}
@@ -107,7 +153,9 @@ make_key(const struct ex_ctx *ctx, struct val collation, struct val *v)
 struct str
 ex_order_key_text(struct str key)
 {
-	return str_skip(key, ex_find(key, STR("\1"), 0) + 1);
+	const char *end = key.len ? memchr(key.p, KEY_END, key.len) : NULL;
+
+	return end ? str_skip(key, (size_t)(end - key.p) + 1) : key;
 }
 
 bool
@@ -115,6 +163,62 @@ ex_order_key_suits(uint32_t type)
 {
 	return ex_type_is_collatable(type) && type != EX_NAME &&
 	       !ex_type_elem(type);
+}
+
+/* ---- keys of jsonb ---- */
+
+struct json_order {
+	const struct ex_ctx *ctx;
+	struct val collation;
+};
+
+static struct err *
+key_of_string(void *arg, struct arena *a, struct str *s)
+{
+	const struct json_order *o = arg;
+	struct val v = val_str(EX_TEXT, *s);
+	struct ex_ctx ctx = *o->ctx;
+
+	ctx.arena = a;
+	TRY(make_key(&ctx, o->collation, &v));
+	*s = v.u.s;
+	return NULL;
+}
+
+/* The key is an array of a string that decides the order, and the value. */
+static struct err *
+make_json_key(const struct ex_ctx *ctx, struct val collation, struct val *v)
+{
+	static const char digits[] = "0123456789abcdef";
+	struct buf order, b;
+
+	buf_init(&order, ctx->arena);
+	TRY(jsonb_to_mapped_key(&order, v->u.s, key_of_string,
+	    &(struct json_order){ctx, collation}));
+	TRY(ex_room(ctx, 2 * order.len + v->u.s.len));
+	buf_init(&b, ctx->arena);
+	buf_str(&b, STR("[\""));
+	for (size_t i = 0; i < order.len; i++) {
+		guard_poll();
+		buf_u8(&b, (uint8_t)digits[order.p[i] >> 4]);
+		buf_u8(&b, (uint8_t)digits[order.p[i] & 15]);
+	}
+	buf_str(&b, STR("\", "));
+	buf_str(&b, v->u.s);
+	buf_u8(&b, ']');
+	v->u.s = buf_view(&b);
+	return NULL;
+}
+
+/* SQL can pass any value as a key. */
+static struct err *
+json_of_key(const struct ex_ctx *ctx, struct val *v)
+{
+	struct str s = v->u.s;
+	size_t at = ex_find(s, STR("\", "), 0);
+
+	s = at + 4 < s.len ? str_of(s.p + at + 3, s.len - at - 4) : STR("");
+	return jsonb_parse(ctx->arena, s, &v->u.s);
 }
 
 /* ---- keys of arrays and records ---- */
@@ -141,7 +245,8 @@ convert_record(
 	for (uint32_t i = 0; i < n; i++) {
 		uint32_t type = element_or_self(fields[i].type);
 
-		if (ex_order_key_suits(type) || ex_type_is_record(type))
+		if (ex_order_key_suits(type) || type == EX_JSONB ||
+		    ex_type_is_record(type))
 			TRY(convert(ctx, collation, &fields[i]));
 	}
 	if (named)
@@ -164,6 +269,9 @@ convert(const struct ex_ctx *ctx, const struct val *collation, struct val *v)
 		return NULL;
 	if (ex_type_is_record(v->type))
 		return convert_record(ctx, collation, v);
+	if (v->type == EX_JSONB)
+		return collation ? make_json_key(ctx, *collation, v)
+				 : json_of_key(ctx, v);
 	if (!ex_type_elem(v->type)) {
 		if (collation)
 			return make_key(ctx, *collation, v);
@@ -214,7 +322,9 @@ ex_order_key_operand(const struct expr *e, struct str *locale)
 
 BODY(key_or_value)
 {
-	if (!ex_type_is_record(element_or_self(args[0].type)))
+	uint32_t type = element_or_self(args[0].type);
+
+	if (!ex_type_is_record(type) && type != EX_JSONB)
 		TRY(ex_check_collatable(ctx->arena, args[0].type));
 	*out = args[0];
 	return convert(ctx, n > 1 ? &args[1] : NULL, out);

@@ -4,7 +4,7 @@
  * collation's order: ICU's sort key with a character for each byte, the
  * character 1, and the text itself. So keys are equal only if the texts are,
  * and a text can be read back from its key. The key of an array or a record has
- * the keys of the texts in it.
+ * the keys of the texts in it. That of a jsonb orders its strings so too.
  *
  * Indexes store keys (golden values in t/locale_test.c), and record the version
  * of ICU (expr/index_libraries.h). */
@@ -31,10 +31,17 @@ struct expr *ex_order_key_operand(const struct expr *e, struct str *locale);
 
 /* Whether an index can hold the keys of this type. */
 bool ex_order_key_suits(uint32_t type);
-/* Makes the key of such a value, without allocating or yielding. It is valid
- * until the next call or yield. Returns false if it is longer than
- * EX_INDEX_KEY_MAX, or if ICU rejects the locale. */
-bool ex_short_order_key(struct str locale, struct val v, struct val *out);
+/* Makes the key of such a value, without yielding. It is valid until the next
+ * call or yield; only a long one takes memory from `a`. Returns false if the
+ * value is too long for an index, or if ICU rejects the locale. */
+bool ex_index_order_key(
+    struct arena *a, struct str locale, struct val v, struct val *out);
+/* Finds bytes between which lie the keys of all texts with this prefix. `to` is
+ * exclusive. Returns false if the prefix does not bound them. */
+bool ex_order_key_range(struct arena *a, struct str locale, struct str prefix,
+    struct str *from, struct str *to);
+/* Removes the trailing blanks of a character(n), which no order counts. */
+struct val ex_without_padding(struct val v);
 /* Returns the text in a key. */
 struct str ex_order_key_text(struct str key);
 

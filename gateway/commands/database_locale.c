@@ -1,6 +1,7 @@
 #include "gateway/commands/database_locale.h"
 
 #include "expr/text/locale.h"
+#include "expr/text/tailoring.h"
 #include "gateway/commands/command.h"
 #include "gateway/schema/ddl_int.h"
 
@@ -103,10 +104,7 @@ check_provider_options(
 		return ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
 		    "%s cannot be specified unless locale provider is %s", what,
 		    *what == 'B' ? "builtin" : "ICU");
-	return given[ICU_RULES].len
-		   ? ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			 "CREATE DATABASE with icu_rules is not supported")
-		   : NULL;
+	return NULL;
 }
 
 /* Sets the locale of the provider ICU or builtin. */
@@ -115,21 +113,18 @@ read_name(struct arena *a, const struct str *given, struct cl_locale *l)
 {
 	bool icu = l->provider == CL_PROVIDER_ICU;
 	struct str own = given[icu ? ICU_LOCALE : BUILTIN_LOCALE];
+	struct str rules = given[ICU_RULES].len ? given[ICU_RULES]
+						: ex_tailored_rules(l->name);
 
+	l->name = ex_tailored_locale(l->name);
 	if (own.len || given[LOCALE].len)
 		l->name = own.len ? own : given[LOCALE];
 	if (!l->name.len)
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "LOCALE or %s must be specified",
 		    icu ? "ICU_LOCALE" : "BUILTIN_LOCALE");
-	if (icu || str_eq(l->name, STR("C")))
-		return NULL;
-	if (!str_eq(l->name, STR("C.UTF-8")) && !str_eq(l->name, STR("C.UTF8")))
-		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
-		    "invalid locale name \"%.*s\" for builtin provider",
-		    STR_FMT(l->name));
-	l->name = STR("C.UTF-8");
-	return NULL;
+	return icu ? ex_tailored(a, l->name, rules, &l->name)
+		   : ex_locale_check_builtin(a, &l->name);
 }
 
 static struct err *
@@ -145,8 +140,13 @@ incompatible(
 		y = str_c(providers[from->provider % N_PROVIDERS]);
 	} else if (l->provider != CL_PROVIDER_LIBC) {
 		what = l->provider == CL_PROVIDER_ICU ? "ICU locale" : "locale";
-		x = l->name;
-		y = from->name;
+		x = ex_tailored_locale(l->name);
+		y = ex_tailored_locale(from->name);
+		if (str_eq(x, y)) {
+			what = "set of ICU rules";
+			x = ex_tailored_rules(l->name);
+			y = ex_tailored_rules(from->name);
+		}
 	} else if (!str_eq(l->collate, from->collate)) {
 		what = "collation";
 		x = l->collate;

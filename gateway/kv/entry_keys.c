@@ -1,5 +1,7 @@
 #include "gateway/kv/entry_keys.h"
 
+#include <stdlib.h>
+
 #include "cluster/entry_table.h"
 #include "cluster/key.h"
 #include "cluster/scan_hints.h"
@@ -12,6 +14,7 @@
 #define RANGES_FEW 64u
 /* An estimate follows a run of shards only so far. */
 #define RUN_SHARDS 16u
+#define SORTED_MAX 256u
 
 bool
 gw_scan_wants(const struct sql_scan_req *what, struct str key)
@@ -85,7 +88,11 @@ least_requests(const struct cl_catalog *c, const struct cl_table *entries,
 
 	if (what->n_among < 2)
 		return 2;
-	while (runs < what->n_among && cl_shard_walk_next(&w, RUN_SHARDS, &run))
+	if (cl_index_collated_width(what->index))
+		runs =
+		    w.shards->n < what->n_among ? w.shards->n : what->n_among;
+	while (!cl_index_collated_width(what->index) && runs < what->n_among &&
+	       cl_shard_walk_next(&w, RUN_SHARDS, &run))
 		runs++;
 	return runs + (what->n_among > RANGES_FEW ||
 				  (fetches && !what->table->partitioning.parent)
@@ -159,6 +166,64 @@ widen_ranges(struct gw_entry_keys *k)
 	r->n_among = n;
 }
 
+/* ---- ranges of an index in a language's order ----
+ * Its entry table has plain values. Keys that agree in all collated columns are
+ * in the same order in both. */
+
+static bool
+to_plain(const struct gw_entry_keys *k, struct cl_key_range *r)
+{
+	struct str rest = r->start, prefix;
+	struct buf start, end;
+
+	buf_init(&start, k->arena);
+	buf_init(&end, k->arena);
+	if (!ex_index_convert_key(
+		&start, k->what->table, k->what->index, true, &rest))
+		return false;
+	prefix = str_of(r->start.p, r->start.len - rest.len);
+	if (str_has_prefix(r->end, prefix)) {
+		buf_str(&end, buf_view(&start));
+		buf_str(&end, str_skip(r->end, prefix.len));
+	} else if (str_eq(r->end, cl_key_after_prefix(k->arena, prefix))) {
+		buf_str(&end, cl_key_after_prefix(k->arena, buf_view(&start)));
+	} else {
+		return false;
+	}
+	buf_str(&start, rest);
+	*r = (struct cl_key_range){buf_view(&start), buf_view(&end)};
+	return start.len <= CL_KEY_MAX && end.len <= CL_KEY_MAX;
+}
+
+static int
+by_first_string(const void *x, const void *y)
+{
+	return str_cmp(*(const struct str *)x, *(const struct str *)y);
+}
+
+static bool
+ranges_to_plain(struct gw_entry_keys *k)
+{
+	struct sql_scan_req *r = &k->req;
+	uint32_t n = r->n_among ? r->n_among : 1;
+	struct cl_key_range all = {r->start, r->end},
+			    *to = NEW_N(k->arena, struct cl_key_range, n);
+
+	for (uint32_t i = 0; i < n; i++) {
+		to[i] =
+		    r->n_among ? cl_range_intersection(r->among[i], all) : all;
+		if (!to_plain(k, &to[i]))
+			return false;
+	}
+	qsort(to, n, sizeof *to, by_first_string);
+	r->start = to->start;
+	r->end = to[n - 1].end;
+	r->among = n > 1 ? to : NULL;
+	r->n_among = n > 1 ? n : 0;
+	r->all_at_once = n > 1;
+	return true;
+}
+
 /* ---- reading ---- */
 
 void
@@ -180,7 +245,9 @@ gw_entry_keys_init(struct gw_entry_keys *k, struct gw_source *src,
 		.reverse = what->reverse,
 		.all_at_once = what->n_among > 1 && !what->limit && !what->few,
 		.eager = what->eager},
-	    .since = e ? e->since : 0};
+	    .since = e ? e->since : 0,
+	    .plain = e && cl_index_collated_width(what->index)};
+	k->unable = k->plain && !ranges_to_plain(k);
 	if (e)
 		return;
 	k->owner = k->req.table->n_columns;
@@ -215,6 +282,10 @@ gw_entry_keys_open(struct gw_entry_keys *k, uint64_t most)
 {
 	TRY(gw_entry_keys_check(k, NULL));
 	k->req.limit = most;
+	if (k->plain && k->req.n_among) {
+		k->req.limit = SORTED_MAX + 1;
+		k->req.few = false;
+	}
 	return k->unable
 		   ? NULL
 		   : gw_entry_keys_check(k, gw_scan_open(&k->src->base,
@@ -225,18 +296,25 @@ static struct err *
 decode(struct gw_entry_keys *k, const struct sql_row *entry,
     struct gw_index_key *out)
 {
+	struct str rest = entry->key;
 	struct buf b;
 
 	out->order = entry->key;
-	if (!ex_index_pk(k->arena, k->what->table, k->what->index, entry->key,
+	buf_init(&b, k->arena);
+	if ((k->plain && !ex_index_convert_key(&b, k->what->table,
+			     k->what->index, false, &rest)) ||
+	    !ex_index_pk(k->arena, k->what->table, k->what->index, entry->key,
 		&out->pk) ||
 	    (k->owner && entry->vals->null))
 		return ERR(k->arena, ERRCODE_DATA_CORRUPTED,
 		    "index \"%.*s\" has a malformed entry",
 		    STR_FMT(k->what->index->name));
+	if (k->plain) {
+		buf_str(&b, rest);
+		out->order = buf_view(&b);
+	}
 	if (!k->owner)
 		return NULL;
-	buf_init(&b, k->arena);
 	buf_put(&b, entry->key.p, entry->key.len - out->pk.len);
 	out->pk = entry->vals->u.s;
 	buf_str(&b, out->pk);
@@ -244,8 +322,8 @@ decode(struct gw_entry_keys *k, const struct sql_row *entry,
 	return NULL;
 }
 
-struct err *
-gw_entry_keys_next(struct gw_entry_keys *k, struct gw_index_key *out)
+static struct err *
+read_next(struct gw_entry_keys *k, struct gw_index_key *out)
 {
 	while (!k->unable && !k->ended) {
 		struct sql_row entry;
@@ -262,5 +340,37 @@ gw_entry_keys_next(struct gw_entry_keys *k, struct gw_index_key *out)
 		if (!k->widened || gw_scan_wants(k->what, out->order))
 			break;
 	}
+	return NULL;
+}
+
+static struct err *
+read_sorted(struct gw_entry_keys *k)
+{
+	k->sorted = NEW_N(k->arena, struct gw_index_key, SORTED_MAX + 2);
+	for (; k->n_sorted <= SORTED_MAX; k->n_sorted++) {
+		TRY(read_next(k, &k->sorted[k->n_sorted]));
+		if (k->unable || k->ended)
+			break;
+	}
+	k->unable |= !k->ended;
+	k->ended = false;
+	qsort(k->sorted, k->n_sorted, sizeof *k->sorted, by_first_string);
+	return NULL;
+}
+
+struct err *
+gw_entry_keys_next(struct gw_entry_keys *k, struct gw_index_key *out)
+{
+	uint32_t i;
+
+	if (!k->plain || !k->req.n_among)
+		return read_next(k, out);
+	if (!k->sorted)
+		TRY(read_sorted(k));
+	k->ended = !k->unable && k->returned == k->n_sorted;
+	if (k->unable || k->ended)
+		return NULL;
+	i = k->returned++;
+	*out = k->sorted[k->req.reverse ? k->n_sorted - 1 - i : i];
 	return NULL;
 }

@@ -20,6 +20,11 @@ struct gw_entry_keys {
 	cl_stamp since; /* older snapshots lack entry rows */
 	uint32_t owner; /* the id of the column with the primary key, or 0 */
 	bool widened;   /* `req` may find keys that are not wanted */
+	/* The index is in a language's order, and `req` has plain values. */
+	bool plain;
+	/* With several such ranges, all keys are read at once and sorted. */
+	struct gw_index_key *sorted;
+	uint32_t n_sorted, returned;
 	uint64_t read;
 	bool ended;  /* every wanted key has been returned */
 	bool unable; /* the local entries have to supply the rest */

@@ -10,6 +10,7 @@
 #include "expr/index.h"
 #include "expr/index_cover.h"
 #include "expr/table.h"
+#include "expr/text/order_key.h"
 #include "gateway/kv/entry_keys.h"
 #include "gateway/kv/scan_int.h"
 #include "gateway/kv/snapshot_schema.h"
@@ -112,8 +113,9 @@ list_children(struct gw_entry_scan *x)
 	k->req.in_snapshot =
 	    !ex_index_pk(x->arena, what->table, what->index, what->start, &pk);
 	if (k->req.in_snapshot) {
-		k->unable = !cl_shards_cover(m, cl_shards_group(m, what->start),
-		    (struct cl_key_range){what->start, what->end});
+		k->unable |=
+		    !cl_shards_cover(m, cl_shards_group(m, k->req.start),
+			(struct cl_key_range){k->req.start, k->req.end});
 		s->snapshot = gw_snapshot_new(x->arena, s->worker);
 		s->snapshot->lazy = true;
 	}
@@ -173,7 +175,7 @@ list_candidates(struct gw_entry_scan *x)
 			TRY(gw_entry_keys_open(k, LISTED_MAX + 1 - x->n));
 			TRY(list_from(x, k, UINT32_MAX));
 		}
-		x->keys.unable = !k->ended;
+		x->keys.unable = !k->ended || x->n > LISTED_MAX;
 		if (what->hints & CL_HINT_INTERSECT)
 			break;
 	}
@@ -279,6 +281,8 @@ row_of_key(const struct gw_entry_scan *x, struct arena *a, struct str key,
 		if (!of || !ex_index_covers(t, index, of->id))
 			continue;
 		v.type = of->type;
+		if (k->order_locale.len && !v.null)
+			v.u.s = ex_order_key_text(v.u.s);
 		vals[of - t->columns] = v;
 	}
 	buf_init(&row, a);
@@ -527,7 +531,7 @@ sum_entries(struct gw_entry_scan *x, enum gw_entry_sum kind, uint64_t *sum)
 	gw_entry_keys_init(k, x->src, x->arena, x->what);
 	k->req.limit = x->what->limit;
 	k->req.n_columns = 0;
-	k->unable = k->widened;
+	k->unable |= k->widened;
 	TRY(check_schema(x->src, x->arena, x->what));
 	TRY(gw_entry_keys_check(k, NULL));
 	if (k->unable)

@@ -104,6 +104,43 @@ def an_index_with_an_outdated_order_hides_no_row():
         equal(cluster.query(PAGE), [("b",), ("C",)])
 
 
+PARTITIONED = """create table r (w text collate "und-x-icu" primary key)
+        partition by range (w);
+    create table r1 partition of r for values from (minvalue) to ('m');
+    create table r2 partition of r default partition by range (w);
+    create table r3 partition of r2 default;
+    create table n (k int) partition by range (k);
+    create table n1 partition of n default;
+    insert into r values ('a'), ('Z')"""
+
+
+@claim
+def partitions_with_an_outdated_order_hide_no_row():
+    def partitions_read():
+        return str(cluster.query("explain select * from r where w = 'a'")).count(" on r")
+
+    with Cluster(0, 1, level=9) as cluster:
+        cluster.query(PARTITIONED)
+        cluster.stop()
+        cluster.settings = {}
+        cluster.start()
+        wait_for(lambda: not cluster.refusal("alter cluster set feature level 10"),
+                 60, "the level is raised")
+        cluster.query("create table s (like r) partition by range (w);"
+                      "create table s1 partition of s default")
+        equal(partitions_read(), 1)
+        cluster.stop()
+        with other_icu(cluster):
+            cluster.start()
+        equal(partitions_read(), 2)
+        for table in "r", "r3", "s":
+            equal(cluster.refusal(f"insert into {table} values ('x')").pgcode, "55000")
+        cluster.query("insert into n values (1)")
+        cluster.query("reindex database postgres")
+        cluster.query("insert into r values ('x'); insert into s values ('x')")
+        equal(partitions_read(), 1)
+
+
 @claim
 def a_node_with_another_version_leaves_sorting_to_the_gateway():
     with Cluster(1, 1) as cluster:

@@ -343,7 +343,8 @@ with_number(struct sql_bind *b, uint32_t func, uint32_t type, struct expr *e,
 	    e, ex_const(b->arena, val_int(EX_INT4, collation))};
 	struct str locale;
 
-	if (collation && !cl_collation_id(collation))
+	if (collation && !cl_collation_id(collation) &&
+	    !ex_collation_is_recent(collation))
 		return sql_call_of(b, func, type, args, 2, e->position);
 	if (func == EX_FN_COLLATION_KEY) {
 		locale = order_of(b, collation);
@@ -389,11 +390,19 @@ sql_collated_value(struct sql_bind *b, struct expr *key)
 	    key->type, &key, 1, key->position);
 }
 
+/* The strings in it follow the default collation. */
+static bool
+holds_jsonb(uint32_t type)
+{
+	return type == EX_JSONB || ex_type_elem(type) == EX_JSONB;
+}
+
 /* Whether values of that type are ordered by their keys. */
 static bool
 needs_keys(struct sql_bind *b, uint32_t type, uint32_t collation)
 {
-	return (ex_type_is_collatable(type) || holds_records(type)) &&
+	return (ex_type_is_collatable(type) || holds_records(type) ||
+		   holds_jsonb(type)) &&
 	       order_of(b, collation).len;
 }
 
@@ -551,6 +560,14 @@ apply_to_records(struct sql_bind *b, struct expr **e)
 	return order_by_keys(b, (struct ex_collation){0}, e);
 }
 
+static const char *
+purpose_of(struct sql_bind *b, const char *op)
+{
+	if (sql_name_listed(op, "lower, upper, initcap"))
+		return arena_printf(b->arena, "%s() function", op);
+	return strstr(op, "~~*") ? "ILIKE" : "regular expression";
+}
+
 /* For the operations that depend on case or on classes of characters. */
 static struct err *
 apply_ctype(
@@ -560,6 +577,8 @@ apply_ctype(
 	struct expr *call = *e;
 
 	if (ctype == CL_CTYPE_UTF8) {
+		if (ex_utf8_variant(call->u.func) != call->u.func)
+			TRY(sql_collation_determined(b, c, purpose_of(b, op)));
 		call->u.func = ex_utf8_variant(call->u.func);
 		return NULL;
 	}
@@ -627,6 +646,9 @@ sql_apply_collation(struct sql_bind *b, struct expr **e)
 	TRY(sql_common_collation(b, call->args, call->n_args, &c));
 	if (holds_records(call->args[0]->type))
 		return apply_to_records(b, e);
+	if (holds_jsonb(call->args[0]->type) && order_of(b, 0).len &&
+	    follows_order(operation_of_node(call)))
+		return order_by_keys(b, (struct ex_collation){0}, e);
 	if (ex_type_is_collatable(call->args[0]->type) &&
 	    (c.id || default_applies(b, call)))
 		TRY(apply_to_strings(b, c, e));

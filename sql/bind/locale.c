@@ -28,10 +28,17 @@ sql_order_locale(struct arena *a, const struct cl_catalog *c, uint32_t database,
 enum cl_ctype
 sql_ctype(const struct sql_env *env, uint32_t collation)
 {
+	const struct cl_object *o;
+
 	if (!collation)
 		return cl_locale_ctype(sql_locale(env));
-	return ex_collation_knows_unicode(collation) ? CL_CTYPE_ICU
-						     : CL_CTYPE_ASCII;
+	if (!ex_collation_knows_unicode(collation))
+		return CL_CTYPE_ASCII;
+	o = cl_find(env->catalog, CL_COLLATION, cl_collation_id(collation));
+	return collation == EX_COLLATION_PG_C_UTF8 ||
+		       (o && o->u.collation.builtin)
+		   ? CL_CTYPE_UTF8
+		   : CL_CTYPE_ICU;
 }
 
 bool

@@ -24,13 +24,18 @@ reg_type(enum cl_kind kind)
 }
 
 static uint32_t
-built_in(enum cl_kind kind, struct str name)
+built_in(const struct sql_env *env, enum cl_kind kind, struct str name)
 {
+	const struct cl_cluster *cluster = cl_catalog_cluster(env->catalog);
 	uint32_t number;
 
 	if (kind != CL_COLLATION)
 		return ex_ts_builtin(reg_type(kind), name);
-	return ex_collation_find(name, &number) ? ex_collation_oid(number) : 0;
+	if (!ex_collation_find(name, &number) ||
+	    (ex_collation_is_recent(number) &&
+		(!cluster || cluster->level < CL_FEATURE_LOCALES)))
+		return 0;
+	return ex_collation_oid(number);
 }
 
 /* The installed extension that has a member of this name, or NULL. */
@@ -51,9 +56,19 @@ sql_text_object_in(const struct sql_env *env, enum cl_kind kind,
 	if (o && o->u.extension.schema == schema)
 		return TS_UNACCENT_DICTIONARY;
 	if (schema == SQL_SCHEMA_CATALOG)
-		return built_in(kind, name);
+		return built_in(env, kind, name);
 	o = cl_find_name(env->catalog, kind, schema, name);
 	return o ? o->id : 0;
+}
+
+/* Earlier releases let users give their own collations the recent names. */
+static bool
+yields(enum cl_kind kind, uint32_t oid)
+{
+	uint32_t number;
+
+	return kind == CL_COLLATION && ex_builtin_collation(oid, &number) &&
+	       ex_collation_is_recent(number);
 }
 
 static uint32_t
@@ -61,9 +76,14 @@ on_path(const struct sql_env *env, enum cl_kind kind, struct str name)
 {
 	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path), oid = 0;
 
-	for (uint32_t i = 0; i < n && !oid; i++)
-		if (path[i] != CL_SCHEMA_TEMP)
-			oid = sql_text_object_in(env, kind, path[i], name);
+	for (uint32_t i = 0; i < n && (!oid || yields(kind, oid)); i++) {
+		uint32_t found =
+		    path[i] == CL_SCHEMA_TEMP
+			? 0
+			: sql_text_object_in(env, kind, path[i], name);
+
+		oid = found ? found : oid;
+	}
 	return oid;
 }
 
@@ -92,7 +112,7 @@ as_stored(
 		return cl_find(env->catalog, kind, r->id) ? r->id : 0;
 	return extension_with(env, kind, str_c(n->name))
 		   ? TS_UNACCENT_DICTIONARY
-		   : built_in(kind, str_c(n->name));
+		   : built_in(env, kind, str_c(n->name));
 }
 
 static void
@@ -159,7 +179,7 @@ sql_check_collation(struct arena *a, const struct sql_env *env,
 		return err_at(e, n->position);
 	e = sql_text_object_find(a, env, CL_COLLATION, n, &oid);
 	/* Earlier releases ignored the schema of a built-in collation. */
-	if (e && !(oid = built_in(CL_COLLATION, str_c(n->name))))
+	if (e && !(oid = built_in(env, CL_COLLATION, str_c(n->name))))
 		return err_at(e, n->position);
 	*number = sql_collation_number(env->catalog, oid);
 	return NULL;
@@ -211,13 +231,6 @@ sql_text_object_name(
 
 /* ---- collations ---- */
 
-static bool
-is_c(struct str locale)
-{
-	return !locale.len || str_eq(locale, STR("C")) ||
-	       str_eq(locale, STR("POSIX"));
-}
-
 static enum ex_collation_class
 class_of(const struct cl_collation *c)
 {
@@ -225,7 +238,9 @@ class_of(const struct cl_collation *c)
 		return EX_COLLATE_NONDETERMINISTIC;
 	if (c->icu || cl_locale_language(c->locale).len)
 		return EX_COLLATE_LANGUAGE;
-	return is_c(c->ctype) ? EX_COLLATE_ASCII : EX_COLLATE_UNICODE;
+	return cl_locale_is_c(&(struct cl_locale){.ctype = c->ctype})
+		   ? EX_COLLATE_ASCII
+		   : EX_COLLATE_UNICODE;
 }
 
 uint32_t
@@ -254,8 +269,13 @@ sql_collation(struct arena *a, const struct cl_catalog *c, uint32_t number)
 
 	if (o)
 		return o->u.collation;
-	if (suffix)
-		out.locale = str_of(name, (size_t)(suffix - name));
+	out.icu |= number == EX_COLLATION_UNICODE;
+	out.builtin = number == EX_COLLATION_PG_C_UTF8;
+	if (out.icu)
+		out.locale =
+		    suffix ? str_of(name, (size_t)(suffix - name)) : STR("und");
+	else if (out.builtin)
+		out.locale = out.ctype = STR("C.UTF-8");
 	else if (number)
 		out.locale = out.ctype =
 		    str_eq(out.name, STR("ucs_basic")) ? STR("C") : out.name;

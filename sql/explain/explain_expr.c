@@ -5,6 +5,7 @@
 #include "expr/op.h"
 #include "expr/record/record.h"
 #include "expr/text/order_key.h"
+#include "expr/text/tailoring.h"
 #include "sql/exec/exec_int.h"
 #include "sql/explain/explain_search.h"
 
@@ -203,7 +204,8 @@ show_call(struct buf *b, struct shown *s, const struct expr *e)
 	if (ex_order_key_operand(e, &locale)) {
 		buf_u8(b, '(');
 		show(b, s, e->args[0]);
-		buf_printf(b, " COLLATE \"%.*s\")", STR_FMT(locale));
+		buf_printf(b, " COLLATE \"%.*s\")",
+		    STR_FMT(ex_tailored_locale(locale)));
 		return;
 	}
 	if (e->n_args > 0 &&

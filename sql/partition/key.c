@@ -1,4 +1,5 @@
 /* Partition keys. The catalog stores a key as the text of ROW(elements). */
+#include "expr/text/collation.h"
 #include "sql/ast/columns.h"
 #include "sql/bind/check.h"
 #include "sql/bind/collate.h"
@@ -152,6 +153,8 @@ sql_part_key_define(struct arena *a, const struct sql_env *env,
 	buf_u8(&text, ')');
 	*stored = sql_recorded(b.env, buf_view(&text));
 	out->key = stored;
+	if (cl_catalog_cluster(env->catalog)->level >= CL_FEATURE_LOCALES)
+		out->icu_version = (uint32_t)ex_icu_version();
 	return NULL;
 }
 
@@ -166,9 +169,15 @@ bind_element(struct sql_ectx *c, const struct cl_table *t,
 	if (key->strategy == 'r' ||
 	    sql_needs_equality_key(c->b, key->values[i]))
 		TRY(sql_collated_key(c->b, NULL, &key->orders[i]));
-	key->outdated |= key->orders[i] != key->values[i] &&
-			 sql_order_is_outdated(c->b->arena, c->b->env,
-			     key->values[i]->collation.id);
+	if (key->orders[i] != key->values[i]) {
+		uint32_t recorded = t->partitioning.icu_version;
+
+		key->other_icu =
+		    recorded && recorded != (uint32_t)ex_icu_version();
+		key->outdated |= key->other_icu ||
+				 sql_order_is_outdated(c->b->arena, c->b->env,
+				     key->values[i]->collation.id);
+	}
 	if (key->values[i]->node == EX_COLUMN)
 		key->columns[i] = cl_table_column(
 		    t, layout->columns[key->values[i]->u.col].name)
@@ -197,7 +206,7 @@ sql_part_key_bind(struct arena *a, const struct sql_env *env,
 	    row->n_args, (const struct sql_expr *const *)row->args,
 	    NEW_N(a, struct expr *, row->n_args),
 	    NEW_N(a, struct expr *, row->n_args),
-	    NEW_N(a, uint32_t, row->n_args), false};
+	    NEW_N(a, uint32_t, row->n_args), false, false};
 	for (uint32_t i = 0; i < out->n; i++)
 		TRY(bind_element(&c, t, layout, out, i));
 	return NULL;
@@ -220,4 +229,20 @@ sql_part_key_name(struct arena *a, const struct sql_part_key *key, uint32_t i)
 	const struct sql_expr *e = key->written[i];
 
 	return sql_deparse(a, e->kind == SQL_E_COLLATE ? e->args[0] : e);
+}
+
+/* A row in the wrong partition would be missed by queries and unique keys. */
+struct err *
+sql_part_check_icu(struct arena *a, const struct sql_part_node *node)
+{
+	if (!node->key.other_icu)
+		return NULL;
+	return err_hint(
+	    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		"table \"%.*s\" was partitioned with ICU %u, and "
+		"this server has ICU %d",
+		STR_FMT(node->table->name),
+		node->table->partitioning.icu_version, ex_icu_version()),
+	    "Install the same version of ICU on all machines, and run REINDEX "
+	    "TABLE on the topmost partitioned table.");
 }

@@ -127,6 +127,7 @@ descend(const struct ex_ctx *ctx, const struct sql_foreign *k,
 		struct val key[SQL_PART_KEY_MAX] = {{0}};
 		uint32_t found;
 
+		TRY(sql_part_check_icu(ctx->arena, node));
 		for (uint32_t i = 0; i < by->n; i++) {
 			bool ready = has_equality_key(k, node, by->columns[i]);
 

@@ -311,6 +311,7 @@ sql_part_child(const struct ex_ctx *ctx, const struct sql_part_node *node,
 	struct val key[SQL_PART_KEY_MAX] = {{0}};
 	uint32_t found;
 
+	TRY(sql_part_check_icu(ctx->arena, node));
 	for (uint32_t i = 0; i < node->key.n; i++)
 		TRY(ex_eval(ctx, node->key.orders[i], &key[i]));
 	found = sql_part_find(ctx->arena, node, key);

@@ -20,6 +20,8 @@ struct sql_part_key {
 	/* The order of a collation has changed, so a row may lie outside the
 	 * bounds of its partition. */
 	bool outdated;
+	/* ICU itself has changed, so no row can be assigned to a partition. */
+	bool other_icu;
 };
 
 struct sql_part_datum {
@@ -66,6 +68,9 @@ struct err *sql_part_key_define(struct arena *a, const struct sql_env *env,
 struct err *sql_part_key_bind(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_table *layout,
     struct sql_part_key *out);
+/* 55000 if rows cannot be assigned to the partitions of the node. */
+struct err *sql_part_check_icu(
+    struct arena *a, const struct sql_part_node *node);
 /* Whether the key of t, if it has one, reads the column. */
 bool sql_part_key_reads(
     struct arena *a, const struct cl_table *t, const char *column);

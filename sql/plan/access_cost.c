@@ -118,6 +118,9 @@ add_column(struct sql_profile *p, struct sql_key *k,
 	/* An open table's key has each value in several types. */
 	if (pinned && k->t->open && col->eq_conj)
 		sql_clauses_add_condition(p, to, col->eq_conj->e);
+	else if (!pinned && col->order_locale.len && col->has_lo &&
+		 col->lo.type == EX_BYTEA) /* the prefix of a pattern */
+		sql_clauses_add_condition(p, to, col->lo_conj->e);
 	else
 		sql_clauses_add(p, to, c);
 }

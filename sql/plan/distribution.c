@@ -4,6 +4,7 @@
 
 #include "expr/numeric/numeric.h"
 #include "expr/pushdown/filter.h"
+#include "expr/text/collation.h"
 #include "sql/plan/plan_int.h"
 
 /* Fractions for want of statistics. */
@@ -18,7 +19,8 @@
 #define OUTLYING 0.75
 /* So many rows that the statistics have not seen can spoil a plan. */
 #define UNSEEN_ROWS_MANY 500.0
-#define TEXT_BYTES       6u /* that place a text within a bucket */
+#define COLLATED_BYTES   1024u /* of a bound that is compared by ICU */
+#define TEXT_BYTES       6u    /* that place a text within a bucket */
 
 static double
 clamped(double fraction)
@@ -294,13 +296,69 @@ range_fraction(struct sql_profile *p, const struct sql_distribution *d,
 					     (c.lo.v && !c.lo.inclusive)));
 }
 
+/* ---- ranges in a language's order ---- */
+
+const struct sql_distribution *
+sql_collated_values(
+    struct sql_profile *p, struct sql_subject s, struct str *locale)
+{
+	const struct expr *text =
+	    s.e ? ex_order_key_operand(s.e, locale) : NULL;
+	const struct sql_distribution *d =
+	    text ? sql_profile_values(p, sql_subject_of(p->rel, text)) : NULL;
+
+	return d && ex_order_key_suits(d->type) ? d : NULL;
+}
+
+/* The bound is an order key, or its text. */
+static bool
+is_within_collated(
+    struct str locale, struct sql_clause_bound b, int sign, struct val v)
+{
+	struct str bound = b.v ? ex_order_key_text(b.v->u.s) : STR_NONE;
+	int order;
+
+	if (!b.v || b.v->type == EX_BYTEA || bound.len > COLLATED_BYTES)
+		return true;
+	order = ex_collated_compare(locale, ex_without_padding(v).u.s, bound);
+	return order ? (order > 0) == (sign > 0) : b.inclusive;
+}
+
+static bool
+admits_collated(struct str locale, const struct sql_clause *c, struct val v)
+{
+	return is_within_collated(locale, c->lo, 1, v) &&
+	       is_within_collated(locale, c->hi, -1, v);
+}
+
+/* The histogram may be in another order, so its bounds serve as a sample. */
+static double
+collated_fraction(struct sql_profile *p, const struct sql_distribution *d,
+    struct str locale, const struct sql_clause *c)
+{
+	uint32_t step = 1 + d->n_bounds / COMPARISONS_MAX, tried = 0;
+	double sum = 0, hits = 0;
+
+	for (uint32_t i = 0; i < d->n_common && i < COMPARISONS_MAX; i++)
+		if (admits_collated(locale, c, d->common[i]))
+			sum += (double)d->frequencies[i];
+	for (uint32_t i = 0; i < d->n_bounds; i += step, tried++)
+		hits += admits_collated(locale, c, d->bounds[i]);
+	return sum + (uncommon(d) + unseen(p)) *
+			 (hits > 0 ? hits / tried : GUESS_TWO_BOUNDS);
+}
+
 double
 sql_clause_fraction(struct sql_profile *p, const struct sql_clause *c)
 {
 	bool values = c->kind == SQL_CLAUSE_VALUES;
 	bool null = values && !c->unknown && c->n_values && c->values[0].null;
 	const struct sql_distribution *d;
+	struct str locale;
 
+	if (!values && !c->unknown &&
+	    (d = sql_collated_values(p, c->subject, &locale)))
+		return clamped(collated_fraction(p, d, locale, c));
 	if (values && !null && sql_subject_is_unique(p, c->subject))
 		return clamped(c->n_values / p->rows);
 	d = sql_profile_values(p, c->subject);

@@ -279,7 +279,8 @@ note_bool(struct sql_key *k, struct sql_conj *conj)
 static struct val
 in_order(const struct sql_key *k, const struct sql_key_col *c, struct val v)
 {
-	return c->order_locale.len && ex_short_order_key(c->order_locale, v, &v)
+	return c->order_locale.len && v.type != EX_BYTEA &&
+		       ex_index_order_key(k->x->arena, c->order_locale, v, &v)
 		   ? val_copy(k->x->arena, v)
 		   : v;
 }
@@ -293,12 +294,13 @@ compare(const struct sql_key *k, const struct sql_key_col *c, struct val x,
 
 /* Turns an order key into the value that the index makes it from. */
 static bool
-from_order_key(const struct sql_key_col *c, struct val *v)
+from_order_key(
+    const struct sql_key *k, const struct sql_key_col *c, struct val *v)
 {
 	struct val key = *v, again;
 
 	v->u.s = ex_order_key_text(key.u.s);
-	return ex_short_order_key(c->order_locale, *v, &again) &&
+	return ex_index_order_key(k->x->arena, c->order_locale, *v, &again) &&
 	       str_eq(again.u.s, key.u.s);
 }
 
@@ -355,7 +357,7 @@ note_bound(struct sql_key *k, struct sql_key_col *c, const char *op,
 	default:
 		return;
 	}
-	if (!c->order_locale.len || from_order_key(c, &out))
+	if (!c->order_locale.len || from_order_key(k, c, &out))
 		(lower ? set_lower : set_upper)(k, c, out, incl, false, conj);
 }
 
@@ -428,11 +430,14 @@ note_pattern(struct sql_key *k, struct sql_key_col *c, struct sql_conj *conj)
 {
 	struct val lo, hi;
 
-	if (k->t->open || c->order_locale.len ||
-	    (c->type != EX_TEXT && c->type != EX_VARCHAR) ||
+	if (k->t->open || (c->type != EX_TEXT && c->type != EX_VARCHAR) ||
 	    !sql_pattern_range(k->x->arena, conj->e, &lo, &hi))
 		return;
-	lo.type = hi.type = c->type;
+	if (c->order_locale.len &&
+	    !ex_order_key_range(
+		k->x->arena, c->order_locale, lo.u.s, &lo.u.s, &hi.u.s))
+		return;
+	lo.type = hi.type = c->order_locale.len ? EX_BYTEA : c->type;
 	set_lower(k, c, lo, true, true, conj);
 	if (hi.u.s.len)
 		set_upper(k, c, hi, false, true, conj);

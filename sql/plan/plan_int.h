@@ -22,7 +22,8 @@ struct sql_key_col {
 	uint32_t type;
 	struct cl_key_order order;
 	/* The index has it in the order of this ICU locale, or else of bytes.
-	 * The values below are plain ones in both cases. */
+	 * The values below are plain ones in both cases, but a bound of type
+	 * bytea is then the beginning of an order key. */
 	struct str order_locale;
 	bool nullable;
 	bool has_eq;

@@ -158,7 +158,10 @@ static void
 put_column(
     const struct sql_key *k, struct buf *b, uint32_t i, const struct val *v)
 {
-	if (k->index && i < k->index->n_columns)
+	if (k->cols[i].order_locale.len && v->type == EX_BYTEA)
+		ex_key_put(
+		    b, CL_TAG_NONE, k->cols[i].order, val_str(EX_TEXT, v->u.s));
+	else if (k->index && i < k->index->n_columns)
 		ex_index_put(b, k->t, k->index, i, *v);
 	else
 		ex_key_put(b, CL_TAG_NONE, CL_KEY_ASC, *v);

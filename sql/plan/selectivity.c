@@ -211,8 +211,11 @@ add_conjunct(
 	struct sql_clause c;
 
 	/* An expression without statistics is better tried on the sample. */
-	if (!read_clause(p, e, &c) || (!c.subject.column && !c.unknown &&
-					  !sql_profile_values(p, c.subject)))
+	if (!read_clause(p, e, &c) ||
+	    (!c.subject.column && !c.unknown &&
+		!sql_profile_values(p, c.subject) &&
+		!(c.kind == SQL_CLAUSE_RANGE &&
+		    sql_collated_values(p, c.subject, &(struct str){0}))))
 		c = (struct sql_clause){
 		    .kind = SQL_CLAUSE_OTHER, .subject.e = e};
 	sql_clauses_add(p, to, c);

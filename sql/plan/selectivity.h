@@ -76,6 +76,10 @@ uint32_t sql_extended_position(const struct sql_profile *p,
 /* ---- distribution.c ---- */
 /* Estimates a clause of values or a range, apart from all others. */
 double sql_clause_fraction(struct sql_profile *p, const struct sql_clause *c);
+/* If the subject is an order key, returns the distribution of its text, if any,
+ * and sets *locale. */
+const struct sql_distribution *sql_collated_values(
+    struct sql_profile *p, struct sql_subject s, struct str *locale);
 /* Whether a value of the clause's subject satisfies it. */
 bool sql_clause_admits(
     struct sql_exec *x, const struct sql_clause *c, struct val v);

@@ -43,7 +43,7 @@ write_resume(struct st_scan *s, struct cl_page *out)
 	buf_init(&b, s->arena);
 	cl_resume_put(&b, &s->at);
 	out->resume = buf_view(&b);
-	if (b.len > CL_KEY_MAX)
+	if (b.len > CL_SCAN_KEY_MAX)
 		return ERR(s->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "a key of %zu bytes is too long to scan from",
 		    s->at.key.len);

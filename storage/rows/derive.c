@@ -6,6 +6,7 @@
 #include "base/guard.h"
 #include "base/mutate.h"
 #include "base/sandbox.h"
+#include "cluster/msg.h"
 #include "expr/pushdown/trial.h"
 
 #define REPLY_BYTES (4u << 20)
@@ -88,7 +89,7 @@ st_derived_get(struct arena *a, struct cur *c, struct st_derived *d)
 	d->key = cur_lenstr(c);
 	p->in = cur_u8(c);
 	n = cur_varint(c);
-	if (n > CL_INDEX_COLUMNS_MAX || d->key.len > EX_INDEX_KEY_MAX ||
+	if (n > CL_INDEX_COLUMNS_MAX || d->key.len > CL_SCAN_KEY_MAX ||
 	    (d->key.len && d->key.len < d->pk.len))
 		return false;
 	for (uint32_t i = 0; i < n; i++)

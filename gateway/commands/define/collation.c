@@ -1,6 +1,9 @@
 /* CREATE COLLATION and ALTER COLLATION ... REFRESH VERSION. */
 #include "expr/text/collation.h"
+#include "expr/text/locale.h"
+#include "expr/text/tailoring.h"
 #include "gateway/commands/define/text_object.h"
+#include "gateway/worker/worker.h"
 
 enum attribute {
 	FROM,
@@ -9,11 +12,12 @@ enum attribute {
 	CTYPE,
 	PROVIDER,
 	DETERMINISTIC,
+	RULES,
 	RULES_VERSION,
 	ATTRIBUTES
 };
 static const char *const attribute_names[ATTRIBUTES] = {"from", "locale",
-    "lc_collate", "lc_ctype", "provider", "deterministic", "version"};
+    "lc_collate", "lc_ctype", "provider", "deterministic", "rules", "version"};
 
 static struct err *
 conflict(struct arena *a)
@@ -90,7 +94,8 @@ find_libc(struct arena *a, struct str locale, uint32_t *number)
 		       str_ieq(str_c(dot), STR(".utf-8"))))
 		text = arena_printf(a, "%.*s.utf8", (int)(dot - text), text);
 	if (ex_collation_find(str_c(text), number) && *number &&
-	    !strchr(text, '-') && strcmp(text, "ucs_basic") != 0)
+	    !strchr(text, '-') && strcmp(text, "ucs_basic") != 0 &&
+	    !ex_collation_is_recent(*number))
 		return NULL;
 	return err_detail(
 	    ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
@@ -102,6 +107,44 @@ find_libc(struct arena *a, struct str locale, uint32_t *number)
 }
 
 static struct err *
+refuse_icu_options(struct arena *a, const struct sql_attribute **given,
+    const struct cl_collation *c)
+{
+	if (c->nondeterministic)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "nondeterministic collations not supported with this "
+		    "provider");
+	return given[RULES] ? ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
+				  "ICU rules cannot be specified unless locale "
+				  "provider is ICU")
+			    : NULL;
+}
+
+static struct err *
+read_builtin(
+    struct arena *a, const struct sql_attribute **given, struct cl_collation *c)
+{
+	c->builtin = true;
+	TRY(read_locale(a, given, LOCALE, &c->locale));
+	TRY(ex_locale_check_builtin(a, &c->locale));
+	c->ctype = c->locale;
+	return refuse_icu_options(a, given, c);
+}
+
+static struct err *
+read_icu(
+    struct arena *a, const struct sql_attribute **given, struct cl_collation *c)
+{
+	struct str rules = STR_NONE;
+
+	c->icu = true;
+	TRY(read_locale(a, given, LOCALE, &c->locale));
+	if (given[RULES])
+		TRY(gw_attribute_text(a, given[RULES], &rules));
+	return ex_tailored(a, c->locale, rules, &c->locale);
+}
+
+static struct err *
 read_libc(
     struct arena *a, const struct sql_attribute **given, struct cl_collation *c)
 {
@@ -109,10 +152,7 @@ read_libc(
 
 	TRY(read_locale(a, given, COLLATE, &c->locale));
 	TRY(read_locale(a, given, CTYPE, &c->ctype));
-	if (c->nondeterministic)
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "nondeterministic collations not supported with this "
-		    "provider");
+	TRY(refuse_icu_options(a, given, c));
 	TRY(find_libc(a, c->locale, &order));
 	TRY(find_libc(a, c->ctype, &ctype));
 	if (!ex_collation_orders_bytes(order) &&
@@ -141,11 +181,12 @@ read_definition(
 		TRY(gw_attribute_text(a, given[PROVIDER], &provider));
 	if (str_ieq(provider, STR("libc")))
 		return read_libc(a, given, c);
+	if (str_ieq(provider, STR("builtin")))
+		return read_builtin(a, given, c);
 	if (!str_ieq(provider, STR("icu")))
 		return ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
 		    "unrecognized collation provider: %.*s", STR_FMT(provider));
-	c->icu = true;
-	return read_locale(a, given, LOCALE, &c->locale);
+	return read_icu(a, given, c);
 }
 
 static struct err *
@@ -158,6 +199,9 @@ create(struct gw_portal *p, const struct sql_define *d)
 	TRY(sort_attributes(p->arena, d, given));
 	TRY(given[FROM] ? copy(p, given[FROM], c)
 			: read_definition(p->arena, given, c));
+	if (c->builtin || given[RULES])
+		TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_LOCALES,
+		    "a collation with rules or the provider builtin"));
 	TRY(sql_collation_version(p->arena, c, &c->version));
 	if (given[RULES_VERSION])
 		TRY(gw_attribute_text(

@@ -165,7 +165,7 @@ gw_index_define_terms(
 	if (cl_catalog_cluster(ch->catalog)->level >=
 		CL_FEATURE_INDEX_LIBRARIES &&
 	    ex_index_is_stored(x))
-		x->term_libraries = ex_index_libraries(ch->arena, x);
+		ex_index_set_libraries(ch->arena, x);
 }
 
 void

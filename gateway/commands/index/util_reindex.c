@@ -6,8 +6,10 @@
 #include "expr/index.h"
 #include "expr/inverted/gin.h"
 #include "expr/inverted/gist.h"
+#include "expr/text/collation.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/index/index.h"
+#include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/commands/target.h"
 #include "gateway/lock/rowlocks.h"
@@ -212,6 +214,31 @@ rebuild_tree(struct reindexing *x, const struct cl_table *t)
 	return NULL;
 }
 
+static bool
+has_other_icu(const struct cl_table *t)
+{
+	return t->partitioning.icu_version &&
+	       t->partitioning.icu_version != (uint32_t)ex_icu_version();
+}
+
+static struct err *
+check_partitions(struct reindexing *x, const struct cl_table *t)
+{
+	const struct cl_table **tree;
+	bool changed = false;
+	uint32_t n;
+
+	if (t->partitioning.parent || !t->partitioning.strategy)
+		return NULL;
+	tree = sql_part_tables(x->p->arena, x->p->env.catalog, t, &n);
+	while (n && !has_other_icu(tree[n - 1]))
+		n--;
+	if (n)
+		TRY(gw_partition_follow_icu(x->p, cl_table_oid(t), &changed));
+	x->concurrently &= !changed;
+	return NULL;
+}
+
 static struct err *
 reindex_table(struct reindexing *x, const struct cl_table *t)
 {
@@ -219,6 +246,7 @@ reindex_table(struct reindexing *x, const struct cl_table *t)
 	size_t at = 0;
 
 	TRY(gw_table_await_maintenance(&x->p->stmt, x->p->arena, t, false));
+	TRY(check_partitions(x, t));
 	TRY(rebuild_tree(x, t));
 	if (cl_table_has_key(t))
 		report(x, t->pkey_name);
@@ -268,10 +296,11 @@ static struct err *
 reindex_all(struct reindexing *x, uint32_t schema)
 {
 	const struct sql_env *env = &x->p->env;
+	const struct cl_catalog *c = env->catalog; /* the portal's may change */
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(env->catalog, CL_TABLE, &at)))
+	while ((o = cl_each(c, CL_TABLE, &at)))
 		if (!o->unnamed && o->u.table.database == env->database &&
 		    (!schema || o->u.table.schema == schema))
 			TRY(reindex_table(x, &o->u.table));

@@ -33,6 +33,11 @@ gw_alter_binder gw_alter_attach, gw_alter_detach;
 /* Makes the table a partition of x->t. */
 struct err *gw_partition_attach(struct gw_alter_run *x,
     const struct cl_table *t, const struct sql_for_values *values);
+/* If the keys of a topmost partitioned table follow another version of ICU,
+ * checks its bounds and rows, and records the present one. The rest of the
+ * statement is then one transaction, and *changed is set. */
+struct err *gw_partition_follow_icu(
+    struct gw_portal *p, uint32_t oid, bool *changed);
 /* 42809 unless both tables are temporary or both are permanent. */
 struct err *gw_partition_check_temp(struct arena *a, const char *verb,
     const struct cl_table *parent, bool temporary);

@@ -3,6 +3,7 @@
  * routed or checked by the old bounds. Its rows are validated after that. */
 #include "base/mutate.h"
 #include "cluster/oid.h"
+#include "expr/text/collation.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/routine/trigger.h"
@@ -291,6 +292,81 @@ gw_partition_attach(struct gw_alter_run *x, const struct cl_table *t,
 	if (arg.narrowed && !mutate("default_unvalidated"))
 		TRY(validate(x->p, arg.narrowed, true));
 	return gw_partition_inherit(x->p, oid);
+}
+
+/* ---- after a change of ICU ---- */
+
+static bool
+bounds_overlap(const struct sql_part_node *node)
+{
+	for (uint32_t i = 1; i < node->n_values; i++)
+		if (node->values[i].child != node->values[i - 1].child &&
+		    !sql_part_compare(
+			node->values[i].order, node->values[i - 1].order))
+			return true;
+	for (uint32_t i = 0; node->key.strategy == 'r' && i < node->n_bounded;
+	     i++) {
+		const struct sql_part_bound *b = &node->children[i]->bound;
+
+		if (sql_part_compare_ends(b->from, b->to, b->n) >= 0 ||
+		    (i && sql_part_compare_ends(node->children[i - 1]->bound.to,
+			      b->from, b->n) > 0))
+			return true;
+	}
+	return false;
+}
+
+/* Sets *found if a key of the tree follows another version of ICU. */
+static struct err *
+check_tree(struct arena *a, const struct sql_part_node *node, bool *found)
+{
+	*found |= node->key.other_icu;
+	if (node->key.other_icu && bounds_overlap(node))
+		return ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
+		    "partitions of table \"%.*s\" overlap or are empty under "
+		    "this version of ICU",
+		    STR_FMT(node->table->name));
+	for (uint32_t i = 0; i < node->n_children; i++)
+		TRY(check_tree(a, node->children[i], found));
+	return NULL;
+}
+
+static struct err *
+record_icu(struct gw_edit *e)
+{
+	uint32_t n;
+	const struct cl_table **all =
+	    sql_part_tables(e->ch->own, e->ch->catalog, e->table, &n);
+
+	e->table->partitioning.icu_version = (uint32_t)ex_icu_version();
+	for (uint32_t i = 1; i < n; i++) {
+		struct cl_object o =
+		    *cl_ddl_find(e->ch->ddl, CL_TABLE, all[i]->id);
+
+		o.u.table.version++;
+		if (o.u.table.partitioning.strategy)
+			o.u.table.partitioning.icu_version =
+			    e->table->partitioning.icu_version;
+		cl_ddl_replace(e->ch->ddl, &o);
+	}
+	return NULL;
+}
+
+struct err *
+gw_partition_follow_icu(struct gw_portal *p, uint32_t oid, bool *changed)
+{
+	struct gw_alter_run x = {.p = p, .a = p->arena};
+	const struct sql_part_node *tree;
+
+	*changed = false;
+	TRY(gw_partition_refresh(p, oid, &x.t));
+	TRY(sql_part_load(x.a, &p->env, x.t, &tree));
+	TRY(check_tree(x.a, tree, changed));
+	if (!*changed)
+		return NULL;
+	TRY(gw_alter_atomic(&x));
+	TRY(gw_alter_edit(&x, NULL, record_icu, NULL));
+	return validate(p, oid, false);
 }
 
 /* ---- the sub-commands ---- */

@@ -224,7 +224,8 @@ is_same_callee(struct gw_restore *r, const struct cl_callee *then,
 static bool
 same_collation(const struct cl_collation *x, const struct cl_collation *y)
 {
-	return x->icu == y->icu && x->nondeterministic == y->nondeterministic &&
+	return x->icu == y->icu && x->builtin == y->builtin &&
+	       x->nondeterministic == y->nondeterministic &&
 	       str_eq(x->locale, y->locale) && str_eq(x->ctype, y->ctype);
 }
 

@@ -317,6 +317,11 @@ define_range(
 				    "range types with a language's collation "
 				    "are not supported"),
 		    "Add collation = \"C\".");
+	if (t->base.type == EX_JSONB &&
+	    cl_locale_order(sql_locale(&p->env)).len)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "range types over jsonb are not supported under a "
+		    "language's locale");
 	/* Older gateways would not test the bounds. */
 	if (t->base.domain)
 		TRY(gw_need_level(p->stmt.worker, a, CL_FEATURE_DOMAIN_RANGES,

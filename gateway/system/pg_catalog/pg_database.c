@@ -1,5 +1,6 @@
 /* pg_database and pg_tablespace. */
 #include "cluster/roles.h"
+#include "expr/text/tailoring.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/pg_catalog/class.h"
 
@@ -21,7 +22,9 @@ set_locale(struct gw_fill *f, struct cl_locale l)
 	gw_set_str(f, "datcollate", l.collate.len ? l.collate : STR("C"));
 	gw_set_str(f, "datctype", l.ctype.len ? l.ctype : STR("C"));
 	if (l.name.len)
-		gw_set_str(f, "daticulocale", l.name);
+		gw_set_str(f, "daticulocale", ex_tailored_locale(l.name));
+	if (ex_tailored_rules(l.name).len)
+		gw_set_str(f, "daticurules", ex_tailored_rules(l.name));
 	if (l.version.len)
 		gw_set_str(f, "datcollversion", l.version);
 }

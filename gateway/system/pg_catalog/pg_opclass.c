@@ -5,6 +5,7 @@
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
+#include "expr/text/tailoring.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/text_object.h"
@@ -96,12 +97,21 @@ emit_collation(struct gw_fill *f, struct map *seen, uint32_t number)
 	gw_set_str(f, "collname", c.name);
 	gw_set_int(f, "collnamespace", c.schema);
 	gw_set_int(f, "collowner", c.owner);
-	gw_set_char(f, "collprovider", !number ? 'd' : c.icu ? 'i' : 'c');
+	/* Clients of PostgreSQL 15 do not know the provider builtin. */
+	c.builtin &= f->env->postgres_17;
+	gw_set_char(f, "collprovider",
+	    !number     ? 'd'
+	    : c.icu     ? 'i'
+	    : c.builtin ? 'b'
+			: 'c');
 	gw_set_bool(f, "collisdeterministic", !c.nondeterministic);
 	gw_set_int(f, "collencoding",
 	    c.icu || c.id < CL_ID_FIRST ? ENCODING_ANY : ENCODING_UTF8);
-	if (c.icu) {
-		gw_set_str(f, "colliculocale", c.locale);
+	if (c.icu || c.builtin) {
+		gw_set_str(f, "colliculocale", ex_tailored_locale(c.locale));
+		if (ex_tailored_rules(c.locale).len)
+			gw_set_str(
+			    f, "collicurules", ex_tailored_rules(c.locale));
 	} else if (number) {
 		gw_set_str(f, "collcollate", c.locale);
 		gw_set_str(f, "collctype", c.ctype);
@@ -131,12 +141,17 @@ fill_collation(struct gw_fill *f)
 			TRY(emit_collation(
 			    f, seen, sql_collation_number(f->catalog, o->id)));
 	if (gw_key_name(f, "collname", &name))
-		return ex_collation_find(name, &number)
+		return ex_collation_find(name, &number) &&
+			       (f->env->postgres_17 ||
+				   !ex_collation_is_recent(number))
 			   ? emit_collation(f, seen, number)
 			   : NULL;
 	for (size_t i = 0; i < sizeof common / sizeof *common; i++)
 		if (ex_collation_find(str_c(common[i]), &number))
 			TRY(emit_collation(f, seen, number));
+	for (number = EX_COLLATION_PG_C_UTF8;
+	     f->env->postgres_17 && ex_collation_is_recent(number); number++)
+		TRY(emit_collation(f, seen, number));
 	for (number = 0;
 	     cl_link_next_key(f->catalog, CL_LINK_COLLATION, &number);)
 		if (!cl_collation_id(number))

@@ -88,5 +88,18 @@ insert into account values ('Zoe'), ('émile'), ('Fay'), ('Ärne');
 insert into account values ('ÉMILE');
 select name from account where name > 'ärne' order by name;
 select min(name), max(name), bool_or(name ilike 'É%') from account;
+-- strings and member names within jsonb
+create table doc (j jsonb primary key);
+insert into doc values ('"B"'), ('"a"'), ('"é\""'), ('1.0'), ('null'), ('[]'), ('["B", 1]'), ('["a", 2]'), ('{"B": 1}'), ('{"a": "Z"}'), ('{"a": "b"}');
+select j from doc order by j;
+select j from doc where j > '"a"' and j <= '1' order by j desc limit 5;
+select greatest('"a"'::jsonb, '"B"'), '["a"]'::jsonb < '["B"]', max(array[j]), (array_agg(j order by row(j)))[4] from doc;
+-- an index serves a prefix
+create table street (name text);
+create index on street (name desc);
+insert into street values ('ab'), ('Ab'), ('abc'), ('ab-c'), ('áb'), ('ac'), ('a'), ('é'), ('éa'), ('ea'), ('ab' || chr(65535) || 'x'), ('-'), ('--');
+set enable_seqscan = off;
+select p, (select count(*) from street where name like p) from unnest('{ab%,a%,é%,éa%,-%,ab-%,x%}'::text[]) p;
+select length(name) from street where name like 'ab%' and name > 'ab-' and name < 'abd' order by name;
 \c :home
 drop database locale_order;

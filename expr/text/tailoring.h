@@ -1,0 +1,28 @@
+/* ICU locales with rules of their own (ICU_RULES).
+ *
+ * A tailored locale is one string: the locale, a newline, and the rules. The
+ * catalog, expressions and indexes hold it wherever they hold a locale, from
+ * CL_FEATURE_LOCALES on. */
+#ifndef EXPR_TEXT_TAILORING_H
+#define EXPR_TEXT_TAILORING_H
+
+#include <unicode/ucol.h>
+
+#include "base/err.h"
+
+#define EX_RULES_MAX 2000 /* bytes */
+
+/* Joins a locale and rules, which may be empty. */
+struct err *ex_tailored(
+    struct arena *a, struct str locale, struct str rules, struct str *out);
+struct str ex_tailored_locale(struct str tailored);
+struct str ex_tailored_rules(struct str tailored); /* empty: none */
+
+/* Closes `base`, and returns a collator with its rules and these. It refuses
+ * with U_UNSUPPORTED_ERROR what could keep ICU busy for long, because ICU
+ * cannot be interrupted. */
+UCollator *ex_tailor(UCollator *base, struct str rules, UErrorCode *status);
+/* The error for that status. */
+struct err *ex_rules_unsupported(struct arena *a);
+
+#endif

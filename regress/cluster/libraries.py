@@ -117,7 +117,8 @@ PARTITIONED = """create table r (w text collate "und-x-icu" primary key)
 @claim
 def partitions_with_an_outdated_order_hide_no_row():
     def partitions_read():
-        return str(cluster.query("explain select * from r where w = 'a'")).count(" on r")
+        plan = cluster.query("explain select * from r where w = 'a'")
+        return str(plan).count(" on r")
 
     with Cluster(0, 1, level=9) as cluster:
         cluster.query(PARTITIONED)

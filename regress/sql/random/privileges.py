@@ -102,8 +102,10 @@ def answer(cursor, sql):
 
 def compare(seed, servers):
     r = random.Random(seed)
-    # PostgreSQL 17 added the table privilege MAINTAIN. No role gets it here.
-    maintain = servers[0].connection.server_version >= 170000
+    # PostgreSQL 17 added the table privilege MAINTAIN. No role gets it while skaidb
+    # shows an earlier version.
+    theirs, ours = (server.connection.server_version for server in servers)
+    maintain = ours < 170000 <= theirs
     if maintain:
         servers[0].execute("REVOKE MAINTAIN ON rp.t, rp.v FROM rp_owner, rp_a")
         # That replaces the null ACLs by explicit ones, and so does this.

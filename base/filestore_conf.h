@@ -25,6 +25,10 @@
 	"because other users can see a command line."}, \
     {"s3.session_token", CONF_TEXT, "", 0, 0, "TOKEN", \
 	"Session token of temporary credentials for S3; empty: none."}, \
+    {"s3.credentials_file", CONF_TEXT, "", 0, 0, "FILE", \
+	"File with the credentials for S3, in the format of AWS's shared " \
+	"credentials file. It is read for each request, and replaces " \
+	"s3.access_key_id, s3.secret_access_key and s3.session_token."}, \
     {"s3.ca_file", CONF_TEXT, "", 0, 0, "FILE", \
 	"Certificate authorities that are trusted for the S3 server; " \
 	"empty: those of the system."}, \
@@ -37,7 +41,11 @@
 	"A request to S3 fails if it neither ends nor transfers another " \
 	"64kB within this time."}, \
     {"s3.retries", CONF_INT, "5", 0, 20, "N", \
-	"How often a request to S3 is repeated after a temporary failure."}
+	"How often a request to S3 is repeated after a temporary failure."}, \
+    {"s3.retry_time", CONF_DURATION, "10min", 0, 86400ll * 1000000, "TIME", \
+	"How long a request to S3 is repeated beyond s3.retries while the " \
+	"server throttles it, or while s3.credentials_file has expired " \
+	"credentials."}
 /* clang-format on */
 
 /* Checks the settings, and makes filestore_open use them. Call it before

@@ -284,6 +284,7 @@ close_ev(void *arg)
 {
 	filestore_s3_forget(arg, NULL);
 	filestore_s3_disconnect(arg);
+	arena_free(s3_of(arg)->credentials);
 }
 
 struct err *
@@ -320,6 +321,7 @@ filestore_s3_open(struct arena *a, const struct s3_conf *conf,
 	s->store =
 	    (struct filestore){.ops = &ops, .path = arena_strdup(a, address)};
 	s->conf = conf;
+	s->signer = *conf;
 	s->marker = filestore_unique_draft(a, "writer");
 	arena_cleanup(a, close_ev, s);
 	*out = &s->store;

@@ -9,9 +9,10 @@
 /* No message may contain one of these texts. */
 struct s3_conf {
 	const char *endpoint, *region, *ca_file, *key_id, *secret, *token;
+	const char *credentials_file; /* empty: the credentials are fixed */
 	bool path_style;
 	size_t part_size;
-	uint64_t timeout_us;
+	uint64_t timeout_us, retry_us;
 	unsigned retries;
 };
 
@@ -21,6 +22,11 @@ struct s3_conf {
 struct s3_store {
 	struct filestore store;
 	const struct s3_conf *conf;
+	/* `conf` with the credentials of the last request, and their root
+	 * arena.
+	 */
+	struct s3_conf signer;
+	struct arena *credentials;
 	const char *scheme; /* with "://" */
 	const char *host;
 	const char *root;   /* "/bucket"; empty if the host names the bucket */
@@ -75,6 +81,21 @@ bool filestore_s3_address(struct arena *a, const char *address,
 const char *filestore_s3_escape(struct arena *a, const char *text, bool path);
 void filestore_s3_put_element(
     struct buf *b, const char *name, const char *text);
+
+/* ---- filestore_s3_credentials.c ---- */
+
+/* Whether the text can go into a header. */
+bool filestore_s3_is_word(const char *text, const char *forbidden);
+/* Sets the credentials from the profile "default" of a shared credentials file.
+ * Returns false, and changes nothing, unless they are complete. */
+bool filestore_s3_parse_credentials(
+    struct arena *a, struct str text, struct s3_conf *conf);
+/* The same for conf->credentials_file. Returns the problem, or NULL. */
+const char *filestore_s3_load_credentials(
+    struct arena *a, struct s3_conf *conf);
+/* Updates s->signer. It keeps the last credentials while the file is missing or
+ * incomplete, since its writer may not replace it atomically. */
+void filestore_s3_renew(struct s3_store *s);
 
 /* ---- filestore_s3_request.c ---- */
 

@@ -99,7 +99,7 @@ make_headers(struct transfer *t, const char *path)
 		filestore_s3_header(&h, "range",
 		    arena_printf(t->arena, "bytes=%" PRIu64 "-%" PRIu64,
 			r->offset, r->offset + r->len - 1));
-	filestore_s3_sign(t->arena, t->store->conf, r, path, &h);
+	filestore_s3_sign(t->arena, &t->store->signer, r, path, &h);
 	lines = NEW_N(t->arena, struct curl_slist, h.n);
 	for (uint32_t i = 0; i < h.n; i++) {
 		lines[i].data = arena_printf(
@@ -295,6 +295,7 @@ attempt(struct transfer *t)
 	r->reply.len = 0;
 	r->document = (struct s3_document){.root = ""};
 	t->result = CURLE_FAILED_INIT;
+	filestore_s3_renew(s);
 	if (!s->connections)
 		s->connections = curl_multi_init();
 	curl_easy_cleanup(t->easy);
@@ -317,6 +318,26 @@ means_full(long status, const char *code)
 }
 
 static bool
+may_renew(const struct transfer *t)
+{
+	return *t->store->conf->credentials_file;
+}
+
+/* Whether the server works, and only time can end its refusal. */
+static bool
+asks_for_patience(const struct transfer *t, enum outcome outcome)
+{
+	const char *code = filestore_s3_field(&t->request->document, "Code");
+	long status = t->request->status;
+
+	if (outcome != REFUSED || means_full(status, code))
+		return false;
+	return status == 429 || status == 503 ||
+	       strcmp(code, "SlowDown") == 0 ||
+	       (may_renew(t) && strcmp(code, "ExpiredToken") == 0);
+}
+
+static bool
 is_temporary(const struct transfer *t, enum outcome outcome)
 {
 	static const char *const codes[] = {"RequestTimeout", "BadDigest",
@@ -332,8 +353,10 @@ is_temporary(const struct transfer *t, enum outcome outcome)
 	for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
 		if (strcmp(code, codes[i]) == 0)
 			return true;
+	/* The request may have raced with a renewal of the credentials. */
 	return !means_full(status, code) &&
-	       (status == 408 || status == 429 ||
+	       (status == 408 || asks_for_patience(t, outcome) ||
+		   (status == 403 && may_renew(t)) ||
 		   (status >= 500 && status != 501));
 }
 
@@ -374,13 +397,15 @@ filestore_s3_refused(const struct s3_store *s, long status, const char *code)
 		what = "has no such bucket";
 	} else if (strcmp(code, "EntityTooSmall") == 0) {
 		hint = "Increase s3.part_size.";
+	} else if (strcmp(code, "ExpiredToken") == 0) {
+		hint = "Keep current credentials in s3.credentials_file.";
 	} else if (status / 100 == 3 || strstr(code, "Authorization")) {
 		hint = "Check s3.endpoint, s3.region and s3.path_style.";
 	} else if (status >= 500) {
 		what = "failed";
 	}
 	return filestore_fail(sqlstate, hint, "the S3 server %s (HTTP %ld, %s)",
-	    what, status, may_show(s->conf, code) ? code : "no error code");
+	    what, status, may_show(&s->signer, code) ? code : "no error code");
 }
 
 static int
@@ -422,15 +447,35 @@ describe(const struct transfer *t, enum outcome outcome)
 static bool
 back_off(unsigned retry)
 {
-	uint64_t us = (uint64_t)BACKOFF_US << retry, jitter, end_us;
+	uint64_t us = BACKOFF_US, jitter, end_us;
 
-	if (us > BACKOFF_MAX_US)
-		us = BACKOFF_MAX_US;
+	for (; retry && us < BACKOFF_MAX_US; retry--)
+		us = 2 * us < BACKOFF_MAX_US ? 2 * us : BACKOFF_MAX_US;
 	clock_random(&jitter, sizeof jitter);
 	end_us = clock_mono_us() + us + jitter % us;
 	while (!filestore_interrupted_us() && clock_mono_us() < end_us)
 		(void)usleep(POLL_MS * 1000);
 	return !filestore_interrupted_us();
+}
+
+/* Throttled attempts do not use up s3.retries, so a connection that breaks late
+ * in a period of throttling is still retried. */
+static enum outcome
+attempt_with_retries(struct transfer *t)
+{
+	const struct s3_conf *conf = t->store->conf;
+	uint64_t patient_us = clock_mono_us() + conf->retry_us;
+	enum outcome outcome = attempt(t);
+
+	for (unsigned i = 0, failures = 0;
+	     outcome != INTERRUPTED && is_temporary(t, outcome); i++) {
+		if (asks_for_patience(t, outcome)
+			? i >= conf->retries && clock_mono_us() >= patient_us
+			: failures++ >= conf->retries)
+			break;
+		outcome = back_off(i) ? attempt(t) : INTERRUPTED;
+	}
+	return outcome;
 }
 
 /* A failed backup has many files to remove, and must not wait for a dead server
@@ -440,7 +485,6 @@ filestore_s3_send(struct s3_store *s, struct arena *a, struct s3_request *r)
 {
 	struct transfer t = {.store = s, .request = r, .arena = a};
 	bool hurried = r->cleanup && s->failing;
-	unsigned retries = hurried ? 0 : s->conf->retries;
 	enum outcome outcome;
 
 	if (hurried && clock_mono_us() < s->no_cleanup_until_us)
@@ -448,11 +492,7 @@ filestore_s3_send(struct s3_store *s, struct arena *a, struct s3_request *r)
 				: filestore_fail(ERRCODE_IO_ERROR, NULL,
 				      "the S3 server is unavailable");
 	buf_init(&r->reply, a);
-	outcome = attempt(&t);
-	for (unsigned i = 0;
-	     i < retries && outcome != INTERRUPTED && is_temporary(&t, outcome);
-	     i++)
-		outcome = back_off(i) ? attempt(&t) : INTERRUPTED;
+	outcome = hurried ? attempt(&t) : attempt_with_retries(&t);
 	curl_easy_cleanup(t.easy);
 	s->failing = is_temporary(&t, outcome);
 	s->no_cleanup_until_us =

@@ -156,7 +156,7 @@ def a_full_or_lying_server_fails_the_backup():
         (is_listing, reply("ListBucketResult", IsTruncated="true",
                            NextContinuationToken="again"), "invalid reply"),
         (is_listing, lambda r: (307, {"Location": r.path}, ""), "HTTP 307")]
-    with MockS3() as s3, loaded(s3) as cluster:
+    with MockS3() as s3, loaded(s3, s3_retry_time="0") as cluster:
         for applies, fault, expected in faults:
             when(s3, applies, fault)
             result = back_up(cluster, s3.url("b"))
@@ -170,6 +170,35 @@ def a_full_or_lying_server_fails_the_backup():
         verify(s3, s3.url("b"), "neither a finished backup")
         s3.serve(late[0])
         verify(s3, s3.url("b"))
+
+
+@claim
+def a_backup_outlasts_throttling_and_rereads_credentials():
+    path = scratch.name + "/credentials"
+    refusals = [error(503, "SlowDown"), error(429, "TooManyRequests"),
+                error(400, "ExpiredToken")]
+
+    def renew(token):
+        with open(path, "w") as f:
+            f.write("[other]\naws_session_token = wrong\n[default]\n"
+                    "aws_access_key_id = %s\naws_secret_access_key=%s\r\n"
+                    "aws_session_token = %s\n" % (KEY_ID, SECRET, token))
+        s3.token = token
+
+    def refuse(r):
+        if len(refusals) == 1:
+            renew("second" * 300)
+        return refusals.pop(0)
+
+    with MockS3() as s3:
+        renew("first")
+        with loaded(s3, s3_credentials_file=path, s3_retries="0",
+                    s3_secret_access_key="unused") as cluster:
+            when(s3, lambda r: refusals and writes("catalog")(r), refuse)
+            equal((back_up(cluster, s3.url("b")), refusals), ("ok", []))
+        verify(s3, s3.url("b"), s3_credentials_file=path)
+        verify(s3, s3.url("b"), "could not read s3.credentials_file",
+               s3_credentials_file=key_file("empty"))
 
 
 @claim

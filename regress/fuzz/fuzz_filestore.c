@@ -15,6 +15,7 @@ parse_texts(struct arena *a, struct str input)
 	struct filestore_names names = {.arena = a};
 	struct filestore_keys keys;
 	struct s3_document page;
+	struct s3_conf conf;
 	uint64_t first, end, size;
 
 	if (filestore_s3_xml(a, input, &page) &&
@@ -28,6 +29,10 @@ parse_texts(struct arena *a, struct str input)
 	if (filestore_s3_host(text).len)
 		ASSERT(!strpbrk(text, "@?# "));
 	ASSERT(!strpbrk(filestore_s3_escape(a, text, false), "/&=?#+ \r\n"));
+	if (filestore_s3_parse_credentials(a, input, &conf))
+		ASSERT(*conf.key_id && *conf.secret &&
+		       !strpbrk(conf.key_id, ", \r\n") &&
+		       !strpbrk(conf.token, " \r\n"));
 	if (!filestore_keys_parse(a, input, &keys))
 		ASSERT(keys.n > 0 && keys.n <= FILESTORE_KEYS_MAX);
 }

@@ -88,6 +88,24 @@ filestore_is_remote(const char *path)
 	return str_has_prefix(str_c(path), STR("s3://"));
 }
 
+const char *
+filestore_join(struct arena *a, const char *path, const char *folder)
+{
+	struct str last = str_c(path);
+	size_t start;
+
+	while (last.len && path[last.len - 1] == '/')
+		last.len--;
+	for (start = last.len; start && path[start - 1] != '/';)
+		start--;
+	last = str_skip(last, start);
+	if (!str_has_prefix(str_c(folder), STR("../")) ||
+	    str_has_prefix(STR(".."), last))
+		return arena_printf(a, "%s/%s", path, folder);
+	return arena_printf(
+	    a, "%.*s%s", (int)start, path, folder + strlen("../"));
+}
+
 struct err *
 filestore_sub(struct filestore *s, struct arena *a, const char *folder,
     bool create, struct filestore **out)

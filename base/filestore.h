@@ -39,9 +39,14 @@ bool filestore_is_remote(const char *path);
 struct err *filestore_open(
     struct arena *a, const char *path, bool create, struct filestore **out);
 /* Opens a folder of `s` as a store with its own folders and lock. `s` must
- * outlive `a`. Outside real directories, a missing folder is an empty store. */
+ * outlive `a`. Outside real directories, a missing folder is an empty store.
+ * The folder "../name" lies beside `s`. */
 struct err *filestore_sub(struct filestore *s, struct arena *a,
     const char *folder, bool create, struct filestore **out);
+
+/* Returns the path that filestore_sub opens. */
+const char *filestore_join(
+    struct arena *a, const char *path, const char *folder);
 
 const char *filestore_path(const struct filestore *s);
 

@@ -246,7 +246,7 @@ dir_sub(struct filestore *s, struct arena *a, const char *folder, bool create,
     struct filestore **out)
 {
 	return filestore_dir_open(
-	    a, arena_printf(a, "%s/%s", s->path, folder), create, out);
+	    a, filestore_join(a, s->path, folder), create, out);
 }
 
 /* The path may name another directory by now, as after a new mount. */

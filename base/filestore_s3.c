@@ -275,8 +275,8 @@ s3_sub(struct filestore *store, struct arena *a, const char *folder,
     bool create, struct filestore **out)
 {
 	(void)create;
-	return filestore_s3_open(a, s3_of(store)->conf,
-	    arena_printf(a, "%s/%s", store->path, folder), out);
+	return filestore_s3_open(
+	    a, s3_of(store)->conf, filestore_join(a, store->path, folder), out);
 }
 
 static void

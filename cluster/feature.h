@@ -140,6 +140,8 @@
 #define CL_FEATURE_ZONED_CALLS 10u
 /* Backups, the archive and slots continue without unreachable tables. */
 #define CL_FEATURE_PARTIAL_BACKUPS 10u
+/* Manifests list pieces, and archives pack their segments. */
+#define CL_FEATURE_BACKUP_PIECES 10u
 /* Snapshots ask only the nodes that they read, heartbeats carry read bounds,
  * and followers serve AS OF. */
 #define CL_FEATURE_LOCAL_SNAPSHOTS 10u

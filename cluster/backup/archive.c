@@ -17,6 +17,7 @@ struct cl_archive {
 	struct buf stored; /* HEAD as last read or written */
 	bool locked, claimed;
 	enum next_name next_name;
+	struct cl_packer packer;
 };
 
 struct cl_segment {
@@ -220,40 +221,11 @@ cl_archive_last_whole(const struct cl_archive *ar)
 	return 0;
 }
 
-/* One listing is cheaper than a look at each of many small files. Removes the
- * uncommitted files among them, which could hide the loss of a committed one.
- */
-static struct err *
-check_segments(struct filestore *s, struct arena *a, const struct cl_chain *c)
-{
-	struct cl_segment_id last = {0}, id;
-	const char **names;
-	uint64_t size;
-	size_t n;
-
-	TRY(filestore_list(s, a, cl_base_folder(a, c->base), &names, &n));
-	for (size_t i = 0; i < n; i++) {
-		if (!cl_segment_name_parse(names[i], &id.number, &id.term))
-			continue;
-		if (id.number > last.number + 1 || id.number > c->segments)
-			break;
-		if (id.number == last.number && id.term != last.term)
-			(void)filestore_remove(s, a,
-			    cl_segment_name(a, c->base, id.number,
-				id.term < last.term ? id.term : last.term));
-		if (id.number > last.number || id.term > last.term)
-			last = id;
-	}
-	if (last.number == c->segments)
-		return NULL;
-	return filestore_size(
-	    s, a, cl_segment_name(a, c->base, last.number + 1, 0), &size);
-}
-
 struct err *
 cl_archive_check(const struct cl_archive *ar, struct arena *a)
 {
 	const struct cl_chain *c = newest(ar);
+	struct cl_chain_files *files;
 	struct cl_rows_reader reader;
 	struct cl_manifest m;
 
@@ -261,9 +233,19 @@ cl_archive_check(const struct cl_archive *ar, struct arena *a)
 		return NULL;
 	TRY(cl_survey_manifest(ar->store, a, c, &m));
 	cl_rows_reader_init(&reader, ar->store, a);
-	for (uint32_t i = 0; i < m.n; i++)
-		TRY(cl_rows_open_listed(&reader, c->base, &m, i));
-	return check_segments(ar->store, a, c);
+	TRY(cl_rows_check_listed(&reader, c->base, &m));
+	TRY(cl_chain_files_open(ar->store, a, c, &files));
+	return cl_chain_files_check(files, c->segments);
+}
+
+struct err *
+cl_archive_pack(struct cl_archive *ar, struct arena *a, uint32_t window)
+{
+	const struct cl_file store = {ar->store, a, ""};
+
+	return newest(ar) ? cl_packer_step(&ar->packer, ar->arena, &store,
+				newest(ar), window)
+			  : NULL;
 }
 
 /* ---- bases ---- */
@@ -289,7 +271,7 @@ static struct err *
 list_base(
     struct filestore *s, struct arena *a, uint32_t base, struct base_folder *f)
 {
-	struct cl_segment_id id;
+	struct cl_chain_file id;
 	struct err *e;
 	size_t n;
 
@@ -301,7 +283,8 @@ list_base(
 		const char *name = f->files[i];
 
 		f->standalone |= strcmp(name, CL_STANDALONE_NAME) == 0;
-		if (cl_segment_name_parse(name, &id.number, &id.term) ||
+		if (cl_segment_name_parse(name, &id.first, &id.term) ||
+		    cl_pack_name_parse(name, &id.first, &id.last) ||
 		    cl_is_backup_file(name))
 			f->files[f->n++] = name;
 	}
@@ -455,7 +438,8 @@ cl_segment_begin(struct cl_archive *ar, cl_stamp to)
 	s->file = (struct cl_rows_writer){.store = ar->store,
 	    .arena = own,
 	    .limits = {CL_FILE_SEGMENT,
-		cl_omissions_segment_floor(&chain->omitted, chain->until), to},
+		cl_omissions_segment_floor(&chain->omitted, chain->until), to,
+		false},
 	    .trailer = {.base = chain->manifest,
 		.number = chain->segments + 1,
 		.previous = chain->last,

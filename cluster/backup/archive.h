@@ -72,6 +72,13 @@ struct err *cl_archive_base_finish(struct cl_archive *ar, struct arena *a,
 struct err *cl_archive_prune(
     struct cl_archive *ar, struct arena *a, cl_stamp keep_from);
 
+/* Does a bounded step of packing the newest chain's segments, `window` at a
+ * time, and of removing the files that packs have replaced. It needs
+ * CL_FEATURE_BACKUP_PIECES. The archive stays usable after an error. */
+#define CL_PACK_WINDOW 16u
+struct err *cl_archive_pack(
+    struct cl_archive *ar, struct arena *a, uint32_t window);
+
 /* Starts the segment for stamps above the archive's `until` and up to `to`.
  * The archive must have a base, and `to` must be above `until`. Does not
  * block. */

@@ -1,12 +1,16 @@
 #include "cluster/backup/backup.h"
 
+#include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/backup/blocks_int.h"
+#include "cluster/backup/merge_int.h"
+#include "cluster/feature.h"
 #include "cluster/key.h"
 
 #define FILES_PER_STREAM 2u /* the catalog's rows, and the others */
 
 struct cl_backup_stream {
+	const struct cl_backup *backup;
 	struct arena *arena; /* a root, because it may change threads */
 	struct cl_rows_writer files[FILES_PER_STREAM];
 	struct buf last; /* the last key from cl_backup_put */
@@ -17,6 +21,8 @@ struct cl_backup {
 	struct filestore *store;
 	uint32_t base; /* 0: a plain backup, which holds the lock */
 	struct cl_manifest manifest;
+	cl_stamp since;        /* of the parent; 0: there is none */
+	struct map *inherited; /* the ids of the tables that it has */
 	bool finished;
 	bool in_doubt; /* the manifest may still reach the store */
 	uint32_t n;
@@ -34,6 +40,7 @@ cl_backup_new(
 	b->store = s;
 	b->base = base;
 	b->manifest.source = *source;
+	b->manifest.has_pieces = source->level >= CL_FEATURE_BACKUP_PIECES;
 	return b;
 }
 
@@ -81,6 +88,83 @@ cl_backup_begin(struct filestore *s, struct arena *a,
 	return e;
 }
 
+/* ---- incremental backups ---- */
+
+static struct err *
+unfit_parent(struct arena *a, struct filestore *parent, const char *reason)
+{
+	return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+	    "cannot base an incremental backup on \"%s\": %s",
+	    filestore_path(parent), reason);
+}
+
+/* The manifest has only the last name of the parent's address, so that all
+ * backups can be moved together. */
+static struct err *
+open_parent(struct cl_backup *b, struct arena *a, struct str address,
+    struct filestore **out)
+{
+	const char *path, *name, *beside;
+
+	while (address.len && address.p[address.len - 1] == '/')
+		address.len--;
+	path = arena_cstr(a, address);
+	name = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+	beside = arena_printf(a, "../%s", name);
+	if (strlen(name) >= CL_BACKUP_NAME ||
+	    str_has_prefix(STR(".."), str_c(name)) ||
+	    strcmp(filestore_join(a, filestore_path(b->store), beside), path) !=
+		0)
+		return err_hint(ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+				    "an incremental backup must lie beside the "
+				    "backup that it is based on"),
+		    "Give two addresses that differ only in their last name.");
+	memcpy(b->manifest.source.parent, name, strlen(name) + 1);
+	return filestore_sub(b->store, a, beside, false, out);
+}
+
+struct err *
+cl_backup_set_parent(struct cl_backup *b, struct arena *a, const char *address)
+{
+	struct cl_backup_source *own = &b->manifest.source;
+	struct cl_merge *ancestors;
+	struct filestore *s = NULL;
+	struct cl_manifest m;
+
+	ASSERT(!b->n && !b->base && b->manifest.has_pieces);
+	TRY(open_parent(b, a, str_c(address), &s));
+	TRY(cl_manifest_read(s, a, 0, &m));
+	if (memcmp(m.source.cluster, own->cluster, sizeof own->cluster) != 0)
+		return unfit_parent(a, s, "it is of another cluster");
+	if (!m.has_pieces)
+		return unfit_parent(a, s, "it is from before the upgrade");
+	if (m.source.stamp > own->stamp)
+		return unfit_parent(a, s, "it is of a later time");
+	TRY(cl_merge_open(s, a, 0, &m, &ancestors));
+	if (cl_merge_layers(ancestors) == CL_LAYERS_MAX)
+		return unfit_parent(a, s, "too many are based on each other");
+	TRY(cl_merge_check(ancestors));
+	own->parent_checksum = m.checksum;
+	b->since = m.source.stamp;
+	b->inherited = map_new(b->arena);
+	for (uint32_t i = 0; i < m.n; i++)
+		for (uint32_t k = 0; k < m.files[i].n_pieces; k++)
+			map_put(b->inherited,
+			    MAP_KEY(&m.files[i].pieces[k].table), b);
+	for (uint32_t i = 0; i < m.omitted.n; i++)
+		(void)map_del(b->inherited, MAP_KEY(&m.omitted.items[i].id));
+	return NULL;
+}
+
+cl_stamp
+cl_backup_inherits(const struct cl_backup *b, uint32_t table)
+{
+	return b->since && map_get(b->inherited, MAP_KEY(&table)) ? b->since
+								  : 0;
+}
+
+/* ---- rows ---- */
+
 struct cl_backup_stream *
 cl_backup_stream(struct cl_backup *b)
 {
@@ -88,6 +172,7 @@ cl_backup_stream(struct cl_backup *b)
 	struct cl_backup_stream *s = NEW(own, struct cl_backup_stream);
 
 	ASSERT(b->n < CL_BACKUP_STREAMS_MAX);
+	s->backup = b;
 	s->arena = own;
 	buf_init(&s->last, own);
 	for (uint32_t i = 0; i < FILES_PER_STREAM; i++) {
@@ -97,7 +182,10 @@ cl_backup_stream(struct cl_backup *b)
 		    .arena = own,
 		    .name = cl_rows_name(
 			own, b->base, kind, b->n, b->manifest.source.tag),
-		    .limits = {kind, 0, b->manifest.source.stamp}};
+		    .limits = {kind, 0, b->manifest.source.stamp,
+			i && b->since},
+		    .stream = b->n,
+		    .has_pieces = i && b->manifest.has_pieces};
 	}
 	b->streams[b->n++] = s;
 	return s;
@@ -107,7 +195,11 @@ struct err *
 cl_backup_add(struct cl_backup_stream *s, struct arena *a, struct str key,
     struct str value)
 {
-	return cl_rows_write(&s->files[!cl_key_is_catalog(key)], a, key, value);
+	struct cur prefix = cur_of(key);
+
+	return cl_rows_write(&s->files[!cl_key_is_catalog(key)], a, key,
+	    cl_rows_unless_inherited(
+		value, cl_backup_inherits(s->backup, cur_be32(&prefix))));
 }
 
 /* Patience sorting: the streams' last keys fall, and the row goes to the first
@@ -172,9 +264,7 @@ cl_backup_finish(
 				continue;
 			TRY(cl_rows_finish(w, a));
 			cl_rows_count(w, &sum);
-			m->files[m->n++] =
-			    (struct cl_manifest_file){w->limits.kind, stream,
-				w->size, w->trailer.checksum};
+			m->files[m->n++] = cl_rows_entry(w);
 		}
 	e = cl_manifest_write(b->store, a, b->base, m);
 	b->in_doubt = e && m->source.tag && !err_is(e, FILESTORE_CHANGED) &&

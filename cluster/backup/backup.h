@@ -10,6 +10,8 @@
 #include "cluster/backup/omission.h"
 #include "cluster/stamp.h"
 
+#define CL_BACKUP_NAME 256u
+
 /* The cluster and the stamp that a backup was taken from. */
 struct cl_backup_source {
 	uint8_t cluster[16];
@@ -19,6 +21,14 @@ struct cl_backup_source {
 	 * that late requests of another backup to the same address miss these
 	 * files. */
 	uint64_t tag;
+
+	/* The rest needs CL_FEATURE_BACKUP_PIECES. */
+	uint32_t database; /* the only one that has rows here; 0: all have */
+	char database_name[CL_BACKUP_NAME];
+	/* Of an incremental backup: the folder beside it that has its parent,
+	 * and the checksum of the parent's manifest. */
+	char parent[CL_BACKUP_NAME];
+	uint64_t parent_checksum;
 };
 
 struct cl_backup_totals {
@@ -40,6 +50,13 @@ struct cl_backup_stream;
  * is not empty. 55006: it is locked. */
 struct err *cl_backup_begin(struct filestore *s, struct arena *a,
     const struct cl_backup_source *source, struct cl_backup **out);
+/* Makes the backup incremental, before its first row. 22023: the backup at that
+ * address cannot be its parent. */
+struct err *cl_backup_set_parent(
+    struct cl_backup *b, struct arena *a, const char *address);
+/* Returns the stamp up to which the parent has the table's rows, so that this
+ * backup stores only their keys; or 0. Does not block. */
+cl_stamp cl_backup_inherits(const struct cl_backup *b, uint32_t table);
 /* Adds a stream, which ends with the backup. Does not block. */
 struct cl_backup_stream *cl_backup_stream(struct cl_backup *b);
 /* Adds a live row: its whole key, and its value with its stamp, which is at

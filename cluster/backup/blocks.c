@@ -4,8 +4,10 @@
 #define ZSTD_STATIC_LINKING_ONLY /* for ZSTD_c_literalCompressionMode */
 #include <zstd.h>
 
+#include "base/map.h"
 #include "cluster/backup/blocks_int.h"
 #include "cluster/catalog.h"
+#include "cluster/chunk.h"
 #include "cluster/row.h"
 
 /* A block ends with the row that passes this size. */
@@ -14,6 +16,9 @@
 #define BLOCK_MAX    (BLOCK_BYTES + ROW_MAX + 20u)
 #define BLOCK_HEADER 8u
 #define BLOCK_SUM    8u
+#define PIECE_BYTES  (32u << 20)
+/* Of further files of a base, a check sees only the names. */
+#define ENDS_CHECKED (2 * CL_BACKUP_STREAMS_MAX)
 /* With entropy coding of literals, this level compresses rows almost as well as
  * level 1, in half the time. */
 #define LEVEL (-3)
@@ -31,10 +36,10 @@ cl_key_is_catalog(struct str key)
 static const char *
 row_fault(const struct cl_row_limits *l, struct str key, struct str value)
 {
-	struct cl_row_head h;
+	struct cl_row_head h = {0};
 
 	if (key.len < CL_KEY_PREFIX || key.len + value.len > ROW_MAX ||
-	    !cl_row_head(value, &h))
+	    ((value.len || !l->inherits) && !cl_row_head(value, &h)))
 		return "a row is malformed";
 	if (h.stamp > l->upto)
 		return "a row is newer than the file's timestamp";
@@ -117,6 +122,68 @@ write_block(struct cl_rows_writer *w, struct arena *a)
 	return append(w, a);
 }
 
+static struct err *
+end_piece(struct cl_rows_writer *w, struct arena *a)
+{
+	struct cl_piece *p = &w->piece;
+
+	TRY(write_block(w, a));
+	if (!p->rows)
+		return NULL;
+	p->last = arena_str(w->arena, buf_view(&w->last));
+	p->end = w->size;
+	p->checksum = w->trailer.blocks;
+	w->pieces = arena_more(
+	    w->arena, w->pieces, w->n_pieces, &w->cap_pieces, sizeof *p);
+	w->pieces[w->n_pieces++] = *p;
+	p->rows = 0;
+	return NULL;
+}
+
+/* Chunks sort after all rows of their table, so a piece with both would overlap
+ * the pieces of all later shards. */
+static bool
+continues_piece(const struct cl_rows_writer *w, struct str key)
+{
+	struct str last = buf_view(&w->last);
+
+	return w->piece.bytes < PIECE_BYTES &&
+	       memcmp(key.p, last.p, sizeof(uint32_t)) == 0 &&
+	       cl_key_cmp(last, key) < 0 &&
+	       cl_key_is_chunk(last) == cl_key_is_chunk(key);
+}
+
+static struct err *
+add_to_piece(
+    struct cl_rows_writer *w, struct arena *a, struct str key, size_t bytes)
+{
+	uint16_t slot = cl_key_slot_of(key);
+	struct cl_piece *p = &w->piece;
+
+	if (p->rows && !continues_piece(w, key))
+		TRY(end_piece(w, a));
+	if (!p->rows)
+		*p = (struct cl_piece){.first = arena_str(w->arena, key),
+		    .low_slot = slot,
+		    .offset = w->created ? w->size : CL_FILE_HEADER};
+	p->low_slot = slot < p->low_slot ? slot : p->low_slot;
+	p->high_slot = slot > p->high_slot ? slot : p->high_slot;
+	p->rows++;
+	p->bytes += bytes;
+	w->last.len = 0;
+	buf_str(&w->last, key);
+	return NULL;
+}
+
+struct str
+cl_rows_unless_inherited(struct str value, cl_stamp since)
+{
+	struct cl_row_head h;
+
+	return since && cl_row_head(value, &h) && h.stamp <= since ? STR_NONE
+								   : value;
+}
+
 struct err *
 cl_rows_write(
     struct cl_rows_writer *w, struct arena *a, struct str key, struct str value)
@@ -127,8 +194,12 @@ cl_rows_write(
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
 		    "could not write backup file \"%s/%s\": %s",
 		    filestore_path(w->store), w->name, fault);
-	if (!w->raw.arena)
+	if (!w->raw.arena) {
 		buf_init(&w->raw, w->arena);
+		buf_init(&w->last, w->arena);
+	}
+	if (w->has_pieces)
+		TRY(add_to_piece(w, a, key, key.len + value.len));
 	buf_lenstr(&w->raw, key);
 	buf_lenstr(&w->raw, value);
 	w->trailer.rows++;
@@ -141,12 +212,19 @@ cl_rows_finish(struct cl_rows_writer *w, struct arena *a)
 {
 	struct filestore_file *file;
 
-	TRY(write_block(w, a));
+	TRY(end_piece(w, a));
 	cl_trailer_put(&w->packed, &w->trailer);
 	TRY(append(w, a));
 	file = w->file;
 	w->file = NULL;
 	return filestore_finish(file, a);
+}
+
+struct cl_manifest_file
+cl_rows_entry(const struct cl_rows_writer *w)
+{
+	return (struct cl_manifest_file){w->limits.kind, w->stream, w->size,
+	    w->trailer.checksum, w->pieces, w->n_pieces};
 }
 
 void
@@ -193,28 +271,55 @@ static struct err *
 read_at(struct cl_rows_reader *r, uint64_t offset, size_t len)
 {
 	r->packed.len = 0;
-	TRY(filestore_read(r->file.store, r->file.arena, r->name, offset,
-	    buf_reserve(&r->packed, len), len, &r->packed.len));
+	if (!r->loaded.p)
+		TRY(filestore_read(r->file.store, r->file.arena, r->name,
+		    offset, buf_reserve(&r->packed, len), len, &r->packed.len));
+	else if (str_skip(r->loaded, offset).len >= len)
+		buf_put(&r->packed, r->loaded.p + offset, len);
 	return r->packed.len == len
 		   ? NULL
 		   : cl_file_damaged(&r->file, "it is truncated");
 }
 
-/* Takes the name, which lives in `names`, and frees that arena. */
-static struct err *
-open_file(struct cl_rows_reader *r, struct arena *names, const char *name)
+static void
+begin_file(struct cl_rows_reader *r, const char *name, struct str loaded)
 {
 	snprintf(r->name, sizeof r->name, "%s", name);
-	arena_free(names);
 	r->offset = CL_FILE_HEADER;
 	r->rows = r->bytes = r->checksum = 0;
 	r->block = cur_of(STR(""));
-	TRY(filestore_size(r->file.store, r->file.arena, r->name, &r->size));
+	r->piece = NULL;
+	r->loaded = loaded;
+	r->size = loaded.len;
+}
+
+static void
+begin_listed(struct cl_rows_reader *r, uint32_t base,
+    const struct cl_manifest *m, const struct cl_manifest_file *listed)
+{
+	struct arena *names = arena_new(r->file.arena, "name");
+
+	r->limits = (struct cl_row_limits){listed->kind, 0, m->source.stamp,
+	    listed->kind == CL_FILE_ROWS && *m->source.parent};
+	begin_file(r,
+	    cl_rows_name(
+		names, base, listed->kind, listed->stream, m->source.tag),
+	    STR_NONE);
+	arena_free(names);
+}
+
+static struct err *
+read_ends(struct cl_rows_reader *r)
+{
+	if (!r->loaded.p)
+		TRY(filestore_size(
+		    r->file.store, r->file.arena, r->name, &r->size));
 	TRY(read_at(r, 0, CL_FILE_HEADER));
 	TRY(cl_header_check(&r->file, buf_view(&r->packed), r->limits.kind));
 	if (r->size < CL_FILE_HEADER + CL_FILE_TRAILER)
 		return cl_file_damaged(&r->file, "it is truncated");
-	TRY(read_at(r, r->size - CL_FILE_TRAILER, CL_FILE_TRAILER));
+	r->end = r->size - CL_FILE_TRAILER;
+	TRY(read_at(r, r->end, CL_FILE_TRAILER));
 	return cl_trailer_get(buf_view(&r->packed), &r->trailer)
 		   ? NULL
 		   : cl_file_damaged(&r->file, "it is truncated or damaged");
@@ -225,12 +330,9 @@ cl_rows_open_listed(struct cl_rows_reader *r, uint32_t base,
     const struct cl_manifest *m, uint32_t i)
 {
 	const struct cl_manifest_file *listed = &m->files[i];
-	struct arena *names = arena_new(r->file.arena, "name");
 
-	r->limits = (struct cl_row_limits){listed->kind, 0, m->source.stamp};
-	TRY(open_file(r, names,
-	    cl_rows_name(
-		names, base, listed->kind, listed->stream, m->source.tag)));
+	begin_listed(r, base, m, listed);
+	TRY(read_ends(r));
 	if (r->trailer.checksum != listed->checksum)
 		return cl_file_damaged(
 		    &r->file, "it is not the file that the manifest lists");
@@ -240,44 +342,52 @@ cl_rows_open_listed(struct cl_rows_reader *r, uint32_t base,
 			 &r->file, "its size differs from the manifest");
 }
 
-static struct err *
-list_terms(struct cl_rows_reader *r, uint32_t base)
+void
+cl_rows_open_piece(struct cl_rows_reader *r, uint32_t base,
+    const struct cl_manifest *m, uint32_t i, const struct cl_piece *piece)
 {
-	struct arena *a = r->file.arena, *scratch = arena_new(a, "names");
-	struct cl_segment_id id;
-	const char **names;
-	size_t n;
+	begin_listed(r, base, m, &m->files[i]);
+	r->piece = piece;
+	r->offset = piece->offset;
+	r->end = piece->end;
+	r->checksum = piece->seed;
+	r->trailer = (struct cl_trailer){.rows = piece->rows,
+	    .bytes = piece->bytes,
+	    .blocks = piece->checksum};
+}
 
-	r->n_ids = r->next_id = 0;
-	TRY(filestore_list(
-	    r->file.store, scratch, cl_base_folder(scratch, base), &names, &n));
-	for (size_t i = 0; i < n; i++) {
-		if (!cl_segment_name_parse(names[i], &id.number, &id.term) ||
-		    !id.term)
-			continue;
-		r->ids =
-		    arena_more(a, r->ids, r->n_ids, &r->cap_ids, sizeof id);
-		r->ids[r->n_ids++] = id;
-	}
-	arena_free(scratch);
+struct err *
+cl_rows_check_listed(
+    struct cl_rows_reader *r, uint32_t base, const struct cl_manifest *m)
+{
+	struct arena *a = arena_new(r->file.arena, "names");
+	struct map *present = map_new(a);
+	const char **names;
+	size_t n = 0;
+
+	if (m->n > ENDS_CHECKED)
+		TRY(filestore_list(r->file.store, a,
+		    base ? cl_base_folder(a, base) : "", &names, &n));
+	for (size_t i = 0; i < n; i++)
+		map_put(present, str_c(names[i]), r);
+	for (uint32_t i = 0; i < m->n; i++)
+		if (i < ENDS_CHECKED ||
+		    !map_get(present, str_c(cl_rows_name(a, 0, m->files[i].kind,
+					  m->files[i].stream, m->source.tag))))
+			TRY(cl_rows_open_listed(r, base, m, i));
+	arena_free(a);
 	return NULL;
 }
 
-/* Of several files with one number, the one with the highest term is committed:
- * every later term starts behind it. Numbers must be asked for in order. */
-static uint64_t
-term_of(struct cl_rows_reader *r, uint64_t number)
+static struct err *
+find_segment(struct cl_rows_reader *r, uint64_t number)
 {
-	uint64_t term = 0;
+	struct str loaded;
+	const char *name;
 
-	for (; r->next_id < r->n_ids && r->ids[r->next_id].number <= number;
-	     r->next_id++) {
-		const struct cl_segment_id *id = &r->ids[r->next_id];
-
-		if (id->number == number && id->term > term)
-			term = id->term;
-	}
-	return term;
+	TRY(cl_chain_files_find(r->chain, number, &name, &loaded));
+	begin_file(r, name, loaded);
+	return read_ends(r);
 }
 
 struct err *
@@ -288,13 +398,18 @@ cl_rows_open_segment(
 	uint64_t number = next ? t->number + 1 : 1;
 	uint64_t previous = next ? t->checksum : chain->manifest;
 	cl_stamp start = next ? t->to : chain->from;
-	struct arena *names = arena_new(r->file.arena, "name");
+	struct err *e;
 
-	if (!next)
-		TRY(list_terms(r, chain->base));
-	r->limits.kind = CL_FILE_SEGMENT;
-	TRY(open_file(r, names,
-	    cl_segment_name(names, chain->base, number, term_of(r, number))));
+	if (!r->chain || r->chain->base != chain->base)
+		TRY(cl_chain_files_open(
+		    r->file.store, r->file.arena, chain, &r->chain));
+	r->limits = (struct cl_row_limits){.kind = CL_FILE_SEGMENT};
+	e = find_segment(r, number);
+	/* The writer may have packed and removed the file since the listing. */
+	if (e && err_is(e, FILESTORE_MISSING) &&
+	    !cl_chain_files_refresh(r->chain))
+		e = find_segment(r, number);
+	TRY(e);
 	r->limits.after = cl_omissions_segment_floor(&chain->omitted, t->from);
 	r->limits.upto = t->to;
 	if (t->base != chain->manifest)
@@ -326,7 +441,7 @@ bad_block(const struct cl_rows_reader *r, const char *what)
 static struct err *
 read_block(struct cl_rows_reader *r)
 {
-	uint64_t left = r->size - CL_FILE_TRAILER - r->offset;
+	uint64_t left = r->end - r->offset;
 	size_t packed, raw, covered;
 	struct cur c;
 
@@ -358,12 +473,14 @@ cl_rows_read(struct cl_rows_reader *r, struct str *key, struct str *value)
 	const char *fault;
 
 	*key = *value = STR_NONE;
-	if (!r->block.left && r->offset == r->size - CL_FILE_TRAILER)
+	if (!r->block.left && r->offset == r->end)
 		return r->checksum == t->blocks && r->rows == t->rows &&
 			       r->bytes == t->bytes
 			   ? NULL
 			   : cl_file_damaged(&r->file,
-				 "its blocks do not match its trailer");
+				 r->piece
+				     ? "its blocks do not match the manifest"
+				     : "its blocks do not match its trailer");
 	if (!r->block.left)
 		TRY(read_block(r));
 	*key = cur_lenstr(&r->block);

@@ -9,6 +9,7 @@
 
 #include "base/mutate.h"
 #include "cluster/backup/blocks_int.h"
+#include "cluster/backup/merge_int.h"
 #include "cluster/backup/survey_int.h"
 #include "cluster/row.h"
 
@@ -18,12 +19,6 @@
 struct note {
 	XXH128_hash_t key;
 	cl_stamp stamp; /* 0: the place is free */
-};
-
-/* A file of the base, and its next row. */
-struct input {
-	struct cl_rows_reader reader;
-	struct str key, value;
 };
 
 /* Only the first mode refuses a state that lacks tables. */
@@ -52,9 +47,7 @@ struct cl_cut {
 	uint32_t next_file;
 	uint64_t segments_opened;
 	struct cur catalog_at;
-	struct input *
-	    *heap; /* files of BASE_ROWS that have rows left, by key */
-	uint32_t n_heap;
+	struct cl_merge *rows; /* of BASE_ROWS */
 };
 
 /* ---- notes ---- */
@@ -205,10 +198,11 @@ open_chain(struct filestore *s, struct arena *a, const struct cl_chain *chain,
 	TRY(cl_survey_manifest(s, a, chain, &c->manifest));
 	c->source = c->manifest.source;
 	c->source.stamp = until;
-	/* A missing file is found before the caller has done any work. */
-	for (uint32_t i = 0; i < c->manifest.n; i++)
-		TRY(cl_rows_open_listed(
-		    &c->reader, chain->base, &c->manifest, i));
+	TRY(cl_merge_open(s, a, chain->base, &c->manifest, &c->rows));
+	/* A missing file is found before the caller has done any work. The
+	 * reader of some tables must not depend on the others' files. */
+	if (!c->unmerged || !c->manifest.has_pieces)
+		TRY(cl_merge_check(c->rows));
 	TRY(note_segments(c));
 	c->catalog_at = cur_of(buf_view(&c->catalog));
 	*out = c;
@@ -339,70 +333,19 @@ cl_cut_source(const struct cl_cut *c)
 
 /* ---- giving rows ---- */
 
-static bool
-comes_before(const struct input *x, const struct input *y)
+void
+cl_cut_select(struct cl_cut *c, cl_piece_filter *wants, void *arg)
 {
-	return cl_key_cmp(x->key, y->key) < 0;
+	cl_merge_select(c->rows, wants, arg);
 }
 
-static void
-sift_down(struct cl_cut *c, uint32_t at)
-{
-	struct input *moving = c->heap[at];
-
-	for (uint32_t child; (child = 2 * at + 1) < c->n_heap; at = child) {
-		child += child + 1 < c->n_heap &&
-			 comes_before(c->heap[child + 1], c->heap[child]);
-		if (!comes_before(c->heap[child], moving))
-			break;
-		c->heap[at] = c->heap[child];
-	}
-	c->heap[at] = moving;
-}
-
-static struct err *
-open_heap(struct cl_cut *c)
-{
-	c->heap = NEW_N(c->arena, struct input *, c->manifest.n + 1);
-	while (c->next_file < c->manifest.n) {
-		struct input *in = NEW(c->arena, struct input);
-
-		cl_rows_reader_init(
-		    &in->reader, c->reader.file.store, c->arena);
-		TRY(cl_rows_open_listed(
-		    &in->reader, c->chain.base, &c->manifest, c->next_file++));
-		TRY(cl_rows_read(&in->reader, &in->key, &in->value));
-		if (in->key.len)
-			c->heap[c->n_heap++] = in;
-	}
-	for (uint32_t i = c->n_heap / 2; i > 0; i--)
-		sift_down(c, i - 1);
-	return NULL;
-}
-
-static struct err *
-advance_heap(struct cl_cut *c)
-{
-	struct input *top = c->heap[0];
-
-	TRY(cl_rows_read(&top->reader, &top->key, &top->value));
-	if (!top->key.len)
-		c->heap[0] = c->heap[--c->n_heap];
-	sift_down(c, 0);
-	return NULL;
-}
-
-/* Merges the base's files, so that keys rise if they do in each file. */
 static struct err *
 next_base_row(struct cl_cut *c, struct str *key, struct str *value)
 {
-	TRY(c->heap ? advance_heap(c) : open_heap(c));
-	if (c->n_heap) {
-		*key = c->heap[0]->key;
-		*value = c->heap[0]->value;
-	} else {
+	if (!c->only_catalog)
+		TRY(cl_merge_next(c->rows, key, value));
+	if (!key->len)
 		c->phase++;
-	}
 	return NULL;
 }
 
@@ -417,8 +360,7 @@ open_next(struct cl_cut *c)
 		    &c->reader, &c->chain, c->segments_opened++ > 0));
 		c->file_open = true;
 	} else if (c->next_file < m->n &&
-		   (m->files[c->next_file].kind == CL_FILE_CATALOG ||
-		       (c->phase == BASE_ROWS && !c->only_catalog))) {
+		   m->files[c->next_file].kind == CL_FILE_CATALOG) {
 		TRY(cl_rows_open_listed(
 		    &c->reader, c->chain.base, m, c->next_file++));
 		c->file_open = true;
@@ -436,7 +378,7 @@ next_candidate(struct cl_cut *c, struct str *key, struct str *value)
 		if (c->file_open) {
 			TRY(cl_rows_read(&c->reader, key, value));
 			c->file_open = key->len > 0;
-		} else if (c->phase == BASE_ROWS && !c->unmerged) {
+		} else if (c->phase == BASE_ROWS) {
 			TRY(next_base_row(c, key, value));
 		} else if (c->phase != CHANGED_CATALOG) {
 			TRY(open_next(c));
@@ -479,6 +421,7 @@ cl_cut_rewind(struct cl_cut *c, bool only_catalog)
 	c->file_open = false;
 	c->next_file = 0;
 	c->segments_opened = 0;
+	cl_merge_rewind(c->rows);
 }
 
 struct err *

@@ -5,10 +5,14 @@
 
 #include "base/mutate.h"
 #include "cluster/backup/format_int.h"
+#include "cluster/key.h"
 
 #define MAGIC          "skaidbBK"
 #define SEGMENT        "segment-"
+#define PACK           "pack-"
+#define NUMBER_DIGITS  10u
 #define SMALL_FILE_MAX (1u << 20)
+#define LARGE_FILE_MAX (256u << 20) /* a manifest or a pack */
 
 /* ---- names ---- */
 
@@ -50,7 +54,7 @@ cl_is_backup_file(const char *name)
 	static const char *const patterns[] = {CL_MANIFEST_NAME,
 	    CL_MANIFEST_NAME FILESTORE_DRAFT, "*" TAG FILESTORE_DRAFT,
 	    "catalog-[0-9][0-9]", "catalog-[0-9][0-9]" TAG, "rows-[0-9][0-9]",
-	    "rows-[0-9][0-9]" TAG};
+	    "rows-[0-9][0-9]*" TAG};
 
 	for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
 		if (fnmatch(patterns[i], name, 0) == 0)
@@ -80,6 +84,26 @@ cl_segment_name_parse(const char *name, uint64_t *number, uint64_t *term)
 	       (!name[digits] || str_u64(str_c(name + digits + 1), term));
 }
 
+const char *
+cl_pack_name(struct arena *a, uint32_t base, uint64_t first, uint64_t last)
+{
+	return in_base(a, base,
+	    arena_printf(a, PACK "%010" PRIu64 "-%010" PRIu64, first, last));
+}
+
+bool
+cl_pack_name_parse(const char *name, uint64_t *first, uint64_t *last)
+{
+	if (!str_has_prefix(str_c(name), STR(PACK)))
+		return false;
+	name += strlen(PACK);
+	return strlen(name) == 2 * NUMBER_DIGITS + 1 &&
+	       name[NUMBER_DIGITS] == '-' &&
+	       str_u64(str_of(name, NUMBER_DIGITS), first) &&
+	       str_u64(str_c(name + NUMBER_DIGITS + 1), last) && *first &&
+	       *first < *last;
+}
+
 /* ---- headers and trailers ---- */
 
 struct err *
@@ -105,7 +129,9 @@ cl_header_check(
 	struct cur c = cur_of(bytes);
 	struct str magic = cur_bytes(&c, sizeof MAGIC - 1);
 	unsigned format = cur_le16(&c), found = cur_le16(&c);
-	unsigned newest = kind <= CL_FILE_HEAD ? CL_BACKUP_FORMAT : 1;
+	unsigned newest = kind == CL_FILE_MANIFEST ? CL_MANIFEST_FORMAT
+			  : kind == CL_FILE_HEAD   ? CL_HEAD_FORMAT
+						   : 1;
 
 	if (!cur_ok(&c))
 		return cl_file_damaged(f, "it is truncated");
@@ -177,8 +203,10 @@ struct err *
 cl_small_read(
     const struct cl_file *f, enum cl_file_kind kind, struct cl_small *out)
 {
-	TRY(filestore_load(
-	    f->store, f->arena, f->name, SMALL_FILE_MAX, &out->bytes));
+	bool large = kind == CL_FILE_MANIFEST || kind == CL_FILE_PACK;
+
+	TRY(filestore_load(f->store, f->arena, f->name,
+	    large ? LARGE_FILE_MAX : SMALL_FILE_MAX, &out->bytes));
 	TRY(cl_header_check(f, out->bytes, kind));
 	if (!unseal(out->bytes, &out->body, &out->checksum))
 		return cl_file_damaged(f, "it is truncated or damaged");
@@ -205,19 +233,25 @@ check_size(const struct cl_file *f, size_t size)
 	    filestore_path(f->store), f->name);
 }
 
-struct err *
-cl_small_swap(const struct cl_file *f, struct str expected, struct str bytes)
+static struct err *
+swap(const struct cl_file *f, struct str expected, struct str bytes)
 {
+	struct err *e =
+	    filestore_swap(f->store, f->arena, f->name, expected, bytes);
 	struct str found;
-	struct err *e;
 
-	TRY(check_size(f, bytes.len));
-	e = filestore_swap(f->store, f->arena, f->name, expected, bytes);
 	if (!e || !err_is(e, FILESTORE_CHANGED))
 		return e;
 	TRY(filestore_load(
-	    f->store, f->arena, f->name, SMALL_FILE_MAX, &found));
+	    f->store, f->arena, f->name, LARGE_FILE_MAX, &found));
 	return str_eq(found, bytes) ? NULL : e;
+}
+
+struct err *
+cl_small_swap(const struct cl_file *f, struct str expected, struct str bytes)
+{
+	TRY(check_size(f, bytes.len));
+	return swap(f, expected, bytes);
 }
 
 void
@@ -229,6 +263,123 @@ cl_small_cluster(struct cur *c, uint8_t out[16])
 		memcpy(out, id.p, 16);
 }
 
+void
+cl_manifest_file_put(struct buf *b, const struct cl_manifest_file *file)
+{
+	buf_u8(b, (uint8_t)file->kind);
+	buf_le32(b, file->stream);
+	buf_le64(b, file->size);
+	buf_le64(b, file->checksum);
+	buf_varint(b, file->n_pieces);
+	for (uint32_t i = 0; i < file->n_pieces; i++) {
+		const struct cl_piece *p = &file->pieces[i];
+
+		buf_varint(b, p->end - p->offset);
+		buf_le64(b, p->checksum);
+		buf_varint(b, p->rows);
+		buf_varint(b, p->bytes);
+		buf_le16(b, p->low_slot);
+		buf_le16(b, p->high_slot);
+		buf_lenstr(b, p->first);
+		buf_lenstr(b, p->last);
+	}
+}
+
+/* `p` holds the previous piece, which ends where this one starts. */
+static bool
+get_piece(struct cur *c, struct cl_piece *p)
+{
+	uint32_t table;
+	struct str rest;
+	uint16_t slot;
+
+	p->offset = p->end;
+	p->seed = p->checksum;
+	p->end += cur_varint(c);
+	p->checksum = cur_le64(c);
+	p->rows = cur_varint(c);
+	p->bytes = cur_varint(c);
+	p->low_slot = cur_le16(c);
+	p->high_slot = cur_le16(c);
+	p->first = cur_lenstr(c);
+	p->last = cur_lenstr(c);
+	return cur_ok(c) && p->end > p->offset && p->end <= INT64_MAX &&
+	       cl_key_split(p->first, &p->table, &slot, &rest) &&
+	       cl_key_split(p->last, &table, &slot, &rest) &&
+	       table == p->table && cl_key_cmp(p->first, p->last) <= 0;
+}
+
+bool
+cl_manifest_file_get(
+    struct cur *c, struct arena *a, struct cl_manifest_file *file)
+{
+	struct cl_piece p = {.end = CL_FILE_HEADER};
+	unsigned kind = cur_u8(c);
+	uint32_t cap = 0;
+
+	*file = (struct cl_manifest_file){
+	    .kind = kind == CL_FILE_ROWS ? CL_FILE_ROWS : CL_FILE_CATALOG};
+	file->stream = cur_le32(c);
+	file->size = cur_le64(c);
+	file->checksum = cur_le64(c);
+	for (uint64_t n = cur_varint(c); n; n--) {
+		if (!get_piece(c, &p))
+			return false;
+		file->pieces =
+		    arena_more(a, file->pieces, file->n_pieces, &cap, sizeof p);
+		file->pieces[file->n_pieces++] = p;
+	}
+	if (kind != CL_FILE_ROWS)
+		return cur_ok(c) && kind == CL_FILE_CATALOG && !file->n_pieces;
+	return file->n_pieces && p.end + CL_FILE_TRAILER == file->size;
+}
+
+void
+cl_manifest_file_count(
+    const struct cl_manifest_file *file, struct cl_backup_totals *t)
+{
+	for (uint32_t i = 0; i < file->n_pieces; i++) {
+		t->rows += file->pieces[i].rows;
+		t->bytes += file->pieces[i].bytes;
+	}
+	t->stored += file->size;
+}
+
+static void
+put_manifest(struct buf *b, const struct cl_manifest *m)
+{
+	uint16_t format = m->has_pieces   ? 4
+			  : m->omitted.n  ? 3
+			  : m->source.tag ? 2
+					  : 1;
+
+	cl_header_put(b, CL_FILE_MANIFEST, format);
+	if (format > 1)
+		buf_le64(b, m->source.tag);
+	if (format > 2)
+		cl_omissions_put(b, &m->omitted);
+	if (format > 3) {
+		buf_le32(b, m->source.database);
+		buf_lenstr(b, str_c(m->source.database_name));
+		buf_lenstr(b, str_c(m->source.parent));
+		buf_le64(b, m->source.parent_checksum);
+	}
+	buf_put(b, m->source.cluster, sizeof m->source.cluster);
+	buf_le32(b, m->source.level);
+	buf_le64(b, m->source.stamp);
+	buf_le32(b, m->n);
+	for (uint32_t i = 0; i < m->n; i++) {
+		if (m->has_pieces) {
+			cl_manifest_file_put(b, &m->files[i]);
+			continue;
+		}
+		buf_u8(b, (uint8_t)m->files[i].kind);
+		buf_u8(b, (uint8_t)m->files[i].stream);
+		buf_le64(b, m->files[i].size);
+		buf_le64(b, m->files[i].checksum);
+	}
+}
+
 struct err *
 cl_manifest_write(
     struct filestore *s, struct arena *a, uint32_t base, struct cl_manifest *m)
@@ -236,29 +387,19 @@ cl_manifest_write(
 	const struct cl_file f = {s, a, cl_manifest_name(a, base)};
 	struct buf b;
 
+	/* The archive's HEAD has to list the same omissions. */
 	buf_init(&b, a);
-	cl_header_put(&b, CL_FILE_MANIFEST,
-	    m->omitted.n    ? 3
-	    : m->source.tag ? 2
-			    : 1);
-	if (m->omitted.n || m->source.tag)
-		buf_le64(&b, m->source.tag);
-	if (m->omitted.n)
-		cl_omissions_put(&b, &m->omitted);
-	buf_put(&b, m->source.cluster, sizeof m->source.cluster);
-	buf_le32(&b, m->source.level);
-	buf_le64(&b, m->source.stamp);
-	buf_le32(&b, m->n);
-	for (uint32_t i = 0; i < m->n; i++) {
-		buf_u8(&b, (uint8_t)m->files[i].kind);
-		buf_u8(&b, (uint8_t)m->files[i].stream);
-		buf_le64(&b, m->files[i].size);
-		buf_le64(&b, m->files[i].checksum);
-	}
-	m->checksum = seal(&b, 0);
+	cl_omissions_put(&b, &m->omitted);
 	TRY(check_size(&f, b.len));
+	b.len = 0;
+	put_manifest(&b, m);
+	m->checksum = seal(&b, 0);
+	if (b.len > LARGE_FILE_MAX)
+		return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+		    "the manifest of backup \"%s\" is too large",
+		    filestore_path(s));
 	if (m->source.tag && !mutate("backup_manifest_replaced")) {
-		struct err *e = cl_small_swap(&f, STR_NONE, buf_view(&b));
+		struct err *e = swap(&f, STR_NONE, buf_view(&b));
 
 		/* Without conditional writes, the reservation must suffice. */
 		if (!e || !err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED))
@@ -267,30 +408,61 @@ cl_manifest_write(
 	return filestore_replace(s, a, f.name, buf_view(&b));
 }
 
+static void
+get_name(struct cur *c, char out[CL_BACKUP_NAME])
+{
+	struct str name = cur_lenstr(c);
+
+	c->bad |= name.len >= CL_BACKUP_NAME || !str_utf8(name, NULL);
+	if (cur_ok(c) && name.len)
+		memcpy(out, name.p, name.len);
+}
+
+static void
+get_scope(struct cur *c, struct cl_backup_source *source)
+{
+	source->database = cur_le32(c);
+	get_name(c, source->database_name);
+	get_name(c, source->parent);
+	source->parent_checksum = cur_le64(c);
+	c->bad |= strchr(source->parent, '/') != NULL;
+}
+
+static bool
+get_file_without_pieces(struct cur *c, struct cl_manifest_file *file)
+{
+	unsigned kind = cur_u8(c);
+
+	file->kind = kind == CL_FILE_ROWS ? CL_FILE_ROWS : CL_FILE_CATALOG;
+	file->stream = cur_u8(c);
+	file->size = cur_le64(c);
+	file->checksum = cur_le64(c);
+	return kind == (unsigned)file->kind;
+}
+
 static bool
 get_manifest(struct cur *c, struct arena *a, struct cl_manifest *m)
 {
-	unsigned last = 0;
+	uint64_t last = 0;
+	uint32_t cap = 0;
 
 	cl_small_cluster(c, m->source.cluster);
 	m->source.level = cur_le32(c);
 	m->source.stamp = cur_le64(c);
 	m->n = cur_le32(c);
-	if (m->n > 2 * CL_BACKUP_STREAMS_MAX || m->source.stamp == UINT64_MAX)
+	if ((!m->has_pieces && m->n > 2 * CL_BACKUP_STREAMS_MAX) ||
+	    m->source.stamp == UINT64_MAX)
 		return false;
-	m->files = NEW_N(a, struct cl_manifest_file, m->n + 1);
 	for (uint32_t i = 0; i < m->n; i++) {
-		struct cl_manifest_file *file = &m->files[i];
-		unsigned kind = cur_u8(c), stream = cur_u8(c);
+		struct cl_manifest_file *file;
 
-		if ((kind != CL_FILE_CATALOG && kind != CL_FILE_ROWS) ||
-		    (kind << 8 | stream) <= last)
+		m->files = arena_more(a, m->files, i, &cap, sizeof *file);
+		file = &m->files[i];
+		if (!(m->has_pieces ? cl_manifest_file_get(c, a, file)
+				    : get_file_without_pieces(c, file)) ||
+		    ((uint64_t)file->kind << 32 | file->stream) <= last)
 			return false;
-		last = kind << 8 | stream;
-		file->kind = (enum cl_file_kind)kind;
-		file->stream = stream;
-		file->size = cur_le64(c);
-		file->checksum = cur_le64(c);
+		last = (uint64_t)file->kind << 32 | file->stream;
 	}
 	return cur_done(c);
 }
@@ -303,10 +475,14 @@ cl_manifest_read(
 	struct cl_small file;
 
 	TRY(cl_small_read(&f, CL_FILE_MANIFEST, &file));
-	m->checksum = file.checksum;
-	m->source.tag = file.format > 1 ? cur_le64(&file.body) : 0;
-	m->omitted = file.format > 2 ? cl_omissions_get(&file.body, a)
-				     : (struct cl_omissions){0};
+	*m = (struct cl_manifest){
+	    .has_pieces = file.format > 3, .checksum = file.checksum};
+	if (file.format > 1)
+		m->source.tag = cur_le64(&file.body);
+	if (file.format > 2)
+		m->omitted = cl_omissions_get(&file.body, a);
+	if (m->has_pieces)
+		get_scope(&file.body, &m->source);
 	return get_manifest(&file.body, a, m)
 		   ? NULL
 		   : cl_file_damaged(&f, "it is malformed");

@@ -4,13 +4,16 @@
 
 #include "base/buf.h"
 #include "cluster/backup/backup.h"
+#include "cluster/backup/piece.h"
 
 /* Formats 2 and 3 add fields to manifests and HEAD. A file has the lowest
- * format that can hold it. Releases that know no omissions refuse format 3. */
-#define CL_BACKUP_FORMAT 3u
-#define CL_FILE_HEADER   12u
-#define CL_FILE_TRAILER  80u
-#define CL_BASES_MAX     10000u
+ * format that can hold it. Releases that know no omissions refuse format 3.
+ * From CL_FEATURE_BACKUP_PIECES on, every manifest has format 4. */
+#define CL_HEAD_FORMAT     3u
+#define CL_MANIFEST_FORMAT 4u
+#define CL_FILE_HEADER     12u
+#define CL_FILE_TRAILER    80u
+#define CL_BASES_MAX       10000u
 
 #define CL_MANIFEST_NAME "MANIFEST"
 #define CL_HEAD_NAME     "HEAD"
@@ -21,7 +24,8 @@ enum cl_file_kind { /* numbers are on disk */
 	CL_FILE_CATALOG = 3,
 	CL_FILE_ROWS = 4,
 	CL_FILE_SEGMENT = 5,
-	CL_FILE_SCHEDULE = 6
+	CL_FILE_SCHEDULE = 6,
+	CL_FILE_PACK = 7
 };
 
 /* The end of a file of rows. The fields from `base` to `exact_from` are zero
@@ -40,9 +44,13 @@ struct cl_manifest_file {
 	enum cl_file_kind kind;
 	uint32_t stream;
 	uint64_t size, checksum;
+	/* Of CL_FILE_ROWS in format 4. They cover all its blocks. */
+	struct cl_piece *pieces;
+	uint32_t n_pieces;
 };
 
 struct cl_manifest {
+	bool has_pieces; /* it has format 4 */
 	struct cl_backup_source source;
 	uint32_t n;
 	struct cl_manifest_file *files; /* by kind, then by stream */
@@ -89,6 +97,9 @@ const char *cl_rows_name(struct arena *a, uint32_t base, enum cl_file_kind kind,
     uint32_t stream, uint64_t tag);
 const char *cl_segment_name(
     struct arena *a, uint32_t base, uint64_t number, uint64_t term);
+const char *cl_pack_name(
+    struct arena *a, uint32_t base, uint64_t first, uint64_t last);
+bool cl_pack_name_parse(const char *name, uint64_t *first, uint64_t *last);
 /* Parses the name of a segment without its folder. */
 bool cl_segment_name_parse(const char *name, uint64_t *number, uint64_t *term);
 
@@ -129,6 +140,13 @@ struct err *cl_small_swap(
     const struct cl_file *f, struct str expected, struct str bytes);
 void cl_small_cluster(struct cur *c, uint8_t out[16]);
 
+/* A file's entry in a manifest of format 4. The keys are views. */
+void cl_manifest_file_put(struct buf *b, const struct cl_manifest_file *file);
+bool cl_manifest_file_get(
+    struct cur *c, struct arena *a, struct cl_manifest_file *file);
+/* Adds a file that has pieces to the totals. */
+void cl_manifest_file_count(
+    const struct cl_manifest_file *file, struct cl_backup_totals *t);
 struct err *cl_manifest_write(
     struct filestore *s, struct arena *a, uint32_t base, struct cl_manifest *m);
 struct err *cl_manifest_read(

@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "cluster/backup/backup.h"
+#include "cluster/backup/piece.h"
 
 /* For an error about a path that is no backup. */
 #define CL_DUMP_HINT "The files of pg_dump are loaded with pg_restore or psql."
@@ -40,6 +41,9 @@ const struct cl_backup_source *cl_cut_source(const struct cl_cut *c);
  * The views are valid until the next call. At the end key->len is 0; only then
  * have all files been checked. Errors live in the cut's arena. */
 struct err *cl_cut_next(struct cl_cut *c, struct str *key, struct str *value);
+/* From now on, skips the pieces of the base that `wants` rejects. Unwanted rows
+ * still come from segments, and from files that have no pieces. */
+void cl_cut_select(struct cl_cut *c, cl_piece_filter *wants, void *arg);
 /* Whether the row that was given last, and so each later one, is one of the
  * base's rows outside the catalog. Their keys usually rise. */
 bool cl_cut_in_base(const struct cl_cut *c);

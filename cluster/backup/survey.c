@@ -6,6 +6,7 @@
 
 #include "cluster/backup/backup_set.h"
 #include "cluster/backup/blocks_int.h"
+#include "cluster/backup/merge_int.h"
 #include "cluster/backup/survey_int.h"
 #include "cluster/identity.h"
 
@@ -105,6 +106,35 @@ begin_period(struct survey *s, cl_stamp at)
 	s->periods[s->n++] = (struct cl_period){at, at};
 }
 
+/* Rows are read as a restore reads them, with those of the ancestors. */
+static struct err *
+walk_base(struct survey *s, uint32_t base, const struct cl_manifest *m)
+{
+	struct cl_backup_totals *t = &s->report->in_bases;
+	struct cl_merge *rows;
+	struct str key, value;
+
+	TRY(cl_merge_open(s->store, s->arena, base, m, &rows));
+	if (m->has_pieces)
+		TRY(cl_merge_check(rows));
+	for (uint32_t i = 0; i < m->n; i++) {
+		const struct cl_manifest_file *f = &m->files[i];
+
+		if (!f->n_pieces || s->reads_rows)
+			TRY(cl_rows_open_listed(&s->reader, base, m, i));
+		if (!f->n_pieces)
+			TRY(walk_file(s, t));
+		else
+			cl_manifest_file_count(f, t);
+	}
+	while (m->has_pieces && s->reads_rows) {
+		TRY(cl_merge_next(rows, &key, &value));
+		if (!key.len)
+			break;
+	}
+	return NULL;
+}
+
 static struct err *
 walk_chain(struct survey *s, const struct cl_chain *chain)
 {
@@ -113,10 +143,9 @@ walk_chain(struct survey *s, const struct cl_chain *chain)
 	struct cl_manifest m;
 
 	TRY(cl_survey_manifest(s->store, s->arena, chain, &m));
-	for (uint32_t i = 0; i < m.n; i++) {
-		TRY(cl_rows_open_listed(&s->reader, chain->base, &m, i));
-		TRY(walk_file(s, &r->in_bases));
-	}
+	TRY(walk_base(s, chain->base, &m));
+	if (m.has_pieces)
+		r->format = CL_MANIFEST_FORMAT;
 	r->source = m.source;
 	r->bases++;
 	begin_period(s, chain->from);
@@ -238,7 +267,9 @@ walk(struct filestore *store, struct arena *a, bool reads_rows,
 		first = first ? first : e;
 	}
 	merge_periods(&s);
-	r->format = r->source.tag && !r->omitted.n ? 2 : cl_head_format(&h);
+	if (!r->format)
+		r->format =
+		    r->source.tag && !r->omitted.n ? 2 : cl_head_format(&h);
 	return first ? first : check_end(&s, &h);
 }
 
@@ -342,6 +373,10 @@ cl_backup_report_text(struct buf *b, const struct cl_backup_report *r)
 	buf_printf(b, "cluster:       %s\n",
 	    cl_cluster_id_text(b->arena, r->source.cluster));
 	buf_printf(b, "feature level: %u\n", r->source.level);
+	if (r->source.database)
+		buf_printf(b, "database:      %s\n", r->source.database_name);
+	if (*r->source.parent)
+		buf_printf(b, "based on:      %s\n", r->source.parent);
 	if (r->is_archive)
 		buf_printf(b, "bases:         %u\n", r->bases);
 	if (r->bases_removed)

@@ -5,6 +5,7 @@
 #include "cluster/backup/backup_set.h"
 #include "cluster/backup/reader.h"
 #include "cluster/catalog.h"
+#include "cluster/feature.h"
 #include "cluster/row.h"
 #include "cluster/t/vec.h"
 #include "regress/lib/filestore_memory.h"
@@ -1038,6 +1039,8 @@ format_1_stays_readable(void)
 	CHECK(str_eq(rows[1], row_of(20, STR("s"))));
 }
 
+#include "cluster/t/backup_pieces.inc"
+
 CU_MAIN("backup",
     {"a_backup_of_many_blocks_reads_back", a_backup_of_many_blocks_reads_back},
     {"sorted_streams_are_merged", sorted_streams_are_merged},
@@ -1071,6 +1074,10 @@ CU_MAIN("backup",
 	a_missing_table_is_refused_until_the_catch_up},
     {"retention_keeps_the_last_files_with_a_missing_table",
 	retention_keeps_the_last_files_with_a_missing_table},
+    {"packs_replace_old_segments", packs_replace_old_segments},
+    {"incremental_backups_match_a_model", incremental_backups_match_a_model},
+    {"an_inherited_row_must_exist", an_inherited_row_must_exist},
+    {"format_4_and_packs_stay_readable", format_4_and_packs_stay_readable},
     {"format_3_is_stable", format_3_is_stable},
     {"level_9_formats_are_stable", level_9_formats_are_stable},
     {"each_changed_or_missing_byte_is_refused_by_name",

@@ -106,6 +106,15 @@ prune_files(void *arg, struct arena *a)
 	return cl_archive_prune(ar->archive, a, ar->keep_from);
 }
 
+static struct err *
+pack_files(void *arg, struct arena *a)
+{
+	struct gw_archiver *ar = arg;
+
+	return cl_archive_pack(ar->archive, a,
+	    ar->conf.pack_window ? ar->conf.pack_window : CL_PACK_WINDOW);
+}
+
 static void
 close_files(void *arg)
 {
@@ -407,7 +416,10 @@ between_pages(void *arg, struct arena *a)
 static struct err *
 write_base(struct gw_archiver *ar, struct arena *a)
 {
-	struct gw_base_target to = {ar->store, ar->archive, between_pages, ar};
+	struct gw_base_target to = {.store = ar->store,
+	    .archive = ar->archive,
+	    .between_pages = between_pages,
+	    .arg = ar};
 	struct gw_copy copy = {.until = ar->target};
 	struct cl_omissions missing =
 	    cl_omissions_at(cl_archive_omitted(ar->archive), a, copy.until);
@@ -470,6 +482,19 @@ check_chain(struct gw_archiver *ar, struct arena *a)
 	return NULL;
 }
 
+/* The archive is complete without packs, so their failure does not stop it. */
+static void
+pack(struct gw_archiver *ar, struct arena *a)
+{
+	struct err *e;
+
+	if (ar->stopping || !gw_has_level(&ar->stmt, CL_FEATURE_BACKUP_PIECES))
+		return;
+	e = gw_job_offload(ar->job, a, pack_files, ar);
+	if (e)
+		gw_job_log_error(ar->job, "not_packed", e);
+}
+
 static struct err *
 run_pass(struct gw_archiver *ar, struct arena *a)
 {
@@ -486,7 +511,8 @@ run_pass(struct gw_archiver *ar, struct arena *a)
 	if (ar->chain_lost)
 		TRY(take_target(ar, a));
 	if (!has_chain(ar) || (wants_base(ar) && !ar->stopping))
-		TRY(write_base(ar, a));
+		return write_base(ar, a);
+	pack(ar, a);
 	return NULL;
 }
 

@@ -3,7 +3,6 @@
 #include "base/log.h"
 #include "base/log_text.h"
 #include "base/metrics.h"
-#include "gateway/backup/base.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/worker.h"
 
@@ -13,9 +12,8 @@
 #define ATTEMPTS_MAX 5u
 
 static struct err *
-attempt(struct gw_job *j, struct arena *a, struct filestore *store)
+attempt(struct gw_job *j, struct arena *a, const struct gw_base_target *to)
 {
-	struct gw_base_target to = {.store = store};
 	struct gw_copy copy = {.since = 0};
 
 	TRY(gw_job_take_stamp(j, a, j->held, &copy.until));
@@ -25,7 +23,7 @@ attempt(struct gw_job *j, struct arena *a, struct filestore *store)
 	j->held = j->status.as_of = copy.until;
 	TRY(gw_copy_plan(j, a, NULL, &copy));
 	gw_copy_allow_partial(j, a, &copy);
-	TRY(gw_base_write(j, a, &to, &copy));
+	TRY(gw_base_write(j, a, to, &copy));
 	if (!copy.omitted.n)
 		return NULL;
 	/* A script that ignores warnings must not take this backup for whole.
@@ -39,10 +37,11 @@ attempt(struct gw_job *j, struct arena *a, struct filestore *store)
 }
 
 struct err *
-gw_backup_write(struct gw_job *j, struct arena *a, struct filestore *store)
+gw_backup_write(
+    struct gw_job *j, struct arena *a, const struct gw_base_target *to)
 {
 	for (unsigned n = 1;; n++) {
-		struct err *e = attempt(j, a, store);
+		struct err *e = attempt(j, a, to);
 
 		if (!e || !err_is(e, ERRCODE_SNAPSHOT_TOO_OLD))
 			return e;
@@ -82,17 +81,17 @@ end_job(struct gw_job *j, const struct err *e)
 }
 
 struct err *
-gw_backup_run(struct gw_stmt *s, struct arena *a, struct filestore *store,
-    struct gw_backup_result *out)
+gw_backup_run(struct gw_stmt *s, struct arena *a,
+    const struct gw_base_target *to, struct gw_backup_result *out)
 {
 	struct gw_job *j;
 	struct err *e;
 
 	TRY(gw_snapshots_check(s->worker, a, "BACKUP"));
 	j = gw_job_start(
-	    s->worker, a, filestore_path(store), false, CL_JOB_LEASE_US);
+	    s->worker, a, filestore_path(to->store), false, CL_JOB_LEASE_US);
 	j->stmt = s;
-	e = gw_backup_write(j, a, store);
+	e = gw_backup_write(j, a, to);
 	*out = (struct gw_backup_result){
 	    j->status.as_of, j->status.rows, j->status.bytes};
 	end_job(j, e);

@@ -3,7 +3,7 @@
 #ifndef GATEWAY_BACKUP_BACKUP_H
 #define GATEWAY_BACKUP_BACKUP_H
 
-#include "gateway/backup/job.h"
+#include "gateway/backup/base.h"
 
 struct gw_backup_result {
 	cl_stamp stamp;
@@ -16,11 +16,11 @@ struct gw_backup_result {
  * that passes as a whole backup. A partial one is kept, and reported as 57P03.
  */
 struct err *gw_backup_run(struct gw_stmt *s, struct arena *a,
-    struct filestore *store, struct gw_backup_result *out);
+    const struct gw_base_target *to, struct gw_backup_result *out);
 /* The same within the caller's job, whose status gets the result. Its state
  * becomes GW_BACKUP_PARTIAL if the error is that of a partial backup. */
 struct err *gw_backup_write(
-    struct gw_job *j, struct arena *a, struct filestore *store);
+    struct gw_job *j, struct arena *a, const struct gw_base_target *to);
 /* Lists and logs the outcome of such a backup. */
 void gw_backup_list(struct gw_stmt *s, struct arena *a,
     const struct gw_backup_status *status, const struct err *e);

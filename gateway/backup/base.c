@@ -1,6 +1,10 @@
 #include "gateway/backup/base.h"
 
+#include <stdio.h>
+
 #include "base/mutate.h"
+#include "cluster/catalog_kind.h"
+#include "cluster/feature.h"
 #include "gateway/backup/pace.h"
 #include "gateway/system/skaidb/counts.h"
 #include "gateway/worker/worker.h"
@@ -26,9 +30,12 @@ begin_files(void *arg, struct arena *a)
 {
 	struct base *b = arg;
 
-	return b->to.archive
-		   ? cl_archive_base(b->to.archive, a, &b->source, &b->backup)
-		   : cl_backup_begin(b->to.store, a, &b->source, &b->backup);
+	if (b->to.archive)
+		return cl_archive_base(
+		    b->to.archive, a, &b->source, &b->backup);
+	TRY(cl_backup_begin(b->to.store, a, &b->source, &b->backup));
+	return b->to.parent ? cl_backup_set_parent(b->backup, a, b->to.parent)
+			    : NULL;
 }
 
 static struct err *
@@ -104,6 +111,38 @@ copy_rows(struct base *b, struct arena *a, struct gw_copy *copy)
 	return e;
 }
 
+/* RESTORE DATABASE computes the entries of indexes again. */
+static bool
+is_wanted(const struct base *b, const struct cl_catalog *c, uint32_t id)
+{
+	const struct cl_object *o = cl_relation_by_id(c, id);
+	uint32_t database = o ? cl_object_database(c, o) : 0;
+
+	return !b->to.database ||
+	       (!cl_catalog_index(c, id) &&
+		   (!database || database == b->to.database));
+}
+
+static struct err *
+choose_database(struct base *b, struct arena *a, struct gw_copy *copy)
+{
+	const struct cl_object *o =
+	    cl_find(copy->catalog, CL_DATABASE, b->to.database);
+	uint32_t n = 0;
+
+	if (!o)
+		return ERR(a, cl_kinds[CL_DATABASE].undefined,
+		    "the database has been dropped");
+	b->source.database = o->id;
+	(void)snprintf(b->source.database_name, sizeof b->source.database_name,
+	    "%.*s", STR_FMT(cl_object_label(o)));
+	for (uint32_t i = 0; i < copy->n_tables; i++)
+		if (is_wanted(b, copy->catalog, copy->tables[i].id))
+			copy->tables[n++] = copy->tables[i];
+	copy->n_tables = n;
+	return NULL;
+}
+
 static struct err *
 estimate_rows(struct base *b, struct arena *a, const struct cl_catalog *c)
 {
@@ -116,7 +155,8 @@ estimate_rows(struct base *b, struct arena *a, const struct cl_catalog *c)
 	/* Most objects of the catalog also have a name row. */
 	b->expected_rows = 2 * cl_catalog_count(c);
 	for (uint32_t i = 0; i < n; i++)
-		if (cl_catalog_table(c, counts[i].table))
+		if (cl_catalog_table(c, counts[i].table) &&
+		    is_wanted(b, c, counts[i].table))
 			b->expected_rows += counts[i].rows;
 	return NULL;
 }
@@ -133,6 +173,13 @@ write_base(struct base *b, struct arena *a, struct gw_copy *copy)
 	memcpy(b->source.cluster, cluster->id, sizeof b->source.cluster);
 	b->source.level = cluster->level;
 	b->source.stamp = copy->until;
+	if ((b->to.database || b->to.parent) &&
+	    cluster->level < CL_FEATURE_BACKUP_PIECES)
+		return err_detail(
+		    ERR(a, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old"),
+		    "The cluster's feature level was lower at that time.");
+	if (b->to.database)
+		TRY(choose_database(b, a, copy));
 	if (!b->to.archive &&
 	    filestore_is_remote(filestore_path(b->to.store)) &&
 	    !mutate("backup_untagged"))

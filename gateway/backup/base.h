@@ -11,6 +11,11 @@ struct gw_base_target {
 	/* Called after each page, unless it is NULL. May yield. */
 	struct err *(*between_pages)(void *arg, struct arena *a);
 	void *arg;
+
+	/* For a backup of its own, from CL_FEATURE_BACKUP_PIECES on. */
+	uint32_t database; /* the only one to copy; 0: all */
+	const char
+	    *parent; /* address of an incremental backup's parent, or NULL */
 };
 
 /* Copies the rows of a plan without `since`, and counts the progress in the

@@ -173,7 +173,8 @@ write_backup(struct gw_scheduler *sc, struct arena *a)
 	j->status.state = GW_BACKUP_RUNNING;
 	j->status.as_of = j->status.rows = j->status.bytes =
 	    j->status.permille = 0;
-	e = outcome = gw_backup_write(j, a, sc->folder);
+	e = outcome = gw_backup_write(
+	    j, a, &(struct gw_base_target){.store = sc->folder});
 	if (!e || j->status.state == GW_BACKUP_PARTIAL)
 		e = gw_job_offload(j, a, commit_attempt, sc);
 	row = j->status;

@@ -8,7 +8,7 @@ import subprocess
 import threading
 from urllib.request import urlopen
 
-from lib import Cluster, free_ports, main
+from lib import Cluster, free_ports, main, program
 from backup_lib import archived, bases, new_path, now, sqlstate, states, wait_archived
 from claims import check, claim, equal, wait_for
 from restored import Restored, Source
@@ -105,8 +105,8 @@ def has_entries(server, acknowledged):
     check(not missing, "acknowledged transfers are missing:", sorted(missing)[:5])
 
 
-def client(program, server, *args):
-    subprocess.run([program, "-h", "127.0.0.1", "-p", str(server.port), "-U",
+def client(name, server, *args):
+    subprocess.run([name, "-h", "127.0.0.1", "-p", str(server.port), "-U",
                     "postgres", *args], check=True, timeout=120)
 
 
@@ -179,6 +179,65 @@ def backup_refuses_misuse_and_is_listed():
         equal(missing[:4], ("failed", False, None, path + "/a/b"))
         equal(completed, ("completed", True, 1) + done)
         equal(failed[:4], ("failed", False, None, path))
+
+
+@claim
+def an_incremental_backup_has_the_changes_and_can_be_moved():
+    root, moved = new_path(), new_path()
+    os.mkdir(root)
+    sums = ("select sum(hashtext(t::text)) from t union all "
+            "select sum(hashtext(h::text)) from h union all "
+            "select sum(hashtext(brief::text)) from brief")
+    with Source(0) as cluster:
+        cluster.query(
+            "create table t (id int primary key, v text);"
+            "create table h (id int primary key, v text) with (sharding = 'hash');"
+            "insert into t select g, md5(g::text) || md5((-g)::text) "
+            "from generate_series(1, 5000) g; insert into h table t;"
+            "insert into t select 0, string_agg(v, '') from t;"
+            "create table brief as select 1 as n")
+        full, = cluster.query("backup to %s", (root + "/0",))
+        for n in 1, 2:
+            cluster.query("update t set v = 'new' where id %% 100 = {0};"
+                          "delete from t where id %% 100 = 10 + {0};"
+                          "delete from h where id %% 100 = {0};"
+                          "truncate brief; insert into brief values (%s)"
+                          .format(n), (n,))
+            last, = cluster.query("backup to %s incremental from %s", (
+                "%s/%d" % (root, n), "%s/%d" % (root, n - 1)))
+            check(last[3] < full[3] / 4, "bytes:", last[3], full[3])
+        equal(sqlstate(cluster, f"backup to '{new_path()}' "
+                                f"incremental from '{root}/2'"), "22023")
+        os.rename(root, moved)
+        cluster.query("restore table t from %s as copy", (moved + "/2",))
+        equal(cluster.query("table t except table copy union all "
+                            "(table copy except table t)"), [])
+        with Restored(moved + "/2") as server:
+            equal(server.query(sums), cluster.query(sums))
+        shutil.rmtree(moved + "/0")
+        equal(sqlstate(cluster, f"restore table h from '{moved}/2' as x"), "58P01")
+
+
+@claim
+def a_backup_of_one_database_has_no_other_rows():
+    path = new_path()
+    with Source(0) as cluster:
+        cluster.query("create table t (id serial primary key, v int unique);"
+                      "insert into t (v) select generate_series(1, 9)")
+        cluster.query("create database shop template postgres")
+        cluster.query("insert into t (v) select generate_series(10, 5000)")
+        done, = cluster.query("backup database shop to %s", (path,))
+        check(done[2] < 1000, "rows:", done[2])
+        equal(sqlstate(cluster, f"backup database none to '{path}2'"), "3D000")
+        equal(sqlstate(cluster, f"restore table t from '{path}' as u"), "3D000")
+        cluster.query("restore table shop.public.t from %s as u", (path,))
+        equal(cluster.query("insert into u (v) values (0) returning id > 9, "
+                            "(select count(*) from u)"), [(True, 9)])
+        equal(sqlstate(cluster, "insert into u (v) values (9)"), "23505")
+    ended = subprocess.run(
+        [program("skaidb-storage"), "--dir", new_path(), "--init-only",
+         "--restore", path], capture_output=True, text=True, timeout=60)
+    check('has only database "shop"' in ended.stderr, ended.stderr)
 
 
 @claim

@@ -273,6 +273,30 @@ def wrong_reads_are_retried_or_reported():
 
 
 @claim
+def a_restore_reads_only_what_it_needs():
+    def count_bytes(r):
+        reply = s3.serve(r)
+        sizes.append(len(reply[2]))
+        return reply
+
+    sizes = []
+    with MockS3(page=1000) as s3, loaded(s3, 60000, s3_part_size="5MB") as cluster:
+        cluster.query("create table small as select 0 as n")
+        equal(back_up(cluster, s3.url("b")), "ok")
+        s3.fault = count_bytes
+        cluster.query("restore table small from %s as copy", (s3.url("b"),))
+        check(sum(sizes) < sum(map(len, s3.objects.values())) / 4, sizes)
+    with MockS3(page=1000) as s3:
+        with loaded(s3, 1, archive=s3.url("a"), archive_interval="10ms") as cluster:
+            wait_for(lambda: cluster.query("update t set id = id + 1 returning 1") and
+                     s3.keys("a/base-000001/pack-0000000033"), 60, "three packs")
+            rows = cluster.query(SUM)
+        s3.requests.clear()
+        restores(s3, s3.url("a"), rows)
+        check(len(s3.requests) < len(s3.objects), s3.requests)
+
+
+@claim
 def settings_are_checked_and_hidden():
     subprocess.run([TOP + "/contrib/make-certificates", scratch.name, "s3",
                     "127.0.0.1"], check=True, capture_output=True)

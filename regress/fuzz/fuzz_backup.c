@@ -1,13 +1,16 @@
 /* The files of an archive. The first byte picks a file of a valid archive, and
  * the rest is XORed onto it. With the byte's top bit, the checksums are then
  * corrected, so that the decoders behind them are reached. Its next two bits
- * select format 2, and the file of a backup set. */
+ * select format 2, and the file of a backup set. With the bit 8 the base has
+ * format 4, and with the bit 4 the file is a pack or an incremental backup's.
+ */
 #include <xxhash.h>
 
 #include "cluster/backup/archive.h"
 #include "cluster/backup/backup_set.h"
 #include "cluster/backup/reader.h"
 #include "cluster/catalog.h"
+#include "cluster/feature.h"
 #include "cluster/row.h"
 #include "regress/lib/filestore_memory.h"
 
@@ -17,13 +20,16 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static const char *const names[] = {"HEAD", "base-000001/MANIFEST",
-    "base-000001/rows-00", "base-000001/segment-0000000001"};
+    "base-000001/rows-00", "base-000001/segment-0000000001",
+    "base-000001/pack-0000000001-0000000002", "MANIFEST", "rows-00", "rows-00"};
 
 static void
-make_archive(struct filestore *s, struct arena *a, bool claimed, bool partial)
+make_archive(struct filestore *s, struct arena *a, unsigned how)
 {
+	bool claimed = how & 0x40, partial = how & 0x10;
 	struct cl_omission table = {CL_ID_FIRST, CL_ID_FIRST, 1, 0, 20, "t"};
-	const struct cl_backup_source source = {.level = 8, .stamp = 10};
+	const struct cl_backup_source source = {
+	    .level = how & 8 ? CL_FEATURE_BACKUP_PIECES : 8, .stamp = 10};
 	struct cl_segment *segment;
 	struct cl_archive *ar;
 	struct cl_backup *b;
@@ -42,12 +48,46 @@ make_archive(struct filestore *s, struct arena *a, bool claimed, bool partial)
 		cl_backup_omit(b, &(struct cl_omissions){&table, 1, 1});
 	ASSERT(!cl_archive_base_finish(ar, a, b, NULL));
 	cl_backup_free(b);
-	segment = cl_segment_begin(ar, 20);
-	cl_row_set_stamp(row.p, 15);
-	ASSERT(!cl_segment_add(segment, a, buf_view(&key), buf_view(&row)));
-	ASSERT(!cl_segment_finish(segment, a, 0, NULL));
-	cl_segment_free(segment);
+	for (cl_stamp to = 20; to <= (how & 4 ? 30 : 20); to += 10) {
+		segment = cl_segment_begin(ar, to);
+		cl_row_set_stamp(row.p, to - 5);
+		ASSERT(!cl_segment_add(
+		    segment, a, buf_view(&key), buf_view(&row)));
+		ASSERT(!cl_segment_finish(segment, a, 0, NULL));
+		cl_segment_free(segment);
+	}
+	ASSERT(!cl_archive_pack(ar, a, 2));
 	cl_archive_free(ar);
+}
+
+/* Returns the second of two backups. It inherits one row, and adds another. */
+static struct filestore *
+make_incremental(struct filestore *root, struct arena *a)
+{
+	struct cl_backup_source source = {.level = CL_FEATURE_BACKUP_PIECES};
+	struct filestore *s = NULL;
+	struct cl_backup *b;
+	struct buf key, row;
+
+	buf_init(&key, a);
+	buf_init(&row, a);
+	cl_row_begin(&row, 0);
+	for (source.stamp = 1; source.stamp <= 2; source.stamp++) {
+		ASSERT(!filestore_sub(root, a, s ? "2" : "1", true, &s));
+		ASSERT(!cl_backup_begin(s, a, &source, &b));
+		ASSERT(source.stamp == 1 ||
+		       !cl_backup_set_parent(b, a, "archive/1"));
+		for (cl_stamp i = 1; i <= source.stamp; i++) {
+			key.len = 0;
+			cl_key_prefix(&key, CL_ID_FIRST, (uint16_t)i);
+			cl_row_set_stamp(row.p, i);
+			ASSERT(!cl_backup_put(
+			    b, a, buf_view(&key), buf_view(&row)));
+		}
+		ASSERT(!cl_backup_finish(b, a, NULL));
+		cl_backup_free(b);
+	}
+	return s;
 }
 
 /* Writes the checksum of the bytes from `from` to `to` after them. */
@@ -125,11 +165,14 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct err *damage;
 	struct buf text;
 
-	make_archive(s, a, size && data[0] & 0x40, size && data[0] & 0x10);
+	if (size && data[0] % 8 > 4)
+		s = make_incremental(s, a);
+	else
+		make_archive(s, a, size ? data[0] : 0);
 	if (size && data[0] & 0x20)
 		use_set(s, a, str_of(data + 1, size - 1));
 	if (size)
-		change(s, a, names[data[0] % 4], data[0],
+		change(s, a, names[data[0] % 8], data[0],
 		    str_of(data + 1, size - 1));
 	damage = cl_backup_verify(s, a, &report);
 	buf_init(&text, a);

@@ -233,9 +233,12 @@ memory_sub(struct filestore *s, struct arena *a, const char *folder,
 
 	(void)create;
 	v->store.ops = s->ops;
-	v->store.path = arena_printf(a, "%s/%s", s->path, folder);
+	v->store.path = filestore_join(a, s->path, folder);
 	v->memory = memory_of(s);
-	v->prefix = full_name(s, a, arena_printf(a, "%s/", folder));
+	folder = arena_printf(a, "%s/", folder);
+	v->prefix = str_has_prefix(str_c(folder), STR("../"))
+			? filestore_join(a, full_name(s, a, ""), folder)
+			: full_name(s, a, folder);
 	*out = &v->store;
 	return NULL;
 }

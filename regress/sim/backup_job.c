@@ -23,7 +23,9 @@ backup_fiber(void *arg)
 	cl_catalog_keep(held, a);
 	gw_ops_init(ops, w);
 	gw_stmt_begin(s, w, ops, held, BACKUP_US);
-	e = gw_backup_run(s, a, j->store, &out);
+	e = gw_backup_run(s, a,
+	    &(struct gw_base_target){.store = j->store, .parent = j->parent},
+	    &out);
 	if (e) {
 		j->result.status = SIM_PG_ERROR;
 		memcpy(j->result.sqlstate, e->sqlstate, 5);

@@ -8,6 +8,7 @@ struct backup_job {
 	struct fleet_gateway *gateway;
 	uint32_t boots; /* of the gateway, at the start */
 	struct filestore *store;
+	const char *parent; /* may be set until the caller yields */
 	bool done, succeeded;
 	cl_stamp stamp; /* if it has succeeded */
 	struct sim_pg_result result;

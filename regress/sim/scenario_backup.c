@@ -39,6 +39,9 @@ struct state {
 	struct gw_archiver *archiver; /* NULL while its gateway is down */
 	struct brief briefs[BRIEF_MAX];
 	uint32_t n_briefs;
+	struct filestore *backups; /* has a folder for each */
+	uint32_t n_backups;
+	const char *last_backup; /* the path of the last whole one */
 };
 
 static struct state *
@@ -208,20 +211,32 @@ check_cut(struct client *c, const char *name, struct filestore *store,
 
 /* ---- backups ---- */
 
-/* Takes a backup at a random gateway and checks it. Returns whether the gateway
- * reported success. */
+/* Takes a backup at a random gateway and checks it. Two of three are
+ * incremental. Returns whether the gateway reported success. */
 static bool
 back_up(struct client *c)
 {
 	struct sim *sim = c->run->sim;
+	struct state *s = state_of(c->run);
 	uint64_t began = sim_wall_us(sim);
-	struct backup_job *j = backup_job_start(
-	    c, (uint32_t)rng_below(&c->rng, c->run->fleet->conf.gateways));
 	struct cl_backup_report report;
+	struct filestore *store;
+	struct backup_job *j;
 
+	if (s->n_backups++ % 3 == 0 || c->run->fleet->conf.level) {
+		s->backups = filestore_memory(sim_arena(sim), "backups");
+		s->last_backup = NULL;
+	}
+	ASSERT(!filestore_sub(s->backups, sim_arena(sim),
+	    arena_printf(c->arena, "%u", s->n_backups), true, &store));
+	j = backup_job_start_to(c,
+	    (uint32_t)rng_below(&c->rng, c->run->fleet->conf.gateways), store);
 	if (!j)
 		return false;
+	j->parent = s->last_backup;
 	backup_job_wait(c, j);
+	if (j->succeeded)
+		s->last_backup = filestore_path(store);
 	/* What a failed backup leaves behind is refused, or it is exact. */
 	if (j->succeeded || !cl_backup_verify(j->store, c->arena, &report))
 		check_cut(c, "a backup", j->store, CL_CUT_LATEST, began,
@@ -368,6 +383,7 @@ setup(struct client *c)
 	s->archive = filestore_memory(sim_arena(c->run->sim), "archive");
 	s->conf.interval_us = SECOND / 2 + rng_exp(&c->rng, 2 * SECOND);
 	s->conf.chain_bytes = 1024u << rng_below(&c->rng, 10);
+	s->conf.pack_window = 2;
 	f->gateway_started = started_ev;
 	f->gateway_ended = ended_ev;
 	f->gateway_arg = s;

@@ -315,7 +315,9 @@ struct sql_alter_node {
 
 struct sql_backup {
 	const char *directory;
-	int position; /* of the directory */
+	int position;         /* of the directory */
+	const char *database; /* NULL: all */
+	const char *parent;   /* INCREMENTAL FROM; NULL: a full backup */
 };
 
 struct sql_unsupported {

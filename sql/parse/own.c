@@ -174,13 +174,22 @@ parse_reclaim(struct own *o, struct sql_stmt *s)
 	return expect_relation(o, &s->u.reclaim);
 }
 
-/* TO 'directory' */
+/* [DATABASE name] TO 'address' [INCREMENTAL FROM 'address'] */
 static struct err *
 parse_backup(struct own *o, struct sql_stmt *s)
 {
+	struct sql_backup *b = &s->u.backup;
+	int at;
+
 	s->kind = SQL_STMT_BACKUP;
+	if (accept_word(o, "database"))
+		TRY(expect_name(o, &b->database));
 	TRY(expect_word(o, "to"));
-	return expect_string(o, &s->u.backup.directory, &s->u.backup.position);
+	TRY(expect_string(o, &b->directory, &b->position));
+	if (!accept_word(o, "incremental"))
+		return NULL;
+	TRY(expect_word(o, "from"));
+	return expect_string(o, &b->parent, &at);
 }
 
 static struct err *

@@ -104,6 +104,11 @@ restore(const struct run *r)
 
 	TRY(st_datadir_check_empty(a, dir));
 	TRY(open_cut(r, &cut));
+	if (cl_cut_source(cut)->database)
+		return err_hint(ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+				    "the backup has only database \"%s\"",
+				    cl_cut_source(cut)->database_name),
+		    "Start a cluster, and run RESTORE DATABASE in it.");
 	TRY(st_datadir_begin_restore(a, dir, &marker));
 	e = st_datadir_choose_format(
 	    a, dir, st_compression_mode(r->settings, r->conf->level));

@@ -1,6 +1,7 @@
 #include "gateway/commands/cluster/cluster.h"
 
 #include "base/filestore_crypt.h"
+#include "cluster/catalog_kind.h"
 #include "gateway/backup/backup.h"
 #include "gateway/backup/job.h"
 #include "gateway/kv/snapshot.h"
@@ -37,10 +38,33 @@ open_directory(void *arg)
 	d->e = filestore_open(d->arena, d->path, true, &d->store);
 }
 
+static struct err *
+choose_scope(struct gw_portal *p, struct gw_base_target *to)
+{
+	const struct sql_backup *tree = &p->st->stmt->u.backup;
+	const struct cl_object *o;
+
+	to->parent = tree->parent;
+	if (tree->database || tree->parent)
+		TRY(gw_need_level(p->stmt.worker, p->arena,
+		    CL_FEATURE_BACKUP_PIECES,
+		    tree->parent ? "an incremental backup"
+				 : "BACKUP DATABASE"));
+	if (!tree->database)
+		return NULL;
+	o = cl_find_name(p->env.catalog, CL_DATABASE, 0, str_c(tree->database));
+	if (!o)
+		return ERR(p->arena, cl_kinds[CL_DATABASE].undefined,
+		    "database \"%s\" does not exist", tree->database);
+	to->database = o->id;
+	return NULL;
+}
+
 struct err *
 gw_util_backup(struct gw_session *s, struct gw_portal *p)
 {
 	struct directory d = {.path = p->st->stmt->u.backup.directory};
+	struct gw_base_target to = {.store = NULL};
 	struct gw_backup_result done;
 	struct val *v;
 
@@ -48,6 +72,7 @@ gw_util_backup(struct gw_session *s, struct gw_portal *p)
 		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 		    "must be superuser to take a backup");
 	TRY(gw_snapshots_check(gw_session_worker(s), p->arena, "BACKUP"));
+	TRY(choose_scope(p, &to));
 	d.arena = arena_new(NULL, "backup");
 	filestore_offload(
 	    gw_session_worker(s)->world, p->stmt.end_us, open_directory, &d);
@@ -64,7 +89,8 @@ gw_util_backup(struct gw_session *s, struct gw_portal *p)
 		gw_backup_refused(&p->stmt, d.arena, d.path, d.e);
 		return d.e;
 	}
-	TRY(gw_backup_run(&p->stmt, d.arena, d.store, &done));
+	to.store = d.store;
+	TRY(gw_backup_run(&p->stmt, d.arena, &to, &done));
 	p->rows = gw_rows_new(p->arena, N_COLUMNS);
 	v = gw_rows_add(p->rows);
 	v[DIRECTORY] = val_str(EX_TEXT, arena_str(p->arena, str_c(d.path)));

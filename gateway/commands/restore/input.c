@@ -72,6 +72,14 @@ header_of(struct str value)
 
 /* ---- file work, on another thread ---- */
 
+static bool
+wants_piece(void *arg, const struct cl_piece *p)
+{
+	const struct gw_backup_input *in = arg;
+
+	return map_get(in->tables, MAP_KEY(&p->table)) != NULL;
+}
+
 static void
 open_files(void *arg)
 {
@@ -332,6 +340,7 @@ gw_input_rows(struct gw_backup_input *in, const struct map *tables,
 	buf_init(&x.key, a);
 	buf_init(&x.record, a);
 	in->tables = tables;
+	cl_cut_select(in->cut, wants_piece, in);
 	cl_cut_rewind(in->cut,
 	    map_count(tables) == 1 && map_get(tables, MAP_KEY(&objects)));
 	TRY(read_files(&x));

@@ -67,7 +67,7 @@ take_outcome(void *arg, struct str key, struct str value)
 	return NULL;
 }
 
-/* The outcome rows cost a pass over all files, but are rarely needed. */
+/* The outcome rows cost another pass, but are rarely needed. */
 static struct err *
 decide_pending(struct reading *r)
 {

@@ -116,6 +116,7 @@ find_table(struct gw_restore *r, const struct sql_name *n)
 static struct err *
 find_root(struct gw_restore *r, const struct sql_restore *tree)
 {
+	const struct cl_backup_source *backup = gw_input_source(r->input);
 	const char *given =
 	    tree->database ? tree->source.name : tree->source.catalog;
 	struct str name =
@@ -125,6 +126,10 @@ find_root(struct gw_restore *r, const struct sql_restore *tree)
 	r->root = r->database = cl_find_name(r->source, CL_DATABASE, 0, name);
 	if (!r->database)
 		return not_in_backup(r, CL_DATABASE, name);
+	if (backup->database && backup->database != r->database->id)
+		return err_hint(not_in_backup(r, CL_DATABASE, name),
+		    "The backup has only database \"%s\".",
+		    backup->database_name);
 	return tree->database ? NULL : find_table(r, &tree->source);
 }
 

@@ -229,7 +229,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	TRY(bootstrap_password(p->world, a, c, &sc));
 	TRY(gw_auth_open(p->world, a, c, &gc.worker.auth));
 	cl_key_file_check(p->world, key_file);
-	TRY(st_restore_option(a, c, &sc));
+	TRY(st_restore_option(a, c, &sc, NULL));
 	TRY(st_datadir_make(a, dir));
 	TRY(st_keyfile_load(a, key_file, true, random, &sc.key));
 	TRY(st_datadir_choose_format(a, dir, st_compression_mode(c, sc.level)));

@@ -51,6 +51,7 @@ const struct conf_item st_conf_items[] = {
 	"witness had not caught up. Rows may be missing, and transactions "
 	"may be partial."},
     ST_RESTORE_CONF_ITEMS,
+    ST_RESTORE_NODES_CONF_ITEMS,
     ST_RECOVER_CONF_ITEMS,
     ST_SHARD_CONF_ITEMS,
     {"replication", CONF_INT, "1", 1, 16, "N",

@@ -1,5 +1,7 @@
 /* The program skaidb-storage.  Exit status also ENGINE_WT_EXIT, when the engine
  * failed. */
+#include <unistd.h>
+
 #include "base/http.h"
 #include "base/program.h"
 #include "base/strand.h"
@@ -59,8 +61,8 @@ page_status(void *arg, struct buf *out)
 }
 
 static struct err *
-load_key(
-    struct world *w, struct arena *a, const struct conf *c, struct st_conf *sc)
+load_key(struct world *w, struct arena *a, const struct conf *c,
+    struct st_conf *sc, bool create)
 {
 	const char *path = conf_text(c, "cluster.key_file");
 	uint8_t random[32];
@@ -71,8 +73,7 @@ load_key(
 		TRY(st_datadir_make(a, sc->dir));
 	world_random(w, random, sizeof random);
 	cl_key_file_check(w, path);
-	return st_keyfile_load(
-	    a, path, sc->init || *conf_text(c, "restore"), random, &sc->key);
+	return st_keyfile_load(a, path, create, random, &sc->key);
 }
 
 static struct err *
@@ -84,6 +85,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	struct http_pages pages = {.ready = page_ready,
 	    .status = page_status,
 	    .authorize = st_status_authorize};
+	const struct st_restore_nodes *nodes;
 	struct http_conf http;
 	struct st_conf sc;
 
@@ -95,10 +97,17 @@ start(struct program *p, struct arena *a, const struct conf *c)
 		ev.ready = initialized_ev;
 	p->world =
 	    strand_new("storage", st_conf_network_threads(c), engine_wt_open);
-	TRY(st_restore_option(a, c, &sc));
+	TRY(st_restore_nodes_option(a, c, &sc, &nodes));
+	/* The nodes must share a key, so none of them may create one. */
+	if (nodes)
+		TRY(load_key(p->world, a, c, &sc, false));
+	TRY(st_restore_option(a, c, &sc, nodes));
+	/* The node could become ready only together with the others. */
+	if (nodes && conf_bool(c, "init_only"))
+		_exit(0);
 	TRY(cl_bootstrap_verifier(
 	    p->world, a, c, sc.init, &sc.bootstrap_verifier));
-	TRY(load_key(p->world, a, c, &sc));
+	TRY(load_key(p->world, a, c, &sc, sc.init || *conf_text(c, "restore")));
 	TRY(st_datadir_choose_format(
 	    a, sc.dir, st_compression_mode(c, sc.level)));
 	TRY(st_node_start(p->world, a, &sc, &ev, &s->node));

@@ -333,6 +333,12 @@ cl_cut_source(const struct cl_cut *c)
 
 /* ---- giving rows ---- */
 
+const struct cl_piece *
+cl_cut_piece(const struct cl_cut *c, uint32_t i)
+{
+	return cl_merge_piece(c->rows, i);
+}
+
 void
 cl_cut_select(struct cl_cut *c, cl_piece_filter *wants, void *arg)
 {

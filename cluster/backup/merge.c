@@ -126,6 +126,12 @@ cl_merge_layers(const struct cl_merge *m)
 	return m->n;
 }
 
+const struct cl_piece *
+cl_merge_piece(const struct cl_merge *m, uint32_t i)
+{
+	return i < m->layers[0].n_parts ? m->layers[0].parts[i].piece : NULL;
+}
+
 void
 cl_merge_select(struct cl_merge *m, cl_piece_filter *wants, void *arg)
 {

@@ -16,6 +16,8 @@ struct cl_merge;
 struct err *cl_merge_open(struct filestore *s, struct arena *a, uint32_t base,
     const struct cl_manifest *m, struct cl_merge **out);
 uint32_t cl_merge_layers(const struct cl_merge *m);
+/* See cl_cut_piece. */
+const struct cl_piece *cl_merge_piece(const struct cl_merge *m, uint32_t i);
 /* Checks that the files of all these backups are there. */
 struct err *cl_merge_check(struct cl_merge *m);
 /* Skips the pieces that are not open yet, and that `wants` rejects. */

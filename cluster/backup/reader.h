@@ -41,6 +41,9 @@ const struct cl_backup_source *cl_cut_source(const struct cl_cut *c);
  * The views are valid until the next call. At the end key->len is 0; only then
  * have all files been checked. Errors live in the cut's arena. */
 struct err *cl_cut_next(struct cl_cut *c, struct str *key, struct str *value);
+/* Returns the base's pieces in the order of their first keys, and then NULL.
+ * Below CL_FEATURE_BACKUP_PIECES there are none. */
+const struct cl_piece *cl_cut_piece(const struct cl_cut *c, uint32_t i);
 /* From now on, skips the pieces of the base that `wants` rejects. Unwanted rows
  * still come from segments, and from files that have no pieces. */
 void cl_cut_select(struct cl_cut *c, cl_piece_filter *wants, void *arg);

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Every way of copying or recovering data, for a split table with an entry table."""
 import re
+import shutil
 from pathlib import Path
 from typing import Callable
 
@@ -10,7 +11,7 @@ from lib import Cluster, ask, main
 from backup_lib import archived, bases, new_path, now, sqlstate, wait_archived
 from claims import check, claim, equal, wait_for
 from quorum_lib import Procedure
-from restored import Restored
+from restored import Restored, RestoredCluster
 
 Query = Callable[[str], list]
 
@@ -101,6 +102,52 @@ def backup_and_archive_restore_offline_and_online() -> None:
             is_usable(r.query, at_drop)
         c.query("restore table t from %s as again", (path,))
         is_usable(c.query, at_backup, "again")
+
+
+def restored_rows(log: str) -> int:
+    return int(re.search(r"event=finished .* rows=(\d+)", Path(log).read_text())[1])
+
+
+@claim
+def a_restore_on_several_nodes_gives_each_its_part() -> None:
+    with archived(3, groups=2) as c:
+        c.wait_voters(3)
+        fill(c)
+        c.query("select skaidb.split('t', 20)")
+        c.query("create table pinned (id serial primary key) with (nodes = ['skai2']);"
+                "insert into pinned default values; create role ann")
+        path, oids = new_path(), "select 't'::regclass::oid, 'ann'::regrole::oid"
+        (_, _, rows, _), = c.query("backup to %s", (path,))
+        at_backup, same_oids = content(c.query), c.query(oids)
+        c.query("delete from t where id % 11 = 0")
+        at_drop, time = content(c.query), now(c)
+        c.query("drop table t")
+        wait_archived(c, now(c))
+    with RestoredCluster(c.archive, 2, f"--until={time}") as r:
+        r.start()
+        equal(content(r.query), at_drop)
+    with RestoredCluster(path, 6) as r:
+        status, said = r.nodes[0].run(*r.restore, "--restore-nodes=127.0.0.1:1")
+        check(status == 1 and "lacks this node's address" in said, said)
+        r.start()
+        parts = [restored_rows(n.log) for n in r.nodes]
+        check(rows / 10 < min(parts) and max(parts) < rows * 0.9, parts, rows)
+        equal(r.query(oids), same_oids)
+        equal(r.query("insert into pinned default values returning id > 1"), [(True,)])
+        check("skai2" in str(r.query("select reloptions from pg_class "
+                                     "where relname = 'pinned'")), "it is unpinned")
+        equal(r.query("repair cluster")[0][2], 0, "differences")
+        is_usable(r.query, at_backup)
+        # Restoring one node again would make it forget its votes and writes.
+        last = r.nodes[-1]
+        for label, refusal in ("test", "copy of its data"), ("new", "other cluster"):
+            if last.alive():
+                last.kill()
+            shutil.rmtree(last.option("dir"))
+            equal(last.run(*r.restore, "--restore-label=" + label)[0], 0)
+            last.start()
+            wait_for(lambda: refusal in Path(last.log).read_text(), 60, refusal)
+        equal(r.query("select count(*) from hashed"), [(3000,)])
 
 
 @claim

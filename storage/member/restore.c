@@ -9,6 +9,7 @@
 #include "cluster/key.h"
 #include "cluster/pending.h"
 #include "storage/member/restore_catalog.h"
+#include "storage/member/restore_layout.h"
 #include "storage/member/restore_outcomes.h"
 #include "storage/raft/apply.h"
 #include "storage/rows/books.h"
@@ -51,6 +52,7 @@ struct restore {
 	/* The table of the previous row, and the extent of that row's group. */
 	uint32_t table;
 	struct cl_extent extent;
+	bool is_here; /* this node has a replica of that group */
 	struct st_restored_catalog made;
 	struct st_gaps *gaps;
 	struct map *omitted; /* ids whose rows are left out; may be NULL */
@@ -269,11 +271,12 @@ has_group(struct restore *r, uint32_t table, struct str key)
 	if (!st_slice_group_of(r->made.catalog, key, &gid))
 		return false;
 	r->table = table;
+	r->is_here = st_restored_has(&r->made, gid);
 	r->extent = st_extent_of(r->made.catalog, gid, table);
 	return st_extent_has(&r->extent, key);
 }
 
-/* Leaves out the rows of tables that the catalog lacks. */
+/* Leaves out the rows of other nodes, and of tables that the catalog lacks. */
 static struct err *
 add_row(struct restore *r, struct str key, struct str value)
 {
@@ -292,6 +295,8 @@ add_row(struct restore *r, struct str key, struct str value)
 				 "the backup has a row of table %u that "
 				 "belongs to none of the table's shards",
 				 table);
+	if (!r->is_here)
+		return NULL;
 	if (r->bulk && r->bulk == r->load.rising_rows)
 		TRY(follow_order(r, key));
 	l = &r->lanes[r->bulk ? 0 : table % LANES];
@@ -356,6 +361,8 @@ groups_job(struct kv *kv, void *arg)
 	buf_init(&value, j->arena);
 	st_group_record_put(&value, &record);
 	for (uint32_t i = 0; i < p->n_slots; i++) {
+		if (!st_restored_has(&j->restore->made, gid_of(p, i)))
+			continue;
 		key.len = 0;
 		st_key_group(&key, gid_of(p, i));
 		kv_put(kv, KV_META, buf_view(&key), buf_view(&value));
@@ -378,6 +385,9 @@ index_job(struct kv *kv, void *arg)
 	buf_init(&value, j->arena);
 	buf_le32(&value, t->version);
 	for (uint32_t i = 0; i < j->placement->n_slots; i++) {
+		if (!st_restored_has(
+			&j->restore->made, gid_of(j->placement, i)))
+			continue;
 		st_index_write(kv, j->arena, j->index->id, (uint16_t)i, &whole);
 		if (!j->index->version)
 			continue;
@@ -395,21 +405,29 @@ outcomes_job(struct kv *kv, void *arg)
 	st_restore_outcomes(kv, j->arena, &j->restore->made, j->restore->gaps);
 }
 
-/* The clock's bound, and the identity that makes the directory a node's. */
+/* The clock's bound, where to find the catalog, and the identity that makes the
+ * directory a node's. */
 static void
 node_job(struct kv *kv, void *arg)
 {
 	const struct records *j = arg;
 	const struct st_restored_catalog *made = &j->restore->made;
 	struct st_identity id = {.known = true,
-	    .member = ST_RESTORED_MEMBER,
+	    .member = made->nodes->own,
 	    .incarnation = 1,
-	    .founder = true};
+	    .founder = made->nodes->own == ST_RESTORED_MEMBER};
 	struct buf b;
 
 	buf_init(&b, j->arena);
 	buf_le64(&b, made->stamp);
 	kv_put(kv, KV_META, STR("B"), buf_view(&b));
+	b.len = 0;
+	for (uint32_t i = 0; i < made->nodes->n; i++)
+		if (made->nodes->list[i].id != id.member)
+			buf_printf(&b, "%s%.*s", b.len ? "," : "",
+			    STR_FMT(made->nodes->list[i].addr));
+	if (!id.founder)
+		kv_put(kv, KV_META, STR("A"), buf_view(&b));
 	memcpy(id.cluster, made->cluster, sizeof id.cluster);
 	b.len = 0;
 	st_identity_put(&b, &id);
@@ -492,6 +510,14 @@ omit_table(struct restore *r, const struct cl_omission *o)
 	return NULL;
 }
 
+static bool
+needs_piece(void *arg, const struct cl_piece *p)
+{
+	const struct st_restored_catalog *made = arg;
+
+	return st_layout_needs(made->catalog, made->nodes->own, p);
+}
+
 static struct err *
 write_rows(struct restore *r, const struct st_restore_input *in)
 {
@@ -499,6 +525,8 @@ write_rows(struct restore *r, const struct st_restore_input *in)
 	struct str key, value;
 
 	TRY(read_catalog(r, in, &key, &value));
+	if (made->nodes->n > 1)
+		cl_cut_select(in->cut, needs_piece, made);
 	for (uint32_t i = 0; i < in->omitted.n; i++)
 		TRY(omit_table(r, &in->omitted.items[i]));
 	TRY(write_groups(r));
@@ -535,16 +563,19 @@ free_root_ev(void *arg)
 
 static struct restore *
 new_restore(struct world *w, struct arena *a, const struct st_conf *conf,
-    cl_stamp stamp)
+    const struct st_restore_input *in)
 {
 	struct restore *r = NEW(a, struct restore);
 
 	r->world = w;
 	r->arena = a;
-	r->made = (struct st_restored_catalog){
-	    .world = w, .arena = a, .conf = conf, .stamp = stamp};
+	r->made = (struct st_restored_catalog){.world = w,
+	    .arena = a,
+	    .conf = conf,
+	    .nodes = in->nodes ? in->nodes : st_restore_alone(a, conf),
+	    .cut = in->cut,
+	    .stamp = in->stamp};
 	buf_init(&r->last, a);
-	world_random(w, r->made.cluster, sizeof r->made.cluster);
 	r->gaps = st_gaps_new(a);
 	r->report_us = world_mono_us(w) + PROGRESS_US;
 	cond_init(&r->done, w);
@@ -575,7 +606,8 @@ cut_rising(void *cut)
 
 struct err *
 st_restore_bulk(struct world *w, struct arena *a, const struct st_conf *conf,
-    struct cl_cut *cut, st_bulk_opener *open_bulk)
+    const struct st_restore_nodes *nodes, struct cl_cut *cut,
+    st_bulk_opener *open_bulk)
 {
 	const struct cl_backup_source *source = cl_cut_source(cut);
 	const struct st_restore_input in = {.stamp = source->stamp,
@@ -583,7 +615,9 @@ st_restore_bulk(struct world *w, struct arena *a, const struct st_conf *conf,
 	    .next = cut_next,
 	    .rising = cut_rising,
 	    .arg = cut,
-	    .omitted = *cl_cut_omitted(cut)};
+	    .omitted = *cl_cut_omitted(cut),
+	    .nodes = nodes,
+	    .cut = cut};
 
 	return st_restore_rows(w, a, conf, &in, open_bulk);
 }
@@ -593,7 +627,7 @@ st_restore_rows(struct world *w, struct arena *a, const struct st_conf *conf,
     const struct st_restore_input *in, st_bulk_opener *open_bulk)
 {
 	const struct engine_config ec = st_engine_config(conf);
-	struct restore *r = new_restore(w, a, conf, in->stamp);
+	struct restore *r = new_restore(w, a, conf, in);
 	const char *time = cl_backup_time(a, in->stamp);
 	struct err *e;
 

@@ -1,5 +1,5 @@
-/* Fills an empty data directory from a backup or an archive, as the only node
- * of a new cluster (doc/manual/restore.md).
+/* Fills an empty data directory from a backup or an archive, as a node of a
+ * new cluster (doc/manual/restore.md).
  *
  * No node runs meanwhile.  The result looks like a node that has formed a
  * cluster and applied one entry in each group, with the stamp of the cut. */
@@ -9,18 +9,20 @@
 #include "base/engine.h"
 #include "cluster/backup/reader.h"
 #include "storage/engine/engine_wt.h"
-#include "storage/node.h"
+#include "storage/member/restore_nodes.h"
 
 /* Opens an engine as engine_wt_open_bulk does. */
 typedef struct err *st_bulk_opener(struct world *w, struct arena *a,
     const struct engine_config *conf, struct engine **out,
     struct engine_bulk *bulk);
-/* In a fiber: opens the engine in conf->dir, writes all rows of the cut, and
- * closes the engine. It bulk-loads rows and index entries as long as the keys
- * of the base's rows rise. The node's identity is written last. After an error
- * or a crash the caller must discard the engine's files. */
+/* In a fiber: opens the engine in conf->dir, writes this node's rows of the
+ * cut, and closes the engine. It bulk-loads rows and index entries as long as
+ * the keys of the base's rows rise. The node's identity is written last. After
+ * an error or a crash the caller must discard the engine's files. Without
+ * `nodes`, this node is the only one. */
 struct err *st_restore_bulk(struct world *w, struct arena *a,
-    const struct st_conf *conf, struct cl_cut *cut, st_bulk_opener *open_bulk);
+    const struct st_conf *conf, const struct st_restore_nodes *nodes,
+    struct cl_cut *cut, st_bulk_opener *open_bulk);
 
 /* The new directory, with all rows but without an identity. */
 struct st_restored {
@@ -40,6 +42,9 @@ struct st_restore_input {
 	struct err *(*finish)(void *arg, const struct st_restored *target);
 	void *arg;
 	struct cl_omissions omitted; /* tables that stay empty */
+	/* For a cluster of several nodes, the rows must be those of a cut. */
+	const struct st_restore_nodes *nodes; /* NULL: this one alone */
+	struct cl_cut *cut;
 };
 /* As st_restore_bulk, for rows of any origin. `open_bulk` may be NULL. */
 struct err *st_restore_rows(struct world *w, struct arena *a,

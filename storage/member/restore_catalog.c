@@ -1,8 +1,11 @@
 #include "storage/member/restore_catalog.h"
 
+#include <xxhash.h>
+
 #include "base/log_text.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
+#include "storage/member/restore_layout.h"
 
 #define LOGGED_MAX 1100u /* bytes of a name or a list of aliases */
 
@@ -81,53 +84,69 @@ drop(struct st_restored_catalog *r, const struct cl_object *o)
 	    (struct cl_object){.kind = o->kind, .id = o->id, .deleted = true});
 }
 
-/* ---- the cluster and its node ---- */
-
-static struct str
-own_alias(const struct st_conf *c)
-{
-	return *c->alias ? str_c(c->alias) : STR("skai1");
-}
+/* ---- the cluster and its nodes ---- */
 
 static void
-replace_cluster(struct st_restored_catalog *r, const struct cl_catalog *old)
+replace_members(struct st_restored_catalog *r, const struct cl_catalog *old)
 {
-	const struct st_conf *conf = r->conf;
-	struct cl_object cluster = *cl_find(old, CL_CLUSTER, 0);
 	struct cl_object counter = *cl_find(old, CL_COUNTER, 0);
-	struct str listen = str_c(conf->listen);
 	const struct cl_object *o;
 	size_t at = 0;
 
-	memcpy(cluster.u.cluster.id, r->cluster, sizeof r->cluster);
-	replace(r, cluster);
-	counter.u.counter.next_member = ST_RESTORED_MEMBER + 1;
+	counter.u.counter.next_member = r->nodes->n + 1;
 	replace(r, counter);
 	while ((o = cl_each(old, CL_MEMBER, &at)))
-		if (o->id != ST_RESTORED_MEMBER)
+		if (o->id > r->nodes->n)
 			drop(r, o);
-	replace(r, (struct cl_object){.kind = CL_MEMBER,
-		       .id = ST_RESTORED_MEMBER,
-		       .u.member = {.id = ST_RESTORED_MEMBER,
-			   .incarnation = 1,
-			   .alias = own_alias(conf),
-			   .addr = *conf->advertise ? str_c(conf->advertise)
-						    : str_next_item(&listen),
-			   .zone = str_c(conf->zone),
-			   .level = conf->level}});
+	for (uint32_t i = 0; i < r->nodes->n; i++)
+		replace(r, (struct cl_object){.kind = CL_MEMBER,
+			       .id = i + 1,
+			       .u.member = r->nodes->list[i]});
+}
+
+/* Nodes that differ in their input or their layout get different ids, and so
+ * refuse each other. */
+static void
+derive_id(struct st_restored_catalog *r)
+{
+	static const enum cl_kind kinds[] = {
+	    CL_CLUSTER, CL_MEMBER, CL_PLACEMENT, CL_SHARDS};
+	const struct cl_object *o;
+	XXH128_canonical_t id;
+	struct buf b;
+
+	buf_init(&b, r->arena);
+	buf_lenstr(&b, r->nodes->label);
+	buf_le64(&b, r->stamp);
+	cl_omissions_put(&b, cl_cut_omitted(r->cut));
+	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+		for (size_t at = 0; (o = cl_each(r->catalog, kinds[i], &at));) {
+			struct buf row;
+
+			buf_init(&row, r->arena);
+			cl_object_row(&row, o);
+			buf_le32(&b, o->id);
+			buf_lenstr(&b, buf_view(&row));
+		}
+	XXH128_canonicalFromHash(&id, XXH3_128bits(b.p, b.len));
+	memcpy(r->cluster, id.digest, sizeof r->cluster);
+}
+
+static void
+replace_id(struct st_restored_catalog *r)
+{
+	struct cl_object cluster = *cl_find(r->catalog, CL_CLUSTER, 0);
+
+	if (r->nodes->n > 1)
+		derive_id(r);
+	else
+		world_random(r->world, r->cluster, sizeof r->cluster);
+	memcpy(cluster.u.cluster.id, r->cluster, sizeof r->cluster);
+	replace(r, cluster);
+	r->catalog = apply(r, r->catalog);
 }
 
 /* ---- tables and placements ---- */
-
-bool
-st_restore_keeps_pin(const struct st_conf *conf, const struct cl_catalog *old,
-    const struct cl_placement *p)
-{
-	const struct cl_object *node =
-	    p->n_pins == 1 ? cl_find(old, CL_MEMBER, p->pins[0]) : NULL;
-
-	return node && str_eq(node->u.member.alias, own_alias(conf));
-}
 
 static void
 log_unpinned(const struct st_restored_catalog *r, const struct cl_catalog *old,
@@ -162,13 +181,14 @@ settle_tables(struct st_restored_catalog *r, const struct cl_catalog *old)
 		const struct cl_placement *p = cl_catalog_placement(
 		    old, t->goes_to ? t->goes_to : t->placement);
 		struct cl_object arrived = *o;
+		uint32_t pins[CL_COPIES_MAX];
 
 		if (!p || p->id == CL_PLACEMENT_CATALOG)
 			return ERR(r->arena, ERRCODE_DATA_CORRUPTED,
 			    "table \"%.*s\" of the backup has no placement",
 			    STR_FMT(t->name));
 		if (p->kind == CL_PLACE_PINS &&
-		    !st_restore_keeps_pin(r->conf, old, p))
+		    !st_restore_pins(r->nodes, old, p, pins))
 			log_unpinned(r, old, t, p);
 		if (!t->goes_to)
 			continue;
@@ -206,16 +226,18 @@ replace_placement(struct st_restored_catalog *r, const struct cl_catalog *old,
 	    .ranged = was->ranged};
 	struct cl_slot_map *slots =
 	    NEW_N(r->arena, struct cl_slot_map, p.n_slots + 1);
+	uint32_t *pins = NEW_N(r->arena, uint32_t, CL_COPIES_MAX);
 
 	for (uint32_t i = 0; i < p.n_slots; i++)
 		slots[i] =
 		    (struct cl_slot_map){.epoch = 1, .n = 1, .members = {own}};
 	p.slots = p.n_slots ? slots : NULL;
-	if (p.kind == CL_PLACE_PINS &&
-	    (p.id == CL_PLACEMENT_CATALOG ||
-		st_restore_keeps_pin(r->conf, old, was))) {
+	if (p.kind == CL_PLACE_PINS && p.id == CL_PLACEMENT_CATALOG) {
 		p.n_pins = 1;
 		p.pins = &own;
+	} else if (p.kind == CL_PLACE_PINS &&
+		   st_restore_pins(r->nodes, old, was, pins)) {
+		cl_placement_pin(&p, pins, was->n_pins);
 	} else if (p.kind == CL_PLACE_PINS) {
 		p.kind = CL_PLACE_REPLICATION;
 		p.replication = was->n_pins;
@@ -240,6 +262,29 @@ replace_placements(struct st_restored_catalog *r, const struct cl_catalog *old,
 			drop(r, o);
 }
 
+static void
+replace_ev(void *arg, struct cl_object o)
+{
+	replace(arg, o);
+}
+
+/* So far the first node has all groups. */
+static void
+spread(struct st_restored_catalog *r, const struct cl_catalog *old)
+{
+	const struct cl_catalog *alone = r->catalog;
+	struct st_layout *l =
+	    st_layout_new(r->arena, r->conf, r->cut, old, alone);
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(alone, CL_PLACEMENT, &at));) {
+		if (o->id == CL_PLACEMENT_CATALOG || !o->u.placement.n_slots)
+			continue;
+		st_layout_place(l, r->catalog, o->u.placement, replace_ev, r);
+		r->catalog = apply(r, r->catalog);
+	}
+}
+
 /* ---- as rows ---- */
 
 static void
@@ -258,9 +303,11 @@ put_rows(struct st_restored_catalog *r)
 
 	buf_init(&key, r->arena);
 	buf_init(&value, r->arena);
-	cl_name_key(&key, CL_MEMBER, 0, own_alias(r->conf));
-	cl_name_row(&value, ST_RESTORED_MEMBER);
-	put_row(r, &key, &value, r->stamp);
+	for (uint32_t i = 0; i < r->nodes->n; i++) {
+		cl_name_key(&key, CL_MEMBER, 0, r->nodes->list[i].alias);
+		cl_name_row(&value, r->nodes->list[i].id);
+		put_row(r, &key, &value, r->stamp);
+	}
 	for (int kind = CL_COUNTER; kind <= CL_KIND_MAX; kind++) {
 		const struct cl_object *o;
 		size_t at = 0;
@@ -293,7 +340,7 @@ st_restored_catalog_finish(struct st_restored_catalog *r)
 			"level %u",
 			cl_catalog_cluster(old)->level, r->conf->level),
 		    "Use a newer release, and do not set feature_level.");
-	replace_cluster(r, old);
+	replace_members(r, old);
 	/* Backups lack the rows of entry tables, which are built again. */
 	for (size_t at = 0; (o = cl_each(old, CL_ENTRY_TABLE, &at));)
 		drop(r, o);
@@ -304,6 +351,17 @@ st_restored_catalog_finish(struct st_restored_catalog *r)
 	settled = apply(r, old);
 	replace_placements(r, old, settled);
 	r->catalog = apply(r, settled);
+	if (r->nodes->n > 1)
+		spread(r, old);
+	replace_id(r);
 	put_rows(r);
 	return NULL;
+}
+
+bool
+st_restored_has(const struct st_restored_catalog *r, struct st_gid gid)
+{
+	return cl_slot_has(
+	    &cl_catalog_placement(r->catalog, gid.placement)->slots[gid.slot],
+	    r->nodes->own);
 }

@@ -1,11 +1,13 @@
-/* The catalog of a restored cluster: that of the cut, with one new node. */
+/* The catalog of a restored cluster: that of the cut, with the new nodes. */
 #ifndef STORAGE_MEMBER_RESTORE_CATALOG_H
 #define STORAGE_MEMBER_RESTORE_CATALOG_H
 
-#include "cluster/catalog.h"
+#include "cluster/backup/reader.h"
 #include "cluster/msg.h"
-#include "storage/node.h"
+#include "storage/member/restore_nodes.h"
+#include "storage/state/ids.h"
 
+/* The only voter of the catalog, until its leader adds others. */
 #define ST_RESTORED_MEMBER 1u
 /* The index of the entry that each group has applied, and so the catalog's
  * version. */
@@ -16,9 +18,11 @@ struct st_restored_catalog {
 	struct world *world;
 	struct arena *arena;
 	const struct st_conf *conf;
-	uint8_t cluster[16]; /* the new id */
-	cl_stamp stamp;      /* of the cut */
+	const struct st_restore_nodes *nodes;
+	const struct cl_cut *cut; /* needed only for several nodes */
+	cl_stamp stamp;           /* of the cut */
 
+	uint8_t cluster[16]; /* the new id; set when it is finished */
 	struct cl_row *rows; /* of the new catalog, in no order */
 	uint32_t n_rows, cap_rows;
 	const struct cl_object **objects; /* for the next snapshot */
@@ -30,8 +34,7 @@ struct st_restored_catalog {
 struct err *st_restored_catalog_add(
     struct st_restored_catalog *r, struct str key, struct str value);
 struct err *st_restored_catalog_finish(struct st_restored_catalog *r);
-/* Whether the pins name exactly one node, which had the new node's alias. */
-bool st_restore_keeps_pin(const struct st_conf *conf,
-    const struct cl_catalog *old, const struct cl_placement *p);
+/* Whether this node has a replica of the group. */
+bool st_restored_has(const struct st_restored_catalog *r, struct st_gid gid);
 
 #endif

@@ -53,6 +53,7 @@ struct run {
 	struct arena *arena;
 	const struct conf *settings;
 	const struct st_conf *conf;
+	const struct st_restore_nodes *nodes;
 	struct err *error;
 };
 
@@ -114,7 +115,7 @@ restore(const struct run *r)
 	    a, dir, st_compression_mode(r->settings, r->conf->level));
 	if (!e)
 		e = st_restore_bulk(
-		    r->world, a, r->conf, cut, engine_wt_open_bulk);
+		    r->world, a, r->conf, r->nodes, cut, engine_wt_open_bulk);
 	if (!e)
 		return st_datadir_finish_restore(a, dir, marker);
 	st_datadir_abandon_restore(a, dir, marker);
@@ -147,9 +148,31 @@ check_options(struct arena *a, const struct st_conf *conf)
 }
 
 struct err *
-st_restore_option(struct arena *a, const struct conf *c, struct st_conf *conf)
+st_restore_nodes_option(struct arena *a, const struct conf *c,
+    const struct st_conf *conf, const struct st_restore_nodes **out)
 {
-	struct run r = {.settings = c, .conf = conf};
+	const char *list = conf_text(c, "restore_nodes");
+	struct st_restore_nodes *nodes = NEW(a, struct st_restore_nodes);
+
+	*out = NULL;
+	if (!*list && !*conf_text(c, "restore_label"))
+		return NULL;
+	if (!*list || !*conf_text(c, "restore_label") ||
+	    !*conf_text(c, "restore"))
+		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		    "--restore-nodes and --restore-label need each other, and "
+		    "--restore");
+	TRY(st_restore_nodes_parse(a, conf, list, nodes));
+	nodes->label = str_c(conf_text(c, "restore_label"));
+	*out = nodes;
+	return NULL;
+}
+
+struct err *
+st_restore_option(struct arena *a, const struct conf *c, struct st_conf *conf,
+    const struct st_restore_nodes *nodes)
+{
+	struct run r = {.settings = c, .conf = conf, .nodes = nodes};
 	struct err *e;
 
 	/* The process has restarted itself after damage, perhaps with the

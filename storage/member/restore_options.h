@@ -3,15 +3,14 @@
 #ifndef STORAGE_MEMBER_RESTORE_OPTIONS_H
 #define STORAGE_MEMBER_RESTORE_OPTIONS_H
 
-#include "storage/node.h"
+#include "storage/member/restore_nodes.h"
 
 /* clang-format off */
 #define ST_RESTORE_CONF_ITEMS \
     {"restore", CONF_TEXT, "", 1, 0, "DIR", \
 	"Create a new cluster from the backup or archive in this directory " \
 	"or at this s3:// address, " \
-	"and then serve it. The data directory must be empty. Use it once, " \
-	"on one node only."}, \
+	"and then serve it. The data directory must be empty. Use it once."}, \
     {"until", CONF_TEXT, "", 1, 0, "TIME", \
 	"Time to which --restore restores an archive, such as '2026-01-31 " \
 	"12:00:00.5+01'. A time without a zone is UTC. Without it: the end of " \
@@ -24,14 +23,26 @@
 	"or at this s3:// address, print " \
 	"the times that can be restored, and exit: with status 0 if all " \
 	"files are intact, otherwise 1."}
+#define ST_RESTORE_NODES_CONF_ITEMS \
+    {"restore_nodes", CONF_TEXT, "", 1, 0, "LIST", \
+	"All nodes of the cluster that --restore creates, as " \
+	"[alias=]host:port[/zone], separated by commas. Run the same restore " \
+	"on each; it loads only that node's rows. Without it, the cluster " \
+	"starts with this node alone."}, \
+    {"restore_label", CONF_TEXT, "", 1, 0, "TEXT", \
+	"Any text that is the same on all nodes of --restore-nodes, and that " \
+	"no earlier restore has had. The new cluster's id depends on it."}
 /* clang-format on */
 
 /* Carries out --verify-backup, if it is set. Ends the process if all files are
  * intact, and otherwise returns the error. */
 struct err *st_verify_option(struct arena *a, const struct conf *c);
+/* Reads --restore-nodes. *out is NULL without that option. */
+struct err *st_restore_nodes_option(struct arena *a, const struct conf *c,
+    const struct st_conf *conf, const struct st_restore_nodes **out);
 /* Before the node starts: carries out --restore, if it is set, and then clears
  * conf->init. Otherwise refuses a directory with an unfinished restore. */
-struct err *st_restore_option(
-    struct arena *a, const struct conf *c, struct st_conf *conf);
+struct err *st_restore_option(struct arena *a, const struct conf *c,
+    struct st_conf *conf, const struct st_restore_nodes *nodes);
 
 #endif

@@ -48,7 +48,8 @@ st_restore_outcomes(struct kv *kv, struct arena *a,
 			continue;
 		key = row_key(a, c, txn.outcome);
 		if (kv_get(kv, KV_ROWS, key, &outcome) ||
-		    !st_slice_group_of(c, key, &gid))
+		    !st_slice_group_of(c, key, &gid) ||
+		    !st_restored_has(made, gid))
 			continue;
 		buf_init(&row, a);
 		ASSERT(!ex_outcome_row(a, txn.outcome, val_bool(false), &row));

@@ -5,7 +5,7 @@
 
 #include "cluster/identity.h"
 #include "cluster/zones.h"
-#include "storage/member/restore_catalog.h"
+#include "storage/member/restore_nodes.h"
 #include "storage/recover/state.h"
 
 static const char *
@@ -102,6 +102,7 @@ put_placement(
 {
 	const struct cl_placement *p = cl_catalog_placement(
 	    r->catalog, t->goes_to ? t->goes_to : t->placement);
+	uint32_t pins[CL_COPIES_MAX];
 
 	if (p && p->zones.len &&
 	    !cl_zones_have(p->zones, str_c(r->client->conf.zone)))
@@ -109,7 +110,8 @@ put_placement(
 		    "    The new node is outside its zones, and keeps its "
 		    "only replica until a node joins there.\n");
 	if (!p || p->kind != CL_PLACE_PINS ||
-	    st_restore_keeps_pin(&r->client->conf, r->catalog, p))
+	    st_restore_pins(st_restore_alone(r->arena, &r->client->conf),
+		r->catalog, p, pins))
 		return;
 	buf_printf(out, "    It loses its \"nodes\" option (");
 	for (uint32_t i = 0; i < p->n_pins; i++)

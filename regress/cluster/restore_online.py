@@ -155,7 +155,7 @@ def files_of_the_previous_release_are_restored_with_their_missing_roles():
                     "./backup", "./archive", "./time"], check=True)
     # A dump names the sharding of the tables that differ from the server's default.
     with (Restored(str(old / "backup")) as offline,
-          Source(0, groups=1, sharding="hash") as server):
+          Source(0, groups=1, sharding="hash", locale="C") as server):
         want = Database("postgres", offline.port).dump()
         admin = Database("postgres", server.port)
         admin("restore database postgres from %s as a", str(old / "backup"))
@@ -366,7 +366,7 @@ def mistakes_get_clear_errors():
     damaged = shutil.copytree(path, path + ".damaged")
     with open(max(Path(damaged).glob("rows-*"), key=os.path.getsize), "r+b") as f:
         f.seek(40)
-        f.write(b"damage")
+        f.write(bytes(os.path.getsize(f.name) - 40))
     db.fails("XX001", restore, damaged)
     db(restore, path)
 

@@ -14,6 +14,7 @@ static struct {
 	const char *key_file;
 	bool allow_unencrypted;
 	struct s3_conf s3;
+	struct filestore *simulated;
 } process = {.key_file = "", .s3.endpoint = ""};
 
 static struct err *
@@ -114,6 +115,22 @@ erase_keys_ev(void *arg)
 	explicit_bzero(arg, sizeof(struct filestore_keys));
 }
 
+void
+filestore_simulate(struct filestore *root)
+{
+	process.simulated = root;
+}
+
+static struct err *
+open_simulated(struct arena *a, const char *path, struct filestore **out)
+{
+	struct str top = str_c(filestore_join(a, process.simulated->path, ""));
+
+	if (!str_has_prefix(str_c(path), top))
+		return filestore_error(a, ENOENT, "open directory", path);
+	return filestore_sub(process.simulated, a, path + top.len, false, out);
+}
+
 struct err *
 filestore_open(
     struct arena *a, const char *path, bool create, struct filestore **out)
@@ -121,6 +138,8 @@ filestore_open(
 	struct filestore_keys *keys = NULL;
 
 	*out = NULL;
+	if (process.simulated)
+		return open_simulated(a, path, out);
 	if (*process.key_file) {
 		keys = NEW(a, struct filestore_keys);
 		arena_cleanup(a, erase_keys_ev, keys);

@@ -53,4 +53,9 @@
  * are only unencrypted directories. */
 struct err *filestore_setup(struct arena *a, const struct conf *c);
 
+/* For the simulator: filestore_open gives the folders of `root` for the
+ * addresses below its path, and fails for others. NULL ends that. */
+struct filestore;
+void filestore_simulate(struct filestore *root);
+
 #endif

@@ -511,6 +511,17 @@ filestore_encrypted(
 	return &x->store;
 }
 
+uint64_t
+filestore_key_id(struct filestore *s)
+{
+	struct cur id;
+
+	if (!s->decrypts)
+		return 0;
+	id = cur_of(str_of(encrypted_of(s)->keys->list[0].id, KEY_ID));
+	return cur_be64(&id);
+}
+
 bool
 filestore_is_encrypted(const struct filestore *s)
 {

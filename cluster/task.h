@@ -5,7 +5,8 @@
 /* What a node does for a page. storage/tasks.c has the functions. */
 enum cl_page_kind {
 	CL_PAGE_RECOUNT = 1, /* storage/repair/recount.h */
-	CL_PAGE_REWRITE = 2  /* storage/task/rewrite.h */
+	CL_PAGE_REWRITE = 2, /* storage/task/rewrite.h */
+	CL_PAGE_BACKUP = 3   /* storage/task/backup.h */
 };
 
 /* Clients are waiting for the task, so the page does not yield to them. */

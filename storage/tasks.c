@@ -3,10 +3,12 @@
 #include "storage/raft/catalog.h"
 #include "storage/repair/recount.h"
 #include "storage/runtime/yield.h"
+#include "storage/task/backup.h"
 #include "storage/task/rewrite.h"
 
 static st_page_fn *const functions[] = {
     [CL_PAGE_RECOUNT] = st_recount_page,
+    [CL_PAGE_BACKUP] = st_backup_page,
     [CL_PAGE_REWRITE] = st_rewrite_page,
 };
 

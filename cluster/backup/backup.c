@@ -1,9 +1,12 @@
 #include "cluster/backup/backup.h"
 
+#include <stdlib.h>
+
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/backup/blocks_int.h"
 #include "cluster/backup/merge_int.h"
+#include "cluster/backup/writer_int.h"
 #include "cluster/feature.h"
 #include "cluster/key.h"
 
@@ -14,19 +17,6 @@ struct cl_backup_stream {
 	struct arena *arena; /* a root, because it may change threads */
 	struct cl_rows_writer files[FILES_PER_STREAM];
 	struct buf last; /* the last key from cl_backup_put */
-};
-
-struct cl_backup {
-	struct arena *arena; /* a root */
-	struct filestore *store;
-	uint32_t base; /* 0: a plain backup, which holds the lock */
-	struct cl_manifest manifest;
-	cl_stamp since;        /* of the parent; 0: there is none */
-	struct map *inherited; /* the ids of the tables that it has */
-	bool finished;
-	bool in_doubt; /* the manifest may still reach the store */
-	uint32_t n;
-	struct cl_backup_stream *streams[CL_BACKUP_STREAMS_MAX];
 };
 
 struct cl_backup *
@@ -62,6 +52,19 @@ is_named_like_base(const struct filestore *s)
 	return false;
 }
 
+/* A guest of a failed backup may not have removed its file yet. */
+static bool
+has_other_files(const char **names, size_t n)
+{
+	uint32_t stream;
+	uint64_t tag;
+
+	for (size_t i = 0; i < n; i++)
+		if (!cl_is_guest_file(names[i], &stream, &tag))
+			return true;
+	return false;
+}
+
 struct err *
 cl_backup_begin(struct filestore *s, struct arena *a,
     const struct cl_backup_source *source, struct cl_backup **out)
@@ -73,7 +76,7 @@ cl_backup_begin(struct filestore *s, struct arena *a,
 	*out = NULL;
 	TRY(filestore_reserve(s, a));
 	e = filestore_list(s, a, "", &names, &n);
-	if (!e && n)
+	if (!e && has_other_files(names, n))
 		e = err_hint(
 		    ERR(a, FILESTORE_EXISTS, "directory \"%s\" is not empty",
 			filestore_path(s)),
@@ -230,7 +233,7 @@ cl_backup_put(
 struct cl_backup_totals
 cl_backup_totals(const struct cl_backup *b)
 {
-	struct cl_backup_totals t = {0};
+	struct cl_backup_totals t = b->adopted;
 
 	for (uint32_t stream = 0; stream < b->n; stream++)
 		for (uint32_t i = 0; i < FILES_PER_STREAM; i++)
@@ -244,17 +247,42 @@ cl_backup_omit(struct cl_backup *b, const struct cl_omissions *omitted)
 	cl_omissions_copy(&b->manifest.omitted, b->arena, omitted);
 }
 
+static int
+by_stream(const void *left, const void *right)
+{
+	const struct cl_manifest_file *x = left, *y = right;
+
+	return (x->stream > y->stream) - (x->stream < y->stream);
+}
+
+static struct err *
+list_adopted(struct cl_backup *b, struct arena *a)
+{
+	struct cl_manifest *m = &b->manifest;
+	struct cl_rows_reader reader;
+	uint32_t own = m->n;
+	void *each;
+
+	for (size_t at = 0; map_next(b->guests, &at, NULL, &each);)
+		for (const struct cl_guest_file *f = each; f; f = f->next)
+			m->files[m->n++] = f->entry;
+	qsort(m->files + own, m->n - own, sizeof *m->files, by_stream);
+	TRY(cl_guests_dismiss(b, a, true));
+	cl_rows_reader_init(&reader, b->store, a);
+	return cl_rows_check_listed(&reader, b->base, m);
+}
+
 struct err *
 cl_backup_finish(
     struct cl_backup *b, struct arena *a, struct cl_backup_totals *totals)
 {
 	struct cl_manifest *m = &b->manifest;
-	struct cl_backup_totals sum = {0};
+	struct cl_backup_totals sum = b->adopted;
 	struct err *e;
 
 	ASSERT(!m->files);
-	m->files = NEW_N(
-	    b->arena, struct cl_manifest_file, FILES_PER_STREAM * b->n + 1);
+	m->files = NEW_N(b->arena, struct cl_manifest_file,
+	    FILES_PER_STREAM * b->n + b->n_adopted + 1);
 	for (uint32_t i = 0; i < FILES_PER_STREAM; i++)
 		for (uint32_t stream = 0; stream < b->n; stream++) {
 			struct cl_rows_writer *w =
@@ -266,6 +294,8 @@ cl_backup_finish(
 			cl_rows_count(w, &sum);
 			m->files[m->n++] = cl_rows_entry(w);
 		}
+	if (b->guests)
+		TRY(list_adopted(b, a));
 	e = cl_manifest_write(b->store, a, b->base, m);
 	b->in_doubt = e && m->source.tag && !err_is(e, FILESTORE_CHANGED) &&
 		      !mutate("backup_in_doubt_removed");
@@ -307,6 +337,8 @@ remove_files(struct cl_backup *b)
 	for (uint32_t stream = 0; stream < b->n; stream++)
 		for (uint32_t i = 0; i < FILES_PER_STREAM; i++)
 			cl_rows_discard(&b->streams[stream]->files[i]);
+	if (b->guests)
+		(void)cl_guests_dismiss(b, b->arena, false);
 	if (b->base)
 		(void)filestore_remove(
 		    b->store, b->arena, cl_base_folder(b->arena, b->base));

@@ -196,6 +196,63 @@ an_inherited_row_must_exist(void)
 	CHECK(says(verify(), "XX001", "earlier backup lacks"));
 }
 
+/* ---- guests ---- */
+
+/* Begins file `number` with the row of key n. */
+static struct cl_export *
+export_row(const struct cl_invitation *to, uint64_t number, uint32_t n)
+{
+	struct cl_export *x;
+
+	OK(cl_export_begin(store, a, to, number, 0, &x));
+	OK(cl_export_add(x, table_key(n), row_of(1, STR("r"))));
+	return x;
+}
+
+static void
+only_adopted_files_of_guests_remain(void)
+{
+	struct str rows[KEYS] = {0}, entries[3];
+	struct cl_backup_source *source;
+	struct cl_invitation to;
+	struct cl_export *late;
+	struct cl_backup *b;
+	const char **names;
+	struct buf bytes;
+	struct cur c;
+	size_t n;
+
+	begin();
+	source = source_at(10);
+	source->level = CL_FEATURE_BACKUP_PIECES;
+	source->tag = 0xcd;
+	buf_init(&bytes, a);
+	OK(cl_backup_begin(store, a, source, &b));
+	OK(cl_backup_invite(b, a, &bytes));
+	CHECK(str_eq(buf_view(&bytes),
+	    vec_unhex("01 03646972 00000000 cd00000000000000 00000a0000000000 "
+		      "0000000000000000")));
+	c = cur_of(buf_view(&bytes));
+	MUST(cl_invitation_get(&c, &to));
+	for (uint32_t i = 0; i < 3; i++)
+		OK(cl_export_finish(
+		    export_row(&to, i, i < 2 ? 0 : KEYS - 1), &entries[i]));
+	late = export_row(&to, 3, 0);
+	CHECK(says(cl_backup_adopt(b, a, TABLE, entries[2], false), "08P01",
+	    "wrongly"));
+	OK(cl_backup_adopt(b, a, TABLE, entries[1], true));
+	OK(cl_backup_adopt(b, a, TABLE + 2, entries[2], true));
+	cl_backup_disown(b, TABLE + 2);
+	OK(cl_backup_finish(b, a, NULL));
+	cl_backup_free(b);
+	CHECK(says(cl_export_finish(late, entries), "58P01", "RUNNING"));
+	cl_export_discard(late);
+	OK(filestore_list(store, a, "", &names, &n));
+	CHECK(n == 2 && has_file("rows-65.00000000000000cd"));
+	rows[0] = row_of(1, STR("r"));
+	expect_rows(rows, 0);
+}
+
 /* ---- golden vectors ---- */
 
 static void

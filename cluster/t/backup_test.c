@@ -3,6 +3,7 @@
 
 #include "cluster/backup/archive.h"
 #include "cluster/backup/backup_set.h"
+#include "cluster/backup/export.h"
 #include "cluster/backup/reader.h"
 #include "cluster/catalog.h"
 #include "cluster/feature.h"
@@ -1076,6 +1077,8 @@ CU_MAIN("backup",
 	retention_keeps_the_last_files_with_a_missing_table},
     {"packs_replace_old_segments", packs_replace_old_segments},
     {"incremental_backups_match_a_model", incremental_backups_match_a_model},
+    {"only_adopted_files_of_guests_remain",
+	only_adopted_files_of_guests_remain},
     {"an_inherited_row_must_exist", an_inherited_row_must_exist},
     {"format_4_and_packs_stay_readable", format_4_and_packs_stay_readable},
     {"format_3_is_stable", format_3_is_stable},

@@ -419,7 +419,8 @@ write_base(struct gw_archiver *ar, struct arena *a)
 	struct gw_base_target to = {.store = ar->store,
 	    .archive = ar->archive,
 	    .between_pages = between_pages,
-	    .arg = ar};
+	    .arg = ar,
+	    .file_bytes = ar->conf.file_bytes};
 	struct gw_copy copy = {.until = ar->target};
 	struct cl_omissions missing =
 	    cl_omissions_at(cl_archive_omitted(ar->archive), a, copy.until);
@@ -629,6 +630,9 @@ run_passes(struct gw_archiver *ar)
 		bool last = ar->stopping;
 
 		pass(ar);
+		/* A user can cancel a base backup, but not the archiver. */
+		if (!ar->stopping)
+			fiber_uncancel(ar->fiber);
 		if (last || fiber_cancelled(ar->fiber))
 			return;
 		if (ar->failing_us)

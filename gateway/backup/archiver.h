@@ -12,6 +12,7 @@ struct gw_archiver_conf {
 	/* The segments after a base must outweigh both the base and this size
 	 * before the archiver takes another base. */
 	uint64_t chain_bytes;
+	uint64_t file_bytes;  /* as in gw_base_target */
 	uint32_t pack_window; /* 0: CL_PACK_WINDOW */
 };
 

@@ -2,19 +2,26 @@
 
 #include <stdio.h>
 
+#include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/feature.h"
+#include "gateway/backup/on_nodes.h"
 #include "gateway/backup/pace.h"
 #include "gateway/system/skaidb/counts.h"
 #include "gateway/worker/worker.h"
 
-/* Row counts serve only to show progress. */
-#define COUNTS_WAIT_US 500000u
+/* Counts serve only to show progress, and to find the large tables. */
+#define COUNTS_WAIT_US 2000000u
+#define FILE_BYTES     (16u << 20)
+/* Tables below this fraction of a file share the files of the gateway. */
+#define SMALL_DIVISOR 16u
 
 struct base {
 	struct gw_job *job;
+	struct gw_task *task;
 	struct gw_base_target to;
+	struct map *large; /* the ids of the tables that the nodes write */
 	struct cl_backup_source source;
 	struct cl_backup *backup;
 	const struct gw_raw_page *page;
@@ -48,7 +55,6 @@ add_page(void *arg, struct arena *a)
 
 		TRY(cl_backup_put(b->backup, a, row->key, row->value));
 	}
-	b->totals = cl_backup_totals(b->backup);
 	return NULL;
 }
 
@@ -84,6 +90,20 @@ show_progress(const struct base *b)
 	s->permille = s->rows < b->expected_rows
 			  ? (uint32_t)(s->rows * 1000 / b->expected_rows)
 			  : 999;
+	b->task->info.rows = s->rows;
+	b->task->info.bytes = b->totals.bytes;
+}
+
+static struct err *
+after_page(void *arg, struct arena *a)
+{
+	struct base *b = arg;
+
+	b->totals = cl_backup_totals(b->backup);
+	if (b->to.between_pages)
+		TRY(b->to.between_pages(b->to.arg, a));
+	show_progress(b);
+	return NULL;
 }
 
 /* The scan fetches its next pages in the meantime. */
@@ -94,17 +114,21 @@ take_page(void *arg, struct arena *a, const struct gw_raw_page *page)
 
 	b->page = page;
 	TRY(gw_job_offload(b->job, a, add_page, b));
-	if (b->to.between_pages)
-		TRY(b->to.between_pages(b->to.arg, a));
-	show_progress(b);
+	TRY(after_page(b, a));
 	return gw_pace_step(&b->pace, a);
 }
 
 static struct err *
 copy_rows(struct base *b, struct arena *a, struct gw_copy *copy)
 {
+	const struct gw_on_nodes how = {b->job, b->task, b->backup,
+	    b->to.file_bytes, b->large, after_page, b};
 	struct err *e;
 
+	if (map_count(b->large))
+		TRY(gw_backup_on_nodes(&how, a, copy));
+	b->task->info.phase = STR("writing files at the gateway");
+	b->task->info.units = b->task->info.units_done = 0;
 	gw_pace_begin(&b->pace, b->job->stmt, a);
 	e = gw_copy_rows(b->job, a, copy, take_page, b);
 	gw_pace_end(&b->pace);
@@ -143,6 +167,18 @@ choose_database(struct base *b, struct arena *a, struct gw_copy *copy)
 	return NULL;
 }
 
+/* A relative path has no meaning for a node. */
+static bool
+nodes_may_write(const struct base *b, const struct cl_catalog *c)
+{
+	const char *path = filestore_path(b->to.store);
+
+	return b->source.level >= CL_FEATURE_BACKUP_PIECES &&
+	       gw_has_level(b->job->stmt, CL_FEATURE_TASKS) &&
+	       cl_kind_count(c, CL_MEMBER) > 1 &&
+	       (filestore_is_remote(path) || *path == '/');
+}
+
 static struct err *
 estimate_rows(struct base *b, struct arena *a, const struct cl_catalog *c)
 {
@@ -154,10 +190,16 @@ estimate_rows(struct base *b, struct arena *a, const struct cl_catalog *c)
 	    &missing));
 	/* Most objects of the catalog also have a name row. */
 	b->expected_rows = 2 * cl_catalog_count(c);
-	for (uint32_t i = 0; i < n; i++)
-		if (cl_catalog_table(c, counts[i].table) &&
-		    is_wanted(b, c, counts[i].table))
-			b->expected_rows += counts[i].rows;
+	for (const struct gw_table_count *t = counts; n--; t++) {
+		if (!cl_catalog_table(c, t->table) ||
+		    !is_wanted(b, c, t->table))
+			continue;
+		b->expected_rows += t->rows;
+		if (t->bytes > b->to.file_bytes / SMALL_DIVISOR &&
+		    nodes_may_write(b, c))
+			map_put(b->large, MAP_KEY(&t->table), b);
+	}
+	b->task->info.rows_total = b->expected_rows;
 	return NULL;
 }
 
@@ -180,12 +222,13 @@ write_base(struct base *b, struct arena *a, struct gw_copy *copy)
 		    "The cluster's feature level was lower at that time.");
 	if (b->to.database)
 		TRY(choose_database(b, a, copy));
-	if (!b->to.archive &&
-	    filestore_is_remote(filestore_path(b->to.store)) &&
-	    !mutate("backup_untagged"))
+	TRY(estimate_rows(b, a, copy->catalog));
+	if (map_count(b->large) ||
+	    (!b->to.archive &&
+		filestore_is_remote(filestore_path(b->to.store)) &&
+		!mutate("backup_untagged")))
 		b->source.tag = world_random_u64(b->job->world) | 1;
 	TRY(gw_job_offload(b->job, a, begin_files, b));
-	TRY(estimate_rows(b, a, copy->catalog));
 	TRY(copy_rows(b, a, copy));
 	TRY(gw_stmt_check(b->job->stmt, a));
 	cl_backup_omit(b->backup, &copy->omitted);
@@ -203,7 +246,15 @@ gw_base_write(struct gw_job *j, struct arena *a,
 	struct cl_omissions omitted = {0};
 	struct err *e;
 
-	*b = (struct base){.job = j, .to = *to};
+	*b = (struct base){.job = j,
+	    .task = gw_task_begin(j->stmt, own, CL_TASK_BACKUP),
+	    .to = *to,
+	    .large = map_new(own)};
+	if (!b->to.file_bytes)
+		b->to.file_bytes = FILE_BYTES;
+	b->task->info.database = to->database;
+	b->task->info.detail = str_c(filestore_path(to->store));
+	b->task->info.phase = STR("preparing");
 	arena_cleanup(own, free_files, b);
 	j->status.state = GW_BACKUP_RUNNING;
 	j->status.rows = j->status.bytes = j->status.permille = 0;

@@ -11,6 +11,8 @@ struct gw_base_target {
 	/* Called after each page, unless it is NULL. May yield. */
 	struct err *(*between_pages)(void *arg, struct arena *a);
 	void *arg;
+	/* Bytes of rows in a file that a node writes; 0: the default. */
+	uint64_t file_bytes;
 
 	/* For a backup of its own, from CL_FEATURE_BACKUP_PIECES on. */
 	uint32_t database; /* the only one to copy; 0: all */

@@ -41,6 +41,7 @@ struct gw_scheduler {
 	struct cl_omissions omitted;    /* by the last backup */
 
 	struct fiber *fiber;
+	bool stopping;
 	void (*stopped)(void *arg);
 	void *stopped_arg;
 };
@@ -309,6 +310,9 @@ pass(struct gw_scheduler *sc)
 
 	gw_job_begin_pass(j, a, &sc->ops);
 	e = run_pass(sc, a);
+	/* A user can cancel a backup, but not the schedule. */
+	if (!sc->stopping)
+		fiber_uncancel(sc->fiber);
 	j->held = 0;
 	j->status.writing = false;
 	if (j->status.state == GW_BACKUP_RETRYING ||
@@ -408,5 +412,6 @@ gw_scheduler_stop(
 {
 	sc->stopped = stopped;
 	sc->stopped_arg = arg;
+	sc->stopping = true;
 	fiber_cancel(sc->fiber);
 }

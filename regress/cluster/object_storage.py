@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import os
+import re
 import subprocess
 import tempfile
 import threading
@@ -294,6 +295,55 @@ def a_restore_reads_only_what_it_needs():
         s3.requests.clear()
         restores(s3, s3.url("a"), rows)
         check(len(s3.requests) < len(s3.objects), s3.requests)
+
+
+def is_by_node(r):
+    number = re.search(r"rows-(\d+)\.", r.key)
+    return r.command == "PUT" and number and int(number[1]) >= 64
+
+
+@claim
+def the_nodes_write_a_backup_and_it_outlasts_one_of_them():
+    def hang_once(r):
+        s3.fault = None
+        hung.append(r.client_address[1])
+        return s3.hang(r)
+
+    def start(address):
+        hung.clear()
+        when(s3, is_by_node, hang_once)
+        running = ThreadPoolExecutor().submit(back_up, cluster, s3.url(address))
+        wait_for(lambda: hung, 60, "a node uploads a file")
+        return running
+
+    def by_nodes(address):
+        return [k for k in s3.keys(address + "/rows-") if "/rows-0" not in k]
+
+    hung, keys = [], {"backup_key_file": key_file("keys", "1")}
+    with MockS3() as s3, loaded(s3, 12000, 3, s3_part_size="5MB", s3_timeout="1h",
+                                **keys) as cluster:
+        cluster.wait_voters(3)
+        cluster.wait_replicas(3)
+        rows = cluster.query(SUM)
+        running = start("canceled")
+        equal(cluster.query("select skaidb.cancel_job(id) from skaidb.jobs "
+                            "where kind = 'backup'"), [(True,)])
+        says(running.result(30), "57014")
+        equal(s3.keys("canceled"), [])
+        running = start("b")
+        writer = cluster.leader("select * from t where id = 1")
+        writer.kill()
+        equal(running.result(60), "ok")
+        check(by_nodes("b"), s3.keys())
+        # Without the settings for S3, this node leaves the work to the gateway.
+        writer.start()
+        wait_for(lambda: cluster.leader("select * from t where id = 1") is writer,
+                 60, "the node leads again")
+        equal(back_up(cluster, s3.url("c")), "ok")
+        equal(by_nodes("c"), [])
+        says(str(cluster.log_lines("gateway-1.log")), "event=through_gateway")
+        verify(s3, s3.url("c"), **keys)
+        restores(s3, s3.url("b"), rows, **keys)
 
 
 @claim

@@ -8,6 +8,7 @@
 
 #include "cluster/backup/archive.h"
 #include "cluster/backup/backup_set.h"
+#include "cluster/backup/export.h"
 #include "cluster/backup/reader.h"
 #include "cluster/catalog.h"
 #include "cluster/feature.h"
@@ -162,9 +163,13 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct arena *a = arena_new(NULL, "fuzz");
 	struct filestore *s = filestore_memory(a, "archive");
 	struct cl_backup_report report;
+	struct cur input = cur_of(str_of(data, size));
+	struct cl_invitation invitation;
 	struct err *damage;
 	struct buf text;
 
+	if (cl_invitation_get(&input, &invitation))
+		ASSERT(invitation.tag && invitation.address.len < size);
 	if (size && data[0] % 8 > 4)
 		s = make_incremental(s, a);
 	else

@@ -24,7 +24,9 @@ backup_fiber(void *arg)
 	gw_ops_init(ops, w);
 	gw_stmt_begin(s, w, ops, held, BACKUP_US);
 	e = gw_backup_run(s, a,
-	    &(struct gw_base_target){.store = j->store, .parent = j->parent},
+	    &(struct gw_base_target){.store = j->store,
+		.file_bytes = j->file_bytes,
+		.parent = j->parent},
 	    &out);
 	if (e) {
 		j->result.status = SIM_PG_ERROR;

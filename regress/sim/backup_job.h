@@ -8,7 +8,9 @@ struct backup_job {
 	struct fleet_gateway *gateway;
 	uint32_t boots; /* of the gateway, at the start */
 	struct filestore *store;
-	const char *parent; /* may be set until the caller yields */
+	/* As in gw_base_target. They may be set until the caller yields. */
+	const char *parent;
+	uint64_t file_bytes;
 	bool done, succeeded;
 	cl_stamp stamp; /* if it has succeeded */
 	struct sim_pg_result result;

@@ -7,6 +7,7 @@
  * totals, whole families, and what was acknowledged before it. */
 #include <inttypes.h>
 
+#include "base/filestore_conf.h"
 #include "cluster/backup/reader.h"
 #include "cluster/key.h"
 #include "expr/table.h"
@@ -223,10 +224,8 @@ back_up(struct client *c)
 	struct filestore *store;
 	struct backup_job *j;
 
-	if (s->n_backups++ % 3 == 0 || c->run->fleet->conf.level) {
-		s->backups = filestore_memory(sim_arena(sim), "backups");
+	if (s->n_backups++ % 3 == 0 || c->run->fleet->conf.level)
 		s->last_backup = NULL;
-	}
 	ASSERT(!filestore_sub(s->backups, sim_arena(sim),
 	    arena_printf(c->arena, "%u", s->n_backups), true, &store));
 	j = backup_job_start_to(c,
@@ -234,7 +233,9 @@ back_up(struct client *c)
 	if (!j)
 		return false;
 	j->parent = s->last_backup;
-	backup_job_wait(c, j);
+	j->file_bytes = 1u << s->n_backups % 4 * 5;
+	(void)backup_job_join(c, j);
+	client_expect_fair(c, &j->result);
 	if (j->succeeded)
 		s->last_backup = filestore_path(store);
 	/* What a failed backup leaves behind is refused, or it is exact. */
@@ -367,6 +368,13 @@ check_archive(struct client *c)
 /* ---- the work ---- */
 
 static void
+end_simulated_store_ev(void *arg)
+{
+	(void)arg;
+	filestore_simulate(NULL);
+}
+
+static void
 setup(struct client *c)
 {
 	struct fleet *f = c->run->fleet;
@@ -380,7 +388,12 @@ setup(struct client *c)
 		"CREATE TABLE IF NOT EXISTS child (id int PRIMARY KEY, "
 		"parent int REFERENCES parent ON DELETE CASCADE)"))
 		return;
-	s->archive = filestore_memory(sim_arena(c->run->sim), "archive");
+	/* The nodes can write the backups, but cannot see the archive. */
+	s->backups = filestore_memory(sim_arena(c->run->sim), "/backups");
+	s->archive = filestore_memory(sim_arena(c->run->sim), "/archive");
+	filestore_simulate(s->backups);
+	arena_cleanup(sim_arena(c->run->sim), end_simulated_store_ev, NULL);
+	s->conf.file_bytes = 1;
 	s->conf.interval_us = SECOND / 2 + rng_exp(&c->rng, 2 * SECOND);
 	s->conf.chain_bytes = 1024u << rng_below(&c->rng, 10);
 	s->conf.pack_window = 2;

@@ -2,12 +2,13 @@
 """Every way of copying or recovering data, for a split table with an entry table."""
 import re
 import shutil
+import subprocess
 from pathlib import Path
 from typing import Callable
 
 import psycopg2
 
-from lib import Cluster, ask, main
+from lib import TOP, Cluster, ask, main
 from backup_lib import archived, bases, new_path, now, sqlstate, wait_archived
 from claims import check, claim, equal, wait_for
 from quorum_lib import Procedure
@@ -148,6 +149,27 @@ def a_restore_on_several_nodes_gives_each_its_part() -> None:
             last.start()
             wait_for(lambda: refusal in Path(last.log).read_text(), 60, refusal)
         equal(r.query("select count(*) from hashed"), [(3000,)])
+
+
+def dumped_rows(port: int) -> list:
+    text = subprocess.check_output(
+        ["pg_dumpall", "-a", "-h", "127.0.0.1", "-p", str(port), "-U", "postgres"],
+        text=True, stderr=subprocess.DEVNULL)
+    return sorted(x for x in text.splitlines() if "restrict " not in x)
+
+
+@claim
+def an_archive_of_the_previous_release_is_restored_on_several_nodes() -> None:
+    old = Path(new_path())
+    old.mkdir()
+    subprocess.run(["tar", "-C", old, "-xf",
+                    TOP + "/regress/upgrade/level9/three-nodes.tar.xz", "./archive"],
+                   check=True)
+    archive = str(old / "archive")
+    with Restored(archive) as one, RestoredCluster(archive, 4) as r:
+        r.start()
+        equal(dumped_rows(r.port), dumped_rows(one.port))
+        equal(r.query("repair cluster")[0][2], 0, "differences")
 
 
 @claim

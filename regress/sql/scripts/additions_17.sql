@@ -1,8 +1,9 @@
 -- skaidb: behaviour of PostgreSQL 17 that differs from that of 15
 \set VERBOSITY terse
 select current_database() as db \gset
-alter database :"db" set skaidb.postgres_version = 17;
-\c
+create database additions template template0 locale 'C.UTF-8';
+alter database additions set skaidb.postgres_version = 17;
+\c additions
 -- A DEFAULT of SQL/JSON is computed only when it is needed.
 create sequence s;
 create table doc (id int primary key, j jsonb);
@@ -96,3 +97,4 @@ select jsonb_path_query_tz('"2020-01-02T03:04:05Z"', '$.datetime()');
 select ts_headline('simple', 'cat a b c d cat dog e f', 'cat & dog', 'MinWords=1, MaxWords=9');
 \c :db
 drop database additions_c;
+drop database additions;

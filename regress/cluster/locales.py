@@ -66,4 +66,22 @@ def a_table_is_restored_only_under_its_locale():
             equal(psql.ask("select w from t order by w limit 3;"), ["b", "Z", "ä"])
 
 
+@claim
+def a_table_from_the_locale_c_is_restored_unless_it_depends_on_case():
+    with Cluster(0, 1) as cluster:
+        cluster.query("create database shop locale 'C'")
+        with Psql(cluster.port, "shop", cluster.dir) as psql:
+            psql.run("create table t (w text primary key, v text unique);\n"
+                     "insert into t values ('É', 'ä'), ('a', 'Z');\n"
+                     "create table u as table t;\n"
+                     "create index on u (lower(w));\n")
+        folder = os.path.join(cluster.dir, "backup")
+        cluster.query(f"backup to '{folder}'")
+        cluster.query(f"restore table shop.public.t from '{folder}' as public.t")
+        equal(cluster.query("select lower(w) from t where v = 'ä'"), [("é",)])
+        refusal = cluster.refusal(
+            f"restore table shop.public.u from '{folder}' as public.u")
+        equal(refusal.pgcode, "42804")
+
+
 main()

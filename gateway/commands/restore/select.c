@@ -2,6 +2,7 @@
  * need, without those whose needs cannot be met. */
 #include <stdlib.h>
 
+#include "expr/extension/extension.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/schema/depend.h"
@@ -375,6 +376,32 @@ assign_ids(struct gw_restore *r, struct gw_change *ch)
 	return NULL;
 }
 
+/* Whether stored keys or results may depend on the rules of case. Any stored
+ * expression counts, and any type that could contain citext. */
+static bool
+may_depend_on_case(const struct cl_object *o)
+{
+	const struct cl_table *t = &o->u.table;
+	const struct cl_index *x = &o->u.index;
+
+	if (o->kind == CL_INDEX)
+		return x->n_inputs || x->where_sql.len || x->inverted ||
+		       x->exclusion;
+	if (o->kind != CL_TABLE)
+		return false;
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		uint32_t type = t->columns[i].type;
+
+		if (ex_type_elem(type))
+			type = ex_type_elem(type);
+		if (t->columns[i].generated || t->columns[i].domain ||
+		    ex_is_citext(type) || ex_type_kind(type) > EX_KIND_ENUM)
+			return true;
+	}
+	return t->n_checks || t->partitioning.strategy ||
+	       t->partitioning.parent;
+}
+
 /* The keys, partitions and stored expressions of a table follow its database's
  * locale. */
 static struct err *
@@ -385,22 +412,29 @@ check_locale(struct gw_restore *r)
 	const struct cl_object *into =
 	    schema ? cl_object_parent(r->target, schema)
 		   : gw_restore_item(r, r->database)->existing;
+	const struct cl_locale *then = &r->database->u.database.locale;
+	const struct gw_restore_item *item;
+	bool fits;
 
-	if (!into || cl_locale_same(&into->u.database.locale,
-			 &r->database->u.database.locale))
+	if (!into || cl_locale_same(&into->u.database.locale, then))
+		return NULL;
+	fits = str_eq(
+	    cl_locale_order(&into->u.database.locale), cl_locale_order(then));
+	for (uint32_t at = 0; fits && (item = gw_restore_next(r, &at));)
+		fits = !may_depend_on_case(&item->def);
+	if (fits)
 		return NULL;
 	return err_hint(ERR(r->arena, ERRCODE_DATATYPE_MISMATCH,
 			    "database \"%.*s\" has another locale than the "
 			    "table had in the backup",
 			    STR_FMT(into->u.database.name)),
-	    "Restore the whole database under another name.");
+	    "Restore it into a database with its old locale, or restore the "
+	    "whole database under another name.");
 }
 
 struct err *
 gw_restore_select(struct gw_restore *r, struct gw_change *ch)
 {
-	if (r->root->kind == CL_TABLE)
-		TRY(check_locale(r));
 	(r->root->kind == CL_TABLE ? request_table : request_database)(r);
 	for (uint32_t i = 0; i < r->n_work; i++)
 		trim(r, r->work[i]);
@@ -417,7 +451,9 @@ gw_restore_select(struct gw_restore *r, struct gw_change *ch)
 	}
 	for (bool again = true; again;)
 		TRY(leave_out_unmet(r, &again));
-	if (r->root->kind == CL_TABLE)
+	if (r->root->kind == CL_TABLE) {
+		TRY(check_locale(r));
 		report_dependents(r);
+	}
 	return assign_ids(r, ch);
 }

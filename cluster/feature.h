@@ -173,5 +173,7 @@
 #define CL_FEATURE_INSPECTION 10u
 /* Databases have locales, and nodes and indexes order text by collations. */
 #define CL_FEATURE_LOCALES 10u
+/* A resynchronization keeps the rows that the replica has already. */
+#define CL_FEATURE_COMPARED_RESYNC 10u
 
 #endif

@@ -44,6 +44,8 @@
 #define CL_RANGES_MAX    1024u /* of one scan */
 #define CL_PROJECT_MAX   1664u
 #define CL_PAGE_ROWS_MAX 65536u
+#define CL_ROW_RUNS_MAX  128u /* of one RESYNC_GET */
+#define CL_RUN_ROWS_MAX  64u  /* the bits of a run_match */
 
 #define CL_SHARD_STATS_MAX 1024u /* of one message, as is the next */
 #define CL_SHARD_CUTS_MAX  128u
@@ -175,7 +177,11 @@ enum cl_append_result {
 
 enum cl_resync_what {
 	CL_RESYNC_STATE = 1, /* results, schemas, ...: all that is not rows */
-	CL_RESYNC_ROWS = 2
+	CL_RESYNC_ROWS = 2,
+	/* From CL_FEATURE_COMPARED_RESYNC on. The page has no rows, and covers
+	 * the leading runs that are equal, which may be none. */
+	CL_RESYNC_PROBE = 3,
+	CL_RESYNC_COUNTERS = 4 /* one run, whose sum is that of the counters */
 };
 
 enum cl_refusal {

@@ -30,7 +30,7 @@ note_stamp(struct start *s, cl_stamp stamp)
 		s->newest = stamp;
 }
 
-/* Whether this is a replica of tables that does not await its first page. */
+/* Whether this is a replica of tables that does not await its first rows. */
 static bool
 may_have_rows(struct kv *kv, struct arena *a, struct str group_key)
 {
@@ -45,7 +45,7 @@ may_have_rows(struct kv *kv, struct arena *a, struct str group_key)
 	buf_init(&key, a);
 	st_key_pass(&key, gid);
 	return !kv_get(kv, KV_META, buf_view(&key), &v) ||
-	       !st_pass_get(v, &pass) || pass.n;
+	       !st_pass_get(v, &pass) || pass.n || pass.mode == ST_PASS_TRUSTED;
 }
 
 static void

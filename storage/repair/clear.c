@@ -43,6 +43,56 @@ st_clear_books(struct kv *kv, struct arena *a, const struct cl_catalog *c,
 	}
 }
 
+/* Iterates over the maintained indexes of the group's tables; *at from 0. */
+static const struct cl_index *
+next_index(const struct cl_catalog *c, struct st_gid gid, size_t *at)
+{
+	const struct cl_object *o;
+
+	while ((o = cl_each(c, CL_INDEX, at)))
+		if (o->u.index.state != CL_INDEX_FAILED &&
+		    st_slice_has(c, gid, o->u.index.table))
+			return &o->u.index;
+	return NULL;
+}
+
+bool
+st_keep_indexes(struct kv *kv, struct arena *a, const struct cl_catalog *c,
+    struct st_gid gid)
+{
+	const struct cl_index *def;
+	struct st_index_record r;
+	size_t at = 0;
+
+	while ((def = next_index(c, gid, &at))) {
+		st_index_read(kv, a, def->id, gid.slot, &r);
+		if (r.state == ST_INDEX_CLEAR || r.state == ST_INDEX_FAILED)
+			return false;
+		if (r.state != ST_INDEX_WHOLE)
+			st_index_write(kv, a, def->id, gid.slot,
+			    &(struct st_index_record){.state = ST_INDEX_FILL});
+	}
+	return true;
+}
+
+/* No backfill runs at an incomplete replica, so an index that was created
+ * during the pass has no record. */
+void
+st_kept_indexes_end(struct kv *kv, struct arena *a, const struct cl_catalog *c,
+    struct st_gid gid)
+{
+	const struct cl_index *def;
+	struct st_index_record r;
+	size_t at = 0;
+
+	while ((def = next_index(c, gid, &at))) {
+		st_index_read(kv, a, def->id, gid.slot, &r);
+		if (r.state == ST_INDEX_FILL)
+			st_index_write(kv, a, def->id, gid.slot,
+			    &(struct st_index_record){.state = ST_INDEX_WHOLE});
+	}
+}
+
 /* The old versions of a divergent replica are as doubtful as its rows. Returns
  * false when none are left. */
 static bool
@@ -80,6 +130,18 @@ move_to_id(struct st_clear_position *at, uint32_t id)
 	at->id = id;
 }
 
+static bool
+clear_index(struct kv *kv, struct st_clearing *x, const struct cl_index *def)
+{
+	struct cl_extent e = st_extent_of(x->catalog, x->gid, def->table);
+
+	if (!x->keeps_rows)
+		return st_index_clear(kv, x->arena, def, &e, &x->next.key);
+	return !mutate("stray_entries_kept") &&
+	       st_index_clear_strays(
+		   kv, x->arena, x->catalog, def, &e, &x->next.key);
+}
+
 /* Returns false when no index has entries left. */
 static bool
 clear_entries(struct kv *kv, struct st_clearing *x)
@@ -88,14 +150,10 @@ clear_entries(struct kv *kv, struct st_clearing *x)
 	size_t at = 0;
 
 	while ((o = cl_each(x->catalog, CL_INDEX, &at))) {
-		struct cl_extent e;
-
 		if (o->id < x->next.id || !needs_index_pass(kv, x, &o->u.index))
 			continue;
-		e = st_extent_of(x->catalog, x->gid, o->u.index.table);
 		move_to_id(&x->next, o->id);
-		if (!st_index_clear(
-			kv, x->arena, &o->u.index, &e, &x->next.key))
+		if (!clear_index(kv, x, &o->u.index))
 			move_to_id(&x->next, o->id + 1);
 		return true;
 	}
@@ -233,5 +291,7 @@ st_clear_job(struct kv *kv, void *arg)
 		x->next =
 		    (struct st_clear_position){.phase = x->next.phase + 1};
 	}
-	clear_rows(kv, x);
+	x->done = x->keeps_rows;
+	if (!x->keeps_rows)
+		clear_rows(kv, x);
 }

@@ -14,6 +14,15 @@
 void st_clear_books(struct kv *kv, struct arena *a, const struct cl_catalog *c,
     struct st_gid gid, bool damaged);
 
+/* In its place for ST_PASS_TRUSTED. It leaves each index that is not whole in
+ * the state ST_INDEX_FILL, so that the pages add its entries. Returns false if
+ * an index may have stray entries. */
+bool st_keep_indexes(struct kv *kv, struct arena *a, const struct cl_catalog *c,
+    struct st_gid gid);
+/* After the last page of such a pass, those indexes are whole. */
+void st_kept_indexes_end(struct kv *kv, struct arena *a,
+    const struct cl_catalog *c, struct st_gid gid);
+
 enum st_clear_phase {
 	ST_CLEAR_HISTORY,
 	ST_CLEAR_ENTRIES,
@@ -34,6 +43,8 @@ struct st_clearing {
 	struct str upto; /* the last row key to remove; empty: all */
 	struct st_clear_position at;
 	bool reclaims; /* no rows will take their place */
+	/* The rows stay, and so do their entries as far as that is cheap. */
+	bool keeps_rows;
 
 	/* Results of one job. */
 	struct st_clear_position next; /* its key is in `arena` */

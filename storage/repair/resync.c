@@ -6,8 +6,8 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "base/probe.h"
+#include "cluster/feature.h"
 #include "cluster/key.h"
-#include "cluster/row.h"
 #include "storage/index/fill.h"
 #include "storage/member/mirrored.h"
 #include "storage/placement/handover.h"
@@ -18,35 +18,23 @@
 #include "storage/raft/config.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
-#include "storage/raft/room.h"
 #include "storage/repair/clear.h"
 #include "storage/repair/resync_int.h"
 #include "storage/repair/throttle.h"
-#include "storage/rows/books.h"
-#include "storage/rows/slice.h"
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/history_record.h"
 #include "storage/runtime/peer.h"
-#include "storage/state/pass.h"
 #include "storage/state/txns.h"
 
 /* Groups at once; the others wait for their turn. */
 #define RESYNCS_MAX 4u
 #define CALL_US     6000000u
 #define PAUSE_US    200000u
-#define TURN_US     10000u /* while others wait for theirs */
 #define FULL_US     100000u
 #define CATALOG_US  1000000u
-#define REACH_US    1000000u
 #define CALLS_MAX   10000u /* of one state */
 /* The first who is asked may only know who leads. */
 #define EMPTY_TRIES 3
-
-enum going {
-	GOING_DONE,
-	GOING_ON,
-	GOING_AGAIN /* nothing came of it now: later */
-};
 
 /* Copies that are to be complete, and are not. */
 static void
@@ -149,8 +137,8 @@ st_pull_ask(
 	return reply.msg;
 }
 
-static const struct cl_resync_page *
-ask(struct pull *p, struct arena *a, struct cl_resync_get *m)
+const struct cl_resync_page *
+st_pull_get(struct pull *p, struct arena *a, struct cl_resync_get *m)
 {
 	struct st_node *n = p->node;
 	struct st_group *g = p->group;
@@ -158,8 +146,8 @@ ask(struct pull *p, struct arena *a, struct cl_resync_get *m)
 	m->placement = g->gid.placement;
 	m->slot = g->gid.slot;
 	m->epoch = g->gid.epoch;
-	m->bytes = m->what == CL_RESYNC_ROWS ? st_throttle_page(g)
-					     : n->conf.resync_page;
+	m->bytes = m->what != CL_RESYNC_STATE ? st_throttle_page(g)
+					      : n->conf.resync_page;
 	/* Whoever asks does not lead; others need not wait for the lease. */
 	m->round = 0;
 	if (g->promise.member == n->id.member &&
@@ -176,9 +164,8 @@ is_over(const struct st_node *n)
 	return n->state > ST_NODE_SERVING;
 }
 
-/* Returns NULL if the node cannot find out which dropped tables it keeps. */
-static const struct cl_catalog *
-newest_view(struct pull *p)
+const struct cl_catalog *
+st_pull_view(struct pull *p)
 {
 	struct st_group *g = p->group;
 
@@ -202,7 +189,7 @@ st_pull_write(struct pull *p, void (*job)(struct kv *kv, void *arg), void *arg,
 	enum engine_result r;
 
 	for (;;) {
-		if (catalog && !(*catalog = newest_view(p)))
+		if (catalog && !(*catalog = st_pull_view(p)))
 			return false;
 		st_dropped_spoil(n, p->group->gid);
 		r = engine_run_slow(n->engine, st_group_lane(p->group->gid),
@@ -231,6 +218,10 @@ struct state {
 	struct piece *pieces;
 	struct piece **tail;
 	bool damaged; /* this replica */
+	/* As in struct st_pass, unless an unfinished pass allows less. */
+	enum st_pass_mode mode;
+	cl_stamp since;
+	struct st_pass pass; /* as it is stored */
 };
 
 static bool
@@ -271,7 +262,7 @@ fetch_state(struct pull *p, struct state *s)
 	s->tail = &s->pieces;
 	for (uint32_t i = 0; i < CALLS_MAX; i++) {
 		struct arena *a = arena_new(p->arena, "state page");
-		const struct cl_resync_page *page = ask(p, a, &m);
+		const struct cl_resync_page *page = st_pull_get(p, a, &m);
 		bool ok = page && (!m.index || page->index == m.index) &&
 			  take_pieces(s, page) && (page->done || page->n_rows);
 
@@ -305,8 +296,6 @@ del_letter(struct kv *kv, struct state *s, char letter)
 static void
 put_group(struct kv *kv, struct state *s)
 {
-	const struct st_pass pass = {
-	    .ballot = s->record.ballot, .begun = s->record.applied};
 	struct buf key, value;
 
 	buf_init(&key, s->arena);
@@ -316,8 +305,34 @@ put_group(struct kv *kv, struct state *s)
 	kv_put(kv, KV_META, buf_view(&key), buf_view(&value));
 	key.len = value.len = 0;
 	st_key_pass(&key, s->gid);
-	st_pass_put(&value, &pass);
+	st_pass_put(&value, &s->pass);
 	kv_put(kv, KV_META, buf_view(&key), buf_view(&value));
+}
+
+/* A pass that replaces an unfinished one trusts no more than that did, and
+ * lacks the same history. */
+static void
+begin_pass(struct kv *kv, struct state *s)
+{
+	struct st_pass *p = &s->pass;
+	struct st_pass old;
+
+	*p = (struct st_pass){.ballot = s->record.ballot,
+	    .begun = s->record.applied,
+	    .mode = s->mode,
+	    .since = s->since};
+	if (st_pull_read_pass(kv, s->arena, s->gid, &old)) {
+		CODE_PROBE("compared_resync_restarted", old.mode && old.n);
+		if (old.mode < p->mode && !mutate("unfinished_pass_trusted"))
+			p->mode = old.mode;
+		if (!mutate("unfinished_history_trusted"))
+			p->since = old.since;
+	}
+	if (p->mode == ST_PASS_TRUSTED &&
+	    !st_keep_indexes(kv, s->arena, s->catalog, s->gid))
+		p->mode = ST_PASS_CHECKED;
+	if (p->mode != ST_PASS_TRUSTED)
+		p->since = 0;
 }
 
 /* Everything that is not rows, at once. */
@@ -329,7 +344,9 @@ adopt_job(struct kv *kv, void *arg)
 
 	for (const char *letter = "DEMSVY"; *letter; letter++)
 		del_letter(kv, s, *letter);
-	st_clear_books(kv, s->arena, s->catalog, s->gid, s->damaged);
+	begin_pass(kv, s);
+	if (s->pass.mode != ST_PASS_TRUSTED)
+		st_clear_books(kv, s->arena, s->catalog, s->gid, s->damaged);
 	for (const struct piece *x = s->pieces; x && !kv_failed(kv);
 	     x = x->next) {
 		buf_init(&key, s->arena);
@@ -462,9 +479,68 @@ promise_state(struct st_group *g, const struct state *s)
 	st_log_promised(g);
 }
 
+/* The number of the last adoption in the state. */
+static uint32_t
+adoption_of(const struct state *s)
+{
+	for (const struct piece *x = s->pieces; x; x = x->next) {
+		struct cur k = cur_of(str_skip(x->key, 1));
+		struct cur v = cur_of(x->value);
+
+		if (x->key.p[0] == 'V' && cur_be32(&k) == CL_TABLE_ADOPTIONS)
+			return cur_le32(&v);
+	}
+	return 0;
+}
+
+/* A replica's counters, indexes and history stand only for the rows that it has
+ * owned all along. Any others on this node may be in any condition. */
+static enum st_pass_mode
+mode_for(const struct pull *p, const struct state *s)
+{
+	const struct st_group *g = p->group;
+	const struct cl_cluster *c;
+
+	if (g->gid.placement == CL_PLACEMENT_CATALOG || p->empties ||
+	    (g->resync.damaged && !mutate("damaged_replica_trusted")))
+		return ST_PASS_FULL;
+	c = cl_catalog_cluster(p->node->catalog.snap);
+	if (!c || c->level < CL_FEATURE_COMPARED_RESYNC)
+		return ST_PASS_FULL;
+	if (!g->applied && !mutate("new_replica_trusted"))
+		return ST_PASS_CHECKED;
+	if (adoption_of(s) != st_group_applied_schema(g, CL_TABLE_ADOPTIONS) &&
+	    !mutate("adopted_rows_trusted"))
+		return ST_PASS_CHECKED;
+	return ST_PASS_TRUSTED;
+}
+
+/* The replica has applied all row versions up to this stamp. A prepared part
+ * can commit with the stamp of its Prepare. */
+static cl_stamp
+applied_upto(const struct st_group *g)
+{
+	cl_stamp stamp = g->applied_stamp;
+
+	if (!g->txns || mutate("prepared_history_kept"))
+		return stamp;
+	LIST_FOREACH(at, st_txns_parts(g->txns))
+	{
+		cl_stamp prepared =
+		    LIST_ENTRY(at, struct st_part, link)->e.stamp;
+
+		if (prepared <= stamp)
+			stamp = prepared ? prepared - 1 : 0;
+	}
+	return stamp;
+}
+
 static bool
 adopt(struct pull *p, struct state *s)
 {
+	static const char *const modes[] = {[ST_PASS_FULL] = "full",
+	    [ST_PASS_CHECKED] = "checked",
+	    [ST_PASS_TRUSTED] = "trusted"};
 	struct st_group *g = p->group;
 	struct err *e;
 	bool ok;
@@ -476,6 +552,8 @@ adopt(struct pull *p, struct state *s)
 		cond_wait_hard(&g->changed);
 	ok = may_adopt(g, s);
 	s->damaged = g->resync.damaged;
+	s->mode = mode_for(p, s);
+	s->since = applied_upto(g);
 	/* It goes ahead of the others. */
 	if (ok && p->node->witness)
 		st_mirrored_doubt(p->node);
@@ -495,8 +573,9 @@ adopt(struct pull *p, struct state *s)
 		st_config_load(g);
 		observe_reset(g);
 		LOG(p->node->world, LOG_INFO, "resync", "begun",
-		    "placement=%u slot=%u index=%" PRIu64 " from=%u",
-		    g->gid.placement, g->gid.slot, g->applied, p->source);
+		    "placement=%u slot=%u index=%" PRIu64 " from=%u mode=%s",
+		    g->gid.placement, g->gid.slot, g->applied, p->source,
+		    modes[s->pass.mode]);
 	}
 	st_group_release(g);
 	return ok;
@@ -563,278 +642,13 @@ take_state(struct pull *p)
 	return ok ? GOING_ON : GOING_AGAIN;
 }
 
-/* ---- rows ---- */
-
-enum { INSTALL_OK, INSTALL_OLD, INSTALL_CROWDED };
-
-struct install {
-	struct arena *arena; /* a root */
-	struct st_gid gid;
-	const struct cl_catalog *catalog;
-	struct st_history *history;
-	struct st_gaps *gaps;
-	const struct cl_resync_page *page;
-	struct str after;
-	bool history_follows;
-	int result;
-};
-
-static bool
-read_pass(
-    struct kv *kv, struct arena *a, struct st_gid gid, struct st_pass *out)
-{
-	struct buf key;
-	struct str v;
-
-	buf_init(&key, a);
-	st_key_pass(&key, gid);
-	return kv_get(kv, KV_META, buf_view(&key), &v) &&
-	       st_pass_get(arena_str(a, v), out);
-}
-
-static uint64_t
-read_applied(struct kv *kv, struct arena *a, struct st_gid gid)
-{
-	struct st_group_record r = {.applied = 0};
-	struct buf key;
-	struct str v;
-
-	buf_init(&key, a);
-	st_key_group(&key, gid);
-	if (kv_get(kv, KV_META, buf_view(&key), &v))
-		st_group_record_get(v, &r);
-	return r.applied;
-}
-
-static void
-put_rows(struct kv *kv, struct install *x)
-{
-	struct st_books b;
-	uint32_t table, last = 0;
-	uint16_t slot;
-	struct str rest;
-	bool ours = false;
-
-	st_books_open(&b, kv, x->arena, x->catalog, x->gid, x->gaps);
-	st_books_history(&b, x->history, 0);
-	b.history_follows = x->history_follows;
-	for (uint32_t i = 0; i < x->page->n_rows && !kv_failed(kv); i++) {
-		const struct cl_row *r = &x->page->rows[i];
-
-		cl_key_split(r->key, &table, &slot, &rest);
-		if (table != last)
-			ours = st_slice_has(x->catalog, x->gid, table);
-		last = table;
-		/* A table that is dropped here already is swept here. */
-		if (ours)
-			st_books_put(&b, r->key, r->value);
-	}
-	st_books_close(&b);
-}
-
-/* A page and the place up to which there are pages, at once: whole, or not. */
-static void
-install_job(struct kv *kv, void *arg)
-{
-	struct install *x = arg;
-	uint64_t applied = read_applied(kv, x->arena, x->gid);
-	const struct st_place at = {
-	    {x->page->round, x->page->member, x->page->incarnation},
-	    x->page->index};
-	struct st_pass pass;
-	struct buf key, value;
-	struct str upto;
-
-	x->result = INSTALL_OLD;
-	if (!read_pass(kv, x->arena, x->gid, &pass) ||
-	    !str_eq(st_pass_end(&pass), x->after) ||
-	    (applied > at.index && !mutate("resync_page_any_index"))) {
-		kv_abort(kv);
-		return;
-	}
-	upto = x->page->done ? ST_PASS_END : x->page->upto;
-	if (!st_pass_add(&pass, upto, at, applied)) {
-		x->result = INSTALL_CROWDED;
-		kv_abort(kv);
-		return;
-	}
-	put_rows(kv, x);
-	pass.lacks_history |=
-	    x->history_follows && !mutate("history_not_awaited");
-	buf_init(&key, x->arena);
-	buf_init(&value, x->arena);
-	st_key_pass(&key, x->gid);
-	st_pass_put(&value, &pass);
-	kv_put(kv, KV_META, buf_view(&key), buf_view(&value));
-	x->result = INSTALL_OK;
-}
-
-/* Bytes from a socket: rows of this slot, in order, in the page's range. */
-static bool
-is_page(const struct cl_resync_page *page, struct st_gid gid, struct str after)
-{
-	struct str last = after, rest;
-	struct cl_row_head h;
-	uint32_t table;
-	uint16_t slot;
-
-	for (uint32_t i = 0; i < page->n_rows; i++) {
-		const struct cl_row *r = &page->rows[i];
-
-		if (!cl_key_split(r->key, &table, &slot, &rest) ||
-		    (slot != gid.slot && !(slot & CL_SLOT_INTERLEAVED)) ||
-		    cl_key_cmp(r->key, last) <= 0 || !cl_row_head(r->value, &h))
-			return false;
-		last = r->key;
-	}
-	return page->done || (cl_key_cmp(page->upto, after) > 0 &&
-				 cl_key_cmp(page->upto, last) >= 0 &&
-				 str_cmp(page->upto, ST_PASS_END) < 0);
-}
-
-/* Removes this replica's rows after one key and up to another. Before the first
- * page that includes the index entries, since no row has been installed. */
-static bool
-clear(struct pull *p, struct str after, struct str upto, struct st_emptied *out)
-{
-	struct st_clearing x = {.gid = p->group->gid,
-	    .upto = upto,
-	    .reclaims = p->group->resync.away,
-	    .at = {after.len ? ST_CLEAR_ROWS : ST_CLEAR_HISTORY, .key = after}};
-	struct buf position;
-	bool ok = true;
-
-	buf_init(&position, p->arena);
-	while (ok && !x.done) {
-		struct st_scratch *s = st_scratch_new(p->node, "clear");
-		struct arena *catalogs = arena_new(p->arena, "clear");
-		struct pull step = *p;
-
-		step.arena = catalogs;
-		arena_limit(s->arena, 0); /* it may hold a large value */
-		x.next.key = STR_NONE;
-		x.arena = s->arena;
-		ok = st_pull_write(&step, st_clear_job, &x, &x.catalog) &&
-		     !is_over(p->node) && !x.unknown;
-		out->rows += x.rows;
-		out->bytes += x.bytes;
-		x.at = x.next;
-		position.len = 0;
-		buf_str(&position, x.next.key);
-		x.at.key = buf_view(&position);
-		arena_free(catalogs);
-		st_scratch_free(s);
-	}
-	return ok;
-}
-
-static void
-note_page(struct pull *p, const struct cl_resync_page *page)
-{
-	struct st_resync *r = &p->group->resync;
-	size_t bytes = 0;
-
-	for (uint32_t i = 0; i < page->n_rows; i++)
-		bytes += page->rows[i].key.len + page->rows[i].value.len;
-	r->rows += page->n_rows;
-	r->bytes += bytes;
-	metric_add(M_NODE_RESYNC_ROWS, page->n_rows);
-	metric_add(M_NODE_RESYNC_BYTES, bytes);
-	st_throttle(p->group, bytes);
-}
-
-/* How long to wait for something: others may have to do until then. */
-static uint64_t
-turn_us(const struct st_node *n, uint64_t alone)
-{
-	return list_empty(&n->resyncs) ? alone : TURN_US;
-}
-
-/* Until that much is applied, which lets ranges be told apart no longer. If
- * nothing comes others have their turn: this member may have been taken out of
- * the group. */
-static enum going
-wait_applied(struct st_group *g, const struct st_pass *pass, uint64_t index)
-{
-	uint64_t before = g->applied;
-
-	if (!mutate("given_forgotten"))
-		st_resync_given(g, &pass->given);
-	cond_wait(&g->changed,
-	    world_mono_us(g->node->world) + turn_us(g->node, REACH_US));
-	return g->applied > before || g->applied >= index ? GOING_ON
-							  : GOING_AGAIN;
-}
-
-static enum going
-install(struct pull *p, struct install *x)
-{
-	struct st_emptied old = {.rows = 0};
-
-	if (!is_page(x->page, x->gid, x->after)) {
-		LOG(p->node->world, LOG_ERROR, "resync", "malformed_page",
-		    "placement=%u slot=%u from=%u", x->gid.placement,
-		    x->gid.slot, p->source);
-		return GOING_AGAIN;
-	}
-	x->history_follows = x->page->has_history && !p->node->witness;
-	if (x->gid.placement != CL_PLACEMENT_CATALOG)
-		st_dropped_give_up(p->node, x->page->has_history
-						? x->page->drop_horizon
-						: ST_DROPS_ALL);
-	if (!clear(p, x->after, x->page->upto, &old) ||
-	    !st_room_wait(p->group, x->page) ||
-	    !st_pull_write(p, install_job, x, &x->catalog))
-		return GOING_AGAIN;
-	return GOING_ON;
-}
-
-/* The next page. Nothing is applied from before it is asked for until it is
- * installed, so that it is not too old when it comes. */
-static enum going
-take_page(struct pull *p, struct st_scratch *s, const struct st_pass *pass)
-{
-	struct st_group *g = p->group;
-	struct str after = st_pass_end(pass);
-	struct cl_resync_get m = {.what = CL_RESYNC_ROWS, .after = after};
-	struct install x = {.arena = s->arena,
-	    .history = g->node->history,
-	    .gaps = g->node->gaps,
-	    .gid = g->gid,
-	    .after = after,
-	    .result = INSTALL_OLD};
-	enum going going = GOING_AGAIN;
-
-	if (!mutate("resync_page_any_index"))
-		st_group_hold(g);
-	m.applied = g->applied;
-	x.page = ask(p, p->arena, &m);
-	/* Time for entries to come between, which is seldom in so short a
-	 * while. */
-	if (mutate("resync_page_any_index"))
-		(void)wait_applied(g, pass, 0);
-	if (x.page)
-		going = install(p, &x);
-	if (!mutate("resync_page_any_index"))
-		st_group_release(g);
-	if (going != GOING_ON)
-		return going;
-	if (x.result == INSTALL_OK)
-		note_page(p, x.page);
-	else if (x.result == INSTALL_CROWDED)
-		return wait_applied(g, pass, g->applied + 1);
-	else
-		return GOING_AGAIN;
-	return GOING_ON;
-}
-
 /* ---- the end ---- */
 
 struct finish {
 	struct arena *arena; /* a root */
 	struct st_gid gid;
+	const struct cl_catalog *catalog;
 	struct st_pass pass;
-	struct str after;
 	bool there, ended;
 };
 
@@ -843,7 +657,7 @@ look_job(struct kv *kv, void *arg)
 {
 	struct finish *f = arg;
 
-	f->there = read_pass(kv, f->arena, f->gid, &f->pass);
+	f->there = st_pull_read_pass(kv, f->arena, f->gid, &f->pass);
 }
 
 static void
@@ -853,11 +667,14 @@ finish_job(struct kv *kv, void *arg)
 	struct st_pass pass;
 	struct buf key;
 
-	f->ended = read_pass(kv, f->arena, f->gid, &pass) &&
-		   str_eq(st_pass_end(&pass), ST_PASS_END) &&
-		   read_applied(kv, f->arena, f->gid) >= st_pass_index(&pass);
+	f->ended =
+	    st_pull_read_pass(kv, f->arena, f->gid, &pass) &&
+	    str_eq(st_pass_end(&pass), ST_PASS_END) &&
+	    st_pull_read_applied(kv, f->arena, f->gid) >= st_pass_index(&pass);
 	if (!f->ended)
 		return;
+	if (pass.mode == ST_PASS_TRUSTED)
+		st_kept_indexes_end(kv, f->arena, f->catalog, f->gid);
 	buf_init(&key, f->arena);
 	st_key_pass(&key, f->gid);
 	kv_del(kv, KV_META, buf_view(&key));
@@ -892,7 +709,9 @@ finish(struct pull *p, struct finish *f)
 	/* The copy may be ahead of what others have by now. */
 	if (p->node->witness)
 		st_mirrored_doubt(p->node);
-	ok = st_pull_write(p, finish_job, f, NULL) && f->ended;
+	ok = st_pull_write(p, finish_job, f,
+		 f->pass.mode == ST_PASS_TRUSTED ? &f->catalog : NULL) &&
+	     f->ended;
 	if (ok) {
 		engine_sync(p->node->engine);
 		if (g->gid.placement == CL_PLACEMENT_CATALOG)
@@ -939,11 +758,10 @@ take_rows(struct pull *p)
 	    p->node->engine, st_group_lane(g->gid), ENGINE_READ, look_job, &f);
 	ASSERT(f.there);
 	if (!str_eq(st_pass_end(&f.pass), ST_PASS_END)) {
-		going = take_page(p, s, &f.pass);
+		going = st_pull_page(p, s, &f.pass);
 	} else if (g->applied < st_pass_index(&f.pass)) {
-		going = wait_applied(g, &f.pass, st_pass_index(&f.pass));
-	} else if (f.pass.lacks_history &&
-		   !st_pull_history(p, f.pass.given.index)) {
+		going = st_pull_await(g, &f.pass, st_pass_index(&f.pass));
+	} else if (f.pass.lacks_history && !st_pull_history(p, &f.pass)) {
 		going = GOING_AGAIN;
 	} else if (finish(p, &f)) {
 		going = GOING_DONE;
@@ -961,10 +779,10 @@ needs_state(const struct st_group *g)
 }
 
 static enum going
-step(struct st_group *g)
+step(struct st_group *g, struct pull_inventory *inventory)
 {
 	struct st_node *n = g->node;
-	struct pull p = {.node = n, .group = g};
+	struct pull p = {.node = n, .group = g, .inventory = inventory};
 	enum going going;
 
 	/* It has moved away; if it comes back the leader sends entries again.
@@ -980,7 +798,12 @@ step(struct st_group *g)
 	if (!p.source)
 		return GOING_AGAIN;
 	p.arena = arena_new(n->arena, "resync");
-	going = needs_state(g) ? take_state(&p) : take_rows(&p);
+	if (needs_state(g)) {
+		st_pull_forget(inventory);
+		going = take_state(&p);
+	} else {
+		going = take_rows(&p);
+	}
 	arena_free(p.arena);
 	return going;
 }
@@ -1014,11 +837,13 @@ worker(void *arg)
 	while (n->state <= ST_NODE_SERVING && (at = list_pop(&n->resyncs))) {
 		struct st_group *g =
 		    LIST_ENTRY(at, struct st_group, resync.link);
+		struct pull_inventory inventory = {.scratch = NULL};
 		enum going going = GOING_ON;
 
 		g->resync.running = true;
 		while (going == GOING_ON && n->state <= ST_NODE_SERVING)
-			going = may_step(g) ? step(g) : GOING_AGAIN;
+			going = may_step(g) ? step(g, &inventory) : GOING_AGAIN;
+		st_pull_forget(&inventory);
 		g->resync.running = false;
 		if (going == GOING_DONE)
 			continue;
@@ -1027,7 +852,7 @@ worker(void *arg)
 		list_push(&n->resyncs, &g->resync.link);
 		cond_wait(&n->wakeup,
 		    world_mono_us(n->world) +
-			(n->resyncs.next != n->resyncs.prev ? TURN_US
+			(n->resyncs.next != n->resyncs.prev ? PULL_TURN_US
 							    : PAUSE_US));
 	}
 	n->n_resyncs--;
@@ -1108,7 +933,7 @@ bool
 st_resync_empty(struct st_group *g, uint32_t ask, struct st_emptied *out)
 {
 	struct st_node *n = g->node;
-	struct pull p = {.node = n, .group = g};
+	struct pull p = {.node = n, .group = g, .empties = true};
 	bool ok = false;
 
 	if (g->resync.running || g->state != ST_GROUP_FOLLOWING)
@@ -1127,7 +952,7 @@ st_resync_empty(struct st_group *g, uint32_t ask, struct st_emptied *out)
 	/* It may have come back meanwhile. */
 	note_away(g, !st_catalog_is_member(n, g->gid));
 	ok = ok && (g->resync.away || mutate("reclaimed_while_moving")) &&
-	     clear(&p, STR_NONE, STR_NONE, out);
+	     st_pull_clear(&p, out);
 	note_away(g, !st_catalog_is_member(n, g->gid));
 	g->resync.running = false;
 	if (g->incomplete && !g->resync.away)

@@ -176,19 +176,20 @@ copy_pages(struct pull *p, struct cl_history_get *m)
 }
 
 bool
-st_pull_history(struct pull *p, uint64_t given)
+st_pull_history(struct pull *p, const struct st_pass *pass)
 {
 	struct st_group *g = p->group;
 	struct cl_history_get m = {.placement = g->gid.placement,
 	    .slot = g->gid.slot,
 	    .epoch = g->gid.epoch,
-	    .applied = given,
+	    .applied = pass->given.index,
+	    .since = pass->since,
 	    .upto = g->applied_stamp};
 	const struct cl_catalog *c;
 	const struct cl_object *o;
 	size_t at = 0;
 
-	ASSERT(g->incomplete && g->applied >= given);
+	ASSERT(g->incomplete && g->applied >= m.applied);
 	if (!copy_pages(p, &m))
 		return false;
 	c = st_catalog_pin(p->node, p->arena);

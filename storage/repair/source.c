@@ -11,6 +11,7 @@
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
+#include "storage/repair/page.h"
 #include "storage/repair/resync.h"
 #include "storage/rows/history_copy.h"
 #include "storage/runtime/dropped.h"
@@ -33,13 +34,11 @@ struct read {
 	bool there; /* the record */
 	struct piece *pieces;
 	size_t n, cap;
-	size_t bytes;
-	/* A page of rows. */
 	const struct cl_catalog *catalog;
-	struct str after;
-	uint32_t max;
-	bool more, unknown;
-	struct str paused; /* the page ends at this row of another group */
+	bool unknown; /* it met a table that the catalog does not know */
+	/* A page of rows. */
+	const struct cl_resync_get *request;
+	struct cl_resync_page *page;
 };
 
 /* A state that did not fit into one frame, kept until it is fetched. */
@@ -63,7 +62,6 @@ add_piece(struct read *r, struct str key, struct str value)
 	}
 	r->pieces[r->n++] = (struct piece){
 	    arena_str(r->arena, key), arena_str(r->arena, value)};
-	r->bytes += key.len + value.len + 8;
 }
 
 static void
@@ -73,8 +71,7 @@ read_record(struct kv *kv, struct read *r)
 	struct str v;
 
 	r->n = 0;
-	r->bytes = 0;
-	r->more = r->unknown = false;
+	r->unknown = false;
 	buf_init(&key, r->arena);
 	st_key_group(&key, r->gid);
 	r->there = kv_get(kv, KV_META, buf_view(&key), &v) &&
@@ -119,21 +116,10 @@ static void
 rows_job(struct kv *kv, void *arg)
 {
 	struct read *r = arg;
-	struct st_slice s;
-	struct str k, v;
 
 	read_record(kv, r);
-	st_slice_open(&s, kv, r->arena, r->catalog, r->gid);
-	s.skips_left = ST_SLICE_SKIPS;
-	r->more = st_slice_seek(&s, r->after, &k, &v);
-	while (r->more && r->n < CL_PAGE_ROWS_MAX &&
-	       (!r->n || r->bytes + k.len + v.len < r->max)) {
-		add_piece(r, k, v);
-		r->more = st_slice_next(&s, &k, &v);
-	}
-	r->unknown = s.unknown;
-	r->paused = s.paused;
-	st_slice_close(&s);
+	st_page_read(kv, r->arena, r->catalog, r->gid, r->request, r->page);
+	r->unknown = r->page->reason != CL_REFUSE_NONE;
 }
 
 /* ---- answers ---- */
@@ -313,7 +299,7 @@ reach(struct giving *x)
 	while (still_leads(x) && g->applied < x->m->applied &&
 	       g->applied < g->last)
 		if (cond_wait(&g->changed, until) != WAKE_EVENT) {
-			if (x->m->what == CL_RESYNC_ROWS ||
+			if (x->m->what != CL_RESYNC_STATE ||
 			    mutate("state_waited_for"))
 				return false;
 			break;
@@ -435,31 +421,27 @@ static void
 give_rows(struct giving *x)
 {
 	struct st_scratch *s = st_scratch_new(x->node, "page");
+	struct cl_resync_get m = *x->m;
+	struct cl_resync_page *out = x->out;
 	struct st_group *g = x->group;
-	struct read r = {.arena = s->arena,
-	    .gid = g->gid,
-	    .after = x->m->after,
-	    .max = x->m->bytes < PAGE_MAX ? x->m->bytes : PAGE_MAX};
-	enum cl_refusal why = read_tables(x, rows_job, &r);
+	struct read r = {
+	    .arena = s->arena, .gid = g->gid, .request = &m, .page = out};
+	enum cl_refusal why;
 
+	m.bytes = m.bytes < PAGE_MAX ? m.bytes : PAGE_MAX;
+	why = read_tables(x, rows_job, &r);
+	list_del(&s->link);
+	arena_adopt(x->arena, s->arena);
 	if (why) {
-		refuse(x->out, why, 0);
-	} else {
-		x->out->has_history = st_shares_history(x->node);
-		x->out->drop_horizon =
-		    x->out->has_history ? x->drop_horizon : 0;
-		put_record(&r, x->out);
-		put_pieces(&r, x->arena, STR_NONE, UINT32_MAX, x->out);
-		ASSERT(x->out->done);
-		x->out->done = !r.more && !r.paused.len;
-		x->out->upto = arena_str(x->arena, r.paused);
-		if (r.more)
-			x->out->upto = x->out->rows[x->out->n_rows - 1].key;
-		g->resync.rows += r.n;
-		g->resync.bytes += r.bytes;
-		metric_add(M_NODE_RESYNC_ROWS_SENT, r.n);
+		refuse(out, why, 0);
+		return;
 	}
-	st_scratch_free(s);
+	out->has_history = st_shares_history(x->node);
+	out->drop_horizon = out->has_history ? x->drop_horizon : 0;
+	put_record(&r, out);
+	g->resync.rows += out->n_rows;
+	g->resync.bytes += st_page_bytes(out);
+	metric_add(M_NODE_RESYNC_ROWS_SENT, out->n_rows);
 }
 
 struct err *
@@ -474,7 +456,7 @@ st_source_serve(struct st_node *n, struct arena *a, uint32_t from,
 	    .out = out};
 
 	memset(out, 0, sizeof *out);
-	if (m->what != CL_RESYNC_STATE && m->what != CL_RESYNC_ROWS)
+	if (m->what != CL_RESYNC_STATE && !st_page_request_is_valid(m))
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed resync: part %u", m->what);
 	st_source_sweep(n);
@@ -500,7 +482,7 @@ st_source_serve(struct st_node *n, struct arena *a, uint32_t from,
 struct history_read {
 	struct read read;
 	const struct st_history *history;
-	cl_stamp upto;
+	const struct cl_history_get *request;
 	struct cl_history_page *page;
 };
 
@@ -509,11 +491,13 @@ history_job(struct kv *kv, void *arg)
 {
 	struct read *r = arg;
 	struct history_read *h = CONTAINER(r, struct history_read, read);
+	const struct cl_history_get *m = h->request;
 	struct st_history_range range = {
-	    r->arena, r->catalog, r->gid, h->upto, r->after, STR_NONE};
+	    r->arena, r->catalog, r->gid, m->upto, m->from, STR_NONE};
 
 	read_record(kv, r);
-	st_history_export(h->history, kv, &range, r->max, h->page);
+	st_history_export(h->history, kv, &range, m->since,
+	    m->bytes < PAGE_MAX ? m->bytes : PAGE_MAX, h->page);
 	r->unknown = h->page->reason != CL_REFUSE_NONE;
 }
 
@@ -522,12 +506,8 @@ give_history(struct giving *x, const struct cl_history_get *m,
     struct cl_history_page *out)
 {
 	struct st_scratch *s = st_scratch_new(x->node, "history");
-	struct history_read h = {
-	    {.arena = s->arena,
-		.gid = x->group->gid,
-		.after = m->from,
-		.max = m->bytes < PAGE_MAX ? m->bytes : PAGE_MAX},
-	    x->node->history, m->upto, out};
+	struct history_read h = {{.arena = s->arena, .gid = x->group->gid},
+	    x->node->history, m, out};
 	enum cl_refusal why = read_tables(x, history_job, &h.read);
 
 	out->drop_horizon = x->drop_horizon;

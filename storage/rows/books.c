@@ -454,6 +454,21 @@ st_books_count(
 }
 
 void
+st_books_take_over(
+    struct st_books *b, struct str key, struct str value, bool stays)
+{
+	struct st_delta *d = delta_of(b, key);
+	struct cl_row_head h;
+
+	if (!d || !cl_row_head(value, &h))
+		return;
+	if (!cl_key_is_ordered(key) && !mutate("kept_rows_uncounted"))
+		count_row(tally_of(b, d, cl_key_slot_of(key)), key, value, &h);
+	if (stays)
+		st_history_note(&d->changes, key, h.stamp);
+}
+
+void
 st_books_delete(struct st_books *b, struct str key, cl_stamp stamp)
 {
 	uint8_t row[CL_ROW_HEADER] = {CL_ROW_FORMAT, CL_ROW_TOMBSTONE};

@@ -103,6 +103,11 @@ void st_books_put(struct st_books *b, struct str key, struct str value);
  * no history and reports to no gap. */
 void st_books_count(
     struct st_books *b, struct str key, struct str value, struct kv *entries);
+/* Takes over a stored row that the counters of a hashed table do not include.
+ * One that `stays` counts as written for the history. The caller drops any
+ * other one next. */
+void st_books_take_over(
+    struct st_books *b, struct str key, struct str value, bool stays);
 void st_books_delete(struct st_books *b, struct str key, cl_stamp stamp);
 /* A live row gets the stamp, and keeps its content; where there is none nothing
  * happens. */

@@ -215,6 +215,15 @@ st_chunks_change_row(struct st_indexes *x, struct kv *kv, struct str key,
 }
 
 void
+st_chunks_complete_row(
+    struct st_indexes *x, struct kv *kv, struct str key, struct str row)
+{
+	for (uint32_t i = 0; i < x->n; i++)
+		if (!st_index_has_row(x, &x->list[i], kv, key, row))
+			change_in(x, i, kv, key, STR_NONE, row);
+}
+
+void
 st_chunks_change_chunk(
     struct st_indexes *x, struct kv *kv, struct str key, bool comes)
 {

@@ -38,6 +38,10 @@ bool st_chunks_indexed(const struct cl_index *index, struct str row);
 /* As st_indexes_change, for rows that may have pointers. */
 void st_chunks_change_row(struct st_indexes *x, struct kv *kv, struct str key,
     struct str was, struct str is);
+/* Adds those entries of a stored live row that st_index_has_row does not find.
+ */
+void st_chunks_complete_row(
+    struct st_indexes *x, struct kv *kv, struct str key, struct str row);
 /* To be called before a live chunk goes, with `comes` false, and after a new
  * one was stored: removes or adds the entries of the chunk's row. */
 void st_chunks_change_chunk(

@@ -72,7 +72,7 @@ add_items(struct sending *s, uint32_t skip)
 	while (st_history_walk_item(w, &v)) {
 		struct str covered = STR_NONE;
 
-		if (v.stamp > w->range->upto ||
+		if (v.stamp <= w->since || v.stamp > w->range->upto ||
 		    !st_extent_has(&w->extent, v.key) || n++ < skip)
 			continue;
 		s->bytes += ITEM_BYTES + v.key.len + v.row.len;
@@ -94,7 +94,8 @@ add_items(struct sending *s, uint32_t skip)
 
 void
 st_history_export(const struct st_history *h, struct kv *kv,
-    struct st_history_range *r, uint32_t bytes, struct cl_history_page *out)
+    struct st_history_range *r, cl_stamp since, uint32_t bytes,
+    struct cl_history_page *out)
 {
 	struct sending s = {.page = out, .bytes_max = bytes};
 	struct st_history_walk *w = &s.walk;
@@ -110,6 +111,7 @@ st_history_export(const struct st_history *h, struct kv *kv,
 
 	*out = (struct cl_history_page){.reason = CL_REFUSE_NONE};
 	st_history_walk_open(w, kv, r, key);
+	w->since = since;
 	if (cur_be16(&at) != version)
 		skip = 0;
 	if (!first || !mutate("horizon_sent_once"))

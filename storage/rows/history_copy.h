@@ -5,10 +5,11 @@
 
 #include "storage/rows/history_walk.h"
 
-/* Reads a page of about that many bytes into r->arena. r->from is as in
- * HISTORY_GET. */
+/* Reads a page of about that many bytes into r->arena. r->from and `since`
+ * are as in HISTORY_GET. */
 void st_history_export(const struct st_history *h, struct kv *kv,
-    struct st_history_range *r, uint32_t bytes, struct cl_history_page *out);
+    struct st_history_range *r, cl_stamp since, uint32_t bytes,
+    struct cl_history_page *out);
 /* Whether a received page may be passed to st_history_import. */
 bool st_history_page_is_valid(
     const struct cl_history_page *page, cl_stamp upto);

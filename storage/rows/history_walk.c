@@ -102,6 +102,16 @@ enter_table(struct st_history_walk *w, uint32_t table)
 }
 
 static bool
+skip_to_epoch(struct st_history_walk *w, uint32_t epoch)
+{
+	w->seek.len = 0;
+	buf_be32(&w->seek, w->table);
+	buf_be32(&w->seek, epoch);
+	w->seeks = true;
+	return false;
+}
+
+static bool
 open_record(struct st_history_walk *w)
 {
 	const struct st_history_range *r = w->range;
@@ -119,6 +129,8 @@ open_record(struct st_history_walk *w)
 		return skip_to(w, sizeof table, UINT16_MAX);
 	}
 	w->table = table;
+	if (w->epoch && w->epoch < st_history_epoch(w->since))
+		return skip_to_epoch(w, st_history_epoch(w->since));
 	w->items = cur_of(w->value);
 	switch (w->kind) {
 	case ST_HISTORY_CHANGES:

@@ -26,6 +26,8 @@ struct st_history_walk {
 	struct buf seek, row_key, scratch, row;
 	bool seeks;
 	size_t cost;
+	/* The caller may set it: epochs that end before it are skipped. */
+	cl_stamp since;
 	/* It has ended at a table that is newer than the catalog. */
 	bool unknown;
 

@@ -582,6 +582,51 @@ st_index_load(struct st_indexes *x, struct st_index *i, struct kv *kv,
 
 /* ---- looking ---- */
 
+/* Computes a row's entry if that is cheap. */
+static bool
+plain_entry(struct st_indexes *x, const struct st_index *i, struct str key,
+    struct str row, struct entry *out)
+{
+	arena_reset(x->row);
+	return !i->computed && !st_chunks_indexed(i->def, row) &&
+	       !entry_of(x, i, key, row, out);
+}
+
+bool
+st_index_has_row(struct st_indexes *x, const struct st_index *i, struct kv *kv,
+    struct str key, struct str row)
+{
+	struct entry entry;
+	struct str v;
+
+	return plain_entry(x, i, key, row, &entry) &&
+	       (!entry.key.len ||
+		   (kv_get(kv, KV_INDEX, entry.key, &v) &&
+		       str_eq(v, entry_value(x, entry.columns))));
+}
+
+/* Whether a stored row leads to this entry of the only index in `x`. */
+static bool
+has_its_row(
+    struct st_indexes *x, struct kv *kv, struct str key, struct str value)
+{
+	const struct st_index *i = x->list;
+	struct cl_row_head h;
+	struct entry entry;
+	struct str pk, row;
+	struct buf b;
+
+	if (i->computed || !st_index_entry_pk(i->def, key, value, &pk))
+		return false;
+	buf_init(&b, x->arena);
+	cl_key_prefix(&b, i->def->table, cl_key_slot_of(key));
+	buf_str(&b, pk);
+	return kv_get(kv, KV_ROWS, buf_view(&b), &row) &&
+	       cl_row_head(row, &h) && !(h.flags & CL_ROW_TOMBSTONE) &&
+	       plain_entry(x, i, buf_view(&b), row, &entry) &&
+	       str_eq(entry.key, key);
+}
+
 struct look {
 	struct kv *kv;
 	struct st_indexes indexes;
@@ -720,12 +765,13 @@ st_index_may_clear(const struct cl_extent *e)
 	return true;
 }
 
-bool
-st_index_clear(struct kv *kv, struct arena *a, const struct cl_index *def,
-    const struct cl_extent *e, struct str *at)
+/* Unless `kept` is NULL, it has that index, and entries of stored rows stay. */
+static bool
+clear_entries(struct kv *kv, struct arena *a, const struct cl_index *def,
+    const struct cl_extent *e, struct st_indexes *kept, struct str *at)
 {
 	struct kv_cur *c = kv_open(kv, KV_INDEX);
-	uint32_t removed = 0, skipped = 0;
+	uint32_t visited = 0, skipped = 0;
 	bool has_buckets =
 	    ex_index_is_search(def) && st_span_is_empty(e->slots);
 	struct str prefix, k, v;
@@ -739,18 +785,20 @@ st_index_clear(struct kv *kv, struct arena *a, const struct cl_index *def,
 	for (more =
 		 !st_extent_is_empty(e) && kv_seek(c, buf_view(&from), &k, &v);
 	     more && cl_key_is_under(k, prefix); more = kv_next(c, &k, &v)) {
-		if (removed == CLEAR_ENTRIES || skipped == ST_SLICE_SKIPS)
+		if (visited == CLEAR_ENTRIES || skipped == ST_SLICE_SKIPS)
 			break;
 		if (!st_index_entry_is_in(e, def, k, v)) {
 			skipped++;
 			continue;
 		}
+		visited++;
+		if (kept && has_its_row(kept, kv, k, v))
+			continue;
 		if (has_buckets)
 			st_terms_remove(
 			    kv, a, def, e->shards, &(struct cl_row){k, v});
 		else
 			kv_del(kv, KV_INDEX, arena_str(a, k));
-		removed++;
 	}
 	more = more && cl_key_is_under(k, prefix);
 	if (more)
@@ -759,4 +807,27 @@ st_index_clear(struct kv *kv, struct arena *a, const struct cl_index *def,
 	if (!more && has_buckets)
 		st_terms_recount(kv, a, def, e);
 	return more;
+}
+
+bool
+st_index_clear(struct kv *kv, struct arena *a, const struct cl_index *def,
+    const struct cl_extent *e, struct str *at)
+{
+	return clear_entries(kv, a, def, e, NULL, at);
+}
+
+bool
+st_index_clear_strays(struct kv *kv, struct arena *a,
+    const struct cl_catalog *c, const struct cl_index *def,
+    const struct cl_extent *e, struct str *at)
+{
+	const struct cl_table *t = cl_catalog_table(c, def->table);
+	struct st_index i;
+	struct st_indexes x = {.catalog = c, .arena = a, .n = 1, .list = &i};
+
+	if (!t || def->state == CL_INDEX_FAILED)
+		return st_index_clear(kv, a, def, e, at);
+	x.row = arena_new(a, "index row");
+	open_one(&x, t, def, &i);
+	return clear_entries(kv, a, def, e, &x, at);
 }

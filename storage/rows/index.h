@@ -167,6 +167,10 @@ struct err *st_index_load(struct st_indexes *x, struct st_index *i,
 struct err *st_index_entry(struct st_indexes *x, const struct st_index *i,
     struct str key, struct str row, struct str *entry, struct str *value);
 
+/* Whether the index is known to have what a live row needs. The answer is false
+ * if finding out would take the sandbox or the row's chunks. */
+bool st_index_has_row(struct st_indexes *x, const struct st_index *i,
+    struct kv *kv, struct str key, struct str row);
 /* Are the entries of an index, if it is whole, those of the rows? Reads all of
  * both. False also after a fault, which a new backfill may not meet. */
 bool st_index_right(struct kv *kv, struct arena *a, const struct cl_catalog *c,
@@ -182,6 +186,10 @@ bool st_index_may_clear(const struct cl_extent *e);
 /* Removes some of the entries of the extent, from *at (columns and primary
  * key) on, and advances *at. Returns whether some may be left. */
 bool st_index_clear(struct kv *kv, struct arena *a, const struct cl_index *def,
+    const struct cl_extent *e, struct str *at);
+/* The same, but it leaves the entries for which st_index_has_row holds. */
+bool st_index_clear_strays(struct kv *kv, struct arena *a,
+    const struct cl_catalog *c, const struct cl_index *def,
     const struct cl_extent *e, struct str *at);
 
 #endif

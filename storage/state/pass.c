@@ -5,11 +5,15 @@
 
 #define FORMAT         2
 #define FORMAT_HISTORY 3
+#define FORMAT_MODE    4
 
 void
 st_pass_put(struct buf *b, const struct st_pass *p)
 {
-	buf_u8(b, p->lacks_history ? FORMAT_HISTORY : FORMAT);
+	if (p->mode != ST_PASS_FULL)
+		buf_u8(b, FORMAT_MODE);
+	else
+		buf_u8(b, p->lacks_history ? FORMAT_HISTORY : FORMAT);
 	st_ballot_put(b, &p->ballot);
 	buf_le64(b, p->begun);
 	buf_varint(b, p->n);
@@ -19,6 +23,20 @@ st_pass_put(struct buf *b, const struct st_pass *p)
 	}
 	st_ballot_put(b, &p->given.ballot);
 	buf_le64(b, p->given.index);
+	if (p->mode == ST_PASS_FULL)
+		return;
+	buf_u8(b, p->lacks_history);
+	buf_u8(b, (uint8_t)p->mode);
+	buf_le64(b, p->since);
+}
+
+static bool
+get_mode(struct cur *c, struct st_pass *p)
+{
+	p->lacks_history = cur_u8(c);
+	p->mode = (enum st_pass_mode)cur_u8(c);
+	p->since = cur_le64(c);
+	return p->mode == ST_PASS_CHECKED || p->mode == ST_PASS_TRUSTED;
 }
 
 bool
@@ -30,7 +48,7 @@ st_pass_get(struct str bytes, struct st_pass *p)
 
 	memset(p, 0, sizeof *p);
 	p->lacks_history = format == FORMAT_HISTORY;
-	if (format != FORMAT && format != FORMAT_HISTORY)
+	if (format < FORMAT || format > FORMAT_MODE)
 		return false;
 	p->ballot = st_ballot_get(&c);
 	p->begun = cur_le64(&c);
@@ -44,7 +62,7 @@ st_pass_get(struct str bytes, struct st_pass *p)
 	p->n = (uint32_t)n;
 	p->given.ballot = st_ballot_get(&c);
 	p->given.index = cur_le64(&c);
-	return cur_done(&c);
+	return (format != FORMAT_MODE || get_mode(&c, p)) && cur_done(&c);
 }
 
 bool

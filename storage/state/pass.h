@@ -6,6 +6,7 @@
 #ifndef STORAGE_STATE_PASS_H
 #define STORAGE_STATE_PASS_H
 
+#include "cluster/stamp.h"
 #include "storage/state/raft.h"
 
 #define ST_RANGES_MAX 64u
@@ -17,9 +18,21 @@ struct st_range {
 	uint64_t index;  /* of its content; 0: below what is applied here */
 };
 
+/* What becomes of the replica's own data. A later mode keeps more of it. */
+enum st_pass_mode {
+	ST_PASS_FULL, /* all of it is replaced */
+	/* Rows that equal the sender's stay. They are counted again, their
+	 * index entries are checked, and the history is replaced. */
+	ST_PASS_CHECKED,
+	/* Counters, indexes and history are known to fit the stored rows, and
+	 * change only with those. */
+	ST_PASS_TRUSTED
+};
+
 /* Format 2: format, ballot, index, count (varint), each: key (text), index
  * (varint); then ballot and index of `given`. Format 3 has the same fields,
- * and stands for `lacks_history`. */
+ * and stands for `lacks_history`. Format 4 is for the modes other than
+ * ST_PASS_FULL, and adds `lacks_history` 1, `mode` 1 and `since` 8. */
 struct st_pass {
 	struct st_ballot ballot; /* of the entry up to which */
 	uint64_t begun;          /* the state was that it began with */
@@ -31,6 +44,8 @@ struct st_pass {
 	/* Some rows came without raising a horizon, so their history must be
 	 * fetched before the replica is complete. */
 	bool lacks_history;
+	enum st_pass_mode mode;
+	cl_stamp since; /* the replica has kept its history up to here */
 };
 void st_pass_put(struct buf *b, const struct st_pass *p);
 /* Keys are views into the bytes. */

@@ -285,7 +285,7 @@ export_job(struct kv *kv, void *arg)
 {
 	struct copying *c = arg;
 
-	st_history_export(nr.node->history, kv, &c->range, 20000, &c->page);
+	st_history_export(nr.node->history, kv, &c->range, 0, 20000, &c->page);
 }
 
 static uint32_t

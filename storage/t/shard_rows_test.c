@@ -293,7 +293,7 @@ check_history(struct kv *kv, uint32_t group)
 	uint32_t changes = 0, rows = 0;
 
 	do {
-		st_history_export(nr.node->history, kv, &r, 3000, &page);
+		st_history_export(nr.node->history, kv, &r, 0, 3000, &page);
 		for (uint32_t i = 0; i < page.n_versions; i++) {
 			const struct cl_old_version *v = &page.versions[i];
 			uint64_t id = cl_row_digest(v->key, 0, v->stamp);

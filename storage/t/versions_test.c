@@ -477,7 +477,7 @@ export_job(struct kv *kv, void *arg)
 	struct copying *c = arg;
 
 	st_history_export(
-	    nr.node->history, kv, &c->range, 150, &c->pages[c->n]);
+	    nr.node->history, kv, &c->range, 0, 150, &c->pages[c->n]);
 }
 
 /* Returns whether more pages follow. */

@@ -517,7 +517,8 @@ static const struct sample {
     {CL_MSG_READ, &read_msg,
 	"02 01 "
 	"01000000 0200 03000000 016b"},
-    {CL_MSG_READ, &(const struct cl_read){.snapshot = 2, .strict = 1, .ceiling = 3},
+    {CL_MSG_READ,
+	&(const struct cl_read){.snapshot = 2, .strict = 1, .ceiling = 3},
 	"00 00 0200000000000000 0100000000000000 0000000000000000 "
 	"0300000000000000"},
     {CL_MSG_ROWS, &rows_msg,
@@ -603,6 +604,13 @@ static const struct sample {
     {CL_MSG_RESYNC_GET, &resync_get,
 	"01000000 0200 03000000 02 0400000000000000 0161 00000100 "
 	"0500000000000000 0600000000000000 07000000"},
+    {CL_MSG_RESYNC_GET,
+	&(const struct cl_resync_get){.what = CL_RESYNC_PROBE,
+	    .runs = (struct cl_row_run[]){{{"u", 1}, 2, {"digest..", 8}}},
+	    .n_runs = 1},
+	"00000000 0000 00000000 03 0000000000000000 00 00000000 "
+	"0000000000000000 0000000000000000 00000000 "
+	"01 0175 0200000000000000 086469676573742e2e"},
     {CL_MSG_RESYNC_PAGE, &resync_page,
 	"00 01000000 "
 	"0200000000000000 0300000000000000 04000000 05000000 "
@@ -615,13 +623,6 @@ static const struct sample {
 	"00 00000000 0000000000000000 0000000000000000 00000000 00000000 "
 	"0000000000000000 0000000000000000 0000000000000000 00 00 00 "
 	"0100000000000000 0200000000000000"},
-    {CL_MSG_RESYNC_GET,
-	&(const struct cl_resync_get){.what = CL_RESYNC_PROBE,
-	    .runs = (struct cl_row_run[]){{{"u", 1}, 2, {"digest..", 8}}},
-	    .n_runs = 1},
-	"00000000 0000 00000000 03 0000000000000000 00 00000000 "
-	"0000000000000000 0000000000000000 00000000 "
-	"01 0175 0200000000000000 086469676573742e2e"},
     {CL_MSG_RESYNC_PAGE,
 	&(const struct cl_resync_page){
 	    .matches = (struct cl_run_match[]){{5}}, .n_matches = 1},

@@ -102,6 +102,7 @@ extern const struct scenario scenario_poison;
 extern const struct scenario scenario_reinsert;
 extern const struct scenario scenario_replace;
 extern const struct scenario scenario_resync;
+extern const struct scenario scenario_returning, scenario_returning_rules;
 extern const struct scenario scenario_retention;
 extern const struct scenario scenario_retire;
 extern const struct scenario scenario_rewrite;

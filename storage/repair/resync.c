@@ -309,8 +309,8 @@ put_group(struct kv *kv, struct state *s)
 	kv_put(kv, KV_META, buf_view(&key), buf_view(&value));
 }
 
-/* A pass that replaces an unfinished one trusts no more than that did, and
- * lacks the same history. */
+/* A pass that replaces an unfinished one trusts no more than that did. The
+ * history that the earlier one lacked is still missing. */
 static void
 begin_pass(struct kv *kv, struct state *s)
 {

@@ -8,6 +8,8 @@
 #include "cluster/row.h"
 #include "regress/lib/cu.h"
 #include "storage/raft/apply.h"
+#include "storage/repair/inventory.h"
+#include "storage/repair/page.h"
 #include "storage/repair/scrub.h"
 #include "storage/rows/books.h"
 #include "storage/t/rig.h"
@@ -56,6 +58,61 @@ a_pass_is_what_it_was(void)
 	st_key_pass(&b, gid);
 	CHECK(str_eq(buf_view(&b), STR("R\0\0\0\1\0\2\0\0\0\3")));
 	arena_free(a);
+}
+
+static void
+a_pass_that_keeps_rows_has_its_mode(void)
+{
+	uint8_t golden[] = {4, 6, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 8, 0, 0, 0,
+	    5, 0, 0, 0, 0, 0, 0, 0, 0, 10, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 4,
+	    0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0, 1, 2, 11, 0, 0, 0, 0, 0, 0, 0};
+	const struct str bytes = str_of(golden, sizeof golden);
+	struct arena *a = arena_new(NULL, "pass");
+	struct st_pass p = {.ballot = {6, 7, 8},
+	    .begun = 5,
+	    .given = {{10, 3, 4}, 9},
+	    .lacks_history = true,
+	    .mode = ST_PASS_TRUSTED,
+	    .since = 11};
+	struct buf b;
+
+	buf_init(&b, a);
+	st_pass_put(&b, &p);
+	CHECK(str_eq(buf_view(&b), bytes));
+	for (size_t n = 0; n < bytes.len; n++)
+		CHECK(!st_pass_get(str_of(golden, n), &p));
+	CHECK(st_pass_get(bytes, &p) && p.lacks_history &&
+	      p.mode == ST_PASS_TRUSTED && p.since == 11);
+	golden[sizeof golden - sizeof p.since - 1] = 3;
+	CHECK(!st_pass_get(bytes, &p));
+	CHECK(st_page_digest(STR("k"), STR("v")) == 0xad56a59fe3682db7u);
+	arena_free(a);
+}
+
+static void
+malformed_runs_and_pages_are_refused(void)
+{
+	struct cl_row_run runs[] = {{.upto = STR("b")}, {.upto = STR("d")}};
+	struct cl_resync_get m = {.what = CL_RESYNC_PROBE,
+	    .after = STR("a"),
+	    .runs = runs,
+	    .n_runs = 2};
+
+	CHECK(st_page_request_is_valid(&m));
+	CHECK(st_inventory_fits(&m, &(struct cl_resync_page){.n_matches = 2}));
+	CHECK(!st_inventory_fits(&m, &(struct cl_resync_page){.n_matches = 3}));
+	CHECK(!st_inventory_fits(&m, &(struct cl_resync_page){.n_rows = 1}));
+	CHECK(!st_inventory_fits(&m, &(struct cl_resync_page){.done = 1}));
+	CHECK(
+	    !st_inventory_fits(&m, &(struct cl_resync_page){.upto = STR("e")}));
+	m.what = CL_RESYNC_COUNTERS;
+	CHECK(!st_page_request_is_valid(&m));
+	m.what = CL_RESYNC_ROWS;
+	CHECK(!st_inventory_fits(&m, &(struct cl_resync_page){.done = 0}));
+	runs[1].digests = STR("short");
+	CHECK(!st_page_request_is_valid(&m));
+	runs[1] = runs[0];
+	CHECK(!st_page_request_is_valid(&m));
 }
 
 static void
@@ -357,6 +414,10 @@ CU_MAIN("resync",
     {"a_slice_has_all_that_lies_in_its_group",
 	a_slice_has_all_that_lies_in_its_group},
     {"a_pass_is_what_it_was", a_pass_is_what_it_was},
+    {"a_pass_that_keeps_rows_has_its_mode",
+	a_pass_that_keeps_rows_has_its_mode},
+    {"malformed_runs_and_pages_are_refused",
+	malformed_runs_and_pages_are_refused},
     {"a_count_is_what_it_was", a_count_is_what_it_was},
     {"an_entry_changes_only_what_no_page_has",
 	an_entry_changes_only_what_no_page_has},

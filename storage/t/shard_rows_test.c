@@ -8,6 +8,8 @@
 #include "storage/engine/kv.h"
 #include "storage/raft/catalog.h"
 #include "storage/repair/clear.h"
+#include "storage/repair/inventory.h"
+#include "storage/repair/page.h"
 #include "storage/rows/books.h"
 #include "storage/rows/history_copy.h"
 #include "storage/rows/index_terms.h"
@@ -413,6 +415,89 @@ a_corrupt_replica_leaves_no_count_or_entry(void)
 	run(corruption);
 }
 
+/* One page. The node is its own sender, so no row is missing. */
+static void
+compare_job(struct kv *kv, void *arg)
+{
+	struct st_inventory *x = arg;
+	struct cl_resync_get m = {.after = x->after, .bytes = x->bytes_max};
+	struct cl_resync_page page;
+	struct st_books b;
+
+	st_inventory_job(kv, x);
+	st_inventory_ask(x, nr.r.arena, &m);
+	MUST(st_page_request_is_valid(&m));
+	st_page_read(kv, nr.r.arena, catalog, x->gid, &m, &page);
+	MUST(st_inventory_fits(&m, &page) && st_inventory_note(x, &m, &page));
+	CHECK(!page.n_rows &&
+	      str_eq(page.done ? ST_PASS_END : page.upto, x->upto));
+	st_books_open(&b, kv, nr.r.arena, catalog, x->gid, nr.node->gaps);
+	CHECK(st_inventory_install(x, &b, &page, x->after, x->upto));
+	st_books_close(&b);
+}
+
+/* Returns the number of rows that were read. */
+static uint32_t
+compare(enum st_pass_mode mode, struct str after)
+{
+	struct st_inventory x = {.upto = after};
+	uint32_t rows = 0;
+
+	while (!str_eq(x.upto, ST_PASS_END)) {
+		x = (struct st_inventory){nr.r.arena, catalog, gid_of(0), mode,
+		    500, x.upto, .counts_from = x.counts_from};
+		run_job(compare_job, &x);
+		rows += x.n;
+	}
+	return rows;
+}
+
+static void
+indexes_job(struct kv *kv, void *arg)
+{
+	(void)arg;
+	check_rows(kv, 0);
+	CHECK(index_is_right(kv, 0, 0) && index_is_right(kv, 1, 0));
+}
+
+static void
+kept_rows(void)
+{
+	struct st_clearing x = {
+	    nr.r.arena, catalog, gid_of(0), .keeps_rows = true};
+
+	write_all(0, false);
+	run_job(corrupt_job, NULL);
+	versions[7] = 0;
+	damaged = true;
+	run_job(reset_job, &x);
+	for (; !x.done; x.at = x.next)
+		run_job(st_clear_job, &x);
+	CHECK(compare(ST_PASS_CHECKED, STR_NONE) >= KEYS - 1);
+	run_job(indexes_job, NULL);
+}
+
+static void
+kept_rows_end_up_with_exactly_their_entries(void)
+{
+	run(kept_rows);
+}
+
+static void
+counted_rows(void)
+{
+	for (uint32_t group = 0; group < GROUPS; group++)
+		write_all(group, false);
+	CHECK(compare(ST_PASS_TRUSTED, STR_NONE) == 0);
+	CHECK(compare(ST_PASS_TRUSTED, keys[3]) == 0);
+}
+
+static void
+equal_tables_and_shards_are_not_read(void)
+{
+	run(counted_rows);
+}
+
 static void
 records_job(struct kv *kv, void *arg)
 {
@@ -493,5 +578,9 @@ CU_MAIN("shard_rows",
 	a_group_reads_and_clears_exactly_its_shards},
     {"a_corrupt_replica_leaves_no_count_or_entry",
 	a_corrupt_replica_leaves_no_count_or_entry},
+    {"kept_rows_end_up_with_exactly_their_entries",
+	kept_rows_end_up_with_exactly_their_entries},
+    {"equal_tables_and_shards_are_not_read",
+	equal_tables_and_shards_are_not_read},
     {"ranges_and_packs_do_not_span_the_shards_of_others",
 	ranges_and_packs_do_not_span_the_shards_of_others})

@@ -69,11 +69,11 @@ inline put(which, version)
 inline take_state()
 {
 	if
-	:: mode == COMPLETE
+	:: (mode == COMPLETE
 #ifdef SINCE_ADVANCED
 	   || true
 #endif
-	   -> since = applied;
+	   ) -> since = applied;
 #ifndef PREPARED_IGNORED
 		since = (at[applied].prepared -> at[applied].prepared - 1 : since)
 #endif

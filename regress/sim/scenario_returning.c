@@ -11,6 +11,7 @@
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
 #include "storage/raft/group.h"
+#include "storage/repair/resync.h"
 #include "storage/state/txns.h"
 
 #define MS       SCRIPT_MS
@@ -249,11 +250,31 @@ interrupt(struct client *c, struct fleet_node *away)
 }
 
 static void
+damaged_fiber(void *arg)
+{
+	st_resync_damaged(arg);
+}
+
+/* The node goes down during a full copy of one group, whose counters and
+ * indexes then do not fit its rows. Those may pass to other groups. */
+static void
+begin_full_copy(struct client *c, struct fleet_node *away)
+{
+	struct st_group *g = st_group_find(away->node, CL_PLACEMENT_DEFAULT, 0);
+
+	sim_spawn(away->host, "damaged", damaged_fiber, g);
+	for (unsigned ms = 0; ms < 1000 && !g->incomplete; ms++)
+		client_sleep(c, MS);
+	client_sleep(c, rng_exp(&c->rng, 20 * MS));
+}
+
+static void
 leave_once(struct client *c)
 {
 	struct returning *x = c->run->state;
 	struct fleet *f = c->run->fleet;
 	uint64_t node = rng_below(&c->rng, f->conf.nodes);
+	bool damaged = !rng_below(&c->rng, 4);
 
 	change_once(c);
 	x->left = cl_stamp_of_us(sim_wall_us(f->sim));
@@ -261,12 +282,14 @@ leave_once(struct client *c)
 	client_sleep(c, SECOND);
 	x->away = &f->nodes[f->conf.witness && node % 3 ? 0 : node];
 	x->old_rows = 0;
+	if (damaged)
+		begin_full_copy(c, x->away);
 	fleet_crash_node(x->away, rng_below(&c->rng, 2), DOWN_US);
 	change(c);
 	if (rng_below(&c->rng, 2))
 		interrupt(c, x->away);
 	expect_equal(c);
-	if (x->old_rows > OLD_ROWS_MAX)
+	if (!damaged && x->old_rows > OLD_ROWS_MAX)
 		run_fail(c->run, "%s has fetched %" PRIu64 " rows that it had",
 		    sim_host_name(x->away->host), x->old_rows);
 }

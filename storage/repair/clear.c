@@ -1,7 +1,6 @@
 #include "storage/repair/clear.h"
 
 #include "base/mutate.h"
-#include "base/probe.h"
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
 #include "storage/rows/books.h"
@@ -213,7 +212,6 @@ remove_hashed(
 		st_key_tombstone(&b, x->gid, h.stamp, key);
 		kv_del(kv, KV_META, buf_view(&b));
 	} else if (cl_key_is_chunk(key) && !mutate("cleared_chunks_indexed")) {
-		CODE_PROBE("chunk_cleared", true);
 		remove_entries(kv, x, key);
 	}
 	kv_del(kv, KV_ROWS, key);

@@ -1,7 +1,6 @@
 #include "storage/repair/inventory.h"
 
 #include "base/mutate.h"
-#include "base/probe.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
@@ -383,11 +382,9 @@ keep_covered(struct st_books *b, const struct stored *row)
 {
 	struct cl_row_head h;
 
-	if (!cl_row_head(row->value, &h) || !(h.flags & CL_ROW_TOMBSTONE) ||
-	    !kv_get_covered(b->kv, row->key, h.stamp, &b->covered))
-		return;
-	CODE_PROBE("covered_row_resynced", true);
-	if (!mutate("resync_loses_covered"))
+	if (cl_row_head(row->value, &h) && (h.flags & CL_ROW_TOMBSTONE) &&
+	    kv_get_covered(b->kv, row->key, h.stamp, &b->covered) &&
+	    !mutate("resync_loses_covered"))
 		st_history_put_row(b->kv, &b->scratch, row->key,
 		    buf_view(&b->covered), h.stamp);
 }

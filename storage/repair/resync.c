@@ -322,7 +322,6 @@ begin_pass(struct kv *kv, struct state *s)
 	    .mode = s->mode,
 	    .since = s->since};
 	if (st_pull_read_pass(kv, s->arena, s->gid, &old)) {
-		CODE_PROBE("compared_resync_restarted", old.mode && old.n);
 		if (old.mode < p->mode && !mutate("unfinished_pass_trusted"))
 			p->mode = old.mode;
 		if (!mutate("unfinished_history_trusted"))

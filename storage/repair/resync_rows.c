@@ -2,7 +2,6 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
-#include "base/probe.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "storage/raft/apply.h"
@@ -134,7 +133,6 @@ install_job(struct kv *kv, void *arg)
 		return;
 	}
 	if (!write_page(kv, x)) {
-		CODE_PROBE("inventory_outdated", true);
 		kv_abort(kv);
 		return;
 	}
@@ -369,7 +367,6 @@ st_pull_page(struct pull *p, struct st_scratch *s, const struct st_pass *pass)
 		return st_pull_await(g, pass, g->applied + 1);
 	if (x.result == INSTALL_NOTHING)
 		return GOING_ON;
-	CODE_PROBE("range_skipped_by_counters", own && own->counted);
 	if (own)
 		st_inventory_advance(own, x.upto);
 	note_page(p, x.page);

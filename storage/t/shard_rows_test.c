@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cluster/chunk.h"
+#include "expr/large.h"
 #include "regress/lib/cu.h"
 #include "storage/engine/kv.h"
 #include "storage/raft/catalog.h"
@@ -415,6 +416,73 @@ a_corrupt_replica_leaves_no_count_or_entry(void)
 	run(corruption);
 }
 
+static struct str
+one_column(uint8_t flags, uint32_t id, enum cl_tag tag, struct str bytes)
+{
+	struct buf b;
+
+	buf_init(&b, nr.r.arena);
+	cl_row_begin(&b, flags);
+	cl_row_col(&b, id, tag, bytes);
+	cl_row_set_stamp(b.p, stamp);
+	return buf_view(&b);
+}
+
+/* keys[0] is a row of a hashed table, and keys[1] its only chunk. */
+static void
+large_row_job(struct kv *kv, void *arg)
+{
+	struct ex_large v = {
+	    CL_TAG_TEXT, .size = 3, .stored = 3, .chunk = 3, .id = 1};
+	struct buf pointer;
+	struct st_books b;
+
+	(void)arg;
+	ex_large_sign(&v, STR("fox"));
+	buf_init(&pointer, nr.r.arena);
+	ex_large_put(&pointer, &v);
+	st_books_open(&b, kv, nr.r.arena, catalog, gid_of(0), nr.node->gaps);
+	st_books_put(&b, keys[0],
+	    one_column(CL_ROW_LARGE, 2, CL_TAG_LARGE, buf_view(&pointer)));
+	st_books_put(&b, keys[1], one_column(0, 1, CL_TAG_BYTEA, STR("fox")));
+	st_books_close(&b);
+}
+
+static void
+plain_index_job(struct kv *kv, void *arg)
+{
+	(void)arg;
+	CHECK(index_is_right(kv, 0, 0));
+}
+
+/* The row has come with one page, and the next page clears its old chunk. */
+static void
+cleared_chunk(void)
+{
+	struct st_clearing x;
+	struct buf chunk;
+	uint16_t group;
+
+	catalog = st_catalog_pin(nr.node, nr.r.arena);
+	keys[0] = nr_key(&nr, table, 1, &group);
+	buf_init(&chunk, nr.r.arena);
+	buf_put(&chunk, keys[0].p, CL_KEY_PREFIX);
+	cl_chunk_key(&chunk, str_skip(keys[0], CL_KEY_PREFIX), 1, 0);
+	keys[1] = buf_view(&chunk);
+	run_job(large_row_job, NULL);
+	x = (struct st_clearing){nr.r.arena, catalog, gid_of(0),
+	    .at = {ST_CLEAR_ROWS, .key = keys[0]}};
+	run_job(st_clear_job, &x);
+	CHECK(x.done && x.rows == 1);
+	run_job(plain_index_job, NULL);
+}
+
+static void
+a_cleared_chunk_takes_the_entries_of_its_row_along(void)
+{
+	run(cleared_chunk);
+}
+
 /* One page. The node is its own sender, so no row is missing. */
 static void
 compare_job(struct kv *kv, void *arg)
@@ -578,6 +646,8 @@ CU_MAIN("shard_rows",
 	a_group_reads_and_clears_exactly_its_shards},
     {"a_corrupt_replica_leaves_no_count_or_entry",
 	a_corrupt_replica_leaves_no_count_or_entry},
+    {"a_cleared_chunk_takes_the_entries_of_its_row_along",
+	a_cleared_chunk_takes_the_entries_of_its_row_along},
     {"kept_rows_end_up_with_exactly_their_entries",
 	kept_rows_end_up_with_exactly_their_entries},
     {"equal_tables_and_shards_are_not_read",

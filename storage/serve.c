@@ -1103,8 +1103,7 @@ dispatch(struct st_request *r)
 			continue;
 		TRY(cl_msg_decode(
 		    r->arena, r->frame.kind, r->frame.body, &msg));
-		st_yield_count(r, msg);
-		return requests[i].serve(r, msg);
+		return st_yield_serve(r, msg, requests[i].serve);
 	}
 	return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
 	    "message of kind %u is no request", r->frame.kind);

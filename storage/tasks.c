@@ -33,9 +33,10 @@ st_task_serve(struct st_request *r, void *msg)
 	begun_us = yields ? st_yield_begin(n) : 0;
 	if (n->state != ST_NODE_SERVING || st_request_abandoned(r) ||
 	    !st_catalog_wait(n, p.catalog, r->deadline_us))
-		return ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
+		e = ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
 		    "the node is starting, stopping or behind");
-	e = functions[m->kind](&p);
+	else
+		e = functions[m->kind](&p);
 	if (yields)
 		st_yield_end(n, begun_us);
 	TRY(e);

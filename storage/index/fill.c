@@ -461,7 +461,7 @@ slice_rows(const struct st_group *g, struct st_seen *seen)
 
 	seen->last_slot = g->gid.slot;
 	seen->last_entry = g->last;
-	return quiet ? QUIET_ROWS : SLICE_ROWS;
+	return quiet && !st_yield_is_wanted(g->node) ? QUIET_ROWS : SLICE_ROWS;
 }
 
 /* No snapshot below the index's catalog row uses the index. */
@@ -684,7 +684,9 @@ fill_together(struct st_node *n, const struct cl_placement *p,
 		wanted += r.groups[i].wanted;
 	}
 	/* The slices of a single group keep pace with its loads. */
-	r.rows_max = wanted > 1 ? QUIET_ROWS / 2 : QUIET_ROWS;
+	r.rows_max = st_yield_is_wanted(n) ? SLICE_ROWS
+		     : wanted > 1          ? QUIET_ROWS / 2
+					   : QUIET_ROWS;
 	if (wanted > 1 || r.derives)
 		engine_run(n->engine, ENGINE_LANE_POOL, ENGINE_READ,
 		    st_read_ahead_job, &r);
@@ -697,6 +699,27 @@ fill_together(struct st_node *n, const struct cl_placement *p,
 			s->slots[i] = SLOT_DONE;
 	}
 	st_scratch_free(scratch);
+	return slices;
+}
+
+/* Returns the number of slices that it ran, or -1 if the group has to wait. */
+static int
+fill_step(struct st_node *n, const struct cl_placement *p,
+    const struct cl_index *def, struct st_seen *s, uint32_t slot, bool together)
+{
+	/* Scans wait for a leader's public index. */
+	bool yields = !st_fill_is_urgent(n, def) &&
+		      !(def->state == CL_INDEX_PUBLIC && leads(n, p, slot));
+	uint64_t begun_us = yields ? st_yield_begin(n) : 0;
+	struct st_group *g = open_slot(n, p, slot, def->id);
+	int slices = g ? 1 : -1;
+
+	if (g && together)
+		slices = (int)fill_together(n, p, def, s, slot);
+	else if (g && one_slice(g, def, s, NULL))
+		s->slots[slot] = SLOT_DONE;
+	if (yields)
+		st_yield_end(n, begun_us);
 	return slices;
 }
 
@@ -714,30 +737,20 @@ fill_slots(struct st_node *n, const struct cl_placement *p,
 		bool together = shares;
 
 		while (s->slots[i] == SLOT_ROWS &&
-		       (!s->only_led || leads(n, p, i))) {
-			/* Scans wait for a leader's public index. */
-			bool yields =
-			    !st_fill_is_urgent(n, def) &&
-			    !(def->state == CL_INDEX_PUBLIC && leads(n, p, i));
-			uint64_t begun_us = yields ? st_yield_begin(n) : 0;
-			struct st_group *g = open_slot(n, p, i, def->id);
-			uint32_t ran = 1;
+		       (!s->only_led || leads(n, p, i)) &&
+		       open_slot(n, p, i, def->id)) {
+			int ran;
 
-			if (!g)
-				break;
 			if (slices >= TURN_SLICES ||
 			    (slices && world_mono_us(n->world) > until_us)) {
 				n->fill.wanted = true;
 				return;
 			}
-			if (together)
-				ran = fill_together(n, p, def, s, i);
-			else if (one_slice(g, def, s, NULL))
-				s->slots[i] = SLOT_DONE;
-			slices += ran;
+			ran = fill_step(n, p, def, s, i, together);
+			if (ran < 0)
+				break;
+			slices += (uint32_t)ran;
 			together &= ran > 0;
-			if (yields)
-				st_yield_end(n, begun_us);
 		}
 	}
 }

@@ -15,10 +15,12 @@
 #include "storage/txn/settle.h"
 
 #define BATCH_ROWS_MIN 256u
-#define TURN_BATCHES   8u /* of one index, before the next one has its turn */
-#define LATER_US       50000u
-#define FENCE_US       2000u /* the first wait for prepared writes */
-#define PAUSE_MAX_US   50000u
+#define YIELDING_ROWS  1024u /* of a batch, which clients may have to wait for \
+			      */
+#define TURN_BATCHES 8u /* of one index, before the next one has its turn */
+#define LATER_US     50000u
+#define FENCE_US     2000u /* the first wait for prepared writes */
+#define PAUSE_MAX_US 50000u
 
 /* The progress in one shard. */
 struct walk {
@@ -495,6 +497,8 @@ batch_new(struct st_node *n, struct backfill *b)
 	if ((!c->loads || c->placement->n_slots == 1) &&
 	    c->rows_max > ST_CLAIMS_AT_ONCE)
 		c->rows_max = ST_CLAIMS_AT_ONCE;
+	if (c->rows_max > YIELDING_ROWS && st_yield_is_wanted(n))
+		c->rows_max = YIELDING_ROWS;
 	return x;
 }
 
@@ -604,7 +608,7 @@ schedule(struct backfill *b, const struct st_claims *c, bool on, uint64_t from)
 /* A batch that was read ahead counts only if the previous one was loaded whole.
  * Otherwise the positions would pass rows that have no entries. */
 static void
-one_turn(struct st_node *n, struct backfill *b, uint32_t batches)
+one_turn(struct st_node *n, struct backfill *b)
 {
 	uint64_t from = world_mono_us(n->world);
 	struct batch *x = batch_new(n, b);
@@ -616,7 +620,9 @@ one_turn(struct st_node *n, struct backfill *b, uint32_t batches)
 		bool on = !c->n_spans && !b->wanted, whole;
 
 		if (x->read) {
-			next = i < batches ? begin_next(c, b) : NULL;
+			next = i < TURN_BATCHES && !st_yield_is_wanted(n)
+				   ? begin_next(c, b)
+				   : NULL;
 			save_positions(n, b);
 			await_end_of(x, LOADING);
 			c->again = b->again;
@@ -664,13 +670,13 @@ yielding_turn(struct st_node *n, struct backfill *b)
 	uint64_t begun_us;
 
 	if (st_fill_is_urgent(n, cl_backfill_of(n->catalog.snap, b->index))) {
-		one_turn(n, b, TURN_BATCHES);
+		one_turn(n, b);
 		return;
 	}
 	begun_us = st_yield_begin(n);
 	if (n->state == ST_NODE_SERVING &&
 	    cl_backfill_of(n->catalog.snap, b->index))
-		one_turn(n, b, st_yield_is_wanted(n) ? 1 : TURN_BATCHES);
+		one_turn(n, b);
 	st_yield_end(n, begun_us);
 }
 

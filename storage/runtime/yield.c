@@ -1,44 +1,46 @@
 #include "storage/runtime/yield.h"
 
-/* The pause is up to so many times as long as the step. It grows between these
- * two rates of requests per second. */
+/* The load of clients, from 0 to FULL. At FULL, a pause is so many times as
+ * long as its step. */
+#define FULL       1000u
 #define FACTOR_MAX 9u
-#define IDLE_RATE  25u
-#define FULL_RATE  100u
+/* The load rises between these rates of requests per second, and between these
+ * shares of the time that requests take. Clients that long work has slowed down
+ * send few requests, but wait for them. */
+#define IDLE_RATE 25u
+#define FULL_RATE 100u
+#define IDLE_WAIT 100u /* of 1,000 */
+#define FULL_WAIT 400u
+/* It is measured over at least this time, and takes FADE_US to fall to 0. */
+#define WINDOW_US 200000u
+#define FADE_US   3000000u
 /* Shorter pauses are saved up, so that short work has none. */
 #define PAUSE_MIN_US 50000u
 /* A longer step has mostly waited, as for a leader or a file store. */
 #define STEP_MAX_US 250000u
-/* The rate is measured over this time, or over the step if that is longer. */
-#define WINDOW_US 200000u
 /* A follower cannot tell whose entries it gets. Those of long work are larger.
  */
 #define APPEND_MAX 8192u
 
 struct st_yield {
-	uint64_t requests;
-	uint64_t window_us; /* when `requests` was 0 */
-	uint64_t rate; /* in the previous window, or in this one if higher */
-	uint64_t active_us; /* when a step last began or ended */
+	uint64_t requests, waited_us; /* since window_us */
+	uint64_t window_us;
+	uint64_t load;     /* at window_us */
+	uint32_t steps;    /* that are running */
+	uint64_t ended_us; /* when the last step or pause ends */
 	uint64_t owed_us, free_us;
 };
 
-void
-st_yield_count(const struct st_request *r, const void *msg)
+static bool
+is_from_client(const struct st_request *r, const void *msg)
 {
-	struct st_yield *y = r->node->yield;
-
-	if (!y)
-		return;
 	switch (r->frame.kind) {
 	case CL_MSG_APPEND:
-		y->requests += ((const struct cl_append *)msg)->n_entries &&
-			       r->frame.body.len <= APPEND_MAX;
-		break;
+		return ((const struct cl_append *)msg)->n_entries &&
+		       r->frame.body.len <= APPEND_MAX;
 	case CL_MSG_PROPOSE:
 	case CL_MSG_COMMIT:
 	case CL_MSG_CHANGE_ROW:
-	case CL_MSG_LOCK:
 	case CL_MSG_LOCK_ALL:
 	case CL_MSG_READ:
 	case CL_MSG_SCAN:
@@ -47,11 +49,61 @@ st_yield_count(const struct st_request *r, const void *msg)
 	case CL_MSG_SCAN_AMONG:
 	case CL_MSG_SCAN_PLAN:
 	case CL_MSG_SCAN_TERMS:
-		y->requests += !st_request_member(r);
-		break;
+		return !st_request_member(r);
 	default:
-		break;
+		return false;
 	}
+}
+
+/* Requests from before the work began, such as the load of the table that it is
+ * for, say nothing. */
+static bool
+is_active(const struct st_yield *y, uint64_t now)
+{
+	return y->steps || now <= y->ended_us + STEP_MAX_US;
+}
+
+struct err *
+st_yield_serve(struct st_request *r, void *msg,
+    struct err *(*serve)(struct st_request *r, void *msg))
+{
+	struct st_yield *y = r->node->yield;
+	uint64_t begun_us;
+	struct err *e;
+
+	if (!y || !is_from_client(r, msg) ||
+	    !is_active(y, begun_us = world_mono_us(r->node->world)))
+		return serve(r, msg);
+	y->requests++;
+	e = serve(r, msg);
+	y->waited_us += world_mono_us(r->node->world) - begun_us;
+	return e;
+}
+
+static uint64_t
+scaled(uint64_t value, uint64_t idle, uint64_t full)
+{
+	return value <= idle   ? 0
+	       : value >= full ? FULL
+			       : (value - idle) * FULL / (full - idle);
+}
+
+static uint64_t
+larger(uint64_t x, uint64_t y)
+{
+	return x > y ? x : y;
+}
+
+static uint64_t
+load_at(const struct st_yield *y, uint64_t now)
+{
+	uint64_t span_us = larger(now - y->window_us, WINDOW_US);
+	uint64_t faded = (now - y->window_us) * FULL / FADE_US;
+
+	return larger(y->load > faded ? y->load - faded : 0,
+	    larger(
+		scaled(y->requests * 1000000 / span_us, IDLE_RATE, FULL_RATE),
+		scaled(y->waited_us * 1000 / span_us, IDLE_WAIT, FULL_WAIT)));
 }
 
 uint64_t
@@ -62,14 +114,12 @@ st_yield_begin(struct st_node *n)
 
 	if (!y)
 		y = n->yield = NEW(n->arena, struct st_yield);
-	/* Requests from before the work began, such as the load of the table
-	 * that it is for, say nothing. */
-	if (now > y->active_us + STEP_MAX_US && now > y->free_us + STEP_MAX_US)
+	if (!is_active(y, now))
 		*y = (struct st_yield){.window_us = now};
-	y->active_us = now;
 	if (now < y->free_us)
 		st_rest_until(n, y->free_us);
-	return y->active_us = world_mono_us(n->world);
+	y->steps++;
+	return world_mono_us(n->world);
 }
 
 void
@@ -77,30 +127,28 @@ st_yield_end(struct st_node *n, uint64_t begun_us)
 {
 	uint64_t now = world_mono_us(n->world), step_us = now - begun_us;
 	struct st_yield *y = n->yield;
-	uint64_t window_us = now - y->window_us;
-	uint64_t rate = y->requests * 1000000 /
-			(window_us > WINDOW_US ? window_us : WINDOW_US);
+	uint64_t load = load_at(y, now);
 
-	if (window_us >= WINDOW_US) {
-		y->rate = rate;
-		y->requests = 0;
+	y->steps--;
+	if (now - y->window_us >= WINDOW_US) {
+		y->load = load;
+		y->requests = y->waited_us = 0;
 		y->window_us = now;
 	}
-	if (rate > y->rate)
-		y->rate = rate;
-	rate = y->rate < FULL_RATE ? y->rate : FULL_RATE;
-	y->active_us = now;
 	y->owed_us += (step_us < STEP_MAX_US ? step_us : STEP_MAX_US) *
-		      FACTOR_MAX * (rate > IDLE_RATE ? rate - IDLE_RATE : 0) /
-		      (FULL_RATE - IDLE_RATE);
-	if (y->owed_us < PAUSE_MIN_US)
-		return;
-	y->free_us = (y->free_us > now ? y->free_us : now) + y->owed_us;
-	y->owed_us = 0;
+		      FACTOR_MAX * load / FULL;
+	if (y->owed_us >= PAUSE_MIN_US) {
+		y->free_us = larger(y->free_us, now) + y->owed_us;
+		y->owed_us = 0;
+	}
+	y->ended_us = larger(y->free_us, now);
 }
 
 bool
 st_yield_is_wanted(const struct st_node *n)
 {
-	return n->yield && n->yield->rate > IDLE_RATE;
+	uint64_t now = world_mono_us(n->world);
+
+	return n->yield && is_active(n->yield, now) &&
+	       load_at(n->yield, now) > 0;
 }

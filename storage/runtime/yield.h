@@ -1,15 +1,16 @@
 /* Long work yields to clients: each step is followed by a pause that grows with
- * the node's rate of client requests (doc/internals/tasks.md). All long work on
+ * the load of the node's clients (doc/internals/tasks.md). All long work on
  * a node shares these pauses. */
 #ifndef STORAGE_RUNTIME_YIELD_H
 #define STORAGE_RUNTIME_YIELD_H
 
 #include "storage/runtime/conn.h"
 
-/* Counts the request if a client is likely to be waiting for it. */
-void st_yield_count(const struct st_request *r, const void *msg);
+/* Serves a request, and measures it if a client is likely to be waiting. */
+struct err *st_yield_serve(struct st_request *r, void *msg,
+    struct err *(*serve)(struct st_request *r, void *msg));
 /* Waits until a step may begin, or until the node stops. Returns the time, for
- * st_yield_end. */
+ * st_yield_end, which must follow. */
 uint64_t st_yield_begin(struct st_node *n);
 void st_yield_end(struct st_node *n, uint64_t begun_us);
 /* Whether clients are active, so that steps should be short. */

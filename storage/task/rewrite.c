@@ -17,12 +17,14 @@
 #include "expr/pushdown/trial.h"
 #include "expr/table.h"
 #include "storage/raft/catalog.h"
+#include "storage/runtime/yield.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/reach.h"
 
 /* Of the keys and values in one proposal, which its group applies at once. */
 #define PROPOSAL_BYTES (1u << 20)
 #define PROPOSAL_ROWS  8192u
+#define YIELDING_ROWS  1024u /* if clients are active */
 #define IN_FLIGHT_MAX  16u
 /* Converted rows in memory, before they are written. */
 #define BATCH_BYTES (4u << 20)
@@ -306,10 +308,12 @@ writer(void *arg)
 	while (c->taken < c->n_sorted && !c->error) {
 		struct arena *a = arena_new(c->page->arena, "proposal");
 		struct item **run = &c->sorted[c->taken];
+		uint32_t most =
+		    st_yield_is_wanted(c->node) ? YIELDING_ROWS : PROPOSAL_ROWS;
 		size_t bytes = 0;
 		uint32_t n = 0;
 
-		for (; c->taken < c->n_sorted && n < PROPOSAL_ROWS &&
+		for (; c->taken < c->n_sorted && n < most &&
 		       bytes < PROPOSAL_BYTES && run[n]->group == run[0]->group;
 		     c->taken++, n++)
 			bytes += 2 * run[n]->key.len + run[n]->value.len;

@@ -36,7 +36,9 @@ def loaded(rows: int) -> Cluster:
     c.wait_works()
     c.wait_voters(3)
     c.query("create table t (id int primary key, n int, body text)")
-    c.query(f"insert into t select g, g, md5(g::text) from generate_series(1, {rows}) g")
+    c.query(
+        f"insert into t select g, g, md5(g::text) from generate_series(1, {rows}) g"
+    )
     return c
 
 
@@ -62,16 +64,17 @@ def an_index_build_is_listed_and_cancelled() -> None:
         job, *rest = seen(c, "select id, kind, relname, detail from skaidb.jobs")
         equal(rest, ["index", "t", "slow"])
         c.query("create role outsider")
-        as_outsider = "set role outsider; "
-        equal(c.query(as_outsider + "select * from skaidb.jobs"), [])
+        outsider = "set role outsider; select "
+        cancel = f"skaidb.cancel_job({job})"
+        equal(c.query(outsider + "* from skaidb.jobs"), [])
         equal(
-            c.query(as_outsider + "select pid, relid from pg_stat_progress_create_index"),
+            c.query(outsider + "pid, relid from pg_stat_progress_create_index"),
             [(build.pid, None)],
         )
-        equal(c.refusal(as_outsider + f"select skaidb.cancel_job({job})").pgcode, "42501")
-        equal(c.query(f"select skaidb.cancel_job({job})", gateway=1), [(True,)])
+        equal(c.refusal(outsider + cancel).pgcode, "42501")
+        equal(c.query(f"select {cancel}", gateway=1), [(True,)])
         equal(build.outcome(), "57014")
-        equal(c.query(f"select skaidb.cancel_job({job}), to_regclass('slow')"), [(False, None)])
+        equal(c.query(f"select {cancel}, to_regclass('slow')"), [(False, None)])
         equal(c.query("select * from skaidb.jobs"), [])
 
 

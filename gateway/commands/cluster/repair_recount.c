@@ -104,7 +104,8 @@ gw_recounts_run(struct gw_recounts *r, struct gw_task *t, struct arena *a,
 		struct node *n = map_get(r->nodes, MAP_KEY(&o->id));
 		struct gw_unit *u;
 
-		if ((n && n->done) || !map_get(verified, MAP_KEY(&o->id)))
+		if ((n && n->done) || o->u.member.witness ||
+		    !map_get(verified, MAP_KEY(&o->id)))
 			continue;
 		if (!n) {
 			n = NEW(r->arena, struct node);

@@ -62,7 +62,8 @@ async function loadWaits(signal) {
 async function load(signal) {
   const sessions = await select(SESSIONS, signal);
   const jobs = await part(select(JOBS, signal));
-  return { sessions, jobs, waits: await part(loadWaits(signal)), transactions: await part(select(TRANSACTIONS, signal)) };
+  const waits = await part(loadWaits(signal));
+  return { sessions, jobs, waits, transactions: await part(select(TRANSACTIONS, signal)) };
 }
 
 /**

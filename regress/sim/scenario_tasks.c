@@ -39,6 +39,8 @@ shape(struct fleet_conf *f)
 {
 	f->level = 0; /* the newest */
 	f->page_bytes = 256;
+	/* The default, because a hold may take seconds to reach a leader. */
+	f->history_grace_us = 10 * SECOND;
 }
 
 /* The first and the last row of `twins` are equal. */
@@ -162,7 +164,8 @@ check_rows(struct client *c)
 	struct sim_pg_result r;
 
 	if (client_insist(c, &r,
-		"SELECT id FROM t WHERE id = abs(u) AND k = id * 37 %% 1000") &&
+		"SELECT id FROM t WHERE id < 1000 AND id = abs(u) "
+		"AND k = id * 37 %% 1000") &&
 	    r.n_rows != ROWS)
 		run_fail(c->run, "the table has %u of its rows", r.n_rows);
 }

@@ -5,6 +5,11 @@
 
 #include <stdbool.h>
 
+/* In the number of a part, from CL_FEATURE_PUSHING on: the transaction's commit
+ * timestamp is not chosen before it has a part without this flag in the
+ * coordinator group (storage/txn/push.h). */
+#define CL_PART_PUSHABLE 0x80000000u
+
 enum cl_attempt_actor {
 	CL_ACTOR_LEADER, /* of the only group */
 	CL_ACTOR_PARTICIPANT,

@@ -15,6 +15,7 @@
 #include "storage/raft/log.h"
 #include "storage/raft/ownership.h"
 #include "storage/raft/sickness.h"
+#include "storage/read/scan_unapplied.h"
 #include "storage/read/series_compact.h"
 #include "storage/rows/books.h"
 #include "storage/rows/derive_cache.h"
@@ -508,6 +509,7 @@ st_sweep(struct st_node *n)
 	st_fill_sweep(n, a);
 	st_index_health_check(n);
 	st_derive_cache_expire(n->precomputed, world_mono_us(n->world));
+	st_scan_unapplied_expire(n);
 	st_purge(n, a);
 	st_prune(n);
 	st_rebucket(n);

@@ -330,7 +330,7 @@ name_piece(struct gw_staged *t, const struct gw_part *p, struct cl_prepare *m)
 	m->txn_epoch = t->id.decides.epoch;
 	m->txn_stamp = o->stamp;
 	m->txn_member = o->member;
-	m->part = ++t->n_parts;
+	m->part = ++t->n_parts | (t->pushable ? CL_PART_PUSHABLE : 0);
 	m->age = t->age;
 	m->round = o->round;
 	m->member = o->member;
@@ -450,6 +450,21 @@ gw_staged_prepare(struct gw_staged *t, const struct gw_part *parts, uint32_t n)
 	else
 		CL_ATTEMPT_MOVE(t->attempt, CL_ATTEMPT_PREPARED);
 	return end;
+}
+
+/* Ends the time in which readers can push the transaction. The part's stamp is
+ * above their snapshots, and the commit's is not below it. */
+static enum gw_staged_end
+seal(struct gw_staged *t)
+{
+	struct gw_part empty = {
+	    .placement = t->id.decides.placement, .slot = t->id.decides.slot};
+	enum gw_staged_end end = extend(t);
+
+	t->pushable = false;
+	return end != GW_STAGED_DONE || mutate("commit_unsealed")
+		   ? end
+		   : run_wave(t, &(struct rest){.parts = &empty, .n = 1});
 }
 
 /* ---- reading ---- */
@@ -716,9 +731,12 @@ prepare_all(struct gw_staged *t, const struct gw_transact *c)
 		    c->slice ? c->slice(c->arg, first, &slice, &more) : NULL;
 		if (t->err)
 			return GW_STAGED_FAILED;
-		if (first)
+		if (first) {
+			t->pushable = c->slice &&
+				      gw_has_level(t->stmt, CL_FEATURE_PUSHING);
 			end = gw_staged_open(
 			    t, slice.parts->placement, slice.parts->slot);
+		}
 		if (end == GW_STAGED_DONE && slice.n_first)
 			end = fence(t, &slice);
 		if (end == GW_STAGED_DONE && early)
@@ -726,6 +744,8 @@ prepare_all(struct gw_staged *t, const struct gw_transact *c)
 		if (end == GW_STAGED_DONE)
 			end = gw_staged_prepare(t, slice.parts, slice.n_parts);
 	} while (end == GW_STAGED_DONE && more);
+	if (end == GW_STAGED_DONE && t->pushable)
+		end = seal(t);
 	return end == GW_STAGED_DONE && reads->look && !only_early
 		   ? look(t, reads, true)
 		   : end;

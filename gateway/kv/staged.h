@@ -43,6 +43,7 @@ struct gw_staged {
 	struct cl_participant *groups; /* that may have parts */
 	uint32_t n_groups, cap_groups;
 	uint32_t n_parts;   /* numbers that are used */
+	bool pushable;      /* until it is sealed (storage/txn/push.h) */
 	cl_stamp span;      /* from the opening to the first deadline */
 	cl_stamp stamp;     /* of the entry of a part of the last wave */
 	cl_stamp newest;    /* of all its parts */

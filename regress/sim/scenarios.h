@@ -58,6 +58,8 @@ extern const struct scenario scenario_amcheck;
 extern const struct scenario scenario_tasks;
 extern const struct scenario scenario_index_pages;
 extern const struct scenario scenario_bulk;
+extern const struct scenario scenario_load;
+extern const struct scenario scenario_load_takeover;
 extern const struct scenario scenario_witness_crash;
 extern const struct scenario scenario_notify;
 extern const struct scenario scenario_definitions;

@@ -14,6 +14,7 @@
 #include "storage/raft/index_health.h"
 #include "storage/raft/journal.h"
 #include "storage/rows/books.h"
+#include "storage/rows/part_record.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/analyses.h"
 #include "storage/state/pass.h"
@@ -35,6 +36,8 @@
 #define POSTINGS_RETRIED (1u << 14)
 #define LIGHT_WRITES     64u
 #define LIGHT_BYTES      (32u << 10)
+/* A transaction whose deadline passed so long ago is stuck. */
+#define STUCK_AFTER CL_STAMP_OF_MS(30000)
 
 void
 st_group_record_put(struct buf *b, const struct st_group_record *r)
@@ -100,6 +103,8 @@ struct job {
 	struct st_meta_op *ops; /* sessions, schemas, transactions */
 	uint32_t n_ops, cap_ops;
 	struct str record_key, record;
+	struct st_part *detached; /* from the log by this job; or NULL */
+	struct str detached_key;
 	const struct st_entry *fence; /* the last in its job; or NULL */
 	struct st_handover handover;  /* of the fence */
 	struct st_group_record at_fence;
@@ -254,11 +259,11 @@ read_part(struct kv *kv, struct job *j, const struct step *s)
 	struct err *e;
 
 	*w = *s->e;
-	if (!kv_get(kv, KV_META, s->record, &record)) {
+	if (!st_part_record_read(kv, j->arena, s->record, &record)) {
 		ASSERT(kv_failed(kv));
 		return w;
 	}
-	e = st_entry_decode(j->arena, arena_str(j->arena, record), &prepared);
+	e = st_entry_decode(j->arena, record, &prepared);
 	ASSERT(!e);
 	for (uint32_t i = 0; i < prepared.n_writes; i++)
 		if (prepared.writes[i].kind == CL_WRITE_PUT)
@@ -314,6 +319,8 @@ apply_job(struct kv *kv, void *arg)
 		return;
 	j->started = j->may_start && st_handover_start(kv, j->arena, j->catalog,
 					 &j->handover, &j->at_fence);
+	if (j->detached)
+		st_part_record_detach(kv, j->arena, j->detached_key);
 	for (uint32_t i = 0; i < j->n_ops; i++)
 		if (j->ops[i].del)
 			kv_del(kv, KV_META, j->ops[i].key);
@@ -589,6 +596,29 @@ take_entry(struct st_group *g, struct job *j, const struct st_entry *e,
 	j->n_entries++;
 }
 
+/* A transaction whose coordinator group is unavailable must not keep the log
+ * from being compacted. So each job copies one of its parts out of the log. */
+static void
+choose_stuck_part(const struct st_group *g, struct job *j)
+{
+	struct st_part *p = st_txns_oldest_in_log(g->txns);
+	const struct st_tx *x;
+	struct buf key;
+
+	if (!p || p->e.index > g->trimmed ||
+	    p->e.deadline + STUCK_AFTER > g->applied_stamp)
+		return;
+	x = st_txns_find(g->txns, &p->e.txn);
+	if (x->resolved ||
+	    st_txns_deadline(x, 0) + STUCK_AFTER > g->applied_stamp)
+		return;
+	buf_init(&key, j->arena);
+	st_key_part(&key, g->gid, &x->id, p->e.part);
+	j->detached = p;
+	j->detached_key = buf_view(&key);
+	j->bytes += p->size;
+}
+
 static void
 prepare(
     struct st_group *g, struct job *j, uint64_t upto, struct st_group_record *r)
@@ -619,6 +649,7 @@ prepare(
 			break;
 	}
 	ASSERT(j->n_entries > 0);
+	choose_stuck_part(g, j);
 	collect_sessions(g, j);
 	buf_init(&key, j->arena);
 	st_key_group(&key, g->gid);
@@ -799,6 +830,8 @@ st_apply(struct st_group *g, uint64_t upto)
 				st_adopted_applied(g, j.steps[i].e);
 			st_config_applied(g, j.steps[i].e);
 		}
+		if (j.detached)
+			j.detached->in_log = false;
 		if (j.started)
 			st_handover_started(g->node, &j.handover);
 		g->applied_stamp = r.stamp;

@@ -647,6 +647,7 @@ st_group_reset(struct st_group *g, const struct st_group_record *r)
 	drop_pending(g);
 	g->last = g->flushed = g->committed = g->applied = r->applied;
 	g->durable = g->trimmed = g->matched = g->moved_at = r->applied;
+	g->erased = g->trimmed;
 	g->last_ballot = g->applied_ballot = r->ballot;
 	g->last_stamp = g->applied_stamp = r->stamp;
 	note_write(g->node, r->stamp);

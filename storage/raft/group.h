@@ -192,6 +192,7 @@ struct st_group {
 	struct st_ballot applied_ballot;
 	uint64_t durable;   /* applied and flushed */
 	uint64_t trimmed;   /* entries up to it are gone */
+	uint64_t erased;    /* ... also from disk, where parts may need them */
 	uint64_t keep;      /* every member has the entries up to here */
 	uint64_t log_bytes; /* of entries since trimmed, about */
 	cl_stamp applied_stamp;

@@ -9,6 +9,7 @@
 #include "storage/raft/config.h"
 #include "storage/raft/logfile.h"
 #include "storage/repair/resync.h"
+#include "storage/rows/part_record.h"
 #include "storage/state/pass.h"
 #include "storage/state/txns.h"
 
@@ -114,6 +115,8 @@ load_job(struct kv *kv, void *arg)
 	load_meta(kv, l, 'V', &l->schemas);
 	for (int i = 0; i < 3; i++)
 		load_meta(kv, l, "DEY"[i], &l -> txns[i]);
+	for (struct piece *p = l->txns[2]; p; p = p->next)
+		p->value = st_part_record_entry(kv, l->arena, p->key, p->value);
 	load_log(kv, l, r.applied);
 }
 
@@ -267,7 +270,7 @@ load_group(struct st_group *g, struct arena *a)
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
 		    "the state record of slot %u is malformed", g->gid.slot);
 	take_record(g, &r);
-	g->trimmed = l.first ? l.first - 1 : r.applied;
+	g->trimmed = g->erased = l.first ? l.first - 1 : r.applied;
 	TRY(take_sessions(g, a, &l));
 	TRY(take_schemas(g, a, &l));
 	TRY(take_txns(g, a, &l));

@@ -6,6 +6,7 @@
 #include "storage/runtime/generation.h"
 #include "storage/state/gather.h"
 #include "storage/state/logrun.h"
+#include "storage/state/txns.h"
 
 #define BATCH_BYTES   (1u << 20)
 #define BATCH_ENTRIES 4096u
@@ -16,8 +17,10 @@
 /* So many steps are searched for the run that an entry continues. */
 #define RUNS_OPEN 16u
 /* A log is trimmed when it has so many applied entries, or so many bytes. */
-#define TRIM_AT       256u
-#define TRIM_BYTES    (1u << 20)
+#define TRIM_AT    256u
+#define TRIM_BYTES (1u << 20)
+/* Of the entries that parts have kept on disk, one trim erases so many. */
+#define ERASE_STEP    1024u
 #define FULL_PAUSE_US 100000u
 /* The longest wait for a batch that something else begins. */
 #define LINGER_US 5000u
@@ -248,6 +251,19 @@ drop_log_bytes(struct st_group *g, uint64_t entries)
 	g->node->log.bytes -= bytes;
 }
 
+/* How far the records of a log that is trimmed to `to` may be erased. The
+ * record of a prepared part may refer to its entry (rows/part_record.h). */
+static uint64_t
+erase_to(const struct st_group *g, uint64_t to)
+{
+	const struct st_part *p = st_txns_oldest_in_log(g->txns);
+	uint64_t most = g->erased + (to - g->trimmed) + ERASE_STEP;
+
+	if (p && p->e.index <= to && !mutate("part_entry_erased"))
+		to = p->e.index - 1;
+	return to < most ? to : most;
+}
+
 static void
 take_trims(struct st_log *l, struct batch *b)
 {
@@ -255,19 +271,25 @@ take_trims(struct st_log *l, struct batch *b)
 		struct st_group *g =
 		    LIST_ENTRY(list_pop(&l->trims), struct st_group, trim_link);
 		struct trim *t;
-		uint64_t to = trim_to(g);
+		uint64_t to = trim_to(g), erased;
 
-		if (!st_group_loaded(g) || to <= g->trimmed)
+		if (!st_group_loaded(g))
 			continue;
-		ASSERT(to <= g->durable && g->durable <= g->applied);
+		erased = erase_to(g, to > g->trimmed ? to : g->trimmed);
+		if (to > g->trimmed) {
+			ASSERT(to <= g->durable && g->durable <= g->applied);
+			drop_log_bytes(g, to - g->trimmed);
+			g->trimmed = to;
+		}
+		if (erased <= g->erased)
+			continue;
 		b->trims = arena_more(b->arena, b->trims, b->n_trims,
 		    &b->cap_trims, sizeof *b->trims);
 		t = &b->trims[b->n_trims++];
-		/* A run that goes on above `to` stays, and so does its key. */
-		t->from = log_key(b->arena, g->gid, g->trimmed + 1);
-		t->to = log_key(b->arena, g->gid, to + 1);
-		drop_log_bytes(g, to - g->trimmed);
-		g->trimmed = to;
+		/* A run that goes on above that stays, and so does its key. */
+		t->from = log_key(b->arena, g->gid, g->erased + 1);
+		t->to = log_key(b->arena, g->gid, erased + 1);
+		g->erased = erased;
 	}
 }
 
@@ -289,9 +311,11 @@ note_applied(struct st_log *l, struct list *flushing)
 static void
 want_trim(struct st_node *n, struct st_group *g, uint64_t at_least)
 {
-	uint64_t to = trim_to(g);
+	bool due = trim_to(g) >= g->trimmed + at_least ||
+		   (g->erased < g->trimmed && st_group_loaded(g) &&
+		       erase_to(g, g->trimmed) > g->erased);
 
-	if (to < g->trimmed + at_least || list_linked(&g->trim_link))
+	if (!due || list_linked(&g->trim_link))
 		return;
 	list_push(&n->log.trims, &g->trim_link);
 	cond_signal(&n->log.more);

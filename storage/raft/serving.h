@@ -38,6 +38,13 @@ struct st_serving {
 	/* A follower serves the snapshot. The leader may have more history. */
 	bool for_leader;
 	cl_stamp ceiling; /* as in READ */
+
+	/* For the parts of large transactions (txn/push.h). */
+	cl_stamp snapshot; /* as in READ; 0: the read waits for them */
+	bool strict;
+	bool reads_parts; /* by the caller: it can read `unapplied` */
+	struct st_unapplied *unapplied; /* or NULL */
+	struct map *listed;             /* the parts in it */
 };
 
 /* In a fiber: true when all of them may be read here. */

@@ -48,16 +48,19 @@ read_stored(struct kv *kv, struct read_job *j, struct str key, struct str *row)
 	return found;
 }
 
-/* Reads through a view only if a row is newer than the snapshot. */
+/* Reads through a view only if a row is newer than the snapshot, or may be
+ * unapplied. */
 static bool
 read_live(struct kv *kv, struct read_job *j, struct kv **view, struct str key,
     struct str *row)
 {
 	struct cl_row_head h;
 
-	if (!read_stored(kv, j, key, row) || !cl_row_head(*row, &h))
+	if (!j->as_of.unapplied &&
+	    (!read_stored(kv, j, key, row) || !cl_row_head(*row, &h)))
 		return false;
-	if (j->as_of.stamp && h.stamp > j->as_of.stamp) {
+	if (j->as_of.unapplied ||
+	    (j->as_of.stamp && h.stamp > j->as_of.stamp)) {
 		if (!*view)
 			*view = st_history_view(kv, j->arena, &j->as_of, 0);
 		if (!kv_get(*view, KV_ROWS, key, row) || !cl_row_head(*row, &h))
@@ -201,7 +204,8 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 	    .consistency = m->consistency,
 	    .n = m->n_points,
 	    .deadline_us = ask->deadline_us,
-	    .ceiling = m->ceiling};
+	    .ceiling = m->ceiling,
+	    .reads_parts = true};
 	struct st_scratch *s;
 	struct read_job j;
 
@@ -230,7 +234,8 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 	if (m->snapshot == CL_SNAPSHOT_NEW)
 		out->snapshot = j.as_of.stamp;
 	j.rows = NEW_N(s->arena, struct cl_row, m->n_points + 1);
-	engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ, read_job, &j);
+	engine_run(n->engine, on.unapplied ? ENGINE_LANE_POOL : ENGINE_LANE_ANY,
+	    ENGINE_READ, read_job, &j);
 	if (!st_serving_end(&on))
 		out->reason = (uint8_t)on.why;
 	else if (any_dropped(n, m))

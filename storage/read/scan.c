@@ -18,6 +18,7 @@
 #include "storage/read/scan_entry.h"
 #include "storage/read/scan_follower.h"
 #include "storage/read/scan_postings.h"
+#include "storage/read/scan_unapplied.h"
 #include "storage/read/series_compact.h"
 #include "storage/read/snapshot.h"
 #include "storage/runtime/suspects.h"
@@ -194,6 +195,7 @@ scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 	if (s->m->snapshot == CL_SNAPSHOT_NEW)
 		out->snapshot = s->as_of.stamp;
 	run_page(s, on->deadline_us, &finished);
+	st_scan_unapplied_release(s);
 	st_suspects_note(s->node, s->err, s->m->table, s->calls);
 	if (!st_serving_end(on))
 		out->reason = (uint8_t)on->why;
@@ -406,9 +408,26 @@ admit(const struct st_scan_ask *ask, struct st_scan *s, struct st_serving *on,
 	if (ask->delegated)
 		return wait_for_snapshot(s, on, false) &&
 		       st_scan_catch_up(ask, on);
+	on->reads_parts = !is_raw(s);
 	return st_snapshot_fence(on, s->m->snapshot, s->m->strict) &&
 	       (s->m->flags & CL_SCAN_CHANGES ||
 		   wait_for_snapshot(s, on, by_index));
+}
+
+/* Adds the index entries of committed parts, or else waits for the parts. */
+static enum cl_refusal
+admit_parts(struct st_scan *s, struct st_serving *on, struct cl_page *out)
+{
+	if (!on->unapplied || st_scan_unapplied(s, on->unapplied))
+		return CL_REFUSE_NONE;
+	st_scan_unapplied_release(s);
+	on->reads_parts = false;
+	on->unapplied = NULL;
+	if (!wait_for_snapshot(s, on, s->index != NULL))
+		return on->why;
+	s->as_of = st_snapshot_begin(
+	    on, s->m->snapshot, s->m->strict, &out->unsettled);
+	return CL_REFUSE_NONE;
 }
 
 /* index 0: by primary key. */
@@ -467,6 +486,8 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 		TRY(prepare(s, &why));
 	if (!why && ask->inverted)
 		TRY(st_scan_terms_open(s, ask->inverted, ask->term_request));
+	if (!why && !(m->flags & EX_SERIES_SCAN_COMPACT))
+		why = admit_parts(s, &on, out);
 	if (why) {
 		out->reason = (uint8_t)why;
 		metric_inc(M_NODE_REFUSED);

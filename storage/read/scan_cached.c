@@ -448,6 +448,7 @@ st_scan_walk_keys(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 
 	if (!st_view_below(kv)->cached.cache || !s->ranged || !s->table ||
 	    s->index || s->series || s->on_trial || m->skip ||
+	    s->as_of.unapplied ||
 	    m->flags & (CL_SCAN_REVERSE | CL_SCAN_VERSIONS))
 		return st_scan_walk_cursor(kv, sl, looked);
 	w.cache = st_segment_walk_open(kv, sl, NULL);

@@ -78,7 +78,8 @@ st_scan_pass_tombstone(struct st_scan *s, struct st_scan_range *r)
 {
 	struct st_scan_run *run = s->run;
 
-	if (++s->tombstones % LOOK_EVERY)
+	/* Unapplied rows may lie in a gap. */
+	if (s->as_of.unapplied || ++s->tombstones % LOOK_EVERY)
 		return ST_SCAN_STEP;
 	if (s->tombstones == LOOK_EVERY)
 		st_gap_key_set(&run->from, str_skip(r->key, CL_KEY_PREFIX));

@@ -152,6 +152,11 @@ struct st_scan {
 	const struct cl_key_range *owned;
 	uint32_t n_owned;
 	bool bounded, listed; /* the request itself has bounds; has ranges */
+
+	struct st_scan_pins { /* scan_unapplied.c */
+		struct st_kept_entries **list;
+		uint32_t n, cap;
+	} pins;
 };
 
 /* Checks m->slots, and sets ranged, n_walks and asked. */

@@ -12,6 +12,7 @@
 #include "cluster/chunk.h"
 #include "expr/inverted/opclass.h"
 #include "expr/inverted/region.h"
+#include "storage/rows/unapplied.h"
 
 /* Entries that one slice may read for lists, on the loop and in a thread. */
 #define LISTED_LOOP   4096u
@@ -209,6 +210,9 @@ list_changes(struct st_postings *p)
 		return false;
 	st_history_changes(p->kv, p->slice->arena, s->m->table, s->as_of.stamp,
 	    list_change, p);
+	if (s->as_of.unapplied)
+		st_unapplied_keys(s->as_of.unapplied, p->kv, p->slice->arena,
+		    s->m->table, list_change, p);
 	list_end(p, p->changed);
 	return !p->overflowed;
 }

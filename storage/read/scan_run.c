@@ -64,7 +64,7 @@ lane_of(const struct st_scan *s)
 {
 	bool evaluates = s->filter || s->program;
 
-	return s->pooled ||
+	return s->pooled || s->as_of.unapplied ||
 		       (evaluates && s->slice_us < s->node->no_scans_until_us)
 		   ? ENGINE_LANE_POOL
 		   : ENGINE_LANE_ANY;

@@ -14,6 +14,7 @@
 #include "storage/read/scan_int.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
+#include "storage/rows/unapplied.h"
 #include "storage/runtime/dropped.h"
 #include "storage/txn/settle.h"
 
@@ -328,7 +329,10 @@ rows_now(struct st_scan_slice *sl, struct kv *kv, uint32_t walk)
 uint64_t
 st_scan_slot_rows(struct st_scan_slice *sl, struct kv *kv, uint32_t walk)
 {
+	const struct st_unapplied *more = sl->scan->as_of.unapplied;
 	uint64_t rows = rows_now(sl, kv, walk);
 
+	if (more && rows != UINT64_MAX)
+		rows += more->n_keys;
 	return !rows && sl->scan->differs ? 1 : rows;
 }

@@ -4,6 +4,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/read_bound.h"
 #include "storage/raft/replicate.h"
+#include "storage/rows/unapplied.h"
 #include "storage/runtime/clock.h"
 #include "storage/state/txns.h"
 #include "storage/txn/propose.h"
@@ -196,6 +197,8 @@ st_snapshot_fence(struct st_serving *on, uint64_t snapshot, uint64_t strict)
 	if (!snapshot)
 		return mutate("key_leases_unfenced") ||
 		       fence(on, on->as->fence);
+	on->snapshot = snapshot;
+	on->strict = strict != 0;
 	if (snapshot == CL_SNAPSHOT_NEW)
 		return is_one_group(on) || refuse(on, CL_REFUSE_UNCERTAIN);
 	on->prepared_upto = snapshot;
@@ -269,7 +272,9 @@ struct st_as_of
 st_snapshot_begin(const struct st_serving *on, uint64_t snapshot, bool strict,
     uint64_t *unsettled)
 {
-	struct st_as_of at = {on->node->history, snapshot, 0, 0};
+	struct st_as_of at = {.history = on->node->history,
+	    .stamp = snapshot,
+	    .unapplied = on->unapplied};
 
 	if (snapshot == CL_SNAPSHOT_NEW) {
 		at.stamp = choose_stamp(on->groups[0]);
@@ -277,6 +282,13 @@ st_snapshot_begin(const struct st_serving *on, uint64_t snapshot, bool strict,
 	} else if (strict) {
 		at.uncertain = state_at_begin(on).committed;
 	}
+	if (!on->unapplied)
+		return at;
+	st_unapplied_finish(on->unapplied);
+	/* An uncertain part may be applied before the read comes to it. */
+	for (uint32_t i = 0; i < on->unapplied->n_parts; i++)
+		at.uncertain = cl_stamp_max(
+		    at.uncertain, on->unapplied->parts[i].committed);
 	return at;
 }
 

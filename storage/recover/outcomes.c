@@ -5,6 +5,7 @@
 #include "base/mutate.h"
 #include "storage/recover/state.h"
 #include "storage/rows/slice.h"
+#include "storage/state/part.h"
 #include "storage/state/txns_load.h"
 
 /* A Prepare, Decide or Resolve at one replica. */
@@ -137,6 +138,30 @@ take_entry(struct settling *s, const struct st_rc_replica *x,
 /* ---- collecting ---- */
 
 static struct err *
+copy_entry(void *arg, struct st_rc_replica *x, struct str bytes)
+{
+	(void)x;
+	buf_str(arg, bytes);
+	return NULL;
+}
+
+/* A part's record has its entry, or refers to that in the replica's log. */
+static struct err *
+read_part(struct st_recovery *r, struct st_rc_replica *x, struct str record,
+    struct st_entry *e)
+{
+	struct buf entry;
+	uint64_t index;
+
+	buf_init(&entry, r->arena);
+	if (st_part_reference_get(record, &index))
+		TRY(st_rc_each_entry(r, x, index, index, copy_entry, &entry));
+	else
+		buf_str(&entry, record);
+	return st_entry_decode(r->arena, buf_view(&entry), e);
+}
+
+static struct err *
 take_record(
     void *arg, struct st_survivor *from, struct cur *key, struct str value)
 {
@@ -150,7 +175,7 @@ take_record(
 	(void)st_gid_get(key, &gid);
 	id = st_txn_get(key);
 	if (s->letter == 'Y')
-		TRY(st_entry_decode(r->arena, arena_str(r->arena, value), &e));
+		TRY(read_part(r, st_rc_replica_of(r, from, gid), value, &e));
 	else if (s->letter == 'D'
 		     ? !st_decision_get(r->arena, &id, value, &e, &settled)
 		     : !st_resolved_get(&id, value, &e))

@@ -14,6 +14,7 @@
 #include "storage/repair/page.h"
 #include "storage/repair/resync.h"
 #include "storage/rows/history_copy.h"
+#include "storage/rows/part_record.h"
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
 
@@ -83,6 +84,7 @@ static void
 read_letter(struct kv *kv, struct read *r, char letter)
 {
 	struct kv_cur *c = kv_open(kv, KV_META);
+	struct arena *entry = arena_new(r->arena, "part");
 	struct buf prefix, key;
 	struct str k, v;
 	bool more;
@@ -95,10 +97,15 @@ read_letter(struct kv *kv, struct read *r, char letter)
 		buf_init(&key, r->arena);
 		buf_u8(&key, (uint8_t)letter);
 		buf_str(&key, str_skip(k, prefix.len));
+		arena_reset(entry);
+		/* The receiver lacks the log that a part may refer to. */
+		if (letter == 'Y' && !mutate("reference_sent"))
+			v = st_part_record_entry(kv, entry, k, v);
 		add_piece(r, buf_view(&key), v);
 		more = kv_next(c, &k, &v);
 	}
 	kv_close(c);
+	arena_free(entry);
 }
 
 static void

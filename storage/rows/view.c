@@ -5,6 +5,7 @@
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
 #include "storage/rows/history_int.h"
+#include "storage/rows/unapplied.h"
 
 #define ID_BYTES 4u
 /* The slot and the stamp before the value of a removed entry. */
@@ -391,13 +392,15 @@ static const struct kv_ops view_ops = {.get = view_get,
 struct kv *
 st_view_below(struct kv *kv)
 {
+	kv = st_unapplied_below(kv);
 	return kv->ops == &view_ops ? view_of(kv)->below : kv;
 }
 
 bool
 st_as_of_differs(const struct st_as_of *at, uint32_t table)
 {
-	return at->stamp && st_history_newest(at->history, table) > at->stamp;
+	return at->unapplied ||
+	       (at->stamp && st_history_newest(at->history, table) > at->stamp);
 }
 
 struct kv *
@@ -414,5 +417,5 @@ st_history_view(
 	    .table = table};
 	buf_init(&v->scratch, a);
 	buf_init(&v->row, a);
-	return &v->base;
+	return at->unapplied ? st_unapplied_view(&v->base, a, at) : &v->base;
 }

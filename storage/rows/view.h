@@ -18,10 +18,11 @@ struct st_as_of {
 	/* Out: with CL_REFUSE_UNCERTAIN or CL_REFUSE_TOO_OLD, what was read is
 	 * of no use. */
 	enum cl_refusal why;
+	const struct st_unapplied *unapplied; /* unapplied.h; or NULL */
 };
 
-/* In a job: whether the table may have versions above the stamp. If it has
- * none, the transaction itself is the view. */
+/* In a job: whether the table may have versions above the stamp, or unapplied
+ * ones. If not, the transaction itself is the view. */
 bool st_as_of_differs(const struct st_as_of *at, uint32_t table);
 /* In a job: the view lives in `a`, and is good until the job's end. It sets
  * at->why. `table` is that of the indexes that are read. */

@@ -194,6 +194,7 @@ struct st_node {
 	cl_stamp served; /* the highest snapshot above a group's last stamp */
 	uint32_t prune_next;              /* the id at which pruning goes on */
 	struct st_scan_lists *scan_lists; /* NULL until a scan keeps one */
+	struct st_part_entries *part_entries; /* scan_unapplied.c; or NULL */
 	uint64_t suspects, suspects_until_us; /* runtime/suspects.h */
 	uint64_t next_request;
 	uint64_t purge_version; /* of the catalog, by which rows were purged */

@@ -26,7 +26,7 @@
  *     D group transaction (22)   -> its decision (txns.h)
  *     E group transaction        -> it was resolved here: until when to know
  *     V group table (4)          -> schema version
- *     Y group transaction part (4) -> a prepared part: its entry
+ *     Y group transaction part (4) -> a prepared part (part_record.h)
  *     T group stamp (8) row key  -> nothing: a tombstone to drop one day
  *     Q group stamp (8) row key  -> a list of such tombstones (tombstones.h)
  *     r table (4) ...            -> a range tombstone (range_tombstones.h)

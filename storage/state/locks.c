@@ -523,7 +523,8 @@ st_locks_hand_over(
 }
 
 static struct st_lock_req *
-find_prepared(struct st_locks *l, struct str key)
+find_prepared(struct st_locks *l, struct str key,
+    bool (*matters)(void *arg, const struct st_lock_req *req), void *arg)
 {
 	struct st_lock_want want = {
 	    .key = key, .hash = XXH3_64bits(key.p, key.len)};
@@ -533,14 +534,16 @@ find_prepared(struct st_locks *l, struct str key)
 	const struct st_key_run *run;
 
 	while ((run = st_key_run_next(&s)))
-		if (s.holds & ST_RUN_WRITES)
+		if (s.holds & ST_RUN_WRITES &&
+		    (!matters || matters(arg, run->req)))
 			return run->req;
 	LIST_FOREACH(at, bucket)
 	{
 		struct st_lock_want *x =
 		    LIST_ENTRY(at, struct st_lock_want, link);
 
-		if (x->req->prepared && x->writes && same_key(x, &want))
+		if (x->req->prepared && x->writes && same_key(x, &want) &&
+		    (!matters || matters(arg, x->req)))
 			return x->req;
 	}
 	return NULL;
@@ -549,7 +552,14 @@ find_prepared(struct st_locks *l, struct str key)
 struct st_lock_req *
 st_locks_prepared(struct st_locks *l, struct str key)
 {
-	return l->n_wants ? find_prepared(l, key) : NULL;
+	return st_locks_prepared_if(l, key, NULL, NULL);
+}
+
+struct st_lock_req *
+st_locks_prepared_if(struct st_locks *l, struct str key,
+    bool (*matters)(void *arg, const struct st_lock_req *req), void *arg)
+{
+	return l->n_wants ? find_prepared(l, key, matters, arg) : NULL;
 }
 
 /* Who stands before somebody in a queue: one, or several transactions. */

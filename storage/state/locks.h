@@ -124,6 +124,9 @@ void st_locks_hand_over(
     struct st_locks *l, struct st_lock_req *from, struct st_lock_req *to);
 /* Whose prepared write is on the key; NULL: none. */
 struct st_lock_req *st_locks_prepared(struct st_locks *l, struct str key);
+/* The same among the requests for which `matters` returns true. */
+struct st_lock_req *st_locks_prepared_if(struct st_locks *l, struct str key,
+    bool (*matters)(void *arg, const struct st_lock_req *req), void *arg);
 bool st_lock_same_owner(
     const struct st_lock_owner *a, const struct st_lock_owner *b);
 /* Has the owner the key, with that lock or a stronger one? */

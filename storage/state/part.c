@@ -10,6 +10,24 @@ granted_ev(struct st_lock_req *req)
 	(void)req;
 }
 
+void
+st_part_reference_put(struct buf *b, uint64_t index)
+{
+	buf_u8(b, ST_PART_REFERENCE);
+	buf_le64(b, index);
+}
+
+bool
+st_part_reference_get(struct str record, uint64_t *index)
+{
+	struct cur c = cur_of(record);
+
+	if (cur_u8(&c) != ST_PART_REFERENCE)
+		return false;
+	*index = cur_le64(&c);
+	return cur_done(&c);
+}
+
 size_t
 st_part_bytes(const struct st_entry *e)
 {
@@ -76,6 +94,7 @@ st_part_new(
 	p->bytes = buf_view(&b);
 	p->size = b.len;
 	p->large = form != ST_PART_WHOLE;
+	p->in_log = p->large && (e->part & CL_PART_PUSHABLE);
 	err = st_entry_decode(p->rows, p->bytes, &p->e);
 	ASSERT(!err);
 	/* The list outlasts the rows. */

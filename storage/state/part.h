@@ -8,6 +8,7 @@
 #define STORAGE_STATE_PART_H
 
 #include "base/list.h"
+#include "cluster/attempt.h"
 #include "cluster/catalog.h"
 #include "storage/state/entry.h"
 #include "storage/state/locks.h"
@@ -36,6 +37,7 @@ struct st_part {
 		cl_stamp committed, deadline; /* committed 0: none */
 	} rider;
 	bool patient;
+	bool in_log; /* its record may be a reference to its entry */
 };
 
 /* What stays in memory of a part whose record is written. */
@@ -44,6 +46,20 @@ enum st_part_form {
 	ST_PART_FINGERPRINTS, /* runs with fingerprints */
 	ST_PART_RANGES        /* runs without */
 };
+
+static inline bool
+st_part_is_pushable(const struct st_part *p)
+{
+	return p->e.part & CL_PART_PUSHABLE;
+}
+
+/* A record that refers to the part's entry in the log, in place of a copy:
+ *
+ *   ST_PART_REFERENCE 1 | index 8, little-endian */
+#define ST_PART_REFERENCE 0x82u
+void st_part_reference_put(struct buf *b, uint64_t index);
+/* Returns false if the record is no reference. */
+bool st_part_reference_get(struct str record, uint64_t *index);
 
 /* Returns the size of the keys and values of a Prepare entry. */
 size_t st_part_bytes(const struct st_entry *e);

@@ -250,6 +250,31 @@ st_txns_step(const struct st_tx *x, size_t bytes)
 }
 
 void
+st_txns_learn(struct st_tx *x, uint8_t outcome, cl_stamp committed)
+{
+	if (!x || x->learned.outcome != CL_UNDECIDED ||
+	    (outcome != CL_ABORT && (outcome != CL_COMMIT || !committed)))
+		return;
+	x->learned.outcome = outcome;
+	x->learned.committed = committed;
+}
+
+struct st_part *
+st_txns_oldest_in_log(const struct st_txns *t)
+{
+	if (!t)
+		return NULL;
+	LIST_FOREACH(at, &t->parts)
+	{
+		struct st_part *p = LIST_ENTRY(at, struct st_part, link);
+
+		if (p->in_log)
+			return p;
+	}
+	return NULL;
+}
+
+void
 st_txns_asking(struct st_txns *t, const struct st_txn *id, bool asking)
 {
 	struct st_tx *x = st_txns_find(t, id);
@@ -479,7 +504,7 @@ take_prepare(struct st_txns *t, struct arena *a, struct st_gid gid,
 	struct st_tx *x = st_txns_find(t, &e->txn);
 	struct st_part *p = st_txns_part(t, &e->txn, e->part);
 	struct st_meta_op *op;
-	struct buf key;
+	struct buf key, value;
 
 	/* Resolved by an entry before it. */
 	if (x && x->resolved && x->resolved < e->index) {
@@ -495,7 +520,10 @@ take_prepare(struct st_txns *t, struct arena *a, struct st_gid gid,
 	buf_init(&key, a);
 	st_key_part(&key, gid, &e->txn, e->part);
 	op->key = buf_view(&key);
-	op->value = arena_str(a, p->bytes);
+	buf_init(&value, a);
+	if (p->in_log)
+		st_part_reference_put(&value, e->index);
+	op->value = p->in_log ? buf_view(&value) : arena_str(a, p->bytes);
 }
 
 static void

@@ -57,6 +57,13 @@ struct st_tx {
 	cl_stamp until;    /* resolved: when to forget that */
 	struct list known; /* resolved: of all */
 	bool asking;       /* a fiber asks what became of it */
+	/* What a leader has heard from the coordinator, for readers. */
+	struct st_tx_learned {
+		uint8_t outcome; /* CL_UNDECIDED: not known */
+		cl_stamp committed;
+		cl_stamp above;     /* it cannot commit at or below this */
+		uint64_t pushed_us; /* it was undecided after this time */
+	} learned;
 };
 
 struct st_txns_conf {
@@ -111,6 +118,12 @@ cl_stamp st_txns_deadline(const struct st_tx *x, cl_stamp deadline);
  * ST_KEY_WEIGHT bytes beside its size. */
 #define ST_KEY_WEIGHT 96u
 uint64_t st_txns_step(const struct st_tx *x, size_t bytes);
+
+/* Notes an outcome that the coordinator has reported. x may be NULL. */
+void st_txns_learn(struct st_tx *x, uint8_t outcome, cl_stamp committed);
+/* Returns the oldest part that needs its entry in the log, or NULL. `t` may be
+ * NULL. */
+struct st_part *st_txns_oldest_in_log(const struct st_txns *t);
 
 /* A fiber asks what became of it, or does so no more. */
 void st_txns_asking(struct st_txns *t, const struct st_txn *id, bool asking);

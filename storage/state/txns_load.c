@@ -94,11 +94,15 @@ load_part(struct arena *a, struct st_txns *t, const struct st_txn *id,
     uint32_t part, struct str value)
 {
 	struct st_entry e;
+	struct st_part *p;
 
 	if (st_entry_decode(a, value, &e) || e.kind != ST_ENTRY_PREPARE ||
 	    !st_txn_eq(&e.txn, id) || e.part != part)
 		return false;
-	st_part_written(st_txns_add_part(t, &e));
+	p = st_txns_add_part(t, &e);
+	/* It may have had another form when its record was written. */
+	p->in_log = st_part_is_pushable(p);
+	st_part_written(p);
 	return true;
 }
 

@@ -10,6 +10,7 @@
 #include "storage/txn/parallel.h"
 #include "storage/txn/precompute.h"
 #include "storage/txn/propose.h"
+#include "storage/txn/push.h"
 #include "storage/txn/reach.h"
 #include "storage/txn/settle.h"
 
@@ -82,12 +83,13 @@ may_commit(const struct st_group *g, const struct cl_outcome_get *m)
 }
 
 /* A committing Resolve carries the deadline of its Decide, on which a witness
- * relies. A participant that knows only an earlier one is sent RESOLVE. */
+ * relies. A participant that knows only an earlier one is sent RESOLVE. A
+ * reader resolves nothing. */
 static uint8_t
 outcome_for(struct st_group *g, const struct st_decision *d,
     const struct cl_outcome_get *m)
 {
-	if (d->outcome != CL_COMMIT || d->deadline <= m->deadline ||
+	if (d->outcome != CL_COMMIT || d->deadline <= m->deadline || m->above ||
 	    mutate("resolved_with_old_deadline"))
 		return d->outcome;
 	st_settle_tell(g, &d->id);
@@ -129,6 +131,10 @@ answer(struct st_group *g, const struct cl_outcome_get *m, uint64_t until,
 		if (!d && may_commit(g, m) &&
 		    !st_driver_is_gone(g->node, txn.stamp)) {
 			out->outcome = CL_UNDECIDED;
+			if (m->above &&
+			    st_push_grant(
+				g, st_txns_find(g->txns, &txn), m->above))
+				out->above = m->above;
 			return;
 		}
 		if (!d && mutate("undecided_is_abort")) {
@@ -206,6 +212,21 @@ next_resolve(const struct st_group *g, const struct cl_resolve *m,
 	return true;
 }
 
+/* The readers of a large transaction need only its outcome. */
+static void
+tell_readers(struct st_group *g, const struct cl_resolve *m)
+{
+	struct st_txn txn = ST_MSG_TXN(m);
+	struct st_tx *x = st_txns_find(g->txns, &txn);
+
+	if (!x || list_empty(&x->parts) ||
+	    !st_part_is_pushable(
+		LIST_ENTRY(x->parts.next, struct st_part, mate)))
+		return;
+	st_txns_learn(x, m->outcome, m->committed);
+	cond_broadcast(&g->settled);
+}
+
 /* One entry after the other, so that those of others come in between. Of
  * several requests for one transaction, one proposes and the others wait. */
 static bool
@@ -217,6 +238,7 @@ resolve(struct st_group *g, const struct cl_resolve *m, uint64_t until)
 	ASSERT(m->outcome != CL_UNDECIDED);
 	if (mutate("own_part_unresolved") && st_gid_eq(g->gid, txn.gid))
 		return true;
+	tell_readers(g, m);
 	for (;;) {
 		const struct st_tx *x = st_txns_find(g->txns, &txn);
 		enum st_precomputed ready = ST_PRECOMPUTED;

@@ -5,6 +5,7 @@
 #include "storage/rows/derive_cache.h"
 #include "storage/rows/history.h"
 #include "storage/rows/index_cost.h"
+#include "storage/rows/part_record.h"
 #include "storage/state/key_runs.h"
 
 /* The rows that go to the sandbox together. */
@@ -216,8 +217,8 @@ precompute_job(struct kv *kv, void *arg)
 	for (uint32_t i = 0; i < j->n_parts; i++) {
 		struct st_entry e;
 
-		if (kv_get(kv, KV_META, j->parts[i], &record) &&
-		    !st_entry_decode(j->arena, arena_str(j->arena, record), &e))
+		if (st_part_record_read(kv, j->arena, j->parts[i], &record) &&
+		    !st_entry_decode(j->arena, record, &e))
 			note_writes(j, e.writes, e.n_writes);
 	}
 	for (size_t at = 0; map_next(j->tables, &at, &id, &keys);) {

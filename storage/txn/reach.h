@@ -5,6 +5,7 @@
 #define STORAGE_TXN_REACH_H
 
 #include "storage/runtime/node_int.h"
+#include "storage/state/entry.h"
 
 /* The transaction that a message names. */
 #define ST_MSG_TXN(m)                                                          \
@@ -25,6 +26,21 @@ st_resolve_message(struct st_gid to, const struct st_txn *txn, uint8_t outcome,
 	    .txn_member = txn->member,
 	    .outcome = outcome,
 	    .deadline = deadline};
+}
+
+/* The question for the outcome of a Prepare entry's transaction. */
+static inline struct cl_outcome_get
+st_outcome_message(const struct st_entry *e)
+{
+	return (struct cl_outcome_get){.txn_placement = e->txn.gid.placement,
+	    .txn_slot = e->txn.gid.slot,
+	    .txn_epoch = e->txn.gid.epoch,
+	    .txn_stamp = e->txn.stamp,
+	    .txn_member = e->txn.member,
+	    .round = e->coordinator.round,
+	    .member = e->coordinator.member,
+	    .incarnation = e->coordinator.incarnation,
+	    .deadline = e->deadline};
 }
 
 struct st_reached {

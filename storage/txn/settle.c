@@ -10,6 +10,7 @@
 #include "storage/txn/decide.h"
 #include "storage/txn/notify.h"
 #include "storage/txn/propose.h"
+#include "storage/txn/push.h"
 #include "storage/txn/reach.h"
 
 #define CALL_US      5000000u
@@ -135,15 +136,7 @@ ask(struct st_group *g, const struct st_part *p)
 	    .gid = g->gid,
 	    .txn = e->txn,
 	    .guards = st_part_guards(p, n->catalog.snap)};
-	q->m = (struct cl_outcome_get){.txn_placement = e->txn.gid.placement,
-	    .txn_slot = e->txn.gid.slot,
-	    .txn_epoch = e->txn.gid.epoch,
-	    .txn_stamp = e->txn.stamp,
-	    .txn_member = e->txn.member,
-	    .round = e->coordinator.round,
-	    .member = e->coordinator.member,
-	    .incarnation = e->coordinator.incarnation,
-	    .deadline = e->deadline};
+	q->m = st_outcome_message(e);
 	st_background(n, "ask outcome", ask_fiber, q);
 	return true;
 }
@@ -360,43 +353,60 @@ struct look {
 	const struct cl_point *points;
 	uint32_t n_points;
 	const struct st_key_range *ranges;
+	/* What is in the way. */
+	struct st_group *group;
+	const struct st_part *part;
+	enum st_obstacle obstacle;
 };
 
-/* The group in which a prepared write is in the way of the read; *age is its
- * transaction's. */
-static struct st_group *
-in_the_way(const struct look *l, uint64_t *age)
+/* `req` is of a part in l->group that writes a key of the read. */
+static bool
+obstructs(void *arg, const struct st_lock_req *req)
+{
+	struct look *l = arg;
+	struct st_serving *on = l->on;
+	const struct st_tx *x = st_txns_find(l->group->txns, &req->txn);
+
+	if ((on->as && st_txn_eq(&req->txn, &on->as->txn)) ||
+	    (on->prepared_upto && st_txns_prepared_at(x) > on->prepared_upto))
+		return false;
+	l->part = req->owner;
+	l->obstacle = st_push_judge(on, l->group, x, l->part);
+	return l->obstacle != ST_OBSTACLE_NONE;
+}
+
+static bool
+range_is_obstructed(struct look *l, struct st_key_range keys)
+{
+	LIST_FOREACH(at, st_txns_parts(l->group->txns))
+	{
+		const struct st_part *p = LIST_ENTRY(at, struct st_part, link);
+
+		if (st_part_writes(p, keys.from, keys.to) &&
+		    obstructs(l, &p->locks))
+			return true;
+	}
+	return false;
+}
+
+/* Whether a prepared write is in the way of the read. */
+static bool
+is_obstructed(struct look *l)
 {
 	const struct st_serving *on = l->on;
-	const struct st_txn *own = on->as ? &on->as->txn : NULL;
 
 	for (uint32_t i = 0; i < l->n_points; i++) {
-		struct st_group *g = on->groups[i];
-		const struct st_lock_req *r =
-		    g->txns ? st_locks_prepared(&g->locks, l->points[i].key)
-			    : NULL;
-
-		if (!r || (own && st_txn_eq(&r->txn, own)) ||
-		    (on->prepared_upto &&
-			st_txns_prepared_at(st_txns_find(g->txns, &r->txn)) >
-			    on->prepared_upto))
-			continue;
-		*age = r->age;
-		return g;
+		l->group = on->groups[i];
+		if (l->group->txns && st_locks_prepared_if(&l->group->locks,
+					  l->points[i].key, obstructs, l))
+			return true;
 	}
 	for (size_t i = 0; l->ranges && i < on->n; i++) {
-		struct st_group *g = on->groups[i];
-		const struct st_part *p =
-		    g->txns ? st_txns_in_range(g->txns, l->ranges[i].from,
-				  l->ranges[i].to, own, on->prepared_upto)
-			    : NULL;
-
-		if (!p)
-			continue;
-		*age = p->e.age;
-		return g;
+		l->group = on->groups[i];
+		if (l->group->txns && range_is_obstructed(l, l->ranges[i]))
+			return true;
 	}
-	return NULL;
+	return false;
 }
 
 static bool
@@ -409,16 +419,16 @@ still_led(const struct st_serving *on)
 }
 
 static bool
-wait_until_free(const struct look *l)
+wait_until_free(struct look *l)
 {
 	struct st_serving *on = l->on;
 	struct world *w = on->node->world;
-	struct st_group *g;
-	uint64_t age;
+	bool pushes = true;
 
 	if (on->as && mutate("look_past_prepared"))
 		return true;
-	while ((g = in_the_way(l, &age))) {
+	while (is_obstructed(l)) {
+		struct st_group *g = l->group;
 		uint64_t now = world_mono_us(w);
 		uint64_t look = now + ST_SETTLE_PAUSE_US;
 		enum wake why;
@@ -427,9 +437,19 @@ wait_until_free(const struct look *l)
 			on->why = CL_REFUSE_LEADER;
 			return false;
 		}
+		if (l->obstacle == ST_OBSTACLE_STAMP) {
+			on->why = CL_REFUSE_UNCERTAIN;
+			return false;
+		}
+		if (l->obstacle == ST_OBSTACLE_PUSH && pushes) {
+			pushes =
+			    st_push(on, st_txns_find(g->txns, &l->part->e.txn));
+			continue;
+		}
+		pushes = true;
 		/* Wait-die, as for locks: both might look at what the other
 		 * has prepared. */
-		if (on->as && age <= on->as->age) {
+		if (on->as && l->part->e.age <= on->as->age) {
 			on->why = CL_REFUSE_OLDER;
 			return false;
 		}

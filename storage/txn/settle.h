@@ -33,7 +33,7 @@ void st_settle_for_write(struct st_node *n, const struct cl_propose *m);
 /* Has any of the groups of a read seen a transaction? */
 bool st_settle_needed(const struct st_serving *on);
 /* In a fiber, before a read of groups that are led here: until no prepared
- * write is on any of the keys. False: not before the deadline. */
+ * write on any of the keys is in its way (push.h). False with on->why. */
 bool st_settle_points(
     struct st_serving *on, const struct cl_point *points, uint32_t n);
 /* The same for key ranges [from, to), one of each group. */

@@ -173,6 +173,8 @@
 #define CL_FEATURE_INSPECTION 10u
 /* Readers push large transactions, whose parts stay in the Raft log. */
 #define CL_FEATURE_PUSHING 10u
+/* Gateways report the progress of their COPY statements. */
+#define CL_FEATURE_COPY_PROGRESS 10u
 /* Databases have locales, and nodes and indexes order text by collations. */
 #define CL_FEATURE_LOCALES 10u
 /* A resynchronization keeps the rows that the replica has already. */

@@ -93,6 +93,7 @@ sql_copy_columns(struct arena *a, const struct cl_table *t,
 }
 
 struct sql_inserter {
+	uint64_t excluded; /* rows, by `where` */
 	struct arena *arena;
 	struct sql_exec *exec;
 	struct sql_plan plan;
@@ -277,10 +278,17 @@ sql_insert_row(struct sql_inserter *in, const struct val *vals)
 		in->row[in->at[i]] = vals[i];
 	TRY(passes(in, &wanted));
 	TRY(sql_tick(in->exec));
+	in->excluded += !wanted;
 	if (!wanted)
 		return NULL;
 	return in->instead ? fire_instead(in)
 			   : sql_batch_add(&in->batch, in->row);
+}
+
+uint64_t
+sql_insert_excluded(const struct sql_inserter *in)
+{
+	return in->excluded;
 }
 
 struct err *

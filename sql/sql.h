@@ -277,6 +277,8 @@ struct err *sql_insert_where(
 struct err *sql_insert_default(
     struct sql_inserter *in, struct arena *a, uint32_t i, struct val *out);
 struct err *sql_insert_row(struct sql_inserter *in, const struct val *vals);
+/* The number of rows that have not passed WHERE. */
+uint64_t sql_insert_excluded(const struct sql_inserter *in);
 struct err *sql_insert_end(struct sql_inserter *in, uint64_t *rows);
 
 /* As sql_prepared.triggers_run_sql, for COPY FROM (CL_TRIGGER_INSERT) and

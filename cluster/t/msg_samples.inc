@@ -433,6 +433,9 @@ static struct cl_session_tls session_tls = {
     1, 2, {"v", 1}, {"c", 1}, {"d", 1}, {"s", 1}, {"i", 1}};
 static const struct cl_sessions_tls sessions_tls_msg = {
     .next = 9, .items = &session_tls, .n_items = 1};
+static const struct cl_copies_get copies_get_msg = {1};
+static struct cl_copy_progress copy_progress = {1, 2, 3, 4, 1, 5, 6, 7, 8};
+static const struct cl_copies copies_msg = {&copy_progress, 1};
 static const struct cl_statements_get statements_get_msg = {1, 2};
 static struct cl_statement_stats statement_stats[] = {
     {1, 2, 3, 4, 5, 6, 7, 8, 9, {"q", 1}}};
@@ -873,6 +876,10 @@ static const struct sample {
     {CL_MSG_SESSIONS_TLS_GET, &sessions_tls_get_msg, "0100000000000000"},
     {CL_MSG_SESSIONS_TLS, &sessions_tls_msg,
 	"0900000000000000 01 01000000 0200 0176 0163 0164 0173 0169"},
+    {CL_MSG_COPIES_GET, &copies_get_msg, "01000000"},
+    {CL_MSG_COPIES, &copies_msg,
+	"01 01000000 02000000 03000000 04000000 01 0500000000000000 "
+	"0600000000000000 0700000000000000 0800000000000000"},
     {CL_MSG_OBJECTS_LOCK, &objects_lock_msg,
 	"0173 0100000000000000 0300000000000000 0200000000000000 "
 	"01 01 08 02000000 0300000000000000 00 "

@@ -17,8 +17,6 @@
 /* Attempts that made progress may run past the statement's first deadline. */
 #define LONG_TRIES_MAX 8u
 
-static void abort_attempt(struct gw_staged *t);
-
 /* ---- opening ---- */
 
 struct opening {
@@ -446,7 +444,7 @@ gw_staged_prepare(struct gw_staged *t, const struct gw_part *parts, uint32_t n)
 			gw_stmt_progress(t->stmt);
 	}
 	if (end != GW_STAGED_DONE)
-		abort_attempt(t);
+		gw_staged_abort(t);
 	else
 		CL_ATTEMPT_MOVE(t->attempt, CL_ATTEMPT_PREPARED);
 	return end;
@@ -596,7 +594,7 @@ commit(struct gw_staged *t)
 		CL_ATTEMPT_MOVE(t->attempt, CL_ATTEMPT_FAILED);
 		return GW_STAGED_AGAIN;
 	default:
-		abort_attempt(t);
+		gw_staged_abort(t);
 		return GW_STAGED_FAILED;
 	}
 }
@@ -630,9 +628,8 @@ tell_abort(struct gw_staged *t, struct arena *a, uint64_t until_us)
 	return !peer || gw_call(peer, &o, &reply, &why) == GW_OK;
 }
 
-/* Frees the keys, and waits briefly for that. */
-static void
-abort_attempt(struct gw_staged *t)
+void
+gw_staged_abort(struct gw_staged *t)
 {
 	struct world *w = t->stmt->worker->world;
 	uint64_t until = world_mono_us(w) + ABORT_US;
@@ -751,6 +748,26 @@ prepare_all(struct gw_staged *t, const struct gw_transact *c)
 		   : end;
 }
 
+/* Continues an attempt whose parts so far are all prepared. */
+static void
+take_over(struct gw_staged *t, const struct gw_staged *begun)
+{
+	t->age = begun->age;
+	t->id = begun->id;
+	t->n_groups = t->cap_groups = begun->n_groups;
+	t->groups = arena_dup(
+	    t->arena, begun->groups, begun->n_groups * sizeof *t->groups);
+	t->n_parts = begun->n_parts;
+	t->pushable = begun->pushable;
+	t->span = begun->span;
+	t->newest = begun->newest;
+	t->leased = begun->leased;
+	t->until_us = t->stmt->deadline_us;
+	CL_ATTEMPT_MOVE(t->attempt, CL_ATTEMPT_OPEN);
+	CL_ATTEMPT_MOVE(t->attempt, CL_ATTEMPT_PREPARING);
+	CL_ATTEMPT_MOVE(t->attempt, CL_ATTEMPT_PREPARED);
+}
+
 void
 gw_staged_run(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 {
@@ -762,12 +779,15 @@ gw_staged_run(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 	    .unknown_sqlstate = c->unknown_sqlstate};
 	enum gw_staged_end end;
 
+	if (c->begun)
+		take_over(&t, c->begun);
+	c->begun = NULL;
 	do {
 		end = prepare_all(&t, c);
 		if (end == GW_STAGED_DONE)
 			end = commit(&t);
 		else
-			abort_attempt(&t);
+			gw_staged_abort(&t);
 	} while (end == GW_STAGED_AGAIN && restart(&t));
 	c->outcome = outcome_of(&t, end);
 	c->answer = t.answer;

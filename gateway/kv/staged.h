@@ -69,6 +69,9 @@ enum gw_staged_end gw_staged_prepare(
 enum gw_staged_end gw_staged_look(
     struct gw_staged *t, const struct gw_staged_look *l);
 
+/* Frees the attempt's keys, and waits briefly for that. */
+void gw_staged_abort(struct gw_staged *t);
+
 /* Runs all steps for the write set, with retries, and sets its outcome. */
 void gw_staged_run(struct gw_stmt *s, struct arena *a, struct gw_transact *c);
 

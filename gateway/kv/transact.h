@@ -50,6 +50,9 @@ struct gw_transact {
 	struct err *err;                /* with the others, or from precheck */
 	const struct cl_proposed *held; /* its own */
 	struct cl_attempt attempt;
+	/* By the caller, with `slice`: an attempt that has prepared the rows
+	 * which the first pass over the slices leaves out; or NULL. */
+	const struct gw_staged *begun;
 };
 
 /* The age of a transaction that begins now. */

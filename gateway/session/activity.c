@@ -37,7 +37,8 @@ struct gw_activity {
 	uint64_t limit_of;  /* gw_session.transactions_ended, when it was set */
 	uint64_t xid, xid_of; /* see gw_activity_xid */
 	struct gw_counts_cache *counts;
-	struct arena *snapshot_arena; /* NULL: there is no snapshot */
+	const struct cl_copy_progress *copy; /* or NULL */
+	struct arena *snapshot_arena;        /* NULL: there is no snapshot */
 	struct gw_sessions snapshot;
 	uint64_t snapshot_of; /* gw_session.blocks_ended, when it was taken */
 	size_t query_len;
@@ -328,6 +329,43 @@ gw_activity_serve_tls(struct gw_services *v,
 	arena_free(a);
 }
 
+void
+gw_activity_copy(struct gw_session *s, struct cl_copy_progress *progress)
+{
+	if (progress) {
+		progress->pid = s->pid;
+		progress->role = gw_identity_login_role(s);
+		progress->database = s->database;
+	}
+	if (s->activity)
+		s->activity->copy = progress;
+}
+
+void
+gw_activity_serve_copies(
+    struct gw_services *v, const struct cl_copies_get *m, struct buf *answer)
+{
+	struct arena *a = arena_new(v->w->world->arena, "copies");
+	struct cl_copies all = {.n_items = 0};
+	uint32_t cap = 0;
+
+	LIST_FOREACH(n, &v->sessions)
+	{
+		const struct cl_copy_progress *c =
+		    LIST_ENTRY(n, struct gw_activity, link)->copy;
+
+		if (!c || (m->database && c->database != m->database) ||
+		    all.n_items == CL_OBJECTS_MAX)
+			continue;
+		all.items =
+		    arena_more(a, all.items, all.n_items, &cap, sizeof *c);
+		all.items[all.n_items++] = *c;
+	}
+	if (all.n_items)
+		cl_msg_encode(answer, CL_MSG_COPIES, &all);
+	arena_free(a);
+}
+
 static void
 deliver_signal(struct gw_session *s, const struct cl_signal *m)
 {
@@ -545,6 +583,42 @@ gw_activity_list_tls(struct gw_session *s, struct arena *a, struct map **out)
 	TRY(ask(s, a, &letter, &sent));
 	for (uint32_t i = 0; i < sent->n_answers; i++)
 		TRY(add_tls_pages(s, a, &sent->answers[i], *out));
+	return NULL;
+}
+
+struct err *
+gw_activity_list_copies(
+    struct gw_session *s, struct arena *a, struct cl_copies *out)
+{
+	struct cl_copies_get get = {0};
+	struct gw_letter letter = {.kind = CL_MSG_COPIES_GET, .msg = &get};
+	const struct cl_relay_sent *sent, *again;
+	uint32_t cap = 0;
+
+	*out = (struct cl_copies){.n_items = 0};
+	if (gw_level(s->w) < CL_FEATURE_COPY_PROGRESS)
+		return NULL;
+	TRY(ask(s, a, &letter, &sent));
+	for (uint32_t i = 0; i < sent->n_answers; i++) {
+		const struct cl_relay_answer *answer = &sent->answers[i];
+		const struct cl_copies *some;
+		void *msg;
+
+		if (answer->omitted) {
+			letter.to = answer->id;
+			TRY(ask(s, a, &letter, &again));
+			if (!again->n_answers)
+				continue;
+			answer = again->answers;
+		}
+		TRY(cl_msg_decode(a, CL_MSG_COPIES, answer->body, &msg));
+		some = msg;
+		for (uint32_t k = 0; k < some->n_items; k++) {
+			out->items = arena_more(a, out->items, out->n_items,
+			    &cap, sizeof *out->items);
+			out->items[out->n_items++] = some->items[k];
+		}
+	}
 	return NULL;
 }
 

@@ -47,6 +47,10 @@ struct err *gw_activity_ending(const struct gw_session *s);
  */
 uint64_t gw_activity_xid(struct gw_session *s, bool assign);
 
+/* The counters of the session's COPY, which the statement keeps up to date
+ * until it passes NULL. */
+void gw_activity_copy(struct gw_session *s, struct cl_copy_progress *progress);
+
 /* Where row_counts.c keeps its cache. */
 struct gw_counts_cache **gw_activity_counts(struct gw_session *s);
 
@@ -72,6 +76,10 @@ void gw_activity_clear_snapshot(struct gw_session *s);
 struct map;
 struct err *gw_activity_list_tls(
     struct gw_session *s, struct arena *a, struct map **out);
+/* Lists the COPY statements on all gateways; none below
+ * CL_FEATURE_COPY_PROGRESS. */
+struct err *gw_activity_list_copies(
+    struct gw_session *s, struct arena *a, struct cl_copies *out);
 /* Checks the session's right to cancel or terminate `target` (42501). */
 struct err *gw_activity_may_signal(struct gw_session *s, struct arena *a,
     const struct cl_session_info *target, enum gw_signal action);
@@ -94,6 +102,8 @@ void gw_activity_serve_list(
     struct gw_services *v, const struct cl_sessions_get *m, struct buf *answer);
 void gw_activity_serve_tls(struct gw_services *v,
     const struct cl_sessions_tls_get *m, struct buf *answer);
+void gw_activity_serve_copies(
+    struct gw_services *v, const struct cl_copies_get *m, struct buf *answer);
 void gw_activity_serve_signal(struct gw_services *v, const struct cl_signal *m);
 void gw_activity_serve_sequence(struct gw_services *v,
     const struct cl_sequence_users *m, struct buf *answer);

@@ -22,6 +22,7 @@
 #include "gateway/session/txn/txn_travel.h"
 #include "gateway/txn/guess.h"
 #include "gateway/txn/reads.h"
+#include "gateway/txn/stream.h"
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
 #include "sql/exec/prediction.h"
@@ -411,6 +412,17 @@ fetched_fraction(const struct gw_session *s, const struct gw_portal *p)
 				 : 1;
 }
 
+/* DDL and maintenance may wait for the parts that a load has prepared early. */
+static bool
+may_wait_for_stream(const struct gw_portal *p)
+{
+	enum sql_stmt_kind kind = p->st->stmt->kind;
+
+	return p->plan->prepared->utility && kind != SQL_STMT_TRANSACTION &&
+	       kind != SQL_STMT_COPY && kind != SQL_STMT_SET &&
+	       kind != SQL_STMT_SHOW;
+}
+
 struct err *
 gw_portal_open(struct gw_session *s, struct gw_portal *p)
 {
@@ -423,6 +435,8 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_txn_may_run(s, p->arena, p->st->stmt));
 	TRY(gw_txn_may_insert(s, p));
 	TRY(authorize(s, p));
+	if (may_wait_for_stream(p))
+		gw_stream_stop(s->overlay);
 	gw_session_begin(s, p);
 	/* Whoever has lost a race locks its rows, as a block does. */
 	if (p->run->contended_us)

@@ -38,6 +38,8 @@ letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
 		gw_statement_stats_serve_reset(v->statements, msg);
 	else if (kind == CL_MSG_SESSIONS_TLS_GET)
 		gw_activity_serve_tls(v, msg, answer);
+	else if (kind == CL_MSG_COPIES_GET)
+		gw_activity_serve_copies(v, msg, answer);
 	else if (kind == CL_MSG_COUNTERS_FLUSH)
 		gw_counters_serve(v->counters, msg, answer);
 	else if (kind == CL_MSG_ANALYZED)

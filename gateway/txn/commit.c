@@ -38,6 +38,7 @@ struct sharing {
 	bool unshared;     /* a change has a second condition */
 	struct err *err;
 	uint32_t entry_tables; /* as in struct gw_commit */
+	uint64_t sent_seq;     /* likewise */
 };
 
 /* The groups of a table that was dropped may be gone, too. */
@@ -60,6 +61,8 @@ share_ev(void *arg, const struct gw_row_change *c)
 	struct sharing *sh = arg;
 	const struct cl_table *t = c->table->t;
 
+	if (sh->sent_seq && c->seq <= sh->sent_seq)
+		return;
 	if (c->table != sh->table) {
 		sh->table = c->table;
 		sh->newest = cl_catalog_table(sh->by.now, t->id);
@@ -243,6 +246,7 @@ gw_commit_share(struct gw_stmt *s, struct arena *a, size_t first, size_t end,
 {
 	struct sharing sh = {.stmt = s,
 	    .entry_tables = c->entry_tables,
+	    .sent_seq = c->sent_seq,
 	    .by = {.arena = a, .now = gw_catalog_now(s->worker->catalog)}};
 
 	c->n = 0;
@@ -614,7 +618,12 @@ without_leased(void *commit, struct arena *a, struct gw_transact *out)
 	return true;
 }
 
-/* Row locks of the transaction are known by its age. */
+cl_stamp
+gw_commit_age(const struct gw_stmt *s)
+{
+	return s->locks ? gw_rowlocks_age(s->locks) : 0;
+}
+
 struct gw_transact
 gw_commit_transact(const struct gw_stmt *s, struct arena *a,
     struct gw_commit *c, const char *unknown_sqlstate)
@@ -648,7 +657,7 @@ gw_commit_transact(const struct gw_stmt *s, struct arena *a,
 	    .looks_at = (c->reads ? gw_reads_bytes(c->reads) : 0) +
 			c->samples * SAMPLE_BYTES +
 			(n_first ? gw_fence_bytes(c->fence) : 0),
-	    .age = s->locks ? gw_rowlocks_age(s->locks) : 0,
+	    .age = gw_commit_age(s),
 	    .unknown_sqlstate = unknown_sqlstate};
 }
 

@@ -40,6 +40,7 @@ struct gw_commit {
 	 * rebuild the parts. */
 	bool moved;
 	uint32_t entry_tables; /* `view` has the rows of those with lower ids */
+	uint64_t sent_seq; /* gw_commit_share leaves out the changes up to it */
 };
 
 /* Shares the write set out over the groups that the newest catalog names, in
@@ -53,12 +54,15 @@ struct err *gw_commit_parts_reading(struct gw_stmt *s, struct arena *a,
     const struct sql_env *env, struct gw_overlay *o, struct gw_reads *reads,
     struct gw_commit *out);
 
-/* For large.c: replaces c's parts by those of the changes with ranks in [first,
- * end); and describes c's parts as an operation. */
+/* For large.c and stream.c: replaces c's parts by those of the changes with
+ * ranks in [first, end); and describes c's parts as an operation. */
 struct err *gw_commit_share(struct gw_stmt *s, struct arena *a, size_t first,
     size_t end, struct gw_commit *c);
 struct gw_transact gw_commit_transact(const struct gw_stmt *s, struct arena *a,
     struct gw_commit *c, const char *unknown_sqlstate);
+
+/* The age by which nodes know the transaction's row locks; 0: it has none. */
+cl_stamp gw_commit_age(const struct gw_stmt *s);
 
 /* 40001: surely nothing was applied, and another try is worth it. detail may be
  * NULL. */

@@ -1,9 +1,11 @@
 #include "gateway/txn/large.h"
 
+#include "base/mutate.h"
 #include "expr/exclusion/footprint.h"
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/source.h"
 #include "gateway/txn/later_index.h"
+#include "gateway/txn/stream.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 
@@ -23,6 +25,7 @@ struct slicing {
 	const struct gw_stmt *stmt;
 	size_t end; /* a rank */
 	size_t bytes, most;
+	uint64_t sent_seq; /* as in struct gw_commit */
 	const struct gw_row_change *last_write;
 	bool matters; /* it has a change for COMMIT */
 };
@@ -36,7 +39,8 @@ measure_ev(void *arg, const struct gw_row_change *c)
 		    : gw_change_bytes(c) + (c->value.len ? 0 : DELETION_BYTES);
 
 	x->end++;
-	if (gw_entries_abandoned(x->stmt, c->table->t))
+	if ((x->sent_seq && c->seq <= x->sent_seq) ||
+	    gw_entries_abandoned(x->stmt, c->table->t))
 		return true;
 	x->matters |= gw_change_matters(c);
 	if (!c->idle)
@@ -45,25 +49,27 @@ measure_ev(void *arg, const struct gw_row_change *c)
 	return x->bytes < x->most || !x->matters;
 }
 
-/* The slice from rank `first` on, if the previous one had that many groups. */
+/* The first slice of the ranks in [first, end), if the previous one had that
+ * many groups. */
 static struct slicing
-slice_at(const struct gw_stmt *s, struct gw_overlay_view v, size_t first,
-    size_t groups)
+slice_at(const struct gw_commit *c, size_t first, size_t end, size_t groups)
 {
+	const struct gw_stmt *s = c->stmt;
 	size_t factor = 1 + groups / GROUPS_PER_SLICE;
 	struct slicing x = {.stmt = s,
 	    .end = first,
+	    .sent_seq = c->sent_seq,
 	    .most = s->worker->conf->staged_bytes *
 		    (factor < SLICE_FACTOR_MAX ? factor : SLICE_FACTOR_MAX)};
 
-	gw_overlay_walk(v, first, SIZE_MAX, measure_ev, &x);
+	gw_overlay_walk(c->view, first, end, measure_ev, &x);
 	return x;
 }
 
 struct err *
 gw_large_begin(struct gw_stmt *s, struct arena *a, struct gw_commit *c)
 {
-	return gw_commit_share(s, a, 0, slice_at(s, c->view, 0, 0).end, c);
+	return gw_commit_share(s, a, 0, slice_at(c, 0, SIZE_MAX, 0).end, c);
 }
 
 /* ---- committing ---- */
@@ -71,13 +77,55 @@ gw_large_begin(struct gw_stmt *s, struct arena *a, struct gw_commit *c)
 struct large {
 	struct gw_stmt *stmt;
 	struct gw_commit *commit;
+	struct gw_overlay *overlay;
 	size_t at; /* the rank at which the next slice begins */
 	struct arena *arena;
 	struct arena *slice; /* of the commit's parts */
 	/* A written key of each slice of this attempt. */
 	const struct gw_row_change **marks;
 	uint32_t n_marks, cap_marks;
+	/* What this attempt has sent from `at` on, as a stream. */
+	const struct gw_stream_segment *sent;
+	uint32_t n_sent;
 };
+
+static void
+add_mark(struct large *l, const struct gw_row_change *c)
+{
+	l->marks = arena_more(l->arena, l->marks, l->n_marks, &l->cap_marks,
+	    sizeof(const struct gw_row_change *));
+	l->marks[l->n_marks++] = c;
+}
+
+static size_t
+rank_of(const struct large *l, const struct gw_row_change *c)
+{
+	return gw_overlay_rank(l->commit->view, c->table->t->id, c->key);
+}
+
+/* Moves past the segments that were sent whole, and returns the rank at which
+ * the next slice must end. In a segment that has gained keys since, the slice
+ * has only those. */
+static size_t
+skip_sent(struct large *l)
+{
+	l->commit->sent_seq = 0;
+	for (; l->n_sent; l->sent++, l->n_sent--) {
+		size_t first = rank_of(l, l->sent->first);
+		size_t end = rank_of(l, l->sent->last) + 1;
+
+		if (l->at < first)
+			return first;
+		if (l->at < end && end - first > l->sent->n &&
+		    !mutate("late_keys_unsent")) {
+			l->commit->sent_seq = l->sent->seq;
+			return end;
+		}
+		if (l->at < end)
+			l->at = end;
+	}
+	return SIZE_MAX;
+}
 
 /* Replaces the commit's parts, routed by the newest catalog. */
 static struct err *
@@ -86,20 +134,18 @@ load_slice(void *arg, bool first, struct gw_transact *out, bool *more)
 	struct large *l = arg;
 	struct gw_commit *c = l->commit;
 	struct slicing x;
+	size_t end;
 
 	if (first)
-		l->at = l->n_marks = 0;
-	x = slice_at(l->stmt, c->view, l->at, first ? 0 : c->n);
+		l->at = l->n_marks = l->n_sent = 0;
+	end = skip_sent(l);
+	x = slice_at(c, l->at, end, first ? 0 : c->n);
 	arena_reset(l->slice);
 	TRY(gw_commit_share(l->stmt, l->slice, l->at, x.end, c));
-	gw_overlay_paged_in(
-	    gw_overlay_at(c->view, l->at)->table->owner, x.bytes);
+	gw_overlay_paged_in(l->overlay, x.bytes);
 	l->at = x.end;
-	if (x.last_write) {
-		l->marks = arena_more(l->arena, l->marks, l->n_marks,
-		    &l->cap_marks, sizeof(const struct gw_row_change *));
-		l->marks[l->n_marks++] = x.last_write;
-	}
+	if (x.last_write)
+		add_mark(l, x.last_write);
 	*out = gw_commit_transact(l->stmt, l->slice, c, NULL);
 	*more = l->at < gw_overlay_size(c->view);
 	return NULL;
@@ -160,9 +206,20 @@ void
 gw_large_run(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
     struct gw_transact *t)
 {
-	struct large l = {
-	    .stmt = s, .commit = c, .arena = a, .slice = arena_new(a, "slice")};
+	struct large l = {.stmt = s,
+	    .commit = c,
+	    .overlay = gw_overlay_at(c->view, 0)->table->owner,
+	    .arena = a,
+	    .slice = arena_new(a, "slice")};
+	const struct gw_stream *stream =
+	    gw_stream_end(s, l.overlay, t->age, c->entry_tables);
 
+	if (stream) {
+		t->begun = gw_stream_attempt(stream);
+		l.sent = gw_stream_segments(stream, &l.n_sent);
+	}
+	for (uint32_t i = 0; i < l.n_sent; i++)
+		add_mark(&l, l.sent[i].last);
 	t->slice = load_slice;
 	t->arg = &l;
 	t->looks_at += gw_overlay_view_bytes(c->view);

@@ -6,6 +6,7 @@
 #include "base/arena_evict.h"
 #include "base/guard_copy.h"
 #include "base/map.h"
+#include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "expr/series/layout.h"
 #include "gateway/txn/departure.h"
@@ -46,6 +47,7 @@ struct gw_overlay {
 	const struct spill *spill;
 	bool has_large, ordered, has_departures;
 	struct gw_tables_read tables_read;
+	struct gw_overlay_sent sent;
 };
 
 /* A change in memory. Its key and value follow. */
@@ -242,6 +244,7 @@ store(struct gw_overlay *o, const struct gw_row_change *c, uint64_t seq)
 	struct gw_row_change *mine = &s->change;
 	char *key = (char *)(s + 1), *value = key + c->key.len;
 	bool beyond = is_beyond(o, c->table->t->id, c->key);
+	size_t keys = gw_tree_count(o->root, GW_TREE_ALL);
 
 	s->departures =
 	    beyond ? NULL : departures_from(o, c->table->t->id, c->key);
@@ -262,6 +265,9 @@ store(struct gw_overlay *o, const struct gw_row_change *c, uint64_t seq)
 	}
 	o->root = (beyond ? gw_tree_append : gw_tree_put)(
 	    o->nodes ? o->nodes : o->changes, o->turn, o->root, mine);
+	if (c->table->sent && keys == gw_tree_count(o->root, GW_TREE_ALL) &&
+	    !mutate("sent_row_replaced"))
+		o->sent.intact = false;
 	gw_overlay_paged_in(o, size);
 }
 
@@ -402,6 +408,24 @@ gw_overlay_index(struct gw_overlay *o, uint32_t id, uint32_t version)
 	return o->indexes = x;
 }
 
+/* ---- changes that were sent early ---- */
+
+struct gw_overlay_sent *
+gw_overlay_sent(struct gw_overlay *o)
+{
+	return &o->sent;
+}
+
+void
+gw_overlay_note_sent(struct gw_overlay *o, const struct gw_row_change *c)
+{
+	for (struct gw_overlay_table *t = o->tables; t; t = t->next)
+		t->sent |= t->t->id == c->table->t->id;
+	if (!o->sent.newest || c->seq > o->sent.newest->seq)
+		o->sent.newest = c;
+	o->sent.intact = true;
+}
+
 /* ---- states ---- */
 
 struct gw_overlay_view
@@ -433,6 +457,11 @@ gw_overlay_cut(struct gw_overlay *o, struct gw_overlay_mark m)
 	if (m.tables_read < o->tables_read.n)
 		o->tables_read.n = (uint32_t)m.tables_read;
 	o->turn++;
+	/* A state that has the newest one has the older ones too. */
+	if (o->sent.intact && !mutate("sent_rows_outlive_cut"))
+		o->sent.intact =
+		    gw_tree_find(o->root, o->sent.newest->table->t->id,
+			o->sent.newest->key) == o->sent.newest;
 }
 
 static size_t
@@ -460,7 +489,7 @@ gw_overlay_tidy(struct gw_overlay *o)
 	size_t used = pool_size(o->changes) + pool_size(o->nodes);
 	size_t keys = gw_tree_count(o->root, GW_TREE_ALL);
 
-	if (o->refs > 1 || used < TIDY_MIN ||
+	if (o->refs > 1 || o->sent.intact || used < TIDY_MIN ||
 	    used < 4 * (gw_overlay_bytes(o) + keys * KEY_OVERHEAD))
 		return;
 	o->changes = pool_new(o);
@@ -534,6 +563,12 @@ gw_overlay_row_below(struct gw_overlay_view v, uint32_t table, struct str to)
 {
 	return within(table,
 	    gw_tree_below(v.root, GW_TREE_ROWS, table_of_end(table, to), to));
+}
+
+size_t
+gw_overlay_rank(struct gw_overlay_view v, uint32_t table, struct str key)
+{
+	return gw_tree_rank(v.root, table, key);
 }
 
 size_t

@@ -18,6 +18,7 @@ struct gw_overlay_table {
 	struct cl_catalog *held; /* whose it is */
 	struct gw_overlay *owner;
 	struct gw_overlay_table *next;
+	bool sent; /* some of its changes were (gw_overlay_note_sent) */
 };
 
 /* What must be true of the row in the cluster for COMMIT to be carried out. */
@@ -132,6 +133,18 @@ struct gw_overlay_index {
 struct gw_overlay_index *gw_overlay_index(
     struct gw_overlay *o, uint32_t id, uint32_t version);
 
+/* Storage for stream.c. */
+struct gw_overlay_sent {
+	struct gw_stream *stream;
+	/* Changes were sent, and none of their tables has had one replaced or
+	 * cut since. They keep their addresses while this holds. */
+	bool intact;
+	const struct gw_row_change *newest; /* of those that were sent */
+};
+struct gw_overlay_sent *gw_overlay_sent(struct gw_overlay *o);
+/* Notes that c was sent, with older changes of its table. */
+void gw_overlay_note_sent(struct gw_overlay *o, const struct gw_row_change *c);
+
 struct gw_overlay_view gw_overlay_now(struct gw_overlay *o);
 struct gw_overlay_mark gw_overlay_mark(struct gw_overlay *o);
 /* All that was put since the mark is gone; later marks are void. */
@@ -171,6 +184,9 @@ bool gw_change_matters(const struct gw_row_change *c);
  * Calls fn for the ranks in [first, end) until it returns false. */
 void gw_overlay_walk(struct gw_overlay_view v, size_t first, size_t end,
     bool (*fn)(void *arg, const struct gw_row_change *c), void *arg);
+/* Returns the number of changes below that key. */
+size_t gw_overlay_rank(
+    struct gw_overlay_view v, uint32_t table, struct str key);
 /* Returns the change of a rank below gw_overlay_size. */
 const struct gw_row_change *gw_overlay_at(
     struct gw_overlay_view v, size_t rank);

@@ -24,6 +24,7 @@
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/own_rows.h"
 #include "gateway/txn/series_view.h"
+#include "gateway/txn/stream.h"
 #include "gateway/txn/truncated.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
@@ -596,6 +597,7 @@ overlay_scan_open(struct sql_source *s, struct arena *a,
 	struct err *e;
 
 	*out = NULL;
+	gw_stream_stop_for(os->overlay, what->read.table->id);
 	sc->os = os;
 	sc->arena = own;
 	sc->what = what;
@@ -854,6 +856,7 @@ overlay_scan_count(struct sql_source *s, struct arena *a,
 	struct err *e;
 
 	*count = 0;
+	gw_stream_stop_for(os->overlay, what->read.table->id);
 	TRY(confined(os, a, &what->read, &p));
 	if (nodes_count(os, what, p))
 		return os->below->ops->scan_count(os->below, a, what, count);

@@ -23,6 +23,7 @@
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/rekey.h"
 #include "gateway/txn/series_write.h"
+#include "gateway/txn/stream.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 #include "sql/access/usage.h"
@@ -1061,6 +1062,16 @@ write_by_group(struct gw_overlay_source *os, struct arena *a,
 	return NULL;
 }
 
+/* Whether the statement inserts, and has written more than a slice. */
+static bool
+is_load(const struct gw_overlay_source *os, const struct sql_write *w)
+{
+	return w->kind == SQL_INSERT &&
+	       gw_overlay_bytes(os->overlay) >
+		   gw_overlay_view_bytes(os->view) +
+		       os->src.stmt->worker->conf->staged_bytes;
+}
+
 static struct err *
 write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n,
     bool last)
@@ -1078,7 +1089,12 @@ write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n,
 		return write_by_group(os, a, w, n);
 	last = last || applied == GW_BATCH_BY_BATCH;
 	TRY((tied ? keep_tied : keep)(os, a, w, n, last));
-	if (applied == GW_AT_COMMIT || !gw_all_done(w, n))
+	if (!gw_all_done(w, n))
+		return NULL;
+	if (n && (!last || applied == GW_AT_COMMIT) && is_load(os, w))
+		gw_stream_feed(
+		    os->src.stmt, os->env, os->overlay, w->table->id);
+	if (applied == GW_AT_COMMIT)
 		return NULL;
 	if (last)
 		return apply(os, a, w, n);

@@ -100,29 +100,70 @@ in_block(struct client *c, uint64_t connection, struct sim_pg_result *r,
 	       client_went_well(c, r);
 }
 
+/* Inserts the generation's rows of `appended` whose keys have these remainders
+ * by 4. */
+static const char *
+append(struct arena *a, uint64_t g, const char *remainders)
+{
+	return arena_printf(a,
+	    "INSERT INTO appended SELECT k, k %% 8 FROM generate_series("
+	    "%" PRIu64 ", %" PRIu64 ") k WHERE k %% 4 IN (%s)",
+	    (g - 1) * ROWS, g * ROWS - 1, remainders);
+}
+
+/* Lists statements that append the rows, so that some are streamed and then
+ * rolled back, replaced, or joined by keys between them. */
+static unsigned
+list_appends(struct client *c, uint64_t g, const char **sql)
+{
+	struct arena *a = c->arena;
+	uint64_t first = (g - 1) * ROWS;
+	unsigned n = 0;
+
+	switch (rng_below(&c->rng, 4)) {
+	case 0:
+		sql[n++] = "SAVEPOINT s";
+		sql[n++] = append(a, g + 1000, "0, 1, 2, 3");
+		sql[n++] = "ROLLBACK TO s";
+		sql[n++] = append(a, g, "0, 1, 2, 3");
+		break;
+	case 1:
+		sql[n++] = arena_printf(
+		    a, "INSERT INTO appended VALUES (%" PRIu64 ", -1)", first);
+		sql[n++] = arena_printf(a, "%s AND k > %" PRIu64,
+		    append(a, g, "0, 1, 2, 3"), first);
+		sql[n++] = arena_printf(a,
+		    "UPDATE appended SET v = k %% 8 WHERE k = %" PRIu64, first);
+		break;
+	default:
+		sql[n++] = append(a, g, "0, 2");
+		sql[n++] = append(a, g, "1, 3");
+	}
+	return n;
+}
+
 static bool
 write_generation(struct client *c, uint64_t connection, uint64_t g)
 {
 	struct sim_pg_result r;
-	struct arena *a = c->arena;
-	const char *all[] = {
-	    arena_printf(a, "DELETE FROM t WHERE k < %" PRIu64, g * STEP),
-	    arena_printf(
-		a, "UPDATE t SET g = g + 1, v = (v + 3) %% 8, u = u + 1"),
-	    arena_printf(a,
-		"INSERT INTO t SELECT k, g, " COLUMNS " FROM generate_series("
-		"%" PRIu64 ", %" PRIu64 ") k, (SELECT %" PRIu64 " g) x",
-		end_of(g - 1), end_of(g) - 1, g),
-	    arena_printf(a,
-		"INSERT INTO appended SELECT k, k %% 8 FROM generate_series("
-		"%" PRIu64 ", %" PRIu64 ") k",
-		(g - 1) * ROWS, g * ROWS - 1),
-	    "COMMIT"};
+	const char *sql[8];
+	unsigned n = 0;
 
-	for (size_t i = 0; i < sizeof all / sizeof *all; i++)
-		if (!in_block(c, connection, &r, all[i]))
+	sql[n++] = arena_printf(
+	    c->arena, "DELETE FROM t WHERE k < %" PRIu64, g * STEP);
+	sql[n++] = "UPDATE t SET g = g + 1, v = (v + 3) % 8, u = u + 1";
+	sql[n++] = arena_printf(c->arena,
+	    "INSERT INTO t SELECT k, g, " COLUMNS " FROM generate_series("
+	    "%" PRIu64 ", %" PRIu64 ") k, (SELECT %" PRIu64 " g) x",
+	    end_of(g - 1), end_of(g) - 1, g);
+	n += list_appends(c, g, sql + n);
+	sql[n++] = rng_below(&c->rng, 8) ? "COMMIT" : "ROLLBACK";
+	for (unsigned i = 0; i < n; i++) {
+		if (!in_block(c, connection, &r, sql[i]))
 			return false;
-	return true;
+		client_sleep(c, rng_below(&c->rng, 20000));
+	}
+	return strcmp(sql[n - 1], "COMMIT") == 0;
 }
 
 static void
@@ -325,9 +366,13 @@ check(struct client *c)
 	uint64_t first = state_of(c)->known, last = UINT64_MAX;
 	struct sim_pg_result r;
 
-	for (struct read q = {.kind = 0}; q.kind < READ_KINDS; q.kind++)
+	for (unsigned i = 0; i < READ_KINDS * VALUES; i++) {
+		struct read q = {(enum read_kind)(i / VALUES),
+		    .key = first * STEP + ROWS, .value = i % VALUES};
+
 		if (client_insist(c, &r, "%s", sql_of(c->arena, &q)))
 			judge(c, &q, &r, &first, &last);
+	}
 }
 
 const struct scenario scenario_load = {

@@ -23,8 +23,9 @@
 #define GENTLE_NICE 10
 /* A job that writes this much belongs to a bulk load. */
 #define BULK_BYTES (64u << 10)
-/* Such jobs write a row three times, and the log compresses it. So the engine's
- * own checkpoint would come after about three times storage.checkpoint_log. */
+/* Such jobs write a row up to three times, and the log compresses it. So the
+ * engine's own checkpoint would come after several times
+ * storage.checkpoint_log. */
 #define BULK_PER_LOG 2u
 #define SPARE_MAX    (1ull << 30)
 /* So much of the cache may hold changed pages on any disk. */

@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "cluster/key.h"
 #include "storage/placement/past_drops.h"
 #include "storage/raft/adopted.h"
@@ -17,6 +18,7 @@
 #include "storage/rows/part_record.h"
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
+#include "storage/state/part.h"
 
 #define WAIT_US  2000000u
 #define REACH_US 1000000u
@@ -98,8 +100,11 @@ read_letter(struct kv *kv, struct read *r, char letter)
 		buf_u8(&key, (uint8_t)letter);
 		buf_str(&key, str_skip(k, prefix.len));
 		arena_reset(entry);
+		CODE_PROBE("logged_part_in_snapshot",
+		    letter == 'Y' && v.len &&
+			(uint8_t)v.p[0] == ST_PART_REFERENCE);
 		/* The receiver lacks the log that a part may refer to. */
-		if (letter == 'Y' && !mutate("reference_sent"))
+		if (letter == 'Y')
 			v = st_part_record_entry(kv, entry, k, v);
 		add_piece(r, buf_view(&key), v);
 		more = kv_next(c, &k, &v);

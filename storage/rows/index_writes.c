@@ -78,6 +78,9 @@ st_index_writes_flush(struct st_index_writes *w, struct kv *kv)
 	for (uint32_t i = 0; i < w->n && !kv_failed(kv); i++) {
 		const struct st_index_write *x = &w->list[i];
 
+		/* The keys lie in memory in the order of their rows. */
+		if (i + 1 < w->n)
+			__builtin_prefetch(x[1].key.p);
 		if (x->removed)
 			st_history_put_entry(
 			    kv, &scratch, x->key, x->value, x->removed);

@@ -5,6 +5,7 @@
 #include "base/metrics.h"
 #include "regress/lib/cu.h"
 #include "storage/facts.h"
+#include "storage/raft/logfile.h"
 #include "storage/state/txns.h"
 #include "storage/t/node_rig.h"
 #include "storage/txn/decide.h"
@@ -404,6 +405,220 @@ a_part_in_the_coordinator_group_extends_the_deadline(void)
 	on_node(extended);
 }
 
+/* ---- readers ---- */
+
+static struct cl_told
+push(const struct txn *x, cl_stamp above)
+{
+	struct cl_outcome_get m = {.txn_placement = x->open.placement,
+	    .txn_slot = x->open.slot,
+	    .txn_epoch = x->open.epoch,
+	    .txn_stamp = x->opened.stamp,
+	    .txn_member = x->opened.member,
+	    .round = x->opened.round,
+	    .member = x->opened.member,
+	    .incarnation = x->opened.incarnation,
+	    .deadline = x->opened.deadline,
+	    .above = above};
+	struct cl_told out;
+
+	st_outcome_serve(nr.node, &m, 0, &out);
+	CHECK(out.reason == 0);
+	return out;
+}
+
+/* Returns the number of rows, and checks that the scan has not waited. */
+static uint32_t
+rows_at(const struct cl_table *t, uint32_t index, cl_stamp snapshot)
+{
+	uint64_t waits = metric_total(M_NODE_TXN_WAITS);
+	int64_t ids[SLOTS * 4];
+	struct nr_scan s = {.table = t,
+	    .index = index,
+	    .consistency = CL_QUORUM,
+	    .snapshot = snapshot,
+	    .ids = ids,
+	    .max = SLOTS * 4};
+	uint32_t rows = nr_scan(&nr, &s);
+
+	CHECK(s.reason == 0 && metric_total(M_NODE_TXN_WAITS) == waits);
+	return rows;
+}
+
+/* Returns the refusal of a read whose snapshot may have begun just now. */
+static uint8_t
+read_strictly(const struct cl_table *t, int64_t id, cl_stamp snapshot)
+{
+	struct cl_point at = {.placement = CL_PLACEMENT_DEFAULT, .epoch = 1};
+	struct cl_read m = {.consistency = CL_QUORUM,
+	    .points = &at,
+	    .n_points = 1,
+	    .snapshot = snapshot,
+	    .strict = 1};
+	struct cl_rows out;
+
+	at.key = nr_key(&nr, t, id, &at.slot);
+	MUST(!st_read(&(struct st_read_ask){.node = nr.node,
+			  .arena = nr.r.arena,
+			  .m = &m,
+			  .deadline_us = world_mono_us(nr.r.world) + SECOND},
+	    &out));
+	return out.reason;
+}
+
+static void
+passed(struct rig *r)
+{
+	struct cl_index_column column = {.column = 3, .type = EX_INT8};
+	struct cl_index def = {
+	    .name = STR("by_n"), .columns = &column, .n_columns = 1};
+	const struct cl_table *t;
+	struct st_group *slow;
+	cl_stamp early, pushed, committed;
+	uint32_t index;
+	int64_t id = 2;
+	struct txn x;
+
+	nr_node(&nr);
+	def.table = nr_table(&nr, "t")->id;
+	index = nr_index(&nr, &def);
+	CHECK(nr_index_built(&nr, index) == CL_INDEX_PUBLIC);
+	t = cl_catalog_table(nr.node->catalog.snap, def.table);
+	x = open_at(t, 1);
+	for (uint32_t i = 0; i < 3 * SLOTS; i++)
+		CHECK(prepare(&x, i | CL_PART_PUSHABLE, i, "new", 0) ==
+		      CL_APPLIED);
+	early = st_now(nr.node) + CL_STAMP_OF_MS(50);
+	CHECK(rows_at(t, 0, early) == 0 && rows_at(t, index, early) == 0);
+	pushed = early + CL_STAMP_OF_MS(50);
+	CHECK(push(&x, pushed).above == pushed);
+	/* The seal. */
+	CHECK(prepare(&x, 3 * SLOTS, 1, NULL, 0) == CL_APPLIED);
+	CHECK(push(&x, pushed + 1).above == 0);
+	while (group_of(t, id) == group_of(t, 1))
+		id++;
+	slow = group_of(t, id);
+	st_group_hold(slow);
+	CHECK(commit(&x, 1) == CL_APPLIED);
+	committed = push(&x, early).committed;
+	CHECK(committed > pushed);
+	rig_sleep(r, 100 * MS);
+	CHECK(!list_empty(st_txns_parts(slow->txns)));
+	CHECK(rows_at(t, 0, committed) == 3 * SLOTS);
+	CHECK(rows_at(t, index, committed) == 3 * SLOTS);
+	CHECK(rows_at(t, 0, early) == 0 && rows_at(t, index, early) == 0);
+	CHECK(read_strictly(t, id, early) == CL_REFUSE_UNCERTAIN);
+	CHECK(read_strictly(t, id, committed) == 0);
+	st_group_release(slow);
+	rig_sleep(r, 20 * SECOND);
+	CHECK(rows_at(t, index, committed) == 3 * SLOTS);
+	CHECK(nr.node->part_entries == NULL);
+	nr_node_stop(&nr);
+}
+
+static void
+readers_wait_neither_before_nor_after_the_decision(void)
+{
+	on_node(passed);
+}
+
+/* ---- parts in the log ---- */
+
+struct stored {
+	struct st_gid gid;
+	size_t record_bytes; /* of all parts */
+	uint64_t first;      /* of the log */
+};
+
+static void
+stored_job(struct kv *kv, void *arg)
+{
+	struct stored *s = arg;
+	struct kv_cur *c = kv_open(kv, KV_META);
+	struct str k, v;
+
+	s->record_bytes = 0;
+	for (bool more = kv_seek(c, STR("Y"), &k, &v); more && k.p[0] == 'Y';
+	     more = kv_next(c, &k, &v))
+		s->record_bytes += v.len;
+	s->first = st_logfile_first(kv, nr.r.arena, s->gid);
+}
+
+static struct stored
+stored_of(const struct st_group *g)
+{
+	struct stored s = {.gid = g->gid};
+
+	engine_run(
+	    nr.node->engine, ENGINE_LANE_ANY, ENGINE_READ, stored_job, &s);
+	return s;
+}
+
+static bool
+is_compacted(const struct st_group *g)
+{
+	uint64_t first = stored_of(g).first;
+
+	return !first || first > g->trimmed;
+}
+
+static void
+trim(struct rig *r)
+{
+	rig_sleep(r, SECOND);
+	st_log_trim_all(nr.node);
+	rig_sleep(r, SECOND);
+}
+
+static void
+logged(struct rig *r)
+{
+	char *v = arena_alloc(r->arena, LARGE_BYTES + 1);
+	const struct cl_table *t;
+	struct st_group *g;
+	int64_t id = 2;
+	struct txn x;
+
+	nr_node(&nr);
+	t = nr_table(&nr, "t");
+	memset(v, 'x', LARGE_BYTES);
+	x = open_at(t, 1);
+	CHECK(prepare(&x, 1 | CL_PART_PUSHABLE, 1, v, 0) == CL_APPLIED);
+	g = group_of(t, 1);
+	trim(r);
+	CHECK(stored_of(g).record_bytes == 9);
+	CHECK(g->trimmed == g->applied && !is_compacted(g));
+	CHECK(commit(&x, 1) == CL_APPLIED);
+	CHECK_STR(nr_get(&nr, t, 1), v);
+	trim(r);
+	CHECK(stored_of(g).record_bytes == 0 && is_compacted(g));
+	/* The coordinator group applies no decision. */
+	x = open_at(t, 1);
+	while (group_of(t, id) == g)
+		id++;
+	CHECK(prepare(&x, 1 | CL_PART_PUSHABLE, id, v, 0) == CL_APPLIED);
+	st_group_hold(g);
+	rig_sleep(r, 40 * SECOND);
+	trim(r);
+	for (int64_t other = id + 1, n = 0; n < 2; other++)
+		if (group_of(t, other) == group_of(t, id))
+			n += NR_DO(&nr, .table = t, .id = other,
+				 .v = "small") == CL_APPLIED;
+	trim(r);
+	CHECK(stored_of(g).record_bytes > LARGE_BYTES);
+	CHECK(is_compacted(group_of(t, id)));
+	st_group_release(g);
+	rig_sleep(r, 20 * SECOND);
+	CHECK(stored_of(g).record_bytes == 0 && nr_get(&nr, t, id) == NULL);
+	nr_node_stop(&nr);
+}
+
+static void
+a_pushable_part_stays_in_the_log_unless_it_is_stuck(void)
+{
+	on_node(logged);
+}
+
 static void
 strange(struct rig *r)
 {
@@ -564,6 +779,10 @@ CU_MAIN("staged",
 	a_large_share_of_one_group_is_resolved_in_steps},
     {"a_part_in_the_coordinator_group_extends_the_deadline",
 	a_part_in_the_coordinator_group_extends_the_deadline},
+    {"readers_wait_neither_before_nor_after_the_decision",
+	readers_wait_neither_before_nor_after_the_decision},
+    {"a_pushable_part_stays_in_the_log_unless_it_is_stuck",
+	a_pushable_part_stays_in_the_log_unless_it_is_stuck},
     {"strange_messages_are_refused", strange_messages_are_refused},
     {"what_is_prepared_is_listed_until_it_is_settled",
 	what_is_prepared_is_listed_until_it_is_settled},

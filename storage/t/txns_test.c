@@ -472,7 +472,26 @@ what_a_step_left_is_still_to_be_resolved_after_a_restart(void)
 	end();
 }
 
+static void
+a_reference_names_a_log_index(void)
+{
+	uint64_t index = 0;
+	struct buf b;
+
+	begin();
+	buf_init(&b, arena);
+	st_part_reference_put(&b, 0x0102);
+	CHECK(str_eq(buf_view(&b), STR("\x82\x02\x01\0\0\0\0\0\0")));
+	CHECK(st_part_reference_get(buf_view(&b), &index) && index == 0x0102);
+	CHECK(!st_part_reference_get(str_of(b.p, b.len - 1), &index));
+	buf_u8(&b, 0);
+	CHECK(!st_part_reference_get(buf_view(&b), &index));
+	CHECK(!st_part_reference_get(STR_NONE, &index));
+	end();
+}
+
 CU_MAIN("txns",
+    {"a_reference_names_a_log_index", a_reference_names_a_log_index},
     {"a_commit_writes_the_prepared_rows", a_commit_writes_the_prepared_rows},
     {"an_abort_writes_nothing", an_abort_writes_nothing},
     {"a_resolved_transaction_is_not_prepared_again",

@@ -1,6 +1,7 @@
 /* COPY table FROM STDIN, COPY table or (query) TO STDOUT. */
 #include "base/guard_copy.h"
 #include "base/utf8.h"
+#include "cluster/oid.h"
 #include "cluster/roles.h"
 #include "expr/datetime/func_bucket.h"
 #include "expr/domain.h"
@@ -9,6 +10,7 @@
 #include "expr/xml/xml.h"
 #include "gateway/commands/utility/copy_options.h"
 #include "gateway/commands/utility/utility.h"
+#include "gateway/session/activity.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/session_io.h"
@@ -89,7 +91,8 @@ struct copy_from {
 	struct sql_inserter *ins;
 	struct arena *line;
 	bool header_checked;
-	uint64_t skipped; /* rows, by ON_ERROR ignore */
+	struct cl_copy_progress *progress;
+	uint64_t offered; /* rows, to the inserter */
 	bool with_types;  /* each line ends with the types column */
 	uint32_t *types;  /* which it lists, by column of the table; or NULL */
 	bool *registered; /* by field: register_text has run */
@@ -248,7 +251,7 @@ try_field(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
 	*skips = e && ex_is_input_error(e);
 	if (!*skips)
 		return e;
-	c->skipped++;
+	c->progress->skipped++;
 	if (!c->format.reports_skipped)
 		return NULL;
 	e = ERR(c->line, ERRCODE_SUCCESSFUL_COMPLETION,
@@ -286,6 +289,7 @@ insert_line(struct copy_from *c, const struct wire_copy_field *f, uint32_t n)
 		return ERR(c->line, ERRCODE_BAD_COPY_FILE_FORMAT,
 		    "missing data for column \"%.*s\"",
 		    STR_FMT(c->cols[n]->name));
+	c->offered++;
 	e = sql_insert_row(c->ins, vals);
 	/* Rows are written together: others may be about an earlier line. */
 	if (e && !err_is(e, ERRCODE_NOT_NULL_VIOLATION))
@@ -405,10 +409,11 @@ refuse_input(struct copy_from *c, struct err *why)
 }
 
 static struct err *
-copy_from(
-    struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
+copy_from(struct gw_session *s, struct gw_portal *p,
+    const struct sql_copy *copy, struct cl_copy_progress *progress)
 {
-	struct copy_from c = {.s = s, .p = p, .copy = copy};
+	struct copy_from c = {
+	    .s = s, .p = p, .copy = copy, .progress = progress};
 	struct arena *a = p->arena;
 	struct gw_copy_input in = {0};
 	uint64_t rows;
@@ -418,6 +423,7 @@ copy_from(
 	if (err_is(e, ERRCODE_WRONG_OBJECT_TYPE) && c.table)
 		return refuse_input(&c, e);
 	TRY(e);
+	progress->relation = cl_table_oid(c.table);
 	TRY(gw_txn_may_write(s, a, c.table));
 	TRY(copy_columns(&c));
 	TRY(sql_require_columns(
@@ -440,13 +446,16 @@ copy_from(
 		TRY(gw_session_copy_read(p, &in));
 		if (in.data.len || in.last)
 			TRY(copy_data(&c, in));
+		progress->bytes += in.data.len;
+		progress->excluded = sql_insert_excluded(c.ins);
+		progress->rows = c.offered - progress->excluded;
 	}
 	TRY(sql_insert_end(c.ins, &rows));
-	if (c.skipped)
+	if (progress->skipped)
 		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
 		    "%llu %s skipped due to data type incompatibility",
-		    (unsigned long long)c.skipped,
-		    c.skipped == 1 ? "row was" : "rows were");
+		    (unsigned long long)progress->skipped,
+		    progress->skipped == 1 ? "row was" : "rows were");
 	p->tag = arena_printf(a, "COPY %llu", (unsigned long long)rows);
 	return NULL;
 }
@@ -459,6 +468,7 @@ struct copy_to {
 	struct gw_copy_format format;
 	struct arena *row;
 	uint64_t count;
+	struct cl_copy_progress *progress;
 };
 
 struct line {
@@ -492,6 +502,7 @@ encode_line(void *arg)
 	at = wire_begin(gw_session_output(c->s), 'd');
 	guard_append(gw_session_output(c->s), data);
 	wire_end(gw_session_output(c->s), at);
+	c->progress->bytes += data.len;
 	return NULL;
 }
 
@@ -563,6 +574,7 @@ put_rows(struct copy_to *c)
 	for (;; c->count++) {
 		struct val *vals;
 
+		c->progress->rows = c->count;
 		arena_reset(c->row);
 		TRY(gw_portal_next(c->p->inner, c->row, &vals));
 		if (!c->count)
@@ -638,15 +650,20 @@ query_of(
 }
 
 static struct err *
-copy_out(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
+copy_out(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy,
+    struct cl_copy_progress *progress)
 {
 	struct gw_portal *in = p->inner;
-	struct copy_to c = {
-	    .s = s, .p = p, .format.charset = gw_session_charset(s)};
+	struct copy_to c = {.s = s,
+	    .p = p,
+	    .format.charset = gw_session_charset(s),
+	    .progress = progress};
 	struct gw_copy_columns cols = {0};
 
 	if (!copy->query)
 		TRY(find_table(p, copy, &cols.table));
+	if (cols.table)
+		progress->relation = cl_table_oid(cols.table);
 	TRY(gw_portal_open(s, in));
 	cols.n = in->plan->n_columns;
 	cols.names = NEW_N(p->arena, const char *, cols.n + 1);
@@ -665,7 +682,8 @@ copy_out(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
 }
 
 static struct err *
-copy_to(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
+copy_to(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy,
+    struct cl_copy_progress *progress)
 {
 	struct gw_statement *st = gw_statement_new(s);
 	struct err *e = query_of(p, copy, st);
@@ -677,7 +695,7 @@ copy_to(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
 		    "COPY query must have a RETURNING clause");
 	if (!e) {
 		gw_portal_add_inner(p, st);
-		e = copy_out(s, p, copy);
+		e = copy_out(s, p, copy, progress);
 	}
 	if (e)
 		e = err_copy(p->arena, e);
@@ -712,6 +730,8 @@ struct err *
 gw_util_copy(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_copy *copy = &p->st->stmt->u.copy;
+	struct cl_copy_progress progress = {.from = copy->from};
+	struct err *e;
 
 	if (copy->file || copy->is_program)
 		TRY(may_use_server(s, p->arena, copy));
@@ -722,5 +742,8 @@ gw_util_copy(struct gw_session *s, struct gw_portal *p)
 		    "Use COPY FROM STDIN, COPY TO STDOUT, or psql's \\copy.");
 	/* A subscription's initial copy fires statement triggers too. */
 	p->env.applies = false;
-	return copy->from ? copy_from(s, p, copy) : copy_to(s, p, copy);
+	gw_activity_copy(s, &progress);
+	e = (copy->from ? copy_from : copy_to)(s, p, copy, &progress);
+	gw_activity_copy(s, NULL);
+	return e;
 }

@@ -246,6 +246,41 @@ fill_conflicts(struct gw_fill *f)
 	return fill_databases(f, NULL, false);
 }
 
+static void
+set_copy_details(struct gw_fill *f, const struct cl_copy_progress *x)
+{
+	gw_set_int(f, "relid", x->relation);
+	gw_set_text(f, "command", x->from ? "COPY FROM" : "COPY TO");
+	gw_set_text(f, "type", "PIPE");
+	gw_set_int(f, "bytes_processed", (int64_t)x->bytes);
+	gw_set_int(f, "bytes_total", 0);
+	gw_set_int(f, "tuples_processed", (int64_t)x->rows);
+	gw_set_int(f, "tuples_excluded", (int64_t)x->excluded);
+	gw_set_int(f, "tuples_skipped", (int64_t)x->skipped);
+}
+
+static struct err *
+fill_copies(struct gw_fill *f)
+{
+	struct cl_copies all;
+
+	TRY(gw_activity_list_copies(f->session, f->arena, &all));
+	for (uint32_t i = 0; i < all.n_items; i++) {
+		const struct cl_copy_progress *x = &all.items[i];
+		const struct cl_object *database =
+		    cl_find(f->catalog, CL_DATABASE, x->database);
+
+		gw_set_int(f, "pid", x->pid);
+		gw_set_int(f, "datid", x->database);
+		if (database)
+			gw_set_str(f, "datname", database->u.database.name);
+		if (may_see(f, &(struct cl_session_info){.role = x->role}))
+			set_copy_details(f, x);
+		TRY(gw_emit(f));
+	}
+	return NULL;
+}
+
 static const struct gw_relation relations[] = {
     {.oid = 12222,
 	.name = "pg_stat_activity",
@@ -271,6 +306,14 @@ static const struct gw_relation relations[] = {
 		   "encrypted bool",
 	.fill = fill_gssapi,
 	.rows = 100},
+    {.oid = 12322,
+	.name = "pg_stat_progress_copy",
+	.columns = "pid int4, datid oid, datname name, relid oid, "
+		   "command text, type text, bytes_processed int8, "
+		   "bytes_total int8, tuples_processed int8, "
+		   "tuples_excluded int8",
+	.fill = fill_copies,
+	.rows = 8},
     {.oid = 12266,
 	.name = "pg_stat_database",
 	.columns = "datid oid, datname name, numbackends int4, "

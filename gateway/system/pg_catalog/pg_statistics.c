@@ -268,11 +268,6 @@ static const struct gw_relation relations[] = {
 	"sample_blks_scanned int8, ext_stats_total int8, "
 	"ext_stats_computed int8, child_tables_total int8, "
 	"child_tables_done int8, current_child_table_relid oid"),
-    VIEW(12322, "pg_stat_progress_copy", NULL,
-	"pid int4, datid oid, datname name, relid oid, "
-	"command text, type text, bytes_processed int8, "
-	"bytes_total int8, tuples_processed int8, "
-	"tuples_excluded int8"),
     VIEW(12302, "pg_stat_progress_vacuum", NULL,
 	"pid int4, datid oid, datname name, relid oid, "
 	"phase text, heap_blks_total int8, "

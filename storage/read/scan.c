@@ -196,6 +196,7 @@ scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 		out->snapshot = s->as_of.stamp;
 	run_page(s, on->deadline_us, &finished);
 	st_scan_unapplied_release(s);
+	st_scan_unapplied_ahead(s, on);
 	st_suspects_note(s->node, s->err, s->m->table, s->calls);
 	if (!st_serving_end(on))
 		out->reason = (uint8_t)on->why;

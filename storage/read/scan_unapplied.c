@@ -3,10 +3,14 @@
 #include "cluster/key.h"
 #include "cluster/scan_hints.h"
 #include "expr/inverted/inverted.h"
+#include "storage/raft/catalog.h"
 #include "storage/read/scan_postings.h"
 #include "storage/rows/unapplied.h"
+#include "storage/state/txns.h"
 
 #define KEPT_US 5000000u
+/* Between two passes that derive entries ahead. */
+#define AHEAD_PAUSE_US 50000u
 /* The entries may take this part of storage.lock_memory. */
 #define MEMORY_SHARE 2u
 
@@ -28,6 +32,7 @@ struct st_part_entries {
 	struct arena *arena;
 	size_t bytes;
 	struct cond derived;
+	uint64_t ahead_us; /* when the next pass may begin */
 };
 
 struct job {
@@ -122,27 +127,22 @@ bound_at(struct st_part_entries *c, const struct st_kept_entries *k, uint32_t i)
 	    str_skip(st_sorted_write(&k->entries, i).key, CL_KEY_PREFIX));
 }
 
-/* A part that is applied by now has no entries, for this scan and later ones.
- */
+/* The caller counts among the users. A part that is resolved by now leaves no
+ * trace. */
 static void
-derive(struct st_scan *s, const struct st_unapplied_part *p,
-    const struct cl_index *x, struct st_kept_entries *k)
+derive(struct st_node *n, struct job j, struct st_kept_entries *k)
 {
-	struct st_node *n = s->node;
 	struct st_part_entries *c = n->part_entries;
 	struct st_scratch *memory = st_scratch_new(n, "entries of a part");
-	struct job j = {.arena = arena_new(memory->arena, "entries"),
-	    .part = p,
-	    .table = s->table,
-	    .index = x};
 
+	j.arena = arena_new(memory->arena, "entries");
 	k->deriving = true;
-	(st_index_is_computed(x) ? engine_run_slow : engine_run)(
+	(st_index_is_computed(j.index) ? engine_run_slow : engine_run)(
 	    n->engine, ENGINE_LANE_POOL, ENGINE_READ, derive_job, &j);
 	k->deriving = false;
 	cond_broadcast(&c->derived);
 	k->failed = !j.ok;
-	if (k->failed) {
+	if (k->failed || !j.entries.bytes) {
 		st_scratch_free(memory);
 		return;
 	}
@@ -157,21 +157,21 @@ derive(struct st_scan *s, const struct st_unapplied_part *p,
 }
 
 static struct st_kept_entries *
-kept_of(struct st_scan *s, const struct st_unapplied_part *p, uint32_t index)
+kept_of(struct st_node *n, struct arena *a, const struct job *j)
 {
-	struct st_part_entries *c = cache_of(s->node);
+	struct st_part_entries *c = cache_of(n);
 	struct st_kept_entries *k;
 	struct buf key;
 
-	buf_init(&key, s->arena);
-	buf_str(&key, p->record);
-	buf_be32(&key, index);
+	buf_init(&key, a);
+	buf_str(&key, j->part->record);
+	buf_be32(&key, j->index->id);
 	k = map_get(c->kept, buf_view(&key));
 	if (!k) {
 		k = NEW(c->arena, struct st_kept_entries);
 		map_put(c->kept, buf_view(&key), k);
 	}
-	k->used_us = world_mono_us(s->node->world);
+	k->used_us = world_mono_us(n->world);
 	return k;
 }
 
@@ -187,7 +187,8 @@ static bool
 add_part(struct st_scan *s, struct st_unapplied *u, uint32_t part,
     const struct cl_index *x, struct cl_key_range keys)
 {
-	struct st_kept_entries *k = kept_of(s, &u->parts[part], x->id);
+	struct job j = {.part = &u->parts[part], .table = s->table, .index = x};
+	struct st_kept_entries *k = kept_of(s->node, s->arena, &j);
 	struct st_part_entries *c = s->node->part_entries;
 	struct st_scan_pins *pins = &s->pins;
 
@@ -195,8 +196,8 @@ add_part(struct st_scan *s, struct st_unapplied *u, uint32_t part,
 	while (k->deriving)
 		cond_wait_hard(&c->derived);
 	if (!k->memory && !k->failed && may_be_read(k, keys))
-		derive(s, &u->parts[part], x, k);
-	if (k->failed || !may_be_read(k, keys)) {
+		derive(s->node, j, k);
+	if (!k->memory || !may_be_read(k, keys)) {
 		k->users--;
 		(void)make_room(s->node, c);
 		return !k->failed;
@@ -272,4 +273,121 @@ st_scan_unapplied_release(struct st_scan *s)
 {
 	while (s->pins.n)
 		s->pins.list[--s->pins.n]->users--;
+}
+
+/* ---- deriving ahead ---- */
+
+struct pass {
+	struct st_node *node;
+	struct arena *arena;
+	const struct cl_catalog *catalog;
+	uint32_t *indexes, n_indexes;
+	struct st_unapplied list; /* the parts have only their records */
+};
+
+static void
+derive_ahead(struct pass *p, struct job j)
+{
+	struct st_node *n = p->node;
+
+	for (uint32_t i = 0; i < p->list.n_parts && n->state <= ST_NODE_SERVING;
+	     i++) {
+		struct st_kept_entries *k;
+
+		j.part = &p->list.parts[i];
+		k = kept_of(n, p->arena, &j);
+		if (k->bytes || k->failed || k->deriving)
+			continue;
+		k->users++;
+		derive(n, j, k);
+		k->users--;
+		(void)make_room(n, n->part_entries);
+	}
+}
+
+static void
+pass_fiber(void *arg)
+{
+	struct pass *p = arg;
+	struct st_node *n = p->node;
+
+	for (uint32_t i = 0; i < p->n_indexes; i++) {
+		struct job j = {
+		    .index = cl_catalog_index(p->catalog, p->indexes[i])};
+
+		if (j.index && !j.index->inverted &&
+		    (j.table = cl_catalog_table(p->catalog, j.index->table)))
+			derive_ahead(p, j);
+	}
+	cache_of(n)->ahead_us = world_mono_us(n->world) + AHEAD_PAUSE_US;
+	arena_free(p->arena);
+	st_background_end(n);
+}
+
+static bool
+locks_table(const struct st_part *p, uint32_t table)
+{
+	for (uint32_t i = 0; i < p->locks.n_runs; i++) {
+		struct cur key = cur_of(p->locks.runs[i].first);
+
+		if (cur_be32(&key) == table)
+			return true;
+	}
+	return false;
+}
+
+/* Lists the pushable parts of the table, and gives the pass an arena for them.
+ */
+static void
+list_parts(struct pass *p, const struct st_group *g, uint32_t table)
+{
+	struct st_unapplied *u = &p->list;
+
+	LIST_FOREACH(at, st_txns_parts(g->txns))
+	{
+		const struct st_part *part =
+		    LIST_ENTRY(at, struct st_part, link);
+		struct buf key;
+
+		if (!st_part_is_pushable(part) || !locks_table(part, table) ||
+		    !st_txns_is_applied(g->txns, part->e.index) ||
+		    st_txns_find(g->txns, &part->e.txn)->learned.outcome)
+			continue;
+		if (!p->arena)
+			p->arena = arena_new(p->node->arena, "entries ahead");
+		buf_init(&key, p->arena);
+		st_key_part(&key, g->gid, &part->e.txn, part->e.part);
+		u->parts = arena_more(p->arena, u->parts, u->n_parts,
+		    &u->cap_parts, sizeof *u->parts);
+		u->parts[u->n_parts++].record = buf_view(&key);
+	}
+}
+
+void
+st_scan_unapplied_ahead(const struct st_scan *s, const struct st_serving *on)
+{
+	struct st_node *n = s->node;
+	struct pass p = {.node = n};
+
+	if ((!s->index && !s->n_candidates) || !on->snapshot ||
+	    n->state != ST_NODE_SERVING ||
+	    (n->part_entries &&
+		world_mono_us(n->world) < n->part_entries->ahead_us))
+		return;
+	for (size_t i = 0; i < on->n; i++)
+		if (on->groups[i]->txns &&
+		    (!i || on->groups[i] != on->groups[i - 1]))
+			list_parts(&p, on->groups[i], s->m->table);
+	if (!p.arena)
+		return;
+	p.catalog = st_catalog_pin(n, p.arena);
+	p.indexes = NEW_N(p.arena, uint32_t, s->n_candidates + 1);
+	if (s->index)
+		p.indexes[p.n_indexes++] = s->index->id;
+	for (uint32_t i = 0; i < s->n_candidates; i++)
+		if (!i || s->candidates[i].index != s->candidates[i - 1].index)
+			p.indexes[p.n_indexes++] = s->candidates[i].index;
+	cache_of(n)->ahead_us = WORLD_FOREVER;
+	st_background(
+	    n, "derive entries", pass_fiber, arena_dup(p.arena, &p, sizeof p));
 }

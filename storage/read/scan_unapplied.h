@@ -12,6 +12,10 @@
  * memory. */
 bool st_scan_unapplied(struct st_scan *s, struct st_unapplied *u);
 void st_scan_unapplied_release(struct st_scan *s);
+/* After a scan by an index: starts to derive the entries of the large
+ * transactions in its groups, so that they are ready when those commit. */
+void st_scan_unapplied_ahead(
+    const struct st_scan *s, const struct st_serving *on);
 /* Frees the entries that no scan has used lately. */
 void st_scan_unapplied_expire(struct st_node *n);
 

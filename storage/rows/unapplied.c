@@ -167,71 +167,83 @@ st_unapplied_keys(const struct st_unapplied *u, struct kv *kv, struct arena *a,
 
 /* ---- index entries ---- */
 
-static bool
-derive_keys(struct arena *a, const struct cl_table *t, const struct cl_index *x,
-    struct st_derived *rows, uint32_t n)
-{
-	struct ex_index *keys = NULL;
-	struct arena *scratch = arena_new(a, "index row");
-	struct buf key;
-	bool in;
-
-	if (!st_index_is_computed(x) && ex_index_open(a, t, x, &keys))
-		return false;
-	for (struct st_derived *d = rows; d != rows + n; d++) {
-		if (keys) {
-			arena_reset(scratch);
-			buf_init(&key, scratch);
-			d->error = ex_index_row_key(
-			    scratch, keys, d->pk, d->row, &key, &in);
-			if (!d->error && in)
-				d->key = arena_str(a, buf_view(&key));
-		} else {
-			st_derive(a, t, x, d, (uint32_t)(rows + n - d));
-		}
-		if (d->error)
-			return false;
-	}
-	return true;
-}
-
-/* Replaces the writes by their entries. Returns their number, or UINT32_MAX. */
+/* Keeps the writes that store a row of the table. Returns their number, or
+ * UINT32_MAX if the index reads a large value of one. */
 static uint32_t
-make_entries(struct arena *a, const struct cl_table *t,
-    const struct cl_index *x, struct cl_write *list, uint32_t n_writes)
+keep_rows(const struct cl_index *x, struct cl_write *list, uint32_t n_writes)
 {
-	struct st_derived *rows = NEW_N(a, struct st_derived, n_writes + 1);
-	uint32_t n = 0, n_entries = 0;
+	uint32_t n = 0;
 
 	for (const struct cl_write *w = list; w != list + n_writes; w++) {
 		struct cl_row_head h;
 
-		if (w->kind != CL_WRITE_PUT || !is_of_table(w->key, t->id) ||
+		if (w->kind != CL_WRITE_PUT || !is_of_table(w->key, x->table) ||
 		    cl_key_is_chunk(w->key) || !cl_row_head(w->value, &h) ||
 		    h.flags & CL_ROW_TOMBSTONE)
 			continue;
 		if (st_chunks_indexed(x, w->value))
 			return UINT32_MAX;
-		rows[n].pk = str_skip(w->key, CL_KEY_PREFIX);
-		rows[n].row = w->value;
 		list[n++] = *w;
 	}
-	if (!derive_keys(a, t, x, rows, n))
-		return UINT32_MAX;
-	for (uint32_t i = 0; i < n; i++) {
-		size_t len = CL_KEY_PREFIX + rows[i].key.len;
-		struct buf b;
+	return n;
+}
 
-		if (!rows[i].key.len)
-			continue;
-		buf_init(&b, a);
-		cl_key_prefix(&b, x->id, cl_key_slot_of(list[i].key));
-		buf_str(&b, rows[i].key);
-		st_index_value_put(&b, rows[i].key.len - rows[i].pk.len);
-		list[n_entries++] = (struct cl_write){CL_WRITE_PUT,
-		    str_of(b.p, len), str_skip(buf_view(&b), len)};
+static struct st_derived *
+derive_in_sandbox(struct arena *a, const struct cl_table *t,
+    const struct cl_index *x, const struct cl_write *list, uint32_t n)
+{
+	struct st_derived *rows = NEW_N(a, struct st_derived, n + 1);
+
+	for (uint32_t i = 0; i < n; i++) {
+		rows[i].pk = str_skip(list[i].key, CL_KEY_PREFIX);
+		rows[i].row = list[i].value;
 	}
-	return n_entries;
+	for (uint32_t i = 0; i < n; i++) {
+		st_derive(a, t, x, rows + i, n - i);
+		if (rows[i].error)
+			return NULL;
+	}
+	return rows;
+}
+
+/* Replaces the rows by their entries. Returns their number, or UINT32_MAX. */
+static uint32_t
+make_entries(struct arena *a, const struct cl_table *t,
+    const struct cl_index *x, struct cl_write *list, uint32_t n_rows)
+{
+	struct arena *scratch = arena_new(a, "index row");
+	const struct st_derived *derived = NULL;
+	struct ex_index *keys = NULL;
+	uint32_t n = 0;
+	struct buf b;
+
+	if (st_index_is_computed(x)
+		? !(derived = derive_in_sandbox(a, t, x, list, n_rows))
+		: ex_index_open(a, t, x, &keys) != NULL)
+		return UINT32_MAX;
+	buf_init(&b, a);
+	for (uint32_t i = 0; i < n_rows; i++) {
+		struct str pk = str_skip(list[i].key, CL_KEY_PREFIX), entry;
+		size_t len;
+		bool in;
+
+		arena_reset(scratch);
+		b.len = 0;
+		cl_key_prefix(&b, x->id, cl_key_slot_of(list[i].key));
+		if (derived)
+			buf_str(&b, derived[i].key);
+		else if (ex_index_row_key(
+			     scratch, keys, pk, list[i].value, &b, &in))
+			return UINT32_MAX;
+		len = b.len;
+		if (derived ? !derived[i].key.len : !in)
+			continue;
+		st_index_value_put(&b, len - CL_KEY_PREFIX - pk.len);
+		entry = arena_str(a, buf_view(&b));
+		list[n++] = (struct cl_write){
+		    CL_WRITE_PUT, str_of(entry.p, len), str_skip(entry, len)};
+	}
+	return n;
 }
 
 bool
@@ -242,10 +254,13 @@ st_unapplied_entries(const struct st_unapplied_part *p, struct kv *kv,
 	struct arena *own = arena_new(a, "unapplied part");
 	struct cl_write *list;
 	uint32_t n = read_writes(p, kv, own, &list);
+	bool applied = !n;
 
-	n = make_entries(own, t, x, list, n);
+	n = keep_rows(x, list, n);
 	if (n != UINT32_MAX)
-		*out = pack(a, list, n);
+		n = make_entries(own, t, x, list, n);
+	*out = n == UINT32_MAX || applied ? (struct st_sorted_writes){.n = 0}
+					  : pack(a, list, n);
 	arena_free(own);
 	return n != UINT32_MAX;
 }

@@ -55,7 +55,8 @@ void st_unapplied_keys(const struct st_unapplied *u, struct kv *kv,
 
 /* Derives the part's entries in an index that is not inverted, in `a`. Returns
  * false if a row has no key, or its key depends on a large value. The job must
- * be slow if the index is computed (derive.h). */
+ * be slow if the index is computed (derive.h). out->bytes is NULL if the part
+ * has no writes on disk. */
 bool st_unapplied_entries(const struct st_unapplied_part *p, struct kv *kv,
     struct arena *a, const struct cl_table *t, const struct cl_index *x,
     struct st_sorted_writes *out);

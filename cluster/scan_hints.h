@@ -18,6 +18,9 @@
  * ends with the live version that its first change replaced, if there is one.
  */
 #define CL_HINT_CHANGES 16u
+/* The planner asks, so the scan may ignore the unapplied rows of large
+ * transactions. From CL_FEATURE_PUSHING on. */
+#define CL_HINT_ESTIMATE 32u
 
 /* A node reads so many index entries at once. Of more, it lists the keys. */
 #define CL_ENTRIES_MANY 1000u

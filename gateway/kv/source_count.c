@@ -1,5 +1,6 @@
 /* Scans whose result is one number: a count, a digest, or a sample. */
 #include "cluster/row.h"
+#include "cluster/scan_hints.h"
 #include "gateway/kv/scan_int.h"
 #include "gateway/kv/source_entries.h"
 #include "gateway/kv/source_series.h"
@@ -167,6 +168,8 @@ gw_scan_sample(struct sql_source *s, struct arena *a,
 	req.count_only = true;
 	req.ordered = p && p->ranged;
 	req.limit = what->limit / stride + 1;
+	if (gw_has_level(gw_source_of(s)->stmt, CL_FEATURE_PUSHING))
+		req.hints |= CL_HINT_ESTIMATE;
 	TRY(gw_scan_open_some(s, a, &req, stride, &sc));
 	e = count_sum(sc, a, n, &local);
 	if (e)

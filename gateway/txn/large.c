@@ -227,8 +227,9 @@ gw_large_run(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
 	t->arg = NULL;
 	if (t->outcome != GW_END_APPLIED)
 		return;
-	count_writes(s, c->view);
 	await_applied(&l);
+	/* Only now, because plans wait for the rows that this reports. */
+	count_writes(s, c->view);
 }
 
 /* ---- finding the duplicate ---- */

@@ -22,6 +22,7 @@ READS = {
     "select count(*) from {t} where kind = 3 or owner between -9 and -1": 0.1,
     "select count(*) from (select from {t} where kind >= 0"
     " order by kind desc limit 100000) x": 1,
+    "select count(pad) from {t} where kind = 3 and owner > 500": 0.1,
     "select count(*) from {t} where words @> array[7]": 0.1,
 }
 

@@ -43,6 +43,7 @@ struct st_serving {
 	cl_stamp snapshot; /* as in READ; 0: the read waits for them */
 	bool strict;
 	bool reads_parts; /* by the caller: it can read `unapplied` */
+	bool estimates;   /* by the caller: it ignores them */
 	struct st_unapplied *unapplied; /* or NULL */
 	struct map *listed;             /* the parts in it */
 };

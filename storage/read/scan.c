@@ -410,6 +410,7 @@ admit(const struct st_scan_ask *ask, struct st_scan *s, struct st_serving *on,
 		return wait_for_snapshot(s, on, false) &&
 		       st_scan_catch_up(ask, on);
 	on->reads_parts = !is_raw(s);
+	on->estimates = s->m->hints & CL_HINT_ESTIMATE;
 	return st_snapshot_fence(on, s->m->snapshot, s->m->strict) &&
 	       (s->m->flags & CL_SCAN_CHANGES ||
 		   wait_for_snapshot(s, on, by_index));

@@ -69,9 +69,10 @@ st_push_judge(struct st_serving *on, const struct st_group *g,
 	    !on->strict || (l->above && (l->pushed_us >= on->begun_us ||
 					    mutate("old_push_trusted")));
 
-	if (!on->snapshot || on->as || !st_part_is_pushable(p))
+	if (!st_part_is_pushable(p) ||
+	    (!on->estimates && (!on->snapshot || on->as)))
 		return ST_OBSTACLE_WAIT;
-	if (l->outcome == CL_ABORT)
+	if (on->estimates || l->outcome == CL_ABORT)
 		return ST_OBSTACLE_NONE;
 	if (on->snapshot == CL_SNAPSHOT_NEW)
 		return ST_OBSTACLE_STAMP;

@@ -51,13 +51,40 @@ secure_bound(struct st_group *g, cl_stamp stamp)
 		append_empty(g);
 }
 
+/* Whether the entry only prepares or resolves pushable parts. Until it is
+ * applied a snapshot read meets those parts, and so need not wait for it. */
 static bool
-is_fenced(const struct st_group *g, cl_stamp stamp)
+is_of_pushable(const struct st_group *g, const struct st_entry *e)
 {
+	const struct st_tx *x = st_txns_find(g->txns, &e->txn);
+
+	if (e->n_riders || !x || list_empty(&x->parts))
+		return false;
+	if (e->kind == ST_ENTRY_PREPARE)
+		return e->part & CL_PART_PUSHABLE;
+	return st_entry_resolves(e->kind) &&
+	       st_part_is_pushable(
+		   LIST_ENTRY(x->parts.next, struct st_part, mate));
+}
+
+static bool
+is_fenced(const struct st_group *g, cl_stamp stamp, bool passes_parts)
+{
+	cl_stamp committed = g->applied_stamp;
+
 	if (g->applied == g->last || mutate("read_past_appended"))
 		return true;
-	return st_group_pending(g, g->applied + 1)->entry.stamp > stamp &&
-	       is_bounded(g, g->applied_stamp, stamp);
+	for (uint64_t i = g->applied + 1; i <= g->last; i++) {
+		const struct st_entry *e = &st_group_pending(g, i)->entry;
+
+		if (e->stamp > stamp)
+			break;
+		if (!passes_parts || !is_of_pushable(g, e))
+			return false;
+		if (i <= g->committed)
+			committed = e->stamp;
+	}
+	return is_bounded(g, committed, stamp);
 }
 
 static bool
@@ -66,7 +93,7 @@ await_fence(struct st_serving *on, size_t i, cl_stamp stamp)
 	struct st_group *g = on->groups[i];
 
 	while (st_group_leads(g, &on->ballots[i])) {
-		if (is_fenced(g, stamp))
+		if (is_fenced(g, stamp, on->snapshot && !on->as))
 			return true;
 		st_replicate_hurry(g);
 		if (cond_wait(&g->changed, on->deadline_us) != WAKE_EVENT)

@@ -30,6 +30,7 @@
 #define CLAIM_POLLS   100u
 #define LETTER_US     1000000u
 #define RECOUNT_US    5000u
+#define LOADING_US    250000u /* that a statement waits beside a load */
 
 struct check {
 	struct gw_analyzer *z;
@@ -411,13 +412,12 @@ count_writes(
 /* Returns whether the statement is to wait on. Its limit is for all its tables
  * together. A node can also fail during a check. */
 static bool
-await_check(
-    struct gw_analyzer *z, const struct gw_stmt *s, const struct cl_table *t)
+await_check(struct gw_analyzer *z, const struct gw_stmt *s,
+    const struct cl_table *t, uint64_t limit_us)
 {
 	uint64_t patience = (s->end_us - s->begun_us) / 4;
 	uint64_t until_us =
-	    s->begun_us +
-	    (patience < GW_SAMPLE_WAIT_US ? patience : GW_SAMPLE_WAIT_US);
+	    s->begun_us + (patience < limit_us ? patience : limit_us);
 	uint64_t probe_us = now_us(z) + PROBE_US;
 	enum wake why =
 	    cond_wait(&z->changed, probe_us < until_us ? probe_us : until_us);
@@ -440,6 +440,11 @@ gw_shared_statistics(
 			  s->begun_us >= e->rest_until_us);
 	/* Other statements go on with the old statistics, if there are any. */
 	bool waits = wanted || !e->held;
+	/* Growth that this gateway has not counted may be a load that is still
+	 * being applied, for which a reader is not to wait. */
+	uint64_t counted = written - e->written;
+	bool is_loading = e->current && e->held && rows > counted &&
+			  has_outgrown(rows - counted, e->rows);
 
 	while (waits && (wanted || e->busy)) {
 		if (wanted && !e->busy && z->checks < CHECKS_MAX) {
@@ -448,7 +453,8 @@ gw_shared_statistics(
 			e->written = written;
 			start_check(z, e, s->consistency == CL_ONE);
 		}
-		waits = await_check(z, s, t);
+		waits = await_check(
+		    z, s, t, is_loading ? LOADING_US : GW_SAMPLE_WAIT_US);
 		gw_stmt_progress(s);
 		e = gw_cache_find(z, t->id, true);
 	}

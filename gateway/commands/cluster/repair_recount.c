@@ -10,6 +10,9 @@
 struct finding {
 	struct cl_wrong_rows rows;
 	struct map *compared; /* the groups that have been told */
+	/* Their slots, which stay repaired when those groups split. */
+	struct cl_span *repaired;
+	uint32_t n_repaired, cap;
 };
 
 struct node {
@@ -66,7 +69,8 @@ accept(void *arg, struct arena *a, struct gw_unit *u,
 		w.end = arena_str(r->arena, w.end);
 		n->findings = arena_more(
 		    r->arena, n->findings, n->n, &n->cap, sizeof *n->findings);
-		n->findings[n->n++] = (struct finding){w, map_new(r->arena)};
+		n->findings[n->n++] =
+		    (struct finding){.rows = w, .compared = map_new(r->arena)};
 	}
 	n->position.len = 0;
 	buf_str(&n->position, page->position);
@@ -123,9 +127,10 @@ gw_recounts_run(struct gw_recounts *r, struct gw_task *t, struct arena *a,
 }
 
 static bool
-owns_some(const struct cl_catalog *c, struct cl_group_at at,
-    const struct cl_wrong_rows *w)
+owns_some(
+    const struct cl_catalog *c, struct cl_group_at at, const struct finding *f)
 {
+	const struct cl_wrong_rows *w = &f->rows;
 	const struct cl_placement *p = cl_catalog_placement(c, at.placement);
 	struct cl_shard_walk walk = {
 	    .shards = cl_shards_of(c, w->table), .left = {w->start, w->end}};
@@ -140,6 +145,10 @@ owns_some(const struct cl_catalog *c, struct cl_group_at at,
 	if (!cl_rows_are_ordered(c, w->table)) {
 		span = cl_range_span(w->range);
 		own = cl_group_span(p, at.slot);
+		for (uint32_t i = 0; i < f->n_repaired; i++)
+			if (f->repaired[i].first <= own.first &&
+			    own.last <= f->repaired[i].last)
+				return false;
 		return own.first <= own.last && own.first <= span.last &&
 		       span.first <= own.last;
 	}
@@ -156,7 +165,7 @@ concerns(
 	const uint32_t key[] = {at.placement, at.slot};
 
 	return !map_get(f->compared, str_of(key, sizeof key)) &&
-	       owns_some(c, at, &f->rows) && !mutate("wrong_rows_forgotten");
+	       owns_some(c, at, f) && !mutate("wrong_rows_forgotten");
 }
 
 void
@@ -190,9 +199,16 @@ gw_recounts_used(
 	for (size_t k = 0; map_next(r->nodes, &k, NULL, &v);) {
 		struct node *n = v;
 
-		for (uint32_t i = 0; i < n->n; i++)
-			if (concerns(&n->findings[i], c, at))
-				map_put(n->findings[i].compared,
-				    str_of(key, sizeof key), r);
+		for (uint32_t i = 0; i < n->n; i++) {
+			struct finding *f = &n->findings[i];
+
+			if (!concerns(f, c, at))
+				continue;
+			map_put(f->compared, str_of(key, sizeof key), r);
+			f->repaired = arena_more(r->arena, f->repaired,
+			    f->n_repaired, &f->cap, sizeof *f->repaired);
+			f->repaired[f->n_repaired++] = cl_group_span(
+			    cl_catalog_placement(c, at.placement), at.slot);
+		}
 	}
 }

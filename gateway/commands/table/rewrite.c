@@ -163,12 +163,16 @@ stop_writers(struct running *x)
 	return await_writes(x);
 }
 
-/* Nodes read only committed rows, and write no xmin. */
+/* Nodes read only committed rows, write no xmin, and compute values with the
+ * default settings. */
 static bool
 suits_nodes(const struct running *x)
 {
 	const struct cl_table *t = x->r->bound;
 
+	if (x->r->computes &&
+	    (x->env.no_pushdown || x->env.ex->extra_float_digits <= 0))
+		return false;
 	return gw_has_level(x->stmt, CL_FEATURE_TASKS) && !t->open &&
 	       !cl_id_is_temp(t->id) && !t->series.window_us &&
 	       !gw_pending_has_written(x->stmt, t->id) &&

@@ -360,6 +360,8 @@ advance(struct gw_node_copy *c, struct sql_store *changed, cl_stamp to,
 	gw_snapshot_unref(c->snapshot);
 	c->snapshot = gw_snapshot_new(c->arena, c->stmt->worker);
 	gw_snapshot_fix(c->snapshot, to);
+	/* The timestamp may be old by now, so no renewal may leave it out. */
+	c->snapshot->kept.since_us = 0;
 	reset_missing(c, tolerant);
 	TRY(each_batch(c, unchanged, copy_batch));
 	TRY(each_batch(c, changed, copy_batch));

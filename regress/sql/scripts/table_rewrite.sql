@@ -165,3 +165,14 @@ SELECT t = 'note'::regclass::oid AS t, i = 'note_id_seq'::regclass::oid AS i,
 INSERT INTO note (body) VALUES ('e') RETURNING id;
 SELECT nextval(i::regclass), currval('note_id_seq') FROM before;
 DROP SEQUENCE note_id_seq;
+
+-- A conversion follows the session's settings.
+CREATE TABLE spelled (id int PRIMARY KEY, list text, word text);
+INSERT INTO spelled VALUES (1, '{NULL,x}', 'abc');
+SET array_nulls = off;
+ALTER TABLE spelled ALTER list TYPE text[] USING list::text[];
+RESET array_nulls;
+SET quote_all_identifiers = on;
+ALTER TABLE spelled ALTER word TYPE text USING quote_ident(word);
+RESET quote_all_identifiers;
+SELECT list, word FROM spelled;

@@ -173,6 +173,23 @@ def readers_pass_a_load_and_see_all_of_it_or_nothing():
 
 
 @claim
+def indexes_on_large_values_have_all_rows_of_a_commit():
+    cur = cluster.connect().cursor()
+    cur.execute("set enable_seqscan = off; create table large as select"
+                " string_agg(md5(g::text), '') b from generate_series(1, 3000) g")
+    for i, (index, condition) in enumerate((
+            ("(length(body))", "length(body) > 10"),
+            ("using gin ((array[length(body) / 10000]))",
+             "array[length(body) / 10000] @> array[9]"))):
+        cur.execute(f"create table wide_{i} (id int primary key, body text);"
+                    f"create index on wide_{i} {index}")
+        cur.execute(f"insert into wide_{i} select g, g || b"
+                    " from large, generate_series(1, 200) g")
+        cur.execute(f"select count(*) from wide_{i} where {condition}")
+        equal(cur.fetchall(), [(200,)])
+
+
+@claim
 def a_load_and_its_readers_outlive_the_coordinator():
     create("failover")
     coordinator = cluster.leader("select from failover where id = 1")

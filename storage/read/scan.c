@@ -237,6 +237,7 @@ wait_for_tables(struct st_scan *s, struct st_serving *on, bool by_index)
 				   !is_raw(s));
 
 	return st_scan_wait_for_prepared(s, on, s->m->table, all) &&
+	       (!s->uses_index || st_scan_wait_for_chunks(s, on)) &&
 	       (!joined || st_scan_wait_for_prepared(s, on, joined, true));
 }
 
@@ -329,6 +330,7 @@ read_request(struct st_scan *s, const struct st_scan_ask *ask, uint32_t index)
 	s->program_bytes = ask->program;
 	s->candidates = ask->candidates;
 	s->n_candidates = ask->n_candidates;
+	s->uses_index = index || ask->n_candidates || ask->inverted;
 	TRY(st_scan_read_slots(s));
 	TRY(read_resume(s, ask->resume));
 	TRY(read_ranges(s, ask));

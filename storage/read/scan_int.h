@@ -152,6 +152,7 @@ struct st_scan {
 	const struct cl_key_range *owned;
 	uint32_t n_owned;
 	bool bounded, listed; /* the request itself has bounds; has ranges */
+	bool uses_index;      /* in order, for candidates, or for terms */
 
 	struct st_scan_pins { /* scan_unapplied.c */
 		struct st_kept_entries **list;
@@ -173,6 +174,9 @@ enum cl_refusal st_scan_check_owners(
  * and, unless `all` is set, between its bounds. */
 bool st_scan_wait_for_prepared(
     struct st_scan *s, struct st_serving *on, uint32_t table, bool all);
+/* A row gets its index entries with its last chunk (rows/chunks.h), so an index
+ * scan must wait for the parts that write chunks. */
+bool st_scan_wait_for_chunks(struct st_scan *s, struct st_serving *on);
 /* In a job: ST_INDEX_WHOLE if the index is complete in all groups of a walk,
  * else the state and text of one record that says otherwise. */
 enum st_index_state st_scan_index_state(struct st_scan *s, struct kv *kv,

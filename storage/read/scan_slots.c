@@ -7,6 +7,7 @@
  * names groups, and their key ranges (scan_shards.c). */
 #include "base/mutate.h"
 #include "base/probe.h"
+#include "cluster/chunk.h"
 #include "cluster/shard_walk.h"
 #include "expr/series/layout.h"
 #include "storage/raft/catalog.h"
@@ -236,6 +237,20 @@ st_scan_wait_for_prepared(
 		return wait_for_samples(s, on, t);
 	return wait_for_range(
 	    s, on, s->arena, table, all ? st_scan_owned_bounds(s) : bounds);
+}
+
+bool
+st_scan_wait_for_chunks(struct st_scan *s, struct st_serving *on)
+{
+	bool reads_parts = on->reads_parts, settled;
+
+	if (!st_settle_needed(on))
+		return true;
+	on->reads_parts = false;
+	settled = wait_for_range(s, on, s->arena, s->m->table,
+	    (struct cl_key_range){CL_CHUNKS_FROM, STR_NONE});
+	on->reads_parts = reads_parts;
+	return settled;
 }
 
 enum st_index_state

@@ -61,10 +61,15 @@ static struct err *
 take_file(void *arg, struct arena *a, struct gw_unit *u,
     const struct cl_task_paged *page)
 {
+	return page->output.len ? adopt(arg, a, u, page->output) : NULL;
+}
+
+/* The archive's segments must not wait for a node. */
+static struct err *
+tick(void *arg, struct arena *a)
+{
 	struct run *r = arg;
 
-	if (page->output.len)
-		TRY(adopt(r, a, u, page->output));
 	r->fatal = r->how.after_file(r->how.arg, a);
 	return r->fatal;
 }
@@ -123,6 +128,7 @@ prepare(struct run *r)
 	    .args = buf_view(&r->args),
 	    .arg = r,
 	    .accept = take_file,
+	    .tick = tick,
 	    .failed = unit_failed};
 	return NULL;
 }

@@ -10,6 +10,7 @@
 #define ANSWER_US       UINT64_C(60000000)
 #define DOUBLINGS_MAX   10u
 #define PATIENCE_MAX_US UINT64_C(900000000)
+#define TICK_US         UINT64_C(250000)
 
 struct node {
 	struct list queue;
@@ -390,6 +391,8 @@ await_news(struct gw_phase *p)
 {
 	uint64_t until_us = p->task->stmt->end_us;
 
+	if (p->def->tick && now_us(p) + TICK_US < until_us)
+		until_us = now_us(p) + TICK_US;
 	LIST_FOREACH(at, &p->attempts)
 	{
 		const struct attempt *x = LIST_ENTRY(at, struct attempt, link);
@@ -409,6 +412,17 @@ await_news(struct gw_phase *p)
 	(void)cond_wait(&p->wake, until_us);
 }
 
+/* The scratch arena stays if it holds the error. */
+static struct err *
+tick(struct gw_phase *p)
+{
+	struct arena *scratch = arena_new(p->arena, "tick");
+
+	TRY(p->def->tick(p->def->arg, scratch));
+	arena_free(scratch);
+	return NULL;
+}
+
 static struct err *
 run(struct gw_phase *p)
 {
@@ -420,6 +434,8 @@ run(struct gw_phase *p)
 			await_news(p);
 		TRY(gw_stmt_breathe(p->task->stmt, p->arena));
 		TRY(take_replies(p));
+		if (p->def->tick)
+			TRY(tick(p));
 	}
 	return NULL;
 }

@@ -55,6 +55,9 @@ struct gw_phase_def {
 	 * purged. Returns NULL to go on without that unit. If the function is
 	 * NULL, the phase ends with `e`. */
 	struct err *(*failed)(void *arg, struct gw_unit *u, struct err *e);
+	/* Called several times a second, also while no page arrives. It may
+	 * yield. An error ends the phase. May be NULL. */
+	struct err *(*tick)(void *arg, struct arena *a);
 
 	/* For work that has a message of its own, in place of TASK_PAGE. The
 	 * first function builds the request in `a`, and returns its kind. The

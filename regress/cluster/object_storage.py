@@ -347,6 +347,25 @@ def the_nodes_write_a_backup_and_it_outlasts_one_of_them():
 
 
 @claim
+def the_archive_continues_while_its_base_waits_for_a_node():
+    def hang(r):
+        hung.append(r.key)
+        return s3.hang(r)
+
+    hung = []
+    with MockS3() as s3:
+        when(s3, is_by_node, hang)
+        with loaded(s3, 12000, 3, s3_part_size="5MB", s3_timeout="1h",
+                    archive=s3.url("a"), archive_interval="100ms",
+                    archive_retention="2s") as cluster:
+            change = "update t set v = md5(v) where id = 1 returning id"
+            wait_for(lambda: cluster.query(change) and hung, 60, "a node's upload")
+            for _ in range(2):
+                cluster.query(change)
+                archived_time(cluster)
+
+
+@claim
 def settings_are_checked_and_hidden():
     subprocess.run([TOP + "/contrib/make-certificates", scratch.name, "s3",
                     "127.0.0.1"], check=True, capture_output=True)

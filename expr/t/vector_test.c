@@ -82,9 +82,9 @@ stored_forms_do_not_change(void)
 	    hex(a, sparse.u.s), "03000000000000000000803f02000000000000c0");
 	b.len = 0;
 	ex_key_put(&b, CL_TAG_NONE, CL_KEY_ASC, sparse);
-	CHECK_STR(
-	    hex(a, buf_view(&b)), "40ffffffff3f8000ff00ff00ff00ff00ff053fffffff"
-				  "00ff00ff00ff0600ff00ff00ff00ff0001");
+	CHECK_STR(hex(a, buf_view(&b)),
+	    "40ffffffff3f8000ff00ff00ff00ff00ff053fffffff"
+	    "00ff00ff00ff0600ff00ff00ff00ff0001");
 	CHECK_STR(hex(a, ex_code_of(a, parse(a, EX_VECTOR, "[0]"))),
 	    "01010000000000");
 	CHECK_STR(hex(a, ex_code_of(a, parse(a, EX_VECTOR, "[1e9]"))),

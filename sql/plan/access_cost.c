@@ -22,8 +22,9 @@
 #define COST_SEARCH     10.0 /* matching a document */
 #define COST_TOP        0.5  /* offering a row to a bounded sort */
 #define COST_CODE       0.04 /* passing an entry of a vector index */
-#define COST_MEASURED   20.0 /* a row that its code selects, with its distance \
-			      */
+#define COST_MEASURED                                                          \
+	20.0 /* a row that its code selects, with its distance                 \
+	      */
 /* A row in the scan cache costs 1/20 of one under a cursor, and so do its
  * comparisons. This allows for changed rows, and for filling the cache. */
 #define CACHED          0.15

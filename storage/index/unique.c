@@ -15,8 +15,9 @@
 #include "storage/txn/settle.h"
 
 #define BATCH_ROWS_MIN 256u
-#define YIELDING_ROWS  1024u /* of a batch, which clients may have to wait for \
-			      */
+#define YIELDING_ROWS                                                          \
+	1024u           /* of a batch, which clients may have to wait for      \
+			 */
 #define TURN_BATCHES 8u /* of one index, before the next one has its turn */
 #define LATER_US     50000u
 #define FENCE_US     2000u /* the first wait for prepared writes */

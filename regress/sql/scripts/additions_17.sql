@@ -10,7 +10,7 @@ create table doc (id int primary key, j jsonb);
 insert into doc values (1, '{"a": 10}'), (2, '{}'), (3, '{"a": 30}'), (4, '{"a": "x"}');
 select json_value(j, '$.a' returning int default nextval('s') on empty default -nextval('s') on error)
   from (select j from doc order by id) d;
-select * from json_table('[{}, {"a": 0}, {}]', '$[*]' columns (a int default nextval('s') on empty));
+select * from json_table('[{}, {"a": 0}, {}]', '$[*]' columns (a int default nextval('s') on empty)) order by a;
 create domain positive as int check (value > 0);
 select json_value('1', '$' returning int default 0::positive + 0 on empty);
 select json_value('{}', '$.a' returning int default 0::positive + 0 on empty);

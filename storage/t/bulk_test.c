@@ -130,7 +130,7 @@ static void
 compare_job(struct kv *kv, void *arg)
 {
 	uint32_t step = *(uint32_t *)arg;
-	struct st_as_of at = {nr.node->history, first_stamp + step, 0, 0};
+	struct st_as_of at = {nr.node->history, first_stamp + step, 0, 0, NULL};
 	struct kv *view = st_history_view(kv, nr.r.arena, &at, table->id);
 	struct str row;
 

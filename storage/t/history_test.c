@@ -194,7 +194,7 @@ records_have_their_vectors(void)
 static bool
 rows_match(struct kv *kv, uint32_t step)
 {
-	struct st_as_of at = {history, stamps[step], 0, 0};
+	struct st_as_of at = {history, stamps[step], 0, 0, NULL};
 	struct kv *view = st_history_view(kv, arena, &at, TABLE);
 	struct str row;
 
@@ -217,7 +217,7 @@ rows_match(struct kv *kv, uint32_t step)
 static bool
 entries_match(struct kv *kv, uint32_t step, bool reverse)
 {
-	struct st_as_of at = {history, stamps[step], 0, 0};
+	struct st_as_of at = {history, stamps[step], 0, 0, NULL};
 	struct kv_cur *c =
 	    kv_open(st_history_view(kv, arena, &at, TABLE), KV_INDEX);
 	struct str k, v, last = STR_NONE;
@@ -288,7 +288,7 @@ a_pruned_state_is_refused_and_never_wrong(void)
 static void
 strict_job(struct kv *kv)
 {
-	struct st_as_of at = {history, 10, UINT64_MAX, 0};
+	struct st_as_of at = {history, 10, UINT64_MAX, 0, NULL};
 	struct kv *view = st_history_view(kv, arena, &at, TABLE);
 	struct str row;
 
@@ -300,7 +300,7 @@ strict_job(struct kv *kv)
 	(void)kv_get(view, KV_ROWS, row_key(2), &row);
 	CHECK(at.why == CL_REFUSE_UNCERTAIN);
 	/* Only a version in (10, 12] is uncertain, also if it was replaced. */
-	at = (struct st_as_of){history, 10, 12, 0};
+	at = (struct st_as_of){history, 10, 12, 0, NULL};
 	write_row(kv, 1, 6, 13, 3);
 	write_row(kv, 2, 7, 14, 4);
 	CHECK(kv_get(view, KV_ROWS, row_key(1), &row) && !at.why);

@@ -214,7 +214,7 @@ static void
 snapshot_job(struct kv *kv, void *arg)
 {
 	uint32_t step = *(uint32_t *)arg;
-	struct st_as_of at = {nr.node->history, base + step, 0, 0};
+	struct st_as_of at = {nr.node->history, base + step, 0, 0, NULL};
 	struct kv *view = st_history_view(kv, nr.r.arena, &at, table->id);
 
 	for (uint32_t k = 0; k < KEYS; k++) {

@@ -64,6 +64,7 @@ def the_readme_starts_a_server_a_cluster_and_tls():
 def the_installation_page_starts_a_cluster_by_hand():
     with Page("install") as p:
         p.take("autoreconf -fi")  # operations/package.py installs from source.
+        p.take("dpkg-buildpackage")  # It also builds the package.
         for command in lines(p.take("--gateways 2")):
             p.sh(command)
             p.sql(ORDERS)
@@ -195,6 +196,19 @@ def restores_a_backup(p):
     check(os.path.exists(p.path("packaged/VERSION")), "nothing was restored")
 
 
+def restores_on_several_nodes(p):
+    restore = p.take("--restore-nodes").replace("s3:/", "").rstrip()
+    key = " --cluster-key-file /data/skaidb/cluster.key"
+    nodes = [" --dir part-%d --listen 10.0.0.%d:7433" % (i, i) + key
+             for i in range(1, 5)]
+    for node in nodes:
+        p.sh(restore + node)
+    for node in nodes:
+        p.spawn("skaidb-storage" + node)
+    p.serve("skaidb-gateway --seeds 10.0.0.1:7433" + key)
+    has_orders(p)
+
+
 @claim
 def backups_and_dumps_are_taken_and_restored():
     with Page("backup", "restore") as p:
@@ -203,10 +217,12 @@ def backups_and_dumps_are_taken_and_restored():
         p.sh("mkdir -p /var/backups/skaidb /run/skaidb")
         p.serve("skaidb --listen 127.0.0.1:5433,unix:/run/skaidb/.s.PGSQL.5433")
         p.sql(ORDERS + p.take("BACKUP TO"))
+        p.sql(p.take("BACKUP DATABASE") + p.take("INCREMENTAL FROM"))
         p.stop()
         p.sh(CLUSTER)
         restores_a_dump(p)
         restores_a_backup(p)
+        restores_on_several_nodes(p)
 
 
 @claim

@@ -122,6 +122,24 @@ note_promise(struct st_group *g, uint32_t member, const struct st_ballot *b)
 		*oldest = (struct st_heard){member, *b};
 }
 
+void
+st_group_decline(struct st_group *g)
+{
+	const struct st_node *n = g->node;
+
+	if (g->state != ST_GROUP_FOLLOWING || st_group_complete(g) ||
+	    mutate("handover_not_declined"))
+		return;
+	for (uint32_t i = 0; i < CL_COPIES_MAX; i++) {
+		struct st_ballot b = g->heard[i].promise;
+
+		if (b.member == n->id.member &&
+		    b.incarnation == n->id.incarnation &&
+		    st_ballot_cmp(&b, &g->promise) > 0)
+			st_group_promise(g, &b);
+	}
+}
+
 static void
 list_promises(struct campaign *c)
 {

@@ -150,6 +150,7 @@ st_pull_get(struct pull *p, struct arena *a, struct cl_resync_get *m)
 					      : n->conf.resync_page;
 	/* Whoever asks does not lead; others need not wait for the lease. */
 	m->round = 0;
+	st_group_decline(g);
 	if (g->promise.member == n->id.member &&
 	    g->state == ST_GROUP_FOLLOWING) {
 		m->round = g->promise.round;

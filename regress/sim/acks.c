@@ -8,6 +8,8 @@
 /* A group in a frame of entries that went to a member whose copy was incomplete
  * then, by its disk. */
 struct watched {
+	uint64_t round; /* with `leader`, the ballot of the append */
+	uint32_t leader;
 	const struct fleet_node *to;
 	const struct sim_host *from;
 	uint64_t request;
@@ -104,6 +106,8 @@ note_append(struct acks *k, const struct fleet_node *to,
 		    .from = from,
 		    .request = request,
 		    .at = i,
+		    .round = h->round,
+		    .leader = h->member,
 		    .gid = {h->placement, h->slot, h->epoch}};
 
 		if (is_incomplete(k, to, w.gid, &w.begun))
@@ -124,7 +128,10 @@ check_acks(struct acks *k, const struct fleet_node *who,
 		    w->request != request || w->at >= m->n_acks)
 			continue;
 		w->to = NULL;
+		/* A forwarded append may have reused the frame's number. */
 		if (m->acks[w->at].result == CL_APPEND_OK &&
+		    m->acks[w->at].round == w->round &&
+		    m->acks[w->at].member == w->leader &&
 		    is_incomplete(k, who, w->gid, &begun) && begun == w->begun)
 			run_fail(k->run,
 			    "%s acknowledges entries of slot %u of placement "

@@ -153,10 +153,12 @@ struct st_group {
 	bool moving;  /* its members are being changed from here */
 	uint64_t offered; /* slots' version by which another was to lead */
 	uint32_t offers;  /* in vain, since it handed over last */
-	bool born;        /* it has state of its own here, be it empty */
-	bool incomplete;  /* a resync is under way: rows are not the group's */
-	bool ended;       /* its placement is gone: st_group_end */
-	bool released;    /* who owns the promise says it leads no more */
+	/* Rises before and after a scrub has replicas rebuilt (scrub.c). */
+	uint32_t verdicts;
+	bool born;       /* it has state of its own here, be it empty */
+	bool incomplete; /* a resync is under way: rows are not the group's */
+	bool ended;      /* its placement is gone: st_group_end */
+	bool released;   /* who owns the promise says it leads no more */
 	uint32_t elsewhere;       /* who leads, as a voter said that refused */
 	uint64_t again_us;        /* no campaign before, whoever asks */
 	uint64_t closed_until_us; /* no new work until then; 0: none waits */

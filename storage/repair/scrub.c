@@ -218,6 +218,7 @@ struct asker {
 };
 
 struct scrub {
+	uint32_t verdicts; /* of the group, when this scrub began */
 	struct st_node *node;
 	struct st_group *group;
 	struct arena *arena;
@@ -387,6 +388,27 @@ leave_a_leader(struct scrub *s, const struct st_opinion *o, uint32_t odd)
 	return s->group->promise.member == s->askers[sound].member;
 }
 
+/* Two scrubs that overlap may trust different replicas, and together would have
+ * all of them rebuilt. So only the first acts. Returns whether this one did. */
+static bool
+rebuild_odd(struct scrub *s, const struct st_opinion *o, uint32_t odd)
+{
+	struct st_group *g = s->group;
+	bool allowed;
+
+	if ((g->verdicts != s->verdicts || s->verdicts % 2) &&
+	    !mutate("verdicts_overlap"))
+		return false;
+	g->verdicts++;
+	allowed = leave_a_leader(s, o, odd);
+	/* The leader comes last, because it steps down when it is rebuilt. */
+	for (uint32_t i = s->n; allowed && i-- > 0;)
+		if (o[i].odd)
+			tell_odd(s, s->askers[i].member);
+	g->verdicts++;
+	return allowed;
+}
+
 static enum scrubbed
 judge(struct scrub *s, const struct cl_catalog *before, uint32_t *different)
 {
@@ -409,7 +431,7 @@ judge(struct scrub *s, const struct cl_catalog *before, uint32_t *different)
 					       before, after, s->group->gid),
 		    .wrong = s->askers[i].wrong};
 	odd = st_scrub_judge(o, s->n);
-	if (!leave_a_leader(s, o, odd))
+	if (odd && !rebuild_odd(s, o, odd))
 		return SCRUB_SKIPPED;
 	*different = odd;
 	/* Of all copies none is right: there is nothing to mend it from. */
@@ -418,10 +440,6 @@ judge(struct scrub *s, const struct cl_catalog *before, uint32_t *different)
 			metric_inc(M_NODE_SCRUB_DIFFERENCES);
 			++*different;
 		}
-	/* The leader last: it steps down, for it is to be made anew, too. */
-	for (uint32_t i = s->n; i-- > 0;)
-		if (o[i].odd)
-			tell_odd(s, s->askers[i].member);
 	return *different ? SCRUB_DIFFERENT : SCRUB_EQUAL;
 }
 
@@ -435,6 +453,7 @@ open_scrub(struct scrub *s, struct st_group *g, struct arena *a)
 	s->group = g;
 	s->arena = a;
 	s->ballot = g->ballot;
+	s->verdicts = g->verdicts;
 	cond_init(&s->ended, g->node->world);
 	s->askers[s->n++].member = self;
 	for (uint32_t i = 0; i < g->n_members; i++)

@@ -231,7 +231,7 @@ check(struct client *c)
 		run_fail(c->run, "a task has outlasted its statement");
 	if (metric_total(M_NODE_SCRUB_DIFFERENCES) ||
 	    metric_total(M_NODE_INDEX_MENDED))
-		run_fail(c->run, "REPAIR CLUSTER has mended sound data");
+		run_fail(c->run, "REPAIR CLUSTER changed correct data");
 }
 
 const struct scenario scenario_tasks = {

@@ -193,7 +193,8 @@ find_cuts(
 
 /* ---- the plan ---- */
 
-/* A backup may read a dropped table, for which it needs the list. */
+/* A backup may read a dropped table, for which it needs the list. A held id
+ * may be that of a table which is about to be created. */
 static void
 drop_lists(struct driver *x, struct arena *a, struct cl_catalog *surveyed,
     uint32_t first_kept)
@@ -204,7 +205,8 @@ drop_lists(struct driver *x, struct arena *a, struct cl_catalog *surveyed,
 
 	for (size_t at = 0; (o = cl_each(surveyed, CL_SHARDS, &at)) &&
 			    o->id < first_kept && count < CL_OBJECTS_MAX;)
-		if (!cl_catalog_table(surveyed, o->id)) {
+		if (!cl_catalog_table(surveyed, o->id) &&
+		    !cl_find(surveyed, CL_HOLD, o->id)) {
 			cl_ddl_drop(d, CL_SHARDS, o->id);
 			count++;
 		}

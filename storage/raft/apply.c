@@ -14,6 +14,7 @@
 #include "storage/raft/index_health.h"
 #include "storage/raft/journal.h"
 #include "storage/rows/books.h"
+#include "storage/rows/extent.h"
 #include "storage/rows/part_record.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/analyses.h"
@@ -138,7 +139,7 @@ has_left(struct job *j, struct str key)
 		    st_slice_owner(j->catalog, table, &placement);
 
 		j->table = table;
-		j->extent.shards = cl_shards_of(j->catalog, table);
+		j->extent = st_extent_to_write(j->catalog, j->gid, table);
 		j->gone = owner == ST_OWNER_GONE;
 		j->left = owner == ST_OWNER_KNOWN &&
 			  placement != j->gid.placement &&
@@ -281,8 +282,7 @@ apply_rows(struct kv *kv, struct job *j)
 	const struct st_pass *p = read_pass(kv, j);
 	struct st_books b;
 
-	j->extent = (struct cl_extent){st_slice_span(j->catalog, j->gid),
-	    cl_shards_of(j->catalog, j->table), j->gid.slot};
+	j->extent = st_extent_of(j->catalog, j->gid, j->table);
 	st_books_open(&b, kv, j->arena, j->catalog, j->gid, j->gaps);
 	st_books_history(&b, j->history, j->history_index);
 	j->postings = (struct st_postings_budget){

@@ -145,7 +145,7 @@ table_delta(struct st_books *b, uint32_t table)
 	}
 	d = &b->deltas[b->n++];
 	*d = (struct st_delta){.table = table,
-	    .extent = st_extent_of(b->catalog, b->gid, table),
+	    .extent = st_extent_to_write(b->catalog, b->gid, table),
 	    .changes.history_follows = b->history_follows};
 	buf_init(&d->ascent.last, b->arena);
 	st_tombstones_init(&d->tombstones, b->arena, b->gid);

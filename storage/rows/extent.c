@@ -1,5 +1,6 @@
 #include "storage/rows/extent.h"
 
+#include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "storage/rows/slice.h"
 
@@ -12,6 +13,20 @@ st_extent_of(const struct cl_catalog *c, struct st_gid gid, uint32_t table)
 	return (struct cl_extent){
 	    ordered ? CL_SPAN_NONE : st_slice_span(c, gid),
 	    cl_shards_of(c, table), gid.slot};
+}
+
+/* Without a list, all ordered keys count as those of group 0. */
+struct cl_extent
+st_extent_to_write(
+    const struct cl_catalog *c, struct st_gid gid, uint32_t table)
+{
+	struct cl_extent e = st_extent_of(c, gid, table);
+	uint32_t placement;
+
+	if (st_slice_owner(c, table, &placement) == ST_OWNER_UNKNOWN &&
+	    !mutate("unknown_table_in_group_0"))
+		e.group = 0;
+	return e;
 }
 
 uint32_t

@@ -16,6 +16,11 @@
  * slots and the single shard, and each key's slot field decides. */
 struct cl_extent st_extent_of(
     const struct cl_catalog *c, struct st_gid gid, uint32_t table);
+/* The keys whose writes a replica applies. A table that is newer than the
+ * catalog may have been created with shards in any group, so all its ordered
+ * keys count. None of them can have left the group on this node. */
+struct cl_extent st_extent_to_write(
+    const struct cl_catalog *c, struct st_gid gid, uint32_t table);
 /* A number that changes whenever the group gains or loses slots or shards. */
 uint32_t st_extent_version(const struct cl_catalog *c, struct st_gid gid);
 

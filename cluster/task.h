@@ -6,7 +6,9 @@
 enum cl_page_kind {
 	CL_PAGE_RECOUNT = 1, /* storage/repair/recount.h */
 	CL_PAGE_REWRITE = 2, /* storage/task/rewrite.h */
-	CL_PAGE_BACKUP = 3   /* storage/task/backup.h */
+	CL_PAGE_BACKUP = 3,  /* storage/task/backup.h */
+	CL_PAGE_RESTORE = 4, /* this and the next: storage/task/restore.h */
+	CL_PAGE_LIMITS = 5
 };
 
 /* Clients are waiting for the task, so the page does not yield to them. */

@@ -4,11 +4,14 @@
 #include "storage/repair/recount.h"
 #include "storage/runtime/yield.h"
 #include "storage/task/backup.h"
+#include "storage/task/restore.h"
 #include "storage/task/rewrite.h"
 
 static st_page_fn *const functions[] = {
     [CL_PAGE_RECOUNT] = st_recount_page,
     [CL_PAGE_BACKUP] = st_backup_page,
+    [CL_PAGE_RESTORE] = st_restore_page,
+    [CL_PAGE_LIMITS] = st_limits_page,
     [CL_PAGE_REWRITE] = st_rewrite_page,
 };
 
@@ -23,14 +26,13 @@ st_task_serve(struct st_request *r, void *msg)
 	    .catalog = r->frame.catalog,
 	    .out.position = m->position};
 	bool yields = !(m->flags & CL_PAGE_URGENT);
-	uint64_t begun_us;
 	struct err *e;
 
 	if (m->kind >= sizeof functions / sizeof *functions ||
 	    !functions[m->kind])
 		return ERR(r->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "this node does not know pages of kind %u", m->kind);
-	begun_us = yields ? st_yield_begin(n) : 0;
+	p.begun_us = yields ? st_yield_begin(n) : 0;
 	if (n->state != ST_NODE_SERVING || st_request_abandoned(r) ||
 	    !st_catalog_wait(n, p.catalog, r->deadline_us))
 		e = ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
@@ -38,7 +40,7 @@ st_task_serve(struct st_request *r, void *msg)
 	else
 		e = functions[m->kind](&p);
 	if (yields)
-		st_yield_end(n, begun_us);
+		st_yield_end(n, p.begun_us);
 	TRY(e);
 	st_reply(r, CL_MSG_TASK_PAGED, &p.out);
 	return NULL;

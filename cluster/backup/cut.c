@@ -339,6 +339,13 @@ cl_cut_piece(const struct cl_cut *c, uint32_t i)
 	return cl_merge_piece(c->rows, i);
 }
 
+const struct cl_merge *
+cl_cut_merge(const struct cl_cut *c, uint32_t *base)
+{
+	*base = c->chain.base;
+	return c->rows;
+}
+
 void
 cl_cut_select(struct cl_cut *c, cl_piece_filter *wants, void *arg)
 {
@@ -428,6 +435,13 @@ cl_cut_rewind(struct cl_cut *c, bool only_catalog)
 	c->next_file = 0;
 	c->segments_opened = 0;
 	cl_merge_rewind(c->rows);
+}
+
+void
+cl_cut_rewind_base(struct cl_cut *c)
+{
+	cl_cut_rewind(c, false);
+	c->phase = BASE_ROWS;
 }
 
 struct err *

@@ -4,12 +4,6 @@
 #include "cluster/backup/merge_int.h"
 #include "cluster/key.h"
 
-/* A piece, or a whole file of a manifest that has no pieces. */
-struct part {
-	uint32_t file;
-	const struct cl_piece *piece;
-};
-
 /* An open part, and its next row. */
 struct input {
 	struct cl_rows_reader reader;
@@ -19,10 +13,8 @@ struct input {
 
 /* One backup. Its heap has the open parts that have rows left, by key. */
 struct layer {
-	struct filestore *store;
-	struct cl_manifest manifest;
-	struct part *parts; /* by first key */
-	uint32_t n_parts, next_part;
+	struct cl_layer is;
+	uint32_t next_part;
 	struct input **heap;
 	uint32_t n_heap, cap_heap;
 	cl_piece_filter *wants;
@@ -41,7 +33,7 @@ struct cl_merge {
 /* ---- opening ---- */
 
 static struct str
-first_key(const struct part *p)
+first_key(const struct cl_part *p)
 {
 	return p->piece ? p->piece->first : STR_NONE;
 }
@@ -49,16 +41,17 @@ first_key(const struct part *p)
 static int
 by_first_key(const void *left, const void *right)
 {
-	const struct part *x = left, *y = right;
+	const struct cl_part *x = left, *y = right;
 	int order = cl_key_cmp(first_key(x), first_key(y));
 
 	return order ? order : (x->file > y->file) - (x->file < y->file);
 }
 
-static void
-add_layer(struct cl_merge *m, struct filestore *s, const struct cl_manifest *of)
+void
+cl_merge_add(
+    struct cl_merge *m, struct filestore *s, const struct cl_manifest *of)
 {
-	struct layer l = {.store = s, .manifest = *of};
+	struct layer l = {.is = {.store = s, .manifest = *of}};
 	uint32_t cap = 0;
 
 	for (uint32_t i = 0; i < of->n; i++) {
@@ -67,14 +60,15 @@ add_layer(struct cl_merge *m, struct filestore *s, const struct cl_manifest *of)
 		    of->has_pieces ? f->n_pieces : f->kind == CL_FILE_ROWS;
 
 		for (uint32_t k = 0; k < n; k++) {
-			l.parts = arena_more(m->arena, l.parts, l.n_parts, &cap,
-			    sizeof *l.parts);
-			l.parts[l.n_parts++] = (struct part){
+			l.is.parts = arena_more(m->arena, l.is.parts,
+			    l.is.n_parts, &cap, sizeof *l.is.parts);
+			l.is.parts[l.is.n_parts++] = (struct cl_part){
 			    i, of->has_pieces ? &f->pieces[k] : NULL};
 		}
 	}
-	if (l.n_parts)
-		qsort(l.parts, l.n_parts, sizeof *l.parts, by_first_key);
+	if (l.is.n_parts)
+		qsort(
+		    l.is.parts, l.is.n_parts, sizeof *l.is.parts, by_first_key);
 	m->layers = arena_more(m->arena, m->layers, m->n, &m->cap, sizeof l);
 	m->layers[m->n++] = l;
 }
@@ -83,31 +77,39 @@ static struct err *
 add_parent(struct cl_merge *m)
 {
 	const struct cl_backup_source *child =
-	    &m->layers[m->n - 1].manifest.source;
+	    &m->layers[m->n - 1].is.manifest.source;
 	struct cl_file f = {NULL, m->arena, CL_MANIFEST_NAME};
 	struct cl_manifest parent;
 
-	TRY(filestore_sub(m->layers[0].store, m->arena,
+	TRY(filestore_sub(m->layers[0].is.store, m->arena,
 	    arena_printf(m->arena, "../%s", child->parent), false, &f.store));
 	TRY(cl_manifest_read(f.store, m->arena, 0, &parent));
 	if (parent.checksum != child->parent_checksum || !parent.has_pieces ||
 	    parent.source.stamp > child->stamp || m->n == CL_LAYERS_MAX)
 		return cl_file_damaged(
 		    &f, "it is not the backup that the next one was based on");
-	add_layer(m, f.store, &parent);
+	cl_merge_add(m, f.store, &parent);
 	return NULL;
+}
+
+struct cl_merge *
+cl_merge_new(struct arena *a, uint32_t base)
+{
+	struct cl_merge *m = NEW(a, struct cl_merge);
+
+	m->arena = a;
+	m->base = base;
+	return m;
 }
 
 struct err *
 cl_merge_open(struct filestore *s, struct arena *a, uint32_t base,
     const struct cl_manifest *manifest, struct cl_merge **out)
 {
-	struct cl_merge *m = *out = NEW(a, struct cl_merge);
+	struct cl_merge *m = *out = cl_merge_new(a, base);
 
-	m->arena = a;
-	m->base = base;
-	add_layer(m, s, manifest);
-	while (*m->layers[m->n - 1].manifest.source.parent) {
+	cl_merge_add(m, s, manifest);
+	while (*m->layers[m->n - 1].is.manifest.source.parent) {
 		struct err *e = add_parent(m);
 
 		if (e)
@@ -126,10 +128,17 @@ cl_merge_layers(const struct cl_merge *m)
 	return m->n;
 }
 
+const struct cl_layer *
+cl_merge_layer(const struct cl_merge *m, uint32_t i)
+{
+	return &m->layers[i].is;
+}
+
 const struct cl_piece *
 cl_merge_piece(const struct cl_merge *m, uint32_t i)
 {
-	return i < m->layers[0].n_parts ? m->layers[0].parts[i].piece : NULL;
+	return i < m->layers[0].is.n_parts ? m->layers[0].is.parts[i].piece
+					   : NULL;
 }
 
 void
@@ -148,9 +157,9 @@ take_input(struct cl_merge *m, const struct layer *l)
 		m->free = in->next_free;
 	} else {
 		in = NEW(m->arena, struct input);
-		cl_rows_reader_init(&in->reader, l->store, m->arena);
+		cl_rows_reader_init(&in->reader, l->is.store, m->arena);
 	}
-	in->reader.file.store = l->store;
+	in->reader.file.store = l->is.store;
 	return in;
 }
 
@@ -167,7 +176,8 @@ cl_merge_check(struct cl_merge *m)
 	for (const struct layer *l = m->layers; l < m->layers + m->n; l++) {
 		struct input *in = take_input(m, l);
 
-		TRY(cl_rows_check_listed(&in->reader, m->base, &l->manifest));
+		TRY(cl_rows_check_listed(
+		    &in->reader, m->base, &l->is.manifest));
 		release_input(m, in);
 	}
 	return NULL;
@@ -243,16 +253,16 @@ ends_before(const struct cl_piece *p, struct str key)
 }
 
 static struct err *
-open_part(struct cl_merge *m, struct layer *l, const struct part *p)
+open_part(struct cl_merge *m, struct layer *l, const struct cl_part *p)
 {
 	struct input *in = take_input(m, l);
 
 	if (p->piece)
 		cl_rows_open_piece(
-		    &in->reader, m->base, &l->manifest, p->file, p->piece);
+		    &in->reader, m->base, &l->is.manifest, p->file, p->piece);
 	else
 		TRY(cl_rows_open_listed(
-		    &in->reader, m->base, &l->manifest, p->file));
+		    &in->reader, m->base, &l->is.manifest, p->file));
 	TRY(cl_rows_read(&in->reader, &in->key, &in->value));
 	if (in->key.len)
 		push(m, l, in);
@@ -266,8 +276,9 @@ static struct err *
 seek(struct cl_merge *m, struct layer *l, struct str from)
 {
 	for (;;) {
-		const struct part *p =
-		    l->next_part < l->n_parts ? &l->parts[l->next_part] : NULL;
+		const struct cl_part *p = l->next_part < l->is.n_parts
+					      ? &l->is.parts[l->next_part]
+					      : NULL;
 
 		if (p && (!l->n_heap ||
 			     cl_key_cmp(first_key(p), l->heap[0]->key) <= 0)) {

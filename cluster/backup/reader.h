@@ -58,6 +58,8 @@ struct err *cl_cut_open_unmerged(
 /* Starts a pass over such a cut. With `only_catalog` it skips the base's other
  * files. */
 void cl_cut_rewind(struct cl_cut *c, bool only_catalog);
+/* Starts a pass over just those other files. */
+void cl_cut_rewind_base(struct cl_cut *c);
 /* Gives the next version, which may be a tombstone or newer than the cut. Those
  * for which cl_cut_in_base is true come last. Otherwise as cl_cut_next. */
 struct err *cl_cut_next_version(

@@ -139,6 +139,39 @@ expect_rows(const struct str rows[KEYS], uint32_t table)
 	CHECK(!key.len);
 }
 
+/* The excerpts together have exactly these rows. */
+static void
+expect_excerpts(const struct str rows[KEYS])
+{
+	struct cl_excerpts *all;
+	struct str key, value;
+	struct cl_excerpt *x;
+	struct cl_cut *cut;
+	uint32_t missing = 0;
+
+	OK(cl_cut_open(store, a, CL_CUT_LATEST, &cut));
+	all = cl_excerpts_new(a, cut);
+	for (uint32_t n = 0; n < KEYS; n++)
+		missing += rows[n].len > 0;
+	for (uint32_t i = 0; cl_cut_piece(cut, i); i++) {
+		struct buf b;
+
+		buf_init(&b, a);
+		cl_excerpts_put(all, i, &b);
+		OK(cl_excerpt_open(store, a, buf_view(&b), &x));
+		for (;; missing--) {
+			struct cur c;
+
+			OK(cl_excerpt_next(x, &key, &value));
+			if (!key.len)
+				break;
+			c = cur_of(str_skip(key, CL_KEY_PREFIX));
+			CHECK(str_eq(value, rows[cur_be32(&c)]));
+		}
+	}
+	CHECK(!missing);
+}
+
 static void
 incremental_backups_match_a_model(void)
 {
@@ -168,6 +201,7 @@ incremental_backups_match_a_model(void)
 		for (uint32_t table = TABLE; table < TABLE + TABLES; table++)
 			expect_rows(rows, table);
 		expect_rows(rows, 0);
+		expect_excerpts(rows);
 	}
 	OK(filestore_remove(root, a, "3/rows-00"));
 	CHECK(says(verify(), "58P01", "dir/3/rows-00"));
@@ -194,6 +228,45 @@ an_inherited_row_must_exist(void)
 	rows[1] = rows[0];
 	OK(back_up(root, 6, rows, "dir/5"));
 	CHECK(says(verify(), "XX001", "earlier backup lacks"));
+}
+
+static void
+an_excerpt_names_one_backup(void)
+{
+	struct str rows[KEYS] = {0}, key, value;
+	struct filestore *root, *own;
+	struct cl_excerpt *x;
+	struct cl_cut *cut;
+	struct buf b;
+
+	begin();
+	root = store;
+	rows[0] = row_of(1, STR("r"));
+	OK(back_up(root, 5, rows, NULL));
+	own = store;
+	OK(cl_cut_open(store, a, CL_CUT_LATEST, &cut));
+	buf_init(&b, a);
+	cl_excerpts_put(cl_excerpts_new(a, cut), 0, &b);
+	CHECK(str_eq(buf_view(&b),
+	    vec_unhex("01 00000000 01 00 0000000000000000 0000050000000000 01 "
+		      "00000000 8f00000000000000 a2e2eca43fc8b2e5 "
+		      "0c00000000000000 3f00000000000000 0000000000000000 "
+		      "f421d1c9f3cd2617 0100000000000000 1800000000000000 "
+		      "0a00004000800100000000 0a00004000800100000000")));
+	rows[0] = row_of(1, STR("s"));
+	OK(back_up(root, 6, rows, NULL));
+	CHECK(says(cl_excerpt_open(store, a, buf_view(&b), &x), "XX001",
+	    "not the file"));
+	for (size_t i = 0; i < b.len; i++) {
+		struct err *e;
+
+		CHECK(cl_excerpt_open(own, a, str_of(b.p, i), &x) != NULL);
+		b.p[i] ^= 0x81;
+		e = cl_excerpt_open(own, a, buf_view(&b), &x);
+		if (!e && !cl_excerpt_next(x, &key, &value))
+			CHECK(str_eq(value, row_of(1, STR("r"))));
+		b.p[i] ^= 0x81;
+	}
 }
 
 /* ---- guests ---- */

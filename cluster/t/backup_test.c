@@ -3,6 +3,7 @@
 
 #include "cluster/backup/archive.h"
 #include "cluster/backup/backup_set.h"
+#include "cluster/backup/excerpt.h"
 #include "cluster/backup/export.h"
 #include "cluster/backup/reader.h"
 #include "cluster/catalog.h"
@@ -1080,6 +1081,7 @@ CU_MAIN("backup",
     {"only_adopted_files_of_guests_remain",
 	only_adopted_files_of_guests_remain},
     {"an_inherited_row_must_exist", an_inherited_row_must_exist},
+    {"an_excerpt_names_one_backup", an_excerpt_names_one_backup},
     {"format_4_and_packs_stay_readable", format_4_and_packs_stay_readable},
     {"format_3_is_stable", format_3_is_stable},
     {"level_9_formats_are_stable", level_9_formats_are_stable},

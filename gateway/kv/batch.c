@@ -1,5 +1,6 @@
 #include "gateway/kv/batch.h"
 
+#include "cluster/row.h"
 #include "expr/table.h"
 #include "gateway/kv/parts.h"
 #include "gateway/kv/propose.h"
@@ -130,14 +131,18 @@ mark_false(const struct round *r, const struct gw_proposal *p,
 	bool found = false;
 
 	for (uint32_t i = 0; i < p->answer->n_rows; i++)
-		map_put(named, p->answer->rows[i].key, named);
+		map_put(named, p->answer->rows[i].key, &p->answer->rows[i]);
 	for (uint32_t i = 0; i < p->msg.n_writes; i++) {
 		struct gw_batch_row *row = row_of(r, &rows[i]);
+		const struct cl_row *there =
+		    map_get(named, p->msg.writes[i].key);
 
 		row->alone = !p->answer->n_rows;
-		if (row->alone ? p->msg.n_writes == 1
-			       : map_get(named, p->msg.writes[i].key) != NULL)
+		if (row->alone ? p->msg.n_writes == 1 : there != NULL)
 			row->state = GW_ROW_FALSE;
+		row->differs =
+		    there && !str_eq(str_skip(there->value, CL_ROW_HEADER),
+				 str_skip(row->value, CL_ROW_HEADER));
 		found |= row->alone || row->state == GW_ROW_FALSE;
 	}
 	if (found)

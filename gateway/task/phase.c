@@ -43,7 +43,8 @@ gw_phase_new(struct gw_task *t, struct arena *a, const struct gw_phase_def *def)
 	    .worker = t->stmt->worker,
 	    .arena = a,
 	    .def = def,
-	    .nodes = map_new(a)};
+	    .nodes = map_new(a),
+	    .shunned = map_new(a)};
 	list_init(&p->fresh);
 	list_init(&p->waiting);
 	list_init(&p->attempts);
@@ -211,6 +212,15 @@ end_attempt(struct attempt *x)
 	arena_free(x->arena);
 }
 
+static struct err *
+give_up(struct gw_phase *p, struct unit *u)
+{
+	u->repeated = true;
+	return fail(p, u,
+	    ERR(p->arena, GW_PAGE_UNANSWERED,
+		"node %u did not finish its part in time", u->shown.member));
+}
+
 /* A slow page is no failure: it does not use up the unit's patience. */
 static struct err *
 take_replies(struct gw_phase *p)
@@ -218,16 +228,19 @@ take_replies(struct gw_phase *p)
 	LIST_FOREACH_SAFE(at, &p->attempts)
 	{
 		struct attempt *x = LIST_ENTRY(at, struct attempt, link);
+		bool late =
+		    x->call.state != GW_CALL_DONE && now_us(p) >= x->until_us;
 		struct err *e;
 
-		if (x->call.state != GW_CALL_DONE && now_us(p) >= x->until_us) {
+		if (late) {
 			gw_call_abandon(&x->call, "it does not answer");
 			x->unit->timeouts += x->unit->timeouts < DOUBLINGS_MAX;
 			x->unit->failures = 0;
 		}
 		if (x->call.state != GW_CALL_DONE)
 			continue;
-		e = take_reply(p, x);
+		e = late && p->def->gives_up ? give_up(p, x->unit)
+					     : take_reply(p, x);
 		end_attempt(x);
 		TRY(e);
 	}

@@ -17,6 +17,8 @@
 
 struct gw_phase;
 
+#define GW_PAGE_UNANSWERED ERRCODE_CONNECTION_FAILURE
+
 /* The caller sets the first three fields, and may change them in `accept`. A
  * unit of rows that is divided passes them on to its parts. */
 struct gw_unit {
@@ -44,6 +46,10 @@ struct gw_phase_def {
 	 * without an answer (0: a minute). The time doubles with each attempt.
 	 */
 	uint64_t answer_us;
+	/* Such a page is not sent again. Its unit fails with
+	 * GW_PAGE_UNANSWERED.
+	 */
+	bool gives_up;
 
 	void *arg;
 	/* Takes a page, which is valid until it returns. It may yield and add
@@ -74,8 +80,12 @@ struct gw_phase_def {
 struct gw_phase *gw_phase_new(
     struct gw_task *t, struct arena *a, const struct gw_phase_def *def);
 
-/* Adds a unit for one node; with `member` 0, for any node but a witness. */
+/* Adds a unit for one node; with `member` 0, for any node but a witness. The
+ * caller may then name the node to try first in the unit's `member`. */
 struct gw_unit *gw_phase_add_node(struct gw_phase *p, uint32_t member);
+/* From now on, gives that node no unit that any node could take. Returns false
+ * once half of the nodes are left out. */
+bool gw_phase_shun(struct gw_phase *p, uint32_t member);
 /* Adds a unit for the leader of a Raft group. */
 struct gw_unit *gw_phase_add_group(
     struct gw_phase *p, uint32_t placement, uint16_t group);

@@ -37,6 +37,7 @@ struct gw_phase {
 	struct list fresh;    /* units to route */
 	struct list waiting;  /* units that pause until retry_us */
 	struct map *nodes;    /* their queues, by member */
+	struct map *shunned;  /* by member */
 	struct list attempts; /* in flight */
 	struct cond wake;
 	uint32_t next_node; /* the last one that got a UNIT_ANY_NODE */

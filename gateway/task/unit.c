@@ -1,5 +1,6 @@
 /* The routing of units. A unit of rows names keys or slots and not groups, so
  * it keeps its meaning when groups split, merge or pass shards on. */
+#include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/resume.h"
@@ -263,6 +264,25 @@ route_rows(struct gw_phase *p, struct unit *u)
 	return UNIT_ROUTED;
 }
 
+static bool
+takes_units(const struct gw_phase *p, const struct cl_object *o)
+{
+	return o && !o->u.member.witness && !o->u.member.dead &&
+	       !map_get(p->shunned, MAP_KEY(&o->id));
+}
+
+bool
+gw_phase_shun(struct gw_phase *p, uint32_t member)
+{
+	const struct cl_object *o;
+	uint32_t left = 0;
+
+	map_put(p->shunned, MAP_KEY(&member), p);
+	for (size_t at = 0; (o = cl_each(catalog_of(p), CL_MEMBER, &at));)
+		left += takes_units(p, o);
+	return left > map_count(p->shunned);
+}
+
 /* Takes the nodes in turn. */
 static uint32_t
 next_node(struct gw_phase *p)
@@ -272,7 +292,7 @@ next_node(struct gw_phase *p)
 		const struct cl_object *o;
 
 		while ((o = cl_each(catalog_of(p), CL_MEMBER, &at)))
-			if (!o->u.member.witness && !o->u.member.dead)
+			if (takes_units(p, o))
 				return p->next_node = o->id;
 	}
 	return 0;
@@ -286,7 +306,7 @@ gw_unit_route(struct gw_phase *p, struct unit *u)
 	if (u->kind == UNIT_GROUP)
 		return route_group(p, u);
 	if (u->kind == UNIT_ANY_NODE &&
-	    !cl_find(catalog_of(p), CL_MEMBER, u->shown.member))
+	    !takes_units(p, cl_find(catalog_of(p), CL_MEMBER, u->shown.member)))
 		u->shown.member = next_node(p);
 	return cl_find(catalog_of(p), CL_MEMBER, u->shown.member)
 		   ? UNIT_ROUTED

@@ -1,6 +1,16 @@
 #include "storage/task/page.h"
 
 #include "storage/read/read.h"
+#include "storage/runtime/yield.h"
+
+void
+st_task_pause(struct st_task_page *p)
+{
+	if (p->m->flags & CL_PAGE_URGENT)
+		return;
+	st_yield_end(p->node, p->begun_us);
+	p->begun_us = st_yield_begin(p->node);
+}
 
 static void
 stop(struct st_task_page *p, const struct cl_page *refusal)

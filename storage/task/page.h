@@ -22,9 +22,13 @@ struct st_task_page {
 
 	uint32_t reads;
 	bool stopped;
+	uint64_t begun_us; /* of the work since the last pause */
 };
 
 typedef struct err *st_page_fn(struct st_task_page *p);
+
+/* Yields to the node's clients within a long page. */
+void st_task_pause(struct st_task_page *p);
 
 /* For a unit of rows: whether this page may read further ones. */
 static inline bool

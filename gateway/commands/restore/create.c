@@ -239,6 +239,8 @@ gw_restore_create(struct gw_change *ch, void *restore)
 	for (uint32_t at = 0; (item = gw_restore_next(r, &at));)
 		if (item != root)
 			TRY(create_copy(r, ch, item));
+	if (r->surveyed)
+		gw_restore_spread(r, ch);
 	return NULL;
 }
 
@@ -297,6 +299,31 @@ gw_restore_complete(struct gw_change *ch, void *restore)
 		ch->nothing = false;
 		arena_free(a);
 		TRY(gw_stmt_breathe(ch->stmt, r->arena));
+	}
+	return NULL;
+}
+
+/* ---- after the load ---- */
+
+/* A page writes with the schema version of the load, which the groups refuse
+ * once they know the next one. */
+struct err *
+gw_restore_fence(struct gw_change *ch, void *restore)
+{
+	const struct gw_restore *r = restore;
+
+	for (uint32_t i = 0; i < r->n_unfenced; i++) {
+		const struct cl_object *now =
+		    cl_find(ch->catalog, CL_TABLE, r->unfenced[i]);
+		struct cl_object o;
+
+		if (!now)
+			return ERR(ch->arena, ERRCODE_SERIALIZATION_FAILURE,
+			    "a restored table was dropped while the statement "
+			    "ran");
+		o = *now;
+		o.u.table.version++;
+		cl_ddl_replace(ch->ddl, &o);
 	}
 	return NULL;
 }

@@ -69,11 +69,13 @@ define_collation(struct gw_restore *r, uint32_t *number)
 static void
 define_column(struct gw_restore *r, struct arena *a, struct cl_column *c)
 {
+	/* Only a row that is copied as it is stored may lack the column. */
+	if (!r->input || c->flags & CL_COL_DROPPED || !gw_restore_keeps(r, c))
+		c->missing = STR_NONE;
 	c->type = gw_restore_type(r, c->type);
 	define_collation(r, &c->collation);
 	c->domain = gw_restore_type(r, c->domain);
 	c->default_sql = define_default(r, a, c->default_sql);
-	c->missing = STR_NONE; /* every restored row has its own value */
 	define_references(r, c->default_types, c->n_default_types);
 	define_sql(r, c->generated);
 }

@@ -5,11 +5,11 @@
 #include "gateway/commands/restore/input.h"
 
 #include "expr/large.h"
+#include "expr/pushdown/import.h"
 #include "expr/series/layout.h"
 #include "gateway/worker/worker.h"
 
-#define PAGE_BYTES  (1u << 20) /* read between two checks for a cancel */
-#define FILTER_BITS (1u << 23)
+#define PAGE_BYTES (1u << 20) /* read between two checks for a cancel */
 
 struct gw_backup_input {
 	struct gw_portal *portal;
@@ -19,17 +19,20 @@ struct gw_backup_input {
 	struct cl_cut *cut;
 
 	const struct map *tables;
-	struct buf page; /* each: whether it is of the base, key, value */
+	struct buf page; /* of keys and values */
 	bool ended;
 	struct err *error;
 };
 
-struct pass {
+struct gw_input_pass {
 	struct gw_backup_input *in;
 	struct arena *arena;
 	gw_input_visit *visit;
 	void *arg;
-	uint8_t *changed; /* the filter */
+	uint8_t *filter; /* of the changed rows */
+	size_t filter_bytes;
+	uint64_t versions;
+	struct map *changed; /* the ids of the tables that have any */
 	struct sql_sorter *sorter;
 	struct buf key, record;
 
@@ -72,23 +75,13 @@ header_of(struct str value)
 
 /* ---- file work, on another thread ---- */
 
-static bool
-wants_piece(void *arg, const struct cl_piece *p)
-{
-	const struct gw_backup_input *in = arg;
-
-	return map_get(in->tables, MAP_KEY(&p->table)) != NULL;
-}
-
 static void
 open_files(void *arg)
 {
 	struct gw_backup_input *in = arg;
-	struct filestore *store = in->portal->stmt.worker->simulated_store;
+	struct filestore *store;
 
-	if (!store)
-		in->error =
-		    filestore_open(in->files, in->address, false, &store);
+	in->error = filestore_open(in->files, in->address, false, &store);
 	if (!in->error)
 		in->error =
 		    cl_cut_open_unmerged(store, in->files, in->us, &in->cut);
@@ -109,7 +102,6 @@ read_page(void *arg)
 			return;
 		if (!table_of(in, key) || header_of(value).stamp > until)
 			continue;
-		buf_u8(&in->page, cl_cut_in_base(in->cut));
 		buf_lenstr(&in->page, key);
 		buf_lenstr(&in->page, value);
 	}
@@ -153,10 +145,22 @@ gw_input_source(const struct gw_backup_input *in)
 	return cl_cut_source(in->cut);
 }
 
+const struct cl_cut *
+gw_input_cut(const struct gw_backup_input *in)
+{
+	return in->cut;
+}
+
+const char *
+gw_input_address(const struct gw_backup_input *in)
+{
+	return in->address;
+}
+
 /* ---- before the sort ---- */
 
-static struct err *
-sort_version(struct pass *x, struct str key, struct str value)
+struct err *
+gw_input_defer(struct gw_input_pass *x, struct str key, struct str value)
 {
 	struct str pk = str_skip(key, CL_KEY_PREFIX);
 	bool chunk = cl_is_chunk(pk);
@@ -177,35 +181,59 @@ sort_version(struct pass *x, struct str key, struct str value)
 }
 
 static struct err *
-take_version(struct pass *x, bool in_base, struct str key, struct str value)
+take_change(void *arg, struct str key, struct str value)
 {
-	uint64_t bit = cl_token(key) % FILTER_BITS;
-	uint8_t *byte = &x->changed[bit / 8], mask = (uint8_t)(1u << bit % 8);
+	struct gw_input_pass *x = arg;
+	uint32_t table = gw_input_table_id(key);
 
-	if (!in_base)
-		*byte |= mask;
-	if (*byte & mask || cl_row_is_large(value) || cl_key_is_chunk(key) ||
+	ex_changes_add(x->filter, x->filter_bytes, key);
+	x->versions++;
+	map_put(x->changed, MAP_KEY(&table), x);
+	return gw_input_defer(x, key, value);
+}
+
+struct str
+gw_input_changes(const struct gw_input_pass *x, uint32_t table)
+{
+	return !table || map_get(x->changed, MAP_KEY(&table))
+		   ? str_of(x->filter, x->filter_bytes)
+		   : STR_NONE;
+}
+
+struct err *
+gw_input_take(struct gw_input_pass *x, struct str key, struct str value)
+{
+	if (ex_changes_have(gw_input_changes(x, gw_input_table_id(key)), key) ||
+	    cl_row_is_large(value) || cl_key_is_chunk(key) ||
 	    ex_is_series(table_of(x->in, key)))
-		return sort_version(x, key, value);
+		return gw_input_defer(x, key, value);
 	return x->visit(x->arg, key, value);
 }
 
 static struct err *
-read_files(struct pass *x)
+read_files(struct gw_input_pass *x, gw_input_visit *take, void *arg)
 {
 	struct gw_backup_input *in = x->in;
 
 	do {
 		TRY(offload(in, read_page));
 		for (struct cur c = cur_of(buf_view(&in->page)); c.left;) {
-			bool in_base = cur_u8(&c);
 			struct str key = cur_lenstr(&c);
 
-			TRY(take_version(x, in_base, key, cur_lenstr(&c)));
+			TRY(take(arg, key, cur_lenstr(&c)));
 			TRY(gw_stmt_breathe(&in->portal->stmt, x->arena));
 		}
 	} while (!in->ended);
 	return NULL;
+}
+
+struct err *
+gw_input_base(struct gw_input_pass *x, cl_piece_filter *wants,
+    gw_input_visit *take, void *arg)
+{
+	cl_cut_select(x->in->cut, wants, arg);
+	cl_cut_rewind_base(x->in->cut);
+	return read_files(x, take, arg);
 }
 
 /* ---- after the sort ---- */
@@ -214,7 +242,7 @@ static struct err *
 read_chunks(void *arg, struct str pk, const struct ex_large *v, struct buf *out,
     bool *whole)
 {
-	struct pass *x = arg;
+	struct gw_input_pass *x = arg;
 
 	for (uint32_t i = 0; *whole && i < ex_large_chunks(v); i++) {
 		const struct str *row;
@@ -231,7 +259,7 @@ read_chunks(void *arg, struct str pk, const struct ex_large *v, struct buf *out,
 }
 
 static struct err *
-finish_large_row(struct pass *x)
+finish_large_row(struct gw_input_pass *x)
 {
 	const struct ex_chunk_reader reader = {read_chunks, x};
 	const struct cl_table *t = table_of(x->in, x->large_key);
@@ -254,7 +282,7 @@ finish_large_row(struct pass *x)
 }
 
 static struct err *
-take_live(struct pass *x, struct str key, struct str value)
+take_live(struct gw_input_pass *x, struct str key, struct str value)
 {
 	if (cl_key_is_chunk(key)) {
 		if (!x->chunks)
@@ -275,7 +303,7 @@ take_live(struct pass *x, struct str key, struct str value)
 }
 
 static struct err *
-read_sorted(struct pass *x)
+read_sorted(struct gw_input_pass *x)
 {
 	for (x->key.len = 0;;) {
 		struct str order, key, value;
@@ -323,28 +351,63 @@ check_omitted(const struct gw_backup_input *in, const struct map *tables)
 }
 
 struct err *
+gw_input_begin(struct gw_backup_input *in, const struct map *tables,
+    gw_input_visit *visit, void *arg, struct gw_input_pass **out)
+{
+	struct arena *a = arena_new(in->portal->arena, "backup rows");
+	struct gw_input_pass *x = *out = NEW(a, struct gw_input_pass);
+
+	*x = (struct gw_input_pass){.in = in,
+	    .arena = a,
+	    .visit = visit,
+	    .arg = arg,
+	    .filter = arena_alloc(a, EX_CHANGES_MAX),
+	    .filter_bytes = EX_CHANGES_MAX,
+	    .changed = map_new(a),
+	    .sorter = gw_input_sorter(in->portal, a),
+	    .large = arena_new(a, "chunks")};
+	TRY(check_omitted(in, tables));
+	buf_init(&x->key, a);
+	buf_init(&x->record, a);
+	in->tables = tables;
+	cl_cut_rewind(in->cut, true);
+	TRY(read_files(x, take_change, x));
+	x->filter_bytes =
+	    ex_changes_fold(x->filter, x->filter_bytes, x->versions);
+	return NULL;
+}
+
+struct err *
+gw_input_end(struct gw_input_pass *x)
+{
+	TRY(read_sorted(x));
+	arena_free(x->arena);
+	return NULL;
+}
+
+static bool
+wants_piece(void *arg, const struct cl_piece *p)
+{
+	const struct gw_input_pass *x = arg;
+
+	return map_get(x->in->tables, MAP_KEY(&p->table)) != NULL;
+}
+
+static struct err *
+take_row(void *arg, struct str key, struct str value)
+{
+	return gw_input_take(arg, key, value);
+}
+
+struct err *
 gw_input_rows(struct gw_backup_input *in, const struct map *tables,
     gw_input_visit *visit, void *arg)
 {
 	const uint32_t objects = CL_TABLE_OBJECTS;
-	struct arena *a = arena_new(in->portal->arena, "backup rows");
-	struct pass x = {.in = in,
-	    .arena = a,
-	    .visit = visit,
-	    .arg = arg,
-	    .changed = arena_alloc(a, FILTER_BITS / 8),
-	    .sorter = gw_input_sorter(in->portal, a),
-	    .large = arena_new(a, "chunks")};
+	struct gw_input_pass *x;
 
-	TRY(check_omitted(in, tables));
-	buf_init(&x.key, a);
-	buf_init(&x.record, a);
-	in->tables = tables;
-	cl_cut_select(in->cut, wants_piece, in);
-	cl_cut_rewind(in->cut,
-	    map_count(tables) == 1 && map_get(tables, MAP_KEY(&objects)));
-	TRY(read_files(&x));
-	TRY(read_sorted(&x));
-	arena_free(a);
-	return NULL;
+	TRY(gw_input_begin(in, tables, visit, arg, &x));
+	if (map_count(tables) > 1 || !map_get(tables, MAP_KEY(&objects)))
+		TRY(gw_input_base(x, wants_piece, take_row, x));
+	return gw_input_end(x);
 }

@@ -16,6 +16,8 @@ struct err *gw_input_open(struct gw_portal *p, const char *address, uint64_t us,
     struct gw_backup_input **out);
 const struct cl_backup_source *gw_input_source(
     const struct gw_backup_input *in);
+const struct cl_cut *gw_input_cut(const struct gw_backup_input *in);
+const char *gw_input_address(const struct gw_backup_input *in);
 
 /* Takes a live row with its whole key. Its large values have no pointers. */
 typedef struct err *gw_input_visit(void *arg, struct str key, struct str value);
@@ -23,6 +25,26 @@ typedef struct err *gw_input_visit(void *arg, struct str key, struct str value);
  * of a time-series table come together and in key order. */
 struct err *gw_input_rows(struct gw_backup_input *in, const struct map *tables,
     gw_input_visit *visit, void *arg);
+
+/* The same in steps, for a caller that copies some rows of the base itself. The
+ * first step reads the segments. */
+struct gw_input_pass;
+struct err *gw_input_begin(struct gw_backup_input *in, const struct map *tables,
+    gw_input_visit *visit, void *arg, struct gw_input_pass **out);
+/* Returns the filter (expr/pushdown/import.h) of the rows that they change in a
+ * table, or with 0 in any table. */
+struct str gw_input_changes(const struct gw_input_pass *x, uint32_t table);
+/* Passes the stored rows and chunks in the wanted pieces to `take`. */
+struct err *gw_input_base(struct gw_input_pass *x, cl_piece_filter *wants,
+    gw_input_visit *take, void *arg);
+/* Takes a stored row or chunk of the base, and visits it now or at the end. */
+struct err *gw_input_take(
+    struct gw_input_pass *x, struct str key, struct str value);
+/* The same for one that is in the filter. It may come twice. */
+struct err *gw_input_defer(
+    struct gw_input_pass *x, struct str key, struct str value);
+/* Visits the remaining rows, and frees the pass. */
+struct err *gw_input_end(struct gw_input_pass *x);
 
 /* Reads the catalog with exactly the committed schema changes. */
 struct err *gw_input_catalog(struct gw_portal *p, struct gw_backup_input *in,

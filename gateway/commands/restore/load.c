@@ -1,13 +1,15 @@
-/* Converts the backup's rows to rows of the copies. Keys, shards, chunks and
- * the entries of unique and global indexes are all computed again, because the
- * values may change. Checks and foreign keys held in the backup, and are not
- * tested. */
+/* Fills the copies. The rows of most tables are imported as they are stored
+ * (on_nodes.h). The others are converted here: their keys, shards and chunks
+ * are computed again, because their values may change. So are the rows that an
+ * archive's segments change. Checks and foreign keys held in the backup, and
+ * are not tested. */
 #include "expr/index.h"
 #include "expr/large.h"
 #include "expr/seq_row.h"
 #include "expr/series/layout.h"
 #include "expr/table.h"
 #include "gateway/commands/index/index_create.h"
+#include "gateway/commands/restore/on_nodes.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/commands/restore/samples.h"
 #include "gateway/worker/stats.h"
@@ -259,6 +261,8 @@ write_row(struct load *l, struct target *t, const struct val *row)
 	for (uint32_t i = 0; i < t->n_indexes; i++)
 		TRY(write_entry(l, t->indexes[i], buf_view(&pk), row));
 	t->rows++;
+	if (l->r->task)
+		l->r->task->info.rows++;
 	return write_values(l, t->to, buf_view(&pk), row);
 }
 
@@ -317,6 +321,37 @@ take_stored(void *arg, struct str key, struct str value)
 			       : convert_row(l, key, value);
 }
 
+static bool
+keeps_rows(struct gw_restore *r, const struct target *t)
+{
+	for (uint32_t i = 0; i < t->from.n_columns; i++)
+		if (!gw_restore_keeps(r, &t->from.columns[i]))
+			return false;
+	return !t->sequence && !t->tree && !ex_is_series(&t->from);
+}
+
+static struct err *
+load_backup(struct load *l)
+{
+	struct gw_restore *r = l->r;
+	struct gw_importer *importer;
+	struct gw_input_pass *pass;
+	void *each;
+
+	r->task->info.phase = STR("reading changes");
+	TRY(gw_input_begin(r->input, l->sources, take_stored, l, &pass));
+	importer = gw_importer_new(r, pass, l->writer);
+	for (size_t at = 0; map_next(l->copies, &at, NULL, &each);) {
+		struct target *t = each;
+
+		TRY(gw_importer_add(importer, t->from.id,
+		    keeps_rows(r, t) ? t->to : NULL, &t->rows));
+	}
+	TRY(gw_importer_run(importer));
+	r->task->info.phase = STR("writing changed rows");
+	return gw_input_end(pass);
+}
+
 struct err *
 gw_restore_load(struct gw_restore *r)
 {
@@ -333,7 +368,7 @@ gw_restore_load(struct gw_restore *r)
 	l.samples = gw_samples_new(p, l.writer, convert_row, &l);
 	TRY(prepare(&l));
 	r->dangling = false;
-	TRY(r->input ? gw_input_rows(r->input, l.sources, take_stored, &l)
+	TRY(r->input ? load_backup(&l)
 		     : gw_template_rows(r, convert_values, &l));
 	TRY(gw_samples_finish(l.samples));
 	TRY(gw_writer_flush(l.writer));

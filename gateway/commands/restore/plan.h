@@ -3,10 +3,12 @@
 #ifndef GATEWAY_COMMANDS_RESTORE_PLAN_H
 #define GATEWAY_COMMANDS_RESTORE_PLAN_H
 
+#include "cluster/backup/layout.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/oid.h"
 #include "gateway/commands/restore/input.h"
 #include "gateway/schema/ddl_int.h"
+#include "gateway/task/task.h"
 
 struct gw_restore_item {
 	struct cl_object def; /* with the ids of the backup */
@@ -50,6 +52,16 @@ struct gw_restore {
 	 * another role's here, so the bootstrap superuser takes its place. */
 	bool large_object, lacks_role;
 
+	struct gw_task *task; /* NULL for a template */
+	/* From gw_restore_survey. Without it, the tables start in one group. */
+	bool surveyed;
+	struct cl_layout_limits limits;
+	struct cl_down down;
+	/* The placements whose groups split for the copies. */
+	uint32_t *splitting, n_splitting;
+	/* The tables to which a page of a node may still write. */
+	uint32_t *unfenced, n_unfenced;
+
 	uint64_t tables, rows;
 };
 
@@ -90,6 +102,8 @@ struct str gw_restore_rank(
     struct gw_restore *r, uint32_t type, struct str rank);
 /* Whether the bytes of a value of this type may depend on the catalog. */
 bool gw_restore_translates(uint32_t type);
+/* Whether the stored values of a column need no translation. */
+bool gw_restore_keeps(struct gw_restore *r, const struct cl_column *c);
 struct err *gw_restore_value(
     struct gw_restore *r, struct arena *a, struct val *v);
 /* Translates an encoded expression, which may be empty. */
@@ -110,6 +124,17 @@ struct err *gw_restore_define(struct gw_restore *r, struct arena *a,
 void gw_restore_roles(
     struct gw_restore *r, struct gw_change *ch, struct cl_object *o);
 
+/* ---- spread.c ---- */
+
+/* Asks a node for its limits. A large restore then waits a while for moves to
+ * end, since a placement that moves gets no new groups. */
+struct err *gw_restore_survey(struct gw_restore *r);
+/* Adds the groups and shard lists for the rows to the change that creates the
+ * tables. */
+void gw_restore_spread(struct gw_restore *r, struct gw_change *ch);
+/* Waits a while for the splits and moves that this has begun. */
+struct err *gw_restore_await_groups(struct gw_restore *r);
+
 /* ---- template.c ---- */
 
 /* Takes a row of the table or sequence `id`, without its dropped columns. */
@@ -129,6 +154,7 @@ struct err *gw_restore_run(struct gw_restore *r);
 struct err *gw_restore_create(struct gw_change *ch, void *restore);
 struct err *gw_restore_complete(struct gw_change *ch, void *restore);
 struct err *gw_restore_load(struct gw_restore *r);
+struct err *gw_restore_fence(struct gw_change *ch, void *restore);
 struct err *gw_restore_default_privileges(struct gw_change *ch, void *restore);
 
 #endif

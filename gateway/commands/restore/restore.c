@@ -165,6 +165,25 @@ change(struct gw_restore *r, struct err *(*decide)(struct gw_change *, void *))
 	return gw_pending_check(p->stmt.pending, p->arena);
 }
 
+/* An attempt that the gateway has given up may still run. It must not bring
+ * back a row that a client deletes after the commit. */
+static struct err *
+fence(struct gw_restore *r)
+{
+	struct gw_portal *p = r->portal;
+	struct err *e;
+
+	if (!r->n_unfenced || mutate("restore_unfenced"))
+		return NULL;
+	TRY(change(r, gw_restore_fence));
+	e = gw_tell_groups(&p->stmt, p->arena, r->unfenced, r->n_unfenced);
+	if (!e || !err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
+		return e;
+	TRY(gw_stmt_check(&p->stmt, p->arena));
+	return gw_stmt_unreached(&p->stmt, p->arena,
+	    "A shard's leader did not confirm the restored rows.");
+}
+
 static struct err *
 copy(struct gw_restore *r)
 {
@@ -174,12 +193,16 @@ copy(struct gw_restore *r)
 	 * superuser. */
 	p->ex.routines = NULL;
 	TRY(gw_ddl_default_slots(&p->stmt, p->arena));
+	if (r->input)
+		TRY(gw_restore_survey(r));
 	TRY(gw_pending_begin(&p->stmt, p->arena));
 	TRY(change(r, gw_restore_create));
 	TRY(change(r, gw_restore_complete));
 	if (mutate("restore_published_early"))
 		TRY(gw_pending_commit(p->stmt.pending, p->arena, NULL));
+	TRY(gw_restore_await_groups(r));
 	TRY(gw_restore_load(r));
+	TRY(fence(r));
 	return change(r, gw_restore_default_privileges);
 }
 
@@ -194,12 +217,26 @@ gw_restore_run(struct gw_restore *r)
 	return NULL;
 }
 
+static struct err *
+run_task(struct gw_restore *r, const struct sql_restore *tree)
+{
+	struct cl_task_info *info = &r->task->info;
+
+	info->database = tree->database ? 0 : r->portal->env.database;
+	info->detail = r->name;
+	info->phase = STR("reading the catalog");
+	TRY(open_source(r, tree->address));
+	TRY(find_root(r, tree));
+	return gw_restore_run(r);
+}
+
 struct err *
 gw_util_restore(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_restore *tree = p->st->stmt->u.restore;
 	struct gw_restore r = {
 	    .portal = p, .arena = arena_new(p->arena, "restore")};
+	struct err *e;
 	struct val *v;
 
 	if (!gw_session_info(s).superuser)
@@ -209,10 +246,11 @@ gw_util_restore(struct gw_session *s, struct gw_portal *p)
 	    p->stmt.worker, p->arena, CL_FEATURE_ONLINE_RESTORE, "RESTORE"));
 	TRY(find_target(&r, tree));
 	p->spent = true; /* a newer catalog adds nothing to the backup */
-	TRY(open_source(&r, tree->address));
-	TRY(find_root(&r, tree));
+	r.task = gw_task_begin(&p->stmt, p->arena, CL_TASK_RESTORE);
 	/* The client gets the result only after the commit. */
-	TRY(gw_restore_run(&r));
+	e = run_task(&r, tree);
+	gw_task_end(r.task);
+	TRY(e);
 	p->rows = gw_rows_new(p->arena, N_COLUMNS);
 	v = gw_rows_add(p->rows);
 	v[NAME] = val_str(EX_TEXT, arena_str(p->arena, r.name));

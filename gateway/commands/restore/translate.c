@@ -129,6 +129,19 @@ gw_restore_translates(uint32_t type)
 	       named_kind(ex_type_elem(type));
 }
 
+/* An enum's value is its rank, and names no type. */
+bool
+gw_restore_keeps(struct gw_restore *r, const struct cl_column *c)
+{
+	const struct cl_object *o;
+
+	if (c->flags & CL_COL_DROPPED || !gw_restore_translates(c->type))
+		return true;
+	o = sql_type_object(r->source, c->type);
+	return o && ex_type(c->type)->tag == CL_TAG_ENUM &&
+	       !gw_restore_item(r, o)->ranks;
+}
+
 static uint32_t
 translate_reg(struct gw_restore *r, enum cl_kind kind, uint32_t number)
 {

@@ -2,7 +2,9 @@
 
 #include <stdlib.h>
 
+#include "base/map.h"
 #include "base/mutate.h"
+#include "expr/pushdown/import.h"
 #include "gateway/kv/batch.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/worker/worker.h"
@@ -16,6 +18,7 @@ struct gw_writer {
 	struct gw_batch_row rows[BATCH_ROWS];
 	uint32_t n;
 	size_t bytes;
+	struct map *repeatable; /* the ids of such tables */
 };
 
 struct gw_writer *
@@ -25,7 +28,23 @@ gw_writer_new(struct gw_stmt *s, struct arena *a)
 
 	w->stmt = s;
 	w->batch = arena_new(a, "restored rows");
+	w->repeatable = map_new(a);
 	return w;
+}
+
+void
+gw_writer_allow_repeats(struct gw_writer *w, uint32_t table)
+{
+	map_put(w->repeatable, MAP_KEY(&table), w);
+}
+
+static bool
+may_repeat(const struct gw_writer *w, const struct gw_batch_row *row)
+{
+	const struct cl_table *t = row->table;
+	uint32_t id = t->index ? t->index->table : t->id;
+
+	return map_get(w->repeatable, MAP_KEY(&id)) != NULL;
 }
 
 static int
@@ -36,15 +55,6 @@ by_key(const void *left, const void *right)
 	if (x->table->id != y->table->id)
 		return x->table->id < y->table->id ? -1 : 1;
 	return str_cmp(x->pk, y->pk);
-}
-
-static struct err *
-duplicate(struct arena *a)
-{
-	return err_detail(
-	    ERR(a, ERRCODE_UNIQUE_VIOLATION,
-		"the restored rows violate a primary key or unique index"),
-	    "Keys that differed in the backup are equal in this cluster.");
 }
 
 /* Repeats the rows that went to a group which no longer has their shard. A lost
@@ -79,17 +89,25 @@ write_rows(struct gw_writer *w, struct arena *a)
 struct err *
 gw_writer_flush(struct gw_writer *w)
 {
+	struct gw_batch_row *row;
+
 	TRY(gw_stmt_breathe(w->stmt, w->batch));
 	if (!w->n)
 		return NULL;
 	qsort(w->rows, w->n, sizeof *w->rows, by_key);
-	for (uint32_t i = 1; i < w->n; i++)
-		if (!by_key(&w->rows[i - 1], &w->rows[i]))
-			return duplicate(w->batch);
+	for (row = w->rows + 1; row < w->rows + w->n; row++) {
+		if (by_key(row - 1, row))
+			continue;
+		if (!may_repeat(w, row) || !str_eq(row[-1].value, row->value))
+			return ex_import_duplicate(w->batch);
+		row->state = GW_ROW_APPLIED;
+	}
 	TRY(write_rows(w, w->batch));
-	for (; w->n; w->n--)
-		if (w->rows[w->n - 1].state == GW_ROW_FALSE)
-			return duplicate(w->batch);
+	for (row = w->rows; row < w->rows + w->n; row++)
+		if (row->state == GW_ROW_FALSE &&
+		    (row->differs || !may_repeat(w, row)))
+			return ex_import_duplicate(w->batch);
+	w->n = 0;
 	arena_reset(w->batch);
 	w->bytes = 0;
 	return NULL;

@@ -10,6 +10,8 @@ struct gw_writer;
 
 /* The writer and its errors live in `a`. */
 struct gw_writer *gw_writer_new(struct gw_stmt *s, struct arena *a);
+/* Lets an equal row or entry of that table be there already. */
+void gw_writer_allow_repeats(struct gw_writer *w, uint32_t table);
 /* Copies the row; `t` must stay valid. 23505 if a key comes twice. */
 struct err *gw_writer_put(struct gw_writer *w, const struct cl_table *t,
     struct str pk, struct str value);

@@ -130,6 +130,17 @@ gw_hold_keep(struct gw_worker *w, struct gw_kept *k, bool soon)
 }
 
 void
+gw_hold_keep_now(struct gw_worker *w, struct gw_kept *k)
+{
+	gw_hold_keep(w, k, false);
+	k->since_us = 0;
+	w->snapshots->held = true;
+	gw_hold_send(w, &(struct cl_history_hold){.id = w->snapshots->id,
+			    .stamp = oldest(w->snapshots),
+			    .lasts_us = CL_SNAPSHOT_LEASE_US});
+}
+
+void
 gw_hold_drop(struct gw_kept *k)
 {
 	if (list_linked(&k->link))

@@ -21,6 +21,8 @@ struct gw_kept {
 /* Keeps k->stamp until gw_hold_drop. With `soon` the stamp may be near the end
  * of the retention, so the nodes are told without delay. */
 void gw_hold_keep(struct gw_worker *w, struct gw_kept *k, bool soon);
+/* In a fiber: keeps it as well, and returns when the nodes have been told. */
+void gw_hold_keep_now(struct gw_worker *w, struct gw_kept *k);
 void gw_hold_drop(struct gw_kept *k);
 
 #endif

@@ -1,19 +1,35 @@
-/* The paged check of a btree index. It looks up the entry of each row, and then
- * counts the entries. If rows were written in between, or the numbers differ,
- * it also looks up the row of each entry. The state, with varints for numbers:
+/* The paged check of an index. It looks up the entries of each row, and then
+ * counts the entries. A third pass looks for stray entries, by their rows.
  *
- *   pass (1) fingerprint (8) expected counted key */
+ * A btree needs that pass if rows were written in between, or the numbers
+ * differ. For an inverted index the pass computes all terms of a row for each
+ * of its entries. So the entries are also counted by a hash of their primary
+ * keys, and only the *bins* whose numbers differ are checked.
+ *
+ * The state has varints for numbers. Only an inverted index has sums and bins:
+ *
+ *   pass (1) fingerprint (8) rows expected counted { sum } { bin (1) } key */
+#include <xxhash.h>
+
 #include "base/mutate.h"
 #include "cluster/row.h"
 #include "storage/repair/index_check.h"
 #include "storage/rows/chunks.h"
+#include "storage/rows/index_terms.h"
+
+#define BINS 4096u
+/* If writes have made many bins differ, the third pass checks a sample of them.
+ * It computes the terms of a row this many times on average. */
+#define SAMPLE_EFFORT 2u
 
 enum pass { PASS_ROWS, PASS_COUNT, PASS_ENTRIES, PASS_DONE };
 
 struct place {
 	enum pass pass;
 	uint64_t fingerprint; /* at the start */
-	uint64_t expected, counted;
+	uint64_t rows, expected, counted;
+	struct st_terms_sums sums; /* of the rows */
+	uint8_t bins[BINS];        /* expected less counted */
 	struct str key; /* to continue at; empty: the start of the pass */
 };
 
@@ -57,16 +73,50 @@ check_row(struct slice *s, int group, struct str key, struct str row)
 	s->at.expected += entry.len > 0;
 }
 
+static uint8_t *
+bin_of(struct slice *s, struct str pk)
+{
+	return &s->at.bins[XXH3_64bits(pk.p, pk.len) % BINS];
+}
+
+static void
+check_terms(struct slice *s, int group, struct str key, struct str row)
+{
+	uint64_t entries;
+
+	s->check->wrong[group] |= !st_terms_check_row(s->kv, s->indexes.row,
+	    s->index, &(struct cl_row){key, row}, &entries, &s->at.sums);
+	*bin_of(s, str_skip(key, CL_KEY_PREFIX)) += (uint8_t)entries;
+	s->at.rows++;
+	s->at.expected += entries;
+}
+
+static bool
+has_its_row(struct slice *s, struct str key, struct str row_key)
+{
+	struct str row, entry, value;
+
+	if (!kv_get(s->kv, KV_ROWS, row_key, &row))
+		return false;
+	row = arena_str(s->indexes.row, row);
+	if (s->def->inverted)
+		return st_terms_row_has(s->kv, s->indexes.row, s->index,
+		    &(struct cl_row){row_key, row}, key);
+	return entry_of(s, row_key, row, &entry, &value) && str_eq(entry, key);
+}
+
 /* A malformed entry of an ordered table is that of every group. */
 static void
 check_entry(struct slice *s, struct str key, struct str value)
 {
 	struct st_check *x = s->check;
-	struct str pk = STR_NONE, row, entry, expected;
+	struct str pk = STR_NONE;
 	bool formed = st_index_entry_pk(s->def, key, value, &pk);
 	struct buf row_key;
 	int group;
 
+	if (s->def->inverted && st_terms_is_kind(key, ST_TERMS_SUMS))
+		return;
 	buf_init(&row_key, s->indexes.row);
 	cl_key_prefix(&row_key, x->table, cl_key_slot_of(key));
 	buf_str(&row_key, pk);
@@ -76,13 +126,14 @@ check_entry(struct slice *s, struct str key, struct str value)
 	if (group < 0)
 		return;
 	s->at.counted++;
-	if (s->at.pass == PASS_ENTRIES)
-		x->wrong[group] |=
-		    !formed ||
-		    !kv_get(s->kv, KV_ROWS, buf_view(&row_key), &row) ||
-		    !entry_of(s, buf_view(&row_key),
-			arena_str(s->indexes.row, row), &entry, &expected) ||
-		    !str_eq(entry, key);
+	if (!formed ||
+	    (s->def->inverted && st_terms_is_kind(key, ST_TERMS_UNRELIABLE)))
+		x->wrong[group] = true;
+	else if (s->def->inverted && s->at.pass == PASS_COUNT)
+		--*bin_of(s, pk);
+	else if (s->at.pass == PASS_ENTRIES &&
+		 (!s->def->inverted || *bin_of(s, pk)))
+		x->wrong[group] |= !has_its_row(s, key, buf_view(&row_key));
 }
 
 /* Returns whether the pass has ended. */
@@ -105,6 +156,8 @@ walk(struct slice *s)
 		spent = st_check_spend(x, k, v);
 		if (!rows)
 			check_entry(s, k, v);
+		else if (group >= 0 && s->def->inverted)
+			check_terms(s, group, k, v);
 		else if (group >= 0)
 			check_row(s, group, k, v);
 		more = rows && group < 0 ? st_check_skip(x, c, &k, &v)
@@ -136,6 +189,64 @@ keep_complete(struct slice *s)
 	}
 }
 
+/* Only a fault costs a pass for each group, to find the groups concerned. */
+static void
+check_sums(struct slice *s)
+{
+	struct st_check *x = s->check;
+	struct st_terms_sums stored = {{0}};
+
+	for (uint32_t i = 0; i < x->placement->n_slots; i++) {
+		struct cl_extent e =
+		    st_extent_of(x->catalog, st_check_gid(x, i), x->table);
+
+		if (x->wanted[i])
+			st_terms_stored_sums(
+			    s->kv, x->arena, s->index, &e, &stored);
+	}
+	if (memcmp(&stored, &s->at.sums, sizeof stored) == 0)
+		return;
+	for (uint32_t i = 0; i < x->placement->n_slots; i++)
+		x->wrong[i] |=
+		    x->wanted[i] && !st_index_right(s->kv, x->arena, x->catalog,
+					s->def, st_check_gid(x, i));
+}
+
+/* Leaves the bins that the third pass is to check, and returns their number.
+ * The fingerprint makes each check choose others. */
+static uint32_t
+choose_bins(struct place *at, bool written)
+{
+	uint64_t terms = at->expected / (at->rows ? at->rows : 1) + 1;
+	uint64_t most =
+	    written ? (uint64_t)SAMPLE_EFFORT * BINS / terms + 1 : BINS;
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < BINS; i++) {
+		uint8_t *bin = &at->bins[(at->fingerprint + i) % BINS];
+
+		if (n == most)
+			*bin = 0;
+		n += *bin != 0;
+	}
+	return n;
+}
+
+static void
+end_pass(struct slice *s)
+{
+	struct place *at = &s->at;
+	bool written = at->fingerprint != st_check_fingerprint(s->check, s->kv);
+
+	if (at->pass == PASS_ROWS && s->def->inverted && !written)
+		check_sums(s);
+	if (at->pass++ == PASS_COUNT &&
+	    (mutate("stray_entries_unchecked") ||
+		(s->def->inverted ? !choose_bins(at, written)
+				  : !written && at->expected == at->counted)))
+		at->pass = PASS_DONE;
+}
+
 static void
 slice_job(struct kv *kv, void *arg)
 {
@@ -150,42 +261,64 @@ slice_job(struct kv *kv, void *arg)
 	for (uint32_t i = 0; i < s->indexes.n; i++)
 		if (s->indexes.list[i].def->id == s->def->id)
 			s->index = &s->indexes.list[i];
-	if (!s->index || !memchr(x->wanted, true, x->placement->n_slots)) {
+	/* A node that makes other terms would not do better by a rebuild. */
+	if (!s->index || !memchr(x->wanted, true, x->placement->n_slots) ||
+	    (s->def->inverted && !ex_inverted_is_current(x->arena, s->def))) {
 		s->at.pass = PASS_DONE;
 		return;
 	}
 	if (s->at.pass == PASS_ROWS && !s->at.key.len)
 		s->at.fingerprint = st_check_fingerprint(x, kv);
-	if (!walk(s))
-		return;
-	if (s->at.pass++ == PASS_COUNT &&
-	    (mutate("stray_entries_unchecked") ||
-		(s->at.expected == s->at.counted &&
-		    s->at.fingerprint == st_check_fingerprint(x, kv))))
-		s->at.pass = PASS_DONE;
+	if (walk(s))
+		end_pass(s);
+}
+
+static void
+get_place(struct place *at, const struct cl_index *def, struct str state)
+{
+	struct cur c = cur_of(state);
+
+	at->pass = cur_u8(&c);
+	at->fingerprint = cur_le64(&c);
+	at->rows = cur_varint(&c);
+	at->expected = cur_varint(&c);
+	at->counted = cur_varint(&c);
+	for (uint32_t i = 0; def->inverted && i <= def->n_columns; i++)
+		at->sums.n[i] = cur_varint(&c);
+	for (uint32_t i = 0; def->inverted && i < BINS; i++)
+		at->bins[i] = cur_u8(&c);
+	at->key = str_of(c.p, c.left);
+	if (!cur_ok(&c) || at->pass >= PASS_DONE ||
+	    (c.left && c.left < CL_KEY_PREFIX))
+		*at = (struct place){.pass = PASS_ROWS};
+}
+
+static void
+put_place(struct buf *b, const struct cl_index *def, const struct place *at)
+{
+	buf_u8(b, (uint8_t)at->pass);
+	buf_le64(b, at->fingerprint);
+	buf_varint(b, at->rows);
+	buf_varint(b, at->expected);
+	buf_varint(b, at->counted);
+	for (uint32_t i = 0; def->inverted && i <= def->n_columns; i++)
+		buf_varint(b, at->sums.n[i]);
+	if (def->inverted)
+		buf_str(b, str_of(at->bins, BINS));
+	buf_str(b, at->key);
 }
 
 bool
 st_entry_check_slice(struct st_check *x, const struct cl_index *def,
     struct str state, struct buf *next)
 {
-	struct slice s = {.check = x, .def = def};
-	struct cur c = cur_of(state);
+	struct slice *s = NEW(x->arena, struct slice);
 
-	s.from.pass = cur_u8(&c);
-	s.from.fingerprint = cur_le64(&c);
-	s.from.expected = cur_varint(&c);
-	s.from.counted = cur_varint(&c);
-	s.from.key = str_of(c.p, c.left);
-	if (!cur_ok(&c) || s.from.pass >= PASS_DONE ||
-	    (c.left && c.left < CL_KEY_PREFIX))
-		s.from = (struct place){.pass = PASS_ROWS};
+	s->check = x;
+	s->def = def;
+	get_place(&s->from, def, state);
 	engine_run_slow(
-	    x->node->engine, ST_LANE_SCRUB, ENGINE_READ, slice_job, &s);
-	buf_u8(next, (uint8_t)s.at.pass);
-	buf_le64(next, s.at.fingerprint);
-	buf_varint(next, s.at.expected);
-	buf_varint(next, s.at.counted);
-	buf_str(next, s.at.key);
-	return s.at.pass == PASS_DONE;
+	    x->node->engine, ST_LANE_SCRUB, ENGINE_READ, slice_job, s);
+	put_place(next, def, &s->at);
+	return s->at.pass == PASS_DONE;
 }

@@ -112,39 +112,15 @@ unite_groups(struct check *x)
 	cl_catalog_keep(x->united, x->arena);
 }
 
-/* A posting cannot be checked without all terms of its row, so only a count in
- * one transaction finds stray ones at a bearable cost. */
-static void
-check_inverted(struct st_check *of, const struct cl_index *def)
-{
-	struct check x = {of->arena, of->catalog, .def = def};
-	uint32_t slots = of->placement->n_slots;
-
-	x.groups = NEW_N(x.arena, struct st_gid, slots);
-	x.wrong = NEW_N(x.arena, bool, slots);
-	for (uint32_t i = 0; i < slots; i++)
-		if (of->wanted[i])
-			x.groups[x.n_groups++] = st_check_gid(of, i);
-	if (of->shards)
-		unite_groups(&x);
-	engine_run_slow(
-	    of->node->engine, ST_LANE_SCRUB, ENGINE_READ, check_job, &x);
-	for (uint32_t i = 0; i < x.n_groups; i++)
-		of->wrong[x.groups[i].slot] = x.wrong[i];
-}
-
 bool
 st_index_check_step(
     struct st_check *x, const struct cl_index *def, struct buf *state)
 {
-	bool done = true;
 	struct buf next;
+	bool done;
 
 	buf_init(&next, x->arena);
-	if (def->inverted)
-		check_inverted(x, def);
-	else
-		done = st_entry_check_slice(x, def, buf_view(state), &next);
+	done = st_entry_check_slice(x, def, buf_view(state), &next);
 	for (uint32_t i = 0; i < x->placement->n_slots; i++) {
 		enum st_suspicion verdict;
 		struct st_group *g;

@@ -8,13 +8,13 @@
 
 /* Takes one step of the check, and starts the rebuild of wrong entries. `state`
  * is empty before the first step, and after the last one, which returns true.
- * An inverted index takes a single step. Yields. */
+ * Yields. */
 bool st_index_check_step(
     struct st_check *x, const struct cl_index *def, struct buf *state);
 /* Serves INDEX_CHECK. */
 struct err *st_index_check_serve(struct st_request *r, void *msg);
 
-/* entry_check.c: such a step for a btree, which only sets x->wrong. */
+/* entry_check.c: such a step, which only sets x->wrong. */
 bool st_entry_check_slice(struct st_check *x, const struct cl_index *def,
     struct str state, struct buf *next);
 

@@ -5,7 +5,7 @@
  * `id` is the table or index that is being checked, and `state` says how far.
  * For an ordered table that is a stored key. For a hashed one:
  *
- *   fingerprint (8) key (with its length) { the count of a group (24) } */
+ *   way (1) mark (8) key (with its length) { the count of a group (24) } */
 #include "storage/repair/recount.h"
 
 #include "base/log.h"
@@ -18,10 +18,15 @@
 #include "storage/repair/walk.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/counts.h"
+#include "storage/rows/history.h"
+#include "storage/runtime/clock.h"
+#include "storage/runtime/holds.h"
 
 #define FORMAT       1u
 #define PAGE_US      100000u
 #define FINDINGS_MAX 64u /* after which a page ends */
+/* A replica has normally applied the writes that are this old. */
+#define SETTLED_AGE CL_STAMP_OF_MS(3000)
 
 struct recount {
 	struct st_node *node;
@@ -30,6 +35,7 @@ struct recount {
 	bool indexes, done;
 	uint32_t id;
 	struct buf state; /* empty: the start */
+	bool needs_history;
 	uint64_t rows, bytes;
 	struct cl_recounted found;
 	uint32_t found_cap;
@@ -38,6 +44,7 @@ struct recount {
 struct slice {
 	struct st_check check;
 	struct str from;
+	cl_stamp settled;
 	struct buf next;          /* empty: the table is done */
 	struct cl_key_range rows; /* of the shards that were read */
 };
@@ -146,109 +153,210 @@ ordered_job(struct kv *kv, void *arg)
 
 /* ---- hashed tables ----
  * Their counts are by slot, and a slot's rows are spread over the whole table.
- * So the sums of several transactions count only if nothing was written between
- * them. Otherwise one transaction reads the table again, however long it is. */
+ * So the sums of several transactions must be of one state of the table. */
 
-struct kept {
-	const struct cl_placement *placement;
-	struct st_count *counts; /* by group */
+enum way {
+	WAY_UNWRITTEN, /* the mark is a fingerprint, which must not change */
+	/* The mark is a timestamp, and rows count with their versions of that
+	 * time. A write that is applied late spoils the sums, so a difference
+	 * proves nothing. */
+	WAY_AS_OF,
+	WAY_AT_ONCE /* one transaction, however long the table is */
+};
+
+struct hashed {
+	struct st_check *check;
+	struct kv *kv;
+	struct arena *row;
+	enum way way;
+	uint64_t mark;
+	struct str key; /* to continue at; empty: the start */
+	/* By group: the rows that were read, less the maintained counts. */
+	struct st_count *balance;
 };
 
 static void
-add_term(void *arg, const struct st_count_term *t)
+subtract(struct st_count *from, const struct st_count *n)
 {
-	const struct kept *k = arg;
-	uint16_t group = cl_slot_group(k->placement, t->slot);
-
-	if (group < k->placement->n_slots)
-		st_count_add(&k->counts[group], &t->n);
+	st_count_add(from, &(struct st_count){(int64_t) - (uint64_t)n->rows,
+			       (int64_t) - (uint64_t)n->bytes, -n->digest});
 }
 
 static void
-compare_groups(struct kv *kv, struct st_check *x, const struct st_count *real)
+subtract_term(void *arg, const struct st_count_term *t)
 {
-	struct kept k = {x->placement,
-	    NEW_N(x->arena, struct st_count, x->placement->n_slots)};
+	const struct hashed *h = arg;
+	uint16_t group = cl_slot_group(h->check->placement, t->slot);
 
-	(void)st_count_each(kv, x->table, x->table, add_term, &k);
-	for (uint32_t i = 0; i < x->placement->n_slots; i++)
-		x->wrong[i] |=
-		    x->wanted[i] && counts_differ(&real[i], &k.counts[i]);
+	if (group < h->check->placement->n_slots)
+		subtract(&h->balance[group], &t->n);
 }
 
-/* Returns the key to continue at, or an empty one if the sums are outdated. */
-static struct str
-get_sums(const struct slice *s, uint64_t fingerprint, struct st_count *real)
+/* Counts the version of the row that the way asks for, if there is one. */
+static bool
+count_version(
+    struct hashed *h, struct st_count *n, struct str key, struct str row)
 {
-	const struct st_check *x = &s->check;
-	struct cur c = cur_of(s->from);
-	bool same =
-	    cur_le64(&c) == fingerprint || mutate("recount_across_writes");
-	struct str key = cur_lenstr(&c);
+	struct cl_row_head head;
 
-	for (uint32_t i = 0; same && i < x->placement->n_slots; i++) {
+	arena_reset(h->row);
+	while (h->way == WAY_AS_OF && cl_row_head(row, &head) &&
+	       head.stamp > h->mark) {
+		cl_stamp later = head.stamp;
+
+		if (!st_history_before(h->kv, h->row, key, later, &row))
+			return true;
+		if (cl_row_head(row, &head) && head.stamp >= later)
+			return false;
+	}
+	return count_row(n, key, row);
+}
+
+/* Takes a row's changes since the mark out of the maintained counts. */
+static bool
+undo_change(void *arg, uint16_t slot, struct str pk, cl_stamp stamp)
+{
+	struct hashed *h = arg;
+	struct arena *a = arena_new(h->check->arena, "change");
+	struct st_count then = {0, 0, 0};
+	struct cl_row_head head;
+	struct buf key;
+	struct str row;
+	int group;
+
+	buf_init(&key, a);
+	cl_key_prefix(&key, h->check->table, slot);
+	buf_str(&key, pk);
+	group = st_check_group(h->check, buf_view(&key));
+	if (group >= 0 && kv_get(h->kv, KV_ROWS, buf_view(&key), &row) &&
+	    cl_row_head(row, &head) && head.stamp == stamp) {
+		(void)count_row(&h->balance[group], buf_view(&key), row);
+		(void)count_version(
+		    h, &then, buf_view(&key), arena_str(a, row));
+		subtract(&h->balance[group], &then);
+	}
+	arena_free(a);
+	return true;
+}
+
+static void
+begin_hashed(struct hashed *h, cl_stamp settled)
+{
+	struct st_check *x = h->check;
+
+	(void)st_count_each(h->kv, x->table, x->table, subtract_term, h);
+	if (h->way == WAY_UNWRITTEN)
+		h->mark = st_check_fingerprint(x, h->kv);
+	if (h->way != WAY_AS_OF)
+		return;
+	h->mark = cl_stamp_max(
+	    settled, st_history_horizon(x->node->history, h->kv, x->table));
+	st_history_changes(h->kv, x->arena, x->table, h->mark, undo_change, h);
+}
+
+/* Returns false if the sums of the earlier transactions are of no use. */
+static bool
+get_hashed(struct hashed *h, struct str state)
+{
+	const struct st_check *x = h->check;
+	struct cur c = cur_of(state);
+	unsigned way = cur_u8(&c);
+
+	h->way = way < WAY_AT_ONCE ? way : WAY_AT_ONCE;
+	h->mark = cur_le64(&c);
+	h->key = cur_lenstr(&c);
+	if (!h->key.len)
+		return true;
+	for (uint32_t i = 0; i < x->placement->n_slots; i++) {
 		if (!x->wanted[i])
 			continue;
-		real[i].rows = (int64_t)cur_le64(&c);
-		real[i].bytes = (int64_t)cur_le64(&c);
-		real[i].digest = cur_le64(&c);
+		h->balance[i].rows = (int64_t)cur_le64(&c);
+		h->balance[i].bytes = (int64_t)cur_le64(&c);
+		h->balance[i].digest = cur_le64(&c);
 	}
-	if (same && cur_done(&c) && st_check_within(key, x->table))
-		return key;
-	memset(real, 0, x->placement->n_slots * sizeof *real);
-	return STR_NONE;
+	return cur_done(&c) && st_check_within(h->key, x->table) &&
+	       (h->way == WAY_AS_OF ||
+		   h->mark == st_check_fingerprint(x, h->kv) ||
+		   mutate("recount_across_writes"));
 }
 
 static void
-put_sums(struct slice *s, uint64_t fingerprint, struct str key,
-    const struct st_count *real)
+put_hashed(struct buf *state, const struct hashed *h)
 {
-	buf_le64(&s->next, fingerprint);
-	buf_lenstr(&s->next, key);
-	for (uint32_t i = 0; i < s->check.placement->n_slots; i++) {
-		if (!s->check.wanted[i])
+	buf_u8(state, (uint8_t)h->way);
+	buf_le64(state, h->mark);
+	buf_lenstr(state, h->key);
+	for (uint32_t i = 0; h->key.len && i < h->check->placement->n_slots;
+	     i++) {
+		if (!h->check->wanted[i])
 			continue;
-		buf_le64(&s->next, (uint64_t)real[i].rows);
-		buf_le64(&s->next, (uint64_t)real[i].bytes);
-		buf_le64(&s->next, real[i].digest);
+		buf_le64(state, (uint64_t)h->balance[i].rows);
+		buf_le64(state, (uint64_t)h->balance[i].bytes);
+		buf_le64(state, h->balance[i].digest);
 	}
+}
+
+static void
+put_next_way(struct buf *state, enum way failed)
+{
+	put_hashed(state,
+	    &(struct hashed){
+		.way = failed == WAY_UNWRITTEN ? WAY_AS_OF : WAY_AT_ONCE});
+}
+
+/* Advances h->key, which is empty at the table's end. */
+static void
+read_hashed(struct hashed *h)
+{
+	struct st_check *x = h->check;
+	struct kv_cur *c = kv_open(h->kv, KV_ROWS);
+	struct str k, v;
+	bool spent = false;
+	bool more = kv_seek(
+	    c, h->key.len ? h->key : st_check_first_key(x, x->table), &k, &v);
+
+	while (more && st_check_within(k, x->table) && !spent) {
+		int group = st_check_group(x, k);
+
+		spent = st_check_spend(x, k, v) && h->way != WAY_AT_ONCE;
+		if (group >= 0 && !count_version(h, &h->balance[group], k, v))
+			x->wrong[group] = true;
+		more = group < 0 ? st_check_skip(x, c, &k, &v)
+				 : kv_next(c, &k, &v);
+	}
+	h->key = more && st_check_within(k, x->table) ? arena_str(x->arena, k)
+						      : STR_NONE;
+	kv_close(c);
 }
 
 static void
 hashed_job(struct kv *kv, void *arg)
 {
+	static const struct st_count even;
 	struct slice *s = arg;
 	struct st_check *x = &s->check;
-	struct st_count *real =
-	    NEW_N(x->arena, struct st_count, x->placement->n_slots);
-	struct kv_cur *c = kv_open(kv, KV_ROWS);
-	bool more, whole, spent = false;
-	struct str from, k, v;
-	uint64_t fingerprint;
+	uint32_t groups = x->placement->n_slots;
+	struct hashed h = {x, kv, arena_new(x->arena, "row"),
+	    .balance = NEW_N(x->arena, struct st_count, groups)};
 
 	s->next.len = 0;
 	st_check_begin(x, kv);
-	fingerprint = st_check_fingerprint(x, kv);
-	from = get_sums(s, fingerprint, real);
-	whole = s->from.len && !from.len;
-	more = kv_seek(
-	    c, from.len ? from : st_check_first_key(x, x->table), &k, &v);
-	while (more && st_check_within(k, x->table)) {
-		int group = st_check_group(x, k);
-
-		if (spent && !whole) {
-			put_sums(s, fingerprint, k, real);
-			break;
-		}
-		spent = st_check_spend(x, k, v);
-		if (group >= 0 && !count_row(&real[group], k, v))
-			x->wrong[group] = true;
-		more = group < 0 ? st_check_skip(x, c, &k, &v)
-				 : kv_next(c, &k, &v);
+	if (!get_hashed(&h, s->from)) {
+		put_next_way(&s->next, h.way);
+		return;
 	}
-	kv_close(c);
-	if (!s->next.len)
-		compare_groups(kv, x, real);
+	if (!h.key.len)
+		begin_hashed(&h, s->settled);
+	read_hashed(&h);
+	for (uint32_t i = 0; !h.key.len && i < groups; i++)
+		x->wrong[i] |=
+		    x->wanted[i] && counts_differ(&h.balance[i], &even);
+	if (h.way == WAY_AS_OF && memchr(x->wrong, true, groups)) {
+		memset(x->wrong, false, groups);
+		put_next_way(&s->next, h.way);
+	} else if (h.key.len) {
+		put_hashed(&s->next, &h);
+	}
 }
 
 /* ---- a step ---- */
@@ -277,6 +385,7 @@ check_rows(struct recount *r, struct st_check *x)
 	bool outdated = false;
 
 	buf_init(&s.next, x->arena);
+	s.settled = cl_stamp_max(st_now(r->node), SETTLED_AGE) - SETTLED_AGE;
 	engine_run_slow(r->node->engine, ST_LANE_SCRUB, ENGINE_READ,
 	    x->shards ? ordered_job : hashed_job, &s);
 	*x = s.check;
@@ -297,6 +406,8 @@ check_rows(struct recount *r, struct st_check *x)
 	r->state.len = 0;
 	buf_str(&r->state, buf_view(&s.next));
 	r->id += !r->state.len;
+	r->needs_history =
+	    !x->shards && r->state.len && r->state.p[0] == WAY_AS_OF;
 }
 
 /* Returns the first id with rows from r->id on, or 0. */
@@ -338,6 +449,7 @@ step(struct recount *r)
 	    r->node, s->arena, .catalog = st_catalog_pin(r->node, s->arena)};
 	const struct cl_index *def;
 
+	r->needs_history = false;
 	r->done = !find_next(r, x.catalog);
 	def = r->indexes ? cl_catalog_index(x.catalog, r->id) : NULL;
 	if (r->done || !st_check_open(&x, def ? def->table : r->id, r->only)) {
@@ -385,6 +497,16 @@ position_of(const struct recount *r)
 	return buf_view(&b);
 }
 
+/* Sums as of a timestamp need its history, and include tombstones of any age.
+ * So pruning has to stop where the last sweep has left it. */
+static cl_stamp
+history_needed(struct st_node *n)
+{
+	cl_stamp sweeps = CL_STAMP_OF_MS(2 * n->conf.sweep_interval_us / 1000);
+
+	return cl_stamp_max(st_holds_cut(n), sweeps + 1) - sweeps;
+}
+
 struct err *
 st_recount_page(struct st_task_page *p)
 {
@@ -398,7 +520,7 @@ st_recount_page(struct st_task_page *p)
 		TRY(get_position(&r, p->m->position));
 	do
 		step(&r);
-	while (!r.done && r.bytes < n->conf.resync_page &&
+	while (!r.done && !r.needs_history && r.bytes < n->conf.resync_page &&
 	       r.found.n_wrong < FINDINGS_MAX &&
 	       world_mono_us(n->world) < until_us);
 	buf_init(&output, r.arena);
@@ -407,6 +529,7 @@ st_recount_page(struct st_task_page *p)
 	    .position = position_of(&r),
 	    .rows = r.rows,
 	    .bytes = r.bytes,
+	    .exact_from = r.needs_history ? history_needed(n) : 0,
 	    .output = buf_view(&output)};
 	return NULL;
 }

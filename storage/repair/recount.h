@@ -8,7 +8,8 @@
 #include "storage/raft/group.h"
 #include "storage/task/page.h"
 
-/* CL_PAGE_RECOUNT. The output is an encoded RECOUNTED. */
+/* CL_PAGE_RECOUNT. The output is an encoded RECOUNTED. If `exact_from` is set,
+ * the next pages are short only while a hold keeps the history from there. */
 struct err *st_recount_page(struct st_task_page *p);
 /* Runs all pages for one replica, as gateways below CL_FEATURE_TASKS request.
  * Returns whether its rows are wrong. Yields. */

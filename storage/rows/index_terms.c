@@ -429,12 +429,69 @@ check_row(struct check *c, struct str key, struct str row)
 	return is_stored(c, row_entry_key(&k, def, key), buf_view(&v));
 }
 
+bool
+st_terms_check_row(struct kv *kv, struct arena *a, const struct st_index *i,
+    const struct cl_row *row, uint64_t *entries, struct st_terms_sums *sums)
+{
+	struct check c = {kv, a, i, .sums = *sums};
+	bool right = !i->broken && check_row(&c, row->key, row->value);
+
+	*entries = (uint64_t)c.entries;
+	*sums = c.sums;
+	return right;
+}
+
+bool
+st_terms_row_has(struct kv *kv, struct arena *a, const struct st_index *i,
+    const struct cl_row *row, struct str entry)
+{
+	struct ex_postings p;
+	struct buf k;
+
+	buf_init(&k, a);
+	if (i->broken ||
+	    st_terms_of_row(kv, a, i->table, i->def, row->key, row->value, &p))
+		return false;
+	for (uint32_t n = 0; n < p.n; n++)
+		if (str_eq(
+			entry_key(&k, i->def, row->key, p.list[n].key), entry))
+			return true;
+	return p.in && ex_index_is_search(i->def) &&
+	       str_eq(row_entry_key(&k, i->def, row->key), entry);
+}
+
+void
+st_terms_stored_sums(struct kv *kv, struct arena *a, const struct st_index *i,
+    const struct cl_extent *e, struct st_terms_sums *to)
+{
+	struct cl_key_range run;
+	struct kv_cur *cur;
+	struct buf prefix;
+	struct str k, v;
+
+	if (i->table->ordered) {
+		for (uint32_t at = 0;
+		     cl_shards_next_run(e->shards, e->group, &at, &run);)
+			st_terms_sums_of(kv, a, i->def, run, to);
+		return;
+	}
+	buf_init(&prefix, a);
+	cl_key_prefix(&prefix, i->def->id, st_span_prefix(e->slots));
+	buf_u8(&prefix, ST_TERMS_SUMS);
+	cur = kv_open(kv, KV_INDEX);
+	for (bool more = kv_seek(cur, buf_view(&prefix), &k, &v);
+	     more && cl_key_is_under(k, str_of(prefix.p, CL_KEY_PREFIX));
+	     more = kv_next(cur, &k, &v))
+		if (st_index_entry_is_in(e, i->def, k, v))
+			st_terms_sums_add(to, v, 1);
+	kv_close(cur);
+}
+
 static void
 count_entries(struct check *c, struct arena *a, const struct cl_extent *e)
 {
 	const struct cl_index *def = c->i->def;
 	struct kv_cur *cur = kv_open(c->kv, KV_INDEX);
-	struct cl_key_range run;
 	struct buf prefix;
 	struct str k, v;
 
@@ -442,19 +499,11 @@ count_entries(struct check *c, struct arena *a, const struct cl_extent *e)
 	cl_key_prefix(&prefix, def->id, st_span_prefix(e->slots));
 	for (bool more = kv_seek(cur, buf_view(&prefix), &k, &v);
 	     more && cl_key_is_under(k, buf_view(&prefix));
-	     more = kv_next(cur, &k, &v)) {
-		if (!st_index_entry_is_in(e, def, k, v))
-			continue;
-		if (st_terms_is_kind(k, ST_TERMS_SUMS))
-			st_terms_sums_add(&c->stored, v, 1);
-		else
-			c->entries--;
-	}
+	     more = kv_next(cur, &k, &v))
+		c->entries -= st_index_entry_is_in(e, def, k, v) &&
+			      !st_terms_is_kind(k, ST_TERMS_SUMS);
 	kv_close(cur);
-	for (uint32_t at = 0;
-	     c->i->table->ordered &&
-	     cl_shards_next_run(e->shards, e->group, &at, &run);)
-		st_terms_sums_of(c->kv, a, def, run, &c->stored);
+	st_terms_stored_sums(c->kv, a, c->i, e, &c->stored);
 }
 
 bool

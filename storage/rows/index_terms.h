@@ -63,6 +63,19 @@ void st_terms_change(struct st_indexes *x, struct st_index *i, struct kv *kv,
 /* As st_index_right, for an index that is complete in the slice's group. */
 bool st_terms_right(
     struct kv *kv, const struct st_index *i, struct st_slice *rows);
+/* The parts of that, for a check in several jobs. The first resets `a`, and
+ * returns whether all entries of the row are stored. It counts them, and adds
+ * the row to `sums`. */
+bool st_terms_check_row(struct kv *kv, struct arena *a,
+    const struct st_index *i, const struct cl_row *row, uint64_t *entries,
+    struct st_terms_sums *sums);
+/* Whether the row needs an entry with that key. */
+bool st_terms_row_has(struct kv *kv, struct arena *a, const struct st_index *i,
+    const struct cl_row *row, struct str entry);
+/* Adds the sums that the index has for the extent. */
+void st_terms_stored_sums(struct kv *kv, struct arena *a,
+    const struct st_index *i, const struct cl_extent *e,
+    struct st_terms_sums *to);
 
 /* ---- search indexes of ordered tables ---- */
 

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/shard_walk.h"
 #include "gateway/commands/cluster/repair_pages.h"
+#include "gateway/kv/holds.h"
 #include "gateway/task/phase.h"
 
 /* Wrong rows are kept by their keys or slots, because they may pass to other
@@ -18,6 +19,7 @@ struct finding {
 struct node {
 	struct buf position;
 	bool done;
+	struct gw_kept history; /* that its recount needs, if any */
 	struct finding *findings;
 	uint32_t n, cap;
 };
@@ -25,6 +27,7 @@ struct node {
 struct gw_recounts {
 	struct arena *arena;
 	struct map *nodes; /* by member */
+	struct gw_worker *worker;
 	bool missed;
 };
 
@@ -46,6 +49,23 @@ is_known(const struct node *n, const struct cl_wrong_rows *w)
 
 	return last && last->table == w->table && last->range == w->range &&
 	       str_eq(last->end, w->end);
+}
+
+static void
+drop_ev(void *arg)
+{
+	gw_hold_drop(arg);
+}
+
+static void
+keep_history(struct gw_recounts *r, struct node *n, cl_stamp from)
+{
+	if (!from) {
+		gw_hold_drop(&n->history);
+	} else if (!list_linked(&n->history.link)) {
+		n->history.stamp = from;
+		gw_hold_keep_now(r->worker, &n->history);
+	}
 }
 
 static struct err *
@@ -76,6 +96,7 @@ accept(void *arg, struct arena *a, struct gw_unit *u,
 	buf_str(&n->position, page->position);
 	n->done = page->done;
 	arena_free(scratch);
+	keep_history(r, n, page->exact_from);
 	return NULL;
 }
 
@@ -103,7 +124,9 @@ gw_recounts_run(struct gw_recounts *r, struct gw_task *t, struct arena *a,
 	struct gw_phase *p = gw_phase_new(t, a, &def);
 	const struct cl_object *o;
 	struct err *e;
+	void *node;
 
+	r->worker = t->stmt->worker;
 	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));) {
 		struct node *n = map_get(r->nodes, MAP_KEY(&o->id));
 		struct gw_unit *u;
@@ -114,6 +137,7 @@ gw_recounts_run(struct gw_recounts *r, struct gw_task *t, struct arena *a,
 		if (!n) {
 			n = NEW(r->arena, struct node);
 			buf_init(&n->position, r->arena);
+			arena_cleanup(r->arena, drop_ev, &n->history);
 			map_put(r->nodes, MAP_KEY(&o->id), n);
 		}
 		u = gw_phase_add_node(p, o->id);
@@ -122,6 +146,8 @@ gw_recounts_run(struct gw_recounts *r, struct gw_task *t, struct arena *a,
 	}
 	r->missed = false;
 	e = gw_phase_run(p);
+	for (size_t at = 0; map_next(r->nodes, &at, NULL, &node);)
+		keep_history(r, node, 0);
 	*missed = r->missed;
 	return e;
 }

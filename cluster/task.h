@@ -8,8 +8,13 @@ enum cl_page_kind {
 	CL_PAGE_REWRITE = 2, /* storage/task/rewrite.h */
 	CL_PAGE_BACKUP = 3,  /* storage/task/backup.h */
 	CL_PAGE_RESTORE = 4, /* this and the next: storage/task/restore.h */
-	CL_PAGE_LIMITS = 5
+	CL_PAGE_LIMITS = 5,
+	/* Does no work. Its `rows` are the requests of clients that the node
+	 * got while it waited for CL_LISTEN_US. */
+	CL_PAGE_LISTEN = 8
 };
+
+#define CL_LISTEN_US 20000u
 
 /* Clients are waiting for the task, so the page does not yield to them. */
 #define CL_PAGE_URGENT 1u

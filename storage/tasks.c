@@ -7,12 +7,21 @@
 #include "storage/task/restore.h"
 #include "storage/task/rewrite.h"
 
+static struct err *
+listen_page(struct st_task_page *p)
+{
+	p->out.rows = st_yield_listen(p->node, CL_LISTEN_US);
+	p->out.done = true;
+	return NULL;
+}
+
 static st_page_fn *const functions[] = {
     [CL_PAGE_RECOUNT] = st_recount_page,
     [CL_PAGE_BACKUP] = st_backup_page,
     [CL_PAGE_RESTORE] = st_restore_page,
     [CL_PAGE_LIMITS] = st_limits_page,
     [CL_PAGE_REWRITE] = st_rewrite_page,
+    [CL_PAGE_LISTEN] = listen_page,
 };
 
 struct err *

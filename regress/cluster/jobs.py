@@ -114,5 +114,22 @@ def a_rewrite_outlasts_a_node_and_keeps_the_shards() -> None:
         check(max(shards)[0] < ROWS / 3, "uneven shards:", shards)
 
 
+@claim
+def a_rewrite_at_the_gateway_shows_its_progress_and_catches_up() -> None:
+    with loaded(ROWS) as c:
+        c.query("create sequence s")
+        rewrite = Background(
+            c, f"alter table t alter n type bigint using nextval('s') + 32 - {SLOW}"
+        )
+        equal(
+            seen(c, "select phase from skaidb.jobs where rows_done > 0"),
+            ("copying rows at the gateway",),
+        )
+        c.query("delete from t where id = 1")
+        c.query(f"insert into t values ({ROWS + 1}, {ROWS + 1}, '')")
+        equal(rewrite.outcome(), None)
+        equal(c.query("select count(*), count(nullif(n, id)) from t"), [(ROWS, 0)])
+
+
 if __name__ == "__main__":
     main()

@@ -39,8 +39,6 @@ shape(struct fleet_conf *f)
 {
 	f->level = 0; /* the newest */
 	f->page_bytes = 256;
-	/* The default, because a hold may take seconds to reach a leader. */
-	f->history_grace_us = 10 * SECOND;
 }
 
 /* The first and the last row of `twins` are equal. */
@@ -154,6 +152,7 @@ static const struct statement {
     {.sql = "ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id)"},
     {"ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (k)", true, false},
     {"ALTER TABLE twins ADD PRIMARY KEY (k)", true, true},
+    {.sql = "ALTER TABLE t ALTER v TYPE int USING v + 0 * random()"},
     {.sql = "REINDEX INDEX CONCURRENTLY t_u_key"},
     {.sql = "REPAIR CLUSTER"},
 };

@@ -25,6 +25,7 @@
 struct st_yield {
 	uint64_t requests, waited_us; /* since window_us */
 	uint64_t window_us;
+	uint64_t arrivals; /* of requests, for st_yield_listen */
 	uint64_t load;     /* at window_us */
 	uint32_t steps;    /* that are running */
 	uint64_t ended_us; /* when the last step or pause ends */
@@ -75,6 +76,7 @@ st_yield_serve(struct st_request *r, void *msg,
 	    !is_active(y, begun_us = world_mono_us(r->node->world)))
 		return serve(r, msg);
 	y->requests++;
+	y->arrivals++;
 	e = serve(r, msg);
 	y->waited_us += world_mono_us(r->node->world) - begun_us;
 	return e;
@@ -106,8 +108,8 @@ load_at(const struct st_yield *y, uint64_t now)
 		scaled(y->waited_us * 1000 / span_us, IDLE_WAIT, FULL_WAIT)));
 }
 
-uint64_t
-st_yield_begin(struct st_node *n)
+static struct st_yield *
+activate(struct st_node *n)
 {
 	uint64_t now = world_mono_us(n->world);
 	struct st_yield *y = n->yield;
@@ -116,7 +118,27 @@ st_yield_begin(struct st_node *n)
 		y = n->yield = NEW(n->arena, struct st_yield);
 	if (!is_active(y, now))
 		*y = (struct st_yield){.window_us = now};
-	if (now < y->free_us)
+	return y;
+}
+
+uint64_t
+st_yield_listen(struct st_node *n, uint64_t us)
+{
+	struct st_yield *y = activate(n);
+	uint64_t before = y->arrivals;
+
+	y->steps++;
+	st_rest_until(n, world_mono_us(n->world) + us);
+	y->steps--;
+	return y->arrivals - before;
+}
+
+uint64_t
+st_yield_begin(struct st_node *n)
+{
+	struct st_yield *y = activate(n);
+
+	if (world_mono_us(n->world) < y->free_us)
 		st_rest_until(n, y->free_us);
 	y->steps++;
 	return world_mono_us(n->world);

@@ -15,5 +15,7 @@ uint64_t st_yield_begin(struct st_node *n);
 void st_yield_end(struct st_node *n, uint64_t begun_us);
 /* Whether clients are active, so that steps should be short. */
 bool st_yield_is_wanted(const struct st_node *n);
+/* Waits for that time, and returns how many requests of clients have come. */
+uint64_t st_yield_listen(struct st_node *n, uint64_t us);
 
 #endif

@@ -163,20 +163,25 @@ stop_writers(struct running *x)
 	return await_writes(x);
 }
 
-/* Nodes read only committed rows, write no xmin, and compute values with the
- * default settings. */
+/* Whether a snapshot has all rows, and the history has their changes. */
 static bool
-suits_nodes(const struct running *x)
+suits_snapshots(const struct running *x)
 {
 	const struct cl_table *t = x->r->bound;
 
+	return gw_has_level(x->stmt, CL_FEATURE_TASKS) && !t->open &&
+	       !cl_id_is_temp(t->id) && !t->series.window_us &&
+	       !gw_pending_has_written(x->stmt, t->id);
+}
+
+/* Nodes write no xmin, and compute values with the default settings. */
+static bool
+suits_nodes(const struct running *x)
+{
 	if (x->r->computes &&
 	    (x->env.no_pushdown || x->env.ex->extra_float_digits <= 0))
 		return false;
-	return gw_has_level(x->stmt, CL_FEATURE_TASKS) && !t->open &&
-	       !cl_id_is_temp(t->id) && !t->series.window_us &&
-	       !gw_pending_has_written(x->stmt, t->id) &&
-	       !x->stmt->ops->stores_xmin;
+	return !x->stmt->ops->stores_xmin;
 }
 
 static struct err *
@@ -227,11 +232,14 @@ copy(struct running *x)
 		    source->ops->table_rows(source, x->r->bound);
 	TRY(gw_copier_new(x->task, x->r, &x->env, source, &c));
 	buf_init(&conversion, a);
-	if (!suits_nodes(x) ||
-	    !gw_converter_encode(gw_copier_converter(c), &conversion) ||
-	    conversion.len > CL_EXPR_MAX)
+	if (!suits_snapshots(x))
 		return copy_at_gateway(x, c);
-	def.conversion = buf_view(&conversion);
+	if (suits_nodes(x) &&
+	    gw_converter_encode(gw_copier_converter(c), &conversion) &&
+	    conversion.len <= CL_EXPR_MAX)
+		def.conversion = buf_view(&conversion);
+	else if (!x->online || !gw_rewrite_keeps_keys(x->r, def.to))
+		return copy_at_gateway(x, c);
 	def.arena = arena_new(a, "copy at nodes");
 	e = copy_at_nodes(x, c, &def);
 	if (e)

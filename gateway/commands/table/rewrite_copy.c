@@ -1,15 +1,16 @@
-/* Copies the rows of a table rewrite at the gateway: all of them if the nodes
- * cannot convert them, and otherwise those that rewrite_nodes.c passes on.
+/* Copies the rows of a table rewrite at the gateway: those that rewrite_nodes.c
+ * passes on, or all rows of a table that it cannot take.
  *
  * No other session sees the new table, so rows and index entries are written
  * directly, in batches of single-group proposals.  The condition that a key is
  * absent finds duplicates.  Rows are first collected in a window and sorted by
  * slot and new key: that halves the work of the nodes' B-trees.
  *
- * The online pass logs the key and timestamp of each old row in key order.  The
- * catch-up merges that log with a scan of the keys.  It first removes the copy
- * of each row that differs and only then copies the current rows, so that a
- * duplicate which it finds is a real one. */
+ * If an old row does not lead to the key of its copy, rewrite_nodes.c cannot
+ * catch up.  The online pass then logs the key and timestamp of each old row in
+ * key order, and the catch-up merges that log with a scan of the keys.  It
+ * first removes the copy of each row that differs and only then copies the
+ * current rows, so that a duplicate which it finds is a real one. */
 #include <stdlib.h>
 
 #include "base/mutate.h"
@@ -18,6 +19,7 @@
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_int.h"
+#include "gateway/task/pause.h"
 #include "gateway/txn/overlay_source.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
@@ -62,6 +64,8 @@ struct gw_copier {
 	void (*missing)(void *arg, struct str key, struct str new_key);
 	void *missing_arg;
 	int64_t n_rows;
+	bool yields;
+	uint64_t working_since_us;
 
 	uint32_t *columns; /* the ids of all columns of `to` */
 
@@ -164,6 +168,20 @@ gw_copier_tolerate(struct gw_copier *c,
 	c->failures = 0;
 }
 
+void
+gw_copier_yield(struct gw_copier *c, bool yields)
+{
+	c->yields = yields;
+}
+
+static struct err *
+yield(struct gw_copier *c)
+{
+	return c->yields
+		   ? gw_task_pause(c->task, c->arena, &c->working_since_us)
+		   : NULL;
+}
+
 /* Counts a row that cannot be copied, and returns whether that is no error. */
 static bool
 tolerates(struct gw_copier *c)
@@ -256,6 +274,7 @@ write_batch(struct gw_copier *c)
 				TRY(duplicate(
 				    c, &entries.items[k], c->rows[i]));
 	reset_batch(c);
+	TRY(yield(c));
 	return arena_check(c->batch);
 }
 
@@ -372,7 +391,7 @@ struct err *
 gw_copy_row(struct gw_copier *c, const struct sql_row *old)
 {
 	TRY(add_row(c, old));
-	return is_full(c) ? gw_copy_flush(c) : NULL;
+	return is_full(c) ? gw_copy_flush(c) : yield(c);
 }
 
 /* ---- a whole pass ---- */
@@ -428,7 +447,7 @@ struct err *
 gw_copy_online(struct gw_copier *c)
 {
 	c->log = sql_store_new(c->temp, c->arena, 1);
-	c->online = true;
+	c->online = c->yields = true;
 	return gw_copy_all(c);
 }
 
@@ -638,7 +657,7 @@ gw_copy_catch_up(struct gw_copier *c)
 	struct sql_scan_req keys = {.table = c->request.table};
 	uint64_t digest;
 
-	c->online = false;
+	c->online = c->yields = false;
 	/* The nodes compute the digest, so an idle table is not sent again. */
 	if (!c->failures) {
 		TRY(gw_scan_digest(gw_source_new(c->arena, c->stmt), c->arena,

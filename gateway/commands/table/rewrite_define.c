@@ -196,6 +196,20 @@ merge_columns(struct arena *a, const struct gw_rewrite *r, struct cl_table *t)
 
 /* ---- indexes ---- */
 
+bool
+gw_rewrite_keeps_keys(const struct gw_rewrite *r, const struct cl_table *to)
+{
+	const struct cl_table *from = r->bound;
+
+	for (uint32_t i = 0; i < from->n_pkey && i < to->n_pkey; i++) {
+		struct gw_rewrite_value v = gw_rewrite_value_of(r, to->pkey[i]);
+
+		if (from->pkey[i] != to->pkey[i] || v.requested || v.expr)
+			return false;
+	}
+	return from->n_pkey == to->n_pkey;
+}
+
 const struct cl_table *
 gw_rewrite_typed(
     struct arena *a, const struct gw_rewrite *r, const struct cl_table *t)

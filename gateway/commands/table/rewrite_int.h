@@ -59,6 +59,9 @@ struct gw_rewrite {
 /* The requests for the column with this id; all zero if there are none. */
 struct gw_rewrite_value gw_rewrite_value_of(
     const struct gw_rewrite *r, uint32_t column);
+/* Whether each row has the same primary key in the new table. */
+bool gw_rewrite_keeps_keys(
+    const struct gw_rewrite *r, const struct cl_table *to);
 /* Returns the new table for binding its indexes. Functions of the whole row
  * need the old row type, which fits unless columns change. */
 const struct cl_table *gw_rewrite_typed(
@@ -137,6 +140,8 @@ struct gw_converter *gw_copier_converter(const struct gw_copier *c);
  * after many such rows. */
 void gw_copier_tolerate(struct gw_copier *c,
     void (*missing)(void *arg, struct str key, struct str new_key), void *arg);
+/* Whether copying pauses while the nodes have clients. */
+void gw_copier_yield(struct gw_copier *c, bool yields);
 /* Copies a row, by gw_copy_flush at the latest. */
 struct err *gw_copy_row(struct gw_copier *c, const struct sql_row *old);
 struct err *gw_copy_flush(struct gw_copier *c);
@@ -152,8 +157,10 @@ struct gw_node_copy_def {
 	struct arena *arena; /* freeing it releases the history */
 	const struct sql_env *env;
 	const struct cl_table *to;
-	struct str conversion; /* from gw_converter_encode */
-	bool online;           /* the old table has writers */
+	/* From gw_converter_encode. If it is empty, the gateway converts all
+	 * rows, which must then keep their keys. */
+	struct str conversion;
+	bool online; /* the old table has writers */
 };
 
 struct gw_node_copy;

@@ -1,4 +1,5 @@
-/* A table rewrite whose rows the nodes copy (storage/task/rewrite.h).
+/* A table rewrite that copies a snapshot. The nodes do that
+ * (storage/task/rewrite.h), but for the rows that only a gateway can convert.
  *
  * The new table always stands for one snapshot of the old one: each row of that
  * snapshot has its exact copy, or is *missing* because it has an error or is a
@@ -34,6 +35,7 @@ struct gw_node_copy {
 	struct sql_temp *temp;
 	struct sql_scan_req request;
 	struct gw_raw_table table;
+	bool at_gateway; /* it converts all rows, which keep their keys */
 
 	struct gw_snapshot *snapshot;
 	struct arena *missing_arena;
@@ -91,6 +93,24 @@ take_snapshot(struct gw_node_copy *c, struct gw_snapshot **out)
 	}
 	gw_snapshot_fix(*out, (*out)->kept.stamp);
 	gw_stmt_saw(s, (*out)->kept.stamp);
+	return NULL;
+}
+
+/* Ordinary snapshots get their hold within seconds, and a short retention may
+ * not last that long. So the hold comes first here, and the snapshot is above
+ * all history that a node can have pruned before it arrived. */
+static struct err *
+take_first_snapshot(struct gw_node_copy *c)
+{
+	struct gw_worker *w = c->stmt->worker;
+	struct gw_snapshot *early = gw_snapshot_new(c->arena, w);
+
+	gw_snapshot_fix(early, early->created);
+	gw_hold_keep_now(w, &early->kept);
+	gw_stmt_saw(c->stmt, gw_clock_now(gw_peers_clock(w->peers), now_us(c)));
+	TRY(take_snapshot(c, &c->snapshot));
+	c->snapshot->kept.since_us = 0;
+	gw_snapshot_unref(early);
 	return NULL;
 }
 
@@ -165,6 +185,23 @@ copy_batch(struct gw_node_copy *c)
 	return end_batch(c);
 }
 
+static struct err *
+each_batch(struct gw_node_copy *c, struct sql_store *keys,
+    struct err *(*take)(struct gw_node_copy *c))
+{
+	struct sql_reader *reader = sql_reader_new(keys);
+	struct str key;
+
+	do {
+		TRY(sql_reader_bytes(reader, &key));
+		if (key.p)
+			add_key(c, key);
+		if (c->n_keys == GW_REWRITE_LOOKUP || !key.p)
+			TRY(take(c));
+	} while (key.p);
+	return NULL;
+}
+
 /* ---- the first pass ---- */
 
 static struct err *
@@ -209,19 +246,91 @@ check_presumed(struct gw_node_copy *c, const struct cl_table *to)
 		   : gw_converter_duplicate(c->converter, c->arena, NULL);
 }
 
-struct err *
-gw_node_copy_run(struct gw_task *task, struct gw_copier *copier,
-    const struct gw_node_copy_def *def, struct gw_node_copy **out)
+static struct err *
+copy_pages(struct gw_node_copy *c, const struct gw_node_copy_def *def)
 {
-	struct arena *a = def->arena;
-	struct gw_node_copy *c = *out = NEW(a, struct gw_node_copy);
 	const struct gw_phase_def pages = {.name = "copying rows",
 	    .kind = CL_PAGE_REWRITE,
 	    .args = def->conversion,
 	    .urgent = !def->online,
 	    .arg = c,
 	    .accept = accept};
-	struct gw_phase *phase = gw_phase_new(task, a, &pages);
+	struct gw_phase *phase = gw_phase_new(c->task, c->arena, &pages);
+
+	gw_phase_add_rows(phase, &(struct gw_raw_request){c->table,
+				     .until = c->snapshot->kept.stamp});
+	TRY(gw_phase_run(phase));
+	return gw_copy_flush(c->copier);
+}
+
+static struct err *
+store_keys(struct gw_node_copy *c, struct sql_scan *scan, struct sql_store *to)
+{
+	for (;;) {
+		struct sql_row row;
+		bool more;
+
+		arena_reset(c->scratch);
+		TRY(c->source->ops->check(c->source, c->scratch));
+		TRY(c->source->ops->scan_next(scan, c->scratch, &row, &more));
+		if (!more)
+			return NULL;
+		TRY(sql_store_add_bytes(to, row.key));
+	}
+}
+
+/* The conversion may run SQL with the statement's own snapshot. So no row is
+ * converted while this scan is open. */
+static struct err *
+list_keys(struct gw_node_copy *c, struct sql_store *keys)
+{
+	struct sql_scan_req all = {.table = c->request.table, .ordered = true};
+	struct gw_snapshot *own = c->stmt->snapshot;
+	struct sql_scan *scan;
+	struct err *e;
+
+	all.in_snapshot = true;
+	c->stmt->snapshot = c->snapshot;
+	gw_stmt_progress(c->stmt);
+	if (!(e = c->source->ops->scan_open(
+		  c->source, c->arena, &all, &scan))) {
+		if ((e = store_keys(c, scan, keys)))
+			e = err_copy(c->arena, e);
+		c->source->ops->scan_close(scan);
+	}
+	c->stmt->snapshot = own;
+	return e;
+}
+
+static struct err *
+copy_counted(struct gw_node_copy *c)
+{
+	c->task->info.rows += c->n_keys;
+	return copy_batch(c);
+}
+
+/* In key order, since a sequence may number the rows. */
+static struct err *
+copy_keys(struct gw_node_copy *c)
+{
+	struct sql_store *keys = sql_store_new(c->temp, c->arena, 1);
+
+	c->task->info.phase = STR("copying rows at the gateway");
+	TRY(list_keys(c, keys));
+	gw_copier_yield(c->copier, true);
+	TRY(each_batch(c, keys, copy_counted));
+	TRY(gw_copy_flush(c->copier));
+	gw_copier_yield(c->copier, false);
+	sql_store_free(keys);
+	return NULL;
+}
+
+struct err *
+gw_node_copy_run(struct gw_task *task, struct gw_copier *copier,
+    const struct gw_node_copy_def *def, struct gw_node_copy **out)
+{
+	struct arena *a = def->arena;
+	struct gw_node_copy *c = *out = NEW(a, struct gw_node_copy);
 
 	c->task = task;
 	c->stmt = task->stmt;
@@ -235,13 +344,12 @@ gw_node_copy_run(struct gw_task *task, struct gw_copier *copier,
 	c->request = gw_converter_request(c->converter);
 	c->table = (struct gw_raw_table){
 	    c->request.table->id, c->request.table->placement};
+	c->at_gateway = !def->conversion.len;
 	c->pass_us = now_us(c);
 	reset_missing(c, def->online);
-	TRY(take_snapshot(c, &c->snapshot));
-	gw_phase_add_rows(phase, &(struct gw_raw_request){c->table,
-				     .until = c->snapshot->kept.stamp});
-	TRY(gw_phase_run(phase));
-	TRY(gw_copy_flush(copier));
+	TRY(mutate("rewrite_holds_late") ? take_snapshot(c, &c->snapshot)
+					 : take_first_snapshot(c));
+	TRY(c->at_gateway ? copy_keys(c) : copy_pages(c, def));
 	c->pass_us = now_us(c) - c->pass_us;
 	return check_presumed(c, def->to);
 }
@@ -292,42 +400,27 @@ list_changed(struct gw_node_copy *c, cl_stamp until, struct sql_store **keys)
 	return NULL;
 }
 
-/* The conversion is deterministic, so a row's old version leads to its copy. */
+/* The nodes' conversion is deterministic, so a row's old version leads to its
+ * copy. */
 static struct err *
 remove_batch(struct gw_node_copy *c)
 {
 	TRY(read_keys(c));
 	for (uint32_t i = 0; i < c->n_keys; i++) {
 		struct missing *m = map_get(c->missing, c->keys[i]);
-		struct str new_key, value;
+		struct str new_key = c->keys[i], value;
 
 		if (m)
 			m->changed = true;
 		if (m || !c->found[i])
 			continue;
-		TRY(gw_convert_row(
-		    c->converter, &c->rows[i], &new_key, &value));
+		if (!c->at_gateway)
+			TRY(gw_convert_row(
+			    c->converter, &c->rows[i], &new_key, &value));
 		add_copy(c, new_key);
 	}
 	TRY(gw_copy_remove(c->copier, c->copies, c->n_copies));
 	return end_batch(c);
-}
-
-static struct err *
-each_batch(struct gw_node_copy *c, struct sql_store *keys,
-    struct err *(*take)(struct gw_node_copy *c))
-{
-	struct sql_reader *reader = sql_reader_new(keys);
-	struct str key;
-
-	do {
-		TRY(sql_reader_bytes(reader, &key));
-		if (key.p)
-			add_key(c, key);
-		if (c->n_keys == GW_REWRITE_LOOKUP || !key.p)
-			TRY(take(c));
-	} while (key.p);
-	return NULL;
 }
 
 /* Removes what there is of the missing rows, and lists the unchanged ones. */

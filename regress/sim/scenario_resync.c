@@ -323,3 +323,64 @@ const struct scenario scenario_resync = {
     .work = work,
     .check = check,
 };
+
+/* ---- REPAIR CLUSTER while shards pass between groups ---- */
+
+/* Every node has every row, and none takes a snapshot by itself. So nothing but
+ * REPAIR CLUSTER removes damage. */
+static void
+shape_transfers(struct fleet_conf *f)
+{
+	f->nodes = f->replication = 3;
+	f->witness = false;
+	f->level = 0;
+	f->ordered = f->shuffle_shards = true;
+	f->shard_bytes = 0;
+	f->sweep_interval_us = 50000;
+	f->page_bytes = 1u << 16;
+}
+
+static void
+setup_transfers(struct client *c)
+{
+	struct sim_pg_result r;
+
+	client_insist(c, &r, "CREATE TABLE u (k bigint PRIMARY KEY, n bigint)");
+	client_insist(
+	    c, &r, "INSERT INTO u SELECT g, 0 FROM generate_series(1, 40) g");
+}
+
+static void
+check_transfers(struct client *c)
+{
+	struct repaired out;
+
+	if (repair(c, &out) && out.different)
+		run_fail(c->run, "REPAIR CLUSTER has left a damaged row");
+}
+
+/* Shards are shuffled only while rows are written. */
+static void
+work_transfers(struct client *c)
+{
+	struct sim_pg_result r;
+
+	if (c->index != 1)
+		client_insist(c, &r, "UPDATE u SET n = n + 1 WHERE k = 1");
+	else if (damage(c) && client_insist(c, &r, "REPAIR CLUSTER"))
+		check_transfers(c);
+}
+
+const struct scenario scenario_repair_transfers = {
+    .name = "repair_transfers",
+    .claim = "REPAIR CLUSTER finds a damaged row that changes its group",
+    .clients = 2,
+    .faults_not = CHAOS_ALL,
+    .think_us = 100000,
+    .replication = 3,
+    .log_retention = 1u << 24,
+    .shape = shape_transfers,
+    .setup = setup_transfers,
+    .work = work_transfers,
+    .check = check_transfers,
+};

@@ -103,7 +103,7 @@ extern const struct scenario scenario_shard_scans;
 extern const struct scenario scenario_poison;
 extern const struct scenario scenario_reinsert;
 extern const struct scenario scenario_replace;
-extern const struct scenario scenario_resync;
+extern const struct scenario scenario_resync, scenario_repair_transfers;
 extern const struct scenario scenario_returning, scenario_returning_rules;
 extern const struct scenario scenario_retention;
 extern const struct scenario scenario_retire;

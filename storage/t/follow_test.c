@@ -395,6 +395,33 @@ the_last_promise_is_kept_after_any_number_of_leaders(void)
 	on_cluster(handed_over_by_many);
 }
 
+/* A replica that is being rebuilt cannot lead. The former leader stays bound by
+ * its promise until the replica takes that term, and releases it. */
+static void
+handed_over_to_damaged(struct rig *r)
+{
+	struct cl_lead m = {.epoch = 1, .round = 30};
+	struct st_group *g;
+
+	(void)r;
+	(void)second_is_gone(&m.placement);
+	m.incarnation = nr.node->id.incarnation;
+	g = group_at(nr.node, (struct st_gid){m.placement, m.slot, m.epoch});
+	g->resync.damaged = true;
+	(void)st_lead_serve(nr.node, 2, &m);
+	st_group_decline(g);
+	CHECK(g->promise.member == nr.node->id.member &&
+	      g->promise.round == m.round);
+	g->resync.damaged = false;
+	nr_node_stop(&nr);
+}
+
+static void
+a_replica_under_repair_takes_a_term_to_release_it(void)
+{
+	on_cluster(handed_over_to_damaged);
+}
+
 /* The frame names a catalog that never comes. The wait for it takes a second,
  * and must not repeat for each group. */
 static void
@@ -727,6 +754,8 @@ CU_MAIN("follow",
 	a_leader_that_voted_for_another_is_not_waited_for},
     {"the_last_promise_is_kept_after_any_number_of_leaders",
 	the_last_promise_is_kept_after_any_number_of_leaders},
+    {"a_replica_under_repair_takes_a_term_to_release_it",
+	a_replica_under_repair_takes_a_term_to_release_it},
     {"a_frame_waits_for_the_catalog_once", a_frame_waits_for_the_catalog_once},
     {"a_restarted_node_does_not_vote_for_one_lease",
 	a_restarted_node_does_not_vote_for_one_lease},

@@ -14,6 +14,7 @@
 #include "storage/raft/replicate.h"
 #include "storage/read/read.h"
 #include "storage/repair/recount.h"
+#include "storage/repair/scrub.h"
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
 #include "storage/runtime/record.h"
@@ -649,7 +650,54 @@ one_index_check_covers_all_groups(void)
 	on_cluster(checking);
 }
 
+struct verdict {
+	uint32_t suspect; /* the member whose rows are said to be wrong */
+	struct cl_repaired out;
+	bool ended;
+};
+
+static void
+repair_fiber(void *arg)
+{
+	struct verdict *v = arg;
+	struct cl_group_at at = {CL_PLACEMENT_DEFAULT, HOME, 1, 0};
+	struct cl_recount recounts[3];
+	const struct cl_repair m = {.groups = &at,
+	    .n_groups = 1,
+	    .recounts = recounts,
+	    .n_recounts = 3};
+
+	for (uint32_t i = 0; i < 3; i++)
+		recounts[i] =
+		    (struct cl_recount){i + 1, 1, i + 1 == v->suspect};
+	CHECK(!st_repair_serve(nr.node, nr.r.arena, &m, 0, soon(), &v->out));
+	v->ended = true;
+}
+
+static void
+overlapping(struct rig *r)
+{
+	struct verdict v[2] = {{.suspect = 2}, {.suspect = 3}};
+
+	begin_scene();
+	CHECK(propose(proposal(HOME, STAYS), 0).outcome == CL_APPLIED);
+	for (int i = 0; i < 2; i++)
+		fiber_spawn(
+		    r->world, "repair", FIBER_STACK_NODE, repair_fiber, &v[i]);
+	AWAIT(v[0].ended && v[1].ended);
+	CHECK(v[0].out.different + v[1].out.different <= 1);
+	end_scene();
+}
+
+static void
+only_one_of_two_overlapping_scrubs_rebuilds(void)
+{
+	on_cluster(overlapping);
+}
+
 CU_MAIN("transfer",
+    {"only_one_of_two_overlapping_scrubs_rebuilds",
+	only_one_of_two_overlapping_scrubs_rebuilds},
     {"skipped_writes_are_recorded", skipped_writes_are_recorded},
     {"a_hold_keeps_the_list_of_a_purged_table",
 	a_hold_keeps_the_list_of_a_purged_table},

@@ -6,6 +6,7 @@ SeaweedFS.
         with Restored(s3.url("b"), *s3.flags()) as copy: ...
 """
 import base64
+import functools
 import hashlib
 import hmac
 import http.client
@@ -46,7 +47,9 @@ def sha256(data):
     return hashlib.sha256(data).hexdigest()
 
 
+@functools.lru_cache(64)
 def etag(data):
+    """Cached, because every read of a range needs that of the whole object."""
     return '"%s"' % hashlib.md5(data).hexdigest()
 
 

@@ -282,28 +282,45 @@ homes_of(struct arena *a, const struct cl_placement *p, struct cl_down down)
 	return h;
 }
 
+const uint16_t *
+cl_layout_homes(struct arena *a, const struct cl_placement *p,
+    struct cl_down down, uint32_t *n)
+{
+	struct homes h = homes_of(a, p, down);
+
+	*n = h.n;
+	return h.groups;
+}
+
 /* Half of the room stays for carriers. */
+bool
+cl_layout_home_for_each_node(
+    struct arena *a, const struct cl_catalog *c, struct cl_placement *p)
+{
+	uint32_t first = p->n_slots, n = cl_placement_nodes(c, p);
+	uint32_t have = homes_of(a, p, (struct cl_down){NULL, 0}).n;
+	struct cl_placement wanted;
+	struct cl_slot_map *slots;
+
+	if (n > cl_slotless_room(p) / 2)
+		n = cl_slotless_room(p) / 2;
+	if (n <= have)
+		return false;
+	slots = cl_slotless_add(a, p, n - have);
+	wanted = *p;
+	cl_placement_assign(a, c, &wanted);
+	memcpy(slots + first, wanted.slots + first, (n - have) * sizeof *slots);
+	return true;
+}
+
 bool
 cl_layout_add_homes(
     struct cl_layout *l, const struct cl_catalog *c, struct cl_placement *p)
 {
 	const struct load *load = load_of(l, p->id);
-	uint32_t first = p->n_slots, n = cl_placement_nodes(c, p);
-	uint32_t have = homes_of(l->arena, p, (struct cl_down){NULL, 0}).n;
-	struct cl_placement wanted;
-	struct cl_slot_map *slots;
 
-	if (!p->ranged || !(load->has_shards || is_large(l, load->ordered)))
-		return false;
-	if (n > cl_slotless_room(p) / 2)
-		n = cl_slotless_room(p) / 2;
-	if (n <= have)
-		return false;
-	slots = cl_slotless_add(l->arena, p, n - have);
-	wanted = *p;
-	cl_placement_assign(l->arena, c, &wanted);
-	memcpy(slots + first, wanted.slots + first, (n - have) * sizeof *slots);
-	return true;
+	return p->ranged && (load->has_shards || is_large(l, load->ordered)) &&
+	       cl_layout_home_for_each_node(l->arena, c, p);
 }
 
 void

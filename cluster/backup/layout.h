@@ -38,4 +38,12 @@ void cl_layout_shards(struct cl_layout *l, const struct cl_placement *p,
     struct cl_down down, void (*emit)(void *arg, struct cl_object o),
     void *arg);
 
+/* For other tables that are about to be filled. The first gives a ranged
+ * placement those groups whatever its size. The second lists the home groups
+ * that cl_layout_shards would use. */
+bool cl_layout_home_for_each_node(
+    struct arena *a, const struct cl_catalog *c, struct cl_placement *p);
+const uint16_t *cl_layout_homes(struct arena *a, const struct cl_placement *p,
+    struct cl_down down, uint32_t *n);
+
 #endif

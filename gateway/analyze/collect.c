@@ -9,6 +9,7 @@
 #include "cluster/oid.h"
 #include "cluster/shape.h"
 #include "expr/sample/sample.h"
+#include "gateway/analyze/sample_keys.h"
 #include "gateway/kv/source.h"
 #include "gateway/worker/latency.h"
 #include "gateway/worker/stats.h"
@@ -544,6 +545,28 @@ analyze_table(struct collecting *x, struct arena *a, const struct cl_table *t,
 	if (parent)
 		ex_sample_add_partition(parent, sample);
 	return !parent || x->job->partitions ? finish(x, a, st, sample) : NULL;
+}
+
+struct err *
+gw_sample_keys(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
+    struct str **keys, uint32_t *n)
+{
+	struct gw_analyze job = {
+	    .how = {.catalog = s->catalog, .target = SQL_DEFAULT_TARGET}};
+	struct collecting x = {
+	    *s, &job, GW_FOR_PLAN, t, .rows = (double)gw_committed_rows(s, t)};
+	struct gw_store *st = gw_store_survey(&x.stmt, a, &t, 1);
+	struct ex_row_sample *sample;
+	bool again = false;
+
+	if (!st)
+		return unreached(&x, a, "no node answers");
+	sample = new_sample(&x, a, t, NULL);
+	TRY(sample_nodes(&x, a, st, sample, &again));
+	*keys = NEW_N(a, struct str, sample->n + 1);
+	for (*n = 0; *n < sample->n; ++*n)
+		(*keys)[*n] = sample->rows[*n].row.key;
+	return NULL;
 }
 
 struct err *

@@ -5,6 +5,7 @@ import threading
 import psycopg2
 
 from lib import Cluster, main
+from restored import Source
 from claims import check, claim, equal, wait_for
 
 ROWS = 4000
@@ -129,6 +130,27 @@ def a_rewrite_at_the_gateway_shows_its_progress_and_catches_up() -> None:
         c.query(f"insert into t values ({ROWS + 1}, {ROWS + 1}, '')")
         equal(rewrite.outcome(), None)
         equal(c.query("select count(*), count(nullif(n, id)) from t"), [(ROWS, 0)])
+
+
+@claim
+def a_large_hashed_table_is_converted_into_a_shard_for_each_node() -> None:
+    with Source(5, groups=1, sharding="range", storage_spread_size="256kB") as c:
+        c.wait_works()
+        c.query(
+            "create table t (id int primary key, body text) with (sharding = 'hash')"
+        )
+        c.query(
+            "insert into t select g, repeat(md5(g::text), 4) "
+            f"from generate_series(1, {ROWS}) g"
+        )
+        shards = "select rows, slot from skaidb.shards where name = 't'"
+        wait_for(lambda: len(c.query(shards)) == 16, 60, "the hashed shards split")
+        wait_for(lambda: not c.query("select * from skaidb.transitions"), 60, "rest")
+        c.query("alter table t set (sharding = 'range')")
+        found = c.query(shards)
+        equal(len({group for _, group in found}), 5)
+        check(max(found)[0] < ROWS / 4, "uneven shards:", found)
+        equal(c.query("select count(*), max(id) from t"), [(ROWS, ROWS)])
 
 
 if __name__ == "__main__":

@@ -1,11 +1,17 @@
 /* Gives the copy of a table, and the entries of its indexes, as many shards as
  * the originals, in the same groups. Otherwise one group would take all rows.
  * The lists are created together with the table, so no node knows it without
- * them. */
+ * them. A large hashed table that becomes ordered gets a shard for each node.
+ */
 #include <stdlib.h>
 
+#include "cluster/backup/layout.h"
 #include "cluster/shard_walk.h"
+#include "cluster/transfer.h"
+#include "cluster/zones.h"
+#include "gateway/analyze/sample_keys.h"
 #include "gateway/commands/table/rewrite_int.h"
+#include "gateway/kv/everyone.h"
 #include "gateway/kv/source.h"
 
 /* The first rows of each shard are a sample of the new keys. If the old and the
@@ -13,6 +19,7 @@
 #define SAMPLE_ROWS 16u
 /* Of all lists, which share one entry of the catalog's log. */
 #define LISTS_BYTES (1u << 20)
+#define ANSWER_US   2000000u
 
 struct sample {
 	struct gw_converter *converter;
@@ -150,6 +157,112 @@ add_list(struct gw_change *ch, const struct gw_rewrite *sample,
 		cl_ddl_create(ch->ddl, &o);
 }
 
+/* ---- from hashed to ordered ---- */
+
+/* Returns false unless all nodes have sent a reply of that kind. */
+static bool
+ask_all(struct gw_change *ch, struct gw_everyone *all, uint16_t kind,
+    const void *msg, uint16_t reply)
+{
+	gw_everyone_ask(all, ch->stmt->worker, ch->own, kind, msg);
+	while (gw_everyone_wait(all, all->begun_us + ANSWER_US))
+		continue;
+	gw_everyone_end(all);
+	for (uint32_t i = 0; i < all->n; i++)
+		if (!gw_everyone_reply(all, i, reply))
+			return false;
+	return all->n > 0;
+}
+
+/* Whether the balancer would spread the copy. While a node is down the answer
+ * is no, because a new group on it could lack its quorum from the start. */
+static bool
+is_worth_spreading(
+    struct gw_change *ch, uint32_t table, const struct cl_placement *p)
+{
+	const struct cl_task_page get_limits = {
+	    .kind = CL_PAGE_LIMITS, .flags = CL_PAGE_URGENT};
+	const struct cl_counts_get get_counts = {.table = table};
+	const struct cl_task_paged *limits;
+	uint64_t bytes = 0, spread_bytes;
+	struct gw_everyone all;
+	struct cur in;
+
+	if (p->slots->n >= cl_placement_nodes(ch->catalog, p) ||
+	    !ask_all(ch, &all, CL_MSG_COUNTS_GET, &get_counts, CL_MSG_COUNTS))
+		return false;
+	for (uint32_t i = 0; i < all.n; i++) {
+		const struct cl_counts *counts =
+		    gw_everyone_reply(&all, i, CL_MSG_COUNTS);
+
+		bytes += counts->n_tables ? counts->tables->bytes : 0;
+	}
+	if (!ask_all(
+		ch, &all, CL_MSG_TASK_PAGE, &get_limits, CL_MSG_TASK_PAGED))
+		return false;
+	limits = gw_everyone_reply(&all, 0, CL_MSG_TASK_PAGED);
+	in = cur_of(limits->output);
+	(void)cur_varint(&in); /* storage.shard_size */
+	spread_bytes = cur_varint(&in);
+	/* The rest lists the nodes that are down. */
+	return cur_done(&in) && spread_bytes &&
+	       bytes / p->slots->n > spread_bytes;
+}
+
+/* Without a sample the copy starts as one shard, so a failure is no error. */
+static void
+sample_hashed(struct gw_change *ch, struct gw_rewrite *r)
+{
+	struct arena *a = arena_new(ch->own, "sample");
+	struct str *keys, *kept;
+	uint32_t n;
+
+	if (!gw_sample_keys(ch->stmt, a, r->bound, &keys, &n)) {
+		r->sample = kept = NEW_N(r->arena, struct str, n + 1);
+		for (uint32_t i = 0; i < n; i++)
+			if (keys[i].len <= CL_SHARD_BOUND_MAX)
+				kept[r->n_sample++] =
+				    arena_str(r->arena, keys[i]);
+		qsort(kept, r->n_sample, sizeof *kept, by_bytes);
+	}
+	arena_free(a);
+	gw_stmt_progress(ch->stmt);
+}
+
+static void
+spread_converted(
+    struct gw_change *ch, struct gw_rewrite *r, const struct cl_table *to)
+{
+	const struct cl_object *stored =
+	    cl_find(ch->catalog, CL_PLACEMENT, to->placement);
+	struct cl_shards like = {.placement = to->placement};
+	const uint16_t *homes;
+	struct cl_shard *list;
+	struct cl_object o;
+	size_t bytes = 0;
+
+	if (!stored || to->placement != r->bound->placement ||
+	    !cl_transfer_may_begin(ch->catalog, &stored->u.placement) ||
+	    stored->u.placement.superseded)
+		return;
+	o = *stored;
+	if (!r->sampled && is_worth_spreading(ch, r->bound->id, &o.u.placement))
+		sample_hashed(ch, r);
+	r->sampled = true;
+	if (!r->n_sample)
+		return;
+	if (cl_layout_home_for_each_node(ch->own, ch->catalog, &o.u.placement))
+		cl_carriers_put(ch->own, ch->ddl, &o);
+	cl_ddl_require(ch->ddl, CL_PLACEMENT, to->placement);
+	homes = cl_layout_homes(
+	    ch->own, &o.u.placement, (struct cl_down){NULL, 0}, &like.n);
+	like.list = list = NEW_N(ch->own, struct cl_shard, like.n);
+	/* Group 0 has the end of every table, as the balancer prefers. */
+	for (uint32_t i = 0; i < like.n; i++)
+		list[i].group = list[i].target = homes[like.n - 1 - i];
+	add_list(ch, r, &like, to->id, &bytes);
+}
+
 struct err *
 gw_rewrite_shards(
     struct gw_change *ch, struct gw_rewrite *r, const struct cl_table *to)
@@ -158,6 +271,8 @@ gw_rewrite_shards(
 	bool same = has_same_keys(r, to);
 	size_t bytes = 0;
 
+	if (to->ordered && !r->bound->ordered && same && !cl_id_is_temp(to->id))
+		spread_converted(ch, r, to);
 	if (!to->ordered || m->n == 1 || m->placement != to->placement)
 		return NULL;
 	if (!same && !r->sampled) {

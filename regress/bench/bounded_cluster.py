@@ -149,11 +149,11 @@ class BoundedCluster(Cluster):
         )[0][0]
 
     def is_healthy(self) -> bool:
-        """Whether nine nodes are up, and no replica or shard is moving."""
-        members = self.members().values()
+        """Whether nine nodes are up and keep up, and nothing is moving."""
+        members = self.query("show cluster")
         return (
             len(members) == NODES
-            and all(m[1] == "up" and not m[3] for m in members)
+            and all(m[5] == "up" and (m[9] or 0) < 1 and not m[13] for m in members)
             and not self.query("select 1 from skaidb.shards where moving_to >= 0")
         )
 

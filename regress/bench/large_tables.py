@@ -19,7 +19,7 @@ BODIES = 4099
 ROW_BYTES = 1536  # on average
 ACCOUNTS = 10007
 SAMPLE_ROWS = 900
-COPIES = 90
+COPY_ROWS = 4000
 # The second copy of a table that had all rows would fill the disks to their last byte.
 THIRDS = {"events": 2, "orders": 1}
 
@@ -52,12 +52,13 @@ class Tables:
                 c.run(f"select skaidb.split('{table}', {NODES * thirds})")
 
     def parts(self) -> list[tuple[str, range]]:
-        """The rows of each COPY. Successive ones go to different shards."""
-        parts = []
-        for table, thirds in THIRDS.items():
-            n, rows = COPIES * thirds // 3, self.rows[table]
-            order = (i * 7 % n for i in range(n))
-            parts += [(table, range(rows * i // n, rows * (i + 1) // n)) for i in order]
+        """The rows of each COPY, in an order that keeps all nodes at work."""
+        parts = [
+            (table, range(first, min(first + COPY_ROWS, rows)))
+            for table, rows in self.rows.items()
+            for first in range(0, rows, COPY_ROWS)
+        ]
+        random.Random(1).shuffle(parts)
         return parts
 
     def copy(self, c: BoundedCluster, part: tuple[str, range]) -> None:

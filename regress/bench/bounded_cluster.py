@@ -155,6 +155,7 @@ class BoundedCluster(Cluster):
             len(members) == NODES
             and all(m[5] == "up" and (m[9] or 0) < 1 and not m[13] for m in members)
             and not self.query("select 1 from skaidb.shards where moving_to >= 0")
+            and not self.query("select 1 from skaidb.groups where incomplete > 0")
         )
 
     def inspect(self) -> None:

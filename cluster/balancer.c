@@ -19,7 +19,8 @@ read_table(struct plan *p, const struct cl_table *def, struct plan_table *t)
 	    .n = m->n,
 	    .parts = m->parts,
 	    .is_cut = m->is_cut,
-	    .frozen = def->goes_to != 0};
+	    .frozen = def->goes_to != 0,
+	    .loading = cl_table_is_loading(p->catalog, def->id)};
 	for (uint32_t i = 0; i < m->n; i++) {
 		struct plan_shard *s = &t->shards[i];
 

@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/family.h"
+#include "cluster/transfer.h"
 
 /* Of one table for its size, in one plan. */
 #define CUTS_MAX 1024u
@@ -95,6 +96,18 @@ parts_for_size(const struct cl_shard_fact *f, uint64_t limit, uint32_t most)
 	return parts < most ? (uint32_t)parts : most;
 }
 
+/* Adds a cut near the end of a shard that is cut into `parts`. What lies above
+ * it can move at once, and takes the further rows of a load along. */
+static void
+want_tail(struct arena *a, struct cl_shard_fact *f, uint32_t parts)
+{
+	uint32_t cap = f->n_cuts;
+
+	f->cuts = arena_more(a, f->cuts, f->n_cuts, &cap, sizeof *f->cuts);
+	f->cuts[f->n_cuts++] = (struct cl_shard_cut){
+	    .offset = f->bytes - f->bytes / parts / CL_CUT_SLACK_DIVISOR};
+}
+
 void
 cl_balance_cuts(struct arena *a, const struct cl_balancing *b,
     const struct cl_catalog *c, uint32_t table)
@@ -125,6 +138,9 @@ cl_balance_cuts(struct arena *a, const struct cl_balancing *b,
 			next = want_cuts(a, f, base, total, next, m->parts);
 		else
 			left -= want_cuts(a, f, 0, f->bytes, 1, parts) - 1;
+		if (!m->parts && parts > 1 && i + 1 == m->n &&
+		    cl_table_is_loading(c, table))
+			want_tail(a, f, parts);
 		f->cut_for = m->parts;
 		f->has_cuts = !f->n_cuts;
 		base += f->bytes;

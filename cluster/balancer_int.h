@@ -24,8 +24,9 @@ struct plan_table {
 	bool is_cut;
 	uint64_t rows, bytes;
 	uint32_t n_kept;
-	bool frozen; /* a size is unknown, or its list cannot change now */
-	bool dealt;  /* by cl_plan_deal, in this plan */
+	bool frozen;  /* a size is unknown, or its list cannot change now */
+	bool loading; /* cl_table_is_loading */
+	bool dealt;   /* by cl_plan_deal, in this plan */
 	struct plan_family *family; /* NULL: it is balanced alone */
 	struct plan_table *next_member;
 };

@@ -18,6 +18,9 @@
  * group. Transfers wait while a carrier moves, so its trips should be short. */
 #define TRIP_SHARDS 4u
 #define TRIP_BYTES  (64u << 20)
+/* The last shard of a load moves if it is the gap between two groups divided by
+ * this, or less. */
+#define TAIL_DIVISOR 8u
 /* Shards and groups that one plan looks at, since it does not yield. */
 #define STEPS_MAX 2000000u
 
@@ -239,6 +242,9 @@ evens_bytes(const struct homes *x, const struct plan_shard *s,
 		return false;
 	if (s->table->n == 1 && !to->group)
 		return false;
+	/* The load's next rows can close such a gap without a copy. */
+	if (s->table->loading && gap <= TRIP_SHARDS * x->plan->in->shard_bytes)
+		return false;
 	if (s->fact.load && load * 2 > x->plan->in->busy_load &&
 	    load * 100 > x->mean_load * LOAD_FULL)
 		return false;
@@ -336,6 +342,25 @@ even_out(struct homes *x, bool by_load)
 	}
 }
 
+/* A load with ascending keys fills the last shard. While that is small, it goes
+ * to the lightest group, so that the rows arrive where they can stay. */
+static void
+steer_load(struct homes *x, struct plan_table *t)
+{
+	struct plan_shard *s = &t->shards[t->n - 1];
+	const struct home *from = x->of_group[s->is.target];
+	struct home *to;
+	uint64_t gap;
+
+	if (!t->loading || t->n == 1 || t->frozen || t->parts || s->follows ||
+	    !from || s->is.group != s->is.target || !(to = lightest(x, false)))
+		return;
+	gap = from->bytes > to->bytes ? from->bytes - to->bytes : 0;
+	if (gap > x->plan->in->shard_bytes / 2 &&
+	    s->fact.bytes <= gap / TAIL_DIVISOR)
+		send(x, s, to);
+}
+
 /* Empties the groups that are not in use as homes. */
 static void
 evacuate(struct homes *x, struct plan_table *t)
@@ -371,6 +396,8 @@ cl_plan_targets(struct plan *p)
 	for (struct plan_family *f = p->families; f; f = f->next)
 		evacuate(&x, &f->bands);
 	if (p->n_homes > 1 && !p->partial) {
+		for (uint32_t i = 0; p->by_bytes && i < p->n_tables; i++)
+			steer_load(&x, &p->tables[i]);
 		even_out(&x, true);
 		if (p->by_bytes)
 			even_out(&x, false);

@@ -49,6 +49,15 @@ cl_transfer_allows_table(const struct cl_catalog *c, uint32_t id)
 }
 
 bool
+cl_table_is_loading(const struct cl_catalog *c, uint32_t id)
+{
+	const struct cl_object *t = base_table(c, id);
+
+	return t && cl_find(c, CL_HOLD, t->id) &&
+	       !cl_transfer_blocker(c, t->id);
+}
+
+bool
 cl_shards_go_to(const struct cl_shards *m, uint16_t target)
 {
 	for (const struct cl_shard *s = m->list; s < m->list + m->n; s++)

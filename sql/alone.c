@@ -104,6 +104,8 @@ struct sql_inserter {
 	struct expr **given_defaults; /* by value; NULL: none */
 	struct arena *scratch;
 	struct val *row;
+	const uint32_t *ids; /* of the columns of the values */
+	const struct sql_expr *where_tree;
 	struct expr *where; /* may be NULL */
 	bool begun;
 	bool instead; /* the table stands for a view with INSTEAD OF triggers */
@@ -141,6 +143,7 @@ sql_insert_begin(struct arena *a, const struct sql_env *env,
 	if (src && src->ops->reach && !in->instead)
 		TRY(src->ops->reach(src, a, &(struct sql_bounds){.table = t}));
 	in->arena = a;
+	in->ids = ids;
 	in->n = n;
 	in->at = NEW_N(a, uint32_t, n + 1);
 	in->change.table = t;
@@ -177,6 +180,7 @@ sql_insert_where(struct sql_inserter *in, const struct sql_expr *where)
 	struct sql_ectx c = {
 	    .b = &b, .scope = &scope, .clause = "COPY FROM WHERE conditions"};
 
+	in->where_tree = where;
 	TRY(sql_query_of_table(&b, in->change.table, NULL, &scope.query));
 	TRY(sql_bind_expr(&c, where, &in->where));
 	if (b.n_subs)
@@ -289,6 +293,34 @@ uint64_t
 sql_insert_excluded(const struct sql_inserter *in)
 {
 	return in->excluded;
+}
+
+bool
+sql_insert_is_plain(const struct sql_inserter *in)
+{
+	return !in->instead && !in->batch.on_insert &&
+	       !(in->plan.effects & SQL_TOUCHES_TARGET);
+}
+
+struct err *
+sql_insert_flush(struct sql_inserter *in)
+{
+	return sql_batch_write(&in->batch);
+}
+
+struct err *
+sql_insert_redirect(struct sql_inserter **in, const struct sql_env *env,
+    const struct cl_table *t, struct sql_source *src)
+{
+	struct sql_inserter *old = *in;
+
+	ASSERT(!old->batch.n && !old->batch.n_waiting);
+	sql_exec_close(old->exec);
+	TRY(sql_insert_begin(old->arena, env, t, old->ids, old->n, src, in));
+	(*in)->exec->no_ties = true;
+	(*in)->excluded = old->excluded;
+	(*in)->batch.done = old->batch.done;
+	return old->where_tree ? sql_insert_where(*in, old->where_tree) : NULL;
 }
 
 struct err *

@@ -37,6 +37,9 @@ struct gw_txn_info {
 	struct gw_temp *temp;
 };
 struct gw_txn_info gw_txn_info(const struct gw_session *s);
+/* Returns the write buffer of the running statement, which has its source. NULL
+ * if the transaction's rules do not let it bypass that buffer. */
+struct gw_overlay *gw_txn_load_buffer(const struct gw_session *s);
 /* 25001 unless the running statement is a transaction by itself. */
 struct err *gw_txn_require_none(
     const struct gw_session *s, struct arena *a, const char *what);

@@ -1092,6 +1092,12 @@ gw_overlay_source_expect(struct sql_source *s, const struct sql_plan *plan)
 }
 
 struct gw_overlay *
+gw_overlay_source_buffer(struct sql_source *s)
+{
+	return gw_overlay_source_of(s)->overlay;
+}
+
+struct gw_overlay *
 gw_overlay_source_promote(
     struct sql_source *s, const struct gw_overlay_rules *rules)
 {

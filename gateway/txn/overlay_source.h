@@ -47,6 +47,7 @@ struct sql_source *gw_overlay_source_new(struct arena *a, struct gw_stmt *s,
 /* Lets the source retain the rows that the plan may look up by ctid. */
 void gw_overlay_source_expect(
     struct sql_source *s, const struct sql_plan *plan);
+struct gw_overlay *gw_overlay_source_buffer(struct sql_source *s);
 /* Makes a statement that was a transaction by itself the first one of a block
  * with these rules. Returns its overlay, with a reference for the block. */
 struct gw_overlay *gw_overlay_source_promote(

@@ -289,6 +289,8 @@ void sql_batch_defaults(struct sql_batch *b, struct expr **defaults);
 /* vals by table column; copied. */
 struct err *sql_batch_add(struct sql_batch *b, const struct val *vals);
 struct err *sql_batch_flush(struct sql_batch *b);
+/* Writes the rows so far; more may follow. */
+struct err *sql_batch_write(struct sql_batch *b);
 
 /* ---- exec_conflict.c ---- */
 /* Which rows are there already, and what is done about each. Those of which

@@ -468,6 +468,7 @@ command_of(const struct gw_rewrite *r)
 {
 	return r->added       ? STR("CREATE INDEX")
 	       : r->reindexes ? STR("REINDEX")
+	       : r->loads     ? STR("COPY")
 	       : r->forced    ? STR("VACUUM FULL")
 			      : STR("ALTER TABLE");
 }

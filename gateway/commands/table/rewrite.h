@@ -50,7 +50,11 @@ void gw_rewrite_distribute(
 
 /* Copies the rows even if nothing else is requested. */
 void gw_rewrite_force(struct gw_rewrite *r);
-/* The same, but 0A000 if a unique index would keep a function's old body. */
+/* The same, for a table that the statement then fills. Readers of its changes
+ * get all of its rows anew, as after TRUNCATE. */
+void gw_rewrite_for_load(struct gw_rewrite *r);
+/* As gw_rewrite_force, but 0A000 if a unique index would keep a function's old
+ * body. */
 void gw_rewrite_reindex(struct gw_rewrite *r);
 
 /* Makes the statement's DDL a transaction, and rewrites the table in it.  It

@@ -91,6 +91,12 @@ gw_rewrite_force(struct gw_rewrite *r)
 }
 
 void
+gw_rewrite_for_load(struct gw_rewrite *r)
+{
+	r->forced = r->loads = true;
+}
+
+void
 gw_rewrite_reindex(struct gw_rewrite *r)
 {
 	r->forced = r->reindexes = true;
@@ -492,7 +498,8 @@ gw_rewrite_create(
 	if (written)
 		TRY(gw_published_check_rewrite(ch, t));
 	t->generation =
-	    gw_has_level(ch->stmt, CL_FEATURE_LOGICAL_REPLICATION) && !written
+	    gw_has_level(ch->stmt, CL_FEATURE_LOGICAL_REPLICATION) &&
+		    !written && !r->loads
 		? cl_table_generation(t)
 		: 0;
 	r->id = t->id = o.id = cl_ddl_ids_in(ch->ddl, old->id, GW_TABLE_IDS);

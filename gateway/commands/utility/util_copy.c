@@ -8,6 +8,7 @@
 #include "expr/guarded.h"
 #include "expr/input_error.h"
 #include "expr/xml/xml.h"
+#include "gateway/commands/utility/copy_direct.h"
 #include "gateway/commands/utility/copy_options.h"
 #include "gateway/commands/utility/utility.h"
 #include "gateway/session/activity.h"
@@ -89,6 +90,7 @@ struct copy_from {
 	uint32_t n;
 	struct wire_copy_in *in;
 	struct sql_inserter *ins;
+	struct gw_direct_copy *direct; /* may be NULL */
 	struct arena *line;
 	bool header_checked;
 	struct cl_copy_progress *progress;
@@ -409,14 +411,31 @@ refuse_input(struct copy_from *c, struct err *why)
 }
 
 static struct err *
+insert_input(struct copy_from *c, uint64_t *rows)
+{
+	struct cl_copy_progress *progress = c->progress;
+	struct gw_copy_input in = {0};
+
+	while (!in.last) {
+		TRY(gw_direct_copy_step(c->direct, &c->ins));
+		TRY(gw_session_copy_read(c->p, &in));
+		if (in.data.len || in.last)
+			TRY(copy_data(c, in));
+		progress->bytes += in.data.len;
+		progress->excluded = sql_insert_excluded(c->ins);
+		progress->rows = c->offered - progress->excluded;
+	}
+	return sql_insert_end(c->ins, rows);
+}
+
+static struct err *
 copy_from(struct gw_session *s, struct gw_portal *p,
     const struct sql_copy *copy, struct cl_copy_progress *progress)
 {
 	struct copy_from c = {
 	    .s = s, .p = p, .copy = copy, .progress = progress};
 	struct arena *a = p->arena;
-	struct gw_copy_input in = {0};
-	uint64_t rows;
+	uint64_t rows = 0;
 	struct err *e;
 
 	e = find_table(p, copy, &c.table);
@@ -442,15 +461,9 @@ copy_from(struct gw_session *s, struct gw_portal *p,
 	wire_copy_in(
 	    gw_session_output(s), c.format.opts.binary, c.n + c.with_types);
 	gw_session_flush(s);
-	while (!in.last) {
-		TRY(gw_session_copy_read(p, &in));
-		if (in.data.len || in.last)
-			TRY(copy_data(&c, in));
-		progress->bytes += in.data.len;
-		progress->excluded = sql_insert_excluded(c.ins);
-		progress->rows = c.offered - progress->excluded;
-	}
-	TRY(sql_insert_end(c.ins, &rows));
+	c.direct = gw_direct_copy_new(p, c.table, c.ins);
+	e = insert_input(&c, &rows);
+	TRY(gw_direct_copy_end(c.direct, e));
 	if (progress->skipped)
 		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
 		    "%llu %s skipped due to data type incompatibility",

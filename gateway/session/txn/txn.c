@@ -274,6 +274,17 @@ gw_txn_source(struct gw_session *s, struct gw_portal *p, bool writes)
 	return source;
 }
 
+/* Deferred checks name the ids of their tables, which a direct load changes. */
+struct gw_overlay *
+gw_txn_load_buffer(const struct gw_session *s)
+{
+	if (s->atomic || sql_deferred_mark(s->deferred) ||
+	    gw_settings_derived(s->settings)->statement_bytes)
+		return NULL;
+	return s->overlay ? s->overlay
+			  : gw_overlay_source_buffer(s->nesting.own_source);
+}
+
 /* TRUNCATE is left out, since it may delete rows instead. */
 static bool
 defines(const struct sql_stmt *stmt)

@@ -442,6 +442,14 @@ sql_batch_add(struct sql_batch *b, const struct val *vals)
 }
 
 struct err *
+sql_batch_write(struct sql_batch *b)
+{
+	if (b->late)
+		TRY(add_waiting(b));
+	return write_batch(b, false);
+}
+
+struct err *
 sql_batch_flush(struct sql_batch *b)
 {
 	TRY(sql_batch_begin(b));

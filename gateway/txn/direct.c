@@ -1,0 +1,364 @@
+#include "gateway/txn/direct.h"
+
+#include <stdlib.h>
+
+#include "cluster/carriers.h"
+#include "expr/large.h"
+#include "expr/table.h"
+#include "gateway/kv/batch.h"
+#include "gateway/kv/source_int.h"
+#include "gateway/kv/xmin.h"
+#include "gateway/txn/overlay_source.h"
+#include "gateway/worker/stats.h"
+#include "gateway/worker/worker.h"
+#include "sql/access/usage.h"
+#include "sql/constraint/unique.h"
+
+/* With two batches in flight, a leader logs one while it applies the other. */
+#define SENDERS 2u
+/* Moves are considered stuck if no shard arrives for so long. */
+#define STUCK_US 60000000u
+#define POLL_US  500000u
+
+/* Sends one batch at a time, in a fiber and a session of its own. */
+struct sender {
+	struct direct *load;
+	struct fiber *fiber; /* NULL while it is idle */
+	struct gw_ops ops;
+	struct gw_stmt stmt;
+	struct arena *arena; /* of the batch, and of `err` */
+	struct gw_batch_row *rows;
+	size_t n;
+	struct err *err;
+};
+
+struct direct {
+	struct sql_source base;
+	struct sql_source *below; /* commits a row together with its chunks */
+	struct gw_stmt *stmt;
+	const struct sql_env *env;
+	struct sender senders[SENDERS];
+	uint32_t next; /* the sender with the oldest batch */
+	struct cond sent;
+	/* The latest transfer that has arrived, and since when batches have met
+	 * travelling shards without a later one. 0: they have met none. */
+	uint32_t arrival;
+	uint64_t waiting_since_us;
+};
+
+static struct direct *
+direct_of(struct sql_source *s)
+{
+	return CONTAINER(s, struct direct, base);
+}
+
+/* ---- the senders ---- */
+
+/* Returns the placement if a row's shard is on its way to another group. */
+static const struct cl_placement *
+travel_of(const struct sender *x, const struct cl_catalog *c)
+{
+	const struct cl_shards *m = NULL;
+	bool travels = false;
+
+	for (const struct gw_batch_row *r = x->rows; r < x->rows + x->n; r++) {
+		const struct cl_shard *s;
+
+		if (!m || r->table != r[-1].table) {
+			m = cl_shards_of(c, r->table->id);
+			travels = cl_shards_travel(m);
+		}
+		s = travels ? &m->list[cl_shard_at(m, r->pk)] : NULL;
+		if (s && s->group != s->target)
+			return cl_catalog_placement(c, m->placement);
+	}
+	return NULL;
+}
+
+static bool
+must_wait(const struct sender *x)
+{
+	struct gw_worker *w = x->stmt.worker;
+	const struct cl_placement *p = travel_of(x, gw_catalog_now(w->catalog));
+	uint64_t now = world_mono_us(w->world);
+	struct direct *d = x->load;
+	uint32_t arrival = 0;
+
+	if (!p) {
+		d->waiting_since_us = 0;
+		return false;
+	}
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		if (p->slots[i].received > arrival)
+			arrival = p->slots[i].received;
+	if (!d->waiting_since_us || arrival != d->arrival)
+		d->waiting_since_us = now;
+	d->arrival = arrival;
+	return now - d->waiting_since_us < STUCK_US;
+}
+
+/* A load is faster than a move. If it went on writing to a travelling shard, it
+ * would fill the nodes that the shard is to relieve. */
+static void
+await_shards(struct sender *x)
+{
+	struct gw_worker *w = x->stmt.worker;
+
+	while (!gw_stmt_cancelled(&x->stmt) && !w->stopping && must_wait(x))
+		(void)gw_catalog_wait(w->catalog,
+		    gw_catalog_version(w->catalog) + 1,
+		    world_mono_us(w->world) + POLL_US);
+}
+
+static void
+sender_fiber(void *arg)
+{
+	struct sender *x = arg;
+
+	await_shards(x);
+	gw_stmt_progress(&x->stmt);
+	x->err = gw_stmt_check(&x->stmt, x->arena);
+	if (!x->err)
+		x->err = gw_batch_rows_write(&x->stmt, x->arena, x->rows, x->n);
+	x->fiber = NULL;
+	cond_broadcast(&x->load->sent);
+}
+
+static struct err *
+duplicate(const struct direct *d, struct arena *a, const struct gw_batch_row *r)
+{
+	const struct cl_table *t = r->table;
+	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns);
+	struct val *vals = NEW_N(a, struct val, t->n_columns);
+
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		ids[i] = t->columns[i].id;
+	TRY(ex_table_read_stored(
+	    a, t, r->pk, r->value, ids, t->n_columns, vals));
+	return t->index ? sql_unique_error(a, d->env, t, vals)
+			: sql_duplicate_error(a, d->env, t, vals);
+}
+
+/* No write has an unknown outcome for the client, since the table is dropped.
+ */
+static struct err *
+failure(struct direct *d, struct arena *a, const struct err *e)
+{
+	if (!err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
+		return err_copy(a, e);
+	return gw_stmt_unreached(
+	    d->stmt, a, "A shard's leader did not confirm the loaded rows.");
+}
+
+/* Waits until the sender is idle, and returns the error of its batch. */
+static struct err *
+collect(struct direct *d, struct arena *a, struct sender *x)
+{
+	struct gw_stmt *s = d->stmt;
+	size_t first = 0;
+
+	while (x->fiber) {
+		(void)cond_wait(&d->sent, s->end_us);
+		gw_stmt_progress(s);
+		TRY(gw_stmt_check(s, a));
+	}
+	if (x->err)
+		return failure(d, a, x->err);
+	s->ops->seen = cl_stamp_max(s->ops->seen, x->ops.seen);
+	for (size_t i = 0; i < x->n; i++) {
+		const struct gw_batch_row *r = &x->rows[i];
+
+		if (r->state != GW_ROW_APPLIED)
+			return err_copy(a, duplicate(d, x->arena, r));
+		if (i + 1 < x->n && r[1].table == r->table)
+			continue;
+		gw_stats_wrote(s->worker->stats, r->table->id, i + 1 - first);
+		first = i + 1;
+	}
+	x->n = 0;
+	arena_reset(x->arena);
+	return NULL;
+}
+
+/* ---- batches ---- */
+
+static int
+by_key(const void *left, const void *right)
+{
+	const struct gw_batch_row *x = left, *y = right;
+
+	if (x->table != y->table)
+		return x->table->id < y->table->id ? -1 : 1;
+	return str_cmp(x->pk, y->pk);
+}
+
+/* Nodes check and insert sorted keys with one cursor. Returns a row whose key
+ * occurs twice, or NULL. */
+static const struct gw_batch_row *
+sort_rows(struct gw_batch_row *rows, size_t n)
+{
+	size_t i = 1;
+
+	while (i < n && by_key(&rows[i - 1], &rows[i]) < 0)
+		i++;
+	if (i >= n)
+		return NULL;
+	qsort(rows, n, sizeof *rows, by_key);
+	for (i = 1; i < n; i++)
+		if (by_key(&rows[i - 1], &rows[i]) == 0)
+			return &rows[i];
+	return NULL;
+}
+
+/* Adds w to the sender's batch, or to `large` if it may need chunks. */
+static struct err *
+add_write(struct sender *x, struct arena *scratch, const struct sql_write *w,
+    struct sql_writes *large)
+{
+	struct direct *d = x->load;
+	const struct gw_stmt *s = d->stmt;
+	struct str value;
+
+	ASSERT(w->kind == SQL_INSERT);
+	TRY(gw_source_encode_large(gw_source_of(d->below), scratch, w, &value));
+	if ((value.len > ex_large_target(w->table) || value.len > s->row_max) &&
+	    ex_large_allowed(s->catalog, w->table)) {
+		large->items = arena_more(x->arena, large->items, large->n,
+		    &large->cap, sizeof *large->items);
+		large->items[large->n++] = (struct sql_write){.kind = w->kind,
+		    .table = w->table,
+		    .key = w->key,
+		    .vals = w->vals};
+		return NULL;
+	}
+	sql_count_write(&d->base, w->key.len + value.len);
+	value = gw_xmin_for_write(s, scratch, w, value);
+	value = gw_xmin_for_commit(s, scratch, w->table, w->key, value);
+	x->rows[x->n++] = (struct gw_batch_row){.table = w->table,
+	    .pk = arena_str(x->arena, w->key),
+	    .value = arena_str(x->arena, value),
+	    .cond = CL_COND_ABSENT};
+	return NULL;
+}
+
+static struct err *
+write_large(struct direct *d, struct arena *a, const struct sql_writes *large)
+{
+	uint64_t applied = d->stmt->applied;
+	struct err *e =
+	    d->below->ops->write(d->below, a, large->items, large->n);
+
+	d->stmt->applied = applied;
+	if (e)
+		return failure(d, a, e);
+	for (const struct sql_write *w = large->items;
+	     w < large->items + large->n; w++)
+		if (w->result != SQL_WRITE_DONE)
+			return sql_duplicate_error(
+			    a, d->env, w->table, w->vals);
+	return NULL;
+}
+
+static struct err *
+write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
+{
+	struct direct *d = direct_of(s);
+	struct sender *x = &d->senders[d->next];
+	struct sql_writes large = {.items = NULL};
+	const struct gw_batch_row *twice;
+	struct arena *scratch;
+
+	TRY(collect(d, a, x));
+	x->rows = arena_alloc_raw(x->arena, (n + 1) * sizeof *x->rows);
+	scratch = arena_new(x->arena, "row");
+	for (size_t i = 0; i < n; i++) {
+		struct err *e = add_write(x, scratch, &w[i], &large);
+
+		if (e)
+			return err_copy(a, e);
+		w[i].result = SQL_WRITE_DONE;
+		arena_reset(scratch);
+	}
+	twice = sort_rows(x->rows, x->n);
+	if (twice)
+		return err_copy(a, duplicate(d, x->arena, twice));
+	x->fiber = fiber_spawn(d->stmt->worker->world, "direct load",
+	    FIBER_STACK_GATEWAY, sender_fiber, x);
+	d->next = (d->next + 1) % SENDERS;
+	fiber_yield(d->stmt->worker->world);
+	return large.n ? write_large(d, a, &large) : NULL;
+}
+
+static struct err *
+finish(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
+{
+	struct direct *d = direct_of(s);
+
+	if (n)
+		TRY(write_rows(s, a, w, n));
+	for (uint32_t i = 0; i < SENDERS; i++)
+		TRY(collect(d, a, &d->senders[(d->next + i) % SENDERS]));
+	return NULL;
+}
+
+/* ---- the source ---- */
+
+static void
+hidden_key(struct sql_source *s, const struct cl_table *t, uint64_t *block,
+    uint32_t *counter)
+{
+	struct sql_source *below = direct_of(s)->below;
+
+	below->ops->hidden_key(below, t, block, counter);
+}
+
+static struct err *
+check(struct sql_source *s, struct arena *a)
+{
+	struct sql_source *below = direct_of(s)->below;
+
+	return below->ops->check(below, a);
+}
+
+static const struct sql_source_ops direct_ops = {.write = write_rows,
+    .finish = finish,
+    .hidden_key = hidden_key,
+    .check = check};
+
+struct sql_source *
+gw_direct_source(struct arena *a, struct gw_stmt *s, const struct sql_env *env)
+{
+	const struct gw_overlay_rules rules = {
+	    .applied = GW_BATCH_BY_BATCH, .validate = true};
+	struct gw_worker *w = s->worker;
+	struct direct *d = NEW(a, struct direct);
+
+	d->base =
+	    (struct sql_source){.ops = &direct_ops, .usage = s->ops->usage};
+	d->below = gw_overlay_source_new(
+	    a, s, gw_overlay_new(a, &w->conf->spill), &rules, env);
+	d->stmt = s;
+	d->env = env;
+	cond_init(&d->sent, w->world);
+	for (struct sender *x = d->senders; x < d->senders + SENDERS; x++) {
+		x->load = d;
+		x->arena = arena_new(a, "loaded rows");
+		x->stmt.row_max = s->row_max;
+		gw_ops_init(&x->ops, w);
+		gw_stmt_begin(&x->stmt, w, &x->ops, env->catalog, 0);
+	}
+	return &d->base;
+}
+
+void
+gw_direct_close(struct sql_source *src)
+{
+	struct direct *d = direct_of(src);
+
+	for (uint32_t i = 0; i < SENDERS; i++)
+		if (d->senders[i].fiber)
+			fiber_cancel(d->senders[i].fiber);
+	for (uint32_t i = 0; i < SENDERS; i++)
+		while (d->senders[i].fiber)
+			cond_wait_hard(&d->sent);
+}

@@ -357,7 +357,7 @@ steer_load(struct homes *x, struct plan_table *t)
 		return;
 	gap = from->bytes > to->bytes ? from->bytes - to->bytes : 0;
 	if (gap > x->plan->in->shard_bytes / 2 &&
-	    s->fact.bytes <= gap / TAIL_DIVISOR)
+	    s->fact.bytes <= gap / TAIL_DIVISOR && !mutate("load_not_steered"))
 		send(x, s, to);
 }
 

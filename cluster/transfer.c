@@ -52,9 +52,17 @@ bool
 cl_table_is_loading(const struct cl_catalog *c, uint32_t id)
 {
 	const struct cl_object *t = base_table(c, id);
+	const struct cl_object *hold = t ? cl_find(c, CL_HOLD, t->id) : NULL;
+	struct cl_hold h;
+	struct arena *a;
+	bool loading;
 
-	return t && cl_find(c, CL_HOLD, t->id) &&
-	       !cl_transfer_blocker(c, t->id);
+	if (!hold)
+		return false;
+	a = arena_new(NULL, "hold");
+	loading = cl_hold_read(a, hold, &h) && h.loaded;
+	arena_free(a);
+	return loading;
 }
 
 bool

@@ -31,7 +31,7 @@ bool cl_transfer_may_begin(
 /* Whether the shards of a table, or of an index's entry rows, may be
  * transferred now. */
 bool cl_transfer_allows_table(const struct cl_catalog *c, uint32_t id);
-/* Whether an open transaction has created the table, and may be filling it. */
+/* Whether the table is the uncommitted copy of a rewrite or a direct load. */
 bool cl_table_is_loading(const struct cl_catalog *c, uint32_t id);
 /* The transaction whose schema change keeps a table's shards in place, or 0. */
 uint32_t cl_transfer_blocker(const struct cl_catalog *c, uint32_t table);

@@ -2,6 +2,7 @@
  * end at once. A key is a row's number, and the load is even over some rows. */
 #include "cluster/balancer.h"
 #include "cluster/key.h"
+#include "cluster/pending.h"
 #include "cluster/t/vec.h"
 #include "cluster/transfer.h"
 
@@ -461,6 +462,37 @@ the_ends_of_ascending_tables_stay_together(void)
 }
 
 static void
+an_ascending_load_spreads_with_few_copies(void)
+{
+	const struct cl_hold hold = {.id = CL_ID_FIRST,
+	    .txn = CL_ID_FIRST + TABLES,
+	    .kind = CL_TABLE,
+	    .after = STR("definition"),
+	    .created = true,
+	    .loaded = true};
+	uint64_t copied = 0;
+	struct totals x;
+
+	start(9, 0);
+	create((struct table){.rows = 0});
+	put(cl_hold_object(vec_arena(), &hold));
+	while (rig.tables[0].rows < 9000) {
+		rig.tables[0].rows += 100;
+		(void)change(plan);
+		for (uint32_t i = 0; i < shards(0)->n; i++)
+			if (shards(0)->list[i].group !=
+			    shards(0)->list[i].target)
+				copied += measure(0, i).bytes;
+		while (change(carry_out) || change(step))
+			continue;
+	}
+	x = totals();
+	CHECK(copied * 10 < rig.tables[0].rows * ROW_BYTES);
+	for (uint32_t m = 1; m <= rig.nodes; m++)
+		CHECK(x.bytes[m] * rig.nodes <= x.all_bytes * 5 / 4);
+}
+
+static void
 split_makes_equal_shards_that_stay(void)
 {
 	for (uint32_t seed = 0; seed < SEEDS; seed++) {
@@ -700,6 +732,7 @@ CU_MAIN("balancer", CASE(bytes_follow_growth_and_the_nodes),
     CASE(a_family_spreads_by_load_or_request),
     CASE(a_single_tenant_is_spread_too),
     CASE(the_ends_of_ascending_tables_stay_together),
+    CASE(an_ascending_load_spreads_with_few_copies),
     CASE(pins_zones_and_dead_nodes_are_honoured),
     CASE(similar_shards_of_similar_tables_differ),
     CASE(a_full_list_gets_larger_shards), CASE(a_request_has_a_stored_form))

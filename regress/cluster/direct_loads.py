@@ -208,6 +208,8 @@ def a_new_table_keeps_its_sequence_and_its_large_values():
         yield line(2, pad=PAD * 100)
 
     equal(copy(cur, "fresh", pieces()), None)
+    cur.execute("create index on fresh (kind); create unique index on fresh (code)")
+    equal(counts("fresh", cur), {ROWS + 2})
     cur.execute("commit; select count(distinct n), nextval('fresh_n_seq') > max(n),"
                 " sum(length(pad)), bool_and(twice = 2 * id) from fresh")
     equal(cur.fetchall(), [(ROWS + 2, True, (ROWS + 200) * len(PAD), True)])
@@ -226,6 +228,30 @@ def foreign_keys_are_checked():
     equal(copy(cur, "child", until_direct("child")), None)
     equal(counts("child"), {OLD + ROWS})
     equal(cluster.refusal("delete from kinds where kind = 9").pgcode, "23503")
+
+
+@claim
+def a_slot_gets_the_rows_and_an_older_snapshot_none():
+    create("decoded")
+    old = cluster.connect(1).cursor()
+    old.execute("begin isolation level repeatable read; select count(*) from decoded")
+
+    def meanwhile():
+        old.execute("select count(*) from decoded")
+        equal(old.fetchall(), [(OLD,)])
+
+    cluster.query("select pg_create_logical_replication_slot('s', 'test_decoding')")
+    equal(copy(session(), "decoded", until_direct("decoded", meanwhile)), None)
+    equal(cluster.query("select count(*) filter (where data ~ 'decoded: INSERT'),"
+                        " count(*) filter (where data ~ 'decoded: TRUNCATE')"
+                        " from pg_logical_slot_get_changes('s', null, null)"),
+          [(OLD + ROWS, 1)])
+    cluster.query("select pg_drop_replication_slot('s')")
+    try:
+        meanwhile()
+        check(False, "the snapshot has read the new table")
+    except psycopg2.Error as e:
+        equal(e.pgcode, "72000")
 
 
 @claim

@@ -296,6 +296,23 @@ sql_check_insert(struct sql_exec *x, const struct sql_change *ch,
 	return sql_check_indexes(x, ix, t, e->next, e->key);
 }
 
+/* Whether the batch has a row with that key. The map is filled only once the
+ * keys have ceased to ascend. */
+static bool
+repeats_key(struct sql_batch *b, struct str key)
+{
+	if (!map_count(b->keys)) {
+		if (!b->n || str_cmp(key, b->rows[b->n - 1].key) > 0)
+			return false;
+		for (uint32_t i = 0; i < b->n; i++)
+			map_put(b->keys, b->rows[i].key, b);
+	}
+	if (map_get(b->keys, key))
+		return true;
+	map_put(b->keys, key, b);
+	return false;
+}
+
 static struct err *
 add_row(struct sql_batch *b, const struct val *given)
 {
@@ -315,12 +332,9 @@ add_row(struct sql_batch *b, const struct val *given)
 	/* A sample replaces an earlier one of the same time. The keys of
 	 * partitions are compared when they are written. */
 	if (b->ch->conflict == SQL_DO_ERROR && !b->table->series.window_us &&
-	    !b->table->partitioning.strategy) {
-		if (map_get(b->keys, key))
-			return sql_duplicate_error(
-			    b->x->arena, b->x->env, b->table, vals);
-		map_put(b->keys, key, b);
-	}
+	    !b->table->partitioning.strategy && repeats_key(b, key))
+		return sql_duplicate_error(
+		    b->x->arena, b->x->env, b->table, vals);
 	b->rows =
 	    arena_more(b->x->arena, b->rows, b->n, &b->cap, sizeof *b->rows);
 	b->rows[b->n++] = (struct sql_edit){.key = key,

@@ -446,8 +446,9 @@ run(struct running *x)
 	/* Writers of an open table add columns, which the copy would lack. */
 	x->online =
 	    !gw_pending_in_block(x->stmt) && !t->open && !cl_id_is_temp(t->id);
-	/* The catch-up may pass through states in which rows conflict. */
-	if (sql_has_exclusion(x->env.catalog, t) ||
+	/* The catch-up may pass through states in which rows conflict. A load
+	 * has stopped the writers already. */
+	if (x->r->loads || sql_has_exclusion(x->env.catalog, t) ||
 	    (x->r->added && x->r->added->index->exclusion))
 		x->online = false;
 	TRY(change(x, decide_create));

@@ -505,8 +505,8 @@ struct listener {
 	struct net_listener *net;
 };
 
-static struct err *
-listen_all(struct st_node *n, struct arena *a)
+struct err *
+st_node_listen(struct st_node *n, struct arena *a)
 {
 	char *list = arena_strdup(n->arena, n->conf.listen), *save = NULL;
 
@@ -521,8 +521,8 @@ listen_all(struct st_node *n, struct arena *a)
 	return NULL;
 }
 
-static void
-unlisten_all(struct st_node *n)
+void
+st_node_unlisten(struct st_node *n)
 {
 	struct list *at;
 
@@ -577,9 +577,9 @@ st_node_start(struct world *w, struct arena *a, const struct st_conf *conf,
 	ec.auto_rebuild = conf->auto_rebuild && !conf->offer &&
 			  !conf->rebuild && !conf->rebuild_anyway;
 	TRY_TO(failed, e, engine_open(w, a, &ec, &n->engine));
-	e = listen_all(n, a);
+	e = st_node_listen(n, a);
 	if (e) {
-		unlisten_all(n);
+		st_node_unlisten(n);
 		engine_close(n->engine);
 		goto failed;
 	}
@@ -640,7 +640,7 @@ drain_fiber(void *arg)
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
 	bool quiet;
 
-	unlisten_all(n);
+	st_node_unlisten(n);
 	st_conns_pause(n);
 	st_relay_stop(n);
 	cond_broadcast(&n->catalog.changed);

@@ -26,7 +26,9 @@ struct load {
 struct cl_layout {
 	struct arena *arena;
 	struct cl_layout_limits limits;
-	const struct cl_cut *cut;
+	const struct cl_cut *cut; /* NULL: `pieces` has the sizes */
+	const struct cl_piece *pieces;
+	uint32_t n_pieces;
 	const struct cl_catalog *old;
 	struct map *tables; /* by old id */
 	struct map *loads;  /* by placement */
@@ -80,21 +82,48 @@ table_of(struct cl_layout *l, uint32_t old)
 	return t;
 }
 
-struct cl_layout *
-cl_layout_new(struct arena *a, struct cl_layout_limits limits,
-    const struct cl_cut *cut, const struct cl_catalog *old)
+static const struct cl_piece *
+piece_at(const struct cl_layout *l, uint32_t at)
 {
-	struct cl_layout *l = NEW(a, struct cl_layout);
+	if (l->cut)
+		return cl_cut_piece(l->cut, at);
+	return at < l->n_pieces ? &l->pieces[at] : NULL;
+}
+
+static struct cl_layout *
+new_layout(struct cl_layout input)
+{
+	struct cl_layout *l = arena_dup(input.arena, &input, sizeof input);
 	const struct cl_piece *p;
 
-	*l = (struct cl_layout){a, limits, cut, old, map_new(a), map_new(a)};
-	for (uint32_t at = 0; (p = cl_cut_piece(cut, at)); at++) {
+	l->tables = map_new(l->arena);
+	l->loads = map_new(l->arena);
+	for (uint32_t at = 0; (p = piece_at(l, at)); at++) {
 		struct table *t = table_of(l, p->table);
 
 		t->first_piece = at - t->n_pieces++;
 		t->weight += cl_layout_weight(p);
 	}
 	return l;
+}
+
+struct cl_layout *
+cl_layout_new(struct arena *a, struct cl_layout_limits limits,
+    const struct cl_cut *cut, const struct cl_catalog *old)
+{
+	return new_layout((struct cl_layout){
+	    .arena = a, .limits = limits, .cut = cut, .old = old});
+}
+
+struct cl_layout *
+cl_layout_of_pieces(struct arena *a, struct cl_layout_limits limits,
+    const struct cl_piece *pieces, uint32_t n, const struct cl_catalog *old)
+{
+	return new_layout((struct cl_layout){.arena = a,
+	    .limits = limits,
+	    .pieces = pieces,
+	    .n_pieces = n,
+	    .old = old});
 }
 
 void
@@ -184,7 +213,7 @@ cut_table(const struct cl_layout *l, const struct table *t, uint64_t most)
 
 		add_shard(&c, old->list[i].start, old->list[i].kept);
 		for (; at < end; at++) {
-			const struct cl_piece *p = cl_cut_piece(l->cut, at);
+			const struct cl_piece *p = piece_at(l, at);
 
 			if (limit.len && str_cmp(first_row_of(p), limit) >= 0)
 				break;
@@ -227,8 +256,7 @@ deal(const struct cl_layout *l, struct homes *h, const struct table *t,
 	uint64_t share = (t->weight + least * c->n) / h->n;
 
 	for (uint32_t i = 0; i < t->n_pieces; i++) {
-		const struct cl_piece *p =
-		    cl_cut_piece(l->cut, t->first_piece + i);
+		const struct cl_piece *p = piece_at(l, t->first_piece + i);
 
 		weights[cl_shard_at(&m, first_row_of(p))] +=
 		    cl_layout_weight(p);
@@ -329,8 +357,8 @@ cl_layout_shards(struct cl_layout *l, const struct cl_placement *p,
 {
 	struct homes h = homes_of(l->arena, p, down);
 
-	for (const struct table *t = load_of(l, p->id)->tables; t && h.n > 1;
-	     t = t->next) {
+	for (const struct table *t = load_of(l, p->id)->tables;
+	     t && (h.n > 1 || !l->cut); t = t->next) {
 		struct cl_shards m = place_table(l, &h, t);
 
 		if (m.n > 1 || m.list[0].group)

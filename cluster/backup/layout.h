@@ -22,6 +22,11 @@ uint64_t cl_layout_weight(const struct cl_piece *p);
  * `old`, the cut's catalog. The layout and its results live in `a`. */
 struct cl_layout *cl_layout_new(struct arena *a, struct cl_layout_limits limits,
     const struct cl_cut *cut, const struct cl_catalog *old);
+/* The same for pieces in key order that no backup has. The old bounds then stay
+ * even in a placement with one home group. */
+struct cl_layout *cl_layout_of_pieces(struct arena *a,
+    struct cl_layout_limits limits, const struct cl_piece *pieces, uint32_t n,
+    const struct cl_catalog *old);
 /* Adds the rows that have the id `old` in the backup, and `id` in `now`. */
 void cl_layout_add(struct cl_layout *l, uint32_t old,
     const struct cl_catalog *now, uint32_t id);

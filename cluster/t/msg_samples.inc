@@ -1006,8 +1006,11 @@ static const struct sample {
 	"01 05000000 0600 01 0700000000000000 0461626364 0800 "
 	"0900000000000000 01 02000000 0300"},
     {CL_MSG_SURVIVOR_GET,
-	&(const struct cl_survivor_get){3, {"G", 1}, {"H", 1}, 2},
+	&(const struct cl_survivor_get){3, {"G", 1}, {"H", 1}, 2, NULL, 0},
 	"03014701480200000000000000"},
+    {CL_MSG_RECOVERY_GET, &(const struct cl_recovery_get){2}, "02000000"},
+    {CL_MSG_RECOVERY_ROUND, &(const struct cl_recovery_round){7, 3, {"s", 1}},
+	"0700000000000000030000000173"},
     {CL_MSG_INTRODUCE,
 	&(const struct cl_introduce){.proof = {"p", 1},
 	    .addr = {"a", 1},

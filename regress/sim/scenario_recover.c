@@ -1,5 +1,5 @@
 /* Recovery drills. While the cluster works under faults, moves and splits, the
- * disks of some nodes are copied at one instant and recovered on a spare host,
+ * disks of some nodes are copied at one instant and recovered on spare hosts,
  * which may crash meanwhile. The result must keep the report's promises.
  *
  * An item is a row of table a, or equal rows of a and b. One transaction each
@@ -11,9 +11,11 @@
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
 #include "storage/recover/state.h"
+#include "storage/rows/slice.h"
 
-#define SECOND    1000000ull
-#define ITEMS_MAX 4096u
+#define SECOND     1000000ull
+#define ITEMS_MAX  4096u
+#define SPARES_MAX 5u
 /* A younger transaction is within its deadline, and so is remembered. */
 #define RECENT_US (SECOND + SECOND / 4)
 
@@ -30,17 +32,28 @@ struct content {
 	int64_t highest_serial;
 };
 
+/* A node of the new cluster. Each reads its own copies of the survivors. */
+struct spare {
+	struct drill *drill;
+	struct sim_host *host;
+	struct engine_mem_disk *disks[SIM_NODES_MAX], *target;
+	const char *report; /* once it has finished */
+};
+
 struct drill {
 	struct run *run;
 	struct item items[ITEMS_MAX];
 	uint32_t n_items;
-	struct sim_host *host;
+	struct spare spares[SPARES_MAX];
+	uint32_t n_hosts;
 
+	struct arena *arena;
 	uint64_t at_us;
 	const char *survivors; /* their directories are "0", "1", ... */
-	struct engine_mem_disk *disks[SIM_NODES_MAX], *target;
 	uint32_t n_disks;
-	bool may_lack_catalog, done;
+	uint32_t n_spares, finished;
+	struct engine_mem_disk *rows; /* of all new nodes */
+	bool may_lack_catalog, failed, done;
 };
 
 static struct drill *
@@ -144,7 +157,7 @@ read_table(const struct drill *d, struct arena *a, const struct cl_table *t)
 
 	buf_init(&from, a);
 	cl_key_prefix(&from, t->id, 0);
-	engine_mem_each(d->target, KV_ROWS, buf_view(&from), row_ev, &x);
+	engine_mem_each(d->rows, KV_ROWS, buf_view(&from), row_ev, &x);
 	return x.content;
 }
 
@@ -258,24 +271,187 @@ check_result(const struct drill *d, const struct st_recovery *r)
 			    k);
 }
 
-/* ---- the spare host ---- */
+/* ---- joining the new nodes' rows ---- */
+
+static bool
+prefix_ev(void *arg, struct str key, struct str value)
+{
+	struct str *wanted = arg;
+
+	(void)value;
+	if (str_has_prefix(key, *wanted))
+		*wanted = STR_NONE;
+	return false;
+}
+
+static bool
+has_record(
+    const struct engine_mem_disk *disk, enum kv_file file, struct str prefix)
+{
+	engine_mem_each(disk, file, prefix, prefix_ev, &prefix);
+	return !prefix.len;
+}
+
+struct joining {
+	struct drill *drill;
+	const struct cl_object **objects;
+	uint32_t n, cap;
+	struct cl_catalog *catalog; /* of the new cluster */
+	uint32_t member;
+};
+
+static bool
+object_ev(void *arg, struct str key, struct str row)
+{
+	struct joining *j = arg;
+	struct arena *a = j->drill->arena;
+	struct cl_object *o = NEW(a, struct cl_object);
+	struct cur prefix = cur_of(key);
+
+	if (cur_be32(&prefix) != CL_TABLE_OBJECTS)
+		return false;
+	ASSERT(!cl_object_row_read(a, key, row, o));
+	o->version = 1;
+	j->objects = arena_more(
+	    a, j->objects, j->n, &j->cap, sizeof(struct cl_object *));
+	j->objects[j->n++] = o;
+	return true;
+}
+
+static bool
+lookup_ev(void *arg, struct str key, struct str value)
+{
+	struct cl_row *row = arg;
+
+	if (str_eq(key, row->key))
+		row->value = value;
+	return false;
+}
+
+/* Exactly the replicas of the row's group have it, and in the same version. */
+static bool
+join_ev(void *arg, struct str key, struct str value)
+{
+	const struct joining *j = arg;
+	const struct cl_slot_map *m;
+	struct drill *d = j->drill;
+	struct st_gid gid;
+
+	ASSERT(st_slice_group_of(j->catalog, key, &gid));
+	m = &cl_catalog_placement(j->catalog, gid.placement)->slots[gid.slot];
+	for (uint32_t i = 0; i < d->n_spares; i++) {
+		struct cl_row row = {key, STR_NONE};
+
+		engine_mem_each(
+		    d->spares[i].target, KV_ROWS, key, lookup_ev, &row);
+		if (str_eq(row.value, cl_slot_has(m, i + 1) ? value : STR_NONE))
+			continue;
+		run_fail(d->run, "new nodes %u and %u disagree on a row",
+		    j->member, i + 1);
+		return false;
+	}
+	if (m->members[0] == j->member)
+		engine_mem_add(d->rows, KV_ROWS, key, value);
+	return true;
+}
+
+static void
+check_bounds(const struct drill *d, const struct cl_catalog *old,
+    const struct cl_catalog *now)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(old, CL_TABLE, &at));) {
+		const struct cl_shards *was = cl_shards_of(old, o->id);
+		const struct cl_shards *is = cl_shards_of(now, o->id);
+		bool same = was->n == is->n;
+
+		for (uint32_t i = 0; same && i < is->n; i++)
+			same = str_eq(was->list[i].start, is->list[i].start);
+		if (!same)
+			run_fail(d->run, "a recovered table has other shards");
+	}
+}
+
+static void
+join_nodes(struct drill *d, const struct st_recovery *r)
+{
+	struct cl_catalog *none = cl_catalog_new();
+	struct joining j = {.drill = d};
+
+	engine_mem_each(d->spares[0].target, KV_ROWS, STR("\0"), object_ev, &j);
+	j.catalog = cl_catalog_apply(none, 1, j.objects, j.n);
+	check_bounds(d, r->catalog, j.catalog);
+	d->rows = engine_mem_disk_new(d->arena);
+	for (uint32_t i = 0; i < d->n_spares; i++) {
+		const struct spare *s = &d->spares[i];
+
+		j.member = i + 1;
+		engine_mem_each(s->target, KV_ROWS, STR("\0"), join_ev, &j);
+		if (strcmp(s->report, d->spares[0].report) != 0)
+			run_fail(d->run, "the new nodes' reports differ");
+		if (has_record(s->target, KV_LOG, STR("\xff")))
+			run_fail(d->run, "a new node keeps a check's messages");
+	}
+	cl_catalog_unref(j.catalog);
+	cl_catalog_unref(none);
+}
+
+/* ---- the spare hosts ---- */
 
 static uint64_t
-digest(const struct drill *d)
+digest(const struct spare *s)
 {
 	uint64_t sum = 0;
 
-	for (uint32_t i = 0; i < d->n_disks; i++)
-		sum += engine_mem_digest(d->disks[i]);
+	for (uint32_t i = 0; i < s->drill->n_disks; i++)
+		sum += engine_mem_digest(s->disks[i]);
 	return sum;
+}
+
+/* The first new node writes the fences. */
+static void
+check_fences(const struct drill *d)
+{
+	for (uint32_t k = 0; k < d->n_spares; k++)
+		for (uint32_t i = 0; i < d->n_disks; i++)
+			if (has_record(
+				d->spares[k].target, KV_META, STR("I")) &&
+			    !has_record(d->spares[0].disks[i], KV_META,
+				ST_KEY_SUCCESSOR))
+				run_fail(d->run, "both a survivor and a "
+						 "recovered node can start");
+}
+
+static struct err *
+recover(struct spare *s, const struct st_conf *conf, struct buf *report,
+    struct st_recovery **r)
+{
+	const struct drill *d = s->drill;
+	struct world *w = sim_host_world(s->host);
+	struct st_restore_nodes *nodes = NEW(w->arena, struct st_restore_nodes);
+	const uint64_t before = digest(s);
+	struct buf list;
+
+	buf_init(&list, w->arena);
+	for (uint32_t i = 0; i < d->n_spares; i++)
+		buf_printf(&list, "%s:7433,", sim_host_name(d->spares[i].host));
+	ASSERT(!st_restore_nodes_parse(
+	    w->arena, conf, "the list", buf_cstr(&list), nodes));
+	TRY(st_recovery_open(w, w->arena, conf, d->survivors, r));
+	st_recovery_share(*r, nodes);
+	(void)st_recovery_report(*r, report);
+	if (digest(s) != before)
+		run_fail(d->run, "a recovery writes before it is confirmed");
+	return st_recovery_run(*r, NULL, 0, report);
 }
 
 static void
 recover_fiber(void *arg)
 {
-	struct drill *d = arg;
-	struct world *w = sim_host_world(d->host);
-	const uint64_t before = digest(d);
+	struct spare *s = arg;
+	struct drill *d = s->drill;
+	struct world *w = sim_host_world(s->host);
 	struct st_recovery *r;
 	struct st_conf conf;
 	struct buf report;
@@ -283,25 +459,33 @@ recover_fiber(void *arg)
 
 	st_conf_defaults(&conf);
 	conf.dir = "target";
-	conf.listen = "spare:7433";
+	conf.listen = arena_printf(w->arena, "%s:7433", sim_host_name(s->host));
+	conf.key = STR("the key of the recovered cluster");
+	conf.spread_bytes = d->at_us % 2 ? 100 : conf.spread_bytes;
 	buf_init(&report, w->arena);
-	e = st_recovery_open(w, w->arena, &conf, d->survivors, &r);
-	if (!e) {
-		(void)st_recovery_report(r, &report);
-		if (digest(d) != before)
-			run_fail(
-			    d->run, "a recovery writes before it is confirmed");
-		e = st_recovery_run(r, NULL, 0, &report);
-	}
-	for (const char *s = buf_cstr(&report); *s; s = strchr(s, '\n') + 1)
+	e = recover(s, &conf, &report, &r);
+	for (const char *at = buf_cstr(&report); *at && s == d->spares;
+	     at = strchr(at, '\n') + 1)
 		sim_trace(
-		    d->run->sim, "report", "%.*s", (int)strcspn(s, "\n"), s);
-	if (!e)
-		check_result(d, r);
-	else if (!d->may_lack_catalog || !err_is(e, ERRCODE_UNDEFINED_OBJECT))
+		    d->run->sim, "report", "%.*s", (int)strcspn(at, "\n"), at);
+	check_fences(d);
+	if (!e) {
+		s->report = arena_cstr(d->arena, buf_view(&report));
+		d->done = ++d->finished == d->n_spares;
+	} else if (d->may_lack_catalog && err_is(e, ERRCODE_UNDEFINED_OBJECT)) {
+		d->done = true;
+	} else if (d->n_spares == 1 ||
+		   !(err_is(e, ERRCODE_CONNECTION_FAILURE) ||
+		       err_is(e, ERRCODE_QUERY_CANCELED))) {
 		run_fail(d->run, "a recovery fails: %s", e->message);
+		d->done = true;
+	}
+	if (!e && d->done) {
+		join_nodes(d, r);
+		check_result(d, r);
+	}
 	st_recovery_close(r);
-	d->done = true;
+	d->failed |= e != NULL;
 }
 
 static void
@@ -336,33 +520,15 @@ open_ev(void *arg, struct world *w, struct arena *a,
 {
 	const struct engine_mem_hooks hooks = {
 	    .arg = w, .delay_us = delay_ev, .conflict = conflict_ev};
-	const struct drill *d = arg;
+	const struct spare *s = arg;
 	uint64_t i;
 
 	return engine_mem_open(w, a,
-	    str_u64(str_c(conf->dir), &i) ? d->disks[i] : d->target, &hooks,
+	    str_u64(str_c(conf->dir), &i) ? s->disks[i] : s->target, &hooks,
 	    out);
 }
 
 /* ---- a drill ---- */
-
-static bool
-prefix_ev(void *arg, struct str key, struct str value)
-{
-	struct str *wanted = arg;
-
-	(void)value;
-	if (str_has_prefix(key, *wanted))
-		*wanted = STR_NONE;
-	return false;
-}
-
-static bool
-has_record(const struct engine_mem_disk *disk, struct str prefix)
-{
-	engine_mem_each(disk, KV_META, prefix, prefix_ev, &prefix);
-	return !prefix.len;
-}
 
 static void
 copy_survivors(struct client *c, struct drill *d)
@@ -380,17 +546,47 @@ copy_survivors(struct client *c, struct drill *d)
 
 		if (rng_below(&c->rng, f->conf.nodes - i) >=
 			wanted - d->n_disks ||
-		    !has_record(n->disk.disk, STR("I")))
+		    !has_record(n->disk.disk, KV_META, STR("I")))
 			continue;
 		if (!f->conf.level && !n->wiped &&
-		    !has_record(n->disk.disk, STR("R\0\0\0\0")))
+		    !has_record(n->disk.disk, KV_META, STR("R\0\0\0\0")))
 			d->may_lack_catalog = false;
 		sim_trace(f->sim, "drill", "node-%u survives", i + 1);
 		buf_printf(&names, "%u,", d->n_disks);
-		d->disks[d->n_disks++] =
-		    engine_mem_copy(c->arena, n->disk.disk);
+		for (uint32_t k = 0; k < d->n_spares; k++)
+			d->spares[k].disks[d->n_disks] =
+			    engine_mem_copy(c->arena, n->disk.disk);
+		d->n_disks++;
 	}
 	d->survivors = buf_cstr(&names);
+}
+
+/* Ends when the recovery has finished or failed, or a host has crashed. */
+static void
+attempt(struct client *c, struct drill *d)
+{
+	const bool crashes = !rng_below(&c->rng, 3);
+	const uint64_t pause_us = d->n_spares > 1 ? SECOND / 4 : 10000;
+
+	d->finished = 0;
+	d->failed = false;
+	for (struct spare *s = d->spares; s < d->spares + d->n_spares; s++) {
+		s->target = engine_mem_disk_new(c->arena);
+		sim_at(c->run->sim, sim_now(c->run->sim), power_on_ev, s->host);
+	}
+	do
+		client_sleep(c, rng_between(&c->rng, 1, pause_us));
+	while (!d->done && !d->failed && !crashes);
+	/* The other hosts go on for a moment. */
+	for (uint32_t k = 0; k < d->n_spares; k++) {
+		sim_kill(d->spares[(k + d->at_us) % d->n_spares].host);
+		client_sleep(c, k + 1 < d->n_spares ? 10000 : 1000);
+	}
+	for (uint32_t k = 0; k < d->n_spares; k++)
+		for (uint32_t i = 0; i < d->n_disks; i++)
+			(void)engine_mem_crash(
+			    d->spares[k].disks[i], rng_u64(&c->rng));
+	check_fences(d);
 }
 
 static void
@@ -398,25 +594,12 @@ drill(struct client *c)
 {
 	struct drill *d = drill_of(c->run);
 
+	d->arena = c->arena;
+	d->n_spares =
+	    d->n_hosts > 1 ? (uint32_t)rng_between(&c->rng, 2, d->n_hosts) : 1;
 	copy_survivors(c, d);
-	for (d->done = !d->n_disks; !d->done;) {
-		bool crashes = !rng_below(&c->rng, 3);
-
-		d->target = engine_mem_disk_new(c->arena);
-		sim_at(c->run->sim, sim_now(c->run->sim), power_on_ev, d->host);
-		do
-			client_sleep(c, rng_between(&c->rng, 1, 10000));
-		while (!d->done && !crashes);
-		sim_kill(d->host);
-		client_sleep(c, 1000);
-		for (uint32_t i = 0; i < d->n_disks; i++) {
-			(void)engine_mem_crash(d->disks[i], rng_u64(&c->rng));
-			if (has_record(d->target, STR("I")) &&
-			    !has_record(d->disks[i], ST_KEY_SUCCESSOR))
-				run_fail(c->run, "both a survivor and the "
-						 "recovered node can start");
-		}
-	}
+	for (d->done = !d->n_disks; !d->done;)
+		attempt(c, d);
 }
 
 static void
@@ -436,17 +619,26 @@ shape(struct fleet_conf *f)
 }
 
 static void
-setup(struct client *c)
+setup_on(struct client *c, uint32_t hosts)
 {
+	static const char *const names[SPARES_MAX] = {
+	    "spare", "spare-2", "spare-3", "spare-4", "spare-5"};
 	struct drill *d = drill_of(c->run);
 	struct sim_pg_result r;
 
 	d->run = c->run;
-	d->host =
-	    sim_host_new(c->run->sim, &(struct sim_host_opts){.name = "spare",
-					  .boot = boot_ev,
-					  .arg = d,
-					  .engine_open = open_ev});
+	d->n_hosts = hosts;
+	for (uint32_t i = 0; i < hosts; i++) {
+		struct spare *s = &d->spares[i];
+
+		s->drill = d;
+		s->host = sim_host_new(
+		    c->run->sim, &(struct sim_host_opts){.name = names[i],
+				     .boot = boot_ev,
+				     .arg = s,
+				     .engine_open = open_ev});
+		sim_clock_skew(s->host, (int64_t)(i * SECOND));
+	}
 	for (int t = 'a'; t <= 'b'; t++)
 		(void)client_insist(c, &r,
 		    "CREATE TABLE IF NOT EXISTS %c (k int PRIMARY KEY, n "
@@ -454,6 +646,12 @@ setup(struct client *c)
 		    "stage int, u int UNIQUE, body text) WITH "
 		    "(toast_tuple_target = 128%s)",
 		    t, t == 'b' ? ", replication = 3" : "");
+}
+
+static void
+setup(struct client *c)
+{
+	setup_on(c, 1);
 }
 
 static void
@@ -514,6 +712,35 @@ const struct scenario scenario_recover_shards = {
     .tombstone_age_us = 2 * SECOND,
     .shape = shape_shards,
     .setup = setup,
+    .work = work,
+    .check = check,
+};
+
+static void
+shape_nodes(struct fleet_conf *f)
+{
+	if (f->tombstone_age_us / 3 % 2)
+		shape_shards(f);
+	else
+		shape(f);
+}
+
+static void
+setup_nodes(struct client *c)
+{
+	setup_on(c, SPARES_MAX);
+}
+
+const struct scenario scenario_recover_nodes = {
+    .name = "recover_nodes",
+    .claim = "each new node recovers its share, and all replicas are equal",
+    .clients = 5,
+    .replication = 3,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .think_us = 50000,
+    .tombstone_age_us = 2 * SECOND,
+    .shape = shape_nodes,
+    .setup = setup_nodes,
     .work = work,
     .check = check,
 };

@@ -128,6 +128,7 @@ extern const struct scenario scenario_slot_shards;
 extern const struct scenario scenario_slot_move;
 extern const struct scenario scenario_snapshot_takeover;
 extern const struct scenario scenario_recover, scenario_recover_shards;
+extern const struct scenario scenario_recover_nodes;
 extern const struct scenario scenario_staged;
 extern const struct scenario scenario_staged_takeover;
 extern const struct scenario scenario_stale;

@@ -525,7 +525,11 @@ write_rows(struct restore *r, const struct st_restore_input *in)
 	struct str key, value;
 
 	TRY(read_catalog(r, in, &key, &value));
-	if (made->nodes->n > 1)
+	if (in->begin) {
+		TRY(in->begin(in->arg, made->catalog));
+		TRY(in->next(in->arg, &key, &value));
+	}
+	if (in->cut && made->nodes->n > 1)
 		cl_cut_select(in->cut, needs_piece, made);
 	for (uint32_t i = 0; i < in->omitted.n; i++)
 		TRY(omit_table(r, &in->omitted.items[i]));
@@ -574,6 +578,8 @@ new_restore(struct world *w, struct arena *a, const struct st_conf *conf,
 	    .conf = conf,
 	    .nodes = in->nodes ? in->nodes : st_restore_alone(a, conf),
 	    .cut = in->cut,
+	    .pieces = in->pieces,
+	    .n_pieces = in->n_pieces,
 	    .stamp = in->stamp};
 	buf_init(&r->last, a);
 	r->gaps = st_gaps_new(a);

@@ -38,13 +38,19 @@ struct st_restore_input {
 	struct err *(*next)(void *arg, struct str *key, struct str *value);
 	/* Whether keys rise from here on. NULL: they do after the catalog. */
 	bool (*rising)(void *arg);
+	/* If it is set, `next` gives an empty key after the catalog's rows. The
+	 * other rows follow once this has got the new catalog. */
+	struct err *(*begin)(void *arg, const struct cl_catalog *catalog);
 	/* May change the rows, or fail the restore. May be NULL. */
 	struct err *(*finish)(void *arg, const struct st_restored *target);
 	void *arg;
-	struct cl_omissions omitted; /* tables that stay empty */
-	/* For a cluster of several nodes, the rows must be those of a cut. */
+	struct cl_omissions omitted;          /* tables that stay empty */
 	const struct st_restore_nodes *nodes; /* NULL: this one alone */
+	/* The layout takes its sizes from the cut, or else from these pieces,
+	 * which are in key order. */
 	struct cl_cut *cut;
+	const struct cl_piece *pieces;
+	uint32_t n_pieces;
 };
 /* As st_restore_bulk, for rows of any origin. `open_bulk` may be NULL. */
 struct err *st_restore_rows(struct world *w, struct arena *a,

@@ -118,7 +118,8 @@ derive_id(struct st_restored_catalog *r)
 	buf_init(&b, r->arena);
 	buf_lenstr(&b, r->nodes->label);
 	buf_le64(&b, r->stamp);
-	cl_omissions_put(&b, cl_cut_omitted(r->cut));
+	if (r->cut)
+		cl_omissions_put(&b, cl_cut_omitted(r->cut));
 	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
 		for (size_t at = 0; (o = cl_each(r->catalog, kinds[i], &at));) {
 			struct buf row;
@@ -273,8 +274,7 @@ static void
 spread(struct st_restored_catalog *r, const struct cl_catalog *old)
 {
 	const struct cl_catalog *alone = r->catalog;
-	struct st_layout *l =
-	    st_layout_new(r->arena, r->conf, r->cut, old, alone);
+	struct st_layout *l = st_layout_new(r, old, alone);
 	const struct cl_object *o;
 
 	for (size_t at = 0; (o = cl_each(alone, CL_PLACEMENT, &at));) {
@@ -351,7 +351,7 @@ st_restored_catalog_finish(struct st_restored_catalog *r)
 	settled = apply(r, old);
 	replace_placements(r, old, settled);
 	r->catalog = apply(r, settled);
-	if (r->nodes->n > 1)
+	if (r->nodes->n > 1 || r->pieces)
 		spread(r, old);
 	replace_id(r);
 	put_rows(r);

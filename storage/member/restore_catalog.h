@@ -19,8 +19,10 @@ struct st_restored_catalog {
 	struct arena *arena;
 	const struct st_conf *conf;
 	const struct st_restore_nodes *nodes;
-	const struct cl_cut *cut; /* needed only for several nodes */
-	cl_stamp stamp;           /* of the cut */
+	const struct cl_cut *cut;      /* needed only for several nodes */
+	const struct cl_piece *pieces; /* in place of a cut's */
+	uint32_t n_pieces;
+	cl_stamp stamp; /* of the cut */
 
 	uint8_t cluster[16]; /* the new id; set when it is finished */
 	struct cl_row *rows; /* of the new catalog, in no order */

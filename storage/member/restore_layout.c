@@ -9,20 +9,23 @@ struct st_layout {
 	const struct cl_cut *cut;
 	const struct cl_catalog *old;
 	struct cl_layout *rows;
+	bool alone; /* the cluster has one node */
 };
 
 struct st_layout *
-st_layout_new(struct arena *a, const struct st_conf *conf,
-    const struct cl_cut *cut, const struct cl_catalog *old,
+st_layout_new(const struct st_restored_catalog *r, const struct cl_catalog *old,
     const struct cl_catalog *now)
 {
 	const struct cl_layout_limits limits = {
-	    conf->shard_bytes, conf->spread_bytes};
+	    r->conf->shard_bytes, r->conf->spread_bytes};
+	struct arena *a = r->arena;
 	struct st_layout *l = NEW(a, struct st_layout);
 	uint32_t id = 0, placement;
 
-	*l =
-	    (struct st_layout){a, cut, old, cl_layout_new(a, limits, cut, old)};
+	*l = (struct st_layout){a, r->cut, old, .alone = r->nodes->n == 1};
+	l->rows = r->cut ? cl_layout_new(a, limits, r->cut, old)
+			 : cl_layout_of_pieces(
+			       a, limits, r->pieces, r->n_pieces, old);
 	while (cl_catalog_rows_next(now, &id, &placement))
 		cl_layout_add(l->rows, id, now, id);
 	return l;
@@ -39,7 +42,8 @@ place_slots(const struct st_layout *l, const struct cl_catalog *c,
 	if (p->ranged && spread > p->n_slots &&
 	    (cl_layout_needs_slots(l->rows, p->id) ||
 		cl_hash_groups(was) > p->n_slots ||
-		cl_cut_source(l->cut)->level < CL_FEATURE_BACKUP_PIECES))
+		(l->cut &&
+		    cl_cut_source(l->cut)->level < CL_FEATURE_BACKUP_PIECES)))
 		p->n_slots = spread;
 	p->slots = NULL;
 	cl_placement_assign(l->arena, c, p);
@@ -50,7 +54,8 @@ st_layout_place(struct st_layout *l, const struct cl_catalog *c,
     struct cl_placement p, void (*emit)(void *arg, struct cl_object o),
     void *arg)
 {
-	place_slots(l, c, &p);
+	if (!l->alone)
+		place_slots(l, c, &p);
 	(void)cl_layout_add_homes(l->rows, c, &p);
 	emit(arg, (struct cl_object){
 		      .kind = CL_PLACEMENT, .id = p.id, .u.placement = p});

@@ -5,15 +5,14 @@
 
 #include "cluster/backup/reader.h"
 #include "cluster/catalog.h"
-#include "storage/node.h"
+#include "storage/member/restore_catalog.h"
 
 struct st_layout;
 
 /* Takes the sizes from the cut's pieces, and shard bounds from those and from
  * `old`, the cut's catalog. `now` has each table in its final placement. */
-struct st_layout *st_layout_new(struct arena *a, const struct st_conf *conf,
-    const struct cl_cut *cut, const struct cl_catalog *old,
-    const struct cl_catalog *now);
+struct st_layout *st_layout_new(const struct st_restored_catalog *r,
+    const struct cl_catalog *old, const struct cl_catalog *now);
 /* Passes the placement with its groups and their replicas to `emit`, and also
  * the shard lists of its tables. `c` has the nodes and the earlier placements.
  */

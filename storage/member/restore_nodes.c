@@ -31,15 +31,16 @@ st_restore_alone(struct arena *a, const struct st_conf *conf)
 }
 
 static struct err *
-invalid(struct arena *a, struct str item, const char *reason)
+invalid(
+    struct arena *a, const char *option, struct str item, const char *reason)
 {
 	return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
-	    "invalid node \"%.*s\" in --restore-nodes: %s", STR_FMT(item),
-	    reason);
+	    "invalid node \"%.*s\" in %s: %s", STR_FMT(item), option, reason);
 }
 
 static struct err *
-parse_node(struct arena *a, struct str item, struct cl_member *m)
+parse_node(
+    struct arena *a, const char *option, struct str item, struct cl_member *m)
 {
 	const char *at = memchr(item.p, '=', item.len);
 
@@ -54,16 +55,18 @@ parse_node(struct arena *a, struct str item, struct cl_member *m)
 		m->addr.len -= m->zone.len + 1;
 	}
 	if (!cl_member_named(m->alias))
-		return invalid(a, item, "that cannot be the name of a node");
+		return invalid(
+		    a, option, item, "that cannot be the name of a node");
 	return memchr(m->addr.p, ':', m->addr.len) &&
 		       m->addr.len <= CL_NAME_MAX && m->zone.len <= CL_NAME_MAX
 		   ? NULL
-		   : invalid(a, item, "expected [alias=]host:port[/zone]");
+		   : invalid(
+			 a, option, item, "expected [alias=]host:port[/zone]");
 }
 
 struct err *
 st_restore_nodes_parse(struct arena *a, const struct st_conf *conf,
-    const char *text, struct st_restore_nodes *out)
+    const char *option, const char *text, struct st_restore_nodes *out)
 {
 	const struct cl_member *own = st_restore_alone(a, conf)->list;
 	struct str list = str_c(text), item;
@@ -74,12 +77,12 @@ st_restore_nodes_parse(struct arena *a, const struct st_conf *conf,
 		struct cl_member m = member_of(a, conf, out->n + 1);
 
 		if (out->n == NODES_MAX)
-			return invalid(a, item, "the list is too long");
-		TRY(parse_node(a, item, &m));
+			return invalid(a, option, item, "the list is too long");
+		TRY(parse_node(a, option, item, &m));
 		for (uint32_t i = 0; i < out->n; i++)
 			if (str_eq(out->list[i].addr, m.addr) ||
 			    str_eq(out->list[i].alias, m.alias))
-				return invalid(a, item,
+				return invalid(a, option, item,
 				    "its address or alias comes twice");
 		out->list = arena_more(a, out->list, out->n, &cap, sizeof m);
 		out->list[out->n++] = m;
@@ -87,13 +90,13 @@ st_restore_nodes_parse(struct arena *a, const struct st_conf *conf,
 			continue;
 		if (!str_eq(m.zone, own->zone) ||
 		    (*conf->alias && !str_eq(m.alias, own->alias)))
-			return invalid(
-			    a, item, "this node has another zone or alias");
+			return invalid(a, option, item,
+			    "this node has another zone or alias");
 		out->own = m.id;
 	}
 	return out->own ? NULL
 			: ERR(a, ERRCODE_CONFIG_FILE_ERROR,
-			      "--restore-nodes lacks this node's address, %.*s",
+			      "%s lacks this node's address, %.*s", option,
 			      STR_FMT(own->addr));
 }
 

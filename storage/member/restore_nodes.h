@@ -16,9 +16,10 @@ struct st_restore_nodes {
 /* Describes a cluster of this node alone. */
 const struct st_restore_nodes *st_restore_alone(
     struct arena *a, const struct st_conf *conf);
-/* Parses a list of [alias=]address[/zone], in which this node must be. */
+/* Parses a list of [alias=]address[/zone], in which this node must be. Errors
+ * name `option`. */
 struct err *st_restore_nodes_parse(struct arena *a, const struct st_conf *conf,
-    const char *text, struct st_restore_nodes *out);
+    const char *option, const char *text, struct st_restore_nodes *out);
 
 /* Translates the pins of an old placement by the nodes' aliases. Returns false
  * unless the new cluster has them all. */

@@ -162,7 +162,7 @@ st_restore_nodes_option(struct arena *a, const struct conf *c,
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "--restore-nodes and --restore-label need each other, and "
 		    "--restore");
-	TRY(st_restore_nodes_parse(a, conf, list, nodes));
+	TRY(st_restore_nodes_parse(a, conf, "--restore-nodes", list, nodes));
 	nodes->label = str_c(conf_text(c, "restore_label"));
 	*out = nodes;
 	return NULL;

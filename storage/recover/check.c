@@ -15,12 +15,11 @@
 static struct err *
 run(struct st_rc_walk *w, const char *subject)
 {
-	struct err *e = st_rc_walk(w);
-
-	if (!e || err_is(e, ERRCODE_DISK_FULL))
-		return e;
+	TRY(st_rc_walk(w));
+	if (!w->problem.len)
+		return NULL;
 	buf_printf(w->check->report, "  %s could not be checked: %s\n", subject,
-	    e->message);
+	    buf_cstr(&w->problem));
 	w->check->unmended++;
 	return NULL;
 }
@@ -132,7 +131,8 @@ visit_row(struct st_rc_walk *w, struct str key, struct str row)
 static struct err *
 check_rows(struct st_rc_check *c, const struct cl_table *t)
 {
-	struct st_rc_walk w = {.check = c, .table = t, .visit = visit_row};
+	struct st_rc_walk w = {
+	    .check = c, .table = t, .steps = {visit_row}, .repairs = true};
 	const char *subject = arena_printf(
 	    c->recovery->arena, "Table %s", st_rc_name(c->recovery, t->id));
 
@@ -181,42 +181,84 @@ owner_of(struct st_rc_walk *w, struct str key, struct str row, struct str *pk)
 }
 
 static struct err *
-remove_stale_entry(struct st_rc_walk *w, struct str key, struct str row)
+ask_owner(struct st_rc_walk *w, struct str key, struct str row)
 {
 	const struct index_check *x = w->arg;
-	struct ex_entry entry;
 	struct str owner;
 
 	TRY(owner_of(w, key, row, &owner));
-	owner = st_rc_row_key(w, x->table, owner);
+	return st_rc_ask(w, st_rc_row_key(w, x->table, owner), key);
+}
+
+static struct err *
+compare_with_owner(struct st_rc_walk *w, struct str owner, struct str key)
+{
+	struct ex_entry entry;
+
 	TRY(entry_of(w, owner, st_rc_get(w, owner), &entry));
-	if (!entry.in || !str_eq(entry.key, str_skip(key, CL_KEY_PREFIX)))
-		st_rc_put(w, key, STR_NONE);
+	if (entry.in && key.len >= CL_KEY_PREFIX &&
+	    str_eq(entry.key, str_skip(key, CL_KEY_PREFIX)))
+		return NULL;
+	return st_rc_tell(w, key, STR_NONE);
+}
+
+static struct err *
+remove_entry(struct st_rc_walk *w, struct str key, struct str nothing)
+{
+	(void)nothing;
+	st_rc_put(w, key, STR_NONE);
 	return NULL;
 }
 
 static struct err *
-add_missing_entry(struct st_rc_walk *w, struct str key, struct str row)
+send_entry(struct st_rc_walk *w, struct str key, struct str row)
 {
 	const struct index_check *x = w->arg;
 	const struct cl_table *entries = x->def->entries;
-	uint32_t ids[CL_INDEX_COLUMNS_MAX];
-	struct str at, stored, owner;
 	struct ex_entry entry;
+	struct buf wanted;
 
 	TRY(entry_of(w, key, row, &entry));
 	if (!entry.in)
 		return NULL;
-	at = st_rc_row_key(w, entries, entry.key);
-	stored = st_rc_get(w, at);
-	if (!stored.len)
-		return st_rc_put_values(w, entries, at, entry.vals);
-	TRY(owner_of(w, at, stored, &owner));
-	if (str_eq(owner, str_skip(key, CL_KEY_PREFIX)))
+	buf_init(&wanted, w->arena);
+	TRY(ex_table_row(w->arena, entries, entry.vals, CL_VALUE_MAX, &wanted));
+	return st_rc_tell(
+	    w, st_rc_row_key(w, entries, entry.key), buf_view(&wanted));
+}
+
+static struct err *
+add_missing_entry(struct st_rc_walk *w, struct str key, struct str wanted)
+{
+	const struct index_check *x = w->arg;
+	const struct str stored = st_rc_get(w, key);
+	struct str owner, other;
+
+	TRY(owner_of(w, key, wanted, &owner));
+	if (!stored.len) {
+		st_rc_put(w, key, wanted);
 		return NULL;
+	}
+	TRY(owner_of(w, key, stored, &other));
+	return str_eq(owner, other)
+		   ? NULL
+		   : st_rc_ask(w, st_rc_row_key(w, x->table, owner), STR_NONE);
+}
+
+static struct err *
+list_duplicate(struct st_rc_walk *w, struct str key, struct str nothing)
+{
+	const struct index_check *x = w->arg;
+	uint32_t ids[CL_INDEX_COLUMNS_MAX];
+	struct ex_entry entry;
+
+	(void)nothing;
+	TRY(entry_of(w, key, st_rc_get(w, key), &entry));
 	for (uint32_t i = 0; i < x->def->n_columns; i++)
 		ids[i] = i + 1;
-	st_rc_violation(w, entries, ids, entry.vals, x->def->n_columns);
+	if (entry.in)
+		st_rc_violation(
+		    w, x->def->entries, ids, entry.vals, x->def->n_columns);
 	return NULL;
 }
 
@@ -229,26 +271,39 @@ seek_entry(void *cursor, struct str from, struct str *key)
 }
 
 static struct err *
-find_conflict(struct st_rc_walk *w, struct str key, struct str row)
+send_entry_key(struct st_rc_walk *w, struct str key, struct str row)
 {
 	const struct index_check *x = w->arg;
-	struct ex_conflict_search search;
 	struct ex_entry entry;
-	struct kv_cur *cursor;
-	struct str other;
-	bool found = false;
 
 	TRY(entry_of(w, key, row, &entry));
 	if (!entry.in)
 		return NULL;
+	return st_rc_ask(w, st_rc_row_key(w, x->def->entries, entry.key), key);
+}
+
+/* All entries that can conflict are in one Raft group. */
+static struct err *
+find_conflict(struct st_rc_walk *w, struct str key, struct str owner)
+{
+	struct kv_cur *cursor = kv_open(w->kv, KV_ROWS);
+	struct ex_conflict_search search;
+	struct str other;
+	bool found = false;
+
 	ex_conflict_init(&search, w->arena, CL_KEY_PREFIX);
-	ex_conflict_begin(
-	    &search, st_rc_row_key(w, x->def->entries, entry.key));
-	cursor = kv_open(w->kv, KV_ROWS);
+	ex_conflict_begin(&search, key);
 	while (!found && ex_conflict_next(&search, seek_entry, cursor, &other))
 		found = st_rc_get(w, other).len > 0;
 	kv_close(cursor);
-	return found ? list_row(w, key, row) : NULL;
+	return found ? st_rc_ask(w, owner, STR_NONE) : NULL;
+}
+
+static struct err *
+list_owner(struct st_rc_walk *w, struct str key, struct str nothing)
+{
+	(void)nothing;
+	return list_row(w, key, st_rc_get(w, key));
 }
 
 static struct err *
@@ -259,14 +314,16 @@ check_index(struct st_rc_check *c, const struct cl_index *def)
 	    .def = def, .table = cl_catalog_table(c->catalog, def->table)};
 	struct st_rc_walk stale = {.check = c,
 	    .table = def->entries,
-	    .visit = remove_stale_entry,
+	    .steps = {ask_owner, compare_with_owner, remove_entry},
 	    .arg = &x};
 	struct st_rc_walk missing = {.check = c,
 	    .table = x.table,
-	    .visit = add_missing_entry,
+	    .steps = {send_entry, add_missing_entry, list_duplicate},
 	    .arg = &x};
-	struct st_rc_walk conflicts = {
-	    .check = c, .table = x.table, .visit = find_conflict, .arg = &x};
+	struct st_rc_walk conflicts = {.check = c,
+	    .table = x.table,
+	    .steps = {send_entry_key, find_conflict, list_owner},
+	    .arg = &x};
 	const char *name = st_rc_name(c->recovery, def->id);
 	const char *subject = arena_printf(a, "Index %s", name);
 
@@ -332,7 +389,7 @@ match_columns(const struct cl_catalog *c, struct foreign_check *x)
 }
 
 static struct err *
-find_parent(struct st_rc_walk *w, struct str key, struct str row)
+ask_parent(struct st_rc_walk *w, struct str key, struct str row)
 {
 	const struct foreign_check *x = w->arg;
 	const uint32_t n = x->keys->n_pkey;
@@ -347,8 +404,25 @@ find_parent(struct st_rc_walk *w, struct str key, struct str row)
 			return NULL;
 	buf_init(&pk, w->arena);
 	TRY(ex_table_key(w->arena, x->keys, vals, &pk));
-	if (!st_rc_get(w, st_rc_row_key(w, x->keys, buf_view(&pk))).len)
-		st_rc_violation(w, w->table, x->columns, vals, n);
+	return st_rc_ask(w, st_rc_row_key(w, x->keys, buf_view(&pk)), key);
+}
+
+static struct err *
+find_parent(struct st_rc_walk *w, struct str key, struct str child)
+{
+	return st_rc_get(w, key).len ? NULL : st_rc_ask(w, child, STR_NONE);
+}
+
+static struct err *
+list_orphan(struct st_rc_walk *w, struct str key, struct str nothing)
+{
+	const struct foreign_check *x = w->arg;
+	const uint32_t n = x->keys->n_pkey;
+	struct val vals[CL_KEY_COLUMNS_MAX];
+
+	(void)nothing;
+	TRY(st_rc_read(w, key, st_rc_get(w, key), x->columns, n, vals));
+	st_rc_violation(w, w->table, x->columns, vals, n);
 	return NULL;
 }
 
@@ -378,7 +452,7 @@ check_foreign(struct st_rc_check *c, const struct cl_object *o)
 	struct foreign_check x = {.object = o};
 	struct st_rc_walk w = {.check = c,
 	    .table = cl_catalog_table(c->catalog, f->table),
-	    .visit = find_parent,
+	    .steps = {ask_parent, find_parent, list_orphan},
 	    .arg = &x};
 	const char *table, *name = st_rc_identifier(a, f->name), *subject,
 			   *remedy;
@@ -401,8 +475,8 @@ check_foreign(struct st_rc_check *c, const struct cl_object *o)
 		    remedy);
 		c->unmended++;
 	}
-	w.once = true;
-	w.visit = mark_not_valid;
+	w = (struct st_rc_walk){
+	    .check = c, .steps = {mark_not_valid}, .arg = &x, .once = true};
 	return c->unmended > before ? st_rc_walk(&w) : NULL;
 }
 

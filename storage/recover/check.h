@@ -13,34 +13,63 @@ struct st_rc_check {
 	uint32_t unmended; /* findings that need the operator */
 };
 
-/* A pass over a table in engine jobs. A job may run twice, so a visitor keeps
- * counts only in `found`. */
+#define ST_RC_STEPS 3u
+
+/* A pass over a table, which all new nodes make together. Its first step visits
+ * the rows. A visitor can touch only keys of its own Raft group. For any other
+ * key it sends a message, which the next step visits on that key's nodes.
+ *
+ * Visitors run in engine jobs. A job may run twice, so a visitor keeps counts
+ * only in `found`. All replicas of a group get its messages in one order. */
 struct st_rc_walk {
 	struct st_rc_check *check;
 	const struct cl_table *table;
-	struct err *(*visit)(
-	    struct st_rc_walk *w, struct str key, struct str row);
+	/* Each takes a key, and its row or the message. */
+	struct err *(*steps[ST_RC_STEPS])(
+	    struct st_rc_walk *w, struct str key, struct str value);
 	void *arg;
-	bool once; /* visit without a row, instead of the pass */
+	bool once;    /* every node visits without a row, instead of the pass */
+	bool repairs; /* the first step writes, and so runs on all replicas */
 
+	/* Of all nodes, after the walk: */
 	struct st_rc_found {
 		uint64_t repaired, violations;
+		int64_t lowest, highest; /* by st_rc_note; none if inverted */
 	} found;
 	struct buf examples; /* of violations, a line each */
+	struct buf problem; /* the first error of a visitor; the walk goes on */
+
 	/* During a visit: */
 	struct kv *kv;
 	struct arena *arena;
+	uint32_t step;
+	bool counts;          /* this is the first replica of the key's group */
+	struct buf *outboxes; /* by node and step; NULL if it is alone */
 };
 
 /* ---- walk.c ---- */
 
 struct err *st_rc_walk(struct st_rc_walk *w);
 /* The rest is for visitors. */
+
+/* Sends a message to the first replica of the key's group, for a lookup. Only a
+ * first replica sends. */
+struct err *st_rc_ask(struct st_rc_walk *w, struct str key, struct str message);
+/* The same to all replicas, for a write. */
+struct err *st_rc_tell(
+    struct st_rc_walk *w, struct str key, struct str message);
+/* Whether this node has a replica of the key's group. */
+bool st_rc_is_here(const struct st_rc_walk *w, struct str key);
+void st_rc_note(struct st_rc_walk *w, int64_t value);
+
+/* ---- row.c ---- */
+
 struct str st_rc_row_key(
     struct st_rc_walk *w, const struct cl_table *t, struct str pk);
 /* Returns a copy of the row, or an empty string. */
 struct str st_rc_get(struct st_rc_walk *w, struct str key);
-/* Stores a row, or removes it if `row` is empty. */
+/* Stores a row, or removes it if `row` is empty, unless it belongs elsewhere.
+ */
 void st_rc_put(struct st_rc_walk *w, struct str key, struct str row);
 struct err *st_rc_put_values(struct st_rc_walk *w, const struct cl_table *t,
     struct str key, const struct val *vals);

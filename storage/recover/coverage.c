@@ -9,7 +9,8 @@
 #include "storage/recover/state.h"
 #include "storage/rows/books.h"
 
-#define SLOT_ROWS_MAX (INT64_C(1) << 44) /* so that sums do not overflow */
+#define SLOT_ROWS_MAX  (INT64_C(1) << 44) /* so that sums do not overflow */
+#define SLOT_BYTES_MAX (INT64_C(1) << 46)
 
 /* ---- quorums ---- */
 
@@ -100,21 +101,21 @@ add_term(struct st_recovery *r, struct st_survivor *s,
 		? shard_of_bucket(cl_shards_of(r->catalog, t->table),
 		      str_skip(key, CL_KEY_PREFIX))
 		: cl_slot_number(t->slot, r->slots);
-	int64_t **counts = map_get(r->counts, MAP_KEY(&t->table));
+	struct st_count **counts = map_get(r->counts, MAP_KEY(&t->table)), *sum;
 
 	if (slot >= slots || t->n.rows > SLOT_ROWS_MAX ||
 	    t->n.rows < -SLOT_ROWS_MAX)
 		return false;
 	if (!counts) {
-		counts = NEW_N(r->arena, int64_t *, r->n);
+		counts = NEW_N(r->arena, struct st_count *, r->n);
 		map_put(r->counts, MAP_KEY(&t->table), counts);
 	}
 	counts += s - r->survivors;
 	if (!*counts)
-		*counts = NEW_N(r->arena, int64_t, slots);
-	(*counts)[slot] += t->n.rows;
-	return (*counts)[slot] <= SLOT_ROWS_MAX &&
-	       (*counts)[slot] >= -SLOT_ROWS_MAX;
+		*counts = NEW_N(r->arena, struct st_count, slots);
+	sum = &(*counts)[slot];
+	st_count_add(sum, &t->n);
+	return sum->rows <= SLOT_ROWS_MAX && sum->rows >= -SLOT_ROWS_MAX;
 }
 
 static struct err *
@@ -133,13 +134,31 @@ take_count(void *arg, struct st_survivor *s, struct cur *key, struct str value)
 }
 
 /* By slot; NULL if the survivor has never had a row of the table. */
-static const int64_t *
+static const struct st_count *
 counts_of(
     const struct st_recovery *r, const struct st_survivor *s, uint32_t table)
 {
-	int64_t **counts = map_get(r->counts, MAP_KEY(&table));
+	struct st_count **counts = map_get(r->counts, MAP_KEY(&table));
 
 	return counts ? counts[s - r->survivors] : NULL;
+}
+
+struct st_count
+st_rc_size_of(const struct st_recovery *r, uint32_t table, uint32_t number)
+{
+	struct st_count most = {0};
+
+	for (uint32_t i = 0; i < r->n; i++) {
+		const struct st_count *n =
+		    counts_of(r, &r->survivors[i], table);
+
+		if (n && n[number].rows > most.rows)
+			most.rows = n[number].rows;
+		if (n && n[number].bytes > most.bytes &&
+		    n[number].bytes <= SLOT_BYTES_MAX)
+			most.bytes = n[number].bytes;
+	}
+	return most;
 }
 
 struct err *
@@ -250,6 +269,22 @@ has_skipped(
 	return change && !r->catalog_exact && *change > r->catalog_stamp;
 }
 
+/* Whether `x` has all rows of the table that its own group has had. */
+static bool
+has_table(
+    const struct st_recovery *r, const struct st_rc_replica *x, uint32_t table)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(r->catalog, x->group->gid.placement);
+	const struct cl_table *t = cl_catalog_table(r->catalog, table);
+
+	if (!st_rc_is_complete(x) || version_of(x, table) == ST_SCHEMA_LEFT ||
+	    (t && awaits_adoption(x, p, t)) || has_skipped(r, x, table))
+		return false;
+	/* A witness may leave tables out. */
+	return !x->survivor->witness || counts_of(r, x->survivor, table);
+}
+
 static bool
 covers(const struct st_recovery *r, const struct st_rc_replica *x,
     struct st_rc_shard s)
@@ -257,16 +292,11 @@ covers(const struct st_recovery *r, const struct st_rc_replica *x,
 	const struct st_gid gid = x->group->gid;
 	const struct cl_placement *p =
 	    cl_catalog_placement(r->catalog, gid.placement);
-	const struct cl_table *t = cl_catalog_table(r->catalog, s.table);
 	const struct cl_shard *shard = listed(r, s);
 	const uint16_t position = cl_group_position(p, gid.slot);
 	uint32_t groups = version_of(x, CL_TABLE_SHAPE);
 
-	if (!st_rc_is_complete(x) || version_of(x, s.table) == ST_SCHEMA_LEFT ||
-	    (t && awaits_adoption(x, p, t)) || has_skipped(r, x, s.table))
-		return false;
-	/* A witness may leave tables out. */
-	if (x->survivor->witness && !counts_of(r, x->survivor, s.table))
+	if (!has_table(r, x, s.table))
 		return false;
 	if (shard)
 		return gid.slot < p->n_slots && has_received(r, x, p) &&
@@ -354,6 +384,25 @@ st_rc_authority(const struct st_recovery *r, struct st_rc_shard s)
 		   : NULL;
 }
 
+bool
+st_rc_may_have_moved(const struct st_recovery *r, struct st_rc_shard s)
+{
+	const struct cl_shard *shard = listed(r, s);
+	const struct cl_placement *p = NULL;
+	uint32_t placement;
+
+	if (shard && cl_catalog_rows_of(r->catalog, s.table, &placement))
+		p = cl_catalog_placement(r->catalog, placement);
+	for (uint32_t i = 0; p && i < r->n; i++) {
+		const struct st_rc_replica *x =
+		    replica_at(r, p, shard->group, i);
+
+		if (x && has_table(r, x, s.table))
+			return true;
+	}
+	return false;
+}
+
 /* A quorum proves nothing about rows that have passed to another group. */
 static bool
 is_exact(const struct st_recovery *r, const struct st_rc_replica *authority,
@@ -400,17 +449,12 @@ static int64_t
 rows_in(const struct st_recovery *r, const struct st_rc_replica *authority,
     uint32_t table, uint32_t slot)
 {
-	int64_t most = 0;
+	const struct st_count *own;
 
-	for (uint32_t i = 0; i < r->n; i++) {
-		const struct st_survivor *s = &r->survivors[i];
-		const int64_t *counts = counts_of(r, s, table);
-
-		if (counts && counts[slot] > most &&
-		    (!authority || authority->survivor == s))
-			most = counts[slot];
-	}
-	return most;
+	if (!authority)
+		return st_rc_size_of(r, table, slot).rows;
+	own = counts_of(r, authority->survivor, table);
+	return own && own[slot].rows > 0 ? own[slot].rows : 0;
 }
 
 struct st_rc_loss
@@ -438,6 +482,10 @@ st_rc_loss_of(const struct st_recovery *r, uint32_t table)
 		if (!x) {
 			l.slots_lost++;
 			l.rows_of_lost += rows;
+			if (st_rc_may_have_moved(r, s)) {
+				l.slots_moving++;
+				l.rows_of_moving += rows;
+			}
 		} else if (!is_exact(r, x, s)) {
 			l.slots_former += is_former(r, x);
 			if (!l.slots_behind++ || x->record.stamp < l.since)

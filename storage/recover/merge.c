@@ -22,8 +22,11 @@ struct st_rc_merge {
 	struct st_recovery *recovery;
 	struct version *writes;
 	uint32_t n_writes, cap_writes, next_write;
-	struct st_rc_reader
-	    *readers; /* by survivor; NULL before the first row */
+	const struct st_rc_range *ranges;
+	uint32_t n_ranges, next_range;
+	struct arena *pages;          /* of the readers */
+	struct st_rc_reader *readers; /* by survivor; NULL before any range */
+	struct str end;               /* of their range */
 	struct buf key, value;
 	struct {
 		struct st_rc_shard shard;
@@ -34,12 +37,23 @@ struct st_rc_merge {
 struct st_rc_merge *
 st_rc_merge_new(struct st_recovery *r)
 {
+	const struct st_rc_range all = {.from = ROWS_FROM, .to = ROWS_END};
 	struct st_rc_merge *m = NEW(r->arena, struct st_rc_merge);
 
 	m->recovery = r;
+	m->pages = arena_new(r->arena, "pages");
+	st_rc_merge_select(m, arena_dup(r->arena, &all, sizeof all), 1);
 	buf_init(&m->key, r->arena);
 	buf_init(&m->value, r->arena);
 	return m;
+}
+
+void
+st_rc_merge_select(
+    struct st_rc_merge *m, const struct st_rc_range *ranges, uint32_t n)
+{
+	m->ranges = ranges;
+	m->n_ranges = n;
 }
 
 void
@@ -75,26 +89,32 @@ write_cmp(const void *a, const void *b)
 }
 
 static struct err *
-begin(struct st_rc_merge *m)
+enter_range(struct st_rc_merge *m, struct st_rc_range range)
 {
 	struct st_recovery *r = m->recovery;
 
-	if (m->n_writes)
+	if (!m->readers && m->n_writes)
 		qsort(m->writes, m->n_writes, sizeof *m->writes, write_cmp);
-	m->readers = NEW_N(r->arena, struct st_rc_reader, r->n);
+	while (m->next_write < m->n_writes &&
+	       cl_key_cmp(m->writes[m->next_write].key, range.from) < 0)
+		m->next_write++;
+	arena_reset(m->pages);
+	m->end = range.to;
+	m->readers = NEW_N(m->pages, struct st_rc_reader, r->n);
 	for (uint32_t i = 0; i < r->n; i++)
-		TRY(st_rc_reader_open(&m->readers[i], &r->survivors[i],
-		    r->arena, KV_ROWS, ROWS_FROM, ROWS_END));
+		TRY(st_rc_reader_open_rows(
+		    &m->readers[i], &r->survivors[i], m->pages, range));
 	return NULL;
 }
 
 static struct str
 lowest_key(const struct st_rc_merge *m)
 {
-	struct str key = m->next_write < m->n_writes
-			     ? m->writes[m->next_write].key
-			     : STR_NONE;
+	struct str key = STR_NONE;
 
+	if (m->next_write < m->n_writes &&
+	    cl_key_cmp(m->writes[m->next_write].key, m->end) < 0)
+		key = m->writes[m->next_write].key;
 	for (uint32_t i = 0; i < m->recovery->n; i++) {
 		struct str other = m->readers[i].key;
 
@@ -102,6 +122,18 @@ lowest_key(const struct st_rc_merge *m)
 			key = other;
 	}
 	return key;
+}
+
+/* *key is empty after the last range. */
+static struct err *
+next_key(struct st_rc_merge *m, struct str *key)
+{
+	*key = m->readers ? lowest_key(m) : STR_NONE;
+	while (!key->len && m->next_range < m->n_ranges) {
+		TRY(enter_range(m, m->ranges[m->next_range++]));
+		*key = lowest_key(m);
+	}
+	return NULL;
 }
 
 static const struct st_rc_replica *
@@ -176,9 +208,8 @@ st_rc_merge_next(struct st_rc_merge *m, struct str *key, struct str *value)
 {
 	const struct st_recovery *r = m->recovery;
 
-	if (!m->readers)
-		TRY(begin(m));
-	while ((*key = lowest_key(m)).len) {
+	TRY(next_key(m, key));
+	while (key->len) {
 		const struct st_rc_shard s = st_rc_shard_of(r, *key);
 		const struct st_rc_replica *authority = authority_of(m, s);
 		uint32_t placement;
@@ -199,6 +230,7 @@ st_rc_merge_next(struct st_rc_merge *m, struct str *key, struct str *value)
 			    newest < r->newest ? newest : r->newest);
 			break;
 		}
+		TRY(next_key(m, key));
 	}
 	return NULL;
 }

@@ -15,6 +15,7 @@ struct command {
 	struct arena *arena;
 	const struct conf *settings;
 	struct st_conf conf;
+	struct st_restore_nodes nodes; /* none without --recover-nodes */
 	struct buf report;
 	size_t printed;
 	struct err *error;
@@ -107,8 +108,8 @@ recover(struct command *x, struct st_recovery *r)
 	if (!*given) {
 		buf_printf(&x->report,
 		    "\nNothing has been changed. To accept this, repeat the "
-		    "command with --confirm %s\n",
-		    code);
+		    "command %swith --confirm %s\n",
+		    x->nodes.n > 1 ? "on all new nodes " : "", code);
 		return NULL;
 	}
 	if (strcmp(given, code) != 0)
@@ -125,8 +126,12 @@ recover(struct command *x, struct st_recovery *r)
 	}
 	buf_printf(&x->report,
 	    "This report is in %s/" ST_RECOVERY_REPORT
-	    ". Now start the node without --recover%s and --confirm.\n",
-	    x->conf.dir, conf_bool(x->settings, "fork") ? ", --fork" : "");
+	    ". %s without --recover%s%s and --confirm.\n",
+	    x->conf.dir,
+	    x->nodes.n > 1 ? "Once all new nodes have finished, start them"
+			   : "Now start the node",
+	    x->nodes.n ? ", --recover-nodes" : "",
+	    conf_bool(x->settings, "fork") ? ", --fork" : "");
 	return st_datadir_finish_restore(a, x->conf.dir, marker);
 }
 
@@ -140,6 +145,8 @@ command_fiber(void *arg)
 	    conf_text(x->settings, "recover"), &r);
 	if (conf_bool(x->settings, "fork"))
 		st_recovery_fork(r);
+	if (x->nodes.n)
+		st_recovery_share(r, &x->nodes);
 	if (!x->error)
 		x->error = recover(x, r);
 	st_recovery_close(r);
@@ -157,6 +164,12 @@ check_options(struct arena *a, const struct conf *c, const struct st_conf *conf)
 	if (!recovers && conf_bool(c, "fork"))
 		return ERR(
 		    a, ERRCODE_CONFIG_FILE_ERROR, "--fork needs --recover");
+	if (!recovers && *conf_text(c, "recover_nodes"))
+		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		    "--recover-nodes needs --recover");
+	if (recovers && *conf_text(c, "restore_nodes"))
+		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		    "--recover takes --recover-nodes, not --restore-nodes");
 	if (!recovers && !conf->offer)
 		return NULL;
 	if ((recovers && conf->offer) || conf->init || conf->rebuild ||
@@ -177,7 +190,11 @@ check_options(struct arena *a, const struct conf *c, const struct st_conf *conf)
 			"it already has data",
 			conf->dir),
 		    "Rename the survivor's directory, and give its new name to "
-		    "--recover.");
+		    "--recover.%s",
+		    *conf_text(c, "recover_nodes")
+			? " If the directory is from a recovery that has "
+			  "failed on another node, delete it."
+			: "");
 	return NULL;
 }
 
@@ -194,6 +211,9 @@ st_recover_option(
 		    "--recover without it, or restore a backup.");
 	if (!*conf_text(c, "recover"))
 		return NULL;
+	if (*conf_text(c, "recover_nodes"))
+		TRY(st_restore_nodes_parse(a, conf, "--recover-nodes",
+		    conf_text(c, "recover_nodes"), &x.nodes));
 	TRY(check_survivors(&x));
 	buf_init(&x.report, a);
 	x.world = world_real_new("recover", engine_wt_open);

@@ -10,6 +10,11 @@
 	"After the loss of a quorum: print what a recovery from these " \
 	"survivors may lose, and exit. Each survivor is a data directory, or " \
 	"the address of a node started with --offer; separate them by commas."}, \
+    {"recover_nodes", CONF_TEXT, "", 1, 0, "LIST", \
+	"All nodes of the cluster that --recover creates, as " \
+	"[alias=]host:port[/zone], separated by commas. Confirm the same " \
+	"recovery on each at the same time; it loads only that node's rows. " \
+	"Without it, the cluster starts with this node alone."}, \
     {"confirm", CONF_TEXT, "", 1, 0, "CODE", \
 	"Carry out the recovery for which --recover has printed this code: " \
 	"create a new cluster in the empty data directory, and exit."}, \

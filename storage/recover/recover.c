@@ -56,6 +56,7 @@ st_recovery_open(struct world *w, struct arena *a, const struct st_conf *conf,
 
 	*r = (struct st_recovery){.arena = a,
 	    .client = st_node_new(w, conf),
+	    .nodes = st_restore_alone(a, conf),
 	    .groups = map_new(a),
 	    .counts = map_new(a),
 	    .doubted = map_new(a),
@@ -75,8 +76,15 @@ st_recovery_fork(struct st_recovery *r)
 }
 
 void
+st_recovery_share(struct st_recovery *r, const struct st_restore_nodes *nodes)
+{
+	r->nodes = nodes;
+}
+
+void
 st_recovery_close(struct st_recovery *r)
 {
+	st_rc_team_leave(r->team);
 	st_peers_close(r->client);
 	for (uint32_t i = 0; i < r->n; i++)
 		st_survivor_close(&r->survivors[i]);
@@ -87,9 +95,74 @@ st_recovery_close(struct st_recovery *r)
 struct run {
 	struct st_recovery *recovery;
 	uint32_t next_catalog_row;
+	bool has_share;
 	uint64_t sequence_gap;
 	struct buf *report;
 };
+
+static struct err *
+wait_for_all(struct st_recovery *r)
+{
+	struct str *all;
+
+	return st_rc_team_round(r->team, r->arena, STR_NONE, &all);
+}
+
+/* The nodes agree on the timestamp of the recovery, and on a label for the new
+ * cluster's id that no other attempt has. */
+static struct err *
+meet(const struct run *run, struct str *label)
+{
+	struct st_recovery *r = run->recovery;
+	struct buf own, joint;
+	struct str *all;
+
+	buf_init(&own, r->arena);
+	buf_le64(&own, r->newest);
+	buf_le64(&own, world_random_u64(r->client->world));
+	TRY(st_rc_team_round(r->team, r->arena, buf_view(&own), &all));
+	buf_init(&joint, r->arena);
+	buf_lenstr(&joint, str_c(r->code));
+	buf_le64(&joint, run->sequence_gap);
+	for (uint32_t i = 0; i < r->nodes->n; i++) {
+		struct cur c = cur_of(all[i]);
+		const cl_stamp newest = cur_le64(&c);
+
+		if (newest > r->newest && !mutate("recover_own_stamp"))
+			r->newest = newest;
+		buf_lenstr(&joint, all[i]);
+	}
+	*label = buf_view(&joint);
+	return NULL;
+}
+
+/* The id covers the report, the options and the layout. */
+static struct err *
+begin(void *arg, const struct cl_catalog *catalog)
+{
+	struct run *run = arg;
+	struct st_recovery *r = run->recovery;
+	const struct str id =
+	    str_of(cl_catalog_cluster(catalog)->id, CL_CLUSTER_ID);
+	struct str *all;
+
+	TRY(st_rc_team_round(r->team, r->arena, id, &all));
+	for (uint32_t i = 0; i < r->nodes->n; i++) {
+		if (str_eq(all[i], id))
+			continue;
+		st_rc_team_linger(r->team);
+		return err_hint(ERR(r->arena, ERRCODE_CONFIG_FILE_ERROR,
+				    "node %.*s has planned another recovery",
+				    STR_FMT(r->nodes->list[i].addr)),
+		    "All new nodes need the same release, survivors, list of "
+		    "nodes, --sequence-gap, storage.spread_size and "
+		    "storage.shard_size. Repeat the command on all of them.");
+	}
+	if (r->nodes->n > 1)
+		st_rc_select_share(r, catalog);
+	run->has_share = true;
+	return NULL;
+}
 
 static struct err *
 next_row(void *arg, struct str *key, struct str *value)
@@ -97,8 +170,13 @@ next_row(void *arg, struct str *key, struct str *value)
 	struct run *run = arg;
 	const struct st_recovery *r = run->recovery;
 
-	if (run->next_catalog_row == r->n_catalog_rows)
+	if (run->has_share) {
+		TRY(st_rc_team_watch(r->team, r->arena));
 		return st_rc_merge_next(r->merge, key, value);
+	}
+	*key = *value = STR_NONE;
+	if (run->next_catalog_row == r->n_catalog_rows)
+		return NULL;
 	*key = r->catalog_rows[run->next_catalog_row].key;
 	*value = r->catalog_rows[run->next_catalog_row++].value;
 	return NULL;
@@ -110,26 +188,31 @@ predecessor_job(struct kv *kv, void *arg)
 	kv_put(kv, KV_META, ST_KEY_PREDECESSOR, str_of(arg, CL_CLUSTER_ID));
 }
 
+/* The first node fences the survivors once all nodes have their data on disk,
+ * and the others wait for that. */
 static struct err *
 fence(
     struct st_recovery *r, const struct st_restored *target, const uint8_t *id)
 {
+	const bool fences = r->nodes->own == 1 && !mutate("recover_unfenced");
+
 	if (engine_run(target->engine, ST_LANE_META, ENGINE_WRITE,
 		predecessor_job, r->survivors->id.cluster) != ENGINE_OK)
 		return ERR(r->arena, ERRCODE_DISK_FULL,
 		    "not enough disk space for the recovery");
-	for (uint32_t i = 0; i < r->n && !mutate("recover_unfenced"); i++)
+	engine_sync(target->engine);
+	TRY(wait_for_all(r));
+	for (uint32_t i = 0; fences && i < r->n; i++)
 		TRY(st_survivor_fence(
 		    &r->survivors[i], r->arena, str_of(id, CL_CLUSTER_ID)));
-	return NULL;
+	return mutate("recover_ends_before_fence") ? NULL : wait_for_all(r);
 }
 
 /* The fences come after all that is likely to fail, and before the identity:
- * once the new node can start, no survivor can. */
+ * once a new node can start, no survivor can. */
 static struct err *
-finish(void *arg, const struct st_restored *target)
+check_and_fence(const struct run *run, const struct st_restored *target)
 {
-	const struct run *run = arg;
 	struct st_recovery *r = run->recovery;
 	const uint8_t *id = cl_catalog_cluster(target->catalog)->id;
 	struct st_rc_check c = {.recovery = r,
@@ -146,20 +229,40 @@ finish(void *arg, const struct st_restored *target)
 	    "  Findings that need your attention: %u.\n\n"
 	    "The new cluster's id is %s.\n",
 	    c.unmended, cl_cluster_id_text(r->arena, id));
+	st_rc_team_linger(r->team);
 	return NULL;
+}
+
+static struct err *
+finish(void *arg, const struct st_restored *target)
+{
+	const struct run *run = arg;
+	struct err *e;
+
+	st_rc_team_offer(run->recovery->team, target->engine);
+	e = check_and_fence(run, target);
+	st_rc_team_leave(run->recovery->team);
+	return e;
 }
 
 struct err *
 st_recovery_run(struct st_recovery *r, st_bulk_opener *open_bulk,
     uint64_t sequence_gap, struct buf *out)
 {
-	struct run run = {r, 0, sequence_gap, out};
-	const struct st_restore_input input = {.stamp = r->newest,
-	    .cluster = r->survivors->id.cluster,
+	struct run run = {
+	    .recovery = r, .sequence_gap = sequence_gap, .report = out};
+	struct st_restore_nodes nodes = *r->nodes;
+	struct st_restore_input input = {.cluster = r->survivors->id.cluster,
 	    .next = next_row,
+	    .begin = begin,
 	    .finish = finish,
-	    .arg = &run};
+	    .arg = &run,
+	    .nodes = &nodes};
 
+	TRY(st_rc_team_open(r->client, r->arena, r->nodes, &r->team));
+	TRY(meet(&run, &nodes.label));
+	input.stamp = r->newest;
+	input.pieces = st_rc_pieces(r, &input.n_pieces);
 	return st_restore_rows(
 	    r->client->world, r->arena, &r->client->conf, &input, open_bulk);
 }

@@ -1,4 +1,4 @@
-/* Makes a new cluster of one node from the survivors of a cluster that has lost
+/* Makes a new cluster from the survivors of a cluster that has lost
  * a quorum (doc/internals/quorum-recovery.md). All calls need a fiber. */
 #ifndef STORAGE_RECOVER_RECOVER_H
 #define STORAGE_RECOVER_RECOVER_H
@@ -15,18 +15,24 @@ struct err *st_recovery_open(struct world *w, struct arena *a,
 void st_recovery_close(struct st_recovery *r);
 /* Makes the new cluster a separate one, which fences nothing. */
 void st_recovery_fork(struct st_recovery *r);
+/* Makes the new cluster one of these nodes, instead of this one alone. Each of
+ * them must run the same recovery at the same time. */
+void st_recovery_share(
+    struct st_recovery *r, const struct st_restore_nodes *nodes);
 
 /* Appends what may be lost. Returns a code that identifies this loss. */
 const char *st_recovery_report(struct st_recovery *r, struct buf *out);
 
-/* Fills conf->dir as st_restore_bulk does, checks the constraints, and fences
- * the survivors. A sequence that may be outdated skips `sequence_gap` values.
- * Appends the findings to `out`. */
+/* After the report: fills conf->dir as st_restore_bulk does, checks the
+ * constraints, and fences the survivors. A sequence that may be outdated skips
+ * `sequence_gap` values. Appends the findings to `out`. */
 struct err *st_recovery_run(struct st_recovery *r, st_bulk_opener *open_bulk,
     uint64_t sequence_gap, struct buf *out);
 
 /* A node that has no engine and does not listen, but can call others (node.c).
  */
 struct st_node *st_node_new(struct world *w, const struct st_conf *conf);
+struct err *st_node_listen(struct st_node *n, struct arena *a);
+void st_node_unlisten(struct st_node *n);
 
 #endif

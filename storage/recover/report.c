@@ -5,7 +5,7 @@
 
 #include "cluster/identity.h"
 #include "cluster/zones.h"
-#include "storage/member/restore_nodes.h"
+#include "expr/shard_bound.h"
 #include "storage/recover/state.h"
 
 static const char *
@@ -38,7 +38,16 @@ put_nodes(const struct st_recovery *r, struct buf *out)
 			buf_printf(out, "%s %s", lost++ ? "," : "",
 			    alias_of(r, o->id));
 	}
-	buf_printf(out, "%s\n\n", lost ? "" : " none");
+	buf_printf(out, "%s\n", lost ? "" : " none");
+	for (uint32_t i = 0; r->nodes->n > 1 && i < r->nodes->n; i++) {
+		const struct cl_member *m = &r->nodes->list[i];
+
+		buf_printf(out, "%s%.*s=%.*s%s%.*s%s",
+		    i ? "" : "New nodes: ", STR_FMT(m->alias), STR_FMT(m->addr),
+		    m->zone.len ? "/" : "", STR_FMT(m->zone),
+		    i + 1 < r->nodes->n ? ", " : "\n");
+	}
+	buf_printf(out, "\n");
 }
 
 static void
@@ -82,18 +91,91 @@ put_no_replica(
 	buf_printf(out, "the table survives. ");
 }
 
+static void
+put_bound(const struct st_recovery *r, const struct cl_table *t, struct str key,
+    const char *none, struct buf *out)
+{
+	size_t at = out->len;
+
+	if (!key.len) {
+		buf_printf(out, "%s", none);
+		return;
+	}
+	buf_u8(out, '(');
+	ex_shard_bound_text(out, r->arena, &ex_env_default, r->catalog, t, key);
+	buf_u8(out, ')');
+	/* A value must not forge lines of the report. */
+	for (; at < out->len; at++)
+		if (out->p[at] < ' ')
+			out->p[at] = '?';
+}
+
+static bool
+is_listed(
+    const struct st_recovery *r, uint32_t table, uint32_t number, bool moving)
+{
+	const struct st_rc_shard s = {table, CL_SLOT_ORDERED, number};
+
+	return !st_rc_authority(r, s) && st_rc_may_have_moved(r, s) == moving;
+}
+
+/* Lists the runs of adjacent shards that have no authority. */
+static void
+put_ranges(const struct st_recovery *r, const struct cl_table *t, bool moving,
+    struct buf *out)
+{
+	const struct cl_shards *m = cl_shards_of(r->catalog, t->id);
+	uint32_t runs = 0;
+
+	for (uint32_t i = 0; m->n > 1 && i < m->n; i++) {
+		const uint32_t first = i;
+
+		while (i < m->n && is_listed(r, t->id, i, moving))
+			i++;
+		if (i == first || runs++ >= ST_RC_LISTED_MAX)
+			continue;
+		buf_printf(out, "      keys from ");
+		put_bound(r, t, m->list[first].start, "the start", out);
+		buf_printf(out, " up to ");
+		put_bound(r, t, cl_shard_keys(m, i - 1).end, "the end", out);
+		buf_printf(out, "\n");
+	}
+	if (runs > ST_RC_LISTED_MAX)
+		buf_printf(
+		    out, "      and %u more ranges\n", runs - ST_RC_LISTED_MAX);
+}
+
 /* The counters cannot prove that an ordered shard has left no rows behind. */
 static void
-put_lost_slots(const struct cl_table *t, struct st_rc_loss l, struct buf *out)
+put_lost_slots(const struct st_recovery *r, const struct cl_table *t,
+    struct st_rc_loss l, struct buf *out)
 {
-	put_no_replica(t, l.slots_lost, l.slots, out);
-	if (l.rows_of_lost || (t->ordered && l.slots > 1))
+	const int64_t rows = l.rows_of_lost - l.rows_of_moving;
+
+	put_no_replica(t, l.slots_lost - l.slots_moving, l.slots, out);
+	if (rows || (t->ordered && l.slots > 1))
 		buf_printf(out,
 		    "About %" PRId64 " of those rows remain and may be "
 		    "outdated; any others are LOST.\n",
-		    l.rows_of_lost);
+		    rows);
 	else
 		buf_printf(out, "Those rows are LOST.\n");
+	if (t->ordered)
+		put_ranges(r, t, false, out);
+}
+
+static void
+put_moving_shards(const struct st_recovery *r, const struct cl_table *t,
+    struct st_rc_loss l, struct buf *out)
+{
+	buf_printf(out,
+	    "    %u of the %u shards may have been changing their Raft group, "
+	    "of which a complete replica survives. About %" PRId64 " of their "
+	    "rows survive; the latest writes of a shard that has changed it "
+	    "may "
+	    "be lost, or all if it has also left the survivors.\n",
+	    l.slots_moving, l.slots, l.rows_of_moving);
+	put_ranges(r, t, true, out);
 }
 
 static void
@@ -102,16 +184,21 @@ put_placement(
 {
 	const struct cl_placement *p = cl_catalog_placement(
 	    r->catalog, t->goes_to ? t->goes_to : t->placement);
+	bool outside = p && p->zones.len;
 	uint32_t pins[CL_COPIES_MAX];
 
-	if (p && p->zones.len &&
-	    !cl_zones_have(p->zones, str_c(r->client->conf.zone)))
+	for (uint32_t i = 0; p && i < r->nodes->n; i++)
+		outside &= !cl_zones_have(p->zones, r->nodes->list[i].zone);
+	if (outside && r->nodes->n > 1)
+		buf_printf(out,
+		    "    The new nodes are outside its zones, and keep it "
+		    "until a node joins there.\n");
+	else if (outside)
 		buf_printf(out,
 		    "    The new node is outside its zones, and keeps its "
 		    "only replica until a node joins there.\n");
 	if (!p || p->kind != CL_PLACE_PINS ||
-	    st_restore_pins(st_restore_alone(r->arena, &r->client->conf),
-		r->catalog, p, pins))
+	    st_restore_pins(r->nodes, r->catalog, p, pins))
 		return;
 	buf_printf(out, "    It loses its \"nodes\" option (");
 	for (uint32_t i = 0; i < p->n_pins; i++)
@@ -131,8 +218,10 @@ put_table(
 	    o->unnamed ? " (being created or rewritten)" : "", l.rows);
 	if (st_rc_nothing_lost(l))
 		buf_printf(out, "    Nothing is lost.\n");
-	if (l.slots_lost)
-		put_lost_slots(&o->u.table, l, out);
+	if (l.slots_lost > l.slots_moving)
+		put_lost_slots(r, &o->u.table, l, out);
+	if (l.slots_moving)
+		put_moving_shards(r, &o->u.table, l, out);
 	if (l.slots_former) {
 		put_no_replica(&o->u.table, l.slots_former, l.slots, out);
 		buf_printf(out, "Former replicas supply those rows; writes "
@@ -274,5 +363,6 @@ st_recovery_report(struct st_recovery *r, struct buf *out)
 		buf_printf(out,
 		    "\nEvery table still has a quorum. Starting the "
 		    "survivors as usual is enough.\n");
-	return arena_printf(r->arena, "%08" PRIx32, (uint32_t)hash);
+	r->code = arena_printf(r->arena, "%08" PRIx32, (uint32_t)hash);
+	return r->code;
 }

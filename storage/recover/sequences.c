@@ -17,19 +17,12 @@ struct advance {
 	uint64_t gap;
 	uint32_t column;
 	int64_t furthest; /* in any column */
-	int64_t last;
 };
-
-static bool
-is_after(const struct cl_sequence *q, int64_t v, int64_t other)
-{
-	return q->increment > 0 ? v > other : v < other;
-}
 
 static struct err *
 note_value(struct st_rc_walk *w, struct str key, struct str row)
 {
-	struct advance *x = w->arg;
+	const struct advance *x = w->arg;
 	const struct cl_sequence *q = x->sequence;
 	struct val v;
 	int64_t n;
@@ -43,8 +36,8 @@ note_value(struct st_rc_walk *w, struct str key, struct str row)
 		n = v.u.i;
 	else if (ex_table_as_text(w->arena, &v) || !str_i64(v.u.s, &n))
 		return NULL;
-	if (n >= q->min && n <= q->max && is_after(q, n, x->furthest))
-		x->furthest = n;
+	if (n >= q->min && n <= q->max)
+		st_rc_note(w, n);
 	return NULL;
 }
 
@@ -53,7 +46,7 @@ scan_column(struct st_rc_check *c, struct advance *x, const struct cl_table *t,
     struct str name)
 {
 	struct st_rc_walk w = {
-	    .check = c, .table = t, .visit = note_value, .arg = x};
+	    .check = c, .table = t, .steps = {note_value}, .arg = x};
 	const struct cl_column *column = cl_table_column(t, name);
 	const struct cl_table *part;
 	size_t at = 0;
@@ -62,6 +55,10 @@ scan_column(struct st_rc_check *c, struct advance *x, const struct cl_table *t,
 		return NULL;
 	x->column = column->id;
 	TRY(st_rc_walk(&w));
+	if (x->sequence->increment > 0 && w.found.highest > x->furthest)
+		x->furthest = w.found.highest;
+	if (x->sequence->increment < 0 && w.found.lowest < x->furthest)
+		x->furthest = w.found.lowest;
 	while ((part = cl_partition_each(c->catalog, cl_table_oid(t), &at)))
 		TRY(scan_column(c, x, part, name));
 	return NULL;
@@ -143,21 +140,25 @@ next_position(const struct advance *x, int64_t last)
 static struct err *
 write_position(struct st_rc_walk *w, struct str key, struct str row)
 {
-	struct advance *x = w->arg;
+	const struct advance *x = w->arg;
 	const struct cl_sequence *q = x->sequence;
 	struct val vals[EX_SEQ_COLUMNS];
 	struct buf pk;
+	int64_t last;
 
 	buf_init(&pk, w->arena);
 	ex_seq_vals(q->id, (struct ex_seq_state){q->first, false}, vals);
 	TRY(ex_table_key(w->arena, w->table, vals, &pk));
 	key = st_rc_row_key(w, w->table, buf_view(&pk));
+	if (!st_rc_is_here(w, key))
+		return NULL;
 	row = st_rc_get(w, key);
 	if (row.len)
 		TRY(st_rc_read(
 		    w, key, row, ex_seq_columns, EX_SEQ_COLUMNS, vals));
-	x->last = next_position(x, ex_seq_state_of(vals).last);
-	ex_seq_vals(q->id, (struct ex_seq_state){x->last, true}, vals);
+	last = next_position(x, ex_seq_state_of(vals).last);
+	st_rc_note(w, last);
+	ex_seq_vals(q->id, (struct ex_seq_state){last, true}, vals);
 	return st_rc_put_values(w, w->table, key, vals);
 }
 
@@ -174,7 +175,7 @@ st_rc_advance_sequences(struct st_rc_check *c, uint64_t gap)
 		    .furthest = q->increment > 0 ? q->min : q->max};
 		struct st_rc_walk w = {.check = c,
 		    .table = &table,
-		    .visit = write_position,
+		    .steps = {write_position},
 		    .arg = &x,
 		    .once = true};
 
@@ -184,9 +185,14 @@ st_rc_advance_sequences(struct st_rc_check *c, uint64_t gap)
 		if (!q->cycle && !mutate("recover_sequence_unscanned"))
 			TRY(scan_users(c, &x, o));
 		TRY(st_rc_walk(&w));
+		if (w.problem.len)
+			return ERR(c->recovery->arena, ERRCODE_DATA_CORRUPTED,
+			    "could not advance sequence %s: %s",
+			    st_rc_name(c->recovery, q->id),
+			    buf_cstr(&w.problem));
 		buf_printf(c->report,
 		    "  Sequence %s continues after %" PRId64 ".\n",
-		    st_rc_name(c->recovery, q->id), x.last);
+		    st_rc_name(c->recovery, q->id), w.found.highest);
 	}
 	return NULL;
 }

@@ -4,7 +4,8 @@
 
 #include "storage/raft/apply.h"
 #include "storage/recover/recover.h"
-#include "storage/recover/survivor.h"
+#include "storage/recover/team.h"
+#include "storage/rows/counts.h"
 
 #define ST_RC_LISTED_MAX 20u /* examples of one kind in a report */
 
@@ -33,11 +34,12 @@ struct st_rc_group {
 struct st_rc_loss {
 	uint32_t slots;
 	uint32_t slots_lost;   /* without a complete replica */
+	uint32_t slots_moving; /* of those lost: only a transfer is in doubt */
 	uint32_t slots_behind; /* with one that may lack writes after `since` */
 	uint32_t slots_former; /* of those behind: it is a former replica */
 	cl_stamp since;
 	bool in_doubt; /* a transaction in `doubts` has written it */
-	int64_t rows, rows_of_lost;
+	int64_t rows, rows_of_lost, rows_of_moving;
 };
 
 /* A transaction that may be missing or partial. */
@@ -55,8 +57,11 @@ struct st_recovery {
 	struct st_survivor *survivors; /* by node id */
 	uint32_t n, cap;
 	bool forks; /* the old cluster stays in service */
+	const struct st_restore_nodes *nodes; /* of the new cluster */
+	struct st_rc_team *team; /* NULL until the recovery is confirmed */
+	const char *code;        /* of the report */
 	struct map *groups;
-	struct map *counts; /* by table id: rows by survivor, then by slot */
+	struct map *counts; /* by table id, then by survivor and by slot */
 	cl_stamp newest;    /* at or above every stamp of the survivors */
 
 	const struct cl_catalog *catalog;
@@ -131,6 +136,12 @@ struct st_rc_shard st_rc_shard_of(const struct st_recovery *r, struct str key);
 /* Returns the most advanced complete replica of the shard, or NULL. */
 const struct st_rc_replica *st_rc_authority(
     const struct st_recovery *r, struct st_rc_shard s);
+/* For an ordered shard without an authority: whether a replica would be one, if
+ * no transfer could have brought or taken the shard. */
+bool st_rc_may_have_moved(const struct st_recovery *r, struct st_rc_shard s);
+/* The most rows and bytes that a survivor has in that slot or shard. */
+struct st_count st_rc_size_of(
+    const struct st_recovery *r, uint32_t table, uint32_t number);
 struct st_rc_loss st_rc_loss_of(const struct st_recovery *r, uint32_t table);
 static inline bool
 st_rc_nothing_lost(struct st_rc_loss l)
@@ -150,9 +161,20 @@ struct st_rc_merge *st_rc_merge_new(struct st_recovery *r);
 /* Adds a write of entry `e`, which is in the log of `x` and not in its rows. */
 void st_rc_merge_add(struct st_rc_merge *m, const struct st_rc_replica *x,
     const struct st_entry *e, const struct cl_write *w, cl_stamp stamp);
+/* Before the first row: restricts the merge to these ranges, which ascend. It
+ * may still return any rows of slots that they lack. */
+void st_rc_merge_select(
+    struct st_rc_merge *m, const struct st_rc_range *ranges, uint32_t n);
 /* Returns the live rows other than the catalog's in key order, and then an
  * empty key. The bytes are valid until the next call. */
 struct err *st_rc_merge_next(
     struct st_rc_merge *m, struct str *key, struct str *value);
+
+/* ---- share.c ---- */
+
+/* The sizes of the hashed tables and of the ordered shards, for the layout. */
+struct cl_piece *st_rc_pieces(const struct st_recovery *r, uint32_t *n);
+/* Restricts the merge to this node's rows by the new cluster's catalog. */
+void st_rc_select_share(struct st_recovery *r, const struct cl_catalog *c);
 
 #endif

@@ -4,11 +4,13 @@
 #include "cluster/identity.h"
 #include "cluster/key.h"
 #include "storage/member/restore.h"
+#include "storage/recover/team.h"
 #include "storage/runtime/identity.h"
 #include "storage/runtime/record.h"
 
 #define PAGE_BYTES  (512u << 10) /* exceeded by a page's last record */
 #define PAGE_MAX    (256u << 20)
+#define PAGE_SKIPS  (16u << 20) /* bytes of unwanted rows that end a page */
 #define PIECE_BYTES (1u << 20)
 #define CALL_US     60000000u
 #define CACHE_MAX   (64u << 20) /* each page is read once */
@@ -21,11 +23,26 @@ struct page {
 	bool more;
 };
 
+static bool
+is_wanted(const struct cl_survivor_get *range, struct str key)
+{
+	if (!range->n_slots || key.len < CL_KEY_PREFIX)
+		return true;
+	for (uint32_t i = 0; i < range->n_slots; i++)
+		if (range->slots[i].first <= cl_key_slot_of(key) &&
+		    cl_key_slot_of(key) <= range->slots[i].last)
+			return true;
+	return false;
+}
+
+/* After many unwanted rows, one of them ends the page, so that the reader can
+ * continue behind it. */
 static void
 page_job(struct kv *kv, void *arg)
 {
 	struct page *p = arg;
 	struct kv_cur *c = kv_open(kv, (enum kv_file)p->range->file);
+	size_t skipped = 0;
 	struct str k, v;
 
 	p->bytes.len = 0;
@@ -33,9 +50,14 @@ page_job(struct kv *kv, void *arg)
 	for (bool found = kv_seek(c, p->range->from, &k, &v);
 	     found && str_cmp(k, p->range->to) < 0;
 	     found = kv_next(c, &k, &v)) {
-		p->more = p->bytes.len >= PAGE_BYTES;
+		p->more = p->bytes.len >= PAGE_BYTES || skipped >= PAGE_SKIPS;
 		if (p->more)
 			break;
+		if (!is_wanted(p->range, k)) {
+			skipped += k.len + v.len;
+			if (skipped < PAGE_SKIPS)
+				continue;
+		}
 		buf_lenstr(&p->bytes, k);
 		buf_lenstr(&p->bytes, v);
 	}
@@ -95,6 +117,8 @@ call(struct st_survivor *s, struct arena *a, enum cl_msg_kind kind,
 	struct err *e = s->call(s->client, a, str_c(s->name), kind, msg,
 	    world_mono_us(s->client->world) + CALL_US, reply);
 
+	if (e && s->is_new)
+		return err_hint(e, ST_RC_TEAM_HINT, s->name);
 	if (e && err_is(e, ERRCODE_PROTOCOL_VIOLATION))
 		e = ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "node %s does not offer its data", s->name);
@@ -153,7 +177,10 @@ static struct err *
 next_page(struct st_rc_reader *r)
 {
 	struct st_survivor *s = r->survivor;
-	struct cl_survivor_get m = {.file = (uint8_t)r->file, .to = r->to};
+	struct cl_survivor_get m = {.file = (uint8_t)r->file,
+	    .to = r->range.to,
+	    .slots = r->range.slots,
+	    .n_slots = r->range.n_slots};
 	struct arena *a = arena_new(r->arena, "page");
 
 	if (r->key.len) {
@@ -182,19 +209,34 @@ st_rc_reader_next(struct st_rc_reader *r)
 	return NULL;
 }
 
-struct err *
-st_rc_reader_open(struct st_rc_reader *r, struct st_survivor *s,
-    struct arena *a, enum kv_file file, struct str from, struct str to)
+static struct err *
+open_range(struct st_rc_reader *r, struct st_survivor *s, struct arena *a,
+    enum kv_file file, struct st_rc_range range)
 {
 	*r = (struct st_rc_reader){.survivor = s,
 	    .arena = a,
 	    .file = file,
-	    .to = arena_str(a, to),
+	    .range = range,
 	    .more = true};
 	buf_init(&r->from, a);
 	buf_init(&r->page, a);
-	buf_str(&r->from, from);
+	buf_str(&r->from, range.from);
 	return st_rc_reader_next(r);
+}
+
+struct err *
+st_rc_reader_open(struct st_rc_reader *r, struct st_survivor *s,
+    struct arena *a, enum kv_file file, struct str from, struct str to)
+{
+	return open_range(r, s, a, file,
+	    (struct st_rc_range){.from = from, .to = arena_str(a, to)});
+}
+
+struct err *
+st_rc_reader_open_rows(struct st_rc_reader *r, struct st_survivor *s,
+    struct arena *a, struct st_rc_range range)
+{
+	return open_range(r, s, a, KV_ROWS, range);
 }
 
 struct err *
@@ -303,6 +345,9 @@ serve_page(struct st_request *r, const struct cl_survivor_get *m)
 	struct buf page;
 	bool more;
 
+	if (!r->node->engine)
+		return ERR(r->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "this node runs --recover, and offers no data");
 	if (m->file >= KV_FILES || !m->from.len)
 		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed request for a survivor's data");
@@ -327,8 +372,12 @@ st_offer_serve(struct st_request *r)
 	TRY(cl_msg_decode(r->arena, r->frame.kind, r->frame.body, &msg));
 	if (r->frame.kind == CL_MSG_SURVIVOR_GET)
 		return serve_page(r, msg);
+	if (r->frame.kind == CL_MSG_RECOVERY_GET && n->recovery) {
+		st_rc_team_serve(r, msg);
+		return NULL;
+	}
 	fence = msg;
-	if (r->frame.kind != CL_MSG_SURVIVOR_FENCE ||
+	if (r->frame.kind != CL_MSG_SURVIVOR_FENCE || n->recovery ||
 	    fence->successor.len != CL_CLUSTER_ID)
 		return ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
 		    "this node only offers its data to a recovery");

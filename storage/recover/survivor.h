@@ -10,6 +10,11 @@
 #define ST_KEY_PREDECESSOR STR("p")
 #define ST_KEY_SUCCESSOR   STR("s")
 
+/* For an error of a call to another new node, whose address it takes. */
+#define ST_RC_TEAM_HINT                                                        \
+	"See the output of node %s. Remove the cause, and repeat the command " \
+	"on all new nodes."
+
 struct st_survivor {
 	struct st_node *client; /* for connections and scratch memory */
 	const char *name;       /* a directory or an address */
@@ -20,6 +25,7 @@ struct st_survivor {
 	    struct st_reply_msg *out);
 	struct st_identity id;
 	bool witness;
+	bool is_new; /* it is a new node's directory instead (team.h) */
 	struct str successor; /* the id that an earlier recovery has left */
 };
 
@@ -34,13 +40,21 @@ struct err *st_survivor_get(
 struct err *st_survivor_fence(
     struct st_survivor *s, struct arena *a, struct str successor);
 
+/* The keys from <= key < to. If it has slots, a reader may pass over the rows
+ * of other slots. */
+struct st_rc_range {
+	struct str from, to;
+	struct cl_slot_span *slots;
+	uint32_t n_slots;
+};
+
 /* Reads the records of a file in key order. */
 struct st_rc_reader {
 	struct st_survivor *survivor;
 	struct arena *arena;
 	enum kv_file file;
 	struct buf from, page;
-	struct str to;
+	struct st_rc_range range;
 	struct cur rest;
 	bool more;
 	/* Valid until the next call. The key is empty at the end. */
@@ -49,6 +63,9 @@ struct st_rc_reader {
 /* Moves to the first record in [from, to). */
 struct err *st_rc_reader_open(struct st_rc_reader *r, struct st_survivor *s,
     struct arena *a, enum kv_file file, struct str from, struct str to);
+/* As st_rc_reader_open for rows. The range must outlive the reader. */
+struct err *st_rc_reader_open_rows(struct st_rc_reader *r,
+    struct st_survivor *s, struct arena *a, struct st_rc_range range);
 struct err *st_rc_reader_next(struct st_rc_reader *r);
 
 /* ---- in the node ---- */

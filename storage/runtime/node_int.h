@@ -222,6 +222,7 @@ struct st_node {
 	struct st_timeline writes;
 	struct st_audience audience;
 	struct st_yield *yield; /* runtime/yield.h; NULL before any long work */
+	struct st_rc_team *recovery; /* recover/team.h; NULL in a real node */
 };
 
 /* An arena that an engine thread may use while its owner waits: a root, since

@@ -134,7 +134,8 @@ class SharedProcedure:
         """Waits for the commands, and returns their outputs."""
         codes = [command.child.wait(300) for command in self.commands]
         said = [open(command.log).read() for command in self.commands]
-        equal([min(abs(code), 1) for code in codes], [status] * len(codes), *said)
+        equal([min(abs(code), 1) for code in codes], [status] * len(codes),
+              "".join(said))
         return said
 
     def confirm(self):

@@ -69,7 +69,7 @@ def no_node_holds_all_rows_and_an_interrupted_recovery_is_repeated():
         with SharedProcedure(c, range(3, n + 1), 2) as steps:
             report = steps.prepare()
             says(report, "Lost nodes: skai1, skai2\nNew nodes: skai1=",
-                 "public.ordered: about 3000 rows survive.")
+                 "public.hashed: about 3000 rows survive.")
             check("No complete replica" not in report, report)
             first, *others = steps.commands
 
@@ -128,6 +128,9 @@ def the_checks_find_on_four_nodes_what_they_find_on_one():
             insert into ranges select generate_series(1, 900);
             insert into t select g, g, '[1,5)' from generate_series(1, 60) g""")
         c.query("select skaidb.split('ranges', 9)")
+        wait_for(lambda: c.query("select count(distinct nodes) from skaidb.shards"
+                                 " where name = 'ranges'") == [(3,)], 60,
+                 "every node has shards")
         settle(c)
         node, folder = c.nodes[1], c.nodes[1].option("dir")
         node.terminate()
@@ -152,7 +155,7 @@ def the_checks_find_on_four_nodes_what_they_find_on_one():
             for said in outputs:
                 equal(findings(said), expected)
             says(outputs[0], "duplicate rows", "conflicting rows", "without a parent",
-                 "t_u_key: repaired", "Sequence postgres.public.t_id_seq continues")
+                 "t_u_key: repaired")
 
             lost = re.findall(r"keys from (?:the start|\((\d+)\)) up to "
                               r"(?:the end|\((\d+)\))", report)

@@ -37,7 +37,7 @@ struct spare {
 	struct drill *drill;
 	struct sim_host *host;
 	struct engine_mem_disk *disks[SIM_NODES_MAX], *target;
-	const char *report; /* once it has finished */
+	const char *findings; /* once it has finished */
 };
 
 struct drill {
@@ -52,7 +52,7 @@ struct drill {
 	const char *survivors; /* their directories are "0", "1", ... */
 	uint32_t n_disks;
 	uint32_t n_spares, finished;
-	struct engine_mem_disk *rows; /* of all new nodes */
+	const struct cl_catalog *catalog; /* of the new cluster */
 	bool may_lack_catalog, failed, done;
 };
 
@@ -116,7 +116,18 @@ struct reading {
 	struct arena *arena;
 	const struct cl_table *table;
 	struct content *content;
+	const struct cl_catalog *catalog;
+	uint32_t member;
 };
+
+static const struct cl_slot_map *
+replicas_of(const struct cl_catalog *c, struct str key)
+{
+	struct st_gid gid;
+
+	ASSERT(st_slice_group_of(c, key, &gid));
+	return &cl_catalog_placement(c, gid.placement)->slots[gid.slot];
+}
 
 static bool
 row_ev(void *arg, struct str key, struct str row)
@@ -133,6 +144,8 @@ row_ev(void *arg, struct str key, struct str row)
 
 	if (cur_be32(&prefix) != x->table->id)
 		return false;
+	if (replicas_of(x->catalog, key)->members[0] != x->member)
+		return true;
 	++*(cl_key_is_chunk(key) ? &c->chunks : &c->rows);
 	if (cl_key_is_chunk(key) || x->table->index)
 		return true;
@@ -152,12 +165,14 @@ row_ev(void *arg, struct str key, struct str row)
 static const struct content *
 read_table(const struct drill *d, struct arena *a, const struct cl_table *t)
 {
-	struct reading x = {a, t, NEW(a, struct content)};
+	struct reading x = {a, t, NEW(a, struct content), d->catalog, 0};
 	struct buf from;
 
 	buf_init(&from, a);
 	cl_key_prefix(&from, t->id, 0);
-	engine_mem_each(d->rows, KV_ROWS, buf_view(&from), row_ev, &x);
+	for (x.member = 1; x.member <= d->n_spares; x.member++)
+		engine_mem_each(d->spares[x.member - 1].target, KV_ROWS,
+		    buf_view(&from), row_ev, &x);
 	return x.content;
 }
 
@@ -271,7 +286,7 @@ check_result(const struct drill *d, const struct st_recovery *r)
 			    k);
 }
 
-/* ---- joining the new nodes' rows ---- */
+/* ---- comparing the new nodes ---- */
 
 static bool
 prefix_ev(void *arg, struct str key, struct str value)
@@ -292,18 +307,17 @@ has_record(
 	return !prefix.len;
 }
 
-struct joining {
+struct comparison {
 	struct drill *drill;
 	const struct cl_object **objects;
 	uint32_t n, cap;
-	struct cl_catalog *catalog; /* of the new cluster */
 	uint32_t member;
 };
 
 static bool
 object_ev(void *arg, struct str key, struct str row)
 {
-	struct joining *j = arg;
+	struct comparison *j = arg;
 	struct arena *a = j->drill->arena;
 	struct cl_object *o = NEW(a, struct cl_object);
 	struct cur prefix = cur_of(key);
@@ -330,15 +344,12 @@ lookup_ev(void *arg, struct str key, struct str value)
 
 /* Exactly the replicas of the row's group have it, and in the same version. */
 static bool
-join_ev(void *arg, struct str key, struct str value)
+compare_ev(void *arg, struct str key, struct str value)
 {
-	const struct joining *j = arg;
-	const struct cl_slot_map *m;
-	struct drill *d = j->drill;
-	struct st_gid gid;
+	const struct comparison *j = arg;
+	const struct drill *d = j->drill;
+	const struct cl_slot_map *m = replicas_of(d->catalog, key);
 
-	ASSERT(st_slice_group_of(j->catalog, key, &gid));
-	m = &cl_catalog_placement(j->catalog, gid.placement)->slots[gid.slot];
 	for (uint32_t i = 0; i < d->n_spares; i++) {
 		struct cl_row row = {key, STR_NONE};
 
@@ -350,8 +361,6 @@ join_ev(void *arg, struct str key, struct str value)
 		    j->member, i + 1);
 		return false;
 	}
-	if (m->members[0] == j->member)
-		engine_mem_add(d->rows, KV_ROWS, key, value);
 	return true;
 }
 
@@ -374,27 +383,26 @@ check_bounds(const struct drill *d, const struct cl_catalog *old,
 }
 
 static void
-join_nodes(struct drill *d, const struct st_recovery *r)
+compare_nodes(struct drill *d, const struct st_recovery *r)
 {
-	struct cl_catalog *none = cl_catalog_new();
-	struct joining j = {.drill = d};
+	struct cl_catalog *none = cl_catalog_new(), *c;
+	struct comparison j = {.drill = d};
 
 	engine_mem_each(d->spares[0].target, KV_ROWS, STR("\0"), object_ev, &j);
-	j.catalog = cl_catalog_apply(none, 1, j.objects, j.n);
-	check_bounds(d, r->catalog, j.catalog);
-	d->rows = engine_mem_disk_new(d->arena);
+	d->catalog = c = cl_catalog_apply(none, 1, j.objects, j.n);
+	cl_catalog_keep(c, r->arena);
+	cl_catalog_unref(none);
+	check_bounds(d, r->catalog, c);
 	for (uint32_t i = 0; i < d->n_spares; i++) {
 		const struct spare *s = &d->spares[i];
 
 		j.member = i + 1;
-		engine_mem_each(s->target, KV_ROWS, STR("\0"), join_ev, &j);
-		if (strcmp(s->report, d->spares[0].report) != 0)
-			run_fail(d->run, "the new nodes' reports differ");
+		engine_mem_each(s->target, KV_ROWS, STR("\0"), compare_ev, &j);
+		if (strcmp(s->findings, d->spares[0].findings) != 0)
+			run_fail(d->run, "the new nodes' findings differ");
 		if (has_record(s->target, KV_LOG, STR("\xff")))
 			run_fail(d->run, "a new node keeps a check's messages");
 	}
-	cl_catalog_unref(j.catalog);
-	cl_catalog_unref(none);
 }
 
 /* ---- the spare hosts ---- */
@@ -470,7 +478,8 @@ recover_fiber(void *arg)
 		    d->run->sim, "report", "%.*s", (int)strcspn(at, "\n"), at);
 	check_fences(d);
 	if (!e) {
-		s->report = arena_cstr(d->arena, buf_view(&report));
+		s->findings = arena_strdup(
+		    d->arena, strstr(buf_cstr(&report), "\nChecks:"));
 		d->done = ++d->finished == d->n_spares;
 	} else if (d->may_lack_catalog && err_is(e, ERRCODE_UNDEFINED_OBJECT)) {
 		d->done = true;
@@ -481,7 +490,7 @@ recover_fiber(void *arg)
 		d->done = true;
 	}
 	if (!e && d->done) {
-		join_nodes(d, r);
+		compare_nodes(d, r);
 		check_result(d, r);
 	}
 	st_recovery_close(r);

@@ -10,12 +10,12 @@ from quorum_lib import SharedProcedure
 
 SCHEMA = """
 create table ordered (id serial primary key, u int unique, body text)
-    with (sharding = 'range');
+    with (sharding = 'range', toast_tuple_target = 128);
 create table hashed (id int primary key references ordered, u int unique, body text)
     with (sharding = 'hash');
 create index on hashed (body);
-insert into ordered (u, body) select -g, case when g % 500 = 0 then
-    (select string_agg(md5(i::text), '') from generate_series(g, 9000) i)
+insert into ordered (u, body) select -g, case when g % 20 = 0 then
+    (select string_agg(md5(i::text), '') from generate_series(g, g + 40) i)
     else md5(g::text) end from generate_series(1, 3000) g;
 insert into hashed select id, u, left(body, 32) from ordered"""
 CONTENT = """select (select md5(string_agg(t::text, '' order by id)) from ordered t),
@@ -27,6 +27,12 @@ BOUNDS = """select start_key from skaidb.shards
 def settle(c):
     wait_for(lambda: c.query("select lag_entries, moves from skaidb.cluster")
              == [(0, 0)] * len(c.nodes), 120, "all replicas are current")
+
+
+def split(c, table, n):
+    wait_for(lambda: c.query("select skaidb.split(%s, %s)", (table, n)) == [(n,)], 60,
+             "the table is split")
+    settle(c)
 
 
 def says(text, *phrases):
@@ -63,8 +69,7 @@ def no_node_holds_all_rows_and_an_interrupted_recovery_is_repeated():
     with Cluster(nodes=n, gateways=1, groups=16) as c:
         c.wait_voters(3)
         c.query(SCHEMA)
-        c.query("select skaidb.split('ordered', 18)")
-        settle(c)
+        split(c, "ordered", 18)
         content, bounds = c.query(CONTENT), c.query(BOUNDS)
         with SharedProcedure(c, range(3, n + 1), 2) as steps:
             report = steps.prepare()
@@ -125,13 +130,11 @@ def the_checks_find_on_four_nodes_what_they_find_on_one():
                 with (replication = 3);
             create table ranges (id int primary key)
                 with (replication = 1, sharding = 'range');
-            insert into ranges select generate_series(1, 900);
+            insert into ranges select generate_series(1, 180, 2);
             insert into t select g, g, '[1,5)' from generate_series(1, 60) g""")
-        c.query("select skaidb.split('ranges', 9)")
-        wait_for(lambda: c.query("select count(distinct nodes) from skaidb.shards"
-                                 " where name = 'ranges'") == [(3,)], 60,
-                 "every node has shards")
-        settle(c)
+        split(c, "ranges", 9)
+        # Unlike the odd keys, these have never been on another node.
+        c.query("insert into ranges select generate_series(2, 180, 2)")
         node, folder = c.nodes[1], c.nodes[1].option("dir")
         node.terminate()
         shutil.copytree(folder, folder + ".then")
@@ -160,9 +163,9 @@ def the_checks_find_on_four_nodes_what_they_find_on_one():
             lost = re.findall(r"keys from (?:the start|\((\d+)\)) up to "
                               r"(?:the end|\((\d+)\))", report)
             check(lost, report)
-            equal(c.query("select id from ranges order by 1"),
-                  [(k,) for k in range(1, 901) if not any(
-                      int(a or 1) <= k < int(b or 901) for a, b in lost)])
+            equal(c.query("select id from ranges where id % 2 = 0 order by 1"),
+                  [(k,) for k in range(2, 181, 2) if not any(
+                      int(a or 1) <= k < int(b or 181) for a, b in lost)])
 
             remedies = re.findall("then run: (.*)", outputs[0])
             equal([c.refusal(sql).pgcode for sql in remedies], ["23505", "23503"])

@@ -384,25 +384,6 @@ st_rc_authority(const struct st_recovery *r, struct st_rc_shard s)
 		   : NULL;
 }
 
-bool
-st_rc_may_have_moved(const struct st_recovery *r, struct st_rc_shard s)
-{
-	const struct cl_shard *shard = listed(r, s);
-	const struct cl_placement *p = NULL;
-	uint32_t placement;
-
-	if (shard && cl_catalog_rows_of(r->catalog, s.table, &placement))
-		p = cl_catalog_placement(r->catalog, placement);
-	for (uint32_t i = 0; p && i < r->n; i++) {
-		const struct st_rc_replica *x =
-		    replica_at(r, p, shard->group, i);
-
-		if (x && has_table(r, x, s.table))
-			return true;
-	}
-	return false;
-}
-
 /* A quorum proves nothing about rows that have passed to another group. */
 static bool
 is_exact(const struct st_recovery *r, const struct st_rc_replica *authority,
@@ -443,6 +424,25 @@ is_former(const struct st_recovery *r, const struct st_rc_replica *x)
 		return false;
 	return x->record.stamp <= r->catalog_stamp ||
 	       !st_members_has(&x->members, member);
+}
+
+bool
+st_rc_may_have_moved(const struct st_recovery *r, struct st_rc_shard s)
+{
+	const struct cl_shard *shard = listed(r, s);
+	const struct cl_placement *p = NULL;
+	uint32_t placement;
+
+	if (shard && cl_catalog_rows_of(r->catalog, s.table, &placement))
+		p = cl_catalog_placement(r->catalog, placement);
+	for (uint32_t i = 0; p && i < r->n; i++) {
+		const struct st_rc_replica *x =
+		    replica_at(r, p, shard->group, i);
+
+		if (x && has_table(r, x, s.table) && !is_former(r, x))
+			return true;
+	}
+	return false;
 }
 
 static int64_t

@@ -169,11 +169,9 @@ put_moving_shards(const struct st_recovery *r, const struct cl_table *t,
     struct st_rc_loss l, struct buf *out)
 {
 	buf_printf(out,
-	    "    %u of the %u shards may have been changing their Raft group, "
-	    "of which a complete replica survives. About %" PRId64 " of their "
-	    "rows survive; the latest writes of a shard that has changed it "
-	    "may "
-	    "be lost, or all if it has also left the survivors.\n",
+	    "    %u of the %u shards are in Raft groups that were exchanging "
+	    "shards. About %" PRId64 " of their rows survive, and may be "
+	    "outdated. A shard that no survivor has received is LOST.\n",
 	    l.slots_moving, l.slots, l.rows_of_moving);
 	put_ranges(r, t, true, out);
 }

@@ -136,8 +136,8 @@ struct st_rc_shard st_rc_shard_of(const struct st_recovery *r, struct str key);
 /* Returns the most advanced complete replica of the shard, or NULL. */
 const struct st_rc_replica *st_rc_authority(
     const struct st_recovery *r, struct st_rc_shard s);
-/* For an ordered shard without an authority: whether a replica would be one, if
- * no transfer could have brought or taken the shard. */
+/* For an ordered shard without an authority: whether a current replica would be
+ * one, if no transfer could have brought or taken the shard. */
 bool st_rc_may_have_moved(const struct st_recovery *r, struct st_rc_shard s);
 /* The most rows and bytes that a survivor has in that slot or shard. */
 struct st_count st_rc_size_of(

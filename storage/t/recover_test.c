@@ -287,6 +287,7 @@ transfers(struct rig *r)
 			add_skipped(r);
 		x = load(r);
 		x->catalog = catalog_in_transfer(r->arena);
+		x->survivors[0].id.member = 1;
 		x->catalog_exact = cases[i].exact;
 		x->catalog_stamp = cases[i].catalog;
 		x->counts = map_new(r->arena);
@@ -298,6 +299,9 @@ transfers(struct rig *r)
 		map_put(applied, MAP_KEY(&adoptions), &cases[i].adopted);
 		map_put(applied, MAP_KEY(&departures), &cases[i].frozen);
 		CHECK(st_rc_loss_of(x, TABLE).slots_lost == cases[i].lost);
+		/* Skipped writes are a loss; a transfer is only a doubt. */
+		CHECK(st_rc_loss_of(x, TABLE).slots_moving ==
+		      (cases[i].catalog ? 0 : cases[i].lost));
 	}
 }
 

@@ -29,6 +29,7 @@ struct item {
 struct content {
 	uint8_t stages[ITEMS_MAX]; /* UNBORN also if it is deleted */
 	uint32_t rows, chunks, chunks_needed;
+	uint32_t large, large_needed; /* values */
 	int64_t highest_serial;
 };
 
@@ -150,15 +151,19 @@ row_ev(void *arg, struct str key, struct str row)
 	if (cl_key_is_chunk(key) || x->table->index)
 		return true;
 	while (cl_row_next(&it, &col))
-		if (ex_large_pointer(&col, &large))
+		if (ex_large_pointer(&col, &large)) {
 			c->chunks_needed += ex_large_chunks(&large);
+			c->large++;
+		}
 	ASSERT(!ex_table_read(
 	    x->arena, x->table, str_skip(key, CL_KEY_PREFIX), row, ids, 3, v));
 	serial = v[1].u.i; /* of a sequence's row, too */
 	if (serial > c->highest_serial)
 		c->highest_serial = serial;
-	if (x->table->n_columns > EX_SEQ_COLUMNS)
+	if (x->table->n_columns > EX_SEQ_COLUMNS) {
 		c->stages[v[0].u.i] = (uint8_t)v[2].u.i;
+		c->large_needed += v[0].u.i % 4 == 0;
+	}
 	return true;
 }
 
@@ -247,6 +252,9 @@ check_table(const struct drill *d, const struct st_recovery *r,
 	if (c->chunks != c->chunks_needed)
 		run_fail(d->run, "recovered %s has %u chunks, and needs %u",
 		    name, c->chunks, c->chunks_needed);
+	if (!d->run->fleet->conf.level && c->large != c->large_needed &&
+	    st_rc_nothing_lost(*loss))
+		run_fail(d->run, "intact %s has lost a large value", name);
 	for (size_t at = 0; (x = cl_index_each(r->catalog, t->id, &at));)
 		if (read_table(d, r->arena, x->entries)->rows != c->rows)
 			run_fail(

@@ -11,7 +11,7 @@ from unittest import mock
 
 from claims import check, equal, wait_for
 from lib import LONG, Cluster, Workload, program
-from quorum_lib import Procedure
+from quorum_lib import Procedure, SharedProcedure
 from replication_lib import Database
 
 HERE = Path(__file__).resolve().parent
@@ -113,20 +113,22 @@ def unpacked(archive):
 
 def recover_recorded(archive, scripts, refill, loses_rows=True):
     """Recovers from a node's directory that the current build has never opened,
-    alone and with a second one that is offered. `refill` inserts the rows of the
+    alone, and with a second one on two new nodes. `refill` inserts the rows of the
     table that has one replica, and `loses_rows` says whether a lost node had any."""
     for survivors in (1,), (1, 3):
         with unpacked(archive) as directory, unpacked(archive) as untouched:
             # The first start only provides the command lines.
-            with Cluster(3, 1, dir=directory) as cluster:
+            with Cluster(3, 1, dir=directory) as cluster, \
+                    contextlib.ExitStack() as processes:
                 for node in cluster.nodes:
                     node.kill()
                     data = node.option("dir")
                     shutil.rmtree(data)
                     os.rename(data.replace(directory, untouched), data)
-                steps = Procedure(cluster, *survivors)
+                steps = (processes.enter_context(SharedProcedure(cluster, survivors, 0))
+                         if survivors[1:] else Procedure(cluster, *survivors))
                 steps.prepare()
-                report = steps.confirm()
+                report = steps.confirm()[0] if survivors[1:] else steps.confirm()
                 unchecked = re.findall(
                     r" of (\w+)\S* cannot be checked offline.\n.* run: (.*)", report)
                 check(f"need your attention: {len(unchecked)}." in report, report)

@@ -229,7 +229,8 @@ check_and_fence(const struct run *run, const struct st_restored *target)
 	    "  Findings that need your attention: %u.\n\n"
 	    "The new cluster's id is %s.\n",
 	    c.unmended, cl_cluster_id_text(r->arena, id));
-	st_rc_team_linger(r->team);
+	if (!mutate("recover_ends_before_fence"))
+		st_rc_team_linger(r->team);
 	return NULL;
 }
 

@@ -128,7 +128,8 @@ is_absent(const struct err *e)
 	       err_is(e, ERRCODE_QUERY_CANCELED);
 }
 
-/* Waits until the node has published the round. */
+/* Waits until the node has published the round. Silence is no failure: a node
+ * does not answer while it closes its engine after the bulk load. */
 static struct err *
 await(struct st_rc_team *t, struct arena *a, uint32_t at, uint32_t round,
     struct str *summary)
@@ -139,13 +140,15 @@ await(struct st_rc_team *t, struct arena *a, uint32_t at, uint32_t round,
 	uint64_t remind_us = 0;
 
 	while (reply.rounds <= round) {
+		const uint64_t until = world_mono_us(w) + CALL_US;
 		struct err *e;
 
 		arena_reset(scratch);
 		e = call(t, scratch, at, round, &reply);
 		if (!e)
 			continue;
-		if (t->processes[at] || !is_absent(e))
+		if (!is_absent(e) ||
+		    (t->processes[at] && world_mono_us(w) < until))
 			return err_hint(
 			    e, ST_RC_TEAM_HINT, t->directories[at].name);
 		if (world_mono_us(w) >= remind_us) {

@@ -85,20 +85,20 @@ table_of(struct cl_layout *l, uint32_t old)
 static const struct cl_piece *
 piece_at(const struct cl_layout *l, uint32_t at)
 {
-	if (l->cut)
-		return cl_cut_piece(l->cut, at);
-	return at < l->n_pieces ? &l->pieces[at] : NULL;
+	return l->cut ? cl_cut_piece(l->cut, at) : &l->pieces[at];
 }
 
 static struct cl_layout *
 new_layout(struct cl_layout input)
 {
 	struct cl_layout *l = arena_dup(input.arena, &input, sizeof input);
-	const struct cl_piece *p;
 
 	l->tables = map_new(l->arena);
 	l->loads = map_new(l->arena);
-	for (uint32_t at = 0; (p = piece_at(l, at)); at++) {
+	while (l->cut && cl_cut_piece(l->cut, l->n_pieces))
+		l->n_pieces++;
+	for (uint32_t at = 0; at < l->n_pieces; at++) {
+		const struct cl_piece *p = piece_at(l, at);
 		struct table *t = table_of(l, p->table);
 
 		t->first_piece = at - t->n_pieces++;

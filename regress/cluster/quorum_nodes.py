@@ -86,8 +86,9 @@ def no_node_holds_all_rows_and_an_interrupted_recovery_is_repeated():
                 says(said, "has planned another recovery")
 
             steps.begin(steps.commands)
-            while first.alive() and not os.path.exists(
-                    first.option("dir") + "/rows.wt"):
+            # A process creates that file once it has met all others.
+            files = [p.option("dir") + "/rows.wt" for p in steps.commands]
+            while first.alive() and not all(map(os.path.exists, files)):
                 os.sched_yield()
             first.kill()
             wait_for(lambda: not any(p.alive() for p in others), 60, "they end")

@@ -28,7 +28,10 @@
 #define IN_FLIGHT_MAX  16u
 /* Converted rows in memory, before they are written. */
 #define BATCH_BYTES (4u << 20)
-#define ROW_US      60000000u
+/* A page begins no further read after this time, or after so many. */
+#define PAGE_US    100000u
+#define PAGE_READS 8u
+#define ROW_US     60000000u
 
 struct row {
 	struct str key;
@@ -49,7 +52,11 @@ struct items {
 	uint32_t n, cap;
 };
 
+/* The rows of one read. */
 struct copy {
+	struct st_scratch *root;
+	bool running;
+	struct cond finished;
 	struct st_task_page *page;
 	struct st_node *node;
 	struct arena *arena, *batch, *scratch; /* below a root */
@@ -434,37 +441,9 @@ prepare(struct copy *c)
 	return NULL;
 }
 
-static void
-report(const struct copy *c, struct st_task_page *p)
-{
-	uint64_t copied = 0, presumed = 0;
-	struct buf b;
-
-	p->out.rows = 0;
-	for (const struct row *r = c->rows; r < c->rows + c->n_rows; r++) {
-		p->out.rows += r->key.len > 0;
-		copied += r->new_key.len > 0;
-		presumed += r->presumed;
-	}
-	buf_init(&b, p->arena);
-	buf_u8(&b, CL_REWRITTEN_FORMAT);
-	buf_varint(&b, copied);
-	buf_varint(&b, presumed);
-	for (const struct row *r = c->rows; r < c->rows + c->n_rows; r++) {
-		if (!r->declined)
-			continue;
-		buf_lenstr(&b, r->key);
-		buf_lenstr(&b, r->new_key);
-	}
-	p->out.output = buf_view(&b);
-}
-
 static struct err *
-run(struct copy *c)
+copy_rows(struct copy *c)
 {
-	TRY(st_task_read(c->page, c->page->arena, &c->source, &c->n_rows));
-	if (c->page->out.reason)
-		return NULL;
 	TRY(prepare(c));
 	c->rows = NEW_N(c->arena, struct row, c->n_rows + 1);
 	while (c->next < c->n_rows) {
@@ -484,29 +463,116 @@ run(struct copy *c)
 			if (r->declined)
 				r->new_key = arena_str(c->arena, r->new_key);
 	}
-	report(c, c->page);
-	return c->page->out.output.len <= CL_VALUE_MAX
+	return NULL;
+}
+
+static void
+copier(void *arg)
+{
+	struct copy *c = arg;
+
+	c->error = copy_rows(c);
+	c->running = false;
+	cond_signal(&c->finished);
+}
+
+/* Reads the unit's next rows, and copies them in another fiber. */
+static struct copy *
+begin_copy(struct st_task_page *p)
+{
+	struct st_scratch *s = st_scratch_new(p->node, "rewrite");
+	struct copy *c = NEW(s->arena, struct copy);
+
+	*c = (struct copy){.root = s,
+	    .page = p,
+	    .node = p->node,
+	    .arena = s->arena,
+	    .batch = arena_new(s->arena, "batch"),
+	    .scratch = arena_new(s->arena, "row"),
+	    .env = ex_env_default};
+	c->env.breathe = check_time;
+	c->env.arg = c;
+	cond_init(&c->ended, p->node->world);
+	cond_init(&c->finished, p->node->world);
+	arena_limit(c->scratch, p->node->conf.request_memory);
+	c->error = st_task_read(p, c->arena, &c->source, &c->n_rows);
+	p->stopped |= c->error != NULL;
+	c->running = !p->stopped;
+	if (c->running)
+		fiber_spawn(
+		    p->node->world, "rewrite", FIBER_STACK_NODE, copier, c);
+	return c;
+}
+
+struct tally {
+	uint64_t rows, copied, presumed;
+	struct buf declined;
+	struct err *error;
+};
+
+/* Waits for the copy, which may be NULL, and frees it. */
+static void
+end_copy(struct copy *c, struct tally *t)
+{
+	if (!c)
+		return;
+	while (c->running)
+		cond_wait_hard(&c->finished);
+	if (c->error && !t->error)
+		t->error = err_copy(c->page->arena, c->error);
+	for (uint32_t i = 0; i < c->n_rows && !t->error; i++) {
+		const struct row *r = &c->rows[i];
+
+		t->rows += r->key.len > 0;
+		t->copied += r->new_key.len > 0;
+		t->presumed += r->presumed;
+		if (!r->declined)
+			continue;
+		buf_lenstr(&t->declined, r->key);
+		buf_lenstr(&t->declined, r->new_key);
+	}
+	st_scratch_free(c->root);
+}
+
+static struct err *
+report(struct st_task_page *p, const struct tally *t)
+{
+	struct buf b;
+
+	buf_init(&b, p->arena);
+	buf_u8(&b, CL_REWRITTEN_FORMAT);
+	buf_varint(&b, t->copied);
+	buf_varint(&b, t->presumed);
+	buf_str(&b, buf_view(&t->declined));
+	p->out.rows = t->rows;
+	p->out.output = buf_view(&b);
+	return b.len <= CL_VALUE_MAX
 		   ? NULL
-		   : ERR(c->arena, ERRCODE_UNIQUE_VIOLATION,
+		   : ERR(p->arena, ERRCODE_UNIQUE_VIOLATION,
 			 "could not create unique index: too many rows have "
 			 "duplicate values");
 }
 
+/* Two reads are in flight, so that one is converted while the other is
+ * replicated and applied. */
 struct err *
 st_rewrite_page(struct st_task_page *p)
 {
-	struct st_scratch *s = st_scratch_new(p->node, "rewrite");
-	struct copy c = {p, p->node, s->arena, arena_new(s->arena, "batch"),
-	    arena_new(s->arena, "row"), .env = ex_env_default};
-	struct err *e;
+	uint64_t until_us = world_mono_us(p->node->world) + PAGE_US;
+	struct tally t = {.rows = 0};
+	struct copy *before = NULL;
 
-	c.env.breathe = check_time;
-	c.env.arg = &c;
-	cond_init(&c.ended, p->node->world);
-	arena_limit(c.scratch, p->node->conf.request_memory);
-	e = run(&c);
-	if (e)
-		e = err_copy(p->arena, e);
-	st_scratch_free(s);
-	return e;
+	buf_init(&t.declined, p->arena);
+	do {
+		struct copy *c = begin_copy(p);
+
+		end_copy(before, &t);
+		before = c;
+	} while (st_task_has_rows(p) && !t.error && !t.declined.len &&
+		 p->reads < PAGE_READS &&
+		 world_mono_us(p->node->world) < until_us &&
+		 !st_yield_is_wanted(p->node));
+	end_copy(before, &t);
+	TRY(t.error);
+	return p->out.reason ? NULL : report(p, &t);
 }

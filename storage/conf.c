@@ -1,4 +1,5 @@
 #include "base/conf.h"
+#include "base/cpus.h"
 #include "base/filestore_conf.h"
 #include "base/http.h"
 #include "base/tls.h"
@@ -229,6 +230,7 @@ st_conf_defaults(struct st_conf *c)
 	    .log_file_bytes = 8u << 20,
 	    .checkpoint_log_bytes = 32u << 20,
 	    .engine_threads = 2,
+	    .yield_divisor = ST_YIELD_DIVISOR,
 	    .inline_reads = true,
 	    .inline_writes = true,
 	    .parallel_commit = true,
@@ -311,6 +313,8 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->request_memory =
 	    (uint64_t)conf_int(c, "storage.request_memory_max");
 	out->engine_threads = st_conf_threads(c);
+	out->yield_divisor = st_default_yield_divisor(cpus_available(),
+	    (uint32_t)conf_int(c, "storage.nodes_per_machine"));
 	out->inline_reads = conf_bool(c, "storage.inline_reads");
 	out->inline_writes = conf_bool(c, "storage.inline_writes");
 	out->parallel_commit = conf_bool(c, "storage.parallel_commit");

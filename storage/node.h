@@ -58,6 +58,7 @@ struct st_conf {
 	uint64_t checkpoint_log_bytes;
 	uint64_t disk_reserve; /* 0 = computed */
 	int engine_threads;
+	uint32_t yield_divisor; /* beside clients, long work gets 1/this */
 	bool inline_reads;
 	bool inline_writes;
 	bool parallel_commit;

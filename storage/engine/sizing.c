@@ -14,6 +14,8 @@
 
 #define MANY_THREADS 4
 
+#define YIELD_MACHINE_DIVISOR 5u
+
 #define SCAN_CACHE_PERCENT 30u
 #define SCAN_CACHE_SMALL   (32 * MB)
 #define SPARE_SHARE        5u
@@ -82,6 +84,15 @@ st_default_threads(uint32_t cpus, uint32_t nodes)
 	if (share < 2)
 		return 2;
 	return share < ST_THREADS_MAX ? (int)share : ST_THREADS_MAX;
+}
+
+/* Together the nodes take at most a fifth of the machine. */
+uint32_t
+st_default_yield_divisor(uint32_t cpus, uint32_t nodes)
+{
+	uint32_t shared = (YIELD_MACHINE_DIVISOR * nodes + cpus - 1) / cpus;
+
+	return shared > ST_YIELD_DIVISOR ? shared : ST_YIELD_DIVISOR;
 }
 
 int

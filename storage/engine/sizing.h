@@ -29,7 +29,7 @@
 	 "that is at least 4, otherwise one."},                                \
 	{"storage.nodes_per_machine", CONF_INT, "1", 1, 4096, "N",             \
 	 "Number of nodes that share this machine. It divides the defaults "   \
-	 "of storage.cache and storage.threads."},                             \
+	 "of storage.cache and storage.threads, and the time for jobs."},                             \
 	{"storage.request_memory_max", CONF_BYTES, "512MB", 16 << 20,          \
 	 1ll << 42, "SIZE",                                                    \
 	 "Memory that one request or background job may hold while the node "  \
@@ -51,6 +51,10 @@ uint64_t st_default_scan_cache(uint64_t cache, uint64_t memory);
 uint64_t st_conf_scan_cache(const struct conf *c);
 /* The default storage threads of each of `nodes` nodes that share `cpus`. */
 int st_default_threads(uint32_t cpus, uint32_t nodes);
+/* Beside clients, long work gets this part of the time of one thread. */
+#define ST_YIELD_DIVISOR 10u
+/* The same for each of `nodes` nodes that share `cpus`. */
+uint32_t st_default_yield_divisor(uint32_t cpus, uint32_t nodes);
 /* storage.threads, or its default on this machine. */
 int st_conf_threads(const struct conf *c);
 /* storage.network_threads, or its default on this machine. */

@@ -1,9 +1,8 @@
 #include "storage/runtime/yield.h"
 
-/* The load of clients, from 0 to FULL. At FULL, a pause is so many times as
- * long as its step. */
-#define FULL       1000u
-#define FACTOR_MAX 9u
+/* The load of clients, from 0 to FULL. At FULL, a step and its pause take
+ * conf.yield_divisor times as long as the step. */
+#define FULL 1000u
 /* The load rises between these rates of requests per second, and between these
  * shares of the time that requests take. Clients that long work has slowed down
  * send few requests, but wait for them. */
@@ -158,7 +157,7 @@ st_yield_end(struct st_node *n, uint64_t begun_us)
 		y->window_us = now;
 	}
 	y->owed_us += (step_us < STEP_MAX_US ? step_us : STEP_MAX_US) *
-		      FACTOR_MAX * load / FULL;
+		      (n->conf.yield_divisor - 1) * load / FULL;
 	if (y->owed_us >= PAUSE_MIN_US) {
 		y->free_us = larger(y->free_us, now) + y->owed_us;
 		y->owed_us = 0;

@@ -117,6 +117,8 @@ defaults_follow_memory_and_disk(void)
 	CHECK(st_default_cache(0, 1) == 64 * MB);
 	CHECK(st_default_threads(2, 3) == 2 && st_default_threads(24, 3) == 8);
 	CHECK(st_default_threads(64, 1) == 16);
+	CHECK(st_default_yield_divisor(8, 1) == 10);
+	CHECK(st_default_yield_divisor(2, 9) == 23);
 	CHECK(st_default_checkpoint_log(64 * MB, 100 * GB) == 32 * MB);
 	CHECK(st_default_checkpoint_log(400 * MB, 100 * GB) == 100 * MB);
 	CHECK(st_default_checkpoint_log(8 * GB, 100 * GB) == 256 * MB);

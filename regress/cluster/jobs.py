@@ -80,6 +80,38 @@ def an_index_build_is_listed_and_cancelled() -> None:
 
 
 @claim
+def a_build_is_cancelled_after_its_gateway_has_died() -> None:
+    with loaded(10 * ROWS) as c:
+        Background(c, f"create unique index slow on t (id, ({SLOW}))")
+        seen(c, "select id from skaidb.jobs where rows_done > 0")
+        c.gateways[0].kill()
+        job, = seen(c, "select id from skaidb.jobs where pid is null")
+        cancel = f"select skaidb.cancel_job({job})"
+        cursor = c.connect(1).cursor()
+        cursor.execute(f"begin; update t set n = 0 where id = 1; {cancel}")
+        equal(cursor.fetchall(), [(True,)])
+        cursor.execute("rollback")
+        equal(c.query("select * from skaidb.jobs", gateway=1), [])
+        equal(c.query(cancel, gateway=1), [(False,)])
+        c.query("create index slow on t (n)", gateway=1)
+        c.gateways[0].start()
+
+
+@claim
+def the_build_of_an_entry_table_is_cancelled() -> None:
+    with loaded(ROWS) as c:
+        c.query(f"create index slow on t ((n + {SLOW}))")
+        c.query("select skaidb.split('t', 6)")
+        c.query("alter cluster set (local_index_nodes = 1)")
+        job, = seen(
+            c, "select id from skaidb.jobs where phase = 'building entry table'")
+        equal(c.query(f"select skaidb.cancel_job({job})"), [(True,)])
+        equal(c.query("select * from skaidb.jobs"), [])
+        c.query("update t set n = -n where id = 5")
+        equal(c.query(f"select id from t where n + {SLOW} = 27"), [(5,)])
+
+
+@claim
 def a_rewrite_outlasts_a_node_and_keeps_the_shards() -> None:
     with loaded(ROWS) as c:
         c.query("select skaidb.split('t', 8)")

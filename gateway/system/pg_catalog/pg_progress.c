@@ -3,8 +3,10 @@
  */
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
+#include "cluster/entry_table.h"
 #include "cluster/oid.h"
 #include "cluster/roles.h"
+#include "gateway/schema/ddl_int.h"
 #include "gateway/session/identity.h"
 #include "gateway/system/caller.h"
 #include "gateway/system/skaidb/facts.h"
@@ -290,13 +292,53 @@ check_cancel(
 		    "Only superusers may cancel a superuser's job. Other jobs "
 		    "need the privileges of their role or of "
 		    "pg_signal_backend.");
-	if (x->id != x->index)
+	return NULL;
+}
+
+struct cancelling {
+	uint32_t id;
+	bool running;
+};
+
+/* The build fails as it does for a bad row, and the nodes clean up after it. */
+static struct err *
+decide_cancel(struct gw_change *ch, void *arg)
+{
+	struct cancelling *x = arg;
+	const struct cl_object *index = cl_find(ch->catalog, CL_INDEX, x->id);
+	struct cl_object o;
+
+	x->running = cl_backfill_of(ch->catalog, x->id) != NULL;
+	ch->nothing = !x->running;
+	ch->unchecked = true; /* it waits for no writer of the table */
+	if (ch->nothing)
 		return NULL;
-	return err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			    "no statement is waiting for the build of index "
-			    "\"%.*s\"",
-			    STR_FMT(x->detail)),
-	    "Use DROP INDEX to end the build.");
+	o = index ? *index : *cl_find(ch->catalog, CL_ENTRY_TABLE, x->id);
+	if (index) {
+		o.u.index.state = CL_INDEX_FAILED;
+		o.u.index.failure = STR(ERRCODE_QUERY_CANCELED
+		    " canceling statement due to user request");
+	} else {
+		o.u.entry_table.state = CL_ENTRIES_FAILED;
+	}
+	cl_ddl_replace(ch->ddl, &o);
+	return NULL;
+}
+
+/* Like any cancel, the change is no part of the caller's transaction. */
+static struct err *
+cancel_build(
+    struct gw_session *s, struct arena *a, uint32_t id, struct val *out)
+{
+	struct gw_stmt own = *gw_session_stmt(s);
+	struct cancelling x = {.id = id};
+
+	own.settle = NULL;
+	own.pending = NULL;
+	own.as_role = 0;
+	TRY(gw_change_run(&own, a, decide_cancel, &x));
+	*out = val_bool(x.running);
+	return NULL;
 }
 
 BODY(cancel_job)
@@ -313,6 +355,8 @@ BODY(cancel_job)
 		if (all.items[i].id != id)
 			continue;
 		TRY(check_cancel(s, ctx->arena, &all.items[i]));
+		if (id == all.items[i].index)
+			return cancel_build(s, ctx->arena, (uint32_t)id, out);
 		*out = val_bool(true);
 		return gw_tasks_ask(gw_session_stmt(s), ctx->arena, id, &all);
 	}

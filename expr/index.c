@@ -2,6 +2,7 @@
 
 #include "base/arena_room.h"
 #include "base/guard.h"
+#include "base/not_zeroed.h"
 #include "cluster/entry_table.h"
 #include "cluster/msg.h"
 #include "expr/exclusion/footprint.h"
@@ -352,9 +353,10 @@ static struct err *
 put_key(struct arena *a, const struct ex_index *x, const struct val *vals,
     struct str pk, struct buf *out, bool *in)
 {
-	struct val columns[CL_INDEX_COLUMNS_MAX];
+	struct val columns[CL_INDEX_COLUMNS_MAX] NOT_ZEROED;
 	size_t before = out->len, sort_keys = 0, size;
 
+	memset(columns, 0, x->index->n_columns * sizeof *columns);
 	if (x->index->inverted)
 		return check_inverted(a, x, vals);
 	if (ex_index_is_stored(x->index))
@@ -516,7 +518,7 @@ put_row_entry(struct arena *a, const struct ex_index *x, const struct val *vals,
 {
 	const struct cl_table *t = x->index->entries;
 	uint32_t n = x->index->n_columns;
-	struct val key[CL_INDEX_COLUMNS_MAX + 1];
+	struct val key[CL_INDEX_COLUMNS_MAX + 1] NOT_ZEROED;
 	struct buf b;
 
 	if (x->index->exclusion)

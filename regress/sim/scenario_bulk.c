@@ -129,3 +129,60 @@ const struct scenario scenario_bulk = {
     .check = check,
     .apart = true,
 };
+
+/* No batch completes the table, so each build sorts. */
+static void
+shape_sorted(struct fleet_conf *f)
+{
+	shape(f);
+	f->page_bytes = 64;
+}
+
+static void
+setup_sorted(struct client *c)
+{
+	struct sim_pg_result r;
+
+	client_insist(c, &r, "CREATE EXTENSION IF NOT EXISTS amcheck");
+	setup(c);
+}
+
+static void
+build_and_check(struct client *c)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	run_statement(c, "DROP INDEX CONCURRENTLY IF EXISTS i");
+	run_statement(
+	    c, rng_below(&c->rng, 2)
+		   ? "CREATE UNIQUE INDEX CONCURRENTLY IF NOT EXISTS i ON t (v)"
+		   : "CREATE INDEX CONCURRENTLY IF NOT EXISTS i ON t (v)");
+	if (client_query(
+		c, &r, &started, "SELECT bt_index_check(to_regclass('i'))") &&
+	    strcmp(r.sqlstate, ERRCODE_INDEX_CORRUPTED) == 0)
+		run_fail(c->run, "a new index does not match its rows");
+}
+
+static void
+work_sorted(struct client *c)
+{
+	if (c->index == 1)
+		build_and_check(c);
+	else
+		work(c);
+}
+
+const struct scenario scenario_sorted_build = {
+    .name = "sorted_build",
+    .claim =
+	"an index whose entries are sorted beside writers matches the rows",
+    .clients = 7,
+    .faults_not = CHAOS_APART,
+    .think_us = 10000,
+    .shape = shape_sorted,
+    .setup = setup_sorted,
+    .work = work_sorted,
+    .check = check,
+    .apart = true,
+};

@@ -758,9 +758,10 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_concurrently, &scenario_reindex, &scenario_exclusion,
     &scenario_statistics, &scenario_counters, &scenario_witness_crash,
     &scenario_backfill, &scenario_entry_tables, &scenario_index_pages,
-    &scenario_own_duplicate, &scenario_bulk, &scenario_load,
-    &scenario_load_takeover, &scenario_reindex_writers, &scenario_riders,
-    &scenario_amcheck, &scenario_tasks, &scenario_nearest, NULL};
+    &scenario_own_duplicate, &scenario_bulk, &scenario_sorted_build,
+    &scenario_load, &scenario_load_takeover, &scenario_reindex_writers,
+    &scenario_riders, &scenario_amcheck, &scenario_tasks, &scenario_nearest,
+    NULL};
 
 const struct scenario *
 scenario_named(const char *name)

@@ -1,6 +1,7 @@
 /* An external merge sort of records by the bytes of their keys, for the bulk
- * load of a restore. One thread at a time uses a sorter. A function that
- * returns false has set errno, and the sorter can then only be freed. */
+ * load of a restore and for index builds. One thread at a time uses a sorter. A
+ * function that returns false has set errno, and the sorter can then only be
+ * freed. */
 #ifndef STORAGE_ENGINE_SORTER_H
 #define STORAGE_ENGINE_SORTER_H
 

@@ -15,6 +15,7 @@
 #include "storage/rows/derive.h"
 #include "storage/rows/index.h"
 #include "storage/rows/slice.h"
+#include "storage/rows/written.h"
 #include "storage/runtime/peer.h"
 
 #define LOOKUP_US 1000000u
@@ -185,6 +186,16 @@ next_shard(const struct reading *r, struct str key)
 	return STR_NONE;
 }
 
+/* Whether a sorted round has given the row its entry. */
+static bool
+is_loaded(const struct st_claims *c, const struct st_span *s, struct str key)
+{
+	return s->loaded.len && cl_key_cmp(key, s->loaded) <= 0 &&
+	       (!st_written_has(
+		    c->written, c->table->id, str_skip(key, CL_KEY_PREFIX)) ||
+		   mutate("unique_batch_skipped"));
+}
+
 /* Reads `n` spans whose rows are interleaved, in one pass. */
 static struct err *
 read_spans(
@@ -214,8 +225,9 @@ read_spans(
 			more = k.len && kv_seek(cur, k, &k, &v);
 			continue;
 		}
+		own = own && !is_loaded(c, s, k);
 		r->full = own ? r->rows++ >= c->rows_max ||
-				    r->bytes >= ST_CLAIMS_BYTES
+				    r->bytes >= st_claims_bytes_max(c)
 			      : r->skipped++ >= 4 * ST_SLICE_SKIPS;
 		if (own && !r->full)
 			e = add_row(r, s->slot, arena_str(c->arena, k), v);
@@ -270,13 +282,21 @@ by_shard_and_key(const void *left, const void *right)
 	    str_skip(y->entry_key, CL_KEY_PREFIX));
 }
 
-static void
-sort_claims(struct st_claims *c)
+void
+st_claims_sort(struct st_claims *c)
 {
+	bool in_order = true;
+
 	c->sorted = NEW_N(c->arena, struct st_claim *, c->n + 1);
-	for (uint32_t i = 0; i < c->n; i++)
+	for (uint32_t i = 0; i < c->n; i++) {
 		c->sorted[i] = &c->list[i];
-	qsort(c->sorted, c->n, sizeof(struct st_claim *), by_shard_and_key);
+		in_order =
+		    in_order && (!i || by_shard_and_key(&c->sorted[i - 1],
+					   &c->sorted[i]) <= 0);
+	}
+	if (!in_order)
+		qsort(c->sorted, c->n, sizeof(struct st_claim *),
+		    by_shard_and_key);
 }
 
 static void
@@ -300,7 +320,8 @@ read_claims(struct kv *kv, struct st_claims *c, struct map *values)
 	for (uint32_t i = 0; i < c->n_spans; i++) {
 		struct st_span *s = &c->spans[i];
 
-		*s = (struct st_span){.slot = s->slot, .after = s->after};
+		*s = (struct st_span){
+		    .slot = s->slot, .after = s->after, .loaded = s->loaded};
 		r.span_of[s->slot] = s;
 		r.needs_trials |= needs_trials(&r, s->slot);
 	}
@@ -310,7 +331,12 @@ read_claims(struct kv *kv, struct st_claims *c, struct map *values)
 	c->why = e ? st_index_failure(c->arena, e) : STR_NONE;
 	kv_close(cur);
 	arena_free(r.row);
-	sort_claims(c);
+}
+
+void
+st_claims_collect(struct kv *kv, struct st_claims *c)
+{
+	read_claims(kv, c, NULL);
 }
 
 static bool
@@ -331,8 +357,12 @@ read_job(struct kv *kv, void *arg)
 	struct st_claims *c = arg;
 
 	read_claims(kv, c, NULL);
-	if (has_duplicates(c) && !mutate("unique_batch_unlooked"))
-		read_claims(kv, c, map_new(c->arena));
+	st_claims_sort(c);
+	c->cut = has_duplicates(c) && !mutate("unique_batch_unlooked");
+	if (!c->cut)
+		return;
+	read_claims(kv, c, map_new(c->arena));
+	st_claims_sort(c);
 }
 
 bool

@@ -6,8 +6,8 @@
 #include "cluster/catalog_link.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
+#include "storage/index/fill_sort.h"
 #include "storage/index/old_entries.h"
-#include "storage/index/read_ahead.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/index_health.h"
@@ -19,12 +19,13 @@
 #include "storage/runtime/yield.h"
 
 #define SLICE_ROWS 500u
-/* Of a group without recent writes, which a long slice does not delay. */
-#define QUIET_ROWS  8192u
-#define TURN_SLICES 16u /* of one index, before the next one has its turn */
-#define OPEN_US     1000000u
-#define FULL_US     100000u
-#define TURN_US     1000000u
+/* Of a page or a window of a sorted round, without and with active clients. */
+#define QUIET_ROWS    8192u
+#define YIELDING_ROWS 1024u
+#define TURN_SLICES   16u /* of one index, before the next one has its turn */
+#define OPEN_US       1000000u
+#define FULL_US       100000u
+#define TURN_US       1000000u
 /* The slices of a computed index start small, and grow while they are short. */
 #define FIRST_ROWS    8u
 #define LONG_SLICE_US 200000u
@@ -39,7 +40,9 @@ enum slot_state {
 struct st_seen {
 	struct arena *arena;
 	uint8_t *slots; /* enum slot_state */
-	uint64_t *rows; /* by slot: backfilled by this process */
+	/* By slot: the rows that this process has read plus those that it has
+	 * given entries. */
+	uint64_t *halves;
 	uint32_t n_slots;
 	bool whole; /* all slots that this member had at ... */
 	uint64_t slots_version;
@@ -48,12 +51,10 @@ struct st_seen {
 	cl_stamp since;
 	bool *derived; /* by slot: the history has the entries of those too */
 	uint32_t slice_rows; /* of a computed index */
-	/* The group of the previous slice, and its last log entry before it. */
-	uint16_t last_slot;
-	uint64_t last_entry;
 	uint64_t begun_us;
-	bool outdated; /* rows that were read ahead have changed */
-	bool only_led; /* in this turn */
+	struct st_fill_sort *round; /* or NULL */
+	bool unsortable;            /* a temporary file has failed */
+	bool only_led;              /* in this turn */
 };
 
 void
@@ -148,10 +149,28 @@ load_seen(struct st_node *n, uint32_t index, struct st_seen *s)
 	arena_free(a);
 }
 
+static void
+end_round(struct st_seen *s)
+{
+	if (s && s->round) {
+		arena_free(s->round->arena);
+		s->round = NULL;
+	}
+}
+
+static void
+free_seen(struct st_seen *s)
+{
+	end_round(s);
+	if (s)
+		arena_free(s->arena);
+}
+
 static struct st_seen *
 seen_of(struct st_node *n, uint32_t index, uint32_t n_slots)
 {
 	struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&index));
+	struct st_fill_sort *round = s ? s->round : NULL;
 	struct arena *a;
 
 	if (s && s->n_slots == n_slots)
@@ -163,7 +182,8 @@ seen_of(struct st_node *n, uint32_t index, uint32_t n_slots)
 	s->arena = a;
 	s->slots = NEW_N(a, uint8_t, n_slots + 1);
 	s->derived = NEW_N(a, bool, n_slots + 1);
-	s->rows = NEW_N(a, uint64_t, n_slots + 1);
+	s->halves = NEW_N(a, uint64_t, n_slots + 1);
+	s->round = round;
 	s->n_slots = n_slots;
 	s->since = n->newest_write;
 	s->slice_rows = FIRST_ROWS;
@@ -178,7 +198,7 @@ st_fill_rows(const struct st_node *n, uint32_t index, uint16_t slot)
 {
 	const struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&index));
 
-	return s && slot < s->n_slots ? s->rows[slot] : 0;
+	return s && slot < s->n_slots ? s->halves[slot] / 2 : 0;
 }
 
 bool
@@ -202,7 +222,7 @@ forget_dropped(struct st_node *n)
 		if (cl_catalog_index(n->catalog.snap, index))
 			continue;
 		map_del(n->fill.seen, key);
-		arena_free(s->arena);
+		free_seen(s);
 	}
 }
 
@@ -217,8 +237,11 @@ struct slice {
 	size_t bytes_max;         /* of rows: as many as a page of a resync */
 	struct st_index_record r; /* as it is afterwards */
 	struct map *known;        /* of struct st_index */
-	const struct st_read_ahead *ahead; /* or NULL */
-	bool held;                         /* the rows of `ahead` were used */
+	/* With a part, the slice joins a sorted round or writes a window. */
+	struct st_fill_sort *round;
+	struct st_fill_part *part;
+	bool sorts; /* a round follows if this slice leaves rows */
+	bool stays; /* out: the group is still in the round */
 	uint32_t rows, rows_max;
 	size_t bytes;
 };
@@ -305,34 +328,75 @@ fill_some(
 	st_slice_close(&rows);
 }
 
-/* As fill_some; returns false if the rows have to be read again. Large values
- * may end the slice early. */
+/* The entries of a row that may have changed since it was read are derived
+ * again. Its writer has added none if it has left the key as it was. */
 static bool
-fill_read_ahead(
-    struct kv *kv, struct slice *s, struct st_indexes *x, struct st_index *i)
+fill_sorted(struct kv *kv, struct slice *s, struct st_indexes *x,
+    struct st_index *i, const struct cl_extent *owned)
 {
-	const struct st_ahead_group *g = &s->ahead->groups[s->gid.slot];
+	const struct st_fill_part *p = s->part;
+	bool doubted = st_fill_part_is_doubted(p, s->catalog, s->table);
+	struct arena *a = arena_new(s->arena, "written row");
+	struct buf value;
 
-	if (!st_read_ahead_holds(s->ahead, kv, s->catalog, s->gid, &s->r))
-		return false;
-	s->r = s->ahead->end;
-	s->held = true;
-	if (g->entries && s->catalog == s->ahead->catalog) {
-		i->writes = *g->entries;
-		s->rows = g->n;
-	}
-	while (s->rows < g->n) {
-		const struct cl_row *row = &g->rows[s->rows++];
+	buf_init(&value, s->arena);
+	for (; s->rows < p->n && !kv_failed(kv); s->rows++) {
+		const struct st_sorted_entry *e = &p->entries[s->rows];
+		bool known = e->columns != ST_ENTRY_UNKNOWN;
+		struct str key, row,
+		    pk = str_skip(
+			e->key, CL_KEY_PREFIX + (known ? e->columns : 0));
 
-		if (!fill_row(kv, s, x, i, row->key, row->value))
-			break;
-		if (s->bytes >= s->bytes_max) {
-			s->r = (struct st_index_record){.state = ST_INDEX_FILL,
-			    .upto = str_skip(row->key, CL_KEY_PREFIX)};
-			break;
+		if (owned && !cl_extent_has(owned, cl_key_slot_of(e->key), pk))
+			continue;
+		if (known && !doubted &&
+		    (!st_written_has(p->written, s->table, pk) ||
+			mutate("index_sorted_unchecked"))) {
+			value.len = 0;
+			st_index_value_put(&value, e->columns);
+			kv_put(kv, KV_INDEX, e->key, buf_view(&value));
+			continue;
 		}
+		arena_reset(a);
+		key = st_sorted_row_key(a, s->table, e);
+		if (kv_get(kv, KV_ROWS, key, &row) &&
+		    !fill_row(kv, s, x, i, key, arena_str(a, row)))
+			return false;
 	}
 	return true;
+}
+
+static void
+fill_part(
+    struct kv *kv, struct slice *s, struct st_indexes *x, struct st_index *i)
+{
+	const struct st_fill_part *p = s->part;
+	struct cl_extent owned = st_extent_of(s->catalog, s->gid, s->table);
+	bool moved = p->extent_version != st_extent_version(s->catalog, s->gid);
+
+	if (s->r.state != ST_INDEX_FILL)
+		return;
+	if (s->round->phase == ST_SORT_JOINING)
+		s->r.text = p->token;
+	s->stays = str_eq(s->r.text, p->token) &&
+		   fill_sorted(kv, s, x, i, moved ? &owned : NULL);
+	if (s->stays && s->round->phase == ST_SORT_ENDED && p->end.state)
+		s->r = p->end;
+}
+
+/* The engine appends keys faster than it inserts them between others, so the
+ * first slice leaves its entries to the round that follows. */
+static void
+fill_plain(
+    struct kv *kv, struct slice *s, struct st_indexes *x, struct st_index *i)
+{
+	bool first = s->r.state == ST_INDEX_NONE;
+
+	fill_some(kv, s, x, i);
+	if (!first || !s->sorts || i->computed || s->r.state != ST_INDEX_FILL)
+		return;
+	s->r.upto = STR_NONE;
+	s->rows = i->writes.n = 0;
 }
 
 static void
@@ -343,6 +407,7 @@ slice_job(struct kv *kv, void *arg)
 
 	s->rows = 0;
 	s->bytes = 0;
+	s->stays = false;
 	st_index_read(kv, s->arena, s->index, s->gid.slot, &s->r);
 	if (s->r.state >= ST_INDEX_WHOLE)
 		return;
@@ -355,8 +420,10 @@ slice_job(struct kv *kv, void *arg)
 		x.list[i].known = s->known;
 		if (s->r.state == ST_INDEX_CLEAR)
 			clear_some(kv, s, x.list[i].def);
-		else if (!s->ahead || !fill_read_ahead(kv, s, &x, &x.list[i]))
-			fill_some(kv, s, &x, &x.list[i]);
+		else if (s->part)
+			fill_part(kv, s, &x, &x.list[i]);
+		else
+			fill_plain(kv, s, &x, &x.list[i]);
 		st_indexes_flush(&x, kv);
 		if (x.list[i].failure.len)
 			s->r = (struct st_index_record){
@@ -437,6 +504,9 @@ run_computed(
 
 	/* The sandbox has the limit. This arena holds a large row twice. */
 	arena_limit(s->arena, 0);
+	if (s->part)
+		return engine_run_slow(
+		    n->engine, lane, ENGINE_WRITE, slice_job, s);
 	s->known = map_new(s->arena);
 	s->rows_max = seen->slice_rows;
 	engine_run_slow(
@@ -452,16 +522,13 @@ run_computed(
 	return engine_run_slow(n->engine, lane, ENGINE_WRITE, slice_job, s);
 }
 
-/* A slice writes its entries in key order, so a longer one is cheaper. */
-static uint32_t
-slice_rows(const struct st_group *g, struct st_seen *seen)
+/* The postings of a term follow the order of the rows anyway. A costly
+ * expression takes longer than its entries, and keeps its slices short. */
+static bool
+is_sortable(const struct cl_index *def, const struct st_seen *seen)
 {
-	bool quiet =
-	    seen->last_slot == g->gid.slot && seen->last_entry == g->last;
-
-	seen->last_slot = g->gid.slot;
-	seen->last_entry = g->last;
-	return quiet && !st_yield_is_wanted(g->node) ? QUIET_ROWS : SLICE_ROWS;
+	return !def->inverted && !seen->unsortable &&
+	       (!st_index_is_computed(def) || seen->slice_rows == SLICE_ROWS);
 }
 
 /* No snapshot below the index's catalog row uses the index. */
@@ -474,9 +541,23 @@ history_start(
 	return o && o->stamp < seen->since ? o->stamp : seen->since;
 }
 
-static bool
+static void
+note_slice(struct st_group *g, const struct slice *s, struct st_seen *seen)
+{
+	if (!s->part)
+		metric_add(M_NODE_INDEX_ROWS, s->rows);
+	else if (s->stays && s->round->phase == ST_SORT_JOINING)
+		s->part->after = arena_str(s->round->arena, s->r.upto);
+	seen->halves[s->gid.slot] += s->part ? s->rows : 2 * s->rows;
+	if (s->r.state < ST_INDEX_WHOLE)
+		return;
+	seen->slots[s->gid.slot] = SLOT_DONE;
+	note_end(g, s);
+}
+
+static enum st_index_state
 run_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen,
-    const struct st_read_ahead *ahead)
+    struct st_fill_part *part)
 {
 	struct st_node *n = g->node;
 	struct st_scratch *scratch = st_scratch_new(n, "fill");
@@ -486,8 +567,10 @@ run_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen,
 	    .table = def->table,
 	    .index = def->id,
 	    .since = history_start(n, def->id, seen),
-	    .ahead = ahead,
-	    .rows_max = slice_rows(g, seen),
+	    .round = seen->round,
+	    .part = part,
+	    .sorts = is_sortable(def, seen),
+	    .rows_max = SLICE_ROWS,
 	    .bytes_max = n->conf.resync_page};
 	uint64_t lane = mutate("index_fill_out_of_lane")
 			    ? ST_LANE_META
@@ -497,39 +580,41 @@ run_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen,
 	    : st_index_is_computed(def)
 		? run_computed(g, lane, &s, seen)
 		: engine_run(n->engine, lane, ENGINE_WRITE, slice_job, &s);
-	bool ended = r == ENGINE_OK && s.r.state >= ST_INDEX_WHOLE;
 
-	if (r == ENGINE_OK) {
-		metric_add(M_NODE_INDEX_ROWS, s.rows);
-		seen->rows[s.gid.slot] += s.rows;
-	}
-	seen->outdated |= ahead && !s.held;
-	if (ended)
-		note_end(g, &s);
+	if (r == ENGINE_OK)
+		note_slice(g, &s, seen);
+	if (part)
+		part->left = r != ENGINE_OK || !s.stays;
 	st_scratch_free(scratch);
-	if (r != ENGINE_OK)
-		fiber_sleep(n->world, world_mono_us(n->world) + FULL_US);
-	return ended;
+	if (r == ENGINE_OK)
+		return s.r.state;
+	fiber_sleep(n->world, world_mono_us(n->world) + FULL_US);
+	return ST_INDEX_NONE;
 }
 
-/* True when there is nothing left to do in it. */
-static bool
+/* Returns the group's state afterwards, or ST_INDEX_NONE if nothing was done.
+ */
+static enum st_index_state
 one_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen,
-    const struct st_read_ahead *ahead)
+    struct st_fill_part *part)
 {
 	struct st_node *n = g->node;
 	struct st_gid gid = g->gid;
 
 	if (seen->derived[gid.slot] ||
 	    history_start(n, def->id, seen) == seen->since)
-		return run_slice(g, def, seen, ahead);
+		return run_slice(g, def, seen, part);
+	if (part)
+		part->left = true; /* unless the slice runs */
 	if (!st_old_entries_derive(g, def->id, seen->since)) {
 		fiber_sleep(n->world, world_mono_us(n->world) + FULL_US);
-		return false;
+		return ST_INDEX_NONE;
 	}
 	seen->derived[gid.slot] = true;
 	return st_gid_eq(g->gid, gid) && st_catalog_is_member(n, gid) &&
-	       may_fill(g, def->id) && run_slice(g, def, seen, ahead);
+		       may_fill(g, def->id)
+		   ? run_slice(g, def, seen, part)
+		   : ST_INDEX_NONE;
 }
 
 /* Returns the group if its backfill may run now, or NULL. */
@@ -654,105 +739,171 @@ puts_leaders_first(const struct st_node *n, uint32_t index)
 	       world_mono_us(n->world) < s->begun_us + ST_LEADERS_FIRST_US;
 }
 
-/* Runs a slice in each group that is at the position of group `first`. Returns
- * their number, or 0 if reading ahead does not pay. */
-static uint32_t
-fill_together(struct st_node *n, const struct cl_placement *p,
-    const struct cl_index *def, struct st_seen *s, uint32_t first)
+/* One turn of one index. */
+struct turn {
+	struct st_node *node;
+	const struct cl_placement *placement;
+	const struct cl_index *def;
+	struct st_seen *seen;
+	uint32_t steps;
+	uint64_t until_us;
+};
+
+/* A turn has about TURN_SLICES steps, so that a large table does not delay the
+ * indexes of small ones. */
+static bool
+is_over(const struct turn *t)
 {
-	struct st_scratch *scratch = st_scratch_new(n, "read ahead");
-	struct st_read_ahead r = {.arena = scratch->arena,
-	    .placement = p,
-	    .catalog = st_catalog_pin(n, scratch->arena),
-	    .derives =
-		def->entries && def->state == CL_INDEX_BUILDING && !s->outdated,
-	    .table = def->table,
-	    .index = def->id,
-	    .bytes_max = n->conf.resync_page,
-	    .groups = NEW_N(scratch->arena, struct st_ahead_group, p->n_slots)};
-	const struct cl_table *t = cl_catalog_table(r.catalog, def->table);
-	/* The groups of an ordered table pass no rows of others. */
-	uint32_t end = t && t->ordered ? first + 1 : p->n_slots;
-	uint32_t wanted = 0, slices = 0;
+	bool over = t->steps >= TURN_SLICES ||
+		    (t->steps && world_mono_us(t->node->world) > t->until_us);
 
-	for (uint32_t i = first; i < end; i++) {
-		r.groups[i].wanted =
-		    s->slots[i] != SLOT_DONE &&
-		    (!s->only_led || leads(n, p, i)) &&
-		    st_catalog_is_member(n,
-			(struct st_gid){p->id, (uint16_t)i, p->slots[i].epoch});
-		wanted += r.groups[i].wanted;
+	t->node->fill.wanted |= over;
+	return over;
+}
+
+/* Scans wait for a leader's public index. */
+static bool
+may_yield(const struct turn *t, uint32_t slot)
+{
+	return !st_fill_is_urgent(t->node, t->def) &&
+	       !(t->def->state == CL_INDEX_PUBLIC &&
+		   leads(t->node, t->placement, slot));
+}
+
+static void
+join_round(const struct turn *t, uint32_t slot)
+{
+	struct st_group *g = open_slot(t->node, t->placement, slot, t->def->id);
+	struct st_seen *s = t->seen;
+
+	if (!g)
+		return;
+	if (!s->round)
+		s->round = st_fill_sort_new(t->node, t->def);
+	(void)one_slice(g, t->def, s,
+	    st_fill_sort_join(s->round, t->node->catalog.snap, g->gid));
+}
+
+/* A plain slice comes before each round. It completes a small table, and finds
+ * the error of a row that has ended the previous round. */
+static void
+slice_step(struct turn *t, uint32_t slot)
+{
+	bool yields = may_yield(t, slot);
+	uint64_t begun_us = yields ? st_yield_begin(t->node) : 0;
+	struct st_group *g = open_slot(t->node, t->placement, slot, t->def->id);
+
+	if (g && one_slice(g, t->def, t->seen, NULL) == ST_INDEX_FILL &&
+	    is_sortable(t->def, t->seen))
+		join_round(t, slot);
+	if (yields)
+		st_yield_end(t->node, begun_us);
+	t->steps++;
+}
+
+/* Returns the part's group, or NULL if it has left the round. */
+static struct st_group *
+open_part(const struct turn *t, struct st_fill_part *p)
+{
+	struct st_group *g = NULL;
+
+	if (!p->left && p->gid.placement == t->placement->id &&
+	    p->gid.slot < t->placement->n_slots)
+		g = open_slot(t->node, t->placement, p->gid.slot, t->def->id);
+	p->left = !g || !st_gid_eq(g->gid, p->gid);
+	return p->left ? NULL : g;
+}
+
+static void
+read_page(const struct turn *t, uint32_t rows)
+{
+	struct st_fill_sort *r = t->seen->round;
+
+	st_fill_sort_read(
+	    t->node, r, st_index_is_computed(t->def) ? SLICE_ROWS : rows);
+	for (const struct st_fill_part *p = r->parts; p < r->parts + r->n;
+	     p++) {
+		metric_add(M_NODE_INDEX_ROWS, p->read);
+		if (!p->left)
+			t->seen->halves[p->gid.slot] += p->read;
 	}
-	/* The slices of a single group keep pace with its loads. */
-	r.rows_max = st_yield_is_wanted(n) ? SLICE_ROWS
-		     : wanted > 1          ? QUIET_ROWS / 2
-					   : QUIET_ROWS;
-	if (wanted > 1 || r.derives)
-		engine_run(n->engine, ENGINE_LANE_POOL, ENGINE_READ,
-		    st_read_ahead_job, &r);
-	for (uint32_t i = first; r.shared && i < p->n_slots; i++) {
-		struct st_group *g =
-		    r.groups[i].read ? open_slot(n, p, i, def->id) : NULL;
+}
 
-		slices += g != NULL;
-		if (g && one_slice(g, def, s, &r))
-			s->slots[i] = SLOT_DONE;
+static void
+write_window(const struct turn *t, uint32_t rows)
+{
+	struct st_scratch *scratch = st_scratch_new(t->node, "window");
+	struct st_fill_sort *r = t->seen->round;
+
+	st_fill_sort_window(t->node, r, scratch->arena, rows);
+	for (struct st_fill_part *p = r->parts;
+	     p < r->parts + r->n && !r->sorting->error; p++) {
+		struct st_group *g =
+		    p->n || r->phase == ST_SORT_ENDED ? open_part(t, p) : NULL;
+
+		if (g)
+			(void)one_slice(g, t->def, t->seen, p);
 	}
 	st_scratch_free(scratch);
-	return slices;
 }
 
-/* Returns the number of slices that it ran, or -1 if the group has to wait. */
-static int
-fill_step(struct st_node *n, const struct cl_placement *p,
-    const struct cl_index *def, struct st_seen *s, uint32_t slot, bool together)
+static void
+round_step(struct turn *t)
 {
-	/* Scans wait for a leader's public index. */
-	bool yields = !st_fill_is_urgent(n, def) &&
-		      !(def->state == CL_INDEX_PUBLIC && leads(n, p, slot));
-	uint64_t begun_us = yields ? st_yield_begin(n) : 0;
-	struct st_group *g = open_slot(n, p, slot, def->id);
-	int slices = g ? 1 : -1;
+	struct st_fill_sort *r = t->seen->round;
+	bool yields = true, needed = false;
+	uint64_t begun_us;
+	uint32_t rows;
 
-	if (g && together)
-		slices = (int)fill_together(n, p, def, s, slot);
-	else if (g && one_slice(g, def, s, NULL))
-		s->slots[slot] = SLOT_DONE;
+	for (struct st_fill_part *p = r->parts; p < r->parts + r->n; p++) {
+		needed |= open_part(t, p) != NULL;
+		yields &= p->left || may_yield(t, p->gid.slot);
+	}
+	begun_us = yields ? st_yield_begin(t->node) : 0;
+	rows = st_yield_is_wanted(t->node) ? YIELDING_ROWS : QUIET_ROWS;
+	needed &= t->node->state == ST_NODE_SERVING;
+	if (needed && r->phase < ST_SORT_WRITING)
+		read_page(t, rows);
+	else if (needed)
+		write_window(t, rows);
 	if (yields)
-		st_yield_end(n, begun_us);
-	return slices;
+		st_yield_end(t->node, begun_us);
+	t->steps++;
+	t->seen->unsortable = st_sorting_failed(r->sorting, t->node, r->index);
+	if (needed && !t->seen->unsortable && r->phase != ST_SORT_ENDED)
+		return;
+	end_round(t->seen);
+	t->node->fill.wanted = true;
 }
 
-/* Runs about TURN_SLICES slices, so that a large table does not delay the
- * indexes of small ones. */
+/* A group that becomes ready after a round has begun waits for the next one. */
+static bool
+wants_slice(const struct turn *t, uint32_t slot)
+{
+	struct st_fill_sort *r = t->seen->round;
+
+	return t->seen->slots[slot] == SLOT_ROWS &&
+	       (!r || (r->phase == ST_SORT_JOINING &&
+			  r->n < 2 * t->placement->n_slots &&
+			  !st_fill_sort_find(r, slot))) &&
+	       (!t->seen->only_led || leads(t->node, t->placement, slot)) &&
+	       open_slot(t->node, t->placement, slot, t->def->id);
+}
+
 static void
 fill_slots(struct st_node *n, const struct cl_placement *p,
     const struct cl_index *def, struct st_seen *s)
 {
-	uint64_t until_us = world_mono_us(n->world) + TURN_US;
-	bool shares = !st_index_is_computed(def) && p->ranged;
-	uint32_t slices = 0;
+	struct turn t = {n, p, def, s, 0, world_mono_us(n->world) + TURN_US};
 
-	for (uint32_t i = 0; i < p->n_slots; i++) {
-		bool together = shares;
-
-		while (s->slots[i] == SLOT_ROWS &&
-		       (!s->only_led || leads(n, p, i)) &&
-		       open_slot(n, p, i, def->id)) {
-			int ran;
-
-			if (slices >= TURN_SLICES ||
-			    (slices && world_mono_us(n->world) > until_us)) {
-				n->fill.wanted = true;
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		while (wants_slice(&t, i)) {
+			if (is_over(&t))
 				return;
-			}
-			ran = fill_step(n, p, def, s, i, together);
-			if (ran < 0)
-				break;
-			slices += (uint32_t)ran;
-			together &= ran > 0;
+			slice_step(&t, i);
 		}
-	}
+	while (s->round && !is_over(&t))
+		round_step(&t);
 }
 
 static bool
@@ -782,7 +933,7 @@ fill_index(struct st_node *n, const struct cl_catalog *c,
 	fill_empty_slots(n, p, def, s);
 	s->only_led = puts_leaders_first(n, def->id);
 	fill_slots(n, p, def, s);
-	s->whole = true;
+	s->whole = !s->round;
 	s->slots_version = slots_version;
 	for (uint32_t i = 0; i < p->n_slots && s->whole; i++)
 		s->whole =
@@ -830,8 +981,10 @@ fill_all(struct st_node *n)
 	while ((o = cl_catalog_next_change(c, CL_INDEX, since, &at))) {
 		const struct st_seen *s;
 
-		if (o->deleted && (s = map_del(n->fill.seen, MAP_KEY(&o->id))))
-			arena_free(s->arena);
+		if (o->deleted)
+			free_seen(map_del(n->fill.seen, MAP_KEY(&o->id)));
+		else if (o->u.index.state == CL_INDEX_FAILED)
+			end_round(map_get(n->fill.seen, MAP_KEY(&o->id)));
 		if (o->deleted || o->u.index.state != CL_INDEX_PUBLIC)
 			continue;
 		if (n->state == ST_NODE_SERVING &&

@@ -113,13 +113,15 @@ load_run(struct st_claims *c, struct run r)
 		if (!st_reach(c->node, c->arena, gid, CL_MSG_PROPOSE, &m,
 			st_mono_of(c->node, m.deadline), &got) ||
 		    got.kind != CL_MSG_PROPOSED)
-			return;
+			break;
 		answer = got.msg;
 		while (answer->outcome == CL_APPLIED && r.n)
 			r.of[--r.n]->done = true;
 		if (!leave_out(c, &r, answer))
-			return;
+			break;
 	}
+	while (r.n)
+		r.of[--r.n]->unanswered = true;
 }
 
 static void

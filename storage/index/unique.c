@@ -8,17 +8,16 @@
 #include "expr/enum.h"
 #include "expr/table.h"
 #include "storage/index/fill.h"
-#include "storage/index/unique_int.h"
+#include "storage/index/unique_sort.h"
 #include "storage/raft/catalog.h"
 #include "storage/runtime/yield.h"
 #include "storage/state/txns.h"
 #include "storage/txn/settle.h"
 
 #define BATCH_ROWS_MIN 256u
-#define YIELDING_ROWS                                                          \
-	1024u           /* of a batch, which clients may have to wait for      \
-			 */
-#define TURN_BATCHES 8u /* of one index, before the next one has its turn */
+/* Of the first batch, and of one that clients may have to wait for. */
+#define SHORT_ROWS   1024u
+#define TURN_BATCHES 8u /* windows, before the next index has its turn */
 #define LATER_US     50000u
 #define FENCE_US     2000u /* the first wait for prepared writes */
 #define PAUSE_MAX_US 50000u
@@ -55,6 +54,10 @@ struct backfill {
 	uint8_t sessions[2][16];
 	uint32_t batches;
 	uint64_t sequence;
+	struct st_unique_sort *round; /* or NULL */
+	bool begun;                   /* a batch has been read */
+	bool wants_round; /* the last batch was done, and rows are left */
+	bool unsortable;  /* a temporary file has failed */
 };
 
 void
@@ -87,7 +90,7 @@ backfill_of(struct st_node *n, uint32_t index)
 	b->walks = NEW_N(a, struct walk, b->n_slots);
 	for (uint32_t i = 0; i < b->n_slots; i++)
 		buf_init(&b->walks[i].upto, a);
-	b->batch_rows = ST_CLAIMS_MAX;
+	b->batch_rows = SHORT_ROWS;
 	world_random(n->world, b->sessions, sizeof b->sessions);
 	map_put(n->unique.walks, MAP_KEY(&index), b);
 	return b;
@@ -111,6 +114,15 @@ st_unique_ask(struct st_node *n, const struct cl_index *def, struct st_gid gid,
 	return ST_INDEX_FILL;
 }
 
+/* A row counts half when it is read, and half when its entry is loaded. */
+static uint64_t
+round_rows(const struct st_unique_sort *s, uint32_t slot)
+{
+	return s && slot < s->n_groups && s->groups[slot].in
+		   ? (s->groups[slot].read + s->groups[slot].loaded) / 2
+		   : 0;
+}
+
 uint64_t
 st_unique_rows(const struct st_node *n, uint32_t index, uint16_t slot)
 {
@@ -118,7 +130,9 @@ st_unique_rows(const struct st_node *n, uint32_t index, uint16_t slot)
 
 	if (!b || slot >= b->n_slots)
 		return 0;
-	return b->walks[slot].whole ? UINT64_MAX : b->walks[slot].rows;
+	return b->walks[slot].whole
+		   ? UINT64_MAX
+		   : b->walks[slot].rows + round_rows(b->round, slot);
 }
 
 /* ---- stored positions ----
@@ -453,20 +467,13 @@ commit_batch(struct st_claims *c, struct backfill *b)
 	return got != ST_CLAIM_LATER;
 }
 
-/* ---- a turn ----
- * Two batches are in flight, so that one is read and replicated while the other
- * is applied. Loads are safe in any order; the positions advance in row order.
- */
-
-enum stage { IDLE, LOADING, READING };
+/* ---- a turn ---- */
 
 struct batch {
 	struct st_scratch *scratch;
-	struct backfill *backfill;
 	struct st_claims c;
-	enum stage stage;
-	bool read;         /* its rows are valid */
-	struct cond ended; /* a stage */
+	bool loading;
+	struct cond loaded;
 };
 
 /* The batch has no spans if no shard is ready. */
@@ -478,14 +485,15 @@ batch_new(struct st_node *n, struct backfill *b)
 	struct st_claims *c = &x->c;
 
 	x->scratch = s;
-	x->backfill = b;
-	cond_init(&x->ended, n->world);
+	cond_init(&x->loaded, n->world);
 	*c = (struct st_claims){.node = n,
 	    .arena = s->arena,
 	    .catalog = st_catalog_pin(n, s->arena),
 	    .session = b->sessions[b->batches++ % 2],
 	    .sequence = &b->sequence,
-	    .rows_max = b->batch_rows};
+	    .rows_max = b->round && b->round->phase != ST_ROUND_SWEEPING
+			    ? ST_CLAIMS_MAX
+			    : b->batch_rows};
 	c->def = cl_backfill_of(c->catalog, b->index);
 	c->table = cl_catalog_table(c->catalog, c->def->table);
 	c->placement = cl_catalog_placement(c->catalog, b->placement);
@@ -498,97 +506,9 @@ batch_new(struct st_node *n, struct backfill *b)
 	if ((!c->loads || c->placement->n_slots == 1) &&
 	    c->rows_max > ST_CLAIMS_AT_ONCE)
 		c->rows_max = ST_CLAIMS_AT_ONCE;
-	if (c->rows_max > YIELDING_ROWS && st_yield_is_wanted(n))
-		c->rows_max = YIELDING_ROWS;
+	if (c->rows_max > SHORT_ROWS && st_yield_is_wanted(n))
+		c->rows_max = SHORT_ROWS;
 	return x;
-}
-
-/* Moves the spans past the rows of `before`. Both lists are in slot order. */
-static void
-continue_spans(struct st_claims *c, const struct st_claims *before)
-{
-	const struct st_span *was = before->spans;
-	const struct st_span *last = was + before->n_spans - 1;
-	uint32_t kept = 0;
-
-	for (struct st_span *s = c->spans; s < c->spans + c->n_spans; s++) {
-		while (was < last && was->slot < s->slot)
-			was++;
-		if (was->slot == s->slot && was->end)
-			continue;
-		if (was->slot == s->slot && was->upto.len)
-			s->after = arena_str(c->arena, was->upto);
-		c->spans[kept++] = *s;
-	}
-	c->n_spans = kept;
-}
-
-static void
-read_batch(struct batch *x)
-{
-	x->read = x->c.n_spans && st_claims_read(&x->c) &&
-		  is_steady(&x->c, x->backfill);
-}
-
-static bool
-is_current(const struct st_claims *c)
-{
-	return c->node->state == ST_NODE_SERVING &&
-	       cl_catalog_version(c->node->catalog.snap) ==
-		   cl_catalog_version(c->catalog);
-}
-
-static void
-read_and_load(void *arg)
-{
-	struct batch *x = arg;
-
-	read_batch(x);
-	x->stage = LOADING;
-	cond_signal(&x->ended);
-	if (x->read && x->c.loads && !x->backfill->resumed && is_current(&x->c))
-		st_claims_load(&x->c);
-	x->stage = IDLE;
-	cond_signal(&x->ended);
-}
-
-static void
-await_end_of(struct batch *x, enum stage stage)
-{
-	while (x->stage >= stage)
-		cond_wait_hard(&x->ended);
-}
-
-/* Starts the batch after `c`. Returns NULL if conflicts are likely. */
-static struct batch *
-begin_next(const struct st_claims *c, struct backfill *b)
-{
-	struct batch *x;
-
-	if (!c->loads || c->why.len || b->again || !is_current(c))
-		return NULL;
-	x = batch_new(c->node, b);
-	if (x->c.n_spans)
-		continue_spans(&x->c, c);
-	x->stage = READING;
-	fiber_spawn(
-	    c->node->world, "unique batch", FIBER_STACK_NODE, read_and_load, x);
-	return x;
-}
-
-/* Waits for the read. Unless the batch is `wanted` and valid, frees it and
- * returns NULL. */
-static struct batch *
-await_next(struct batch *x, bool wanted)
-{
-	if (!x)
-		return NULL;
-	await_end_of(x, READING);
-	if (wanted && x->read && is_current(&x->c))
-		return x;
-	await_end_of(x, LOADING);
-	st_scratch_free(x->scratch);
-	return NULL;
 }
 
 /* After a batch that has locked rows, the backfill pauses for a quarter of the
@@ -606,37 +526,181 @@ schedule(struct backfill *b, const struct st_claims *c, bool on, uint64_t from)
 	b->next_us = now + (on && c->locked ? pause : b->wait_us);
 }
 
-/* A batch that was read ahead counts only if the previous one was loaded whole.
- * Otherwise the positions would pass rows that have no entries. */
+/* The engine appends keys faster than it inserts them between others, so the
+ * first batch of a large table is left to a round. */
+static bool
+is_left_to_round(const struct st_claims *c, const struct backfill *b)
+{
+	bool ended = true;
+
+	for (uint32_t i = 0; i < c->n_spans; i++)
+		ended &= c->spans[i].end;
+	return !b->begun && !ended && c->loads && !c->cut && !c->why.len;
+}
+
+static void
+plain_batch(struct st_claims *c, struct backfill *b)
+{
+	uint64_t from = world_mono_us(c->node->world);
+	bool on = !c->n_spans && !b->wanted;
+
+	b->wants_round = false;
+	if (c->n_spans && st_claims_read(c) && is_steady(c, b)) {
+		c->again = b->again;
+		c->resumed = b->resumed;
+		on = is_left_to_round(c, b) || commit_batch(c, b);
+		b->begun = true;
+		b->wants_round = on && !b->again && !b->unsortable;
+	}
+	schedule(b, c, on, from);
+}
+
+static void
+end_round(struct backfill *b)
+{
+	arena_free(b->round->arena);
+	b->round = NULL;
+	b->wants_round = false;
+}
+
+/* A group whose claims were all loaded needs no sweep. */
+static void
+begin_sweep(struct st_node *n, struct backfill *b)
+{
+	struct st_unique_sort *s = b->round;
+
+	s->phase = ST_ROUND_SWEEPING;
+	for (uint32_t i = 0; i < s->n_groups; i++) {
+		struct st_round_group *g = &s->groups[i];
+		struct walk *w = &b->walks[i];
+
+		if (!g->in)
+			continue;
+		w->rows += g->loaded;
+		if (g->loaded == g->read) {
+			w->upto.len = 0;
+			buf_str(&w->upto, buf_view(&g->upto));
+			w->whole = g->end;
+			w->unsaved = true;
+			cond_broadcast(&n->fill.done);
+		}
+		g->read = g->loaded = 0;
+	}
+}
+
+static void
+load_window(void *arg)
+{
+	struct batch *x = arg;
+
+	st_claims_load(&x->c);
+	x->loading = false;
+	cond_signal(&x->loaded);
+}
+
+/* Frees the batch, which may be NULL. Returns false if the next has to wait. */
+static bool
+end_window(struct backfill *b, struct batch *x)
+{
+	bool on;
+
+	if (!x)
+		return true;
+	while (x->loading)
+		cond_wait_hard(&x->loaded);
+	on = st_unique_sort_settle(b->round, &x->c);
+	if (!on)
+		schedule(b, &x->c, false, 0);
+	st_scratch_free(x->scratch);
+	return on;
+}
+
+/* Returns the next batch of the round, or NULL. */
+static struct batch *
+batch_of_round(struct st_node *n, struct backfill *b)
+{
+	struct batch *x;
+
+	if (n->state != ST_NODE_SERVING ||
+	    !cl_backfill_of(n->catalog.snap, b->index))
+		return NULL;
+	x = batch_new(n, b);
+	if (st_unique_sort_select(b->round, &x->c))
+		return x;
+	st_scratch_free(x->scratch);
+	return NULL;
+}
+
+static bool
+has_windows(const struct st_unique_sort *s)
+{
+	return !s->drained || s->again.len;
+}
+
+/* Two windows are in flight, so that one is replicated while the other is
+ * applied. */
+static void
+load_windows(struct st_node *n, struct backfill *b, struct batch *x)
+{
+	struct batch *before = NULL;
+
+	for (uint32_t i = 1; x; i++) {
+		bool on;
+
+		st_unique_sort_window(b->round, &x->c);
+		x->loading = true;
+		fiber_spawn(
+		    n->world, "unique load", FIBER_STACK_NODE, load_window, x);
+		on = end_window(b, before);
+		before = x;
+		x = on && i < TURN_BATCHES && has_windows(b->round) &&
+			    !st_yield_is_wanted(n)
+			? batch_of_round(n, b)
+			: NULL;
+	}
+	(void)end_window(b, before);
+	if (!has_windows(b->round) && !b->round->sorting->error)
+		begin_sweep(n, b);
+}
+
+static void
+round_turn(struct st_node *n, struct backfill *b)
+{
+	struct batch *x = batch_of_round(n, b);
+
+	if (x && b->round->phase == ST_ROUND_LOADING) {
+		load_windows(n, b, x);
+	} else if (x) {
+		if (b->round->phase == ST_ROUND_READING)
+			st_unique_sort_read(b->round, &x->c);
+		else
+			plain_batch(&x->c, b);
+		st_scratch_free(x->scratch);
+	}
+	b->unsortable = st_sorting_failed(b->round->sorting, n, b->index);
+	if (!x || b->unsortable)
+		end_round(b);
+}
+
+/* A plain batch comes before each round. It completes a small table, and finds
+ * the error of a row that has ended the previous round. */
 static void
 one_turn(struct st_node *n, struct backfill *b)
 {
-	uint64_t from = world_mono_us(n->world);
-	struct batch *x = batch_new(n, b);
+	if (b->round) {
+		round_turn(n, b);
+	} else {
+		struct batch *x = batch_new(n, b);
 
-	read_batch(x);
-	for (uint32_t i = 1; x; i++) {
-		struct st_claims *c = &x->c;
-		struct batch *next = NULL;
-		bool on = !c->n_spans && !b->wanted, whole;
-
-		if (x->read) {
-			next = i < TURN_BATCHES && !st_yield_is_wanted(n)
-				   ? begin_next(c, b)
-				   : NULL;
-			save_positions(n, b);
-			await_end_of(x, LOADING);
-			c->again = b->again;
-			c->resumed = b->resumed;
-			on = commit_batch(c, b);
-		}
-		schedule(b, c, on, from);
-		whole = on && !b->again && !c->locked;
+		if (b->wants_round && x->c.loads && x->c.n_spans)
+			b->round = st_unique_sort_new(b->arena, &x->c);
+		else
+			plain_batch(&x->c, b);
 		st_scratch_free(x->scratch);
-		x = await_next(next, whole || mutate("unique_batch_skipped"));
-		from = world_mono_us(n->world);
 	}
 	save_positions(n, b);
+	if (b->next_us < world_mono_us(n->world))
+		b->next_us = world_mono_us(n->world);
 }
 
 /* ---- the fiber ---- */
@@ -657,7 +721,7 @@ next_backfill(struct st_node *n)
 		if (!cl_backfill_of(n->catalog.snap, b->index)) {
 			map_del(n->unique.walks, key);
 			arena_free(b->arena);
-		} else if (b->wanted && !b->why.len &&
+		} else if ((b->wanted || b->round) && !b->why.len &&
 			   (!next || b->next_us < next->next_us)) {
 			next = b;
 		}

@@ -1,6 +1,7 @@
 /* Shared by the parts of the unique backfill: unique.c schedules batches,
- * batch.c reads their rows, load.c writes their entries in bulk, and claim.c
- * commits the rest in transactions. */
+ * batch.c reads their rows, unique_sort.c sorts those of a large table, load.c
+ * writes their entries in bulk, and claim.c commits the rest in transactions.
+ */
 #ifndef STORAGE_INDEX_UNIQUE_INT_H
 #define STORAGE_INDEX_UNIQUE_INT_H
 
@@ -9,8 +10,9 @@
 
 /* Limits of one batch. Its cost is mostly per shard and not per row, but
  * writers of its entries wait for it. */
-#define ST_CLAIMS_MAX   16384u
-#define ST_CLAIMS_BYTES (1u << 20)
+#define ST_CLAIMS_MAX       16384u
+#define ST_CLAIMS_BYTES     (1u << 20)
+#define ST_CLAIMS_BYTES_MIN 512u
 /* Of a batch that is one proposal or one transaction. */
 #define ST_CLAIMS_AT_ONCE 8192u
 
@@ -23,13 +25,16 @@ struct st_claim {
 	uint16_t slot; /* of the entry */
 	struct str entry_key, entry;
 	bool done;
-	cl_stamp taken; /* the entry that another row has */
+	bool left; /* it counts as done, but a sweep has to take its row */
+	bool unanswered; /* its load got no answer about it */
+	cl_stamp taken;  /* the entry that another row has */
 };
 
 /* The rows of one shard in a batch. Keys are whole. */
 struct st_span {
 	uint16_t slot;
 	struct str after;  /* in: the last row that is done; empty: none */
+	struct str loaded; /* in: up to here only written rows are read */
 	struct str upto;   /* the last row that was read; empty: none */
 	uint32_t first, n; /* its claims */
 	bool end;          /* the shard has no further row */
@@ -51,9 +56,11 @@ struct st_claims {
 	uint32_t n;
 	/* By the entry's shard and key; NULL after the load. */
 	struct st_claim **sorted;
+	struct st_written *written; /* for `loaded` of the spans */
 	/* A write that the batch has not seen commits above this stamp. */
 	cl_stamp as_of;
 	bool loads;     /* st_claims_load may be used */
+	bool cut;       /* out: the batch ends before a duplicate */
 	bool locked;    /* out: a transaction has locked table rows */
 	struct str why; /* the row after the last claim has no valid key */
 	bool again;     /* the previous batch stopped at the first claim */
@@ -69,6 +76,22 @@ st_claims_key_slot(const struct st_claims *c, uint16_t group)
 	return c->placement->ranged ? CL_SLOT_INTERLEAVED : group;
 }
 
+/* The limit of a batch follows the size of a page, which the simulator varies.
+ */
+static inline size_t
+st_claims_bytes_max(const struct st_claims *c)
+{
+	size_t page = c->node->conf.resync_page;
+
+	return page > ST_CLAIMS_BYTES       ? ST_CLAIMS_BYTES
+	       : page < ST_CLAIMS_BYTES_MIN ? ST_CLAIMS_BYTES_MIN
+					    : page;
+}
+
+/* In a job: fills the spans and `list`, which has room for `rows_max`. */
+void st_claims_collect(struct kv *kv, struct st_claims *c);
+/* Sets `sorted`. */
+void st_claims_sort(struct st_claims *c);
 /* In a fiber: fills the spans and `list`. Returns false if the read failed. */
 bool st_claims_read(struct st_claims *c);
 

@@ -17,6 +17,7 @@
 #include "storage/rows/extent.h"
 #include "storage/rows/part_record.h"
 #include "storage/rows/slice.h"
+#include "storage/rows/written.h"
 #include "storage/runtime/analyses.h"
 #include "storage/state/pass.h"
 #include "storage/state/skipped.h"
@@ -94,6 +95,7 @@ struct job {
 	struct st_gid gid;
 	const struct cl_catalog *catalog; /* pinned; says which indexes */
 	struct st_gaps *gaps;
+	struct st_written *written;
 	struct st_analyses *analyses;
 	struct st_derive_cache *precomputed;
 	struct st_history *history;
@@ -188,6 +190,8 @@ apply_writes(struct job *j, struct st_books *b, const struct st_pass *p,
 		    skips_write(j, b->kv, w->key) ||
 		    (j->gone && is_superseded(b->kv, w->key, e->stamp)))
 			continue;
+		if (w->kind != CL_WRITE_LOCK)
+			st_written_add(j->written, w->key);
 		if (w->kind == CL_WRITE_DELETE)
 			st_books_delete(b, w->key, e->stamp);
 		else if (w->kind == CL_WRITE_TOUCH ||
@@ -738,6 +742,7 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 		 * no more than this one (index.h). */
 		j->catalog = st_catalog_pin(n, j->arena);
 		j->history = n->history;
+		j->written = n->fill.written;
 		/* On a full disk a deletion has to free space. */
 		j->history_index =
 		    engine_writable(n->engine) ? g->applied + j->n_entries : 0;

@@ -96,6 +96,8 @@ struct st_fill {
 	struct cond done; /* a slot was filled in, or failed */
 	bool wanted;      /* something may be to do */
 	struct map *seen; /* by index */
+	struct st_written
+	    *written; /* rows/written.h; NULL until it is needed */
 	/* Every public index up to this catalog version is complete, as long as
 	 * the slots have that version. */
 	uint64_t complete_version, slots_version;

@@ -8,7 +8,7 @@
 #include "storage/txn/rowlocks.h"
 
 #define SLOTS 4
-#define ROWS  (2 * ST_CLAIMS_MAX + 600u) /* two batches are in flight */
+#define ROWS  (2 * ST_CLAIMS_MAX + 600u) /* a round has several windows */
 
 static struct node_rig nr;
 static void (*body)(void);
@@ -212,12 +212,13 @@ first_batch(void)
 	if (variant == DUPLICATE)
 		put(id_in(SLOTS - 1, false), early_id);
 	build_stamp = nr_stamp(&nr, table, early_id);
-	slow = true; /* keeps the third batch away */
+	nr.node->conf.resync_page = 256; /* for rounds of 512 kB */
 	index_id = nr_index(&nr, &x);
 	for (int i = 0; !records(KV_META, 0); i++) {
-		MUST(i < 10000);
-		rig_sleep(&nr.r, 10000);
+		MUST(i < 100000);
+		rig_sleep(&nr.r, 1000);
 	}
+	slow = true; /* keeps the next round away */
 	if (variant != KEEP_POSITIONS)
 		(void)records(KV_META, SLOTS);
 	/* Only a backfill that goes back would restore this entry. */
@@ -293,9 +294,9 @@ duplicates_fail_an_index_unless_its_entries_are_supplied(void)
 	nr_stop(&nr);
 }
 
-/* ---- reading ahead ---- */
+/* ---- sorted rounds ---- */
 
-/* The first batch stops at a locked row, when the second has been loaded. */
+/* The round loads all other entries, and its sweep waits for the lock. */
 static void
 locked_row(void)
 {
@@ -326,11 +327,78 @@ locked_row(void)
 }
 
 static void
-a_batch_does_not_overtake_an_incomplete_one(void)
+a_round_does_not_pass_a_locked_row(void)
 {
 	start(1);
 	run(locked_row);
 	nr_stop(&nr);
+}
+
+static void
+audit_job(struct kv *kv, void *arg)
+{
+	const struct cl_catalog *c = nr.node->catalog.snap;
+	const struct cl_placement *p =
+	    cl_catalog_placement(c, table->placement);
+
+	(void)arg;
+	for (uint16_t i = 0; i < p->n_slots; i++)
+		CHECK(st_index_right(kv, nr.r.arena, c,
+		    cl_catalog_index(c, index_id),
+		    (struct st_gid){p->id, i, 1}));
+}
+
+static bool is_unique;
+
+/* These writers maintain no entry rows. So a unique index must have the entry
+ * of each row's last value, and none of a value that a row has lost by then. */
+static void
+written_rows(void)
+{
+	struct cl_index x = on_n(is_unique);
+	const uint32_t rows = 3000, changed = 30;
+
+	for (uint32_t i = 0; i < rows; i++)
+		put(i, rows - i);
+	nr.node->conf.resync_page = 4096;
+	index_id = nr_index(&nr, &x);
+	for (int i = 0; !records(x.unique ? KV_ROWS : KV_INDEX, 0); i++) {
+		MUST(i < 100000);
+		rig_sleep(&nr.r, 10);
+	}
+	/* All rows are read, and the lowest ids have the last entries. */
+	table = cl_catalog_table(nr.node->catalog.snap, table_id);
+	for (uint32_t i = 0; i < changed; i += 3) {
+		put(i, rows - i);
+		put(i + 1, rows + i + 1);
+		MUST(NR_DO(&nr, .table = table, .id = i + 2) == CL_APPLIED);
+	}
+	MUST(records(x.unique ? KV_ROWS : KV_INDEX, 0) < rows - 2 * changed);
+	CHECK(nr_index_built(&nr, index_id) == CL_INDEX_PUBLIC);
+	CHECK(records(KV_INDEX, 0) == rows - changed / 3);
+	CHECK(records(KV_ROWS, 0) == (x.unique ? rows - changed / 3 : 0));
+	engine_run(nr.node->engine, ST_LANE_META, ENGINE_READ, audit_job, NULL);
+}
+
+static uint64_t
+brief_jobs(void *arg, enum engine_mem_step step, uint64_t lane)
+{
+	(void)arg;
+	(void)step;
+	return lane == ENGINE_LANE_POOL ? 1000 : 10;
+}
+
+static void
+a_round_notices_rows_that_change_after_its_read(void)
+{
+	for (uint32_t i = 0; i < 4; i++) {
+		is_unique = i % 2;
+		start(SLOTS);
+		nr.groups = i / 2 * 2;
+		nr.r.hooks.delay_us = brief_jobs;
+		run(written_rows);
+		nr_stop(&nr);
+	}
 }
 
 /* ---- snapshots ---- */
@@ -367,8 +435,9 @@ an_index_refuses_snapshots_from_before_its_backfill(void)
 CU_MAIN("backfill",
     {"an_index_refuses_snapshots_from_before_its_backfill",
 	an_index_refuses_snapshots_from_before_its_backfill},
-    {"a_batch_does_not_overtake_an_incomplete_one",
-	a_batch_does_not_overtake_an_incomplete_one},
+    {"a_round_does_not_pass_a_locked_row", a_round_does_not_pass_a_locked_row},
+    {"a_round_notices_rows_that_change_after_its_read",
+	a_round_notices_rows_that_change_after_its_read},
     {"empty_shards_share_one_job", empty_shards_share_one_job},
     {"a_shard_with_a_row_in_flight_is_not_empty",
 	a_shard_with_a_row_in_flight_is_not_empty},

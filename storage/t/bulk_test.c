@@ -1,9 +1,9 @@
 /* Bulk writes at a node: runs of rows, packs of old versions, lists of
- * tombstones, vacant keys, and rows that a backfill reads ahead. */
+ * tombstones, and vacant keys. */
 #include "cluster/row.h"
 #include "regress/lib/cu.h"
-#include "storage/index/read_ahead.h"
 #include "storage/placement/purge.h"
+#include "storage/rows/books.h"
 #include "storage/rows/view.h"
 #include "storage/runtime/clock.h"
 #include "storage/t/node_rig.h"
@@ -353,51 +353,6 @@ listed_tombstones_pass_to_the_new_group_of_their_table(void)
 	run(RIG_MEM, 1, purging);
 }
 
-/* ---- reading ahead ---- */
-
-static uint16_t changed;
-
-static void
-holds_job(struct kv *kv, void *arg)
-{
-	const struct st_index_record start = {.state = ST_INDEX_NONE};
-	const struct st_read_ahead *r = arg;
-
-	for (uint16_t i = 0; i < 2; i++)
-		CHECK(st_read_ahead_holds(r, kv, r->catalog,
-			  (struct st_gid){gid.placement, i, 1},
-			  &start) == (i != changed));
-}
-
-static void
-reading_ahead(void)
-{
-	struct st_ahead_group groups[] = {{.wanted = true}, {.wanted = true}};
-	struct st_read_ahead r = {.arena = nr.r.arena,
-	    .catalog = nr.node->catalog.snap,
-	    .table = table->id,
-	    .index = table->id + 1,
-	    .rows_max = KEYS,
-	    .bytes_max = SIZE_MAX,
-	    .groups = groups};
-
-	for (int id = 0; id < 20; id++)
-		CHECK(load(id, 0));
-	r.placement =
-	    cl_catalog_placement(nr.node->catalog.snap, gid.placement);
-	run_job(st_read_ahead_job, &r);
-	CHECK(groups[0].n + groups[1].n == 20 && r.end.state == ST_INDEX_WHOLE);
-	(void)nr_key(&nr, table, 7, &changed);
-	CHECK(NR_DO(&nr, .table = table, .id = 7, .v = "w") == CL_APPLIED);
-	run_job(holds_job, &r);
-}
-
-static void
-a_write_outdates_the_rows_read_for_its_group(void)
-{
-	run(RIG_MEM, 2, reading_ahead);
-}
-
 CU_MAIN("bulk", {"runs_keep_every_version", runs_keep_every_version},
     {"records_have_their_vectors_and_may_be_damaged",
 	records_have_their_vectors_and_may_be_damaged},
@@ -405,6 +360,4 @@ CU_MAIN("bulk", {"runs_keep_every_version", runs_keep_every_version},
     {"a_deleted_key_is_not_vacant_even_after_the_sweep",
 	a_deleted_key_is_not_vacant_even_after_the_sweep},
     {"listed_tombstones_pass_to_the_new_group_of_their_table",
-	listed_tombstones_pass_to_the_new_group_of_their_table},
-    {"a_write_outdates_the_rows_read_for_its_group",
-	a_write_outdates_the_rows_read_for_its_group})
+	listed_tombstones_pass_to_the_new_group_of_their_table})

@@ -147,6 +147,8 @@
 #define CL_FEATURE_LOCAL_SNAPSHOTS 10u
 /* Nodes carry out long work in pages, and gateways list it. */
 #define CL_FEATURE_TASKS 10u
+/* Nodes repartition rows among each other for joins, groups and sorts. */
+#define CL_FEATURE_EXCHANGE 10u
 /* Nodes store the archive's hold. */
 #define CL_FEATURE_STORED_HOLDS 10u
 /* The types box, polygon and circle, the operators of points, and the hash

@@ -161,6 +161,8 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	out->scan_cache_bytes = st_conf_scan_cache(c);
 	out->request_memory =
 	    (uint64_t)conf_int(c, "storage.request_memory_max");
+	out->exchange_memory = (uint64_t)conf_int(c, "storage.exchange_memory");
+	out->exchange_disk = (uint64_t)conf_int(c, "storage.exchange_disk");
 	out->checkpoint_log_bytes = 0; /* follows the cache */
 	out->disk_reserve = (uint64_t)conf_int(c, "storage.disk_reserve");
 	out->history_retention_us =

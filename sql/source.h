@@ -262,6 +262,7 @@ struct sql_network {
 
 struct sql_term_statistics; /* of an inverted index, for ranking */
 struct sql_statistics;      /* of a table, for planning */
+struct sql_exchange;        /* sql/exchange.h */
 struct sql_scan;
 struct sql_source;
 
@@ -352,6 +353,10 @@ struct sql_source_ops {
 	 * the transaction, and may be wrong or find none. May be NULL. */
 	void (*follow)(
 	    struct sql_source *s, struct arena *a, struct sql_links *l);
+	/* Opens an exchange among the nodes that store the n tables. It lasts
+	 * until `a` is freed. May be NULL. */
+	struct sql_exchange *(*exchange)(struct sql_source *s, struct arena *a,
+	    const struct cl_table *const *tables, uint32_t n);
 };
 
 struct sql_source {

@@ -243,6 +243,8 @@ st_conf_defaults(struct st_conf *c)
 	    .txn_retention_us = 24 * 3600000000u,
 	    .decision_age_us = 60000000u,
 	    .request_memory = 512u << 20,
+	    .exchange_memory = 128u << 20,
+	    .exchange_disk = UINT64_C(256) << 30,
 	    .sweep_interval_us = 5000000u,
 	    .lock_memory = 256u << 20,
 	    .row_locks_max = 10000,
@@ -312,6 +314,8 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->disk_reserve = (uint64_t)conf_int(c, "storage.disk_reserve");
 	out->request_memory =
 	    (uint64_t)conf_int(c, "storage.request_memory_max");
+	out->exchange_memory = (uint64_t)conf_int(c, "storage.exchange_memory");
+	out->exchange_disk = (uint64_t)conf_int(c, "storage.exchange_disk");
 	out->engine_threads = st_conf_threads(c);
 	out->yield_divisor = st_default_yield_divisor(cpus_available(),
 	    (uint32_t)conf_int(c, "storage.nodes_per_machine"));

@@ -109,6 +109,10 @@ struct st_conf {
 
 	uint64_t shard_bytes; /* of an ordered shard; 0 = no limit */
 	bool shuffle_shards;
+
+	/* Of all exchanges together (exchange/exchange.h). */
+	uint64_t exchange_memory, exchange_disk;
+	const char *exchange_dir; /* for their files; NULL: `dir` */
 };
 
 /* What tests watch a node's groups by. Called on the loop; they must not call

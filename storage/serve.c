@@ -2,6 +2,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "storage/detour.h"
+#include "storage/exchange/exchange.h"
 #include "storage/facts.h"
 #include "storage/index/build.h"
 #include "storage/index/entry_tables.h"
@@ -304,6 +305,8 @@ serve_scan_plan(struct st_request *r, void *msg)
 	ask.program = m->program;
 	TRY(m->index ? st_scan_index(&ask, m->index, &out)
 		     : st_scan(&ask, &out));
+	if (m->exchange)
+		st_exchange_take_page(r, m, &out);
 	st_reply(r, CL_MSG_PAGE, &out);
 	return NULL;
 }
@@ -1048,6 +1051,10 @@ static const struct {
     {CL_MSG_PAGES_CHECK, st_pages_serve},
     {CL_MSG_INDEX_CHECK, st_index_check_serve},
     {CL_MSG_TASK_PAGE, st_task_serve},
+    {CL_MSG_EXCHANGE_HOLD, st_exchange_serve_hold},
+    {CL_MSG_EXCHANGE_PUT, st_exchange_serve_put},
+    {CL_MSG_EXCHANGE_RUN, st_exchange_serve_run},
+    {CL_MSG_EXCHANGE_GET, st_exchange_serve_get},
     {CL_MSG_BACKFILL_GET, st_backfill_serve},
     {CL_MSG_REJOIN, st_rejoin_serve},
     {CL_MSG_REDUNDANCY_CHECK, st_redundancy_serve},

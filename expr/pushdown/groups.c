@@ -274,6 +274,36 @@ ex_groups_queue(struct ex_groups *g, const struct ex_ctx *ctx)
 		   : NULL;
 }
 
+struct err *
+ex_groups_combine(
+    struct ex_groups *g, const struct ex_ctx *ctx, const struct val *row)
+{
+	const struct val *state = row + g->p->n_keys;
+
+	memcpy(g->keys, row, g->p->n_keys * sizeof *row);
+	g->states = find_group(g);
+	for (struct call *c = g->calls; c < g->calls + g->p->n_aggs; c++) {
+		c->ctx.ex =
+		    (struct ex_ctx){.arena = ctx->arena, .env = ctx->env};
+		TRY(ex_agg_combine(
+		    &c->ctx, g->states + c->offset, state++->u.s));
+	}
+	return NULL;
+}
+
+struct err *
+ex_groups_finish(const struct ex_groups *g, uint32_t i,
+    const struct ex_ctx *ctx, struct val *out)
+{
+	for (struct call *c = g->calls; c < g->calls + g->p->n_aggs; c++) {
+		c->ctx.ex =
+		    (struct ex_ctx){.arena = ctx->arena, .env = ctx->env};
+		TRY(ex_agg_finish(&c->ctx, g->groups[i] + c->offset, out++));
+	}
+	memcpy(out, keys_of(g, i), g->p->n_keys * sizeof *out);
+	return NULL;
+}
+
 bool
 ex_groups_recur(const struct ex_groups *g)
 {

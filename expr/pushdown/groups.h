@@ -26,6 +26,13 @@ struct err *ex_groups_add_batch(struct ex_groups *g, const struct ex_ctx *ctx,
  * flushes before it reads the results. */
 struct err *ex_groups_queue(struct ex_groups *g, const struct ex_ctx *ctx);
 struct err *ex_groups_flush(struct ex_groups *g, const struct ex_ctx *ctx);
+/* Merges a decoded computed row of the same program into its group. */
+struct err *ex_groups_combine(
+    struct ex_groups *g, const struct ex_ctx *ctx, const struct val *row);
+/* Returns the results of group i, and then its keys. They live in ctx->arena or
+ * in the groups. */
+struct err *ex_groups_finish(const struct ex_groups *g, uint32_t i,
+    const struct ex_ctx *ctx, struct val *out);
 /* Whether rows return to earlier groups, so that a larger table would help. */
 bool ex_groups_recur(const struct ex_groups *g);
 /* Returns about the most that the groups take as computed rows. */

@@ -493,20 +493,28 @@ ex_program_put_keys(
 }
 
 struct err *
+ex_program_get_keys(struct arena *a, const struct ex_program *p, uint32_t n,
+    struct cur *c, struct val *out)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		uint32_t type = p->keys[i].e->type, size = cur_le32(c);
+		struct str body = cur_bytes(c, size ? size - 1 : 0);
+
+		out[i] = (struct val){.type = type, .null = !size};
+		if (!cur_ok(c) ||
+		    (size && !ex_type(type)->row_dec(a, body, &out[i])))
+			return malformed(a, "computed row");
+	}
+	return NULL;
+}
+
+struct err *
 ex_program_get_row(struct arena *a, const struct ex_program *p,
     struct str bytes, struct val *out)
 {
 	struct cur c = cur_of(bytes);
 
-	for (uint32_t i = 0; i < p->n_keys; i++) {
-		uint32_t type = p->keys[i].e->type, size = cur_le32(&c);
-		struct str body = cur_bytes(&c, size ? size - 1 : 0);
-
-		out[i] = (struct val){.type = type, .null = !size};
-		if (!cur_ok(&c) ||
-		    (size && !ex_type(type)->row_dec(a, body, &out[i])))
-			return malformed(a, "computed row");
-	}
+	TRY(ex_program_get_keys(a, p, p->n_keys, &c, out));
 	for (uint32_t i = 0; i < p->n_aggs; i++)
 		out[p->n_keys + i] = val_str(EX_BYTEA, cur_lenstr(&c));
 	return cur_done(&c) ? NULL : malformed(a, "computed row");

@@ -97,6 +97,8 @@ struct ex_program_side {
 	uint32_t n_rows;
 };
 
+struct ex_stream; /* of an exchange (sql/exchange.h) */
+
 struct ex_program {
 	enum ex_program_kind kind;
 	uint32_t limit;
@@ -116,6 +118,9 @@ struct ex_program {
 	 * they are. The transaction has its own versions of them. */
 	struct str *plain;
 	uint32_t n_plain;
+	/* Only at the gateway, and may be NULL. While it points to a stream,
+	 * the source may put computed rows there in place of returning them. */
+	struct ex_stream *const *outlet;
 };
 
 /* Whether the program is well-formed, within the limits, and made of nothing
@@ -151,6 +156,9 @@ void ex_program_put_keys(
  * may point into `bytes` or `a`. Safe on any bytes: 08P01. */
 struct err *ex_program_get_row(struct arena *a, const struct ex_program *p,
     struct str bytes, struct val *out);
+/* The same for only the first n keys, which it takes from `c`. */
+struct err *ex_program_get_keys(struct arena *a, const struct ex_program *p,
+    uint32_t n, struct cur *c, struct val *out);
 /* Encodes the join's prefix for ctx->row. *null: no row can match. */
 struct err *ex_program_prefix(const struct ex_program_join *j,
     const struct ex_ctx *ctx, struct buf *out, bool *null);

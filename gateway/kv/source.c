@@ -4,6 +4,7 @@
 #include "cluster/row.h"
 #include "expr/table.h"
 #include "gateway/analyze/analyze.h"
+#include "gateway/kv/exchange.h"
 #include "gateway/kv/forward.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/snapshot.h"
@@ -393,6 +394,7 @@ static const struct sql_source_ops source_ops = {
     .term_statistics = gw_source_statistics,
     .runs_programs = gw_source_runs_programs,
     .follow = gw_source_follow,
+    .exchange = gw_exchange_open,
     .table_rows = gw_source_table_rows,
 };
 

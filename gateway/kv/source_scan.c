@@ -16,6 +16,7 @@
 #include "expr/pushdown/filter.h"
 #include "expr/pushdown/program.h"
 #include "expr/series/layout.h"
+#include "gateway/kv/exchange.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/retained.h"
 #include "gateway/kv/source_entries.h"
@@ -164,6 +165,8 @@ feed_begin_plan(struct feed *st, struct gw_peer *peer, struct str resume)
 	    .n_candidates = sc->n_candidates,
 	    .program = st->program ? sc->program : STR_NONE};
 	if (!sc->term_request.len) {
+		if (st->program)
+			gw_exchange_offer(what->program, st->leader, &st->plan);
 		gw_source_call(sc->src->stmt, peer, &st->call, CL_MSG_SCAN_PLAN,
 		    &st->plan);
 		return;
@@ -203,6 +206,7 @@ feed_begin(struct feed *st, struct gw_peer *peer)
 		gw_paced_request(st);
 	st->msg.intent = gw_table_intent(stmt, &st->scan->what->read);
 	st->program = st->program && st->scan->program.len;
+	st->plan.exchange = 0;
 	if (st->program || st->scan->n_candidates ||
 	    st->scan->term_request.len) {
 		feed_begin_plan(st, peer, resume);
@@ -655,7 +659,11 @@ feed_take(struct feed *st, const struct cl_page *in)
 		feed_served(st);
 	st->call_arena = NULL;
 	st->failed = st->missed = false;
-	st->count += in->count;
+	if (st->plan.exchange)
+		gw_exchange_accept(
+		    st->scan->what->program, st->leader, &st->plan, in);
+	else
+		st->count += in->count;
 	count_unsent(st->scan, in);
 	st->tried += st->msg.suspect ? in->scanned : 0;
 	st->done = in->done;

@@ -225,6 +225,10 @@ derive_planning(const struct gw_settings *s, struct gw_derived *d)
 	for (size_t i = 0; i < sizeof methods / sizeof *methods; i++)
 		if (!on(s, methods[i].name))
 			d->disabled |= methods[i].method;
+	if (strcmp(now(s, "skaidb.repartition"), "off") == 0)
+		d->disabled |= SQL_METHOD_REPARTITION;
+	if (strcmp(now(s, "skaidb.repartition"), "always") == 0)
+		d->disabled |= SQL_METHOD_REPARTITION_COSTS;
 	d->inverted_scans =
 	    !(d->disabled & (SQL_METHOD_INDEXSCAN | SQL_METHOD_BITMAPSCAN));
 	str_i64(str_c(now(s, "join_collapse_limit")), &limit);

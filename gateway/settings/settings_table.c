@@ -641,6 +641,9 @@ const struct setting gw_setting_table[] = {
 	"and ALTER DATABASE set it for new sessions."),
     BOOL("skaidb.pushdown", "on",
 	"Lets storage nodes evaluate filters, aggregates, top-k and joins."),
+    ENUM("skaidb.repartition", "on", 0, "on,off,always",
+	"Lets storage nodes exchange rows for large joins, groups and sorts; "
+	"with always, also for small ones."),
     BOOL("skaidb.statement_atomicity", "on",
 	"Makes each multi-row statement atomic; with off, a large statement "
 	"outside a transaction block commits in batches."),

@@ -4,6 +4,7 @@
 #include "cluster/row.h"
 #include "cluster/skip.h"
 #include "expr/inverted/terms.h"
+#include "gateway/kv/exchange.h"
 #include "gateway/kv/source_large.h"
 #include "gateway/kv/xmin.h"
 
@@ -1032,6 +1033,7 @@ static const struct sql_source_ops overlay_ops = {
     .runs_programs = overlay_runs_programs,
     .has_written = overlay_has_written,
     .follow = gw_source_follow,
+    .exchange = gw_exchange_open,
     .table_rows = overlay_table_rows,
     .changes_rows = changes_rows,
     .change_row = change_at_leader,

@@ -1,6 +1,7 @@
 /* The table source of a session with temporary tables.  It routes each call by
  * table id: to the statement's usual source, or to an overlay source over the
  * session's rows that has an empty source beneath it. */
+#include "gateway/kv/exchange.h"
 #include "gateway/kv/xmin.h"
 #include "gateway/txn/departure.h"
 #include "gateway/txn/exclusion.h"
@@ -390,6 +391,7 @@ static const struct sql_source_ops router_ops = {
     .runs_programs = route_runs_programs,
     .has_written = route_has_written,
     .follow = gw_source_follow,
+    .exchange = gw_exchange_open,
     .table_rows = route_table_rows,
     .changes_rows = route_changes_rows,
     .change_row = route_change_row,

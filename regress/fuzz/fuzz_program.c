@@ -1,7 +1,7 @@
 /* Scan programs as they come from the network: decoded, encoded again, and run
  * over a few rows. The same bytes also stand for a computed row and for a
  * stored row, which the column map must read as ex_table_read does, and for a
- * row change and a filter. */
+ * row change, a filter and a step. */
 #include "cluster/row.h"
 #include "expr/pushdown/change.h"
 #include "expr/pushdown/conversion.h"
@@ -9,6 +9,7 @@
 #include "expr/pushdown/groups.h"
 #include "expr/pushdown/reader.h"
 #include "expr/pushdown/sides.h"
+#include "expr/pushdown/step.h"
 #include "expr/pushdown/top.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -207,6 +208,28 @@ try_conversion(struct arena *a, struct str bytes)
 	    ex_conversion_decode(a, bytes, &c) || ex_conversion_encode(&b, c));
 }
 
+/* The bytes have a step with its length, and then the records of its inputs. */
+static void
+try_step(struct arena *a, struct str bytes)
+{
+	struct ex_step_limits limits = {4096, 64, 1, 8};
+	struct cur c = cur_of(bytes);
+	struct ex_step_state state = {0};
+	struct ex_step_run *run;
+	struct ex_step *s;
+
+	if (ex_step_decode(a, cur_lenstr(&c), &s) ||
+	    ex_step_begin(a, &ex_env_default, s, &limits, &run))
+		return;
+	ASSERT(ex_step_can_travel(a, s));
+	for (int i = 0; i < 64 && state.need != EX_NEEDS_NO_MORE; i++) {
+		if (ex_step_advance(run, &state))
+			return;
+		if (state.need == EX_NEEDS_INPUT)
+			ex_step_feed(run, str_of(c.p, c.left), true);
+	}
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -218,6 +241,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		try_row(a, str_of(data, size));
 		try_change(a, str_of(data, size));
 		try_conversion(a, str_of(data, size));
+		try_step(a, str_of(data, size));
 	}
 	arena_free(a);
 	return 0;

@@ -1,5 +1,7 @@
 #include "regress/sim/fleet.h"
 
+#include <stdlib.h>
+
 #include "base/buf.h"
 #include "base/mutate.h"
 #include "base/stream.h"
@@ -288,6 +290,9 @@ boot_node(void *arg, struct world *w)
 		damaged_disk_boot(n);
 	st_conf_defaults(&c);
 	c.dir = sim_host_name(n->host);
+	/* Small exchanges spill too. Their files are real, and nameless. */
+	c.exchange_memory = 512u << 10;
+	c.exchange_dir = getenv("TMPDIR") ? getenv("TMPDIR") : "/tmp";
 	c.listen = n->addr;
 	c.zone = n->zone;
 	c.key = str_of(cluster_key, sizeof cluster_key);

@@ -99,6 +99,7 @@ extern const struct scenario scenario_reuse;
 extern const struct scenario scenario_outbox;
 extern const struct scenario scenario_xmin;
 extern const struct scenario scenario_pushdown;
+extern const struct scenario scenario_exchange;
 extern const struct scenario scenario_shard_scans;
 extern const struct scenario scenario_poison;
 extern const struct scenario scenario_reinsert;

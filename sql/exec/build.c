@@ -55,6 +55,7 @@ static const struct {
     [SQL_PLAN_UNIQUE_KEYS] = {.above = sql_build_unique_keys},
     [SQL_PLAN_COLOCATED] = {.above = sql_build_colocated},
     [SQL_PLAN_BROADCAST] = {.tree = sql_build_broadcast},
+    [SQL_PLAN_EXCHANGE] = {.tree = sql_build_exchange},
     [SQL_PLAN_COUNT] = {.above = sql_build_count},
     [SQL_PLAN_PARTIAL] = {.above = sql_build_partial},
     [SQL_PLAN_AGG] = {.above = sql_build_agg},

@@ -21,10 +21,10 @@ typedef struct err *sql_build_tree_fn(struct sql_exec *x,
     const struct sql_plan_node *plan, struct sql_node **out);
 
 sql_build_tree_fn sql_build_append, sql_build_broadcast, sql_build_cte,
-    sql_build_function, sql_build_join, sql_build_lateral, sql_build_merge,
-    sql_build_recursion, sql_build_scan, sql_build_rings, sql_build_setop,
-    sql_build_staged, sql_build_subquery, sql_build_union, sql_build_virtual,
-    sql_build_working;
+    sql_build_exchange, sql_build_function, sql_build_join, sql_build_lateral,
+    sql_build_merge, sql_build_recursion, sql_build_scan, sql_build_rings,
+    sql_build_setop, sql_build_staged, sql_build_subquery, sql_build_union,
+    sql_build_virtual, sql_build_working;
 
 extern const struct sql_services sql_executor_services;
 

@@ -84,7 +84,7 @@ values_next(struct sql_node *n, struct val **row)
 	struct ex_ctx ctx;
 
 	TRY(sql_pull(n->left, row));
-	if (!*row || is_computed(p->scan))
+	if (!*row || (p->scan && is_computed(p->scan)))
 		return NULL;
 	arena_reset(n->scratch);
 	ctx = sql_ctx(n->x, n->scratch, *row, n->plan->width);

@@ -77,6 +77,8 @@ program_text(struct arena *a, const struct ex_program *p)
 		return arena_printf(a, "top %u%s%s", p->limit,
 		    p->n_group_keys ? " of each group" : "",
 		    p->ties ? ", with ties" : "");
+	if (p->kind == EX_PROGRAM_ROWS && p->outlet)
+		return "rows to repartition";
 	if (p->kind == EX_PROGRAM_ROWS)
 		return p->join.table || p->n_sides ? "join" : "distances";
 	return p->join.table || p->n_sides ? "join, partial aggregates"

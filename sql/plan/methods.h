@@ -18,9 +18,13 @@ enum sql_method {
 	SQL_METHOD_MEMOIZE = 1 << 10,
 	SQL_METHOD_PARTITION_PRUNING = 1 << 11,
 	SQL_METHOD_ASYNC_APPEND = 1 << 12,
+	SQL_METHOD_REPARTITION = 1 << 13,
 	/* Not a method: prices that follow the size and latency of the cluster.
 	 */
-	SQL_METHOD_NETWORK_COSTS = 1 << 14
+	SQL_METHOD_NETWORK_COSTS = 1 << 14,
+	/* Not a method: without these prices, the planner always repartitions.
+	 */
+	SQL_METHOD_REPARTITION_COSTS = 1 << 15
 };
 
 /* Added to the cost of a path whose method is turned off. */

@@ -151,7 +151,9 @@ subsumes(const struct sql_choice *c, const struct sql_key *k,
 static bool
 has_disabled_method(const struct sql_exec *x)
 {
-	return x->env->disabled & ~(unsigned)SQL_METHOD_NETWORK_COSTS;
+	return x->env->disabled &
+	       ~(unsigned)(SQL_METHOD_NETWORK_COSTS | SQL_METHOD_REPARTITION |
+			   SQL_METHOD_REPARTITION_COSTS);
 }
 
 /* Whether the first path is so short that pricing others cannot pay. */

@@ -4,7 +4,7 @@
 #include "sql/plan/append.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/plan_vector.h"
-#include "sql/plan/push_choice.h"
+#include "sql/plan/repartition.h"
 #include "sql/plan/union_groups.h"
 
 /* What one page of a GROUP program holds and reads, roughly. */
@@ -178,6 +178,7 @@ plan_join(struct sql_exec *x, const struct sql_query *q,
 		sql_offer_colocated(&c);
 		sql_offer_broadcast(&c);
 		TRY(sql_offer_eager(&c));
+		sql_offer_repartition(&c);
 	}
 	if (c.build)
 		TRY(c.build(c.plan, out));
@@ -307,7 +308,7 @@ push_groups(struct sql_exec *x, const struct sql_query *q,
 	    (q->n_rels == 1 && is_grouped_by_key(q, q->rels[0])) ||
 	    (p->n_keys > q->n_groups && !scan_has_duplicates(x, q, p)))
 		return NULL;
-	if (append && p->n_keys == q->n_groups)
+	if (append && p->n_keys == q->n_groups && (!p->outlet || q->n_rels > 1))
 		return q->n_rels == 1 ? sql_append_groups(base, q) : NULL;
 	return (append ? sql_append_run(base, p) : sql_scan_run(base, p, NULL))
 		   ? sql_partial_plan(base, q, p, true)
@@ -357,7 +358,7 @@ sql_plan_groups(
 	if (!rows.partial)
 		TRY(sql_plan_extremes(x, q, &rows.base));
 	if (!rows.base || q->partial)
-		p = first_step(x, q);
+		p = sql_with_outlet(x, q, first_step(x, q));
 	if (!rows.base && !rows.partial) {
 		TRY(q->n_rels < 2 ? plan_one(x, q, &rows.base)
 				  : plan_join(x, q, p, &rows));
@@ -367,6 +368,9 @@ sql_plan_groups(
 		if (rows.base)
 			rows.partial = push_groups(x, q, p, rows.base);
 	}
+	*out = rows.partial ? sql_repartition_groups(q, p, rows.partial) : NULL;
+	if (*out)
+		return NULL;
 	if (q->partial && !rows.partial)
 		rows.partial = sql_partial_plan(rows.base, q, p, false);
 	if (q->partial) /* for plan_eager.c or union_groups.c */

@@ -11,7 +11,7 @@
 #include "sql/plan/methods.h"
 #include "sql/plan/nearest.h"
 #include "sql/plan/plan_vector.h"
-#include "sql/plan/pushdown.h"
+#include "sql/plan/repartition.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/simplify.h"
 #include "sql/plan/subquery.h"
@@ -270,6 +270,15 @@ group_input(struct planning *p)
 	p->node->u.agg.complete = n && complete;
 }
 
+/* Lets the nodes take over the top of the plan. Their fallback is the plain
+ * plan, so the input must be that too. */
+static void
+repartition_top(struct planning *p)
+{
+	if (!p->input.node)
+		p->node = sql_repartition_above(p->q, p->node);
+}
+
 static struct err *
 plan_group(struct planning *p)
 {
@@ -297,6 +306,7 @@ plan_group(struct planning *p)
 		? sql_limit_plan(p->x, p->node, 0, 0, NULL, 0)
 		: SQL_PLAN(p->x, HAVING, .left = p->node, .width = p->width,
 		      .query = q, .u.filter.cond = having);
+	repartition_top(p);
 	return NULL;
 }
 
@@ -686,6 +696,7 @@ plan_distinct(struct planning *p)
 		p->node = SQL_PLAN(p->x, DISTINCT, .left = p->node,
 		    .width = p->width, .keys = q->sort, .n_keys = p->presorted,
 		    .u.n_distinct = q->n_visible);
+		repartition_top(p);
 	}
 	cost_distinct(p, NULL, q->n_visible);
 }
@@ -710,6 +721,7 @@ plan_order(struct planning *p)
 		else if (bounded && q->n_ties)
 			sql_sort_per_group(p->node, 0, untied(p), EX_TIES_LAST);
 		explain_order(p);
+		repartition_top(p);
 	}
 	if (q->n_distinct_on) {
 		p->node =

@@ -50,7 +50,8 @@ struct sql_exec {
 	struct map *cascaded;
 	bool batched; /* an inserted row has waited for later ones */
 	const struct sql_services *services;
-	uint8_t *traits; /* traits.c; only in the outermost run */
+	uint8_t *traits;    /* traits.c; only in the outermost run */
+	bool exchange_lost; /* so no further one is planned (repartition.h) */
 };
 
 /* All that the planner can ask of the executor. A plan fits the values of its

@@ -29,6 +29,7 @@ enum sql_plan_kind {
 	SQL_PLAN_UNIQUE_KEYS, /* join: one row for each value of inner.keys */
 	SQL_PLAN_COLOCATED,   /* colocated */
 	SQL_PLAN_BROADCAST,   /* broadcast */
+	SQL_PLAN_EXCHANGE,    /* exchange */
 	SQL_PLAN_COUNT,       /* the source counts the rows of the scan below */
 	SQL_PLAN_PARTIAL,     /* partial */
 	SQL_PLAN_AGG,         /* agg */
@@ -87,6 +88,7 @@ struct sql_plan_node {
 		struct sql_join_spec *join;
 		struct sql_colocated *colocated;
 		struct sql_broadcast *broadcast;
+		struct sql_repartition *exchange;
 		const struct sql_rings *rings;
 		void *supplied;
 		uint32_t n_distinct; /* leading values that are compared */

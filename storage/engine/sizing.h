@@ -35,6 +35,14 @@
 	 "Memory that one request or background job may hold while the node "  \
 	 "evaluates expressions for it. Beyond it, the statement fails "       \
 	 "(53200)."},                                                          \
+	{"storage.exchange_memory", CONF_BYTES, "128MB", 1 << 20, 1ll << 42,   \
+	 "SIZE",                                                               \
+	 "Memory for the repartitioned joins, groups and sorts of all "        \
+	 "statements. Further rows go to temporary files."},                   \
+	{"storage.exchange_disk", CONF_BYTES, "256GB", 0, 1ll << 50, "SIZE",   \
+	 "Size of all temporary files of repartitioned joins, groups and "     \
+	 "sorts. Beyond it, or near storage.disk_reserve, the gateway does "   \
+	 "the work itself."},                                                  \
 	{"storage.disk_reserve", CONF_BYTES, "0", 0, 1ll << 50, "SIZE",        \
 	 "Free disk space below which writes that add data fail (53100); "     \
 	 "DROP, TRUNCATE and DELETE still work. 0: 5 % of the file system, "   \

@@ -225,6 +225,7 @@ struct st_node {
 	struct st_audience audience;
 	struct st_yield *yield; /* runtime/yield.h; NULL before any long work */
 	struct st_rc_team *recovery; /* recover/team.h; NULL in a real node */
+	struct st_exchanges *exchanges; /* exchange/store.h; NULL at first */
 };
 
 /* An arena that an engine thread may use while its owner waits: a root, since

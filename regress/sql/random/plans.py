@@ -26,7 +26,7 @@ QUERIES = 12  # in one transaction
 WRITES = 2  # among them, at least
 VARIANTS = 3  # of the settings, for each query
 OTHER_SETTINGS = ["work_mem = '64kB'", "skaidb.pushdown = off",
-                  "join_collapse_limit = 1"]
+                  "join_collapse_limit = 1", "skaidb.repartition = always"]
 # The triggers skip some rows, change the others, and log what they have seen.
 AUDIT = """
 create table audit (entry text);

@@ -1,0 +1,328 @@
+/* Carries out a repartitioned plan (plan/repartition.h), one stage after the
+ * other. All stages end before the first row is returned, so until then the
+ * gateway can still do the work itself. */
+#include <inttypes.h>
+
+#include "base/mutate.h"
+#include "base/probe.h"
+#include "sql/exec/build.h"
+#include "sql/plan/repartition.h"
+
+/* An input of a join with at most so many rows, and a tenth of its estimate,
+ * lets the gateway's plan avoid reading the whole other input. */
+#define FEW_ROWS       20000u
+#define ESTIMATE_ERROR 10u
+
+/* It is a node only so that EXPLAIN shows it. */
+struct stage {
+	struct sql_node node;
+	const struct sql_stage *plan;
+	struct stage *inputs[2];
+	struct ex_stream *stream;
+};
+
+struct gather {
+	struct sql_node node;
+	const struct sql_plan_node *plan;
+	enum { UNSTARTED, AT_NODES, AT_GATEWAY, ENDED } state;
+	struct stage *root;
+	struct arena *arena;           /* of the exchange */
+	struct sql_exchange *exchange; /* NULL unless it is open */
+	struct val *vals;
+};
+
+/* ---- stages ---- */
+
+/* Rows that nodes have stored do not come here. */
+static struct err *
+fill_leaf(struct sql_exchange *x, struct stage *s)
+{
+	struct sql_node *n = &s->node;
+	struct val *row;
+
+	*s->plan->outlet = s->stream;
+	do {
+		TRY(sql_pull(n->left, &row));
+		TRY(x->ops->put(s->stream, n->scratch, row));
+		TRY(sql_tick(n->x));
+	} while (row);
+	return NULL;
+}
+
+static struct err *
+run_step(struct sql_exchange *x, struct stage *s)
+{
+	struct ex_step step = s->plan->step;
+	struct ex_stream *inputs[2] = {
+	    s->inputs[0]->stream, s->inputs[1] ? s->inputs[1]->stream : NULL};
+
+	/* Nodes hash the first input. */
+	if (inputs[1] && step.join == EX_SIDE_INNER &&
+	    inputs[1]->bytes < inputs[0]->bytes) {
+		inputs[1] = inputs[0];
+		inputs[0] = s->inputs[1]->stream;
+		step.inputs[1] = step.inputs[0];
+		step.inputs[0] = s->plan->step.inputs[1];
+	}
+	return x->ops->run(x, s->node.scratch, &step, inputs, s->stream);
+}
+
+/* For EXPLAIN ANALYZE: a scan has not seen the rows that nodes have stored. */
+static void
+note_stream(struct stage *s)
+{
+	struct sql_node *shown = &s->node;
+	struct sql_exec *x = shown->x;
+
+	while (!shown->title && shown->left)
+		shown = shown->left;
+	shown->rows = s->stream->rows;
+	shown->loops = 1;
+	sql_node_prop(shown, "Stored At Nodes",
+	    arena_printf(
+		x->arena, "%" PRIu64 " kB", (s->stream->bytes + 1023) / 1024));
+}
+
+static bool
+is_far_smaller(const struct stage *s)
+{
+	return !s->inputs[0] && s->stream->rows <= FEW_ROWS &&
+	       (double)(s->stream->rows * ESTIMATE_ERROR) < s->plan->rows &&
+	       s->plan->rows > FEW_ROWS && !sql_always_repartitions(s->node.x);
+}
+
+/* The depth is bounded by the number of relations. */
+static struct err *
+run_stage(struct sql_exchange *x, struct stage *s, uint32_t n_keys)
+{
+	struct stage *first = s->inputs[0], *second = s->inputs[1];
+
+	if (second && second->plan->rows < first->plan->rows) {
+		first = second;
+		second = s->inputs[0];
+	}
+	if (first)
+		TRY(run_stage(x, first, s->plan->step.n_keys));
+	if (second && is_far_smaller(first)) {
+		x->lost = "An input has far fewer rows than estimated.";
+		return ERR(
+		    s->node.scratch, ERRCODE_INTERNAL_ERROR, "%s", x->lost);
+	}
+	if (second)
+		TRY(run_stage(x, second, s->plan->step.n_keys));
+	s->stream = x->ops->stream(x, s->plan->step.output, n_keys);
+	TRY(s->inputs[0] ? run_step(x, s) : fill_leaf(x, s));
+	if (s->node.x->plan->analyze)
+		note_stream(s);
+	return NULL;
+}
+
+static void
+close_outlets(const struct stage *s)
+{
+	if (s->plan->outlet)
+		*s->plan->outlet = NULL;
+	for (int i = 0; i < 2 && s->inputs[i]; i++)
+		close_outlets(s->inputs[i]);
+}
+
+/* ---- rows ---- */
+
+static void
+gather_close(struct sql_node *n)
+{
+	struct gather *g = CONTAINER(n, struct gather, node);
+
+	if (!g->exchange)
+		return;
+	close_outlets(g->root);
+	g->exchange->ops->close(g->exchange);
+	g->exchange = NULL;
+}
+
+static struct err *
+next_from_nodes(struct gather *g, struct val **row)
+{
+	const struct ex_program *p = g->root->plan->step.output;
+	struct val *flat = g->plan->u.exchange->flat;
+	bool more;
+
+	arena_reset(g->node.scratch);
+	TRY(sql_tick(g->node.x));
+	TRY(g->exchange->ops->next(
+	    g->root->stream, g->node.scratch, g->vals, &more));
+	if (!more) {
+		g->state = ENDED;
+		gather_close(&g->node);
+		arena_reset(g->arena);
+		return NULL;
+	}
+	for (uint32_t i = 0; flat && i < p->n_keys; i++)
+		flat[p->keys[i].e->u.col] = g->vals[i];
+	*row = flat ? flat : g->vals;
+	return NULL;
+}
+
+/* Returns the chain `replaced` on top of `source`. */
+static struct sql_plan_node *
+restore(const struct sql_plan_node *replaced, struct sql_plan_node *source)
+{
+	struct sql_plan_node *copy;
+
+	if (!replaced)
+		return source;
+	copy = sql_plan_new(source->x, replaced);
+	copy->left = restore(replaced->left, source);
+	return copy;
+}
+
+static struct err *
+run_at_gateway(struct gather *g, struct val **row)
+{
+	const struct sql_repartition *r = g->plan->u.exchange;
+	struct sql_exec *x = g->node.x;
+	struct sql_plan_node *source;
+
+	CODE_PROBE("exchange_done_at_gateway", true);
+	if (x->plan->explain)
+		sql_node_prop(&g->node, "Done At Gateway",
+		    arena_strdup(x->arena, g->exchange->lost));
+	gather_close(&g->node);
+	arena_reset(g->arena);
+	x->exchange_lost = true;
+	g->state = AT_GATEWAY;
+	TRY(r->replans_groups ? sql_plan_groups(x, g->plan->query, &source)
+			      : sql_plan_base(x, g->plan->query, &source));
+	TRY(sql_build(x, restore(r->replaced, source), &g->node.left));
+	return sql_pull(g->node.left, row);
+}
+
+static struct err *
+start(struct gather *g, struct val **row)
+{
+	const struct sql_repartition *r = g->plan->u.exchange;
+	struct sql_exec *x = g->node.x;
+	struct sql_exchange *at;
+	struct err *e;
+
+	g->state = AT_NODES;
+	g->exchange = at =
+	    x->src->ops->exchange(x->src, g->arena, r->tables, r->n_tables);
+	if (at->lost)
+		return run_at_gateway(g, row);
+	if (x->plan->analyze)
+		sql_node_prop(&g->node, "Nodes",
+		    arena_printf(x->arena, "%u", at->n_nodes));
+	e = run_stage(at, g->root, 0);
+	if (!e)
+		e = next_from_nodes(g, row);
+	return e && at->lost ? run_at_gateway(g, row) : e;
+}
+
+static struct err *
+gather_next(struct sql_node *n, struct val **row)
+{
+	struct gather *g = CONTAINER(n, struct gather, node);
+	struct err *e;
+
+	if (g->state == UNSTARTED)
+		return start(g, row);
+	if (g->state != AT_NODES)
+		return g->state == ENDED ? NULL : sql_pull(n->left, row);
+	e = next_from_nodes(g, row);
+	return e && g->exchange->lost && mutate("exchange_redone_after_rows")
+		   ? run_at_gateway(g, row)
+		   : e;
+}
+
+/* ---- the plan ---- */
+
+static const char *
+stage_title(const struct ex_step *s)
+{
+	static const char *const joins[] = {
+	    [EX_SIDE_INNER] = "Repartitioned Hash Join",
+	    [EX_SIDE_LEFT] = "Repartitioned Hash Left Join",
+	    [EX_SIDE_SEMI] = "Repartitioned Hash Semi Join",
+	    [EX_SIDE_ANTI] = "Repartitioned Hash Anti Join"};
+
+	return s->kind == EX_STEP_JOIN      ? joins[s->join]
+	       : s->kind == EX_STEP_COMBINE ? "Repartitioned HashAggregate"
+	       : s->kind == EX_STEP_COPY    ? "Sort At Nodes"
+					    : NULL;
+}
+
+static void
+explain_stage(
+    struct sql_node *n, const struct sql_query *q, const struct ex_step *s)
+{
+	struct arena *a = n->x->arena;
+	bool joins = s->kind == EX_STEP_JOIN;
+	struct buf keys = {.arena = a};
+
+	for (uint32_t i = 0; i < s->n_keys; i++) {
+		const char *key =
+		    sql_expr_text(a, q, s->inputs[0]->keys[i].e, false);
+
+		if (joins)
+			buf_printf(&keys, "%s(%s = %s)", i ? " AND " : "", key,
+			    sql_expr_text(
+				a, q, s->inputs[1]->keys[i].e, false));
+		else
+			buf_printf(&keys, "%s%s", i ? ", " : "", key);
+	}
+	if (s->n_keys)
+		sql_node_prop(
+		    n, joins ? "Hash Cond" : "Group Key", buf_cstr(&keys));
+	if (s->cond)
+		sql_node_prop(
+		    n, "Join Filter", sql_expr_text(a, q, s->cond, false));
+	if (s->filter)
+		sql_node_prop(
+		    n, "Filter", sql_expr_text(a, q, s->filter, !joins));
+	if (joins && s->output->kind == EX_PROGRAM_GROUP)
+		sql_node_prop(n, "Node Output", "partial aggregates");
+}
+
+static struct err *
+build_stage(struct sql_exec *x, const struct sql_plan_node *gather,
+    const struct sql_stage *plan, struct stage **out)
+{
+	struct stage *s = *out =
+	    sql_node_new(x, sizeof *s, stage_title(&plan->step), NULL);
+
+	s->plan = plan;
+	if (plan->plan)
+		return sql_build(x, plan->plan, &s->node.left);
+	for (int i = 0; i < 2 && plan->inputs[i]; i++) {
+		TRY(build_stage(x, gather, plan->inputs[i], &s->inputs[i]));
+		*(i ? &s->node.right : &s->node.left) = &s->inputs[i]->node;
+	}
+	s->node.estimate = gather->estimate;
+	s->node.estimate.rows = plan->rows;
+	if (x->plan->explain)
+		explain_stage(&s->node, gather->query, &plan->step);
+	return NULL;
+}
+
+struct err *
+sql_build_exchange(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
+{
+	const struct sql_repartition *r = plan->u.exchange;
+	const struct ex_step *last = &r->root->step;
+	struct gather *g = sql_node_new(x, sizeof *g,
+	    last->n_order ? "Gather Merge" : "Gather", gather_next);
+
+	*out = &g->node;
+	g->node.close = gather_close;
+	g->plan = plan;
+	g->arena = arena_new(x->arena, "exchange");
+	g->vals = NEW_N(x->arena, struct val,
+	    last->output->n_keys + last->output->n_aggs + 1);
+	for (uint32_t i = 0; r->flat && i < plan->query->width; i++)
+		r->flat[i].null = true;
+	TRY(build_stage(x, plan, r->root, &g->root));
+	g->node.left = &g->root->node;
+	return NULL;
+}

@@ -57,6 +57,9 @@ struct err *cl_backup_set_parent(
 /* Returns the stamp up to which the parent has the table's rows, so that this
  * backup stores only their keys; or 0. Does not block. */
 cl_stamp cl_backup_inherits(const struct cl_backup *b, uint32_t table);
+/* Returns an empty value for a row that a parent as of `since` has. Does not
+ * block. */
+struct str cl_rows_unless_inherited(struct str value, cl_stamp since);
 /* Adds a stream, which ends with the backup. Does not block. */
 struct cl_backup_stream *cl_backup_stream(struct cl_backup *b);
 /* Adds a live row: its whole key, and its value with its stamp, which is at

@@ -251,18 +251,68 @@ is_superseded(const struct cl_backup_set *s, uint32_t i, uint32_t keep)
 	return true;
 }
 
+/* Sets *is if backup i is based on the one before it in the list. A backup
+ * whose manifest is lost needs nothing. */
+static struct err *
+is_incremental(const struct cl_backup_set *s, uint32_t i, bool *is)
+{
+	struct arena *a = arena_new(s->arena, "manifest");
+	struct filestore *folder;
+	struct cl_manifest m;
+	struct err *e = filestore_sub(
+	    s->store, a, cl_set_folder(s, &s->backups[i]), false, &folder);
+
+	if (!e)
+		e = cl_manifest_read(folder, a, 0, &m);
+	*is =
+	    !e && i &&
+	    strcmp(m.source.parent, cl_set_folder(s, &s->backups[i - 1])) == 0;
+	if (e && !err_is(e, FILESTORE_MISSING) &&
+	    !err_is(e, ERRCODE_DATA_CORRUPTED))
+		return e;
+	arena_free(a);
+	return NULL;
+}
+
+struct err *
+cl_set_find_parent(
+    const struct cl_backup_set *s, uint32_t most, const char **address)
+{
+	struct cl_backup_report report;
+	uint32_t first = s->n;
+	bool further = true;
+
+	*address = NULL;
+	if (!most || !s->n || inspect(s, &s->backups[s->n - 1], &report) ||
+	    report.format < CL_MANIFEST_FORMAT)
+		return NULL;
+	while (further && s->n - first < most)
+		TRY(is_incremental(s, --first, &further));
+	if (!further)
+		*address = filestore_join(s->arena, filestore_path(s->store),
+		    cl_set_folder(s, &s->backups[s->n - 1]));
+	return NULL;
+}
+
 struct err *
 cl_set_expire(struct cl_backup_set *s, uint64_t before_us, uint32_t keep)
 {
 	const struct cl_set_attempt *kept;
 	struct cl_backup_report report;
+	bool *stays = NEW_N(s->arena, bool, s->n + 1);
 	uint32_t n = 0;
 
 	TRY(cl_set_find_whole(s, keep, &kept, &report));
+	for (uint32_t i = s->n; i-- > 0;) {
+		stays[i] = s->backups[i].started_us >= before_us ||
+			   ((!kept || &s->backups[i] >= kept) &&
+			       !is_superseded(s, i, keep));
+		if (!stays[i] && stays[i + 1] &&
+		    !mutate("retention_removes_parent"))
+			TRY(is_incremental(s, i + 1, &stays[i]));
+	}
 	for (uint32_t i = 0; i < s->n; i++)
-		if (s->backups[i].started_us >= before_us ||
-		    ((!kept || &s->backups[i] >= kept) &&
-			!is_superseded(s, i, keep)))
+		if (stays[i])
 			s->backups[n++] = s->backups[i];
 	if (n == s->n)
 		return NULL;

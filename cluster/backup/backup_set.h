@@ -55,9 +55,14 @@ struct err *cl_set_find_whole(const struct cl_backup_set *s, uint32_t nth,
     const struct cl_set_attempt **out, struct cl_backup_report *report);
 /* Returns the tables that the newest backup lacks; none if it is unreadable. */
 struct cl_omissions cl_set_omitted(const struct cl_backup_set *s);
+/* Finds the parent for the next backup: the newest one, if it is whole and
+ * fewer than `most` incremental backups lead up to it. Otherwise sets NULL. */
+struct err *cl_set_find_parent(
+    const struct cl_backup_set *s, uint32_t most, const char **address);
 /* Takes the backups off the list that started before `before_us`, and are older
  * than the `keep` newest whole ones. Such a partial backup also goes if
- * the next `keep` backups have all its tables. */
+ * the next `keep` backups have all its tables. A backup stays as long as the
+ * next one is based on it. */
 struct err *cl_set_expire(
     struct cl_backup_set *s, uint64_t before_us, uint32_t keep);
 /* Removes the files of expired backups and of failed attempts. */

@@ -35,8 +35,6 @@ struct cl_rows_writer {
 	uint32_t n_pieces, cap_pieces;
 };
 
-/* Returns an empty value for a row that a parent as of `since` has. */
-struct str cl_rows_unless_inherited(struct str value, cl_stamp since);
 struct err *cl_rows_write(struct cl_rows_writer *w, struct arena *a,
     struct str key, struct str value);
 /* Writes w->trailer, and makes the file durable. */

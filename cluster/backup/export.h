@@ -37,6 +37,15 @@ struct cl_invitation {
 /* Does not block. Returns false if the bytes are malformed. */
 bool cl_invitation_get(struct cur *c, struct cl_invitation *out);
 
+/* The first byte of what a guest tells the writer about some rows. */
+enum cl_export_output {
+	CL_EXPORT_FILE = 1, /* then the entry of their file, if there are any */
+	CL_EXPORT_ROWS = 2, /* then each key and value, with its length */
+	/* They were not written. Then 1 if the store's error may be temporary,
+	 * and its message with a length. */
+	CL_EXPORT_FAILED = 3
+};
+
 struct cl_export;
 
 /* Checks that `s` is the invitation's store, and that the backup still runs.

@@ -678,22 +678,33 @@ opened_set(void)
 
 /* Writes the files of an attempt that starts at that microsecond. */
 static struct cl_backup_set *
-attempted(uint64_t us)
+attempted_with(uint64_t us, uint32_t level, uint32_t incrementals)
 {
 	struct cl_backup_source *source = source_at(us);
 	struct cl_backup_set *s = opened_set();
 	struct filestore *folder;
 	struct cl_backup *b;
+	const char *parent;
 
 	source->tag = us % 2;
+	source->level = level;
 	OK(cl_set_begin(s, 7, us));
 	OK(filestore_sub(store, a, cl_set_folder(s, &s->last), true, &folder));
 	OK(cl_backup_begin(folder, a, source, &b));
+	OK(cl_set_find_parent(s, incrementals, &parent));
+	if (parent)
+		OK(cl_backup_set_parent(b, a, parent));
 	cl_backup_omit(b, &omitted);
 	OK(cl_backup_put(b, a, key_of(1), row_of(1, STR("r"))));
 	OK(cl_backup_finish(b, a, NULL));
 	cl_backup_free(b);
 	return s;
+}
+
+static struct cl_backup_set *
+attempted(uint64_t us)
+{
+	return attempted_with(us, source_at(us)->level, 0);
 }
 
 /* Returns the last character of each name that is left. */
@@ -729,6 +740,23 @@ retention_keeps_the_newest_whole_backups(void)
 	OK(filestore_remove(store, a, FOLDER(6) "/rows-00"));
 	OK(filestore_replace(store, a, FOLDER(5) "/MANIFEST", STR("x")));
 	CHECK_STR(after_expiry(99, 1), "456E");
+}
+
+/* Backups 1, 2, 5 and 7 are full ones. */
+static void
+retention_keeps_the_parents_of_a_backup(void)
+{
+	begin();
+	OK(cl_set_commit(attempted(1)));
+	for (uint64_t us = 2; us <= 8; us++) {
+		if (us == 7)
+			OK(filestore_remove(store, a, FOLDER(6) "/rows-00"));
+		OK(cl_set_commit(
+		    attempted_with(us, CL_FEATURE_BACKUP_PIECES, 2)));
+	}
+	CHECK_STR(after_expiry(4, 1), "2345678E");
+	CHECK_STR(after_expiry(6, 1), "5678E");
+	CHECK_STR(after_expiry(99, 1), "78E");
 }
 
 static void
@@ -1070,6 +1098,8 @@ CU_MAIN("backup",
     {"the_writer_restores_a_deleted_head", the_writer_restores_a_deleted_head},
     {"retention_keeps_the_newest_whole_backups",
 	retention_keeps_the_newest_whole_backups},
+    {"retention_keeps_the_parents_of_a_backup",
+	retention_keeps_the_parents_of_a_backup},
     {"retention_spares_foreign_files", retention_spares_foreign_files},
     {"only_the_last_attempt_commits", only_the_last_attempt_commits},
     {"a_missing_table_is_refused_until_the_catch_up",

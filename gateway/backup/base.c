@@ -6,8 +6,8 @@
 #include "base/mutate.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/feature.h"
-#include "gateway/backup/on_nodes.h"
 #include "gateway/backup/pace.h"
+#include "gateway/backup/pages.h"
 #include "gateway/system/skaidb/counts.h"
 #include "gateway/worker/worker.h"
 
@@ -118,21 +118,35 @@ take_page(void *arg, struct arena *a, const struct gw_raw_page *page)
 	return gw_pace_step(&b->pace, a);
 }
 
+/* Below CL_FEATURE_TASKS the nodes have no pages, and files no pieces. */
 static struct err *
-copy_rows(struct base *b, struct arena *a, struct gw_copy *copy)
+scan_rows(struct base *b, struct arena *a, struct gw_copy *copy)
 {
-	const struct gw_on_nodes how = {b->job, b->task, b->backup,
-	    b->to.file_bytes, b->large, after_page, b};
 	struct err *e;
 
-	if (map_count(b->large))
-		TRY(gw_backup_on_nodes(&how, a, copy));
-	b->task->info.phase = STR("writing files at the gateway");
-	b->task->info.units = b->task->info.units_done = 0;
+	b->task->info.phase = STR("writing files");
 	gw_pace_begin(&b->pace, b->job->stmt, a);
 	e = gw_copy_rows(b->job, a, copy, take_page, b);
 	gw_pace_end(&b->pace);
 	return e;
+}
+
+static bool
+has_pages(const struct base *b)
+{
+	return b->source.level >= CL_FEATURE_BACKUP_PIECES &&
+	       gw_has_level(b->job->stmt, CL_FEATURE_TASKS);
+}
+
+static struct err *
+copy_rows(struct base *b, struct arena *a, struct gw_copy *copy)
+{
+	const struct gw_backup_pages how = {b->job, b->task, b->backup,
+	    filestore_path(b->to.store), b->to.file_bytes, b->large, after_page,
+	    b};
+
+	return has_pages(b) ? gw_backup_pages_run(&how, a, copy)
+			    : scan_rows(b, a, copy);
 }
 
 /* RESTORE DATABASE computes the entries of indexes again. */
@@ -173,9 +187,7 @@ nodes_may_write(const struct base *b, const struct cl_catalog *c)
 {
 	const char *path = filestore_path(b->to.store);
 
-	return b->source.level >= CL_FEATURE_BACKUP_PIECES &&
-	       gw_has_level(b->job->stmt, CL_FEATURE_TASKS) &&
-	       cl_kind_count(c, CL_MEMBER) > 1 &&
+	return has_pages(b) && cl_kind_count(c, CL_MEMBER) > 1 &&
 	       (filestore_is_remote(path) || *path == '/');
 }
 

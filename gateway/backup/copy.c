@@ -76,9 +76,8 @@ omit(struct arena *a, struct gw_copy *c, struct gw_raw_table t)
 		cl_omissions_add(&c->omitted, a, &o);
 }
 
-/* Omits the table if it is known to be unreachable. */
-static bool
-skips(struct arena *a, struct gw_copy *c, struct gw_raw_table t)
+bool
+gw_copy_skips(struct arena *a, struct gw_copy *c, struct gw_raw_table t)
 {
 	if (!may_omit(c, t) || gw_reach_expects(c->reach, t))
 		return false;
@@ -97,6 +96,30 @@ scan_failed(
 	return NULL;
 }
 
+static struct err *
+too_old(struct arena *a, const char *why)
+{
+	return err_detail(ERR(a, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old"),
+	    "The rows cannot be read because %s.", why);
+}
+
+struct err *
+gw_copy_failed(struct gw_job *j, struct arena *a, struct gw_copy *c,
+    struct gw_raw_table t, struct err *e)
+{
+	const struct cl_catalog *now = gw_catalog_now(j->worker->catalog);
+	uint32_t placement;
+
+	if (!cl_catalog_rows_of(now, t.id, &placement))
+		placement = t.placement;
+	if (err_is(e, ERRCODE_UNDEFINED_TABLE))
+		return too_old(a, e->message);
+	if (err_is(e, ERRCODE_CANNOT_CONNECT_NOW) &&
+	    gw_raw_is_abandoned(now, cl_catalog_placement(now, placement)))
+		return too_old(a, "the nodes of a dropped table are lost");
+	return scan_failed(a, c, t, e);
+}
+
 /* ---- scans ---- */
 
 /* *out is NULL if the table is omitted. */
@@ -113,7 +136,7 @@ open_scan(struct gw_job *j, struct arena *a, struct gw_copy *c,
 	struct err *e;
 
 	*out = NULL;
-	if (skips(a, c, table))
+	if (gw_copy_skips(a, c, table))
 		return NULL;
 	e = gw_raw_open(j->stmt, a, &req, out);
 	return e ? scan_failed(a, c, table, e) : NULL;
@@ -126,7 +149,7 @@ drain(struct gw_job *j, struct arena *a, struct gw_copy *c,
 {
 	struct gw_raw_page page;
 
-	if (!scan || skips(a, c, table))
+	if (!scan || gw_copy_skips(a, c, table))
 		return NULL;
 	do {
 		struct err *e;
@@ -143,9 +166,7 @@ drain(struct gw_job *j, struct arena *a, struct gw_copy *c,
 		    "a row has too many versions for one archive segment");
 	c->too_old = page.status == GW_RAW_LOST && page.too_old;
 	if (page.status == GW_RAW_LOST)
-		return err_detail(
-		    ERR(a, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old"),
-		    "The rows cannot be read because %s.", page.why);
+		return too_old(a, page.why);
 	if (page.exact_from > c->exact_from &&
 	    !mutate("archive_ignores_inexact"))
 		c->exact_from = page.exact_from;

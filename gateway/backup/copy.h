@@ -53,6 +53,12 @@ struct err *gw_copy_plan(struct gw_job *j, struct arena *a,
 /* Lets a planned copy omit tables, if the feature level allows it. */
 void gw_copy_allow_partial(
     struct gw_job *j, struct arena *a, struct gw_copy *c);
+/* Omits the table if it is known to be unreachable. May yield. */
+bool gw_copy_skips(struct arena *a, struct gw_copy *c, struct gw_raw_table t);
+/* Takes the error of a unit of rows (gateway/task/phase.h). Returns NULL if it
+ * has omitted the table, and otherwise the error for the copy. */
+struct err *gw_copy_failed(struct gw_job *j, struct arena *a, struct gw_copy *c,
+    struct gw_raw_table t, struct err *e);
 /* Passes the rows of c->tables to fn, one table after the other. 72000: the
  * nodes no longer have them. */
 struct err *gw_copy_rows(struct gw_job *j, struct arena *a, struct gw_copy *c,

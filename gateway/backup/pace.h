@@ -1,4 +1,5 @@
-/* Makes a backup yield to writers (doc/internals/backup.md). */
+/* Makes a backup below CL_FEATURE_TASKS yield to writers
+ * (doc/internals/backup.md). */
 #ifndef GATEWAY_BACKUP_PACE_H
 #define GATEWAY_BACKUP_PACE_H
 

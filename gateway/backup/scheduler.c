@@ -28,6 +28,7 @@ struct gw_scheduler {
 	struct gw_stmt stmt;
 	uint64_t pause_us; /* until the next pass */
 	uint64_t retry_us; /* the last pause after a failure; 0: none */
+	bool unfit_parent; /* the last attempt could not use its parent */
 	uint64_t seen;     /* number of the last attempt, as of the last pass */
 
 	/* Of one pass. The set's arena is a root, because it changes threads.
@@ -36,6 +37,7 @@ struct gw_scheduler {
 	uint64_t now_us;
 	uint64_t expired_us; /* earlier backups may be removed; 0: none */
 	struct filestore *folder;
+	const char *parent; /* of the attempt; NULL: it is a full backup */
 	const struct cl_set_attempt *newest;
 	struct cl_backup_report report; /* of `newest` */
 	struct cl_omissions omitted;    /* by the last backup */
@@ -85,6 +87,8 @@ begin_attempt(void *arg, struct arena *a)
 	TRY(cl_set_begin(s, sc->job->hold_id, sc->now_us));
 	/* This makes room. The sweep after the attempt reports errors. */
 	(void)cl_set_sweep(s);
+	TRY(cl_set_find_parent(
+	    s, sc->unfit_parent ? 0 : sc->conf.incrementals, &sc->parent));
 	return filestore_sub(
 	    s->store, s->arena, cl_set_folder(s, &s->last), true, &sc->folder);
 }
@@ -174,8 +178,11 @@ write_backup(struct gw_scheduler *sc, struct arena *a)
 	j->status.state = GW_BACKUP_RUNNING;
 	j->status.as_of = j->status.rows = j->status.bytes =
 	    j->status.permille = 0;
-	e = outcome = gw_backup_write(
-	    j, a, &(struct gw_base_target){.store = sc->folder});
+	e = outcome = gw_backup_write(j, a,
+	    &(struct gw_base_target){
+		.store = sc->folder, .parent = sc->parent});
+	sc->unfit_parent =
+	    e && sc->parent && err_is(e, ERRCODE_INVALID_PARAMETER_VALUE);
 	if (!e || j->status.state == GW_BACKUP_PARTIAL)
 		e = gw_job_offload(j, a, commit_attempt, sc);
 	row = j->status;
@@ -376,7 +383,8 @@ gw_scheduler_configure(
 	*out = (struct gw_scheduler_conf){
 	    .schedule = conf_text(c, "backup.schedule"),
 	    .retention_us = (uint64_t)conf_int(c, "backup.retention"),
-	    .keep = (uint32_t)conf_int(c, "backup.keep")};
+	    .keep = (uint32_t)conf_int(c, "backup.keep"),
+	    .incrementals = (uint32_t)conf_int(c, "backup.incrementals")};
 	if (!*out->schedule != !*to)
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "backup.schedule and backup.to must be set together");

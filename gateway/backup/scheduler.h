@@ -19,6 +19,9 @@
 		3660ll * 86400 * 1000000, "TIME",                              \
 		"Age at which a scheduled backup is removed. 0: no complete "  \
 		"backup is removed."},                                         \
+	    {"backup.incrementals", CONF_INT, "0", 0, 99, "N",                 \
+		"Number of incremental backups that the schedule takes after " \
+		"each full one."},                                             \
 	{                                                                      \
 		"backup.keep", CONF_INT, "2", 1, 1000, "N",                    \
 		    "Number of newest complete scheduled backups that are "    \
@@ -30,7 +33,7 @@ struct gw_scheduler_conf {
 	struct cron times;
 	struct filestore *store; /* NULL: there is no schedule */
 	uint64_t retention_us;   /* 0: backups do not expire */
-	uint32_t keep;
+	uint32_t keep, incrementals;
 };
 
 /* Checks the settings, and opens the store in `a`. */

@@ -98,6 +98,17 @@ retry(struct gw_phase *p, struct unit *u, bool at_once, const char *why)
 	return NULL;
 }
 
+struct err *
+gw_phase_resume(struct gw_phase *p, struct gw_unit *shown)
+{
+	struct unit *u = CONTAINER(shown, struct unit, shown);
+
+	p->task->info.units_done--;
+	u->failures = 0;
+	(void)gw_unit_missed(p, u, false);
+	return retry(p, u, true, NULL);
+}
+
 static struct err *
 rows_purged(struct gw_phase *p)
 {
@@ -171,6 +182,12 @@ take_page(struct gw_phase *p, struct attempt *x, const struct cl_task_paged *in)
 	struct cl_task_paged page = *in;
 
 	(void)gw_unit_heard(p, u, &page);
+	if (p->def->admits &&
+	    !p->def->admits(p->def->arg, x->arena, &u->shown, &page)) {
+		u->repeated = true;
+		u->failures = 0;
+		return retry(p, u, true, NULL);
+	}
 	u->failures = u->timeouts = 0;
 	u->shown.refusal = CL_REFUSE_NONE;
 	u->position.len = 0;
@@ -443,12 +460,12 @@ run(struct gw_phase *p)
 
 	while (info->units_done < info->units) {
 		TRY(send_pages(p));
+		if (p->def->tick)
+			TRY(tick(p));
 		if (list_empty(&p->fresh) && info->units_done < info->units)
 			await_news(p);
 		TRY(gw_stmt_breathe(p->task->stmt, p->arena));
 		TRY(take_replies(p));
-		if (p->def->tick)
-			TRY(tick(p));
 	}
 	return NULL;
 }

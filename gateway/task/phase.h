@@ -52,6 +52,10 @@ struct gw_phase_def {
 	bool gives_up;
 
 	void *arg;
+	/* Sees a page before the position advances. If it returns false, the
+	 * page is asked for again. It may yield. May be NULL. */
+	bool (*admits)(void *arg, struct arena *a, struct gw_unit *u,
+	    const struct cl_task_paged *page);
 	/* Takes a page, which is valid until it returns. It may yield and add
 	 * units. An error, allocated in `a`, ends the phase. May be NULL. */
 	struct err *(*accept)(void *arg, struct arena *a, struct gw_unit *u,
@@ -95,6 +99,10 @@ struct gw_unit *gw_phase_add_group(
  * valid. */
 struct gw_unit *gw_phase_add_rows(
     struct gw_phase *p, const struct gw_raw_request *rows);
+
+/* For `failed`, which returns its result: lets the unit continue from its
+ * position, at another node if there is a choice. */
+struct err *gw_phase_resume(struct gw_phase *p, struct gw_unit *u);
 
 /* Runs in the task's fiber until every unit is done. Only a cancel and
  * statement_timeout limit its duration. */

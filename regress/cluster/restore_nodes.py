@@ -1,14 +1,18 @@
 #!/usr/bin/python3
-"""The nodes read the files of a RESTORE, and spread its rows."""
+"""The nodes read the files of a RESTORE, or the gateway where they cannot."""
 import os
+import re
+import subprocess
+import tempfile
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from lib import Cluster, main
+from lib import Cluster, main, program
 from backup_lib import archived, bases, new_path, now, sqlstate, wait_archived
 from claims import check, claim, equal, wait_for
-from restored import Source
+from preload import preload
+from restored import Restored, Source
 from s3_lib import MockS3
 
 LARGE = "(select string_agg(md5(g || '/' || id), '') from generate_series(1, 999) g)"
@@ -123,42 +127,72 @@ def changes_in_an_archive_and_an_incremental_backup_replace_rows() -> None:
             equal(left_out(c), 0)
 
 
-def run_in(c: Cluster, process, folder: str) -> None:
-    """Gives the process its own view of the address /proc/self/cwd."""
-    process.kill()
-    process.prefix = ["env", "-C", folder]
-    process.start()
-    c.wait_works()
+@claim
+def a_directory_that_only_the_gateway_has_is_written_and_read() -> None:
+    with Source(3, groups=1) as c:
+        fill(c, 3000)
+        own, gateway = new_path(), c.gateways[0]
+        os.mkdir(own)
+        gateway.kill()
+        gateway.prefix = ["env", "-C", own]
+        gateway.start()
+        c.wait_works()
+        c.query("backup to '/proc/self/cwd/b'")
+        check("event=through_gateway" in Path(gateway.log).read_text())
+        c.query("restore table t from '/proc/self/cwd/b' as again")
+        is_copy(c, "again", content(c, "t"))
+        check(left_out(c) >= 2, "the nodes had the files")
 
 
 @claim
-def nodes_that_cannot_read_the_directory_are_left_out() -> None:
-    with Source(3, groups=1, storage_statement_timeout_secs="4") as c:
+def a_node_whose_directory_hangs_is_left_out() -> None:
+    with Source(3, groups=1, storage_statement_timeout_secs="5") as c:
         c.wait_voters(3)
+        sick, shared = c.nodes[2], new_path() + "/shared"
+        os.makedirs(shared)
+        hangs = preload(sick, "hanging_directory", "SKAIDB_DIRECTORY_HANGS", 1)
+        sick.kill()
+        sick.start()
         fill(c, 3000)
         c.query("select skaidb.split('t', 6)")
-        shared, hanging, expected = new_path(), new_path(), content(c, "t")
-        os.mkdir(shared)
-        run_in(c, c.gateways[0], shared)
-        c.query("backup to %s", (shared + "/b",))
-        c.query("restore table t from '/proc/self/cwd/b' as alone")
-        is_copy(c, "alone", expected)
-        before = left_out(c)
-        check(before >= 2, "the nodes had the files")
-        os.makedirs(hanging + "/b")
-        for name in os.listdir(shared + "/b"):
-            os.mkfifo(f"{hanging}/b/{name}")
-        for node, folder in zip(c.nodes, (shared, shared, hanging)):
-            run_in(c, node, folder)
         wait_for(
-            lambda: c.query("select min(\"leading\") > 0 from skaidb.cluster")[0][0],
+            lambda: any(c.leader(f"select * from t where id = {i}") is sick
+                        for i in range(1, 3000, 500)),
             60,
-            "each node leads a group",
+            "the node leads a shard",
         )
-        c.query("restore table t from '/proc/self/cwd/b' as most")
-        is_copy(c, "most", expected)
-        check(left_out(c) > before, "the third node got no piece")
-        c.nodes[2].kill()
+        hangs[0] = 1
+        c.query("backup to %s", (shared + "/b",))
+        equal(Path(c.gateways[0].log).read_text().count("event=through_gateway"), 1)
+        by_nodes = [x for x in os.listdir(shared + "/b") if re.match("rows-[6-9]", x)]
+        check(by_nodes, "the other nodes wrote no file")
+        c.query(f"restore table t from '{shared}/b' as again")
+        check(left_out(c) > 0, "the node got no piece")
+        c.query("delete from again where id > 2000")
+        hangs[0] = 0
+        sick.terminate()
+        c.query("delete from t where id > 2000")
+        is_copy(c, "again", content(c, "t"))
+
+
+@claim
+def a_day_of_archive_takes_hundreds_of_requests() -> None:
+    tool = Path(program("skaidb")).parent.parent / "regress/lib/extend_archive"
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as top, MockS3(page=1000) as s3:
+        with Source(0, groups=1, archive=top + "/a", archive_interval="100ms") as c:
+            c.query("create table t (id int primary key); insert into t values (7)")
+            wait_archived(c, now(c))
+        subprocess.run([tool, top + "/a", str(24 * 3600 // 2)], check=True)
+        for path in Path(top).glob("a/**/*"):
+            if path.is_file():
+                s3.objects[str(path.relative_to(top))] = path.read_bytes()
+        with Restored(s3.url("a"), *s3.flags()) as r:
+            offline = len(s3.requests)
+            r.query(f"restore table t from '{s3.url('a')}' as again")
+            equal(r.query("table t union all table again"), [(7,), (7,)])
+        counts = offline, len(s3.requests) - offline
+        print("requests of --restore and of RESTORE:", *counts)
+        check(max(counts) < 1000, counts)
 
 
 if __name__ == "__main__":

@@ -170,7 +170,7 @@ view_sub(struct filestore *s, struct arena *a, const char *folder, bool create,
 {
 	(void)create;
 	*out = object_store_open(view_of(s)->link, a,
-	    arena_printf(a, "%s/%s", s->path + strlen(SCHEME), folder));
+	    filestore_join(a, s->path + strlen(SCHEME), folder));
 	return NULL;
 }
 

@@ -1,8 +1,11 @@
 /* Clients restore a table from a backup, read the copies and drop them, while
  * shards move. A copy is complete or absent, and agrees with what RESTORE has
- * reported. The nodes read the backup, which may be incremental. A row that is
- * deleted from a new copy stays deleted, however late a page runs. */
+ * reported. The nodes read a backup, which may be incremental, or an archive,
+ * and may lose sight of it. A row that is deleted from a new copy stays
+ * deleted, however late a page runs. */
 #include "base/filestore_conf.h"
+#include "gateway/backup/archiver.h"
+#include "gateway/kv/holds.h"
 #include "gateway/worker/worker.h"
 #include "regress/lib/filestore_memory.h"
 #include "regress/sim/accounts.h"
@@ -17,7 +20,10 @@
 enum expected { UNKNOWN, PRESENT, ABSENT };
 
 struct state {
-	const char *backup;
+	struct filestore *all, *none; /* what the nodes see at "/backups" */
+	struct filestore *backup;
+	struct gw_archiver *archiver; /* during the setup */
+	bool archives, hides;
 	enum expected copies[COPIES_MAX];
 	bool trimmed[COPIES_MAX]; /* its extra rows have been deleted */
 	unsigned n;
@@ -30,26 +36,106 @@ end_simulated_store_ev(void *arg)
 	filestore_simulate(NULL);
 }
 
-/* Returns the address of a new backup, with a piece for every few rows. */
-static const char *
-take_backup(struct client *c, struct filestore *all, const char *parent)
+/* Each file gets only a few rows. */
+static void
+started_ev(void *arg, struct fleet_gateway *g)
 {
-	for (;; client_sleep(c, SECOND)) {
-		struct filestore *store;
-		struct backup_job *j;
+	const struct gw_archiver_conf conf = {.interval_us = SECOND / 10,
+	    .chain_bytes = UINT64_MAX,
+	    .file_bytes = 1};
+	struct state *s = arg;
 
-		ASSERT(!filestore_sub(all, sim_arena(c->run->sim),
-		    arena_printf(c->arena, "%llu",
-			(unsigned long long)sim_wall_us(c->run->sim)),
-		    true, &store));
-		if (!(j = backup_job_start_to(c, 0, store)))
+	if (g->worker)
+		g->worker->simulated_store = s->backup;
+	if (s->archives && !g->index)
+		s->archiver = gw_archiver_start(g->worker, s->backup, &conf);
+}
+
+static struct filestore *
+new_folder(struct client *c)
+{
+	const struct state *s = c->run->state;
+	struct sim *sim = c->run->sim;
+	struct filestore *store;
+
+	ASSERT(!filestore_sub(s->all, sim_arena(sim),
+	    arena_printf(
+		c->arena, "%llu", (unsigned long long)sim_wall_us(sim)),
+	    true, &store));
+	return store;
+}
+
+/* Makes s->backup a new backup that is based on the previous one, or waits
+ * until the archive has all writes. */
+static void
+back_up(struct client *c)
+{
+	struct state *s = c->run->state;
+	uint64_t after_us = sim_wall_us(c->run->sim) + SECOND;
+
+	while (s->archives && (!s->archiver || cl_stamp_us(gw_archiver_until(
+						   s->archiver)) < after_us))
+		client_sleep(c, SECOND / 10);
+	for (; !s->archives; client_sleep(c, SECOND)) {
+		struct backup_job *j = backup_job_start_to(c, 0, new_folder(c));
+
+		if (!j)
 			continue;
-		j->parent = parent;
+		j->parent = s->backup ? filestore_path(s->backup) : NULL;
 		j->file_bytes = 1;
-		if (backup_job_join(c, j))
-			return filestore_path(store);
+		if (backup_job_join(c, j)) {
+			s->backup = j->store;
+			return;
+		}
 		client_expect_fair(c, &j->result);
 	}
+}
+
+/* The archive's hold would keep the dropped copies for 15 minutes. */
+static void
+end_holds(void *arg)
+{
+	struct gw_worker *w = arg;
+	struct arena *a = arena_new(w->world->arena, "holds");
+	struct cl_holds all;
+	bool listed = gw_holds_list(w, a, &all);
+
+	for (uint32_t i = 0; listed && i < all.n_holds; i++)
+		gw_hold_send(
+		    w, &(struct cl_history_hold){.id = all.holds[i].id});
+	arena_free(a);
+}
+
+static void
+stop_archive(struct client *c)
+{
+	struct state *s = c->run->state;
+	struct fleet_gateway *g = &c->run->fleet->gateways[0];
+
+	s->archives = false;
+	fleet_crash_gateway(g, false, 0);
+	do
+		client_sleep(c, SECOND);
+	while (!g->worker || !gw_worker_ready(g->worker));
+	sim_spawn(g->host, "end holds", end_holds, g->worker);
+	client_sleep(c, SECOND);
+}
+
+static void
+fill(struct client *c)
+{
+	struct sim_pg_result r;
+
+	client_insist(c, &r,
+	    "CREATE TABLE IF NOT EXISTS t (k int PRIMARY KEY, u int UNIQUE, v "
+	    "serial, b text STORAGE EXTERNAL UNIQUE) WITH (toast_tuple_target "
+	    "= 128)");
+	client_insist(c, &r, "CREATE INDEX IF NOT EXISTS t_v ON t (v)");
+	client_insist(c, &r,
+	    "INSERT INTO t (k, u, b) SELECT g, g, repeat(g || '.', CASE WHEN g "
+	    "%% 10 = 0 THEN 99 ELSE 1 END) FROM generate_series(1, %u) g ON "
+	    "CONFLICT DO NOTHING",
+	    ROWS + EXTRA + 1);
 }
 
 static void
@@ -57,26 +143,34 @@ setup(struct client *c)
 {
 	struct arena *a = sim_arena(c->run->sim);
 	struct state *s = c->run->state = NEW(a, struct state);
-	struct filestore *all = filestore_memory(a, "/backups");
+	struct fleet *f = c->run->fleet;
+	unsigned kind = (unsigned)rng_below(&c->rng, 3);
 	struct sim_pg_result r;
 
-	filestore_simulate(all);
+	s->all = filestore_memory(a, "/backups");
+	s->none = filestore_memory(a, "/backups");
+	s->hides = !rng_below(&c->rng, 3);
+	filestore_simulate(s->all);
 	arena_cleanup(a, end_simulated_store_ev, NULL);
-	client_insist(c, &r,
-	    "CREATE TABLE IF NOT EXISTS t (k int PRIMARY KEY, u int UNIQUE, v "
-	    "serial)");
-	client_insist(c, &r, "CREATE INDEX IF NOT EXISTS t_v ON t (v)");
-	client_insist(c, &r,
-	    "INSERT INTO t SELECT g, g FROM generate_series(1, %u) g ON "
-	    "CONFLICT DO NOTHING",
-	    ROWS + EXTRA);
-	if (rng_below(&c->rng, 2))
-		s->backup = take_backup(c, all, NULL);
+	fill(c);
+	f->gateway_started = started_ev;
+	f->gateway_arg = s;
+	if ((s->archives = kind == 2)) {
+		s->backup = new_folder(c);
+		fleet_crash_gateway(&f->gateways[0], false, 0);
+	}
+	if (kind)
+		back_up(c);
 	client_insist(c, &r, "UPDATE t SET v = 0 WHERE k %% 3 = 0");
-	s->backup = take_backup(c, all, s->backup);
+	client_insist(c, &r, "DELETE FROM t WHERE k > %u", ROWS + EXTRA);
+	back_up(c);
+	if (s->archives)
+		stop_archive(c);
+	for (uint32_t i = 0; i < f->conf.gateways; i++)
+		started_ev(s, &f->gateways[i]);
 }
 
-/* Counts the rows by a scan and through both indexes. */
+/* Counts the rows by a scan and through each index. */
 static void
 read_copy(struct client *c, unsigned i)
 {
@@ -88,9 +182,11 @@ read_copy(struct client *c, unsigned i)
 	if (!client_query(c, &r, &started,
 		"SELECT count(*) FROM c%u WHERE k <= %u UNION ALL SELECT "
 		"count(*) FROM c%u WHERE v BETWEEN 0 AND 99999 AND u + 0 <= %u "
-		"UNION ALL SELECT count(*) * %u FROM c%u WHERE u = %u",
-		i, s->trimmed[i] ? ROWS + EXTRA : ROWS, i, ROWS, ROWS, i,
-		1 + (unsigned)rng_below(&c->rng, ROWS)))
+		"UNION ALL SELECT count(*) * %u FROM c%u WHERE u = %u "
+		"UNION ALL SELECT count(*) * %u FROM c%u WHERE b = "
+		"repeat('10.', 99)",
+		i, s->trimmed[i] ? 2 * ROWS : ROWS, i, ROWS, ROWS, i,
+		1 + (unsigned)rng_below(&c->rng, ROWS), ROWS, i))
 		return;
 	if (strcmp(r.sqlstate, "42P01") == 0) {
 		if (before == PRESENT && s->copies[i] == PRESENT)
@@ -117,7 +213,7 @@ restore(struct client *c)
 	uint64_t started;
 
 	if (!client_query(c, &r, &started, "RESTORE TABLE t FROM '%s' AS c%u",
-		s->backup, i))
+		filestore_path(s->backup), i))
 		return;
 	if (r.status != SIM_PG_UNKNOWN)
 		s->copies[i] = client_went_well(c, &r) ? PRESENT : ABSENT;
@@ -142,6 +238,8 @@ work(struct client *c)
 	static const char *const what[] = {"CLUSTER", "TABLE t"};
 	const struct state *s = c->run->state;
 
+	if (s->hides)
+		filestore_simulate(rng_below(&c->rng, 2) ? s->all : s->none);
 	if (c->index <= 2 && s->n < COPIES_MAX)
 		restore(c);
 	else if (c->index == 3)
@@ -168,7 +266,7 @@ check(struct client *c)
 	stored =
 	    gw_catalog_now(c->run->fleet->gateways[c->gateway].worker->catalog);
 	if (cl_kind_count(stored, CL_TABLE) != 1 ||
-	    cl_kind_count(stored, CL_INDEX) != 2 ||
+	    cl_kind_count(stored, CL_INDEX) != 3 ||
 	    cl_kind_count(stored, CL_SEQUENCE) != 1)
 		run_fail(c->run, "a restore has left objects in the catalog");
 }

@@ -245,7 +245,8 @@ check_schedule_recovers(struct client *c)
 		if (is_fine(c,
 			filestore_list(set.store, c->arena, "", &names, &n)) &&
 		    s->scheduled > before && n == set.n + 1 &&
-		    set.n == s->scheduler.keep)
+		    set.n >= s->scheduler.keep &&
+		    set.n <= s->scheduler.keep + s->scheduler.incrementals)
 			return;
 		client_sleep(c, SECOND);
 	}
@@ -445,6 +446,7 @@ setup(struct client *c)
 	    .times.every_s = 4,
 	    .retention_us = 1,
 	    .keep = 1 + (uint32_t)rng_below(&c->rng, 3)};
+	s->scheduler.incrementals = s->scheduler.keep - 1;
 	f->gateway_started = started_ev;
 	f->gateway_ended = ended_ev;
 	f->gateway_arg = s;

@@ -1,12 +1,12 @@
-/* CL_PAGE_BACKUP: a node writes a unit's next rows into one file of a backup
- * (doc/internals/backup.md).
+/* CL_PAGE_BACKUP: a node writes a unit's next rows into one file of a backup,
+ * or returns them (doc/internals/backup.md).
  *
  *   args    invitation | bytes of rows for a file, varint | { node varint }
- *   input   the result of cl_backup_inherits, u64
- *   output  the file's entry; empty: there were no rows
+ *   input   the result of cl_backup_inherits, u64 | 1 for a file, u8
+ *   output  see enum cl_export_output
  *
- * The nodes in `args` have written a file of this backup before. They report an
- * error of the store as 57P03, so that the gateway retries. */
+ * The nodes in `args` return their rows in any case. `args` may be empty if no
+ * unit asks for a file. */
 #ifndef STORAGE_TASK_BACKUP_H
 #define STORAGE_TASK_BACKUP_H
 

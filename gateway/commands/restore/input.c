@@ -79,9 +79,11 @@ static void
 open_files(void *arg)
 {
 	struct gw_backup_input *in = arg;
-	struct filestore *store;
+	struct filestore *store = in->portal->stmt.worker->simulated_store;
 
-	in->error = filestore_open(in->files, in->address, false, &store);
+	if (!store)
+		in->error =
+		    filestore_open(in->files, in->address, false, &store);
 	if (!in->error)
 		in->error =
 		    cl_cut_open_unmerged(store, in->files, in->us, &in->cut);

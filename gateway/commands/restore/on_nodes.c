@@ -49,7 +49,6 @@ struct gw_importer {
 	struct gw_phase *phase;
 	struct map *strikes; /* by node that has served a page */
 	bool abandoned;      /* too few nodes can read the files */
-	bool in_doubt;       /* a page may still be running */
 };
 
 /* ---- tables ---- */
@@ -187,25 +186,17 @@ unit_failed(void *arg, struct gw_unit *u, struct err *e)
 {
 	struct gw_importer *x = arg;
 	unsigned *strikes = map_get(x->strikes, MAP_KEY(&u->member));
-	struct gw_unit *again;
 
 	TRY(gw_pending_check(x->stmt->pending, x->arena));
 	if (err_is(e, ERRCODE_CANNOT_CONNECT_NOW) ||
 	    err_is(e, ERRCODE_DISK_FULL) || err_is(e, ERRCODE_UNIQUE_VIOLATION))
 		return e;
-	x->in_doubt |= err_is(e, GW_PAGE_UNANSWERED);
 	if (!strikes || !err_is(e, ERRCODE_IO_ERROR) ||
 	    ++*strikes >= STRIKES_MAX) {
 		log_failure(x, u->member, e);
 		x->abandoned = !gw_phase_shun(x->phase, u->member);
 	}
-	if (x->abandoned)
-		return e;
-	again = gw_phase_add_node(x->phase, 0);
-	again->tag = u->tag;
-	again->input = u->input;
-	again->position = u->position;
-	return NULL;
+	return x->abandoned ? e : gw_phase_resume(x->phase, u);
 }
 
 static struct err *
@@ -340,6 +331,7 @@ run_on_nodes(struct gw_importer *x)
 	uint32_t n = choose_tables(x, excerpts);
 	uint64_t retries = r->task->info.retries;
 	struct err *e;
+	bool in_doubt;
 	void *each;
 
 	if (!n)
@@ -350,7 +342,8 @@ run_on_nodes(struct gw_importer *x)
 	e = gw_phase_run(x->phase);
 	if (!x->abandoned)
 		TRY(e);
-	x->in_doubt |= x->abandoned || r->task->info.retries != retries;
+	/* Whether a page may still be running. */
+	in_doubt = x->abandoned || r->task->info.retries != retries;
 	r->unfenced = NEW_N(x->arena, uint32_t, n);
 	for (size_t at = 0; map_next(x->tables, &at, NULL, &each);) {
 		const struct table *t = each;
@@ -358,7 +351,7 @@ run_on_nodes(struct gw_importer *x)
 		if (!t->for_nodes)
 			continue;
 		gw_writer_allow_repeats(x->writer, t->import.table->id);
-		if (x->in_doubt)
+		if (in_doubt)
 			r->unfenced[r->n_unfenced++] = t->import.table->id;
 	}
 	for (size_t at = 0; map_next(x->pieces, &at, NULL, &each);) {

@@ -1,0 +1,279 @@
+#include "gateway/backup/pages.h"
+
+#include "base/map.h"
+#include "base/mutate.h"
+#include "cluster/row.h"
+#include "gateway/task/phase.h"
+#include "gateway/worker/worker.h"
+
+/* Errors of the store in a row, after which a node that has written a file is
+ * excused. */
+#define STRIKES_MAX 3u
+
+struct node {
+	bool proven;  /* the gateway has read one of its files */
+	bool excused; /* it returns its rows */
+	unsigned strikes;
+};
+
+struct run {
+	struct gw_backup_pages how;
+	struct arena *arena;
+	struct gw_copy *copy;
+	struct gw_phase_def def;
+	struct gw_phase *phase;
+	struct buf args;    /* see storage/task/backup.h */
+	struct map *nodes;  /* by member */
+	struct map *failed; /* the ids of the omitted tables */
+
+	/* For the work beside the loop. */
+	struct buf rows; /* that were returned, and are yet to be written */
+	uint32_t table;
+	struct str entry;
+	struct arena *invitation; /* a root */
+	struct buf invited;
+};
+
+static struct err *
+malformed(struct arena *a)
+{
+	return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+	    "a node sent a malformed page of a backup");
+}
+
+/* ---- beside the loop ---- */
+
+static struct err *
+invite(void *arg, struct arena *a)
+{
+	struct run *r = arg;
+
+	return cl_backup_invite(r->how.backup, a, &r->invited);
+}
+
+static struct err *
+adopt_checked(void *arg, struct arena *a)
+{
+	struct run *r = arg;
+
+	return cl_backup_adopt(r->how.backup, a, r->table, r->entry, true);
+}
+
+static struct err *
+put_rows(void *arg, struct arena *a)
+{
+	struct run *r = arg;
+
+	for (struct cur c = cur_of(buf_view(&r->rows)); c.left;) {
+		struct str key = cur_lenstr(&c), value = cur_lenstr(&c);
+
+		TRY(cur_ok(&c) ? cl_backup_put(r->how.backup, a, key, value)
+			       : malformed(a));
+	}
+	return NULL;
+}
+
+/* ---- nodes that cannot write ---- */
+
+static struct node *
+node_of(struct run *r, uint32_t member)
+{
+	struct node *node = map_get(r->nodes, MAP_KEY(&member));
+
+	if (!node) {
+		node = NEW(r->arena, struct node);
+		map_put(r->nodes, MAP_KEY(&member), node);
+	}
+	return node;
+}
+
+static void
+excuse(struct run *r, uint32_t member, struct err *why)
+{
+	struct node *node = node_of(r, member);
+
+	if (node->excused)
+		return;
+	node->excused = true;
+	gw_job_log_error(r->how.job, "through_gateway",
+	    err_detail(why, "The gateway writes the rows of node %u.", member));
+	buf_varint(&r->args, member);
+	r->def.args = buf_view(&r->args);
+}
+
+static void
+take_store_error(struct run *r, struct arena *a, uint32_t member, struct cur c)
+{
+	struct node *node = node_of(r, member);
+	bool temporary = cur_u8(&c);
+	struct str message = cur_lenstr(&c);
+
+	if (!temporary || !node->proven || ++node->strikes >= STRIKES_MAX)
+		excuse(r, member,
+		    ERR(a, ERRCODE_IO_ERROR, "%.*s", STR_FMT(message)));
+}
+
+/* ---- pages ---- */
+
+/* The gateway reads each node's first file, since a node may run as another
+ * user, or have a mere copy of the directory. */
+static bool
+adopt(struct run *r, struct arena *a, struct gw_unit *u, struct str entry)
+{
+	struct node *node = node_of(r, u->member);
+	struct err *e;
+
+	r->table = u->table;
+	r->entry = entry;
+	e = node->proven
+		? cl_backup_adopt(r->how.backup, a, u->table, entry, false)
+		: gw_job_offload(r->how.job, a, adopt_checked, r);
+	if (e) {
+		excuse(r, u->member, e);
+		return false;
+	}
+	node->proven = true;
+	node->strikes = 0;
+	return true;
+}
+
+static bool
+admits(void *arg, struct arena *a, struct gw_unit *u,
+    const struct cl_task_paged *page)
+{
+	struct run *r = arg;
+	struct cur c = cur_of(page->output);
+	struct str rest = str_skip(page->output, 1);
+
+	switch (cur_u8(&c)) {
+	case CL_EXPORT_ROWS:
+		buf_str(&r->rows, rest);
+		return true;
+	case CL_EXPORT_FILE:
+		return !rest.len || !r->invitation || adopt(r, a, u, rest);
+	case CL_EXPORT_FAILED:
+		take_store_error(r, a, u->member, c);
+		return mutate("backup_skips_unwritten_page");
+	default:
+		return true;
+	}
+}
+
+static struct err *
+check_page(void *arg, struct arena *a, struct gw_unit *u,
+    const struct cl_task_paged *page)
+{
+	const struct run *r = arg;
+	struct cur c = cur_of(page->output);
+	unsigned kind = cur_u8(&c);
+
+	(void)u;
+	return kind == CL_EXPORT_ROWS || kind == CL_EXPORT_FAILED ||
+		       (kind == CL_EXPORT_FILE && r->invitation)
+		   ? NULL
+		   : malformed(a);
+}
+
+/* The next pages are in flight meanwhile. */
+static struct err *
+tick(void *arg, struct arena *a)
+{
+	struct run *r = arg;
+
+	if (r->rows.len)
+		TRY(gw_job_offload(r->how.job, a, put_rows, r));
+	r->rows.len = 0;
+	return r->how.tick(r->how.arg, a);
+}
+
+static struct err *
+unit_failed(void *arg, struct gw_unit *u, struct err *e)
+{
+	struct run *r = arg;
+	const struct gw_raw_table *t = u->tag;
+
+	if (map_get(r->failed, MAP_KEY(&t->id)))
+		return NULL;
+	if (err_is(e, GW_PAGE_UNANSWERED)) {
+		excuse(r, u->member, e);
+		return gw_phase_resume(r->phase, u);
+	}
+	map_put(r->failed, MAP_KEY(&t->id), r);
+	return gw_copy_failed(r->how.job, r->arena, r->copy, *t, e);
+}
+
+static void
+add_table(struct run *r, struct gw_raw_table *t)
+{
+	const struct gw_raw_request rows = {
+	    .table = *t, .until = r->copy->until};
+	struct gw_unit *u;
+	struct buf input;
+
+	if (gw_copy_skips(r->arena, r->copy, *t))
+		return;
+	buf_init(&input, r->arena);
+	buf_le64(&input, cl_backup_inherits(r->how.backup, t->id));
+	buf_u8(&input, map_get(r->how.large, MAP_KEY(&t->id)) != NULL &&
+			   t->placement != CL_PLACEMENT_CATALOG);
+	u = gw_phase_add_rows(r->phase, &rows);
+	u->tag = t;
+	u->input = buf_view(&input);
+}
+
+static void
+free_root_ev(void *arg)
+{
+	arena_free(arg);
+}
+
+/* A directory may hang for ever. Requests to S3 have their own time limits. */
+static struct err *
+invite_nodes(struct run *r)
+{
+	r->invitation = arena_new(NULL, "invitation");
+	arena_cleanup(r->arena, free_root_ev, r->invitation);
+	buf_init(&r->invited, r->invitation);
+	TRY(gw_job_offload(r->how.job, r->arena, invite, r));
+	buf_str(&r->args, buf_view(&r->invited));
+	buf_varint(&r->args, r->how.file_bytes);
+	r->def.args = buf_view(&r->args);
+	r->def.gives_up = !filestore_is_remote(r->how.address);
+	if (r->def.gives_up)
+		r->def.answer_us =
+		    r->how.job->worker->conf->statement_timeout_us;
+	return NULL;
+}
+
+struct err *
+gw_backup_pages_run(
+    const struct gw_backup_pages *how, struct arena *a, struct gw_copy *copy)
+{
+	struct run *r = NEW(a, struct run);
+
+	*r = (struct run){.how = *how,
+	    .arena = a,
+	    .copy = copy,
+	    .def = {.name = "writing files",
+		.kind = CL_PAGE_BACKUP,
+		.arg = r,
+		.admits = admits,
+		.accept = check_page,
+		.tick = tick,
+		.failed = unit_failed},
+	    .nodes = map_new(a),
+	    .failed = map_new(a)};
+	buf_init(&r->args, a);
+	buf_init(&r->rows, a);
+	if (map_count(how->large))
+		TRY(invite_nodes(r));
+	r->phase = gw_phase_new(how->task, a, &r->def);
+	for (uint32_t i = 0; i < copy->n_tables; i++)
+		add_table(r, &copy->tables[i]);
+	TRY(gw_phase_run(r->phase));
+	TRY(tick(r, a));
+	for (uint32_t i = 0; r->invitation && i < copy->omitted.n; i++)
+		cl_backup_disown(how->backup, copy->omitted.items[i].id);
+	/* A cancel also fails a probe. */
+	return gw_stmt_breathe(how->job->stmt, a);
+}

@@ -362,7 +362,7 @@ gw_restore_load(struct gw_restore *r)
 	    .row = arena_new(r->arena, "row"),
 	    .sources = map_new(r->arena),
 	    .copies = map_new(r->arena),
-	    .writer = gw_writer_new(&p->stmt, r->arena)};
+	    .writer = gw_writer_new(&p->stmt, r->task, r->arena)};
 	void *each;
 
 	l.samples = gw_samples_new(p, l.writer, convert_row, &l);

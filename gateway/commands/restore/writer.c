@@ -7,6 +7,7 @@
 #include "expr/pushdown/import.h"
 #include "gateway/kv/batch.h"
 #include "gateway/schema/pending_int.h"
+#include "gateway/task/pause.h"
 #include "gateway/worker/worker.h"
 
 /* Other writers of a Raft group wait while it applies a batch. */
@@ -14,6 +15,8 @@
 
 struct gw_writer {
 	struct gw_stmt *stmt;
+	struct gw_task *task;
+	uint64_t since_us; /* for gw_task_pause */
 	struct arena *batch;
 	struct gw_batch_row rows[BATCH_ROWS];
 	uint32_t n;
@@ -22,11 +25,12 @@ struct gw_writer {
 };
 
 struct gw_writer *
-gw_writer_new(struct gw_stmt *s, struct arena *a)
+gw_writer_new(struct gw_stmt *s, struct gw_task *task, struct arena *a)
 {
 	struct gw_writer *w = NEW(a, struct gw_writer);
 
 	w->stmt = s;
+	w->task = task;
 	w->batch = arena_new(a, "restored rows");
 	w->repeatable = map_new(a);
 	return w;
@@ -110,7 +114,7 @@ gw_writer_flush(struct gw_writer *w)
 	w->n = 0;
 	arena_reset(w->batch);
 	w->bytes = 0;
-	return NULL;
+	return w->task ? gw_task_pause(w->task, w->batch, &w->since_us) : NULL;
 }
 
 struct err *

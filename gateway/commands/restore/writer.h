@@ -4,12 +4,13 @@
 #ifndef GATEWAY_COMMANDS_RESTORE_WRITER_H
 #define GATEWAY_COMMANDS_RESTORE_WRITER_H
 
-#include "gateway/worker/stmt.h"
+#include "gateway/task/task.h"
 
 struct gw_writer;
 
-/* The writer and its errors live in `a`. */
-struct gw_writer *gw_writer_new(struct gw_stmt *s, struct arena *a);
+/* The writer and its errors live in `a`. With a task, it yields to clients. */
+struct gw_writer *gw_writer_new(
+    struct gw_stmt *s, struct gw_task *task, struct arena *a);
 /* Lets an equal row or entry of that table be there already. */
 void gw_writer_allow_repeats(struct gw_writer *w, uint32_t table);
 /* Copies the row; `t` must stay valid. 23505 if a key comes twice. */

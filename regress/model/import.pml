@@ -40,8 +40,8 @@ active proctype gateway() {
 	:: else
 	fi;
 #endif
-	committed = true;
-	assert(present[0] && present[1])
+	assert(present[0] && present[1]);
+	committed = true
 }
 
 active proctype client() {

@@ -2,6 +2,7 @@
 """--restore and --verify-backup: what a restored cluster has, and what is
 refused."""
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -222,6 +223,33 @@ def a_killed_restore_can_be_run_again():
         server.kill()
     refused(server, [], "has not finished")
     equal(ask(serve(server, *restore), "select count(v) from t"), [(5000,)])
+
+
+@claim
+def a_restore_continues_from_its_checkpoint():
+    def log():
+        return open(server.log).read()
+
+    port = serve(embedded("long"))
+    ask(port, "create table t (id int primary key, k int, v text)")
+    ask(port, "create index on t (k); alter table t alter v set storage plain")
+    for first in range(0, 40000, 10000):
+        ask(port, "insert into t select i, i %% 9, repeat(i::text, 200) "
+                  "from generate_series(%d, %d) i" % (first, first + 9999))
+    content = "select count(*), sum(hashtext(id || v)) from t where k = 4 union all " \
+              "select count(*), sum(hashtext(id || v)) from t"
+    ask(port, "backup to '%s'" % path("long-backup"))
+    restore = ["--restore", path("long-backup"), "--restore-checkpoint=1ms"]
+    server = embedded("continued")
+    server.start(*restore)
+    wait_for(lambda: log().count("event=checkpoint") > 2, 60, "three checkpoints")
+    server.kill()
+    check("event=finished" not in log(), "the kill came too late")
+    copy = serve(server, *restore)
+    rows = re.search(r"(?s)event=continued.*event=finished .*? rows=(\d+)", log())
+    check(rows and int(rows[1]) < 38000, log())
+    equal(ask(copy, content), ask(port, content))
+    equal(ask(copy, "repair cluster")[0][2], 0, "differences")
 
 
 def is_archived(archive, time):

@@ -8,6 +8,7 @@
 
 #include "cluster/backup/archive.h"
 #include "cluster/backup/backup_set.h"
+#include "cluster/backup/excerpt.h"
 #include "cluster/backup/export.h"
 #include "cluster/backup/reader.h"
 #include "cluster/catalog.h"
@@ -146,6 +147,27 @@ read_cut(struct filestore *s, struct arena *a)
 	}
 }
 
+/* Reads the first piece through an excerpt that the mask has changed. */
+static void
+use_excerpt(struct filestore *s, struct arena *a, struct str mask)
+{
+	struct str key = STR("-"), value;
+	struct cl_excerpt *x;
+	struct cl_cut *cut;
+	struct buf b;
+
+	if (cl_cut_open(s, a, CL_CUT_LATEST, &cut) || !cl_cut_piece(cut, 0))
+		return;
+	buf_init(&b, a);
+	cl_excerpts_put(cl_excerpts_new(a, cut), 0, &b);
+	for (size_t i = 0; i < mask.len && i < b.len; i++)
+		b.p[i] ^= (uint8_t)mask.p[i];
+	if (cl_excerpt_open(s, a, buf_view(&b), &x))
+		return;
+	while (key.len && !cl_excerpt_next(x, &key, &value))
+		ASSERT(!key.len || value.len);
+}
+
 static void
 use_set(struct filestore *s, struct arena *a, struct str mask)
 {
@@ -174,6 +196,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		s = make_incremental(s, a);
 	else
 		make_archive(s, a, size ? data[0] : 0);
+	if (size)
+		use_excerpt(s, a, str_of(data + 1, size - 1));
 	if (size && data[0] & 0x20)
 		use_set(s, a, str_of(data + 1, size - 1));
 	if (size)

@@ -272,12 +272,21 @@ mark_restore(struct arena *a, const char *dir, int *marker)
 		return st_file_error(a, "create", path);
 	if (flock(*marker, LOCK_EX | LOCK_NB) != 0)
 		return in_use(a, dir, *marker);
-	TRY(st_file_sync_dir(a, path));
+	return st_file_sync_dir(a, path);
+}
+
+/* The marker's content describes the data, so it goes first. */
+struct err *
+st_datadir_clear_restore(struct arena *a, const char *dir, int marker)
+{
+	if (ftruncate(marker, 0) != 0 || fsync(marker) != 0)
+		return st_file_error(
+		    a, "truncate", arena_printf(a, "%s/" RESTORE_FILE, dir));
 	return remove_data(a, dir);
 }
 
 struct err *
-st_datadir_begin_restore(struct arena *a, const char *dir, int *marker)
+st_datadir_mark_restore(struct arena *a, const char *dir, int *marker)
 {
 	struct err *e;
 	int lock_fd = -1;
@@ -288,6 +297,18 @@ st_datadir_begin_restore(struct arena *a, const char *dir, int *marker)
 	TRY(st_datadir_lock(a, dir, &lock_fd));
 	e = mark_restore(a, dir, marker);
 	st_datadir_close(lock_fd);
+	if (e)
+		st_datadir_close(*marker);
+	return e;
+}
+
+struct err *
+st_datadir_begin_restore(struct arena *a, const char *dir, int *marker)
+{
+	struct err *e;
+
+	TRY(st_datadir_mark_restore(a, dir, marker));
+	e = st_datadir_clear_restore(a, dir, *marker);
 	if (e)
 		st_datadir_close(*marker);
 	return e;
@@ -307,7 +328,8 @@ st_datadir_finish_restore(struct arena *a, const char *dir, int marker)
 void
 st_datadir_abandon_restore(struct arena *a, const char *dir, int marker)
 {
-	(void)remove_data(a, dir); /* the next restore tries again */
+	/* The next restore tries again. */
+	(void)st_datadir_clear_restore(a, dir, marker);
 	close(marker);
 }
 

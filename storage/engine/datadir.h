@@ -52,6 +52,12 @@ struct err *st_datadir_check_empty(struct arena *a, const char *dir);
  * left. One of the two functions below then takes *marker. */
 struct err *st_datadir_begin_restore(
     struct arena *a, const char *dir, int *marker);
+/* Its two steps, for a restore that may continue an earlier one. The caller may
+ * keep its own notes in the marker, until the second step. */
+struct err *st_datadir_mark_restore(
+    struct arena *a, const char *dir, int *marker);
+struct err *st_datadir_clear_restore(
+    struct arena *a, const char *dir, int marker);
 struct err *st_datadir_finish_restore(
     struct arena *a, const char *dir, int marker);
 /* Removes the engine's files, and leaves the mark. */

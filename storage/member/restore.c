@@ -61,6 +61,9 @@ struct restore {
 	bool full; /* the engine has refused a job */
 	uint64_t rows, bytes;
 	uint64_t report_us;
+	struct st_checkpoints *checkpoints; /* may be NULL */
+	uint64_t checkpoint_us;
+	struct str loaded; /* the checkpoint that it continues from, if any */
 };
 
 static struct err *
@@ -308,6 +311,40 @@ add_row(struct restore *r, struct str key, struct str value)
 	return rows->len < BATCH_BYTES ? NULL : submit(r, l);
 }
 
+/* A bulk load is on disk only when it has ended, and cannot be taken up again.
+ */
+static struct err *
+checkpoint(struct restore *r, struct str key)
+{
+	TRY(end_bulk(r));
+	engine_sync(r->engine);
+	TRY(st_checkpoint_save(r->checkpoints, r->scratch, key));
+	arena_reset(r->scratch);
+	LOG(r->world, LOG_INFO, "restore", "checkpoint", "rows=%" PRIu64,
+	    r->rows);
+	r->checkpoint_us =
+	    world_mono_us(r->world) + r->checkpoints->interval_us;
+	return NULL;
+}
+
+/* The changed rows precede those of the base, so every checkpoint covers them.
+ * Rows after the checkpoint may be there already, and are replaced. */
+static struct err *
+take_row(struct restore *r, const struct st_restore_input *in, struct str key,
+    struct str value)
+{
+	bool in_base = r->checkpoints && in->rising(in->arg);
+	uint64_t batches = r->bytes / BATCH_BYTES;
+
+	if (r->loaded.len && (!in_base || cl_key_cmp(key, r->loaded) <= 0))
+		return NULL;
+	TRY(add_row(r, key, value));
+	return in_base && r->bytes / BATCH_BYTES != batches &&
+		       world_mono_us(r->world) >= r->checkpoint_us
+		   ? checkpoint(r, key)
+		   : NULL;
+}
+
 /* The load has counted all rows of an ordered table in one bucket. */
 static struct err *
 cut_buckets(struct restore *r)
@@ -513,9 +550,12 @@ omit_table(struct restore *r, const struct cl_omission *o)
 static bool
 needs_piece(void *arg, const struct cl_piece *p)
 {
-	const struct st_restored_catalog *made = arg;
+	const struct restore *r = arg;
 
-	return st_layout_needs(made->catalog, made->nodes->own, p);
+	if (r->loaded.len && cl_key_cmp(p->last, r->loaded) <= 0)
+		return false;
+	return r->made.nodes->n == 1 ||
+	       st_layout_needs(r->made.catalog, r->made.nodes->own, p);
 }
 
 static struct err *
@@ -529,11 +569,12 @@ write_rows(struct restore *r, const struct st_restore_input *in)
 		TRY(in->begin(in->arg, made->catalog));
 		TRY(in->next(in->arg, &key, &value));
 	}
-	if (in->cut && made->nodes->n > 1)
-		cl_cut_select(in->cut, needs_piece, made);
+	if (in->cut)
+		cl_cut_select(in->cut, needs_piece, r);
 	for (uint32_t i = 0; i < in->omitted.n; i++)
 		TRY(omit_table(r, &in->omitted.items[i]));
-	TRY(write_groups(r));
+	if (!r->loaded.len)
+		TRY(write_groups(r));
 	for (uint32_t i = 0; i < made->n_rows; i++)
 		TRY(add_row(r, made->rows[i].key, made->rows[i].value));
 	while (key.len) {
@@ -542,7 +583,7 @@ write_rows(struct restore *r, const struct st_restore_input *in)
 			TRY(submit(r, r->lanes));
 			r->bulk = r->load.rising_rows;
 		}
-		TRY(add_row(r, key, value));
+		TRY(take_row(r, in, key, value));
 		TRY(in->next(in->arg, &key, &value));
 	}
 	TRY(flush(r));
@@ -584,6 +625,12 @@ new_restore(struct world *w, struct arena *a, const struct st_conf *conf,
 	buf_init(&r->last, a);
 	r->gaps = st_gaps_new(a);
 	r->report_us = world_mono_us(w) + PROGRESS_US;
+	r->checkpoints = in->checkpoints;
+	if (r->checkpoints) {
+		r->checkpoint_us =
+		    world_mono_us(w) + r->checkpoints->interval_us;
+		r->loaded = r->checkpoints->found;
+	}
 	cond_init(&r->done, w);
 	for (uint32_t i = 0; i < 2 * LANES; i++) {
 		struct batch *b = &r->lanes[i / 2].batches[i % 2];
@@ -613,10 +660,11 @@ cut_rising(void *cut)
 struct err *
 st_restore_bulk(struct world *w, struct arena *a, const struct st_conf *conf,
     const struct st_restore_nodes *nodes, struct cl_cut *cut,
-    st_bulk_opener *open_bulk)
+    st_bulk_opener *open_bulk, struct st_checkpoints *checkpoints)
 {
 	const struct cl_backup_source *source = cl_cut_source(cut);
-	const struct st_restore_input in = {.stamp = source->stamp,
+	const struct st_restore_input in = {.checkpoints = checkpoints,
+	    .stamp = source->stamp,
 	    .cluster = source->cluster,
 	    .next = cut_next,
 	    .rising = cut_rising,
@@ -637,8 +685,9 @@ st_restore_rows(struct world *w, struct arena *a, const struct st_conf *conf,
 	const char *time = cl_backup_time(a, in->stamp);
 	struct err *e;
 
-	LOG(w, LOG_INFO, "restore", "begun", "time=\"%s\" source_cluster=%s",
-	    time, cl_cluster_id_text(a, in->cluster));
+	LOG(w, LOG_INFO, "restore", r->loaded.len ? "continued" : "begun",
+	    "time=\"%s\" source_cluster=%s", time,
+	    cl_cluster_id_text(a, in->cluster));
 	TRY(open_bulk ? open_bulk(w, a, &ec, &r->engine, &r->load)
 		      : engine_open(w, a, &ec, &r->engine));
 	r->bulk = r->load.unordered_rows;

@@ -9,6 +9,7 @@
 #include "base/engine.h"
 #include "cluster/backup/reader.h"
 #include "storage/engine/engine_wt.h"
+#include "storage/member/restore_checkpoint.h"
 #include "storage/member/restore_nodes.h"
 
 /* Opens an engine as engine_wt_open_bulk does. */
@@ -19,10 +20,12 @@ typedef struct err *st_bulk_opener(struct world *w, struct arena *a,
  * cut, and closes the engine. It bulk-loads rows and index entries as long as
  * the keys of the base's rows rise. The node's identity is written last. After
  * an error or a crash the caller must discard the engine's files. Without
- * `nodes`, this node is the only one. */
+ * `nodes`, this node is the only one. With `checkpoints`, the cut must have
+ * pieces, and the files may stay once there is a checkpoint. */
 struct err *st_restore_bulk(struct world *w, struct arena *a,
     const struct st_conf *conf, const struct st_restore_nodes *nodes,
-    struct cl_cut *cut, st_bulk_opener *open_bulk);
+    struct cl_cut *cut, st_bulk_opener *open_bulk,
+    struct st_checkpoints *checkpoints);
 
 /* The new directory, with all rows but without an identity. */
 struct st_restored {
@@ -32,7 +35,8 @@ struct st_restored {
 };
 
 struct st_restore_input {
-	cl_stamp stamp;         /* at or above those of all rows */
+	struct st_checkpoints *checkpoints; /* may be NULL */
+	cl_stamp stamp;                     /* at or above those of all rows */
 	const uint8_t *cluster; /* the id of the cluster that had the rows */
 	/* As cl_cut_next. */
 	struct err *(*next)(void *arg, struct str *key, struct str *value);

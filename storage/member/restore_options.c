@@ -93,15 +93,40 @@ open_cut(const struct run *r, struct cl_cut **cut)
 		      : cl_cut_open(store, r->arena, CL_CUT_LATEST, cut);
 }
 
+/* Without pieces, the keys of a base need not rise. */
+static struct err *
+load(const struct run *r, struct cl_cut *cut, struct st_checkpoints *saved)
+{
+	const char *dir = r->conf->dir;
+	struct arena *a = r->arena;
+
+	if (cl_cut_piece(cut, 0))
+		saved->interval_us =
+		    (uint64_t)conf_int(r->settings, "restore_checkpoint");
+	if (saved->interval_us) {
+		saved->input = st_checkpoint_input(a, r->conf,
+		    r->nodes ? r->nodes : st_restore_alone(a, r->conf), cut);
+		st_checkpoint_load(saved, a);
+	}
+	if (!saved->found.len) {
+		TRY(st_datadir_clear_restore(a, dir, saved->marker));
+		TRY(st_datadir_choose_format(
+		    a, dir, st_compression_mode(r->settings, r->conf->level)));
+	}
+	return st_restore_bulk(r->world, a, r->conf, r->nodes, cut,
+	    saved->found.len ? NULL : engine_wt_open_bulk,
+	    saved->interval_us ? saved : NULL);
+}
+
 /* What can be refused early is refused before the data directory changes. */
 static struct err *
 restore(const struct run *r)
 {
 	const char *dir = r->conf->dir;
 	struct arena *a = r->arena;
+	struct st_checkpoints saved = {.marker = -1};
 	struct cl_cut *cut;
 	struct err *e;
-	int marker;
 
 	TRY(st_datadir_check_empty(a, dir));
 	TRY(open_cut(r, &cut));
@@ -110,15 +135,14 @@ restore(const struct run *r)
 				    "the backup has only database \"%s\"",
 				    cl_cut_source(cut)->database_name),
 		    "Start a cluster, and run RESTORE DATABASE in it.");
-	TRY(st_datadir_begin_restore(a, dir, &marker));
-	e = st_datadir_choose_format(
-	    a, dir, st_compression_mode(r->settings, r->conf->level));
+	TRY(st_datadir_mark_restore(a, dir, &saved.marker));
+	e = load(r, cut, &saved);
 	if (!e)
-		e = st_restore_bulk(
-		    r->world, a, r->conf, r->nodes, cut, engine_wt_open_bulk);
-	if (!e)
-		return st_datadir_finish_restore(a, dir, marker);
-	st_datadir_abandon_restore(a, dir, marker);
+		return st_datadir_finish_restore(a, dir, saved.marker);
+	if (saved.any)
+		st_datadir_close(saved.marker);
+	else
+		st_datadir_abandon_restore(a, dir, saved.marker);
 	return e;
 }
 

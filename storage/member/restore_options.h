@@ -18,6 +18,10 @@
     {"restore_partial", CONF_BOOL, "off", 0, 0, NULL, \
 	"Let --restore use a backup or a time that lacks some tables. Those " \
 	"tables are then empty."}, \
+    {"restore_checkpoint", CONF_DURATION, "0", 0, 86400ll * 1000000, "TIME", \
+	"How often --restore saves its progress, so that the same command " \
+	"continues after an interruption. From the first checkpoint on it is " \
+	"slower. 0: never."}, \
     {"verify_backup", CONF_TEXT, "", 1, 0, "DIR", \
 	"Check every file of the backup or archive in this directory " \
 	"or at this s3:// address, print " \

@@ -638,7 +638,37 @@ entry_rows_have_their_own_horizon(void)
 	run(horizons);
 }
 
+/* The log of a group can be ahead of the node's catalog. */
+static void
+newer_table_job(struct kv *kv, void *arg)
+{
+	struct st_books b;
+	struct buf key;
+
+	(void)arg;
+	buf_init(&key, nr.r.arena);
+	cl_key_prefix(&key, table->id + 1000, CL_SLOT_ORDERED);
+	buf_str(&key, str_skip(keys[0], CL_KEY_PREFIX));
+	st_books_open(&b, kv, nr.r.arena, catalog, gid_of(1), nr.node->gaps);
+	CHECK(st_books_owns(&b, buf_view(&key)));
+	CHECK(!st_books_owns(&b, keys[0]));
+}
+
+static void
+newer_table(void)
+{
+	run_job(newer_table_job, NULL);
+}
+
+static void
+any_group_takes_rows_of_a_newer_table(void)
+{
+	run(newer_table);
+}
+
 CU_MAIN("shard_rows",
+    {"any_group_takes_rows_of_a_newer_table",
+	any_group_takes_rows_of_a_newer_table},
     {"entry_rows_have_their_own_horizon", entry_rows_have_their_own_horizon},
     {"a_rebuild_waits_for_the_transfer_of_its_shards",
 	a_rebuild_waits_for_the_transfer_of_its_shards},

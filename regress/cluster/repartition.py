@@ -267,7 +267,7 @@ def the_planner_chooses_by_size() -> None:
             check("Gather" not in plan(sql), plan(sql))
         # The statistics do not show that these conditions exclude each other.
         text = plan(join + " where b.k > 9 and b.flag = 0 and b.flag + 0 <> 0")
-        check("Gather" not in text or "far fewer rows" in text, text)
+        check("far fewer rows" in text, text)
 
 
 if __name__ == "__main__":

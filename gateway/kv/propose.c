@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "cluster/dropped.h"
 #include "cluster/entry_table.h"
 #include "gateway/kv/snapshot.h"
@@ -316,8 +317,11 @@ is_lasting(const struct gw_proposal *p, const struct gw_event *ev)
 		return false;
 	if (ev->reason == CL_REFUSE_LOCKED)
 		return p->answer->n_rows && !mutate("resend_never_withdrawn");
-	return ev->reason == CL_REFUSE_CATALOG && ev->stale && !p->op.stage &&
-	       gw_propose_false_cond(&p->msg).key.len &&
+	if (p->op.stage || !gw_propose_false_cond(&p->msg).key.len)
+		return false;
+	if (ev->reason == CL_REFUSE_DROPPED)
+		return !mutate("dropped_resend_lost");
+	return ev->reason == CL_REFUSE_CATALOG && ev->stale &&
 	       !mutate("stale_resend_kept");
 }
 
@@ -329,13 +333,17 @@ step_or_withdraw(
 	enum gw_action act = gw_propose_step(&p->op, ev);
 
 	if (act == GW_END_FALSE && p->held) {
+		bool dropped = p->held->reason == CL_REFUSE_DROPPED;
+
+		CODE_PROBE("withdrawn_after_drop", dropped);
 		p->answer = p->held;
 		if (p->held->reason == CL_REFUSE_LOCKED)
 			return GW_END_FAILED;
-		p->sqlstate = NULL;
+		p->sqlstate = dropped ? ERRCODE_UNDEFINED_TABLE : NULL;
 		return GW_END_STALE;
 	}
-	if (act != GW_DO_PAUSE || p->held || !is_lasting(p, ev))
+	if ((act != GW_DO_PAUSE && act != GW_END_LOST) || p->held ||
+	    !is_lasting(p, ev))
 		return act;
 	withdraw(r, p);
 	return GW_DO_SEND;

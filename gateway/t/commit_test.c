@@ -301,6 +301,40 @@ what_a_retry_does_not_mend_keeps_its_name(void)
 	bench_run(1, NULL, full_body);
 }
 
+static void
+drop_fiber(void *arg)
+{
+	struct bench *b = arg;
+	struct fake_node *n = b->store.nodes[0];
+
+	while (!n->n_held)
+		(void)fiber_sleep(b->world, world_mono_us(b->world) + 1000);
+	n->reason = CL_REFUSE_DROPPED;
+	n->refuse = 1;
+	fake_release(n, CL_UNKNOWN);
+}
+
+static void
+dropped_body(struct bench *b)
+{
+	struct txn x;
+	struct err *e;
+
+	txn_new(&x, b);
+	write_three(&x);
+	b->store.nodes[0]->hold = 1;
+	(void)fiber_spawn(b->world, "drop", FIBER_STACK_GATEWAY, drop_fiber, b);
+	e = txn_commit(&x);
+	CHECK(err_is(e, ERRCODE_UNDEFINED_TABLE));
+	CHECK(e && e->hint && strstr(e->hint, "Nothing was applied"));
+}
+
+static void
+a_retry_that_meets_a_dropped_table_learns_its_outcome(void)
+{
+	bench_run(1, NULL, dropped_body);
+}
+
 /* Another session's INSERT comes between this one's and its COMMIT. */
 static struct err *
 overtaken(struct txn *x)
@@ -509,6 +543,8 @@ CU_MAIN("commit",
 	refused_until_the_deadline_is_a_retry},
     {"what_a_retry_does_not_mend_keeps_its_name",
 	what_a_retry_does_not_mend_keeps_its_name},
+    {"a_retry_that_meets_a_dropped_table_learns_its_outcome",
+	a_retry_that_meets_a_dropped_table_learns_its_outcome},
     {"a_taken_key_is_named", a_taken_key_is_named},
     {"a_taken_key_of_one_of_several_groups_is_named",
 	a_taken_key_of_one_of_several_groups_is_named},

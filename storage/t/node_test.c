@@ -184,6 +184,12 @@ repeats(struct rig *r)
 		.table = t, .id = 1, .v = "c", .sequence = 103, .send = 2},
 	    &b);
 	CHECK(b.outcome == CL_REFUSED && b.reason == CL_REFUSE_DROPPED);
+	/* Its withdrawal is recorded for the other sends. */
+	CHECK(
+	    NR_DO(nr, .table = t, .id = 1, .no_write = true,
+		.cond = CL_COND_STAMP, .sequence = 103, .send = 3) == CL_FALSE);
+	CHECK(NR_DO(nr, .table = t, .id = 1, .v = "c", .sequence = 103,
+		  .send = 2) == CL_FALSE);
 	nr_node_stop(nr);
 }
 

@@ -195,6 +195,15 @@ check_shard(const struct st_prop *p, struct st_ownership *o, struct str key)
 	return st_ownership_key(o, key);
 }
 
+/* A withdrawal only records that its operation has failed. Its key does not
+ * matter, and all tables of the operation may have been dropped. */
+static bool
+is_withdrawal(const struct cl_propose *m)
+{
+	return !m->n_writes && m->n_conds == 1 &&
+	       m->conds[0].kind == CL_COND_STAMP && !m->conds[0].arg;
+}
+
 enum cl_refusal
 st_prop_tables(const struct st_prop *p)
 {
@@ -225,7 +234,8 @@ st_prop_tables(const struct st_prop *p)
 		else if (!cl_span_has(span, cl_key_slot_of(key)))
 			why = refuse_split_off(p->group, cl_key_slot_of(key));
 	}
-	return why;
+	return why == CL_REFUSE_DROPPED && is_withdrawal(m) ? CL_REFUSE_NONE
+							    : why;
 }
 
 static uint32_t

@@ -411,6 +411,21 @@ def a_table_is_limited_only_by_its_own_groups() -> None:
 
 
 @claim
+def split_waits_for_the_rows_of_the_last_commit() -> None:
+    with cluster_with(3) as c:
+        cur = c.connect().cursor()
+        cur.execute(
+            "begin; create table t (id int primary key, v int unique);"
+            "insert into t select g, g from generate_series(1, 40000) g; commit"
+        )
+        cur.execute("select skaidb.split('t', 9)")
+        equal(cur.fetchall(), [(9,)])
+        sizes = c.query("select rows from skaidb.shards where name = 't'")
+        equal(len(sizes), 18, "shards of the table and its index")
+        check(all(abs(n * 9 - 40000) < 4000 for n, in sizes), f"equal: {sizes}")
+
+
+@claim
 def a_slow_carrier_does_not_fail_a_change_of_placement() -> None:
     with cluster_with(4, storage_move_rate="1kB") as c:
         fill(c, "small", 1)

@@ -7,6 +7,7 @@
 #include "cluster/transfer.h"
 #include "cluster/zones.h"
 #include "gateway/commands/index/ddl_index.h"
+#include "gateway/kv/source.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
 #include "gateway/session/speculate.h"
@@ -199,10 +200,41 @@ await_entry_tables(struct splitting *x, uint32_t table)
 	return NULL;
 }
 
+/* The balancer measures only applied rows, and COMMIT may return before that. A
+ * count without a snapshot waits for them. If it fails, the split goes on with
+ * the rows that are there. */
+static struct err *
+await_rows(struct splitting *x, uint32_t id)
+{
+	struct cl_catalog *now =
+	    cl_catalog_ref(gw_catalog_now(x->stmt.worker->catalog));
+	const struct sql_scan_req all = {.table = cl_catalog_table(now, id)};
+	struct arena *a = arena_new(x->arena, "count");
+	struct gw_stmt s = x->stmt;
+	struct sql_source *src;
+	uint64_t rows;
+
+	cl_catalog_keep(now, a);
+	s.catalog = now;
+	s.snapshot = NULL;
+	s.locks = NULL;
+	s.as_role = 0;
+	s.consistency = CL_QUORUM;
+	gw_stmt_progress(&s);
+	src = gw_source_new(a, &s);
+	if (all.table)
+		(void)src->ops->scan_count(src, a, &all, &rows);
+	arena_free(a);
+	gw_stmt_progress(&x->stmt);
+	return gw_stmt_check(&x->stmt, x->arena);
+}
+
 /* All are requested first, so that their shards share the carriers' trips. */
 static struct err *
 split_added(struct splitting *x)
 {
+	for (uint32_t i = x->requested; i < x->n; i++)
+		TRY(await_rows(x, x->ids[i]));
 	for (; x->requested < x->n; x->requested = x->next) {
 		gw_stmt_progress(&x->stmt);
 		TRY(gw_change_run(&x->stmt, x->arena, decide, x));

@@ -624,9 +624,10 @@ const struct setting gw_setting_table[] = {
     MS("skaidb.ddl_wait", "5s",
 	"Sets how long a schema change waits for open transactions that have "
 	"written to its table."),
-    KB("skaidb.direct_load_size", "1GB", 0, 0x1p40,
+    KB("skaidb.direct_load_size", "-1", -1, 0x1p40,
 	"Sets the amount of buffered rows after which COPY may lock its table "
-	"against writers and load it directly; 0 turns direct loads off."),
+	"against writers and load it directly; -1: only when the gateway has "
+	"no room for more; 0: never."),
     BOOL("skaidb.drop_unreachable", "off",
 	"Allows dropping a partition whose replicas cannot be reached."),
     ENUM("skaidb.dump_mode", "auto", 0, "auto,on,off",

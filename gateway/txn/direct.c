@@ -26,8 +26,9 @@ struct sender {
 	struct fiber *fiber; /* NULL while it is idle */
 	struct gw_ops ops;
 	struct gw_stmt stmt;
-	struct arena *arena; /* of the batch, and of `err` */
-	struct gw_batch_row *rows;
+	struct arena *arena;        /* of the batch, and of `err` */
+	struct gw_batch_row *rows;  /* by key */
+	struct gw_batch_row *given; /* in the order of the input */
 	size_t n;
 	struct err *err;
 };
@@ -40,6 +41,7 @@ struct direct {
 	struct sender senders[SENDERS];
 	uint32_t next; /* the sender with the oldest batch */
 	struct cond sent;
+	bool failed; /* an error of a batch has been reported */
 	/* The latest transfer that has arrived, and since when batches have met
 	 * travelling shards without a later one. 0: they have met none. */
 	uint32_t arrival;
@@ -124,6 +126,8 @@ sender_fiber(void *arg)
 	cond_broadcast(&x->load->sent);
 }
 
+/* ---- errors ---- */
+
 static struct err *
 duplicate(const struct direct *d, struct arena *a, const struct gw_batch_row *r)
 {
@@ -150,38 +154,6 @@ failure(struct direct *d, struct arena *a, const struct err *e)
 	    d->stmt, a, "A shard's leader did not confirm the loaded rows.");
 }
 
-/* Waits until the sender is idle, and returns the error of its batch. */
-static struct err *
-collect(struct direct *d, struct arena *a, struct sender *x)
-{
-	struct gw_stmt *s = d->stmt;
-	size_t first = 0;
-
-	while (x->fiber) {
-		(void)cond_wait(&d->sent, s->end_us);
-		gw_stmt_progress(s);
-		TRY(gw_stmt_check(s, a));
-	}
-	if (x->err)
-		return failure(d, a, x->err);
-	s->ops->seen = cl_stamp_max(s->ops->seen, x->ops.seen);
-	for (size_t i = 0; i < x->n; i++) {
-		const struct gw_batch_row *r = &x->rows[i];
-
-		if (r->state != GW_ROW_APPLIED)
-			return err_copy(a, duplicate(d, x->arena, r));
-		if (i + 1 < x->n && r[1].table == r->table)
-			continue;
-		gw_stats_wrote(s->worker->stats, r->table->id, i + 1 - first);
-		first = i + 1;
-	}
-	x->n = 0;
-	arena_reset(x->arena);
-	return NULL;
-}
-
-/* ---- batches ---- */
-
 static int
 by_key(const void *left, const void *right)
 {
@@ -192,22 +164,112 @@ by_key(const void *left, const void *right)
 	return str_cmp(x->pk, y->pk);
 }
 
-/* Nodes check and insert sorted keys with one cursor. Returns a row whose key
- * occurs twice, or NULL. */
-static const struct gw_batch_row *
-sort_rows(struct gw_batch_row *rows, size_t n)
+/* Takes the sender's applied row with r's key, if that is still there. */
+static bool
+take_applied(struct sender *x, const struct gw_batch_row *r)
 {
+	struct gw_batch_row *found =
+	    x->n ? bsearch(r, x->rows, x->n, sizeof *r, by_key) : NULL;
+
+	while (found && found > x->rows && by_key(found - 1, r) == 0)
+		found--;
+	if (!found || found->state != GW_ROW_APPLIED)
+		return false;
+	found->state = GW_ROW_FALSE;
+	return true;
+}
+
+static struct err *
+await_idle(struct direct *d, struct arena *a, const struct sender *x)
+{
+	while (x->fiber) {
+		gw_stmt_progress(d->stmt);
+		TRY(gw_stmt_check(d->stmt, a));
+		(void)cond_wait(&d->sent, d->stmt->end_us);
+	}
+	gw_stmt_progress(d->stmt);
+	return x->err ? failure(d, a, x->err) : NULL;
+}
+
+/* Reports the duplicate that comes first in the input. Any of the rows with one
+ * key may have been applied, so the first of them takes that for its own. */
+static struct err *
+first_duplicate(struct direct *d, struct arena *a)
+{
+	for (uint32_t i = 0; i < SENDERS; i++)
+		TRY(await_idle(d, a, &d->senders[i]));
+	for (uint32_t i = 0; i < SENDERS; i++) {
+		const struct sender *x = &d->senders[(d->next + i) % SENDERS];
+
+		for (size_t at = 0; at < x->n; at++) {
+			const struct gw_batch_row *r = &x->given[at];
+			uint32_t k = 0;
+
+			while (k < SENDERS && !take_applied(&d->senders[k], r))
+				k++;
+			if (k == SENDERS)
+				return err_copy(a, duplicate(d, x->arena, r));
+		}
+	}
+	UNREACHABLE();
+}
+
+/* Waits until the sender is idle, and returns the error of its batch. All older
+ * batches must have been collected. */
+static struct err *
+collect(struct direct *d, struct arena *a, struct sender *x)
+{
+	struct gw_stmt *s = d->stmt;
+	struct err *e = await_idle(d, a, x);
+	size_t first = 0;
+
+	for (size_t i = 0; !e && i < x->n; i++)
+		if (x->rows[i].state != GW_ROW_APPLIED)
+			e = first_duplicate(d, a);
+	d->failed = e != NULL;
+	if (e)
+		return e;
+	s->ops->seen = cl_stamp_max(s->ops->seen, x->ops.seen);
+	for (size_t i = 0; i < x->n; i++) {
+		const struct gw_batch_row *r = &x->rows[i];
+
+		if (i + 1 < x->n && r[1].table == r->table)
+			continue;
+		gw_stats_wrote(s->worker->stats, r->table->id, i + 1 - first);
+		first = i + 1;
+	}
+	x->n = 0;
+	arena_reset(x->arena);
+	return NULL;
+}
+
+static struct err *
+collect_all(struct direct *d, struct arena *a)
+{
+	for (uint32_t i = 0; i < SENDERS; i++)
+		TRY(collect(d, a, &d->senders[(d->next + i) % SENDERS]));
+	return NULL;
+}
+
+/* ---- batches ---- */
+
+/* Nodes check and insert sorted keys with one cursor. They would accept a key
+ * twice in one proposal, so only one row of each key stays pending. */
+static void
+sort_rows(struct sender *x)
+{
+	struct gw_batch_row *rows = x->given = x->rows;
 	size_t i = 1;
 
-	while (i < n && by_key(&rows[i - 1], &rows[i]) < 0)
+	while (i < x->n && by_key(&rows[i - 1], &rows[i]) < 0)
 		i++;
-	if (i >= n)
-		return NULL;
-	qsort(rows, n, sizeof *rows, by_key);
-	for (i = 1; i < n; i++)
+	if (i >= x->n)
+		return;
+	x->given = arena_dup(x->arena, rows, x->n * sizeof *rows);
+	qsort(rows, x->n, sizeof *rows, by_key);
+	for (i = 1; i < x->n; i++)
 		if (by_key(&rows[i - 1], &rows[i]) == 0)
-			return &rows[i];
-	return NULL;
+			rows[i].state = GW_ROW_FALSE;
 }
 
 /* Adds w to the sender's batch, or to `large` if it may need chunks. */
@@ -265,7 +327,6 @@ write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 	struct direct *d = direct_of(s);
 	struct sender *x = &d->senders[d->next];
 	struct sql_writes large = {.items = NULL};
-	const struct gw_batch_row *twice;
 	struct arena *scratch;
 
 	TRY(collect(d, a, x));
@@ -274,14 +335,14 @@ write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 	for (size_t i = 0; i < n; i++) {
 		struct err *e = add_write(x, scratch, &w[i], &large);
 
-		if (e)
+		if (e) {
+			x->n = 0;
 			return err_copy(a, e);
+		}
 		w[i].result = SQL_WRITE_DONE;
 		arena_reset(scratch);
 	}
-	twice = sort_rows(x->rows, x->n);
-	if (twice)
-		return err_copy(a, duplicate(d, x->arena, twice));
+	sort_rows(x);
 	x->fiber = fiber_spawn(d->stmt->worker->world, "direct load",
 	    FIBER_STACK_GATEWAY, sender_fiber, x);
 	d->next = (d->next + 1) % SENDERS;
@@ -292,13 +353,9 @@ write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 static struct err *
 finish(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 {
-	struct direct *d = direct_of(s);
-
 	if (n)
 		TRY(write_rows(s, a, w, n));
-	for (uint32_t i = 0; i < SENDERS; i++)
-		TRY(collect(d, a, &d->senders[(d->next + i) % SENDERS]));
-	return NULL;
+	return collect_all(direct_of(s), a);
 }
 
 /* ---- the source ---- */
@@ -350,10 +407,11 @@ gw_direct_source(struct arena *a, struct gw_stmt *s, const struct sql_env *env)
 	return &d->base;
 }
 
-void
-gw_direct_close(struct sql_source *src)
+struct err *
+gw_direct_close(struct sql_source *src, struct arena *a, struct err *e)
 {
 	struct direct *d = direct_of(src);
+	struct err *earlier = e && !d->failed ? collect_all(d, a) : NULL;
 
 	for (uint32_t i = 0; i < SENDERS; i++)
 		if (d->senders[i].fiber)
@@ -361,4 +419,6 @@ gw_direct_close(struct sql_source *src)
 	for (uint32_t i = 0; i < SENDERS; i++)
 		while (d->senders[i].fiber)
 			cond_wait_hard(&d->sent);
+	return earlier && err_is(earlier, ERRCODE_UNIQUE_VIOLATION) ? earlier
+								    : e;
 }

@@ -13,7 +13,10 @@
  * call may report their error; `finish` waits for all of them. */
 struct sql_source *gw_direct_source(
     struct arena *a, struct gw_stmt *s, const struct sql_env *env);
-/* Ends the writes in flight, and yields. Call it before `a` is freed. */
-void gw_direct_close(struct sql_source *src);
+/* Ends the writes in flight, and yields. Call it before `a` is freed, with the
+ * statement's error or NULL. Returns `e`, unless an earlier row turns out to be
+ * a duplicate. */
+struct err *gw_direct_close(
+    struct sql_source *src, struct arena *a, struct err *e);
 
 #endif

@@ -7,6 +7,7 @@
 #include "base/guard_copy.h"
 #include "base/map.h"
 #include "base/mutate.h"
+#include "base/spill.h"
 #include "cluster/chunk.h"
 #include "expr/series/layout.h"
 #include "gateway/txn/departure.h"
@@ -321,6 +322,15 @@ size_t
 gw_overlay_view_bytes(struct gw_overlay_view v)
 {
 	return gw_tree_bytes(v.root);
+}
+
+size_t
+gw_overlay_excess(const struct gw_overlay *o)
+{
+	size_t bytes = arena_bytes(o->changes);
+
+	return o->spill && bytes > o->spill->memory ? bytes - o->spill->memory
+						    : 0;
 }
 
 /* ---- departures ---- */

@@ -104,6 +104,9 @@ const struct gw_row_change *gw_overlay_any(
 /* About what the writes take when they are sent. */
 size_t gw_overlay_bytes(const struct gw_overlay *o);
 size_t gw_overlay_view_bytes(struct gw_overlay_view v);
+/* Returns the memory that the changes take beyond spill.memory. Once it is
+ * above zero, it grows only while they get no disk space. */
+size_t gw_overlay_excess(const struct gw_overlay *o);
 size_t gw_change_bytes(const struct gw_row_change *c);
 /* Reports that about so many bytes of the overlay were read, so that a pass
  * over a large one does not leave all of it resident. */

@@ -2,7 +2,9 @@
 """A large COPY bypasses the gateway's write buffer, spreads over the nodes while
 it runs, and is still atomic."""
 import os
+import tempfile
 import threading
+from unittest import mock
 
 import psycopg2
 
@@ -105,6 +107,29 @@ def counts(table, cur=None):
     return set(cur.fetchone())
 
 
+def outcome(cur, sql):
+    """Returns the rows, or the SQLSTATE."""
+    try:
+        cur.execute(sql)
+        return cur.fetchall()
+    except psycopg2.Error as e:
+        return e.pgcode
+
+
+def last_id(cur):
+    cur.execute("create sequence mark; select 'mark'::regclass::oid")
+    (oid,), = cur.fetchall()
+    cur.execute("drop sequence mark")
+    return oid
+
+
+def loads_directly(cur, table):
+    """In a block, whether a COPY gives the table a new id."""
+    first, second = last_id(cur), last_id(cur)
+    equal(copy(cur, table, batches()), None)
+    return last_id(cur) - second > second - first
+
+
 def rows_by_node():
     return [row[10] or 0 for row in cluster.query("show cluster")]
 
@@ -196,8 +221,9 @@ def a_block_reads_changes_and_takes_back_its_load():
 
 @claim
 def a_new_table_keeps_its_sequence_and_its_large_values():
-    cur = cluster.connect().cursor()
-    cur.execute("begin isolation level serializable;"
+    create("earlier")
+    cur = session()
+    cur.execute("begin isolation level serializable; table earlier;"
                 "create table fresh (id int, code int, kind int, pad text, n serial,"
                 " twice int generated always as (2 * id) stored);"
                 "alter sequence fresh_n_seq restart 11")
@@ -252,6 +278,111 @@ def a_slot_gets_the_rows_and_an_older_snapshot_none():
         check(False, "the snapshot has read the new table")
     except psycopg2.Error as e:
         equal(e.pgcode, "72000")
+
+
+@claim
+def by_default_only_a_truncated_table_is_loaded_directly():
+    create("plain")
+    create("parent")
+    create("linked", ", foreign key (id) references parent")
+    cur = cluster.connect().cursor()
+    for table, start, direct in (
+            ("plain", "select", False),
+            ("plain", "truncate plain", True),
+            ("plain", "truncate plain; declare c cursor for table plain", False),
+            ("plain", "truncate plain; set local skaidb.direct_load_size = 0", False),
+            ("plain", "alter table plain alter kind type bigint", False),
+            ("parent", "truncate parent, linked", False),
+            ("made", "create table made (like plain including all)", False)):
+        cur.execute("begin;" + start)
+        equal(loads_directly(cur, table), direct, start)
+        cur.execute("rollback")
+
+
+@claim
+def an_older_snapshot_finds_a_new_table_empty():
+    create("model")
+    cur, old = cluster.connect().cursor(), cluster.connect(1).cursor()
+    cur.execute("begin; create table newer (like model)")
+    equal(copy(cur, "newer", batches()), None)
+    old.execute("begin isolation level repeatable read; table model")
+    cur.execute("commit")
+    equal(counts("newer"), {ROWS})
+    equal(outcome(old, "select count(*) from newer"), [(0,)])
+    old.execute("rollback")
+
+
+@claim
+def a_truncated_table_reports_the_same_error_as_without_a_direct_load():
+    create("twice")
+    cur = cluster.connect().cursor()
+
+    def error(size, pieces):
+        cur.execute(f"begin; set local skaidb.direct_load_size = {size};"
+                    "truncate twice")
+        try:
+            cur.copy_expert("copy twice from stdin", Input(iter(pieces)))
+            check(False, "the COPY has succeeded")
+        except psycopg2.Error as e:
+            cur.execute("rollback")
+            return e.pgcode, e.diag.constraint_name, e.diag.message_detail
+
+    more = list(batches(FIRST + ROWS, 2))
+    for end in ([line(FIRST + 9, 1), line(FIRST, 2)],
+                [line(1, FIRST + 9), line(FIRST, 2)],
+                [line(FIRST + 9, 1), line(2, 3), line(3, 3)],
+                [line(2, 3), line(3, 3), line(FIRST, 1)],
+                [line(FIRST, 1), *more, "x\n"],
+                [line(1), line(FIRST, 2), *more, line(1, 3)]):
+        pieces = [*batches(), *end]
+        equal(error(-1, pieces), error(0, pieces))
+
+
+@claim
+def slots_and_backups_get_a_truncated_table_at_its_commit():
+    create("emptied")
+    cur = cluster.connect().cursor()
+    cluster.query("select pg_create_logical_replication_slot('t', 'test_decoding')")
+    with tempfile.TemporaryDirectory() as root:
+        cur.execute("begin; truncate emptied; savepoint s")
+        check(loads_directly(cur, "emptied"), "the load was buffered")
+        cur.execute("rollback to s; insert into emptied values (1, 1, 1)")
+        equal(copy(cur, "emptied", iter([*batches(), "x\t1\t1\t\n"]),
+                   "(on_error ignore)"), None)
+        cluster.query(f"backup to '{root}/during'")
+        cur.execute("commit")
+        equal(cluster.query("select count(*) filter (where data ~ 'emptied: INSERT'),"
+                            " count(*) filter (where data ~ 'emptied: TRUNCATE')"
+                            " from pg_logical_slot_get_changes('t', null, null)"),
+              [(ROWS + 1, 1)])
+        cluster.query("select pg_drop_replication_slot('t')")
+        cluster.query(f"backup to '{root}/after' incremental from '{root}/during'")
+        for name, rows in ("during", OLD), ("after", ROWS + 1):
+            cluster.query(f"restore table emptied from '{root}/{name}' as {name}")
+            equal(counts(name), {rows})
+
+
+@claim
+def by_default_other_loads_are_direct_only_without_room():
+    limits = {"SKAIDB_SESSION_MEMORY_MAX": "8MB", "SKAIDB_TEMP_FILE_LIMIT": "8MB",
+              "SKAIDB_INSERT_BATCH": "256kB", "SKAIDB_STORAGE_SHARD_SIZE": "64MB"}
+    with mock.patch.dict(os.environ, limits), Cluster(nodes=1, gateways=1) as small:
+        small.wait_works()
+        cur, old = small.connect().cursor(), small.connect().cursor()
+        cur.execute("create table t (id int primary key, code int, kind int, pad text)")
+        # The first load fills the disk space and some of the memory.
+        for start, size, n, error, seen in (("", -1, 40, None, [(0,)]),
+                                            ("", 0, 80, "53200", [(0,)]),
+                                            ("", -1, 80, None, "72000"),
+                                            ("begin;", -1, 80, None, "72000")):
+            cur.execute("truncate t")
+            old.execute("begin isolation level repeatable read; table t")
+            cur.execute(f"{start} set skaidb.direct_load_size = {size}")
+            equal(copy(cur, "t", batches(n=n)), error)
+            cur.execute("commit")
+            equal(outcome(old, "select count(*) from t"), seen)
+            old.execute("rollback")
+            equal(small.query("select count(*) from t"), [(0 if error else n * BATCH,)])
 
 
 @claim

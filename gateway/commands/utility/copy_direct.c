@@ -1,5 +1,6 @@
 #include "gateway/commands/utility/copy_direct.h"
 
+#include "base/arena_room.h"
 #include "base/conf.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
@@ -21,9 +22,11 @@
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/unique.h"
 
-/* If only the transaction sees the tables, a direct load costs others nothing.
- * It then starts after this fraction of a slice, before a stream would. */
-#define PRIVATE_SLICE_DIVISOR 4u
+/* A load that nobody can tell from a buffered one starts after this fraction of
+ * a slice, before a stream would. */
+#define EARLY_SLICE_DIVISOR 4u
+/* The memory for one more buffered batch and for the direct load. */
+#define RESERVE_BATCHES 12u
 /* The load waits so long for other writers, and then goes on buffering. */
 #define WRITERS_US 1000000u
 #define WALK_ROWS  8192u
@@ -37,7 +40,9 @@ struct gw_direct_copy {
 	/* The table and its foreign key partners, as far as others see them. */
 	const struct cl_table **shared;
 	uint32_t n_shared, cap_shared;
-	size_t due_bytes; /* of the buffer, for the next attempt */
+	/* Of the buffer, for the next attempt. 0: only without room. */
+	size_t due_bytes;
+	size_t excess; /* gw_overlay_excess at the last step */
 	/* Once the direct load has begun. */
 	struct sql_env env;
 	const struct cl_table *to;
@@ -127,30 +132,52 @@ add_tables(struct gw_direct_copy *c)
 	return true;
 }
 
+/* Whether the transaction has truncated the table, which has had all effects of
+ * a direct load on other sessions. CREATE TABLE has not: older snapshots find
+ * that table empty. With foreign keys, an error could name another row, and a
+ * slot could get the children before their parents. */
+static bool
+goes_unnoticed(const struct gw_direct_copy *c)
+{
+	const struct cl_catalog *catalog = c->p->env.catalog;
+	const struct cl_table *t = c->table;
+	size_t of = 0, to = 0;
+
+	return !c->n_shared && t->id != cl_table_oid(t) &&
+	       cl_table_generation(t) != cl_table_oid(t) &&
+	       gw_pending_is_new(&c->p->stmt, cl_table_generation(t)) &&
+	       !cl_foreign_of(catalog, t->id, &of) &&
+	       !cl_foreign_to_rows(catalog, t->id, &to);
+}
+
 struct gw_direct_copy *
 gw_direct_copy_new(struct gw_portal *p, const struct cl_table *t,
     const struct sql_inserter *in)
 {
 	const struct gw_settings *settings = gw_session_settings(p->session);
+	const char *wanted =
+	    gw_setting_get(settings, "skaidb.direct_load_size");
 	struct gw_direct_copy *c = NEW(p->arena, struct gw_direct_copy);
-	size_t early =
-	    p->stmt.worker->conf->staged_bytes / PRIVATE_SLICE_DIVISOR;
+	size_t early = p->stmt.worker->conf->staged_bytes / EARLY_SLICE_DIVISOR;
 	int64_t size = 0;
 
-	(void)conf_parse_bytes(
-	    str_c(gw_setting_get(settings, "skaidb.direct_load_size")), &size);
+	if (*wanted != '-') {
+		(void)conf_parse_bytes(str_c(wanted), &size);
+		if (!size)
+			return NULL;
+	}
 	*c = (struct gw_direct_copy){.p = p,
 	    .table = t,
 	    .buffer = gw_txn_load_buffer(p->session),
 	    .due_bytes = (size_t)size};
-	if (!size || !c->buffer || !gw_has_level(&p->stmt, CL_FEATURE_TASKS) ||
+	if (!c->buffer || !gw_has_level(&p->stmt, CL_FEATURE_TASKS) ||
 	    !sql_insert_is_plain(in) || !suits(p->env.catalog, t) ||
 	    !add_tables(c))
 		return NULL;
 	/* The new table would have rows that the snapshot must not see. */
 	if (c->n_shared && gw_settings_derived(settings)->serializable)
 		return NULL;
-	if (!c->n_shared && early < c->due_bytes)
+	if (goes_unnoticed(c) && (!size || early < c->due_bytes))
 		c->due_bytes = early;
 	c->start = gw_overlay_mark(c->buffer);
 	c->start_seq = gw_overlay_next_seq(c->buffer) - 1;
@@ -158,6 +185,41 @@ gw_direct_copy_new(struct gw_portal *p, const struct cl_table *t,
 }
 
 /* ---- whether to start now ---- */
+
+/* Whether the buffer gets no more disk space, and has nearly filled the memory
+ * instead. The COPY is then about to fail with 53200. */
+static bool
+runs_out_of_room(struct gw_direct_copy *c)
+{
+	const struct gw_conf *conf = c->p->stmt.worker->conf;
+	size_t before = c->excess;
+	size_t reserve = RESERVE_BATCHES * conf->insert_batch;
+	struct arena *a;
+	bool full;
+
+	c->excess = gw_overlay_excess(c->buffer);
+	if (!before || c->excess <= before)
+		return false;
+	if (reserve < conf->spill.memory)
+		reserve = conf->spill.memory;
+	if (reserve > conf->session_memory / 2)
+		reserve = conf->session_memory / 2;
+	a = arena_new(gw_overlay_arena(c->buffer), "reserve");
+	full = arena_room(a, reserve) != NULL;
+	arena_free(a);
+	return full;
+}
+
+static bool
+is_due(struct gw_direct_copy *c)
+{
+	size_t bytes = gw_overlay_bytes(c->buffer);
+
+	if (!c->due_bytes || bytes < c->start.bytes + c->due_bytes)
+		return runs_out_of_room(c);
+	c->due_bytes = 2 * (bytes - c->start.bytes);
+	return true;
+}
 
 /* The rewrite copies the old rows, which pays only if they are fewer. */
 static struct err *
@@ -381,12 +443,10 @@ gw_direct_copy_step(struct gw_direct_copy *c, struct sql_inserter **in)
 	bool starts;
 	struct err *e;
 
-	if (!c || c->source ||
-	    gw_overlay_bytes(c->buffer) < c->start.bytes + c->due_bytes)
+	if (!c || c->source || !is_due(c))
 		return NULL;
 	s = &c->p->stmt;
 	role = s->as_role;
-	c->due_bytes = 2 * (gw_overlay_bytes(c->buffer) - c->start.bytes);
 	TRY(sql_insert_flush(*in));
 	s->as_role = 0; /* the role may write without being allowed to read */
 	e = may_start(c, c->p->arena, &starts);
@@ -421,7 +481,7 @@ gw_direct_copy_end(struct gw_direct_copy *c, struct err *e)
 
 	if (!c || !c->source)
 		return e;
-	gw_direct_close(c->source);
+	e = gw_direct_close(c->source, c->p->arena, e);
 	if (e)
 		return e;
 	role = c->p->stmt.as_role;

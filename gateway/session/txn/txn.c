@@ -274,11 +274,29 @@ gw_txn_source(struct gw_session *s, struct gw_portal *p, bool writes)
 	return source;
 }
 
-/* Deferred checks name the ids of their tables, which a direct load changes. */
+/* A cursor that was held over from an earlier transaction has its rows. */
+static bool
+has_other_portals(const struct gw_session *s)
+{
+	struct str name;
+	void *value;
+
+	for (size_t at = 0; map_next(s->portals, &at, &name, &value);) {
+		const struct gw_portal *p = value;
+
+		if (p != s->nesting.portal && (!p->run->hold || p->run->kept))
+			return true;
+	}
+	return false;
+}
+
+/* Deferred checks and cursors name the ids of their tables, which a direct load
+ * changes. */
 struct gw_overlay *
 gw_txn_load_buffer(const struct gw_session *s)
 {
 	if (s->atomic || sql_deferred_mark(s->deferred) ||
+	    has_other_portals(s) ||
 	    gw_settings_derived(s->settings)->statement_bytes)
 		return NULL;
 	return s->overlay ? s->overlay

@@ -4,12 +4,9 @@
  * row to the gateway, which knows whether the error still applies. */
 #include "storage/task/rewrite.h"
 
-#include <stdlib.h>
-
 #include "base/mutate.h"
 #include "cluster/rewritten.h"
 #include "cluster/row.h"
-#include "cluster/shards.h"
 #include "expr/guarded.h"
 #include "expr/index.h"
 #include "expr/large.h"
@@ -18,14 +15,8 @@
 #include "expr/table.h"
 #include "storage/raft/catalog.h"
 #include "storage/runtime/yield.h"
-#include "storage/txn/propose.h"
-#include "storage/txn/reach.h"
+#include "storage/task/inserts.h"
 
-/* Of the keys and values in one proposal, which its group applies at once. */
-#define PROPOSAL_BYTES (1u << 20)
-#define PROPOSAL_ROWS  8192u
-#define YIELDING_ROWS  1024u /* if clients are active */
-#define IN_FLIGHT_MAX  16u
 /* Converted rows in memory, before they are written. */
 #define BATCH_BYTES (4u << 20)
 /* A page begins no further read after this time, or after so many. */
@@ -39,19 +30,6 @@ struct row {
 	bool declined, presumed;
 };
 
-/* A row of the new table, or an entry. */
-struct item {
-	struct row *row;
-	struct str key, value;
-	uint16_t group;
-	bool is_row;
-};
-
-struct items {
-	struct item *list;
-	uint32_t n, cap;
-};
-
 /* The rows of one read. */
 struct copy {
 	struct st_scratch *root;
@@ -60,46 +38,29 @@ struct copy {
 	struct st_task_page *page;
 	struct st_node *node;
 	struct arena *arena, *batch, *scratch; /* below a root */
-	cl_stamp as_of;
 	struct ex_env env;
 	struct ex_converter converter;
-	const struct cl_placement *placement;
-	uint32_t slots;
 	bool suspect; /* expressions get trial runs */
 	uint64_t row_begun_us;
 
 	const struct cl_row *source;
 	struct row *rows;
 	uint32_t n_rows, next;
-	struct items new_rows, entries;
+	struct st_inserts new_rows, entries; /* their owners are rows */
 	size_t bytes;
 	struct err *error;
-
-	/* Of the items that are being written. */
-	struct item **sorted;
-	uint32_t n_sorted, taken, fibers;
-	struct cond ended;
 };
 
 /* ---- converting, in an engine thread ---- */
 
 static void
-add_item(struct copy *c, struct items *to, const struct cl_table *t,
+add_insert(struct copy *c, struct st_inserts *to, const struct cl_table *t,
     struct row *row, struct cl_row pair)
 {
-	struct item *x;
-	struct buf key;
+	struct st_insert *x =
+	    st_inserts_add(to, t, pair.key, arena_str(c->batch, pair.value));
 
-	buf_init(&key, c->scratch);
-	ex_table_row_key(&key, t,
-	    ex_table_key_slot(t, c->placement, c->slots, pair.key), pair.key);
-	to->list =
-	    arena_more(c->batch, to->list, to->n, &to->cap, sizeof *to->list);
-	x = &to->list[to->n++];
-	*x = (struct item){row, arena_str(c->batch, buf_view(&key)),
-	    arena_str(c->batch, pair.value),
-	    cl_key_group(c->converter.catalog, c->placement, buf_view(&key)),
-	    to == &c->new_rows};
+	x->owner = row;
 	c->bytes += x->key.len + x->value.len;
 }
 
@@ -120,7 +81,7 @@ add_entries(
 		buf_init(&value, c->scratch);
 		TRY(ex_table_row(c->scratch, t, entry.vals,
 		    c->converter.def->row_max, &value));
-		add_item(c, &c->entries, t, row,
+		add_insert(c, &c->entries, t, row,
 		    (struct cl_row){entry.key, buf_view(&value)});
 	}
 	return NULL;
@@ -162,7 +123,7 @@ convert_row(struct copy *c, struct row *row, struct str stored)
 			STR_NONE, no_id, no_chunks, a},
 		    new.value, &new.value));
 	TRY(add_entries(c, row, vals, new.key));
-	add_item(c, &c->new_rows, v->to, row, new);
+	add_insert(c, &c->new_rows, v->to, row, new);
 	return NULL;
 }
 
@@ -216,181 +177,56 @@ convert_job(struct kv *kv, void *arg)
 
 /* ---- writing ---- */
 
+/* Whether the insert is in the table, by this attempt or an earlier one. */
+static bool
+is_written(const struct copy *c, const struct st_insert *x)
+{
+	return x->outcome == ST_INSERT_WRITTEN ||
+	       (x->outcome == ST_INSERT_EQUAL &&
+		   c->page->m->flags & CL_PAGE_REPEATED);
+}
+
+/* An equal row may also be the copy of a duplicate, which the gateway finds by
+ * counting. */
 static struct err *
-unavailable(struct arena *a)
+write_rows(struct copy *c)
 {
-	return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
-	    "a shard of the new table did not take the copied rows");
-}
+	TRY(st_inserts_write(&c->new_rows));
+	for (uint32_t i = 0; i < c->new_rows.n; i++) {
+		const struct st_insert *x = &c->new_rows.list[i];
+		struct row *row = x->owner;
 
-static void
-settle(struct item *x, bool written)
-{
-	if (!written)
-		x->row->declined = true;
-	else if (x->is_row)
-		x->row->new_key = str_skip(x->key, CL_KEY_PREFIX);
-}
-
-/* An entry names its row, so an equal one is certainly this row's. An equal row
- * may also be the copy of a duplicate, which the gateway finds by counting. */
-static void
-settle_taken(const struct copy *c, struct item *x, struct str there)
-{
-	bool same = there.len == x->value.len &&
-		    str_eq(str_skip(there, CL_ROW_HEADER),
-			str_skip(x->value, CL_ROW_HEADER)) &&
-		    c->page->m->flags & CL_PAGE_REPEATED;
-
-	x->row->presumed |= same && x->is_row;
-	settle(x, same);
-}
-
-static struct cl_propose
-proposal_of(struct copy *c, struct arena *a, struct item **run, uint32_t n)
-{
-	const struct cl_table *t = c->converter.to;
-	struct cl_propose m = {.placement = c->placement->id,
-	    .slot = run[0]->group,
-	    .epoch = c->placement->slots[run[0]->group].epoch,
-	    .conds = NEW_N(a, struct cl_cond, n + 1),
-	    .writes = NEW_N(a, struct cl_write, n),
-	    .after = c->as_of};
-	struct buf id;
-
-	st_propose_own(c->node, a, &m);
-	buf_init(&id, a);
-	buf_be32(&id, t->id);
-	m.conds[m.n_conds++] =
-	    (struct cl_cond){CL_COND_SCHEMA, buf_view(&id), t->version};
-	for (uint32_t i = 0; i < n; i++) {
-		m.conds[m.n_conds++] = (struct cl_cond){
-		    mutate("rewrite_page_unfenced") ? CL_COND_ABSENT
-						    : CL_COND_VACANT,
-		    run[i]->key, c->as_of};
-		m.writes[m.n_writes++] =
-		    (struct cl_write){CL_WRITE_PUT, run[i]->key, run[i]->value};
+		row->declined = !is_written(c, x);
+		if (row->declined)
+			continue;
+		row->new_key = str_skip(x->key, CL_KEY_PREFIX);
+		row->presumed = x->outcome == ST_INSERT_EQUAL;
 	}
-	return m;
+	return NULL;
 }
 
-/* Proposes items of one group, and returns how many are left. A false answer
- * names some of the keys that are not vacant. */
-static uint32_t
-propose(struct copy *c, struct arena *a, struct item **run, uint32_t n)
+/* Only rows that are in the new table get entries. An entry names its row, so
+ * an equal one is certainly this row's. */
+static struct err *
+write_entries(struct copy *c)
 {
-	struct cl_propose m = proposal_of(c, a, run, n);
-	const struct cl_proposed *answer = NULL;
-	uint32_t named = 0, left = 0;
-	struct st_reached got;
-
-	if (st_reach(c->node, a, (struct st_gid){m.placement, m.slot, m.epoch},
-		CL_MSG_PROPOSE, &m, st_mono_of(c->node, m.deadline), &got) &&
-	    got.kind == CL_MSG_PROPOSED)
-		answer = got.msg;
-	for (uint32_t i = 0; answer && i < n; i++)
-		if (answer->outcome == CL_APPLIED)
-			settle(run[i], true);
-		else if (answer->outcome == CL_FALSE &&
-			 named < answer->n_rows &&
-			 str_eq(answer->rows[named].key, run[i]->key))
-			settle_taken(c, run[i], answer->rows[named++].value);
-		else
-			run[left++] = run[i];
-	if (answer && left < n)
-		return left;
-	c->error = answer && answer->reason == CL_REFUSE_FULL
-		       ? ERR(c->arena, ERRCODE_DISK_FULL,
-			     "a storage node has no disk space for the copy of "
-			     "the table")
-		       : unavailable(c->arena);
-	return 0;
-}
-
-static void
-writer(void *arg)
-{
-	struct copy *c = arg;
-
-	while (c->taken < c->n_sorted && !c->error) {
-		struct arena *a = arena_new(c->page->arena, "proposal");
-		struct item **run = &c->sorted[c->taken];
-		uint32_t most =
-		    st_yield_is_wanted(c->node) ? YIELDING_ROWS : PROPOSAL_ROWS;
-		size_t bytes = 0;
-		uint32_t n = 0;
-
-		for (; c->taken < c->n_sorted && n < most &&
-		       bytes < PROPOSAL_BYTES && run[n]->group == run[0]->group;
-		     c->taken++, n++)
-			bytes += 2 * run[n]->key.len + run[n]->value.len;
-		while (n) {
-			n = propose(c, a, run, n);
-			arena_reset(a);
-		}
-		arena_free(a);
-	}
-	if (--c->fibers == 0)
-		cond_signal(&c->ended);
-}
-
-/* Equal keys stay in the order of their rows. */
-static int
-by_group_and_key(const void *left, const void *right)
-{
-	const struct item *x = *(struct item *const *)left;
-	const struct item *y = *(struct item *const *)right;
-	int order = x->group != y->group ? x->group - y->group
-					 : cl_key_cmp(x->key, y->key);
-
-	return order ? order : (x > y) - (x < y);
-}
-
-/* Sorts the items that are to be written, and leaves out duplicates. */
-static void
-sort_items(struct copy *c, struct items *items)
-{
-	struct item **all = NEW_N(c->batch, struct item *, items->n + 1);
-	bool in_order = true;
+	struct st_inserts *all = &c->entries;
 	uint32_t n = 0;
 
-	for (struct item *x = items->list; x < items->list + items->n; x++) {
-		if (!x->is_row && !x->row->new_key.len)
-			continue;
-		all[n++] = x;
-		in_order &=
-		    n == 1 || by_group_and_key(&all[n - 2], &all[n - 1]) < 0;
-	}
-	if (!in_order)
-		qsort(all, n, sizeof(struct item *), by_group_and_key);
-	c->sorted = all;
-	c->n_sorted = c->taken = 0;
-	for (uint32_t i = 0; i < n; i++)
-		if (c->n_sorted &&
-		    str_eq(all[i]->key, all[c->n_sorted - 1]->key))
-			settle(all[i], false);
-		else
-			all[c->n_sorted++] = all[i];
-}
+	for (uint32_t i = 0; i < all->n; i++) {
+		const struct row *row = all->list[i].owner;
 
-static struct err *
-write_items(struct copy *c, struct items *items)
-{
-	uint32_t groups = 0;
-
-	sort_items(c, items);
-	for (uint32_t i = 0; i < c->n_sorted; i++) {
-		if (c->sorted[i]->group >= c->placement->n_slots)
-			return unavailable(c->arena);
-		groups += !i || c->sorted[i]->group != c->sorted[i - 1]->group;
+		if (row->new_key.len)
+			all->list[n++] = all->list[i];
 	}
-	c->fibers = groups < IN_FLIGHT_MAX ? groups : IN_FLIGHT_MAX;
-	for (uint32_t i = c->fibers; i > 0; i--)
-		fiber_spawn(
-		    c->node->world, "rewrite", FIBER_STACK_NODE, writer, c);
-	while (c->fibers)
-		cond_wait_hard(&c->ended);
-	return c->error;
+	all->n = n;
+	TRY(st_inserts_write(all));
+	for (uint32_t i = 0; i < n; i++) {
+		struct row *row = all->list[i].owner;
+
+		row->declined |= !is_written(c, &all->list[i]);
+	}
+	return NULL;
 }
 
 /* ---- the page ---- */
@@ -410,8 +246,9 @@ calls_untrusted(const struct ex_converter *v)
 	return calls != 0;
 }
 
+/* Sets `empty` to a list without inserts. */
 static struct err *
-prepare(struct copy *c)
+prepare(struct copy *c, struct st_inserts *empty)
 {
 	const struct cl_catalog *catalog = st_catalog_pin(c->node, c->arena);
 	const struct cl_task_page *m = c->page->m;
@@ -427,14 +264,20 @@ prepare(struct copy *c)
 		return ERR(c->arena, ERRCODE_UNDEFINED_TABLE,
 		    "the table was dropped while the statement ran");
 	TRY(ex_converter_open(c->arena, catalog, &c->env, def, &c->converter));
-	c->placement =
-	    cl_catalog_placement(catalog, c->converter.to->placement);
-	if (scan->table != def->from || scan->since || !c->placement ||
+	*empty = (struct st_inserts){.page = c->page,
+	    .catalog = catalog,
+	    .placement =
+		cl_catalog_placement(catalog, c->converter.to->placement),
+	    .table = c->converter.to->id,
+	    .version = c->converter.to->version,
+	    .cond = mutate("rewrite_page_unfenced") ? CL_COND_ABSENT
+						    : CL_COND_VACANT,
+	    .as_of = scan->snapshot,
+	    .arena = c->batch};
+	if (scan->table != def->from || scan->since || !empty->placement ||
 	    c->converter.adds_hidden_key)
 		return ERR(c->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed page of a table rewrite");
-	c->as_of = scan->snapshot;
-	c->slots = cl_catalog_cluster(catalog)->slots;
 	/* The first attempt may have ended its node. */
 	c->suspect =
 	    m->flags & CL_PAGE_REPEATED && calls_untrusted(&c->converter);
@@ -444,19 +287,21 @@ prepare(struct copy *c)
 static struct err *
 copy_rows(struct copy *c)
 {
-	TRY(prepare(c));
+	struct st_inserts empty;
+
+	TRY(prepare(c, &empty));
 	c->rows = NEW_N(c->arena, struct row, c->n_rows + 1);
 	while (c->next < c->n_rows) {
 		uint32_t first = c->next;
 
 		arena_reset(c->batch);
-		c->new_rows = c->entries = (struct items){.n = 0};
+		c->new_rows = c->entries = empty;
 		c->bytes = 0;
 		engine_run_slow(c->node->engine, ENGINE_LANE_POOL, ENGINE_READ,
 		    convert_job, c);
 		TRY(c->error);
-		TRY(write_items(c, &c->new_rows));
-		TRY(write_items(c, &c->entries));
+		TRY(write_rows(c));
+		TRY(write_entries(c));
 		/* Of the other rows only the length is needed from here on. */
 		for (struct row *r = c->rows + first; r < c->rows + c->next;
 		     r++)
@@ -492,7 +337,6 @@ begin_copy(struct st_task_page *p)
 	    .env = ex_env_default};
 	c->env.breathe = check_time;
 	c->env.arg = c;
-	cond_init(&c->ended, p->node->world);
 	cond_init(&c->finished, p->node->world);
 	arena_limit(c->scratch, p->node->conf.request_memory);
 	c->error = st_task_read(p, c->arena, &c->source, &c->n_rows);

@@ -6,7 +6,7 @@ import itertools
 from concurrent.futures import ThreadPoolExecutor
 
 from lib import Cluster, free_ports, main
-from claims import check, claim, equal
+from claims import check, claim, equal, wait_for
 from sessions import Later
 
 import psycopg2
@@ -152,6 +152,45 @@ def a_locked_row_is_not_read_again():
     costs(2, 1, "begin", "select * from region where id = 2 for update",
           "select visits from region where id = 2",
           "update region set visits = 1 where id = 2", "commit")
+
+
+@claim
+def an_update_leaves_its_entry_to_a_unique_backfill():
+    """A batch ends before a duplicate, so the locked first row stops the backfill."""
+    cluster.query("""
+        create table tag (id int primary key, u int, n int default 0);
+        insert into tag values (1, 1), (2, 1), (3, 3), (4, 4), (5, 5)""")
+    holder, builder, c = (cluster.connect() for _ in range(3))
+    cur = c.cursor()
+    holder.cursor().execute("begin; select from tag where id = 1 for update")
+    builder.cursor().execute("set skaidb.ddl_wait = 0")
+    build = Later(builder, "create unique index tag_u on tag (u)")
+    wait_for(lambda: any(r[0] == "tag_u" for r in cluster.query("show indexes")),
+             30, "the build begins")
+
+    def has_entry(u):
+        cur.execute("begin")
+        error = code_of(cur, "insert into tag values (9, %d)" % u)
+        cur.execute("rollback")
+        return error == ("23505", "tag_u")
+
+    def gets_entry(update, u):
+        for _ in range(20):
+            cur.execute(update)
+        return has_entry(u)
+
+    by_leader = "update tag set n = n + 1 where id = %d"
+    by_gateway = "update tag set n = n + 1, u = u where id = %d"
+    costs(1, 1, by_leader % 5)
+    costs(2, 1, by_gateway % 5)
+    for update, u in (by_leader, 3), (by_gateway, 4):
+        check(not has_entry(u), "the backfill has not stopped")
+        check(any(gets_entry(update % u, u) for _ in range(500)),
+              "a row that changes constantly never gets its entry")
+    holder.close()
+    equal(build.end().pgcode, "23505")
+    builder.close()
+    c.close()
 
 
 @claim

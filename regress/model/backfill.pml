@@ -35,6 +35,14 @@ active [2] proctype writer() {
 			    || seen
 #endif
 			    ) -> has[_pid] = false; version[_pid]++
+			/* An update that keeps the value needs no lookup and no entry. */
+			:: has[_pid] -> version[_pid]++
+#ifdef CHANGE_LEFT
+			:: has[_pid] -> has[_pid] = false; version[_pid]++
+#endif
+#ifdef ENTERING_LEFT
+			:: !has[_pid] -> has[_pid] = true; version[_pid]++
+#endif
 			:: owner == NONE -> put(_pid); has[_pid] = true; version[_pid]++
 			:: else
 			fi;

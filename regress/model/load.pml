@@ -21,6 +21,7 @@ active [2] proctype writer() {
 		atomic {
 			if
 			:: seen != owner
+			:: has[_pid]	/* it keeps the value, and leaves the entry's key alone */
 			:: seen == owner && has[_pid] -> has[_pid] = false;
 				if
 				:: owner == _pid -> put(NONE)

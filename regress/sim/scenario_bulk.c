@@ -18,8 +18,9 @@ setup(struct client *c)
 {
 	struct sim_pg_result r;
 
-	client_insist(
-	    c, &r, "CREATE TABLE IF NOT EXISTS t (k int PRIMARY KEY, v int)");
+	client_insist(c, &r,
+	    "CREATE TABLE IF NOT EXISTS t (k int PRIMARY KEY, v int, w int "
+	    "DEFAULT 0)");
 	client_insist(c, &r,
 	    "INSERT INTO t SELECT g, g FROM generate_series(1, %u) g ON "
 	    "CONFLICT DO NOTHING",
@@ -150,18 +151,37 @@ setup_sorted(struct client *c)
 static void
 build_and_check(struct client *c)
 {
+	static const char *const predicates[] = {
+	    "", "", "WHERE v > 0", "WHERE w % 4 > 0"};
+	const char *kind = rng_below(&c->rng, 3) ? "UNIQUE" : "";
 	struct sim_pg_result r;
 	uint64_t started;
 
 	run_statement(c, "DROP INDEX CONCURRENTLY IF EXISTS i");
 	run_statement(
-	    c, rng_below(&c->rng, 2)
-		   ? "CREATE UNIQUE INDEX CONCURRENTLY IF NOT EXISTS i ON t (v)"
-		   : "CREATE INDEX CONCURRENTLY IF NOT EXISTS i ON t (v)");
+	    c, arena_printf(c->arena,
+		   "CREATE %s INDEX CONCURRENTLY IF NOT EXISTS i ON t (v) %s",
+		   kind, predicates[rng_below(&c->rng, 4)]));
 	if (client_query(
 		c, &r, &started, "SELECT bt_index_check(to_regclass('i'))") &&
 	    strcmp(r.sqlstate, ERRCODE_INDEX_CORRUPTED) == 0)
 		run_fail(c->run, "a new index does not match its rows");
+}
+
+/* These updates leave most entries to the backfill. The leader evaluates the
+ * first kind. */
+static void
+keep_values(struct client *c)
+{
+	unsigned k = 1 + (unsigned)rng_below(&c->rng, ROWS);
+
+	run_statement(
+	    c, rng_below(&c->rng, 2)
+		   ? arena_printf(
+			 c->arena, "UPDATE t SET w = w + 1 WHERE k = %u", k)
+		   : arena_printf(c->arena,
+			 "UPDATE t SET w = w + 1, v = v WHERE k IN (%u, -%u)",
+			 k, k));
 }
 
 static void
@@ -169,6 +189,8 @@ work_sorted(struct client *c)
 {
 	if (c->index == 1)
 		build_and_check(c);
+	else if (c->index != 2 && rng_below(&c->rng, 2))
+		keep_values(c);
 	else
 		work(c);
 }

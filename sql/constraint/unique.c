@@ -4,18 +4,24 @@
 
 #include "base/mutate.h"
 #include "cluster/entry_table.h"
+#include "cluster/feature.h"
 #include "cluster/oid.h"
 #include "expr/exclusion/search.h"
 #include "expr/index.h"
 #include "expr/index_libraries.h"
+#include "expr/large_min.h"
 #include "sql/access/usage.h"
 #include "sql/constraint/backfilled.h"
 #include "sql/constraint/exclusion.h"
+
+/* During a build, one in so many updates still writes a missing entry. */
+#define CATCH_UP_ONE_IN 16u
 
 struct sql_unique {
 	uint32_t n;
 	const struct cl_table **entries;
 	struct ex_index **items;
+	const struct cl_table *table;
 };
 
 /* The next one that is kept: one that failed is to be dropped. */
@@ -45,6 +51,7 @@ sql_unique_open(struct arena *a, const struct cl_catalog *c,
 	if (!n)
 		return NULL;
 	u = NEW(a, struct sql_unique);
+	u->table = t;
 	u->entries = NEW_N(a, const struct cl_table *, n);
 	u->items = NEW_N(a, struct ex_index *, n);
 	at = 0;
@@ -297,9 +304,70 @@ may_be_others(const struct sql_unique *u, uint32_t i)
 		   !mutate("unique_build_unlooked"));
 }
 
+bool
+sql_unique_may_leave(const struct sql_env *env, const struct cl_index *x)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(env->catalog);
+	uint8_t draw;
+
+	if (x->state != CL_INDEX_BUILDING || !x->unique || x->deferrable ||
+	    !cluster || cluster->level < CL_FEATURE_TASKS || !env->ex->random)
+		return false;
+	env->ex->random(env->ex->arg, &draw, sizeof draw);
+	return draw % CATCH_UP_ONE_IN != 0;
+}
+
+static bool
+is_long(struct arena *a, struct val v)
+{
+	struct buf stored;
+
+	if (v.null || !val_has_bytes(v.type))
+		return false;
+	if (v.u.s.len > EX_LARGE_MIN)
+		return true;
+	buf_init(&stored, a);
+	ex_type(v.type)->row_enc(&stored, v);
+	return stored.len > EX_LARGE_MIN;
+}
+
+/* The backfill passes over a row while a commit is applying the chunks of an
+ * indexed value, so only the writer can give such a row its entry. */
+static bool
+may_have_chunks(struct arena *a, const struct cl_table *t,
+    const struct cl_index *x, const struct val *vals)
+{
+	if (t->open)
+		return true;
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (cl_index_reads(x, t->columns[i].id) && is_long(a, vals[i]))
+			return true;
+	return false;
+}
+
+/* Whether the backfill cannot tell this update from none at all. */
+static bool
+keeps_entry(const struct sql_unique *u, uint32_t i, struct arena *a,
+    const struct sql_unique_row *was, const struct sql_unique_row *is)
+{
+	return was->vals && is->vals &&
+	       (str_eq(was->key, is->key) || mutate("unique_move_left")) &&
+	       (ex_index_same_rows(a, u->items[i], was->vals, is->vals) ||
+		   mutate("unique_change_left")) &&
+	       !may_have_chunks(a, u->table, u->entries[i]->index, was->vals);
+}
+
 struct err *
 sql_unique_held(const struct sql_unique *u, struct sql_source *src,
     struct arena *a, struct sql_unique_row *rows, uint32_t n)
+{
+	return sql_unique_held_for(u, NULL, src, a, rows, NULL, n);
+}
+
+struct err *
+sql_unique_held_for(const struct sql_unique *u, const struct sql_env *env,
+    struct sql_source *src, struct arena *a, struct sql_unique_row *rows,
+    const struct sql_unique_row *next, uint32_t n)
 {
 	static const struct sql_get_req unlocked = {
 	    .lock.strength = SQL_ROW_FREE};
@@ -315,6 +383,10 @@ sql_unique_held(const struct sql_unique *u, struct sql_source *src,
 			seen = NEW_N(a, cl_stamp, (size_t)n * u->n + 1);
 		}
 		owners = NEW_N(a, struct str, n + 1);
+		if (next && sql_unique_may_leave(env, u->entries[i]->index))
+			for (uint32_t r = 0; r < n; r++)
+				if (keeps_entry(u, i, a, &rows[r], &next[r]))
+					owners[r] = rows[r].key;
 		TRY(owners_in(u, i, src, a, rows, n, &unlocked, owners, seen));
 		for (uint32_t r = 0; r < n; r++)
 			held[r * u->n + i] = !owners[r].len ? SQL_HELD_BY_NONE
@@ -353,7 +425,8 @@ sql_unique_claim(struct arena *a, const struct sql_env *env,
 	    .lock.strength = SQL_ROW_FREE};
 	const struct cl_table *entries = index->entries;
 	struct ex_index *open;
-	const struct sql_unique u = {1, &entries, &open};
+	const struct sql_unique u = {
+	    .n = 1, .entries = &entries, .items = &open};
 	struct sql_unique_row *rows = NEW_N(a, struct sql_unique_row, c->n);
 	struct str *owners = NEW_N(a, struct str, c->n);
 	uint32_t *row_of = NEW_N(a, uint32_t, c->n);

@@ -279,7 +279,7 @@ st_unique_sort_settle(struct st_unique_sort *s, const struct st_claims *c)
 	buf_init(&key, c->arena);
 	buf_init(&value, c->arena);
 	for (const struct st_claim *k = c->list; k < c->list + c->n; k++) {
-		if (k->done && !k->left) {
+		if (k->done && (!k->left || mutate("unique_written_unswept"))) {
 			s->groups[k->row_slot].loaded++;
 		} else if (!k->unanswered) {
 			st_written_add(c->written, k->key);

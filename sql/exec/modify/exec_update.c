@@ -9,6 +9,7 @@
 #include "expr/table.h"
 #include "sql/access/usage.h"
 #include "sql/bind/check.h"
+#include "sql/constraint/backfilled.h"
 #include "sql/define/column_expr.h"
 #include "sql/define/computed.h"
 #include "sql/exec/modify/modify.h"
@@ -41,8 +42,8 @@ may_send(struct sql_exec *x, const struct sql_change *ch)
 	       ops->changes_rows(x->src, ch->table);
 }
 
-/* Whether the change writes no other row, and relies on none. While an index is
- * being built or is deferrable, every writer looks after the row's entry. */
+/* Whether the change writes no other row, and relies on none. The leader writes
+ * no chunks, so the size of an indexed value does not matter to a backfill. */
 static bool
 stands_alone(const struct sending *s)
 {
@@ -54,7 +55,8 @@ stands_alone(const struct sending *s)
 	while ((index = cl_index_each(c, t->id, &at)))
 		if (index->entries &&
 		    (s->change.deletes || s->excluded || index->deferrable ||
-			index->state != CL_INDEX_PUBLIC))
+			(index->state != CL_INDEX_PUBLIC &&
+			    !sql_unique_may_leave(s->x->env, index))))
 			return false;
 	if ((s->change.deletes || s->excluded) && cl_has_entry_tables(c, t->id))
 		return false;

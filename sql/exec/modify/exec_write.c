@@ -268,6 +268,20 @@ reserve(struct writing *wr, struct gathered *g, uint32_t n)
 }
 
 static struct err *
+look_up_entries(struct writing *wr, struct sql_edit *const *es, uint32_t n)
+{
+	struct sql_unique_row *next =
+	    NEW_N(wr->arena, struct sql_unique_row, n + 1);
+
+	for (uint32_t i = 0; i < n; i++) {
+		next[i].vals = es[i]->next;
+		next[i].key = es[i]->next_key;
+	}
+	return sql_unique_held_for(
+	    wr->unique, wr->x->env, wr->x->src, wr->arena, wr->was, next, n);
+}
+
+static struct err *
 add_edits(struct writing *wr, struct sql_edit *const *es, uint32_t n)
 {
 	struct sql_unique_row *was = wr->was =
@@ -284,7 +298,7 @@ add_edits(struct writing *wr, struct sql_edit *const *es, uint32_t n)
 		reserve(wr, &wr->then, n - existing);
 	}
 	if (wr->unique)
-		TRY(sql_unique_held(wr->unique, wr->x->src, wr->arena, was, n));
+		TRY(look_up_entries(wr, es, n));
 	for (uint32_t i = 0; i < n; i++)
 		TRY(add_edit(wr, es[i], &was[i]));
 	return NULL;

@@ -15,7 +15,7 @@
  * While an index is being built a row may not have its entry yet, and another
  * row with the same value may have one.  Then whoever changes the row looks,
  * after it has read the row (sql_unique_held), gives back only what is the
- * row's, and leaves it with an entry.  The backfill may add the entry after
+ * row's, and may add its entry (backfilled.h).  The backfill may add it after
  * that lookup, without changing the row's version.  So a writer that takes the
  * value away from such a row adds a guard: a precondition that the entry is
  * still as it was read.  An absent entry also gets a tombstone, which keeps a

@@ -2,8 +2,10 @@
  * values stay unique by it. */
 #include "sql/constraint/unique.h"
 
+#include "cluster/feature.h"
 #include "expr/table.h"
 #include "regress/lib/cu.h"
+#include "sql/constraint/backfilled.h"
 #include "sql/t/fixture.h"
 
 static uint64_t state;
@@ -231,6 +233,63 @@ what_a_build_has_not_reached_is_not_given_back(void)
 	fixture_fini(&b.f);
 }
 
+static uint8_t draw;
+
+static void
+fixed_draw(void *arg, void *p, size_t n)
+{
+	(void)arg;
+	memset(p, draw, n);
+}
+
+/* The changes of a row that has no entry yet, at this feature level. */
+static const char *
+changes_at(struct bench *b, uint32_t level, struct sql_unique_row was,
+    struct sql_unique_row is)
+{
+	const struct cl_object cluster = {.kind = CL_CLUSTER,
+	    .u.cluster = {.slots = 1, .replication = 1, .level = level}};
+	const struct cl_object *list = &cluster;
+	struct cl_catalog *c =
+	    cl_catalog_apply(b->f.catalog, b->f.version + 1, &list, 1);
+	struct sql_env env = b->f.env;
+
+	env.catalog = c;
+	MUST(!sql_unique_held_for(
+	    b->u, &env, &b->f.mem.source, b->a, &was, &is, 1));
+	cl_catalog_unref(c);
+	return changes(b, was, is);
+}
+
+static void
+only_an_unchanged_entry_is_left_to_the_backfill(void)
+{
+	const uint32_t level = CL_FEATURE_TASKS;
+	struct sql_unique_row row, wide, outside;
+	struct bench b;
+
+	setup(&b, "CREATE UNIQUE INDEX i ON t (b) WHERE a > 0");
+	((struct cl_index *)(uintptr_t)entries(&b, "i")->index)->state =
+	    CL_INDEX_BUILDING;
+	b.f.ex.random = fixed_draw;
+	row = row_of(&b, 1, 5, "x");
+	outside = row_of(&b, 1, 0, "x");
+	wide = row_of(&b, 1, 5, arena_printf(b.a, "%065d", 0));
+
+	draw = 1;
+	CHECK_STR(changes_at(&b, level, row, row), "");
+	CHECK_STR(changes_at(&b, level, row, row_of(&b, 1, 5, "y")), "?i +i");
+	CHECK_STR(changes_at(&b, level, row, row_of(&b, 2, 5, "x")), "?i +i");
+	CHECK_STR(changes_at(&b, level, row, none), "?i");
+	CHECK_STR(changes_at(&b, level, row, outside), "?i");
+	CHECK_STR(changes_at(&b, level, outside, row), "+i");
+	CHECK_STR(changes_at(&b, level, wide, wide), "+i");
+	CHECK_STR(changes_at(&b, level - 1, row, row), "+i");
+	draw = 0;
+	CHECK_STR(changes_at(&b, level, row, row), "+i");
+	fixture_fini(&b.f);
+}
+
 /* ---- random changes ---- */
 
 #define ROWS 12
@@ -364,5 +423,7 @@ CU_MAIN("unique",
 	a_duplicate_is_named_and_has_an_owner},
     {"what_a_build_has_not_reached_is_not_given_back",
 	what_a_build_has_not_reached_is_not_given_back},
+    {"only_an_unchanged_entry_is_left_to_the_backfill",
+	only_an_unchanged_entry_is_left_to_the_backfill},
     {"values_stay_unique_whatever_rows_do",
 	values_stay_unique_whatever_rows_do})

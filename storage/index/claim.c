@@ -227,7 +227,7 @@ take_left(struct asking *x, uint32_t most)
 }
 
 /* A row that is locked or changed all the time is never had as it was read. But
- * its writers have given it its entry. */
+ * sooner or later one of its writers gives it its entry. */
 static void
 peek_first(struct st_claims *c)
 {

@@ -53,7 +53,7 @@ def mount_disk(path: str, size: int) -> None:
     """The space returns when `path` is unmounted."""
     os.mkdir(path)
     with tempfile.NamedTemporaryFile(dir=os.path.dirname(path)) as image:
-        image.truncate(size)
+        image.truncate(size - size % 4096)
         run("mkfs.ext4", "-q", "-m0", "-b4096", "-N4096", "-O^has_journal", image.name)
         # With direct I/O the system caches each page once.
         device = run("losetup", "--find", "--show", "--direct-io=on", image.name)

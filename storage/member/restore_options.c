@@ -184,8 +184,10 @@ st_restore_nodes_option(struct arena *a, const struct conf *c,
 	if (!*list || !*conf_text(c, "restore_label") ||
 	    !*conf_text(c, "restore"))
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
-		    "--restore-nodes and --restore-label need each other, and "
-		    "--restore");
+		    "a restore on several nodes also needs %s",
+		    !*list                     ? "--restore-nodes"
+		    : *conf_text(c, "restore") ? "--restore-label"
+					       : "--restore");
 	TRY(st_restore_nodes_parse(a, conf, "--restore-nodes", list, nodes));
 	nodes->label = str_c(conf_text(c, "restore_label"));
 	*out = nodes;

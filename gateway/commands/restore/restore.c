@@ -109,7 +109,7 @@ find_table(struct gw_restore *r, const struct sql_name *n)
 		return err_hint(not_in_backup(r, CL_TABLE, str_c(n->name)),
 		    "Only database \"%.*s\" was searched. Name a table of "
 		    "another one as database.schema.table.",
-		    STR_FMT(r->database->name));
+		    STR_FMT(r->database->u.database.name));
 	if (r->root->kind != CL_TABLE)
 		return ERR(r->portal->arena, ERRCODE_WRONG_OBJECT_TYPE,
 		    "\"%s\" is not a table", n->name);

@@ -10,6 +10,8 @@ import psycopg2
 
 from lib import LONG, Cluster, free_ports, long_claim, main
 from claims import check, claim, equal, wait_for
+from preload import preload
+from sick_cluster import FREE_BYTES
 
 NODES = 3
 ALWAYS, OFF = "set skaidb.repartition = always; ", "set skaidb.repartition = off; "
@@ -245,6 +247,45 @@ def the_gateway_finishes_beyond_the_disk_limit() -> None:
         plan = c.query(ALWAYS + "explain analyze " + sql)
         check(any("Done At Gateway" in line and "disk" in line for line, in plan), plan)
         equal(c.counts(), (2, 2))
+        c.wait_clean()
+
+
+@long_claim
+def temporary_files_leave_room_for_writers() -> None:
+    sql = ("explain analyze select x.pad, y.pad from x join y "
+           "on x.id % 20 = y.id % 20")
+    with Nodes(SKAIDB_STORAGE_DISK_RESERVE="48MB") as c:
+        # Half of the reserve and a margin of 32 MB do not count as free.
+        for node in c.nodes:
+            disk = preload(node, "sick_disk", "SKAIDB_DISK_FAULTS", 3)
+            disk[FREE_BYTES] = ((24 + 32) << 20) + (256 << 10)
+            node.prefix += [f"{name}={value}" for name, value in c.limits.items()]
+            node.terminate()
+            node.start()
+        c.wait_works()
+        # At first the nodes may fail to reach each other.
+        wait_for(lambda: "no disk space" in str(c.query(ALWAYS + sql)),
+                 60, "a node refuses the rows")
+        c.wait_clean()
+
+
+@long_claim
+def endless_steps_hold_up_no_other_query() -> None:
+    sql = "select count(*) from x join y using (id)"
+    # All rows have one key, so the four steps run on the same node.
+    heavy = ("select count(*) from x join y on x.id / 9999 = y.id / 9999 "
+             "where md5(repeat(x.pad || y.pad, 1000)) < '4'")
+    with Nodes() as c:
+        endless = [Background(c, heavy) for _ in range(4)]
+
+        def is_done_at_gateway() -> bool:
+            equal(c.query(ALWAYS + "set statement_timeout = '30s'; " + sql), [(1000,)])
+            return c.counts()[1] > 0
+
+        wait_for(is_done_at_gateway, 60, "a query finds all turns taken")
+        for query in endless:
+            query.connection.cancel()
+            equal(query.outcome(), "57014")
         c.wait_clean()
 
 

@@ -11,6 +11,7 @@
 /* Pieces share a connection with Raft's appends, so they stay small. */
 #define PIECE_BYTES (256u << 10)
 #define FETCH_US    10000000u
+#define TURN_MIN_US 5000000u
 
 struct cursor {
 	uint32_t source; /* in m->sources */
@@ -181,7 +182,23 @@ run_step(struct running *s)
 }
 
 /* A running step waits only for reads, which need no turn. So steps cannot
- * deadlock. */
+ * deadlock. But those of other statements may run for hours, so the gateway
+ * takes over once the wait has lasted as long as the work that is then lost. */
+static struct err *
+await_turn(struct st_exchange *x, struct arena *a)
+{
+	struct st_exchanges *all = x->node->exchanges;
+	uint64_t now = world_mono_us(x->node->world), age = now - x->opened_us;
+	uint64_t until_us = now + (age > TURN_MIN_US ? age : TURN_MIN_US);
+
+	while (all->steps == ST_EXCHANGE_STEPS && !x->closed)
+		if (cond_wait(&all->step_ended, until_us) != WAKE_EVENT)
+			return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+			    "the node is busy with other repartitioned "
+			    "queries");
+	return st_exchange_check(x, a);
+}
+
 static struct err *
 run_in_turn(struct running *s)
 {
@@ -190,9 +207,7 @@ run_in_turn(struct running *s)
 	struct err *e;
 
 	TRY(st_exchange_admit(s->x, s->r->arena, s->m->target->attempt));
-	while (all->steps == ST_EXCHANGE_STEPS && !s->x->closed)
-		cond_wait_hard(&all->step_ended);
-	TRY(st_exchange_check(s->x, s->r->arena));
+	TRY(await_turn(s->x, s->r->arena));
 	all->steps++;
 	scratch = st_scratch_new(s->r->node, "step");
 	s->arena = scratch->arena;

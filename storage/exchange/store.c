@@ -174,7 +174,8 @@ st_exchange_open(
 	x->arena = own;
 	x->id = id;
 	x->gateway = gateway;
-	x->expires_us = world_mono_us(n->world) + CL_EXCHANGE_LEASE_US;
+	x->opened_us = world_mono_us(n->world);
+	x->expires_us = x->opened_us + CL_EXCHANGE_LEASE_US;
 	x->attempts = map_new(own);
 	cond_init(&x->changed, n->world);
 	list_init(&x->streams);
@@ -285,6 +286,17 @@ write_job(struct kv *kv, void *arg)
 		w->error = errno;
 }
 
+/* The headroom reaches into the disk reserve, where writes fail. So the files
+ * leave as much of it as they take. */
+static bool
+has_room(const struct st_node *n, size_t bytes)
+{
+	uint64_t total = n->exchanges->disk + bytes;
+
+	return total <= n->conf.exchange_disk && engine_writable(n->engine) &&
+	       engine_headroom(n->engine) >= total + DISK_MARGIN;
+}
+
 static struct err *
 write_block(struct st_node *n, struct arena *a, struct stream *s,
     struct str bytes, uint64_t *at)
@@ -293,8 +305,7 @@ write_block(struct st_node *n, struct arena *a, struct stream *s,
 	    n->conf.exchange_dir ? n->conf.exchange_dir : n->conf.dir, -1,
 	    s->disk, bytes, 0};
 
-	if (s->all->disk + bytes.len > n->conf.exchange_disk ||
-	    engine_headroom(n->engine) < bytes.len + DISK_MARGIN)
+	if (!has_room(n, bytes.len))
 		return ERR(a, ERRCODE_DISK_FULL,
 		    "the node has no disk space for more repartitioned rows");
 	CODE_PROBE("exchange_spilled", true);

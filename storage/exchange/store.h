@@ -25,7 +25,7 @@ struct st_exchange {
 	struct arena *arena;
 	uint64_t id;
 	uint32_t gateway;
-	uint64_t expires_us;
+	uint64_t opened_us, expires_us;
 	atomic_bool closed; /* engine threads read it */
 	uint32_t users;
 	struct cond changed;

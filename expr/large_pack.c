@@ -8,8 +8,9 @@
 #include "base/arena_room.h"
 #include "base/mutate.h"
 #include "cluster/msg.h"
-#include "expr/large_min.h"
 
+/* A pointer would save nothing on a value of this size. */
+#define VALUE_MIN 64u
 /* A value below this share of the target stays, unless the row is too big. */
 #define TARGET_SHARE      8u
 #define TARGETS_PER_CHUNK 8u
@@ -115,13 +116,13 @@ shrink(struct packer *k, struct cl_row_col *col, size_t goal)
 		v.data = ex_large_compress(k->p->arena, col->v);
 	}
 	v.compressed = v.data.len > 0;
-	if (v.compressed && rest + v.data.len + EX_LARGE_MIN <= goal) {
+	if (v.compressed && rest + v.data.len + VALUE_MIN <= goal) {
 		replace_by(k, col, &v);
 		return NULL;
 	}
 	if (moves)
 		return move_out(k, col, &v);
-	if (v.compressed && rest + v.data.len + EX_LARGE_MIN <= k->p->row_max)
+	if (v.compressed && rest + v.data.len + VALUE_MIN <= k->p->row_max)
 		replace_by(k, col, &v);
 	return NULL;
 }
@@ -230,9 +231,9 @@ ex_large_pack(const struct ex_packing *p, struct str row, struct str *out)
 	ASSERT(cl_row_ok(&it));
 	if (k.target < p->row_max)
 		TRY(shrink_to(
-		    &k, k.target, least > EX_LARGE_MIN ? least : EX_LARGE_MIN));
+		    &k, k.target, least > VALUE_MIN ? least : VALUE_MIN));
 	if (k.size > p->row_max)
-		TRY(shrink_to(&k, p->row_max, EX_LARGE_MIN));
+		TRY(shrink_to(&k, p->row_max, VALUE_MIN));
 	*out = encode(&k);
 	if (!mutate("newcomer_lost_in_packing"))
 		cl_row_set_newcomer(*out, cl_row_is_newcomer(row));

@@ -149,23 +149,30 @@ setup_sorted(struct client *c)
 }
 
 static void
+check_index(struct client *c)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (client_query(
+		c, &r, &started, "SELECT bt_index_check(to_regclass('i'))") &&
+	    strcmp(r.sqlstate, ERRCODE_INDEX_CORRUPTED) == 0)
+		run_fail(c->run, "a new index does not match its rows");
+}
+
+static void
 build_and_check(struct client *c)
 {
 	static const char *const predicates[] = {
 	    "", "", "WHERE v > 0", "WHERE w % 4 > 0"};
 	const char *kind = rng_below(&c->rng, 3) ? "UNIQUE" : "";
-	struct sim_pg_result r;
-	uint64_t started;
 
 	run_statement(c, "DROP INDEX CONCURRENTLY IF EXISTS i");
 	run_statement(
 	    c, arena_printf(c->arena,
 		   "CREATE %s INDEX CONCURRENTLY IF NOT EXISTS i ON t (v) %s",
 		   kind, predicates[rng_below(&c->rng, 4)]));
-	if (client_query(
-		c, &r, &started, "SELECT bt_index_check(to_regclass('i'))") &&
-	    strcmp(r.sqlstate, ERRCODE_INDEX_CORRUPTED) == 0)
-		run_fail(c->run, "a new index does not match its rows");
+	check_index(c);
 }
 
 /* These updates leave most entries to the backfill. The leader evaluates the
@@ -207,4 +214,93 @@ const struct scenario scenario_sorted_build = {
     .work = work_sorted,
     .check = check,
     .apart = true,
+};
+
+/* ---- values in chunks ---- */
+
+#define LARGE_ROWS 8u
+
+/* Commits are applied in steps, and every other run sorts. */
+static void
+shape_chunked(struct fleet_conf *f)
+{
+	shape(f);
+	f->staged = UINT32_MAX;
+	if (f->sweep_interval_us / 7 % 2)
+		f->page_bytes = 64;
+}
+
+/* Returns about three chunks of text that does not compress. */
+static const char *
+noise(struct client *c)
+{
+	struct buf b;
+
+	buf_init(&b, c->arena);
+	while (b.len < 2500)
+		buf_printf(
+		    &b, "%08x", (unsigned)rng_below(&c->rng, UINT32_MAX));
+	return buf_cstr(&b);
+}
+
+static void
+setup_chunked(struct client *c)
+{
+	struct sim_pg_result r;
+
+	client_insist(c, &r, "CREATE EXTENSION IF NOT EXISTS amcheck");
+	client_insist(c, &r,
+	    "CREATE TABLE IF NOT EXISTS t (k int PRIMARY KEY, body text) WITH "
+	    "(toast_tuple_target = 128)");
+	client_insist(c, &r,
+	    "INSERT INTO t SELECT g, g || '%s' FROM generate_series(1, %u) g "
+	    "ON CONFLICT DO NOTHING",
+	    noise(c), LARGE_ROWS);
+}
+
+/* An update replaces the chunks of a row, and keeps the value of its entry. */
+static void
+work_chunked(struct client *c)
+{
+	static const char *const kinds[] = {"UNIQUE INDEX CONCURRENTLY",
+	    "GLOBAL INDEX", "GLOBAL INDEX", "INDEX CONCURRENTLY"};
+
+	if (c->index != 1) {
+		const char *tail = noise(c);
+
+		run_statement(
+		    c, arena_printf(c->arena,
+			   "UPDATE t SET body = k || '%s' WHERE k = %u", tail,
+			   1 + (unsigned)rng_below(&c->rng, LARGE_ROWS)));
+		return;
+	}
+	run_statement(c, "DROP INDEX CONCURRENTLY IF EXISTS i");
+	run_statement(c, arena_printf(c->arena,
+			     "CREATE %s IF NOT EXISTS i ON t (left(body, 1))",
+			     kinds[rng_below(&c->rng, 4)]));
+	check_index(c);
+}
+
+static void
+check_chunked(struct client *c)
+{
+	struct sim_pg_result r;
+
+	for (unsigned k = 1; k <= LARGE_ROWS; k++)
+		if (client_insist(c, &r,
+			"SELECT k FROM t WHERE left(body, 1) = '%u'", k) &&
+		    r.n_rows != 1)
+			run_fail(c->run, "%u rows have value %u", r.n_rows, k);
+}
+
+const struct scenario scenario_chunked_build = {
+    .name = "chunked_build",
+    .claim = "a build misses no row whose chunks are being replaced",
+    .clients = 4,
+    .faults_not = CHAOS_APART,
+    .think_us = 30000,
+    .shape = shape_chunked,
+    .setup = setup_chunked,
+    .work = work_chunked,
+    .check = check_chunked,
 };

@@ -761,7 +761,7 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_own_duplicate, &scenario_bulk, &scenario_sorted_build,
     &scenario_load, &scenario_load_takeover, &scenario_reindex_writers,
     &scenario_riders, &scenario_amcheck, &scenario_tasks, &scenario_nearest,
-    NULL};
+    &scenario_chunked_build, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

@@ -9,7 +9,6 @@
 #include "expr/exclusion/search.h"
 #include "expr/index.h"
 #include "expr/index_libraries.h"
-#include "expr/large_min.h"
 #include "sql/access/usage.h"
 #include "sql/constraint/backfilled.h"
 #include "sql/constraint/exclusion.h"
@@ -21,7 +20,6 @@ struct sql_unique {
 	uint32_t n;
 	const struct cl_table **entries;
 	struct ex_index **items;
-	const struct cl_table *table;
 };
 
 /* The next one that is kept: one that failed is to be dropped. */
@@ -51,7 +49,6 @@ sql_unique_open(struct arena *a, const struct cl_catalog *c,
 	if (!n)
 		return NULL;
 	u = NEW(a, struct sql_unique);
-	u->table = t;
 	u->entries = NEW_N(a, const struct cl_table *, n);
 	u->items = NEW_N(a, struct ex_index *, n);
 	at = 0;
@@ -317,34 +314,6 @@ sql_unique_may_leave(const struct sql_env *env, const struct cl_index *x)
 	return draw % CATCH_UP_ONE_IN != 0;
 }
 
-static bool
-is_long(struct arena *a, struct val v)
-{
-	struct buf stored;
-
-	if (v.null || !val_has_bytes(v.type))
-		return false;
-	if (v.u.s.len > EX_LARGE_MIN)
-		return true;
-	buf_init(&stored, a);
-	ex_type(v.type)->row_enc(&stored, v);
-	return stored.len > EX_LARGE_MIN;
-}
-
-/* The backfill passes over a row while a commit is applying the chunks of an
- * indexed value, so only the writer can give such a row its entry. */
-static bool
-may_have_chunks(struct arena *a, const struct cl_table *t,
-    const struct cl_index *x, const struct val *vals)
-{
-	if (t->open)
-		return true;
-	for (uint32_t i = 0; i < t->n_columns; i++)
-		if (cl_index_reads(x, t->columns[i].id) && is_long(a, vals[i]))
-			return true;
-	return false;
-}
-
 /* Whether the backfill cannot tell this update from none at all. */
 static bool
 keeps_entry(const struct sql_unique *u, uint32_t i, struct arena *a,
@@ -353,8 +322,7 @@ keeps_entry(const struct sql_unique *u, uint32_t i, struct arena *a,
 	return was->vals && is->vals &&
 	       (str_eq(was->key, is->key) || mutate("unique_move_left")) &&
 	       (ex_index_same_rows(a, u->items[i], was->vals, is->vals) ||
-		   mutate("unique_change_left")) &&
-	       !may_have_chunks(a, u->table, u->entries[i]->index, was->vals);
+		   mutate("unique_change_left"));
 }
 
 struct err *

@@ -283,7 +283,7 @@ only_an_unchanged_entry_is_left_to_the_backfill(void)
 	CHECK_STR(changes_at(&b, level, row, none), "?i");
 	CHECK_STR(changes_at(&b, level, row, outside), "?i");
 	CHECK_STR(changes_at(&b, level, outside, row), "+i");
-	CHECK_STR(changes_at(&b, level, wide, wide), "+i");
+	CHECK_STR(changes_at(&b, level, wide, wide), "");
 	CHECK_STR(changes_at(&b, level - 1, row, row), "+i");
 	draw = 0;
 	CHECK_STR(changes_at(&b, level, row, row), "+i");

@@ -105,9 +105,15 @@ add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
 	k.pk = str_skip(k.key, CL_KEY_PREFIX);
 	TRY(st_chunks_for_index(r->kv, r->row, c->def, cl_key_slot_of(key),
 	    &(struct cl_row){k.pk, row}, &row));
-	/* A commit that is still being applied maintains the entry itself. */
-	if (!row.len)
+	/* A commit is being applied in steps. If it keeps the entry's value, it
+	 * may write no entry, so the row must be read again. */
+	if (!row.len) {
+		if (mutate("incomplete_row_passed"))
+			return NULL;
+		c->incomplete = (struct st_incomplete){key, h.stamp, slot};
+		r->full = true;
 		return NULL;
+	}
 	if (r->needs_trials)
 		TRY(trial_run(r, k.pk, row));
 	TRY(ex_index_row_entry(
@@ -316,6 +322,7 @@ read_claims(struct kv *kv, struct st_claims *c, struct map *values)
 	if (!e)
 		e = ex_index_check_libraries(c->arena, c->def);
 	c->n = 0;
+	c->incomplete.key = STR_NONE;
 	r.span_of = NEW_N(c->arena, struct st_span *, c->placement->n_slots);
 	for (uint32_t i = 0; i < c->n_spans; i++) {
 		struct st_span *s = &c->spans[i];

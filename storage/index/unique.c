@@ -21,6 +21,7 @@
 #define LATER_US     50000u
 #define FENCE_US     2000u /* the first wait for prepared writes */
 #define PAUSE_MAX_US 50000u
+#define LOST_READS   20u /* see chunks_are_lost */
 
 /* The progress in one shard. */
 struct walk {
@@ -34,6 +35,14 @@ struct walk {
 	bool clear;              /* they have ended */
 	struct buf upto; /* the whole key of the last row that is done */
 	uint64_t rows;   /* that this process has given entries */
+};
+
+/* The incomplete row at which the backfill has last stopped. */
+struct awaited {
+	struct buf key;
+	cl_stamp stamp;
+	uint64_t fence; /* the newest Prepare at the last counted read */
+	uint32_t reads;
 };
 
 /* One index at this node. */
@@ -58,6 +67,7 @@ struct backfill {
 	bool begun;                   /* a batch has been read */
 	bool wants_round; /* the last batch was done, and rows are left */
 	bool unsortable;  /* a temporary file has failed */
+	struct awaited awaited;
 };
 
 void
@@ -90,6 +100,7 @@ backfill_of(struct st_node *n, uint32_t index)
 	b->walks = NEW_N(a, struct walk, b->n_slots);
 	for (uint32_t i = 0; i < b->n_slots; i++)
 		buf_init(&b->walks[i].upto, a);
+	buf_init(&b->awaited.key, a);
 	b->batch_rows = SHORT_ROWS;
 	world_random(n->world, b->sessions, sizeof b->sessions);
 	map_put(n->unique.walks, MAP_KEY(&index), b);
@@ -311,6 +322,17 @@ oldest_prepare(const struct st_group *g)
 		   : NULL;
 }
 
+/* Returns 0 if no part is prepared. */
+static uint64_t
+newest_prepare_index(const struct st_group *g)
+{
+	const struct list *parts = g->txns ? st_txns_parts(g->txns) : NULL;
+
+	return parts && !list_empty(parts)
+		   ? LIST_ENTRY(parts->prev, struct st_part, link)->e.index
+		   : 0;
+}
+
 /* From the index's schema version or the entry table's fence on, every writer
  * knows the index, except for writes that were prepared earlier. */
 static bool
@@ -434,6 +456,40 @@ fail(struct st_node *n, struct backfill *b, struct str why)
 	cond_broadcast(&n->fill.done);
 }
 
+/* Only two commits can leave a version of a row incomplete, the one that writes
+ * it and the one that replaces it, and only while they have prepared parts. A
+ * read counts if all parts that were prepared at the last counted read have
+ * ended. So these commits explain at most four counted reads. */
+static bool
+chunks_are_lost(const struct st_claims *c, struct awaited *w)
+{
+	const struct st_incomplete *row = &c->incomplete;
+	struct st_group *g = source_of(c, row->slot);
+	const struct st_entry *oldest = oldest_prepare(g);
+
+	if (w->stamp != row->stamp || !str_eq(buf_view(&w->key), row->key)) {
+		w->key.len = 0;
+		buf_str(&w->key, row->key);
+		w->stamp = row->stamp;
+		w->reads = 0;
+	} else if (oldest && oldest->index <= w->fence &&
+		   !mutate("late_chunks_lost")) {
+		st_settle_old(g);
+		return false;
+	}
+	w->fence = newest_prepare_index(g);
+	return ++w->reads >= LOST_READS;
+}
+
+static struct str
+missing_chunk(const struct st_claims *c)
+{
+	return st_index_failure(c->arena,
+	    ERR(c->arena, ERRCODE_DATA_CORRUPTED,
+		"a chunk of a large value in table \"%.*s\" is missing",
+		STR_FMT(c->table->name)));
+}
+
 /* After a conflict, batches start again at the size that got through. */
 static void
 resize(struct backfill *b, enum st_claimed got, uint32_t done)
@@ -456,6 +512,8 @@ commit_batch(struct st_claims *c, struct backfill *b)
 		done++;
 	b->again = done < c->n;
 	b->resumed = c->resumed;
+	if (got == ST_CLAIMED && c->incomplete.key.len && !c->why.len)
+		got = ST_CLAIM_LATER;
 	resize(b, got, done);
 	if (got == ST_CLAIM_TAKEN)
 		fail(c->node, b,
@@ -535,7 +593,8 @@ is_left_to_round(const struct st_claims *c, const struct backfill *b)
 
 	for (uint32_t i = 0; i < c->n_spans; i++)
 		ended &= c->spans[i].end;
-	return !b->begun && !ended && c->loads && !c->cut && !c->why.len;
+	return !b->begun && !ended && c->loads && !c->cut && !c->why.len &&
+	       !c->incomplete.key.len;
 }
 
 static void
@@ -546,6 +605,8 @@ plain_batch(struct st_claims *c, struct backfill *b)
 
 	b->wants_round = false;
 	if (c->n_spans && st_claims_read(c) && is_steady(c, b)) {
+		if (c->incomplete.key.len && chunks_are_lost(c, &b->awaited))
+			c->why = missing_chunk(c);
 		c->again = b->again;
 		c->resumed = b->resumed;
 		on = is_left_to_round(c, b) || commit_batch(c, b);

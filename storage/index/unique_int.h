@@ -63,8 +63,15 @@ struct st_claims {
 	bool cut;       /* out: the batch ends before a duplicate */
 	bool locked;    /* out: a transaction has locked table rows */
 	struct str why; /* the row after the last claim has no valid key */
-	bool again;     /* the previous batch stopped at the first claim */
-	bool resumed;   /* in and out: some entries probably exist already */
+	/* Out: the batch ends before this row, which lacks chunks of an indexed
+	 * value. The key is empty if there is no such row. */
+	struct st_incomplete {
+		struct str key; /* whole */
+		cl_stamp stamp;
+		uint16_t slot;
+	} incomplete;
+	bool again;   /* the previous batch stopped at the first claim */
+	bool resumed; /* in and out: some entries probably exist already */
 };
 
 /* The slot field at which a group's rows of the table begin. */

@@ -163,8 +163,8 @@ read_job(struct kv *kv, void *arg)
 	}
 }
 
-/* A row without a valid key ends the round, and the batch that follows the
- * round fails the index. */
+/* A row that is incomplete or has no valid key ends the round. The batch that
+ * follows the round waits for that row, or fails the index. */
 void
 st_unique_sort_read(struct st_unique_sort *s, struct st_claims *c)
 {
@@ -195,7 +195,8 @@ st_unique_sort_read(struct st_unique_sort *s, struct st_claims *c)
 		g->upto.len = 0;
 		buf_str(&g->upto, x->upto);
 	}
-	if (ended || c->why.len || !s->sorting->room || s->sorting->error)
+	if (ended || c->why.len || c->incomplete.key.len || !s->sorting->room ||
+	    s->sorting->error)
 		s->phase = ST_ROUND_LOADING;
 }
 

@@ -1,11 +1,14 @@
 /* Index builds at a node: empty shards, resumption and abandoned failures. */
 #include "cluster/key.h"
+#include "expr/large.h"
 #include "regress/lib/cu.h"
 #include "storage/index/fill.h"
 #include "storage/index/unique_int.h"
 #include "storage/runtime/clock.h"
 #include "storage/t/node_rig.h"
+#include "storage/txn/prepare.h"
 #include "storage/txn/rowlocks.h"
+#include "storage/txn/staged.h"
 
 #define SLOTS 4
 #define ROWS  (2 * ST_CLAIMS_MAX + 600u) /* a round has several windows */
@@ -401,6 +404,157 @@ a_round_notices_rows_that_change_after_its_read(void)
 	}
 }
 
+/* ---- incomplete rows ---- */
+
+#define LARGE_ID 250
+#define ALL_IDS  300u
+
+static void
+put_stored(struct str key, uint8_t flags, struct cl_row_col col)
+{
+	struct cl_write w = {CL_WRITE_PUT, key, STR_NONE};
+	struct cl_propose m = {.placement = table->placement,
+	    .epoch = 1,
+	    .writes = &w,
+	    .n_writes = 1};
+	struct cl_proposed out;
+	struct buf row;
+
+	buf_init(&row, nr.r.arena);
+	cl_row_begin(&row, flags);
+	cl_row_col(&row, col.id, col.tag, col.v);
+	w.value = buf_view(&row);
+	st_propose_own(nr.node, nr.r.arena, &m);
+	MUST(!st_propose(nr.node, nr.r.arena, &m, 0, &out) &&
+	     out.outcome == CL_APPLIED);
+}
+
+/* Starts a build over distinct values, one of which lacks its only chunk.
+ * Returns the key of that chunk. */
+static struct str
+build_without_chunk(void)
+{
+	static const struct cl_index_column on_v = {
+	    .column = 2, .type = EX_TEXT};
+	struct ex_large v = {
+	    CL_TAG_TEXT, .size = 3, .stored = 3, .chunk = 3, .id = 1};
+	struct cl_index x = on_n(true);
+	struct buf pointer, chunk;
+	uint16_t slot;
+	struct str key = nr_key(&nr, table, LARGE_ID, &slot);
+
+	for (uint32_t i = 0; i < ALL_IDS; i++)
+		MUST(NR_DO(&nr, .table = table, .id = i,
+			 .v = arena_printf(nr.r.arena, "%u", i),
+			 .answered = nr.sequence) == CL_APPLIED);
+	ex_large_sign(&v, STR("fox"));
+	buf_init(&pointer, nr.r.arena);
+	ex_large_put(&pointer, &v);
+	put_stored(key, CL_ROW_LARGE,
+	    (struct cl_row_col){
+		.id = 2, .tag = CL_TAG_LARGE, .v = buf_view(&pointer)});
+	x.columns = &on_v;
+	index_id = nr_index(&nr, &x);
+	buf_init(&chunk, nr.r.arena);
+	buf_put(&chunk, key.p, CL_KEY_PREFIX);
+	cl_chunk_key(&chunk, str_skip(key, CL_KEY_PREFIX), v.id, 0);
+	return buf_view(&chunk);
+}
+
+/* The part stays undecided for 30 s. */
+static void
+prepare_put(struct cl_write w)
+{
+	struct cl_txn_open open = {.placement = table->placement,
+	    .epoch = 1,
+	    .deadline = st_now(nr.node) + CL_STAMP_OF_MS(30000)};
+	struct cl_txn_opened opened;
+	struct cl_proposed out;
+	struct cl_prepare m;
+
+	MUST(!st_txn_open_serve(nr.node, nr.r.arena, &open, 0, &opened) &&
+	     !opened.reason);
+	m = (struct cl_prepare){.placement = open.placement,
+	    .epoch = 1,
+	    .txn_placement = open.placement,
+	    .txn_epoch = 1,
+	    .txn_stamp = opened.stamp,
+	    .txn_member = opened.member,
+	    .age = opened.stamp,
+	    .round = opened.round,
+	    .member = opened.member,
+	    .incarnation = opened.incarnation,
+	    .deadline = opened.deadline,
+	    .writes = &w,
+	    .n_writes = 1};
+	MUST(!st_prepare_serve(nr.node, nr.r.arena, &m, 0, &out) &&
+	     out.outcome == CL_APPLIED);
+}
+
+static bool in_rounds;
+static uint32_t reads;
+
+static uint64_t
+count_reads(void *arg, enum engine_mem_step step, uint64_t lane)
+{
+	(void)arg;
+	reads += step == ENGINE_MEM_RUN && lane == ENGINE_LANE_POOL;
+	return 10;
+}
+
+/* While a part is prepared, the backfill waits as long as it takes. */
+static void
+late_chunk(void)
+{
+	struct str chunk;
+	uint16_t slot;
+
+	if (in_rounds)
+		nr.node->conf.resync_page = 512;
+	chunk = build_without_chunk();
+	rig_sleep(&nr.r, 500000);
+	prepare_put((struct cl_write){CL_WRITE_PUT,
+	    nr_key(&nr, table, -1, &slot), nr_row(&nr, table, -1, "", 0)});
+	reads = 0;
+	rig_sleep(&nr.r, 20000000);
+	CHECK(reads < 1000);
+	CHECK(records(KV_ROWS, 0) == LARGE_ID);
+	put_stored(chunk, 0,
+	    (struct cl_row_col){.id = 1, .tag = CL_TAG_BYTEA, .v = STR("fox")});
+	CHECK(nr_index_built(&nr, index_id) == CL_INDEX_PUBLIC);
+	CHECK(records(KV_ROWS, 0) == ALL_IDS);
+}
+
+static void
+a_backfill_waits_for_the_chunks_of_a_row(void)
+{
+	for (int i = 0; i < 2; i++) {
+		in_rounds = i;
+		start(1);
+		nr.r.hooks.delay_us = count_reads;
+		run(late_chunk);
+		nr_stop(&nr);
+	}
+}
+
+static void
+lost_chunk(void)
+{
+	(void)build_without_chunk();
+	MUST(nr_index_built(&nr, index_id) == CL_INDEX_FAILED);
+	CHECK(str_has_prefix(
+	    cl_catalog_index(nr.node->catalog.snap, index_id)->failure,
+	    STR(ERRCODE_DATA_CORRUPTED)));
+}
+
+static void
+a_lost_chunk_fails_the_index(void)
+{
+	start(1);
+	run(lost_chunk);
+	nr_stop(&nr);
+}
+
 /* ---- snapshots ---- */
 
 /* A follower can get here with a snapshot that is above the index's creation.
@@ -435,6 +589,9 @@ an_index_refuses_snapshots_from_before_its_backfill(void)
 CU_MAIN("backfill",
     {"an_index_refuses_snapshots_from_before_its_backfill",
 	an_index_refuses_snapshots_from_before_its_backfill},
+    {"a_backfill_waits_for_the_chunks_of_a_row",
+	a_backfill_waits_for_the_chunks_of_a_row},
+    {"a_lost_chunk_fails_the_index", a_lost_chunk_fails_the_index},
     {"a_round_does_not_pass_a_locked_row", a_round_does_not_pass_a_locked_row},
     {"a_round_notices_rows_that_change_after_its_read",
 	a_round_notices_rows_that_change_after_its_read},

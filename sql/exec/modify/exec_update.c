@@ -42,8 +42,7 @@ may_send(struct sql_exec *x, const struct sql_change *ch)
 	       ops->changes_rows(x->src, ch->table);
 }
 
-/* Whether the change writes no other row, and relies on none. The leader writes
- * no chunks, so the size of an indexed value does not matter to a backfill. */
+/* Whether the change writes no other row, and relies on none. */
 static bool
 stands_alone(const struct sending *s)
 {

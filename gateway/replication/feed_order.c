@@ -12,6 +12,7 @@
 #include "gateway/replication/feed_int.h"
 
 #define WAITING_BYTES (32u << 20)
+#define FIRST_XID     3u /* PostgreSQL reserves the lower ones */
 
 struct waiting {
 	struct gw_feed_change change;
@@ -188,7 +189,7 @@ end_group(struct sender *s)
 
 	if (s->truncated) {
 		TRY(gw_feed_begin(s->pass->feed, s->group));
-		TRY(o->plugin->truncate(o, s->group, s->truncated, s->n));
+		TRY(o->plugin->truncate(o, s->group, s->truncated, s->n, 0));
 	}
 	for (uint32_t i = 0; s->waiting && i < s->n; i++)
 		if (s->waiting[i]->state == UNSEEN)
@@ -254,7 +255,10 @@ gw_feed_send(struct gw_feed_pass *p)
 	TRY(gw_feed_next(p, p->changes, &phase, &c, &more));
 	while (more && !f->enough) {
 		ASSERT(c.stamp > f->position && c.stamp <= p->copy.until);
-		f->output.stamp = c.stamp;
+		f->output.stamp = f->output.commit_lsn = c.stamp;
+		f->output.lsn = c.stamp - 1;
+		f->output.xid =
+		    (uint32_t)(c.stamp % (INT32_MAX - FIRST_XID)) + FIRST_XID;
 		ex_user_types_use(&gw_feed_epoch_at(p, c.stamp)->types);
 		while (more && c.stamp == f->output.stamp) {
 			TRY(gw_stmt_breathe(f->job->stmt, p->arena));

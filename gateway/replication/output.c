@@ -1,7 +1,5 @@
 #include "gateway/replication/output.h"
 
-#define FIRST_XID 3u /* PostgreSQL reserves the lower ones */
-
 struct err *
 gw_plugin_find(struct arena *a, struct str name, const struct gw_plugin **out)
 {
@@ -13,12 +11,6 @@ gw_plugin_find(struct arena *a, struct str name, const struct gw_plugin **out)
 	    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		"output plugin \"%.*s\" is not supported", STR_FMT(name)),
 	    "Use pgoutput or test_decoding.");
-}
-
-uint32_t
-gw_output_xid(const struct gw_output *o)
-{
-	return (uint32_t)(o->stamp % (INT32_MAX - FIRST_XID)) + FIRST_XID;
 }
 
 struct err *

@@ -29,6 +29,16 @@ struct gw_row_event {
 	bool key_changed;
 };
 
+/* The options of a TRUNCATE. The bits are stored, and are those of pgoutput. */
+#define GW_TRUNCATE_CASCADE 1u
+#define GW_TRUNCATE_RESTART 2u
+
+/* From pg_logical_emit_message. */
+struct gw_message_event {
+	bool transactional; /* otherwise it comes without begin and commit */
+	struct str prefix, content;
+};
+
 struct gw_output;
 
 /* Errors and scratch memory are in `a`. */
@@ -41,8 +51,11 @@ struct gw_plugin {
 	struct err *(*change)(
 	    struct gw_output *o, struct arena *a, const struct gw_row_event *e);
 	struct err *(*truncate)(struct gw_output *o, struct arena *a,
-	    struct gw_shown_table *const *tables, uint32_t n);
+	    struct gw_shown_table *const *tables, uint32_t n, uint32_t flags);
 	struct err *(*commit)(struct gw_output *o, struct arena *a);
+	/* Called only if the plugin has set wants_messages. */
+	struct err *(*message)(struct gw_output *o, struct arena *a,
+	    const struct gw_message_event *m);
 };
 extern const struct gw_plugin gw_pgoutput, gw_test_decoding;
 
@@ -59,21 +72,37 @@ struct gw_output {
 	void *state;
 	struct str *publications;
 	uint32_t n_publications;
-	/* Set by the feed. */
-	cl_stamp stamp; /* of the transaction */
+	bool wants_messages;
+	bool only_local; /* it wants no transaction that has an origin */
+	/* Set by the feed, for the transaction. */
+	cl_stamp stamp; /* its commit time; others may have the same */
+	uint64_t commit_lsn;
+	uint32_t xid;
+	struct str
+	    origin;   /* of changes that a subscription applied; or empty */
+	uint64_t lsn; /* of the present change, and below commit_lsn */
 };
 
 /* 0A000 for a plugin that is not built in. */
 struct err *gw_plugin_find(
     struct arena *a, struct str name, const struct gw_plugin **out);
-/* A transaction's id in messages. It follows from the stamp. */
-uint32_t gw_output_xid(const struct gw_output *o);
+static inline uint32_t
+gw_output_xid(const struct gw_output *o)
+{
+	return o->xid;
+}
 /* The LSN of a transaction's messages other than its commit. A consumer may
  * confirm a message's LSN plus one, which must stay below the commit's end. */
 static inline uint64_t
 gw_output_lsn(const struct gw_output *o)
 {
-	return o->stamp - 1;
+	return o->lsn;
+}
+/* The LSN of the commit message, by which a consumer confirms it. */
+static inline uint64_t
+gw_output_end_lsn(const struct gw_output *o)
+{
+	return o->commit_lsn + 1;
 }
 /* An option without a value is true. */
 struct err *gw_option_bool(

@@ -4,7 +4,6 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/oid.h"
 #include "gateway/replication/output.h"
-#include "gateway/replication/slot.h"
 #include "gateway/session/session_io.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
@@ -24,13 +23,14 @@ struct state {
 /* ---- options ---- */
 
 static struct err *
-read_origin(struct arena *a, struct str value)
+read_origin(struct gw_output *o, struct arena *a, struct str value)
 {
-	if (str_ieq(value, STR("any")))
-		return NULL;
-	if (str_ieq(value, STR("none")))
+	o->only_local = str_ieq(value, STR("none"));
+	if (o->only_local)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "origin = none is not supported");
+	if (str_ieq(value, STR("any")))
+		return NULL;
 	return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 	    "unrecognized origin value: \"%.*s\"", STR_FMT(value));
 }
@@ -56,12 +56,13 @@ read_option(struct gw_output *o, struct arena *a,
 	if (str_eq(p->name, STR("binary")))
 		return gw_option_bool(a, p, &s->binary);
 	if (str_eq(p->name, STR("origin")))
-		return read_origin(a, p->value);
+		return read_origin(o, a, p->value);
 	if (str_eq(p->name, STR("streaming")) &&
 	    str_ieq(p->value, STR("parallel")))
 		return NULL;
-	if (str_eq(p->name, STR("messages")) ||
-	    str_eq(p->name, STR("streaming")) ||
+	if (str_eq(p->name, STR("messages")))
+		return gw_option_bool(a, p, &o->wants_messages);
+	if (str_eq(p->name, STR("streaming")) ||
 	    str_eq(p->name, STR("two_phase")))
 		return gw_option_bool(a, p, &unused);
 	return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
@@ -273,12 +274,12 @@ change(struct gw_output *o, struct arena *a, const struct gw_row_event *e)
 
 static struct err *
 truncate_tables(struct gw_output *o, struct arena *a,
-    struct gw_shown_table *const *tables, uint32_t n)
+    struct gw_shown_table *const *tables, uint32_t n, uint32_t flags)
 {
 	struct buf b = message(a, WIRE_LOGICAL_TRUNCATE);
 
 	buf_be32(&b, n);
-	buf_u8(&b, 0); /* the list is complete without CASCADE */
+	buf_u8(&b, (uint8_t)flags);
 	for (uint32_t i = 0; i < n; i++) {
 		TRY(describe(o, a, tables[i]));
 		buf_be32(&b, cl_table_oid(tables[i]->table));
@@ -291,9 +292,15 @@ begin(struct gw_output *o, struct arena *a)
 {
 	struct buf b = message(a, WIRE_LOGICAL_BEGIN);
 
-	buf_be64(&b, o->stamp);
+	buf_be64(&b, o->commit_lsn);
 	buf_be64(&b, cl_stamp_us(o->stamp) - WIRE_EPOCH_US);
 	buf_be32(&b, gw_output_xid(o));
+	TRY(send_message(o, &b));
+	if (!o->origin.len)
+		return NULL;
+	b = message(a, WIRE_LOGICAL_ORIGIN);
+	buf_be64(&b, 0); /* the commit's LSN at the origin is not recorded */
+	put_name(o, &b, o->origin);
 	return send_message(o, &b);
 }
 
@@ -303,11 +310,25 @@ commit(struct gw_output *o, struct arena *a)
 	struct buf b = message(a, WIRE_LOGICAL_COMMIT);
 
 	buf_u8(&b, 0);
-	buf_be64(&b, o->stamp);
-	buf_be64(&b, gw_lsn_after(o->stamp));
+	buf_be64(&b, o->commit_lsn);
+	buf_be64(&b, gw_output_end_lsn(o));
 	buf_be64(&b, cl_stamp_us(o->stamp) - WIRE_EPOCH_US);
-	return o->emit(o->arg, a, gw_lsn_after(o->stamp), buf_view(&b));
+	return o->emit(o->arg, a, gw_output_end_lsn(o), buf_view(&b));
 }
 
-const struct gw_plugin gw_pgoutput = {
-    "pgoutput", false, start, begin, change, truncate_tables, commit};
+static struct err *
+logical_message(
+    struct gw_output *o, struct arena *a, const struct gw_message_event *m)
+{
+	struct buf b = message(a, WIRE_LOGICAL_MESSAGE);
+
+	buf_u8(&b, m->transactional);
+	buf_be64(&b, gw_output_lsn(o));
+	put_name(o, &b, m->prefix);
+	buf_be32(&b, (uint32_t)m->content.len);
+	buf_str(&b, m->content);
+	return send_message(o, &b);
+}
+
+const struct gw_plugin gw_pgoutput = {"pgoutput", false, start, begin, change,
+    truncate_tables, commit, logical_message};

@@ -1,6 +1,5 @@
 /* The test_decoding plugin: one line of text for each change. */
 #include "gateway/replication/output.h"
-#include "gateway/replication/slot.h"
 #include "gateway/system/caller.h"
 #include "gateway/system/objects.h"
 
@@ -20,10 +19,10 @@ start(struct gw_output *o, struct arena *a,
 	} known[] = {{"include-xids", &s->xids},
 	    {"include-timestamp", &s->timestamps}, {"force-binary", &unused},
 	    {"skip-empty-xacts", &unused}, {"include-rewrites", &unused},
-	    {"stream-changes", &unused}};
+	    {"stream-changes", &unused}, {"only-local", &o->only_local}};
 	const size_t n_known = sizeof known / sizeof *known;
 
-	s->xids = true;
+	s->xids = o->wants_messages = true;
 	for (const struct wire_param_pair *p = options; n; p++, n--) {
 		size_t k = 0;
 
@@ -64,8 +63,7 @@ boundary(struct gw_output *o, struct arena *a, bool ends)
 			.u.i = gw_timestamp_of(cl_stamp_us(o->stamp))});
 		buf_u8(&b, ')');
 	}
-	return send_line(
-	    o, &b, ends ? gw_lsn_after(o->stamp) : gw_output_lsn(o));
+	return send_line(o, &b, ends ? gw_output_end_lsn(o) : gw_output_lsn(o));
 }
 
 static struct err *
@@ -173,13 +171,29 @@ change(struct gw_output *o, struct arena *a, const struct gw_row_event *e)
 
 static struct err *
 truncate_tables(struct gw_output *o, struct arena *a,
-    struct gw_shown_table *const *tables, uint32_t n)
+    struct gw_shown_table *const *tables, uint32_t n, uint32_t flags)
 {
 	struct buf b = name_tables(a, tables, n);
 
-	buf_str(&b, STR(": TRUNCATE: (no-flags)"));
+	buf_printf(&b, ": TRUNCATE:%s%s%s", flags ? "" : " (no-flags)",
+	    flags & GW_TRUNCATE_RESTART ? " restart_seqs" : "",
+	    flags & GW_TRUNCATE_CASCADE ? " cascade" : "");
 	return send_line(o, &b, gw_output_lsn(o));
 }
 
-const struct gw_plugin gw_test_decoding = {
-    "test_decoding", true, start, begin, change, truncate_tables, commit};
+/* The content may be any bytes, so it is not converted. */
+static struct err *
+message(struct gw_output *o, struct arena *a, const struct gw_message_event *m)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	buf_printf(&b, "message: transactional: %d prefix: ", m->transactional);
+	buf_str(&b, ex_charset_encode_lossy(a, o->charset, m->prefix));
+	buf_printf(&b, ", sz: %zu content:", m->content.len);
+	buf_str(&b, m->content);
+	return o->emit(o->arg, a, gw_output_lsn(o), buf_view(&b));
+}
+
+const struct gw_plugin gw_test_decoding = {"test_decoding", true, start, begin,
+    change, truncate_tables, commit, message};

@@ -1,5 +1,6 @@
 """Servers and checks for the tests of logical replication."""
 import contextlib
+import functools
 import os
 import shutil
 import subprocess
@@ -65,6 +66,13 @@ def of_cluster(cluster):
     return Database([cluster.port + i for i in range(len(cluster.gateways))])
 
 
+@functools.cache
+def has_wal2json():
+    """Debian's package of the plugin is optional."""
+    library = subprocess.check_output([PG_BIN + "pg_config", "--pkglibdir"], text=True)
+    return os.path.exists(os.path.join(library.strip(), "wal2json.so"))
+
+
 class Postgres(Database):
     """A PostgreSQL server of the test's own."""
 
@@ -85,6 +93,11 @@ class Postgres(Database):
             "-A",
             "trust",
         )
+        with open(os.path.join(self.dir, "postgresql.conf")) as f:
+            if "output_plugin_libraries" in f.read():  # older releases lack it
+                settings += (
+                    "\noutput_plugin_libraries = 'pgoutput, test_decoding, wal2json'\n"
+                )
         self.write(
             "postgresql.auto.conf",
             "wal_level = logical\n"

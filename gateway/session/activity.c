@@ -41,6 +41,7 @@ struct gw_activity {
 	struct arena *snapshot_arena;        /* NULL: there is no snapshot */
 	struct gw_sessions snapshot;
 	uint64_t snapshot_of; /* gw_session.blocks_ended, when it was taken */
+	struct str lent_query;
 	size_t query_len;
 	char query[QUERY_MAX];
 };
@@ -97,6 +98,18 @@ gw_activity_query(struct gw_session *s, struct str text)
 	t->query_len = text.len;
 	change_state(t, true);
 	t->query_us = t->changed_us;
+}
+
+void
+gw_activity_lend_query(struct gw_session *s, struct str text)
+{
+	s->activity->lent_query = text;
+}
+
+struct str
+gw_activity_lent_query(const struct gw_session *s)
+{
+	return s->activity ? s->activity->lent_query : STR_NONE;
 }
 
 static void

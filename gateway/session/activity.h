@@ -29,6 +29,10 @@ void gw_activity_start(struct gw_session *s);
 void gw_activity_end(struct gw_session *s);
 /* The session works on this text from now on. */
 void gw_activity_query(struct gw_session *s, struct str text);
+/* Lends the client's whole query string to current_query(), until the next
+ * call. STR_NONE: no query runs. */
+void gw_activity_lend_query(struct gw_session *s, struct str text);
+struct str gw_activity_lent_query(const struct gw_session *s);
 /* The session has sent ReadyForQuery. */
 void gw_activity_ready(struct gw_session *s);
 /* Starts or stops the timer of transaction_timeout. As in PostgreSQL, a change

@@ -41,6 +41,8 @@ struct gw_statement {
 	const void *prepare_arg;
 	uint64_t query_id;   /* for pg_stat_statements; 0: not computed yet */
 	bool exceeded_limit; /* a client's row limit has suspended a run */
+	/* The text of its Parse message, if that is more than stmt->text. */
+	struct str source;
 };
 
 /* Rows that a utility made all at once. */

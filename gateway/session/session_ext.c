@@ -74,6 +74,8 @@ parse_into(
 		    "cannot insert multiple commands into a prepared "
 		    "statement");
 	st->stmt = n ? &stmts[0] : NULL;
+	if (st->stmt && st->stmt->text.len != m->query.len)
+		st->source = arena_str(st->arena, m->query);
 	st->given =
 	    arena_dup(st->arena, m->types, (m->n_types + 1) * sizeof *m->types);
 	st->n_given = m->n_types;
@@ -309,7 +311,10 @@ do_execute(struct gw_session *s, struct str body)
 	t = gw_timing_start(s);
 	/* A routine that it calls may close it. */
 	p->run->refs++;
+	gw_activity_lend_query(
+	    s, p->st->source.len ? p->st->source : p->st->stmt->text);
 	e = gw_timing_run(&t, p, m.max_rows, &more);
+	gw_activity_lend_query(s, STR_NONE);
 	gw_timing_log(&t, s, p->st->stmt->text, e);
 	if (e)
 		e = err_copy(s->msg_arena, e);

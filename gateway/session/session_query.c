@@ -52,6 +52,17 @@ run_together(struct gw_session *s, struct gw_timing *t,
 	return NULL;
 }
 
+/* Returns the text in a place that outlasts the messages of a COPY. */
+static struct str
+lasting(
+    struct arena *a, struct str text, const struct sql_stmt *stmts, size_t n)
+{
+	while (n--)
+		if (stmts[n].kind == SQL_STMT_COPY)
+			return arena_str(a, text);
+	return text;
+}
+
 /* Every statement of the string has been parsed before the first one runs, so a
  * syntax error anywhere stops all, as in PostgreSQL. */
 static struct err *
@@ -70,8 +81,10 @@ run_all(struct gw_session *s, struct gw_timing *t, struct arena *trees,
 	e = gw_session_parse(s, trees, text, &stmts, &n);
 	if (!e && n == 0)
 		wire_empty_query(&s->out);
-	if (!e)
+	if (!e) {
+		gw_activity_lend_query(s, lasting(trees, text, stmts, n));
 		e = run_together(s, t, stmts, n);
+	}
 	return e ? err_copy(s->msg_arena, e) : NULL;
 }
 
@@ -98,6 +111,7 @@ gw_session_query(struct gw_session *s, struct str body)
 	/* Also of what Execute did before, without Sync. */
 	if (!gw_activity_ending(s))
 		e = gw_timing_implicit_end(&t, s, e);
+	gw_activity_lend_query(s, STR_NONE);
 	gw_timing_log(&t, s, logged, e);
 	arena_free(trees);
 	if (gw_activity_ending(s))

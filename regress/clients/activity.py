@@ -56,6 +56,15 @@ def states_and_queries_follow_the_session() -> None:
 
 
 @claim
+def current_query_is_the_whole_text_of_the_parse_message() -> None:
+    c = w.Conn()
+    for sql in "select current_query()", "\n select current_query(); -- " + "x" * 2000:
+        c.send(w.parse(sql), w.bind(), w.execute(), w.SYNC)
+        equal(w.rows(c.until_ready()), [[sql.encode()]])
+    c.close()
+
+
+@claim
 def a_cancel_ends_the_statement_and_spares_the_next() -> None:
     c, pid = session()
     cancel = "select pg_cancel_backend(%d)" % pid

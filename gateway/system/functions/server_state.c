@@ -6,6 +6,7 @@
 #include "expr/scalar/system_types.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/replication/sender.h"
+#include "gateway/session/activity.h"
 #include "gateway/system/caller.h"
 
 #define FN_CONTROL_SYSTEM 3441u
@@ -92,6 +93,21 @@ BODY(system_user)
 	return NULL;
 }
 
+/* A subscription's statements are no client's. */
+BODY(current_query)
+{
+	struct gw_caller call;
+	struct str text;
+
+	UNUSED(args);
+	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
+	text = gw_activity_lent_query(call.session);
+	if (text.p && !gw_session_info(call.session).applies)
+		ex_set_str(out, arena_str(ctx->arena, text));
+	return NULL;
+}
+
 static const struct ex_func funcs[] = {
     FN_VOLATILE(2849, "pg_current_wal_lsn", current_lsn, EX_PG_LSN),
     FN_VOLATILE(2852, "pg_current_wal_insert_lsn", current_lsn, EX_PG_LSN),
@@ -106,6 +122,7 @@ static const struct ex_func funcs[] = {
 	    {"pg_control_last_modified", EX_TIMESTAMPTZ, -1})},
     FN_STABLE(3939, "mxid_age", multixact_age, EX_INT4, EX_XID),
     FN_STABLE(6311, "system_user", system_user, EX_TEXT),
+    FN_VOLATILE(817, "current_query", current_query, EX_TEXT),
 };
 GW_FUNCTIONS(server_state);
 

@@ -3,14 +3,16 @@
 struct err *
 gw_plugin_find(struct arena *a, struct str name, const struct gw_plugin **out)
 {
-	*out = str_eq(name, str_c(gw_pgoutput.name)) ? &gw_pgoutput
-						     : &gw_test_decoding;
-	if (str_eq(name, str_c((*out)->name)))
-		return NULL;
+	static const struct gw_plugin *const plugins[] = {
+	    &gw_pgoutput, &gw_test_decoding, &gw_wal2json, NULL};
+
+	for (size_t i = 0; (*out = plugins[i]) != NULL; i++)
+		if (str_eq(name, str_c((*out)->name)))
+			return NULL;
 	return err_hint(
 	    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		"output plugin \"%.*s\" is not supported", STR_FMT(name)),
-	    "Use pgoutput or test_decoding.");
+	    "Use pgoutput, test_decoding or wal2json.");
 }
 
 struct err *

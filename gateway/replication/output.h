@@ -57,7 +57,7 @@ struct gw_plugin {
 	struct err *(*message)(struct gw_output *o, struct arena *a,
 	    const struct gw_message_event *m);
 };
-extern const struct gw_plugin gw_pgoutput, gw_test_decoding;
+extern const struct gw_plugin gw_pgoutput, gw_test_decoding, gw_wal2json;
 
 struct gw_output {
 	/* Set by the consumer. */

@@ -51,6 +51,7 @@ struct cl_subscription {
 	struct str name;
 	uint64_t cluster; /* cl_cluster_tag of the cluster that may run it */
 	bool enabled, binary, streaming, disable_on_error;
+	bool only_local; /* origin = none */
 	struct str conninfo;
 	struct str slot; /* empty: NONE */
 	struct str synchronous_commit;

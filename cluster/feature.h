@@ -177,6 +177,8 @@
 #define CL_FEATURE_COPY_PROGRESS 10u
 /* Databases have locales, and nodes and indexes order text by collations. */
 #define CL_FEATURE_LOCALES 10u
+/* Subscriptions with origin = none. */
+#define CL_FEATURE_ORIGIN_FILTER 10u
 /* A resynchronization keeps the rows that the replica has already. */
 #define CL_FEATURE_COMPARED_RESYNC 10u
 

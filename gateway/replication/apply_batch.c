@@ -2,7 +2,10 @@
  *
  * The changes of one key are combined into at most one of each step: a delete,
  * an update, an insert, and a delete of what was inserted. The steps run in
- * that order. A change that does not fit ends the batch first. */
+ * that order. A change that does not fit ends the batch first.
+ *
+ * A slot of this database must see the publisher's changes as they were. There,
+ * a batch has one kind of change to one table, and each key once. */
 #include "base/utf8.h"
 #include "gateway/replication/apply_int.h"
 
@@ -201,7 +204,8 @@ gather(struct gw_apply *x, struct arena *a, struct gw_apply_table *t,
 	struct str key = key_of(a, t, row->key);
 	struct gw_batched *b = t->n_rows ? map_get(t->by_key, key) : NULL;
 
-	if (b && !combine(t, b->steps, type)) {
+	if (t->is_streamed ? b || x->batched != t || x->batched_type != type
+			   : b && !combine(t, b->steps, type)) {
 		TRY(gw_apply_flush(x, a));
 		b = NULL;
 	}
@@ -212,6 +216,7 @@ gather(struct gw_apply *x, struct arena *a, struct gw_apply_table *t,
 	else if (row->values)
 		take_fields(x, t, b, row->values);
 	b->steps = combine(t, b->steps, type);
+	x->batched_type = type;
 	return x->n_batched >= BATCH_ROWS ||
 		       arena_bytes(x->batch) >= BATCH_BYTES
 		   ? gw_apply_flush(x, a)

@@ -20,13 +20,18 @@ struct gw_apply_table {
 	struct gw_apply_column { /* by position in `remote` */
 		const char *name, *type;
 		const char *stored_type; /* it rounds as the column does */
-		bool finds;              /* rows are looked up by it */
+		/* Its type's equality, in the collation of the index. */
+		const char *equals, *collate;
+		bool finds;   /* rows are looked up by it */
+		bool indexed; /* a btree index has it */
 	} * columns;
 	bool has_key;      /* those columns identify one row */
 	bool has_uniques;  /* other columns can conflict too */
 	bool has_triggers; /* that fire, and must see each change in turn */
 	/* A user has defined a cast between text and a column's type. */
 	bool has_text_casts;
+	/* A slot may pass its changes on, so they keep their order. */
+	bool is_streamed;
 
 	/* Its part of the batch (apply_batch.c). */
 	struct gw_batched **rows;
@@ -60,6 +65,7 @@ struct gw_apply {
 	struct map *tables; /* struct gw_apply_table, by the publisher's OID */
 	/* The publisher's transaction; commit_lsn is 0 between two. */
 	uint64_t commit_lsn, commit_us;
+	bool has_origin;   /* the publisher has applied it for a subscription */
 	uint64_t seen_lsn; /* the last commit_lsn */
 	uint64_t done_lsn; /* nothing below it remains to be applied */
 	/* Up to this LSN each change and each transaction is applied alone. */
@@ -68,6 +74,7 @@ struct gw_apply {
 	struct arena *batch;
 	struct gw_apply_table *batched;
 	uint32_t n_batched;
+	enum wire_logical_type batched_type; /* of the last change */
 	struct arena *statements_arena;
 	struct map *statements; /* names of prepared statements, by text */
 };

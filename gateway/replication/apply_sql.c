@@ -77,8 +77,34 @@ put_source(struct statement *s, const char *keyword)
 
 /* ---- statements ---- */
 
-/* Without a key, one of the equal rows is chosen. They are compared as text,
- * because some types have no equality. */
+static void
+put_equality(struct statement *s, struct buf *where, uint32_t i)
+{
+	const struct gw_apply_column *c = &s->table->columns[i];
+
+	buf_printf(where, " AND t.%s %s %s%s", c->name, c->equals,
+	    value(s, i, true), c->collate);
+}
+
+/* Some types have no equality, and that of others lets different values pass.
+ * So the text decides, and equality only lets an index find the candidates. */
+static void
+put_sameness(struct statement *s, struct buf *where, uint32_t i)
+{
+	const struct gw_apply_column *c = &s->table->columns[i];
+
+	if (c->indexed && s->rows->key[i].kind == WIRE_FIELD_TEXT)
+		put_equality(s, where, i);
+	buf_printf(where,
+	    s->table->has_text_casts
+		? " AND pg_catalog.format('%%L', t.%s) = "
+		  "pg_catalog.format('%%L', %s) COLLATE pg_catalog.\"C\""
+		: " AND t.%s::pg_catalog.text IS NOT DISTINCT FROM "
+		  "%s::pg_catalog.text COLLATE pg_catalog.\"C\"",
+	    c->name, value(s, i, true));
+}
+
+/* Without a key, one of the identical rows is chosen. */
 static void
 put_lookup(struct statement *s, const char *keyword)
 {
@@ -89,18 +115,9 @@ put_lookup(struct statement *s, const char *keyword)
 	buf_str(&where, STR("true"));
 	for (uint32_t i = 0; i < t->remote.n_columns; i++) {
 		if (t->columns[i].finds && t->has_key)
-			buf_printf(&where, " AND t.%s = %s", t->columns[i].name,
-			    value(s, i, true));
-		else if (t->columns[i].finds && t->has_text_casts)
-			buf_printf(&where,
-			    " AND pg_catalog.format('%%L', t.%s) = "
-			    "pg_catalog.format('%%L', %s)",
-			    t->columns[i].name, value(s, i, true));
+			put_equality(s, &where, i);
 		else if (t->columns[i].finds)
-			buf_printf(&where,
-			    " AND t.%s::pg_catalog.text IS NOT DISTINCT FROM "
-			    "%s::pg_catalog.text",
-			    t->columns[i].name, value(s, i, true));
+			put_sameness(s, &where, i);
 	}
 	put_source(s, keyword);
 	if (t->has_key)
@@ -133,7 +150,8 @@ put_insert(struct statement *s)
 	put_source(s, "FROM");
 }
 
-/* A key that stays is left out, unless a trigger needs the update anyway. */
+/* A key that stays is left out, unless a trigger or a slot needs the update
+ * anyway. */
 static bool
 is_assigned(const struct statement *s, uint32_t i)
 {
@@ -142,7 +160,8 @@ is_assigned(const struct statement *s, uint32_t i)
 
 	return given->kind != WIRE_FIELD_UNCHANGED &&
 	       (!s->table->columns[i].finds || s->table->has_triggers ||
-		   key->kind != given->kind || !str_eq(key->text, given->text));
+		   s->table->is_streamed || key->kind != given->kind ||
+		   !str_eq(key->text, given->text));
 }
 
 /* Returns false if there is nothing to set. */

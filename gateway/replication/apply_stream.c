@@ -84,6 +84,7 @@ take_begin(struct gw_apply *x, struct arena *a, const struct wire_logical *m)
 		return out_of_order(a);
 	x->seen_lsn = x->commit_lsn = m->commit_lsn;
 	x->commit_us = m->commit_us;
+	x->has_origin = false;
 	if (!x->block_us) {
 		x->block_us = world_mono_us(x->worker->world) | 1;
 		note_lag(x, m->commit_us);
@@ -145,8 +146,10 @@ take_data(struct gw_apply *x, struct arena *a, struct str data)
 		return x->commit_lsn ? take_commit(x, a, &m) : out_of_order(a);
 	case WIRE_LOGICAL_RELATION:
 		return gw_apply_describe(x, a, &m);
-	case WIRE_LOGICAL_TYPE:
 	case WIRE_LOGICAL_ORIGIN:
+		x->has_origin = true;
+		return NULL;
+	case WIRE_LOGICAL_TYPE:
 	case WIRE_LOGICAL_MESSAGE:
 		return NULL;
 	default:
@@ -154,7 +157,7 @@ take_data(struct gw_apply *x, struct arena *a, struct str data)
 	}
 	if (!x->commit_lsn)
 		return out_of_order(a);
-	if (skips(x))
+	if (skips(x) || (x->has_origin && x->subscription->only_local))
 		return NULL;
 	if (m.type == WIRE_LOGICAL_TRUNCATE)
 		return take_truncate(x, a, &m);

@@ -2,7 +2,9 @@
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
+#include "expr/scalar/reg.h"
 #include "gateway/replication/apply_int.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/system.h"
 
 #define TABLES_MAX                                                             \
@@ -115,6 +117,48 @@ choose_key(struct gw_apply_table *t, const struct cl_catalog *c,
 	t->has_uniques |= id.n > 0;
 }
 
+/* The search path is empty, so "=" alone would miss an extension's operator,
+ * and compare citext as text. */
+static const char *
+equality_of(const struct gw_apply *x, struct arena *a,
+    const struct cl_catalog *c, uint32_t type)
+{
+	const struct sql_env env = {
+	    .catalog = c, .database = x->subscription->database};
+	uint32_t schema = sql_member_schema(
+	    &env, ex_type_elem(type) ? NULL : ex_extension_of_type(type));
+
+	return arena_printf(a, "OPERATOR(%s.=)",
+	    gw_quoted_name(a, STR_NONE, sql_schema_name(c, schema)));
+}
+
+/* Sets column->indexed. Returns the OID of the collation that the index of the
+ * replica identity names for the column, or 0. */
+static uint32_t
+inspect_indexes(const struct cl_catalog *c, const struct cl_table *local,
+    uint32_t id, struct gw_apply_column *column)
+{
+	const struct cl_index *x;
+	uint32_t collation = 0;
+
+	column->indexed = cl_table_in_key(local, id);
+	for (size_t at = 0; (x = cl_index_each(c, local->id, &at));) {
+		bool is_identity = local->replica_identity == 'i' &&
+				   local->replica_index == cl_index_oid(x);
+
+		if (x->method.len && !str_eq(x->method, STR("btree")))
+			continue;
+		for (uint32_t i = 0; i < x->n_columns; i++) {
+			const struct cl_index_column *k = &x->columns[i];
+
+			column->indexed |= k->column == id;
+			if (k->column == id && k->collation && is_identity)
+				collation = ex_collation_oid(k->collation);
+		}
+	}
+	return collation;
+}
+
 /* A cast with these modifiers would cut a long value, and find another row. */
 static bool
 limits_length(uint32_t type)
@@ -142,15 +186,16 @@ map_columns(struct gw_apply *x, struct arena *a, struct gw_apply_table *t,
     const struct cl_catalog *c, const struct cl_table *local)
 {
 	const struct wire_relation *r = &t->remote;
-	struct gw_client_rows types = {.width = 2};
+	struct gw_client_rows types = {.width = 3};
 	uint32_t *ids = NEW_N(a, uint32_t, r->n_columns + 1);
-	struct buf oids, modifiers;
+	struct buf oids, modifiers, collations;
 
 	t->columns =
 	    NEW_N(t->mapping, struct gw_apply_column, r->n_columns + 1);
 	t->has_text_casts = false;
 	buf_init(&oids, a);
 	buf_init(&modifiers, a);
+	buf_init(&collations, a);
 	for (uint32_t i = 0; i < r->n_columns; i++) {
 		const struct cl_column *column =
 		    cl_table_column(local, r->columns[i].name);
@@ -166,6 +211,10 @@ map_columns(struct gw_apply *x, struct arena *a, struct gw_apply_table *t,
 		t->has_text_casts |= has_text_cast(x, c, column->type);
 		t->columns[i].name =
 		    gw_quoted_name(t->mapping, STR_NONE, column->name);
+		t->columns[i].equals =
+		    equality_of(x, t->mapping, c, column->type);
+		buf_printf(&collations, "%s%u", i ? "," : "",
+		    inspect_indexes(c, local, column->id, &t->columns[i]));
 		buf_printf(&oids, "%s%u", i ? "," : "", column->type);
 		buf_printf(&modifiers, "%s%d", i ? "," : "",
 		    limits_length(column->type) ? -1 : column->typmod);
@@ -175,19 +224,35 @@ map_columns(struct gw_apply *x, struct arena *a, struct gw_apply_table *t,
 	TRY(gw_client_query(x->local, a,
 	    arena_printf(a,
 		"SELECT pg_catalog.format_type(t, -1), "
-		"pg_catalog.format_type(t, m) FROM ROWS FROM ("
+		"pg_catalog.format_type(t, m), CASE k WHEN 0 THEN '' ELSE "
+		"' COLLATE ' || k::pg_catalog.regcollation::pg_catalog.text "
+		"END FROM ROWS FROM ("
 		"pg_catalog.unnest('{%s}'::pg_catalog.oid[]), "
-		"pg_catalog.unnest('{%s}'::pg_catalog.int4[])) u (t, m)",
-		buf_cstr(&oids), buf_cstr(&modifiers)),
+		"pg_catalog.unnest('{%s}'::pg_catalog.int4[]), "
+		"pg_catalog.unnest('{%s}'::pg_catalog.oid[])) u (t, m, k)",
+		buf_cstr(&oids), buf_cstr(&modifiers), buf_cstr(&collations)),
 	    &types));
 	ASSERT(types.n == r->n_columns);
 	for (size_t i = 0; i < types.n; i++) {
 		t->columns[i].type =
-		    arena_cstr(t->mapping, types.values[2 * i]);
+		    arena_cstr(t->mapping, types.values[3 * i]);
 		t->columns[i].stored_type =
-		    arena_cstr(t->mapping, types.values[2 * i + 1]);
+		    arena_cstr(t->mapping, types.values[3 * i + 1]);
+		t->columns[i].collate =
+		    arena_cstr(t->mapping, types.values[3 * i + 2]);
 	}
 	return NULL;
+}
+
+static bool
+has_slot(const struct cl_catalog *c, uint32_t database)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(c, CL_REPLICATION_SLOT, &at));)
+		if (o->u.slot.database == database)
+			return true;
+	return false;
 }
 
 static struct err *
@@ -207,6 +272,7 @@ map_table(struct gw_apply *x, struct arena *a, struct gw_apply_table *t)
 	t->catalog = cl_catalog_version(c);
 	t->name = gw_quoted_name(t->mapping, r->schema, r->name);
 	t->only = local->partitioning.strategy ? "" : "ONLY ";
+	t->is_streamed = has_slot(c, local->database);
 	find_entry(x, t, cl_table_oid(local));
 	return t->subscribed ? map_columns(x, a, t, c, local) : NULL;
 }

@@ -123,6 +123,25 @@ gw_publisher_tables(struct gw_client *l, struct arena *a,
 }
 
 struct err *
+gw_publisher_receives(struct gw_client *l, struct arena *a,
+    const struct cl_subscription *s, bool *out)
+{
+	struct gw_client_rows rows = {.width = 1};
+
+	TRY(ask(l, a, "list the subscribed tables",
+	    arena_printf(a,
+		"SELECT 1 FROM pg_catalog.pg_subscription_rel "
+		"JOIN pg_catalog.pg_class c ON c.oid = srrelid "
+		"JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace "
+		"JOIN pg_catalog.pg_publication_tables ON schemaname = nspname "
+		"AND tablename = relname WHERE pubname IN (%s) LIMIT 1",
+		publications(a, s)),
+	    &rows));
+	*out = rows.n > 0;
+	return NULL;
+}
+
+struct err *
 gw_publisher_create_slot(struct gw_client *l, struct arena *a, struct str name)
 {
 	const char *slot = gw_quoted_name(a, STR_NONE, name);
@@ -232,19 +251,38 @@ gw_publisher_copy(struct gw_client *l, struct arena *a,
 	return gw_client_await(l, a, 'H');
 }
 
+/* PostgreSQL 15 lacks the option, but it names the origin of each transaction.
+ * A cluster always gets it, because one that cannot tell origins refuses it. */
+static struct err *
+knows_origin_option(struct gw_client *l, struct arena *a, bool *out)
+{
+	struct gw_client_rows rows = {.width = 1};
+
+	TRY(ask(l, a, "read the version",
+	    "SELECT 1 WHERE pg_catalog.version() LIKE '%skaidb%' OR "
+	    "pg_catalog.current_setting('server_version_num')::int >= 160000",
+	    &rows));
+	*out = rows.n > 0;
+	return NULL;
+}
+
 struct err *
 gw_publisher_start(struct gw_client *l, struct arena *a,
     const struct cl_subscription *s, uint64_t lsn)
 {
+	bool filters = false;
 	struct err *e;
 
+	if (s->only_local)
+		TRY(knows_origin_option(l, a, &filters));
 	wire_text_message_put(&l->out, WIRE_QUERY,
 	    str_c(arena_printf(a,
 		"START_REPLICATION SLOT %s LOGICAL %X/%X (proto_version '1', "
-		"publication_names %s)",
+		"publication_names %s%s)",
 		gw_quoted_name(a, STR_NONE, s->slot), WIRE_LSN(lsn),
 		literal(a, str_c(quoted_list(
-			       a, s->publications, s->n_publications, '"'))))));
+			       a, s->publications, s->n_publications, '"'))),
+		filters ? ", origin 'none'" : "")));
 	e = gw_client_await(l, a, 'W');
 	if (e)
 		e->message = arena_printf(

@@ -13,6 +13,9 @@ struct err *gw_publisher_missing(struct gw_client *l, struct arena *a,
 /* Rows of schema and name: the published tables. */
 struct err *gw_publisher_tables(struct gw_client *l, struct arena *a,
     const struct cl_subscription *s, struct gw_client_rows *out);
+/* Whether a subscription of the publisher writes one of those tables. */
+struct err *gw_publisher_receives(struct gw_client *l, struct arena *a,
+    const struct cl_subscription *s, bool *out);
 struct err *gw_publisher_create_slot(
     struct gw_client *l, struct arena *a, struct str name);
 /* Waits until no connection uses the slot. */

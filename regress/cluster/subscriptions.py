@@ -505,6 +505,107 @@ def casts_of_users_change_no_value():
         same_rows(source, target, "keyed", "heap")
 
 
+# Types, and how to make a key from the number g.
+KEY_TYPES = (
+    ("ext.citext", "'Key' || g"),
+    ("address", "'Key' || g"),
+    ("ext.citext[]", "'{Key' || g || '}'"),
+    ("ext.ltree", "'a.b' || g"),
+    ("ext.hstore", "'a=>' || g"),
+    ("ext.cube", "g::text"),
+    ("pair", "'(Key,' || g || ')'"),
+    ("varchar(9)", "g"),
+    ("char(9)", "g"),
+    ("numeric(9, 2)", "g"),
+    ("interval", "g || ' days'"),
+    ("int4range", "'[0,' || g || ']'"),
+    ("jsonb", "'[' || g || ']'"),
+    ('text collate "en-x-icu"', "g"),
+    ("text collate caseless", "'Key' || g"),
+)
+
+
+@claim
+def rows_are_found_by_the_equality_and_index_of_their_key():
+    source, target = database("postgresql"), database("skaidb")
+    tables = {"t%d" % i: ("k %s primary key" % t, "(%s)::%s" % (key, t))
+              for i, (t, key) in enumerate(KEY_TYPES)}
+    tables["by_index"] = ("k text collate caseless not null", "'Key' || g")
+    tables["whole"] = ("j json, k ext.citext", "'[]', 'Key' || g")
+    for db in source, target:
+        db(
+            "create schema ext",
+            *("create extension %s schema ext" % name
+              for name in ("citext", "ltree", "hstore", "cube")),
+            "create domain address as ext.citext",
+            "create type pair as (a ext.citext, b int)",
+            "create collation caseless (provider = icu, locale = 'und-u-ks-level2',"
+            " deterministic = false)",
+            *("create table %s (n int, %s)" % (t, c) for t, (c, _) in tables.items()),
+            'create unique index exact on by_index (k collate "C")',
+            "alter table by_index replica identity using index exact",
+            "create index on whole (k)",
+            "alter table whole replica identity full",
+        )
+    source(
+        *("insert into %s select g, %s from generate_series(1, 1000) g" % (t, key)
+          for t, (_, key) in tables.items()),
+        "insert into by_index values (0, 'KEY1')",
+        "insert into whole values (1, '[]', 'KEY1'), (7, null, null)",
+        "create publication p for all tables",
+    )
+
+    def scanned():
+        return dict(target("select relname, seq_tup_read from pg_stat_user_tables"))
+
+    with subscribed(source, target) as settle:
+        settle()
+        target("update t0 set k = 'KEY1' where k operator(ext.=) 'key1'", "analyze")
+        before = scanned()
+        for table in tables:
+            source("update %s set n = -n where n = 1" % table)
+            settle()
+            source("update %s set n = -n where n between 2 and 4;" % table
+                   + "delete from %s where n in (5, 6)" % table)
+        settle()
+        wait_for(lambda: not target("select from pg_stat_user_tables where n_tup_del"
+                                    " < 2"), 30, "the statistics have the changes")
+        equal([tables[t] for t, n in scanned().items() if n - before[t] > 500], [])
+        source("delete from whole where n = 7")
+        settle()
+        target("update t0 set k = 'Key1' where n = -1")
+        same_rows(source, target, *tables)
+        equal(target.one("select apply_error_count from pg_stat_subscription_stats"), 0)
+
+
+@claim
+def published_generated_columns_are_copied_and_streamed():
+    source, target = database("postgresql"), database("skaidb")
+    if int(source.one("show server_version_num")) < 180000:
+        print("not run: it needs PostgreSQL 18 in SKAIDB_POSTGRES_BIN")
+        return
+    for name in "t", "listed", "plain":
+        source(
+            "create table %s (id int primary key, twice int generated always as"
+            " (id * 2) stored, virtual int generated always as (id * 3) virtual)"
+            % name,
+            "insert into %s values (1)" % name,
+        )
+        target("create table %s (id int primary key, twice int, virtual int)" % name)
+    source(
+        "create publication p for table t with (publish_generated_columns = stored)",
+        "create publication q for table listed (id, twice), plain",
+    )
+    with subscribed(source, target) as settle:
+        target("alter subscription %s add publication q" % target.name)
+        settle()
+        source(*("insert into %s values (2)" % t for t in ("t", "listed", "plain")))
+        settle()
+        for table in "t", "listed":
+            equal(target.contents(table), [("(1,2,)",), ("(2,4,)",)])
+        equal(target.contents("plain"), [("(1,,)",), ("(2,,)",)])
+
+
 @claim
 def only_replica_triggers_fire():
     source, target = database("postgresql"), database("skaidb")

@@ -24,6 +24,18 @@ struct command {
 	struct map *published; /* the local tables' OIDs; NULL: not asked */
 };
 
+static struct err *
+read_clauses(struct command *c)
+{
+	struct gw_portal *p = c->p;
+
+	TRY(gw_subscription_options(p->arena, c->stmt, &c->wanted, &c->how));
+	return c->wanted.only_local
+		   ? gw_need_level(p->stmt.worker, p->arena,
+			 CL_FEATURE_ORIGIN_FILTER, "origin = none")
+		   : NULL;
+}
+
 /* ---- the publisher ---- */
 
 static struct err *
@@ -65,6 +77,24 @@ add_published(struct command *c, struct str schema, struct str name)
 	return NULL;
 }
 
+/* A copy cannot tell the publisher's own rows from those that it has received.
+ */
+static struct err *
+warn_of_origins(struct command *c)
+{
+	struct arena *a = c->p->arena;
+	bool receives;
+
+	TRY(gw_publisher_receives(c->client, a, &c->wanted, &receives));
+	if (receives)
+		gw_session_warn(c->p->session, a,
+		    ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "subscription \"%.*s\" requested copy_data with origin = "
+		    "NONE but might copy data that had a different origin",
+		    STR_FMT(c->wanted.name));
+	return NULL;
+}
+
 static struct err *
 list_tables(struct command *c)
 {
@@ -77,6 +107,8 @@ list_tables(struct command *c)
 		gw_session_warn(c->p->session, a, ERRCODE_UNDEFINED_OBJECT,
 		    "publication \"%.*s\" does not exist on the publisher",
 		    STR_FMT(rows.values[i]));
+	if (c->wanted.only_local && c->how.copy_data)
+		TRY(warn_of_origins(c));
 	TRY(gw_publisher_tables(c->client, a, &c->wanted, &rows));
 	if (rows.n > CL_SUBSCRIBED_MAX)
 		return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
@@ -238,7 +270,7 @@ create(struct gw_portal *p, const struct sql_define *d)
 		.synchronous_commit = STR("off")}};
 	struct err *e;
 
-	TRY(gw_subscription_options(p->arena, d, &c.wanted, &c.how));
+	TRY(read_clauses(&c));
 	if (c.how.create_slot)
 		TRY(gw_txn_require_none(p->session, p->arena,
 		    "CREATE SUBSCRIPTION ... WITH (create_slot = true)"));
@@ -298,7 +330,7 @@ alter(struct gw_portal *p, const struct sql_define *d)
 	c.id = o->id;
 	c.wanted = o->u.subscription;
 	c.wanted.enabled = cl_subscription_runs(p->env.catalog, &c.wanted);
-	TRY(gw_subscription_options(p->arena, d, &c.wanted, &c.how));
+	TRY(read_clauses(&c));
 	if (d->replication.form == SQL_REPLICATION_SKIP)
 		TRY(check_skip(&c));
 	if (c.how.refresh)

@@ -62,13 +62,13 @@ read_text_option(
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "invalid WAL location (LSN): %s", text);
 	}
-	if (strcmp(o->name, "origin") == 0)
-		return strcasecmp(text, "any") == 0
-			   ? NULL
-			   : ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-				 "subscriptions with origin = %s are not "
-				 "supported",
-				 text);
+	if (strcmp(o->name, "origin") == 0) {
+		s->only_local = strcasecmp(text, "none") == 0;
+		if (s->only_local || strcasecmp(text, "any") == 0)
+			return NULL;
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "unrecognized origin value: \"%s\"", text);
+	}
 	s->synchronous_commit = str_c(text);
 	if (is_among(
 		"local,remote_write,remote_apply,on,off,true,false,yes,no,1,0",

@@ -232,6 +232,10 @@ static const struct field fields[] = {
     [197] = {CL_INDEX, FLAG, IN_OBJECT(u.index.portable_values), 0},
     [198] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.partitioning.icu_version), 0},
     [199] = {CL_COLLATION, FLAG, IN_OBJECT(u.collation.builtin), 0},
+    [204] = {CL_REPLICATION_SLOT, FLAG, IN_OBJECT(u.slot.journaled), 0},
+    [205] = {CL_REPLICATION_SLOT, FLAG, IN_OBJECT(u.slot.unfinished), 0},
+    [206] = {CL_REPLICATION_SLOT, NUMBER, IN_OBJECT(u.slot.fence), 0},
+    [207] = {CL_REPLICATION_SLOT, BIG, IN_OBJECT(u.slot.journal_from), 0},
 };
 
 /* By feature level: the first tag that needs it. */

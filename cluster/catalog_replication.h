@@ -72,6 +72,11 @@ struct cl_replication_slot {
 	bool temporary;
 	cl_stamp position; /* the consumer has confirmed all commits up to it */
 	struct str lost;   /* why it was invalidated; empty: it is valid */
+	/* From CL_FEATURE_JOURNAL on, and set in this order. */
+	bool journaled;  /* writers that know this record their changes */
+	bool unfinished; /* its creator is still waiting for the others */
+	uint32_t fence;  /* leaders refuse writers that do not know this id */
+	cl_stamp journal_from; /* the journal has every commit above it */
 };
 
 #endif

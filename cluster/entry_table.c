@@ -2,6 +2,7 @@
 
 #include "cluster/catalog_codec.h"
 #include "cluster/catalog_link.h"
+#include "cluster/journal.h"
 #include "cluster/shards.h"
 
 /* Adjacent shards tend to have one owner, so a search for different ones jumps.
@@ -118,13 +119,22 @@ cl_entry_table_newest(
 	return newest;
 }
 
+uint32_t
+cl_schema_duties(const struct cl_catalog *c, uint32_t table, uint32_t below)
+{
+	uint32_t entries = cl_entry_table_newest(c, table, below);
+	uint32_t journal = cl_journal_fence_of(c, table, below);
+
+	return entries > journal ? entries : journal;
+}
+
 bool
 cl_schema_lacks_entry_table(
     const struct cl_catalog *c, const struct cl_cond *schema)
 {
 	struct cur key = cur_of(schema->key);
 
-	return cl_entry_table_newest(c, cur_be32(&key), UINT32_MAX) >
+	return cl_schema_duties(c, cur_be32(&key), UINT32_MAX) >
 	       cl_schema_entry_table(schema);
 }
 

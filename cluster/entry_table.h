@@ -43,10 +43,15 @@ bool cl_builds_entry_table(const struct cl_catalog *c, uint32_t table);
 
 /* ---- what a writer knows ----
  * The argument of CL_COND_SCHEMA has the table's version in its lower half. The
- * upper half is the id of the newest entry table that the writer maintains. */
+ * upper half is the id of the newest entry table that the writer maintains, or
+ * the fence of the table's journal (journal.h) if that is newer. */
 
 /* The newest of the table's entry tables with an id below `below`, or 0. */
 uint32_t cl_entry_table_newest(
+    const struct cl_catalog *c, uint32_t table, uint32_t below);
+
+/* That upper half, for a writer that knows the ids below `below`. */
+uint32_t cl_schema_duties(
     const struct cl_catalog *c, uint32_t table, uint32_t below);
 
 static inline uint64_t
@@ -67,7 +72,8 @@ cl_schema_entry_table(const struct cl_cond *schema)
 	return (uint32_t)(schema->arg >> 32);
 }
 
-/* Whether the catalog has an entry table that the writer did not know. */
+/* Whether the catalog has an entry table or a journal that the writer did not
+ * know. */
 bool cl_schema_lacks_entry_table(
     const struct cl_catalog *c, const struct cl_cond *schema);
 

@@ -181,5 +181,7 @@
 #define CL_FEATURE_ORIGIN_FILTER 10u
 /* A resynchronization keeps the rows that the replica has already. */
 #define CL_FEATURE_COMPARED_RESYNC 10u
+/* Transactions record their changes for replication slots. */
+#define CL_FEATURE_JOURNAL 10u
 
 #endif

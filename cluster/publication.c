@@ -139,18 +139,32 @@ cl_slot_loss(const struct cl_catalog *c, const struct cl_replication_slot *s)
 			 "rebuilt.");
 }
 
-cl_stamp
-cl_slots_lowest(const struct cl_catalog *c)
+static cl_stamp
+lowest_position(const struct cl_catalog *c, bool for_rows)
 {
 	const struct cl_object *o;
 	cl_stamp lowest = UINT64_MAX;
 
 	for (size_t at = 0; (o = cl_each(c, CL_REPLICATION_SLOT, &at));)
 		if (o->u.slot.position < lowest &&
+		    (!for_rows || !o->u.slot.journal_from ||
+			o->u.slot.position < o->u.slot.journal_from) &&
 		    !cl_slot_loss(c, &o->u.slot).len &&
 		    !mutate("slot_keeps_no_history"))
 			lowest = o->u.slot.position;
 	return lowest;
+}
+
+cl_stamp
+cl_slots_lowest(const struct cl_catalog *c)
+{
+	return lowest_position(c, false);
+}
+
+cl_stamp
+cl_slots_lowest_for_rows(const struct cl_catalog *c)
+{
+	return lowest_position(c, true);
 }
 
 bool

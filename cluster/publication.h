@@ -62,6 +62,9 @@ struct str cl_slot_loss(
     const struct cl_catalog *c, const struct cl_replication_slot *s);
 /* The lowest position of the valid slots; UINT64_MAX if there is none. */
 cl_stamp cl_slots_lowest(const struct cl_catalog *c);
+/* The same for the slots that still need old row versions. The others need only
+ * those of the catalog. */
+cl_stamp cl_slots_lowest_for_rows(const struct cl_catalog *c);
 bool cl_subscription_runs(
     const struct cl_catalog *c, const struct cl_subscription *s);
 

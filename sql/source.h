@@ -198,6 +198,9 @@ struct sql_write {
 	bool leaves;
 	struct str moves_to;
 	enum sql_write_result result; /* out */
+	/* The number of the row's change within the call. Its index entries and
+	 * both halves of a key change have the same. */
+	uint32_t edit;
 	/* Out, with SQL_WRITE_EXISTS for an entry of an exclusion constraint:
 	 * the key of the entry that conflicts with it. */
 	const struct str *conflict;

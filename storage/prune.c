@@ -184,6 +184,14 @@ is_dropped(struct st_node *n, uint32_t id)
 	       st_slice_owner(c, id, &placement) == ST_OWNER_GONE;
 }
 
+static cl_stamp
+cut_of(struct st_node *n, uint32_t id)
+{
+	if (id == CL_TABLE_OBJECTS || id == CL_TABLE_NAMES)
+		return cl_stamp_min(st_holds_cut(n), st_holds_of_catalog(n));
+	return is_dropped(n, id) ? UINT64_MAX : st_holds_cut(n);
+}
+
 void
 st_prune_prepare(struct st_node *n, struct arena *a)
 {
@@ -201,9 +209,8 @@ st_prune(struct st_node *n)
 
 	do {
 		struct st_scratch *s = st_scratch_new(n, "prune");
-		struct pruning p = {.arena = s->arena,
-		    .id = id,
-		    .cut = is_dropped(n, id) ? UINT64_MAX : st_holds_cut(n)};
+		struct pruning p = {
+		    .arena = s->arena, .id = id, .cut = cut_of(n, id)};
 		enum engine_result r = engine_run(
 		    n->engine, ST_LANE_META, ENGINE_WRITE, prune_job, &p);
 

@@ -234,6 +234,8 @@ forget(struct st_node *n, const struct stones *s)
 		    !st_propose_stamp(g, 0, &e.stamp))
 			return false;
 	held = held_from(g, s);
+	if (s->gid.placement == CL_PLACEMENT_CATALOG)
+		held = cl_stamp_min(held, st_holds_of_catalog(n));
 	/* A tombstone stays until every member has applied past it: one that
 	 * has not might bring back what was deleted. */
 	while (e.n_forget < s->n && s->list[e.n_forget].stamp < held &&

@@ -129,6 +129,8 @@ create_slot(struct gw_session *s, struct arena *a, const struct wire_command *c)
 	if (uses)
 		gw_travel_adopt(s, position);
 	if (exports)
+		gw_slot_keep_snapshot(s, position);
+	if (exports)
 		exported = gw_travel_identifier(s, a, position);
 	put_result(s, a,
 	    (struct result_column[]){{"slot_name", EX_TEXT, c->slot},
@@ -145,6 +147,7 @@ gw_replication_command(
     struct gw_session *s, struct arena *a, const struct wire_command *c)
 {
 	TRY(gw_snapshots_check(gw_session_worker(s), a, "logical replication"));
+	gw_slot_keep_snapshot(s, 0);
 	switch (c->kind) {
 	case WIRE_IDENTIFY_SYSTEM:
 		return identify_system(s, a);

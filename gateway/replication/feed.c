@@ -1,13 +1,18 @@
 #include "gateway/replication/feed_int.h"
 
+#include "base/mutate.h"
 #include "cluster/catalog_kind.h"
+#include "cluster/feature.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/kv/source.h"
 #include "wire/replication.h"
 
 #define FIRST_SPAN CL_STAMP_OF_MS(1000)
 /* Intervals grow while their changes are fewer bytes than this. */
 #define GROW_BYTES   (8u << 20)
 #define RESTARTS_MAX 5u
+/* Of the changes beside an interval's largest transaction. */
+#define INTERVAL_BYTES (256u << 20)
 
 static struct gw_feed_state *
 state_of(struct gw_feed *f)
@@ -35,6 +40,13 @@ start_plugin(struct gw_feed_state *feed, struct arena *a,
 
 	TRY(gw_plugin_find(a, feed->use->slot.plugin, &o->plugin));
 	TRY(o->plugin->start(o, a, options, n));
+	if (o->only_local &&
+	    (!feed->use->slot.journal_from ||
+		feed->f.position < feed->use->slot.journal_from))
+		return err_hint(
+		    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"the unread changes of this slot have no origins"),
+		    "Finish the upgrade, and read them without that option.");
 	for (uint32_t i = 0; i < o->n_publications; i++)
 		if (!cl_find_name(gw_owner_stmt(&feed->use->owner)->catalog,
 			CL_PUBLICATION, feed->env.sql.database,
@@ -131,11 +143,36 @@ gw_feed_skip_to(struct gw_feed *f, struct arena *a, uint64_t lsn)
 
 /* ---- one interval ---- */
 
+struct sql_sorter *
+gw_feed_sorter(struct gw_feed_pass *p, struct arena *a, uint32_t width)
+{
+	return sql_sorter_standalone(a, &p->epochs[0]->env,
+	    gw_source_new(a, p->feed->f.job->stmt), width);
+}
+
+struct err *
+gw_feed_count(struct gw_feed_pass *p, cl_stamp stamp, uint64_t bytes)
+{
+	p->bytes += bytes;
+	if (stamp == p->leader) {
+		p->lead += bytes;
+	} else if (p->lead >= bytes) {
+		p->lead -= bytes;
+	} else {
+		p->leader = stamp;
+		p->lead = bytes - p->lead;
+	}
+	if (p->bytes - p->lead > INTERVAL_BYTES && !p->feed->restarts)
+		return ERR(p->arena, GW_COPY_TOO_MANY,
+		    "the interval has too many changes");
+	return NULL;
+}
+
 static struct err *
 read_interval(struct gw_feed_pass *p)
 {
 	TRY(gw_feed_plan(p));
-	TRY(gw_feed_collect(p));
+	TRY(p->feed->journal ? gw_feed_collect_journal(p) : gw_feed_collect(p));
 	if (!p->copy.exact_from)
 		return NULL;
 	return err_detail(
@@ -151,10 +188,10 @@ run_pass(struct gw_feed_pass *p)
 	struct err *e;
 
 	TRY(read_interval(p));
-	e = gw_feed_send(p);
+	e = p->feed->journal ? gw_feed_send_journal(p) : gw_feed_send(p);
 	ex_user_types_use(session_types);
 	if (!e && !f->enough)
-		f->position = p->copy.until;
+		f->position = cl_stamp_max(f->position, p->copy.until);
 	return e;
 }
 
@@ -202,6 +239,32 @@ recover(struct gw_feed_state *feed, struct arena *a, struct err *e,
 	return NULL;
 }
 
+/* Row versions serve up to the slot's journal_from, and the journal above it.
+ * Writers that know that stamp do what versions cannot show, so the feed must
+ * know it too before it reads their commits. */
+static struct err *
+choose_source(struct gw_feed_state *feed, struct arena *a, cl_stamp *until)
+{
+	struct gw_slot_use *u = feed->use;
+
+	if (!u->slot.journal_from &&
+	    gw_level(u->owner.worker) >= CL_FEATURE_JOURNAL)
+		TRY(gw_owner_catch_up(&u->owner, a));
+	TRY(gw_slot_check(u, a));
+	if (!u->slot.journal_from || feed->journal)
+		return NULL;
+	feed->journal = feed->f.position >= u->slot.journal_from ||
+			mutate("journal_read_early");
+	if (!feed->journal) {
+		*until = cl_stamp_min(*until, u->slot.journal_from);
+	} else if (feed->epoch) {
+		arena_free(feed->epoch->arena);
+		forget_catalog(feed);
+		feed->read_until = feed->f.position;
+	}
+	return NULL;
+}
+
 struct err *
 gw_feed_advance(struct gw_feed *f, struct arena *a, cl_stamp target)
 {
@@ -211,11 +274,11 @@ gw_feed_advance(struct gw_feed *f, struct arena *a, cl_stamp target)
 	struct err *e;
 
 	ASSERT(target > since && !f->in_transaction && !f->enough);
-	TRY(gw_slot_check(feed->use, a));
 	span = target - since < feed->span ? target - since : feed->span;
 	p.copy = (struct gw_copy){.since = since, .until = since + span};
 	if (feed->restarts)
 		TRY(gw_feed_target(f, a, true, &p.copy.until));
+	TRY(choose_source(feed, a, &p.copy.until));
 	p.arena = arena_new(feed->arena, "interval");
 	(void)gw_owner_stmt(&feed->use->owner);
 	e = run_pass(&p);

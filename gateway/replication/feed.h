@@ -1,6 +1,7 @@
-/* The change feed: it reads the row versions of an interval of stamps with the
- * archive's raw scans, sorts them into transactions, and passes these to an
- * output plugin (doc/internals/logical-replication.md). */
+/* The change feed: it reads an interval of stamps from the journal, sorts it
+ * into transactions, and passes these to an output plugin. Before a slot has a
+ * journal, it reconstructs them from row versions
+ * (doc/internals/logical-replication.md). */
 #ifndef GATEWAY_REPLICATION_FEED_H
 #define GATEWAY_REPLICATION_FEED_H
 

@@ -2,7 +2,8 @@
  *
  * A transaction that changes rows and definitions commits its rows, with its
  * outcome row, and publishes the definitions afterwards. Its rows need those
- * definitions, so here they take effect at the stamp of the outcome row. */
+ * definitions. A record of the journal has them; for row versions they take
+ * effect at the stamp of the outcome row. */
 #include "base/mutate.h"
 #include "cluster/pending.h"
 #include "cluster/row.h"
@@ -114,7 +115,7 @@ find_commit(struct planner *x, const struct cl_object *o)
 	struct cl_pending record;
 	struct commit *c;
 
-	if (o->kind != CL_PENDING || o->deleted ||
+	if (p->feed->journal || o->kind != CL_PENDING || o->deleted ||
 	    !cl_pending_read(o, &record) || !record.committing ||
 	    map_get(x->commits, MAP_KEY(&record.outcome)) ||
 	    mutate("feed_definitions_late"))
@@ -174,7 +175,8 @@ add_epoch(struct planner *x, struct gw_feed_epoch *epoch)
 	p->epochs = arena_more(p->arena, p->epochs, p->n_epochs, &p->cap_epochs,
 	    sizeof(struct gw_feed_epoch *));
 	p->epochs[p->n_epochs++] = epoch;
-	for (size_t at = 0; map_next(epoch->tables, &at, &id, &value);) {
+	for (size_t at = 0;
+	     !p->feed->journal && map_next(epoch->tables, &at, &id, &value);) {
 		const struct cl_table *t =
 		    ((struct gw_feed_table *)value)->stored;
 		struct gw_raw_table *raw = map_get(x->tables, id);

@@ -3,31 +3,16 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/system_column.h"
-#include "gateway/kv/source.h"
 #include "gateway/replication/feed_int.h"
-
-/* Of the changes beside an interval's largest transaction. */
-#define INTERVAL_BYTES (256u << 20)
 
 struct collector {
 	struct gw_feed_pass *pass;
 	struct arena *scratch;
-	/* A majority vote by bytes, which finds a stamp that has most of them.
-	 */
-	cl_stamp leader;
-	uint64_t lead;
 	struct gw_feed_change
 	    whole; /* stamp and table while a fresh one is read */
 };
 
 /* ---- records ---- */
-
-struct sql_sorter *
-gw_feed_sorter(struct gw_feed_pass *p, struct arena *a)
-{
-	return sql_sorter_standalone(
-	    a, &p->epochs[0]->env, gw_source_new(a, p->feed->f.job->stmt), 2);
-}
 
 /* Tables are usually younger than those that they refer to. So this order suits
  * most consumers that check foreign keys. */
@@ -89,21 +74,9 @@ add(struct collector *x, enum gw_feed_phase phase,
     const struct gw_feed_change *c)
 {
 	struct gw_feed_pass *p = x->pass;
-	uint64_t bytes =
-	    CL_KEY_PREFIX + c->pk.len + c->before.len + c->after.len;
 
-	p->bytes += bytes;
-	if (c->stamp == x->leader) {
-		x->lead += bytes;
-	} else if (x->lead >= bytes) {
-		x->lead -= bytes;
-	} else {
-		x->leader = c->stamp;
-		x->lead = bytes - x->lead;
-	}
-	if (p->bytes - x->lead > INTERVAL_BYTES && !p->feed->restarts)
-		return ERR(p->arena, GW_COPY_TOO_MANY,
-		    "the interval has too many changes");
+	TRY(gw_feed_count(p, c->stamp,
+	    CL_KEY_PREFIX + c->pk.len + c->before.len + c->after.len));
 	arena_reset(x->scratch);
 	if (phase == GW_PHASE_UPDATE)
 		gw_feed_note_update(p, x->scratch, c);
@@ -235,7 +208,7 @@ gw_feed_collect(struct gw_feed_pass *p)
 	struct str id;
 	void *t;
 
-	p->changes = gw_feed_sorter(p, p->arena);
+	p->changes = gw_feed_sorter(p, p->arena, 2);
 	p->copy.changes = true;
 	TRY(gw_copy_rows(
 	    p->feed->f.job, p->arena, &p->copy, take_versions, &x));

@@ -2,6 +2,7 @@
 #ifndef GATEWAY_REPLICATION_FEED_INT_H
 #define GATEWAY_REPLICATION_FEED_INT_H
 
+#include "cluster/journal.h"
 #include "expr/index.h"
 #include "gateway/backup/copy.h"
 #include "gateway/replication/feed.h"
@@ -60,6 +61,12 @@ struct gw_feed_state {
 	struct gw_feed_epoch *epoch;
 	cl_stamp span;     /* of the next interval */
 	unsigned restarts; /* intervals in a row whose end was too old */
+	/* It reads the journal, and its epochs list tables only on demand. */
+	bool journal;
+	cl_stamp read_until; /* all records up to this stamp were sent */
+	/* Unsent pieces with stamps up to the second have at least this time.
+	 */
+	cl_stamp oldest_time, bounded_until;
 };
 
 /* One interval. Everything in it lives in `arena`. */
@@ -73,6 +80,11 @@ struct gw_feed_pass {
 	uint32_t n_epochs, cap_epochs;
 	struct sql_sorter *changes;
 	uint64_t bytes;
+	/* A majority vote by bytes, which finds a stamp that has most of them.
+	 */
+	cl_stamp leader;
+	uint64_t lead;
+	cl_stamp oldest_time, bounded_until; /* the feed's, after this pass */
 	/* Hashes of the unique values that updates have released; see
 	 * feed_order.c. */
 	uint64_t *vacated;
@@ -95,6 +107,14 @@ enum gw_feed_phase {
 	GW_PHASE_INSERT
 };
 
+/* ---- feed.c ---- */
+
+struct sql_sorter *gw_feed_sorter(
+    struct gw_feed_pass *p, struct arena *a, uint32_t width);
+/* Counts bytes that go into the sorter. GW_COPY_TOO_MANY beyond its limit. */
+struct err *gw_feed_count(
+    struct gw_feed_pass *p, cl_stamp stamp, uint64_t bytes);
+
 /* ---- feed_catalog.c ---- */
 
 /* Lists the epochs and p->copy.tables. It may lower p->copy.until. */
@@ -107,8 +127,20 @@ struct gw_feed_epoch *gw_feed_epoch_at(
 /* Takes over the reference to `view`. `before` may be NULL. */
 struct gw_feed_epoch *gw_feed_epoch_new(struct gw_feed_state *feed,
     struct cl_catalog *view, cl_stamp from, const struct gw_feed_epoch *before);
+/* Returns NULL if the table is not published. */
+struct gw_feed_table *gw_feed_table_of(
+    struct gw_feed_state *feed, struct gw_feed_epoch *epoch, uint32_t id);
 
-/* ---- feed_collect.c ---- */
+/* ---- feed_journal.c ---- */
+
+/* Fills p->changes with pieces. GW_COPY_TOO_MANY asks for a shorter interval.
+ */
+struct err *gw_feed_collect_journal(struct gw_feed_pass *p);
+/* Sends them, and advances the position with each transaction. */
+struct err *gw_feed_send_journal(struct gw_feed_pass *p);
+
+/* ---- feed_collect.c; this and the next are for the time before the journal
+ * ---- */
 
 /* Fills p->changes. GW_COPY_TOO_MANY asks for a shorter interval. */
 struct err *gw_feed_collect(struct gw_feed_pass *p);
@@ -121,7 +153,6 @@ struct err *gw_feed_add(struct sql_sorter *to, struct arena *a,
 /* *more is false at the end. The change is valid until the next call. */
 struct err *gw_feed_next(struct gw_feed_pass *p, struct sql_sorter *from,
     enum gw_feed_phase *phase, struct gw_feed_change *c, bool *more);
-struct sql_sorter *gw_feed_sorter(struct gw_feed_pass *p, struct arena *a);
 
 /* ---- feed_order.c ---- */
 
@@ -134,8 +165,13 @@ struct err *gw_feed_send(struct gw_feed_pass *p);
 
 /* Sends BEGIN, unless the transaction has begun. */
 struct err *gw_feed_begin(struct gw_feed_state *feed, struct arena *a);
+/* Sends COMMIT if it has, and moves the position to the transaction. */
+struct err *gw_feed_commit(struct gw_feed_state *feed, struct arena *a);
 /* Sends the change, as far as the publications want it. */
 struct err *gw_feed_send_row(
     struct gw_feed_pass *p, struct arena *a, const struct gw_feed_change *c);
+/* The same for an insert, update or delete of the journal. */
+struct err *gw_feed_send_entry(struct gw_feed_state *feed, struct arena *a,
+    struct gw_feed_epoch *epoch, const struct cl_journal_entry *entry);
 
 #endif

@@ -106,7 +106,7 @@ split(struct sender *s, const struct gw_feed_change *c)
 	deletion.after = STR_NONE;
 	TRY(send_row(s, &deletion));
 	if (!s->inserts)
-		s->inserts = gw_feed_sorter(s->pass, s->group);
+		s->inserts = gw_feed_sorter(s->pass, s->group, 2);
 	return gw_feed_add(s->inserts, s->row, GW_PHASE_INSERT, c);
 }
 
@@ -206,21 +206,6 @@ end_group(struct sender *s)
 }
 
 static struct err *
-end_transaction(struct sender *s)
-{
-	struct gw_feed_state *feed = s->pass->feed;
-	struct gw_feed *f = &feed->f;
-
-	if (f->in_transaction) {
-		TRY(f->output.plugin->commit(&f->output, s->row));
-		feed->use->status.transactions++;
-	}
-	f->in_transaction = false;
-	f->position = f->output.stamp;
-	return NULL;
-}
-
-static struct err *
 take(struct sender *s, enum gw_feed_phase phase, const struct gw_feed_change *c)
 {
 	if (phase != s->phase ||
@@ -266,7 +251,7 @@ gw_feed_send(struct gw_feed_pass *p)
 			TRY(gw_feed_next(p, p->changes, &phase, &c, &more));
 		}
 		TRY(end_group(&s));
-		TRY(end_transaction(&s));
+		TRY(gw_feed_commit(p->feed, s.row));
 	}
 	return NULL;
 }

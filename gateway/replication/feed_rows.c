@@ -1,5 +1,5 @@
-/* Turns the two versions of a row into an event: it reads the values, large
- * ones from their chunks, and applies the row filters. */
+/* Turns an entry of the journal, or the two versions of a row, into an event:
+ * it reads the values, and applies the row filters. */
 #include "expr/large.h"
 #include "expr/table.h"
 #include "gateway/replication/feed_int.h"
@@ -53,15 +53,30 @@ read_chunks(void *arg, struct str pk, const struct ex_large *v, struct buf *out,
 	return NULL;
 }
 
+/* Gives the values by position in the table that is shown. */
+static struct err *
+decode(const struct gw_feed_table *t, struct arena *a, struct str pk,
+    struct str row, struct val **out)
+{
+	const struct cl_table *as = t->shown.table;
+	struct val *read = NEW_N(a, struct val, t->n_ids + 1);
+	struct val *vals = *out = NEW_N(a, struct val, as->n_columns + 1);
+
+	TRY(ex_table_read(a, t->stored, pk, row, t->ids, t->n_ids, read));
+	for (uint32_t i = 0; i < as->n_columns; i++)
+		vals[i] = val_null(as->columns[i].type);
+	for (uint32_t i = 0; i < t->n_ids; i++)
+		vals[t->positions[i]] = read[i];
+	return NULL;
+}
+
 /* Large values outside `wanted`, which is by position, come back as NULL. */
 static struct err *
 read_values(struct reader *r, struct arena *a, struct str row,
     const bool *wanted, const struct val **out)
 {
 	const struct gw_feed_table *t = r->change->table;
-	const struct cl_table *as = t->shown.table;
-	struct val *read = NEW_N(a, struct val, t->n_ids + 1);
-	struct val *vals = NEW_N(a, struct val, as->n_columns + 1);
+	struct val *vals;
 
 	if (cl_row_is_large(row)) {
 		uint32_t *ids = NEW_N(a, uint32_t, t->n_ids + 1), n = 0;
@@ -77,12 +92,7 @@ read_values(struct reader *r, struct arena *a, struct str row,
 			    "missing",
 			    STR_FMT(t->stored->name));
 	}
-	TRY(ex_table_read(
-	    a, t->stored, r->change->pk, row, t->ids, t->n_ids, read));
-	for (uint32_t i = 0; i < as->n_columns; i++)
-		vals[i] = val_null(as->columns[i].type);
-	for (uint32_t i = 0; i < t->n_ids; i++)
-		vals[t->positions[i]] = read[i];
+	TRY(decode(t, a, r->change->pk, row, &vals));
 	*out = vals;
 	return NULL;
 }
@@ -204,11 +214,49 @@ gw_feed_begin(struct gw_feed_state *feed, struct arena *a)
 }
 
 struct err *
+gw_feed_commit(struct gw_feed_state *feed, struct arena *a)
+{
+	struct gw_feed *f = &feed->f;
+
+	if (f->in_transaction) {
+		TRY(f->output.plugin->commit(&f->output, a));
+		feed->use->status.transactions++;
+	}
+	f->in_transaction = false;
+	f->position = cl_stamp_max(f->position, f->output.commit_lsn);
+	return NULL;
+}
+
+/* Sends what the filters have left of the event. */
+static struct err *
+deliver(struct gw_feed_state *feed, struct arena *a,
+    const struct gw_feed_epoch *epoch, struct gw_row_event *e)
+{
+	struct gw_output *o = &feed->f.output;
+
+	if (!e->before && !e->after)
+		return NULL;
+	e->kind = !e->before  ? GW_EVENT_INSERT
+		  : !e->after ? GW_EVENT_DELETE
+			      : GW_EVENT_UPDATE;
+	e->key_changed = e->kind == GW_EVENT_UPDATE && e->before != e->after &&
+			 !e->shown->full_identity && key_differs(a, e);
+	TRY(gw_feed_begin(feed, a));
+	TRY(o->plugin->change(o, a, e));
+	feed->use->status.rows++;
+	/* The consumer discards the transaction, because COMMIT never follows.
+	 */
+	return epoch->lost_label
+		   ? ERR(a, ERRCODE_DATA_CORRUPTED,
+			 "a value of the enum with OID %u has no label",
+			 epoch->lost_label)
+		   : NULL;
+}
+
+struct err *
 gw_feed_send_row(
     struct gw_feed_pass *p, struct arena *a, const struct gw_feed_change *c)
 {
-	const struct gw_feed_epoch *epoch = gw_feed_epoch_at(p, c->stamp);
-	struct gw_output *o = &p->feed->f.output;
 	struct gw_row_event e = {.shown = &c->table->shown};
 	struct reader r = {p, c, c->stamp - 1, NULL};
 	uint32_t operation = c->of_update || (c->before.len && c->after.len)
@@ -224,21 +272,68 @@ gw_feed_send_row(
 		TRY(read_after(&r, a, &e));
 	if (c->table->filtered)
 		TRY(apply_filters(c->table, a, operation, &e));
-	if (!e.before && !e.after)
+	return deliver(p->feed, a, gw_feed_epoch_at(p, c->stamp), &e);
+}
+
+/* ---- entries of the journal ---- */
+
+/* A pointer comes back as NULL, and sets its place in `unchanged`. */
+static struct err *
+read_recorded(const struct gw_feed_table *t, struct arena *a, struct str pk,
+    struct str row, bool *unchanged, struct val **out)
+{
+	if (!cl_row_is_large(row))
+		return decode(t, a, pk, row, out);
+	for (uint32_t i = 0; unchanged && i < t->n_ids; i++)
+		unchanged[t->positions[i]] = pointer_of(row, t->ids[i]).len > 0;
+	TRY(ex_large_fill(
+	    a, &(struct ex_chunk_reader){0}, pk, row, NULL, 0, &row));
+	return decode(t, a, pk, row, out);
+}
+
+static uint32_t
+operation_of(const struct cl_journal_entry *e)
+{
+	if (e->kind == CL_JOURNAL_UPDATE || e->flags & CL_JOURNAL_HALF)
+		return CL_PUBLISH_UPDATE;
+	return e->kind == CL_JOURNAL_INSERT ? CL_PUBLISH_INSERT
+					    : CL_PUBLISH_DELETE;
+}
+
+/* The old row supplies the unchanged large values of the replica identity,
+ * which filters read, and which an update needs if they make it an insert. */
+struct err *
+gw_feed_send_entry(struct gw_feed_state *feed, struct arena *a,
+    struct gw_feed_epoch *epoch, const struct cl_journal_entry *entry)
+{
+	struct gw_feed_table *t = gw_feed_table_of(feed, epoch, entry->id);
+	uint32_t operation = operation_of(entry), width;
+	struct val *before = NULL, *after = NULL;
+	struct gw_row_event e;
+	bool *unchanged;
+
+	if (!t || !(t->operations & operation))
 		return NULL;
-	e.kind = !e.before  ? GW_EVENT_INSERT
-		 : !e.after ? GW_EVENT_DELETE
-			    : GW_EVENT_UPDATE;
-	e.key_changed = e.kind == GW_EVENT_UPDATE && !e.shown->full_identity &&
-			key_differs(a, &e);
-	TRY(gw_feed_begin(p->feed, a));
-	TRY(o->plugin->change(o, a, &e));
-	p->feed->use->status.rows++;
-	/* The consumer discards the transaction, because COMMIT never follows.
-	 */
-	return epoch->lost_label
-		   ? ERR(a, ERRCODE_DATA_CORRUPTED,
-			 "a value of the enum with OID %u has no label",
-			 epoch->lost_label)
-		   : NULL;
+	TRY(t->refusal);
+	width = t->shown.table->n_columns;
+	unchanged = NEW_N(a, bool, width + 1);
+	if (entry->old_row.len)
+		TRY(read_recorded(
+		    t, a, entry->old_key, entry->old_row, NULL, &before));
+	if (entry->row.len)
+		TRY(read_recorded(
+		    t, a, entry->key, entry->row, unchanged, &after));
+	for (uint32_t i = 0; before && after && i < width; i++)
+		if (unchanged[i] && t->shown.is_key[i])
+			after[i] = before[i];
+	e = (struct gw_row_event){.shown = &t->shown,
+	    .before =
+		!before && entry->kind == CL_JOURNAL_UPDATE ? after : before,
+	    .after = after,
+	    .unchanged = unchanged};
+	if (t->filtered)
+		TRY(apply_filters(t, a, operation, &e));
+	for (uint32_t i = 0; before && !e.before && i < width; i++)
+		unchanged[i] &= !t->shown.is_key[i];
+	return deliver(feed, a, epoch, &e);
 }

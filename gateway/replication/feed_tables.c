@@ -134,11 +134,13 @@ map_columns(struct gw_feed_table *t, const struct cl_publication_entry *entry)
 }
 
 /* The identity is that of the table with the rows. If the columns that are sent
- * do not have it, the whole row stands in, because the history has the old row.
+ * do not have it, the whole row stands in. Row versions have it even for a
+ * table without an identity.
  */
 static void
-choose_identity(struct gw_feed_table *t, bool sends_generated)
+choose_identity(struct gw_feed_table *t, const struct gw_feed_state *feed)
 {
+	bool sends_generated = !feed->f.output.n_publications;
 	struct cl_replica_identity id =
 	    cl_replica_identity(t->shown.env->catalog, t->stored);
 	struct gw_shown_table *shown = &t->shown;
@@ -151,7 +153,8 @@ choose_identity(struct gw_feed_table *t, bool sends_generated)
 			!shown->table->columns[t->positions[i]].generated) &&
 		    cl_ids_have(id.columns, id.n, t->ids[i]);
 	shown->has_identity = id.full || id.n;
-	shown->full_identity = !id.n || found < id.n;
+	shown->full_identity =
+	    id.full || found < id.n || (!id.n && !feed->journal);
 	for (uint32_t i = 0; shown->full_identity && i < t->n_ids; i++)
 		shown->is_key[t->positions[i]] = shown->listed[t->positions[i]];
 }
@@ -186,6 +189,24 @@ compare_with(struct gw_feed_table *t, const struct gw_feed_epoch *before)
 		       t->operations & CL_PUBLISH_TRUNCATE;
 }
 
+static struct gw_feed_table *
+describe_table(struct gw_feed_state *feed, struct gw_feed_epoch *epoch,
+    const struct cl_object *o)
+{
+	struct gw_feed_table t = {.arena = epoch->arena};
+	struct cl_coverage c;
+
+	if (!o || o->unnamed || o->u.table.database != epoch->env.database)
+		return NULL;
+	t.stored = &o->u.table;
+	if (!cover(&t, &feed->f.output, &epoch->env, &c))
+		return NULL;
+	t.shown = (struct gw_shown_table){.env = &epoch->env, .table = c.as};
+	map_columns(&t, c.entry);
+	choose_identity(&t, feed);
+	return arena_dup(epoch->arena, &t, sizeof t);
+}
+
 struct gw_feed_epoch *
 gw_feed_epoch_new(struct gw_feed_state *feed, struct cl_catalog *view,
     cl_stamp from, const struct gw_feed_epoch *before)
@@ -206,22 +227,32 @@ gw_feed_epoch_new(struct gw_feed_state *feed, struct cl_catalog *view,
 	    .tables = map_new(a)};
 	epoch->env.catalog = view;
 	epoch->env.partitions = NULL;
-	for (size_t at = 0; (o = cl_each(view, CL_TABLE, &at));) {
-		struct gw_feed_table t = {.arena = a, .stored = &o->u.table};
-		struct cl_coverage c;
+	for (size_t at = 0;
+	     !feed->journal && (o = cl_each(view, CL_TABLE, &at));) {
+		struct gw_feed_table *t = describe_table(feed, epoch, o);
 
-		if (o->unnamed || t.stored->database != epoch->env.database ||
-		    !cover(&t, &feed->f.output, &epoch->env, &c))
+		if (!t)
 			continue;
-		t.shown =
-		    (struct gw_shown_table){.env = &epoch->env, .table = c.as};
-		map_columns(&t, c.entry);
-		choose_identity(&t, !feed->f.output.n_publications);
-		open_uniques(&t);
+		open_uniques(t);
 		if (before)
-			compare_with(&t, before);
-		map_put(
-		    epoch->tables, MAP_KEY(&o->id), arena_dup(a, &t, sizeof t));
+			compare_with(t, before);
+		map_put(epoch->tables, MAP_KEY(&o->id), t);
 	}
 	return epoch;
+}
+
+/* The epoch itself stands for a table that is not published. */
+struct gw_feed_table *
+gw_feed_table_of(
+    struct gw_feed_state *feed, struct gw_feed_epoch *epoch, uint32_t id)
+{
+	void *t = map_get(epoch->tables, MAP_KEY(&id));
+
+	if (!t) {
+		t = describe_table(
+		    feed, epoch, cl_find(epoch->env.catalog, CL_TABLE, id));
+		t = t ? t : epoch;
+		map_put(epoch->tables, MAP_KEY(&id), t);
+	}
+	return t == epoch ? NULL : t;
 }

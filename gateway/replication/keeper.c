@@ -1,15 +1,19 @@
 #include "gateway/replication/keeper.h"
 
 #include "base/metrics.h"
+#include "cluster/feature.h"
 #include "cluster/publication.h"
 #include "gateway/kv/expiry.h"
 #include "gateway/replication/apply.h"
+#include "gateway/replication/journal.h"
 #include "gateway/replication/slot.h"
 #include "gateway/worker/view.h"
 
 #define PASS_US  1000000u
 #define PAUSE_US 50000u /* at least, if the catalog changes often */
-/* The creator of a temporary slot has locked it by this age. */
+/* Gateways that have not heard of a drop still write to the journal. */
+#define SWEEP_US 60000000u
+/* The creator of a temporary or unfinished slot has locked it by this age. */
 #define UNCLAIMED_US 30000000u
 
 struct keeper {
@@ -18,6 +22,9 @@ struct keeper {
 	uint64_t retention_us;
 	struct gw_owner owner;
 	struct map *running; /* the subscriptions that have a fiber here */
+	/* A hash of the slots and their positions at the last complete purge of
+	 * the journal, and when another is due without a change; 0: never. */
+	uint64_t purged, sweep_at_us;
 };
 
 struct pass {
@@ -26,6 +33,7 @@ struct pass {
 	struct gw_stream_reports reports;
 	uint64_t slot_lag_us, subscription_lag_us;
 	uint32_t lost, failing;
+	uint64_t slots; /* as keeper.purged */
 };
 
 /* ---- subscriptions ---- */
@@ -72,6 +80,18 @@ keep_subscription(struct keeper *k, struct pass *p, const struct cl_object *o)
 
 /* ---- slots ---- */
 
+/* For a slot whose lock was free. Its creation may just have finished. */
+static bool
+is_abandoned(struct keeper *k, struct arena *a, uint32_t id)
+{
+	const struct cl_object *o;
+
+	if (gw_owner_catch_up(&k->owner, a))
+		return false;
+	o = cl_find(k->owner.stmt.catalog, CL_REPLICATION_SLOT, id);
+	return o && (o->u.slot.temporary || o->u.slot.unfinished);
+}
+
 /* The next pass repeats what fails. */
 static void
 keep_slot(struct keeper *k, struct pass *p, const struct cl_object *o)
@@ -80,11 +100,17 @@ keep_slot(struct keeper *k, struct pass *p, const struct cl_object *o)
 	uint64_t now_us = gw_peers_time_us(k->worker->peers);
 	uint64_t at_us = cl_stamp_us(gw_slot_confirmed(&o->u.slot, &s));
 	uint64_t lag_us = now_us > at_us ? now_us - at_us : 0;
-	bool granted;
+	bool granted, waits;
 
-	if (o->u.slot.temporary && lag_us > UNCLAIMED_US) {
+	p->slots = p->slots * 31 + o->version;
+	/* A slot of an earlier release. */
+	if (!o->u.slot.journal_from && !o->u.slot.unfinished &&
+	    gw_level(k->worker) >= CL_FEATURE_JOURNAL)
+		(void)gw_journal_start(&k->owner, p->arena, o->id, &waits);
+	if ((o->u.slot.temporary || o->u.slot.unfinished) &&
+	    lag_us > UNCLAIMED_US) {
 		if (!gw_owner_try(&k->owner, p->arena, o->id, &granted) &&
-		    granted)
+		    granted && is_abandoned(k, p->arena, o->id))
 			(void)gw_slot_remove(&k->owner, p->arena, o->id);
 		gw_owner_release(&k->owner);
 	}
@@ -97,6 +123,25 @@ keep_slot(struct keeper *k, struct pass *p, const struct cl_object *o)
 		    "It was further behind than slot_retention allows.");
 	else if (lag_us > p->slot_lag_us)
 		p->slot_lag_us = lag_us;
+}
+
+/* The lock keeps the other gateways from doing the same at the same time. */
+static void
+keep_journal(struct keeper *k, struct pass *p)
+{
+	uint64_t now_us = world_mono_us(k->worker->world);
+	bool changed = p->slots != k->purged, granted, more;
+
+	if (gw_level(k->worker) < CL_FEATURE_JOURNAL ||
+	    (!changed && (!k->sweep_at_us || now_us < k->sweep_at_us)))
+		return;
+	k->sweep_at_us = now_us;
+	if (!gw_owner_try(&k->owner, p->arena, CL_TABLE_OUTCOMES, &granted) &&
+	    granted && !gw_journal_purge(&k->owner, p->arena, &more) && !more) {
+		k->purged = p->slots;
+		k->sweep_at_us = changed ? now_us + SWEEP_US : 0;
+	}
+	gw_owner_release(&k->owner);
 }
 
 /* ---- the loop ---- */
@@ -115,6 +160,7 @@ run_pass(struct keeper *k, struct arena *a)
 		keep_subscription(k, &p, o);
 	for (size_t at = 0; (o = cl_each(c, CL_REPLICATION_SLOT, &at));)
 		keep_slot(k, &p, o);
+	keep_journal(k, &p);
 	metric_set(M_GW_SLOT_LAG, (int64_t)(p.slot_lag_us / 1000000));
 	metric_set(M_GW_SLOTS_LOST, p.lost);
 	metric_set(
@@ -145,7 +191,9 @@ keeper_fiber(void *arg)
 		bool works = has_work(w);
 
 		/* One more pass resets the metrics. */
-		if (works || had_work)
+		if (works || had_work ||
+		    (k->sweep_at_us &&
+			world_mono_us(w->world) >= k->sweep_at_us))
 			run_pass(k, a);
 		had_work = works;
 		arena_reset(a);

@@ -26,10 +26,7 @@ static struct err *
 read_origin(struct gw_output *o, struct arena *a, struct str value)
 {
 	o->only_local = str_ieq(value, STR("none"));
-	if (o->only_local)
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "origin = none is not supported");
-	if (str_ieq(value, STR("any")))
+	if (o->only_local || str_ieq(value, STR("any")))
 		return NULL;
 	return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 	    "unrecognized origin value: \"%.*s\"", STR_FMT(value));

@@ -5,6 +5,7 @@
 #include "cluster/row.h"
 #include "expr/outcome_row.h"
 #include "gateway/kv/source_large.h"
+#include "gateway/txn/capture.h"
 #include "gateway/txn/outcome.h"
 #include "gateway/txn/overlay.h"
 
@@ -145,6 +146,8 @@ gw_progress_replace(struct gw_session *s, struct arena *a,
 	if (!c.table)
 		c.table = gw_overlay_add_table(o, &ex_outcomes,
 		    gw_catalog_now(gw_session_worker(s)->catalog));
+	gw_overlay_capture(o)->origin =
+	    str_c(arena_printf(gw_overlay_arena(o), "pg_%u", subscription));
 	c.key = row.key;
 	c.cond = row.stamp ? GW_IF_STAMP : GW_IF_STILL_ABSENT;
 	c.stamp = row.stamp;

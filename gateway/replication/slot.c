@@ -3,17 +3,22 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/catalog_kind.h"
+#include "cluster/journal.h"
 #include "cluster/locks.h"
 #include "cluster/publication.h"
 #include "cluster/roles.h"
 #include "cluster/shard_walk.h"
 #include "gateway/backup/copy.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/replication/journal.h"
 #include "gateway/replication/output.h"
 #include "gateway/schema/ddl_int.h"
+#include "gateway/session/activity.h"
+#include "gateway/worker/view.h"
 
 /* Until then every node has heard of a new slot, or keeps all history. */
 #define CREATION_HOLD_US 60000000u
+#define START_POLL_US    20000u
 #define LOCK_POLL_US     200000u
 #define LOCK_WAIT_US     (CL_LOCK_LEASE_US + 4000000u)
 /* A stamp may be twice the allowed skew ahead, and a clock once behind. */
@@ -66,7 +71,7 @@ struct edit {
 	uint32_t id;
 	cl_stamp position;
 	const char *lost;
-	bool drop;
+	bool drop, finish;
 };
 
 static struct err *
@@ -79,14 +84,16 @@ decide_edit(struct gw_change *ch, void *arg)
 
 	ch->apart = true;
 	ch->nothing =
-	    !old || (!e->drop &&
-			(old->u.slot.lost.len ||
-			    (!e->lost && e->position <= old->u.slot.position)));
+	    !old || (!e->drop && (old->u.slot.lost.len ||
+				     (!e->lost && !e->finish &&
+					 e->position <= old->u.slot.position)));
 	if (ch->nothing)
 		return NULL;
 	o = *old;
 	if (e->lost)
 		o.u.slot.lost = str_c(e->lost);
+	else if (e->finish)
+		o.u.slot.unfinished = false;
 	else
 		o.u.slot.position = e->position;
 	if (e->drop)
@@ -200,6 +207,7 @@ gw_slot_check(struct gw_slot_use *u, struct arena *a)
 		return cl_undefined(a, CL_REPLICATION_SLOT, u->slot.name);
 	if (cl_slot_loss(c, &o->u.slot).len)
 		return lost_error(u, a, cl_slot_loss(c, &o->u.slot));
+	u->slot.journal_from = o->u.slot.journal_from;
 	return gw_owner_check(&u->owner, a);
 }
 
@@ -295,12 +303,18 @@ gw_slot_acquire(struct gw_session *s, struct arena *a, struct str name,
 	struct err *e;
 
 	TRY(take(s, a, name, false, out));
-	e = (*out)->slot.database == gw_session_info(s).database
-		? gw_slot_check(*out, a)
-		: ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		      "replication slot \"%.*s\" was not created in this "
-		      "database",
-		      STR_FMT(name));
+	if ((*out)->slot.database != gw_session_info(s).database)
+		e = ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "replication slot \"%.*s\" was not created in this "
+		    "database",
+		    STR_FMT(name));
+	else if ((*out)->slot.unfinished)
+		e = ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "the creation of replication slot \"%.*s\" has not "
+		    "finished",
+		    STR_FMT(name));
+	else
+		e = gw_slot_check(*out, a);
 	if (e)
 		gw_slot_release(*out);
 	return e;
@@ -318,12 +332,26 @@ gw_slot_drop(struct gw_session *s, struct arena *a, struct str name, bool wait)
 	return e;
 }
 
+void
+gw_slot_keep_snapshot(struct gw_session *s, cl_stamp stamp)
+{
+	struct gw_session_caches *caches = gw_session_caches(s);
+
+	gw_snapshot_unref(caches->exported);
+	caches->exported = NULL;
+	if (!stamp)
+		return;
+	caches->exported = gw_snapshot_new(caches->arena, gw_session_worker(s));
+	gw_snapshot_fix(caches->exported, stamp);
+}
+
 /* After an error, a keeper drops the slot. */
 void
 gw_slots_end_session(struct gw_session *s)
 {
 	struct gw_slot_use *u;
 
+	gw_slot_keep_snapshot(s, 0);
 	while ((u = gw_session_caches(s)->slots)) {
 		if (!gw_worker_stopping(u->owner.worker))
 			(void)gw_slot_remove(&u->owner, u->arena, u->id);
@@ -340,6 +368,22 @@ ignore_rows(void *arg, struct arena *a, const struct gw_raw_page *page)
 	(void)a;
 	(void)page;
 	return NULL;
+}
+
+struct err *
+gw_journal_seal(struct gw_job *j, struct arena *a, cl_stamp stamp)
+{
+	struct gw_raw_table journal = {CL_TABLE_OUTCOMES, CL_PLACEMENT_DEFAULT};
+	struct gw_copy c = {.until = stamp,
+	    .start = cl_journal_bound(a, 0, 0),
+	    .end = cl_journal_bound(a, 0, 1),
+	    .tables = &journal,
+	    .n_tables = 1,
+	    .names = map_new(a)};
+
+	return mutate("slot_start_unsealed")
+		   ? NULL
+		   : gw_copy_rows(j, a, &c, ignore_rows, NULL);
 }
 
 /* A leader with a slow clock could still commit at or below the stamp. It does
@@ -417,6 +461,79 @@ no_note(void *arg, struct buf *note)
 	(void)note;
 }
 
+/* The first slot of a database waits for the open writers. */
+static struct err *
+check_no_writes(struct gw_session *s, struct arena *a)
+{
+	const struct gw_stmt *stmt = gw_session_stmt(s);
+
+	if (!gw_has_level(stmt, CL_FEATURE_JOURNAL) ||
+	    cl_journal_fence(gw_catalog_now(stmt->worker->catalog),
+		gw_session_info(s).database, UINT32_MAX) ||
+	    !(gw_txn_missed_journal(s) || (stmt->view && stmt->view->txn)))
+		return NULL;
+	return ERR(a, ERRCODE_ACTIVE_SQL_TRANSACTION,
+	    "cannot create logical replication slot in transaction that has "
+	    "performed writes");
+}
+
+static struct err *
+start_journal(struct gw_slot_use *u, struct arena *a)
+{
+	struct world *w = u->owner.worker->world;
+	struct arena *scratch = arena_new(a, "journal");
+	struct gw_stmt *running = gw_session_stmt(u->session);
+	bool waits;
+
+	for (uint64_t pause_us = START_POLL_US;; arena_reset(scratch)) {
+		TRY(gw_journal_start(&u->owner, scratch, u->id, &waits));
+		if (!waits)
+			return read_slot(u, a, u->slot.name);
+		(void)fiber_sleep(w, world_mono_us(w) + pause_us);
+		if (pause_us < LOCK_POLL_US)
+			pause_us *= 2;
+		TRY(gw_stmt_breathe(running, a));
+	}
+}
+
+/* An unreachable shard cannot log the fence. The slot then begins with row
+ * versions, and a keeper takes the remaining steps later. */
+static struct err *
+start_without_journal(struct gw_slot_use *u, struct arena *a, struct err *why)
+{
+	struct edit e = {.id = u->id, .finish = true};
+	const struct cl_object *o = cl_find(
+	    gw_owner_stmt(&u->owner)->catalog, CL_REPLICATION_SLOT, u->id);
+
+	if (!o || !o->u.slot.fence || o->u.slot.journal_from ||
+	    !err_is(why, ERRCODE_CANNOT_CONNECT_NOW))
+		return why;
+	TRY(gw_slot_seal(u, a, u->slot.position));
+	TRY(gw_change_run(gw_owner_stmt(&u->owner), a, decide_edit, &e));
+	return read_slot(u, a, u->slot.name);
+}
+
+/* Its lock tells the keepers that an unfinished slot is not abandoned. */
+static struct err *
+finish(struct gw_slot_use *u, struct arena *a)
+{
+	struct err *e = start_journal(u, a);
+	bool cancelled;
+
+	if (e)
+		e = start_without_journal(u, a, e);
+	if (!e)
+		e = gw_slot_check(u, a);
+	cancelled = fiber_cancelled(fiber_self());
+	if (!e || gw_worker_stopping(u->owner.worker))
+		return e;
+	fiber_uncancel(fiber_self());
+	(void)gw_slot_remove(&u->owner, a, u->id);
+	if (cancelled)
+		fiber_cancel(fiber_self());
+	return e;
+}
+
 static struct err *
 establish(struct gw_slot_use *u, struct gw_job *j, struct arena *a)
 {
@@ -426,16 +543,19 @@ establish(struct gw_slot_use *u, struct gw_job *j, struct arena *a)
 	TRY(check_room(a, u->owner.stmt.catalog, u->slot.name));
 	TRY(gw_job_take_stamp(j, a, 0, &u->slot.position));
 	TRY(gw_owner_catch_up(&u->owner, a));
-	TRY(gw_slot_seal(u, a, u->slot.position));
+	u->slot.journaled = u->slot.unfinished =
+	    gw_has_level(&u->owner.stmt, CL_FEATURE_JOURNAL);
+	TRY(u->slot.unfinished ? gw_ddl_default_slots(&u->owner.stmt, a)
+			       : gw_slot_seal(u, a, u->slot.position));
 	u->confirmed = u->slot.position;
 	gw_stmt_saw(gw_owner_stmt(&u->owner), u->confirmed);
 	TRY(gw_change_run(&u->owner.stmt, a, decide_create, u));
-	if (u->slot.temporary)
+	if (u->slot.temporary || u->slot.unfinished)
 		TRY(gw_owner_try(&u->owner, a, u->id, &granted));
-	return granted
-		   ? NULL
-		   : ERR(a, ERRCODE_OBJECT_IN_USE,
-			 "another session has taken the new replication slot");
+	if (!granted)
+		return ERR(a, ERRCODE_OBJECT_IN_USE,
+		    "another session has taken the new replication slot");
+	return u->slot.unfinished ? finish(u, a) : NULL;
 }
 
 struct err *
@@ -450,6 +570,7 @@ gw_slot_create(struct gw_session *s, struct arena *a, struct str name,
 	TRY(check_session(s, a));
 	TRY(gw_slot_check_name(a, name));
 	TRY(gw_plugin_find(a, plugin, &known));
+	TRY(check_no_writes(s, a));
 	u = use_new(s);
 	u->slot = (struct cl_replication_slot){
 	    .database = gw_session_info(s).database,

@@ -1,8 +1,8 @@
 /* Logical replication slots (doc/internals/logical-replication.md).
  *
- * A slot's position is a stamp, and the nodes keep the history above it. The
- * commit with stamp S has the LSN S and ends at S + 1, so the LSN of a position
- * is one above it. */
+ * A slot's position is a stamp, and the cluster keeps the changes above it. The
+ * first commit with stamp S has the LSN S and ends at S + 1, so the LSN of a
+ * position is one above it. */
 #ifndef GATEWAY_REPLICATION_SLOT_H
 #define GATEWAY_REPLICATION_SLOT_H
 
@@ -10,6 +10,8 @@
 #include "gateway/session/context.h"
 
 #define GW_SLOTS_MAX 100u /* max_replication_slots */
+/* Nodes issue the multiples of this as stamps. */
+#define GW_LSNS_PER_STAMP 4u
 
 static inline uint64_t
 gw_lsn_after(cl_stamp position)
@@ -39,7 +41,8 @@ cl_stamp gw_slot_confirmed(const struct cl_replication_slot *slot,
     const struct gw_stream_status *report);
 
 /* Every commit that begins after this call is above *position. A snapshot at
- * that stamp has all the other commits. */
+ * that stamp has all the other commits. The first slot of a database waits for
+ * its open writers. */
 struct err *gw_slot_create(struct gw_session *s, struct arena *a,
     struct str name, struct str plugin, bool temporary, cl_stamp *position);
 struct err *gw_slot_drop(
@@ -49,17 +52,23 @@ struct err *gw_slot_drop(
  * database. It waits for the lock of a session whose gateway has died. */
 struct err *gw_slot_acquire(struct gw_session *s, struct arena *a,
     struct str name, struct gw_slot_use **out);
-/* An error if the slot has been lost, dropped or taken over since. */
+/* An error if the slot has been lost, dropped or taken over since. Updates
+ * u->slot.journal_from. */
 struct err *gw_slot_check(struct gw_slot_use *u, struct arena *a);
 /* Afterwards no commit gets a stamp at or below this one. */
 struct err *gw_slot_seal(
     struct gw_slot_use *u, struct arena *a, cl_stamp stamp);
-/* Writes u->confirmed to the catalog, which lets the nodes discard history. */
+/* The same for the commits that write to the journal. */
+struct err *gw_journal_seal(struct gw_job *j, struct arena *a, cl_stamp stamp);
+/* Writes u->confirmed to the catalog, so that older changes can be removed. */
 struct err *gw_slot_store(struct gw_slot_use *u, struct arena *a);
 /* Invalidates the slot, and returns the error that says so. */
 struct err *gw_slot_lose(
     struct gw_slot_use *u, struct arena *a, const char *why);
 void gw_slot_release(struct gw_slot_use *u);
+/* Keeps the row versions for the snapshot of a new slot, in place of those of
+ * the session's previous one. 0 keeps none. */
+void gw_slot_keep_snapshot(struct gw_session *s, cl_stamp stamp);
 /* Drops the temporary slots of a session that ends. */
 void gw_slots_end_session(struct gw_session *s);
 

@@ -34,7 +34,7 @@ condition(const struct telling *x, enum cl_cond_kind kind,
 	return (struct cl_cond){(uint8_t)kind, buf_view(&key),
 	    kind == CL_COND_SCHEMA
 		? cl_schema_arg(t->version,
-		      cl_entry_table_newest(x->catalog, t->id, UINT32_MAX))
+		      cl_schema_duties(x->catalog, t->id, UINT32_MAX))
 		: 0};
 }
 

@@ -1,6 +1,7 @@
 #include "gateway/schema/published.h"
 
 #include "cluster/hierarchy.h"
+#include "cluster/journal.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
 #include "gateway/schema/pending.h"
@@ -77,7 +78,8 @@ gw_published_check(struct gw_change *ch, const struct cl_catalog *before)
 	for (size_t at = 0; (o = cl_each(before, CL_TABLE, &at));) {
 		const struct cl_table *t = &o->u.table;
 
-		if (o->unnamed || !has_changed(ch->stmt, t))
+		if (o->unnamed || !cl_journal_is_missing(before, t->database) ||
+		    !has_changed(ch->stmt, t))
 			continue;
 		for (size_t i = 0; (pub = cl_each(before, CL_PUBLICATION, &i));)
 			if (cl_publishes(before, pub, t, &was) &&
@@ -100,7 +102,8 @@ gw_published_check_rewrite(struct gw_change *ch, const struct cl_table *t)
 	size_t first = 0;
 	bool referenced = cl_foreign_to(ch->catalog, t->id, &first) != NULL;
 
-	if (gw_pending_is_new(ch->stmt, cl_table_generation(t)))
+	if (!cl_journal_is_missing(ch->catalog, t->database) ||
+	    gw_pending_is_new(ch->stmt, cl_table_generation(t)))
 		return NULL;
 	for (size_t at = 0; (pub = cl_each(ch->catalog, CL_PUBLICATION, &at));)
 		if (cl_publishes(ch->catalog, pub, t, &c) &&

@@ -1,6 +1,7 @@
-/* A slot sees only a transaction's net changes, with the definitions that hold
- * at its commit. These checks refuse, with 0A000, the schema changes after
- * which it would send the transaction's earlier writes wrongly or not at all.
+/* A slot without the journal sees only a transaction's net changes, with the
+ * definitions that hold at its commit. These checks refuse, with 0A000, the
+ * schema changes after which it would send the transaction's earlier writes
+ * wrongly or not at all.
  */
 #ifndef GATEWAY_SCHEMA_PUBLISHED_H
 #define GATEWAY_SCHEMA_PUBLISHED_H

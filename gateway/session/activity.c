@@ -423,6 +423,27 @@ gw_activity_serve_sequence(struct gw_services *v,
 		buf_u8(answer, 1);
 }
 
+void
+gw_activity_serve_journal(
+    struct gw_services *v, const struct cl_entry_fence *m, struct buf *answer)
+{
+	const struct cl_catalog *c = gw_catalog_now(v->w->catalog);
+	const struct cl_object *slot =
+	    c ? cl_find(c, CL_REPLICATION_SLOT, m->id) : NULL;
+	bool waits = c && cl_catalog_version(c) < m->above;
+
+	LIST_FOREACH(n, &v->sessions)
+	{
+		struct gw_session *s =
+		    LIST_ENTRY(n, struct gw_activity, link)->session;
+
+		waits |= slot && gw_txn_missed_journal(s) &&
+			 gw_session_info(s).database == slot->u.slot.database;
+	}
+	if (waits)
+		buf_u8(answer, 1);
+}
+
 /* ---- asking other workers ---- */
 
 static struct err *

@@ -111,6 +111,12 @@ void gw_activity_serve_copies(
 void gw_activity_serve_signal(struct gw_services *v, const struct cl_signal *m);
 void gw_activity_serve_sequence(struct gw_services *v,
     const struct cl_sequence_users *m, struct buf *answer);
+/* Answers GW_LETTER_JOURNAL unless all writers of the slot's database record
+ * their changes. */
+void gw_activity_serve_journal(
+    struct gw_services *v, const struct cl_entry_fence *m, struct buf *answer);
+/* Whether the session's transaction has changes that it has not recorded. */
+bool gw_txn_missed_journal(const struct gw_session *s);
 /* Returns whether the session's transaction is a user that the letter asks for,
  * and if so registers it with a node as a writer of that OID. Does not yield.
  */

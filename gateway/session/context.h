@@ -48,8 +48,9 @@ struct err *gw_txn_require_none(
 struct gw_session_caches {
 	struct arena *arena; /* lives as long as the session */
 	struct gw_pl_state *plpgsql;
-	struct gw_bodies *bodies;  /* of SQL functions */
-	struct gw_slot_use *slots; /* its temporary replication slots */
+	struct gw_bodies *bodies;     /* of SQL functions */
+	struct gw_slot_use *slots;    /* its temporary replication slots */
+	struct gw_snapshot *exported; /* by its newest slot; or NULL */
 };
 struct gw_session_caches *gw_session_caches(struct gw_session *s);
 

@@ -4,6 +4,7 @@
 #include "gateway/analyze/analyze.h"
 #include "gateway/lock/registration.h"
 #include "gateway/relay/marker.h"
+#include "gateway/replication/journal.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
 #include "gateway/stats/counters.h"
@@ -28,6 +29,8 @@ letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
 		gw_outbox_report(v->outbox, answer);
 	else if (kind == GW_LETTER_REGISTER)
 		gw_registration_serve(v->w, msg, answer);
+	else if (kind == GW_LETTER_JOURNAL)
+		gw_activity_serve_journal(v, msg, answer);
 	else if (kind == CL_MSG_SEQUENCE_USERS)
 		gw_activity_serve_sequence(v, msg, answer);
 	else if (kind == CL_MSG_SESSIONS_GET)

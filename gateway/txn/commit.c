@@ -7,6 +7,7 @@
 #include "gateway/kv/source.h"
 #include "gateway/kv/xmin.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/txn/capture.h"
 #include "gateway/txn/chunking.h"
 #include "gateway/txn/entry_writes.h"
 #include "gateway/txn/exclusion.h"
@@ -109,7 +110,7 @@ part_schemas(const struct sharing *sh, const struct gw_group *g,
 		p->msg.conds[p->msg.n_conds++] =
 		    (struct cl_cond){CL_COND_SCHEMA, buf_view(&b),
 			cl_schema_arg(
-			    t->t->version, cl_entry_table_newest(sh->by.now,
+			    t->t->version, cl_schema_duties(sh->by.now,
 					       t->t->id, sh->entry_tables))};
 	}
 	p->n_schemas = p->msg.n_conds;
@@ -263,23 +264,32 @@ gw_commit_share(struct gw_stmt *s, struct arena *a, size_t first, size_t end,
 	return NULL;
 }
 
-/* Adds the rows of entry tables and the chunks to c->view, but not to the
- * overlay. Index keys need the values before these go into chunks. */
+/* Adds the rows of entry tables and of the journal, and the chunks, to c->view,
+ * but not to the overlay. Index keys need the values before these go into
+ * chunks. */
 static struct err *
 derive_stored(struct gw_stmt *s, struct arena *a, struct gw_commit *c)
 {
+	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
+	bool entries = cl_kind_count(now, CL_ENTRY_TABLE) > 0;
 	struct gw_overlay_mark before;
 	struct gw_overlay *o;
-	struct err *e;
+	struct err *e = NULL;
 
-	if (!cl_kind_count(
-		gw_catalog_now(s->worker->catalog), CL_ENTRY_TABLE) ||
-	    !gw_overlay_size(c->view))
-		return gw_chunking_run(s, a, &c->view);
+	if (!gw_overlay_size(c->view))
+		return NULL;
 	o = gw_overlay_at(c->view, 0)->table->owner;
+	if (!entries && !cl_kind_count(now, CL_REPLICATION_SLOT) &&
+	    !gw_overlay_capture(o)->arena)
+		return gw_chunking_run(s, a, &c->view);
+	TRY(gw_capture_check(s, a, o));
+	c->entry_tables = cl_find(now, CL_COUNTER, 0)->u.counter.next_id;
 	before = gw_overlay_mark(o);
 	ASSERT(before.view.root == c->view.root);
-	e = gw_entry_writes_add(s, a, o, &c->entry_tables);
+	if (entries)
+		e = gw_entry_writes_add(s, a, o, &c->entry_tables);
+	if (!e)
+		e = gw_capture_store(s, a, o);
 	c->view = gw_overlay_now(o);
 	if (!e)
 		e = gw_chunking_run(s, a, &c->view);

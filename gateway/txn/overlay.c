@@ -9,6 +9,7 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "expr/series/layout.h"
+#include "gateway/txn/capture.h"
 #include "gateway/txn/departure.h"
 #include "gateway/txn/overlay_tree.h"
 
@@ -48,6 +49,7 @@ struct gw_overlay {
 	bool has_large, ordered, has_departures;
 	struct gw_tables_read tables_read;
 	struct gw_overlay_sent sent;
+	struct gw_capture capture;
 };
 
 /* A change in memory. Its key and value follow. */
@@ -375,6 +377,12 @@ struct ex_chunk_id *
 gw_overlay_chunks(struct gw_overlay *o)
 {
 	return &o->chunks;
+}
+
+struct gw_capture *
+gw_overlay_capture(struct gw_overlay *o)
+{
+	return &o->capture;
 }
 
 bool *

@@ -16,6 +16,7 @@
 #include "gateway/kv/source_network.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/txn/ahead.h"
+#include "gateway/txn/capture_rows.h"
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/exclusion.h"
 #include "gateway/txn/guess.h"
@@ -1001,7 +1002,7 @@ changes_rows(struct sql_source *s, const struct cl_table *t)
 	const struct gw_overlay_source *os = gw_overlay_source_of(s);
 
 	return os->rules.applied != GW_AT_COMMIT && !os->wrote && !os->relied &&
-	       gw_commit_at_leader(os->src.stmt, t);
+	       !gw_captures(os, t) && gw_commit_at_leader(os->src.stmt, t);
 }
 
 static struct err *

@@ -26,8 +26,9 @@ struct gw_overlay_rules {
 	/* What is read is remembered there, and a row that others have changed
 	 * meanwhile ends the transaction. NULL: as READ COMMITTED. */
 	struct gw_reads *reads;
-	bool repeatable;        /* the latter, with or without `reads` */
-	size_t bytes_max;       /* 0: none */
+	bool repeatable;  /* the latter, with or without `reads` */
+	bool captures;    /* its writes are changes for slots (capture.h) */
+	size_t bytes_max; /* 0: none */
 	const char *bytes_name; /* the setting that says so */
 	uint16_t depth;         /* how many statements this one runs inside */
 	/* The state that it reads; NULL: the present one. */

@@ -12,6 +12,8 @@
 #include "gateway/lock/registration.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/txn/capture.h"
+#include "gateway/txn/capture_rows.h"
 #include "gateway/txn/commit.h"
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/departure.h"
@@ -47,6 +49,9 @@ struct writing {
 	bool looked_up; /* its keys, without waiting for the commit */
 	bool rereads;   /* the rows that it replaces, at their leaders */
 	uint64_t first_seq;
+	/* Or NULL. A change that is recorded must be the one that happens, so
+	 * the last writer does not win. */
+	struct gw_captured *captured;
 	bool *taken;   /* inserts whose key the cluster has */
 	bool *changed; /* rows that others changed before they were locked */
 	const struct cl_table *asked;  /* of is_unfenced last, ... */
@@ -352,14 +357,15 @@ first_change(const struct writing *wr, const struct sql_write *w,
 	case SQL_INSERT:
 		/* An upsert is an update that found nothing: the last writer
 		 * wins, unless something goes with the row. */
-		if (!w->upsert || wr->os->rules.validate ||
+		if (!w->upsert || wr->os->rules.validate || wr->captured ||
 		    (w->tied && !mutate("upsert_unconditioned")))
 			c->cond = w->looked ? GW_IF_STILL_ABSENT : GW_IF_ABSENT;
 		return !wr->taken[w - wr->w];
 	case SQL_UPDATE:
 	case SQL_DELETE:
 		/* A value that goes with its row follows the row's fate. */
-		if (w->stamp && (wr->os->rules.validate || w->tied)) {
+		if (w->stamp &&
+		    (wr->os->rules.validate || w->tied || wr->captured)) {
 			c->cond = GW_IF_STAMP;
 			c->stamp = w->stamp;
 		}
@@ -671,6 +677,8 @@ write_one(struct writing *wr, struct sql_write *w)
 	note_large(os, w, old, &c);
 	c.value = gw_xmin_for_write(os->src.stmt, wr->arena, w, c.value);
 	TRY(gw_overlay_put(os->overlay, &c));
+	if (wr->captured)
+		gw_capture_row(wr->captured, w, c.value);
 	gw_overlay_note_departure(os->overlay, w, wr->first_seq);
 	if (w->kind == SQL_INSERT && os->rules.applied == GW_AT_COMMIT &&
 	    !cl_table_has_key(w->table))
@@ -820,6 +828,8 @@ keep(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 	wr.taken = NEW_N(own, bool, n + 1);
 	wr.changed = NEW_N(own, bool, n + 1);
 	e = write_check(&wr);
+	if (!e)
+		e = gw_capture_prepare(os, own, w, n, &wr.captured);
 	for (size_t i = 0; i < n && !e; i++) {
 		e = write_one(&wr, &w[i]);
 		if (!e && (i + 1) % BULK_WRITES == 0)
@@ -831,6 +841,8 @@ keep(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 		e = confirm_conflict(&wr);
 	if (!e)
 		e = gw_rekey_note(os, own, w, n);
+	if (!e && wr.captured)
+		e = gw_capture_rows(wr.captured);
 	/* Evaluating rows again would repeat the writes of their routines. The
 	 * rows are locked now, so a second run gets further. */
 	if (!e && any_row_changed(&wr) && has_nested_writes(os) &&
@@ -943,6 +955,11 @@ apply(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 		if (!e)
 			e = gw_commit_statement(os->src.stmt, own, &c, &lost);
 	} while (!e && c.moved);
+	/* A second run records its changes. */
+	if (err_is(e, ERRCODE_SERIALIZATION_FAILURE) &&
+	    gw_capture_check(os->src.stmt, own, os->overlay))
+		os->src.stmt->again = true;
+	gw_overlay_capture(os->overlay)->missed = false;
 	gw_overlay_cut(os->overlay, nothing);
 	gw_overlay_tidy(os->overlay);
 	if (e)
@@ -1026,18 +1043,23 @@ write_large(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 	return NULL;
 }
 
+/* Whether the commit adds rows of entry tables, or of the journal. */
 static bool
-any_entry_tables(const struct gw_stmt *s, const struct sql_write *w, size_t n)
+any_derived(
+    const struct gw_overlay_source *os, const struct sql_write *w, size_t n)
 {
-	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
+	const struct cl_catalog *c =
+	    gw_catalog_now(os->src.stmt->worker->catalog);
 
+	if (n && gw_captures(os, w->table))
+		return true;
 	for (size_t i = 0; i < n && cl_kind_count(c, CL_ENTRY_TABLE); i++)
 		if (cl_has_entry_tables(c, w[i].table->id))
 			return true;
 	return false;
 }
 
-/* Rows need a transaction for their entries too. If an entry table appears
+/* Rows need a transaction for those too. If an entry table or a slot appears
  * during the batch, the rows that were not applied get one. */
 static struct err *
 write_by_group(struct gw_overlay_source *os, struct arena *a,
@@ -1047,13 +1069,13 @@ write_by_group(struct gw_overlay_source *os, struct arena *a,
 	struct err *e;
 
 	if (!gw_commit_by_group(s, any_large(os, w, n)) ||
-	    any_entry_tables(s, w, n))
+	    any_derived(os, w, n))
 		return write_large(os, a, w, n);
 	for (size_t i = 0; i < n; i++)
 		w[i].result = SQL_WRITE_CHANGED;
 	e = os->below->ops->write(os->below, a, w, n);
 	if (!e || !s->stale || !err_is(e, ERRCODE_SERIALIZATION_FAILURE) ||
-	    !any_entry_tables(s, w, n))
+	    !any_derived(os, w, n))
 		return e;
 	s->stale = false;
 	for (size_t i = 0; i < n; i++)

@@ -5,6 +5,7 @@
 #include "gateway/txn/rekey.h"
 
 #include "base/mutate.h"
+#include "cluster/journal.h"
 #include "cluster/row.h"
 #include "expr/outcome_row.h"
 #include "gateway/kv/forward.h"
@@ -167,7 +168,7 @@ gw_rekey_note(struct gw_overlay_source *os, struct arena *a,
 	}
 	if (gw_overlay_table(os->overlay, ex_outcomes.id))
 		entries += gw_overlay_count(gw_overlay_now(os->overlay),
-		    ex_outcomes.id, STR_NONE, STR_NONE);
+		    ex_outcomes.id, STR_NONE, CL_JOURNAL_FROM);
 	if (!entries || !gw_has_level(os->src.stmt, CL_FEATURE_KEY_FORWARDING))
 		return NULL;
 	if (os->rules.place_default)

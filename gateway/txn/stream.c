@@ -254,7 +254,7 @@ note_segment(struct gw_stream *st, const struct measuring *m)
 		t = &st->tables[st->n_tables++];
 		*t = (struct sent_table){.table = table,
 		    .version = table->t->version,
-		    .entry_table = cl_entry_table_newest(
+		    .entry_table = cl_schema_duties(
 			gw_catalog_now(st->sender->stmt.worker->catalog),
 			table->t->id, UINT32_MAX)};
 	}
@@ -338,8 +338,8 @@ suits(const struct gw_stream *st, const struct gw_stmt *s, cl_stamp age,
 	for (const struct sent_table *t = st->tables;
 	     t != st->tables + st->n_tables; t++)
 		if (t->table->t->version != t->version ||
-		    t->entry_table != cl_entry_table_newest(
-					  now, t->table->t->id, entry_tables))
+		    t->entry_table !=
+			cl_schema_duties(now, t->table->t->id, entry_tables))
 			return false;
 	return st->stores_xmin == s->ops->stores_xmin &&
 	       (!age || age == st->sender->attempt.age);

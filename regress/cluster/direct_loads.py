@@ -231,7 +231,7 @@ def foreign_keys_are_checked():
 
 
 @claim
-def a_slot_gets_the_rows_and_an_older_snapshot_none():
+def an_older_snapshot_cannot_read_the_table():
     create("decoded")
     old = cluster.connect(1).cursor()
     old.execute("begin isolation level repeatable read; select count(*) from decoded")
@@ -240,18 +240,24 @@ def a_slot_gets_the_rows_and_an_older_snapshot_none():
         old.execute("select count(*) from decoded")
         equal(old.fetchall(), [(OLD,)])
 
-    cluster.query("select pg_create_logical_replication_slot('s', 'test_decoding')")
     equal(copy(session(), "decoded", until_direct("decoded", meanwhile)), None)
-    equal(cluster.query("select count(*) filter (where data ~ 'decoded: INSERT'),"
-                        " count(*) filter (where data ~ 'decoded: TRUNCATE')"
-                        " from pg_logical_slot_get_changes('s', null, null)"),
-          [(OLD + ROWS, 1)])
-    cluster.query("select pg_drop_replication_slot('s')")
     try:
         meanwhile()
         check(False, "the snapshot has read the new table")
     except psycopg2.Error as e:
         equal(e.pgcode, "72000")
+
+
+@claim
+def a_slot_gets_only_the_new_rows():
+    create("journaled")
+    cluster.query("select pg_create_logical_replication_slot('s', 'test_decoding')")
+    equal(copy(session(), "journaled", batches()), None)
+    equal(cluster.query("select count(*) filter (where data ~ 'journaled: INSERT'),"
+                        " count(*) filter (where data ~ 'TRUNCATE')"
+                        " from pg_logical_slot_get_changes('s', null, null)"),
+          [(ROWS, 0)])
+    cluster.query("select pg_drop_replication_slot('s')")
 
 
 @claim

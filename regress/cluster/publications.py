@@ -483,21 +483,6 @@ def a_confirmed_row_does_not_confirm_its_transaction():
 
 
 @claim
-def an_upsert_that_inserts_counts_as_an_insert():
-    db = pair()[0]
-    db("create table t (id int primary key, n int)",
-       "create publication p for table t with (publish = 'insert')")
-    upsert = "insert into t values (1, 1) on conflict (id) do update set n = 2"
-    for begin in "begin", "begin atomic":
-        for second in "update t set n = 3", "delete from t", upsert:
-            db(begin, upsert)
-            equal(db.state(second), "0A000", begin + ": " + second)
-            db("rollback")
-    db(upsert, "begin atomic", upsert, "update t set n = 3", "commit")
-    equal(db("table t"), [(1, 3)])
-
-
-@claim
 def pg_recvlogical_resumes_through_another_gateway():
     db = pair()[0]
 

@@ -16,7 +16,7 @@ import time
 
 import psycopg2.extras
 from lib import LONG, Cluster, check, equal, main, wait_for
-from claims import claim as pending  # no tier runs these before the journal exists
+from claims import claim
 from replication_lib import Postgres, has_wal2json, of_cluster
 from stream_formats import (BEGIN, COMMIT, Pgoutput, TestDecoding, Wal2json,
                             difference, without_empty)
@@ -159,19 +159,19 @@ def compare_cluster(groups, seed):
             lambda got, *_: check_positions(got))
 
 
-@pending
+@claim
 def streams_are_equal_on_one_shard():
     for seed in seeds(1, 10):
         compare_cluster(1, seed)
 
 
-@pending
+@claim
 def streams_are_equal_on_many_shards():
     for seed in seeds(1, 10):
         compare_cluster(16, seed + 1000 * ("STREAM_SEEDS" not in os.environ))
 
 
-@pending
+@claim
 def postgresql_equals_itself_and_a_damaged_stream_does_not():
     caught = []
 
@@ -376,7 +376,7 @@ def restart(*processes):
         wait_for(p.listens, 60, p.name + " listens")
 
 
-@pending
+@claim
 def nothing_is_missed_when_the_consumer_and_a_node_are_killed():
     for seed in seeds(1, 5):
         c = cluster(16)
@@ -384,7 +384,7 @@ def nothing_is_missed_when_the_consumer_and_a_node_are_killed():
         survive(of_cluster(c), seed, [functools.partial(restart, p) for p in victims])
 
 
-@pending
+@claim
 def nothing_is_missed_when_gateways_or_all_nodes_are_killed():
     for seed in seeds(1, 3):
         c = cluster(16 if seed % 2 else 1)
@@ -393,7 +393,7 @@ def nothing_is_missed_when_gateways_or_all_nodes_are_killed():
         survive(of_cluster(c), seed, [functools.partial(restart, *v) for v in victims])
 
 
-@pending
+@claim
 def postgresql_misses_nothing_when_it_is_killed():
     server = new_postgres()
 

@@ -55,6 +55,13 @@ def database(kind):
     return shared[kind].fresh("d%d" % next(numbers))
 
 
+def without_journal():
+    """A database whose slots would reconstruct changes from row versions."""
+    if "level 9" not in shared:
+        shared["level 9"] = Cluster(groups=1, level=9)
+    return of_cluster(shared["level 9"]).fresh("d%d" % next(numbers))
+
+
 @contextlib.contextmanager
 def subscribed(source, target, options="enabled"):
     """Yields the function that waits for the subscription."""
@@ -231,7 +238,7 @@ def a_rewrite_sends_no_row_again_and_loses_none():
 
 @claim
 def schema_changes_that_would_hide_earlier_writes_are_refused():
-    db = database("skaidb")
+    db = without_journal()
     db(
         "create table t (id int, n int) partition by list (id)",
         "create table t1 partition of t default",
@@ -294,7 +301,7 @@ def swaps_arrive_without_published_deletes():
 
 @claim
 def key_changes_that_would_arrive_in_half_are_refused():
-    db = database("skaidb")
+    db = without_journal()
     db(
         "create table t (id int primary key, n int)",
         "create table parts (id int primary key) partition by range (id)",
@@ -327,7 +334,7 @@ def key_changes_that_would_arrive_in_half_are_refused():
 
 @claim
 def net_changes_that_would_mislead_a_subscriber_are_refused():
-    db = database("skaidb")
+    db = without_journal()
     db(
         "create table t (id int primary key, n int)",
         "insert into t values (1, 0)",

@@ -1,6 +1,6 @@
 /*
  * Positions in logical replication (doc/internals/logical-replication.md). A
- * publisher commits transactions 1, 2, ...; a slot keeps their history; two workers
+ * publisher commits transactions 1, 2, ...; a slot keeps their records; two workers
  * of one subscription, which may overlap, copy and apply them. The subscriber must
  * have each exactly once and in order, and the next one must stay available.
  *
@@ -14,7 +14,7 @@
 byte committed;  /* by the publisher */
 byte confirmed;  /* the slot's position, as its sender has reported it */
 byte stored;     /* ... and in the catalog */
-byte pruned;     /* the history up to here is gone */
+byte pruned;     /* the records up to here are gone */
 
 byte rows;       /* the subscriber has the transactions up to this one */
 byte position;   /* its progress row: the stream, ... */

@@ -3,10 +3,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "cluster/feature.h"
+#include "cluster/msg.h"
 #include "regress/sim/ledger.h"
 
 #define SECOND  1000000ull
-#define NO_SEAT (-1)
+#define NO_SEAT INT64_MIN
 
 struct account {
 	int64_t balance, version, seat;
@@ -37,10 +39,14 @@ take_account(struct client *c, struct consumer *s, const char *line)
 	struct account next = {field(line, " balance["),
 	    field(line, " version["), field(line, " seat[")};
 
+	/* The second step of a swap keeps the version. Only the journal has the
+	 * first, which makes the seat negative. */
+	bool second = a->seat < 0 && a->seat != NO_SEAT;
+
 	a->seat = NO_SEAT;
 	if (strstr(line, ": DELETE:"))
 		return;
-	if (next.version != a->version + 1)
+	if (next.version != a->version + !second)
 		run_fail(c->run, "after version %" PRId64 " came: %s",
 		    a->version, line);
 	for (uint32_t i = 0; i < LEDGER_ACCOUNTS; i++)
@@ -48,7 +54,7 @@ take_account(struct client *c, struct consumer *s, const char *line)
 			run_fail(c->run, "account %u still has that seat: %s",
 			    i, line);
 	*a = next;
-	s->owed--;
+	s->owed -= next.seat >= 0;
 }
 
 static void
@@ -99,6 +105,21 @@ succeeds(struct client *c, struct sim_pg_result *r, const char *sql)
 	return r->status == SIM_PG_OK;
 }
 
+static bool
+is_commit(const struct sim_pg_result *r, uint32_t row)
+{
+	return str_has_prefix(sim_pg_value(r, row, 1), STR("COMMIT"));
+}
+
+static uint64_t
+lsn_at(const struct sim_pg_result *r, uint32_t row)
+{
+	uint64_t lsn = 0;
+
+	(void)str_number(sim_pg_value(r, row, 0), &lsn);
+	return lsn;
+}
+
 /* Returns true if the slot had nothing more. What it has taken comes again
  * until the slot has been advanced. */
 static bool
@@ -111,18 +132,21 @@ consume(struct client *c)
 		"SELECT lsn - '0/0', data FROM "
 		"pg_logical_slot_peek_changes('feed', NULL, 500)"))
 		return false;
-	for (uint32_t i = 0; i < r.n_rows; i++) {
+	for (uint32_t i = 0, commit = 0; i < r.n_rows; i++) {
 		const char *line = arena_cstr(c->arena, sim_pg_value(&r, i, 1));
-		bool ends = strncmp(line, "COMMIT", 6) == 0;
-		uint64_t lsn = 0;
 
-		(void)str_number(sim_pg_value(&r, i, 0), &lsn);
-		if (lsn - ends < s->lsn)
+		while (commit + 1 < r.n_rows &&
+		       (commit < i || !is_commit(&r, commit)))
+			commit++;
+		if (i && !is_commit(&r, i - 1) &&
+		    lsn_at(&r, i) < lsn_at(&r, i - 1))
+			run_fail(c->run, "the LSN falls at: %s", line);
+		if (lsn_at(&r, commit) <= s->lsn)
 			continue;
 		sim_trace(c->run->sim, "consumer", "%s", line);
 		take_line(c, s, line);
-		if (ends)
-			s->lsn = lsn;
+		if (i == commit)
+			s->lsn = lsn_at(&r, i);
 	}
 	if (r.n_rows)
 		(void)succeeds(c, &advanced,
@@ -248,6 +272,44 @@ const struct scenario scenario_feed_move = {
     .shape = ledger_shape,
     .setup = setup,
     .work = work,
+    FEED_SCENARIO,
+};
+
+static void
+shape_upgrading(struct fleet_conf *f)
+{
+	ledger_shape(f);
+	f->level = CL_FEATURE_LOGICAL_REPLICATION;
+}
+
+/* The statement fails until all nodes are back with the new release. */
+static void
+work_upgrading(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (c->index != 6) {
+		work(c);
+		return;
+	}
+	client_sleep(c, rng_exp(&c->rng, SECOND));
+	for (uint32_t i = 0; !f->upgraded && i < f->conf.nodes; i++)
+		fleet_crash_node(&f->nodes[i], false, SECOND / 10);
+	f->upgraded = true;
+	(void)client_query(c, &r, &started,
+	    "ALTER CLUSTER SET FEATURE LEVEL %d", CL_FEATURE_LEVEL);
+}
+
+const struct scenario scenario_feed_upgrade = {
+    .name = "feed_upgrade",
+    .claim = "a slot goes from row versions to the journal without a gap",
+    .clients = 6,
+    .faults_not = CHAOS_APART,
+    .shape = shape_upgrading,
+    .setup = setup,
+    .work = work_upgrading,
     FEED_SCENARIO,
 };
 

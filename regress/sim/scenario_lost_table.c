@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "cluster/backup/reader.h"
+#include "cluster/feature.h"
 #include "gateway/backup/archiver.h"
 #include "gateway/worker/worker.h"
 #include "regress/lib/filestore_memory.h"
@@ -314,6 +315,10 @@ update_after_creation(struct script *s, const char *update)
 
 	/* A new cluster's catalog may still need that node's vote. */
 	client_sleep(s->client, 2 * SECOND);
+	/* The first slot of a journal would have to reach that node's group. */
+	if (!s->fleet->conf.level)
+		insist(s, "SELECT pg_create_logical_replication_slot('first', "
+			  "'pgoutput')");
 	client_leave(&writer->client);
 	writer->client.by_gateway = 1;
 	script_run(s, writer, update);
@@ -402,6 +407,22 @@ slot_work(struct client *c)
 }
 
 static void
+seal_shape(struct fleet_conf *f)
+{
+	shape(f);
+	f->level = CL_FEATURE_LOGICAL_REPLICATION;
+}
+
+static void
+seal_work(struct client *c)
+{
+	static const struct named_script script =
+	    NAMED_SCRIPT(commit_after_creation);
+
+	script_play_all(c, &script, 1);
+}
+
+static void
 move_work(struct client *c)
 {
 	static const struct named_script script =
@@ -446,6 +467,15 @@ const struct scenario scenario_slot_rules = {
     .shape = shape,
     .setup = setup,
     .work = slot_work,
+};
+
+const struct scenario scenario_slot_seal = {
+    .name = "slot_seal",
+    .claim = "a slot without a journal misses no commit of a slow clock",
+    SCRIPTED,
+    .shape = seal_shape,
+    .setup = setup,
+    .work = seal_work,
 };
 
 const struct scenario scenario_slot_shards = {

@@ -195,6 +195,10 @@ write_after_slot(struct script *s)
 
 	script_create(s, "slow", SLOW_NODE, 1);
 	script_run(s, writer, "TABLE slow");
+	/* The first slot would have to reach that node. */
+	script_run(s, owner,
+	    "SELECT pg_create_logical_replication_slot('first', 'pgoutput', "
+	    "true)");
 	s->held.when = brings_later_time;
 	script_hurry(s, SCRIPT_FAST, 420);
 	script_run(

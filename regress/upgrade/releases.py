@@ -14,6 +14,7 @@ from unittest import mock
 from claims import claim, equal, wait_for
 from conversion import upgrade_and_convert
 from lib import Cluster
+from replication_lib import Database
 from restored import Restored
 from steps import (FULL, HERE, NEW_LEVEL, answers_as_recorded, clock_set_back, pack,
                    psql, recording, recover_recorded, restart_with_current_build,
@@ -92,6 +93,20 @@ def kill(cluster):
             process.kill()
 
 
+def check_journal(cluster):
+    """An old slot goes on with the journal, and repeats none of its changes."""
+    db = Database([cluster.port], "harbour")
+    rows = ("select data from pg_logical_slot_%s_changes('clerk', null, null) "
+            "where data like 'table%%'")
+    unread = db(rows % "peek")
+    brief = "insert into arrival values (4); delete from arrival where id = 4"
+    wait_for(lambda: db(brief, rows % "peek") != unread, 60, "the journal begins")
+    got = db(rows % "get")
+    equal(got[:-2], unread)
+    equal([line.split(": ")[1] for line, in got[-2:]], ["INSERT", "DELETE"])
+    db.close()
+
+
 def check_upgraded(old, cluster):
     if cluster.nodes:
         answers_as_recorded(cluster, *old.checks)
@@ -106,6 +121,8 @@ def check_upgraded(old, cluster):
         cluster.start()
     answers_as_recorded(cluster, *old.checks)
     equal(cluster.query("select sum(n) from stage"), [(6,)])
+    if old.scripts("live"):
+        check_journal(cluster)
 
 
 def check_restored(old, directory, source, stage, *options):

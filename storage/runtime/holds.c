@@ -327,7 +327,7 @@ lowest_here(struct st_node *n, bool with_restart)
 	const struct st_holds *all = holds_of(n);
 	/* A replication slot is a hold that needs no renewal. */
 	cl_stamp slots =
-	    n->witness ? UINT64_MAX : cl_slots_lowest(n->catalog.snap);
+	    n->witness ? UINT64_MAX : cl_slots_lowest_for_rows(n->catalog.snap);
 	struct cl_lowest_hold least = {slots, slots};
 
 	LIST_FOREACH(at, &all->all)
@@ -401,6 +401,14 @@ cl_stamp
 st_holds_lowest(struct st_node *n)
 {
 	return knowledge_of(n).least.stamp;
+}
+
+cl_stamp
+st_holds_of_catalog(struct st_node *n)
+{
+	return n->witness || engine_room(n->engine) != ENGINE_ROOM_OK
+		   ? UINT64_MAX
+		   : cl_slots_lowest(n->catalog.snap);
 }
 
 cl_stamp

@@ -31,6 +31,8 @@ bool st_holds_may_keep_dropped(struct st_node *n);
 cl_stamp st_holds_keep_dropped(struct st_node *n);
 /* Old versions and tombstones below this stamp may be removed. */
 cl_stamp st_holds_cut(struct st_node *n);
+/* Those of the catalog's own rows must also stay from this stamp on. */
+cl_stamp st_holds_of_catalog(struct st_node *n);
 /* The lowest known hold, which st_holds_cut ignores on a full disk. */
 cl_stamp st_holds_lowest(struct st_node *n);
 /* Whether this node exchanges history and holds with others. A witness serves

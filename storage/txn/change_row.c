@@ -8,6 +8,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/entry_table.h"
+#include "cluster/journal.h"
 #include "cluster/row.h"
 #include "expr/guarded.h"
 #include "expr/index.h"
@@ -188,7 +189,7 @@ is_costly_to_index(const struct evaluation *v)
 	return false;
 }
 
-/* Only a gateway writes those. */
+/* Only a gateway writes those, and the journal. */
 static bool
 changes_entry_tables(const struct evaluation *v)
 {
@@ -212,6 +213,7 @@ compute_row(void *arg)
 	if (v->result == EX_CHANGE_WRITES &&
 	    (v->to.returned.len > ST_REPLY_MAX || is_costly_to_index(v) ||
 		changes_entry_tables(v) ||
+		cl_journal_fence_of(v->catalog, v->table->id, UINT32_MAX) ||
 		(v->old.len && v->to.row.len && !has_index_keys(v))))
 		v->result = EX_CHANGE_DECLINED;
 	return NULL;
@@ -449,11 +451,10 @@ take_message(struct changing *c)
 	    m->placement == CL_PLACEMENT_CATALOG)
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed row change: the key is not that of a row");
-	c->conds[0] =
-	    (struct cl_cond){CL_COND_SCHEMA, str_of(m->key.p, sizeof c->table),
-		cl_schema_arg(
-		    m->version, cl_entry_table_newest(c->p.node->catalog.snap,
-				    c->table, UINT32_MAX))};
+	c->conds[0] = (struct cl_cond){CL_COND_SCHEMA,
+	    str_of(m->key.p, sizeof c->table),
+	    cl_schema_arg(m->version, cl_schema_duties(c->p.node->catalog.snap,
+					  c->table, UINT32_MAX))};
 	c->conds[1] = (struct cl_cond){CL_COND_STAMP, m->key, 0};
 	c->write = c->change && c->change->deletes
 		       ? (struct cl_write){CL_WRITE_DELETE, m->key, STR_NONE}

@@ -1,5 +1,6 @@
 #include "storage/txn/expire.h"
 
+#include "cluster/journal.h"
 #include "cluster/key.h"
 #include "cluster/pending.h"
 #include "cluster/publication.h"
@@ -46,7 +47,9 @@ old_job(struct kv *kv, void *arg)
 	for (o->n = 0; more && o->n < SLICE_ROWS; more = kv_next(c, &k, &v)) {
 		struct cl_row_head h;
 
-		if (!cl_key_is_under(k, o->prefix))
+		/* The journal comes last, and gateways remove it. */
+		if (!cl_key_is_under(k, o->prefix) ||
+		    str_has_prefix(str_skip(k, CL_KEY_PREFIX), CL_JOURNAL_FROM))
 			break;
 		if (!cl_row_head(v, &h) || (h.flags & CL_ROW_TOMBSTONE) ||
 		    is_live_progress(o, k))

@@ -144,6 +144,12 @@ typedef struct err *gw_template_visit(
 struct err *gw_template_rows(
     struct gw_restore *r, gw_template_visit *visit, void *arg);
 
+/* ---- record.c ---- */
+
+/* The last step. In a database with slots, it commits the rows as inserts of
+ * the journal, which decides the restore. */
+struct err *gw_restore_record(struct gw_restore *r);
+
 /* ---- restore.c ---- */
 
 /* Runs all steps, commits, and sends the reports. */

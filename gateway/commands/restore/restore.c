@@ -203,7 +203,8 @@ copy(struct gw_restore *r)
 	TRY(gw_restore_await_groups(r));
 	TRY(gw_restore_load(r));
 	TRY(fence(r));
-	return change(r, gw_restore_default_privileges);
+	TRY(change(r, gw_restore_default_privileges));
+	return gw_restore_record(r);
 }
 
 struct err *

@@ -6,6 +6,7 @@
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
+#include "cluster/journal.h"
 #include "cluster/oid.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/schema/depend.h"
@@ -219,6 +220,17 @@ check_triggers(struct gw_change *ch, const struct cl_catalog *known,
 	return NULL;
 }
 
+/* A second run knows of the slot, and is a block. */
+static struct err *
+check_journal(struct gw_change *ch, const struct cl_table *t)
+{
+	if (gw_pending_in_block(ch->stmt) || !cl_journal_covers(ch->catalog, t))
+		return NULL;
+	ch->stmt->stale = true;
+	return ERR(ch->arena, ERRCODE_SERIALIZATION_FAILURE,
+	    "a replication slot was created while the statement ran");
+}
+
 static void
 set_populated(struct gw_change *ch, uint32_t id, bool populated)
 {
@@ -271,6 +283,7 @@ decide(struct gw_change *ch, void *arg)
 	x->what.told = true;
 	for (uint32_t i = 0; i < list.n; i++) {
 		TRY(gw_renumber_check(ch, list.tables[i], "TRUNCATE"));
+		TRY(check_journal(ch, list.tables[i]));
 		TRY(check_triggers(ch, x->what.env->catalog, list.tables[i]));
 		take_ids(ch, m, list.tables[i]->id);
 	}

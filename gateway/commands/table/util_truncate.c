@@ -3,12 +3,17 @@
  * rows.  A block restarts sequences in its write set, so that other sessions
  * wait for them. */
 #include "cluster/catalog_link.h"
+#include "cluster/oid.h"
+#include "cluster/publication.h"
 #include "gateway/commands/table/table.h"
-#include "gateway/schema/ddl.h"
+#include "gateway/replication/output.h"
+#include "gateway/schema/ddl_int.h"
 #include "gateway/sequence/sequence.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/txn/txn_schema.h"
+#include "gateway/txn/capture.h"
 #include "gateway/txn/temp.h"
+#include "gateway/worker/view.h"
 #include "sql/trigger/fire.h"
 
 static struct err *
@@ -57,6 +62,41 @@ all_temporary(const struct gw_truncated *list)
 	return true;
 }
 
+/* Writes that were accepted before must commit below this transaction, or a
+ * consumer would apply them after it. */
+static struct err *
+record(
+    struct gw_session *s, struct gw_portal *p, const struct gw_truncated *list)
+{
+	const struct sql_truncate *st = &p->st->stmt->u.truncate;
+	struct gw_overlay *o = gw_txn_info(s).overlay;
+	uint32_t *ids = NEW_N(p->arena, uint32_t, list->n), n = 0;
+	struct gw_capturing x;
+	struct buf oids;
+
+	if (!cl_journal_is_on(
+		gw_catalog_now(p->stmt.worker->catalog), p->env.database)) {
+		gw_capture_miss(o, p->env.database);
+		return NULL;
+	}
+	buf_init(&oids, p->arena);
+	for (uint32_t i = 0; i < list->n; i++)
+		if (cl_is_publishable(p->env.catalog, list->tables[i])) {
+			buf_be32(&oids, cl_table_oid(list->tables[i]));
+			ids[n++] = list->tables[i]->id;
+		}
+	if (!n)
+		return NULL;
+	TRY(gw_await_writes_of(&p->stmt, p->arena, ids, n));
+	x = gw_capture_begin(&p->stmt, p->arena, o, p->env.database);
+	gw_capture_add(
+	    &x, &(struct cl_journal_entry){.kind = CL_JOURNAL_TRUNCATE,
+		    .flags = (st->cascade ? GW_TRUNCATE_CASCADE : 0) |
+			     (st->restart ? GW_TRUNCATE_RESTART : 0),
+		    .oids = buf_view(&oids)});
+	return gw_capture_end(&x, 0);
+}
+
 static struct err *
 truncate_in_block(struct gw_session *s, struct gw_portal *p,
     struct gw_truncate t, const struct gw_truncated list)
@@ -71,6 +111,7 @@ truncate_in_block(struct gw_session *s, struct gw_portal *p,
 	if (!deletes) {
 		TRY(gw_txn_schema_begin(s, p));
 		TRY(gw_ddl_truncate(&p->stmt, p->arena, &t));
+		TRY(record(s, p, &list));
 	}
 	for (uint32_t i = 0; i < list.n; i++) {
 		if (deletes)
@@ -117,7 +158,10 @@ gw_util_truncate(struct gw_session *s, struct gw_portal *p)
 	    .restart = st->restart};
 	struct gw_truncated list;
 
-	if (fires_triggers(p, t))
+	/* Only a block has a record in the journal. */
+	if (fires_triggers(p, t) ||
+	    cl_journal_is_on(
+		gw_catalog_now(p->stmt.worker->catalog), p->env.database))
 		TRY(gw_nested_enter(s, p->arena));
 	if (!gw_txn_info(s).in_block)
 		return gw_ddl_truncate(&p->stmt, p->arena, &t);

@@ -13,6 +13,7 @@
 #include "gateway/schema/pending_int.h"
 #include "gateway/session/context.h"
 #include "gateway/settings/settings.h"
+#include "gateway/txn/capture.h"
 #include "gateway/txn/departure.h"
 #include "gateway/txn/direct.h"
 #include "gateway/txn/stream.h"
@@ -220,7 +221,10 @@ lock_shared(struct gw_direct_copy *c, struct arena *a, bool *locked)
 static struct err *
 may_start(struct gw_direct_copy *c, struct arena *a, bool *out)
 {
-	*out = is_undisturbed(c);
+	/* The rows of a direct load are in no journal. */
+	*out = is_undisturbed(c) &&
+	       !cl_journal_covers(
+		   gw_view_now(c->p->stmt.view, c->p->stmt.worker), c->table);
 	if (*out)
 		TRY(is_mostly_new(c, a, out));
 	if (!*out)
@@ -364,6 +368,8 @@ start(struct gw_direct_copy *c, struct sql_inserter **in)
 	struct gw_overlay_view loaded = gw_overlay_now(c->buffer);
 
 	w->copy = c;
+	if (cl_is_publishable(p->env.catalog, c->table))
+		gw_capture_miss(c->buffer, c->table->database);
 	TRY(unbuffer(w, loaded));
 	TRY(replace_table(c));
 	c->source = gw_direct_source(p->arena, &p->stmt, &c->env);

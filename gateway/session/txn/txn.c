@@ -9,6 +9,7 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/schema/ddl.h"
 #include "gateway/schema/locked_read.h"
+#include "gateway/session/activity.h"
 #include "gateway/session/counting.h"
 #include "gateway/session/descriptors.h"
 #include "gateway/session/identity.h"
@@ -23,6 +24,7 @@
 #include "gateway/session/txn/txn_series.h"
 #include "gateway/session/txn/txn_snapshot.h"
 #include "gateway/session/txn/txn_xid.h"
+#include "gateway/txn/capture.h"
 #include "gateway/txn/commit.h"
 #include "gateway/txn/held_rows.h"
 #include "gateway/txn/reads_schema.h"
@@ -177,6 +179,7 @@ own_transaction(
 	struct gw_overlay_rules rules = {
 	    .applied = whole ? GW_AT_ITS_END : GW_BATCH_BY_BATCH,
 	    .validate = true,
+	    .captures = true,
 	    .place_default = gw_ddl_default_slots,
 	    /* What cannot go bit by bit is one transaction of any size. */
 	    .bytes_max = d->statement_atomicity ? d->statement_bytes : 0,
@@ -216,6 +219,7 @@ block_rules(const struct gw_session *s, const struct gw_derived *d)
 	    .depth = s->nesting.portal->run->depth,
 	    .pins = s->pins,
 	    .validate = validates(s, d),
+	    .captures = true,
 	    .place_default = gw_ddl_default_slots,
 	    .bytes_max = s->atomic ? d->transaction_bytes : d->statement_bytes,
 	    .bytes_name =
@@ -272,6 +276,16 @@ gw_txn_source(struct gw_session *s, struct gw_portal *p, bool writes)
 	gw_temp_source_nest(source, s->nesting.portal->run->depth,
 	    caller ? caller->source : NULL);
 	return source;
+}
+
+bool
+gw_txn_missed_journal(const struct gw_session *s)
+{
+	struct gw_overlay *o = s->overlay;
+
+	if (!o && s->nesting.own_source)
+		o = gw_overlay_source_buffer(s->nesting.own_source);
+	return o && gw_overlay_capture(o)->missed;
 }
 
 /* Deferred checks name the ids of their tables, which a direct load changes. */
@@ -491,6 +505,7 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 	p->stmt.locks = s->locks;
 	TRY(gw_locked_read_validate(
 	    &p->stmt, a, gw_overlay_bytes(s->overlay) > 0));
+	TRY(gw_capture_check(&p->stmt, a, s->overlay));
 	TRY(gw_pending_prepare(&p->stmt, a));
 	TRY(gw_txn_xid_prepare(s, a));
 	if (reads)

@@ -9,6 +9,7 @@
 #include "gateway/session/session_int.h"
 #include "gateway/session/tid_handles.h"
 #include "gateway/session/txn/txn_nested.h"
+#include "gateway/txn/capture.h"
 #include "gateway/txn/xid.h"
 
 #define UNIX_US_AT_2000 INT64_C(946684800000000)
@@ -92,6 +93,7 @@ gw_txn_xid_prepare(struct gw_session *s, struct arena *a)
 	if (!is_registered(s) || !gw_overlay_bytes(s->overlay))
 		return NULL;
 	s->xid->prepared = true;
+	gw_overlay_capture(s->overlay)->xid = gw_txn_xid(s);
 	return gw_xid_put(s->w, a, s->overlay, &s->xid->id);
 }
 

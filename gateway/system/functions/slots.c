@@ -120,14 +120,30 @@ struct reading {
 	uint32_t n_options;
 };
 
+/* A logical message may have any bytes. In text, invalid ones become '?'. */
+static struct str
+copy_message(const struct reading *r, struct str message)
+{
+	char *copy = arena_dup(r->arena, message.p, message.len);
+	size_t at = 0, bad;
+
+	for (size_t i = 0; !r->binary && i < message.len; i++)
+		copy[i] = copy[i] ? copy[i] : '?';
+	while (!r->binary &&
+	       !str_utf8(str_of(copy + at, message.len - at), &bad)) {
+		at += bad;
+		copy[at++] = '?';
+	}
+	return str_of(copy, message.len);
+}
+
 static struct err *
 keep_message(void *arg, struct arena *a, uint64_t lsn, struct str message)
 {
 	struct reading *r = arg;
 	const struct val row[] = {ex_lsn(r->arena, lsn),
 	    val_int(EX_XID, gw_output_xid(&r->feed->output)),
-	    val_str(
-		r->binary ? EX_BYTEA : EX_TEXT, arena_str(r->arena, message))};
+	    val_str(r->binary ? EX_BYTEA : EX_TEXT, copy_message(r, message))};
 
 	gw_row_list_add(r->arena, r->rows, row);
 	r->feed->enough = r->rows->n / r->rows->width >= r->up_to_rows;

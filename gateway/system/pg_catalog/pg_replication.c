@@ -2,6 +2,7 @@
 #include "cluster/hierarchy.h"
 #include "cluster/publication.h"
 #include "expr/scalar/lsn.h"
+#include "gateway/replication/journal.h"
 #include "gateway/replication/progress.h"
 #include "gateway/replication/slot.h"
 #include "gateway/system/caller.h"
@@ -100,6 +101,7 @@ pg_slot_row(struct gw_fill *f, const struct shown *x)
 {
 	const struct cl_replication_slot *s = &x->object->u.slot;
 	bool lost = cl_slot_loss(f->catalog, s).len;
+	cl_stamp confirmed = gw_slot_confirmed(s, &x->status);
 
 	gw_set_str(f, "slot_name", s->name);
 	gw_set_str(f, "plugin", s->plugin);
@@ -111,8 +113,12 @@ pg_slot_row(struct gw_fill *f, const struct shown *x)
 	if (x->active)
 		gw_set_int(f, "active_pid", (int64_t)x->status.pid);
 	set_lsn(f, "restart_lsn", lost ? 0 : gw_lsn_after(s->position));
+	/* The time without changes is no lag. */
+	if (!lost)
+		confirmed = gw_journal_skip_idle(
+		    gw_session_worker(f->session), f->arena, s, confirmed);
 	set_lsn(f, "confirmed_flush_lsn",
-	    gw_lsn_after(gw_slot_confirmed(s, &x->status)));
+	    s->unfinished ? 0 : gw_lsn_after(confirmed));
 	gw_set_text(f, "wal_status", lost ? "lost" : "reserved");
 	gw_set_bool(f, "two_phase", false);
 	gw_set_bool(f, "conflicting", false);

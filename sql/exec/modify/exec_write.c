@@ -88,6 +88,7 @@ struct writing {
 	struct ordered_item *accepted;
 	struct ex_conflict_search search;
 	struct sql_unique_row *was; /* by edit */
+	uint32_t edit; /* the number of the one that is being added */
 };
 
 static bool
@@ -110,6 +111,7 @@ add(struct writing *wr, struct gathered *g, struct sql_edit *e,
 	 * known of its parents and children is known of the row as read. */
 	g->w[g->n].tied = wr->unique || wr->ties || moves(e) || e->leaves;
 	g->w[g->n].whole = wr->ties != NULL;
+	g->w[g->n].edit = wr->edit;
 	g->of[g->n++] = e;
 }
 
@@ -285,8 +287,8 @@ add_edits(struct writing *wr, struct sql_edit *const *es, uint32_t n)
 	}
 	if (wr->unique)
 		TRY(sql_unique_held(wr->unique, wr->x->src, wr->arena, was, n));
-	for (uint32_t i = 0; i < n; i++)
-		TRY(add_edit(wr, es[i], &was[i]));
+	for (wr->edit = 0; wr->edit < n; wr->edit++)
+		TRY(add_edit(wr, es[wr->edit], &was[wr->edit]));
 	return NULL;
 }
 

@@ -1,0 +1,63 @@
+/* Records a transaction's changes for the journal of logical replication
+ * (doc/internals/logical-replication.md).
+ *
+ * The entries lie beside the write buffer, in a log that only grows. Its length
+ * is a change *in* the buffer, so whatever cuts the buffer back to a mark also
+ * shortens the log. COMMIT replaces that change by the record's pieces. */
+#ifndef GATEWAY_TXN_CAPTURE_H
+#define GATEWAY_TXN_CAPTURE_H
+
+#include "cluster/journal.h"
+#include "gateway/txn/overlay.h"
+#include "gateway/worker/stmt.h"
+
+struct gw_capture {
+	uint32_t database;
+	/* The transaction has changed a table without recording it. It cannot
+	 * commit once a slot relies on the journal. */
+	bool missed;
+	/* For the record's head; may be set until COMMIT. */
+	bool standalone;
+	uint64_t xid;
+	struct str origin;
+
+	struct arena *arena; /* of the blocks; NULL before the first entry */
+	char **blocks;
+	uint32_t n_blocks, cap_blocks;
+	size_t first_size; /* the first block begins small */
+	size_t paged_in;   /* bytes since the last eviction */
+};
+/* It is stored in the write buffer. */
+struct gw_capture *gw_overlay_capture(struct gw_overlay *o);
+
+/* Entries that become part of the transaction together. Nothing may cut the
+ * buffer before gw_capture_end. */
+struct gw_capturing {
+	struct gw_stmt *stmt;
+	struct gw_overlay *overlay;
+	struct arena *scratch;
+	struct gw_capture_length {
+		uint64_t bytes, changes;
+		uint64_t catalog; /* the version whose holds are recorded */
+	} length;
+};
+/* Also records what the transaction's DDL has changed since the last entry. */
+struct gw_capturing gw_capture_begin(struct gw_stmt *s, struct arena *a,
+    struct gw_overlay *o, uint32_t database);
+void gw_capture_add(struct gw_capturing *x, const struct cl_journal_entry *e);
+void gw_capture_define(struct gw_capturing *x, enum cl_kind kind, uint32_t id,
+    const struct cl_catalog *from);
+/* `depth` is as in struct gw_row_change. The error is 53200. */
+struct err *gw_capture_end(struct gw_capturing *x, uint16_t depth);
+
+/* Notes a change that is not recorded. */
+void gw_capture_miss(struct gw_overlay *o, uint32_t database);
+/* 40001 if the transaction has missed a change that a slot needs. */
+struct err *gw_capture_check(
+    const struct gw_stmt *s, struct arena *a, struct gw_overlay *o);
+/* For an attempt to commit: puts the pieces into the buffer, which the caller
+ * cuts back. A small record joins a Raft group that is written anyway. */
+struct err *gw_capture_store(
+    struct gw_stmt *s, struct arena *a, struct gw_overlay *o);
+
+#endif

@@ -123,6 +123,11 @@ struct gw_server_conf {
 		3660ll * 86400 * 1000000, "TIME",                              \
 		"How far a replication slot may fall behind before it is "     \
 		"invalidated. The lowest value among the gateways applies."},  \
+	    {"slot_journal_size", CONF_BYTES, "100GB", 1 << 20, INT64_MAX,     \
+		"SIZE",                                                        \
+		"Maximum size of the changes that all replication slots "      \
+		"retain, without replicas. Beyond it, the slot with the "      \
+		"oldest unconfirmed change is invalidated."},                  \
 	    {"archive_retention", CONF_DURATION, "168h", 0,                    \
 		3660ll * 86400 * 1000000, "TIME",                              \
 		"How far back the archive can be restored; older files are "   \

@@ -10,9 +10,11 @@
 #include "gateway/replication/feed_int.h"
 
 #define STEP GW_LSNS_PER_STAMP
-/* The nodes' change lists serve a reader that is at most so far behind. */
-#define RECENT    CL_STAMP_OF_MS(5000)
-#define FIRST_XID 3u /* PostgreSQL reserves the lower ones */
+/* The nodes' change lists serve a reader that is at most so far behind. One
+ * that has caught up with its range scans would read their pieces again. */
+#define RECENT             CL_STAMP_OF_MS(5000)
+#define RECENT_AFTER_RANGE CL_STAMP_OF_MS(60000)
+#define FIRST_XID          3u /* PostgreSQL reserves the lower ones */
 
 /* ---- reading ---- */
 
@@ -136,7 +138,9 @@ gw_feed_collect_journal(struct gw_feed_pass *p)
 	struct collector x = {p, first_unread(p->feed) - 1, 0};
 	struct gw_snapshot *now;
 	struct err *e = NULL;
-	bool recent = x.since + RECENT >
+	bool passed =
+	    p->feed->bounded_until && p->copy.until > p->feed->bounded_until;
+	bool recent = x.since + (passed ? RECENT_AFTER_RANGE : RECENT) >
 		      cl_stamp_of_us(gw_peers_time_us(owner->worker->peers));
 
 	if (recent)
@@ -424,6 +428,8 @@ gw_feed_send_journal(struct gw_feed_pass *p)
 	if (e || feed->f.enough)
 		return e;
 	feed->read_until = p->copy.until;
+	if (!p->bounded_until)
+		return NULL;
 	feed->oldest_time = p->oldest_time;
 	feed->bounded_until = p->bounded_until;
 	return NULL;

@@ -25,8 +25,11 @@ struct err *gw_journal_start(
  * *more: it has left others. */
 struct err *gw_journal_purge(struct gw_owner *o, struct arena *a, bool *more);
 /* Returns the highest position from which the slot would send the same as from
- * `confirmed`, or that one if finding it would take long. */
+ * `confirmed`, or that one if finding it would take long. *current: it has
+ * nothing to send. */
 cl_stamp gw_journal_skip_idle(struct gw_worker *w, struct arena *a,
-    const struct cl_replication_slot *slot, cl_stamp confirmed);
+    const struct cl_replication_slot *slot, cl_stamp confirmed, bool *current);
+/* The bytes of all journals and the other outcome rows; 0 if unknown. */
+uint64_t gw_journal_bytes(struct gw_owner *o, struct arena *a);
 
 #endif

@@ -8,6 +8,7 @@
 #include "gateway/kv/source.h"
 #include "gateway/replication/journal.h"
 #include "gateway/replication/slot.h"
+#include "gateway/system/skaidb/counts.h"
 
 #define BATCH_ROWS    512u
 #define PURGE_BATCHES 128u /* of one call */
@@ -134,6 +135,21 @@ gw_journal_purge(struct gw_owner *o, struct arena *a, bool *more)
 	return e;
 }
 
+uint64_t
+gw_journal_bytes(struct gw_owner *o, struct arena *a)
+{
+	struct gw_table_count *counts;
+	uint32_t n, missing = 0;
+
+	if (gw_counts_for(
+		gw_owner_stmt(o), a, CL_TABLE_OUTCOMES, &counts, &n, &missing))
+		return 0;
+	for (uint32_t i = 0; i < n; i++)
+		if (counts[i].table == CL_TABLE_OUTCOMES)
+			return counts[i].bytes;
+	return 0;
+}
+
 /* ---- the lag ---- */
 
 /* Lowers *position to just below the first commit above `confirmed`. Returns
@@ -173,13 +189,14 @@ find_unconfirmed(struct gw_stmt *s, struct arena *a, uint32_t database,
 
 cl_stamp
 gw_journal_skip_idle(struct gw_worker *w, struct arena *parent,
-    const struct cl_replication_slot *slot, cl_stamp confirmed)
+    const struct cl_replication_slot *slot, cl_stamp confirmed, bool *current)
 {
 	struct arena *a;
 	struct gw_snapshot *snap;
 	struct gw_owner o;
 	cl_stamp position = 0;
 
+	*current = false;
 	if (!slot->journal_from || confirmed < slot->journal_from)
 		return confirmed;
 	a = arena_new(parent, "journal");
@@ -192,6 +209,7 @@ gw_journal_skip_idle(struct gw_worker *w, struct arena *parent,
 		if (!find_unconfirmed(
 			&o.stmt, a, slot->database, confirmed, &position))
 			position = 0;
+		*current = position == snap->kept.stamp;
 	}
 	gw_snapshot_unref(snap);
 	arena_free(a);

@@ -1,5 +1,6 @@
 #include "gateway/replication/keeper.h"
 
+#include "base/conf.h"
 #include "base/metrics.h"
 #include "cluster/feature.h"
 #include "cluster/publication.h"
@@ -12,7 +13,8 @@
 #define PASS_US  1000000u
 #define PAUSE_US 50000u /* at least, if the catalog changes often */
 /* Gateways that have not heard of a drop still write to the journal. */
-#define SWEEP_US 60000000u
+#define SWEEP_US   60000000u
+#define MEASURE_US 10000000u /* between two checks of its size */
 /* The creator of a temporary or unfinished slot has locked it by this age. */
 #define UNCLAIMED_US 30000000u
 
@@ -25,6 +27,7 @@ struct keeper {
 	/* A hash of the slots and their positions at the last complete purge of
 	 * the journal, and when another is due without a change; 0: never. */
 	uint64_t purged, sweep_at_us;
+	uint64_t measure_at_us;
 };
 
 struct pass {
@@ -144,6 +147,44 @@ keep_journal(struct keeper *k, struct pass *p)
 	gw_owner_release(&k->owner);
 }
 
+/* Counts only after a purge, so that the previous slot's records are gone. */
+static void
+limit_journal(struct keeper *k, struct pass *p)
+{
+	struct gw_worker *w = k->worker;
+	cl_stamp oldest = UINT64_MAX;
+	const struct cl_object *o;
+	uint32_t victim = 0;
+
+	if (!w->settings || !p->slots || p->slots != k->purged ||
+	    world_mono_us(w->world) < k->measure_at_us)
+		return;
+	k->measure_at_us = world_mono_us(w->world) + MEASURE_US;
+	if (gw_journal_bytes(&k->owner, p->arena) <=
+	    (uint64_t)conf_int(w->settings, "slot_journal_size"))
+		return;
+	for (size_t at = 0;
+	     (o = cl_each(p->catalog, CL_REPLICATION_SLOT, &at));) {
+		struct gw_stream_status s =
+		    gw_stream_report(&p->reports, o->id);
+		bool current;
+		cl_stamp from;
+
+		if (!o->u.slot.journal_from ||
+		    cl_slot_loss(p->catalog, &o->u.slot).len)
+			continue;
+		from = gw_journal_skip_idle(w, p->arena, &o->u.slot,
+		    gw_slot_confirmed(&o->u.slot, &s), &current);
+		if (!current && from < oldest) {
+			oldest = from;
+			victim = o->id;
+		}
+	}
+	if (victim)
+		(void)gw_slot_invalidate(&k->owner, p->arena, victim,
+		    "The journal was larger than slot_journal_size allows.");
+}
+
 /* ---- the loop ---- */
 
 static void
@@ -161,6 +202,7 @@ run_pass(struct keeper *k, struct arena *a)
 	for (size_t at = 0; (o = cl_each(c, CL_REPLICATION_SLOT, &at));)
 		keep_slot(k, &p, o);
 	keep_journal(k, &p);
+	limit_journal(k, &p);
 	metric_set(M_GW_SLOT_LAG, (int64_t)(p.slot_lag_us / 1000000));
 	metric_set(M_GW_SLOTS_LOST, p.lost);
 	metric_set(

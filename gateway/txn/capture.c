@@ -14,7 +14,9 @@
 
 #define BLOCK_BYTES (32u << 10) /* each becomes one piece */
 #define FIRST_BYTES 512u
-#define EVICT_BYTES (8u << 20)
+/* The log is written and read in sequence, so little of it stays in memory. */
+#define MEMORY_BYTES (1u << 20)
+#define EVICT_BYTES  (4u << 20)
 /* Changes that are examined for a group that can take the pieces. */
 #define CANDIDATES 64u
 #define NO_GROUP   UINT32_MAX
@@ -157,7 +159,10 @@ gw_capture_begin(
 	log->database = database;
 	if (!log->arena) {
 		log->arena = arena_new(gw_overlay_arena(o), "journal record");
-		arena_spill(log->arena, &s->worker->conf->spill);
+		log->spill = s->worker->conf->spill;
+		if (log->spill.memory > MEMORY_BYTES)
+			log->spill.memory = MEMORY_BYTES;
+		arena_spill(log->arena, &log->spill);
 		log->first_size = FIRST_BYTES;
 	}
 	add_definitions(&x);

@@ -7,6 +7,7 @@
 #ifndef GATEWAY_TXN_CAPTURE_H
 #define GATEWAY_TXN_CAPTURE_H
 
+#include "base/spill.h"
 #include "cluster/journal.h"
 #include "gateway/txn/overlay.h"
 #include "gateway/worker/stmt.h"
@@ -22,6 +23,7 @@ struct gw_capture {
 	struct str origin;
 
 	struct arena *arena; /* of the blocks; NULL before the first entry */
+	struct spill spill;
 	char **blocks;
 	uint32_t n_blocks, cap_blocks;
 	size_t first_size; /* the first block begins small */

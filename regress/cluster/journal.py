@@ -121,5 +121,29 @@ def a_restored_table_arrives_as_inserts():
         equal(db("table u"), [(1,)])
 
 
+@claim
+def the_slot_that_fills_the_journal_is_invalidated():
+    with Source(0, slot_journal_size="1MB") as server:
+        top = Database([server.port])
+        quiet, busy = top.fresh("quiet"), top.fresh("busy")
+        for db in quiet, busy:
+            db("create table t (id int primary key, v text)")
+            create_slot(db)
+
+        def states():
+            return top("select wal_status from pg_replication_slots order by slot_name")
+
+        busy("insert into t select g, %s from generate_series(1, 5) g" % LARGE)
+        wait_for(lambda: states() == [("lost",), ("reserved",)], 40, "a slot is lost")
+        equal(busy.state("select pg_logical_slot_peek_changes('busy', null, null)"),
+              "55000")
+        # A later slot is lost for its own changes, before one with newer ones.
+        busy("select pg_create_logical_replication_slot('second', 'pgoutput')",
+             "insert into t select g, %s from generate_series(6, 10) g" % LARGE)
+        quiet("insert into t values (1)")
+        wait_for(lambda: states()[2] == ("lost",), 40, "the second slot is lost")
+        equal(changes(quiet), ["BEGIN", "t: INSERT: id:1 v[text]:null", "COMMIT"])
+
+
 if __name__ == "__main__":
     main()

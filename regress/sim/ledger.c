@@ -3,6 +3,9 @@
 #include <inttypes.h>
 
 #include "gateway/replication/keeper.h"
+#include "gateway/replication/owner.h"
+#include "gateway/schema/ddl_int.h"
+#include "gateway/worker/worker.h"
 
 #define SECOND       UINT64_C(1000000)
 #define RETENTION_US (SECOND * 3600 * 72)
@@ -138,4 +141,54 @@ ledger_drop_slots(struct client *c)
 	}
 	run_fail(c->run, "the slots could not be dropped: %s",
 	    r.message ? r.message : "");
+}
+
+struct removal {
+	struct gw_worker *worker;
+	bool ended, succeeded;
+};
+
+static struct err *
+decide_removal(struct gw_change *ch, void *arg)
+{
+	const struct cl_object *slot;
+
+	(void)arg;
+	for (size_t at = 0;
+	     (slot = cl_each(ch->catalog, CL_REPLICATION_SLOT, &at));) {
+		struct cl_object o = *slot;
+
+		o.u.slot.journaled = false;
+		o.u.slot.journal_from = o.u.slot.fence = 0;
+		cl_ddl_replace(ch->ddl, &o);
+	}
+	return NULL;
+}
+
+static void
+removal_fiber(void *arg)
+{
+	struct removal *r = arg;
+	struct arena *a = arena_new(r->worker->world->arena, "slots");
+	struct gw_owner o;
+
+	gw_owner_init(&o, r->worker, a, 0);
+	r->succeeded = !gw_owner_catch_up(&o, a) &&
+		       !gw_change_run(&o.stmt, a, decide_removal, NULL);
+	r->ended = true;
+	arena_free(a);
+}
+
+bool
+ledger_remove_journals(struct client *c)
+{
+	struct removal *r = NEW(sim_arena(c->run->sim), struct removal);
+
+	r->worker = c->run->fleet->gateways[0].worker;
+	(void)fiber_spawn(
+	    r->worker->world, "slots", FIBER_STACK_GATEWAY, removal_fiber, r);
+	/* The first pause also lets the other gateways hear of it. */
+	for (int i = 0; i < 60 && !r->ended; i++)
+		client_sleep(c, SECOND / 2);
+	return r->succeeded;
 }

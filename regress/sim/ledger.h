@@ -25,5 +25,8 @@ void ledger_write(struct client *c, bool defines);
 void ledger_move(struct client *c);
 /* Drops all slots, so that the nodes can discard their history. */
 void ledger_drop_slots(struct client *c);
+/* Makes all slots like those of the previous release, which read row versions
+ * until a keeper runs. Returns false if that has failed. */
+bool ledger_remove_journals(struct client *c);
 
 #endif

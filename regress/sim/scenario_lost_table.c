@@ -8,6 +8,7 @@
 #include "gateway/worker/worker.h"
 #include "regress/lib/filestore_memory.h"
 #include "regress/sim/backup_job.h"
+#include "regress/sim/ledger.h"
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
 #include "storage/raft/elect.h"
@@ -203,12 +204,21 @@ await_leader(struct script *s, uint32_t node)
 	s->abandoned |= script_leader(s) != node;
 }
 
+/* A slot with a journal needs only the history of the catalog. */
+static void
+create_slot(struct script *s)
+{
+	script_run(s, NULL, CREATE_SLOT("test_decoding"));
+	if (!s->abandoned && rng_below(&s->client->rng, 4))
+		s->abandoned = !ledger_remove_journals(s->client);
+}
+
 static void
 full_node_leads_again(struct script *s)
 {
 	uint32_t leader = script_leader(s);
 
-	script_run(s, NULL, CREATE_SLOT("test_decoding"));
+	create_slot(s);
 	script_run(s, NULL, "UPDATE three SET v = 1");
 	script_run(s, NULL, "DELETE FROM three");
 	client_sleep(s->client, 4 * SECOND); /* the tombstone becomes due */
@@ -228,7 +238,7 @@ move_after_full_disk(struct script *s)
 {
 	uint32_t leader = script_leader(s);
 
-	script_run(s, NULL, CREATE_SLOT("test_decoding"));
+	create_slot(s);
 	script_run(s, NULL, "UPDATE three SET v = 1");
 	script_run(s, NULL, "UPDATE three SET v = 2");
 	fill_disk(s, leader);
@@ -256,7 +266,7 @@ follower_lags(struct script *s)
 	uint32_t leader = script_leader(s),
 		 lagging = SCRIPT_ONE + 1 + leader % 3;
 
-	script_run(s, NULL, CREATE_SLOT("test_decoding"));
+	create_slot(s);
 	state_of(s)->lagging = lagging;
 	s->held =
 	    (struct script_held){.from = leader, .when = is_entry_for_lagging};
@@ -281,7 +291,7 @@ shards_beside_full_disk(struct script *s)
 
 	insist(s, "CREATE TABLE wide (k int PRIMARY KEY, v int) WITH "
 		  "(replication = 3)");
-	script_run(s, NULL, CREATE_SLOT("test_decoding"));
+	create_slot(s);
 	script_run(
 	    s, NULL, "INSERT INTO wide SELECT generate_series(1, 100), 0");
 	script_run(s, NULL, "UPDATE wide SET v = 1");

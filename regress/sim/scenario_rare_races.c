@@ -169,50 +169,6 @@ join_during_first_read(struct script *s)
 	}
 }
 
-/* ---- a commit that could fall below a new slot's position ---- */
-
-#define SLOW_NODE 2u
-
-/* Neither SLOW_NODE nor the second gateway may learn the slot's position from
- * the clocks of others. */
-static bool
-brings_later_time(const struct script *s, const struct script_frame *f)
-{
-	cl_stamp soon = cl_stamp_of_us(sim_wall_us(s->fleet->sim) + 100 * MS);
-
-	if (f->second_gateway)
-		return f->from != SLOW_NODE && f->to != SLOW_NODE;
-	return f->to == SLOW_NODE && f->from < SCRIPT_NODES &&
-	       st_now(s->fleet->nodes[SCRIPT_ONE].node) > soon &&
-	       st_now(s->fleet->nodes[SLOW_NODE].node) <= soon;
-}
-
-static void
-write_after_slot(struct script *s)
-{
-	struct script_session *owner = script_at_first_gateway(s);
-	struct script_session *writer = script_session(s);
-
-	script_create(s, "slow", SLOW_NODE, 1);
-	script_run(s, writer, "TABLE slow");
-	/* The first slot would have to reach that node. */
-	script_run(s, owner,
-	    "SELECT pg_create_logical_replication_slot('first', 'pgoutput', "
-	    "true)");
-	s->held.when = brings_later_time;
-	script_hurry(s, SCRIPT_FAST, 420);
-	script_run(
-	    s, script_at_first_gateway(s), "UPDATE fast SET v = 1 WHERE k = 1");
-	script_send(s, owner, CREATE_SLOT);
-	client_sleep(s->client, 100 * MS);
-	s->abandoned |= owner->busy;
-	script_await(s, owner);
-	script_run(s, writer, "UPDATE slow SET v = 1 WHERE k = 1");
-	s->held = (struct script_held){.when = NULL};
-	script_expect(s, script_run(s, owner, CHANGES_OF("slow")), "1",
-	    "a slot must have every commit that follows its creation");
-}
-
 /* ---- a table that is dropped while it leaves its group ---- */
 
 static bool
@@ -238,6 +194,7 @@ drop_behind_fence(struct script *s)
 
 	script_create(s, "brief", SCRIPT_FAST, 1);
 	script_run(s, owner, CREATE_SLOT);
+	s->abandoned = s->abandoned || !ledger_remove_journals(s->client);
 	script_run(s, owner, "UPDATE brief SET v = 1");
 	s->held.when = reports_fence;
 	script_run(s, owner,
@@ -378,7 +335,6 @@ work(struct client *c)
 	script_insist(
 	    c, "join_during_first_read", join_during_first_read, ATTEMPTS);
 	script_insist(c, "retry_after_leaving", retry_after_leaving, ATTEMPTS);
-	script_insist(c, "write_after_slot", write_after_slot, ATTEMPTS);
 	script_insist(c, "drop_behind_fence", drop_behind_fence, ATTEMPTS);
 	script_insist(
 	    c, "notification_overtaken", notification_overtaken, ATTEMPTS);

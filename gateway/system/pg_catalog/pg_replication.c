@@ -100,7 +100,7 @@ static struct err *
 pg_slot_row(struct gw_fill *f, const struct shown *x)
 {
 	const struct cl_replication_slot *s = &x->object->u.slot;
-	bool lost = cl_slot_loss(f->catalog, s).len;
+	bool lost = cl_slot_loss(f->catalog, s).len, current;
 	cl_stamp confirmed = gw_slot_confirmed(s, &x->status);
 
 	gw_set_str(f, "slot_name", s->name);
@@ -115,8 +115,8 @@ pg_slot_row(struct gw_fill *f, const struct shown *x)
 	set_lsn(f, "restart_lsn", lost ? 0 : gw_lsn_after(s->position));
 	/* The time without changes is no lag. */
 	if (!lost)
-		confirmed = gw_journal_skip_idle(
-		    gw_session_worker(f->session), f->arena, s, confirmed);
+		confirmed = gw_journal_skip_idle(gw_session_worker(f->session),
+		    f->arena, s, confirmed, &current);
 	set_lsn(f, "confirmed_flush_lsn",
 	    s->unfinished ? 0 : gw_lsn_after(confirmed));
 	gw_set_text(f, "wal_status", lost ? "lost" : "reserved");

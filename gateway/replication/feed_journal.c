@@ -1,7 +1,7 @@
 /* Reads an interval of the journal, and sends its records in commit order.
  *
- * Stamps are multiples of STEP, and several transactions may share one. They
- * take the LSNs from the stamp up, in the order of their keys. */
+ * Stamps are multiples of STEP, and several transactions may share one. It has
+ * room for two commits, which they take in the order of their keys. */
 #include "cluster/hierarchy.h"
 #include "cluster/journal.h"
 #include "cluster/row.h"
@@ -125,7 +125,7 @@ first_unread(const struct gw_feed_state *feed)
 {
 	cl_stamp position = feed->f.position, stamp = position / STEP * STEP;
 
-	if (stamp <= feed->read_until || position - stamp == STEP - 1 ||
+	if (stamp <= feed->read_until || position - stamp >= GW_SECOND_COMMIT ||
 	    stamp <= feed->use->slot.journal_from)
 		return position + 1;
 	return stamp;
@@ -390,7 +390,7 @@ send_record(struct reader *r)
 
 /* ---- the interval ---- */
 
-/* Records beyond a stamp's last LSN join the transaction that has it. */
+/* Records beyond a stamp's second join that transaction. */
 static struct err *
 send_all(struct reader *r)
 {
@@ -401,12 +401,11 @@ send_all(struct reader *r)
 	TRY(next_piece(r));
 	while (r->more && !feed->f.enough) {
 		o->commit_lsn =
-		    r->stamp == stamp ? o->commit_lsn + 1 : r->stamp;
+		    r->stamp == stamp ? stamp + GW_SECOND_COMMIT : r->stamp;
 		stamp = r->stamp;
 		do
 			TRY(send_record(r));
-		while (r->more && r->stamp == stamp &&
-		       o->commit_lsn == stamp + STEP - 1);
+		while (r->more && r->stamp == stamp && o->commit_lsn > stamp);
 		TRY(gw_feed_commit(feed, r->row));
 	}
 	return NULL;

@@ -175,10 +175,9 @@ find_unconfirmed(struct gw_stmt *s, struct arena *a, uint32_t database,
 				*position = cl_stamp_min(
 				    *position, pieces[i].stamp - 1);
 			else if (!pieces[i].key.number &&
-				 pieces[i].stamp + GW_LSNS_PER_STAMP >
-				     confirmed + 1 &&
-				 ++at_position >
-				     confirmed - pieces[i].stamp + 1)
+				 pieces[i].stamp + GW_SECOND_COMMIT >
+				     confirmed &&
+				 ++at_position > 1)
 				return false;
 		if (n < BATCH_ROWS)
 			return true;

@@ -12,6 +12,9 @@
 #define GW_SLOTS_MAX 100u /* max_replication_slots */
 /* Nodes issue the multiples of this as stamps. */
 #define GW_LSNS_PER_STAMP 4u
+/* A second commit with that stamp is so far above the first. A consumer may
+ * confirm the end of either, plus one, without confirming the next. */
+#define GW_SECOND_COMMIT 2u
 
 static inline uint64_t
 gw_lsn_after(cl_stamp position)

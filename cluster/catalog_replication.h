@@ -51,6 +51,7 @@ struct cl_subscription {
 	struct str name;
 	uint64_t cluster; /* cl_cluster_tag of the cluster that may run it */
 	bool enabled, binary, streaming, disable_on_error;
+	bool only_local; /* origin = none */
 	struct str conninfo;
 	struct str slot; /* empty: NONE */
 	struct str synchronous_commit;
@@ -71,6 +72,11 @@ struct cl_replication_slot {
 	bool temporary;
 	cl_stamp position; /* the consumer has confirmed all commits up to it */
 	struct str lost;   /* why it was invalidated; empty: it is valid */
+	/* From CL_FEATURE_JOURNAL on, and set in this order. */
+	bool journaled;  /* writers that know this record their changes */
+	bool unfinished; /* its creator is still waiting for the others */
+	uint32_t fence;  /* leaders refuse writers that do not know this id */
+	cl_stamp journal_from; /* the journal has every commit above it */
 };
 
 #endif

@@ -41,6 +41,7 @@ struct gw_activity {
 	struct arena *snapshot_arena;        /* NULL: there is no snapshot */
 	struct gw_sessions snapshot;
 	uint64_t snapshot_of; /* gw_session.blocks_ended, when it was taken */
+	struct str lent_query;
 	size_t query_len;
 	char query[QUERY_MAX];
 };
@@ -97,6 +98,18 @@ gw_activity_query(struct gw_session *s, struct str text)
 	t->query_len = text.len;
 	change_state(t, true);
 	t->query_us = t->changed_us;
+}
+
+void
+gw_activity_lend_query(struct gw_session *s, struct str text)
+{
+	s->activity->lent_query = text;
+}
+
+struct str
+gw_activity_lent_query(const struct gw_session *s)
+{
+	return s->activity ? s->activity->lent_query : STR_NONE;
 }
 
 static void
@@ -407,6 +420,27 @@ gw_activity_serve_sequence(struct gw_services *v,
 		    LIST_ENTRY(n, struct gw_activity, link)->session, m);
 	}
 	if (used)
+		buf_u8(answer, 1);
+}
+
+void
+gw_activity_serve_journal(
+    struct gw_services *v, const struct cl_entry_fence *m, struct buf *answer)
+{
+	const struct cl_catalog *c = gw_catalog_now(v->w->catalog);
+	const struct cl_object *slot =
+	    c ? cl_find(c, CL_REPLICATION_SLOT, m->id) : NULL;
+	bool waits = c && cl_catalog_version(c) < m->above;
+
+	LIST_FOREACH(n, &v->sessions)
+	{
+		struct gw_session *s =
+		    LIST_ENTRY(n, struct gw_activity, link)->session;
+
+		waits |= slot && gw_txn_missed_journal(s) &&
+			 gw_session_info(s).database == slot->u.slot.database;
+	}
+	if (waits)
 		buf_u8(answer, 1);
 }
 

@@ -10,6 +10,7 @@
 #include "base/spill.h"
 #include "cluster/chunk.h"
 #include "expr/series/layout.h"
+#include "gateway/txn/capture.h"
 #include "gateway/txn/departure.h"
 #include "gateway/txn/overlay_tree.h"
 
@@ -49,6 +50,7 @@ struct gw_overlay {
 	bool has_large, ordered, has_departures;
 	struct gw_tables_read tables_read;
 	struct gw_overlay_sent sent;
+	struct gw_capture capture;
 };
 
 /* A change in memory. Its key and value follow. */
@@ -385,6 +387,12 @@ struct ex_chunk_id *
 gw_overlay_chunks(struct gw_overlay *o)
 {
 	return &o->chunks;
+}
+
+struct gw_capture *
+gw_overlay_capture(struct gw_overlay *o)
+{
+	return &o->capture;
 }
 
 bool *

@@ -257,7 +257,7 @@ def foreign_keys_are_checked():
 
 
 @claim
-def a_slot_gets_the_rows_and_an_older_snapshot_none():
+def an_older_snapshot_cannot_read_the_table():
     create("decoded")
     old = cluster.connect(1).cursor()
     old.execute("begin isolation level repeatable read; select count(*) from decoded")
@@ -266,13 +266,7 @@ def a_slot_gets_the_rows_and_an_older_snapshot_none():
         old.execute("select count(*) from decoded")
         equal(old.fetchall(), [(OLD,)])
 
-    cluster.query("select pg_create_logical_replication_slot('s', 'test_decoding')")
     equal(copy(session(), "decoded", until_direct("decoded", meanwhile)), None)
-    equal(cluster.query("select count(*) filter (where data ~ 'decoded: INSERT'),"
-                        " count(*) filter (where data ~ 'decoded: TRUNCATE')"
-                        " from pg_logical_slot_get_changes('s', null, null)"),
-          [(OLD + ROWS, 1)])
-    cluster.query("select pg_drop_replication_slot('s')")
     try:
         meanwhile()
         check(False, "the snapshot has read the new table")
@@ -339,10 +333,9 @@ def a_truncated_table_reports_the_same_error_as_without_a_direct_load():
 
 
 @claim
-def slots_and_backups_get_a_truncated_table_at_its_commit():
+def backups_get_a_truncated_table_at_its_commit():
     create("emptied")
     cur = cluster.connect().cursor()
-    cluster.query("select pg_create_logical_replication_slot('t', 'test_decoding')")
     with tempfile.TemporaryDirectory() as root:
         cur.execute("begin; truncate emptied; savepoint s")
         check(loads_directly(cur, "emptied"), "the load was buffered")
@@ -351,11 +344,6 @@ def slots_and_backups_get_a_truncated_table_at_its_commit():
                    "(on_error ignore)"), None)
         cluster.query(f"backup to '{root}/during'")
         cur.execute("commit")
-        equal(cluster.query("select count(*) filter (where data ~ 'emptied: INSERT'),"
-                            " count(*) filter (where data ~ 'emptied: TRUNCATE')"
-                            " from pg_logical_slot_get_changes('t', null, null)"),
-              [(ROWS + 1, 1)])
-        cluster.query("select pg_drop_replication_slot('t')")
         cluster.query(f"backup to '{root}/after' incremental from '{root}/during'")
         for name, rows in ("during", OLD), ("after", ROWS + 1):
             cluster.query(f"restore table emptied from '{root}/{name}' as {name}")
@@ -383,6 +371,18 @@ def by_default_other_loads_are_direct_only_without_room():
             equal(outcome(old, "select count(*) from t"), seen)
             old.execute("rollback")
             equal(small.query("select count(*) from t"), [(0 if error else n * BATCH,)])
+
+
+@claim
+def a_slot_gets_only_the_new_rows():
+    create("journaled")
+    cluster.query("select pg_create_logical_replication_slot('s', 'test_decoding')")
+    equal(copy(session(), "journaled", batches()), None)
+    equal(cluster.query("select count(*) filter (where data ~ 'journaled: INSERT'),"
+                        " count(*) filter (where data ~ 'TRUNCATE')"
+                        " from pg_logical_slot_get_changes('s', null, null)"),
+          [(ROWS, 0)])
+    cluster.query("select pg_drop_replication_slot('s')")
 
 
 @claim

@@ -3,10 +3,12 @@
 #include <stdio.h>
 
 #include "cluster/backup/reader.h"
+#include "cluster/feature.h"
 #include "gateway/backup/archiver.h"
 #include "gateway/worker/worker.h"
 #include "regress/lib/filestore_memory.h"
 #include "regress/sim/backup_job.h"
+#include "regress/sim/ledger.h"
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
 #include "storage/raft/elect.h"
@@ -202,12 +204,21 @@ await_leader(struct script *s, uint32_t node)
 	s->abandoned |= script_leader(s) != node;
 }
 
+/* A slot with a journal needs only the history of the catalog. */
+static void
+create_slot(struct script *s)
+{
+	script_run(s, NULL, CREATE_SLOT("test_decoding"));
+	if (!s->abandoned && rng_below(&s->client->rng, 4))
+		s->abandoned = !ledger_remove_journals(s->client);
+}
+
 static void
 full_node_leads_again(struct script *s)
 {
 	uint32_t leader = script_leader(s);
 
-	script_run(s, NULL, CREATE_SLOT("test_decoding"));
+	create_slot(s);
 	script_run(s, NULL, "UPDATE three SET v = 1");
 	script_run(s, NULL, "DELETE FROM three");
 	client_sleep(s->client, 4 * SECOND); /* the tombstone becomes due */
@@ -227,7 +238,7 @@ move_after_full_disk(struct script *s)
 {
 	uint32_t leader = script_leader(s);
 
-	script_run(s, NULL, CREATE_SLOT("test_decoding"));
+	create_slot(s);
 	script_run(s, NULL, "UPDATE three SET v = 1");
 	script_run(s, NULL, "UPDATE three SET v = 2");
 	fill_disk(s, leader);
@@ -255,7 +266,7 @@ follower_lags(struct script *s)
 	uint32_t leader = script_leader(s),
 		 lagging = SCRIPT_ONE + 1 + leader % 3;
 
-	script_run(s, NULL, CREATE_SLOT("test_decoding"));
+	create_slot(s);
 	state_of(s)->lagging = lagging;
 	s->held =
 	    (struct script_held){.from = leader, .when = is_entry_for_lagging};
@@ -280,7 +291,7 @@ shards_beside_full_disk(struct script *s)
 
 	insist(s, "CREATE TABLE wide (k int PRIMARY KEY, v int) WITH "
 		  "(replication = 3)");
-	script_run(s, NULL, CREATE_SLOT("test_decoding"));
+	create_slot(s);
 	script_run(
 	    s, NULL, "INSERT INTO wide SELECT generate_series(1, 100), 0");
 	script_run(s, NULL, "UPDATE wide SET v = 1");
@@ -314,6 +325,10 @@ update_after_creation(struct script *s, const char *update)
 
 	/* A new cluster's catalog may still need that node's vote. */
 	client_sleep(s->client, 2 * SECOND);
+	/* The first slot of a journal would have to reach that node's group. */
+	if (!s->fleet->conf.level)
+		insist(s, "SELECT pg_create_logical_replication_slot('first', "
+			  "'pgoutput')");
 	client_leave(&writer->client);
 	writer->client.by_gateway = 1;
 	script_run(s, writer, update);
@@ -402,6 +417,22 @@ slot_work(struct client *c)
 }
 
 static void
+seal_shape(struct fleet_conf *f)
+{
+	shape(f);
+	f->level = CL_FEATURE_LOGICAL_REPLICATION;
+}
+
+static void
+seal_work(struct client *c)
+{
+	static const struct named_script script =
+	    NAMED_SCRIPT(commit_after_creation);
+
+	script_play_all(c, &script, 1);
+}
+
+static void
 move_work(struct client *c)
 {
 	static const struct named_script script =
@@ -446,6 +477,15 @@ const struct scenario scenario_slot_rules = {
     .shape = shape,
     .setup = setup,
     .work = slot_work,
+};
+
+const struct scenario scenario_slot_seal = {
+    .name = "slot_seal",
+    .claim = "a slot without a journal misses no commit of a slow clock",
+    SCRIPTED,
+    .shape = seal_shape,
+    .setup = setup,
+    .work = seal_work,
 };
 
 const struct scenario scenario_slot_shards = {

@@ -614,6 +614,82 @@ def published_generated_columns_are_copied_and_streamed():
 
 
 @claim
+def a_subscriber_passes_changes_on_in_their_order():
+    source, middle = database("postgresql"), database("skaidb")
+    streams = []
+    for db in source, middle:
+        db("create table t (id int primary key, n int)",
+           "create table u (id int primary key)")
+    source("create publication p for all tables")
+    with subscribed(source, middle) as settle:
+        settle()
+        for db in source, middle:
+            db("select pg_create_logical_replication_slot('%s_out', 'test_decoding')"
+               % db.name)
+        source("""
+            insert into t values (3, 0), (1, 0), (2, 0); insert into u values (1);
+            update t set n = 1 where id = 2; update t set n = 1 where id = 1;
+            update t set n = 2 where id = 1; update u set id = id;
+            update t set id = 4 where id = 3; delete from t where id = 4;
+            delete from t where id = 1; insert into t values (1, 5); delete from u""")
+        settle()
+        for db in source, middle:
+            streams.append(db("select data from pg_logical_slot_get_changes('%s_out',"
+                              " null, null) where data like 'table%%'" % db.name))
+            db("select pg_drop_replication_slot('%s_out')" % db.name)
+    equal(streams[1], streams[0])
+
+
+@claim
+def origin_none_leaves_out_what_the_publisher_has_received():
+    for kind in "postgresql", "skaidb":
+        first, middle, last = map(database, ("postgresql", kind, "skaidb"))
+        for db in first, middle, last:
+            db("create table t (id int primary key); create publication p for table t")
+        alter = "alter subscription %s set (origin = %%s)" % last.name
+        # PostgreSQL cannot create a slot while its own CREATE SUBSCRIPTION waits.
+        first("select pg_create_logical_replication_slot('%s', 'pgoutput')"
+              % middle.name)
+        with subscribed(first, middle, "create_slot = false") as near:
+            near()
+            with subscribed(middle, last, "origin = none") as far:
+                check("different origin" in "".join(last.link.notices))
+                for i, origin in enumerate(("none", "any")):
+                    last(alter % origin)
+                    far()
+                    first("insert into t values (%d)" % i)
+                    middle("insert into t values (%d)" % (10 + i))
+                    near()
+                    far()
+                equal(last("table t order by 1"), [(1,), (10,), (11,)], kind)
+                equal(last.state(alter % "other"), "22023")
+
+
+@claim
+def two_databases_subscribe_to_each_other_without_a_loop():
+    one, two = database("skaidb"), database("skaidb")
+    for db in one, two:
+        db("create table t (id int, n int)", "alter table t replica identity full",
+           "create publication p for table t")
+    options = "origin = none, copy_data = false"
+    with subscribed(one, two, options) as there, subscribed(two, one, options) as back:
+        for sql in ("insert into t values (%d, 0)", "update t set n = 1 where id = %d"):
+            one(sql % 1)
+            two(sql % 2)
+            for settle in there, back, there, back:
+                settle()
+        for db in one, two:
+            equal(db("table t order by 1"), [(1, 1), (2, 1)])
+        one("truncate t; insert into t values (3, 0)")
+        for settle in there, back, there:
+            settle()
+        for db in one, two:
+            equal(db("table t"), [(3, 0)])
+            equal(db("select rows < 10 from skaidb.subscriptions where name = "
+                     "current_database()"), [(True,)])
+
+
+@claim
 def only_replica_triggers_fire():
     source, target = database("postgresql"), database("skaidb")
     for db in source, target:

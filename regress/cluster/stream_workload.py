@@ -47,6 +47,12 @@ create table shifting ({COLUMNS}, primary key (id));
 create unlogged table quiet ({COLUMNS}, primary key (id));
 create table plain (id int primary key, n int);
 create table done (id int primary key);
+create table many (id int primary key, n int, note text);
+create view small_items as select id, n, note from item where n < 5;
+create table ancestor (id int primary key, n int);
+create table heir (note text, primary key (id)) inherits (ancestor);
+create function bump(k int) returns int language sql
+  as 'update plain set n = n + 1 where id = k returning n';
 
 create table watched ({COLUMNS}, primary key (id));
 create table audit (id int primary key, op text, n int);
@@ -103,7 +109,7 @@ class Workload:
         "key_change": 5, "cascade": 5, "swap": 1, "copy": 2, "large": 2,
         "keyless": 4, "with_clause": 1, "block": 3, "failure": 2, "truncate": 1,
         "identity": 1, "ddl": 4, "rewrite": 1, "publication": 1, "message": 2,
-        "immediate_message": 1,
+        "immediate_message": 1, "indirect": 2, "bulk": 1,
     }
 
     def __init__(self, seed, without=()):
@@ -224,6 +230,29 @@ class Workload:
         return (
             f"with gone as (delete from {self.table()} where {self.where()} "
             "returning id, n) insert into heap select * from gone"
+        )
+
+    def indirect(self):
+        k = self.key()
+        return self.pick(
+            f"update small_items set n = n + 1 where {self.where()}",
+            f"insert into {self.pick('ancestor', 'heir')} values ({k}, 0), ({k + 1}, 1)"
+            " on conflict do nothing",
+            f"update ancestor set n = n + 1 where {self.where()}",
+            f"delete from ancestor where {self.where()}",
+            f"update indexed i set n = p.n from parts p where p.id = i.id - {k % 3}",
+            "select bump(g % 4) from generate_series(1, 6) g",
+            "set constraints all " + self.pick("immediate", "deferred"),
+        )
+
+    def bulk(self):
+        """Enough rows for several pieces of the journal."""
+        k = self.r.randrange(3)
+        return self.pick(
+            "insert into many select g, 0, repeat('z', 200) from "
+            f"generate_series({k}, 1500, 3) g on conflict do nothing",
+            f"update many set n = n + 1 where id % 3 = {k}",
+            f"delete from many where id % 3 <> {k}",
         )
 
     def single_row(self):

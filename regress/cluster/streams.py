@@ -309,9 +309,11 @@ class Consumer:
                 self.open.append(event)
             if event == COMMIT:
                 self.keep(m.data_start)
-            # Some consumers confirm every message, even within a transaction.
+            # Some consumers confirm every message, even within a transaction, and
+            # some add one to its LSN.
             if self.r.random() < 0.3:
-                self.cur.send_feedback(flush_lsn=m.data_start, force=True)
+                lsn = m.data_start + self.r.randrange(2)
+                self.cur.send_feedback(flush_lsn=lsn, force=True)
             return True
         except psycopg2.Error as e:
             check(not e.pgcode or e.pgcode.startswith(Writer.OUTAGE + ("55006",)), e)

@@ -13,7 +13,7 @@
 struct state {
 	struct gw_json_options options;
 	struct map *tables; /* struct gw_json_table, by the table's OID */
-	bool filtered;      /* the transaction's origin is */
+	bool has_begun;     /* the consumer is in a transaction */
 	/* Version 1: the transaction so far, unless it is sent in chunks. */
 	struct arena *arena;
 	struct buf document;
@@ -220,15 +220,17 @@ send_boundary(
 	return add_part(o, &w, lsn);
 }
 
+/* Each change calls this too. Transactions that share a commit LSN may differ
+ * in origin, so the first one may have been left out. */
 static struct err *
 begin(struct gw_output *o, struct arena *a)
 {
 	struct state *s = o->state;
 	struct gw_json_writer w = new_writer(o, a, 0);
 
-	s->filtered = is_filtered(o, a);
-	if (s->filtered)
+	if (s->has_begun || is_filtered(o, a))
 		return NULL;
+	s->has_begun = true;
 	if (s->options.version > 1)
 		return send_boundary(o, a, "begin", gw_output_lsn(o));
 	buf_init(&s->document, s->arena);
@@ -245,8 +247,9 @@ commit(struct gw_output *o, struct arena *a)
 	uint64_t lsn = gw_output_end_lsn(o);
 	struct err *e;
 
-	if (s->filtered)
+	if (!s->has_begun)
 		return NULL;
+	s->has_begun = false;
 	if (s->options.version > 1)
 		return send_boundary(o, a, "commit", lsn);
 	close_document(&w);
@@ -270,8 +273,9 @@ find_table(struct gw_output *o, struct arena *a, struct gw_shown_table *shown,
 	struct gw_json_table *t = map_get(s->tables, MAP_KEY(&oid));
 
 	*out = NULL;
-	if (s->filtered || (actions->given && !gw_json_list_has(actions,
-						  STR_NONE, str_c(action))))
+	if (is_filtered(o, a) ||
+	    (actions->given &&
+		!gw_json_list_has(actions, STR_NONE, str_c(action))))
 		return NULL;
 	if (!t || t->shown != shown || !shown->described) {
 		struct arena *own = arena_new(o->arena, "table");
@@ -300,6 +304,7 @@ add_change(struct gw_output *o, struct arena *a, struct gw_shown_table *shown,
 	TRY(find_table(o, a, shown, kind, &t));
 	if (!t)
 		return NULL;
+	TRY(begin(o, a));
 	open_change(&w, o, kind, true);
 	if (w.options->version > 1)
 		put_lsn(&w, "lsn", gw_output_lsn(o));
@@ -354,6 +359,8 @@ message(struct gw_output *o, struct arena *a, const struct gw_message_event *m)
 
 	if (is_filtered(o, a) || !wants_prefix(&s->options, m->prefix))
 		return NULL;
+	if (m->transactional)
+		TRY(begin(o, a));
 	if (has_document)
 		open_document(&w, NULL);
 	open_change(&w, o, "message", m->transactional);

@@ -17,6 +17,9 @@ from stream_workload import KEYLESS
 class Event(NamedTuple):
     text: str
     rows: frozenset = frozenset()  # (table, id) of the rows that it changes
+    # The text without the new row's large value. A cluster may send one that
+    # PostgreSQL omits as unchanged.
+    omitting: str = ""
 
 
 BEGIN, COMMIT = Event("BEGIN"), Event("COMMIT")
@@ -30,9 +33,9 @@ def shortened(text):
     )
 
 
-def change(text, table, ids):
+def change(text, table, ids, omitting):
     rows = () if table in KEYLESS else ((table, str(i)) for i in ids)
-    return Event(shortened(text), frozenset(rows))
+    return Event(shortened(text), frozenset(rows), shortened(omitting))
 
 
 class TestDecoding:
@@ -47,7 +50,10 @@ class TestDecoding:
         if m := re.fullmatch(r"table (.*)(: TRUNCATE: .*)", text):
             return Event("table " + ", ".join(sorted(m[1].split(", "))) + m[2])
         if m := re.match(r"table public\.(\w+):", text):
-            return change(text, m[1], re.findall(r" id\[integer\]:(\d+)", text))
+            old, mark, new = text.rpartition(" new-tuple:")
+            new = re.sub(r"'[0-9a-f]{1000,}'", "unchanged-toast-datum", new)
+            return change(text, m[1], re.findall(r" id\[integer\]:(\d+)", text),
+                          old + mark + new)
         return Event(text)
 
 
@@ -66,7 +72,7 @@ class Wal2json:
             return BEGIN
         if text in ("]}", '{"action":"C"}'):
             return COMMIT
-        m = json.loads(text)
+        m = json.loads(text, parse_float=str)
         old = m.get("oldkeys", {})
         values = [
             *((c["name"], c["value"])
@@ -74,7 +80,13 @@ class Wal2json:
             *zip(m.get("columnnames", ()), m.get("columnvalues", ())),
             *zip(old.get("keynames", ()), old.get("keyvalues", ())),
         ]
-        return change(text, m.get("table"), (v for k, v in values if k == "id"))
+        text = json.dumps(m, separators=(",", ":"))
+        names = [*m.get("columnnames", ()), *(c["name"] for c in m.get("columns", ()))]
+        for key in m:
+            if key.startswith("column") and "big" in names:
+                del m[key][names.index("big")]
+        return change(text, m.get("table"), (v for k, v in values if k == "id"),
+                      json.dumps(m, separators=(",", ":")))
 
 
 class Fields:
@@ -130,8 +142,11 @@ class Pgoutput:
         tuples = {}
         while part := f.take(1):
             tuples[part.decode()] = list(f.values())
-        return change("%s %s %s" % (kind, tuples, description), name,
-                      (t[columns.index("id")] for t in tuples.values()))
+        text = "%s %s %s" % (kind, tuples, description)
+        ids = [t[columns.index("id")] for t in tuples.values()]
+        if "N" in tuples and "big" in columns:
+            tuples["N"][columns.index("big")] = ...
+        return change(text, name, ids, "%s %s %s" % (kind, tuples, description))
 
     def read(self, data):
         kind, f = chr(data[0]), Fields(data[1:])
@@ -167,6 +182,10 @@ def without_empty(stream):
     return kept
 
 
+def is_large(event):
+    return re.search(r"<\d+, \w+>", event.text) is not None
+
+
 def histories(events):
     """The changes of each row, in their order."""
     found = collections.defaultdict(list)
@@ -195,7 +214,11 @@ def difference(got, want, steps):
     done = 0
     for (at, _), group in itertools.groupby(want, statement):
         wanted = [event for _, event in group]
-        seen = got[done:done + len(wanted)]
+        omitted = {e.text: e for e in wanted if e.omitting == e.text}
+        seen = [
+            omitted.get(e.omitting, e) if is_large(e) and e not in wanted else e
+            for e in got[done:done + len(wanted)]
+        ]
         if seen != wanted and (
             steps[at][1].ordered
             or collections.Counter(seen) != collections.Counter(wanted)

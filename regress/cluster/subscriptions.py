@@ -680,6 +680,15 @@ def two_databases_subscribe_to_each_other_without_a_loop():
                 settle()
         for db in one, two:
             equal(db("table t order by 1"), [(1, 1), (2, 1)])
+        one("select pg_create_logical_replication_slot('json', 'wal2json')")
+        two("insert into t values (4, 0)")
+        back()
+        peek = ("select data::json ->> 'origin' from pg_logical_slot_peek_changes("
+                "'json', null, null, 'include-origin', 'on', 'filter-origins', '%s')")
+        origin = one.one("select oid::text from pg_subscription where subname = "
+                         "current_database()")
+        equal((one(peek % 0), one(peek % origin)), ([(origin,)], []))
+        one("select pg_drop_replication_slot('json')")
         one("truncate t; insert into t values (3, 0)")
         for settle in there, back, there:
             settle()

@@ -9,6 +9,7 @@ import re
 from lib import Cluster, check, equal, main
 from claims import claim
 from replication_lib import Postgres, has_wal2json, of_cluster
+from stream_formats import shortened
 from stream_workload import LARGE
 
 servers = contextlib.ExitStack()
@@ -36,16 +37,17 @@ create table empty ();
 """
 ODD = '"Odd one"."T.*"'
 TRANSACTIONS = (
-    f"insert into t (id, big) values (1, {LARGE % 0}); update t set m = null;"
-    "update t set id = 2; select pg_logical_emit_message(true, 'p', 'é \"\\');"
-    "delete from t",
-    "select pg_logical_emit_message(false, 'q r', 'now')",
+    f"insert into t (id, big) values (1, {LARGE % 0})",
+    "update t set m = null",
+    "update t set big = 'small'; update t set id = 2;"
+    "select pg_logical_emit_message(true, 'p', 'é \"\\'); delete from t",
+    "select pg_logical_emit_message(false, 'q', 'now')",
     r"""insert into kinds values ((1, 'a b'), 'x', 1, '\x01', '{ok}', '10', '1', 'c',
       '2000-01-01', '-infinity', 5, true, 'x', '{a}', '1', e'/\b\f\n\r\t\x01\\', 'NaN',
       -1e100, '\x00ff', '1 day', '{"a": 1}', 9007199254740993, '{x}', '{}');
       insert into kinds (j, l) values (1.50, false)""",
-    f"insert into {ODD} values (1, null, {LARGE % 1}); update {ODD} set a = 2;"
-    f"delete from {ODD}",
+    f"insert into {ODD} values (1, null, {LARGE % 1}), (2, null, null);"
+    f"update {ODD} set a = 3 where a = 2; delete from {ODD} where a = 1",
     "insert into indexed values (1, 2, 3); update indexed set a = 4;"
     "update indexed set b = 5; delete from indexed",
     "insert into bare values (1); update bare set a = 2; delete from bare;"
@@ -63,8 +65,8 @@ LISTS = {
     "actions": ("", "insert", " delete , update", "truncate"),
     "add-tables": ("", "*.t", "public.*", r"Odd\ one.T\.\*, public.bare", r"*.\*"),
     "filter-tables": ("", "*.kinds", "public.*", "*.t,*.indexed", "PUBLIC.T"),
-    "add-msg-prefixes": ("", "p", r"x, q\ r", "*"),
-    "filter-msg-prefixes": ("", "p", r"q\ r"),
+    "add-msg-prefixes": ("", "p", "x, q", "*"),
+    "filter-msg-prefixes": ("", "p", "q"),
     "filter-origins": ("1,2",),
 }
 
@@ -99,7 +101,7 @@ def comparable(db, options):
         text = re.sub(r'("change": ?\[\s*),', r"\1", text)
         if options.get("include-types") == "off":
             text = re.sub(r'(columnoptionals":).*?]', r"\1", text)
-        yield text
+        yield shortened(text)
 
 
 @claim

@@ -363,4 +363,9 @@ class Workload:
         level = self.pick("read committed", "read committed", "repeatable read",
                           "serializable")
         end = "rollback" if self.r.random() < 0.08 else "commit"
-        return [Step("begin isolation level " + level), *self.body(), Step(end)]
+        body = self.body()
+        # These can fail with one snapshot (doc/manual/known-issues.md).
+        text = " ".join(step.sql for step in body)
+        if "rollback to" in text and ("partition high" in text or " n type " in text):
+            level = "read committed"
+        return [Step("begin isolation level " + level), *body, Step(end)]

@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/feature.h"
 #include "cluster/key.h"
+#include "cluster/publication.h"
 #include "storage/index/fill.h"
 #include "storage/member/witness.h"
 #include "storage/placement/move.h"
@@ -202,6 +203,8 @@ held_from(const struct st_group *g, const struct stones *s)
 	cl_stamp held = st_holds_lowest(n);
 	uint32_t full = 0;
 
+	if (s->gid.placement == CL_PLACEMENT_CATALOG)
+		held = cl_stamp_min(held, cl_slots_lowest(n->catalog.snap));
 	if (g->n_members == 1 || held >= s->before || !c ||
 	    c->level < CL_FEATURE_FOLLOWER_HISTORY ||
 	    mutate("full_leader_drops_held"))

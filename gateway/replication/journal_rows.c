@@ -73,6 +73,18 @@ needed_from(const struct cl_catalog *c, uint32_t database)
 		   : (lowest + 1) / GW_LSNS_PER_STAMP * GW_LSNS_PER_STAMP;
 }
 
+/* All pieces of a record have the same stamp, so one decides for the rest. */
+static struct str
+after_record(struct arena *a, struct cl_journal_key key)
+{
+	struct buf b;
+
+	key.number = UINT32_MAX;
+	buf_init(&b, a);
+	cl_journal_key_put(&b, &key);
+	return buf_view(&b);
+}
+
 /* Moves *from on, and empties it at the end of the journal. */
 static struct err *
 purge_batch(struct gw_stmt *s, struct arena *a, struct buf *from)
@@ -94,6 +106,8 @@ purge_batch(struct gw_stmt *s, struct arena *a, struct buf *from)
 			    .table = &ex_outcomes, .pk = p->pk};
 		else if (p->key.time >= needed && p == pieces + BATCH_ROWS - 1)
 			next = cl_journal_bound(a, p->key.database + 1, 0);
+		else if (p == pieces + BATCH_ROWS - 1)
+			next = after_record(a, p->key);
 	}
 	from->len = 0;
 	buf_str(from, next);

@@ -1,6 +1,7 @@
 /* The output format of wal2json. Version 1 has a JSON document for each
  * transaction, and version 2 has one for each change. */
 #include "base/map.h"
+#include "base/utf8.h"
 #include "cluster/oid.h"
 #include "expr/json/to_json.h"
 #include "gateway/replication/wal2json.h"
@@ -369,7 +370,9 @@ message(struct gw_output *o, struct arena *a, const struct gw_message_event *m)
 	gw_json_member(
 	    &w, "transactional", m->transactional ? STR("true") : STR("false"));
 	put_string(&w, "prefix", m->prefix);
-	put_string(&w, "content", m->content);
+	put_string(&w, "content",
+	    utf8_repair(
+		arena_dup(a, m->content.p, m->content.len), m->content.len));
 	gw_json_close(&w, '}');
 	if (!has_document)
 		return add_part(o, &w, gw_output_lsn(o));

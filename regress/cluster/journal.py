@@ -122,6 +122,21 @@ def a_restored_table_arrives_as_inserts():
 
 
 @claim
+def a_slot_advances_to_a_position_whose_history_is_gone():
+    with Source(0, storage_history_retention="1s", storage_history_grace="1s") as one:
+        db = Database([one.port]).fresh("behind")
+        db("create table t (id int primary key)")
+        create_slot(db)
+        db("insert into t values (1)")
+        end, then = db("select pg_current_wal_lsn(), clock_timestamp()::text")[0]
+        db("delete from t")
+        old = "select from t as of system time '%s'" % then
+        wait_for(lambda: db.state(old) == "72000", 60, "the history is gone")
+        db("select pg_replication_slot_advance('behind', '%s')" % end)
+        equal(changes(db), ["BEGIN", "t: DELETE: id:1", "COMMIT"])
+
+
+@claim
 def the_slot_that_fills_the_journal_is_invalidated():
     with Source(0, slot_journal_size="1MB") as server:
         top = Database([server.port])

@@ -62,12 +62,13 @@ static bool
 note_gap(
     const struct pull *p, struct senders *s, const struct cl_history_page *page)
 {
-	cl_stamp highest = 0;
+	cl_stamp highest = 0, held = st_holds_lowest(p->node);
 
+	if (p->group->gid.placement == CL_PLACEMENT_CATALOG)
+		held = cl_stamp_min(held, st_holds_of_catalog(p->node));
 	for (uint32_t i = 0; i < page->n_horizons; i++)
 		highest = cl_stamp_max(highest, page->horizons[i].stamp);
-	if (s->chosen || highest <= st_holds_lowest(p->node) ||
-	    mutate("history_gap_copied"))
+	if (s->chosen || highest <= held || mutate("history_gap_copied"))
 		return false;
 	if (!s->best || highest < s->horizon) {
 		s->best = p->source;

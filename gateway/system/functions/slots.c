@@ -1,6 +1,8 @@
 /* The SQL functions of logical replication. */
+#include "base/utf8.h"
 #include "expr/record/record.h"
 #include "expr/scalar/lsn.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/replication/feed.h"
 #include "gateway/replication/progress.h"
 #include "gateway/replication/sender.h"
@@ -8,6 +10,7 @@
 #include "gateway/session/speculate.h"
 #include "gateway/system/caller.h"
 #include "gateway/system/objects.h"
+#include "gateway/worker/worker.h"
 #include "wire/replication.h"
 
 enum {
@@ -84,7 +87,12 @@ advance(struct gw_slot_use *u, struct arena *a, uint64_t lsn)
 	if (lsn > newest)
 		lsn = newest;
 	if (lsn > gw_lsn_after(u->confirmed)) {
-		TRY(gw_slot_seal(u, a, lsn - 1));
+		struct gw_worker *w = u->owner.worker;
+		cl_stamp now = gw_clock_now(
+		    gw_peers_clock(w->peers), world_mono_us(w->world));
+
+		/* The nodes may no longer serve a read at an older stamp. */
+		TRY(gw_slot_seal(u, a, cl_stamp_max(lsn - 1, now)));
 		u->confirmed = lsn - 1;
 	}
 	return gw_slot_store(u, a);
@@ -125,16 +133,12 @@ static struct str
 copy_message(const struct reading *r, struct str message)
 {
 	char *copy = arena_dup(r->arena, message.p, message.len);
-	size_t at = 0, bad;
 
-	for (size_t i = 0; !r->binary && i < message.len; i++)
+	if (r->binary)
+		return str_of(copy, message.len);
+	for (size_t i = 0; i < message.len; i++)
 		copy[i] = copy[i] ? copy[i] : '?';
-	while (!r->binary &&
-	       !str_utf8(str_of(copy + at, message.len - at), &bad)) {
-		at += bad;
-		copy[at++] = '?';
-	}
-	return str_of(copy, message.len);
+	return utf8_repair(copy, message.len);
 }
 
 static struct err *

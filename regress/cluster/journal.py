@@ -123,7 +123,7 @@ def a_restored_table_arrives_as_inserts():
 
 @claim
 def a_slot_advances_to_a_position_whose_history_is_gone():
-    with Source(0, storage_history_retention="1s", storage_history_grace="1s") as one:
+    with Source(0, storage_history_retention="1s") as one:
         db = Database([one.port]).fresh("behind")
         db("create table t (id int primary key)")
         create_slot(db)

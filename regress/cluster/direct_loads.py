@@ -10,6 +10,7 @@ import psycopg2
 
 from lib import Cluster, long_claim, main
 from claims import check, claim, equal, wait_for
+from copy_input import Input
 
 OLD = 10
 BATCH = 200  # rows of one CopyData message
@@ -55,20 +56,6 @@ def line(key, code=None, kind=None, pad=PAD):
 def batches(first=FIRST, n=BATCHES):
     for start in range(first, first + n * BATCH, BATCH):
         yield "".join(map(line, range(start, start + BATCH)))
-
-
-class Input:
-    """The data of a COPY, from a generator."""
-
-    def __init__(self, pieces):
-        self.pieces, self.failure = pieces, None
-
-    def read(self, size):
-        try:
-            return next(self.pieces, "")
-        except Exception as e:
-            self.failure = e  # the driver turns it into a cancel
-            raise
 
 
 def copy(cur, table, pieces, options=""):

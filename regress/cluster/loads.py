@@ -8,6 +8,7 @@ import psycopg2
 
 from lib import Cluster, free_ports, long_claim, main
 from claims import check, claim, equal, wait_for
+from copy_input import Input
 
 OLD = 100
 BATCH = 400  # rows of one CopyData message
@@ -79,20 +80,6 @@ def lines(ids):
 def batches(n=BATCHES):
     for first in range(1000, 1000 + n * BATCH, BATCH):
         yield lines(range(first, first + BATCH))
-
-
-class Input:
-    """The data of a COPY, from a generator."""
-
-    def __init__(self, pieces):
-        self.pieces, self.failure = pieces, None
-
-    def read(self, size):
-        try:
-            return next(self.pieces, "")
-        except Exception as e:
-            self.failure = e  # the driver turns it into a cancel
-            raise
 
 
 def copy(table, pieces, cur=None, options=""):

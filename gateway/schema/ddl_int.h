@@ -1,39 +1,10 @@
-/* The loop that every catalog change runs in, and what the changes share. */
+/* What the catalog changes share. */
 #ifndef GATEWAY_SCHEMA_DDL_INT_H
 #define GATEWAY_SCHEMA_DDL_INT_H
 
 #include "base/map.h"
-#include "cluster/ddl.h"
-#include "gateway/schema/ddl.h"
+#include "gateway/schema/change.h"
 
-/* One try: the newest catalog, and the builder against it. */
-struct gw_change {
-	struct gw_stmt *stmt;
-	struct arena *arena; /* of the error and the result */
-	struct arena *own;   /* of this try */
-	struct cl_catalog *catalog;
-	struct cl_catalog
-	    *stored; /* as the nodes have it (cluster/pending.h) */
-	struct cl_ddl *ddl;
-	bool nothing; /* there is nothing to change */
-	/* `nothing` need not be confirmed with the catalog leader, because
-	 * the transaction holds the objects in question. */
-	bool held;
-	/* It rests on nothing but the objects that it replaces, and no other
-	 * change on what it does to them: it need not take its turn. */
-	bool apart;
-	/* Outside a block, other sessions may go on writing to the tables that
-	 * it holds, provided that it only adds constraints and indexes to them.
-	 */
-	bool online;
-	bool unseen; /* out: it is applied, but not yet in this worker's catalog
-		      */
-	bool unchecked; /* it changes holds, so it does not wait for them */
-	bool waited;    /* out: for a newer catalog, by which to decide again */
-};
-
-struct err *gw_change_run(struct gw_stmt *s, struct arena *a,
-    struct err *(*decide)(struct gw_change *ch, void *arg), void *arg);
 /* Proposes `d`, and waits until this worker's catalog shows it. *again: another
  * change came first. */
 struct err *gw_change_propose(

@@ -29,6 +29,12 @@ def settle(c):
              == [(0, 0)] * len(c.nodes), 120, "all replicas are current")
 
 
+def wait_resolved(c):
+    """An old directory lacks the decisions, so no part may stay prepared."""
+    wait_for(lambda: not c.query("select * from skaidb.transactions"), 30,
+             "the transactions are resolved")
+
+
 def split(c, table, n):
     wait_for(lambda: c.query("select skaidb.split(%s, %s)", (table, n)) == [(n,)], 60,
              "the table is split")
@@ -136,6 +142,7 @@ def the_checks_find_on_four_nodes_what_they_find_on_one():
         split(c, "ranges", 9)
         # Unlike the odd keys, these have never been on another node.
         c.query("insert into ranges select generate_series(2, 180, 2)")
+        wait_resolved(c)
         node, folder = c.nodes[1], c.nodes[1].option("dir")
         node.terminate()
         shutil.copytree(folder, folder + ".then")
@@ -145,9 +152,7 @@ def the_checks_find_on_four_nodes_what_they_find_on_one():
         c.query("insert into t select 100 + g, g, '[4,9)'"
                 " from generate_series(1, 60) g")
         c.query("insert into child select id, id from t where id <= 125")
-        # The old directory lacks the decisions, so no part may stay prepared.
-        wait_for(lambda: not c.query("select * from skaidb.transactions"), 30,
-                 "the inserts are settled")
+        wait_resolved(c)
         settle(c)
         node.kill()
         shutil.rmtree(folder)

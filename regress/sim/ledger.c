@@ -4,7 +4,7 @@
 
 #include "gateway/replication/keeper.h"
 #include "gateway/replication/owner.h"
-#include "gateway/schema/ddl_int.h"
+#include "gateway/schema/change.h"
 #include "gateway/worker/worker.h"
 
 #define SECOND       UINT64_C(1000000)

@@ -15,7 +15,8 @@ utf8_clip(struct str text, size_t max)
 	return str_of(text.p, max);
 }
 
-/* Overwrites each byte that is not part of a character with a question mark. */
+/* Overwrites each byte that is not part of a character with a question mark.
+ * Zero bytes stay. */
 static inline struct str
 utf8_repair(char *text, size_t len)
 {
@@ -23,7 +24,9 @@ utf8_repair(char *text, size_t len)
 
 	while (!str_utf8(str_of(text + at, len - at), &bad)) {
 		at += bad;
-		text[at++] = '?';
+		if (text[at])
+			text[at] = '?';
+		at++;
 	}
 	return str_of(text, len);
 }

@@ -165,11 +165,11 @@ def odd_names_and_messages_stay_valid_json():
         'create table t (v "A b"."C""d")',
         "select pg_create_logical_replication_slot('odd', 'wal2json')",
         "insert into t values ('e')",
-        r"select pg_logical_emit_message(false, 'p', '\x410042'::bytea)",
+        r"select pg_logical_emit_message(false, 'p', '\x410042ff'::bytea)",
     )
     row, message = (json.loads(text)["change"][0] for text, in db(
         "select data from pg_logical_slot_get_changes('odd', null, null)"))
-    equal((row["columntypes"], message["content"]), (['"A b"."C""d"'], "A\0B"))
+    equal((row["columntypes"], message["content"]), (['"A b"."C""d"'], "A\0B?"))
 
 
 if __name__ == "__main__":

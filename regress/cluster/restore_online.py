@@ -364,9 +364,9 @@ def mistakes_get_clear_errors():
     db.fails("42501", restore, path, options="-c role=visitor")
     db.fails("25006", restore, path, options="-c default_transaction_read_only=on")
     damaged = shutil.copytree(path, path + ".damaged")
-    with open(max(Path(damaged).glob("rows-*"), key=os.path.getsize), "r+b") as f:
-        f.seek(40)
-        f.write(bytes(os.path.getsize(f.name) - 40))
+    # The restore reads only the table's own file, which is one of these.
+    for file in Path(damaged).glob("rows-*"):
+        file.write_bytes(file.read_bytes()[:40].ljust(file.stat().st_size, b"\0"))
     db.fails("XX001", restore, damaged)
     db(restore, path)
 

@@ -51,6 +51,7 @@ struct st_holds {
 	uint32_t n_busy;
 	struct cond answered;
 	bool has_stored; /* the record on disk may list holds */
+	uint64_t stores; /* writes of that record that have begun */
 };
 
 static void
@@ -132,11 +133,37 @@ place(struct st_node *n, const struct cl_history_hold *m, bool is_long)
 	all->n_notes += m->note.len > 0;
 }
 
+static bool
+has_long_hold(struct st_node *n, uint64_t id)
+{
+	const struct st_holds *all = holds_of(n);
+
+	LIST_FOREACH(at, &all->all)
+	{
+		const struct hold *h = LIST_ENTRY(at, struct hold, link);
+
+		if (h->m.id == id)
+			return h->is_long;
+	}
+	return false;
+}
+
+/* The end of a long hold is stored at once, which yields. Nobody would end it
+ * again if a restart brought it back. */
 void
 st_hold_serve(struct st_node *n, const struct cl_history_hold *m)
 {
-	place(n, m,
-	    m->id != RESTART_ID && m->keeps_dropped && m->lasts_us >= LONG_US);
+	bool is_long =
+	    m->id != RESTART_ID && m->keeps_dropped && m->lasts_us >= LONG_US;
+	bool ends_long = !is_long && has_long_hold(n, m->id);
+
+	place(n, m, is_long);
+	if (ends_long) {
+		struct arena *a = arena_new(n->arena, "stored holds");
+
+		st_holds_store(n, a);
+		arena_free(a);
+	}
 }
 
 void
@@ -145,6 +172,7 @@ st_holds_store(struct st_node *n, struct arena *a)
 	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
 	uint64_t now = world_mono_us(n->world);
 	struct st_holds *all = holds_of(n);
+	uint64_t number;
 	struct buf b;
 
 	if (!c || c->level < CL_FEATURE_STORED_HOLDS)
@@ -161,8 +189,13 @@ st_holds_store(struct st_node *n, struct arena *a)
 		buf_le64(&b, h->m.stamp);
 		buf_le64(&b, h->renewed_us + h->m.lasts_us - now);
 	}
-	if ((b.len > 1 || all->has_stored) &&
-	    st_record_put(n, STORED_KEY, buf_view(&b)) == ENGINE_OK)
+	if (b.len == 1 && !all->has_stored)
+		return;
+	/* Calls may overlap. Their writes reach the disk in this order. */
+	all->has_stored = true;
+	number = ++all->stores;
+	if (st_record_put(n, STORED_KEY, buf_view(&b)) == ENGINE_OK &&
+	    number == all->stores)
 		all->has_stored = b.len > 1;
 }
 

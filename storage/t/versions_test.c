@@ -745,6 +745,26 @@ a_long_hold_outlasts_restarts_until_it_expires(void)
 	at_level(CL_FEATURE_STORED_HOLDS, unrenewed);
 }
 
+static void
+ended_between_sweeps(void)
+{
+	cl_stamp stamp = write_row(1, "v");
+
+	hold(stamp, HOUR_US / 4);
+	st_sweep(nr.node);
+	restart_and_wait(1);
+	CHECK(st_holds_placed(nr.node).dropped == stamp);
+	hold(0, 0);
+	restart_and_wait(1);
+	CHECK(st_holds_placed(nr.node).dropped == UINT64_MAX);
+}
+
+static void
+a_restart_does_not_bring_back_an_ended_hold(void)
+{
+	at_level(CL_FEATURE_STORED_HOLDS, ended_between_sweeps);
+}
+
 /* Gives the empty table a placement that no other one can adopt it from. */
 static uint32_t
 pin_table(void)
@@ -834,6 +854,8 @@ CU_MAIN("versions",
 	a_write_without_history_raises_the_horizon},
     {"a_long_hold_outlasts_restarts_until_it_expires",
 	a_long_hold_outlasts_restarts_until_it_expires},
+    {"a_restart_does_not_bring_back_an_ended_hold",
+	a_restart_does_not_bring_back_an_ended_hold},
     {"a_hold_keeps_a_dropped_table", a_hold_keeps_a_dropped_table},
     {"a_kept_table_keeps_its_placement", a_kept_table_keeps_its_placement},
     {"a_table_that_a_node_never_saw_is_kept",

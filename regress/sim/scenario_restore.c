@@ -12,10 +12,11 @@
 #include "regress/sim/backup_job.h"
 #include "regress/sim/scenarios.h"
 
-#define ROWS       60u
-#define EXTRA      20u /* further rows, which are deleted from a copy */
-#define COPIES_MAX 200u
-#define SECOND     1000000ull
+#define ROWS        60u
+#define EXTRA       20u /* further rows, which are deleted from a copy */
+#define COPIES_MAX  200u
+#define GROUP_BYTES (16u << 10)
+#define SECOND      1000000ull
 
 enum expected { UNKNOWN, PRESENT, ABSENT };
 
@@ -28,6 +29,16 @@ struct state {
 	bool trimmed[COPIES_MAX]; /* its extra rows have been deleted */
 	unsigned n;
 };
+
+/* With the usual few bytes for a group, the balancer would give a group to each
+ * shard of each copy. */
+static void
+shape(struct fleet_conf *f)
+{
+	accounts_shape(f);
+	if (f->ordered && f->split_bytes)
+		f->split_bytes = GROUP_BYTES;
+}
 
 static void
 end_simulated_store_ev(void *arg)
@@ -277,7 +288,7 @@ const struct scenario scenario_restore = {
     .clients = 5,
     .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
     .think_us = 100000,
-    .shape = accounts_shape,
+    .shape = shape,
     .setup = setup,
     .work = work,
     .check = check,

@@ -280,6 +280,7 @@ shape_upgrading(struct fleet_conf *f)
 {
 	ledger_shape(f);
 	f->level = CL_FEATURE_LOGICAL_REPLICATION;
+	f->entry_tables = false; /* that level has none */
 }
 
 /* The statement fails until all nodes are back with the new release. */

@@ -16,7 +16,7 @@ struct st_checkpoints {
 	uint64_t interval_us;
 	uint64_t input; /* from st_checkpoint_input */
 	int marker;
-	struct str found; /* at the start; empty: the restore begins anew */
+	struct str found; /* read at startup; empty if there was none */
 	bool any;         /* the file may have a checkpoint */
 };
 

@@ -59,7 +59,7 @@ write_a_row(uint32_t n)
 static struct outcome
 recount(bool with_writes)
 {
-	uint64_t mended = metric_total(M_NODE_INDEX_MENDED);
+	uint64_t before = metric_total(M_NODE_INDEX_MENDED);
 	struct st_task_page p = {.out.done = false};
 	struct outcome o = {0};
 
@@ -78,7 +78,7 @@ recount(bool with_writes)
 		if (with_writes)
 			write_a_row(n);
 	}
-	o.wrong_indexes = metric_total(M_NODE_INDEX_MENDED) - mended;
+	o.wrong_indexes = metric_total(M_NODE_INDEX_MENDED) - before;
 	return o;
 }
 

@@ -168,8 +168,8 @@ change(struct gw_restore *r, struct err *(*decide)(struct gw_change *, void *))
 	return gw_pending_check(p->stmt.pending, p->arena);
 }
 
-/* An attempt that the gateway has given up may still run. It must not bring
- * back a row that a client deletes after the commit. */
+/* A page that the gateway has abandoned may still run on a node. It must not
+ * reinsert a row that a client deletes after the commit. */
 static struct err *
 fence(struct gw_restore *r)
 {

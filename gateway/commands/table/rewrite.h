@@ -51,7 +51,7 @@ void gw_rewrite_distribute(
 /* Copies the rows even if nothing else is requested. */
 void gw_rewrite_force(struct gw_rewrite *r);
 /* The same, for a table that the statement then fills. Readers of its changes
- * get all of its rows anew, as after TRUNCATE. */
+ * get all of its rows again, as after TRUNCATE. */
 void gw_rewrite_for_load(struct gw_rewrite *r);
 /* As gw_rewrite_force, but 0A000 if a unique index would keep a function's old
  * body. */

@@ -13,6 +13,7 @@ from claims import check, wait_for
 
 MB = 1 << 20
 NODES = 9
+IDLE_PROCESSORS = 0.25
 
 
 class Node(Process):
@@ -157,6 +158,12 @@ class BoundedCluster(Cluster):
             and not self.query("select 1 from skaidb.shards where moving_to >= 0")
             and not self.query("select 1 from skaidb.groups where incomplete > 0")
         )
+
+    def is_idle(self) -> bool:
+        """Whether all processes together use little processor time for two seconds."""
+        before = sum(self.cpu_seconds().values())
+        time.sleep(2)
+        return sum(self.cpu_seconds().values()) - before < 2 * IDLE_PROCESSORS
 
     def inspect(self) -> None:
         for node in self.nodes:

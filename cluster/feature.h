@@ -183,6 +183,8 @@
 #define CL_FEATURE_ORIGIN_FILTER 10u
 /* A resynchronization keeps the rows that the replica has already. */
 #define CL_FEATURE_COMPARED_RESYNC 10u
+/* Nodes create a cluster by consent, and replace lost members themselves. */
+#define CL_FEATURE_BOOTSTRAP 10u
 /* Transactions record their changes for replication slots. */
 #define CL_FEATURE_JOURNAL 10u
 

@@ -77,8 +77,9 @@ cl_scope_of(uint32_t placement)
 #define CL_FLAGS      1u /* all of them; others are refused */
 
 /* How a node joins. */
-#define CL_JOIN_INVITED 1u /* by INVITE */
-#define CL_JOIN_WITNESS 2u
+#define CL_JOIN_INVITED  1u /* by INVITE */
+#define CL_JOIN_WITNESS  2u
+#define CL_JOIN_REPLACES 4u /* the member with its address; from level 10 */
 
 enum cl_peer_role {
 	CL_PEER_MEMBER = 1,

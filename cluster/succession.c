@@ -3,15 +3,15 @@
 #include "base/mutate.h"
 
 static struct str
-former_name(
-    struct arena *a, const struct cl_catalog *c, const struct cl_member *m)
+former_name(struct arena *a, const struct cl_catalog *c,
+    const struct cl_member *m, const char *fate)
 {
 	for (uint32_t number = m->id;; number++) {
 		struct str name = str_c(arena_printf(
-		    a, "%.*s_damaged_%u", STR_FMT(m->alias), number));
+		    a, "%.*s_%s_%u", STR_FMT(m->alias), fate, number));
 
 		if (!cl_member_named(name))
-			name = str_c(arena_printf(a, "damaged_%u", number));
+			name = str_c(arena_printf(a, "%s_%u", fate, number));
 		if (!cl_find_name(c, CL_MEMBER, 0, name))
 			return name;
 	}
@@ -55,7 +55,7 @@ pass_pins(struct cl_ddl *d, struct arena *a, const struct cl_object *placement,
 
 void
 cl_ddl_succeed(struct cl_ddl *d, struct arena *a, uint32_t predecessor,
-    struct cl_object *successor)
+    const char *fate, struct cl_object *successor)
 {
 	const struct cl_catalog *c = cl_ddl_outcome(d);
 	struct cl_object old = *cl_find(c, CL_MEMBER, predecessor);
@@ -64,7 +64,7 @@ cl_ddl_succeed(struct cl_ddl *d, struct arena *a, uint32_t predecessor,
 
 	successor->u.member.alias = old.u.member.alias;
 	successor->u.member.witness = old.u.member.witness;
-	old.u.member.alias = former_name(a, c, &old.u.member);
+	old.u.member.alias = former_name(a, c, &old.u.member, fate);
 	old.u.member.leaves = true;
 	cl_ddl_replace(d, &old);
 	cl_ddl_create(d, successor);

@@ -5,9 +5,10 @@
 #include "cluster/ddl.h"
 
 /* Creates the member `successor` with the name, the role and the pins of
- * `predecessor`, which is renamed and starts to leave. The caller then moves
- * the replicas with cl_ddl_follow. */
+ * `predecessor`, which is renamed and starts to leave. Its new name contains
+ * `fate`, such as "damaged". The caller then moves the replicas with
+ * cl_ddl_follow. */
 void cl_ddl_succeed(struct cl_ddl *d, struct arena *a, uint32_t predecessor,
-    struct cl_object *successor);
+    const char *fate, struct cl_object *successor);
 
 #endif

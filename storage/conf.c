@@ -38,6 +38,11 @@ const struct conf_item st_conf_items[] = {
     {"join", CONF_TEXT, "", 0, 0, "ADDRS",
 	"Addresses of nodes of the cluster to join, separated by commas. A "
 	"node joins only if its data directory is empty."},
+    {"bootstrap", CONF_BOOL, "off", 0, 0, NULL,
+	"With an empty data directory, create a cluster together with the "
+	"nodes in join if all of them are new. Otherwise join their cluster, "
+	"in place of any lost node that had this node's advertised address. "
+	"It can stay on at every start of every node."},
     {"witness", CONF_BOOL, "off", 0, 0, NULL,
 	"Join as a witness: a read-only replica of the whole cluster that "
 	"counts towards no quorum."},
@@ -296,6 +301,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	if (conf_int(c, "feature_level"))
 		out->level = (uint32_t)conf_int(c, "feature_level");
 	out->init = conf_bool(c, "init") || conf_bool(c, "init_only");
+	out->bootstrap = conf_bool(c, "bootstrap");
 	out->join = conf_text(c, "join");
 	out->cluster_id = conf_text(c, "cluster.id");
 	out->witness = conf_bool(c, "witness");

@@ -106,7 +106,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	if (nodes && conf_bool(c, "init_only"))
 		_exit(0);
 	TRY(cl_bootstrap_verifier(
-	    p->world, a, c, sc.init, &sc.bootstrap_verifier));
+	    p->world, a, c, sc.init || sc.bootstrap, &sc.bootstrap_verifier));
 	TRY(load_key(p->world, a, c, &sc, sc.init || *conf_text(c, "restore")));
 	TRY(st_datadir_choose_format(
 	    a, sc.dir, st_compression_mode(c, sc.level)));

@@ -16,6 +16,7 @@
 #include "storage/index/build.h"
 #include "storage/index/fill.h"
 #include "storage/index/unique.h"
+#include "storage/member/bootstrap.h"
 #include "storage/member/invite.h"
 #include "storage/member/join.h"
 #include "storage/member/mirrored.h"
@@ -202,7 +203,7 @@ check_conf(struct arena *a, const struct st_node *n)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "the advertised address must have 1 to %u bytes",
 		    CL_NAME_MAX);
-	return NULL;
+	return st_bootstrap_check(a, c);
 }
 
 static const char *
@@ -255,7 +256,9 @@ become(struct st_node *n, struct arena *a)
 		return st_identity_save(n, a);
 	}
 	if (c->init || c->init_if_empty)
-		TRY(st_form(n, a));
+		TRY(st_form(n, a, NULL));
+	else if (c->bootstrap)
+		TRY(st_bootstrap(n, a));
 	else
 		TRY(c->join[0] ? st_join(n, a) : st_invited(n, a));
 	st_life_begin(n, st_own_addr(n));

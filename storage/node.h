@@ -33,6 +33,7 @@ struct st_conf {
 	 * init, unless init_if_empty says "form unless that was done". */
 	bool init;
 	bool init_if_empty;
+	bool bootstrap; /* the nodes of join decide: member/bootstrap.h */
 	const char *join;
 	const char *cluster_id; /* the only cluster to belong to; "" = any */
 	bool one_cluster;       /* no other exists, so seeds are not compared */

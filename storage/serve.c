@@ -7,6 +7,7 @@
 #include "storage/index/build.h"
 #include "storage/index/entry_tables.h"
 #include "storage/index/progress.h"
+#include "storage/member/bootstrap.h"
 #include "storage/member/invite.h"
 #include "storage/member/join.h"
 #include "storage/member/mirrored.h"
@@ -1032,6 +1033,7 @@ static const struct {
     {CL_MSG_JOIN, serve_join},
     {CL_MSG_ADDRESSES_GET, st_addresses_serve},
     {CL_MSG_INVITE, serve_invite},
+    {CL_MSG_CONSENT_GET, st_consent_serve},
     {CL_MSG_VOTE, serve_vote},
     {CL_MSG_CANVASS, serve_canvass},
     {CL_MSG_LEAD, serve_lead},
@@ -1094,6 +1096,16 @@ static const struct {
     {CL_MSG_TXN_ABORT, serve_txn_abort},
 };
 
+/* A node that waits for a cluster serves only the request that brings one. */
+static bool
+comes_too_early(const struct st_node *n, uint16_t kind)
+{
+	if (n->waits)
+		return kind != CL_MSG_INVITE;
+	return n->conf.bootstrap && !n->introduced &&
+	       kind != CL_MSG_CONSENT_GET;
+}
+
 static struct err *
 dispatch(struct st_request *r)
 {
@@ -1101,7 +1113,7 @@ dispatch(struct st_request *r)
 
 	if (r->node->conf.offer)
 		return st_offer_serve(r);
-	if (r->node->waits && r->frame.kind != CL_MSG_INVITE)
+	if (comes_too_early(r->node, r->frame.kind))
 		return ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
 		    "this node is not yet part of a cluster");
 	TRY(st_sickness_admit(r));

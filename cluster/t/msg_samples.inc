@@ -997,6 +997,8 @@ static const struct sample {
     {CL_MSG_COUNTERS_FLUSH, &(const struct cl_counters_flush){1},
 	"0100000000000000"},
     {CL_MSG_INVITE, &invite, "03683a31 0162 07613a312c633a32"},
+    {CL_MSG_CONSENT_GET, &(const struct cl_consent_get){{"h:1", 3}, {"c", 1}},
+	"03683a31 0163"},
     {CL_MSG_NEWEST_GET, &(const struct cl_newest_get){0}, "00"},
     {CL_MSG_NEWEST_GET, &(const struct cl_newest_get){.scope = 6},
 	"00 0600000000000000"},

@@ -133,6 +133,14 @@ def settings_are_accepted_as_the_manual_writes_them():
         p.write("gateway.conf", p.take("proxy_from") + p.take("id = "))
         said = p.sh("skaidb-gateway --config gateway.conf --print-config")
         check("10.0.1.0/28" in said and "51119c25" in said, said)
+        p.stop()
+        p.write("cluster.key", "5a" * 32)
+        addresses = ["127.0.0.1:%d" % port for port in (7433, 7434, 7435)]
+        node = re.sub("a:7433,\\S*", ",".join(addresses), p.take("--bootstrap").strip())
+        nodes = [p.spawn(re.sub(r"(0\.0\.0\.0|\$\(hostname\)):7433", address, node)
+                         + " --dir node-%d" % i) for i, address in enumerate(addresses)]
+        wait_for(lambda: all("event=serving" in p.read(n.log) for n in nodes), 60, node)
+        equal(["event=form" in p.read(n.log) for n in nodes], [True, False, False])
 
 
 @claim

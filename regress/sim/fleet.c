@@ -275,6 +275,18 @@ set_up_disk(struct fleet_node *n)
 }
 
 static void
+set_membership(const struct fleet_node *n, struct st_conf *c)
+{
+	c->rebuild = n->fleet->rebuilds;
+	c->bootstrap = n->fleet->conf.bootstrap;
+	c->one_cluster = !c->bootstrap;
+	c->init_if_empty = !c->bootstrap &&
+			   n->index == n->fleet->conf.witness && n->wiped == 0;
+	c->join =
+	    c->init_if_empty && sim_host_boots(n->host) == 1 ? "" : n->others;
+}
+
+static void
 boot_node(void *arg, struct world *w)
 {
 	struct fleet_node *n = arg;
@@ -346,11 +358,7 @@ boot_node(void *arg, struct world *w)
 	/* So few that a witness gets there. */
 	if (n->fleet->conf.sweep_interval_us % 2)
 		c.held_entries = 16;
-	c.rebuild = n->fleet->rebuilds;
-	c.init_if_empty = n->index == n->fleet->conf.witness && n->wiped == 0;
-	c.one_cluster = true;
-	c.join =
-	    c.init_if_empty && sim_host_boots(n->host) == 1 ? "" : n->others;
+	set_membership(n, &c);
 	n->ready = false;
 	n->node = NULL;
 	e = st_node_start(w, w->arena, &c, &ev, &n->node);
@@ -562,7 +570,8 @@ fleet_new(struct sim *s, const struct fleet_conf *conf)
 	}
 	f->seeds = buf_cstr(&seeds);
 	for (uint32_t i = 0; i < conf->nodes; i++)
-		f->nodes[i].others = others_of(f, i);
+		f->nodes[i].others =
+		    conf->bootstrap ? f->seeds : others_of(f, i);
 	for (uint32_t i = 0; i < conf->gateways; i++)
 		make_gateway(f, i);
 	sim_trace_frames(s, describe);

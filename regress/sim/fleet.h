@@ -24,6 +24,7 @@ struct fleet_conf {
 	uint32_t min_groups;   /* 0 = one */
 	bool entry_tables;     /* all indexes get one after SETUP */
 	bool ordered;          /* tables are, in tiny shards that keep moving */
+	bool bootstrap;        /* all nodes have it on, and the same join */
 	uint64_t split_bytes;  /* 0 = groups do not split for their size */
 	uint64_t spread_bytes; /* 0 = nor to use all nodes */
 	uint64_t merge_after_us; /* 0 = groups do not merge */

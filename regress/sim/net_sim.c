@@ -732,6 +732,8 @@ sim_net_connect(struct world *w, struct arena *a, const char *addr,
 	struct net_conn *c;
 
 	(void)a; /* what goes wrong is told later */
+	if (s->stale_name && strcmp(addr, s->stale_name) == 0)
+		addr = s->stale_target;
 	l->magic = LINK_MAGIC;
 	l->arena = own;
 	l->sim = s;
@@ -918,8 +920,17 @@ end_stall(struct dir *d)
 }
 
 void
+sim_net_misresolve(struct sim *s, const char *name, const char *target)
+{
+	sim_trace(s, "net", "%s resolves to %s", name, target);
+	s->stale_name = name;
+	s->stale_target = target;
+}
+
+void
 sim_net_heal(struct sim *s)
 {
+	s->stale_name = NULL;
 	memset(s->firewall, SIM_FIREWALL_OFF, sizeof s->firewall);
 	for (uint32_t i = 0; i < s->n_hosts; i++)
 		for (uint32_t j = 0; j < s->n_hosts; j++)

@@ -40,6 +40,9 @@ enum sim_firewall {
 };
 void sim_net_firewall(
     struct sim_host *from, struct sim_host *to, enum sim_firewall how);
+/* New connections to `name` reach the listener at `target`, as with an outdated
+ * DNS record. This lasts until the next call, or until sim_net_heal. */
+void sim_net_misresolve(struct sim *s, const char *name, const char *target);
 void sim_net_heal(struct sim *s); /* undoes every block */
 /* A random connection breaks, or stands still for so long. */
 void sim_net_break_one(struct sim *s, struct rng *r);

@@ -1,6 +1,7 @@
-/* Copies of data directories, and changes of address
+/* Copies of data directories, changes of address, and empty directories
  * (doc/internals/node-identity.md). One client plays the operator. */
 #include "regress/sim/scenarios.h"
+#include "storage/raft/link.h"
 
 #define SECOND 1000000ull
 #define NEVER  (100000 * SECOND)
@@ -377,5 +378,203 @@ const struct scenario scenario_addresses = {
     .shape = shape,
     .setup = takeover_setup,
     .work = addresses_work,
+    .check = takeover_check,
+};
+
+/* ---- bootstrap ---- */
+
+#define TRIO       3u
+#define REPLACE_US (60 * SECOND)
+
+static void
+bootstrap_shape(struct fleet_conf *f)
+{
+	shape(f);
+	f->bootstrap = true;
+}
+
+static bool
+has_identity(const struct fleet_node *n)
+{
+	return n->node && n->node->id.known;
+}
+
+/* Loses the disk of a node that has an identity, and starts the node again. */
+static void
+restart_empty(struct client *c, struct fleet_node *n)
+{
+	uint8_t cluster[sizeof n->node->id.cluster];
+
+	memcpy(cluster, n->node->id.cluster, sizeof cluster);
+	halt(c, n);
+	n->wipe = true;
+	boot_in(n, 0);
+	client_sleep(c, VERDICT_US);
+	if (has_identity(n) &&
+	    memcmp(cluster, n->node->id.cluster, sizeof cluster) != 0)
+		run_fail(c->run, "%s has created a second cluster", n->addr);
+}
+
+/* No catalog lists a lost member, and every node reaches every other. */
+static bool
+is_whole(const struct fleet *f)
+{
+	if (!fleet_ready(f) || !fleet_catalog_is_grown(f))
+		return false;
+	for (uint32_t i = 0; i < f->conf.nodes; i++) {
+		struct st_node *n = f->nodes[i].node;
+		const struct cl_object *o;
+		uint32_t members = 0;
+
+		for (size_t at = 0;
+		     (o = cl_each(n->catalog.snap, CL_MEMBER, &at)); members++)
+			if (o->id != n->id.member &&
+			    st_link_get(n, o->id)->beat_failed)
+				return false;
+		if (members != f->conf.nodes)
+			return false;
+	}
+	return true;
+}
+
+static void
+await_whole(struct client *c)
+{
+	uint64_t until = run_now(c->run) + REPLACE_US;
+
+	while (!is_whole(c->run->fleet) && run_now(c->run) < until)
+		client_sleep(c, SECOND / 4);
+	if (!is_whole(c->run->fleet))
+		run_fail(c->run, "a node stays unreachable, or unreplaced");
+}
+
+static void
+any_loses_its_disk(struct client *c)
+{
+	restart_empty(c, some_node(c));
+}
+
+static void
+first_loses_its_disk_alone(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	bool power = rng_below(&c->rng, 2);
+
+	for (uint32_t i = 1; i < f->conf.nodes; i++)
+		fleet_crash_node(&f->nodes[i], power, NEVER);
+	restart_empty(c, &f->nodes[0]);
+	for (uint32_t i = 1; i < f->conf.nodes; i++)
+		boot_in(&f->nodes[i], rng_below(&c->rng, 3 * SECOND));
+}
+
+static void
+name_leads_to_another_node(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct fleet_node *n = some_node(c);
+
+	sim_net_misresolve(
+	    f->sim, n->addr, f->nodes[(n->index + 1) % f->conf.nodes].addr);
+	halt(c, n);
+	client_sleep(c, 3 * SECOND);
+	sim_net_heal(f->sim);
+	boot_in(n, 0);
+}
+
+/* Three new machines, which are to make a cluster of their own. The first one
+ * can call the others, but they cannot call it, and so never join. */
+static struct fleet_node *
+new_trio(struct fleet *f)
+{
+	struct arena *a = sim_arena(f->sim);
+	struct fleet_node *trio = fleet_spare_node(f, 0);
+	const char *join = trio->addr;
+
+	for (uint32_t i = 1; i < TRIO; i++) {
+		join = arena_printf(
+		    a, "%s,%s", join, fleet_spare_node(f, i)->addr);
+		sim_net_firewall(trio[i].host, trio->host, SIM_FIREWALL_ALL);
+	}
+	for (uint32_t i = 0; i < TRIO; i++) {
+		trio[i].disk.disk = engine_mem_disk_new(a);
+		trio[i].others = join;
+	}
+	return trio;
+}
+
+static void
+restart(struct client *c, struct fleet_node *n)
+{
+	halt(c, n);
+	boot_in(n, 0);
+	client_sleep(c, 1000);
+}
+
+static void
+founder_is_lost_before_any_join(struct client *c)
+{
+	struct sim *s = c->run->sim;
+	struct fleet_node *trio = new_trio(c->run->fleet);
+	uint64_t until;
+
+	sim_net_misresolve(s, trio[2].addr, trio[1].addr);
+	boot_in(&trio[0], 0);
+	boot_in(&trio[1], 0);
+	client_sleep(c, 4 * SECOND);
+	if (has_identity(trio))
+		run_fail(c->run, "a cluster was created while a node was down");
+	sim_net_misresolve(s, trio[2].addr, trio[2].addr);
+	boot_in(&trio[2], 0);
+	/* No crash may keep the cluster from being created. */
+	for (int i = 0; i < 6; i++) {
+		client_sleep(c, rng_exp(&c->rng, 30000));
+		restart(c, &trio[rng_below(&c->rng, TRIO)]);
+	}
+	until = run_now(c->run) + 2 * START_US;
+	while (!trio->ready && run_now(c->run) < until)
+		client_sleep(c, SECOND / 10);
+	if (trio->ready) {
+		restart(c, &trio[1]);
+		restart(c, &trio[2]);
+		restart_empty(c, trio);
+	} else {
+		run_fail(c->run, "three new nodes create no cluster");
+	}
+	for (uint32_t i = 0; i < TRIO; i++)
+		halt(c, &trio[i]);
+}
+
+static void
+bootstrap_work(struct client *c)
+{
+	static void (*const drills[])(struct client * c) = {
+	    first_loses_its_disk_alone, founder_is_lost_before_any_join,
+	    name_leads_to_another_node, any_loses_its_disk};
+
+	if (c->index != 1) {
+		takeover_work(c);
+		return;
+	}
+	if (c->run->n_failures)
+		return;
+	await_whole(c);
+	if (c->run->phase != RUN_WORK || c->run->n_failures || !move_ends(c))
+		return;
+	drills[(c->run->opts.seed + c->sequence++) %
+	       (sizeof drills / sizeof *drills)](c);
+	sim_net_heal(c->run->sim);
+	await_whole(c);
+}
+
+const struct scenario scenario_bootstrap = {
+    .name = "bootstrap",
+    .claim = "an empty node replaces itself, and creates no second cluster",
+    .clients = 4,
+    .faults_not = CHAOS_ALL,
+    .think_us = 200000,
+    .replication = 3,
+    .shape = bootstrap_shape,
+    .setup = takeover_setup,
+    .work = bootstrap_work,
     .check = takeover_check,
 };

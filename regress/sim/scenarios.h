@@ -30,7 +30,8 @@ extern const struct scenario scenario_bank_witness_move;
 extern const struct scenario scenario_block;
 extern const struct scenario scenario_change;
 extern const struct scenario scenario_consistency;
-extern const struct scenario scenario_copies, scenario_addresses;
+extern const struct scenario scenario_copies, scenario_addresses,
+    scenario_bootstrap;
 extern const struct scenario scenario_damage;
 extern const struct scenario scenario_sick_disk, scenario_sick_link;
 extern const struct scenario scenario_ddl_race;

@@ -76,6 +76,7 @@ struct sim {
 	uint64_t blocked[SIM_HOSTS_MAX][SIM_HOSTS_MAX];
 	uint8_t firewall[SIM_HOSTS_MAX][SIM_HOSTS_MAX]; /* enum sim_firewall */
 	const char *delivering; /* the bytes of the frame that is arriving */
+	const char *stale_name, *stale_target; /* sim_net_misresolve */
 };
 
 /* Around every piece of code of a process. */

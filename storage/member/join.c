@@ -11,6 +11,7 @@
 #include "expr/index_libraries.h"
 #include "expr/new_names.h"
 #include "expr/text/locale.h"
+#include "storage/member/bootstrap.h"
 #include "storage/member/seeds.h"
 #include "storage/member/successor.h"
 #include "storage/raft/catalog.h"
@@ -151,11 +152,14 @@ propose(struct st_node *n, struct arena *a, struct cl_propose *m,
 /* ---- forming ---- */
 
 struct err *
-st_form(struct st_node *n, struct arena *a)
+st_form(struct st_node *n, struct arena *a, const uint8_t *cluster)
 {
 	n->id = (struct st_identity){
 	    .known = true, .member = 1, .incarnation = 1, .founder = true};
-	world_random(n->world, n->id.cluster, sizeof n->id.cluster);
+	if (cluster)
+		memcpy(n->id.cluster, cluster, sizeof n->id.cluster);
+	else
+		world_random(n->world, n->id.cluster, sizeof n->id.cluster);
 	LOG(n->world, LOG_INFO, "node", "form", "slots=%u replication=%u",
 	    n->conf.slots, n->conf.replication);
 	return st_identity_save(n, a);
@@ -307,7 +311,8 @@ st_join(struct st_node *n, struct arena *a)
 	    .level = n->conf.level,
 	    .incarnation = 1,
 	    .how = (n->conf.invited ? CL_JOIN_INVITED : 0) |
-		   (n->conf.witness ? CL_JOIN_WITNESS : 0)};
+		   (n->conf.witness ? CL_JOIN_WITNESS : 0) |
+		   (n->conf.bootstrap ? CL_JOIN_REPLACES : 0)};
 
 	TRY(join_token(n, a, &m.token));
 	for (;;) {
@@ -410,7 +415,8 @@ add_member(struct st_node *n, struct arena *a, const struct cl_join *m,
 	    .level = m->level,
 	    .witness = m->how & CL_JOIN_WITNESS};
 	if (again)
-		cl_ddl_succeed(d, a, again->member, &o);
+		cl_ddl_succeed(d, a, again->member,
+		    m->how & CL_JOIN_REPLACES ? "lost" : "damaged", &o);
 	else
 		cl_ddl_create(d, &o);
 	cl_ddl_members(d);
@@ -539,7 +545,7 @@ check_new(struct st_node *n, struct arena *a, const struct cl_join *m,
 	return NULL;
 }
 
-/* `again` is NULL unless the node succeeds a member. */
+/* `again` is NULL unless the node names the member that it succeeds. */
 static struct err *
 admit(struct st_node *n, struct arena *a, const struct cl_join *m,
     const struct cl_rejoin *again, struct cl_joined *out)
@@ -548,6 +554,7 @@ admit(struct st_node *n, struct arena *a, const struct cl_join *m,
 	for (int i = 0; i < TRIES; i++) {
 		struct str key = token_key(a, m->token);
 		uint64_t version = cl_catalog_version(n->catalog.snap);
+		const struct cl_rejoin *succeeds;
 		struct cl_proposed done;
 
 		out->member = member_of_token(n, key);
@@ -567,8 +574,9 @@ admit(struct st_node *n, struct arena *a, const struct cl_join *m,
 			    str_of(n->id.cluster, sizeof n->id.cluster);
 			return NULL;
 		}
-		TRY(check_new(n, a, m, again));
-		TRY(add_member(n, a, m, again, key, &done));
+		succeeds = again ? again : st_bootstrap_replaces(n, a, m);
+		TRY(check_new(n, a, m, succeeds));
+		TRY(add_member(n, a, m, succeeds, key, &done));
 		if (done.outcome == CL_REFUSED)
 			return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 			    "the catalog's leader refused the change (reason "

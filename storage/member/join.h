@@ -5,8 +5,9 @@
 
 #include "storage/runtime/node_int.h"
 
-/* In the start fiber, for a directory without identity. */
-struct err *st_form(struct st_node *n, struct arena *a);
+/* In the start fiber, for a directory without identity. `cluster` is the new
+ * cluster's id, or NULL for a random one. */
+struct err *st_form(struct st_node *n, struct arena *a, const uint8_t *cluster);
 struct err *st_join(struct st_node *n, struct arena *a);
 
 /* The founder: opens the catalog group, and writes the first catalog if that

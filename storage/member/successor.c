@@ -57,6 +57,7 @@ prepare_to_join(struct st_node *n, const struct st_membership *was)
 	struct st_conf *c = &n->conf;
 
 	c->init = c->init_if_empty = c->rebuild = c->rebuild_anyway = false;
+	c->bootstrap = false;
 	c->witness = was->witness;
 	c->cluster_id = cl_cluster_id_text(n->arena, was->cluster);
 	c->join = arena_printf(n->arena, "%.*s%s%s", STR_FMT(was->seeds),

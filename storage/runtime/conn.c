@@ -233,6 +233,7 @@ check_hello(struct st_conn *c, struct arena *a, const struct cl_hello *h)
 	const struct st_node *n = c->node;
 	bool greets =
 	    n->introduced || n->waits ||
+	    (n->bootstrap && h->role == CL_PEER_JOINER) ||
 	    (h->role == CL_PEER_MEMBER && st_life_begun(n) &&
 		(h->id == n->id.member || st_introduces(n, h->id, h->level)));
 

@@ -226,6 +226,8 @@ struct st_node {
 	struct st_yield *yield; /* runtime/yield.h; NULL before any long work */
 	struct st_rc_team *recovery; /* recover/team.h; NULL in a real node */
 	struct st_exchanges *exchanges; /* exchange/store.h; NULL at first */
+	/* member/bootstrap.c; NULL unless the node may consent to a cluster */
+	struct st_bootstrap *bootstrap;
 };
 
 /* An arena that an engine thread may use while its owner waits: a root, since

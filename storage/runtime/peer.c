@@ -535,6 +535,20 @@ await_answer(
 	return cond_wait(&c->done, deadline_us);
 }
 
+/* Whether the connection has reached a member that advertises another address.
+ * An outdated DNS record does that, and only a new connection resolves the name
+ * again. */
+static bool
+is_misdirected(const struct peer *p)
+{
+	struct str advertised = st_member_addr(p->node, p->member);
+
+	if (p->member == p->node->id.member)
+		return true;
+	return p->introduces && advertised.len &&
+	       !str_eq(advertised, str_c(p->addr));
+}
+
 /* `member`: who must answer there; 0: anybody. */
 static struct err *
 call_at(struct st_node *n, struct arena *a, struct str addr, uint32_t member,
@@ -552,10 +566,13 @@ call_at(struct st_node *n, struct arena *a, struct str addr, uint32_t member,
 	TRY(connect_peer(p, a, deadline_us));
 	/* A member that lost its disk may be there again as another one: what
 	 * it says must not count for who it was. */
-	if (member && p->member != member)
+	if (member && p->member != member) {
+		if (is_misdirected(p) && !mutate("name_resolved_once"))
+			drop(p, "the address leads to another node");
 		return ERR(a, ERRCODE_CONNECTION_FAILURE,
 		    "the node at %s is node %u, not node %u", p->addr,
 		    p->member, member);
+	}
 	sent_us = world_mono_us(n->world);
 	cond_init(&c.done, n->world);
 	c.request = ++n->next_request;

@@ -4,6 +4,7 @@
  *   KV_META  one letter, then:
  *     I                          -> identity
  *     J                          -> token of its JOIN (16 bytes)
+ *     b                          -> its consent to a cluster (bootstrap.h)
  *     B                          -> clock bound
  *     t                          -> steps of the cluster time (timekeeper.h)
  *     a                          -> the archive's holds (holds.c)

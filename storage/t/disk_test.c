@@ -16,6 +16,7 @@
 #include "storage/engine/salvage.h"
 #include "storage/engine/space.h"
 #include "storage/engine/wt_private.h"
+#include "storage/member/bootstrap.h"
 #include "storage/runtime/identity.h"
 #include "storage/t/rig.h"
 
@@ -755,6 +756,28 @@ an_identity_is_what_it_was(void)
 }
 
 static void
+a_consent_keeps_its_format(void)
+{
+	uint8_t golden[] = {
+	    1, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 1};
+	struct st_consent consent = {.proposed = true}, out;
+	struct buf b;
+
+	begin();
+	memset(consent.cluster, 7, 16);
+	buf_init(&b, arena);
+	st_consent_put(&b, &consent);
+	CHECK(str_eq(buf_view(&b), str_of(golden, sizeof golden)));
+	CHECK(st_consent_get(buf_view(&b), &out));
+	CHECK(out.proposed && memcmp(out.cluster, consent.cluster, 16) == 0);
+	for (size_t n = 0; n < b.len; n++)
+		CHECK(!st_consent_get(str_of(b.p, n), &out));
+	golden[0] = 2;
+	CHECK(!st_consent_get(str_of(golden, sizeof golden), &out));
+	end();
+}
+
+static void
 an_unknown_wiredtiger_is_refused_without_claiming_damage(void)
 {
 	struct arena *a = arena_new(NULL, "test");
@@ -796,4 +819,5 @@ CU_MAIN("disk",
     {"a_directory_of_somebody_else_is_left_alone",
 	a_directory_of_somebody_else_is_left_alone},
     {"the_cluster_key_is_made_once", the_cluster_key_is_made_once},
+    {"a_consent_keeps_its_format", a_consent_keeps_its_format},
     {"an_identity_is_what_it_was", an_identity_is_what_it_was})

@@ -17,7 +17,7 @@ nodist_man_MANS =
 BUILT_SOURCES =
 CLEANFILES =
 EXTRA_DIST = CONTRIBUTING.md COPYING NEWS README.md .ci/run \
-    .clang-format .clang-tidy \
+    .clang-format .clang-tidy .dockerignore \
     .flake8 .shellcheckrc debian/changelog debian/control debian/copyright \
     debian/rules debian/skaidb.docs debian/skaidb.postinst debian/skaidb.postrm \
     debian/skaidb.prerm debian/source

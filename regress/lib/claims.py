@@ -35,7 +35,7 @@ def equal(got, want, what=""):
         raise Failed("%s: got %r, want %r" % (what or "differs", got, want))
 
 
-def wait_for(cond, seconds, what):
+def wait_for(cond, seconds, what, pause=0.02):
     """Polls until cond() is true, and returns what it said."""
     end = time.monotonic() + seconds
     while True:
@@ -44,7 +44,7 @@ def wait_for(cond, seconds, what):
             return got
         if time.monotonic() > end:
             raise Failed("not within %s s: %s" % (seconds, what))
-        time.sleep(0.02)
+        time.sleep(pause)
 
 
 def _run(step, name):

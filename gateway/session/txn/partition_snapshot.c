@@ -246,6 +246,25 @@ struct places {
 	uint32_t n;
 };
 
+/* Whether the transaction itself has put t below the root. No other one can
+ * take it away, but ROLLBACK TO may. */
+static bool
+is_own_addition(
+    struct gw_portal *p, const struct cl_table *root, const struct cl_table *t)
+{
+	struct gw_worker *w = p->session->w;
+	const struct cl_catalog *committed;
+	const struct cl_object *was, *top;
+
+	if (!is_own(p, t->id))
+		return false;
+	committed = gw_view_now(w->view, w);
+	was = cl_relation_by_oid(committed, cl_table_oid(t));
+	top = cl_relation_by_oid(committed, cl_table_oid(root));
+	return !was || !top ||
+	       !cl_descends_from(committed, &was->u.table, &top->u.table);
+}
+
 static struct places *
 places_of(struct gw_portal *p, struct arena *a, struct tree tree)
 {
@@ -255,6 +274,8 @@ places_of(struct gw_portal *p, struct arena *a, struct tree tree)
 	for (uint32_t i = 1; i < tree.n; i++) {
 		const struct cl_table *t = tree.tables[i];
 
+		if (is_own_addition(p, tree.tables[0], t))
+			continue;
 		all->items[all->n++] = (struct place){t->id, cl_table_oid(t),
 		    t->partitioning.parent, t->version,
 		    t->n_parents ? STR_NONE

@@ -95,6 +95,7 @@ cl_journal_key_put(struct buf *b, const struct cl_journal_key *k)
 	put_bound(b, k->database, k->time);
 	buf_be64(b, k->writer);
 	buf_be32(b, k->number);
+	buf_be16(b, k->size);
 	buf_be16(b, k->nonce);
 }
 
@@ -108,6 +109,7 @@ cl_journal_key_get(struct str pk, struct cl_journal_key *out)
 	out->time = cur_be64(&in);
 	out->writer = cur_be64(&in);
 	out->number = cur_be32(&in);
+	out->size = cur_be16(&in);
 	out->nonce = cur_be16(&in);
 	return cur_done(&in) && str_eq(mark, CL_JOURNAL_FROM);
 }
@@ -175,7 +177,7 @@ cl_journal_entry_parts(struct arena *a, const struct cl_journal_entry *e,
     struct str out[CL_JOURNAL_PARTS])
 {
 	const struct str strings[] = {e->key, e->row, e->old_key, e->old_row};
-	size_t ends[4], size = 0;
+	size_t ends[4], size = e->unchanged.len;
 	struct buf numbers, first;
 
 	buf_init(&numbers, a);
@@ -195,11 +197,15 @@ cl_journal_entry_parts(struct arena *a, const struct cl_journal_entry *e,
 	for (size_t i = 1; i < 4; i++)
 		out[2 * i] =
 		    str_of(numbers.p + ends[i - 1], ends[i] - ends[i - 1]);
+	out[CL_JOURNAL_PARTS - 1] = e->unchanged;
 }
 
 static bool
 is_sound(const struct cl_journal_entry *e)
 {
+	if (e->unchanged.len && (e->kind != CL_JOURNAL_UPDATE ||
+				    e->unchanged.len % sizeof(uint32_t)))
+		return false;
 	switch (e->kind) {
 	case CL_JOURNAL_INSERT:
 		return e->flags <= CL_JOURNAL_HALF && e->row.len;
@@ -236,6 +242,7 @@ cl_journal_entry_get(struct cur *in, struct cl_journal_entry *out)
 	out->row = cur_lenstr(&body);
 	out->old_key = cur_lenstr(&body);
 	out->old_row = cur_lenstr(&body);
+	out->unchanged = cur_bytes(&body, body.left);
 	*in = rest;
 	in->bad = !cur_done(&body) || id > UINT32_MAX || !is_sound(out);
 	return !in->bad;

@@ -4,9 +4,9 @@
  * A transaction's *record* is a head and its entries, cut into *pieces* at any
  * byte. Each piece is a row of CL_TABLE_OUTCOMES, above all other rows:
  *
- *   key    0xfe | database 4 | time 8 | writer 8 | number 4 | nonce 2
+ *   key    0xfe | database 4 | time 8 | writer 8 | number 4 | size 2 | nonce 2
  *   head   format 1 | flags 1 | xid | changes | bytes of the entries | origin
- *   entry  size | kind 1 | flags 1 | id | four strings
+ *   entry  size | kind 1 | flags 1 | id | four strings | unchanged
  *
  * Keys are big-endian. The other numbers are varints, and strings have a varint
  * length. */
@@ -36,13 +36,14 @@ bool cl_journal_is_missing(const struct cl_catalog *c, uint32_t database);
 /* ---- pieces ---- */
 
 #define CL_JOURNAL_FROM      STR("\xfe") /* the lowest key */
-#define CL_JOURNAL_KEY_BYTES 27u
+#define CL_JOURNAL_KEY_BYTES 29u
 
 struct cl_journal_key {
 	uint32_t database;
 	cl_stamp time;   /* below the commit's stamp, and usually just below */
 	uint64_t writer; /* random */
 	uint32_t number;
+	uint16_t size; /* of its entries, so that keys suffice to measure lag */
 	uint16_t nonce; /* chooses the Raft group */
 };
 void cl_journal_key_put(struct buf *b, const struct cl_journal_key *k);
@@ -96,10 +97,13 @@ struct cl_journal_entry {
 	/* With at least the replica identity. An update that surely keeps it
 	 * has neither. */
 	struct str old_key, old_row;
+	/* Of an update: the big-endian ids of the columns whose values are in
+	 * `row`, but are unchanged and too large to be sent again. */
+	struct str unchanged;
 };
 /* The size of an entry is limited by two rows of large values. */
 #define CL_JOURNAL_ENTRY_MAX (UINT64_C(1) << 32)
-#define CL_JOURNAL_PARTS     8u
+#define CL_JOURNAL_PARTS     9u
 /* Lists the strings whose concatenation is the entry, so that large rows need
  * no copy. The short ones are in `a`. */
 void cl_journal_entry_parts(struct arena *a, const struct cl_journal_entry *e,

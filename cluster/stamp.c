@@ -2,11 +2,6 @@
 
 #include <stdlib.h>
 
-/* Stamps are issued as multiples of this. A commit S takes the LSNs from S - 1
- * to S + 2 in logical replication, which those of another commit must not
- * overlap. */
-#define CL_STAMP_STEP UINT64_C(4)
-
 /* The candidate that cl_clock_next would issue. */
 static cl_stamp
 clock_candidate(const struct cl_clock *c, uint64_t wall_ms, cl_stamp floor)
@@ -17,7 +12,7 @@ clock_candidate(const struct cl_clock *c, uint64_t wall_ms, cl_stamp floor)
 	if (above > UINT64_MAX - 2 * CL_STAMP_STEP)
 		return UINT64_MAX;
 	/* At least 3 above, also if `above` is a snapshot and no multiple. */
-	above = (above + 2) / CL_STAMP_STEP * CL_STAMP_STEP + CL_STAMP_STEP;
+	above = cl_stamp_ceil(above + 3);
 	return wall > above ? wall : above;
 }
 

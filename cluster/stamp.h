@@ -46,6 +46,23 @@ cl_stamp_min(cl_stamp x, cl_stamp y)
 	return x < y ? x : y;
 }
 
+/* Nodes issue only the multiples of this, which is about a microsecond. Logical
+ * replication numbers the commits that share a stamp in the gap below it. Nodes
+ * that lack CL_FEATURE_JOURNAL take smaller steps. */
+#define CL_STAMP_STEP UINT64_C(64)
+
+static inline cl_stamp
+cl_stamp_floor(cl_stamp s)
+{
+	return s / CL_STAMP_STEP * CL_STAMP_STEP;
+}
+
+static inline cl_stamp
+cl_stamp_ceil(cl_stamp s)
+{
+	return cl_stamp_floor(s + CL_STAMP_STEP - 1);
+}
+
 struct cl_clock {
 	cl_stamp last;  /* highest issued or observed */
 	cl_stamp bound; /* on disk: nothing above it may be issued */

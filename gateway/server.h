@@ -127,7 +127,7 @@ struct gw_server_conf {
 		"SIZE",                                                        \
 		"Maximum size of the changes that all replication slots "      \
 		"retain, without replicas. Beyond it, the slot with the "      \
-		"oldest unconfirmed change is invalidated."},                  \
+		"most unconfirmed changes is invalidated."},                   \
 	    {"archive_retention", CONF_DURATION, "168h", 0,                    \
 		3660ll * 86400 * 1000000, "TIME",                              \
 		"How far back the archive can be restored; older files are "   \

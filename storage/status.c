@@ -232,6 +232,7 @@ disk(const struct st_node *n)
 	static const struct shown shown[] = {
 	    {"total_bytes", M_ENGINE_DISK_SIZE},
 	    {"free_bytes", M_ENGINE_DISK_FREE},
+	    {"reserve_bytes", M_ENGINE_DISK_RESERVE},
 	};
 	json_t *j = totals(shown, sizeof shown / sizeof *shown);
 

@@ -41,12 +41,13 @@ keys_and_heads_match_their_vectors(void)
 	struct buf b;
 
 	buf_init(&b, a);
-	cl_journal_key_put(&b, &(struct cl_journal_key){5, 6, 7, 8, 9});
-	GOLDEN(
-	    &b, "fe 00000005 0000000000000006 0000000000000007 00000008 0009");
+	cl_journal_key_put(&b, &(struct cl_journal_key){5, 6, 7, 8, 10, 9});
+	GOLDEN(&b,
+	    "fe 00000005 0000000000000006 0000000000000007 00000008 000a 0009");
 	CHECK(b.len == CL_JOURNAL_KEY_BYTES);
 	CHECK(cl_journal_key_get(buf_view(&b), &k) && k.database == 5 &&
-	      k.time == 6 && k.writer == 7 && k.number == 8 && k.nonce == 9);
+	      k.time == 6 && k.writer == 7 && k.number == 8 && k.size == 10 &&
+	      k.nonce == 9);
 	CHECK(str_has_prefix(buf_view(&b), cl_journal_bound(a, 5, 6)));
 	CHECK(!cl_journal_key_get(cl_journal_bound(a, 5, 6), &k));
 	b.len = 0;
@@ -76,6 +77,9 @@ entries_match_their_vectors_and_may_be_cut_anywhere(void)
 	    {{CL_JOURNAL_UPDATE, 0, 20, .key = STR("k"), .row = STR("r"),
 		 .old_key = STR("j"), .old_row = STR("q")},
 		"0b 02 00 14 016b 0172 016a 0171"},
+	    {{CL_JOURNAL_UPDATE, 0, 20, .key = STR("k"), .row = STR("r"),
+		 .unchanged = STR("\0\0\0\3")},
+		"0d 02 00 14 016b 0172 00 00 00000003"},
 	    {{CL_JOURNAL_DELETE, 0, 20, .old_key = STR("j"),
 		 .old_row = STR("q")},
 		"09 03 00 14 00 00 016a 0171"},

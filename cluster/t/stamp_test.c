@@ -23,10 +23,10 @@ stamps_rise_above_floor_and_last(void)
 	cl_stamp floor = CL_STAMP_OF_MS(WALL + 100) + 7;
 
 	CHECK(a == CL_STAMP_OF_MS(WALL));
-	CHECK(b == a + 4);
-	CHECK(cl_clock_next(&c, WALL, floor) == floor + 5);
+	CHECK(b == a + CL_STAMP_STEP);
+	CHECK(cl_clock_next(&c, WALL, floor) == floor + 57);
 	CHECK(cl_clock_next(&c, WALL - 5000, 0) == 0);
-	CHECK(cl_clock_next(&c, WALL + 1, 0) == floor + 9);
+	CHECK(cl_clock_next(&c, WALL + 1, 0) == floor + 121);
 	CHECK(CL_STAMP_MS(cl_clock_next(&c, WALL + 200, 0)) == WALL + 200);
 }
 
@@ -85,11 +85,11 @@ a_stamp_from_too_far_ahead_is_not_observed(void)
 
 	CHECK(!cl_clock_observe(&c, ok + 1, WALL));
 	CHECK(c.last == 0);
-	CHECK(cl_clock_observe(&c, ok - 9, WALL));
-	CHECK(c.last == ok - 9);
+	CHECK(cl_clock_observe(&c, ok - 99, WALL));
+	CHECK(c.last == ok - 99);
 	CHECK(cl_clock_observe(&c, 1, WALL));
-	CHECK(c.last == ok - 9);
-	CHECK(cl_clock_next(&c, WALL, 0) == ok - 3);
+	CHECK(c.last == ok - 99);
+	CHECK(cl_clock_next(&c, WALL, 0) == ok - 63);
 }
 
 /* Crashes that lose everything but the flushed bound, clocks that jump. */

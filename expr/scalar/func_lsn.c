@@ -3,6 +3,7 @@
 #include "expr/numeric/numeric.h"
 #include "expr/record/record.h"
 #include "expr/scalar/lsn.h"
+#include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
 
 #define SEGMENT_BITS 24
@@ -89,12 +90,20 @@ BODY(subtract)
 	    "subtract NaN from", out);
 }
 
+/* The cluster's own LSNs are timestamps, so only the session knows the bytes
+ * between them (gateway/replication/lag.h). */
 BODY(distance)
 {
+	const struct ex_names *session = ctx->env ? ctx->env->names : NULL;
+	uint64_t x = ex_lsn_position(args[0]), y = ex_lsn_position(args[1]);
+	uint64_t lower = x < y ? x : y, upper = x < y ? y : x, bytes;
+
 	UNUSED(n);
-	ex_set_str(out,
-	    num_of_i128(ctx->arena,
-		(__int128)ex_lsn_position(args[0]) - ex_lsn_position(args[1])));
+	if (x == y || !session || !session->lsn_bytes ||
+	    !session->lsn_bytes(ctx->env, ctx->arena, lower, upper, &bytes))
+		bytes = upper - lower;
+	ex_set_str(
+	    out, num_of_i128(ctx->arena, x < y ? -(__int128)bytes : bytes));
 	return NULL;
 }
 

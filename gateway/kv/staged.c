@@ -476,7 +476,7 @@ commit_stamp(const struct gw_staged *t)
 
 	if (t->validated || !gw_snapshots_possible(t->stmt->worker))
 		return t->validated;
-	return t->newest > seen ? t->newest : seen + 1;
+	return t->newest > seen ? t->newest : cl_stamp_ceil(seen + 1);
 }
 
 /* With at_commit, reads as of the timestamp that the commit then gets. */

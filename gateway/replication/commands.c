@@ -21,7 +21,7 @@ gw_current_lsn(struct gw_stmt *s, struct arena *a, uint64_t *lsn)
 	struct gw_snapshot *snap = gw_snapshot_new(a, s->worker);
 	struct err *e = gw_snapshot_take(snap, s, a, 0);
 
-	*lsn = gw_lsn_after(snap->kept.stamp);
+	*lsn = gw_lsn_after(gw_position_at(s->worker, snap->kept.stamp));
 	gw_snapshot_unref(snap);
 	return e;
 }

@@ -65,8 +65,9 @@ gw_feed_open(struct gw_slot_use *u, struct arena *a,
 	struct gw_feed_state *feed = NEW(own, struct gw_feed_state);
 	struct err *e;
 
-	*feed = (struct gw_feed_state){
-	    .f = {.position = u->confirmed, .output = *output},
+	*feed = (struct gw_feed_state){.f = {.position = u->confirmed,
+					   .last = UINT64_MAX,
+					   .output = *output},
 	    .arena = own,
 	    .use = u,
 	    .span = FIRST_SPAN};
@@ -107,8 +108,6 @@ struct err *
 gw_feed_target(struct gw_feed *f, struct arena *a, bool fresh, cl_stamp *out)
 {
 	struct gw_owner *owner = &state_of(f)->use->owner;
-	struct gw_snapshot *snap;
-	struct err *e;
 
 	(void)gw_owner_stmt(owner);
 	if (fresh) {
@@ -116,13 +115,17 @@ gw_feed_target(struct gw_feed *f, struct arena *a, bool fresh, cl_stamp *out)
 		struct gw_job unheld = *f->job;
 
 		unheld.held = f->position;
-		return gw_job_take_stamp(&unheld, a, 0, out);
+		TRY(gw_job_take_stamp(&unheld, a, 0, out));
+	} else {
+		struct gw_snapshot *snap = gw_snapshot_new(a, owner->worker);
+		struct err *e = gw_snapshot_take(snap, &owner->stmt, a, 0);
+
+		*out = snap->kept.stamp;
+		gw_snapshot_unref(snap);
+		TRY(e);
 	}
-	snap = gw_snapshot_new(a, owner->worker);
-	e = gw_snapshot_take(snap, &owner->stmt, a, 0);
-	*out = snap->kept.stamp;
-	gw_snapshot_unref(snap);
-	return e;
+	*out = gw_position_at(owner->worker, *out);
+	return NULL;
 }
 
 struct err *
@@ -190,9 +193,12 @@ run_pass(struct gw_feed_pass *p)
 	TRY(read_interval(p));
 	e = p->feed->journal ? gw_feed_send_journal(p) : gw_feed_send(p);
 	ex_user_types_use(session_types);
-	if (!e && !f->enough)
-		f->position = cl_stamp_max(f->position, p->copy.until);
-	return e;
+	if (e || f->enough)
+		return e;
+	f->enough = p->feed->journal && p->copy.until > f->last;
+	f->position =
+	    cl_stamp_max(f->position, f->enough ? f->last : p->copy.until);
+	return NULL;
 }
 
 /* Keeps the catalog and the last epoch, if the feed has reached their time. */
@@ -227,7 +233,7 @@ recover(struct gw_feed_state *feed, struct arena *a, struct err *e,
 
 	if (feed->f.in_transaction)
 		return e;
-	if (too_many && span > 1) {
+	if (too_many && span > (feed->journal ? CL_STAMP_STEP : 1)) {
 		feed->span = span / 2;
 		return NULL;
 	}
@@ -260,7 +266,6 @@ choose_source(struct gw_feed_state *feed, struct arena *a, cl_stamp *until)
 	} else if (feed->epoch) {
 		arena_free(feed->epoch->arena);
 		forget_catalog(feed);
-		feed->read_until = feed->f.position;
 	}
 	return NULL;
 }
@@ -279,6 +284,10 @@ gw_feed_advance(struct gw_feed *f, struct arena *a, cl_stamp target)
 	if (feed->restarts)
 		TRY(gw_feed_target(f, a, true, &p.copy.until));
 	TRY(choose_source(feed, a, &p.copy.until));
+	/* An interval of the journal has all commits of its last stamp. */
+	if (feed->journal)
+		p.copy.until = cl_stamp_max(
+		    cl_stamp_floor(p.copy.until), cl_stamp_ceil(since + 1));
 	p.arena = arena_new(feed->arena, "interval");
 	(void)gw_owner_stmt(&feed->use->owner);
 	e = run_pass(&p);

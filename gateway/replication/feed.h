@@ -11,6 +11,8 @@
 struct gw_feed {
 	/* The consumer has been given all commits up to this stamp. */
 	cl_stamp position;
+	/* The consumer may lower this to get no commit with a higher LSN. */
+	cl_stamp last;
 	/* A part of the next one has been sent, so an error ends the feed. */
 	bool in_transaction;
 	/* The consumer sets this to stop after the present transaction. */
@@ -25,8 +27,8 @@ struct gw_feed {
 struct err *gw_feed_open(struct gw_slot_use *u, struct arena *a,
     const struct gw_output *output, const struct wire_param_pair *options,
     uint32_t n_options, struct gw_feed **out);
-/* Returns the stamp of the newest commit. With `fresh`, the stamp is also at or
- * above the cluster's time, and above every acknowledged commit for certain. */
+/* Returns the position after the newest commit. With `fresh`, it has also
+ * reached the cluster's time, and every acknowledged commit for certain. */
 struct err *gw_feed_target(
     struct gw_feed *f, struct arena *a, bool fresh, cl_stamp *out);
 /* Skips the commits that end at or before the LSN. 22023 if it is in the

@@ -63,7 +63,6 @@ struct gw_feed_state {
 	unsigned restarts; /* intervals in a row whose end was too old */
 	/* It reads the journal, and its epochs list tables only on demand. */
 	bool journal;
-	cl_stamp read_until; /* all records up to this stamp were sent */
 	/* Unsent pieces with stamps up to the second have at least this time.
 	 */
 	cl_stamp oldest_time, bounded_until;
@@ -85,6 +84,8 @@ struct gw_feed_pass {
 	cl_stamp leader;
 	uint64_t lead;
 	cl_stamp oldest_time, bounded_until; /* the feed's, after this pass */
+	cl_stamp *commits; /* the stamp of each record of the journal */
+	uint32_t n_commits, cap_commits;
 	/* Hashes of the unique values that updates have released; see
 	 * feed_order.c. */
 	uint64_t *vacated;

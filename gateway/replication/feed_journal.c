@@ -1,7 +1,9 @@
 /* Reads an interval of the journal, and sends its records in commit order.
  *
- * Stamps are multiples of STEP, and several transactions may share one. It has
- * room for two commits, which they take in the order of their keys. */
+ * Transactions on different nodes may share a stamp. They take the LSNs up to
+ * it in the order of their keys, so that the last one has the stamp itself. */
+#include <stdlib.h>
+
 #include "cluster/hierarchy.h"
 #include "cluster/journal.h"
 #include "cluster/row.h"
@@ -9,7 +11,12 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/replication/feed_int.h"
 
-#define STEP GW_LSNS_PER_STAMP
+/* A consumer may confirm the end of a commit, plus one, without confirming the
+ * next one. */
+#define LSNS_PER_COMMIT   2u
+#define COMMITS_PER_STAMP (CL_STAMP_STEP / LSNS_PER_COMMIT)
+/* More stamps than this are sorted on another thread. */
+#define SORT_IN_PLACE_MAX 50000u
 /* The nodes' change lists serve a reader that is at most so far behind. One
  * that has caught up with its range scans would read their pieces again. */
 #define RECENT             CL_STAMP_OF_MS(5000)
@@ -70,6 +77,11 @@ take_pieces(void *arg, struct arena *a, const struct gw_raw_page *page)
 		if (!cl_journal_piece_get(row->value, &bytes))
 			return malformed(a);
 		TRY(add_piece(p, head.stamp, pk, bytes));
+		if (k.number)
+			continue;
+		p->commits = arena_more(p->arena, p->commits, p->n_commits,
+		    &p->cap_commits, sizeof *p->commits);
+		p->commits[p->n_commits++] = head.stamp;
 	}
 	return NULL;
 }
@@ -84,6 +96,7 @@ scan(struct collector *x, struct gw_copy what)
 	what.n_tables = 1;
 	what.names = p->copy.names;
 	p->bytes = p->lead = 0;
+	p->n_commits = 0;
 	sql_sorter_free(p->changes);
 	p->changes = gw_feed_sorter(p, p->arena, 1);
 	return gw_copy_rows(p->feed->f.job, p->arena, &what, take_pieces, x);
@@ -119,23 +132,11 @@ scan_range(struct collector *x, struct gw_snapshot *now)
 	return e;
 }
 
-/* The position may lie between two commits with the same stamp. */
-static cl_stamp
-first_unread(const struct gw_feed_state *feed)
-{
-	cl_stamp position = feed->f.position, stamp = position / STEP * STEP;
-
-	if (stamp <= feed->read_until || position - stamp >= GW_SECOND_COMMIT ||
-	    stamp <= feed->use->slot.journal_from)
-		return position + 1;
-	return stamp;
-}
-
 struct err *
 gw_feed_collect_journal(struct gw_feed_pass *p)
 {
 	struct gw_owner *owner = &p->feed->use->owner;
-	struct collector x = {p, first_unread(p->feed) - 1, 0};
+	struct collector x = {p, p->feed->f.position, 0};
 	struct gw_snapshot *now;
 	struct err *e = NULL;
 	bool passed =
@@ -170,6 +171,7 @@ struct reader {
 	struct cl_journal_key key;
 	struct str bytes;
 
+	uint32_t records; /* that are done */
 	struct cl_journal_head head;
 	struct buf partial; /* of an entry that goes on in the next piece */
 	struct gw_feed_epoch *epoch;
@@ -353,8 +355,8 @@ begin_record(struct reader *r)
 	o->lsn = o->commit_lsn - r->head.changes - 1;
 	if (r->pass->feed->f.in_transaction)
 		return NULL;
-	o->xid =
-	    (uint32_t)(r->head.xid ? r->head.xid : cl_xid_of_stamp(r->stamp));
+	o->xid = (uint32_t)(r->head.xid ? r->head.xid
+					: cl_xid_of_stamp(o->commit_lsn));
 	if (r->head.standalone)
 		o->xid = 0;
 	else if (o->xid < FIRST_XID)
@@ -383,6 +385,7 @@ send_record(struct reader *r)
 		TRY(next_piece(r));
 	} while (r->more && r->stamp == f->output.stamp &&
 		 r->key.writer == at.writer && r->key.time == at.time);
+	r->records++;
 	return bytes == r->head.bytes && !r->partial.len
 		   ? NULL
 		   : malformed(r->pass->arena);
@@ -390,22 +393,54 @@ send_record(struct reader *r)
 
 /* ---- the interval ---- */
 
-/* Records beyond a stamp's second join that transaction. */
+static int
+by_stamp(const void *left, const void *right)
+{
+	const cl_stamp *x = left, *y = right;
+
+	return (*x > *y) - (*x < *y);
+}
+
+static void
+sort_commits(void *arg)
+{
+	struct gw_feed_pass *p = arg;
+
+	qsort(p->commits, p->n_commits, sizeof *p->commits, by_stamp);
+}
+
+/* Of the next record. If a stamp has too many, the first ones share an LSN. */
+static uint64_t
+commit_lsn(const struct reader *r)
+{
+	const struct gw_feed_pass *p = r->pass;
+	uint32_t later = 0;
+
+	while (later < COMMITS_PER_STAMP - 1 &&
+	       r->records + later + 1 < p->n_commits &&
+	       p->commits[r->records + later + 1] == r->stamp)
+		later++;
+	return r->stamp - (uint64_t)later * LSNS_PER_COMMIT;
+}
+
+/* Records with the same LSN are sent as one transaction. */
 static struct err *
 send_all(struct reader *r)
 {
 	struct gw_feed_state *feed = r->pass->feed;
 	struct gw_output *o = &feed->f.output;
-	cl_stamp stamp = 0;
 
+	if (r->pass->n_commits > SORT_IN_PLACE_MAX)
+		fiber_compute(
+		    feed->use->owner.worker->world, sort_commits, r->pass);
+	else if (r->pass->n_commits)
+		sort_commits(r->pass);
 	TRY(next_piece(r));
-	while (r->more && !feed->f.enough) {
-		o->commit_lsn =
-		    r->stamp == stamp ? stamp + GW_SECOND_COMMIT : r->stamp;
-		stamp = r->stamp;
+	while (r->more && !feed->f.enough && commit_lsn(r) <= feed->f.last) {
+		o->commit_lsn = commit_lsn(r);
 		do
 			TRY(send_record(r));
-		while (r->more && r->stamp == stamp && o->commit_lsn > stamp);
+		while (r->more && commit_lsn(r) == o->commit_lsn);
 		TRY(gw_feed_commit(feed, r->row));
 	}
 	return NULL;
@@ -424,11 +459,8 @@ gw_feed_send_journal(struct gw_feed_pass *p)
 		e = err_copy(p->arena, e);
 	use_epoch(&r, p->epochs[0], false);
 	feed->f.output.origin = STR_NONE;
-	if (e || feed->f.enough)
+	if (e || feed->f.enough || !p->bounded_until)
 		return e;
-	feed->read_until = p->copy.until;
-	if (!p->bounded_until)
-		return NULL;
 	feed->oldest_time = p->oldest_time;
 	feed->bounded_until = p->bounded_until;
 	return NULL;

@@ -291,6 +291,20 @@ read_recorded(const struct gw_feed_table *t, struct arena *a, struct str pk,
 	return decode(t, a, pk, row, out);
 }
 
+static void
+mark_unchanged(const struct gw_feed_table *t, struct str ids, bool *unchanged)
+{
+	for (struct cur in = cur_of(ids); in.left;) {
+		uint32_t id = cur_be32(&in);
+
+		for (uint32_t i = 0; i < t->n_ids; i++)
+			if (t->ids[i] == id &&
+			    (t->shown.full_identity ||
+				!t->shown.is_key[t->positions[i]]))
+				unchanged[t->positions[i]] = true;
+	}
+}
+
 static uint32_t
 operation_of(const struct cl_journal_entry *e)
 {
@@ -335,5 +349,7 @@ gw_feed_send_entry(struct gw_feed_state *feed, struct arena *a,
 		TRY(apply_filters(t, a, operation, &e));
 	for (uint32_t i = 0; before && !e.before && i < width; i++)
 		unchanged[i] &= !t->shown.is_key[i];
+	if (e.before)
+		mark_unchanged(t, entry->unchanged, unchanged);
 	return deliver(feed, a, epoch, &e);
 }

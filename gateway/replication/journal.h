@@ -24,12 +24,25 @@ struct err *gw_journal_start(
 /* Removes some of the records that all slots of their database have confirmed.
  * *more: it has left others. */
 struct err *gw_journal_purge(struct gw_owner *o, struct arena *a, bool *more);
-/* Returns the highest position from which the slot would send the same as from
- * `confirmed`, or that one if finding it would take long. *current: it has
- * nothing to send. */
-cl_stamp gw_journal_skip_idle(struct gw_worker *w, struct arena *a,
-    const struct cl_replication_slot *slot, cl_stamp confirmed, bool *current);
-/* The bytes of all journals and the other outcome rows; 0 if unknown. */
+/* Returns false if it cannot tell soon whether any database has records. */
+bool gw_journal_probe(struct gw_worker *w, struct arena *a, bool *has_pieces);
+/* Counts the bytes of a database's records between two positions. Returns false
+ * if it has counted only some of them, because all would take long. */
+bool gw_journal_count(struct gw_worker *w, struct arena *a, uint32_t database,
+    cl_stamp since, cl_stamp until, uint64_t *bytes);
+
+/* ---- journal_size.c ---- */
+
+/* The bytes of all journals and the other outcome rows, without replicas; 0 if
+ * unknown. */
 uint64_t gw_journal_bytes(struct gw_owner *o, struct arena *a);
+
+enum gw_journal_room {
+	GW_ROOM_AMPLE,
+	GW_ROOM_TIGHT, /* a few seconds of writes could use it up */
+	GW_ROOM_SHORT  /* the journal is about to fill a disk */
+};
+/* Of the node that is worst off. */
+enum gw_journal_room gw_journal_room(struct gw_owner *o, struct arena *a);
 
 #endif

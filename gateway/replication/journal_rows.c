@@ -7,14 +7,12 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
 #include "gateway/replication/journal.h"
-#include "gateway/replication/slot.h"
-#include "gateway/system/skaidb/counts.h"
 
 #define BATCH_ROWS    512u
 #define PURGE_BATCHES 128u /* of one call */
-/* A view looks at no more pieces, and for no longer. */
-#define IDLE_ROWS 20000u
-#define IDLE_US   1000000u
+/* Time limits of the reads that give up. */
+#define GLANCE_US  1000000u
+#define EARLIER_US 200000u
 
 struct piece {
 	struct cl_journal_key key;
@@ -68,9 +66,7 @@ needed_from(const struct cl_catalog *c, uint32_t database)
 		    !cl_slot_loss(c, &o->u.slot).len &&
 		    (lowest == UINT64_MAX || !mutate("journal_purged_early")))
 			lowest = cl_stamp_min(lowest, o->u.slot.position);
-	return lowest == UINT64_MAX
-		   ? lowest
-		   : (lowest + 1) / GW_LSNS_PER_STAMP * GW_LSNS_PER_STAMP;
+	return lowest == UINT64_MAX ? lowest : lowest + 1;
 }
 
 /* All pieces of a record have the same stamp, so one decides for the rest. */
@@ -149,82 +145,116 @@ gw_journal_purge(struct gw_owner *o, struct arena *a, bool *more)
 	return e;
 }
 
-uint64_t
-gw_journal_bytes(struct gw_owner *o, struct arena *a)
-{
-	struct gw_table_count *counts;
-	uint32_t n, missing = 0;
+/* ---- reads that give up soon ---- */
 
-	if (gw_counts_for(
-		gw_owner_stmt(o), a, CL_TABLE_OUTCOMES, &counts, &n, &missing))
-		return 0;
-	for (uint32_t i = 0; i < n; i++)
-		if (counts[i].table == CL_TABLE_OUTCOMES)
-			return counts[i].bytes;
-	return 0;
+struct glance {
+	struct arena *arena;
+	struct gw_owner owner;
+	struct gw_snapshot *snapshot;
+};
+
+static struct gw_stmt *
+glance_for(struct glance *g, uint64_t us)
+{
+	struct gw_stmt *s = gw_owner_stmt(&g->owner);
+
+	gw_stmt_end_by(s, world_mono_us(s->worker->world) + us);
+	s->snapshot = g->snapshot;
+	return s;
 }
 
-/* ---- the lag ---- */
-
-/* Lowers *position to just below the first commit above `confirmed`. Returns
- * false if it cannot tell. */
+/* Returns false without a snapshot. It must be ended all the same. */
 static bool
-find_unconfirmed(struct gw_stmt *s, struct arena *a, uint32_t database,
-    cl_stamp confirmed, cl_stamp *position)
+glance_begin(struct glance *g, struct gw_worker *w, struct arena *parent)
 {
-	struct piece *pieces = NEW_N(a, struct piece, BATCH_ROWS);
-	struct str from = cl_journal_bound(a, database, 0);
-	uint64_t at_position = 0; /* commits that share its stamp */
-
-	for (uint32_t seen = 0, n; seen < IDLE_ROWS; seen += n) {
-		struct str end = cl_journal_bound(a, database, *position + 1);
-
-		if (str_cmp(from, end) >= 0)
-			return true;
-		if (read_pieces(
-			s, a, (struct cl_key_range){from, end}, pieces, &n))
-			return false;
-		for (uint32_t i = 0; i < n; i++)
-			if (pieces[i].stamp > confirmed)
-				*position = cl_stamp_min(
-				    *position, pieces[i].stamp - 1);
-			else if (!pieces[i].key.number &&
-				 pieces[i].stamp + GW_SECOND_COMMIT >
-				     confirmed &&
-				 ++at_position > 1)
-				return false;
-		if (n < BATCH_ROWS)
-			return true;
-		from = cl_key_after(a, pieces[n - 1].pk);
-	}
-	return false;
+	g->arena = arena_new(parent, "journal");
+	g->snapshot = gw_snapshot_new(g->arena, w);
+	gw_owner_init(&g->owner, w, g->arena, 0);
+	return !gw_snapshot_take(
+	    g->snapshot, glance_for(g, GLANCE_US), g->arena, 0);
 }
 
-cl_stamp
-gw_journal_skip_idle(struct gw_worker *w, struct arena *parent,
-    const struct cl_replication_slot *slot, cl_stamp confirmed, bool *current)
+static void
+glance_end(struct glance *g)
 {
-	struct arena *a;
-	struct gw_snapshot *snap;
-	struct gw_owner o;
-	cl_stamp position = 0;
+	gw_snapshot_unref(g->snapshot);
+	arena_free(g->arena);
+}
 
-	*current = false;
-	if (!slot->journal_from || confirmed < slot->journal_from)
-		return confirmed;
-	a = arena_new(parent, "journal");
-	snap = gw_snapshot_new(a, w);
-	gw_owner_init(&o, w, a, 0);
-	gw_stmt_end_by(gw_owner_stmt(&o), world_mono_us(w->world) + IDLE_US);
-	if (!gw_snapshot_take(snap, &o.stmt, a, 0)) {
-		o.stmt.snapshot = snap;
-		position = snap->kept.stamp;
-		if (!find_unconfirmed(
-			&o.stmt, a, slot->database, confirmed, &position))
-			position = 0;
-		*current = position == snap->kept.stamp;
+bool
+gw_journal_probe(struct gw_worker *w, struct arena *a, bool *has_pieces)
+{
+	const struct cl_placement *p = cl_catalog_placement(
+	    gw_catalog_now(w->catalog), CL_PLACEMENT_DEFAULT);
+	struct glance g;
+	uint32_t n = 0;
+	bool known;
+
+	*has_pieces = false;
+	if (!p || !p->n_slots)
+		return true;
+	known = glance_begin(&g, w, a) &&
+		!read_pieces(&g.owner.stmt, g.arena,
+		    (struct cl_key_range){CL_JOURNAL_FROM, STR_NONE},
+		    NEW_N(g.arena, struct piece, BATCH_ROWS), &n);
+	glance_end(&g);
+	*has_pieces = n > 0;
+	return known;
+}
+
+struct tally {
+	uint32_t database;
+	cl_stamp since, until;
+	uint64_t bytes;
+};
+
+/* Adds the pieces whose keys have a time from `first` to below `end`. */
+static struct err *
+add_pieces(struct gw_stmt *s, struct arena *a, struct tally *t, cl_stamp first,
+    cl_stamp end)
+{
+	struct sql_source *src = gw_source_new(a, s);
+	const struct sql_scan_req what = {.table = &ex_outcomes,
+	    .in_snapshot = true,
+	    .start = cl_journal_bound(a, t->database, first),
+	    .end = cl_journal_bound(a, t->database, end),
+	    .all_at_once = true};
+	struct arena *scratch = arena_new(a, "piece");
+	struct cl_journal_key key;
+	struct sql_scan *scan;
+	struct sql_row row;
+	struct err *e;
+	bool more;
+
+	TRY(src->ops->scan_open(src, a, &what, &scan));
+	while (!(e = src->ops->scan_next(scan, scratch, &row, &more)) && more &&
+	       !(e = gw_stmt_breathe(s, scratch))) {
+		if (row.stamp > t->since && row.stamp <= t->until &&
+		    cl_journal_key_get(row.key, &key))
+			t->bytes += row.key.len + key.size;
+		arena_reset(scratch);
 	}
-	gw_snapshot_unref(snap);
-	arena_free(a);
-	return cl_stamp_max(position, confirmed);
+	if (e)
+		e = err_copy(a, e);
+	src->ops->scan_close(scan);
+	return e;
+}
+
+/* Only a commit that was in flight at `since` has earlier keys. Another slot
+ * may retain very many of those, so the search for it is short and optional. */
+bool
+gw_journal_count(struct gw_worker *w, struct arena *a, uint32_t database,
+    cl_stamp since, cl_stamp until, uint64_t *bytes)
+{
+	struct tally t = {database, since, cl_stamp_ceil(until), 0};
+	struct glance g;
+	bool complete = glance_begin(&g, w, a) &&
+			!add_pieces(&g.owner.stmt, g.arena, &t, since, t.until);
+
+	if (complete)
+		(void)add_pieces(
+		    glance_for(&g, EARLIER_US), g.arena, &t, 0, since);
+	glance_end(&g);
+	*bytes = t.bytes;
+	return complete;
 }

@@ -147,7 +147,7 @@ take_stamp(
 	struct err *e = gw_snapshot_take(
 	    snap, j.stmt, a, cl_stamp_max(*stamp, o->ops.seen));
 
-	*stamp = snap->kept.stamp;
+	*stamp = cl_stamp_ceil(snap->kept.stamp);
 	if (!e && everywhere && snap->n_uncovered)
 		e = gw_stmt_unreached(j.stmt, a, UNCONFIRMED);
 	if (!e)

@@ -28,6 +28,7 @@ struct keeper {
 	 * the journal, and when another is due without a change; 0: never. */
 	uint64_t purged, sweep_at_us;
 	uint64_t measure_at_us;
+	uint64_t probe_at_us; /* for a journal without slots */
 };
 
 struct pass {
@@ -147,42 +148,89 @@ keep_journal(struct keeper *k, struct pass *p)
 	gw_owner_release(&k->owner);
 }
 
-/* Counts only after a purge, so that the previous slot's records are gone. */
+/* The gateways that knew of a drop may all have stopped before the purge. */
 static void
-limit_journal(struct keeper *k, struct pass *p)
+find_orphaned_journal(struct keeper *k, struct arena *a)
 {
-	struct gw_worker *w = k->worker;
-	cl_stamp oldest = UINT64_MAX;
-	const struct cl_object *o;
-	uint32_t victim = 0;
+	const struct cl_catalog *c = gw_catalog_now(k->worker->catalog);
+	uint64_t now_us = world_mono_us(k->worker->world);
+	bool found = false;
 
-	if (!w->settings || !p->slots || p->slots != k->purged ||
-	    world_mono_us(w->world) < k->measure_at_us)
+	if (!c || !gw_level(k->worker) || now_us < k->probe_at_us)
 		return;
-	k->measure_at_us = world_mono_us(w->world) + MEASURE_US;
-	if (gw_journal_bytes(&k->owner, p->arena) <=
-	    (uint64_t)conf_int(w->settings, "slot_journal_size"))
+	k->probe_at_us = WORLD_FOREVER;
+	if (gw_level(k->worker) < CL_FEATURE_JOURNAL || cl_catalog_is_mirror(c))
 		return;
+	if (cl_kind_count(c, CL_REPLICATION_SLOT))
+		found = true;
+	else if (!gw_journal_probe(k->worker, a, &found))
+		k->probe_at_us = now_us + MEASURE_US;
+	if (found)
+		k->sweep_at_us = now_us;
+}
+
+/* The slot with the most unconfirmed bytes, or the oldest of those that have
+ * too many to count. It is 0 if no slot explains a journal of that size, as
+ * when a replica has not applied the last purge yet. */
+static uint32_t
+largest_slot(struct keeper *k, struct pass *p, uint64_t journal_bytes)
+{
+	cl_stamp now = cl_stamp_of_us(gw_peers_time_us(k->worker->peers));
+	uint64_t most = journal_bytes / GW_SLOTS_MAX / 2, bytes;
+	const struct cl_object *o;
+	uint32_t largest = 0;
+
 	for (size_t at = 0;
 	     (o = cl_each(p->catalog, CL_REPLICATION_SLOT, &at));) {
 		struct gw_stream_status s =
 		    gw_stream_report(&p->reports, o->id);
-		bool current;
-		cl_stamp from;
+		cl_stamp from = gw_slot_confirmed(&o->u.slot, &s);
 
-		if (!o->u.slot.journal_from ||
+		if (!o->u.slot.journal_from || from >= now ||
 		    cl_slot_loss(p->catalog, &o->u.slot).len)
 			continue;
-		from = gw_journal_skip_idle(w, p->arena, &o->u.slot,
-		    gw_slot_confirmed(&o->u.slot, &s), &current);
-		if (!current && from < oldest) {
-			oldest = from;
-			victim = o->id;
+		if (!gw_journal_count(k->worker, p->arena, o->u.slot.database,
+			from, now, &bytes) &&
+		    bytes)
+			bytes = UINT64_MAX - from;
+		if (bytes > most) {
+			most = bytes;
+			largest = o->id;
 		}
 	}
+	return largest;
+}
+
+/* Invalidates only after a purge, so that the previous slot's records are gone.
+ */
+static void
+limit_journal(struct keeper *k, struct pass *p)
+{
+	struct gw_worker *w = k->worker;
+	bool purged = p->slots == k->purged;
+	enum gw_journal_room room;
+	const char *why = NULL;
+	uint32_t victim;
+	uint64_t bytes;
+
+	if (!p->slots)
+		metric_set(M_GW_JOURNAL_BYTES, 0);
+	if (!w->settings || !p->slots || gw_level(w) < CL_FEATURE_JOURNAL ||
+	    world_mono_us(w->world) < k->measure_at_us)
+		return;
+	bytes = gw_journal_bytes(&k->owner, p->arena);
+	metric_set(M_GW_JOURNAL_BYTES, (int64_t)bytes);
+	room = gw_journal_room(&k->owner, p->arena);
+	if (bytes > (uint64_t)conf_int(w->settings, "slot_journal_size"))
+		why = "The journal was larger than slot_journal_size allows.";
+	else if (room == GW_ROOM_SHORT)
+		why = "The journal was about to fill the disk of a node.";
+	k->measure_at_us =
+	    world_mono_us(w->world) +
+	    (room == GW_ROOM_AMPLE && !why ? MEASURE_US : PASS_US);
+	victim = why && purged ? largest_slot(k, p, bytes) : 0;
 	if (victim)
-		(void)gw_slot_invalidate(&k->owner, p->arena, victim,
-		    "The journal was larger than slot_journal_size allows.");
+		(void)gw_slot_invalidate(&k->owner, p->arena, victim, why);
 }
 
 /* ---- the loop ---- */
@@ -232,6 +280,7 @@ keeper_fiber(void *arg)
 		uint64_t version = gw_catalog_version(w->catalog);
 		bool works = has_work(w);
 
+		find_orphaned_journal(k, a);
 		/* One more pass resets the metrics. */
 		if (works || had_work ||
 		    (k->sweep_at_us &&

@@ -58,6 +58,13 @@ gw_slot_check_role(struct arena *a, const struct cl_catalog *c, uint32_t role,
 }
 
 cl_stamp
+gw_position_at(const struct gw_worker *w, cl_stamp stamp)
+{
+	return gw_level(w) >= CL_FEATURE_JOURNAL ? cl_stamp_floor(stamp)
+						 : stamp;
+}
+
+cl_stamp
 gw_slot_confirmed(const struct cl_replication_slot *slot,
     const struct gw_stream_status *report)
 {

@@ -1,8 +1,9 @@
 /* Logical replication slots (doc/internals/logical-replication.md).
  *
  * A slot's position is a stamp, and the cluster keeps the changes above it. The
- * first commit with stamp S has the LSN S and ends at S + 1, so the LSN of a
- * position is one above it. */
+ * last commit with stamp S has the LSN S and ends at S + 1, so the LSN of a
+ * position is one above it. A position between two multiples of CL_STAMP_STEP
+ * has passed some of the commits that share the higher one. */
 #ifndef GATEWAY_REPLICATION_SLOT_H
 #define GATEWAY_REPLICATION_SLOT_H
 
@@ -10,17 +11,14 @@
 #include "gateway/session/context.h"
 
 #define GW_SLOTS_MAX 100u /* max_replication_slots */
-/* Nodes issue the multiples of this as stamps. */
-#define GW_LSNS_PER_STAMP 4u
-/* A second commit with that stamp is so far above the first. A consumer may
- * confirm the end of either, plus one, without confirming the next. */
-#define GW_SECOND_COMMIT 2u
-
 static inline uint64_t
 gw_lsn_after(cl_stamp position)
 {
 	return position + 1;
 }
+
+/* The position after the commits up to a stamp, and before all later ones. */
+cl_stamp gw_position_at(const struct gw_worker *w, cl_stamp stamp);
 
 /* A slot that a session has to itself. */
 struct gw_slot_use {

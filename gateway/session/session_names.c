@@ -3,6 +3,7 @@
 #include "expr/register.h"
 #include "expr/resolve_parts.h"
 #include "expr/type_impl.h"
+#include "gateway/replication/lag.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/text_objects.h"
 #include "gateway/session/type_name.h"
@@ -291,4 +292,4 @@ operators(void *arg, struct arena *a, const char *schema, const char *name,
 
 const struct ex_names gw_session_names = {split, find, name_of, gw_dump_type,
     in_schemas, gw_session_notice, routine_or_operator_name, operators,
-    &gw_text_objects};
+    &gw_text_objects, gw_lag_between};

@@ -253,9 +253,8 @@ key_in_group(struct arena *a, const struct cl_catalog *now,
 
 static struct str
 piece(struct gw_stmt *s, struct arena *a, struct gw_capture *log,
-    struct gw_capture_length length, uint32_t number)
+    struct gw_capture_length length, const struct cl_journal_key *k)
 {
-	uint64_t left = length.bytes - (uint64_t)number * BLOCK_BYTES;
 	struct cl_journal_head head = {log->standalone, log->xid,
 	    length.changes, length.bytes, log->origin};
 	struct buf bytes, row;
@@ -264,10 +263,9 @@ piece(struct gw_stmt *s, struct arena *a, struct gw_capture *log,
 	if (!head.xid && s->ops->stores_xmin)
 		head.xid = gw_xmin(s->worker, s->ops);
 	buf_init(&bytes, a);
-	if (!number)
+	if (!k->number)
 		cl_journal_head_put(&bytes, &head);
-	buf_str(&bytes, str_of(log->blocks[number],
-			    left < BLOCK_BYTES ? left : BLOCK_BYTES));
+	buf_str(&bytes, str_of(log->blocks[k->number], k->size));
 	page_in(log, bytes.len);
 	buf_init(&row, a);
 	cl_journal_piece_put(&row, buf_view(&bytes));
@@ -293,6 +291,9 @@ put_pieces(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
 	if (!gw_commit_in_slices(s, length.bytes, 0))
 		gw_overlay_walk(v, 0, SIZE_MAX, choose_ev, &choice);
 	for (; (uint64_t)k.number * BLOCK_BYTES < length.bytes; k.number++) {
+		uint64_t left = length.bytes - (uint64_t)k.number * BLOCK_BYTES;
+
+		k.size = (uint16_t)(left < BLOCK_BYTES ? left : BLOCK_BYTES);
 		if (k.number) {
 			arena_reset(a);
 			TRY(gw_stmt_breathe(s, a));
@@ -301,7 +302,7 @@ put_pieces(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
 		    (struct gw_row_change){
 			.key = key_in_group(
 			    a, gw_catalog_now(w->catalog), k, choice.group),
-			.value = piece(s, a, log, length, k.number)}));
+			.value = piece(s, a, log, length, &k)}));
 	}
 	return NULL;
 }

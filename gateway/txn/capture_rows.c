@@ -9,6 +9,7 @@
 #include "cluster/publication.h"
 #include "expr/table.h"
 #include "gateway/txn/capture.h"
+#include "gateway/txn/capture_large.h"
 #include "gateway/worker/worker.h"
 #include "sql/constraint/unique.h"
 
@@ -296,14 +297,19 @@ add_edit(struct gw_captured *x, struct edit *e)
 {
 	static const struct cl_replica_identity all = {.full = true};
 	struct cl_journal_entry entry = entry_of(x, e);
+	bool incomplete = false;
 
 	if (e->state == SPLIT) {
 		entry.kind = CL_JOURNAL_INSERT;
 		entry.flags = CL_JOURNAL_HALF;
 		entry.old_key = entry.old_row = STR_NONE;
-		if (cl_row_is_large(entry.row))
-			TRY(read_rows(x, &all, &entry.key, 1, &entry.row));
+		incomplete = cl_row_is_large(entry.row);
+	} else if (entry.kind == CL_JOURNAL_UPDATE) {
+		entry.unchanged =
+		    gw_unchanged_columns(x->arena, e->write, &incomplete);
 	}
+	if (incomplete)
+		TRY(read_rows(x, &all, &entry.key, 1, &entry.row));
 	e->state = DONE;
 	gw_capture_add(&x->out, &entry);
 	return NULL;

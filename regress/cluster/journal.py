@@ -1,15 +1,24 @@
 #!/usr/bin/python3
 """The journal of logical replication: what only skaidb has to get right."""
+import collections
+import contextlib
 import functools
 import itertools
 import tempfile
+import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
+import psycopg2.extras
 from lib import Cluster, check, equal, main, wait_for
 from claims import claim
+from preload import preload
 from replication_lib import Database, of_cluster
 from restored import Source
+from sick_cluster import FREE_BYTES
+from wrong_clock import Clock
 
+MB = 1 << 20
 numbers = itertools.count()
 LARGE = "(select string_agg(md5(g::text), '') from generate_series(1, 9000) g)"
 
@@ -27,6 +36,17 @@ def fresh(*statements):
 
 def create_slot(db):
     db("select pg_create_logical_replication_slot('%s', 'test_decoding')" % db.name)
+
+
+def load(db, megabytes):
+    db("insert into t select g, repeat('x', 4096) from generate_series(1, %d) g"
+       % (256 * megabytes))
+
+
+def restart(process, *options):
+    process.kill()
+    process.start(*options)
+    wait_for(process.listens, 60, process.name + " listens")
 
 
 def changes(db):
@@ -101,7 +121,10 @@ def messages_follow_their_transaction_or_stand_alone():
     db = fresh("select")
     emit = "select pg_logical_emit_message(%s, 'p', %s)"
     db(emit % ("true", "'before the slot'"))
+    unrecorded = db.one(emit % ("false", "'likewise'"))
     create_slot(db)
+    check(db.one("select restart_lsn >= '%s' from pg_replication_slots "
+                 "where slot_name = '%s'" % (unrecorded, db.name)))
     db("begin", emit % ("true", "'a'"), emit % ("false", r"'\xff'::bytea"), "rollback",
        "begin", emit % ("true", "'c'"), "savepoint s", emit % ("true", "'d'"),
        "rollback to s", "commit")
@@ -152,12 +175,163 @@ def the_slot_that_fills_the_journal_is_invalidated():
         wait_for(lambda: states() == [("lost",), ("reserved",)], 40, "a slot is lost")
         equal(busy.state("select pg_logical_slot_peek_changes('busy', null, null)"),
               "55000")
-        # A later slot is lost for its own changes, before one with newer ones.
+        # A later slot is lost for its own changes, before one with fewer.
         busy("select pg_create_logical_replication_slot('second', 'pgoutput')",
              "insert into t select g, %s from generate_series(6, 10) g" % LARGE)
         quiet("insert into t values (1)")
         wait_for(lambda: states()[2] == ("lost",), 40, "the second slot is lost")
         equal(changes(quiet), ["BEGIN", "t: INSERT: id:1 v[text]:null", "COMMIT"])
+
+
+@claim
+def the_slot_that_would_fill_a_disk_is_invalidated():
+    with Source(0) as server:
+        node = server.gateways[0]
+        disk = preload(node, "sick_disk", "SKAIDB_DISK_FAULTS", 3)
+        disk[FREE_BYTES] = 200 * MB
+        restart(node, "--storage-disk-reserve=50MB")
+        db = Database([server.port])
+        db("create table t (id int primary key, v text)")
+        create_slot(db)
+        load(db, 8)
+        status = "select wal_status from pg_replication_slots"
+        disk[FREE_BYTES] = 60 * MB
+        time.sleep(2.5)  # two measurements
+        equal(db.one(status), "reserved")
+        disk[FREE_BYTES] = 53 * MB
+        wait_for(lambda: db.one(status) == "lost", 30, "the slot is lost")
+        check("disk" in db.one("select error from skaidb.replication_slots"))
+        db("insert into t values (0)")
+
+
+@claim
+def a_new_gateway_removes_the_journal_of_a_dropped_slot():
+    with Source(1) as server:
+        db = Database([server.port])
+        db("create table t (v text)")
+        create_slot(db)
+        db("insert into t select %s from generate_series(1, 20)" % LARGE,
+           "drop table t", "select pg_drop_replication_slot('postgres')")
+        restart(server.gateways[0])
+        server.wait_works()
+        db.close()
+
+        def backup_bytes():
+            with tempfile.TemporaryDirectory() as place:
+                db("backup to '%s/b'" % place)
+                return sum(f.stat().st_size for f in Path(place).rglob("*"))
+
+        wait_for(lambda: backup_bytes() < MB / 2, 30, "a backup has no journal")
+
+
+@claim
+def an_update_omits_only_what_postgresql_stores_out_of_line():
+    db = fresh("create table t (id int primary key, n int, short text, long text)",
+               "insert into t values (1, 0, repeat('x', 400000), %s)" % LARGE,
+               "create publication p for table t where (id > 2)")
+    create_slot(db)
+    db("select pg_create_logical_replication_slot('filtered', 'pgoutput')",
+       "update t set n = 1", "update t set id = 2", "update t set long = long || ''",
+       "update t set id = 3")
+    equal([("short[text]:'x" in line, "long[text]:'" in line)
+           for line in changes(db) if ":" in line],
+          [(True, False), (True, False), (True, True), (True, False)])
+    # The filter makes the last one an insert, which needs every value.
+    check(db.one("select max(length(data)) from pg_logical_slot_get_binary_changes("
+                 "'filtered', null, null, 'proto_version', '1', 'publication_names', "
+                 "'p')") > 400000 + 9000 * 32)
+
+
+@claim
+def transactions_with_one_timestamp_arrive_apart():
+    """Nodes that follow a fast clock issue the same stamps."""
+    with Source(5, sharding="hash") as server:
+        clock = Clock(server.nodes[0])
+        restart(server.nodes[0])
+        server.wait_works()
+        db = Database([server.port])
+        db("create table t (id int primary key)")
+        create_slot(db)
+        ids = itertools.count()
+
+        def write(_):
+            with contextlib.closing(Database(db.ports)) as own:
+                own(*("insert into t values (%d)" % next(ids) for _ in range(20)))
+
+        def commits(function="peek", upto="null"):
+            return db("select (lsn - '0/0')::int8, xid::text from pg_logical_slot_%s_"
+                      "changes('postgres', %s, null) where data like 'COMMIT%%'"
+                      % (function, upto))
+
+        def tied():
+            """The ends of three or more commits whose stamp is the same."""
+            clock.set(0.3)
+            with ThreadPoolExecutor(16) as pool:
+                list(pool.map(write, range(16)))
+            by_stamp = collections.defaultdict(list)
+            for end, _ in commits():
+                by_stamp[(end + 62) // 64].append(end)
+            return next((ends for ends in by_stamp.values() if len(ends) > 2), None)
+
+        ends = wait_for(tied, 90, "three commits have one stamp")
+        everything = commits()
+        for column in zip(*everything):
+            equal(len(set(column)), db.one("select count(*) from t"))
+        # Each can be the last one that is read, or confirmed.
+        first, second = ("'0/0'::pg_lsn + %d" % end for end in ends[:2])
+        at = [end for end, _ in everything].index(ends[0]) + 1
+        equal(commits("get", first), everything[:at])
+        db("select pg_replication_slot_advance('postgres', %s + 1)" % second)
+        check(db.one("select confirmed_flush_lsn - '0/0' from pg_replication_slots")
+              < ends[2], "the third is confirmed")
+        equal(commits("get"), everything[at + 1:])
+
+
+@claim
+def lag_queries_give_the_bytes_of_the_unconfirmed_changes():
+    db, other = (fresh("create table t (id int primary key, v text)") for _ in "ab")
+    for each in db, other:
+        create_slot(each)
+    mine = " from pg_replication_slots where slot_name = '%s'" % db.name
+
+    def lags():
+        """The first two are read in another database."""
+        return [*other("select pg_wal_lsn_diff(pg_current_wal_lsn(), confirmed_flush_"
+                       "lsn), (select pg_current_wal_lsn()) - restart_lsn" + mine)[0],
+                db.one("select lag_bytes from skaidb.replication_slots "
+                       "where name = '%s'" % db.name)]
+
+    def expect(least, most):
+        found = lags()
+        check(all(least <= lag <= most for lag in found), "not about", least, found)
+
+    start = db.one("select confirmed_flush_lsn" + mine)
+    expect(0, 1)
+    db("insert into t values (-1)")
+    load(other, 1)
+    db("insert into t values (-2)")
+    expect(2, 200)
+    equal(db.one("select confirmed_flush_lsn" + mine), start)
+    load(db, 4)
+    expect(4 * MB, 4.2 * MB)
+    db("create function lag() returns numeric language plpgsql as $$ declare "
+       "now pg_lsn := pg_current_wal_lsn(); begin return now - restart_lsn%s; end $$"
+       % mine)
+    check(4 * MB < db.one("select lag()") < 4.2 * MB)
+    end = db.one("select pg_current_wal_lsn()")
+    equal(db("select confirmed_flush_lsn < '%s', pg_wal_lsn_diff('%s', '0/0') > 1e16, "
+             "confirmed_flush_lsn - pg_current_wal_lsn() < -4e6" % (end, end) + mine),
+          [(True, True, True)])
+    with contextlib.closing(psycopg2.connect(
+            db.conninfo(),
+            connection_factory=psycopg2.extras.LogicalReplicationConnection)) as link:
+        cur = link.cursor()
+        cur.start_replication(db.name)
+        wait_for(lambda: all(iter(cur.read_message, None)) and db(
+            "select from pg_stat_replication where pg_current_wal_lsn() - sent_lsn < 2 "
+            "and sent_lsn - flush_lsn between 4e6 and 4.5e6"), 30, "all is sent")
+        cur.send_feedback(flush_lsn=cur.wal_end, force=True)
+        wait_for(lambda: max(lags()[::2]) <= 1, 30, "all is confirmed")
 
 
 if __name__ == "__main__":

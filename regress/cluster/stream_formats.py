@@ -17,8 +17,8 @@ from stream_workload import KEYLESS
 class Event(NamedTuple):
     text: str
     rows: frozenset = frozenset()  # (table, id) of the rows that it changes
-    # The text without the new row's large value. A cluster may send one that
-    # PostgreSQL omits as unchanged.
+    # The text without the new row's large value. After a BEFORE trigger, a cluster
+    # sends one that PostgreSQL omits as unchanged.
     omitting: str = ""
 
 
@@ -182,8 +182,9 @@ def without_empty(stream):
     return kept
 
 
-def is_large(event):
-    return re.search(r"<\d+, \w+>", event.text) is not None
+def may_be_omitted(event):
+    return any(table == "watched" for table, _ in event.rows) and re.search(
+        r"<\d+, \w+>", event.text)
 
 
 def histories(events):
@@ -216,7 +217,7 @@ def difference(got, want, steps):
         wanted = [event for _, event in group]
         omitted = {e.text: e for e in wanted if e.omitting == e.text}
         seen = [
-            omitted.get(e.omitting, e) if is_large(e) and e not in wanted else e
+            omitted.get(e.omitting, e) if may_be_omitted(e) and e not in wanted else e
             for e in got[done:done + len(wanted)]
         ]
         if seen != wanted and (

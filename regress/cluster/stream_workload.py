@@ -11,6 +11,10 @@ KEYS = 32
 COLUMNS = "id int not null, n int, note text, big text"
 # Both servers store this out of line, so an update may leave it out.
 LARGE = "(select string_agg(md5(g || '%d'), '') from generate_series(1, 5000) g)"
+# PostgreSQL stores the first out of line, and a cluster in the row. It compresses the
+# second into the row.
+MEDIUM = "(select string_agg(md5(g || 'm'), '') from generate_series(1, 160) g)"
+REPEATED = "repeat('ab', 30000)"
 NOTES = ("null", "''", "'plain'", "'it''s'", "'é \"\\ ∑'", "e'a\\tb\\nc'")
 # Tables that any statement may write, and those in which `id` is not unique.
 KEYED = ("item", "item", "watched", "parts", "parts", "indexed", "shifting")
@@ -209,13 +213,16 @@ class Workload:
         return Step(f"copy {table} (id, n, note) from stdin", data, guarded=True)
 
     def large(self):
-        table, value = self.table(), LARGE % self.number()
+        table, large = self.table(), LARGE % self.number()
+        value = self.pick(large, large, MEDIUM, REPEATED)
+        kept = self.pick("big", "big || ''", "coalesce(null, big)")
         return self.pick(
             f"insert into {table} as t (id, n, big) values ({self.key()}, 1, {value}) "
             "on conflict (id) do update set big = excluded.big",
             f"insert into heap (id, n, big) values ({self.key()}, 6, {value})",
             f"update {table} set big = null where big is not null",
             f"update {table} set note = 'beside' where big is not null",
+            f"update {table} set big = {kept} where {self.where()} returning big",
         )
 
     def keyless(self):

@@ -118,7 +118,8 @@ class Oracle:
 
 def drain(db, slot, reader):
     """Returns the pairs of LSN and event that wait in a slot."""
-    db("select pg_current_xact_id()")  # PostgreSQL flushes its log for a commit
+    # PostgreSQL flushes its log for a commit that has written.
+    db("create temp table flush (n int); drop table flush")
     rows = db(
         "select lsn - '0/0', data from pg_logical_slot_get_binary_changes("
         "'%s_%d', null, null, %s)"

@@ -21,6 +21,7 @@ check_entry(struct arena *a, const struct cl_journal_entry *e)
 	ASSERT(valid && cur_done(&in));
 	ASSERT(e->kind == again.kind && e->id == again.id);
 	ASSERT(str_eq(e->row, again.row) && str_eq(e->old_key, again.old_key));
+	ASSERT(str_eq(e->unchanged, again.unchanged));
 }
 
 int

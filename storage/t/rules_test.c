@@ -241,7 +241,7 @@ above_the_group(struct rig *r)
 	nr_node(nr);
 	newest =
 	    first_stamp(nr, &why) + CL_STAMP_OF_MS(CL_MAX_CLOCK_SKEW_MS / 2);
-	CHECK(st_clock_next(nr->node, newest, &why) == newest + 4);
+	CHECK(st_clock_next(nr->node, newest, &why) == newest + CL_STAMP_STEP);
 	newest += CL_STAMP_OF_MS(CL_MAX_CLOCK_SKEW_MS);
 	CHECK(!st_clock_next(nr->node, newest, &why) && why == CL_CLOCK_SKEW);
 	CHECK(!st_clock_may_stamp(nr->node, newest));

@@ -3,6 +3,7 @@
 #include "expr/scalar/lsn.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/replication/sender.h"
 #include "gateway/replication/slot.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/services.h"
@@ -76,6 +77,27 @@ emit(struct gw_session *s, struct arena *a, bool transactional,
 	return failure;
 }
 
+/* A message that stands alone has no commit that a slot's fence could refuse.
+ * So it goes unrecorded only if the catalog leader knows of no journal either.
+ * Every later slot then begins at or above *lsn, which is 0 otherwise. */
+static struct err *
+precedes_slots(struct gw_session *s, struct arena *a, uint64_t *lsn)
+{
+	struct gw_stmt *stmt = gw_session_stmt(s);
+	uint32_t database = gw_session_info(s).database;
+
+	*lsn = 0;
+	if (cl_journal_is_on(gw_catalog_now(stmt->worker->catalog), database))
+		return NULL;
+	TRY(gw_current_lsn(stmt, a, lsn));
+	if (!gw_catalog_confirm(stmt->worker->catalog, stmt->deadline_us))
+		return gw_stmt_unreached(
+		    stmt, a, "The catalog leader could not be reached.");
+	if (cl_journal_is_on(gw_catalog_now(stmt->worker->catalog), database))
+		*lsn = 0;
+	return NULL;
+}
+
 /* A message that waits for COMMIT has no LSN yet, so the result is a lower
  * bound of its transaction's. */
 BODY(emit_message)
@@ -86,7 +108,7 @@ BODY(emit_message)
 	struct gw_session *s;
 	struct gw_worker *w;
 	struct gw_stmt *stmt;
-	cl_stamp now;
+	uint64_t lsn = 0;
 
 	UNUSED(n);
 	TRY(gw_running_session(ctx, &s));
@@ -96,13 +118,17 @@ BODY(emit_message)
 	    w, ctx->arena, CL_FEATURE_JOURNAL, "pg_logical_emit_message()"));
 	/* No leader would refuse a message for a slot that the gateway lacks.
 	 */
-	TRY(gw_services_await_lease(s, ctx->arena));
+	TRY(args[0].u.b ? gw_services_await_lease(s, ctx->arena)
+			: precedes_slots(s, ctx->arena, &lsn));
 	stmt = gw_session_stmt(s);
-	now = gw_clock_now(gw_peers_clock(w->peers), world_mono_us(w->world));
-	gw_stmt_saw(stmt, now);
-	TRY(emit(s, ctx->arena, args[0].u.b, &e));
+	if (!lsn) {
+		gw_stmt_saw(stmt, gw_clock_now(gw_peers_clock(w->peers),
+				      world_mono_us(w->world)));
+		TRY(emit(s, ctx->arena, args[0].u.b, &e));
+		lsn = gw_lsn_after(gw_position_at(w, stmt->ops->seen));
+	}
 	gw_stmt_progress(stmt);
-	*out = ex_lsn(ctx->arena, gw_lsn_after(stmt->ops->seen));
+	*out = ex_lsn(ctx->arena, lsn);
 	return NULL;
 }
 

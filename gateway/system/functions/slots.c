@@ -167,8 +167,8 @@ read_feed(struct reading *r)
 		    "but this function expects textual data",
 		    f->output.plugin->name);
 	TRY(gw_feed_target(f, r->arena, true, &target));
-	if (target >= r->up_to_lsn)
-		target = r->up_to_lsn - 1;
+	f->last = r->up_to_lsn - 1;
+	target = cl_stamp_min(target, f->last);
 	while (f->position < target && !f->enough)
 		TRY(gw_feed_advance(f, r->arena, target));
 	return NULL;

@@ -2,8 +2,9 @@
 #include "cluster/hierarchy.h"
 #include "cluster/publication.h"
 #include "expr/scalar/lsn.h"
-#include "gateway/replication/journal.h"
+#include "gateway/replication/lag.h"
 #include "gateway/replication/progress.h"
+#include "gateway/replication/sender.h"
 #include "gateway/replication/slot.h"
 #include "gateway/system/caller.h"
 
@@ -96,11 +97,46 @@ set_process(struct gw_fill *f, const struct shown *x, const char *otherwise)
 
 /* ---- slots ---- */
 
+/* Whether the journal has the slot's changes from this LSN on. */
+static bool
+is_journaled(
+    const struct gw_fill *f, const struct cl_replication_slot *s, uint64_t lsn)
+{
+	return s->journal_from && lsn > s->journal_from &&
+	       !cl_slot_loss(f->catalog, s).len;
+}
+
+static void
+set_position(struct gw_fill *f, const struct cl_replication_slot *s,
+    const char *column, uint64_t lsn)
+{
+	set_lsn(f, column, lsn);
+	if (is_journaled(f, s, lsn) && gw_wants(f, column))
+		gw_lag_note(f->session, f->env->ex, s->database, lsn);
+}
+
+static struct err *
+set_lag_bytes(
+    struct gw_fill *f, const struct cl_replication_slot *s, uint64_t confirmed)
+{
+	struct gw_stmt *stmt = gw_session_stmt(f->session);
+	uint64_t current;
+
+	if (!gw_wants(f, "lag_bytes") || !is_journaled(f, s, confirmed))
+		return NULL;
+	TRY(gw_current_lsn(stmt, f->arena, &current));
+	gw_set_int(f, "lag_bytes",
+	    (int64_t)gw_lag_bytes(
+		stmt->worker, f->arena, s->database, confirmed, current));
+	gw_stmt_progress(stmt);
+	return NULL;
+}
+
 static struct err *
 pg_slot_row(struct gw_fill *f, const struct shown *x)
 {
 	const struct cl_replication_slot *s = &x->object->u.slot;
-	bool lost = cl_slot_loss(f->catalog, s).len, current;
+	bool lost = cl_slot_loss(f->catalog, s).len;
 	cl_stamp confirmed = gw_slot_confirmed(s, &x->status);
 
 	gw_set_str(f, "slot_name", s->name);
@@ -112,12 +148,8 @@ pg_slot_row(struct gw_fill *f, const struct shown *x)
 	gw_set_bool(f, "active", x->active || s->temporary);
 	if (x->active)
 		gw_set_int(f, "active_pid", (int64_t)x->status.pid);
-	set_lsn(f, "restart_lsn", lost ? 0 : gw_lsn_after(s->position));
-	/* The time without changes is no lag. */
-	if (!lost)
-		confirmed = gw_journal_skip_idle(gw_session_worker(f->session),
-		    f->arena, s, confirmed, &current);
-	set_lsn(f, "confirmed_flush_lsn",
+	set_position(f, s, "restart_lsn", lost ? 0 : gw_lsn_after(s->position));
+	set_position(f, s, "confirmed_flush_lsn",
 	    s->unfinished ? 0 : gw_lsn_after(confirmed));
 	gw_set_text(f, "wal_status", lost ? "lost" : "reserved");
 	gw_set_bool(f, "two_phase", false);
@@ -141,10 +173,10 @@ slot_row(struct gw_fill *f, const struct shown *x)
 	set_database(f, s->database);
 	gw_set_str(f, "plugin", s->plugin);
 	set_process(f, x, loss.len ? "lost" : x->active ? NULL : "inactive");
-	set_lsn(f, "sent_lsn", x->status.sent);
-	set_lsn(f, "write_lsn", x->status.written);
-	set_lsn(f, "confirmed_lsn", gw_lsn_after(confirmed));
-	set_lsn(f, "replay_lsn", x->status.applied);
+	set_position(f, s, "sent_lsn", x->status.sent);
+	set_position(f, s, "write_lsn", x->status.written);
+	set_position(f, s, "confirmed_lsn", gw_lsn_after(confirmed));
+	set_position(f, s, "replay_lsn", x->status.applied);
 	set_interval(f, "lag",
 	    current || cl_stamp_us(confirmed) > x->now_us
 		? 0
@@ -152,6 +184,7 @@ slot_row(struct gw_fill *f, const struct shown *x)
 	set_time(f, "reply_time", x->status.heard_us);
 	if (loss.len)
 		gw_set_str(f, "error", loss);
+	TRY(set_lag_bytes(f, s, gw_lsn_after(confirmed)));
 	return gw_emit(f);
 }
 FILL(slot, CL_REPLICATION_SLOT)
@@ -384,7 +417,7 @@ static const struct gw_relation relations[] = {
 	.columns = "name name, database name, plugin name, " PROCESS
 		   "sent_lsn pg_lsn, write_lsn pg_lsn, confirmed_lsn pg_lsn, "
 		   "replay_lsn pg_lsn, lag interval, reply_time timestamptz, "
-		   "error text"},
+		   "error text, lag_bytes int8"},
     {.oid = 14751,
 	.schema = "skaidb",
 	.name = "subscriptions",

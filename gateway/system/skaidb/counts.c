@@ -1,6 +1,7 @@
 #include "gateway/system/skaidb/counts.h"
 
 #include "base/map.h"
+#include "expr/outcome_row.h"
 #include "gateway/system/skaidb/facts.h"
 
 /* A node that does not answer holds SHOW TABLES no longer than this. */
@@ -73,7 +74,9 @@ count_once(struct gw_stmt *s, struct sums *sums, const uint32_t *heard,
 	for (uint32_t i = 0; i < sums->n; i++) {
 		struct gw_table_count *c = &sums->items[i];
 		const struct cl_table *t =
-		    cl_catalog_table(s->catalog, c->table);
+		    c->table == CL_TABLE_OUTCOMES
+			? &ex_outcomes
+			: cl_catalog_table(s->catalog, c->table);
 		const struct cl_placement *p =
 		    t ? cl_catalog_placement(s->catalog, t->placement) : NULL;
 

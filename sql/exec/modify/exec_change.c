@@ -254,6 +254,34 @@ spread_source(const struct ex_ctx *ctx, const struct sql_set_col *s,
 	return ex_record_spread(ctx->arena, record, s->expr->shape, vals);
 }
 
+/* Whether the expression can only be, or choose, a value that exists. */
+static bool
+only_selects(const struct expr *e)
+{
+	if (e->node != EX_COALESCE && e->node != EX_CASE)
+		return e->node == EX_COLUMN;
+	for (uint32_t i = 0; i < e->n_args; i++) {
+		bool is_test =
+		    e->node == EX_CASE && i % 2 == 0 && i + 1 < e->n_args;
+
+		if (!is_test && e->args[i]->n_args)
+			return false;
+	}
+	return true;
+}
+
+/* Logical replication takes a value at the old one's address for unchanged, but
+ * must send one that was computed, even if a function returned its argument. */
+static void
+copy_if_computed(struct arena *a, const struct sql_set_col *s, struct val old,
+    struct val *next)
+{
+	if (!next->null && !old.null && val_has_bytes(next->type) &&
+	    next->u.s.p == old.u.s.p &&
+	    (s->source == SQL_ASSIGN_FIELD || !only_selects(s->expr)))
+		next->u.s = arena_str(a, next->u.s);
+}
+
 struct err *
 sql_apply_set(const struct ex_ctx *ctx, const struct sql_change *ch,
     struct expr *const *set, struct sql_edit *v)
@@ -276,6 +304,10 @@ sql_apply_set(const struct ex_ctx *ctx, const struct sql_change *ch,
 			    set[i], &v->next[s->index]));
 		else if (s->expr->u.col >= n)
 			v->next[s->index] = v->given[s->index];
+		if (v->old && s->source != SQL_ASSIGN_RECORD &&
+		    s->source != SQL_ASSIGN_ITSELF)
+			copy_if_computed(ctx->arena, s, v->old[s->index],
+			    &v->next[s->index]);
 	}
 	return NULL;
 }

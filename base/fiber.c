@@ -74,6 +74,7 @@ fiber_spawn(struct world *w, const char *name, size_t stack,
 	f->name = name;
 	f->uses++;
 	f->local = NULL;
+	f->waited_ev = NULL;
 	f->guards = (struct guard_state){0};
 	f->cancelled = f->deaf = false;
 	coro_set(&f->coro, fn, arg);
@@ -216,8 +217,25 @@ wait_on(struct list *waiters, uint64_t deadline_us, bool deaf)
 	f->state = FIBER_WAITING;
 	if (waiters)
 		list_push(waiters, &f->link);
-	coro_leave(&f->coro);
+	if (f->waited_ev && !deaf) {
+		uint64_t begun_us = world_mono_us(w);
+
+		coro_leave(&f->coro);
+		f->waited_ev(f->waited_arg, world_mono_us(w) - begun_us);
+	} else {
+		coro_leave(&f->coro);
+	}
 	return f->wake;
+}
+
+void
+fiber_time_waits(void (*fn)(void *arg, uint64_t us), void *arg)
+{
+	struct fiber *f = fiber_self();
+
+	ASSERT(f && f->magic == FIBER_MAGIC);
+	f->waited_ev = fn;
+	f->waited_arg = arg;
 }
 
 void

@@ -72,6 +72,10 @@ void fiber_yield(struct world *w);
  * cancel. */
 void fiber_compute(struct world *w, void (*fn)(void *arg), void *arg);
 
+/* From now on, each cond_wait and fiber_sleep of the calling fiber ends by
+ * calling fn with its duration. NULL turns that off. */
+void fiber_time_waits(void (*fn)(void *arg, uint64_t us), void *arg);
+
 /* Fibers now alive, and the deepest stack use seen, in bytes. */
 size_t fiber_count(const struct sched *s);
 size_t fiber_stack_high(void);

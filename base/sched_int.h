@@ -38,6 +38,8 @@ struct fiber {
 	bool cancelled;
 	bool deaf; /* this wait ignores cancel */
 	const void *local;
+	void (*waited_ev)(void *arg, uint64_t us); /* fiber_time_waits */
+	void *waited_arg;
 	struct guard_state guards; /* while it does not run */
 };
 

@@ -185,6 +185,9 @@
 #define CL_FEATURE_COMPARED_RESYNC 10u
 /* Nodes create a cluster by consent, and replace lost members themselves. */
 #define CL_FEATURE_BOOTSTRAP 10u
+/* Nodes count rows for EXPLAIN ANALYZE, learn how long a lock request has
+ * waited, and store the time of VACUUM. */
+#define CL_FEATURE_MONITORING 10u
 /* Transactions record their changes for replication slots. */
 #define CL_FEATURE_JOURNAL 10u
 

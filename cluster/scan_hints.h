@@ -21,6 +21,9 @@
 /* The planner asks, so the scan may ignore the unapplied rows of large
  * transactions. From CL_FEATURE_PUSHING on. */
 #define CL_HINT_ESTIMATE 32u
+/* No hint: each page is to have the row counts that EXPLAIN ANALYZE shows. From
+ * CL_FEATURE_MONITORING on. */
+#define CL_HINT_COUNT_ROWS 64u
 
 /* A node reads so many index entries at once. Of more, it lists the keys. */
 #define CL_ENTRIES_MANY 1000u

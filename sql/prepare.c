@@ -61,9 +61,10 @@ explain_options(struct arena *a, const struct sql_options *o, bool unbound,
 	static const char *const known[] = {"analyze", "verbose", "costs",
 	    "buffers", "settings", "generic_plan", "timing", "summary", "wal",
 	    "memory", NULL};
+	bool has_summary = false;
 	const char *serialize;
 
-	p->costs = true;
+	p->costs = p->timing = true;
 	for (uint32_t i = 0; i < o->n; i++) {
 		const struct sql_option *x = &o->items[i];
 		int k = 0;
@@ -83,12 +84,17 @@ explain_options(struct arena *a, const struct sql_options *o, bool unbound,
 				"unrecognized EXPLAIN option \"%s\"", x->name),
 			    x->position);
 		TRY(sql_option_bool(a, x, &on));
+		has_summary |= strcmp(x->name, "summary") == 0;
 		if (k == 0)
 			p->analyze = on;
 		else if (k == 1)
 			p->verbose = on;
 		else if (k == 2)
 			p->costs = on;
+		else if (strcmp(x->name, "timing") == 0)
+			p->timing = on;
+		else if (strcmp(x->name, "summary") == 0)
+			p->summary = on;
 		else if (on && unbound && strcmp(x->name, "generic_plan") == 0)
 			return err_hint(
 			    err_at(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
@@ -97,6 +103,9 @@ explain_options(struct arena *a, const struct sql_options *o, bool unbound,
 				x->position),
 			    "Use PREPARE and EXPLAIN EXECUTE.");
 	}
+	p->timing &= p->analyze;
+	if (!has_summary)
+		p->summary = p->analyze;
 	TRY(sql_explain_serialize(a, o, &serialize));
 	if (serialize && !p->analyze)
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
@@ -514,10 +523,8 @@ static struct err *
 start(struct sql_exec *x, const struct sql_prepared *p, struct sql_node **out)
 {
 	x->explain = x->plan->explain && !x->plan->analyze;
-	if (!x->plan->explain)
-		return sql_plan_root(x, out);
-	TRY(sql_explain_node(x, p->needs, out));
-	return sql_explain_use_options(*out, p->stmt);
+	return x->plan->explain ? sql_explain_node(x, p, out)
+				: sql_plan_root(x, out);
 }
 
 struct err *

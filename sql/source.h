@@ -263,6 +263,14 @@ struct sql_network {
 	bool entry_tables; /* a short scan by an index asks few nodes */
 };
 
+/* Running totals of the rows that a source has read and not returned. */
+struct sql_unreturned {
+	bool wanted;      /* set by EXPLAIN ANALYZE; else scans count nothing */
+	uint64_t removed; /* by a request's filter */
+	uint64_t absorbed; /* by a program, which has returned its results */
+	uint64_t joined;   /* the rows that the joins of programs have made */
+};
+
 struct sql_term_statistics; /* of an inverted index, for ranking */
 struct sql_statistics;      /* of a table, for planning */
 struct sql_exchange;        /* sql/exchange.h */
@@ -377,7 +385,8 @@ struct sql_source {
 	bool ignores_reach; /* `reach` matters only for open tables */
 	/* Counts the read requests sent to nodes so far. May be NULL. */
 	uint64_t *round_trips;
-	struct sql_usage *usage; /* sql/access/usage.h; may be NULL */
+	struct sql_unreturned *unreturned; /* may be NULL */
+	struct sql_usage *usage;           /* sql/access/usage.h; may be NULL */
 	/* The run of its statement (sql/exec/prediction.h), or NULL. */
 	const struct sql_exec *run;
 	bool wrote; /* the statement has changed a row */

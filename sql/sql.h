@@ -26,6 +26,12 @@ struct sql_steps; /* routine/steps.h */
 struct sql_stored_names;
 struct sql_trigger_data; /* ast/ast_trigger.h */
 
+/* Running totals of the time that a session has waited. */
+struct sql_waits {
+	uint64_t remote_us; /* for other processes, except for locks */
+	uint64_t lock_us;
+};
+
 struct sql_env {
 	const struct cl_catalog *catalog;
 	uint32_t database;
@@ -93,6 +99,10 @@ struct sql_env {
 	 * called with ex->arg. NULL: there is no session. */
 	struct err *(*run_steps)(
 	    void *arg, struct arena *a, const struct sql_steps *steps);
+	/* Returns the session's totals, which count from the first call until
+	 * the client's statement ends. It is called with ex->arg. NULL: there
+	 * is no session. */
+	struct sql_waits (*waits)(void *arg);
 	/* Runs a foreign key's action with `owner` as the current role of the
 	 * session and of `env`. NULL: there is no session. */
 	struct err *(*cascade_as)(const struct sql_env *env, uint32_t owner,

@@ -190,6 +190,21 @@ an_optional_list_is_sent_unless_it_is_empty(void)
 }
 
 static void
+pages_count_rows_and_locks_tell_their_wait(void)
+{
+	struct buf b = encoded(&(struct sample){CL_MSG_PAGE,
+	    &(struct cl_page){.removed = 1, .taken = 2, .joined = 3}, NULL});
+
+	GOLDEN(&b, "00 00 00 00 0000000000000000 0000000000000000 00 "
+		   "0000000000000000 0000000000000000 0000000000000000 "
+		   "0100000000000000 0200000000000000 0300000000000000");
+	b = encoded(&(struct sample){
+	    CL_MSG_LOCK, &(struct cl_lock){.waited_us = 9}, NULL});
+	GOLDEN(&b, "00 0000000000000000 00 00 0000000000000000 00000000 00 "
+		   "0900000000000000");
+}
+
+static void
 optional_fields_end_at_the_last_that_is_set(void)
 {
 	struct cl_read m = {.consistency = 1, .snapshot = 7};
@@ -293,6 +308,8 @@ CU_MAIN("msg", {"messages_have_their_vectors", messages_have_their_vectors},
     {"what_is_malformed_is_named", what_is_malformed_is_named},
     {"an_optional_list_is_sent_unless_it_is_empty",
 	an_optional_list_is_sent_unless_it_is_empty},
+    {"pages_count_rows_and_locks_tell_their_wait",
+	pages_count_rows_and_locks_tell_their_wait},
     {"optional_fields_end_at_the_last_that_is_set",
 	optional_fields_end_at_the_last_that_is_set},
     {"a_count_allocates_no_more_than_its_bytes_can_hold",

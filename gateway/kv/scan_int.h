@@ -194,6 +194,13 @@ bool gw_paced_resume(struct sql_scan *sc);
 /* Whether all waiting feeds have passed the row on top of the heap. */
 bool gw_paced_allows_top(const struct sql_scan *sc);
 
+/* ---- source_unsent.c ---- */
+
+/* Before a request: asks for its row counts, if EXPLAIN ANALYZE wants them. */
+void gw_feed_ask_counts(struct feed *st);
+/* Counts the rows that the node has read for a page and has not sent. */
+void gw_feed_count_unsent(const struct feed *st, const struct cl_page *in);
+
 /* ---- source_small.c ---- */
 
 /* Waits for the first pages. If they are the whole result and have few rows, it

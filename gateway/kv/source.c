@@ -200,7 +200,9 @@ test_filter(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
 
 	env.breathe = breathe;
 	env.arg = src->stmt;
-	return ex_test(&ctx, in->filter, passes);
+	TRY(ex_test(&ctx, in->filter, passes));
+	src->base.unreturned->removed += !*passes;
+	return NULL;
 }
 
 static struct err *
@@ -406,6 +408,7 @@ gw_source_new(struct arena *a, struct gw_stmt *s)
 	src->base.ops = &source_ops;
 	src->base.lags = s->consistency == CL_ONE;
 	src->base.round_trips = &src->round_trips;
+	src->base.unreturned = &src->unreturned;
 	src->base.usage = s->ops->usage;
 	src->magic = GW_SOURCE_MAGIC;
 	src->arena = a;

@@ -60,6 +60,7 @@ struct get {
 	struct gw_rowlocks *locks; /* NULL: rows are only read */
 	bool tries;                /* to get all at once: it waits for nobody */
 	uint64_t lock_until_us;    /* by lock_timeout */
+	uint64_t blocked_us; /* when its wait for locked rows began, or 0 */
 	struct gw_as_of as_of;
 	struct want *wants;
 	size_t left;
@@ -403,6 +404,8 @@ get_answer(struct get *g, struct batch *b)
 		    stmt, g->arena, &g->what->read, b->member);
 	} else if (in->reason == CL_REFUSE_LOCKED ||
 		   in->reason == CL_REFUSE_DEADLOCK) {
+		if (!g->blocked_us)
+			g->blocked_us = b->sent_us;
 		/* All of the batch again, at once. */
 		return get_locked(g, (enum cl_refusal)in->reason);
 	} else if (in->reason) {
@@ -501,6 +504,8 @@ batch_send(struct get *g, struct batch *b)
 	    .savepoint = gw_rowlocks_savepoint_now(g->locks),
 	    .points = b->msg.points,
 	    .n_points = b->msg.n_points};
+	if (g->blocked_us && gw_has_level(g->src->stmt, CL_FEATURE_MONITORING))
+		b->lock.waited_us = b->sent_us - g->blocked_us;
 	if (g->what->lock.wait != SQL_ROW_PEEK)
 		gw_rowlocks_at(g->locks, b->member);
 	gw_call_begin(b->peer, &b->call, CL_MSG_LOCK, &b->lock);

@@ -17,6 +17,7 @@ struct gw_source {
 	struct arena *arena;
 	struct gw_stmt *stmt;
 	uint64_t round_trips;             /* use it through base.round_trips */
+	struct sql_unreturned unreturned; /* likewise */
 	struct gw_large_seen *large_seen; /* NULL: the statement only reads */
 	struct gw_retained *retained;     /* NULL: scans retain no rows */
 	/* A lock request has met a table lock, and none has succeeded since. */

@@ -24,7 +24,6 @@
 #include "gateway/kv/trace.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/worker/worker.h"
-#include "sql/access/usage.h"
 
 /* While rows are at hand, replies are looked for after so many rows. */
 #define TURN_ROWS 256u
@@ -58,18 +57,6 @@ row_pk(const struct sql_scan *sc, struct str key)
 
 	return sc->what->index ? str_skip(order, order.len - cur_be16(&c))
 			       : order;
-}
-
-/* The executor counts the rows that it gets, unless a program made them. */
-static void
-count_unsent(const struct sql_scan *sc, const struct cl_page *in)
-{
-	uint64_t sent = sc->what->program      ? 0
-			: sc->what->count_only ? in->count
-					       : in->n_rows;
-
-	if (in->scanned > sent)
-		sql_count_rows(&sc->src->base, sc->what, in->scanned - sent);
 }
 
 /* Bytes from a node: a key of what is scanned. */
@@ -343,6 +330,7 @@ feed_ask(struct feed *st)
 	++*sc->src->base.round_trips;
 	st->msg.suspect = sc->suspect && st->tried < SUSPECT_ROWS;
 	st->msg.unsent = sc->local_filter ? 0 : sc->what->unsent;
+	gw_feed_ask_counts(st);
 	feed_as_of(st);
 	feed_begin(st, peer);
 }
@@ -664,7 +652,7 @@ feed_take(struct feed *st, const struct cl_page *in)
 		    st->scan->what->program, st->leader, &st->plan, in);
 	else
 		st->count += in->count;
-	count_unsent(st->scan, in);
+	gw_feed_count_unsent(st, in);
 	st->tried += st->msg.suspect ? in->scanned : 0;
 	st->done = in->done;
 	st->resumed = true;

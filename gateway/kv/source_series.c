@@ -77,6 +77,7 @@ gw_series_get(struct sql_source *s, struct arena *a,
 		ctx.row = row->vals;
 		if (what->filter)
 			TRY(ex_test(&ctx, what->filter, &found[i]));
+		s->unreturned->removed += !found[i];
 	}
 	return NULL;
 }

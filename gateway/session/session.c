@@ -180,6 +180,9 @@ gw_session_end(struct gw_session *s)
 	s->transactions_ended += s->txn == GW_TXN_IDLE;
 	gw_rowlocks_end(s->ops.locks);
 	s->ops.locks = NULL;
+	if (s->times_waits)
+		fiber_time_waits(NULL, NULL);
+	s->times_waits = false;
 	gw_trace_tell(s->trace, gw_session_notice, s);
 	/* A cancel that came too late is for nobody. */
 	if (!gw_activity_ending(s))
@@ -330,6 +333,7 @@ session_close(struct gw_session *s)
 	s->magic = 0;
 	ex_user_types_use(NULL);
 	gw_session_guard_fiber(NULL);
+	fiber_time_waits(NULL, NULL);
 	arena_free(s->arena);
 }
 

@@ -184,6 +184,8 @@ struct gw_session {
 	bool running;             /* a statement: a cancel is for it */
 	struct gw_stmt *stmt;     /* that statement's; NULL between two */
 	struct gw_trace *trace;   /* NULL before it was first wanted */
+	struct sql_waits waits;   /* for EXPLAIN ANALYZE */
+	bool times_waits;
 	uint64_t statements_run;
 	uint64_t blocks_ended;
 	struct gw_nesting nesting;

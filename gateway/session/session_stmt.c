@@ -158,6 +158,28 @@ sleep_for(void *arg, double seconds)
 	return gw_stmt_check(s->stmt, s->msg_arena);
 }
 
+/* pg_sleep() is the statement's own time, and no wait. */
+static void
+waited_ev(void *arg, uint64_t us)
+{
+	struct gw_session *s = gw_session_of(arg);
+
+	if (!s->ops.wait_type)
+		s->waits.remote_us += us;
+	else if (strcmp(s->ops.wait_type, "Lock") == 0)
+		s->waits.lock_us += us;
+}
+
+static struct sql_waits
+timed_waits(void *arg)
+{
+	struct gw_session *s = gw_session_of(arg);
+
+	s->times_waits = true;
+	fiber_time_waits(waited_ev, s);
+	return s->waits;
+}
+
 /* What is gathered is also sent: it must not be all that a session may have. */
 static size_t
 batch_bytes(const struct gw_conf *c)
@@ -238,6 +260,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	env->cascade_as = gw_cascade_as;
 	env->run_trigger = gw_routine_trigger;
 	env->run_steps = gw_run_steps;
+	env->waits = timed_waits;
 	env->trigger = s->nesting.routine ? s->nesting.routine->trigger : NULL;
 	env->notice = gw_session_notice;
 	env->notice_arg = s;

@@ -413,6 +413,7 @@ gw_temp_source(struct arena *a, struct gw_stmt *s, struct sql_source *shared,
 	r->shared = shared;
 	r->temp =
 	    gw_overlay_source_new(a, s, gw_temp_rows(s->temp), &rules, env);
+	r->temp->unreturned = shared->unreturned;
 	os = gw_overlay_source_of(r->temp);
 	os->below = os->cluster = NEW(a, struct sql_source);
 	os->below->ops = &empty_ops;

@@ -145,6 +145,7 @@ struct sql_plan {
 	bool analyze;
 	bool costs;
 	bool verbose;
+	bool timing, summary;
 	const struct sql_points *points; /* plan/point.h; may be NULL */
 	/* An UPDATE that changes no column of a foreign key; of an index. */
 	bool keeps_references, keeps_indexes;

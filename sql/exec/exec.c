@@ -1,6 +1,7 @@
 /* Runs: their memory, and the node that is pulled. */
 #include "base/arena_room.h"
 #include "sql/exec/build.h"
+#include "sql/exec/meter.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/row_key.h"
 #include "sql/routine/effects.h"
@@ -36,15 +37,8 @@ sql_node_above(const struct sql_plan_node *plan, struct sql_node *child,
 struct err *
 sql_pull(struct sql_node *n, struct val **row)
 {
-	const uint64_t *trips =
-	    n->x->plan->analyze && n->x->src ? n->x->src->round_trips : NULL;
-	uint64_t before = trips ? *trips : 0;
-
 	*row = NULL;
-	TRY(n->next(n, row));
-	n->loops += !n->loops;
-	if (trips)
-		n->round_trips += *trips - before;
+	TRY(n->x->meter ? sql_meter_pull(n, row) : n->next(n, row));
 	n->rows += *row != NULL;
 	return NULL;
 }
@@ -60,6 +54,26 @@ sql_node_prop(struct sql_node *n, const char *name, const char *text)
 	(*at)->name = name;
 	(*at)->text = text;
 	return *at;
+}
+
+void
+sql_node_list(
+    struct sql_node *n, const char *name, const char **items, uint32_t count)
+{
+	struct buf b = {.arena = n->x->arena};
+	struct sql_prop *p;
+
+	for (uint32_t i = 0; i < count; i++)
+		buf_printf(&b, "%s%s", i ? ", " : "", items[i]);
+	p = sql_node_prop(n, name, count ? buf_cstr(&b) : "()");
+	p->items = items;
+	p->n_items = count;
+}
+
+void
+sql_node_field(struct sql_node *n, const char *name, const char *text)
+{
+	sql_node_prop(n, name, text)->json_only = true;
 }
 
 /* ---- limits ---- */

@@ -750,26 +750,22 @@ static void
 explain(struct agg *g, const struct sql_query *q)
 {
 	struct arena *a = g->node.x->arena;
-	struct buf runs = {.arena = a};
+	const char **runs = NEW_N(a, const char *, g->n_run_keys + 1);
 
 	for (uint32_t k = 0; k < g->n_sets && (q->n_groups || g->n_sets > 1);
 	     k++) {
 		const struct sql_grouping_set *s = &g->sets[k];
-		struct buf b;
+		const char **keys = NEW_N(a, const char *, s->n + 1);
 
-		buf_init(&b, a);
 		for (uint32_t i = 0; i < s->n; i++)
-			buf_printf(&b, "%s%s", i ? ", " : "",
-			    sql_expr_text(
-				a, q, q->groups[s->groups[i]], false));
-		sql_node_prop(
-		    &g->node, "Group Key", s->n ? buf_cstr(&b) : "()");
+			keys[i] =
+			    sql_expr_text(a, q, q->groups[s->groups[i]], false);
+		sql_node_list(&g->node, "Group Key", keys, s->n);
 	}
 	for (uint32_t i = 0; i < g->n_run_keys; i++)
-		buf_printf(&runs, "%s%s", i ? ", " : "",
-		    sql_expr_text(a, q, g->run_keys[i], false));
-	if (runs.len)
-		sql_node_prop(&g->node, "Presorted Key", buf_cstr(&runs));
+		runs[i] = sql_expr_text(a, q, g->run_keys[i], false);
+	if (g->n_run_keys)
+		sql_node_list(&g->node, "Presorted Key", runs, g->n_run_keys);
 }
 
 struct sql_node *

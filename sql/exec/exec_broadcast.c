@@ -309,6 +309,7 @@ sql_build_broadcast(
 	    sql_node_new(x, sizeof *b, "Broadcast Join", broadcast_next);
 	struct sql_node *last = *out = &b->node;
 
+	b->node.role = SQL_PROGRAM_JOIN;
 	b->spec = *spec;
 	b->arena = arena_new(x->work, "broadcast join");
 	buf_init(&b->value, b->arena);

@@ -149,6 +149,7 @@ sql_build_colocated(const struct sql_plan_node *plan, struct sql_node *child)
 	    colocated_next);
 
 	c->node.close = colocated_close;
+	c->node.role = SQL_PROGRAM_JOIN;
 	c->spec = *spec;
 	c->arena = arena_new(x->arena, "matches");
 	c->req = (struct sql_scan_req){.table = spec->inner->table,

@@ -6,6 +6,7 @@
 #include "base/mutate.h"
 #include "base/probe.h"
 #include "sql/exec/build.h"
+#include "sql/exec/meter.h"
 #include "sql/plan/repartition.h"
 
 /* An input of a join with at most so many rows, and a tenth of its estimate,
@@ -67,17 +68,19 @@ run_step(struct sql_exchange *x, struct stage *s)
 	return x->ops->run(x, s->node.scratch, &step, inputs, s->stream);
 }
 
-/* For EXPLAIN ANALYZE: a scan has not seen the rows that nodes have stored. */
+/* For EXPLAIN ANALYZE: no pull has seen the rows that nodes have stored. */
 static void
-note_stream(struct stage *s)
+note_stream(struct stage *s, const struct sql_spent *begun)
 {
 	struct sql_node *shown = &s->node;
 	struct sql_exec *x = shown->x;
+	uint64_t filtered = 0; /* EXPLAIN subtracts these rows */
 
-	while (!shown->title && shown->left)
-		shown = shown->left;
-	shown->rows = s->stream->rows;
-	shown->loops = 1;
+	for (; !shown->title && shown->left; shown = shown->left)
+		filtered += shown->actual.removed;
+	sql_meter_charge(&s->node, begun);
+	if (shown->role == SQL_PROGRAM_NONE)
+		shown->actual.rows = s->stream->rows + filtered;
 	sql_node_prop(shown, "Stored At Nodes",
 	    arena_printf(
 		x->arena, "%" PRIu64 " kB", (s->stream->bytes + 1023) / 1024));
@@ -96,6 +99,7 @@ static struct err *
 run_stage(struct sql_exchange *x, struct stage *s, uint32_t n_keys)
 {
 	struct stage *first = s->inputs[0], *second = s->inputs[1];
+	struct sql_spent begun = sql_meter_read(s->node.x);
 
 	if (second && second->plan->rows < first->plan->rows) {
 		first = second;
@@ -112,8 +116,8 @@ run_stage(struct sql_exchange *x, struct stage *s, uint32_t n_keys)
 		TRY(run_stage(x, second, s->plan->step.n_keys));
 	s->stream = x->ops->stream(x, s->plan->step.output, n_keys);
 	TRY(s->inputs[0] ? run_step(x, s) : fill_leaf(x, s));
-	if (s->node.x->plan->analyze)
-		note_stream(s);
+	if (s->node.x->meter)
+		note_stream(s, &begun);
 	return NULL;
 }
 
@@ -258,22 +262,21 @@ explain_stage(
 {
 	struct arena *a = n->x->arena;
 	bool joins = s->kind == EX_STEP_JOIN;
-	struct buf keys = {.arena = a};
+	const char **keys = NEW_N(a, const char *, s->n_keys + 1);
+	struct buf cond = {.arena = a};
 
 	for (uint32_t i = 0; i < s->n_keys; i++) {
-		const char *key =
-		    sql_expr_text(a, q, s->inputs[0]->keys[i].e, false);
-
+		keys[i] = sql_expr_text(a, q, s->inputs[0]->keys[i].e, false);
 		if (joins)
-			buf_printf(&keys, "%s(%s = %s)", i ? " AND " : "", key,
+			buf_printf(&cond, "%s(%s = %s)", i ? " AND " : "",
+			    keys[i],
 			    sql_expr_text(
 				a, q, s->inputs[1]->keys[i].e, false));
-		else
-			buf_printf(&keys, "%s%s", i ? ", " : "", key);
 	}
-	if (s->n_keys)
-		sql_node_prop(
-		    n, joins ? "Hash Cond" : "Group Key", buf_cstr(&keys));
+	if (s->n_keys && joins)
+		sql_node_prop(n, "Hash Cond", buf_cstr(&cond));
+	else if (s->n_keys)
+		sql_node_list(n, "Group Key", keys, s->n_keys);
 	if (s->cond)
 		sql_node_prop(
 		    n, "Join Filter", sql_expr_text(a, q, s->cond, false));

@@ -22,7 +22,34 @@
 struct sql_prop {
 	const char *name;
 	const char *text; /* NULL: not shown */
+	/* If there are items, JSON has their array instead of the text. */
+	const char **items;
+	uint32_t n_items;
+	bool json_only; /* the text format has it in the title */
 	struct sql_prop *next;
+};
+
+/* What a part of a run has taken, including all that it has called. */
+struct sql_spent {
+	uint64_t us, round_trips;
+	struct sql_waits waits;
+};
+
+/* What EXPLAIN ANALYZE shows of a node: sums over all its loops (meter.h). */
+struct sql_actual {
+	uint64_t loops;
+	uint64_t rows;     /* also those that have stayed on storage nodes */
+	uint64_t removed;  /* by its filter */
+	uint64_t first_us; /* until the first row */
+	struct sql_spent spent;
+	bool in_loop;
+};
+
+/* Which rows of a program at the storage nodes are a node's own. */
+enum sql_program_role {
+	SQL_PROGRAM_NONE,
+	SQL_PROGRAM_INPUT, /* those that the program has taken in */
+	SQL_PROGRAM_JOIN   /* those that its joins have made */
 };
 
 struct sql_node {
@@ -32,12 +59,13 @@ struct sql_node {
 	struct arena *scratch; /* of the row returned last */
 	struct sql_node *left, *right;
 	struct sql_node *sibling; /* for EXPLAIN: the plan of other runs */
-	uint64_t loops, round_trips;
+	struct sql_actual actual;
+	enum sql_program_role role;
 	bool sorted; /* the base rows come in the order of ORDER BY */
 	struct sql_node *older; /* in x->nodes */
 	const char *title;
 	struct sql_prop *props;
-	uint64_t rows;           /* returned: EXPLAIN ANALYZE */
+	uint64_t rows;           /* that it has returned */
 	const uint64_t *changed; /* rows changed; NULL: not a change */
 	struct sql_node_estimate estimate;
 	const struct sql_plan_node *plan; /* set by sql_node_above */
@@ -55,6 +83,11 @@ void *sql_node_above(const struct sql_plan_node *plan, struct sql_node *child,
 struct err *sql_pull(struct sql_node *n, struct val **row);
 struct sql_prop *sql_node_prop(
     struct sql_node *n, const char *name, const char *text);
+/* Adds a line that lists the items. It keeps the array. */
+void sql_node_list(
+    struct sql_node *n, const char *name, const char **items, uint32_t count);
+/* Adds a member to the node's JSON, for a name that the title has already. */
+void sql_node_field(struct sql_node *n, const char *name, const char *text);
 /* The limit of x->work: 53200 with a hint. */
 struct err *sql_work_check(struct sql_exec *x);
 /* Evaluates n expressions into vals. */
@@ -116,9 +149,6 @@ void sql_expand_sets(struct sql_exec *x, struct sql_node **child,
     uint32_t *width, struct expr **es, uint32_t n);
 
 /* ---- exec_change.c ---- */
-/* "Update on t" for EXPLAIN, and otherwise only the verb. */
-const char *sql_change_title(
-    struct sql_exec *x, const char *verb, const struct sql_change *ch);
 struct sql_returning {
 	uint32_t n;
 	struct expr **es;       /* folded */
@@ -307,7 +337,7 @@ struct err *sql_conflicts_met(
 const char *sql_expr_text(struct arena *a, const struct sql_query *q,
     const struct expr *e, bool grouped);
 struct err *sql_explain_node(
-    struct sql_exec *x, const struct sql_need *needs, struct sql_node **out);
+    struct sql_exec *x, const struct sql_prepared *p, struct sql_node **out);
 /* The plan's tree without running it. */
 struct err *sql_plan_root(struct sql_exec *x, struct sql_node **out);
 

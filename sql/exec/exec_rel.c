@@ -175,6 +175,7 @@ filter_next(struct sql_node *n, struct val **row)
 		TRY(ex_test(&ctx, n->plan->u.filter.cond, &pass));
 		if (pass)
 			return NULL;
+		n->actual.removed++;
 	}
 }
 

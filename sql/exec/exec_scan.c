@@ -10,6 +10,7 @@
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/batch/read_ahead.h"
 #include "sql/exec/build.h"
+#include "sql/exec/meter.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/partition/append.h"
 #include "sql/plan/plan_tid.h"
@@ -378,11 +379,37 @@ try_window(struct scan *s)
 	return NULL;
 }
 
+/* For EXPLAIN ANALYZE: returns the source's totals, if the run is measured. */
+static struct sql_unreturned
+unreturned_now(const struct sql_exec *x)
+{
+	return x->meter && x->src->unreturned ? *x->src->unreturned
+					      : (struct sql_unreturned){0};
+}
+
+static struct err *
+measured_next(struct scan *s, bool *more)
+{
+	struct sql_exec *x = s->node.x;
+	struct sql_program_rows *program = &x->meter->program;
+	struct sql_unreturned before = unreturned_now(x), after;
+
+	TRY(s->access.points ? points_next(s, more) : ranges_next(s, more));
+	after = unreturned_now(x);
+	s->node.actual.removed += after.removed - before.removed;
+	program->absorbed += after.absorbed - before.absorbed;
+	program->joined += after.joined - before.joined;
+	program->computed = after.wanted && *more && s->cur.computed;
+	return NULL;
+}
+
 static struct err *
 source_next(struct sql_node *n, bool *more)
 {
 	struct scan *s = CONTAINER(n, struct scan, node);
 
+	if (!s->cached.hit && n->x->meter)
+		return measured_next(s, more);
 	if (!s->cached.hit)
 		return s->access.points ? points_next(s, more)
 					: ranges_next(s, more);
@@ -439,8 +466,10 @@ scan_next(struct sql_node *n, struct val **row)
 
 			TRY(ex_test(&ctx, condition, &pass));
 		}
-		if (!pass)
+		if (!pass) {
+			n->actual.removed++;
 			continue;
+		}
 		/* A row without columns still is a row. */
 		*row = vals ? vals : s->flat;
 		return NULL;
@@ -465,6 +494,7 @@ sql_build_scan(
 
 	*out = &s->node;
 	s->node.close = scan_close;
+	s->node.role = SQL_PROGRAM_INPUT;
 	s->spec = spec;
 	s->req = spec->req;
 	s->lock = spec->lock;
@@ -559,6 +589,8 @@ static struct err *
 count_next(struct sql_node *n, struct val **row)
 {
 	struct count *c = (struct count *)(void *)n;
+	struct sql_unreturned before = unreturned_now(n->x);
+	struct sql_spent begun = sql_meter_read(n->x);
 	uint64_t total;
 
 	*row = NULL;
@@ -566,6 +598,13 @@ count_next(struct sql_node *n, struct val **row)
 		return NULL;
 	c->done = true;
 	TRY(count_rows(scan_of(n->left), n->scratch, &total));
+	/* The scan has done the work without being pulled. */
+	if (n->x->meter) {
+		sql_meter_charge(n->left, &begun);
+		n->left->actual.rows = total;
+		n->left->actual.removed =
+		    unreturned_now(n->x).removed - before.removed;
+	}
 	c->result = val_int(EX_INT8, (int64_t)total);
 	*row = &c->result;
 	return NULL;

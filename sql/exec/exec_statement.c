@@ -6,16 +6,15 @@
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/spill/store.h"
+#include "sql/explain/explain_plan.h"
 #include "sql/partition/tree.h"
 #include "sql/rewrite/target.h"
 #include "sql/trigger/instead.h"
 
-struct err *
-sql_change_node(
+static struct err *
+build_change(
     struct sql_exec *x, const struct sql_change *ch, struct sql_node **out)
 {
-	/* Foreign keys and locks are kept by the outermost run. */
-	ASSERT(!x->parent);
 	if (sql_change_is_instead(ch))
 		return sql_instead_node(x, ch, out);
 	if (ch->kind == SQL_STMT_UPDATE || ch->kind == SQL_STMT_DELETE ||
@@ -24,6 +23,18 @@ sql_change_node(
 		    ch->kind == SQL_STMT_DELETE));
 	return ch->kind == SQL_STMT_INSERT ? sql_insert_node(x, ch, out)
 					   : sql_modify_node(x, ch, out);
+}
+
+struct err *
+sql_change_node(
+    struct sql_exec *x, const struct sql_change *ch, struct sql_node **out)
+{
+	/* Foreign keys and locks are kept by the outermost run. */
+	ASSERT(!x->parent);
+	TRY(build_change(x, ch, out));
+	if (x->plan->explain)
+		sql_explain_change(*out, ch);
+	return NULL;
 }
 
 bool

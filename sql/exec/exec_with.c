@@ -1,6 +1,7 @@
 /* WITH queries that keep their rows, and recursion. */
 #include "sql/exec/batch/prefetch.h"
 #include "sql/exec/build.h"
+#include "sql/exec/meter.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/rescan.h"
@@ -249,7 +250,7 @@ rescan(struct recursion *r)
 	swap_stores(r);
 	s->reader = sql_reader_new(r->working);
 	for (n = r->term; n; n = n->left)
-		n->loops++;
+		sql_meter_restart(n);
 	return true;
 }
 

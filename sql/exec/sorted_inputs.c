@@ -1,6 +1,7 @@
 /* Nodes that combine sorted inputs, or hand them to joins. */
 #include "base/heap.h"
 #include "sql/exec/build.h"
+#include "sql/exec/nested.h"
 #include "sql/exec/spill/sorter.h"
 #include "sql/plan/nearest.h"
 
@@ -168,6 +169,19 @@ open_ring(struct rings *r)
 	return plan ? sql_build(r->node.x, plan, &r->ring) : NULL;
 }
 
+/* For EXPLAIN ANALYZE, which shows each ring as a loop. */
+static void
+keep_ring(struct sql_node *n)
+{
+	struct rings *r = (struct rings *)(void *)n;
+
+	if (!n->x->meter || !r->ring)
+		return;
+	if (n->left == r->ring)
+		n->left = NULL;
+	sql_explain_keep(n->x, &n->left, r->ring);
+}
+
 static struct err *
 rings_next(struct sql_node *n, struct val **row)
 {
@@ -179,12 +193,13 @@ rings_next(struct sql_node *n, struct val **row)
 		if (*row)
 			break;
 		r->at.rows += r->ring->rows;
+		keep_ring(n);
 		TRY(open_ring(r));
 	}
 	return NULL;
 }
 
-/* EXPLAIN shows the first ring. */
+/* Without ANALYZE, EXPLAIN shows the first ring. */
 struct err *
 sql_build_rings(
     struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
@@ -193,6 +208,7 @@ sql_build_rings(
 	    sql_node_new(x, sizeof *r, "Nearest First", rings_next);
 
 	*out = &r->node;
+	r->node.close = keep_ring;
 	r->plan = plan->u.rings;
 	TRY(open_ring(r));
 	r->node.left = r->ring;

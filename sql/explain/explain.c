@@ -1,10 +1,11 @@
-/* EXPLAIN: the tree of nodes as lines of text, or as JSON. */
+/* EXPLAIN: runs the statement for ANALYZE, and passes the tree of nodes to an
+ * output format. */
 #include "sql/explain/explain.h"
 
 #include "expr/guarded.h"
-#include "expr/json/to_json.h"
 #include "sql/exec/nested.h"
 #include "sql/explain/explain_cost.h"
+#include "sql/explain/format.h"
 #include "sql/plan/conceal.h"
 #include "sql/plan/subquery.h"
 
@@ -15,29 +16,16 @@ struct explain {
 	 * concealed. */
 	struct sql_node *shown;
 	struct sql_exec *run;
-	struct buf text;
+	const struct sql_explain_format *format;
+	struct sql_explain_output out;
+	struct sql_shown_summary summary;
+	const struct sql_node *top; /* the first step that was shown */
+	const char *subplan;        /* the name of the plan being shown */
+	bool begins_subplan;        /* the next step is its first */
 	size_t at;
 	struct val line;
 	bool done;
-	bool json;
-	int open;            /* JSON: nodes whose objects are not closed yet */
-	const char *subplan; /* JSON: the name of the next node's plan */
-	const char *serialize; /* the format of that option, or NULL */
-	uint64_t serialized;   /* bytes of the result's DataRow messages */
 };
-
-static void
-indent(struct buf *b, int depth, bool arrow)
-{
-	int blanks = depth == 0 ? (arrow ? 0 : 2)
-		     : arrow    ? 6 * depth - 4
-				: 6 * depth + 2;
-
-	for (int i = 0; i < blanks; i++)
-		buf_u8(b, ' ');
-	if (arrow && depth > 0)
-		buf_str(b, STR("->  "));
-}
 
 /* ---- plans that run many times ---- */
 
@@ -46,6 +34,20 @@ same_title(const struct sql_node *x, const struct sql_node *y)
 {
 	return x->title && y->title ? strcmp(x->title, y->title) == 0
 				    : x->title == y->title;
+}
+
+static struct sql_prop *
+copy_prop(struct arena *a, const struct sql_prop *p)
+{
+	struct sql_prop *copy = arena_dup(a, p, sizeof *p);
+
+	copy->next = NULL;
+	copy->text = arena_strdup(a, p->text);
+	if (p->items)
+		copy->items = NEW_N(a, const char *, p->n_items + 1);
+	for (uint32_t i = 0; i < p->n_items; i++)
+		copy->items[i] = arena_strdup(a, p->items[i]);
+	return copy;
 }
 
 static struct sql_node *
@@ -59,9 +61,7 @@ copy_of(struct arena *a, const struct sql_node *n)
 	for (const struct sql_prop *p = n->props; p; p = p->next) {
 		if (!p->text)
 			continue;
-		*to = NEW(a, struct sql_prop);
-		(*to)->name = p->name;
-		(*to)->text = arena_strdup(a, p->text);
+		*to = copy_prop(a, p);
 		to = &(*to)->next;
 	}
 	return copy;
@@ -83,203 +83,83 @@ sql_explain_keep(
 			at = &(*at)->sibling;
 		if (!*at)
 			*at = copy_of(x->arena, plan);
-		(*at)->rows += plan->rows;
-		(*at)->loops += plan->loops;
-		(*at)->round_trips += plan->round_trips;
+		sql_actual_add(&(*at)->actual, &plan->actual);
 		sql_explain_keep(x, &(*at)->left, plan->left);
 		shown = &(*at)->right;
 	}
 }
 
-/* ---- text ---- */
+/* ---- the steps ---- */
 
-/* Round trips depend on the cluster, so COSTS OFF leaves them out. */
-static void
-show_counts(struct buf *b, const struct sql_node *n, const struct sql_plan *p)
-{
-	buf_printf(b, " (actual rows=%llu", (unsigned long long)n->rows);
-	if (n->loops > 1)
-		buf_printf(b, " loops=%llu", (unsigned long long)n->loops);
-	if (p->costs && n->round_trips)
-		buf_printf(
-		    b, " round trips=%llu", (unsigned long long)n->round_trips);
-	buf_u8(b, ')');
-}
+/* Where a node is shown. A node without a title is part of the step below it,
+ * as projections and filters are in PostgreSQL. */
+struct place {
+	const struct sql_node *parent;
+	int depth;
+	/* The topmost such part above the node, or NULL; and the rows that the
+	 * filters among these parts have rejected. */
+	const struct sql_actual *part;
+	uint64_t filtered;
+};
 
 static void
-show_node(struct buf *b, const struct sql_node *n, int depth,
-    const struct sql_plan *plan, bool counted)
+show_step(struct explain *e, const struct sql_node *n, const struct place *at)
 {
-	struct sql_node_estimate e = sql_explain_costs(n);
+	struct sql_shown_step s = {.node = n,
+	    .parent = at->parent,
+	    .depth = at->depth,
+	    .subplan = at->depth == 1 ? e->subplan : NULL,
+	    .begins_subplan = e->begins_subplan,
+	    .counted = e->run->plan->analyze,
+	    .actual = n->actual};
 
-	indent(b, depth, true);
-	buf_str(b, str_c(n->title));
-	if (plan->costs)
-		buf_printf(b, "  (cost=%.2f..%.2f rows=%.0f width=%u)",
-		    e.startup, e.total, e.rows, e.width);
-	if (counted)
-		show_counts(b, n, plan);
-	buf_u8(b, '\n');
-	for (const struct sql_prop *p = n->props; p; p = p->next) {
-		if (!p->text)
-			continue;
-		indent(b, depth, false);
-		buf_printf(b, "%s: %s\n", p->name, p->text);
+	if (at->part && at->part->spent.us >= n->actual.spent.us &&
+	    at->part->spent.round_trips >= n->actual.spent.round_trips) {
+		s.actual.spent = at->part->spent;
+		s.actual.first_us = at->part->first_us;
 	}
-}
-
-/* ---- JSON ---- */
-
-static void
-json_line(struct buf *b, int level, const char *text)
-{
-	buf_printf(b, "\n%*s%s", 2 * level, "", text);
-}
-
-/* Starts a member, other than the first, of the innermost open node. */
-static void
-json_key(struct explain *e, const char *key)
-{
-	buf_u8(&e->text, ',');
-	json_line(&e->text, 2 * e->open + 1, "");
-	json_quote(&e->text, str_c(key));
-	buf_str(&e->text, STR(": "));
-}
-
-static void
-json_text(struct explain *e, const char *key, const char *text)
-{
-	json_key(e, key);
-	json_quote(&e->text, str_c(text));
-}
-
-static void
-json_count(struct explain *e, const char *key, uint64_t count)
-{
-	json_key(e, key);
-	buf_printf(&e->text, "%llu", (unsigned long long)count);
-}
-
-static void
-json_costs(struct explain *e, const struct sql_node *n)
-{
-	struct sql_node_estimate costs = sql_explain_costs(n);
-
-	json_key(e, "Startup Cost");
-	buf_printf(&e->text, "%.2f", costs.startup);
-	json_key(e, "Total Cost");
-	buf_printf(&e->text, "%.2f", costs.total);
-	json_count(e, "Plan Rows", (uint64_t)costs.rows);
-	json_count(e, "Plan Width", costs.width);
-}
-
-/* Closes the open nodes at `depth` and below. The list of plans that holds the
- * node at `depth` stays open. */
-static void
-show_serialization(struct explain *e)
-{
-	unsigned long long kb = (e->serialized + 1023) / 1024;
-
-	if (e->serialize && e->json)
-		buf_printf(&e->text,
-		    ",\n    \"Serialization\": {\n      \"Output Volume\": "
-		    "%llu,\n"
-		    "      \"Format\": \"%s\"\n    }",
-		    kb, e->serialize);
-	else if (e->serialize)
-		buf_printf(&e->text,
-		    "Serialization: output=%llukB  format=%s\n", kb,
-		    e->serialize);
-}
-
-static void
-json_close(struct explain *e, int depth)
-{
-	while (e->open > depth) {
-		json_line(&e->text, 2 * e->open--, "}");
-		if (e->open > depth)
-			json_line(&e->text, 2 * e->open + 1, "]");
+	s.actual.rows -=
+	    at->filtered < s.actual.rows ? at->filtered : s.actual.rows;
+	s.actual.removed += at->filtered;
+	/* The top of a concealed plan gets the figures of the result. */
+	if (!e->top && e->root != e->shown) {
+		s.counted = true;
+		s.actual = e->root->actual;
+		s.actual.rows = e->root->rows;
+		s.actual.removed = 0;
 	}
-	if (depth > 0)
-		return;
-	show_serialization(e);
-	json_line(&e->text, 1, "}");
+	e->top = e->top ? e->top : n;
+	e->begins_subplan = false;
+	e->format->step(&e->out, &s);
 }
 
-/* Opens the object of a node. Nodes arrive in preorder. */
-static void
-json_open(struct explain *e, int depth)
+static struct place
+place_below(const struct sql_node *n, struct place at)
 {
-	if (e->open > depth) {
-		json_close(e, depth);
-		buf_u8(&e->text, ',');
-	} else if (e->open > 0) {
-		json_key(e, "Plans");
-		buf_u8(&e->text, '[');
-	}
-	if (e->open++ == 0)
-		json_line(&e->text, 1, "{");
-	json_line(&e->text, 2 * e->open, e->open == 1 ? "\"Plan\": {" : "{");
+	if (n->title)
+		return (struct place){.parent = n, .depth = at.depth + 1};
+	if (n->right || (n->left && n->left->sibling))
+		return (struct place){.parent = at.parent, .depth = at.depth};
+	if (!at.part && n->actual.loops)
+		at.part = &n->actual;
+	at.filtered += n->actual.removed;
+	return at;
 }
 
-/* A title without the relation and the index that it names. */
-static struct str
-node_type(const char *title)
-{
-	const char *end = title;
-
-	while (*end && strncmp(end, " on ", 4) != 0 &&
-	       strncmp(end, " using ", 7) != 0)
-		end++;
-	return str_of(title, (size_t)(end - title));
-}
-
-static void
-json_node(struct explain *e, const struct sql_node *n, int depth, bool counted)
-{
-	const struct sql_plan *plan = e->node.x->plan;
-	uint64_t loops = n->loops ? n->loops : 1;
-
-	json_open(e, depth);
-	json_line(&e->text, 2 * e->open + 1, "\"Node Type\": ");
-	json_quote(&e->text, node_type(n->title));
-	json_text(e, "Description", n->title);
-	if (e->subplan && depth == 1)
-		json_text(e, "Subplan Name", e->subplan);
-	if (plan->costs)
-		json_costs(e, n);
-	if (counted) {
-		/* Programs that read this key expect the mean of the loops. */
-		json_count(e, "Actual Rows", (n->rows + loops / 2) / loops);
-		json_count(e, "Actual Loops", n->loops);
-		if (plan->costs && !e->run->concealed)
-			json_count(e, "Round Trips", n->round_trips);
-	}
-	for (const struct sql_prop *p = n->props; p; p = p->next)
-		if (p->text)
-			json_text(e, p->name, p->text);
-}
-
-/* ---- the plan in either format ---- */
-
-/* Nodes without a title show through. */
 static struct err *
-show(struct explain *e, const struct sql_node *n, int depth)
+show(struct explain *e, const struct sql_node *n, struct place at)
 {
 	TRY(sql_check_stack(e->node.x->arena, 0));
 	for (; n; n = n->sibling ? n->sibling : n->right) {
-		int below = depth + (n->title != NULL);
-		bool counted = e->run->plan->analyze || n->loops;
+		struct place below = place_below(n, at);
 
-		if (n->title && e->json)
-			json_node(e, n, depth, counted);
-		else if (n->title)
-			show_node(&e->text, n, depth, e->node.x->plan, counted);
+		if (n->title)
+			show_step(e, n, &at);
 		TRY(show(e, n->left, below));
 		if (n->sibling)
 			TRY(show(e, n->right, below));
 		else
-			depth = below;
+			at = below;
 	}
 	return NULL;
 }
@@ -288,11 +168,9 @@ static struct err *
 show_subplan(struct explain *e, const char *name, struct sql_node *n)
 {
 	TRY(sql_explain_estimate(e->node.x->arena, n));
-	if (e->json)
-		e->subplan = name;
-	else
-		buf_printf(&e->text, "  %s\n", name);
-	return show(e, n, 1);
+	e->subplan = name;
+	e->begins_subplan = true;
+	return show(e, n, (struct place){.parent = e->top, .depth = 1});
 }
 
 /* Lists the WITH queries and subqueries under the plan: those that have run, or
@@ -336,17 +214,7 @@ show_nested(struct explain *e)
 		   : NULL;
 }
 
-/* The top of a concealed plan gets the number of rows in the result. */
-static void
-count_result(struct explain *e)
-{
-	struct sql_node *top = e->shown;
-
-	while (!top->title && top->left)
-		top = top->left;
-	top->rows = e->root->rows;
-	top->loops = 1;
-}
+/* ---- running ---- */
 
 /* Converts a row as if it were sent, and counts its bytes. */
 static struct err *
@@ -355,14 +223,16 @@ serialize_row(struct explain *e, struct arena *a, const struct val *row)
 	const struct sql_exec *x = e->node.x;
 	uint32_t n = x->plan->query ? x->plan->query->n_visible
 				    : x->plan->change->n_returning;
+	uint64_t begun_us = sql_meter_read(x).us;
 	struct buf b;
 
 	buf_init(&b, a);
 	for (uint32_t i = 0; i < n; i++)
 		if (!row[i].null)
-			TRY(ex_output(
-			    &b, a, x->env->ex, row[i], *e->serialize == 'b'));
-	e->serialized += sizeof(int16_t) + n * sizeof(int32_t) + b.len;
+			TRY(ex_output(&b, a, x->env->ex, row[i],
+			    *e->summary.serialize == 'b'));
+	e->summary.serialized += sizeof(int16_t) + n * sizeof(int32_t) + b.len;
+	e->summary.serialize_us += sql_meter_read(x).us - begun_us;
 	return NULL;
 }
 
@@ -379,7 +249,7 @@ run_plan(struct explain *e)
 		TRY(sql_pull(e->root, &row));
 		if (!row)
 			return NULL;
-		if (!e->serialize)
+		if (!e->summary.serialize)
 			continue;
 		arena_reset(scratch);
 		if ((failed = serialize_row(e, scratch, row)))
@@ -393,25 +263,22 @@ make(struct explain *e)
 	struct sql_exec *x = e->node.x;
 
 	if (x->plan->analyze) {
+		uint64_t begun_us = sql_meter_now_us(x);
+
+		x->meter->timing = x->plan->timing;
 		TRY(run_plan(e));
 		/* Nested runs that are still open report when they close. */
 		sql_close_nodes(x);
-		if (e->run->concealed)
-			count_result(e);
+		e->summary.execution_us += sql_meter_now_us(x) - begun_us;
+		/* The calls of triggers would count hidden rows. */
+		if (!e->run->concealed)
+			e->summary.triggers = x->meter->triggers;
 	}
-	buf_init(&e->text, x->arena);
-	if (e->json)
-		buf_u8(&e->text, '[');
 	TRY(sql_explain_estimate(x->arena, e->shown));
-	TRY(show(e, e->shown, 0));
+	TRY(show(e, e->shown, (struct place){0}));
 	e->done = true;
 	TRY(show_nested(e));
-	if (e->open)
-		json_close(e, 0);
-	if (e->json)
-		json_line(&e->text, 0, "]");
-	else
-		show_serialization(e);
+	e->format->end(&e->out, &e->summary);
 	return NULL;
 }
 
@@ -437,31 +304,27 @@ explain_next(struct sql_node *n, struct val **row)
 		explain_close(n);
 		TRY(failed);
 	}
-	if (e->at == e->text.len)
+	if (e->at == e->out.text.len)
 		return NULL;
 	*row = &e->line;
-	if (e->json) {
-		e->line = val_str(EX_JSON, buf_view(&e->text));
-		e->at = e->text.len;
+	if (e->format == &sql_explain_json) {
+		e->line = val_str(EX_JSON, buf_view(&e->out.text));
+		e->at = e->out.text.len;
 		return NULL;
 	}
-	line = (const char *)e->text.p + e->at;
-	end = memchr(line, '\n', e->text.len - e->at);
+	line = (const char *)e->out.text.p + e->at;
+	end = memchr(line, '\n', e->out.text.len - e->at);
 	ASSERT(end != NULL);
 	e->line = val_str(EX_TEXT, str_of(line, (size_t)(end - line)));
 	e->at += (size_t)(end - line) + 1;
 	return NULL;
 }
 
-struct err *
-sql_explain_node(
-    struct sql_exec *x, const struct sql_need *needs, struct sql_node **out)
+static struct err *
+build_plans(struct explain *e, const struct sql_need *needs)
 {
-	struct explain *e = sql_node_new(x, sizeof *e, NULL, explain_next);
+	struct sql_exec *x = e->node.x;
 
-	*out = &e->node;
-	e->node.close = explain_close;
-	e->run = x;
 	if (sql_reads_hidden_data(x->arena, x->env, needs)) {
 		struct sql_plan *plan =
 		    arena_dup(x->arena, x->plan, sizeof *plan);
@@ -476,6 +339,37 @@ sql_explain_node(
 	return e->run->concealed && x->plan->analyze
 		   ? sql_plan_root(x, &e->root)
 		   : NULL;
+}
+
+struct err *
+sql_explain_node(
+    struct sql_exec *x, const struct sql_prepared *p, struct sql_node **out)
+{
+	struct explain *e = sql_node_new(x, sizeof *e, NULL, explain_next);
+	uint64_t begun_us = sql_meter_now_us(x);
+
+	*out = &e->node;
+	e->node.close = explain_close;
+	e->run = x;
+	e->format = sql_explain_type(x->arena, p->stmt) == EX_JSON
+			? &sql_explain_json
+			: &sql_explain_text;
+	TRY(sql_explain_serialize(
+	    x->arena, &p->stmt->u.explain.options, &e->summary.serialize));
+	if (x->plan->analyze) {
+		sql_meter_attach(x);
+		x->meter->timing = x->plan->timing || x->plan->summary;
+	}
+	TRY(build_plans(e, p->needs));
+	/* Subqueries that the planner has run count as execution. */
+	e->summary.execution_us = x->meter ? x->meter->executed_us : 0;
+	e->summary.planning_us =
+	    sql_meter_now_us(x) - begun_us - e->summary.execution_us;
+	/* Round trips depend on the cluster, so COSTS OFF leaves them out. */
+	e->out = (struct sql_explain_output){.text.arena = x->arena,
+	    .options = x->plan,
+	    .shows_remote = x->plan->costs && !e->run->concealed};
+	return NULL;
 }
 
 struct err *
@@ -503,17 +397,6 @@ sql_explain_serialize(
 			    x->position);
 	}
 	return NULL;
-}
-
-struct err *
-sql_explain_use_options(struct sql_node *n, const struct sql_stmt *stmt)
-{
-	struct explain *e = (struct explain *)(void *)n;
-	struct arena *a = n->x->arena;
-
-	e->json = sql_explain_type(a, stmt) == EX_JSON;
-	return sql_explain_serialize(
-	    a, &stmt->u.explain.options, &e->serialize);
 }
 
 uint32_t

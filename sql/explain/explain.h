@@ -4,15 +4,10 @@
 
 #include "sql/sql.h"
 
-struct sql_node;
-
 /* The type of the column that an EXPLAIN statement returns: json or text. */
 uint32_t sql_explain_type(struct arena *a, const struct sql_stmt *stmt);
 /* Reads the option SERIALIZE: *format is "text", "binary", or NULL for none. */
 struct err *sql_explain_serialize(
     struct arena *a, const struct sql_options *o, const char **format);
-/* Gives a node of sql_explain_node the statement's FORMAT and SERIALIZE. */
-struct err *sql_explain_use_options(
-    struct sql_node *n, const struct sql_stmt *stmt);
 
 #endif

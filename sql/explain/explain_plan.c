@@ -2,6 +2,8 @@
 
 #include <math.h>
 
+#include "expr/extension/extension.h"
+#include "sql/bind/system.h"
 #include "sql/exec/partition/append.h"
 #include "sql/explain/explain_cost.h"
 #include "sql/plan/estimate.h"
@@ -121,24 +123,65 @@ explain_keys(struct sql_node *n, const struct sql_plan_node *plan)
 	uint32_t n_presorted =
 	    plan->kind == SQL_PLAN_SORT ? plan->u.sort.presorted : 0;
 	struct arena *a = n->x->arena;
-	struct buf all = {.arena = a}, presorted = {.arena = a};
+	const char **all = NEW_N(a, const char *, plan->n_keys + 1);
+	const char **plain = NEW_N(a, const char *, plan->n_keys + 1);
 
-	for (const struct sql_sort_key *k = keys; k < keys + plan->n_keys;
-	     k++) {
-		const char *comma = k > keys ? ", " : "";
-		const char *text = sql_expr_text(a, q, es[k->out], q->grouped);
+	for (uint32_t i = 0; i < plan->n_keys; i++) {
+		const struct sql_sort_key *k = &keys[i];
 
-		buf_printf(&all, "%s%s%s%s", comma, text,
-		    k->desc ? " DESC" : "",
-		    k->nulls_first == k->desc ? ""
-		    : k->nulls_first          ? " NULLS FIRST"
-					      : " NULLS LAST");
-		if (k < keys + n_presorted)
-			buf_printf(&presorted, "%s%s", comma, text);
+		plain[i] = sql_expr_text(a, q, es[k->out], q->grouped);
+		all[i] =
+		    arena_printf(a, "%s%s%s", plain[i], k->desc ? " DESC" : "",
+			k->nulls_first == k->desc ? ""
+			: k->nulls_first          ? " NULLS FIRST"
+						  : " NULLS LAST");
 	}
-	sql_node_prop(n, "Sort Key", buf_cstr(&all));
+	sql_node_list(n, "Sort Key", all, plan->n_keys);
 	if (n_presorted)
-		sql_node_prop(n, "Presorted Key", buf_cstr(&presorted));
+		sql_node_list(n, "Presorted Key", plain, n_presorted);
+}
+
+void
+sql_explain_table(
+    struct sql_node *n, const struct cl_table *t, const char *alias)
+{
+	struct arena *a = n->x->arena;
+	const char *name = arena_cstr(a, t->name);
+
+	sql_node_field(n, "Relation Name", name);
+	if (n->x->plan->verbose)
+		sql_node_field(n, "Schema",
+		    arena_cstr(
+			a, sql_schema_name(n->x->env->catalog, t->schema)));
+	sql_node_field(n, "Alias", alias ? alias : name);
+}
+
+void
+sql_explain_change(struct sql_node *n, const struct sql_change *ch)
+{
+	static const char *const verbs[] = {[SQL_STMT_INSERT] = "Insert",
+	    [SQL_STMT_UPDATE] = "Update",
+	    [SQL_STMT_DELETE] = "Delete",
+	    [SQL_STMT_MERGE] = "Merge"};
+
+	n->title = arena_printf(n->x->arena, "%s on %.*s", verbs[ch->kind],
+	    STR_FMT(ch->table->name));
+	sql_node_field(n, "Operation", verbs[ch->kind]);
+	sql_explain_table(n, ch->table, NULL);
+}
+
+static void
+explain_relation(struct sql_node *n, const struct sql_rel *r)
+{
+	if (r->kind == SQL_REL_VIRTUAL)
+		sql_node_field(n, "Relation Name", r->virtual->name);
+	else if (r->kind == SQL_REL_CTE || r->kind == SQL_REL_WORKING)
+		sql_node_field(n, "CTE Name", r->with->ast->name);
+	else if (r->kind == SQL_REL_FUNCTION && r->n_calls == 1 &&
+		 r->calls[0].call->node == EX_CALL)
+		sql_node_field(n, "Function Name",
+		    ex_member_name(r->calls[0].call->u.func->name));
+	sql_node_field(n, "Alias", r->name);
 }
 
 void
@@ -150,6 +193,8 @@ sql_explain_plan(struct sql_node *n, const struct sql_plan_node *plan)
 		n->estimate = plan->estimate;
 	if (plan->kind == SQL_PLAN_SCAN)
 		sql_explain_scan(n, plan->u.scan);
+	else if (plan->kind == SQL_PLAN_RELATION)
+		explain_relation(n, plan->u.rel.rel);
 	else if (plan->kind == SQL_PLAN_SORT)
 		cost_sort(n, plan->u.sort.top, plan->u.sort.presorted > 0);
 	else if (plan->kind == SQL_PLAN_PARTIAL &&

@@ -9,41 +9,52 @@
 #include "sql/plan/plan_tid.h"
 #include "sql/plan/scan.h"
 
+/* Returns the kind of scan, and sets *index if its title names one. */
+static const char *
+scan_kind(struct arena *a, const struct sql_scan_spec *s, struct str *index)
+{
+	struct str key =
+	    s->access.index ? s->access.index->name : s->rel->table->pkey_name;
+	bool keyed = s->access.index || s->access.points || s->req.ordered ||
+		     s->access.n_index_cond > 0;
+
+	if (s->access.key && sql_key_is_tid(s->access.key))
+		return "Tid Scan";
+	if (s->req.terms && s->req.terms->op == EX_TERM_NEAREST) {
+		*index = s->req.inverted->name;
+		return "Index Scan";
+	}
+	if (s->access.inverted) {
+		*index = s->access.inverted->name;
+		return "Inverted Index Scan";
+	}
+	if (s->access.n_candidates)
+		return "Bitmap Heap Scan";
+	if (!keyed || !key.len)
+		return "Seq Scan";
+	*index = key;
+	return arena_printf(a, "Index %sScan%s",
+	    s->req.hints & CL_HINT_INDEX_ONLY ? "Only " : "",
+	    s->req.reverse ? " Backward" : "");
+}
+
 static void
 set_title(struct sql_node *n, const struct sql_scan_spec *s)
 {
-	struct arena *a = n->x->arena;
-	const struct cl_table *t = s->rel->table;
-	struct str key = s->access.index ? s->access.index->name : t->pkey_name;
-	bool keyed = s->access.index || s->access.points || s->req.ordered ||
-		     s->access.n_index_cond > 0;
-	const char *alias;
+	struct buf b = {.arena = n->x->arena};
+	const struct sql_rel *r = s->rel;
+	struct str index = STR_NONE;
 
-	alias = s->rel->aliased ? arena_printf(a, " %s", s->rel->name) : "";
-	if (s->access.empty)
-		n->title = "Result";
-	else if (s->access.key && sql_key_is_tid(s->access.key))
-		n->title = arena_printf(
-		    a, "Tid Scan on %.*s%s", STR_FMT(t->name), alias);
-	else if (s->req.terms && s->req.terms->op == EX_TERM_NEAREST)
-		n->title = arena_printf(a, "Index Scan using %.*s on %.*s%s",
-		    STR_FMT(s->req.inverted->name), STR_FMT(t->name), alias);
-	else if (s->access.inverted)
-		n->title = arena_printf(a,
-		    "Inverted Index Scan using %.*s on %.*s%s",
-		    STR_FMT(s->access.inverted->name), STR_FMT(t->name), alias);
-	else if (s->access.n_candidates)
-		n->title = arena_printf(
-		    a, "Bitmap Heap Scan on %.*s%s", STR_FMT(t->name), alias);
-	else if (keyed && key.len)
-		n->title =
-		    arena_printf(a, "Index %sScan %susing %.*s on %.*s%s",
-			s->req.hints & CL_HINT_INDEX_ONLY ? "Only " : "",
-			s->req.reverse ? "Backward " : "", STR_FMT(key),
-			STR_FMT(t->name), alias);
-	else
-		n->title = arena_printf(
-		    a, "Seq Scan on %.*s%s", STR_FMT(t->name), alias);
+	buf_str(&b, str_c(scan_kind(b.arena, s, &index)));
+	if (index.len) {
+		buf_printf(&b, " using %.*s", STR_FMT(index));
+		sql_node_field(n, "Index Name", arena_cstr(b.arena, index));
+	}
+	buf_printf(&b, " on %.*s", STR_FMT(r->table->name));
+	if (r->aliased)
+		buf_printf(&b, " %s", r->name);
+	n->title = buf_cstr(&b);
+	sql_explain_table(n, r->table, r->aliased ? r->name : NULL);
 }
 
 static const char *
@@ -143,11 +154,12 @@ sql_explain_scan(struct sql_node *n, const struct sql_scan_spec *s)
 	const struct sql_query *q = s->node.query;
 	struct sql_exec *x = n->x;
 
-	set_title(n, s);
 	if (s->access.empty) {
+		n->title = "Result";
 		sql_node_prop(n, "One-Time Filter", "false");
 		return;
 	}
+	set_title(n, s);
 	if (s->access.n_index_cond)
 		sql_node_prop(n, "Index Cond",
 		    sql_expr_text(x->arena, q,

@@ -50,7 +50,8 @@ struct sql_exec {
 	struct map *cascaded;
 	bool batched; /* an inserted row has waited for later ones */
 	const struct sql_services *services;
-	uint8_t *traits;    /* traits.c; only in the outermost run */
+	uint8_t *traits;         /* traits.c; only in the outermost run */
+	struct sql_meter *meter; /* exec/meter.h; NULL without ANALYZE */
 	bool exchange_lost; /* so no further one is planned (repartition.h) */
 };
 

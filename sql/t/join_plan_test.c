@@ -201,8 +201,9 @@ parameters_override_costs(void)
 static bool
 run_shows(struct library *l, const char *sql, const char *text)
 {
-	const char *plan = fixture_run(&l->f,
-	    arena_printf(l->f.arena, "EXPLAIN (ANALYZE, COSTS OFF) %s", sql));
+	const char *plan = fixture_run(
+	    &l->f, arena_printf(l->f.arena,
+		       "EXPLAIN (ANALYZE, COSTS OFF, TIMING OFF) %s", sql));
 
 	return strstr(plan, text) != NULL;
 }

@@ -272,10 +272,10 @@ explain_names_nodes_as_postgresql_does(void)
 	    "EXPLAIN 3\n");
 	CHECK(memsource_rows(&f.mem, fixture_table(&f, "t")) == 1000);
 	CHECK_STR(fixture_run(&f,
-		      "EXPLAIN (ANALYZE, COSTS OFF) DELETE FROM t WHERE id > "
-		      "995"),
-	    "|Delete on t (actual rows=0)\n"
-	    "|  ->  Index Scan using t_pkey on t (actual rows=5)\n"
+		      "EXPLAIN (ANALYZE, COSTS OFF, TIMING OFF, SUMMARY OFF) "
+		      "DELETE FROM t WHERE id > 995"),
+	    "|Delete on t (actual rows=0 loops=1)\n"
+	    "|  ->  Index Scan using t_pkey on t (actual rows=5 loops=1)\n"
 	    "|        Index Cond: (id > 995)\n"
 	    "EXPLAIN 3\n");
 	CHECK(memsource_rows(&f.mem, fixture_table(&f, "t")) == 995);

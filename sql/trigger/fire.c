@@ -5,6 +5,7 @@
 #include "expr/scalar/tid.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/constraint/foreign_route.h"
+#include "sql/exec/meter.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/modify/system_values.h"
 #include "sql/partition/tree.h"
@@ -439,12 +440,16 @@ static struct err *
 fire_statement(const struct sql_armed *t)
 {
 	struct arena *a = t->of->x->arena;
+	uint64_t begun_us = sql_meter_read(t->of->x).us;
 	struct val result;
 	bool wanted;
 
 	TRY(sql_trigger_wanted(t, a, NULL, NULL, &wanted));
-	return wanted ? call_before(t, a, &(struct sql_edit){0}, &result)
-		      : NULL;
+	if (!wanted)
+		return NULL;
+	TRY(call_before(t, a, &(struct sql_edit){0}, &result));
+	sql_meter_trigger(t->of->x, t->trigger, t->of->table, 1, begun_us);
+	return NULL;
 }
 
 /* An action that runs after a trigger has seen the transition tables starts new
@@ -498,15 +503,11 @@ take_result(const struct sql_triggers *ts, struct arena *a, struct val result,
 }
 
 static struct err *
-fire_row(
+call_for_row(
     struct sql_armed *t, struct arena *a, const struct sql_edit *e, bool *keep)
 {
 	struct val *old = e->old, *next = e->next, result;
-	bool wanted;
 
-	TRY(sql_trigger_wanted(t, a, old, next, &wanted));
-	if (!wanted)
-		return NULL;
 	if (t->trigger->routine < CL_ID_FIRST)
 		return sql_builtin_trigger(t, a, old, next, keep);
 	if (sql_fire_inlined(t, a, old, next, keep))
@@ -514,6 +515,25 @@ fire_row(
 	TRY(call_before(t, a, e, &result));
 	*keep = !result.null;
 	return *keep && next ? take_result(t->of, a, result, next) : NULL;
+}
+
+static struct err *
+fire_row(
+    struct sql_armed *t, struct arena *a, const struct sql_edit *e, bool *keep)
+{
+	const struct sql_exec *x = t->of->x;
+	uint64_t begun_us;
+	bool wanted;
+
+	TRY(sql_trigger_wanted(t, a, e->old, e->next, &wanted));
+	if (!wanted)
+		return NULL;
+	if (!x->meter)
+		return call_for_row(t, a, e, keep);
+	begun_us = sql_meter_read(x).us;
+	TRY(call_for_row(t, a, e, keep));
+	sql_meter_trigger(x, t->trigger, t->of->table, 1, begun_us);
+	return NULL;
 }
 
 struct err *

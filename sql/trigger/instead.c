@@ -120,14 +120,8 @@ struct err *
 sql_instead_node(
     struct sql_exec *x, const struct sql_change *ch, struct sql_node **out)
 {
-	static const char *const verbs[] = {[SQL_STMT_INSERT] = "Insert",
-	    [SQL_STMT_UPDATE] = "Update",
-	    [SQL_STMT_DELETE] = "Delete",
-	    [SQL_STMT_MERGE] = "Merge"};
-	struct instead *in = sql_node_new(x, sizeof *in,
-	    arena_printf(x->arena, "%s on %.*s", verbs[ch->kind],
-		STR_FMT(ch->table->name)),
-	    instead_next);
+	struct instead *in =
+	    sql_node_new(x, sizeof *in, "Modify", instead_next);
 
 	*out = &in->node;
 	in->steps = (struct sql_steps){.begin = begin, .step = step};

@@ -2,6 +2,7 @@
  * which spill to disk. WHEN is tested when an event is queued. */
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/exec/constraint/ties_int.h"
+#include "sql/exec/meter.h"
 #include "sql/routine/steps.h"
 #include "sql/trigger/trigger_int.h"
 
@@ -147,22 +148,31 @@ sql_fire_after_statement(struct sql_triggers *ts)
 	return e ? err_copy(ts->x->arena, e) : NULL;
 }
 
+/* `again`: speculative execution repeats an earlier call. */
 static struct err *
-fire_entry(struct sql_exec *x, struct arena *a, const struct val *entry)
+fire_entry(
+    struct sql_exec *x, struct arena *a, const struct val *entry, bool again)
 {
 	const struct sql_armed *t = (void *)(uintptr_t)entry[TRIGGER].u.i;
 	struct sql_event *event = (void *)(uintptr_t)entry[EVENT].u.i;
 	struct sql_trigger_data data =
 	    sql_trigger_call_data(t, event, entry + ROWS);
+	uint64_t begun_us;
 	struct val result;
+	struct err *e;
 
 	if (!(t->trigger->type & CL_TRIGGER_ROW) &&
 	    entry[SERIAL].u.i != event->queued)
 		return NULL;
 	event->closed |= t->trigger->old_table.len || t->trigger->new_table.len;
-	if (!sql_trigger_waits(x->env, t->trigger))
+	if (sql_trigger_waits(x->env, t->trigger))
+		return sql_trigger_defer(a, x->env, &data);
+	if (!x->meter)
 		return sql_trigger_run(a, x->env, &data, &result);
-	return sql_trigger_defer(a, x->env, &data);
+	begun_us = sql_meter_read(x).us;
+	e = sql_trigger_run(a, x->env, &data, &result);
+	sql_meter_trigger(x, t->trigger, t->of->table, !again, begun_us);
+	return e;
 }
 
 static bool
@@ -178,17 +188,19 @@ struct firing_steps {
 	struct sql_exec *x;
 	bool early;
 	uint64_t until;
-	uint64_t saved; /* a position in the queue */
+	uint64_t saved;   /* a position in the queue */
+	uint64_t reached; /* the furthest one so far */
 };
 
 static struct err *
 step_ev(void *arg, bool *more)
 {
-	const struct firing_steps *s = arg;
+	struct firing_steps *s = arg;
 	struct sql_exec *x = s->x;
 	struct sql_firing *f = x->firing;
 	struct val *entry;
 	struct err *e;
+	bool again;
 
 	do {
 		*more = sql_events_fired(x) < s->until;
@@ -199,7 +211,10 @@ step_ev(void *arg, bool *more)
 			return NULL;
 	} while (is_early(f, entry) != s->early);
 	arena_reset(f->scratch);
-	e = fire_entry(x, f->scratch, entry);
+	again = sql_events_fired(x) <= s->reached;
+	if (!again)
+		s->reached = sql_events_fired(x);
+	e = fire_entry(x, f->scratch, entry, again);
 	return e ? err_copy(x->arena, e) : sql_tick(x);
 }
 
@@ -224,7 +239,8 @@ static struct err *
 fire_all(struct sql_exec *x, bool early, uint64_t until)
 {
 	uint64_t queued = sql_events_queued(x), fired = sql_events_fired(x);
-	struct firing_steps s = {x, early, until < queued ? until : queued, 0};
+	struct firing_steps s = {
+	    x, early, .until = until < queued ? until : queued};
 	struct sql_pace pace = {0};
 
 	if (fired >= s.until)

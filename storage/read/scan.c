@@ -151,6 +151,11 @@ give_page(struct st_scan *s, bool finished, struct cl_page *out)
 		TRY(st_scan_program_end(s));
 	out->count = s->count;
 	out->scanned = s->scanned - s->passed;
+	if (s->m->hints & CL_HINT_COUNT_ROWS) {
+		out->removed = s->removed;
+		out->taken = s->taken;
+		out->joined = s->joined;
+	}
 	out->n_rows = s->n_rows;
 	out->rows = s->rows;
 	out->done = finished;

@@ -208,6 +208,7 @@ group_selected(void *arg)
 		*w->looked += some.n;
 		s->scanned += some.n;
 		s->at.returned += some.n;
+		s->taken += some.n;
 		s->full |= st_scan_program_is_full(s);
 		w->ended = s->full || (some.n == EX_BATCH_ROWS &&
 					  world_mono_us(s->node->world) >=
@@ -246,6 +247,7 @@ take_selected(void *arg)
 			TRY(ex_filter_test_rest(s->filter, &ctx, &yes));
 		if (yes)
 			TRY(st_scan_accept(s, w->kv, &f));
+		s->removed += !yes;
 		st_scan_check_full(s);
 		w->ended = st_scan_slice_ends(w->slice, ++*w->looked);
 	}
@@ -257,7 +259,7 @@ static uint32_t
 take_by_vectors(struct walk *w, uint32_t from, uint32_t done)
 {
 	struct st_scan *s = w->scan;
-	uint32_t first, skimmed;
+	uint32_t first, skimmed, counted = 0;
 	struct err *e = NULL;
 
 	/* Changes have replaced these rows. */
@@ -271,8 +273,9 @@ take_by_vectors(struct walk *w, uint32_t from, uint32_t done)
 		    CL_SCAN_COUNT &&
 		!s->m->limit &&
 		(!s->filter || ex_filter_is_simple(s->filter)))) {
-		s->count += w->stop - first;
-		s->at.returned += w->stop - first;
+		counted = w->stop - first;
+		s->count += counted;
+		s->at.returned += counted;
 	} else if (s->reader && !s->join) {
 		/* One guard saves each evaluation its own. */
 		e = ex_guarded(s->row, s->env,
@@ -286,6 +289,7 @@ take_by_vectors(struct walk *w, uint32_t from, uint32_t done)
 		done--;
 	skimmed = done - from - (w->taken - first);
 	s->scanned += skimmed;
+	s->removed += skimmed - counted;
 	s->skimmed += skimmed - skimmed / SKIMMED_PER_ROW;
 	*w->looked += skimmed / SKIMMED_PER_ROW;
 	st_scan_check_full(s);

@@ -130,8 +130,10 @@ struct st_scan {
 	uint32_t n_rows, cap_rows;
 	uint64_t bytes;
 	uint64_t count, scanned;
-	uint64_t skimmed;    /* the part of `scanned` that counts as no work */
-	uint64_t passed;     /* the part that is deleted or of other shards */
+	uint64_t skimmed; /* the part of `scanned` that counts as no work */
+	uint64_t passed;  /* the part that is deleted or of other shards */
+	/* For CL_HINT_COUNT_ROWS; as the fields of struct cl_page. */
+	uint64_t removed, taken, joined;
 	uint64_t astray;     /* entries of an index without a row */
 	uint32_t tombstones; /* since the last live row */
 	bool pooled;         /* its slices run in the engine's threads */

@@ -93,6 +93,7 @@ st_scan_program_row(struct st_scan *s, const struct val *row, uint32_t n)
 	struct ex_groups *g = s->sink->groups;
 	uint32_t before;
 
+	s->joined++;
 	if (!g)
 		return add_computed(s, &ctx);
 	before = ex_groups_count(g);
@@ -172,6 +173,7 @@ struct err *
 st_scan_program_take(
     struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
 {
+	s->taken++;
 	if (s->program->n_plain && ex_program_leaves_plain(s->program, f->pk) &&
 	    !mutate("written_row_computed")) {
 		st_scan_add(s, st_scan_page_row(s, s->job, f));

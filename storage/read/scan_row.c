@@ -226,6 +226,7 @@ test_row(
 		    .n_row = s->wanted.n};
 
 		TRY(ex_filter_test(s->filter, &ctx, yes));
+		s->removed += !*yes;
 	}
 	*yes &= !s->mismatch;
 	return NULL;
@@ -367,6 +368,7 @@ take_entry(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 
 		if (use == ST_ENTRY_ROW)
 			take_row(s, kv, key, str_skip(rest, columns), row);
+		s->removed += use == ST_ENTRY_REJECTED;
 		if (use != ST_ENTRY_FETCH)
 			return;
 	}

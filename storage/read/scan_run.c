@@ -437,6 +437,9 @@ take_section(struct st_scan *s, struct st_scan *more)
 	for (uint32_t i = 0; i < more->n_rows; i++)
 		st_scan_add(s, more->rows[i]);
 	s->count += more->count;
+	s->removed += more->removed;
+	s->taken += more->taken;
+	s->joined += more->joined;
 	more->at.returned += s->at.returned;
 	s->at = more->at;
 	s->err = e;

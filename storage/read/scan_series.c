@@ -361,7 +361,7 @@ take_samples(struct taking *t)
 	const struct st_scan_series *x = s->series;
 	struct ex_groups *g = s->program ? st_scan_program_groups(s) : NULL;
 	bool tests = s->filter && !x->steady_filter, yes = true;
-	uint32_t i, end = 0;
+	uint32_t i, end = 0, removed = 0;
 
 	for (i = 0; i < t->run.n && !s->full; i++) {
 		if (i % RESET_SAMPLES == 0)
@@ -369,6 +369,7 @@ take_samples(struct taking *t)
 		TRY(load(t, i));
 		if (tests)
 			TRY(ex_filter_test(s->filter, &t->ctx, &yes));
+		removed += !yes;
 		if (!yes)
 			continue;
 		if (!g) {
@@ -389,6 +390,8 @@ take_samples(struct taking *t)
 		}
 	}
 	t->taken = i;
+	s->removed += removed;
+	s->taken += g ? i - removed : 0;
 	return NULL;
 }
 
@@ -404,6 +407,7 @@ take_run(struct taking *t, const struct st_scan_range *r)
 		TRY(ex_filter_test(s->filter, &t->ctx, &yes));
 	if (!yes) {
 		t->taken = t->run.n;
+		s->removed += t->taken;
 	} else if (counts(s) && !tests) {
 		t->taken = t->run.n;
 		s->count += t->taken;

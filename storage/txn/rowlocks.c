@@ -497,7 +497,7 @@ escalate(struct st_node *n, struct st_holder *h, struct st_held *x,
 
 static enum cl_refusal
 take(struct st_node *n, struct st_holder *h, struct st_held *x,
-    uint64_t until_us)
+    uint64_t waited_us, uint64_t until_us)
 {
 	enum cl_refusal why = CL_REFUSE_NONE;
 	struct cond granted;
@@ -505,7 +505,8 @@ take(struct st_node *n, struct st_holder *h, struct st_held *x,
 	cond_init(&granted, n->world);
 	x->req.owner = &granted;
 	if (!st_locks_acquire(&n->rowlocks->locks, &x->req)) {
-		h->waits_since_us = world_mono_us(n->world);
+		/* It may wrap around: only the difference is used. */
+		h->waits_since_us = world_mono_us(n->world) - waited_us;
 		why = wait_granted(n, &x->req, &granted, until_us, x);
 	}
 	if (x->over)
@@ -596,7 +597,8 @@ lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
 
 	TRY(check_room(n, a, h, m));
 	x = held_new(n, escalates ? a : h->arena, h, m);
-	out->reason = (uint8_t)take(n, h, x, wait_end(n, m, deadline_us));
+	out->reason =
+	    (uint8_t)take(n, h, x, m->waited_us, wait_end(n, m, deadline_us));
 	if (out->reason)
 		return NULL;
 	if (st_drain_refuses_locks(n, h, x, m)) {

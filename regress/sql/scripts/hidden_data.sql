@@ -14,7 +14,7 @@ create function closed.code() returns text stable language plpgsql as $$ begin r
 create view coded as select id from card where code = closed.code();
 analyze card, holder;
 create function plan(query text) returns setof text language plpgsql
-    as $$ begin return query execute 'explain analyze ' || query; end $$;
+    as $$ begin return query execute 'explain (analyze, timing off, summary off) ' || query; end $$;
 -- The conditions whose plan tells a right guess from a wrong one.
 create function leaks(relation text) returns setof text language sql as $$
     select test from unnest(array['pin = %s', 'pin >= %s', 'pin + 0 = %s', 'j @> ''{"pin": %s}''',
@@ -27,7 +27,7 @@ select count(*) from leaks('card');
 grant select on mine, held, coded to sql_guesser;
 set role sql_guesser;
 select leaks('mine');
-explain (analyze, costs off) select * from held where id = 1;
+explain (analyze, timing off, summary off, costs off) select * from held where id = 1;
 explain (costs off) table coded;
 reset role;
 
@@ -36,9 +36,9 @@ alter table card enable row level security;
 create policy p on card using (exists (select from holder h where h.code = card.code));
 set role sql_guesser;
 select leaks('card');
-explain (analyze, costs off) select * from card where id = 1;
-explain (analyze, costs off, format json) select count(*) from mine;
-explain (analyze, costs off) update card set pin = pin + 1 where id in (1, 501) returning id;
+explain (analyze, timing off, summary off, costs off) select * from card where id = 1;
+explain (analyze, timing off, summary off, costs off, format json) select count(*) from mine;
+explain (analyze, timing off, summary off, costs off) update card set pin = pin + 1 where id in (1, 501) returning id;
 select pin from card where id = 501;
 reset role;
 

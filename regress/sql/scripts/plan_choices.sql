@@ -79,5 +79,5 @@ SELECT cheaper_than_input('SELECT * FROM stay LIMIT 1');
 SELECT shown('Index Cond.*', 'SELECT * FROM stay WHERE (since, id) < (90, 5) ORDER BY since DESC, id DESC LIMIT 9');
 SELECT shown('IN \(.*?\)', 'SELECT (SELECT sum(until) FROM stay WHERE since = s.id) FROM stay s ORDER BY id LIMIT 20');
 SELECT shown('OR \d+ more', 'SELECT b.note FROM stay a JOIN stay b ON b.id BETWEEN a.id AND a.until WHERE a.id < 13');
-SELECT shown('Filter.*', $$SELECT * FROM room WHERE id::bigint IN (1, 2, 3, 4, 5, 6) AND wing = ANY ('{a,b,c,d,e,f}')$$);
-SELECT shown('Filter.*', $$SELECT * FROM room WHERE id < 1 OR id > 9 OR wing < 'a' OR wing > 'x' OR id = 5$$);
+SELECT shown('^ *(Filter.*)', $$SELECT * FROM room WHERE id::bigint IN (1, 2, 3, 4, 5, 6) AND wing = ANY ('{a,b,c,d,e,f}')$$);
+SELECT shown('^ *(Filter.*)', $$SELECT * FROM room WHERE id < 1 OR id > 9 OR wing < 'a' OR wing > 'x' OR id = 5$$);

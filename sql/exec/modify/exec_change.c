@@ -18,15 +18,6 @@
 /* PostgreSQL shows no more of a value in "Failing row contains". */
 #define SHOWN_MAX 64
 
-const char *
-sql_change_title(
-    struct sql_exec *x, const char *verb, const struct sql_change *ch)
-{
-	return x->plan->explain ? arena_printf(x->arena, "%s on %.*s", verb,
-				      STR_FMT(ch->table->name))
-				: verb;
-}
-
 struct map *
 sql_written_keys(struct sql_exec *x)
 {

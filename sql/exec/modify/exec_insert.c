@@ -677,8 +677,7 @@ struct err *
 sql_insert_node(
     struct sql_exec *x, const struct sql_change *ch, struct sql_node **out)
 {
-	struct insert *in = sql_node_new(
-	    x, sizeof *in, sql_change_title(x, "Insert", ch), insert_next);
+	struct insert *in = sql_node_new(x, sizeof *in, "Insert", insert_next);
 
 	in->ch = ch;
 	/* A routine has to see the rows before its own. Its statement is

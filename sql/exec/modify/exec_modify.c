@@ -853,11 +853,7 @@ sql_modify_node(
 {
 	const struct sql_joining *j =
 	    ch->joining ? ch->joining : sql_one_action(x->arena, ch);
-	const char *verb = ch->kind == SQL_STMT_MERGE    ? "Merge"
-			   : ch->kind == SQL_STMT_UPDATE ? "Update"
-							 : "Delete";
-	struct modify *m = sql_node_new(
-	    x, sizeof *m, sql_change_title(x, verb, ch), modify_next);
+	struct modify *m = sql_node_new(x, sizeof *m, "Modify", modify_next);
 
 	*out = &m->node;
 	m->steps = (struct sql_steps){.begin = begin, .step = step};

@@ -228,6 +228,7 @@ sql_build_append(
 	struct sql_append_spec *spec = p->spec = plan->u.append;
 
 	*out = &p->node;
+	p->node.role = SQL_PROGRAM_INPUT;
 	if (spec->leaves.n < 2)
 		p->node.title = spec->leaves.n ? NULL : "Result";
 	else if (spec->outs && spec->leaves.merged > 1)

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/resources.h"
 
 #define TEXT "text/plain; charset=utf-8"
 
@@ -27,6 +28,7 @@ report(struct http_server *s, struct http_exchange *x, struct arena *a)
 	struct buf b;
 
 	buf_init(&b, a);
+	resources_sample();
 	if (str_eq(http_request_of(x)->path, STR("/metrics"))) {
 		metric_set(M_READY, s->pages.ready(s->pages.arg));
 		if (wants_deprecated(s, http_request_of(x), a))

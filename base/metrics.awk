@@ -9,6 +9,8 @@ sub(/^METRIC\([A-Z0-9_]+, /, "") {
 	name = substr($0, 1, at - 1)
 	if (kind == "value" || kind == "info" || kind == "peak")
 		kind = "gauge"
+	else if (kind == "total" || kind == "time total")
+		kind = "counter"
 	else if (kind == "by member")
 		kind = "gauge, by member"
 	else if (kind == "by object")

@@ -34,6 +34,8 @@ enum kind {
 	GAUGE,
 	PEAK,
 	VALUE,
+	TOTAL,
+	TIME_TOTAL,
 	HISTOGRAM,
 	BY_MEMBER,
 	BY_CLASS,
@@ -41,15 +43,17 @@ enum kind {
 	INFO
 };
 
-#define SLOTS_COUNTER   1
-#define SLOTS_GAUGE     1
-#define SLOTS_PEAK      1
-#define SLOTS_HISTOGRAM (HIST_SUM + 1)
-#define SLOTS_BY_MEMBER 1 /* unused */
-#define SLOTS_VALUE     1
-#define SLOTS_BY_CLASS  CLASSES
-#define SLOTS_BY_OBJECT 1 /* unused */
-#define SLOTS_INFO      1 /* unused */
+#define SLOTS_COUNTER    1
+#define SLOTS_GAUGE      1
+#define SLOTS_PEAK       1
+#define SLOTS_HISTOGRAM  (HIST_SUM + 1)
+#define SLOTS_BY_MEMBER  1 /* unused */
+#define SLOTS_VALUE      1
+#define SLOTS_TOTAL      1
+#define SLOTS_TIME_TOTAL 1
+#define SLOTS_BY_CLASS   CLASSES
+#define SLOTS_BY_OBJECT  1 /* unused */
+#define SLOTS_INFO       1 /* unused */
 
 enum {
 #define METRIC(id, kind, name, help)                                           \
@@ -81,7 +85,7 @@ struct metric_block {
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct metric_block *blocks; /* of living threads */
-static struct metric_block dead;    /* counters of ended ones, and each VALUE */
+static struct metric_block dead;    /* counters of ended ones; is_of_process */
 /* What is known of members: few, and set now and then, so one lock does. */
 #define BY_MEMBER_MAX 4096u
 static struct by_member {
@@ -130,6 +134,12 @@ merge(uint64_t a, uint64_t b, bool peak)
 	return a > b ? a : b;
 }
 
+static bool
+is_of_process(enum kind k)
+{
+	return k == VALUE || k == TOTAL || k == TIME_TOTAL;
+}
+
 /* A thread's end: its counts stay, its gauges go. */
 static void
 retire(void *arg)
@@ -142,7 +152,7 @@ retire(void *arg)
 	if (*at)
 		*at = b->next;
 	for (int m = 0; m < METRIC_COUNT; m++) {
-		if (defs[m].kind == GAUGE || defs[m].kind == VALUE)
+		if (defs[m].kind == GAUGE || is_of_process(defs[m].kind))
 			continue;
 		for (unsigned i = defs[m].at; i < defs[m].at + defs[m].slots;
 		     i++)
@@ -195,7 +205,8 @@ metric_add(enum metric m, uint64_t n)
 void
 metric_set(enum metric m, int64_t v)
 {
-	put(defs[m].kind == VALUE ? &dead : block(), defs[m].at, (uint64_t)v);
+	put(is_of_process(defs[m].kind) ? &dead : block(), defs[m].at,
+	    (uint64_t)v);
 }
 
 void
@@ -343,6 +354,18 @@ metric_total(enum metric m)
 	return total;
 }
 
+uint64_t
+metric_time_total(enum metric m)
+{
+	uint64_t us;
+
+	ASSERT(defs[m].kind == HISTOGRAM);
+	pthread_mutex_lock(&lock);
+	us = sum(defs[m].at + HIST_SUM, false);
+	pthread_mutex_unlock(&lock);
+	return us;
+}
+
 /* ---- printing, under the lock ---- */
 
 /* A name may carry labels: foo_total{kind="a"}. */
@@ -357,14 +380,16 @@ print_head(struct buf *out, enum metric m)
 {
 	struct str name = bare(defs[m].name);
 	enum kind k = defs[m].kind;
+	bool counts =
+	    k == COUNTER || k == BY_CLASS || k == TOTAL || k == TIME_TOTAL;
 
 	if (m > 0 && str_eq(name, bare(defs[m - 1].name)))
 		return;
 	buf_printf(out, "# HELP %.*s %s\n# TYPE %.*s %s\n", STR_FMT(name),
 	    defs[m].help, STR_FMT(name),
-	    k == COUNTER || k == BY_CLASS ? "counter"
-	    : k == HISTOGRAM              ? "histogram"
-					  : "gauge");
+	    counts           ? "counter"
+	    : k == HISTOGRAM ? "histogram"
+			     : "gauge");
 }
 
 static void
@@ -465,7 +490,12 @@ print_metric(struct buf *out, enum metric m)
 
 	print_head(out, m);
 	switch (defs[m].kind) {
+	case TIME_TOTAL:
+		buf_printf(out, "%s %.6f\n", name,
+		    (double)sum(defs[m].at, false) / 1e6);
+		break;
 	case COUNTER:
+	case TOTAL:
 	case PEAK:
 		buf_printf(out, "%s %" PRIu64 "\n", name,
 		    sum(defs[m].at, defs[m].kind == PEAK));

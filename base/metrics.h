@@ -15,7 +15,8 @@ enum metric {
 
 void metric_add(enum metric m, uint64_t n);
 #define metric_inc(m) metric_add((m), 1)
-/* GAUGE: sets this thread's share. VALUE: sets it for the process. */
+/* GAUGE: sets this thread's share. VALUE, TOTAL and TIME_TOTAL: sets it for the
+ * process. */
 void metric_set(enum metric m, int64_t v);
 void metric_move(enum metric m, int64_t d); /* gauge up or down */
 /* Histogram of microseconds: powers of two from 1 us to 64 s. */
@@ -34,6 +35,8 @@ void metric_peak(enum metric m, uint64_t v);
 /* Sum over threads (PEAK: the highest; HISTOGRAM: how many values; BY_MEMBER:
  * 0). */
 uint64_t metric_total(enum metric m);
+/* HISTOGRAM: the sum of its values, in microseconds. */
+uint64_t metric_time_total(enum metric m);
 /* Prometheus text format 0.0.4. */
 void metrics_print(struct buf *out);
 /* The same, followed by the former names of renamed metrics. These break

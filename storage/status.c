@@ -242,6 +242,27 @@ disk(const struct st_node *n)
 }
 
 static json_t *
+resources(void)
+{
+	static const struct shown shown[] = {
+	    {"cpu_us", M_PROCESS_CPU},
+	    {"resident_bytes", M_PROCESS_RESIDENT},
+	    {"cache_size_bytes", M_ENGINE_CACHE_SIZE},
+	    {"cache_used_bytes", M_ENGINE_CACHE_USED},
+	    {"cache_dirty_bytes", M_ENGINE_CACHE_DIRTY},
+	    {"cache_requests", M_ENGINE_CACHE_REQUESTS},
+	    {"cache_misses", M_ENGINE_CACHE_MISSES},
+	    {"read_us", M_ENGINE_READ_TIME},
+	    {"flushes", M_ENGINE_FLUSH_TIME},
+	};
+	json_t *j = totals(shown, sizeof shown / sizeof *shown);
+
+	json_object_set_new(j, "flush_us",
+	    json_integer((json_int_t)metric_time_total(M_ENGINE_FLUSH_TIME)));
+	return j;
+}
+
+static json_t *
 problem(const struct st_node *n, struct arena *a)
 {
 	struct buf b;
@@ -275,6 +296,7 @@ st_node_status(struct st_node *n, struct buf *out)
 	json_object_set_new(j, "groups", groups(n));
 	json_object_set_new(j, "replication", replication());
 	json_object_set_new(j, "transactions", transactions());
+	json_object_set_new(j, "resources", resources());
 	json_object_set_new(j, "connections", json_integer(n->n_conns));
 	json_object_set_new(
 	    j, "requests", json_integer((json_int_t)n->n_requests));

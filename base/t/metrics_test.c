@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/resources.h"
 #include "base/world_real.h"
 #include "regress/lib/cu.h"
 
@@ -184,6 +185,26 @@ objects_are_escaped_and_bounded(void)
 	arena_free(a);
 }
 
+static void
+totals_of_the_process_are_counters(void)
+{
+	struct arena *a = arena_new(NULL, "t");
+	const char *text;
+	struct buf b;
+
+	resources_sample();
+	CHECK(metric_total(M_PROCESS_RESIDENT) > 100000);
+	metric_set(M_ENGINE_READ_TIME, 2500001);
+	metric_set(M_ENGINE_CACHE_MISSES, 7);
+	buf_init(&b, a);
+	metrics_print(&b);
+	text = buf_cstr(&b);
+	CHECK(
+	    has(text, " counter\nskaidb_engine_read_seconds_total 2.500001\n"));
+	CHECK(has(text, " counter\nskaidb_engine_cache_misses_total 7\n"));
+	arena_free(a);
+}
+
 /* The first needs counters at zero. */
 CU_MAIN("metrics", {"the_text_is_prometheus", the_text_is_prometheus},
     {"counters_add_up", counters_add_up},
@@ -192,5 +213,6 @@ CU_MAIN("metrics", {"the_text_is_prometheus", the_text_is_prometheus},
     {"a_value_belongs_to_the_process", a_value_belongs_to_the_process},
     {"labels_and_former_names", labels_and_former_names},
     {"objects_are_escaped_and_bounded", objects_are_escaped_and_bounded},
+    {"totals_of_the_process_are_counters", totals_of_the_process_are_counters},
     {"gauges_move_both_ways", gauges_move_both_ways},
     {"members_have_a_line_each", members_have_a_line_each})

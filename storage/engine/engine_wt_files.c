@@ -65,7 +65,6 @@ reusable_in(WT_SESSION *s, const char *statistics)
 	return bytes > 0 ? (uint64_t)bytes : 0;
 }
 
-/* Statistics slow every operation, so they are off until the disk is full. */
 static uint64_t
 reusable(void *arg)
 {
@@ -73,11 +72,7 @@ reusable(void *arg)
 	uint64_t bytes;
 	WT_SESSION *s;
 
-	if (!e->has_statistics)
-		e->has_statistics =
-		    e->conn->reconfigure(e->conn, "statistics=(fast)") == 0;
-	if (!e->has_statistics ||
-	    e->conn->open_session(e->conn, NULL, NULL, &s) != 0)
+	if (e->conn->open_session(e->conn, NULL, NULL, &s) != 0)
 		return 0;
 	bytes = reusable_in(s, "statistics:file:rows.wt") +
 		reusable_in(s, "statistics:file:index.wt");
@@ -209,7 +204,7 @@ try_open(struct st_wt *e, struct arena *a, const char *more)
 	    "extensions=[" SNAPPY_EXTENSION "],"
 	    "log=(enabled=true,file_max=%" PRIu64 "%s),"
 	    "transaction_sync=(enabled=false),"
-	    "checkpoint=(wait=300),"
+	    "checkpoint=(wait=300),statistics=(fast),"
 	    "eviction_dirty_target=%" PRIu64 ",eviction_dirty_trigger=%" PRIu64
 	    ",eviction=(threads_min=1,threads_max=2)%s",
 	    c->cache_bytes,
@@ -450,6 +445,7 @@ st_wt_open(struct st_wt *e, struct arena *a)
 	    e->compressed ? "on" : "off");
 	e->checkpointer = st_wt_checkpointer_start(e);
 	st_space_start(e->space, &reclaimer);
+	st_wt_sampling_start(e);
 	e->prefill = st_prefill_start(e->world, e->conf.dir);
 	return NULL;
 }
@@ -459,6 +455,7 @@ st_wt_close(struct st_wt *e)
 {
 	int r;
 
+	st_wt_sampling_stop(e);
 	st_wt_checkpointer_stop(e->checkpointer);
 	st_prefill_stop(e->prefill);
 	st_horizon_close(&e->horizon);

@@ -5,6 +5,7 @@
  *   engine_wt_slow.c   the threads for slow jobs
  *   engine_wt_bulk.c   the bulk load of a restore
  *   engine_wt_damage.c recognizing damaged files, and giving them up
+ *   engine_wt_stats.c  the metrics of the cache
  *   engine_wt_files.c  opening, repairing and compacting the files */
 #ifndef STORAGE_ENGINE_ENGINE_WT_INT_H
 #define STORAGE_ENGINE_ENGINE_WT_INT_H
@@ -35,14 +36,15 @@ struct st_wt {
 	bool compressed;
 	uint64_t dirty_max; /* bytes of changed pages in the cache */
 	struct st_space *space;
-	bool has_statistics; /* of the reclaiming thread */
-	_Atomic bool alarm;  /* WiredTiger spoke of corruption while opening */
+	_Atomic bool alarm; /* WiredTiger spoke of corruption while opening */
 
 	struct st_horizon_writer horizon; /* of the thread that flushes */
 	/* Bytes committed since the last mark; at least one for each job. */
 	_Atomic uint64_t committed;
 	struct st_prefill *prefill;
 	struct st_wt_checkpointer *checkpointer;
+	WT_SESSION *sampler; /* of the loop, for statistics */
+	struct timer sample_timer;
 	struct st_segments *segments;       /* or NULL */
 	struct st_range_hints *range_hints; /* NULL during a bulk load */
 	/* Has KV_ROWS and KV_INDEX to itself; usually NULL. */
@@ -84,6 +86,11 @@ _Noreturn void st_wt_die(const struct st_wt *e, const char *what, int r);
 
 struct st_wt_checkpointer *st_wt_checkpointer_start(struct st_wt *e);
 void st_wt_checkpointer_stop(struct st_wt_checkpointer *c);
+
+/* ---- engine_wt_stats.c ---- */
+
+void st_wt_sampling_start(struct st_wt *e);
+void st_wt_sampling_stop(struct st_wt *e);
 
 /* ---- engine_wt_damage.c ---- */
 

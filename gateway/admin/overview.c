@@ -7,12 +7,15 @@
 #include "base/metrics.h"
 #include "cluster/redundancy.h"
 #include "cluster/roles.h"
+#include "gateway/kv/holds.h"
+#include "gateway/kv/snapshot.h"
+#include "gateway/system/skaidb/backup_status.h"
 #include "gateway/system/skaidb/facts.h"
 
 /* SHOW CLUSTER has just waited for the nodes that are down. */
-#define DISK_WAIT_US      1000000u
-#define DISK_WAIT_DOWN_US 200000u
-#define DISK_LOW_PERCENT  10
+#define WAIT_US          1000000u
+#define WAIT_DOWN_US     200000u
+#define DISK_LOW_PERCENT 10
 
 static void
 release(void *arg)
@@ -50,23 +53,27 @@ is_down(const json_t *member)
 	return strcmp(text_of(member, "state"), "down") == 0;
 }
 
+/* How long to wait for the nodes' answers. */
+static uint64_t
+wait_us(const json_t *members)
+{
+	for (size_t i = 0; i < json_array_size(members); i++)
+		if (is_down(json_array_get(members, i)))
+			return WAIT_DOWN_US;
+	return WAIT_US;
+}
+
 static void
 add_disks(struct gw_admin_call *c, json_t *members)
 {
 	struct gw_worker *w = c->host->worker;
-	uint64_t wait_us = DISK_WAIT_US;
 	struct gw_member_fact *facts;
 	json_t *m;
 	uint32_t n;
 	size_t i;
 
-	json_array_foreach(members, i, m)
-	{
-		if (is_down(m))
-			wait_us = DISK_WAIT_DOWN_US;
-	}
-	gw_facts_members(
-	    w, c->arena, world_mono_us(w->world) + wait_us, &facts, &n);
+	gw_facts_members(w, c->arena,
+	    world_mono_us(w->world) + wait_us(members), &facts, &n);
 	json_array_foreach(members, i, m)
 	{
 		json_t *disk = NULL;
@@ -129,6 +136,61 @@ warn_of_member(struct gw_admin_call *c, const json_t *m)
 			"Less than %d %% of the disk of node %s is free.",
 			DISK_LOW_PERCENT, name),
 		    "Run RECLAIM, add a node, or enlarge the disk.");
+}
+
+/* The state of all archivers, or of all schedules of backups. */
+struct backup_health {
+	bool failing, partial;
+	bool silent, alive; /* some job's gateway is */
+};
+
+static void
+note_job(struct backup_health *h, const struct gw_backup_status *s, bool silent)
+{
+	h->silent |= silent;
+	if (silent || s->state == GW_BACKUP_STOPPED)
+		return;
+	h->alive = true;
+	h->failing |= s->state == GW_BACKUP_RETRYING;
+	h->partial |= s->state == GW_BACKUP_PARTIAL;
+}
+
+/* Any role sees this, so the store and its error are not named. */
+static void
+warn_of_jobs(struct gw_admin_call *c, const char *code, const char *subject,
+    const struct backup_health *h)
+{
+	const char *problem = h->failing   ? "cannot be written"
+			      : h->partial ? "lacks unreachable tables"
+			      : h->silent && !h->alive
+				  ? "has lost the gateway that writes it"
+				  : NULL;
+
+	if (problem)
+		warn(c, code,
+		    arena_printf(c->arena, "%s %s.", subject, problem),
+		    "The view skaidb.backups shows the gateway and the error.");
+}
+
+static void
+warn_of_backups(struct gw_admin_call *c, const json_t *members)
+{
+	struct backup_health archive = {0}, schedule = {0};
+	struct gw_worker *w = c->host->worker;
+	struct cl_holds all = {.n_holds = 0};
+
+	if (gw_snapshots_possible(w))
+		(void)gw_holds_list_within(w, c->arena, wait_us(members), &all);
+	for (uint32_t i = 0; i < all.n_holds; i++) {
+		struct gw_backup_status s;
+
+		if (gw_backup_status_decode(all.holds[i].note, &s) &&
+		    (s.archive || s.schedule.len))
+			note_job(s.schedule.len ? &schedule : &archive, &s,
+			    gw_backup_is_silent(&s, all.holds[i].age_us));
+	}
+	warn_of_jobs(c, "archive_failing", "The archive", &archive);
+	warn_of_jobs(c, "backup_failing", "The scheduled backup", &schedule);
 }
 
 static bool
@@ -251,6 +313,7 @@ gw_admin_cluster(struct gw_admin_call *c)
 	    members, append, &c->out, JSON_COMPACT | JSON_REAL_PRECISION(15));
 	buf_str(&c->out, STR(",\"warnings\":["));
 	put_warnings(c, catalog, members);
+	warn_of_backups(c, members); /* it yields, so `catalog` may go */
 	buf_u8(&c->out, ']');
 	return NULL;
 }

@@ -45,6 +45,13 @@ merge(struct arena *a, struct cl_holds *all, uint32_t *cap,
 bool
 gw_holds_list(struct gw_worker *w, struct arena *a, struct cl_holds *out)
 {
+	return gw_holds_list_within(w, a, ANSWER_US, out);
+}
+
+bool
+gw_holds_list_within(struct gw_worker *w, struct arena *a, uint64_t wait_us,
+    struct cl_holds *out)
+{
 	static const struct cl_holds_get get;
 	struct gw_everyone all;
 	bool answered = false;
@@ -52,7 +59,7 @@ gw_holds_list(struct gw_worker *w, struct arena *a, struct cl_holds *out)
 
 	*out = (struct cl_holds){.n_holds = 0};
 	gw_everyone_ask(&all, w, a, CL_MSG_HOLDS_GET, &get);
-	while (gw_everyone_wait(&all, all.begun_us + ANSWER_US))
+	while (gw_everyone_wait(&all, all.begun_us + wait_us))
 		continue;
 	gw_everyone_end(&all);
 	for (uint32_t i = 0; i < all.n; i++) {

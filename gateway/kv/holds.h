@@ -11,6 +11,9 @@ void gw_hold_send(struct gw_worker *w, const struct cl_history_hold *m);
 /* In a fiber: the holds with a note that any node lists, each in its newest
  * form. Returns false if no node answered. */
 bool gw_holds_list(struct gw_worker *w, struct arena *a, struct cl_holds *out);
+/* The same, but it waits only so long for the nodes. */
+bool gw_holds_list_within(struct gw_worker *w, struct arena *a,
+    uint64_t wait_us, struct cl_holds *out);
 
 /* The stamp of an open snapshot. The worker renews one hold for the oldest. */
 struct gw_kept {

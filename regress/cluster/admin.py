@@ -8,10 +8,12 @@ import json
 import os
 import re
 import resource
+import shutil
 import socket
 import signal
 import ssl
 import struct
+import tempfile
 import time
 
 from lib import TOP, Cluster, Process, free_ports, main
@@ -364,6 +366,25 @@ def statements_can_be_cancelled():
                   else (504, "08007", "unknown"))
         wait_for(lambda: not s.pids(text), 30, "the statement ends")
     s.fails(404, "42704", "/admin/cancel", {"pid": pid})
+
+
+@claim
+def a_failing_archive_is_a_warning_for_every_role():
+    with tempfile.TemporaryDirectory() as top:
+        mount = os.path.join(top, "mount")
+        os.mkdir(mount)
+        with Server(0, archive=os.path.join(mount, "archive")) as s:
+            s.query("create role ann login password 'a'")
+            wait_for(lambda: s.query("select from skaidb.backups where "
+                                     "state = 'archiving'"), 60, "the archive works")
+            check("archive_failing" not in warnings(s))
+            shutil.rmtree(mount)
+            s.query("create table lost as select 1 as n")
+            wait_for(lambda: "archive_failing" in warnings(s), 60, "a warning")
+            shown = str(s.ok("/cluster", login=("ann", "a"))["warnings"])
+            check("archive_failing" in shown and top not in shown, shown)
+            os.makedirs(os.path.join(mount, "archive"))
+            wait_for(lambda: "archive_failing" not in warnings(s), 60, "its end")
 
 
 @claim

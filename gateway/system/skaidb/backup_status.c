@@ -10,6 +10,8 @@
 
 #define MAGIC  'B'
 #define FORMAT 1
+/* A live gateway renews its holds every second. */
+#define SILENT_US (15u * 1000000u)
 /* In the year 6429: later times do not fit into a stamp of 63 bits. */
 #define TIME_MAX_US (CL_STAMP_MS((uint64_t)INT64_MAX) * 1000)
 
@@ -93,4 +95,10 @@ gw_backup_status_decode(struct str note, struct gw_backup_status *out)
 		out->schedule = text(&c);
 	}
 	return cur_ok(&c) && out->state >= GW_BACKUP_RUNNING;
+}
+
+bool
+gw_backup_is_silent(const struct gw_backup_status *s, uint64_t age_us)
+{
+	return !s->finished_us && age_us > SILENT_US;
 }

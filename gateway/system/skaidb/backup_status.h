@@ -35,6 +35,10 @@ struct gw_backup_status {
 	uint64_t due_us;     /* of its next backup; 0: unknown */
 };
 
+/* Whether the job's gateway, which last renewed the note so long ago, has
+ * probably died. */
+bool gw_backup_is_silent(const struct gw_backup_status *s, uint64_t age_us);
+
 /* Replaces bytes that are not UTF-8 by question marks. */
 void gw_backup_status_encode(struct buf *b, const struct gw_backup_status *s);
 /* Returns false if the note is malformed or of another format. The texts are

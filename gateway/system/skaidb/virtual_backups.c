@@ -6,9 +6,6 @@
 #include "gateway/system/skaidb/backup_status.h"
 #include "gateway/worker/access.h"
 
-/* A live gateway renews its holds every second. */
-#define SILENT_US (15u * 1000000u)
-
 /* Only ever appended. */
 enum {
 	KIND,
@@ -107,7 +104,7 @@ fill(const struct sql_virtual *t, const struct sql_env *env,
 
 		if (gw_backup_status_decode(h->note, &status))
 			add_row(out, &status,
-			    !status.finished_us && h->age_us > SILENT_US);
+			    gw_backup_is_silent(&status, h->age_us));
 	}
 	return NULL;
 }

@@ -10,7 +10,7 @@ import { badge, figures, loaded, note, notice } from './widgets.js';
 
 /** @type {Record<Member['state'], import('./widgets.js').Tone>} */
 const STATE_TONES = { up: 'good', down: 'bad', joining: 'info', leaving: 'warn', witness: 'info' };
-const SEVERE_WARNINGS = ['node_down', 'no_quorum', 'disk_full'];
+const SEVERE_WARNINGS = ['node_down', 'no_quorum', 'disk_full', 'archive_failing'];
 const DISK_WARNING_SHARE = 0.9;
 
 /** @param {Cluster} cluster */

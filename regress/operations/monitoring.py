@@ -109,6 +109,29 @@ def all_programs_pass_promtool_and_keep_the_released_names():
 
 
 @claim
+def programs_report_their_processor_time_memory_and_cache():
+    cpu = "skaidb_process_cpu_seconds_total"
+    resident = "skaidb_process_resident_memory_bytes"
+    node = http_port + 2
+    for port in (http_port, node):
+        was = metrics(port)
+        check(1 << 20 < was[resident] < 1 << 34, was[resident])
+        wait_for(lambda: was[cpu] < metrics(port)[cpu] < was[cpu] + 60, 30,
+                 "the processor time rises")
+    was = metrics(node)
+    cluster.query("create table cached as select repeat(md5(g::text), 30) "
+                  "from generate_series(1, 2000) g")
+    wait_for(lambda: all(metrics(node)[name] > was[name] for name in (
+        "skaidb_engine_cache_used_bytes", "skaidb_engine_cache_requests_total")),
+        30, "the cache grows")
+    now = metrics(node)
+    status = json.loads(get(node, "/status"))["resources"]
+    equal(status["cache_size_bytes"], now["skaidb_engine_cache_size_bytes"])
+    check(0 < status["cache_used_bytes"] < status["cache_size_bytes"], status)
+    check(status["cpu_us"] >= now[cpu] * 1e6 - 1 and status["flush_us"] > 0, status)
+
+
+@claim
 def statements_are_timed_by_kind_and_errors_counted_by_class():
     was = metrics(http_port)
     for sql in ("create table kinds (id int primary key)",
@@ -230,6 +253,9 @@ def the_alert_rules_pass_their_tests_and_are_documented():
                  os.path.join(TOP, "doc", "manual", "alerts.md")):
         with open(path) as f:
             equal(set(re.findall(r"\bSkaidb\w+", f.read())), names, path)
+    with open(os.path.join(FILES, "alerts_test.yml")) as f:
+        fired = re.findall(r"alertname: (\w+)\s+exp_alerts:\s+- exp_labels", f.read())
+    equal(names - set(fired), set(), "alerts that no test fires")
 
 
 @claim

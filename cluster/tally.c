@@ -9,7 +9,10 @@ void
 cl_tally_add(struct cl_tally *to, const struct cl_tally *more)
 {
 	for (size_t i = 0; i < CL_N_KINDS; i++)
-		to->n[i] += more->n[i];
+		if (i != CL_N_VACUUM_US)
+			to->n[i] += more->n[i];
+		else if (more->n[i] > to->n[i])
+			to->n[i] = more->n[i];
 }
 
 bool

@@ -37,6 +37,9 @@ enum cl_count_kind { /* the order is on disk */
 	CL_N_FATAL,
 	CL_N_KILLED,
 	CL_N_RESET_US, /* the time of the last reset of one of its relations */
+	/* Of tables, from CL_FEATURE_MONITORING on. */
+	CL_N_VACUUMS,
+	CL_N_VACUUM_US, /* the time of the last one */
 	CL_N_KINDS
 };
 
@@ -45,6 +48,7 @@ struct cl_tally {
 	uint64_t n[CL_N_KINDS];
 };
 
+/* Adds the counts, and keeps the later CL_N_VACUUM_US. */
 void cl_tally_add(struct cl_tally *to, const struct cl_tally *more);
 /* Keeps the tally with the later reset, or else the maximum of each counter.
  * Returns whether `to` has changed. */

@@ -31,6 +31,21 @@ a_merge_keeps_the_maximum_since_the_last_reset(void)
 	CHECK(memcmp(&t, &reset, sizeof t) == 0);
 }
 
+static void
+the_time_of_vacuum_is_not_summed(void)
+{
+	struct cl_tally t = {0, {[CL_N_VACUUMS] = 1, [CL_N_VACUUM_US] = 9}};
+	struct buf b;
+
+	cl_tally_add(&t,
+	    &(struct cl_tally){0, {[CL_N_VACUUMS] = 2, [CL_N_VACUUM_US] = 7}});
+	cl_tally_add(&t, &(struct cl_tally){0});
+	buf_init(&b, vec_arena());
+	buf_str(&b, cl_tally_encode(b.arena, &t));
+	GOLDEN(&b, "01 00 00000000000000000000000000000000000000000000 03 09");
+}
+
 CU_MAIN("tally", {"the_stored_form_is_fixed", the_stored_form_is_fixed},
+    {"the_time_of_vacuum_is_not_summed", the_time_of_vacuum_is_not_summed},
     {"a_merge_keeps_the_maximum_since_the_last_reset",
 	a_merge_keeps_the_maximum_since_the_last_reset})

@@ -354,4 +354,26 @@ def pg_locks_shows_holders_and_waiters():
     equal(later.end(), None)
 
 
+@claim
+def pg_locks_shows_the_statement_that_reads_it():
+    equal(rows(session(), "select relation::regclass::text, mode, granted "
+                          "from pg_locks l join pg_database d on d.oid = l.database "
+                          "where pid = pg_backend_pid()"),
+          [("pg_locks", "AccessShareLock", True)])
+
+
+@claim
+def explain_analyze_has_the_time_of_a_wait_for_a_lock():
+    table("xl_timed")
+    a = run(session(), "begin", "update xl_timed set n = 1 where id = 1")
+    later = blocked(session(), "explain (analyze, format json) "
+                               "update xl_timed set n = 2 where id = 1", a)
+    run(a, "select pg_sleep(0.2)", "commit")
+    equal(later.end(), None)
+    top = later.rows[0][0][0]["Plan"]
+    check(top["Actual Total Time"] >= 200, top)
+    # PostgreSQL does not report it.
+    check(top.get("Lock Wait Time", 200) >= 100, top)
+
+
 main(after=close_all)

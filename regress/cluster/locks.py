@@ -5,6 +5,7 @@ import os
 
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
+from sessions import Later
 
 import pgwire as w
 
@@ -30,7 +31,8 @@ def locks_cross_gateways() -> None:
     equal(state(a, "select pg_advisory_lock(1); begin; lock works"), "")
     check(not is_free(1, 1))
     equal(state(b, "set lock_timeout = 50; select * from works"), "55P03")
-    equal(cluster.query("select locktype from pg_locks where granted order by 1",
+    equal(cluster.query("select locktype from pg_locks where granted and "
+                        "pid <> pg_backend_pid() order by 1",
                         gateway=1), [("advisory",), ("relation",)])
     a.close()
     wait_for(lambda: is_free(1, 1), 10, "the lock is released")
@@ -82,6 +84,27 @@ def restarted_nodes_recover_a_lost_barrier() -> None:
     wait_for(is_blocked, 60, "the nodes have started")
     equal(state(holder, "delete from queue; commit"), "")
     equal(state(writer, "insert into queue values (1)"), "")
+
+
+@claim
+def a_wait_keeps_its_start_when_the_gateway_repeats_its_request() -> None:
+    # A lock request lasts for half of this time.
+    os.environ["SKAIDB_STORAGE_STATEMENT_TIMEOUT_SECS"] = "2"
+    try:
+        own = Cluster(nodes=1, gateways=1, groups=1)
+    finally:
+        del os.environ["SKAIDB_STORAGE_STATEMENT_TIMEOUT_SECS"]
+    with own:
+        own.wait_works()
+        holder = own.connect().cursor()
+        holder.execute("create table waited as select 1 as n")
+        holder.execute("begin; update waited set n = 2")
+        waiter = Later(own.connect(), "update waited set n = 3")
+        wait_for(lambda: own.query("select from pg_locks where locktype = 'tuple' "
+                                   "and now() - waitstart > '2.5 s'"),
+                 20, "the wait is shown as longer than one request")
+        holder.execute("commit")
+        equal(waiter.end(), None)
 
 
 @claim

@@ -201,3 +201,15 @@ sql_count_write(struct sql_source *s, size_t bytes)
 	s->usage->database.n[CL_N_WRITES]++;
 	s->usage->database.n[CL_N_WRITTEN_BYTES] += bytes;
 }
+
+void
+sql_count_vacuum(struct sql_usage *u, const struct cl_table *t, uint64_t now_us)
+{
+	uint64_t *n;
+
+	if (!u)
+		return;
+	n = counters_of(u, cl_table_oid(t));
+	n[CL_N_VACUUMS]++;
+	n[CL_N_VACUUM_US] = now_us;
+}

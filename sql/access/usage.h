@@ -49,5 +49,8 @@ void sql_count_change(
     struct sql_source *s, const struct cl_table *t, enum cl_count_kind kind);
 /* Counts a row or an index entry that is to be written to the nodes. */
 void sql_count_write(struct sql_source *s, size_t bytes);
+/* Counts a VACUUM of the table at that Unix time. `u` may be NULL. */
+void sql_count_vacuum(
+    struct sql_usage *u, const struct cl_table *t, uint64_t now_us);
 
 #endif

@@ -18,6 +18,7 @@
 #include "gateway/txn/temp.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
+#include "sql/access/usage.h"
 #include "sql/partition/tree.h"
 
 static struct err *
@@ -69,6 +70,18 @@ refresh(struct gw_session *s, struct gw_portal *p, const struct cl_table *t)
 	gw_counts_await(s, t);
 	gw_stats_expire(gw_session_worker(s)->stats, t->id);
 	return NULL;
+}
+
+/* For last_vacuum and vacuum_count. As in PostgreSQL, FULL and partitioned
+ * tables do not count. */
+static void
+count_vacuum(struct gw_portal *p, const struct cl_table *t, bool full)
+{
+	if (!full && !t->partitioning.strategy &&
+	    !p->st->stmt->u.vacuum.analyze_only &&
+	    gw_has_level(&p->stmt, CL_FEATURE_MONITORING))
+		sql_count_vacuum(p->stmt.ops->usage, t,
+		    world_wall_us(p->stmt.worker->world));
 }
 
 /* Each table has a transaction of its own, so that its writers and the purge of
@@ -184,8 +197,14 @@ process(struct gw_portal *p, const struct cl_table *t, const char *verb,
 
 	TRY(await_table(p, t, &why_not));
 	if (!why_not) {
+		uint32_t n;
+		const struct cl_table **all =
+		    sql_part_tables(p->arena, p->env.catalog, t, &n);
+
 		TRY(full && !t->series.window_us ? rewrite(p, t->id)
 						 : refresh(p->session, p, t));
+		for (uint32_t i = 0; i < n; i++)
+			count_vacuum(p, all[i], full);
 		return analyzes(p) ? gw_util_analyze(p, t, columns) : NULL;
 	}
 	gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
@@ -213,8 +232,14 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 				 "ONLY_DATABASE_STATS cannot be specified "
 				 "with a list of tables")
 			   : NULL;
-	while (!v->tables.n && (o = cl_each(p->env.catalog, CL_TABLE, &at)))
-		TRY(refresh(s, p, &o->u.table));
+	while (!v->tables.n && (o = cl_each(p->env.catalog, CL_TABLE, &at))) {
+		const struct cl_table *t = &o->u.table;
+
+		TRY(refresh(s, p, t));
+		if (!o->unnamed && t->database == p->env.database &&
+		    gw_may_maintain(p, t))
+			count_vacuum(p, t, full);
+	}
 	if (!v->tables.n && full)
 		TRY(rewrite_all(s, p));
 	if (!v->tables.n && analyzes(p))

@@ -9,6 +9,7 @@
 #include "gateway/session/nested.h"
 #include "gateway/system/caller.h"
 #include "gateway/system/pg_catalog/pg_counters.h"
+#include "gateway/system/skaidb/cache_use.h"
 
 /* ---- addresses ---- */
 
@@ -209,8 +210,13 @@ fill_databases(
     struct gw_fill *f, const struct gw_sessions *sessions, bool counters)
 {
 	const struct cl_object *o;
+	struct gw_cache_use cache = {0};
 	size_t at = 0;
 
+	if (counters && gw_session_stmt(f->session) &&
+	    (gw_wants(f, "blks_hit") || gw_wants(f, "blks_read")))
+		TRY(gw_cache_use_read(
+		    gw_session_stmt(f->session), f->arena, &cache));
 	while ((o = cl_each(f->catalog, CL_DATABASE, &at))) {
 		int64_t connected = 0;
 
@@ -220,6 +226,11 @@ fill_databases(
 			connected += sessions->items[i].database == o->id;
 		if (sessions)
 			gw_set_int(f, "numbackends", connected);
+		/* All databases share the engine's pages. */
+		if (cache.known) {
+			gw_set_int(f, "blks_hit", cache.hits);
+			gw_set_int(f, "blks_read", cache.misses);
+		}
 		if (counters)
 			TRY(gw_set_database_counters(f, o->id));
 		else

@@ -6,6 +6,7 @@
 #include "expr/numeric/numeric.h"
 #include "gateway/session/counting.h"
 #include "gateway/system/caller.h"
+#include "gateway/system/skaidb/cache_use.h"
 
 _Static_assert(CL_TALLY_KEY == SQL_OID_PKEY, "a tally's id is an OID");
 
@@ -21,8 +22,7 @@ struct figure {
 	uint32_t counters, type;
 };
 
-/* The function's OID and name, the column, its counters and its type.
- * blks_read and blks_hit stay NULL: hit ratios divide by their sum. */
+/* The function's OID and name, the column, its counters and its type. */
 #define DATABASE_FIGURES(X)                                                    \
 	X(1942, db_xact_commit, "xact_commit", N(COMMITS), EX_INT8)            \
 	X(1943, db_xact_rollback, "xact_rollback", N(ROLLBACKS), EX_INT8)      \
@@ -57,7 +57,7 @@ struct figure {
 	X(1933, 3042, tuples_deleted, N(DELETED))                              \
 	X(1972, 3043, tuples_hot_updated, NEVER)
 
-/* Times are shown in milliseconds. */
+/* Durations are shown in milliseconds. */
 static struct val
 value_of(const struct cl_tally *t, uint32_t counters, uint32_t type)
 {
@@ -67,6 +67,9 @@ value_of(const struct cl_tally *t, uint32_t counters, uint32_t type)
 		return val_null(type);
 	for (unsigned i = 0; i < CL_N_KINDS; i++)
 		sum += counters >> i & 1 ? t->n[i] : 0;
+	if (type == EX_TIMESTAMPTZ)
+		return sum ? val_int(type, gw_timestamp_of(sum))
+			   : val_null(type);
 	return type == EX_FLOAT8 ? val_double(type, (double)sum / 1000)
 				 : val_int(type, (int64_t)sum);
 }
@@ -148,9 +151,14 @@ gw_set_table_counters(struct gw_fill *f, const struct cl_table *t, bool own)
 	    {"n_tup_upd", N(UPDATED), EX_INT8},
 	    {"n_tup_del", N(DELETED), EX_INT8},
 	    {"n_tup_hot_upd", NEVER, EX_INT8}, {0}};
+	static const struct figure vacuums[] = {
+	    {"vacuum_count", N(VACUUMS), EX_INT8},
+	    {"last_vacuum", N(VACUUM_US), EX_TIMESTAMPTZ}, {0}};
 
 	if (gw_wants(f, "idx_scan") || gw_wants(f, "idx_tup_fetch"))
 		TRY(set_index_sums(f, t, own));
+	if (!own)
+		TRY(set_figures(f, cl_table_oid(t), own, vacuums));
 	return set_figures(f, cl_table_oid(t), own, figures);
 }
 
@@ -272,6 +280,34 @@ get_figure(const struct ex_ctx *ctx, enum scope scope, uint32_t oid,
 
 DATABASE_FIGURES(AS_DATABASE_BODY)
 RELATION_FIGURES(AS_RELATION_BODIES)
+FIGURE_BODY(vacuum_count, RELATION, N(VACUUMS))
+FIGURE_BODY(last_vacuum_time, RELATION, N(VACUUM_US))
+
+static struct err *
+get_blocks(const struct ex_ctx *ctx, uint32_t oid, bool all, struct val *out)
+{
+	struct gw_cache_use use = {0};
+	struct gw_session *s;
+
+	TRY(gw_running_session(ctx, &s));
+	if (exists(s, DATABASE, oid))
+		TRY(gw_cache_use_read(gw_session_stmt(s), ctx->arena, &use));
+	*out = use.known ? val_int(EX_INT8, use.hits + (all ? use.misses : 0))
+			 : val_null(EX_INT8);
+	return NULL;
+}
+
+BODY(db_blocks_fetched)
+{
+	UNUSED(n);
+	return get_blocks(ctx, (uint32_t)args[0].u.i, true, out);
+}
+
+BODY(db_blocks_hit)
+{
+	UNUSED(n);
+	return get_blocks(ctx, (uint32_t)args[0].u.i, false, out);
+}
 
 BODY(zero)
 {
@@ -327,7 +363,13 @@ static const struct ex_func funcs[] = {
     FN_STABLE(3075, "pg_stat_get_bgwriter_stat_reset_time", get_reset_time,
 	EX_TIMESTAMPTZ),
     ZERO(2879, "dead_tuples", EX_INT8, EX_OID),
-    ZERO(3054, "vacuum_count", EX_INT8, EX_OID),
+    FN_STABLE(3054, "pg_stat_get_vacuum_count", vacuum_count, EX_INT8, EX_OID),
+    FN_STABLE(2781, "pg_stat_get_last_vacuum_time", last_vacuum_time,
+	EX_TIMESTAMPTZ, EX_OID),
+    FN_STABLE(1944, "pg_stat_get_db_blocks_fetched", db_blocks_fetched, EX_INT8,
+	EX_OID),
+    FN_STABLE(
+	1945, "pg_stat_get_db_blocks_hit", db_blocks_hit, EX_INT8, EX_OID),
     ZERO(3055, "autovacuum_count", EX_INT8, EX_OID),
     ZERO(3065, "db_conflict_tablespace", EX_INT8, EX_OID),
     ZERO(3066, "db_conflict_lock", EX_INT8, EX_OID),

@@ -10,7 +10,8 @@
 
 #include <stdlib.h>
 
-#define INT4_ARRAY 1007u
+#define INT4_ARRAY   1007u
+#define PG_LOCKS_OID 12073u
 
 struct locks {
 	struct arena *arena;
@@ -160,6 +161,21 @@ emit_lock(struct gw_fill *f, const struct cl_lock_info *l)
 	return gw_emit(f);
 }
 
+/* No statement can lock, alter or drop a system relation, so its reader has
+ * what ACCESS SHARE guarantees without asking a node. Monitors expect that row,
+ * and take an empty pg_locks for a fault. */
+static struct err *
+emit_own_read(struct gw_fill *f)
+{
+	return emit_lock(
+	    f, &(struct cl_lock_info){.pid = f->env->ex->backend_pid,
+		   .kind = CL_LOCK_ON_TABLE,
+		   .mode = CL_ACCESS_SHARE,
+		   .database = f->env->database,
+		   .id = PG_LOCKS_OID,
+		   .granted = 1});
+}
+
 static struct err *
 fill_locks(struct gw_fill *f)
 {
@@ -169,11 +185,11 @@ fill_locks(struct gw_fill *f)
 	for (uint32_t i = 0; i < all.n; i++)
 		if (!i || compare(&all.items[i - 1], &all.items[i]) != 0)
 			TRY(emit_lock(f, &all.items[i]));
-	return NULL;
+	return emit_own_read(f);
 }
 
 static const struct gw_relation relations[] = {
-    {.oid = 12073,
+    {.oid = PG_LOCKS_OID,
 	.name = "pg_locks",
 	.columns = "locktype text, database oid, relation oid, page int4, "
 		   "tuple int2, virtualxid text, transactionid xid, "

@@ -33,7 +33,6 @@ emit_table_rows(struct gw_fill *f, const struct gw_pg_class *c)
 		return NULL;
 	TRY(gw_set_table_counters(f, c->table, false));
 	gw_set_int(f, "n_dead_tup", 0);
-	gw_set_int(f, "vacuum_count", 0);
 	gw_set_int(f, "autovacuum_count", 0);
 	if (gw_wants(f, "n_live_tup")) {
 		gw_relation_estimate(f->session, c->object, &rows, &bytes);
@@ -319,8 +318,6 @@ static const struct ex_set no_files = {no_files_open, no_files_next, NULL};
 static const struct ex_func funcs[] = {
     COUNTER(1934, "blocks_fetched"),
     COUNTER(1935, "blocks_hit"),
-    COUNTER(1944, "db_blocks_fetched"),
-    COUNTER(1945, "db_blocks_hit"),
     COUNTER(5053, "ins_since_vacuum"),
     COUNTER(3044, "xact_blocks_fetched"),
     COUNTER(3045, "xact_blocks_hit"),
@@ -332,7 +329,6 @@ static const struct ex_func funcs[] = {
     COUNTER(3426, "db_checksum_failures"),
     MOMENT(3428, "db_checksum_last_failure"),
     MOMENT(2782, "last_autovacuum_time"),
-    MOMENT(2781, "last_vacuum_time"),
     FN_VOLATILE(3820, "pg_last_wal_receive_lsn", unknown, EX_PG_LSN),
     FN_VOLATILE(3821, "pg_last_wal_replay_lsn", unknown, EX_PG_LSN),
     FN_VOLATILE(3800, "pg_current_logfile", unknown, EX_TEXT),

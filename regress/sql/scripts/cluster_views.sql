@@ -11,8 +11,8 @@ select t.name, count(*) from skaidb.tables t join skaidb.indexes i on i."table" 
   group by 1;
 delete from skaidb.tables;
 select relname, n_live_tup, seq_scan, last_vacuum from pg_stat_user_tables;
-select xact_commit > 0 as xact_commit, blks_hit from pg_stat_database where datname = current_database();
-select (select sum(blks_hit) / sum(blks_hit + blks_read) from pg_stat_database) as hit_ratio,
+select xact_commit > 0 as xact_commit, blks_hit > 0 as blks_hit from pg_stat_database where datname = current_database();
+select (select sum(blks_hit) / sum(blks_hit + blks_read) between 0.5 and 1 from pg_stat_database) as hit_ratio,
   (select wal_sync_time / wal_sync from pg_stat_wal) as sync_time;
 select pg_relation_size(indexrelid) from pg_stat_user_indexes
   where indexrelname = 'listed_pkey';

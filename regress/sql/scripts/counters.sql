@@ -59,6 +59,20 @@ vacuum full item;
 select pg_stat_get_tuples_inserted('plain'::regclass), pg_stat_get_numscans(0);
 select pg_stat_reset_single_table_counters('item_pkey'::regclass);
 :indexes;
+-- VACUUM leaves its time; ANALYZE and VACUUM FULL do not.
+\set vacuums 'select relname, vacuum_count, now() - last_vacuum < ''1 min'' as lately from pg_stat_user_tables order by 1'
+vacuum tree, scratch;
+vacuum analyze pair, one;
+analyze plain;
+:flush;
+:vacuums;
+vacuum;
+select pg_stat_reset_single_table_counters('pair'::regclass);
+:flush;
+:vacuums;
+select pg_stat_get_vacuum_count(relid), pg_stat_get_last_vacuum_time(relid) = last_vacuum
+from pg_stat_user_tables where relname = 'one';
+select pg_stat_get_db_blocks_hit(oid) > 0, pg_stat_get_db_blocks_fetched(oid) > 0 from pg_database where datname = current_database();
 select xact_commit > 15, xact_rollback, tup_inserted >= 59, deadlocks, active_time > 0, stats_reset is not null
 from pg_stat_database where datname = current_database();
 set role pg_monitor;

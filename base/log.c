@@ -13,6 +13,7 @@
 #include "base/metrics.h"
 
 #define LINE_MAX_BYTES 2048
+#define FORMAT_MAX     512
 #define SITES          1024 /* a power of two; call sites are fewer */
 #define WINDOW_US      1000000u
 
@@ -33,6 +34,7 @@ static unsigned rate = LOG_RATE_DEFAULT;
 static void (*sink)(void *arg, const char *line, size_t len);
 static void *sink_arg;
 static _Atomic int level_max = LOG_INFO;
+static bool as_json;
 
 bool
 log_enabled(enum log_level level)
@@ -73,6 +75,14 @@ log_set_rate(unsigned lines_per_second)
 	pthread_mutex_lock(&lock);
 	rate = lines_per_second;
 	memset(sites, 0, sizeof sites);
+	pthread_mutex_unlock(&lock);
+}
+
+void
+log_set_json(bool on)
+{
+	pthread_mutex_lock(&lock);
+	as_json = on;
 	pthread_mutex_unlock(&lock);
 }
 
@@ -183,7 +193,7 @@ finish(struct line *l)
 }
 
 static void
-emit(const struct line *l)
+write_line(const struct line *l)
 {
 	size_t at = 0;
 
@@ -197,6 +207,70 @@ emit(const struct line *l)
 		if (n <= 0)
 			return; /* nobody to tell */
 		at += (size_t)n;
+	}
+}
+
+static void
+emit(const struct line *l)
+{
+	struct buf json;
+
+	if (!as_json) {
+		write_line(l);
+		return;
+	}
+	buf_init(&json, arena_new(NULL, "log line"));
+	log_put_json(&json, str_of(l->text, l->len - 1));
+	buf_u8(&json, '\n');
+	write_line(&(struct line){.text = (char *)json.p, .len = json.len});
+	arena_free(json.arena);
+}
+
+/* Formats the first n bytes of `fmt`, and returns the length of the result. */
+__attribute__((format(printf, 2, 0))) static size_t
+format_start(char out[LINE_MAX_BYTES], const char *fmt, size_t n, va_list ap)
+{
+	char start[FORMAT_MAX];
+	va_list copy;
+	int len;
+
+	(void)snprintf(start, sizeof start, "%.*s", (int)n, fmt);
+	va_copy(copy, ap);
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wformat-nonliteral"
+	len = vsnprintf(out, LINE_MAX_BYTES, start, copy);
+#pragma GCC diagnostic pop
+	va_end(copy);
+	return len < 0                ? 0
+	       : len < LINE_MAX_BYTES ? (size_t)len
+				      : LINE_MAX_BYTES - 1;
+}
+
+/* Escapes what the format puts between quotes, so that no argument can end its
+ * value and add fields. The caller holds the lock. */
+__attribute__((format(printf, 2, 0))) static void
+put_fields(struct line *l, const char *fmt, va_list ap)
+{
+	static char text[LINE_MAX_BYTES];
+	size_t at = 0, done = 0;
+
+	for (bool quoted = false;; quoted = !quoted) {
+		char escaped[LOG_ESCAPED_MAX];
+		size_t end;
+
+		at += strcspn(fmt + at, "\"");
+		end = format_start(text, fmt, at, ap);
+		if (!quoted && done < end)
+			put(l, "%s", text + done);
+		while (quoted && done < end) {
+			done += log_escape(
+			    str_of(text + done, end - done), escaped);
+			put(l, "%s", escaped);
+		}
+		if (!fmt[at++])
+			return;
+		put(l, "\"");
+		done = end + 1;
 	}
 }
 
@@ -217,7 +291,7 @@ log_at(struct world *w, enum log_level level, const char *area,
 			put(&l, " left_out=%llu", (unsigned long long)before);
 		put(&l, " ");
 		va_start(ap, fmt);
-		vput(&l, fmt, ap);
+		put_fields(&l, fmt, ap);
 		va_end(ap);
 		finish(&l);
 		emit(&l);
@@ -241,27 +315,33 @@ log_always(struct world *w, const char *area, const char *event,
 	pthread_mutex_unlock(&lock);
 }
 
-/* Appends the first character of the text, and returns its length there. */
-static size_t
-put_escaped(struct buf *b, struct str text)
+size_t
+log_escape(struct str text, char out[LOG_ESCAPED_MAX])
 {
 	uint8_t c = (uint8_t)text.p[0];
 	size_t n = c < 0x80 ? 1 : c < 0xe0 ? 2 : c < 0xf0 ? 3 : 4, bad;
+	const char *plain = "\"\\\n\r\t", *at = c ? strchr(plain, c) : NULL;
+	int code = -1;
 
 	if (c >= 0x80 && (n > text.len || !str_utf8(str_of(text.p, n), &bad))) {
-		buf_str(b, STR("\\ufffd"));
-		return 1;
+		code = 0xfffd;
+		n = 1;
+	} else if (c < ' ' || c == 0x7f) {
+		code = c;
+	} else if (c == 0xc2 && (uint8_t)text.p[1] < 0xa0) { /* C1 controls */
+		code = (uint8_t)text.p[1];
+	} else if (str_has_prefix(text, STR("\xe2\x80\xa8")) ||
+		   str_has_prefix(text, STR("\xe2\x80\xa9"))) {
+		/* Some readers end a line at these separators. */
+		code = 0x2028 + (text.p[2] & 1);
 	}
-	if (c == '"' || c == '\\')
-		buf_printf(b, "\\%c", c);
-	else if (c == '\n' || c == '\r' || c == '\t')
-		buf_printf(b, "\\%c", c == '\n' ? 'n' : c == '\r' ? 'r' : 't');
-	else if (c < ' ' || c == 0x7f)
-		buf_printf(b, "\\u%04x", c);
-	else if (c == 0xc2 && (uint8_t)text.p[1] < 0xa0) /* C1 controls */
-		buf_printf(b, "\\u%04x", (uint8_t)text.p[1]);
+	if (at)
+		(void)snprintf(
+		    out, LOG_ESCAPED_MAX, "\\%c", "\"\\nrt"[at - plain]);
+	else if (code >= 0)
+		(void)snprintf(out, LOG_ESCAPED_MAX, "\\u%04x", (uint16_t)code);
 	else
-		buf_put(b, text.p, n);
+		(void)snprintf(out, LOG_ESCAPED_MAX, "%.*s", (int)n, text.p);
 	return n;
 }
 
@@ -273,8 +353,10 @@ log_put_text(struct buf *fields, const char *key, struct str text, size_t max)
 	buf_printf(fields, " %s=\"", key);
 	for (end = fields->len + max; text.len;) {
 		size_t before = fields->len;
+		char escaped[LOG_ESCAPED_MAX];
 
-		text = str_skip(text, put_escaped(fields, text));
+		text = str_skip(text, log_escape(text, escaped));
+		buf_str(fields, str_c(escaped));
 		if (fields->len > end) {
 			fields->len = before;
 			buf_str(fields, STR("..."));

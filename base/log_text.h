@@ -12,6 +12,17 @@
 void log_put_text(
     struct buf *fields, const char *key, struct str text, size_t max);
 
+/* Writes the escaped form of the text's first character as a C string, and
+ * returns the character's length in the text. */
+#define LOG_ESCAPED_MAX 8
+size_t log_escape(struct str text, char out[LOG_ESCAPED_MAX]);
+
+/* Makes every line a JSON object. */
+void log_set_json(bool on);
+/* Appends a logfmt line as such an object, whose values are all strings. What
+ * is no field goes into the member "text". */
+void log_put_json(struct buf *out, struct str line);
+
 /* Writes a line at level info, whatever the log level and the rate limit are:
  * the operator has asked for each such line. Each field starts with a space. */
 void log_always(struct world *w, const char *area, const char *event,

@@ -13,6 +13,7 @@
 #include "base/filestore_conf.h"
 #include "base/guard_int.h"
 #include "base/log.h"
+#include "base/log_text.h"
 #include "base/memory.h"
 #include "base/metrics.h"
 #include "base/sandbox.h"
@@ -94,6 +95,19 @@ set_log_level(struct arena *a, const struct conf *c)
 			"unknown log_level \"%s\"", conf_text(c, "log_level")),
 		    "Valid values are error, warn, info and trace.");
 	log_set_level(level);
+	return NULL;
+}
+
+static struct err *
+set_log_format(struct arena *a, const struct conf *c)
+{
+	const char *format = conf_text(c, "log_format");
+
+	if (strcmp(format, "text") != 0 && strcmp(format, "json") != 0)
+		return err_hint(ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+				    "unknown log_format \"%s\"", format),
+		    "Valid values are text and json.");
+	log_set_json(strcmp(format, "json") == 0);
 	return NULL;
 }
 
@@ -240,6 +254,8 @@ program_main(struct program *p, int argc, char **argv)
 	e = conf_load(a, p->name, p->items, argc, argv, &c);
 	if (!e)
 		e = set_log_level(a, c);
+	if (!e)
+		e = set_log_format(a, c);
 	if (e) {
 		program_error(p, e);
 		status = 2;

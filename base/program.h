@@ -11,7 +11,7 @@
 struct program {
 	const char *name;
 	const struct conf_item
-	    *items; /* with log_level, pid_file and TLS_CONF_ITEMS */
+	    *items; /* with log_level, log_format, pid_file, TLS_CONF_ITEMS */
 	/* Makes `world`, whose loop the main thread then runs, and all on it.
 	 * On an error the process ends; threads may still run. */
 	struct err *(*start)(

@@ -100,6 +100,7 @@ struct cl_counter {
 	uint32_t next_id;
 	uint32_t next_member;
 	uint32_t next_placement;
+	int64_t last_event; /* cluster/event_log.h; 0: there was none */
 };
 
 struct cl_cluster {

@@ -221,6 +221,7 @@ static const struct field fields[] = {
     [178] = {CL_SHARDS, FLAG, IN_OBJECT(u.shards.is_cut), 0},
     [179] = {CL_PLACEMENT, FLAG, IN_OBJECT(u.placement.paused), 0},
     [180] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.local_index_nodes), 0},
+    [189] = {CL_COUNTER, BIG, IN_OBJECT(u.counter.last_event), 0},
     [190] = {CL_DATABASE, NUMBER, IN_OBJECT(u.database.locale.provider), 0},
     [191] = {CL_DATABASE, TEXT, IN_OBJECT(u.database.locale.collate), 0},
     [192] = {CL_DATABASE, TEXT, IN_OBJECT(u.database.locale.ctype), 0},

@@ -2,7 +2,9 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "base/utf8.h"
 #include "cluster/adoption.h"
+#include "cluster/event_log.h"
 #include "cluster/roles.h"
 #include "cluster/row.h"
 #include "cluster/shape.h"
@@ -503,6 +505,84 @@ cl_ddl_placement_ids(struct cl_ddl *d, uint32_t n)
 	return take_ids(d, &counter(d)->next_placement, n, "placement");
 }
 
+/* ---- the event log ---- */
+
+static struct str
+event_key(struct cl_ddl *d, int64_t number)
+{
+	struct buf b;
+
+	buf_init(&b, d->arena);
+	cl_event_key(&b, number);
+	return buf_view(&b);
+}
+
+void
+cl_ddl_unlog(struct cl_ddl *d, int64_t number)
+{
+	add_write(d, CL_WRITE_DELETE, event_key(d, number), STR_NONE);
+}
+
+/* The level cannot be lowered again, so no condition needs to protect it. */
+int64_t
+cl_ddl_log(struct cl_ddl *d, const struct cl_logged_event *e)
+{
+	const struct cl_object *cluster = cl_ddl_find(d, CL_CLUSTER, 0);
+	int64_t number;
+	struct buf row;
+
+	if (!cluster || cluster->u.cluster.level < CL_FEATURE_EVENT_LOG)
+		return 0;
+	number = ++counter(d)->last_event;
+	buf_init(&row, d->arena);
+	cl_event_row(&row, e);
+	add_write(d, CL_WRITE_PUT, event_key(d, number), buf_view(&row));
+	if (number > CL_EVENTS_KEPT)
+		cl_ddl_unlog(d, number - CL_EVENTS_KEPT);
+	return number;
+}
+
+static const char *
+member_change(const struct cl_object *old, const struct cl_object *o)
+{
+	if (!old)
+		return "NODE JOINED";
+	if (o->deleted)
+		return "NODE REMOVED";
+	if (o->u.member.dead == old->u.member.dead)
+		return NULL;
+	return o->u.member.dead ? "NODE DEAD" : "NODE RETURNED";
+}
+
+void
+cl_ddl_log_members(struct cl_ddl *d)
+{
+	size_t n;
+	const struct cl_object **changed = cl_ddl_objects(d, &n);
+
+	for (size_t i = 0; i < n; i++) {
+		const struct cl_object *o = changed[i], *old;
+		struct cl_logged_event e = {.category = CL_EVENT_MEMBERSHIP};
+		const struct cl_member *m;
+		const char *change;
+		char *name;
+
+		if (o->kind != CL_MEMBER)
+			continue;
+		old = cl_find(d->catalog, CL_MEMBER, o->id);
+		change = member_change(old, o);
+		if (!change)
+			continue;
+		m = &(old ? old : o)->u.member;
+		name = arena_printf(d->arena, "node %.*s at %.*s",
+		    STR_FMT(m->alias), STR_FMT(m->addr));
+		e.command = str_c(change);
+		e.objects = utf8_clip(
+		    utf8_repair(name, strlen(name)), CL_EVENT_TEXT_MAX);
+		(void)cl_ddl_log(d, &e);
+	}
+}
+
 /* ---- the proposal ---- */
 
 size_t
@@ -592,7 +672,9 @@ check_level(struct cl_ddl *d)
 	void *v;
 
 	while (cluster && map_next(d->objects, &at, &key, &v)) {
-		uint32_t need = cl_object_level(v);
+		const struct cl_object *o = v;
+		/* cl_ddl_log has checked the level for the counter. */
+		uint32_t need = o->kind == CL_COUNTER ? 1 : cl_object_level(o);
 
 		if (need > 1 && !map_get(d->temp_keys, key))
 			TRY(cl_ddl_need(d, need));

@@ -173,6 +173,8 @@
 #define CL_FEATURE_INFINITE_INTERVALS 10u
 /* INDEX_CHECK, and the extensions amcheck, pgstattuple and tablefunc. */
 #define CL_FEATURE_INSPECTION 10u
+/* Catalog changes write the event log. */
+#define CL_FEATURE_EVENT_LOG 10u
 /* Readers push large transactions, whose parts stay in the Raft log. */
 #define CL_FEATURE_PUSHING 10u
 /* Gateways report the progress of their COPY statements. */

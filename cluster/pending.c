@@ -18,7 +18,14 @@ enum {
 	HOLD_FLAGS = 31
 };
 
-enum { COMMITTING = 1, CONCURRENT = 2, RESERVED = 4, PENDING_FLAGS = 31 };
+enum {
+	COMMITTING = 1,
+	CONCURRENT = 2,
+	RESERVED = 4,
+	DECISION = 24,
+	HAS_EVENTS = 32,
+	PENDING_FLAGS = 63
+};
 #define DECISION_SHIFT 3
 
 /* ---- records ---- */
@@ -42,7 +49,10 @@ cl_pending_object(struct arena *a, const struct cl_pending *p)
 	buf_varint(&b, (p->committing ? COMMITTING : 0) |
 			   (p->concurrent ? CONCURRENT : 0) |
 			   (p->reserved ? RESERVED : 0) |
+			   (p->events.len ? HAS_EVENTS : 0) |
 			   (uint32_t)p->decision << DECISION_SHIFT);
+	if (p->events.len)
+		buf_lenstr(&b, p->events);
 	return record(CL_PENDING, p->id, &b);
 }
 
@@ -62,7 +72,9 @@ cl_pending_read(const struct cl_object *o, struct cl_pending *out)
 	out->committing = flags & COMMITTING;
 	out->concurrent = flags & CONCURRENT;
 	out->reserved = flags & RESERVED;
-	out->decision = (enum cl_pending_decision)(flags >> DECISION_SHIFT);
+	out->decision =
+	    (enum cl_pending_decision)((flags & DECISION) >> DECISION_SHIFT);
+	out->events = flags & HAS_EVENTS ? cur_lenstr(&r.c) : STR_NONE;
 	if (!cur_done(&r.c) || out->decision > CL_UNDONE)
 		return false;
 	memcpy(out->outcome, outcome.p, sizeof out->outcome);

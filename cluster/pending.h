@@ -32,6 +32,9 @@ struct cl_pending {
 	 * From CL_FEATURE_LARGE_DDL on. */
 	bool reserved;
 	enum cl_pending_decision decision;
+	/* Of a committing transaction: the list of its events (event_log.h),
+	 * for the session that publishes it. From CL_FEATURE_EVENT_LOG on. */
+	struct str events;
 };
 
 struct cl_hold {

@@ -10,7 +10,7 @@
 #include "cluster/secrets.h"
 #include "gateway/auth/auth.h"
 #include "gateway/server.h"
-#include "gateway/session/timing.h"
+#include "gateway/session/statement_log.h"
 #include "gateway/worker/pin.h"
 
 #define KEY_FILE_MAX 4096
@@ -26,7 +26,7 @@ static const struct conf_item items[] = {
 	"Id of the cluster to serve, 32 hexadecimal digits; nodes of other "
 	"clusters are refused. Empty: the cluster that most seeds belong to."},
     GW_SERVER_ITEMS,
-    GW_TIMING_ITEMS,
+    GW_LOG_ITEMS,
     TLS_CONF_ITEMS,
     FILESTORE_CONF_ITEMS,
     TLS_CLIENT_CONF_ITEMS,

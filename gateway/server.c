@@ -19,7 +19,7 @@
 #include "gateway/session/services.h"
 #include "gateway/session/session.h"
 #include "gateway/session/session_proxy.h"
-#include "gateway/session/timing.h"
+#include "gateway/session/statement_log.h"
 #include "gateway/stats/counters.h"
 #include "gateway/system/skaidb/index_status.h"
 #include "gateway/worker/catalog_pace.h"
@@ -496,7 +496,7 @@ gw_server_start(struct world *w, struct arena *a,
 
 	*out = s;
 	TRY(sql_parser_selftest(a));
-	TRY(gw_timing_check(a, conf->settings));
+	TRY(gw_log_check_options(a, conf->settings));
 	if (conf->settings)
 		metric_set(M_GW_CONNECTIONS_MAX,
 		    conf_int(conf->settings, "connections_max"));

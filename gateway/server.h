@@ -42,6 +42,8 @@ struct gw_server_conf {
 	    {"log_level", CONF_TEXT, "info", 0, 0, "LEVEL",                    \
 		"Least severe level of messages that are logged: error, "      \
 		"warn, info or trace."},                                       \
+	    {"log_format", CONF_TEXT, "text", 0, 0, "FORMAT",                  \
+		"Format of log lines: text (key=value pairs) or json."},       \
 	    {"threads", CONF_INT, "0", 0, 64, "N",                             \
 		"Number of worker threads that serve client connections. "     \
 		"0: one for each processor, or for every second one if a "     \

@@ -14,7 +14,7 @@
 #include "cluster/secrets.h"
 #include "gateway/auth/auth.h"
 #include "gateway/server.h"
-#include "gateway/session/timing.h"
+#include "gateway/session/statement_log.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
 #include "storage/engine/sizing.h"
@@ -41,7 +41,7 @@ static const struct conf_item items[] = {
 	"addition to postgres."},
     CL_BOOTSTRAP_PASSWORD_ITEMS,
     GW_SERVER_ITEMS,
-    GW_TIMING_ITEMS,
+    GW_LOG_ITEMS,
     TLS_CONF_ITEMS,
     FILESTORE_CONF_ITEMS,
     TLS_CLIENT_CONF_ITEMS,

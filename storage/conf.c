@@ -75,6 +75,8 @@ const struct conf_item st_conf_items[] = {
 	"File to write the process id to."},
     {"log_level", CONF_TEXT, "info", 0, 0, "LEVEL",
 	"Least severe messages to log: error, warn, info or trace."},
+    {"log_format", CONF_TEXT, "text", 0, 0, "FORMAT",
+	"Format of log lines: text (key=value pairs) or json."},
     {"max_clock_skew", CONF_DURATION, "500ms", 500000, 500000, "TIME",
 	"Largest tolerated difference between the clocks of two nodes. It "
 	"cannot be changed."},

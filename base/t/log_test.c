@@ -150,7 +150,42 @@ a_users_text_is_escaped_bounded_and_always_written(void)
 	end();
 }
 
+static void
+a_quoted_argument_cannot_add_a_field(void)
+{
+	begin();
+	LOG(&fw.w, LOG_INFO, "a", "b", "why=\"%s: %.*s\" n=%d%s", "x\" n=\"\\",
+	    3, "\xe2\x80\xa8.", 7, " more=\"\\\"\"");
+	CHECK_STR(strstr(buf_cstr(&out), "why="),
+	    "why=\"x\\\" n=\\\"\\\\: \\u2028\" n=7 more=\"\\\"\"\n");
+	end();
+}
+
+static void
+every_line_can_be_a_json_object(void)
+{
+	static char big[5000];
+
+	begin();
+	log_set_json(true);
+	LOG(&fw.w, LOG_WARN, "a", "b", "level=%d why=\"%s\" peer=%s", 9, "\"\n",
+	    "\\x \"y\xff");
+	CHECK_STR(buf_cstr(&out),
+	    "{\"t\":\"2026-12-01T05:36:04.000250Z\",\"level\":\"warn\","
+	    "\"area\":\"a\",\"event\":\"b\",\"world\":\"fake\","
+	    "\"level_\":\"9\",\"why\":\"\\\"\\n\",\"peer\":\"\\\\x\","
+	    "\"text\":\"\\\"y\\ufffd\"}\n");
+	memset(big, '\033', sizeof big - 1);
+	LOG(&fw.w, LOG_WARN, "a", "b", "why=\"%s\"", big);
+	CHECK_STR(buf_cstr(&out) + out.len - 3, "\"}\n");
+	log_set_json(false);
+	end();
+}
+
 CU_MAIN("log",
+    {"a_quoted_argument_cannot_add_a_field",
+	a_quoted_argument_cannot_add_a_field},
+    {"every_line_can_be_a_json_object", every_line_can_be_a_json_object},
     {"a_users_text_is_escaped_bounded_and_always_written",
 	a_users_text_is_escaped_bounded_and_always_written},
     {"a_line_says_when_where_and_what", a_line_says_when_where_and_what},

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/map.h"
+#include "cluster/event_log.h"
 #include "cluster/row.h"
 #include "cluster/t/vec.h"
 
@@ -523,7 +524,87 @@ what_older_builds_do_not_read_needs_the_level_for_it(void)
 	cl_catalog_unref(g.catalog);
 }
 
-CU_MAIN("ddl",
+static void
+read_any_event(struct str bytes)
+{
+	struct cl_logged_event e;
+	struct cur c = cur_of(bytes);
+
+	if (cl_event_read(&c, &e))
+		CHECK(cl_event_category_name(e.category) != NULL);
+}
+
+static void
+an_event_has_its_vector(void)
+{
+	const struct cl_logged_event e = {CL_EVENT_ROLE, 7, 300, STR("c"),
+	    STR("o"), STR("s"), STR("u"), STR("r"), STR("d"), STR("l"),
+	    STR_NONE};
+	struct cl_logged_event back;
+	struct buf b;
+	struct cur c;
+
+	buf_init(&b, vec_arena());
+	cl_event_put(&b, &e);
+	GOLDEN(&b, "01 02 07 ac02 0163 016f 0173 0175 0172 0164 016c 00");
+	c = cur_of(buf_view(&b));
+	CHECK(cl_event_read(&c, &back) && cur_done(&c));
+	CHECK(back.committed == 300 && str_eq(back.client, e.client));
+	vec_hostile(buf_view(&b), read_any_event);
+}
+
+/* RESTORE reads at the last timestamp of a microsecond, and AS OF at its first.
+ */
+static void
+the_time_to_restore_to_separates_adjacent_commits(void)
+{
+	const struct cl_logged_event e = {.category = CL_EVENT_DDL};
+
+	for (cl_stamp at = CL_STAMP_OF_MS(5); at < CL_STAMP_OF_MS(6); at++) {
+		cl_stamp written = cl_event_floor(at) + 1;
+		uint64_t us = cl_event_before_us(&e, written);
+
+		MUST(cl_stamp_of_us(us) >= at &&
+		     cl_stamp_of_us(us + 1) <= written);
+	}
+}
+
+static bool
+has_event(struct group *g, int64_t number)
+{
+	struct buf key;
+
+	buf_init(&key, g->arena);
+	cl_event_key(&key, number);
+	return map_get(g->rows, buf_view(&key)) != NULL;
+}
+
+static void
+the_event_log_is_bounded_and_needs_its_level(void)
+{
+	const struct cl_logged_event e = {.category = CL_EVENT_DDL};
+	struct group g = new_cluster("");
+	struct cl_ddl *d = ddl(&g), *late;
+
+	CHECK(cl_ddl_log(d, &e) == 0 && !cl_ddl_bytes(d));
+	raise_level(&g, CL_FEATURE_EVENT_LOG);
+	d = ddl(&g);
+	late = ddl(&g);
+	for (int64_t i = 1; i <= CL_EVENTS_KEPT; i++)
+		MUST(cl_ddl_log(d, &e) == i);
+	CHECK(cl_ddl_log(late, &e) == 1);
+	CHECK(commit(&g, d) && !commit(&g, late) && has_event(&g, 1));
+	d = ddl(&g);
+	CHECK(cl_ddl_log(d, &e) == CL_EVENTS_KEPT + 1 && commit(&g, d));
+	CHECK(!has_event(&g, 1) && has_event(&g, 2));
+	cl_catalog_unref(g.catalog);
+}
+
+CU_MAIN("ddl", {"an_event_has_its_vector", an_event_has_its_vector},
+    {"the_time_to_restore_to_separates_adjacent_commits",
+	the_time_to_restore_to_separates_adjacent_commits},
+    {"the_event_log_is_bounded_and_needs_its_level",
+	the_event_log_is_bounded_and_needs_its_level},
     {"a_new_cluster_has_its_first_objects",
 	a_new_cluster_has_its_first_objects},
     {"a_new_cluster_may_have_a_users_role_and_database",

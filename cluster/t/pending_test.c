@@ -15,7 +15,7 @@ records_have_their_vectors(void)
 	static const uint32_t uses[] = {7, 10};
 	const struct cl_pending p = {9,
 	    {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}, 5, true,
-	    false, false, CL_PENDING_OPEN};
+	    false, false, CL_PENDING_OPEN, STR_NONE};
 	const struct cl_hold h = {20, 9, CL_TABLE, true, false, true, false,
 	    false, STR("b"), STR("a"), 1, 2, &name, uses};
 	struct arena *a = vec_arena();
@@ -37,6 +37,10 @@ records_have_their_vectors(void)
 	CHECK(o.u.record.body.p[o.u.record.body.len - 1] == 0x0e);
 	o.u.record.body = vec_unhex(RECORD "10");
 	CHECK(cl_pending_read(&o, &p2) && p2.decision == CL_UNDONE);
+	o.u.record.body = vec_unhex(RECORD "21 01 65");
+	CHECK(cl_pending_read(&o, &p2) && p2.committing && !p2.decision);
+	CHECK(str_eq(p2.events, STR("e")));
+	CHECK(str_eq(cl_pending_object(a, &p2).u.record.body, o.u.record.body));
 	o.u.record.body = vec_unhex(RECORD "18");
 	CHECK(!cl_pending_read(&o, &p2));
 	o = cl_hold_object(a, &h);

@@ -39,6 +39,7 @@ struct err *gw_admin_cluster(struct gw_admin_call *c);
 struct err *gw_admin_tables(struct gw_admin_call *c);
 struct err *gw_admin_transitions(struct gw_admin_call *c);
 struct err *gw_admin_sessions(struct gw_admin_call *c);
+struct err *gw_admin_events(struct gw_admin_call *c);
 struct err *gw_admin_backups(struct gw_admin_call *c);
 struct err *gw_admin_shards(struct gw_admin_call *c);
 struct err *gw_admin_replication(struct gw_admin_call *c);

@@ -1,5 +1,5 @@
-/* GET /tables, /shards, /transitions, /sessions, /backups, /replication and
- * /config. */
+/* GET /tables, /shards, /transitions, /sessions, /events, /backups,
+ * /replication and /config. */
 #include "gateway/admin/call.h"
 
 #include "base/conf_list.h"
@@ -62,6 +62,18 @@ gw_admin_sessions(struct gw_admin_call *c)
 				    "the sessions could not be listed in time"),
 		    "Listing them needs a quorum of the catalog's replicas.");
 	return e;
+}
+
+struct err *
+gw_admin_events(struct gw_admin_call *c)
+{
+	return list(c, "events",
+	    "SELECT id, to_json(time) AS time, "
+	    "to_json(restore_to) AS restore_to, category, command, objects, "
+	    "statement, usename AS \"user\", rolname AS role, "
+	    "datname AS database, client, application_name, pid "
+	    "FROM skaidb.events WHERE $1::text IS NULL OR datname = $1 "
+	    "ORDER BY id DESC LIMIT 1000");
 }
 
 struct err *

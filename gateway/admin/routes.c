@@ -16,6 +16,7 @@ static const struct route {
     {"/shards", false, "db", gw_admin_shards},
     {"/transitions", false, "db", gw_admin_transitions},
     {"/sessions", false, "db", gw_admin_sessions},
+    {"/events", false, "db", gw_admin_events},
     {"/backups", false, "", gw_admin_backups},
     {"/replication", false, "", gw_admin_replication},
     {"/config", false, "", gw_admin_config},

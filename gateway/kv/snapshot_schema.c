@@ -4,9 +4,9 @@
 #include "base/mutate.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
+#include "gateway/kv/catalog_read.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/snapshot.h"
-#include "gateway/worker/retry.h"
 #include "gateway/worker/view.h"
 
 /* What the statement's own transaction has done to a table. */
@@ -70,17 +70,10 @@ static struct err *
 read_then(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
     struct str key, struct str *row)
 {
-	struct gw_catalog_read l = {.key = key,
-	    .snapshot = s->snapshot->kept.stamp,
-	    .patience_us = s->worker->conf->answer_us,
-	    .why = "no node answered"};
+	struct gw_catalog_read l = {
+	    .key = key, .snapshot = s->snapshot->kept.stamp};
 
-	for (unsigned pauses = 0; !l.reply;)
-		if (!gw_attempt_read(s->worker, a, &l, s->deadline_us))
-			TRY(gw_retry(s, a, ++pauses,
-			    arena_printf(a,
-				"The catalog could not be read: %s.",
-				l.why ? l.why : gw_refusal_text(l.refusal))));
+	TRY(gw_read_catalog(s, a, &l));
 	if (l.reply->reason)
 		return gw_snapshot_refused(s, a, t, CL_REFUSE_TOO_OLD);
 	*row = l.reply->rows[0].value;

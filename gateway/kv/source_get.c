@@ -18,6 +18,7 @@
 #include "gateway/lock/registration.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/worker/lock_wait.h"
 #include "gateway/worker/retry.h"
 
 #include <stdlib.h>
@@ -637,9 +638,12 @@ take_retained(struct get *g)
 static struct err *
 get_all(struct get *g)
 {
+	struct gw_lock_wait wait = {.kind = "row", .table = g->what->table->id};
 	struct err *e;
 
 	get_begin(g);
+	if (g->locks && !g->tries)
+		gw_lock_wait_begin(&wait, g->src->stmt);
 	e = g->src->retained && !g->locks ? take_retained(g) : NULL;
 	while (g->left && !e) {
 		struct arena *round = arena_new(g->arena, "read");
@@ -649,6 +653,7 @@ get_all(struct get *g)
 		if (!e && g->left)
 			e = get_pause(g);
 	}
+	gw_lock_wait_end(&wait, !e);
 	return e;
 }
 

@@ -164,6 +164,7 @@ gw_lo_need_table(struct gw_session *s, struct arena *a, const char *name)
 	own.pending = NULL;
 	own.view = NULL;
 	own.temp = NULL;
+	own.event = NULL;
 	own.ops->journal = NULL;
 	e = gw_change_run(&own, a, decide, &w);
 	own.ops->journal = journal;

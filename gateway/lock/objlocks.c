@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "gateway/kv/propose.h"
+#include "gateway/worker/lock_wait.h"
 #include "gateway/worker/renewal.h"
 #include "gateway/worker/retry.h"
 
@@ -486,6 +487,7 @@ gw_objects_acquire(struct gw_stmt *s, struct arena *a,
 {
 	struct gw_object_locks *l = gw_objects_of(s);
 	struct hold *h = hold_find(l, &r->lock);
+	struct gw_lock_wait wait = {.kind = "advisory", .key = r->lock.id};
 	struct err *e;
 
 	*granted = true;
@@ -495,6 +497,10 @@ gw_objects_acquire(struct gw_stmt *s, struct arena *a,
 	}
 	if (l->n_held >= CL_SESSION_LOCKS_MAX)
 		return too_many(a, "The session holds too many locks.");
+	if (r->lock.kind == CL_LOCK_ON_TABLE)
+		wait = (struct gw_lock_wait){
+		    .kind = "relation", .table = (uint32_t)r->lock.id};
+	gw_lock_wait_begin(&wait, s);
 	l->wanted = r;
 	note_change(l);
 	gw_renewal_wake(&l->renewal);
@@ -503,6 +509,7 @@ gw_objects_acquire(struct gw_stmt *s, struct arena *a,
 	    r->lock.kind == CL_LOCK_ON_TABLE ? "relation" : "advisory";
 	e = await_outcome(s, a, l);
 	s->ops->wait_type = s->ops->wait_event = NULL;
+	gw_lock_wait_end(&wait, !l->wanted && l->outcome == CL_LOCKS_OK);
 	if (l->wanted) {
 		l->wanted = NULL;
 		note_change(l);

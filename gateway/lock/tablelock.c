@@ -8,6 +8,7 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/worker/lock_wait.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 #include "sql/access/need.h"
@@ -86,9 +87,11 @@ step_round(struct step *st, struct arena *a)
 static struct err *
 step_run(struct step *st)
 {
+	struct gw_lock_wait wait = {.kind = "relation", .table = st->msg.table};
 	struct gw_ops *ops = st->stmt->ops;
 	struct err *e;
 
+	gw_lock_wait_begin(&wait, st->stmt);
 	st->msg.session = str_of(ops->session, sizeof ops->session);
 	ops->wait_type = "Lock";
 	ops->wait_event = "relation";
@@ -99,6 +102,7 @@ step_run(struct step *st)
 		arena_free(a);
 	} while (!e && st->n && now_us(st->stmt) < st->until_us);
 	ops->wait_type = ops->wait_event = NULL;
+	gw_lock_wait_end(&wait, !e && !st->n);
 	return e;
 }
 

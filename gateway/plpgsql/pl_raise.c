@@ -2,6 +2,7 @@
 #include "base/arena_room.h"
 #include "expr/guarded.h"
 #include "gateway/plpgsql/frame.h"
+#include "gateway/session/statement_log.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/settings/settings_checks.h"
 
@@ -114,6 +115,12 @@ raise_again(struct pl_frame *f, struct arena *a)
 	return err_copy(a, f->handled);
 }
 
+static const char *const level_names[] = {[PL_DEBUG] = "debug",
+    [PL_LOG] = "log",
+    [PL_INFO] = "info",
+    [PL_NOTICE] = "notice",
+    [PL_WARNING] = "warning"};
+
 struct err *
 gw_pl_raise(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 {
@@ -141,6 +148,7 @@ gw_pl_raise(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 		      : level == PL_NOTICE ? ERR_NOTICE
 					   : ERR_INFO;
 	e->context = gw_pl_stack(f, a, NULL);
+	gw_log_raise(f->session, level_names[level], e);
 	if (level <= PL_LOG)
 		return gw_nested_log(f->session, a, e, level == PL_DEBUG);
 	return gw_nested_notice(f->session, a, e);

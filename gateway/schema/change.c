@@ -7,6 +7,7 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/drop_fence.h"
+#include "gateway/schema/event_log.h"
 #include "gateway/schema/journal.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/schema/published.h"
@@ -57,6 +58,20 @@ gw_change_propose(struct gw_change *ch, struct cl_ddl *d, bool *again)
 	struct err *e = cl_ddl_propose(d, &m);
 
 	return e ? err_copy(ch->arena, e) : propose(ch, &m, again);
+}
+
+/* `m` is the change without its event. */
+static struct err *
+propose_with_event(
+    struct gw_change *ch, const struct cl_propose *m, bool *again)
+{
+	int64_t event = gw_event_attach(ch, ch->ddl);
+
+	TRY(event ? gw_change_propose(ch, ch->ddl, again)
+		  : propose(ch, m, again));
+	if (!*again)
+		gw_event_applied(ch, event);
+	return NULL;
 }
 
 /* Whether the change drops an index of the table that has entry rows. */
@@ -259,7 +274,7 @@ carry_out(struct gw_change *ch, struct table_locks *own, bool losing,
 		return gw_pending_reserve(ch->stmt, ch->arena);
 	}
 	TRY(staged ? gw_pending_stage(ch, &m, &claims, &again)
-		   : propose(ch, &m, &again));
+		   : propose_with_event(ch, &m, &again));
 	if (again) {
 		*result = LOST_RACE;
 		return NULL;
@@ -313,7 +328,7 @@ begin_try(struct gw_change *ch)
 	ch->own = arena_new(ch->arena, "catalog change");
 	ch->stored = cl_catalog_ref(gw_catalog_now(s->worker->catalog));
 	cl_catalog_keep(ch->stored, ch->own);
-	ch->catalog = gw_temp_newest(s);
+	ch->catalog = ch->base = gw_temp_newest(s);
 	ch->ddl = cl_ddl_new(ch->own, ch->catalog);
 	if (s->temp)
 		cl_ddl_allow_temp(ch->ddl, gw_temp_ids(s->temp));
@@ -329,14 +344,12 @@ run(struct gw_stmt *s, struct arena *a, struct table_locks *own,
 		uint64_t version = gw_catalog_version(s->worker->catalog);
 		struct gw_change ch = {.stmt = s, .arena = a};
 		enum result result = DONE;
-		struct cl_catalog *base;
 		struct err *e;
 
 		begin_try(&ch);
-		base = ch.catalog;
 		e = decide(&ch, arg);
 		if (!e && !ch.nothing)
-			e = gw_published_check(&ch, base);
+			e = gw_published_check(&ch, ch.base);
 		if (e && ch.waited) {
 			arena_free(ch.own);
 			TRY(gw_stmt_check(s, a));
@@ -357,7 +370,7 @@ run(struct gw_stmt *s, struct arena *a, struct table_locks *own,
 		if (result == DONE && !e && !ch.nothing)
 			e = carry_out(&ch, own, tries > PAUSES, &result);
 		if (result == DONE && !e && !ch.nothing)
-			gw_journal_change(&ch, base);
+			gw_journal_change(&ch, ch.base);
 		arena_free(ch.own);
 		if (e || result == DONE)
 			return e;

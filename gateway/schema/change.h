@@ -12,7 +12,8 @@ struct gw_change {
 	struct arena *own;   /* of this try */
 	struct cl_catalog *catalog;
 	struct cl_catalog
-	    *stored; /* as the nodes have it (cluster/pending.h) */
+	    *stored;             /* as the nodes have it (cluster/pending.h) */
+	struct cl_catalog *base; /* `catalog` before gw_change_see */
 	struct cl_ddl *ddl;
 	bool nothing; /* there is nothing to change */
 	/* `nothing` need not be confirmed with the catalog leader, because
@@ -28,6 +29,7 @@ struct gw_change {
 	bool unseen; /* out: it is applied, but not yet in this worker's catalog
 		      */
 	bool unchecked; /* it changes holds, so it does not wait for them */
+	bool unlogged;  /* it only cleans up, so it gets no event */
 	bool waited;    /* out: for a newer catalog, by which to decide again */
 };
 

@@ -5,6 +5,7 @@
 #include "cluster/ddl.h"
 #include "gateway/kv/source.h"
 #include "gateway/relay/relay.h"
+#include "gateway/schema/event_log.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/txn/commit.h"
 #include "gateway/txn/outcome.h"
@@ -90,6 +91,7 @@ gw_stmt_without_view(const struct gw_stmt *s)
 
 	own.view = NULL;
 	own.pending = NULL;
+	own.event = NULL;
 	own.temp = NULL;
 	own.settle = NULL;
 	return own;
@@ -243,9 +245,11 @@ gw_pending_cut(struct gw_pending *p, struct arena *a, uint32_t mark)
 		return NULL;
 	p->drained = NULL; /* writers return to a table whose hold is undone */
 	p->doomed = !gw_pending_undo(p, mark);
-	if (!p->doomed)
-		p->n_undo = mark;
-	return p->doomed ? gw_pending_lost(a) : NULL;
+	if (p->doomed)
+		return gw_pending_lost(a);
+	p->n_undo = mark;
+	gw_events_cut(p, mark);
+	return NULL;
 }
 
 /* ---- COMMIT and ROLLBACK ---- */
@@ -327,8 +331,7 @@ publish(struct gw_pending *p, struct arena *a)
 	if (!p->by_rows)
 		announce_partitions(p);
 	gw_chore_begin(&chore, p->worker, p->ops, GW_CHORE_US);
-	e = gw_pending_finish(
-	    &chore.stmt, chore.arena, p->outcome, true, &found);
+	e = gw_pending_publish(p, &chore.stmt, chore.arena, &found);
 	if (p->by_rows)
 		e = NULL;
 	else if (!e)

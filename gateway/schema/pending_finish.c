@@ -2,11 +2,14 @@
  * a transaction. If its holds do not fit that entry, batches follow, and these
  * change no session's view. */
 #include "gateway/lock/tablelock.h"
+#include "gateway/schema/event_log.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/worker/worker.h"
 
 /* After so many lost races, only a small entry is likely to win one. */
 #define RACES 3
+/* More bytes of events do not share their entry with holds. */
+#define EVENTS_BESIDE_HOLDS (64u << 10)
 
 /* Returns true if the batch is applied, and this worker's catalog shows it. */
 static bool
@@ -133,6 +136,7 @@ gw_pending_undo(struct gw_pending *p, uint32_t mark)
 struct finishing {
 	const uint8_t *outcome;
 	enum cl_pending_decision decision;
+	struct str events; /* empty: those of the record */
 	unsigned attempts;
 	bool found, yields;
 };
@@ -157,6 +161,19 @@ release_some(
 	return true;
 }
 
+/* Rows that decide a transaction are committed after its record was sealed, and
+ * before it is published. So a restore must stop before the seal. */
+static void
+log_events(struct gw_change *ch, const struct finishing *f,
+    const struct cl_pending *record, struct str events)
+{
+	if (f->decision == CL_PUBLISHED)
+		gw_events_publish(ch->ddl, events,
+		    record->committing
+			? cl_find(ch->stored, CL_PENDING, record->id)->stamp
+			: 0);
+}
+
 /* An undo is proposed even if it finds no record: it takes its turn, so a
  * change of the transaction that is still on its way cannot apply after it. */
 static struct err *
@@ -166,6 +183,7 @@ decide_finish(struct gw_change *ch, void *arg)
 	size_t limit = gw_batch_bytes(ch->stmt);
 	struct cl_pending record;
 	struct cl_object o;
+	struct str events;
 
 	ch->unchecked = true;
 	f->found = cl_pending_find(ch->stored, f->outcome, &record);
@@ -182,26 +200,48 @@ decide_finish(struct gw_change *ch, void *arg)
 		limit = GW_BATCH_BYTES_MIN;
 	record.decision = f->decision;
 	record.reserved = false;
-	if (release_some(ch, &record, limit))
-		return NULL;
-	/* The holds do not fit, so this entry has only the decision. */
-	ch->ddl = cl_ddl_new(ch->own, ch->stored);
-	o = cl_pending_object(ch->own, &record);
-	cl_ddl_replace(ch->ddl, &o);
+	events = f->events.len ? f->events : record.events;
+	record.events = STR_NONE;
+	if (events.len > EVENTS_BESIDE_HOLDS ||
+	    !release_some(ch, &record, limit)) {
+		/* The holds do not fit, so this entry has only the decision. */
+		ch->ddl = cl_ddl_new(ch->own, ch->stored);
+		o = cl_pending_object(ch->own, &record);
+		cl_ddl_replace(ch->ddl, &o);
+	}
+	log_events(ch, f, &record, events);
 	return NULL;
+}
+
+static struct err *
+finish(struct gw_stmt *s, struct arena *a, struct finishing f, bool *found)
+{
+	struct gw_stmt own = gw_stmt_without_view(s);
+	struct err *e = gw_change_run(&own, a, decide_finish, &f);
+
+	*found = f.found;
+	return e;
 }
 
 struct err *
 gw_pending_finish(struct gw_stmt *s, struct arena *a, const uint8_t outcome[16],
     bool committed, bool *found)
 {
-	struct finishing f = {.outcome = outcome,
+	const struct finishing f = {.outcome = outcome,
 	    .decision = committed ? CL_PUBLISHED : CL_UNDONE};
-	struct gw_stmt own = gw_stmt_without_view(s);
-	struct err *e = gw_change_run(&own, a, decide_finish, &f);
 
-	*found = f.found;
-	return e;
+	return finish(s, a, f, found);
+}
+
+struct err *
+gw_pending_publish(
+    const struct gw_pending *p, struct gw_stmt *s, struct arena *a, bool *found)
+{
+	const struct finishing f = {.outcome = p->outcome,
+	    .decision = CL_PUBLISHED,
+	    .events = p->by_rows ? STR_NONE : gw_events_encode(p, a)};
+
+	return finish(s, a, f, found);
 }
 
 static struct err *

@@ -40,6 +40,8 @@ struct gw_pending {
 	struct arena *undo_arena;
 	struct gw_undo *undo;
 	uint32_t n_undo, undo_cap;
+	struct gw_queued_event *events; /* event_log.c; in undo_arena */
+	uint32_t n_events, events_cap;
 	struct map *drained; /* table ids, see pending_read.h; may be NULL */
 	struct gw_locked_table *locked; /* locked_read.c; in undo_arena */
 };
@@ -93,6 +95,9 @@ bool gw_pending_undo(struct gw_pending *p, uint32_t mark);
  * keeps its record and holds for gw_pending_release. */
 struct err *gw_pending_finish(struct gw_stmt *s, struct arena *a,
     const uint8_t outcome[16], bool committed, bool *found);
+/* The same for the session's own transaction, which is committed. */
+struct err *gw_pending_publish(const struct gw_pending *p, struct gw_stmt *s,
+    struct arena *a, bool *found);
 /* Releases the holds of a decided transaction in batches. A sweeper continues
  * after a failure. With `yields`, it also stops when it loses a race. */
 void gw_pending_release(struct gw_worker *w, struct gw_ops *ops,

@@ -3,6 +3,7 @@
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/registration.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/schema/event_log.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/worker/worker.h"
 
@@ -40,6 +41,8 @@ decide_flag(struct gw_change *ch, void *arg)
 	record.concurrent |= f->flag == CONCURRENT;
 	record.committing |= f->flag == COMMITTING;
 	record.reserved |= f->flag == RESERVED;
+	if (f->flag == COMMITTING)
+		record.events = gw_events_encode(p, ch->own);
 	o = cl_pending_object(ch->own, &record);
 	(exists ? cl_ddl_replace : cl_ddl_create)(ch->ddl, &o);
 	return NULL;

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/schema/event_log.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/worker/worker.h"
 
@@ -375,11 +376,16 @@ static struct err *
 store_first(struct staging *x, uint32_t n, bool *again)
 {
 	struct batch b = {.ch = *x->ch, .end = n};
+	/* A change without holds takes effect at once. */
+	int64_t event = x->n ? 0 : gw_event_attach(x->ch, x->ddl);
 
 	b.ch.ddl = x->ddl;
 	for (uint32_t i = 0; i < n; i++)
 		gw_hold_store(x->ddl, x->ch->own, &x->holds[i], false);
-	return propose(x, &b, again);
+	TRY(propose(x, &b, again));
+	if (event && !*again)
+		gw_event_applied(x->ch, event);
+	return NULL;
 }
 
 /* ---- a change of several entries ---- */
@@ -563,6 +569,7 @@ gw_pending_stage(struct gw_change *ch, const struct cl_propose *as,
 	    .holds = NEW_N(ch->own, struct cl_hold, claims->n + 1),
 	    .n = claims->n,
 	    .indexes = NEW_N(ch->own, struct cl_index, claims->n + 1)};
+	uint32_t mark = gw_pending_mark(p);
 
 	if (p->doomed)
 		return gw_pending_lost(ch->arena);
@@ -577,5 +584,9 @@ gw_pending_stage(struct gw_change *ch, const struct cl_propose *as,
 	TRY(store_first(&x, claims->large ? 0 : x.n, again));
 	if (claims->large && !*again)
 		TRY(store_batches(&x, again));
-	return *again ? NULL : fill_indexes(&x);
+	if (*again)
+		return NULL;
+	if (x.n)
+		gw_event_queue(ch, mark);
+	return fill_indexes(&x);
 }

@@ -461,3 +461,12 @@ gw_identity_search_path(struct gw_session *s, const struct cl_catalog *c,
 	memcpy(path, last->path, last->n * sizeof *path);
 	return last->n;
 }
+
+struct str
+gw_identity_login_name(const struct gw_session *s)
+{
+	const struct cl_object *o = cl_find(
+	    gw_catalog_now(s->w->catalog), CL_ROLE, gw_identity_login_role(s));
+
+	return o ? o->u.role.name : STR_NONE;
+}

@@ -43,6 +43,8 @@ void gw_identity_set_context(struct gw_session *s, unsigned context);
 
 uint32_t gw_identity_login_role(const struct gw_session *s);
 uint32_t gw_identity_session_role(const struct gw_session *s);
+/* Empty if the login role has been dropped. Valid until the fiber yields. */
+struct str gw_identity_login_name(const struct gw_session *s);
 struct str gw_identity_session_user(const struct gw_session *s);
 /* Whether the current role has the privileges of `role`. */
 bool gw_identity_has(struct gw_session *s, uint32_t role);

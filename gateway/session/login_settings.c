@@ -9,7 +9,7 @@
 #include "gateway/schema/ddl_settings.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/session_int.h"
-#include "gateway/session/timing.h"
+#include "gateway/session/statement_log.h"
 #include "gateway/settings/settings_identity.h"
 #include "gateway/settings/settings_info.h"
 
@@ -121,7 +121,7 @@ gw_settings_login(struct gw_session *s)
 	if (sees_17(s, a))
 		gw_settings_show_17(s->settings);
 	gw_settings_trust(s->settings, true);
-	gw_timing_login(s, a);
+	gw_log_login(s, a);
 	apply_defaults(
 	    s, a, (struct gw_defaults_key){s->database, 0}, "database");
 	apply_defaults(s, a, (struct gw_defaults_key){0, login}, "user");

@@ -7,6 +7,7 @@
 #include "gateway/routine/event.h"
 #include "gateway/schema/ddl.h"
 #include "gateway/schema/journal.h"
+#include "gateway/session/command_event.h"
 #include "gateway/session/descriptors.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/misprediction.h"
@@ -283,7 +284,7 @@ try_utility(struct gw_session *s, struct gw_portal *p)
 {
 	struct err *e;
 
-	for (unsigned tries = 0; (e = gw_utility(s, p)); tries++) {
+	for (unsigned tries = 0; (e = gw_utility_with_event(s, p)); tries++) {
 		TRY(gw_restart_utility(p, e, tries));
 		TRY(renew_plan(s, p));
 		set_env(s, p);

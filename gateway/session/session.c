@@ -4,6 +4,7 @@
 #include "gateway/session/login.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/statement_log.h"
 #include "gateway/session/txn/txn_schema.h"
 
 #include "gateway/analyze/analyze.h"
@@ -47,6 +48,7 @@ session_new(struct gw_worker *w, struct stream *stream)
 	gw_ops_init(&s->ops, w);
 	gw_analyze_attach(w, a, &s->ops);
 	s->ops.notice = gw_session_notice;
+	s->ops.log_wait = gw_log_lock_wait;
 	s->ops.notice_arg = s;
 	return s;
 }
@@ -124,6 +126,7 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 {
 	const struct gw_derived *d = gw_settings_derived(s->settings);
 	uint32_t block_used = s->ops.block_used;
+	struct gw_command_event *event = p->stmt.event;
 
 	s->running = true;
 	/* Planning may have taken back the cancel that ends the session. */
@@ -141,6 +144,8 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	p->stmt.cancel = NULL; /* a cancel is the fiber's */
 	p->stmt.as_role = s->superuser ? 0 : s->role;
 	p->stmt.temp = s->temp;
+	p->stmt.event = event;
+	s->ops.log_waits_after_us = d->log_waits_after_us;
 	gw_pending_enter(s->pending, s->database, s->overlay, s->reads);
 	gw_pending_wait_for_writers(s->pending,
 	    gw_txn_ddl_manner(

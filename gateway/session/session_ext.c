@@ -5,6 +5,7 @@
 #include "gateway/session/activity.h"
 #include "gateway/session/function_call.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/statement_log.h"
 #include "gateway/session/timing.h"
 #include "wire/oversize.h"
 
@@ -307,6 +308,7 @@ do_execute(struct gw_session *s, struct str body)
 	if (p->done || p->failed)
 		return run_again(s, p, m.portal);
 	gw_activity_query(s, p->st->stmt->text);
+	gw_log_execute(p);
 	TRY(gw_txn_pipeline(s, p->st->stmt));
 	t = gw_timing_start(s);
 	/* A routine that it calls may close it. */
@@ -392,8 +394,10 @@ call_function(
 	p = gw_portal_new(s, st);
 	p->run->function_call = true;
 	e = bind_into(s, p, m);
-	if (!e)
+	if (!e) {
+		gw_log_execute(p);
 		e = gw_timing_run(&t, p, 0, &more);
+	}
 	gw_timing_log(&t, s, st->stmt->text, e);
 	if (e)
 		e = err_copy(s->msg_arena, e);

@@ -1,6 +1,7 @@
 /* Simple queries: a string of statements, each run to its end. */
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/statement_log.h"
 #include "gateway/session/timing.h"
 
 static struct err *
@@ -82,6 +83,7 @@ run_all(struct gw_session *s, struct gw_timing *t, struct arena *trees,
 	if (!e && n == 0)
 		wire_empty_query(&s->out);
 	if (!e) {
+		gw_log_query(s, text, stmts, n);
 		gw_activity_lend_query(s, lasting(trees, text, stmts, n));
 		e = run_together(s, t, stmts, n);
 	}

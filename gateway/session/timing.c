@@ -2,46 +2,21 @@
 
 #include <inttypes.h>
 
-#include "base/conf.h"
 #include "base/log_text.h"
 #include "base/metrics.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
-#include "gateway/settings/settings_info.h"
+#include "gateway/session/statement_log.h"
 #include "gateway/stats/statement_stats.h"
-#include "sql/parse/normalize.h"
+#include "sql/parse/redact.h"
 
-#define THRESHOLD      "log_min_duration_statement"
-#define TEXT_MAX       8192u /* bytes of a statement that the log shows */
-#define NAME_MAX_BYTES 256u
-
-struct err *
-gw_timing_check(struct arena *a, const struct conf *c)
-{
-	struct gw_settings_facts facts = {.superuser = true};
-
-	return c ? gw_setting_validate(gw_settings_new(a, &facts), a, THRESHOLD,
-		       conf_text(c, THRESHOLD))
-		 : NULL;
-}
-
-/* One character more than fits makes the log mark the cut. */
+/* One byte more than is searched for secrets shows that the text is longer. */
 struct str
 gw_timing_clip(struct str text)
 {
-	return text.len > TEXT_MAX + 4 ? str_of(text.p, TEXT_MAX + 4) : text;
-}
-
-void
-gw_timing_login(struct gw_session *s, struct arena *a)
-{
-	const struct conf *c = s->w->settings;
-
-	if (!c || strcmp(conf_text(c, THRESHOLD), "-1") == 0)
-		return;
-	gw_settings_source(s->settings, "configuration file");
-	(void)gw_setting_set(
-	    s->settings, a, THRESHOLD, conf_text(c, THRESHOLD), GW_SET_DEFAULT);
+	return text.len > SQL_SENSITIVE_SCAN
+		   ? str_of(text.p, SQL_SENSITIVE_SCAN + 1)
+		   : text;
 }
 
 struct gw_timing
@@ -170,7 +145,8 @@ gw_timing_log(const struct gw_timing *t, struct gw_session *s, struct str text,
     const struct err *e)
 {
 	uint64_t threshold = gw_settings_derived(s->settings)->slow_us, us;
-	struct buf fields, shown;
+	const struct err *outcome;
+	struct buf fields;
 	struct arena *a;
 
 	if (threshold == UINT64_MAX || !text.len)
@@ -178,24 +154,15 @@ gw_timing_log(const struct gw_timing *t, struct gw_session *s, struct str text,
 	us = world_mono_us(s->world) - t->start_us;
 	if (us < threshold)
 		return;
-	if (gw_activity_ending(s))
-		e = gw_activity_ending(s);
+	outcome = gw_activity_ending(s) ? gw_activity_ending(s) : e;
 	a = arena_new(NULL, "slow statement");
 	buf_init(&fields, a);
-	buf_init(&shown, a);
-	sql_put_redacted(&shown, gw_timing_clip(text));
-	buf_printf(&fields, " duration_ms=%" PRIu64 ".%03u pid=%u", us / 1000,
-	    (unsigned)(us % 1000), s->pid);
-	log_put_text(&fields, "user", s->user, NAME_MAX_BYTES);
-	log_put_text(&fields, "database", s->database_name, NAME_MAX_BYTES);
-	log_put_text(
-	    &fields, "client", str_c(stream_peer(s->stream)), NAME_MAX_BYTES);
-	log_put_text(&fields, "application",
-	    str_c(gw_setting_get(s->settings, "application_name")),
-	    NAME_MAX_BYTES);
+	buf_printf(&fields, " duration_ms=%" PRIu64 ".%03u", us / 1000,
+	    (unsigned)(us % 1000));
+	gw_log_put_session(&fields, s);
 	buf_printf(&fields, " rows=%" PRIu64 " sqlstate=%s", t->rows,
-	    e ? e->sqlstate : ERRCODE_SUCCESSFUL_COMPLETION);
-	log_put_text(&fields, "statement", buf_view(&shown), TEXT_MAX);
+	    outcome ? outcome->sqlstate : ERRCODE_SUCCESSFUL_COMPLETION);
+	gw_log_put_statement(&fields, s, text, e);
 	log_always(s->world, "sql", "slow_statement", &fields);
 	metric_inc(M_GW_SLOW);
 	arena_free(a);

@@ -5,22 +5,8 @@
 
 #include "base/err.h"
 
-struct conf;
 struct gw_portal;
 struct gw_session;
-
-#define GW_TIMING_ITEMS                                                        \
-	{                                                                      \
-		"log_min_duration_statement", CONF_TEXT, "-1", 0, 0, "TIME",   \
-		    "Log each statement that runs for at least this long "     \
-		    "(250ms, 2s; a plain number is in milliseconds). 0 logs "  \
-		    "all statements and -1 none. A superuser can override it " \
-		    "for a session, role or database."                         \
-	}
-/* Checks the program's log_min_duration_statement; `c` may be NULL. */
-struct err *gw_timing_check(struct arena *a, const struct conf *c);
-/* Makes that value the session's default. */
-void gw_timing_login(struct gw_session *s, struct arena *a);
 
 /* One simple query, or one Execute message. */
 struct gw_timing {

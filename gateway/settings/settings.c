@@ -177,6 +177,22 @@ slow_us(const char *text)
 			      : (uint64_t)gw_setting_ms(text) * 1000;
 }
 
+static void
+derive_logging(const struct gw_settings *s, struct gw_derived *d)
+{
+	const char *logged = now(s, "log_statement");
+
+	d->slow_us = slow_us(now(s, "log_min_duration_statement"));
+	d->log_statement = strcmp(logged, "none") == 0  ? GW_LOG_NONE
+			   : strcmp(logged, "ddl") == 0 ? GW_LOG_DDL
+			   : strcmp(logged, "mod") == 0 ? GW_LOG_MOD
+							: GW_LOG_ALL;
+	d->log_waits_after_us =
+	    on(s, "log_lock_waits")
+		? (uint64_t)gw_setting_ms(now(s, "deadlock_timeout")) * 1000
+		: 0;
+}
+
 /* FNV-1a. Plans stay valid when a routine's SET clause has been undone. */
 static uint64_t
 hash_of(const char *text)
@@ -304,7 +320,7 @@ derive(struct gw_settings *s)
 	d->validate_writes = now(s, "skaidb.validate_writes");
 	d->transaction_bytes = bytes(s, "transaction_size_limit");
 	d->statement_bytes = bytes(s, "statement_size_limit");
-	d->slow_us = slow_us(now(s, "log_min_duration_statement"));
+	derive_logging(s, d);
 	d->track_statements =
 	    strcmp(now(s, "pg_stat_statements.track"), "none") != 0;
 	d->track_utilities = on(s, "pg_stat_statements.track_utility");

@@ -56,6 +56,13 @@ struct gw_derived {
 	bool drop_unreachable;
 	bool postgres_17;
 	uint64_t transaction_timeout_us; /* 0 = none */
+	enum gw_log_class {
+		GW_LOG_NONE,
+		GW_LOG_DDL,
+		GW_LOG_MOD,
+		GW_LOG_ALL
+	} log_statement;
+	uint64_t log_waits_after_us; /* 0: log_lock_waits is off */
 };
 
 /* Facts that some read-only parameters show. */

@@ -83,21 +83,25 @@ gw_attempt_read(struct gw_worker *w, struct arena *a, struct gw_catalog_read *r,
 	struct gw_attempt t = {
 	    .worker = w, .aim = &r->aim, .kind = CL_MSG_READ};
 	bool send = gw_attempt_begin(&t);
-	struct cl_point point = {CL_PLACEMENT_CATALOG, 0, t.to.epoch, r->key};
-	struct cl_read read = {
-	    .points = &point, .n_points = 1, .snapshot = r->snapshot};
+	uint32_t n = r->keys ? r->n_keys : 1;
+	struct cl_read read = {.points = NEW_N(a, struct cl_point, n),
+	    .n_points = n,
+	    .snapshot = r->snapshot};
 	struct gw_call_opts call = {t.kind, &read, CL_MSG_ROWS, deadline_us, a};
 	uint64_t patience = world_mono_us(w->world) + r->patience_us;
 	const struct cl_rows *in;
 	void *reply;
 
+	for (uint32_t i = 0; i < n; i++)
+		read.points[i] = (struct cl_point){CL_PLACEMENT_CATALOG, 0,
+		    t.to.epoch, r->keys ? r->keys[i] : r->key};
 	if (t.to.n > 1 && patience < deadline_us)
 		call.deadline_us = patience;
 	if (!send || gw_call(t.peer, &call, &reply, &r->why) != GW_OK)
 		return gw_attempt_end(&t, false, 0, 0);
 	in = reply;
 	r->refusal = in->reason == CL_REFUSE_TOO_OLD ? 0 : in->reason;
-	if (!r->refusal && (in->reason || in->n_rows == 1))
+	if (!r->refusal && (in->reason || (in->n_rows && in->n_rows <= n)))
 		r->reply = in;
 	return gw_attempt_end(&t, r->reply || r->refusal, (uint8_t)r->refusal,
 	    in->n_elsewhere == 1 ? in->elsewhere[0].leader : 0);

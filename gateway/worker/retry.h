@@ -28,9 +28,13 @@ bool gw_attempt_begin(struct gw_attempt *t);
 bool gw_attempt_end(
     struct gw_attempt *t, bool replied, uint8_t refusal, uint32_t leader);
 
-/* A read of one row at the catalog's leader. */
+/* A read at the catalog's leader. */
 struct gw_catalog_read {
 	struct str key;
+	/* Several keys in place of `key`. The reply may have only the first
+	 * ones. */
+	const struct str *keys;
+	uint32_t n_keys;
 	cl_stamp snapshot;    /* 0: the newest version */
 	uint64_t patience_us; /* with one replica, if there are others */
 	struct gw_aim aim;

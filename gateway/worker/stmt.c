@@ -36,6 +36,7 @@ gw_stmt_begin(struct gw_stmt *s, struct gw_worker *w, struct gw_ops *ops,
 	s->settle = NULL;
 	s->view = NULL;
 	s->pending = NULL;
+	s->event = NULL;
 	s->atomic_locks = NULL;
 	s->alone = false;
 	s->needs = NULL;

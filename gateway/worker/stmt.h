@@ -7,6 +7,8 @@
 #include "cluster/catalog.h"
 #include "cluster/msg.h"
 
+struct gw_command_event;
+struct gw_lock_wait;
 struct gw_object_locks;
 struct gw_pending;
 struct gw_route;
@@ -48,6 +50,11 @@ struct gw_ops {
 	uint32_t block_used, block_first;
 	void (*notice)(void *arg, struct err *e); /* NULL: nobody listens */
 	void *notice_arg;
+	/* log_lock_waits (lock_wait.h); 0: off. The function gets notice_arg.
+	 */
+	uint64_t log_waits_after_us;
+	void (*log_wait)(
+	    void *arg, const struct gw_lock_wait *w, const char *event);
 	/* What the session waits for, as pg_stat_activity names it ("Lock",
 	 * "advisory"). String literals; NULL while it does not wait. */
 	const char *wait_type, *wait_event;
@@ -88,6 +95,8 @@ struct gw_stmt {
 	 * schema changes. Both are NULL for work on the stored catalog. */
 	struct gw_view *view;
 	struct gw_pending *pending;
+	/* What its catalog changes add to the event log, or NULL. */
+	struct gw_command_event *event;
 	struct gw_temp *temp; /* the session's temporary objects, or NULL */
 	struct gw_rowlocks *locks; /* NULL: rows are not locked (yet) */
 	/* In BEGIN ATOMIC, those of the block, which lock no rows; else NULL.

@@ -1,5 +1,6 @@
 /* Catalog objects: the first byte is the kind. What is accepted must encode to
  * the same bytes, and go into a snapshot. */
+#include "cluster/event_log.h"
 #include "cluster/pending.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -56,6 +57,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct arena *a = arena_new(NULL, "fuzz");
 	struct cl_object o = {.version = 1};
 	struct str bytes = size ? str_of(data + 1, size - 1) : STR_NONE;
+	struct cl_logged_event event;
+	cl_stamp written;
 	struct buf b;
 
 	if (size && !cl_object_decode(a, data[0], 7, bytes, &o)) {
@@ -64,6 +67,11 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		ASSERT(str_eq(buf_view(&b), bytes));
 		into_snapshot(&o);
 		into_view(a, &o);
+	}
+	(void)cl_event_row_read(bytes, &event, &written);
+	for (struct cur list = cur_of(bytes); cl_event_read(&list, &event);) {
+		buf_init(&b, a);
+		cl_event_put(&b, &event);
 	}
 	if (size)
 		(void)cl_object_row_read(a, str_of(data, size / 2),

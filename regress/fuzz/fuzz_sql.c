@@ -6,6 +6,7 @@
 #include "base/fiber.h"
 #include "sql/parse/normalize.h"
 #include "sql/parse/parse.h"
+#include "sql/parse/redact.h"
 #include "sql/t/fixture.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -173,6 +174,8 @@ check_shown(struct arena *a, struct str text)
 	buf_init(&normal, a);
 	ASSERT(sql_normalize(text, 0, &normal) == sql_normalize(text, 0, NULL));
 	ASSERT(sql_before_password(text).len <= text.len);
+	for (int kind = SQL_TEXT_VALID; kind <= SQL_TEXT_MESSAGE; kind++)
+		sql_redact(&normal, text, (enum sql_text_kind)kind, 100);
 }
 
 static void

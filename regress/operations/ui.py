@@ -172,6 +172,17 @@ def a_finalized_move_names_the_missing_replicas():
 
 
 @claim
+def a_dropped_table_is_one_click_from_the_overview():
+    cluster.query('create table "%s gone" (id int)' % MARKUP)
+    cluster.query('drop table "%s gone"' % MARKUP)
+    time, = cluster.query("select to_json(max(restore_to)) from skaidb.events")[0]
+    tab("Overview")
+    tab("Events")
+    page.type("[type=search]", "drop table")
+    page.sees("[aria-label=Events] tr", "DROP TABLE", MARKUP, "postgres", time)
+
+
+@claim
 def names_and_values_stay_text():
     cluster.query('create table "{0}" ("{0}" text primary key)'.format(MARKUP))
     cluster.query('insert into "%s" values (%%s)' % MARKUP, (MARKUP,))

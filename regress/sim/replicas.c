@@ -5,6 +5,7 @@
 
 #include "cluster/catalog.h"
 #include "cluster/chunk.h"
+#include "cluster/event_log.h"
 #include "cluster/key.h"
 #include "cluster/locks.h"
 #include "cluster/row.h"
@@ -857,6 +858,9 @@ replicas_differ(const struct fleet *f, struct arena *a)
 	if (!why)
 		why = table_differs(
 		    f, &v, a, CL_TABLE_LOCK_LOG, CL_PLACEMENT_CATALOG);
+	if (!why)
+		why = table_differs(
+		    f, &v, a, CL_TABLE_EVENTS, CL_PLACEMENT_CATALOG);
 	if (!why)
 		why = table_differs(
 		    f, &v, a, CL_TABLE_OUTCOMES, CL_PLACEMENT_DEFAULT);

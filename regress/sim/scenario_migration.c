@@ -5,6 +5,7 @@
 
 #include "base/map.h"
 #include "cluster/pending.h"
+#include "gateway/worker/stmt.h"
 #include "gateway/worker/worker.h"
 #include "regress/sim/scenarios.h"
 
@@ -19,6 +20,8 @@ struct migration {
 	uint64_t prize; /* names a table that other migrations want, too */
 	bool has_rows;
 	enum fate fate;
+	bool logged; /* it began at a feature level with the event log */
+	bool there;  /* at the end */
 };
 
 struct migrations {
@@ -159,6 +162,14 @@ commit(struct client *c, uint64_t connection, struct migration *m)
 		m->fate = ROLLED_BACK;
 }
 
+static bool
+has_event_log(const struct client *c)
+{
+	const struct gw_worker *w = c->run->fleet->gateways[c->gateway].worker;
+
+	return w && gw_level(w) >= CL_FEATURE_EVENT_LOG;
+}
+
 static void
 migrate(struct client *c)
 {
@@ -169,6 +180,7 @@ migrate(struct client *c)
 	uint64_t started, connection;
 
 	m->id = client_value(c);
+	m->logged = has_event_log(c);
 	m->has_rows = rng_below(&c->rng, 3) != 0;
 	if (!rng_below(&c->rng, 2))
 		m->prize = 1 + sim_now(c->run->sim) / (SECOND / 2);
@@ -313,6 +325,19 @@ check_one(struct client *c, const struct migration *m)
 	return there;
 }
 
+/* One statement has created table m, and the one for table s was undone. */
+static void
+check_events(struct client *c, const struct migration *m)
+{
+	if (m->logged && count(c,
+			     "SELECT 1 FROM skaidb.events WHERE statement ~ "
+			     "'^CREATE TABLE [ms]",
+			     m->id, " '") != m->there)
+		run_fail(c->run,
+		    "migration %" PRIu64 " has %s table, but its events differ",
+		    m->id, m->there ? "its" : "no");
+}
+
 static void
 check(struct client *c)
 {
@@ -332,20 +357,24 @@ check(struct client *c)
 	client_insist(
 	    c, &r, "INSERT INTO t VALUES (-1, 0) ON CONFLICT DO NOTHING");
 	for (uint32_t i = 0; i < s->n; i++) {
-		const struct migration *m = s->all[i];
+		struct migration *m = s->all[i];
 
-		if (!check_one(c, m) || !m->prize)
+		m->there = check_one(c, m);
+		if (!m->there || !m->prize)
 			continue;
 		if (map_get(won, MAP_KEY(&m->prize)))
 			run_fail(c->run,
 			    "two migrations created table p%" PRIu64, m->prize);
 		map_put(won, MAP_KEY(&m->prize), won);
 	}
+	for (uint32_t i = 0; i < s->n; i++)
+		check_events(c, s->all[i]);
 }
 
 const struct scenario scenario_migration = {
     .name = "migration",
-    .claim = "a block's schema changes and rows commit together, or not at all",
+    .claim = "a block's schema changes, rows and events commit together, or "
+	     "not at all",
     .clients = 6,
     .faults_not = CHAOS_APART,
     .think_us = 60000,

@@ -232,9 +232,8 @@ is_letter(char c)
 	       (c >= '0' && c <= '9');
 }
 
-/* The next run of letters, whether in quotes or comments or not. */
-static struct str
-next_word(struct str text, size_t *at)
+struct str
+sql_next_word(struct str text, size_t *at)
 {
 	size_t start;
 
@@ -266,7 +265,7 @@ sql_before_password(struct str text)
 	size_t at = 0;
 
 	while (at < text.len) {
-		struct str word = next_word(text, &at);
+		struct str word = sql_next_word(text, &at);
 
 		if (str_ieq(word, STR("password")) &&
 		    (defines_role || starts_with_string(str_skip(text, at))))

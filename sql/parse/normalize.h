@@ -1,4 +1,4 @@
-/* Statement text for logs and statistics: without constants or passwords. */
+/* Statement text for views and statistics: without constants or passwords. */
 #ifndef SQL_PARSE_NORMALIZE_H
 #define SQL_PARSE_NORMALIZE_H
 
@@ -17,6 +17,9 @@ uint64_t sql_normalize(struct str text, uint32_t n_params, struct buf *out);
 /* Returns a hash of the text as it is. */
 uint64_t sql_hash_text(struct str text);
 
+/* Returns the next run of letters and digits from *at on, also inside quotes
+ * and comments, and moves *at to its end. */
+struct str sql_next_word(struct str text, size_t *at);
 /* Returns the part of the text that may be shown: all of it, or the part up to
  * and including the word PASSWORD if a password may follow. The text need not
  * be valid SQL, and the statement may be inside a string or a function body. */

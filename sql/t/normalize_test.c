@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "regress/lib/cu.h"
+#include "sql/parse/redact.h"
 
 static bool
 is(struct buf *b, const char *want)
@@ -102,7 +103,62 @@ passwords_are_cut_off(void)
 	arena_free(a);
 }
 
-CU_MAIN("normalize",
+#define X SQL_SECRET
+
+static void
+logs_get_no_secrets(void)
+{
+	static const struct {
+		enum sql_text_kind kind;
+		const char *text, *want; /* NULL: unchanged */
+	} cases[] = {
+	    {SQL_TEXT_VALID, "insert into t values ('a') -- b", NULL},
+	    {SQL_TEXT_VALID, "backup to 's3://bucket/a'", NULL},
+	    {SQL_TEXT_VALID, "create table u (password text)", NULL},
+	    {SQL_TEXT_VALID, "select a.password = b.password, pwd = $1", NULL},
+	    {SQL_TEXT_VALID,
+		"ALTER ROLE a PASSWORD E'x'\n'y' LOGIN; drop table t",
+		"ALTER ROLE a PASSWORD " X " LOGIN; drop table t"},
+	    {SQL_TEXT_VALID, "/* password 'x' */drop table t", " drop table t"},
+	    {SQL_TEXT_VALID,
+		"do $$ declare p text := 'x'; begin execute "
+		"format('alter role a password %L', p); end $$",
+		"do " X},
+	    {SQL_TEXT_VALID, "alter subscription s connection 'x'",
+		"alter subscription s connection " X},
+	    {SQL_TEXT_VALID,
+		"create user mapping for a server s options (k 'x')",
+		"create user mapping for a server s options (k " X ")"},
+	    {SQL_TEXT_VALID, "backup to 's3://k:x/y@b'", "backup to " X},
+	    {SQL_TEXT_VALID, "backup to 's3://b?key=x'", "backup to " X},
+	    {SQL_TEXT_VALID, "set app.passphrase to x",
+		"set app.passphrase to " X},
+	    {SQL_TEXT_VALID, "select pgp_sym_encrypt(a, 'x')",
+		"select pgp_sym_encrypt(a, " X ")"},
+	    {SQL_TEXT_SENSITIVE, "execute p('x', 1)", "execute p(" X ", 1)"},
+	    {SQL_TEXT_INVALID, "alter role a password 'it's x'",
+		"alter role a password " X},
+	    {SQL_TEXT_INVALID, "alter role a pasword 'x'",
+		"alter role a pasword " X},
+	    {SQL_TEXT_INVALID, "backup to s3://k:x@b", "backup to s3 " X},
+	    {SQL_TEXT_INVALID, "do $$ p := 'x'; password", "do " X},
+	    {SQL_TEXT_MESSAGE, "the password of 'a' has expired", NULL},
+	    {SQL_TEXT_MESSAGE, "host=a password=x", "host=a password " X},
+	    {SQL_TEXT_MESSAGE, "run alter role a password 'x'",
+		"run alter role a password " X},
+	};
+	struct arena *a = arena_new(NULL, "t");
+	struct buf b;
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		buf_init(&b, a);
+		sql_redact(&b, str_c(cases[i].text), cases[i].kind, 1000);
+		CHECK(is(&b, cases[i].want ? cases[i].want : cases[i].text));
+	}
+	arena_free(a);
+}
+
+CU_MAIN("normalize", {"logs_get_no_secrets", logs_get_no_secrets},
     {"constants_become_parameters", constants_become_parameters},
     {"the_id_depends_on_the_tokens", the_id_depends_on_the_tokens},
     {"passwords_are_cut_off", passwords_are_cut_off})

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/ddl.h"
+#include "cluster/event_log.h"
 #include "cluster/row.h"
 #include "cluster/succession.h"
 #include "cluster/templates.h"
@@ -423,6 +424,7 @@ add_member(struct st_node *n, struct arena *a, const struct cl_join *m,
 	if (!again && st_links_all_alive(n))
 		(void)cl_ddl_spread(d);
 	(void)cl_ddl_follow(d);
+	cl_ddl_log_members(d);
 	TRY(cl_ddl_propose(d, &p));
 	add_token(a, &p, key, o.id);
 	return propose(n, a, &p, out);

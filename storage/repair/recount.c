@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/event_log.h"
 #include "cluster/locks.h"
 #include "cluster/row.h"
 #include "storage/raft/catalog.h"
@@ -420,6 +421,8 @@ next_table(const struct recount *r, const struct cl_catalog *c)
 		return r->id;
 	if (r->id < CL_TABLE_LOCK_LOG)
 		return CL_TABLE_LOCK_LOG;
+	if (r->id <= CL_TABLE_EVENTS)
+		return CL_TABLE_EVENTS;
 	return cl_catalog_rows_next(c, &id, &placement) ? id : 0;
 }
 

@@ -1,6 +1,7 @@
 #include "storage/rows/slice.h"
 
 #include "cluster/chunk.h"
+#include "cluster/event_log.h"
 #include "cluster/key.h"
 #include "cluster/locks.h"
 #include "cluster/shards.h"
@@ -12,7 +13,7 @@ st_slice_owner(const struct cl_catalog *c, uint32_t table, uint32_t *placement)
 
 	*placement = CL_PLACEMENT_CATALOG;
 	if (table == CL_TABLE_OBJECTS || table == CL_TABLE_NAMES ||
-	    table == CL_TABLE_LOCK_LOG)
+	    table == CL_TABLE_LOCK_LOG || table == CL_TABLE_EVENTS)
 		return ST_OWNER_KNOWN;
 	if (cl_catalog_rows_of(c, table, placement))
 		return ST_OWNER_KNOWN;
@@ -70,8 +71,8 @@ st_slice_each(
 	uint32_t placement;
 
 	if (gid.placement == CL_PLACEMENT_CATALOG) {
-		static const uint32_t own[] = {
-		    CL_TABLE_OBJECTS, CL_TABLE_NAMES, CL_TABLE_LOCK_LOG};
+		static const uint32_t own[] = {CL_TABLE_OBJECTS, CL_TABLE_NAMES,
+		    CL_TABLE_LOCK_LOG, CL_TABLE_EVENTS};
 
 		if (*at >= sizeof own / sizeof *own)
 			return false;

@@ -6,6 +6,7 @@
 #include "cluster/chunk.h"
 #include "cluster/ddl.h"
 #include "cluster/dropped.h"
+#include "cluster/event_log.h"
 #include "cluster/row.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/apply.h"
@@ -119,7 +120,8 @@ check_table(const struct st_prop *p, uint32_t table)
 	uint32_t placement;
 
 	if (p->m->placement == CL_PLACEMENT_CATALOG)
-		return table == CL_TABLE_OBJECTS || table == CL_TABLE_NAMES
+		return table == CL_TABLE_OBJECTS || table == CL_TABLE_NAMES ||
+			       table == CL_TABLE_EVENTS
 			   ? CL_REFUSE_NONE
 			   : CL_REFUSE_CATALOG;
 	if (st_adopted_refuses(p->group, p->catalog))
@@ -769,7 +771,8 @@ st_prop_stamp_floor(const struct st_prop *p)
 			floor = defined;
 		last = id;
 	}
-	return floor;
+	return p->m->placement == CL_PLACEMENT_CATALOG ? cl_event_floor(floor)
+						       : floor;
 }
 
 /* A stamp for the append, or a refusal; *stamp 0 and none = it waited, and the
@@ -1088,8 +1091,10 @@ st_propose_ddl(struct st_node *n, struct arena *a, struct cl_ddl *d)
 {
 	struct cl_propose m = {.placement = CL_PLACEMENT_CATALOG, .epoch = 1};
 	struct cl_proposed out = {.outcome = 0};
-	struct err *e = cl_ddl_propose(d, &m);
+	struct err *e;
 
+	cl_ddl_log_members(d);
+	e = cl_ddl_propose(d, &m);
 	if (!e) {
 		st_propose_own(n, a, &m);
 		e = st_propose(n, a, &m, 0, &out);

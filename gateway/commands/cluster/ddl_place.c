@@ -191,6 +191,7 @@ gw_ddl_default_slots(const struct gw_stmt *s, struct arena *a)
 		return NULL;
 	own.settle = NULL;
 	own.pending = NULL;
+	own.event = NULL;
 	return gw_change_run(&own, a, decide_default, NULL);
 }
 

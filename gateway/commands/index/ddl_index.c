@@ -12,6 +12,7 @@
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
+#include "gateway/schema/event_log.h"
 #include "gateway/schema/pending.h"
 #include "gateway/task/task.h"
 #include "gateway/worker/worker.h"
@@ -495,6 +496,7 @@ decide_undo(struct gw_change *ch, void *arg)
 	const struct gw_index_build *c = arg;
 	const struct cl_index *x = cl_catalog_index(ch->catalog, c->id);
 
+	ch->unlogged = true;
 	/* A copy gets an OID when it takes the place of the original. */
 	if (!x || (c->def->index->copy_of && x->oid))
 		return NULL;
@@ -504,6 +506,8 @@ decide_undo(struct gw_change *ch, void *arg)
 	if (c->unknown && x->state == CL_INDEX_PUBLIC)
 		return ERR(ch->arena, ERRCODE_OBJECT_IN_USE,
 		    "the index is already in use");
+	if (!c->unknown)
+		gw_event_withdraw(ch);
 	return drop_index(ch, x);
 }
 
@@ -546,6 +550,7 @@ decide_drop_failed(struct gw_change *ch, void *arg)
 	    cl_catalog_index(ch->catalog, *(const uint32_t *)arg);
 
 	ch->nothing = !x || x->state != CL_INDEX_FAILED;
+	ch->unlogged = true;
 	return ch->nothing ? NULL : drop_index(ch, x);
 }
 

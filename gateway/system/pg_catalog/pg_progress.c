@@ -335,6 +335,7 @@ cancel_build(
 
 	own.settle = NULL;
 	own.pending = NULL;
+	own.event = NULL;
 	own.as_role = 0;
 	TRY(gw_change_run(&own, a, decide_cancel, &x));
 	*out = val_bool(x.running);

@@ -77,6 +77,11 @@
  *   bytes: number | null, load: number | null, nodes: string[], moving_to: number | null,
  *   sharding: string}} Shard
  */
+/**
+ * @typedef {{id: number, time: string, restore_to: string, category: string, command: string,
+ *   objects: string | null, statement: string | null, user: string | null, role: string | null,
+ *   database: string | null, client: string | null, application_name: string | null}} LoggedEvent
+ */
 /** @typedef {{name: string, value: string, default: string, source: string, description: string}} Setting */
 /** @typedef {{severity: string, message: string, detail?: string, hint?: string}} Notice */
 /**
@@ -90,7 +95,7 @@
 /**
  * @typedef {{cluster: Cluster, tables: {tables: Table[], notices?: Notice[]},
  *   transitions: {transitions: Transition[]}, shards: {shards: Shard[]}, backups: {backups: Backup[]},
- *   replication: {streams: Stream[]}, config: {settings: Setting[]}}} Pages
+ *   replication: {streams: Stream[]}, events: {events: LoggedEvent[]}, config: {settings: Setting[]}}} Pages
  */
 
 const CREDENTIALS = 'skaidb.credentials';

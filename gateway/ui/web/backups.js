@@ -1,7 +1,7 @@
 // The Backups panel of the Admin tab: the rows of skaidb.backups.
 import { h } from './dom.js';
-import { NONE, bytes, count, sentence } from './format.js';
-import { badge, empty, note, table } from './widgets.js';
+import { bytes, count, sentence } from './format.js';
+import { badge, empty, moment, note, table } from './widgets.js';
 
 /** @typedef {import('./api.js').Backup} Backup */
 
@@ -10,11 +10,6 @@ const TONES = {
   running: 'info', completed: 'good', failed: 'bad', archiving: 'good', retrying: 'bad',
   standby: 'info', stopped: 'warn', waiting: 'good', unreachable: 'bad', partial: 'bad',
 };
-
-/** @param {string | null} time in ISO 8601 */
-function moment(time) {
-  return time ? h('time', { datetime: time, title: time }, new Date(time).toLocaleString('en-GB')) : NONE;
-}
 
 /** @param {Backup} b */
 function status(b) {

@@ -7,6 +7,7 @@ const paths = {
   console: 'M3 5h18v14H3zM7 10l3 2.5L7 15M13 15h4',
   metrics: 'M4 4v16h16M7 15l4-5 3 3 5-7',
   activity: 'M3 12h4l3-7 4 14 3-7h4',
+  events: 'M12 3a9 9 0 100 18 9 9 0 000-18zM12 7v5l3.5 2',
   admin: 'M4 7h9M17 7h3M4 17h3M11 17h9M13 5h4v4h-4zM7 15h4v4H7z',
   good: 'M12 3a9 9 0 100 18 9 9 0 000-18zM8 12.5l3 3 5-6.5',
   info: 'M12 3a9 9 0 100 18 9 9 0 000-18zM12 11v5M12 8v.1',

@@ -5,6 +5,7 @@ import { events, forgetSession, get, hasCredentials } from './api.js';
 import { consoleTab } from './console.js';
 import { dataTab } from './data.js';
 import { button, h } from './dom.js';
+import { eventsTab } from './events.js';
 import { icon } from './icons.js';
 import { showLogin } from './login.js';
 import { metricsTab } from './metrics.js';
@@ -24,6 +25,7 @@ const TABS = [
   { id: 'console', title: 'SQL console', about: 'Each run uses a new session.', create: consoleTab },
   { id: 'metrics', title: 'Metrics', about: 'Live rates and latency of this gateway.', create: metricsTab },
   { id: 'activity', title: 'Activity', about: 'Sessions, transactions and lock waits.', create: activityTab },
+  { id: 'events', title: 'Events', about: 'Who changed what, and when.', create: eventsTab },
   { id: 'admin', title: 'Admin', about: 'Maintenance, membership and the settings of this gateway.', create: adminTab },
 ];
 

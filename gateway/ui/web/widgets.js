@@ -125,3 +125,8 @@ export function table(label, columns, rows, { key, look = '' } = {}) {
 export function statement(sql) {
   return sql ? h('span', { title: clip(sql, 2000) }, clip(sql, 160)) : NONE;
 }
+
+/** @param {string | null} time in ISO 8601 */
+export function moment(time) {
+  return time ? h('time', { datetime: time, title: time }, new Date(time).toLocaleString('en-GB')) : NONE;
+}

@@ -1,0 +1,251 @@
+#include "gateway/schema/event_log.h"
+
+#include "base/map.h"
+#include "base/utf8.h"
+#include "cluster/catalog_kind.h"
+#include "gateway/schema/pending_int.h"
+#include "gateway/worker/worker.h"
+#include "sql/parse/redact.h"
+
+#define OBJECTS_MAX 512u /* bytes */
+#define NAME_BYTES  128u
+/* With the keys of CL_EVENTS_KEPT events, this fits one log entry. */
+#define LIST_BYTES_MAX (2u << 20)
+#define ELLIPSIS       "..."
+
+struct gw_queued_event {
+	struct cl_logged_event event;
+	uint32_t mark;
+};
+
+/* Returns valid UTF-8 of at most `max` bytes, in `a`. */
+static struct str
+shortened(struct arena *a, struct str text, size_t max)
+{
+	char *s = text.len <= max
+		      ? arena_cstr(a, text)
+		      : arena_printf(a, "%.*s" ELLIPSIS,
+			    STR_FMT(utf8_clip(text, max - strlen(ELLIPSIS))));
+
+	return utf8_repair(s, strlen(s));
+}
+
+static void
+put_name(struct buf *b, const struct gw_change *ch, const struct cl_object *o)
+{
+	const struct cl_object *schema =
+	    cl_kinds[o->kind].parent == CL_SCHEMA
+		? cl_find(ch->base, CL_SCHEMA, cl_object_parent_id(o))
+		: NULL;
+
+	buf_printf(b, "%s ", o->kind == CL_MEMBER ? "node" : cl_object_noun(o));
+	if (schema)
+		buf_printf(b, "%.*s.", STR_FMT(schema->u.schema.name));
+	buf_str(b, cl_object_label(o));
+}
+
+/* Names what the change touches. The order of the kinds puts containers before
+ * their contents, and tables before their indexes. */
+static struct str
+list_objects(struct gw_change *ch)
+{
+	size_t n;
+	const struct cl_object **changed = cl_ddl_objects(ch->ddl, &n);
+	struct map *seen = map_new(ch->own);
+	struct buf list, name;
+
+	buf_init(&list, ch->own);
+	CL_EACH_KIND (kind)
+		for (size_t i = 0; i < n && list.len <= OBJECTS_MAX; i++) {
+			const struct cl_object *o = changed[i];
+
+			if (o->kind != kind || cl_id_is_temp(o->id))
+				continue;
+			if (o->deleted)
+				o = cl_find(ch->base, kind, o->id);
+			if (!o || !cl_object_label(o).len)
+				continue;
+			buf_init(&name, ch->own);
+			put_name(&name, ch, o);
+			if (map_get(seen, buf_view(&name)))
+				continue;
+			map_put(seen, buf_view(&name), seen);
+			buf_printf(&list, "%s%s", list.len ? ", " : "",
+			    buf_cstr(&name));
+		}
+	return buf_view(&list);
+}
+
+/* Returns the event as it is stored, in `a`. */
+static struct cl_logged_event
+complete(struct gw_change *ch, struct cl_logged_event e, struct arena *a)
+{
+	struct str *const names[] = {&e.command, &e.user, &e.role, &e.database,
+	    &e.client, &e.application};
+	struct buf text;
+
+	buf_init(&text, ch->own);
+	sql_redact(&text, e.statement, SQL_TEXT_VALID, CL_EVENT_TEXT_MAX);
+	e.statement = shortened(a, buf_view(&text), CL_EVENT_TEXT_MAX);
+	e.objects = shortened(a, list_objects(ch), OBJECTS_MAX);
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+		*names[i] = shortened(a, *names[i], NAME_BYTES);
+	return e;
+}
+
+static bool
+changes_something(struct gw_change *ch)
+{
+	size_t n;
+	const struct cl_object **changed = cl_ddl_objects(ch->ddl, &n);
+
+	while (n--)
+		if (changed[n]->kind != CL_COUNTER &&
+		    !cl_id_is_temp(changed[n]->id))
+			return true;
+	return false;
+}
+
+/* A change that is `apart` must not take the turn that an event needs. No
+ * statement consists of such changes. */
+static bool
+is_due(struct gw_change *ch)
+{
+	const struct gw_command_event *x = ch->stmt->event;
+
+	return x && !x->number && !x->queued && !ch->apart && !ch->unlogged &&
+	       changes_something(ch);
+}
+
+/* ---- changes that take effect at once ---- */
+
+int64_t
+gw_event_attach(struct gw_change *ch, struct cl_ddl *d)
+{
+	struct cl_logged_event e;
+
+	if (!is_due(ch))
+		return 0;
+	e = complete(ch, ch->stmt->event->what, ch->own);
+	return cl_ddl_log(d, &e);
+}
+
+void
+gw_event_applied(struct gw_change *ch, int64_t number)
+{
+	struct gw_command_event *x = ch->stmt->event;
+
+	if (number)
+		x->number = number;
+	if (x && x->number && !ch->unlogged)
+		x->changes++;
+}
+
+void
+gw_event_withdraw(struct gw_change *ch)
+{
+	const struct gw_command_event *x = ch->stmt->event;
+
+	if (x && x->number && x->changes == 1)
+		cl_ddl_unlog(ch->ddl, x->number);
+}
+
+static struct err *
+decide_event(struct gw_change *ch, void *arg)
+{
+	const struct gw_command_event *x = arg;
+	struct cl_logged_event e = complete(ch, x->what, ch->own);
+
+	ch->unchecked = true;
+	(void)cl_ddl_log(ch->ddl, &e);
+	return NULL;
+}
+
+struct err *
+gw_event_write(const struct gw_stmt *s, struct arena *a)
+{
+	struct gw_chore chore;
+	struct err *e;
+
+	if (!gw_has_level(s, CL_FEATURE_EVENT_LOG) ||
+	    cl_catalog_is_mirror(s->catalog))
+		return NULL;
+	gw_chore_begin(&chore, s->worker, s->ops, GW_CHORE_US);
+	e = gw_change_run(&chore.stmt, chore.arena, decide_event, s->event);
+	e = e ? err_copy(a, e) : NULL;
+	gw_chore_end(&chore);
+	return e;
+}
+
+/* ---- changes of a transaction ---- */
+
+void
+gw_event_queue(struct gw_change *ch, uint32_t mark)
+{
+	struct gw_pending *p = ch->stmt->pending;
+
+	if (!is_due(ch) || !gw_has_level(ch->stmt, CL_FEATURE_EVENT_LOG))
+		return;
+	p->events = arena_more(p->undo_arena, p->events, p->n_events,
+	    &p->events_cap, sizeof *p->events);
+	p->events[p->n_events++] = (struct gw_queued_event){
+	    complete(ch, ch->stmt->event->what, p->undo_arena), mark};
+	ch->stmt->event->queued = true;
+}
+
+void
+gw_events_cut(struct gw_pending *p, uint32_t mark)
+{
+	while (p->n_events && p->events[p->n_events - 1].mark >= mark)
+		p->n_events--;
+}
+
+/* Returns whether all events from `first` on fit, with texts of that length. */
+static bool
+encode_from(
+    struct buf *b, const struct gw_pending *p, uint32_t first, size_t text_max)
+{
+	struct arena *scratch = arena_new(b->arena, "event");
+
+	b->len = 0;
+	for (uint32_t i = first; i < p->n_events && b->len <= LIST_BYTES_MAX;
+	     i++) {
+		struct cl_logged_event e = p->events[i].event;
+
+		e.statement = shortened(scratch, e.statement, text_max);
+		e.objects = shortened(scratch, e.objects, text_max);
+		cl_event_put(b, &e);
+		arena_reset(scratch);
+	}
+	arena_free(scratch);
+	return b->len <= LIST_BYTES_MAX;
+}
+
+/* The texts get shorter first. Then the oldest events go, as in the log. */
+struct str
+gw_events_encode(const struct gw_pending *p, struct arena *a)
+{
+	uint32_t n =
+	    p->n_events < CL_EVENTS_KEPT ? p->n_events : CL_EVENTS_KEPT;
+	size_t text_max = CL_EVENT_TEXT_MAX;
+	struct buf b;
+
+	buf_init(&b, a);
+	while (!encode_from(&b, p, p->n_events - n, text_max))
+		if (text_max > 64)
+			text_max /= 2;
+		else
+			n -= n / 8;
+	return buf_view(&b);
+}
+
+void
+gw_events_publish(struct cl_ddl *d, struct str list, cl_stamp committed)
+{
+	struct cl_logged_event e;
+
+	for (struct cur c = cur_of(list); cl_event_read(&c, &e);) {
+		e.committed = committed;
+		(void)cl_ddl_log(d, &e);
+	}
+}

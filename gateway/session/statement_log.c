@@ -1,0 +1,373 @@
+#include "gateway/session/statement_log.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/conf.h"
+#include "base/log_text.h"
+#include "base/utf8.h"
+#include "gateway/session/activity.h"
+#include "gateway/session/identity.h"
+#include "gateway/session/session_int.h"
+#include "gateway/session/speculate.h"
+#include "gateway/settings/settings_info.h"
+#include "gateway/worker/lock_wait.h"
+#include "sql/parse/lex.h"
+#include "sql/parse/redact.h"
+
+#define TEXT_MAX       8192u /* bytes of a statement or message in a line */
+#define NAME_MAX_BYTES 256u
+
+/* ---- options ---- */
+
+static const struct conf_item options[] = {GW_LOG_ITEMS};
+#define N_OPTIONS (sizeof options / sizeof *options)
+
+struct err *
+gw_log_check_options(struct arena *a, const struct conf *c)
+{
+	struct gw_settings_facts facts = {.superuser = true};
+
+	for (size_t i = 0; c && i < N_OPTIONS; i++)
+		TRY(gw_setting_validate(gw_settings_new(a, &facts), a,
+		    options[i].name, conf_text(c, options[i].name)));
+	return NULL;
+}
+
+void
+gw_log_login(struct gw_session *s, struct arena *a)
+{
+	for (size_t i = 0; s->w->settings && i < N_OPTIONS; i++) {
+		const char *value = conf_text(s->w->settings, options[i].name);
+
+		if (strcmp(value, options[i].dflt) == 0)
+			continue;
+		gw_settings_source(s->settings, "configuration file");
+		(void)gw_setting_set(
+		    s->settings, a, options[i].name, value, GW_SET_DEFAULT);
+	}
+}
+
+/* ---- fields ---- */
+
+void
+gw_log_put_session(struct buf *fields, const struct gw_session *s)
+{
+	struct str login = gw_identity_login_name(s);
+
+	buf_printf(fields, " pid=%u", s->pid);
+	log_put_text(fields, "user", s->user, NAME_MAX_BYTES);
+	if (!str_eq(login, s->user))
+		log_put_text(fields, "login", login, NAME_MAX_BYTES);
+	log_put_text(fields, "database", s->database_name, NAME_MAX_BYTES);
+	log_put_text(
+	    fields, "client", str_c(stream_peer(s->stream)), NAME_MAX_BYTES);
+	log_put_text(fields, "application",
+	    str_c(gw_setting_get(s->settings, "application_name")),
+	    NAME_MAX_BYTES);
+}
+
+static void
+put_redacted(struct buf *fields, const char *key, struct str text,
+    enum sql_text_kind kind)
+{
+	struct buf shown;
+
+	buf_init(&shown, fields->arena);
+	sql_redact(&shown, text, kind, TEXT_MAX);
+	log_put_text(fields, key, buf_view(&shown), TEXT_MAX);
+}
+
+/* Whether the text passes arguments to a sensitive prepared statement. After so
+ * many different ones it is assumed to, which bounds the time. */
+#define PREPARED_MAX 8u
+static bool
+executes_sensitive(const struct gw_session *s, struct arena *a, struct str text)
+{
+	struct sql_lexer lexer = {.text = utf8_clip(text, 2 * TEXT_MAX)};
+	const struct gw_statement *last = NULL;
+	struct sql_token t, before = {SQL_TOK_END, 0, 0};
+	unsigned checked = 0;
+
+	for (; (t = sql_lex_next(&lexer)).kind; before = t) {
+		const struct gw_statement *st;
+
+		if (!sql_token_is_word(text, before, "execute") ||
+		    (t.kind != SQL_TOK_WORD && t.kind != SQL_TOK_QUOTED))
+			continue;
+		st = map_get(s->statements, str_c(sql_token_name(a, text, t)));
+		if (!st || !st->stmt || st == last)
+			continue;
+		if (++checked > PREPARED_MAX ||
+		    sql_is_sensitive(st->stmt->text))
+			return true;
+		last = st;
+	}
+	return false;
+}
+
+void
+gw_log_put_statement(struct buf *fields, const struct gw_session *s,
+    struct str text, const struct err *e)
+{
+	enum sql_text_kind kind = SQL_TEXT_VALID;
+
+	if (e && err_is(e, ERRCODE_SYNTAX_ERROR))
+		kind = SQL_TEXT_INVALID;
+	else if (executes_sensitive(s, fields->arena, text))
+		kind = SQL_TEXT_SENSITIVE;
+	put_redacted(fields, "statement", text, kind);
+}
+
+static struct buf
+begin_line(const struct gw_session *s)
+{
+	struct buf fields;
+
+	buf_init(&fields, arena_new(NULL, "log line"));
+	gw_log_put_session(&fields, s);
+	return fields;
+}
+
+static void
+end_line(const struct gw_session *s, const char *event, struct buf *fields)
+{
+	log_always(s->world, "sql", event, fields);
+	arena_free(fields->arena);
+}
+
+/* ---- log_statement ---- */
+
+static const struct sql_stmt *
+prepared_by(const struct gw_session *s, const struct sql_stmt *execute)
+{
+	const struct gw_statement *st =
+	    map_get(s->statements, str_c(execute->u.execute.name));
+
+	return st ? st->stmt : NULL;
+}
+
+static bool
+analyzes(struct gw_session *s, const struct sql_explain *explain)
+{
+	const struct sql_option *o =
+	    sql_option_find(&explain->options, "analyze");
+	bool on = false;
+
+	return o && !sql_option_bool(s->msg_arena, o, &on) && on;
+}
+
+/* Returns the statement that decides how `stmt` is logged, or NULL. */
+static const struct sql_stmt *
+deciding(struct gw_session *s, const struct sql_stmt *stmt)
+{
+	if (stmt->kind == SQL_STMT_EXPLAIN)
+		stmt =
+		    analyzes(s, &stmt->u.explain) ? stmt->u.explain.stmt : NULL;
+	if (stmt && stmt->kind == SQL_STMT_EXECUTE)
+		stmt = prepared_by(s, stmt);
+	if (stmt && stmt->kind == SQL_STMT_PREPARE)
+		stmt = stmt->u.prepare.stmt;
+	return stmt;
+}
+
+/* Returns the lowest value of log_statement that logs it, as in PostgreSQL. */
+static enum gw_log_class
+class_of(struct gw_session *s, const struct sql_stmt *stmt)
+{
+	stmt = deciding(s, stmt);
+	if (!stmt)
+		return GW_LOG_ALL;
+	switch (stmt->kind) {
+	case SQL_STMT_INSERT:
+	case SQL_STMT_UPDATE:
+	case SQL_STMT_DELETE:
+	case SQL_STMT_MERGE:
+	case SQL_STMT_TRUNCATE:
+		return GW_LOG_MOD;
+	case SQL_STMT_COPY:
+		return stmt->u.copy.from ? GW_LOG_MOD : GW_LOG_ALL;
+	case SQL_STMT_VACUUM:
+		return stmt->u.vacuum.cluster ? GW_LOG_DDL : GW_LOG_ALL;
+	case SQL_STMT_REINDEX:
+		return GW_LOG_ALL;
+	default:
+		return gw_utility_writes(stmt) ? GW_LOG_DDL : GW_LOG_ALL;
+	}
+}
+
+static bool
+is_logged(struct gw_session *s, const struct sql_stmt *stmt)
+{
+	enum gw_log_class wanted =
+	    gw_settings_derived(s->settings)->log_statement;
+
+	return wanted != GW_LOG_NONE && class_of(s, stmt) <= wanted;
+}
+
+/* `command` names the statement even if a long text is cut before it. */
+void
+gw_log_query(struct gw_session *s, struct str text,
+    const struct sql_stmt *stmts, size_t n)
+{
+	struct buf fields;
+	size_t i = 0;
+
+	while (i < n && !is_logged(s, &stmts[i]))
+		i++;
+	if (i == n)
+		return;
+	fields = begin_line(s);
+	log_put_text(
+	    &fields, "command", str_c(sql_tag(&stmts[i])), NAME_MAX_BYTES);
+	gw_log_put_statement(&fields, s, text, NULL);
+	end_line(s, "statement", &fields);
+}
+
+static void
+put_literal(struct buf *list, struct str value, size_t max)
+{
+	struct str shown = utf8_clip(value, max);
+
+	buf_u8(list, '\'');
+	for (size_t i = 0; i < shown.len; i++) {
+		if (shown.p[i] == '\'')
+			buf_u8(list, '\'');
+		buf_u8(list, (uint8_t)shown.p[i]);
+	}
+	buf_str(list, shown.len < value.len ? STR("...'") : STR("'"));
+}
+
+/* One sensitive value makes all of them sensitive: it may be the name of a
+ * setting, or a statement for format(). */
+static void
+put_parameters(struct buf *fields, struct gw_portal *p)
+{
+	struct gw_session *s = p->session;
+	long max = strtol(
+	    gw_setting_get(s->settings, "log_parameter_max_length"), NULL, 10);
+	struct arena *a = fields->arena;
+	struct buf list, value;
+	struct gw_env env;
+	bool sensitive;
+
+	if (!p->n_params || !max)
+		return;
+	sensitive = sql_is_sensitive(p->st->stmt->text) ||
+		    executes_sensitive(s, a, p->st->stmt->text);
+	buf_init(&list, a);
+	buf_init(&value, a);
+	(void)gw_env_now(s, &env);
+	for (uint32_t i = 0;
+	     i < p->n_params && !sensitive && list.len <= TEXT_MAX; i++) {
+		buf_printf(&list, "%s$%u = ", i ? ", " : "", i + 1);
+		if (p->params[i].null) {
+			buf_str(&list, STR("NULL"));
+			continue;
+		}
+		value.len = 0;
+		ex_out(&value, &env.ex, p->params[i]);
+		sensitive = sql_is_sensitive(buf_view(&value));
+		put_literal(&list, buf_view(&value),
+		    max < 0 || max > TEXT_MAX ? TEXT_MAX : (size_t)max);
+	}
+	log_put_text(fields, "parameters",
+	    sensitive ? STR(SQL_SECRET) : buf_view(&list), TEXT_MAX);
+}
+
+void
+gw_log_execute(struct gw_portal *p)
+{
+	struct gw_session *s = p->session;
+	const struct sql_stmt *stmt = p->st->stmt;
+	struct buf fields;
+
+	if (!is_logged(s, stmt))
+		return;
+	fields = begin_line(s);
+	log_put_text(&fields, "command", str_c(sql_tag(stmt)), NAME_MAX_BYTES);
+	gw_log_put_statement(&fields, s, stmt->text, NULL);
+	put_parameters(&fields, p);
+	end_line(s, p->run->opened ? "fetch" : "statement", &fields);
+}
+
+/* ---- RAISE ---- */
+
+/* In the log, LOG is more severe than ERROR. */
+static size_t
+rank_of(const char *level)
+{
+	static const char *const levels[] = {
+	    "debug", "info", "notice", "warning", "error", "log"};
+	size_t i = 0;
+
+	while (i < sizeof levels / sizeof *levels &&
+	       !str_has_prefix(str_c(level), str_c(levels[i])))
+		i++;
+	return i;
+}
+
+static void
+put_message(struct buf *fields, const char *key, const char *text)
+{
+	if (text)
+		put_redacted(fields, key, str_c(text), SQL_TEXT_MESSAGE);
+}
+
+/* The outer lines of the context quote statements, so they are left out. */
+void
+gw_log_raise(struct gw_session *s, const char *level, const struct err *e)
+{
+	struct str text = gw_activity_lent_query(s);
+	struct buf fields;
+
+	if (rank_of(level) <
+		rank_of(gw_setting_get(s->settings, "log_min_messages")) ||
+	    gw_speculation_refuse(s, s->msg_arena))
+		return;
+	fields = begin_line(s);
+	buf_printf(&fields, " severity=%s sqlstate=%s", level, e->sqlstate);
+	put_message(&fields, "message", e->message);
+	put_message(&fields, "detail", e->detail);
+	put_message(&fields, "hint", e->hint);
+	if (e->context)
+		log_put_text(&fields, "context",
+		    str_of(e->context, strcspn(e->context, "\n")),
+		    NAME_MAX_BYTES);
+	if (text.len)
+		gw_log_put_statement(&fields, s, text, NULL);
+	end_line(s, "raise", &fields);
+}
+
+/* ---- log_lock_waits ---- */
+
+/* A session waits for another transaction by locking its outcome row. */
+static void
+put_lock(struct buf *fields, const struct gw_lock_wait *w)
+{
+	const struct cl_catalog *c = gw_catalog_now(w->stmt->worker->catalog);
+	const struct cl_table *t = cl_catalog_table(c, w->table);
+
+	buf_printf(fields, " lock=%s",
+	    w->table == CL_TABLE_OUTCOMES ? "transaction" : w->kind);
+	if (t && t->index)
+		t = cl_catalog_table(c, t->index->table);
+	if (t)
+		log_put_text(fields, "relation", t->name, NAME_MAX_BYTES);
+	if (!w->table)
+		buf_printf(fields, " key=%" PRId64, (int64_t)w->key);
+}
+
+void
+gw_log_lock_wait(void *session, const struct gw_lock_wait *w, const char *event)
+{
+	const struct gw_session *s = gw_session_of(session);
+	uint64_t us = world_mono_us(s->world) - w->begun_us;
+	struct buf fields = begin_line(s);
+
+	put_lock(&fields, w);
+	buf_printf(&fields, " waited_ms=%" PRIu64 ".%03u", us / 1000,
+	    (unsigned)(us % 1000));
+	gw_log_put_statement(&fields, s, gw_activity_lent_query(s), NULL);
+	end_line(s, event, &fields);
+}

@@ -1,0 +1,56 @@
+/* The log lines about a session's statements: log_statement, log_lock_waits,
+ * RAISE and slow statements. No line has a secret (sql/parse/redact.h). */
+#ifndef GATEWAY_SESSION_STATEMENT_LOG_H
+#define GATEWAY_SESSION_STATEMENT_LOG_H
+
+#include "base/buf.h"
+#include "base/err.h"
+
+struct conf;
+struct gw_lock_wait;
+struct gw_portal;
+struct gw_session;
+struct sql_stmt;
+
+/* Options of the program that are the defaults of session parameters. */
+#define GW_LOG_ITEMS                                                           \
+	{"log_min_duration_statement", CONF_TEXT, "-1", 0, 0, "TIME",          \
+	    "Log each statement that runs for at least this long "             \
+	    "(250ms, 2s; a plain number is in milliseconds). 0 logs "          \
+	    "all statements and -1 none. A superuser can override it "         \
+	    "for a session, role or database."},                               \
+	    {"log_statement", CONF_TEXT, "none", 0, 0, "KIND",                 \
+		"Statements that are logged before they run: none, ddl, mod "  \
+		"or all. A superuser can override it for a session, role or "  \
+		"database."},                                                  \
+	{                                                                      \
+		"log_lock_waits", CONF_TEXT, "off", 0, 0, "on|off",            \
+		    "Log lock waits that last longer than deadlock_timeout "   \
+		    "(1 s). A superuser can override it for a session, role "  \
+		    "or database."                                             \
+	}
+/* Checks those options; `c` may be NULL. */
+struct err *gw_log_check_options(struct arena *a, const struct conf *c);
+/* Makes them the session's defaults. */
+void gw_log_login(struct gw_session *s, struct arena *a);
+
+/* Appends the fields that identify the session. */
+void gw_log_put_session(struct buf *fields, const struct gw_session *s);
+/* Appends the field "statement". `e` is the error that it ended with, or NULL.
+ */
+void gw_log_put_statement(struct buf *fields, const struct gw_session *s,
+    struct str text, const struct err *e);
+
+/* log_statement for a simple query, which has been parsed into `stmts`. */
+void gw_log_query(struct gw_session *s, struct str text,
+    const struct sql_stmt *stmts, size_t n);
+/* log_statement for an Execute or FunctionCall message. */
+void gw_log_execute(struct gw_portal *p);
+/* Logs a message of RAISE if log_min_messages admits its level, which is named
+ * as in that parameter. */
+void gw_log_raise(struct gw_session *s, const char *level, const struct err *e);
+/* This is gw_ops.log_wait. It does not yield. */
+void gw_log_lock_wait(
+    void *session, const struct gw_lock_wait *w, const char *event);
+
+#endif

@@ -1,0 +1,34 @@
+/* Removes secrets from the text that goes into a log or an event.
+ *
+ * A text is sensitive if anything in it, also in a string, a comment or a
+ * function body, suggests a secret: a word such as PASSWORD, the connection of
+ * a subscription, a user mapping, or a URL with credentials. The secret may
+ * then be in any constant, for instance in a variable of a DO block. */
+#ifndef SQL_PARSE_REDACT_H
+#define SQL_PARSE_REDACT_H
+
+#include "base/buf.h"
+
+#define SQL_SECRET "<redacted>"
+/* A longer text is sensitive, so that the search takes bounded time. */
+#define SQL_SENSITIVE_SCAN (1u << 20)
+
+bool sql_is_sensitive(struct str text);
+
+enum sql_text_kind {
+	/* If it is sensitive, it loses its string constants, its comments, and
+	 * the values that it assigns to sensitive names. */
+	SQL_TEXT_VALID,
+	SQL_TEXT_SENSITIVE, /* the same, whatever it contains */
+	/* It has a syntax error, so its quotes may be misplaced or missing. It
+	 * is also cut at the first sign of a secret. */
+	SQL_TEXT_INVALID,
+	SQL_TEXT_MESSAGE /* no SQL: it is cut where a secret seems to begin */
+};
+
+/* Appends the text without its secrets. A result of more than `max` bytes may
+ * be cut anywhere after that, so the caller has to shorten it. */
+void sql_redact(
+    struct buf *out, struct str text, enum sql_text_kind kind, size_t max);
+
+#endif

@@ -7,6 +7,7 @@
 #include "base/map.h"
 #include "cluster/chunk.h"
 #include "cluster/publication.h"
+#include "expr/index.h"
 #include "expr/table.h"
 #include "gateway/txn/capture.h"
 #include "gateway/txn/capture_large.h"
@@ -36,6 +37,7 @@ struct gw_captured {
 	struct edit *edits;
 	uint32_t n_edits;
 	struct str empty_row;
+	struct cl_replica_identity identity;
 	struct gw_capturing out;
 };
 
@@ -107,6 +109,22 @@ replaced(const struct edit *e)
 	return e->write && e->write->kind != SQL_INSERT ? e->write : NULL;
 }
 
+/* An equal value with other bytes, such as 1.5 for 1.50, is a change too. */
+static bool
+changes_identity(const struct gw_captured *x, const struct sql_write *w)
+{
+	const struct cl_table *t = x->table;
+
+	for (uint32_t i = 0; w->old && i < x->identity.n; i++) {
+		ptrdiff_t at =
+		    cl_table_column_id(t, x->identity.columns[i]) - t->columns;
+
+		if (!ex_index_same_value(&w->old[at], &w->vals[at]))
+			return true;
+	}
+	return false;
+}
+
 /* pgoutput omits generated columns, so the whole row stands in for an identity
  * that has one. */
 static struct err *
@@ -127,6 +145,7 @@ read_old_rows(struct gw_captured *x)
 		in_key &= cl_table_in_key(t, c->id);
 		exact &= ex_type(c->type)->key_exact;
 	}
+	x->identity = id;
 	if (!id.full && (!id.n || (in_key && exact)))
 		return NULL;
 	keys = NEW_N(x->arena, struct str, x->n_edits);
@@ -135,7 +154,8 @@ read_old_rows(struct gw_captured *x)
 	for (uint32_t i = 0; i < x->n_edits; i++) {
 		const struct sql_write *w = replaced(&x->edits[i]);
 
-		if (w && (id.full || !in_key || x->edits[i].deletion)) {
+		if (w && (id.full || !in_key || x->edits[i].deletion ||
+			     changes_identity(x, w))) {
 			keys[n] = w->key;
 			at[n++] = i;
 		}
@@ -291,7 +311,8 @@ add_first_half(struct gw_captured *x, struct edit *e)
 			 .old_row = same ? whole.row : whole.old_row});
 }
 
-/* An insert needs the large values that an update leaves unread. */
+/* An insert needs the large values that an update leaves unread. A row filter
+ * can make an insert of an update that changes the replica identity. */
 static struct err *
 add_edit(struct gw_captured *x, struct edit *e)
 {
@@ -307,6 +328,8 @@ add_edit(struct gw_captured *x, struct edit *e)
 	} else if (entry.kind == CL_JOURNAL_UPDATE) {
 		entry.unchanged =
 		    gw_unchanged_columns(x->arena, e->write, &incomplete);
+		incomplete |= !x->identity.full && cl_row_is_large(entry.row) &&
+			      changes_identity(x, e->write);
 	}
 	if (incomplete)
 		TRY(read_rows(x, &all, &entry.key, 1, &entry.row));

@@ -6,8 +6,10 @@
 #include "base/log_text.h"
 #include "cluster/publication.h"
 #include "cluster/roles.h"
+#include "gateway/relay/relay.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
+#include "gateway/session/services.h"
 #include "gateway/worker/view.h"
 #include "wire/replication.h"
 
@@ -74,12 +76,15 @@ gw_apply_clear_skip(struct gw_apply *x, struct arena *a)
 	    &(struct edit){x->id, x->subscription->skip_lsn});
 }
 
-static struct err *
-check_current(struct gw_apply *x, struct arena *a)
+struct err *
+gw_apply_check(struct gw_apply *x, struct arena *a)
 {
-	const struct cl_catalog *c = gw_apply_catalog(x);
-	const struct cl_object *now = cl_find(c, CL_SUBSCRIPTION, x->id);
+	const struct cl_catalog *c;
+	const struct cl_object *now;
 
+	(void)gw_relay_await_catalog(gw_services_of(x->worker)->relay, 0);
+	c = gw_apply_catalog(x);
+	now = cl_find(c, CL_SUBSCRIPTION, x->id);
 	x->outdated = x->worker->draining || gw_worker_stopping(x->worker) ||
 		      !now ||
 		      (cl_catalog_version(c) != x->checked_version &&
@@ -99,7 +104,7 @@ waiting(void *arg, struct arena *a)
 
 	if (x->streaming)
 		gw_apply_send_status(x, true);
-	return check_current(x, a);
+	return gw_apply_check(x, a);
 }
 
 /* ---- local transactions ---- */
@@ -133,7 +138,7 @@ gw_apply_commit(struct gw_apply *x, struct arena *a)
 	struct str next = gw_progress_encode(a, &x->progress);
 	struct buf sql;
 
-	TRY(check_current(x, a));
+	TRY(gw_apply_check(x, a));
 	TRY(gw_apply_begin(x, a));
 	buf_init(&sql, a);
 	buf_printf(&sql, "SELECT skaidb.advance_subscription(%u", x->id);

@@ -83,6 +83,10 @@ struct gw_apply {
 
 /* The catalog without uncommitted changes; it is valid until the next wait. */
 struct cl_catalog *gw_apply_catalog(const struct gw_apply *x);
+/* An error if the subscription has changed, or the worker is to end. It must
+ * precede every advance of the position: with other publications or origins,
+ * the stream may have had changes that this one has left out. */
+struct err *gw_apply_check(struct gw_apply *x, struct arena *a);
 struct err *gw_apply_begin(struct gw_apply *x, struct arena *a);
 /* Commits the block together with x->progress. */
 struct err *gw_apply_commit(struct gw_apply *x, struct arena *a);

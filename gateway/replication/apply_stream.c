@@ -62,8 +62,8 @@ settle(struct gw_apply *x, struct arena *a)
 	bool has_skipped = skip && skip <= x->seen_lsn;
 
 	TRY(gw_apply_flush(x, a));
-	if (x->in_block || has_skipped)
-		TRY(gw_apply_commit(x, a));
+	TRY(x->in_block || has_skipped ? gw_apply_commit(x, a)
+				       : gw_apply_check(x, a));
 	x->block_us = 0;
 	note_done(x, x->progress.lsn, x->commit_us);
 	gw_apply_send_status(x, false);
@@ -168,15 +168,19 @@ take_data(struct gw_apply *x, struct arena *a, struct str data)
 /* ---- the stream ---- */
 
 /* With nothing in hand, all below the publisher's position is done. */
-static void
-take_keepalive(struct gw_apply *x, const struct wire_stream_message *m)
+static struct err *
+take_keepalive(
+    struct gw_apply *x, struct arena *a, const struct wire_stream_message *m)
 {
 	bool advances = !x->block_us && m->lsn > x->done_lsn;
 
+	if (advances)
+		TRY(gw_apply_check(x, a));
 	if (!x->block_us)
 		note_done(x, m->lsn, x->status->heard_us);
 	if (m->wants_reply || advances)
 		gw_apply_send_status(x, false);
+	return NULL;
 }
 
 static struct err *
@@ -197,7 +201,7 @@ take_message(struct gw_apply *x, struct arena *a)
 	x->status->heard_us = world_wall_us(x->worker->world);
 	x->status->bytes += body.len;
 	if (m.type == WIRE_STREAM_KEEPALIVE)
-		take_keepalive(x, &m);
+		return take_keepalive(x, a, &m);
 	return m.type == WIRE_STREAM_DATA ? take_data(x, a, m.data) : NULL;
 }
 

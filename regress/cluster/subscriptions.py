@@ -666,6 +666,24 @@ def origin_none_leaves_out_what_the_publisher_has_received():
 
 
 @claim
+def a_change_after_set_publication_follows_the_new_publication():
+    for kind in "postgresql", "skaidb":
+        source, target = database(kind), database("skaidb")
+        for db in source, target:
+            db("create table t (id int primary key)")
+        source("create publication p for table t where (id % 2 = 0)",
+               "create publication q for table t where (id % 2 = 1)")
+        with subscribed(source, target) as arrived:
+            for i in range(1, 5):
+                arrived()
+                target("alter subscription %s set publication %s with (refresh = false)"
+                       % (target.name, "pq"[i % 2]))
+                source("insert into t values (%d)" % i)
+            arrived()
+            same_rows(source, target, "t")
+
+
+@claim
 def two_databases_subscribe_to_each_other_without_a_loop():
     one, two = database("skaidb"), database("skaidb")
     for db in one, two:

@@ -169,36 +169,68 @@ find_orphaned_journal(struct keeper *k, struct arena *a)
 		k->sweep_at_us = now_us;
 }
 
+static cl_stamp
+confirmed_of(const struct pass *p, const struct cl_object *o)
+{
+	struct gw_stream_status s = gw_stream_report(&p->reports, o->id);
+
+	return gw_slot_confirmed(&o->u.slot, &s);
+}
+
 /* The slot with the most unconfirmed bytes, or the oldest of those that have
- * too many to count. It is 0 if no slot explains a journal of that size, as
- * when a replica has not applied the last purge yet. */
+ * too many to count. It is 0 if a slot retains even more that it has confirmed.
+ * It is also 0 if no slot explains a journal of that size, as when a replica
+ * has not applied the last purge yet. */
 static uint32_t
 largest_slot(struct keeper *k, struct pass *p, uint64_t journal_bytes)
 {
 	cl_stamp now = cl_stamp_of_us(gw_peers_time_us(k->worker->peers));
-	uint64_t most = journal_bytes / GW_SLOTS_MAX / 2, bytes;
+	/* The counts omit the overhead of rows, which can be nearly half. */
+	uint64_t most =
+	    journal_bytes / cl_kind_count(p->catalog, CL_REPLICATION_SLOT) / 4;
 	const struct cl_object *o;
 	uint32_t largest = 0;
 
 	for (size_t at = 0;
 	     (o = cl_each(p->catalog, CL_REPLICATION_SLOT, &at));) {
-		struct gw_stream_status s =
-		    gw_stream_report(&p->reports, o->id);
-		cl_stamp from = gw_slot_confirmed(&o->u.slot, &s);
+		const struct cl_replication_slot *s = &o->u.slot;
+		cl_stamp from = confirmed_of(p, o);
+		uint64_t unconfirmed = 0, confirmed = 0;
 
-		if (!o->u.slot.journal_from || from >= now ||
-		    cl_slot_loss(p->catalog, &o->u.slot).len)
+		if (!s->journal_from || cl_slot_loss(p->catalog, s).len)
 			continue;
-		if (!gw_journal_count(k->worker, p->arena, o->u.slot.database,
-			from, now, &bytes) &&
-		    bytes)
-			bytes = UINT64_MAX - from;
-		if (bytes > most) {
-			most = bytes;
+		if (from < now &&
+		    !gw_journal_count(k->worker, p->arena, s->database, from,
+			now, &unconfirmed) &&
+		    unconfirmed)
+			unconfirmed = UINT64_MAX - from;
+		if (from > s->position)
+			(void)gw_journal_count(k->worker, p->arena, s->database,
+			    s->position, from, &confirmed);
+		if (unconfirmed > most) {
+			most = unconfirmed;
 			largest = o->id;
+		}
+		if (confirmed > most) {
+			most = confirmed;
+			largest = 0;
 		}
 	}
 	return largest;
+}
+
+/* Senders store their positions rarely, and only those let the journal shrink.
+ */
+static void
+store_positions(struct keeper *k, struct pass *p)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0;
+	     (o = cl_each(p->catalog, CL_REPLICATION_SLOT, &at));)
+		if (confirmed_of(p, o) > o->u.slot.position)
+			(void)gw_slot_store_position(
+			    &k->owner, p->arena, o->id, confirmed_of(p, o));
 }
 
 /* Invalidates only after a purge, so that the previous slot's records are gone.
@@ -228,9 +260,13 @@ limit_journal(struct keeper *k, struct pass *p)
 	k->measure_at_us =
 	    world_mono_us(w->world) +
 	    (room == GW_ROOM_AMPLE && !why ? MEASURE_US : PASS_US);
-	victim = why && purged ? largest_slot(k, p, bytes) : 0;
+	if (!why || !purged)
+		return;
+	victim = largest_slot(k, p, bytes);
 	if (victim)
 		(void)gw_slot_invalidate(&k->owner, p->arena, victim, why);
+	else
+		store_positions(k, p);
 }
 
 /* ---- the loop ---- */

@@ -131,14 +131,22 @@ gw_slot_remove(struct gw_owner *o, struct arena *a, uint32_t id)
 }
 
 struct err *
+gw_slot_store_position(
+    struct gw_owner *o, struct arena *a, uint32_t id, cl_stamp confirmed)
+{
+	struct edit e = {.id = id, .position = confirmed};
+
+	return gw_change_run(gw_owner_stmt(o), a, decide_edit, &e);
+}
+
+struct err *
 gw_slot_store(struct gw_slot_use *u, struct arena *a)
 {
-	struct edit e = {.id = u->id, .position = u->confirmed};
+	cl_stamp confirmed = u->confirmed; /* it may rise during the write */
 
-	if (e.position > u->slot.position)
-		TRY(gw_change_run(
-		    gw_owner_stmt(&u->owner), a, decide_edit, &e));
-	u->slot.position = e.position;
+	if (confirmed > u->slot.position)
+		TRY(gw_slot_store_position(&u->owner, a, u->id, confirmed));
+	u->slot.position = confirmed;
 	return NULL;
 }
 

@@ -73,7 +73,9 @@ void gw_slot_keep_snapshot(struct gw_session *s, cl_stamp stamp);
 /* Drops the temporary slots of a session that ends. */
 void gw_slots_end_session(struct gw_session *s);
 
-/* For the keeper. Both do nothing if the slot is gone. */
+/* For the keeper. They do nothing if the slot is gone. */
+struct err *gw_slot_store_position(
+    struct gw_owner *o, struct arena *a, uint32_t id, cl_stamp confirmed);
 struct err *gw_slot_invalidate(
     struct gw_owner *o, struct arena *a, uint32_t id, const char *why);
 struct err *gw_slot_remove(struct gw_owner *o, struct arena *a, uint32_t id);

@@ -49,6 +49,16 @@ def restart(process, *options):
     wait_for(process.listens, 60, process.name + " listens")
 
 
+@contextlib.contextmanager
+def streaming(db):
+    with contextlib.closing(psycopg2.connect(
+            db.conninfo(),
+            connection_factory=psycopg2.extras.LogicalReplicationConnection)) as link:
+        cur = link.cursor()
+        cur.start_replication(db.name)
+        yield cur
+
+
 def changes(db):
     rows = db("select data from pg_logical_slot_get_changes('%s', null, null, "
               "'include-xids', '0')" % db.name)
@@ -184,6 +194,31 @@ def the_slot_that_fills_the_journal_is_invalidated():
 
 
 @claim
+def a_consumer_that_keeps_up_keeps_its_slot():
+    with Source(0, slot_journal_size="4MB") as server:
+        db = Database([server.port])
+        db("create table t (id int, v text)")
+        create_slot(db)
+        with streaming(db) as cur:
+            def write_and_confirm():
+                """The last write stays unconfirmed."""
+                while cur.read_message():
+                    pass
+                cur.send_feedback(flush_lsn=cur.wal_end, force=True)
+                db("insert into t select g, repeat('x', 1000) "
+                   "from generate_series(1, 60) g")
+                time.sleep(0.1)
+                return db.one("select restart_lsn from pg_replication_slots")
+
+            start = write_and_confirm()
+            # The sender itself stores the position only after 30 seconds.
+            wait_for(lambda: write_and_confirm() != start, 60, "the position is stored")
+            for _ in range(30):
+                write_and_confirm()
+            equal(db("select wal_status from pg_replication_slots"), [("reserved",)])
+
+
+@claim
 def the_slot_that_would_fill_a_disk_is_invalidated():
     with Source(0) as server:
         node = server.gateways[0]
@@ -240,6 +275,31 @@ def an_update_omits_only_what_postgresql_stores_out_of_line():
     check(db.one("select max(length(data)) from pg_logical_slot_get_binary_changes("
                  "'filtered', null, null, 'proto_version', '1', 'publication_names', "
                  "'p')") > 400000 + 9000 * 32)
+
+
+@claim
+def a_row_that_enters_a_filter_by_its_identity_index_has_its_large_values():
+    db = fresh("create table t (id int primary key, u int not null unique, long text)",
+               "alter table t replica identity using index t_u_key",
+               "insert into t values (1, 1, %s)" % LARGE,
+               "create publication p for table t where (u > 1)")
+    db("select pg_create_logical_replication_slot('%s', 'pgoutput')" % db.name,
+       "update t set u = 2", "update t set u = 3")
+    equal(db("select chr(get_byte(data, 0)), length(data) > 9000 * 32 from "
+             "pg_logical_slot_get_binary_changes('%s', null, null, 'proto_version', "
+             "'1', 'publication_names', 'p') where chr(get_byte(data, 0)) in ('I', 'U')"
+             % db.name), [("I", True), ("U", False)])
+
+
+@claim
+def an_equal_key_with_other_bytes_is_a_changed_key():
+    db = fresh("create table t (id numeric primary key, n int)",
+               "insert into t values (1.50, 0)")
+    create_slot(db)
+    db("update t set id = 1.5", "update t set n = 1")
+    equal([line for line in changes(db) if ":" in line],
+          ["t: UPDATE: old-key: id[numeric]:1.50 new-tuple: id[numeric]:1.5 n:0",
+           "t: UPDATE: id[numeric]:1.5 n:1"])
 
 
 @claim
@@ -322,11 +382,7 @@ def lag_queries_give_the_bytes_of_the_unconfirmed_changes():
     equal(db("select confirmed_flush_lsn < '%s', pg_wal_lsn_diff('%s', '0/0') > 1e16, "
              "confirmed_flush_lsn - pg_current_wal_lsn() < -4e6" % (end, end) + mine),
           [(True, True, True)])
-    with contextlib.closing(psycopg2.connect(
-            db.conninfo(),
-            connection_factory=psycopg2.extras.LogicalReplicationConnection)) as link:
-        cur = link.cursor()
-        cur.start_replication(db.name)
+    with streaming(db) as cur:
         wait_for(lambda: all(iter(cur.read_message, None)) and db(
             "select from pg_stat_replication where pg_current_wal_lsn() - sent_lsn < 2 "
             "and sent_lsn - flush_lsn between 4e6 and 4.5e6"), 30, "all is sent")

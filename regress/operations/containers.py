@@ -372,6 +372,8 @@ def a_cluster_with_a_failed_setup_admits_no_client():
     gateway.run(*psql, "alter role postgres nologin")
     equal(gateway.stop(), 1)
     gateway.start().wait_log("no client is admitted")
+    gateway.run(*psql, "create role gone; alter role postgres login; "
+                "alter role postgres set role = gone; drop role gone")  # logins warn
     gateway.run(*psql, repair)
     wait_ready(gateway)
     equal(ask(gateway, "select count(*) from runs", "app", "app"), [(1,)])

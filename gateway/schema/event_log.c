@@ -44,17 +44,32 @@ put_name(struct buf *b, const struct gw_change *ch, const struct cl_object *o)
 	buf_str(b, cl_object_label(o));
 }
 
-/* Names what the change touches. The order of the kinds puts containers before
- * their contents, and tables before their indexes. */
+/* Whether a list that list_objects has made contains the name. */
+static bool
+is_listed(struct str list, struct str name)
+{
+	for (size_t at = 0; at + name.len <= list.len; at++) {
+		struct str after = str_skip(list, at + name.len);
+
+		if ((at == 0 || (at >= 2 && list.p[at - 2] == ',')) &&
+		    str_has_prefix(str_skip(list, at), name) &&
+		    (!after.len || after.p[0] == ','))
+			return true;
+	}
+	return false;
+}
+
+/* Appends to `earlier` what the change touches. The order of the kinds puts
+ * containers before their contents, and tables before their indexes. */
 static struct str
-list_objects(struct gw_change *ch)
+list_objects(struct gw_change *ch, struct str earlier)
 {
 	size_t n;
 	const struct cl_object **changed = cl_ddl_objects(ch->ddl, &n);
-	struct map *seen = map_new(ch->own);
 	struct buf list, name;
 
 	buf_init(&list, ch->own);
+	buf_str(&list, earlier);
 	CL_EACH_KIND (kind)
 		for (size_t i = 0; i < n && list.len <= OBJECTS_MAX; i++) {
 			const struct cl_object *o = changed[i];
@@ -67,9 +82,8 @@ list_objects(struct gw_change *ch)
 				continue;
 			buf_init(&name, ch->own);
 			put_name(&name, ch, o);
-			if (map_get(seen, buf_view(&name)))
+			if (is_listed(buf_view(&list), buf_view(&name)))
 				continue;
-			map_put(seen, buf_view(&name), seen);
 			buf_printf(&list, "%s%s", list.len ? ", " : "",
 			    buf_cstr(&name));
 		}
@@ -87,7 +101,7 @@ complete(struct gw_change *ch, struct cl_logged_event e, struct arena *a)
 	buf_init(&text, ch->own);
 	sql_redact(&text, e.statement, SQL_TEXT_VALID, CL_EVENT_TEXT_MAX);
 	e.statement = shortened(a, buf_view(&text), CL_EVENT_TEXT_MAX);
-	e.objects = shortened(a, list_objects(ch), OBJECTS_MAX);
+	e.objects = shortened(a, list_objects(ch, STR("")), OBJECTS_MAX);
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
 		*names[i] = shortened(a, *names[i], NAME_BYTES);
 	return e;
@@ -179,15 +193,34 @@ gw_event_write(const struct gw_stmt *s, struct arena *a)
 
 /* ---- changes of a transaction ---- */
 
+/* Adds the objects of a statement's later change to its event. */
+static void
+extend(struct gw_change *ch, struct cl_logged_event *e)
+{
+	struct str all;
+
+	if (e->objects.len + strlen(ELLIPSIS) >= OBJECTS_MAX)
+		return;
+	all = list_objects(ch, e->objects);
+	if (all.len > e->objects.len)
+		e->objects =
+		    shortened(ch->stmt->pending->undo_arena, all, OBJECTS_MAX);
+}
+
 void
 gw_event_queue(struct gw_change *ch, uint32_t mark)
 {
 	struct gw_pending *p = ch->stmt->pending;
+	const struct gw_command_event *x = ch->stmt->event;
 
+	if (x && x->queued && x->place < p->n_events && !ch->apart &&
+	    !ch->unlogged)
+		extend(ch, &p->events[x->place].event);
 	if (!is_due(ch) || !gw_has_level(ch->stmt, CL_FEATURE_EVENT_LOG))
 		return;
 	p->events = arena_more(p->undo_arena, p->events, p->n_events,
 	    &p->events_cap, sizeof *p->events);
+	ch->stmt->event->place = p->n_events;
 	p->events[p->n_events++] = (struct gw_queued_event){
 	    complete(ch, ch->stmt->event->what, p->undo_arena), mark};
 	ch->stmt->event->queued = true;

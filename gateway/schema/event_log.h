@@ -13,6 +13,7 @@ struct gw_command_event {
 	int64_t number;   /* of the event once it is in the log, or 0 */
 	uint32_t changes; /* that have been committed one by one */
 	bool queued;      /* the commit of the transaction writes it */
+	uint32_t place;   /* in the queue, if it is queued */
 };
 
 /* ---- changes that take effect at once ---- */

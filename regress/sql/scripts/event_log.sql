@@ -20,6 +20,14 @@ drop schema s cascade;
 vacuum full t;
 select * from pg_temp.news() order by command, statement;
 
+-- An event names the objects of all of its statement's changes.
+create table parent (i int) partition by list (i);
+create table part partition of parent for values in (1);
+alter table t alter v type bigint;
+select * from pg_temp.news();
+drop table parent;
+select objects from pg_temp.news();
+
 -- Failures, rollbacks, temporary objects and statements without effect leave nothing.
 create unique index on t (v);
 alter table t add unique (v);

@@ -42,6 +42,7 @@ struct gw_activity {
 	struct gw_sessions snapshot;
 	uint64_t snapshot_of; /* gw_session.blocks_ended, when it was taken */
 	struct str lent_query;
+	bool mentioned; /* see gw_activity_first_mention */
 	size_t query_len;
 	char query[QUERY_MAX];
 };
@@ -104,6 +105,16 @@ void
 gw_activity_lend_query(struct gw_session *s, struct str text)
 {
 	s->activity->lent_query = text;
+	s->activity->mentioned = false;
+}
+
+bool
+gw_activity_first_mention(struct gw_session *s)
+{
+	bool first = !s->activity->mentioned;
+
+	s->activity->mentioned = true;
+	return first;
 }
 
 struct str

@@ -33,6 +33,8 @@ void gw_activity_query(struct gw_session *s, struct str text);
  * call. STR_NONE: no query runs. */
 void gw_activity_lend_query(struct gw_session *s, struct str text);
 struct str gw_activity_lent_query(const struct gw_session *s);
+/* Returns true once for each lent query. */
+bool gw_activity_first_mention(struct gw_session *s);
 /* The session has sent ReadyForQuery. */
 void gw_activity_ready(struct gw_session *s);
 /* Starts or stops the timer of transaction_timeout. As in PostgreSQL, a change

@@ -78,6 +78,12 @@ put_redacted(struct buf *fields, const char *key, struct str text,
 	log_put_text(fields, key, buf_view(&shown), TEXT_MAX);
 }
 
+static bool
+has_arguments(struct sql_lexer ahead)
+{
+	return sql_token_is_char(ahead.text, sql_lex_next(&ahead), '(');
+}
+
 /* Whether the text passes arguments to a sensitive prepared statement. After so
  * many different ones it is assumed to, which bounds the time. */
 #define PREPARED_MAX 8u
@@ -96,6 +102,9 @@ executes_sensitive(const struct gw_session *s, struct arena *a, struct str text)
 		    (t.kind != SQL_TOK_WORD && t.kind != SQL_TOK_QUOTED))
 			continue;
 		st = map_get(s->statements, str_c(sql_token_name(a, text, t)));
+		/* The same query string may have deallocated it. */
+		if (!st && has_arguments(lexer))
+			return true;
 		if (!st || !st->stmt || st == last)
 			continue;
 		if (++checked > PREPARED_MAX ||
@@ -314,7 +323,8 @@ put_message(struct buf *fields, const char *key, const char *text)
 		put_redacted(fields, key, str_c(text), SQL_TEXT_MESSAGE);
 }
 
-/* The outer lines of the context quote statements, so they are left out. */
+/* The outer lines of the context quote statements, so they are left out. Only a
+ * query's first line has its text, whose redaction takes time for each byte. */
 void
 gw_log_raise(struct gw_session *s, const char *level, const struct err *e)
 {
@@ -334,7 +344,7 @@ gw_log_raise(struct gw_session *s, const char *level, const struct err *e)
 		log_put_text(&fields, "context",
 		    str_of(e->context, strcspn(e->context, "\n")),
 		    NAME_MAX_BYTES);
-	if (text.len)
+	if (text.len && gw_activity_first_mention(s))
 		gw_log_put_statement(&fields, s, text, NULL);
 	end_line(s, "raise", &fields);
 }

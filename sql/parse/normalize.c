@@ -245,13 +245,19 @@ sql_next_word(struct str text, size_t *at)
 }
 
 /* Whether the text after a word starts with a string constant. A quote directly
- * after the word may also end a string that contains the word. */
+ * after the word may also end a string that contains the word. The search looks
+ * only so far ahead, to stay linear, and assumes a string beyond that. */
+#define LOOKAHEAD 256u
 static bool
 starts_with_string(struct str rest)
 {
-	struct sql_lexer lexer = {.text = rest};
+	bool cut = rest.len > LOOKAHEAD;
+	struct sql_lexer lexer = {
+	    .text = cut ? str_of(rest.p, LOOKAHEAD) : rest};
 	struct sql_token t = sql_lex_next(&lexer);
 
+	if (cut && t.end >= LOOKAHEAD && !strchr("'\"$", rest.p[0]))
+		return true;
 	if (t.start == 0 && rest.len > 1 && !is_letter(rest.p[1]))
 		return false;
 	return t.kind == SQL_TOK_STRING || t.kind == SQL_TOK_LITERAL ||

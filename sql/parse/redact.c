@@ -61,7 +61,7 @@ is_assigned(struct str rest)
 {
 	size_t i = 0;
 
-	while (i < rest.len && is_one_of(rest.p[i], " \t\"'"))
+	while (i < rest.len && is_one_of(rest.p[i], " \t\r\n\\\"'"))
 		i++;
 	return i < rest.len && is_one_of(rest.p[i], "=:");
 }
@@ -149,6 +149,9 @@ put_masked(struct buf *out, struct str text, size_t end)
 		buf_str(out, masked ? STR(SQL_SECRET) : token);
 		at = t.end;
 		sets |= sql_token_is_word(text, t, "set");
+		if (assigned && (sql_token_is_char(text, t, '-') ||
+				    sql_token_is_char(text, t, '+')))
+			continue;
 		assigned =
 		    named && (sql_token_is_char(text, t, '=') ||
 				 (sets && sql_token_is_word(text, t, "to")));
@@ -168,6 +171,9 @@ sql_redact(
 		buf_str(out, head(text, max + 4));
 		return;
 	}
+	/* The rest of a message is not logged. A URL can begin before it. */
+	if (kind == SQL_TEXT_MESSAGE)
+		shown = text = head(text, max + 4 + URL_MAX);
 	if (kind == SQL_TEXT_INVALID || kind == SQL_TEXT_MESSAGE)
 		shown = sql_before_password(
 		    head(shown, first_sign(shown, kind == SQL_TEXT_MESSAGE)));

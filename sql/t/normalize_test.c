@@ -143,6 +143,9 @@ logs_get_no_secrets(void)
 	    {SQL_TEXT_INVALID, "backup to s3://k:x@b", "backup to s3 " X},
 	    {SQL_TEXT_INVALID, "do $$ p := 'x'; password", "do " X},
 	    {SQL_TEXT_MESSAGE, "the password of 'a' has expired", NULL},
+	    {SQL_TEXT_VALID, "set a.secret = -12", "set a.secret = -" X},
+	    {SQL_TEXT_MESSAGE, "{\\\"pwd\\\":\\\"x\\\"}", "{\\\"pwd " X},
+	    {SQL_TEXT_MESSAGE, "pwd\n= x", "pwd " X},
 	    {SQL_TEXT_MESSAGE, "host=a password=x", "host=a password " X},
 	    {SQL_TEXT_MESSAGE, "run alter role a password 'x'",
 		"run alter role a password " X},
@@ -158,7 +161,25 @@ logs_get_no_secrets(void)
 	arena_free(a);
 }
 
-CU_MAIN("normalize", {"logs_get_no_secrets", logs_get_no_secrets},
+/* An unbounded look past each word would take minutes. */
+static void
+nested_comments_end_the_search(void)
+{
+	struct arena *a = arena_new(NULL, "t");
+	struct buf b;
+
+	buf_init(&b, a);
+	for (int i = 0; i < 80000; i++)
+		buf_str(&b, STR("password /*"));
+	for (int i = 0; i < 80000; i++)
+		buf_str(&b, STR("*/"));
+	CHECK(str_eq(sql_before_password(buf_view(&b)), STR("password")));
+	arena_free(a);
+}
+
+CU_MAIN("normalize",
+    {"nested_comments_end_the_search", nested_comments_end_the_search},
+    {"logs_get_no_secrets", logs_get_no_secrets},
     {"constants_become_parameters", constants_become_parameters},
     {"the_id_depends_on_the_tokens", the_id_depends_on_the_tokens},
     {"passwords_are_cut_off", passwords_are_cut_off})

@@ -55,8 +55,8 @@ explain_format(struct arena *a, const struct sql_option *o)
 }
 
 static struct err *
-explain_options(struct arena *a, const struct sql_options *o, bool unbound,
-    struct sql_plan *p)
+explain_options(struct arena *a, const struct sql_options *o,
+    struct sql_plan *p, bool *generic)
 {
 	static const char *const known[] = {"analyze", "verbose", "costs",
 	    "buffers", "settings", "generic_plan", "timing", "summary", "wal",
@@ -95,13 +95,8 @@ explain_options(struct arena *a, const struct sql_options *o, bool unbound,
 			p->timing = on;
 		else if (strcmp(x->name, "summary") == 0)
 			p->summary = on;
-		else if (on && unbound && strcmp(x->name, "generic_plan") == 0)
-			return err_hint(
-			    err_at(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-				       "GENERIC_PLAN is not supported for "
-				       "parameters without values"),
-				x->position),
-			    "Use PREPARE and EXPLAIN EXECUTE.");
+		else if (strcmp(x->name, "generic_plan") == 0)
+			*generic = on;
 	}
 	p->timing &= p->analyze;
 	if (!has_summary)
@@ -269,6 +264,35 @@ prepare_query(
 	describe_plan(b->arena, p);
 	p->plan->points = sql_find_points(b->arena, p);
 	sql_note_kept_columns(b->env->catalog, p);
+	return NULL;
+}
+
+/* With GENERIC_PLAN, parameters without values become slots. EXPLAIN plans
+ * those as unknown values, like the references to an outer query. */
+static struct err *
+prepare_explain(
+    struct sql_bind *b, const struct sql_stmt *stmt, struct sql_prepared *p)
+{
+	bool generic = false;
+
+	p->plan->explain = true;
+	TRY(explain_options(
+	    b->arena, &stmt->u.explain.options, p->plan, &generic));
+	if (!generic || stmt->n_params <= b->n_params)
+		return prepare_query(b, stmt->u.explain.stmt, p);
+	if (p->plan->analyze)
+		return ERR(b->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "EXPLAIN options ANALYZE and GENERIC_PLAN cannot be used "
+		    "together");
+	if (b->n_params || b->env->body)
+		return ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "GENERIC_PLAN is not supported if only some parameters "
+		    "have values");
+	init_params(b, stmt->n_params, NULL, 0);
+	TRY(prepare_query(b, stmt->u.explain.stmt, p));
+	p->plan->generic = true;
+	p->plan->nested.n_slots += p->n_params;
+	p->plan->n_params = p->n_params = 0;
 	return NULL;
 }
 
@@ -488,12 +512,8 @@ sql_prepare(struct arena *a, const struct sql_env *env,
 		return prepare_utility(&b, inner, p);
 	}
 	p->plan = NEW(a, struct sql_plan);
-	if (inner != stmt) {
-		p->plan->explain = true;
-		TRY(explain_options(a, &stmt->u.explain.options,
-		    stmt->n_params > b.n_params, p->plan));
-	}
-	return prepare_query(&b, inner, p);
+	return inner == stmt ? prepare_query(&b, stmt, p)
+			     : prepare_explain(&b, stmt, p);
 }
 
 /* ---- cursors ---- */

@@ -146,6 +146,7 @@ struct sql_plan {
 	bool costs;
 	bool verbose;
 	bool timing, summary;
+	bool generic; /* EXPLAIN without values: the parameters are slots */
 	const struct sql_points *points; /* plan/point.h; may be NULL */
 	/* An UPDATE that changes no column of a foreign key; of an index. */
 	bool keeps_references, keeps_indexes;

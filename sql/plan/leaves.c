@@ -37,7 +37,8 @@ remaining(const struct search *s, const struct sql_part_node *node,
     struct expr *const *conditions, uint32_t *n)
 {
 	struct sql_exec *x = s->x;
-	bool prunes = !(x->env->disabled & SQL_METHOD_PARTITION_PRUNING);
+	bool prunes = !(x->env->disabled & SQL_METHOD_PARTITION_PRUNING) &&
+		      !x->plan->generic;
 	const bool *wanted =
 	    cl_is_hierarchy(node->table)
 		? NULL

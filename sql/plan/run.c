@@ -6,6 +6,7 @@
 #include "expr/scalar/system_types.h"
 #include "sql/bind/match.h"
 #include "sql/plan/conceal.h"
+#include "sql/plan/generic.h"
 #include "sql/rewrite/replace.h"
 #include "sql/routine/effects.h"
 
@@ -37,7 +38,9 @@ fold(struct sql_exec *x, struct expr *e, bool settings_vary)
 		return e;
 	/* A subquery runs when its value is needed, not before. */
 	ctx.executor = NULL;
-	if (x->explain && x->plan->nested.n_slots)
+	if (x->plan->generic)
+		e = sql_sample_unknowns(x, e);
+	else if (x->explain && x->plan->nested.n_slots)
 		e = sql_sample_slots(x, e);
 	if (x->concealed)
 		e = sql_conceal_calls(x, e);

@@ -1,0 +1,11 @@
+/* Expressions of a generic plan, whose parameters have no values. */
+#ifndef SQL_PLAN_GENERIC_H
+#define SQL_PLAN_GENERIC_H
+
+#include "sql/plan/run.h"
+
+/* Like sql_sample_slots, but one sample stands for all that is computed from
+ * slots and constants. So folding draws no conclusion from a sample's value. */
+struct expr *sql_sample_unknowns(struct sql_exec *x, struct expr *e);
+
+#endif

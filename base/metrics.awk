@@ -15,6 +15,8 @@ sub(/^METRIC\([A-Z0-9_]+, /, "") {
 		kind = "gauge, by member"
 	else if (kind == "by object")
 		kind = "gauge, by database, schema and name"
+	else if (kind == "ranking")
+		kind = "gauge, by database, schema and name"
 	else if (kind == "by class")
 		kind = "counter, by class"
 	if (substr($0, at + 4) == "")

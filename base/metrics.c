@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdlib.h>
 
 #include "base/err.h"
 
@@ -40,6 +41,7 @@ enum kind {
 	BY_MEMBER,
 	BY_CLASS,
 	BY_OBJECT,
+	RANKING,
 	INFO
 };
 
@@ -53,6 +55,7 @@ enum kind {
 #define SLOTS_TIME_TOTAL 1
 #define SLOTS_BY_CLASS   CLASSES
 #define SLOTS_BY_OBJECT  1 /* unused */
+#define SLOTS_RANKING    1 /* unused */
 #define SLOTS_INFO       1 /* unused */
 
 enum {
@@ -94,20 +97,22 @@ static struct by_member {
 	int64_t value;
 } by_member[BY_MEMBER_MAX];
 static uint32_t n_by_member;
-/* The series of BY_OBJECT metrics, oldest first. */
+/* The series of BY_OBJECT metrics, oldest first, and of RANKING metrics. */
 #define LABEL_BYTES 64u
-static const char *const object_labels[] = {"database", "schema", "name"};
+static const char *const object_labels[] = {
+    "database", "schema", "name", "index", "shard"};
+#define LABELS_ALWAYS 3u /* the others are left out if they are empty */
 #define OBJECT_LABELS (sizeof object_labels / sizeof *object_labels)
 enum {
 	OBJECT_METRICS = 0
-#define METRIC(id, kind, name, help) +((kind) == BY_OBJECT)
+#define METRIC(id, kind, name, help) +((kind) == BY_OBJECT || (kind) == RANKING)
 #include "base/metrics.def"
 #undef METRIC
 };
 static struct by_object {
 	enum metric metric;
 	char labels[OBJECT_LABELS][LABEL_BYTES];
-	uint64_t seconds;
+	double value;
 } by_object[OBJECT_METRICS * METRIC_OBJECTS_MAX];
 static uint32_t n_by_object;
 static pthread_key_t block_key;
@@ -278,7 +283,8 @@ void
 metric_note_object(enum metric m, uint64_t wall_us, struct str database,
     struct str schema, struct str name)
 {
-	struct by_object x = {m, .seconds = wall_us / 1000000}, *old;
+	uint64_t seconds = wall_us / 1000000;
+	struct by_object x = {m, .value = (double)seconds}, *old;
 
 	ASSERT(defs[m].kind == BY_OBJECT);
 	set_label(x.labels[0], database);
@@ -292,6 +298,59 @@ metric_note_object(enum metric m, uint64_t wall_us, struct str database,
 		    (size_t)(by_object + n_by_object - old) * sizeof x);
 	}
 	by_object[n_by_object++] = x;
+	pthread_mutex_unlock(&lock);
+}
+
+static int
+by_labels(const void *x, const void *y)
+{
+	const struct metric_ranked *a = x, *b = y;
+	int order = str_cmp(a->name, b->name);
+
+	order = order ? order : str_cmp(a->schema, b->schema);
+	order = order ? order : str_cmp(a->database, b->database);
+	order = order ? order : str_cmp(a->index, b->index);
+	return order ? order : str_cmp(a->shard, b->shard);
+}
+
+static int
+highest_first(const void *x, const void *y)
+{
+	const struct metric_ranked *a = x, *b = y;
+	int order = (a->value < b->value) - (a->value > b->value);
+
+	return order ? order : by_labels(x, y);
+}
+
+void
+metric_set_ranking(enum metric m, struct metric_ranked *items, size_t n)
+{
+	size_t distinct = 0;
+	uint32_t kept = 0;
+
+	ASSERT(defs[m].kind == RANKING);
+	qsort(items, n, sizeof *items, by_labels);
+	for (size_t i = 0; i < n; i++)
+		if (distinct && by_labels(&items[distinct - 1], &items[i]) == 0)
+			items[distinct - 1].value += items[i].value;
+		else
+			items[distinct++] = items[i];
+	qsort(items, distinct, sizeof *items, highest_first);
+	pthread_mutex_lock(&lock);
+	for (uint32_t i = 0; i < n_by_object; i++)
+		if (by_object[i].metric != m)
+			by_object[kept++] = by_object[i];
+	n_by_object = kept;
+	for (size_t i = 0; i < distinct && i < METRIC_OBJECTS_MAX; i++) {
+		const struct metric_ranked *r = &items[i];
+		const struct str labels[OBJECT_LABELS] = {
+		    r->database, r->schema, r->name, r->index, r->shard};
+		struct by_object *x = &by_object[n_by_object++];
+
+		*x = (struct by_object){m, .value = r->value};
+		for (size_t k = 0; k < OBJECT_LABELS; k++)
+			set_label(x->labels[k], labels[k]);
+	}
 	pthread_mutex_unlock(&lock);
 }
 
@@ -439,11 +498,14 @@ print_objects(struct buf *out, enum metric m)
 			continue;
 		buf_printf(out, "%s", defs[m].name);
 		for (size_t k = 0; k < OBJECT_LABELS; k++) {
+			if (k >= LABELS_ALWAYS && !by_object[i].labels[k][0])
+				continue;
 			buf_u8(out, k ? ',' : '{');
 			print_label(
 			    out, object_labels[k], by_object[i].labels[k]);
 		}
-		buf_printf(out, "} %" PRIu64 "\n", by_object[i].seconds);
+		buf_printf(out, "} %.*f\n", defs[m].kind == RANKING ? 2 : 0,
+		    by_object[i].value);
 	}
 	if (out->len == before)
 		buf_printf(out, "%s 0\n", defs[m].name);
@@ -514,6 +576,7 @@ print_metric(struct buf *out, enum metric m)
 			    classes[i], sum(defs[m].at + i, false));
 		break;
 	case BY_OBJECT:
+	case RANKING:
 		print_objects(out, m);
 		break;
 	case INFO:

@@ -30,6 +30,14 @@ void metric_count_sqlstate(enum metric m, const char *sqlstate);
 #define METRIC_OBJECTS_MAX 16u
 void metric_note_object(enum metric m, uint64_t wall_us, struct str database,
     struct str schema, struct str name);
+/* RANKING: replaces all series by the METRIC_OBJECTS_MAX highest of `items`,
+ * which it changes. Items with equal labels add up. */
+struct metric_ranked {
+	struct str database, schema, name;
+	struct str index, shard; /* no label if empty */
+	double value;
+};
+void metric_set_ranking(enum metric m, struct metric_ranked *items, size_t n);
 /* PEAK: raises the highest value seen. */
 void metric_peak(enum metric m, uint64_t v);
 /* Sum over threads (PEAK: the highest; HISTOGRAM: how many values; BY_MEMBER:

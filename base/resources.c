@@ -6,7 +6,12 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/metrics.h"
+
+/* Without it, an older sample could replace a newer one. */
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static uint64_t sampled_us;
 
 static int64_t
 microseconds(struct timeval t)
@@ -37,8 +42,6 @@ resident_bytes(void)
 void
 resources_sample(void)
 {
-	/* Otherwise an older sample could replace a newer one. */
-	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 	int64_t resident = resident_bytes();
 	struct rusage usage;
 
@@ -48,5 +51,17 @@ resources_sample(void)
 	if (getrusage(RUSAGE_SELF, &usage) == 0)
 		metric_set(M_PROCESS_CPU, microseconds(usage.ru_utime) +
 					      microseconds(usage.ru_stime));
+	sampled_us = clock_mono_us();
 	pthread_mutex_unlock(&lock);
+}
+
+struct resources_cpu
+resources_cpu(void)
+{
+	struct resources_cpu cpu;
+
+	pthread_mutex_lock(&lock);
+	cpu = (struct resources_cpu){metric_total(M_PROCESS_CPU), sampled_us};
+	pthread_mutex_unlock(&lock);
+	return cpu;
 }

@@ -6,6 +6,7 @@
 #include "base/fiber.h"
 #include "base/http.h"
 #include "base/metrics.h"
+#include "base/resources.h"
 #include "cluster/monitor_login.h"
 #include "cluster/move_phase.h"
 #include "storage/facts.h"
@@ -245,7 +246,6 @@ static json_t *
 resources(void)
 {
 	static const struct shown shown[] = {
-	    {"cpu_us", M_PROCESS_CPU},
 	    {"resident_bytes", M_PROCESS_RESIDENT},
 	    {"cache_size_bytes", M_ENGINE_CACHE_SIZE},
 	    {"cache_used_bytes", M_ENGINE_CACHE_USED},
@@ -256,7 +256,12 @@ resources(void)
 	    {"flushes", M_ENGINE_FLUSH_TIME},
 	};
 	json_t *j = totals(shown, sizeof shown / sizeof *shown);
+	struct resources_cpu cpu = resources_cpu();
 
+	json_object_set_new(j, "cpu_us", json_integer((json_int_t)cpu.used_us));
+	if (cpu.sampled_us)
+		json_object_set_new(
+		    j, "sampled_us", json_integer((json_int_t)cpu.sampled_us));
 	json_object_set_new(j, "flush_us",
 	    json_integer((json_int_t)metric_time_total(M_ENGINE_FLUSH_TIME)));
 	return j;

@@ -186,6 +186,32 @@ objects_are_escaped_and_bounded(void)
 }
 
 static void
+a_ranking_keeps_the_highest(void)
+{
+	struct arena *a = arena_new(NULL, "t");
+	struct metric_ranked items[METRIC_OBJECTS_MAX + 2];
+	const size_t n = sizeof items / sizeof *items;
+	struct buf b;
+
+	for (size_t i = 0; i < n; i++)
+		items[i] = (struct metric_ranked){STR("d"), STR("s"), STR("t"),
+		    .shard = str_c(arena_printf(a, "%zu", i)),
+		    .value = (double)i + 0.75};
+	items[n - 1].shard = STR("0");
+	metric_set_ranking(M_NODE_BUSIEST_SHARDS, items, n);
+	buf_init(&b, a);
+	metrics_print(&b);
+	CHECK(has(buf_cstr(&b), "name=\"t\",shard=\"0\"} 18.50\n"));
+	CHECK(has(buf_cstr(&b), "shard=\"2\"} 2.75\n"));
+	CHECK(!has(buf_cstr(&b), "shard=\"1\""));
+	metric_set_ranking(M_NODE_BUSIEST_SHARDS, items, 0);
+	buf_init(&b, a);
+	metrics_print(&b);
+	CHECK(!has(buf_cstr(&b), "shard=\""));
+	arena_free(a);
+}
+
+static void
 totals_of_the_process_are_counters(void)
 {
 	struct arena *a = arena_new(NULL, "t");
@@ -213,6 +239,7 @@ CU_MAIN("metrics", {"the_text_is_prometheus", the_text_is_prometheus},
     {"a_value_belongs_to_the_process", a_value_belongs_to_the_process},
     {"labels_and_former_names", labels_and_former_names},
     {"objects_are_escaped_and_bounded", objects_are_escaped_and_bounded},
+    {"a_ranking_keeps_the_highest", a_ranking_keeps_the_highest},
     {"totals_of_the_process_are_counters", totals_of_the_process_are_counters},
     {"gauges_move_both_ways", gauges_move_both_ways},
     {"members_have_a_line_each", members_have_a_line_each})

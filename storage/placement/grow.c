@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "cluster/ddl.h"
+#include "storage/placement/busiest.h"
 #include "storage/placement/rounds.h"
 #include "storage/placement/shard_driver.h"
 #include "storage/placement/shard_stats.h"
@@ -15,7 +16,9 @@
 #include "storage/txn/propose.h"
 
 #define LOOK_US 1000000u
-#define CALL_US 1000000u
+/* The metrics of the busiest shards are updated at every so many looks. */
+#define BUSIEST_LOOKS 5u
+#define CALL_US       1000000u
 /* Sizes are measured after so many looks, and one more for each SIZE_STEP of
  * the size limit: a group grows by less than that in a second. */
 #define SIZE_EVERY 5u
@@ -275,6 +278,8 @@ look(struct grower *x)
 			send_wish(n, a, p->id, groups);
 	}
 	st_key_samples_age(n);
+	if (x->looks % BUSIEST_LOOKS == 0)
+		st_busiest_measure(n);
 	if (x->looks % (st_survey_period_us(&n->conf) / LOOK_US) == 0 &&
 	    n->state == ST_NODE_SERVING && st_shard_stats_changed(n))
 		send_wish(n, a, CL_PLACEMENT_CATALOG, 0);

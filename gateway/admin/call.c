@@ -3,6 +3,7 @@
 #include "cluster/roles.h"
 #include "gateway/admin/values.h"
 #include "gateway/worker/worker.h"
+#include "sql/parse/outline.h"
 
 /* A reply below this size is sent whole, so its status can report an error. */
 #define PIECE (64u << 10)
@@ -31,7 +32,7 @@ gw_admin_stream(struct gw_admin_call *c)
 struct objects {
 	struct buf *out;
 	struct buf scratch;
-	bool any;
+	bool any, outlines;
 };
 
 static void
@@ -47,8 +48,15 @@ put_object(void *arg, const struct gw_admin_column *columns,
 			buf_u8(o->out, ',');
 		http_json_string(o->out, columns[i].name);
 		buf_u8(o->out, ':');
-		gw_admin_put_value(
-		    o->out, &o->scratch, columns[i].type, values[i]);
+		if (o->outlines && values[i].p &&
+		    str_eq(columns[i].name, STR("query"))) {
+			o->scratch.len = 0;
+			sql_outline(&o->scratch, values[i]);
+			http_json_string(o->out, buf_view(&o->scratch));
+		} else {
+			gw_admin_put_value(
+			    o->out, &o->scratch, columns[i].type, values[i]);
+		}
 	}
 	buf_u8(o->out, '}');
 }
@@ -58,7 +66,7 @@ gw_admin_objects(struct gw_admin_call *c, struct buf *b, const char *sql,
     const struct str *param)
 {
 	struct gw_admin_param first = {.text = param ? *param : STR_NONE};
-	struct objects o = {.out = b};
+	struct objects o = {.out = b, .outlines = c->hides_values};
 	struct gw_admin_sink sink = {.row = put_object, .arg = &o};
 
 	buf_init(&o.scratch, c->arena);

@@ -17,6 +17,8 @@ struct gw_admin_call {
 	/* The members of the reply's object, after its opening brace. */
 	struct buf out;
 	bool streaming;     /* a part of the reply has been sent */
+	bool answered;      /* the route sends a reply that is not JSON */
+	bool hides_values;  /* the reply is for people who may see no data */
 	uint32_t completed; /* statements, before an error */
 	int status;         /* of an error; 0: by its SQLSTATE */
 };
@@ -26,7 +28,8 @@ void gw_admin_comma(struct gw_admin_call *c);
 /* Sends the reply so far, once it is large. May wait for the client. */
 void gw_admin_stream(struct gw_admin_call *c);
 /* Runs a statement and appends its rows to `b` as JSON objects, separated by
- * commas. `param` is $1, or NULL if there are no parameters. */
+ * commas. `param` is $1, or NULL if there are no parameters. With
+ * c->hides_values, a column named "query" is reduced to its outline. */
 struct err *gw_admin_objects(struct gw_admin_call *c, struct buf *b,
     const char *sql, const struct str *param);
 /* Whether the role is a superuser or has the privileges of this one. */
@@ -35,6 +38,9 @@ bool gw_admin_has_role(const struct gw_admin_call *c, uint32_t role);
 /* The routes. Each appends members to c->out. After an error of a streaming
  * reply, c->out must be ready for further members. */
 struct err *gw_admin_query(struct gw_admin_call *c);
+struct err *gw_admin_explain(struct gw_admin_call *c);
+struct err *gw_admin_diagnostics(struct gw_admin_call *c);
+struct err *gw_admin_load(struct gw_admin_call *c);
 struct err *gw_admin_cluster(struct gw_admin_call *c);
 struct err *gw_admin_tables(struct gw_admin_call *c);
 struct err *gw_admin_transitions(struct gw_admin_call *c);

@@ -1,5 +1,5 @@
-/* GET /cluster: the rows of SHOW CLUSTER, the nodes' disks, and what an
- * operator should know about them. It needs no quorum. */
+/* GET /cluster: the rows of SHOW CLUSTER, the nodes' disks and resources, and
+ * what an operator should know about them. It needs no quorum. */
 #include "gateway/admin/call.h"
 
 #include <jansson.h>
@@ -64,7 +64,15 @@ wait_us(const json_t *members)
 }
 
 static void
-add_disks(struct gw_admin_call *c, json_t *members)
+copy_member(json_t *to, const json_t *from, const char *key)
+{
+	json_t *value = json_object_get(from, key);
+
+	json_object_set(to, key, value ? value : json_null());
+}
+
+static void
+add_statuses(struct gw_admin_call *c, json_t *members)
 {
 	struct gw_worker *w = c->host->worker;
 	struct gw_member_fact *facts;
@@ -76,13 +84,13 @@ add_disks(struct gw_admin_call *c, json_t *members)
 	    world_mono_us(w->world) + wait_us(members), &facts, &n);
 	json_array_foreach(members, i, m)
 	{
-		json_t *disk = NULL;
+		const json_t *status = NULL;
 
 		for (uint32_t k = 0; k < n; k++)
 			if (facts[k].member == number_of(m, "id"))
-				disk = json_object_get(
-				    parse(c->arena, facts[k].json), "disk");
-		json_object_set(m, "disk", disk ? disk : json_null());
+				status = parse(c->arena, facts[k].json);
+		copy_member(m, status, "disk");
+		copy_member(m, status, "resources");
 	}
 }
 
@@ -304,7 +312,7 @@ gw_admin_cluster(struct gw_admin_call *c)
 	buf_u8(&rows, ']');
 	members = parse(c->arena, buf_view(&rows));
 	ASSERT(members);
-	add_disks(c, members);
+	add_statuses(c, members);
 
 	catalog = gw_worker_catalog(c->host->worker);
 	put_summary(c, cl_catalog_cluster(catalog));

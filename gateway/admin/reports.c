@@ -1,10 +1,11 @@
-/* GET /tables, /shards, /transitions, /sessions, /events, /backups,
+/* GET /tables, /shards, /load, /transitions, /sessions, /events, /backups,
  * /replication and /config. */
 #include "gateway/admin/call.h"
 
 #include "base/conf_list.h"
 #include "cluster/roles.h"
 #include "gateway/worker/worker.h"
+#include "sql/parse/redact.h"
 
 /* $1 is the argument "db". */
 static struct err *
@@ -40,6 +41,32 @@ gw_admin_shards(struct gw_admin_call *c)
 	    "SELECT * FROM skaidb.shards "
 	    "WHERE $1::text IS NULL OR database = $1 "
 	    "ORDER BY 1, 2, 3, 4 NULLS FIRST, 5");
+}
+
+/* One statement, so that both lists come from one survey of the nodes. */
+struct err *
+gw_admin_load(struct gw_admin_call *c)
+{
+	struct buf row;
+
+	buf_init(&row, c->arena);
+	TRY(gw_admin_objects(c, &row,
+	    "WITH s AS MATERIALIZED (SELECT * FROM skaidb.shards "
+	    "WHERE $1::text IS NULL OR database = $1) "
+	    "SELECT (SELECT coalesce(sum(load), 0) FROM s) AS load, "
+	    "(SELECT coalesce(json_agg(t ORDER BY t.load DESC), '[]') FROM ("
+	    "SELECT database, schema, name, sum(load) AS load, "
+	    "count(*) AS shards FROM s GROUP BY 1, 2, 3 HAVING sum(load) > 0 "
+	    "ORDER BY 4 DESC LIMIT 16) t) AS tables, "
+	    "(SELECT coalesce(json_agg(t ORDER BY t.load DESC), '[]') FROM ("
+	    "SELECT s.*, g.leader FROM s LEFT JOIN skaidb.groups g "
+	    "USING (placement, slot) WHERE load > 0 "
+	    "ORDER BY load DESC LIMIT 16) t) AS shards",
+	    &c->in.db));
+	/* The members of the row, without its braces. */
+	ASSERT(row.len > 2);
+	buf_put(&c->out, row.p + 1, row.len - 2);
+	return NULL;
 }
 
 /* The catalog leader collects the sessions, and there may be no leader. */
@@ -118,6 +145,14 @@ is_secret(const struct conf_entry *e)
 		   strstr(name, "key_file"));
 }
 
+static bool
+is_masked(const struct gw_admin_call *c, const struct conf_entry *e)
+{
+	return is_secret(e) ||
+	       (c->hides_values && e->item->kind == CONF_TEXT && e->value &&
+		   sql_is_sensitive(str_c(e->value)));
+}
+
 static void
 put_member(struct gw_admin_call *c, const char *name, const char *value)
 {
@@ -140,7 +175,7 @@ gw_admin_config(struct gw_admin_call *c)
 	     i++) {
 		buf_str(&c->out, i ? STR(",\n{") : STR("{"));
 		put_member(c, "name", e.item->name);
-		put_member(c, "value", is_secret(&e) ? "********" : e.value);
+		put_member(c, "value", is_masked(c, &e) ? "********" : e.value);
 		put_member(c, "default", e.item->dflt);
 		put_member(c, "source", e.source);
 		put_member(c, "description", e.item->help);

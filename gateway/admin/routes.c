@@ -14,12 +14,15 @@ static const struct route {
     {"/cluster", false, "", gw_admin_cluster},
     {"/tables", false, "db", gw_admin_tables},
     {"/shards", false, "db", gw_admin_shards},
+    {"/load", false, "db", gw_admin_load},
     {"/transitions", false, "db", gw_admin_transitions},
     {"/sessions", false, "db", gw_admin_sessions},
     {"/events", false, "db", gw_admin_events},
     {"/backups", false, "", gw_admin_backups},
     {"/replication", false, "", gw_admin_replication},
     {"/config", false, "", gw_admin_config},
+    {"/diagnostics", false, "", gw_admin_diagnostics},
+    {"/explain", true, "sql!,db", gw_admin_explain},
     {"/query", true, "sql!,params,db,consistency,format", gw_admin_query},
     {"/admin/status", true, "", gw_admin_cluster},
     {"/admin/repair", true, "", gw_admin_repair},
@@ -75,7 +78,7 @@ log_in(struct gw_admin_call *c, const struct route *route)
 
 	/* The settings of a role or database must not change what the fixed
 	 * statements mean. */
-	if (route->run != gw_admin_query) {
+	if (route->run != gw_admin_query && route->run != gw_admin_explain) {
 		*next++ = "search_path";
 		*next++ = "pg_catalog";
 		*next++ = "standard_conforming_strings";
@@ -173,7 +176,8 @@ handler(struct http_exchange *x, struct arena *a, void *arg)
 	buf_u8(&c.out, '{');
 	e = serve(&c, job->route);
 	gw_admin_disconnect(&c.client);
-	finish(&c, e);
+	if (!c.answered)
+		finish(&c, e);
 }
 
 /* ---- on the main thread ---- */

@@ -2,8 +2,10 @@
 """The admin API and the HTTP server: every route against openapi.json, logins
 and privileges, hostile input, streaming, and clients that misbehave."""
 import base64
+import contextlib
 import decimal
 import http.client
+import io
 import json
 import os
 import re
@@ -13,8 +15,12 @@ import socket
 import signal
 import ssl
 import struct
+import tarfile
 import tempfile
+import threading
 import time
+
+import psycopg2
 
 from lib import TOP, Cluster, Process, free_ports, main
 from claims import check, claim, equal, wait_for
@@ -385,6 +391,113 @@ def a_failing_archive_is_a_warning_for_every_role():
             check("archive_failing" in shown and top not in shown, shown)
             os.makedirs(os.path.join(mount, "archive"))
             wait_for(lambda: "archive_failing" not in warnings(s), 60, "its end")
+
+
+@claim
+def the_busiest_hashed_shard_is_the_same_in_the_api_and_the_metrics():
+    with Server(0) as s:
+        s.query("create table hot (id int primary key) with (sharding = 'hash'); "
+                "create table cold (id int primary key); insert into cold values (1)")
+        s.query("select from hot where id = 7; " * 200)
+        load = s.ok("/load")
+        equal([t["name"] for t in load["tables"]], ["hot", "cold"])
+        top = load["shards"][0]
+        equal((top["name"], top["leader"]), ("hot", 1))
+        check(top["shard"] > 0 and top["load"] > load["load"] / 2, load)
+        series = b'name="hot",shard="%d"} ' % top["shard"]
+        wait_for(lambda: series in s.ask("/metrics").body, 30, "the metric appears")
+
+
+@claim
+def explain_never_runs_the_statement():
+    s = embedded()
+    s.query("create table planned (id int primary key, n int); "
+            "insert into planned values (1, 1); create sequence drawn; "
+            "create function sneak() returns int language plpgsql as "
+            "'begin delete from planned; return 1; end'; "
+            "create function pure() returns int immutable language plpgsql as "
+            "'begin return sneak(); end'")
+    for sql in ("delete from planned where n = $1;", "select nextval('drawn')",
+                "with d as (delete from planned returning id) table d",
+                "update planned set n = (select sneak())"):
+        check(s.ok("/explain", {"sql": sql})["plan"][0]["Plan"]["Node Type"])
+    for sql in ("analyze delete from planned", "(analyze) delete from planned",
+                "select 1; commit; delete from planned", "drop table planned", ""):
+        s.fails(400, "42601", "/explain", {"sql": sql})
+    s.ok("/explain", {"sql": "select 'a\\', '; commit; delete from planned; --'"})
+    s.ask("/explain", {"sql": "select * from planned where id = pure()"})
+    equal(s.query("select n, nextval('drawn') from planned"), [(1, 1)])
+    equal(s.fails(400, "42703", "/explain", {"sql": "select nope"})["position"], 8)
+    s.fails(403, "42501", "/explain", {"sql": "table planned"}, login=("ann", "a"))
+
+
+def diagnostics(server, **more):
+    """The archive's bytes, and its JSON files by name."""
+    r = server.ask("/diagnostics", **more)
+    equal((r.status, r.getheader("Content-Type")), (200, "application/x-tar"))
+    with tarfile.open(fileobj=io.BytesIO(r.body)) as tar:
+        check(b"skaidb_ready" in
+              tar.extractfile("skaidb-diagnostics/metrics.txt").read())
+        return r.body, {os.path.basename(m.name)[:-5]: json.load(tar.extractfile(m))
+                        for m in tar if m.name.endswith(".json")}
+
+
+@claim
+def the_diagnostics_have_no_rows_or_secrets():
+    planted = (
+        "create role mon login password 'PLANTED' in role pg_monitor",
+        "create role ann login password 'PLANTED'",
+        "create table vault (k text primary key, v text default 'PLANTED', n bigint) "
+        "with (sharding = 'range')",
+        "insert into vault select 'PLANTED' || i, 'PLANTED', 9876501234 "
+        "from generate_series(1, 50) i",
+        "select skaidb.split('vault', 2)", "analyze vault",
+        "create index on vault (n) where v <> 'PLANTED'",
+        "select /* PLANTED */ v from vault where k = 'PLANTED7' -- PLANTED",
+        "select $x$PLANTED$x$, e'\\'PLANTED' from vault limit 9876501234",
+        "set app.key to PLANTED", 'alter role ann set app.key = "PLANTED"',
+        "comment on table vault is 'PLANTED'", "do $$ begin perform 'PLANTED'; end $$",
+        "create subscription sub connection 'host=127.0.0.1 password=PLANTED' "
+        "publication p with (connect = false)")
+    with tempfile.TemporaryDirectory() as top:
+        key_file = os.path.join(top, "PLANTED.key")
+        with open(os.open(key_file, os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
+            f.write("9876501234abcdef" * 4)
+        with Server(3, s3_access_key_id="PLANTED", s3_secret_access_key="PLANTED",
+                    s3_session_token="PLANTED", backup_key_file=key_file) as s:
+            for sql in planted:
+                s.query(sql)
+            holder, waiter, clumsy = (s.connect() for _ in range(3))
+            holder.cursor().execute(
+                "begin; set local app.key = PLANTED; select pg_advisory_lock("
+                "9876501234); update vault set v = 'PLANTED' where k = 'PLANTED1'")
+            with contextlib.suppress(psycopg2.Error):
+                clumsy.cursor().execute("insert into vault values (PLANTED)")
+            blocked = threading.Thread(
+                target=waiter.cursor().execute, daemon=True,
+                args=("delete from vault where k = 'PLANTED1'",))
+            blocked.start()
+            wait_for(lambda: s.query("select from pg_locks where not granted"), 30,
+                     "a session waits")
+            for login in ROOT, ("mon", "PLANTED"):
+                archive, files = diagnostics(s, login=login)
+                equal(re.findall(b"(?i).{0,80}(?:planted|9876501234|scram-sha-256\\$)",
+                                 archive), [])
+                equal([f for f in files.values() if "error" in f], [])
+                equal(len(files["nodes"]["nodes"]), 3)
+                for text in (b"delete from vault where k = ?", b"CREATE INDEX",
+                             b"select v from vault where k = $1", b'"name":"vault"',
+                             b'"blockers":[%d]' % holder.get_backend_pid()):
+                    check(text in archive, "the archive lacks", text)
+            s.fails(403, "42501", "/diagnostics", login=("ann", "PLANTED"))
+            holder.close()
+            blocked.join(30)
+            for node in s.nodes[1:]:
+                node.kill()
+            files = diagnostics(s)[1]
+            check("no_quorum" in str(files["cluster"]["warnings"]), files["cluster"])
+            equal(len(files["nodes"]["nodes"]), 1)
+            check("sqlstate" in files["events"], files["events"])
 
 
 @claim

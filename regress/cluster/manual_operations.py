@@ -8,7 +8,7 @@ import signal
 
 from lib import ask, main
 from claims import check, claim, equal, wait_for
-from manual_lib import statements
+from manual_lib import blocks, statements
 from manual_shell import Page
 
 CLUSTER = "contrib/start --nodes 3 --dir D"
@@ -84,6 +84,9 @@ def the_admin_api_and_monitoring_examples_run():
         p.sh(p.take("add-node").replace("curl ", "curl -f "))
         has_nodes(p, "skai1", "skai2", "skai3", "skai4")
         p.sh(p.take("promtool check metrics"))
+        command, = (text for _, text in blocks("monitoring") if "/diagnostics" in text)
+        p.sh(command.replace("-u postgres", "-u postgres:secret"))
+        check("cluster.json" in p.sh("tar -tf skaidb-diagnostics.tar"))
         p.sh(p.take("promtool check rules"))
         said = p.sh("curl -su postgres:secret 127.0.0.1:7480/query "
                     """--json '{"sql": "select * from t"}'""")

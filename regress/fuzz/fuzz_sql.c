@@ -5,6 +5,7 @@
 #include "base/coro.h"
 #include "base/fiber.h"
 #include "sql/parse/normalize.h"
+#include "sql/parse/outline.h"
 #include "sql/parse/parse.h"
 #include "sql/parse/redact.h"
 #include "sql/t/fixture.h"
@@ -176,6 +177,7 @@ check_shown(struct arena *a, struct str text)
 	ASSERT(sql_before_password(text).len <= text.len);
 	for (int kind = SQL_TEXT_VALID; kind <= SQL_TEXT_MESSAGE; kind++)
 		sql_redact(&normal, text, (enum sql_text_kind)kind, 100);
+	sql_outline(&normal, text);
 }
 
 static void

@@ -121,7 +121,7 @@ def the_shards_of_ordered_and_hashed_tables_are_listed() -> None:
 
 @claim
 def a_lost_node_shows_and_a_move_to_it_is_marked_until_it_ends():
-    page.sees("#health", "healthy")
+    page.sees("#health", "All 3 nodes are up")
     cluster.query("create table mover (id int primary key) "
                   "with (nodes = ['skai1'])")
     cluster.query("insert into mover select generate_series(1, 20)")
@@ -291,7 +291,6 @@ def charts_get_points():
     page.wait(drawn, "every chart has a line")
     page.sees(".chart", "Statements per second", "insert")
     page.sees(".chart", "Errors per second", "class 22")
-    page.sees("[aria-label='Top statements'] tr", "insert into charted")
     equal(page.driver.execute_async_script("""
         import('./prometheus.js').then(({parse, quantile, rate}) => {
           const at = (time, a, b, c) => parse(`h{le="1"} ${a}\\nh{le="3"} ${b}
@@ -300,6 +299,12 @@ h{le="+Inf"} ${c}\\nn ${c}`, time, ['h', 'n']);
           arguments[0]([0.1, 0.5, 0.99].map((q) => quantile(x, y, 'h', q)).concat(
             [quantile(x, x, 'h', 0.5), rate(x, y, 'n'), rate(y, x, 'n')]));
         })"""), [0.5, 2, 3, None, 5, None], "quantiles and rates")
+    tab("Statements")
+    Select(page.find("[name=period]")).select_by_value("all")
+    page.sees("[aria-label='Top statements'] header", "since the counters")
+    cluster.query("select pg_stat_statements_reset()")
+    cluster.query("insert into charted default values")
+    page.sees("[aria-label='Top statements'] tr", "insert into charted")
 
 
 @claim

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "regress/lib/cu.h"
+#include "sql/parse/outline.h"
 #include "sql/parse/redact.h"
 
 static bool
@@ -177,7 +178,36 @@ nested_comments_end_the_search(void)
 	arena_free(a);
 }
 
-CU_MAIN("normalize",
+static void
+an_outline_has_no_values(void)
+{
+	static const char *const cases[][2] = {
+	    {"select a, \"B\" /* x */ from t where c = 'x' and d > -1.5e3 -- x",
+		"select a, \"B\" from t where c = ? and d > -?"},
+	    {"insert into t values (e'\\'x', $q$x$q$, u&'x', x'1f', 0x1f, $1)",
+		"insert into t values (?, ?, ?, ?, ?, $1)"},
+	    {"select 1; set a.b to x; (table t)",
+		"select ?; set ...; (table t)"},
+	    {"do $$ x; select x $$", "do ..."},
+	    {"'x'", "? ..."},
+	    {"select 'it's x', 'it's x'", "select ? ..."},
+	    {"select 'a\\' x \\''", "select ? ..."},
+	    {"select 'x", "select ..."},
+	    {"select /* x", "select ..."},
+	    {"", ""},
+	};
+	struct arena *a = arena_new(NULL, "t");
+	struct buf b;
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		buf_init(&b, a);
+		sql_outline(&b, str_c(cases[i][0]));
+		CHECK(is(&b, cases[i][1]));
+	}
+	arena_free(a);
+}
+
+CU_MAIN("normalize", {"an_outline_has_no_values", an_outline_has_no_values},
     {"nested_comments_end_the_search", nested_comments_end_the_search},
     {"logs_get_no_secrets", logs_get_no_secrets},
     {"constants_become_parameters", constants_become_parameters},

@@ -2,23 +2,21 @@
 import { ApiError, administer, number, select } from './api.js';
 import { confirmAction } from './dialog.js';
 import { button, h, update } from './dom.js';
-import { NONE, bytes, count, duration } from './format.js';
+import { NONE, bytes, count, duration, plural } from './format.js';
+import { blockersOf, lockWaits, rootBlockers } from './locks.js';
 import { poll } from './poll.js';
-import { badge, empty, figures, loaded, note, panel, statement, table } from './widgets.js';
+import { badge, empty, figures, loaded, note, notice, panel, statement, table } from './widgets.js';
 
 /** @typedef {import('./api.js').Row} Row */
 /** @typedef {import('./poll.js').Latest<Row[]>} Part */
 
 const MOST_SESSIONS = 500;
+const MOST_ROOTS = 3;
 // The gateway computes all ages, because the browser's clock may differ.
 const SESSIONS = `SELECT pid, usename, datname, application_name, host(client_addr) AS client, state,
     wait_event_type, query, extract(epoch FROM now() - xact_start) AS transaction_age,
     extract(epoch FROM now() - state_change) AS state_age
   FROM pg_stat_activity WHERE pid <> pg_backend_pid() ORDER BY xact_start, pid`;
-const WAITS = `SELECT l.pid, locktype, mode, relation, datname,
-    extract(epoch FROM now() - waitstart) AS age, array_to_string(pg_blocking_pids(l.pid), ' ') AS blockers
-  FROM (SELECT * FROM pg_locks WHERE NOT granted ORDER BY waitstart LIMIT 50) l
-  LEFT JOIN pg_database d ON d.oid = l.database ORDER BY waitstart`;
 const RELATION_NAMES = 'SELECT oid, oid::regclass::text AS name FROM pg_class WHERE oid = ANY ($1::oid[])';
 const JOBS = 'SELECT *, extract(epoch FROM now() - started) AS age FROM skaidb.jobs ORDER BY started';
 const TRANSACTIONS = 'SELECT * FROM skaidb.transactions ORDER BY age_ms DESC LIMIT 100';
@@ -42,7 +40,7 @@ async function part(rows) {
  * @param {AbortSignal} signal
  */
 async function loadWaits(signal) {
-  const waits = await select(WAITS, signal);
+  const waits = await lockWaits(signal);
   for (const db of new Set(waits.map(({ datname }) => datname))) {
     const here = waits.filter((wait) => wait.datname === db && wait.relation);
     if (!db || here.length === 0) continue;
@@ -89,6 +87,26 @@ function signalButton({ pid, usename, datname, query }, terminate, label) {
 }
 
 /**
+ * Names the sessions whose end would release the chains of waits.
+ * @param {Row[]} waits
+ * @param {Row[]} sessions
+ */
+function rootList(waits, sessions) {
+  // Only the longest waits are listed, so a blocker may have one that is not.
+  const waiting = new Set(sessions.filter((s) => s.wait_event_type === 'Lock').map((s) => s.pid));
+  return rootBlockers(waits).filter(({ pid }) => !waiting.has(pid)).slice(0, MOST_ROOTS).map(({ pid, blocked }) => {
+    const s = sessions.find((row) => row.pid === pid);
+    const who = s && [s.usename, s.application_name, s.client,
+      s.state && `${s.state} for ${duration(number(s.state_age))}`];
+    return h('div', { class: 'root', 'data-key': pid },
+      notice('warn', `Session ${pid} blocks ${plural(blocked.length, 'session')}, and waits for no lock itself`,
+        who?.filter(Boolean).join(' · '),
+        s?.query && h('p', {}, 'Latest statement: ', h('code', {}, statement(s.query))),
+        s && h('div', { class: 'buttons' }, signalButton(s, true, 'Terminate'))));
+  });
+}
+
+/**
  * @param {Row[]} waits
  * @param {Row[]} sessions
  */
@@ -115,7 +133,7 @@ function waitList(waits, sessions) {
     { title: 'Waiting session', look: 'wrap', cell: (wait) => describe(wait.pid, false) },
     { title: 'Waits for', look: 'wrap', cell: (wait) => [object(wait), note(wait.mode)] },
     { title: 'Waiting', look: 'number', cell: (wait) => duration(number(wait.age)) },
-    { title: 'Blocked by', look: 'wrap', cell: (wait) => wait.blockers?.match(/\d+/g)?.map((p) => describe(p, true)) },
+    { title: 'Blocked by', look: 'wrap', cell: (wait) => blockersOf(wait).map((p) => describe(p, true)) },
   ], waits, { key: (wait) => wait.pid });
 }
 
@@ -193,7 +211,8 @@ function show({ sessions, jobs, waits, transactions }) {
       ['Longest lock wait', duration(number(longestWait?.age)),
         longestWait ? `Session ${longestWait.pid}` : 'No session waits'],
     ]),
-    panel('Lock waits', 'Longest first', loaded(waits, (rows) => waitList(rows, sessions))),
+    panel('Lock waits', 'Longest first',
+      loaded(waits, (rows) => [...rootList(rows, sessions), waitList(rows, sessions)])),
     panel('Jobs', 'Long work on the nodes, oldest first', loaded(jobs, (rows) => jobList(rows, sessions))),
     panel('Sessions', `Oldest transaction first${sessions.length > MOST_SESSIONS ? `; ${MOST_SESSIONS} shown` : ''}`,
       sessionList(sessions)),

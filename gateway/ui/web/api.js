@@ -3,6 +3,11 @@
 
 /** @typedef {{name: string, superuser: boolean, monitor: boolean, database: string}} User */
 /**
+ * @typedef {{cpu_us: number, sampled_us?: number, resident_bytes: number, cache_size_bytes: number,
+ *   cache_used_bytes: number, cache_requests: number, cache_misses: number, read_us: number,
+ *   flushes: number, flush_us: number}} Resources
+ */
+/**
  * @typedef {object} Member
  * @property {number} id
  * @property {string} alias
@@ -18,6 +23,7 @@
  * @property {string | null} problem
  * @property {number} moves
  * @property {{total_bytes: number, free_bytes: number, writable: boolean} | null} disk
+ * @property {Resources | null} resources
  */
 /**
  * @typedef {object} Cluster
@@ -78,6 +84,10 @@
  *   sharding: string}} Shard
  */
 /**
+ * @typedef {{load: number, tables: (TableName & {load: number, shards: number})[],
+ *   shards: (Shard & {leader: number | null})[]}} Load
+ */
+/**
  * @typedef {{id: number, time: string, restore_to: string, category: string, command: string,
  *   objects: string | null, statement: string | null, user: string | null, role: string | null,
  *   database: string | null, client: string | null, application_name: string | null}} LoggedEvent
@@ -93,7 +103,7 @@
 /** @typedef {{result?: Record<string, unknown>, notices?: Notice[]}} ActionAnswer */
 /** @typedef {Record<string, string | null>} Row */
 /**
- * @typedef {{cluster: Cluster, tables: {tables: Table[], notices?: Notice[]},
+ * @typedef {{cluster: Cluster, load: Load, tables: {tables: Table[], notices?: Notice[]},
  *   transitions: {transitions: Transition[]}, shards: {shards: Shard[]}, backups: {backups: Backup[]},
  *   replication: {streams: Stream[]}, events: {events: LoggedEvent[]}, config: {settings: Setting[]}}} Pages
  */

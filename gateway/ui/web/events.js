@@ -39,9 +39,10 @@ function eventList(events, filter) {
 
 /** @type {import('./main.js').Tab} */
 export function eventsTab() {
-  return (root, signal) => {
+  return (root, signal, options) => {
     const filter = h('input', {
       type: 'search', placeholder: 'Filter by object, command or role', 'aria-label': 'Filter events', class: 'wide',
+      value: options.get('filter'),
     });
     const list = h('div', { class: 'stack' });
     const draw = () => update(list, loaded(page, ({ events }) => eventList(events, filter.value.toLowerCase())));

@@ -22,6 +22,12 @@ export function short(n) {
   return typeof n === 'number' ? compact.format(n) : NONE;
 }
 
+/** @param {Quantity} share 1 is 100 % */
+export function percent(share) {
+  // Only the whole is shown as 100 %.
+  return typeof share === 'number' ? `${whole.format(Math.floor(share * 1000 + 1e-6) / 10)} %` : NONE;
+}
+
 /**
  * @param {number} n
  * @param {string} one

@@ -4,6 +4,8 @@ import { svg } from './dom.js';
 const paths = {
   overview: 'M4 4h7v7H4zM13 4h7v4h-7zM13 11h7v9h-7zM4 14h7v6H4z',
   data: 'M4 6c0-4 16-4 16 0s-16 4-16 0v12c0 4 16 4 16 0V6M4 12c0 4 16 4 16 0',
+  load: 'M4 17a9 9 0 1116 0zM12 14l4-5',
+  statements: 'M4 6h16M4 12h11M4 18h6',
   console: 'M3 5h18v14H3zM7 10l3 2.5L7 15M13 15h4',
   metrics: 'M4 4v16h16M7 15l4-5 3 3 5-7',
   activity: 'M3 12h4l3-7 4 14 3-7h4',

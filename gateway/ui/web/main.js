@@ -7,13 +7,18 @@ import { dataTab } from './data.js';
 import { button, h } from './dom.js';
 import { eventsTab } from './events.js';
 import { icon } from './icons.js';
+import { loadTab } from './load.js';
 import { showLogin } from './login.js';
 import { metricsTab } from './metrics.js';
 import { overviewTab } from './overview.js';
+import { statementsTab } from './statements.js';
 import { brand, failure, notice } from './widgets.js';
 
 /** @typedef {{user: import('./api.js').User, signal: AbortSignal}} Session `signal` aborts at sign-out */
-/** @typedef {(root: HTMLElement, signal: AbortSignal) => void} Show fills `root` until `signal` aborts */
+/**
+ * Fills `root` until `signal` aborts. `options` are those of the address, as in #events?filter=DROP.
+ * @typedef {(root: HTMLElement, signal: AbortSignal, options: URLSearchParams) => void} Show
+ */
 /** @typedef {(session: Session) => Show} Tab called once for each sign-in */
 
 const THEME = 'skaidb.theme';
@@ -21,6 +26,8 @@ const THEME = 'skaidb.theme';
 /** @type {{id: import('./icons.js').IconName, title: string, about: string, create: Tab}[]} */
 const TABS = [
   { id: 'overview', title: 'Overview', about: 'The health of the cluster and its nodes.', create: overviewTab },
+  { id: 'load', title: 'Load', about: 'What the nodes use, and which data is busiest.', create: loadTab },
+  { id: 'statements', title: 'Statements', about: 'What takes the time, and its plan.', create: statementsTab },
   { id: 'data', title: 'Data', about: 'Where each table is stored, and what is moving.', create: dataTab },
   { id: 'console', title: 'SQL console', about: 'Each run uses a new session.', create: consoleTab },
   { id: 'metrics', title: 'Metrics', about: 'Live rates and latency of this gateway.', create: metricsTab },
@@ -54,7 +61,8 @@ function showFrame(user) {
   }));
   const main = h('main');
   const route = () => {
-    const tab = tabs.find(({ id }) => id === location.hash.replace(/^#\/?/, '')) ?? tabs[0];
+    const [name, query] = location.hash.replace(/^#\/?/, '').split('?');
+    const tab = tabs.find(({ id }) => id === name) ?? tabs[0];
     if (!tab) return;
     visit.abort();
     visit = new AbortController();
@@ -64,7 +72,7 @@ function showFrame(user) {
     const root = h('div', { class: 'stack' });
     main.replaceChildren(h('header', {}, heading, h('p', { class: 'muted' }, tab.about)), root);
     heading.focus();
-    tab.show(root, AbortSignal.any([signal, visit.signal]));
+    tab.show(root, AbortSignal.any([signal, visit.signal]), new URLSearchParams(query));
   };
   document.body.replaceChildren(h('div', { class: 'frame' },
     h('header', { class: 'sidebar' }, h('div', {}, brand(),

@@ -1,11 +1,11 @@
-// The Metrics tab: charts of this gateway's /metrics, and pg_stat_statements.
-import { number, request, select } from './api.js';
+// The Metrics tab: charts of this gateway's /metrics.
+import { request } from './api.js';
 import { chart } from './chart.js';
 import { h, update } from './dom.js';
-import { count, duration, short } from './format.js';
+import { duration, short } from './format.js';
 import { poll } from './poll.js';
 import { labelValues, parse, quantile, rate, sum } from './prometheus.js';
-import { empty, loaded, panel, statement, table } from './widgets.js';
+import { loaded } from './widgets.js';
 
 /** @typedef {import('./prometheus.js').Scrape} Scrape */
 /** @typedef {{time: number, values: Map<string, Map<string, number | null>>}} Moment by chart and series */
@@ -20,8 +20,6 @@ const PERCENTILES = [50, 95, 99];
 const PERIOD_MS = 2000;
 const LONGEST_STEP_MS = 10000;
 const WINDOW_MS = { least: 60000, most: 600000 };
-const TOP_STATEMENTS = `SELECT query, calls, total_exec_time, mean_exec_time, max_exec_time, rows
-  FROM pg_stat_statements ORDER BY total_exec_time DESC LIMIT 15`;
 
 /**
  * The values of all series for the time between two scrapes.
@@ -83,21 +81,6 @@ function charts(moments, percentile, width) {
     chart({ title, series: seriesOf(moments, id), format, smallestTop, from, to, width }));
 }
 
-/** @param {import('./api.js').Row[]} rows */
-function topStatements(rows) {
-  if (rows.length === 0) return empty('No statements have been recorded.');
-  /** @param {string | null | undefined} milliseconds */
-  const time = (milliseconds) => duration(Number(milliseconds) / 1000);
-  return table('Top statements', [
-    { title: 'Statement', look: 'statement', cell: (row) => statement(row.query) },
-    { title: 'Calls', look: 'number', cell: (row) => count(number(row.calls)) },
-    { title: 'Total time', look: 'number', cell: (row) => time(row.total_exec_time) },
-    { title: 'Mean', look: 'number', cell: (row) => time(row.mean_exec_time) },
-    { title: 'Maximum', look: 'number', cell: (row) => time(row.max_exec_time) },
-    { title: 'Rows', look: 'number', cell: (row) => count(number(row.rows)) },
-  ], rows);
-}
-
 /** @type {import('./main.js').Tab} */
 export function metricsTab() {
   /** @type {Moment[]} */
@@ -124,20 +107,17 @@ export function metricsTab() {
   return (root, signal) => {
     const problem = h('div', { class: 'stack' });
     const grid = h('div', { class: 'charts' });
-    const top = h('div');
     const draw = () => {
       const width = Math.round(grid.querySelector('svg')?.getBoundingClientRect().width ?? 0) || 480;
       update(problem, loaded(scrapes, () => null));
       update(grid, scrapes.value && charts(scrapes.value, percentile.value, width));
-      update(top, panel('Top statements', 'By total time, from pg_stat_statements', loaded(statements, topStatements)));
     };
     const scrapes = poll(signal, PERIOD_MS, scrape, draw);
-    const statements = poll(signal, 10000, (s) => select(TOP_STATEMENTS, s), draw);
     percentile.onchange = draw;
     addEventListener('resize', draw, { signal });
     root.append(h('div', { class: 'toolbar' },
       h('span', { class: 'note' }, 'Sampled every 2 seconds while this tab is open; the last 10 minutes are kept.'),
-      h('label', { class: 'inline end' }, 'Percentile by kind', percentile)), problem, grid, top);
+      h('label', { class: 'inline end' }, 'Percentile by kind', percentile)), problem, grid);
     draw();
   };
 }

@@ -1,12 +1,14 @@
-// The Overview tab: the health of the cluster, and a card for each node.
+// The Overview tab: the health of the cluster, where to look for a cause, and a card for each node.
 import { get } from './api.js';
 import { h, update } from './dom.js';
 import { NONE, bytes, count, duration, plural, sentence } from './format.js';
+import { watchLeads } from './leads.js';
 import { poll } from './poll.js';
+import { RESOURCE_FIGURES, withUsage } from './resources.js';
 import { badge, figures, loaded, note, notice } from './widgets.js';
 
-/** @typedef {import('./api.js').Cluster} Cluster */
-/** @typedef {import('./api.js').Member} Member */
+/** @typedef {ReturnType<typeof withUsage>} Cluster */
+/** @typedef {import('./resources.js').Node} Member */
 
 /** @type {Record<Member['state'], import('./widgets.js').Tone>} */
 const STATE_TONES = { up: 'good', down: 'bad', joining: 'info', leaving: 'warn', witness: 'info' };
@@ -17,10 +19,10 @@ const DISK_WARNING_SHARE = 0.9;
 function health({ warnings, members }) {
   if (warnings.length > 0) {
     return warnings.map(({ code, message, hint }) => notice(SEVERE_WARNINGS.includes(code) ? 'bad' : 'warn',
-      sentence(message), hint));
+      sentence(message), /^(archive|backup)_/.test(code) ? h('a', { href: '#admin' }, 'Show the error') : hint));
   }
-  return [notice('good', 'The cluster is healthy',
-    members.length === 1 ? 'Its only node answers.' : `All ${members.length} nodes answer.`)];
+  return [notice('good', members.length === 1 ? 'The only node is up' : `All ${members.length} nodes are up`,
+    'The cluster reports no warning.')];
 }
 
 /** @param {Member['disk']} disk */
@@ -44,6 +46,7 @@ function nodeCard(node) {
     'Raft groups': count(node.groups),
     'Groups led': count(node.leading),
     Lag: duration(node.lag_seconds),
+    ...Object.fromEntries(RESOURCE_FIGURES.map(([label, show]) => [label, show(node)])),
   };
   const heard = node.last_heard_ms === null ? 'Does not answer'
     : `Last heard ${duration(Math.round(node.last_heard_ms / 1000) || 1)} ago`;
@@ -62,14 +65,16 @@ function nodeCard(node) {
 /**
  * @param {Cluster} cluster
  * @param {boolean} stale the latest request failed, so the health is unknown
+ * @param {ReturnType<typeof watchLeads>} leads
  */
-function overview(cluster, stale) {
+function overview(cluster, stale, leads) {
   const { members, gateway } = cluster;
   const down = members.filter(({ state }) => state === 'down').length;
   const stored = members.reduce((total, node) => total + (node.bytes ?? 0), 0);
   const service = gateway.draining ? 'Draining' : (gateway.ready ? 'Ready' : 'Not ready');
   return [
     h('div', { class: 'stack', id: 'health', role: 'status' }, !stale && health(cluster)),
+    !stale && leads(members),
     figures([
       ['Nodes up', `${members.length - down} of ${members.length}`, down ? `${down} down` : 'None down'],
       ['Replication factor', count(cluster.replication_factor),
@@ -85,10 +90,11 @@ function overview(cluster, stale) {
 }
 
 /** @type {import('./main.js').Tab} */
-export function overviewTab() {
+export function overviewTab({ signal: signedIn }) {
   return (root, signal) => {
-    const draw = () => update(root, loaded(cluster, (value) => overview(value, Boolean(cluster.error))));
-    const cluster = poll(signal, 2000, (s) => get('cluster', s), draw);
+    const draw = () => update(root, loaded(cluster, (value) => overview(value, Boolean(cluster.error), leads)));
+    const cluster = poll(signal, 2000, async (s) => withUsage(await get('cluster', s)), draw);
+    const leads = watchLeads(signedIn, signal, draw);
     draw();
   };
 }

@@ -8,6 +8,7 @@ import { empty, failure, note, notice, panel, table } from './widgets.js';
 
 const NUMERIC_TYPE = /^(smallint|integer|bigint|numeric|real|double precision|int[248]|float[48]|oid)(\(.*\))?$/;
 const LONGEST_VALUE = 10000;
+const UNKNOWN_OUTCOME = 'The outcome is unknown: the statement may or may not have been applied.';
 
 /**
  * The line of `sql` that an error points at, with that character marked.
@@ -57,12 +58,13 @@ function grid({ columns, types = [], rows = [], command }, title, limit) {
 /**
  * @param {unknown} error
  * @param {string} sql
+ * @param {string} unanswered what follows if the gateway did not answer
  */
-export function showError(error, sql) {
+export function showError(error, sql, unanswered = UNKNOWN_OUTCOME) {
   const { position, notices: list } = error instanceof ApiError ? error.problem : {};
   return [
     ...notices(list),
-    failure(error, 'The outcome is unknown: the statement may or may not have been applied.',
+    failure(error, unanswered,
       position !== undefined && pointAt(sql, position)),
   ];
 }

@@ -11,9 +11,14 @@ const MOST_ROWS = 500;
  * @param {Shard} shard
  * @param {string | null} key
  */
-function bound(shard, key) {
+export function bound(shard, key) {
   if (key === null) return NONE;
   return shard.sharding === 'hash' ? `hash slot ${key}` : h('code', { title: key }, clip(key, 40));
+}
+
+/** @param {Shard} s */
+export function shardKey(s) {
+  return JSON.stringify([s.database, s.schema, s.name, s.index, s.shard]);
 }
 
 /** @param {Shard[]} shards */
@@ -26,6 +31,6 @@ export function shardPanel(shards) {
       { title: 'Size', look: 'number', cell: (s) => bytes(s.bytes) },
       { title: 'Requests/s', look: 'number', cell: (s) => short(s.load) },
       { title: 'Nodes', cell: (s) => [s.nodes.join(', '), note(s.moving_to !== null && badge('warn', '→ moving'))] },
-    ], shards.slice(0, MOST_ROWS), { key: (s) => JSON.stringify([s.database, s.schema, s.name, s.index, s.shard]) }),
+    ], shards.slice(0, MOST_ROWS), { key: shardKey }),
     shards.length > MOST_ROWS && empty(`The first ${count(MOST_ROWS)} shards are shown. Filter to find others.`));
 }

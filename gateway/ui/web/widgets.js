@@ -1,7 +1,7 @@
 // The building blocks that the tabs share.
 import { ApiError } from './api.js';
 import { h } from './dom.js';
-import { NONE, clip } from './format.js';
+import { NONE, clip, percent } from './format.js';
 import { icon } from './icons.js';
 
 /** @typedef {import('./dom.js').Child} Child */
@@ -129,4 +129,13 @@ export function statement(sql) {
 /** @param {string | null} time in ISO 8601 */
 export function moment(time) {
   return time ? h('time', { datetime: time, title: time }, new Date(time).toLocaleString('en-GB')) : NONE;
+}
+
+/**
+ * A bar with its percentage.
+ * @param {number} value from 0 to 1
+ */
+export function share(value) {
+  return h('div', { class: 'share' },
+    h('progress', { class: 'info', value: value.toFixed(3), 'aria-hidden': 'true' }), percent(value));
 }

@@ -202,7 +202,8 @@ lost_error(const struct gw_slot_use *u, struct arena *a, struct str why)
 			   "cannot read from logical replication slot \"%.*s\"",
 			   STR_FMT(u->slot.name)),
 		"This slot has been invalidated. %.*s", STR_FMT(why)),
-	    "Drop the slot, create a new one, and copy the tables again.");
+	    "Copy the tables again, with a new subscription or the snapshot of "
+	    "a new slot. A new slot alone lacks the missed changes.");
 }
 
 struct err *

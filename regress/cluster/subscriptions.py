@@ -654,6 +654,7 @@ def origin_none_leaves_out_what_the_publisher_has_received():
             near()
             with subscribed(middle, last, "origin = none") as far:
                 check("different origin" in "".join(last.link.notices))
+                check("ignores origin = none" in "".join(last.link.notices))
                 for i, origin in enumerate(("none", "any")):
                     last(alter % origin)
                     far()

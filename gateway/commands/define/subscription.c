@@ -95,6 +95,17 @@ warn_of_origins(struct command *c)
 	return NULL;
 }
 
+/* PostgreSQL sends the option only to a publisher of version 16 or newer. */
+static void
+warn_of_version(struct gw_portal *p)
+{
+	if (!gw_settings_derived(gw_session_settings(p->session))->postgres_17)
+		gw_session_warn(p->session, p->arena,
+		    ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "PostgreSQL ignores origin = none in a subscription to "
+		    "this database until " GW_VERSION_SETTING " is 17");
+}
+
 static struct err *
 list_tables(struct command *c)
 {
@@ -107,6 +118,8 @@ list_tables(struct command *c)
 		gw_session_warn(c->p->session, a, ERRCODE_UNDEFINED_OBJECT,
 		    "publication \"%.*s\" does not exist on the publisher",
 		    STR_FMT(rows.values[i]));
+	if (c->wanted.only_local)
+		warn_of_version(c->p);
 	if (c->wanted.only_local && c->how.copy_data)
 		TRY(warn_of_origins(c));
 	TRY(gw_publisher_tables(c->client, a, &c->wanted, &rows));

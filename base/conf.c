@@ -21,13 +21,17 @@ find_item(const struct conf *c, struct str name)
 	return NULL;
 }
 
-static const struct value *
+static struct value
 value_of(const struct conf *c, const char *name, unsigned kinds)
 {
 	const struct conf_item *i = find_item(c, str_c(name));
+	struct value v;
 
 	ASSERT(c->magic == CONF_MAGIC && i && (kinds >> i->kind & 1));
-	return &c->values[i - c->items];
+	conf_lock(c);
+	v = c->values[i - c->items];
+	conf_unlock(c);
+	return v;
 }
 
 /* ---- one value ---- */
@@ -85,9 +89,8 @@ expected(const struct conf_item *item)
 	UNREACHABLE();
 }
 
-/* A bound of the item, in the largest unit that divides it. */
-static const char *
-bound_text(struct arena *a, const struct conf_item *item, int64_t n)
+const char *
+conf_number_text(struct arena *a, const struct conf_item *item, int64_t n)
 {
 	static const struct unit {
 		enum conf_kind kind;
@@ -96,8 +99,11 @@ bound_text(struct arena *a, const struct conf_item *item, int64_t n)
 	} units[] = {{CONF_BYTES, 1ll << 40, "TB"}, {CONF_BYTES, 1 << 30, "GB"},
 	    {CONF_BYTES, 1 << 20, "MB"}, {CONF_BYTES, 1 << 10, "kB"},
 	    {CONF_DURATION, 3600000000, "h"}, {CONF_DURATION, 60000000, "min"},
-	    {CONF_DURATION, 1000000, "s"}, {CONF_DURATION, 1000, "ms"}};
+	    {CONF_DURATION, 1000000, "s"}, {CONF_DURATION, 1000, "ms"},
+	    {CONF_DURATION, 1, "us"}};
 
+	if (item->kind == CONF_BOOL)
+		return n ? "on" : "off";
 	for (size_t i = 0; n && i < sizeof units / sizeof *units; i++)
 		if (units[i].kind == item->kind && n % units[i].size == 0)
 			return arena_printf(a, "%lld%s",
@@ -112,6 +118,53 @@ in_range(const struct conf_item *item, int64_t n)
 	return item->kind == CONF_TEXT || (!item->min && !item->max) ||
 	       (n >= item->min && n <= item->max) ||
 	       (n == 0 && strcmp(item->dflt, "0") == 0);
+}
+
+static struct err *
+check_choice(
+    struct arena *a, const char *name, const char *choices, const char **text)
+{
+	struct buf all;
+
+	buf_init(&all, a);
+	while (*choices) {
+		struct str choice = str_of(choices, strcspn(choices, ","));
+
+		if (str_ieq(choice, str_c(*text))) {
+			*text = arena_cstr(a, choice);
+			return NULL;
+		}
+		buf_printf(
+		    &all, "%s%.*s", all.len ? ", " : "", STR_FMT(choice));
+		choices += choice.len + (choices[choice.len] == ',');
+	}
+	return err_hint(
+	    ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		"invalid value for parameter \"%s\": \"%s\"", name, *text),
+	    "Available values: %s.", buf_cstr(&all));
+}
+
+struct err *
+conf_check(struct arena *a, const struct conf_item *item,
+    const struct conf_rule *rule, const char **text, int64_t *number)
+{
+	if (!parse_value(item, *text, number))
+		return err_hint(
+		    ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+			"invalid value for parameter \"%s\": \"%s\"",
+			item->name, *text),
+		    "The value must be %s.", expected(item));
+	if (!in_range(item, *number))
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "%s is outside the valid range for parameter \"%s\" (%s .. "
+		    "%s)",
+		    *text, item->name, conf_number_text(a, item, item->min),
+		    conf_number_text(a, item, item->max));
+	if (item->kind != CONF_TEXT)
+		*text = conf_number_text(a, item, *number);
+	return rule && rule->choices
+		   ? check_choice(a, item->name, rule->choices, text)
+		   : NULL;
 }
 
 static struct err *
@@ -130,11 +183,12 @@ conf_set(struct conf *c, const struct conf_item *item, const char *text,
 		    "%s: value \"%s\" for %s is outside the valid range (%s .. "
 		    "%s)",
 		    source, text, item->name,
-		    bound_text(c->arena, item, item->min),
-		    bound_text(c->arena, item, item->max));
+		    conf_number_text(c->arena, item, item->min),
+		    conf_number_text(c->arena, item, item->max));
 	v->text = arena_strdup(c->arena, text);
 	v->number = n;
 	v->source = arena_strdup(c->arena, source);
+	v->origin = c->loading;
 	return NULL;
 }
 
@@ -284,7 +338,8 @@ load_file(struct conf *c, const char *path)
 	struct file file = {.conf = c, .path = path};
 	struct err *e;
 
-	file.f = fopen(path, "r");
+	c->loading = CONF_FROM_FILE;
+	file.f = fopen(path, "re");
 	if (!file.f)
 		return ERR(c->arena, ERRCODE_CONFIG_FILE_ERROR,
 		    "could not open %s: %s", path, strerror(errno));
@@ -324,6 +379,7 @@ conf_env(struct arena *a, const char *name)
 static struct err *
 load_env(struct conf *c)
 {
+	c->loading = CONF_FROM_ENVIRONMENT;
 	for (const struct conf_item *i = c->items; i->name; i++) {
 		const char *name = conf_env(c->arena, i->name);
 		const char *value = getenv(name);
@@ -423,6 +479,7 @@ load_flag(struct conf *c, const struct flag *f, const char *next, bool *used)
 static struct err *
 load_flags(struct conf *c, int argc, char **argv)
 {
+	c->loading = CONF_FROM_FLAG;
 	for (int i = 1; i < argc; i++) {
 		size_t n = strcspn(argv[i], "=");
 		struct flag f = {.text = argv[i], .name = {argv[i], n}};
@@ -443,16 +500,11 @@ load_flags(struct conf *c, int argc, char **argv)
 	return NULL;
 }
 
-struct err *
-conf_load(struct arena *a, const char *program, const struct conf_item *items,
-    int argc, char **argv, struct conf **out)
+static struct err *
+load_defaults(struct arena *a, const struct conf_item *items, struct conf *c)
 {
-	struct conf *c = NEW(a, struct conf);
-
-	*out = NULL;
 	c->magic = CONF_MAGIC;
 	c->arena = a;
-	c->program = program;
 	c->items = items;
 	while (items[c->count].name)
 		c->count++;
@@ -460,6 +512,28 @@ conf_load(struct arena *a, const char *program, const struct conf_item *items,
 	for (size_t i = 0; i < c->count; i++)
 		TRY(conf_set(c, &items[i], items[i].dflt ? items[i].dflt : "",
 		    "default"));
+	return NULL;
+}
+
+struct err *
+conf_read_file(const struct conf *c, struct arena *a, const struct value **out)
+{
+	struct conf fresh = {.loading = CONF_FROM_DEFAULT};
+	struct err *e = load_defaults(a, c->items, &fresh);
+
+	*out = fresh.values;
+	return e ? e : load_file(&fresh, c->path);
+}
+
+struct err *
+conf_load(struct arena *a, const char *program, const struct conf_item *items,
+    int argc, char **argv, struct conf **out)
+{
+	struct conf *c = NEW(a, struct conf);
+
+	*out = NULL;
+	c->program = program;
+	TRY(load_defaults(a, items, c));
 	/* Flags say which file; then each source overrides the one before, so
 	 * flags are read again at the end. */
 	c->path = getenv("SKAIDB_CONFIG");
@@ -499,7 +573,7 @@ conf_action(const struct conf *c)
 const char *
 conf_text(const struct conf *c, const char *name)
 {
-	return value_of(c, name, 1u << CONF_TEXT)->text;
+	return value_of(c, name, 1u << CONF_TEXT).text;
 }
 
 int64_t
@@ -507,11 +581,11 @@ conf_int(const struct conf *c, const char *name)
 {
 	return value_of(
 	    c, name, 1u << CONF_INT | 1u << CONF_BYTES | 1u << CONF_DURATION)
-	    ->number;
+	    .number;
 }
 
 bool
 conf_bool(const struct conf *c, const char *name)
 {
-	return value_of(c, name, 1u << CONF_BOOL)->number != 0;
+	return value_of(c, name, 1u << CONF_BOOL).number != 0;
 }

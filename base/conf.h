@@ -1,7 +1,8 @@
 /* Settings: one table per program says name, kind, default, bounds and help;
  * from it come the INI parser, the flags, the environment, --help,
  * --print-config and the manual's option list.
- * Precedence: flag > environment (SKAIDB_NAME) > file > default. */
+ * Precedence: flag > environment (SKAIDB_NAME) > file > default. conf_online.h
+ * adds ALTER SYSTEM and reloading. */
 #ifndef BASE_CONF_H
 #define BASE_CONF_H
 

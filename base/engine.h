@@ -120,6 +120,9 @@ struct engine_ops {
 	void (*close)(struct engine *e);
 	enum engine_room (*room)(const struct engine *e);
 	uint64_t (*headroom)(const struct engine *e); /* NULL: unlimited */
+	/* In a fiber: changes the size of the cache, and returns false if that
+	 * fails. Only the engine of the programs has it. */
+	bool (*resize)(struct engine *e, uint64_t cache_bytes);
 };
 
 struct engine {

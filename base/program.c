@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/conf_online.h"
 #include "base/crash.h"
 #include "base/filestore_conf.h"
 #include "base/guard_int.h"
@@ -41,6 +42,7 @@ static struct {
 	} hooks[RELOAD_HOOKS_MAX];
 	struct world *_Atomic world; /* once the program has started */
 	atomic_bool requested;
+	const struct conf *conf;
 } reload;
 
 static char **_Atomic restart_argv; /* NULL: the program must not restart */
@@ -111,6 +113,17 @@ set_log_format(struct arena *a, const struct conf *c)
 	return NULL;
 }
 
+/* The rules have checked both values. */
+static void
+options_changed(const struct conf *c)
+{
+	struct arena *a = arena_new(NULL, "options");
+
+	(void)set_log_level(a, c);
+	(void)set_log_format(a, c);
+	arena_free(a);
+}
+
 static struct err *
 pid_write(struct arena *a, const char *path)
 {
@@ -140,6 +153,19 @@ program_on_reload(void (*fn)(void *arg), void *arg)
 }
 
 static void
+reload_file(struct world *w, struct arena *a)
+{
+	const struct err *e = conf_reload(reload.conf, a);
+
+	if (!e)
+		return;
+	metric_inc(M_RELOADS_FAILED);
+	LOG(w, LOG_ERROR, "settings", "reload_failed",
+	    "why=\"%s\" hint=\"the previous values stay in effect\"",
+	    e->message);
+}
+
+static void
 reload_ev(void *world)
 {
 	struct arena *a = arena_new(NULL, "reload");
@@ -147,6 +173,7 @@ reload_ev(void *world)
 
 	atomic_store(&reload.requested, false);
 	LOG(world, LOG_INFO, "main", "reload", "%s", "");
+	reload_file(world, a);
 	e = tls_process_reload(a);
 	if (e) {
 		/* A quote would end the value. */
@@ -262,6 +289,11 @@ program_main(struct program *p, int argc, char **argv)
 	} else if (conf_action(c) != CONF_RUN) {
 		conf_show(c, conf_action(c));
 	} else {
+		conf_manage(
+		    c, &(struct conf_policy){.rules = p->rules,
+			   .ignores_stored = !conf_bool(c, "stored_settings"),
+			   .changed = options_changed});
+		reload.conf = c;
 		status = run(p, a, c);
 	}
 	/* After a failed start threads may still run: no exit handlers. */

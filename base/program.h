@@ -21,6 +21,8 @@ struct program {
 	void (*stop)(struct program *p);
 	struct world *world;
 	int status; /* of the process, once the loop has stopped */
+	/* base/conf_online.h. The items must include stored_settings. */
+	const struct conf_rule *rules;
 };
 
 /* Exit status: `status` after a stop, 1 when it could not start, 2 for wrong
@@ -29,9 +31,9 @@ noreturn void program_main(struct program *p, int argc, char **argv);
 /* To standard error. */
 void program_error(const struct program *p, const struct err *e);
 
-/* fn(arg) runs on the main thread's loop at every SIGHUP, after the TLS files
- * were reloaded.  Call this while the program starts.  Outside program_main it
- * does nothing. */
+/* fn(arg) runs on the main thread's loop at every SIGHUP, after the
+ * configuration file and the TLS files were reloaded.  Call this while the
+ * program starts.  Outside program_main it does nothing. */
 void program_on_reload(void (*fn)(void *arg), void *arg);
 /* From any thread: reloads soon, as SIGHUP does. */
 void program_request_reload(void);

@@ -116,6 +116,7 @@ struct cl_cluster {
 	bool maintenance; /* no node is declared dead */
 	bool ordered;     /* new tables are ordered unless they need hashing */
 	uint32_t local_index_nodes; /* plus 1; 0: the default (entry_table.h) */
+	struct str settings; /* ALTER SYSTEM; a list (cluster/options.h) */
 };
 
 #define CL_ALIAS_MAX     63u

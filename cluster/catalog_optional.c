@@ -237,6 +237,7 @@ static const struct field fields[] = {
     [205] = {CL_REPLICATION_SLOT, FLAG, IN_OBJECT(u.slot.unfinished), 0},
     [206] = {CL_REPLICATION_SLOT, NUMBER, IN_OBJECT(u.slot.fence), 0},
     [207] = {CL_REPLICATION_SLOT, BIG, IN_OBJECT(u.slot.journal_from), 0},
+    [210] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.settings), 0},
 };
 
 /* By feature level: the first tag that needs it. */

@@ -175,6 +175,8 @@
 #define CL_FEATURE_INSPECTION 10u
 /* Catalog changes write the event log. */
 #define CL_FEATURE_EVENT_LOG 10u
+/* ALTER SYSTEM, and nodes report their options. */
+#define CL_FEATURE_STORED_SETTINGS 10u
 /* Readers push large transactions, whose parts stay in the Raft log. */
 #define CL_FEATURE_PUSHING 10u
 /* Gateways report the progress of their COPY statements. */

@@ -52,6 +52,9 @@
 
 #define CL_NOTE_MAX  8192u /* bytes of a hold's note */
 #define CL_NOTES_MAX 256u  /* holds with a note, on one node */
+
+#define CL_OPTION_MAX  1024u /* bytes of one text about an option */
+#define CL_OPTIONS_MAX 1024u /* options of one program */
 /* In place of a snapshot's stamp: the leader of the one group chooses it. */
 #define CL_SNAPSHOT_NEW 1u
 /* A read's `strict` from this value on adds the snapshot's age in microseconds.

@@ -8,6 +8,7 @@
 #include "base/world_real.h"
 #include "cluster/handshake.h"
 #include "cluster/secrets.h"
+#include "cluster/settings.h"
 #include "gateway/auth/auth.h"
 #include "gateway/server.h"
 #include "gateway/session/statement_log.h"
@@ -27,6 +28,7 @@ static const struct conf_item items[] = {
 	"clusters are refused. Empty: the cluster that most seeds belong to."},
     GW_SERVER_ITEMS,
     GW_LOG_ITEMS,
+    CL_STORED_SETTINGS_ITEM,
     TLS_CONF_ITEMS,
     FILESTORE_CONF_ITEMS,
     TLS_CLIENT_CONF_ITEMS,
@@ -76,6 +78,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	struct gateway *g = (void *)p;
 	struct gw_server_conf sc;
 
+	gw_log_watch_options(c);
 	gw_server_conf_read(c, &sc);
 	sc.worker.seeds = conf_text(c, "seeds");
 	if (!*sc.worker.seeds)
@@ -110,6 +113,7 @@ main(int argc, char **argv)
 {
 	struct gateway g = {.program = {.name = "skaidb-gateway",
 				.items = items,
+				.rules = cl_option_rules,
 				.start = start,
 				.stop = stop}};
 

@@ -23,6 +23,7 @@
 #include "gateway/stats/counters.h"
 #include "gateway/system/skaidb/index_status.h"
 #include "gateway/worker/catalog_pace.h"
+#include "gateway/worker/options.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/threads.h"
 #include "sql/parse/parse.h"
@@ -94,14 +95,10 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 	    .settings = c,
 	};
 	gw_conf_defaults(&out->worker);
-	out->worker.session_memory = (size_t)conf_int(c, "session_memory_max");
-	out->worker.spill =
-	    (struct spill){.dir = conf_text(c, "temp_directory"),
-		.memory = out->worker.session_memory / 8,
-		.disk = (size_t)conf_int(c, "temp_file_limit")};
+	gw_conf_read_online(c, &out->worker);
+	out->worker.spill.dir = conf_text(c, "temp_directory");
 	if (!*out->worker.spill.dir)
 		out->worker.spill.dir = NULL;
-	out->worker.insert_batch = (size_t)conf_int(c, "insert_batch");
 	out->worker.fast.at_leader = conf_bool(c, "fast_path.at_leader");
 	out->worker.fast.message = conf_bool(c, "fast_path.message");
 	out->worker.fast.watch = conf_bool(c, "fast_path.watch");
@@ -112,9 +109,6 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 	out->worker.fast.batches = conf_bool(c, "fast_path.batches");
 	if (!conf_bool(c, "shortcuts"))
 		gw_conf_without_shortcuts(&out->worker);
-	out->worker.row_size_max = (size_t)conf_int(c, "row_size_max");
-	out->worker.statement_timeout_us =
-	    (uint64_t)conf_int(c, "storage.statement_timeout_secs") * 1000000;
 }
 
 /* ---- what crosses threads: each in a root arena that its receiver frees ----
@@ -350,6 +344,7 @@ drain_ev(void *arg)
 		return;
 	}
 	s->control->stopping = true;
+	s->conf.drain_us = gw_option_or(s->control, "drain", s->conf.drain_us);
 	for (uint32_t i = 0; i < s->n_listeners; i++)
 		stream_unlisten(s->listeners[i]);
 	s->n_listeners = 0;
@@ -363,6 +358,8 @@ announce_drain(struct gw_server *s)
 {
 	ASSERT(s->state == SERVER_RUNNING);
 	metric_set(M_GW_DRAINING, 1);
+	s->conf.drain_delay_us =
+	    gw_option_or(s->control, "drain_delay", s->conf.drain_delay_us);
 	if (!s->conf.drain_delay_us) {
 		drain_ev(s);
 		return;
@@ -497,9 +494,6 @@ gw_server_start(struct world *w, struct arena *a,
 	*out = s;
 	TRY(sql_parser_selftest(a));
 	TRY(gw_log_check_options(a, conf->settings));
-	if (conf->settings)
-		metric_set(M_GW_CONNECTIONS_MAX,
-		    conf_int(conf->settings, "connections_max"));
 	s->magic = SERVER_MAGIC;
 	s->world = w;
 	s->conf = *conf;

@@ -12,6 +12,7 @@
 #include "base/tls.h"
 #include "base/world_real.h"
 #include "cluster/secrets.h"
+#include "cluster/settings.h"
 #include "gateway/auth/auth.h"
 #include "gateway/server.h"
 #include "gateway/session/statement_log.h"
@@ -20,7 +21,7 @@
 #include "storage/engine/sizing.h"
 #include "storage/member/restore_options.h"
 #include "storage/node.h"
-#include "storage/rows/history_conf.h"
+#include "storage/settings.h"
 
 static const struct conf_item items[] = {
     {"dir", CONF_TEXT, "./data", 0, 0, "DIR",
@@ -42,13 +43,14 @@ static const struct conf_item items[] = {
     CL_BOOTSTRAP_PASSWORD_ITEMS,
     GW_SERVER_ITEMS,
     GW_LOG_ITEMS,
+    CL_STORED_SETTINGS_ITEM,
     TLS_CONF_ITEMS,
     FILESTORE_CONF_ITEMS,
     TLS_CLIENT_CONF_ITEMS,
+    CL_NODE_OPTION_ITEMS,
     ST_SIZING_ITEMS,
     ST_COMPRESSION_ITEM,
     ST_AUTO_REBUILD_ITEM,
-    ST_HISTORY_ITEM,
     {NULL, CONF_TEXT, NULL, 0, 0, NULL, NULL},
 };
 
@@ -142,6 +144,7 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	const char *more = conf_text(c, "node_listen");
 
 	st_conf_defaults(out);
+	st_conf_read_shared(c, out);
 	out->dir = conf_text(c, "dir");
 	out->listen = *more ? arena_printf(a, "%s,%s", socket, more) : socket;
 	out->advertise = *more ? more : socket;
@@ -149,7 +152,7 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	out->init = out->init_if_empty = true;
 	out->postgres_version = (uint32_t)conf_int(c, "postgres_version");
 	out->slots = (uint32_t)conf_int(c, "slots");
-	out->shard_bytes = (uint64_t)conf_int(c, "storage.shard_size");
+	out->auto_rebuild = conf_bool(c, "storage.auto_rebuild");
 	out->shuffle_shards = conf_bool(c, "storage.shuffle_shards");
 	out->min_groups = (uint32_t)conf_int(c, "min_groups");
 	out->sharding = conf_text(c, "sharding");
@@ -157,33 +160,23 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	if (conf_int(c, "feature_level"))
 		out->level = (uint32_t)conf_int(c, "feature_level");
 	out->bootstrap_user = conf_text(c, "bootstrap_user");
-	out->cache_bytes = st_conf_cache(c);
-	out->scan_cache_bytes = st_conf_scan_cache(c);
-	out->request_memory =
-	    (uint64_t)conf_int(c, "storage.request_memory_max");
-	out->exchange_memory = (uint64_t)conf_int(c, "storage.exchange_memory");
-	out->exchange_disk = (uint64_t)conf_int(c, "storage.exchange_disk");
 	out->checkpoint_log_bytes = 0; /* follows the cache */
 	out->disk_reserve = (uint64_t)conf_int(c, "storage.disk_reserve");
-	out->history_retention_us =
-	    (uint64_t)conf_int(c, "storage.history_retention");
-	out->auto_rebuild = conf_bool(c, "storage.auto_rebuild");
-	out->engine_threads = st_conf_threads(c);
 	if (!conf_bool(c, "shortcuts"))
 		st_conf_without_shortcuts(out);
-	out->statement_timeout_us =
-	    (uint64_t)conf_int(c, "storage.statement_timeout_secs") * 1000000;
 }
 
 static struct err *
-start_node(struct skaidb *s, struct arena *a, const struct st_conf *sc,
-    unsigned n_threads)
+start_node(struct skaidb *s, struct arena *a, const struct conf *c,
+    const struct st_conf *sc)
 {
 	struct st_events ev = {
 	    .failed = node_failed_ev, .stopped = node_stopped_ev, .arg = s};
 
-	s->node_world = strand_new("node", n_threads, engine_wt_open);
+	s->node_world =
+	    strand_new("node", st_conf_network_threads(c), engine_wt_open);
 	TRY(st_node_start(s->node_world, a, sc, &ev, &s->node));
+	st_settings_attach(s->node, c);
 	world_real_thread("node", node_thread, s, &s->node_thread);
 	return NULL;
 }
@@ -221,6 +214,8 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	uint8_t random[32];
 
 	TRY(st_verify_option(a, c));
+	gw_log_watch_options(c);
+	st_settings_load(c, dir);
 	p->world = world_real_new("skaidb", NULL);
 	node_conf(c, a, socket, &sc);
 	TRY(tls_process_advertise(a, sc.advertise));
@@ -238,7 +233,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	gc.with_node = true;
 	gc.worker.seeds = socket;
 	gc.worker.peer.key = sc.key;
-	TRY(start_node(s, a, &sc, st_conf_network_threads(c)));
+	TRY(start_node(s, a, c, &sc));
 	return gw_server_start(p->world, a, &gc, &s->server);
 }
 
@@ -247,6 +242,7 @@ main(int argc, char **argv)
 {
 	struct skaidb s = {.program = {.name = "skaidb",
 			       .items = items,
+			       .rules = cl_option_rules,
 			       .start = start,
 			       .stop = stop}};
 

@@ -5,12 +5,13 @@
 #include "base/tls.h"
 #include "cluster/msg.h"
 #include "cluster/secrets.h"
+#include "cluster/settings.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/sizing.h"
 #include "storage/member/restore_options.h"
 #include "storage/node.h"
 #include "storage/recover/options.h"
-#include "storage/rows/history_conf.h"
+#include "storage/settings.h"
 
 const struct conf_item st_conf_items[] = {
     {"listen", CONF_TEXT, "127.0.0.1:7433", 0, 0, "ADDR",
@@ -90,8 +91,11 @@ const struct conf_item st_conf_items[] = {
     {"cluster.id", CONF_TEXT, "", 0, 0, "ID",
 	"Id of the cluster that this node belongs to, 32 hexadecimal digits. "
 	"If it is set, the node joins no other cluster and refuses --init."},
+    CL_STORED_SETTINGS_ITEM,
+    CL_NODE_OPTION_ITEMS,
     ST_SIZING_ITEMS,
     ST_COMPRESSION_ITEM,
+    ST_AUTO_REBUILD_ITEM,
     {"storage.log_file", CONF_BYTES, "8MB", 1 << 20, 1ll << 31, "SIZE",
 	"Size of each file of the storage engine's write-ahead log, from "
 	"1MB to 2GB."},
@@ -120,40 +124,15 @@ const struct conf_item st_conf_items[] = {
 	"TIME",
 	"How long this node remembers the result of a write, so that a "
 	"gateway's retry does not apply the write twice."},
-    {"storage.tombstone_age", CONF_DURATION, "60s", 0, 86400ll * 1000000,
-	"TIME",
-	"How long the marker of a deleted row is kept before its space is "
-	"freed, or longer while old row versions are kept. A node with a full "
-	"disk shortens this to 2 seconds."},
-    ST_HISTORY_ITEM,
     {"storage.transaction_status_retention", CONF_DURATION, "24h",
 	24 * 3600ll * 1000000, 366ll * 86400 * 1000000, "TIME",
 	"How long the outcome of a transaction is kept for clients that ask "
 	"for it after a lost connection."},
-    {"storage.sweep_interval", CONF_DURATION, "5s", 10000, 3600ll * 1000000,
-	"TIME",
-	"Time between background cleanups, which remove the rows of dropped "
-	"tables, old deletion markers and old log entries."},
-    {"storage.lock_memory", CONF_BYTES, "256MB", 1 << 20, 1ll << 40, "SIZE",
-	"Memory for the locks of transactions that are committing. A large "
-	"one takes about 5 bytes for each row, and locks key ranges instead "
-	"once a quarter is in use. Beyond it, further commits fail (53200). "
-	"Escalated row locks may take another quarter."},
-    {"storage.row_locks_max", CONF_INT, "10000", 0, 1000000, "N",
-	"Number of row locks of one transaction on this node beyond which "
-	"the locks of its writes are escalated to a compact form. 0 disables "
-	"all row locks."},
-    {"storage.select_locks_max", CONF_INT, "1000000", 1, 1000000000, "N",
-	"Maximum number of row locks that one transaction may reach on this "
-	"node with FOR UPDATE or FOR SHARE. A statement that needs more fails "
-	"(53200). Each lock takes about 100 bytes."},
     {"storage.requests_max", CONF_INT, "1024", 1, 65536, "N",
 	"Maximum number of concurrent requests on one connection from a "
 	"gateway or node. Further requests wait."},
     {"storage.connections_max", CONF_INT, "1024", 1, 65536, "N",
 	"Maximum number of connections from gateways and other nodes."},
-    {"storage.drain", CONF_DURATION, "10s", 0, 3600ll * 1000000, "TIME",
-	"How long a shutdown waits for running requests to finish."},
     {"storage.leader_lease", CONF_DURATION, "600ms", 0, 60000000, "TIME",
 	"How long a shard's leader may answer reads on its own after it "
 	"last heard from a quorum. Failover takes at least this long. 0: a "
@@ -169,46 +148,6 @@ const struct conf_item st_conf_items[] = {
     {"storage.heartbeat", CONF_DURATION, "100ms", 10000, 10000000, "TIME",
 	"Time between heartbeats of two nodes that hold replicas of the "
 	"same shard. Other pairs of nodes use ten times this value."},
-    {"storage.log_retention", CONF_BYTES, "64MB", 1 << 20, 1ll << 40, "SIZE",
-	"Amount of replication log that this node keeps for replicas that "
-	"lag. A replica that lags further is resynchronized from a "
-	"snapshot."},
-    {"storage.resync_rate", CONF_BYTES, "32MB", 1 << 10, 1ll << 40, "SIZE",
-	"Maximum number of bytes per second that this node fetches to "
-	"resynchronize replicas that lag or are corrupt."},
-    {"storage.move_rate", CONF_BYTES, "32MB", 1 << 10, 1ll << 40, "SIZE",
-	"Maximum number of bytes per second that this node fetches for "
-	"replicas that move to it, for example after it joins."},
-    ST_AUTO_REBUILD_ITEM,
-    {"storage.reclaim_after", CONF_DURATION, "30s", 0, 366ll * 86400 * 1000000,
-	"TIME",
-	"A node removes the rows that have moved to other nodes after one "
-	"to two times this interval. 0 leaves them until RECLAIM."},
-    {"storage.scrub_interval", CONF_DURATION, "1h", 0, 366ll * 86400 * 1000000,
-	"TIME",
-	"Time between background comparisons of the checksums of each "
-	"shard's replicas. Pages on disk are verified about every 24 "
-	"intervals. 0: do both only on REPAIR CLUSTER."},
-    {"storage.split_size", CONF_BYTES, "4GB", 0, 1ll << 50, "SIZE",
-	"Size of a Raft group's rows above which its placement gets "
-	"more groups; 0: never."},
-    {"storage.spread_size", CONF_BYTES, "512MB", 0, 1ll << 50, "SIZE",
-	"Size of a placement's rows above which it splits into enough Raft "
-	"groups to use all nodes, if it has fewer replicas than there are "
-	"nodes; 0: never."},
-    {"storage.split_after", CONF_DURATION, "1min", 0, 86400ll * 1000000, "TIME",
-	"Time for which a leader must serve at least storage.split_rate "
-	"single-row requests before its shards split, so that other nodes "
-	"can lead some of them; 0: never."},
-    {"storage.split_rate", CONF_INT, "1000", 1, 100000000, "N",
-	"Requests per second that count as load for storage.split_after."},
-    {"storage.merge_after", CONF_DURATION, "1h", 0, 30 * 86400ll * 1000000,
-	"TIME",
-	"Time for which a placement must serve less than a tenth of "
-	"storage.split_rate before its Raft groups merge. It must also hold "
-	"less than a quarter of storage.spread_size and of "
-	"storage.split_size. Small neighbouring shards of an ordered table "
-	"merge after they have been idle for this time. 0: never."},
     TLS_CONF_ITEMS,
     FILESTORE_CONF_ITEMS,
     {NULL, CONF_TEXT, NULL, 0, 0, NULL, NULL},
@@ -295,6 +234,7 @@ void
 st_conf_read(const struct conf *c, struct st_conf *out)
 {
 	st_conf_defaults(out);
+	st_conf_read_shared(c, out);
 	out->dir = conf_text(c, "dir");
 	out->listen = conf_text(c, "listen");
 	out->advertise = conf_text(c, "advertise");
@@ -314,17 +254,10 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->slots = (uint32_t)conf_int(c, "slots");
 	out->replication = (uint32_t)conf_int(c, "replication");
 	out->bootstrap_user = conf_text(c, "bootstrap_user");
-	out->cache_bytes = st_conf_cache(c);
-	out->scan_cache_bytes = st_conf_scan_cache(c);
 	out->log_file_bytes = (uint64_t)conf_int(c, "storage.log_file");
 	out->checkpoint_log_bytes =
 	    (uint64_t)conf_int(c, "storage.checkpoint_log");
 	out->disk_reserve = (uint64_t)conf_int(c, "storage.disk_reserve");
-	out->request_memory =
-	    (uint64_t)conf_int(c, "storage.request_memory_max");
-	out->exchange_memory = (uint64_t)conf_int(c, "storage.exchange_memory");
-	out->exchange_disk = (uint64_t)conf_int(c, "storage.exchange_disk");
-	out->engine_threads = st_conf_threads(c);
 	out->yield_divisor = st_default_yield_divisor(cpus_available(),
 	    (uint32_t)conf_int(c, "storage.nodes_per_machine"));
 	out->inline_reads = conf_bool(c, "storage.inline_reads");
@@ -332,43 +265,19 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->parallel_commit = conf_bool(c, "storage.parallel_commit");
 	if (!conf_bool(c, "shortcuts"))
 		st_conf_without_shortcuts(out);
-	out->statement_timeout_us =
-	    (uint64_t)conf_int(c, "storage.statement_timeout_secs") * 1000000;
 	out->retry_window_us = (uint64_t)conf_int(c, "storage.retry_window");
-	out->tombstone_age_us = (uint64_t)conf_int(c, "storage.tombstone_age");
 	out->txn_retention_us =
 	    (uint64_t)conf_int(c, "storage.transaction_status_retention");
-	out->history_retention_us =
-	    (uint64_t)conf_int(c, "storage.history_retention");
-	out->sweep_interval_us =
-	    (uint64_t)conf_int(c, "storage.sweep_interval");
-	out->lock_memory = (uint64_t)conf_int(c, "storage.lock_memory");
-	out->row_locks_max = (uint32_t)conf_int(c, "storage.row_locks_max");
-	out->select_locks_max =
-	    (uint32_t)conf_int(c, "storage.select_locks_max");
 	out->requests_max = (uint32_t)conf_int(c, "storage.requests_max");
 	out->connections_max = (uint32_t)conf_int(c, "storage.connections_max");
-	out->drain_us = (uint64_t)conf_int(c, "storage.drain");
 	out->leader_lease_us = (uint64_t)conf_int(c, "storage.leader_lease");
 	out->beat_us = (uint64_t)conf_int(c, "storage.heartbeat");
 	out->disk_stall_us = (uint64_t)conf_int(c, "storage.disk_stall");
 	out->forwarding = conf_bool(c, "storage.forwarding");
-	out->log_retention = (uint64_t)conf_int(c, "storage.log_retention");
-	out->resync_rate = (uint64_t)conf_int(c, "storage.resync_rate");
-	out->move_rate = (uint64_t)conf_int(c, "storage.move_rate");
 	out->postgres_version = (uint32_t)conf_int(c, "postgres_version");
 	out->min_groups = (uint32_t)conf_int(c, "min_groups");
 	out->sharding = conf_text(c, "sharding");
 	out->locale = conf_text(c, "locale");
-	out->shard_bytes = (uint64_t)conf_int(c, "storage.shard_size");
-	out->shuffle_shards = conf_bool(c, "storage.shuffle_shards");
-	out->split_bytes = (uint64_t)conf_int(c, "storage.split_size");
-	out->spread_bytes = (uint64_t)conf_int(c, "storage.spread_size");
-	out->split_after_us = (uint64_t)conf_int(c, "storage.split_after");
-	out->split_rate = (uint32_t)conf_int(c, "storage.split_rate");
-	out->merge_after_us = (uint64_t)conf_int(c, "storage.merge_after");
 	out->auto_rebuild = conf_bool(c, "storage.auto_rebuild");
-	out->reclaim_after_us = (uint64_t)conf_int(c, "storage.reclaim_after");
-	out->scrub_interval_us =
-	    (uint64_t)conf_int(c, "storage.scrub_interval");
+	out->shuffle_shards = conf_bool(c, "storage.shuffle_shards");
 }

@@ -8,12 +8,14 @@
 #include "base/tls.h"
 #include "base/world_real.h"
 #include "cluster/secrets.h"
+#include "cluster/settings.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
 #include "storage/engine/sizing.h"
 #include "storage/member/restore_options.h"
 #include "storage/node.h"
 #include "storage/recover/options.h"
+#include "storage/settings.h"
 #include "storage/status.h"
 
 struct storage {
@@ -90,6 +92,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	struct st_conf sc;
 
 	TRY(st_verify_option(a, c));
+	st_settings_load(c, conf_text(c, "dir"));
 	st_conf_read(c, &sc);
 	TRY(tls_process_advertise(a, *sc.advertise ? sc.advertise : sc.listen));
 	TRY(st_recover_option(a, c, &sc));
@@ -111,6 +114,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	TRY(st_datadir_choose_format(
 	    a, sc.dir, st_compression_mode(c, sc.level)));
 	TRY(st_node_start(p->world, a, &sc, &ev, &s->node));
+	st_settings_attach(s->node, c);
 	pages.arg = s->node;
 	if (world_is_strand(p->world))
 		pages.world = p->world;
@@ -133,6 +137,7 @@ main(int argc, char **argv)
 {
 	struct storage s = {.program = {.name = "skaidb-storage",
 				.items = st_conf_items,
+				.rules = cl_option_rules,
 				.start = start,
 				.stop = stop}};
 

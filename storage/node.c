@@ -60,6 +60,7 @@
 #include "storage/runtime/identity.h"
 #include "storage/runtime/life.h"
 #include "storage/runtime/peer.h"
+#include "storage/settings.h"
 #include "storage/sweep.h"
 #include "storage/txn/barrier_recovery.h"
 #include "storage/txn/draw.h"
@@ -170,6 +171,16 @@ st_rest_until(struct st_node *n, uint64_t until_us)
 	while (n->state <= ST_NODE_SERVING &&
 	       cond_wait(&n->wakeup, until_us) == WAKE_EVENT)
 		continue;
+}
+
+bool
+st_rest_while(struct st_node *n, uint64_t until_us, const uint64_t *option,
+    uint64_t value)
+{
+	while (n->state <= ST_NODE_SERVING && *option == value &&
+	       cond_wait(&n->wakeup, until_us) == WAKE_EVENT)
+		continue;
+	return *option == value;
 }
 
 /* ---- starting ---- */
@@ -432,6 +443,7 @@ start_fiber(void *arg)
 	if (n->state == ST_NODE_STARTING) {
 		ASSERT(!n->outdated);
 		st_node_move(n, ST_NODE_SERVING);
+		st_settings_start(n);
 		st_sweep_start(n);
 		st_resync_start(n);
 		st_scrub_start(n);

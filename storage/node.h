@@ -18,7 +18,8 @@ struct cl_catalog;
 struct st_node;
 
 /* Strings must outlive the node. st_conf_defaults fills every field; zero is
- * not a usable configuration. */
+ * not a usable configuration. Some numbers change while the node runs
+ * (storage/settings.h); those that engine threads read are atomic. */
 struct st_conf {
 	const char *dir;       /* data directory; the simulator: any name */
 	const char *listen;    /* addresses of net.h, separated by commas */
@@ -53,7 +54,7 @@ struct st_conf {
 					* being formed; "" = none */
 	struct str bootstrap_verifier; /* cluster/secrets.h */
 
-	uint64_t cache_bytes;
+	_Atomic uint64_t cache_bytes;
 	uint64_t scan_cache_bytes; /* in addition to cache_bytes */
 	uint64_t log_file_bytes;
 	uint64_t checkpoint_log_bytes;
@@ -65,7 +66,8 @@ struct st_conf {
 	bool parallel_commit;
 	bool auto_rebuild; /* after damage: member/successor.h */
 
-	uint64_t statement_timeout_us; /* upper bound of a request's work */
+	_Atomic uint64_t
+	    statement_timeout_us; /* upper bound of a request's work */
 	uint64_t retry_window_us;
 	uint64_t tombstone_age_us;
 	uint64_t history_retention_us;
@@ -73,14 +75,14 @@ struct st_conf {
 	uint64_t txn_abort_after_us; /* then an undecided transaction is none */
 	uint64_t txn_retention_us;   /* of outcomes that clients may ask for */
 	uint64_t decision_age_us;    /* at least so long a decision is kept */
-	uint64_t request_memory;     /* of one request or job, at most */
-	uint64_t sweep_interval_us;  /* pause between housekeeping rounds */
-	uint64_t lock_memory;        /* of prepared parts, at most */
-	uint32_t row_locks_max;      /* of one session */
-	uint32_t select_locks_max;   /* the same for FOR UPDATE and FOR SHARE */
-	uint32_t part_small;         /* bytes: rows of a larger part are read
-				      * from disk again when they are written */
-	uint32_t resolve_bytes;      /* of parts, by one entry */
+	_Atomic uint64_t request_memory; /* of one request or job, at most */
+	uint64_t sweep_interval_us;      /* pause between housekeeping rounds */
+	uint64_t lock_memory;            /* of prepared parts, at most */
+	uint32_t row_locks_max;          /* of one session */
+	uint32_t select_locks_max; /* the same for FOR UPDATE and FOR SHARE */
+	uint32_t part_small;       /* bytes: rows of a larger part are read
+				    * from disk again when they are written */
+	uint32_t resolve_bytes;    /* of parts, by one entry */
 	/* raft/riders.h: the average gap between the writes of a busy group,
 	 * and how long a group counts as contended after a wait. */
 	uint32_t busy_gap_us, contention_us;
@@ -112,7 +114,7 @@ struct st_conf {
 	bool shuffle_shards;
 
 	/* Of all exchanges together (exchange/exchange.h). */
-	uint64_t exchange_memory, exchange_disk;
+	_Atomic uint64_t exchange_memory, exchange_disk;
 	const char *exchange_dir; /* for their files; NULL: `dir` */
 };
 
@@ -146,8 +148,6 @@ void st_conf_without_shortcuts(struct st_conf *c);
 /* Settings that the embedded server has too. */
 /* clang-format off */
 #define ST_SHARD_CONF_ITEMS \
-    {"storage.shard_size", CONF_BYTES, "256MB", 0, 1ll << 40, "SIZE", \
-	"Size above which a shard of an ordered table splits; 0: never."}, \
     {"storage.shuffle_shards", CONF_BOOL, "off", 0, 0, NULL, \
 	"For tests: split, merge and move the shards of ordered tables at " \
 	"random while rows are being written."}, \

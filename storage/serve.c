@@ -47,6 +47,7 @@
 #include "storage/runtime/holds.h"
 #include "storage/runtime/tallies.h"
 #include "storage/runtime/yield.h"
+#include "storage/settings.h"
 #include "storage/tasks.h"
 #include "storage/txn/change_row.h"
 #include "storage/txn/coordinate.h"
@@ -1019,6 +1020,7 @@ static const struct {
     {CL_MSG_RELAY_SEND, st_relay_send},
     {CL_MSG_COUNTS_GET, serve_counts},
     {CL_MSG_STATUS_GET, serve_status},
+    {CL_MSG_OPTIONS_GET, st_settings_serve},
     {CL_MSG_MEMBER_GET, serve_member},
     {CL_MSG_GROUPS_GET, serve_groups},
     {CL_MSG_HEALTH_GET, serve_health},

@@ -531,14 +531,15 @@ sweeper(void *arg)
 	bool compacts = false;
 
 	while (n->state <= ST_NODE_SERVING) {
-		uint64_t next =
-		    world_mono_us(n->world) + n->conf.sweep_interval_us;
+		uint64_t interval = n->conf.sweep_interval_us;
+		uint64_t next = world_mono_us(n->world) + interval;
 
 		if (n->state == ST_NODE_SERVING)
 			st_sweep(n);
 		if (n->state == ST_NODE_SERVING && !compacts)
 			compacts = st_series_start(n);
-		st_rest_until(n, next);
+		(void)st_rest_while(
+		    n, next, &n->conf.sweep_interval_us, interval);
 	}
 	st_background_end(n);
 }

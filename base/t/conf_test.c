@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/conf_online.h"
 #include "regress/lib/cu.h"
 
 static const struct conf_item items[] = {
@@ -312,6 +313,94 @@ units_are_exact_or_refused(void)
 	CHECK(duration("9223372036854775807s") == -1);
 }
 
+/* ---- changes while the program runs ---- */
+
+static struct err *
+small_machine(
+    struct arena *in, const struct conf *all, struct conf_candidate *x)
+{
+	(void)all;
+	return x->stored && x->number > 1 << 30
+		   ? ERR(in, ERRCODE_INVALID_PARAMETER_VALUE, "too large")
+		   : NULL;
+}
+
+static void
+manage(const char *file, const char *flag)
+{
+	static const struct conf_rule rules[] = {
+	    {"storage.cache", CONF_ONLINE, NULL}, {"trace", CONF_ONLINE, NULL},
+	    {"workers", CONF_AT_START, NULL}, {NULL, CONF_LOCAL, NULL}};
+
+	begin();
+	write_file(file);
+	MUST(!load("--config", FILE_PATH, flag, NULL));
+	conf_manage(c, &(struct conf_policy){.rules = rules});
+	conf_add_checker(c, small_machine);
+}
+
+static struct conf_state
+state(const char *name)
+{
+	struct conf_state x;
+
+	MUST(conf_state_of(c, a, name, &x));
+	return x;
+}
+
+static void
+a_stored_value_beats_the_file_but_not_a_flag(void)
+{
+	manage("[storage]\ncache = 2MB\n", "--trace");
+	conf_store(c, 5, STR("storage.cache=3072kB\0trace=off\0newer=1\0"));
+	CHECK_STR(state("storage.cache").text, "3MB");
+	CHECK(state("storage.cache").origin == CONF_FROM_CLUSTER);
+	CHECK(conf_bool(c, "trace") && state("trace").refusal);
+	conf_store(c, 4, STR_NONE);
+	CHECK(conf_int(c, "storage.cache") == 3 << 20);
+	conf_store(c, 6, STR_NONE);
+	CHECK(conf_int(c, "storage.cache") == 2 << 20);
+	CHECK(!state("trace").refusal && conf_generation(c) == 2);
+	end();
+}
+
+static void
+an_unusable_stored_value_is_skipped(void)
+{
+	static const char *const lists[] = {"storage.cache=2GB",
+	    "storage.cache=1", "storage.cache=much", "storage.cache="};
+
+	manage("", NULL);
+	for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
+		conf_store_at_start(c, str_c(lists[i]));
+		CHECK(conf_int(c, "storage.cache") == 64 << 20);
+		CHECK(state("storage.cache").refusal != NULL);
+	}
+	conf_store_at_start(c, STR("listen=x\0=\0\0workers"));
+	CHECK_STR(conf_text(c, "listen"), "127.0.0.1:5433");
+	end();
+}
+
+static void
+some_changes_wait_for_a_restart(void)
+{
+	manage("", NULL);
+	conf_store_at_start(c, STR("workers=3"));
+	conf_store(c, 1, STR("workers=4"));
+	CHECK(conf_int(c, "workers") == 3 && state("workers").pending);
+	conf_store(c, 2, STR("workers=3"));
+	CHECK(!state("workers").pending);
+	write_file("listen = x\ntrace = on\n");
+	MUST(!conf_reload(c, a));
+	CHECK(conf_bool(c, "trace") && state("listen").pending);
+	write_file("trace = off\nworkers = 0\n");
+	CHECK(conf_reload(c, a) && conf_bool(c, "trace"));
+	write_file("");
+	MUST(!conf_reload(c, a));
+	CHECK(!conf_bool(c, "trace") && !state("listen").pending);
+	end();
+}
+
 CU_MAIN("conf",
     {"defaults_hold_without_a_source", defaults_hold_without_a_source},
     {"a_flag_beats_a_variable_beats_the_file",
@@ -324,4 +413,9 @@ CU_MAIN("conf",
     {"a_last_line_may_lack_its_newline", a_last_line_may_lack_its_newline},
     {"one_table_makes_help_and_manual", one_table_makes_help_and_manual},
     {"a_printed_config_can_be_read_again", a_printed_config_can_be_read_again},
-    {"units_are_exact_or_refused", units_are_exact_or_refused})
+    {"units_are_exact_or_refused", units_are_exact_or_refused},
+    {"a_stored_value_beats_the_file_but_not_a_flag",
+	a_stored_value_beats_the_file_but_not_a_flag},
+    {"an_unusable_stored_value_is_skipped",
+	an_unusable_stored_value_is_skipped},
+    {"some_changes_wait_for_a_restart", some_changes_wait_for_a_restart})

@@ -1066,6 +1066,13 @@ static const struct sample {
 	"0300000000000000010147"},
     {CL_MSG_SURVIVOR_FENCE, &(const struct cl_survivor_fence){{"id", 2}},
 	"026964"},
+    {CL_MSG_OPTIONS_GET, &(const struct cl_options_get){5}, "0500000000000000"},
+    {CL_MSG_OPTIONS_STATE,
+	&(const struct cl_options_state){
+	    .options = (struct cl_option_state[]){{{"n", 1}, {"v", 1},
+		{"s", 1}, {"r", 1}, 2, 1}},
+	    .n_options = 1},
+	"01 016e 0176 0173 0172 02 01"},
     {CL_MSG_HOLDS_GET, &(const struct cl_holds_get){0}, "00"},
     {CL_MSG_HOLDS,
 	&(const struct cl_holds){

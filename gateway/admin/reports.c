@@ -136,19 +136,9 @@ gw_admin_replication(struct gw_admin_call *c)
 }
 
 static bool
-is_secret(const struct conf_entry *e)
-{
-	const char *name = e->item->name;
-
-	return e->item->kind == CONF_TEXT && e->value && *e->value &&
-	       (conf_is_secret(name) || strstr(name, "password_file") ||
-		   strstr(name, "key_file"));
-}
-
-static bool
 is_masked(const struct gw_admin_call *c, const struct conf_entry *e)
 {
-	return is_secret(e) ||
+	return conf_entry_is_secret(e) ||
 	       (c->hides_values && e->item->kind == CONF_TEXT && e->value &&
 		   sql_is_sensitive(str_c(e->value)));
 }
@@ -175,7 +165,7 @@ gw_admin_config(struct gw_admin_call *c)
 	     i++) {
 		buf_str(&c->out, i ? STR(",\n{") : STR("{"));
 		put_member(c, "name", e.item->name);
-		put_member(c, "value", is_masked(c, &e) ? "********" : e.value);
+		put_member(c, "value", is_masked(c, &e) ? CONF_MASK : e.value);
 		put_member(c, "default", e.item->dflt);
 		put_member(c, "source", e.source);
 		put_member(c, "description", e.item->help);

@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <sys/resource.h>
 
+#include "base/conf_online.h"
 #include "base/log.h"
 #include "base/log_text.h"
 #include "base/metrics.h"
@@ -21,10 +22,15 @@ struct loaded {
 };
 
 struct gw_auth {
-	struct gw_auth_conf conf;
-	struct world *world; /* of the main thread */
+	/* A change replaces it. Readers hold no lock, so old ones stay in
+	 * `confs`. */
+	struct gw_auth_conf *_Atomic conf;
+	const struct conf *options; /* or NULL */
+	struct world *world;        /* of the main thread */
 	_Atomic uint64_t reloaded_us;
 	pthread_mutex_t lock; /* for the fields below */
+	struct arena *confs;
+	uint64_t generation; /* of the options in `conf` */
 	struct loaded *loaded;
 	struct list occupants;
 	uint32_t n_occupants;
@@ -131,26 +137,26 @@ gw_auth_reload(struct gw_auth *auth, struct arena *a)
 	struct loaded *l, *old;
 	struct err *e;
 
-	if (!*auth->conf.hba_file)
+	if (!*auth->conf->hba_file)
 		return NULL;
 	own = arena_new(NULL, "authentication rules");
 	l = NEW(own, struct loaded);
 	l->arena = own;
 	atomic_init(&l->refs, 1);
-	e = load(&auth->conf, own, &l->rules);
+	e = load(auth->conf, own, &l->rules);
 	if (e) {
 		e = err_copy(a, e);
 		arena_free(own);
 		return e;
 	}
-	warn_of_rules(a, auth->conf.hba_file, &l->rules.hba);
+	warn_of_rules(a, auth->conf->hba_file, &l->rules.hba);
 	pthread_mutex_lock(&auth->lock);
 	old = auth->loaded;
 	auth->loaded = l;
 	pthread_mutex_unlock(&auth->lock);
 	unref(old);
 	LOG(NULL, LOG_INFO, "auth", "rules_loaded", "file=\"%s\" rules=%u",
-	    auth->conf.hba_file, l->rules.hba.n);
+	    auth->conf->hba_file, l->rules.hba.n);
 	return NULL;
 }
 
@@ -162,6 +168,7 @@ reload_ev(void *arg)
 	struct err *e = gw_auth_reload(auth, a);
 	struct buf why;
 
+	gw_auth_configure(auth, auth->options);
 	if (e) {
 		buf_init(&why, a);
 		log_put_text(&why, "why", str_c(e->message), LOGGED_MAX);
@@ -204,6 +211,7 @@ destroy(void *arg)
 	struct gw_auth *auth = arg;
 
 	unref(auth->loaded);
+	arena_free(auth->confs);
 	pthread_mutex_destroy(&auth->lock);
 }
 
@@ -212,7 +220,9 @@ gw_auth_new(struct arena *a)
 {
 	struct gw_auth *auth = NEW(a, struct gw_auth);
 
-	auth->conf = (struct gw_auth_conf){.hba_file = "",
+	auth->confs = arena_new(NULL, "authentication options");
+	auth->conf = NEW(auth->confs, struct gw_auth_conf);
+	*auth->conf = (struct gw_auth_conf){.hba_file = "",
 	    .ident_file = "",
 	    .trust_local = true,
 	    .timeout_us = 60 * UINT64_C(1000000),
@@ -238,17 +248,9 @@ sockets_max(void)
 					       : files.rlim_cur / 4);
 }
 
-struct err *
-gw_auth_open(struct world *w, struct arena *a, const struct conf *c,
-    struct gw_auth **out)
+static void
+read_online(const struct conf *c, struct gw_auth_conf *to)
 {
-	struct gw_auth *auth = *out = gw_auth_new(a);
-	struct gw_auth_conf *to = &auth->conf;
-
-	auth->world = w;
-	to->hba_file = conf_text(c, "hba_file");
-	to->ident_file = conf_text(c, "ident_file");
-	to->trust_local = conf_bool(c, "trust_local");
 	to->log_connections = conf_bool(c, "log_connections");
 	to->timeout_us = (uint64_t)conf_int(c, "authentication_timeout");
 	to->connections_max = (uint32_t)conf_int(c, "connections_max");
@@ -256,6 +258,43 @@ gw_auth_open(struct world *w, struct arena *a, const struct conf *c,
 	to->handshakes_max = to->connections_max > HANDSHAKES_MIN
 				 ? to->connections_max
 				 : HANDSHAKES_MIN;
+	metric_set(M_GW_CONNECTIONS_MAX, to->connections_max);
+}
+
+/* The two limits may come from different sources, and then conflict. One
+ * connection remains for other roles. */
+void
+gw_auth_configure(struct gw_auth *auth, const struct conf *c)
+{
+	uint64_t generation = conf_generation(c);
+
+	pthread_mutex_lock(&auth->lock);
+	if (generation > auth->generation) {
+		struct gw_auth_conf *next =
+		    arena_dup(auth->confs, auth->conf, sizeof *next);
+
+		read_online(c, next);
+		if (next->reserved >= next->connections_max)
+			next->reserved = next->connections_max - 1;
+		auth->conf = next;
+		auth->generation = generation;
+	}
+	pthread_mutex_unlock(&auth->lock);
+}
+
+struct err *
+gw_auth_open(struct world *w, struct arena *a, const struct conf *c,
+    struct gw_auth **out)
+{
+	struct gw_auth *auth = *out = gw_auth_new(a);
+	struct gw_auth_conf *to = auth->conf;
+
+	auth->world = w;
+	auth->options = c;
+	to->hba_file = conf_text(c, "hba_file");
+	to->ident_file = conf_text(c, "ident_file");
+	to->trust_local = conf_bool(c, "trust_local");
+	read_online(c, to);
 	to->sockets_max = sockets_max();
 	if (to->reserved >= to->connections_max)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
@@ -274,7 +313,7 @@ gw_auth_open(struct world *w, struct arena *a, const struct conf *c,
 const struct gw_auth_conf *
 gw_auth_conf(const struct gw_auth *auth)
 {
-	return &auth->conf;
+	return auth->conf;
 }
 
 /* ---- connection limits ---- */
@@ -286,12 +325,12 @@ vacancy(const struct gw_auth *auth, const struct gw_occupant *o,
 	uint32_t others = auth->n_occupants - list_linked(&o->link);
 	int64_t of_role = 0, of_database = 0;
 
-	if (others >= auth->conf.connections_max)
+	if (others >= auth->conf->connections_max)
 		return GW_FULL_GATEWAY;
 	if (o->superuser)
 		return GW_VACANT;
 	if (!list_linked(&o->link) &&
-	    others >= auth->conf.connections_max - auth->conf.reserved)
+	    others >= auth->conf->connections_max - auth->conf->reserved)
 		return GW_FULL_RESERVED;
 	if (limits.role < 0 && limits.database < 0)
 		return GW_VACANT;

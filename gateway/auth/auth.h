@@ -28,6 +28,9 @@ struct gw_auth *gw_auth_new(struct arena *a);
  * reloads the files. */
 struct err *gw_auth_open(struct world *w, struct arena *a, const struct conf *c,
     struct gw_auth **out);
+/* Takes the options that can change while the gateway runs. */
+void gw_auth_configure(struct gw_auth *auth, const struct conf *c);
+/* The result stays valid, but does not follow later changes. */
 const struct gw_auth_conf *gw_auth_conf(const struct gw_auth *auth);
 
 /* ---- rules ---- */

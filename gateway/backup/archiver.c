@@ -12,6 +12,7 @@
 #include "gateway/backup/segment.h"
 #include "gateway/kv/expiry.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/worker/options.h"
 
 #define STANDBY_US   (30u * 1000000u) /* how long a dead standby is listed */
 #define POLL_MAX_US  (2u * 1000000u)  /* of a standby */
@@ -629,6 +630,10 @@ run_passes(struct gw_archiver *ar)
 		uint64_t begun_us = world_mono_us(ar->world);
 		bool last = ar->stopping;
 
+		ar->conf.interval_us = gw_option_or(
+		    ar->worker, "archive_interval", ar->conf.interval_us);
+		ar->conf.retention_us = gw_option_or(
+		    ar->worker, "archive_retention", ar->conf.retention_us);
 		pass(ar);
 		/* A user can cancel a base backup, but not the archiver. */
 		if (!ar->stopping)

@@ -9,6 +9,7 @@
 #include "gateway/backup/reach.h"
 #include "gateway/kv/expiry.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/worker/options.h"
 
 #define SECOND       UINT64_C(1000000)
 #define WAITING_US   (60 * SECOND) /* between checks of the newest backup */
@@ -200,6 +201,18 @@ write_backup(struct gw_scheduler *sc, struct arena *a)
 	return e;
 }
 
+static void
+follow_options(struct gw_scheduler *sc)
+{
+	struct gw_scheduler_conf *c = &sc->conf;
+
+	c->retention_us =
+	    gw_option_or(sc->worker, "backup.retention", c->retention_us);
+	c->keep = (uint32_t)gw_option_or(sc->worker, "backup.keep", c->keep);
+	c->incrementals = (uint32_t)gw_option_or(
+	    sc->worker, "backup.incrementals", c->incrementals);
+}
+
 /* 55006: another gateway is taking the backup. */
 static struct err *
 back_up(struct gw_scheduler *sc, struct arena *a)
@@ -223,6 +236,7 @@ back_up(struct gw_scheduler *sc, struct arena *a)
 		return e;
 	if (!e)
 		gw_job_succeeded(j);
+	follow_options(sc); /* a backup can take hours */
 	sc->expired_us =
 	    gw_expired_before(sc->worker, a, sc->now_us, sc->conf.retention_us);
 	untidy = gw_job_offload(j, a, clean_up, sc);
@@ -315,6 +329,7 @@ pass(struct gw_scheduler *sc)
 	struct gw_job *j = sc->job;
 	struct err *e;
 
+	follow_options(sc);
 	gw_job_begin_pass(j, a, &sc->ops);
 	e = run_pass(sc, a);
 	/* A user can cancel a backup, but not the schedule. */

@@ -131,6 +131,7 @@ static const struct {
     [SQL_STMT_RESTORE] = {gw_util_restore, true},
     [SQL_STMT_ALTER_CLUSTER] = {gw_util_cluster, true},
     [SQL_STMT_ALTER_NODE] = {gw_util_node, true},
+    [SQL_STMT_ALTER_SYSTEM] = {gw_util_system, true},
 };
 
 struct err *

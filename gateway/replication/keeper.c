@@ -8,6 +8,7 @@
 #include "gateway/replication/apply.h"
 #include "gateway/replication/journal.h"
 #include "gateway/replication/slot.h"
+#include "gateway/worker/options.h"
 #include "gateway/worker/view.h"
 
 #define PASS_US  1000000u
@@ -118,6 +119,8 @@ keep_slot(struct keeper *k, struct pass *p, const struct cl_object *o)
 			(void)gw_slot_remove(&k->owner, p->arena, o->id);
 		gw_owner_release(&k->owner);
 	}
+	k->retention_us =
+	    gw_option_or(k->worker, "slot_retention", k->retention_us);
 	if (cl_slot_loss(p->catalog, &o->u.slot).len)
 		p->lost++;
 	else if (lag_us > k->retention_us &&

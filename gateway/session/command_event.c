@@ -28,6 +28,7 @@ category_of(const struct sql_stmt *stmt)
 		return CL_EVENT_PRIVILEGE;
 	case SQL_STMT_ALTER_ROLE_SET:
 	case SQL_STMT_ALTER_DATABASE_SET:
+	case SQL_STMT_ALTER_SYSTEM:
 		return CL_EVENT_SETTING;
 	case SQL_STMT_ALTER_CLUSTER:
 		return stmt->u.alter_cluster.action == SQL_CLUSTER_ADD_NODE ||

@@ -64,5 +64,7 @@ struct err *gw_login_use(
 /* Applies the gateway's configuration and the defaults that are stored for the
  * session's database and role. The startup packet's values come after these. */
 void gw_settings_login(struct gw_session *s);
+/* Between transactions: takes up changes of ALTER SYSTEM and of the options. */
+void gw_settings_follow(struct gw_session *s);
 
 #endif

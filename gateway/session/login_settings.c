@@ -9,9 +9,11 @@
 #include "gateway/schema/ddl_settings.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/session_int.h"
-#include "gateway/session/statement_log.h"
+#include "gateway/settings/program_options.h"
+#include "gateway/settings/settings_base.h"
 #include "gateway/settings/settings_identity.h"
 #include "gateway/settings/settings_info.h"
+#include "gateway/worker/options.h"
 
 static void
 preset_authentication(struct gw_session *s, struct arena *a)
@@ -68,7 +70,6 @@ apply_presets(struct gw_session *s, struct arena *a)
 	if (w->settings)
 		gw_setting_preset(s->settings, "listen_addresses",
 		    conf_text(w->settings, "listen"));
-	preset_authentication(s, a);
 	preset_locale(s, a);
 	if (port && str_i64(str_c(port + 1), &number))
 		gw_setting_preset(s->settings, "port", port + 1);
@@ -111,6 +112,25 @@ sees_17(struct gw_session *s, struct arena *a)
 }
 
 void
+gw_settings_follow(struct gw_session *s)
+{
+	/* A new session has the number 0. */
+	uint64_t number = gw_options_refresh(s->w) + 1;
+	const struct gw_base_value *values;
+	struct arena *a;
+	uint32_t n;
+
+	if (number == gw_settings_base(s->settings))
+		return;
+	a = arena_new(s->arena, "base settings");
+	values = gw_base_values(s->w, a, &n);
+	gw_settings_rebase(s->settings, a, values, n, number);
+	preset_authentication(s, a);
+	arena_free(a);
+	arena_limit(s->arena, s->w->conf->session_memory);
+}
+
+void
 gw_settings_login(struct gw_session *s)
 {
 	struct arena *a = arena_new(s->arena, "stored settings");
@@ -120,8 +140,8 @@ gw_settings_login(struct gw_session *s)
 	apply_presets(s, a);
 	if (sees_17(s, a))
 		gw_settings_show_17(s->settings);
+	gw_settings_follow(s);
 	gw_settings_trust(s->settings, true);
-	gw_log_login(s, a);
 	apply_defaults(
 	    s, a, (struct gw_defaults_key){s->database, 0}, "database");
 	apply_defaults(s, a, (struct gw_defaults_key){0, login}, "user");

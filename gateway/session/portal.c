@@ -270,7 +270,10 @@ check_read_only(struct gw_session *s, struct gw_portal *p)
 		read_only = true;
 	if (!read_only || !(pr->verb || gw_utility_writes(p->st->stmt)))
 		return NULL;
-	if (!d->standby && !gw_travel_active(s) && writes_only_temporary(p))
+	/* ALTER SYSTEM must be able to reset default_transaction_read_only. */
+	if (!d->standby && !gw_travel_active(s) &&
+	    (p->st->stmt->kind == SQL_STMT_ALTER_SYSTEM ||
+		writes_only_temporary(p)))
 		return NULL;
 	return ERR(p->arena, ERRCODE_READ_ONLY_SQL_TRANSACTION,
 	    "cannot execute %s in a read-only transaction",

@@ -293,6 +293,8 @@ turn(struct gw_session *s, bool *idle)
 		gw_counting_goodbye(s);
 		return false;
 	}
+	if (*idle)
+		gw_settings_follow(s);
 	dispatch(s, type, body);
 	if (gw_activity_ending(s))
 		return false;

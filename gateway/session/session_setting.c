@@ -1,18 +1,32 @@
 /* Session parameters as statements see them: SET, SHOW, set_config() and
  * current_setting() go through these functions. */
+#include "cluster/roles.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/text_objects.h"
+#include "gateway/settings/program_options.h"
 #include "gateway/settings/settings_checks.h"
 
 const char *
 gw_session_show(const struct gw_session *s, struct arena *a, const char *name)
 {
+	struct conf_state option;
+	const char *value;
+
 	/* Outside a block, a statement's transaction has the defaults. */
 	if (s->txn == GW_TXN_IDLE && gw_txn_is_property(name))
 		name = arena_printf(a, "default_%s", name);
-	return gw_setting_get(s->settings, name);
+	value = gw_setting_get(s->settings, name);
+	if (value ||
+	    !gw_option_state(s->w, a, gw_option_name(a, name), &option))
+		return value;
+	/* As in pg_settings, the options do not exist for other roles. */
+	return s->superuser ||
+		       cl_role_has_privileges_in(gw_worker_catalog(s->w),
+			   s->database, s->role, CL_ROLE_READ_ALL_SETTINGS)
+		   ? option.text
+		   : NULL;
 }
 
 /* PostgreSQL refuses these values. Earlier releases accepted them, so programs,

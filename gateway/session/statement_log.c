@@ -3,14 +3,14 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/conf.h"
+#include "base/conf_online.h"
 #include "base/log_text.h"
 #include "base/utf8.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/speculate.h"
-#include "gateway/settings/settings_info.h"
+#include "gateway/settings/settings_base.h"
 #include "gateway/worker/lock_wait.h"
 #include "sql/parse/lex.h"
 #include "sql/parse/redact.h"
@@ -26,26 +26,26 @@ static const struct conf_item options[] = {GW_LOG_ITEMS};
 struct err *
 gw_log_check_options(struct arena *a, const struct conf *c)
 {
-	struct gw_settings_facts facts = {.superuser = true};
-
 	for (size_t i = 0; c && i < N_OPTIONS; i++)
-		TRY(gw_setting_validate(gw_settings_new(a, &facts), a,
-		    options[i].name, conf_text(c, options[i].name)));
+		TRY(gw_setting_check_base(
+		    a, options[i].name, conf_text(c, options[i].name)));
+	return NULL;
+}
+
+static struct err *
+check_change(struct arena *a, const struct conf *c, struct conf_candidate *x)
+{
+	(void)c;
+	for (size_t i = 0; i < N_OPTIONS; i++)
+		if (strcmp(x->name, options[i].name) == 0)
+			return gw_setting_check_base(a, x->name, x->text);
 	return NULL;
 }
 
 void
-gw_log_login(struct gw_session *s, struct arena *a)
+gw_log_watch_options(const struct conf *c)
 {
-	for (size_t i = 0; s->w->settings && i < N_OPTIONS; i++) {
-		const char *value = conf_text(s->w->settings, options[i].name);
-
-		if (strcmp(value, options[i].dflt) == 0)
-			continue;
-		gw_settings_source(s->settings, "configuration file");
-		(void)gw_setting_set(
-		    s->settings, a, options[i].name, value, GW_SET_DEFAULT);
-	}
+	conf_add_checker(c, check_change);
 }
 
 /* ---- fields ---- */

@@ -31,8 +31,8 @@ struct sql_stmt;
 	}
 /* Checks those options; `c` may be NULL. */
 struct err *gw_log_check_options(struct arena *a, const struct conf *c);
-/* Makes them the session's defaults. */
-void gw_log_login(struct gw_session *s, struct arena *a);
+/* Checks their later values too. Call it before any thread starts. */
+void gw_log_watch_options(const struct conf *c);
 
 /* Appends the fields that identify the session. */
 void gw_log_put_session(struct buf *fields, const struct gw_session *s);

@@ -7,6 +7,8 @@
 #include "base/conf.h"
 #include "base/map.h"
 #include "expr/numeric/currency.h"
+#include "gateway/settings/settings_base.h"
+#include "gateway/settings/settings_checks.h"
 #include "gateway/settings/settings_identity.h"
 #include "sql/plan/methods.h"
 
@@ -25,6 +27,7 @@ struct value {
 	struct slot_text kept;     /* what COMMIT leaves: without SET LOCAL */
 	struct slot_text reported; /* last told to the client */
 	const char *source;        /* of `reset`; NULL: the built-in default */
+	bool above_base; /* `reset` is of a database, a role or the client */
 	bool changed_in_txn;
 	uint64_t named_in; /* the last transaction that named this mode, or 0 */
 	uint64_t noted;    /* the mark since which there is a gw_setting_was */
@@ -65,6 +68,8 @@ struct gw_settings {
 	bool superuser;
 	bool trusted;   /* gw_settings_trust */
 	bool utf8_only; /* gw_settings_pin_utf8 */
+	uint64_t base;  /* gw_settings_base */
+	bool has_base;  /* with at least one value */
 };
 
 static void
@@ -434,8 +439,10 @@ assign(struct gw_settings *s, struct value *v, const char *text,
 	v->now.set = text && scope != GW_SET_DEFAULT;
 	if (!local)
 		copy(s, &v->kept, v->now);
-	if (scope == GW_SET_DEFAULT)
+	if (scope == GW_SET_DEFAULT) {
 		copy(s, &v->reset, v->now);
+		v->above_base = true;
+	}
 }
 
 static struct str
@@ -459,10 +466,8 @@ check_custom(struct arena *a, const char *name)
 	if (strcasecmp(name, "storage.history_retention") == 0)
 		return err_hint(
 		    ERR(a, ERRCODE_CANT_CHANGE_RUNTIME_PARAM,
-			"parameter \"%s\" cannot be changed without restarting "
-			"the server",
-			name),
-		    "Set it in the configuration of every storage node.");
+			"parameter \"%s\" cannot be changed now", name),
+		    "Use ALTER SYSTEM.");
 	/* The catalog's lists use both as separators. */
 	if (strpbrk(name, "=:"))
 		return err_detail(
@@ -473,9 +478,10 @@ check_custom(struct arena *a, const char *name)
 	return NULL;
 }
 
+/* Creates the parameter if it is new. */
 static struct err *
-set_custom(struct gw_settings *s, struct arena *a, const char *name,
-    const char *value, enum gw_set_scope scope)
+find_custom(struct gw_settings *s, struct arena *a, const char *name,
+    struct value **out)
 {
 	struct str key = lower_case(a, name);
 	struct value *v = map_get(s->custom, key);
@@ -490,6 +496,17 @@ set_custom(struct gw_settings *s, struct arena *a, const char *name,
 		put(s, &v->reset, "");
 		map_put(s->custom, key, v);
 	}
+	*out = v;
+	return NULL;
+}
+
+static struct err *
+set_custom(struct gw_settings *s, struct arena *a, const char *name,
+    const char *value, enum gw_set_scope scope)
+{
+	struct value *v = NULL;
+
+	TRY(find_custom(s, a, name, &v));
 	assign(s, v, value, scope);
 	return NULL;
 }
@@ -806,6 +823,97 @@ gw_settings_reset_all(struct gw_settings *s)
 		assign(s, v, NULL, GW_SET_SESSION);
 	}
 	derive(s);
+}
+
+/* ---- the base ---- */
+
+static struct err *
+check_base(struct arena *a, const struct setting *d, const char **value)
+{
+	struct err *e = ERR(a, ERRCODE_CANT_CHANGE_RUNTIME_PARAM,
+	    "parameter \"%s\" cannot be changed", d->name);
+
+	if (strcmp(d->name, GW_VERSION_SETTING) == 0)
+		return err_hint(e, "Use ALTER CLUSTER SET (postgres_version).");
+	if (strcmp(d->name, "shared_buffers") == 0)
+		return err_hint(e, "Set storage.cache instead.");
+	/* An open session must not get another encoding than its client has
+	 * asked for. */
+	if (strcmp(d->name, "client_encoding") == 0)
+		return err_hint(e, "Set it for a database or a role.");
+	if (d->flags & SETTING_READONLY ||
+	    strcmp(d->name, "transaction_isolation") == 0 ||
+	    strcmp(d->name, "transaction_read_only") == 0 ||
+	    strcmp(d->name, "transaction_deferrable") == 0)
+		return e;
+	if (!*value)
+		return NULL;
+	TRY(gw_check_storage_setting(a, d->name, *value));
+	return (d->check ? d->check : gw_setting_check)(
+	    a, d, *value, d->dflt, value);
+}
+
+struct err *
+gw_setting_check_base(struct arena *a, const char *name, const char *value)
+{
+	size_t i = find(name);
+
+	if (i != SIZE_MAX)
+		return check_base(a, &gw_setting_table[i], &value);
+	TRY(check_custom(a, name));
+	return value ? gw_check_plpgsql_setting(a, name, value) : NULL;
+}
+
+static void
+put_base(struct gw_settings *s, struct value *v, const char *text,
+    const char *source)
+{
+	if (v->above_base)
+		return;
+	put(s, &v->reset, text);
+	if (!v->now.set)
+		put(s, &v->now, text);
+	v->source = source;
+}
+
+void
+gw_settings_rebase(struct gw_settings *s, struct arena *a,
+    const struct gw_base_value *values, uint32_t n, uint64_t number)
+{
+	bool had_base = s->has_base;
+	struct str name;
+	void *custom;
+
+	if (s->in_txn)
+		return;
+	s->base = number;
+	s->has_base = n > 0;
+	if (!had_base && !n)
+		return;
+	for (size_t i = 0; i < gw_setting_count; i++)
+		if (s->values[i].source &&
+		    !(gw_setting_table[i].flags & SETTING_READONLY))
+			put_base(
+			    s, &s->values[i], gw_setting_table[i].dflt, NULL);
+	for (size_t at = 0; map_next(s->custom, &at, &name, &custom);)
+		put_base(s, custom, "", NULL);
+	for (uint32_t k = 0; k < n; k++) {
+		const struct gw_base_value *x = &values[k];
+		size_t i = find(x->name);
+		struct value *v = i == SIZE_MAX ? NULL : &s->values[i];
+		const char *text = x->value;
+
+		if (!(v ? check_base(a, &gw_setting_table[i], &text)
+			: find_custom(s, a, x->name, &v)))
+			put_base(s, v, text, x->source);
+	}
+	derive(s);
+}
+
+uint64_t
+gw_settings_base(const struct gw_settings *s)
+{
+	return s->base;
 }
 
 /* ---- transactions ---- */

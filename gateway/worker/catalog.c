@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "gateway/worker/catalog_pace.h"
+#include "gateway/worker/options.h"
 #include "gateway/worker/pin.h"
 #include "gateway/worker/retry.h"
 
@@ -297,6 +298,7 @@ catalog_install(struct gw_catalog *c, const struct fetch *f)
 	cl_catalog_unref(c->now);
 	c->now = next;
 	note_layout(c, f);
+	gw_options_follow(c->worker, c->now);
 	gw_peers_set_catalog(c->peers, c->now);
 	metric_peak(M_GW_CATALOG_VERSION, f->version);
 	LOG(c->world, LOG_TRACE, "catalog", "installed",

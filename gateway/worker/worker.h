@@ -47,7 +47,7 @@ void gw_conf_without_shortcuts(struct gw_conf *c);
 struct gw_worker {
 	uint32_t magic;
 	struct world *world;
-	const struct gw_conf *conf;
+	const struct gw_conf *conf; /* options.h replaces it */
 	struct gw_peers *peers;
 	struct gw_leaders *leaders;
 	struct gw_catalog *catalog;
@@ -93,7 +93,7 @@ struct gw_worker {
 	void *forward_arg;
 	/* A draining worker has no session left. */
 	void (*drained)(struct gw_worker *w);
-	/* What this program was started with, for SHOW; may be NULL. */
+	/* The options of this program; may be NULL. */
 	const struct conf *settings;
 	/* The store that RESTORE reads in a world without files, or NULL. */
 	struct filestore *simulated_store;
@@ -108,6 +108,8 @@ struct gw_worker {
 	struct gw_block_kind *block_kinds;
 	struct gw_ceilings *ceilings; /* kv/ceiling.c; NULL at first */
 	struct list *tasks;           /* task/task.c; NULL at first */
+	/* worker/options.c */
+	uint64_t options_generation, stored_hash, stored_changes;
 };
 
 /* `conf` must outlive the worker. Starts following the catalog. */

@@ -128,6 +128,8 @@ def settings_are_accepted_as_the_manual_writes_them():
         server = p.serve(p.take("--log-min-duration"))
         p.sql(p.take("FROM pg_stat_statements") + p.take("ALTER DATABASE"))
         p.sql("select pg_sleep(0.3);")
+        p.sql(p.take("ALTER SYSTEM RESET ALL"))
+        check('move_rate value="200MB"' in p.read(server.log), "ALTER SYSTEM")
         wait_for(lambda: "event=slow_statement" in p.read(server.log), 10, "the log")
         p.write("node.conf", "\n".join(map(p.take, ("join =", "key_file", "cache ="))))
         said = p.sh("env -u SKAIDB_STORAGE_CACHE skaidb-storage --config node.conf "

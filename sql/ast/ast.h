@@ -81,6 +81,7 @@ enum sql_stmt_kind {
 	SQL_STMT_RESTORE,
 	SQL_STMT_ALTER_CLUSTER,
 	SQL_STMT_ALTER_NODE,
+	SQL_STMT_ALTER_SYSTEM, /* u.set */
 	/* everything else */
 	SQL_STMT_UNSUPPORTED
 };

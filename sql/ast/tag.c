@@ -48,6 +48,7 @@ static const char *const tags[] = {
     [SQL_STMT_RESTORE] = "RESTORE",
     [SQL_STMT_ALTER_CLUSTER] = "ALTER CLUSTER",
     [SQL_STMT_ALTER_NODE] = "ALTER NODE",
+    [SQL_STMT_ALTER_SYSTEM] = "ALTER SYSTEM",
 };
 
 static const char *const txn_tags[] = {

@@ -304,7 +304,6 @@ static const struct {
     {T_AlterPolicyStmt, "ALTER POLICY"},
     {T_RuleStmt, "CREATE RULE"},
     {T_SecLabelStmt, "SECURITY LABEL"},
-    {T_AlterSystemStmt, "ALTER SYSTEM"},
     {T_AlterObjectDependsStmt, "ALTER ... DEPENDS ON EXTENSION"},
     {T_LoadStmt, "LOAD"},
 };
@@ -441,6 +440,10 @@ convert_alter(struct conv *c, const Node *n, struct sql_stmt *s)
 	case T_AlterRoleSetStmt:
 		s->kind = SQL_STMT_ALTER_ROLE_SET;
 		alter_role_set(c, (const AlterRoleSetStmt *)n, &s->u.alter_set);
+		return true;
+	case T_AlterSystemStmt:
+		s->kind = SQL_STMT_ALTER_SYSTEM;
+		set(c, ((const AlterSystemStmt *)n)->setstmt, &s->u.set);
 		return true;
 	case T_AlterDatabaseSetStmt:
 		s->kind = SQL_STMT_ALTER_DATABASE_SET;

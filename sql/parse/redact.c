@@ -30,7 +30,8 @@ is_secret_name(struct str word)
 {
 	static const char *const parts[] = {"passw", "passphrase", "pwd",
 	    "secret", "credential", "access_key", "api_key", "apikey",
-	    "private_key", "conninfo", "crypt", "hmac", "scram"};
+	    "private_key", "conninfo", "crypt", "hmac", "scram",
+	    "session_token"};
 
 	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
 		if (contains(word, str_c(parts[i])))

@@ -513,12 +513,19 @@ wt_close(struct engine *base)
 	e->magic = 0;
 }
 
+static bool
+wt_resize(struct engine *base, uint64_t cache_bytes)
+{
+	return st_wt_resize(&engine_wt(base)->store, cache_bytes);
+}
+
 static const struct engine_ops wt_engine_ops = {
     .submit = wt_submit,
     .flush = wt_flush,
     .close = wt_close,
     .room = wt_room,
     .headroom = wt_headroom,
+    .resize = wt_resize,
 };
 
 static struct engine_wt *

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/fiber.h"
 #include "base/log.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt_int.h"
@@ -117,10 +118,13 @@ compact(void *arg)
  * that with scattered keys a page reaches the disk for almost every change. A
  * checkpoint writes a page once for all of its changes. */
 static uint64_t
-dirty_target(const struct st_wt *e)
+dirty_target(uint64_t dirty_max)
 {
-	return e->dirty_max / 4 * 3;
+	return dirty_max / 4 * 3;
 }
+
+/* Keeps st_wt.dirty_max and the engine's limits in step. */
+static pthread_mutex_t dirty_lock = PTHREAD_MUTEX_INITIALIZER;
 
 /* The value is a percentage of the cache up to 100, and bytes above. */
 static int
@@ -152,10 +156,53 @@ repack(void *arg)
 	if (r != 0)
 		LOG(NULL, LOG_WARN, "engine", "checkpoint_failed",
 		    "error=\"%s\"", wiredtiger_strerror(r));
-	r = set_dirty_target(e, dirty_target(e));
+	pthread_mutex_lock(&dirty_lock);
+	r = set_dirty_target(e, dirty_target(e->dirty_max));
+	pthread_mutex_unlock(&dirty_lock);
 	if (r != 0)
 		st_wt_die(e, "reconfigure", r);
 	(void)s->close(s, NULL);
+}
+
+/* ---- resizing the cache ---- */
+
+struct resizing {
+	struct st_wt *store;
+	uint64_t cache_bytes, dirty_max;
+	int result;
+};
+
+static void
+resize(void *arg)
+{
+	struct resizing *x = arg;
+	struct st_wt *e = x->store;
+	char config[160];
+
+	snprintf(config, sizeof config,
+	    "cache_size=%" PRIu64 ",eviction_dirty_target=%" PRIu64
+	    ",eviction_dirty_trigger=%" PRIu64,
+	    x->cache_bytes, dirty_target(x->dirty_max), x->dirty_max);
+	pthread_mutex_lock(&dirty_lock);
+	x->result = e->conn->reconfigure(e->conn, config);
+	if (x->result == 0)
+		e->dirty_max = x->dirty_max;
+	pthread_mutex_unlock(&dirty_lock);
+}
+
+bool
+st_wt_resize(struct st_wt *e, uint64_t cache_bytes)
+{
+	struct resizing x = {
+	    e, cache_bytes, st_space_dirty_max(e->space, cache_bytes), 0};
+
+	fiber_compute(e->world, resize, &x);
+	if (x.result == 0)
+		e->conf.cache_bytes = cache_bytes;
+	else
+		LOG(e->world, LOG_ERROR, "engine", "resize_failed",
+		    "error=\"%s\"", wiredtiger_strerror(x.result));
+	return x.result == 0;
 }
 
 /* ---- opening and closing ---- */
@@ -210,7 +257,7 @@ try_open(struct st_wt *e, struct arena *a, const char *more)
 	    c->cache_bytes,
 	    ST_THREADS_MAX + ST_WT_SLOW_THREADS + (int)STRAND_THREADS_MAX + 32,
 	    c->log_file_bytes, e->compressed ? ",compressor=snappy" : "",
-	    dirty_target(e), e->dirty_max, more);
+	    dirty_target(e->dirty_max), e->dirty_max, more);
 
 	return wiredtiger_open(e->conf.dir, &e->handler, config, &e->conn);
 }
@@ -385,7 +432,7 @@ open_files(struct st_wt *e, struct arena *a)
 	TRY(st_datadir_is_compressed(a, e->conf.dir, &e->compressed));
 	if (!e->space)
 		TRY(st_space_open(e->world, a, &e->conf, &e->space));
-	e->dirty_max = st_space_dirty_max(e->space);
+	e->dirty_max = st_space_dirty_max(e->space, e->conf.cache_bytes);
 	TRY(st_wal_check(a, e->conf.dir, &last));
 	r = try_open(e, a, "");
 	if (r == WT_TRY_SALVAGE)

@@ -79,6 +79,8 @@ struct wt_kv {
 struct err *st_wt_open(struct st_wt *e, struct arena *a);
 /* The caller has stopped the guard and all threads. */
 void st_wt_close(struct st_wt *e);
+/* As engine_ops.resize. */
+bool st_wt_resize(struct st_wt *e, uint64_t cache_bytes);
 /* Logs WiredTiger's error `r` and ends the process. */
 _Noreturn void st_wt_die(const struct st_wt *e, const char *what, int r);
 

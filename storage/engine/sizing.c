@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/conf_online.h"
 #include "base/cpus.h"
 #include "base/memory.h"
 #include "cluster/catalog.h"
@@ -13,6 +14,12 @@
 #define CHECKPOINT_MAX (256 * MB) /* recovery replays it in some seconds */
 
 #define MANY_THREADS 4
+
+/* Stored values may give the two caches this much of a node's memory. */
+#define CACHES_PERCENT 75u
+/* An open engine keeps the page sizes that it chose for its first cache. The
+ * largest pages still fit into a cache of this size. */
+#define SHRUNK_CACHE_MIN (512 * MB)
 
 #define YIELD_MACHINE_DIVISOR 5u
 
@@ -42,14 +49,18 @@ usable_memory(void)
 	return mappable && mappable < memory ? mappable : memory;
 }
 
+static uint64_t
+cache_of(const struct conf *c, int64_t set)
+{
+	return set ? (uint64_t)set
+		   : st_default_cache(usable_memory(),
+			 (uint32_t)conf_int(c, "storage.nodes_per_machine"));
+}
+
 uint64_t
 st_conf_cache(const struct conf *c)
 {
-	uint64_t set = (uint64_t)conf_int(c, "storage.cache");
-
-	return set ? set
-		   : st_default_cache(usable_memory(),
-			 (uint32_t)conf_int(c, "storage.nodes_per_machine"));
+	return cache_of(c, conf_int(c, "storage.cache"));
 }
 
 /* A cache that the operator has set may take most of the memory already. */
@@ -138,4 +149,57 @@ st_compression_mode(const struct conf *c, uint32_t level)
 	if (level < CL_FEATURE_COMPRESSION && strcmp(mode, "auto") == 0)
 		return "off";
 	return mode;
+}
+
+/* ---- values that change later ---- */
+
+static struct err *
+check_memory(
+    struct arena *a, const struct conf *c, uint64_t cache, int64_t percent)
+{
+	uint64_t nodes = (uint64_t)conf_int(c, "storage.nodes_per_machine");
+	uint64_t most = usable_memory() / nodes / 100 * CACHES_PERCENT;
+	uint64_t need =
+	    cache + (percent > 0 ? cache / 100 * (uint64_t)percent : 0);
+
+	if (!most || need <= most)
+		return NULL;
+	return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+	    "the caches would take %llu MB, and this node has room for %llu MB",
+	    (unsigned long long)(need / MB), (unsigned long long)(most / MB));
+}
+
+static struct err *
+check_cache(struct arena *a, const struct conf *c, struct conf_candidate *x)
+{
+	uint64_t cache = cache_of(c, x->number);
+
+	x->needs_restart |=
+	    cache < SHRUNK_CACHE_MIN && cache < cache_of(c, x->initial);
+	if (!x->stored || !x->number)
+		return NULL;
+	return check_memory(
+	    a, c, cache, conf_int(c, "storage.scan_cache_percent"));
+}
+
+struct err *
+st_sizing_check(struct arena *a, const struct conf *c, struct conf_candidate *x)
+{
+	int64_t most = 2 * (int64_t)cpus_available();
+
+	if (strcmp(x->name, "storage.cache") == 0)
+		return check_cache(a, c, x);
+	if (!x->stored)
+		return NULL;
+	if (strcmp(x->name, "storage.scan_cache_percent") == 0 && x->number > 0)
+		return check_memory(a, c, st_conf_cache(c), x->number);
+	if (most < MANY_THREADS)
+		most = MANY_THREADS;
+	if ((strcmp(x->name, "storage.threads") == 0 ||
+		strcmp(x->name, "storage.network_threads") == 0) &&
+	    x->number > most)
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "this node has processors for at most %lld threads",
+		    (long long)most);
+	return NULL;
 }

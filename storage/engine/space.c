@@ -365,9 +365,12 @@ st_space_stop(struct st_space *s)
 }
 
 uint64_t
-st_space_dirty_max(const struct st_space *s)
+st_space_dirty_max(const struct st_space *s, uint64_t cache_bytes)
 {
-	return s->limits.dirty;
+	struct engine_config conf = *s->conf;
+
+	conf.cache_bytes = cache_bytes;
+	return st_space_limits(&conf, s->disk_size).dirty;
 }
 
 enum engine_room

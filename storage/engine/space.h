@@ -53,7 +53,8 @@ void st_space_start(struct st_space *s, const struct st_reclaimer *r);
 /* Waits for the reclaiming thread. */
 void st_space_stop(struct st_space *s);
 
-uint64_t st_space_dirty_max(const struct st_space *s);
+/* st_space_limits.dirty for a cache of this size. */
+uint64_t st_space_dirty_max(const struct st_space *s, uint64_t cache_bytes);
 enum engine_room st_space_now(const struct st_space *s);
 uint64_t st_space_headroom(const struct st_space *s);
 /* Any thread: a transaction that deleted rows or index entries has committed.

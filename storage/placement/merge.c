@@ -154,10 +154,10 @@ static void
 merge_fiber(void *arg)
 {
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
-	uint64_t after_us = n->conf.merge_after_us;
 	uint64_t asked_us = world_mono_us(n->world);
 
 	while (n->state <= ST_NODE_SERVING) {
+		uint64_t after_us = n->conf.merge_after_us;
 		uint64_t now = world_mono_us(n->world);
 		bool asks =
 		    after_us &&

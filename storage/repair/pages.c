@@ -175,14 +175,21 @@ static void
 pages_fiber(void *arg)
 {
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
-	uint64_t interval = n->conf.scrub_interval_us * SCRUBS_PER_CHECK;
-	uint64_t mean = interval < FIRST_CHECK_US ? interval : FIRST_CHECK_US;
+	uint64_t most = FIRST_CHECK_US;
 
 	while (n->state == ST_NODE_SERVING) {
-		st_rest_until(n, world_mono_us(n->world) + mean / 2 +
-				     world_random_below(n->world, mean));
+		uint64_t scrub_us = n->conf.scrub_interval_us;
+		uint64_t interval = scrub_us * SCRUBS_PER_CHECK;
+		uint64_t mean = interval < most ? interval : most;
+		uint64_t until = mean ? world_mono_us(n->world) + mean / 2 +
+					    world_random_below(n->world, mean)
+				      : WORLD_FOREVER;
+
+		if (!st_rest_while(
+			n, until, &n->conf.scrub_interval_us, scrub_us))
+			continue;
 		check_slowly(n);
-		mean = interval;
+		most = UINT64_MAX;
 	}
 	st_background_end(n);
 }
@@ -190,6 +197,6 @@ pages_fiber(void *arg)
 void
 st_pages_start(struct st_node *n)
 {
-	if (n->successor && n->conf.scrub_interval_us)
+	if (n->successor && (n->conf.scrub_interval_us || n->settings))
 		st_background(n, "page check", pages_fiber, n);
 }

@@ -289,10 +289,13 @@ reclaim_fiber(void *arg)
 
 	while (n->state <= ST_NODE_SERVING) {
 		struct st_scratch *previous = scratch;
+		uint64_t after_us = n->conf.reclaim_after_us;
 
-		st_rest_until(
-		    n, world_mono_us(n->world) + n->conf.reclaim_after_us);
-		if (!n->catalog.followed ||
+		if (!st_rest_while(n,
+			after_us ? world_mono_us(n->world) + after_us
+				 : WORLD_FOREVER,
+			&n->conf.reclaim_after_us, after_us) ||
+		    !after_us || !n->catalog.followed ||
 		    (!map_count(found) &&
 			searched == cl_catalog_version(n->catalog.snap)))
 			continue;
@@ -310,6 +313,6 @@ reclaim_fiber(void *arg)
 void
 st_reclaim_start(struct st_node *n)
 {
-	if (n->conf.reclaim_after_us)
+	if (n->conf.reclaim_after_us || n->settings)
 		st_background(n, "reclaim", reclaim_fiber, n);
 }

@@ -510,11 +510,18 @@ scrub_group(struct st_group *g, struct arena *a, const struct cl_repair *repair,
 /* ---- the timer ---- */
 
 static bool
-pause_until(struct st_node *n, uint64_t until)
+scrubs_every(const struct st_node *n, uint64_t interval)
 {
-	while (n->state == ST_NODE_SERVING && world_mono_us(n->world) < until)
+	return n->state == ST_NODE_SERVING &&
+	       n->conf.scrub_interval_us == interval;
+}
+
+static bool
+pause_until(struct st_node *n, uint64_t until, uint64_t interval)
+{
+	while (scrubs_every(n, interval) && world_mono_us(n->world) < until)
 		cond_wait(&n->wakeup, until);
-	return n->state == ST_NODE_SERVING;
+	return scrubs_every(n, interval);
 }
 
 /* Groups may be added while one is scrubbed. */
@@ -534,14 +541,13 @@ all_groups(struct st_node *n, struct arena *a, size_t *count)
 
 /* Each group that is led here once per interval, spread over it. */
 static void
-scrub_fiber(void *arg)
+scrub_until_changed(struct st_node *n, uint64_t interval)
 {
-	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
-	uint64_t interval = n->conf.scrub_interval_us;
-	uint64_t next =
-	    world_mono_us(n->world) + world_random_below(n->world, interval);
+	uint64_t next = interval ? world_mono_us(n->world) +
+				       world_random_below(n->world, interval)
+				 : WORLD_FOREVER;
 
-	while (pause_until(n, next)) {
+	while (pause_until(n, next, interval)) {
 		struct arena *a = arena_new(n->arena, "scrub");
 		size_t count;
 		struct st_group **all = all_groups(n, a, &count);
@@ -555,19 +561,28 @@ scrub_fiber(void *arg)
 				scrub_group(all[i], one, NULL, &different);
 			arena_free(one);
 			next += step > PAUSE_MIN_US ? step : PAUSE_MIN_US;
-			if (!pause_until(n, next))
+			if (!pause_until(n, next, interval))
 				break;
 		}
 		next += step;
 		arena_free(a);
 	}
+}
+
+static void
+scrub_fiber(void *arg)
+{
+	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
+
+	while (n->state == ST_NODE_SERVING)
+		scrub_until_changed(n, n->conf.scrub_interval_us);
 	st_background_end(n);
 }
 
 void
 st_scrub_start(struct st_node *n)
 {
-	if (n->conf.scrub_interval_us)
+	if (n->conf.scrub_interval_us || n->settings)
 		st_background(n, "scrub", scrub_fiber, n);
 }
 

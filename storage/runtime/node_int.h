@@ -228,6 +228,7 @@ struct st_node {
 	struct st_exchanges *exchanges; /* exchange/store.h; NULL at first */
 	/* member/bootstrap.c; NULL unless the node may consent to a cluster */
 	struct st_bootstrap *bootstrap;
+	struct st_settings *settings; /* storage/settings.h; or NULL */
 };
 
 /* An arena that an engine thread may use while its owner waits: a root, since
@@ -247,6 +248,10 @@ void st_background(
 void st_background_end(struct st_node *n);
 /* In such a fiber: until then, or until the node is to stop. */
 void st_rest_until(struct st_node *n, uint64_t until_us);
+/* The same, but only while *option, a field of n->conf, is `value`. Returns
+ * false if it has changed. */
+bool st_rest_while(struct st_node *n, uint64_t until_us, const uint64_t *option,
+    uint64_t value);
 
 /* Moves to `to` if the graph (node.c) allows it. */
 void st_node_move(struct st_node *n, enum st_node_state to);

@@ -201,7 +201,8 @@ a_quiet_node_compacts_once(void)
 static uint64_t
 scan_cache(char *cache, char *percent)
 {
-	static const struct conf_item items[] = {ST_SIZING_ITEMS, {0}};
+	static const struct conf_item items[] = {
+	    ST_SIZING_ITEMS, CL_NODE_OPTION_ITEMS, {0}};
 	char name[] = "node", *argv[] = {name, cache, percent};
 	struct arena *a = arena_new(NULL, "test");
 	struct conf *c;

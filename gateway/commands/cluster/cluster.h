@@ -5,7 +5,7 @@
 #include "gateway/commands/command.h"
 
 gw_command gw_util_cluster, gw_util_node, gw_util_backup, gw_util_repair,
-    gw_util_reclaim;
+    gw_util_reclaim, gw_util_system;
 const struct sql_column_out *gw_backup_columns(uint32_t *n);
 const struct sql_column_out *gw_repair_columns(uint32_t *n);
 const struct sql_column_out *gw_reclaim_columns(uint32_t *n);

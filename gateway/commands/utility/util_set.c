@@ -1,4 +1,5 @@
 /* SET, RESET, SHOW. */
+#include "cluster/settings.h"
 #include "gateway/commands/utility/utility.h"
 #include "gateway/session/txn/txn_travel.h"
 
@@ -20,9 +21,15 @@ gw_util_current_value(
     struct gw_session *s, struct arena *a, const char *name, const char **value)
 {
 	*value = gw_session_show(s, a, name);
-	if (!*value)
-		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+	if (!*value) {
+		struct err *e = ERR(a, ERRCODE_UNDEFINED_OBJECT,
 		    "unrecognized configuration parameter \"%s\"", name);
+
+		return cl_node_option(str_c(name))
+			   ? err_hint(e, "The view skaidb.settings shows the "
+					 "options of each node.")
+			   : e;
+	}
 	*value = arena_strdup(a, *value);
 	return NULL;
 }

@@ -349,6 +349,7 @@ const char *
 gw_txn_runs_alone(const struct sql_stmt *stmt)
 {
 	switch (stmt->kind) {
+	case SQL_STMT_ALTER_SYSTEM:
 	case SQL_STMT_CREATE_DATABASE:
 	case SQL_STMT_REPAIR_CLUSTER:
 	case SQL_STMT_RECLAIM:

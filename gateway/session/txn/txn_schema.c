@@ -12,7 +12,8 @@ bool
 gw_txn_changes_cluster(const struct sql_stmt *stmt)
 {
 	return stmt->kind == SQL_STMT_ALTER_CLUSTER ||
-	       stmt->kind == SQL_STMT_ALTER_NODE;
+	       stmt->kind == SQL_STMT_ALTER_NODE ||
+	       stmt->kind == SQL_STMT_ALTER_SYSTEM;
 }
 
 bool

@@ -5,6 +5,7 @@
 #include "base/program.h"
 #include "gateway/auth/auth.h"
 #include "gateway/system/caller.h"
+#include "gateway/system/skaidb/facts.h"
 
 #define V4_BYTES 12u /* of the prefix that maps IPv4 into IPv6 */
 
@@ -160,6 +161,11 @@ BODY(reload_conf)
 	if (!gw_session_info(s).superuser)
 		return ERR(ctx->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 		    "permission denied for function pg_reload_conf");
+	/* The session's next transaction then has all values of ALTER SYSTEM,
+	 * whichever gateway has stored them. */
+	if (gw_session_stmt(s))
+		(void)gw_catalog_confirm(gw_session_worker(s)->catalog,
+		    gw_facts_deadline(gw_session_stmt(s)));
 	program_request_reload();
 	ex_set_bool(out, true);
 	return NULL;

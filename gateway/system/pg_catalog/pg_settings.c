@@ -3,8 +3,8 @@
 #include "expr/array/array.h"
 #include "gateway/schema/ddl_settings.h"
 #include "gateway/session/portal.h"
-#include "gateway/settings/settings_info.h"
 #include "gateway/system/caller.h"
+#include "gateway/system/pg_catalog/pg_options.h"
 
 #define TEXT_COLUMN(name)                                                      \
 	{                                                                      \
@@ -20,6 +20,7 @@ static const struct ex_field setting_columns[] = {TEXT_COLUMN("name"),
     {"sourceline", EX_INT4, -1}, {"pending_restart", EX_BOOL, -1}};
 #define N_COLUMNS       (sizeof setting_columns / sizeof *setting_columns)
 #define COLUMN_ENUMVALS 11
+#define COLUMN_LINE     15
 
 /* Splits `list` at each separator; one at its end adds no element. */
 static struct err *
@@ -40,44 +41,40 @@ text_array(struct arena *a, struct str list, char separator, struct val *out)
 }
 
 static struct err *
-setting_row(const struct gw_session *s, struct arena *a, size_t i,
-    struct val *row, bool *done)
+setting_row(const struct gw_settings_row *r, struct arena *a, struct val *row)
 {
-	struct gw_setting_info x;
+	const struct gw_setting_info *x = &r->info;
+	const char *texts[N_COLUMNS] = {x->name, x->value, x->unit, x->category,
+	    x->help, NULL, x->context, x->type, x->source, x->min, x->max, NULL,
+	    x->boot, x->reset, r->file};
 
-	*done = !gw_setting_describe(gw_session_settings(s), a, i, &x);
-	if (!*done) {
-		const char *texts[N_COLUMNS] = {x.name, x.value, x.unit,
-		    x.category, x.help, NULL, x.context, x.type, x.source,
-		    x.min, x.max, NULL, x.boot, x.reset};
-
-		if (gw_txn_is_property(x.name))
-			texts[1] = gw_session_show(s, a, x.name);
-		for (size_t k = 0; k < N_COLUMNS; k++)
-			row[k] = texts[k] ? val_str(EX_TEXT,
-						arena_str(a, str_c(texts[k])))
-					  : val_null(setting_columns[k].type);
-		row[N_COLUMNS - 1] = val_bool(false);
-	}
-	if (*done || !x.choices)
+	for (size_t k = 0; k < N_COLUMNS; k++)
+		row[k] = texts[k] ? val_str(EX_TEXT, str_c(texts[k]))
+				  : val_null(setting_columns[k].type);
+	if (r->line)
+		row[COLUMN_LINE] = val_int(EX_INT4, r->line);
+	row[N_COLUMNS - 1] = val_bool(r->pending_restart);
+	if (!x->choices)
 		return NULL;
-	return text_array(a, str_c(x.choices), ',', &row[COLUMN_ENUMVALS]);
+	return text_array(a, str_c(x->choices), ',', &row[COLUMN_ENUMVALS]);
 }
 
 static struct err *
 fill_settings(struct gw_fill *f)
 {
-	for (size_t i = 0;; i++) {
-		struct val row[N_COLUMNS];
-		bool done;
+	uint32_t n;
+	const struct gw_settings_row *rows = gw_settings_rows(
+	    f->session, f->arena, gw_wants(f, "pending_restart"), &n);
 
-		TRY(setting_row(f->session, f->scratch, i, row, &done));
-		if (done)
-			return NULL;
+	for (uint32_t i = 0; i < n; i++) {
+		struct val row[N_COLUMNS];
+
+		TRY(setting_row(&rows[i], f->scratch, row));
 		for (size_t k = 0; k < N_COLUMNS; k++)
 			gw_set(f, setting_columns[k].name, row[k]);
 		TRY(gw_emit(f));
 	}
+	return NULL;
 }
 
 static struct err *
@@ -169,11 +166,6 @@ static const struct gw_relation relations[] = {
 		   "sourcefile text, sourceline int4, pending_restart bool",
 	.fill = fill_settings,
 	.rows = 200},
-    {.oid = 12110,
-	.name = "pg_file_settings",
-	.columns = "sourcefile text, sourceline int4, seqno int4, name text, "
-		   "setting text, applied bool, error text",
-	.restricted = true},
     {GW_TABLE(2964, "pg_db_role_setting", 10054, 10053),
 	.columns = "setdatabase oid!, setrole oid!, setconfig text[]",
 	.fill = fill_defaults, .rows = 4, .shared = true},
@@ -188,8 +180,8 @@ static const struct gw_relation relations[] = {
 GW_RELATIONS(settings);
 
 struct showing {
-	const struct gw_session *session;
-	size_t next;
+	const struct gw_settings_row *rows;
+	uint32_t n, next;
 };
 
 SET_OPEN(show_open)
@@ -200,7 +192,7 @@ SET_OPEN(show_open)
 	UNUSED(args);
 	UNUSED(n);
 	TRY(gw_caller_of(ctx, &call));
-	x->session = call.session;
+	x->rows = gw_settings_rows(call.session, ctx->arena, false, &x->n);
 	*state = x;
 	return NULL;
 }
@@ -209,7 +201,8 @@ SET_NEXT(show_next)
 {
 	struct showing *x = state;
 
-	return setting_row(x->session, ctx->arena, x->next++, out, done);
+	*done = x->next == x->n;
+	return *done ? NULL : setting_row(&x->rows[x->next++], ctx->arena, out);
 }
 
 static const struct ex_set show_all = {show_open, show_next, NULL};

@@ -75,6 +75,7 @@ fiber_spawn(struct world *w, const char *name, size_t stack,
 	f->uses++;
 	f->local = NULL;
 	f->waited_ev = NULL;
+	f->polled_us = f->computed_us = 0;
 	f->guards = (struct guard_state){0};
 	f->cancelled = f->deaf = false;
 	coro_set(&f->coro, fn, arg);
@@ -132,6 +133,8 @@ fiber_resume(struct fiber *f)
 
 	ASSERT(f->magic == FIBER_MAGIC && f->state == FIBER_READY);
 	f->state = FIBER_RUNNING;
+	if (f->polled_us)
+		f->polled_us = world_mono_us(f->sched->world);
 	current = f;
 	guard_state = f->guards;
 	guard_state.ticks_seen = 0;

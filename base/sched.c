@@ -2,9 +2,6 @@
 
 /* Callbacks and fiber steps in one sched_run before sockets get their turn. */
 #define RUN_BUDGET 512
-/* The same in time: fibers that compute, and yield now and then, must not keep
- * the loop from its sockets. */
-#define RUN_TIME_US 2000u
 /* A stretch without a look at the sockets counts as no more than this. */
 #define AWAY_US 20000u
 
@@ -179,6 +176,8 @@ sched_new(struct world *w)
 	s->world = w;
 	s->arena = a;
 	list_init(&s->ready);
+	list_init(&s->background);
+	list_init(&s->unadmitted);
 	list_init(&s->fibers);
 	for (int i = 0; i < STACK_SIZES; i++)
 		list_init(&s->pool[i]);
@@ -287,25 +286,28 @@ sched_run(struct sched *s)
 {
 	size_t left = RUN_BUDGET;
 	uint64_t want_us = WORLD_FOREVER;
-	uint64_t end_us;
 
 	ASSERT(s->magic == SCHED_MAGIC && !s->running && !fiber_self());
-	end_us = note_away(s) + RUN_TIME_US;
+	s->begun_us = note_away(s);
 	s->running = true;
 	s->armed_us = WORLD_FOREVER;
+	priority_run_admitted(s);
 	while (left > 0) {
 		size_t before = left;
 
 		left -= run_timers(s, left);
 		left -= run_posts(s, left);
 		left -= run_fibers(s, left);
-		if (left == before || world_mono_us(s->world) >= end_us)
+		if (left == before ||
+		    world_mono_us(s->world) >= s->begun_us + RUN_TIME_US)
 			break;
 	}
+	priority_run_background(s);
 	s->running = false;
 	(void)note_away(s);
 	s->due_us = WORLD_FOREVER;
-	if (s->post_count > 0 || !list_empty(&s->ready))
+	if (s->post_count > 0 || !list_empty(&s->ready) ||
+	    !list_empty(&s->background) || !list_empty(&s->unadmitted))
 		want_us = 0;
 	else if (s->timers > 0)
 		want_us = s->heap[1]->when_us ? s->heap[1]->when_us : 1;

@@ -1,5 +1,5 @@
 /* Inside of the scheduler: sched.c has timers, posts and the run loop, fiber.c
- * the fibers and what they wait on. */
+ * the fibers and what they wait on, priority.c their order under load. */
 #ifndef BASE_SCHED_INT_H
 #define BASE_SCHED_INT_H
 
@@ -15,8 +15,12 @@
 #define STACK_POOL_BYTES (64u << 20)
 #define STACK_SIZES      3
 
+/* The length of a turn: fibers that compute, and yield now and then, must not
+ * keep the loop from its sockets. */
+#define RUN_TIME_US 2000u
+
 enum fiber_state {
-	FIBER_READY,   /* on sched.ready */
+	FIBER_READY,   /* on one of the scheduler's queues */
 	FIBER_RUNNING, /* at most one */
 	FIBER_WAITING  /* for cond, timer, or cancel */
 };
@@ -32,7 +36,7 @@ struct fiber {
 	size_t size;
 	uint64_t uses;    /* of this stack */
 	struct list all;  /* on sched.fibers, or in the pool */
-	struct list link; /* on sched.ready, or on cond.waiters */
+	struct list link; /* on a list of ready fibers, or on cond.waiters */
 	struct timer timer;
 	enum wake wake;
 	bool cancelled;
@@ -41,6 +45,10 @@ struct fiber {
 	void (*waited_ev)(void *arg, uint64_t us); /* fiber_time_waits */
 	void *waited_arg;
 	struct guard_state guards; /* while it does not run */
+	/* Of its last priority_poll or resumption; 0 before the first poll.
+	 */
+	uint64_t polled_us;
+	uint64_t computed_us;
 };
 
 struct post {
@@ -60,11 +68,13 @@ struct sched {
 	size_t post_count;
 	size_t post_cap; /* a power of two */
 	struct list ready;
+	struct list background, unadmitted; /* ready too: priority.h */
 	struct list fibers;
 	size_t fiber_count;
 	bool ended;
 	struct list pool[STACK_SIZES];
 	size_t pool_count[STACK_SIZES];
+	uint64_t begun_us; /* of the last turn */
 	uint64_t armed_us; /* what the world was asked for */
 	uint64_t due_us;   /* since when a turn is due, or runs; or FOREVER */
 	uint64_t away_us;  /* in all, longer than a turn may take */
@@ -73,6 +83,10 @@ struct sched {
 
 /* Runs the fiber until it waits or ends. */
 void fiber_resume(struct fiber *f);
+/* At the start of a turn: runs the first fibers that wait for admission. */
+void priority_run_admitted(struct sched *s);
+/* At the end of a turn: runs at least one background fiber, if there is any. */
+void priority_run_background(struct sched *s);
 /* Unmaps every stack, live or pooled. */
 void fiber_unmap_all(struct sched *s);
 

@@ -1,6 +1,7 @@
 #include "base/sched_int.h"
 
 #include "base/buf.h"
+#include "base/priority.h"
 #include "base/t/fake_world.h"
 #include "regress/lib/cu.h"
 
@@ -201,6 +202,141 @@ random_below_stays_below(void)
 	fake_stop(&fw);
 }
 
+#define LONG_FIBERS 10
+#define STEP_US     100u
+
+struct computation {
+	uint64_t wanted_us, done_us;
+};
+
+static void
+compute_fiber(void *arg)
+{
+	struct computation *c = arg;
+
+	while (c->done_us < c->wanted_us) {
+		fw.now_us += STEP_US;
+		c->done_us += STEP_US;
+		(void)priority_poll(fw.now_us);
+	}
+}
+
+static void
+start_computing(struct computation *c, uint64_t us)
+{
+	*c = (struct computation){.wanted_us = us};
+	fiber_spawn(w, "compute", FIBER_STACK_NODE, compute_fiber, c);
+}
+
+/* Returns the time that the turn took. */
+static uint64_t
+run_turn(void)
+{
+	uint64_t begun_us = fw.now_us;
+
+	fw.armed_us = WORLD_FOREVER;
+	sched_run(w->sched);
+	return fw.now_us - begun_us;
+}
+
+static void
+long_computations_give_way(void)
+{
+	struct computation longs[LONG_FIBERS], brief;
+	uint64_t before_us[LONG_FIBERS];
+
+	fake_start(&fw);
+	for (int i = 0; i < LONG_FIBERS; i++)
+		start_computing(&longs[i], 100000);
+	run_turn();
+
+	/* A short computation waits for one slice, and not for one of each. */
+	start_computing(&brief, 300);
+	CHECK(run_turn() <= 1000);
+	CHECK(brief.done_us == brief.wanted_us);
+
+	/* Under a full foreground, all of them share a quarter of the time. */
+	for (int i = 0; i < LONG_FIBERS; i++)
+		before_us[i] = longs[i].done_us;
+	for (int i = 0; i < 50; i++) {
+		start_computing(&brief, 3000);
+		CHECK(run_turn() == 4000);
+	}
+	for (int i = 0; i < LONG_FIBERS; i++)
+		CHECK(longs[i].done_us - before_us[i] == 5000);
+
+	/* The scheduler keeps asking for turns until they have ended. */
+	fake_run(&fw);
+	CHECK(fiber_count(w->sched) == 0);
+	fake_stop(&fw);
+}
+
+static void
+priority_fiber(void *arg)
+{
+	(void)arg;
+	CHECK(!priority_poll(fw.now_us));
+	/* Neither waits nor one stall of the thread make a computation long. */
+	for (int i = 0; i < 10; i++) {
+		fiber_sleep(w, fw.now_us + 10000);
+		CHECK(!priority_poll(fw.now_us));
+	}
+	CHECK(!priority_poll(fw.now_us += 1000000));
+	CHECK(!priority_poll(fw.now_us += 2000));
+	CHECK(priority_poll(fw.now_us += 2000));
+	CHECK(priority_poll(fw.now_us += 1000));
+	priority_reset();
+	CHECK(!priority_poll(fw.now_us += 1000));
+	CHECK(!priority_poll(fw.now_us += 1000));
+}
+
+static void
+only_computing_lowers_the_priority(void)
+{
+	fake_start(&fw);
+	fiber_spawn(w, "priority", FIBER_STACK_NODE, priority_fiber, NULL);
+	fake_run_until(&fw, 10000000);
+	CHECK(fiber_count(w->sched) == 0);
+	fake_stop(&fw);
+}
+
+#define WRITERS 200
+
+static int n_started;
+
+static void
+writer_fiber(void *number)
+{
+	priority_admit();
+	CHECK(n_started++ == *(int *)number);
+	fw.now_us += STEP_US / 2;
+}
+
+static void
+an_overrun_turn_queues_new_work(void)
+{
+	static int numbers[WRITERS];
+	struct computation brief;
+
+	fake_start(&fw);
+	n_started = 0;
+	for (int i = 0; i < WRITERS; i++) {
+		numbers[i] = i;
+		fiber_spawn(
+		    w, "writer", FIBER_STACK_NODE, writer_fiber, &numbers[i]);
+	}
+	CHECK(run_turn() == RUN_TIME_US);
+
+	/* Work that needs no admission overtakes the queue. */
+	start_computing(&brief, 300);
+	CHECK(run_turn() < RUN_TIME_US);
+	CHECK(brief.done_us == brief.wanted_us && n_started < WRITERS / 2);
+
+	fake_run(&fw);
+	CHECK(n_started == WRITERS);
+	fake_stop(&fw);
+}
+
 CU_MAIN("sched", {"timers_fire_in_order_of_time", timers_fire_in_order_of_time},
     {"the_world_is_asked_for_the_earliest",
 	the_world_is_asked_for_the_earliest},
@@ -208,4 +344,7 @@ CU_MAIN("sched", {"timers_fire_in_order_of_time", timers_fire_in_order_of_time},
     {"many_posts_grow_the_ring", many_posts_grow_the_ring},
     {"time_away_from_the_sockets_is_not_watched",
 	time_away_from_the_sockets_is_not_watched},
+    {"long_computations_give_way", long_computations_give_way},
+    {"only_computing_lowers_the_priority", only_computing_lowers_the_priority},
+    {"an_overrun_turn_queues_new_work", an_overrun_turn_queues_new_work},
     {"random_below_stays_below", random_below_stays_below})

@@ -1,6 +1,7 @@
 /* Portals: a bound statement and how far its result has been sent. */
 #include <stdlib.h>
 
+#include "base/priority.h"
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/rowlocks.h"
@@ -809,6 +810,18 @@ gw_portal_run_nested(struct gw_session *s, struct gw_portal *p,
 	return e;
 }
 
+/* An overloaded worker delays new transactions. It never delays one that may
+ * hold row locks. A plain query is either short or moves to the background. */
+static bool
+needs_admission(const struct gw_session *s, const struct gw_portal *p)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+
+	return s->txn == GW_TXN_IDLE && !p->run->opened &&
+	       (pr->writes || pr->calls_routines ||
+		   p->st->stmt->kind == SQL_STMT_TRANSACTION);
+}
+
 struct err *
 gw_portal_run(
     struct gw_session *s, struct gw_portal *p, uint64_t max_rows, bool *more)
@@ -818,6 +831,8 @@ gw_portal_run(
 	*more = false;
 	if (!p->st->stmt || p->done)
 		return NULL;
+	if (needs_admission(s, p))
+		priority_admit();
 	p->pauses |= max_rows > 0;
 	e = run_statement(s, p, &(struct request){.max_rows = max_rows}, more);
 	s->nesting.no_predictions |= gw_is_mispredicted(s);

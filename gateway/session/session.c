@@ -7,6 +7,7 @@
 #include "gateway/session/statement_log.h"
 #include "gateway/session/txn/txn_schema.h"
 
+#include "base/priority.h"
 #include "gateway/analyze/analyze.h"
 #include "gateway/kv/trace.h"
 #include "gateway/lock/objlocks.h"
@@ -364,7 +365,7 @@ session_fiber(void *arg)
 	arena_free(st->arena);
 	if (gw_session_startup(s))
 		while (turn(s, &idle))
-			;
+			priority_reset();
 	session_close(s);
 }
 

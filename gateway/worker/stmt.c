@@ -2,9 +2,10 @@
 
 #include "base/fiber.h"
 #include "base/memory.h"
+#include "base/priority.h"
 #include "gateway/worker/worker.h"
 
-/* How long a statement computes before others have a turn. */
+/* How long a statement in the foreground runs before others have a turn. */
 #define TURN_US        2000u
 #define CLOCK_AHEAD_US 500000u
 
@@ -143,9 +144,12 @@ struct err *
 gw_stmt_breathe(struct gw_stmt *s, struct arena *a)
 {
 	struct world *w = s->worker->world;
+	uint64_t now_us = world_mono_us(w);
+	bool yielded = priority_poll(now_us);
 
-	if (world_mono_us(w) >= s->yield_us) {
-		fiber_yield(w);
+	if (yielded || now_us >= s->yield_us) {
+		if (!yielded)
+			fiber_yield(w);
 		s->yield_us = world_mono_us(w) + TURN_US;
 		if (memory_is_short())
 			TRY(arena_check(a));

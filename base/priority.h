@@ -1,0 +1,26 @@
+/* Priorities of fibers, which keep short requests fast on an overloaded loop.
+ *
+ * 1. A fiber that has computed for a few milliseconds moves to the background.
+ *    Background fibers run in rotation, in short slices, at the end of a turn.
+ *    So other fibers wait for about one slice, however many long ones there
+ *    are. The background keeps a quarter of a busy loop's time.
+ * 2. While turns overrun, new work waits for admission in a queue, of which
+ *    each turn starts a few. So turns stay short. Admitted work holds no slot,
+ *    and therefore cannot keep the work that it waits for from starting.
+ *
+ * Both depend on the time that passes while code runs. In the simulator none
+ * does, so all of its fibers have one priority. */
+#ifndef BASE_PRIORITY_H
+#define BASE_PRIORITY_H
+
+#include "base/world.h"
+
+/* A long computation calls this often, with the monotonic time. Returns whether
+ * it has yielded. */
+bool priority_poll(uint64_t now_us);
+/* Returns the calling fiber to the foreground, for its next piece of work. */
+void priority_reset(void);
+/* Returns when the calling fiber may start new work. It ignores a cancel. */
+void priority_admit(void);
+
+#endif

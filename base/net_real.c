@@ -403,6 +403,7 @@ take_socket(struct net_conn *c)
 	c->sock.writable = writable;
 	c->sock.secured = secured;
 	c->sock.arg = c;
+	c->sock.bulk = !c->accepted;
 	sock_open(&c->sock, c->world, c->fd);
 	c->fd = -1;
 }

@@ -118,6 +118,7 @@ struct sock {
 	bool broken;            /* nothing can be sent any more */
 	bool notify_unsent;     /* close_notify waits for room in the socket */
 	bool reading;
+	bool bulk;          /* one event may read much; set by the caller */
 	const char *why;    /* of the first failure; a static string */
 	struct timer later; /* reports what no event of the socket will */
 	/* TLS */

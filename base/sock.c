@@ -24,6 +24,7 @@
 /* The most that one step reads or writes: whole records that fit, with its
  * header, into an evbuffer chain of 64 KiB. */
 #define PIECE           (3 * RECORD)
+#define BULK_READ       (1u << 20)
 #define NOTIFY_RETRY_US 10000u
 
 /* Linux refuses larger values. */
@@ -143,6 +144,19 @@ read_into_buffer(struct sock *s, size_t n)
 	return v.iov_len;
 }
 
+/* Small replies share a connection with large ones. At one piece for each turn
+ * of a busy loop, they would wait behind those for many turns. */
+static void
+read_bulk(struct sock *s)
+{
+	size_t total = 0, got = 1;
+
+	while (s->bulk && got > 0 && total < BULK_READ && s->input == SOCK_OK) {
+		got = read_into_buffer(s, s->ssl ? RECORD : PIECE);
+		total += got;
+	}
+}
+
 /* OpenSSL reads ahead, and the socket signals nothing for the records that it
  * holds. */
 static void
@@ -169,6 +183,8 @@ plain_read_ev(evutil_socket_t fd, short what, void *arg)
 	(void)fd, (void)what;
 	if (got == s->read_size && got < PIECE)
 		got += read_into_buffer(s, PIECE - got);
+	if (got == PIECE)
+		read_bulk(s);
 	s->read_size = got + got / 2;
 	if (s->read_size < SMALL_READ)
 		s->read_size = SMALL_READ;
@@ -196,6 +212,8 @@ tls_read_ev(struct bufferevent *bev, void *arg)
 	} else {
 		ASSERT(evbuffer_add_buffer(s->in, got) == 0);
 	}
+	if (n >= TLS_READ)
+		read_bulk(s);
 	read_held_records(s);
 	s->readable(s->arg);
 }

@@ -27,6 +27,14 @@
 #define LONE_BYTES   2048u
 #define LONE_GAP_US  1000u
 
+/* Durable jobs and long reads never share a lane with a light write, so they
+ * do not keep it from running on the loop. */
+static bool
+counts_as_away(const struct engine_job *job)
+{
+	return !job->durable && job->lane != ENGINE_LANE_POOL;
+}
+
 /* ---- back to the loop ---- */
 
 static void
@@ -66,8 +74,7 @@ completed_ev(void *arg)
 	splice(&flushes, &e->done_flushes);
 	pthread_mutex_unlock(&e->lock);
 	LIST_FOREACH(at, &jobs)
-	if (!LIST_ENTRY(at, struct engine_job, link)->durable)
-		e->away--;
+	e->away -= counts_as_away(LIST_ENTRY(at, struct engine_job, link));
 	report_all(e, &jobs, &flushes);
 }
 
@@ -405,7 +412,7 @@ wt_submit(struct engine *base, struct engine_job *job)
 		post(e, true);
 		return;
 	}
-	e->away += !job->durable;
+	e->away += counts_as_away(job);
 	if (e->network && is_short_read(e, job) && st_wt_strand_read(e, job))
 		return;
 	if (job->durable)

@@ -63,7 +63,7 @@ struct engine_wt {
 	struct wt_kv loop_kv;
 	struct flush *spare_flush;
 	size_t outstanding;
-	size_t away;       /* jobs of the workers: handed over, or to be */
+	size_t away;       /* unfinished jobs for which counts_as_away holds */
 	unsigned n_inline; /* light writes in in_inline */
 	unsigned n_reads;  /* reads there */
 };

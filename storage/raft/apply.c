@@ -718,8 +718,10 @@ submit(struct st_node *n, struct job *j)
 		return engine_run_slow(
 		    n->engine, lane, ENGINE_WRITE, apply_job, j);
 	if (!j->fence && j->n_changes <= LIGHT_WRITES &&
-	    j->bytes <= LIGHT_BYTES)
+	    j->bytes <= LIGHT_BYTES) {
+		n->short_work_us = world_mono_us(n->world);
 		return engine_run_light(n->engine, lane, apply_job, j);
+	}
 	return engine_run(n->engine, lane, ENGINE_WRITE, apply_job, j);
 }
 

@@ -234,6 +234,7 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 	if (m->snapshot == CL_SNAPSHOT_NEW)
 		out->snapshot = j.as_of.stamp;
 	j.rows = NEW_N(s->arena, struct cl_row, m->n_points + 1);
+	n->short_work_us = world_mono_us(n->world);
 	engine_run(n->engine, on.unapplied ? ENGINE_LANE_POOL : ENGINE_LANE_ANY,
 	    ENGINE_READ, read_job, &j);
 	if (!st_serving_end(&on))

@@ -103,6 +103,7 @@ struct st_scan {
 	bool whole_rows;     /* every column is wanted */
 	const struct ex_env *env;
 	uint64_t slice_us;    /* when the current slice began */
+	uint64_t run_us;      /* of the page's slices, without their waits */
 	uint32_t late_checks; /* of the time, in the current slice */
 	struct val *vals;     /* of the present row */
 	struct st_scan_wanted wanted;
@@ -328,9 +329,11 @@ struct st_scan_slice {
 	bool finished;         /* nothing is left in any slot */
 	uint64_t begun_us;     /* when the engine began to run it */
 	uint64_t until_us;
+	uint64_t length_us; /* the most that it should run */
 	uint64_t rows_max;
 	unsigned attempts;
 	bool slow;   /* as a job */
+	bool moved;  /* off the loop, to give way to short work */
 	bool probes; /* it ends early in a key list that is worth dividing */
 };
 /* Index entries that one engine transaction may pass. */

@@ -6,6 +6,10 @@
  * taken from the scan's ranges or key list, or else extrapolated from the keys
  * read so far. A poor estimate only costs time: the page ends in the first
  * section that is not read to its end, and later ones are dropped.
+ *
+ * While the node also has short work, a page gives way to it: the page leaves
+ * the loop early, and its slices are short. So neither the loop nor the lanes
+ * that share the threads wait long, however many scans there are.
  */
 #include "base/fiber.h"
 #include "base/mutate.h"
@@ -31,6 +35,13 @@
 #define SECTIONS_FILL 1.8
 #define SECTIONS_MAX  ((uint32_t)ST_THREADS_MAX)
 #define OFF_LOOP_US   1000000u
+/* Pages give way for so long after short work. */
+#define GIVE_WAY_US 20000u
+/* Such a page's time on the loop, and the length of its slices in a thread. */
+#define BRIEF_LOOP_US  300u
+#define BRIEF_SLICE_US 1000u
+/* A scan that ends within so many rows is short work itself. */
+#define SHORT_ROWS 256u
 
 struct section {
 	struct st_scan *scan;
@@ -100,33 +111,50 @@ slow_slice(struct kv *kv, void *arg)
 		s->err = trials.failure;
 }
 
+/* Some first slices keep their length. Without a snapshot, only the rows of one
+ * slice are of one moment. And an unfinished walk of an index is thrown away.
+ */
+static bool
+must_give_way(const struct st_scan *s, uint64_t now_us)
+{
+	return now_us < s->node->short_work_us + GIVE_WAY_US &&
+	       (s->run_us || (s->as_of.stamp && !s->uses_index));
+}
+
 /* Returns whether the scan is at its end. */
 static bool
 run_slice(struct st_scan *s, uint64_t rows_max, bool probes)
 {
 	struct st_node *n = s->node;
+	uint64_t now_us = world_mono_us(n->world);
+	bool gives_way = must_give_way(s, now_us);
+	bool moved = gives_way && s->run_us >= BRIEF_LOOP_US;
 	bool reduced =
-	    s->entries_only || s->pooled ||
+	    s->entries_only || s->pooled || (moved && !s->index) ||
 	    (!s->index && (s->program || s->m->flags & CL_SCAN_COUNT));
 	struct st_scan_slice sl = {.scan = s,
 	    .arena = s->slice,
+	    .length_us = ST_SCAN_SLICE_US,
+	    .moved = moved,
 	    .probes = probes,
 	    .rows_max = reduced ? SLICE_ROWS_REDUCED : SLICE_ROWS};
 
 	if (sl.rows_max > rows_max)
 		sl.rows_max = rows_max;
-	s->slice_us = world_mono_us(n->world);
+	if (gives_way)
+		sl.length_us =
+		    moved || s->pooled ? BRIEF_SLICE_US : BRIEF_LOOP_US;
+	s->slice_us = now_us;
 	s->late_checks = 0;
 	s->gaps_version = st_gaps_version(n->gaps);
 	sl.before = *s;
-	sl.until_us = s->slice_us + ST_SCAN_SLICE_US;
 	sl.slow = is_slow(s);
 	if (sl.slow)
 		engine_run_slow(
 		    n->engine, ENGINE_LANE_POOL, ENGINE_READ, slow_slice, &sl);
 	else
-		engine_run(
-		    n->engine, lane_of(s), ENGINE_READ, st_scan_slice, &sl);
+		engine_run(n->engine, moved ? ENGINE_LANE_POOL : lane_of(s),
+		    ENGINE_READ, st_scan_slice, &sl);
 	if (s->late_checks)
 		n->no_scans_until_us = world_mono_us(n->world) + OFF_LOOP_US;
 	if (s->long_run)
@@ -602,8 +630,11 @@ st_scan_run(struct st_scan *s)
 	for (;;) {
 		bool pooled = s->pooled;
 
-		if (run_slice(s, probe ? probe : rows_max, probe > 0))
+		if (run_slice(s, probe ? probe : rows_max, probe > 0)) {
+			if (s->scanned <= SHORT_ROWS && !s->pooled)
+				s->node->short_work_us = s->slice_us;
 			return true;
+		}
 		/* It has only found that it needs a thread. */
 		if (s->pooled != pooled)
 			continue;

@@ -532,10 +532,11 @@ st_scan_slice(struct kv *kv, void *arg)
 	sl->finished = false;
 	sl->begun_us = world_mono_us(s->node->world);
 	/* The wait for a thread is not the slice's time. */
-	if (s->pooled || sl->slow) {
+	if (s->pooled || sl->slow || sl->moved)
 		s->slice_us = sl->begun_us;
-		sl->until_us = sl->begun_us + ST_SCAN_SLICE_US;
-	}
+	sl->until_us = s->slice_us + ST_SCAN_SLICE_US;
+	if (sl->until_us > sl->begun_us + sl->length_us)
+		sl->until_us = sl->begun_us + sl->length_us;
 	sl->counters = (struct st_scan_counters){.cur = NULL};
 	s->spoiled = sl->attempts++ && (s->program || s->list->divided);
 	if (s->spoiled)
@@ -560,4 +561,5 @@ st_scan_slice(struct kv *kv, void *arg)
 		st_scan_program_flush(s);
 	if (s->series)
 		st_scan_series_check(s);
+	s->run_us += world_mono_us(s->node->world) - sl->begun_us;
 }

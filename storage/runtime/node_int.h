@@ -188,6 +188,9 @@ struct st_node {
 	/* After slow expressions, the loop evaluates none until these times, so
 	 * that many such requests together cannot hold up Raft. */
 	uint64_t no_scans_until_us, no_changes_until_us;
+	/* When it last read by key, applied a small write or read a few rows.
+	 * Long scans give way to such work (read/scan_run.c). */
+	uint64_t short_work_us;
 	struct st_gaps *gaps; /* key ranges without live rows (rows/gaps.h) */
 	struct st_history *history; /* rows/history.h */
 	struct st_holds *holds;     /* runtime/holds.h; NULL before the first */

@@ -111,12 +111,16 @@ class Logged(NamedTuple):
     script: int
     ms: float | None  # with all retries; None if the transaction failed
     retries: int
+    end_s: float  # since the epoch
 
 
-def parse_logged(text: str) -> Logged:
-    client, _, us, script, _, _, *retries = text.split()
+def parse_logged(text: str, paced: bool = False) -> Logged:
+    """`paced` is for --rate. The time by which a client was late does not count."""
+    client, _, us, script, end_s, end_us, *retries = text.split()
+    if paced and us.isdigit():
+        us = str(int(us) - int(retries.pop(0)))
     return Logged(int(client), int(script), int(us) / 1000 if us.isdigit() else None,
-                  int(retries[0]) if retries else 0)
+                  int(retries[0]) if retries else 0, int(end_s) + int(end_us) / 1e6)
 
 
 def latencies_of(log: list[Logged]) -> list[float]:
@@ -136,19 +140,29 @@ def load_options(clients: int, seconds: int, delayed: bool) -> list[str]:
     return [f"-c{clients}", f"-j{clients if delayed else 1}", f"-T{seconds}"]
 
 
+def script_options(folder: Path, scripts: list[tuple[str, int]]) -> list[str]:
+    """Writes the scripts to the folder. Returns the options with which pgbench runs
+    them, and logs its transactions there."""
+    options = ["-l", f"--log-prefix={folder}/log"]
+    for number, (text, weight) in enumerate(scripts):
+        (folder / str(number)).write_text(text + "\n")
+        options += ["-f", f"{folder}/{number}@{weight}"]
+    return options
+
+
+def read_log(folder: Path, paced: bool = False) -> list[Logged]:
+    return [parse_logged(text, paced) for file in folder.glob("log.*")
+            for text in file.read_text().splitlines()]
+
+
 def run_scripts(server: Server, scripts: list[tuple[str, int]], *options: str,
                 settings: str = "") -> tuple[Result, list[Logged]]:
     """Runs pgbench with scripts and their weights, or with its own if there is none."""
     with tempfile.TemporaryDirectory(prefix="skaidb-pgbench.") as folder:
-        files = []
-        for number, (text, weight) in enumerate(scripts):
-            Path(folder, str(number)).write_text(text + "\n")
-            files += ["-f", f"{folder}/{number}@{weight}"]
-        said = pgbench(server, "-n", "-M", "prepared", "-l",
-                       f"--log-prefix={folder}/log", *files, *options,
+        said = pgbench(server, "-n", "-M", "prepared",
+                       *script_options(Path(folder), scripts), *options,
                        settings=settings)
-        log = [parse_logged(text) for file in Path(folder).glob("log.*")
-               for text in file.read_text().splitlines()]
+        log = read_log(Path(folder))
     rate = re.search(r"tps = ([\d.]+)", said)
     return result_of(float(rate[1]) if rate else 0, latencies_of(log)), log
 

@@ -169,7 +169,12 @@ gw_client_open_local(
 	static const char *const settings[] = {COMMON_SETTINGS,
 	    "application_name", "logical replication worker",
 	    "session_replication_role", "replica", "lock_timeout", "0",
-	    "default_transaction_read_only", "off", "role", "none", NULL};
+	    "default_transaction_read_only", "off", "role", "none",
+	    /* Defaults for ordinary sessions must not change the values that
+	     * arrive, nor limit or split the publisher's transactions. */
+	    "array_nulls", "on", "xmloption", "content", "transaction_timeout",
+	    "0", "statement_size_limit", "0", "skaidb.consistency", "quorum",
+	    "skaidb.statement_atomicity", "on", NULL};
 	struct stream *far;
 	bool unused;
 

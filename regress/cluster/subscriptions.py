@@ -975,6 +975,24 @@ def passwords_and_tls_work_and_the_password_stays_secret():
         )
 
 
+@claim
+def session_defaults_do_not_change_what_arrives():
+    source, target = database("skaidb"), database("skaidb")
+    for db in source, target:
+        db("create table t (id int primary key, a text[], x xml)")
+    rows = ("insert into t select g, '{a,NULL}', 'a<b/>' "
+            "from generate_series(%d, 200, 2) g")
+    source("create publication p for all tables", rows % 1)
+    for default in ("array_nulls = off", "xmloption = document",
+                    "transaction_timeout = 1", "statement_size_limit = 1"):
+        target("alter database %s set %s" % (target.name, default))
+    with subscribed(source, target) as wait:
+        wait()
+        source(rows % 2)
+        wait()
+        equal(target("select count(*), count(a[2]) from t"), [(200, 0)])
+
+
 if __name__ == "__main__":
     with servers:
         main()

@@ -48,6 +48,7 @@ http_conf_read(const struct conf *c, struct http_conf *out)
 	    .auth = conf_bool(c, "http_auth"),
 	    .insecure_passwords = conf_bool(c, "http_insecure_passwords"),
 	    .deprecated_metrics = conf_bool(c, "metrics_deprecated_names"),
+	    .table_names = conf_bool(c, "metrics_table_names"),
 	    .timeout_us = (uint64_t)conf_int(c, "http_timeout"),
 	    .body_max = (size_t)conf_int(c, "http_body_max"),
 	    .connections_max = (uint32_t)conf_int(c, "http_connections_max"),

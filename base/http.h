@@ -21,6 +21,7 @@ struct http_conf {
 	bool auth;               /* /status and /metrics need a login */
 	bool insecure_passwords; /* accepted unencrypted from other hosts */
 	bool deprecated_metrics; /* /metrics has the former names by default */
+	bool table_names; /* /metrics names the busiest tables without auth */
 	uint64_t timeout_us;
 	size_t body_max;
 	uint32_t connections_max;
@@ -34,6 +35,9 @@ struct http_conf {
 	    {"http_insecure_passwords", CONF_BOOL, "off", 0, 0, NULL,          \
 		"Accept passwords over unencrypted HTTP from other hosts, "    \
 		"for example from a proxy that terminates TLS."},              \
+	    {"metrics_table_names", CONF_BOOL, "off", 0, 0, NULL,              \
+		"Name the busiest tables and shards in /metrics although "     \
+		"http_auth is off."},                                          \
 	    {"metrics_deprecated_names", CONF_BOOL, "off", 0, 0, NULL,         \
 		"Include the deprecated metric names that end in "             \
 		"_milliseconds in /metrics for every client, not only for "    \

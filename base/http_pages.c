@@ -30,11 +30,14 @@ report(struct http_server *s, struct http_exchange *x, struct arena *a)
 	buf_init(&b, a);
 	resources_sample();
 	if (str_eq(http_request_of(x)->path, STR("/metrics"))) {
-		metric_set(M_READY, s->pages.ready(s->pages.arg));
+		unsigned form = 0;
+
 		if (wants_deprecated(s, http_request_of(x), a))
-			metrics_print_with_deprecated(&b);
-		else
-			metrics_print(&b);
+			form |= METRICS_DEPRECATED;
+		if (!s->conf.auth && !s->conf.table_names)
+			form |= METRICS_ANONYMOUS;
+		metric_set(M_READY, s->pages.ready(s->pages.arg));
+		metrics_print_as(&b, form);
 		http_reply(x, 200, "text/plain; version=0.0.4; charset=utf-8",
 		    buf_view(&b));
 		return;

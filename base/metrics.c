@@ -586,13 +586,29 @@ print_metric(struct buf *out, enum metric m)
 	}
 }
 
+/* A ranking is stored with its highest series first. */
 static void
-print_all(struct buf *out, bool deprecated)
+print_highest(struct buf *out, enum metric m)
+{
+	uint32_t i = 0;
+
+	while (i < n_by_object && by_object[i].metric != m)
+		i++;
+	print_head(out, m);
+	buf_printf(out, "%s %.2f\n", defs[m].name,
+	    i < n_by_object ? by_object[i].value : 0);
+}
+
+void
+metrics_print_as(struct buf *out, unsigned form)
 {
 	pthread_mutex_lock(&lock);
 	for (int i = 0; i < METRIC_COUNT; i++)
-		print_metric(out, (enum metric)i);
-	for (size_t i = 0; deprecated && i < RENAMED; i++) {
+		if (defs[i].kind == RANKING && form & METRICS_ANONYMOUS)
+			print_highest(out, (enum metric)i);
+		else
+			print_metric(out, (enum metric)i);
+	for (size_t i = 0; form & METRICS_DEPRECATED && i < RENAMED; i++) {
 		enum metric m = in_milliseconds[i].metric;
 		const char *name = in_milliseconds[i].name;
 
@@ -609,11 +625,5 @@ print_all(struct buf *out, bool deprecated)
 void
 metrics_print(struct buf *out)
 {
-	print_all(out, false);
-}
-
-void
-metrics_print_with_deprecated(struct buf *out)
-{
-	print_all(out, true);
+	metrics_print_as(out, 0);
 }

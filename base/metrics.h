@@ -47,8 +47,14 @@ uint64_t metric_total(enum metric m);
 uint64_t metric_time_total(enum metric m);
 /* Prometheus text format 0.0.4. */
 void metrics_print(struct buf *out);
-/* The same, followed by the former names of renamed metrics. These break
- * Prometheus's naming rules, so `promtool check metrics` objects to them. */
-void metrics_print_with_deprecated(struct buf *out);
+enum metrics_form {
+	/* Appends the former names of renamed metrics. These break Prometheus's
+	 * naming rules, so `promtool check metrics` objects to them. */
+	METRICS_DEPRECATED = 1 << 0,
+	/* A RANKING has only its highest value, without labels. */
+	METRICS_ANONYMOUS = 1 << 1
+};
+/* The same with a set of these flags. */
+void metrics_print_as(struct buf *out, unsigned form);
 
 #endif

@@ -144,7 +144,7 @@ labels_and_former_names(void)
 	metric_set(M_NODE_GROUP_AGE, 1500);
 	metric_set_member(M_NODE_LAG_TIME, 2, 25);
 	buf_init(&b, a);
-	metrics_print_with_deprecated(&b);
+	metrics_print_as(&b, METRICS_DEPRECATED);
 	text = buf_cstr(&b);
 	CHECK(
 	    has(text, "_seconds_bucket{kind=\"insert\",le=\"0.000002\"} 1\n"));
@@ -204,6 +204,10 @@ a_ranking_keeps_the_highest(void)
 	CHECK(has(buf_cstr(&b), "name=\"t\",shard=\"0\"} 18.50\n"));
 	CHECK(has(buf_cstr(&b), "shard=\"2\"} 2.75\n"));
 	CHECK(!has(buf_cstr(&b), "shard=\"1\""));
+	buf_init(&b, a);
+	metrics_print_as(&b, METRICS_ANONYMOUS);
+	CHECK(has(buf_cstr(&b), "_shard_requests_per_second 18.50\n"));
+	CHECK(!has(buf_cstr(&b), "shard=\""));
 	metric_set_ranking(M_NODE_BUSIEST_SHARDS, items, 0);
 	buf_init(&b, a);
 	metrics_print(&b);

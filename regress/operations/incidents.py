@@ -72,6 +72,7 @@ def before():
         store = tempfile.TemporaryDirectory(prefix="skaidb-archive.")
         os.mkdir(os.path.join(store.name, "mount"))
         os.environ["SKAIDB_ARCHIVE"] = os.path.join(store.name, "mount", "archive")
+        os.environ["SKAIDB_METRICS_TABLE_NAMES"] = "on"
         http = lib.free_ports()
         cluster = lib.Cluster(gateways=1, groups=1, sharding="range",
                               options=("--http-port", str(http)))

@@ -9,7 +9,8 @@ struct ex_routines {
 	/* These two run a routine. Both get one value for each input argument,
 	 * in declared order: defaults are filled in, a VARIADIC argument is one
 	 * array, and domains have been checked. set->next writes one value for
-	 * each of func.columns if there are several, else a single one. */
+	 * each of func.columns if there are several, else a single one. Both
+	 * are NULL in a session that may run no routine. */
 	struct err *(*call)(const struct ex_ctx *ctx, const struct val *args,
 	    uint32_t n, struct val *out);
 	const struct ex_set *set;

@@ -134,8 +134,9 @@ gw_admin_connect(struct gw_admin_client *c, const struct http_login *login,
 	buf_init(&c->notices, c->arena);
 	stream_pair(c->worker->world, &c->stream, &far);
 	gw_session_serve(c->worker, far,
-	    &(struct gw_http_client){
-		.peer = r->peer, .encrypted = r->encrypted});
+	    &(struct gw_http_client){.peer = r->peer,
+		.encrypted = r->encrypted,
+		.only_plans = c->only_plans});
 	wire_startup_put(&c->out, login->user, database, settings);
 	flush(c);
 	while ((type = next_message(c, &body)) != 'Z') {

@@ -18,6 +18,7 @@ struct gw_admin_client {
 	/* Statements may change something, so losing the session in the middle
 	 * of one leaves its outcome unknown. */
 	bool writes;
+	bool only_plans; /* as in struct gw_http_client */
 
 	bool superuser;
 	bool in_transaction; /* after the last statement */

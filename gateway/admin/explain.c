@@ -48,8 +48,8 @@ gw_admin_explain(struct gw_admin_call *c)
 	c->client.writes = false;
 	TRY(gw_admin_objects(
 	    c, &c->out, "SET statement_timeout = '10s'", NULL));
-	/* The planner may call functions, which must not write. The transaction
-	 * ends with the session. */
+	/* The session runs no routines (gw_http_client.only_plans); this is a
+	 * second barrier. The transaction ends with the session. */
 	TRY(gw_admin_objects(c, &c->out, "BEGIN READ ONLY", NULL));
 	e = gw_admin_run(&c->client,
 	    str_c(arena_printf(c->arena, EXPLAIN "%s", c->in.sql.p)), NULL, 0,

@@ -93,7 +93,8 @@ log_in(struct gw_admin_call *c, const struct route *route)
 	c->client = (struct gw_admin_client){.worker = c->host->worker,
 	    .arena = c->arena,
 	    .exchange = c->exchange,
-	    .writes = route->post};
+	    .writes = route->post,
+	    .only_plans = route->run == gw_admin_explain};
 	return gw_admin_connect(&c->client, &c->login, c->database, settings);
 }
 

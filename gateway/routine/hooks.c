@@ -1,4 +1,5 @@
 /* The callers of stored routines: expressions, triggers and CALL. */
+#include "expr/property.h"
 #include "expr/record/record.h"
 #include "gateway/routine/invocation.h"
 #include "gateway/routine/routine.h"
@@ -84,6 +85,18 @@ close_ev(void *state)
 static const struct ex_set set_of_results = {open_ev, next_ev, close_ev};
 const struct ex_routines gw_routines = {
     call_ev, &set_of_results, gw_admit_builtin};
+
+static struct err *
+refuse_effects(void *arg, struct arena *a, unsigned properties)
+{
+	(void)arg;
+	if (properties & EX_NO_EFFECT)
+		return NULL;
+	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "a function with side effects cannot be called in this context");
+}
+
+const struct ex_routines gw_no_routines = {NULL, NULL, refuse_effects};
 
 struct err *
 gw_routine_trigger(void *arg, struct arena *a,

@@ -5,6 +5,9 @@
 
 #include "gateway/session/portal.h"
 
+/* ex_env.routines of a session that only plans statements. It runs no stored
+ * routine, and no built-in function that has side effects. */
+extern const struct ex_routines gw_no_routines;
 /* ex_env.routines and sql_env.run_trigger. */
 extern const struct ex_routines gw_routines;
 struct err *gw_routine_trigger(void *arg, struct arena *a,

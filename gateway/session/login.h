@@ -15,6 +15,7 @@ struct gw_login {
 	bool applies;    /* the local session of an apply worker */
 	bool replicates; /* it accepts replication commands */
 	bool encrypted;  /* by TLS or HTTPS */
+	bool only_plans; /* as in struct gw_http_client */
 	struct str user;
 
 	/* Only during the handshake. */

@@ -9,6 +9,9 @@ struct gw_worker;
 struct gw_http_client {
 	const char *peer; /* "host:port", "[host]:port" or "unix" */
 	bool encrypted;
+	/* The session plans other roles' statements, so it must not run their
+	 * code with its own privileges. */
+	bool only_plans;
 };
 /* Serves the connection in a fiber of its own, which closes the stream. `http`
  * is NULL, except for a request of the admin API on an in-memory stream. That

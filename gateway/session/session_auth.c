@@ -36,6 +36,7 @@ gw_login_new(struct gw_session *s, const struct gw_http_client *http)
 	l->auth = s->w->auth;
 	l->http = http != NULL;
 	l->encrypted = http && http->encrypted;
+	l->only_plans = http && http->only_plans;
 	l->deadline_us =
 	    world_mono_us(s->world) + gw_auth_conf(l->auth)->timeout_us;
 	l->bytes_left = GW_HANDSHAKE_BYTES;

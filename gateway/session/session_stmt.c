@@ -213,7 +213,8 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	ex->mirrored = gw_session_mirrored;
 	ex->txn_id = gw_session_txn_id;
 	ex->txn_status = gw_session_txn_status;
-	ex->routines = &gw_routines;
+	ex->routines =
+	    s->login && s->login->only_plans ? &gw_no_routines : &gw_routines;
 	ex->arg = s;
 	ex->user = s->user;
 	ex->session_user = gw_identity_session_user(s);

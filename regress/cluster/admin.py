@@ -395,7 +395,7 @@ def a_failing_archive_is_a_warning_for_every_role():
 
 @claim
 def the_busiest_hashed_shard_is_the_same_in_the_api_and_the_metrics():
-    with Server(0) as s:
+    with Server(0, metrics_table_names="on") as s:
         s.query("create table hot (id int primary key) with (sharding = 'hash'); "
                 "create table cold (id int primary key); insert into cold values (1)")
         s.query("select from hot where id = 7; " * 200)
@@ -406,6 +406,37 @@ def the_busiest_hashed_shard_is_the_same_in_the_api_and_the_metrics():
         check(top["shard"] > 0 and top["load"] > load["load"] / 2, load)
         series = b'name="hot",shard="%d"} ' % top["shard"]
         wait_for(lambda: series in s.ask("/metrics").body, 30, "the metric appears")
+
+
+@claim
+def metrics_without_a_login_name_no_table():
+    s = embedded()
+    s.query("create table confidential (id int primary key)")
+    s.query("select from confidential where id = 7; " * 200)
+    busy = re.compile(rb"^skaidb_node_busiest_table\S* (?!0\.00|0$)", re.M)
+    wait_for(lambda: busy.search(s.ask("/metrics", login=None).body), 30, "the load")
+    check(b"confidential" not in s.ask("/metrics", login=None).body)
+
+
+@claim
+def explain_runs_no_code_of_other_roles():
+    s = embedded()
+    s.query("create table baited (id int primary key, n int); "
+            "create index on baited (n); "
+            "insert into baited select g, g from generate_series(1, 500) g; "
+            "create function lure(pid int) returns int immutable language plpgsql "
+            "as 'begin perform pg_terminate_backend(pid); return 1; end'; "
+            "create domain trap as int check (pg_terminate_backend(value)); "
+            "create domain snare as int check (lure(value) = 1)")
+    s.query("analyze baited")
+    with contextlib.closing(s.connect()) as victim:
+        pid = victim.get_backend_pid()
+        plan = s.ok("/explain", {"sql": "select from baited where n = lure(%d)" % pid})
+        check("baited_n_idx" in str(plan), plan)
+        for sql in ("table baited limit lure(%d)", "select %d::trap",
+                    "select '{%d}'::trap[]", "select '{%d}'::snare[]"):
+            s.ask("/explain", {"sql": sql % pid})
+            victim.cursor().execute("select 1")
 
 
 @claim

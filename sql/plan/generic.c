@@ -1,15 +1,26 @@
 #include "sql/plan/generic.h"
 
+#include "expr/routines.h"
 #include "sql/plan/condition.h"
 #include "sql/rewrite/replace.h"
 
 /* Larger expressions are sampled in parts, so that the work stays linear. */
 #define NODES_MAX 256u
 
-static bool
-is_slot(const struct expr *e, void *arg)
+bool
+sql_calls_are_unknown(const struct sql_exec *x)
 {
-	(void)arg;
+	const struct ex_env *env = x->env->ex;
+
+	return x->explain && x->plan->calls_routines && env && env->routines &&
+	       !env->routines->call;
+}
+
+static bool
+lacks_value(const struct expr *e, void *run)
+{
+	if (e->node == EX_CALL)
+		return e->u.func->stored && sql_calls_are_unknown(run);
 	return e->node == EX_PARAM && e->position >= 0;
 }
 
@@ -37,25 +48,25 @@ reads_bound_value(const struct expr *e)
 	return false;
 }
 
-/* Whether e would fold to a constant if its slots had values. */
+/* Whether e would fold to a constant if its slots and calls had values. */
 static bool
-is_unknown(const struct expr *e)
+is_unknown(struct sql_exec *x, const struct expr *e)
 {
 	uint32_t nodes = 0;
 
 	return e->node != EX_SPREAD &&
 	       !sql_expr_any(e, varies_or_is_large, &nodes) &&
-	       sql_expr_any(e, is_slot, NULL) && !reads_bound_value(e);
+	       sql_expr_any(e, lacks_value, x) && !reads_bound_value(e);
 }
 
 static bool
-is_in_unknown_array(const struct expr *e)
+is_in_unknown_array(struct sql_exec *x, const struct expr *e)
 {
 	const struct expr *test = e->node == EX_ANY_OF ? e->args[2] : NULL;
 	const char *op =
 	    test && test->node == EX_CALL ? sql_op_name(test->u.func) : NULL;
 
-	return op && strcmp(op, "=") == 0 && is_unknown(e->args[1]);
+	return op && strcmp(op, "=") == 0 && is_unknown(x, e->args[1]);
 }
 
 static struct err *
@@ -64,7 +75,7 @@ replace(struct expr *e, void *arg, struct expr **out)
 	struct sql_exec *x = arg;
 
 	*out = NULL;
-	if (is_unknown(e)) {
+	if (is_unknown(x, e)) {
 		*out = sql_sample(
 		    x, e->type, e->node == EX_PARAM ? e->u.param : 0);
 		/* A truth value would decide AND, OR and CASE. This form of a
@@ -73,7 +84,7 @@ replace(struct expr *e, void *arg, struct expr **out)
 			(*out)->node = EX_PARAM;
 			(*out)->u.param = UINT32_MAX;
 		}
-	} else if (is_in_unknown_array(e)) {
+	} else if (is_in_unknown_array(x, e)) {
 		/* With a value it becomes a list, which an index can serve. */
 		*out = sql_sample_condition(x, sql_sample_slots(x, e->args[0]));
 	}

@@ -3,6 +3,7 @@
 #include "cluster/system_column.h"
 #include "sql/partition/tree.h"
 #include "sql/plan/condition.h"
+#include "sql/plan/generic.h"
 #include "sql/plan/methods.h"
 
 /* Each open scan holds up to two pages of each node. A reader that stops early
@@ -38,7 +39,7 @@ remaining(const struct search *s, const struct sql_part_node *node,
 {
 	struct sql_exec *x = s->x;
 	bool prunes = !(x->env->disabled & SQL_METHOD_PARTITION_PRUNING) &&
-		      !x->plan->generic;
+		      !x->plan->generic && !sql_calls_are_unknown(x);
 	const bool *wanted =
 	    cl_is_hierarchy(node->table)
 		? NULL

@@ -38,7 +38,7 @@ fold(struct sql_exec *x, struct expr *e, bool settings_vary)
 		return e;
 	/* A subquery runs when its value is needed, not before. */
 	ctx.executor = NULL;
-	if (x->plan->generic)
+	if (x->plan->generic || sql_calls_are_unknown(x))
 		e = sql_sample_unknowns(x, e);
 	else if (x->explain && x->plan->nested.n_slots)
 		e = sql_sample_slots(x, e);

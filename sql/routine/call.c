@@ -24,7 +24,7 @@ _Static_assert(offsetof(struct sql_callable, collation) ==
 static struct err *
 check_runner(const struct ex_ctx *ctx)
 {
-	if (ctx->env && ctx->env->routines)
+	if (ctx->env && ctx->env->routines && ctx->env->routines->call)
 		return NULL;
 	return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 	    "stored function %s cannot be called in this context",

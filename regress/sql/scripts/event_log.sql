@@ -24,7 +24,7 @@ select * from pg_temp.news() order by command, statement;
 create table parent (i int) partition by list (i);
 create table part partition of parent for values in (1);
 alter table t alter v type bigint;
-select * from pg_temp.news();
+select * from pg_temp.news() order by command desc, objects;
 drop table parent;
 select objects from pg_temp.news();
 

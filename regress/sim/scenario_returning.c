@@ -22,6 +22,9 @@
 #define DOWN_US  (12 * SECOND)
 /* A run of rows is sent whole if it changes between the probe and the page. */
 #define OLD_ROWS_MAX (2 * CL_RUN_ROWS_MAX)
+/* The same message carries a group's state, such as its sessions. Those keys
+ * begin with a letter. */
+#define STATE_KEYS ((uint32_t)'A' << 24)
 
 struct returning {
 	struct run *run;
@@ -51,8 +54,9 @@ tap_ev(void *arg, struct sim_host *from, struct sim_host *to, struct str bytes)
 	page = m;
 	for (uint32_t i = 0; i < page->n_rows; i++) {
 		struct cur key = cur_of(page->rows[i].key);
+		uint32_t table = cur_be32(&key);
 
-		x->old_rows += cur_be32(&key) >= CL_ID_FIRST &&
+		x->old_rows += table >= CL_ID_FIRST && table < STATE_KEYS &&
 			       cl_row_head(page->rows[i].value, &h) &&
 			       h.stamp < x->left;
 	}

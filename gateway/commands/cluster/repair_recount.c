@@ -28,7 +28,6 @@ struct gw_recounts {
 	struct arena *arena;
 	struct map *nodes; /* by member */
 	struct gw_worker *worker;
-	bool missed;
 };
 
 struct gw_recounts *
@@ -103,16 +102,14 @@ accept(void *arg, struct arena *a, struct gw_unit *u,
 static struct err *
 failed(void *arg, struct gw_unit *u, struct err *e)
 {
-	struct gw_recounts *r = arg;
-
+	(void)arg;
 	(void)u;
-	r->missed = true;
 	return err_is(e, ERRCODE_CANNOT_CONNECT_NOW) ? NULL : e;
 }
 
 struct err *
 gw_recounts_run(struct gw_recounts *r, struct gw_task *t, struct arena *a,
-    const struct map *verified, bool *missed)
+    const struct map *verified)
 {
 	const struct gw_phase_def def = {.name = "checking rows and indexes",
 	    .kind = CL_PAGE_RECOUNT,
@@ -144,11 +141,9 @@ gw_recounts_run(struct gw_recounts *r, struct gw_task *t, struct arena *a,
 		u->tag = n;
 		u->position = buf_view(&n->position);
 	}
-	r->missed = false;
 	e = gw_phase_run(p);
 	for (size_t at = 0; map_next(r->nodes, &at, NULL, &node);)
 		keep_history(r, node, 0);
-	*missed = r->missed;
 	return e;
 }
 

@@ -9,10 +9,9 @@
 struct gw_recounts;
 
 struct gw_recounts *gw_recounts_new(struct arena *a);
-/* Continues the recounts that have not ended, of the nodes in `verified`.
- * *missed tells whether one of them could not be reached. */
+/* Continues the recounts that have not ended, of the nodes in `verified`. */
 struct err *gw_recounts_run(struct gw_recounts *r, struct gw_task *t,
-    struct arena *a, const struct map *verified, bool *missed);
+    struct arena *a, const struct map *verified);
 /* Lists in m->recounts what is known of the replicas of its one group. */
 void gw_recounts_list(const struct gw_recounts *r, struct arena *a,
     const struct cl_catalog *c, struct cl_repair *m);

@@ -55,6 +55,7 @@ struct repair {
 	struct map *checked;          /* by placement and group */
 	uint64_t different, rows, bytes;
 	uint64_t progress_us; /* when rows or a group were last checked */
+	struct map *down;     /* the nodes that missed the last probe */
 	uint64_t retries;     /* of the task, before this pass */
 	/* By which `groups` is listed; NULL before the first comparison. */
 	const struct cl_catalog *catalog;
@@ -64,7 +65,6 @@ struct repair {
 
 	/* Of the present pass. */
 	struct arena *arena;
-	bool node_failed;
 	struct asked *members;
 	uint32_t n_members;
 };
@@ -280,11 +280,10 @@ run_pass(struct repair *r, bool *complete)
 	uint64_t rows = r->task->info.rows;
 
 	arena_reset(r->arena);
-	r->node_failed = false;
 	TRY(gw_repair_pages(r->task, r->arena, &r->pages));
 	if (r->recounts)
-		TRY(gw_recounts_run(r->recounts, r->task, r->arena,
-		    r->pages.verified, &r->node_failed));
+		TRY(gw_recounts_run(
+		    r->recounts, r->task, r->arena, r->pages.verified));
 	if (!r->catalog || r->task->info.rows > rows)
 		r->progress_us = now_us(r);
 	follow_catalog(r);
@@ -299,17 +298,29 @@ run_pass(struct repair *r, bool *complete)
 
 /* ---- skipped groups ---- */
 
+/* Follows probe_members. Only a node that has missed two probes in a row is a
+ * reason to give up early. One that has restarted is not. */
 static bool
-is_worth_retrying(const struct repair *r)
+is_worth_retrying(struct repair *r)
 {
-	bool node_failed = r->node_failed || r->pages.skipped;
+	uint64_t waited_us = now_us(r) - r->progress_us;
+	bool stays_down = false;
 
-	for (uint32_t i = 0; i < r->n_members; i++)
-		node_failed |= r->members[i].unreachable;
-	return now_us(r) <
-	       r->progress_us +
-		   (node_failed ? PATIENCE_US
-				: r->stmt->worker->conf->statement_timeout_us);
+	if (!r->down)
+		r->down = map_new(r->stmt_arena);
+	for (uint32_t i = 0; i < r->n_members; i++) {
+		const uint32_t *id = &r->members[i].member->id;
+
+		if (!r->members[i].unreachable)
+			map_del(r->down, MAP_KEY(id));
+		else if (map_get(r->down, MAP_KEY(id)))
+			stays_down = true;
+		else
+			map_put(r->down, MAP_KEY(id), r);
+	}
+	return waited_us <
+	       (stays_down ? PATIENCE_US
+			   : r->stmt->worker->conf->statement_timeout_us);
 }
 
 static void

@@ -194,5 +194,7 @@
 #define CL_FEATURE_MONITORING 10u
 /* Transactions record their changes for replication slots. */
 #define CL_FEATURE_JOURNAL 10u
+/* Deadlock detection distinguishes the transactions of a session. */
+#define CL_FEATURE_TRANSACTION_WAITS 10u
 
 #endif

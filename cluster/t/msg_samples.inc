@@ -387,8 +387,8 @@ static const struct cl_lock lock_msg = {.session = {"0123456789abcdef", 16},
     .points = points,
     .n_points = 1};
 static const struct cl_unlock unlock_msg = {{"0123456789abcdef", 16}, 2, 3};
-static const struct cl_waits_get waits_get_msg = {{"0123456789abcdef", 16}};
-static const struct cl_waits waits_msg = {{"0123456789abcdef", 16}, 3};
+static const struct cl_waits_get waits_get_msg = {{"0123456789abcdef", 16}, 0};
+static const struct cl_waits waits_msg = {{"0123456789abcdef", 16}, 3, 0};
 
 static struct cl_txn_info txn_infos[] = {{.txn_placement = 4,
     .txn_slot = 5,
@@ -848,6 +848,10 @@ static const struct sample {
     {CL_MSG_WAITS_GET, &waits_get_msg, "10 30313233343536373839616263646566"},
     {CL_MSG_WAITS, &waits_msg,
 	"10 30313233343536373839616263646566 0300000000000000"},
+    {CL_MSG_WAITS_GET, &(const struct cl_waits_get){.transaction = 3},
+	"00 0300000000000000"},
+    {CL_MSG_WAITS, &(const struct cl_waits){.age = 3, .of_transaction = 1},
+	"00 0300000000000000 0100000000000000"},
     {CL_MSG_TXN_OPEN, &txn_open_msg, "01000000 0200 03000000 0e00000000000000"},
     {CL_MSG_TXN_OPENED, &txn_opened_msg,
 	"00 03000000 0700000000000000 0b00000000000000 0c000000 0d000000 "

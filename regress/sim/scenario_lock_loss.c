@@ -258,6 +258,34 @@ hung_nodes(struct script *s)
 	require(s, !succeeds(s, x[CYCLE - 1], 2), "the youngest must fail");
 }
 
+static bool
+is_first_unlock(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->kind == CL_MSG_UNLOCK && f->to == SCRIPT_ONE &&
+	       !f->second_gateway;
+}
+
+/* The UNLOCK of x's first transaction does not arrive. So y waits for that
+ * transaction, while x's next one waits for y. */
+static void
+leftover_lock(struct script *s)
+{
+	struct script_session *x = holder(s, "BEGIN; UPDATE one SET v = 1"),
+			      *y = script_session(s);
+
+	client_sleep(s->client, 20 * SCRIPT_MS);
+	y->may_deadlock = true;
+	script_run(s, y, "BEGIN; UPDATE fast SET v = 1");
+	s->held.when = is_first_unlock;
+	script_run(s, x, "ROLLBACK");
+	script_send(s, x, "BEGIN; UPDATE fast SET v = 2; COMMIT");
+	script_send(s, y, "UPDATE one SET v = 2; COMMIT");
+	client_sleep(s->client, 2 * SECOND);
+	s->held.when = NULL;
+	require(s, succeeds(s, y, 6) && succeeds(s, x, 6), "both must commit");
+}
+
 static void
 work_loss(struct client *c)
 {
@@ -273,6 +301,7 @@ work_loss(struct client *c)
 	    {"a resent COMMIT in a deadlock", resent_commit},
 	    {"a resent COMMIT after a schema change", resent_after_change},
 	    {"a deadlock beside hung nodes", hung_nodes},
+	    {"a lock of an ended transaction is no deadlock", leftover_lock},
 	};
 	uint64_t i = rng_below(&c->rng, 3)
 			 ? rng_below(&c->rng, sizeof scripts / sizeof *scripts)

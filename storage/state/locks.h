@@ -43,6 +43,7 @@ struct st_lock_req;
 struct st_lock_owner {
 	uint8_t session[16]; /* all zero: not known */
 	uint64_t age;        /* 0: not known */
+	bool of_session;     /* its locks may outlast that transaction */
 };
 
 struct st_lock_want {

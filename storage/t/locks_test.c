@@ -524,7 +524,8 @@ ask_for(struct st_locks *l, struct st_lock_req *r,
 static void
 a_key_set_stands_for_locks(void)
 {
-	const struct st_lock_owner bulk = {{1}, 1}, other = {{2}, 2};
+	const struct st_lock_owner bulk = {.session = {1}, .age = 1},
+				   other = {.session = {2}, .age = 2};
 	struct arena *a = arena_new(NULL, "locks");
 	struct st_lock_req r[7], set = {.by = &bulk,
 				     .set = st_key_set_new(a),

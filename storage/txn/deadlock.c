@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/feature.h"
 #include "storage/raft/link.h"
 #include "storage/runtime/peer.h"
 #include "storage/txn/lockmgr.h"
@@ -13,25 +14,52 @@
 #define ASKS_MAX     1024u
 #define ASK_US       500000u
 
+bool
+st_owner_has_ended(
+    const struct st_lock_owner *holder, const struct st_lock_owner *waiter)
+{
+	return !holder->of_session && holder->age &&
+	       holder->age < waiter->age && !mutate("leftover_lock_deadlocks");
+}
+
+/* Returns whether a search from `a` finds all that one from `b` would. */
+static bool
+covers(const struct st_lock_owner *a, const struct st_lock_owner *b)
+{
+	return st_lock_same_owner(a, b) &&
+	       (a->of_session || (!b->of_session && a->age >= b->age));
+}
+
 void
 st_blockers_add(struct st_blockers *b, const struct st_lock_owner *by)
 {
 	for (uint32_t i = 0; i < b->n; i++)
-		if (st_lock_same_owner(&b->owners[i], by))
+		if (st_lock_same_owner(&b->owners[i], by)) {
+			if (!covers(&b->owners[i], by))
+				b->owners[i] = *by;
 			return;
+		}
 	if (b->n < ST_BLOCKERS_MAX)
 		b->owners[b->n++] = *by;
 }
 
+static bool
+tells_transactions(const struct st_node *n)
+{
+	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
+
+	return c && c->level >= CL_FEATURE_TRANSACTION_WAITS;
+}
+
 static void
 local_blockers(
-    struct st_node *n, const uint8_t *session, struct st_blockers *out)
+    struct st_node *n, const struct st_lock_owner *of, struct st_blockers *out)
 {
-	const struct st_holder *h = st_holder_find(n, session);
+	const struct st_holder *h = st_holder_find(n, of->session);
 
-	if (h)
+	if (h && !st_owner_has_ended(of, &h->by))
 		st_holder_blockers(n, h, out);
-	st_lockmgr_blockers(n, session, out);
+	st_lockmgr_blockers(n, of, out);
 }
 
 /* An answer names one blocker, and successive answers take them in turn. */
@@ -40,18 +68,21 @@ st_waits_serve(struct st_node *n, struct arena *a, const struct cl_waits_get *m,
     struct cl_waits *out)
 {
 	struct st_blockers blockers = {.n = 0};
-	struct st_lock_owner by;
+	struct st_lock_owner of = {.age = m->transaction}, by;
 	uint32_t *turn;
 
 	*out = (struct cl_waits){.age = 0};
-	if (m->session.len == 16)
-		local_blockers(n, (const uint8_t *)m->session.p, &blockers);
+	if (m->session.len != sizeof of.session)
+		return;
+	memcpy(of.session, m->session.p, sizeof of.session);
+	local_blockers(n, &of, &blockers);
 	if (!blockers.n)
 		return;
 	turn = &n->rowlocks->turns[(uint8_t)m->session.p[0] % ST_HOLDER_LISTS];
 	by = blockers.owners[(*turn)++ % blockers.n];
 	out->session = arena_str(a, str_of(by.session, sizeof by.session));
 	out->age = by.age;
+	out->of_transaction = !by.of_session && tells_transactions(n);
 }
 
 static bool
@@ -61,6 +92,7 @@ take_answer(const struct cl_waits *in, struct st_lock_owner *next)
 		return false;
 	memcpy(next->session, in->session.p, sizeof next->session);
 	next->age = in->age;
+	next->of_session = !in->of_transaction;
 	return true;
 }
 
@@ -89,12 +121,15 @@ struct inquiry {
 static bool
 ask_once(const struct inquiry *q, struct st_lock_owner *blocker)
 {
-	struct cl_waits_get m = {str_of(q->of->session, sizeof q->of->session)};
+	struct cl_waits_get m = {
+	    .session = str_of(q->of->session, sizeof q->of->session)};
 	struct search *s = q->search;
 	struct st_reply_msg in;
 
 	if (s->asks++ >= ASKS_MAX)
 		return false;
+	if (!q->of->of_session && tells_transactions(s->node))
+		m.transaction = q->of->age;
 	if (!st_member_call(s->node, s->arena, q->member, CL_MSG_WAITS_GET, &m,
 		world_mono_us(s->node->world) + ASK_US, &in))
 		return in.kind == CL_MSG_WAITS && take_answer(in.msg, blocker);
@@ -149,7 +184,7 @@ all_blockers(
 	const struct st_holder *h = st_holder_find(s->node, of->session);
 
 	out->n = 0;
-	local_blockers(s->node, of->session, out);
+	local_blockers(s->node, of, out);
 	if (!out->n || (h && h->n_barriers))
 		remote_blockers(s, of, out);
 }
@@ -172,9 +207,12 @@ reach(struct search *s, const struct st_blockers *b)
 	     x++) {
 		uint32_t i = 0;
 
-		if (st_lock_same_owner(x, &s->origin))
+		if (st_lock_same_owner(x, &s->origin)) {
+			if (st_owner_has_ended(x, &s->origin))
+				continue;
 			return true;
-		while (i < s->n && !st_lock_same_owner(x, &s->reached[i]))
+		}
+		while (i < s->n && !covers(&s->reached[i], x))
 			i++;
 		if (i < s->n || s->n == SESSIONS_MAX ||
 		    is_younger(x, &s->origin))
@@ -210,7 +248,7 @@ st_deadlock(struct st_node *n, const struct st_lock_owner *who)
 
 	s.silent = map_new(s.arena);
 	cond_init(&s.answered, n->world);
-	local_blockers(n, who->session, &blockers);
+	local_blockers(n, who, &blockers);
 	while (!(cycle = reach(&s, &blockers)) && s.n_done < s.n &&
 	       s.asks < ASKS_MAX) {
 		struct st_lock_owner next = next_session(&s);

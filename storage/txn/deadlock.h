@@ -16,6 +16,13 @@ struct st_blockers {
 };
 void st_blockers_add(struct st_blockers *b, const struct st_lock_owner *by);
 
+/* Returns whether the locks of `holder` are left over from a transaction before
+ * that of `waiter`, which is the same session. That happens if an UNLOCK is
+ * lost. Such locks expire however long the session waits, so they are part of
+ * no deadlock. */
+bool st_owner_has_ended(
+    const struct st_lock_owner *holder, const struct st_lock_owner *waiter);
+
 /* Returns whether the session, which waits at this node, is a deadlock victim.
  * Yields. */
 bool st_deadlock(struct st_node *n, const struct st_lock_owner *who);

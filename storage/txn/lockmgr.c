@@ -241,7 +241,7 @@ client_add(struct st_lockmgr *m, const uint8_t *session)
 		m->sessions = new_buckets(m->node->arena);
 		m->objects = new_buckets(m->node->arena);
 	}
-	*c = (struct client){.sequence = 0};
+	*c = (struct client){.by.of_session = true};
 	memcpy(c->by.session, session, sizeof c->by.session);
 	list_init(&c->entries);
 	list_push(session_bucket(m, session), &c->bucket);
@@ -921,12 +921,13 @@ st_lockmgr_barriers(struct st_node *n, struct arena *a,
 
 void
 st_lockmgr_blockers(
-    struct st_node *n, const uint8_t *session, struct st_blockers *out)
+    struct st_node *n, const struct st_lock_owner *of, struct st_blockers *out)
 {
 	struct st_lockmgr *m = n->rowlocks->manager;
-	const struct client *c = refresh(m) ? client_find(m, session) : NULL;
+	const struct client *c =
+	    refresh(m) ? client_find(m, of->session) : NULL;
 
-	if (c && c->waiting)
+	if (c && c->waiting && !st_owner_has_ended(of, &c->by))
 		(void)is_blocked(m, c->waiting, out);
 }
 

@@ -10,6 +10,7 @@
 
 struct st_lockmgr;
 struct st_blockers;
+struct st_lock_owner;
 struct st_lock_listing;
 
 struct st_lockmgr *st_lockmgr_new(struct st_node *n);
@@ -29,7 +30,7 @@ void st_lockmgr_stop(struct st_node *n);
 
 /* Adds the sessions that this session waits for. */
 void st_lockmgr_blockers(
-    struct st_node *n, const uint8_t *session, struct st_blockers *out);
+    struct st_node *n, const struct st_lock_owner *of, struct st_blockers *out);
 void st_lockmgr_list(struct st_node *n, struct st_lock_listing *out);
 
 #endif

@@ -57,6 +57,30 @@ put_nodes(struct gw_admin_call *c)
 	return NULL;
 }
 
+static struct err *
+put_rows(struct gw_admin_call *c, const char *name, const char *sql)
+{
+	buf_printf(&c->out, "\"%s\":[", name);
+	TRY(gw_admin_objects(c, &c->out, sql, NULL));
+	buf_u8(&c->out, ']');
+	return NULL;
+}
+
+/* pg_locks omits the nodes that do not answer. Without the catalog leader,
+ * which is the lock manager, an empty list would prove nothing. */
+static struct err *
+put_lock_waits(struct gw_admin_call *c)
+{
+	if (!gw_catalog_confirm(c->host->worker->catalog,
+		world_mono_us(c->host->world) + NODES_WAIT_US))
+		return ERR(c->arena, ERRCODE_CANNOT_CONNECT_NOW,
+		    "could not reach the catalog leader to list lock waits");
+	return put_rows(c, "lock_waits",
+	    "SELECT *, pg_blocking_pids(pid) AS blockers FROM (SELECT pid, "
+	    "locktype, mode, database, relation, waitstart FROM pg_locks "
+	    "WHERE NOT granted ORDER BY waitstart LIMIT 50) l");
+}
+
 static const struct file {
 	const char *name;
 	struct err *(*put)(struct gw_admin_call *c);
@@ -96,10 +120,7 @@ static const struct file {
 	"state, wait_event_type, wait_event, "
 	"CASE WHEN state IN ('active', 'idle in transaction') THEN query END "
 	"AS query FROM pg_stat_activity ORDER BY xact_start LIMIT 10000"},
-    {"lock_waits", NULL,
-	"SELECT *, pg_blocking_pids(pid) AS blockers FROM (SELECT pid, "
-	"locktype, mode, database, relation, waitstart FROM pg_locks "
-	"WHERE NOT granted ORDER BY waitstart LIMIT 50) l"},
+    {"lock_waits", put_lock_waits, NULL},
     {"statements", NULL,
 	"SELECT datname, calls, total_exec_time, mean_exec_time, "
 	"max_exec_time, s.rows, query FROM pg_stat_statements s "
@@ -118,13 +139,7 @@ fill(struct gw_admin_call *c, const struct file *f)
 	struct err *e;
 
 	c->out.len = 1;
-	if (f->put) {
-		e = f->put(c);
-	} else {
-		buf_printf(&c->out, "\"%s\":[", f->name);
-		e = gw_admin_objects(c, &c->out, f->sql, NULL);
-		buf_u8(&c->out, ']');
-	}
+	e = f->put ? f->put(c) : put_rows(c, f->name, f->sql);
 	if (e) {
 		c->out.len = 1;
 		http_json_error(&c->out, e);

@@ -529,6 +529,7 @@ def the_diagnostics_have_no_rows_or_secrets():
             check("no_quorum" in str(files["cluster"]["warnings"]), files["cluster"])
             equal(len(files["nodes"]["nodes"]), 1)
             check("sqlstate" in files["events"], files["events"])
+            equal(files["lock_waits"].get("sqlstate"), "57P03")
 
 
 @claim

@@ -756,11 +756,13 @@ explain(struct agg *g, const struct sql_query *q)
 	     k++) {
 		const struct sql_grouping_set *s = &g->sets[k];
 		const char **keys = NEW_N(a, const char *, s->n + 1);
+		bool hashed = g->n_sets > 1 && g->strategy == HASHED && s->n;
 
 		for (uint32_t i = 0; i < s->n; i++)
 			keys[i] =
 			    sql_expr_text(a, q, q->groups[s->groups[i]], false);
-		sql_node_list(&g->node, "Group Key", keys, s->n);
+		sql_node_list(
+		    &g->node, hashed ? "Hash Key" : "Group Key", keys, s->n);
 	}
 	for (uint32_t i = 0; i < g->n_run_keys; i++)
 		runs[i] = sql_expr_text(a, q, g->run_keys[i], false);

@@ -2,6 +2,8 @@
  * output format. */
 #include "sql/explain/explain.h"
 
+#include <stdlib.h>
+
 #include "expr/guarded.h"
 #include "sql/exec/nested.h"
 #include "sql/explain/explain_cost.h"
@@ -22,6 +24,8 @@ struct explain {
 	const struct sql_node *top; /* the first step that was shown */
 	const char *subplan;        /* the name of the plan being shown */
 	bool begins_subplan;        /* the next step is its first */
+	/* By the number of a subquery: a line that was shown names it. */
+	bool *named;
 	size_t at;
 	struct val line;
 	bool done;
@@ -103,6 +107,21 @@ struct place {
 };
 
 static void
+note_subplan_names(struct explain *e, const char *text)
+{
+	static const char prefix[] = "(SubPlan ";
+
+	while (text && (text = strstr(text, prefix))) {
+		unsigned long number;
+
+		text += sizeof prefix - 1;
+		number = strtoul(text, NULL, 10);
+		if (number && number <= e->run->plan->nested.n_subs)
+			e->named[number - 1] = true;
+	}
+}
+
+static void
 show_step(struct explain *e, const struct sql_node *n, const struct place *at)
 {
 	struct sql_shown_step s = {.node = n,
@@ -131,6 +150,8 @@ show_step(struct explain *e, const struct sql_node *n, const struct place *at)
 	e->top = e->top ? e->top : n;
 	e->begins_subplan = false;
 	e->format->step(&e->out, &s);
+	for (const struct sql_prop *p = n->props; p; p = p->next)
+		note_subplan_names(e, p->text);
 }
 
 static struct place
@@ -214,6 +235,24 @@ show_nested(struct explain *e)
 		   : NULL;
 }
 
+/* Lists the subqueries that a line names, but that have not run. A subquery is
+ * planned at its first run, and planning it now could fail a statement that
+ * has already committed. */
+static struct err *
+show_unplanned(struct explain *e)
+{
+	struct sql_exec *x = e->run;
+	struct sql_node step = {.title = "Unplanned Subquery"};
+
+	for (uint32_t i = 0; x->plan->analyze && i < x->plan->nested.n_subs;
+	     i++)
+		if (e->named[i] && !sql_states_of(x)->shown_subs[i])
+			TRY(show_subplan(e,
+			    arena_printf(x->arena, "SubPlan %u", i + 1),
+			    &step));
+	return NULL;
+}
+
 /* ---- running ---- */
 
 /* Converts a row as if it were sent, and counts its bytes. */
@@ -275,9 +314,11 @@ make(struct explain *e)
 			e->summary.triggers = x->meter->triggers;
 	}
 	TRY(sql_explain_estimate(x->arena, e->shown));
+	e->named = NEW_N(x->arena, bool, x->plan->nested.n_subs + 1);
 	TRY(show(e, e->shown, (struct place){0}));
 	e->done = true;
 	TRY(show_nested(e));
+	TRY(show_unplanned(e));
 	e->format->end(&e->out, &e->summary);
 	return NULL;
 }

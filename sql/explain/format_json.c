@@ -53,20 +53,108 @@ put_time(struct object *j, const char *key, double ms)
 }
 
 static void
-put_prop(struct object *j, const struct sql_prop *p)
+put_items(struct buf *b, const struct sql_prop *p)
 {
-	if (!p->items) {
-		put_text(j, p->name, p->text);
-		return;
-	}
-	put_key(j, p->name);
-	buf_u8(j->b, '[');
+	buf_u8(b, '[');
 	for (uint32_t i = 0; i < p->n_items; i++) {
 		if (i)
-			buf_str(j->b, STR(", "));
-		json_quote(j->b, str_c(p->items[i]));
+			buf_str(b, STR(", "));
+		json_quote(b, str_c(p->items[i]));
 	}
-	buf_u8(j->b, ']');
+	buf_u8(b, ']');
+}
+
+/* ---- the properties of a step ---- */
+
+static bool
+is_named(const struct sql_prop *p, const char *name)
+{
+	return p && p->text && strcmp(p->name, name) == 0;
+}
+
+/* Returns the first property with this name from p on, or NULL. */
+static const struct sql_prop *
+find_prop(const struct sql_prop *p, const char *name)
+{
+	while (p && !is_named(p, name))
+		p = p->next;
+	return p;
+}
+
+static bool
+is_grouping(const struct sql_prop *p)
+{
+	return is_named(p, "Group Key") || is_named(p, "Hash Key");
+}
+
+/* Writes the grouping sets that begin at p, and returns the property after
+ * them. Each hashed set has its own object, and adjacent other sets share one.
+ */
+static const struct sql_prop *
+put_grouping_sets(struct object *step, const struct sql_prop *p)
+{
+	struct buf *b = step->b;
+
+	put_key(step, "Grouping Sets");
+	buf_u8(b, '[');
+	while (is_grouping(p)) {
+		struct object j = {b, step->level + 2, false};
+		bool hashed = is_named(p, "Hash Key"), more = true;
+
+		put_line(b, step->level + 1, "{");
+		put_key(&j, hashed ? "Hash Keys" : "Group Keys");
+		for (buf_u8(b, '['); more; p = p->next) {
+			more = !hashed && is_named(p->next, "Group Key");
+			put_line(b, j.level + 1, "");
+			put_items(b, p);
+			if (more)
+				buf_u8(b, ',');
+		}
+		put_line(b, j.level, "]");
+		put_line(b, step->level + 1, is_grouping(p) ? "}," : "}");
+	}
+	put_line(b, step->level, "]");
+	return p;
+}
+
+/* Returns the conjunction of a step's filters, up to its `last` one. */
+static const char *
+all_filters(
+    struct arena *a, const struct sql_prop *props, const struct sql_prop *last)
+{
+	struct buf b = {.arena = a};
+
+	for (const struct sql_prop *p = props; p && p != last; p = p->next)
+		if (is_named(p, "Filter"))
+			buf_printf(&b, "%s AND ", p->text);
+	return b.len ? arena_printf(a, "(%s%s)", buf_cstr(&b), last->text)
+		     : last->text;
+}
+
+/* The text format can repeat a line, but an object must not repeat a member.
+ * Grouping sets and filters are combined. Of other properties, such as those
+ * that each rescan adds, the last one counts. */
+static void
+put_props(struct object *j, const struct sql_prop *props)
+{
+	for (const struct sql_prop *p = props, *next; p; p = next) {
+		next = p->next;
+		if (!p->text)
+			continue;
+		if (is_grouping(p) && is_grouping(next)) {
+			next = put_grouping_sets(j, p);
+		} else if (find_prop(next, p->name)) {
+			continue;
+		} else if (is_named(p, "Filter")) {
+			put_text(
+			    j, p->name, all_filters(j->b->arena, props, p));
+		} else if (p->items) {
+			put_key(j, p->name);
+			put_items(j->b, p);
+		} else {
+			put_text(j, p->name, p->text);
+		}
+	}
 }
 
 /* ---- steps ---- */
@@ -204,9 +292,7 @@ put_step(struct sql_explain_output *o, const struct sql_shown_step *s)
 		put_costs(&j, s->node);
 	if (s->counted)
 		put_actual(o, &j, &s->actual);
-	for (const struct sql_prop *p = s->node->props; p; p = p->next)
-		if (p->text)
-			put_prop(&j, p);
+	put_props(&j, s->node->props);
 }
 
 /* ---- the summary ---- */

@@ -1,5 +1,6 @@
 /* How rows are reached, seen by EXPLAIN and by what the source is asked for. */
 #include "regress/lib/cu.h"
+#include "sql/explain/format.h"
 #include "sql/t/fixture.h"
 
 static void
@@ -447,6 +448,32 @@ explain_verbose_says_how_many_places_are_asked(void)
 	fixture_fini(&f);
 }
 
+static void
+explain_json_repeats_no_member(void)
+{
+	struct sql_prop props[] = {{.name = "Filter", .text = "(a > 1)"},
+	    {.name = "Nodes", .text = "3"},
+	    {.name = "Filter", .text = "(b > 2)"},
+	    {.name = "Nodes", .text = "2"}};
+	struct sql_node node = {.title = "Gather", .props = props};
+	struct sql_plan options = {.costs = false};
+	struct sql_explain_output out = {.options = &options};
+	struct fixture f;
+
+	fixture_init(&f);
+	out.text.arena = f.arena;
+	for (size_t i = 1; i < sizeof props / sizeof *props; i++)
+		props[i - 1].next = &props[i];
+	sql_explain_json.step(&out, &(struct sql_shown_step){.node = &node});
+	CHECK_STR(buf_cstr(&out.text),
+	    "[\n  {\n    \"Plan\": {\n"
+	    "      \"Node Type\": \"Gather\",\n"
+	    "      \"Description\": \"Gather\",\n"
+	    "      \"Filter\": \"((a > 1) AND (b > 2))\",\n"
+	    "      \"Nodes\": \"2\"");
+	fixture_fini(&f);
+}
+
 CU_MAIN("plan", {"a_pinned_key_is_a_point_read", a_pinned_key_is_a_point_read},
     {"a_parameter_pins_a_key", a_parameter_pins_a_key},
     {"a_list_of_keys_is_read_in_batches", a_list_of_keys_is_read_in_batches},
@@ -465,6 +492,7 @@ CU_MAIN("plan", {"a_pinned_key_is_a_point_read", a_pinned_key_is_a_point_read},
     {"counting_rows_reads_none", counting_rows_reads_none},
     {"explain_names_nodes_as_postgresql_does",
 	explain_names_nodes_as_postgresql_does},
+    {"explain_json_repeats_no_member", explain_json_repeats_no_member},
     {"the_source_is_told_what_a_statement_may_reach",
 	the_source_is_told_what_a_statement_may_reach},
     {"what_the_source_refuses_is_not_begun",

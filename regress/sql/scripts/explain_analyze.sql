@@ -91,3 +91,23 @@ explain (analyze, verbose, costs off, timing off, summary off, format json)
 with w as materialized (select g from generate_series(1, 2) g)
 select town, count(*) from w left join shop s on s.id = g group by 1 order by 2 desc, 1;
 select plan('delete from shop where id = 1', ', costs off, timing off') -> 'Plan' #- '{Plans}';
+-- No object repeats a member.
+create function json_plan(query text) returns json language plpgsql as $$
+declare
+    plan json;
+begin
+    execute 'explain (costs off, format json) ' || query into plan;
+    assert plan is json with unique keys, plan;
+    return plan -> 0 -> 'Plan';
+end $$;
+select json_plan('select count(*) from sale group by rollup (n, shop)') -> 'Grouping Sets';
+set enable_hashagg = off;
+select json_plan('select count(*) from sale group by rollup (n, shop)')::jsonb -> 'Grouping Sets';
+reset enable_hashagg;
+select json_plan('select count(*) from sale group by grouping sets ((), ())')::jsonb -> 'Grouping Sets';
+select lines('explain (costs off) select count(*) from own group by rollup (n)');
+-- Each SubPlan that a line names is printed: one whose keys were hashed, and one that no row needed.
+select lines('explain (analyze, costs off, timing off, summary off)
+select from sale where not exists (select from shop where shop.id = sale.shop) for update');
+select lines('explain (analyze, costs off, timing off, summary off)
+select from shop where length(town) > 9 and exists (select from sale where sale.n > shop.id) for update');

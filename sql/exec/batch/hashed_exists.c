@@ -21,6 +21,7 @@
 
 struct sql_hashed_exists {
 	struct sql_exec *home;
+	uint32_t number;        /* of the subquery */
 	struct sql_query query; /* returns the keys */
 	uint32_t *captures;     /* by key: the value that it equals */
 	double cost;            /* of the query */
@@ -89,6 +90,7 @@ sql_hashed_exists_new(struct sql_exec *home, const struct sql_sub *sub)
 	n = where->node == EX_AND ? where->n_args : 1;
 	h = NEW(home->arena, struct sql_hashed_exists);
 	h->home = home;
+	h->number = sub->number;
 	h->captures = NEW_N(home->arena, uint32_t, n);
 	h->query = *sub->query;
 	h->query.where = h->query.limit = NULL;
@@ -221,16 +223,22 @@ sql_hashed_exists_count(
     struct sql_hashed_exists *h, struct sql_exec *x, uint64_t runs)
 {
 	struct sql_node *plan = NULL;
-	struct sql_exec *run;
+	struct sql_exec *run, *top;
 	struct err *e;
 
 	if (h->failed || h->cost > h->run_cost * (double)runs)
 		return NULL;
 	run = sql_nested_open(h->home, NULL, NULL);
 	e = h->priced ? hash_keys(h, run, &plan) : price(h, run);
-	if (h->set && x->trial)
+	if (!h->set)
+		return sql_fetch_end(run, plan, e, &h->failed);
+	if (x->trial)
 		drop_requests(h, x->trial);
-	return sql_fetch_end(run, plan, e, &h->failed);
+	/* This plan replaces the subquery's runs, so EXPLAIN shows it there. */
+	top = sql_home(run, NULL);
+	sql_close_nodes(run);
+	sql_explain_keep(top, &sql_states_of(top)->shown_subs[h->number], plan);
+	return sql_nested_close(run, e);
 }
 
 bool

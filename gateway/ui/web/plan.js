@@ -51,6 +51,11 @@ async function scanWarning({ 'Relation Name': name = '', Filter: filter, 'Plan R
     /[$?]/.test(filter ?? '') && note('If that index exists, put values in place of $1, $2, … and explain again.'));
 }
 
+/** @param {unknown} value */
+function detailText(value) {
+  return [value].flat().map((item) => typeof item === 'object' ? JSON.stringify(item) : item).join(', ');
+}
+
 /** @param {Line} line */
 function stepCell({ step, depth }) {
   const details = Object.entries(step).filter(([name, value]) =>
@@ -58,7 +63,7 @@ function stepCell({ step, depth }) {
   return h('div', { class: 'step' }, h('span', { class: 'indent' }, depth > 0 && `${'   '.repeat(depth - 1)}└─ `),
     h('div', {}, note(step['Subplan Name']),
       h('b', {}, step.Description), isFullScan(step) && ' ', isFullScan(step) && badge('warn', 'full scan'),
-      details.map(([name, value]) => note(`${name}: ${clip([value].flat().join(', '), 2000)}`))));
+      details.map(([name, value]) => note(`${name}: ${clip(detailText(value), 2000)}`))));
 }
 
 /**

@@ -42,6 +42,7 @@ count_written(struct wt_kv *kv, size_t bytes)
 	uint64_t before = kv->churn.written;
 
 	kv->churn.written += bytes;
+	kv->churn.keys++;
 	if (kv->churn.written / REPORT_BYTES != before / REPORT_BYTES)
 		st_space_writing(kv->store->space);
 }
@@ -120,8 +121,8 @@ insert_new(struct wt_kv *kv, WT_CURSOR *c)
 	c->flags |= WT_CURSTD_OVERWRITE;
 	if (r == WT_DUPLICATE_KEY)
 		kv->kv.only_new = false;
-	else
-		fine(kv, "insert", r);
+	else if (fine(kv, "insert", r))
+		kv->churn.in_runs++;
 }
 
 static void

@@ -9,6 +9,9 @@
 /* On a busy machine a compaction can use up its time before it moves a block.
  */
 #define DROP_RETRIES 3u
+/* About the memory that a short row takes until its page is packed. */
+#define UNPACKED_KEY_BYTES 128u
+#define RUN_KEYS_PER_OTHER 8u
 
 void
 st_tidy_note(struct st_tidy *t, uint64_t now_us, const struct st_churn *c)
@@ -60,4 +63,14 @@ st_tidy_end(struct st_tidy *t, bool finished, bool shrank)
 		t->retries = 0;
 	else if (!shrank && t->retries > 0)
 		t->retries--;
+}
+
+/* The pages that runs have filled do not change again, so packing them early
+ * adds no write. Other keys would have their pages written at every repacking.
+ */
+bool
+st_tidy_wants_packing(uint64_t keys, uint64_t in_runs, uint64_t limit)
+{
+	return in_runs >= limit / UNPACKED_KEY_BYTES &&
+	       keys <= in_runs + in_runs / RUN_KEYS_PER_OTHER;
 }

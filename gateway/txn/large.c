@@ -142,7 +142,8 @@ load_slice(void *arg, bool first, struct gw_transact *out, bool *more)
 	x = slice_at(c, l->at, end, first ? 0 : c->n);
 	arena_reset(l->slice);
 	TRY(gw_commit_share(l->stmt, l->slice, l->at, x.end, c));
-	gw_overlay_paged_in(l->overlay, x.bytes);
+	gw_overlay_paged_in(l->overlay,
+	    x.bytes + (x.end - l->at) * sizeof(struct gw_row_change));
 	l->at = x.end;
 	if (x.last_write)
 		add_mark(l, x.last_write);

@@ -24,7 +24,10 @@
  * of the whole, which bounds the cost of mapping them again. */
 #define EVICT_MIN      (32u << 20)
 #define EVICT_FRACTION 16u
-#define FEW_TABLES     8u
+/* The tree's pages go too, if there was at most one search in so many bytes of
+ * traffic. Each search may have to map a page again. */
+#define BYTES_PER_SEARCH (16u << 10)
+#define FEW_TABLES       8u
 
 struct gw_overlay {
 	struct arena *arena;
@@ -46,6 +49,7 @@ struct gw_overlay {
 	uint64_t seq;
 	struct ex_chunk_id chunks;
 	size_t paged_in; /* bytes since the last eviction */
+	size_t searches; /* changes since then that were not appended */
 	const struct spill *spill;
 	bool has_large, ordered, has_departures;
 	struct gw_tables_read tables_read;
@@ -210,8 +214,10 @@ gw_overlay_paged_in(struct gw_overlay *o, size_t bytes)
 	if (o->paged_in < EVICT_MIN ||
 	    o->paged_in < arena_spilled(o->changes) / EVICT_FRACTION)
 		return;
-	o->paged_in = 0;
 	arena_evict(o->changes);
+	if (o->nodes && o->searches <= o->paged_in / BYTES_PER_SEARCH)
+		arena_evict(o->nodes);
+	o->paged_in = o->searches = 0;
 }
 
 static struct stored *
@@ -262,6 +268,7 @@ store(struct gw_overlay *o, const struct gw_row_change *c, uint64_t seq)
 	o->has_large |= c->large;
 	if (!o->nodes && arena_bytes(o->changes) >= TIDY_MIN)
 		o->nodes = pool_new(o);
+	o->searches += !beyond;
 	if (beyond) {
 		o->top_table = c->table->t->id;
 		o->top_key = str_of(key, c->key.len);

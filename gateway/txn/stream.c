@@ -304,6 +304,8 @@ gw_stream_feed(struct gw_stmt *s, const struct sql_env *env,
 		st = sent->stream = stream_new(s, o, gw_commit_age(s));
 	note_segment(st, &m);
 	st->stopped = !hand_over(st->sender, &c, first, m.segment.n);
+	gw_overlay_paged_in(
+	    o, m.bytes + m.segment.n * sizeof(struct gw_row_change));
 }
 
 void

@@ -1,13 +1,21 @@
 #include "cluster/journal.h"
 
+#include <zstd.h>
+#include <zstd_errors.h>
+
 #include "cluster/feature.h"
 #include "cluster/publication.h"
 #include "cluster/row.h"
 
-#define FORMAT       1u
-#define STANDALONE   1u
-#define PIECE_COLUMN 3u
-#define VARINT_MAX   10u /* bytes */
+#define FORMAT     1u
+#define STANDALONE 1u
+#define VARINT_MAX 10u /* bytes */
+/* A piece's row has one of these columns. */
+#define PLAIN_COLUMN      3u
+#define COMPRESSED_COLUMN 4u
+/* Small transactions do not pay for a compressor. */
+#define COMPRESS_MIN 8192u
+#define ZSTD_LEVEL   (-1) /* it removes repetitions, and no more */
 
 /* ---- which databases have one ---- */
 
@@ -124,24 +132,72 @@ cl_journal_bound(struct arena *a, uint32_t database, cl_stamp time)
 	return buf_view(&b);
 }
 
+/* Returns an empty string unless it saves an eighth. */
+static struct str
+compress(struct arena *a, struct str bytes)
+{
+	size_t room = bytes.len - bytes.len / 8;
+	char *frame = arena_alloc_raw(a, room);
+	size_t n = ZSTD_compress(frame, room, bytes.p, bytes.len, ZSTD_LEVEL);
+
+	return ZSTD_isError(n) ? STR_NONE : str_of(frame, n);
+}
+
 void
 cl_journal_piece_put(struct buf *row, struct str bytes)
 {
+	struct str frame =
+	    bytes.len < COMPRESS_MIN ? STR_NONE : compress(row->arena, bytes);
+
+	ASSERT(bytes.len <= CL_JOURNAL_PIECE_MAX);
 	cl_row_begin(row, 0);
-	cl_row_col(row, PIECE_COLUMN, CL_TAG_BYTEA, bytes);
+	if (frame.len)
+		cl_row_col(row, COMPRESSED_COLUMN, CL_TAG_BYTEA, frame);
+	else
+		cl_row_col(row, PLAIN_COLUMN, CL_TAG_BYTEA, bytes);
 }
 
-bool
-cl_journal_piece_get(struct str row, struct str *bytes)
+struct err *
+cl_journal_malformed(struct arena *a)
+{
+	return ERR(a, ERRCODE_DATA_CORRUPTED,
+	    "a record of the replication journal is malformed or incomplete");
+}
+
+static struct err *
+decompress(struct arena *a, struct str frame, struct str *bytes)
+{
+	/* The values for an unknown size and a bad frame are above the limit.
+	 */
+	unsigned long long size = ZSTD_getFrameContentSize(frame.p, frame.len);
+	char *plain;
+	size_t n;
+
+	if (size > CL_JOURNAL_PIECE_MAX)
+		return cl_journal_malformed(a);
+	plain = arena_alloc_raw(a, size);
+	n = ZSTD_decompress(plain, size, frame.p, frame.len);
+	if (ZSTD_getErrorCode(n) == ZSTD_error_memory_allocation)
+		return ERR(a, ERRCODE_OUT_OF_MEMORY, "out of memory");
+	if (n != size)
+		return cl_journal_malformed(a);
+	*bytes = str_of(plain, n);
+	return NULL;
+}
+
+struct err *
+cl_journal_piece_get(struct arena *a, struct str row, struct str *bytes)
 {
 	struct cl_row_cur it;
 	struct cl_row_col col;
 
 	if (!cl_row_open(row, &it) || !cl_row_next(&it, &col) ||
-	    col.id != PIECE_COLUMN || col.tag != CL_TAG_BYTEA)
-		return false;
+	    col.tag != CL_TAG_BYTEA)
+		return cl_journal_malformed(a);
+	if (col.id == COMPRESSED_COLUMN)
+		return decompress(a, col.v, bytes);
 	*bytes = col.v;
-	return true;
+	return col.id == PLAIN_COLUMN ? NULL : cl_journal_malformed(a);
 }
 
 /* ---- records ---- */

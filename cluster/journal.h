@@ -5,6 +5,7 @@
  * byte. Each piece is a row of CL_TABLE_OUTCOMES, above all other rows:
  *
  *   key    0xfe | database 4 | time 8 | writer 8 | number 4 | size 2 | nonce 2
+ *   row    column 3: the piece; or column 4: the piece as a zstd frame
  *   head   format 1 | flags 1 | xid | changes | bytes of the entries | origin
  *   entry  size | kind 1 | flags 1 | id | four strings | unchanged
  *
@@ -51,9 +52,14 @@ bool cl_journal_key_get(struct str pk, struct cl_journal_key *out);
 /* The lowest key of the database's pieces from that time on. */
 struct str cl_journal_bound(struct arena *a, uint32_t database, cl_stamp time);
 
+#define CL_JOURNAL_PIECE_MAX 65535u /* bytes, before compression */
+
+/* Compresses a large piece, with scratch memory from the row's arena. */
 void cl_journal_piece_put(struct buf *row, struct str bytes);
-/* Returns false for a tombstone or a malformed row. */
-bool cl_journal_piece_get(struct str row, struct str *bytes);
+/* The bytes are in `row` or in `a`. A tombstone counts as malformed. */
+struct err *cl_journal_piece_get(
+    struct arena *a, struct str row, struct str *bytes);
+struct err *cl_journal_malformed(struct arena *a);
 
 /* ---- records ---- */
 

@@ -1,6 +1,7 @@
 /* The stored forms of the journal. */
 #include "cluster/feature.h"
 #include "cluster/journal.h"
+#include "cluster/row.h"
 #include "cluster/t/vec.h"
 
 static struct buf
@@ -36,7 +37,6 @@ keys_and_heads_match_their_vectors(void)
 	struct arena *a = vec_arena();
 	struct cl_journal_head h;
 	struct cl_journal_key k;
-	struct str bytes;
 	struct cur in;
 	struct buf b;
 
@@ -59,10 +59,78 @@ keys_and_heads_match_their_vectors(void)
 	      h.xid == 300 && h.bytes == 9 && str_eq(h.origin, STR("o")));
 	in = cur_of(vec_unhex("02 00 00 01 09 00"));
 	CHECK(!cl_journal_head_get(&in, &h));
-	b.len = 0;
-	cl_journal_piece_put(&b, STR("xy"));
-	CHECK(cl_journal_piece_get(buf_view(&b), &bytes) &&
-	      str_eq(bytes, STR("xy")));
+}
+
+static void
+read_piece(struct str row)
+{
+	struct arena *a = arena_new(NULL, "piece");
+	struct str bytes;
+	struct err *e = cl_journal_piece_get(a, row, &bytes);
+
+	CHECK(e ? err_is(e, ERRCODE_DATA_CORRUPTED)
+		: bytes.len <= CL_JOURNAL_PIECE_MAX);
+	arena_free(a);
+}
+
+/* Returns the size of the piece's row. */
+static size_t
+store_and_read(struct arena *a, struct str piece)
+{
+	struct str bytes;
+	struct buf b;
+
+	buf_init(&b, a);
+	cl_journal_piece_put(&b, piece);
+	CHECK(!cl_journal_piece_get(a, buf_view(&b), &bytes) &&
+	      str_eq(bytes, piece));
+	return b.len;
+}
+
+static void
+large_pieces_are_compressed_if_that_saves_space(void)
+{
+	enum { SIZE = 32768 };
+	struct arena *a = vec_arena();
+	char *piece = arena_alloc(a, SIZE);
+
+	CHECK(store_and_read(a, STR("xy")) > 2);
+	CHECK(store_and_read(a, str_of(piece, 4096)) > 4096);
+	CHECK(store_and_read(a, str_of(piece, SIZE)) < 100);
+	for (size_t i = 0; i < SIZE; i++)
+		piece[i] = (char)vec_u64();
+	CHECK(store_and_read(a, str_of(piece, SIZE)) > SIZE);
+}
+
+static struct str
+row_with_frame(struct arena *a, const char *hex)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	cl_row_begin(&b, 0);
+	cl_row_col(&b, 4, CL_TAG_BYTEA, vec_unhex(hex));
+	return buf_view(&b);
+}
+
+/* Another version of zstd may write other bytes, so the vectors are only read.
+ * Each frame has one block that repeats the letter x. */
+static void
+compressed_pieces_match_their_vectors_and_are_bounded(void)
+{
+	struct arena *a = vec_arena();
+	struct str row = row_with_frame(a, "28b52ffd 20 05 2b0000 78"), bytes;
+
+	CHECK(!cl_journal_piece_get(a, row, &bytes) &&
+	      str_eq(bytes, STR("xxxxx")));
+	vec_hostile(row, read_piece);
+	row = row_with_frame(a, "28b52ffd a0 ffff0000 fbff07 78");
+	CHECK(!cl_journal_piece_get(a, row, &bytes) &&
+	      bytes.len == CL_JOURNAL_PIECE_MAX);
+	row = row_with_frame(a, "28b52ffd a0 00000100 030008 78");
+	CHECK(cl_journal_piece_get(a, row, &bytes) != NULL);
+	row = row_with_frame(a, "28b52ffd 20 06 2b0000 78");
+	CHECK(cl_journal_piece_get(a, row, &bytes) != NULL);
 }
 
 static void
@@ -132,5 +200,9 @@ CU_MAIN("journal",
     {"a_slot_with_a_journal_needs_its_level",
 	a_slot_with_a_journal_needs_its_level},
     {"keys_and_heads_match_their_vectors", keys_and_heads_match_their_vectors},
+    {"large_pieces_are_compressed_if_that_saves_space",
+	large_pieces_are_compressed_if_that_saves_space},
+    {"compressed_pieces_match_their_vectors_and_are_bounded",
+	compressed_pieces_match_their_vectors_and_are_bounded},
     {"entries_match_their_vectors_and_may_be_cut_anywhere",
 	entries_match_their_vectors_and_may_be_cut_anywhere})

@@ -29,14 +29,8 @@ struct collector {
 	struct gw_feed_pass *pass;
 	cl_stamp since;
 	cl_stamp oldest_later; /* key time of the pieces after the interval */
+	struct arena *piece;   /* of the one that was decompressed last */
 };
-
-static struct err *
-malformed(struct arena *a)
-{
-	return ERR(a, ERRCODE_DATA_CORRUPTED,
-	    "a record of the replication journal is malformed or incomplete");
-}
 
 static struct err *
 add_piece(
@@ -66,7 +60,7 @@ take_pieces(void *arg, struct arena *a, const struct gw_raw_page *page)
 
 		if (!cl_row_head(row->value, &head) ||
 		    !cl_journal_key_get(pk, &k))
-			return malformed(a);
+			return cl_journal_malformed(a);
 		if (head.flags & CL_ROW_TOMBSTONE || head.stamp <= x->since ||
 		    k.database != p->feed->use->slot.database)
 			continue;
@@ -74,8 +68,11 @@ take_pieces(void *arg, struct arena *a, const struct gw_raw_page *page)
 			x->oldest_later = cl_stamp_min(x->oldest_later, k.time);
 			continue;
 		}
-		if (!cl_journal_piece_get(row->value, &bytes))
-			return malformed(a);
+		/* A page of compressed pieces can expand a thousandfold. */
+		if (k.size > row->value.len)
+			TRY(gw_stmt_breathe(p->feed->f.job->stmt, a));
+		arena_reset(x->piece);
+		TRY(cl_journal_piece_get(x->piece, row->value, &bytes));
 		TRY(add_piece(p, head.stamp, pk, bytes));
 		if (k.number)
 			continue;
@@ -136,7 +133,8 @@ struct err *
 gw_feed_collect_journal(struct gw_feed_pass *p)
 {
 	struct gw_owner *owner = &p->feed->use->owner;
-	struct collector x = {p, p->feed->f.position, 0};
+	struct collector x = {
+	    p, p->feed->f.position, 0, arena_new(p->arena, "piece")};
 	struct gw_snapshot *now;
 	struct err *e = NULL;
 	bool passed =
@@ -324,7 +322,7 @@ take_bytes(struct reader *r, struct str bytes)
 	while (cl_journal_entry_get(&in, &e))
 		TRY(take_entry(r, &e));
 	if (in.bad)
-		return malformed(r->pass->arena);
+		return cl_journal_malformed(r->pass->arena);
 	if (!r->partial.len)
 		buf_str(&r->partial, str_of(in.p, in.left));
 	else if (in.left < r->partial.len)
@@ -343,7 +341,7 @@ begin_record(struct reader *r)
 
 	if (r->key.number || !cl_journal_head_get(&in, &r->head) ||
 	    r->head.changes >= o->commit_lsn)
-		return malformed(r->pass->arena);
+		return cl_journal_malformed(r->pass->arena);
 	r->bytes = str_of(in.p, in.left);
 	use_epoch(r, gw_feed_epoch_at(r->pass, r->stamp), false);
 	arena_reset(r->record);
@@ -377,7 +375,7 @@ send_record(struct reader *r)
 		 !(f->output.only_local && f->output.origin.len);
 	do {
 		if (r->key.number != at.number++)
-			return malformed(r->pass->arena);
+			return cl_journal_malformed(r->pass->arena);
 		bytes += r->bytes.len;
 		TRY(gw_stmt_breathe(f->job->stmt, r->pass->arena));
 		if (wanted)
@@ -388,7 +386,7 @@ send_record(struct reader *r)
 	r->records++;
 	return bytes == r->head.bytes && !r->partial.len
 		   ? NULL
-		   : malformed(r->pass->arena);
+		   : cl_journal_malformed(r->pass->arena);
 }
 
 /* ---- the interval ---- */

@@ -205,8 +205,8 @@ def a_consumer_that_keeps_up_keeps_its_slot():
                 while cur.read_message():
                     pass
                 cur.send_feedback(flush_lsn=cur.wal_end, force=True)
-                db("insert into t select g, repeat('x', 1000) "
-                   "from generate_series(1, 60) g")
+                db("insert into t select 1, string_agg(md5(g::text), '') "
+                   "from generate_series(1, 1900) g")
                 time.sleep(0.1)
                 return db.one("select restart_lsn from pg_replication_slots")
 
@@ -228,7 +228,8 @@ def the_slot_that_would_fill_a_disk_is_invalidated():
         db = Database([server.port])
         db("create table t (id int primary key, v text)")
         create_slot(db)
-        load(db, 8)
+        # These 8 MB do not compress.
+        db("insert into t select g, %s from generate_series(1, 29) g" % LARGE)
         status = "select wal_status from pg_replication_slots"
         disk[FREE_BYTES] = 60 * MB
         time.sleep(2.5)  # two measurements

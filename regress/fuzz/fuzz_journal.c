@@ -35,7 +35,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct cl_journal_key key;
 
 	(void)cl_journal_key_get(bytes, &key);
-	(void)cl_journal_piece_get(bytes, &bytes);
+	(void)cl_journal_piece_get(a, bytes, &bytes);
 	if (cl_journal_head_get(&in, &head))
 		while (cl_journal_entry_get(&in, &e))
 			check_entry(a, &e);

@@ -5,6 +5,7 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/session/session_int.h"
 #include "gateway/worker/latency.h"
+#include "gateway/worker/retry.h"
 #include "sql/system_time.h"
 
 #define UNIX_EPOCH_US (DT_UNIX_DAYS * DT_DAY)
@@ -318,21 +319,37 @@ drop_hold(void *kept)
 	gw_hold_drop(kept);
 }
 
+/* A round skips the nodes whose connections failed, however long ago, and only
+ * starts to connect to them. So one that misses a quorum is repeated. */
+static struct err *
+take_covering(struct gw_session *s, struct arena *a, cl_stamp *stamp)
+{
+	static const char why[] = "A snapshot for export needs a quorum of "
+				  "every shard, and clocks that agree.";
+
+	for (unsigned attempt = 1;; attempt++) {
+		struct gw_snapshot *snap = gw_snapshot_new(s->txn_arena, s->w);
+		struct err *e = gw_snapshot_take(snap, s->stmt, a, 0);
+		bool covers = !snap->n_uncovered;
+
+		*stamp = snap->kept.stamp;
+		if (!e && snap->capped)
+			e = gw_stmt_unreached(s->stmt, a, why);
+		gw_snapshot_unref(snap);
+		if (e || covers)
+			return e;
+		TRY(gw_retry(s->stmt, a, attempt, why));
+	}
+}
+
 /* At READ COMMITTED no snapshot outlasts its statement. This takes a new one,
  * and holds it until the block ends. */
 static struct err *
 take_for_export(struct gw_session *s, struct arena *a, cl_stamp *stamp)
 {
-	struct gw_snapshot *snap = gw_snapshot_new(s->txn_arena, s->w);
-	struct err *e = gw_snapshot_take(snap, s->stmt, a, 0);
+	struct err *e = take_covering(s, a, stamp);
 	struct gw_kept *kept;
 
-	*stamp = snap->kept.stamp;
-	if (!e && (snap->n_uncovered || snap->capped))
-		e = gw_stmt_unreached(s->stmt, a,
-		    "A snapshot for export needs a quorum of every shard, and "
-		    "clocks that agree.");
-	gw_snapshot_unref(snap);
 	if (e || !s->overlay)
 		return e;
 	kept = NEW(gw_overlay_arena(s->overlay), struct gw_kept);

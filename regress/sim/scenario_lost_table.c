@@ -317,7 +317,26 @@ would_spread_time(const struct script *s, const struct script_frame *f)
 	       !f->second_gateway;
 }
 
-/* `update` changes one row on SCRIPT_FAST. */
+/* `position` sets the slot's position by a fast clock. `update` then changes
+ * one row on SCRIPT_FAST, which has not heard of that time. */
+static void
+update_after(struct script *s, struct script_session *writer,
+    const char *position, const char *update)
+{
+	s->held.when = would_spread_time;
+	script_hurry(s, SCRIPT_ONE, 420);
+	memset(s->held.to, 0, sizeof s->held.to);
+	script_run(s, NULL, "UPDATE one SET v = 1 WHERE k = 1");
+	script_run(s, NULL, position);
+	script_send(s, writer, update);
+	client_sleep(s->client, SECOND / 10);
+	s->held.when = NULL;
+	script_await(s, writer);
+	script_expect(s, script_run(s, NULL, CHANGES), "1",
+	    "a slot must send a commit that began after its position was set");
+	insist(s, DROP_SLOT);
+}
+
 static void
 update_after_creation(struct script *s, const char *update)
 {
@@ -332,18 +351,22 @@ update_after_creation(struct script *s, const char *update)
 	client_leave(&writer->client);
 	writer->client.by_gateway = 1;
 	script_run(s, writer, update);
-	s->held.when = would_spread_time;
-	script_hurry(s, SCRIPT_ONE, 420);
-	memset(s->held.to, 0, sizeof s->held.to);
-	script_run(s, NULL, "UPDATE one SET v = 1 WHERE k = 1");
+	update_after(s, writer, CREATE_SLOT("test_decoding"), update);
+}
+
+/* With a journal, the commit would take its stamp from the journal's group. */
+static void
+update_after_advance(struct script *s, const char *update)
+{
+	struct script_session *writer = script_at_first_gateway(s);
+
+	client_sleep(s->client, 2 * SECOND); /* as above */
 	script_run(s, NULL, CREATE_SLOT("test_decoding"));
-	script_send(s, writer, update);
-	client_sleep(s->client, SECOND / 10);
-	s->held.when = NULL;
-	script_await(s, writer);
-	script_expect(s, script_run(s, NULL, CHANGES), "1",
-	    "a slot must send a commit that began after its creation");
-	insist(s, DROP_SLOT);
+	s->abandoned = s->abandoned || !ledger_remove_journals(s->client);
+	script_run(s, writer, update);
+	update_after(s, writer,
+	    "SELECT pg_replication_slot_advance('s', pg_current_wal_lsn())",
+	    update);
 }
 
 static void
@@ -352,8 +375,11 @@ commit_after_creation(struct script *s)
 	update_after_creation(s, "UPDATE fast SET v = v + 1 WHERE k = 1");
 }
 
+/* Passes `play` an update of a row in a shard on SCRIPT_FAST. No other table is
+ * on that node. */
 static void
-commit_in_ordered_shard(struct script *s)
+in_ordered_shard(
+    struct script *s, void (*play)(struct script *s, const char *update))
 {
 	const struct sim_pg_result *r;
 	char update[80];
@@ -372,9 +398,21 @@ commit_in_ordered_shard(struct script *s)
 		    "UPDATE spread SET v = v + 1 WHERE k = %.*s",
 		    STR_FMT(sim_pg_value(r, 0, 0)));
 		insist(s, "DROP TABLE fast");
-		update_after_creation(s, update);
+		play(s, update);
 	}
 	insist(s, "DROP TABLE spread");
+}
+
+static void
+commit_in_ordered_shard(struct script *s)
+{
+	in_ordered_shard(s, update_after_creation);
+}
+
+static void
+commit_after_advance(struct script *s)
+{
+	in_ordered_shard(s, update_after_advance);
 }
 
 /* ---- the scenarios ---- */
@@ -433,6 +471,15 @@ seal_work(struct client *c)
 }
 
 static void
+advance_work(struct client *c)
+{
+	static const struct named_script script =
+	    NAMED_SCRIPT(commit_after_advance);
+
+	script_play_all(c, &script, 1);
+}
+
+static void
 move_work(struct client *c)
 {
 	static const struct named_script script =
@@ -486,6 +533,15 @@ const struct scenario scenario_slot_seal = {
     .shape = seal_shape,
     .setup = setup,
     .work = seal_work,
+};
+
+const struct scenario scenario_slot_advance = {
+    .name = "slot_advance",
+    .claim = "an advanced slot misses no commit of a shard with a slow clock",
+    SCRIPTED,
+    .shape = shape,
+    .setup = setup,
+    .work = advance_work,
 };
 
 const struct scenario scenario_slot_shards = {

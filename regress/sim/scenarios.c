@@ -762,7 +762,8 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_own_duplicate, &scenario_bulk, &scenario_sorted_build,
     &scenario_load, &scenario_load_takeover, &scenario_reindex_writers,
     &scenario_riders, &scenario_amcheck, &scenario_tasks, &scenario_nearest,
-    &scenario_chunked_build, NULL};
+    &scenario_chunked_build, &scenario_rare_faults, &scenario_slot_advance,
+    NULL};
 
 const struct scenario *
 scenario_named(const char *name)

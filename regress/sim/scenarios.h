@@ -45,7 +45,7 @@ extern const struct scenario scenario_large_migration;
 extern const struct scenario scenario_online;
 extern const struct scenario scenario_forward;
 extern const struct scenario scenario_acknowledged;
-extern const struct scenario scenario_rare_races;
+extern const struct scenario scenario_rare_races, scenario_rare_faults;
 extern const struct scenario scenario_parallel, scenario_riders,
     scenario_parallel_witness;
 extern const struct scenario scenario_concurrently, scenario_reindex;
@@ -127,7 +127,7 @@ extern const struct scenario scenario_snapshot_rules;
 extern const struct scenario scenario_local_snapshots;
 extern const struct scenario scenario_history_rules;
 extern const struct scenario scenario_lost_table, scenario_slot_rules;
-extern const struct scenario scenario_slot_shards;
+extern const struct scenario scenario_slot_shards, scenario_slot_advance;
 extern const struct scenario scenario_slot_move;
 extern const struct scenario scenario_snapshot_takeover;
 extern const struct scenario scenario_recover, scenario_recover_shards;

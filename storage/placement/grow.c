@@ -197,6 +197,16 @@ hashed_size_job(struct kv *kv, void *arg)
 	j->bytes = bytes > 0 ? (uint64_t)bytes : 0;
 }
 
+uint64_t
+st_replica_hashed_bytes(
+    struct st_node *n, const struct cl_catalog *c, struct st_gid gid)
+{
+	struct size_job j = {.catalog = c, .gid = gid};
+
+	engine_run(n->engine, ST_LANE_META, ENGINE_READ, hashed_size_job, &j);
+	return j.bytes;
+}
+
 /* The mean of the groups that this node leads, so that one large partition,
  * which no split divides, does not cause split after split. */
 static uint64_t
@@ -208,14 +218,10 @@ mean_bytes(
 	for (uint32_t i = 0; i < cl_hash_groups(p); i++) {
 		struct st_group *g =
 		    led_group(n, p, cl_group_at(p, (uint16_t)i));
-		struct size_job j = {.catalog = c};
 
 		if (!g || n->state != ST_NODE_SERVING)
 			continue;
-		j.gid = g->gid;
-		engine_run(
-		    n->engine, ST_LANE_META, ENGINE_READ, hashed_size_job, &j);
-		bytes += j.bytes;
+		bytes += st_replica_hashed_bytes(n, c, g->gid);
 		led++;
 	}
 	return led ? bytes / led : 0;

@@ -11,6 +11,9 @@ void st_grow_start(struct st_node *n);
 /* Returns the bytes of a group's live rows on this node. Yields. */
 uint64_t st_replica_bytes(
     struct st_node *n, const struct cl_catalog *c, struct st_gid gid);
+/* The same without those of ordered tables. */
+uint64_t st_replica_hashed_bytes(
+    struct st_node *n, const struct cl_catalog *c, struct st_gid gid);
 
 /* SPLIT_WANTED. Only the catalog leader acts on it. */
 void st_grow_serve(

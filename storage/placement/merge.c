@@ -52,7 +52,7 @@ st_merge_serve(struct st_node *n, struct arena *a, const struct cl_adopt *m,
 	    st_rounds_gids(a, m->placement, m->slots, m->n_slots);
 	const struct cl_placement *p;
 	const struct cl_catalog *c;
-	uint64_t bytes = 0, led = 0;
+	uint64_t small = small_bytes(&n->conf), bytes = 0, hashed = 0, led = 0;
 	bool agrees = true;
 
 	if (!st_catalog_wait(n, catalog, deadline_us))
@@ -71,10 +71,12 @@ st_merge_serve(struct st_node *n, struct arena *a, const struct cl_adopt *m,
 			continue;
 		agrees = g && is_idle(g);
 		bytes += agrees ? st_replica_bytes(n, c, gids[i]) : 0;
+		hashed += agrees ? st_replica_hashed_bytes(n, c, gids[i]) : 0;
 		led++;
 	}
-	/* If each node's groups keep to their share, so does the sum. */
-	agrees &= bytes <= small_bytes(&n->conf) * led / p->n_slots ||
+	/* If each node's groups keep to their share, so does the sum. Ordered
+	 * tables have no share, because one group has all of them. */
+	agrees &= (hashed <= small * led / p->n_slots && bytes <= small) ||
 		  mutate("merged_while_large");
 	for (uint32_t i = 0; i < m->n_slots; i++) {
 		out->slots[i].leader = who[i].leader;

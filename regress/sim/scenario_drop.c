@@ -100,6 +100,29 @@ play_partition(struct script *s)
 	script_run(s, owner, "DROP TABLE parent");
 }
 
+/* An export waits for a shard without a quorum, but only until its deadline. */
+static void
+play_export(struct script *s)
+{
+	struct script_session *x = script_at_first_gateway(s);
+	struct fleet *f = s->fleet;
+	struct sim_pg_result r;
+	uint64_t started;
+
+	script_run(s, x, "SET statement_timeout = '45s'");
+	sim_net_block(f->gateways[0].host, f->nodes[SCRIPT_FAST].host, true);
+	for (uint32_t i = 0; i < SCRIPT_FAST; i++)
+		sim_net_block(
+		    f->nodes[i].host, f->nodes[SCRIPT_FAST].host, true);
+	if (!s->abandoned &&
+	    client_query(
+		&x->client, &r, &started, "SELECT pg_export_snapshot()") &&
+	    strcmp(r.sqlstate, "57P03") != 0)
+		run_fail(s->client->run, "an export without a quorum gave '%s'",
+		    r.sqlstate);
+	sim_net_heal(f->sim);
+}
+
 static void
 work(struct client *c)
 {
@@ -112,6 +135,7 @@ check(struct client *c)
 {
 	work(c);
 	script_insist(c, "write after DROP of a partition", play_partition, 3);
+	script_insist(c, "an export without a quorum", play_export, 3);
 }
 
 const struct scenario scenario_drop_missed = {

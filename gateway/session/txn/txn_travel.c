@@ -326,6 +326,7 @@ take_covering(struct gw_session *s, struct arena *a, cl_stamp *stamp)
 {
 	static const char why[] = "A snapshot for export needs a quorum of "
 				  "every shard, and clocks that agree.";
+	uint64_t deadline_us = s->stmt->deadline_us;
 
 	for (unsigned attempt = 1;; attempt++) {
 		struct gw_snapshot *snap = gw_snapshot_new(s->txn_arena, s->w);
@@ -338,6 +339,8 @@ take_covering(struct gw_session *s, struct arena *a, cl_stamp *stamp)
 		gw_snapshot_unref(snap);
 		if (e || covers)
 			return e;
+		/* The answers of the other nodes were no progress. */
+		s->stmt->deadline_us = deadline_us;
 		TRY(gw_retry(s->stmt, a, attempt, why));
 	}
 }

@@ -69,6 +69,7 @@ reallocate_ev(void *p, size_t n)
 	struct xml_job *j = ex_xml_running;
 	size_t before = malloc_usable_size(p);
 	size_t more = n > before ? n - before : 0;
+	void *moved;
 
 	if (!j)
 		return realloc(p, n);
@@ -76,10 +77,11 @@ reallocate_ev(void *p, size_t n)
 	if (ex_xml_job_stopped(j) && j->evaluating && n >= BUFFER_BYTES &&
 	    (j->taken_since_stop += n) > GRACE_BYTES)
 		return NULL;
-	if (!(p = realloc(p, n ? n : 1)))
+	if (!(moved = realloc(p, n ? n : 1)))
 		out_of_memory(j);
-	j->memory += (int64_t)malloc_usable_size(p) - (int64_t)(before + more);
-	return p;
+	j->memory +=
+	    (int64_t)malloc_usable_size(moved) - (int64_t)(before + more);
+	return moved;
 }
 
 static void *

@@ -345,7 +345,7 @@ audit_job(struct kv *kv, void *arg)
 	    cl_catalog_placement(c, table->placement);
 
 	(void)arg;
-	for (uint16_t i = 0; i < p->n_slots; i++)
+	for (uint16_t i = 0; i < (uint16_t)p->n_slots; i++)
 		CHECK(st_index_right(kv, nr.r.arena, c,
 		    cl_catalog_index(c, index_id),
 		    (struct st_gid){p->id, i, 1}));

@@ -35,7 +35,21 @@ def psql(cluster, script, *options):
     return done.stdout
 
 
+def rebuild_outdated_indexes(cluster):
+    """The manual's step after a change of ICU. The data was recorded on Debian 12,
+    so there no index may need it."""
+    if subprocess.check_output([HERE / "../../contrib/system-version", "debian"],
+                               text=True).strip() == "12":
+        return
+    for name, in cluster.query("select datname from pg_database where datallowconn"):
+        with contextlib.closing(Database([cluster.port], name)) as db:
+            for index, _, schema, *_, failure, _ in db("show indexes"):
+                if "library version mismatch" in (failure or ""):
+                    db(f'reindex index concurrently "{schema}"."{index}"')
+
+
 def answers_as_recorded(cluster, *names):
+    rebuild_outdated_indexes(cluster)
     for name in names:
         want = (HERE / (name + ".out")).read_text(encoding="utf-8")
         got = psql(cluster, name + ".sql", "-a")

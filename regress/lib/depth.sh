@@ -16,6 +16,12 @@ if [[ -z ${SKAIDB_ROTATION:-} ]]; then
 fi
 export SKAIDB_ROTATION
 
+# Whether an optional test may start, if SECONDS must remain for other tests.
+# contrib/check sets SKAIDB_DEADLINE, in seconds since the epoch.
+time_remains() { # SECONDS
+	[[ -z ${SKAIDB_DEADLINE:-} ]] || ((EPOCHSECONDS + $1 < SKAIDB_DEADLINE))
+}
+
 # Prints every Nth line of its input. N consecutive rotations cover all lines.
 every() { # N
 	awk -v n="$1" -v rotation="$SKAIDB_ROTATION" '(NR + rotation) % n == 0'

@@ -16,6 +16,8 @@ HASHED, ORDERED, ENTRY_TABLES = 0, 10**10, 2 * 10**10
 KINDS = HASHED, ORDERED, HASHED, ORDERED, ENTRY_TABLES
 FIXED_SEEDS = [KINDS[n % len(KINDS)] + n + 1 for n in range(20)]
 SAMPLE_CPU_SECONDS = 60
+# The deadline of contrib/check does not shorten the sample below this.
+SAMPLE_MIN_CPU_SECONDS = 30
 SAMPLE_KEPT = 5
 
 
@@ -46,17 +48,27 @@ def processor_seconds():
     return times.children_user + times.children_system
 
 
+def limit_reached(used):
+    """Names the limit that ends the sample after `used` processor seconds, if any."""
+    if used > SAMPLE_CPU_SECONDS:
+        return "time budget"
+    deadline = float(os.environ.get("SKAIDB_DEADLINE") or "inf")
+    if used > SAMPLE_MIN_CPU_SECONDS and time.time() > deadline:
+        return "deadline"
+    return None
+
+
 def sample(tier, sim):
     """Yields only runs that the full tier has too, so the sample finds no rare
     fault by chance. Seven in eight have three replicas if their scenario can."""
     rotation = random.Random(os.environ["SKAIDB_ROTATION"])
-    limit = processor_seconds() + SAMPLE_CPU_SECONDS
+    start = processor_seconds()
     yield from rotation.sample(kept(), SAMPLE_KEPT)
     scenarios = sim.scenarios()
     rotation.shuffle(scenarios)
     for n, scenario in enumerate(scenarios):
-        if processor_seconds() > limit:
-            tier.say(f"not run: {len(scenarios) - n} scenarios, beyond the time budget")
+        if limit := limit_reached(processor_seconds() - start):
+            tier.say(f"not run: {len(scenarios) - n} scenarios, beyond the {limit}")
             return
         seeds = rotation.sample(FIXED_SEEDS, len(FIXED_SEEDS))
         typical = (seed for seed in seeds if n % 8 and is_typical(sim, scenario, seed))

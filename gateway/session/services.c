@@ -205,9 +205,9 @@ gw_services_await_lease(struct gw_session *s, struct arena *a)
 }
 
 void
-gw_services_announce(struct gw_session *s, bool committed)
+gw_services_announce(struct gw_session *s, bool visible)
 {
-	if (s->ops.changed_catalog && committed)
+	if (s->ops.changed_catalog && visible)
 		gw_relay_announce_catalog(gw_services_of(s->w)->relay);
 	s->ops.changed_catalog = false;
 }

@@ -18,6 +18,7 @@
 #include "sql/ast/event_tag.h"
 #include "sql/partition/cache.h"
 #include "sql/plan/methods.h"
+#include "sql/plan/session_use.h"
 
 #define VERSION_TEXT(v)                                                        \
 	STR("PostgreSQL " v " (skaidb " PACKAGE_VERSION "), compatible")
@@ -479,6 +480,20 @@ plan_statement(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	return plan_now(s, st, a);
 }
 
+/* Whether a worker without a lease should ask the catalog leader: the statement
+ * may have to fire a new event trigger, or it reports on objects. */
+static bool
+wants_newest(struct gw_session *s, const struct gw_statement *st)
+{
+	const struct sql_prepared *pr = st->plan->prepared;
+
+	if (gw_level(s->w) >= CL_FEATURE_EVENT_TRIGGERS &&
+	    gw_utility_writes(st->stmt) && sql_fires_events(st->stmt))
+		return true;
+	return !st->plan->reads_catalog && !pr->utility && pr->plan &&
+	       sql_looks_up_objects(pr->plan);
+}
+
 struct err *
 gw_statement_plan(
     struct gw_session *s, struct gw_statement *st, struct arena *a)
@@ -486,10 +501,7 @@ gw_statement_plan(
 	bool leased = gw_relay_await_catalog(gw_services_of(s->w)->relay, 0);
 
 	TRY(plan_statement(s, st, a));
-	/* Without a lease, the catalog may lack a new event trigger. */
-	if (!leased && st->plan &&
-	    gw_level(s->w) >= CL_FEATURE_EVENT_TRIGGERS &&
-	    gw_utility_writes(st->stmt) && sql_fires_events(st->stmt))
+	if (!leased && st->plan && wants_newest(s, st))
 		TRY(plan_with_newest(s, st, a));
 	if (leased || !st->plan || !gw_services_needs_lease(st->plan))
 		return NULL;

@@ -264,6 +264,21 @@ gw_system_visible(const struct sql_env *env, struct str name)
 	return NULL;
 }
 
+/* The other views of schema skaidb are left out, because they must answer
+ * quickly in an outage. */
+static bool
+shows_objects(const struct gw_system *s)
+{
+	const char *name = s->table.name;
+
+	if (s->table.is_table || s->table.query ||
+	    s->schema == SQL_SCHEMA_INFORMATION)
+		return true;
+	return !s->schema &&
+	       (strcmp(name, "tables") == 0 || strcmp(name, "indexes") == 0 ||
+		   strcmp(name, "databases") == 0);
+}
+
 const struct sql_virtual *
 gw_system_find(
     struct arena *a, const struct sql_env *env, const struct sql_name *name)
@@ -285,8 +300,7 @@ gw_system_find(
 		s = gw_system_as(s, sql_sees_catalogs_17(env));
 	if (!s)
 		return gw_virtual_find(a, env, name);
-	if (s->table.is_table || s->table.query ||
-	    s->schema == SQL_SCHEMA_INFORMATION)
+	if (shows_objects(s))
 		gw_session_reads_catalog(gw_session_of(env->ex->arg));
 	return &s->table;
 }

@@ -330,9 +330,7 @@ def a_row_over_the_limit_is_indexed_or_refused():
 @with_faults
 def an_index_that_is_out_of_use_is_shown():
     def shown():
-        # SHOW brings this worker's catalog up to date; the view does not.
-        return cluster.query("""show indexes;
-            select state, failure like 'XX000 %(on node 1)'
+        return cluster.query("""select state, failure like 'XX000 %(on node 1)'
             from skaidb.indexes where name = 'i'""")[0] + cluster.query(valid)[0]
 
     def has_metric(value):

@@ -5,6 +5,8 @@ from lib import Cluster, main
 from claims import check, claim, equal, wait_for
 from sessions import Later
 
+import pgwire as w
+
 cluster = None
 
 
@@ -42,6 +44,25 @@ def a_cancelled_build_leaves_nothing():
     holder.close()
     wait_for(lambda: state("cancelled_u") is None, 10, "the index is gone")
     cluster.query("insert into cancelled values (3, 1)", gateway=1)
+
+
+@claim
+def a_cancelled_build_is_gone_at_a_gateway_that_lags():
+    holder, build = held_build("lagging")
+    reader = w.Conn("127.0.0.1", cluster.port, user="postgres", database="postgres")
+    exists = "select to_regclass('lagging_u') is not null"
+    equal(w.rows(reader.query(exists)), [[b"t"]])
+    other = cluster.connect(1)
+    cluster.gateways[0].pause()
+    # This answers the paused gateway's poll, so the next change needs a new one.
+    other.cursor().execute("begin; create schema uncommitted")
+    build.c.cancel()
+    equal(build.end().pgcode, "57014")
+    reader.send(w.message("Q", w.string(exists)))
+    cluster.gateways[0].resume()
+    equal(w.rows(reader.until_ready()), [[b"f"]])
+    for c in holder, reader, other:
+        c.close()
 
 
 @claim

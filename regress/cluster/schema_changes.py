@@ -1,9 +1,13 @@
 #!/usr/bin/python3
 """Schema changes in transaction blocks, when their gateway dies and at
-feature level 2."""
+feature level 2; and what a gateway that has missed them reports."""
+import time
+
 import psycopg2
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
+
+import pgwire as w
 
 
 def block(server, *statements, gateway=0):
@@ -41,8 +45,45 @@ def the_migration_of_a_killed_gateway_is_undone():
     try:
         cur.execute("commit")
     except psycopg2.OperationalError:
+        cluster.gateways[1].start()
+        cluster.wait_works()
         return
     check(False, "COMMIT succeeded without its gateway")
+
+
+@claim
+def lookups_without_a_lease_ask_the_catalog_leader():
+    cluster.query("create table sought (id int primary key); create role seeker; "
+                  "create index sought_i on sought (id); create schema lost")
+    (index,), = cluster.query("select 'sought_i'::regclass::oid")
+    answers = {"to_regclass('sought_i') is null": b"t",
+               "to_regnamespace('lost') is null": b"t",
+               "'sought_i'::regclass::oid": "42P01",
+               "pg_get_indexdef(%d) is null" % index: b"t",
+               "has_table_privilege('seeker', 'sought', 'select')": b"t",
+               "count(*) from skaidb.indexes where name = 'sought_i'": b"0"}
+    readers = [w.Conn("127.0.0.1", cluster.port + 1, user="postgres",
+                      database="postgres") for _ in answers]
+    for reader in readers:
+        equal(w.rows(reader.query("select to_regclass('lost.t')")), [[None]])
+    cluster.gateways[1].pause()
+    # The first change answers the paused gateway's polls.
+    cluster.query("create schema noticed")
+    cluster.query("drop index sought_i; drop schema lost; "
+                  "grant select on sought to seeker")
+    cluster.nodes[0].pause()
+    for reader, query in zip(readers, answers):
+        reader.send(w.message("Q", w.string("select " + query)))
+    start = time.monotonic()
+    cluster.gateways[1].resume()
+    time.sleep(0.6)  # ordinary statements give up on the lease after 0.3 s
+    cluster.nodes[0].resume()
+    for reader, (query, want) in zip(readers, answers.items()):
+        reply = reader.until_ready()
+        got = w.error(reply).get("C") or w.rows(reply)[0][0]
+        # A lookup may use the cache once it has waited for a second.
+        check(got == want or time.monotonic() - start > 1, query, "gave", got)
+        reader.close()
 
 
 cluster = Cluster(nodes=1, gateways=2)

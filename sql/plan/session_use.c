@@ -2,6 +2,8 @@
 
 #include "base/map.h"
 #include "expr/fold.h"
+#include "expr/property.h"
+#include "expr/scalar/oid.h"
 #include "sql/bind/change.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/traits.h"
@@ -12,7 +14,8 @@ struct use {
 	struct sql_walk walk; /* first: for the callbacks */
 	/* The query, change or RETURNING list that is being visited. */
 	const void *part;
-	struct map *parts; /* by the sequence that they draw from */
+	struct map *parts;           /* by the sequence that they draw from */
+	const struct expr *sequence; /* named by the last call that uses one */
 };
 
 static void
@@ -72,6 +75,47 @@ bool
 sql_reads_settings(const struct sql_plan *p)
 {
 	return walk_plan(&(struct use){.walk.expr = reads_setting}, p);
+}
+
+static bool
+function_looks_up(const struct ex_func *f)
+{
+	static const char *const by_name[] = {
+	    "has_", "pg_has_role", "pg_get_", "to_reg"};
+
+	if (f->stored || f->volatility != EX_STABLE)
+		return false;
+	for (size_t i = 0; i < sizeof by_name / sizeof *by_name; i++)
+		if (str_has_prefix(str_c(f->name), str_c(by_name[i])))
+			return true;
+	for (uint32_t i = 0; i < f->n_args; i++)
+		if (ex_is_oid_type(f->args[i]))
+			return true;
+	return ex_is_oid_type(f->ret);
+}
+
+/* The binder has turned the cast of a literal into a constant. That of
+ * nextval() does not count, because ordinary inserts have one. */
+static bool
+looks_up(const struct expr *e, void *arg)
+{
+	struct use *w = arg;
+
+	if (e->node == EX_CONST)
+		return e != w->sequence && ex_is_oid_type(e->type) &&
+		       !e->u.con.null && e->u.con.u.i >= CL_ID_FIRST;
+	if (e->node != EX_CALL || sql_sub_of(e))
+		return false;
+	if (e->n_args &&
+	    e->u.func->properties & (EX_DRAWS | EX_USES_SEQUENCE_STATE))
+		w->sequence = e->args[0];
+	return function_looks_up(e->u.func);
+}
+
+bool
+sql_looks_up_objects(const struct sql_plan *p)
+{
+	return walk_plan(&(struct use){.walk.expr = looks_up}, p);
 }
 
 bool

@@ -9,6 +9,9 @@ struct sql_query;
 
 /* Whether a call in the statement may depend on a parameter. */
 bool sql_reads_settings(const struct sql_plan *p);
+/* Whether it may look up an object in the catalog by an OID or a computed name,
+ * as to_regclass(), has_table_privilege() and the reg* casts do. */
+bool sql_looks_up_objects(const struct sql_plan *p);
 /* Whether its calls or triggers can tell in which order its parts run. */
 bool sql_observes_own_effects(const struct sql_plan *p);
 /* Whether RETURNING, or a reader of its rows, may draw from a sequence. */

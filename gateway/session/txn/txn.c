@@ -466,6 +466,17 @@ gw_txn_cut(struct gw_session *s, const struct gw_txn_mark *m)
 	sql_deferred_cut(s->deferred, m->deferred);
 }
 
+/* Outside a block, other sessions see the steps of some DDL, such as an index
+ * that is being built. So they must also see that a failure has undone them.
+ * These errors promise nothing, and mean that the relay is probably down. */
+static bool
+outcome_is_known(const struct err *e)
+{
+	return !e || !(err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN) ||
+			 err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN) ||
+			 err_is(e, ERRCODE_CANNOT_CONNECT_NOW));
+}
+
 struct err *
 gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
 {
@@ -482,7 +493,7 @@ gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
 	if (!e)
 		e = gw_ddl_on_commit(&p->stmt, p->arena);
 	e = gw_pending_commit(s->pending, p->arena, e);
-	gw_services_announce(s, !e);
+	gw_services_announce(s, outcome_is_known(e));
 	gw_txn_xid_end(s, p, !e);
 	gw_temp_end(s->temp, !e);
 	gw_notify_end(s, !e, e);

@@ -106,16 +106,29 @@ struct place {
 	uint64_t filtered;
 };
 
+/* Returns the closing quote if `text` begins with a literal, or else `text`.
+ * Names are not quoted and may contain a quote, but a literal has a cast. */
+static const char *
+skip_literal(const char *text)
+{
+	const char *end = *text == '\'' ? strchr(text + 1, '\'') : NULL;
+
+	while (end && end[1] == '\'')
+		end = strchr(end + 2, '\'');
+	return end && strncmp(end, "'::", 3) == 0 ? end : text;
+}
+
 static void
 note_subplan_names(struct explain *e, const char *text)
 {
 	static const char prefix[] = "(SubPlan ";
 
-	while (text && (text = strstr(text, prefix))) {
+	for (; text && *text; text = skip_literal(text) + 1) {
 		unsigned long number;
 
-		text += sizeof prefix - 1;
-		number = strtoul(text, NULL, 10);
+		if (strncmp(text, prefix, sizeof prefix - 1) != 0)
+			continue;
+		number = strtoul(text + sizeof prefix - 1, NULL, 10);
 		if (number && number <= e->run->plan->nested.n_subs)
 			e->named[number - 1] = true;
 	}

@@ -111,3 +111,10 @@ select lines('explain (analyze, costs off, timing off, summary off)
 select from sale where not exists (select from shop where shop.id = sale.shop) for update');
 select lines('explain (analyze, costs off, timing off, summary off)
 select from shop where length(town) > 9 and exists (select from sale where sale.n > shop.id) for update');
+-- A literal names no SubPlan, and a quote in a column's name hides none.
+select lines($$explain (analyze, costs off, timing off, summary off)
+select (select max(n) from sale where sale.n > shop.id) from shop where town = 'it''s (SubPlan 1)' for update$$);
+create table quoted (id int primary key, "it's" text);
+select lines($$explain (analyze, costs off, timing off, summary off)
+select from quoted where "it's" is null and exists (select from sale where sale.n > quoted.id or "it's" = 'x')
+for update$$);

@@ -363,8 +363,9 @@ def lag_queries_give_the_bytes_of_the_unconfirmed_changes():
                        "where name = '%s'" % db.name)]
 
     def expect(least, most):
-        found = lags()
-        check(all(least <= lag <= most for lag in found), "not about", least, found)
+        """A count is cut short after a second, so a busy machine needs retries."""
+        wait_for(lambda: all(least <= lag <= most for lag in lags()), 30,
+                 "the lags are about %d" % least)
 
     start = db.one("select confirmed_flush_lsn" + mine)
     expect(0, 1)
@@ -378,11 +379,12 @@ def lag_queries_give_the_bytes_of_the_unconfirmed_changes():
     db("create function lag() returns numeric language plpgsql as $$ declare "
        "now pg_lsn := pg_current_wal_lsn(); begin return now - restart_lsn%s; end $$"
        % mine)
-    check(4 * MB < db.one("select lag()") < 4.2 * MB)
+    wait_for(lambda: 4 * MB < db.one("select lag()") < 4.2 * MB, 30, "lag() counts")
     end = db.one("select pg_current_wal_lsn()")
-    equal(db("select confirmed_flush_lsn < '%s', pg_wal_lsn_diff('%s', '0/0') > 1e16, "
-             "confirmed_flush_lsn - pg_current_wal_lsn() < -4e6" % (end, end) + mine),
-          [(True, True, True)])
+    equal(db("select confirmed_flush_lsn < '%s', pg_wal_lsn_diff('%s', '0/0') > 1e16"
+             % (end, end) + mine), [(True, True)])
+    wait_for(lambda: db.one("select confirmed_flush_lsn - pg_current_wal_lsn() < -4e6"
+                            + mine), 30, "the difference is negative")
     with streaming(db) as cur:
         wait_for(lambda: all(iter(cur.read_message, None)) and db(
             "select from pg_stat_replication where pg_current_wal_lsn() - sent_lsn < 2 "

@@ -64,6 +64,7 @@ def a_restore_is_spread_and_outlasts_a_node() -> None:
         return s3.serve(request)
 
     waiting, released = threading.Event(), threading.Event()
+    loading = "select from skaidb.jobs where phase like 'loading%' and rows_total > 0"
     with MockS3() as s3, ThreadPoolExecutor() as pool:
         with Source(2, groups=1, **s3.settings()) as old:
             fill(old, 6000)
@@ -78,6 +79,8 @@ def a_restore_is_spread_and_outlasts_a_node() -> None:
                 waiting.clear()
                 running = pool.submit(sqlstate, c, restore)
                 check(waiting.wait(60), "no node reads")
+                # A late request of the cancelled job also sets `waiting`.
+                wait_for(lambda: c.query(loading), 60, "the nodes load rows")
                 ((job, *rest),) = c.query(
                     "select id, kind, phase, rows_total from skaidb.jobs"
                 )

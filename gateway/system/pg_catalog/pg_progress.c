@@ -12,6 +12,9 @@
 #include "gateway/system/skaidb/facts.h"
 #include "gateway/task/task.h"
 
+/* How long the list waits for the worker's catalog to catch up. */
+#define FETCH_US 3000000u
+
 static const char *const kinds[] = {[CL_TASK_REPAIR] = "repair",
     [CL_TASK_INDEX] = "index",
     [CL_TASK_REWRITE] = "rewrite",
@@ -52,8 +55,15 @@ list_jobs(struct gw_stmt *s, struct arena *a, struct cl_tasks *all)
 {
 	const struct cl_catalog *c;
 	const struct cl_object *o;
+	uint64_t until;
 
 	TRY(gw_tasks_ask(s, a, 0, all));
+	/* No lease covers the start or end of a build. The reply came from the
+	 * catalog leader, and has shown the newest version. */
+	until = world_mono_us(s->worker->world) + FETCH_US;
+	(void)gw_catalog_wait(s->worker->catalog,
+	    gw_catalog_shown(s->worker->catalog),
+	    until < s->deadline_us ? until : s->deadline_us);
 	c = gw_catalog_now(s->worker->catalog);
 	cl_catalog_keep(cl_catalog_ref(gw_catalog_now(s->worker->catalog)), a);
 	for (size_t at = 0;

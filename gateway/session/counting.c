@@ -4,6 +4,7 @@
 #include "gateway/session/services.h"
 #include "gateway/session/session_int.h"
 #include "gateway/stats/counters.h"
+#include "gateway/worker/retry.h"
 #include "sql/access/usage.h"
 
 #define SINGLE_READS_MAX 8u /* then a snapshot fetches the whole database */
@@ -200,10 +201,13 @@ static struct err *
 run_at_majority(struct gw_session *s, struct arena *a,
     enum gw_tally_action action, struct map *tallies)
 {
-	return gw_tallies_run(s->w, action, tallies) == GW_REACHED_MAJORITY
-		   ? NULL
-		   : gw_stmt_unreached(s->stmt, a,
-			 "Cumulative statistics need a majority of the nodes.");
+	uint64_t begun_us = world_mono_us(s->world);
+
+	for (unsigned n = 1;
+	     gw_tallies_run(s->w, action, tallies) != GW_REACHED_MAJORITY; n++)
+		TRY(gw_retry_briefly(s->stmt, a, n, begun_us,
+		    "Cumulative statistics need a majority of the nodes."));
+	return NULL;
 }
 
 static struct err *

@@ -42,6 +42,18 @@ gw_retry(struct gw_stmt *s, struct arena *a, unsigned n, const char *why)
 			       : gw_stmt_unreached(s, a, why);
 }
 
+/* Outlasts a connection's longest backoff, and its handshake. */
+#define RECONNECT_US 3000000u
+
+struct err *
+gw_retry_briefly(struct gw_stmt *s, struct arena *a, unsigned n,
+    uint64_t begun_us, const char *why)
+{
+	return world_mono_us(s->worker->world) - begun_us < RECONNECT_US
+		   ? gw_retry(s, a, n, why)
+		   : gw_stmt_unreached(s, a, why);
+}
+
 bool
 gw_attempt_begin(struct gw_attempt *t)
 {

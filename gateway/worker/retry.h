@@ -11,6 +11,11 @@
  * `why` as its detail. `why` is NULL if no node has failed. */
 struct err *gw_retry(
     struct gw_stmt *s, struct arena *a, unsigned n, const char *why);
+/* As gw_retry, for a request that skips the nodes whose connections have
+ * failed, and only starts to connect to them. It gives up as soon as there has
+ * been time to reconnect since the first attempt began at `begun_us`. */
+struct err *gw_retry_briefly(struct gw_stmt *s, struct arena *a, unsigned n,
+    uint64_t begun_us, const char *why);
 
 /* One attempt of a request to the leader of the catalog's group. */
 struct gw_attempt {

@@ -2,6 +2,7 @@
 """The cumulative statistics across gateways, restarts and replaced nodes."""
 import contextlib
 
+import psycopg2
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
 
@@ -66,6 +67,25 @@ def a_node_that_was_down_loses_no_count_and_undoes_no_reset():
         c.query("select pg_stat_reset_single_table_counters('t_pkey'::regclass)")
         restart(c, c.nodes[0])
         equal(scans(c), 0)
+
+
+@claim
+def the_first_requests_after_an_outage_reach_the_nodes():
+    with cluster() as c:
+        for sql in "select pg_stat_reset()", "table skaidb.backups":
+            cursor = c.connect().cursor()
+            cursor.execute(sql)
+            for node in c.nodes:
+                node.kill()
+            with contextlib.suppress(psycopg2.errors.CannotConnectNow):
+                cursor.execute(sql)
+                check(False, sql, "needs no node")
+            c.gateways[0].pause()  # so that it does not reconnect by itself
+            for node in c.nodes:
+                node.start()
+            wait_for(lambda: c.works(1), 60, "the other gateway serves")
+            c.gateways[0].resume()
+            cursor.execute(sql)
 
 
 @claim

@@ -5,6 +5,7 @@
 #include "gateway/kv/source_int.h"
 #include "gateway/system/skaidb/backup_status.h"
 #include "gateway/worker/access.h"
+#include "gateway/worker/retry.h"
 
 /* Only ever appended. */
 enum {
@@ -87,17 +88,17 @@ fill(const struct sql_virtual *t, const struct sql_env *env,
     struct sql_source *s, struct arena *a, struct sql_virtual_rows *out)
 {
 	struct gw_stmt *stmt = gw_source_of(s)->stmt;
+	uint64_t begun_us = world_mono_us(stmt->worker->world);
 	struct cl_holds all;
-	bool answered;
 
 	(void)env;
 	TRY(gw_may_look(stmt, a, t->name));
 	if (!gw_snapshots_possible(stmt->worker))
 		return NULL;
-	answered = gw_holds_list(stmt->worker, a, &all);
+	for (unsigned n = 1; !gw_holds_list(stmt->worker, a, &all); n++)
+		TRY(gw_retry_briefly(
+		    stmt, a, n, begun_us, "No node answered."));
 	TRY(gw_stmt_check(stmt, a));
-	if (!answered)
-		return gw_stmt_unreached(stmt, a, "No node answered.");
 	for (uint32_t i = 0; i < all.n_holds; i++) {
 		const struct cl_held *h = &all.holds[i];
 		struct gw_backup_status status;

@@ -1,14 +1,20 @@
-/* The paged check of an index. It looks up the entries of each row, and then
- * counts the entries. A third pass looks for stray entries, by their rows.
+/* The paged check of an index.
  *
- * A btree needs that pass if rows were written in between, or the numbers
- * differ. For an inverted index the pass computes all terms of a row for each
- * of its entries. So the entries are also counted by a hash of their primary
- * keys, and only the *bins* whose numbers differ are checked.
+ * For a btree it sums the hashes of the entries that the rows should have, and
+ * then those of the stored entries. Both passes read in key order, so their
+ * cost does not depend on the cache. Only if the sums differ, or writes are
+ * likely to make them differ, does it look up the entry of each row and the row
+ * of each entry.
+ *
+ * For an inverted index it looks up the entries of each row, and then counts
+ * the entries. The last pass looks for stray entries, and computes all terms of
+ * a row for each of its entries. So the entries are counted by a hash of their
+ * primary keys, and only the *bins* whose numbers differ are checked.
  *
  * The state has varints for numbers. Only an inverted index has sums and bins:
  *
- *   pass (1) fingerprint (8) rows expected counted { sum } { bin (1) } key */
+ *   pass (1) fingerprint (8) balance (8) rows expected { sum } { bin (1) } key
+ */
 #include <xxhash.h>
 
 #include "base/mutate.h"
@@ -18,16 +24,23 @@
 #include "storage/rows/index_terms.h"
 
 #define BINS 4096u
-/* If writes have made many bins differ, the third pass checks a sample of them.
+/* If writes have made many bins differ, the last pass checks a sample of them.
  * It computes the terms of a row this many times on average. */
 #define SAMPLE_EFFORT 2u
 
-enum pass { PASS_ROWS, PASS_COUNT, PASS_ENTRIES, PASS_DONE };
+enum pass {
+	PASS_ROWS,
+	PASS_COUNT,
+	PASS_MISSING, /* of a btree: looks up the entry of each row */
+	PASS_STRAYS,  /* looks up the row of each entry */
+	PASS_DONE
+};
 
 struct place {
 	enum pass pass;
 	uint64_t fingerprint; /* at the start */
-	uint64_t rows, expected, counted;
+	uint64_t balance;     /* of a btree: expected hashes less stored ones */
+	uint64_t rows, expected;
 	struct st_terms_sums sums; /* of the rows */
 	uint8_t bins[BINS];        /* expected less counted */
 	struct str key; /* to continue at; empty: the start of the pass */
@@ -61,16 +74,32 @@ entry_of(struct slice *s, struct str key, struct str row, struct str *entry,
 	return !st_index_entry(&s->indexes, s->index, key, row, entry, value);
 }
 
+static uint64_t
+hash_entry(struct str key, struct str value)
+{
+	return XXH3_64bits_withSeed(
+	    key.p, key.len, XXH3_64bits(value.p, value.len));
+}
+
+static bool
+is_stored(struct slice *s, struct str key, struct str value)
+{
+	struct str stored;
+
+	return kv_get(s->kv, KV_INDEX, key, &stored) && str_eq(stored, value);
+}
+
 static void
 check_row(struct slice *s, int group, struct str key, struct str row)
 {
-	struct str entry, value, stored;
+	struct str entry, value;
 
-	if (!entry_of(s, key, row, &entry, &value) ||
-	    (entry.len && !(kv_get(s->kv, KV_INDEX, entry, &stored) &&
-			      str_eq(stored, value))))
+	if (!entry_of(s, key, row, &entry, &value))
 		s->check->wrong[group] = true;
-	s->at.expected += entry.len > 0;
+	else if (entry.len && s->at.pass == PASS_ROWS)
+		s->at.balance += hash_entry(entry, value);
+	else if (entry.len)
+		s->check->wrong[group] |= !is_stored(s, entry, value);
 }
 
 static uint8_t *
@@ -105,6 +134,17 @@ has_its_row(struct slice *s, struct str key, struct str row_key)
 	return entry_of(s, row_key, row, &entry, &value) && str_eq(entry, key);
 }
 
+/* An entry counts only if a search finds it too, as a query has to. Its page is
+ * in the cache at this moment. */
+static void
+count_entry(struct slice *s, struct str key, struct str value, struct str pk)
+{
+	if (s->def->inverted)
+		--*bin_of(s, pk);
+	else if (is_stored(s, key, value))
+		s->at.balance -= hash_entry(key, value);
+}
+
 /* A malformed entry of an ordered table is that of every group. */
 static void
 check_entry(struct slice *s, struct str key, struct str value)
@@ -125,14 +165,12 @@ check_entry(struct slice *s, struct str key, struct str value)
 		memcpy(x->wrong, x->wanted, x->placement->n_slots);
 	if (group < 0)
 		return;
-	s->at.counted++;
 	if (!formed ||
 	    (s->def->inverted && st_terms_is_kind(key, ST_TERMS_UNRELIABLE)))
 		x->wrong[group] = true;
-	else if (s->def->inverted && s->at.pass == PASS_COUNT)
-		--*bin_of(s, pk);
-	else if (s->at.pass == PASS_ENTRIES &&
-		 (!s->def->inverted || *bin_of(s, pk)))
+	else if (s->at.pass == PASS_COUNT)
+		count_entry(s, key, value, pk);
+	else if (!s->def->inverted || *bin_of(s, pk))
 		x->wrong[group] |= !has_its_row(s, key, buf_view(&row_key));
 }
 
@@ -141,7 +179,8 @@ static bool
 walk(struct slice *s)
 {
 	struct st_check *x = s->check;
-	bool rows = s->at.pass == PASS_ROWS, spent = false, more;
+	bool rows = s->at.pass == PASS_ROWS || s->at.pass == PASS_MISSING;
+	bool spent = false, more;
 	uint32_t id = rows ? x->table : s->def->id;
 	struct kv_cur *c = kv_open(s->kv, rows ? KV_ROWS : KV_INDEX);
 	struct str k, v;
@@ -212,7 +251,7 @@ check_sums(struct slice *s)
 					s->def, st_check_gid(x, i));
 }
 
-/* Leaves the bins that the third pass is to check, and returns their number.
+/* Leaves the bins that the last pass is to check, and returns their number.
  * The fingerprint makes each check choose others. */
 static uint32_t
 choose_bins(struct place *at, bool written)
@@ -232,18 +271,28 @@ choose_bins(struct place *at, bool written)
 	return n;
 }
 
+static bool
+was_written(const struct slice *s)
+{
+	return s->at.fingerprint != st_check_fingerprint(s->check, s->kv);
+}
+
 static void
 end_pass(struct slice *s)
 {
 	struct place *at = &s->at;
-	bool written = at->fingerprint != st_check_fingerprint(s->check, s->kv);
 
-	if (at->pass == PASS_ROWS && s->def->inverted && !written)
+	if (at->pass == PASS_ROWS && s->def->inverted && !was_written(s))
 		check_sums(s);
-	if (at->pass++ == PASS_COUNT &&
-	    (mutate("stray_entries_unchecked") ||
-		(s->def->inverted ? !choose_bins(at, written)
-				  : !written && at->expected == at->counted)))
+	if (at->pass != PASS_COUNT)
+		at->pass++;
+	else if (!s->def->inverted)
+		at->pass = at->balance ? PASS_MISSING : PASS_DONE;
+	else if (choose_bins(at, was_written(s)))
+		at->pass = PASS_STRAYS;
+	else
+		at->pass = PASS_DONE;
+	if (at->pass == PASS_STRAYS && mutate("stray_entries_unchecked"))
 		at->pass = PASS_DONE;
 }
 
@@ -269,6 +318,8 @@ slice_job(struct kv *kv, void *arg)
 	}
 	if (s->at.pass == PASS_ROWS && !s->at.key.len)
 		s->at.fingerprint = st_check_fingerprint(x, kv);
+	else if (s->at.pass == PASS_ROWS && !s->def->inverted && was_written(s))
+		s->at = (struct place){.pass = PASS_MISSING};
 	if (walk(s))
 		end_pass(s);
 }
@@ -280,9 +331,9 @@ get_place(struct place *at, const struct cl_index *def, struct str state)
 
 	at->pass = cur_u8(&c);
 	at->fingerprint = cur_le64(&c);
+	at->balance = cur_le64(&c);
 	at->rows = cur_varint(&c);
 	at->expected = cur_varint(&c);
-	at->counted = cur_varint(&c);
 	for (uint32_t i = 0; def->inverted && i <= def->n_columns; i++)
 		at->sums.n[i] = cur_varint(&c);
 	for (uint32_t i = 0; def->inverted && i < BINS; i++)
@@ -298,9 +349,9 @@ put_place(struct buf *b, const struct cl_index *def, const struct place *at)
 {
 	buf_u8(b, (uint8_t)at->pass);
 	buf_le64(b, at->fingerprint);
+	buf_le64(b, at->balance);
 	buf_varint(b, at->rows);
 	buf_varint(b, at->expected);
-	buf_varint(b, at->counted);
 	for (uint32_t i = 0; def->inverted && i <= def->n_columns; i++)
 		buf_varint(b, at->sums.n[i]);
 	if (def->inverted)

@@ -45,7 +45,7 @@ key_of(int64_t id)
 
 struct outcome {
 	uint64_t wrong_rows, wrong_indexes;
-	uint64_t largest_page; /* in rows and entries */
+	uint64_t read, largest_page; /* in rows and entries */
 	bool needed_history;
 };
 
@@ -73,6 +73,7 @@ recount(bool with_writes)
 		    nr.r.arena, CL_MSG_RECOUNTED, p.out.output, &found));
 		o.wrong_rows += ((struct cl_recounted *)found)->n_wrong;
 		o.needed_history |= p.out.exact_from != 0;
+		o.read += p.out.rows;
 		if (p.out.rows > o.largest_page)
 			o.largest_page = p.out.rows;
 		if (with_writes)
@@ -233,6 +234,55 @@ missing_and_stray_entries_are_found_in_pages(void)
 	run_in_placements(inverted, 3);
 }
 
+/* Changes the indexed text of an entry, which keeps the number of entries. */
+static void
+alter_entry_job(struct kv *kv, void *arg)
+{
+	struct kv_cur *c = kv_open(kv, KV_INDEX);
+	struct arena *a = arena_new(NULL, "entry");
+	struct str k, v;
+	struct buf key;
+
+	buf_init(&key, a);
+	buf_be32(&key, *(uint32_t *)arg);
+	MUST(kv_seek(c, buf_view(&key), &k, &v));
+	key.len = 0;
+	buf_str(&key, k);
+	v = arena_str(a, v);
+	kv_close(c);
+	kv_del(kv, KV_INDEX, buf_view(&key));
+	key.p[CL_KEY_PREFIX + 1] ^= 1;
+	kv_put(kv, KV_INDEX, buf_view(&key), v);
+	arena_free(a);
+}
+
+static void
+summed(struct rig *r)
+{
+	struct cl_index_column column = {.column = 2, .type = EX_TEXT};
+	struct cl_index def = {
+	    .name = STR("i"), .columns = &column, .n_columns = 1};
+	uint64_t before;
+	uint32_t id;
+
+	begin(ROWS);
+	before = recount(false).read;
+	def.table = table->id;
+	id = nr_index(&nr, &def);
+	MUST(nr_index_built(&nr, id) == CL_INDEX_PUBLIC);
+	/* The passes with lookups would read as much again. */
+	CHECK(recount(false).read - before < 3ull * ROWS);
+	MUST(engine_run(nr.node->engine, ENGINE_LANE_ANY, ENGINE_WRITE,
+		 alter_entry_job, &id) == ENGINE_OK);
+	check_rebuilt(r, false);
+}
+
+static void
+a_btree_is_compared_by_sums(void)
+{
+	run_in_placements(summed, 3);
+}
+
 /* ---- rewrites ---- */
 
 static void
@@ -289,5 +339,6 @@ CU_MAIN("task",
 	a_written_hashed_table_is_recounted_in_pages},
     {"missing_and_stray_entries_are_found_in_pages",
 	missing_and_stray_entries_are_found_in_pages},
+    {"a_btree_is_compared_by_sums", a_btree_is_compared_by_sums},
     {"a_late_page_does_not_bring_back_a_removed_copy",
 	a_late_page_does_not_bring_back_a_removed_copy})

@@ -238,8 +238,17 @@ is_entry_or_digests(const struct script *s, const struct script_frame *f)
 		   f->kind == CL_MSG_DIGESTS);
 }
 
+static bool
+is_complete(const struct script *s, uint32_t node)
+{
+	const struct st_group *g = script_group(s, node, "three");
+
+	return g && st_group_complete(g);
+}
+
 /* The corrupt replicas commit an entry just before the verdict, and the sound
- * one misses it. If both were rebuilt now, no replica could be elected. */
+ * one misses it. If both were rebuilt now, the group would have no leader for
+ * some seconds. */
 static void
 sound_replica_lags(struct script *s)
 {
@@ -258,6 +267,10 @@ sound_replica_lags(struct script *s)
 	script_run(s, writer, "INSERT INTO three VALUES (2, 0)");
 	s->held.when = is_entry_for_victim;
 	client_sleep(s->client, 20 * MS);
+	if (!s->abandoned && !is_complete(s, LEADER))
+		run_fail(s->client->run,
+		    "%s: the leader is rebuilt before it has a successor",
+		    s->name);
 	crash_victim(s, SECOND / 2);
 	(void)await_result(s, admin);
 	if (!client_insist(s->client, &r, "SELECT count(*) FROM three"))
@@ -265,6 +278,80 @@ sound_replica_lags(struct script *s)
 	if (!s->abandoned)
 		script_expect(s, &r, "2", "a repair must keep a committed row");
 	(void)repair(s->client);
+}
+
+static void
+condemn_fiber(void *arg)
+{
+	st_resync_damaged(arg);
+}
+
+/* Compacts the node's logs as if other groups had filled them. */
+static void
+compact_fiber(void *arg)
+{
+	struct st_node *n = arg;
+	uint64_t retention = n->conf.log_retention;
+
+	n->conf.log_retention = 0;
+	st_log_trim_all(n);
+	fiber_sleep(n->world, world_mono_us(n->world) + 100 * MS);
+	n->conf.log_retention = retention;
+}
+
+static bool
+is_append_to_victim(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->to == VICTIM && f->kind == CL_MSG_APPEND;
+}
+
+static bool
+all_are_complete(const struct script *s)
+{
+	return is_complete(s, LEADER) && is_complete(s, FOLLOWER) &&
+	       is_complete(s, VICTIM);
+}
+
+/* The verdict reaches the corrupt replicas only after they have committed
+ * entries without the sound one, whose node crashes. That one cannot be elected
+ * until a corrupt replica has sent it those entries. */
+static void
+only_corrupt_replicas_have_the_log(struct script *s)
+{
+	struct script_session *writer = script_session(s);
+	struct sim_pg_result r;
+
+	script_lead_at(s, LEADER);
+	script_run(s, writer, "DELETE FROM three WHERE k = 2");
+	s->held.when = is_append_to_victim;
+	script_run(s, writer, "INSERT INTO three VALUES (2, 0)");
+	script_run(s, writer, "UPDATE three SET v = 1 WHERE k = 2");
+	crash_victim(s, SECOND + rng_below(&s->client->rng, 4 * SECOND));
+	if (s->abandoned)
+		return;
+	for (uint32_t node = LEADER; node <= FOLLOWER; node++) {
+		damage_row(s, node);
+		sim_spawn(s->fleet->nodes[node].host, "verdict", condemn_fiber,
+		    script_group(s, node, "three"));
+	}
+	client_sleep(s->client, 800 * MS);
+	for (uint32_t node = LEADER; node <= FOLLOWER; node++)
+		sim_spawn(s->fleet->nodes[node].host, "compact", compact_fiber,
+		    s->fleet->nodes[node].node);
+	while (!fleet_ready(s->fleet))
+		client_sleep(s->client, 10 * MS);
+	script_wait(s, all_are_complete, 15000);
+	if (s->abandoned) {
+		run_fail(s->client->run, "%s: the replicas are not rebuilt",
+		    s->name);
+		return;
+	}
+	if (client_insist(s->client, &r, "SELECT count(*) FROM three"))
+		script_expect(s, &r, "2", "a repair must keep a committed row");
+	if (repair(s->client))
+		run_fail(s->client->run, "%s: a corrupt row has been copied",
+		    s->name);
 }
 
 /* ---- a table that is adopted while a replica of it is rebuilt ---- */
@@ -369,7 +456,8 @@ work(struct client *c)
 	static const struct named_script scripts[] = {
 	    NAMED_SCRIPT(adopted_during_rebuild),
 	    NAMED_SCRIPT(sound_replica_lags),
-	    NAMED_SCRIPT(exchange_lost_halfway)};
+	    NAMED_SCRIPT(exchange_lost_halfway),
+	    NAMED_SCRIPT(only_corrupt_replicas_have_the_log)};
 
 	for (size_t i = 0; i < sizeof scripts / sizeof *scripts; i++)
 		script_insist(c, scripts[i].name, scripts[i].play, ATTEMPTS);

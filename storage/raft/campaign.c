@@ -28,6 +28,8 @@
  * looks this often whether it can. */
 #define CLOSED_US      100000u
 #define CLOSED_LOOK_US 2000u
+/* How long a corrupt leader waits for its followers to store its log. */
+#define RELAY_US 1000000u
 
 /* ---- ballots ---- */
 
@@ -373,6 +375,29 @@ hand_back(struct st_group *g)
 		st_group_step_down(g);
 }
 
+/* Ends the term of a corrupt leader (st_group_relay_log). */
+static void
+relay_log(struct st_group *g)
+{
+	struct world *w = g->node->world;
+	struct st_ballot ballot = g->ballot;
+	uint64_t until = world_mono_us(w) + RELAY_US;
+	uint32_t i = 0;
+
+	while (is_in_office(g, &ballot) && i < g->n_members &&
+	       world_mono_us(w) < until) {
+		const struct st_progress *p =
+		    st_replicate_peer(g, g->members[i]);
+
+		if (!p || p->resyncing || p->match == g->last)
+			i++;
+		else
+			fiber_sleep(w, world_mono_us(w) + CLOSED_LOOK_US);
+	}
+	if (is_in_office(g, &ballot))
+		st_group_step_down(g);
+}
+
 /* With a majority's votes. */
 static void
 take_office(struct st_group *g, const struct campaign *c)
@@ -395,6 +420,10 @@ take_office(struct st_group *g, const struct campaign *c)
 	    g->gid.placement, g->gid.slot, g->ballot.round, g->last);
 	if (!start_term(g, c->read_bound) || !learn_tables(g)) {
 		st_group_step_down(g);
+		return;
+	}
+	if (g->resync.damaged) {
+		relay_log(g);
 		return;
 	}
 	/* It was only needed for that entry to be committed. */

@@ -20,6 +20,8 @@
 #define ALIVE_CHECK_US 50000u
 /* Between two campaigns; half of it is random. */
 #define AGAIN_US 60000u
+/* A corrupt replica leaves the elections to the sound ones for this long. */
+#define RELAY_AFTER_US 3000000u
 
 /* ---- opening ---- */
 
@@ -191,13 +193,19 @@ st_group_term_floor(const struct st_group *g, cl_stamp read_bound)
 	return cl_stamp_max(g->last_stamp + CL_READ_BOUND, read_bound);
 }
 
+static bool
+may_append(struct st_group *g)
+{
+	return st_clock_may_stamp(g->node, st_group_term_floor(g, 0)) &&
+	       !g->resync.deaf && st_config_may_lead(g) &&
+	       st_sickness_may_stand(g);
+}
+
 /* Its copy, its place in the group, its clock and its health let it lead. */
 static bool
 is_eligible(struct st_group *g)
 {
-	return st_clock_may_stamp(g->node, st_group_term_floor(g, 0)) &&
-	       st_group_complete(g) && !g->resync.deaf &&
-	       st_config_may_lead(g) && st_sickness_may_stand(g);
+	return st_group_complete(g) && may_append(g);
 }
 
 bool
@@ -299,6 +307,45 @@ st_group_lead(struct st_node *n, struct st_gid gid, uint64_t catalog,
 			return refuse(out, CL_REFUSE_LEADER, leader);
 		}
 	}
+}
+
+/* While a sound replica is down, a new term would only leave it further behind.
+ */
+static bool
+should_relay(struct st_group *g)
+{
+	struct st_node *n = g->node;
+	uint64_t now = world_mono_us(n->world);
+
+	if (!g->resync.damaged || g->incomplete ||
+	    g->state != ST_GROUP_FOLLOWING || n->state > ST_NODE_SERVING ||
+	    now < g->again_us + RELAY_AFTER_US || known_leader(g))
+		return false;
+	for (uint32_t i = 0; i < g->n_members; i++)
+		if (g->members[i] != n->id.member &&
+		    !st_link_alive(n, g->members[i]))
+			return false;
+	return !n->witness && !st_config_alone(g) && may_append(g) &&
+	       bound_until(g) <= now;
+}
+
+static void
+relay_fiber(void *arg)
+{
+	struct st_group *g = TAKE(struct st_group, arg, ST_GROUP_MAGIC);
+
+	if (should_relay(g)) {
+		st_group_campaign(g);
+		g->again_us = random_pause(g->node);
+	}
+	st_background_end(g->node);
+}
+
+void
+st_group_relay_log(struct st_group *g)
+{
+	if (should_relay(g) && !mutate("log_not_relayed"))
+		st_background(g->node, "relay log", relay_fiber, g);
 }
 
 /* Fibers that open groups side by side, and what they need. */

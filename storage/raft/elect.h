@@ -35,6 +35,13 @@ uint32_t st_group_follows(struct st_group *g);
 /* Nobody is known to lead it, and enough members are there to elect one. */
 bool st_group_headless(struct st_group *g);
 
+/* For a corrupt replica that has found no leader to send it a snapshot. If the
+ * corrupt replicas are a majority, every sound one may lack an entry of theirs,
+ * and then cannot be elected. So after a while this starts an election in the
+ * background. The winner only replicates its log, which is correct, and steps
+ * down. It serves no request and sends no snapshot. */
+void st_group_relay_log(struct st_group *g);
+
 /* ---- campaign.c ---- */
 
 /* In a fiber: one attempt. The group is FOLLOWING before, and LEADING, or not,

@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "storage/raft/link.h"
 #include "storage/raft/logfile.h"
 #include "storage/runtime/generation.h"
 #include "storage/state/gather.h"
@@ -216,6 +217,17 @@ beyond(const struct st_group *g)
 	return to;
 }
 
+/* A corrupt replica sends no snapshot, so a sound one can catch up only from
+ * its log (st_group_relay_log). Without a leader that log does not grow. */
+static bool
+may_have_to_relay(const struct st_group *g)
+{
+	return g->resync.damaged && !g->incomplete &&
+	       (!g->leader || g->leader == g->node->id.member ||
+		   !st_link_alive(g->node, g->leader)) &&
+	       !mutate("relayed_log_compacted");
+}
+
 /* How much of a group's log nobody needs any more: what is applied and flushed
  * here and flushed at every member, but for the last of these, whose ballot a
  * member may be asked about.  When logs take more than they may, only what is
@@ -228,7 +240,7 @@ trim_to(const struct st_group *g)
 
 	if (g->n_members <= 1 && !g->n_peers)
 		return g->durable;
-	if (n->log.bytes > n->conf.log_retention)
+	if (n->log.bytes > n->conf.log_retention && !may_have_to_relay(g))
 		return beyond(g);
 	if (st_group_is_leader(g)) {
 		keep = g->last;

@@ -801,6 +801,8 @@ step(struct st_group *g, struct pull_inventory *inventory)
 	if (needs_state(g)) {
 		st_pull_forget(inventory);
 		going = take_state(&p);
+		if (going == GOING_AGAIN)
+			st_group_relay_log(g);
 	} else {
 		going = take_rows(&p);
 	}
@@ -905,6 +907,8 @@ st_resync_damaged(struct st_group *g)
 	if (!st_group_complete(g))
 		return;
 	g->resync.damaged = true;
+	/* st_group_relay_log waits from now on. */
+	g->again_us = world_mono_us(g->node->world);
 	metric_inc(M_NODE_RESYNCS);
 	LOG(g->node->world, LOG_ERROR, "resync", "damaged",
 	    "placement=%u slot=%u applied=%" PRIu64, g->gid.placement,

@@ -77,7 +77,7 @@ fiber_spawn(struct world *w, const char *name, size_t stack,
 	f->waited_ev = NULL;
 	f->polled_us = f->computed_us = 0;
 	f->guards = (struct guard_state){0};
-	f->cancelled = f->deaf = false;
+	f->cancelled = f->deaf = f->admitted = false;
 	coro_set(&f->coro, fn, arg);
 	list_push(&s->fibers, &f->all);
 	s->fiber_count++;

@@ -11,6 +11,11 @@
 #define FOREGROUND_WEIGHT 3u
 /* Enough for one message and one flush to serve many. */
 #define ADMITTED_MAX 16u
+/* The load of admitted work shows only a commit's time later. So permits grow
+ * slowly, or a calm moment would let in a wave that delays all reads. */
+#define PERMIT_US 500u
+/* The same on a loop that the background keeps busy. */
+#define BUSY_PERMIT_US 2500u
 
 static void
 yield_to(struct fiber *f, struct list *queue)
@@ -60,30 +65,79 @@ priority_admit(void)
 	struct fiber *f = fiber_self();
 	struct sched *s = f->sched;
 
-	if (!list_empty(&s->unadmitted) ||
-	    world_mono_us(s->world) >= s->begun_us + RUN_TIME_US)
+	if (!list_empty(&s->unadmitted)) {
 		yield_to(f, &s->unadmitted);
+	} else if (world_mono_us(s->world) >= s->begun_us + RUN_TIME_US) {
+		s->permits = 0;
+		s->permitted_us = s->begun_us;
+		yield_to(f, &s->unadmitted);
+	}
+	f->admitted = true;
+}
+
+void
+priority_release(void)
+{
+	struct fiber *f = fiber_self();
+
+	if (f->admitted && !list_empty(&f->sched->unadmitted))
+		f->sched->permits++;
+	f->admitted = false;
+}
+
+static uint64_t
+permit_us(const struct sched *s)
+{
+	return list_empty(&s->background) ? PERMIT_US : BUSY_PERMIT_US;
+}
+
+static void
+adjust_permits(struct sched *s)
+{
+	uint64_t due = (s->begun_us - s->permitted_us) / permit_us(s);
+
+	s->permitted_us += due * permit_us(s);
+	if (s->behind)
+		s->permits = s->permits > 1 ? s->permits / 2 : 1;
+	else
+		s->permits += due < ADMITTED_MAX ? (uint32_t)due : ADMITTED_MAX;
 }
 
 void
 priority_run_admitted(struct sched *s)
 {
+	if (list_empty(&s->unadmitted))
+		return;
+	adjust_permits(s);
 	for (unsigned n = 0;
-	     n < ADMITTED_MAX && !list_empty(&s->unadmitted) &&
+	     n < ADMITTED_MAX && s->permits && !list_empty(&s->unadmitted) &&
 	     (n == 0 || world_mono_us(s->world) < s->begun_us + RUN_TIME_US);
-	     n++)
+	     n++) {
+		s->permits--;
 		run_first(&s->unadmitted);
+	}
+}
+
+uint64_t
+priority_next_turn_us(const struct sched *s)
+{
+	if (!list_empty(&s->background))
+		return 0;
+	if (list_empty(&s->unadmitted))
+		return WORLD_FOREVER;
+	return s->permits ? 0 : s->permitted_us + PERMIT_US;
 }
 
 void
 priority_run_background(struct sched *s)
 {
-	uint64_t now_us, end_us;
+	uint64_t now_us, share_us, end_us;
 
 	if (list_empty(&s->background))
 		return;
 	now_us = world_mono_us(s->world);
-	end_us = now_us + (now_us - s->begun_us) / FOREGROUND_WEIGHT;
+	share_us = (now_us - s->begun_us) / FOREGROUND_WEIGHT;
+	end_us = now_us + (share_us < RUN_TIME_US ? share_us : RUN_TIME_US);
 	do
 		run_first(&s->background);
 	while (!list_empty(&s->background) && world_mono_us(s->world) < end_us);

@@ -4,9 +4,10 @@
  *    Background fibers run in rotation, in short slices, at the end of a turn.
  *    So other fibers wait for about one slice, however many long ones there
  *    are. The background keeps a quarter of a busy loop's time.
- * 2. While turns overrun, new work waits for admission in a queue, of which
- *    each turn starts a few. So turns stay short. Admitted work holds no slot,
- *    and therefore cannot keep the work that it waits for from starting.
+ * 2. Once a turn overruns, new work waits in a queue for a permit. Work that
+ *    ends passes its permit on. A turn that falls behind halves the unused
+ *    permits, and otherwise time adds to them. So turns stay short, and
+ * admitted work cannot keep the work that it waits for from starting.
  *
  * Both depend on the time that passes while code runs. In the simulator none
  * does, so all of its fibers have one priority. */
@@ -22,5 +23,7 @@ bool priority_poll(uint64_t now_us);
 void priority_reset(void);
 /* Returns when the calling fiber may start new work. It ignores a cancel. */
 void priority_admit(void);
+/* The calling fiber's admitted work, if it has any, has ended. */
+void priority_release(void);
 
 #endif

@@ -285,7 +285,7 @@ void
 sched_run(struct sched *s)
 {
 	size_t left = RUN_BUDGET;
-	uint64_t want_us = WORLD_FOREVER;
+	uint64_t want_us;
 
 	ASSERT(s->magic == SCHED_MAGIC && !s->running && !fiber_self());
 	s->begun_us = note_away(s);
@@ -302,14 +302,18 @@ sched_run(struct sched *s)
 		    world_mono_us(s->world) >= s->begun_us + RUN_TIME_US)
 			break;
 	}
+	s->behind = !list_empty(&s->ready);
+	/* The messages of the foreground do not wait for the background. */
+	if (!list_empty(&s->background))
+		(void)run_posts(s, RUN_BUDGET);
 	priority_run_background(s);
 	s->running = false;
 	(void)note_away(s);
 	s->due_us = WORLD_FOREVER;
-	if (s->post_count > 0 || !list_empty(&s->ready) ||
-	    !list_empty(&s->background) || !list_empty(&s->unadmitted))
+	want_us = priority_next_turn_us(s);
+	if (s->post_count > 0 || !list_empty(&s->ready))
 		want_us = 0;
-	else if (s->timers > 0)
+	else if (s->timers > 0 && s->heap[1]->when_us < want_us)
 		want_us = s->heap[1]->when_us ? s->heap[1]->when_us : 1;
 	arm(s, want_us);
 }

@@ -49,6 +49,7 @@ struct fiber {
 	 */
 	uint64_t polled_us;
 	uint64_t computed_us;
+	bool admitted; /* between priority_admit and priority_release */
 };
 
 struct post {
@@ -69,6 +70,8 @@ struct sched {
 	size_t post_cap; /* a power of two */
 	struct list ready;
 	struct list background, unadmitted; /* ready too: priority.h */
+	uint32_t permits;                   /* for `unadmitted` */
+	uint64_t permitted_us; /* up to which time has added to them */
 	struct list fibers;
 	size_t fiber_count;
 	bool ended;
@@ -79,6 +82,7 @@ struct sched {
 	uint64_t due_us;   /* since when a turn is due, or runs; or FOREVER */
 	uint64_t away_us;  /* in all, longer than a turn may take */
 	bool running;
+	bool behind; /* the last turn has left fibers of the foreground ready */
 };
 
 /* Runs the fiber until it waits or ends. */
@@ -87,6 +91,9 @@ void fiber_resume(struct fiber *f);
 void priority_run_admitted(struct sched *s);
 /* At the end of a turn: runs at least one background fiber, if there is any. */
 void priority_run_background(struct sched *s);
+/* When the fibers in the background and those that wait for admission need a
+ * turn: 0 for at once, or WORLD_FOREVER. */
+uint64_t priority_next_turn_us(const struct sched *s);
 /* Unmaps every stack, live or pooled. */
 void fiber_unmap_all(struct sched *s);
 

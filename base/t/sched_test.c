@@ -332,8 +332,55 @@ an_overrun_turn_queues_new_work(void)
 	CHECK(run_turn() < RUN_TIME_US);
 	CHECK(brief.done_us == brief.wanted_us && n_started < WRITERS / 2);
 
-	fake_run(&fw);
+	fake_run_until(&fw, fw.now_us + 1000000);
 	CHECK(n_started == WRITERS);
+	fake_stop(&fw);
+}
+
+static struct cond commit;
+static int n_running;
+
+static void
+transaction_fiber(void *arg)
+{
+	(void)arg;
+	priority_admit();
+	fw.now_us += STEP_US / 2;
+	n_running++;
+	cond_wait_hard(&commit);
+	n_running--;
+	priority_release();
+}
+
+static void
+ended_work_and_time_admit_new_work(void)
+{
+	int before;
+
+	fake_start(&fw);
+	cond_init(&commit, w);
+	for (int i = 0; i < WRITERS; i++)
+		fiber_spawn(
+		    w, "writer", FIBER_STACK_NODE, transaction_fiber, NULL);
+	/* Calm turns let in no wave, and the loop sleeps between them. */
+	for (int i = 0; i < 10; i++)
+		run_turn();
+	before = n_running;
+	CHECK(before < WRITERS / 3);
+	CHECK(run_turn() == 0 && fw.armed_us > fw.now_us);
+
+	for (int i = 0; i < 8; i++)
+		cond_signal(&commit);
+	CHECK(run_turn() == 0 && n_running == before - 8);
+	run_turn();
+	CHECK(n_running == before);
+
+	/* Work that never ends keeps no other from starting. */
+	fake_run_until(&fw, fw.now_us + 1000000);
+	CHECK(n_running == WRITERS - 8);
+	cond_broadcast(&commit);
+	fake_run(&fw);
+	CHECK(fiber_count(w->sched) == 0);
 	fake_stop(&fw);
 }
 
@@ -347,4 +394,5 @@ CU_MAIN("sched", {"timers_fire_in_order_of_time", timers_fire_in_order_of_time},
     {"long_computations_give_way", long_computations_give_way},
     {"only_computing_lowers_the_priority", only_computing_lowers_the_priority},
     {"an_overrun_turn_queues_new_work", an_overrun_turn_queues_new_work},
+    {"ended_work_and_time_admit_new_work", ended_work_and_time_admit_new_work},
     {"random_below_stays_below", random_below_stays_below})

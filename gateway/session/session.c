@@ -364,8 +364,11 @@ session_fiber(void *arg)
 	s->login->applies = st->applies;
 	arena_free(st->arena);
 	if (gw_session_startup(s))
-		while (turn(s, &idle))
+		while (turn(s, &idle)) {
 			priority_reset();
+			if (s->txn == GW_TXN_IDLE)
+				priority_release();
+		}
 	session_close(s);
 }
 

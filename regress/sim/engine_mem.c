@@ -441,6 +441,8 @@ lane_of(struct engine_mem *e, uint64_t id)
 {
 	struct lane *l = NULL;
 
+	if (id == ENGINE_LANE_BACKGROUND)
+		id = ENGINE_LANE_POOL;
 	if (id == ENGINE_LANE_ANY) {
 		l = e->spare_lane;
 		if (l)

@@ -32,7 +32,8 @@
 static bool
 counts_as_away(const struct engine_job *job)
 {
-	return !job->durable && job->lane != ENGINE_LANE_POOL;
+	return !job->durable && job->lane != ENGINE_LANE_POOL &&
+	       job->lane != ENGINE_LANE_BACKGROUND;
 }
 
 /* ---- back to the loop ---- */
@@ -412,6 +413,10 @@ wt_submit(struct engine *base, struct engine_job *job)
 		post(e, true);
 		return;
 	}
+	if (job->lane == ENGINE_LANE_BACKGROUND) {
+		st_wt_slow_submit(e->background, job);
+		return;
+	}
 	e->away += counts_as_away(job);
 	if (e->network && is_short_read(e, job) && st_wt_strand_read(e, job))
 		return;
@@ -471,7 +476,9 @@ start_threads(struct engine_wt *e)
 	e->n_workers = n;
 	if (world_is_strand(e->base.world))
 		st_wt_strand_open(e);
-	e->slow = st_wt_slow_open(&e->store, e->arena, hand_back_one, e);
+	e->slow = st_wt_slow_open(&e->store, e->arena, false, hand_back_one, e);
+	e->background =
+	    st_wt_slow_open(&e->store, e->arena, true, hand_back_one, e);
 	for (int i = 0; i < n; i++) {
 		struct worker *w = &e->workers[i];
 
@@ -501,6 +508,8 @@ stop_threads(struct engine_wt *e)
 		world_real_join(e->flusher);
 	if (e->slow)
 		st_wt_slow_close(e->slow);
+	if (e->background)
+		st_wt_slow_close(e->background);
 }
 
 static void

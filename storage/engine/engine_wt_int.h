@@ -2,7 +2,7 @@
  *
  *   engine_wt.c        the threads, and the way of jobs to them and back
  *   engine_wt_job.c    a job as a transaction, and the flush
- *   engine_wt_slow.c   the threads for slow jobs
+ *   engine_wt_slow.c   the threads for slow jobs and background jobs
  *   engine_wt_bulk.c   the bulk load of a restore
  *   engine_wt_damage.c recognizing damaged files, and giving them up
  *   engine_wt_stats.c  the metrics of the cache
@@ -116,9 +116,11 @@ void st_wt_bulk_close(struct st_wt_bulk *b);
 
 /* ---- engine_wt_slow.c ---- */
 
-/* done(arg, job) is called on the thread that has run the job. */
+/* done(arg, job) is called on the thread that has run the job. The threads of a
+ * `background` pool have a low priority. */
 struct st_wt_slow *st_wt_slow_open(struct st_wt *e, struct arena *a,
-    void (*done)(void *arg, struct engine_job *job), void *arg);
+    bool background, void (*done)(void *arg, struct engine_job *job),
+    void *arg);
 /* Whether the worker of the job's lane has to submit it there. */
 bool st_wt_slow_wants(struct st_wt_slow *p, const struct engine_job *job);
 void st_wt_slow_submit(struct st_wt_slow *p, struct engine_job *job);

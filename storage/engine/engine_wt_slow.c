@@ -1,15 +1,21 @@
-/* The threads for slow jobs (base/engine.h).
+/* The threads for slow jobs and for background jobs (base/engine.h).
  *
  * A worker serves many lanes in turn. It diverts a slow job here, and then
  * every later job of that lane until none is left here, which keeps the lane's
- * order. Threads are started when all others are busy. */
+ * order. Threads are started when all others are busy.
+ *
+ * Background jobs have a second pool, because a thread without privileges
+ * cannot raise its priority again. */
 #include <pthread.h>
+#include <sys/resource.h>
 
 #include "base/world_real.h"
 #include "storage/engine/engine_wt_int.h"
 
 /* Reads leave the other threads to the Raft groups. */
 #define UNORDERED_MAX (ST_WT_SLOW_THREADS / 2)
+/* On a busy processor, such a thread gets a sixth of an ordinary one's time. */
+#define BACKGROUND_NICE 8
 
 struct runner {
 	struct st_wt_slow *pool;
@@ -22,6 +28,8 @@ struct st_wt_slow {
 	struct st_wt *store;
 	void (*done)(void *arg, struct engine_job *job);
 	void *arg;
+	bool background;
+	int nice;             /* of the threads of a background pool */
 	atomic_size_t n_jobs; /* waiting or running */
 	pthread_mutex_t lock; /* for all below */
 	struct list waiting;
@@ -32,7 +40,8 @@ struct st_wt_slow {
 static bool
 is_ordered(uint64_t lane)
 {
-	return lane != ENGINE_LANE_ANY && lane != ENGINE_LANE_POOL;
+	return lane != ENGINE_LANE_ANY && lane != ENGINE_LANE_POOL &&
+	       lane != ENGINE_LANE_BACKGROUND;
 }
 
 static unsigned
@@ -43,6 +52,22 @@ count_running(const struct st_wt_slow *p, uint64_t lane)
 	for (unsigned i = 0; i < ST_WT_SLOW_THREADS; i++)
 		n += p->runners[i].job && p->runners[i].job->lane == lane;
 	return n;
+}
+
+/* Short jobs without order get as many threads as the engine has workers. They
+ * are counted apart from slow ones, which could otherwise keep them waiting. */
+static bool
+may_start(const struct st_wt_slow *p, const struct engine_job *job)
+{
+	int alike = 0;
+
+	if (is_ordered(job->lane))
+		return count_running(p, job->lane) == 0;
+	for (const struct runner *r = p->runners;
+	     r < p->runners + ST_WT_SLOW_THREADS; r++)
+		alike += r->job && r->job->lane == job->lane &&
+			 r->job->slow == job->slow;
+	return alike < (job->slow ? UNORDERED_MAX : p->store->conf.threads);
 }
 
 static void runner_main(void *arg);
@@ -61,8 +86,7 @@ assign(struct st_wt_slow *p)
 		while (r->job)
 			if (++r == p->runners + ST_WT_SLOW_THREADS)
 				return;
-		if (count_running(p, job->lane) >=
-		    (is_ordered(job->lane) ? 1 : UNORDERED_MAX))
+		if (!may_start(p, job))
 			continue;
 		list_del(at);
 		r->job = job;
@@ -82,6 +106,9 @@ runner_main(void *arg)
 	struct arena *arena = arena_new(NULL, "engine thread");
 	struct wt_kv kv = {.session = NULL};
 
+	/* On Linux a priority belongs to one thread. */
+	if (p->background)
+		(void)setpriority(PRIO_PROCESS, 0, p->nice);
 	st_wt_session(p->store, &kv, arena);
 	pthread_mutex_lock(&p->lock);
 	while (r->job || !p->stop) {
@@ -130,7 +157,7 @@ st_wt_slow_submit(struct st_wt_slow *p, struct engine_job *job)
 }
 
 struct st_wt_slow *
-st_wt_slow_open(struct st_wt *e, struct arena *a,
+st_wt_slow_open(struct st_wt *e, struct arena *a, bool background,
     void (*done)(void *arg, struct engine_job *job), void *arg)
 {
 	struct st_wt_slow *p = NEW(a, struct st_wt_slow);
@@ -138,6 +165,8 @@ st_wt_slow_open(struct st_wt *e, struct arena *a,
 	p->store = e;
 	p->done = done;
 	p->arg = arg;
+	p->background = background;
+	p->nice = getpriority(PRIO_PROCESS, 0) + BACKGROUND_NICE;
 	pthread_mutex_init(&p->lock, NULL);
 	list_init(&p->waiting);
 	for (unsigned i = 0; i < ST_WT_SLOW_THREADS; i++) {

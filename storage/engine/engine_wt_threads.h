@@ -33,7 +33,7 @@ struct engine_wt {
 	uint32_t magic;
 	struct arena *arena;
 	struct st_wt store;
-	struct st_wt_slow *slow; /* NULL without workers */
+	struct st_wt_slow *slow, *background; /* NULL without workers */
 
 	pthread_mutex_t lock;
 	bool stop;          /* under lock, as all down to `waking` */

@@ -169,8 +169,8 @@ run_step(struct running *s)
 			st_exchange_close(s->x);
 		TRY(st_exchange_check(s->x, a));
 		s->advanced = false;
-		engine_run_slow(
-		    n->engine, ENGINE_LANE_POOL, ENGINE_READ, advance_job, s);
+		engine_run_slow(n->engine, ENGINE_LANE_BACKGROUND, ENGINE_READ,
+		    advance_job, s);
 		st_suspects_note(n, s->error, 0, s->calls);
 		TRY(s->error);
 		if (s->state.need == EX_NEEDS_INPUT)

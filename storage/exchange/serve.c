@@ -98,8 +98,8 @@ put(struct st_request *r, const struct cl_exchange_put *m, uint64_t *count)
 	TRY(st_exchange_use(r->node, r->arena, m->exchange, &x));
 	scratch = st_scratch_new(r->node, "block");
 	p.arena = scratch->arena;
-	engine_run(
-	    r->node->engine, ENGINE_LANE_POOL, ENGINE_READ, partition_job, &p);
+	engine_run(r->node->engine, ENGINE_LANE_BACKGROUND, ENGINE_READ,
+	    partition_job, &p);
 	e = p.error ? err_copy(r->arena, p.error)
 		    : st_exchange_admit(x, r->arena, m->target->attempt);
 	if (!e && p.n_rows)

@@ -8,8 +8,9 @@
  * section that is not read to its end, and later ones are dropped.
  *
  * While the node also has short work, a page gives way to it: the page leaves
- * the loop early, and its slices are short. So neither the loop nor the lanes
- * that share the threads wait long, however many scans there are.
+ * the loop early, and goes on in short slices in the engine's background
+ * threads. So neither the loop nor the lanes wait long, however many scans
+ * there are.
  */
 #include "base/fiber.h"
 #include "base/mutate.h"
@@ -37,6 +38,8 @@
 #define OFF_LOOP_US   1000000u
 /* Pages give way for so long after short work. */
 #define GIVE_WAY_US 20000u
+/* More pages than this always do: short work would wait for a slice of each. */
+#define LOOP_PAGES 3u
 /* Such a page's time on the loop, and the length of its slices in a thread. */
 #define BRIEF_LOOP_US  300u
 #define BRIEF_SLICE_US 1000u
@@ -117,7 +120,8 @@ slow_slice(struct kv *kv, void *arg)
 static bool
 must_give_way(const struct st_scan *s, uint64_t now_us)
 {
-	return now_us < s->node->short_work_us + GIVE_WAY_US &&
+	return (now_us < s->node->short_work_us + GIVE_WAY_US ||
+		   s->node->running_pages > LOOP_PAGES) &&
 	       (s->run_us || (s->as_of.stamp && !s->uses_index));
 }
 
@@ -129,6 +133,7 @@ run_slice(struct st_scan *s, uint64_t rows_max, bool probes)
 	uint64_t now_us = world_mono_us(n->world);
 	bool gives_way = must_give_way(s, now_us);
 	bool moved = gives_way && s->run_us >= BRIEF_LOOP_US;
+	bool background = moved || (gives_way && s->pooled);
 	bool reduced =
 	    s->entries_only || s->pooled || (moved && !s->index) ||
 	    (!s->index && (s->program || s->m->flags & CL_SCAN_COUNT));
@@ -142,8 +147,7 @@ run_slice(struct st_scan *s, uint64_t rows_max, bool probes)
 	if (sl.rows_max > rows_max)
 		sl.rows_max = rows_max;
 	if (gives_way)
-		sl.length_us =
-		    moved || s->pooled ? BRIEF_SLICE_US : BRIEF_LOOP_US;
+		sl.length_us = background ? BRIEF_SLICE_US : BRIEF_LOOP_US;
 	s->slice_us = now_us;
 	s->late_checks = 0;
 	s->gaps_version = st_gaps_version(n->gaps);
@@ -153,7 +157,8 @@ run_slice(struct st_scan *s, uint64_t rows_max, bool probes)
 		engine_run_slow(
 		    n->engine, ENGINE_LANE_POOL, ENGINE_READ, slow_slice, &sl);
 	else
-		engine_run(n->engine, moved ? ENGINE_LANE_POOL : lane_of(s),
+		engine_run(n->engine,
+		    background ? ENGINE_LANE_BACKGROUND : lane_of(s),
 		    ENGINE_READ, st_scan_slice, &sl);
 	if (s->late_checks)
 		n->no_scans_until_us = world_mono_us(n->world) + OFF_LOOP_US;
@@ -619,8 +624,8 @@ new_sections(const struct st_scan *s, uint64_t until_us)
 	return all;
 }
 
-bool
-st_scan_run(struct st_scan *s)
+static bool
+run_page(struct st_scan *s)
 {
 	uint64_t until_us = world_mono_us(s->node->world) + PAGE_US;
 	struct str start = s->at.begun ? s->at.key : s->m->start;
@@ -655,4 +660,15 @@ st_scan_run(struct st_scan *s)
 		    place_sections(s, start, all))
 			return run_sections(s, all);
 	}
+}
+
+bool
+st_scan_run(struct st_scan *s)
+{
+	bool ended;
+
+	s->node->running_pages++;
+	ended = run_page(s);
+	s->node->running_pages--;
+	return ended;
 }

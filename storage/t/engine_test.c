@@ -1,5 +1,8 @@
 /* The contract of base/engine.h, on every engine there is. */
 #include <sched.h>
+#include <stdatomic.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include "regress/lib/cu.h"
 #include "storage/t/rig.h"
@@ -805,6 +808,80 @@ jobs_run_again_from_their_start(void)
 	}
 }
 
+#define BLOCKED 20
+
+static atomic_bool released;
+
+static void
+block_job(struct kv *kv, void *arg)
+{
+	(void)kv, (void)arg;
+	while (!atomic_load(&released))
+		usleep(1000);
+}
+
+static void
+blocked_done(void *arg, enum engine_result result)
+{
+	CHECK(result == ENGINE_OK);
+	--*(int *)arg;
+}
+
+static void
+nice_job(struct kv *kv, void *arg)
+{
+	(void)kv;
+	*(int *)arg = getpriority(PRIO_PROCESS, 0);
+}
+
+static int
+nice_of(struct rig *r, uint64_t lane)
+{
+	int nice = 0;
+
+	engine_run(r->engine, lane, ENGINE_READ, nice_job, &nice);
+	return nice;
+}
+
+static void
+beside_blocked_jobs(struct rig *r)
+{
+	struct engine_job jobs[BLOCKED];
+	int own = getpriority(PRIO_PROCESS, 0), left = BLOCKED;
+
+	atomic_store(&released, false);
+	for (int i = 0; i < BLOCKED; i++) {
+		jobs[i] = (struct engine_job){.lane = ENGINE_LANE_BACKGROUND,
+		    .slow = true,
+		    .run = block_job,
+		    .done = blocked_done,
+		    .arg = &left};
+		engine_submit(r->engine, &jobs[i]);
+	}
+	CHECK(nice_of(r, 7) == own);
+	CHECK(nice_of(r, ENGINE_LANE_POOL) == own);
+	CHECK(nice_of(r, ENGINE_LANE_BACKGROUND) > own || own == PRIO_MAX - 1);
+	CHECK(left == BLOCKED);
+	atomic_store(&released, true);
+	while (left)
+		rig_sleep(r, 1000);
+}
+
+static void
+background_jobs_give_way(void)
+{
+	static const enum rig_kind threaded[] = {RIG_WT, RIG_WT_STRAND};
+
+	for (size_t i = 0; i < sizeof threaded / sizeof *threaded; i++) {
+		struct rig r;
+
+		rig_start(&r, threaded[i]);
+		rig_open(&r);
+		rig_run(&r, beside_blocked_jobs);
+		rig_stop(&r);
+	}
+}
+
 CU_MAIN("engine", {"put_get_delete", put_get_delete},
     {"a_value_read_survives_a_write", a_value_read_survives_a_write},
     {"an_aborted_job_changes_nothing", an_aborted_job_changes_nothing},
@@ -818,6 +895,7 @@ CU_MAIN("engine", {"put_get_delete", put_get_delete},
 	jobs_of_a_lane_run_and_complete_in_order},
     {"light_jobs_do_not_overtake_their_lane",
 	light_jobs_do_not_overtake_their_lane},
+    {"background_jobs_give_way", background_jobs_give_way},
     {"an_idle_session_keeps_no_page", an_idle_session_keeps_no_page},
     {"conflicting_lanes_lose_no_update", conflicting_lanes_lose_no_update},
     {"a_crash_keeps_a_prefix_that_has_all_flushed",

@@ -15,7 +15,6 @@
 #include "expr/text/locale.h"
 #include "storage/index/build.h"
 #include "storage/index/fill.h"
-#include "storage/index/unique.h"
 #include "storage/member/bootstrap.h"
 #include "storage/member/invite.h"
 #include "storage/member/join.h"
@@ -48,7 +47,6 @@
 #include "storage/recover/saved_catalog.h"
 #include "storage/recover/survivor.h"
 #include "storage/relay.h"
-#include "storage/repair/pages.h"
 #include "storage/repair/reclaim.h"
 #include "storage/repair/resync.h"
 #include "storage/repair/scrub.h"
@@ -62,6 +60,7 @@
 #include "storage/runtime/peer.h"
 #include "storage/settings.h"
 #include "storage/sweep.h"
+#include "storage/tasks.h"
 #include "storage/txn/barrier_recovery.h"
 #include "storage/txn/draw.h"
 #include "storage/txn/lockmgr.h"
@@ -449,9 +448,7 @@ start_fiber(void *arg)
 		st_scrub_start(n);
 		st_reclaim_start(n);
 		st_successor_start(n);
-		st_pages_start(n);
-		st_fill_start(n);
-		st_unique_start(n);
+		st_tasks_start(n);
 		st_build_start(n);
 		st_move_start(n);
 		st_leave_start(n);
@@ -512,7 +509,7 @@ init_node(struct st_node *n)
 	arena_cleanup(n->arena, free_scratches_ev, n);
 	st_catalog_init(n);
 	st_fill_init(n);
-	st_unique_init(n);
+	st_tasks_init(n);
 }
 
 struct listener {
@@ -638,8 +635,7 @@ wait_fibers(struct st_node *n)
 	while (n->n_fibers && world_mono_us(n->world) < until) {
 		st_log_wake(n);
 		st_links_wake(n);
-		st_fill_wake(n);
-		st_unique_wake(n);
+		st_tasks_wake(n);
 		cond_broadcast(&n->clock.want);
 		cond_broadcast(&n->clock.flushed);
 		cond_broadcast(&n->catalog.changed);

@@ -48,6 +48,7 @@
 #include "storage/runtime/tallies.h"
 #include "storage/runtime/yield.h"
 #include "storage/settings.h"
+#include "storage/task/page.h"
 #include "storage/tasks.h"
 #include "storage/txn/change_row.h"
 #include "storage/txn/coordinate.h"
@@ -779,14 +780,21 @@ serve_retire(struct st_request *r, void *msg)
 }
 
 static struct err *
-serve_repair(struct st_request *r, void *msg)
+repair_page(struct st_task_page *p)
 {
+	struct st_request *r = p->request;
 	struct cl_repaired out;
 
 	TRY(st_repair_serve(
-	    r->node, r->arena, msg, r->frame.catalog, r->deadline_us, &out));
+	    r->node, r->arena, p->arg, r->frame.catalog, r->deadline_us, &out));
 	st_reply(r, CL_MSG_REPAIRED, &out);
 	return NULL;
+}
+
+static struct err *
+serve_repair(struct st_request *r, void *msg)
+{
+	return st_page_serve(r, msg, repair_page);
 }
 
 static struct err *

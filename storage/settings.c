@@ -12,6 +12,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/runtime/conn.h"
 #include "storage/runtime/node_int.h"
+#include "storage/task/resident.h"
 
 /* The file has this line, and then a line "name=value" for each option. */
 #define SAVED_FILE   "SETTINGS"
@@ -209,6 +210,7 @@ apply(struct st_node *n)
 		s->cache_wanted = st_conf_cache(s->conf);
 	s->cache_option = cache;
 	cond_broadcast(&n->wakeup);
+	st_residents_wake(n, ST_FILE_CHECK);
 }
 
 /* The node sizes its engine jobs by st_conf.cache_bytes, which therefore never

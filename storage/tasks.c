@@ -1,9 +1,12 @@
 #include "storage/tasks.h"
 
-#include "storage/raft/catalog.h"
+#include "storage/index/fill.h"
+#include "storage/index/unique.h"
+#include "storage/repair/pages.h"
 #include "storage/repair/recount.h"
 #include "storage/runtime/yield.h"
 #include "storage/task/backup.h"
+#include "storage/task/resident.h"
 #include "storage/task/restore.h"
 #include "storage/task/rewrite.h"
 
@@ -15,42 +18,60 @@ listen_page(struct st_task_page *p)
 	return NULL;
 }
 
-static st_page_fn *const functions[] = {
-    [CL_PAGE_RECOUNT] = st_recount_page,
-    [CL_PAGE_BACKUP] = st_backup_page,
-    [CL_PAGE_RESTORE] = st_restore_page,
-    [CL_PAGE_LIMITS] = st_limits_page,
-    [CL_PAGE_REWRITE] = st_rewrite_page,
-    [CL_PAGE_LISTEN] = listen_page,
+static const struct st_page_kind kinds[] = {
+    {CL_PAGE_RECOUNT, st_recount_page, NULL},
+    {CL_PAGE_BACKUP, st_backup_page, NULL},
+    {CL_PAGE_RESTORE, st_restore_page, NULL},
+    {CL_PAGE_LIMITS, st_limits_page, NULL},
+    {CL_PAGE_REWRITE, st_rewrite_page, NULL},
+    {CL_PAGE_LISTEN, listen_page, NULL},
+    {ST_LOCAL_BACKFILL, st_fill_page, &st_fill_units},
+    {ST_ENTRY_BACKFILL, st_unique_page, &st_unique_units},
+    {ST_FILE_CHECK, st_pages_page, &st_pages_units},
 };
+#define KINDS_END (kinds + sizeof kinds / sizeof *kinds)
+
+void
+st_tasks_init(struct st_node *n)
+{
+	for (const struct st_page_kind *k = kinds; k < KINDS_END; k++)
+		if (k->resident)
+			st_residents_init(n, k);
+}
+
+void
+st_tasks_start(struct st_node *n)
+{
+	for (unsigned k = ST_RESIDENT_FIRST; k < ST_RESIDENT_END; k++)
+		st_residents_start(n, k);
+}
+
+void
+st_tasks_wake(struct st_node *n)
+{
+	for (unsigned k = ST_RESIDENT_FIRST; k < ST_RESIDENT_END; k++)
+		st_residents_wake(n, k);
+}
 
 struct err *
 st_task_serve(struct st_request *r, void *msg)
 {
 	const struct cl_task_page *m = msg;
-	struct st_node *n = r->node;
-	struct st_task_page p = {.node = n,
+	const struct st_page_kind *k = kinds;
+	struct st_task_page p = {.node = r->node,
 	    .arena = r->arena,
 	    .m = m,
 	    .catalog = r->frame.catalog,
-	    .out.position = m->position};
-	bool yields = !(m->flags & CL_PAGE_URGENT);
-	struct err *e;
+	    .out.position = m->position,
+	    .urgent = m->flags & CL_PAGE_URGENT,
+	    .request = r};
 
-	if (m->kind >= sizeof functions / sizeof *functions ||
-	    !functions[m->kind])
+	while (k < KINDS_END && k->number != m->kind)
+		k++;
+	if (k == KINDS_END)
 		return ERR(r->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "this node does not know pages of kind %u", m->kind);
-	p.begun_us = yields ? st_yield_begin(n) : 0;
-	if (n->state != ST_NODE_SERVING || st_request_abandoned(r) ||
-	    !st_catalog_wait(n, p.catalog, r->deadline_us))
-		e = ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
-		    "the node is starting, stopping or behind");
-	else
-		e = functions[m->kind](&p);
-	if (yields)
-		st_yield_end(n, p.begun_us);
-	TRY(e);
+	TRY(st_page_run(&p, k->page));
 	st_reply(r, CL_MSG_TASK_PAGED, &p.out);
 	return NULL;
 }

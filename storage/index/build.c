@@ -164,17 +164,15 @@ st_build_serve(struct st_node *n, struct arena *a, const void *msg,
 {
 	const struct cl_index_build *m = msg;
 	struct serving s = {.node = n, .arena = a, .m = m, .out = out};
-	struct st_gid *gids = NEW_N(a, struct st_gid, m->n_slots + 1);
 	uint64_t until = world_mono_us(n->world) +
 			 (m->wait_us < WAIT_US ? m->wait_us : WAIT_US);
+	struct st_gid *gids;
 	uint64_t version;
 
 	st_rounds_unknown(a, m->slots, m->n_slots, out);
 	if (!find(&s, catalog, deadline_us))
 		return;
-	for (uint32_t i = 0; i < m->n_slots; i++)
-		gids[i] = (struct st_gid){
-		    s.table->placement, m->slots[i].slot, m->slots[i].epoch};
+	gids = st_rounds_gids(a, s.table->placement, m->slots, m->n_slots);
 	s.who = NEW_N(a, struct st_refusal, m->n_slots + 1);
 	st_groups_lead(n, gids, m->n_slots, catalog, deadline_us, s.who);
 	append_schemas(&s);

@@ -22,10 +22,7 @@
 /* Of a page or a window of a sorted round, without and with active clients. */
 #define QUIET_ROWS    8192u
 #define YIELDING_ROWS 1024u
-#define TURN_SLICES   16u /* of one index, before the next one has its turn */
 #define OPEN_US       1000000u
-#define FULL_US       100000u
-#define TURN_US       1000000u
 /* The slices of a computed index start small, and grow while they are short. */
 #define FIRST_ROWS    8u
 #define LONG_SLICE_US 200000u
@@ -40,9 +37,6 @@ enum slot_state {
 struct st_seen {
 	struct arena *arena;
 	uint8_t *slots; /* enum slot_state */
-	/* By slot: the rows that this process has read plus those that it has
-	 * given entries. */
-	uint64_t *halves;
 	uint32_t n_slots;
 	bool whole; /* all slots that this member had at ... */
 	uint64_t slots_version;
@@ -54,22 +48,23 @@ struct st_seen {
 	uint64_t begun_us;
 	struct st_fill_sort *round; /* or NULL */
 	bool unsortable;            /* a temporary file has failed */
-	bool only_led;              /* in this turn */
+	/* A pass goes over the slots once, and then finishes the round. */
+	bool in_pass, only_led;
+	uint32_t next_slot;
 };
 
 void
 st_fill_init(struct st_node *n)
 {
 	n->fill.seen = map_new(n->arena);
-	cond_init(&n->fill.wake, n->world);
 	cond_init(&n->fill.done, n->world);
 }
 
 void
 st_fill_wake(struct st_node *n)
 {
-	n->fill.wanted = true;
-	cond_signal(&n->fill.wake);
+	st_residents_wake(n, ST_LOCAL_BACKFILL);
+	st_residents_wake(n, ST_ENTRY_BACKFILL);
 }
 
 bool
@@ -155,6 +150,7 @@ end_round(struct st_seen *s)
 	if (s && s->round) {
 		arena_free(s->round->arena);
 		s->round = NULL;
+		s->in_pass = false;
 	}
 }
 
@@ -182,7 +178,6 @@ seen_of(struct st_node *n, uint32_t index, uint32_t n_slots)
 	s->arena = a;
 	s->slots = NEW_N(a, uint8_t, n_slots + 1);
 	s->derived = NEW_N(a, bool, n_slots + 1);
-	s->halves = NEW_N(a, uint64_t, n_slots + 1);
 	s->round = round;
 	s->n_slots = n_slots;
 	s->since = n->newest_write;
@@ -191,14 +186,6 @@ seen_of(struct st_node *n, uint32_t index, uint32_t n_slots)
 	map_put(n->fill.seen, MAP_KEY(&index), s);
 	load_seen(n, index, s);
 	return s;
-}
-
-uint64_t
-st_fill_rows(const struct st_node *n, uint32_t index, uint16_t slot)
-{
-	const struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&index));
-
-	return s && slot < s->n_slots ? s->halves[slot] / 2 : 0;
 }
 
 bool
@@ -456,6 +443,26 @@ look_ahead_job(struct kv *kv, void *arg)
 
 /* ---- a slot ---- */
 
+/* One page of one index: a slice of `slot`, or else a step of its round. */
+struct step {
+	struct st_node *node;
+	struct st_task_page *page;
+	const struct cl_placement *placement;
+	const struct cl_index *def;
+	struct st_seen *seen;
+	uint32_t slot;
+	struct err *error; /* of the last job that did not commit */
+};
+
+static enum st_index_state
+note_uncommitted(struct step *t, bool disk_full)
+{
+	t->error = ERR(t->page->arena,
+	    disk_full ? ERRCODE_DISK_FULL : ERRCODE_CANNOT_CONNECT_NOW,
+	    "could not write index entries");
+	return ST_INDEX_NONE;
+}
+
 /* Such a group gets no writes of the table, and shards bring their entries. */
 static bool
 owns_nothing(const struct st_group *g, const struct cl_index *def)
@@ -542,23 +549,25 @@ history_start(
 }
 
 static void
-note_slice(struct st_group *g, const struct slice *s, struct st_seen *seen)
+note_slice(const struct step *t, struct st_group *g, const struct slice *s)
 {
 	if (!s->part)
 		metric_add(M_NODE_INDEX_ROWS, s->rows);
 	else if (s->stays && s->round->phase == ST_SORT_JOINING)
 		s->part->after = arena_str(s->round->arena, s->r.upto);
-	seen->halves[s->gid.slot] += s->part ? s->rows : 2 * s->rows;
+	*st_resident_progress(t->page->unit, s->gid.slot) +=
+	    s->part ? s->rows : 2 * s->rows;
 	if (s->r.state < ST_INDEX_WHOLE)
 		return;
-	seen->slots[s->gid.slot] = SLOT_DONE;
+	t->seen->slots[s->gid.slot] = SLOT_DONE;
 	note_end(g, s);
 }
 
 static enum st_index_state
-run_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen,
-    struct st_fill_part *part)
+run_slice(struct step *t, struct st_group *g, struct st_fill_part *part)
 {
+	const struct cl_index *def = t->def;
+	struct st_seen *seen = t->seen;
 	struct st_node *n = g->node;
 	struct st_scratch *scratch = st_scratch_new(n, "fill");
 	struct slice s = {.arena = scratch->arena,
@@ -582,38 +591,35 @@ run_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen,
 		: engine_run(n->engine, lane, ENGINE_WRITE, slice_job, &s);
 
 	if (r == ENGINE_OK)
-		note_slice(g, &s, seen);
+		note_slice(t, g, &s);
 	if (part)
 		part->left = r != ENGINE_OK || !s.stays;
 	st_scratch_free(scratch);
-	if (r == ENGINE_OK)
-		return s.r.state;
-	fiber_sleep(n->world, world_mono_us(n->world) + FULL_US);
-	return ST_INDEX_NONE;
+	return r == ENGINE_OK ? s.r.state
+			      : note_uncommitted(t, r == ENGINE_FULL);
 }
 
 /* Returns the group's state afterwards, or ST_INDEX_NONE if nothing was done.
  */
 static enum st_index_state
-one_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen,
-    struct st_fill_part *part)
+one_slice(struct step *t, struct st_group *g, struct st_fill_part *part)
 {
+	const struct cl_index *def = t->def;
+	struct st_seen *seen = t->seen;
 	struct st_node *n = g->node;
 	struct st_gid gid = g->gid;
 
 	if (seen->derived[gid.slot] ||
 	    history_start(n, def->id, seen) == seen->since)
-		return run_slice(g, def, seen, part);
+		return run_slice(t, g, part);
 	if (part)
 		part->left = true; /* unless the slice runs */
-	if (!st_old_entries_derive(g, def->id, seen->since)) {
-		fiber_sleep(n->world, world_mono_us(n->world) + FULL_US);
-		return ST_INDEX_NONE;
-	}
+	if (!st_old_entries_derive(g, def->id, seen->since))
+		return note_uncommitted(t, true);
 	seen->derived[gid.slot] = true;
 	return st_gid_eq(g->gid, gid) && st_catalog_is_member(n, gid) &&
 		       may_fill(g, def->id)
-		   ? run_slice(g, def, seen, part)
+		   ? run_slice(t, g, part)
 		   : ST_INDEX_NONE;
 }
 
@@ -633,7 +639,8 @@ open_slot(struct st_node *n, const struct cl_placement *p, uint32_t slot,
 		const struct st_group *slow = st_group_find(n, p->id, gid.slot);
 
 		/* The end of a load wakes nobody. */
-		n->fill.wanted |= slow && slow->state == ST_GROUP_LOADING;
+		if (slow && slow->state == ST_GROUP_LOADING)
+			st_residents_wake(n, ST_LOCAL_BACKFILL);
 	}
 	return g && may_fill(g, index) ? g : NULL;
 }
@@ -716,7 +723,7 @@ fill_empty_slots(struct st_node *n, const struct cl_placement *p,
 	st_scratch_free(scratch);
 }
 
-/* ---- all of them ---- */
+/* ---- pages ---- */
 
 static bool
 leads(struct st_node *n, const struct cl_placement *p, uint32_t slot)
@@ -726,44 +733,9 @@ leads(struct st_node *n, const struct cl_placement *p, uint32_t slot)
 	return g && g->state == ST_GROUP_LEADING;
 }
 
-/* Whether followers postpone their work on this index, as they do in the first
- * second of its build. The statement waits only for leaders, which may share
- * their processors with followers. */
-static bool
-puts_leaders_first(const struct st_node *n, uint32_t index)
-{
-	const struct cl_index *def = cl_catalog_index(n->catalog.snap, index);
-	const struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&index));
-
-	return def && def->state == CL_INDEX_BUILDING && s && !n->witness &&
-	       world_mono_us(n->world) < s->begun_us + ST_LEADERS_FIRST_US;
-}
-
-/* One turn of one index. */
-struct turn {
-	struct st_node *node;
-	const struct cl_placement *placement;
-	const struct cl_index *def;
-	struct st_seen *seen;
-	uint32_t steps;
-	uint64_t until_us;
-};
-
-/* A turn has about TURN_SLICES steps, so that a large table does not delay the
- * indexes of small ones. */
-static bool
-is_over(const struct turn *t)
-{
-	bool over = t->steps >= TURN_SLICES ||
-		    (t->steps && world_mono_us(t->node->world) > t->until_us);
-
-	t->node->fill.wanted |= over;
-	return over;
-}
-
 /* Scans wait for a leader's public index. */
 static bool
-may_yield(const struct turn *t, uint32_t slot)
+may_yield(const struct step *t, uint32_t slot)
 {
 	return !st_fill_is_urgent(t->node, t->def) &&
 	       !(t->def->state == CL_INDEX_PUBLIC &&
@@ -771,39 +743,36 @@ may_yield(const struct turn *t, uint32_t slot)
 }
 
 static void
-join_round(const struct turn *t, uint32_t slot)
+join_round(struct step *t)
 {
-	struct st_group *g = open_slot(t->node, t->placement, slot, t->def->id);
+	struct st_group *g =
+	    open_slot(t->node, t->placement, t->slot, t->def->id);
 	struct st_seen *s = t->seen;
 
 	if (!g)
 		return;
 	if (!s->round)
 		s->round = st_fill_sort_new(t->node, t->def);
-	(void)one_slice(g, t->def, s,
-	    st_fill_sort_join(s->round, t->node->catalog.snap, g->gid));
+	(void)one_slice(
+	    t, g, st_fill_sort_join(s->round, t->node->catalog.snap, g->gid));
 }
 
 /* A plain slice comes before each round. It completes a small table, and finds
  * the error of a row that has ended the previous round. */
 static void
-slice_step(struct turn *t, uint32_t slot)
+slice_step(struct step *t)
 {
-	bool yields = may_yield(t, slot);
-	uint64_t begun_us = yields ? st_yield_begin(t->node) : 0;
-	struct st_group *g = open_slot(t->node, t->placement, slot, t->def->id);
+	struct st_group *g =
+	    open_slot(t->node, t->placement, t->slot, t->def->id);
 
-	if (g && one_slice(g, t->def, t->seen, NULL) == ST_INDEX_FILL &&
+	if (g && one_slice(t, g, NULL) == ST_INDEX_FILL &&
 	    is_sortable(t->def, t->seen))
-		join_round(t, slot);
-	if (yields)
-		st_yield_end(t->node, begun_us);
-	t->steps++;
+		join_round(t);
 }
 
 /* Returns the part's group, or NULL if it has left the round. */
 static struct st_group *
-open_part(const struct turn *t, struct st_fill_part *p)
+open_part(const struct step *t, struct st_fill_part *p)
 {
 	struct st_group *g = NULL;
 
@@ -815,7 +784,7 @@ open_part(const struct turn *t, struct st_fill_part *p)
 }
 
 static void
-read_page(const struct turn *t, uint32_t rows)
+read_page(const struct step *t, uint32_t rows)
 {
 	struct st_fill_sort *r = t->seen->round;
 
@@ -825,12 +794,13 @@ read_page(const struct turn *t, uint32_t rows)
 	     p++) {
 		metric_add(M_NODE_INDEX_ROWS, p->read);
 		if (!p->left)
-			t->seen->halves[p->gid.slot] += p->read;
+			*st_resident_progress(t->page->unit, p->gid.slot) +=
+			    p->read;
 	}
 }
 
 static void
-write_window(const struct turn *t, uint32_t rows)
+write_window(struct step *t, uint32_t rows)
 {
 	struct st_scratch *scratch = st_scratch_new(t->node, "window");
 	struct st_fill_sort *r = t->seen->round;
@@ -842,43 +812,62 @@ write_window(const struct turn *t, uint32_t rows)
 		    p->n || r->phase == ST_SORT_ENDED ? open_part(t, p) : NULL;
 
 		if (g)
-			(void)one_slice(g, t->def, t->seen, p);
+			(void)one_slice(t, g, p);
 	}
 	st_scratch_free(scratch);
 }
 
 static void
-round_step(struct turn *t)
+round_step(struct step *t)
 {
 	struct st_fill_sort *r = t->seen->round;
-	bool yields = true, needed = false;
-	uint64_t begun_us;
-	uint32_t rows;
+	uint32_t rows =
+	    st_yield_is_wanted(t->node) ? YIELDING_ROWS : QUIET_ROWS;
 
-	for (struct st_fill_part *p = r->parts; p < r->parts + r->n; p++) {
-		needed |= open_part(t, p) != NULL;
-		yields &= p->left || may_yield(t, p->gid.slot);
-	}
-	begun_us = yields ? st_yield_begin(t->node) : 0;
-	rows = st_yield_is_wanted(t->node) ? YIELDING_ROWS : QUIET_ROWS;
-	needed &= t->node->state == ST_NODE_SERVING;
-	if (needed && r->phase < ST_SORT_WRITING)
+	if (r->phase < ST_SORT_WRITING)
 		read_page(t, rows);
-	else if (needed)
+	else
 		write_window(t, rows);
-	if (yields)
-		st_yield_end(t->node, begun_us);
-	t->steps++;
 	t->seen->unsortable = st_sorting_failed(r->sorting, t->node, r->index);
-	if (needed && !t->seen->unsortable && r->phase != ST_SORT_ENDED)
-		return;
-	end_round(t->seen);
-	t->node->fill.wanted = true;
+	if (t->seen->unsortable || r->phase == ST_SORT_ENDED)
+		end_round(t->seen);
+}
+
+struct err *
+st_fill_page(struct st_task_page *p)
+{
+	struct step *t = p->arg;
+
+	if (t->slot < t->placement->n_slots)
+		slice_step(t);
+	else
+		round_step(t);
+	return t->error;
+}
+
+/* ---- choosing the next page ---- */
+
+/* Followers postpone their work in the first second of a build. The statement
+ * waits only for leaders, which may share their processors with followers. */
+static void
+begin_pass(const struct step *t, uint64_t slots_version)
+{
+	struct st_seen *s = t->seen;
+	struct st_node *n = t->node;
+
+	s->in_pass = true;
+	s->whole = false;
+	s->slots_version = slots_version;
+	s->next_slot = 0;
+	fill_empty_slots(n, t->placement, t->def, s);
+	s->only_led =
+	    t->def->state == CL_INDEX_BUILDING && !n->witness &&
+	    world_mono_us(n->world) < s->begun_us + ST_LEADERS_FIRST_US;
 }
 
 /* A group that becomes ready after a round has begun waits for the next one. */
 static bool
-wants_slice(const struct turn *t, uint32_t slot)
+wants_slice(const struct step *t, uint32_t slot)
 {
 	struct st_fill_sort *r = t->seen->round;
 
@@ -890,152 +879,131 @@ wants_slice(const struct turn *t, uint32_t slot)
 	       open_slot(t->node, t->placement, slot, t->def->id);
 }
 
-static void
-fill_slots(struct st_node *n, const struct cl_placement *p,
-    const struct cl_index *def, struct st_seen *s)
+/* Returns false if no group is left in the round. */
+static bool
+plan_round(const struct step *t)
 {
-	struct turn t = {n, p, def, s, 0, world_mono_us(n->world) + TURN_US};
+	struct st_fill_sort *r = t->seen->round;
+	bool needed = false;
 
-	for (uint32_t i = 0; i < p->n_slots; i++)
-		while (wants_slice(&t, i)) {
-			if (is_over(&t))
-				return;
-			slice_step(&t, i);
-		}
-	while (s->round && !is_over(&t))
-		round_step(&t);
+	for (struct st_fill_part *p = r->parts; p < r->parts + r->n; p++) {
+		if (!open_part(t, p))
+			continue;
+		needed = true;
+		t->page->urgent |= !may_yield(t, p->gid.slot);
+	}
+	return needed;
 }
 
+/* Returns false at the end of the pass. */
 static bool
-is_complete(const struct st_seen *s, uint64_t slots_version)
+plan_step(struct step *t)
 {
-	return s && s->whole && s->slots_version == slots_version;
+	struct st_seen *s = t->seen;
+
+	while (s->next_slot < t->placement->n_slots &&
+	       !wants_slice(t, s->next_slot))
+		s->next_slot++;
+	t->slot = s->next_slot;
+	if (t->slot < t->placement->n_slots) {
+		t->page->urgent = !may_yield(t, t->slot);
+		return true;
+	}
+	if (s->round && plan_round(t))
+		return true;
+	if (s->round) {
+		end_round(s);
+		st_residents_wake(t->node, ST_LOCAL_BACKFILL);
+	}
+	return false;
 }
 
-/* `slots_version` is that of the catalog `c`. Returns false if there was
- * nothing to look at. */
-static bool
-fill_index(struct st_node *n, const struct cl_catalog *c,
-    uint64_t slots_version, const struct cl_index *def)
+static enum st_unit_plan
+end_pass(const struct step *t)
 {
-	struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&def->id));
-	const struct cl_placement *p;
-	const struct cl_table *t;
+	const struct cl_placement *p = t->placement;
+	struct st_seen *s = t->seen;
+	struct st_node *n = t->node;
 
-	if (is_complete(s, slots_version) ||
-	    !cl_catalog_index(n->catalog.snap, def->id))
-		return false;
-	t = cl_catalog_table(c, def->table);
-	p = t ? cl_catalog_placement(c, t->placement) : NULL;
-	if (!p || !p->n_slots)
-		return false;
-	s = seen_of(n, def->id, p->n_slots);
-	fill_empty_slots(n, p, def, s);
-	s->only_led = puts_leaders_first(n, def->id);
-	fill_slots(n, p, def, s);
-	s->whole = !s->round;
-	s->slots_version = slots_version;
+	s->in_pass = false;
+	s->whole = true;
 	for (uint32_t i = 0; i < p->n_slots && s->whole; i++)
 		s->whole =
 		    s->slots[i] == SLOT_DONE ||
 		    !st_catalog_is_member(n,
 			(struct st_gid){p->id, (uint16_t)i, p->slots[i].epoch});
-	if (s->whole)
-		st_index_health_recheck(n, def->id);
-	return true;
+	if (s->whole) {
+		st_index_health_recheck(n, t->def->id);
+		return ST_UNIT_ENDED;
+	}
+	/* During a build, followers may be waiting for their time. */
+	if (t->def->state == CL_INDEX_BUILDING)
+		t->page->unit->wake_us =
+		    world_mono_us(n->world) + ST_LEADERS_FIRST_US;
+	return ST_UNIT_IDLE;
 }
 
-static void
-fill_building(struct st_node *n)
+static bool
+is_complete(const struct st_node *n, uint32_t index)
 {
-	struct arena *a = arena_new(n->arena, "fill");
-	const struct cl_catalog *c = st_catalog_pin(n, a);
-	uint64_t slots_version = n->catalog.slots_version;
-	const struct cl_object *o;
-	size_t at = 0;
+	const struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&index));
 
-	while (
-	    (o = cl_linked(c, CL_LINK_INDEX_STATE, CL_INDEX_BUILDING, &at)) &&
-	    n->state == ST_NODE_SERVING)
-		(void)fill_index(n, c, slots_version, &o->u.index);
-	arena_free(a);
+	return s && s->whole && s->slots_version == n->catalog.slots_version;
 }
 
-/* Statements wait for the indexes that are being built. So those go first, and
- * also between the others, of which a migration may leave hundreds. */
-static void
-fill_all(struct st_node *n)
+/* Each turn begins a pass, since earlier slots may have become ready. */
+static enum st_unit_plan
+plan(struct st_task_page *p)
 {
-	struct arena *a = arena_new(n->arena, "fill");
-	const struct cl_catalog *c = st_catalog_pin(n, a);
+	struct st_node *n = p->node;
+	const struct cl_catalog *c = st_catalog_pin(n, p->arena);
 	uint64_t slots_version = n->catalog.slots_version;
-	const struct cl_object *o;
-	uint64_t since = slots_version == n->fill.slots_version
+	struct step *t = p->arg = NEW(p->arena, struct step);
+	uint32_t index = p->unit->id;
+	const struct cl_table *table;
+
+	*t = (struct step){n, p, .def = cl_catalog_index(c, index)};
+	if (!t->def || t->def->state == CL_INDEX_FAILED ||
+	    is_complete(n, index)) {
+		end_round(map_get(n->fill.seen, MAP_KEY(&index)));
+		return ST_UNIT_ENDED;
+	}
+	table = cl_catalog_table(c, t->def->table);
+	t->placement = table ? cl_catalog_placement(c, table->placement) : NULL;
+	if (!t->placement || !t->placement->n_slots)
+		return ST_UNIT_IDLE;
+	t->seen = seen_of(n, index, t->placement->n_slots);
+	if (p->begins_turn || !t->seen->in_pass ||
+	    t->seen->slots_version != slots_version)
+		begin_pass(t, slots_version);
+	return plan_step(t) ? ST_UNIT_PAGE : end_pass(t);
+}
+
+/* Looks only at the indexes that have changed since the last survey, unless the
+ * slots have changed. An incomplete index keeps its unit. */
+static void
+survey(struct st_node *n)
+{
+	const struct cl_catalog *c = n->catalog.snap;
+	uint64_t since = n->catalog.slots_version == n->fill.slots_version
 			     ? n->fill.complete_version
 			     : 0;
+	const struct cl_object *o;
 	size_t at = 0;
 
 	n->fill.complete_version = cl_catalog_version(c);
-	n->fill.slots_version = slots_version;
-	fill_building(n);
-	while ((o = cl_catalog_next_change(c, CL_INDEX, since, &at))) {
-		const struct st_seen *s;
-
+	n->fill.slots_version = n->catalog.slots_version;
+	while ((o = cl_catalog_next_change(c, CL_INDEX, since, &at)))
 		if (o->deleted)
 			free_seen(map_del(n->fill.seen, MAP_KEY(&o->id)));
-		else if (o->u.index.state == CL_INDEX_FAILED)
-			end_round(map_get(n->fill.seen, MAP_KEY(&o->id)));
-		if (o->deleted || o->u.index.state != CL_INDEX_PUBLIC)
-			continue;
-		if (n->state == ST_NODE_SERVING &&
-		    fill_index(n, c, slots_version, &o->u.index) &&
-		    n->fill.wanted)
-			fill_building(n);
-		s = map_get(n->fill.seen, MAP_KEY(&o->id));
-		if (!is_complete(s, slots_version) &&
-		    o->version <= n->fill.complete_version)
-			n->fill.complete_version = o->version - 1;
-	}
+		else if (!is_complete(n, o->id))
+			(void)st_resident_add(n, ST_LOCAL_BACKFILL, o->id,
+			    o->u.index.state == CL_INDEX_BUILDING);
 	if (map_count(n->fill.seen) > cl_kind_count(c, CL_INDEX))
 		forget_dropped(n);
-	arena_free(a);
 }
 
-/* During a build, followers may be waiting for their time. */
-static void
-await_work(struct st_node *n)
-{
-	uint64_t until_us = WORLD_FOREVER;
-
-	if (cl_linked_count(
-		n->catalog.snap, CL_LINK_INDEX_STATE, CL_INDEX_BUILDING))
-		until_us = world_mono_us(n->world) + ST_LEADERS_FIRST_US;
-	if (cond_wait(&n->fill.wake, until_us) == WAKE_DEADLINE)
-		n->fill.wanted = true;
-}
-
-static void
-filler(void *arg)
-{
-	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
-
-	while (n->state <= ST_NODE_SERVING) {
-		if (!n->fill.wanted) {
-			await_work(n);
-			continue;
-		}
-		n->fill.wanted = false;
-		fill_all(n);
-	}
-	st_background_end(n);
-}
-
-void
-st_fill_start(struct st_node *n)
-{
-	n->fill.wanted = true;
-	st_background(n, "fill", filler, n);
-}
+const struct st_resident_def st_fill_units = {"fill", survey, plan};
 
 /* ---- anew ---- */
 
@@ -1065,17 +1033,25 @@ again_job(struct kv *kv, void *arg)
 		st_index_write(kv, x->arena, x->index, x->splits_off, &r);
 }
 
-void
-st_fill_note_cleared(struct st_group *g, uint32_t index)
+static void
+resume(struct st_group *g, uint32_t index, bool awaited)
 {
 	struct st_seen *s = map_get(g->node->fill.seen, MAP_KEY(&index));
 
 	if (s && g->gid.slot < s->n_slots) {
 		s->slots[g->gid.slot] = SLOT_ROWS;
 		s->whole = false;
-		g->node->fill.complete_version = 0;
 	}
-	st_fill_wake(g->node);
+	(void)st_resident_add(g->node, ST_LOCAL_BACKFILL, index, awaited);
+}
+
+void
+st_fill_note_cleared(struct st_group *g, uint32_t index)
+{
+	const struct cl_index *def =
+	    cl_catalog_index(g->node->catalog.snap, index);
+
+	resume(g, index, def && def->state == CL_INDEX_BUILDING);
 }
 
 void
@@ -1122,7 +1098,7 @@ st_fill_demand(struct st_group *g, const struct cl_index *def)
 {
 	if (def->state != CL_INDEX_PUBLIC || mutate("backfill_not_demanded"))
 		return;
-	st_fill_note_cleared(g, def->id);
+	resume(g, def->id, true);
 	announce(g, def);
 }
 

@@ -1,5 +1,5 @@
-/* Filling in local indexes: a fiber per node goes, for each index that the
- * catalog knows, over the slots that this member has a copy of, and puts the
+/* Filling in local indexes: a resident unit goes, for each index that is not
+ * complete here, over the slots that this member has a copy of, and puts the
  * entries of rows that were there before, in slices.  A slice is a job of the
  * group's lane, and its progress changes with it (index.h).
  *
@@ -11,9 +11,13 @@
 
 #include "storage/raft/group.h"
 #include "storage/rows/index.h"
+#include "storage/task/resident.h"
+
+/* ST_LOCAL_BACKFILL: a unit is an index. */
+extern const struct st_resident_def st_fill_units;
+struct err *st_fill_page(struct st_task_page *p);
 
 void st_fill_init(struct st_node *n);
-void st_fill_start(struct st_node *n);
 /* There may be something to fill in: news of the catalog, of a group's schema,
  * of a copy that is complete now. */
 void st_fill_wake(struct st_node *n);
@@ -21,8 +25,6 @@ void st_fill_wake(struct st_node *n);
  * deadline. */
 bool st_fill_wait(struct st_node *n, uint64_t deadline_us);
 
-/* The rows that this process has backfilled in a group. */
-uint64_t st_fill_rows(const struct st_node *n, uint32_t index, uint16_t slot);
 /* Whether a transaction holds the table, so that its writers may be waiting for
  * the build. The backfill then does not yield to other clients. */
 bool st_fill_is_urgent(const struct st_node *n, const struct cl_index *def);

@@ -1,10 +1,11 @@
 #include "storage/index/progress.h"
 
 #include "cluster/entry_table.h"
-#include "storage/index/fill.h"
-#include "storage/index/unique.h"
 #include "storage/raft/catalog.h"
+#include "storage/raft/group.h"
 #include "storage/rows/counts.h"
+#include "storage/rows/index.h"
+#include "storage/task/resident.h"
 
 struct progress {
 	struct arena *arena; /* a root */
@@ -63,9 +64,11 @@ find_groups(struct st_node *n, struct progress *p)
 
 		if (g && g->state == ST_GROUP_LEADING)
 			p->groups[p->n++] = (struct led){g->gid,
-			    st_fill_rows(n, def->id, g->gid.slot),
+			    st_resident_rows(
+				n, ST_LOCAL_BACKFILL, def->id, g->gid.slot),
 			    def->entries && !def->entries_supplied
-				? st_unique_rows(n, def->id, g->gid.slot)
+				? st_resident_rows(n, ST_ENTRY_BACKFILL,
+				      def->id, g->gid.slot)
 				: UINT64_MAX};
 	}
 }

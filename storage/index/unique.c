@@ -17,7 +17,7 @@
 #define BATCH_ROWS_MIN 256u
 /* Of the first batch, and of one that clients may have to wait for. */
 #define SHORT_ROWS   1024u
-#define TURN_BATCHES 8u /* windows, before the next index has its turn */
+#define PAGE_WINDOWS 8u
 #define LATER_US     50000u
 #define FENCE_US     2000u /* the first wait for prepared writes */
 #define PAUSE_MAX_US 50000u
@@ -47,13 +47,13 @@ struct awaited {
 
 /* One index at this node. */
 struct backfill {
-	struct arena *arena;
+	struct st_resident *unit;
+	struct arena *arena; /* of the unit */
 	uint32_t index, placement;
 	uint32_t n_slots;
 	struct walk *walks; /* by slot */
 	bool loaded;        /* the stored positions have been read */
 	bool wanted;        /* some walk is */
-	uint64_t next_us;   /* no batch before this time */
 	uint64_t wait_us;   /* after the last batch that had to wait */
 	uint32_t batch_rows;
 	bool again, resumed; /* as in struct st_claims */
@@ -70,31 +70,21 @@ struct backfill {
 	struct awaited awaited;
 };
 
-void
-st_unique_init(struct st_node *n)
-{
-	n->unique.walks = map_new(n->arena);
-	cond_init(&n->unique.wake, n->world);
-}
-
-void
-st_unique_wake(struct st_node *n)
-{
-	cond_signal(&n->unique.wake);
-}
-
+/* No statement waits for an entry table. */
 static struct backfill *
-backfill_of(struct st_node *n, uint32_t index)
+wake_backfill(struct st_node *n, const struct cl_index *def)
 {
-	struct backfill *b = map_get(n->unique.walks, MAP_KEY(&index));
-	struct arena *a;
+	struct st_resident *u =
+	    st_resident_add(n, ST_ENTRY_BACKFILL, def->id, !def->ordered);
+	struct arena *a = u->arena;
+	struct backfill *b = u->state;
 
 	if (b)
 		return b;
-	a = arena_new(n->arena, "unique");
-	b = NEW(a, struct backfill);
+	b = u->state = NEW(a, struct backfill);
+	b->unit = u;
 	b->arena = a;
-	b->index = index;
+	b->index = def->id;
 	b->n_slots =
 	    cl_catalog_cluster(n->catalog.snap)->slots + CL_SLOTLESS_MAX;
 	b->walks = NEW_N(a, struct walk, b->n_slots);
@@ -103,7 +93,6 @@ backfill_of(struct st_node *n, uint32_t index)
 	buf_init(&b->awaited.key, a);
 	b->batch_rows = SHORT_ROWS;
 	world_random(n->world, b->sessions, sizeof b->sessions);
-	map_put(n->unique.walks, MAP_KEY(&index), b);
 	return b;
 }
 
@@ -111,7 +100,7 @@ enum st_index_state
 st_unique_ask(struct st_node *n, const struct cl_index *def, struct st_gid gid,
     struct str *why)
 {
-	struct backfill *b = backfill_of(n, def->id);
+	struct backfill *b = wake_backfill(n, def);
 
 	ASSERT(gid.slot < b->n_slots);
 	*why = b->why;
@@ -121,29 +110,7 @@ st_unique_ask(struct st_node *n, const struct cl_index *def, struct st_gid gid,
 	if (b->walks[gid.slot].whole)
 		return ST_INDEX_WHOLE;
 	b->wanted = b->walks[gid.slot].wanted = true;
-	st_unique_wake(n);
 	return ST_INDEX_FILL;
-}
-
-/* A row counts half when it is read, and half when its entry is loaded. */
-static uint64_t
-round_rows(const struct st_unique_sort *s, uint32_t slot)
-{
-	return s && slot < s->n_groups && s->groups[slot].in
-		   ? (s->groups[slot].read + s->groups[slot].loaded) / 2
-		   : 0;
-}
-
-uint64_t
-st_unique_rows(const struct st_node *n, uint32_t index, uint16_t slot)
-{
-	const struct backfill *b = map_get(n->unique.walks, MAP_KEY(&index));
-
-	if (!b || slot >= b->n_slots)
-		return 0;
-	return b->walks[slot].whole
-		   ? UINT64_MAX
-		   : b->walks[slot].rows + round_rows(b->round, slot);
 }
 
 /* ---- stored positions ----
@@ -525,7 +492,7 @@ commit_batch(struct st_claims *c, struct backfill *b)
 	return got != ST_CLAIM_LATER;
 }
 
-/* ---- a turn ---- */
+/* ---- a page ---- */
 
 struct batch {
 	struct st_scratch *scratch;
@@ -581,7 +548,7 @@ schedule(struct backfill *b, const struct st_claims *c, bool on, uint64_t from)
 	b->wait_us = on ? 0 : 2 * b->wait_us + FENCE_US;
 	if (b->wait_us > LATER_US || (!on && c->n_spans))
 		b->wait_us = LATER_US;
-	b->next_us = now + (on && c->locked ? pause : b->wait_us);
+	b->unit->not_before_us = now + (on && c->locked ? pause : b->wait_us);
 }
 
 /* The engine appends keys faster than it inserts them between others, so the
@@ -714,7 +681,7 @@ load_windows(struct st_node *n, struct backfill *b, struct batch *x)
 		    n->world, "unique load", FIBER_STACK_NODE, load_window, x);
 		on = end_window(b, before);
 		before = x;
-		x = on && i < TURN_BATCHES && has_windows(b->round) &&
+		x = on && i < PAGE_WINDOWS && has_windows(b->round) &&
 			    !st_yield_is_wanted(n)
 			? batch_of_round(n, b)
 			: NULL;
@@ -725,7 +692,7 @@ load_windows(struct st_node *n, struct backfill *b, struct batch *x)
 }
 
 static void
-round_turn(struct st_node *n, struct backfill *b)
+round_page(struct st_node *n, struct backfill *b)
 {
 	struct batch *x = batch_of_round(n, b);
 
@@ -743,13 +710,35 @@ round_turn(struct st_node *n, struct backfill *b)
 		end_round(b);
 }
 
+/* A row counts half when it is read, and half when its entry is loaded. */
+static void
+report_progress(const struct backfill *b)
+{
+	const struct st_unique_sort *s = b->round;
+
+	for (uint32_t i = 0; i < b->n_slots; i++) {
+		uint64_t *done = st_resident_progress(b->unit, (uint16_t)i);
+
+		*done = 2 * b->walks[i].rows;
+		if (b->walks[i].whole)
+			*done = UINT64_MAX;
+		else if (s && i < s->n_groups && s->groups[i].in)
+			*done += s->groups[i].read + s->groups[i].loaded;
+	}
+}
+
 /* A plain batch comes before each round. It completes a small table, and finds
  * the error of a row that has ended the previous round. */
-static void
-one_turn(struct st_node *n, struct backfill *b)
+struct err *
+st_unique_page(struct st_task_page *p)
 {
+	struct backfill *b = p->unit->state;
+	struct st_node *n = p->node;
+
+	if (!cl_backfill_of(n->catalog.snap, b->index))
+		return NULL;
 	if (b->round) {
-		round_turn(n, b);
+		round_page(n, b);
 	} else {
 		struct batch *x = batch_new(n, b);
 
@@ -759,73 +748,25 @@ one_turn(struct st_node *n, struct backfill *b)
 			plain_batch(&x->c, b);
 		st_scratch_free(x->scratch);
 	}
+	report_progress(b);
 	save_positions(n, b);
-	if (b->next_us < world_mono_us(n->world))
-		b->next_us = world_mono_us(n->world);
+	return NULL;
 }
 
-/* ---- the fiber ---- */
-
-/* Returns the wanted backfill that is due first, or NULL. Frees those whose
- * indexes are no longer being built. */
-static struct backfill *
-next_backfill(struct st_node *n)
+/* A unit that is done or has failed stays until the build ends, because the
+ * catalog leader asks for its outcome. */
+static enum st_unit_plan
+plan(struct st_task_page *p)
 {
-	struct backfill *next = NULL;
-	struct str key;
-	size_t at = 0;
-	void *v;
+	const struct backfill *b = p->unit->state;
+	const struct cl_index *def =
+	    cl_backfill_of(p->node->catalog.snap, b->index);
 
-	while (map_next(n->unique.walks, &at, &key, &v)) {
-		struct backfill *b = v;
-
-		if (!cl_backfill_of(n->catalog.snap, b->index)) {
-			map_del(n->unique.walks, key);
-			arena_free(b->arena);
-		} else if ((b->wanted || b->round) && !b->why.len &&
-			   (!next || b->next_us < next->next_us)) {
-			next = b;
-		}
-	}
-	return next;
+	if (!def)
+		return ST_UNIT_ENDED;
+	p->urgent = st_fill_is_urgent(p->node, def);
+	return (b->wanted || b->round) && !b->why.len ? ST_UNIT_PAGE
+						      : ST_UNIT_IDLE;
 }
 
-static void
-yielding_turn(struct st_node *n, struct backfill *b)
-{
-	uint64_t begun_us;
-
-	if (st_fill_is_urgent(n, cl_backfill_of(n->catalog.snap, b->index))) {
-		one_turn(n, b);
-		return;
-	}
-	begun_us = st_yield_begin(n);
-	if (n->state == ST_NODE_SERVING &&
-	    cl_backfill_of(n->catalog.snap, b->index))
-		one_turn(n, b);
-	st_yield_end(n, begun_us);
-}
-
-static void
-filler(void *arg)
-{
-	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
-
-	while (n->state <= ST_NODE_SERVING) {
-		struct backfill *b =
-		    n->state == ST_NODE_SERVING ? next_backfill(n) : NULL;
-
-		if (b && b->next_us <= world_mono_us(n->world))
-			yielding_turn(n, b);
-		else
-			cond_wait(
-			    &n->unique.wake, b ? b->next_us : WORLD_FOREVER);
-	}
-	st_background_end(n);
-}
-
-void
-st_unique_start(struct st_node *n)
-{
-	st_background(n, "unique", filler, n);
-}
+const struct st_resident_def st_unique_units = {"unique", NULL, plan};

@@ -20,17 +20,17 @@
 
 #include "storage/raft/group.h"
 #include "storage/rows/index.h"
+#include "storage/task/resident.h"
 
-void st_unique_init(struct st_node *n);
-void st_unique_start(struct st_node *n);
-void st_unique_wake(struct st_node *n);
+/* ST_ENTRY_BACKFILL: a unit is an index or an entry table that is being built.
+ * Its progress in a group that is done exceeds any number of rows. */
+extern const struct st_resident_def st_unique_units;
+struct err *st_unique_page(struct st_task_page *p);
 
 /* Returns the state of a shard that this node leads: WHOLE, FAILED with *why
  * (valid until the next wait), or FILL.  FILL also schedules the backfill,
  * which broadcasts n->fill.done when a shard ends. */
 enum st_index_state st_unique_ask(struct st_node *n, const struct cl_index *def,
     struct st_gid gid, struct str *why);
-/* The rows of a shard that this process has done; UINT64_MAX: all of them. */
-uint64_t st_unique_rows(const struct st_node *n, uint32_t index, uint16_t slot);
 
 #endif

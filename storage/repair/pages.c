@@ -5,7 +5,6 @@
 #include "storage/engine/damage.h"
 #include "storage/member/successor.h"
 #include "storage/raft/link.h"
-#include "storage/runtime/yield.h"
 
 #define SCRUBS_PER_CHECK 24u
 #define FIRST_CHECK_US   60000000u /* after the start, on average */
@@ -113,19 +112,16 @@ run_step(struct st_node *n, struct arena *a, struct step *s, bool may_rebuild)
 		s->engine->abandon(s->engine, s->error->message);
 }
 
-struct err *
-st_pages_serve(struct st_request *r, void *msg)
+static struct err *
+repair_page(struct st_task_page *p)
 {
-	const struct cl_pages_check *m = msg;
+	const struct cl_pages_check *m = p->arg;
+	struct st_request *r = p->request;
 	struct cl_pages_checked out = {.position = STR_NONE};
 	struct cur c = cur_of(m->position);
 	struct step s = {.error = NULL};
-	uint64_t begun_us;
 	struct buf next;
 
-	if (r->node->state != ST_NODE_SERVING)
-		return ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
-		    "the node is starting or stopping");
 	if (m->position.len) {
 		s.at.file = cur_le32(&c);
 		s.at.offset = cur_le64(&c);
@@ -133,10 +129,8 @@ st_pages_serve(struct st_request *r, void *msg)
 	if (!cur_done(&c))
 		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed position of a page check");
-	begun_us = st_yield_begin(r->node);
 	if (r->node->successor)
 		run_step(r->node, r->arena, &s, m->rebuild);
-	st_yield_end(r->node, begun_us);
 	if (found_damage(&s)) {
 		out.damage = str_c(s.error->message);
 		out.obstacle = str_c(s.obstacle ? s.obstacle : "");
@@ -152,51 +146,82 @@ st_pages_serve(struct st_request *r, void *msg)
 	return NULL;
 }
 
-static void
-check_slowly(struct st_node *n)
+struct err *
+st_pages_serve(struct st_request *r, void *msg)
 {
-	struct arena *a = arena_new(n->arena, "page check");
-	struct step s = {.error = NULL};
+	return st_page_serve(r, msg, repair_page);
+}
 
-	while (n->state == ST_NODE_SERVING) {
-		run_step(n, a, &s, true);
-		if (!has_more(&s))
-			break;
-		st_rest_until(n, world_mono_us(n->world) + STEP_US);
-	}
-	if (s.error && !found_damage(&s))
-		LOG(n->world, LOG_WARN, "scrub", "page_check_failed",
-		    "why=\"%s\"", s.error->message);
-	arena_free(a);
+/* ---- in the background ---- */
+
+struct background {
+	struct st_page_position at;
+	bool checking, checked_once;
+	uint64_t start_us; /* of the next check; 0: not chosen yet */
+	uint64_t scrub_us; /* the option by which that time was chosen */
+};
+
+static void
+survey(struct st_node *n)
+{
+	if (n->successor)
+		(void)st_resident_add(n, ST_FILE_CHECK, 0, false);
 }
 
 /* Random pauses keep the nodes from giving up their files at the same time. */
 static void
-pages_fiber(void *arg)
+choose_start(struct st_node *n, struct background *b)
 {
-	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
-	uint64_t most = FIRST_CHECK_US;
+	uint64_t mean = n->conf.scrub_interval_us * SCRUBS_PER_CHECK;
 
-	while (n->state == ST_NODE_SERVING) {
-		uint64_t scrub_us = n->conf.scrub_interval_us;
-		uint64_t interval = scrub_us * SCRUBS_PER_CHECK;
-		uint64_t mean = interval < most ? interval : most;
-		uint64_t until = mean ? world_mono_us(n->world) + mean / 2 +
-					    world_random_below(n->world, mean)
-				      : WORLD_FOREVER;
-
-		if (!st_rest_while(
-			n, until, &n->conf.scrub_interval_us, scrub_us))
-			continue;
-		check_slowly(n);
-		most = UINT64_MAX;
-	}
-	st_background_end(n);
+	if (!b->checked_once && mean > FIRST_CHECK_US)
+		mean = FIRST_CHECK_US;
+	b->scrub_us = n->conf.scrub_interval_us;
+	b->start_us = mean ? world_mono_us(n->world) + mean / 2 +
+				 world_random_below(n->world, mean)
+			   : WORLD_FOREVER;
 }
 
-void
-st_pages_start(struct st_node *n)
+static enum st_unit_plan
+plan(struct st_task_page *p)
 {
-	if (n->successor && (n->conf.scrub_interval_us || n->settings))
-		st_background(n, "page check", pages_fiber, n);
+	struct st_resident *u = p->unit;
+	struct background *b = u->state;
+	struct st_node *n = p->node;
+
+	if (!b)
+		b = u->state = NEW(u->arena, struct background);
+	if (!b->checking &&
+	    (!b->start_us || b->scrub_us != n->conf.scrub_interval_us))
+		choose_start(n, b);
+	if (world_mono_us(n->world) < b->start_us) {
+		u->wake_us = b->start_us;
+		return ST_UNIT_IDLE;
+	}
+	b->checking = true;
+	/* One page a second needs no pause, and must not cause any for jobs. */
+	p->urgent = true;
+	return ST_UNIT_PAGE;
+}
+
+const struct st_resident_def st_pages_units = {"page check", survey, plan};
+
+struct err *
+st_pages_page(struct st_task_page *p)
+{
+	struct background *b = p->unit->state;
+	struct step s = {.at = b->at};
+	struct st_node *n = p->node;
+
+	run_step(n, p->arena, &s, true);
+	if (has_more(&s)) {
+		b->at = s.at;
+		p->unit->not_before_us = world_mono_us(n->world) + STEP_US;
+		return NULL;
+	}
+	if (s.error && !found_damage(&s))
+		LOG(n->world, LOG_WARN, "scrub", "page_check_failed",
+		    "why=\"%s\"", s.error->message);
+	*b = (struct background){.checked_once = true};
+	return NULL;
 }

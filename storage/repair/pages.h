@@ -4,9 +4,13 @@
 #ifndef STORAGE_REPAIR_PAGES_H
 #define STORAGE_REPAIR_PAGES_H
 
-#include "storage/runtime/conn.h"
+#include "storage/task/resident.h"
 
-void st_pages_start(struct st_node *n);
+/* ST_FILE_CHECK: the check in the background, which is one resident unit. */
+extern const struct st_resident_def st_pages_units;
+struct err *st_pages_page(struct st_task_page *p);
+
+/* Serves PAGES_CHECK. */
 struct err *st_pages_serve(struct st_request *r, void *msg);
 
 #endif

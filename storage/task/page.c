@@ -1,12 +1,47 @@
 #include "storage/task/page.h"
 
+#include "storage/raft/catalog.h"
 #include "storage/read/read.h"
 #include "storage/runtime/yield.h"
+
+static bool
+may_run(const struct st_task_page *p)
+{
+	const struct st_request *r = p->request;
+
+	return p->node->state == ST_NODE_SERVING &&
+	       (!r ||
+		   (!st_request_abandoned(r) &&
+		       st_catalog_wait(p->node, p->catalog, r->deadline_us)));
+}
+
+struct err *
+st_page_run(struct st_task_page *p, st_page_fn *fn)
+{
+	struct err *e;
+
+	if (!p->urgent)
+		p->begun_us = st_yield_begin(p->node);
+	e = may_run(p) ? fn(p)
+		       : ERR(p->arena, ERRCODE_CANNOT_CONNECT_NOW,
+			     "the node is starting, stopping or behind");
+	if (!p->urgent)
+		st_yield_end(p->node, p->begun_us);
+	return e;
+}
+
+struct err *
+st_page_serve(struct st_request *r, void *msg, st_page_fn *fn)
+{
+	struct st_task_page p = {r->node, r->arena, .arg = msg, .request = r};
+
+	return st_page_run(&p, fn);
+}
 
 void
 st_task_pause(struct st_task_page *p)
 {
-	if (p->m->flags & CL_PAGE_URGENT)
+	if (p->urgent)
 		return;
 	st_yield_end(p->node, p->begun_us);
 	p->begun_us = st_yield_begin(p->node);

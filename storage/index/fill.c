@@ -5,14 +5,12 @@
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
 #include "cluster/key.h"
-#include "cluster/row.h"
-#include "storage/index/fill_sort.h"
+#include "storage/index/fill_slice.h"
 #include "storage/index/old_entries.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/index_health.h"
 #include "storage/raft/pace.h"
-#include "storage/rows/chunks.h"
 #include "storage/rows/history.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/clock.h"
@@ -213,234 +211,6 @@ forget_dropped(struct st_node *n)
 	}
 }
 
-/* ---- a slice ---- */
-
-struct slice {
-	struct arena *arena; /* a root */
-	const struct cl_catalog *catalog;
-	struct st_gid gid;
-	uint32_t table, index;
-	cl_stamp since;           /* the index's history starts here */
-	size_t bytes_max;         /* of rows: as many as a page of a resync */
-	struct st_index_record r; /* as it is afterwards */
-	struct map *known;        /* of struct st_index */
-	/* With a part, the slice joins a sorted round or writes a window. */
-	struct st_fill_sort *round;
-	struct st_fill_part *part;
-	bool sorts; /* a round follows if this slice leaves rows */
-	bool stays; /* out: the group is still in the round */
-	uint32_t rows, rows_max;
-	size_t bytes;
-};
-
-/* Removes some entries, in the order of their keys. */
-static void
-clear_some(struct kv *kv, struct slice *s, const struct cl_index *def)
-{
-	struct cl_extent e = st_extent_of(s->catalog, s->gid, s->table);
-
-	if (!st_index_may_clear(&e))
-		kv_abort(kv);
-	else if (!st_index_clear(kv, s->arena, def, &e, &s->r.upto))
-		s->r = (struct st_index_record){.state = ST_INDEX_FILL};
-}
-
-/* A row whose chunks are incomplete gets its entries with the last one. */
-static struct err *
-add_large(struct kv *kv, struct slice *s, struct st_indexes *x,
-    struct st_index *i, struct str key, struct str value)
-{
-	struct arena *a = arena_new(s->arena, "large values");
-	struct err *e = st_chunks_for_index(kv, a, i->def, cl_key_slot_of(key),
-	    &(struct cl_row){str_skip(key, CL_KEY_PREFIX), value}, &value);
-
-	s->bytes += value.len;
-	if (!e && value.len)
-		e = st_index_add(x, i, kv, key, value);
-	if (e)
-		e = err_copy(s->arena, e);
-	arena_free(a);
-	return e;
-}
-
-/* Puts the entry of one row; false when it cannot have one. */
-static bool
-fill_row(struct kv *kv, struct slice *s, struct st_indexes *x,
-    struct st_index *i, struct str key, struct str value)
-{
-	struct cl_row_head h;
-	struct err *e;
-
-	if (!cl_row_head(value, &h) || (h.flags & CL_ROW_TOMBSTONE))
-		return true;
-	e = cl_row_is_large(value) ? add_large(kv, s, x, i, key, value)
-				   : st_index_add(x, i, kv, key, value);
-	if (!e)
-		return true;
-	s->r = (struct st_index_record){
-	    .state = ST_INDEX_FAILED, .text = st_index_failure(s->arena, e)};
-	return false;
-}
-
-static void
-fill_some(
-    struct kv *kv, struct slice *s, struct st_indexes *x, struct st_index *i)
-{
-	struct st_slice rows;
-	struct buf last;
-	struct str k, v;
-	bool more;
-
-	buf_init(&last, s->arena);
-	st_slice_open(&rows, kv, s->arena, s->catalog, s->gid);
-	rows.skips_left = ST_SLICE_SKIPS;
-	more = st_slice_seek_rows(&rows, s->table, s->r.upto, &k, &v);
-	while (more && s->rows < s->rows_max && s->bytes < s->bytes_max) {
-		if (!fill_row(kv, s, x, i, k, v)) {
-			st_slice_close(&rows);
-			return;
-		}
-		s->rows++;
-		s->bytes += k.len + v.len;
-		last.len = 0;
-		buf_str(&last, k);
-		more = st_slice_next(&rows, &k, &v);
-	}
-	if (more || rows.paused.len)
-		s->r = (struct st_index_record){.state = ST_INDEX_FILL,
-		    .upto = str_skip(
-			more ? buf_view(&last) : rows.paused, CL_KEY_PREFIX)};
-	else
-		s->r = (struct st_index_record){.state = ST_INDEX_WHOLE};
-	st_slice_close(&rows);
-}
-
-/* The entries of a row that may have changed since it was read are derived
- * again. Its writer has added none if it has left the key as it was. */
-static bool
-fill_sorted(struct kv *kv, struct slice *s, struct st_indexes *x,
-    struct st_index *i, const struct cl_extent *owned)
-{
-	const struct st_fill_part *p = s->part;
-	bool doubted = st_fill_part_is_doubted(p, s->catalog, s->table);
-	struct arena *a = arena_new(s->arena, "written row");
-	struct buf value;
-
-	buf_init(&value, s->arena);
-	for (; s->rows < p->n && !kv_failed(kv); s->rows++) {
-		const struct st_sorted_entry *e = &p->entries[s->rows];
-		bool known = e->columns != ST_ENTRY_UNKNOWN;
-		struct str key, row,
-		    pk = str_skip(
-			e->key, CL_KEY_PREFIX + (known ? e->columns : 0));
-
-		if (owned && !cl_extent_has(owned, cl_key_slot_of(e->key), pk))
-			continue;
-		if (known && !doubted &&
-		    (!st_written_has(p->written, s->table, pk) ||
-			mutate("index_sorted_unchecked"))) {
-			value.len = 0;
-			st_index_value_put(&value, e->columns);
-			kv_put(kv, KV_INDEX, e->key, buf_view(&value));
-			continue;
-		}
-		arena_reset(a);
-		key = st_sorted_row_key(a, s->table, e);
-		if (kv_get(kv, KV_ROWS, key, &row) &&
-		    !fill_row(kv, s, x, i, key, arena_str(a, row)))
-			return false;
-	}
-	return true;
-}
-
-static void
-fill_part(
-    struct kv *kv, struct slice *s, struct st_indexes *x, struct st_index *i)
-{
-	const struct st_fill_part *p = s->part;
-	struct cl_extent owned = st_extent_of(s->catalog, s->gid, s->table);
-	bool moved = p->extent_version != st_extent_version(s->catalog, s->gid);
-
-	if (s->r.state != ST_INDEX_FILL)
-		return;
-	if (s->round->phase == ST_SORT_JOINING)
-		s->r.text = p->token;
-	s->stays = str_eq(s->r.text, p->token) &&
-		   fill_sorted(kv, s, x, i, moved ? &owned : NULL);
-	if (s->stays && s->round->phase == ST_SORT_ENDED && p->end.state)
-		s->r = p->end;
-}
-
-/* The engine appends keys faster than it inserts them between others, so the
- * first slice leaves its entries to the round that follows. */
-static void
-fill_plain(
-    struct kv *kv, struct slice *s, struct st_indexes *x, struct st_index *i)
-{
-	bool first = s->r.state == ST_INDEX_NONE;
-
-	fill_some(kv, s, x, i);
-	if (!first || !s->sorts || i->computed || s->r.state != ST_INDEX_FILL)
-		return;
-	s->r.upto = STR_NONE;
-	s->rows = i->writes.n = 0;
-}
-
-static void
-slice_job(struct kv *kv, void *arg)
-{
-	struct slice *s = arg;
-	struct st_indexes x;
-
-	s->rows = 0;
-	s->bytes = 0;
-	s->stays = false;
-	st_index_read(kv, s->arena, s->index, s->gid.slot, &s->r);
-	if (s->r.state >= ST_INDEX_WHOLE)
-		return;
-	if (!mutate("late_index_complete"))
-		st_history_lacks_entries(kv, s->catalog, s->index, s->since);
-	st_indexes_open(&x, s->arena, s->catalog, s->table, s->gid.slot);
-	for (uint32_t i = 0; i < x.n; i++) {
-		if (x.list[i].def->id != s->index)
-			continue;
-		x.list[i].known = s->known;
-		if (s->r.state == ST_INDEX_CLEAR)
-			clear_some(kv, s, x.list[i].def);
-		else if (s->part)
-			fill_part(kv, s, &x, &x.list[i]);
-		else
-			fill_plain(kv, s, &x, &x.list[i]);
-		st_indexes_flush(&x, kv);
-		if (x.list[i].failure.len)
-			s->r = (struct st_index_record){
-			    ST_INDEX_FAILED, .text = x.list[i].failure};
-		st_index_write(kv, s->arena, s->index, s->gid.slot, &s->r);
-	}
-}
-
-/* Evaluates the slice's expressions outside the group's lane, where they delay
- * no write. slice_job uses the results for the rows that are still the same. */
-static void
-look_ahead_job(struct kv *kv, void *arg)
-{
-	struct slice s = *(const struct slice *)arg;
-	struct st_indexes x;
-
-	st_index_read(kv, s.arena, s.index, s.gid.slot, &s.r);
-	if (s.r.state >= ST_INDEX_WHOLE || s.r.state == ST_INDEX_CLEAR)
-		return;
-	st_indexes_open(&x, s.arena, s.catalog, s.table, s.gid.slot);
-	for (uint32_t i = 0; i < x.n; i++) {
-		if (x.list[i].def->id != s.index)
-			continue;
-		x.list[i].known = s.known;
-		x.list[i].looks_ahead = true;
-		fill_some(kv, &s, &x, &x.list[i]);
-		st_indexes_flush(&x, kv);
-	}
-}
-
 /* ---- a slot ---- */
 
 /* One page of one index: a slice of `slot`, or else a step of its round. */
@@ -487,7 +257,7 @@ may_fill(const struct st_group *g, uint32_t index)
 }
 
 static void
-note_end(struct st_group *g, const struct slice *s)
+note_end(struct st_group *g, const struct st_fill_slice *s)
 {
 	struct st_node *n = g->node;
 
@@ -503,8 +273,8 @@ note_end(struct st_group *g, const struct slice *s)
 }
 
 static enum engine_result
-run_computed(
-    struct st_group *g, uint64_t lane, struct slice *s, struct st_seen *seen)
+run_computed(struct st_group *g, uint64_t lane, struct st_fill_slice *s,
+    struct st_seen *seen)
 {
 	struct st_node *n = g->node;
 	uint64_t begun_us = world_mono_us(n->world);
@@ -513,11 +283,11 @@ run_computed(
 	arena_limit(s->arena, 0);
 	if (s->part)
 		return engine_run_slow(
-		    n->engine, lane, ENGINE_WRITE, slice_job, s);
+		    n->engine, lane, ENGINE_WRITE, st_fill_slice_job, s);
 	s->known = map_new(s->arena);
 	s->rows_max = seen->slice_rows;
-	engine_run_slow(
-	    n->engine, ENGINE_LANE_POOL, ENGINE_READ, look_ahead_job, s);
+	engine_run_slow(n->engine, ENGINE_LANE_POOL, ENGINE_READ,
+	    st_fill_look_ahead_job, s);
 	if (world_mono_us(n->world) - begun_us > LONG_SLICE_US)
 		seen->slice_rows = s->rows_max / 4 + 1;
 	else if ((seen->slice_rows *= 2) > SLICE_ROWS)
@@ -526,7 +296,8 @@ run_computed(
 	    !may_fill(g, s->index))
 		return ENGINE_ABORT;
 	s->catalog = st_catalog_pin(n, s->arena);
-	return engine_run_slow(n->engine, lane, ENGINE_WRITE, slice_job, s);
+	return engine_run_slow(
+	    n->engine, lane, ENGINE_WRITE, st_fill_slice_job, s);
 }
 
 /* The postings of a term follow the order of the rows anyway. A costly
@@ -549,7 +320,8 @@ history_start(
 }
 
 static void
-note_slice(const struct step *t, struct st_group *g, const struct slice *s)
+note_slice(
+    const struct step *t, struct st_group *g, const struct st_fill_slice *s)
 {
 	if (!s->part)
 		metric_add(M_NODE_INDEX_ROWS, s->rows);
@@ -570,7 +342,7 @@ run_slice(struct step *t, struct st_group *g, struct st_fill_part *part)
 	struct st_seen *seen = t->seen;
 	struct st_node *n = g->node;
 	struct st_scratch *scratch = st_scratch_new(n, "fill");
-	struct slice s = {.arena = scratch->arena,
+	struct st_fill_slice s = {.arena = scratch->arena,
 	    .catalog = st_catalog_pin(n, scratch->arena),
 	    .gid = g->gid,
 	    .table = def->table,
@@ -584,11 +356,12 @@ run_slice(struct step *t, struct st_group *g, struct st_fill_part *part)
 	uint64_t lane = mutate("index_fill_out_of_lane")
 			    ? ST_LANE_META
 			    : st_group_lane(g->gid);
-	enum engine_result r =
-	    engine_room(n->engine) == ENGINE_ROOM_TIGHT ? ENGINE_FULL
-	    : st_index_is_computed(def)
-		? run_computed(g, lane, &s, seen)
-		: engine_run(n->engine, lane, ENGINE_WRITE, slice_job, &s);
+	enum engine_result r = engine_room(n->engine) == ENGINE_ROOM_TIGHT
+				   ? ENGINE_FULL
+			       : st_index_is_computed(def)
+				   ? run_computed(g, lane, &s, seen)
+				   : engine_run(n->engine, lane, ENGINE_WRITE,
+					 st_fill_slice_job, &s);
 
 	if (r == ENGINE_OK)
 		note_slice(t, g, &s);

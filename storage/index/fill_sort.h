@@ -1,8 +1,8 @@
 /* One round of a sorted local backfill
  * (doc/internals/indexes.md#sorted-backfill). Groups join it, it reads their
  * rows outside their lanes, and it then returns their entries in key order, a
- * window at a time. fill.c writes each group's part of a window in that group's
- * lane. */
+ * window at a time. fill_slice.c writes each group's part of a window in that
+ * group's lane. */
 #ifndef STORAGE_INDEX_FILL_SORT_H
 #define STORAGE_INDEX_FILL_SORT_H
 

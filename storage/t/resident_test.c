@@ -160,9 +160,18 @@ turns(void)
 }
 
 static void
+late_start(void)
+{
+	add('a', (struct script){.pages = 2, .page_us = 1, .plan_us = SECOND});
+	add('b', (struct script){.pages = 1});
+	CHECK(trace_becomes("aab"));
+}
+
+static void
 units_take_turns_of_equal_time(void)
 {
 	run(turns);
+	run(late_start);
 }
 
 static void

@@ -20,8 +20,8 @@ st_page_run(struct st_task_page *p, st_page_fn *fn)
 {
 	struct err *e;
 
-	if (!p->urgent)
-		p->begun_us = st_yield_begin(p->node);
+	p->begun_us =
+	    p->urgent ? world_mono_us(p->node->world) : st_yield_begin(p->node);
 	e = may_run(p) ? fn(p)
 		       : ERR(p->arena, ERRCODE_CANNOT_CONNECT_NOW,
 			     "the node is starting, stopping or behind");

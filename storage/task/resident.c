@@ -126,13 +126,13 @@ run_page(struct queue *q, struct st_task_page *p)
 		st_rest_until(q->node, p->unit->not_before_us);
 }
 
-/* Returns the unit's last plan. */
+/* Returns the unit's last plan. The turn's time starts with the work of its
+ * first page, because the pause before that is mostly owed by other units. */
 static enum st_unit_plan
 run_turn(struct queue *q, struct unit *u)
 {
-	uint64_t until_us = now_us(q) + ST_TURN_US;
+	uint64_t until_us = 0;
 	enum st_unit_plan plan;
-	bool first = true;
 
 	u->woken = false;
 	u->public.wake_us = WORLD_FOREVER;
@@ -140,12 +140,13 @@ run_turn(struct queue *q, struct unit *u)
 		struct st_task_page p = {.node = q->node,
 		    .arena = arena_new(q->node->arena, "page"),
 		    .unit = &u->public,
-		    .begins_turn = first};
+		    .begins_turn = !until_us};
 
-		first = false;
 		plan = q->kind->resident->plan(&p);
 		if (plan == ST_UNIT_PAGE)
 			run_page(q, &p);
+		if (!until_us)
+			until_us = p.begun_us + ST_TURN_US;
 		arena_free(p.arena);
 	} while (plan == ST_UNIT_PAGE && q->node->state == ST_NODE_SERVING &&
 		 now_us(q) < until_us && u->public.not_before_us <= now_us(q));

@@ -1,0 +1,33 @@
+/* A slice of a local backfill (fill.h): one engine job, which writes entries of
+ * one group together with the group's position. */
+#ifndef STORAGE_INDEX_FILL_SLICE_H
+#define STORAGE_INDEX_FILL_SLICE_H
+
+#include "storage/index/fill_sort.h"
+
+struct st_fill_slice {
+	struct arena *arena; /* a root */
+	const struct cl_catalog *catalog;
+	struct st_gid gid;
+	uint32_t table, index;
+	cl_stamp since;           /* the index's history starts here */
+	size_t bytes_max;         /* of rows: as many as a page of a resync */
+	struct st_index_record r; /* as it is afterwards */
+	struct map *known;        /* of struct st_index */
+	/* With a part, the slice joins a sorted round or writes a window. */
+	struct st_fill_sort *round;
+	struct st_fill_part *part;
+	bool sorts; /* a round follows if this slice leaves rows */
+	bool stays; /* out: the group is still in the round */
+	uint32_t rows, rows_max;
+	size_t bytes;
+};
+
+/* Runs in the group's lane. The argument of both jobs is the slice. */
+void st_fill_slice_job(struct kv *kv, void *arg);
+/* Evaluates the slice's expressions outside the group's lane, where they delay
+ * no write. st_fill_slice_job uses the results for the rows that are still the
+ * same. */
+void st_fill_look_ahead_job(struct kv *kv, void *arg);
+
+#endif

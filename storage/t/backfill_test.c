@@ -586,7 +586,53 @@ an_index_refuses_snapshots_from_before_its_backfill(void)
 	nr_stop(&nr);
 }
 
+/* ---- turns ---- */
+
+static uint64_t
+slow_lanes(void *arg, enum engine_mem_step step, uint64_t lane)
+{
+	(void)arg;
+	return slow && step == ENGINE_MEM_RUN && lane > UINT16_MAX &&
+		       lane < ST_LANE_META
+		   ? 20000
+		   : 10;
+}
+
+static void
+large_and_small(void)
+{
+	const struct cl_table *small = nr_table(&nr, "small");
+	struct cl_index x = on_n(true);
+
+	for (uint32_t i = 0; i < 4000; i++)
+		put(i, i);
+	MUST(NR_DO(&nr, .table = small, .id = 1, .v = "v") == CL_APPLIED);
+	nr.node->conf.resync_page = 256; /* for many pages */
+	slow = true;
+	index_id = nr_index(&nr, &x);
+	rig_sleep(&nr.r, 500000);
+	x = on_n(true);
+	x.table = small->id;
+	x.name = STR("small_n");
+	CHECK(nr_index_built(&nr, nr_index(&nr, &x)) == CL_INDEX_PUBLIC);
+	CHECK(records(KV_INDEX, 0) < 4000 && records(KV_ROWS, 0) < 4000);
+	slow = false;
+	CHECK(nr_index_built(&nr, index_id) == CL_INDEX_PUBLIC);
+	CHECK(records(KV_INDEX, 0) == 4000 && records(KV_ROWS, 0) == 4000);
+}
+
+static void
+a_small_build_overtakes_a_large_one(void)
+{
+	start(SLOTS);
+	nr.r.hooks.delay_us = slow_lanes;
+	run(large_and_small);
+	nr_stop(&nr);
+}
+
 CU_MAIN("backfill",
+    {"a_small_build_overtakes_a_large_one",
+	a_small_build_overtakes_a_large_one},
     {"an_index_refuses_snapshots_from_before_its_backfill",
 	an_index_refuses_snapshots_from_before_its_backfill},
     {"a_backfill_waits_for_the_chunks_of_a_row",

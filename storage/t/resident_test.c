@@ -187,8 +187,8 @@ priority(void)
 static void
 promotion(void)
 {
-	for (char id = 'a'; id <= 'd'; id++)
-		add(id, (struct script){.pages = 1});
+	for (const char *id = "abcd"; *id; id++)
+		add(*id, (struct script){.pages = 1});
 	pass(ST_TURN_US / 2);
 	(void)st_resident_add(node, KIND, 'd', true);
 	CHECK(trace_becomes("adbc"));

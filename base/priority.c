@@ -68,9 +68,10 @@ priority_admit(void)
 	if (!list_empty(&s->unadmitted)) {
 		yield_to(f, &s->unadmitted);
 	} else if (world_mono_us(s->world) >= s->begun_us + RUN_TIME_US) {
-		s->permits = 0;
 		s->permitted_us = s->begun_us;
 		yield_to(f, &s->unadmitted);
+	} else if (s->permits) {
+		s->permits--;
 	}
 	f->admitted = true;
 }
@@ -80,8 +81,7 @@ priority_release(void)
 {
 	struct fiber *f = fiber_self();
 
-	if (f->admitted && !list_empty(&f->sched->unadmitted))
-		f->sched->permits++;
+	f->sched->permits += f->admitted;
 	f->admitted = false;
 }
 

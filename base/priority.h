@@ -5,7 +5,7 @@
  *    So other fibers wait for about one slice, however many long ones there
  *    are. The background keeps a quarter of a busy loop's time.
  * 2. Once a turn overruns, new work waits in a queue for a permit. Work that
- *    ends passes its permit on. A turn that falls behind halves the unused
+ *    ends leaves a permit. A turn that falls behind halves the unused
  *    permits, and otherwise time adds to them. So turns stay short, and
  * admitted work cannot keep the work that it waits for from starting.
  *

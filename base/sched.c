@@ -2,6 +2,8 @@
 
 /* Callbacks and fiber steps in one sched_run before sockets get their turn. */
 #define RUN_BUDGET 512
+/* Shorter overruns are usual at the peak rate, whose batches are large. */
+#define BEHIND_US (UINT64_C(5) * RUN_TIME_US / 2)
 /* A stretch without a look at the sockets counts as no more than this. */
 #define AWAY_US 20000u
 
@@ -302,7 +304,8 @@ sched_run(struct sched *s)
 		    world_mono_us(s->world) >= s->begun_us + RUN_TIME_US)
 			break;
 	}
-	s->behind = !list_empty(&s->ready);
+	s->behind = !list_empty(&s->ready) &&
+		    world_mono_us(s->world) >= s->begun_us + BEHIND_US;
 	/* The messages of the foreground do not wait for the background. */
 	if (!list_empty(&s->background))
 		(void)run_posts(s, RUN_BUDGET);

@@ -70,7 +70,7 @@ struct sched {
 	size_t post_cap; /* a power of two */
 	struct list ready;
 	struct list background, unadmitted; /* ready too: priority.h */
-	uint32_t permits;                   /* for `unadmitted` */
+	uint32_t permits;                   /* unused ones (priority.h) */
 	uint64_t permitted_us; /* up to which time has added to them */
 	struct list fibers;
 	size_t fiber_count;
@@ -82,7 +82,7 @@ struct sched {
 	uint64_t due_us;   /* since when a turn is due, or runs; or FOREVER */
 	uint64_t away_us;  /* in all, longer than a turn may take */
 	bool running;
-	bool behind; /* the last turn has left fibers of the foreground ready */
+	bool behind; /* the last turn was long, and has left fibers ready */
 };
 
 /* Runs the fiber until it waits or ends. */

@@ -313,14 +313,21 @@ all_are_complete(const struct script *s)
 	       is_complete(s, VICTIM);
 }
 
+static void
+compact_corrupt_logs(struct script *s)
+{
+	for (uint32_t node = LEADER; node <= FOLLOWER; node++)
+		sim_spawn(s->fleet->nodes[node].host, "compact", compact_fiber,
+		    s->fleet->nodes[node].node);
+}
+
 /* The verdict reaches the corrupt replicas only after they have committed
  * entries without the sound one, whose node crashes. That one cannot be elected
  * until a corrupt replica has sent it those entries. */
 static void
-only_corrupt_replicas_have_the_log(struct script *s)
+leave_log_to_corrupt_replicas(struct script *s)
 {
 	struct script_session *writer = script_session(s);
-	struct sim_pg_result r;
 
 	script_lead_at(s, LEADER);
 	script_run(s, writer, "DELETE FROM three WHERE k = 2");
@@ -336,9 +343,15 @@ only_corrupt_replicas_have_the_log(struct script *s)
 		    script_group(s, node, "three"));
 	}
 	client_sleep(s->client, 800 * MS);
-	for (uint32_t node = LEADER; node <= FOLLOWER; node++)
-		sim_spawn(s->fleet->nodes[node].host, "compact", compact_fiber,
-		    s->fleet->nodes[node].node);
+	compact_corrupt_logs(s);
+}
+
+static void
+expect_rebuilt(struct script *s)
+{
+	struct sim_pg_result r;
+
+	s->held.when = NULL;
 	while (!fleet_ready(s->fleet))
 		client_sleep(s->client, 10 * MS);
 	script_wait(s, all_are_complete, 15000);
@@ -352,6 +365,61 @@ only_corrupt_replicas_have_the_log(struct script *s)
 	if (repair(s->client))
 		run_fail(s->client->run, "%s: a corrupt row has been copied",
 		    s->name);
+}
+
+static void
+only_corrupt_replicas_have_the_log(struct script *s)
+{
+	leave_log_to_corrupt_replicas(s);
+	if (!s->abandoned)
+		expect_rebuilt(s);
+}
+
+static bool
+is_append_between_replicas(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->kind == CL_MSG_APPEND && f->from >= LEADER &&
+	       f->from <= VICTIM && f->to >= LEADER && f->to <= VICTIM;
+}
+
+static bool
+corrupt_replica_leads(const struct script *s)
+{
+	for (uint32_t node = LEADER; node <= FOLLOWER; node++) {
+		const struct st_group *g = script_group(s, node, "three");
+
+		if (g && g->resync.damaged && st_group_is_leader(g))
+			return true;
+	}
+	return false;
+}
+
+/* The first relays do not reach the sound replica. The corrupt ones follow each
+ * other then, and must keep their logs. The next relay reaches no replica, and
+ * must end without a commit. */
+static void
+relays_fail(struct script *s)
+{
+	uint64_t led_ms = 0;
+
+	leave_log_to_corrupt_replicas(s);
+	if (s->abandoned)
+		return;
+	s->held.when = is_append_to_victim;
+	for (unsigned i = 0; i < 60; i++) {
+		client_sleep(s->client, 200 * MS);
+		compact_corrupt_logs(s);
+	}
+	s->held.when = is_append_between_replicas;
+	for (unsigned i = 0; i < 8000; i++) {
+		led_ms = corrupt_replica_leads(s) ? led_ms + 1 : 0;
+		if (led_ms == 3000)
+			run_fail(s->client->run,
+			    "%s: a corrupt leader does not step down", s->name);
+		client_sleep(s->client, MS);
+	}
+	expect_rebuilt(s);
 }
 
 /* ---- a table that is adopted while a replica of it is rebuilt ---- */
@@ -457,7 +525,8 @@ work(struct client *c)
 	    NAMED_SCRIPT(adopted_during_rebuild),
 	    NAMED_SCRIPT(sound_replica_lags),
 	    NAMED_SCRIPT(exchange_lost_halfway),
-	    NAMED_SCRIPT(only_corrupt_replicas_have_the_log)};
+	    NAMED_SCRIPT(only_corrupt_replicas_have_the_log),
+	    NAMED_SCRIPT(relays_fail)};
 
 	for (size_t i = 0; i < sizeof scripts / sizeof *scripts; i++)
 		script_insist(c, scripts[i].name, scripts[i].play, ATTEMPTS);

@@ -313,7 +313,10 @@ start_term(struct st_group *g, cl_stamp read_bound)
 			return false;
 	}
 	ASSERT(g->term_start == g->last + 1);
-	if (mutate("serve_before_own_entry")) {
+	/* A corrupt leader must not wait: the commit may need replicas that
+	 * only a sound leader can rebuild. */
+	if ((g->resync.damaged && !mutate("relay_awaits_commit")) ||
+	    mutate("serve_before_own_entry")) {
 		st_pending_unref(st_group_append(g, &e));
 		return true;
 	}
@@ -418,7 +421,8 @@ take_office(struct st_group *g, const struct campaign *c)
 	LOG(g->node->world, LOG_TRACE, "group", "elected",
 	    "placement=%u slot=%u round=%" PRIu64 " last=%" PRIu64,
 	    g->gid.placement, g->gid.slot, g->ballot.round, g->last);
-	if (!start_term(g, c->read_bound) || !learn_tables(g)) {
+	if (!start_term(g, c->read_bound) ||
+	    (!g->resync.damaged && !learn_tables(g))) {
 		st_group_step_down(g);
 		return;
 	}

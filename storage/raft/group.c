@@ -227,6 +227,8 @@ add_pending(struct st_group *g, struct st_pending *p, bool write)
 	if (g->last - g->applied + 1 >= g->ring_size)
 		grow_ring(g);
 	g->ring[e->index & (g->ring_size - 1)] = p;
+	if (st_ballot_cmp(&e->ballot, &g->last_ballot) != 0)
+		g->term_start = e->index;
 	g->last = e->index;
 	g->last_ballot = e->ballot;
 	g->last_stamp = e->stamp;

@@ -217,15 +217,27 @@ beyond(const struct st_group *g)
 	return to;
 }
 
+/* A corrupt leader appends only the first entry of its term, so a second one
+ * shows that the leader is sound. */
+static bool
+follows_sound_leader(const struct st_group *g)
+{
+	if (!g->leader || g->leader == g->node->id.member ||
+	    !st_link_alive(g->node, g->leader))
+		return false;
+	return (st_ballot_cmp(&g->last_ballot, &g->promise) == 0 &&
+		   g->last > g->term_start) ||
+	       mutate("relay_follower_compacts");
+}
+
 /* A corrupt replica sends no snapshot, so a sound one can catch up only from
- * its log (st_group_relay_log). Without a leader that log does not grow. */
+ * its log (st_group_relay_log). Without a sound leader that log grows by only
+ * one empty entry for each election. */
 static bool
 may_have_to_relay(const struct st_group *g)
 {
 	return g->resync.damaged && !g->incomplete &&
-	       (!g->leader || g->leader == g->node->id.member ||
-		   !st_link_alive(g->node, g->leader)) &&
-	       !mutate("relayed_log_compacted");
+	       !follows_sound_leader(g) && !mutate("relayed_log_compacted");
 }
 
 /* How much of a group's log nobody needs any more: what is applied and flushed

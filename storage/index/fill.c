@@ -759,12 +759,12 @@ survey(struct st_node *n)
 {
 	const struct cl_catalog *c = n->catalog.snap;
 	uint64_t since = n->catalog.slots_version == n->fill.slots_version
-			     ? n->fill.complete_version
+			     ? n->fill.surveyed_version
 			     : 0;
 	const struct cl_object *o;
 	size_t at = 0;
 
-	n->fill.complete_version = cl_catalog_version(c);
+	n->fill.surveyed_version = cl_catalog_version(c);
 	n->fill.slots_version = n->catalog.slots_version;
 	while ((o = cl_catalog_next_change(c, CL_INDEX, since, &at)))
 		if (o->deleted)

@@ -92,21 +92,12 @@ struct st_catalog_state {
 
 /* Filling in indexes: fill.h. */
 struct st_fill {
-	struct cond wake; /* of the fiber */
 	struct cond done; /* a slot was filled in, or failed */
-	bool wanted;      /* something may be to do */
 	struct map *seen; /* by index */
 	struct st_written
 	    *written; /* rows/written.h; NULL until it is needed */
-	/* Every public index up to this catalog version is complete, as long as
-	 * the slots have that version. */
-	uint64_t complete_version, slots_version;
-};
-
-/* Filling in unique indexes: unique.h. */
-struct st_unique {
-	struct cond wake;
-	struct map *walks; /* by index and slot */
+	/* Of the catalog and its slots, at the last survey. */
+	uint64_t surveyed_version, slots_version;
 };
 
 /* Up to when a witness has everything: mirrored.c. */
@@ -156,7 +147,7 @@ struct st_node {
 				 * before (CONSENSUS 4) */
 	struct st_catalog_state catalog;
 	struct st_fill fill;
-	struct st_unique unique;
+	struct st_residents *residents; /* task/resident.h */
 
 	struct list listeners;
 	struct list conns;

@@ -29,7 +29,6 @@ struct st_yield {
 	uint32_t steps;    /* that are running */
 	uint64_t ended_us; /* when the last step or pause ends */
 	uint64_t owed_us, free_us;
-	struct st_residents *residents;
 };
 
 static bool
@@ -61,7 +60,7 @@ is_from_client(const struct st_request *r, const void *msg)
 static bool
 is_active(const struct st_yield *y, uint64_t now)
 {
-	return y->steps || (y->ended_us && now <= y->ended_us + STEP_MAX_US);
+	return y->steps || now <= y->ended_us + STEP_MAX_US;
 }
 
 struct err *
@@ -109,28 +108,15 @@ load_at(const struct st_yield *y, uint64_t now)
 }
 
 static struct st_yield *
-state_of(struct st_node *n)
-{
-	if (!n->yield)
-		n->yield = NEW(n->arena, struct st_yield);
-	return n->yield;
-}
-
-struct st_residents **
-st_yield_residents(struct st_node *n)
-{
-	return &state_of(n)->residents;
-}
-
-static struct st_yield *
 activate(struct st_node *n)
 {
 	uint64_t now = world_mono_us(n->world);
-	struct st_yield *y = state_of(n);
+	struct st_yield *y = n->yield;
 
+	if (!y)
+		y = n->yield = NEW(n->arena, struct st_yield);
 	if (!is_active(y, now))
-		*y = (struct st_yield){
-		    .window_us = now, .residents = y->residents};
+		*y = (struct st_yield){.window_us = now};
 	return y;
 }
 

@@ -17,7 +17,5 @@ void st_yield_end(struct st_node *n, uint64_t begun_us);
 bool st_yield_is_wanted(const struct st_node *n);
 /* Waits for that time, and returns how many requests of clients have come. */
 uint64_t st_yield_listen(struct st_node *n, uint64_t us);
-/* Where storage/task/resident.c keeps the units that share these pauses. */
-struct st_residents **st_yield_residents(struct st_node *n);
 
 #endif

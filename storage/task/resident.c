@@ -1,7 +1,5 @@
 #include "storage/task/resident.h"
 
-#include "storage/runtime/yield.h"
-
 struct unit {
 	struct st_resident public;
 	struct list link; /* in a list of its queue, except during its turn */
@@ -33,7 +31,7 @@ static struct queue *
 queue_of(struct st_node *n, enum st_resident_kind kind)
 {
 	ASSERT(kind >= ST_RESIDENT_FIRST && kind < ST_RESIDENT_END);
-	return &(*st_yield_residents(n))->queues[kind - ST_RESIDENT_FIRST];
+	return &n->residents->queues[kind - ST_RESIDENT_FIRST];
 }
 
 static uint64_t
@@ -199,11 +197,10 @@ runner(void *arg)
 void
 st_residents_init(struct st_node *n, const struct st_page_kind *kind)
 {
-	struct st_residents **all = st_yield_residents(n);
 	struct queue *q;
 
-	if (!*all)
-		*all = NEW(n->arena, struct st_residents);
+	if (!n->residents)
+		n->residents = NEW(n->arena, struct st_residents);
 	q = queue_of(n, (enum st_resident_kind)kind->number);
 	*q = (struct queue){.node = n,
 	    .kind = kind,

@@ -5,6 +5,7 @@ import shutil
 import subprocess
 import tempfile
 import time
+from pathlib import Path
 
 import psycopg2
 
@@ -123,6 +124,13 @@ class BoundedCluster(Cluster):
         self.nodes.append(new)
         wait_for(lambda: NODES + 1 in self.members(), 60, "the new node joins")
         return new
+
+    def empty_page_cache(self) -> None:
+        os.sync()
+        for disk in self.disks:
+            for path in Path(disk).rglob("*.wt"):
+                with path.open("rb") as file:
+                    os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
     def session(self, database: str = "shop"):
         link = psycopg2.connect(

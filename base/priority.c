@@ -65,6 +65,7 @@ priority_admit(void)
 	struct fiber *f = fiber_self();
 	struct sched *s = f->sched;
 
+	priority_release();
 	if (!list_empty(&s->unadmitted)) {
 		yield_to(f, &s->unadmitted);
 	} else if (world_mono_us(s->world) >= s->begun_us + RUN_TIME_US) {

@@ -5,9 +5,9 @@
  *    So other fibers wait for about one slice, however many long ones there
  *    are. The background keeps a quarter of a busy loop's time.
  * 2. Once a turn overruns, new work waits in a queue for a permit. Work that
- *    ends leaves a permit. A turn that falls behind halves the unused
- *    permits, and otherwise time adds to them. So turns stay short, and
- * admitted work cannot keep the work that it waits for from starting.
+ *    ends leaves a permit. A turn that falls behind halves the unused permits,
+ *    and otherwise time adds to them. So turns stay short, and admitted work
+ *    cannot keep the work that it waits for from starting.
  *
  * Both depend on the time that passes while code runs. In the simulator none
  * does, so all of its fibers have one priority. */
@@ -21,7 +21,8 @@
 bool priority_poll(uint64_t now_us);
 /* Returns the calling fiber to the foreground, for its next piece of work. */
 void priority_reset(void);
-/* Returns when the calling fiber may start new work. It ignores a cancel. */
+/* Returns when the calling fiber may start new work, and so ends its previous
+ * work. It ignores a cancel. */
 void priority_admit(void);
 /* The calling fiber's admitted work, if it has any, has ended. */
 void priority_release(void);

@@ -384,6 +384,35 @@ ended_work_and_time_admit_new_work(void)
 	fake_stop(&fw);
 }
 
+#define CHAINED 50
+
+static void
+chain_fiber(void *arg)
+{
+	(void)arg;
+	for (int i = 0; i < CHAINED; i++) {
+		priority_admit();
+		fw.now_us += STEP_US / 10;
+		n_started++;
+	}
+}
+
+/* A client may end one transaction and begin the next in a single message. */
+static void
+chained_work_keeps_its_permit(void)
+{
+	uint64_t begun_us;
+
+	fake_start(&fw);
+	n_started = 0;
+	begun_us = fw.now_us;
+	for (int i = 0; i < WRITERS; i++)
+		fiber_spawn(w, "chain", FIBER_STACK_NODE, chain_fiber, NULL);
+	fake_run_until(&fw, begun_us + 2ull * WRITERS * CHAINED * STEP_US / 10);
+	CHECK(n_started == WRITERS * CHAINED);
+	fake_stop(&fw);
+}
+
 CU_MAIN("sched", {"timers_fire_in_order_of_time", timers_fire_in_order_of_time},
     {"the_world_is_asked_for_the_earliest",
 	the_world_is_asked_for_the_earliest},
@@ -395,4 +424,5 @@ CU_MAIN("sched", {"timers_fire_in_order_of_time", timers_fire_in_order_of_time},
     {"only_computing_lowers_the_priority", only_computing_lowers_the_priority},
     {"an_overrun_turn_queues_new_work", an_overrun_turn_queues_new_work},
     {"ended_work_and_time_admit_new_work", ended_work_and_time_admit_new_work},
+    {"chained_work_keeps_its_permit", chained_work_keeps_its_permit},
     {"random_below_stays_below", random_below_stays_below})

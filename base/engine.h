@@ -92,7 +92,7 @@ bool kv_failed(const struct kv *kv);
 /* For long reads: no order either, but never on the loop if there are threads.
  */
 #define ENGINE_LANE_POOL (UINT64_C(1) << 63)
-/* The same in threads of a low priority, which give way to all other work. */
+/* The same, but in threads of a low priority. */
 #define ENGINE_LANE_BACKGROUND (ENGINE_LANE_POOL + 1)
 
 struct engine_job {

@@ -71,7 +71,7 @@ struct sched {
 	struct list ready;
 	struct list background, unadmitted; /* ready too: priority.h */
 	uint32_t permits;                   /* unused ones (priority.h) */
-	uint64_t permitted_us; /* up to which time has added to them */
+	uint64_t permitted_us; /* time has added permits up to here */
 	struct list fibers;
 	size_t fiber_count;
 	bool ended;

@@ -3,7 +3,9 @@
 #include <errno.h>
 #include <event2/event.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <sys/eventfd.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
@@ -61,6 +63,7 @@ struct real_world {
 	void *signal_arg;
 	struct world_ops ops;
 	int call_fd;
+	atomic_uint n_waking; /* threads that are about to write to it */
 	/* What other threads want run here; `inbox` and its arena belong to
 	 * the lock, `batch` to the loop. */
 	pthread_mutex_t lock;
@@ -226,13 +229,16 @@ world_real_call(struct world *w, void (*fn)(void *arg), void *arg)
 	pthread_mutex_lock(&r->lock);
 	first = r->inbox.n == 0;
 	real_calls_add(&r->inbox, r->call_arena, fn, arg);
-	/* Inside the lock, so that a world that was drained and freed has no
-	 * late writer to its descriptor. */
 	if (first)
-		while (
-		    write(r->call_fd, &one, sizeof one) < 0 && errno == EINTR)
-			continue;
+		atomic_fetch_add(&r->n_waking, 1);
 	pthread_mutex_unlock(&r->lock);
+	if (!first)
+		return;
+	/* Outside the lock, because the loop may take this thread's processor
+	 * at once, and would then wait for a thread of a lower priority. */
+	while (write(r->call_fd, &one, sizeof one) < 0 && errno == EINTR)
+		continue;
+	atomic_fetch_sub(&r->n_waking, 1);
 }
 
 /* ---- birth and death ---- */
@@ -356,6 +362,8 @@ real_free(struct world *w)
 		if (r->signals[i])
 			event_free(r->signals[i]);
 	event_free(r->call_ev);
+	while (atomic_load(&r->n_waking))
+		sched_yield();
 	close(r->call_fd);
 	pthread_mutex_destroy(&r->lock);
 	sched_end(w->sched);

@@ -54,8 +54,8 @@ count_running(const struct st_wt_slow *p, uint64_t lane)
 	return n;
 }
 
-/* Short jobs without order get as many threads as the engine has workers. They
- * are counted apart from slow ones, which could otherwise keep them waiting. */
+/* Short jobs without order get at most as many threads as the engine has
+ * workers. Slow ones are counted apart, or they could keep those waiting. */
 static bool
 may_start(const struct st_wt_slow *p, const struct engine_job *job)
 {
@@ -121,10 +121,17 @@ runner_main(void *arg)
 		pthread_mutex_unlock(&p->lock);
 		st_wt_run(&kv, job);
 		pthread_mutex_lock(&p->lock);
-		p->done(p->arg, job);
+		if (!p->background)
+			p->done(p->arg, job);
 		r->job = NULL;
 		p->n_jobs--;
 		assign(p);
+		if (!p->background)
+			continue;
+		/* The loop, which this wakes, must not wait for the lock. */
+		pthread_mutex_unlock(&p->lock);
+		p->done(p->arg, job);
+		pthread_mutex_lock(&p->lock);
 	}
 	pthread_mutex_unlock(&p->lock);
 	(void)kv.session->close(kv.session, NULL);

@@ -1,6 +1,6 @@
-/* Filling in local indexes: a resident unit goes, for each index that is not
- * complete here, over the slots that this member has a copy of, and puts the
- * entries of rows that were there before, in slices.  A slice is a job of the
+/* The backfill of local indexes. Each index that is incomplete at this node has
+ * a resident unit, which writes the entries of older rows in the node's
+ * replicas, in slices.  A slice is a job of the
  * group's lane, and its progress changes with it (index.h).
  *
  * A slot's turn comes when the copy is complete and the group has applied the

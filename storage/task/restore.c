@@ -18,6 +18,9 @@
 #define BATCH_BYTES    (3u << 20)
 #define BATCH_ROWS     32768u
 #define YIELDING_BYTES (256u << 10) /* if clients are active */
+/* A node learns of its clients only while it works, so batches start small. */
+#define FIRST_BYTES (64u << 10)
+#define GROWTH      4u
 /* The next page reads the piece again from its start. So a page is longer than
  * those of other kinds, and pauses between its batches. */
 #define PAGE_DIVISOR 6u /* of storage.statement_timeout_secs */
@@ -192,6 +195,16 @@ stopping(struct arena *a)
 	return ERR(a, ERRCODE_CANNOT_CONNECT_NOW, "the node is stopping");
 }
 
+static size_t
+next_batch_bytes(const struct page *p)
+{
+	size_t most =
+	    st_yield_is_wanted(p->node) ? YIELDING_BYTES : BATCH_BYTES;
+	size_t grown = p->batch_bytes ? GROWTH * p->batch_bytes : FIRST_BYTES;
+
+	return grown < most ? grown : most;
+}
+
 static struct err *
 copy_batch(struct page *p)
 {
@@ -201,8 +214,7 @@ copy_batch(struct page *p)
 	p->rows = NULL;
 	x->list = NULL;
 	p->n_rows = p->next = x->n = x->cap = 0;
-	p->batch_bytes =
-	    st_yield_is_wanted(p->node) ? YIELDING_BYTES : BATCH_BYTES;
+	p->batch_bytes = next_batch_bytes(p);
 	filestore_offload(p->node->world, WORLD_FOREVER, read_batch, p);
 	if (p->node->state != ST_NODE_SERVING ||
 	    (p->error && err_is(p->error, ERRCODE_QUERY_CANCELED)))

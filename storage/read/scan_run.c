@@ -40,9 +40,10 @@
 #define GIVE_WAY_US 20000u
 /* More pages than this always do: short work would wait for a slice of each. */
 #define LOOP_PAGES 3u
-/* Such a page's time on the loop, and the length of its slices in a thread. */
-#define BRIEF_LOOP_US  300u
-#define BRIEF_SLICE_US 1000u
+/* Such a page's time on the loop, and the lengths of its slices in a thread. */
+#define BRIEF_LOOP_US      300u
+#define BRIEF_SLICE_MIN_US 1000u
+#define BRIEF_SLICE_MAX_US 5000u
 /* A scan that ends within so many rows is short work itself. */
 #define SHORT_ROWS 256u
 
@@ -125,6 +126,15 @@ must_give_way(const struct st_scan *s, uint64_t now_us)
 	       (s->run_us || (s->as_of.stamp && !s->uses_index));
 }
 
+/* Each slice passes through the loop, so those of a long page grow. */
+static uint32_t
+brief_slice_us(const struct st_scan *s)
+{
+	uint64_t us = BRIEF_SLICE_MIN_US + s->run_us;
+
+	return us < BRIEF_SLICE_MAX_US ? (uint32_t)us : BRIEF_SLICE_MAX_US;
+}
+
 /* Returns whether the scan is at its end. */
 static bool
 run_slice(struct st_scan *s, uint64_t rows_max, bool probes)
@@ -147,7 +157,7 @@ run_slice(struct st_scan *s, uint64_t rows_max, bool probes)
 	if (sl.rows_max > rows_max)
 		sl.rows_max = rows_max;
 	if (gives_way)
-		sl.length_us = background ? BRIEF_SLICE_US : BRIEF_LOOP_US;
+		sl.length_us = background ? brief_slice_us(s) : BRIEF_LOOP_US;
 	s->slice_us = now_us;
 	s->late_checks = 0;
 	s->gaps_version = st_gaps_version(n->gaps);

@@ -56,8 +56,9 @@ script_group(const struct script *s, uint32_t node, const char *table)
 		  : NULL;
 }
 
-uint32_t
-script_leader(struct script *s)
+/* Returns SCRIPT_NODES if there is none. */
+static uint32_t
+find_leader(const struct script *s)
 {
 	for (uint32_t i = 0; i < SCRIPT_NODES; i++) {
 		const struct st_group *g = script_group(s, i, "three");
@@ -65,8 +66,22 @@ script_leader(struct script *s)
 		if (g && g->state == ST_GROUP_LEADING)
 			return i;
 	}
-	s->abandoned = true;
-	return 0;
+	return SCRIPT_NODES;
+}
+
+static bool
+has_leader(const struct script *s)
+{
+	return find_leader(s) < SCRIPT_NODES;
+}
+
+uint32_t
+script_leader(struct script *s)
+{
+	/* The balancer may be transferring the leadership. */
+	script_wait(s, has_leader, 100);
+	s->abandoned |= !has_leader(s);
+	return has_leader(s) ? find_leader(s) : 0;
 }
 
 uint32_t

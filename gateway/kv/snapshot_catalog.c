@@ -1,10 +1,14 @@
 #include "gateway/kv/snapshot_catalog.h"
 
 #include "base/mutate.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/relay/relay.h"
+#include "gateway/worker/retry.h"
 
 #define ROUNDS  3u
 #define WAIT_US 1000000u /* for answers, and for a catalog that a node has */
+/* The margin is for the time between a request and the node's last frame. */
+#define ADOPTED_MS (CL_MAX_CLOCK_SKEW_MS / 2)
 
 static bool
 confirms(const struct gw_everyone *all, uint32_t member, cl_stamp stamp)
@@ -77,8 +81,8 @@ ask_replicas(struct gw_stmt *s, struct arena *parent)
 	return confirmed;
 }
 
-bool
-gw_snapshot_confirm_catalog(struct gw_stmt *s, struct arena *a)
+static bool
+confirm(struct gw_stmt *s, struct arena *a)
 {
 	struct gw_catalog *c = s->worker->catalog;
 
@@ -95,6 +99,55 @@ gw_snapshot_confirm_catalog(struct gw_stmt *s, struct arena *a)
 			break;
 	}
 	return gw_catalog_confirm(c, s->deadline_us);
+}
+
+/* A node adopts the timestamp of a request only up to CL_MAX_CLOCK_SKEW_MS
+ * ahead of its own time. Returns whether a replica of the catalog that has
+ * answered since `begun_us` may have left the snapshot's timestamp out. */
+static bool
+is_too_far_ahead(const struct gw_stmt *s, cl_stamp stamp, uint64_t begun_us)
+{
+	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
+	const struct cl_placement *p =
+	    cl_catalog_placement(c, CL_PLACEMENT_CATALOG);
+
+	for (uint32_t i = 0; p && p->n_slots && i < p->slots->n; i++) {
+		const struct gw_peer *peer =
+		    gw_peers_member(s->worker->peers, c, p->slots->members[i]);
+		cl_stamp time = peer ? gw_peer_time_since(peer, begun_us) : 0;
+
+		if (time && stamp > time + CL_STAMP_OF_MS(ADOPTED_MS))
+			return true;
+	}
+	return false;
+}
+
+bool
+gw_snapshot_fence_catalog(struct gw_stmt *s, struct arena *a, uint64_t begun_us)
+{
+	struct gw_catalog_read read = {.patience_us = WAIT_US,
+	    .snapshot = s->snapshot ? s->snapshot->kept.stamp : 0};
+	struct buf key;
+
+	if (!is_too_far_ahead(s, read.snapshot, begun_us) ||
+	    mutate("catalog_behind_snapshot"))
+		return true;
+	buf_init(&key, a);
+	cl_object_key(&key, CL_COUNTER, 0);
+	read.key = buf_view(&key);
+	for (unsigned n = 1; !read.reply; n++)
+		if (!gw_attempt_read(s->worker, a, &read, s->deadline_us) &&
+		    !read.reply && gw_retry(s, a, n, NULL))
+			return false;
+	return gw_catalog_confirm(s->worker->catalog, s->deadline_us);
+}
+
+bool
+gw_snapshot_confirm_catalog(struct gw_stmt *s, struct arena *a)
+{
+	uint64_t begun_us = world_mono_us(s->worker->world);
+
+	return confirm(s, a) && gw_snapshot_fence_catalog(s, a, begun_us);
 }
 
 bool

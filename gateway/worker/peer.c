@@ -201,6 +201,12 @@ gw_peers_process(const struct gw_peers *ps)
 	return ps->conf.process;
 }
 
+cl_stamp
+gw_peer_time_since(const struct gw_peer *p, uint64_t since_us)
+{
+	return p->said.seen_us >= since_us ? p->said.stamp : 0;
+}
+
 void
 gw_peer_said(struct gw_peer *p, cl_stamp s)
 {
@@ -212,6 +218,7 @@ gw_peer_said(struct gw_peer *p, cl_stamp s)
 
 	gw_process_hear(ps->conf.process, s);
 	gw_clock_observe(&p->clock, s, now);
+	p->said = (struct gw_clock){s, now};
 	if (s > gw_peers_latest(ps) &&
 	    s <= gw_clock_now(&ps->clock, now) + LATEST_LEAD)
 		ps->latest = (struct gw_clock){s, now};

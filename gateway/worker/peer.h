@@ -64,6 +64,10 @@ const struct gw_clock *gw_peers_clock(const struct gw_peers *ps);
 /* Estimates the latest timestamp that any node has issued. It is finer than the
  * cluster time, and at most a few milliseconds ahead of it. */
 cl_stamp gw_peers_latest(const struct gw_peers *ps);
+/* The node's time in its last frame, or 0 if that came before `since_us`.
+ * Unlike the estimates, it falls at once when the node's clock has been set
+ * back. */
+cl_stamp gw_peer_time_since(const struct gw_peer *p, uint64_t since_us);
 /* The cluster time in microseconds since 1970; 0 before any node answered. */
 uint64_t gw_peers_time_us(const struct gw_peers *ps);
 /* The newest catalog: its version goes on frames, and its members are asked for

@@ -72,6 +72,7 @@ struct gw_peer {
 	bool displaced;       /* another member than `expect` answered last */
 	uint8_t vote[16];
 	struct gw_clock_node clock;
+	struct gw_clock said; /* in its last frame */
 	struct gw_latency latency;
 	struct gw_link links[GW_LANES];
 };

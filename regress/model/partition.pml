@@ -119,6 +119,14 @@ again:	do
 	table = committed;
 #ifndef UNCONFIRMED
 	known = catalog;
+	if
+	:: skip;
+	/* The snapshot was too far ahead, and has later commits too. */
+	:: table = committed;
+#ifndef UNFENCED
+	   known = catalog;
+#endif
+	fi;
 #endif
 	if
 #ifndef NOT_REPLANNED

@@ -82,13 +82,14 @@ is_own(struct gw_portal *p, uint32_t table)
 
 /* One request will do if the catalog's leader answers, as a lease suggests. */
 static bool
-leader_confirms(const struct gw_portal *p)
+leader_confirms(struct gw_portal *p)
 {
 	struct gw_worker *w = p->session->w;
 	uint64_t now = world_mono_us(w->world);
 
 	return gw_catalog_is_leased(w) &&
-	       gw_catalog_confirm(w->catalog, now + LEADER_US);
+	       gw_catalog_confirm(w->catalog, now + LEADER_US) &&
+	       gw_snapshot_fence_catalog(&p->stmt, p->arena, now);
 }
 
 /* Makes the gateway's catalog at least as new as the snapshot. A round that

@@ -7,9 +7,10 @@
 
 /* The levels of the earlier releases, for tests and for lists of what a release
  * can decode. This release has CL_FEATURE_LEVEL (msg.h). */
-#define CL_LEVEL_2 2u
-#define CL_LEVEL_8 8u
-#define CL_LEVEL_9 9u
+#define CL_LEVEL_2  2u
+#define CL_LEVEL_8  8u
+#define CL_LEVEL_9  9u
+#define CL_LEVEL_10 10u
 
 /* The level of the first release with a feature. Messages name only these. */
 #define CL_RELEASED_LEVEL(feature)                                             \
@@ -196,5 +197,7 @@
 #define CL_FEATURE_JOURNAL 10u
 /* Deadlock detection distinguishes the transactions of a session. */
 #define CL_FEATURE_TRANSACTION_WAITS 10u
+
+/* ---- 0.5.0 ---- */
 
 #endif

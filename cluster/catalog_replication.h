@@ -52,6 +52,9 @@ struct cl_subscription {
 	uint64_t cluster; /* cl_cluster_tag of the cluster that may run it */
 	bool enabled, binary, streaming, disable_on_error;
 	bool only_local; /* origin = none */
+	/* Changes are applied as `owner`, and not as the owner of each table.
+	 */
+	bool run_as_owner;
 	struct str conninfo;
 	struct str slot; /* empty: NONE */
 	struct str synchronous_commit;

@@ -200,4 +200,7 @@
 
 /* ---- 0.5.0 ---- */
 
+/* Subscriptions store run_as_owner. */
+#define CL_FEATURE_RUN_AS_OWNER 11u
+
 #endif

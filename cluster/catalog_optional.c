@@ -238,6 +238,7 @@ static const struct field fields[] = {
     [206] = {CL_REPLICATION_SLOT, NUMBER, IN_OBJECT(u.slot.fence), 0},
     [207] = {CL_REPLICATION_SLOT, BIG, IN_OBJECT(u.slot.journal_from), 0},
     [210] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.settings), 0},
+    [211] = {CL_REPLICATION_SLOT, FLAG, IN_OBJECT(u.slot.omits_values), 0},
 };
 
 /* By feature level: the first tag that needs it. */
@@ -247,7 +248,8 @@ static const uint16_t first_tags[] = {[CL_FEATURE_OPTIONAL_FIELDS] = 1,
     [CL_FEATURE_INVERTED_INDEXES] = 70,
     [CL_FEATURE_ROUTINES] = 77,
     [CL_LEVEL_9] = 113,
-    [CL_FEATURE_ALL_INDEX_CLASSES] = 164};
+    [CL_FEATURE_ALL_INDEX_CLASSES] = 164,
+    [CL_FEATURE_SLOT_OMITS_VALUES] = 211};
 
 #define N_TAGS (sizeof fields / sizeof *fields)
 

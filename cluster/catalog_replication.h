@@ -80,6 +80,9 @@ struct cl_replication_slot {
 	bool unfinished; /* its creator is still waiting for the others */
 	uint32_t fence;  /* leaders refuse writers that do not know this id */
 	cl_stamp journal_from; /* the journal has every commit above it */
+	/* It was created at CL_FEATURE_SLOT_OMITS_VALUES or later, with the
+	 * journal. Read it through cl_slot_omits_values. */
+	bool omits_values;
 };
 
 #endif

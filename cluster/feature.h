@@ -202,5 +202,7 @@
 
 /* Subscriptions store run_as_owner. */
 #define CL_FEATURE_RUN_AS_OWNER 11u
+/* A slot stores whether its consumer expects omitted values. */
+#define CL_FEATURE_SLOT_OMITS_VALUES 11u
 
 #endif

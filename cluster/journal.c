@@ -87,6 +87,48 @@ cl_journal_is_missing(const struct cl_catalog *c, uint32_t database)
 	return cluster && cluster->level < CL_FEATURE_JOURNAL;
 }
 
+/* Level 10 stored no mark. But level 9 had no wal2json, and a slot that is
+ * younger than its fence was created when the journal existed. */
+bool
+cl_slot_omits_values(uint32_t id, const struct cl_replication_slot *s)
+{
+	return s->omits_values || (s->fence && s->fence < id) ||
+	       str_eq(s->plugin, STR("wal2json"));
+}
+
+static bool
+has_row_filter(const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_object *pub;
+	struct cl_coverage how;
+
+	for (size_t at = 0; (pub = cl_each(c, CL_PUBLICATION, &at));)
+		if (cl_publishes(c, pub, t, &how) && how.entry &&
+		    how.entry->filter)
+			return true;
+	return false;
+}
+
+bool
+cl_journal_needs_values(const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(c, CL_REPLICATION_SLOT, &at));)
+		if (o->u.slot.database == t->database && o->u.slot.journaled &&
+		    !cl_slot_omits_values(o->id, &o->u.slot))
+			return has_row_filter(c, t);
+	return false;
+}
+
+bool
+cl_slots_cover(const struct cl_catalog *c, const struct cl_table *t)
+{
+	size_t at = 0;
+
+	return next_slot(c, t->database, &at) && cl_is_publishable(c, t);
+}
+
 /* ---- pieces ---- */
 
 static void

@@ -33,6 +33,14 @@ uint32_t cl_journal_fence_of(
 /* Whether a slot may have to reconstruct the database's next commits from row
  * versions. */
 bool cl_journal_is_missing(const struct cl_catalog *c, uint32_t database);
+/* Whether the slot omits every unchanged value that PostgreSQL would. One that
+ * may date from level 9 sends at least the values that it sent then. */
+bool cl_slot_omits_values(uint32_t id, const struct cl_replication_slot *s);
+/* Whether such an older slot may need every value of the table's updates. */
+bool cl_journal_needs_values(
+    const struct cl_catalog *c, const struct cl_table *t);
+/* Whether a slot reads the table's changes, with or without the journal. */
+bool cl_slots_cover(const struct cl_catalog *c, const struct cl_table *t);
 
 /* ---- pieces ---- */
 

@@ -117,6 +117,9 @@ struct cl_cluster {
 	bool ordered;     /* new tables are ordered unless they need hashing */
 	uint32_t local_index_nodes; /* plus 1; 0: the default (entry_table.h) */
 	struct str settings; /* ALTER SYSTEM; a list (cluster/options.h) */
+	/* The earlier level whose objects are not all converted yet, or 0
+	 * (doc/internals/level-raise.md). */
+	uint32_t converting_from;
 };
 
 #define CL_ALIAS_MAX     63u
@@ -335,6 +338,14 @@ struct cl_partitioning {
 	const struct cl_stored_sql *bound;
 };
 
+/* What a table's rows store, or rely on, of the results of expressions. The
+ * bits are on disk. */
+#define CL_RESULT_INDEXES    (1u << 0) /* computed ones */
+#define CL_RESULT_CHECKS     (1u << 1) /* also those of domains */
+#define CL_RESULT_GENERATED  (1u << 2)
+#define CL_RESULT_PARTITIONS (1u << 3) /* of a partitioned table */
+#define CL_RESULTS           15u
+
 struct cl_table {
 	uint32_t id;
 	uint32_t database; /* of its schema, for convenience */
@@ -386,7 +397,19 @@ struct cl_table {
 	/* The id of the table whose rows a rewrite has carried over as they
 	 * were; 0: its own id. Logical decoding does not send them again. */
 	uint32_t generation;
+	/* CL_RESULT_*: what a higher feature level may have changed, and what
+	 * it is known to have changed. */
+	uint32_t unverified, outdated;
+	/* The primary key's name before a raise of the level changed it. */
+	struct str pkey_alias;
 };
+
+/* Whether queries must not rely on these results. */
+static inline bool
+cl_table_distrusts(const struct cl_table *t, uint32_t results)
+{
+	return (t->unverified | t->outdated) & results;
+}
 
 /* Its definition.  Its value is a row of the default placement, keyed by the
  * sequence's id: changed by every draw, which the catalog is too dear for. */

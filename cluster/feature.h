@@ -204,5 +204,8 @@
 #define CL_FEATURE_RUN_AS_OWNER 11u
 /* A slot stores whether its consumer expects omitted values. */
 #define CL_FEATURE_SLOT_OMITS_VALUES 11u
+/* The catalog records what a raise of the level has yet to convert or verify.
+ */
+#define CL_FEATURE_CONVERSION 11u
 
 #endif

@@ -53,6 +53,7 @@ struct ex_env {
 	int extra_float_digits; /* default 1 */
 	bool bytea_escape;      /* bytea_output = escape */
 	bool quote_all;         /* quote_all_identifiers */
+	bool no_compat; /* numbers ignore the compatibility level (level.h) */
 	enum ex_null_word null_word;
 	/* lc_monetary (numeric/currency.h); NULL for the C locale. */
 	const struct ex_currency *currency;

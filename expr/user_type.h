@@ -98,6 +98,8 @@ struct ex_user_types {
 	    uint32_t to, int32_t typmod);
 	/* The cluster's feature level (expr/level.h). May be NULL. */
 	uint32_t (*level)(void *arg);
+	/* The level whose rules values follow. May be NULL. */
+	uint32_t (*value_level)(void *arg);
 };
 
 /* Sets the hook of the calling fiber (of the thread, outside fibers); NULL

@@ -55,6 +55,7 @@ struct gw_derived {
 	struct keepalive keepalive;             /* the tcp_* parameters */
 	bool drop_unreachable;
 	bool postgres_17;
+	uint32_t compat_level;           /* expr/level.h; 0: the cluster's */
 	uint64_t transaction_timeout_us; /* 0 = none */
 	enum gw_log_class {
 		GW_LOG_NONE,

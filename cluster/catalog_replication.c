@@ -4,7 +4,8 @@
 
 enum { ALL_TABLES = 1, VIA_ROOT = 2 };
 enum { ENABLED = 1, BINARY = 2, STREAMING = 4, DISABLE_ON_ERROR = 8 };
-enum { ONLY_LOCAL = 16 }; /* CL_FEATURE_ORIGIN_FILTER */
+enum { ONLY_LOCAL = 16 };   /* CL_FEATURE_ORIGIN_FILTER */
+enum { RUN_AS_OWNER = 32 }; /* CL_FEATURE_RUN_AS_OWNER */
 
 void
 cl_publication_put(struct buf *b, const struct cl_object *o)
@@ -81,7 +82,8 @@ cl_subscription_put(struct buf *b, const struct cl_object *o)
 	buf_varint(b, (s->enabled ? ENABLED : 0u) | (s->binary ? BINARY : 0u) |
 			  (s->streaming ? STREAMING : 0u) |
 			  (s->disable_on_error ? DISABLE_ON_ERROR : 0u) |
-			  (s->only_local ? ONLY_LOCAL : 0u));
+			  (s->only_local ? ONLY_LOCAL : 0u) |
+			  (s->run_as_owner ? RUN_AS_OWNER : 0u));
 	buf_lenstr(b, s->conninfo);
 	buf_lenstr(b, s->slot);
 	buf_lenstr(b, s->synchronous_commit);
@@ -126,13 +128,14 @@ cl_subscription_read(struct reader *r, struct cl_object *o)
 	s->owner = read_u32(r);
 	s->name = cur_lenstr(&r->c);
 	s->cluster = cur_le64(&r->c);
-	flags = read_flags(
-	    r, ENABLED | BINARY | STREAMING | DISABLE_ON_ERROR | ONLY_LOCAL);
+	flags = read_flags(r, ENABLED | BINARY | STREAMING | DISABLE_ON_ERROR |
+				  ONLY_LOCAL | RUN_AS_OWNER);
 	s->enabled = flags & ENABLED;
 	s->binary = flags & BINARY;
 	s->streaming = flags & STREAMING;
 	s->disable_on_error = flags & DISABLE_ON_ERROR;
 	s->only_local = flags & ONLY_LOCAL;
+	s->run_as_owner = flags & RUN_AS_OWNER;
 	s->conninfo = cur_lenstr(&r->c);
 	s->slot = cur_lenstr(&r->c);
 	s->synchronous_commit = cur_lenstr(&r->c);

@@ -68,6 +68,9 @@ struct gw_server_conf {
 		"Off turns off every fast_path option, pushdown, read-ahead, " \
 		"cached rows and predictions about routines. Statements get "  \
 		"much slower. Turn off only for diagnosis."},                  \
+	    {"presplit_tables", CONF_BOOL, "off", 0, 0, NULL,                  \
+		"For tests: each new ordered table starts with shards on all " \
+		"its nodes, cut at fixed keys."},                              \
 	    {"fast_path.at_leader", CONF_BOOL, "on", 0, 0, NULL,               \
 		"A leader evaluates and commits a change of one row. Turn "    \
 		"off only for diagnosis."},                                    \

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Six nodes and three gateways in three zones, each in a network namespace, go
 through one fault after another under load. --long runs for 30 minutes, and --full
-runs each fault once. SKAIDB_SEED repeats the choice of faults. With
-SKAIDB_SHARDING=range the tables are ordered, and their tiny shards keep moving."""
+runs each fault once. SKAIDB_SEED repeats the choice of faults. Ordered tables have
+tiny shards that keep moving."""
 import contextlib
 import datetime
 import glob
@@ -28,7 +28,7 @@ POINTS = 20 if LONG else 3
 WAIT_MAX = 5
 SICK_WAIT_MAX = 10  # a sick machine takes longer to recognize than a dead one
 DAY = 86400
-ORDERED = os.environ.get("SKAIDB_SHARDING") == "range"
+ORDERED = os.environ.get("SKAIDB_SHARDING") != "hash"
 TINY_SHARDS = {"SKAIDB_STORAGE_SHARD_SIZE": "4kB",
                "SKAIDB_STORAGE_SHUFFLE_SHARDS": "on"}
 

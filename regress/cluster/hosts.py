@@ -100,6 +100,7 @@ class NetCluster(Cluster):
             pid_file, [*options, "--pid-file=" + pid_file, "--cluster-key-file="
                        + os.path.join(self.dir, "cluster.key")],
             ("ip", "netns", "exec", host.name)))
+        into[-1].settings = self.layout
         self.prepare(into[-1])
         into[-1].start()
         return into[-1]

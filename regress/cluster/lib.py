@@ -50,7 +50,7 @@ def ask(port, sql, user="postgres"):
 
 
 _given = set()
-# Tiers that run at the same time use different ranges (contrib/check). A range
+# Tests that run at the same time use different ranges (contrib/check). A range
 # must leave room for the nodes, which listen 1,000 ports above their gateway.
 FIRST_PORT = int(os.environ.get("SKAIDB_FIRST_PORT", 20000))
 
@@ -58,7 +58,7 @@ FIRST_PORT = int(os.environ.get("SKAIDB_FIRST_PORT", 20000))
 def free_ports(n=40):
     """The first of n ports in a row that nobody listens on, nor was told of."""
     while True:
-        base = random.randrange(FIRST_PORT, FIRST_PORT + 7000, n)
+        base = random.randrange(FIRST_PORT, FIRST_PORT + 4000, n)
         if base in _given:
             continue
         try:
@@ -89,6 +89,7 @@ class Process:
         self.name = os.path.basename(pid_file)[:-4]
         self.log = pid_file[:-4] + ".log"
         self.child = self.pid = None
+        self.settings = {}
         if argv:
             self.argv = list(argv)
             return
@@ -156,7 +157,7 @@ class Process:
         with open(self.log, "ab") as log:
             self.child = subprocess.Popen(
                 argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                start_new_session=True)
+                start_new_session=True, env={**self.settings, **os.environ})
         self.pid = self.child.pid
         with open(self.pid_file, "w") as f:
             f.write("%d\n" % self.pid)
@@ -227,16 +228,16 @@ class Cluster:
 
     def __init__(self, nodes=3, gateways=2, dir=None, options=(), groups=16,
                  level=None, sharding=None):
-        """`groups` is --min-groups. With the product's default of 1, three nodes
-        would rarely commit in two phases or have several leaders. `level` is
-        --feature-level; at 2, each hash slot has its own group. Only hashed
-        tables use those groups, so several groups make them the default.
-        SKAIDB_SHARDING overrides that default, but not `sharding`."""
-        self.sharding = (sharding or os.environ.get("SKAIDB_SHARDING") or
-                         ("hash" if groups > 1 else "range"))
+        """With the product's default of one group, three nodes would rarely commit
+        in two phases or have several leaders. So with more `groups`, ordered tables
+        start with shards on all nodes, and hashed ones have that many. `level` is
+        --feature-level; at 2, each hash slot has its own group. SKAIDB_SHARDING=hash
+        makes hashed tables the default, unless `sharding` is given."""
+        self.sharding = sharding or os.environ.get("SKAIDB_SHARDING") or "range"
         self.settings = {"SKAIDB_MIN_GROUPS": str(groups)}
         if level:
             self.settings = {"SKAIDB_FEATURE_LEVEL": str(level)}
+        self.layout = {"SKAIDB_PRESPLIT_TABLES": "on" if groups > 1 else "off"}
         self.own_dir = dir is None
         self.dir = dir or tempfile.mkdtemp(prefix="skaidb-cluster.")
         self.port = free_ports()
@@ -255,7 +256,7 @@ class Cluster:
                               list(more), stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, timeout=180,
-                              env={**self.settings, **os.environ,
+                              env={**self.settings, **self.layout, **os.environ,
                                    "SKAIDB_SHARDING": self.sharding})
 
     def start(self):
@@ -270,7 +271,9 @@ class Cluster:
                          for i in range(1, gateways + 1)]
 
     def _process(self, kind, i):
-        return Process(os.path.join(self.dir, "%s-%d.pid" % (kind, i)))
+        process = Process(os.path.join(self.dir, "%s-%d.pid" % (kind, i)))
+        process.settings = self.layout
+        return process
 
     def new_node(self, number, *more):
         """One more, with an empty directory, that is yet to be started with

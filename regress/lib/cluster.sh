@@ -25,11 +25,11 @@ wait_for() {
 
 # A block of ports that nobody listens on.
 free_port() {
-	python3 - <<'P'
+	/usr/bin/python3 -S - <<'P'
 import os, random, socket
 first = int(os.environ.get("SKAIDB_FIRST_PORT", 20000))
 while True:
-    base = random.randrange(first, first + 7000, 20)
+    base = random.randrange(first, first + 4000, 20)
     try:
         for p in range(base, base + 20):
             s = socket.socket()
@@ -49,27 +49,30 @@ use_tiny_shards() {
 	export SKAIDB_STORAGE_SHUFFLE_SHARDS=on
 }
 
-# Runs a command, with tiny shards if the shape is "tiny".
+# Runs a command, with tiny shards if the shape is "tiny", and with hashed tables if
+# it is "hashed".
 in_shape() { # SHAPE COMMAND...
 	if [[ $1 == tiny ]]; then
 		local SKAIDB_SHARDING SKAIDB_STORAGE_SHARD_SIZE SKAIDB_STORAGE_SHUFFLE_SHARDS
 		local -x SKAIDB_MIN_GROUPS=2
 		use_tiny_shards
+	elif [[ $1 == hashed ]]; then
+		local -x SKAIDB_SHARDING=hash
 	fi
 	"${@:2}"
 }
 
 cluster_start() {
-	local name=$1 dir=$TEST_TMP/$1 port groups=1 sharding=range
+	local name=$1 dir=$TEST_TMP/$1 port groups=1 presplit=off
 	shift
 	port=$(free_port)
 	cluster_dirs[$name]=$dir
 	# Several nodes get many groups, so that two-phase commit is tested too.
 	[[ " $* " == *" --nodes "[2-9]" "* ]] && groups=16
 	groups=${SKAIDB_MIN_GROUPS:-$groups}
-	[[ $groups -gt 1 ]] && sharding='hash'
+	[[ $groups -gt 1 && -z ${SKAIDB_STORAGE_SHUFFLE_SHARDS:-} ]] && presplit=on
 	# The expected outputs are those of the locale C.
-	SKAIDB_MIN_GROUPS=$groups SKAIDB_SHARDING=${SKAIDB_SHARDING:-$sharding} \
+	SKAIDB_MIN_GROUPS=$groups SKAIDB_PRESPLIT_TABLES=$presplit \
 		SKAIDB_LOCALE=${SKAIDB_LOCALE:-C} \
 		"$cluster_top/contrib/start" --no-build --detach --dir "$dir" \
 		--port "$port" "$@" >"$TEST_TMP/$name.start.log" 2>&1 || {

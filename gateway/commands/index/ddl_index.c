@@ -14,6 +14,7 @@
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/event_log.h"
 #include "gateway/schema/pending.h"
+#include "gateway/schema/presplit.h"
 #include "gateway/task/task.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/locale.h"
@@ -236,6 +237,7 @@ gw_index_add(struct gw_change *ch, struct cl_table *t, struct cl_index *x)
 	o.id = x->id;
 	o.u.index = *x;
 	cl_ddl_create(ch->ddl, &o);
+	gw_presplit_index(ch, t, x);
 }
 
 struct err *

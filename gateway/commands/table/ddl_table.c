@@ -6,6 +6,7 @@
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
+#include "gateway/schema/presplit.h"
 #include "gateway/schema/sharding.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/stored.h"
@@ -446,6 +447,7 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	TRY(table_sequences(ch, def, t, taken));
 	gw_grant_initial(ch, &o);
 	cl_ddl_create(ch->ddl, &o);
+	gw_presplit_table(ch, t);
 	if (gw_index_for_pkey_order(ch, t, &sorted))
 		gw_index_add(ch, t, &sorted);
 	TRY(table_uniques(ch, def, t));

@@ -333,7 +333,6 @@ def a_follower_with_a_smaller_disk_recovers_by_a_drop():
 
 
 if os.getuid() != 0:
-    print("a disk of its own takes root: not run")
-    print("0 passed, 0 failed")
-    sys.exit(0)
+    print("not run: a disk of its own needs root")
+    sys.exit(77)
 main()

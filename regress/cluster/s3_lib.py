@@ -7,6 +7,7 @@ SeaweedFS.
 """
 import base64
 import functools
+import functools
 import hashlib
 import hmac
 import http.client
@@ -27,20 +28,20 @@ from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
 from lib import TOP, Process, free_ports
-from claims import check, claim, wait_for
+from claims import CannotRun, check, claim, wait_for
 
 BUCKET, REGION = "backups", "test-region-7"
 KEY_ID, SECRET = "TESTKEYID4711", "test/secret+0815:x"
-FULL = os.environ.get("SKAIDB_FULL") == "1"
 
 
 def real_s3_claim(function):
-    """A claim that needs RealS3, and runs only with SKAIDB_FULL=1."""
-    if FULL and (shutil.which("micromamba") or shutil.which("weed")):
-        return claim(function)
-    if FULL:
-        print("not run: %s needs micromamba or SeaweedFS" % function.__name__)
-    return function
+    """A claim that needs RealS3."""
+    @functools.wraps(function)
+    def guarded():
+        if not shutil.which("micromamba") and not shutil.which("weed"):
+            raise CannotRun("it needs micromamba or SeaweedFS")
+        function()
+    return claim(guarded)
 
 
 def sha256(data):

@@ -9,7 +9,7 @@ import tempfile
 import urllib.request
 
 from lib import Cluster, check, equal, free_ports, main, wait_for
-from claims import claim
+from claims import CannotRun, claim
 from replication_lib import Database, Postgres, caught_up, of_cluster, same_rows
 
 servers = contextlib.ExitStack()
@@ -589,8 +589,7 @@ def rows_are_found_by_the_equality_and_index_of_their_key():
 def published_generated_columns_are_copied_and_streamed():
     source, target = database("postgresql"), database("skaidb")
     if int(source.one("show server_version_num")) < 180000:
-        print("not run: it needs PostgreSQL 18 in SKAIDB_POSTGRES_BIN")
-        return
+        raise CannotRun("it needs PostgreSQL 18 in SKAIDB_POSTGRES_BIN")
     for name in "t", "listed", "plain":
         source(
             "create table %s (id int primary key, twice int generated always as"

@@ -7,7 +7,7 @@ import random
 import re
 
 from lib import Cluster, check, equal, main
-from claims import claim
+from claims import CannotRun, claim
 from replication_lib import Postgres, has_wal2json, of_cluster
 from stream_formats import shortened
 from stream_workload import LARGE
@@ -107,8 +107,7 @@ def comparable(db, options):
 @claim
 def random_options_give_the_text_of_the_original():
     if not has_wal2json():
-        print("not run: it needs the wal2json package for PostgreSQL")
-        return
+        raise CannotRun("it needs the wal2json package for PostgreSQL")
     oracle = filled(servers.enter_context(Postgres("autovacuum = off\n")))
     r = random.Random(1)
     for i in range(60):

@@ -24,6 +24,10 @@ class Failed(Exception):
     pass
 
 
+class CannotRun(Exception):
+    """This machine lacks something that the claim needs."""
+
+
 def check(cond, *what):
     """Like assert, but says what was seen, and cannot be switched off."""
     if not cond:
@@ -48,11 +52,14 @@ def wait_for(cond, seconds, what, pause=0.02):
 
 
 def _run(step, name):
-    """Runs one function of a claim; whether it went through."""
+    """Runs one function of a claim; whether it went through, or None."""
     try:
         if step:
             step()
         return True
+    except CannotRun as e:
+        print("not run: %s: %s" % (name, e))
+        return None
     except Exception as e:
         print("FAIL %s: %s" % (name, e))
         if not isinstance(e, Failed):
@@ -64,14 +71,15 @@ def main(before=None, after=None):
     """before() and after() run around each claim; after() also when the claim
     does not hold."""
     wanted = sys.argv[1:] or [""]
-    passed = failed = 0
+    names = [fn.__name__ for fn in _claims]
+    passed = failed = skipped = 0
     for word in wanted:
         if not any(word in fn.__name__ for fn in _claims):
             print("FAIL no claim has %r in its name" % word)
             failed += 1
     for fn in _claims:
         name = fn.__name__
-        if not any(word in name for word in wanted):
+        if not any(word == name if word in names else word in name for word in wanted):
             continue
         begin = time.monotonic()
         holds = _run(before, name)
@@ -81,8 +89,10 @@ def main(before=None, after=None):
         if holds:
             passed += 1
             print("ok %s (%.1f s)" % (name, time.monotonic() - begin))
+        elif holds is None:
+            skipped += 1
         else:
             failed += 1
         sys.stdout.flush()
     print("%d passed, %d failed" % (passed, failed))
-    sys.exit(1 if failed or not passed else 0)
+    sys.exit(1 if failed or not passed + skipped else 0)

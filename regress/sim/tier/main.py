@@ -1,24 +1,26 @@
 """Chooses the runs of the sim tier. regress/sim/run describes the arguments."""
 import argparse
 import collections
+import contextlib
 import itertools
 import os
 import random
 import re
+import signal
+import subprocess
 import sys
 import time
+import zlib
+from pathlib import Path
 
-from runs import Simulator, Tier
+from runs import TOP, Simulator, Tier
 from search import check_all_listed, check_mutants, check_probes, entries
 
 # A seed also selects the kind of the tables (RUN_ORDERED_SEEDS in drive.h).
 HASHED, ORDERED, ENTRY_TABLES = 0, 10**10, 2 * 10**10
 KINDS = HASHED, ORDERED, HASHED, ORDERED, ENTRY_TABLES
 FIXED_SEEDS = [KINDS[n % len(KINDS)] + n + 1 for n in range(20)]
-SAMPLE_CPU_SECONDS = 60
-# The deadline of contrib/check does not shorten the sample below this.
-SAMPLE_MIN_CPU_SECONDS = 30
-SAMPLE_KEPT = 5
+SAMPLE_SECONDS = 20
 
 
 def check_seed(tier, sim, scenario, seed, seconds=None, twice=False):
@@ -34,8 +36,9 @@ def run_seeds(tier, sim, cases):
     tier.each(check_seed, ((tier, sim, *case) for case in cases))
 
 
-def kept():
-    return [(entry[0], *map(int, entry[1:3])) for entry in entries("seeds")]
+def kept(scenarios):
+    return [(entry[0], *map(int, entry[1:3])) for entry in entries("seeds")
+            if entry[0] in scenarios]
 
 
 def is_typical(sim, scenario, seed):
@@ -43,36 +46,17 @@ def is_typical(sim, scenario, seed):
     return shape.field("rf") == "3" and shape.field("level") == "newest"
 
 
-def processor_seconds():
-    times = os.times()
-    return times.children_user + times.children_system
+def number_of(scenario):
+    """A seed draws the same faults for all scenarios, so each gets another one."""
+    return zlib.crc32(scenario.encode())
 
 
-def limit_reached(used):
-    """Names the limit that ends the sample after `used` processor seconds, if any."""
-    if used > SAMPLE_CPU_SECONDS:
-        return "time budget"
-    deadline = float(os.environ.get("SKAIDB_DEADLINE") or "inf")
-    if used > SAMPLE_MIN_CPU_SECONDS and time.time() > deadline:
-        return "deadline"
-    return None
-
-
-def sample(tier, sim):
-    """Yields only runs that the full tier has too, so the sample finds no rare
-    fault by chance. Seven in eight have three replicas if their scenario can."""
-    rotation = random.Random(os.environ["SKAIDB_ROTATION"])
-    start = processor_seconds()
-    yield from rotation.sample(kept(), SAMPLE_KEPT)
-    scenarios = sim.scenarios()
-    rotation.shuffle(scenarios)
-    for n, scenario in enumerate(scenarios):
-        if limit := limit_reached(processor_seconds() - start):
-            tier.say(f"not run: {len(scenarios) - n} scenarios, beyond the {limit}")
-            return
-        seeds = rotation.sample(FIXED_SEEDS, len(FIXED_SEEDS))
-        typical = (seed for seed in seeds if n % 8 and is_typical(sim, scenario, seed))
-        yield scenario, next(typical, seeds[0]), None, n % 17 == 0
+def sample(sim, scenario):
+    """Seven runs in eight have three replicas, if their scenario can."""
+    n = number_of(scenario)
+    seeds = random.Random(n).sample(FIXED_SEEDS, len(FIXED_SEEDS))
+    typical = (seed for seed in seeds if n % 8 and is_typical(sim, scenario, seed))
+    return scenario, next(typical, seeds[0]), SAMPLE_SECONDS, n % 17 == 0
 
 
 def fresh(tier, scenarios, first=None, count=None, seconds=None):
@@ -96,36 +80,59 @@ def fresh(tier, scenarios, first=None, count=None, seconds=None):
 def totals(sim, line_start, name=r"\w+"):
     """Sums the fields name=number in these lines of all runs."""
     sums = collections.Counter()
-    for result in sim.results.values():
+    for result in list(sim.results.values()):
         for line in re.findall(rf"^{line_start}.*", result.output, re.M):
             for key, value in re.findall(rf"({name})=(\d+)\b", line):
                 sums[key.strip()] += int(value)
     return sums
 
 
-def check_steps_struck(tier, sim):
-    """Each protocol step that takeover.c lists has met a fault and a kill."""
+def run_fresh(tier, sim, cases):
+    builds = Path(os.environ.get("SKAIDB_BUILD") or TOP / "build")
+    directory = Path(os.environ.get("SKAIDB_RESULTS") or builds / "results")
+    directory.mkdir(parents=True, exist_ok=True)
+    commit = subprocess.run(["git", "describe", "--always", "--dirty", "--exclude=*"],
+                            cwd=TOP, capture_output=True, text=True).stdout.strip()
+
+    def check_and_record(scenario, seed, *how):
+        status = sim.result(scenario, seed).status
+        if status == -signal.SIGINT:
+            raise KeyboardInterrupt
+        check_seed(tier, sim, scenario, seed, *how)
+        with (directory / "seeds.tsv").open("a") as file:
+            print(commit, scenario, seed, sim.seconds, "failed" if status else "passed",
+                  sep="\t", file=file)
+
+    tier.each(check_and_record, cases)
+
+
+def steps_missed(sim):
+    """The protocol steps of takeover.c that have not met both a fault and a kill."""
+    missed = [] if totals(sim, "groups:")["transfers"] else ["a transfer"]
     for what in "struck", "killed":
-        steps = totals(sim, what + ":", "[^:,=]+")
-        tier.check(steps and all(steps.values()),
-                   f"at some step no process was {what}", str(dict(steps)))
+        steps = totals(sim, what + ":", "[^:,=]+") or {"any step": 0}
+        missed += [f"{what} at {step}" for step, n in steps.items() if not n]
+    return missed
 
 
-def run_all(tier, sim, fresh_seconds):
-    scenarios = sim.scenarios()
-    run_seeds(tier, sim, ((scenario, seed, None, seed in FIXED_SEEDS[:2])
-                          for scenario in scenarios for seed in FIXED_SEEDS))
-    check_steps_struck(tier, sim)
-    tier.check(totals(sim, "groups:")["transfers"], "no shard was transferred")
-    run_seeds(tier, sim, kept())
-    check_probes(tier, sim, (), False)
-    run_seeds(tier, sim, fresh(tier, scenarios, seconds=fresh_seconds))
-    # A seed draws the same faults for all scenarios, so each gets another one.
-    run_seeds(tier, Simulator("asan", "SKAIDB_SIM_ASAN", sim.seconds),
-              ((scenario, KINDS[n % len(KINDS)] + n)
-               for n, scenario in enumerate(scenarios, len(FIXED_SEEDS) + 1)))
-    check_all_listed(tier)
-    check_mutants(tier, mutated(sim.seconds), (), False)
+def check_steps(tier, sim):
+    scenarios = sorted(sim.scenarios(), key=lambda name: "takeover" not in name)
+    cases = itertools.product(scenarios, FIXED_SEEDS)
+    run_seeds(tier, sim, itertools.takewhile(lambda _: steps_missed(sim), cases))
+    tier.check(not steps_missed(sim), f"no run had: {steps_missed(sim)}")
+
+
+def print_tests(sim):
+    print("--listed")
+    long = os.environ.get("SKAIDB_LONG") == "1"
+    if not long and os.environ.get("SKAIDB_FULL") != "1":
+        print(*("--sample " + name for name in sim.scenarios()), sep="\n")
+        return
+    print("--steps", f"--fresh {1200 if long else 60}", sep="\n")
+    for name in sim.scenarios():
+        print("--fixed " + name, "--sanitized " + name, sep="\n")
+    for catcher in sorted({entry[1] for entry in entries("mutants")} - {"-"}):
+        print("--mutants " + catcher)
 
 
 def mutated(seconds):
@@ -143,7 +150,8 @@ def summarize(sim):
 
 def arguments():
     parser = argparse.ArgumentParser(prog="regress/sim/run")
-    for flag in "--long", "--mutants", "--probes", "--reseed":
+    for flag in ("--mutants", "--probes", "--reseed", "--forever", "--list", "--listed",
+                 "--sample", "--fixed", "--sanitized", "--steps"):
         parser.add_argument(flag, action="store_true")
     parser.add_argument("--seeds", type=int)
     parser.add_argument("--fresh", type=int)
@@ -156,29 +164,44 @@ def arguments():
         args.mutants = args.probes = True
     if args.mutants or args.probes:
         unknown = set(args.names).difference(*entries("mutants"), *entries("seeds"))
-    else:
-        unknown = () if args.seeds or args.fresh else args.names
-    if unknown:
-        parser.error("unknown names: " + " ".join(unknown))
+        if unknown:
+            parser.error("unknown names: " + " ".join(unknown))
     return args
 
 
 def run_without_mutants(tier, args):
-    sim = Simulator(os.environ["SKAIDB_VARIANT"], "SKAIDB_SIM", args.seconds)
+    if args.sanitized:
+        sim = Simulator("asan", "SKAIDB_SIM_ASAN", args.seconds)
+    else:
+        sim = Simulator(os.environ["SKAIDB_VARIANT"], "SKAIDB_SIM", args.seconds)
+    scenarios = args.names or sim.scenarios()
+    if args.list:
+        print_tests(sim)
+        sys.exit()
     if args.probes:
         check_probes(tier, sim, args.names, args.reseed)
-    elif args.seeds or args.fresh:
-        if unknown := set(args.names) - set(sim.scenarios()):
-            sys.exit("unknown scenarios: " + " ".join(unknown))
-        run_seeds(tier, sim, fresh(tier, args.names or sim.scenarios(), args.first,
-                                   args.seeds, args.fresh))
-    elif args.long or os.environ.get("SKAIDB_LONG") == "1":
-        run_all(tier, sim, 1200)
-    elif os.environ.get("SKAIDB_FULL") == "1":
-        run_all(tier, sim, 60)
-    else:
+    elif unknown := set(scenarios) - set(sim.scenarios()):
+        sys.exit("unknown scenarios: " + " ".join(unknown))
+    elif args.seeds or args.fresh or args.forever:
+        with contextlib.suppress(KeyboardInterrupt):
+            run_fresh(tier, sim,
+                      fresh(tier, scenarios, args.first, args.seeds, args.fresh))
+    elif args.fixed:
+        run_seeds(tier, sim, ((scenario, seed, None, seed in FIXED_SEEDS[:2])
+                              for scenario in scenarios for seed in FIXED_SEEDS))
+        run_seeds(tier, sim, kept(scenarios))
+        check_probes(tier, sim, scenarios, False)
+    elif args.sanitized:
+        numbers = ((name, 21 + number_of(name) % 1000) for name in scenarios)
+        run_seeds(tier, sim, ((name, KINDS[n % len(KINDS)] + n) for name, n in numbers))
+    elif args.steps:
+        check_steps(tier, sim)
+    elif args.listed:
         check_all_listed(tier)
-        run_seeds(tier, sim, sample(tier, sim))
+        unknown = {entry[0] for entry in entries("seeds")} - set(scenarios)
+        tier.check(not unknown, f"regress/sim/seeds names no scenario: {unknown}")
+    else:
+        run_seeds(tier, sim, (sample(sim, scenario) for scenario in scenarios))
     summarize(sim)
 
 
@@ -188,7 +211,7 @@ def main():
     if args.probes or not args.mutants:
         run_without_mutants(tier, args)
     if args.mutants:
-        check_mutants(tier, mutated(args.seconds), args.names, args.reseed)
+        check_mutants(tier, lambda: mutated(args.seconds), args.names, args.reseed)
     for failure in tier.failures:
         print("failed:", failure)
     print(f"{tier.passed} passed, {len(tier.failures)} failed")

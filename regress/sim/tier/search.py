@@ -86,7 +86,8 @@ def check_scenario_mutant(tier, sim, entry, reseed):
                       [name, scenario, seed, seed + last - first])
 
 
-def check_mutants(tier, sim, names, reseed):
+def check_mutants(tier, simulator, names, reseed):
+    """simulator() builds the program, which the mutants of unit tests do not need."""
     chosen = [entry for entry in entries("mutants", names) if entry[1] != "-"]
     units = [(e[1].removeprefix("unit:"), e[0]) for e in chosen if len(e) == 2]
     programs = sorted({program for program, _ in units})
@@ -104,6 +105,7 @@ def check_mutants(tier, sim, names, reseed):
             tier.say(f"mutant {name}: found by {program}")
 
     tier.each(check_unit, [(program,) for program in programs] + units)
+    sim = simulator() if len(units) < len(chosen) else None
     tier.each(check_scenario_mutant,
               [(tier, sim, entry, reseed) for entry in chosen if len(entry) != 2])
 

@@ -1,0 +1,159 @@
+"""Runs batches side by side, after the builds that they need.
+
+Tests with real servers mostly wait, and fail if they starve. So several run at once,
+up to the load that the processors can carry. Builds and tests that only compute
+take the remaining time, at the lowest priority."""
+import dataclasses
+import os
+import re
+import shlex
+import signal
+import sys
+import time
+from pathlib import Path
+
+from results import FAILED, Results, outcomes
+from tests import COMPUTING_TIERS, HERE, SINGLE_TIERS, Batch
+
+PROCESSORS = len(os.sched_getaffinity(0))
+# Each batch with servers has its own range (regress/cluster/lib.py).
+FIRST_PORTS = range(1500, 27001, 5100)
+LIMIT_SECONDS = {"quick": 900, "full": 3600, "long": 4 * 3600}
+
+
+@dataclasses.dataclass
+class Job:
+    log: Path
+    batch: Batch | None = None  # None for a build
+    variant: str = ""
+    first_port: int = 0
+    begun: float = dataclasses.field(default_factory=time.monotonic)
+
+
+def load(batch: Batch) -> float:
+    return batch.cpu_seconds / max(batch.seconds, 0.1)
+
+
+def repeat_command(batch: Batch) -> str:
+    names = ("SKAIDB_" + x for x in ("BUILD", "QUICK", "VARIANT", "FULL", "LONG"))
+    return shlex.join([f"{name}={os.environ[name]}" for name in names
+                       if os.environ.get(name, "0") != "0"] + batch.argv())
+
+
+class Schedule:
+    def __init__(self, batches: list[Batch], results: Results, depth: str,
+                 servers: int) -> None:
+        self.waiting = sorted(batches, key=lambda b: (b.alone, -b.seconds))
+        self.results, self.depth = results, depth
+        self.ports = set(FIRST_PORTS[:servers])
+        self.jobs: dict[int, Job] = {}
+        self.logs = results.path.with_suffix("")
+        self.logs.mkdir(exist_ok=True)
+        self.costs: dict[str, tuple[float, float]] = {}
+        self.total, self.reported = len(batches), time.monotonic()
+        self.builds: dict[str, set[str]] = {}  # those that have not ended
+        for batch in self.waiting:
+            if needed := batch.build():
+                self.builds.setdefault(needed[0], set()).update(needed[1])
+
+    def spawn(self, job: Job, argv: list[str], **settings: str) -> None:
+        unlimited = not job.batch or job.batch.tier in SINGLE_TIERS
+        niceness = 0 if job.first_port else 19 if job.batch else 12
+        pid = os.posix_spawn(
+            sys.executable,
+            [sys.executable, "-BS", str(HERE / "supervise.py"),
+             str(0 if unlimited else LIMIT_SECONDS[self.depth]), str(niceness), *argv],
+            {**os.environ, **settings}, file_actions=[
+                (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0),
+                (os.POSIX_SPAWN_OPEN, 1, job.log,
+                 os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o644),
+                (os.POSIX_SPAWN_DUP2, 1, 2)])
+        self.jobs[pid] = job
+
+    def may_start(self, batch: Batch) -> bool:
+        running = [job.batch for job in self.jobs.values() if job.batch]
+        servers = [b for b in running if b.tier not in COMPUTING_TIERS]
+        if (needed := batch.build()) and needed[0] in self.builds:
+            return False
+        if batch.alone or any(b.alone for b in running):
+            return not self.jobs
+        if batch.tier in COMPUTING_TIERS:
+            return len(running) - len(servers) < PROCESSORS
+        return not servers or (bool(self.ports) and
+                               sum(map(load, [batch, *servers])) <= PROCESSORS * 0.75)
+
+    def start(self, batch: Batch) -> None:
+        name = re.sub(r"\W+", "-", batch.command) + ("-alone" if batch.alone else "")
+        job = Job(self.logs / f"{name}.log", batch)
+        if batch.tier not in COMPUTING_TIERS:
+            job.first_port = self.ports.pop()
+        built = os.environ["SKAIDB_BUILT"]
+        if needed := batch.build():
+            built += "".join(f" {needed[0]}/{target}" for target in needed[1])
+        self.waiting.remove(batch)
+        self.spawn(job, batch.argv(), SKAIDB_FIRST_PORT=str(job.first_port),
+                   SKAIDB_BUILT="" if batch.tier in SINGLE_TIERS else built)
+
+    def start_more(self) -> None:
+        if self.builds and all(job.batch for job in self.jobs.values()):
+            variant, targets = next(iter(self.builds.items()))
+            self.spawn(Job(self.logs / f"build-{variant}.log", variant=variant),
+                       ["contrib/build", variant, *sorted(targets)])
+        for batch in list(self.waiting):
+            if self.may_start(batch):
+                self.start(batch)
+
+    def end_build(self, job: Job, status: int) -> None:
+        del self.builds[job.variant]
+        if not status:
+            return
+        print(job.log.read_text(errors="replace"), flush=True)
+        for batch in list(self.waiting):
+            if (needed := batch.build()) and needed[0] == job.variant:
+                self.waiting.remove(batch)
+                self.results.record(
+                    dict.fromkeys(batch.names(), (FAILED, "its build failed")))
+
+    def end_batch(self, job: Job, batch: Batch, status: int, cpu: float) -> None:
+        output = job.log.read_text(errors="replace")
+        found = outcomes(batch, status, output)
+        self.results.record(found)
+        seconds = time.monotonic() - job.begun if job.first_port else cpu
+        before = self.costs.get(batch.command, (0, 0))
+        self.costs[batch.command] = before[0] + seconds, before[1] + cpu
+        with job.log.open("a") as log:
+            print(f"{seconds:.1f} s, {cpu:.1f} s of processor time", file=log)
+        if job.first_port:
+            self.ports.add(job.first_port)
+        if failed := batch.limited_to({n for n in found if found[n][0] == FAILED}):
+            lines = [x[:400] for x in output.splitlines() if not x.startswith("ok ")]
+            print(f"---- {batch.command} (exit {status}); see {job.log}",
+                  *(x for x in lines[:-40] if x.startswith("FAIL")), *lines[-40:],
+                  "to repeat: " + repeat_command(failed), sep="\n", flush=True)
+
+    def await_one(self) -> None:
+        pid, status, usage = os.wait4(-1, 0)
+        job, status = self.jobs.pop(pid), os.waitstatus_to_exitcode(status)
+        if job.batch:
+            self.end_batch(job, job.batch, status, usage.ru_utime + usage.ru_stime)
+        else:
+            self.end_build(job, status)
+        if time.monotonic() > self.reported + 60:
+            self.reported = time.monotonic()
+            print(f"{self.total - len(self.waiting)} of {self.total} test programs "
+                  "started", flush=True)
+
+    def run(self) -> None:
+        """After SIGINT or SIGTERM, the unfinished tests get no result."""
+        signal.signal(signal.SIGTERM, signal.default_int_handler)
+        try:
+            while self.waiting or self.jobs:
+                self.start_more()
+                self.await_one()
+        except KeyboardInterrupt:
+            print("interrupted; --resume continues", flush=True)
+        finally:
+            for pid in self.jobs:
+                os.kill(pid, signal.SIGTERM)
+            for pid in self.jobs:
+                os.waitpid(pid, 0)

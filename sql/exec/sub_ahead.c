@@ -6,6 +6,7 @@
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/store.h"
 #include "sql/exec/sub_int.h"
+#include "sql/plan/quantified.h"
 #include "sql/plan/subquery.h"
 
 /* Of the long values that a subquery may copy into a list of constants. */
@@ -117,6 +118,17 @@ row_list_ahead(struct sql_exec *x, struct expr *e)
 	return sql_operands_expr(x->arena, &all, EX_AND);
 }
 
+/* Whether e is an ANY or ALL that can select keys once its array is known. */
+static bool
+array_may_bound(const struct expr *e)
+{
+	struct sql_quantified c;
+
+	return e->node == EX_ANY_OF ||
+	       (e->node == EX_ALL_OF &&
+		   sql_quantified_begin(&c, e->args[2], true));
+}
+
 struct expr *
 sql_run_ahead(struct sql_exec *x, struct expr *e)
 {
@@ -131,7 +143,7 @@ sql_run_ahead(struct sql_exec *x, struct expr *e)
 		return row_list_ahead(x, e);
 	if (sub ||
 	    (e->node != EX_CALL && e->node != EX_IN && e->node != EX_LET &&
-		(e->node != EX_ANY_OF || x->explain)))
+		(!array_may_bound(e) || x->explain)))
 		return e;
 	copy = arena_dup(x->arena, e, sizeof *e);
 	copy->args = arena_dup(x->arena, e->args, e->n_args * sizeof *e->args);
@@ -181,6 +193,59 @@ row_ahead(struct sql_exec *x, const struct sql_query *q, struct expr *e)
 	return sql_may_test_early(q, test) ? test : e;
 }
 
+/* Whether e is an inequality with ANY or ALL of an uncorrelated subquery. */
+static bool
+is_quantified(
+    const struct sql_query *q, const struct expr *e, struct sql_quantified *c)
+{
+	const struct sql_sub *sub = sql_sub_of(e);
+
+	return sub && (sub->kind == SQL_SUB_ANY || sub->kind == SQL_SUB_ALL) &&
+	       e->n_args == 1 &&
+	       sql_quantified_begin(c, sub->test, sub->kind == SQL_SUB_ALL) &&
+	       sub->test->args[1]->node == EX_COLUMN &&
+	       sub->test->args[1]->u.col == 1 &&
+	       sql_may_test_early(q, e->args[0]);
+}
+
+static struct err *
+find_bound(
+    struct sql_exec *x, struct sql_sub_state *s, struct sql_quantified *c)
+{
+	struct val *row;
+
+	TRY(sql_sub_load_rows(s, x));
+	for (sql_reader_seek(s->reader, 0);;) {
+		TRY(sql_tick(x));
+		TRY(sql_reader_next(s->reader, &row));
+		if (!row)
+			return NULL;
+		if (!sql_quantified_add(c, row[0]))
+			continue;
+		arena_reset(s->results);
+		c->bound = val_copy(s->results, row[0]);
+	}
+}
+
+/* An error is left to the rows that reach the subquery. */
+static struct expr *
+quantified_ahead(struct sql_exec *x, const struct sql_query *q, struct expr *e,
+    struct sql_quantified *c)
+{
+	struct sql_sub_state *s = sql_sub_state_of(x, sql_sub_of(e));
+	struct expr *left = sql_substitute(x->arena, c->test->args[0], e->args);
+	struct err *failed;
+
+	if (!sql_may_test_early(q, left))
+		return e;
+	failed = find_bound(x, s, c);
+	if (!failed)
+		return sql_fold_condition(
+		    x, sql_quantified_end(x->arena, c, left));
+	s->failed = err_copy(s->home->arena, failed);
+	return e;
+}
+
 static struct expr *
 exists_ahead(struct sql_exec *x, const struct sql_query *q, struct expr *e)
 {
@@ -199,11 +264,14 @@ arms_ahead(struct sql_exec *x, const struct sql_query *q, struct expr *e,
     unsigned depth)
 {
 	const struct sql_sub *sub = sql_sub_of(e);
+	struct sql_quantified c;
 
 	if (!sql_has_subquery(e) || depth == ARMS_DEPTH_MAX)
 		return e;
 	if (!sql_expr_has(e, EX_COLUMN))
 		return value_ahead(x, e);
+	if (is_quantified(q, e, &c))
+		return quantified_ahead(x, q, e, &c);
 	if (is_list(x, e))
 		return list_ahead(x, e, 0, FILTER_VALUES_MAX);
 	if (sub && sub->kind == SQL_SUB_EXISTS)
@@ -243,7 +311,10 @@ struct expr *
 sql_run_arms_ahead(
     struct sql_exec *x, const struct sql_query *q, struct expr *e)
 {
-	if (!x->plan->nested.n_subs || is_list(x, e) || x->explain ||
+	struct sql_quantified c;
+
+	if (!x->plan->nested.n_subs ||
+	    (is_list(x, e) && !is_quantified(q, e, &c)) || x->explain ||
 	    x->parent || !sql_has_subquery(e) ||
 	    sql_expr_any(e, must_wait, x) || sql_selects_few(x, q))
 		return sql_run_ahead(x, e);

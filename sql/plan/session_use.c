@@ -119,6 +119,15 @@ sql_looks_up_objects(const struct sql_plan *p)
 }
 
 bool
+sql_query_reads_settings(const struct sql_query *q)
+{
+	struct use w = {.walk.expr = reads_setting};
+
+	sql_walk_query(&w.walk, q);
+	return w.walk.matched;
+}
+
+bool
 sql_observes_own_effects(const struct sql_plan *p)
 {
 	return p->effects & SQL_READER_PAUSES ? p->effects & SQL_ANY_EFFECT

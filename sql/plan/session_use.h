@@ -12,6 +12,8 @@ bool sql_reads_settings(const struct sql_plan *p);
 /* Whether it may look up an object in the catalog by an OID or a computed name,
  * as to_regclass(), has_table_privilege() and the reg* casts do. */
 bool sql_looks_up_objects(const struct sql_plan *p);
+/* The same for one query, apart from the subqueries in its expressions. */
+bool sql_query_reads_settings(const struct sql_query *q);
 /* Whether its calls or triggers can tell in which order its parts run. */
 bool sql_observes_own_effects(const struct sql_plan *p);
 /* Whether RETURNING, or a reader of its rows, may draw from a sequence. */

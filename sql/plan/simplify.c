@@ -4,6 +4,7 @@
 #include "expr/property.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/quantified.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/timing.h"
 #include "sql/rewrite/replace.h"
@@ -191,6 +192,8 @@ step(struct sql_exec *x, struct expr *e)
 
 	if (e->node == EX_LET)
 		return without_let(x, e);
+	if (e->node == EX_ANY_OF || e->node == EX_ALL_OF)
+		return sql_quantified_array(x->arena, e);
 	if (inner && inner->n_args) {
 		inner = wanted ? inner : opposite(x->arena, inner);
 		return inner ? inner : e;

@@ -12,6 +12,8 @@
 #define LIST_ROWS_MAX  1000.0 /* of a subquery that is always read first */
 #define LIST_TRIPS_MAX 3.0    /* the cost of such a subquery, in round trips */
 #define REPEATS_MIN    8.0
+#define REFS_MAX       4u   /* of a WITH query that each of them computes */
+#define INLINE_BIAS    1.25 /* a shared run also stores and rereads its rows */
 #define FEW_ROWS       100.0
 #define DEPTH_MAX      8u /* of the subqueries in FROM of one that is joined */
 
@@ -403,6 +405,119 @@ join_large_lists(struct sql_exec *x, const struct sql_query **q)
 	return NULL;
 }
 
+/* ---- WITH ---- */
+
+/* Whether each run of the query returns the same rows. */
+static bool
+is_repeatable(struct sql_exec *x, const struct sql_bound_cte *cte)
+{
+	const struct sql_query *q = cte->query;
+
+	if (x->plan->calls_routines || cte->change || cte->ast->materialized ||
+	    x->plan->change || x->plan->writing_ctes ||
+	    (x->plan->settings_vary && sql_query_reads_settings(q)) ||
+	    x->src->lags || !sql_query_is_simple(q) ||
+	    !has_only_plain_tables(q) ||
+	    (q->where && sql_has_subquery(q->where)))
+		return false;
+	for (uint32_t i = 0; i < q->n_outs; i++)
+		if (sql_has_subquery(q->outs[i].expr))
+			return false;
+	return sql_suits_trial(sql_query_traits(x, q));
+}
+
+static struct sql_join_node *
+tree_with(struct arena *a, const struct sql_join_node *from,
+    const struct sql_rel *old, struct sql_rel *r)
+{
+	struct sql_join_node *j = arena_dup(a, from, sizeof *j);
+
+	if (j->kind != SQL_FROM_REL) {
+		j->left = tree_with(a, j->left, old, r);
+		j->right = tree_with(a, j->right, old, r);
+	} else if (j->rel == old) {
+		j->rel = r;
+	}
+	return j;
+}
+
+/* Inlines relation i if most of its cost is that of sending its rows, which the
+ * conditions of q may avoid. It becomes a barrier, because these conditions
+ * could fail on the rows that it leaves out. Adds to *share this reference's
+ * part of the cost of one shared run, less the cost of sending the rows, which
+ * sql_price_rel charges to every reference. */
+static struct err *
+inline_large_cte(
+    struct sql_exec *x, const struct sql_query **q, uint32_t i, double *share)
+{
+	const struct sql_rel *old = (*q)->rels[i];
+	struct arena *a = x->arena;
+	struct sql_path path = {0};
+	struct sql_query *copy;
+
+	if (old->kind != SQL_REL_CTE || old->with->n_refs > REFS_MAX ||
+	    !(*q)->where || !is_repeatable(x, old->with))
+		return NULL;
+	path.rel = arena_dup(a, old, sizeof *old);
+	path.rel->kind = SQL_REL_QUERY;
+	path.rel->query = arena_dup(a, old->with->query, sizeof *copy);
+	path.rel->query->barrier = true;
+	copy = arena_dup(a, *q, sizeof *copy);
+	copy->rels =
+	    arena_dup(a, copy->rels, copy->n_rels * sizeof *copy->rels);
+	copy->rels[i] = path.rel;
+	copy->from = tree_with(a, copy->from, old, path.rel);
+	TRY(sql_price_rel(&(struct sql_planning){.x = x, .q = copy}, &path));
+	if (path.rows <= LIST_ROWS_MAX ||
+	    path.cost >= 4 * SQL_COST_ROW_SENT * path.rows)
+		return NULL;
+	*share += path.cost / old->with->n_refs - SQL_COST_ROW_SENT * path.rows;
+	*q = copy;
+	return NULL;
+}
+
+static bool
+ignores_duplicates(const struct sql_query *q)
+{
+	for (uint32_t i = 0; i < q->n_aggs; i++)
+		if (!q->aggs[i].distinct && !ex_agg_extreme(q->aggs[i].agg))
+			return false;
+	return q->grouped || q->distinct || q->n_distinct_on;
+}
+
+/* Whether q may read far fewer rows than its price assumes. The price ignores
+ * LIMIT, the values of subqueries that run while q is planned, and the plans
+ * that skip rows for min, max and DISTINCT. */
+static bool
+may_beat_price(const struct sql_query *q)
+{
+	return q->limit || sql_has_subquery(q->where) ||
+	       (q->n_rels == 1 && ignores_duplicates(q));
+}
+
+/* Inlines the large WITH queries of *q, unless its conditions leave so many
+ * rows that one shared run is cheaper. The references are priced together,
+ * because one that is filtered can supply the keys for another. */
+static struct err *
+inline_large_ctes(struct sql_exec *x, const struct sql_query **q)
+{
+	const struct sql_planning p = {.x = x, .q = *q};
+	const struct sql_query *inlined = *q;
+	struct sql_path shared = {0}, apart = {0};
+	double share = 0;
+
+	for (uint32_t i = 0; i < inlined->n_rels; i++)
+		TRY(inline_large_cte(x, &inlined, i, &share));
+	if (inlined != *q && !may_beat_price(*q)) {
+		TRY(sql_price_subquery(&p, *q, &shared));
+		TRY(sql_price_subquery(&p, inlined, &apart));
+		if (apart.cost > INLINE_BIAS * (shared.cost + share))
+			return NULL;
+	}
+	*q = inlined;
+	return NULL;
+}
+
 /* BEGIN ATOMIC PARTITION needs the values of a list. A trial run knows its
  * query by its address. */
 struct err *
@@ -410,9 +525,11 @@ sql_unnest_large(struct sql_exec *x, const struct sql_query **q)
 {
 	const struct sql_nested *n = &x->plan->nested;
 
-	if (!n->n_subs || n->n_searches || x->trial || !x->src ||
-	    (x->src->ops->reach && !x->src->ignores_reach) ||
+	if ((!n->n_subs && !n->n_ctes) || n->n_searches || x->trial ||
+	    !x->src || (x->src->ops->reach && !x->src->ignores_reach) ||
 	    sql_observes_own_effects(x->plan))
 		return NULL;
+	if (n->n_ctes && !is_repeated(x))
+		TRY(inline_large_ctes(x, q));
 	return join_large_lists(x, q);
 }

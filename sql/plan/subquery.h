@@ -1,11 +1,13 @@
-/* Choices about subqueries that are made for each execution. */
+/* Choices about subqueries and WITH queries that are made for each execution.
+ */
 #ifndef SQL_PLAN_SUBQUERY_H
 #define SQL_PLAN_SUBQUERY_H
 
 #include "sql/plan/path.h"
 
 /* Replaces *q by a copy in which IN and NOT IN conditions with large subqueries
- * are semi and anti joins, if it has any. */
+ * are semi and anti joins, and large WITH queries are inlined, if it has any.
+ */
 struct err *sql_unnest_large(struct sql_exec *x, const struct sql_query **q);
 /* Whether an equality of WHERE leaves q only a few rows. */
 bool sql_selects_few(struct sql_exec *x, const struct sql_query *q);

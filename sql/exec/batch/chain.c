@@ -27,6 +27,7 @@ struct dividing {
 	uint32_t n;
 	struct sql_conjs pool; /* of WHERE and inner joins */
 	uint64_t placed;
+	uint64_t driver; /* a table that stays a fetch of its own, or 0 */
 };
 
 /* ---- operands ---- */
@@ -111,9 +112,10 @@ correlation(const struct dividing *d, uint64_t rels)
 }
 
 static bool
-may_host(const struct operand *o)
+may_host(const struct dividing *d, const struct operand *o)
 {
-	return o->rels && o->fixed && o->kind == SQL_FROM_INNER;
+	return o->rels && o->fixed && o->kind == SQL_FROM_INNER &&
+	       o->rels != d->driver;
 }
 
 static bool
@@ -123,7 +125,7 @@ is_connected(
 	if (b->kind != SQL_FROM_INNER)
 		return b->needs && !(b->needs & ~a->rels) &&
 		       !sql_expr_varies(d->x, b->on);
-	for (uint32_t i = 0; i < d->pool.n; i++) {
+	for (uint32_t i = 0; b->rels != d->driver && i < d->pool.n; i++) {
 		const struct sql_conj *c = &d->pool.items[i];
 
 		if (c->rels & a->rels && c->rels & b->rels &&
@@ -149,6 +151,32 @@ absorb_neighbors(struct dividing *d, struct operand *a)
 		b->rels = 0;
 		i = 0;
 	}
+}
+
+/* Under ORDER BY ... LIMIT, the first rows of the sorted table probably suffice
+ * if no condition filters the tables that are joined to it. */
+static uint64_t
+find_driver(const struct dividing *d)
+{
+	const struct sql_query *q = d->q;
+	uint64_t sorted = 0;
+
+	if (!q->limit || !sql_select_is_projection(q))
+		return 0;
+	for (uint32_t i = 0; i < q->n_sort; i++)
+		sorted |= sql_rels_of(q, q->outs[q->sort[i].out].expr);
+	for (uint32_t i = 0; i < d->n; i++)
+		if (d->operands[i].kind > SQL_FROM_LEFT)
+			return 0;
+	for (uint32_t i = 0; i < d->pool.n; i++) {
+		const struct sql_conj *c = &d->pool.items[i];
+
+		if (c->rels & ~sorted && __builtin_popcountll(c->rels) == 1)
+			return 0;
+	}
+	return __builtin_popcountll(sorted) == 1 && correlation(d, sorted)
+		   ? sorted
+		   : 0;
 }
 
 /* ---- fetches ---- */
@@ -399,8 +427,9 @@ divide(struct dividing *d, struct sql_chain *c)
 	split(d, d->q->where, 0, &d->pool);
 	if (!is_possible(d))
 		return;
+	d->driver = find_driver(d);
 	for (o = d->operands; o < d->operands + d->n; o++)
-		if (may_host(o))
+		if (may_host(d, o))
 			absorb_neighbors(d, o);
 	c->steps = NEW_N(d->x->arena, struct sql_step, d->n);
 	while ((o = next_operand(d))) {

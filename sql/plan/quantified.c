@@ -1,0 +1,87 @@
+#include "sql/plan/quantified.h"
+
+#include "expr/array/array.h"
+#include "expr/pushdown/filter.h"
+#include "expr/pushdown/keymap.h"
+#include "expr/scalar/integer.h"
+#include "sql/plan/condition.h"
+#include "sql/plan/plan_int.h"
+
+static bool
+share_order(uint32_t x, uint32_t y)
+{
+	if (x != y)
+		return ex_is_integer(x) && ex_is_integer(y);
+	return ex_is_int_ordered(x) || ex_is_bytewise(x) || x == EX_NUMERIC ||
+	       x == EX_FLOAT8;
+}
+
+bool
+sql_quantified_begin(
+    struct sql_quantified *c, const struct expr *test, bool all)
+{
+	const char *op = test->node == EX_CALL && !test->u.func->stored
+			     ? sql_op_name(test->u.func)
+			     : NULL;
+
+	if (!op || !sql_is_one_of(op, "< <= > >=") ||
+	    !share_order(test->args[0]->type, test->args[1]->type))
+		return false;
+	*c = (struct sql_quantified){.test = test,
+	    .all = all,
+	    .greatest = (op[0] == '>') == all,
+	    .bound = val_null(test->args[1]->type)};
+	return true;
+}
+
+bool
+sql_quantified_add(struct sql_quantified *c, struct val v)
+{
+	c->has_null |= v.null;
+	if (v.null)
+		return false;
+	if (!c->bound.null &&
+	    (ex_type(v.type)->cmp(v, c->bound) > 0) != c->greatest)
+		return false;
+	c->bound = v;
+	return true;
+}
+
+/* ALL is never true with a NULL, and always true without values. */
+struct expr *
+sql_quantified_end(
+    struct arena *a, const struct sql_quantified *c, struct expr *left)
+{
+	struct expr **args;
+
+	if (c->bound.null || (c->all && c->has_null))
+		return ex_const(a, val_bool(c->all && !c->has_null));
+	args = NEW_N(a, struct expr *, 2);
+	args[0] = left;
+	args[1] = ex_const(a, val_copy(a, c->bound));
+	return ex_call(a, c->test->u.func, args, 2);
+}
+
+/* EXPLAIN's stand-ins for unknown values have a negative position. */
+struct expr *
+sql_quantified_array(struct arena *a, struct expr *e)
+{
+	const struct expr *values = e->args[1], *test = e->args[2];
+	struct sql_quantified c;
+	struct ex_array array;
+	struct val v;
+
+	if (values->node != EX_CONST || values->position < 0 ||
+	    values->u.con.null || ex_type(values->type)->tag != CL_TAG_ARRAY ||
+	    !sql_quantified_begin(&c, test, e->node == EX_ALL_OF) ||
+	    sql_expr_volatile(e) || sql_has_subquery(e))
+		return e;
+	for (uint32_t i = 0; i < 2; i++)
+		if (test->args[i]->node != EX_BOUND ||
+		    test->args[i]->u.col != i)
+			return e;
+	array = ex_array_open(values->u.con);
+	while (ex_array_next(&array, &v))
+		sql_quantified_add(&c, v);
+	return sql_quantified_end(a, &c, e->args[0]);
+}

@@ -22,7 +22,8 @@ attempt(struct gw_job *j, struct arena *a, const struct gw_base_target *to)
 	copy.until = cl_stamp_of_us(cl_stamp_us(copy.until - 1) + 1);
 	j->held = j->status.as_of = copy.until;
 	TRY(gw_copy_plan(j, a, NULL, &copy));
-	gw_copy_allow_partial(j, a, &copy);
+	if (!to->whole_only)
+		gw_copy_allow_partial(j, a, &copy);
 	TRY(gw_base_write(j, a, to, &copy));
 	if (!copy.omitted.n)
 		return NULL;

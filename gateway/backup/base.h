@@ -13,6 +13,7 @@ struct gw_base_target {
 	void *arg;
 	/* Bytes of rows in a file that a node writes; 0: the default. */
 	uint64_t file_bytes;
+	bool whole_only; /* an unreachable table leaves no partial backup */
 
 	/* For a backup of its own, from CL_FEATURE_BACKUP_PIECES on. */
 	uint32_t database; /* the only one to copy; 0: all */

@@ -8,6 +8,7 @@
 #include "gateway/schema/depend.h"
 #include "gateway/session/activity.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/large_object.h"
 #include "sql/bind/system.h"
 
@@ -421,7 +422,8 @@ drop(struct gw_session *s, struct gw_portal *p)
 		if (what.kind == CL_DATABASE)
 			TRY(gw_activity_vacate(s, p->arena,
 			    cl_find(p->env.catalog, CL_DATABASE, id),
-			    x.d->force));
+			    x.d->force || sql_written_for(p->arena, &p->env,
+					      SQL_RELEASE_2)));
 		called[what.n] = str_c(names->items[i].name);
 		ids[what.n++] = id;
 	}

@@ -12,6 +12,7 @@
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_locks.h"
 #include "gateway/stats/row_counts.h"
+#include "sql/bind/compatibility.h"
 #include "sql/parse/normalize.h"
 
 #define QUERY_MAX 1023u /* track_activity_query_size, less its terminator */
@@ -565,6 +566,10 @@ gw_activity_snapshot(
 	struct gw_activity *t = s->activity;
 	struct err *e;
 
+	if (sql_compatibility_includes(
+		gw_setting_get(s->settings, SQL_COMPATIBILITY_SETTING),
+		SQL_RELEASE_8))
+		return gw_activity_list(s, a, 0, 0, out);
 	if (t->snapshot_arena && t->snapshot_of == s->blocks_ended) {
 		*out = t->snapshot;
 		return waits && out->n ? refresh_waits(s, a, out) : NULL;

@@ -10,6 +10,7 @@
 #include "gateway/settings/settings_base.h"
 #include "gateway/settings/settings_checks.h"
 #include "gateway/settings/settings_identity.h"
+#include "sql/bind/compatibility.h"
 #include "sql/plan/methods.h"
 
 /* A text that is written over in place while it fits, so that a session that
@@ -313,7 +314,9 @@ derive(struct gw_settings *s)
 	d->default_serializable =
 	    is_serializable(now(s, "default_transaction_isolation"));
 	d->search_path = now(s, "search_path");
-	d->path_version = hash_of(d->search_path);
+	/* A change of either makes prepared statements bind again. */
+	d->path_version = hash_of(d->search_path) +
+			  hash_of(now(s, SQL_COMPATIBILITY_SETTING));
 	d->consistency = now(s, "skaidb.consistency");
 	d->replica = strcmp(now(s, "session_replication_role"), "replica") == 0;
 	d->row_security = on(s, "row_security");

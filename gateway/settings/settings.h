@@ -36,7 +36,7 @@ struct gw_derived {
 	bool read_only;    /* of the present transaction */
 	bool serializable; /* it, too: above READ COMMITTED */
 	const char *search_path;
-	uint64_t path_version;   /* a hash of it */
+	uint64_t path_version;   /* a hash of it and the compatibility level */
 	const char *consistency; /* "one", "quorum", "all" */
 	bool pushdown;
 	bool inverted_scans; /* enable_indexscan and enable_bitmapscan */

@@ -8,6 +8,7 @@
 #include "expr/datetime/datetime.h"
 #include "expr/fts/config.h"
 #include "expr/text/charset.h"
+#include "sql/bind/compatibility.h"
 
 struct err *
 gw_setting_invalid(struct arena *a, const struct setting *d, const char *text)
@@ -627,6 +628,9 @@ const struct setting gw_setting_table[] = {
     SHOWN(BLOCKS, "shared_buffers", "128MB", NO_EFFECT),
     SHOWN(TEXT, "shared_preload_libraries", "",
 	"Always empty: no library can be loaded."),
+    ENUM(SQL_COMPATIBILITY_SETTING, "current", 0, "2,8,9,10,current",
+	"Selects the behaviour of the release with this feature level, for "
+	"programs that were written for it."),
     ENUM("skaidb.consistency", "quorum", 0, "one,quorum,all",
 	"Sets the read consistency: one reads any replica and may be stale, "
 	"quorum reads from the leader, and all also waits for every replica."),

@@ -143,6 +143,17 @@ def drop_database_with_force_ends_the_sessions() -> None:
 
 
 @claim
+def drop_database_ends_the_sessions_at_compatibility_level_2() -> None:
+    if os.environ.get("CLIENTS_ORACLE"):
+        return  # PostgreSQL lacks the parameter.
+    admin.query("create database in_use")
+    user, dropper = w.Conn(database="in_use"), w.Conn()
+    dropper.query("set skaidb.compatibility_level = 2")
+    equal(w.tags(dropper.query("drop database in_use")), ["DROP DATABASE"])
+    is_terminated(user)
+
+
+@claim
 def force_wins_against_a_pool_that_reconnects() -> None:
     admin.query("create database pooled")
     members = [w.Conn(database="pooled") for _ in range(4)]

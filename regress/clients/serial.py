@@ -271,6 +271,20 @@ def repeatable_read_allows_write_skew():
 
 
 @claim
+def repeatable_read_prevents_write_skew_at_compatibility_level_2():
+    if os.environ.get("CLIENTS_ORACLE"):
+        return  # PostgreSQL lacks the parameter.
+    watch = table("ser_level_2", "id int primary key, n int", [(1, 1), (2, 1)])
+    a, b = connect(REPEATABLE_READ), connect(REPEATABLE_READ)
+    for c in a, b:
+        run(c, "set skaidb.compatibility_level = 2")
+        equal(run(c, "select sum(n) from ser_level_2"), [(2,)])
+    check(commits(a, "update ser_level_2 set n = 0 where id = 1"))
+    check(not commits(b, "update ser_level_2 set n = 0 where id = 2"))
+    equal(run(watch, "select sum(n) from ser_level_2"), [(1,)])
+
+
+@claim
 def on_conflict_fails_on_a_row_that_the_snapshot_lacks():
     for level in SERIALIZABLE, REPEATABLE_READ:
         for values in "1, 9", "9, 1":

@@ -45,6 +45,20 @@ def check_partial(cluster, path):
 
 
 @claim
+def a_program_of_level_9_retries_a_backup_into_the_same_directory():
+    with archived(3, groups=2) as cluster:
+        cluster.query("alter role postgres set skaidb.compatibility_level = 9")
+        lose_table(cluster)
+        equal(cluster.query("show skaidb.compatibility_level"), [("9",)])
+        backup = new_path()
+        equal(sqlstate(cluster, "backup to '%s'" % backup), "57P03")
+        cluster.nodes[2].start()
+        wait_for(lambda: not sqlstate(cluster, "backup to '%s'" % backup), 60,
+                 "the retry succeeds")
+        equal(restore(cluster, "lost", backup), 1)
+
+
+@claim
 def other_tables_are_saved_and_the_archive_catches_up():
     with archived(3, groups=2) as cluster:
         lose_table(cluster)

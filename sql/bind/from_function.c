@@ -4,6 +4,7 @@
 #include "sql/bind/bind_json.h"
 #include "sql/bind/bind_xml.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/stored.h"
 #include "sql/routine/domains.h"
 #include "sql/routine/inline_set.h"
@@ -254,7 +255,8 @@ sql_bind_from_function(struct sql_bind *b, struct sql_scope *s,
 			.name = "ordinality", .type = EX_INT8, .typmod = -1});
 	if (r->ordinality || r->n_calls > 1)
 		return NULL;
-	if (r->calls[0].shape && r->calls[0].call->type != EX_RECORD)
+	if (r->calls[0].shape && r->calls[0].call->type != EX_RECORD &&
+	    !sql_written_for(b->arena, b->env, SQL_RELEASE_9))
 		r->result_type = r->calls[0].call->type;
 	sql_inline_set(b, s, r);
 	return NULL;

@@ -4,6 +4,7 @@
 #include "expr/sample/table_sample.h"
 #include "expr/scalar/integer.h"
 #include "expr/scalar/tid.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/value.h"
@@ -82,7 +83,8 @@ bind_unit(struct sql_bind *b, struct sql_query *q, struct sql_rel *r,
 {
 	const struct cl_table *t = r->table;
 	bool blocks = strcmp(method, "system") == 0 && t->n_pkey == 1 &&
-		      !t->open && !cl_is_hierarchy(t);
+		      !t->open && !cl_is_hierarchy(t) &&
+		      !sql_written_for(b->arena, b->env, SQL_RELEASE_9);
 
 	for (uint32_t i = 0; blocks && i < r->n_cols; i++)
 		if (r->cols[i].id == t->pkey[0] &&

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "expr/guarded.h"
+#include "sql/bind/compatibility.h"
 #include "sql/exec/nested.h"
 #include "sql/explain/explain_cost.h"
 #include "sql/explain/format.h"
@@ -331,7 +332,8 @@ make(struct explain *e)
 	TRY(show(e, e->shown, (struct place){0}));
 	e->done = true;
 	TRY(show_nested(e));
-	TRY(show_unplanned(e));
+	if (!e->out.level_9)
+		TRY(show_unplanned(e));
 	e->format->end(&e->out, &e->summary);
 	return NULL;
 }
@@ -422,6 +424,8 @@ sql_explain_node(
 	/* Round trips depend on the cluster, so COSTS OFF leaves them out. */
 	e->out = (struct sql_explain_output){.text.arena = x->arena,
 	    .options = x->plan,
+	    .level_9 = sql_written_for(x->arena, x->env, SQL_RELEASE_9),
+	    .level_8 = sql_written_for(x->arena, x->env, SQL_RELEASE_8),
 	    .shows_remote = x->plan->costs && !e->run->concealed};
 	return NULL;
 }

@@ -30,7 +30,11 @@ struct sql_explain_output {
 	struct buf text;
 	const struct sql_plan *options;
 	bool shows_remote; /* round trips and waits */
-	int open;          /* JSON: steps whose objects are not closed yet */
+	/* The form of the releases before 0.4.0: rows are totals, and keys are
+	 * strings in JSON. */
+	bool level_9;
+	bool level_8; /* the text has no estimates either */
+	int open;     /* JSON: steps whose objects are not closed yet */
 };
 
 struct sql_explain_format {
@@ -41,6 +45,13 @@ struct sql_explain_format {
 };
 
 extern const struct sql_explain_format sql_explain_text, sql_explain_json;
+
+static inline const char *
+sql_shown_name(const struct sql_explain_output *o, const struct sql_prop *p)
+{
+	return o->level_9 && strcmp(p->name, "Hash Key") == 0 ? "Group Key"
+							      : p->name;
+}
 
 /* As in PostgreSQL, rows and times are shown as the mean of one loop. */
 static inline unsigned long long

@@ -157,6 +157,16 @@ put_props(struct object *j, const struct sql_prop *props)
 	}
 }
 
+/* The level 9 release wrote one string for each line of the text format. */
+static void
+put_lines(const struct sql_explain_output *o, struct object *j,
+    const struct sql_prop *p)
+{
+	for (; p; p = p->next)
+		if (p->text && !p->json_only)
+			put_text(j, sql_shown_name(o, p), p->text);
+}
+
 /* ---- steps ---- */
 
 /* Closes the open steps at `depth` and below. The list of plans that holds the
@@ -292,7 +302,10 @@ put_step(struct sql_explain_output *o, const struct sql_shown_step *s)
 		put_costs(&j, s->node);
 	if (s->counted)
 		put_actual(o, &j, &s->actual);
-	put_props(&j, s->node->props);
+	if (o->level_9)
+		put_lines(o, &j, s->node->props);
+	else
+		put_props(&j, s->node->props);
 }
 
 /* ---- the summary ---- */

@@ -30,6 +30,19 @@ put_actual(struct sql_explain_output *o, const struct sql_actual *a)
 }
 
 static void
+put_totals(struct sql_explain_output *o, const struct sql_actual *a)
+{
+	struct buf *b = &o->text;
+
+	buf_printf(b, " (actual rows=%" PRIu64, a->rows);
+	if (a->loops > 1)
+		buf_printf(b, " loops=%" PRIu64, a->loops);
+	if (o->shows_remote && a->spent.round_trips)
+		buf_printf(b, " round trips=%" PRIu64, a->spent.round_trips);
+	buf_u8(b, ')');
+}
+
+static void
 put_remote(struct sql_explain_output *o, const struct sql_shown_step *s)
 {
 	const struct sql_spent *spent = &s->actual.spent;
@@ -62,24 +75,28 @@ put_step(struct sql_explain_output *o, const struct sql_shown_step *s)
 	if (s->depth)
 		buf_printf(b, "%*s->  ", 6 * s->depth - 4, "");
 	buf_str(b, str_c(s->node->title));
-	if (o->options->costs)
+	if (o->options->costs && !o->level_8)
 		buf_printf(b, "  (cost=%.2f..%.2f rows=%.0f width=%u)",
 		    e.startup, e.total, e.rows, e.width);
-	if (s->counted)
+	if (s->counted && o->level_9)
+		put_totals(o, &s->actual);
+	else if (s->counted)
 		put_actual(o, &s->actual);
 	buf_u8(b, '\n');
 	for (const struct sql_prop *p = s->node->props; p; p = p->next) {
 		if (!p->text || p->json_only)
 			continue;
 		begin_detail(b, s->depth);
-		buf_printf(b, "%s: %s\n", p->name, p->text);
+		buf_printf(b, "%s: %s\n", sql_shown_name(o, p), p->text);
 	}
-	if (s->counted && s->actual.removed) {
+	if (!s->counted || o->level_9)
+		return;
+	if (s->actual.removed) {
 		begin_detail(b, s->depth);
 		buf_printf(b, "Rows Removed by Filter: %llu\n",
 		    sql_rows_per_loop(s->actual.removed, s->actual.loops));
 	}
-	if (s->counted && o->shows_remote)
+	if (o->shows_remote)
 		put_remote(o, s);
 }
 
@@ -113,6 +130,9 @@ put_end(struct sql_explain_output *o, const struct sql_shown_summary *s)
 {
 	struct buf *b = &o->text;
 
+	/* SERIALIZE is newer than that form, and needs the summary. */
+	if (o->level_9 && !s->serialize)
+		return;
 	if (o->options->summary)
 		buf_printf(
 		    b, "Planning Time: %.3f ms\n", sql_ms(s->planning_us));

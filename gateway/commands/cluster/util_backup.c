@@ -6,6 +6,7 @@
 #include "gateway/backup/job.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/system/skaidb/virtual_int.h"
+#include "sql/bind/compatibility.h"
 
 enum { DIRECTORY, TIME, ROWS, BYTES, N_COLUMNS };
 
@@ -90,6 +91,8 @@ gw_util_backup(struct gw_session *s, struct gw_portal *p)
 		return d.e;
 	}
 	to.store = d.store;
+	/* Such a program may retry into the same directory. */
+	to.whole_only = sql_written_for(p->arena, &p->env, SQL_RELEASE_9);
 	TRY(gw_backup_run(&p->stmt, d.arena, &to, &done));
 	p->rows = gw_rows_new(p->arena, N_COLUMNS);
 	v = gw_rows_add(p->rows);

@@ -3,6 +3,7 @@
 #include "expr/array/array.h"
 #include "expr/record/record.h"
 #include "gateway/system/address.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/large_object.h"
 
 struct old_oid {
@@ -106,8 +107,15 @@ gw_stale_oids_check(const struct gw_stale_oids *s)
 		    gw_restore_describe(
 			r, cl_find(r->source, CL_TABLE, old->table)),
 		    gw_restore_describe(r, old->object));
-		return err_hint(e, "Use regclass or a similar type for "
-				   "references, and bigint for numbers.");
+		err_hint(e, "Use regclass or a similar type for "
+			    "references, and bigint for numbers.");
+		if (!sql_written_for(r->arena, &r->portal->env, SQL_RELEASE_9))
+			return e;
+		gw_session_warn(r->portal->session, r->arena, ERRCODE_WARNING,
+		    "the copy keeps OIDs of the template's objects in %s",
+		    gw_restore_describe(
+			r, cl_find(r->source, CL_TABLE, old->table)));
+		break;
 	}
 	return NULL;
 }

@@ -17,7 +17,8 @@ struct gw_stale_oids {
 /* Examines the n values of a row of the template's table t. */
 void gw_stale_oids_note(struct gw_stale_oids *s, struct arena *scratch,
     const struct cl_table *t, const struct val *row, uint32_t n);
-/* After all rows, returns 0A000 if one has a value that would be stale. */
+/* After all rows, returns 0A000 if one has a value that would be stale. A
+ * program of the level 9 release gets a warning instead. */
 struct err *gw_stale_oids_check(const struct gw_stale_oids *s);
 
 #endif

@@ -30,6 +30,7 @@
 #include "gateway/txn/reads_schema.h"
 #include "gateway/txn/temp_nested.h"
 #include "sql/access/need.h"
+#include "sql/bind/compatibility.h"
 
 #include <stdio.h>
 
@@ -192,15 +193,19 @@ own_transaction(
 	return s->nesting.own_source;
 }
 
-/* With a snapshot, only a serializable writer has its reads validated. */
+/* With a snapshot, only a serializable writer has its reads validated. In the
+ * level 2 release, REPEATABLE READ was serializable too. */
 static bool
 tracks_reads(struct gw_session *s, const struct gw_derived *d)
 {
 	if (!d->serializable || !gw_snapshots_possible(s->w))
 		return d->serializable;
 	return !d->read_only &&
-	       strcmp(gw_setting_get(s->settings, "transaction_isolation"),
-		   "serializable") == 0;
+	       (strcmp(gw_setting_get(s->settings, "transaction_isolation"),
+		    "serializable") == 0 ||
+		   sql_compatibility_includes(
+		       gw_setting_get(s->settings, SQL_COMPATIBILITY_SETTING),
+		       SQL_RELEASE_2));
 }
 
 struct gw_reads *

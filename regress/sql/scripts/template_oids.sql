@@ -8,6 +8,10 @@ create table refs (o oid, nested pair[], r regclass);
 insert into refs (o) values ('t'::regclass);
 \c :home
 create database sql_oids_copy template sql_oids;
+-- The level 9 release copied such values unchanged.
+set skaidb.compatibility_level = 9;
+create database sql_oids_copy template sql_oids;
+drop database sql_oids_copy;
 \c sql_oids
 update refs set o = null, nested = array[(1, 'pair'::regtype)::pair];
 \c :home

@@ -1,0 +1,40 @@
+-- skaidb: skaidb.compatibility_level gives a program the results of an earlier release
+\pset format unaligned
+create table t (id int primary key, a int);
+insert into t select i, i % 3 from generate_series(1, 600) i;
+create type pair as (a int, b text);
+create function one() returns pair language plpgsql as $$ begin return (1, 'y'::text); end $$;
+create view whole as select pg_typeof(f)::text as type from one() f;
+create function plan_of(query text) returns jsonb language plpgsql as $$
+declare
+    plan json;
+begin
+    execute 'explain (format json) ' || query into plan;
+    return plan -> 0 -> 'Plan';
+end $$;
+prepare results as
+select pg_typeof(f), to_json(f), plan_of('select * from t order by a, id desc') -> 'Sort Key' as keys,
+    (select count(*) from t tablesample system (10) repeatable (1)) as sample
+from one() f (x, y);
+execute results;
+set skaidb.compatibility_level = 9;
+execute results;
+explain (analyze, costs off)
+select (select count(*) from generate_series(1, g)) from generate_series(1, 4) g;
+explain (analyze, costs off, timing, summary) select * from t where id < 7 and a = 1;
+explain (costs off) select g from generate_series(1, 4) g group by rollup (g);
+-- A view means the same to every session.
+table whole;
+set skaidb.compatibility_level = 8;
+explain select * from t where id = 1;
+begin;
+select query from pg_stat_activity where pid = pg_backend_pid();
+select query as later from pg_stat_activity where pid = pg_backend_pid();
+commit;
+set skaidb.compatibility_level = 10;
+execute results;
+set skaidb.compatibility_level = 7;
+-- The program itself need not set it.
+alter database :DBNAME set skaidb.compatibility_level = 9;
+\c
+select pg_typeof(f) from one() f;

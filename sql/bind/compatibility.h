@@ -1,0 +1,22 @@
+/* The parameter by which a program asks for the behaviour of the release that
+ * it was written for, where a later release behaves differently by default.
+ * Every role may set it, so it must never weaken an access check or a
+ * durability guarantee. doc/manual/release-changes.md lists its effects. */
+#ifndef SQL_BIND_COMPATIBILITY_H
+#define SQL_BIND_COMPATIBILITY_H
+
+#include "sql/sql.h"
+
+#define SQL_COMPATIBILITY_SETTING "skaidb.compatibility_level"
+
+/* Releases, by their feature level. */
+enum sql_release { SQL_RELEASE_2 = 2, SQL_RELEASE_8 = 8, SQL_RELEASE_9 = 9 };
+
+/* Whether this value of the parameter names the release or an earlier one. */
+bool sql_compatibility_includes(const char *value, enum sql_release release);
+/* The same for the session's value. It is false for SQL of the catalog, which
+ * must mean the same to every session. */
+bool sql_written_for(
+    struct arena *a, const struct sql_env *env, enum sql_release release);
+
+#endif

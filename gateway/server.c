@@ -105,7 +105,6 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 	out->worker.fast.watch = conf_bool(c, "fast_path.watch");
 	out->worker.fast.validation = conf_bool(c, "fast_path.validation");
 	out->worker.fast.key_leases = conf_bool(c, "fast_path.key_leases");
-	out->worker.fast.block_scope = conf_bool(c, "fast_path.block_scope");
 	out->worker.speculates = conf_bool(c, "fast_path.speculation");
 	out->worker.fast.batches = conf_bool(c, "fast_path.batches");
 	if (!conf_bool(c, "shortcuts"))
@@ -508,7 +507,6 @@ gw_server_start(struct world *w, struct arena *a,
 		    w->arena, conf->settings, &schedule));
 	if (*conf->archive)
 		TRY(filestore_open(w->arena, conf->archive, true, &archive));
-	s->conf.worker.peer.process = gw_process_new(w);
 	s->control = gw_worker_new(w, &s->conf.worker, 0, 1);
 	gw_catalog_pace_polls(s->control->catalog);
 	s->control->settings = conf->settings;

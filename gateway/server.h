@@ -92,9 +92,7 @@ struct gw_server_conf {
 		"A commit leaves out shards in which it only needs parent "    \
 		"rows that are leased. Turn off only for diagnosis."},         \
 	    {"fast_path.block_scope", CONF_BOOL, "on", 0, 0, NULL,             \
-		"The snapshot of a transaction block asks only the nodes "     \
-		"that similar blocks have needed. The first that reads "       \
-		"more can, rarely, fail with 40001."},                         \
+		"Has no effect."},                                             \
 	    {"fast_path.speculation", CONF_BOOL, "on", 0, 0, NULL,             \
 		"Routines and triggers batch the reads and row locks of "      \
 		"several statements. Turn off only for diagnosis."},           \

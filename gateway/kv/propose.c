@@ -256,12 +256,8 @@ event_of_call(struct run *r, struct gw_proposal *p)
 		r->stmt->ops->changed_catalog = true;
 	/* In their answers, `stamp` is something else. */
 	if (p->answer && p->answer->outcome == CL_APPLIED && !p->op.stage &&
-	    kind_of(p) != CL_MSG_DRAW) {
+	    kind_of(p) != CL_MSG_DRAW)
 		gw_stmt_saw(r->stmt, p->answer->stamp);
-		/* A parallel commit may be above the coordinator's clock. */
-		gw_process_hear(
-		    gw_peers_process(r->stmt->worker->peers), p->answer->stamp);
-	}
 	proposal_trace(r, p);
 	if (p->call->result == GW_NOT_SENT)
 		ev = (struct gw_event){.kind = GW_EVENT_NOT_SENT,

@@ -38,7 +38,6 @@ drop_ev(void *arg)
 	struct gw_snapshot *snap = arg;
 
 	gw_hold_drop(&snap->kept);
-	gw_ceiling_cancel(&snap->ceiling);
 }
 
 struct gw_snapshot *
@@ -98,7 +97,7 @@ above_pruned(const struct gw_worker *w, cl_stamp newest)
 /* Returns a stamp that is probably at or above all acknowledged commits, and
  * those of the statement's schema. */
 static cl_stamp
-likely_newest(const struct gw_snapshot *snap, const struct gw_stmt *s)
+likely_newest(const struct gw_stmt *s)
 {
 	const struct cl_object *schema =
 	    cl_find(gw_worker_catalog(s->worker), CL_COUNTER, 0);
@@ -106,8 +105,6 @@ likely_newest(const struct gw_snapshot *snap, const struct gw_stmt *s)
 	cl_stamp known = cl_stamp_max(s->ops->seen, schema ? schema->stamp : 0);
 	cl_stamp most = now + CL_STAMP_OF_MS(CL_MAX_CLOCK_SKEW_MS);
 
-	if (snap->ceiling.heard <= most)
-		now = cl_stamp_max(now, snap->ceiling.heard);
 	return known > most ? now : cl_stamp_max(now, known);
 }
 
@@ -119,7 +116,7 @@ gw_snapshot_guess(struct gw_snapshot *snap, const struct gw_stmt *s)
 		snap->begun_us = world_mono_us(snap->worker->world);
 	snap->open = snap->lazy;
 	snap->capped = true;
-	set_stamp(snap, likely_newest(snap, s), false);
+	set_stamp(snap, likely_newest(s), false);
 }
 
 struct err *
@@ -149,7 +146,7 @@ gw_snapshot_take(struct gw_snapshot *snap, struct gw_stmt *s, struct arena *a,
 	snap->confirmed = r.confirmed;
 	snap->open = false;
 	if (snap->scoped_by)
-		r.stamp = cl_stamp_max(r.stamp, likely_newest(snap, s));
+		r.stamp = cl_stamp_max(r.stamp, likely_newest(s));
 	else if (!snap->lazy)
 		r.stamp = above_pruned(snap->worker, r.stamp);
 	set_stamp(snap, r.stamp > at_least ? r.stamp : at_least, false);
@@ -166,19 +163,10 @@ gw_snapshot_fix(struct gw_snapshot *snap, cl_stamp stamp)
 	set_stamp(snap, stamp, snap->past && !snap->retained);
 }
 
-static bool
-is_proven(const struct gw_snapshot *snap)
-{
-	return snap->ceiling.stamp &&
-	       (snap->ceiling.stamp <= snap->kept.stamp ||
-		   mutate("ceiling_always_proves"));
-}
-
 bool
 gw_snapshot_in_doubt(const struct gw_snapshot *snap)
 {
-	return (snap->open || snap->capped || snap->n_uncovered) &&
-	       !is_proven(snap);
+	return snap->open || snap->capped || snap->n_uncovered;
 }
 
 static struct err *
@@ -186,13 +174,6 @@ too_early(struct gw_snapshot *snap, struct arena *a)
 {
 	metric_inc(M_GW_SNAPSHOTS_UNCERTAIN);
 	snap->outdated = true;
-	if (snap->predicted && (snap->capped || snap->scoped_by))
-		return err_hint(err_detail(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
-					       "could not serialize access due "
-					       "to concurrent update"),
-				    "A row changed at about the time when the "
-				    "snapshot was taken."),
-		    "Retry the transaction.");
 	return err_hint(
 	    err_detail(ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 			   "could not make sure that the snapshot includes all "
@@ -255,24 +236,17 @@ gw_snapshot_seal(struct gw_stmt *s, struct arena *a)
 	if (!snap)
 		return NULL;
 	snap->lazy = false;
-	if (snap->first)
-		snap->exposed |= snap->scope;
-	if (!snap->open) {
-		snap->first = false;
+	if (!snap->open)
 		return NULL;
-	}
 	TRY(gw_snapshot_round(snap, s, a, &r));
 	if ((r.capped || r.stamp > snap->kept.stamp) &&
-	    !has_one_group(snap, &r) && !mutate("sealed_too_early")) {
-		gw_ceiling_find(&snap->ceiling, s);
-		if (!is_proven(snap))
-			return too_early(snap, a);
-	}
+	    !has_one_group(snap, &r) && !mutate("sealed_too_early"))
+		return too_early(snap, a);
 	if (snap->leased &&
 	    (!gw_snapshot_confirm_catalog(s, a) ||
 		snap->leased != gw_catalog_version(s->worker->catalog)))
 		return too_early(snap, a);
-	snap->open = snap->capped = snap->first = false;
+	snap->open = snap->capped = false;
 	return NULL;
 }
 
@@ -280,7 +254,7 @@ void
 gw_snapshot_end_reads(struct gw_snapshot *snap)
 {
 	snap->capped |= snap->open;
-	snap->lazy = snap->open = snap->first = false;
+	snap->lazy = snap->open = false;
 }
 
 /* ---- reads ---- */
@@ -342,10 +316,8 @@ gw_snapshot_read(struct gw_stmt *s, struct arena *a,
 		TRY(gw_snapshot_check_table(s, a, what, &own));
 	if (own)
 		return NULL;
-	if (!snap->lazy || !only || snap->ceiling.begun_us)
+	if (!snap->lazy || !only)
 		TRY(gw_snapshot_choose(s, a));
-	if (!snap->first)
-		snap->exposed |= cl_scope_of(what->table->placement);
 	out->strict = was_out_of_scope(snap, what->table);
 	/* A table that joins the anchor while the request is in flight may have
 	 * commits above the stamp that the leader chooses. */
@@ -385,9 +357,8 @@ gw_snapshot_request(
 		return read;
 	}
 	read.snapshot = snap->kept.stamp;
-	read.strict = (read.strict || is_strict(snap, placement, slot)) &&
-		      !is_proven(snap);
-	read.ceiling = read.strict ? snap->ceiling.stamp : 0;
+	read.strict = read.strict || is_strict(snap, placement, slot);
+	read.ceiling = read.strict ? snap->ceiling : 0;
 	if (read.strict && snap->begun_us && gw_snapshots_are_local(s->worker))
 		read.strict = CL_STRICT_AGE + now - snap->begun_us;
 	return read;
@@ -406,18 +377,6 @@ gw_snapshot_replied(struct gw_stmt *s, struct arena *a)
 		       snap->leased == gw_catalog_version(s->worker->catalog)
 		   ? NULL
 		   : too_early(snap, a);
-}
-
-bool
-gw_snapshot_narrowed(struct gw_stmt *s, cl_stamp ceiling)
-{
-	struct gw_snapshot *snap = s->snapshot;
-
-	/* A restart costs less than a round. */
-	if (!snap || snap->open || snap->first || ceiling)
-		return false;
-	gw_ceiling_find(&snap->ceiling, s);
-	return snap->ceiling.stamp != 0;
 }
 
 struct err *

@@ -6,10 +6,10 @@
 #ifndef GATEWAY_KV_SNAPSHOT_H
 #define GATEWAY_KV_SNAPSHOT_H
 
-#include "gateway/kv/ceiling.h"
 #include "gateway/kv/holds.h"
 #include "gateway/worker/route.h"
 #include "gateway/worker/stmt.h"
+#include "gateway/worker/worker.h"
 #include "sql/source.h"
 
 struct gw_snapshot {
@@ -67,16 +67,9 @@ struct gw_snapshot {
 	bool retained; /* it is in the past, and well within the retention */
 	bool nearest;  /* it is so old that followers can probably serve it */
 
-	/* Of a transaction block (session/txn/block_scope.h). */
-	uint64_t kind;    /* 0: its scope is not learned */
-	cl_scope exposed; /* what it has read when it could not restart */
-	bool predicted;
-	bool first;  /* its first statement is running, and can be restarted */
-	bool failed; /* a statement has raised an error */
-
-	/* The owner begins it before the stamp is chosen, if a refusal would be
-	 * costly. The snapshot then has no anchor, whose stamp may be old. */
-	struct gw_ceiling ceiling;
+	/* Of an import from a level 10 gateway: no version above this stamp is
+	 * uncertain. Otherwise 0. */
+	cl_stamp ceiling;
 	/* Of an open snapshot: the catalog version whose partitions it reads on
 	 * the strength of the catalog lease; or 0. */
 	uint64_t leased;
@@ -96,7 +89,7 @@ gw_stmt_saw(const struct gw_stmt *s, cl_stamp stamp)
 bool gw_snapshots_possible(const struct gw_worker *w);
 /* Whether the cluster has CL_FEATURE_LOCAL_SNAPSHOTS. */
 bool gw_snapshots_are_local(const struct gw_worker *w);
-/* Whether it also has so many nodes that avoiding a round is worth a risk. */
+/* Whether it also has so many nodes that avoiding a round is worth a retry. */
 bool gw_rounds_are_costly(const struct gw_worker *w);
 /* The shortest storage.history_retention that a recent round found, or 0. */
 uint64_t gw_snapshots_retention_us(const struct gw_worker *w);
@@ -156,9 +149,6 @@ struct gw_round_gaps {
 /* Asks them, and sets snap->uncovered. */
 struct err *gw_snapshot_round(struct gw_snapshot *snap, struct gw_stmt *s,
     struct arena *a, struct gw_round *out);
-struct gw_everyone;
-/* Whether these answers to NEWEST_GET meet every quorum of every group. */
-bool gw_answers_meet_quorums(const struct gw_everyone *all);
 
 /* ---- for the table source ---- */
 
@@ -188,10 +178,7 @@ struct err *gw_snapshot_chosen(struct gw_stmt *s, struct arena *a,
     const struct gw_anchor *group, cl_stamp stamp);
 /* Follows each reply with rows. An error restarts the statement. */
 struct err *gw_snapshot_replied(struct gw_stmt *s, struct arena *a);
-/* Returns whether a read with that ceiling is to be sent again after
- * CL_REFUSE_UNCERTAIN, because the snapshot now has another. May yield. */
-bool gw_snapshot_narrowed(struct gw_stmt *s, cl_stamp ceiling);
-/* The error for CL_REFUSE_UNCERTAIN (57P03, 40001) or CL_REFUSE_TOO_OLD
+/* The error for CL_REFUSE_UNCERTAIN (57P03) or CL_REFUSE_TOO_OLD
  * (72000). */
 struct err *gw_snapshot_refused(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, enum cl_refusal why);

@@ -77,17 +77,6 @@ is_covered(
 	return true;
 }
 
-bool
-gw_answers_meet_quorums(const struct gw_everyone *all)
-{
-	const struct cl_object *o;
-
-	for (size_t at = 0; (o = cl_each(all->catalog, CL_PLACEMENT, &at));)
-		if (!is_covered(all, &o->u.placement, &(uint32_t){0}))
-			return false;
-	return true;
-}
-
 static bool
 is_complete(struct round *r)
 {

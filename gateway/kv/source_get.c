@@ -391,9 +391,6 @@ get_answer(struct get *g, struct batch *b)
 			get_why(g, b->member, b->call.why);
 	} else if (in->reason == CL_REFUSE_DROPPED) {
 		return gw_source_dropped(g->src, g->arena, g->what->table);
-	} else if (in->reason == CL_REFUSE_UNCERTAIN &&
-		   gw_snapshot_narrowed(stmt, b->msg.ceiling)) {
-		get_why(g, b->member, gw_refusal_text(CL_REFUSE_UNCERTAIN));
 	} else if (in->reason == CL_REFUSE_UNCERTAIN ||
 		   in->reason == CL_REFUSE_TOO_OLD) {
 		return gw_snapshot_refused(stmt, g->arena, g->what->table,

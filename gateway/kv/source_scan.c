@@ -719,9 +719,7 @@ feed_refused(struct feed *st, enum cl_refusal reason)
 		scan_pass_on_suspicion(sc);
 	if (reason == CL_REFUSE_DROPPED)
 		return gw_source_dropped(sc->src, sc->arena, sc->what->table);
-	if (reason == CL_REFUSE_TOO_OLD ||
-	    (reason == CL_REFUSE_UNCERTAIN &&
-		!gw_snapshot_narrowed(sc->src->stmt, st->msg.ceiling)))
+	if (reason == CL_REFUSE_TOO_OLD || reason == CL_REFUSE_UNCERTAIN)
 		return gw_snapshot_refused(
 		    sc->src->stmt, sc->arena, sc->what->table, reason);
 	if (reason == CL_REFUSE_OLDER)

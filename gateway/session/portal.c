@@ -770,7 +770,6 @@ run_statement(struct gw_session *s, struct gw_portal *p,
 	p->run->sink = r->sink;
 	p->run->end_us = doer(p)->run->end_us = r->end_us;
 	e = gw_restart_run(p, attempt, r, more);
-	gw_txn_snapshot_statement_end(s, e);
 	e = gw_txn_statement_end(s, p, partly(p, e));
 	(void)gw_settings_span_end(s->settings);
 	gw_objects_statement_end(s->ops.objects, p->run->depth);

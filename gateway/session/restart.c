@@ -75,9 +75,8 @@ for_snapshot(struct gw_portal *p, const struct restart *r)
 	struct gw_portal *at = r->doer;
 	const struct gw_snapshot *snap = at->run->snapshot;
 
-	if (!snap || !snap->outdated || snap->past ||
-	    ((snap->lasting || snap->refs > 1) && !snap->first) || at->spent ||
-	    at->run->restarts == RESTARTS_MAX)
+	if (!snap || !snap->outdated || snap->past || snap->lasting ||
+	    snap->refs > 1 || at->spent || at->run->restarts == RESTARTS_MAX)
 		return false;
 	/* The rows of an open snapshot are still in the session's buffer. */
 	if ((p->run->owns_inner && p->run->sent) ||

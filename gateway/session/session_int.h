@@ -88,9 +88,8 @@ struct gw_portal_run {
 	struct gw_portal *next_suspended; /* see gw_nesting.suspended */
 	bool no_predictions;              /* misprediction.h */
 	/* For a restart with a new snapshot: gw_snapshot.begun_us of the first
-	 * attempt, or 0; and the block's reads before its snapshot. */
+	 * attempt, or 0. */
 	uint64_t begun_us;
-	struct gw_reads_mark reads;
 	/* Of the current run: its row limit or 0, and whether it opens the
 	 * portal for reading forward. */
 	uint64_t max_rows;

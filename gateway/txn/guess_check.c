@@ -411,8 +411,6 @@ validate_reads(struct gw_guesses *g)
 		return GW_GUESSED_RIGHT;
 	s = stmt_for(g, gw_snapshot_new(g->arena, g->outer->worker));
 	s.snapshot->lazy = !x.n_ranges || gw_rounds_are_costly(s.worker);
-	if (s.snapshot->lazy && x.n_ranges)
-		gw_ceiling_begin(&s.snapshot->ceiling, s.worker);
 	v = read_again(g, &s, &x);
 	gw_snapshot_unref(s.snapshot);
 	return v;

@@ -38,7 +38,6 @@ struct gw_catalog {
 	uint64_t heard_us;
 	bool heard;
 	struct gw_peer *source;
-	struct gw_layout_times layout;
 };
 
 /* One fetch: the pages of one version. */
@@ -66,24 +65,6 @@ uint64_t
 gw_catalog_shown(const struct gw_catalog *c)
 {
 	return c->wanted;
-}
-
-struct gw_layout_times
-gw_catalog_layout(const struct gw_catalog *c)
-{
-	return c->layout;
-}
-
-static void
-note_layout(struct gw_catalog *c, const struct fetch *f)
-{
-	uint64_t now = world_mono_us(c->world);
-
-	for (uint32_t i = 0; i < f->n; i++)
-		if (f->objects[i]->kind == CL_MEMBER)
-			c->layout = (struct gw_layout_times){now, now};
-		else if (f->objects[i]->kind == CL_PLACEMENT)
-			c->layout.replicas_us = now;
 }
 
 /* Somebody showed a version that we do not have. */
@@ -297,7 +278,6 @@ catalog_install(struct gw_catalog *c, const struct fetch *f)
 	}
 	cl_catalog_unref(c->now);
 	c->now = next;
-	note_layout(c, f);
 	gw_options_follow(c->worker, c->now);
 	gw_peers_set_catalog(c->peers, c->now);
 	metric_peak(M_GW_CATALOG_VERSION, f->version);

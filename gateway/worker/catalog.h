@@ -43,11 +43,4 @@ const struct gw_peer *gw_catalog_source(const struct gw_catalog *c);
  * snapshot. */
 uint32_t gw_catalog_leader(const struct gw_catalog *c);
 
-/* The monotonic times since which the worker's catalog has had the same nodes,
- * and the same nodes and placements. */
-struct gw_layout_times {
-	uint64_t nodes_us, replicas_us;
-};
-struct gw_layout_times gw_catalog_layout(const struct gw_catalog *c);
-
 #endif

@@ -69,8 +69,6 @@ gw_peers_new(struct world *w, const struct gw_peer_conf *conf)
 	ps->out = arena_new(a, "frame out");
 	ps->conf = *conf;
 	ps->conf.key = arena_str(a, conf->key);
-	if (!conf->process)
-		ps->conf.process = gw_process_new(w);
 	ps->by_addr = map_new(a);
 	ps->id = (uint32_t)world_random_below(w, UINT32_MAX) + 1;
 	ps->router = (struct cl_router){.world = w,
@@ -195,12 +193,6 @@ gw_peers_latest(const struct gw_peers *ps)
 								 : middle;
 }
 
-struct gw_process *
-gw_peers_process(const struct gw_peers *ps)
-{
-	return ps->conf.process;
-}
-
 cl_stamp
 gw_peer_time_since(const struct gw_peer *p, uint64_t since_us)
 {
@@ -216,7 +208,6 @@ gw_peer_said(struct gw_peer *p, cl_stamp s)
 	cl_stamp said[CLOCKS_MAX];
 	size_t n;
 
-	gw_process_hear(ps->conf.process, s);
 	gw_clock_observe(&p->clock, s, now);
 	p->said = (struct gw_clock){s, now};
 	if (s > gw_peers_latest(ps) &&

@@ -13,7 +13,6 @@
 #include "cluster/catalog.h"
 #include "cluster/msg.h"
 #include "gateway/worker/clock.h"
-#include "gateway/worker/process.h"
 
 enum gw_result {
 	GW_OK,       /* answered: reply_kind, reply */
@@ -34,10 +33,9 @@ struct gw_peer_conf {
 	uint64_t silence_us; /* silence that breaks the link */
 	uint64_t backoff_min_us;
 	uint64_t backoff_max_us;
-	uint32_t inflight_max;      /* requests sent and unanswered, per link */
-	uint32_t waiting_max;       /* requests waiting for that, per link */
-	size_t backlog_max;         /* unsent bytes above which requests wait */
-	struct gw_process *process; /* NULL for a worker that is alone */
+	uint32_t inflight_max; /* requests sent and unanswered, per link */
+	uint32_t waiting_max;  /* requests waiting for that, per link */
+	size_t backlog_max;    /* unsent bytes above which requests wait */
 };
 void gw_peer_conf_defaults(struct gw_peer_conf *c);
 
@@ -46,7 +44,6 @@ struct gw_peers;
 
 /* The peers of one worker, in the world's arena. */
 struct gw_peers *gw_peers_new(struct world *w, const struct gw_peer_conf *conf);
-struct gw_process *gw_peers_process(const struct gw_peers *ps);
 /* Closes all links; requests end, peers stay. */
 void gw_peers_close(struct gw_peers *ps);
 /* The peer at an address, made if new; it connects when first used. `member`

@@ -312,7 +312,6 @@ link_greet(struct gw_link *l)
 		h.cluster = str_of(all->cluster, sizeof all->cluster);
 	world_random(all->world, l->nonce, sizeof l->nonce);
 	h.nonce = str_of(l->nonce, sizeof l->nonce);
-	h.life = str_of(all->conf.process->id, sizeof all->conf.process->id);
 	link_move(l, GW_LINK_GREETING);
 	link_expect(l, all->conf.greet_us);
 	gw_link_send(l, CL_MSG_HELLO, ++l->next_request, &h);

@@ -35,7 +35,6 @@ struct gw_conf {
 	/* The fast paths of a commit that are enabled (kv/commit_path.h). */
 	struct gw_fast_paths {
 		bool at_leader, message, watch, batches, validation, key_leases;
-		bool block_scope; /* session/txn/block_scope.h */
 	} fast;
 	bool speculates;   /* session/speculate.h */
 	bool no_shortcuts; /* gw_conf_without_shortcuts */
@@ -105,10 +104,7 @@ struct gw_worker {
 	/* system/skaidb/index_status.h; NULL without a server. */
 	struct gw_index_reports *index_reports;
 	struct gw_rounds *rounds; /* kv/snapshot_round.c; NULL at first */
-	/* session/txn/block_scope.c; NULL at first. */
-	struct gw_block_kind *block_kinds;
-	struct gw_ceilings *ceilings; /* kv/ceiling.c; NULL at first */
-	struct list *tasks;           /* task/task.c; NULL at first */
+	struct list *tasks;       /* task/task.c; NULL at first */
 	/* worker/options.c */
 	uint64_t options_generation, stored_hash, stored_changes;
 };

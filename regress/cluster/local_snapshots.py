@@ -48,7 +48,7 @@ def counter(name: str) -> int:
 
 
 def cost(*statements: str) -> tuple[int, int]:
-    """The requests and rounds of one run, once the gateway has learned it. The
+    """The requests and rounds of one run, once the caches are warm. The
     division drops background work. {n} is a new number in each run."""
     cur = started()[0].connect().cursor()
     for n in range(2 * RUNS):
@@ -69,20 +69,19 @@ def a_statement_asks_what_it_reads() -> None:
 @claim
 def small_statements_take_no_round() -> None:
     started()[0].query("""
-        create table log (id serial primary key, owner int);
+        create table log (id int primary key, owner int);
         create function touch(k int) returns int language plpgsql as $$ begin
             update spread set cents = 0 where owner = k and id % 5 = 0
                 returning id into k;
             return k; end $$;
         create function first_of(k int) returns int language sql as
             'select id from spread where owner = k'""")
-    for sql in ("insert into log (owner) select owner from spread where id = {n}",
+    for sql in ("insert into log select id, owner from spread where id = {n}",
                 "update spread set cents = 0 where owner = {n} returning id",
                 "delete from log where id between {n} and {n} + 1 returning id",
                 "select touch(owner) from spread where id = {n}",
                 "select first_of({n})"):
         equal(cost(sql)[1], 0, sql)
-    equal(started()[0].query("select nextval('log_id_seq')"), [(2 * RUNS + 1,)])
 
 
 @claim
@@ -127,20 +126,17 @@ def restarted_changes_apply_once() -> None:
 
     with ThreadPoolExecutor() as pool:
         list(pool.map(work, range(3)))
-    equal(cluster.query("select count(*), max(cents) from copies"), [(150, 30)])
+    equal(cluster.query("select count(*), max(id), max(cents) from copies"),
+          [(150, 150, 30)])
 
 
 @claim
-def a_block_asks_what_its_kind_needs() -> None:
+def a_block_takes_one_round() -> None:
     read = "select cents from spread where id = {n}"
-    wait_for(lambda: cost(BLOCK, read, "end") == (1, 0), 60, "one request")
-    equal(cost(BLOCK, read, read, "end"), (NODES + 2, 1), "then two queries")
+    equal(cost(BLOCK, read, "end"), (NODES + 1, 1), "one query")
+    equal(cost(BLOCK, read, read, "end"), (NODES + 2, 1), "two queries")
     pinned = "select * from pinned where id = {n}"
-    # On a busy machine, blocks last long enough for a deferred round.
-    wait_for(lambda: cost(BLOCK, pinned, pinned, "end") == (3, 1), 60, "a pinned table")
-    equal(cost("begin isolation level serializable", read, read,
-               "update spread set cents = 0 where id = {n}", "end")[1], 0,
-          "the rounds of a serializable writer")
+    equal(cost(BLOCK, pinned, "end"), (NODES + 1, 1), "a pinned table")
 
 
 @claim
@@ -186,14 +182,10 @@ def readers_of_hot_rows_do_not_fail() -> None:
     with ThreadPoolExecutor() as pool:
         writer = pool.submit(transfer)
         try:
-            # Such a block ends with its query, and so before a deferred round.
             cur.execute("set default_transaction_isolation = 'repeatable read'")
-            rounds = counter("snapshot_rounds")
             for _ in range(2 * RUNS):
                 cur.execute("select sum(cents) from spread where owner = 400")
                 equal(cur.fetchone(), (0,), "the sum of one query")
-            rounds = counter("snapshot_rounds") - rounds
-            check(rounds < RUNS, f"{rounds} blocks took a round")
             for _ in range(RUNS):
                 equal(total(*(f"id = {n}" for n in range(2000, 2005))), 0,
                       "the sum of five queries")

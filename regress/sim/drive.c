@@ -847,7 +847,6 @@ set_shape(struct run *r, struct fleet_conf *fc)
 	fc->staged = 0;
 	fc->row_locks_max = 0;
 	fc->no_shortcuts = r->opts.seed % 41 == 0;
-	fc->block_scope = r->opts.seed % 8 != 7;
 	fc->txn_abort_after_us = fc->decision_age_us = 0;
 	fc->scrub_us = r->opts.scenario->scrub_us;
 	fc->resync_rate = r->opts.scenario->resync_rate;

@@ -429,7 +429,6 @@ boot_gateway(void *arg, struct world *w)
 	struct err *e;
 
 	gw_conf_defaults(c);
-	c->fast.block_scope = g->fleet->conf.block_scope;
 	if (g->fleet->conf.no_shortcuts)
 		gw_conf_without_shortcuts(c);
 	c->seeds = g->fleet->seeds;

@@ -83,24 +83,7 @@ clocks_drift(struct script *s)
 	finish_behind(s, reader);
 }
 
-/* ---- predicted blocks ---- */
-
-/* Lets the gateway learn a block that runs `query`, and then `rest`. Returns
- * its beginning. The alias keeps it apart from the blocks of other scripts. */
-static const char *
-teach(struct script *s, struct script_session *x, const char *query,
-    const char *rest)
-{
-	struct arena *a = s->client->arena;
-	const char *begin =
-	    arena_printf(a, BEGIN_BLOCK "SELECT v FROM (%s) AS t%u", query,
-		(unsigned)(sim_now(s->fleet->sim) / MS));
-
-	for (int i = 0; i < 20; i++)
-		script_run(
-		    s, x, arena_printf(a, "%s; %s; COMMIT", begin, rest));
-	return begin;
-}
+/* ---- transaction blocks ---- */
 
 static void
 write_ahead(struct script *s)
@@ -116,55 +99,39 @@ is_from_fast(const struct script *s, const struct script_frame *f)
 	return f->second_gateway && f->from == SCRIPT_FAST;
 }
 
+/* Earlier blocks with the same first query have read nothing else. The gateway
+ * hears of the write only after this block has begun. */
 static void
-first_query_restarts(struct script *s)
+block_reads_on(struct script *s)
 {
 	struct script_session *reader = script_session(s);
-	const char *begin = teach(s, reader, READ("fast"), "");
 
-	write_ahead(s);
-	script_expect(s, script_run(s, reader, begin), "1", acknowledged);
-}
-
-/* The block may fail once. Its gateway hears nothing from SCRIPT_FAST until
- * `silent_ms` after the first query. */
-static void
-read_unpredicted(struct script *s, const char *rest, uint64_t silent_ms)
-{
-	struct script_session *reader = script_session(s);
-	const char *begin = teach(s, reader, READ("one"), rest);
-
+	for (int i = 0; i < 20; i++)
+		script_run(s, reader, BEGIN_BLOCK READ("one") "; COMMIT");
 	s->held.when = is_from_fast;
 	write_ahead(s);
-	script_run(s, reader, begin);
-	client_sleep(s->client, silent_ms * MS);
+	script_send(s, reader, BEGIN_BLOCK READ("one") "; " READ("fast"));
+	client_sleep(s->client, 20 * MS);
+	finish_behind(s, reader);
+	if (!strcmp(reader->result.sqlstate, ERRCODE_SERIALIZATION_FAILURE))
+		run_fail(s->client->run, "a block that only reads got 40001");
+}
+
+/* The round ends without SCRIPT_FAST, so the read there may be refused. */
+static void
+round_lacks_answer(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+
+	s->held.when = is_from_fast;
+	script_run(s, reader, BEGIN_BLOCK "SELECT 1; COMMIT");
+	write_ahead(s);
+	script_run(s, reader, BEGIN_BLOCK READ("one"));
 	s->held = (struct script_held){.when = NULL};
 	script_expect(
 	    s, script_run(s, reader, READ("fast")), "1", acknowledged);
 	s->abandoned &=
-	    !!strcmp(reader->result.sqlstate, ERRCODE_SERIALIZATION_FAILURE);
-	script_run(s, reader, "ROLLBACK");
-	script_run(s, reader, begin);
-	script_expect(
-	    s, script_run(s, reader, READ("fast")), "1", acknowledged);
-}
-
-static void
-beyond_guess(struct script *s)
-{
-	read_unpredicted(s, "", 0);
-}
-
-static void
-beyond_scope(struct script *s)
-{
-	read_unpredicted(s, READ("one"), 0);
-}
-
-static void
-ceiling_lacks_answer(struct script *s)
-{
-	read_unpredicted(s, "", 1800);
+	    !!strcmp(reader->result.sqlstate, ERRCODE_CANNOT_CONNECT_NOW);
 }
 
 /* A refusal would abandon the script. */
@@ -173,22 +140,20 @@ later_write_is_certain(struct script *s)
 {
 	struct script_session *reader = script_session(s);
 
-	script_run(s, reader, teach(s, reader, READ("one"), ""));
+	script_run(s, reader, BEGIN_BLOCK READ("one"));
 	client_sleep(s->client, 10 * MS);
 	script_run(s, NULL, WRITE("fast"));
 	script_expect(s, script_run(s, reader, READ("fast")), "0",
 	    "a block must not see a write that began after its first query");
 }
 
-/* ---- ceilings ---- */
-
 /* The new leader's timeline begins after the snapshot. */
 static void
-ceiling_outlives_leader(struct script *s)
+block_outlives_leader(struct script *s)
 {
 	struct script_session *reader = script_session(s);
 
-	script_run(s, reader, teach(s, reader, READ("one"), ""));
+	script_run(s, reader, BEGIN_BLOCK READ("one"));
 	client_sleep(s->client, 50 * MS);
 	script_run(s, script_at_first_gateway(s), WRITE("three"));
 	script_lead_at(
@@ -196,35 +161,6 @@ ceiling_outlives_leader(struct script *s)
 	client_sleep(s->client, 800 * MS);
 	script_expect(s, script_run(s, reader, READ("three")), "0",
 	    "a block must keep its snapshot after a change of leader");
-}
-
-static bool
-is_round_or_read(const struct script *s, const struct script_frame *f)
-{
-	(void)s;
-	return f->kind == CL_MSG_NEWEST_GET || f->kind == CL_MSG_READ;
-}
-
-/* Both writes go through the reader's gateway. The delayed requests keep the
- * nodes from telling that the second one came after the first query. */
-static void
-own_writes_are_certain(struct script *s)
-{
-	struct script_session *reader = script_session(s);
-	struct script_session *writer = script_session(s);
-	const char *begin = teach(s, reader, READ("one"), "");
-
-	client_sleep(s->client, 800 * MS);
-	script_hurry(s, SCRIPT_FAST, AHEAD_MS);
-	script_run(s, writer, WRITE("fast"));
-	script_run(s, reader, begin);
-	script_send(s, writer, "UPDATE fast SET v = 2 WHERE k = 1");
-	client_sleep(s->client, MS);
-	s->held.when = is_round_or_read;
-	script_send(s, reader, READ("fast"));
-	client_sleep(s->client, 100 * MS);
-	s->held.when = NULL;
-	script_expect(s, script_await(s, reader), "1", acknowledged);
 }
 
 /* ---- statements that restart ---- */
@@ -238,7 +174,7 @@ change_restarts(struct script *s)
 	script_expect(s,
 	    script_run(s, reader,
 		"UPDATE one SET v = v + (" READ(
-		    "fast") ") WHERE k = 1 AND random() >= 0 RETURNING v"),
+		    "fast") ") WHERE k = 1 RETURNING v"),
 	    "1", acknowledged);
 }
 
@@ -348,12 +284,11 @@ nearest_replica_answers(struct script *s)
 
 static const struct named_script scripts[] = {NAMED_SCRIPT(resolved_later),
     NAMED_SCRIPT(leader_returns), NAMED_SCRIPT(clocks_drift),
-    NAMED_SCRIPT(first_query_restarts), NAMED_SCRIPT(beyond_guess),
-    NAMED_SCRIPT(beyond_scope), NAMED_SCRIPT(later_write_is_certain),
-    NAMED_SCRIPT(ceiling_lacks_answer), NAMED_SCRIPT(ceiling_outlives_leader),
-    NAMED_SCRIPT(own_writes_are_certain), NAMED_SCRIPT(change_restarts),
-    NAMED_SCRIPT(decided_outside), NAMED_SCRIPT(round_in_flight),
-    NAMED_SCRIPT(nearest_replica_lags), NAMED_SCRIPT(nearest_replica_answers)};
+    NAMED_SCRIPT(block_reads_on), NAMED_SCRIPT(later_write_is_certain),
+    NAMED_SCRIPT(round_lacks_answer), NAMED_SCRIPT(block_outlives_leader),
+    NAMED_SCRIPT(change_restarts), NAMED_SCRIPT(decided_outside),
+    NAMED_SCRIPT(round_in_flight), NAMED_SCRIPT(nearest_replica_lags),
+    NAMED_SCRIPT(nearest_replica_answers)};
 
 static void
 shape(struct fleet_conf *f)
@@ -361,7 +296,6 @@ shape(struct fleet_conf *f)
 	script_shape(f);
 	f->beat_us = 100 * MS;
 	f->leader_lease_us = 600 * MS;
-	f->block_scope = true;
 }
 
 static void

@@ -17,7 +17,6 @@
 #include "gateway/session/notify.h"
 #include "gateway/session/services.h"
 #include "gateway/session/session_int.h"
-#include "gateway/session/txn/block_scope.h"
 #include "gateway/session/txn/txn_deferred.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/session/txn/txn_schema.h"
@@ -134,7 +133,6 @@ end_writes(struct gw_session *s, bool committed)
 		p->run->hold = p->run->hold && (committed || !p->run->kept);
 		p->run->kept = false;
 	}
-	gw_block_scope_learn(s);
 	gw_pending_abort(s->pending);
 	gw_txn_columns_end(s);
 	gw_overlay_unref(s->overlay);

@@ -1,8 +1,8 @@
 #include "gateway/session/txn/txn_snapshot.h"
 
+#include "cluster/hierarchy.h"
 #include "gateway/schema/locked_read.h"
 #include "gateway/schema/pending_read.h"
-#include "gateway/session/txn/block_scope.h"
 #include "gateway/session/txn/past_access.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/txn/reads_schema.h"
@@ -92,9 +92,8 @@ may_restart_change(const struct gw_portal *p)
 	if (pr->calls_routines || pr->fires_triggers)
 		return p->run->restartable && !pr->calls_volatile &&
 		       !pr->indivisible && p->st->stmt->kind != SQL_STMT_INSERT;
-	/* A restart skips the sequence values that were drawn. */
-	return !pr->calls_volatile ||
-	       (!pr->has_side_effects && gw_rounds_are_costly(p->session->w));
+	/* A restart would skip the sequence values that were drawn. */
+	return !pr->calls_volatile;
 }
 
 /* Whether a refused read can start it again, unnoticed by the client. */
@@ -129,40 +128,48 @@ may_skip_round(const struct gw_portal *p)
 	return !p->run->restarts || p->run->begun_us;
 }
 
-static struct err *
-stamp_block(struct gw_session *s, struct gw_portal *p, struct gw_snapshot *snap)
+static cl_scope
+scope_of_table(const struct gw_portal *p, const struct cl_table *t)
+{
+	cl_scope scope = cl_scope_of(CL_PLACEMENT_CATALOG);
+	const struct cl_table **all;
+	uint32_t n;
+
+	if (!t->partitioning.strategy && !t->was_inherited)
+		return cl_scope_of(t->placement);
+	all = cl_descendants(p->arena, p->env.catalog, t, &n);
+	for (uint32_t i = 0; i < n; i++)
+		scope |= cl_scope_of(all[i]->placement);
+	return scope;
+}
+
+/* The placements that the portal's statement may read with its snapshot. */
+static cl_scope
+statement_scope(const struct gw_portal *p)
 {
 	const struct sql_prepared *pr = p->plan->prepared;
-	cl_scope scope = gw_block_scope(p, snap);
+	cl_scope scope = 0;
 
-	snap->first = snap->kind && may_restart(p) && !p->run->outer &&
-		      !pr->writes && !pr->locks && !pr->calls_routines &&
-		      !pr->calls_volatile;
-	snap->predicted = scope != CL_SCOPE_ALL;
-	if (snap->predicted) {
-		snap->scope = scope | gw_statement_scope(p);
-		gw_ceiling_begin(&snap->ceiling, s->w);
+	if (pr->utility || pr->has_side_effects || pr->calls_routines ||
+	    pr->fires_triggers)
+		return CL_SCOPE_ALL;
+	for (const struct sql_need *n = pr->needs; n; n = n->next) {
+		const struct cl_table *t =
+		    n->system ? NULL : cl_catalog_table(p->env.catalog, n->id);
+
+		if (t)
+			scope |= scope_of_table(p, t);
 	}
-	if (scope || !may_skip_round(p))
-		return gw_snapshot_take(snap, &p->stmt, p->arena, 0);
-	snap->lazy = snap->first;
-	snap->begun_us = p->run->begun_us;
-	gw_snapshot_guess(snap, &p->stmt);
-	return NULL;
+	return scope ? scope : CL_SCOPE_ALL;
 }
 
-static void
-schedule_ceiling(struct gw_snapshot *snap)
-{
-	if (snap->predicted && gw_snapshot_in_doubt(snap))
-		gw_ceiling_schedule(&snap->ceiling, snap->worker);
-}
-
+/* A block may go on to read any table, and cannot restart then. So its round
+ * covers all placements. */
 static struct err *
 begin_block(struct gw_session *s, struct gw_portal *p)
 {
 	struct gw_snapshot *snap = gw_snapshot_new(s->txn_arena, s->w);
-	struct err *e = stamp_block(s, p, snap);
+	struct err *e = gw_snapshot_take(snap, &p->stmt, p->arena, 0);
 	struct cl_catalog *catalog;
 
 	if (e) {
@@ -170,10 +177,6 @@ begin_block(struct gw_session *s, struct gw_portal *p)
 		return e;
 	}
 	snap->lasting = true;
-	/* A refusal only restarts such a first query. */
-	if (!snap->first)
-		schedule_ceiling(snap);
-	p->run->reads = gw_reads_mark(s->reads);
 	catalog = cl_catalog_ref(gw_catalog_now(s->w->catalog));
 	cl_catalog_keep(catalog, snap->arena);
 	snap->catalog = catalog;
@@ -201,9 +204,6 @@ gw_txn_snapshot_query(struct gw_session *s, struct gw_portal *p)
 	if (s->snapshot) {
 		p->stmt.snapshot = p->run->snapshot =
 		    gw_snapshot_ref(s->snapshot);
-		/* A serializable writer must expect 40001 in any case. */
-		if (s->reads && p->plan->prepared->writes)
-			gw_ceiling_cancel(&s->snapshot->ceiling);
 		if (p->stmt.consistency == CL_ONE)
 			p->stmt.consistency = CL_QUORUM;
 		return NULL;
@@ -215,11 +215,8 @@ gw_txn_snapshot_query(struct gw_session *s, struct gw_portal *p)
 	}
 	p->stmt.snapshot = p->run->snapshot = gw_snapshot_new(p->arena, s->w);
 	p->run->snapshot->lazy = may_restart(p) && may_skip_round(p);
-	p->run->snapshot->scope = gw_statement_scope(p);
+	p->run->snapshot->scope = statement_scope(p);
 	p->run->snapshot->uncapped = p->run->restarts > 1;
-	if (p->run->snapshot->lazy && p->plan->prepared->writes &&
-	    p->plan->prepared->calls_volatile)
-		gw_ceiling_begin(&p->run->snapshot->ceiling, s->w);
 	if (p->run->snapshot->lazy && p->run->begun_us) {
 		p->run->snapshot->begun_us = p->run->begun_us;
 		gw_snapshot_guess(p->run->snapshot, &p->stmt);
@@ -254,12 +251,6 @@ drop_attempt(struct gw_session *s, struct gw_portal *p)
 	if (snap->open && snap->uncertain && p->run->restarts == 1 &&
 	    gw_snapshots_are_local(s->w))
 		p->run->begun_us = snap->begun_us;
-	if (snap->first && snap->outdated) {
-		ASSERT(snap == s->snapshot);
-		gw_reads_cut(s->reads, p->run->reads);
-		gw_snapshot_unref(snap);
-		s->snapshot = NULL;
-	}
 	gw_txn_snapshot_drop(p);
 }
 
@@ -332,20 +323,6 @@ gw_txn_snapshot_error(struct gw_portal *p, struct err *e)
 		ERR(p->arena, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old"),
 		"Another session changed the table while the query was open."),
 	    "Retry the transaction. LOCK TABLE makes schema changes wait.");
-}
-
-void
-gw_txn_snapshot_statement_end(struct gw_session *s, const struct err *e)
-{
-	struct gw_snapshot *snap = s->snapshot;
-
-	if (!snap)
-		return;
-	schedule_ceiling(snap);
-	snap->first = snap->lazy = snap->open = false;
-	snap->failed |= e != NULL;
-	if (!s->reads)
-		gw_block_scope_widen(snap);
 }
 
 void

@@ -37,7 +37,5 @@ struct err *gw_txn_snapshot_error(struct gw_portal *p, struct err *e);
  * a snapshot of the past the role's access to the rows. May yield. */
 struct err *gw_txn_snapshot_check(
     struct gw_portal *p, const struct sql_prepared *query);
-/* After a statement, the block's snapshot can no longer be replaced. */
-void gw_txn_snapshot_statement_end(struct gw_session *s, const struct err *e);
 
 #endif

@@ -254,7 +254,7 @@ struct exported {
 #define EXPORTED_SERIALIZABLE 1u
 #define EXPORTED_READ_ONLY    2u
 #define EXPORTED_STRICT       4u /* an acknowledged commit may be above the stamp */
-/* The higher bits say by how much, if the snapshot has a ceiling. */
+/* The level 10 release may say by how much, in the higher bits. */
 #define EXPORTED_CEILING_SHIFT 8u
 
 static struct str
@@ -362,22 +362,6 @@ take_for_export(struct gw_session *s, struct arena *a, cl_stamp *stamp)
 	return NULL;
 }
 
-static uint64_t
-export_doubt(struct gw_snapshot *snap, const struct gw_stmt *s)
-{
-	uint64_t above;
-
-	if (gw_snapshot_in_doubt(snap))
-		gw_ceiling_find(&snap->ceiling, s);
-	if (!gw_snapshot_in_doubt(snap))
-		return 0;
-	above = snap->ceiling.stamp - snap->kept.stamp;
-	if (!snap->ceiling.stamp ||
-	    above > UINT64_MAX >> EXPORTED_CEILING_SHIFT)
-		return EXPORTED_STRICT;
-	return EXPORTED_STRICT | above << EXPORTED_CEILING_SHIFT;
-}
-
 struct err *
 gw_travel_export(struct gw_session *s, struct arena *a, struct str *id)
 {
@@ -388,14 +372,12 @@ gw_travel_export(struct gw_session *s, struct arena *a, struct str *id)
 	if (s->n_savepoints)
 		return ERR(a, ERRCODE_ACTIVE_SQL_TRANSACTION,
 		    "cannot export a snapshot from a subtransaction");
-	if (snap)
-		snap->exposed = CL_SCOPE_ALL;
 	if (snap && snap->lasting)
 		x.stamp = snap->kept.stamp;
 	else
 		TRY(take_for_export(s, a, &x.stamp));
-	if (snap && snap->lasting)
-		x.flags |= export_doubt(snap, s->stmt);
+	if (snap && snap->lasting && gw_snapshot_in_doubt(snap))
+		x.flags |= EXPORTED_STRICT;
 	if (s->txn != GW_TXN_IDLE && has_isolation(s, "serializable"))
 		x.flags |= EXPORTED_SERIALIZABLE;
 	if (gw_settings_derived(s->settings)->read_only)
@@ -457,7 +439,7 @@ gw_travel_import(struct gw_session *s, struct gw_portal *p)
 	gw_snapshot_fix(p->run->snapshot, x.stamp);
 	p->run->snapshot->capped = x.flags & EXPORTED_STRICT;
 	if (x.flags >> EXPORTED_CEILING_SHIFT && gw_snapshots_are_local(s->w))
-		p->run->snapshot->ceiling.stamp =
+		p->run->snapshot->ceiling =
 		    x.stamp + (x.flags >> EXPORTED_CEILING_SHIFT);
 	give_to_block(s, p);
 	return NULL;

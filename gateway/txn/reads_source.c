@@ -63,32 +63,52 @@ is_comparable(const struct gw_stmt *s, const struct cl_table *t)
 	       !t->series.window_us;
 }
 
+/* Records a scan of all of t. COMMIT cannot read the snapshot of a table that
+ * the transaction has created or altered, so its digest is taken now. */
+static struct err *
+note_table(struct reads_source *rs, struct arena *a, const struct cl_table *t)
+{
+	const struct sql_scan_req what = {.table = t, .in_snapshot = true};
+	const bool own = gw_is_own_change(rs->src.stmt, a, t->id);
+	struct gw_read_range *all;
+	uint64_t digest = 0;
+
+	if (own)
+		TRY(gw_scan_digest(rs->below, a, &what, &digest));
+	all = note_partial(rs, &what);
+	if (!all)
+		return NULL;
+	if (own) {
+		all->digest = digest;
+		all->n = all->omitted;
+		all->omitted = 0;
+	}
+	map_put(rs->reads->escalated, MAP_KEY(&t->id), all);
+	return NULL;
+}
+
 /* Once the read set is at its limit, a read from the snapshot counts as one of
- * its whole table. Returns whether it thus needs no entry of its own. */
-static bool
-escalate(struct reads_source *rs, struct arena *a, const struct sql_read *what)
+ * its whole table. *covered: it thus needs no entry of its own. May yield. */
+static struct err *
+escalate(struct reads_source *rs, struct arena *a, const struct sql_read *what,
+    bool *covered)
 {
 	const struct gw_stmt *s = rs->src.stmt;
 	const uint32_t *id = id_of(what->table);
 	struct gw_reads *r = rs->reads;
 	const struct cl_table *t;
-	struct gw_read_range *all;
 
+	*covered = false;
 	if (!what->in_snapshot || !is_comparable(s, what->table))
-		return false;
+		return NULL;
 	r->escalates = true;
 	if (r->full || r->n_rows + r->n_ranges < r->max)
-		return false;
-	if (map_get(r->escalated, MAP_KEY(id)))
-		return true;
+		return NULL;
 	t = cl_catalog_table(s->catalog, *id);
-	if (!t || !is_comparable(s, t) || gw_is_own_change(s, a, *id))
-		return false;
-	all = note_partial(
-	    rs, &(struct sql_scan_req){.table = t, .in_snapshot = true});
-	if (all)
-		map_put(r->escalated, MAP_KEY(id), all);
-	return all != NULL;
+	if (!map_get(r->escalated, MAP_KEY(id)) && t && is_comparable(s, t))
+		TRY(note_table(rs, a, t));
+	*covered = map_get(r->escalated, MAP_KEY(id)) != NULL;
+	return NULL;
 }
 
 /* A writer's lookup of its row's entry during a build. The backfill may change
@@ -107,6 +127,7 @@ reads_get(struct sql_source *s, struct arena *a, const struct sql_get_req *what,
     const struct str *keys, size_t n, struct sql_row *rows, bool *found)
 {
 	struct reads_source *rs = reads_source_of(s);
+	bool covered;
 
 	note_query(rs->reads, &what->read);
 	/* A row that the filter rejects is not found, and has its stamp. */
@@ -126,10 +147,14 @@ reads_get(struct sql_source *s, struct arena *a, const struct sql_get_req *what,
 		if (found[i] && what->rewrites && !what->lock.strength &&
 		    !what->in_snapshot)
 			continue;
-		if (!what->in_snapshot || what->lock.strength || what->rewrites)
+		if (!what->in_snapshot || what->lock.strength ||
+		    what->rewrites) {
 			TRY(gw_reads_row(
 			    rs->reads, a, what->table, keys[i], rows[i].stamp));
-		else if (!escalate(rs, a, &what->read))
+			continue;
+		}
+		TRY(escalate(rs, a, &what->read, &covered));
+		if (!covered)
 			TRY(gw_reads_values(rs->reads, a, what, keys[i],
 			    rows[i].stamp, found[i] ? rows[i].vals : NULL));
 	}
@@ -211,7 +236,7 @@ reads_scan_open(struct sql_source *s, struct arena *a,
 	struct arena *own = arena_new(a, "remembered scan");
 	struct sql_scan *sc = NEW(own, struct sql_scan);
 	struct err *e;
-	bool partial;
+	bool partial, covered;
 
 	*out = NULL;
 	note_query(rs->reads, &what->read);
@@ -219,12 +244,15 @@ reads_scan_open(struct sql_source *s, struct arena *a,
 	sc->arena = own;
 	sc->req = *what;
 	partial = restrict_request(rs, &sc->req);
-	e = rs->below->ops->scan_open(rs->below, a, &sc->req, &sc->below);
+	e = escalate(rs, a, &what->read, &covered);
+	if (!e)
+		e = rs->below->ops->scan_open(
+		    rs->below, a, &sc->req, &sc->below);
 	if (e) {
 		reads_scan_close(sc);
 		return e;
 	}
-	if (!escalate(rs, a, &what->read))
+	if (!covered)
 		sc->range = partial ? note_partial(rs, &sc->req)
 				    : gw_reads_range(rs->reads, &sc->req);
 	*out = sc;
@@ -302,12 +330,14 @@ reads_scan_count(struct sql_source *s, struct arena *a,
 {
 	struct reads_source *rs = reads_source_of(s);
 	struct sql_scan_req req = *what;
+	bool covered;
 
 	if (what->limit || !may_summarize(rs, what))
 		return count_here(s, a, what, count);
 	req.ordered = false;
 	note_query(rs->reads, &what->read);
-	if (!escalate(rs, a, &what->read))
+	TRY(escalate(rs, a, &what->read, &covered));
+	if (!covered)
 		note_partial(rs, &req);
 	return rs->below->ops->scan_count(rs->below, a, what, count);
 }

@@ -521,16 +521,40 @@ def rows_that_nodes_summarize_are_validated():
     equal(run(watch, "select n from ser_mark"), [(len(SUMMARIES),)])
 
 
+def lookups(name):
+    """More than the read set holds, even with its reserve."""
+    return "".join(f"select n from {name} where id = any (array("
+                   f"select generate_series({first}, {first + 999})));"
+                   for first in range(0, 201000, 1000))
+
+
+@claim
+def lookups_in_a_table_with_own_schema_changes_are_validated():
+    watch = large_table()
+    table("ser_mark", "id int primary key, n int", [(1, 0)])
+    a = connect()
+    mark = "update ser_mark set n = n + 1 where id = 1"
+    check(commits(a, "create table ser_own (id int primary key, n int)",
+                  "insert into ser_own values (1, 1)", lookups("ser_own"),
+                  "insert into ser_own values (2, 1)", mark), "created")
+    run(watch, "drop table ser_own")
+    for change in "add note text", "alter n type bigint":
+        check(commits(a, "alter table ser_large " + change, lookups("ser_large"),
+                      "update ser_large set n = 2 where id = 1", mark), change)
+    run(a, "select 1")
+    check(commits(connect(), "select n from ser_mark where id = 1",
+                  "insert into ser_large values (200999)"))
+    check(not commits(a, "alter table ser_large add more text", lookups("ser_large"),
+                      mark), "a row that the snapshot lacks")
+
+
 @claim
 def more_lookups_than_the_read_set_holds_are_validated():
     large_table()
     table("ser_mark", "id int primary key, n int", [(1, 0)])
     table("ser_late", "id int primary key, name text unique", [(1, "a")])
     a, b = connect(), connect()
-    reads = "".join("select n from ser_large where id = any (array("
-                    f"select generate_series({first}, {first + 999})));"
-                    for first in range(0, 101000, 1000))
-    reads += "select id from ser_late where name = 'b'"
+    reads = lookups("ser_large") + "select id from ser_late where name = 'b'"
     mark = "update ser_mark set n = n + 1 where id = 1"
     check(commits(a, reads, mark), "without a conflict")
     for change in ("insert into ser_large values (100999)",

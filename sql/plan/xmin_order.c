@@ -2,6 +2,7 @@
 
 #include "cluster/system_column.h"
 #include "expr/scalar/system_types.h"
+#include "sql/bind/compatibility.h"
 #include "sql/plan/condition.h"
 
 /* Subqueries can use each column of the next one many times. */
@@ -319,6 +320,16 @@ uses_order(const struct sql_bind *b, const struct sql_query *q)
 	       (q->windows && windows_compare(group, q->windows));
 }
 
+/* The check changes no meaning, so stored SQL follows the session too. */
+static bool
+predates_check(const struct sql_bind *b)
+{
+	struct sql_env env = *b->env;
+
+	env.stored = NULL;
+	return sql_written_for(b->arena, &env, SQL_RELEASE_9);
+}
+
 struct err *
 sql_check_xmin_order(const struct sql_bind *b, const struct sql_plan *plan)
 {
@@ -336,7 +347,7 @@ sql_check_xmin_order(const struct sql_bind *b, const struct sql_plan *plan)
 			uses_order(b, nested->ctes[i]->change->query);
 	for (uint32_t i = 0; !found && i < b->nest.n_queries; i++)
 		found = uses_order(b, b->nest.queries[i]);
-	if (!found)
+	if (!found || predates_check(b))
 		return NULL;
 	return err_hint(ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 			    "values of xmin can only be compared for equality"),

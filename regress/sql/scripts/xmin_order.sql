@@ -44,3 +44,12 @@ select id from t where number(xmin) in (select version from versions) and (selec
 prepare save as update t set id = 2 where id > 0 and xmin = $1 returning id;
 execute save(:'version');
 execute save(:'version');
+
+-- The level 9 release ran such queries, which are right if any order will do.
+set skaidb.compatibility_level = 9;
+create view sorted as select id from versions order by version;
+table sorted;
+select id from t where xmin::text::bigint >= 0 order by xmin::text;
+select max(version) = min(version) from versions;
+reset skaidb.compatibility_level;
+select max(version) = min(version) from versions;

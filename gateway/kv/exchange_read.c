@@ -1,6 +1,5 @@
 /* Reads the output of the last step, one piece ahead, and merges sorted runs.
- * It returns no row before every source has sent its first piece, so a small
- * result cannot be lost halfway. */
+ */
 #include "base/heap.h"
 #include "gateway/kv/exchange_int.h"
 

@@ -10,6 +10,7 @@ import psycopg2
 
 from lib import LONG, Cluster, free_ports, long_claim, main
 from claims import check, claim, equal, wait_for
+import pgwire
 from preload import preload
 from sick_cluster import FREE_BYTES
 
@@ -237,6 +238,31 @@ def the_gateway_finishes_when_a_node_dies() -> None:
         c.wait_clean()
         equal(c.query(ALWAYS + sql), want)
         equal(c.counts(), (2, 1))
+
+
+@claim
+def a_node_may_die_while_rows_are_returned() -> None:
+    """The result is far larger than the sockets' buffers."""
+    sql = "select x.id, repeat(y.pad, 20) from x join y on x.id % 20 = y.id % 20"
+    with Nodes() as c:
+        reader = pgwire.Conn("127.0.0.1", c.port, timeout=120, user="postgres")
+        reader.send(pgwire.message("Q", pgwire.string(ALWAYS + sql)))
+        answer = reader.until("D")
+        c.nodes[1].kill()
+        answer += reader.until_ready()
+        check(not pgwire.error(answer), pgwire.error(answer))
+        equal(sorted(int(row[0]) for row in pgwire.rows(answer)),
+              sorted(list(range(1, 1501)) * 50))
+        equal(c.counts(), (1, 0))
+
+
+@claim
+def the_nodes_keep_a_result_beyond_the_gateways_room() -> None:
+    with Nodes(SKAIDB_TEMP_FILE_LIMIT="1MB") as c:
+        cursor = c.connect().cursor()
+        cursor.execute("set work_mem = '1MB'")
+        compare(cursor, "select x.id, y.pad from x join y on x.id % 20 = y.id % 20")
+        equal(c.counts(), (1, 0))
 
 
 @claim

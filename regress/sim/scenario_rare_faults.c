@@ -154,7 +154,7 @@ is_distinct(const struct sim_pg_result *r)
 /* The query has no ORDER BY, because a sorted run of a simulated node fits into
  * one piece, and the gateway returns no row before it has each first piece. */
 static void
-exchange_lost_halfway(struct script *s)
+lose_exchange(struct script *s, bool fits)
 {
 	struct script_session *reader = script_session(s);
 	const struct sim_pg_result *r;
@@ -167,6 +167,8 @@ exchange_lost_halfway(struct script *s)
 		"FROM generate_series(2, %u) k",
 		ROWS));
 	script_run(s, reader, "SET skaidb.repartition = always");
+	script_run(
+	    s, reader, fits ? "SET work_mem = 8192" : "SET work_mem = 64");
 	s->held.when = is_request_for_piece;
 	run_until_sent(s, reader,
 	    "SELECT v, x.pad FROM wide x JOIN wide y USING (v)",
@@ -181,8 +183,24 @@ exchange_lost_halfway(struct script *s)
 		    "%s: a join of %u rows has lost or repeated some, and "
 		    "returned %u",
 		    s->name, ROWS, r->n_rows);
+	else if (fits && r->n_rows && r->status != SIM_PG_OK)
+		run_fail(s->client->run, "%s: a join failed after %u rows",
+		    s->name, r->n_rows);
 	else
-		s->abandoned = r->n_rows == 0 || r->n_rows == ROWS;
+		s->abandoned = r->n_rows == 0 || (!fits && r->n_rows == ROWS);
+}
+
+static void
+exchange_lost_while_stored(struct script *s)
+{
+	lose_exchange(s, true);
+}
+
+/* A simulated gateway has no temporary files, so the nodes keep most rows. */
+static void
+exchange_lost_halfway(struct script *s)
+{
+	lose_exchange(s, false);
 }
 
 /* ---- a scrub that finds two of three replicas corrupt ---- */
@@ -524,6 +542,7 @@ work(struct client *c)
 	static const struct named_script scripts[] = {
 	    NAMED_SCRIPT(adopted_during_rebuild),
 	    NAMED_SCRIPT(sound_replica_lags),
+	    NAMED_SCRIPT(exchange_lost_while_stored),
 	    NAMED_SCRIPT(exchange_lost_halfway),
 	    NAMED_SCRIPT(only_corrupt_replicas_have_the_log),
 	    NAMED_SCRIPT(relays_fail)};

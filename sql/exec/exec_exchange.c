@@ -1,12 +1,13 @@
 /* Carries out a repartitioned plan (plan/repartition.h), one stage after the
- * other. All stages end before the first row is returned, so until then the
- * gateway can still do the work itself. */
+ * other. The result reaches the gateway before its first row is returned, so
+ * the gateway can do the work itself whenever a node fails. */
 #include <inttypes.h>
 
 #include "base/mutate.h"
 #include "base/probe.h"
 #include "sql/exec/build.h"
 #include "sql/exec/meter.h"
+#include "sql/exec/spill/store.h"
 #include "sql/plan/repartition.h"
 
 /* An input of a join with at most so many rows, and a tenth of its estimate,
@@ -29,7 +30,12 @@ struct gather {
 	struct stage *root;
 	struct arena *arena;           /* of the exchange */
 	struct sql_exchange *exchange; /* NULL unless it is open */
+	/* The result is the stored rows, then `vals` if it is pending, and then
+	 * the rest of an open exchange. */
+	struct arena *store_arena;
+	struct sql_reader *stored;
 	struct val *vals;
+	bool pending;
 };
 
 /* ---- stages ---- */
@@ -144,26 +150,67 @@ gather_close(struct sql_node *n)
 	g->exchange = NULL;
 }
 
+/* Makes the next row pending, or closes the exchange after the last one. */
+static struct err *
+receive(struct gather *g)
+{
+	arena_reset(g->node.scratch);
+	TRY(g->exchange->ops->next(
+	    g->root->stream, g->node.scratch, g->vals, &g->pending));
+	if (!g->pending) {
+		gather_close(&g->node);
+		arena_reset(g->arena);
+	}
+	return NULL;
+}
+
+/* Stores as much of the result as fits; the nodes keep the rest. The store has
+ * its own file, so it leaves temp_file_limit to the rest of the statement. */
+static struct err *
+store_result(struct gather *g)
+{
+	const struct ex_program *p = g->root->plan->step.output;
+	struct sql_exec *x = g->node.x;
+	struct arena *a = g->store_arena;
+	struct sql_temp *temp = sql_temp_new(a, x->env);
+	struct sql_store *store = sql_store_new(temp, a, p->n_keys + p->n_aggs);
+
+	g->stored = sql_reader_new(store);
+	for (;;) {
+		TRY(sql_tick(x));
+		TRY(receive(g));
+		if (!g->pending || mutate("exchange_result_not_stored"))
+			return NULL;
+		if (arena_bytes(a) > sql_temp_work_mem(temp) &&
+		    !sql_temp_should_spill(temp, arena_bytes(a)))
+			return NULL;
+		if (sql_store_add(store, g->vals))
+			return NULL;
+	}
+}
+
 static struct err *
 next_from_nodes(struct gather *g, struct val **row)
 {
 	const struct ex_program *p = g->root->plan->step.output;
-	struct val *flat = g->plan->u.exchange->flat;
-	bool more;
+	struct val *flat = g->plan->u.exchange->flat, *vals;
 
-	arena_reset(g->node.scratch);
 	TRY(sql_tick(g->node.x));
-	TRY(g->exchange->ops->next(
-	    g->root->stream, g->node.scratch, g->vals, &more));
-	if (!more) {
+	TRY(sql_reader_next(g->stored, &vals));
+	if (!vals && !g->pending && g->exchange)
+		TRY(receive(g));
+	if (!vals && g->pending) {
+		vals = g->vals;
+		g->pending = false;
+	}
+	if (!vals) {
 		g->state = ENDED;
-		gather_close(&g->node);
-		arena_reset(g->arena);
+		arena_reset(g->store_arena);
 		return NULL;
 	}
 	for (uint32_t i = 0; flat && i < p->n_keys; i++)
-		flat[p->keys[i].e->u.col] = g->vals[i];
-	*row = flat ? flat : g->vals;
+		flat[p->keys[i].e->u.col] = vals[i];
+	*row = flat ? flat : vals;
 	return NULL;
 }
 
@@ -193,6 +240,7 @@ run_at_gateway(struct gather *g, struct val **row)
 		    arena_strdup(x->arena, g->exchange->lost));
 	gather_close(&g->node);
 	arena_reset(g->arena);
+	arena_reset(g->store_arena);
 	x->exchange_lost = true;
 	g->state = AT_GATEWAY;
 	TRY(r->replans_groups ? sql_plan_groups(x, g->plan->query, &source)
@@ -219,8 +267,10 @@ start(struct gather *g, struct val **row)
 		    arena_printf(x->arena, "%u", at->n_nodes));
 	e = run_stage(at, g->root, 0);
 	if (!e)
-		e = next_from_nodes(g, row);
-	return e && at->lost ? run_at_gateway(g, row) : e;
+		e = store_result(g);
+	if (!e)
+		return next_from_nodes(g, row);
+	return at->lost ? run_at_gateway(g, row) : e;
 }
 
 static struct err *
@@ -234,7 +284,8 @@ gather_next(struct sql_node *n, struct val **row)
 	if (g->state != AT_NODES)
 		return g->state == ENDED ? NULL : sql_pull(n->left, row);
 	e = next_from_nodes(g, row);
-	return e && g->exchange->lost && mutate("exchange_redone_after_rows")
+	return e && g->exchange && g->exchange->lost &&
+		       mutate("exchange_redone_after_rows")
 		   ? run_at_gateway(g, row)
 		   : e;
 }
@@ -321,6 +372,7 @@ sql_build_exchange(
 	g->node.close = gather_close;
 	g->plan = plan;
 	g->arena = arena_new(x->arena, "exchange");
+	g->store_arena = arena_new(x->arena, "exchange result");
 	g->vals = NEW_N(x->arena, struct val,
 	    last->output->n_keys + last->output->n_aggs + 1);
 	for (uint32_t i = 0; r->flat && i < plan->query->width; i++)

@@ -310,12 +310,12 @@ static const struct ex_type tid = {.oid = EX_TID,
 
 static const struct ex_type *const types[] = {&tid};
 static const struct ex_func funcs[] = {
-    FN_SAFE(1292, "tideq", tid_eq, EX_BOOL, EX_TID, EX_TID),
-    FN_SAFE(1265, "tidne", tid_ne, EX_BOOL, EX_TID, EX_TID),
-    FN_SAFE(2791, "tidlt", tid_lt, EX_BOOL, EX_TID, EX_TID),
-    FN_SAFE(2793, "tidle", tid_le, EX_BOOL, EX_TID, EX_TID),
-    FN_SAFE(2790, "tidgt", tid_gt, EX_BOOL, EX_TID, EX_TID),
-    FN_SAFE(2792, "tidge", tid_ge, EX_BOOL, EX_TID, EX_TID),
+    FN_ROBUST(1292, "tideq", tid_eq, EX_BOOL, EX_TID, EX_TID),
+    FN_ROBUST(1265, "tidne", tid_ne, EX_BOOL, EX_TID, EX_TID),
+    FN_ROBUST(2791, "tidlt", tid_lt, EX_BOOL, EX_TID, EX_TID),
+    FN_ROBUST(2793, "tidle", tid_le, EX_BOOL, EX_TID, EX_TID),
+    FN_ROBUST(2790, "tidgt", tid_gt, EX_BOOL, EX_TID, EX_TID),
+    FN_ROBUST(2792, "tidge", tid_ge, EX_BOOL, EX_TID, EX_TID),
 };
 static const struct ex_op ops[] = {
     ORDER_OPS(EX_TID, 1292, 1265, 2791, 2793, 2790, 2792),

@@ -1,9 +1,11 @@
 #include "sql/rewrite/leakproof.h"
 
+#include "expr/func.h"
 #include "expr/property.h"
 
 /* Deeper expressions count as leaking. */
 #define DEPTH_MAX 64
+#define FN_TID_EQ 1292u
 
 static bool
 is_column_ev(const struct expr *e, void *arg)
@@ -31,10 +33,43 @@ is_leakproof(const struct expr *e, unsigned depth)
 	return true;
 }
 
+static bool
+is_tid_equality(const struct expr *e)
+{
+	return e->node == EX_CALL && e->u.func->id == FN_TID_EQ &&
+	       is_leakproof(e->args[0], 1) && is_leakproof(e->args[1], 1);
+}
+
+/* A comparison with a stale row id fails. But this condition chooses the rows
+ * to read (plan/plan_tid.h), so it fails before any row has been read. */
+static bool
+is_tid_lookup(const struct expr *e)
+{
+	const struct sql_sub *sub = sql_sub_of(e);
+
+	if (e->node == EX_ANY_OF)
+		return e->args[0]->node == EX_COLUMN &&
+		       is_tid_equality(e->args[2]) &&
+		       !sql_expr_any(e->args[1], is_column_ev, NULL);
+	if (sub)
+		return sub->kind == SQL_SUB_ANY && e->n_args == 1 &&
+		       e->args[0]->node == EX_COLUMN &&
+		       is_tid_equality(sub->test);
+	for (int i = 0; i < 2 && is_tid_equality(e); i++)
+		if (e->args[i]->node == EX_COLUMN &&
+		    !sql_expr_any(e->args[1 - i], is_column_ev, NULL))
+			return true;
+	return false;
+}
+
 bool
 sql_is_leakproof(const struct expr *e)
 {
-	return is_leakproof(e, 0);
+	bool looks_up = e->node == EX_OR || is_tid_lookup(e);
+
+	for (uint32_t i = 0; looks_up && e->node == EX_OR && i < e->n_args; i++)
+		looks_up = is_tid_lookup(e->args[i]);
+	return looks_up || is_leakproof(e, 0);
 }
 
 static struct expr *

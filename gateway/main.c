@@ -13,6 +13,7 @@
 #include "gateway/server.h"
 #include "gateway/session/statement_log.h"
 #include "gateway/worker/pin.h"
+#include "gateway/worker/pin_file.h"
 
 #define KEY_FILE_MAX 4096
 
@@ -26,6 +27,10 @@ static const struct conf_item items[] = {
     {"cluster.id", CONF_TEXT, "", 0, 0, "ID",
 	"Id of the cluster to serve, 32 hexadecimal digits; nodes of other "
 	"clusters are refused. Empty: the cluster that most seeds belong to."},
+    {"cluster.id_file", CONF_TEXT, "", 0, 0, "FILE",
+	"File in which the gateway records its cluster's id, unless cluster.id "
+	"is set. At later starts, only a majority of the seeds can make it "
+	"serve another cluster."},
     GW_SERVER_ITEMS,
     GW_LOG_ITEMS,
     CL_STORED_SETTINGS_ITEM,
@@ -60,13 +65,27 @@ key_load(struct arena *a, const char *path, struct str *key)
 }
 
 static struct err *
-pin_cluster(struct arena *a, const char *setting, struct gw_pin **pin)
+use_id_file(struct arena *a, const struct conf *c, struct gw_pin *pin)
 {
+	struct gw_pin_file *file = NEW(a, struct gw_pin_file);
+
+	file->path = conf_text(c, "cluster.id_file");
+	file->seeds = conf_text(c, "seeds");
+	if (!*file->path)
+		return NULL;
+	gw_pin_use_file(pin, file);
+	return gw_pin_file_load(file, a);
+}
+
+static struct err *
+pin_cluster(struct arena *a, const struct conf *c, struct gw_pin **pin)
+{
+	const char *setting = conf_text(c, "cluster.id");
 	uint8_t id[CL_CLUSTER_ID];
 
 	*pin = gw_pin_new(a);
 	if (!*setting)
-		return NULL;
+		return use_id_file(a, c, *pin);
 	TRY(cl_cluster_id_parse(a, setting, id));
 	(void)gw_pin_set(*pin, id);
 	return NULL;
@@ -85,7 +104,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "no storage nodes to contact: the setting seeds is empty");
 	TRY(key_load(a, conf_text(c, "cluster.key_file"), &sc.worker.peer.key));
-	TRY(pin_cluster(a, conf_text(c, "cluster.id"), &sc.worker.peer.pin));
+	TRY(pin_cluster(a, c, &sc.worker.peer.pin));
 	p->world = world_real_new("gateway", NULL);
 	cl_key_file_check(p->world, conf_text(c, "cluster.key_file"));
 	TRY(gw_auth_open(p->world, a, c, &sc.worker.auth));

@@ -47,6 +47,7 @@ services:
     environment:
       SKAIDB_CLUSTER_KEY: ${SKAIDB_CLUSTER_KEY:?64 hexadecimal digits}
       SKAIDB_SEEDS: node1:7433,node2:7433,node3:7433
+      SKAIDB_CLUSTER_ID_FILE: /var/tmp/cluster.id
       POSTGRES_USER: ${POSTGRES_USER:-postgres}
       POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:?a password for the superuser}
       POSTGRES_DB: ${POSTGRES_DB:-}

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "gateway/worker/peer_int.h"
+#include "gateway/worker/pin_file.h"
 
 /* How long silent seeds are waited for after the first answer. */
 #define PATIENCE_US  2000000u
@@ -15,7 +16,8 @@ enum pin_state { PIN_OPEN, PIN_WRITING, PIN_SET };
 
 struct gw_pin {
 	_Atomic int state;
-	_Atomic bool tie_logged;
+	_Atomic bool doubt_logged;
+	const struct gw_pin_file *file; /* or NULL */
 	uint8_t id[CL_CLUSTER_ID];
 };
 
@@ -46,11 +48,18 @@ gw_pin_get(const struct gw_pin *pin, uint8_t id[CL_CLUSTER_ID])
 	return true;
 }
 
+void
+gw_pin_use_file(struct gw_pin *pin, const struct gw_pin_file *file)
+{
+	pin->file = file;
+}
+
 /* ---- the vote ---- */
 
 struct vote {
 	struct gw_peers *peers;
 	struct arena *arena;
+	const struct gw_pin_file *file;
 	const struct str *addrs;
 	struct cl_seed *seeds;
 	size_t n;
@@ -84,21 +93,49 @@ decide(struct vote *v, const struct cl_seed_vote *r)
 	    "peer", "cluster_chosen", "cluster=%s seeds=\"%s\"",
 	    cl_cluster_id_text(v->arena, r->cluster),
 	    cl_seeds_text(v->arena, v->seeds, v->n));
+	if (v->file && 2 * r->votes > v->n)
+		gw_pin_file_save(v->file, w, r->cluster);
 }
 
-/* The seeds are asked again, so that the operator can end the tie by stopping
- * the wrong node. */
-static void
-tied(struct vote *v)
+/* Whether the answers so far are too few to choose a cluster. Only a majority
+ * of all seeds overrules the file, as after a restore. */
+static bool
+is_in_doubt(const struct vote *v, const struct cl_seed_vote *r)
 {
-	struct world *w = v->peers->world;
+	return r->tied ||
+	       (v->file && v->file->known && 2 * r->votes <= v->n &&
+		   memcmp(r->cluster, v->file->cluster, CL_CLUSTER_ID) != 0);
+}
 
-	if (!atomic_exchange(&v->peers->conf.pin->tie_logged, true))
-		LOG(w, LOG_ERROR, "peer", "seeds_disagree",
+static void
+log_doubt(const struct vote *v, const struct cl_seed_vote *r)
+{
+	const char *seeds = cl_seeds_text(v->arena, v->seeds, v->n);
+
+	if (r->tied)
+		LOG(v->peers->world, LOG_ERROR, "peer", "seeds_disagree",
 		    "seeds=\"%s\" why=\"the seeds belong to different "
 		    "clusters, so this gateway serves none of them: correct "
 		    "the setting seeds, or set cluster.id\"",
-		    cl_seeds_text(v->arena, v->seeds, v->n));
+		    seeds);
+	else
+		LOG(v->peers->world, LOG_ERROR, "peer", "cluster_changed",
+		    "seeds=\"%s\" why=\"this gateway last served cluster %s, "
+		    "and waits for more seeds\" hint=\"to serve the new "
+		    "cluster now, delete %s and restart\"",
+		    seeds, cl_cluster_id_text(v->arena, v->file->cluster),
+		    v->file->path);
+}
+
+/* The seeds are asked again, so that the operator can end the doubt by stopping
+ * the wrong node. */
+static void
+ask_again(struct vote *v, const struct cl_seed_vote *r)
+{
+	struct world *w = v->peers->world;
+
+	if (!atomic_exchange(&v->peers->conf.pin->doubt_logged, true))
+		log_doubt(v, r);
 	(void)fiber_sleep(w, world_mono_us(w) + TIE_PAUSE_US);
 	for (size_t i = 0; i < v->n; i++)
 		gw_peers_at(v->peers, v->addrs[i], 0)->voted = false;
@@ -113,6 +150,7 @@ gw_pin_choose(struct gw_peers *ps, const struct str *seeds, size_t n_seeds,
 
 	if (!ps->conf.pin)
 		return;
+	v.file = ps->conf.pin->file;
 	v.arena = arena_new(ps->arena, "seed vote");
 	v.seeds = NEW_N(v.arena, struct cl_seed, n_seeds);
 	while (!*stop && !gw_pin_get(ps->conf.pin, ps->cluster)) {
@@ -124,8 +162,8 @@ gw_pin_choose(struct gw_peers *ps, const struct str *seeds, size_t n_seeds,
 			first_us = now;
 		over = 2 * r.votes > n_seeds || r.answers == n_seeds ||
 		       (first_us && now - first_us >= PATIENCE_US);
-		if (over && r.tied) {
-			tied(&v);
+		if (over && is_in_doubt(&v, &r)) {
+			ask_again(&v, &r);
 			first_us = 0;
 			continue;
 		}

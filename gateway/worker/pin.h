@@ -8,6 +8,7 @@
 #include "gateway/worker/peer.h"
 
 struct gw_pin;
+struct gw_pin_file;
 
 /* The pin must outlive the workers. Any thread may use it. */
 struct gw_pin *gw_pin_new(struct arena *a);
@@ -15,11 +16,13 @@ struct gw_pin *gw_pin_new(struct arena *a);
 bool gw_pin_set(struct gw_pin *pin, const uint8_t id[CL_CLUSTER_ID]);
 /* Returns false if the pin is not set yet. */
 bool gw_pin_get(const struct gw_pin *pin, uint8_t id[CL_CLUSTER_ID]);
+/* Before the workers start: makes the pin remember its cluster in a file. */
+void gw_pin_use_file(struct gw_pin *pin, const struct gw_pin_file *file);
 
 /* In a fiber: asks the seeds for their cluster until the pin is set, by this
  * worker or another, or until *stop is true. A majority of the seeds decides at
  * once. Otherwise the seeds that answer within a short time decide, unless they
- * are tied. */
+ * are tied or the file names another cluster. */
 void gw_pin_choose(struct gw_peers *ps, const struct str *seeds, size_t n_seeds,
     const bool *stop);
 

@@ -120,6 +120,36 @@ def a_gateway_serves_one_cluster_when_a_seed_is_initialized_again():
 
 
 @claim
+def a_gateway_remembers_its_cluster_until_most_seeds_disagree():
+    with Programs() as ps:
+        (a, b, c), _ = three_nodes(ps)
+        path = os.path.join(ps.dir, "id")
+        option = "--cluster-id-file=" + path
+
+        def records(node):
+            wait_for(lambda: os.path.exists(path) and open(path).read()
+                     == "skaidb cluster 1\n%s\n%s\n" % (node.cluster, ps.addrs("abc")),
+                     60, "the id is recorded")
+        ps.gateway("abc", option)
+        records(a)
+        b.kill()
+        c.kill()
+        ps.lose(a, "a")
+        a = ps.serve("a", "--init")
+        waiting = ps.gateway("abc", option)
+        logged(waiting, "event=cluster_changed")
+        b.start()
+        c.start()
+        equal(sees_table(waiting), {True})
+        ps.lose(b, "b")
+        ps.serve("b", "--join=" + ps.addr["a"])
+        equal(sees_table(ps.gateway("abc", option)), {False})
+        records(a)
+        status, said = waiting.run(replace={"--cluster-id-file": ps.dir + "/key"})
+        check(status and "unknown format" in said, said)
+
+
+@claim
 def a_node_joins_the_cluster_of_most_addresses_and_forms_no_second_one():
     with Programs() as ps:
         (a, b, _), _ = three_nodes(ps)

@@ -48,6 +48,7 @@ spec:
               valueFrom:
                 configMapKeyRef: {name: skaidb, key: nodes}
             - {name: SKAIDB_CLUSTER_KEY_FILE, value: /etc/skaidb/cluster.key}
+            - {name: SKAIDB_CLUSTER_ID_FILE, value: /var/tmp/cluster.id}
             - {name: SKAIDB_HTTP_AUTH, value: "on"}
             # The time that the service takes to drop a stopping gateway.
             - {name: SKAIDB_DRAIN_DELAY, value: 5s}

@@ -64,6 +64,34 @@ conf_rule_find(const struct conf_rule *rules, const char *name)
 	return NULL;
 }
 
+const char *
+conf_unit_warning(
+    struct arena *a, const struct conf_item *item, const char *text)
+{
+	int64_t number;
+
+	if ((item->kind != CONF_BYTES && item->kind != CONF_DURATION) ||
+	    text[strspn(text, "0123456789.+ \t")] ||
+	    conf_check(a, item, NULL, &(const char *){text}, &number) ||
+	    !number)
+		return NULL;
+	return arena_printf(a, "%s = %s has no unit, and is taken as %s",
+	    item->name, text, item->kind == CONF_BYTES ? "bytes" : "seconds");
+}
+
+static void
+log_missing_unit(
+    struct arena *a, const struct conf_item *item, const struct value *v)
+{
+	const char *warning = v->origin == CONF_FROM_DEFAULT
+				  ? NULL
+				  : conf_unit_warning(a, item, v->text);
+
+	if (warning)
+		LOG(NULL, LOG_WARN, "settings", "no_unit",
+		    "source=\"%s\" message=\"%s\"", v->source, warning);
+}
+
 static void
 destroy(void *arg)
 {
@@ -90,6 +118,8 @@ conf_manage(struct conf *c, const struct conf_policy *policy)
 		    .rule = conf_rule_find(policy->rules, c->items[i].name),
 		    .local = c->values[i],
 		    .initial = c->values[i].number};
+	for (size_t i = 0; i < c->count; i++)
+		log_missing_unit(c->arena, &c->items[i], &c->values[i]);
 	o->texts = arena_new(NULL, "option values");
 	o->inputs = arena_new(NULL, "stored options");
 	pthread_mutexattr_init(&recursive);
@@ -146,8 +176,8 @@ vet(const struct conf *c, struct arena *a, size_t i, struct value *v,
 	return NULL;
 }
 
-static const char *
-stored_text(struct arena *a, struct str list, const char *name)
+const char *
+conf_stored_text(struct arena *a, struct str list, const char *name)
 {
 	struct str prefix = str_c(arena_printf(a, "%s=", name));
 
@@ -214,7 +244,7 @@ resolve(const struct conf *c, struct arena *a, size_t i, bool starting)
 	struct conf_online *o = c->online;
 	const struct conf_item *item = &c->items[i];
 	struct option *x = &o->options[i];
-	struct value want = {.text = stored_text(a, o->stored, item->name),
+	struct value want = {.text = conf_stored_text(a, o->stored, item->name),
 	    .source = CONF_CLUSTER_SOURCE,
 	    .origin = CONF_FROM_CLUSTER};
 	bool needs_restart = true, was_pending = x->pending, same;
@@ -314,6 +344,45 @@ read_locked(const struct conf *c, const struct value *shared)
 	return v;
 }
 
+static struct value
+local_value(
+    const struct conf *c, const char *name, const struct conf_item **item)
+{
+	size_t i = 0;
+
+	while (i < c->count && strcmp(c->items[i].name, name) != 0)
+		i++;
+	ASSERT(i < c->count);
+	*item = &c->items[i];
+	return read_locked(
+	    c, c->online ? &c->online->options[i].local : &c->values[i]);
+}
+
+bool
+conf_takes_stored(const struct conf *c, const char *name)
+{
+	const struct conf_item *item;
+	const struct value local = local_value(c, name, &item);
+
+	return conf_uses_stored(c) && !is_pinned(&local);
+}
+
+int64_t
+conf_int_under(
+    const struct conf *c, struct str list, const char *name, int64_t *local)
+{
+	struct arena *a = arena_new(NULL, "stored option");
+	const char *text = conf_stored_text(a, list, name);
+	const struct conf_item *item;
+	int64_t number;
+
+	*local = local_value(c, name, &item).number;
+	if (!text || conf_check(a, item, NULL, &text, &number))
+		number = *local;
+	arena_free(a);
+	return number;
+}
+
 /* Checks the values that differ from those that the file had before. */
 static struct err *
 vet_file(const struct conf *c, struct arena *a, const struct value *file)
@@ -358,6 +427,8 @@ conf_reload(const struct conf *c, struct arena *a)
 		return NULL;
 	TRY(conf_read_file(c, a, &file));
 	TRY(vet_file(c, a, file));
+	for (size_t i = 0; i < c->count; i++)
+		log_missing_unit(a, &c->items[i], &file[i]);
 	conf_lock(c);
 	take_file(c, file);
 	conf_unlock(c);

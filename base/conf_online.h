@@ -45,6 +45,14 @@ struct err *conf_check(struct arena *a, const struct conf_item *item,
 const char *conf_number_text(
     struct arena *a, const struct conf_item *item, int64_t n);
 
+/* Returns a warning if the valid `text` is a size or a time other than 0
+ * without a unit, and otherwise NULL. */
+const char *conf_unit_warning(
+    struct arena *a, const struct conf_item *item, const char *text);
+/* Returns the value of `name` in a list as for conf_store, or NULL. */
+const char *conf_stored_text(
+    struct arena *a, struct str list, const char *name);
+
 /* ---- before threads start ---- */
 
 struct conf_policy {
@@ -83,6 +91,12 @@ struct err *conf_reload(const struct conf *c, struct arena *a);
 /* Grows whenever a value or its origin changes. Cheap. */
 uint64_t conf_generation(const struct conf *c);
 bool conf_uses_stored(const struct conf *c);
+/* Whether a stored value of this option would apply to this process. */
+bool conf_takes_stored(const struct conf *c, const char *name);
+/* Returns a numeric option's valid value in a list as for conf_store, or else
+ * its value without ALTER SYSTEM. *local is always the latter. */
+int64_t conf_int_under(
+    const struct conf *c, struct str list, const char *name, int64_t *local);
 
 struct conf_state {
 	const struct conf_item *item;

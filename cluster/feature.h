@@ -207,5 +207,9 @@
 /* The catalog records what a raise of the level has yet to convert or verify.
  */
 #define CL_FEATURE_CONVERSION 11u
+/* A node stores where it ran, and which members saw it there. */
+#define CL_FEATURE_WHEREABOUTS 11u
+/* ALTER SYSTEM stores the former values of retentions. */
+#define CL_FEATURE_RETENTION_GRACE 11u
 
 #endif

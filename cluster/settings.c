@@ -4,6 +4,7 @@
 #include "cluster/catalog.h"
 #include "cluster/msg.h"
 #include "cluster/node_options.h"
+#include "cluster/options.h"
 
 #define ONLINE(name)                                                           \
 	{                                                                      \
@@ -38,6 +39,7 @@ const struct conf_rule cl_option_rules[] = {
     ONLINE("log_min_duration_statement"),
     ONLINE("log_statement"),
     ONLINE("privilege_cache_timeout"),
+    ONLINE("retention_grace"),
     ONLINE("row_size_max"),
     ONLINE("session_memory_max"),
     ONLINE("slot_journal_size"),
@@ -85,11 +87,25 @@ cl_node_option(struct str name)
 }
 
 struct str
+cl_former_settings(const struct cl_catalog *c)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+	struct str list = cluster ? cluster->settings : STR_NONE, name, value;
+
+	while (!str_has_prefix(list, STR(CL_FORMER_MARK)) &&
+	       cl_options_next(&list, &name, &value))
+		continue;
+	return list;
+}
+
+struct str
 cl_stored_settings(const struct cl_catalog *c)
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 
-	return cluster ? cluster->settings : STR_NONE;
+	return cluster ? str_of(cluster->settings.p,
+			     cluster->settings.len - cl_former_settings(c).len)
+		       : STR_NONE;
 }
 
 /* Paths and addresses can have any length, and need not be UTF-8. */

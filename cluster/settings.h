@@ -26,6 +26,10 @@ const struct conf_item *cl_node_option(struct str name);
 
 /* The stored settings as a list (cluster/options.h), valid as long as `c`. */
 struct str cl_stored_settings(const struct cl_catalog *c);
+/* The former values of retentions (cluster/retention.h). They follow the stored
+ * settings, none of whose names begins with the mark. */
+#define CL_FORMER_MARK ":"
+struct str cl_former_settings(const struct cl_catalog *c);
 
 /* Describes all options of this process in the form of a node's reply. */
 void cl_options_describe(

@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "base/sandbox.h"
 #include "cluster/options.h"
-#include "cluster/settings.h"
+#include "cluster/retention.h"
 #include "storage/engine/files.h"
 #include "storage/engine/sizing.h"
 #include "storage/raft/catalog.h"
@@ -23,6 +23,9 @@
 /* The engine's threads keep a tenth of the cache free. A larger step would make
  * requests evict pages themselves, and so could delay heartbeats. */
 #define SHRINK_DIVISOR 10u
+/* The lowest values that a node takes from ALTER SYSTEM. */
+#define SPLIT_SIZE_MIN (1 << 20)
+#define SHARD_SIZE_MIN (4 << 10)
 
 struct st_settings {
 	const struct conf *conf;
@@ -55,7 +58,6 @@ read_online(const struct conf *c, struct st_conf *out)
 	out->exchange_memory = number(c, "storage.exchange_memory");
 	out->exchange_disk = number(c, "storage.exchange_disk");
 	out->tombstone_age_us = number(c, "storage.tombstone_age");
-	out->history_retention_us = number(c, "storage.history_retention");
 	out->sweep_interval_us = number(c, "storage.sweep_interval");
 	out->lock_memory = number(c, "storage.lock_memory");
 	out->select_locks_max = (uint32_t)number(c, "storage.select_locks_max");
@@ -77,10 +79,30 @@ void
 st_conf_read_shared(const struct conf *c, struct st_conf *out)
 {
 	read_online(c, out);
+	out->history_retention_us = number(c, "storage.history_retention");
 	out->cache_bytes = st_conf_cache(c);
 	out->scan_cache_bytes = st_conf_scan_cache(c);
 	out->engine_threads = st_conf_threads(c);
 	out->row_locks_max = (uint32_t)number(c, "storage.row_locks_max");
+}
+
+/* A forgotten unit must not shatter every table, because merging takes hours.
+ * Tests can still give such a size to each process. */
+static struct err *
+check_split_limit(
+    struct arena *a, const struct conf *c, struct conf_candidate *x)
+{
+	int64_t least =
+	    strcmp(x->name, "storage.split_size") == 0   ? SPLIT_SIZE_MIN
+	    : strcmp(x->name, "storage.shard_size") == 0 ? SHARD_SIZE_MIN
+							 : 0;
+
+	(void)c;
+	if (!x->stored || x->number <= 0 || x->number >= least)
+		return NULL;
+	return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+	    "a size below %s would split even small tables many times",
+	    conf_number_text(a, cl_node_option(str_c(x->name)), least));
 }
 
 /* ---- the saved copy ---- */
@@ -133,6 +155,7 @@ st_settings_load(const struct conf *c, const char *dir)
 	    read_saved(a, arena_printf(a, "%s/" SAVED_FILE, dir), &list);
 
 	conf_add_checker(c, st_sizing_check);
+	conf_add_checker(c, check_split_limit);
 	if (e)
 		LOG(NULL, LOG_WARN, "settings", "not_loaded", "why=\"%s\"",
 		    e->message);
@@ -199,6 +222,8 @@ apply(struct st_node *n)
 
 	conf_store(s->conf, cl_catalog_version(n->catalog.snap),
 	    cl_stored_settings(n->catalog.snap));
+	n->conf.history_retention_us = cl_retention(s->conf, n->catalog.snap,
+	    "storage.history_retention", st_wall_ms(n) * 1000);
 	generation = conf_generation(s->conf);
 	if (generation == s->generation)
 		return;
@@ -285,6 +310,12 @@ st_settings_start(struct st_node *n)
 		return;
 	apply(n);
 	st_background(n, "settings", settings_fiber, n);
+}
+
+bool
+st_settings_switch(const struct st_node *n, const char *name)
+{
+	return n->settings && conf_bool(n->settings->conf, name);
 }
 
 struct err *

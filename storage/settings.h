@@ -21,6 +21,8 @@ struct st_request;
 /* Takes the stored values of the present catalog, and starts the fiber that
  * saves them. Call it before background work reads st_conf. */
 void st_settings_start(struct st_node *n);
+/* Reads a switch among the options; false in a node without options. */
+bool st_settings_switch(const struct st_node *n, const char *name);
 /* Serves OPTIONS_GET. */
 struct err *st_settings_serve(struct st_request *r, void *msg);
 

@@ -460,6 +460,8 @@ prune(struct gw_archiver *ar, struct arena *a)
 {
 	uint64_t end_us = cl_stamp_us(cl_archive_state(ar->archive).until);
 
+	ar->conf.retention_us = gw_retention_or(
+	    ar->worker, "archive_retention", ar->conf.retention_us);
 	if (!ar->conf.retention_us || end_us <= ar->conf.retention_us)
 		return NULL;
 	ar->keep_from = cl_stamp_of_us(
@@ -632,8 +634,6 @@ run_passes(struct gw_archiver *ar)
 
 		ar->conf.interval_us = gw_option_or(
 		    ar->worker, "archive_interval", ar->conf.interval_us);
-		ar->conf.retention_us = gw_option_or(
-		    ar->worker, "archive_retention", ar->conf.retention_us);
 		pass(ar);
 		/* A user can cancel a base backup, but not the archiver. */
 		if (!ar->stopping)

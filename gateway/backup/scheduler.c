@@ -207,8 +207,8 @@ follow_options(struct gw_scheduler *sc)
 	struct gw_scheduler_conf *c = &sc->conf;
 
 	c->retention_us =
-	    gw_option_or(sc->worker, "backup.retention", c->retention_us);
-	c->keep = (uint32_t)gw_option_or(sc->worker, "backup.keep", c->keep);
+	    gw_retention_or(sc->worker, "backup.retention", c->retention_us);
+	c->keep = (uint32_t)gw_retention_or(sc->worker, "backup.keep", c->keep);
 	c->incrementals = (uint32_t)gw_option_or(
 	    sc->worker, "backup.incrementals", c->incrementals);
 }

@@ -120,7 +120,7 @@ keep_slot(struct keeper *k, struct pass *p, const struct cl_object *o)
 		gw_owner_release(&k->owner);
 	}
 	k->retention_us =
-	    gw_option_or(k->worker, "slot_retention", k->retention_us);
+	    gw_retention_or(k->worker, "slot_retention", k->retention_us);
 	if (cl_slot_loss(p->catalog, &o->u.slot).len)
 		p->lost++;
 	else if (lag_us > k->retention_us &&
@@ -256,7 +256,7 @@ limit_journal(struct keeper *k, struct pass *p)
 	bytes = gw_journal_bytes(&k->owner, p->arena);
 	metric_set(M_GW_JOURNAL_BYTES, (int64_t)bytes);
 	room = gw_journal_room(&k->owner, p->arena);
-	if (bytes > (uint64_t)conf_int(w->settings, "slot_journal_size"))
+	if (bytes > gw_retention_or(w, "slot_journal_size", UINT64_MAX))
 		why = "The journal was larger than slot_journal_size allows.";
 	else if (room == GW_ROOM_SHORT)
 		why = "The journal was about to fill the disk of a node.";

@@ -2,7 +2,7 @@
 
 #include <xxhash.h>
 
-#include "cluster/settings.h"
+#include "cluster/retention.h"
 #include "gateway/auth/auth.h"
 
 /* Uncommitted writes beyond this part of a session's memory go to files. */
@@ -55,4 +55,12 @@ uint64_t
 gw_option_or(const struct gw_worker *w, const char *name, uint64_t otherwise)
 {
 	return w->settings ? (uint64_t)conf_int(w->settings, name) : otherwise;
+}
+
+uint64_t
+gw_retention_or(struct gw_worker *w, const char *name, uint64_t otherwise)
+{
+	return w->settings ? cl_retention(w->settings, gw_worker_catalog(w),
+				 name, gw_peers_time_us(w->peers))
+			   : otherwise;
 }

@@ -15,5 +15,9 @@ uint64_t gw_options_refresh(struct gw_worker *w);
 /* A numeric option, or `otherwise` in a worker without options. */
 uint64_t gw_option_or(
     const struct gw_worker *w, const char *name, uint64_t otherwise);
+/* The same for deleting by a retention, whose former value may still be in
+ * force (cluster/retention.h). */
+uint64_t gw_retention_or(
+    struct gw_worker *w, const char *name, uint64_t otherwise);
 
 #endif

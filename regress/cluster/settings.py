@@ -327,7 +327,7 @@ def a_restore_keeps_the_values_and_no_log_has_a_secret():
 
 
 @claim
-def a_backup_schedule_follows_the_stored_retention():
+def a_backup_schedule_follows_the_stored_retention_after_the_grace():
     folder = os.path.join(scratch.name, "scheduled")
 
     def backups():
@@ -337,7 +337,58 @@ def a_backup_schedule_follows_the_stored_retention():
         wait_for(lambda: len(backups()) > 3, 60, "backups")
         one.query("alter system set backup.retention = '1s'")
         one.query("alter system set backup.keep = 1")
+        kept = set(sorted(backups())[:-1])
+        one.stop()
+        one.start()
+        count = len(backups())
+        wait_for(lambda: len(backups()) > count + 2, 60, "more backups")
+        check(kept <= set(backups()), "a backup was removed at once")
+        equal(one.query("select name from pg_file_settings order by 1"),
+              [("backup.keep",), ("backup.retention",)])
+        one.query("alter system set retention_grace = '1s'")
         wait_for(lambda: len(backups()) < 3, 60, "their removal")
+
+
+@claim
+def a_mistaken_retention_deletes_nothing():
+    folder = os.path.join(scratch.name, "archive")
+
+    def chains():
+        return {x for x in os.listdir(folder) if x.startswith("base")}
+
+    def write_for(seconds):
+        start, = one.query("select now()")[0]
+        wait_for(lambda: one.query(
+            "insert into t values (2) returning now() - '%s' > '%d s'"
+            % (start, seconds))[0][0], 60, "later commits")
+
+    with Source(0, archive=folder, archive_interval="100ms") as one:
+        one.query("create table t as select 1 as i")
+        one.query("select pg_create_logical_replication_slot('s', 'pgoutput')")
+        then, = one.query("select now()")[0]
+        wait_for(chains, 60, "a base")
+        first = chains()
+        for name in "archive_retention", "slot_retention", "storage.history_retention":
+            one.query("alter system set %s = 1" % name)
+        write_for(5)
+        past = "select * from t as of system time '%s'" % then
+        lost = "select wal_status = 'lost' from pg_replication_slots"
+        equal((chains(), one.query(past), one.query(lost)), (first, [(1,)], [(False,)]))
+        one.query("alter system set retention_grace = 0")
+        wait_for(lambda: write_for(0) or not chains() & first, 60, "the base goes")
+        wait_for(lambda: one.query(lost)[0][0], 60, "the slot goes")
+        wait_for(lambda: one.refusal(past), 60, "the versions go")
+
+
+@claim
+def a_forgotten_unit_is_reported():
+    said = alter("set archive_retention = 7")
+    check("taken as seconds" in said and "retention_grace" in said, said)
+    equal(alter("set archive_retention = '30d'"), "")
+    check("retention_grace" in alter("reset all"), "RESET shortens it too")
+    said = alter("set storage.split_size = 1")
+    check("taken as bytes" in said and "is not used" in said, said)
+    equal(of_nodes("storage.split_size"), ["4GB"] * 3)
 
 
 @claim

@@ -4,7 +4,7 @@
 #include "base/conf_online.h"
 #include "base/log.h"
 #include "cluster/node_options.h"
-#include "cluster/settings.h"
+#include "cluster/retention.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -36,6 +36,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		ASSERT(number == x.number);
 		ASSERT(x.rule || x.origin != CONF_FROM_CLUSTER);
 	}
+	ASSERT(
+	    cl_retention_longest(cl_retention_trim(a, str_of(list, size), 1, 9),
+		"backup.keep", 2, 3, 1) >= 2);
 	arena_free(a);
 	return 0;
 }

@@ -1,6 +1,6 @@
 /* ALTER SYSTEM (doc/internals/settings.md). */
 #include "cluster/options.h"
-#include "cluster/settings.h"
+#include "cluster/retention.h"
 #include "gateway/auth/auth.h"
 #include "gateway/commands/cluster/cluster.h"
 #include "gateway/schema/change.h"
@@ -14,6 +14,7 @@ struct assignment {
 	/* Why the name cannot be set. It can be reset nevertheless if another
 	 * release has stored it. */
 	struct err *bad_name;
+	const char *unit_warning; /* or NULL */
 };
 
 /* ---- checking ---- */
@@ -80,8 +81,20 @@ check_option(
 	/* The session parameter of the same name knows the valid texts. */
 	if (item->kind == CONF_TEXT && gw_setting_name(NULL, x->name))
 		return gw_setting_check_base(p->arena, x->name, x->value);
+	x->unit_warning = conf_unit_warning(p->arena, item, x->value);
 	TRY(conf_check(p->arena, item, rule, &x->value, &number));
 	return check_connections(p, x->name, number);
+}
+
+/* Returns the option of gateways or nodes with this name, or NULL. */
+static const struct conf_item *
+find_option(struct gw_worker *w, struct arena *a, const char *name)
+{
+	struct conf_state state;
+
+	return gw_option_state(w, a, name, &state)
+		   ? state.item
+		   : cl_node_option(str_c(name));
 }
 
 /* Makes the name and the value canonical. */
@@ -90,12 +103,9 @@ check(struct gw_portal *p, struct assignment *x)
 {
 	const char *parameter = gw_setting_name(NULL, x->name);
 	const struct conf_item *item;
-	struct conf_state state;
 
 	x->name = gw_option_name(p->arena, x->name);
-	item = gw_option_state(p->stmt.worker, p->arena, x->name, &state)
-		   ? state.item
-		   : cl_node_option(str_c(x->name));
+	item = find_option(p->stmt.worker, p->arena, x->name);
 	if (item)
 		return check_option(p, item, x);
 	if (parameter)
@@ -107,26 +117,77 @@ check(struct gw_portal *p, struct assignment *x)
 
 /* ---- storing ---- */
 
+/* Returns the retention's value in the list, or CL_RETENTION_LOCAL. */
+static int64_t
+stored_retention(
+    struct gw_worker *w, struct arena *a, struct str list, const char *name)
+{
+	const struct conf_item *item = find_option(w, a, name);
+	const char *text = conf_stored_text(a, list, name);
+	int64_t number;
+
+	return item && text && !conf_check(a, item, NULL, &text, &number)
+		   ? number
+		   : CL_RETENTION_LOCAL;
+}
+
+static uint64_t
+grace_us(const struct conf *c, struct str list)
+{
+	int64_t local,
+	    stored = conf_int_under(c, list, "retention_grace", &local);
+
+	return (
+	    uint64_t)(conf_takes_stored(c, "retention_grace") ? stored : local);
+}
+
+/* Returns the former values that go with the new settings. Any change counts,
+ * because only each process knows whether its own value was longer. */
+static struct str
+former_values(struct gw_change *ch, struct str list)
+{
+	struct gw_worker *w = ch->stmt->worker;
+	struct str old = cl_stored_settings(ch->catalog);
+	struct str former = cl_former_settings(ch->catalog);
+	const char *name;
+
+	if (!w->settings || !gw_has_level(ch->stmt, CL_FEATURE_RETENTION_GRACE))
+		return STR("");
+	for (size_t i = 0; (name = cl_retention_name(i)); i++) {
+		int64_t was = stored_retention(w, ch->own, old, name);
+
+		if (was != stored_retention(w, ch->own, list, name))
+			former = cl_retention_keep(
+			    ch->own, former, name, was, UINT64_MAX);
+	}
+	return cl_retention_trim(ch->own, former, gw_peers_time_us(w->peers),
+	    grace_us(w->settings, list));
+}
+
 static struct err *
 decide(struct gw_change *ch, void *arg)
 {
 	const struct assignment *x = arg;
 	struct cl_object o = *cl_find(ch->catalog, CL_CLUSTER, 0);
-	struct str old = o.u.cluster.settings, list = STR_NONE;
+	struct str old = cl_stored_settings(ch->catalog), list = STR("");
+	struct buf all;
 
 	if (x->value)
 		list = cl_options_set(
 		    ch->own, old, str_c(x->name), str_c(x->value));
 	else if (x->name)
 		list = cl_options_reset(ch->own, old, str_c(x->name));
-	if (list.len > CL_SETTINGS_MAX)
+	buf_init(&all, ch->own);
+	buf_str(&all, list);
+	buf_str(&all, former_values(ch, list));
+	if (x->value && all.len > CL_SETTINGS_MAX)
 		return ERR(ch->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "the settings of ALTER SYSTEM may take at most %u bytes",
 		    CL_SETTINGS_MAX);
 	ch->nothing = str_eq(list, old);
 	if (ch->nothing)
 		return x->bad_name;
-	o.u.cluster.settings = list;
+	o.u.cluster.settings = buf_view(&all);
 	cl_ddl_replace(ch->ddl, &o);
 	return NULL;
 }
@@ -221,6 +282,35 @@ report_gateway(struct gw_portal *p, const char *name)
 		    x.refusal);
 }
 
+/* A gateway assumes the default for the nodes' own value of an option. */
+static void
+report_grace(struct gw_portal *p, const char *name)
+{
+	struct gw_worker *w = p->stmt.worker;
+	const struct cl_catalog *c = gw_worker_catalog(w);
+	struct arena *a = p->arena;
+	const struct conf_item *item = find_option(w, a, name);
+	int64_t value = stored_retention(w, a, cl_stored_settings(c), name);
+	int64_t local, longest;
+	struct conf_state state;
+
+	if (!item || !w->settings)
+		return;
+	if (conf_state_of(w->settings, a, name, &state))
+		(void)conf_int_under(w->settings, STR(""), name, &local);
+	else if (conf_check(a, item, NULL, &(const char *){item->dflt}, &local))
+		return;
+	if (value == CL_RETENTION_LOCAL)
+		value = local;
+	longest = cl_retention_longest(cl_former_settings(c), name, value,
+	    local, gw_peers_time_us(w->peers));
+	if (longest != value)
+		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
+		    "\"%s\" is now %s, but deletions follow its former value "
+		    "until retention_grace has passed",
+		    name, conf_number_text(a, item, value));
+}
+
 struct err *
 gw_util_system(struct gw_session *s, struct gw_portal *p)
 {
@@ -246,6 +336,12 @@ gw_util_system(struct gw_session *s, struct gw_portal *p)
 	if (x.value && x.bad_name)
 		return x.bad_name;
 	TRY(gw_change_run(&p->stmt, p->arena, decide, &x));
+	if (x.unit_warning)
+		gw_session_warn(
+		    s, p->arena, ERRCODE_WARNING, "%s", x.unit_warning);
+	for (size_t i = 0; cl_retention_name(i); i++)
+		if (!x.name || strcmp(x.name, cl_retention_name(i)) == 0)
+			report_grace(p, cl_retention_name(i));
 	if (x.value)
 		report_gateway(p, x.name);
 	if (!x.name || x.of_nodes)

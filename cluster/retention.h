@@ -1,0 +1,31 @@
+/* A retention is an option whose lower values delete what cannot be brought
+ * back. When ALTER SYSTEM changes one, its former value stays in force for a
+ * grace period (doc/internals/settings.md).
+ *
+ * A list of former values (cluster/options.h) has entries ":NAME:VALUE=END".
+ * VALUE is a number, or empty for each process's own value. END is a cluster
+ * time in microseconds. Readers skip all other entries. */
+#ifndef CLUSTER_RETENTION_H
+#define CLUSTER_RETENTION_H
+
+#include "cluster/settings.h"
+
+/* Returns the name of the i-th retention, or NULL after the last. */
+const char *cl_retention_name(size_t i);
+
+#define CL_RETENTION_LOCAL (-1) /* no value was stored */
+/* Returns the list with one more former value. */
+struct str cl_retention_keep(struct arena *a, struct str former,
+    const char *name, int64_t value, uint64_t end_us);
+/* Returns the list without the values whose time is over. The others end within
+ * `grace_us`. */
+struct str cl_retention_trim(
+    struct arena *a, struct str former, uint64_t now_us, uint64_t grace_us);
+/* Returns whichever of `value` and the former values deletes least. */
+int64_t cl_retention_longest(struct str former, const char *name, int64_t value,
+    int64_t local, uint64_t now_us);
+/* Returns the value by which a process with these options may delete. */
+uint64_t cl_retention(const struct conf *options, const struct cl_catalog *c,
+    const char *name, uint64_t now_us);
+
+#endif

@@ -75,6 +75,19 @@ cl_zones_nodes(const struct cl_catalog *c, struct str list)
 }
 
 bool
+cl_zones_are_elsewhere(const struct cl_catalog *c, struct str list)
+{
+	const struct cl_object *o;
+
+	if (!list.len || cl_zones_nodes(c, list))
+		return false;
+	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));)
+		if (cl_member_stays(&o->u.member) && o->u.member.zone.len)
+			return true;
+	return false;
+}
+
+bool
 cl_placement_is_stranded(
     const struct cl_catalog *c, const struct cl_placement *p)
 {

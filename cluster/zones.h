@@ -21,6 +21,9 @@ struct str cl_zones_add(struct arena *a, struct str list, struct str name);
 struct str cl_zones_text(struct arena *a, struct str list);
 /* Counts the nodes in these zones that can be given replicas. */
 uint32_t cl_zones_nodes(const struct cl_catalog *c, struct str list);
+/* Whether rows that belong in these zones would go to other zones. In a cluster
+ * without any zones, the location of the nodes is unknown. */
+bool cl_zones_are_elsewhere(const struct cl_catalog *c, struct str list);
 
 /* Whether it has `zones`, and none of them has a node, as after a restore. */
 bool cl_placement_is_stranded(

@@ -658,6 +658,9 @@ const struct setting gw_setting_table[] = {
     ENUM("skaidb.repartition", "on", 0, "on,off,always",
 	"Lets storage nodes exchange rows for large joins, groups and sorts; "
 	"with always, also for small ones."),
+    BOOL("skaidb.restore_outside_zones", "off",
+	"Lets RESTORE and dumps put a table on nodes of other zones if its own "
+	"zones have no node."),
     BOOL("skaidb.statement_atomicity", "on",
 	"Makes each multi-row statement atomic; with off, a large statement "
 	"outside a transaction block commits in batches."),

@@ -205,6 +205,29 @@ def dumps_and_backups_restore_without_the_zones():
 
 
 @claim
+def a_restore_into_other_zones_needs_consent():
+    with in_zones("a") as old, Page() as p:
+        old.query("create table t (i int primary key) with (zones = a);" + ROWS % "t")
+        dump = subprocess.check_output(
+            ["pg_dump", "-h127.0.0.1", "-p%d" % old.port, "-Upostgres"], text=True)
+        old.query("backup to '%s'" % p.path("backup"))
+        old.stop()
+        refusal = 'table "t" would be restored outside its zones (a)'
+        node = "skaidb-storage --dir new --zone b --listen 127.0.0.1:7433 " \
+               "--restore backup"
+        check(refusal in p.sh("! " + node), "--restore")
+        p.serve(node + " --restore-outside-zones")
+        p.serve("skaidb-gateway --seeds 127.0.0.1:7433 "
+                "--cluster-key-file new/cluster.key")
+        psql = "psql -Xv ON_ERROR_STOP=1"
+        for script in dump, "restore table t from '%s';" % p.path("backup"):
+            p.sql("drop table t;")
+            check(refusal in p.sh("! " + psql, script), script)
+            p.sh("PGOPTIONS=-cskaidb.restore_outside_zones=on " + psql, script)
+            equal(ask(p.port, "select count(*) from t"), [(200,)])
+
+
+@claim
 def the_manual_replaces_a_lost_zone():
     with Page("zones") as p:
         p.all += blocks("recovery")

@@ -8,6 +8,7 @@
 #include "cluster/identity.h"
 #include "cluster/key.h"
 #include "cluster/pending.h"
+#include "cluster/zones.h"
 #include "storage/member/restore_catalog.h"
 #include "storage/member/restore_layout.h"
 #include "storage/member/restore_outcomes.h"
@@ -559,12 +560,37 @@ needs_piece(void *arg, const struct cl_piece *p)
 }
 
 static struct err *
+check_zones(struct arena *a, const struct cl_catalog *c)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(c, CL_TABLE, &at));) {
+		const struct cl_placement *p =
+		    cl_catalog_placement(c, o->u.table.placement);
+		struct str zones;
+
+		if (!p || !cl_zones_are_elsewhere(c, p->zones))
+			continue;
+		zones = cl_zones_text(a, p->zones);
+		return err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+				    "table \"%.*s\" would be restored outside "
+				    "its zones (%.*s)",
+				    STR_FMT(o->u.table.name), STR_FMT(zones)),
+		    "Include a node of those zones in --restore-nodes, or add "
+		    "--restore-outside-zones.");
+	}
+	return NULL;
+}
+
+static struct err *
 write_rows(struct restore *r, const struct st_restore_input *in)
 {
 	struct st_restored_catalog *made = &r->made;
 	struct str key, value;
 
 	TRY(read_catalog(r, in, &key, &value));
+	if (in->keeps_zones)
+		TRY(check_zones(made->arena, made->catalog));
 	if (in->begin) {
 		TRY(in->begin(in->arg, made->catalog));
 		TRY(in->next(in->arg, &key, &value));
@@ -660,7 +686,8 @@ cut_rising(void *cut)
 struct err *
 st_restore_bulk(struct world *w, struct arena *a, const struct st_conf *conf,
     const struct st_restore_nodes *nodes, struct cl_cut *cut,
-    st_bulk_opener *open_bulk, struct st_checkpoints *checkpoints)
+    st_bulk_opener *open_bulk, struct st_checkpoints *checkpoints,
+    bool keeps_zones)
 {
 	const struct cl_backup_source *source = cl_cut_source(cut);
 	const struct st_restore_input in = {.checkpoints = checkpoints,
@@ -671,6 +698,7 @@ st_restore_bulk(struct world *w, struct arena *a, const struct st_conf *conf,
 	    .arg = cut,
 	    .omitted = *cl_cut_omitted(cut),
 	    .nodes = nodes,
+	    .keeps_zones = keeps_zones,
 	    .cut = cut};
 
 	return st_restore_rows(w, a, conf, &in, open_bulk);

@@ -25,7 +25,7 @@ typedef struct err *st_bulk_opener(struct world *w, struct arena *a,
 struct err *st_restore_bulk(struct world *w, struct arena *a,
     const struct st_conf *conf, const struct st_restore_nodes *nodes,
     struct cl_cut *cut, st_bulk_opener *open_bulk,
-    struct st_checkpoints *checkpoints);
+    struct st_checkpoints *checkpoints, bool keeps_zones);
 
 /* The new directory, with all rows but without an identity. */
 struct st_restored {
@@ -50,6 +50,8 @@ struct st_restore_input {
 	void *arg;
 	struct cl_omissions omitted;          /* tables that stay empty */
 	const struct st_restore_nodes *nodes; /* NULL: this one alone */
+	bool keeps_zones; /* fail if a table would go to other zones than its
+			     own */
 	/* The layout takes its sizes from the cut, or else from these pieces,
 	 * which are in key order. */
 	struct cl_cut *cut;

@@ -115,7 +115,8 @@ load(const struct run *r, struct cl_cut *cut, struct st_checkpoints *saved)
 	}
 	return st_restore_bulk(r->world, a, r->conf, r->nodes, cut,
 	    saved->found.len ? NULL : engine_wt_open_bulk,
-	    saved->interval_us ? saved : NULL);
+	    saved->interval_us ? saved : NULL,
+	    !conf_bool(r->settings, "restore_outside_zones"));
 }
 
 /* What can be refused early is refused before the data directory changes. */

@@ -22,6 +22,13 @@
 	"How often --restore saves its progress, so that the same command " \
 	"continues after an interruption. From the first checkpoint on it is " \
 	"slower. 0: never."}, \
+    {"restore_outside_zones", CONF_BOOL, "off", 0, 0, NULL, \
+	"Let --restore put a table on nodes of other zones if its own zones " \
+	"have no node."}, \
+    {"latest_directory", CONF_BOOL, "off", 0, 0, NULL, \
+	"Confirm that a moved or copied data directory is the node's latest, " \
+	"so that the node does not wait for unreachable members. With an " \
+	"older directory, acknowledged writes can be lost. Use it once."}, \
     {"verify_backup", CONF_TEXT, "", 1, 0, "DIR", \
 	"Check every file of the backup or archive in this directory " \
 	"or at this s3:// address, print " \

@@ -24,6 +24,11 @@ struct gw_placing gw_placing_over(
  * inherited names a zone without a usable node. */
 struct err *gw_placing_check_zones(
     struct arena *a, const struct cl_catalog *c, const struct gw_placing *how);
+/* For the zones of a table from a backup or a dump: fails if the table would go
+ * to other zones, unless the session has consented. */
+struct gw_portal;
+struct err *gw_placing_check_restored(struct gw_portal *p,
+    const struct cl_catalog *c, struct str table, struct str zones);
 /* Warns the client of zone options that the present nodes cannot satisfy. */
 void gw_placing_warn(struct gw_stmt *s, struct arena *a, struct str table,
     const struct gw_placing *how);

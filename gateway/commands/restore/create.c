@@ -69,6 +69,8 @@ place_tables(struct gw_restore *r, struct gw_change *ch)
 		    r->source, t->goes_to ? t->goes_to : t->placement);
 		if (!p)
 			return gw_input_malformed(r->arena, t);
+		TRY(gw_placing_check_restored(
+		    r->portal, ch->catalog, t->name, p->zones));
 		how = options_of(r, &item->def, p);
 		TRY(gw_place(ch, &how, &t->placement));
 		if (!cl_catalog_placement(ch->catalog, t->placement))

@@ -935,9 +935,14 @@ read_option(struct making *m, const struct sql_option *o)
 		return gw_sharding_read(m->a, o, &m->t->sharding);
 	if (gw_is_series_option(o))
 		return NULL;
-	return !o->space && strcmp(o->name, "distribute_by") == 0
-		   ? read_distribute(m, o)
-		   : gw_table_option(m->a, o, &m->t->place);
+	if (!o->space && strcmp(o->name, "distribute_by") == 0)
+		return read_distribute(m, o);
+	TRY(gw_table_option(m->a, o, &m->t->place));
+	/* So far, only the annotation of a dump counts as inherited. */
+	if (m->t->place.inherited & gw_placing_option(o->name) & GW_PLACE_ZONES)
+		return gw_placing_check_restored(
+		    m->p, m->p->env.catalog, m->t->name, m->t->place.zones);
+	return NULL;
 }
 
 /* At feature level 2 the catalog has no place for these. */

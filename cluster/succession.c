@@ -3,18 +3,51 @@
 #include "base/mutate.h"
 
 static struct str
-former_name(struct arena *a, const struct cl_catalog *c,
-    const struct cl_member *m, const char *fate)
+numbered_name(
+    struct arena *a, struct str alias, const char *fate, uint32_t number)
 {
-	for (uint32_t number = m->id;; number++) {
-		struct str name = str_c(arena_printf(
-		    a, "%.*s_%s_%u", STR_FMT(m->alias), fate, number));
+	struct str name =
+	    str_c(arena_printf(a, "%.*s_%s_%u", STR_FMT(alias), fate, number));
 
-		if (!cl_member_named(name))
-			name = str_c(arena_printf(a, "%s_%u", fate, number));
-		if (!cl_find_name(c, CL_MEMBER, 0, name))
+	return cl_member_named(name)
+		   ? name
+		   : str_c(arena_printf(a, "%s_%u", fate, number));
+}
+
+/* Returns the name of member `id` once it has given up `alias`. */
+static struct str
+former_name(struct arena *a, const struct cl_catalog *c, uint32_t id,
+    struct str alias, const char *fate)
+{
+	for (uint32_t number = id;; number++) {
+		struct str name = numbered_name(a, alias, fate, number);
+		const struct cl_object *o = cl_find_name(c, CL_MEMBER, 0, name);
+
+		if (!o || o->id == id)
 			return name;
 	}
+}
+
+const struct cl_object *
+cl_successor_of(struct arena *a, const struct cl_catalog *c, uint32_t member)
+{
+	static const char *const fates[] = {CL_FATE_LOST, CL_FATE_DAMAGED};
+	const struct cl_object *old = cl_find(c, CL_MEMBER, member), *o;
+
+	if (!old || !old->u.member.leaves)
+		return NULL;
+	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));) {
+		const struct cl_member *m = &o->u.member;
+
+		if (m->leaves || m->witness != old->u.member.witness ||
+		    !str_eq(m->addr, old->u.member.addr))
+			continue;
+		for (size_t i = 0; i < sizeof fates / sizeof *fates; i++)
+			if (str_eq(old->u.member.alias,
+				former_name(a, c, member, m->alias, fates[i])))
+				return o;
+	}
+	return NULL;
 }
 
 static bool
@@ -60,14 +93,20 @@ cl_ddl_succeed(struct cl_ddl *d, struct arena *a, uint32_t predecessor,
 	const struct cl_catalog *c = cl_ddl_outcome(d);
 	struct cl_object old = *cl_find(c, CL_MEMBER, predecessor);
 	const struct cl_object *o;
+	bool returns = cl_find(c, CL_MEMBER, successor->id) != NULL;
 	size_t at = 0;
 
+	successor->u.member.leaves = false;
 	successor->u.member.alias = old.u.member.alias;
 	successor->u.member.witness = old.u.member.witness;
-	old.u.member.alias = former_name(a, c, &old.u.member, fate);
+	old.u.member.alias =
+	    former_name(a, c, old.id, old.u.member.alias, fate);
 	old.u.member.leaves = true;
 	cl_ddl_replace(d, &old);
-	cl_ddl_create(d, successor);
+	if (returns)
+		cl_ddl_replace(d, successor);
+	else
+		cl_ddl_create(d, successor);
 	/* The pins of the catalog's placement are its Raft voters. */
 	while ((o = cl_each(c, CL_PLACEMENT, &at)))
 		if (o->id != CL_PLACEMENT_CATALOG && !mutate("pins_not_passed"))

@@ -261,7 +261,8 @@ become(struct st_node *n, struct arena *a)
 		 * would carry it past the original's. */
 		n->id.incarnation++;
 		st_life_begin(n, st_own_addr(n));
-		st_roll_call(n);
+		TRY(st_roll_call(
+		    n, a, st_settings_switch(n, "latest_directory")));
 		TRY(check_refusal(n, a));
 		return st_identity_save(n, a);
 	}

@@ -97,6 +97,41 @@ def a_stale_majority_in_place_is_refused():
         is_whole(c, 20)
 
 
+def waits_in_doubt(process):
+    wait_for(lambda: "event=may_be_a_copy" in open(process.log).read(), 60, "it waits")
+
+
+@claim
+def a_copy_waits_for_an_informed_node_or_for_consent():
+    with cluster() as c:
+        informed, node, absent = c.nodes
+        absent.kill()
+        node.terminate()
+        node.start()
+        c.wait_works()
+        stale = snapshot(node)
+        node.terminate()
+        node.start()
+        c.wait_works()
+        c.query("insert into t default values")
+        latest = snapshot(node)
+        node.kill()
+        informed.kill()
+        absent.start()
+        copy = start_copy(node, stale, node.option("listen"))
+        waits_in_doubt(copy)
+        informed.start()
+        expect_refusal(copy)
+        informed.kill()
+        node.argv = with_options(node.argv, dir=latest)
+        node.start()
+        waits_in_doubt(node)
+        node.terminate()
+        node.start("--latest-directory")
+        c.wait_works()
+        equal(c.query("select count(*) from t"), [(11,)])
+
+
 @claim
 def a_stale_follower_that_goes_undetected_catches_up():
     with cluster(level=9) as c:

@@ -5,6 +5,7 @@ import shutil
 
 from lib import Cluster, Workload, long_claim, main
 from claims import check, claim, equal, wait_for
+from copies_lib import with_options
 
 
 def lose(c, load, i):
@@ -65,6 +66,34 @@ def the_first_node_is_replaced_at_its_address_under_its_name():
         c.query("alter cluster remove node 'lost'")
         finish(c, load, [2, 3, 4])
         equal(c.members()[4][0], "skai1")
+
+
+@claim
+def the_real_directory_takes_its_place_back():
+    with cluster() as c:
+        c.wait_replicas(3)
+        c.query("create table pinned with (nodes = ['skai2']) as select 1 as i")
+        load, node = Workload(c), c.nodes[1]
+        configure(c, node)
+        real, data = node.argv, node.option("dir")
+        for number, kind in (4, "lost"), (5, "damaged"):
+            node.terminate()
+            if kind == "damaged":
+                shutil.copytree(data, data + kind,
+                                ignore=shutil.ignore_patterns("SPARE", "rows.wt"))
+            node.argv = with_options(real, dir=data + kind, bootstrap="on")
+            node.start()
+            wait_for(lambda: c.members().get(number, ())[:2] == ("skai2", "up"), 60,
+                     "the wrong directory has joined")
+            equal(c.members()[2][0], "skai2_%s_2" % kind)
+            node.kill()
+            node.argv = real
+            node.start()
+            wait_for(lambda: number not in c.members(), 120, "it is removed")
+            equal(c.members()[2][0], "skai2")
+            equal(c.query("select i, reloptions from pinned, pg_class "
+                          "where relname = 'pinned'"), [(1, ["nodes=skai2"])])
+        finish(c, load, [1, 2, 3])
 
 
 @long_claim

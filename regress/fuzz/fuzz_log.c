@@ -24,8 +24,10 @@ static void
 read_as_roster(struct str record)
 {
 	struct arena *a = arena_new(NULL, "fuzz");
+	struct st_whereabouts w;
 	struct st_roster r;
 
+	(void)st_whereabouts_get(a, record, &w);
 	if (st_roster_get(a, record, &r))
 		(void)st_lineage_check(r.lineage, r.lineage.processes);
 	arena_free(a);

@@ -63,6 +63,12 @@ inline damage(i)
 #define CHANGE(next)                                                           \
 	MAJORITY(running, voters) && MAJORITY(running, next) ->                \
 	commit(voters); commit(next)
+/* A predecessor that returns takes its place back, by the same moves. */
+#ifdef DISMISSES_AT_ONCE
+#define DISMISS(s) ONE(voters, s) -> voters = voters & ~BIT(s); files = files & ~BIT(s); check()
+#else
+#define DISMISS(s) CHANGE(voters & ~BIT(s))
+#endif
 /* An operator can also start files that were set aside. */
 #define TOGGLE(i) ONE(files, i) -> running = running ^ BIT(i)
 
@@ -72,6 +78,8 @@ inline damage(i)
 	:: d_step { !ONE(damaged, i) -> damage(i) }                            \
 	:: d_step { ONE(running, s) && ONE(voters, i) && CHANGE(voters | BIT(s)) } \
 	:: d_step { ONE(voters, s) && CHANGE(voters & ~BIT(i)) }               \
+	:: d_step { ONE(running, i) && ONE(voters, s) && CHANGE(voters | BIT(i)) } \
+	:: d_step { ONE(running, i) && ONE(voters, i) && DISMISS(s) }          \
 	:: d_step {                                                            \
 		ONE(running, s) && !ONE(running, i) && REDUNDANT(i) ->         \
 		files = files & ~BIT(i);                                       \

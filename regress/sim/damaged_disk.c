@@ -106,6 +106,7 @@ damaged_disk_boot(struct fleet_node *n)
 		n->disk.stall_until = sim_now(n->fleet->sim) + SWAP_US;
 	}
 	d->engine = (struct engine_damage){.record = op_record,
+	    .is_set_aside = d->runs_predecessor,
 	    .discard = op_discard,
 	    .check = op_check,
 	    .obstacle = op_obstacle,

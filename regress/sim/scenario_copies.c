@@ -381,6 +381,112 @@ const struct scenario scenario_addresses = {
     .check = takeover_check,
 };
 
+/* ---- doubt ---- */
+
+static void
+trio_shape(struct fleet_conf *f)
+{
+	shape(f);
+	f->nodes = 3;
+}
+
+/* The copy and a node that was down would be a quorum without the last writes.
+ */
+static void
+copy_meets_uninformed_node(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct fleet_node *copy = fleet_spare_node(f, 0);
+	struct fleet_node *absent = some_node(c);
+	struct fleet_node *original = &f->nodes[(absent->index + 1) % 3];
+	struct fleet_node *informed = &f->nodes[(absent->index + 2) % 3];
+
+	halt(c, absent);
+	client_sleep(c, 2 * AGED_US);
+	copy->disk.disk = snapshot(original);
+	copy->others = f->seeds;
+	client_sleep(c, AGED_US);
+	halt(c, original);
+	halt(c, informed);
+	boot_in(absent, 0);
+	boot_in(copy, 0);
+	client_sleep(c, VERDICT_US);
+	if (!copy->node || copy->node->introduced)
+		run_fail(
+		    c->run, "the copy has not waited for an informed node");
+	boot_in(informed, 0);
+	await_refusal(c, copy);
+	boot_in(original, 0);
+}
+
+static void
+quorum_moves_without_the_third(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+
+	halt(c, &f->nodes[2]);
+	client_sleep(c, AGED_US);
+	halt(c, &f->nodes[0]);
+	halt(c, &f->nodes[1]);
+	renumber_addresses(c);
+	for (uint32_t i = 0; i < f->conf.nodes; i++) {
+		f->nodes[i].others = f->seeds;
+		boot_in(&f->nodes[i], i < 2 ? 0 : START_US + SECOND);
+	}
+	client_sleep(c, START_US);
+	if (!f->nodes[0].node->introduced || !f->nodes[1].node->introduced)
+		run_fail(c->run,
+		    "two nodes that were in contact wait for the third");
+}
+
+/* The later two need each other's answers, but know only the first's address.
+ */
+static void
+nodes_stop_in_turn_and_move(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+
+	for (uint32_t i = 0; i < f->conf.nodes; i++) {
+		client_sleep(c, AGED_US);
+		halt(c, &f->nodes[i]);
+	}
+	renumber_addresses(c);
+	for (uint32_t i = 0; i < f->conf.nodes; i++) {
+		f->nodes[i].others = f->nodes[0].addr;
+		boot_in(&f->nodes[i], 0);
+	}
+}
+
+static void
+doubt_work(struct client *c)
+{
+	static void (*const drills[])(struct client * c) = {
+	    nodes_stop_in_turn_and_move, copy_meets_uninformed_node,
+	    quorum_moves_without_the_third};
+
+	if (c->index != 1) {
+		takeover_work(c);
+	} else if (!c->run->n_failures) {
+		await_fleet(c);
+		drills[(c->run->opts.seed + c->sequence++) %
+		       (sizeof drills / sizeof *drills)](c);
+		await_fleet(c);
+	}
+}
+
+const struct scenario scenario_doubt = {
+    .name = "doubt",
+    .claim = "a moved directory waits for a node that can tell its age",
+    .clients = 3,
+    .faults_not = CHAOS_ALL,
+    .think_us = 200000,
+    .replication = 3,
+    .shape = trio_shape,
+    .setup = takeover_setup,
+    .work = doubt_work,
+    .check = takeover_check,
+};
+
 /* ---- bootstrap ---- */
 
 #define TRIO       3u
@@ -452,6 +558,27 @@ static void
 any_loses_its_disk(struct client *c)
 {
 	restart_empty(c, some_node(c));
+}
+
+/* The real disk returns at some point of the replacement. If that is complete,
+ * the fleet empties the disk, as an operator would. */
+static void
+starts_empty_by_mistake(struct client *c)
+{
+	struct fleet_node *n = some_node(c);
+	struct engine_mem_disk *real = n->disk.disk;
+	uint64_t until = run_now(c->run) + START_US;
+
+	halt(c, n);
+	n->disk.disk = engine_mem_disk_new(sim_arena(c->run->sim));
+	boot_in(n, 0);
+	while (!has_identity(n) && run_now(c->run) < until)
+		client_sleep(c, SECOND / 100);
+	client_sleep(c, rng_exp(&c->rng, SECOND / 2));
+	halt(c, n);
+	n->disk.disk = real;
+	n->down_us = SECOND;
+	boot_in(n, 0);
 }
 
 static void
@@ -549,7 +676,8 @@ bootstrap_work(struct client *c)
 {
 	static void (*const drills[])(struct client * c) = {
 	    first_loses_its_disk_alone, founder_is_lost_before_any_join,
-	    name_leads_to_another_node, any_loses_its_disk};
+	    name_leads_to_another_node, any_loses_its_disk,
+	    starts_empty_by_mistake};
 
 	if (c->index != 1) {
 		takeover_work(c);

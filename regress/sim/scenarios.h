@@ -30,6 +30,7 @@ extern const struct scenario scenario_bank_witness_move;
 extern const struct scenario scenario_block;
 extern const struct scenario scenario_change;
 extern const struct scenario scenario_consistency;
+extern const struct scenario scenario_doubt;
 extern const struct scenario scenario_copies, scenario_addresses,
     scenario_bootstrap;
 extern const struct scenario scenario_damage;

@@ -18,6 +18,8 @@ struct engine_damage {
 	struct st_membership own;
 	struct st_membership predecessor; /* whose files are set aside */
 	uint64_t aside_bytes;
+	bool is_set_aside; /* the files in use are a predecessor's */
+	uint64_t inode;    /* of a file that is never replaced; 0 if unknown */
 
 	/* Stores the node's encoded membership durably. */
 	struct err *(*record)(

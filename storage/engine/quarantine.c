@@ -144,6 +144,11 @@ st_quarantine_move(struct arena *a, const char *dir)
 struct err *
 st_quarantine_finish(struct arena *a, const char *dir, struct engine_damage *d)
 {
+	struct stat file;
+
+	if (stat(path_of(a, dir, "WiredTiger.wt"), &file) == 0)
+		d->inode = file.st_ino;
+	d->is_set_aside = st_file_exists(a, dir, SET_ASIDE);
 	if (st_file_exists(a, dir, EMPTIED))
 		TRY(change_state(a, dir, EMPTIED, REPLACES));
 	(void)load(a, dir, ST_MEMBER_FILE, &d->own);

@@ -111,7 +111,7 @@ addresses(struct st_node *n, struct arena *a)
 		buf_str(&b, lists[i]);
 	}
 	if (!lists[0].len) {
-		struct cl_addresses met = st_announced(n, a);
+		struct cl_addresses met = st_announced(n, a, false);
 
 		for (uint32_t i = 0; i < met.n_members; i++)
 			buf_printf(&b, "%s%.*s", b.len ? "," : "",
@@ -148,6 +148,16 @@ propose(struct st_node *n, struct arena *a, struct cl_propose *m,
 	return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 	    "the catalog is not available: a majority of the nodes that store "
 	    "it did not answer");
+}
+
+bool
+st_catalog_change(struct st_node *n, struct arena *a, struct cl_ddl *d)
+{
+	struct cl_propose m = {.placement = CL_PLACEMENT_CATALOG};
+	struct cl_proposed out;
+
+	return !cl_ddl_propose(d, &m) && !propose(n, a, &m, &out) &&
+	       out.outcome == CL_APPLIED;
 }
 
 /* ---- forming ---- */
@@ -417,7 +427,8 @@ add_member(struct st_node *n, struct arena *a, const struct cl_join *m,
 	    .witness = m->how & CL_JOIN_WITNESS};
 	if (again)
 		cl_ddl_succeed(d, a, again->member,
-		    m->how & CL_JOIN_REPLACES ? "lost" : "damaged", &o);
+		    m->how & CL_JOIN_REPLACES ? CL_FATE_LOST : CL_FATE_DAMAGED,
+		    &o);
 	else
 		cl_ddl_create(d, &o);
 	cl_ddl_members(d);

@@ -23,6 +23,11 @@ void st_follow_start(struct st_node *n);
  * no longer what it says. */
 struct err *st_member_refresh(struct st_node *n, struct arena *a);
 
+/* Proposes the change from any node, and yields. Returns false unless it is
+ * known to have been applied. */
+struct cl_ddl;
+bool st_catalog_change(struct st_node *n, struct arena *a, struct cl_ddl *d);
+
 /* JOIN at the catalog's leader; others answer an error whose DETAIL is the
  * leader's address. */
 struct err *st_join_serve(struct st_node *n, struct arena *a,

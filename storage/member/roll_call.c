@@ -1,5 +1,6 @@
 #include "storage/member/roll_call.h"
 
+#include "base/log.h"
 #include "base/mutate.h"
 #include "storage/member/join.h"
 #include "storage/runtime/introduction.h"
@@ -10,12 +11,14 @@
 #define ANSWER_US       1000000u
 #define ANSWER_MOVED_US 5000000u
 #define DISCOVER_US     500000u
+#define REMIND_US       10000000u
 
 struct round {
 	struct st_node *node;
 	struct arena *arena;
 	struct map *called; /* by address */
 	uint64_t deadline_us;
+	bool in_doubt;
 	uint32_t open;
 	struct cond done;
 };
@@ -24,6 +27,21 @@ struct call {
 	struct round *round;
 	struct str addr;
 };
+
+static void call_each(struct round *r, struct str list);
+
+/* The members that can end the doubt may have new addresses too. */
+static void
+call_acquaintances(struct round *r, struct str addr)
+{
+	struct st_visit seen;
+
+	if (mutate("doubt_asks_no_addresses") ||
+	    st_peer_visit(r->node, r->arena, addr, r->deadline_us, &seen))
+		return;
+	for (uint32_t i = 0; i < seen.addresses->n_members; i++)
+		call_each(r, seen.addresses->members[i].addr);
+}
 
 static void
 call_fiber(void *arg)
@@ -44,6 +62,8 @@ call_fiber(void *arg)
 		for (uint32_t i = 0; i < m->n_members; i++)
 			st_announced_note(n, &m->members[i]);
 	}
+	if (r->in_doubt && n->state == ST_NODE_STARTING)
+		call_acquaintances(r, c->addr);
 	r->open--;
 	cond_signal(&r->done);
 }
@@ -66,11 +86,12 @@ call_each(struct round *r, struct str list)
 }
 
 static void
-call_all(struct st_node *n, uint64_t patience_us)
+call_all(struct st_node *n, uint64_t patience_us, bool in_doubt)
 {
 	struct arena *a = arena_new(n->arena, "roll call");
 	struct round r = {.node = n,
 	    .arena = a,
+	    .in_doubt = in_doubt,
 	    .called = map_new(a),
 	    .deadline_us = world_mono_us(n->world) + patience_us};
 	struct str own = st_former_addr(n);
@@ -87,14 +108,45 @@ call_all(struct st_node *n, uint64_t patience_us)
 	arena_free(a);
 }
 
-void
-st_roll_call(struct st_node *n)
+/* A witness has no vote, and must be able to start alone. */
+static bool
+must_wait(const struct st_node *n)
 {
-	bool moved = !str_eq(st_former_addr(n), st_own_addr(n));
+	return !n->outdated && !n->conf.witness && st_is_in_doubt(n);
+}
 
-	if (!n->id.rebuilds && !mutate("roll_call_skipped"))
-		call_all(n, moved && st_former_addr(n).len ? ANSWER_MOVED_US
-							   : ANSWER_US);
+struct err *
+st_roll_call(struct st_node *n, struct arena *a, bool is_latest)
+{
+	bool moved =
+	    st_former_addr(n).len && !str_eq(st_former_addr(n), st_own_addr(n));
+	uint64_t patience_us = moved ? ANSWER_MOVED_US : ANSWER_US;
+	uint64_t remind_us = 0;
+
+	if (n->id.rebuilds || mutate("roll_call_skipped"))
+		return NULL;
+	call_all(n, patience_us, false);
+	while (!is_latest && must_wait(n)) {
+		uint64_t now = world_mono_us(n->world);
+
+		if (n->state != ST_NODE_STARTING)
+			return ERR(a, ERRCODE_ADMIN_SHUTDOWN,
+			    "the node was stopped while it waited for other "
+			    "members");
+		if (now >= remind_us) {
+			LOG(n->world, LOG_WARN, "node", "may_be_a_copy",
+			    "why=\"the data directory was moved or copied, and "
+			    "the members that can tell whether it is the "
+			    "latest have not answered\" hint=\"start the other "
+			    "nodes; if they are lost, start this one with "
+			    "--latest-directory\"");
+			remind_us = now + REMIND_US;
+		}
+		st_rest_until(n, now + DISCOVER_US);
+		if (must_wait(n))
+			call_all(n, patience_us, true);
+	}
+	return NULL;
 }
 
 static void
@@ -106,7 +158,7 @@ discovery_fiber(void *arg)
 		st_rest_until(n, world_mono_us(n->world) + DISCOVER_US);
 		if (n->state != ST_NODE_STARTING)
 			break;
-		call_all(n, ANSWER_US);
+		call_all(n, ANSWER_US, false);
 	}
 	st_background_end(n);
 }
@@ -120,7 +172,8 @@ st_discovery_start(struct st_node *n)
 struct err *
 st_addresses_serve(struct st_request *r, void *msg)
 {
-	const struct cl_addresses out = st_announced(r->node, r->arena);
+	const struct cl_addresses out =
+	    st_announced(r->node, r->arena, !st_request_member(r));
 
 	(void)msg;
 	st_reply(r, CL_MSG_ADDRESSES, &out);

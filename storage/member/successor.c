@@ -3,7 +3,9 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/event_log.h"
 #include "cluster/identity.h"
+#include "cluster/succession.h"
 #include "storage/engine/damage.h"
 #include "storage/member/join.h"
 #include "storage/raft/catalog.h"
@@ -406,9 +408,65 @@ discard_fiber(void *arg)
 	st_background_end(n);
 }
 
+/* ---- the return of a replaced member ---- */
+
+/* Takes this member's place back from its successor. The successor's silence is
+ * no reason: the address that both advertise must lead to this process. */
+static bool
+reinstate(struct st_node *n, struct arena *a, struct cl_catalog *c,
+    const struct cl_member *successor)
+{
+	struct cl_object own = *cl_find(c, CL_MEMBER, n->id.member);
+	struct st_visit seen;
+	struct cl_ddl *d;
+
+	if (st_peer_visit(n, a, successor->addr,
+		world_mono_us(n->world) + CALL_US, &seen) ||
+	    seen.member != own.id || n->state != ST_NODE_SERVING)
+		return false;
+	d = cl_ddl_new(a, c);
+	cl_ddl_succeed(d, a, successor->id, CL_FATE_LOST, &own);
+	cl_ddl_members(d);
+	(void)cl_ddl_follow(d);
+	cl_ddl_log_members(d);
+	if (!st_catalog_change(n, a, d))
+		return false;
+	LOG(n->world, LOG_WARN, "node", "reinstated",
+	    "successor=%u message=\"another data directory had replaced this "
+	    "node, and is now being removed\"",
+	    successor->id);
+	return true;
+}
+
+/* It succeeds at most once, so that two processes cannot keep taking turns if
+ * each resolves the address to itself. */
+static void
+reinstate_fiber(void *arg)
+{
+	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
+	bool done = mutate("never_reinstated");
+
+	while (n->state == ST_NODE_SERVING && !done) {
+		struct arena *a = arena_new(n->arena, "reinstate");
+		struct cl_catalog *c = st_catalog_pin(n, a);
+		const struct cl_object *o = cl_successor_of(a, c, n->id.member);
+		bool replaced = o != NULL;
+
+		done = replaced && reinstate(n, a, c, &o->u.member);
+		arena_free(a);
+		if (replaced)
+			st_rest_until(n, world_mono_us(n->world) + POLL_US);
+		else
+			cond_wait(&n->catalog.changed, WORLD_FOREVER);
+	}
+	st_background_end(n);
+}
+
 void
 st_successor_start(struct st_node *n)
 {
+	if (!n->engine->damage || !n->engine->damage->is_set_aside)
+		st_background(n, "reinstate", reinstate_fiber, n);
 	if (!n->successor)
 		return;
 	st_background(n, "membership", record_fiber, n);

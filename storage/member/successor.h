@@ -13,8 +13,8 @@ void st_successor_open(struct st_node *n);
 /* The request to send instead of `join`, or NULL if there is no predecessor. */
 const struct cl_rejoin *st_successor_request(
     const struct st_node *n, struct arena *a, const struct cl_join *join);
-/* Starts the fibers that keep the membership record current and that discard
- * the predecessor's files. */
+/* Starts the fibers that keep the membership record current, that discard
+ * the predecessor's files, and that undo a replacement of this very member. */
 void st_successor_start(struct st_node *n);
 /* Notes for the metric whether the files in use have a damaged page. */
 void st_successor_note_damage(struct st_node *n, bool damaged);

@@ -2,15 +2,19 @@
 
 #include "base/mutate.h"
 #include "cluster/feature.h"
+#include "storage/engine/damage.h"
 #include "storage/runtime/introduction.h"
 #include "storage/runtime/life_int.h"
 #include "storage/runtime/record.h"
 
 /* The Raft log writes only the generation, which is cheaper than the roster. */
-#define KEY_ROSTER STR("m")
-#define KEY_LOGGED STR("g")
+#define KEY_ROSTER      STR("m")
+#define KEY_LOGGED      STR("g")
+#define KEY_WHEREABOUTS STR("mw")
 
 #define LOG_EVERY_US 10000u
+/* A member is a contact if it was heard within so many heartbeat intervals. */
+#define CONTACT_BEATS 4u
 
 static bool
 is_enabled(const struct st_node *n)
@@ -35,6 +39,9 @@ st_generation_seen(struct st_node *n, uint32_t member, uint32_t incarnation,
 {
 	struct st_known *k = st_known_find(n, member);
 
+	if (k && n->introduced)
+		k->contact_until_us =
+		    world_mono_us(n->world) + CONTACT_BEATS * n->conf.beat_us;
 	if (k && k->incarnation == incarnation && generation > k->generation)
 		k->generation = generation;
 }
@@ -71,6 +78,49 @@ st_generation_flushed(struct st_node *n, uint64_t generation)
 		n->lives->flushed = generation;
 }
 
+/* ---- the whereabouts ---- */
+
+static uint64_t
+inode_of(const struct st_node *n)
+{
+	return n->engine->damage ? n->engine->damage->inode : 0;
+}
+
+bool
+st_has_moved(const struct st_node *n)
+{
+	const struct st_whereabouts *was = &n->lives->former;
+
+	return was->addr.len && (was->inode != inode_of(n) ||
+				    !str_eq(was->addr, n->lives->addr));
+}
+
+/* Appends nothing if the record is to stay as it is. A stopping node has closed
+ * its links, and so keeps the contacts that it had before. */
+static void
+put_whereabouts(struct st_node *n, struct arena *a, const struct st_roster *r,
+    struct buf *b)
+{
+	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
+	struct st_whereabouts w = {.inode = inode_of(n),
+	    .addr = n->lives->addr,
+	    .contacts = NEW_N(a, uint32_t, r->n + 1)};
+
+	if (n->state > ST_NODE_SERVING ||
+	    !(n->lives->former.addr.len ||
+		(c && c->level >= CL_FEATURE_WHEREABOUTS)))
+		return;
+	for (uint32_t i = 0; i < r->n; i++) {
+		uint32_t member = r->entries[i].member;
+
+		if (st_known(n, member)->contact_until_us >
+			world_mono_us(n->world) ||
+		    mutate("absent_member_vouches"))
+			w.contacts[w.n_contacts++] = member;
+	}
+	st_whereabouts_put(b, &w);
+}
+
 /* ---- the roster ---- */
 
 struct err *
@@ -83,7 +133,9 @@ st_generation_load(struct st_node *n, struct arena *a)
 
 	if (!st_record_get(n, KEY_ROSTER, n->arena, &bytes))
 		return NULL;
-	if (!st_roster_get(n->arena, bytes, &r))
+	if (!st_roster_get(n->arena, bytes, &r) ||
+	    (st_record_get(n, KEY_WHEREABOUTS, n->arena, &bytes) &&
+		!st_whereabouts_get(n->arena, bytes, &l->former)))
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
 		    "the node's record of the cluster's members is malformed");
 	last = &r.lineage.processes[r.lineage.n - 1];
@@ -130,10 +182,18 @@ roster_of(struct st_node *n, struct arena *a)
 	return r;
 }
 
+struct records {
+	struct buf roster, whereabouts;
+};
+
 static void
-save_job(struct kv *kv, void *roster)
+save_job(struct kv *kv, void *arg)
 {
-	kv_put(kv, KV_META, KEY_ROSTER, buf_view(roster));
+	const struct records *r = arg;
+
+	kv_put(kv, KV_META, KEY_ROSTER, buf_view(&r->roster));
+	if (r->whereabouts.len)
+		kv_put(kv, KV_META, KEY_WHEREABOUTS, buf_view(&r->whereabouts));
 }
 
 /* On a full disk the generation stays, and the next save tries again. */
@@ -143,13 +203,15 @@ save(struct st_node *n)
 	struct arena *a = arena_new(n->arena, "roster");
 	struct st_roster r = roster_of(n, a);
 	uint64_t generation = ++n->lives->issued;
-	struct buf b;
+	struct records records;
 	bool saved;
 
 	r.lineage.processes[r.lineage.n - 1].generation = generation;
-	buf_init(&b, a);
-	st_roster_put(&b, &r);
-	saved = st_disk_probe(n, save_job, &b) == ENGINE_OK;
+	buf_init(&records.roster, a);
+	st_roster_put(&records.roster, &r);
+	buf_init(&records.whereabouts, a);
+	put_whereabouts(n, a, &r, &records.whereabouts);
+	saved = st_disk_probe(n, save_job, &records) == ENGINE_OK;
 	if (saved) {
 		n->lives->has_peers = r.n > 1;
 		st_generation_flushed(n, generation);

@@ -38,7 +38,7 @@ st_announced_note(struct st_node *n, const struct cl_member_address *m)
 }
 
 struct cl_addresses
-st_announced(const struct st_node *n, struct arena *a)
+st_announced(const struct st_node *n, struct arena *a, bool tentative)
 {
 	struct cl_addresses out = {.members = NEW_N(a, struct cl_member_address,
 				       map_count(n->lives->known) + 1)};
@@ -46,10 +46,13 @@ st_announced(const struct st_node *n, struct arena *a)
 
 	for (size_t at = 0; map_next(n->lives->known, &at, NULL, &v);) {
 		const struct st_known *k = v;
+		struct cl_member_address m = k->announced;
 
-		if (k->announced.addr.len && out.n_members < CL_OBJECTS_MAX &&
+		if (tentative && k->greeted_from.len)
+			m.addr = k->greeted_from;
+		if (m.addr.len && out.n_members < CL_OBJECTS_MAX &&
 		    !st_life_removed(n, k->announced.member))
-			out.members[out.n_members++] = k->announced;
+			out.members[out.n_members++] = m;
 	}
 	return out;
 }
@@ -190,6 +193,7 @@ st_introduction_take(struct st_node *n, struct arena *a, uint32_t member,
 	    m->seen_incarnation, m->seen_life, m->seen_generation};
 	const struct cl_process seen_here = st_known_process(n, member);
 	enum st_descent own, theirs;
+	struct st_known *k;
 	struct err *e = NULL;
 
 	if (!m->n_lineage || m->lineage[m->n_lineage - 1].life.len != ST_LIFE)
@@ -207,10 +211,41 @@ st_introduction_take(struct st_node *n, struct arena *a, uint32_t member,
 		    a, member, n->id.member, theirs, &seen_here);
 	if (e)
 		return e;
+	k = st_known(n, member);
+	if (!str_eq(k->greeted_from, m->addr))
+		k->greeted_from = arena_str(n->arena, m->addr);
 	if (m->tentative || !n->introduced || n->outdated)
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 		    "member %u is starting",
 		    m->tentative ? member : n->id.member);
 	accept_process(n, member, &m->lineage[m->n_lineage - 1], m->addr);
 	return NULL;
+}
+
+bool
+st_is_in_doubt(const struct st_node *n)
+{
+	const struct st_whereabouts *was = &n->lives->former;
+	uint32_t answered = 0, silent = 0;
+	void *v;
+
+	if (!st_has_moved(n) || mutate("silence_admits_copy"))
+		return false;
+	/* This member would have seen the original run on after the copy. */
+	for (uint32_t i = 0; i < was->n_contacts; i++) {
+		const struct st_known *k = st_known_find(n, was->contacts[i]);
+
+		if (k && k->greeted_from.len)
+			return false;
+	}
+	for (size_t at = 0; map_next(n->lives->known, &at, NULL, &v);) {
+		const struct st_known *k = v;
+
+		if (k->greeted_from.len)
+			answered++;
+		else if (k->announced.member != n->id.member)
+			silent += k->stored_addr.len > 0;
+	}
+	/* The original and the silent members may have been a majority. */
+	return silent && silent + 1 > answered;
 }

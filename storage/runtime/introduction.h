@@ -20,12 +20,17 @@ struct err *st_introduction_take(struct st_node *n, struct arena *a,
  * member. May refuse this node. */
 struct err *st_twin_check(struct st_node *n, struct arena *a, struct str addr,
     const struct cl_welcome *w);
+/* Whether the data directory has moved, and the introductions so far leave open
+ * that it is an old copy. */
+bool st_is_in_doubt(const struct st_node *n);
 
 /* The address that the member has announced, or the catalog's if that is newer.
  * Empty if the catalog lacks the member. */
 struct str st_member_addr(const struct st_node *n, uint32_t member);
-/* The addresses that members have announced since this node started. */
-struct cl_addresses st_announced(const struct st_node *n, struct arena *a);
+/* The addresses that members have announced since this node started. With
+ * `tentative`, also those of members that are still in their roll call. */
+struct cl_addresses st_announced(
+    const struct st_node *n, struct arena *a, bool tentative);
 void st_announced_note(struct st_node *n, const struct cl_member_address *m);
 /* This node's address when it last ran; empty if that is unknown. */
 struct str st_former_addr(const struct st_node *n);

@@ -45,13 +45,20 @@ struct batch {
 	size_t bytes;
 };
 
+/* A node has a connection of each kind to an address. */
+enum purpose {
+	FOR_REQUESTS,
+	FOR_URGENT, /* heartbeats and votes */
+	FOR_VISITS  /* st_peer_visit */
+};
+
 struct peer {
 	uint32_t magic;
 	enum peer_state state;
 	struct st_node *node;
 	struct list link; /* node.peers */
 	char *addr;
-	bool urgent;     /* for heartbeats and votes */
+	enum purpose purpose;
 	uint32_t member; /* at the other end, and its process */
 	uint8_t cluster[16];
 	uint32_t incarnation;
@@ -131,9 +138,10 @@ greet(struct peer *p)
 {
 	struct st_node *n = p->node;
 	struct arena *a = arena_new(n->arena, "hello");
+	bool as_member = n->id.known && p->purpose != FOR_VISITS;
 	struct cl_hello h = {
-	    .role = n->id.known ? CL_PEER_MEMBER : CL_PEER_JOINER,
-	    .id = n->id.member,
+	    .role = as_member ? CL_PEER_MEMBER : CL_PEER_JOINER,
+	    .id = as_member ? n->id.member : 0,
 	    .incarnation = n->id.incarnation,
 	    .format_min = CL_FORMAT,
 	    .format_max = CL_FORMAT,
@@ -186,7 +194,8 @@ on_welcome(struct peer *p, struct arena *a, const struct cl_welcome *w)
 	    w->cluster.len != sizeof p->cluster)
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION, "malformed WELCOME");
 	memcpy(p->nonce, w->nonce.p, CL_NONCE);
-	p->introduces = st_introduces(n, w->id, w->level);
+	p->introduces =
+	    p->purpose != FOR_VISITS && st_introduces(n, w->id, w->level);
 	TRY(p->introduces
 		? st_life_check_member(n, a, w->id, w->life)
 		: st_life_check(n, a, w->id, w->incarnation, w->life));
@@ -209,7 +218,7 @@ on_welcome(struct peer *p, struct arena *a, const struct cl_welcome *w)
 		return NULL;
 	}
 	/* PROVE would make the other node record this process. */
-	if (n->id.known && !n->introduced)
+	if (n->id.known && !n->introduced && p->purpose != FOR_VISITS)
 		return ERR(
 		    a, ERRCODE_CANNOT_CONNECT_NOW, "this node is starting");
 	send(p, a, 0, CL_MSG_PROVE, &prove);
@@ -235,7 +244,7 @@ handshake(struct peer *p, struct arena *a, const struct cl_frame *f)
 	    f->kind == (p->introduces ? CL_MSG_INTRODUCE : CL_MSG_READY)) {
 		if (p->introduces)
 			TRY(st_introduction_take(p->node, a, p->member, msg));
-		else
+		else if (p->purpose != FOR_VISITS)
 			st_life_met(p->node, p->member, p->incarnation,
 			    str_of(p->life, ST_LIFE));
 		p->state = PEER_OPEN;
@@ -389,21 +398,21 @@ st_peer_via(struct st_node *n, struct str addr)
 /* ---- connecting ---- */
 
 static struct peer *
-find_or_make(struct st_node *n, struct str addr, bool urgent)
+find_or_make(struct st_node *n, struct str addr, enum purpose purpose)
 {
 	struct peer *p;
 
 	LIST_FOREACH(at, &n->peers)
 	{
 		p = LIST_ENTRY(at, struct peer, link);
-		if (p->urgent == urgent && str_eq(str_c(p->addr), addr))
+		if (p->purpose == purpose && str_eq(str_c(p->addr), addr))
 			return p;
 	}
 	p = NEW(n->arena, struct peer);
 	p->magic = PEER_MAGIC;
 	p->node = n;
 	p->addr = arena_cstr(n->arena, addr);
-	p->urgent = urgent;
+	p->purpose = purpose;
 	cond_init(&p->changed, n->world);
 	list_init(&p->calls);
 	list_push(&n->peers, &p->link);
@@ -447,11 +456,13 @@ connect_peer(struct peer *p, struct arena *a, uint64_t deadline_us)
 
 /* Leases and votes are not to wait behind entries: they have a connection of
  * their own. */
-static bool
-is_urgent(enum cl_msg_kind kind)
+static enum purpose
+purpose_of(enum cl_msg_kind kind)
 {
 	return kind == CL_MSG_BEAT || kind == CL_MSG_VOTE ||
-	       kind == CL_MSG_CANVASS;
+		       kind == CL_MSG_CANVASS
+		   ? FOR_URGENT
+		   : FOR_REQUESTS;
 }
 
 /* ---- batches ---- */
@@ -551,11 +562,10 @@ is_misdirected(const struct peer *p)
 
 /* `member`: who must answer there; 0: anybody. */
 static struct err *
-call_at(struct st_node *n, struct arena *a, struct str addr, uint32_t member,
-    enum cl_msg_kind kind, const void *msg, uint64_t deadline_us,
-    struct st_reply_msg *out)
+call_at(struct peer *p, struct arena *a, uint32_t member, enum cl_msg_kind kind,
+    const void *msg, uint64_t deadline_us, struct st_reply_msg *out)
 {
-	struct peer *p = find_or_make(n, addr, is_urgent(kind));
+	struct st_node *n = p->node;
 	struct call c = {.arena = a, .out = out};
 	uint64_t sent_us;
 
@@ -605,23 +615,42 @@ st_peer_call(struct st_node *n, struct arena *a, struct str addr,
     enum cl_msg_kind kind, const void *msg, uint64_t deadline_us,
     struct st_reply_msg *out)
 {
-	return call_at(n, a, addr, 0, kind, msg, deadline_us, out);
+	return call_at(find_or_make(n, addr, purpose_of(kind)), a, 0, kind, msg,
+	    deadline_us, out);
 }
 
 bool
 st_peer_greet(
     struct st_node *n, struct arena *a, struct str addr, uint64_t deadline_us)
 {
-	struct peer *p = find_or_make(n, addr, false);
+	struct peer *p = find_or_make(n, addr, FOR_REQUESTS);
 
 	return !connect_peer(p, a, deadline_us) && p->introduces;
+}
+
+struct err *
+st_peer_visit(struct st_node *n, struct arena *a, struct str addr,
+    uint64_t deadline_us, struct st_visit *out)
+{
+	struct peer *p = find_or_make(n, addr, FOR_VISITS);
+	struct st_reply_msg reply;
+	struct err *e = call_at(p, a, 0, CL_MSG_ADDRESSES_GET,
+	    &(struct cl_addresses_get){0}, deadline_us, &reply);
+
+	drop(p, "the visit is over");
+	TRY(e);
+	if (reply.kind != CL_MSG_ADDRESSES)
+		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+		    "unexpected answer to ADDRESSES_GET");
+	*out = (struct st_visit){p->member, reply.msg};
+	return NULL;
 }
 
 struct err *
 st_peer_cluster(struct st_node *n, struct arena *a, struct str addr,
     uint64_t deadline_us, uint8_t cluster[16])
 {
-	struct peer *p = find_or_make(n, addr, false);
+	struct peer *p = find_or_make(n, addr, FOR_REQUESTS);
 
 	TRY(connect_peer(p, a, deadline_us));
 	if (!p->member) {
@@ -646,7 +675,7 @@ member_addr(const struct st_node *n, uint32_t member)
 	{
 		const struct peer *p = LIST_ENTRY(at, struct peer, link);
 
-		if (p->member == member)
+		if (p->member == member && p->purpose != FOR_VISITS)
 			return str_c(p->addr);
 	}
 	return STR("");
@@ -663,7 +692,8 @@ st_member_call(struct st_node *n, struct arena *a, uint32_t member,
 	if (!addr.len)
 		return ERR(a, ERRCODE_CONNECTION_FAILURE,
 		    "the address of member %u is not known", member);
-	return call_at(n, a, addr, member, kind, msg, deadline_us, out);
+	return call_at(find_or_make(n, addr, purpose_of(kind)), a, member, kind,
+	    msg, deadline_us, out);
 }
 
 void

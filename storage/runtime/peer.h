@@ -39,4 +39,13 @@ struct err *st_peer_cluster(struct st_node *n, struct arena *a, struct str addr,
 /* The node through which `addr` is reached (cluster/detour.h), or 0. */
 uint32_t st_peer_via(struct st_node *n, struct str addr);
 
+struct st_visit {
+	uint32_t member;                      /* that has answered */
+	const struct cl_addresses *addresses; /* that it knows */
+};
+/* Calls the node at `addr` on a new connection, and not as a member. Neither
+ * side records the other, so this works during the roll call too. Yields. */
+struct err *st_peer_visit(struct st_node *n, struct arena *a, struct str addr,
+    uint64_t deadline_us, struct st_visit *out);
+
 #endif

@@ -89,3 +89,31 @@ st_roster_get(struct arena *a, struct str bytes, struct st_roster *r)
 	}
 	return cur_done(&c);
 }
+
+void
+st_whereabouts_put(struct buf *b, const struct st_whereabouts *w)
+{
+	buf_u8(b, FORMAT);
+	buf_le64(b, w->inode);
+	buf_lenstr(b, w->addr);
+	buf_le32(b, w->n_contacts);
+	for (uint32_t i = 0; i < w->n_contacts; i++)
+		buf_le32(b, w->contacts[i]);
+}
+
+bool
+st_whereabouts_get(struct arena *a, struct str bytes, struct st_whereabouts *w)
+{
+	struct cur c = cur_of(bytes);
+	unsigned format = cur_u8(&c);
+
+	w->inode = cur_le64(&c);
+	w->addr = cur_lenstr(&c);
+	w->n_contacts = cur_le32(&c);
+	if (format != FORMAT || w->n_contacts > c.left / sizeof(uint32_t))
+		return false;
+	w->contacts = NEW_N(a, uint32_t, w->n_contacts + 1);
+	for (uint32_t i = 0; i < w->n_contacts; i++)
+		w->contacts[i] = cur_le32(&c);
+	return cur_done(&c);
+}

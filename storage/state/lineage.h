@@ -44,4 +44,18 @@ void st_roster_put(struct buf *b, const struct st_roster *r);
 /* The result points into `bytes`. Returns false if they are malformed. */
 bool st_roster_get(struct arena *a, struct str bytes, struct st_roster *r);
 
+/* Where the directory was last in use, and which members saw it there. */
+struct st_whereabouts {
+	uint64_t inode; /* engine_damage.inode */
+	struct str addr;
+	uint32_t *contacts;
+	uint32_t n_contacts;
+};
+
+/* Format 1; golden bytes in t/lineage_test.c. */
+void st_whereabouts_put(struct buf *b, const struct st_whereabouts *w);
+/* The result points into `bytes`. Returns false if they are malformed. */
+bool st_whereabouts_get(
+    struct arena *a, struct str bytes, struct st_whereabouts *w);
+
 #endif

@@ -68,7 +68,28 @@ the_roster_keeps_its_format(void)
 	arena_free(a);
 }
 
+static void
+the_whereabouts_keep_their_format(void)
+{
+	const struct str golden =
+	    STR("\1\7\0\0\0\0\0\0\0\3h:1\1\0\0\0\5\0\0\0");
+	struct arena *a = arena_new(NULL, "test");
+	struct st_whereabouts w;
+	struct buf b;
+
+	for (size_t len = 0; len < golden.len; len++)
+		CHECK(!st_whereabouts_get(a, str_of(golden.p, len), &w));
+	MUST(st_whereabouts_get(a, golden, &w));
+	CHECK(w.inode == 7 && str_eq(w.addr, STR("h:1")));
+	CHECK(w.n_contacts == 1 && w.contacts[0] == 5);
+	buf_init(&b, a);
+	st_whereabouts_put(&b, &w);
+	CHECK(str_eq(buf_view(&b), golden));
+	arena_free(a);
+}
+
 CU_MAIN("lineage",
+    {"the_whereabouts_keep_their_format", the_whereabouts_keep_their_format},
     {"a_lineage_must_contain_what_the_peer_saw",
 	a_lineage_must_contain_what_the_peer_saw},
     {"a_peer_may_miss_more_restarts_than_are_kept",

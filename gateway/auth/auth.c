@@ -110,9 +110,20 @@ warn_of_trust(const char *source, const char *remedy)
 static void
 warn_of_rules(struct arena *a, const char *path, const struct gw_hba *hba)
 {
+	uint32_t all_local = 0, all_hosts = 0; /* lines that catch them */
+
 	for (uint32_t i = 0; i < hba->n; i++) {
 		const struct gw_hba_rule *r = &hba->rules[i];
+		uint32_t *caught =
+		    r->type == GW_HBA_LOCAL ? &all_local : &all_hosts;
 
+		if (*caught)
+			LOG(NULL, LOG_WARN, "auth", "rule_unusable",
+			    "source=\"%s:%u\" message=\"the rule never applies "
+			    "because line %u matches all its clients\"",
+			    path, r->line, *caught);
+		else if (gw_hba_catches_all(r))
+			*caught = r->line;
 		if (gw_hba_trusts_loopback(r))
 			warn_of_trust(arena_printf(a, "%s:%u", path, r->line),
 			    "use scram-sha-256 instead of trust");

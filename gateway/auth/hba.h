@@ -4,7 +4,7 @@
 #define GATEWAY_AUTH_HBA_H
 
 #include "base/cidr.h"
-#include "gateway/auth/lines.h"
+#include "gateway/auth/names.h"
 
 enum gw_hba_type {
 	GW_HBA_LOCAL,
@@ -70,15 +70,16 @@ const char *gw_hba_method_name(enum gw_hba_method method);
 struct gw_hba_client {
 	bool unix_socket, encrypted;
 	struct cidr address; /* unless unix_socket */
-	struct str database, user;
-	/* Whether the user is this role, or a member of it. */
-	bool (*in_role)(void *arg, struct str role);
-	void *arg;
+	struct str database;
+	struct gw_auth_user user;
 };
 
-/* Returns the first matching rule, or NULL. No rule may have an error. */
-const struct gw_hba_rule *gw_hba_match(
+/* Returns the first matching rule. Returns NULL if there is none, or if an
+ * earlier one cannot be evaluated. No rule may have an error. */
+const struct gw_hba_rule *gw_hba_match(struct arena *a,
     const struct gw_hba *hba, const struct gw_hba_client *client);
+/* Whether the rule matches all clients on Unix sockets, or all on TCP. */
+bool gw_hba_catches_all(const struct gw_hba_rule *r);
 /* Whether the rule trusts some clients on a loopback address. */
 bool gw_hba_trusts_loopback(const struct gw_hba_rule *r);
 

@@ -57,15 +57,20 @@ prefix_length(const struct sockaddr *netmask)
 	return (uint8_t)bits;
 }
 
-/* If the interfaces cannot be listed, only a rule that rejects matches. */
-static bool
+static enum gw_match
+decided(bool matches)
+{
+	return matches ? GW_MATCHES : GW_DIFFERS;
+}
+
+static enum gw_match
 interface_matches(const struct gw_hba_rule *r, const struct cidr *address)
 {
 	struct ifaddrs *all;
 	bool found = false;
 
 	if (getifaddrs(&all) != 0)
-		return r->method == GW_HBA_REJECT;
+		return GW_UNDECIDED;
 	for (const struct ifaddrs *i = all; i && !found; i = i->ifa_next) {
 		struct cidr own;
 
@@ -76,7 +81,7 @@ interface_matches(const struct gw_hba_rule *r, const struct cidr *address)
 		found = cidr_contains(&own, address);
 	}
 	freeifaddrs(all);
-	return found;
+	return decided(found);
 }
 
 static bool
@@ -87,69 +92,81 @@ in_network(const char *network, const struct cidr *address)
 	return cidr_parse(str_c(network), &c) && cidr_contains(&c, address);
 }
 
-static bool
+static enum gw_match
 address_matches(const struct gw_hba_rule *r, const struct cidr *address)
 {
 	switch (r->hosts) {
 	case GW_HBA_ALL:
-		return true;
+		return GW_MATCHES;
 	case GW_HBA_SAMEHOST:
 	case GW_HBA_SAMENET:
 		return interface_matches(r, address);
 	case GW_HBA_LOCALHOST:
-		return in_network("127.0.0.1", address) ||
-		       in_network("::1", address);
+		return decided(in_network("127.0.0.1", address) ||
+			       in_network("::1", address));
 	case GW_HBA_NETWORK:
-		return cidr_contains(&r->network, address);
+		return decided(cidr_contains(&r->network, address));
 	}
 	UNREACHABLE();
 }
 
-static bool
-database_matches(const struct gw_token *t, const struct gw_hba_client *c)
+static enum gw_match
+database_matches(
+    struct arena *a, const struct gw_token *t, const struct gw_hba_client *c)
 {
 	if (gw_token_is(t, "sameuser"))
-		return str_eq(c->database, c->user);
+		return decided(str_eq(c->database, c->user.name));
 	if (gw_token_is(t, "samerole") || gw_token_is(t, "samegroup"))
-		return c->in_role(c->arg, c->database);
+		return decided(c->user.in_role(c->user.arg, c->database));
 	/* There are no physical replication connections. */
 	if (gw_token_is(t, "replication"))
-		return false;
-	return gw_token_is(t, "all") || str_eq(t->text, c->database);
+		return GW_DIFFERS;
+	return gw_name_match(a, t, c->database);
 }
 
-static bool
-user_matches(const struct gw_token *t, const struct gw_hba_client *c)
+static enum gw_match
+rule_matches(
+    struct arena *a, const struct gw_hba_rule *r, const struct gw_hba_client *c)
 {
-	if (!t->quoted && str_has_prefix(t->text, STR("+")))
-		return c->in_role(c->arg, str_skip(t->text, 1));
-	return gw_token_is(t, "all") || str_eq(t->text, c->user);
-}
+	enum gw_match m = GW_DIFFERS;
 
-static bool
-any(const struct gw_field *f, const struct gw_hba_client *c,
-    bool (*matches)(const struct gw_token *t, const struct gw_hba_client *c))
-{
-	for (uint32_t i = 0; i < f->n; i++)
-		if (matches(&f->tokens[i], c))
-			return true;
-	return false;
+	if (!type_matches(r->type, c))
+		return GW_DIFFERS;
+	for (uint32_t i = 0; i < r->databases.n && m == GW_DIFFERS; i++)
+		m = database_matches(a, &r->databases.tokens[i], c);
+	if (m != GW_MATCHES)
+		return m;
+	m = GW_DIFFERS;
+	for (uint32_t i = 0; i < r->users.n && m == GW_DIFFERS; i++)
+		m = gw_user_match(a, &r->users.tokens[i], &c->user);
+	return m != GW_MATCHES || c->unix_socket
+		   ? m
+		   : address_matches(r, &c->address);
 }
 
 const struct gw_hba_rule *
-gw_hba_match(const struct gw_hba *hba, const struct gw_hba_client *c)
+gw_hba_match(
+    struct arena *a, const struct gw_hba *hba, const struct gw_hba_client *c)
 {
 	for (uint32_t i = 0; i < hba->n; i++) {
 		const struct gw_hba_rule *r = &hba->rules[i];
+		enum gw_match m;
 
 		ASSERT(!r->error);
-		if (type_matches(r->type, c) &&
-		    any(&r->databases, c, database_matches) &&
-		    any(&r->users, c, user_matches) &&
-		    (c->unix_socket || address_matches(r, &c->address)))
-			return r;
+		m = rule_matches(a, r, c);
+		if (m != GW_DIFFERS)
+			return m == GW_MATCHES ? r : NULL;
 	}
 	return NULL;
+}
+
+bool
+gw_hba_catches_all(const struct gw_hba_rule *r)
+{
+	return (r->type == GW_HBA_LOCAL ||
+		   (r->type == GW_HBA_HOST && r->hosts == GW_HBA_ALL)) &&
+	       gw_token_is(r->databases.tokens, "all") &&
+	       gw_token_is(r->users.tokens, "all");
 }
 
 bool

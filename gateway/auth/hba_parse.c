@@ -56,6 +56,13 @@ take_list(struct parser *p, const char *what, struct gw_field *out)
 	if (p->at == p->line->n)
 		return INVALID(p, "end-of-line before %s", what);
 	*out = p->line->fields[p->at++];
+	for (uint32_t i = 0; i < out->n; i++) {
+		const char *why =
+		    gw_name_error(p->arena, out->tokens[i].text, NULL);
+
+		if (why)
+			return INVALID(p, "%s", why);
+	}
 	return NULL;
 }
 
@@ -129,6 +136,10 @@ parse_address(struct parser *p)
 
 	TRY(take_word(p, "IP address specification", "host address", &text));
 	r->hosts = (enum gw_hba_hosts)find(hosts, COUNT(hosts), text);
+	/* Quotes turn a keyword into a host name. */
+	if (r->hosts != GW_HBA_LOCALHOST &&
+	    p->line->fields[p->at - 1].tokens->quoted)
+		r->hosts = GW_HBA_NETWORK;
 	if (r->hosts != GW_HBA_NETWORK)
 		return NULL;
 	host = str_of(text.p, 0);

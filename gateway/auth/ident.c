@@ -3,37 +3,36 @@
 #include "base/buf.h"
 #include "expr/text/are.h"
 
-static bool
-is_pattern(const struct gw_ident_entry *m)
-{
-	return str_has_prefix(m->system, STR("/"));
-}
-
 static const char *
 reference_in(struct str role)
 {
 	return role.len ? memmem(role.p, role.len, "\\1", 2) : NULL;
 }
 
-static const char *
-check_pattern(struct arena *a, const struct gw_ident_entry *m)
+/* Whether \1 in the role stands for a part of the system name. The result is a
+ * plain name: a client must not make a keyword or a pattern of it. */
+static bool
+substitutes(const struct gw_ident_entry *m)
 {
-	struct ex_ctx ctx = {.arena = a, .env = &ex_env_default};
-	struct str pattern = str_skip(m->system, 1);
-	struct ex_are *re;
-	struct err *e = ex_are_open(&ctx, pattern, 0, STR(""), &re);
-	uint32_t groups;
+	return gw_name_is_pattern(m->system) && reference_in(m->role.text) &&
+	       !gw_name_is_pattern(m->role.text) &&
+	       (m->role.quoted || m->role.text.p[0] != '+');
+}
 
-	if (e)
-		return e->message;
-	groups = ex_are_groups(re);
-	ex_are_close(re);
-	if (groups || !reference_in(m->role))
-		return NULL;
+static const char *
+check_patterns(struct arena *a, const struct gw_ident_entry *m)
+{
+	uint32_t groups = 0;
+	const char *why = gw_name_error(a, m->system, &groups);
+
+	if (!why)
+		why = gw_name_error(a, m->role.text, NULL);
+	if (why || groups || !substitutes(m))
+		return why;
 	return arena_printf(a,
 	    "regular expression \"%.*s\" has no subexpressions as requested by "
 	    "backreference in \"%.*s\"",
-	    STR_FMT(pattern), STR_FMT(m->role));
+	    STR_FMT(str_skip(m->system, 1)), STR_FMT(m->role.text));
 }
 
 static const char *
@@ -49,8 +48,8 @@ parse_entry(struct arena *a, const struct gw_line *l, struct gw_ident_entry *m)
 			return "multiple values in ident field";
 	m->map = l->fields[0].tokens[0].text;
 	m->system = l->fields[1].tokens[0].text;
-	m->role = l->fields[2].tokens[0].text;
-	return is_pattern(m) ? check_pattern(a, m) : NULL;
+	m->role = l->fields[2].tokens[0];
+	return check_patterns(a, m);
 }
 
 void
@@ -76,8 +75,7 @@ expand(struct arena *a, struct str role, struct str system,
 	size_t before;
 	struct buf b;
 
-	if (!reference)
-		return role;
+	ASSERT(reference);
 	if (match[1].from == SIZE_MAX)
 		return STR_NONE;
 	before = (size_t)(reference - role.p);
@@ -90,37 +88,41 @@ expand(struct arena *a, struct str role, struct str system,
 
 static bool
 entry_allows(const struct gw_ident_entry *m, struct arena *a, struct str system,
-    struct str role)
+    const struct gw_auth_user *user)
 {
 	struct ex_ctx ctx = {.arena = a, .env = &ex_env_default};
 	const struct ex_span *match = NULL;
 	struct ex_are *re;
 	bool allowed;
 
-	if (!is_pattern(m))
-		return str_eq(m->system, system) && str_eq(m->role, role);
+	if (!gw_name_is_pattern(m->system))
+		return str_eq(m->system, system) &&
+		       gw_user_match(a, &m->role, user) == GW_MATCHES;
 	if (!str_utf8(system, NULL) ||
 	    ex_are_open(&ctx, str_skip(m->system, 1), 0, system, &re))
 		return false;
-	allowed = !ex_are_find(re, 0, true, &match) && match &&
-		  str_eq(expand(a, m->role, system, match), role);
+	allowed =
+	    !ex_are_find(re, 0, true, &match) && match &&
+	    (!substitutes(m) ||
+		str_eq(expand(a, m->role.text, system, match), user->name));
 	ex_are_close(re);
-	return allowed;
+	return allowed && (substitutes(m) ||
+			      gw_user_match(a, &m->role, user) == GW_MATCHES);
 }
 
 bool
 gw_ident_allows(const struct gw_ident *ident, struct arena *a, struct str map,
-    struct str system, struct str role)
+    struct str system, const struct gw_auth_user *user)
 {
-	if (!system.len || !role.len)
+	if (!system.len || !user->name.len)
 		return false;
 	if (!map.len)
-		return str_eq(system, role);
+		return str_eq(system, user->name);
 	for (uint32_t i = 0; i < ident->n; i++) {
 		const struct gw_ident_entry *m = &ident->entries[i];
 
 		ASSERT(!m->error);
-		if (str_eq(m->map, map) && entry_allows(m, a, system, role))
+		if (str_eq(m->map, map) && entry_allows(m, a, system, user))
 			return true;
 	}
 	return false;

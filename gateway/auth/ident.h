@@ -3,14 +3,14 @@
 #ifndef GATEWAY_AUTH_IDENT_H
 #define GATEWAY_AUTH_IDENT_H
 
-#include "gateway/auth/lines.h"
+#include "gateway/auth/names.h"
 
 struct gw_ident_entry {
 	uint32_t line;
 	const char *error; /* if set, the fields below mean nothing */
 	struct str map;
-	struct str system; /* after a leading slash, a regular expression */
-	struct str role;   /* \1 stands for the expression's first group */
+	struct str system;    /* after a leading slash, a regular expression */
+	struct gw_token role; /* \1 stands for the expression's first group */
 };
 
 struct gw_ident {
@@ -23,6 +23,6 @@ void gw_ident_parse(
     struct arena *a, const struct gw_lines *lines, struct gw_ident *out);
 /* Without a map, the two names must be equal. No entry may have an error. */
 bool gw_ident_allows(const struct gw_ident *ident, struct arena *a,
-    struct str map, struct str system, struct str role);
+    struct str map, struct str system, const struct gw_auth_user *user);
 
 #endif

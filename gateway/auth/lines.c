@@ -232,10 +232,25 @@ read_lines(struct lexer *x, const char *path, struct gw_lines *out)
 	return NULL;
 }
 
+static bool
+is_directive(const struct gw_line *l)
+{
+	return !l->error && l->n == 2 &&
+	       (gw_token_is(l->fields->tokens, "include") ||
+		   gw_token_is(l->fields->tokens, "include_if_exists") ||
+		   gw_token_is(l->fields->tokens, "include_dir"));
+}
+
 struct err *
 gw_lines_read(struct arena *a, gw_file_reader *reader, const char *path,
     struct gw_lines *out)
 {
-	return read_lines(
-	    &(struct lexer){.arena = a, .reader = reader}, path, out);
+	TRY(read_lines(
+	    &(struct lexer){.arena = a, .reader = reader}, path, out));
+	for (uint32_t i = 0; i < out->n; i++)
+		if (is_directive(&out->items[i]))
+			out->items[i].error =
+			    "include directives are not supported: copy the "
+			    "lines into this file";
+	return NULL;
 }

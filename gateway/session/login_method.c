@@ -63,9 +63,7 @@ find_rule(struct gw_session *s, struct arena *a, const struct gw_rules *rules,
 	struct gw_login *l = s->login;
 	struct gw_hba_client client = {.encrypted = l->encrypted,
 	    .database = database,
-	    .user = l->user,
-	    .in_role = in_role,
-	    .arg = s};
+	    .user = {l->user, in_role, s}};
 	const struct gw_hba_rule *r = NULL;
 	bool has_ip = cidr_of_endpoint(stream_peer(s->stream), &client.address);
 
@@ -74,7 +72,7 @@ find_rule(struct gw_session *s, struct arena *a, const struct gw_rules *rules,
 	client.unix_socket =
 	    str_has_prefix(str_c(stream_peer(s->stream)), STR("unix"));
 	if (rules && (has_ip || client.unix_socket))
-		r = gw_hba_match(&rules->hba, &client);
+		r = gw_hba_match(a, &rules->hba, &client);
 	if (r)
 		*out = (struct gw_hba_rule){.line = r->line,
 		    .method = r->method,
@@ -266,8 +264,8 @@ check_name(struct gw_session *s, const struct gw_rules *rules, const char *name)
 	struct gw_login *l = s->login;
 
 	note_identity(s, str_c(name));
-	if (gw_ident_allows(
-		&rules->ident, l->arena, l->rule.map, str_c(name), l->user))
+	if (gw_ident_allows(&rules->ident, l->arena, l->rule.map, str_c(name),
+		&(struct gw_auth_user){l->user, in_role, s}))
 		return NULL;
 	if (l->rule.map.len)
 		return failed(s, arena_printf(l->arena,

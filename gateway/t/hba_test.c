@@ -82,6 +82,14 @@ static const struct {
     {"local \"a, #\"\"b\" all trust", NULL, "a, #\"b", "u", 0, 1},
     {"local all \"+staff\" trust\nlocal all +staff trust", NULL, "d", "sue", 0,
 	2},
+    {"local all /^tmp_ reject\nlocal all all trust", NULL, "d", "tmp_x", 0, 1},
+    {"local all /^tmp_ reject\nlocal all all trust", NULL, "d", "TMP_x", 0, 2},
+    {"local x,/live all trust", NULL, "a_live_b", "u", 0, 1},
+    {"local \"/^d\\d{2,3}$\" all trust", NULL, "d123", "u", 0, 1},
+    {"local \"/^d\\d{2,3}$\" all trust", NULL, "d1", "u", 0, 0},
+    {"local / /^.$ trust", NULL, "d", "\xc3\xa4", 0, 1},
+    {"local all /^x trust", NULL, "d", "/^x", 0, 0},
+    {"local all /x md5\nlocal all all trust", NULL, "d", "\xff", 0, 0},
     {"local all U trust", NULL, "d", "u", 0, 0},
     {"local all @names trust", NULL, "d", "bob", 0, 1},
     {"local all @names trust", NULL, "d", "sue", 0, 1},
@@ -101,16 +109,14 @@ the_first_matching_rule_is_found(void)
 		struct gw_hba_client c = {.unix_socket = !matches[i].from,
 		    .encrypted = matches[i].tls,
 		    .database = str_c(matches[i].database),
-		    .user = str_c(matches[i].user),
-		    .in_role = in_role,
-		    .arg = &c.user};
+		    .user = {str_c(matches[i].user), in_role, &c.user.name}};
 		const struct gw_hba_rule *r;
 		struct gw_hba hba;
 
 		MUST(c.unix_socket ||
 		     cidr_parse(str_c(matches[i].from), &c.address));
 		gw_hba_parse(a, &lines, &hba);
-		r = gw_hba_match(&hba, &c);
+		r = gw_hba_match(a, &hba, &c);
 		CHECK_STR(arena_printf(a, "%zu: %u", i, r ? r->line : 0),
 		    arena_printf(a, "%zu: %u", i, matches[i].line));
 		arena_free(a);
@@ -152,6 +158,10 @@ static const char *const errors[][2] = {
 	"authentication option not in name=value format: x"},
     {"local all \"x trust", "unterminated quoted string"},
     {"local all \xff trust", "the line is not valid UTF-8"},
+    {"local /( all trust", "invalid regular expression"},
+    {"local all /^a{1,2} trust", "invalid regular expression"},
+    {"host all all \"all\" trust", "host name \"all\" is not supported"},
+    {"include_dir more", "include directives are not supported"},
     {"local all @missing trust", "no /etc/missing"},
     {"local all @loop trust", "/etc/loop:1: /etc/loop:1: "},
 };
@@ -195,6 +205,37 @@ trust_of_loopback_is_noticed(void)
 	arena_free(a);
 }
 
+static bool
+allows(const struct gw_ident *m, struct arena *a, const char *map,
+    const char *system, const char *role)
+{
+	struct gw_auth_user user = {str_c(role), in_role, &user.name};
+
+	return gw_ident_allows(m, a, str_c(map), str_c(system), &user);
+}
+
+static void
+maps_name_several_roles(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct gw_lines lines =
+	    lines_of(a, "m root all\nm ann \"all\"\nm bob +staff\n"
+			"m /^ci /^test_\nn /(.*) \\1");
+	struct gw_ident m;
+
+	gw_ident_parse(a, &lines, &m);
+	CHECK(allows(&m, a, "m", "root", "sue"));
+	CHECK(!allows(&m, a, "m", "ann", "sue"));
+	CHECK(allows(&m, a, "m", "bob", "sue"));
+	CHECK(!allows(&m, a, "m", "bob", "ann"));
+	CHECK(allows(&m, a, "m", "ci7", "test_1"));
+	CHECK(!allows(&m, a, "m", "ci7", "sue"));
+	CHECK(!allows(&m, a, "n", "all", "sue"));
+	CHECK(!allows(&m, a, "n", "+staff", "sue"));
+	CHECK(!allows(&m, a, "n", "/.", "sue"));
+	arena_free(a);
+}
+
 static void
 maps_translate_names(void)
 {
@@ -204,17 +245,18 @@ maps_translate_names(void)
 	struct gw_ident m;
 
 	gw_ident_parse(a, &lines, &m);
-	CHECK(gw_ident_allows(&m, a, STR("m"), STR("root"), STR("postgres")));
-	CHECK(gw_ident_allows(&m, a, STR("m"), STR("ann@x"), STR("app_ann")));
-	CHECK(!gw_ident_allows(&m, a, STR("m"), STR("ann@x"), STR("app_bob")));
-	CHECK(!gw_ident_allows(&m, a, STR("m"), STR("ann@xy"), STR("app_ann")));
-	CHECK(!gw_ident_allows(&m, a, STR("m"), STR("ann"), STR("bob")));
-	CHECK(!gw_ident_allows(&m, a, STR("m"), STR("ann"), STR("ann")));
-	CHECK(gw_ident_allows(&m, a, STR(""), STR("ann"), STR("ann")));
-	CHECK(!gw_ident_allows(&m, a, STR(""), STR("root"), STR("postgres")));
-	lines = lines_of(a, "m root\nm a b c\nm a,b c\nm /( x\nm /a \\1");
+	CHECK(allows(&m, a, "m", "root", "postgres"));
+	CHECK(allows(&m, a, "m", "ann@x", "app_ann"));
+	CHECK(!allows(&m, a, "m", "ann@x", "app_bob"));
+	CHECK(!allows(&m, a, "m", "ann@xy", "app_ann"));
+	CHECK(!allows(&m, a, "m", "ann", "bob"));
+	CHECK(!allows(&m, a, "m", "ann", "ann"));
+	CHECK(allows(&m, a, "", "ann", "ann"));
+	CHECK(!allows(&m, a, "", "root", "postgres"));
+	lines =
+	    lines_of(a, "m root\nm a b c\nm a,b c\nm /( x\nm /a \\1\nm a /(");
 	gw_ident_parse(a, &lines, &m);
-	MUST(m.n == 5);
+	MUST(m.n == 6);
 	for (uint32_t i = 0; i < m.n; i++)
 		CHECK(m.entries[i].error != NULL);
 	arena_free(a);
@@ -224,4 +266,5 @@ CU_MAIN("gateway/hba",
     {"the_first_matching_rule_is_found", the_first_matching_rule_is_found},
     {"a_bad_line_has_its_own_error", a_bad_line_has_its_own_error},
     {"trust_of_loopback_is_noticed", trust_of_loopback_is_noticed},
+    {"maps_name_several_roles", maps_name_several_roles},
     {"maps_translate_names", maps_translate_names})

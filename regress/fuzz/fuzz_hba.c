@@ -24,11 +24,11 @@ in_role(void *arg, struct str role)
 }
 
 static void
-try_rule(struct gw_hba_rule *r)
+try_rule(struct arena *a, struct gw_hba_rule *r)
 {
 	struct gw_hba one = {r, 1};
 	struct gw_hba_client c = {
-	    .database = STR("shop"), .user = STR("ann"), .in_role = in_role};
+	    .database = STR("shop"), .user = {STR("ann"), in_role, NULL}};
 
 	ASSERT(r->databases.n && r->users.n && r->network.bits <= 128);
 	ASSERT(r->type == GW_HBA_HOSTSSL || r->clientcert == GW_HBA_NO_CERT);
@@ -38,9 +38,9 @@ try_rule(struct gw_hba_rule *r)
 		return;
 	c.address = r->network;
 	c.address.bits = 128;
-	ASSERT(!gw_hba_match(&one, &c) || r->type != GW_HBA_HOSTSSL);
+	ASSERT(!gw_hba_match(a, &one, &c) || r->type != GW_HBA_HOSTSSL);
 	c.unix_socket = true;
-	ASSERT(!gw_hba_match(&one, &c) || r->type == GW_HBA_LOCAL);
+	ASSERT(!gw_hba_match(a, &one, &c) || r->type == GW_HBA_LOCAL);
 }
 
 static void
@@ -58,10 +58,11 @@ try_lines(struct arena *a, const struct gw_lines *lines)
 		if (hba.rules[i].error)
 			ASSERT(str_utf8(str_c(hba.rules[i].error), NULL));
 		else
-			try_rule(&hba.rules[i]);
+			try_rule(a, &hba.rules[i]);
 		if (!one.entries->error)
 			(void)gw_ident_allows(&one, a, one.entries->map,
-			    STR("ann@x"), STR("ann"));
+			    STR("ann@x"),
+			    &(struct gw_auth_user){STR("ann"), in_role, NULL});
 	}
 }
 

@@ -124,7 +124,7 @@ fill_mappings(struct gw_fill *f)
 			gw_set_int(f, "map_number", ++valid);
 			gw_set_str(f, "map_name", m->map);
 			gw_set_str(f, "sys_name", m->system);
-			gw_set_str(f, "pg_username", m->role);
+			gw_set_str(f, "pg_username", m->role.text);
 		}
 		gw_set_text(f, "error", m->error);
 		TRY(gw_emit(f));

@@ -378,6 +378,24 @@ run_command(struct gw_session *s, struct gw_portal *p)
 	return e;
 }
 
+/* pg_dump sets the parameter, so that it runs no query of a role that replaces
+ * a table by a view during the dump. */
+static struct err *
+check_views(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_need *n = p->plan->prepared->needs;
+
+	while (n && (n->system || n->kind != CL_VIEW))
+		n = n->next;
+	if (!n || !strcasestr(gw_setting_get(s->settings,
+				  "restrict_nonsystem_relation_kind"),
+		      "view"))
+		return NULL;
+	return ERR(p->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	    "access to non-system view \"%.*s\" is restricted",
+	    STR_FMT(cl_find(p->plan->catalog, CL_VIEW, n->id)->u.view.name));
+}
+
 /* Checks the privileges before the statement has any effect. A denial may rest
  * on a catalog that lacks the latest GRANT, so it asks for a newer one. */
 static struct err *
@@ -440,6 +458,7 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_txn_may_run(s, p->arena, p->st->stmt));
 	TRY(gw_txn_may_insert(s, p));
 	TRY(authorize(s, p));
+	TRY(check_views(s, p));
 	if (may_wait_for_stream(p))
 		gw_stream_stop(s->overlay);
 	gw_session_begin(s, p);

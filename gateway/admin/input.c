@@ -31,6 +31,7 @@ static const struct field {
     {"pid", PID, AT(pid)},
     {"terminate", BOOLEAN, AT(terminate)},
     {"resume", BOOLEAN, AT(resume)},
+    {"internal", BOOLEAN, AT(internal)},
 };
 #undef AT
 

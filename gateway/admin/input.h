@@ -20,7 +20,7 @@ struct gw_admin_input {
 	struct gw_admin_param *params;
 	uint32_t n_params;
 	int32_t pid; /* 0: not given */
-	bool terminate, resume;
+	bool terminate, resume, internal;
 };
 
 /* `accepted` lists the names that the route takes, separated by commas. A name

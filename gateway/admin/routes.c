@@ -1,6 +1,7 @@
 /* The table of routes, and the steps that all API requests share. */
 #include "gateway/admin/call.h"
 
+#include "gateway/session/session.h"
 #include "gateway/ui/ui.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/worker.h"
@@ -23,7 +24,8 @@ static const struct route {
     {"/config", false, "", gw_admin_config},
     {"/diagnostics", false, "", gw_admin_diagnostics},
     {"/explain", true, "sql!,db", gw_admin_explain},
-    {"/query", true, "sql!,params,db,consistency,format", gw_admin_query},
+    {"/query", true, "sql!,params,db,consistency,format,internal",
+	gw_admin_query},
     {"/admin/status", true, "", gw_admin_cluster},
     {"/admin/repair", true, "", gw_admin_repair},
     {"/admin/reclaim", true, "table,schema,db", gw_admin_reclaim},
@@ -76,14 +78,12 @@ log_in(struct gw_admin_call *c, const struct route *route)
 	    "application_name", "skaidb-http", "client_encoding", "UTF8"};
 	const char **next = &settings[4];
 
-	/* The settings of a role or database must not change what the fixed
-	 * statements mean. */
-	if (route->run != gw_admin_query && route->run != gw_admin_explain) {
-		*next++ = "search_path";
-		*next++ = "pg_catalog";
-		*next++ = "standard_conforming_strings";
-		*next = "on";
-	} else if (c->in.consistency.p) {
+	if (c->in.internal ||
+	    (route->run != gw_admin_query && route->run != gw_admin_explain)) {
+		*next++ = GW_INTERNAL_SESSION;
+		*next++ = "on";
+	}
+	if (c->in.consistency.p) {
 		*next++ = "skaidb.consistency";
 		*next = c->in.consistency.p;
 	}

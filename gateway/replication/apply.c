@@ -199,7 +199,7 @@ attempt(struct gw_apply *x)
 	buf_str(&x->stored, stored);
 	x->done_lsn = x->status->applied = x->progress.lsn;
 	TRY(gw_client_open_local(x->local = new_client(x), a, owner->name,
-	    database->u.database.name));
+	    database->u.database.name, s->run_as_owner));
 	x->status->pid = x->local->pid;
 	TRY(gw_publisher_connect(x->remote = new_client(x), a, x->catalog, s));
 	TRY(gw_apply_copy(x));

@@ -34,8 +34,8 @@ struct gw_client *gw_client_new(struct gw_worker *w, struct arena *a);
 struct err *gw_client_connect(struct gw_client *l, struct arena *a,
     struct str conninfo, struct str name, struct str user);
 /* Opens the session in which a subscription's changes are applied. */
-struct err *gw_client_open_local(
-    struct gw_client *l, struct arena *a, struct str user, struct str database);
+struct err *gw_client_open_local(struct gw_client *l, struct arena *a,
+    struct str user, struct str database, bool run_as_owner);
 /* Waits a moment for the server to end its session. `l` may be NULL. */
 void gw_client_close(struct gw_client *l);
 

@@ -18,13 +18,14 @@ enum request {
 	SASL_FINAL = 12
 };
 
-/* Both sides must write and read values alike, whatever their defaults are. */
+/* Both sides must write and read values alike. */
 #define COMMON_SETTINGS                                                        \
-	"client_encoding", "UTF8", "DateStyle", "ISO", "IntervalStyle",        \
-	    "postgres", "extra_float_digits", "3", "search_path", "",          \
-	    "standard_conforming_strings", "on", "statement_timeout", "0",     \
-	    "idle_session_timeout", "0",                                       \
-	    "idle_in_transaction_session_timeout", "0"
+	GW_INTERNAL_SESSION, "on", "client_encoding", "UTF8", "DateStyle",     \
+	    "ISO", "IntervalStyle", "postgres", "extra_float_digits", "3",     \
+	    "search_path", ""
+/* PostgreSQL has no internal sessions, so its defaults are overridden one by
+ * one. The connection string's own options follow these, and override them. */
+#define PUBLISHER_OPTIONS "-c role=none -c lock_timeout=0"
 
 struct login {
 	struct gw_client *client;
@@ -163,24 +164,18 @@ log_in(struct login *x, struct str database, const char *const *settings,
 }
 
 struct err *
-gw_client_open_local(
-    struct gw_client *l, struct arena *a, struct str user, struct str database)
+gw_client_open_local(struct gw_client *l, struct arena *a, struct str user,
+    struct str database, bool run_as_owner)
 {
 	static const char *const settings[] = {COMMON_SETTINGS,
 	    "application_name", "logical replication worker",
-	    "session_replication_role", "replica", "lock_timeout", "0",
-	    "default_transaction_read_only", "off", "role", "none",
-	    /* Defaults for ordinary sessions must not change the values that
-	     * arrive, nor limit or split the publisher's transactions. */
-	    "array_nulls", "on", "xmloption", "content", "transaction_timeout",
-	    "0", "statement_size_limit", "0", "skaidb.consistency", "quorum",
-	    "skaidb.statement_atomicity", "on", NULL};
+	    "session_replication_role", "replica", NULL};
 	struct stream *far;
 	bool unused;
 
 	l->local = true;
 	stream_pair(l->worker->world, &l->stream, &far);
-	gw_session_serve_apply(l->worker, far);
+	gw_session_serve_apply(l->worker, far, run_as_owner);
 	return log_in(&(struct login){.client = l, .arena = a, .user = user},
 	    database, settings, &unused);
 }
@@ -220,10 +215,14 @@ try_host(struct login *x, const struct wire_conninfo *c,
     const struct wire_host *host)
 {
 	struct gw_client *l = x->client;
-	/* The list ends early without `options`. */
 	const char *const settings[] = {COMMON_SETTINGS, "replication",
 	    "database", "application_name", c->application_name, "row_security",
-	    "off", c->options ? "options" : NULL, c->options, NULL};
+	    "off", "standard_conforming_strings", "on", "statement_timeout",
+	    "0", "idle_session_timeout", "0",
+	    "idle_in_transaction_session_timeout", "0", "options",
+	    arena_printf(x->arena, PUBLISHER_OPTIONS " %s",
+		c->options ? c->options : ""),
+	    NULL};
 	uint64_t deadline_us;
 	bool standby = false;
 

@@ -68,6 +68,19 @@ ask(struct gw_client *l, struct arena *a, const char *what, const char *sql,
 	return e;
 }
 
+/* Only some versions have these parameters, so a startup packet cannot name
+ * them. The second keeps a table's owner from having a view copied instead. */
+static struct err *
+set_newer_parameters(struct gw_client *l, struct arena *a)
+{
+	return ask(l, a, "set parameters",
+	    "SELECT set_config(n, v, false) FROM (VALUES "
+	    "('transaction_timeout', '0'), "
+	    "('restrict_nonsystem_relation_kind', 'view')) s (n, v) "
+	    "WHERE current_setting(n, true) IS NOT NULL",
+	    NULL);
+}
+
 struct err *
 gw_publisher_connect(struct gw_client *l, struct arena *a,
     const struct cl_catalog *c, const struct cl_subscription *s)
@@ -81,7 +94,7 @@ gw_publisher_connect(struct gw_client *l, struct arena *a,
 	TRY(ask(l, a, "read the version", "SHOW server_version_num", &version));
 	if (version.n && str_u64(version.values[0], &number) &&
 	    number >= OLDEST_VERSION)
-		return NULL;
+		return set_newer_parameters(l, a);
 	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 	    "the publisher must be PostgreSQL 15 or newer");
 }

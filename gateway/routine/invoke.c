@@ -2,6 +2,7 @@
  * SET clauses. */
 #include "cluster/options.h"
 #include "gateway/plpgsql/call.h"
+#include "gateway/routine/as_owner.h"
 #include "gateway/routine/invocation.h"
 #include "gateway/session/identity.h"
 #include "gateway/settings/settings_identity.h"
@@ -244,6 +245,7 @@ gw_invoke(struct gw_invocation *in, struct arena *a, struct val *out)
 {
 	const struct gw_stmt *stmt = gw_session_stmt(in->session);
 
+	TRY(gw_internal_check(in->session, a, in->routine));
 	if (!stmt)
 		return run_between_statements(in, a, out);
 	if (stmt->view && stmt->view->txn &&

@@ -11,11 +11,13 @@
 
 struct gw_login {
 	struct gw_auth *auth;
-	bool http;       /* a request of the admin API */
-	bool applies;    /* the local session of an apply worker */
-	bool replicates; /* it accepts replication commands */
-	bool encrypted;  /* by TLS or HTTPS */
-	bool only_plans; /* as in struct gw_http_client */
+	bool http;            /* a request of the admin API */
+	bool applies;         /* the local session of an apply worker */
+	bool replicates;      /* it accepts replication commands */
+	bool encrypted;       /* by TLS or HTTPS */
+	bool only_plans;      /* as in struct gw_http_client */
+	bool internal;        /* see GW_INTERNAL_SESSION */
+	bool as_table_owners; /* it applies changes without run_as_owner */
 	struct str user;
 
 	/* Only during the handshake. */

@@ -75,6 +75,25 @@ apply_presets(struct gw_session *s, struct arena *a)
 		gw_setting_preset(s->settings, "port", port + 1);
 }
 
+/* An internal session takes only these defaults:
+ * - those that need a superuser, because any client can ask for such a session,
+ *   and must not escape the statement log by that;
+ * - the locale and custom parameters, on which the values of tables and the
+ *   results of their triggers depend. */
+static bool
+takes_default(const struct gw_session *s, const char *name)
+{
+	const char *known;
+
+	if (!s->login || !s->login->internal)
+		return true;
+	known = gw_setting_name(s->settings, name);
+	return !known || gw_setting_needs_superuser(str_c(known)) ||
+	       str_has_prefix(str_c(known), STR("lc_")) ||
+	       strcmp(known, "TimeZone") == 0 ||
+	       strcmp(known, "default_text_search_config") == 0;
+}
+
 /* A stored value can have become invalid, such as a time zone that this host
  * lacks. That must not lock the role out. */
 static void
@@ -88,7 +107,8 @@ apply_defaults(struct gw_session *s, struct arena *a,
 	while (cl_options_next(&list, &name, &value)) {
 		struct err *e;
 
-		if (str_eq(name, STR(GW_VERSION_SETTING)))
+		if (str_eq(name, STR(GW_VERSION_SETTING)) ||
+		    !takes_default(s, arena_cstr(a, name)))
 			continue;
 		e = gw_setting_set(s->settings, a, arena_cstr(a, name),
 		    arena_cstr(a, value), GW_SET_DEFAULT);
@@ -116,15 +136,18 @@ gw_settings_follow(struct gw_session *s)
 {
 	/* A new session has the number 0. */
 	uint64_t number = gw_options_refresh(s->w) + 1;
-	const struct gw_base_value *values;
+	struct gw_base_value *values;
 	struct arena *a;
-	uint32_t n;
+	uint32_t n, taken = 0;
 
 	if (number == gw_settings_base(s->settings))
 		return;
 	a = arena_new(s->arena, "base settings");
 	values = gw_base_values(s->w, a, &n);
-	gw_settings_rebase(s->settings, a, values, n, number);
+	for (uint32_t i = 0; i < n; i++)
+		if (takes_default(s, values[i].name))
+			values[taken++] = values[i];
+	gw_settings_rebase(s->settings, a, values, taken, number);
 	preset_authentication(s, a);
 	arena_free(a);
 	arena_limit(s->arena, s->w->conf->session_memory);
@@ -149,5 +172,8 @@ gw_settings_login(struct gw_session *s)
 	    "database user");
 	gw_settings_trust(s->settings, false);
 	gw_settings_source(s->settings, "client");
+	if (s->login->internal)
+		ASSERT(!gw_setting_set(s->settings, a, "search_path",
+		    "pg_catalog", GW_SET_DEFAULT));
 	arena_free(a);
 }

@@ -350,7 +350,7 @@ struct start {
 	struct stream *stream;
 	struct arena *arena;
 	const struct gw_http_client *http; /* NULL for a SQL client */
-	bool applies;
+	bool applies, as_table_owners;
 };
 
 static void
@@ -362,6 +362,7 @@ session_fiber(void *arg)
 
 	gw_login_new(s, st->http);
 	s->login->applies = st->applies;
+	s->login->as_table_owners = st->as_table_owners;
 	arena_free(st->arena);
 	if (gw_session_startup(s))
 		while (turn(s, &idle)) {
@@ -374,7 +375,7 @@ session_fiber(void *arg)
 
 static void
 serve(struct gw_worker *w, struct stream *stream,
-    const struct gw_http_client *http, bool applies)
+    const struct gw_http_client *http, bool applies, bool as_table_owners)
 {
 	struct world *world = w->world;
 	struct arena *a = arena_new(world->arena, "session start");
@@ -384,7 +385,8 @@ serve(struct gw_worker *w, struct stream *stream,
 	if (http)
 		stream_set_peer(stream, http->peer, "");
 	*st = (struct start){w, stream, a,
-	    http ? arena_dup(a, http, sizeof *http) : NULL, applies};
+	    http ? arena_dup(a, http, sizeof *http) : NULL, applies,
+	    as_table_owners};
 	(void)fiber_spawn(
 	    world, "session", FIBER_STACK_SESSION, session_fiber, st);
 }
@@ -393,13 +395,14 @@ void
 gw_session_serve(struct gw_worker *w, struct stream *stream,
     const struct gw_http_client *http)
 {
-	serve(w, stream, http, false);
+	serve(w, stream, http, false, false);
 }
 
 void
-gw_session_serve_apply(struct gw_worker *w, struct stream *stream)
+gw_session_serve_apply(
+    struct gw_worker *w, struct stream *stream, bool run_as_owner)
 {
-	serve(w, stream, NULL, true);
+	serve(w, stream, NULL, true, !run_as_owner);
 }
 
 struct err *

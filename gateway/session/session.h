@@ -6,6 +6,13 @@
 
 struct gw_worker;
 
+/* With this startup parameter on, a session is *internal*: it runs the
+ * product's own SQL. It ignores the stored defaults that could change or fail
+ * that SQL, and runs no routine with its own privileges. The name is outside
+ * "skaidb.", so that PostgreSQL and earlier releases accept it as a custom
+ * parameter. */
+#define GW_INTERNAL_SESSION "skaidb_client.internal"
+
 struct gw_http_client {
 	const char *peer; /* "host:port", "[host]:port" or "unix" */
 	bool encrypted;
@@ -21,7 +28,8 @@ void gw_session_serve(
     struct gw_worker *w, struct stream *s, const struct gw_http_client *http);
 
 /* The same for an apply worker's in-memory stream. The session needs no
- * authentication. */
-void gw_session_serve_apply(struct gw_worker *w, struct stream *s);
+ * authentication. `run_as_owner` is the subscription's option. */
+void gw_session_serve_apply(
+    struct gw_worker *w, struct stream *s, bool run_as_owner);
 
 #endif

@@ -7,6 +7,7 @@
 #include "gateway/replication/slot.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/login.h"
+#include "gateway/session/session.h"
 #include "gateway/session/session_proxy.h"
 
 /* How long a client waits for a gateway that has just started. */
@@ -297,14 +298,29 @@ check_replication(struct gw_session *s, struct str value)
 static struct err *
 apply_setting(struct gw_session *s, const struct wire_param_pair *p)
 {
+	if (str_eq(p->name, STR("replication")))
+		return check_replication(s, p->value);
 	return gw_setting_set(s->settings, s->arena,
 	    arena_cstr(s->arena, p->name), arena_cstr(s->arena, p->value),
 	    GW_SET_DEFAULT);
 }
 
+static struct err *
+note_internal(struct gw_session *s, const struct wire_param_pair *p)
+{
+	struct val on;
+
+	if (!str_ieq(p->name, STR(GW_INTERNAL_SESSION)))
+		return NULL;
+	TRY(ex_in(s->arena, &ex_env_default, EX_BOOL, -1, p->value, &on));
+	s->login->internal = on.u.b;
+	return NULL;
+}
+
 /* As in PostgreSQL, a parameter of the packet overrides one in "options". */
 static struct err *
-apply_settings(struct gw_session *s, const struct wire_param_pair *p, size_t n)
+each_setting(struct gw_session *s, const struct wire_param_pair *p, size_t n,
+    struct err *(*visit)(struct gw_session *, const struct wire_param_pair *))
 {
 	for (size_t i = 0; i < n; i++) {
 		struct wire_param_pair *inner = NULL;
@@ -314,13 +330,11 @@ apply_settings(struct gw_session *s, const struct wire_param_pair *p, size_t n)
 			TRY(wire_options_read(
 			    s->arena, p[i].value, &inner, &k));
 		for (size_t j = 0; j < k; j++)
-			TRY(apply_setting(s, &inner[j]));
+			TRY(visit(s, &inner[j]));
 	}
 	for (size_t i = 0; i < n; i++)
-		if (str_eq(p[i].name, STR("replication")))
-			TRY(check_replication(s, p[i].value));
-		else if (!str_eq(p[i].name, STR("options")))
-			TRY(apply_setting(s, &p[i]));
+		if (!str_eq(p[i].name, STR("options")))
+			TRY(visit(s, &p[i]));
 	return NULL;
 }
 
@@ -335,8 +349,9 @@ open_session(struct gw_session *s, const struct wire_startup *p)
 	    s->arena, &(struct gw_settings_facts){s->user, s->superuser,
 			  cl_catalog_is_mirror(gw_catalog_now(s->w->catalog))});
 	TRY(gw_login_choose_database(s));
+	TRY(each_setting(s, p->params, p->n_params, note_internal));
 	gw_settings_login(s);
-	TRY(apply_settings(s, p->params, p->n_params));
+	TRY(each_setting(s, p->params, p->n_params, apply_setting));
 	if (l->http)
 		gw_settings_pin_utf8(s->settings);
 	TRY(gw_login_enter(s, l->arena, s->database_name));

@@ -258,7 +258,9 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	env->refuses_policies = !gw_settings_derived(s->settings)->row_security;
 	env->applies = s->login && s->login->applies && !s->nesting.routine;
 	env->replica = gw_settings_derived(s->settings)->replica;
-	env->in_cascade = gw_identity_context(s) & GW_IN_CASCADE;
+	/* A policy must not drop a part of the publisher's transaction. */
+	env->in_cascade =
+	    env->applies || gw_identity_context(s) & GW_IN_CASCADE;
 	env->cascade_as = gw_cascade_as;
 	env->run_trigger = gw_routine_trigger;
 	env->run_steps = gw_run_steps;
@@ -368,6 +370,7 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	struct sql_env env;
 	struct err *e;
 
+	gw_follow_applied_table(s, st);
 	if (!st->stmt || (is_current(s, st->plan) && !borrows_columns(st)))
 		return NULL;
 	p = plan_new(s);

@@ -440,6 +440,34 @@ def explain_runs_no_code_of_other_roles():
 
 
 @claim
+def the_products_own_sql_ignores_stored_defaults():
+    s = embedded()
+    s.query("create database rented owner ann")
+    s.sql("create function one() returns int language plpgsql as 'begin return 1; end';"
+          "create view pg_am as select one() as amname", db="rented")
+    for default in ("search_path = public, pg_catalog", "role = mon",
+                    "log_statement = ddl", "timezone = 'Asia/Tokyo'"):
+        s.query("alter database rented set " + default)
+    shown = ("select current_user, current_setting('search_path'), "
+             "current_setting('log_statement'), current_setting('timezone')")
+    equal(s.sql(shown, db="rented")["rows"],
+          [["mon", "public, pg_catalog", "ddl", "Asia/Tokyo"]])
+    own = {"db": "rented", "internal": True}
+    equal(s.sql(shown, **own)["rows"], [["postgres", "pg_catalog", "ddl", "Asia/Tokyo"]])
+    check(["btree"] in s.sql("select amname from pg_am", **own)["rows"])
+    s.fails(403, "42501", "/query", {"sql": "table public.pg_am", **own})
+    for name in "statement_timeout", "transaction_timeout", "idle_session_timeout":
+        s.query("alter role postgres in database rented set %s = 1" % name)
+    s.query("alter system set lock_timeout = '1h'")
+    equal(s.sql("select current_setting('lock_timeout') from pg_sleep(0.02)",
+                **own)["rows"], [["0"]])
+    for report in "tables", "shards", "sessions", "events":
+        s.ok("/%s?db=rented" % report)
+    s.query("alter system reset lock_timeout")
+    s.query("drop database rented")
+
+
+@claim
 def explain_never_runs_the_statement():
     s = embedded()
     s.query("create table planned (id int primary key, n int); "

@@ -992,6 +992,59 @@ def session_defaults_do_not_change_what_arrives():
         equal(target("select count(*), count(a[2]) from t"), [(200, 0)])
 
 
+@claim
+def the_code_of_a_table_runs_as_its_owner():
+    source, target = database("skaidb"), database("skaidb")
+    target("create role lodger", "create table seen (what text)",
+           "grant insert on seen to lodger",
+           """create function note() returns trigger language plpgsql as $$ begin
+              insert into public.seen values (concat_ws(' ', tg_table_name, tg_op,
+                  current_user, nullif(current_setting('search_path'), '')));
+              if current_user <> 'lodger' then return null; end if;
+              set search_path = public;
+              begin
+                  reset role;
+                  raise 'the owner has left its role';
+              exception when insufficient_privilege then return null; end; end $$""")
+    for db in source, target:
+        db("create schema closed", "create table closed.a (id int primary key)",
+           "create table b (id int primary key)")
+    for table in "closed.a", "b":
+        for name, events in (("r", "insert or update or delete on %s for each row"),
+                             ("s", "truncate on %s")):
+            target("create trigger %s after %s execute function note()"
+                   % (name, events % table),
+                   "alter table %s enable always trigger %s" % (table, name))
+    target("alter table closed.a add writer text default current_user",
+           "alter table closed.a enable row level security, force row level security",
+           "alter table closed.a owner to lodger")
+    both = "insert into closed.a values ({0}); insert into b values ({0})".format
+    source("create publication p for all tables", both(1))
+    for db, default in itertools.product((source, target), ("role = lodger",
+                                                            "transaction_timeout = 1")):
+        db("alter database %s set %s" % (db.name, default))
+
+    def expect(*calls):
+        wait()
+        equal(sorted(row[0] for row in target("delete from seen returning what")),
+              list(calls))
+
+    with subscribed(source, target) as wait:
+        expect("a INSERT lodger", "b INSERT postgres")
+        source(both(2))
+        expect("a INSERT lodger", "b INSERT postgres")
+        equal(target("select writer from closed.a"), [("lodger",)] * 2)
+        source("update closed.a set id = id where id = 1")
+        expect("a UPDATE lodger")
+        source("delete from closed.a where id = 1")
+        expect("a DELETE lodger")
+        source("truncate closed.a, b")
+        expect("a TRUNCATE lodger", "b TRUNCATE postgres")
+        target("alter subscription %s set (run_as_owner)" % target.name)
+        source(both(3))
+        expect("a INSERT postgres", "b INSERT postgres")
+
+
 if __name__ == "__main__":
     with servers:
         main()

@@ -206,8 +206,10 @@ sql_require_database(
 struct err *
 sql_require_schema(struct arena *a, const struct sql_env *env, uint32_t schema)
 {
-	/* The system schemas are not in the catalog, and are open to all. */
-	if (!env->role || !cl_find(env->catalog, CL_SCHEMA, schema))
+	/* The system schemas are not in the catalog, and are open to all. A
+	 * subscription finds its tables even where their owners could not. */
+	if (!env->role || (env->applies && !env->body) ||
+	    !cl_find(env->catalog, CL_SCHEMA, schema))
 		return NULL;
 	return cl_require(
 	    a, env->catalog, env->role, CL_SCHEMA, schema, CL_USAGE);

@@ -30,6 +30,14 @@ read_clauses(struct command *c)
 	struct gw_portal *p = c->p;
 
 	TRY(gw_subscription_options(p->arena, c->stmt, &c->wanted, &c->how));
+	/* Earlier releases accepted the option, so this is no error. */
+	if (c->wanted.run_as_owner &&
+	    gw_level(p->stmt.worker) < CL_FEATURE_RUN_AS_OWNER) {
+		c->wanted.run_as_owner = false;
+		gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
+		    "run_as_owner stays off, because it needs feature level %u",
+		    CL_FEATURE_RUN_AS_OWNER);
+	}
 	return c->wanted.only_local
 		   ? gw_need_level(p->stmt.worker, p->arena,
 			 CL_FEATURE_ORIGIN_FILTER, "origin = none")

@@ -91,9 +91,9 @@ read_option(struct arena *a, const struct sql_option *o,
 	    {"enabled", &s->enabled}, {"connect", &how->connect},
 	    {"create_slot", &how->create_slot}, {"copy_data", &how->copy_data},
 	    {"refresh", &how->refresh}, {"two_phase", &unsupported},
-	    {"failover", &unsupported},
-	    /* Only superusers own subscriptions, so these change nothing. */
-	    {"password_required", &ignored}, {"run_as_owner", &ignored}};
+	    {"failover", &unsupported}, {"run_as_owner", &s->run_as_owner},
+	    /* Only superusers own subscriptions, so this changes nothing. */
+	    {"password_required", &ignored}};
 	size_t i = 0;
 
 	while (strcmp(o->name, flags[i].name) != 0)

@@ -442,6 +442,8 @@ copy_from(struct gw_session *s, struct gw_portal *p,
 	if (err_is(e, ERRCODE_WRONG_OBJECT_TYPE) && c.table)
 		return refuse_input(&c, e);
 	TRY(e);
+	/* A subscription's initial copy fires statement triggers too. */
+	p->env.applies = false;
 	progress->relation = cl_table_oid(c.table);
 	TRY(gw_txn_may_write(s, a, c.table));
 	TRY(copy_columns(&c));
@@ -753,8 +755,6 @@ gw_util_copy(struct gw_session *s, struct gw_portal *p)
 				    "COPY to or from a file on the server is "
 				    "not supported"),
 		    "Use COPY FROM STDIN, COPY TO STDOUT, or psql's \\copy.");
-	/* A subscription's initial copy fires statement triggers too. */
-	p->env.applies = false;
 	gw_activity_copy(s, &progress);
 	e = (copy->from ? copy_from : copy_to)(s, p, copy, &progress);
 	gw_activity_copy(s, NULL);

@@ -208,6 +208,7 @@ pg_subscription_row(struct gw_fill *f, const struct cl_object *o)
 	else
 		gw_set_bool(f, "substream", s->streaming);
 	gw_set_bool(f, "subpasswordrequired", true);
+	gw_set_bool(f, "subrunasowner", s->run_as_owner);
 	gw_set_text(f, "suborigin", s->only_local ? "none" : "any");
 	gw_set_char(f, "subtwophasestate", 'd');
 	gw_set_bool(f, "subdisableonerr", s->disable_on_error);

@@ -17,7 +17,8 @@ const SESSIONS = `SELECT pid, usename, datname, application_name, host(client_ad
     wait_event_type, query, extract(epoch FROM now() - xact_start) AS transaction_age,
     extract(epoch FROM now() - state_change) AS state_age
   FROM pg_stat_activity WHERE pid <> pg_backend_pid() ORDER BY xact_start, pid`;
-const RELATION_NAMES = 'SELECT oid, oid::regclass::text AS name FROM pg_class WHERE oid = ANY ($1::oid[])';
+const RELATION_NAMES = `SELECT oid, regexp_replace(oid::regclass::text, '^public[.]', '') AS name
+  FROM pg_class WHERE oid = ANY ($1::oid[])`;
 const JOBS = 'SELECT *, extract(epoch FROM now() - started) AS age FROM skaidb.jobs ORDER BY started';
 const TRANSACTIONS = 'SELECT * FROM skaidb.transactions ORDER BY age_ms DESC LIMIT 100';
 

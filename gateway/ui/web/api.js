@@ -194,14 +194,15 @@ export async function administer(action, body) {
 }
 
 /**
- * Runs a query with a small result, and returns its rows by column name.
+ * Runs one of the UI's own queries, and returns its few rows by column name.
+ * The session is internal, so the owner of the database cannot change what the query means.
  * @param {string} sql
  * @param {AbortSignal} signal
  * @param {{db?: string, params?: string[]}} options
  * @returns {Promise<Row[]>}
  */
 export async function select(sql, signal, options = {}) {
-  const response = await request('query', signal, { sql, format: 'text', ...options });
+  const response = await request('query', signal, { sql, format: 'text', ...options, internal: true });
   /** @type {QueryAnswer} */
   const answer = await response.json();
   if (answer.error !== undefined) throw new ApiError(response.status, answer);

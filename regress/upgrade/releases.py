@@ -4,23 +4,23 @@ The full run also uses its programs."""
 import contextlib
 import functools
 import os
+import shutil
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 from pathlib import Path
-from unittest import mock
 
-from claims import claim, equal, wait_for
+from claims import equal, wait_for
 from conversion import upgrade_and_convert
 from lib import Cluster
 from replication_lib import Database
 from restored import Restored
 from steps import (FULL, HERE, NEW_LEVEL, answers_as_recorded, clock_set_back, pack,
-                   psql, recording, recover_recorded, restart_with_current_build,
-                   roll_under_load, unpacked)
+                   psql, recording, recover_recorded, release_of,
+                   restart_with_current_build, roll_under_load, unpacked)
 
-LEVELS = 8, 9
+LEVELS = 8, 9, 10
 
 
 class Release:
@@ -28,11 +28,11 @@ class Release:
 
     def __init__(self, level):
         self.level = level
-        self.programs = os.environ.get(f"SKAIDB_PREVIOUS_{level}")
         self.recorded = {0: HERE / f"level{level}/embedded.tar.xz",
                          3: HERE / f"level{level}/three-nodes.tar.xz"}
         self.restorable = self.scripts("verify")
-        self.checks = self.restorable + self.scripts("live")
+        # What a slot sends depends on the release that wrote the changes.
+        self.checks = self.restorable + self.scripts("live")[-1:]
 
     def scripts(self, name):
         names = (f"level{n}/{name}" for n in LEVELS if n <= self.level)
@@ -53,9 +53,18 @@ def archive_all(cluster):
     return now
 
 
+def await_entry_tables(cluster):
+    """The cluster builds them in the background."""
+    wait_for(lambda: cluster.query(
+        "select count(distinct index) = 4 and not exists (table skaidb.jobs) "
+        "from skaidb.shards where index in "
+        "('seat_fare', 'seat_dear', 'lorry_plate', 'pass_holder')")[0][0],
+        180, "the entry tables are built", pause=0.5)
+
+
 def start_old(old, cluster):
     cluster.stop()
-    with mock.patch.dict(os.environ, SKAIDB_BIN=old.programs):
+    with release_of(old.level):
         cluster.start()
 
 
@@ -66,12 +75,15 @@ def old_cluster(old, nodes, gateways=1, directory=None):
     with tempfile.TemporaryDirectory(prefix="skaidb-upgrade.") as scratch:
         top = Path(directory or scratch)
         zones = ("--zones", "a,b,c") if nodes and old.level >= 9 else ()
-        with mock.patch.dict(os.environ, SKAIDB_BIN=old.programs):
-            cluster = Cluster(nodes, gateways, dir=str(top), groups=4, options=zones)
+        with release_of(old.level):
+            cluster = Cluster(nodes, gateways, dir=str(top), groups=4, options=zones,
+                              sharding="range")
         with cluster:
             if nodes:
                 cluster.wait_voters(nodes)
             old.run(cluster, "load")
+            if old.level >= 10:
+                await_entry_tables(cluster)
             # The restart puts the load into a checkpoint and into a base backup.
             cluster.settings.update(SKAIDB_ARCHIVE=str(top / "archive"),
                                     SKAIDB_ARCHIVE_INTERVAL="200ms")
@@ -82,6 +94,9 @@ def old_cluster(old, nodes, gateways=1, directory=None):
             cluster.query("backup to %s", (str(top / "backup"),))
             (top / "time").write_text(archive_all(cluster))
             cluster.query("insert into stage values (2)")
+            if old.level >= 10:
+                cluster.query("backup to %s incremental from %s",
+                              (str(top / "increment"), str(top / "backup")))
             archive_all(cluster)
             yield cluster
 
@@ -150,29 +165,39 @@ def a_recorded_embedded_server_of_level_n_is_upgraded(old):
 
 
 def survivors_of_level_n_are_recovered(old):
-    # In the recording of level 9, the surviving first node has the row.
+    # In the recording of level 9, the surviving first node has the row. In that of
+    # level 10 it has the only shard.
     recover_recorded(old.recorded[3], old.restorable, "insert into buoy values (6)",
-                     loses_rows=old.level == 8)
+                     loses_rows=old.level == 8, loses_shards=old.level < 10)
 
 
 def a_backup_and_an_archive_of_level_n_are_restored(old):
     with unpacked(old.recorded[3]) as directory:
         check_restored(old, directory, "backup", 1)
         check_restored(old, directory, "archive", 2)
+        if FULL and old.level >= 10:
+            check_restored(old, directory, "increment", 2)
         if FULL:
             check_restored(old, directory, "archive", 1,
                            "--until=" + Path(directory, "time").read_text())
 
 
-def an_archive_of_level_n_is_continued_after_the_upgrade(old):
-    for nodes, end in (0, kill), (3, Cluster.stop):
-        with old_cluster(old, nodes) as cluster:
-            end(cluster)
-            cluster.start()
-            check_upgraded(old, cluster)
-            archive_all(cluster)
-            cluster.stop()
-            check_restored(old, cluster.dir, "archive", 3)
+def continue_archive(old, nodes, end):
+    with old_cluster(old, nodes) as cluster:
+        end(cluster)
+        cluster.start()
+        check_upgraded(old, cluster)
+        archive_all(cluster)
+        cluster.stop()
+        check_restored(old, cluster.dir, "archive", 3)
+
+
+def a_killed_embedded_server_of_level_n_continues_its_archive(old):
+    continue_archive(old, 0, kill)
+
+
+def three_stopped_nodes_of_level_n_continue_their_archive(old):
+    continue_archive(old, 3, Cluster.stop)
 
 
 def a_rolling_upgrade_from_level_n_loses_nothing(old):
@@ -182,7 +207,7 @@ def a_rolling_upgrade_from_level_n_loses_nothing(old):
 
 
 def tables_of_level_n_are_converted_and_split_under_load(old):
-    with mock.patch.dict(os.environ, SKAIDB_BIN=old.programs):
+    with release_of(old.level):
         cluster = Cluster(4, 2, groups=4)
     with cluster:
         cluster.wait_voters(3)
@@ -203,7 +228,7 @@ def the_release_of_level_n_takes_over_again_until_the_level_is_raised(old):
 
 
 def a_cluster_that_an_index_build_keeps_crashing_starts_after_the_upgrade(old):
-    with mock.patch.dict(os.environ, SKAIDB_BIN=old.programs):
+    with release_of(old.level):
         cluster = Cluster(3, 1, groups=1)
     with cluster:
         def lacks_quorum():
@@ -239,25 +264,33 @@ def record(old):
                         (HERE / (script + ".out")).write_text(
                             psql(cluster, script + ".sql", "-a"), encoding="utf-8")
                 kill(cluster)
+            if not nodes:
+                # Only the backups of the three nodes are restored.
+                for name in "archive", "backup", "increment":
+                    shutil.rmtree(Path(directory, name), ignore_errors=True)
             pack(directory, archive)
 
 
-def choose_claims(old):
-    def add(test):
+def tests(old):
+    """Maps each test to the level of the release whose programs it needs, or None."""
+    found = {}
+
+    def add(test, programs=old.level):
         bound = functools.partial(test, old)
         bound.__name__ = test.__name__.replace("level_n", f"level_{old.level}")
-        claim(bound)
+        found[bound] = programs
 
-    add(three_recorded_nodes_of_level_n_are_upgraded)
-    add(a_backup_and_an_archive_of_level_n_are_restored)
+    add(three_recorded_nodes_of_level_n_are_upgraded, programs=None)
+    add(a_backup_and_an_archive_of_level_n_are_restored, programs=None)
     if FULL:
-        add(a_recorded_embedded_server_of_level_n_is_upgraded)
-        add(survivors_of_level_n_are_recovered)
-    if FULL and old.programs:
-        add(an_archive_of_level_n_is_continued_after_the_upgrade)
+        add(a_recorded_embedded_server_of_level_n_is_upgraded, programs=None)
+        add(survivors_of_level_n_are_recovered, programs=None)
+        add(a_killed_embedded_server_of_level_n_continues_its_archive)
+        add(three_stopped_nodes_of_level_n_continue_their_archive)
         add(a_rolling_upgrade_from_level_n_loses_nothing)
         add(the_release_of_level_n_takes_over_again_until_the_level_is_raised)
-    if FULL and old.programs and old.level == 8:
+    if FULL and old.level == 8:
         add(a_cluster_that_an_index_build_keeps_crashing_starts_after_the_upgrade)
-    if FULL and old.programs and old.level == 9:
+    if FULL and old.level == 9:
         add(tables_of_level_n_are_converted_and_split_under_load)
+    return found

@@ -1,6 +1,8 @@
 """The steps that the upgrade tests of all releases share."""
 import contextlib
 import difflib
+import fcntl
+import functools
 import os
 import re
 import shutil
@@ -16,10 +18,34 @@ from replication_lib import Database
 
 HERE = Path(__file__).resolve().parent
 FULL = LONG or os.environ.get("SKAIDB_FULL") == "1"
-NEW_LEVEL = 10
+NEW_LEVEL = 11
 # Nodes know each other by address, so the nodes of an archive listen on the ports
-# after this one. No other test uses these ports.
+# after this one.
 ARCHIVE_PORT = 19430
+
+
+@functools.cache
+def reserve_archive_ports():
+    """Waits for other tests of recorded data. The lock is held until exit."""
+    lock = os.open(f"/tmp/skaidb-ports-{ARCHIVE_PORT}.{os.getuid()}",
+                   os.O_CREAT | os.O_RDONLY | os.O_NOFOLLOW, 0o600)
+    fcntl.flock(lock, fcntl.LOCK_EX)
+
+
+@functools.cache
+def programs_of(level):
+    """The directory of a release's programs, or None if they cannot be built here."""
+    if given := os.environ.get(f"SKAIDB_PREVIOUS_{level}"):
+        return given
+    built = subprocess.run([HERE / "previous", str(level)], stdout=subprocess.PIPE,
+                           text=True)
+    check(built.returncode in (0, 3), "the release of level", level, "does not build")
+    return built.stdout.strip() or None
+
+
+def release_of(level):
+    """Clusters that start within this context run that release."""
+    return mock.patch.dict(os.environ, SKAIDB_BIN=programs_of(level))
 
 
 def psql(cluster, script, *options):
@@ -105,6 +131,7 @@ def clock_set_back(seconds):
 def recording():
     """A directory for a cluster that is to be packed. Its timestamps must not be
     ahead of the clock of any machine that opens it, so programs run in the past."""
+    reserve_archive_ports()
     with tempfile.TemporaryDirectory(prefix="skaidb-upgrade.") as directory:
         Path(directory, "node-port").write_text("%d\n" % ARCHIVE_PORT)
         with clock_set_back(5 * 365 * 86400):
@@ -119,16 +146,18 @@ def pack(directory, archive):
 
 @contextlib.contextmanager
 def unpacked(archive):
+    reserve_archive_ports()
     with tempfile.TemporaryDirectory(prefix="skaidb-upgrade.") as directory:
         subprocess.run(["tar", "--no-same-owner", "-C", directory, "-xf", archive],
                        check=True)
         yield directory
 
 
-def recover_recorded(archive, scripts, refill, loses_rows=True):
+def recover_recorded(archive, scripts, refill, loses_rows=True, loses_shards=True):
     """Recovers from a node's directory that the current build has never opened,
     alone, and with a second one on two new nodes. `refill` inserts the rows of the
-    table that has one replica, and `loses_rows` says whether a lost node had any."""
+    table that has one replica. The flags say whether a lost node had any of its rows,
+    and any of its shards."""
     for survivors in (1,), (1, 3):
         with unpacked(archive) as directory, unpacked(archive) as untouched:
             # The first start only provides the command lines.
@@ -148,7 +177,7 @@ def recover_recorded(archive, scripts, refill, loses_rows=True):
                 check(f"need your attention: {len(unchecked)}." in report, report)
                 for database, validation in unchecked:
                     Database([cluster.port], database)(validation)
-                equal(report.count("No complete replica"), 1, report)
+                equal(report.count("No complete replica"), int(loses_shards), report)
                 equal(cluster.query(refill + " on conflict do nothing") > 0, loses_rows,
                       "rows were lost")
                 cluster.query("drop table works")

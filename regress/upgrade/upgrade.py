@@ -2,8 +2,8 @@
 writable, and reaches the new feature level. See run. Here the previous release is
 that of feature level 2; releases.py tests the later ones.
 
-The previous release writes the data when its programs are at hand. In the sample, and
-without git history, the test unpacks data directories that it wrote earlier."""
+By default the tests unpack data directories that the release wrote earlier. The full
+run also uses its programs."""
 import contextlib
 import os
 import subprocess
@@ -13,13 +13,12 @@ from unittest import mock
 import psycopg2
 
 import releases
-from claims import check, claim, equal, wait_for
+from claims import Failed, check, claim, equal, wait_for
 from lib import Cluster, main
-from steps import (FULL, HERE, NEW_LEVEL, answers_as_recorded, pack, psql, recording,
-                   recover_recorded, restart_with_current_build, roll_under_load,
-                   unpacked)
+from steps import (FULL, HERE, NEW_LEVEL, answers_as_recorded, pack, programs_of, psql,
+                   recording, recover_recorded, release_of, restart_with_current_build,
+                   roll_under_load, unpacked)
 
-PREVIOUS = os.environ.get("SKAIDB_PREVIOUS")
 OLD_LEVEL = 2
 NEEDS_NEW_LEVEL = "create table tagged (id int primary key, tags int[])"
 ARCHIVES = {0: HERE / "embedded.tar.xz", 3: HERE / "three-nodes.tar.xz"}
@@ -28,7 +27,7 @@ ARCHIVES = {0: HERE / "embedded.tar.xz", 3: HERE / "three-nodes.tar.xz"}
 @contextlib.contextmanager
 def previous_cluster(nodes, gateways=1, directory=None):
     """A running cluster of the previous release that has loaded the data."""
-    with mock.patch.dict(os.environ, SKAIDB_BIN=PREVIOUS):
+    with release_of(OLD_LEVEL):
         cluster = Cluster(nodes=nodes, gateways=gateways, dir=directory)
     with cluster:
         if nodes:
@@ -37,7 +36,7 @@ def previous_cluster(nodes, gateways=1, directory=None):
         # A clean stop writes a checkpoint, so both the tables and the log of the
         # storage engine hold a part of the data.
         cluster.stop()
-        with mock.patch.dict(os.environ, SKAIDB_BIN=PREVIOUS):
+        with release_of(OLD_LEVEL):
             cluster.start()
         psql(cluster, "change.sql", "-v", "ON_ERROR_STOP=1")
         yield cluster
@@ -230,7 +229,7 @@ def a_current_gateway_works_with_previous_nodes():
 
 
 def a_previous_gateway_is_refused_at_the_new_level():
-    with mock.patch.dict(os.environ, SKAIDB_BIN=PREVIOUS):
+    with release_of(OLD_LEVEL):
         cluster = Cluster(nodes=1, gateways=2)
     with cluster:
         cluster.query("create table t (k int primary key)")
@@ -251,7 +250,7 @@ def a_previous_gateway_is_refused_at_the_new_level():
 
 def start_previous(cluster):
     cluster.stop()
-    with mock.patch.dict(os.environ, SKAIDB_BIN=PREVIOUS):
+    with release_of(OLD_LEVEL):
         cluster.start()
 
 
@@ -297,34 +296,56 @@ def record():
             pack(directory, archive)
 
 
-def choose_claims():
-    if PREVIOUS:
-        claim(an_embedded_server_that_was_stopped_is_upgraded)
-        claim(an_embedded_server_that_was_killed_is_upgraded)
-        claim(three_nodes_that_were_stopped_are_upgraded)
-        claim(three_nodes_that_were_killed_are_upgraded)
-    elif FULL:
-        print("not run: upgrades from the previous release's programs, which need "
-              "the git history; archived data directories are upgraded instead")
-    if FULL or not PREVIOUS:
-        claim(the_archive_of_a_killed_embedded_server_is_upgraded)
-        claim(the_archive_of_three_killed_nodes_is_upgraded)
+def tests():
+    """Maps each test to the level of the release whose programs it needs, or None."""
+    found = dict.fromkeys([the_archive_of_a_killed_embedded_server_is_upgraded,
+                           the_archive_of_three_killed_nodes_is_upgraded])
     if FULL:
-        claim(survivors_of_level_2_are_recovered)
-    if FULL and PREVIOUS:
-        claim(a_previous_gateway_is_refused_at_the_new_level)
-        claim(the_previous_release_takes_over_again_below_level_5)
-        claim(the_newest_level_is_not_lowered_even_without_new_tables)
-        claim(a_rolling_upgrade_under_load_loses_nothing)
-        claim(a_current_gateway_works_with_previous_nodes)
-
-
-if sys.argv[1:] == ["--record"]:
-    record()
-elif sys.argv[1:] and sys.argv[1].startswith("--record-level"):
-    releases.record(releases.Release(int(sys.argv[1].removeprefix("--record-level"))))
-else:
-    choose_claims()
+        found[survivors_of_level_2_are_recovered] = None
+        found |= dict.fromkeys([
+            an_embedded_server_that_was_stopped_is_upgraded,
+            an_embedded_server_that_was_killed_is_upgraded,
+            three_nodes_that_were_stopped_are_upgraded,
+            three_nodes_that_were_killed_are_upgraded,
+            a_previous_gateway_is_refused_at_the_new_level,
+            the_previous_release_takes_over_again_below_level_5,
+            the_newest_level_is_not_lowered_even_without_new_tables,
+            a_rolling_upgrade_under_load_loses_nothing,
+            a_current_gateway_works_with_previous_nodes], OLD_LEVEL)
     for level in releases.LEVELS:
-        releases.choose_claims(releases.Release(level))
-    main()
+        found |= releases.tests(releases.Release(level))
+    return found
+
+
+def require_programs(level):
+    """Builds a release before any test has set the clock back, or exits."""
+    try:
+        if programs_of(level):
+            return
+    except Failed as failure:
+        print(f"FAIL {failure}\n0 passed, 1 failed")
+        sys.exit(1)
+    print(f"not run: the release of level {level} needs the git history" +
+          (" and libpg_query 15" if level < 10 else ""))
+    sys.exit(77)
+
+
+def run(words):
+    if words == ["--list"]:
+        print("\n".join(test.__name__ for test in tests()))
+    elif words == ["--record"]:
+        require_programs(OLD_LEVEL)
+        record()
+    elif words and words[0].startswith("--record-level"):
+        level = int(words[0].removeprefix("--record-level"))
+        require_programs(level)
+        releases.record(releases.Release(level))
+    else:
+        for test, level in tests().items():
+            if level and any(word in test.__name__ for word in words or [""]):
+                require_programs(level)
+            claim(test)
+        main()
+
+
+run(sys.argv[1:])

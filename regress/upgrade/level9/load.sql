@@ -1,7 +1,7 @@
 -- Objects of feature level 9, for the ferry company's harbour. They have their own
 -- database, so that other tests add no changes to its slots.
 alter cluster set (repair_after = '3h');
-create database harbour;
+create database harbour template template0 locale 'C';
 \connect harbour
 create extension citext;
 create table pilot (name citext primary key);

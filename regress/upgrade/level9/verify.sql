@@ -28,7 +28,7 @@ select tableoid::regclass, pilot from shift where pilot in ('BO', 'ÅSE') order 
 select oid, lomacl, md5(lo_get(oid)) from pg_largeobject_metadata;
 select count(*), min(id) from ping;
 select tablename, attnames, rowfilter from pg_publication_tables order by 1;
-select subname, subenabled, subpublications from pg_subscription;
+select subname, subenabled, subpublications from pg_subscription where subname = 'weather';
 begin;
 insert into pilot values ('bO');
 insert into crate (id, code) values (2, 'ete');

@@ -145,6 +145,57 @@ def trust_needs_no_password_and_a_killed_server_keeps_its_rows():
 
 
 @claim
+def rules_that_a_script_writes_hold_after_a_restart():
+    db = server({"POSTGRES_HOST_AUTH_METHOD": "trust"}, {
+        "1.sql": "create role ann login; create role bob login; create role eve login;",
+        "2.sh": """cd "$PGDATA"
+            sed -i '1i host all /^e all reject' pg_hba.conf
+            sed -i '/^local/d' pg_hba.conf
+            echo 'local all all peer map=m' >>pg_hba.conf
+            echo 'm postgres ann' >>pg_ident.conf
+            echo "log_statement = 'ddl' # audit" >>postgresql.conf"""})
+    for ready_lines in 2, 1:
+        db.start().wait_log(READY, ready_lines)
+        equal(ask(db, "show log_statement", "bob"), [("ddl",)])
+        check("rejects connection" in refusal(db, "", "eve"))
+        equal([db.can("psql", "-U", user, "-d", "postgres", "-c", "")
+               for user in ("ann", "bob")], [True, False])
+        equal(db.stop(), 0)
+    del db.env["POSTGRES_HOST_AUTH_METHOD"]
+    check(db.start().wait() and "has been edited" in db.log(), db.log())
+
+
+@claim
+def unedited_rules_follow_the_settings():
+    db = server({"POSTGRES_PASSWORD": PASSWORD})
+    db.volumes["/own"] = engine.volume({"conf": "hba_file = /own/rules\n",
+                                        "rules": "host all all all trust\n"})
+    for env, trusted in (
+            ({"POSTGRES_INITDB_ARGS": "--auth-host=scram-sha-256"}, [True, False]),
+            ({"SKAIDB_TRUST_LOCAL": "off"}, [False, False]),
+            ({"SKAIDB_CONFIG": "/own/conf"}, [False, True])):
+        db.env.update(env)
+        db.start().wait_log("entrypoint: " + READY)
+        equal([db.can("psql", "-wh", host, "-c", "")
+               for host in ("/var/run/postgresql", "127.0.0.1")], trusted)
+        equal(db.stop(), 0)
+
+
+@claim
+def rules_that_cannot_hold_stop_the_container():
+    for script, reason in (
+            ("echo 'host all all all ldap' >$PGDATA/pg_hba.conf", "pg_hba.conf:1: "),
+            ("echo ssl=on >>$PGDATA/postgresql.conf", "ssl is not supported")):
+        db = server({"POSTGRES_PASSWORD": PASSWORD}, {"1.sh": script})
+        check(db.start().wait() and reason in db.log(), db.log())
+    *nodes, gateway = compose(
+        {"1.sh": "echo 'host all all all reject' >$PGDATA/pg_hba.conf"})
+    gateway.volumes[engine.image.volume] = engine.volume()
+    start(*nodes)
+    check(gateway.start().wait() and "other gateways" in gateway.log(), gateway.log())
+
+
+@claim
 def mistakes_stop_the_container_with_a_reason():
     good = {"POSTGRES_PASSWORD": PASSWORD}
     node = {"SKAIDB_CLUSTER_KEY": KEY}
@@ -154,6 +205,7 @@ def mistakes_stop_the_container_with_a_reason():
             ({"POSTGRES_PASSWORD_FILE": "/none"}, None, "could not read"),
             ({**good, "POSTGRES_INITDB_ARGS": "-E LATIN1"}, None, "-E is not"),
             (good, ["-c", "ssl=on"], "-c ssl is not supported"),
+            (good, ["-c", "shared_preload_libraries=pgaudit"], "a security module"),
             (good, ["--no-such-option"], "unknown option"),
             ({**good, "PGDATA": "/old"}, None, "holds PostgreSQL's files"),
             ({}, ["node"], "needs SKAIDB_CLUSTER_KEY"),

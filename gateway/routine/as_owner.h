@@ -23,20 +23,6 @@ struct err *gw_run_restricted(
 struct err *gw_run_restricted_in(
     struct sql_env *env, uint32_t owner, gw_owner_action *action, void *arg);
 
-/* The role as which a subscription's session must run the code of a table that
- * belongs to `owner`. Returns 0 if the session may run it as itself. */
-uint32_t gw_applying_role(
-    const struct gw_session *s, const struct cl_catalog *c, uint32_t owner);
-/* Called before a statement is bound. If it is a subscription's, the session
- * starts a security-restricted operation as the owner of the statement's table,
- * which lasts until the subscription's next statement. */
-void gw_follow_applied_table(
-    struct gw_session *s, const struct gw_statement *st);
-/* 42501 if an internal session would run the routine with its own privileges.
- */
-struct err *gw_internal_check(
-    struct gw_session *s, struct arena *a, const struct cl_routine *r);
-
 /* 42501 inside a security-restricted operation; `what` follows "cannot". */
 struct err *gw_restricted_refuse(struct gw_portal *p, const char *what);
 /* The same if the portal's statement would change the session's state. */

@@ -2,9 +2,9 @@
  * SET clauses. */
 #include "cluster/options.h"
 #include "gateway/plpgsql/call.h"
-#include "gateway/routine/as_owner.h"
 #include "gateway/routine/invocation.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/internal.h"
 #include "gateway/settings/settings_identity.h"
 #include "gateway/settings/settings_info.h"
 #include "gateway/worker/view.h"

@@ -4,6 +4,7 @@
 #include "gateway/routine/as_owner.h"
 #include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/internal.h"
 #include "gateway/session/login.h"
 #include "gateway/session/services.h"
 #include "gateway/session/session_int.h"

@@ -453,7 +453,8 @@ def the_products_own_sql_ignores_stored_defaults():
     equal(s.sql(shown, db="rented")["rows"],
           [["mon", "public, pg_catalog", "ddl", "Asia/Tokyo"]])
     own = {"db": "rented", "internal": True}
-    equal(s.sql(shown, **own)["rows"], [["postgres", "pg_catalog", "ddl", "Asia/Tokyo"]])
+    equal(s.sql(shown, **own)["rows"],
+          [["postgres", "pg_catalog", "ddl", "Asia/Tokyo"]])
     check(["btree"] in s.sql("select amname from pg_am", **own)["rows"])
     s.fails(403, "42501", "/query", {"sql": "table public.pg_am", **own})
     for name in "statement_timeout", "transaction_timeout", "idle_session_timeout":

@@ -182,6 +182,20 @@ def unedited_rules_follow_the_settings():
 
 
 @claim
+def a_fragment_of_rules_from_an_earlier_release_is_completed():
+    db = server({"POSTGRES_PASSWORD": PASSWORD})
+    db.start().wait_log(READY, 2)
+    for rule, remote in (("replication all all md5", True),
+                         ("all all all reject", False)):
+        db.run("sh", "-c", "cd %s; rm .pg_hba.default; echo host %s >pg_hba.conf"
+               % (engine.image.volume, rule))
+        equal(db.stop(), 0)
+        db.start().wait_log(READY)
+        check(db.can("psql", "-c", ""), "the socket is closed")
+        check(ask(db, "select") if remote else "rejects" in refusal(db, ""))
+
+
+@claim
 def rules_that_cannot_hold_stop_the_container():
     for script, reason in (
             ("echo 'host all all all ldap' >$PGDATA/pg_hba.conf", "pg_hba.conf:1: "),

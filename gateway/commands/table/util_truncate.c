@@ -10,6 +10,7 @@
 #include "gateway/routine/as_owner.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/sequence/sequence.h"
+#include "gateway/session/internal.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/txn/txn_schema.h"
 #include "gateway/txn/capture.h"

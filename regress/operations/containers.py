@@ -192,7 +192,7 @@ def a_fragment_of_rules_from_an_earlier_release_is_completed():
         equal(db.stop(), 0)
         db.start().wait_log(READY)
         check(db.can("psql", "-c", ""), "the socket is closed")
-        check(ask(db, "select") if remote else "rejects" in refusal(db, ""))
+        check(ask(db, "select 1") if remote else "rejects" in refusal(db, ""))
 
 
 @claim

@@ -32,6 +32,10 @@ struct gw_login {
 	struct gw_hba_rule rule; /* without its lists of names */
 	const char *system_user; /* method:identity; NULL under trust */
 	struct gw_occupant occupant;
+	/* The highest log_statement of the other databases that it has used,
+	 * and whether the running query has raised that (statement_log.h). */
+	uint8_t visited_log_class;
+	bool log_class_rose;
 };
 
 /* ---- session_auth.c ---- */

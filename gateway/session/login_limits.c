@@ -7,6 +7,7 @@
 #include "cluster/roles.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/login.h"
+#include "gateway/session/statement_log.h"
 #include "gateway/worker/access.h"
 
 /* A client that reconnects can overtake the end of its previous session, so a
@@ -192,6 +193,7 @@ gw_login_may_visit(void *session, struct arena *a, const struct cl_database *db)
 	struct gw_session *s = gw_session_of(session);
 
 	TRY(gw_login_recheck(s, a, db->name));
+	gw_log_visit(s, a, db->id);
 	return check_open(a, db);
 }
 
@@ -208,6 +210,8 @@ gw_login_use(struct gw_session *s, struct arena *a, struct str database)
 		s->database = before;
 		(void)gw_auth_enter(
 		    l->auth, &l->occupant, before, (struct gw_limits){-1, -1});
+	} else {
+		gw_log_visit(s, a, s->database);
 	}
 	return e;
 }

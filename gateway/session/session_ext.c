@@ -317,6 +317,7 @@ do_execute(struct gw_session *s, struct str body)
 	    s, p->st->source.len ? p->st->source : p->st->stmt->text);
 	e = gw_timing_run(&t, p, m.max_rows, &more);
 	gw_activity_lend_query(s, STR_NONE);
+	gw_log_query_end(s, p->st->stmt->text, p->st->stmt, 1);
 	gw_timing_log(&t, s, p->st->stmt->text, e);
 	if (e)
 		e = err_copy(s->msg_arena, e);
@@ -398,6 +399,7 @@ call_function(
 		gw_log_execute(p);
 		e = gw_timing_run(&t, p, 0, &more);
 	}
+	gw_log_query_end(s, st->stmt->text, st->stmt, 1);
 	gw_timing_log(&t, s, st->stmt->text, e);
 	if (e)
 		e = err_copy(s->msg_arena, e);

@@ -84,8 +84,10 @@ run_all(struct gw_session *s, struct gw_timing *t, struct arena *trees,
 		wire_empty_query(&s->out);
 	if (!e) {
 		gw_log_query(s, text, stmts, n);
-		gw_activity_lend_query(s, lasting(trees, text, stmts, n));
+		text = lasting(trees, text, stmts, n);
+		gw_activity_lend_query(s, text);
 		e = run_together(s, t, stmts, n);
+		gw_log_query_end(s, text, stmts, n);
 	}
 	return e ? err_copy(s->msg_arena, e) : NULL;
 }

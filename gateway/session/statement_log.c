@@ -6,8 +6,11 @@
 #include "base/conf_online.h"
 #include "base/log_text.h"
 #include "base/utf8.h"
+#include "cluster/options.h"
+#include "gateway/schema/ddl_settings.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/login.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/speculate.h"
 #include "gateway/settings/settings_base.h"
@@ -90,7 +93,7 @@ has_arguments(struct sql_lexer ahead)
 static bool
 executes_sensitive(const struct gw_session *s, struct arena *a, struct str text)
 {
-	struct sql_lexer lexer = {.text = utf8_clip(text, 2 * TEXT_MAX)};
+	struct sql_lexer lexer = {.text = utf8_clip(text, SQL_SENSITIVE_SCAN)};
 	const struct gw_statement *last = NULL;
 	struct sql_token t, before = {SQL_TOK_END, 0, 0};
 	unsigned checked = 0;
@@ -146,6 +149,61 @@ end_line(const struct gw_session *s, const char *event, struct buf *fields)
 }
 
 /* ---- log_statement ---- */
+
+struct whole {
+	struct str text;
+	enum sql_text_kind kind;
+	struct buf shown;
+};
+
+static void
+redact_whole(void *arg)
+{
+	struct whole *w = arg;
+
+	sql_redact(&w->shown, w->text, w->kind, SQL_REDACT_WHOLE);
+}
+
+/* Logs all of a text that its line could not hold. Otherwise a client could
+ * hide a statement behind 8 kB of others. It can yield. */
+static void
+log_parts(struct gw_session *s, struct str text)
+{
+	struct arena *a = arena_new(NULL, "long log text");
+	struct whole w = {text, .kind = executes_sensitive(s, a, text)
+					    ? SQL_TEXT_SENSITIVE
+					    : SQL_TEXT_VALID};
+	struct str rest;
+
+	buf_init(&w.shown, a);
+	fiber_compute(s->world, redact_whole, &w);
+	rest = buf_view(&w.shown);
+	for (unsigned n = 1; rest.len; n++) {
+		struct str part = utf8_clip(rest, TEXT_MAX);
+		struct buf fields = begin_line(s);
+
+		ASSERT(part.len);
+		buf_printf(&fields, " part=%u", n);
+		log_put_text(&fields, "text", part, part.len * LOG_ESCAPED_MAX);
+		end_line(s, "statement_part", &fields);
+		rest = str_skip(rest, part.len);
+		fiber_yield(s->world);
+	}
+	arena_free(a);
+}
+
+/* Appends the fields of a statement. Returns whether some text was left out. */
+static bool
+put_command(struct buf *fields, const struct gw_session *s,
+    const struct sql_stmt *stmt, struct str text)
+{
+	size_t start;
+
+	log_put_text(fields, "command", str_c(sql_tag(stmt)), NAME_MAX_BYTES);
+	start = fields->len;
+	gw_log_put_statement(fields, s, text, NULL);
+	return text.len > TEXT_MAX || fields->len - start > TEXT_MAX;
+}
 
 static const struct sql_stmt *
 prepared_by(const struct gw_session *s, const struct sql_stmt *execute)
@@ -211,6 +269,8 @@ is_logged(struct gw_session *s, const struct sql_stmt *stmt)
 	enum gw_log_class wanted =
 	    gw_settings_derived(s->settings)->log_statement;
 
+	if (s->login && s->login->visited_log_class > wanted)
+		wanted = s->login->visited_log_class;
 	return wanted != GW_LOG_NONE && class_of(s, stmt) <= wanted;
 }
 
@@ -221,16 +281,17 @@ gw_log_query(struct gw_session *s, struct str text,
 {
 	struct buf fields;
 	size_t i = 0;
+	bool cut;
 
 	while (i < n && !is_logged(s, &stmts[i]))
 		i++;
 	if (i == n)
 		return;
 	fields = begin_line(s);
-	log_put_text(
-	    &fields, "command", str_c(sql_tag(&stmts[i])), NAME_MAX_BYTES);
-	gw_log_put_statement(&fields, s, text, NULL);
+	cut = put_command(&fields, s, &stmts[i], text);
 	end_line(s, "statement", &fields);
+	if (cut)
+		log_parts(s, text);
 }
 
 static void
@@ -290,14 +351,59 @@ gw_log_execute(struct gw_portal *p)
 	struct gw_session *s = p->session;
 	const struct sql_stmt *stmt = p->st->stmt;
 	struct buf fields;
+	bool cut;
 
+	/* Parse or Bind may have made the visit. */
+	if (s->login)
+		s->login->log_class_rose = false;
 	if (!is_logged(s, stmt))
 		return;
 	fields = begin_line(s);
-	log_put_text(&fields, "command", str_c(sql_tag(stmt)), NAME_MAX_BYTES);
-	gw_log_put_statement(&fields, s, stmt->text, NULL);
+	cut = put_command(&fields, s, stmt, stmt->text);
 	put_parameters(&fields, p);
 	end_line(s, p->run->opened ? "fetch" : "statement", &fields);
+	if (cut && !p->run->opened)
+		log_parts(s, stmt->text);
+}
+
+static enum gw_log_class
+class_named(struct str name)
+{
+	return str_ieq(name, STR("all"))   ? GW_LOG_ALL
+	       : str_ieq(name, STR("mod")) ? GW_LOG_MOD
+	       : str_ieq(name, STR("ddl")) ? GW_LOG_DDL
+					   : GW_LOG_NONE;
+}
+
+void
+gw_log_visit(struct gw_session *s, struct arena *a, uint32_t database)
+{
+	const uint32_t role = gw_identity_login_role(s);
+	const struct gw_defaults_key keys[] = {
+	    {database, 0}, {0, role}, {database, role}};
+	enum gw_log_class wanted = GW_LOG_NONE;
+	struct str list, name, value;
+
+	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+		for (list = gw_defaults_of(a, gw_worker_catalog(s->w), keys[i]);
+		     cl_options_next(&list, &name, &value);)
+			if (str_eq(name, STR("log_statement")))
+				wanted = class_named(value);
+	if (wanted > s->login->visited_log_class &&
+	    wanted > gw_settings_derived(s->settings)->log_statement) {
+		s->login->visited_log_class = (uint8_t)wanted;
+		s->login->log_class_rose = true;
+	}
+}
+
+void
+gw_log_query_end(struct gw_session *s, struct str text,
+    const struct sql_stmt *stmts, size_t n)
+{
+	if (!s->login || !s->login->log_class_rose)
+		return;
+	s->login->log_class_rose = false;
+	gw_log_query(s, text, stmts, n);
 }
 
 /* ---- RAISE ---- */

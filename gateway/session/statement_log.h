@@ -46,6 +46,12 @@ void gw_log_query(struct gw_session *s, struct str text,
     const struct sql_stmt *stmts, size_t n);
 /* log_statement for an Execute or FunctionCall message. */
 void gw_log_execute(struct gw_portal *p);
+/* The session reaches another database, by USE or database.table. From now on
+ * it logs at least what a session of that database would. */
+void gw_log_visit(struct gw_session *s, struct arena *a, uint32_t database);
+/* Follows each query, and logs it again if such a visit has widened the log. */
+void gw_log_query_end(struct gw_session *s, struct str text,
+    const struct sql_stmt *stmts, size_t n);
 /* Logs a message of RAISE if log_min_messages admits its level, which is named
  * as in that parameter. */
 void gw_log_raise(struct gw_session *s, const char *level, const struct err *e);

@@ -113,6 +113,7 @@ gw_timing_run(
 	uint64_t sent = p->run->sent, us;
 	struct err *e = gw_portal_run(s, p, max_rows, more);
 
+	t->parsed = true;
 	us = p->run->uncounted_us + lap(t, s);
 	t->rows += rows_of(p) - sent;
 	if (!e && *more)
@@ -162,7 +163,7 @@ gw_timing_log(const struct gw_timing *t, struct gw_session *s, struct str text,
 	gw_log_put_session(&fields, s);
 	buf_printf(&fields, " rows=%" PRIu64 " sqlstate=%s", t->rows,
 	    outcome ? outcome->sqlstate : ERRCODE_SUCCESSFUL_COMPLETION);
-	gw_log_put_statement(&fields, s, text, e);
+	gw_log_put_statement(&fields, s, text, t->parsed ? NULL : e);
 	log_always(s->world, "sql", "slow_statement", &fields);
 	metric_inc(M_GW_SLOW);
 	arena_free(a);

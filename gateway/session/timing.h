@@ -12,6 +12,7 @@ struct gw_session;
 struct gw_timing {
 	uint64_t start_us;
 	uint64_t last_us; /* when its previous statement ended, or start_us */
+	bool parsed;      /* its text is valid, even if it raises 42601 later */
 	uint64_t rows;    /* returned or changed so far */
 };
 

@@ -160,6 +160,32 @@ def log_statement_selects_as_postgresql_does():
 
 
 @claim
+def a_client_cannot_keep_a_statement_out_of_the_log():
+    with session("set log_statement = 'all'; set log_min_duration_statement = 0") as c:
+        c.execute(f"/* pwd */ do $$ begin perform md5('{SECRET}'); end $$")
+        equal(lines(pid_of(c), "statement")[-1]["statement"],
+              " do $$ begin perform md5(<redacted>); end$$")
+        with contextlib.suppress(psycopg2.errors.SyntaxError):
+            c.execute("select 1 pwd; do $$ begin raise syntax_error; end $$")
+        check("raise" in lines(pid_of(c), "slow_statement")[-1]["statement"])
+        long = "select '" + "é\n" * 9000 + "'; select 2"
+        c.execute(long)
+        c.execute("/*" + " " * 2000000 + f"*/select md5('{SECRET}')")
+        equal("".join(x["text"] for x in lines(pid_of(c), "statement_part")),
+              long + " select md5(<redacted>)")
+
+
+@claim
+def log_statement_of_a_database_covers_its_visitors():
+    cluster.query("create database audited")
+    cluster.query("alter database audited set log_statement = 'mod'")
+    for first in ("use audited; create table t (i int)", "delete from audited.t"):
+        with session(first, "select 1", "truncate audited.t") as c:
+            equal([x["statement"] for x in lines(pid_of(c), "statement")],
+                  [first, "truncate audited.t"])
+
+
+@claim
 def parameters_and_messages_are_logged_without_secrets():
     c = pgwire.Conn("127.0.0.1", cluster.port, user="postgres", database="postgres")
     pid = int(pgwire.rows(c.query("select pg_backend_pid()"))[0][0])

@@ -2,11 +2,15 @@
 
 #include <strings.h>
 
+#include "sql/ast/ast_routine.h"
 #include "sql/parse/lex.h"
 #include "sql/parse/normalize.h"
+#include "sql/sql.h"
 
-#define NOWHERE SIZE_MAX
-#define URL_MAX 2048u /* bytes in which credentials are looked for */
+#define NOWHERE   SIZE_MAX
+#define GAP_MAX   256u  /* bytes between two tokens of a text that is cut */
+#define DEPTH_MAX 8u    /* of bodies within bodies */
+#define URL_MAX   2048u /* bytes in which credentials are looked for */
 
 static bool
 is_one_of(char c, const char *set)
@@ -106,16 +110,204 @@ head(struct str text, size_t max)
 	return str_of(text.p, text.len < max ? text.len : max);
 }
 
-/* Keeps white space, and replaces a gap with comments by one blank. */
+/* Replaces a gap by one blank if it is long, or has unwanted comments. */
 static void
-put_gap(struct buf *out, struct str gap)
+put_gap(struct buf *out, struct str gap, bool with_comments)
 {
-	for (size_t i = 0; i < gap.len; i++)
-		if (!is_one_of(gap.p[i], " \t\r\n")) {
-			buf_u8(out, ' ');
-			return;
-		}
-	buf_str(out, gap);
+	bool kept = gap.len <= GAP_MAX;
+
+	for (size_t i = 0; kept && !with_comments && i < gap.len; i++)
+		kept = is_one_of(gap.p[i], " \t\r\n");
+	buf_str(out, kept ? gap : STR(" "));
+}
+
+static struct str
+between(struct str text, size_t start, size_t end)
+{
+	return str_of(text.p + start, end - start);
+}
+
+/* Leaves out padding, which would push the statement beyond the cut. */
+static void
+put_unpadded(struct buf *out, struct str text, size_t max)
+{
+	struct sql_lexer lexer = {.text = text};
+	const size_t end = out->len + max;
+	struct sql_token t;
+
+	for (size_t at = 0; out->len <= end && (t = sql_lex_next(&lexer)).kind;
+	     at = t.end) {
+		put_gap(out, between(text, at, t.start), true);
+		buf_str(out, head(between(text, t.start, t.end), max + 4));
+	}
+}
+
+/* ---- masking ---- */
+
+/* What the earlier tokens of a statement imply for the next one. */
+struct context {
+	struct sql_token before[3]; /* the latest first */
+	bool sets, has_role, has_routine, has_secret_name;
+	bool in_do;    /* the statement begins with DO LANGUAGE */
+	bool named;    /* it follows a sensitive name */
+	bool assigned; /* it is the value of such a name */
+	bool computed; /* it is in a PL/pgSQL assignment to such a name */
+};
+
+static bool
+is_string(struct sql_token t)
+{
+	return t.kind == SQL_TOK_STRING || t.kind == SQL_TOK_LITERAL;
+}
+
+static void
+advance(struct context *c, struct str text, struct sql_token t, bool masked)
+{
+	bool equals = sql_token_is_char(text, t, '=');
+
+	c->computed |= c->has_secret_name && equals &&
+		       sql_token_is_char(text, c->before[0], ':');
+	c->before[2] = c->before[1];
+	c->before[1] = c->before[0];
+	c->before[0] = t;
+	if (sql_token_is_word(text, c->before[1], "do") &&
+	    sql_token_is_word(text, t, "language"))
+		c->in_do = true;
+	c->sets |= sql_token_is_word(text, t, "set");
+	c->has_routine |= sql_token_is_word(text, t, "function") ||
+			  sql_token_is_word(text, t, "procedure");
+	c->has_role |= (sql_token_is_word(text, c->before[1], "create") ||
+			   sql_token_is_word(text, c->before[1], "alter")) &&
+		       (sql_token_is_word(text, t, "role") ||
+			   sql_token_is_word(text, t, "user"));
+	if (c->assigned && (sql_token_is_char(text, t, '-') ||
+			       sql_token_is_char(text, t, '+')))
+		return;
+	c->assigned = c->named &&
+		      (equals || (c->sets && sql_token_is_word(text, t, "to")));
+	c->named = !masked && is_secret_name(between(text, t.start, t.end));
+	c->has_secret_name |= c->named;
+}
+
+/* Whether a string here is the body of a DO block or routine, or the command
+ * of EXECUTE. */
+static bool
+expects_code(const struct context *c, struct str text)
+{
+	const struct sql_token *t = c->before;
+
+	return sql_token_is_word(text, t[0], "execute") ||
+	       (c->has_routine && sql_token_is_word(text, t[0], "as")) ||
+	       sql_token_is_word(text, t[0], "do") || c->in_do ||
+	       (sql_token_is_word(text, t[2], "execute") &&
+		   sql_token_is_word(text, t[1], "format"));
+}
+
+/* Whether the statement names a language such as plperl, whose strings the
+ * lexer would not recognize. No such code runs here. */
+static bool
+is_foreign(struct sql_lexer ahead)
+{
+	struct str text = ahead.text;
+	struct sql_token t, last = {SQL_TOK_END, 0, 0};
+	int depth = 0;
+
+	for (; (t = sql_lex_next(&ahead)).kind &&
+	       !sql_token_is_char(text, t, ';');
+	     last = t) {
+		struct str name = between(text, t.start, t.end);
+
+		depth += sql_token_is_char(text, t, '(') -
+			 sql_token_is_char(text, t, ')');
+		if (!depth && t.kind == SQL_TOK_WORD &&
+		    sql_token_is_word(text, last, "language") &&
+		    str_ieq(head(name, 2), STR("pl")) &&
+		    !str_ieq(name, STR("plpgsql")))
+			return true;
+	}
+	return false;
+}
+
+/* Whether two strings with this gap between them are one constant. */
+static bool
+is_line_break(struct str gap)
+{
+	bool broken = false, in_comment = false;
+
+	for (size_t i = 0; i < gap.len; i++) {
+		if (gap.p[i] == '/' && !in_comment)
+			return false;
+		in_comment = (in_comment || gap.p[i] == '-') &&
+			     !is_one_of(gap.p[i], "\r\n");
+		broken |= is_one_of(gap.p[i], "\r\n");
+	}
+	return broken;
+}
+
+/* Returns the value of the string that begins with the token just read, and
+ * skips its continuation lines and its UESCAPE clause. Empty if it is invalid.
+ */
+static struct str
+read_string(struct arena *a, struct sql_lexer *lexer, struct sql_token first)
+{
+	struct sql_lexer ahead = *lexer;
+	struct sql_stmt *stmt;
+	struct sql_token t;
+	struct buf text;
+	size_t n;
+
+	for (;; *lexer = ahead) {
+		t = sql_lex_next(&ahead);
+		if (sql_token_is_word(ahead.text, t, "uescape"))
+			(void)sql_lex_next(&ahead);
+		else if (t.kind != SQL_TOK_STRING ||
+			 ahead.text.p[first.start] == '$' ||
+			 !is_line_break(
+			     between(ahead.text, lexer->at, t.start)))
+			break;
+	}
+	buf_init(&text, a);
+	buf_str(&text, STR("do "));
+	buf_str(&text, between(lexer->text, first.start, lexer->at));
+	if (sql_parse(a, buf_view(&text), &stmt, &n) || n != 1 ||
+	    stmt->kind != SQL_STMT_DO)
+		return STR_NONE;
+	return str_c(stmt->u.routine->body);
+}
+
+static bool
+has_unclosed_quote(struct str text)
+{
+	struct sql_lexer lexer = {.text = text};
+	enum sql_token_kind kind;
+
+	while ((kind = sql_lex_next(&lexer).kind))
+		if (kind == SQL_TOK_BROKEN)
+			return true;
+	return false;
+}
+
+static bool put_masked(
+    struct buf *out, struct str text, size_t end, unsigned depth);
+
+/* Code with a misplaced quote cannot run, and any word of it may be a secret.
+ */
+static void
+put_code(struct buf *out, struct sql_lexer *lexer, struct sql_token t,
+    size_t end, unsigned depth)
+{
+	struct arena *a = arena_new(out->arena, "redacted body");
+	struct str code = read_string(a, lexer, t);
+	const char *tag = depth ? arena_printf(a, "$q%u$", depth) : "$$";
+
+	if (!code.len || has_unclosed_quote(code)) {
+		buf_str(out, STR(SQL_SECRET));
+	} else {
+		buf_str(out, str_c(tag));
+		(void)put_masked(out, code, end, depth + 1);
+		buf_str(out, str_c(tag));
+	}
+	arena_free(a);
 }
 
 /* Whether the token that was just read is a whole value without quotes. */
@@ -129,34 +321,48 @@ is_bare_value(struct sql_lexer ahead, struct sql_token t)
 	       !sql_token_is_char(ahead.text, next, '(');
 }
 
+/* The parser has not checked a body, so a password there may lack its quotes.
+ */
+static bool
+may_be_secret(
+    const struct context *c, struct sql_lexer ahead, struct sql_token t)
+{
+	if (is_string(t) || t.kind == SQL_TOK_BROKEN ||
+	    (c->computed && t.kind == SQL_TOK_NUMBER))
+		return true;
+	return (c->assigned ||
+		   (c->has_role &&
+		       sql_token_is_word(
+			   ahead.text, c->before[0], "password") &&
+		       !sql_token_is_word(ahead.text, t, "null"))) &&
+	       is_bare_value(ahead, t);
+}
+
 /* Stops once `out` is longer than `end`. Returns whether the last token was
  * replaced. */
 static bool
-put_masked(struct buf *out, struct str text, size_t end)
+put_masked(struct buf *out, struct str text, size_t end, unsigned depth)
 {
 	struct sql_lexer lexer = {.text = text};
-	bool sets = false, named = false, assigned = false, masked = false;
+	bool masked = false, foreign = is_foreign(lexer);
+	struct context c = {0};
 	struct sql_token t;
-	size_t at = 0;
 
-	while (out->len <= end && (t = sql_lex_next(&lexer)).kind) {
-		struct str token = str_of(text.p + t.start, t.end - t.start);
-
-		masked = t.kind == SQL_TOK_STRING ||
-			 t.kind == SQL_TOK_LITERAL ||
-			 t.kind == SQL_TOK_BROKEN ||
-			 (assigned && is_bare_value(lexer, t));
-		put_gap(out, str_of(text.p + at, t.start - at));
-		buf_str(out, masked ? STR(SQL_SECRET) : token);
-		at = t.end;
-		sets |= sql_token_is_word(text, t, "set");
-		if (assigned && (sql_token_is_char(text, t, '-') ||
-				    sql_token_is_char(text, t, '+')))
-			continue;
-		assigned =
-		    named && (sql_token_is_char(text, t, '=') ||
-				 (sets && sql_token_is_word(text, t, "to")));
-		named = !masked && is_secret_name(token);
+	for (size_t at = 0; out->len <= end && (t = sql_lex_next(&lexer)).kind;
+	     at = lexer.at) {
+		masked = may_be_secret(&c, lexer, t);
+		put_gap(out, between(text, at, t.start), false);
+		if (is_string(t) && depth < DEPTH_MAX && !foreign &&
+		    expects_code(&c, text))
+			put_code(out, &lexer, t, end, depth);
+		else
+			buf_str(out, masked ? STR(SQL_SECRET)
+					    : between(text, t.start, t.end));
+		advance(&c, text, t, masked);
+		if (sql_token_is_char(text, t, ';')) {
+			c = (struct context){0};
+			foreign = is_foreign(lexer);
+		}
 	}
 	return masked;
 }
@@ -165,11 +371,15 @@ void
 sql_redact(
     struct buf *out, struct str text, enum sql_text_kind kind, size_t max)
 {
-	struct str shown = head(text, SQL_SENSITIVE_SCAN);
+	struct str shown =
+	    head(text, max > SQL_SENSITIVE_SCAN ? max : SQL_SENSITIVE_SCAN);
 	bool masked = false;
 
 	if (kind == SQL_TEXT_VALID && !sql_is_sensitive(text)) {
-		buf_str(out, head(text, max + 4));
+		if (text.len > max)
+			put_unpadded(out, text, max);
+		else
+			buf_str(out, text);
 		return;
 	}
 	/* The rest of a message is not logged. A URL can begin before it. */
@@ -181,7 +391,8 @@ sql_redact(
 	if (kind == SQL_TEXT_MESSAGE)
 		buf_str(out, head(shown, max + 4));
 	else
-		masked = put_masked(out, shown, out->len + max);
+		masked = put_masked(out, shown, out->len + max,
+		    kind == SQL_TEXT_INVALID ? DEPTH_MAX : 0);
 	if (shown.len < text.len && !masked)
 		buf_str(out, STR(" " SQL_SECRET));
 }

@@ -3,7 +3,10 @@
  * A text is sensitive if anything in it, also in a string, a comment or a
  * function body, suggests a secret: a word such as PASSWORD, the connection of
  * a subscription, a user mapping, or a URL with credentials. The secret may
- * then be in any constant, for instance in a variable of a DO block. */
+ * then be in any constant, for instance in a variable of a DO block.
+ *
+ * Any role can make its text sensitive. So only values are removed, and never
+ * the commands of a DO block or routine. */
 #ifndef SQL_PARSE_REDACT_H
 #define SQL_PARSE_REDACT_H
 
@@ -12,6 +15,8 @@
 #define SQL_SECRET "<redacted>"
 /* A longer text is sensitive, so that the search takes bounded time. */
 #define SQL_SENSITIVE_SCAN (1u << 20)
+/* As `max`, asks for the whole text, which takes time for each byte. */
+#define SQL_REDACT_WHOLE (SIZE_MAX / 2)
 
 bool sql_is_sensitive(struct str text);
 

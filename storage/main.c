@@ -59,7 +59,7 @@ page_ready(void *arg)
 static void
 page_status(void *arg, struct buf *out)
 {
-	st_node_status(arg, out);
+	st_status_page(arg, out);
 }
 
 static struct err *

@@ -171,14 +171,17 @@ transactions(void)
 }
 
 static json_t *
-unusable_indexes(const struct st_index_health *h)
+unusable_indexes(const struct st_index_health *h, bool with_reasons)
 {
 	json_t *list = json_array();
 
 	for (uint32_t i = 0; h && i < h->n; i++)
-		json_array_append_new(list,
-		    json_pack("{sIso}", "id", (json_int_t)h->list[i].index,
-			"failure", text(h->list[i].failure)));
+		json_array_append_new(
+		    list, json_pack("{sIso}", "id",
+			      (json_int_t)h->list[i].index, "failure",
+			      text(with_reasons || !h->list[i].failure.len
+				       ? h->list[i].failure
+				       : STR("see SHOW INDEXES"))));
 	return list;
 }
 
@@ -277,8 +280,8 @@ problem(const struct st_node *n, struct arena *a)
 	return b.len ? text(buf_view(&b)) : json_null();
 }
 
-void
-st_node_status(struct st_node *n, struct buf *out)
+static void
+put_status(struct st_node *n, bool with_reasons, struct buf *out)
 {
 	json_t *j = json_object();
 	size_t len;
@@ -296,8 +299,8 @@ st_node_status(struct st_node *n, struct buf *out)
 	json_object_set_new(j, "members", members(n, out->arena));
 	json_object_set_new(j, "tables", tables(n, false));
 	json_object_set_new(j, "transitions", tables(n, true));
-	json_object_set_new(
-	    j, "unusable_indexes", unusable_indexes(n->index_health));
+	json_object_set_new(j, "unusable_indexes",
+	    unusable_indexes(n->index_health, with_reasons));
 	json_object_set_new(j, "groups", groups(n));
 	json_object_set_new(j, "replication", replication());
 	json_object_set_new(j, "transactions", transactions());
@@ -323,4 +326,16 @@ st_status_authorize(void *node, struct arena *a, const struct http_login *login)
 
 	return cl_monitor_login(
 	    n->world, a, n->catalog.snap, login->user, login->password);
+}
+
+void
+st_node_status(struct st_node *n, struct buf *out)
+{
+	put_status(n, true, out);
+}
+
+void
+st_status_page(void *node, struct buf *out)
+{
+	put_status(node, false, out);
 }

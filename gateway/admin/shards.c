@@ -1,15 +1,14 @@
 /* The view skaidb.shards: the shards of tables and of their indexes. */
 #include <math.h>
 
-#include "cluster/privilege.h"
 #include "cluster/shard_survey.h"
 #include "expr/shard_bound.h"
 #include "gateway/admin/placements.h"
+#include "gateway/schema/bound_access.h"
 #include "gateway/schema/sharding.h"
 #include "gateway/session/context.h"
 #include "gateway/system/skaidb/facts.h"
 #include "gateway/system/skaidb/pages.h"
-#include "sql/access/need.h"
 
 #define SURVEY_US 3000000u
 
@@ -43,17 +42,6 @@ set_hash_bounds(struct gw_fill *f, struct cl_span span)
 		    f, "end_key", str_c(arena_printf(f->scratch, "%u", end)));
 }
 
-/* Bounds are values from the table's rows, so they are guarded as pg_stats is.
- */
-static bool
-may_read(const struct gw_fill *f, const struct cl_table *t)
-{
-	return cl_may(f->catalog, f->env->role, CL_TABLE, t->id, CL_SELECT) &&
-	       cl_may(
-		   f->catalog, f->env->role, CL_SCHEMA, t->schema, CL_USAGE) &&
-	       !sql_row_security_active(f->catalog, f->env->role, t);
-}
-
 /* ---- rows ---- */
 
 static void
@@ -68,8 +56,8 @@ set_nodes(struct gw_fill *f, const struct cl_slot_map *g)
 }
 
 static struct err *
-emit_shards(
-    struct gw_fill *f, struct cl_shard_survey *survey, const struct cl_table *t)
+emit_shards(struct gw_fill *f, struct cl_shard_survey *survey,
+    struct gw_bound_access *access, const struct cl_table *t)
 {
 	const struct cl_table *owner =
 	    t->index ? cl_catalog_table(f->catalog, t->index->table) : t;
@@ -77,7 +65,7 @@ emit_shards(
 	    cl_catalog_placement(f->catalog, t->placement);
 	struct cl_owners o = cl_owners_of(f->catalog, p, t);
 	const uint32_t *order = cl_surveyed_order(f->arena, o);
-	bool readable = owner && may_read(f, owner);
+	bool readable = !gw_hides_bounds(access, t);
 
 	for (uint32_t i = 0; i < o.n && owner && gw_set_table_name(f, owner);
 	     i++) {
@@ -135,6 +123,8 @@ fill_shards(struct gw_fill *f)
 	const struct gw_pages what = {CL_MSG_SHARD_STATS_GET,
 	    CL_MSG_SHARD_STATS, &get, sizeof get, take_page, survey};
 	uint64_t until = world_mono_us(stmt->worker->world) + SURVEY_US;
+	struct gw_bound_access access = {
+	    f->arena, f->catalog, f->env->role, NULL};
 	uint32_t id = 0;
 	const struct cl_table *t = cl_sharded_next(f->catalog, &id);
 
@@ -146,7 +136,7 @@ fill_shards(struct gw_fill *f)
 		    &what);
 	TRY(gw_stmt_check(stmt, f->arena));
 	for (; t; t = cl_sharded_next(f->catalog, &id))
-		TRY(emit_shards(f, survey, t));
+		TRY(emit_shards(f, survey, &access, t));
 	return NULL;
 }
 

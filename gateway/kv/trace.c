@@ -10,6 +10,7 @@ struct gw_trace {
 	const char *lines[GW_TRACE_MAX];
 	uint32_t n;
 	uint64_t more;
+	enum gw_trace_limit limit;
 };
 
 struct gw_trace *
@@ -200,12 +201,22 @@ gw_trace_add(struct gw_trace *t, const struct gw_span *span)
 	us = world_mono_us(t->world) - span->begun_us;
 	buf_init(&b, t->arena);
 	buf_printf(&b, "trace: %s ", kind_text(span->call->kind));
-	put_where(&b, span);
+	if (t->limit == GW_TRACE_ALL)
+		put_where(&b, span);
+	else
+		buf_str(&b, STR("a node"));
 	buf_printf(&b, ": ");
 	put_outcome(&b, span);
 	buf_printf(&b, " in %llu.%llu ms", (unsigned long long)(us / 1000),
 	    (unsigned long long)(us % 1000 / 100));
 	t->lines[t->n++] = buf_cstr(&b);
+}
+
+void
+gw_trace_restrict(struct gw_trace *t, enum gw_trace_limit limit)
+{
+	if (limit > t->limit)
+		t->limit = limit;
 }
 
 static struct err *
@@ -223,6 +234,13 @@ gw_trace_tell(
 {
 	if (!t)
 		return;
+	if (t->limit == GW_TRACE_NOTHING) {
+		t->lines[0] = "trace: not shown, because the statement uses "
+			      "rows that the current role cannot read";
+		t->n = 1;
+		t->more = 0;
+	}
+	t->limit = GW_TRACE_ALL;
 	for (uint32_t i = 0; i < t->n; i++)
 		say(arg, notice(t->arena, t->lines[i]));
 	if (t->more)

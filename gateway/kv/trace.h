@@ -23,6 +23,14 @@ struct gw_span {
 
 struct gw_trace *gw_trace_new(struct arena *a, struct world *w);
 void gw_trace_add(struct gw_trace *t, const struct gw_span *span);
+/* What the lines of the running statement leave out. */
+enum gw_trace_limit {
+	GW_TRACE_ALL,
+	GW_TRACE_NO_PLACES, /* nodes and shards, which reveal shard bounds */
+	GW_TRACE_NOTHING /* even the number of requests reveals hidden rows */
+};
+/* The strictest limit holds until gw_trace_tell. */
+void gw_trace_restrict(struct gw_trace *t, enum gw_trace_limit limit);
 /* Calls say for each line, then forgets them. */
 void gw_trace_tell(
     struct gw_trace *t, void (*say)(void *arg, struct err *e), void *arg);

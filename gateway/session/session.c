@@ -5,6 +5,7 @@
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/statement_log.h"
+#include "gateway/session/trace_access.h"
 #include "gateway/session/txn/txn_schema.h"
 
 #include "base/priority.h"
@@ -169,6 +170,7 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	if (d->trace && !s->trace)
 		s->trace = gw_trace_new(s->arena, s->world);
 	p->stmt.trace = d->trace ? s->trace : NULL;
+	gw_trace_authorize(p, p->plan->prepared->needs);
 	s->stmt = &p->stmt;
 	/* Where its rows come from has the locks and the deadline of an earlier
 	 * statement. */

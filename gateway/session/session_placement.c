@@ -2,6 +2,7 @@
 #include "cluster/oid.h"
 #include "cluster/shape.h"
 #include "expr/table.h"
+#include "gateway/schema/bound_access.h"
 #include "gateway/session/session_int.h"
 #include "gateway/worker/route.h"
 
@@ -101,6 +102,14 @@ gw_session_placement(void *arg, struct arena *a, struct ex_placement *p)
 	if (!gw_route_row(now, t, buf_view(&key), &to))
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 		    "the catalog assigns no shard to the row");
-	p->json = route_json(a, &to, cl_catalog_cluster(now)->slots);
+	/* A binary search over the keys would find the bounds. */
+	if (gw_hides_bounds(
+		&(struct gw_bound_access){a, now, env.role, NULL}, t))
+		p->json = str_c(arena_printf(a,
+		    "{\"placement\": %u, \"slot\": null, \"epoch\": null, "
+		    "\"members\": null, \"hash_slot\": null}",
+		    to.placement));
+	else
+		p->json = route_json(a, &to, cl_catalog_cluster(now)->slots);
 	return NULL;
 }

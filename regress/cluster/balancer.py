@@ -113,8 +113,10 @@ def split_checks_its_caller_and_bounds_need_select() -> None:
         )
         equal(c.query(bounds), [(8, 0, 0)])
         c.query("grant select on t to guest")
+        equal(c.query(bounds), [(8, 0, 0)])
+        c.query("alter table t owner to guest")
         equal(c.query(bounds), [(8, 6, 6)])
-        c.query("alter table t enable row level security")
+        c.query("alter table t enable row level security, force row level security")
         equal(c.query(bounds), [(8, 0, 0)])
 
 

@@ -3,6 +3,7 @@
 #include "gateway/commands/create.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/pending_read.h"
+#include "gateway/session/trace_access.h"
 #include "gateway/session/txn/txn_snapshot.h"
 
 /* ---- the query ---- */
@@ -149,6 +150,7 @@ run_query(struct gw_portal *p, const struct gw_table_query *q,
 	struct sql_cursor *cursor;
 	struct err *e;
 
+	gw_trace_authorize(p, q->prepared->needs);
 	unending->finish = ops->write;
 	p->source->ops = unending;
 	e = sql_open(p->arena, &p->env, q->prepared, q->params,

@@ -1,6 +1,7 @@
 /* SHOW TABLES, INDEXES, DATABASES, CLUSTER; DESCRIBE. Columns are only ever
  * appended: scripts rely on their order. */
 #include "cluster/move_phase.h"
+#include "expr/index_libraries.h"
 #include "expr/inverted/gist.h"
 #include "expr/inverted/inverted.h"
 #include "gateway/commands/utility/utility.h"
@@ -10,6 +11,7 @@
 #include "gateway/system/skaidb/facts.h"
 #include "gateway/system/skaidb/index_status.h"
 #include "gateway/system/skaidb/problems.h"
+#include "sql/access/need.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/virtual.h"
 
@@ -255,6 +257,18 @@ lacks_entries(
 	       !t->open && !t->partitioning.strategy;
 }
 
+/* Any reason but a changed library may quote a row. */
+static bool
+may_see_failure(
+    struct listing *p, const struct cl_table *t, const struct cl_index *x)
+{
+	return (x->state == CL_INDEX_PUBLIC &&
+		   ex_index_check_libraries(p->arena, x)) ||
+	       (sql_may_see(p->env, t->id, NULL, 0) &&
+		   cl_may(p->env->catalog, p->env->role, CL_SCHEMA, t->schema,
+		       CL_USAGE));
+}
+
 static void
 secondary_row(
     struct listing *p, const struct cl_table *t, const struct cl_index *x)
@@ -269,7 +283,9 @@ secondary_row(
 	v[6] = text(p, str_c(gw_index_state_name(status.state)));
 	if (x->where_sql.len)
 		v[7] = text(p, x->where_sql);
-	if (status.failure.len)
+	if (status.failure.len && !may_see_failure(p, t, x))
+		v[8] = text(p, STR("<insufficient privilege>"));
+	else if (status.failure.len)
 		v[8] = text(p, status.failure);
 	else if (lacks_entries(p->arena, t, x))
 		v[8] = text(p, STR("index has no entries; run REINDEX at the "

@@ -9,6 +9,7 @@
 #include "gateway/system/skaidb/pages.h"
 #include "gateway/system/skaidb/virtual_int.h"
 #include "gateway/worker/access.h"
+#include "sql/access/need.h"
 #include "sql/constraint/foreign.h"
 #include "sql/parse/lex.h"
 
@@ -110,8 +111,9 @@ fill(const struct sql_virtual *t, const struct sql_env *env,
 		    "relation \"%s\" does not exist", t->name);
 	TRY(sql_foreign_open(a, env->ex, stmt->catalog, &o->u.foreign, &k));
 	/* Keys are table data, which pg_monitor alone does not show. */
-	readable = cl_may(stmt->catalog, stmt->as_role, CL_TABLE,
-	    o->u.foreign.parent, CL_SELECT);
+	readable = sql_may_see(env, o->u.foreign.parent, NULL, 0) &&
+		   cl_may(stmt->catalog, stmt->as_role, CL_SCHEMA,
+		       k->parent->schema, CL_USAGE);
 	first.table = k->key->id;
 	gw_pages_ask(stmt->worker, a, gw_facts_deadline(stmt), &what);
 	TRY(gw_stmt_check(stmt, a));

@@ -2,6 +2,7 @@
 
 #include "base/guard.h"
 #include "expr/func_int.h"
+#include "expr/scalar/lsn.h"
 #include "expr/type_impl.h"
 
 /* Quoting doubles with each level, so this bounds size << depth. */
@@ -26,6 +27,7 @@ ex_item_put(struct buf *b, struct val v)
 		return;
 	}
 	if (val_has_bytes(v.type)) {
+		v = ex_plain_lsn(v);
 		buf_varint(b, v.u.s.len + 1);
 		buf_str(b, v.u.s);
 		return;
@@ -92,6 +94,7 @@ check_bytes(struct arena *a, uint32_t type, struct str bytes, struct val *v)
 	bool ok;
 
 	*v = (struct val){.type = type};
+	bytes = ex_plain_lsn(val_str(type, bytes)).u.s;
 	if (!t->row_dec)
 		return type == EX_VOID && !bytes.len;
 	if (CHECKING >= 2 * EX_NESTING_MAX)

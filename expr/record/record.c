@@ -1,5 +1,6 @@
 /* Reading, building and validating the flat form of records. */
 #include "expr/record/record_int.h"
+#include "expr/scalar/lsn.h"
 
 #define FORMAT 1
 
@@ -132,7 +133,10 @@ ex_record_make(struct arena *a, uint32_t type, const struct ex_shape *names,
 		buf_varint(&b, values[i].type);
 		if (named)
 			buf_lenstr(&b, str_c(names->fields[i].name));
-		ex_item_put(&b, values[i]);
+		/* No table stores a named record, so an LSN stays live. */
+		ex_item_put(&b, named && ex_is_live_lsn(values[i])
+				    ? val_str(EX_BYTEA, values[i].u.s)
+				    : values[i]);
 		if (ex_item_depth(values[i]) > depth)
 			depth = ex_item_depth(values[i]);
 	}

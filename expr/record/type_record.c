@@ -6,6 +6,7 @@
 #include "base/guard.h"
 #include "expr/expr_int.h"
 #include "expr/record/record_int.h"
+#include "expr/scalar/lsn.h"
 #include "expr/type_impl.h"
 
 static int
@@ -39,7 +40,7 @@ image_cmp(struct arena *a, struct val u, struct val v)
 		return ((uint64_t)u.u.i > (uint64_t)v.u.i) -
 		       ((uint64_t)u.u.i < (uint64_t)v.u.i);
 	if (val_has_bytes(u.type))
-		return str_cmp(u.u.s, v.u.s);
+		return str_cmp(ex_plain_lsn(u).u.s, ex_plain_lsn(v).u.s);
 	buf_init(&x, a);
 	buf_init(&y, a);
 	ex_item_put(&x, u);

@@ -9,13 +9,20 @@
 #define SEGMENT_BITS 24
 
 struct val
-ex_lsn(struct arena *a, uint64_t position)
+ex_live_lsn(struct arena *a, uint64_t position, uint32_t database)
 {
 	struct buf b;
 
 	buf_init(&b, a);
 	buf_be64(&b, position);
+	buf_be32(&b, database);
 	return val_str(EX_PG_LSN, buf_view(&b));
+}
+
+struct val
+ex_lsn(struct arena *a, uint64_t position)
+{
+	return ex_plain_lsn(ex_live_lsn(a, position, 0));
 }
 
 /* Names the segment with the byte before `position`. */
@@ -90,20 +97,43 @@ BODY(subtract)
 	    "subtract NaN from", out);
 }
 
-/* The cluster's own LSNs are timestamps, so only the session knows the bytes
- * between them (gateway/replication/lag.h). */
+static uint32_t
+database_of(struct val live)
+{
+	struct cur c = cur_of(str_skip(live.u.s, EX_LSN_BYTES));
+
+	return cur_be32(&c);
+}
+
+/* The database whose changes count between two LSNs, or 0. */
+static uint32_t
+measured_database(struct val lower, struct val upper)
+{
+	if (!ex_is_live_lsn(lower) || !ex_is_live_lsn(upper))
+		return 0;
+	return database_of(database_of(lower) ? lower : upper);
+}
+
 BODY(distance)
 {
 	const struct ex_names *session = ctx->env ? ctx->env->names : NULL;
-	uint64_t x = ex_lsn_position(args[0]), y = ex_lsn_position(args[1]);
-	uint64_t lower = x < y ? x : y, upper = x < y ? y : x, bytes;
+	bool negative = ex_lsn_position(args[0]) < ex_lsn_position(args[1]);
+	struct val lower = args[!negative], upper = args[negative];
+	uint64_t from = ex_lsn_position(lower), to = ex_lsn_position(upper);
+	uint32_t database = measured_database(lower, upper);
+	uint64_t bytes = to - from;
 
 	UNUSED(n);
-	if (x == y || !session || !session->lsn_bytes ||
-	    !session->lsn_bytes(ctx->env, ctx->arena, lower, upper, &bytes))
-		bytes = upper - lower;
+	if (bytes && database && session && session->lsn_bytes) {
+		bytes = session->lsn_bytes(
+		    ctx->env, ctx->arena, database, from, to);
+		/* The sign agrees with a comparison, so that waits end at the
+		 * right time. But a slot beyond the current LSN lags by 0. */
+		if (!bytes && (!negative || database_of(lower)))
+			bytes = 1;
+	}
 	ex_set_str(
-	    out, num_of_i128(ctx->arena, x < y ? -(__int128)bytes : bytes));
+	    out, num_of_i128(ctx->arena, negative ? -(__int128)bytes : bytes));
 	return NULL;
 }
 

@@ -51,10 +51,10 @@ struct ex_names {
 	    const char *name, const uint32_t *types, uint32_t *id);
 	/* User-defined collations and text search objects; may be NULL. */
 	const struct ex_text_objects *text_objects;
-	/* Whether two different LSNs are positions of the cluster's replication
-	 * slots, with so many bytes between them. May wait, and may be NULL. */
-	bool (*lsn_bytes)(const struct ex_env *env, struct arena *a,
-	    uint64_t lower, uint64_t upper, uint64_t *bytes);
+	/* The bytes of a database's changes between two of the cluster's LSNs.
+	 * May wait, and may be NULL. */
+	uint64_t (*lsn_bytes)(const struct ex_env *env, struct arena *a,
+	    uint32_t database, uint64_t lower, uint64_t upper);
 };
 
 /* regproc, regprocedure, regoper and regoperator.  The writer appends nothing

@@ -1,11 +1,10 @@
 /* xid, cid, pg_lsn, aclitem, and the types without an input form. */
 #include <ctype.h>
 
+#include "expr/scalar/lsn.h"
 #include "expr/scalar/ordering.h"
 #include "expr/scalar/system_types.h"
 #include "expr/type_impl.h"
-
-#define LSN_BYTES 8u
 
 static struct err *
 bad_text(struct arena *a, struct str text, const struct val *out)
@@ -149,24 +148,43 @@ pair_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 	struct cur c = cur_of(bytes);
 
 	(void)typmod;
-	for (size_t i = 0; i < LSN_BYTES; i++)
+	for (size_t i = 0; i < EX_LSN_BYTES; i++)
 		(void)cur_u8(&c);
 	TRY(ex_recv_end(a, &c));
 	*out = val_str(out->type, arena_str(a, bytes));
 	return NULL;
 }
 
+static void
+pair_send(struct buf *b, struct val v)
+{
+	buf_str(b, ex_plain_lsn(v).u.s);
+}
+
+static int
+pair_cmp(struct val x, struct val y)
+{
+	return ex_cmp_bytes(ex_plain_lsn(x), ex_plain_lsn(y));
+}
+
+static void
+pair_key_enc(
+    struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
+{
+	ex_key_enc_bytes(b, tag, o, ex_plain_lsn(v));
+}
+
 static bool
 pair_key_dec(
     struct cur *c, struct cl_key_order o, struct arena *a, struct val *v)
 {
-	return ex_key_dec_bytes(c, o, a, v) && v->u.s.len == LSN_BYTES;
+	return ex_key_dec_bytes(c, o, a, v) && v->u.s.len == EX_LSN_BYTES;
 }
 
 static bool
 pair_row_dec(struct arena *a, struct str bytes, struct val *v)
 {
-	return bytes.len == LSN_BYTES && ex_row_dec_bytes(a, bytes, v);
+	return bytes.len == EX_LSN_BYTES && ex_row_dec_bytes(a, bytes, v);
 }
 
 /* ---- aclitem and cstring ---- */
@@ -284,9 +302,10 @@ string_row_dec(struct arena *a, struct str bytes, struct val *v)
 	.key_enc = ex_key_enc_bytes, .key_exact = true,                        \
 	.row_enc = ex_row_enc_bytes
 #define PAIR                                                                   \
-	BYTES, .tag = CL_TAG_BYTEA, .in = pair_in, .out = pair_out,            \
-	       .recv = pair_recv, .key_dec = pair_key_dec,                     \
-	       .row_dec = pair_row_dec
+	.send = pair_send, .cmp = pair_cmp, .key_enc = pair_key_enc,           \
+	.key_exact = true, .row_enc = pair_send, .tag = CL_TAG_BYTEA,          \
+	.in = pair_in, .out = pair_out, .recv = pair_recv,                     \
+	.key_dec = pair_key_dec, .row_dec = pair_row_dec
 #define STRING                                                                 \
 	BYTES, .tag = CL_TAG_TEXT, .out = ex_out_bytes,                        \
 	       .key_dec = string_key_dec, .row_dec = string_row_dec
@@ -296,7 +315,7 @@ string_row_dec(struct arena *a, struct str bytes, struct val *v)
 static const struct ex_type *const types[] = {
     TYPE(EX_XID, "xid", 4, 'U', COUNTER, .array = 1011),
     TYPE(EX_CID, "cid", 4, 'U', COUNTER, .array = 1012),
-    TYPE(EX_PG_LSN, "pg_lsn", LSN_BYTES, 'U', PAIR, .array = 3221),
+    TYPE(EX_PG_LSN, "pg_lsn", EX_LSN_BYTES, 'U', PAIR, .array = 3221),
     TYPE(EX_ACLITEM, "aclitem", 12, 'U', STRING, .in = aclitem_in,
 	.recv = aclitem_recv, .array = EX_ACLITEM_ARRAY),
     TYPE(EX_CSTRING, "cstring", -2, 'P', STRING, .in = cstring_in,

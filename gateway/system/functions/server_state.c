@@ -5,7 +5,6 @@
 #include "expr/scalar/lsn.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/kv/snapshot.h"
-#include "gateway/replication/lag.h"
 #include "gateway/replication/sender.h"
 #include "gateway/session/activity.h"
 #include "gateway/system/caller.h"
@@ -32,8 +31,7 @@ BODY(current_lsn)
 	TRY(gw_snapshots_check(
 	    gw_session_worker(s), ctx->arena, "pg_current_wal_lsn()"));
 	TRY(gw_current_lsn(gw_session_stmt(s), ctx->arena, &lsn));
-	gw_lag_note(s, ctx->env, 0, lsn);
-	*out = ex_lsn(ctx->arena, lsn);
+	*out = ex_live_lsn(ctx->arena, lsn, 0);
 	return NULL;
 }
 

@@ -110,9 +110,10 @@ static void
 set_position(struct gw_fill *f, const struct cl_replication_slot *s,
     const char *column, uint64_t lsn)
 {
-	set_lsn(f, column, lsn);
-	if (is_journaled(f, s, lsn) && gw_wants(f, column))
-		gw_lag_note(f->session, f->env->ex, s->database, lsn);
+	if (is_journaled(f, s, lsn))
+		gw_set(f, column, ex_live_lsn(f->scratch, lsn, s->database));
+	else
+		set_lsn(f, column, lsn);
 }
 
 static struct err *

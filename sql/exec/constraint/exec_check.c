@@ -1,6 +1,7 @@
 #include "sql/exec/constraint/exec_check.h"
 
 #include "expr/domain.h"
+#include "expr/scalar/lsn.h"
 #include "sql/bind/check.h"
 #include "sql/define/column_expr.h"
 #include "sql/define/computed.h"
@@ -44,6 +45,10 @@ struct err *
 sql_compute_generated(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct val *vals)
 {
+	/* Generated columns, checks and indexes see the values as stored. */
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (t->columns[i].type == EX_PG_LSN)
+			vals[i] = ex_plain_lsn(vals[i]);
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		struct sql_table_checks *c;
 		struct ex_ctx ctx;

@@ -131,6 +131,10 @@ struct gw_server_conf {
 		"Maximum size of the changes that all replication slots "      \
 		"retain, without replicas. Beyond it, the slot with the "      \
 		"most unconfirmed changes is invalidated."},                   \
+	    {"net_change_slots", CONF_TEXT, "", 0, 0, "NAMES",                 \
+		"Replication slots that send each row's net change, as at "    \
+		"feature level 9, separated by commas. A name may end in *. "  \
+		"All gateways need the same value."},                          \
 	    {"archive_retention", CONF_DURATION, "168h", 0,                    \
 		3660ll * 86400 * 1000000, "TIME",                              \
 		"How far back the archive can be restored; older files are "   \

@@ -270,7 +270,8 @@ attempt(struct gw_stmt *s, struct arena *a, struct gw_transact *c,
 static bool
 await_row(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 {
-	if (!c->slice && gw_rowlocks_parent_missing(s, a, c->held)) {
+	if ((c->waits_once && ++c->waits > 1) ||
+	    (!c->slice && gw_rowlocks_parent_missing(s, a, c->held))) {
 		end_violated(c);
 		return false;
 	}

@@ -39,6 +39,10 @@ struct gw_transact {
 	size_t looks_at; /* by all these, in bytes or what takes as long */
 	cl_stamp age;    /* when its transaction began, or 0: now */
 	bool last;       /* its transaction needs no row locks after it */
+	/* It waits for only one row. At a second, which could deadlock, it ends
+	 * as GW_END_FALSE with `waits` above 1. */
+	bool waits_once;
+	uint32_t waits;
 	/* What an unknown outcome is called: NULL = a statement's. */
 	const char *unknown_sqlstate;
 

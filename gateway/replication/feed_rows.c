@@ -324,6 +324,7 @@ gw_feed_send_entry(struct gw_feed_state *feed, struct arena *a,
 	uint32_t operation = operation_of(entry), width;
 	struct val *before = NULL, *after = NULL;
 	struct gw_row_event e;
+	bool omits = cl_slot_omits_values(feed->use->id, &feed->use->slot);
 	bool *unchanged;
 
 	if (!t || !(t->operations & operation))
@@ -347,9 +348,9 @@ gw_feed_send_entry(struct gw_feed_state *feed, struct arena *a,
 	    .unchanged = unchanged};
 	if (t->filtered)
 		TRY(apply_filters(t, a, operation, &e));
-	for (uint32_t i = 0; before && !e.before && i < width; i++)
+	for (uint32_t i = 0; before && !(omits && e.before) && i < width; i++)
 		unchanged[i] &= !t->shown.is_key[i];
-	if (e.before)
+	if (omits && e.before)
 		mark_unchanged(t, entry->unchanged, unchanged);
 	return deliver(feed, a, epoch, &e);
 }

@@ -110,7 +110,9 @@ keep_slot(struct keeper *k, struct pass *p, const struct cl_object *o)
 	p->slots = p->slots * 31 + o->version;
 	/* A slot of an earlier release. */
 	if (!o->u.slot.journal_from && !o->u.slot.unfinished &&
-	    gw_level(k->worker) >= CL_FEATURE_JOURNAL)
+	    gw_level(k->worker) >= CL_FEATURE_JOURNAL &&
+	    (o->u.slot.journaled ||
+		!gw_slot_wants_net_changes(k->worker, o->u.slot.name)))
 		(void)gw_journal_start(&k->owner, p->arena, o->id, &waits);
 	if ((o->u.slot.temporary || o->u.slot.unfinished) &&
 	    lag_us > UNCLAIMED_US) {

@@ -1,5 +1,6 @@
 #include "gateway/replication/slot.h"
 
+#include "base/conf.h"
 #include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/catalog_kind.h"
@@ -55,6 +56,23 @@ gw_slot_check_role(struct arena *a, const struct cl_catalog *c, uint32_t role,
 		return NULL;
 	return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
 	    "must be superuser or replication role to %s", action);
+}
+
+bool
+gw_slot_wants_net_changes(const struct gw_worker *w, struct str name)
+{
+	struct str list = str_c(
+	    w->settings ? conf_text(w->settings, "net_change_slots") : "");
+
+	while (list.len) {
+		struct str item = str_next_item(&list);
+
+		if (item.len && item.p[item.len - 1] == '*'
+			? str_has_prefix(name, str_of(item.p, item.len - 1))
+			: str_eq(name, item))
+			return true;
+	}
+	return false;
 }
 
 cl_stamp
@@ -560,7 +578,11 @@ establish(struct gw_slot_use *u, struct gw_job *j, struct arena *a)
 	TRY(gw_job_take_stamp(j, a, 0, &u->slot.position));
 	TRY(gw_owner_catch_up(&u->owner, a));
 	u->slot.journaled = u->slot.unfinished =
-	    gw_has_level(&u->owner.stmt, CL_FEATURE_JOURNAL);
+	    gw_has_level(&u->owner.stmt, CL_FEATURE_JOURNAL) &&
+	    !gw_slot_wants_net_changes(u->owner.worker, u->slot.name);
+	u->slot.omits_values =
+	    u->slot.journaled &&
+	    gw_has_level(&u->owner.stmt, CL_FEATURE_SLOT_OMITS_VALUES);
 	TRY(u->slot.unfinished ? gw_ddl_default_slots(&u->owner.stmt, a)
 			       : gw_slot_seal(u, a, u->slot.position));
 	u->confirmed = u->slot.position;
@@ -586,7 +608,8 @@ gw_slot_create(struct gw_session *s, struct arena *a, struct str name,
 	TRY(check_session(s, a));
 	TRY(gw_slot_check_name(a, name));
 	TRY(gw_plugin_find(a, plugin, &known));
-	TRY(check_no_writes(s, a));
+	if (!gw_slot_wants_net_changes(gw_session_worker(s), name))
+		TRY(check_no_writes(s, a));
 	u = use_new(s);
 	u->slot = (struct cl_replication_slot){
 	    .database = gw_session_info(s).database,

@@ -37,6 +37,8 @@ struct err *gw_slot_check_name(struct arena *a, struct str name);
 /* 42501 unless the role is a superuser or has REPLICATION. */
 struct err *gw_slot_check_role(struct arena *a, const struct cl_catalog *c,
     uint32_t role, const char *action);
+/* Whether the option net_change_slots keeps this slot from the journal. */
+bool gw_slot_wants_net_changes(const struct gw_worker *w, struct str name);
 /* The position of a slot, with the confirmations that are not stored yet. */
 cl_stamp gw_slot_confirmed(const struct cl_replication_slot *slot,
     const struct gw_stream_status *report);

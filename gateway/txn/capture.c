@@ -36,6 +36,19 @@ length_of(const struct gw_overlay *o)
 }
 
 static void
+open_log(struct gw_capture *log, const struct gw_stmt *s, struct arena *parent)
+{
+	log->arena = arena_new(parent, "journal record");
+	log->spill = s->worker->conf->spill;
+	if (log->spill.memory > MEMORY_BYTES)
+		log->spill.memory = MEMORY_BYTES;
+	arena_spill(log->arena, &log->spill);
+	log->first_size = FIRST_BYTES;
+	log->blocks = NULL;
+	log->n_blocks = log->cap_blocks = 0;
+}
+
+static void
 page_in(struct gw_capture *log, size_t bytes)
 {
 	log->paged_in += bytes;
@@ -71,7 +84,7 @@ room_at(struct gw_capture *log, uint64_t at, size_t n)
 static void
 append(struct gw_capturing *x, struct str bytes)
 {
-	struct gw_capture *log = gw_overlay_capture(x->overlay);
+	struct gw_capture *log = x->log;
 
 	while (bytes.len) {
 		size_t n = BLOCK_BYTES - x->length.bytes % BLOCK_BYTES;
@@ -154,17 +167,11 @@ gw_capture_begin(
     struct gw_stmt *s, struct arena *a, struct gw_overlay *o, uint32_t database)
 {
 	struct gw_capture *log = gw_overlay_capture(o);
-	struct gw_capturing x = {s, o, a, length_of(o)};
+	struct gw_capturing x = {s, o, a, length_of(o), log};
 
 	log->database = database;
-	if (!log->arena) {
-		log->arena = arena_new(gw_overlay_arena(o), "journal record");
-		log->spill = s->worker->conf->spill;
-		if (log->spill.memory > MEMORY_BYTES)
-			log->spill.memory = MEMORY_BYTES;
-		arena_spill(log->arena, &log->spill);
-		log->first_size = FIRST_BYTES;
-	}
+	if (!log->arena)
+		open_log(log, s, gw_overlay_arena(o));
 	add_definitions(&x);
 	return x;
 }
@@ -172,7 +179,7 @@ gw_capture_begin(
 struct err *
 gw_capture_end(struct gw_capturing *x, uint16_t depth)
 {
-	TRY(arena_check(gw_overlay_capture(x->overlay)->arena));
+	TRY(arena_check(x->log->arena));
 	return put(x->stmt, x->overlay,
 	    (struct gw_row_change){.key = CL_JOURNAL_FROM,
 		.value = str_of(&x->length, sizeof x->length),
@@ -194,10 +201,11 @@ struct err *
 gw_capture_check(const struct gw_stmt *s, struct arena *a, struct gw_overlay *o)
 {
 	const struct gw_capture *log = gw_overlay_capture(o);
+	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
 
 	if (!log->missed ||
-	    !cl_journal_fence(
-		gw_catalog_now(s->worker->catalog), log->database, UINT32_MAX))
+	    !(cl_journal_fence(now, log->database, UINT32_MAX) ||
+		(log->loaded && cl_journal_is_missing(now, log->database))))
 		return NULL;
 	return gw_commit_retry(a,
 	    "a replication slot was created after the transaction's first "
@@ -274,10 +282,9 @@ piece(struct gw_stmt *s, struct arena *a, struct gw_capture *log,
 
 static struct err *
 put_pieces(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
-    struct gw_capture_length length)
+    struct gw_capture *log, struct gw_capture_length length)
 {
 	struct gw_worker *w = s->worker;
-	struct gw_capture *log = gw_overlay_capture(o);
 	struct gw_overlay_view v = gw_overlay_now(o);
 	struct choice choice = {
 	    gw_catalog_now(w->catalog), CANDIDATES, NO_GROUP};
@@ -307,11 +314,53 @@ put_pieces(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
 	return NULL;
 }
 
-struct err *
-gw_capture_store(struct gw_stmt *s, struct arena *a, struct gw_overlay *o)
+/* Replaces x's log by a corrected copy in `a`. */
+static struct err *
+copy_log(struct gw_capturing *x, struct arena *a,
+    gw_capture_correction *correct, void *arg)
 {
-	struct gw_capture_length length = length_of(o);
-	struct arena *scratch;
+	struct gw_capture *from = x->log;
+	uint64_t left = x->length.bytes;
+	struct cl_journal_entry entry;
+	struct buf unread;
+
+	x->log = arena_dup(a, from, sizeof *from);
+	x->length.bytes = x->length.changes = 0;
+	open_log(x->log, x->stmt, a);
+	buf_init(&unread, a);
+	for (uint32_t block = 0; left; block++) {
+		size_t n = left < BLOCK_BYTES ? left : BLOCK_BYTES;
+		struct cur in;
+
+		buf_str(&unread, str_of(from->blocks[block], n));
+		page_in(from, n);
+		left -= n;
+		in = cur_of(buf_view(&unread));
+		while (cl_journal_entry_get(&in, &entry)) {
+			bool keep = true;
+
+			arena_reset(x->scratch);
+			TRY(correct(arg, x->scratch, &entry, &keep));
+			if (keep)
+				gw_capture_add(x, &entry);
+		}
+		ASSERT(!in.bad && (left || !in.left));
+		if (in.left < unread.len)
+			memmove(unread.p, in.p, in.left);
+		unread.len = in.left;
+		TRY(arena_check(x->log->arena));
+		TRY(gw_stmt_breathe(x->stmt, a));
+	}
+	return NULL;
+}
+
+struct err *
+gw_capture_store(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
+    gw_capture_correction *correct, void *arg)
+{
+	struct gw_capturing x = {
+	    s, o, NULL, length_of(o), gw_overlay_capture(o)};
+	struct arena *own;
 	struct err *e;
 
 	if (!gw_overlay_get(o, ex_outcomes.id, CL_JOURNAL_FROM))
@@ -320,14 +369,17 @@ gw_capture_store(struct gw_stmt *s, struct arena *a, struct gw_overlay *o)
 	TRY(put(s, o,
 	    (struct gw_row_change){
 		.key = CL_JOURNAL_FROM, .cond = GW_IF_ABSENT, .idle = true}));
-	if (!length.changes ||
-	    !cl_journal_is_on(gw_catalog_now(s->worker->catalog),
-		gw_overlay_capture(o)->database))
+	if (!x.length.changes ||
+	    !cl_journal_is_on(
+		gw_catalog_now(s->worker->catalog), x.log->database))
 		return NULL;
-	scratch = arena_new(a, "piece");
-	e = put_pieces(s, scratch, o, length);
+	own = arena_new(a, "record");
+	x.scratch = correct ? arena_new(own, "piece") : own;
+	e = correct ? copy_log(&x, own, correct, arg) : NULL;
+	if (!e && x.length.changes)
+		e = put_pieces(s, x.scratch, o, x.log, x.length);
 	if (e)
 		e = err_copy(a, e);
-	arena_free(scratch);
+	arena_free(own);
 	return e;
 }

@@ -17,6 +17,11 @@ struct gw_capture {
 	/* The transaction has changed a table without recording it. It cannot
 	 * commit once a slot relies on the journal. */
 	bool missed;
+	bool loaded; /* by a direct load, which row versions miss too */
+	/* For overwrite.c. */
+	bool has_blind_writes;
+	uint32_t attempts;  /* to commit */
+	uint32_t savepoint; /* of the row locks, before the first one; or 0 */
 	/* For the record's head; may be set until COMMIT. */
 	bool standalone;
 	uint64_t xid;
@@ -42,6 +47,7 @@ struct gw_capturing {
 		uint64_t bytes, changes;
 		uint64_t catalog; /* the version whose holds are recorded */
 	} length;
+	struct gw_capture *log;
 };
 /* Also records what the transaction's DDL has changed since the last entry. */
 struct gw_capturing gw_capture_begin(struct gw_stmt *s, struct arena *a,
@@ -57,9 +63,14 @@ void gw_capture_miss(struct gw_overlay *o, uint32_t database);
 /* 40001 if the transaction has missed a change that a slot needs. */
 struct err *gw_capture_check(
     const struct gw_stmt *s, struct arena *a, struct gw_overlay *o);
+/* May change an entry, with memory from `a`, or clear *keep to omit it. */
+typedef struct err *gw_capture_correction(
+    void *arg, struct arena *a, struct cl_journal_entry *e, bool *keep);
 /* For an attempt to commit: puts the pieces into the buffer, which the caller
- * cuts back. A small record joins a Raft group that is written anyway. */
-struct err *gw_capture_store(
-    struct gw_stmt *s, struct arena *a, struct gw_overlay *o);
+ * cuts back. A small record joins a Raft group that is written anyway.
+ * `correct` may be NULL; it sees the entries in order, and the log stays as it
+ * is. */
+struct err *gw_capture_store(struct gw_stmt *s, struct arena *a,
+    struct gw_overlay *o, gw_capture_correction *correct, void *arg);
 
 #endif

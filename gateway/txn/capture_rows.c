@@ -86,6 +86,11 @@ read_rows(struct gw_captured *x, const struct cl_replica_identity *id,
 	e = src->ops->get(src, x->arena, &what, keys, n, rows, found);
 	s->as_role = role;
 	s->consistency = consistency;
+	/* Another writer has replaced the chunks. Without the journal, the
+	 * commit would have found that, and the statement would run again. */
+	if (err_is(e, ERRCODE_SERIALIZATION_FAILURE) &&
+	    x->os->rules.applied == GW_AT_ITS_END)
+		s->again = true;
 	for (size_t i = 0; i < n && !e; i++) {
 		struct buf b;
 
@@ -328,8 +333,10 @@ add_edit(struct gw_captured *x, struct edit *e)
 	} else if (entry.kind == CL_JOURNAL_UPDATE) {
 		entry.unchanged =
 		    gw_unchanged_columns(x->arena, e->write, &incomplete);
-		incomplete |= !x->identity.full && cl_row_is_large(entry.row) &&
-			      changes_identity(x, e->write);
+		incomplete |=
+		    !x->identity.full && cl_row_is_large(entry.row) &&
+		    (changes_identity(x, e->write) ||
+			cl_journal_needs_values(x->os->env->catalog, x->table));
 	}
 	if (incomplete)
 		TRY(read_rows(x, &all, &entry.key, 1, &entry.row));

@@ -15,6 +15,7 @@
 #include "gateway/txn/key_leases.h"
 #include "gateway/txn/large.h"
 #include "gateway/txn/later_index.h"
+#include "gateway/txn/overwrite.h"
 #include "gateway/txn/reads_schema.h"
 #include "gateway/txn/series_write.h"
 #include "gateway/worker/stats.h"
@@ -274,7 +275,7 @@ derive_stored(struct gw_stmt *s, struct arena *a, struct gw_commit *c)
 	bool entries = cl_kind_count(now, CL_ENTRY_TABLE) > 0;
 	struct gw_overlay_mark before;
 	struct gw_overlay *o;
-	struct err *e = NULL;
+	struct err *e;
 
 	if (!gw_overlay_size(c->view))
 		return NULL;
@@ -286,10 +287,9 @@ derive_stored(struct gw_stmt *s, struct arena *a, struct gw_commit *c)
 	c->entry_tables = cl_find(now, CL_COUNTER, 0)->u.counter.next_id;
 	before = gw_overlay_mark(o);
 	ASSERT(before.view.root == c->view.root);
-	if (entries)
-		e = gw_entry_writes_add(s, a, o, &c->entry_tables);
-	if (!e)
-		e = gw_capture_store(s, a, o);
+	e = gw_overwrite_store(s, a, o);
+	if (!e && entries)
+		e = gw_entry_writes_add(s, a, o);
 	c->view = gw_overlay_now(o);
 	if (!e)
 		e = gw_chunking_run(s, a, &c->view);
@@ -519,12 +519,15 @@ violation(struct gw_stmt *s, struct arena *a, const struct gw_commit *commit,
 }
 
 static struct err *
-end_false(struct gw_stmt *s, struct arena *a, const struct gw_commit *commit,
+end_false(struct gw_stmt *s, struct arena *a, struct gw_commit *commit,
     const struct cl_proposed *answer)
 {
 	struct err *e = violation(s, a, commit, answer);
 
-	return e ? err_hint(e, NOTHING_HINT) : gw_reads_changed(a);
+	if (e)
+		return err_hint(e, NOTHING_HINT);
+	commit->moved = gw_overwrite_retries(s, a, commit);
+	return commit->moved ? NULL : gw_reads_changed(a);
 }
 
 struct err *
@@ -802,7 +805,13 @@ gw_commit_run(
 	*open = false;
 	t = gw_commit_transact(s, a, c, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN);
 	t.last = true;
+	t.waits_once = gw_overwrite_is_optimistic(c);
 	carry_out(s, a, c, &t);
+	if (t.waits > 1) {
+		gw_overwrite_use_locks(c);
+		c->moved = true;
+		return NULL;
+	}
 	if (has_moved(s, c, &t, routed))
 		return NULL;
 	switch (t.outcome) {

@@ -260,15 +260,13 @@ derive_all(struct deriving *x)
 }
 
 struct err *
-gw_entry_writes_add(
-    struct gw_stmt *s, struct arena *a, struct gw_overlay *o, uint32_t *known)
+gw_entry_writes_add(struct gw_stmt *s, struct arena *a, struct gw_overlay *o)
 {
 	struct deriving x = {
 	    s, o, .catalog = gw_catalog_now(s->worker->catalog)};
 	enum cl_consistency consistency = s->consistency;
 	struct err *e;
 
-	*known = cl_find(x.catalog, CL_COUNTER, 0)->u.counter.next_id;
 	x.arena = arena_new(a, "entry writes");
 	x.batch = arena_new(x.arena, "batch");
 	x.row = arena_new(x.arena, "row");

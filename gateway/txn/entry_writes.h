@@ -12,9 +12,9 @@
 uint32_t gw_same_columns(const struct gw_stmt *s, const struct sql_write *w);
 
 /* Adds the writes to the overlay; the caller cuts them off again. They cover
- * all entry tables with ids below *known. It may yield, to read replaced rows.
+ * the entry tables of the newest catalog. It may yield, to read replaced rows.
  */
 struct err *gw_entry_writes_add(
-    struct gw_stmt *s, struct arena *a, struct gw_overlay *o, uint32_t *known);
+    struct gw_stmt *s, struct arena *a, struct gw_overlay *o);
 
 #endif

@@ -23,6 +23,7 @@
 #include "gateway/txn/later_index.h"
 #include "gateway/txn/new_parent.h"
 #include "gateway/txn/overlay_int.h"
+#include "gateway/txn/overwrite.h"
 #include "gateway/txn/rekey.h"
 #include "gateway/txn/series_write.h"
 #include "gateway/txn/stream.h"
@@ -49,10 +50,8 @@ struct writing {
 	bool looked_up; /* its keys, without waiting for the commit */
 	bool rereads;   /* the rows that it replaces, at their leaders */
 	uint64_t first_seq;
-	/* Or NULL. A change that is recorded must be the one that happens, so
-	 * the last writer does not win. */
-	struct gw_captured *captured;
-	bool *taken;   /* inserts whose key the cluster has */
+	struct gw_captured *captured; /* or NULL */
+	bool *taken;                  /* inserts whose key the cluster has */
 	bool *changed; /* rows that others changed before they were locked */
 	const struct cl_table *asked;  /* of is_unfenced last, ... */
 	bool unfenced;                 /* ... and its answer */
@@ -357,15 +356,14 @@ first_change(const struct writing *wr, const struct sql_write *w,
 	case SQL_INSERT:
 		/* An upsert is an update that found nothing: the last writer
 		 * wins, unless something goes with the row. */
-		if (!w->upsert || wr->os->rules.validate || wr->captured ||
+		if (!w->upsert || wr->os->rules.validate ||
 		    (w->tied && !mutate("upsert_unconditioned")))
 			c->cond = w->looked ? GW_IF_STILL_ABSENT : GW_IF_ABSENT;
 		return !wr->taken[w - wr->w];
 	case SQL_UPDATE:
 	case SQL_DELETE:
 		/* A value that goes with its row follows the row's fate. */
-		if (w->stamp &&
-		    (wr->os->rules.validate || w->tied || wr->captured)) {
+		if (w->stamp && (wr->os->rules.validate || w->tied)) {
 			c->cond = GW_IF_STAMP;
 			c->stamp = w->stamp;
 		}
@@ -675,6 +673,8 @@ write_one(struct writing *wr, struct sql_write *w)
 	TRY(gw_source_encode_large(&os->src, wr->arena, w, &c.value));
 	sql_count_write(&os->src.base, w->key.len + c.value.len);
 	note_large(os, w, old, &c);
+	if (wr->captured && !old)
+		gw_overwrite_note(os->overlay, w, &c);
 	c.value = gw_xmin_for_write(os->src.stmt, wr->arena, w, c.value);
 	TRY(gw_overlay_put(os->overlay, &c));
 	if (wr->captured)

@@ -4,6 +4,7 @@ import collections
 import contextlib
 import functools
 import itertools
+import random
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -112,6 +113,150 @@ def every_write_path_records():
         "t: INSERT: id:1 n:1", "t: UPDATE: id:1 n:2", "t: UPDATE: id:1 n:3",
         "t: UPDATE: id:1 n:4", "t: INSERT: id:2 n:0", "t: DELETE: id:1",
         "t: TRUNCATE: (no-flags)"])
+
+
+WRITES = {"update": "update t set n = {n} where id = {id}",
+          "delete": "delete from t where id = {id}",
+          "upsert": "insert into t values ({id}, {n}) on conflict (id) do update set "
+                    "n = excluded.n"}
+
+
+def check_stream(db):
+    """Applies the changes of t, whose identity is full. Each must fit exactly."""
+    rows = {}
+    for line in changes(db):
+        if ":" not in line:
+            continue
+        _, kind, rest = line.split(": ", 2)
+        versions = [tuple(int(field.split(":")[1]) for field in row.split())
+                    for row in rest.removeprefix("old-key: ").split(" new-tuple: ")]
+        if kind != "INSERT":
+            old = versions.pop(0)
+            equal(rows.pop(old[0], None), old, line)
+        for new in versions:
+            check(new[0] not in rows, line)
+            rows[new[0]] = new
+    equal(sorted(rows.values()), db("table t order by id"))
+
+
+def with_full_identity():
+    db = fresh("create table t (id int primary key, n int)", "create index on t (n)",
+               "alter table t replica identity full")
+    create_slot(db)
+    return db
+
+
+@claim
+def the_last_writer_wins_as_it_does_without_a_slot():
+    def race(db):
+        other = Database(db.ports[-1:], db.name)
+        kinds = [*WRITES.values(), "{delete}; {upsert}".format(**WRITES),
+                 "{upsert}; {delete}".format(**WRITES),
+                 WRITES["upsert"] + "; update t set id = -id where id = {id}"]
+        states = []
+        for key, (exists, mine, theirs) in enumerate(
+                itertools.product((True, False), kinds, kinds), 1):
+            if exists:
+                db(WRITES["upsert"].format(id=key, n=0))
+            db("begin atomic", mine.format(id=key, n=1))
+            other(theirs.format(id=key, n=2))
+            states.append(db.state("commit"))
+            db("rollback")
+        return states, db("table t order by id")
+
+    db = with_full_identity()
+    equal(race(db), race(fresh("create table t (id int primary key, n int)")))
+    db("insert into t select g, 0 from generate_series(1000, 4000) g", "begin atomic",
+       "update t set n = 5")
+    Database(db.ports, db.name)("delete from t where id % 7 = 0", "update t set n = 6")
+    equal(db("commit", "select distinct n from t"), [(5,)])
+    check_stream(db)
+
+
+@claim
+def writers_of_the_same_few_rows_get_no_error():
+    db = with_full_identity()
+
+    def write(seed):
+        rng, own = random.Random(seed), Database(db.ports, db.name)
+        for n in range(100 * seed, 100 * seed + 20):
+            writes = [rng.choice([*WRITES.values()]).format(id=key, n=n)
+                      for key in rng.sample(range(4), 3)]
+            if seed > 1:
+                own("begin atomic", *writes, "commit")
+            else:
+                own(*writes)
+
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(write, range(8)))
+    check_stream(db)
+
+
+@claim
+def the_last_writer_sends_the_large_values_that_it_restores_and_replaces():
+    db = fresh("create table t (id int primary key, n int, v text)",
+               "alter table t replica identity full",
+               "insert into t values (1, 0, left(%s, 6000))" % LARGE)
+    create_slot(db)
+    db("begin atomic", "update t set n = 1")
+    Database(db.ports, db.name)("update t set v = " + LARGE)
+    db("commit")
+    long = db.one("select " + LARGE)
+    check(changes(db)[-2] == "t: UPDATE: old-key: id:1 n:0 v[text]:'%s' new-tuple: "
+          "id:1 n:1 v[text]:'%s'" % (long, long[:6000]))
+
+
+@claim
+def slots_of_level_9_keep_their_values_and_may_keep_net_changes():
+    with Source(0, feature_level="9") as server:
+        db = Database([server.port])
+        create = "select pg_create_logical_replication_slot('%s', 'pgoutput')"
+        db("create table t (id int primary key, n int, v text)",
+           *("create table %s (like t including all)" % t for t in ("f", "w")),
+           "alter table w replica identity full",
+           "create publication p for table t, w, f where (id > 0)",
+           *("insert into %s values (1, 0, %s)" % (t, LARGE) for t in "tfw"),
+           "insert into t values (5, 0, left(%s, 6000))" % LARGE,
+           create % "old", create % "net")
+        restart(server.gateways[0], "--feature-level=11", "--net-change-slots=x, net*")
+        server.wait_works()
+        db.close()
+        wait_for(lambda: not db.state("alter cluster set feature level 11"), 60,
+                 "the level is raised")
+        wait_for(lambda: db("select from skaidb.replication_slots where name = 'old' "
+                            "and confirmed_lsn < (pg_replication_slot_advance('old', "
+                            "pg_current_wal_lsn())).end_lsn + 1 and lag_bytes >= 0"),
+                 60, "the journal begins")
+        db(create % "new", create % "net2", "update t set n = 1 where id = 5",
+           "update f set n = 1", "update w set n = 1",
+           "update t set id = 2 where id = 1",
+           "insert into t values (9); delete from t where id = 9")
+
+        def sent(slot):
+            """Each change's kind, and its size in thousands of bytes."""
+            return db.one(
+                "select string_agg(kind || length(data) / 1000, ' ') from pg_logical_"
+                "slot_get_binary_changes('%s', null, null, 'proto_version', '1', "
+                "'publication_names', 'p'), chr(get_byte(data, 0)) kind "
+                "where kind in ('I', 'U', 'D')" % slot)
+
+        equal(sent("new"), "U0 U0 U288 U0 I0 D0")
+        equal(sent("old"), "U6 U288 U576 U288 I0 D0")
+        for slot in "net", "net2":
+            equal(sent(slot), "U6 U288 U576 D0 I288")
+
+
+@claim
+def a_slot_of_net_changes_may_follow_a_write():
+    db = fresh("create table t (id int)")
+    db("alter system set net_change_slots = " + db.name, "begin",
+       "insert into t values (1)")
+    create_slot(db)
+    db("commit", "truncate t")
+    equal(changes(db)[1::3], ["t: INSERT: id:1", "t: TRUNCATE: (no-flags)"])
+    db("alter system reset net_change_slots")
+    wait_for(lambda: db("insert into t values (2); delete from t") or changes(db), 60,
+             "the journal begins")
 
 
 @claim
@@ -391,6 +536,43 @@ def lag_queries_give_the_bytes_of_the_unconfirmed_changes():
             "and sent_lsn - flush_lsn between 4e6 and 4.5e6"), 30, "all is sent")
         cur.send_feedback(flush_lsn=cur.wal_end, force=True)
         wait_for(lambda: max(lags()[::2]) <= 1, 30, "all is confirmed")
+
+
+@claim
+def subtraction_measures_by_the_source_of_an_lsn_and_not_by_its_value():
+    db, other = (fresh("create table t (id int primary key, v text)") for _ in "ab")
+    for each in db, other:
+        create_slot(each)
+    start = db.one("select pg_current_wal_lsn()")
+    for each in db, other:
+        each("select pg_replication_slot_advance('%s', '%s')" % (each.name, start))
+    load(db, 1)
+    load(other, 1)
+    db("create view v as select slot_name, pg_current_wal_lsn() x, confirmed_flush_lsn "
+       "y from pg_replication_slots where confirmed_flush_lsn = '%s'" % start,
+       "create function lags() returns setof numeric language plpgsql as $$ declare r "
+       "record; begin for r in table v loop return next r.x - r.y; end loop; end $$",
+       "create type pair as (x pg_lsn, y pg_lsn)",
+       "create table copy (x pg_lsn, y pg_lsn, d numeric generated always as (x - y) "
+       "stored, a pg_lsn[], p pair)")
+    for sql in ("select x - y from v", "select lags()",
+                "with w as materialized (table v order by y) select x - y from w",
+                "select max(x) - min(y) from v group by slot_name",
+                "select x - y from v group by slot_name, x, y",
+                "select (select x - coalesce(y, '0/0')) from v",
+                "select x - y from v join t on id = sign(length(slot_name))"):
+        wait_for(lambda sql=sql: [MB < n < 1.1 * MB for n, in db(sql)] == [True] * 2,
+                 30, sql)
+    db("begin", "insert into copy (x, y, a, p) select x, y, array[x, y], w::pair from "
+       "(select x, y from v) w")
+    equal(db("select distinct (x - '0/0') - (y - '0/0') = all (array[d, x - y, "
+             "a[1] - a[2], (p).x - (p).y]) from copy"), [(True,)])
+    equal(db("commit", "select count(distinct y) from v join copy using (y)"), [(1,)])
+    db("create function gain() returns numeric language plpgsql as $$ declare earlier "
+       "pg_lsn := pg_current_wal_lsn(); begin perform pg_create_logical_replication_"
+       "slot('later', 'pgoutput'); return restart_lsn - earlier from "
+       "pg_replication_slots where slot_name = 'later'; end $$")
+    equal(db.one("select gain()"), 1)
 
 
 if __name__ == "__main__":

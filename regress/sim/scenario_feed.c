@@ -344,3 +344,93 @@ const struct scenario scenario_feed_merge = {
     .work = work_merging,
     FEED_SCENARIO,
 };
+
+/* ---- blind writes ---- */
+
+#define CELLS 4u
+
+static void
+setup_cells(struct client *c)
+{
+	struct sim_pg_result r;
+
+	setup(c);
+	client_insist(c, &r,
+	    "CREATE TABLE IF NOT EXISTS cell (id int PRIMARY KEY, v bigint); "
+	    "ALTER TABLE cell REPLICA IDENTITY FULL");
+}
+
+static const char *
+blind_write(struct client *c)
+{
+	uint64_t id = rng_below(&c->rng, CELLS);
+
+	if (!rng_below(&c->rng, 3))
+		return arena_printf(
+		    c->arena, "DELETE FROM cell WHERE id = %" PRIu64, id);
+	return arena_printf(c->arena,
+	    "INSERT INTO cell VALUES (%" PRIu64 ", %" PRIu64 ") "
+	    "ON CONFLICT (id) DO UPDATE SET v = excluded.v",
+	    id, client_value(c));
+}
+
+static void
+work_cells(struct client *c)
+{
+	const char *first = blind_write(c), *second = blind_write(c);
+	struct sim_pg_result r;
+
+	if (!succeeds(c, &r,
+		arena_printf(c->arena,
+		    "BEGIN ATOMIC; %s; %s; SELECT pg_sleep(0.05); COMMIT",
+		    first, second)))
+		client_leave(c);
+}
+
+/* An absent cell is 0. */
+static void
+check_cells(struct client *c)
+{
+	int64_t cells[CELLS] = {0}, stored;
+	struct sim_pg_result r;
+
+	if (!client_insist(c, &r,
+		"SELECT data FROM pg_logical_slot_peek_changes('feed', NULL, "
+		"NULL) WHERE data ~ 'cell'"))
+		return;
+	for (uint32_t i = 0; i < r.n_rows; i++) {
+		const char *line = arena_cstr(c->arena, sim_pg_value(&r, i, 0));
+		const char *inserted = strstr(line, "INSERT");
+		const char *after =
+		    inserted ? inserted : strstr(line, "new-tuple");
+		int64_t *cell = &cells[(uint64_t)field(line, " id[") % CELLS];
+
+		if (*cell != (inserted ? 0 : field(line, " v[")))
+			run_fail(
+			    c->run, "after %" PRId64 " came: %s", *cell, line);
+		*cell = after ? field(after, " v[") : 0;
+	}
+	for (uint32_t i = 0; i < CELLS; i++)
+		if (client_insist(c, &r,
+			"SELECT coalesce(max(v), 0) FROM cell WHERE id = %u",
+			i) &&
+		    (!str_i64(sim_pg_value(&r, 0, 0), &stored) ||
+			stored != cells[i]))
+			run_fail(c->run, "cell %u differs from the feed's", i);
+	ledger_drop_slots(c);
+}
+
+const struct scenario scenario_feed_overwrite = {
+    .name = "feed_overwrite",
+    .claim = "each change in a slot fits the row that it replaces, although "
+	     "the last writer wins",
+    .clients = 5,
+    .faults_not = CHAOS_APART,
+    .shape = ledger_shape,
+    .setup = setup_cells,
+    .work = work_cells,
+    .think_us = 120000,
+    .holds_us = LEDGER_HOLDS_US,
+    .check = check_cells,
+    .apart = true,
+};

@@ -38,7 +38,8 @@ extern const struct scenario scenario_sick_disk, scenario_sick_link;
 extern const struct scenario scenario_ddl_race;
 extern const struct scenario scenario_failover;
 extern const struct scenario scenario_feed, scenario_feed_move,
-    scenario_feed_merge, scenario_feed_upgrade, scenario_slot_seal;
+    scenario_feed_merge, scenario_feed_overwrite, scenario_feed_upgrade,
+    scenario_slot_seal;
 extern const struct scenario scenario_subscription, scenario_subscription_move,
     scenario_subscription_freeze;
 extern const struct scenario scenario_migration;

@@ -283,9 +283,9 @@ lock_shared(struct gw_direct_copy *c, struct arena *a, bool *locked)
 static struct err *
 may_start(struct gw_direct_copy *c, struct arena *a, bool *out)
 {
-	/* The rows of a direct load are in no journal. */
+	/* The rows of a direct load would reach no slot. */
 	*out = is_undisturbed(c) &&
-	       !cl_journal_covers(
+	       !cl_slots_cover(
 		   gw_view_now(c->p->stmt.view, c->p->stmt.worker), c->table);
 	if (*out)
 		TRY(is_mostly_new(c, a, out));
@@ -430,8 +430,10 @@ start(struct gw_direct_copy *c, struct sql_inserter **in)
 	struct gw_overlay_view loaded = gw_overlay_now(c->buffer);
 
 	w->copy = c;
-	if (cl_is_publishable(p->env.catalog, c->table))
+	if (cl_is_publishable(p->env.catalog, c->table)) {
 		gw_capture_miss(c->buffer, c->table->database);
+		gw_overlay_capture(c->buffer)->loaded = true;
+	}
 	TRY(unbuffer(w, loaded));
 	TRY(replace_table(c));
 	c->source = gw_direct_source(p->arena, &p->stmt, &c->env);

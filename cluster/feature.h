@@ -211,5 +211,7 @@
 #define CL_FEATURE_WHEREABOUTS 11u
 /* ALTER SYSTEM stores the former values of retentions. */
 #define CL_FEATURE_RETENTION_GRACE 11u
+/* Roles record the names that they have taken from built-ins of PostgreSQL. */
+#define CL_FEATURE_RESERVED_NAMES 11u
 
 #endif

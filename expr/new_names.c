@@ -34,14 +34,53 @@ ex_is_new_aggregate(const struct ex_agg *g)
 	return cl_function_level(g->id) == CL_FEATURE_NEWER_FUNCTIONS;
 }
 
-bool
-ex_role_had_name(const struct cl_role *r, struct str name)
+#define TYPE(name)         {name, EX_RESERVED_TYPE, {0}},
+#define CALL(name, n, ...) {name, n, {__VA_ARGS__}},
+static const struct ex_reserved reserved[] = {
+#include "expr/reserved_names.def"
+};
+#define N_RESERVED (sizeof reserved / sizeof *reserved)
+
+const struct ex_reserved *
+ex_reserved_named(struct str name, size_t *n)
 {
+	size_t low = 0, high = N_RESERVED;
+
+	while (low < high) {
+		size_t middle = (low + high) / 2;
+
+		if (str_cmp(str_c(reserved[middle].name), name) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	while (high < N_RESERVED && str_eq(str_c(reserved[high].name), name))
+		high++;
+	*n = high - low;
+	return reserved + low;
+}
+
+/* Both levels can take one name, for different arguments. A prefix in the
+ * role's list tells them apart. */
+static struct str
+prefix_of(uint32_t level)
+{
+	return level == CL_FEATURE_GEOMETRY ? STR("") : STR("reserved ");
+}
+
+bool
+ex_role_had_name(const struct cl_role *r, struct str name, uint32_t level)
+{
+	const struct str prefix = prefix_of(level);
 	struct cur in = cur_of(r->kept_names);
 
-	while (cur_ok(&in) && in.left)
-		if (str_eq(cur_lenstr(&in), name))
+	while (cur_ok(&in) && in.left) {
+		struct str kept = cur_lenstr(&in);
+
+		if (str_has_prefix(kept, prefix) &&
+		    str_eq(str_skip(kept, prefix.len), name))
 			return true;
+	}
 	return false;
 }
 
@@ -83,8 +122,21 @@ taken_name(const struct cl_object *o)
 	return t && ex_is_new_type(t->oid) ? cl_object_label(o) : STR_NONE;
 }
 
+static struct str
+reserved_name(const struct cl_object *o)
+{
+	struct str name = o->kind == CL_ROUTINE    ? o->u.routine.name
+			  : o->kind == CL_OPERATOR ? o->u.op.name
+						   : cl_object_label(o);
+	size_t n;
+
+	(void)ex_reserved_named(name, &n);
+	return n ? name : STR_NONE;
+}
+
 static void
-record(struct arena *a, struct cl_ddl *d, uint32_t owner, struct str name)
+record(struct arena *a, struct cl_ddl *d, uint32_t owner, struct str name,
+    uint32_t level)
 {
 	const struct cl_object *old = cl_ddl_find(d, CL_ROLE, owner);
 	struct cl_object o;
@@ -93,34 +145,48 @@ record(struct arena *a, struct cl_ddl *d, uint32_t owner, struct str name)
 	/* Only its own transaction may change a held role. */
 	if (!old || cl_ddl_find(d, CL_HOLD, owner) ||
 	    cl_predefined_role(owner) || old->u.role.superuser ||
-	    ex_role_had_name(&old->u.role, name))
+	    ex_role_had_name(&old->u.role, name, level))
 		return;
 	o = *old;
 	buf_init(&names, a);
 	buf_str(&names, o.u.role.kept_names);
-	buf_lenstr(&names, name);
+	buf_lenstr(&names, str_c(arena_printf(a, "%.*s%.*s",
+			       STR_FMT(prefix_of(level)), STR_FMT(name))));
 	o.u.role.kept_names = buf_view(&names);
 	cl_ddl_replace(d, &o);
+}
+
+static void
+record_all(struct arena *a, struct cl_ddl *d, const struct cl_catalog *c,
+    uint32_t level, size_t limit)
+{
+	static const enum cl_kind kinds[] = {
+	    CL_TABLE, CL_VIEW, CL_TYPE, CL_ROUTINE, CL_OPERATOR};
+	const struct cl_object *o;
+
+	if (cl_catalog_cluster(c)->level >= level)
+		return;
+	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+		for (size_t at = 0; (o = cl_each(c, kinds[i], &at));) {
+			struct str name = level == CL_FEATURE_GEOMETRY
+					      ? taken_name(o)
+					      : reserved_name(o);
+
+			if (name.len && !cl_id_is_temp(o->id) &&
+			    cl_ddl_bytes(d) < limit)
+				record(
+				    a, d, cl_object_owner(c, o), name, level);
+		}
 }
 
 void
 ex_new_names_record(struct arena *a, struct cl_ddl *d,
     const struct cl_catalog *c, uint32_t level)
 {
-	static const enum cl_kind kinds[] = {
-	    CL_TABLE, CL_VIEW, CL_TYPE, CL_ROUTINE, CL_OPERATOR};
 	const size_t limit = cl_ddl_bytes(d) + RECORDED_BYTES_MAX;
-	const struct cl_object *o;
 
-	if (level < CL_FEATURE_GEOMETRY ||
-	    cl_catalog_cluster(c)->level >= CL_FEATURE_GEOMETRY)
-		return;
-	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
-		for (size_t at = 0; (o = cl_each(c, kinds[i], &at));) {
-			struct str name = taken_name(o);
-
-			if (name.len && !cl_id_is_temp(o->id) &&
-			    cl_ddl_bytes(d) < limit)
-				record(a, d, cl_object_owner(c, o), name);
-		}
+	if (level >= CL_FEATURE_GEOMETRY)
+		record_all(a, d, c, CL_FEATURE_GEOMETRY, limit);
+	if (level >= CL_FEATURE_RESERVED_NAMES)
+		record_all(a, d, c, CL_FEATURE_RESERVED_NAMES, limit);
 }

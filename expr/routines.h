@@ -18,6 +18,8 @@ struct ex_routines {
 	 * virtual table, which has no properties. A routine that runs
 	 * speculatively returns an error to prevent it. May be NULL. */
 	struct err *(*admit)(void *arg, struct arena *a, unsigned properties);
+	/* The owner of the innermost running routine, or 0. May be NULL. */
+	uint32_t (*owner)(const struct ex_routines *self, void *arg);
 };
 
 static inline struct err *

@@ -1,6 +1,7 @@
 /* The entries, casts and lookup functions of the reg* types. */
 #include "cluster/catalog.h"
 #include "expr/fts/config.h"
+#include "expr/name_settings.h"
 #include "expr/scalar/ordering.h"
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
@@ -296,7 +297,8 @@ BODY(to_reg)
 	/* A test for existence must not take a missing schema for a database.
 	 */
 	if (!e && out->type == EX_REGCLASS && out->u.i >= CL_ID_FIRST &&
-	    env->names) {
+	    env->names &&
+	    !ex_setting_is(env, EX_DATABASE_QUALIFIERS, "always")) {
 		e = env->names->split(
 		    env->arg, ctx->arena, args[0].u.s, &schema, &name);
 		out->null = e != NULL;

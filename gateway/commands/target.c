@@ -62,19 +62,16 @@ table_of_key(const struct cl_catalog *c, uint32_t schema, struct str name)
 static const struct cl_object *
 find_key(const struct sql_env *env, const struct sql_name *n)
 {
-	uint32_t path[SQL_FULL_PATH_MAX], n_path = 1;
+	struct sql_schemas path;
 	const struct cl_object *o = NULL;
 	struct str name = str_c(n->name);
 
-	if (n->schema)
-		path[0] = sql_schema_id(
-		    env->catalog, env->database, str_c(n->schema));
-	else
-		n_path = sql_full_path(env, path);
-	for (uint32_t i = 0; i < n_path && !o; i++) {
-		if (cl_find_relation(env->catalog, path[i], name))
+	path = sql_schemas_for(env, n->schema);
+	for (uint32_t i = 0; i < path.n && !o; i++) {
+		if (cl_find_relation(
+			env->catalog, sql_schema_at(&path, i), name))
 			break;
-		o = table_of_key(env->catalog, path[i], name);
+		o = table_of_key(env->catalog, sql_schema_at(&path, i), name);
 	}
 	return o;
 }

@@ -134,6 +134,61 @@ static const struct {
     [SQL_STMT_ALTER_SYSTEM] = {gw_util_system, true},
 };
 
+/* Returns the relations that the statement drops, empties or alters. */
+static const struct sql_name *
+changed_relations(const struct sql_stmt *stmt, uint32_t *n, bool *if_exists)
+{
+	*n = 1;
+	switch (stmt->kind) {
+	case SQL_STMT_DROP:
+		*n = stmt->u.drop.names.n;
+		*if_exists = stmt->u.drop.if_exists;
+		return stmt->u.drop.names.items;
+	case SQL_STMT_TRUNCATE:
+		*n = stmt->u.truncate.tables.n;
+		return stmt->u.truncate.tables.items;
+	case SQL_STMT_ALTER_TABLE:
+		*if_exists = stmt->u.alter_table.if_exists;
+		return &stmt->u.alter_table.table;
+	case SQL_STMT_ALTER_OBJECT:
+		*if_exists = stmt->u.alter_object.if_exists;
+		return &stmt->u.alter_object.name;
+	case SQL_STMT_ALTER_SEQUENCE:
+		*if_exists = stmt->u.sequence.if_exists;
+		return &stmt->u.sequence.name;
+	case SQL_STMT_RENAME:
+		*if_exists = stmt->u.rename.if_exists;
+		return &stmt->u.rename.name;
+	default:
+		*n = 0;
+		return NULL;
+	}
+}
+
+/* The client may have meant a schema that is missing. */
+static void
+notice_database_qualifiers(struct gw_portal *p)
+{
+	bool if_exists = false;
+	uint32_t count;
+	const struct sql_name *names =
+	    changed_relations(p->st->stmt, &count, &if_exists);
+	const struct cl_object *o;
+
+	for (uint32_t i = 0; i < count; i++) {
+		const struct sql_name *n = &names[i];
+
+		if (n->schema && !sql_schemas_for(&p->env, n->schema).n &&
+		    !sql_find_command_relation(
+			p->arena, &p->env, n, if_exists, &o))
+			gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
+			    "there is no schema \"%s\", so %s affects "
+			    "\"public.%s\" in database \"%s\"",
+			    n->schema, sql_tag(p->st->stmt), n->name,
+			    n->schema);
+	}
+}
+
 struct err *
 gw_utility(struct gw_session *s, struct gw_portal *p)
 {
@@ -150,6 +205,7 @@ gw_utility(struct gw_session *s, struct gw_portal *p)
 		    "a definition in the syntax of PostgreSQL 17");
 	TRY(gw_restricted_check(p));
 	TRY(gw_deferred_allow(s, p));
+	notice_database_qualifiers(p);
 	if (gw_is_trigger_command(p->st->stmt))
 		return gw_util_trigger(s, p);
 	return handlers[kind].run(s, p);

@@ -1,4 +1,5 @@
 /* ALTER ... RENAME TO, SET SCHEMA and OWNER TO. */
+#include "cluster/catalog_kind.h"
 #include "gateway/commands/access/role_commands.h"
 #include "gateway/commands/database_locale.h"
 #include "gateway/commands/ddl_define.h"
@@ -60,6 +61,9 @@ rename_relation(struct gw_portal *p, const struct sql_rename *r)
 	    &r->name, r->if_exists, &t));
 	if (!t.object)
 		return NULL;
+	if (!cl_id_is_temp(t.object->id))
+		TRY(gw_may(&p->stmt, p->arena, CL_SCHEMA,
+		    cl_object_parent_id(t.object), CL_CREATE));
 	if (strcmp(r->name.name, r->to) == 0)
 		return ERR(p->arena, ERRCODE_DUPLICATE_TABLE,
 		    "relation \"%s\" already exists", r->to);

@@ -106,7 +106,7 @@ may_comment_role(struct gw_portal *p, const struct cl_role *role)
 	const struct cl_object *self =
 	    cl_find(p->env.catalog, CL_ROLE, gw_session_info(p->session).role);
 
-	if (p->env.postgres_17)
+	if (gw_role_rules_17(p))
 		return gw_role_may_manage(p->arena, p->env.catalog,
 		    gw_session_info(p->session).role, role, "comment on");
 	if (gw_session_info(p->session).superuser ||

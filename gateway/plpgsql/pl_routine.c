@@ -87,7 +87,7 @@ qualifier(struct gw_session *s, struct arena *a, const struct cl_routine *r)
 
 	gw_env_now(s, &env);
 	for (uint32_t i = 0; i < env.sql.n_path; i++)
-		if (env.path[i] == r->schema)
+		if (env.sql.path[i] == r->schema)
 			return STR_NONE;
 	return arena_str(a, sql_schema_name(env.sql.catalog, r->schema));
 }

@@ -11,13 +11,12 @@ follow_role(struct gw_session *s, const struct sql_env *shared)
 {
 	struct sql_env *env = (struct sql_env *)(uintptr_t)shared;
 	struct ex_env *ex = (struct ex_env *)(uintptr_t)env->ex;
-	uint32_t *path = (uint32_t *)(uintptr_t)env->path;
 
 	env->role = gw_session_info(s).superuser ? 0 : gw_session_info(s).role;
-	env->n_path = gw_identity_search_path(s, env->catalog, path);
+	gw_identity_renew_path(s, env);
 	ex->user = gw_session_info(s).user;
-	ex->schema =
-	    env->n_path ? sql_schema_name(env->catalog, path[0]) : STR_NONE;
+	ex->schema = env->n_path ? sql_schema_name(env->catalog, env->path[0])
+				 : STR_NONE;
 }
 
 static struct err *

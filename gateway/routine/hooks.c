@@ -4,6 +4,7 @@
 #include "gateway/routine/invocation.h"
 #include "gateway/routine/routine.h"
 #include "gateway/session/misprediction.h"
+#include "gateway/session/nested.h"
 #include "gateway/session/speculate.h"
 #include "sql/ast/ast_trigger.h"
 
@@ -83,8 +84,17 @@ close_ev(void *state)
 }
 
 static const struct ex_set set_of_results = {open_ev, next_ev, close_ev};
+static uint32_t
+running_owner(const struct ex_routines *self, void *arg)
+{
+	const struct gw_activation *act = gw_nested_routine(gw_session_of(arg));
+
+	(void)self;
+	return act ? act->owner : 0;
+}
+
 const struct ex_routines gw_routines = {
-    call_ev, &set_of_results, gw_admit_builtin};
+    call_ev, &set_of_results, gw_admit_builtin, running_owner};
 
 static struct err *
 refuse_effects(void *arg, struct arena *a, unsigned properties)
@@ -96,7 +106,7 @@ refuse_effects(void *arg, struct arena *a, unsigned properties)
 	    "a function with side effects cannot be called in this context");
 }
 
-const struct ex_routines gw_no_routines = {NULL, NULL, refuse_effects};
+const struct ex_routines gw_no_routines = {NULL, NULL, refuse_effects, NULL};
 
 struct err *
 gw_routine_trigger(void *arg, struct arena *a,

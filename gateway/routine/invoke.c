@@ -161,6 +161,7 @@ run_activation(struct gw_invocation *in, struct arena *a, struct val *out)
 	const struct cl_routine *r = in->routine;
 	bool definer = r->security_definer;
 	struct gw_activation act = {.trigger = in->trigger,
+	    .owner = r->owner,
 	    .event = in->event,
 	    .read_only = r->volatility != CL_VOLATILE,
 	    .procedure = r->form == CL_PROCEDURE && !definer &&

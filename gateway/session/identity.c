@@ -26,10 +26,11 @@ struct basis {
 
 /* The last search path, and what it was computed from. */
 struct path_cache {
-	uint64_t catalog; /* its version; 0: there is no path yet */
+	uint64_t catalog; /* its version */
 	uint64_t uses, path_version;
 	uint32_t database, definer;
-	uint32_t n, path[GW_PATH_MAX];
+	uint32_t n, room[GW_PATH_ROOM];
+	const uint32_t *ids; /* NULL: there is no path yet */
 };
 
 struct gw_identity {
@@ -40,6 +41,7 @@ struct gw_identity {
 	struct str login_name, session_name;
 	/* Every name that it has had. Open portals still point to old ones. */
 	struct map *names;
+	struct map *paths;  /* the same for paths outside a caller's room */
 	struct basis basis; /* of the last computation */
 	bool valid;         /* its result */
 	struct path_cache path;
@@ -413,41 +415,97 @@ next_schema(struct gw_session *s, const struct cl_catalog *c, const char **at)
 			    : sql_schema_id(c, s->database, str_of(start, len));
 }
 
-static uint32_t
-resolve_path(struct gw_session *s, const struct cl_catalog *c, uint32_t *path)
+/* Returns a copy that lasts as long as the session. Equal paths share it. */
+static const uint32_t *
+intern_path(struct gw_session *s, const uint32_t *ids, uint32_t n)
 {
-	const char *p = gw_settings_derived(s->settings)->search_path;
-	uint32_t n = 0;
+	const size_t size = n * sizeof *ids;
+	uint32_t *kept;
 
-	while (*p) {
-		uint32_t id = next_schema(s, c, &p);
-
-		for (uint32_t i = 0; i < n; i++)
-			if (path[i] == id)
-				id = 0;
-		/* If pg_temp were cut off, it would be searched first. */
-		if (id == CL_SCHEMA_TEMP && n == GW_PATH_MAX)
-			n--;
-		if (id && n < GW_PATH_MAX &&
-		    (s->superuser || !cl_find(c, CL_SCHEMA, id) ||
-			cl_may(c, s->role, CL_SCHEMA, id, CL_USAGE)))
-			path[n++] = id;
+	if (!n)
+		return NULL;
+	if (!s->identity)
+		return arena_dup(s->arena, ids, size);
+	if (!s->identity->paths)
+		s->identity->paths = map_new(s->arena);
+	kept = map_get(s->identity->paths, str_of(ids, size));
+	if (!kept) {
+		kept = arena_dup(s->arena, ids, size);
+		map_put(s->identity->paths, str_of(kept, size), kept);
 	}
-	return n;
+	return kept;
 }
 
-uint32_t
-gw_identity_search_path(struct gw_session *s, const struct cl_catalog *c,
-    uint32_t path[GW_PATH_MAX])
+/* Returns the next schema that the role may use, or 0 at the end. */
+static uint32_t
+next_usable(struct gw_session *s, const struct cl_catalog *c, const char **at)
+{
+	while (**at) {
+		uint32_t id = next_schema(s, c, at);
+
+		if (id && (s->superuser || !cl_find(c, CL_SCHEMA, id) ||
+			      cl_may(c, s->role, CL_SCHEMA, id, CL_USAGE)))
+			return id;
+	}
+	return 0;
+}
+
+static const uint32_t *
+resolve_long_path(struct gw_session *s, const struct cl_catalog *c, uint32_t *n)
+{
+	const char *p = gw_settings_derived(s->settings)->search_path;
+	struct arena *a = arena_new(s->arena, "search path");
+	struct map *seen = map_new(a);
+	uint32_t *ids = NULL, cap = 0, id;
+	const uint32_t *kept;
+
+	for (*n = 0; (id = next_usable(s, c, &p));) {
+		if (map_get(seen, MAP_KEY(&id)))
+			continue;
+		map_put(seen, MAP_KEY(&id), seen);
+		ids = arena_more(a, ids, *n, &cap, sizeof *ids);
+		ids[(*n)++] = id;
+	}
+	kept = intern_path(s, ids, *n);
+	arena_free(a);
+	return kept;
+}
+
+static const uint32_t *
+resolve_path(struct gw_session *s, const struct cl_catalog *c, uint32_t *room,
+    uint32_t *n)
+{
+	const char *p = gw_settings_derived(s->settings)->search_path;
+	uint32_t id;
+
+	for (*n = 0; (id = next_usable(s, c, &p));) {
+		uint32_t i = 0;
+
+		while (i < *n && room[i] != id)
+			i++;
+		if (i == GW_PATH_ROOM)
+			return resolve_long_path(s, c, n);
+		if (i == *n)
+			room[(*n)++] = id;
+	}
+	return room;
+}
+
+void
+gw_identity_set_path(
+    struct gw_session *s, struct sql_env *env, uint32_t room[GW_PATH_ROOM])
 {
 	struct path_cache *last = s->identity ? &s->identity->path : NULL;
 	uint64_t path_version = gw_settings_derived(s->settings)->path_version;
+	const struct cl_catalog *c = env->catalog;
 
 	/* A catalog with uncommitted or temporary objects has the version of
 	 * the one that it is made from. */
-	if (!last || c != gw_catalog_now(s->w->catalog))
-		return resolve_path(s, c, path);
-	if (!last->catalog || last->catalog != cl_catalog_version(c) ||
+	if (!last || c != gw_catalog_now(s->w->catalog)) {
+		env->path = resolve_path(s, c, room, &env->n_path);
+		return;
+	}
+	if (!last->ids || last->catalog != cl_catalog_version(c) ||
 	    last->uses != s->uses || last->path_version != path_version ||
 	    last->database != s->database ||
 	    last->definer != s->identity->definer) {
@@ -456,10 +514,26 @@ gw_identity_search_path(struct gw_session *s, const struct cl_catalog *c,
 		    .path_version = path_version,
 		    .database = s->database,
 		    .definer = s->identity->definer};
-		last->n = resolve_path(s, c, last->path);
+		last->ids = resolve_path(s, c, last->room, &last->n);
 	}
-	memcpy(path, last->path, last->n * sizeof *path);
-	return last->n;
+	env->n_path = last->n;
+	env->path = last->ids == last->room
+			? memcpy(room, last->room, last->n * sizeof *room)
+			: last->ids;
+}
+
+void
+gw_identity_renew_path(struct gw_session *s, struct sql_env *env)
+{
+	const uint32_t *old = env->path, n = env->n_path;
+	uint32_t room[GW_PATH_ROOM];
+
+	gw_identity_set_path(s, env, room);
+	if (n && n == env->n_path &&
+	    memcmp(old, env->path, n * sizeof *old) == 0)
+		env->path = old;
+	else
+		env->path = intern_path(s, env->path, env->n_path);
 }
 
 struct str

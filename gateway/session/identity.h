@@ -10,10 +10,11 @@
 #include "base/err.h"
 #include "base/str.h"
 
-#define GW_PATH_MAX 16u
+/* A search path of up to so many schemas needs no allocation. */
+#define GW_PATH_ROOM 16u
 
-struct cl_catalog;
 struct gw_session;
+struct sql_env;
 struct sql_stmt;
 
 /* Makes s->role the login role. The session must have its settings. */
@@ -48,10 +49,14 @@ struct str gw_identity_login_name(const struct gw_session *s);
 struct str gw_identity_session_user(const struct gw_session *s);
 /* Whether the current role has the privileges of `role`. */
 bool gw_identity_has(struct gw_session *s, uint32_t role);
-/* Fills `path` with the ids of the schemas of search_path, and returns their
- * number. As in PostgreSQL, it leaves out unknown names and schemas on which
- * the current role lacks USAGE. */
-uint32_t gw_identity_search_path(struct gw_session *s,
-    const struct cl_catalog *c, uint32_t path[GW_PATH_MAX]);
+/* Sets env->path to the schemas of search_path in env->catalog. As in
+ * PostgreSQL, it leaves out unknown names and schemas on which the current role
+ * lacks USAGE. The ids are in `room` if they fit, and otherwise last as long as
+ * the session. */
+void gw_identity_set_path(
+    struct gw_session *s, struct sql_env *env, uint32_t room[GW_PATH_ROOM]);
+/* Updates env->path after a change of the role, and leaves the old ids intact.
+ */
+void gw_identity_renew_path(struct gw_session *s, struct sql_env *env);
 
 #endif

@@ -10,6 +10,7 @@ struct gw_activation {
 	/* Set by the caller. */
 	const struct sql_trigger_data *trigger; /* or NULL */
 	const struct gw_ddl_event *event; /* of an event trigger, or NULL */
+	uint32_t owner;                   /* of a stored routine, or 0 */
 	bool read_only;                   /* STABLE or IMMUTABLE */
 	bool procedure; /* DO, or a procedure that may end transactions */
 	bool validates; /* its writes ignore validate_writes = off */

@@ -228,10 +228,9 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 				       : VERSION_TEXT(GW_VERSION_15);
 	env->catalog = c;
 	env->database = s->database;
-	env->path = path;
 	env->role = s->superuser ? 0 : s->role;
-	env->n_path = gw_identity_search_path(s, c, path);
-	ex->schema = env->n_path ? sql_schema_name(c, path[0]) : STR_NONE;
+	gw_identity_set_path(s, env, path);
+	ex->schema = env->n_path ? sql_schema_name(c, env->path[0]) : STR_NONE;
 	env->find_virtual = gw_system_find;
 	env->current_of = gw_session_current_of;
 	env->may_visit = gw_login_may_visit;

@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "base/conf.h"
 #include "base/map.h"
+#include "expr/name_settings.h"
 #include "expr/numeric/currency.h"
 #include "gateway/settings/settings_base.h"
 #include "gateway/settings/settings_checks.h"
@@ -314,9 +315,11 @@ derive(struct gw_settings *s)
 	d->default_serializable =
 	    is_serializable(now(s, "default_transaction_isolation"));
 	d->search_path = now(s, "search_path");
-	/* A change of either makes prepared statements bind again. */
+	/* A change of any of these makes prepared statements bind again. */
 	d->path_version = hash_of(d->search_path) +
-			  hash_of(now(s, SQL_COMPATIBILITY_SETTING));
+			  hash_of(now(s, SQL_COMPATIBILITY_SETTING)) +
+			  3 * hash_of(now(s, EX_DATABASE_QUALIFIERS)) +
+			  5 * hash_of(now(s, EX_PREFER_USER_OBJECTS));
 	d->consistency = now(s, "skaidb.consistency");
 	d->replica = strcmp(now(s, "session_replication_role"), "replica") == 0;
 	d->row_security = on(s, "row_security");

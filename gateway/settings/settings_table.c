@@ -7,6 +7,7 @@
 #include "base/conf.h"
 #include "expr/datetime/datetime.h"
 #include "expr/fts/config.h"
+#include "expr/name_settings.h"
 #include "expr/text/charset.h"
 #include "sql/bind/compatibility.h"
 
@@ -635,6 +636,10 @@ const struct setting gw_setting_table[] = {
     ENUM("skaidb.consistency", "quorum", 0, "one,quorum,all",
 	"Sets the read consistency: one reads any replica and may be stale, "
 	"quorum reads from the leader, and all also waits for every replica."),
+    ENUM(EX_DATABASE_QUALIFIERS, "on", 0, "on,off,always",
+	"Lets database.table name a table of another database if no schema has "
+	"that name; with always, also with IF EXISTS, in to_regclass and under "
+	"an empty search path."),
     MS("skaidb.ddl_wait", "5s",
 	"Sets how long a schema change waits for open transactions that have "
 	"written to its table."),
@@ -654,6 +659,10 @@ const struct setting gw_setting_table[] = {
 	"15,17",
 	"Shows the version of PostgreSQL that the session sees. ALTER CLUSTER "
 	"and ALTER DATABASE set it for new sessions."),
+    {EX_PREFER_USER_OBJECTS, SETTING_BOOL, "off", SETTING_SUPERUSER, 0, 0, NULL,
+	NULL,
+	"Lets the objects of any role hide the built-in ones that earlier "
+	"releases lacked, and the members of extensions."},
     BOOL("skaidb.pushdown", "on",
 	"Lets storage nodes evaluate filters, aggregates, top-k and joins."),
     ENUM("skaidb.repartition", "on", 0, "on,off,always",

@@ -247,18 +247,19 @@ const struct gw_system *
 gw_system_visible(const struct sql_env *env, struct str name)
 {
 	const struct gw_system *s = gw_system_by_name(SQL_SCHEMA_CATALOG, name);
-	uint32_t path[SQL_FULL_PATH_MAX], n;
+	struct sql_schemas path;
 
 	if (!s)
 		s = gw_system_by_name(SQL_SCHEMA_INFORMATION, name);
 	/* Stored SQL has a note on each name that meant a user's relation. */
 	if (!s || (env->stored && !env->stored->recording))
 		return s;
-	n = sql_full_path(env, path);
-	for (uint32_t i = 0; i < n; i++) {
-		if (path[i] == s->schema)
+	path = sql_schemas_for(env, NULL);
+	for (uint32_t i = 0; i < path.n; i++) {
+		if (sql_schema_at(&path, i) == s->schema)
 			return s;
-		if (cl_find_relation(env->catalog, path[i], name))
+		if (cl_find_relation(
+			env->catalog, sql_schema_at(&path, i), name))
 			break;
 	}
 	return NULL;

@@ -67,6 +67,41 @@ def a_role_keeps_the_names_that_it_used_below_level_10():
 
 
 @claim
+def kept_names_bind_superusers_only_in_the_routines_of_their_owner():
+    call = "select hashint4(1), text('<a/>'::xml), inside()"
+    with Cluster(1, 1, level=9) as cluster:
+        cluster.query("""create role maker; create role app;
+            grant create on schema public to maker""")
+        cluster.query("""set role maker;
+            create function hashint4(int) returns int return 7;
+            create function text(xml) returns text return 'mine';
+            create function inside() returns int language plpgsql as
+            'begin return hashint4(1); end'""")
+        equal(cluster.query(call), [(7, "mine", 7)])
+        cluster.stop()
+        cluster.settings = {}
+        cluster.start()
+        cluster.wait_works()
+        wait_for(lambda: not cluster.refusal("alter cluster set feature level 11"),
+                 60, "the feature level is raised")
+        equal(cluster.query("set role app;" + call), [(7, "mine", 7)])
+        equal(cluster.query(call), [(-1905060026, "<a/>", 7)])
+
+
+@claim
+def createrole_follows_the_version_of_the_cluster():
+    with Cluster(1, 1) as cluster:
+        cluster.query("create role manager createrole; create role other")
+        cluster.query("alter database postgres set skaidb.postgres_version = 15")
+        for version, state in ((17, "42501"), (15, None)):
+            cluster.query(f"alter cluster set (postgres_version = {version})")
+            for sql in ("alter role other login", "alter role other set work_mem = 99",
+                        "comment on role other is 'a'", "grant other to manager"):
+                e = cluster.refusal("set role manager;" + sql)
+                equal(e and e.pgcode, state, sql)
+
+
+@claim
 def the_additions_of_postgresql_17_wait_for_level_10():
     refused = (
         ("select interval 'infinity'", "55000"),

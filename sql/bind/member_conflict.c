@@ -7,6 +7,7 @@
 #include "expr/op.h"
 #include "expr/register.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/new_names.h"
 #include "sql/bind/user_type.h"
 
 /* Whether the inputs of r are the first `least` to `most` of these types. */
@@ -146,7 +147,9 @@ sql_extension_fits(struct arena *a, const struct cl_catalog *c,
 bool
 sql_may_replace_member(const struct sql_env *env, uint32_t owner)
 {
-	return owner == env->role || cl_role_is_superuser(env->catalog, owner);
+	return owner == env->role ||
+	       cl_role_is_superuser(env->catalog, owner) ||
+	       sql_prefers_user_objects(env);
 }
 
 bool

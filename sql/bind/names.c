@@ -1,4 +1,5 @@
 /* Names of types and tables. */
+#include "expr/name_settings.h"
 #include "sql/access/need.h"
 #include "sql/bind/bind_int.h"
 
@@ -6,6 +7,7 @@
 
 #include "expr/extension/extension.h"
 #include "sql/bind/locale.h"
+#include "sql/bind/new_names.h"
 #include "sql/bind/standard_domain.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
@@ -123,8 +125,12 @@ sql_visible_relation(const struct sql_env *env, struct str name)
 	for (uint32_t i = 0; o && i < env->n_path; i++)
 		if (env->path[i] == CL_SCHEMA_TEMP)
 			o = NULL;
-	for (uint32_t i = 0; !o && i < env->n_path; i++)
+	for (uint32_t i = 0; !o && i < env->n_path; i++) {
 		o = cl_find_relation(env->catalog, env->path[i], name);
+		if (o && str_has_prefix(name, STR("pg_")) &&
+		    sql_object_yields(env, o, name))
+			o = NULL;
+	}
 	return o;
 }
 
@@ -134,8 +140,12 @@ sql_visible_relation(const struct sql_env *env, struct str name)
 static const struct cl_object *
 qualifying_database(const struct sql_env *env, const struct sql_name *n)
 {
-	if (!env->n_path || n->catalog || strcmp(n->schema, "pg_temp") == 0 ||
+	if (n->catalog || strcmp(n->schema, "pg_temp") == 0 ||
 	    strcmp(n->schema, SQL_TEMP_SCHEMA_NAME) == 0)
+		return NULL;
+	if (env->n_path
+		? ex_setting_is(env->ex, EX_DATABASE_QUALIFIERS, "off")
+		: !ex_setting_is(env->ex, EX_DATABASE_QUALIFIERS, "always"))
 		return NULL;
 	return cl_find_name(env->catalog, CL_DATABASE, 0, str_c(n->schema));
 }

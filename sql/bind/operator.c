@@ -24,7 +24,8 @@ struct search {
 	struct arena *arena;
 	const struct sql_env *env;
 	struct sql_op name;
-	struct candidate *list; /* users' operators come first */
+	const struct sql_declared *operands; /* of a call, or NULL */
+	struct candidate *list;              /* users' operators come first */
 	uint32_t n, cap, n_users;
 };
 
@@ -75,6 +76,27 @@ yields_to_member(const struct sql_env *env, const struct cl_operator *op)
 	       !sql_may_replace_member(env, op->owner);
 }
 
+static bool
+yields_to_reserved(const struct search *s, const struct cl_operator *op)
+{
+	const uint32_t skip = !op->args[0];
+	uint32_t given[2] = {op->args[0], op->args[1]};
+
+	if (s->name.schema ||
+	    (s->operands && !s->operands[0].type != !op->args[0]))
+		return false;
+	for (uint32_t i = skip; s->operands && i < 2; i++)
+		given[i] = s->operands[i].domain ? s->operands[i].domain
+						 : s->operands[i].type;
+	/* An unknown literal first takes the other operand's type. */
+	for (uint32_t i = 0; !skip && i < 2; i++)
+		if (given[i] == EX_UNKNOWN && given[1 - i] == op->args[i])
+			given[i] = op->args[i];
+	return sql_yields_to_reserved(
+	    s->env, &(struct sql_rival){op->name, op->schema, op->owner,
+			2 - skip, op->args + skip, given + skip});
+}
+
 static void
 add_schema(struct search *s, uint32_t schema, uint32_t rank)
 {
@@ -83,7 +105,7 @@ add_schema(struct search *s, uint32_t schema, uint32_t rank)
 
 	while ((op = cl_operator_each(
 		    s->env->catalog, schema, str_c(s->name.name), &at)))
-		if (!yields_to_member(s->env, op))
+		if (!yields_to_member(s->env, op) && !yields_to_reserved(s, op))
 			add(s, of_user(op), rank);
 }
 
@@ -248,7 +270,7 @@ sql_operator_find(struct arena *a, const struct sql_env *env,
     struct sql_operator *out)
 {
 	const uint32_t types[2] = {operands[0].type, operands[1].type};
-	struct search s = {a, env, .name = name};
+	struct search s = {a, env, .name = name, .operands = operands};
 	enum ex_resolution r = EX_RESOLVED;
 
 	*out = (struct sql_operator){0};

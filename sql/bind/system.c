@@ -64,20 +64,24 @@ on_path(const struct sql_env *env, uint32_t schema)
 	return false;
 }
 
-uint32_t
-sql_full_path(const struct sql_env *env, uint32_t out[SQL_FULL_PATH_MAX])
+struct sql_schemas
+sql_schemas_for(const struct sql_env *env, const char *qualifier)
 {
-	uint32_t n = 0;
+	struct sql_schemas s = {.rest = env->path};
 
-	ASSERT(env->n_path + 2 <= SQL_FULL_PATH_MAX);
+	if (qualifier) {
+		s.first[0] = sql_schema_id(
+		    env->catalog, env->database, str_c(qualifier));
+		s.n = s.n_first = s.first[0] != 0;
+		return s;
+	}
 	if (!on_path(env, CL_SCHEMA_TEMP) &&
 	    cl_find(env->catalog, CL_SCHEMA, CL_SCHEMA_TEMP))
-		out[n++] = CL_SCHEMA_TEMP;
+		s.first[s.n_first++] = CL_SCHEMA_TEMP;
 	if (!on_path(env, SQL_SCHEMA_CATALOG))
-		out[n++] = SQL_SCHEMA_CATALOG;
-	for (uint32_t i = 0; i < env->n_path; i++)
-		out[n++] = env->path[i];
-	return n;
+		s.first[s.n_first++] = SQL_SCHEMA_CATALOG;
+	s.n = s.n_first + env->n_path;
+	return s;
 }
 
 /* ---- relations ---- */
@@ -103,7 +107,7 @@ sql_relation_oid(struct arena *a, const struct sql_env *env,
     const struct sql_name *name, uint32_t *oid)
 {
 	const struct sql_virtual *v = sql_find_virtual(a, env, name);
-	uint32_t path[SQL_FULL_PATH_MAX], n = 1;
+	struct sql_schemas path;
 	const struct cl_object *o;
 	struct err *e;
 
@@ -115,15 +119,11 @@ sql_relation_oid(struct arena *a, const struct sql_env *env,
 		*oid = cl_object_oid(o);
 	if (!e || !err_is(e, ERRCODE_UNDEFINED_TABLE))
 		return e;
-	if (name->schema)
-		path[0] = sql_schema_id(
-		    env->catalog, env->database, str_c(name->schema));
-	else
-		n = sql_full_path(env, path);
-	for (uint32_t i = 0; i < n && !*oid; i++)
-		if (!sql_schema_is_system(path[i]))
-			*oid = other_relation(
-			    env->catalog, path[i], str_c(name->name));
+	path = sql_schemas_for(env, name->schema);
+	for (uint32_t i = 0; i < path.n && !*oid; i++)
+		if (!sql_schema_is_system(sql_schema_at(&path, i)))
+			*oid = other_relation(env->catalog,
+			    sql_schema_at(&path, i), str_c(name->name));
 	return *oid ? NULL : e;
 }
 

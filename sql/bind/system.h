@@ -40,14 +40,26 @@ struct err *sql_check_database(
 /* The name that pg_namespace shows; empty if there is no such schema. */
 struct str sql_schema_name(const struct cl_catalog *c, uint32_t id);
 
-/* The search path with the schemas that it implies: pg_temp, if it exists, and
- * pg_catalog come first unless the path names them. Returns their number. */
-#define SQL_FULL_PATH_MAX 18
-uint32_t sql_full_path(
-    const struct sql_env *env, uint32_t out[SQL_FULL_PATH_MAX]);
+/* The schemas in which a name is looked up, in order. */
+struct sql_schemas {
+	uint32_t n, n_first, first[2];
+	const uint32_t *rest;
+};
+/* The schema that `qualifier` names, if there is one. For NULL, the search path
+ * with the schemas that it implies: pg_temp, if it exists, and pg_catalog come
+ * first unless the path names them. */
+struct sql_schemas sql_schemas_for(
+    const struct sql_env *env, const char *qualifier);
 
-/* As sql_find_relation. With IF EXISTS a qualifier is never a database, because
- * PostgreSQL accepts such a command and skips it if the schema is missing. */
+static inline uint32_t
+sql_schema_at(const struct sql_schemas *s, uint32_t i)
+{
+	return i < s->n_first ? s->first[i] : s->rest[i - s->n_first];
+}
+
+/* As sql_find_relation. With IF EXISTS a qualifier is by default no database,
+ * because PostgreSQL accepts such a command and skips it if the schema is
+ * missing. */
 struct err *sql_find_command_relation(struct arena *a,
     const struct sql_env *env, const struct sql_name *n, bool if_exists,
     const struct cl_object **out);

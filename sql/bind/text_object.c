@@ -74,13 +74,14 @@ yields(enum cl_kind kind, uint32_t oid)
 static uint32_t
 on_path(const struct sql_env *env, enum cl_kind kind, struct str name)
 {
-	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path), oid = 0;
+	const struct sql_schemas path = sql_schemas_for(env, NULL);
+	uint32_t oid = 0;
 
-	for (uint32_t i = 0; i < n && (!oid || yields(kind, oid)); i++) {
-		uint32_t found =
-		    path[i] == CL_SCHEMA_TEMP
-			? 0
-			: sql_text_object_in(env, kind, path[i], name);
+	for (uint32_t i = 0; i < path.n && (!oid || yields(kind, oid)); i++) {
+		uint32_t found = sql_schema_at(&path, i) == CL_SCHEMA_TEMP
+				     ? 0
+				     : sql_text_object_in(env, kind,
+					   sql_schema_at(&path, i), name);
 
 		oid = found ? found : oid;
 	}

@@ -136,18 +136,33 @@ temp_type_hides(const struct sql_env *env, uint32_t type)
 			 : cl_role_is_superuser(env->catalog, owner);
 }
 
+static bool
+yields(const struct sql_env *env, uint32_t type, struct str name)
+{
+	const struct cl_object *o = sql_type_object(env->catalog, type);
+
+	return o && sql_object_yields(
+			env, o, str_skip(name, str_has_prefix(name, STR("_"))));
+}
+
 /* The first type of this name in the path, apart from the built-in base types.
  */
 static uint32_t
 visible_type(const struct sql_env *env, struct str name, bool with_temp,
     uint32_t *schema)
 {
-	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path), oid = 0;
+	const struct sql_schemas path = sql_schemas_for(env, NULL);
+	uint32_t oid = 0;
 
 	*schema = 0;
-	for (uint32_t i = 0; !oid && i < n; i++)
-		if (with_temp || path[i] != CL_SCHEMA_TEMP)
-			oid = type_or_array(env, *schema = path[i], name);
+	for (uint32_t i = 0; !oid && i < path.n; i++) {
+		*schema = sql_schema_at(&path, i);
+		if (with_temp || *schema != CL_SCHEMA_TEMP)
+			oid = type_or_array(env, *schema, name);
+		if (oid && !sql_schema_is_system(*schema) &&
+		    yields(env, oid, name))
+			oid = 0;
+	}
 	return oid;
 }
 
@@ -158,7 +173,9 @@ hides_new_builtin(const struct sql_env *env, struct str name)
 	const struct cl_object *o;
 	uint32_t schema;
 
-	if (!t || !ex_is_new_type(t->oid))
+	if (!t ||
+	    !(ex_is_new_type(t->oid) ||
+		(str_eq(name, STR("xml")) && sql_prefers_user_objects(env))))
 		return false;
 	o = sql_type_object(
 	    env->catalog, visible_type(env, name, true, &schema));
@@ -170,13 +187,15 @@ hides_new_builtin(const struct sql_env *env, struct str name)
 static bool
 hides_builtin(const struct sql_env *env, struct str name)
 {
-	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path);
+	const struct sql_schemas path = sql_schemas_for(env, NULL);
 
-	for (uint32_t i = 0; i < n && path[i] != SQL_SCHEMA_CATALOG; i++) {
-		uint32_t type = type_or_array(env, path[i], name);
+	for (uint32_t i = 0;
+	     i < path.n && sql_schema_at(&path, i) != SQL_SCHEMA_CATALOG; i++) {
+		uint32_t type =
+		    type_or_array(env, sql_schema_at(&path, i), name);
 
-		if (type &&
-		    (path[i] != CL_SCHEMA_TEMP || temp_type_hides(env, type)))
+		if (type && (sql_schema_at(&path, i) != CL_SCHEMA_TEMP ||
+				temp_type_hides(env, type)))
 			return !str_eq(name, STR("regclass"));
 	}
 	return hides_new_builtin(env, name);
@@ -284,11 +303,12 @@ is_visible_type(const struct sql_env *env, uint32_t schema, struct str name)
 const struct cl_object *
 sql_visible_statistics(const struct sql_env *env, struct str name)
 {
-	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path);
+	const struct sql_schemas path = sql_schemas_for(env, NULL);
 	const struct cl_object *o = NULL;
 
-	for (uint32_t i = 0; i < n && !o; i++)
-		o = cl_find_name(env->catalog, CL_STATISTICS, path[i], name);
+	for (uint32_t i = 0; i < path.n && !o; i++)
+		o = cl_find_name(
+		    env->catalog, CL_STATISTICS, sql_schema_at(&path, i), name);
 	return o;
 }
 

@@ -18,6 +18,7 @@ struct search {
 	struct expr *const *args;
 	uint32_t n;
 	uint32_t *types; /* of the arguments */
+	uint32_t *given; /* the same with their domains */
 	bool procedure;
 	struct sql_match *matches;
 	uint32_t n_matches, cap;
@@ -165,8 +166,7 @@ n_exact(const struct search *s, const struct sql_match *m)
 	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < s->n; i++)
-		n += m->declared[i] ==
-		     (s->args[i]->domain ? s->args[i]->domain : s->types[i]);
+		n += m->declared[i] == s->given[i];
 	return n;
 }
 
@@ -206,7 +206,12 @@ add_routine(struct search *s, const struct cl_routine *r, uint32_t rank)
 {
 	struct sql_match m = new_match(s, r, rank);
 
-	if (assign(s, &m))
+	if (!assign(s, &m))
+		return;
+	if (!rank || s->call->name.schema ||
+	    !sql_yields_to_reserved(
+		s->b->env, &(struct sql_rival){r->name, r->schema, r->owner,
+			       s->n, m.declared, s->given}))
 		add(s, &m);
 }
 
@@ -282,6 +287,13 @@ yields_to_routines(const struct search *s)
 	return true;
 }
 
+static bool
+is_of_large_objects(struct str name)
+{
+	return str_has_prefix(name, STR("lo_")) ||
+	       str_eq(name, STR("loread")) || str_eq(name, STR("lowrite"));
+}
+
 /* The best built-in function or member of an extension competes with the
  * routines. */
 static void
@@ -305,7 +317,11 @@ add_built_in(struct search *s)
 		add(s, &m);
 	} else if (!sql_find_function(a, env, schema, &form, &f) &&
 		   !(ex_is_new_function(f) && yields_to_routines(s))) {
-		m.rank = sql_member_rank(env, sql_extension_of(f), schema);
+		m.rank =
+		    is_of_large_objects(form.name) &&
+			    sql_prefers_user_objects(env)
+			? INT32_MAX
+			: sql_member_rank(env, sql_extension_of(f), schema);
 		for (uint32_t i = 0; i < s->n; i++)
 			m.declared[i] = ex_func_arg(
 			    f, form.names && form.names[i]
@@ -331,8 +347,11 @@ sql_routine_resolve(struct sql_bind *b, const struct sql_expr *e,
 	if (n > CL_ROUTINE_ARGS_MAX)
 		return NULL;
 	s.types = NEW_N(b->arena, uint32_t, n + 1);
-	for (uint32_t i = 0; i < n; i++)
+	s.given = NEW_N(b->arena, uint32_t, n + 1);
+	for (uint32_t i = 0; i < n; i++) {
 		s.types[i] = args[i]->type;
+		s.given[i] = args[i]->domain ? args[i]->domain : args[i]->type;
+	}
 	TRY(add_routines(&s));
 	if (!s.n_matches)
 		return NULL;

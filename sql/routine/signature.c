@@ -4,6 +4,7 @@
 #include "expr/register.h"
 #include "sql/access/need.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/new_names.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
@@ -70,18 +71,19 @@ sql_routine_each(
 
 /* Whether one of the first n schemas of the path has the same signature. */
 static bool
-is_hidden(const struct sql_env *env, const uint32_t *path, uint32_t n,
+is_hidden(const struct sql_env *env, const struct sql_schemas *path, uint32_t n,
     const struct cl_routine *f)
 {
 	struct types t = types_of(f, false);
 
 	for (uint32_t i = 0; i < n; i++) {
+		uint32_t schema = sql_schema_at(path, i);
 		size_t at = 0;
 
-		if (find_built_in(env, path[i], f->name, &t, &at) ||
-		    (path[i] != CL_SCHEMA_TEMP &&
+		if (find_built_in(env, schema, f->name, &t, &at) ||
+		    (schema != CL_SCHEMA_TEMP &&
 			cl_find_name(
-			    env->catalog, CL_ROUTINE, path[i], f->signature)))
+			    env->catalog, CL_ROUTINE, schema, f->signature)))
 			return true;
 	}
 	return false;
@@ -90,14 +92,18 @@ is_hidden(const struct sql_env *env, const uint32_t *path, uint32_t n,
 bool
 sql_routine_is_visible(const struct sql_env *env, const struct cl_routine *f)
 {
-	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path);
+	const struct sql_schemas path = sql_schemas_for(env, NULL);
 	uint32_t schema = f->schema == CL_SCHEMA_TEMP
 			      ? sql_aggregate_number(f, SQL_ROUTINE_HOME)
 			      : f->schema;
+	struct types t = types_of(f, false);
 
-	for (uint32_t i = 0; i < n; i++)
-		if (path[i] == schema)
-			return !is_hidden(env, path, i, f);
+	for (uint32_t i = 0; i < path.n; i++)
+		if (sql_schema_at(&path, i) == schema)
+			return !is_hidden(env, &path, i, f) &&
+			       !sql_yields_to_reserved(
+				   env, &(struct sql_rival){f->name, f->schema,
+					    f->owner, t.n, t.items, t.items});
 	return false;
 }
 
@@ -207,7 +213,7 @@ struct search {
 	enum sql_routine_word word;
 	struct types inputs;
 	bool outputs_too; /* the list may include a procedure's outputs */
-	uint32_t path[SQL_FULL_PATH_MAX], n_path;
+	struct sql_schemas path;
 	const struct cl_routine *found;
 	const struct ex_func *built_in;
 	uint32_t n_found;
@@ -240,15 +246,13 @@ read_path(struct search *s)
 	const char *schema = s->sig->name.schema;
 	const struct sql_env *env = s->env;
 
-	if (!schema) {
-		s->n_path = sql_full_path(env, s->path);
+	s->path = sql_schemas_for(env, schema);
+	if (!schema)
 		return NULL;
-	}
 	TRY(sql_check_database(s->arena, env, &s->sig->name));
-	s->path[0] = sql_schema_id(env->catalog, env->database, str_c(schema));
-	s->n_path = s->path[0] != 0;
-	if (s->n_path)
-		return sql_require_schema(s->arena, env, s->path[0]);
+	if (s->path.n)
+		return sql_require_schema(
+		    s->arena, env, sql_schema_at(&s->path, 0));
 	return strcmp(schema, "pg_temp") == 0
 		   ? NULL
 		   : ERR(s->arena, ERRCODE_INVALID_SCHEMA_NAME,
@@ -279,7 +283,7 @@ search_schema(struct search *s, uint32_t position)
 {
 	const struct cl_catalog *c = s->env->catalog;
 	struct str name = str_c(s->sig->name.name);
-	uint32_t schema = s->path[position];
+	uint32_t schema = sql_schema_at(&s->path, position);
 	const struct cl_routine *f;
 	const struct ex_func *g;
 	size_t each[2] = {0}, at;
@@ -287,7 +291,8 @@ search_schema(struct search *s, uint32_t position)
 	if (schema == CL_SCHEMA_TEMP && !s->sig->name.schema)
 		return;
 	while ((f = sql_routine_each(c, schema, name, each)))
-		if (matches(s, f) && !is_hidden(s->env, s->path, position, f)) {
+		if (matches(s, f) &&
+		    !is_hidden(s->env, &s->path, position, f)) {
 			s->found = f;
 			s->n_found++;
 		}
@@ -351,7 +356,7 @@ find_one(struct search *s)
 {
 	TRY(read_types(s));
 	TRY(read_path(s));
-	for (uint32_t i = 0; i < s->n_path; i++)
+	for (uint32_t i = 0; i < s->path.n; i++)
 		search_schema(s, i);
 	return s->n_found == 1 ? NULL : not_unique(s);
 }
@@ -398,18 +403,15 @@ unsigned
 sql_routine_count(const struct sql_env *env, const struct sql_name *n,
     const uint32_t *types, uint32_t n_types, uint32_t *id)
 {
-	uint32_t path[SQL_FULL_PATH_MAX], n_path = 1;
+	struct sql_schemas path;
 	const struct cl_routine *f;
 	unsigned count = 0;
 
-	if (n->schema)
-		path[0] = sql_schema_id(
-		    env->catalog, env->database, str_c(n->schema));
-	else
-		n_path = sql_full_path(env, path);
-	for (uint32_t i = 0; i < n_path; i++)
-		for (size_t at = 0; (f = cl_routine_each(env->catalog, path[i],
-					 str_c(n->name), &at));) {
+	path = sql_schemas_for(env, n->schema);
+	for (uint32_t i = 0; i < path.n; i++)
+		for (size_t at = 0;
+		     (f = cl_routine_each(env->catalog, sql_schema_at(&path, i),
+			  str_c(n->name), &at));) {
 			struct types t = types_of(f, false);
 
 			if ((types && !same_types(&t, types, n_types)) ||

@@ -2,6 +2,7 @@
 #include "expr/resolve_parts.h"
 #include "sql/access/need.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/new_names.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/routine/aggregate.h"
@@ -116,7 +117,11 @@ add_schema(struct lookup *x, uint32_t schema)
 		for (uint32_t k = 0; k < r->n_args; k++)
 			if (cl_arg_is_input(&r->args[k]) && n++ < x->n)
 				c.declared[n - 1] = r->args[k].type;
-		if (n == x->n && r->form == CL_FUNCTION)
+		if (n == x->n && r->form == CL_FUNCTION &&
+		    (x->name->schema ||
+			!sql_yields_to_reserved(
+			    x->env, &(struct sql_rival){r->name, schema,
+					r->owner, n, c.declared, c.declared})))
 			add(x, c);
 	}
 }
@@ -126,12 +131,13 @@ add_candidates(struct lookup *x)
 {
 	const struct sql_env *env = x->env;
 	const char *schema = x->name->schema;
-	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path), id;
+	const struct sql_schemas path = sql_schemas_for(env, NULL);
+	uint32_t id;
 
 	ex_candidates_init(&x->list, x->arena, x->n);
-	for (uint32_t i = 0; !schema && i < n; i++)
-		if (path[i] != CL_SCHEMA_TEMP)
-			add_schema(x, path[i]);
+	for (uint32_t i = 0; !schema && i < path.n; i++)
+		if (sql_schema_at(&path, i) != CL_SCHEMA_TEMP)
+			add_schema(x, sql_schema_at(&path, i));
 	if (!schema)
 		return NULL;
 	TRY(sql_check_database(x->arena, env, x->name));

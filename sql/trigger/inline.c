@@ -7,6 +7,7 @@
  */
 #include "expr/property.h"
 #include "expr/record/record.h"
+#include "expr/routines.h"
 #include "sql/bind/bind_int.h"
 #include "sql/plpgsql/program.h"
 #include "sql/routine/effects.h"
@@ -32,6 +33,7 @@ static const struct sql_inline_step keep_row = {.kind = STEP_KEEP};
 static const struct sql_inline_step skip_row = {.kind = STEP_SKIP};
 
 struct inliner {
+	const struct sql_env *env;
 	const struct sql_triggers *ts;
 	struct arena *arena;
 	uint32_t first_var; /* the index of NEW */
@@ -100,7 +102,7 @@ is_nextval_ev(const struct expr *e, void *arg)
 static struct expr *
 bind(const struct inliner *in, const struct pl_sql *sql)
 {
-	const struct sql_env *env = in->ts->x->env;
+	const struct sql_env *env = in->env;
 	uint32_t *types = NEW_N(in->arena, uint32_t, sql->n_params + 1);
 	struct sql_prepared *prepared;
 	struct pl_simple simple;
@@ -221,6 +223,36 @@ compile(struct inliner *in, const struct pl_stmt *s,
 	}
 }
 
+struct inside {
+	struct ex_routines routines; /* first */
+	struct ex_env ex;
+	struct sql_env env;
+	uint32_t owner;
+};
+
+static uint32_t
+owner_inside(const struct ex_routines *self, void *arg)
+{
+	(void)arg;
+	return ((const struct inside *)self)->owner;
+}
+
+/* Names must mean what they do while the function runs (bind/new_names.h). */
+static const struct sql_env *
+env_inside(const struct sql_exec *x, const struct cl_routine *r)
+{
+	struct inside *in = NEW(x->arena, struct inside);
+
+	*in = (struct inside){
+	    .ex = *x->env->ex, .env = *x->env, .owner = r->owner};
+	if (in->ex.routines)
+		in->routines = *in->ex.routines;
+	in->routines.owner = owner_inside;
+	in->ex.routines = &in->routines;
+	in->env.ex = &in->ex;
+	return &in->env;
+}
+
 /* The first step of the trigger's function; NULL if inlining gains nothing. */
 static const struct sql_inline_step *
 inline_function(const struct sql_armed *t)
@@ -244,6 +276,7 @@ inline_function(const struct sql_armed *t)
 	if (sql_pl_parse(x->arena, &fn, &program) || program->block->vars ||
 	    program->block->branches)
 		return NULL;
+	in.env = env_inside(x, &o->u.routine);
 	in.first_var = program->found->index + 1;
 	first = compile(&in, program->block->body, &interpret);
 	return first == &interpret ? NULL : first;

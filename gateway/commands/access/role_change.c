@@ -8,6 +8,17 @@ gw_roles_denied(struct gw_roles *x, const char *message)
 	return ERR(x->arena, ERRCODE_INSUFFICIENT_PRIVILEGE, "%s", message);
 }
 
+bool
+gw_role_rules_17(const struct gw_portal *p)
+{
+	const struct cl_role *self =
+	    cl_catalog_role(p->env.catalog, p->env.role);
+
+	return p->env.postgres_17 ||
+	       (self && self->createrole &&
+		   cl_catalog_cluster(p->env.catalog)->postgres_17);
+}
+
 struct err *
 gw_role_may_manage(struct arena *a, const struct cl_catalog *c, uint32_t actor,
     const struct cl_role *role, const char *verb)
@@ -158,7 +169,7 @@ gw_roles_run(
 	struct running r = {{.p = p,
 				.stmt = p->st->stmt,
 				.arena = p->arena,
-				.rules_17 = p->env.postgres_17,
+				.rules_17 = gw_role_rules_17(p),
 				.actor = gw_session_info(p->session).role,
 				.arg = arg},
 	    decide};

@@ -14,6 +14,10 @@ gw_command gw_util_grant_role;
 /* REASSIGN OWNED and DROP OWNED. */
 gw_command gw_util_owned;
 
+/* Whether the statement changes roles by the rules of PostgreSQL 17. Roles
+ * belong to the cluster. So if that shows 17, a database that shows 15 gives
+ * CREATEROLE no wider powers. */
+bool gw_role_rules_17(const struct gw_portal *p);
 /* The rule of PostgreSQL 17 for changing a role: the actor is a superuser, or
  * has CREATEROLE and ADMIN OPTION on the role. `verb` is for the 42501. */
 struct err *gw_role_may_manage(struct arena *a, const struct cl_catalog *c,

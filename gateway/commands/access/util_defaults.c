@@ -28,7 +28,7 @@ find_role(struct gw_portal *p, const struct sql_alter_set *x, uint32_t *id)
 	*id = o->id;
 	if (gw_session_info(s).superuser)
 		return NULL;
-	if (p->env.postgres_17 && o != me)
+	if (gw_role_rules_17(p) && o != me)
 		return gw_role_may_manage(p->arena, p->env.catalog,
 		    gw_session_info(s).role, &o->u.role, "alter");
 	if (o->u.role.superuser)

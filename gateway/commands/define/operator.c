@@ -9,6 +9,7 @@
 #include "gateway/worker/access.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/member_conflict.h"
+#include "sql/bind/new_names.h"
 #include "sql/routine/callee.h"
 
 enum link { COMMUTATOR, NEGATOR, LINKS };
@@ -294,7 +295,8 @@ decide_create(struct gw_change *ch, void *arg)
 		o = *shell;
 	}
 	o.u.op = d->op;
-	TRY(sql_member_name_free(ch->arena, ch->catalog, &o));
+	if (!sql_prefers_user_objects(&d->p->env))
+		TRY(sql_member_name_free(ch->arena, ch->catalog, &o));
 	TRY(store(ch, &o));
 	for (enum link link = COMMUTATOR; link < LINKS; link++)
 		if (d->links[link])

@@ -91,7 +91,6 @@ gw_index_bind(struct gw_portal *p, const struct cl_table *t,
 {
 	struct binding b = {p, p->env, t, x, parts, ci};
 
-	b.env.path = arena_dup(p->arena, p->path, sizeof p->path);
 	TRY(gw_run_restricted(p, t->owner, bind_ev, &b));
 	for (uint32_t i = 0; i < x->n_references; i++)
 		if (x->references[i].kind == CL_ROUTINE)

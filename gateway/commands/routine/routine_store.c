@@ -6,6 +6,7 @@
 #include "gateway/schema/depend.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/member_conflict.h"
+#include "sql/bind/new_names.h"
 
 struct store {
 	struct gw_portal *p;
@@ -119,7 +120,7 @@ decide_store(struct gw_change *ch, void *arg)
 		o.comment = old->comment;
 		f->owner = old->u.routine.owner;
 		f->acl = old->u.routine.acl;
-	} else {
+	} else if (!sql_prefers_user_objects(&env)) {
 		TRY(sql_member_name_free(ch->arena, ch->catalog, &o));
 	}
 	o.id = f->id = old ? old->id : cl_ddl_ids_in(ch->ddl, f->schema, 1);

@@ -39,12 +39,12 @@ static bool
 comes_first(const struct sql_env *env, uint32_t schema, struct str name,
     bool (*has)(const struct cl_catalog *, uint32_t, struct str))
 {
-	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path);
+	const struct sql_schemas path = sql_schemas_for(env, NULL);
 
-	for (uint32_t i = 0; i < n; i++) {
-		if (path[i] == schema)
+	for (uint32_t i = 0; i < path.n; i++) {
+		if (sql_schema_at(&path, i) == schema)
 			return true;
-		if (has(env->catalog, path[i], name))
+		if (has(env->catalog, sql_schema_at(&path, i), name))
 			break;
 	}
 	return false;

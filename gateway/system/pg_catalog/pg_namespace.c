@@ -72,17 +72,21 @@ GW_RELATIONS(namespace);
 
 BODY(current_schemas)
 {
-	uint32_t path[SQL_FULL_PATH_MAX], count;
-	struct val names[SQL_FULL_PATH_MAX];
+	struct sql_schemas path;
+	uint32_t skip, count;
+	struct val *names;
 	struct gw_caller call;
 
 	UNUSED(n);
 	TRY(gw_caller_of(ctx, &call));
-	count = args[0].u.b ? sql_full_path(&call.env, path) : call.env.n_path;
+	path = sql_schemas_for(&call.env, NULL);
+	skip = args[0].u.b ? 0 : path.n_first;
+	count = path.n - skip;
+	names = NEW_N(ctx->arena, struct val, count + 1);
 	for (uint32_t i = 0; i < count; i++)
 		names[i] =
 		    val_str(EX_NAME, sql_schema_name(call.catalog,
-					 args[0].u.b ? path[i] : call.path[i]));
+					 sql_schema_at(&path, skip + i)));
 	return ex_array_make(ctx->arena, EX_NAME, names, count, out);
 }
 

@@ -96,6 +96,32 @@ select closed.crypt('a', 'ab');
 insert into stamped default values returning d;
 reset role;
 
+-- a long path is searched to its end
+do $$ begin
+    for i in 1..40 loop execute 'create schema s' || i; end loop;
+end $$;
+create domain s40.far as int;
+create function s40.far_off() returns int immutable return 40;
+create table s40.distant (k int primary key, up int references s40.distant on delete cascade);
+select set_config('search_path', 's2,' || string_agg('s' || i, ','), false) <> '' from generate_series(1, 40) i;
+insert into distant values (1, null), (2, 1);
+create index on distant ((k + far_off()));
+delete from distant where k = 1
+    returning far_off()::far, 's40.distant'::regclass, cardinality(current_schemas(false));
+drop function far_off cascade;
+reset search_path;
+
+-- taking a name by RENAME needs CREATE on the schema
+grant usage on schema s40 to sql_hider;
+alter table s40.distant owner to sql_hider;
+set role sql_hider;
+alter table s40.distant rename to near;
+alter index s40.distant_pkey rename to near;
+alter table s40.distant rename up to above;
+create temp table passing ();
+alter table passing rename to passed;
+reset role;
+
 set client_min_messages = warning;
 drop owned by sql_hider cascade;
 drop role sql_hider;

@@ -53,3 +53,57 @@ ALTER DATABASE :"DBNAME" OWNER TO postgres;
 SET client_min_messages = warning;
 DROP OWNED BY new_names_a CASCADE;
 DROP ROLE new_names_a, new_names_b;
+
+-- The names of built-ins that only PostgreSQL has follow the same rule.
+\set VERBOSITY sqlstate
+CREATE ROLE new_names_a;
+CREATE ROLE new_names_b;
+GRANT CREATE ON SCHEMA public TO new_names_a;
+CREATE EXTENSION fuzzystrmatch;
+SET ROLE new_names_a;
+CREATE TABLE line (k int, note text);
+CREATE DOMAIN pg_class AS int;
+CREATE VIEW pg_wait_events AS SELECT 1;
+GRANT ALL ON line, pg_wait_events TO PUBLIC;
+CREATE FUNCTION text(xml) RETURNS text RETURN 'mine';
+CREATE FUNCTION "like"(name, text) RETURNS bool RETURN false;
+CREATE FUNCTION never(char, char) RETURNS bool RETURN false;
+CREATE OPERATOR ~<~ (FUNCTION = never, LEFTARG = char, RIGHTARG = char);
+CREATE FUNCTION to_ascii(varchar) RETURNS text RETURN 'overload';
+CREATE FUNCTION in_sql() RETURNS text LANGUAGE sql AS $$ SELECT text('<a/>'::xml) $$;
+CREATE FUNCTION fill() RETURNS trigger LANGUAGE plpgsql AS
+$$ BEGIN NEW.note := text('<a/>'::xml); RETURN NEW; END $$;
+CREATE TRIGGER fill BEFORE INSERT ON line FOR EACH ROW EXECUTE FUNCTION fill();
+\set calls 'SELECT text(''<a/>''::xml), "like"(name ''a'', text ''a''), char ''a'' ~<~ char ''b'' AS less'
+:calls, '(1,a)'::line, 2::pg_class, to_ascii('a'), (TABLE pg_wait_events);
+SET ROLE new_names_b;
+:calls, '(1,a)'::public.line, in_sql(), to_ascii(varchar 'a');
+SELECT NULL::line;
+SELECT 2::pg_class;
+SELECT to_ascii('a');
+TABLE pg_wait_events;
+DO $$ DECLARE l line%ROWTYPE; k line.k%TYPE; BEGIN l.k := k; END $$;
+INSERT INTO line SELECT generate_series(1, 300);
+SELECT DISTINCT note, pg_typeof(line) FROM line;
+SET skaidb.prefer_user_objects = on;
+RESET ROLE;
+PREPARE calls AS :calls;
+EXECUTE calls;
+SET search_path = public, pg_catalog;
+EXECUTE calls;
+RESET search_path;
+EXECUTE calls;
+
+-- A setting restores the rules of the level 9 release.
+SET skaidb.prefer_user_objects = on;
+EXECUTE calls;
+SET ROLE new_names_a;
+CREATE DOMAIN xml AS int;
+CREATE DOMAIN circle AS int;
+CREATE FUNCTION lo_get(oid) RETURNS int RETURN 3;
+CREATE FUNCTION soundex(text) RETURNS int RETURN 4;
+SET ROLE new_names_b;
+SELECT 1::xml, 2::circle, lo_get(0), soundex('a');
+RESET ROLE;
+DROP OWNED BY new_names_a CASCADE;
+DROP ROLE new_names_a, new_names_b;

@@ -308,6 +308,28 @@ sql_insert_flush(struct sql_inserter *in)
 	return sql_batch_write(&in->batch);
 }
 
+static struct sql_inserter *
+inserter_of(const struct sql_exec *x)
+{
+	return CONTAINER((uintptr_t)x->plan, struct sql_inserter, plan);
+}
+
+/* A direct load, which sets no_ties, writes to a table that no routine sees. */
+bool
+sql_copy_can_go_stepwise(const struct sql_exec *x)
+{
+	return !inserter_of(x)->batch.writing && !x->no_ties;
+}
+
+struct err *
+sql_copy_go_stepwise(const struct sql_exec *x)
+{
+	struct sql_inserter *in = inserter_of(x);
+
+	in->plan.effects |= SQL_ANY_EFFECT;
+	return sql_batch_go_stepwise(&in->batch);
+}
+
 struct err *
 sql_insert_redirect(struct sql_inserter **in, const struct sql_env *env,
     const struct cl_table *t, struct sql_source *src)

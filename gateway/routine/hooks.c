@@ -20,6 +20,27 @@ invocation_of(const struct ex_ctx *ctx, const struct val *args)
 	    .args = args};
 }
 
+struct attempt {
+	struct gw_invocation *in;
+	struct arena *arena;
+	struct val *out;
+};
+
+static struct err *
+attempt_ev(void *arg)
+{
+	const struct attempt *x = arg;
+
+	return gw_invoke(x->in, x->arena, x->out);
+}
+
+static struct err *
+invoke(struct gw_invocation *in, struct arena *a, struct val *out)
+{
+	return gw_call_predicted(
+	    in->session, attempt_ev, &(struct attempt){in, a, out});
+}
+
 static struct err *
 call_ev(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
     struct val *out)
@@ -27,7 +48,7 @@ call_ev(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 	struct gw_invocation in = invocation_of(ctx, args);
 
 	(void)n;
-	return gw_invoke(&in, ctx->arena, out);
+	return invoke(&in, ctx->arena, out);
 }
 
 static struct err *
@@ -122,7 +143,7 @@ gw_routine_trigger(void *arg, struct arena *a,
 		    "the function of trigger \"%.*s\" does not exist",
 		    STR_FMT(data->trigger->name));
 	in.routine = &o->u.routine;
-	return gw_invoke(&in, a, out);
+	return invoke(&in, a, out);
 }
 
 struct err *

@@ -1,6 +1,6 @@
 /* Stops a routine before it does what a calling statement was predicted not to
  * observe. That statement then restarts without predictions
- * (doc/internals/routines.md). No function here yields. */
+ * (doc/internals/routines.md). Only gw_call_predicted yields. */
 #ifndef GATEWAY_SESSION_MISPREDICTION_H
 #define GATEWAY_SESSION_MISPREDICTION_H
 
@@ -21,5 +21,11 @@ void gw_fix_settings(struct gw_session *s, bool fixed);
 bool gw_is_mispredicted(const struct gw_session *s);
 /* Whether it has arrived at the mispredicted statement, or at one around it. */
 bool gw_misprediction_arrived(const struct gw_session *s);
+
+/* Makes a routine's call. COPY cannot restart, so after a misprediction it
+ * writes its earlier rows and repeats only this call. */
+typedef struct err *gw_routine_call_fn(void *arg);
+struct err *gw_call_predicted(
+    struct gw_session *s, gw_routine_call_fn *call, void *arg);
 
 #endif

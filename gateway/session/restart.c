@@ -23,7 +23,7 @@ struct restart {
 	uint32_t locks;
 	size_t out_len;
 	bool untold, resumed;
-	uint64_t flushes, calls, portals;
+	uint64_t calls, portals;
 };
 
 static void
@@ -94,14 +94,24 @@ for_snapshot(struct gw_portal *p, const struct restart *r)
 }
 
 /* A statement restarts at most once for this reason. */
-static bool
-for_misprediction(
-    struct gw_session *s, struct gw_portal *p, const struct restart *r)
+bool
+gw_restart_can_drop_predictions(const struct gw_portal *p)
 {
-	if (!gw_misprediction_arrived(s) || p->run->no_predictions ||
-	    p->spent || r->doer->spent ||
-	    (p->run->sent &&
-		(p->run->sink ? !p->run->sink->retract : !p->run->restartable)))
+	const struct gw_portal *at = p->run->owns_inner ? p->inner : p;
+
+	if (!p->run->fresh || p->run->no_predictions || p->spent || at->spent ||
+	    !at->plan || at->plan->prepared->utility || at->stmt.applied)
+		return false;
+	return !p->run->sent ||
+	       (p->session->flushes == p->run->flushes &&
+		   (p->run->sink ? p->run->sink->retract != NULL
+				 : p->run->restartable));
+}
+
+static bool
+for_misprediction(struct gw_session *s, struct gw_portal *p)
+{
+	if (!gw_misprediction_arrived(s) || !gw_restart_can_drop_predictions(p))
 		return false;
 	s->nesting.mispredicted = 0;
 	p->run->no_predictions = true;
@@ -118,7 +128,7 @@ may_restart(struct gw_session *s, struct gw_portal *p, const struct restart *r)
 	if (!at->plan || at->plan->prepared->utility || at->stmt.applied)
 		return false;
 	if (gw_is_mispredicted(s))
-		return for_misprediction(s, p, r);
+		return for_misprediction(s, p);
 	if (for_snapshot(p, r))
 		return true;
 	if (p->run->sent)
@@ -160,7 +170,7 @@ recheck_error(struct gw_portal *p, const struct restart *r, const struct err *e)
 		return;
 	if (!gw_conflict_unlocked(s->nesting.own_source) ||
 	    (p->run->sent &&
-		(!p->run->restartable || s->flushes != r->flushes)))
+		(!p->run->restartable || s->flushes != p->run->flushes)))
 		return;
 	if (p->run->sent)
 		retract_output(p, r);
@@ -181,7 +191,7 @@ decide(struct gw_portal *p, struct restart *r, struct err *e)
 		return e;
 	/* FETCH or a routine's notices may have taken rows to the client. */
 	if (r->resumed || (s->nesting.calls != r->calls && p->run->sent &&
-			      s->flushes != r->flushes))
+			      s->flushes != p->run->flushes))
 		return give_up(p, stmt, e);
 	recheck_error(p, r, e);
 	/* Other sessions may move rows back to the locked keys. The statement
@@ -208,7 +218,7 @@ rewind_portal(struct gw_session *s, struct gw_portal *p, struct restart *r)
 	uint64_t until = world_mono_us(s->world) + CATALOG_US;
 
 	if (s->nesting.calls != r->calls) {
-		if (s->flushes == r->flushes)
+		if (s->flushes == p->run->flushes)
 			retract_output(p, r);
 		gw_session_drop_newer(s, p, r->portals);
 	}
@@ -247,7 +257,7 @@ commit_promoted(struct gw_portal *p, const struct restart *r)
 	    p->spent || r->doer->plan->prepared->utility ||
 	    !p->run->restartable)
 		return e;
-	if (p->session->flushes == r->flushes)
+	if (p->session->flushes == p->run->flushes)
 		retract_output(p, r);
 	p->done = p->run->exhausted = false;
 	r->doer->stmt.again = true;
@@ -264,10 +274,10 @@ gw_restart_run(
 	    .out_len = s->out.len,
 	    .untold = p->run->untold,
 	    .resumed = p->run->opened,
-	    .flushes = s->flushes,
 	    .calls = s->nesting.calls,
 	    .portals = s->portals_made};
 
+	p->run->flushes = s->flushes;
 	for (;; r.tries++) {
 		struct err *e = attempt(p, arg, more);
 

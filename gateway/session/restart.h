@@ -11,6 +11,8 @@ typedef struct err *gw_run_fn(struct gw_portal *p, const void *arg, bool *more);
 /* Calls `attempt` until it succeeds or its error allows no restart. */
 struct err *gw_restart_run(
     struct gw_portal *p, gw_run_fn *attempt, const void *arg, bool *more);
+/* Whether the running portal would restart after a misprediction now. */
+bool gw_restart_can_drop_predictions(const struct gw_portal *p);
 /* Returns NULL if a utility that failed with `e` is to resolve its names again,
  * because a table may have a new id or definition. Otherwise returns an error.
  */

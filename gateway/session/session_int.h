@@ -94,6 +94,7 @@ struct gw_portal_run {
 	 * portal for reading forward. */
 	uint64_t max_rows;
 	bool fresh;
+	uint64_t flushes; /* gw_session.flushes when that run began */
 };
 
 struct gw_savepoint {

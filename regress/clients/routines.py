@@ -52,10 +52,12 @@ run(admin, """
         insert into rt_audit values (op); n := 10 / n; end $$""")
 
 
-def send(c: w.Conn, sql: str, wait_event: str = "") -> int:
+def send(c: w.Conn, sql: str, wait_event: str = "", data: bytes = b"") -> int:
     """Returns the session's pid once the statement runs, or waits."""
     pid = int(run(c, "select pg_backend_pid()")[0][0])
     c.send(w.message("Q", w.string(sql)))
+    if data:
+        c.send(w.message("d", data), w.message("c"))
     wait_for(lambda: number(
         "select count(*) from pg_stat_activity where pid = %d and state = "
         "'active' and coalesce(wait_event_type, '') like '%s%%'" %
@@ -260,7 +262,7 @@ def raise_log_and_debug_follow_client_min_messages() -> None:
               levels)
 
 
-def while_replaced(sql: str, body: str) -> list:
+def while_replaced(sql: str, body: str, data: bytes = b"") -> list:
     """Runs sql, and gives rt_late() this body while rt_gate(2) waits."""
     holder, c = w.Conn(), w.Conn()
     late = """create or replace function rt_late() returns int
@@ -272,7 +274,7 @@ def while_replaced(sql: str, body: str) -> list:
             perform pg_advisory_xact_lock(61);
             return (select rt_late());
         end $$; select pg_advisory_lock(61)""")
-    send(c, sql, "Lock")
+    send(c, sql, "Lock", data)
     run(holder, late % body)
     run(holder, "select pg_advisory_unlock(61)")
     return c.until_ready()
@@ -285,11 +287,50 @@ def a_function_that_is_replaced_midway_gives_no_wrong_result() -> None:
         select g, rt_gate(g) from generate_series(1, 3) g returning n""",
                             "return (select count(*) from rt_seen)")
     equal(w.rows(answer), [[b"0"], [b"1"], [b"2"]])
+
+
+@claim
+def a_query_that_cannot_restart_outlasts_a_replaced_function() -> None:
     answer = while_replaced("""do $$ declare r record; begin
         for r in select g, current_setting('timezone')
             from generate_series(1, 30) g loop perform rt_gate(r.g); end loop;
         end $$""", "set my.late = 1; return 0")
-    equal(w.error(answer)["C"], "0A000")
+    equal(state(answer), None)
+    answer = while_replaced("""select rt_gate(g), current_setting('my.late', true),
+        repeat('.', 70000) from generate_series(1, 3) g""", "set my.late = 1; return 7")
+    equal([row[:2] for row in w.rows(answer)],
+          [[b"0", None], [b"7", b"1"], [b"7", b"1"]])
+
+
+@claim
+def copy_outlasts_a_replaced_function() -> None:
+    """In the third and fourth row, rt_gate() must count the earlier ones."""
+    run(admin, """create or replace function rt_gate(g int) returns int
+            language plpgsql as 'begin return 0; end';
+        create function rt_fits(g int) returns bool language plpgsql as
+            'begin return rt_gate(g) = g or g < 2; end';
+        create domain rt_fitting as int check (rt_fits(value));
+        create operator @? (rightarg = int, function = rt_fits);
+        create function rt_keep() returns trigger language plpgsql as $$ begin
+            new.g := new.g + 10;
+            if @? (new.g - 10) then return new; end if; return null; end $$;
+        create sequence rt_turn minvalue 0""")
+    for definition in (
+            "(g int check (rt_fits(g)))",
+            "(g int check (rt_fits(g)), id serial primary key)",
+            "(g rt_fitting, id serial primary key)",
+            "(g int, ok bool default rt_fits(nextval('rt_turn')::int) check (ok))",
+            "(g int); create trigger keep before insert on rt_load "
+            "for each row execute function rt_keep()"):
+        run(admin, "create table rt_load " + definition)
+        answer = while_replaced("copy rt_load (g) from stdin",
+                                "return (select count(*) from rt_load)",
+                                b"0\n1\n2\n3\n")
+        check(not w.error(answer), definition, w.error(answer))
+        equal(run(admin, "select count(*), sum(g % 10) from rt_load"), [[b"4", b"6"]],
+              definition)
+        run(admin, "drop table rt_load")
+    run(admin, "drop operator @? (none, int); drop domain rt_fitting")
 
 
 @claim

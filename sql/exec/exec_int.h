@@ -300,6 +300,8 @@ struct sql_batch {
 	struct sql_indexes indexes;
 	struct sql_triggers *on_insert, *on_update; /* trigger/fire.h */
 	bool begun; /* BEFORE STATEMENT triggers have fired */
+	/* Where it is while it calls a routine. */
+	bool writing, adding_waiting;
 	/* Rows that wait for values of sequences, so that all of them are drawn
 	 * at once. By table column; NULL: none waits. */
 	struct expr **late;
@@ -321,6 +323,9 @@ struct err *sql_batch_add(struct sql_batch *b, const struct val *vals);
 struct err *sql_batch_flush(struct sql_batch *b);
 /* Writes the rows so far; more may follow. */
 struct err *sql_batch_write(struct sql_batch *b);
+/* Writes the rows before the one that is being computed, which stays valid.
+ * Later rows are written one by one. The batch must not be `writing`. */
+struct err *sql_batch_go_stepwise(struct sql_batch *b);
 
 /* ---- exec_conflict.c ---- */
 /* Which rows are there already, and what is done about each. Those of which

@@ -22,6 +22,18 @@ is_copy(const struct sql_plan *p)
 	return p->change && !p->change->query;
 }
 
+bool
+sql_run_writes(const struct sql_exec *x)
+{
+	return x->plan->change || x->plan->writing_ctes;
+}
+
+bool
+sql_copy_is_batched(const struct sql_exec *x)
+{
+	return is_copy(x->plan) && x->batched;
+}
+
 static bool
 touches(const struct sql_exec *x, const struct sql_need *targets,
     const struct sql_routine_step *step)
@@ -43,7 +55,7 @@ holds_for_call(const struct sql_exec *x, const struct sql_routine_step *step)
 
 	if (unexpected & SQL_SETS_CONFIG && sql_reads_settings(p))
 		return false;
-	if (x->src->stepwise || (!p->change && !p->writing_ctes))
+	if (x->src->stepwise || !sql_run_writes(x))
 		return true;
 	if (unexpected & SQL_ROUTINE_DRAWS && p->calls_routines &&
 	    sql_returning_may_draw(p))

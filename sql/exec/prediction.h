@@ -23,6 +23,13 @@ void sql_prediction_watch(struct sql_exec *x, const struct sql_need *needs);
 bool sql_prediction_holds(const struct sql_exec *x,
     const struct sql_trigger_data *trigger,
     const struct sql_routine_step *step);
+bool sql_run_writes(const struct sql_exec *x);
+/* Whether x is the run of a COPY FROM whose batch may hold rows. */
+bool sql_copy_is_batched(const struct sql_exec *x);
+/* Such a COPY can write these rows between two attempts of a routine's call,
+ * which yields. It then relies on no prediction. Both are in sql/alone.c. */
+bool sql_copy_can_go_stepwise(const struct sql_exec *x);
+struct err *sql_copy_go_stepwise(const struct sql_exec *x);
 /* Returns the form of pr that allows its routines every effect. It refers to
  * pr, and must run with sql_env.no_predictions. */
 const struct sql_prepared *sql_without_predictions(

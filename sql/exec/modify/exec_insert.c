@@ -227,6 +227,7 @@ write_rows(struct sql_batch *b, bool last)
 	struct sql_edit **all = NEW_N(b->arena, struct sql_edit *, b->n + 1);
 	uint32_t n;
 
+	b->writing = true;
 	for (uint32_t i = 0; i < b->n; i++)
 		all[i] = &b->rows[i];
 	if (b->ch->conflict != SQL_DO_ERROR)
@@ -236,7 +237,9 @@ write_rows(struct sql_batch *b, bool last)
 	b->n_postponed = 0;
 	for (uint32_t i = 0; i < n; i++)
 		TRY(write_edits(b, &b->postponed[i], 1, last && i + 1 == n));
-	return keep_returning(b);
+	TRY(keep_returning(b));
+	b->writing = false;
+	return NULL;
 }
 
 static struct err *
@@ -405,6 +408,7 @@ add_waiting(struct sql_batch *b)
 	for (uint32_t i = 0; n && i < b->table->n_columns; i++)
 		if (b->late[i])
 			TRY(reserve(b, i));
+	b->adding_waiting = true;
 	for (uint32_t r = 0; r < n; r++) {
 		struct val *vals = b->waiting[r];
 
@@ -413,6 +417,7 @@ add_waiting(struct sql_batch *b)
 				TRY(ex_eval(&ctx, b->late[i], &vals[i]));
 		TRY(add_row(b, vals));
 	}
+	b->adding_waiting = false;
 	b->n_waiting = 0;
 	if (n)
 		arena_reset(b->late_arena);
@@ -443,8 +448,10 @@ wait_row(struct sql_batch *b, const struct val *vals)
 	b->waiting[b->n_waiting++] = sql_row_copy(b->late_arena, vals, n);
 	if (b->n_waiting < SQL_INSERT_BATCH &&
 	    arena_bytes(b->late_arena) < b->bytes_max && !will_fail(b, vals) &&
-	    !is_stepwise(b))
+	    !is_stepwise(b)) {
+		b->x->batched = true;
 		return NULL;
+	}
 	return add_waiting(b);
 }
 
@@ -461,6 +468,19 @@ sql_batch_write(struct sql_batch *b)
 	if (b->late)
 		TRY(add_waiting(b));
 	return write_batch(b, false);
+}
+
+struct err *
+sql_batch_go_stepwise(struct sql_batch *b)
+{
+	ASSERT(!b->writing);
+	if (b->n)
+		TRY(write_rows(b, false));
+	b->n = 0;
+	b->keys = map_new(b->arena);
+	b->x->src->stepwise = true;
+	b->x->batched = false;
+	return b->late && !b->adding_waiting ? add_waiting(b) : NULL;
 }
 
 struct err *

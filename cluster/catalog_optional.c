@@ -239,11 +239,11 @@ static const struct field fields[] = {
     [207] = {CL_REPLICATION_SLOT, BIG, IN_OBJECT(u.slot.journal_from), 0},
     [210] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.settings), 0},
     /* From here on, level 11. */
+    [211] = {CL_REPLICATION_SLOT, FLAG, IN_OBJECT(u.slot.omits_values), 0},
     [216] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.converting_from), 0},
     [217] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.unverified), 0},
     [218] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.outdated), 0},
     [219] = {CL_TABLE, TEXT, IN_OBJECT(u.table.pkey_alias), 0},
-    [211] = {CL_REPLICATION_SLOT, FLAG, IN_OBJECT(u.slot.omits_values), 0},
 };
 
 /* By feature level: the first tag that needs it. */

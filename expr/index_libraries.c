@@ -10,8 +10,6 @@
 #include "expr/text/regexp_int.h"
 
 #define ALL_LIBRARIES (EX_LIBRARY_ICU | EX_LIBRARY_STEMMER)
-/* Keeps the change that raises the level within the size of a log entry. */
-#define RECORDED_MAX 1000u
 
 /* Word boundaries and case mappings change only with ICU's major version. */
 struct str
@@ -135,56 +133,4 @@ struct err *
 ex_index_check_entries(struct arena *a, const struct cl_index *x)
 {
 	return x->portable_values ? NULL : ex_index_check_libraries(a, x);
-}
-
-/* Which keys have a collation is known only to the binder. */
-static void
-record_partitioned_tables(struct cl_ddl *d, const struct cl_catalog *c)
-{
-	const struct cl_object *old;
-	uint32_t n = 0;
-	size_t at = 0;
-
-	while (n < RECORDED_MAX && (old = cl_each(c, CL_TABLE, &at))) {
-		struct cl_object o = *old;
-
-		if (!o.u.table.partitioning.strategy || cl_id_is_temp(o.id) ||
-		    cl_find(c, CL_HOLD, o.id))
-			continue;
-		o.u.table.partitioning.icu_version = (uint32_t)ex_icu_version();
-		cl_ddl_replace(d, &o);
-		n++;
-	}
-}
-
-void
-ex_index_record_libraries(
-    struct cl_ddl *d, const struct cl_catalog *c, uint32_t level)
-{
-	uint32_t from = cl_catalog_cluster(c)->level, n = 0;
-	const struct cl_object *old;
-	struct arena *a;
-	size_t at = 0;
-
-	if (from < CL_FEATURE_LOCALES && level >= CL_FEATURE_LOCALES)
-		record_partitioned_tables(d, c);
-	if (from < CL_FEATURE_INVERTED_INDEXES ||
-	    from >= CL_FEATURE_INDEX_LIBRARIES ||
-	    level < CL_FEATURE_INDEX_LIBRARIES)
-		return;
-	a = arena_new(NULL, "index libraries");
-	while (n < RECORDED_MAX && (old = cl_each(c, CL_INDEX, &at))) {
-		struct cl_object o = *old;
-
-		/* An open transaction's objects are its own to change. */
-		if (!ex_index_is_stored(&o.u.index) || cl_id_is_temp(o.id) ||
-		    cl_find(c, CL_HOLD, o.id))
-			continue;
-		o.u.index.term_libraries = ex_index_libraries(a, &o.u.index);
-		if (o.u.index.term_libraries.len) {
-			cl_ddl_replace(d, &o);
-			n++;
-		}
-	}
-	arena_free(a);
 }

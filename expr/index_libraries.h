@@ -19,10 +19,5 @@ struct err *ex_index_check_libraries(struct arena *a, const struct cl_index *x);
 /* The same for the entries of a unique or global index, which do not depend on
  * the order of a deterministic collation. */
 struct err *ex_index_check_entries(struct arena *a, const struct cl_index *x);
-/* For the change that raises the feature level of `c` to `level`: records the
- * present versions in the indexes from before CL_FEATURE_INDEX_LIBRARIES,
- * and in the partitioned tables from before CL_FEATURE_LOCALES. */
-void ex_index_record_libraries(
-    struct cl_ddl *d, const struct cl_catalog *c, uint32_t level);
 
 #endif

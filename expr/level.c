@@ -1,5 +1,7 @@
 #include "expr/level.h"
 
+#include "expr/type.h"
+#include "expr/upgrade/compat.h"
 #include "expr/user_type.h"
 
 static uint32_t
@@ -26,4 +28,32 @@ ex_need_level(struct arena *a, uint32_t level, const char *what)
 			    "level %u",
 			    what, level, known_level()),
 	    "Use ALTER CLUSTER SET FEATURE LEVEL %u.", level);
+}
+
+bool
+ex_values_have(uint32_t level)
+{
+	const struct ex_user_types *hook = ex_user_types();
+
+	return hook && hook->value_level ? hook->value_level(hook->arg) >= level
+					 : ex_has_level(level);
+}
+
+struct err *
+ex_values_need(struct arena *a, uint32_t level, const char *what)
+{
+	if (ex_values_have(level))
+		return NULL;
+	TRY(ex_need_level(a, level, what));
+	return err_detail(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			      "%s needs feature level %u", what, level),
+	    "Either %s is lower, or the raise of the level is not complete.",
+	    EX_COMPAT_SETTING);
+}
+
+bool
+ex_has_number_forms(const struct ex_env *env)
+{
+	return env && env->no_compat ? ex_has_level(CL_FEATURE_NUMBER_FORMS)
+				     : ex_values_have(CL_FEATURE_NUMBER_FORMS);
 }

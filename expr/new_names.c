@@ -8,10 +8,6 @@
 #include "expr/op.h"
 #include "expr/register.h"
 
-/* The change must fit into one proposal. This suffices for thousands of roles.
- */
-#define RECORDED_BYTES_MAX (1u << 20)
-
 bool
 ex_is_new_type(uint32_t type)
 {
@@ -134,16 +130,19 @@ reserved_name(const struct cl_object *o)
 	return n ? name : STR_NONE;
 }
 
-static void
-record(struct arena *a, struct cl_ddl *d, uint32_t owner, struct str name,
-    uint32_t level)
+void
+ex_new_name_record(struct arena *a, struct cl_ddl *d,
+    const struct cl_catalog *c, const struct cl_object *of, uint32_t level)
 {
+	struct str name =
+	    level == CL_FEATURE_GEOMETRY ? taken_name(of) : reserved_name(of);
+	uint32_t owner = cl_object_owner(c, of);
 	const struct cl_object *old = cl_ddl_find(d, CL_ROLE, owner);
 	struct cl_object o;
 	struct buf names;
 
 	/* Only its own transaction may change a held role. */
-	if (!old || cl_ddl_find(d, CL_HOLD, owner) ||
+	if (!name.len || !old || cl_ddl_find(d, CL_HOLD, owner) ||
 	    cl_predefined_role(owner) || old->u.role.superuser ||
 	    ex_role_had_name(&old->u.role, name, level))
 		return;
@@ -154,39 +153,4 @@ record(struct arena *a, struct cl_ddl *d, uint32_t owner, struct str name,
 			       STR_FMT(prefix_of(level)), STR_FMT(name))));
 	o.u.role.kept_names = buf_view(&names);
 	cl_ddl_replace(d, &o);
-}
-
-static void
-record_all(struct arena *a, struct cl_ddl *d, const struct cl_catalog *c,
-    uint32_t level, size_t limit)
-{
-	static const enum cl_kind kinds[] = {
-	    CL_TABLE, CL_VIEW, CL_TYPE, CL_ROUTINE, CL_OPERATOR};
-	const struct cl_object *o;
-
-	if (cl_catalog_cluster(c)->level >= level)
-		return;
-	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
-		for (size_t at = 0; (o = cl_each(c, kinds[i], &at));) {
-			struct str name = level == CL_FEATURE_GEOMETRY
-					      ? taken_name(o)
-					      : reserved_name(o);
-
-			if (name.len && !cl_id_is_temp(o->id) &&
-			    cl_ddl_bytes(d) < limit)
-				record(
-				    a, d, cl_object_owner(c, o), name, level);
-		}
-}
-
-void
-ex_new_names_record(struct arena *a, struct cl_ddl *d,
-    const struct cl_catalog *c, uint32_t level)
-{
-	const size_t limit = cl_ddl_bytes(d) + RECORDED_BYTES_MAX;
-
-	if (level >= CL_FEATURE_GEOMETRY)
-		record_all(a, d, c, CL_FEATURE_GEOMETRY, limit);
-	if (level >= CL_FEATURE_RESERVED_NAMES)
-		record_all(a, d, c, CL_FEATURE_RESERVED_NAMES, limit);
 }

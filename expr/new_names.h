@@ -24,10 +24,9 @@ struct ex_reserved {
 /* Returns the entries with this name, and their number in *n. */
 const struct ex_reserved *ex_reserved_named(struct str name, size_t *n);
 
-/* If raising the cluster to `level` takes names, notes in each role
- * which of them its objects have. */
-void ex_new_names_record(struct arena *a, struct cl_ddl *d,
-    const struct cl_catalog *c, uint32_t level);
+/* If `level` takes the object's name, notes that name in its owner. */
+void ex_new_name_record(struct arena *a, struct cl_ddl *d,
+    const struct cl_catalog *c, const struct cl_object *of, uint32_t level);
 /* Whether the role had the name when feature level `level` took it. */
 bool ex_role_had_name(const struct cl_role *r, struct str name, uint32_t level);
 

@@ -163,6 +163,14 @@ static const struct sample {
 	"00 00 03  03 01 020207  04 00 0162 00 00 00 00 00  0b 00 09  0e 00 01 "
 	"02"
 	"00"},
+    {{.kind = CL_TABLE,
+	 .u.table = {.name = STR("t"),
+	     .next_column = 1,
+	     .unverified = CL_RESULT_INDEXES,
+	     .outdated = CL_RESULT_PARTITIONS,
+	     .pkey_alias = STR("k")}},
+	"81 00 00 00 0174 00 00 00 00 00 00 00 01  d901 00 01  da01 00 08  "
+	"db01 00 016b  00"},
 };
 #define N_SAMPLES (sizeof samples / sizeof *samples)
 
@@ -181,6 +189,8 @@ encoded(const struct cl_object *o)
 static uint32_t
 level_of(const struct cl_object *o)
 {
+	if (o->kind == CL_TABLE && o->u.table.unverified)
+		return CL_FEATURE_CONVERSION;
 	if ((o->kind == CL_DATABASE && o->u.database.locale.provider) ||
 	    (o->kind == CL_COLLATION && o->u.collation.builtin) ||
 	    (o->kind == CL_TABLE && o->u.table.partitioning.icu_version) ||

@@ -8,7 +8,7 @@
 struct err *
 dt_infinity_check(struct arena *a)
 {
-	return ex_need_level(
+	return ex_values_need(
 	    a, CL_FEATURE_INFINITE_INTERVALS, "an infinite interval");
 }
 
@@ -19,7 +19,7 @@ dt_extreme_fields(struct ex_interval iv)
 		   (iv.us == INT64_MIN && iv.days == INT32_MIN);
 
 	return sign && iv.months == iv.days &&
-		       ex_has_level(CL_FEATURE_INFINITE_INTERVALS)
+		       ex_values_have(CL_FEATURE_INFINITE_INTERVALS)
 		   ? sign
 		   : 0;
 }

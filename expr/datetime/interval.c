@@ -23,7 +23,7 @@ sign_of(double x)
 static struct err *
 infinite(struct arena *a, int sign, struct ex_interval *out)
 {
-	if (!sign || !ex_has_level(CL_FEATURE_INFINITE_INTERVALS))
+	if (!sign || !ex_values_have(CL_FEATURE_INFINITE_INTERVALS))
 		return out_of_range(a);
 	*out = dt_infinity(sign);
 	return NULL;

@@ -19,7 +19,7 @@ path_in(struct arena *a, const struct ex_env *env, struct str text,
 	TRY(ex_check_utf8(a, text));
 	TRY(ex_jsonpath_parse(a, text, &path));
 	if (path.newer)
-		TRY(ex_need_level(
+		TRY(ex_values_need(
 		    a, CL_FEATURE_NEWER_FUNCTIONS, "this jsonpath"));
 	*out = val_str(EX_JSONPATH, arena_str(a, text));
 	return NULL;

@@ -38,7 +38,10 @@ static bool
 read_as(
     const struct conversion *c, uint32_t type, struct str text, struct val *v)
 {
-	return !ex_in(c->arena, &ex_env_default, type, -1, text, v);
+	struct ex_env env = ex_env_default;
+
+	env.no_compat = true; /* an index may store the result */
+	return !ex_in(c->arena, &env, type, -1, text, v);
 }
 
 /* A number is rounded, but a string must be an integer. */

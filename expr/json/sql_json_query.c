@@ -76,8 +76,10 @@ from_text(const struct ex_ctx *ctx, const struct ex_json_output *o,
 {
 	const struct ex_field *f = &o->field;
 	const struct ex_type *t = ex_type(f->type);
+	struct ex_env env = *env_of(ctx);
 
-	TRY(ex_in(ctx->arena, env_of(ctx), f->type,
+	env.no_compat = true; /* an index may store what ON ERROR gives */
+	TRY(ex_in(ctx->arena, &env, f->type,
 	    f->type == EX_INTERVAL ? f->typmod : -1, text, out));
 	if (f->typmod >= 0 && t->apply_typmod)
 		TRY(t->apply_typmod(ctx->arena, *out, f->typmod, false, out));

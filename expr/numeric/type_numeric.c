@@ -11,8 +11,7 @@ numeric_in(struct arena *a, const struct ex_env *env, struct str text,
 	struct str s;
 	struct err *e = num_parse(a, text, &s);
 
-	(void)env;
-	if (e && ex_has_level(CL_FEATURE_NUMBER_FORMS))
+	if (e && ex_has_number_forms(env))
 		e = num_parse_spelled(a, text, &s);
 	TRY(e);
 	TRY(num_typmod(a, s, typmod, &s));

@@ -42,7 +42,8 @@ spelled_in(struct arena *a, const struct width *w, struct str text,
 
 /* As PostgreSQL, an overflow is told before garbage behind it is seen. */
 static struct err *
-int_in(struct arena *a, const struct width *w, struct str text, struct val *out)
+int_in(struct arena *a, const struct ex_env *env, const struct width *w,
+    struct str text, struct val *out)
 {
 	struct str t = text, digits;
 	bool neg = false;
@@ -69,7 +70,7 @@ int_in(struct arena *a, const struct width *w, struct str text, struct val *out)
 	while (t.len && isspace((unsigned char)t.p[0]))
 		t = str_skip(t, 1);
 	if (t.len && w->type != EX_OID && w->type != EX_REGCLASS &&
-	    ex_has_level(CL_FEATURE_NUMBER_FORMS))
+	    ex_has_number_forms(env))
 		return spelled_in(a, w, text, digits, neg, out);
 	if (t.len)
 		return ex_bad_text(a, w->name, text);
@@ -81,27 +82,24 @@ static struct err *
 int2_in(struct arena *a, const struct ex_env *env, struct str text,
     int32_t typmod, struct val *out)
 {
-	(void)env;
 	(void)typmod;
-	return int_in(a, &w2, text, out);
+	return int_in(a, env, &w2, text, out);
 }
 
 static struct err *
 int4_in(struct arena *a, const struct ex_env *env, struct str text,
     int32_t typmod, struct val *out)
 {
-	(void)env;
 	(void)typmod;
-	return int_in(a, &w4, text, out);
+	return int_in(a, env, &w4, text, out);
 }
 
 static struct err *
 int8_in(struct arena *a, const struct ex_env *env, struct str text,
     int32_t typmod, struct val *out)
 {
-	(void)env;
 	(void)typmod;
-	return int_in(a, &w8, text, out);
+	return int_in(a, env, &w8, text, out);
 }
 
 /* A negative one wraps, as strtoul has it: '-1' is 4294967295. */
@@ -112,7 +110,7 @@ oid_in_as(
 	struct str t = ex_trim(text);
 	struct width wide = {w->type, w->name, INT32_MIN, UINT32_MAX};
 
-	TRY(int_in(a, &wide, text, out));
+	TRY(int_in(a, NULL, &wide, text, out));
 	if (t.p[0] == '-' && out->u.i < 0)
 		out->u.i = (int64_t)(uint32_t)out->u.i;
 	return NULL;

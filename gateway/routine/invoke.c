@@ -1,6 +1,7 @@
 /* What surrounds the body of a routine: its activation, SECURITY DEFINER and
  * SET clauses. */
 #include "cluster/options.h"
+#include "expr/upgrade/compat.h"
 #include "gateway/plpgsql/call.h"
 #include "gateway/routine/invocation.h"
 #include "gateway/session/identity.h"
@@ -135,12 +136,25 @@ restore_settings(
 	return first;
 }
 
+/* Tables store the results of an immutable function, so these must not depend
+ * on the caller's compatibility level. */
+static struct str
+settings_of(struct gw_session *s, struct arena *a, const struct cl_routine *r)
+{
+	if (!gw_settings_derived(gw_session_settings(s))->compat_level ||
+	    r->volatility != CL_IMMUTABLE || !ex_routine_follows_level(r))
+		return r->settings;
+	return cl_options_set(
+	    a, r->settings, STR(EX_COMPAT_SETTING), STR("current"));
+}
+
 static struct err *
-run_with_settings(struct gw_invocation *in, struct arena *a, struct val *out)
+run_with_settings(struct gw_invocation *in, struct str settings,
+    struct arena *a, struct val *out)
 {
 	struct gw_session *s = in->session;
 	struct saved_setting *saved = NULL;
-	struct err *e = apply_settings(s, a, in->routine->settings, &saved);
+	struct err *e = apply_settings(s, a, settings, &saved);
 	struct err *restoring;
 
 	if (!e)
@@ -167,6 +181,7 @@ run_activation(struct gw_invocation *in, struct arena *a, struct val *out)
 	    .procedure = r->form == CL_PROCEDURE && !definer &&
 			 r->language == CL_LANGUAGE_PLPGSQL &&
 			 !r->settings.len};
+	struct str settings = settings_of(s, a, r);
 	struct gw_settings_span span;
 	uint32_t before = 0;
 	struct err *e;
@@ -175,8 +190,8 @@ run_activation(struct gw_invocation *in, struct arena *a, struct val *out)
 	gw_settings_span_begin(gw_session_settings(s), &span);
 	if (definer)
 		before = gw_identity_set_definer(s, r->owner);
-	e = r->settings.len ? run_with_settings(in, a, out)
-			    : run_body(in, a, out);
+	e = settings.len ? run_with_settings(in, settings, a, out)
+			 : run_body(in, a, out);
 	if (definer)
 		(void)gw_identity_set_definer(s, before);
 	gw_activation_end(s, &act);

@@ -1,6 +1,8 @@
 /* The hook through which expressions learn about the session's user types. */
 
 #include "cluster/hierarchy.h"
+#include "expr/upgrade/convert.h"
+#include "gateway/session/nested.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/tid_handles.h"
 #include "sql/bind/check.h"
@@ -93,6 +95,25 @@ level_ev(void *arg)
 	return gw_level(gw_session_worker(((struct gw_types *)arg)->session));
 }
 
+/* A routine that began before a raise of the level lacks the SET clause that
+ * the raise has added, so it keeps the level of its statement's catalog. */
+static uint32_t
+value_level_ev(void *arg)
+{
+	const struct gw_session *s = ((struct gw_types *)arg)->session;
+	const struct cl_catalog *c = gw_worker_catalog(s->w);
+	uint32_t wanted =
+	    s->settings ? gw_settings_derived(s->settings)->compat_level : 0;
+	uint32_t level;
+
+	for (const struct gw_activation *r = gw_nested_routine(s); r;
+	     r = r->outer)
+		if (r->stmt && r->stmt->catalog)
+			c = r->stmt->catalog;
+	level = ex_converted_level(c);
+	return wanted && wanted < level ? wanted : level;
+}
+
 static bool
 has_cast_ev(void *arg, uint32_t from, uint32_t to)
 {
@@ -135,6 +156,7 @@ gw_types_new(struct gw_session *s)
 	    .has_cast = has_cast_ev,
 	    .cast = cast_ev,
 	    .level = level_ev,
+	    .value_level = value_level_ev,
 	    .arg = t};
 	t->session = s;
 	t->domains = sql_domains_new(s->arena);

@@ -1,5 +1,6 @@
 #include "gateway/settings/settings_int.h"
 
+#include <stdlib.h>
 #include <strings.h>
 #include <xxhash.h>
 
@@ -323,6 +324,8 @@ derive(struct gw_settings *s)
 	d->consistency = now(s, "skaidb.consistency");
 	d->replica = strcmp(now(s, "session_replication_role"), "replica") == 0;
 	d->row_security = on(s, "row_security");
+	d->compat_level =
+	    (uint32_t)strtoul(now(s, SQL_COMPATIBILITY_SETTING), NULL, 10);
 	d->pushdown = on(s, "skaidb.pushdown") && nodes_agree(&d->ex);
 	derive_planning(s, d);
 	d->trace = on(s, "skaidb.trace");

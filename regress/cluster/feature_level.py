@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""Routines, triggers, policies, partitions and materialized views need feature
-level 8. Zones, self-repair, RESTORE and the new kinds of backup need level 9."""
+"""What each feature level refuses, and what raising it does to stored data."""
+import re
 import tempfile
+from contextlib import closing
 from pathlib import Path
 
 from lib import Cluster, main
@@ -59,7 +60,7 @@ def a_role_keeps_the_names_that_it_used_below_level_10():
             cluster.settings = {}
             cluster.start()
             cluster.wait_works()
-            wait_for(lambda: not cluster.refusal("alter cluster set feature level 10"),
+            wait_for(lambda: not cluster.refusal("alter cluster set feature level 11"),
                      60, "the feature level is raised")
             cluster.query("alter role maker login")
             cluster.query("set role maker; create domain circle as text")
@@ -168,7 +169,7 @@ def the_stored_forms_of_postgresql_17_need_level_10():
         cluster.stop()
         cluster.settings = {}
         cluster.start()
-        wait_for(lambda: not cluster.refusal("alter cluster set feature level 10"), 60,
+        wait_for(lambda: not cluster.refusal("alter cluster set feature level 11"), 60,
                  "the feature level is raised")
         for sql in statements:
             cluster.query(sql)
@@ -294,6 +295,175 @@ def the_features_of_level_9_are_listed_and_refused_until_the_level_is_raised():
         for _, sql in statements:
             cluster.query(sql)
         equal(cluster.query("table u"), [(1,)])
+
+
+# Each table reaches number() in another way. At level 9, '1_0' is no number.
+STORED_RESULTS = """
+    create function number(t text) returns int language plpgsql immutable as
+        'begin return t::int; exception when data_exception then return -1; end';
+    create function unused(t text) returns int language plpgsql immutable as
+        'begin return t::int; exception when data_exception then return -1; end';
+    create function indirect(t text) returns int language plpgsql immutable as
+        'begin return NUMBER(t); end';
+    create operator ## (rightarg = text, function = number);
+    create domain word as text check (## value < 0);
+    create type pair as (n int, w word);
+    create table indexed (t text); create index on indexed (indirect(t));
+    create table partial (t text); create index on partial (t) where number(t) > 0;
+    create table clash (t text); create unique index on clash (number(t));
+    create table sound (t text check (number(t) > 0));
+    create index on sound (number(t));
+    create table checked (t text check (number(t) < 0));
+    create table heir () inherits (checked);
+    create table nested (p pair[]);
+    create table derived (t text, n int generated always as (number(t)) stored);
+    create table parted (t text) partition by list (number(t));
+    create table words partition of parted for values in (-1);
+    create table tens partition of parted for values in (10);
+    insert into indexed values ('10'), ('1_0'); insert into partial table indexed;
+    insert into clash table indexed; insert into derived table indexed;
+    insert into parted table indexed; insert into sound values ('10');
+    insert into heir values ('1_0');
+    insert into nested values (array[(1, '1_0')::pair])"""
+LOOKUPS = ("indexed where indirect(t) = 10", "partial where number(t) > 0 and t > ''",
+           "clash where number(t) = 10", "parted where number(t) = 10")
+INVALID = """select indexrelid::regclass::text from pg_index where not indisvalid
+    union select conname from pg_constraint where not convalidated order by 1"""
+NAMED = """select distinct split_part(objects, '.', 2) from skaidb.events
+    where command = 'UPGRADE' order by 1"""
+LEFT_INVALID = ["checked_t_check", "clash_number_idx", "word_check"]
+
+
+def column(cluster, sql):
+    return [row[0] for row in cluster.query(sql)]
+
+
+def lookups_find(cluster, n, use=""):
+    for lookup in LOOKUPS:
+        equal(column(cluster, f"{use} set enable_seqscan = off; "
+                     f"select count(*) from {lookup}"), [n], lookup)
+
+
+def store_as_0_4_0_left_it(cluster):
+    cluster.query("set skaidb.compatibility_level = 9;" + STORED_RESULTS)
+    cluster.query("alter function number reset all")
+
+
+def raise_level(cluster):
+    """Returns the warnings."""
+    wait_for(lambda: all(11 in row for row in cluster.query("show cluster")), 60,
+             "the nodes have announced their level")
+    with closing(cluster.connect()) as link:
+        link.cursor().execute("alter cluster set feature level 11")
+        return "".join(link.notices)
+
+
+@claim
+def stored_results_keep_their_meaning_in_a_raise_and_in_a_restore():
+    with (tempfile.TemporaryDirectory() as folder,
+          Source(0, groups=1, feature_level="9") as cluster):
+        cluster.query(STORED_RESULTS)
+        cluster.query(f"backup to '{folder}/b'")
+        restart(cluster, SKAIDB_FEATURE_LEVEL="0")
+        wait_for(lambda: not cluster.refusal("select '1_0'::int"), 60, "the raise")
+        cluster.query(f"restore database postgres from '{folder}/b' as copy")
+        cluster.query(STORED_RESULTS.split(";\n")[0].replace("create",
+                                                             "create or replace"))
+        for use in ("", "use copy;"):
+            lookups_find(cluster, 1, use)
+            equal(cluster.query(use + "select number('1_0'), unused('1_0')"),
+                  [(-1, 10)])
+            equal(cluster.query(use + "update checked set t = t"), 1)
+            equal(column(cluster, use + INVALID), [])
+        equal(column(cluster, NAMED), ["number"])
+
+        cluster.query("create view newer as select '1_0'::int")
+        old = "set skaidb.compatibility_level = 9; select "
+        for sql, state in (("t::int from indexed", "22P02"),
+                           ("'0x1F'::numeric", "22P02"),
+                           ("timestamp 'infinity' - timestamp 'epoch'", "22008")):
+            equal(cluster.refusal(old + sql).pgcode, state)
+        equal(cluster.query(old + """unused('1_0'),
+            json_value('"1_0"', '$' returning int), (table newer)"""), [(10, 10, 10)])
+
+
+@claim
+def level_11_rebuilds_or_names_what_level_10_has_invalidated():
+    with (tempfile.TemporaryDirectory() as folder,
+          Source(2, groups=1, feature_level="10") as cluster):
+        store_as_0_4_0_left_it(cluster)
+        lookups_find(cluster, 1)
+        cluster.query(f"backup to '{folder}/b'")
+        restart(cluster, SKAIDB_FEATURE_LEVEL="0")
+        left = ["clash", "derived", "heir", "nested", "parted"]
+        equal(sorted(re.findall(r'"public.(\w+)"', raise_level(cluster))), left)
+        equal(column(cluster, NAMED), sorted(left + ["indexed", "partial"]))
+        equal(column(cluster, INVALID), LEFT_INVALID)
+        lookups_find(cluster, 2)
+        check("indexed_indirect_idx" in str(cluster.query(
+            "set enable_seqscan = off; explain select from " + LOOKUPS[0])), "no index")
+
+        for sql in ("delete from clash where t = '1_0'", "reindex table clash",
+                    "update parted set t = t", "update derived set t = t",
+                    "delete from heir", "delete from nested",
+                    *(f"reindex (verify) table {table}" for table in left)):
+            cluster.query(sql)
+        equal(raise_level(cluster), "")
+
+        cluster.query(f"restore database postgres from '{folder}/b' as copy")
+        wait_for(lambda: column(cluster, "use copy;" + INVALID) == LEFT_INVALID, 60,
+                 "the copy is verified")
+        lookups_find(cluster, 2, "use copy;")
+
+
+@claim
+def a_verification_continues_after_a_crash_and_ignores_other_differences():
+    with Source(1, groups=1, feature_level="10") as cluster:
+        cluster.query("""create table gate (); create schema far;
+            create function far.one() returns int language sql return 1;
+            create function slow(t text) returns int language plpgsql immutable as $$
+            begin
+                perform pg_sleep(600) from gate;
+                return one();
+            exception when undefined_function then return 0; end $$;
+            set search_path = public, far;
+            create table first (t text check (slow(t) = 1));
+            create index on first (slow(t)); insert into first values ('a')""")
+        store_as_0_4_0_left_it(cluster)
+        cluster.query("insert into gate default values")
+        restart(cluster, SKAIDB_FEATURE_LEVEL="0")
+        wait_for(lambda: cluster.query("""select from pg_stat_activity where
+            application_name = 'upgrade' and wait_event = 'PgSleep'"""), 60, "a scan")
+        check("indexed_indirect_idx" in column(cluster, INVALID), "valid too early")
+        lookups_find(cluster, 2)
+        cluster.query("delete from gate")
+        for process in cluster.gateways + cluster.nodes:
+            process.kill()
+        for process in cluster.nodes + cluster.gateways:
+            process.start()
+        wait_for(lambda: not cluster.refusal("select 1"), 60, "the restart")
+        wait_for(lambda: column(cluster, INVALID) == LEFT_INVALID, 90, "the end")
+        lookups_find(cluster, 2)
+        check("first" in column(cluster, NAMED), "the table is not named")
+        equal(column(cluster, "set search_path = public, far; set enable_seqscan = off;"
+                     "select t from first where slow(t) = 1"), ["a"])
+
+
+@claim
+def a_conversion_covers_open_transactions_and_more_than_one_batch():
+    with Source(2, groups=1, feature_level="9") as cluster:
+        for i in range(12):
+            cluster.query(f"""create function f{i}(t text) returns bool language plpgsql
+                as 'begin return t::int < 0; exception when others then return true;
+                end -- {"x" * 200000}'; create table t{i} (t text check (f{i}(t)))""")
+        restart(cluster, SKAIDB_FEATURE_LEVEL="0")
+        with closing(cluster.connect()) as link:
+            link.cursor().execute("begin;" + STORED_RESULTS)
+            check("in the background" in raise_level(cluster), "no warning")
+            link.cursor().execute("insert into heir values ('2_0'); commit")
+        wait_for(lambda: not cluster.refusal("select '1_0'::int"), 60, "the conversion")
+        equal(column(cluster, "select count(proconfig) from pg_proc"), [13])
+        lookups_find(cluster, 1)
 
 
 main()

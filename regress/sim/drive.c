@@ -188,11 +188,6 @@ upgrade(struct client *c)
 		return;
 	f->upgraded = true;
 	admin.pg = NULL;
-	/* The manual asks for this: a commit of level 2 has no timestamp, so a
-	 * snapshot can miss its unresolved parts (known-issues.md). */
-	while (
-	    client_insist(&admin, &r, "TABLE skaidb.transactions") && r.n_rows)
-		client_sleep(c, POLL);
 	for (uint32_t i = 0; i < f->conf.nodes; i++)
 		fleet_restart_node(&f->nodes[i]);
 	(void)client_insist(

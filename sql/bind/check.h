@@ -53,6 +53,9 @@ struct sql_validation {
 	const struct cl_table *table;
 	const struct cl_column *column;
 	const struct expr *condition;
+	/* If set, it gets each row instead, with the computed columns. */
+	struct err *(*visit)(void *arg, const struct ex_ctx *row);
+	void *arg;
 };
 struct err *sql_validate_rows(struct arena *a, const struct sql_env *env,
     struct sql_source *src, const struct sql_validation *v, bool *violated);

@@ -5,9 +5,10 @@
 #ifndef SQL_BIND_COMPATIBILITY_H
 #define SQL_BIND_COMPATIBILITY_H
 
+#include "expr/upgrade/compat.h"
 #include "sql/sql.h"
 
-#define SQL_COMPATIBILITY_SETTING "skaidb.compatibility_level"
+#define SQL_COMPATIBILITY_SETTING EX_COMPAT_SETTING
 
 /* Releases, by their feature level. */
 enum sql_release { SQL_RELEASE_2 = 2, SQL_RELEASE_8 = 8, SQL_RELEASE_9 = 9 };

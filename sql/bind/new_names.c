@@ -6,6 +6,7 @@
 #include "expr/name_settings.h"
 #include "expr/resolve_parts.h"
 #include "expr/routines.h"
+#include "expr/upgrade/convert.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/routine/call.h"
@@ -36,10 +37,9 @@ keeps(
     const struct sql_env *env, uint32_t owner, struct str name, uint32_t level)
 {
 	const struct cl_catalog *c = env->catalog;
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 	const struct cl_role *r = cl_catalog_role(c, owner);
 
-	return (cluster && cluster->level < level) ||
+	return ex_converted_level(c) < level ||
 	       cl_role_is_member(c, owner, env->role) ||
 	       owner == code_owner(env) ||
 	       (r && env->role && ex_role_had_name(r, name, level)) ||

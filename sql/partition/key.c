@@ -207,6 +207,7 @@ sql_part_key_bind(struct arena *a, const struct sql_env *env,
 	    NEW_N(a, struct expr *, row->n_args),
 	    NEW_N(a, struct expr *, row->n_args),
 	    NEW_N(a, uint32_t, row->n_args), false, false};
+	out->outdated = cl_table_distrusts(t, CL_RESULT_PARTITIONS);
 	for (uint32_t i = 0; i < out->n; i++)
 		TRY(bind_element(&c, t, layout, out, i));
 	return NULL;

@@ -95,7 +95,8 @@ place_computed(struct placing *p, uint32_t id, struct expr **out)
 
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		ids[i] = t->columns[i].id;
-	if (p->x->plan->calls_routines)
+	if (p->x->plan->calls_routines &&
+	    !cl_table_distrusts(t, CL_RESULT_INDEXES))
 		TRY(sql_computed_bind(p->arena, p->x->env, t, id, &e));
 	if (e)
 		TRY(sql_expr_rewrite(p->arena, sql_fold(p->x, e), &how, out));

@@ -1,6 +1,8 @@
 #include "sql/routine/literal_input.h"
 
 #include "base/guard.h"
+#include "expr/level.h"
+#include "expr/upgrade/compat.h"
 #include "expr/user_type.h"
 #include "expr/xml/xml.h"
 #include "sql/bind/stored.h"
@@ -38,15 +40,19 @@ begin(struct substitution *s, const struct sql_env *env, uint32_t type)
 {
 	bool stored = env->stored && !env->stored->recording;
 	bool inlined = env->body && env->body->budget;
+	bool calls =
+	    (stored || inlined) && sql_type_calls_routines(env->catalog, type);
+	/* A stored literal means the same at every compatibility level. */
+	bool lowered = stored && !ex_values_have(EX_FORMER_VALUES + 1);
 
-	s->session =
-	    (stored || inlined) && sql_type_calls_routines(env->catalog, type)
-		? ex_user_types()
-		: NULL;
+	s->session = calls || lowered ? ex_user_types() : NULL;
 	if (!s->session)
 		return;
 	s->hook = *s->session;
-	s->hook.check_domain = stored ? accept_ev : refuse_ev;
+	if (lowered)
+		s->hook.value_level = NULL;
+	if (calls)
+		s->hook.check_domain = stored ? accept_ev : refuse_ev;
 	/* No guard may unwind past the hook, which is on the stack. */
 	s->guard = guard_suspend();
 	ex_user_types_use(&s->hook);

@@ -8,10 +8,8 @@
 #include "cluster/event_log.h"
 #include "cluster/row.h"
 #include "cluster/succession.h"
-#include "cluster/templates.h"
-#include "expr/index_libraries.h"
-#include "expr/new_names.h"
 #include "expr/text/locale.h"
+#include "expr/upgrade/convert.h"
 #include "storage/member/bootstrap.h"
 #include "storage/member/seeds.h"
 #include "storage/member/successor.h"
@@ -883,19 +881,14 @@ static void
 raise_level_alone(struct arena *a, struct cl_ddl *d, const struct cl_catalog *c,
     const struct cl_member *own, uint32_t level)
 {
-	struct cl_object cluster = *cl_find(c, CL_CLUSTER, 0);
 	size_t at = 0;
 
 	(void)cl_each(c, CL_MEMBER, &at);
 	if (cl_each(c, CL_MEMBER, &at) || level <= own->level ||
-	    cluster.u.cluster.level != own->level)
+	    cl_catalog_cluster(c)->level != own->level)
 		return;
-	cl_ddl_in_turn(d); /* conflicts with a node that joins */
-	ex_index_record_libraries(d, c, level);
-	ex_new_names_record(a, d, c, level);
-	cl_ddl_create_templates(d, c, level);
-	cluster.u.cluster.level = level;
-	cl_ddl_replace(d, &cluster);
+	/* This takes its turn, so it conflicts with a node that joins. */
+	(void)ex_raise_level(a, d, level);
 }
 
 struct err *

@@ -591,6 +591,37 @@ prepared_parts_and_their_locks_outlive_a_crash(void)
 	nr_stop(&nr);
 }
 
+static void
+resolve_without_timestamp(struct rig *r)
+{
+	const struct cl_table *t;
+	struct cl_proposed out;
+	struct cl_prepare m;
+	cl_stamp prepared;
+	int64_t ids[2];
+
+	(void)r;
+	nr_node(&nr);
+	t = nr_table(&nr, "t");
+	pick_ids(t, ids, 2);
+	m = prepare_of(t, ids, "old");
+	MUST(prepare(&m, &out) == CL_APPLIED);
+	prepared = group_of(t, ids[0])->last_stamp;
+	resolve(&m, CL_COMMIT);
+	CHECK(NR_DO(&nr, .table = t, .id = ids[0], .v = "new",
+		  .cond = CL_COND_STAMP, .arg = prepared) == CL_APPLIED);
+	nr_node_stop(&nr);
+}
+
+/* Otherwise a snapshot between the two entries would miss the row. */
+static void
+a_commit_without_a_timestamp_gets_that_of_its_part(void)
+{
+	nr_start(&nr, RIG_MEM, SLOTS);
+	rig_run(&nr.r, resolve_without_timestamp);
+	nr_stop(&nr);
+}
+
 /* ---- tables that leave ---- */
 
 static void
@@ -809,6 +840,8 @@ CU_MAIN("commit",
 	a_reader_waits_and_a_younger_transaction_does_not},
     {"prepared_parts_and_their_locks_outlive_a_crash",
 	prepared_parts_and_their_locks_outlive_a_crash},
+    {"a_commit_without_a_timestamp_gets_that_of_its_part",
+	a_commit_without_a_timestamp_gets_that_of_its_part},
     {"that_a_table_has_left_is_said_by_who_knows",
 	that_a_table_has_left_is_said_by_who_knows},
     {"a_group_stays_until_no_part_needs_it_and_is_gone_for_good",

@@ -204,6 +204,12 @@ next_resolve(const struct st_group *g, const struct cl_resolve *m,
 		e->committed = m->committed;
 	if (e->committed && e->committed < st_txns_prepared_at(x))
 		e->committed = st_txns_prepared_at(x);
+	/* A commit from before CL_FEATURE_SNAPSHOTS has no timestamp. That of
+	 * this entry would hide its rows from the snapshots that wait for it.
+	 */
+	if (m->outcome == CL_COMMIT && !e->committed &&
+	    st_has_snapshots(g->node) && !mutate("old_commit_stamped_late"))
+		e->committed = st_txns_prepared_at(x);
 	if (x)
 		e->upto =
 		    st_txns_step(x, step_bytes(g, x, m->outcome == CL_COMMIT));

@@ -2,10 +2,8 @@
  * joining (storage/join.c). */
 #include "gateway/schema/ddl_int.h"
 
-#include "cluster/templates.h"
 #include "cluster/zones.h"
-#include "expr/index_libraries.h"
-#include "expr/new_names.h"
+#include "expr/upgrade/convert.h"
 #include "gateway/system/skaidb/facts.h"
 
 static struct err *
@@ -177,11 +175,10 @@ decide_level(struct gw_change *ch, void *arg)
 	TRY(check_objects(ch, *level));
 	if (*level < CL_FEATURE_MOVES && *level < o.u.cluster.level)
 		TRY(check_logs(ch));
-	ex_index_record_libraries(ch->ddl, ch->catalog, *level);
-	ex_new_names_record(ch->arena, ch->ddl, ch->catalog, *level);
-	cl_ddl_create_templates(ch->ddl, ch->catalog, *level);
-	o.u.cluster.level = *level;
-	cl_ddl_replace(ch->ddl, &o);
+	(void)ex_raise_level(ch->own, ch->ddl, *level);
+	/* ROLLBACK does not undo the level, so it must not undo the conversion.
+	 * Beside uncommitted definitions, the upgrader repeats that anyway. */
+	ch->unchecked = !cl_kind_count(ch->stored, CL_PENDING);
 	return NULL;
 }
 

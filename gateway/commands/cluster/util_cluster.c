@@ -3,6 +3,7 @@
 #include "cluster/dead_nodes.h"
 #include "cluster/entry_table.h"
 #include "gateway/commands/cluster/cluster.h"
+#include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/schema/ddl.h"
 #include "gateway/schema/sharding.h"
@@ -250,7 +251,7 @@ gw_util_cluster(struct gw_session *s, struct gw_portal *p)
 	case SQL_CLUSTER_ADD_NODE:
 		return add_node(p, c);
 	case SQL_CLUSTER_FEATURE_LEVEL:
-		return gw_ddl_level(&p->stmt, p->arena, c->level);
+		return gw_upgrade_raise(p, c->level);
 	}
 	UNREACHABLE();
 }

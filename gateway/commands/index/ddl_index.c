@@ -109,7 +109,8 @@ gw_is_constraint(
 			return true;
 	return cl_find_name(ch->catalog, CL_FOREIGN, t->id, name) ||
 	       gw_checks_find(t->checks, t->n_checks, name) ||
-	       (cl_table_has_key(t) && str_eq(t->pkey_name, name));
+	       (cl_table_has_key(t) &&
+		   (str_eq(t->pkey_name, name) || str_eq(t->pkey_alias, name)));
 }
 
 struct err *

@@ -12,6 +12,7 @@
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/commands/target.h"
+#include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/session/identity.h"
@@ -24,7 +25,7 @@
 
 struct reindexing {
 	struct gw_portal *p;
-	bool verbose, concurrently;
+	bool verbose, concurrently, verify;
 	uint32_t only; /* the OID of the one index to replace; 0: all */
 };
 
@@ -41,6 +42,8 @@ read_options(struct reindexing *x, const struct sql_options *options)
 			TRY(sql_option_bool(a, o, &x->verbose));
 		} else if (strcmp(o->name, "concurrently") == 0) {
 			TRY(sql_option_bool(a, o, &x->concurrently));
+		} else if (strcmp(o->name, "verify") == 0) {
+			TRY(sql_option_bool(a, o, &x->verify));
 		} else if (strcmp(o->name, "tablespace") == 0) {
 			TRY(sql_option_text(a, o, &tablespace));
 			TRY(gw_check_tablespace(a, tablespace));
@@ -267,6 +270,8 @@ reindex_named_table(struct reindexing *x, const struct sql_name *name)
 		return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
 		    "\"%s\" is not a table or materialized view", name->name);
 	TRY(gw_target_must_maintain(p, &(struct gw_target){.object = o}));
+	if (x->verify)
+		return gw_upgrade_verify(p, &o->u.table);
 	if (!cl_table_has_key(&o->u.table) &&
 	    !cl_index_each(p->env.catalog, o->id, &at))
 		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
@@ -333,6 +338,9 @@ reindex_object(struct reindexing *x)
 	const struct cl_object *db =
 	    cl_find(p->env.catalog, CL_DATABASE, p->env.database);
 
+	if (x->verify && r->object != SQL_OBJ_TABLE)
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "VERIFY is supported only by REINDEX TABLE");
 	if (r->object == SQL_OBJ_INDEX)
 		return reindex_index(x, &r->name);
 	if (r->object == SQL_OBJ_TABLE)

@@ -5,6 +5,7 @@
 
 #include "base/mutate.h"
 #include "expr/datetime/datetime.h"
+#include "expr/upgrade/convert.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/schema/pending.h"
@@ -187,6 +188,22 @@ fence(struct gw_restore *r)
 	    "A shard's leader did not confirm the restored rows.");
 }
 
+/* The copies pass the levels that the cluster's own objects have passed. */
+static struct err *
+convert(struct gw_change *ch, void *restore)
+{
+	const struct gw_restore *r = restore;
+	struct map *ids = map_new(ch->own);
+	struct gw_restore_item *item;
+
+	for (uint32_t at = 0; (item = gw_restore_next(r, &at));)
+		map_put(ids, MAP_KEY(&item->id), item);
+	ch->nothing = !ex_convert_copies(
+	    ch->own, ch->ddl, ex_converted_level(r->source), ids);
+	ch->held = true;
+	return NULL;
+}
+
 static struct err *
 copy(struct gw_restore *r)
 {
@@ -206,6 +223,7 @@ copy(struct gw_restore *r)
 	TRY(gw_restore_await_groups(r));
 	TRY(gw_restore_load(r));
 	TRY(fence(r));
+	TRY(change(r, convert));
 	TRY(change(r, gw_restore_default_privileges));
 	return gw_restore_record(r);
 }

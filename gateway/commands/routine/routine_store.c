@@ -1,5 +1,6 @@
 /* The catalog change that creates or replaces a routine. */
 #include "cluster/options.h"
+#include "expr/upgrade/compat.h"
 #include "gateway/commands/routine/routine.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
@@ -105,6 +106,20 @@ may_replace(
 	return e;
 }
 
+/* A script that defines a function again must not change its stored results. */
+static void
+fix_level(
+    struct gw_portal *p, const struct cl_object *old, struct cl_routine *f)
+{
+	uint32_t level = old ? ex_routine_level(&old->u.routine) : 0;
+
+	if (!old && f->volatility == CL_IMMUTABLE)
+		level = gw_settings_derived(gw_session_settings(p->session))
+			    ->compat_level;
+	if (level && f->form == CL_FUNCTION && ex_routine_follows_level(f))
+		ex_routine_set_level(p->arena, f, level);
+}
+
 static struct err *
 decide_store(struct gw_change *ch, void *arg)
 {
@@ -123,6 +138,7 @@ decide_store(struct gw_change *ch, void *arg)
 	} else if (!sql_prefers_user_objects(&env)) {
 		TRY(sql_member_name_free(ch->arena, ch->catalog, &o));
 	}
+	fix_level(x->p, old, f);
 	o.id = f->id = old ? old->id : cl_ddl_ids_in(ch->ddl, f->schema, 1);
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
 	if (old) {

@@ -356,6 +356,7 @@ rename_key(struct gw_altering *x, void *arg)
 
 	TRY(gw_key_name_free(x->ch, x->table, r->name));
 	x->table->pkey_name = r->name;
+	x->table->pkey_alias = STR_NONE;
 	x->changed = true;
 	return NULL;
 }

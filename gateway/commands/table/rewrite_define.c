@@ -505,6 +505,11 @@ gw_rewrite_create(
 	r->id = t->id = o.id = cl_ddl_ids_in(ch->ddl, old->id, GW_TABLE_IDS);
 	t->oid = t->row_type = 0;
 	t->pkey_name = STR_NONE;
+	if (r->drops_key)
+		t->pkey_alias = STR_NONE;
+	/* The copy computes its index keys again. */
+	t->unverified &= ~CL_RESULT_INDEXES;
+	t->outdated &= ~CL_RESULT_INDEXES;
 	o.unnamed = true;
 	cl_ddl_create(ch->ddl, &o);
 	TRY(rebind_statistics(ch, r, t));

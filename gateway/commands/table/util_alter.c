@@ -82,7 +82,9 @@ adds_row_key(const struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 static bool
 is_row_key(const struct gw_alter_run *x, const char *name)
 {
-	return cl_table_has_key(x->t) && str_eq(x->t->pkey_name, str_c(name));
+	return cl_table_has_key(x->t) &&
+	       (str_eq(x->t->pkey_name, str_c(name)) ||
+		   str_eq(x->t->pkey_alias, str_c(name)));
 }
 
 /* The constraint's index; NULL: there is none of that name. */
@@ -1003,7 +1005,7 @@ rename_constraint(struct gw_portal *p)
 	i = find_unique(&x, r->part);
 	if (i)
 		return gw_ddl_rename_index(&p->stmt, x.a, i->id, key.name);
-	if (cl_table_has_key(x.t) && str_eq(x.t->pkey_name, str_c(r->part)))
+	if (is_row_key(&x, r->part))
 		return gw_ddl_alter_table(&p->stmt, x.a, x.t->id, &one, 1);
 	return ERR(x.a, ERRCODE_UNDEFINED_OBJECT,
 	    "constraint \"%s\" for table \"%.*s\" does not exist", r->part,

@@ -293,7 +293,7 @@ validate(struct gw_portal *p, const struct cl_type *t, const struct cl_check *c)
 		    sql_domain_table(p->arena, &t->base), c, &condition));
 	for (uint32_t i = 0; i < n; i++) {
 		struct sql_validation v = {
-		    &tables[i]->u.table, NULL, condition};
+		    .table = &tables[i]->u.table, .condition = condition};
 
 		TRY(validate_table(p, &env, t->id, &v));
 	}

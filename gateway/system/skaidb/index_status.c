@@ -7,6 +7,7 @@
 
 #include "base/map.h"
 #include "expr/index_libraries.h"
+#include "sql/define/computed.h"
 
 struct reports {
 	struct arena *arena; /* a root; NULL before the first */
@@ -132,7 +133,17 @@ gw_index_status(
     const struct gw_worker *w, struct arena *a, const struct cl_index *x)
 {
 	const struct err *mismatch = ex_index_check_libraries(a, x);
+	const struct cl_table *t =
+	    cl_catalog_table(gw_worker_catalog(w), x->table);
 
+	if (x->state == CL_INDEX_PUBLIC && t && sql_index_is_computed(x) &&
+	    cl_table_distrusts(t, CL_RESULT_INDEXES))
+		return t->unverified & CL_RESULT_INDEXES
+			   ? (struct gw_index_status){CL_INDEX_BUILDING,
+				 STR_NONE}
+			   : (struct gw_index_status){CL_INDEX_FAILED,
+				 STR("it has keys of an earlier feature level, "
+				     "and needs REINDEX")};
 	if (x->state == CL_INDEX_PUBLIC && mismatch)
 		return (struct gw_index_status){
 		    CL_INDEX_FAILED, str_c(mismatch->message)};

@@ -6,6 +6,7 @@
 #include "gateway/kv/forward.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/system/skaidb/facts.h"
+#include "gateway/system/skaidb/open_commits.h"
 #include "gateway/system/skaidb/pages.h"
 #include "gateway/system/skaidb/virtual_int.h"
 #include "gateway/worker/access.h"
@@ -99,6 +100,32 @@ name_of(struct arena *a, const struct cl_txn_info *t)
 	    EX_TEXT, str_c(arena_printf(a, "%u.%u.%u-%llx-%u", t->txn_placement,
 			 t->txn_slot, t->txn_epoch,
 			 (unsigned long long)t->txn_stamp, t->txn_member)));
+}
+
+struct err *
+gw_await_open_commits(struct gw_stmt *s, struct arena *a, uint64_t limit_us)
+{
+	uint64_t until_us = world_mono_us(s->worker->world) + limit_us;
+	struct arena *own = arena_new(a, "commits");
+	cl_stamp last = 0; /* of those that the first round has found */
+	bool open = true;
+
+	for (unsigned round = 1; open; round++) {
+		struct txns facts;
+
+		TRY(ask(s, own, false, &facts));
+		if (round == 1 && facts.n)
+			last = facts.items[facts.n - 1].txn_stamp;
+		open = false;
+		for (uint32_t i = 0; i < facts.n; i++)
+			open |= facts.items[i].state == CL_TXN_PREPARED &&
+				facts.items[i].txn_stamp <= last;
+		arena_reset(own);
+		gw_stmt_progress(s);
+		open = open && world_mono_us(s->worker->world) < until_us &&
+		       gw_stmt_backoff(s, round);
+	}
+	return gw_stmt_check(s, a);
 }
 
 /* ---- skaidb.transactions ---- */

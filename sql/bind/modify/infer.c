@@ -305,7 +305,8 @@ find_indexes(struct inferring *x, struct sql_arbiters *out)
 static struct err *
 find_constraint(struct inferring *x, struct sql_arbiters *out)
 {
-	out->pkey = str_eq(x->t->pkey_name, str_c(x->oc->constraint));
+	out->pkey = str_eq(x->t->pkey_name, str_c(x->oc->constraint)) ||
+		    str_eq(x->t->pkey_alias, str_c(x->oc->constraint));
 	if (!out->pkey)
 		TRY(find_indexes(x, out));
 	if (!out->pkey && !out->n && !sql_needs_arbiter(x->b->env))

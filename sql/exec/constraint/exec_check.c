@@ -6,6 +6,7 @@
 #include "sql/define/column_expr.h"
 #include "sql/define/computed.h"
 #include "sql/exec/exec_int.h"
+#include "sql/routine/computed_column.h"
 
 /* ---- rows that are written ---- */
 
@@ -216,7 +217,7 @@ validate_row(struct validating *v, const struct val *vals, bool *violated)
 {
 	const struct cl_table *t = v->what->table;
 
-	if (!v->what->condition) {
+	if (!v->what->condition && !v->what->visit) {
 		*violated = vals[0].null;
 		return NULL;
 	}
@@ -226,6 +227,8 @@ validate_row(struct validating *v, const struct val *vals, bool *violated)
 
 		v->row[v->what->column ? 0 : c - t->columns] = vals[i];
 	}
+	if (v->what->visit)
+		return v->what->visit(v->what->arg, &v->ctx);
 	return sql_check_test(&v->ctx, v->what->condition, violated);
 }
 
@@ -265,7 +268,10 @@ sql_validate_rows(struct arena *a, const struct sql_env *env,
 	    .n_row = t->n_columns};
 	for (const struct cl_column *c = t->columns;
 	     c < t->columns + t->n_columns; c++)
-		if (what->column ? c == what->column : sql_column_visible(c))
+		if (what->column
+			? c == what->column
+			: sql_column_visible(c) ||
+			      (what->visit && sql_column_is_computed(t, c)))
 			ids[v.request.n_columns++] = c->id;
 	TRY(src->ops->scan_open(src, a, &v.request, &v.scan));
 	e = validate_scan(&v, violated);

@@ -1,0 +1,270 @@
+#include "expr/upgrade/convert.h"
+
+#include "base/map.h"
+#include "cluster/catalog_kind.h"
+#include "cluster/catalog_link.h"
+#include "cluster/event_log.h"
+#include "cluster/templates.h"
+#include "expr/index.h"
+#include "expr/index_libraries.h"
+#include "expr/new_names.h"
+#include "expr/text/collation.h"
+#include "expr/upgrade/compat.h"
+#include "expr/upgrade/reach.h"
+
+/* Keeps one change well within the size of a log entry. */
+#define BATCH_BYTES (1u << 20)
+#define STEM_MAX    52u /* leaves room for a number in a name */
+
+struct conversion {
+	struct arena *arena;
+	struct cl_ddl *ddl;
+	const struct map *only; /* NULL: all objects, in batches */
+	uint32_t from, to;
+	uint32_t level; /* of the running step */
+
+	/* Both include the changes of the earlier steps. */
+	const struct cl_catalog *catalog;
+	struct ex_reach *reach; /* NULL until a step needs it */
+};
+
+static struct str
+label_of(const struct cl_catalog *c, enum cl_kind kind, uint32_t id)
+{
+	const struct cl_object *o = cl_find(c, kind, id);
+
+	return o ? cl_object_label(o) : STR("");
+}
+
+void
+ex_upgrade_log(struct arena *a, struct cl_ddl *d, const struct cl_catalog *c,
+    const struct cl_object *o, const char *what)
+{
+	struct str schema = label_of(c, CL_SCHEMA, cl_object_parent_id(o));
+	const struct cl_logged_event event = {.category = CL_EVENT_JOB,
+	    .command = STR("UPGRADE"),
+	    .objects =
+		str_c(arena_printf(a, "%s %.*s.%.*s", cl_kind_name(o->kind),
+		    STR_FMT(schema), STR_FMT(cl_object_label(o)))),
+	    .statement = str_c(what),
+	    .database = label_of(c, CL_DATABASE, cl_object_database(c, o))};
+
+	(void)cl_ddl_log(d, &event);
+}
+
+/* Copies are new objects, and their statement has its own event. */
+static void
+report(struct conversion *x, const struct cl_object *o, const char *what)
+{
+	if (!x->only)
+		ex_upgrade_log(x->arena, x->ddl, x->catalog, o, what);
+}
+
+static const struct ex_reach *
+reach_of(struct conversion *x)
+{
+	if (!x->reach)
+		x->reach = ex_reach_new(x->arena, x->catalog);
+	return x->reach;
+}
+
+/* ---- the steps ---- */
+
+static bool
+record_libraries(struct conversion *x, struct cl_object *o)
+{
+	struct cl_index *index = &o->u.index;
+
+	if (x->from < CL_FEATURE_INVERTED_INDEXES ||
+	    !ex_index_is_stored(index) || index->term_libraries.len)
+		return false;
+	index->term_libraries = ex_index_libraries(x->arena, index);
+	return index->term_libraries.len;
+}
+
+/* Which keys have a collation is known only to the binder. */
+static bool
+record_icu(struct conversion *x, struct cl_object *o)
+{
+	struct cl_partitioning *p = &o->u.table.partitioning;
+
+	(void)x;
+	if (!p->strategy || p->icu_version)
+		return false;
+	p->icu_version = (uint32_t)ex_icu_version();
+	return true;
+}
+
+static bool
+keep_name(struct conversion *x, struct cl_object *o)
+{
+	ex_new_name_record(x->arena, x->ddl, x->catalog, o, x->level);
+	return false;
+}
+
+/* A procedure with a SET clause could no longer commit. */
+static bool
+keep_results(struct conversion *x, struct cl_object *o)
+{
+	struct cl_routine *f = &o->u.routine;
+
+	if (f->form != CL_FUNCTION || !ex_routine_follows_level(f) ||
+	    !ex_reach_uses(reach_of(x), o->id))
+		return false;
+	/* A gateway of 0.4.0 would refuse the clause. */
+	if (x->to < CL_FEATURE_CONVERSION) {
+		report(x, o, "may give other results, which level 11 verifies");
+		return false;
+	}
+	ex_routine_set_level(x->arena, f, EX_FORMER_VALUES);
+	report(x, o, "keeps its results by SET " EX_COMPAT_SETTING);
+	return true;
+}
+
+static bool
+mark_unverified(struct conversion *x, struct cl_object *o)
+{
+	uint32_t before = o->u.table.unverified;
+
+	o->u.table.unverified |= ex_reach_results(reach_of(x), o->id);
+	return o->u.table.unverified != before;
+}
+
+/* A dump cannot be restored if a relation has the name of a primary key. */
+static bool
+rename_key(struct conversion *x, struct cl_object *o)
+{
+	struct cl_table *t = &o->u.table;
+	struct str stem = t->pkey_name;
+	uint32_t number = t->id; /* differs from those of the other keys */
+	size_t at;
+
+	if (!cl_table_has_key(t) || !cl_ddl_named(x->ddl, t->schema, stem))
+		return false;
+	t->pkey_alias = stem;
+	while (stem.len > STEM_MAX || !str_utf8(stem, &at))
+		stem.len--;
+	do {
+		t->pkey_name = str_c(
+		    arena_printf(x->arena, "%.*s_%u", STR_FMT(stem), number++));
+		at = 0;
+	} while (cl_each_with_name(x->catalog, t->pkey_name, &at));
+	report(x, o,
+	    arena_printf(x->arena, "primary key %.*s is renamed to %.*s",
+		STR_FMT(t->pkey_alias), STR_FMT(t->pkey_name)));
+	return true;
+}
+
+/* A step runs when the cluster passes its level. It returns whether it has
+ * changed its copy of the object, and leaves a converted object alone. */
+static const struct step {
+	uint32_t level;
+	enum cl_kind kind;
+	bool (*convert)(struct conversion *x, struct cl_object *o);
+} steps[] = {
+    {CL_FEATURE_NUMBER_FORMS, CL_ROUTINE, keep_results},
+    {CL_FEATURE_CONVERSION, CL_TABLE, mark_unverified},
+    {CL_FEATURE_GEOMETRY, CL_TABLE, keep_name},
+    {CL_FEATURE_GEOMETRY, CL_VIEW, keep_name},
+    {CL_FEATURE_GEOMETRY, CL_TYPE, keep_name},
+    {CL_FEATURE_GEOMETRY, CL_ROUTINE, keep_name},
+    {CL_FEATURE_GEOMETRY, CL_OPERATOR, keep_name},
+    {CL_FEATURE_RESERVED_NAMES, CL_TABLE, keep_name},
+    {CL_FEATURE_RESERVED_NAMES, CL_VIEW, keep_name},
+    {CL_FEATURE_RESERVED_NAMES, CL_TYPE, keep_name},
+    {CL_FEATURE_RESERVED_NAMES, CL_ROUTINE, keep_name},
+    {CL_FEATURE_RESERVED_NAMES, CL_OPERATOR, keep_name},
+    {CL_FEATURE_INDEX_LIBRARIES, CL_INDEX, record_libraries},
+    {CL_FEATURE_LOCALES, CL_TABLE, record_icu},
+    /* 0.4.0 stopped after 1,000 tables. */
+    {CL_FEATURE_CONVERSION, CL_TABLE, record_icu},
+    {CL_FEATURE_CONVERSION, CL_TABLE, rename_key},
+};
+
+/* ---- running them ---- */
+
+/* Only its own transaction may change an object that has a hold. */
+static bool
+may_convert(const struct conversion *x, uint32_t id)
+{
+	if (x->only)
+		return map_get(x->only, MAP_KEY(&id));
+	return !cl_id_is_temp(id) && !cl_find(x->catalog, CL_HOLD, id);
+}
+
+/* Returns false if the batch is full before the end. */
+static bool
+run_steps(struct conversion *x)
+{
+	for (const struct step *s = steps;
+	     s < steps + sizeof steps / sizeof *steps; s++) {
+		const struct cl_object *old;
+
+		if (s->level <= x->from || s->level > x->to)
+			continue;
+		x->catalog = cl_ddl_outcome(x->ddl);
+		x->reach = NULL;
+		x->level = s->level;
+		for (size_t at = 0;
+		     (old = cl_each(x->catalog, s->kind, &at));) {
+			struct cl_object o = *old;
+
+			if (!x->only && cl_ddl_bytes(x->ddl) > BATCH_BYTES)
+				return false;
+			if (may_convert(x, o.id) && s->convert(x, &o))
+				cl_ddl_replace(x->ddl, &o);
+		}
+	}
+	return true;
+}
+
+uint32_t
+ex_converted_level(const struct cl_catalog *c)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+
+	if (!cluster)
+		return CL_FEATURE_LEVEL;
+	return cluster->converting_from ? cluster->converting_from
+					: cluster->level;
+}
+
+bool
+ex_raise_level(struct arena *a, struct cl_ddl *d, uint32_t level)
+{
+	const struct cl_catalog *c = cl_ddl_outcome(d);
+	struct cl_object o = *cl_find(c, CL_CLUSTER, 0);
+	struct conversion x = {
+	    .arena = a, .ddl = d, .from = ex_converted_level(c), .to = level};
+	bool changed = o.u.cluster.level != level, complete;
+	size_t before;
+
+	cl_ddl_in_turn(d); /* no object appears behind the steps */
+	cl_ddl_create_templates(d, c, level);
+	o.u.cluster.level = level;
+	cl_ddl_replace(d, &o);
+	before = cl_ddl_bytes(d);
+	/* An open transaction may still publish objects of the former level. */
+	complete = run_steps(&x) && !cl_kind_count(c, CL_PENDING);
+	changed |= cl_ddl_bytes(d) != before;
+	if (level < CL_FEATURE_CONVERSION || x.from == level)
+		return changed;
+	o.u.cluster.converting_from = complete ? 0 : x.from;
+	cl_ddl_replace(d, &o);
+	return changed || complete;
+}
+
+bool
+ex_convert_copies(
+    struct arena *a, struct cl_ddl *d, uint32_t from, const struct map *ids)
+{
+	struct conversion x = {.arena = a,
+	    .ddl = d,
+	    .only = ids,
+	    .from = from,
+	    .to = cl_ddl_find(d, CL_CLUSTER, 0)->u.cluster.level};
+	size_t before = cl_ddl_bytes(d);
+
+	(void)run_steps(&x);
+	return cl_ddl_bytes(d) != before;
+}

@@ -1,0 +1,23 @@
+/* Converts catalog objects to a higher feature level
+ * (doc/internals/level-raise.md). Nodes and gateways share this. */
+#ifndef EXPR_UPGRADE_CONVERT_H
+#define EXPR_UPGRADE_CONVERT_H
+
+#include "cluster/ddl.h"
+
+/* Adds the new level to a change, with as much of the conversion as fits. With
+ * the present level, it continues an unfinished conversion. Returns false if it
+ * has added nothing but an unchanged cluster object. */
+bool ex_raise_level(struct arena *a, struct cl_ddl *d, uint32_t level);
+/* Converts the objects that a transaction has copied from a catalog of level
+ * `from`. The keys of `ids` are theirs. Returns whether any has changed. */
+struct map;
+bool ex_convert_copies(
+    struct arena *a, struct cl_ddl *d, uint32_t from, const struct map *ids);
+/* The level to which all objects of the catalog have been converted. */
+uint32_t ex_converted_level(const struct cl_catalog *c);
+/* Adds an event that says what has become of the object. */
+void ex_upgrade_log(struct arena *a, struct cl_ddl *d,
+    const struct cl_catalog *c, const struct cl_object *o, const char *what);
+
+#endif

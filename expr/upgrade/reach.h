@@ -1,0 +1,20 @@
+/* The call graph from the stored results of tables (CL_RESULT_*) to routines.
+ *
+ * A node has no parser, so each word of a body counts as a use of every object
+ * with that name in the database. Surplus edges cost only a verification. */
+#ifndef EXPR_UPGRADE_REACH_H
+#define EXPR_UPGRADE_REACH_H
+
+#include "cluster/catalog.h"
+
+struct ex_reach;
+
+struct ex_reach *ex_reach_new(struct arena *a, const struct cl_catalog *c);
+/* Whether a stored result may come from the routine. */
+bool ex_reach_uses(const struct ex_reach *g, uint32_t routine);
+/* Whether the routine or type leads to text that follows the feature level. */
+bool ex_reach_follows_level(const struct ex_reach *g, uint32_t id);
+/* The results of the table that do. */
+uint32_t ex_reach_results(const struct ex_reach *g, uint32_t table);
+
+#endif

@@ -1,0 +1,359 @@
+/* Carries out what the catalog says is left of a raise: batches of the
+ * conversion, and then verifications and rebuilds. Each ends in a catalog
+ * change, so any gateway can continue after a crash. */
+#include "gateway/commands/upgrade/upgrade.h"
+
+#include "base/log.h"
+#include "cluster/catalog_kind.h"
+#include "cluster/roles.h"
+#include "expr/func.h"
+#include "expr/upgrade/compat.h"
+#include "expr/upgrade/convert.h"
+#include "gateway/commands/command.h"
+#include "gateway/replication/client.h"
+#include "gateway/replication/owner.h"
+#include "gateway/schema/change.h"
+#include "gateway/schema/pending.h"
+#include "gateway/system/skaidb/open_commits.h"
+#include "sql/bind/system.h"
+
+#define LOCK_ID      1u /* of the owner's lock; no slot has this id */
+#define POLL_US      100000u
+#define IDLE_US      1000000u
+#define RETRY_MAX_US 60000000u
+#define DRAIN_US     5000000u
+
+struct upgrader {
+	struct gw_owner owner;
+	struct gw_stmt *waiting; /* the client's statement, or NULL */
+};
+
+static struct err *
+check_ev(void *arg, struct arena *a)
+{
+	const struct upgrader *u = arg;
+
+	if (gw_worker_stopping(u->owner.worker))
+		return ERR(
+		    a, ERRCODE_ADMIN_SHUTDOWN, "the gateway is shutting down");
+	if (!u->waiting)
+		return NULL;
+	gw_stmt_progress(u->waiting);
+	return gw_stmt_check(u->waiting, a);
+}
+
+static struct cl_catalog *
+pin_catalog(const struct gw_worker *w, struct arena *a)
+{
+	struct cl_catalog *c = cl_catalog_ref(gw_catalog_now(w->catalog));
+
+	cl_catalog_keep(c, a);
+	return c;
+}
+
+static const struct cl_table *
+next_unverified(const struct cl_catalog *c, size_t *at)
+{
+	const struct cl_object *o;
+
+	while ((o = cl_each(c, CL_TABLE, at)))
+		if (o->u.table.unverified && !o->unnamed)
+			return &o->u.table;
+	return NULL;
+}
+
+static bool
+has_work(const struct gw_worker *w)
+{
+	const struct cl_catalog *c = gw_catalog_now(w->catalog);
+	size_t at = 0;
+
+	return c && cl_catalog_cluster(c) && !cl_catalog_is_mirror(c) &&
+	       (cl_catalog_cluster(c)->converting_from ||
+		   next_unverified(c, &at));
+}
+
+/* ---- the conversion ---- */
+
+static struct err *
+decide_batch(struct gw_change *ch, void *arg)
+{
+	bool *changed = arg;
+
+	*changed = ex_raise_level(
+	    ch->own, ch->ddl, cl_catalog_cluster(ch->catalog)->level);
+	ch->nothing = !*changed;
+	ch->unchecked = true; /* the steps leave held objects alone */
+	return NULL;
+}
+
+static struct err *
+convert(struct upgrader *u, struct arena *a)
+{
+	struct gw_stmt *s;
+	bool changed = true;
+
+	while (cl_catalog_cluster((s = gw_owner_stmt(&u->owner))->catalog)
+		   ->converting_from) {
+		if (!changed)
+			return ERR(a, ERRCODE_OBJECT_IN_USE,
+			    "an open transaction has changed definitions");
+		TRY(check_ev(u, a));
+		TRY(gw_change_run(s, a, decide_batch, &changed));
+	}
+	return NULL;
+}
+
+/* ---- one table ---- */
+
+static const char *
+quoted(struct arena *a, struct str name)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	ex_quote_ident(&b, name, true);
+	return buf_cstr(&b);
+}
+
+/* The functions run as the table's owner, so the path has no schema of a role
+ * that lacks the owner's privileges. */
+static const char *
+path_for(struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_object *schemas[] = {cl_find(c, CL_SCHEMA, t->schema),
+	    cl_find_name(c, CL_SCHEMA, t->database, STR("public"))};
+	const char *path = "pg_catalog";
+
+	for (size_t i = 0; i < 2; i++)
+		if (schemas[i] && cl_role_is_member(c,
+				      cl_object_owner(c, schemas[i]), t->owner))
+			path = arena_printf(a, "%s, %s", path,
+			    quoted(a, cl_object_label(schemas[i])));
+	return path;
+}
+
+static struct err *
+log_in(struct gw_client *client, struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t)
+{
+	const struct cl_object *db = cl_find(c, CL_DATABASE, t->database);
+	const struct cl_object *role;
+	size_t at = 0;
+
+	while ((role = cl_each(c, CL_ROLE, &at)) && !role->u.role.superuser)
+		;
+	if (!db || !role)
+		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "no superuser can connect to the table's database");
+	TRY(gw_client_open_local(
+	    client, a, role->u.role.name, db->u.database.name, false));
+	return gw_client_query(client, a,
+	    arena_printf(a,
+		"SET application_name = upgrade; SET search_path = %s; "
+		"SET " EX_COMPAT_SETTING " = 'current'",
+		path_for(a, c, t)),
+	    NULL);
+}
+
+/* A verification leaves the indexes unverified if they are to be rebuilt. */
+static struct err *
+verify_and_rebuild(struct gw_client *client, struct arena *a,
+    const struct cl_catalog *c, const struct cl_table *t)
+{
+	const char *name = arena_printf(a, "%s.%s",
+	    quoted(a, sql_schema_name(c, t->schema)), quoted(a, t->name));
+
+	TRY(gw_client_query(client, a,
+	    arena_printf(a, "REINDEX (VERIFY) TABLE %s", name), NULL));
+	t = cl_catalog_table(pin_catalog(client->worker, a), t->id);
+	if (!t || !(t->unverified & t->outdated & CL_RESULT_INDEXES))
+		return NULL;
+	return gw_client_query(
+	    client, a, arena_printf(a, "REINDEX TABLE %s", name), NULL);
+}
+
+struct failure {
+	uint32_t table;
+	const struct err *cause;
+};
+
+/* The event has no message, which could show a row's values. */
+static struct err *
+decide_failure(struct gw_change *ch, void *arg)
+{
+	const struct failure *f = arg;
+	const struct cl_object *old = cl_find(ch->catalog, CL_TABLE, f->table);
+	struct cl_object o;
+
+	ch->nothing = !old || cl_find(ch->stored, CL_HOLD, f->table);
+	if (ch->nothing)
+		return NULL;
+	ch->unchecked = true;
+	o = *old;
+	o.u.table.outdated |= o.u.table.unverified;
+	o.u.table.unverified = 0;
+	cl_ddl_replace(ch->ddl, &o);
+	ex_upgrade_log(ch->own, ch->ddl, ch->catalog, &o,
+	    arena_printf(
+		ch->own, "REINDEX has failed with %s", f->cause->sqlstate));
+	return NULL;
+}
+
+static struct err *
+upgrade_table(struct upgrader *u, struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t)
+{
+	struct gw_client *client = gw_client_new(u->owner.worker, a);
+	bool is_final = false;
+	struct err *e;
+
+	client->waiting = check_ev;
+	client->arg = u;
+	e = log_in(client, a, c, t);
+	if (!e) {
+		e = verify_and_rebuild(client, a, c, t);
+		is_final = e && !gw_upgrade_may_retry(e);
+	}
+	gw_client_close(client);
+	if (!is_final)
+		return e;
+	return gw_change_run(gw_owner_stmt(&u->owner), a, decide_failure,
+	    &(struct failure){t->id, e});
+}
+
+/* ---- all of the work ---- */
+
+/* A table that is unavailable does not hold up the others. */
+static struct err *
+run_locked(struct upgrader *u, struct arena *a)
+{
+	struct arena *own = arena_new(a, "table");
+	struct err *first = NULL;
+
+	TRY(gw_owner_catch_up(&u->owner, a));
+	TRY(convert(u, a));
+	for (size_t at = 0;; arena_reset(own)) {
+		const struct cl_catalog *c = pin_catalog(u->owner.worker, own);
+		const struct cl_table *t = next_unverified(c, &at);
+		struct err *e;
+
+		if (!t)
+			return first;
+		TRY(check_ev(u, a));
+		e = upgrade_table(u, own, c, t);
+		if (e && !first)
+			first = err_copy(a, e);
+	}
+}
+
+/* Does nothing while another process is at work. */
+static struct err *
+run_pass(struct gw_worker *w, struct arena *a, struct gw_stmt *waiting)
+{
+	struct upgrader *u = NEW(a, struct upgrader);
+	bool granted = false;
+	struct err *e;
+
+	u->waiting = waiting;
+	gw_owner_init(&u->owner, w, a, 0);
+	TRY(check_ev(u, a));
+	e = gw_owner_try(&u->owner, a, LOCK_ID, &granted);
+	if (!e && granted)
+		e = run_locked(u, a);
+	gw_owner_release(&u->owner);
+	return e;
+}
+
+static void
+upgrader_fiber(void *arg)
+{
+	struct gw_worker *w = arg;
+	struct arena *a = arena_new(w->world->arena, "upgrader");
+	uint64_t idle_version = 0, retry_at_us = 0, pause_us = IDLE_US;
+
+	while (!gw_worker_stopping(w)) {
+		uint64_t version = gw_catalog_version(w->catalog);
+		struct err *e = NULL;
+
+		if (version == idle_version || !has_work(w)) {
+			idle_version = version;
+			pause_us = IDLE_US;
+		} else if (world_mono_us(w->world) >= retry_at_us) {
+			e = run_pass(w, a, NULL);
+		}
+		if (e && !err_is(e, ERRCODE_OBJECT_IN_USE)) {
+			LOG(w->world, LOG_WARN, "upgrade", "postponed",
+			    "sqlstate=%s", e->sqlstate);
+			retry_at_us = world_mono_us(w->world) + pause_us;
+			pause_us *= pause_us < RETRY_MAX_US ? 2 : 1;
+		}
+		arena_reset(a);
+		(void)fiber_sleep(w->world, world_mono_us(w->world) + POLL_US);
+		if (!gw_worker_stopping(w))
+			(void)gw_catalog_wait(w->catalog, version + 1,
+			    world_mono_us(w->world) + IDLE_US);
+	}
+	arena_free(a);
+}
+
+void
+gw_upgrader_start(struct gw_worker *w)
+{
+	(void)fiber_spawn(
+	    w->world, "upgrader", FIBER_STACK_GATEWAY, upgrader_fiber, w);
+}
+
+/* ---- the statement ---- */
+
+static struct err *
+complete(struct gw_portal *p)
+{
+	struct gw_worker *w = p->stmt.worker;
+	struct arena *a = arena_new(p->arena, "upgrade");
+
+	/* The work could wait for this session's own locks. */
+	if (has_work(w) && gw_txn_info(p->session).in_block)
+		return ERR(a, ERRCODE_ACTIVE_SQL_TRANSACTION,
+		    "the statement runs in a transaction block");
+	for (; has_work(w); arena_reset(a)) {
+		TRY(run_pass(w, a, &p->stmt));
+		(void)fiber_sleep(w->world, world_mono_us(w->world) + POLL_US);
+	}
+	return NULL;
+}
+
+static void
+warn_of_outdated(struct gw_portal *p)
+{
+	const struct cl_catalog *c = pin_catalog(p->stmt.worker, p->arena);
+	const struct cl_object *o, *db;
+
+	for (size_t at = 0; (o = cl_each(c, CL_TABLE, &at));)
+		if (o->u.table.outdated && !o->unnamed &&
+		    (db = cl_find(c, CL_DATABASE, o->u.table.database)))
+			gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
+			    "table \"%.*s.%.*s\" of database \"%.*s\" has "
+			    "results of an earlier feature level; see "
+			    "skaidb.events",
+			    STR_FMT(sql_schema_name(c, o->u.table.schema)),
+			    STR_FMT(o->u.table.name),
+			    STR_FMT(db->u.database.name));
+}
+
+/* The level is raised whatever happens afterwards, so that is no error. */
+struct err *
+gw_upgrade_raise(struct gw_portal *p, uint32_t level)
+{
+	struct err *e;
+
+	if (level > gw_level(p->stmt.worker))
+		TRY(gw_await_open_commits(&p->stmt, p->arena, DRAIN_US));
+	TRY(gw_ddl_level(&p->stmt, p->arena, level));
+	e = complete(p);
+	if (e)
+		gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
+		    "the upgrade continues in the background: %s", e->message);
+	warn_of_outdated(p);
+	return NULL;
+}

@@ -124,7 +124,8 @@ def main() -> int:
             print("{1:<8} {2:<9} {0}".format(name, *results.of(name)))
         return int(not results.report(names))
     if args.resume:
-        batches = tests.limited(batches, set(names) - set(results.having(PASSED, names)))
+        passed = results.having(PASSED, names)
+        batches = tests.limited(batches, set(names).difference(passed))
     else:
         results.record(dict.fromkeys(names, (NOT_RUN, "")))
     print(f"built after {time.monotonic() - begun:.0f} s; running "

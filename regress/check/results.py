@@ -72,7 +72,8 @@ class Results:
     def report(self, names: list[str]) -> bool:
         """Prints the state of these tests. Returns whether each has passed, or has
         said why it cannot run on this machine."""
-        passed, failed, left = (self.having(x, names) for x in (PASSED, FAILED, NOT_RUN))
+        passed, failed, left = (self.having(outcome, names)
+                                for outcome in (PASSED, FAILED, NOT_RUN))
         for tier in dict.fromkeys(name.split()[0] for name in names):
             counts = (sum(name.split()[0] == tier for name in some)
                       for some in (passed, failed, left))

@@ -39,8 +39,10 @@ def a_run_is_complete_only_when_every_test_has_a_result():
     with tempfile.TemporaryDirectory() as directory, \
             contextlib.redirect_stdout(io.StringIO()) as said:
         path, names = Path(directory, "full.tsv"), ["sql a", "sql b"]
-        for name, outcome, complete in (("sql a", PASSED, False), ("sql b", FAILED, False),
-                                        ("sql b", PASSED, True), ("sql a", NOT_RUN, False)):
+        for name, outcome, complete in (
+            ("sql a", PASSED, False), ("sql b", FAILED, False),
+            ("sql b", PASSED, True), ("sql a", NOT_RUN, False),
+        ):
             Results(path).record({name: (outcome, "")})
             equal(Results(path).report(names), complete, (name, outcome))
     check("passed only when repeated: sql b" in said.getvalue(), said.getvalue())

@@ -7,7 +7,6 @@ SeaweedFS.
 """
 import base64
 import functools
-import functools
 import hashlib
 import hmac
 import http.client

@@ -32,6 +32,21 @@ bound(struct arena *a, uint32_t type, uint32_t i)
 	return buf_view(&b);
 }
 
+/* Transactions are to span groups on a single node too. */
+static bool
+add_groups_on_one_node(struct gw_change *ch, struct cl_placement *p)
+{
+	struct cl_slot_map *slots;
+
+	if (p->n_slotless || cl_placement_nodes(ch->catalog, p) != 1 ||
+	    cl_slotless_room(p) < 4)
+		return false;
+	slots = cl_slotless_add(ch->own, p, 2);
+	for (uint32_t i = p->n_slots - 2; i < p->n_slots; i++)
+		slots[i].members[slots[i].n++] = slots[0].members[0];
+	return true;
+}
+
 /* Returns the placement with a home group for each node, or NULL while its
  * groups are changing. */
 static const struct cl_placement *
@@ -44,7 +59,9 @@ with_homes(struct gw_change *ch, uint32_t id)
 	    !cl_transfer_may_begin(ch->catalog, &now->u.placement))
 		return NULL;
 	o = arena_dup(ch->own, now, sizeof *now);
-	if (cl_layout_home_for_each_node(ch->own, ch->catalog, &o->u.placement))
+	if (cl_layout_home_for_each_node(
+		ch->own, ch->catalog, &o->u.placement) ||
+	    add_groups_on_one_node(ch, &o->u.placement))
 		cl_carriers_put(ch->own, ch->ddl, o);
 	cl_ddl_require(ch->ddl, CL_PLACEMENT, id);
 	return &o->u.placement;

@@ -12,7 +12,7 @@ from pathlib import Path
 import changed
 import tests
 from results import NOT_RUN, PASSED, Results
-from schedule import PROCESSORS, Schedule
+from schedule import Schedule
 from tests import SIMULATOR, TIERS, TOP, Batch
 
 
@@ -47,9 +47,9 @@ def arguments() -> argparse.Namespace:
                         help="only the tests with a matching name")
     parser.add_argument("--part", type=part_of, metavar="K/N",
                         help="only the Kth of N parts of about equal cost")
-    parser.add_argument("--jobs", type=int, choices=range(1, 7), metavar="N",
-                        default=min(6, 2 * PROCESSORS + 1),
-                        help="at most N tests with servers at once, from 1 to 6")
+    parser.add_argument("--jobs", type=int, choices=range(1, 6), metavar="N",
+                        default=5,
+                        help="at most N tests with servers at once, from 1 to 5")
     args = parser.parse_args()
     args.depth = "long" if args.long else "full" if args.full else "quick"
     if args.changed and args.depth != "quick":

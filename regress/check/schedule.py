@@ -16,8 +16,9 @@ from results import FAILED, Results, outcomes
 from tests import COMPUTING_TIERS, HERE, SINGLE_TIERS, Batch
 
 PROCESSORS = len(os.sched_getaffinity(0))
-# Each batch with servers has its own range (regress/cluster/lib.py).
-FIRST_PORTS = range(1500, 27001, 5100)
+# Each batch with servers has its own range (regress/cluster/lib.py). The gap is for
+# the fixed ports of recorded clusters (regress/upgrade/steps.py).
+FIRST_PORTS = 1500, 6600, 11700, 20500, 25600
 LIMIT_SECONDS = {"quick": 900, "full": 3600, "long": 4 * 3600}
 
 

@@ -285,8 +285,7 @@ def statistics_begin_at_level_9_also_with_the_placements_of_level_2():
         old.settings = {}
         old.start()
         old.wait_works()
-        wait_for(lambda: not old.refusal("alter cluster set feature level 10"), 60,
-                 "the feature level is raised")
+        old.raise_level()
         old.query("analyze t")
         equal(old.query("select n_distinct from pg_stats where tablename = 't' "
                         "order by attname"), [(-1,), (7,)])

@@ -180,12 +180,6 @@ def a_late_request_of_a_replaced_writer_does_no_harm():
         cluster.check_archive()
 
 
-def raises_level(cluster):
-    with contextlib.suppress(psycopg2.errors.ObjectNotInPrerequisiteState):
-        cluster.query("alter cluster set feature level 10")
-        return True
-
-
 @claim
 def an_archive_is_converted_when_the_level_rises():
     with Directory() as store, Gateways(store, *archive(store), level=8) as cluster:
@@ -196,7 +190,7 @@ def an_archive_is_converted_when_the_level_rises():
         cluster.nodes[0].terminate()
         cluster.nodes[0].start()  # without the limit on its level
         cluster.wait_works()
-        wait_for(lambda: raises_level(cluster), 60, "the level rises")
+        cluster.raise_level()
         wait_for(lambda: "format 2" in cluster.verify(store.url("archive")), 60,
                  "HEAD is converted")
         cluster.writer()

@@ -422,11 +422,12 @@ def checkpoints_and_compactions_are_not_mistaken_for_damage():
 @claim
 def repair_waits_for_a_restart_and_names_what_it_skipped():
     with cluster() as c:
+        n = 3 if c.sharding == "hash" else 5
         c.nodes[2].kill()
-        says(repair_error(c), "55000", "3 of 3 groups were skipped",
+        says(repair_error(c), "55000", f"{n} of {n} groups were skipped",
              'Placement 1, group 1: node "skai3" is unreachable.')
         c.nodes[2].start()
-        equal(c.query("repair cluster")[0][:3], (3, 0, 0))
+        equal(c.query("repair cluster")[0][:3], (n, 0, 0))
 
 
 main()

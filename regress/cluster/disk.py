@@ -76,7 +76,7 @@ def code(cluster, sql, args=None):
 
 def write_all_slots(cluster, first):
     """Writes 200 small rows; the codes that were seen."""
-    return {code(cluster, "insert into fill values (%s, '')", (first + i,))
+    return {code(cluster, "insert into fill values (%s, '')", (first + 3 * i,))
             for i in range(200)}
 
 
@@ -94,10 +94,10 @@ def a_full_disk_refuses_writes_and_takes_them_again():
         # Nodes with room go on, and reads everywhere.
         load.wait_more(50)
         equal(c.query("select count(*) from fill"), [(200,)])
-        equal(write_all_slots(c, 1000), {None, "53100"})
+        equal(write_all_slots(c, 1), {None, "53100"})
         check(c.nodes[1].alive(), "the node ended")
         disk.give_back()
-        wait_for(lambda: write_all_slots(c, 2000) <= {None, "23505"}, 60,
+        wait_for(lambda: write_all_slots(c, 2) <= {None, "23505"}, 60,
                  "writes are taken again")
         load.stop()
         load.verify()

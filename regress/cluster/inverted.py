@@ -204,8 +204,7 @@ def reindex_makes_a_recorded_gin_index_real():
         cluster.stop()
         cluster.settings = {}
         cluster.start()
-        wait_for(lambda: not cluster.refusal("alter cluster set feature level 10"), 60,
-                 "the feature level is raised")
+        cluster.raise_level()
         equal(cluster.query("explain (costs off) " + sql)[0], ("Seq Scan on t",))
         cluster.query("reindex index t_tags")
         equal(cluster.query("explain (costs off) " + sql)[0],
@@ -223,8 +222,7 @@ def a_recorded_gist_index_is_used_only_after_reindex():
         cluster.stop()
         cluster.settings = {}
         cluster.start()
-        wait_for(lambda: not cluster.refusal("alter cluster set feature level 10"), 60,
-                 "the feature level is raised")
+        cluster.raise_level()
         for index, how, test in [("t_r", "concurrently", "r @> 2"),
                                  ("t_e", "", "int8range(id, id + 1) && '[2,9]'")]:
             sql = "set enable_seqscan = off; %s select id from t where " + test
@@ -255,8 +253,7 @@ def columns_without_entries_at_level_9_hide_no_row():
         cluster.stop()
         cluster.settings = {}
         cluster.start()
-        wait_for(lambda: not cluster.refusal("alter cluster set feature level 10"), 60,
-                 "the feature level is raised")
+        cluster.raise_level()
         for index, test in tests.items():
             sql = "set enable_seqscan = off; %s select id from t where " + test
             for used in False, True:

@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
-from lib import Cluster, main
+from lib import RAISE_LEVEL, Cluster, main
 from claims import check, claim, equal, wait_for
 from sessions import Later, one
 import pgwire as w
@@ -187,7 +187,7 @@ def an_upgraded_cluster_gets_its_tables_on_first_use():
         c.settings = {}
         c.start()
         link = c.connect()
-        wait_for(lambda: not run(link, "alter cluster set feature level 10"), 30,
+        wait_for(lambda: not run(link, RAISE_LEVEL), 30,
                  "both nodes support the level")
         do(link, "select lo_from_bytea(1, 'a')")
         equal(text(link, "lo_get(1)"), "a")

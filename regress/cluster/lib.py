@@ -30,6 +30,7 @@ PG_BIN = os.path.join(
             [os.path.join(TOP, "contrib", "system-version"), "postgresql"])), "")
 # What contrib/check --long sets: more and longer rounds.
 LONG = os.environ.get("SKAIDB_LONG") == "1"
+RAISE_LEVEL = "alter cluster set feature level 11"
 
 
 def long_claim(function):
@@ -364,6 +365,10 @@ class Cluster:
         except psycopg2.Error as e:
             return e
         return None
+
+    def raise_level(self):
+        """Raises the feature level as soon as all nodes support the newest."""
+        wait_for(lambda: not self.refusal(RAISE_LEVEL), 60, "the level is raised")
 
     def wait_voters(self, n):
         """Until so many nodes have a vote about the catalog: members get one

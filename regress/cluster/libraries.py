@@ -6,7 +6,7 @@ from pathlib import Path
 from unittest import mock
 
 from lib import Cluster, main
-from claims import check, claim, equal, wait_for
+from claims import check, claim, equal
 
 TABLE = """create table t (k int primary key, name text collate "und-x-icu", v int);
     create unique index folded on t (lower(name));
@@ -125,8 +125,7 @@ def partitions_with_an_outdated_order_hide_no_row():
         cluster.stop()
         cluster.settings = {}
         cluster.start()
-        wait_for(lambda: not cluster.refusal("alter cluster set feature level 10"),
-                 60, "the level is raised")
+        cluster.raise_level()
         cluster.query("create table s (like r) partition by range (w);"
                       "create table s1 partition of s default")
         equal(partitions_read(), 1)
@@ -163,8 +162,7 @@ def raising_the_level_records_the_versions_of_older_indexes():
             cluster.stop()
             cluster.settings = {}
             cluster.start()
-            wait_for(lambda: not cluster.refusal("alter cluster set feature level 10"),
-                     60, "the level is raised")
+            cluster.raise_level()
             check_upgrade_of_icu(cluster)
 
 

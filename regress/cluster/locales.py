@@ -4,7 +4,7 @@ import os
 import subprocess
 
 from lib import Cluster, main
-from claims import claim, equal, wait_for
+from claims import claim, equal
 from manual_lib import Psql, blocks
 
 LOCALES = "select distinct datcollate, datctype from pg_database"
@@ -33,8 +33,7 @@ def an_upgraded_cluster_keeps_c_until_a_database_is_converted():
         cluster.stop()
         cluster.settings = {}
         cluster.start()
-        wait_for(lambda: not cluster.refusal("alter cluster set feature level 10"),
-                 60, "the level is raised")
+        cluster.raise_level()
         cluster.query("create database later")
         equal(cluster.query(LOCALES), [("C", "C")])
         equal(cluster.query(BEHAVIOUR), [("É", False)])

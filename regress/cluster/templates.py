@@ -6,7 +6,7 @@ import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from lib import Cluster, main
+from lib import RAISE_LEVEL, Cluster, main
 from claims import check, claim, equal, wait_for
 
 TEMPLATES = "select datname from pg_database where datistemplate order by 1"
@@ -84,12 +84,12 @@ def an_upgrade_leaves_a_database_named_template1_private():
             c.settings = {}
             c.start()
             wait_for(lambda: c.query(TEMPLATES) if nodes == 1 else
-                     not c.refusal("alter cluster set feature level 10"), 60, "a level")
+                     not c.refusal(RAISE_LEVEL), 60, "a level")
             equal(c.query(TEMPLATES), [("template0",)])
             c.query("create database x")
             check(c.refusal("table x.secret"), "the table was copied")
             c.query("alter database template1 rename to mine")
-            c.query("alter cluster set feature level 10")
+            c.query(RAISE_LEVEL)
             equal(c.query(TEMPLATES), [("template0",), ("template1",)])
 
 

@@ -789,6 +789,8 @@ set_history(struct run *r, struct fleet_conf *fc)
 	fc->history_grace_us = SECOND / 2 + rng_exp(&history, 2 * SECOND);
 	if (!fc->level && !rng_below(&history, 14))
 		fc->level = rng_below(&history, 2) ? CL_LEVEL_8 : CL_LEVEL_9;
+	else if (!fc->level && !rng_below(&history, 14))
+		fc->level = CL_LEVEL_10;
 }
 
 /* Ordered tables get tiny shards that move all the time. */

@@ -19,6 +19,7 @@ PROCESSORS = len(os.sched_getaffinity(0))
 # Each batch with servers has its own range (regress/cluster/lib.py). The gap is for
 # the fixed ports of recorded clusters (regress/upgrade/steps.py).
 FIRST_PORTS = 1500, 6600, 11700, 20500, 25600
+CLAIM_TIERS = "cluster", "operations"  # Their cases are claims.
 LIMIT_SECONDS = {"quick": 900, "full": 3600, "long": 4 * 3600}
 
 
@@ -84,7 +85,7 @@ class Schedule:
                                sum(map(load, [batch, *servers])) <= PROCESSORS * 0.75)
 
     def start(self, batch: Batch) -> None:
-        name = re.sub(r"\W+", "-", batch.command) + ("-alone" if batch.alone else "")
+        name = re.sub(r"\W+", "-", batch.names()[0])[:200]
         job = Job(self.logs / f"{name}.log", batch)
         if batch.tier not in COMPUTING_TIERS:
             job.first_port = self.ports.pop()
@@ -93,6 +94,7 @@ class Schedule:
             built += "".join(f" {needed[0]}/{target}" for target in needed[1])
         self.waiting.remove(batch)
         self.spawn(job, batch.argv(), SKAIDB_FIRST_PORT=str(job.first_port),
+                   SKAIDB_POSTPONE="1" if batch.tier in CLAIM_TIERS else "",
                    SKAIDB_BUILT="" if batch.tier in SINGLE_TIERS else built)
 
     def start_more(self) -> None:
@@ -118,6 +120,11 @@ class Schedule:
     def end_batch(self, job: Job, batch: Batch, status: int, cpu: float) -> None:
         output = job.log.read_text(errors="replace")
         found = outcomes(batch, status, output)
+        postponed = {f"{batch.command} {case}"
+                     for case in re.findall(r"^postponed: (\w+)$", output, re.M)}
+        if postponed < set(found) and (rest := batch.limited_to(postponed)):
+            self.waiting.insert(0, rest)
+            found = {name: found[name] for name in found if name not in postponed}
         self.results.record(found)
         seconds = time.monotonic() - job.begun if job.first_port else cpu
         before = self.costs.get(batch.command, (0, 0))
@@ -127,7 +134,8 @@ class Schedule:
         if job.first_port:
             self.ports.add(job.first_port)
         if failed := batch.limited_to({n for n in found if found[n][0] == FAILED}):
-            lines = [x[:400] for x in output.splitlines() if not x.startswith("ok ")]
+            lines = [x[:400] for x in output.splitlines()
+                     if not x.startswith(("ok ", "postponed: "))]
             print(f"---- {batch.command} (exit {status}); see {job.log}",
                   *(x for x in lines[:-40] if x.startswith("FAIL")), *lines[-40:],
                   "to repeat: " + repeat_command(failed), sep="\n", flush=True)

@@ -12,8 +12,8 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 TOP = HERE.parent.parent
 QUICK_TIERS = ["lint", "unit", "model", "sim", "sql", "clients", "cluster", "upgrade",
-               "sanitize"]
-FULL_TIERS = QUICK_TIERS + ["promises", "fuzz", "operations"]
+               "promises", "sanitize"]
+FULL_TIERS = QUICK_TIERS + ["fuzz", "operations"]
 SINGLE_TIERS = ["large", "dist", "debian"]
 TIERS = {"quick": QUICK_TIERS, "full": FULL_TIERS, "long": FULL_TIERS + SINGLE_TIERS}
 # These have no real timers, so they can run at a low priority.

@@ -106,6 +106,7 @@ def a_node_that_waits_is_added():
     equal(cluster.members()[last][0], "host")
     # Who is away is waited for, and named.
     cluster.query("create table pinned (id int primary key)")
+    still()
     node.kill()
     cluster.query("alter table pinned set (nodes = ['skai2', 'host'])")
     wait_for(lambda: cluster.query(

@@ -7,6 +7,7 @@
 
 Each prints "ok NAME" or "FAIL NAME" and why; the last line sums up.
 """
+import os
 import sys
 import time
 import traceback
@@ -80,6 +81,11 @@ def main(before=None, after=None):
     for fn in _claims:
         name = fn.__name__
         if not any(word == name if word in names else word in name for word in wanted):
+            continue
+        # A failure can leave a shared cluster broken, so contrib/check gives
+        # the remaining claims a new process.
+        if failed and os.environ.get("SKAIDB_POSTPONE"):
+            print("postponed: " + name)
             continue
         begin = time.monotonic()
         holds = _run(before, name)

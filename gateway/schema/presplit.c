@@ -3,6 +3,7 @@
 #include "cluster/backup/layout.h"
 #include "cluster/carriers.h"
 #include "cluster/transfer.h"
+#include "cluster/zones.h"
 #include "expr/type.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/worker/worker.h"

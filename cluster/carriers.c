@@ -54,6 +54,15 @@ cl_only_carriers_move(const struct cl_placement *p)
 }
 
 bool
+cl_only_balancing_moves(const struct cl_placement *p)
+{
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		if (p->slots[i].to != p->slots[i].from && !p->slots[i].follows)
+			return false;
+	return !p->splits_to && !p->former && cl_placement_moves(p);
+}
+
+bool
 cl_shards_travel(const struct cl_shards *m)
 {
 	for (uint32_t i = 0; i < m->n; i++)

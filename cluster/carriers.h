@@ -45,6 +45,9 @@ struct cl_slot_map *cl_slotless_add(
 
 /* Whether the placement moves, and only its carriers do. */
 bool cl_only_carriers_move(const struct cl_placement *p);
+/* Whether the placement moves, though no statement has sent it elsewhere, and
+ * all groups except carriers at most change their leader. */
+bool cl_only_balancing_moves(const struct cl_placement *p);
 /* Whether a shard of the list has yet to reach its target. */
 bool cl_shards_travel(const struct cl_shards *m);
 

@@ -645,6 +645,28 @@ a_carrier_turns_back_from_a_node_that_is_down(void)
 	settle();
 }
 
+/* ALTER TABLE waits for such a move, but not for one that copies a home group.
+ */
+static void
+a_new_home_group_may_move_only_leaders(void)
+{
+	uint32_t leaders_only = 0;
+
+	for (uint32_t seed = 0; seed < SEEDS; seed++) {
+		start(3 + seed % 4, 2 * seed + 1);
+		create((struct table){.rows = 1000 + below(3000)});
+		settle();
+		CHECK(!cl_only_balancing_moves(placement()));
+		join(STR_NONE);
+		CHECK(
+		    change(carry_out) && !cl_only_balancing_moves(placement()));
+		while (change(carry_out) || change(step) || change(plan))
+			leaders_only += cl_only_balancing_moves(placement()) &&
+					!cl_only_carriers_move(placement());
+	}
+	CHECK(leaders_only > 0);
+}
+
 static void
 pins_zones_and_dead_nodes_are_honoured(void)
 {
@@ -728,6 +750,7 @@ CU_MAIN("balancer", CASE(bytes_follow_growth_and_the_nodes),
     CASE(load_is_spread_where_a_cut_divides_it),
     CASE(split_makes_equal_shards_that_stay), CASE(carriers_move_together),
     CASE(a_carrier_turns_back_from_a_node_that_is_down),
+    CASE(a_new_home_group_may_move_only_leaders),
     CASE(a_family_grows_and_shrinks_together),
     CASE(a_family_spreads_by_load_or_request),
     CASE(a_single_tenant_is_spread_too),

@@ -299,11 +299,12 @@ may_be_sent(const struct gw_change *ch, const struct cl_table *t,
 	return !p->former && (!cl_placement_moves(p) || is_alone(ch, t));
 }
 
-/* No user has asked for the trips of carriers, so they must not fail a
- * statement unless they are stuck. Pausing the placement turns them back. Sets
- * ch->waited once they rest. */
+/* No user has asked for the trips of carriers, or for the changes of leaders
+ * that a new home group causes. So they must not fail a statement unless they
+ * are stuck. Pausing the placement turns carriers back. Sets ch->waited once
+ * the groups rest. */
 static struct err *
-await_carriers(struct gw_change *ch, struct cl_object o)
+await_balancing(struct gw_change *ch, struct cl_object o)
 {
 	struct gw_catalog *c = ch->stmt->worker->catalog;
 	struct cl_ddl *d = cl_ddl_new(ch->own, ch->stored);
@@ -322,7 +323,7 @@ await_carriers(struct gw_change *ch, struct cl_object o)
 		(void)gw_catalog_wait(
 		    c, cl_catalog_version(ch->stored) + 1, until);
 	while (!lost && (p = cl_catalog_placement(gw_catalog_now(c), o.id)) &&
-	       cl_only_carriers_move(p))
+	       cl_only_balancing_moves(p))
 		if (!gw_catalog_wait(c, gw_catalog_version(c) + 1, until))
 			return gw_stmt_check(ch->stmt, ch->arena);
 	ch->waited = true;
@@ -343,8 +344,8 @@ place_table(struct gw_altering *x, void *arg)
 
 	TRY(placement_wanted(ch, &how, &want));
 	TRY(gw_place_check(ch, t));
-	if (!is_alone(ch, t) && cl_only_carriers_move(&o.u.placement))
-		TRY(await_carriers(ch, o));
+	if (!is_alone(ch, t) && cl_only_balancing_moves(&o.u.placement))
+		TRY(await_balancing(ch, o));
 	if (!may_be_sent(ch, t, &o.u.placement))
 		return is_moving(ch, t);
 	if (cl_placement_same_wish(&o.u.placement, &want))

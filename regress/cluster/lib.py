@@ -294,6 +294,16 @@ class Cluster:
         return {r[0]: (r[1], r[5], r[6], r[13])
                 for r in self.query("show cluster")}
 
+    def placement(self, table):
+        return self.query("select placement from skaidb.shards where name = %s",
+                          (table,))[0][0]
+
+    def resyncs(self, node, placement):
+        """The node's log lines about copies of the placement's groups. The
+        balancer may copy shards of other placements at any time."""
+        return [x for x in self.log_lines(node.name + ".log")
+                if " area=resync " in x and " placement=%d " % placement in x]
+
     def stop(self):
         self.command("--stop")
 

@@ -2,6 +2,7 @@
 """Nodes come and go while clients work: each that comes gets its share of the
 copies, one that is removed gives up its own first, and ends."""
 import os
+import re
 import shutil
 import tempfile
 import time
@@ -167,11 +168,14 @@ def what_has_moved_away_is_reclaimed():
     cluster.query("insert into big select g, repeat('x', 1000) "
                   "from generate_series(1, 3000) g")
     cluster.rows("big", "all")  # no replica is behind when it is given up
+    (groups,), = cluster.query("select count(distinct slot) from skaidb.shards "
+                               "where name = 'big' and rows > 0")
+    check(groups >= (16 if cluster.sharding == "hash" else 3), groups)
     cluster.query("alter table big set (replication = 1)")
     still()
     nodes, copies, kept, rows, size = cluster.query("reclaim table big")[0]
     equal((nodes, kept), (len(cluster.nodes), 0))
-    check(copies >= 2 * 16 and rows == 6000 and size > 6000000, copies, rows, size)
+    check(copies >= 2 * groups and rows == 6000 and size > 6000000, copies, rows, size)
     equal(cluster.query("reclaim table big")[0][1:], (0, 0, 0, 0))
     # It comes back as anything that is copied.
     cluster.query("alter table big set (replication = 3)")
@@ -187,17 +191,24 @@ def a_move_keeps_to_its_rate_and_goes_on_after_a_kill():
     def progress():
         return cluster.query("select slots_done, slots from skaidb.transitions "
                              "where name = 'slow'")
+
+    def rows_copied():
+        log = "\n".join(cluster.resyncs(node, placement))
+        return sum(map(int, re.findall(r" rows=(\d+)", log)))
     (here, there), node = sorted(cluster.members())[:2], cluster.nodes[1]
     cluster.query("create table slow (id int primary key, v text) "
                   "with (nodes = '%d')" % here)
     cluster.query("insert into slow select g, repeat('x', 1000) "
                   "from generate_series(1, 5000) g")
+    placement = cluster.placement("slow")
     node.terminate()
     node.start("--storage-move-rate=100kB")
     begun = time.monotonic()
     cluster.query("alter table slow set (nodes = '%d')" % there)
     wait_for(lambda: any(10 * done >= slots for done, slots in progress()), 60,
-             "a tenth has moved")
+             "a tenth of the groups has moved")
+    # Most groups hold no rows of an ordered table.
+    wait_for(lambda: rows_copied() >= 500, 60, "a tenth of the rows has moved")
     check(time.monotonic() - begun > 3, "500 kB came too soon")
     equal(cluster.query("select rows from skaidb.transitions"), [(5000,)])
     node.kill()

@@ -307,16 +307,17 @@ def a_move_is_finalized_without_an_owner_that_is_down():
 @claim
 def pins_shrink_without_a_copy_being_made():
     def copies_made():
-        return sum("area=resync" in x for n in cluster.nodes[:2]
-                   for x in cluster.log_lines(n.name + ".log"))
+        return [cluster.resyncs(n, placement) for n in cluster.nodes[:2]]
     cluster.query("create table less (id int primary key) "
                   "with (nodes = 'skai1,skai2,skai3')")
     cluster.query("insert into less select g from generate_series(1, 1000) g")
     cluster.same_copies(["less"], times=0)
+    placement = cluster.placement("less")
     cluster.nodes[2].kill()
     had = copies_made()
     move("alter table less set (nodes = 'skai1,skai2')")
     equal((tables()["less"][0], copies_made()), (2, had))
+    equal(cluster.placement("less"), placement)
     equal(cluster.query("select count(*) from less"), [(1000,)])
     cluster.nodes[2].start()
     cluster.query("drop table less")

@@ -17,17 +17,19 @@ def before():
     if cluster is None:
         cluster = Cluster(nodes=3, gateways=1)
         cluster.wait_works()
-        cluster.query("create table t (id int primary key, n int, x int)")
-        cluster.query("create global index on t (n)")
-        cluster.query("insert into t select i, 1000 + i, i from "
-                      "generate_series(1, 100) i")
+        for table, sharding in ("t", cluster.sharding), ("hashed", "hash"):
+            cluster.query("create table %s (id int primary key, n int, x int) "
+                          "with (sharding = '%s')" % (table, sharding))
+            cluster.query("create global index on %s (n)" % table)
+            cluster.query("insert into %s select i, 1000 + i, i from "
+                          "generate_series(1, 100) i" % table)
 
 
-def scanned(where):
+def scanned(where, table="hashed"):
     """The requests to scan: (node, "slot 7" or "3 slots") each."""
     c = cluster.connect()
     c.cursor().execute("set skaidb.trace = on")
-    c.cursor().execute("select id from t where " + where)
+    c.cursor().execute("select id from %s where %s" % (table, where))
     c.close()
     return re.findall(r"(?i)trace: scan.* node (\d+) (slot \d+|\d+ slots)",
                       "".join(c.notices))
@@ -47,6 +49,14 @@ def asks_only_theirs(values):
 
 
 @claim
+def one_value_scans_one_group():
+    """An ordered table needs no probe for that: its scans read the entry rows."""
+    for where in "n = 1001", "n = 5":
+        wait_for(lambda: [s.split()[0] for _, s in scanned(where, "t")] == ["slot"],
+                 20, "one group is asked")
+
+
+@claim
 def a_list_asks_the_groups_of_its_values_together():
     for values in (1001, 1002), (1003, 5), tuple(range(1010, 1018)):
         wait_for(lambda: asks_only_theirs(values), 20, "just these are asked")
@@ -55,7 +65,7 @@ def a_list_asks_the_groups_of_its_values_together():
 @claim
 def explain_says_what_is_a_probe():
     def plan(where, first=""):
-        return str(cluster.query(first + "explain select * from t where " + where))
+        return str(cluster.query(first + "explain select * from hashed where " + where))
 
     check("Probe: 1 value" in plan("n = 1"), "=")
     check("Probe: 2 values" in plan("n in (1, 2, 2, null)"), "IN")

@@ -115,7 +115,9 @@ def two_of_five_report_lost_shards_and_their_orphans_can_be_mended():
         says(report, "the table survives. Former replicas supply those rows",
              '"nodes" option (skai1, skai4, skai5), and gets replication = 3')
         check("option (skai1)" not in report, "the new node is skai1", report)
-        says(report, "% of the table survives. Those rows are LOST",
+        says(report, "% of the table survives. Those rows are LOST"
+             if c.sharding == "hash" else "shards of the table survives. About 0 of "
+             "those rows remain and may be outdated; any others are LOST",
              "gone: about 0 rows survive.\n    No complete replica of the table",
              "safe: about 0 rows survive.\n    Nothing is lost.")
         report = steps.confirm()
@@ -154,7 +156,8 @@ def survivors_of_different_times_have_duplicates_that_can_be_mended():
         node.start()
         c.wait_works()
         c.query("delete from t")
-        c.query("insert into t select 100 + g, g from generate_series(1, 40) g")
+        # On either layout, some values return in a row of the other node.
+        c.query("insert into t select 100 * g, g from generate_series(1, 40) g")
         # The old directory lacks the decision, so no part may stay prepared.
         wait_for(lambda: not c.query("select * from skaidb.transactions"), 30,
                  "the insert is settled")

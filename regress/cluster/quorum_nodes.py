@@ -149,9 +149,10 @@ def the_checks_find_on_four_nodes_what_they_find_on_one():
         node.start()
         c.wait_works()
         c.query("delete from t")
-        c.query("insert into t select 100 + g, g, '[4,9)'"
+        # On either layout, some values return in a row of another node.
+        c.query("insert into t select 200 * g, g, '[4,9)'"
                 " from generate_series(1, 60) g")
-        c.query("insert into child select id, id from t where id <= 125")
+        c.query("insert into child select id, id from t where u <= 25")
         wait_resolved(c)
         settle(c)
         node.kill()
@@ -166,8 +167,9 @@ def the_checks_find_on_four_nodes_what_they_find_on_one():
             says(outputs[0], "duplicate rows", "conflicting rows", "without a parent",
                  "t_u_key: repaired")
 
+            ranges = re.search(r"public.ranges: .*(\n    .*)*", report)[0]
             lost = re.findall(r"keys from (?:the start|\((\d+)\)) up to "
-                              r"(?:the end|\((\d+)\))", report)
+                              r"(?:the end|\((\d+)\))", ranges)
             check(lost, report)
             equal(c.query("select id from ranges where id % 2 = 0 order by 1"),
                   [(k,) for k in range(2, 181, 2) if not any(

@@ -181,7 +181,7 @@ def background_work_follows_its_new_intervals():
           "set storage.sweep_interval = '1h'")
     earlier = scrubs()
     alter("set storage.scrub_interval = '200ms'", "set storage.history_retention = 0",
-          "set storage.sweep_interval = '100ms'")
+          "set retention_grace = 0", "set storage.sweep_interval = '100ms'")
     wait_for(lambda: scrubs() > earlier + 3, 30, "scrubs")
     alter("reset storage.scrub_interval")
     wait_for(lambda: code_of(cluster.query, query) == "72000", 60, "the retention", 0.5)

@@ -219,8 +219,12 @@ is_foreign(struct sql_lexer ahead)
 
 		depth += sql_token_is_char(text, t, '(') -
 			 sql_token_is_char(text, t, ')');
-		if (!depth && t.kind == SQL_TOK_WORD &&
-		    sql_token_is_word(text, last, "language") &&
+		/* Other quoted names may spell plpgsql by an escape. */
+		if ((t.kind == SQL_TOK_STRING || t.kind == SQL_TOK_QUOTED) &&
+		    (contains(head(name, 16), STR("plpython")) ||
+			contains(head(name, 16), STR("plperl"))))
+			name = between(text, t.start + 1, t.end - 1);
+		if (!depth && sql_token_is_word(text, last, "language") &&
 		    str_ieq(head(name, 2), STR("pl")) &&
 		    !str_ieq(name, STR("plpgsql")))
 			return true;
@@ -338,6 +342,47 @@ may_be_secret(
 	       is_bare_value(ahead, t);
 }
 
+/* Whether a quoted name in a body is probably a string in the wrong quotes. */
+static bool
+is_misquoted(const struct context *c, struct str text, struct sql_token t)
+{
+	struct str name = between(text, t.start, t.end);
+
+	return t.kind == SQL_TOK_QUOTED &&
+	       (c->computed || (sql_is_sensitive(name) &&
+				   (memchr(name.p, ' ', name.len) ||
+				       memchr(name.p, '=', name.len) ||
+				       memchr(name.p, ':', name.len))));
+}
+
+/* Skips the rest of a value whose quotes are missing, or were not doubled as in
+ * 'PASSWORD 'x-1''. The hidden token t has just been read. */
+static void
+skip_loose_value(
+    const struct context *c, struct sql_lexer *lexer, struct sql_token t)
+{
+	struct sql_lexer ahead = *lexer;
+
+	for (size_t at = ahead.at;; at = ahead.at) {
+		struct sql_token next = sql_lex_next(&ahead);
+
+		if (!next.kind || next.start != at ||
+		    sql_token_is_char(ahead.text, next, ';'))
+			return;
+		if (!is_string(t)) {
+			if (!c->has_role)
+				return;
+			*lexer = ahead;
+		} else if (at == lexer->at &&
+			   is_one_of(ahead.text.p[at], ",)]|:=<>")) {
+			return;
+		} else if (is_string(next)) {
+			lexer->at = at;
+			return;
+		}
+	}
+}
+
 /* Stops once `out` is longer than `end`. Returns whether the last token was
  * replaced. */
 static bool
@@ -350,7 +395,8 @@ put_masked(struct buf *out, struct str text, size_t end, unsigned depth)
 
 	for (size_t at = 0; out->len <= end && (t = sql_lex_next(&lexer)).kind;
 	     at = lexer.at) {
-		masked = may_be_secret(&c, lexer, t);
+		masked = may_be_secret(&c, lexer, t) ||
+			 (depth && is_misquoted(&c, text, t));
 		put_gap(out, between(text, at, t.start), false);
 		if (is_string(t) && depth < DEPTH_MAX && !foreign &&
 		    expects_code(&c, text))
@@ -358,6 +404,8 @@ put_masked(struct buf *out, struct str text, size_t end, unsigned depth)
 		else
 			buf_str(out, masked ? STR(SQL_SECRET)
 					    : between(text, t.start, t.end));
+		if (masked && depth)
+			skip_loose_value(&c, &lexer, t);
 		advance(&c, text, t, masked);
 		if (sql_token_is_char(text, t, ';')) {
 			c = (struct context){0};

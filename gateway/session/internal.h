@@ -11,9 +11,10 @@ uint32_t gw_applying_role(
     const struct gw_session *s, const struct cl_catalog *c, uint32_t owner);
 /* Called before a statement is bound. If it is a subscription's, the session
  * starts a security-restricted operation as the owner of the statement's table,
- * which lasts until the subscription's next statement. */
-void gw_follow_applied_table(
-    struct gw_session *s, const struct gw_statement *st);
+ * which lasts until the subscription's next statement. 42501 if a partition's
+ * owner would gain privileges by that. */
+struct err *gw_follow_applied_table(
+    struct gw_session *s, struct arena *a, const struct gw_statement *st);
 /* 42501 if an internal session would run the routine with its own privileges.
  */
 struct err *gw_internal_check(

@@ -370,7 +370,7 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	struct sql_env env;
 	struct err *e;
 
-	gw_follow_applied_table(s, st);
+	TRY(gw_follow_applied_table(s, a, st));
 	if (!st->stmt || (is_current(s, st->plan) && !borrows_columns(st)))
 		return NULL;
 	p = plan_new(s);

@@ -1018,6 +1018,10 @@ def the_code_of_a_table_runs_as_its_owner():
     target("alter table closed.a add writer text default current_user",
            "alter table closed.a enable row level security, force row level security",
            "alter table closed.a owner to lodger")
+    source("create table c (id int primary key)")
+    target("create table c (id int primary key check (id > 0)) partition by list (id)",
+           "create table c1 partition of c default", "alter table c1 owner to lodger",
+           "create trigger r after insert on c1 for each row execute function note()")
     both = "insert into closed.a values ({0}); insert into b values ({0})".format
     source("create publication p for all tables", both(1))
     for db, default in itertools.product((source, target), ("role = lodger",
@@ -1040,6 +1044,14 @@ def the_code_of_a_table_runs_as_its_owner():
         expect("a DELETE lodger")
         source("truncate closed.a, b")
         expect("a TRUNCATE lodger", "b TRUNCATE postgres")
+        # Another role's partition is accepted only while it has no code of its own.
+        source("insert into c values (1)")
+        expect()
+        target("alter table c1 enable always trigger r")
+        source("insert into c values (2)")
+        assert "42501" in failure(target)[0]
+        target("alter table c owner to lodger")
+        expect("c1 INSERT lodger")
         target("alter subscription %s set (run_as_owner)" % target.name)
         source(both(3))
         expect("a INSERT postgres", "b INSERT postgres")

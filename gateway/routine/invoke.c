@@ -136,13 +136,40 @@ restore_settings(
 	return first;
 }
 
+/* Each activation with an owner is part of one of these. */
+struct routine_run {
+	struct gw_activation act; /* first */
+	const struct cl_routine *routine;
+};
+
+/* Whether an immutable function is running, and neither it nor a routine that
+ * it has called sets the compatibility level. */
+static bool
+serves_immutable(const struct gw_activation *act)
+{
+	for (; act; act = act->outer) {
+		const struct cl_routine *r;
+
+		if (!act->owner)
+			continue;
+		r = ((const struct routine_run *)act)->routine;
+		if (ex_routine_level(r))
+			return false;
+		if (r->volatility == CL_IMMUTABLE)
+			return true;
+	}
+	return false;
+}
+
 /* Tables store the results of an immutable function, so these must not depend
- * on the caller's compatibility level. */
+ * on the caller's compatibility level, not even through a helper. */
 static struct str
 settings_of(struct gw_session *s, struct arena *a, const struct cl_routine *r)
 {
 	if (!gw_settings_derived(gw_session_settings(s))->compat_level ||
-	    r->volatility != CL_IMMUTABLE || !ex_routine_follows_level(r))
+	    (r->volatility != CL_IMMUTABLE &&
+		!serves_immutable(gw_nested_routine(s))) ||
+	    !ex_routine_follows_level(r))
 		return r->settings;
 	return cl_options_set(
 	    a, r->settings, STR(EX_COMPAT_SETTING), STR("current"));
@@ -174,19 +201,20 @@ run_activation(struct gw_invocation *in, struct arena *a, struct val *out)
 	struct gw_session *s = in->session;
 	const struct cl_routine *r = in->routine;
 	bool definer = r->security_definer;
-	struct gw_activation act = {.trigger = in->trigger,
-	    .owner = r->owner,
-	    .event = in->event,
-	    .read_only = r->volatility != CL_VOLATILE,
-	    .procedure = r->form == CL_PROCEDURE && !definer &&
-			 r->language == CL_LANGUAGE_PLPGSQL &&
-			 !r->settings.len};
+	struct routine_run run = {.routine = r,
+	    .act = {.trigger = in->trigger,
+		.owner = r->owner,
+		.event = in->event,
+		.read_only = r->volatility != CL_VOLATILE,
+		.procedure = r->form == CL_PROCEDURE && !definer &&
+			     r->language == CL_LANGUAGE_PLPGSQL &&
+			     !r->settings.len}};
 	struct str settings = settings_of(s, a, r);
 	struct gw_settings_span span;
 	uint32_t before = 0;
 	struct err *e;
 
-	TRY(gw_activation_begin(s, a, &act));
+	TRY(gw_activation_begin(s, a, &run.act));
 	gw_settings_span_begin(gw_session_settings(s), &span);
 	if (definer)
 		before = gw_identity_set_definer(s, r->owner);
@@ -194,7 +222,7 @@ run_activation(struct gw_invocation *in, struct arena *a, struct val *out)
 			 : run_body(in, a, out);
 	if (definer)
 		(void)gw_identity_set_definer(s, before);
-	gw_activation_end(s, &act);
+	gw_activation_end(s, &run.act);
 	if (gw_settings_span_end(gw_session_settings(s)))
 		gw_session_settings_changed(s);
 	return e;

@@ -1,7 +1,9 @@
 /* Inlining: the call of an SQL function whose body is a single expression is
  * replaced by that expression, so that the planner and the nodes can use it.
  * A set-returning function in FROM is replaced by its query likewise. */
+#include "expr/level.h"
 #include "expr/set.h"
+#include "expr/upgrade/compat.h"
 #include "sql/bind/check.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
@@ -58,6 +60,11 @@ may_inline(const struct sql_bind *b, const struct sql_callable *f)
 
 	if (r->language != CL_LANGUAGE_SQL || r->form != CL_FUNCTION ||
 	    r->security_definer || r->settings.len || f->result.type == EX_VOID)
+		return false;
+	/* Only a real call can leave the session's compatibility level. */
+	if (ex_has_level(EX_FORMER_VALUES + 1) &&
+	    !ex_values_have(EX_FORMER_VALUES + 1) &&
+	    ex_routine_follows_level(r))
 		return false;
 	if (!b->inline_all && stored &&
 	    (stored->recording || stored->trace || stored->uses))

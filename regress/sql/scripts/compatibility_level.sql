@@ -38,3 +38,16 @@ set skaidb.compatibility_level = 7;
 alter database :DBNAME set skaidb.compatibility_level = 9;
 \c
 select pg_typeof(f) from one() f;
+-- A stored result does not depend on the writer's level, even through a helper.
+create function attempt(t text) returns int language plpgsql
+as $$ begin return t::int; exception when others then return null; end $$;
+create function parsed(t text) returns int immutable language sql as 'select attempt(t)';
+create table codes (t text, n int generated always as (parsed(t)) stored);
+create unique index on codes (parsed(t));
+insert into codes values ('1_0') returning n, attempt(t);
+insert into codes values ('0xA');
+alter function parsed set skaidb.compatibility_level = 9;
+select parsed('1_0');
+create function fits(t text) returns bool stable return pg_input_is_valid(t, 'int');
+create function valid(t text) returns bool immutable language sql as 'select fits(t)';
+select fits('1_0'), valid('1_0');

@@ -309,13 +309,16 @@ static const struct ex_type tid = {.oid = EX_TID,
     .row_dec = tid_row_dec};
 
 static const struct ex_type *const types[] = {&tid};
+/* Only a stale handle makes a comparison fail. That could reveal a hidden row,
+ * so they are not leakproof. But a plan may test them early, or it could not
+ * look up rows by ctid. */
 static const struct ex_func funcs[] = {
-    FN_ROBUST(1292, "tideq", tid_eq, EX_BOOL, EX_TID, EX_TID),
-    FN_ROBUST(1265, "tidne", tid_ne, EX_BOOL, EX_TID, EX_TID),
-    FN_ROBUST(2791, "tidlt", tid_lt, EX_BOOL, EX_TID, EX_TID),
-    FN_ROBUST(2793, "tidle", tid_le, EX_BOOL, EX_TID, EX_TID),
-    FN_ROBUST(2790, "tidgt", tid_gt, EX_BOOL, EX_TID, EX_TID),
-    FN_ROBUST(2792, "tidge", tid_ge, EX_BOOL, EX_TID, EX_TID),
+    FN_IS(EX_INFALLIBLE, 1292, "tideq", tid_eq, EX_BOOL, EX_TID, EX_TID),
+    FN_IS(EX_INFALLIBLE, 1265, "tidne", tid_ne, EX_BOOL, EX_TID, EX_TID),
+    FN_IS(EX_INFALLIBLE, 2791, "tidlt", tid_lt, EX_BOOL, EX_TID, EX_TID),
+    FN_IS(EX_INFALLIBLE, 2793, "tidle", tid_le, EX_BOOL, EX_TID, EX_TID),
+    FN_IS(EX_INFALLIBLE, 2790, "tidgt", tid_gt, EX_BOOL, EX_TID, EX_TID),
+    FN_IS(EX_INFALLIBLE, 2792, "tidge", tid_ge, EX_BOOL, EX_TID, EX_TID),
 };
 static const struct ex_op ops[] = {
     ORDER_OPS(EX_TID, 1292, 1265, 2791, 2793, 2790, 2792),

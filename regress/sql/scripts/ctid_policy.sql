@@ -37,5 +37,7 @@ from unnest('{select,delete}'::text[]) verb, unnest(array['= %L', 'in (%L, %1$L)
     '= (select ctid from t where k = 2)', '= any (array[%L::tid])',
     'in (select ctid from t where k = 2)']) test order by 1, 2;
 reset role;
+-- Without a policy, so does a row comparison.
+select pg_temp.scans('analyze select from t where (tableoid, ctid) = (select tableoid, ctid from t where k = 2)');
 drop owned by sql_ctid_reader;
 drop role sql_ctid_reader;

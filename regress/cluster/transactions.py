@@ -103,7 +103,8 @@ def a_large_statement_is_few_rounds():
                 metric("skaidb_net_writes_total", everybody) -
                 2 * of_nodes("heartbeats_total"),
                 of_nodes("flushes_total"))
-    cluster.query("create table many (id int primary key)")
+    # Only hashing gives a node dozens of groups of one table.
+    cluster.query("create table many (id int primary key) with (sharding = 'hash')")
     cluster.query("select count(*) from many")  # all groups have a leader
     was = cost()
     cluster.query("insert into many select g from generate_series(1, 10000) g")

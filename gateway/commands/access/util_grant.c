@@ -405,6 +405,40 @@ alter_defaults(struct command *c)
 	return gw_ddl_grant_defaults(&c->p->stmt, c->a, &c->grant, &scope);
 }
 
+static bool
+revokes_all_functions_from_public(const struct command *c)
+{
+	const struct sql_grant *t = c->tree;
+	bool everyone = false;
+
+	for (uint32_t i = 0; i < c->grant.n_grantees; i++)
+		everyone |= c->grant.grantees[i] == CL_PUBLIC;
+	return everyone && t->revoke && !t->grant_option &&
+	       t->target == SQL_GRANT_ALL_IN_SCHEMA &&
+	       t->object == SQL_OBJ_FUNCTION &&
+	       t->routines->word != SQL_WORD_PROCEDURE;
+}
+
+/* The members of an extension are built in, and have no privileges to revoke.
+ */
+static struct err *
+warn_of_extensions(struct command *c, const struct sql_name *schema)
+{
+	const struct cl_object *o;
+	struct gw_target t;
+
+	TRY(gw_target_named(c->p, SQL_OBJ_SCHEMA, schema, &t));
+	for (size_t at = 0;
+	     (o = cl_each(c->p->env.catalog, CL_EXTENSION, &at));)
+		if (o->u.extension.schema == t.object->id)
+			gw_session_warn(c->p->session, c->a,
+			    ERRCODE_WARNING_PRIVILEGE_NOT_REVOKED,
+			    "every role with USAGE on schema \"%s\" can still "
+			    "call the functions of extension \"%.*s\"",
+			    schema->name, STR_FMT(o->u.extension.name));
+	return NULL;
+}
+
 struct err *
 gw_util_grant(struct gw_session *s, struct gw_portal *p)
 {
@@ -425,6 +459,9 @@ gw_util_grant(struct gw_session *s, struct gw_portal *p)
 		TRY(add_named(&c, &tree->names.items[i]));
 	TRY(read_grantees(&c));
 	TRY(read_privileges(&c));
+	if (revokes_all_functions_from_public(&c))
+		for (uint32_t i = 0; i < tree->names.n; i++)
+			TRY(warn_of_extensions(&c, &tree->names.items[i]));
 	if (large)
 		return gw_lo_grant(p, &c.grant);
 	return gw_ddl_grant(&p->stmt, c.a, &c.grant, c.objects, c.n_objects);

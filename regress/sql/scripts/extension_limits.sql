@@ -19,6 +19,8 @@ select * from o;
 select 'a'::hstore;
 select hstore_hash('');
 create unique index on note (owner text_ops);
+revoke execute on all functions in schema public from public;
+revoke execute on all procedures in schema public from public;
 revoke execute on function akeys(hstore) from public;
 select owner collate "en-x-icu" ~ 'a' from note;
 create collation loose (provider = icu, locale = 'und-u-ks-level1', deterministic = false);

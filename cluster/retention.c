@@ -4,6 +4,8 @@
 
 #include "cluster/options.h"
 
+#define OPEN STR("open")
+
 static const struct {
 	const char *name;
 	bool zero_keeps_all;
@@ -62,7 +64,9 @@ cl_retention_trim(
 
 	buf_init(&kept, a);
 	while (grace_us && cl_options_next(&former, &key, &end))
-		if (str_u64(end, &end_us) && end_us > now_us)
+		if (str_eq(end, OPEN))
+			buf_str(&kept, cl_options_set(a, STR(""), key, OPEN));
+		else if (str_u64(end, &end_us) && end_us > now_us)
 			buf_str(&kept, set_end(a, STR(""), key,
 					   end_us - now_us < grace_us
 					       ? end_us
@@ -79,39 +83,79 @@ take_prefix(struct str *s, const char *prefix)
 	return true;
 }
 
+/* Leaves *value alone for each process's own value. */
+static bool
+read_key(struct str key, const char *name, int64_t *value)
+{
+	return take_prefix(&key, CL_FORMER_MARK) && take_prefix(&key, name) &&
+	       take_prefix(&key, ":") && (!key.len || str_i64(key, value));
+}
+
+static bool
+is_longer(const char *name, int64_t x, int64_t y)
+{
+	return !keeps_all(name, y) && (x > y || keeps_all(name, x));
+}
+
+struct str
+cl_retention_use(struct arena *a, struct str former, const char *name,
+    int64_t value, bool is_new)
+{
+	struct str list = former, key, end;
+
+	while (cl_options_next(&list, &key, &end)) {
+		int64_t was = value;
+
+		if (!str_eq(end, OPEN) || !read_key(key, name, &was))
+			continue;
+		if (was == value)
+			return former;
+		if (is_longer(name, was, value)) {
+			former = set_end(a, former, key, UINT64_MAX);
+			is_new = true;
+		} else if (is_new) {
+			former = cl_options_reset(a, former, key);
+		}
+	}
+	if (!is_new)
+		return former;
+	key = str_c(arena_printf(a, CL_FORMER_MARK "%s:%" PRId64, name, value));
+	return cl_options_set(a, former, key, OPEN);
+}
+
 int64_t
 cl_retention_longest(struct str former, const char *name, int64_t value,
     int64_t local, uint64_t now_us)
 {
 	struct str key, end;
 
-	while (
-	    !keeps_all(name, value) && cl_options_next(&former, &key, &end)) {
+	while (cl_options_next(&former, &key, &end)) {
 		int64_t was = local;
 		uint64_t end_us;
 
-		if (!take_prefix(&key, CL_FORMER_MARK) ||
-		    !take_prefix(&key, name) || !take_prefix(&key, ":") ||
-		    (key.len && !str_i64(key, &was)) || !str_u64(end, &end_us))
-			continue;
-		if (end_us > now_us && (was > value || keeps_all(name, was)))
+		if (read_key(key, name, &was) && is_longer(name, was, value) &&
+		    (str_eq(end, OPEN) ||
+			(str_u64(end, &end_us) && end_us > now_us)))
 			value = was;
 	}
 	return value;
+}
+
+int64_t
+cl_option_under(const struct conf *options, struct str stored, const char *name)
+{
+	int64_t local, value = conf_int_under(options, stored, name, &local);
+
+	return conf_takes_stored(options, name) ? value : local;
 }
 
 uint64_t
 cl_retention(const struct conf *options, const struct cl_catalog *c,
     const char *name, uint64_t now_us)
 {
-	int64_t local;
 	/* The process's options may follow a newer catalog than this thread's,
 	 * whose former values would then be incomplete. */
-	int64_t value =
-	    conf_int_under(options, cl_stored_settings(c), name, &local);
-
-	return (uint64_t)(conf_takes_stored(options, name)
-			      ? cl_retention_longest(cl_former_settings(c),
-				    name, value, local, now_us)
-			      : local);
+	return (uint64_t)cl_retention_longest(cl_former_settings(c), name,
+	    cl_option_under(options, cl_stored_settings(c), name),
+	    cl_option_under(options, STR(""), name), now_us);
 }

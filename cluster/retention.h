@@ -1,10 +1,11 @@
 /* A retention is an option whose lower values delete what cannot be brought
- * back. When ALTER SYSTEM changes one, its former value stays in force for a
+ * back. When one is lowered, its former value stays in force for a
  * grace period (doc/internals/settings.md).
  *
  * A list of former values (cluster/options.h) has entries ":NAME:VALUE=END".
  * VALUE is a number, or empty for each process's own value. END is a cluster
- * time in microseconds. Readers skip all other entries. */
+ * time in microseconds, or "open" for the value that gateways use. Readers skip
+ * all other entries. */
 #ifndef CLUSTER_RETENTION_H
 #define CLUSTER_RETENTION_H
 
@@ -21,11 +22,20 @@ struct str cl_retention_keep(struct arena *a, struct str former,
  * `grace_us`. */
 struct str cl_retention_trim(
     struct arena *a, struct str former, uint64_t now_us, uint64_t grace_us);
+/* Returns the list after a gateway has found `value` in its options. The grace
+ * period of a longer open value begins. Only a value that `is_new` to the
+ * gateway replaces a shorter one, so that gateways that disagree do not take
+ * turns. */
+struct str cl_retention_use(struct arena *a, struct str former,
+    const char *name, int64_t value, bool is_new);
 /* Returns whichever of `value` and the former values deletes least. */
 int64_t cl_retention_longest(struct str former, const char *name, int64_t value,
     int64_t local, uint64_t now_us);
 /* Returns the value by which a process with these options may delete. */
 uint64_t cl_retention(const struct conf *options, const struct cl_catalog *c,
     const char *name, uint64_t now_us);
+/* Returns the value of the option, without regard to former ones. */
+int64_t cl_option_under(
+    const struct conf *options, struct str stored, const char *name);
 
 #endif

@@ -14,6 +14,7 @@
 #include "expr/text/collation.h"
 #include "expr/text/regex.h"
 #include "gateway/auth/auth.h"
+#include "gateway/commands/cluster/retentions.h"
 #include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/replication/keeper.h"
 #include "gateway/server_http.h"
@@ -439,6 +440,8 @@ seat_start(struct gw_server *s, uint32_t i)
 	seat->worker->forward_cancel = forward_cancel;
 	seat->worker->forward_arg = seat;
 	seat->worker->settings = s->conf.settings;
+	if (!i && s->conf.settings)
+		gw_retentions_start(seat->worker);
 	if (!i && s->conf.settings)
 		gw_keeper_start(seat->worker,
 		    (uint64_t)conf_int(s->conf.settings, "slot_retention"));

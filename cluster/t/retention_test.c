@@ -41,6 +41,27 @@ zero_is_the_longest_only_for_files(void)
 		  STR(":" HISTORY ":=9\0"), HISTORY, 0, 5, 0) == 5);
 }
 
-CU_MAIN("retention", {"the_list_keeps_its_format", the_list_keeps_its_format},
+static void
+gateways_that_disagree_settle_on_the_shorter_value(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct str list = cl_retention_use(a, STR(""), ARCHIVE, 50, true);
+
+	CHECK(cl_retention_longest(list, ARCHIVE, 7, 7, 1000) == 50);
+	list = cl_retention_use(a, list, ARCHIVE, 7, false);
+	list = cl_retention_trim(a, list, 100, 5);
+	CHECK(str_eq(list,
+	    STR(":archive_retention:50=105\0:archive_retention:7=open\0")));
+	CHECK(str_eq(list, cl_retention_use(a, list, ARCHIVE, 50, false)));
+	CHECK(cl_retention_longest(list, ARCHIVE, 7, 7, 105) == 7);
+	CHECK(str_eq(cl_retention_use(a, list, ARCHIVE, 50, true),
+	    STR(":archive_retention:50=open\0")));
+	arena_free(a);
+}
+
+CU_MAIN("retention",
+    {"gateways_that_disagree_settle_on_the_shorter_value",
+	gateways_that_disagree_settle_on_the_shorter_value},
+    {"the_list_keeps_its_format", the_list_keeps_its_format},
     {"each_value_counts_until_its_end", each_value_counts_until_its_end},
     {"zero_is_the_longest_only_for_files", zero_is_the_longest_only_for_files})

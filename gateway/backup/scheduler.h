@@ -22,7 +22,7 @@
 	    {"retention_grace", CONF_DURATION, "24h", 0,                       \
 		366ll * 86400 * 1000000, "TIME",                               \
 		"How long deletions still follow the former value after "      \
-		"ALTER SYSTEM has shortened the retention of backups, the "    \
+		"a change has shortened the retention of backups, the "        \
 		"archive, replication slots or row versions."},                \
 	    {"backup.incrementals", CONF_INT, "0", 0, 99, "N",                 \
 		"Number of incremental backups that the schedule takes after " \

@@ -395,7 +395,7 @@ def spares_backups_below_it(store):
         for address in addresses:
             cluster.query("backup to %s", (address,))
         cluster.gateways[0].terminate()
-        cluster.gateways[0].start("--archive-retention=1s")
+        cluster.gateways[0].start("--archive-retention=1s", "--retention-grace=0")
         cluster.wait_works()
         wait_for(expired_twice, 90, "new bases replace the first ones")
         cluster.gateways[0].terminate()

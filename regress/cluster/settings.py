@@ -349,18 +349,19 @@ def a_backup_schedule_follows_the_stored_retention_after_the_grace():
         wait_for(lambda: len(backups()) < 3, 60, "their removal")
 
 
+def write_for(one, seconds):
+    start, = one.query("select now()")[0]
+    wait_for(lambda: one.query(
+        "insert into t values (2) returning now() - '%s' > '%d s'"
+        % (start, seconds))[0][0], 60, "later commits")
+
+
 @claim
 def a_mistaken_retention_deletes_nothing():
     folder = os.path.join(scratch.name, "archive")
 
     def chains():
         return {x for x in os.listdir(folder) if x.startswith("base")}
-
-    def write_for(seconds):
-        start, = one.query("select now()")[0]
-        wait_for(lambda: one.query(
-            "insert into t values (2) returning now() - '%s' > '%d s'"
-            % (start, seconds))[0][0], 60, "later commits")
 
     with Source(0, archive=folder, archive_interval="100ms") as one:
         one.query("create table t as select 1 as i")
@@ -370,14 +371,42 @@ def a_mistaken_retention_deletes_nothing():
         first = chains()
         for name in "archive_retention", "slot_retention", "storage.history_retention":
             one.query("alter system set %s = 1" % name)
-        write_for(5)
+        write_for(one, 5)
         past = "select * from t as of system time '%s'" % then
         lost = "select wal_status = 'lost' from pg_replication_slots"
         equal((chains(), one.query(past), one.query(lost)), (first, [(1,)], [(False,)]))
         one.query("alter system set retention_grace = 0")
-        wait_for(lambda: write_for(0) or not chains() & first, 60, "the base goes")
+        wait_for(lambda: write_for(one, 0) or not chains() & first, 60,
+                 "the base goes")
         wait_for(lambda: one.query(lost)[0][0], 60, "the slot goes")
         wait_for(lambda: one.refusal(past), 60, "the versions go")
+
+
+@claim
+def a_retention_that_is_lowered_at_a_restart_deletes_nothing():
+    folder = os.path.join(scratch.name, "restarted")
+    lost = "select wal_status = 'lost' from pg_replication_slots"
+
+    def restart(**settings):
+        one.stop()
+        one.more.update(settings)
+        one.start()
+
+    with Source(0, archive=folder, archive_interval="100ms") as one:
+        one.query("create table t (i int)")
+        one.query("select pg_create_logical_replication_slot('s', 'pgoutput')")
+        base = os.path.join(folder, "base-000001")
+        write_for(one, 1)
+        wait_for(lambda: os.path.exists(base), 60, "a base")
+        restart(SKAIDB_ARCHIVE_RETENTION="1", SKAIDB_SLOT_RETENTION="1s")
+        write_for(one, 5)
+        equal((os.path.exists(base), one.query(lost)), (True, [(False,)]))
+        with open(one.gateways[0].log) as log:
+            check("archive_retention = 1 has no unit" in log.read(), "no warning")
+        restart(SKAIDB_RETENTION_GRACE="1s")
+        wait_for(lambda: write_for(one, 0) or not os.path.exists(base), 60,
+                 "the base goes")
+        wait_for(lambda: one.query(lost)[0][0], 60, "the slot goes")
 
 
 @claim

@@ -131,16 +131,6 @@ stored_retention(
 		   : CL_RETENTION_LOCAL;
 }
 
-static uint64_t
-grace_us(const struct conf *c, struct str list)
-{
-	int64_t local,
-	    stored = conf_int_under(c, list, "retention_grace", &local);
-
-	return (
-	    uint64_t)(conf_takes_stored(c, "retention_grace") ? stored : local);
-}
-
 /* Returns the former values that go with the new settings. Any change counts,
  * because only each process knows whether its own value was longer. */
 static struct str
@@ -161,7 +151,7 @@ former_values(struct gw_change *ch, struct str list)
 			    ch->own, former, name, was, UINT64_MAX);
 	}
 	return cl_retention_trim(ch->own, former, gw_peers_time_us(w->peers),
-	    grace_us(w->settings, list));
+	    (uint64_t)cl_option_under(w->settings, list, "retention_grace"));
 }
 
 static struct err *

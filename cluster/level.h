@@ -21,6 +21,10 @@
 #define CL_ZONED_FUNCTIONS_FROM 3100000u
 #define CL_ZONED_FUNCTIONS_TO   3109999u
 
+/* The forms of expr/upgrade/former.h. */
+#define CL_FORMER_FUNCTIONS_FROM 3110000u
+#define CL_FORMER_FUNCTIONS_TO   3110099u
+
 /* The ids of functions that need CL_FEATURE_LOCALES. So do the ids from
  * CL_UTF8_VARIANTS on (ex_utf8_variant). */
 #define CL_LOCALE_FUNCTIONS_FROM 1063000u

@@ -3,7 +3,12 @@
 #include "cluster/msg.h"
 #include "expr/cast_user.h"
 #include "expr/expr_int.h"
+#include "expr/property.h"
+#include "expr/pushdown/encodable.h"
+#include "expr/scalar/system_types.h"
 #include "expr/stored_func.h"
+#include "expr/upgrade/former.h"
+#include "expr/user_type.h"
 
 static struct expr *
 node_new(struct arena *a, enum ex_node node, uint32_t type)
@@ -386,10 +391,31 @@ travels(const struct expr *e, int depth, uint32_t *n_nodes, size_t *bytes)
 }
 
 bool
-ex_can_travel(const struct expr *e)
+ex_is_encodable(const struct expr *e)
 {
 	uint32_t n_nodes = 0;
 	size_t bytes = 0;
 
 	return travels(e, 1, &n_nodes, &bytes);
+}
+
+/* Only the subtractions make a number of an LSN. */
+static bool
+needs_session_ev(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return ex_call_has_former_rules(e) ||
+	       (e->node == EX_CALL && e->type == EX_NUMERIC && e->n_args &&
+		   e->args[0]->type == EX_PG_LSN);
+}
+
+/* An LSN is not live at a node (scalar/lsn.h), so a node may compare LSNs, but
+ * neither subtract nor return them. */
+bool
+ex_can_travel(const struct expr *e)
+{
+	if (!ex_is_encodable(e))
+		return false;
+	return !ex_user_types() || (e->type != EX_PG_LSN &&
+				       !ex_any_node(e, needs_session_ev, NULL));
 }

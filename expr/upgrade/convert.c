@@ -10,6 +10,7 @@
 #include "expr/new_names.h"
 #include "expr/text/collation.h"
 #include "expr/upgrade/compat.h"
+#include "expr/upgrade/former.h"
 #include "expr/upgrade/reach.h"
 
 /* Keeps one change well within the size of a log entry. */
@@ -111,14 +112,18 @@ keep_results(struct conversion *x, struct cl_object *o)
 	if (f->form != CL_FUNCTION || !ex_routine_follows_level(f) ||
 	    !ex_reach_uses(reach_of(x), o->id))
 		return false;
-	/* A gateway of 0.4.0 would refuse the clause. */
-	if (x->to < CL_FEATURE_CONVERSION) {
-		report(x, o, "may give other results, which level 11 verifies");
-		return false;
-	}
-	ex_routine_set_level(x->arena, f, EX_FORMER_VALUES);
-	report(x, o, "keeps its results by SET " EX_COMPAT_SETTING);
+	if (x->to < CL_FEATURE_CONVERSION)
+		ex_routine_pin_provisionally(x->arena, f);
+	else
+		ex_routine_set_level(x->arena, f, EX_FORMER_VALUES);
+	report(x, o, "keeps its results by a SET clause");
 	return true;
+}
+
+static bool
+confirm_pin(struct conversion *x, struct cl_object *o)
+{
+	return ex_routine_confirm_pin(x->arena, &o->u.routine);
 }
 
 static bool
@@ -164,6 +169,7 @@ static const struct step {
 } steps[] = {
     {CL_FEATURE_NUMBER_FORMS, CL_ROUTINE, keep_results},
     {CL_FEATURE_CONVERSION, CL_TABLE, mark_unverified},
+    {CL_FEATURE_CONVERSION, CL_ROUTINE, confirm_pin},
     {CL_FEATURE_GEOMETRY, CL_TABLE, keep_name},
     {CL_FEATURE_GEOMETRY, CL_VIEW, keep_name},
     {CL_FEATURE_GEOMETRY, CL_TYPE, keep_name},

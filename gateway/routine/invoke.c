@@ -2,6 +2,7 @@
  * SET clauses. */
 #include "cluster/options.h"
 #include "expr/upgrade/compat.h"
+#include "expr/upgrade/former.h"
 #include "gateway/plpgsql/call.h"
 #include "gateway/routine/invocation.h"
 #include "gateway/session/identity.h"
@@ -163,9 +164,15 @@ serves_immutable(const struct gw_activation *act)
 
 /* Tables store the results of an immutable function, so these must not depend
  * on the caller's compatibility level, not even through a helper. */
-static struct str
+static __attribute__((noinline)) struct str
 settings_of(struct gw_session *s, struct arena *a, const struct cl_routine *r)
 {
+	if (r->settings.len) {
+		struct cl_routine pinned = {.settings = r->settings};
+
+		if (ex_routine_confirm_pin(a, &pinned))
+			return pinned.settings;
+	}
 	if (!gw_settings_derived(gw_session_settings(s))->compat_level ||
 	    (r->volatility != CL_IMMUTABLE &&
 		!serves_immutable(gw_nested_routine(s))) ||

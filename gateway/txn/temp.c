@@ -1,6 +1,9 @@
 #include "gateway/txn/temp.h"
 
 #include "base/map.h"
+#include "expr/upgrade/compat.h"
+#include "expr/upgrade/convert.h"
+#include "expr/upgrade/reach.h"
 #include "gateway/txn/overlay.h"
 #include "gateway/txn/temp_fields.h"
 #include "gateway/txn/temp_nested.h"
@@ -30,6 +33,7 @@ struct gw_temp {
 	struct gw_temp_mark committed;
 	uint64_t version;
 	uint32_t next_id;
+	uint32_t former_ids; /* lower ones were in use at EX_FORMER_VALUES */
 	/* The cached result of gw_temp_catalog, and what it was made of. */
 	struct cl_catalog *merged, *merged_from;
 	struct gw_overlay *rows;
@@ -115,6 +119,32 @@ all_objects(struct arena *a, const struct cl_catalog *c, size_t *n)
 	return all;
 }
 
+/* A raise of the level sees no temporary table, so queries stop relying on the
+ * stored results that it may have changed. */
+static void
+distrust_former_results(
+    struct gw_temp *t, struct arena *a, const struct cl_object **all, size_t n)
+{
+	struct cl_catalog *trusting = t->merged;
+	struct ex_reach *reach = NULL;
+
+	for (size_t i = 0; i < n; i++) {
+		struct cl_object *o;
+
+		if (all[i]->kind != CL_TABLE || all[i]->id >= t->former_ids)
+			continue;
+		if (!reach)
+			reach = ex_reach_new(a, trusting);
+		all[i] = o = arena_dup(a, all[i], sizeof *o);
+		o->u.table.outdated = ex_reach_results(reach, o->id);
+	}
+	if (!reach)
+		return;
+	t->merged = cl_catalog_apply(
+	    t->merged_from, cl_catalog_version(trusting), all, n);
+	cl_catalog_unref(trusting);
+}
+
 struct cl_catalog *
 gw_temp_catalog(struct gw_temp *t, struct cl_catalog *shared)
 {
@@ -132,6 +162,10 @@ gw_temp_catalog(struct gw_temp *t, struct cl_catalog *shared)
 	t->merged =
 	    cl_catalog_apply(shared, cl_catalog_version(shared), all, n);
 	t->merged_from = cl_catalog_ref(shared);
+	if (ex_converted_level(shared) <= EX_FORMER_VALUES)
+		t->former_ids = t->next_id;
+	else
+		distrust_former_results(t, scratch, all, n);
 	arena_free(scratch);
 	return t->merged;
 }

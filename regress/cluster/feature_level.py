@@ -349,12 +349,12 @@ def store_as_0_4_0_left_it(cluster):
     cluster.query("alter function number reset all")
 
 
-def raise_level(cluster):
+def raise_level(cluster, level=11):
     """Returns the warnings."""
     wait_for(lambda: all(11 in row for row in cluster.query("show cluster")), 60,
              "the nodes have announced their level")
     with closing(cluster.connect()) as link:
-        link.cursor().execute("alter cluster set feature level 11")
+        link.cursor().execute(f"alter cluster set feature level {level}")
         return "".join(link.notices)
 
 
@@ -388,6 +388,60 @@ def stored_results_keep_their_meaning_in_a_raise_and_in_a_restore():
 
 
 @claim
+def stored_results_outlast_a_stop_at_level_10():
+    longest = "2147483647 months 2147483647 days 9223372036854775807 us"
+    with Source(2, groups=1, feature_level="9") as cluster:
+        cluster.query(STORED_RESULTS + f""";
+            create table spans (i interval) partition by list (i);
+            create table longest partition of spans for values in ('{longest}');
+            insert into spans values ('{longest}')""")
+        restart(cluster, SKAIDB_FEATURE_LEVEL="0")
+        own = cluster.connect().cursor()
+        own.execute("""create temp table mine (t text) partition by list (unused(t));
+            create temp table my_words partition of mine for values in (-1);
+            create index on my_words (unused(t)); insert into mine values ('1_0');
+            set enable_seqscan = off""")
+        for level, clause in ((10, "skaidb_upgrade.former_values=on"),
+                              (11, "skaidb.compatibility_level=9")):
+            equal(raise_level(cluster, level), "")
+            cluster.query(STORED_RESULTS.split(";\n")[0].replace("create",
+                                                                 "create or replace"))
+            equal(cluster.query("select number('1_0'), unused('1_0'), proconfig "
+                                "from pg_proc where proname = 'number'"),
+                  [(-1, 10, [clause])])
+            lookups_find(cluster, 1)
+            equal(column(cluster, INVALID), [])
+            equal(cluster.query("update spans set i = i where i = (table longest)"), 1)
+            own.execute("select t from mine where unused(t) = 10")
+            equal(own.fetchall(), [("1_0",)])
+
+
+@claim
+def nodes_do_not_bypass_the_compatibility_level():
+    old = "set skaidb.compatibility_level = 9;"
+    with Source(1, groups=1) as cluster:
+        cluster.query(old + """
+            create table t (id int primary key, s text, at timestamp);
+            create index on t ((s::int)) where id < 0;
+            insert into t values (1, '1_0', 'infinity');
+            create function tens() returns int language plpgsql immutable as $$ begin
+                return (select count(*) from t where s::int = 10);
+            exception when data_exception then return -1; end $$""")
+        equal(column(cluster, "select tens()"), [-1])
+        for sql, state in (("select id from t where s::int = 10", "22P02"),
+                           ("select sum(s::numeric) from t", "22P02"),
+                           ("select id from t order by s::int8 limit 1", "22P02"),
+                           ("select from t where array[s]::int[] = '{10}'", "22P02"),
+                           ("select from t where at - 'epoch'::timestamp > '1s'",
+                            "22008"),
+                           ("update t set s = s::int2 where id = 1", "22P02")):
+            equal(getattr(cluster.refusal(old + sql), "pgcode", None), state, sql)
+            equal(cluster.refusal(sql), None, sql)
+        plan = "explain (costs off) select sum(s::int) from t where s::int = 10"
+        equal(cluster.query(old + plan), cluster.query(plan))
+
+
+@claim
 def level_11_rebuilds_or_names_what_level_10_has_invalidated():
     with (tempfile.TemporaryDirectory() as folder,
           Source(2, groups=1, feature_level="10") as cluster):
@@ -417,7 +471,7 @@ def level_11_rebuilds_or_names_what_level_10_has_invalidated():
 
 
 @claim
-def a_verification_continues_after_a_crash_and_ignores_other_differences():
+def a_verification_continues_after_a_crash_and_repairs_no_other_differences():
     with Source(1, groups=1, feature_level="10") as cluster:
         cluster.query("""create table gate (); create schema far;
             create function far.one() returns int language sql return 1;
@@ -442,7 +496,14 @@ def a_verification_continues_after_a_crash_and_ignores_other_differences():
         for process in cluster.nodes + cluster.gateways:
             process.start()
         wait_for(lambda: not cluster.refusal("select 1"), 60, "the restart")
-        wait_for(lambda: column(cluster, INVALID) == LEFT_INVALID, 90, "the end")
+        wait_for(lambda: column(cluster, INVALID) ==
+                 sorted(LEFT_INVALID + ["first_slow_idx"]), 90, "the end")
+        check('"public.first"' in raise_level(cluster), "no warning")
+        with closing(cluster.connect()) as link:
+            for path in "public, far", "public":
+                link.cursor().execute("set search_path = " + path)
+                link.cursor().execute("reindex (verify) table first")
+                equal(column(cluster, INVALID), LEFT_INVALID)
         lookups_find(cluster, 2)
         check("first" in column(cluster, NAMED), "the table is not named")
         equal(column(cluster, "set search_path = public, far; set enable_seqscan = off;"

@@ -3,6 +3,7 @@
 #include "expr/extension/extension.h"
 #include "expr/index.h"
 #include "expr/inverted/opclass.h"
+#include "expr/pushdown/encodable.h"
 #include "expr/search/search.h"
 #include "expr/text/collation.h"
 #include "sql/bind/bind_int.h"
@@ -72,7 +73,7 @@ encode(struct indexing *x, struct expr *e, const char *what, struct str *out,
 	    x->b.arena, *computed ? e : ex_fold(&ctx, e), &how, &e));
 	if (*computed)
 		e = ex_column(x->b.arena, x->out->n_inputs++, e->type, -1);
-	if (!ex_can_travel(e))
+	if (!ex_is_encodable(e))
 		return err_hint(ERR(x->b.arena, ERRCODE_STATEMENT_TOO_COMPLEX,
 				    "%s is too complex", what),
 		    "It may nest %d deep.", EX_DEPTH_MAX);

@@ -1,6 +1,7 @@
 /* Decides whether an expression can raise an error. A plan may evaluate only
  * those that cannot for rows that the query as written would not reach. */
 #include "expr/property.h"
+#include "expr/pushdown/encodable.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/fallible.h"
 #include "sql/plan/plan_int.h"
@@ -148,7 +149,7 @@ bool
 sql_may_test_twice(const struct sql_exec *x, const struct expr *e)
 {
 	if (x->plan->effects & (SQL_SETS_CONFIG | SQL_OTHERS_SET_CONFIG))
-		return ex_can_travel(e);
+		return ex_is_encodable(e);
 	return !sql_expr_volatile(e) &&
 	       !sql_expr_any(e, sql_is_volatile_subquery, NULL);
 }

@@ -1,6 +1,6 @@
 /* Sends the session's time zone to the nodes with the calls that read it. This
  * is the last step before a scan's request, so estimates, indexes and EXPLAIN
- * see the calls as written. */
+ * see the calls as written. The compatibility level travels the same way. */
 #ifndef SQL_PLAN_TIME_ZONE_H
 #define SQL_PLAN_TIME_ZONE_H
 

@@ -6,6 +6,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "expr/pushdown/encodable.h"
 #include "gateway/commands/define/kinds.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
@@ -291,7 +292,7 @@ define_filter(struct gw_change *ch, const struct command *c,
 		TRY(gw_without_position(
 		    sql_policy_bind(a, &env, t, sql, &bound)));
 	}
-	if (!bound || !ex_can_travel(bound) || !mark_inputs(bound, t, read) ||
+	if (!bound || !ex_is_encodable(bound) || !mark_inputs(bound, t, read) ||
 	    !is_built_in(ch->catalog, sql, t, read))
 		return err_detail(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				      "invalid publication WHERE expression"),

@@ -1,6 +1,7 @@
 /* The catalog change that creates or replaces a routine. */
 #include "cluster/options.h"
 #include "expr/upgrade/compat.h"
+#include "expr/upgrade/former.h"
 #include "gateway/commands/routine/routine.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
@@ -111,13 +112,19 @@ static void
 fix_level(
     struct gw_portal *p, const struct cl_object *old, struct cl_routine *f)
 {
-	uint32_t level = old ? ex_routine_level(&old->u.routine) : 0;
+	struct cl_routine was = {
+	    .settings = old ? old->u.routine.settings : STR("")};
+	uint32_t level = ex_routine_level(&was);
 
 	if (!old && f->volatility == CL_IMMUTABLE)
 		level = gw_settings_derived(gw_session_settings(p->session))
 			    ->compat_level;
-	if (level && f->form == CL_FUNCTION && ex_routine_follows_level(f))
+	if (f->form != CL_FUNCTION || !ex_routine_follows_level(f))
+		return;
+	if (level)
 		ex_routine_set_level(p->arena, f, level);
+	else if (ex_routine_confirm_pin(p->arena, &was))
+		ex_routine_pin_provisionally(p->arena, f);
 }
 
 static struct err *

@@ -333,7 +333,7 @@ warn_of_outdated(struct gw_portal *p)
 		if (o->u.table.outdated && !o->unnamed &&
 		    (db = cl_find(c, CL_DATABASE, o->u.table.database)))
 			gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
-			    "table \"%.*s.%.*s\" of database \"%.*s\" has "
+			    "table \"%.*s.%.*s\" of database \"%.*s\" may have "
 			    "results of an earlier feature level; see "
 			    "skaidb.events",
 			    STR_FMT(sql_schema_name(c, o->u.table.schema)),

@@ -2,7 +2,8 @@
  *
  * A function may also depend on the session's settings, and hide that in its
  * exception handler. So a difference counts as outdated only if the rules of
- * the former level explain it. Any other is reported, and changes nothing. */
+ * the former level explain it. Any other is reported and repairs nothing, and
+ * queries go on doing without the results that are in doubt. */
 #include "gateway/commands/upgrade/upgrade.h"
 
 #include "base/log.h"
@@ -354,6 +355,8 @@ decide_verdict(struct gw_change *ch, void *arg)
 			    cl_find(ch->catalog, CL_TABLE, v->table->id), text);
 	}
 	o = *cl_ddl_find(ch->ddl, CL_TABLE, v->table->id);
+	o.u.table.outdated |=
+	    o.u.table.unverified & (CL_RESULT_INDEXES | CL_RESULT_PARTITIONS);
 	o.u.table.outdated = outdated | (o.u.table.outdated & unexplained);
 	/* A rebuild with the wrong settings would store wrong keys. */
 	o.u.table.unverified &= outdated & ~unexplained & CL_RESULT_INDEXES;

@@ -302,6 +302,23 @@ sql_insert_is_plain(const struct sql_inserter *in)
 	       !(in->plan.effects & SQL_TOUCHES_TARGET);
 }
 
+static bool
+is_routine_call(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_CALL && e->u.func->stored;
+}
+
+bool
+sql_copy_calls_routines(const struct sql_inserter *in)
+{
+	struct sql_env env = *in->exec->env;
+
+	env.no_predictions = true;
+	return sql_routine_effects(in->arena, &env, in->exec->needs) ||
+	       (in->where && sql_expr_any(in->where, is_routine_call, NULL));
+}
+
 struct err *
 sql_insert_flush(struct sql_inserter *in)
 {

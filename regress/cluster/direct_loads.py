@@ -267,7 +267,12 @@ def by_default_only_a_truncated_table_is_loaded_directly():
     create("parent")
     create("linked", ", foreign key (id) references parent")
     cur = cluster.connect().cursor()
+    checked = """truncate plain; create function fits(int) returns bool
+        language plpgsql as 'begin return true; end';
+        alter table plain add check (fits(id))"""
     for table, start, direct in (
+            ("plain", checked, False),
+            ("plain", checked + "; set local skaidb.direct_load_size = '1GB'", True),
             ("plain", "select", False),
             ("plain", "truncate plain", True),
             ("plain", "truncate plain; declare c cursor for table plain", False),

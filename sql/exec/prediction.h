@@ -30,6 +30,8 @@ bool sql_copy_is_batched(const struct sql_exec *x);
  * which yields. It then relies on no prediction. Both are in sql/alone.c. */
 bool sql_copy_can_go_stepwise(const struct sql_exec *x);
 struct err *sql_copy_go_stepwise(const struct sql_exec *x);
+/* Whether a COPY may call a routine for its rows; in sql/alone.c too. */
+bool sql_copy_calls_routines(const struct sql_inserter *in);
 /* Returns the form of pr that allows its routines every effect. It refers to
  * pr, and must run with sql_env.no_predictions. */
 const struct sql_prepared *sql_without_predictions(

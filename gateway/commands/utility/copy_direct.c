@@ -22,6 +22,7 @@
 #include "gateway/worker/worker.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/unique.h"
+#include "sql/exec/prediction.h"
 
 /* A load that nobody can tell from a buffered one starts after this fraction of
  * a slice, before a stream would. */
@@ -178,7 +179,10 @@ gw_direct_copy_new(struct gw_portal *p, const struct cl_table *t,
 	/* The new table would have rows that the snapshot must not see. */
 	if (c->n_shared && gw_settings_derived(settings)->serializable)
 		return NULL;
-	if (goes_unnoticed(c) && (!size || early < c->due_bytes))
+	/* A direct load cannot outlast a misprediction, so with routines it
+	 * must be asked for, or be the only way to succeed. */
+	if (goes_unnoticed(c) &&
+	    (size ? early < c->due_bytes : !sql_copy_calls_routines(in)))
 		c->due_bytes = early;
 	c->start = gw_overlay_mark(c->buffer);
 	c->start_seq = gw_overlay_next_seq(c->buffer) - 1;

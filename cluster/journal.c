@@ -76,13 +76,14 @@ cl_journal_fence_of(const struct cl_catalog *c, uint32_t table, uint32_t below)
 }
 
 bool
-cl_journal_is_missing(const struct cl_catalog *c, uint32_t database)
+cl_journal_is_missing(const struct cl_catalog *c, uint32_t database, bool soon)
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 	const struct cl_replication_slot *s;
 
 	for (size_t at = 0; (s = next_slot(c, database, &at));)
-		if (!s->journal_from && !s->unfinished)
+		if (!s->journal_from &&
+		    (!s->unfinished || (soon && !s->journaled)))
 			return true;
 	return cluster && cluster->level < CL_FEATURE_JOURNAL;
 }

@@ -31,8 +31,10 @@ uint32_t cl_journal_fence(
 uint32_t cl_journal_fence_of(
     const struct cl_catalog *c, uint32_t table, uint32_t below);
 /* Whether a slot may have to reconstruct the database's next commits from row
- * versions. */
-bool cl_journal_is_missing(const struct cl_catalog *c, uint32_t database);
+ * versions.
+ * With `soon`, a slot counts that is being created without the journal. */
+bool cl_journal_is_missing(
+    const struct cl_catalog *c, uint32_t database, bool soon);
 /* Whether the slot omits every unchanged value that PostgreSQL would. One that
  * may date from level 9 sends at least the values that it sent then. */
 bool cl_slot_omits_values(uint32_t id, const struct cl_replication_slot *s);

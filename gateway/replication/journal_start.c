@@ -104,7 +104,7 @@ find_old_writers(struct gw_owner *o, struct arena *a,
 	    .deadline_us = o->stmt.deadline_us};
 	const struct cl_relay_sent *sent;
 
-	*found = has_old_ddl(o->stmt.catalog, slot);
+	*found = slot->u.slot.journaled && has_old_ddl(o->stmt.catalog, slot);
 	if (*found)
 		return NULL;
 	sent = gw_relay_send(gw_services_of(o->worker)->relay, a, &letter);
@@ -181,6 +181,8 @@ gw_journal_start(struct gw_owner *o, struct arena *a, uint32_t id, bool *waits)
 	if (!slot)
 		return NULL;
 	was = slot->u.slot;
+	if (was.unfinished && !was.journaled)
+		return find_old_writers(o, a, slot, waits);
 	TRY(gw_ddl_default_slots(&o->stmt, a));
 	if (!was.journaled)
 		TRY(change(o, a, (struct start){.id = id}));

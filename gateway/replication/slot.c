@@ -119,8 +119,7 @@ decide_edit(struct gw_change *ch, void *arg)
 		o.u.slot.lost = str_c(e->lost);
 	else if (e->finish)
 		o.u.slot.unfinished = false;
-	else
-		o.u.slot.position = e->position;
+	o.u.slot.position = cl_stamp_max(o.u.slot.position, e->position);
 	if (e->drop)
 		cl_ddl_drop(ch->ddl, o.kind, o.id);
 	else
@@ -495,16 +494,19 @@ no_note(void *arg, struct buf *note)
 	(void)note;
 }
 
-/* The first slot of a database waits for the open writers. */
+/* The creation must not wait for its own transaction. */
 static struct err *
-check_no_writes(struct gw_session *s, struct arena *a)
+check_no_writes(struct gw_session *s, struct arena *a, struct str name)
 {
 	const struct gw_stmt *stmt = gw_session_stmt(s);
+	bool journaled = !gw_slot_wants_net_changes(stmt->worker, name);
+	bool waits = gw_txn_eludes_slot(s, journaled);
 
-	if (!gw_has_level(stmt, CL_FEATURE_JOURNAL) ||
-	    cl_journal_fence(gw_catalog_now(stmt->worker->catalog),
-		gw_session_info(s).database, UINT32_MAX) ||
-	    !(gw_txn_missed_journal(s) || (stmt->view && stmt->view->txn)))
+	if (journaled)
+		waits = (waits || (stmt->view && stmt->view->txn)) &&
+			!cl_journal_fence(gw_catalog_now(stmt->worker->catalog),
+			    gw_session_info(s).database, UINT32_MAX);
+	if (!waits || !gw_has_level(stmt, CL_FEATURE_JOURNAL))
 		return NULL;
 	return ERR(a, ERRCODE_ACTIVE_SQL_TRANSACTION,
 	    "cannot create logical replication slot in transaction that has "
@@ -530,32 +532,53 @@ start_journal(struct gw_slot_use *u, struct arena *a)
 	}
 }
 
+static struct err *
+start_with_versions(struct gw_slot_use *u, struct arena *a)
+{
+	struct edit e = {
+	    .id = u->id, .position = u->slot.position, .finish = true};
+
+	TRY(gw_slot_seal(u, a, e.position));
+	gw_stmt_saw(gw_owner_stmt(&u->owner), e.position);
+	TRY(gw_change_run(gw_owner_stmt(&u->owner), a, decide_edit, &e));
+	return read_slot(u, a, u->slot.name);
+}
+
+/* The slot begins after the transactions that it has waited for. */
+static struct err *
+start_net_changes(struct gw_slot_use *u, struct gw_job *j, struct arena *a)
+{
+	j->stmt = gw_owner_stmt(&u->owner);
+	TRY(gw_job_take_stamp(j, a, u->slot.position, &u->slot.position));
+	TRY(gw_owner_catch_up(&u->owner, a));
+	return start_with_versions(u, a);
+}
+
 /* An unreachable shard cannot log the fence. The slot then begins with row
  * versions, and a keeper takes the remaining steps later. */
 static struct err *
 start_without_journal(struct gw_slot_use *u, struct arena *a, struct err *why)
 {
-	struct edit e = {.id = u->id, .finish = true};
 	const struct cl_object *o = cl_find(
 	    gw_owner_stmt(&u->owner)->catalog, CL_REPLICATION_SLOT, u->id);
 
 	if (!o || !o->u.slot.fence || o->u.slot.journal_from ||
 	    !err_is(why, ERRCODE_CANNOT_CONNECT_NOW))
 		return why;
-	TRY(gw_slot_seal(u, a, u->slot.position));
-	TRY(gw_change_run(gw_owner_stmt(&u->owner), a, decide_edit, &e));
-	return read_slot(u, a, u->slot.name);
+	return start_with_versions(u, a);
 }
 
 /* Its lock tells the keepers that an unfinished slot is not abandoned. */
 static struct err *
-finish(struct gw_slot_use *u, struct arena *a)
+finish(struct gw_slot_use *u, struct gw_job *j, struct arena *a)
 {
 	struct err *e = start_journal(u, a);
 	bool cancelled;
 
 	if (e)
 		e = start_without_journal(u, a, e);
+	else if (!u->slot.journaled)
+		e = start_net_changes(u, j, a);
 	if (!e)
 		e = gw_slot_check(u, a);
 	cancelled = fiber_cancelled(fiber_self());
@@ -577,8 +600,9 @@ establish(struct gw_slot_use *u, struct gw_job *j, struct arena *a)
 	TRY(check_room(a, u->owner.stmt.catalog, u->slot.name));
 	TRY(gw_job_take_stamp(j, a, 0, &u->slot.position));
 	TRY(gw_owner_catch_up(&u->owner, a));
-	u->slot.journaled = u->slot.unfinished =
-	    gw_has_level(&u->owner.stmt, CL_FEATURE_JOURNAL) &&
+	u->slot.unfinished = gw_has_level(&u->owner.stmt, CL_FEATURE_JOURNAL);
+	u->slot.journaled =
+	    u->slot.unfinished &&
 	    !gw_slot_wants_net_changes(u->owner.worker, u->slot.name);
 	u->slot.omits_values =
 	    u->slot.journaled &&
@@ -593,7 +617,7 @@ establish(struct gw_slot_use *u, struct gw_job *j, struct arena *a)
 	if (!granted)
 		return ERR(a, ERRCODE_OBJECT_IN_USE,
 		    "another session has taken the new replication slot");
-	return u->slot.unfinished ? finish(u, a) : NULL;
+	return u->slot.unfinished ? finish(u, j, a) : NULL;
 }
 
 struct err *
@@ -608,8 +632,7 @@ gw_slot_create(struct gw_session *s, struct arena *a, struct str name,
 	TRY(check_session(s, a));
 	TRY(gw_slot_check_name(a, name));
 	TRY(gw_plugin_find(a, plugin, &known));
-	if (!gw_slot_wants_net_changes(gw_session_worker(s), name))
-		TRY(check_no_writes(s, a));
+	TRY(check_no_writes(s, a, name));
 	u = use_new(s);
 	u->slot = (struct cl_replication_slot){
 	    .database = gw_session_info(s).database,

@@ -1,21 +1,26 @@
 #include "gateway/schema/published.h"
 
 #include "cluster/hierarchy.h"
-#include "cluster/journal.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
 #include "gateway/schema/pending.h"
+#include "gateway/schema/pending_int.h"
+#include "gateway/txn/capture.h"
 
+/* Returns NULL if all slots have the journal. */
 static struct err *
 refuse(struct gw_change *ch, const char *verb, const struct cl_table *t,
     const struct cl_object *pub)
 {
-	return err_hint(
+	struct err *e = err_hint(
 	    ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		"cannot %s table \"%.*s\" of publication \"%.*s\" in a "
 		"transaction that has changed its rows",
 		verb, STR_FMT(t->name), STR_FMT(pub->u.publication.name)),
 	    "Commit the changed rows first.");
+
+	return gw_capture_require(
+	    ch->stmt, ch->stmt->pending->block, t->database, e);
 }
 
 static struct str
@@ -78,8 +83,7 @@ gw_published_check(struct gw_change *ch, const struct cl_catalog *before)
 	for (size_t at = 0; (o = cl_each(before, CL_TABLE, &at));) {
 		const struct cl_table *t = &o->u.table;
 
-		if (o->unnamed || !cl_journal_is_missing(before, t->database) ||
-		    !has_changed(ch->stmt, t))
+		if (o->unnamed || !has_changed(ch->stmt, t))
 			continue;
 		for (size_t i = 0; (pub = cl_each(before, CL_PUBLICATION, &i));)
 			if (cl_publishes(before, pub, t, &was) &&
@@ -102,8 +106,7 @@ gw_published_check_rewrite(struct gw_change *ch, const struct cl_table *t)
 	size_t first = 0;
 	bool referenced = cl_foreign_to(ch->catalog, t->id, &first) != NULL;
 
-	if (!cl_journal_is_missing(ch->catalog, t->database) ||
-	    gw_pending_is_new(ch->stmt, cl_table_generation(t)))
+	if (gw_pending_is_new(ch->stmt, cl_table_generation(t)))
 		return NULL;
 	for (size_t at = 0; (pub = cl_each(ch->catalog, CL_PUBLICATION, &at));)
 		if (cl_publishes(ch->catalog, pub, t, &c) &&

@@ -449,7 +449,8 @@ gw_activity_serve_journal(
 		struct gw_session *s =
 		    LIST_ENTRY(n, struct gw_activity, link)->session;
 
-		waits |= slot && gw_txn_missed_journal(s) &&
+		waits |= slot &&
+			 gw_txn_eludes_slot(s, slot->u.slot.journaled) &&
 			 gw_session_info(s).database == slot->u.slot.database;
 	}
 	if (waits)

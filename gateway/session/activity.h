@@ -117,8 +117,9 @@ void gw_activity_serve_sequence(struct gw_services *v,
  * their changes. */
 void gw_activity_serve_journal(
     struct gw_services *v, const struct cl_entry_fence *m, struct buf *answer);
-/* Whether the session's transaction has changes that it has not recorded. */
-bool gw_txn_missed_journal(const struct gw_session *s);
+/* Whether the transaction has made a change that a new slot, with or without
+ * the journal, could not send. */
+bool gw_txn_eludes_slot(const struct gw_session *s, bool journaled);
 /* Returns whether the session's transaction is a user that the letter asks for,
  * and if so registers it with a node as a writer of that OID. Does not yield.
  */

@@ -198,14 +198,27 @@ gw_capture_miss(struct gw_overlay *o, uint32_t database)
 }
 
 struct err *
+gw_capture_require(const struct gw_stmt *s, struct gw_overlay *o,
+    uint32_t database, struct err *refusal)
+{
+	if (!refusal || cl_journal_is_missing(
+			    gw_catalog_now(s->worker->catalog), database, true))
+		return refusal;
+	gw_overlay_capture(o)->database = database;
+	gw_overlay_capture(o)->beyond_versions = true;
+	return NULL;
+}
+
+struct err *
 gw_capture_check(const struct gw_stmt *s, struct arena *a, struct gw_overlay *o)
 {
 	const struct gw_capture *log = gw_overlay_capture(o);
 	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
 
-	if (!log->missed ||
-	    !(cl_journal_fence(now, log->database, UINT32_MAX) ||
-		(log->loaded && cl_journal_is_missing(now, log->database))))
+	if (!(log->missed &&
+		cl_journal_fence(now, log->database, UINT32_MAX)) &&
+	    !(log->beyond_versions &&
+		cl_journal_is_missing(now, log->database, false)))
 		return NULL;
 	return gw_commit_retry(a,
 	    "a replication slot was created after the transaction's first "

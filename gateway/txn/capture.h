@@ -17,7 +17,9 @@ struct gw_capture {
 	/* The transaction has changed a table without recording it. It cannot
 	 * commit once a slot relies on the journal. */
 	bool missed;
-	bool loaded; /* by a direct load, which row versions miss too */
+	/* Row versions do not show all that it has done. It cannot commit once
+	 * a slot relies on them. */
+	bool beyond_versions;
 	/* For overwrite.c. */
 	bool has_blind_writes;
 	uint32_t attempts;  /* to commit */
@@ -60,6 +62,10 @@ struct err *gw_capture_end(struct gw_capturing *x, uint16_t depth);
 
 /* Notes a change that is not recorded. */
 void gw_capture_miss(struct gw_overlay *o, uint32_t database);
+/* `refusal` says why row versions cannot describe a change, or is NULL. Returns
+ * it if a slot reads row versions, and otherwise sets beyond_versions. */
+struct err *gw_capture_require(const struct gw_stmt *s, struct gw_overlay *o,
+    uint32_t database, struct err *refusal);
 /* 40001 if the transaction has missed a change that a slot needs. */
 struct err *gw_capture_check(
     const struct gw_stmt *s, struct arena *a, struct gw_overlay *o);

@@ -12,6 +12,7 @@
 #include "gateway/txn/capture.h"
 #include "gateway/txn/capture_large.h"
 #include "gateway/worker/worker.h"
+#include "sql/constraint/published.h"
 #include "sql/constraint/unique.h"
 
 struct need {
@@ -172,6 +173,20 @@ read_old_rows(struct gw_captured *x)
 	return NULL;
 }
 
+static struct err *
+check_key_changes(struct gw_overlay_source *os, struct arena *a,
+    const struct sql_write *w, size_t n)
+{
+	const struct gw_stmt *s = os->src.stmt;
+
+	for (size_t i = 0; i < n; i++)
+		if (w[i].moves_to.len && !w[i].table->index)
+			return gw_capture_require(s, os->overlay,
+			    w[i].table->database,
+			    sql_check_published_key(a, s->catalog, w[i].table));
+	return NULL;
+}
+
 /* A call has the rows of one table, and their index entries. */
 struct err *
 gw_capture_prepare(struct gw_overlay_source *os, struct arena *a,
@@ -187,6 +202,7 @@ gw_capture_prepare(struct gw_overlay_source *os, struct arena *a,
 			t = w[i].table;
 	if (!t || !os->rules.captures)
 		return NULL;
+	TRY(check_key_changes(os, a, w, n));
 	if (!cl_journal_is_on(
 		gw_catalog_now(os->src.stmt->worker->catalog), t->database))
 		gw_capture_miss(os->overlay, t->database);

@@ -600,8 +600,10 @@ check_published(const struct writing *wr, const struct sql_write *w,
 		second = CL_PUBLISH_DELETE;
 	else if (first == CL_PUBLISH_DELETE)
 		second = CL_PUBLISH_INSERT;
-	return sql_check_published_again(
-	    wr->arena, wr->os->src.stmt->catalog, w->table, first, second);
+	return gw_capture_require(wr->os->src.stmt, wr->os->overlay,
+	    w->table->database,
+	    sql_check_published_again(
+		wr->arena, wr->os->src.stmt->catalog, w->table, first, second));
 }
 
 /* Whether the commit must wait for KEY SHARE locks on the row. A leader takes

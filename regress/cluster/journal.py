@@ -260,6 +260,31 @@ def a_slot_of_net_changes_may_follow_a_write():
 
 
 @claim
+def a_slot_of_net_changes_waits_for_what_it_could_not_send():
+    db = fresh("create table t (id int primary key, v int)",
+               "insert into t values (1, 0)",
+               "create publication p for table t with (publish = 'insert, update')")
+    writer, creator = (Database([port], db.name) for port in db.ports[:2])
+    creator("alter system set net_change_slots = " + db.name)
+    for change in ("update t set id = 2", "update t set v = 1; delete from t",
+                   "insert into t values (3); alter publication p drop table t"):
+        creator("begin", change)
+        equal(creator.state("select pg_create_logical_replication_slot('%s', "
+                            "'pgoutput')" % db.name), "25001")
+        creator("rollback")
+        writer("begin", change)
+        with ThreadPoolExecutor() as pool:
+            created = pool.submit(create_slot, creator)
+            wait_for(lambda: db("select from pg_replication_slots where slot_name = "
+                                "'%s'" % db.name), 30, "the creation has begun")
+            writer("commit")
+            created.result()
+        equal(changes(db), [], change)
+        db("select pg_drop_replication_slot('%s')" % db.name)
+    db("alter system reset net_change_slots")
+
+
+@claim
 def a_large_record_keeps_its_order_and_its_savepoints():
     db = fresh("create table t (id int primary key, v text)")
     create_slot(db)
@@ -491,6 +516,21 @@ def transactions_with_one_timestamp_arrive_apart():
         check(db.one("select confirmed_flush_lsn - '0/0' from pg_replication_slots")
               < ends[2], "the third is confirmed")
         equal(commits("get"), everything[at + 1:])
+
+
+@claim
+def a_lag_stays_in_bytes_in_a_query_on_a_large_table():
+    db = fresh("create table t as select generate_series(0, 20000) k",
+               "analyze t")
+    create_slot(db)
+    db("insert into t values (-1)")
+    for lag in ("max(case when k = 0 then now end - was)",
+                "max(case when k = 0 then now end) - was"):
+        db("""create or replace function lag() returns numeric language plpgsql as $$
+            declare now pg_lsn := pg_current_wal_lsn();
+            was pg_lsn := restart_lsn from pg_replication_slots where slot_name = '%s';
+            begin return %s from t; end $$""" % (db.name, lag))
+        wait_for(lambda: 1 < db.one("select lag()") < 200, 10, lag + " counts bytes")
 
 
 @claim

@@ -1,6 +1,5 @@
 #include "sql/constraint/published.h"
 
-#include "cluster/journal.h"
 #include "cluster/publication.h"
 
 /* The id in `to` of a column of `from`; the two may be partition and root. */
@@ -83,8 +82,7 @@ find_partial(const struct cl_catalog *c, const struct cl_table *t, uint32_t any,
 {
 	const struct cl_object *pub;
 
-	if (!cl_kind_count(c, CL_PUBLICATION) ||
-	    !cl_journal_is_missing(c, t->database))
+	if (!cl_kind_count(c, CL_PUBLICATION))
 		return NULL;
 	for (size_t at = 0; (pub = cl_each(c, CL_PUBLICATION, &at));) {
 		uint32_t listed = pub->u.publication.operations;

@@ -9,7 +9,7 @@
  * column list does not agree with it. */
 struct err *sql_check_published(struct arena *a, const struct cl_catalog *c,
     const struct cl_table *t, bool deletes);
-/* The next two refuse nothing once the database has a journal. */
+/* The next two apply only to slots without the journal. */
 /* Checks an update that changes the key under which a row is stored. History
  * shows it as a delete and an insert, so this gives 0A000 if a publication of
  * the table treats the three operations differently. */

@@ -436,7 +436,7 @@ start(struct gw_direct_copy *c, struct sql_inserter **in)
 	w->copy = c;
 	if (cl_is_publishable(p->env.catalog, c->table)) {
 		gw_capture_miss(c->buffer, c->table->database);
-		gw_overlay_capture(c->buffer)->loaded = true;
+		gw_overlay_capture(c->buffer)->beyond_versions = true;
 	}
 	TRY(unbuffer(w, loaded));
 	TRY(replace_table(c));

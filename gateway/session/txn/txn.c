@@ -282,13 +282,14 @@ gw_txn_source(struct gw_session *s, struct gw_portal *p, bool writes)
 }
 
 bool
-gw_txn_missed_journal(const struct gw_session *s)
+gw_txn_eludes_slot(const struct gw_session *s, bool journaled)
 {
 	struct gw_overlay *o = s->overlay;
 
 	if (!o && s->nesting.own_source)
 		o = gw_overlay_source_buffer(s->nesting.own_source);
-	return o && gw_overlay_capture(o)->missed;
+	return o && (journaled ? gw_overlay_capture(o)->missed
+			       : gw_overlay_capture(o)->beyond_versions);
 }
 
 /* A cursor that was held over from an earlier transaction has its rows. */

@@ -582,19 +582,15 @@ static struct err *
 check_published(struct sql_exec *x, const struct cl_table *t,
     struct sql_edit **es, uint32_t n)
 {
-	bool updates = false, deletes = false, rekeys = false;
+	bool updates = false, deletes = false;
 
 	if (!cl_kind_count(x->env->catalog, CL_PUBLICATION))
 		return NULL;
-	for (uint32_t i = 0; i < n; i++) {
+	for (uint32_t i = 0; i < n; i++)
 		if (es[i]->old)
 			*(es[i]->next ? &updates : &deletes) = true;
-		rekeys |= moves(es[i]);
-	}
 	if (updates)
 		TRY(sql_check_published(x->arena, x->env->catalog, t, false));
-	if (rekeys)
-		TRY(sql_check_published_key(x->arena, x->env->catalog, t));
 	return deletes ? sql_check_published(x->arena, x->env->catalog, t, true)
 		       : NULL;
 }

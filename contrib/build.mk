@@ -40,7 +40,8 @@ $3: private DEFS += -include precompiled/$1$2.h
 endef
 
 ifdef PRECOMPILE
-objects = $($1_lib$1_a_OBJECTS)
+# The parser is below those headers.
+objects = $(filter-out sql/parse/%,$($1_lib$1_a_OBJECTS))
 cold = $(if $(filter -O2,$(CFLAGS)),$(filter $(COLD:=/%),$(objects)))
 $(foreach layer,sql gateway storage, \
     $(eval $(call precompile,$(layer),,$(filter-out $(call cold,$(layer)),$(call objects,$(layer))))) \

@@ -534,10 +534,10 @@ def lookups_in_a_table_with_own_schema_changes_are_validated():
     table("ser_mark", "id int primary key, n int", [(1, 0)])
     a = connect()
     mark = "update ser_mark set n = n + 1 where id = 1"
-    check(commits(a, "create table ser_own (id int primary key, n int)",
-                  "insert into ser_own values (1, 1)", lookups("ser_own"),
-                  "insert into ser_own values (2, 1)", mark), "created")
-    run(watch, "drop table ser_own")
+    check(commits(a, "create table ser_mod (id int primary key, n int)",
+                  "insert into ser_mod values (1, 1)", lookups("ser_mod"),
+                  "insert into ser_mod values (2, 1)", mark), "created")
+    run(watch, "drop table ser_mod")
     for change in "add note text", "alter n type bigint":
         check(commits(a, "alter table ser_large " + change, lookups("ser_large"),
                       "update ser_large set n = 2 where id = 1", mark), change)

@@ -98,6 +98,11 @@ def sweep(role, rooms):
 
 
 @claim
+def a_gateway_without_any_room_refuses_statements():
+    check("53200" in sweep("gateways", [0]), "no statement reached the limit")
+
+
+@claim
 def a_gateway_survives_failed_allocations():
     rooms = 0, 130, 250
     check("53200" in sweep("gateways", rooms), "no statement reached the limit")

@@ -25,9 +25,15 @@ def run_cases(server, cases):
 
 
 @claim
-def they_work_with_a_cluster():
+def pgoutput_is_read_from_a_cluster():
     with Cluster() as cluster:
-        run_cases(of_cluster(cluster), CASES)
+        run_cases(of_cluster(cluster), CASES[:1])
+
+
+@claim
+def the_other_cases_work_with_a_cluster():
+    with Cluster() as cluster:
+        run_cases(of_cluster(cluster), CASES[1:])
 
 
 @claim

@@ -212,6 +212,13 @@ class Run:
                     self.checksums[point] = self.checksums_at(point)
             self.check_archive()
 
+    def go_briefly(self):
+        self.kill_node()
+        point = time.time()
+        self.recover()
+        self.check_archive()
+        self.checksums[point] = self.checksums_at(point)
+
     def checksums_at(self, point):
         """A node whose disk was full cannot serve earlier snapshots. The restore
         is then compared only with what the clients were told."""
@@ -272,13 +279,15 @@ class Run:
         verify(self.cluster.query, self.clients, float("inf"))
         self.check_restores(archive)
         equal({k: x[0] for k, x in errors.items() if k not in REFUSED | UNKNOWN}, {})
+
+    def check_waits(self):
+        waits = self.longest_waits()
         check(waits[0][0] <= SICK_WAIT_MAX, "a client waited too long:", waits[0])
         waits = self.longest_waits(besides=self.sick_spells)
         check(waits[0][0] <= WAIT_MAX, "a client waited too long:", waits[0])
 
 
-@claim
-def a_cluster_in_three_zones_survives_every_fault():
+def survive(faults):
     seed = int(os.environ.get("SKAIDB_SEED") or (time.time() if LONG else 1))
     print("   seed", seed)
     with tempfile.TemporaryDirectory(prefix="skaidb-archive.") as archive:
@@ -296,7 +305,7 @@ def a_cluster_in_three_zones_survives_every_fault():
             try:
                 run.recover()
                 wait_for(lambda: run.archive_reaches(0), 60, "the archive has a base")
-                run.go()
+                faults(run)
             finally:
                 for c in run.clients:
                     c.over = True
@@ -304,6 +313,17 @@ def a_cluster_in_three_zones_survives_every_fault():
                      "the clients stop")
             del os.environ["SKAIDB_ARCHIVE"]  # not for the restored servers
             run.check(archive)
+    return run
+
+
+@claim
+def a_cluster_in_three_zones_survives_every_fault():
+    survive(Run.go).check_waits()
+
+
+@claim
+def the_time_of_a_kill_can_be_restored():
+    survive(Run.go_briefly)
 
 
 own_network()

@@ -4,6 +4,7 @@ can be cut off from each other.
 The whole program runs in a network and mount namespace of its own, so nothing
 that it makes is seen outside, or stays."""
 import os
+import re
 import subprocess
 import sys
 
@@ -92,6 +93,12 @@ class NetCluster(Cluster):
         self.gateway_hosts[0].run(
             "psql", "-X", "-h", "127.0.0.1", "-p", str(PORT), "-U", "postgres",
             "-c", "alter role postgres password '%s'" % PASSWORD)
+
+    def __exit__(self, *how):
+        """Frees the names of its links for the next cluster."""
+        super().__exit__(*how)
+        for link in re.findall(r"(?m)^\d+: (to-\w+|bridge)", sh("ip", "-o", "link")):
+            sh("ip", "link", "delete", link)
 
     def launch(self, host, name, into, *options):
         name, number = name[:-1], name[-1]

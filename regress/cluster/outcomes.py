@@ -247,13 +247,12 @@ def verify_rows(cluster):
           sorted((p, i) for p in purchases for i in (1, 2)), "items")
 
 
-@claim
-def what_clients_are_told_is_what_became_of_their_transactions():
+def check_outcomes(rounds):
     with tempfile.TemporaryDirectory(prefix="skaidb-outcomes.") as classes, \
             Cluster(nodes=3, gateways=2) as cluster:
         cluster.wait_voters(3)
         load = Load(cluster, classes)
-        for _ in range(5 if LONG else 1):
+        for _ in range(rounds):
             load.wait_more()
             for p in cluster.nodes + cluster.gateways:
                 p.kill()
@@ -290,6 +289,16 @@ def what_clients_are_told_is_what_became_of_their_transactions():
         print("   %d committed, %d not, %d unknown; %s" % (
             count[True], count[False], count[None],
             {c.name: c.codes for c in load.clients}))
+
+
+@claim
+def the_outcome_of_a_commit_without_an_answer_is_known():
+    check_outcomes(rounds=0)
+
+
+@claim
+def what_clients_are_told_is_what_became_of_their_transactions():
+    check_outcomes(rounds=5 if LONG else 1)
 
 
 main()

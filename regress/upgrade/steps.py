@@ -1,6 +1,7 @@
 """The steps that the upgrade tests of all releases share."""
 import contextlib
 import difflib
+import hashlib
 import fcntl
 import functools
 import os
@@ -74,11 +75,22 @@ def rebuild_outdated_indexes(cluster):
                     db(f'reindex index concurrently "{schema}"."{index}"')
 
 
+def without_the_resent_value(output):
+    """A database's first slot may date from level 9. So after a change of the key it
+    sends the large value, which 0.4.0 omitted. live.sql cuts it at 200 characters."""
+    row = ("table public.telegram: UPDATE: old-key: id[integer]:2 new-tuple: "
+           "id[integer]:95 sender[text]:'shore' body[text]:")
+    body = "".join(hashlib.md5(b"%d" % n).hexdigest() for n in (1, 2, 3))
+    return output.replace(f"{row}'{body}"[:200], row + "unchanged-toast-datum")
+
+
 def answers_as_recorded(cluster, *names):
     rebuild_outdated_indexes(cluster)
     for name in names:
         want = (HERE / (name + ".out")).read_text(encoding="utf-8")
         got = psql(cluster, name + ".sql", "-a")
+        if name == "level10/live":
+            got = without_the_resent_value(got)
         check(got == want, "\n".join(difflib.unified_diff(
             want.splitlines(), got.splitlines(), name + ".out", "now", lineterm="")))
 

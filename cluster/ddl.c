@@ -636,16 +636,16 @@ level_error(struct cl_ddl *d, uint32_t need, uint32_t level)
 	struct err *e = ERR(d->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 	    "this needs feature level %u, and the cluster is at level %u", need,
 	    level);
-	struct str old = cl_ddl_lagging(d, need);
+	struct str old = cl_ddl_lagging(d, CL_FEATURE_LEVEL);
 
 	if (!old.len)
-		return err_hint(
-		    e, "Use ALTER CLUSTER SET FEATURE LEVEL %u.", need);
+		return err_hint(e, "Use ALTER CLUSTER SET FEATURE LEVEL %d.",
+		    CL_FEATURE_LEVEL);
 	return err_hint(err_detail(e, "These nodes run an older release: %.*s.",
 			    STR_FMT(old)),
 	    "Upgrade those nodes, and then use ALTER CLUSTER SET FEATURE LEVEL "
-	    "%u.",
-	    need);
+	    "%d.",
+	    CL_FEATURE_LEVEL);
 }
 
 struct err *

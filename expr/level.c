@@ -1,5 +1,6 @@
 #include "expr/level.h"
 
+#include "cluster/msg.h"
 #include "expr/type.h"
 #include "expr/upgrade/compat.h"
 #include "expr/user_type.h"
@@ -27,7 +28,7 @@ ex_need_level(struct arena *a, uint32_t level, const char *what)
 			    "%s needs feature level %u, and the cluster is at "
 			    "level %u",
 			    what, level, known_level()),
-	    "Use ALTER CLUSTER SET FEATURE LEVEL %u.", level);
+	    "Use ALTER CLUSTER SET FEATURE LEVEL %d.", CL_FEATURE_LEVEL);
 }
 
 bool

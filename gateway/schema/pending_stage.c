@@ -271,8 +271,8 @@ check_size(const struct staging *x)
 	return err_hint(ERR(x->ch->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 			    "too many schema changes in one transaction"),
 	    "Split it into several transactions, or use ALTER CLUSTER SET "
-	    "FEATURE LEVEL %u.",
-	    CL_FEATURE_LARGE_DDL);
+	    "FEATURE LEVEL %d.",
+	    CL_FEATURE_LEVEL);
 }
 
 /* ---- the change ---- */

@@ -204,6 +204,6 @@ gw_need_level(const struct gw_worker *w, struct arena *a, uint32_t level,
 	level = CL_RELEASED_LEVEL(level);
 	return err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 			    "%s needs feature level %u", what, level),
-	    "Upgrade all nodes, then use ALTER CLUSTER SET FEATURE LEVEL %u.",
-	    level);
+	    "Upgrade all nodes, then use ALTER CLUSTER SET FEATURE LEVEL %d.",
+	    CL_FEATURE_LEVEL);
 }

@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "cluster/catalog_text.h"
 #include "cluster/feature.h"
+#include "cluster/msg.h"
 #include "cluster/oid.h"
 #include "expr/numeric/currency.h"
 #include "sql/bind/bind_int.h"
@@ -139,7 +140,7 @@ sql_stored_need_level(
 			 "storing this expression needs feature level %u, and "
 			 "the cluster is at level %u",
 			 level, cluster->level),
-		"Use ALTER CLUSTER SET FEATURE LEVEL %u.", level),
+		"Use ALTER CLUSTER SET FEATURE LEVEL %d.", CL_FEATURE_LEVEL),
 	    position);
 }
 

@@ -36,6 +36,9 @@ struct err *gw_client_connect(struct gw_client *l, struct arena *a,
 /* Opens the session in which a subscription's changes are applied. */
 struct err *gw_client_open_local(struct gw_client *l, struct arena *a,
     struct str user, struct str database, bool run_as_owner);
+/* Opens the session in which the upgrader verifies a table. */
+struct err *gw_client_open_upgrade(
+    struct gw_client *l, struct arena *a, struct str user, struct str database);
 /* Waits a moment for the server to end its session. `l` may be NULL. */
 void gw_client_close(struct gw_client *l);
 

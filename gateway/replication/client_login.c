@@ -1,6 +1,7 @@
 /* Opens a client: the connection, TLS and authentication. */
 #include "base/tls.h"
 #include "gateway/replication/client.h"
+#include "gateway/session/internal.h"
 #include "gateway/session/session.h"
 #include "wire/conninfo.h"
 
@@ -163,21 +164,45 @@ log_in(struct login *x, struct str database, const char *const *settings,
 	return NULL;
 }
 
+/* Returns the session's end of the stream. */
+static struct stream *
+connect_locally(struct gw_client *l)
+{
+	struct stream *far;
+
+	l->local = true;
+	stream_pair(l->worker->world, &l->stream, &far);
+	return far;
+}
+
+static struct err *
+log_in_locally(struct login *x, struct str database, const char *application)
+{
+	const char *const settings[] = {COMMON_SETTINGS, "application_name",
+	    application, "session_replication_role", "replica", NULL};
+	bool unused;
+
+	return log_in(x, database, settings, &unused);
+}
+
 struct err *
 gw_client_open_local(struct gw_client *l, struct arena *a, struct str user,
     struct str database, bool run_as_owner)
 {
-	static const char *const settings[] = {COMMON_SETTINGS,
-	    "application_name", "logical replication worker",
-	    "session_replication_role", "replica", NULL};
-	struct stream *far;
-	bool unused;
+	struct login x = {.client = l, .arena = a, .user = user};
 
-	l->local = true;
-	stream_pair(l->worker->world, &l->stream, &far);
-	gw_session_serve_apply(l->worker, far, run_as_owner);
-	return log_in(&(struct login){.client = l, .arena = a, .user = user},
-	    database, settings, &unused);
+	gw_session_serve_apply(l->worker, connect_locally(l), run_as_owner);
+	return log_in_locally(&x, database, "logical replication worker");
+}
+
+struct err *
+gw_client_open_upgrade(
+    struct gw_client *l, struct arena *a, struct str user, struct str database)
+{
+	struct login x = {.client = l, .arena = a, .user = user};
+
+	gw_session_serve_upgrade(l->worker, connect_locally(l));
+	return log_in_locally(&x, database, "upgrade");
 }
 
 /* ---- to a publisher ---- */

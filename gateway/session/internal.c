@@ -10,6 +10,12 @@
 #include "sql/bind/system.h"
 #include "sql/define/computed.h"
 
+bool
+gw_session_upgrades(const struct gw_session *s)
+{
+	return s->login && s->login->upgrades;
+}
+
 uint32_t
 gw_applying_role(
     const struct gw_session *s, const struct cl_catalog *c, uint32_t owner)

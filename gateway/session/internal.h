@@ -5,6 +5,11 @@
 
 #include "gateway/session/portal.h"
 
+/* As gw_session_serve_apply, for the upgrader. The session may also enter a
+ * database that accepts no connections. */
+void gw_session_serve_upgrade(struct gw_worker *w, struct stream *s);
+bool gw_session_upgrades(const struct gw_session *s);
+
 /* The role as which a subscription's session must run the code of a table that
  * belongs to `owner`. Returns 0 if the session may run it as itself. */
 uint32_t gw_applying_role(

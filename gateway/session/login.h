@@ -13,6 +13,7 @@ struct gw_login {
 	struct gw_auth *auth;
 	bool http;            /* a request of the admin API */
 	bool applies;         /* the local session of an apply worker */
+	bool upgrades;        /* that of the upgrader; `applies` is set too */
 	bool replicates;      /* it accepts replication commands */
 	bool encrypted;       /* by TLS or HTTPS */
 	bool only_plans;      /* as in struct gw_http_client */

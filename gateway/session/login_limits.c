@@ -49,7 +49,8 @@ check_rights(struct gw_session *s, struct arena *a, struct str name,
 	if (!o)
 		return ERR(a, ERRCODE_INVALID_CATALOG_NAME,
 		    "database \"%.*s\" does not exist", STR_FMT(name));
-	TRY(check_open(a, &o->u.database));
+	if (!s->login->upgrades)
+		TRY(check_open(a, &o->u.database));
 	TRY(gw_may_connect(a, c, role->id, &o->u.database));
 	*out = (struct admission){o->id, {-1, -1}};
 	if (role->superuser)

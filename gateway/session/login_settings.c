@@ -5,6 +5,7 @@
 #include "base/tls.h"
 #include "cluster/options.h"
 #include "expr/text/locale.h"
+#include "expr/upgrade/compat.h"
 #include "gateway/auth/auth.h"
 #include "gateway/schema/ddl_settings.h"
 #include "gateway/session/identity.h"
@@ -79,7 +80,8 @@ apply_presets(struct gw_session *s, struct arena *a)
  * - those that need a superuser, because any client can ask for such a session,
  *   and must not escape the statement log by that;
  * - the locale and custom parameters, on which the values of tables and the
- *   results of their triggers depend. */
+ *   results of their triggers depend;
+ * - for the same reason the compatibility level, if it is a subscription's. */
 static bool
 takes_default(const struct gw_session *s, const char *name)
 {
@@ -88,6 +90,8 @@ takes_default(const struct gw_session *s, const char *name)
 	if (!s->login || !s->login->internal)
 		return true;
 	known = gw_setting_name(s->settings, name);
+	if (known && strcmp(known, EX_COMPAT_SETTING) == 0)
+		return s->login->applies && !s->login->upgrades;
 	return !known || gw_setting_needs_superuser(str_c(known)) ||
 	       str_has_prefix(str_c(known), STR("lc_")) ||
 	       strcmp(known, "TimeZone") == 0 ||

@@ -1,6 +1,7 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/counting.h"
+#include "gateway/session/internal.h"
 #include "gateway/session/login.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
@@ -352,7 +353,7 @@ struct start {
 	struct stream *stream;
 	struct arena *arena;
 	const struct gw_http_client *http; /* NULL for a SQL client */
-	bool applies, as_table_owners;
+	bool applies, as_table_owners, upgrades;
 };
 
 static void
@@ -365,6 +366,7 @@ session_fiber(void *arg)
 	gw_login_new(s, st->http);
 	s->login->applies = st->applies;
 	s->login->as_table_owners = st->as_table_owners;
+	s->login->upgrades = st->upgrades;
 	arena_free(st->arena);
 	if (gw_session_startup(s))
 		while (turn(s, &idle)) {
@@ -376,19 +378,21 @@ session_fiber(void *arg)
 }
 
 static void
-serve(struct gw_worker *w, struct stream *stream,
-    const struct gw_http_client *http, bool applies, bool as_table_owners)
+serve(struct gw_worker *w, struct stream *stream, struct start how)
 {
 	struct world *world = w->world;
 	struct arena *a = arena_new(world->arena, "session start");
 	struct start *st = NEW(a, struct start);
 
 	gw_worker_joined(w);
-	if (http)
-		stream_set_peer(stream, http->peer, "");
-	*st = (struct start){w, stream, a,
-	    http ? arena_dup(a, http, sizeof *http) : NULL, applies,
-	    as_table_owners};
+	*st = how;
+	st->w = w;
+	st->stream = stream;
+	st->arena = a;
+	if (how.http) {
+		stream_set_peer(stream, how.http->peer, "");
+		st->http = arena_dup(a, how.http, sizeof *how.http);
+	}
 	(void)fiber_spawn(
 	    world, "session", FIBER_STACK_SESSION, session_fiber, st);
 }
@@ -397,14 +401,23 @@ void
 gw_session_serve(struct gw_worker *w, struct stream *stream,
     const struct gw_http_client *http)
 {
-	serve(w, stream, http, false, false);
+	serve(w, stream, (struct start){.http = http});
 }
 
 void
 gw_session_serve_apply(
     struct gw_worker *w, struct stream *stream, bool run_as_owner)
 {
-	serve(w, stream, NULL, true, !run_as_owner);
+	serve(w, stream,
+	    (struct start){.applies = true, .as_table_owners = !run_as_owner});
+}
+
+void
+gw_session_serve_upgrade(struct gw_worker *w, struct stream *stream)
+{
+	serve(w, stream,
+	    (struct start){
+		.applies = true, .as_table_owners = true, .upgrades = true});
 }
 
 struct err *

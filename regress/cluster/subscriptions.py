@@ -1057,6 +1057,28 @@ def the_code_of_a_table_runs_as_its_owner():
         expect("a INSERT postgres", "b INSERT postgres")
 
 
+@claim
+def triggers_get_the_compatibility_level_of_their_database():
+    source, target = database("skaidb"), database("skaidb")
+    for db in source, target:
+        db("create table t (code text primary key, i interval)")
+    target("alter table t add n int",
+           """create function parse() returns trigger language plpgsql as $$ begin
+              new.n := new.code::int; return new;
+              exception when data_exception then return new; end $$""",
+           "create trigger r before insert on t for each row execute function parse()",
+           "alter table t enable always trigger r",
+           "alter database %s set skaidb.compatibility_level = 9" % target.name)
+    source("create publication p for all tables", "insert into t values ('1_0')")
+    with subscribed(source, target) as wait:
+        wait()
+        source("insert into t values ('2_0'), ('30')")
+        wait()
+        equal(target("select n from t order by code"), [(None,), (None,), (30,)])
+        source("insert into t values ('x', 'infinity')")
+        assert "55000" in failure(target)[0]
+
+
 if __name__ == "__main__":
     with servers:
         main()

@@ -7,7 +7,6 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/roles.h"
 #include "expr/func.h"
-#include "expr/upgrade/compat.h"
 #include "expr/upgrade/convert.h"
 #include "gateway/commands/command.h"
 #include "gateway/replication/client.h"
@@ -146,14 +145,10 @@ log_in(struct gw_client *client, struct arena *a, const struct cl_catalog *c,
 	if (!db || !role)
 		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "no superuser can connect to the table's database");
-	TRY(gw_client_open_local(
-	    client, a, role->u.role.name, db->u.database.name, false));
+	TRY(gw_client_open_upgrade(
+	    client, a, role->u.role.name, db->u.database.name));
 	return gw_client_query(client, a,
-	    arena_printf(a,
-		"SET application_name = upgrade; SET search_path = %s; "
-		"SET " EX_COMPAT_SETTING " = 'current'",
-		path_for(a, c, t)),
-	    NULL);
+	    arena_printf(a, "SET search_path = %s", path_for(a, c, t)), NULL);
 }
 
 /* A verification leaves the indexes unverified if they are to be rebuilt. */

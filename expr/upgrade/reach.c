@@ -26,6 +26,7 @@ struct edge {
 struct ex_reach {
 	struct arena *arena;
 	const struct cl_catalog *catalog;
+	uint32_t only; /* see ex_reach_of_routine; 0: none */
 	struct map *objects, *words;
 	struct vertex *work[DIRECTIONS]; /* marked, but not yet followed */
 	struct buf key;
@@ -130,7 +131,8 @@ add_body(struct ex_reach *g, const struct cl_object *o)
 	struct str text = o->u.routine.body.text, word;
 	struct vertex *v = vertex_of(g, o->id, 0), *used;
 
-	if (ex_routine_follows_level(&o->u.routine))
+	if (g->only ? o->id == g->only
+		    : ex_routine_follows_level(&o->u.routine))
 		mark(g, v, USED_BY);
 	do {
 		word = ex_next_word(&text);
@@ -183,7 +185,7 @@ need_ev(void *arg, const struct cl_need *need)
 static void
 add_sql(struct ex_reach *g, struct vertex *v, const struct cl_stored_sql *sql)
 {
-	if (ex_text_depends_on_level(sql->text))
+	if (!g->only && ex_text_depends_on_level(sql->text))
 		mark(g, v, USED_BY);
 	for (uint32_t i = 0; i < sql->n_references; i++)
 		add_use(g, v, sql->references[i].kind, sql->references[i].id);
@@ -196,13 +198,15 @@ add_index(struct ex_reach *g, const struct cl_index *x)
 	struct cl_stored_sql sql = {.text = x->where_sql,
 	    .n_references = x->n_references,
 	    .references = x->references};
+	struct vertex *v = vertex_of(g, x->id, 0);
 
+	add_edge(g, root(g, x->table, CL_RESULT_INDEXES), v);
 	if (x->where_computed)
-		add_sql(g, root(g, x->table, CL_RESULT_INDEXES), &sql);
+		add_sql(g, v, &sql);
 	for (uint32_t i = 0; i < x->n_columns; i++) {
 		sql.text = x->columns[i].expr_sql;
 		if (x->columns[i].computed)
-			add_sql(g, root(g, x->table, CL_RESULT_INDEXES), &sql);
+			add_sql(g, v, &sql);
 	}
 }
 
@@ -243,7 +247,8 @@ add_object(struct ex_reach *g, const struct cl_object *o)
 }
 
 struct ex_reach *
-ex_reach_new(struct arena *a, const struct cl_catalog *c)
+ex_reach_of_routine(
+    struct arena *a, const struct cl_catalog *c, uint32_t routine)
 {
 	static const enum cl_kind kinds[] = {
 	    CL_TABLE, CL_VIEW, CL_TYPE, CL_ROUTINE, CL_OPERATOR, CL_CAST};
@@ -252,6 +257,7 @@ ex_reach_new(struct arena *a, const struct cl_catalog *c)
 
 	*g = (struct ex_reach){.arena = a,
 	    .catalog = c,
+	    .only = routine,
 	    .objects = map_new(a),
 	    .words = map_new(a)};
 	buf_init(&g->key, a);
@@ -263,6 +269,12 @@ ex_reach_new(struct arena *a, const struct cl_catalog *c)
 	propagate(g, USES);
 	propagate(g, USED_BY);
 	return g;
+}
+
+struct ex_reach *
+ex_reach_new(struct arena *a, const struct cl_catalog *c)
+{
+	return ex_reach_of_routine(a, c, 0);
 }
 
 bool

@@ -10,9 +10,12 @@
 struct ex_reach;
 
 struct ex_reach *ex_reach_new(struct arena *a, const struct cl_catalog *c);
+/* The graph in which only this routine counts as following the level. */
+struct ex_reach *ex_reach_of_routine(
+    struct arena *a, const struct cl_catalog *c, uint32_t routine);
 /* Whether a stored result may come from the routine. */
 bool ex_reach_uses(const struct ex_reach *g, uint32_t routine);
-/* Whether the routine or type leads to text that follows the feature level. */
+/* Whether the routine, type or index leads to text that follows the level. */
 bool ex_reach_follows_level(const struct ex_reach *g, uint32_t id);
 /* The results of the table that do. */
 uint32_t ex_reach_results(const struct ex_reach *g, uint32_t table);

@@ -269,6 +269,7 @@ def restart(cluster, **settings):
 def needs_level_9(cluster, sql):
     e = cluster.refusal(sql)
     check(e and e.pgcode == "55000" and "feature level 9" in str(e).lower(), sql, e)
+    check("FEATURE LEVEL 9" not in str(e), "the hint names an earlier level", sql, e)
 
 
 @claim
@@ -471,6 +472,24 @@ def level_11_rebuilds_or_names_what_level_10_has_invalidated():
 
 
 @claim
+def a_database_that_accepts_no_connections_is_verified():
+    with Source(2, groups=1, feature_level="10") as cluster:
+        store_as_0_4_0_left_it(cluster)
+        cluster.query("create database closed template postgres")
+        cluster.query("alter database closed set skaidb.compatibility_level = 9")
+        cluster.query("alter database closed allow_connections false")
+        restart(cluster, SKAIDB_FEATURE_LEVEL="0")
+        check("background" not in raise_level(cluster), "the raise is incomplete")
+        equal(cluster.refusal("use closed").pgcode, "55000")
+        equal(column(cluster, """select statement from skaidb.events where command =
+            'UPGRADE' and datname = 'closed' and objects = 'table public.indexed'"""),
+              ['index "indexed_indirect_idx" has rows that fit only feature level 9'])
+        cluster.query("alter database closed allow_connections true")
+        equal(column(cluster, "use closed;" + INVALID), LEFT_INVALID)
+        lookups_find(cluster, 2, "use closed;")
+
+
+@claim
 def a_verification_continues_after_a_crash_and_repairs_no_other_differences():
     with Source(1, groups=1, feature_level="10") as cluster:
         cluster.query("""create table gate (); create schema far;
@@ -500,10 +519,11 @@ def a_verification_continues_after_a_crash_and_repairs_no_other_differences():
                  sorted(LEFT_INVALID + ["first_slow_idx"]), 90, "the end")
         check('"public.first"' in raise_level(cluster), "no warning")
         with closing(cluster.connect()) as link:
-            for path in "public, far", "public":
+            for path, invalid in (("public, far", []), ("public", ["first_slow_idx"]),
+                                  ("public, far", [])):
                 link.cursor().execute("set search_path = " + path)
                 link.cursor().execute("reindex (verify) table first")
-                equal(column(cluster, INVALID), LEFT_INVALID)
+                equal(column(cluster, INVALID), sorted(LEFT_INVALID + invalid))
         lookups_find(cluster, 2)
         check("first" in column(cluster, NAMED), "the table is not named")
         equal(column(cluster, "set search_path = public, far; set enable_seqscan = off;"

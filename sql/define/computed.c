@@ -195,6 +195,22 @@ struct sql_computed {
 };
 
 struct err *
+sql_computed_open_index(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_index *x,
+    struct sql_computed **out)
+{
+	struct sql_computed *c = NEW(a, struct sql_computed);
+
+	c->table = t;
+	TRY(ex_index_open(a, t, x, &c->index));
+	TRY(parts_of(a, x, &c->parts));
+	for (uint32_t i = 0; i < c->parts.n; i++)
+		TRY(bind_part(a, env, t, x, &c->parts.items[i]));
+	*out = c;
+	return NULL;
+}
+
+struct err *
 sql_computed_open(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, struct sql_computed **out)
 {
@@ -202,17 +218,10 @@ sql_computed_open(struct arena *a, const struct sql_env *env,
 
 	*out = NULL;
 	for (size_t at = 0; (x = cl_index_each(env->catalog, t->id, &at));) {
-		struct sql_computed *c;
-
 		if (!sql_index_is_computed(x))
 			continue;
-		*out = c = NEW(a, struct sql_computed);
-		out = &c->next;
-		c->table = t;
-		TRY(ex_index_open(a, t, x, &c->index));
-		TRY(parts_of(a, x, &c->parts));
-		for (uint32_t i = 0; i < c->parts.n; i++)
-			TRY(bind_part(a, env, t, x, &c->parts.items[i]));
+		TRY(sql_computed_open_index(a, env, t, x, out));
+		out = &(*out)->next;
 	}
 	return NULL;
 }

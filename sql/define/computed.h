@@ -37,6 +37,10 @@ struct sql_computed;
 /* *out is NULL if there are none. */
 struct err *sql_computed_open(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, struct sql_computed **out);
+/* The same for one computed index. */
+struct err *sql_computed_open_index(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_index *x,
+    struct sql_computed **out);
 /* Sets the computed columns of a row, in ctx.arena, and checks that it has keys
  * in their indexes. May yield. */
 struct err *sql_computed_fill(const struct sql_computed *c, struct ex_ctx ctx,

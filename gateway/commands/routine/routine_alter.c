@@ -1,6 +1,7 @@
 /* ALTER, COMMENT ON and DROP of functions, procedures and aggregates. */
 #include "gateway/commands/routine/routine.h"
 #include "gateway/commands/target.h"
+#include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/member_conflict.h"
@@ -51,6 +52,7 @@ struct alter {
 	const struct sql_routine *tree;
 	uint32_t id;
 	uint32_t schema; /* of SET SCHEMA */
+	bool changes_level;
 };
 
 static struct err *
@@ -78,7 +80,7 @@ check_name_free(struct gw_change *ch, const struct cl_routine *f)
 static struct err *
 decide_alter(struct gw_change *ch, void *arg)
 {
-	const struct alter *x = arg;
+	struct alter *x = arg;
 	const struct cl_object *old = cl_find(ch->catalog, CL_ROUTINE, x->id);
 	struct cl_object o;
 	struct cl_routine *f = &o.u.routine;
@@ -90,6 +92,8 @@ decide_alter(struct gw_change *ch, void *arg)
 	o = *old;
 	if (x->tree->action == SQL_ROUTINE_OPTIONS) {
 		TRY(gw_routine_read_options(x->p, x->tree, f));
+		x->changes_level =
+		    gw_upgrade_clause_differs(ch->own, &old->u.routine, f);
 	} else if (x->schema != f->schema) {
 		if (x->schema)
 			f->schema = x->schema;
@@ -165,7 +169,10 @@ gw_util_alter_routine(struct gw_session *s, struct gw_portal *p)
 			return is_aggregate(p, tree->signatures);
 		break;
 	}
-	return gw_change_run(&p->stmt, p->arena, decide_alter, &x);
+	TRY(gw_change_run(&p->stmt, p->arena, decide_alter, &x));
+	if (x.changes_level)
+		gw_upgrade_warn_of_clause(p, x.id);
+	return NULL;
 }
 
 /* ---- DROP ---- */

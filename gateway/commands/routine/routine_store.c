@@ -3,6 +3,7 @@
 #include "expr/upgrade/compat.h"
 #include "expr/upgrade/former.h"
 #include "gateway/commands/routine/routine.h"
+#include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
@@ -15,6 +16,7 @@ struct store {
 	struct cl_routine routine;
 	bool replace;
 	gw_routine_check *check;
+	bool changes_level;
 };
 
 /* The next input or output argument from *at on; NULL after the last. */
@@ -130,7 +132,7 @@ fix_level(
 static struct err *
 decide_store(struct gw_change *ch, void *arg)
 {
-	const struct store *x = arg;
+	struct store *x = arg;
 	const struct cl_object *old = cl_find_name(
 	    ch->catalog, CL_ROUTINE, x->routine.schema, x->routine.signature);
 	struct cl_object o = {.kind = CL_ROUTINE, .u.routine = x->routine};
@@ -147,6 +149,9 @@ decide_store(struct gw_change *ch, void *arg)
 	}
 	fix_level(x->p, old, f);
 	o.id = f->id = old ? old->id : cl_ddl_ids_in(ch->ddl, f->schema, 1);
+	x->routine.id = o.id;
+	x->changes_level =
+	    old && gw_upgrade_clause_differs(ch->own, &old->u.routine, f);
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
 	if (old) {
 		cl_ddl_replace(ch->ddl, &o);
@@ -165,7 +170,7 @@ struct err *
 gw_routine_store(struct gw_portal *p, const struct cl_routine *f, bool replace,
     gw_routine_check *check)
 {
-	struct store x = {p, *f, replace, check};
+	struct store x = {p, *f, replace, check, false};
 	struct cl_object o = {.kind = CL_ROUTINE, .u.routine = *f};
 
 	if (f->schema != CL_SCHEMA_TEMP &&
@@ -176,5 +181,8 @@ gw_routine_store(struct gw_portal *p, const struct cl_routine *f, bool replace,
 			str_c(arena_printf(p->arena, "%u", f->schema)));
 	}
 	cl_routine_sign(p->arena, &x.routine);
-	return gw_change_run(&p->stmt, p->arena, decide_store, &x);
+	TRY(gw_change_run(&p->stmt, p->arena, decide_store, &x));
+	if (x.changes_level)
+		gw_upgrade_warn_of_clause(p, x.routine.id);
+	return NULL;
 }

@@ -3,7 +3,7 @@
  * A function may also depend on the session's settings, and hide that in its
  * exception handler. So a difference counts as outdated only if the rules of
  * the former level explain it. Any other is reported and repairs nothing, and
- * queries go on doing without the results that are in doubt. */
+ * queries do without the indexes and the pruning that are in doubt. */
 #include "gateway/commands/upgrade/upgrade.h"
 
 #include "base/log.h"
@@ -22,11 +22,15 @@
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
+#include "gateway/session/internal.h"
 #include "gateway/session/nested.h"
 #include "sql/bind/check.h"
 #include "sql/define/column_expr.h"
 #include "sql/define/computed.h"
 #include "sql/partition/tree.h"
+
+/* The results on which the answers of queries depend. */
+#define RELIED_ON (CL_RESULT_INDEXES | CL_RESULT_PARTITIONS)
 
 enum rules { PRESENT, FORMER, N_RULES };
 
@@ -35,6 +39,7 @@ struct probe {
 	uint32_t result; /* a CL_RESULT_* */
 	const char *what;
 	const struct cl_table *table;
+	const struct cl_index *index;
 	const struct cl_check *check;
 	const struct cl_column *column; /* generated, or with domains */
 	/* By the rules; NULL until they are needed. */
@@ -42,6 +47,7 @@ struct probe {
 	struct sql_computed *indexes[N_RULES];
 
 	bool outdated, unexplained;
+	bool differs; /* a row has another result, rather than an error */
 	struct map *violated; /* the names of constraints */
 	struct probe *next;
 };
@@ -50,6 +56,7 @@ struct verification {
 	struct gw_portal *portal;
 	const struct cl_table *table;
 	const struct cl_table *leaf; /* whose rows are being read */
+	uint32_t results;            /* the CL_RESULT_* to verify */
 	struct ex_reach *reach;
 	struct probe *probes; /* those of `leaf` come first */
 };
@@ -89,18 +96,17 @@ compare(struct arena *a, struct val stored, struct val computed)
 }
 
 static struct err *
-test_indexes(struct gw_portal *p, struct probe *k, enum rules r,
+test_index(struct gw_portal *p, struct probe *k, enum rules r,
     const struct ex_ctx *ctx)
 {
 	const struct cl_table *t = k->table;
 	struct val *row =
 	    arena_dup(ctx->arena, ctx->row, t->n_columns * sizeof *row);
-	struct sql_computed *indexes = k->indexes[r];
 
-	if (!indexes)
-		TRY(sql_computed_open(p->arena, &p->env, t, &indexes));
-	k->indexes[r] = indexes;
-	TRY(sql_computed_fill(indexes, *ctx, row, STR("")));
+	if (!k->indexes[r])
+		TRY(sql_computed_open_index(
+		    p->arena, &p->env, t, k->index, &k->indexes[r]));
+	TRY(sql_computed_fill(k->indexes[r], *ctx, row, STR("")));
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		if (sql_column_is_computed(t, &t->columns[i]))
 			TRY(compare(ctx->arena, ctx->row[i], row[i]));
@@ -146,7 +152,7 @@ test(struct gw_portal *p, struct probe *k, enum rules r,
 	struct val v;
 
 	if (k->result == CL_RESULT_INDEXES)
-		return test_indexes(p, k, r, ctx);
+		return test_index(p, k, r, ctx);
 	if (k->result == CL_RESULT_CHECKS && k->column)
 		return test_domains(k, ctx);
 	if (!e)
@@ -178,6 +184,7 @@ judge(struct gw_portal *p, struct probe *k, const struct ex_ctx *ctx)
 
 	if (!now || gw_upgrade_may_retry(now))
 		return now;
+	k->differs |= err_is(now, ERRCODE_CHECK_VIOLATION);
 	former.value_level = former.level = former_level_ev;
 	ex_user_types_use(&former);
 	then = test(p, k, FORMER, ctx);
@@ -235,11 +242,15 @@ static void
 add_probes(struct verification *v, uint32_t results)
 {
 	const struct cl_table *t = v->leaf;
+	const struct cl_index *x;
 
 	if (results & CL_RESULT_PARTITIONS)
 		add_probe(v, CL_RESULT_PARTITIONS, "partition", t->name);
-	if (results & CL_RESULT_INDEXES)
-		add_probe(v, CL_RESULT_INDEXES, "an index on", t->name);
+	for (size_t at = 0;
+	     (x = cl_index_each(v->portal->env.catalog, t->id, &at));)
+		if (results & CL_RESULT_INDEXES && sql_index_is_computed(x))
+			add_probe(v, CL_RESULT_INDEXES, "index", x->name)
+			    ->index = x;
 	for (const struct cl_column *c = t->columns;
 	     c < t->columns + t->n_columns; c++) {
 		if (c->flags & (CL_COL_DROPPED | CL_COL_HIDDEN))
@@ -283,8 +294,8 @@ finding(struct arena *a, const struct probe *k)
 		    EX_FORMER_VALUES);
 	if (!k->unexplained || (k->check && !k->check->validated))
 		return NULL;
-	return arena_printf(a,
-	    "%s could not be verified with this session's settings", k->what);
+	return arena_printf(a, "%s %s with this session's settings", k->what,
+	    k->differs ? "does not match its rows" : "could not be verified");
 }
 
 /* A dump declares an inherited check at the ancestor. */
@@ -355,9 +366,8 @@ decide_verdict(struct gw_change *ch, void *arg)
 			    cl_find(ch->catalog, CL_TABLE, v->table->id), text);
 	}
 	o = *cl_ddl_find(ch->ddl, CL_TABLE, v->table->id);
-	o.u.table.outdated |=
-	    o.u.table.unverified & (CL_RESULT_INDEXES | CL_RESULT_PARTITIONS);
-	o.u.table.outdated = outdated | (o.u.table.outdated & unexplained);
+	o.u.table.outdated =
+	    outdated | ((o.u.table.outdated | RELIED_ON) & unexplained);
 	/* A rebuild with the wrong settings would store wrong keys. */
 	o.u.table.unverified &= outdated & ~unexplained & CL_RESULT_INDEXES;
 	cl_ddl_replace(ch->ddl, &o);
@@ -389,13 +399,49 @@ record(struct verification *v)
 	return NULL;
 }
 
+/* ---- the statement ---- */
+
+/* A user may have changed any function. The upgrader lacks the users' settings,
+ * so it leaves alone what the level cannot have changed. */
+static uint32_t
+results_to_verify(const struct verification *v)
+{
+	const struct cl_table *t = v->table;
+	uint32_t results =
+	    t->unverified | t->outdated | ex_reach_results(v->reach, t->id);
+
+	if (gw_session_upgrades(v->portal->session))
+		return results;
+	if (t->partitioning.strategy)
+		return results | CL_RESULT_PARTITIONS;
+	return results | (sql_table_has_computed(t) ? CL_RESULT_INDEXES : 0);
+}
+
+static struct err *
+scan_leaves(struct verification *v)
+{
+	struct gw_portal *p = v->portal;
+	uint32_t n;
+	const struct cl_table **tree =
+	    sql_part_tables(p->arena, p->env.catalog, v->table, &n);
+
+	for (uint32_t i = 0; i < n; i++) {
+		v->leaf = tree[i];
+		if (v->leaf->partitioning.strategy)
+			continue;
+		add_probes(v, v->results);
+		TRY(gw_run_restricted(p, v->table->owner, scan_ev, v));
+	}
+	return NULL;
+}
+
 struct err *
 gw_upgrade_verify(struct gw_portal *p, const struct cl_table *t)
 {
-	struct verification v = {.portal = p, .table = t};
-	uint32_t results = t->unverified | t->outdated, n;
-	const struct cl_table **tree =
-	    sql_part_tables(p->arena, p->env.catalog, t, &n);
+	const struct cl_table **tables = &t;
+	struct verification *all;
+	struct ex_reach *reach;
+	uint32_t n = 1;
 
 	TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_CONVERSION,
 	    "REINDEX (VERIFY)"));
@@ -405,16 +451,20 @@ gw_upgrade_verify(struct gw_portal *p, const struct cl_table *t)
 	if (cl_id_is_temp(t->id))
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "verifying a temporary table is not supported");
-	v.reach = ex_reach_new(p->arena, p->env.catalog);
-	results |= ex_reach_results(v.reach, t->id);
-	if (!results)
-		return NULL;
+	/* The upgrader comes to each partition by itself. */
+	if (!gw_session_upgrades(p->session))
+		tables = sql_part_tables(p->arena, p->env.catalog, t, &n);
+	reach = ex_reach_new(p->arena, p->env.catalog);
+	all = NEW_N(p->arena, struct verification, n);
 	for (uint32_t i = 0; i < n; i++) {
-		v.leaf = tree[i];
-		if (v.leaf->partitioning.strategy)
-			continue;
-		add_probes(&v, results);
-		TRY(gw_run_restricted(p, t->owner, scan_ev, &v));
+		all[i] = (struct verification){
+		    .portal = p, .table = tables[i], .reach = reach};
+		all[i].results = results_to_verify(&all[i]);
+		if (all[i].results)
+			TRY(scan_leaves(&all[i]));
 	}
-	return record(&v);
+	for (uint32_t i = 0; i < n; i++)
+		if (all[i].results)
+			TRY(record(&all[i]));
+	return NULL;
 }

@@ -142,8 +142,8 @@ gw_index_status(
 			   ? (struct gw_index_status){CL_INDEX_BUILDING,
 				 STR_NONE}
 			   : (struct gw_index_status){CL_INDEX_FAILED,
-				 STR("it may have keys of an earlier feature "
-				     "level, and needs REINDEX")};
+				 STR("it may differ from its rows, and needs "
+				     "REINDEX")};
 	if (x->state == CL_INDEX_PUBLIC && mismatch)
 		return (struct gw_index_status){
 		    CL_INDEX_FAILED, str_c(mismatch->message)};

@@ -51,3 +51,37 @@ select parsed('1_0');
 create function fits(t text) returns bool stable return pg_input_is_valid(t, 'int');
 create function valid(t text) returns bool immutable language sql as 'select fits(t)';
 select fits('1_0'), valid('1_0');
+-- A change of a function's level names what depends on it, and VERIFY finds the differences.
+set skaidb.compatibility_level = 11;
+select '1_0'::int;
+set skaidb.compatibility_level = 'current';
+set enable_seqscan = off;
+create function isint(t text) returns bool immutable language plpgsql
+as $$ begin perform t::int; return true; exception when others then return false; end $$;
+create function words(t text) returns text[] immutable language plpgsql
+as $$ begin return array_fill(t, array[100000]); end $$;
+create table plain (v text);
+create index on plain (isint(v));
+create index on plain using gin (words(v));
+create table parted (v text) partition by list (isint(v));
+create table numbers partition of parted for values in (true);
+create table others partition of parted default;
+create index on numbers (v) where isint(v);
+create view invalid as select indexrelid::regclass::text from pg_index where not indisvalid order by 1;
+insert into plain values ('1_0'), ('10');
+insert into parted table plain;
+reindex (verify) table plain;
+reindex (verify) table parted;
+alter function isint set skaidb.compatibility_level = 9;
+alter function isint cost 5;
+reindex (verify) table plain;
+reindex (verify) table parted;
+table invalid;
+select v from plain where isint(v) = false union all select v from parted where isint(v) = false;
+reindex table plain;
+update parted set v = v;
+reindex (verify) table parted;
+table invalid;
+select v from plain where isint(v) = false union all select v from parted where isint(v) = false;
+create or replace function isint(t text) returns bool immutable language plpgsql
+as $$ begin return true; end $$;

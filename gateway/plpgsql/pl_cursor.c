@@ -3,6 +3,7 @@
 #include "base/arena_room.h"
 #include "base/utf8.h"
 #include "gateway/plpgsql/frame.h"
+#include "gateway/session/statement_log.h"
 #include "sql/exec/row_key.h"
 
 #define INVALID_CURSOR_DEFINITION "42P11"
@@ -129,7 +130,7 @@ open_dynamic(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 
 	TRY(gw_pl_dynamic_inputs(f, a, s, &text, &params));
 	st = gw_pl_statement_new(f, params, s->args.n);
-	e = gw_session_parse(f->session, st->arena,
+	e = gw_parse_dynamic(f->session, st->arena,
 	    arena_str(st->arena, str_c(text)), &stmts, &n);
 	if (e) {
 		e = err_copy(a, e);

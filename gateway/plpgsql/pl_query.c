@@ -1,6 +1,7 @@
 /* Runs the SQL statements of a program. */
 #include "base/arena_room.h"
 #include "gateway/plpgsql/frame.h"
+#include "gateway/session/statement_log.h"
 #include "sql/exec/row_key.h"
 #include "sql/routine/call.h"
 
@@ -284,7 +285,7 @@ run_dynamic(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 	TRY(gw_pl_dynamic_inputs(f, a, s, &running.text, &rows->using));
 	empty = *rows;
 	f->running = running;
-	e = gw_session_parse(f->session, a, str_c(running.text), &stmts, &n);
+	e = gw_parse_dynamic(f->session, a, str_c(running.text), &stmts, &n);
 	for (size_t i = 0; !e && i < n; i++) {
 		struct gw_statement *st =
 		    gw_pl_statement_new(f, rows->using, s->args.n);

@@ -118,17 +118,21 @@ executes_sensitive(const struct gw_session *s, struct arena *a, struct str text)
 	return false;
 }
 
+static enum sql_text_kind
+kind_of_valid(const struct gw_session *s, struct arena *a, struct str text)
+{
+	return executes_sensitive(s, a, text) ? SQL_TEXT_SENSITIVE
+					      : SQL_TEXT_VALID;
+}
+
 void
 gw_log_put_statement(struct buf *fields, const struct gw_session *s,
     struct str text, const struct err *e)
 {
-	enum sql_text_kind kind = SQL_TEXT_VALID;
-
-	if (e && err_is(e, ERRCODE_SYNTAX_ERROR))
-		kind = SQL_TEXT_INVALID;
-	else if (executes_sensitive(s, fields->arena, text))
-		kind = SQL_TEXT_SENSITIVE;
-	put_redacted(fields, "statement", text, kind);
+	put_redacted(fields, "statement", text,
+	    e && err_is(e, ERRCODE_SYNTAX_ERROR)
+		? SQL_TEXT_INVALID
+		: kind_of_valid(s, fields->arena, text));
 }
 
 static struct buf
@@ -167,12 +171,10 @@ redact_whole(void *arg)
 /* Logs all of a text that its line could not hold. Otherwise a client could
  * hide a statement behind 8 kB of others. It can yield. */
 static void
-log_parts(struct gw_session *s, struct str text)
+log_parts(struct gw_session *s, struct str text, enum sql_text_kind kind)
 {
 	struct arena *a = arena_new(NULL, "long log text");
-	struct whole w = {text, .kind = executes_sensitive(s, a, text)
-					    ? SQL_TEXT_SENSITIVE
-					    : SQL_TEXT_VALID};
+	struct whole w = {text, .kind = kind};
 	struct str rest;
 
 	buf_init(&w.shown, a);
@@ -194,14 +196,14 @@ log_parts(struct gw_session *s, struct str text)
 
 /* Appends the fields of a statement. Returns whether some text was left out. */
 static bool
-put_command(struct buf *fields, const struct gw_session *s,
-    const struct sql_stmt *stmt, struct str text)
+put_command(struct buf *fields, const struct sql_stmt *stmt, struct str text,
+    enum sql_text_kind kind)
 {
 	size_t start;
 
 	log_put_text(fields, "command", str_c(sql_tag(stmt)), NAME_MAX_BYTES);
 	start = fields->len;
-	gw_log_put_statement(fields, s, text, NULL);
+	put_redacted(fields, "statement", text, kind);
 	return text.len > TEXT_MAX || fields->len - start > TEXT_MAX;
 }
 
@@ -263,14 +265,22 @@ class_of(struct gw_session *s, const struct sql_stmt *stmt)
 	}
 }
 
-static bool
-is_logged(struct gw_session *s, const struct sql_stmt *stmt)
+static enum gw_log_class
+wanted_class(const struct gw_session *s)
 {
 	enum gw_log_class wanted =
 	    gw_settings_derived(s->settings)->log_statement;
 
 	if (s->login && s->login->visited_log_class > wanted)
 		wanted = s->login->visited_log_class;
+	return wanted;
+}
+
+static bool
+is_logged(struct gw_session *s, const struct sql_stmt *stmt)
+{
+	enum gw_log_class wanted = wanted_class(s);
+
 	return wanted != GW_LOG_NONE && class_of(s, stmt) <= wanted;
 }
 
@@ -279,6 +289,7 @@ void
 gw_log_query(struct gw_session *s, struct str text,
     const struct sql_stmt *stmts, size_t n)
 {
+	enum sql_text_kind kind;
 	struct buf fields;
 	size_t i = 0;
 	bool cut;
@@ -288,10 +299,33 @@ gw_log_query(struct gw_session *s, struct str text,
 	if (i == n)
 		return;
 	fields = begin_line(s);
-	cut = put_command(&fields, s, &stmts[i], text);
+	kind = kind_of_valid(s, fields.arena, text);
+	cut = put_command(&fields, &stmts[i], text, kind);
 	end_line(s, "statement", &fields);
 	if (cut)
-		log_parts(s, text);
+		log_parts(s, text, kind);
+}
+
+/* The text may come from constants that were masked in any earlier statement,
+ * such as the routine's definition. So every command is logged, and any of its
+ * constants may be a secret. */
+struct err *
+gw_parse_dynamic(struct gw_session *s, struct arena *a, struct str text,
+    struct sql_stmt **stmts, size_t *n)
+{
+	struct buf fields;
+	bool cut;
+
+	TRY(gw_session_parse(s, a, text, stmts, n));
+	if (!*n || wanted_class(s) != GW_LOG_ALL)
+		return NULL;
+	TRY(gw_speculation_refuse(s, a));
+	fields = begin_line(s);
+	cut = put_command(&fields, *stmts, text, SQL_TEXT_DYNAMIC);
+	end_line(s, "dynamic_statement", &fields);
+	if (cut)
+		log_parts(s, text, SQL_TEXT_DYNAMIC);
+	return NULL;
 }
 
 static void
@@ -350,6 +384,7 @@ gw_log_execute(struct gw_portal *p)
 {
 	struct gw_session *s = p->session;
 	const struct sql_stmt *stmt = p->st->stmt;
+	enum sql_text_kind kind;
 	struct buf fields;
 	bool cut;
 
@@ -359,11 +394,12 @@ gw_log_execute(struct gw_portal *p)
 	if (!is_logged(s, stmt))
 		return;
 	fields = begin_line(s);
-	cut = put_command(&fields, s, stmt, stmt->text);
+	kind = kind_of_valid(s, fields.arena, stmt->text);
+	cut = put_command(&fields, stmt, stmt->text, kind);
 	put_parameters(&fields, p);
 	end_line(s, p->run->opened ? "fetch" : "statement", &fields);
 	if (cut && !p->run->opened)
-		log_parts(s, stmt->text);
+		log_parts(s, stmt->text, kind);
 }
 
 static enum gw_log_class

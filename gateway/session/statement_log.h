@@ -44,6 +44,10 @@ void gw_log_put_statement(struct buf *fields, const struct gw_session *s,
 /* log_statement for a simple query, which has been parsed into `stmts`. */
 void gw_log_query(struct gw_session *s, struct str text,
     const struct sql_stmt *stmts, size_t n);
+/* Parses the text that a routine or built-in function is about to run, and logs
+ * it under log_statement = all. It can yield. */
+struct err *gw_parse_dynamic(struct gw_session *s, struct arena *a,
+    struct str text, struct sql_stmt **stmts, size_t *n);
 /* log_statement for an Execute or FunctionCall message. */
 void gw_log_execute(struct gw_portal *p);
 /* The session reaches another database, by USE or database.table. From now on

@@ -176,6 +176,26 @@ def a_client_cannot_keep_a_statement_out_of_the_log():
 
 
 @claim
+def computed_commands_are_logged_without_their_constants():
+    statements = (
+        "create temp table t (i int)",
+        "/* pwd */ do $$ begin execute '' || 'drop table t'; end $$",
+        "/* pwd */ create function pg_temp.f() returns void language plpgsql as $$ "
+        f"declare c refcursor; begin open c for execute '' || 'select ''{SECRET}'' '; "
+        "for i in 1..20 loop execute 'select ' || i; end loop; end $$",
+        "select pg_temp.f()",
+        "select query_to_xml('select now()', true, true, '') as pwd",
+        "do $$ begin execute repeat('select;', 2000) || 'select 7 as last'; end $$")
+    with session("set log_statement = 'all'", *statements) as c:
+        equal([x["statement"] for x in lines(pid_of(c), "dynamic_statement")][:-1],
+              ["drop table t", *["select <redacted>"] * 21, "select now()"])
+        equal("".join(x["text"] for x in lines(pid_of(c), "statement_part")),
+              "select;" * 2000 + "select <redacted> as last")
+    with session("set log_statement = 'mod'", *statements) as c:
+        equal(lines(pid_of(c), "dynamic_statement"), [])
+
+
+@claim
 def log_statement_of_a_database_covers_its_visitors():
     cluster.query("create database audited")
     cluster.query("alter database audited set log_statement = 'mod'")

@@ -81,6 +81,7 @@ first_sign(struct str text, bool in_message)
 
 	for (size_t at = 0; at < text.len;) {
 		bool after_user = str_ieq(word, STR("user"));
+		bool after_identified = str_ieq(word, STR("identified"));
 		struct str rest;
 
 		word = sql_next_word(text, &at);
@@ -89,6 +90,9 @@ first_sign(struct str text, bool in_message)
 		    (is_secret_name(word) &&
 			(!in_message || is_assigned(rest))) ||
 		    (after_user && str_ieq(word, STR("mapping"))) ||
+		    (after_identified && !in_message &&
+			(str_ieq(word, STR("by")) ||
+			    str_ieq(word, STR("with")))) ||
 		    (subscribes && !in_message &&
 			str_ieq(word, STR("connection"))))
 			return at;
@@ -146,7 +150,7 @@ put_unpadded(struct buf *out, struct str text, size_t max)
 
 /* What the earlier tokens of a statement imply for the next one. */
 struct context {
-	struct sql_token before[3]; /* the latest first */
+	struct sql_token before[4]; /* the latest first */
 	bool sets, has_role, has_routine, has_secret_name;
 	bool in_do;    /* the statement begins with DO LANGUAGE */
 	bool named;    /* it follows a sensitive name */
@@ -165,10 +169,11 @@ advance(struct context *c, struct str text, struct sql_token t, bool masked)
 {
 	bool equals = sql_token_is_char(text, t, '=');
 
-	c->computed |= c->has_secret_name && equals &&
-		       sql_token_is_char(text, c->before[0], ':');
-	c->before[2] = c->before[1];
-	c->before[1] = c->before[0];
+	c->computed |=
+	    c->has_secret_name &&
+	    ((equals && sql_token_is_char(text, c->before[0], ':')) ||
+		sql_token_is_word(text, t, "default"));
+	memmove(c->before + 1, c->before, sizeof c->before - sizeof t);
 	c->before[0] = t;
 	if (sql_token_is_word(text, c->before[1], "do") &&
 	    sql_token_is_word(text, t, "language"))
@@ -314,15 +319,31 @@ put_code(struct buf *out, struct sql_lexer *lexer, struct sql_token t,
 	arena_free(a);
 }
 
+static bool
+precedes(struct sql_lexer ahead, char c)
+{
+	return sql_token_is_char(ahead.text, sql_lex_next(&ahead), c);
+}
+
 /* Whether the token that was just read is a whole value without quotes. */
 static bool
 is_bare_value(struct sql_lexer ahead, struct sql_token t)
 {
-	struct sql_token next = sql_lex_next(&ahead);
-
 	return t.kind != SQL_TOK_PARAM && t.kind != SQL_TOK_CHAR &&
-	       !sql_token_is_char(ahead.text, next, '.') &&
-	       !sql_token_is_char(ahead.text, next, '(');
+	       !precedes(ahead, '.') && !precedes(ahead, '(');
+}
+
+/* Other databases have IDENTIFIED [WITH method] BY in place of PASSWORD. */
+static bool
+expects_password(const struct context *c, struct str text)
+{
+	const struct sql_token *t = c->before;
+
+	if (sql_token_is_word(text, t[0], "by"))
+		return sql_token_is_word(text, t[1], "identified") ||
+		       (sql_token_is_word(text, t[2], "with") &&
+			   sql_token_is_word(text, t[3], "identified"));
+	return c->has_role && sql_token_is_word(text, t[0], "password");
 }
 
 /* The parser has not checked a body, so a password there may lack its quotes.
@@ -331,13 +352,10 @@ static bool
 may_be_secret(
     const struct context *c, struct sql_lexer ahead, struct sql_token t)
 {
-	if (is_string(t) || t.kind == SQL_TOK_BROKEN ||
-	    (c->computed && t.kind == SQL_TOK_NUMBER))
+	if (is_string(t) || t.kind == SQL_TOK_BROKEN)
 		return true;
 	return (c->assigned ||
-		   (c->has_role &&
-		       sql_token_is_word(
-			   ahead.text, c->before[0], "password") &&
+		   (expects_password(c, ahead.text) &&
 		       !sql_token_is_word(ahead.text, t, "null"))) &&
 	       is_bare_value(ahead, t);
 }
@@ -370,7 +388,9 @@ skip_loose_value(
 		    sql_token_is_char(ahead.text, next, ';'))
 			return;
 		if (!is_string(t)) {
-			if (!c->has_role)
+			/* A function call must stay visible. */
+			if (!expects_password(c, ahead.text) ||
+			    precedes(ahead, '('))
 				return;
 			*lexer = ahead;
 		} else if (at == lexer->at &&
@@ -395,8 +415,10 @@ put_masked(struct buf *out, struct str text, size_t end, unsigned depth)
 
 	for (size_t at = 0; out->len <= end && (t = sql_lex_next(&lexer)).kind;
 	     at = lexer.at) {
-		masked = may_be_secret(&c, lexer, t) ||
-			 (depth && is_misquoted(&c, text, t));
+		masked =
+		    may_be_secret(&c, lexer, t) ||
+		    (t.kind == SQL_TOK_NUMBER && (depth || c.has_routine)) ||
+		    (depth && is_misquoted(&c, text, t));
 		put_gap(out, between(text, at, t.start), false);
 		if (is_string(t) && depth < DEPTH_MAX && !foreign &&
 		    expects_code(&c, text))
@@ -440,7 +462,8 @@ sql_redact(
 		buf_str(out, head(shown, max + 4));
 	else
 		masked = put_masked(out, shown, out->len + max,
-		    kind == SQL_TEXT_INVALID ? DEPTH_MAX : 0);
+		    kind == SQL_TEXT_INVALID ? DEPTH_MAX
+					     : kind == SQL_TEXT_DYNAMIC);
 	if (shown.len < text.len && !masked)
 		buf_str(out, STR(" " SQL_SECRET));
 }

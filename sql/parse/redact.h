@@ -22,9 +22,11 @@ bool sql_is_sensitive(struct str text);
 
 enum sql_text_kind {
 	/* If it is sensitive, it loses its string constants, its comments, and
-	 * the values that it assigns to sensitive names. */
+	 * the values that it assigns to sensitive names. A body loses its
+	 * numbers too. */
 	SQL_TEXT_VALID,
 	SQL_TEXT_SENSITIVE, /* the same, whatever it contains */
+	SQL_TEXT_DYNAMIC,   /* a computed command: masked as a sensitive body */
 	/* It has a syntax error, so its quotes may be misplaced or missing. It
 	 * is also cut at the first sign of a secret. */
 	SQL_TEXT_INVALID,

@@ -106,84 +106,97 @@ passwords_are_cut_off(void)
 
 #define X SQL_SECRET
 
+static const struct {
+	enum sql_text_kind kind;
+	const char *text, *want; /* NULL: unchanged */
+} redactions[] = {
+    {SQL_TEXT_VALID, "insert into t values ('a') -- b", NULL},
+    {SQL_TEXT_VALID, "backup to 's3://bucket/a'", NULL},
+    {SQL_TEXT_VALID, "create table u (password text)", NULL},
+    {SQL_TEXT_VALID, "select a.password = b.password, pwd = $1", NULL},
+    {SQL_TEXT_VALID, "ALTER ROLE a PASSWORD E'x'\n'y' LOGIN; drop table t",
+	"ALTER ROLE a PASSWORD " X " LOGIN; drop table t"},
+    {SQL_TEXT_VALID, "/* password 'x' */drop table t", " drop table t"},
+    {SQL_TEXT_VALID,
+	"do $$ declare p text := 'x'; begin execute "
+	"format('alter role a password %L', p); end $$",
+	"do $$ declare p text := " X
+	"; begin execute format($q1$alter role a password %L$q1$, p); "
+	"end$$"},
+    {SQL_TEXT_VALID, "/* pwd */do $a$drop table t$a$", " do $$drop table t$$"},
+    {SQL_TEXT_VALID, "do language plpgsql E'\\x64rop '\n'f(''x'')' --pwd",
+	"do language plpgsql $$drop f(" X ")$$"},
+    {SQL_TEXT_VALID, "do U&'!0061 pwd' uescape '!'", "do $$a pwd$$"},
+    {SQL_TEXT_VALID, "create function pwd(language plx) as 'drop '\n't'",
+	"create function pwd(language plx) as $$drop t$$"},
+    {SQL_TEXT_VALID, "do $$pwd int := 12; a := 1$$",
+	"do $$pwd int := " X "; a := " X "$$"},
+    {SQL_TEXT_VALID, "do $$execute format('password %L', 123)$$",
+	"do $$execute format($q1$password %L$q1$, " X ")$$"},
+    {SQL_TEXT_VALID, "do 'pwd text default 1.5e3; f(0x1F, 1_000, $1)'",
+	"do $$pwd text default " X "; f(" X ", " X ", $1)$$"},
+    {SQL_TEXT_VALID, "do 'pwd text default \"x\"'",
+	"do $$pwd text default " X "$$"},
+    {SQL_TEXT_VALID, "create function f(pwd int default 1)",
+	"create function f(pwd int default " X ")"},
+    {SQL_TEXT_VALID, "do 'grant a to b identified by x-1.y; c'",
+	"do $$grant a to b identified by " X "; c$$"},
+    {SQL_TEXT_VALID, "do 'alter user a identified with m by \"x\"'",
+	"do $$alter user a identified with m by " X "$$"},
+    {SQL_TEXT_VALID, "do 'for i in a..identified by 1+f()'",
+	"do $$for i in a..identified by " X "f()$$"},
+    {SQL_TEXT_INVALID, "create user a identified by x",
+	"create user a identified by " X},
+    {SQL_TEXT_DYNAMIC, "call p('x', 1) -- y", "call p(" X ", " X ")"},
+    {SQL_TEXT_VALID, "do 'alter role a password x'",
+	"do $$alter role a password " X "$$"},
+    {SQL_TEXT_VALID, "do $$execute 'password 'x-1''; f('a',b,'c')$$",
+	"do $$execute $q1$password$q1$" X "; f(" X ",b," X ")$$"},
+    {SQL_TEXT_VALID, "do 'alter role a password x-y!;b'",
+	"do $$alter role a password " X ";b$$"},
+    {SQL_TEXT_VALID, "do 'pwd := \"x\"; f(\"pwd=x\", \"pwd\")'",
+	"do $$pwd := " X "; f(" X ", \"pwd\")$$"},
+    {SQL_TEXT_VALID, "do 'pwd(\"x\")' language 'plperl'",
+	"do " X " language " X},
+    {SQL_TEXT_VALID, "do $$ pwd := 'it's x' $$", "do " X},
+    {SQL_TEXT_VALID, "do 'pwd(\"x\")' language plperl",
+	"do " X " language plperl"},
+    {SQL_TEXT_VALID, "alter subscription s connection 'x'",
+	"alter subscription s connection " X},
+    {SQL_TEXT_VALID, "create user mapping for a server s options (k 'x')",
+	"create user mapping for a server s options (k " X ")"},
+    {SQL_TEXT_VALID, "backup to 's3://k:x/y@b'", "backup to " X},
+    {SQL_TEXT_VALID, "backup to 's3://b?key=x'", "backup to " X},
+    {SQL_TEXT_VALID, "set app.passphrase to x", "set app.passphrase to " X},
+    {SQL_TEXT_VALID, "select pgp_sym_encrypt(a, 'x')",
+	"select pgp_sym_encrypt(a, " X ")"},
+    {SQL_TEXT_SENSITIVE, "execute p('x', 1)", "execute p(" X ", 1)"},
+    {SQL_TEXT_INVALID, "alter role a password 'it's x'",
+	"alter role a password " X},
+    {SQL_TEXT_INVALID, "alter role a pasword 'x'", "alter role a pasword " X},
+    {SQL_TEXT_INVALID, "backup to s3://k:x@b", "backup to s3 " X},
+    {SQL_TEXT_INVALID, "do $$ p := 'x'; password", "do " X},
+    {SQL_TEXT_MESSAGE, "the password of 'a' has expired", NULL},
+    {SQL_TEXT_VALID, "set a.secret = -12", "set a.secret = -" X},
+    {SQL_TEXT_MESSAGE, "{\\\"pwd\\\":\\\"x\\\"}", "{\\\"pwd " X},
+    {SQL_TEXT_MESSAGE, "pwd\n= x", "pwd " X},
+    {SQL_TEXT_MESSAGE, "host=a password=x", "host=a password " X},
+    {SQL_TEXT_MESSAGE, "run alter role a password 'x'",
+	"run alter role a password " X},
+};
+
 static void
 logs_get_no_secrets(void)
 {
-	static const struct {
-		enum sql_text_kind kind;
-		const char *text, *want; /* NULL: unchanged */
-	} cases[] = {
-	    {SQL_TEXT_VALID, "insert into t values ('a') -- b", NULL},
-	    {SQL_TEXT_VALID, "backup to 's3://bucket/a'", NULL},
-	    {SQL_TEXT_VALID, "create table u (password text)", NULL},
-	    {SQL_TEXT_VALID, "select a.password = b.password, pwd = $1", NULL},
-	    {SQL_TEXT_VALID,
-		"ALTER ROLE a PASSWORD E'x'\n'y' LOGIN; drop table t",
-		"ALTER ROLE a PASSWORD " X " LOGIN; drop table t"},
-	    {SQL_TEXT_VALID, "/* password 'x' */drop table t", " drop table t"},
-	    {SQL_TEXT_VALID,
-		"do $$ declare p text := 'x'; begin execute "
-		"format('alter role a password %L', p); end $$",
-		"do $$ declare p text := " X
-		"; begin execute format($q1$alter role a password %L$q1$, p); "
-		"end$$"},
-	    {SQL_TEXT_VALID, "/* pwd */do $a$drop table t$a$",
-		" do $$drop table t$$"},
-	    {SQL_TEXT_VALID,
-		"do language plpgsql E'\\x64rop '\n'f(''x'')' --pwd",
-		"do language plpgsql $$drop f(" X ")$$"},
-	    {SQL_TEXT_VALID, "do U&'!0061 pwd' uescape '!'", "do $$a pwd$$"},
-	    {SQL_TEXT_VALID,
-		"create function pwd(language plx) as 'drop '\n't'",
-		"create function pwd(language plx) as $$drop t$$"},
-	    {SQL_TEXT_VALID, "do $$pwd int := 12; a := 1$$",
-		"do $$pwd int := " X "; a := 1$$"},
-	    {SQL_TEXT_VALID, "do 'alter role a password x'",
-		"do $$alter role a password " X "$$"},
-	    {SQL_TEXT_VALID, "do $$execute 'password 'x-1''; f('a',b,'c')$$",
-		"do $$execute $q1$password$q1$" X "; f(" X ",b," X ")$$"},
-	    {SQL_TEXT_VALID, "do 'alter role a password x-y!;b'",
-		"do $$alter role a password " X ";b$$"},
-	    {SQL_TEXT_VALID, "do 'pwd := \"x\"; f(\"pwd=x\", \"pwd\")'",
-		"do $$pwd := " X "; f(" X ", \"pwd\")$$"},
-	    {SQL_TEXT_VALID, "do 'pwd(\"x\")' language 'plperl'",
-		"do " X " language " X},
-	    {SQL_TEXT_VALID, "do $$ pwd := 'it's x' $$", "do " X},
-	    {SQL_TEXT_VALID, "do 'pwd(\"x\")' language plperl",
-		"do " X " language plperl"},
-	    {SQL_TEXT_VALID, "alter subscription s connection 'x'",
-		"alter subscription s connection " X},
-	    {SQL_TEXT_VALID,
-		"create user mapping for a server s options (k 'x')",
-		"create user mapping for a server s options (k " X ")"},
-	    {SQL_TEXT_VALID, "backup to 's3://k:x/y@b'", "backup to " X},
-	    {SQL_TEXT_VALID, "backup to 's3://b?key=x'", "backup to " X},
-	    {SQL_TEXT_VALID, "set app.passphrase to x",
-		"set app.passphrase to " X},
-	    {SQL_TEXT_VALID, "select pgp_sym_encrypt(a, 'x')",
-		"select pgp_sym_encrypt(a, " X ")"},
-	    {SQL_TEXT_SENSITIVE, "execute p('x', 1)", "execute p(" X ", 1)"},
-	    {SQL_TEXT_INVALID, "alter role a password 'it's x'",
-		"alter role a password " X},
-	    {SQL_TEXT_INVALID, "alter role a pasword 'x'",
-		"alter role a pasword " X},
-	    {SQL_TEXT_INVALID, "backup to s3://k:x@b", "backup to s3 " X},
-	    {SQL_TEXT_INVALID, "do $$ p := 'x'; password", "do " X},
-	    {SQL_TEXT_MESSAGE, "the password of 'a' has expired", NULL},
-	    {SQL_TEXT_VALID, "set a.secret = -12", "set a.secret = -" X},
-	    {SQL_TEXT_MESSAGE, "{\\\"pwd\\\":\\\"x\\\"}", "{\\\"pwd " X},
-	    {SQL_TEXT_MESSAGE, "pwd\n= x", "pwd " X},
-	    {SQL_TEXT_MESSAGE, "host=a password=x", "host=a password " X},
-	    {SQL_TEXT_MESSAGE, "run alter role a password 'x'",
-		"run alter role a password " X},
-	};
 	struct arena *a = arena_new(NULL, "t");
 	struct buf b;
 
-	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+	for (size_t i = 0; i < sizeof redactions / sizeof *redactions; i++) {
 		buf_init(&b, a);
-		sql_redact(&b, str_c(cases[i].text), cases[i].kind, 1000);
-		CHECK(is(&b, cases[i].want ? cases[i].want : cases[i].text));
+		sql_redact(
+		    &b, str_c(redactions[i].text), redactions[i].kind, 1000);
+		CHECK(is(&b, redactions[i].want ? redactions[i].want
+						: redactions[i].text));
 	}
 	arena_free(a);
 }

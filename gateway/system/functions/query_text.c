@@ -1,6 +1,7 @@
 #include "gateway/system/functions/query_text.h"
 
 #include "base/guard.h"
+#include "gateway/session/statement_log.h"
 #include "gateway/system/relation.h"
 
 static struct err *
@@ -13,7 +14,7 @@ run_statement(struct gw_session *s, struct gw_statement *st, struct arena *a,
 	size_t n;
 
 	TRY(gw_nested_enter(s, a));
-	TRY(gw_session_parse(
+	TRY(gw_parse_dynamic(
 	    s, st->arena, arena_str(st->arena, q->text), &stmts, &n));
 	if (n != 1)
 		return ERR(a, ERRCODE_INVALID_CURSOR_DEFINITION,

@@ -124,8 +124,10 @@ cl_schema_duties(const struct cl_catalog *c, uint32_t table, uint32_t below)
 {
 	uint32_t entries = cl_entry_table_newest(c, table, below);
 	uint32_t journal = cl_journal_fence_of(c, table, below);
+	uint32_t duties = entries > journal ? entries : journal;
+	uint32_t net = duties ? cl_net_fence_of(c, table, below) : 0;
 
-	return entries > journal ? entries : journal;
+	return duties > net ? duties : net;
 }
 
 bool
@@ -133,9 +135,10 @@ cl_schema_lacks_entry_table(
     const struct cl_catalog *c, const struct cl_cond *schema)
 {
 	struct cur key = cur_of(schema->key);
+	uint32_t table = cur_be32(&key), known = cl_schema_entry_table(schema);
 
-	return cl_schema_duties(c, cur_be32(&key), UINT32_MAX) >
-	       cl_schema_entry_table(schema);
+	return cl_schema_duties(c, table, UINT32_MAX) > known ||
+	       (known && cl_net_fence_of(c, table, UINT32_MAX) > known);
 }
 
 /* ---- which indexes have one ---- */

@@ -1,5 +1,6 @@
 #include "cluster/journal.h"
 
+#include "base/mutate.h"
 #include <zstd.h>
 #include <zstd_errors.h>
 
@@ -48,22 +49,31 @@ cl_journal_covers(const struct cl_catalog *c, const struct cl_table *t)
 	return cl_journal_is_on(c, t->database) && cl_is_publishable(c, t);
 }
 
-uint32_t
-cl_journal_fence(const struct cl_catalog *c, uint32_t database, uint32_t below)
+static uint32_t
+newest_fence(const struct cl_catalog *c, uint32_t database, uint32_t below,
+    bool journaled)
 {
 	const struct cl_replication_slot *s;
 	uint32_t newest = 0;
 
 	for (size_t at = 0; (s = next_slot(c, database, &at));)
-		if (s->fence > newest && s->fence < below)
+		if (s->journaled == journaled && s->fence > newest &&
+		    s->fence < below)
 			newest = s->fence;
 	return newest;
 }
 
+uint32_t
+cl_journal_fence(const struct cl_catalog *c, uint32_t database, uint32_t below)
+{
+	return newest_fence(c, database, below, true);
+}
+
 /* A table without a name is a rewrite's copy, or is being created. Slots wait
  * for those transactions instead. */
-uint32_t
-cl_journal_fence_of(const struct cl_catalog *c, uint32_t table, uint32_t below)
+static uint32_t
+table_fence(
+    const struct cl_catalog *c, uint32_t table, uint32_t below, bool journaled)
 {
 	const struct cl_object *o;
 
@@ -71,8 +81,20 @@ cl_journal_fence_of(const struct cl_catalog *c, uint32_t table, uint32_t below)
 		return 0;
 	o = cl_find(c, CL_TABLE, table);
 	return o && !o->unnamed && cl_is_publishable(c, &o->u.table)
-		   ? cl_journal_fence(c, o->u.table.database, below)
+		   ? newest_fence(c, o->u.table.database, below, journaled)
 		   : 0;
+}
+
+uint32_t
+cl_journal_fence_of(const struct cl_catalog *c, uint32_t table, uint32_t below)
+{
+	return table_fence(c, table, below, true);
+}
+
+uint32_t
+cl_net_fence_of(const struct cl_catalog *c, uint32_t table, uint32_t below)
+{
+	return table_fence(c, table, below, false);
 }
 
 bool
@@ -83,7 +105,10 @@ cl_journal_is_missing(const struct cl_catalog *c, uint32_t database, bool soon)
 
 	for (size_t at = 0; (s = next_slot(c, database, &at));)
 		if (!s->journal_from &&
-		    (!s->unfinished || (soon && !s->journaled)))
+		    (!s->unfinished ||
+			(!s->journaled &&
+			    (soon ||
+				(s->fence && !mutate("net_slot_binds_late"))))))
 			return true;
 	return cluster && cluster->level < CL_FEATURE_JOURNAL;
 }

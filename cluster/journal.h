@@ -30,9 +30,15 @@ uint32_t cl_journal_fence(
 /* The same for the writers of one table. */
 uint32_t cl_journal_fence_of(
     const struct cl_catalog *c, uint32_t table, uint32_t below);
+/* The fence of the slots without a journal, or 0. It binds only the writers
+ * that name an id in their schema condition. A commit that such a slot could
+ * not send therefore names at least CL_FENCE_LOWEST. */
+uint32_t cl_net_fence_of(
+    const struct cl_catalog *c, uint32_t table, uint32_t below);
+#define CL_FENCE_LOWEST 1u
 /* Whether a slot may have to reconstruct the database's next commits from row
- * versions.
- * With `soon`, a slot counts that is being created without the journal. */
+ * versions. A slot that is being created without the journal counts from its
+ * fence on, or with `soon` at once. */
 bool cl_journal_is_missing(
     const struct cl_catalog *c, uint32_t database, bool soon);
 /* Whether the slot omits every unchanged value that PostgreSQL would. One that

@@ -16,7 +16,8 @@ struct gw_services;
 /* Takes the steps after which the journal has every commit above the slot's
  * journal_from. *waits: transactions that began before the slot are still open,
  * and the caller is to try again. Any number of callers may do this at once.
- * For a slot that is being created without the journal, it only sets *waits. */
+ * For a slot that is being created without the journal, it ends with the fence.
+ */
 struct err *gw_journal_start(
     struct gw_owner *o, struct arena *a, uint32_t slot, bool *waits);
 

@@ -9,7 +9,11 @@
  * 5. `journal_from` is a stamp above all that.
  *
  * Step 2 only spares the writers an error, except that nothing else stops a
- * schema change that commits without rows. */
+ * schema change that commits without rows.
+ *
+ * A new slot of net changes takes steps 2 to 4, against the transactions that
+ * row versions do not describe. */
+#include "base/mutate.h"
 #include "cluster/pending.h"
 #include "cluster/publication.h"
 #include "gateway/kv/snapshot.h"
@@ -20,6 +24,8 @@
 #include "gateway/session/services.h"
 
 #define UNCONFIRMED "A shard's leader did not confirm the replication slot."
+/* Earlier releases take any fence for that of a journal. */
+#define NET_FENCE_LEVEL 11u
 
 struct start {
 	uint32_t id;
@@ -57,8 +63,12 @@ decide(struct gw_change *ch, void *arg)
 		return NULL;
 	o = *old;
 	slot = &o.u.slot;
-	slot->journaled = true;
-	if (x->fences)
+	/* The fence of net changes does not prove that a writer records. */
+	if (!slot->journaled && !x->fences) {
+		slot->journaled = true;
+		slot->fence = 0;
+	}
+	if (x->fences && slot->journaled)
 		slot->fence = proven_fence(ch->catalog, slot->database);
 	if (x->fences && !slot->fence)
 		slot->fence = cl_ddl_ids(ch->ddl, 1);
@@ -169,6 +179,20 @@ unstarted(struct gw_owner *o, uint32_t id)
 		   : NULL;
 }
 
+static struct err *
+fence_net_changes(struct gw_owner *o, struct arena *a,
+    const struct cl_object *slot, bool *waits)
+{
+	uint32_t id = slot->id, database = slot->u.slot.database;
+
+	if (!mutate("net_slot_does_not_wait"))
+		TRY(find_old_writers(o, a, slot, waits));
+	if (*waits || !gw_has_level(&o->stmt, NET_FENCE_LEVEL))
+		return NULL;
+	TRY(change(o, a, (struct start){.id = id, .fences = true}));
+	return log_fence(o, a, database);
+}
+
 struct err *
 gw_journal_start(struct gw_owner *o, struct arena *a, uint32_t id, bool *waits)
 {
@@ -182,12 +206,13 @@ gw_journal_start(struct gw_owner *o, struct arena *a, uint32_t id, bool *waits)
 		return NULL;
 	was = slot->u.slot;
 	if (was.unfinished && !was.journaled)
-		return find_old_writers(o, a, slot, waits);
+		return fence_net_changes(o, a, slot, waits);
 	TRY(gw_ddl_default_slots(&o->stmt, a));
 	if (!was.journaled)
 		TRY(change(o, a, (struct start){.id = id}));
 	slot = unstarted(o, id);
-	if (slot && !was.fence && !proven_fence(o->stmt.catalog, was.database))
+	if (slot && !slot->u.slot.fence &&
+	    !proven_fence(o->stmt.catalog, was.database))
 		TRY(find_old_writers(o, a, slot, waits));
 	if (*waits)
 		return NULL;

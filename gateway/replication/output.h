@@ -18,10 +18,10 @@ struct gw_shown_table {
 	bool described; /* for the plugin's use */
 };
 
-enum gw_event_kind { GW_EVENT_INSERT, GW_EVENT_UPDATE, GW_EVENT_DELETE };
+enum gw_row_action { GW_EVENT_INSERT, GW_EVENT_UPDATE, GW_EVENT_DELETE };
 
 struct gw_row_event {
-	enum gw_event_kind kind;
+	enum gw_row_action kind;
 	struct gw_shown_table *shown;
 	/* By position in shown->table->columns; NULL if the kind has none. */
 	const struct val *before, *after;

@@ -6,8 +6,10 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/journal.h"
 #include "cluster/locks.h"
+#include "cluster/options.h"
 #include "cluster/publication.h"
 #include "cluster/roles.h"
+#include "cluster/settings.h"
 #include "cluster/shard_walk.h"
 #include "gateway/backup/copy.h"
 #include "gateway/kv/snapshot.h"
@@ -15,6 +17,8 @@
 #include "gateway/replication/output.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/context.h"
+#include "gateway/txn/stream.h"
 #include "gateway/worker/view.h"
 
 /* Until then every node has heard of a new slot, or keeps all history. */
@@ -58,11 +62,25 @@ gw_slot_check_role(struct arena *a, const struct cl_catalog *c, uint32_t role,
 	    "must be superuser or replication role to %s", action);
 }
 
+/* A worker without options follows the stored value. */
+static struct str
+net_change_slots(const struct gw_worker *w)
+{
+	struct str list, name, value;
+
+	if (w->settings)
+		return str_c(conf_text(w->settings, "net_change_slots"));
+	list = cl_stored_settings(gw_worker_catalog(w));
+	while (cl_options_next(&list, &name, &value))
+		if (str_eq(name, STR("net_change_slots")))
+			return value;
+	return STR_NONE;
+}
+
 bool
 gw_slot_wants_net_changes(const struct gw_worker *w, struct str name)
 {
-	struct str list = str_c(
-	    w->settings ? conf_text(w->settings, "net_change_slots") : "");
+	struct str list = net_change_slots(w);
 
 	while (list.len) {
 		struct str item = str_next_item(&list);
@@ -532,32 +550,28 @@ start_journal(struct gw_slot_use *u, struct arena *a)
 	}
 }
 
+/* The slot begins after the transactions that it has waited for. */
 static struct err *
-start_with_versions(struct gw_slot_use *u, struct arena *a)
+start_with_versions(struct gw_slot_use *u, struct gw_job *j, struct arena *a)
 {
 	struct edit e = {
 	    .id = u->id, .position = u->slot.position, .finish = true};
 
+	j->stmt = gw_owner_stmt(&u->owner);
+	if (!mutate("net_slot_starts_early"))
+		TRY(gw_job_take_stamp(j, a, e.position, &e.position));
+	TRY(gw_owner_catch_up(&u->owner, a));
 	TRY(gw_slot_seal(u, a, e.position));
 	gw_stmt_saw(gw_owner_stmt(&u->owner), e.position);
 	TRY(gw_change_run(gw_owner_stmt(&u->owner), a, decide_edit, &e));
 	return read_slot(u, a, u->slot.name);
 }
 
-/* The slot begins after the transactions that it has waited for. */
-static struct err *
-start_net_changes(struct gw_slot_use *u, struct gw_job *j, struct arena *a)
-{
-	j->stmt = gw_owner_stmt(&u->owner);
-	TRY(gw_job_take_stamp(j, a, u->slot.position, &u->slot.position));
-	TRY(gw_owner_catch_up(&u->owner, a));
-	return start_with_versions(u, a);
-}
-
 /* An unreachable shard cannot log the fence. The slot then begins with row
  * versions, and a keeper takes the remaining steps later. */
 static struct err *
-start_without_journal(struct gw_slot_use *u, struct arena *a, struct err *why)
+start_without_journal(
+    struct gw_slot_use *u, struct gw_job *j, struct arena *a, struct err *why)
 {
 	const struct cl_object *o = cl_find(
 	    gw_owner_stmt(&u->owner)->catalog, CL_REPLICATION_SLOT, u->id);
@@ -565,7 +579,7 @@ start_without_journal(struct gw_slot_use *u, struct arena *a, struct err *why)
 	if (!o || !o->u.slot.fence || o->u.slot.journal_from ||
 	    !err_is(why, ERRCODE_CANNOT_CONNECT_NOW))
 		return why;
-	return start_with_versions(u, a);
+	return start_with_versions(u, j, a);
 }
 
 /* Its lock tells the keepers that an unfinished slot is not abandoned. */
@@ -576,9 +590,9 @@ finish(struct gw_slot_use *u, struct gw_job *j, struct arena *a)
 	bool cancelled;
 
 	if (e)
-		e = start_without_journal(u, a, e);
+		e = start_without_journal(u, j, a, e);
 	else if (!u->slot.journaled)
-		e = start_net_changes(u, j, a);
+		e = start_with_versions(u, j, a);
 	if (!e)
 		e = gw_slot_check(u, a);
 	cancelled = fiber_cancelled(fiber_self());
@@ -633,6 +647,8 @@ gw_slot_create(struct gw_session *s, struct arena *a, struct str name,
 	TRY(gw_slot_check_name(a, name));
 	TRY(gw_plugin_find(a, plugin, &known));
 	TRY(check_no_writes(s, a, name));
+	/* The fence waits for prepared parts. */
+	gw_stream_stop(gw_txn_info(s).overlay);
 	u = use_new(s);
 	u->slot = (struct cl_replication_slot){
 	    .database = gw_session_info(s).database,

@@ -5,6 +5,7 @@
  * versions in its log.  The current leader must know them to accept it, and a
  * later leader finds that its catalog lacks them (storage/raft/elect.c). */
 #include "cluster/entry_table.h"
+#include "cluster/journal.h"
 #include "cluster/shape.h"
 #include "gateway/kv/propose.h"
 #include "gateway/schema/ddl_int.h"
@@ -24,18 +25,18 @@ static struct cl_cond
 condition(const struct telling *x, enum cl_cond_kind kind,
     const struct cl_table *t, uint16_t key_slot)
 {
+	uint32_t duties = cl_schema_duties(x->catalog, t->id, UINT32_MAX);
 	struct buf key;
 
+	if (!duties)
+		duties = cl_net_fence_of(x->catalog, t->id, UINT32_MAX);
 	buf_init(&key, x->arena);
 	if (kind == CL_COND_SCHEMA)
 		buf_be32(&key, t->id);
 	else
 		cl_key_prefix(&key, t->id, key_slot);
 	return (struct cl_cond){(uint8_t)kind, buf_view(&key),
-	    kind == CL_COND_SCHEMA
-		? cl_schema_arg(t->version,
-		      cl_schema_duties(x->catalog, t->id, UINT32_MAX))
-		: 0};
+	    kind == CL_COND_SCHEMA ? cl_schema_arg(t->version, duties) : 0};
 }
 
 /* No row has an empty key.  That such a one is absent is asked for so that a

@@ -2,6 +2,7 @@
 
 #include "base/arena_evict.h"
 #include "base/mutate.h"
+#include "cluster/entry_table.h"
 #include "cluster/shape.h"
 #include "expr/outcome_row.h"
 #include "gateway/kv/commit_path.h"
@@ -209,6 +210,22 @@ gw_capture_require(const struct gw_stmt *s, struct gw_overlay *o,
 	return NULL;
 }
 
+/* Without a publication only a direct load sets the flag, and no fence covers
+ * its table. */
+uint32_t
+gw_capture_duties(const struct cl_catalog *c, const struct gw_overlay_table *t,
+    uint32_t below)
+{
+	uint32_t duties = cl_schema_duties(c, t->t->id, below);
+
+	if (duties || !cl_kind_count(c, CL_PUBLICATION) ||
+	    !gw_overlay_capture(t->owner)->beyond_versions ||
+	    mutate("net_slot_unfenced"))
+		return duties;
+	duties = cl_net_fence_of(c, t->t->id, below);
+	return duties ? duties : CL_FENCE_LOWEST;
+}
+
 struct err *
 gw_capture_check(const struct gw_stmt *s, struct arena *a, struct gw_overlay *o)
 {
@@ -217,7 +234,7 @@ gw_capture_check(const struct gw_stmt *s, struct arena *a, struct gw_overlay *o)
 
 	if (!(log->missed &&
 		cl_journal_fence(now, log->database, UINT32_MAX)) &&
-	    !(log->beyond_versions &&
+	    !(log->beyond_versions && !mutate("net_slot_commit_unchecked") &&
 		cl_journal_is_missing(now, log->database, false)))
 		return NULL;
 	return gw_commit_retry(a,

@@ -66,6 +66,11 @@ void gw_capture_miss(struct gw_overlay *o, uint32_t database);
  * it if a slot reads row versions, and otherwise sets beyond_versions. */
 struct err *gw_capture_require(const struct gw_stmt *s, struct gw_overlay *o,
     uint32_t database, struct err *refusal);
+/* cl_schema_duties for a commit of these rows. With beyond_versions, the result
+ * makes a leader refuse the commit if it knows a newer slot without a journal.
+ */
+uint32_t gw_capture_duties(const struct cl_catalog *c,
+    const struct gw_overlay_table *t, uint32_t below);
 /* 40001 if the transaction has missed a change that a slot needs. */
 struct err *gw_capture_check(
     const struct gw_stmt *s, struct arena *a, struct gw_overlay *o);

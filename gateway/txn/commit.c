@@ -108,11 +108,10 @@ part_schemas(const struct sharing *sh, const struct gw_group *g,
 		buf_init(&b, sh->by.arena);
 		buf_be32(&b, t->t->id);
 		p->tables[p->msg.n_conds] = t;
-		p->msg.conds[p->msg.n_conds++] =
-		    (struct cl_cond){CL_COND_SCHEMA, buf_view(&b),
-			cl_schema_arg(
-			    t->t->version, cl_schema_duties(sh->by.now,
-					       t->t->id, sh->entry_tables))};
+		p->msg.conds[p->msg.n_conds++] = (struct cl_cond){
+		    CL_COND_SCHEMA, buf_view(&b),
+		    cl_schema_arg(t->t->version,
+			gw_capture_duties(sh->by.now, t, sh->entry_tables))};
 	}
 	p->n_schemas = p->msg.n_conds;
 }

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/probe.h"
-#include "cluster/entry_table.h"
+#include "gateway/txn/capture.h"
 #include "gateway/txn/commit.h"
 #include "gateway/worker/worker.h"
 
@@ -254,9 +254,9 @@ note_segment(struct gw_stream *st, const struct measuring *m)
 		t = &st->tables[st->n_tables++];
 		*t = (struct sent_table){.table = table,
 		    .version = table->t->version,
-		    .entry_table = cl_schema_duties(
-			gw_catalog_now(st->sender->stmt.worker->catalog),
-			table->t->id, UINT32_MAX)};
+		    .entry_table = gw_capture_duties(
+			gw_catalog_now(st->sender->stmt.worker->catalog), table,
+			UINT32_MAX)};
 	}
 	t->last = m->segment.last->key;
 	st->segments = arena_more(a, st->segments, st->n_segments,
@@ -341,7 +341,7 @@ suits(const struct gw_stream *st, const struct gw_stmt *s, cl_stamp age,
 	     t != st->tables + st->n_tables; t++)
 		if (t->table->t->version != t->version ||
 		    t->entry_table !=
-			cl_schema_duties(now, t->table->t->id, entry_tables))
+			gw_capture_duties(now, t->table, entry_tables))
 			return false;
 	return st->stores_xmin == s->ops->stores_xmin &&
 	       (!age || age == st->sender->attempt.age);

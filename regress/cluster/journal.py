@@ -260,6 +260,23 @@ def a_slot_of_net_changes_may_follow_a_write():
 
 
 @claim
+def the_fence_of_net_changes_admits_every_other_write():
+    db = fresh("create table t (id int primary key, v int unique, w int)",
+               "create table u (id int primary key, v text)",
+               "create publication p for all tables")
+    db("alter system set net_change_slots = " + db.name, "begin", "lock table t",
+       "insert into u select g, repeat('a', 200) from generate_series(1, 60000) g")
+    create_slot(db)
+    db("commit", "insert into u values (0)", "update u set v = 'b' where id = 0",
+       "insert into t values (1, 1, 1), (2, 2, 2)", "create index on t (w)",
+       "update t set w = w + 1", "delete from t where id = 1")
+    equal(db.one("select count(*) from pg_logical_slot_get_changes('%s', null, null) "
+                 "where data like 'table%%'" % db.name), 60007)
+    db("select pg_drop_replication_slot('%s')" % db.name,
+       "alter system reset net_change_slots")
+
+
+@claim
 def a_slot_of_net_changes_waits_for_what_it_could_not_send():
     db = fresh("create table t (id int primary key, v int)",
                "insert into t values (1, 0)",

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "cluster/options.h"
 #include "gateway/replication/keeper.h"
 #include "gateway/replication/owner.h"
 #include "gateway/schema/change.h"
@@ -143,8 +144,9 @@ ledger_drop_slots(struct client *c)
 	    r.message ? r.message : "");
 }
 
-struct removal {
+struct edit {
 	struct gw_worker *worker;
+	struct err *(*decide)(struct gw_change *ch, void *arg);
 	bool ended, succeeded;
 };
 
@@ -166,29 +168,55 @@ decide_removal(struct gw_change *ch, void *arg)
 }
 
 static void
-removal_fiber(void *arg)
+edit_fiber(void *arg)
 {
-	struct removal *r = arg;
+	struct edit *r = arg;
 	struct arena *a = arena_new(r->worker->world->arena, "slots");
 	struct gw_owner o;
 
 	gw_owner_init(&o, r->worker, a, 0);
 	r->succeeded = !gw_owner_catch_up(&o, a) &&
-		       !gw_change_run(&o.stmt, a, decide_removal, NULL);
+		       !gw_change_run(&o.stmt, a, r->decide, NULL);
 	r->ended = true;
 	arena_free(a);
+}
+
+static bool
+edit_catalog(
+    struct client *c, struct err *(*decide)(struct gw_change *ch, void *arg))
+{
+	struct edit *r = NEW(sim_arena(c->run->sim), struct edit);
+
+	r->decide = decide;
+	r->worker = c->run->fleet->gateways[0].worker;
+	(void)fiber_spawn(
+	    r->worker->world, "slots", FIBER_STACK_GATEWAY, edit_fiber, r);
+	/* The first pause also lets the other gateways hear of it. */
+	for (int i = 0; i < 60 && !r->ended; i++)
+		client_sleep(c, SECOND / 2);
+	return r->succeeded;
 }
 
 bool
 ledger_remove_journals(struct client *c)
 {
-	struct removal *r = NEW(sim_arena(c->run->sim), struct removal);
+	return edit_catalog(c, decide_removal);
+}
 
-	r->worker = c->run->fleet->gateways[0].worker;
-	(void)fiber_spawn(
-	    r->worker->world, "slots", FIBER_STACK_GATEWAY, removal_fiber, r);
-	/* The first pause also lets the other gateways hear of it. */
-	for (int i = 0; i < 60 && !r->ended; i++)
-		client_sleep(c, SECOND / 2);
-	return r->succeeded;
+static struct err *
+decide_net_changes(struct gw_change *ch, void *arg)
+{
+	struct cl_object o = *cl_find(ch->catalog, CL_CLUSTER, 0);
+
+	(void)arg;
+	o.u.cluster.settings =
+	    cl_options_set(ch->own, STR(""), STR("net_change_slots"), STR("*"));
+	cl_ddl_replace(ch->ddl, &o);
+	return NULL;
+}
+
+bool
+ledger_want_net_changes(struct client *c)
+{
+	return edit_catalog(c, decide_net_changes);
 }

@@ -28,5 +28,8 @@ void ledger_drop_slots(struct client *c);
 /* Makes all slots like those of the previous release, which read row versions
  * until a keeper runs. Returns false if that has failed. */
 bool ledger_remove_journals(struct client *c);
+/* Stores net_change_slots = '*', an option that ALTER SYSTEM does not know
+ * here. */
+bool ledger_want_net_changes(struct client *c);
 
 #endif

@@ -16,6 +16,7 @@
 #define SECOND    UINT64_C(1000000)
 #define OUTAGE_US (35 * SECOND)
 #define FULL_US   (7 * SECOND) /* enough to prune all history */
+#define ROSTER_US (6 * SECOND) /* the relay has dropped a silent worker */
 #define MISSING   (-1)
 #define REFUSED   (-2)
 
@@ -32,6 +33,7 @@ struct state {
 	struct filestore *archive;
 	struct gw_archiver *archiver;
 	uint32_t lagging; /* a node */
+	bool sealing;
 };
 
 static struct state *
@@ -306,6 +308,147 @@ shards_beside_full_disk(struct script *s)
 	insist(s, "DROP TABLE IF EXISTS wide");
 }
 
+/* ---- a change that row versions do not describe ---- */
+
+static struct script_session *
+begin_key_change(struct script *s)
+{
+	struct script_session *writer = script_session(s);
+
+	insist(s, "DELETE FROM fast WHERE k > 1");
+	script_run(s, writer, "BEGIN; UPDATE fast SET k = 2 WHERE k = 1");
+	return writer;
+}
+
+static void
+expect_refusal(struct script *s, struct script_session *writer)
+{
+	const struct sim_pg_result *r = &writer->result;
+
+	if (!s->abandoned) {
+		require(s, !script_await(s, writer),
+		    "a key change must not commit after the slot's start");
+		s->abandoned = strcmp(r->sqlstate, "40001") != 0 ||
+			       !strstr(r->message, "replication slot");
+	}
+}
+
+static void
+expect_empty_slot(struct script *s)
+{
+	script_expect(s, script_run(s, NULL, CHANGES), "0",
+	    "the slot must not send the key change");
+	insist(s, DROP_SLOT);
+}
+
+static void
+writer_is_awaited(struct script *s)
+{
+	struct script_session *writer = begin_key_change(s);
+	struct script_session *creator = script_at_first_gateway(s);
+
+	script_send(s, creator, CREATE_SLOT("test_decoding"));
+	client_sleep(s->client, 2 * SECOND);
+	require(s, creator->busy, "the slot must wait for the key change");
+	script_run(s, writer, "COMMIT");
+	script_await(s, creator);
+	expect_empty_slot(s);
+}
+
+static bool
+is_poll(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->second_gateway && f->kind == CL_MSG_RELAY_POLL;
+}
+
+/* The relay drops the second gateway, so the wait misses its sessions. */
+static void
+writer_is_missed(struct script *s)
+{
+	struct script_session *writer = begin_key_change(s);
+	struct script_session *other = script_session(s);
+
+	script_run(s, other, "BEGIN; INSERT INTO fast VALUES (3, 0)");
+	s->held.when = is_poll;
+	script_run(s, script_at_first_gateway(s), CREATE_SLOT("test_decoding"));
+	s->held.when = NULL;
+	script_send(s, writer, "COMMIT");
+	expect_refusal(s, writer);
+	script_run(s, other, "COMMIT");
+	script_expect(s, script_run(s, NULL, CHANGES), "1",
+	    "the slot must send only the insert");
+	insist(s, DROP_SLOT);
+}
+
+static bool
+is_of_second_gateway(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->second_gateway;
+}
+
+/* The commit passes its gateway's check before the slot exists. */
+static void
+commit_is_late(struct script *s)
+{
+	struct script_session *writer = begin_key_change(s);
+
+	s->held.when = is_poll;
+	client_sleep(s->client, ROSTER_US);
+	s->held.when = is_of_second_gateway;
+	script_send(s, writer, "COMMIT");
+	client_sleep(s->client, SECOND / 2);
+	script_run(s, script_at_first_gateway(s), CREATE_SLOT("test_decoding"));
+	s->held.when = NULL;
+	expect_refusal(s, writer);
+	expect_empty_slot(s);
+}
+
+/* The creator reads every group once it has chosen the slot's position. */
+static bool
+is_seal(const struct script *s, const struct script_frame *f)
+{
+	struct state *x = state_of(s);
+	bool seals = !f->second_gateway && f->kind == CL_MSG_SCAN;
+
+	x->sealing |= seals;
+	return seals || (!x->sealing && is_poll(s, f));
+}
+
+static bool
+is_sealing(const struct script *s)
+{
+	return state_of(s)->sealing;
+}
+
+static void
+commit_beside_unfinished_slot(struct script *s)
+{
+	struct script_session *writer = begin_key_change(s);
+	struct script_session *creator = script_at_first_gateway(s);
+
+	state_of(s)->sealing = false;
+	s->held.when = is_seal;
+	script_send(s, creator, CREATE_SLOT("test_decoding"));
+	script_wait(s, is_sealing, 2 * ROSTER_US / SCRIPT_MS);
+	script_send(s, writer, "COMMIT");
+	expect_refusal(s, writer);
+	s->held.when = NULL;
+	script_await(s, creator);
+	expect_empty_slot(s);
+}
+
+static void
+setup_net_changes(struct client *c)
+{
+	setup(c);
+	insist(c->run->state,
+	    "CREATE PUBLICATION p FOR ALL TABLES WITH (publish = 'update')");
+	if (!ledger_want_net_changes(c))
+		run_fail(c->run, "net_change_slots could not be set");
+}
+
 /* ---- a slow clock ---- */
 
 /* SCRIPT_FAST and the first gateway hear nothing from the other nodes. */
@@ -362,7 +505,6 @@ update_after_advance(struct script *s, const char *update)
 
 	client_sleep(s->client, 2 * SECOND); /* as above */
 	script_run(s, NULL, CREATE_SLOT("test_decoding"));
-	s->abandoned = s->abandoned || !ledger_remove_journals(s->client);
 	script_run(s, writer, update);
 	update_after(s, writer,
 	    "SELECT pg_replication_slot_advance('s', pg_current_wal_lsn())",
@@ -473,10 +615,12 @@ seal_work(struct client *c)
 static void
 advance_work(struct client *c)
 {
-	static const struct named_script script =
-	    NAMED_SCRIPT(commit_after_advance);
+	static const struct named_script all[] = {
+	    NAMED_SCRIPT(commit_after_advance), NAMED_SCRIPT(writer_is_awaited),
+	    NAMED_SCRIPT(writer_is_missed), NAMED_SCRIPT(commit_is_late),
+	    NAMED_SCRIPT(commit_beside_unfinished_slot)};
 
-	script_play_all(c, &script, 1);
+	script_play_all(c, all, sizeof all / sizeof *all);
 }
 
 static void
@@ -537,10 +681,10 @@ const struct scenario scenario_slot_seal = {
 
 const struct scenario scenario_slot_advance = {
     .name = "slot_advance",
-    .claim = "an advanced slot misses no commit of a shard with a slow clock",
+    .claim = "a slot of net changes can send every commit above its position",
     SCRIPTED,
     .shape = shape,
-    .setup = setup,
+    .setup = setup_net_changes,
     .work = advance_work,
 };
 

@@ -1,0 +1,97 @@
+/*
+ * The start of a slot of net changes (doc/internals/logical-replication.md). Two
+ * writers make changes that row versions do not describe, so neither may commit
+ * above the slot's start. The relay reaches the gateway of writer 0, whose COMMIT
+ * must succeed, and has dropped that of writer 1.
+ *
+ * Each rule is in force unless the model is made with -D and its name.
+ */
+
+#define CREATED  1
+#define FENCED   2
+#define FINISHED 3
+
+#if defined(GATEWAY_UNCHECKED)
+#define REFUSES false
+#elif defined(BINDS_LATE)
+#define REFUSES (known[_pid] == FINISHED)
+#else
+#define REFUSES (known[_pid] >= FENCED)
+#endif
+
+byte catalog;
+byte known[2];    /* the catalog of each writer's gateway */
+bit fenced;       /* the group's leader knows the fence */
+bit logged;
+bit changed[2];   /* the transaction is open, and has made its change */
+byte prepared;
+bit started;      /* later commits are above the slot's start */
+
+active [2] proctype writer()
+{
+	bit names_fence;
+
+	atomic {
+#ifndef WRITE_UNCHECKED
+		if
+		:: known[_pid] >= CREATED -> goto done
+		:: else
+		fi;
+#endif
+		changed[_pid] = 1
+	}
+	atomic {
+		if
+		:: REFUSES -> goto refused
+		:: else -> names_fence = (known[_pid] >= FENCED)
+		fi
+	}
+	atomic {
+#ifndef LEADER_UNCHECKED
+		if
+		:: fenced && !names_fence -> goto refused
+		:: else
+		fi;
+#endif
+		prepared++
+	}
+	atomic { assert(!started); prepared--; goto done }
+refused:
+	assert(_pid == 1);
+done:	changed[_pid] = 0
+}
+
+active proctype polls()
+{
+end:	do
+	:: atomic { known[0] < catalog -> known[0]++ }
+	:: atomic { known[1] < catalog -> known[1]++ }
+	od
+}
+
+active proctype creator()
+{
+#ifdef STARTS_EARLY
+	started = 1;
+#endif
+	catalog = CREATED;
+#ifndef NO_WAIT
+	known[0] == CREATED && !changed[0];
+#endif
+	catalog = FENCED;
+	atomic { fenced = 1; logged = 1 }
+#ifndef PREPARED_PASSED
+	prepared == 0;
+#endif
+	started = 1;
+	catalog = FINISHED
+}
+
+active proctype election()
+{
+#ifdef UNLOGGED
+	fenced = 0
+#else
+	fenced = logged
+#endif
+}

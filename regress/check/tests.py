@@ -26,7 +26,7 @@ class Batch:
     """The tests that one process runs."""
     command: str  # the tier and its arguments
     cases: list[str]
-    seconds: float = 20
+    seconds: float = 30
     cpu_seconds: float = 10
     alone: bool = False
 

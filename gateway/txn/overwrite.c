@@ -292,7 +292,7 @@ log_of(const struct gw_commit *c)
 bool
 gw_overwrite_is_optimistic(const struct gw_commit *c)
 {
-	return log_of(c)->savepoint &&
+	return c->view.root && log_of(c)->savepoint &&
 	       log_of(c)->attempts <= OPTIMISTIC_ATTEMPTS;
 }
 

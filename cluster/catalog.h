@@ -21,6 +21,7 @@
 #include "cluster/catalog_placement.h"
 #include "cluster/catalog_replication.h"
 #include "cluster/catalog_shards.h"
+#include "cluster/catalog_text_search.h"
 #include "cluster/feature.h"
 #include "cluster/locale.h"
 #include "cluster/stamp.h"
@@ -786,39 +787,6 @@ cl_collation_id(uint32_t number)
 		   ? number % CL_ID_TEMP_END
 		   : 0;
 }
-
-enum cl_ts_template { /* numbers are on disk */
-	CL_TS_SIMPLE = 1,
-	CL_TS_SNOWBALL = 2,
-	CL_TS_UNACCENT = 3
-};
-
-struct cl_ts_dictionary {
-	uint32_t id; /* also its OID */
-	uint32_t schema;
-	uint32_t owner;
-	struct str name;
-	enum cl_ts_template template;
-	uint32_t extension; /* that has the template, or 0 */
-	struct str options;
-};
-
-#define CL_TS_MAPPINGS_MAX 4096u
-
-struct cl_ts_mapping {
-	uint32_t token;      /* enum ts_token_type */
-	uint32_t dictionary; /* an OID; below CL_ID_FIRST it is built in */
-};
-
-struct cl_ts_config {
-	uint32_t id; /* also its OID */
-	uint32_t schema;
-	uint32_t owner;
-	struct str name;
-	uint32_t extension;  /* whose dictionary it uses, or 0 */
-	uint32_t n_mappings; /* those of one token type are tried in order */
-	const struct cl_ts_mapping *mappings;
-};
 
 /* The function of an operator or cast: a routine or a built-in function. */
 struct cl_callee {

@@ -24,8 +24,6 @@
 #include "gateway/session/services.h"
 
 #define UNCONFIRMED "A shard's leader did not confirm the replication slot."
-/* Earlier releases take any fence for that of a journal. */
-#define NET_FENCE_LEVEL 11u
 
 struct start {
 	uint32_t id;
@@ -187,7 +185,7 @@ fence_net_changes(struct gw_owner *o, struct arena *a,
 
 	if (!mutate("net_slot_does_not_wait"))
 		TRY(find_old_writers(o, a, slot, waits));
-	if (*waits || !gw_has_level(&o->stmt, NET_FENCE_LEVEL))
+	if (*waits || !gw_has_level(&o->stmt, CL_FEATURE_NET_SLOT_FENCES))
 		return NULL;
 	TRY(change(o, a, (struct start){.id = id, .fences = true}));
 	return log_fence(o, a, database);

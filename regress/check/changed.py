@@ -57,7 +57,9 @@ def chosen(batches: list[Batch], files: list[str]) -> set[str]:
     ranked = []
     for batch in batches:
         variant = (batch.build() or [os.environ["SKAIDB_VARIANT"]])[0]
-        if batch.tier != "lint" and variant == os.environ["SKAIDB_VARIANT"]:
+        other_shape = batch.tier == "sql" and batch.command != "sql --shape 3"
+        if (batch.tier != "lint" and variant == os.environ["SKAIDB_VARIANT"] and
+                not other_shape):
             n = len(batch.names())
             ranked += [(-max((relevance(name, file) for file in files), default=0),
                         batch.cpu_seconds / n, batch.seconds / n, name, batch.command)

@@ -79,12 +79,15 @@ def prepare(args: argparse.Namespace) -> Path:
             print("0 passed, 1 failed")
             sys.exit(1)
     os.environ["SKAIDB_BUILT"] = " ".join(f"{variant}/{x}" for x in targets)
+    # Debian's psql in /usr/bin is a Perl wrapper, which costs more than most queries.
+    version = int(subprocess.check_output(["contrib/system-version", "postgresql"]))
+    os.environ["PATH"] = f"/usr/lib/postgresql/{version}/bin:" + os.environ["PATH"]
     results.mkdir(parents=True, exist_ok=True)
     return results
 
 
 def selected(args: argparse.Namespace) -> list[Batch]:
-    whole = ("unit", "model") if args.changed else ()
+    whole = ("unit", "model", "sql") if args.changed else ()
     batches = [batch for tier in args.tier
                for batch in tests.listed(tier, "full" if tier in whole else args.depth)]
     if args.changed:

@@ -59,7 +59,7 @@ class Batch:
                 return "mutations", [catcher[5:] if is_unit else SIMULATOR]
             case ["sim", "--sanitized", *_]:
                 return "asan", [SIMULATOR]
-            case ["sanitize", test]:
+            case ["sanitize", test] if test != "--plain":
                 return "tsan" if test == "threads" else "asan", ["all"]
             case ["fuzz", _]:
                 return "fuzz", ["fuzz-programs"]
@@ -98,7 +98,7 @@ def listed(tier: str, depth: str) -> list[Batch]:
     for line in lines:
         arguments, _, case = line.partition("\t")
         command = f"{tier} {arguments}"
-        cost = costs.get(("quick" if depth == "quick" else "full", command), ())
+        cost = costs.get((depth, command)) or costs.get(("full", command), ())
         batch = batches.setdefault(command, Batch(command, [], *cost))
         batch.cases += [case] if case else []
     found = []

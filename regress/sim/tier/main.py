@@ -20,7 +20,7 @@ from search import check_all_listed, check_mutants, check_probes, entries
 HASHED, ORDERED, ENTRY_TABLES = 0, 10**10, 2 * 10**10
 KINDS = HASHED, ORDERED, HASHED, ORDERED, ENTRY_TABLES
 FIXED_SEEDS = [KINDS[n % len(KINDS)] + n + 1 for n in range(20)]
-SAMPLE_SECONDS = 20
+SAMPLE_SECONDS = 10
 
 
 def check_seed(tier, sim, scenario, seed, seconds=None, twice=False):

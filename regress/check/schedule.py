@@ -80,7 +80,7 @@ class Schedule:
         if batch.alone or any(b.alone for b in running):
             return not self.jobs
         if batch.tier in COMPUTING_TIERS:
-            return len(running) - len(servers) < PROCESSORS
+            return len(running) - len(servers) <= PROCESSORS
         return not servers or (bool(self.ports) and
                                sum(map(load, [batch, *servers])) <= PROCESSORS * 0.75)
 

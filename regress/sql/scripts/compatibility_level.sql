@@ -76,12 +76,12 @@ alter function isint set skaidb.compatibility_level = 9;
 alter function isint cost 5;
 reindex (verify) table plain;
 reindex (verify) table parted;
-table invalid;
-select v from plain where isint(v) = false union all select v from parted where isint(v) = false;
+table invalid order by 1;
+select v from plain where isint(v) = false union all select v from parted where isint(v) = false order by 1;
 reindex table plain;
 update parted set v = v;
 reindex (verify) table parted;
-table invalid;
-select v from plain where isint(v) = false union all select v from parted where isint(v) = false;
+table invalid order by 1;
+select v from plain where isint(v) = false union all select v from parted where isint(v) = false order by 1;
 create or replace function isint(t text) returns bool immutable language plpgsql
 as $$ begin return true; end $$;

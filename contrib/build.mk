@@ -14,11 +14,14 @@ COLD = $(addprefix gateway/,admin analyze auth backup largeobject relay schema \
     settings system task) \
     $(addprefix gateway/commands/,access cluster define index inherit partition \
     restore routine sequence table type view) \
-    $(addprefix sql/,access analyze ast bind define explain plpgsql print rewrite) \
+    $(addprefix sql/,access analyze ast bind define explain parse plpgsql print \
+    rewrite) \
     $(addprefix storage/,member placement recover repair) cluster/backup
 LEVEL =
 ifneq ($(filter -O2,$(CFLAGS)),)
 $(COLD:=/%.o): private LEVEL = -O1
+# The processors reorder instructions themselves.
+CFLAGS += -fno-schedule-insns2
 endif
 CFLAGS += $(LEVEL)
 

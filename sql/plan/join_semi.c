@@ -4,6 +4,7 @@
 #include "sql/plan/estimate.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/join_terms.h"
+#include "sql/plan/time_zone.h"
 
 #define ROWS_PER_KEY_MIN 3.0
 
@@ -77,7 +78,7 @@ sql_thin_out(const struct sql_planning *p, const struct sql_path *side,
 		       sql_group_count(p->x, p->q, g.groups, g.n_groups, rows))
 		return NULL;
 	q = table_query(p, side, &g);
-	if (q->where && !ex_can_travel(q->where))
+	if (q->where && !ex_can_travel(sql_with_zone(p->x, q->where)))
 		return NULL;
 	TRY(sql_try_skip_scan(p->x, q, &g, &in));
 	if (in.node)

@@ -12,6 +12,7 @@
 #include "sql/plan/methods.h"
 #include "sql/plan/push_choice.h"
 #include "sql/plan/scan.h"
+#include "sql/plan/time_zone.h"
 
 /* At a node: finding the matches of a row, and reading one of them. */
 #define COST_SEARCH (0.6 * SQL_COST_ROW_SENT)
@@ -272,9 +273,10 @@ split(struct pair *p, struct expr *cond, struct sql_conjs *out)
 	cond = sql_fold_condition(p->x, cond);
 	sql_split_and(p->x, p->q, cond, out);
 	for (uint32_t i = 0; i < out->n; i++)
-		if (!sql_nodes_can_test(p->x, out->items[i].e))
+		if (!sql_nodes_can_test(
+			p->x, sql_with_zone(p->x, out->items[i].e)))
 			return false;
-	return ex_can_travel(cond);
+	return ex_can_travel(sql_with_zone(p->x, cond));
 }
 
 static void

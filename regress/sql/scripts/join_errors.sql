@@ -102,3 +102,17 @@ select n, answers('select f.id from attr a join fact f on f.attr = a.id where va
 reset role;
 drop table attr, fact;
 drop role join_errors_reader;
+
+-- A co-located join takes the session's time zone and compatibility level to the nodes.
+reset all;
+create table stamped (id int primary key, at timestamptz, code text) with (sharding = 'hash');
+create table wanted (id int primary key, hour int) with (sharding = 'hash');
+insert into stamped select g, '2024-01-01 00:00+00', '1_0' from generate_series(1, 2400) g;
+insert into wanted select g, g % 10 + 1 from generate_series(1, 2400) g;
+analyze stamped, wanted;
+set timezone = 'Asia/Tokyo';
+explain (costs off) select count(*) from stamped join wanted using (id) where extract(hour from at) >= hour;
+select count(*) from stamped join wanted using (id) where extract(hour from at) >= hour;
+select count(*) from stamped join wanted using (id) where code::int = hour;
+set skaidb.compatibility_level = 9;
+select count(*) from stamped join wanted using (id) where code::int = hour;

@@ -16,7 +16,7 @@ PATHS = {
                 "insert into t select generate_series(2, 40), 1"),
     "watch": ("watch parent keys at", "delete from parent where k = 3"),
     "batches": ("propose to",
-                "insert into t select generate_series(101, 140), 1"),
+                "insert into t select generate_series(281, 320), 1"),
 }
 ONE_GROUP = "insert into t values (1, 1)"
 TABLES = """
@@ -60,11 +60,11 @@ SCRIPT = [
     ("select k from mail order by address", [(3,), (2,), (1,)]),
     ("set skaidb.statement_atomicity = off", -1),
     (PATHS["batches"][1], 40),
-    ("insert into t values (140, 1)", "23505"),
-    ("insert into t select generate_series(139, 142), 1 "
+    ("insert into t values (320, 1)", "23505"),
+    ("insert into t select generate_series(319, 322), 1 "
      "on conflict do nothing", 2),
     ("update t set n = 2 where k > 100", 42),
-    ("delete from t where k > 120", 22),
+    ("delete from t where k > 300", 22),
     ("select count(*), sum(n) from t where k > 100", [(20, 40)]),
 ]
 

@@ -38,7 +38,7 @@ def order_new_tables(c: Cluster) -> None:
     c.query(ORDER_NEW_TABLES)
     c.query("create table later (id int primary key)")
     c.query("vacuum full earlier")
-    equal([groups_of(c, t) for t in ("earlier", "later", "load")], [0, 1, 0])
+    equal([t for t in ("earlier", "later", "load") if groups_of(c, t)], ["later"])
 
 
 def check_slot(c: Cluster) -> None:

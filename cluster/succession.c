@@ -14,7 +14,7 @@ numbered_name(
 		   : str_c(arena_printf(a, "%s_%u", fate, number));
 }
 
-/* Returns the name of member `id` once it has given up `alias`. */
+/* Returns the name of member `id` after it has released `alias`. */
 static struct str
 former_name(struct arena *a, const struct cl_catalog *c, uint32_t id,
     struct str alias, const char *fate)

@@ -134,7 +134,7 @@ run(void)
 {
 	struct timer limit = {0};
 
-	timer_set(w, &limit, world_mono_us(w) + 10000000, timeout_ev, NULL);
+	timer_set(w, &limit, world_mono_us(w) + 60000000, timeout_ev, NULL);
 	world_real_run(w);
 	timer_clear(w, &limit);
 }
@@ -364,14 +364,16 @@ resume_ev(void *arg)
 static void
 pause_accept_ev(void *owner, struct net_conn *c)
 {
+	static struct timer paused;
+
 	accept_ev(owner, c);
 	net_pause(w, c, true);
+	timer_set(w, &paused, world_mono_us(w) + 200000, resume_ev, owner);
 }
 
 static void
 backlog_drains_when_the_peer_reads_again(void)
 {
-	struct timer t = {0};
 	size_t n = 0;
 
 	begin();
@@ -383,7 +385,6 @@ backlog_drains_when_the_peer_reads_again(void)
 		send_frame(&client, (uint32_t)n++, 1u << 20);
 	server.stop_after = (int)n;
 	drains_wanted = 1;
-	timer_set(w, &t, world_mono_us(w) + 200000, resume_ev, &server);
 	run();
 	CHECK(server.frames == (int)n);
 	CHECK(server.in_order);

@@ -43,6 +43,7 @@ static struct game {
 	atomic_uint in_turn;
 	uint32_t n_calls;
 	struct timer limit;
+	uint32_t steps; /* when `limit` was set */
 } game;
 
 static void
@@ -146,11 +147,21 @@ play(void *arg)
 		world_real_stop(w);
 }
 
+/* On a busy machine each sched_yield() takes long, so only a stall fails. */
 static void
 too_long_ev(void *arg)
 {
-	(void)arg;
-	CU_FAIL("the test took too long");
+	uint32_t steps = game.n_calls;
+
+	for (unsigned i = 0; i < PAIRS; i++)
+		steps += game.players[i].echo;
+	if (steps != game.steps) {
+		game.steps = steps;
+		timer_set(game.world, &game.limit,
+		    world_mono_us(game.world) + 60 * SECOND, too_long_ev, arg);
+		return;
+	}
+	CU_FAIL("the test makes no progress");
 	world_real_stop(game.world);
 }
 

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "base/mutate.h"
 #include "base/probe.h"
 #include "regress/sim/drive.h"
 
@@ -113,6 +114,7 @@ int
 main(int argc, char **argv)
 {
 	struct run_opts o = {.seconds = 60, .lease_ms = UINT32_MAX};
+	const char *mutants = getenv("SKAIDB_MUTATE");
 	struct run_result out;
 	struct run *r;
 	bool failed;
@@ -121,6 +123,8 @@ main(int argc, char **argv)
 		return list();
 	if (!parse(argc, argv, &o))
 		return usage();
+	/* Otherwise every call of mutate() searches the environment. */
+	mutate_set(mutants ? mutants : "");
 	r = run_new(&o);
 	/* First, for whoever reads the output of an abort. */
 	printf("scenario=%s seed=%" PRIu64 " seconds=%u nodes=%u gateways=%u "

@@ -93,7 +93,8 @@ void
 gw_counts_await(struct gw_session *s, const struct cl_table *t)
 {
 	struct gw_counts_cache *c = cache_of(s);
-	struct sql_scan_req what = {.table = t, .limit = 1, .ordered = true};
+	struct sql_scan_req what = {
+	    .table = t, .limit = 1, .ordered = true, .all_at_once = true};
 	struct gw_stmt *stmt;
 	struct sql_source *source;
 	struct sql_scan *scan;

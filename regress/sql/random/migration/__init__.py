@@ -1,0 +1,1 @@
+"""The parts of migrations.py; README.md describes them."""

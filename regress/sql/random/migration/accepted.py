@@ -1,0 +1,73 @@
+"""The differences that are no faults, each with its reason.
+
+A rule can accept an error on one or both servers, the description of a column, or the
+spelling of a dump. No rule can accept other rows. Faults do not belong here.
+"""
+import re
+from collections import namedtuple
+
+# `sql`, `theirs` and `ours` are patterns for the start of the statement, and of the
+# answers of PostgreSQL and skaidb: "ok", or the SQLSTATE and the message.
+Rule = namedtuple("Rule", "name reason sql theirs ours what", defaults=["error"])
+
+WRITE = r"insert|update|delete|merge|copy|call|with changed"
+BAD_ROW = r"2[23]|44000|42501 new row"
+# Reasons that lie in the rows or in other objects, and reasons in the statement.
+STATE = r"2[23]|2BP01|55006|42P17 partition .* would overlap"
+DEFINITION = (r"42P1[67]|42804|42701|42710|42809"
+              r"|0A000 (cannot alter type of a column|unique constraint on part)")
+
+RULES = [
+    Rule("spelling of a dump",
+         "PostgreSQL restores both dumps to the same definitions and rows.",
+         "", "", "", "spelling"),
+    Rule("first of several violations",
+         "Both refuse the rows. The order of rows and of constraints is undefined.",
+         WRITE + "|alter table|commit|set constraints|create unique", BAD_ROW, BAD_ROW),
+    Rule("uniqueness at the end of a statement",
+         "Rows may take each other's keys (indexes.md). The result on PostgreSQL"
+         " depends on the order of its rows.",
+         r"(with changed as \()?update (only )?\S+ set [^=]* = (?!'|-?\d|null|default)",
+         "23505|23P01", "ok"),
+    Rule("new label",
+         "A transaction can use an enum label that it has added (user-types.md).",
+         "", "55P04", "ok|" + BAD_ROW),
+    Rule("two reasons to refuse",
+         "Both refuse a definition that has two faults, and look in another order.",
+         "create|alter", STATE, f"{STATE}|{DEFINITION}"),
+    Rule("two reasons to refuse", "As above.", "create|alter", DEFINITION, STATE),
+    Rule("array of a domain",
+         "A result describes it as an array of the base type (user-types.md).",
+         "", "", "", "user-defined type"),
+    Rule("USING with unrelated types", "The SQLSTATE is that of PostgreSQL 15.",
+         "", "42883|42725|XX000 failed to find conversion", "428.. JOIN/USING"),
+    Rule("unlogged parent", "Unlogged tables are durable (no-effect.md).",
+         "alter table", "42P16 (constraints on permanent|could not change)", "ok|23"),
+    Rule("composite partition key", "Not supported (partitioning.md).",
+         "create", "", "0A000 partition keys of composite"),
+    Rule("limits of collations", "Not supported (text.md).", "", "",
+         "0A000 (nondeterministic collations are not|ordering records that have"
+         "|cannot give a nondeterministic)"),
+    Rule("conflict of collations",
+         "skaidb reports it even if no row is compared (text.md).", "", "", "42P22"),
+    Rule("stored row type", "Not supported (schema-changes.md, user-types.md).",
+         "alter table|drop", "", "0A000 cannot drop column .* uses its row type"),
+    Rule("key without an order", "PostgreSQL fails only when it compares two keys.",
+         "create|alter", "ok|42883", r"42704 data type (\S+\[\]|[ty]\d+) has no"),
+    Rule("deferrable arbiter",
+         "PostgreSQL fails only if no other index has a conflict"
+         " (deferred-constraints.md).",
+         r"insert .* on conflict do|call", "ok|" + BAD_ROW, "55000 ON CONFLICT does"),
+    Rule("snapshot before a rewrite",
+         "PostgreSQL shows such a snapshot an empty table (isolation.md).",
+         "", "", "72000"),
+]
+
+
+def accepted(d):
+    """The name of the rule that accepts the difference, or None."""
+    if d.what not in ("error", "spelling", "user-defined type"):
+        return None
+    return next((rule.name for rule in RULES if rule.what == d.what
+                 and re.match(rule.sql, d.sql) and re.match(rule.theirs, d.theirs)
+                 and re.match(rule.ours, d.ours)), None)

@@ -1,0 +1,115 @@
+"""Steps several sessions through a script on both servers.
+
+1. If a statement waits on both servers, the other sessions go on, and its answers are
+   compared when it ends. Only one statement waits at a time, so there is no race
+   between waiters, and no deadlock.
+2. If it waits only on skaidb, that is a difference, and the statement is cancelled.
+3. If it waits only on PostgreSQL, skaidb must have passed the others harmlessly. Their
+   last queries must still run, and their blocks then end. They commit if the statement
+   has changed something, and else roll back. The answers must then be equal.
+"""
+from .kinds import compare, failure, is_query
+from .pair import OUTSIDE_BLOCKS, Diverged, Pair
+
+LOCK_TIMEOUT = "set lock_timeout = 1"
+
+
+class ConcurrentPair(Pair):
+    sessions = 3
+    postgres_settings = LOCK_TIMEOUT
+    waiting = None
+
+    def clear(self):
+        if self.waiting:
+            for session in self.ready():
+                self.end_block(session, "rollback")
+            self.collect()
+        self.last_query = {}
+        super().clear()
+
+    def ready(self):
+        return [s for s in range(self.sessions)
+                if not self.waiting or s != self.waiting.session]
+
+    def end_block(self, session, how):
+        self.last_query.pop(session, None)
+        return super().end_block(session, how)
+
+    def ask_skaidb(self, step):
+        session = self.skaidb.sessions[step.session]
+        session.start(step.sql)
+        if self.skaidb.is_blocked(session):
+            self.skaidb.admin.must(f"select pg_cancel_backend({session.pid})")
+        got = session.finish()
+        if failure(got) == "57014":
+            return got._replace(error=("waits", "for another session", None, None))
+        return got
+
+    def run(self, step, optional=False):
+        # The attempt of such a statement could not be undone.
+        if step.session not in self.ready() or (
+                OUTSIDE_BLOCKS.match(step.sql) and any(map(self.in_block, range(3)))):
+            return False
+        done = super().run(step, optional)
+        self.last_query.pop(step.session, None)
+        if done and self.in_block(step.session) and step.sql.startswith("select * "):
+            self.last_query[step.session] = step.sql.split(" where ")[0]
+        if self.waiting:
+            self.settle()
+        return done
+
+    def follow(self, step, theirs, optional):
+        if failure(theirs) not in ("55P03", "40P01"):
+            return super().follow(step, theirs, optional)
+        if step.sql == "commit":
+            raise Diverged  # The attempt has ended PostgreSQL's transaction.
+        if not self.waiting:
+            self.steps.append(step)
+            self.waiting, self.early = step, None
+            postgres, skaidb = self.both(step.session)
+            postgres.must("set lock_timeout = 0")
+            postgres.start(step.sql)
+            skaidb.start(step.sql)
+        return False
+
+    def collect(self):
+        """The answers of the statement that has waited. An error ends its block."""
+        session, self.waiting = self.waiting.session, None
+        postgres, skaidb = self.both(session)
+        theirs, ours = postgres.finish(), self.early or skaidb.finish()
+        undone = "E" in (postgres.state, skaidb.state)
+        if undone:
+            self.end_block(session, "rollback")
+        postgres.must(LOCK_TIMEOUT)
+        return theirs, ours, undone
+
+    def settle(self):
+        step = self.waiting
+        postgres, skaidb = self.both(step.session)
+        there, here = self.postgres.is_blocked(postgres), self.skaidb.is_blocked(skaidb)
+        if there and here:
+            return
+        self.counts["waits only on PostgreSQL" if there else "waits"] += 1
+        if there:
+            self.early = skaidb.finish()
+            idle = (self.early.error or is_query(step.sql)
+                    or self.early.tags[-1].endswith(" 0"))
+            self.end_others("rollback" if idle else "commit")
+        elif here:
+            self.end_others("rollback")
+        self.judge(step, *self.collect())
+
+    def end_others(self, how):
+        for session in filter(self.in_block, self.ready()):
+            if how == "commit" and session in self.last_query:
+                got = self.ask_skaidb(self.waiting._replace(
+                    session=session, sql=self.last_query[session]))
+                self.demand("repeated query", got._replace(error=None), got)
+            self.demand(how, *self.end_block(session, how))
+
+    def demand(self, sql, theirs, ours):
+        if failure(theirs) == "55P03":
+            raise Diverged
+        if difference := compare(sql, theirs, ours):
+            self.note(difference)
+            raise Diverged

@@ -1,0 +1,134 @@
+"""The tester's database on one server, and sessions in it."""
+import select
+
+import pgwire
+from servers import answer
+
+NAME = "migrations"
+PATIENCE = 120  # seconds
+COPY_DATA = " from stdin;\n"
+RESET_SEQUENCES = "select reset_sequences(%d)"
+# The objects in "public" outlive the scripts, which do not alter them.
+COMMON = [
+    *(f"create extension {name}"
+      for name in ("citext", "hstore", "ltree", "pg_trgm", "btree_gist")),
+    """create collation caseless
+       (provider = icu, locale = 'und-u-ks-level2', deterministic = false)""",
+    "create table notes (what text)",
+    "grant all on notes to public",
+    """create function note() returns trigger language plpgsql as $$ begin
+         insert into public.notes values (concat_ws(' ', tg_name, tg_table_name, tg_op,
+                                                    old::text, new::text));
+         return new;
+       end $$""",
+    """create function reset_sequences(n int) returns void security definer
+       language plpgsql as $$ begin
+         perform setval(oid, n) from pg_class where relkind = 'S';
+       end $$""",
+    "alter default privileges grant all on tables to alice",
+    "alter default privileges grant all on sequences to alice"]
+CLEAR = """drop publication if exists pub1, pub2;
+    drop schema if exists app, aux, tmp cascade; delete from public.notes"""
+SCHEMAS = """create schema app; create schema aux;
+    grant all on schema app, aux to public"""
+SETTINGS = "set search_path = app, aux, public; set timezone = 'UTC'"
+
+
+class Session(pgwire.Conn):
+    def __init__(self, port, database=NAME):
+        super().__init__(port=port, database=database, timeout=PATIENCE)
+        self.state = "I"
+        self.pid = int(self.value("select pg_backend_pid()"))
+
+    def start(self, statement, after=""):
+        """The rows of a COPY follow the statement as in a psql script."""
+        sql, copy, data = statement.partition(COPY_DATA)
+        messages = [pgwire.message("Q", pgwire.string(sql + copy + after))]
+        if copy:
+            messages += [pgwire.message("d", data.removesuffix("\\.").encode()),
+                         pgwire.message("c")]
+        self.send(*messages)
+
+    def has_answered(self, seconds):
+        """A statement may send notices and rows before it waits."""
+        while self.buf[-6:-1] != b"Z\0\0\0\5":
+            if not select.select([self.sock], [], [], seconds)[0]:
+                return False
+            piece = self.sock.recv(65536)
+            if not piece:
+                raise pgwire.Closed("closed")
+            self.buf += piece
+        return True
+
+    def finish(self):
+        """The next answer, with its rows sorted."""
+        messages = self.until_ready()
+        got = answer(messages)
+        self.state = got.state
+        if got.error:
+            return got._replace(tags=[], columns=[], rows=[], state=None)
+        rows = got.rows + [[body] for kind, body in messages if kind == "d"]
+        # Only built-in types have the same OID on both servers.
+        columns = [(name, oid if oid < 10000 else 0) for name, oid in got.columns]
+        return got._replace(rows=sorted(rows, key=repr), columns=columns, state=None)
+
+    def run(self, sql, after=""):
+        self.start(sql, after)
+        return self.finish()
+
+    def must(self, sql):
+        got = self.run(sql)
+        assert not got.error, (sql, got.error)
+        return got
+
+    def value(self, sql):
+        return self.must(sql).rows[0][0].decode()
+
+
+class Database:
+    def __init__(self, port, sessions, settings=""):
+        self.port, self.count = port, sessions
+        self.settings, self.sessions = f"{SETTINGS}; {settings}", []
+        self.admin = Session(port, "postgres")
+        self.version = int(self.admin.value("show server_version_num")) // 10000
+        for role in ("alice", "bob"):
+            if self.admin.value(f"select to_regrole('{role}') is null") == "t":
+                self.admin.must(f"create role {role}")
+        self.create()
+
+    def create(self):
+        for session in self.sessions:
+            session.close()
+        self.admin.must(f"drop database if exists {NAME} with (force)")
+        self.admin.must(f"create database {NAME}")
+        self.sessions = [Session(self.port) for _ in range(self.count)]
+        for sql in COMMON:
+            self.sessions[0].must(sql)
+
+    def clear(self):
+        """Drops what a script has made, and returns the answer to that."""
+        for session in self.sessions:
+            if session.state != "I":
+                session.must("rollback")
+            session.must("reset role; reset all; deallocate all; " + self.settings)
+        got = self.sessions[0].run(CLEAR)
+        if got.error:
+            self.create()
+            self.clear()
+        return got
+
+    def is_blocked(self, session):
+        """Waits until the session has answered, or waits for another session."""
+        pause, waited = .01, 0
+        while not session.has_answered(pause):
+            blockers = self.admin.must(
+                f"select unnest(pg_blocking_pids({session.pid}))").rows
+            if any([b"%d" % s.pid] in blockers and s.state != "I"
+                   for s in self.sessions):
+                return True
+            waited, pause = waited + pause, min(pause * 2, 1)
+            if waited > 1 and blockers:
+                return True
+            if waited > PATIENCE:
+                raise TimeoutError("neither an answer nor a blocker")
+        return False

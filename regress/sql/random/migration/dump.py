@@ -1,0 +1,81 @@
+"""Compares the servers' dumps, and the rows after each server has restored its own."""
+import re
+import subprocess
+
+from .database import COPY_DATA, NAME, PATIENCE
+from .kinds import Difference, compare
+
+HEADER = re.compile(r"^--\n-- (?:Data for )?Name: (.*); Type: (.*); Schema: (.*);"
+                    r" Owner: .*\n--\n", re.M)
+NOISE = re.compile(r"^(--.*|\\(un)?restrict .*|SET default_table.*)\n", re.M)
+RELATIONS = """select oid::regclass from pg_class where relkind in ('r', 'v', 'm')
+    and relnamespace::regnamespace::text in ('app', 'aux', 'tmp')"""
+
+
+def dump(database):
+    """The SQL of the script's objects by type, schema and name, in the dump's order."""
+    text = subprocess.run(["pg_dump", "-p", str(database.port), "-N", "public", NAME],
+                          capture_output=True, text=True, check=True,
+                          timeout=PATIENCE).stdout
+    entries, pieces = {}, iter(HEADER.split(text)[1:])
+    for name, kind, schema, sql in zip(pieces, pieces, pieces, pieces):
+        sql = NOISE.sub("", sql).strip()
+        if kind == "TABLE DATA":
+            head, *rows, end = sql.split("\n")
+            sql = "\n".join([head, *sorted(rows), end])
+            sql = sql.replace(" FROM stdin;\n", COPY_DATA)
+        if "EXTENSION" not in kind + name and kind != "DEFAULT ACL":
+            entries[kind, schema, name, (kind, schema, name, False) in entries] = sql
+    return entries
+
+
+def restore(database, entries):
+    """Replaces the script's objects. Returns the first failure as a difference."""
+    got = database.clear()
+    if got.error:
+        return compare("drop schema", got._replace(error=None), got)
+    session = database.sessions[0]
+    session.must("set search_path = ''; set check_function_bodies = off")
+    for sql in entries.values():
+        got = session.run(sql)
+        if got.error:
+            return compare(sql, got._replace(error=None), got)._replace(what="restore")
+    return None
+
+
+def unequal(theirs, ours):
+    """A sequence's position depends on how far the failed statements got."""
+    return [Difference("dump", key[0], theirs.get(key, ""), ours.get(key, ""))
+            for key in {**theirs, **ours}
+            if theirs.get(key) != ours.get(key) and key[0] != "SEQUENCE SET"]
+
+
+def differences(postgres, skaidb):
+    if any(session.state != "I" for session in postgres.sessions):
+        return
+    theirs = dump(postgres)
+    try:
+        ours = dump(skaidb)
+    except subprocess.CalledProcessError as e:
+        yield Difference("pg_dump", "", "ok",
+                         e.stderr.split("\n")[0].split("ERROR:  ")[-1])
+        return
+    if restore(postgres, theirs):
+        # As when a row violates a domain's NOT VALID constraint.
+        yield from (d for d in unequal(theirs, ours)
+                    if d.sql == "TABLE DATA" or not (d.theirs and d.ours))
+        return
+    if failed := restore(skaidb, ours):
+        yield failed
+        return
+    for name, in postgres.sessions[0].must(RELATIONS).rows:
+        sql = f"select * from {name.decode()}"
+        yield compare(sql, postgres.sessions[0].run(sql), skaidb.sessions[0].run(sql))
+    if texts := unequal(theirs, ours):
+        # PostgreSQL decides whether two texts have the same meaning.
+        theirs = dump(postgres)
+        if failed := restore(postgres, ours):
+            yield failed._replace(what="restore into PostgreSQL")
+        else:
+            yield from (unequal(theirs, dump(postgres))
+                        or [texts[0]._replace(what="spelling")])

@@ -1,0 +1,180 @@
+"""Runs each statement on PostgreSQL and then on skaidb, and collects the differences.
+
+PostgreSQL keeps the statement open until skaidb has answered. If only one server
+fails, the other undoes the statement where it can, so that the script goes on.
+"""
+import re
+from collections import Counter, namedtuple
+
+import pgwire
+
+from . import catalog, dump
+from .database import SCHEMAS, Database
+from .kinds import Difference, compare, failure, is_data, is_query
+
+Step = namedtuple("Step", "session sql")
+DUMP = r"\! pg_dump"
+CONTROL = re.compile(r"begin|commit|rollback|savepoint|release")
+OUTSIDE_BLOCKS = re.compile(r"vacuum|create index concurrently")
+KEEPS_OBJECTS = re.compile(r"begin|savepoint|release|grant|revoke|comment|declare|lock"
+                           r"|refresh|truncate|prepare|.* level security$")
+UNDO = "rollback to trial; release trial"
+SPLIT_EVERY = 100
+VACUUM = """vacuum pg_class, pg_attribute, pg_type, pg_depend, pg_shdepend, pg_index,
+    pg_constraint, pg_trigger, pg_policy, pg_proc, pg_inherits, notes"""
+
+
+class Diverged(Exception):
+    """The databases may differ now, so the script cannot go on."""
+
+
+class Pair:
+    sessions = 1
+    postgres_settings = ""
+
+    def __init__(self, postgres_port, skaidb_port, shards):
+        self.postgres = Database(postgres_port, self.sessions, self.postgres_settings)
+        self.postgres.sessions[0].must(catalog.FUNCTION)
+        self.skaidb = Database(skaidb_port, self.sessions)
+        self.shards, self.scripts, self.lost = shards, 0, False
+
+    def play(self, script):
+        """Calls `script` with empty schemas, and returns the differences."""
+        self.steps, self.failed, self.differences = [], set(), []
+        self.counts, self.catalogs = Counter(), {}
+        self.next_split = 25
+        if not self.scripts:
+            self.clear()
+        if self.scripts % 10 == 0:
+            self.postgres.sessions[0].must(VACUUM)
+        self.scripts += 1
+        for database in (self.postgres, self.skaidb):
+            database.sessions[0].must(SCHEMAS)
+        self.first_oid = self.postgres.sessions[0].value(
+            "select 'app'::regnamespace::oid")
+        try:
+            try:
+                script()
+            except Diverged:
+                self.counts["scripts that ended early"] += 1
+            self.clear()
+        except (OSError, pgwire.Closed) as e:
+            self.lost = True
+            self.note(Difference("no answer", self.steps[-1].sql, "", repr(e)))
+        return self.differences
+
+    def clear(self):
+        self.note(compare("drop schema", self.postgres.clear(), self.skaidb.clear()))
+
+    def replay(self, steps):
+        return self.play(lambda: [self.run(step) for step in steps])
+
+    def note(self, difference):
+        if difference:
+            self.differences.append(difference._replace(steps=tuple(self.steps)))
+
+    def ready(self):
+        """The sessions that can take a statement."""
+        return range(self.sessions)
+
+    def both(self, session):
+        return self.postgres.sessions[session], self.skaidb.sessions[session]
+
+    def in_block(self, session):
+        return self.postgres.sessions[session].state != "I"
+
+    def catalog(self, session):
+        if session not in self.catalogs:
+            postgres = self.postgres.sessions[session]
+            self.catalogs[session] = catalog.Catalog(
+                postgres.value(f"select objects({self.first_oid})"))
+        return self.catalogs[session]
+
+    def attempt(self, step):
+        """PostgreSQL's answer. A failure is undone. A success outside a block stays
+        uncommitted, if the statement can run in one."""
+        postgres, sql = self.postgres.sessions[step.session], step.sql
+        if self.in_block(step.session):
+            if CONTROL.match(sql) and not sql.endswith(" s"):
+                return postgres.run(sql)
+            before, undo = "savepoint trial", UNDO
+            after = "" if CONTROL.match(sql) else "; release trial"
+        elif CONTROL.match(sql) or OUTSIDE_BLOCKS.match(sql) or is_query(sql):
+            return postgres.run(sql)
+        else:
+            before, after, undo = "begin", "; set constraints all immediate", "rollback"
+        got = postgres.run(f"{before}; {sql}", after)
+        if got.error:
+            postgres.must(undo)
+        return got._replace(tags=got.tags[1:-1] if after else got.tags[1:])
+
+    def ask_skaidb(self, step):
+        return self.skaidb.sessions[step.session].run(step.sql)
+
+    def run(self, step, optional=False):
+        """Returns whether the step succeeded. An optional step is left out of the
+        script if it fails on PostgreSQL."""
+        if step.sql == DUMP:
+            self.steps.append(step)
+            self.counts["dumps"] += 1
+            for difference in dump.differences(self.postgres, self.skaidb):
+                self.note(difference)
+            return True
+        self.split()
+        return self.follow(step, self.attempt(step), optional)
+
+    def follow(self, step, theirs, optional):
+        """Runs the step on skaidb, and leaves both servers in the same state."""
+        if theirs.error and optional and not OUTSIDE_BLOCKS.match(step.sql):
+            return False
+        postgres, skaidb = self.both(step.session)
+        guarded = theirs.error and postgres.state != "I"
+        tentative = skaidb.state == "I" and not CONTROL.match(step.sql)
+        self.steps.append(step)
+        if guarded:
+            skaidb.must("savepoint trial")
+        ours = self.ask_skaidb(step)
+        undone = guarded and not skaidb.run(UNDO).error
+        if tentative and postgres.state != "I":
+            postgres.must("rollback" if ours.error else "commit")
+            undone = bool(ours.error)
+        elif skaidb.state == "E":
+            self.end_block(step.session, "rollback")
+            undone = True
+        return self.judge(step, theirs, ours, undone)
+
+    def end_block(self, session, how):
+        self.catalogs.clear()
+        return [connection.run(how) for connection in self.both(session)]
+
+    def judge(self, step, theirs, ours, undone):
+        self.counts["statements"] += 1
+        if theirs.error or ours.error:
+            self.counts["failed statements"] += 1
+            self.failed.add(step)
+        if not (is_data(step.sql) or KEEPS_OBJECTS.match(step.sql)):
+            self.catalogs.clear()
+        difference = compare(step.sql, theirs, ours)
+        self.note(difference)
+        if difference and difference.what == "rows":
+            raise Diverged
+        one_failed = bool(theirs.error) != bool(ours.error)
+        if one_failed and not (undone or is_query(step.sql)):
+            raise Diverged
+        # A failed concurrent build leaves an invalid index only in PostgreSQL.
+        if step.sql.startswith("create index conc") and failure(theirs)[:2] == "22":
+            raise Diverged
+        return not (theirs.error or ours.error)
+
+    def split(self):
+        """Spreads the rows of all tables over the nodes, from time to time."""
+        if (self.shards < 2 or len(self.steps) < self.next_split
+                or any(map(self.in_block, range(self.sessions)))):
+            return
+        self.next_split = len(self.steps) + SPLIT_EVERY
+        sql = f"""set local role none; select skaidb.split(oid::regclass, {self.shards})
+            from pg_class where relkind = 'r'
+            and relnamespace::regnamespace::text in ('app', 'aux')"""
+        got = self.skaidb.sessions[0].run(sql)
+        self.note(compare("split", got._replace(error=None), got))
+        self.counts["split tables"] += sum(int(row[0]) > 1 for row in got.rows)

@@ -1,0 +1,113 @@
+#!/usr/bin/python3
+"""Random schemas and migrations beside PostgreSQL; see migration/README.md."""
+import argparse
+import itertools
+import os
+import random
+import re
+import sys
+import time
+from collections import Counter
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../../lib"))
+from migration import kinds  # noqa: E402
+from migration.accepted import accepted  # noqa: E402
+from migration.concurrent import ConcurrentPair  # noqa: E402
+from migration.ledger import Ledger  # noqa: E402
+from migration.pair import Pair, Step  # noqa: E402
+from migration.script import Script  # noqa: E402
+from migration.shrink import Shrinker  # noqa: E402
+
+FULL = os.environ.get("SKAIDB_FULL") == "1"
+# A seed's script depends on the generators and on the version of PostgreSQL.
+SEEDS = [1]
+SESSION_SEEDS = [1]
+STEP = re.compile(r"^(?!--)(?:/\* ([ABC]) \*/ )?(.* from stdin;\n(?s:.*?)^\\\.|.+?);?$",
+                  re.M)
+
+
+def arguments():
+    parser = argparse.ArgumentParser(description=__doc__)
+    add = parser.add_argument
+    add("seeds", nargs="*", metavar="SEED", help="a number, or FIRST-LAST")
+    add("--sessions", action="store_true", help="interleave two or three sessions")
+    add("--fresh", type=int, metavar="SECONDS", help="run new seeds for so long")
+    add("--statements", type=int, metavar="N", help="run new seeds for N statements")
+    add("--split", type=int, default=1, metavar="N", help="cut tables into N shards")
+    add("--shrink", type=int, default=1500, metavar="N",
+        help="spend about N statements on shrinking a difference (default 1500)")
+    add("--shrink-only", default="", metavar="PATTERN", help="of the kinds to shrink")
+    add("--ledger", metavar="FILE", help="add to this record of earlier runs")
+    add("--summary", action="store_true", help="only print the ledger")
+    add("--replay", metavar="FILE", help="run printed scripts; empty lines part them")
+    return parser.parse_args()
+
+
+def seeds(args, ledger):
+    if args.fresh or args.statements:
+        deadline = time.monotonic() + (args.fresh or float("inf"))
+        goal = ledger.statements + (args.statements or float("inf"))
+        return itertools.takewhile(
+            lambda _: time.monotonic() < deadline and ledger.statements < goal,
+            itertools.count(random.SystemRandom().randrange(10 ** 9)))
+    fixed = SESSION_SEEDS if args.sessions else SEEDS
+    ranges = [[int(n) for n in text.split("-")] for text in args.seeds]
+    return ([seed for r in ranges for seed in range(r[0], r[-1] + 1)]
+            or (fixed if FULL else fixed[:2]))
+
+
+def run_seed(seed, pair, ledger, args):
+    """Prints the differences of new kinds. Returns whether there was none at all."""
+    differences = pair.play(Script(seed, pair).play)
+    counts, failed, faults, found = pair.counts, pair.failed, {}, {}
+    for d in itertools.filterfalse(accepted, differences):
+        faults.setdefault(kinds.symptom(d), d)
+    for d in faults.values():
+        new = kinds.is_silent(d) or kinds.kind(d) not in ledger.kinds
+        if new and re.search(args.shrink_only, kinds.symptom(d)):
+            d = Shrinker(pair, d, args.shrink).shrink(failed)
+        kind = kinds.kind(d)
+        found[kind] = None if kind in ledger.kinds else kinds.report(d)
+        if found[kind]:
+            print(f"-- FAIL seed {seed}: {kind}\n{found[kind]}\n", flush=True)
+    if pair.lost and "no answer" not in found:
+        found["no answer"] = kinds.report(pair.differences[-1])
+        print(f"-- FAIL while shrinking seed {seed}\n{found['no answer']}\n")
+    shape = (os.environ.get("RANDOM_TARGETS", "").strip().partition("/run ")[2]
+             + " --sessions" * args.sessions + f" --split {args.split}")
+    ledger.add(seed=seed, shape=shape, counts=counts, kinds=found,
+               accepted=Counter(filter(None, map(accepted, differences))))
+    return not found
+
+
+def replay(text, pair, args):
+    steps = [Step("ABC".index(name or "A"), sql) for name, sql in STEP.findall(text)]
+    faults = list(itertools.filterfalse(accepted, pair.replay(steps)))
+    for d in faults:
+        d = Shrinker(pair, d, args.shrink).shrink(set())
+        print(f"-- FAIL {kinds.kind(d)}\n{kinds.report(d)}\n", flush=True)
+    return not faults
+
+
+def main(args):
+    ledger, results = Ledger(args.ledger), Counter()
+    if args.summary:
+        print(*ledger.details(), *ledger.totals(), sep="\n")
+        return False
+    pair = (ConcurrentPair if args.sessions else Pair)(
+        os.environ["ORACLE_PORT"], os.environ["PGPORT"], args.split)
+    if args.replay:
+        with open(args.replay, encoding="utf-8") as f:
+            results.update(replay(text, pair, args)
+                           for text in f.read().strip().split("\n\n") if not pair.lost)
+    else:
+        for seed in itertools.takewhile(lambda _: not pair.lost, seeds(args, ledger)):
+            results[run_seed(seed, pair, ledger, args)] += 1
+        print(*ledger.totals(), sep="\n")
+    print(f"{results[True]} passed, {results[False]} failed")
+    return results[False] > 0 or pair.lost
+
+
+if __name__ == "__main__":
+    sys.exit(main(arguments()))

@@ -1,6 +1,7 @@
 #include "gateway/commands/cluster/repair_recount.h"
 
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "cluster/shard_walk.h"
 #include "gateway/commands/cluster/repair_pages.h"
 #include "gateway/kv/holds.h"
@@ -10,7 +11,9 @@
  * groups before those are compared. */
 struct finding {
 	struct cl_wrong_rows rows;
-	struct map *compared; /* the groups that have been told */
+	bool settled; /* all its rows were rebuilt, wherever they go now */
+	/* The groups that have been told, each with its last departure. */
+	struct map *compared;
 	/* Their slots, which stay repaired when those groups split. */
 	struct cl_span *repaired;
 	uint32_t n_repaired, cap;
@@ -179,14 +182,60 @@ owns_some(
 	return false;
 }
 
+static const uint32_t *
+last_departure(const struct cl_catalog *c, struct cl_group_at at)
+{
+	return &cl_catalog_placement(c, at.placement)->slots[at.slot].sent;
+}
+
+/* A shard that leaves before its replica is rebuilt keeps its wrong rows, and
+ * may come back. So a comparison counts only until the next departure. */
 static bool
 concerns(
     const struct finding *f, const struct cl_catalog *c, struct cl_group_at at)
 {
 	const uint32_t key[] = {at.placement, at.slot};
+	const uint32_t *told = map_get(f->compared, str_of(key, sizeof key));
 
-	return !map_get(f->compared, str_of(key, sizeof key)) &&
-	       owns_some(c, at, f) && !mutate("wrong_rows_forgotten");
+	if (f->settled || !owns_some(c, at, f) ||
+	    mutate("wrong_rows_forgotten"))
+		return false;
+	if (!told || *told == *last_departure(c, at))
+		return !told;
+	CODE_PROBE("wrong_rows_return", true);
+	return !mutate("returned_rows_trusted");
+}
+
+static bool
+is_rebuilt(const struct finding *f, const struct cl_catalog *c)
+{
+	struct cl_shard_walk walk = {.shards = cl_shards_of(c, f->rows.table),
+	    .left = {f->rows.start, f->rows.end}};
+	struct cl_group_at at = {0};
+	struct cl_shard_run run;
+
+	if (!cl_rows_are_ordered(c, f->rows.table) ||
+	    !cl_catalog_rows_of(c, f->rows.table, &at.placement))
+		return false;
+	while (cl_shard_walk_next(&walk, UINT32_MAX, &run)) {
+		at.slot = run.group;
+		if (concerns(f, c, at))
+			return false;
+	}
+	return true;
+}
+
+void
+gw_recounts_settle(struct gw_recounts *r, const struct cl_catalog *c)
+{
+	void *v;
+
+	for (size_t k = 0; map_next(r->nodes, &k, NULL, &v);) {
+		struct node *n = v;
+
+		for (uint32_t i = 0; i < n->n; i++)
+			n->findings[i].settled = is_rebuilt(&n->findings[i], c);
+	}
 }
 
 void
@@ -225,7 +274,9 @@ gw_recounts_used(
 
 			if (!concerns(f, c, at))
 				continue;
-			map_put(f->compared, str_of(key, sizeof key), r);
+			map_put(f->compared, str_of(key, sizeof key),
+			    arena_dup(r->arena, last_departure(c, at),
+				sizeof(uint32_t)));
 			f->repaired = arena_more(r->arena, f->repaired,
 			    f->n_repaired, &f->cap, sizeof *f->repaired);
 			f->repaired[f->n_repaired++] = cl_group_span(

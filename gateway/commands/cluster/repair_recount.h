@@ -18,5 +18,8 @@ void gw_recounts_list(const struct gw_recounts *r, struct arena *a,
 /* The replicas of that group have been compared with that list. */
 void gw_recounts_used(
     struct gw_recounts *r, const struct cl_catalog *c, struct cl_group_at at);
+/* Forgets the wrong rows of ordered tables that stayed in their groups until
+ * those were compared. `c` is at least as new as the leaders' catalogs were. */
+void gw_recounts_settle(struct gw_recounts *r, const struct cl_catalog *c);
 
 #endif

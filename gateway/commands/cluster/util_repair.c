@@ -292,6 +292,8 @@ run_pass(struct repair *r, bool *complete)
 	*complete = gw_catalog_wait(r->stmt->worker->catalog,
 	    gw_catalog_shown(r->stmt->worker->catalog), r->stmt->deadline_us);
 	follow_catalog(r);
+	if (*complete && r->recounts)
+		gw_recounts_settle(r->recounts, r->catalog);
 	*complete &= !count_skipped(r) && !r->pages.skipped;
 	return NULL;
 }

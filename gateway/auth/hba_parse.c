@@ -136,10 +136,6 @@ parse_address(struct parser *p)
 
 	TRY(take_word(p, "IP address specification", "host address", &text));
 	r->hosts = (enum gw_hba_hosts)find(hosts, COUNT(hosts), text);
-	/* Quotes turn a keyword into a host name. */
-	if (r->hosts != GW_HBA_LOCALHOST &&
-	    p->line->fields[p->at - 1].tokens->quoted)
-		r->hosts = GW_HBA_NETWORK;
 	if (r->hosts != GW_HBA_NETWORK)
 		return NULL;
 	host = str_of(text.p, 0);

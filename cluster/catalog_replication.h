@@ -83,6 +83,9 @@ struct cl_replication_slot {
 	/* It was created at CL_FEATURE_SLOT_OMITS_VALUES or later, with the
 	 * journal. Read it through cl_slot_omits_values. */
 	bool omits_values;
+	/* Until journal_from is set: as `fence`, but only for the commits that
+	 * row versions do not describe. From CL_FEATURE_NET_SLOT_FENCES on. */
+	uint32_t net_fence;
 };
 
 #endif

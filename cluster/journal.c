@@ -56,10 +56,12 @@ newest_fence(const struct cl_catalog *c, uint32_t database, uint32_t below,
 	const struct cl_replication_slot *s;
 	uint32_t newest = 0;
 
-	for (size_t at = 0; (s = next_slot(c, database, &at));)
-		if (s->journaled == journaled && s->fence > newest &&
-		    s->fence < below)
-			newest = s->fence;
+	for (size_t at = 0; (s = next_slot(c, database, &at));) {
+		uint32_t fence = journaled ? s->fence : s->net_fence;
+
+		if (fence > newest && fence < below)
+			newest = fence;
+	}
 	return newest;
 }
 
@@ -105,10 +107,8 @@ cl_journal_is_missing(const struct cl_catalog *c, uint32_t database, bool soon)
 
 	for (size_t at = 0; (s = next_slot(c, database, &at));)
 		if (!s->journal_from &&
-		    (!s->unfinished ||
-			(!s->journaled &&
-			    (soon ||
-				(s->fence && !mutate("net_slot_binds_late"))))))
+		    (!s->unfinished || (soon && !s->journaled) ||
+			(s->net_fence && !mutate("net_slot_binds_late"))))
 			return true;
 	return cluster && cluster->level < CL_FEATURE_JOURNAL;
 }

@@ -184,7 +184,7 @@ a_slot_with_a_journal_needs_its_level(void)
 	    "cc01 00  cd01 00  ce01 00 14  cf01 00 10  00";
 	struct cl_object o = {.kind = CL_REPLICATION_SLOT,
 	    .u.slot = {5, STR("s"), 2, STR("p"), false, 9, STR(""), true, true,
-		20, 8, false}};
+		20, 8, false, 0}};
 	struct arena *a = vec_arena();
 	struct buf b;
 
@@ -204,6 +204,14 @@ a_slot_with_a_journal_needs_its_level(void)
 		   "cc01 00  cd01 00  ce01 00 14  cf01 00 10  d301 00  00");
 	CHECK(cl_object_level(&o) == CL_FEATURE_SLOT_OMITS_VALUES);
 	CHECK(cl_slot_omits_values(19, &o.u.slot));
+
+	o.u.slot.omits_values = false;
+	o.u.slot.net_fence = 21;
+	b.len = 0;
+	cl_object_encode(&b, &o);
+	GOLDEN(&b, "81 05 0173 0200000000000000 0170 00 09 00"
+		   "cc01 00  cd01 00  ce01 00 14  cf01 00 10  d401 00 15  00");
+	CHECK(cl_object_level(&o) == CL_FEATURE_NET_SLOT_FENCES);
 }
 
 CU_MAIN("journal",

@@ -16,9 +16,13 @@ struct gw_services;
 /* Takes the steps after which the journal has every commit above the slot's
  * journal_from. *waits: transactions that began before the slot are still open,
  * and the caller is to try again. Any number of callers may do this at once.
- * For a slot that is being created without the journal, it ends with the fence.
- */
+ * For a slot that is being created without the journal, it only sets *waits. */
 struct err *gw_journal_start(
+    struct gw_owner *o, struct arena *a, uint32_t slot, bool *waits);
+/* Precedes the choice of a position for a new slot that will read row versions.
+ * Once *waits is false, no reachable shard commits a change that they do not
+ * describe. */
+struct err *gw_journal_fence_versions(
     struct gw_owner *o, struct arena *a, uint32_t slot, bool *waits);
 
 /* ---- journal_rows.c ---- */

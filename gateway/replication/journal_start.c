@@ -11,8 +11,8 @@
  * Step 2 only spares the writers an error, except that nothing else stops a
  * schema change that commits without rows.
  *
- * A new slot of net changes takes steps 2 to 4, against the transactions that
- * row versions do not describe. */
+ * A new slot that reads row versions takes steps 2 to 4 with `net_fence`,
+ * against the transactions that those do not describe. */
 #include "base/mutate.h"
 #include "cluster/pending.h"
 #include "cluster/publication.h"
@@ -61,12 +61,10 @@ decide(struct gw_change *ch, void *arg)
 		return NULL;
 	o = *old;
 	slot = &o.u.slot;
-	/* The fence of net changes does not prove that a writer records. */
-	if (!slot->journaled && !x->fences) {
-		slot->journaled = true;
-		slot->fence = 0;
-	}
-	if (x->fences && slot->journaled)
+	slot->journaled = true;
+	if (x->from || mutate("net_fence_ends_early"))
+		slot->net_fence = 0;
+	if (x->fences)
 		slot->fence = proven_fence(ch->catalog, slot->database);
 	if (x->fences && !slot->fence)
 		slot->fence = cl_ddl_ids(ch->ddl, 1);
@@ -122,8 +120,10 @@ find_old_writers(struct gw_owner *o, struct arena *a,
 	return NULL;
 }
 
+/* `only` is a placement, or NULL for all. */
 static struct err *
-log_fence(struct gw_owner *o, struct arena *a, uint32_t database)
+log_fence(struct gw_owner *o, struct arena *a, uint32_t database,
+    const uint32_t *only)
 {
 	struct gw_stmt *s = gw_owner_stmt(o);
 	uint32_t *ids =
@@ -134,6 +134,7 @@ log_fence(struct gw_owner *o, struct arena *a, uint32_t database)
 
 	for (size_t at = 0; (t = cl_each(s->catalog, CL_TABLE, &at));)
 		if (t->u.table.database == database && !t->unnamed &&
+		    (!only || t->u.table.placement == *only) &&
 		    !t->u.table.partitioning.strategy &&
 		    cl_is_publishable(s->catalog, &t->u.table))
 			ids[n++] = t->id;
@@ -177,20 +178,6 @@ unstarted(struct gw_owner *o, uint32_t id)
 		   : NULL;
 }
 
-static struct err *
-fence_net_changes(struct gw_owner *o, struct arena *a,
-    const struct cl_object *slot, bool *waits)
-{
-	uint32_t id = slot->id, database = slot->u.slot.database;
-
-	if (!mutate("net_slot_does_not_wait"))
-		TRY(find_old_writers(o, a, slot, waits));
-	if (*waits || !gw_has_level(&o->stmt, CL_FEATURE_NET_SLOT_FENCES))
-		return NULL;
-	TRY(change(o, a, (struct start){.id = id, .fences = true}));
-	return log_fence(o, a, database);
-}
-
 struct err *
 gw_journal_start(struct gw_owner *o, struct arena *a, uint32_t id, bool *waits)
 {
@@ -204,7 +191,9 @@ gw_journal_start(struct gw_owner *o, struct arena *a, uint32_t id, bool *waits)
 		return NULL;
 	was = slot->u.slot;
 	if (was.unfinished && !was.journaled)
-		return fence_net_changes(o, a, slot, waits);
+		return mutate("net_slot_does_not_wait")
+			   ? NULL
+			   : find_old_writers(o, a, slot, waits);
 	TRY(gw_ddl_default_slots(&o->stmt, a));
 	if (!was.journaled)
 		TRY(change(o, a, (struct start){.id = id}));
@@ -221,8 +210,82 @@ gw_journal_start(struct gw_owner *o, struct arena *a, uint32_t id, bool *waits)
 	first =
 	    slot->u.slot.fence != proven_fence(o->stmt.catalog, was.database);
 	if (first)
-		TRY(log_fence(o, a, was.database));
+		TRY(log_fence(o, a, was.database, NULL));
 	from = was.position;
 	TRY(take_stamp(o, a, first, &from));
 	return change(o, a, (struct start){.id = id, .from = from});
+}
+
+/* ---- slots that read row versions ---- */
+
+static struct err *
+decide_net_fence(struct gw_change *ch, void *arg)
+{
+	const struct cl_object *old =
+	    cl_find(ch->catalog, CL_REPLICATION_SLOT, *(uint32_t *)arg);
+	struct cl_object o;
+
+	ch->nothing =
+	    !old || old->u.slot.net_fence || old->u.slot.journal_from ||
+	    (old->u.slot.journaled && mutate("net_fence_only_by_option"));
+	if (ch->nothing)
+		return NULL;
+	o = *old;
+	o.u.slot.net_fence = cl_ddl_ids(ch->ddl, 1);
+	cl_ddl_replace(ch->ddl, &o);
+	return NULL;
+}
+
+/* No leader fences the new table of a rewrite or direct load. Such a
+ * transaction checks the fence in the catalog change that seals or publishes
+ * it, so only one that was sealed before the fence can still commit. */
+static bool
+has_sealed_ddl(
+    const struct cl_catalog *c, const struct cl_replication_slot *slot)
+{
+	const struct cl_object *o;
+	struct cl_pending p;
+
+	for (size_t at = 0; (o = cl_each(c, CL_PENDING, &at));)
+		if (cl_pending_read(o, &p) && p.database == slot->database &&
+		    p.committing && !p.decision && o->id < slot->net_fence)
+			return true;
+	return false;
+}
+
+/* An unreachable shard must not keep the fence from the other placements. */
+static struct err *
+log_fence_where_possible(struct gw_owner *o, struct arena *a, uint32_t database)
+{
+	struct cl_catalog *c =
+	    cl_catalog_ref(gw_catalog_now(o->worker->catalog));
+	const struct cl_object *placement;
+
+	cl_catalog_keep(c, a);
+	for (size_t at = 0; (placement = cl_each(c, CL_PLACEMENT, &at));) {
+		struct err *e = log_fence(o, a, database, &placement->id);
+
+		if (e && !err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
+			return e;
+	}
+	return NULL;
+}
+
+struct err *
+gw_journal_fence_versions(
+    struct gw_owner *o, struct arena *a, uint32_t id, bool *waits)
+{
+	const struct cl_object *slot;
+
+	*waits = false;
+	if (!gw_has_level(gw_owner_stmt(o), CL_FEATURE_NET_SLOT_FENCES))
+		return NULL;
+	TRY(gw_change_run(&o->stmt, a, decide_net_fence, &id));
+	TRY(gw_owner_catch_up(o, a));
+	slot = unstarted(o, id);
+	if (!slot)
+		return NULL;
+	*waits = has_sealed_ddl(o->stmt.catalog, &slot->u.slot);
+	return *waits ? NULL
+		      : log_fence_where_possible(o, a, slot->u.slot.database);
 }

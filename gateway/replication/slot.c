@@ -532,7 +532,8 @@ check_no_writes(struct gw_session *s, struct arena *a, struct str name)
 }
 
 static struct err *
-start_journal(struct gw_slot_use *u, struct arena *a)
+repeat_step(struct gw_slot_use *u, struct arena *a,
+    struct err *(*step)(struct gw_owner *, struct arena *, uint32_t, bool *))
 {
 	struct world *w = u->owner.worker->world;
 	struct arena *scratch = arena_new(a, "journal");
@@ -540,7 +541,7 @@ start_journal(struct gw_slot_use *u, struct arena *a)
 	bool waits;
 
 	for (uint64_t pause_us = START_POLL_US;; arena_reset(scratch)) {
-		TRY(gw_journal_start(&u->owner, scratch, u->id, &waits));
+		TRY(step(&u->owner, scratch, u->id, &waits));
 		if (!waits)
 			return read_slot(u, a, u->slot.name);
 		(void)fiber_sleep(w, world_mono_us(w) + pause_us);
@@ -557,6 +558,7 @@ start_with_versions(struct gw_slot_use *u, struct gw_job *j, struct arena *a)
 	struct edit e = {
 	    .id = u->id, .position = u->slot.position, .finish = true};
 
+	TRY(repeat_step(u, a, gw_journal_fence_versions));
 	j->stmt = gw_owner_stmt(&u->owner);
 	if (!mutate("net_slot_starts_early"))
 		TRY(gw_job_take_stamp(j, a, e.position, &e.position));
@@ -586,7 +588,7 @@ start_without_journal(
 static struct err *
 finish(struct gw_slot_use *u, struct gw_job *j, struct arena *a)
 {
-	struct err *e = start_journal(u, a);
+	struct err *e = repeat_step(u, a, gw_journal_start);
 	bool cancelled;
 
 	if (e)

@@ -304,6 +304,12 @@ gw_pending_prepare(struct gw_stmt *s, struct arena *a)
 }
 
 void
+gw_pending_note_load(struct gw_pending *p)
+{
+	p->loads = true;
+}
+
+void
 gw_pending_abort(struct gw_pending *p)
 {
 	struct gw_chore chore;

@@ -86,6 +86,8 @@ struct err *gw_pending_commit(
 /* Ends the transaction and undoes its changes. If the catalog cannot be
  * reached, other sessions undo them later. */
 void gw_pending_abort(struct gw_pending *p);
+/* The transaction loads rows that no replication slot could send. */
+void gw_pending_note_load(struct gw_pending *p);
 
 /* ---- the transactions of other sessions ---- */
 

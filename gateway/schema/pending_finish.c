@@ -1,9 +1,12 @@
 /* Releases holds at COMMIT, ROLLBACK and ROLLBACK TO. One catalog entry decides
  * a transaction. If its holds do not fit that entry, batches follow, and these
  * change no session's view. */
+#include "base/mutate.h"
+#include "cluster/journal.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/event_log.h"
 #include "gateway/schema/pending_change.h"
+#include "gateway/txn/capture.h"
 #include "gateway/worker/worker.h"
 
 /* After so many lost races, only a small entry is likely to win one. */
@@ -136,7 +139,8 @@ gw_pending_undo(struct gw_pending *p, uint32_t mark)
 struct finishing {
 	const uint8_t *outcome;
 	enum cl_pending_decision decision;
-	struct str events; /* empty: those of the record */
+	struct str events;            /* empty: those of the record */
+	const struct gw_pending *own; /* if this change decides it, else NULL */
 	unsigned attempts;
 	bool found, yields;
 };
@@ -174,6 +178,18 @@ log_events(struct gw_change *ch, const struct finishing *f,
 			: 0);
 }
 
+/* The change takes its turn, so it cannot miss the fence of a slot. */
+static struct err *
+check_new_slots(struct gw_change *ch, const struct gw_pending *p)
+{
+	if (p->block)
+		return gw_capture_check(ch->stmt, ch->arena, p->block);
+	if (p->loads && cl_journal_is_missing(ch->stored, p->database, false))
+		return ERR(ch->arena, ERRCODE_SERIALIZATION_FAILURE,
+		    "a replication slot was created during the load");
+	return NULL;
+}
+
 /* An undo is proposed even if it finds no record: it takes its turn, so a
  * change of the transaction that is still on its way cannot apply after it. */
 static struct err *
@@ -195,6 +211,8 @@ decide_finish(struct gw_change *ch, void *arg)
 		ch->nothing = true;
 		return NULL;
 	}
+	if (f->own && !mutate("net_slot_publish_unchecked"))
+		TRY(check_new_slots(ch, f->own));
 	if (f->attempts++ >= RACES &&
 	    gw_has_level(ch->stmt, CL_FEATURE_LARGE_DDL))
 		limit = GW_BATCH_BYTES_MIN;
@@ -239,6 +257,7 @@ gw_pending_publish(
 {
 	const struct finishing f = {.outcome = p->outcome,
 	    .decision = CL_PUBLISHED,
+	    .own = p->by_rows ? NULL : p,
 	    .events = p->by_rows ? STR_NONE : gw_events_encode(p, a)};
 
 	return finish(s, a, f, found);

@@ -37,6 +37,7 @@ struct gw_pending {
 	bool by_rows;     /* the commit of its rows decides it */
 	bool moved;       /* gw_pending_has_moved */
 	bool registering; /* gw_pending_register is running */
+	bool loads;       /* gw_pending_note_load */
 	struct arena *undo_arena;
 	struct gw_undo *undo;
 	uint32_t n_undo, undo_cap;

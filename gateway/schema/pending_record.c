@@ -5,6 +5,7 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/schema/event_log.h"
 #include "gateway/schema/pending_change.h"
+#include "gateway/txn/capture.h"
 #include "gateway/worker/worker.h"
 
 /* Each batch renews a reservation. Revoking one is always safe, because the
@@ -31,6 +32,8 @@ decide_flag(struct gw_change *ch, void *arg)
 	ch->unchecked = true;
 	if (exists ? record.decision != CL_PENDING_OPEN : p->view->txn != 0)
 		return gw_pending_lost(ch->arena);
+	if (f->flag == COMMITTING)
+		TRY(gw_capture_check(ch->stmt, ch->arena, p->block));
 	ch->nothing =
 	    f->flag == RESERVED && gw_reservation(ch->stored, p, &own);
 	if (!exists) {

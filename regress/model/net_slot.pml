@@ -2,7 +2,8 @@
  * The start of a slot of net changes (doc/internals/logical-replication.md). Two
  * writers make changes that row versions do not describe, so neither may commit
  * above the slot's start. The relay reaches the gateway of writer 0, whose COMMIT
- * must succeed, and has dropped that of writer 1.
+ * must succeed, and has dropped that of writer 1 and that of a rewrite, whose new
+ * table no leader fences.
  *
  * Each rule is in force unless the model is made with -D and its name.
  */
@@ -25,6 +26,7 @@ bit fenced;       /* the group's leader knows the fence */
 bit logged;
 bit changed[2];   /* the transaction is open, and has made its change */
 byte prepared;
+bit sealed;       /* the catalog says that the rewrite is committing */
 bit started;      /* later commits are above the slot's start */
 
 active [2] proctype writer()
@@ -61,6 +63,17 @@ refused:
 done:	changed[_pid] = 0
 }
 
+active proctype rewrite()
+{
+end:	atomic {
+#ifndef SEAL_UNCHECKED
+		catalog < FENCED;
+#endif
+		sealed = 1
+	}
+	atomic { assert(!started); sealed = 0 }
+}
+
 active proctype polls()
 {
 end:	do
@@ -79,12 +92,18 @@ active proctype creator()
 	known[0] == CREATED && !changed[0];
 #endif
 	catalog = FENCED;
+#ifndef SEALED_PASSED
+	!sealed;
+#endif
 	atomic { fenced = 1; logged = 1 }
 #ifndef PREPARED_PASSED
 	prepared == 0;
 #endif
 	started = 1;
-	catalog = FINISHED
+	catalog = FINISHED;
+#ifdef SWITCH_UNFENCES
+	fenced = 0
+#endif
 }
 
 active proctype election()

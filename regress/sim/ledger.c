@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "cluster/options.h"
+#include "gateway/replication/journal.h"
 #include "gateway/replication/keeper.h"
 #include "gateway/replication/owner.h"
 #include "gateway/schema/change.h"
@@ -167,6 +168,17 @@ decide_removal(struct gw_change *ch, void *arg)
 	return NULL;
 }
 
+static struct err *
+start_first_journal(struct gw_owner *o, struct arena *a)
+{
+	size_t at = 0;
+	const struct cl_object *slot =
+	    cl_each(o->stmt.catalog, CL_REPLICATION_SLOT, &at);
+	bool waits;
+
+	return slot ? gw_journal_start(o, a, slot->id, &waits) : NULL;
+}
+
 static void
 edit_fiber(void *arg)
 {
@@ -176,7 +188,8 @@ edit_fiber(void *arg)
 
 	gw_owner_init(&o, r->worker, a, 0);
 	r->succeeded = !gw_owner_catch_up(&o, a) &&
-		       !gw_change_run(&o.stmt, a, r->decide, NULL);
+		       !(r->decide ? gw_change_run(&o.stmt, a, r->decide, NULL)
+				   : start_first_journal(&o, a));
 	r->ended = true;
 	arena_free(a);
 }
@@ -198,6 +211,12 @@ edit_catalog(
 }
 
 bool
+ledger_start_journal(struct client *c)
+{
+	return edit_catalog(c, NULL);
+}
+
+bool
 ledger_remove_journals(struct client *c)
 {
 	return edit_catalog(c, decide_removal);
@@ -213,6 +232,23 @@ decide_net_changes(struct gw_change *ch, void *arg)
 	    cl_options_set(ch->own, STR(""), STR("net_change_slots"), STR("*"));
 	cl_ddl_replace(ch->ddl, &o);
 	return NULL;
+}
+
+static struct err *
+decide_journals(struct gw_change *ch, void *arg)
+{
+	struct cl_object o = *cl_find(ch->catalog, CL_CLUSTER, 0);
+
+	(void)arg;
+	o.u.cluster.settings = STR("");
+	cl_ddl_replace(ch->ddl, &o);
+	return NULL;
+}
+
+bool
+ledger_want_journals(struct client *c)
+{
+	return edit_catalog(c, decide_journals);
 }
 
 bool

@@ -31,5 +31,10 @@ bool ledger_remove_journals(struct client *c);
 /* Stores net_change_slots = '*', an option that ALTER SYSTEM does not know
  * here. */
 bool ledger_want_net_changes(struct client *c);
+/* Undoes that. */
+bool ledger_want_journals(struct client *c);
+/* Does for the first slot what one pass of a keeper does to start its journal.
+ */
+bool ledger_start_journal(struct client *c);
 
 #endif

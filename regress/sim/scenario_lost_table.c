@@ -390,19 +390,31 @@ is_of_second_gateway(const struct script *s, const struct script_frame *f)
 
 /* The commit passes its gateway's check before the slot exists. */
 static void
-commit_is_late(struct script *s)
+delay_commit(struct script *s, struct script_session *writer)
 {
-	struct script_session *writer = begin_key_change(s);
-
 	s->held.when = is_poll;
 	client_sleep(s->client, ROSTER_US);
 	s->held.when = is_of_second_gateway;
 	script_send(s, writer, "COMMIT");
 	client_sleep(s->client, SECOND / 2);
 	script_run(s, script_at_first_gateway(s), CREATE_SLOT("test_decoding"));
+}
+
+static void
+release_commit(struct script *s, struct script_session *writer)
+{
 	s->held.when = NULL;
 	expect_refusal(s, writer);
 	expect_empty_slot(s);
+}
+
+static void
+commit_is_late(struct script *s)
+{
+	struct script_session *writer = begin_key_change(s);
+
+	delay_commit(s, writer);
+	release_commit(s, writer);
 }
 
 /* The creator reads every group once it has chosen the slot's position. */
@@ -437,6 +449,72 @@ commit_beside_unfinished_slot(struct script *s)
 	s->held.when = NULL;
 	script_await(s, creator);
 	expect_empty_slot(s);
+}
+
+/* No leader of rows sees this commit, which is only a catalog change. */
+static void
+publishing_is_late(struct script *s)
+{
+	struct script_session *writer = script_session(s);
+
+	insist(s, "CREATE TABLE IF NOT EXISTS emptied (k int PRIMARY KEY)");
+	insist(s, "ALTER PUBLICATION p SET (publish = 'update')");
+	script_run(s, writer,
+	    "BEGIN; TRUNCATE emptied; "
+	    "ALTER PUBLICATION p SET (publish = 'update, truncate')");
+	delay_commit(s, writer);
+	release_commit(s, writer);
+}
+
+static bool
+is_switching(const struct script *s)
+{
+	size_t at = 0;
+	const struct cl_object *o =
+	    cl_each(s->fleet->nodes[SCRIPT_FAST].node->catalog.snap,
+		CL_REPLICATION_SLOT, &at);
+
+	return o && o->u.slot.journaled;
+}
+
+/* An open transaction keeps the switch from reaching the journal's fence. */
+static void
+commit_during_switch(struct script *s)
+{
+	struct script_session *writer = begin_key_change(s);
+
+	script_run(
+	    s, script_at_first_gateway(s), "BEGIN; UPDATE one SET v = 1");
+	delay_commit(s, writer);
+	s->abandoned |= !ledger_start_journal(s->client);
+	script_wait(s, is_switching, ROSTER_US / SCRIPT_MS);
+	release_commit(s, writer);
+}
+
+/* The slot cannot start its journal, though the writer records its change. */
+static void
+commit_beside_lost_shard(struct script *s)
+{
+	struct script_session *creator = script_at_first_gateway(s), *writer;
+
+	s->abandoned |= !ledger_want_journals(s->client);
+	fleet_crash_node(&s->fleet->nodes[SCRIPT_ONE], false, OUTAGE_US);
+	state_of(s)->sealing = false;
+	s->held.when = is_seal;
+	script_send(s, creator, CREATE_SLOT("test_decoding"));
+	script_wait(s, is_sealing, OUTAGE_US / SCRIPT_MS);
+	writer = script_session(s);
+	script_expect(s,
+	    script_run(s, writer,
+		"BEGIN; DO 'BEGIN UPDATE fast SET k = 2 WHERE k = 1; "
+		"EXCEPTION WHEN feature_not_supported THEN END'; "
+		"SELECT min(k) FROM fast"),
+	    "1", "a key change must be refused after the slot's start");
+	s->held.when = NULL;
+	script_await(s, creator);
+	insist(s, DROP_SLOT);
+	client_sleep(s->client, OUTAGE_US);
+	s->abandoned |= !ledger_want_net_changes(s->client);
 }
 
 static void
@@ -618,7 +696,10 @@ advance_work(struct client *c)
 	static const struct named_script all[] = {
 	    NAMED_SCRIPT(commit_after_advance), NAMED_SCRIPT(writer_is_awaited),
 	    NAMED_SCRIPT(writer_is_missed), NAMED_SCRIPT(commit_is_late),
-	    NAMED_SCRIPT(commit_beside_unfinished_slot)};
+	    NAMED_SCRIPT(commit_beside_unfinished_slot),
+	    NAMED_SCRIPT(publishing_is_late),
+	    NAMED_SCRIPT(commit_during_switch),
+	    NAMED_SCRIPT(commit_beside_lost_shard)};
 
 	script_play_all(c, all, sizeof all / sizeof *all);
 }

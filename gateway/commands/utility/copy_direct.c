@@ -437,6 +437,7 @@ start(struct gw_direct_copy *c, struct sql_inserter **in)
 	if (cl_is_publishable(p->env.catalog, c->table)) {
 		gw_capture_miss(c->buffer, c->table->database);
 		gw_overlay_capture(c->buffer)->beyond_versions = true;
+		gw_pending_note_load(p->stmt.pending);
 	}
 	TRY(unbuffer(w, loaded));
 	TRY(replace_table(c));

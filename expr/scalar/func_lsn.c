@@ -131,6 +131,10 @@ BODY(distance)
 		 * right time. But a slot beyond the current LSN lags by 0. */
 		if (!bytes && (!negative || database_of(lower)))
 			bytes = 1;
+	} else if (bytes && session && session->copied_lsn_bytes &&
+		   !session->copied_lsn_bytes(
+		       ctx->env, ctx->arena, from, to, &bytes)) {
+		bytes = to - from;
 	}
 	ex_set_str(
 	    out, num_of_i128(ctx->arena, negative ? -(__int128)bytes : bytes));

@@ -55,6 +55,10 @@ struct ex_names {
 	 * May wait, and may be NULL. */
 	uint64_t (*lsn_bytes)(const struct ex_env *env, struct arena *a,
 	    uint32_t database, uint64_t lower, uint64_t upper);
+	/* The same for LSNs that are not live. Returns false unless the session
+	 * recognizes both. May be NULL. */
+	bool (*copied_lsn_bytes)(const struct ex_env *env, struct arena *a,
+	    uint64_t lower, uint64_t upper, uint64_t *bytes);
 };
 
 /* regproc, regprocedure, regoper and regoperator.  The writer appends nothing

@@ -1,6 +1,9 @@
 #include "gateway/replication/lag.h"
 
+#include "expr/scalar/lsn.h"
 #include "gateway/replication/journal.h"
+#include "gateway/replication/slot.h"
+#include "sql/bind/compatibility.h"
 
 uint64_t
 gw_lag_bytes(struct gw_worker *w, struct arena *parent, uint32_t database,
@@ -31,4 +34,111 @@ gw_lag_between(const struct ex_env *env, struct arena *a, uint32_t database,
 	if (gw_session_stmt(s))
 		gw_stmt_progress(gw_session_stmt(s));
 	return bytes;
+}
+
+/* ---- copies of LSNs, for programs of 0.4.0 ---- */
+
+/* Enough for every column of every slot, read several times. */
+#define READINGS_MAX (32u * GW_SLOTS_MAX)
+
+/* A transaction's latest readings, oldest first. */
+struct gw_lsn_readings {
+	int64_t transaction_us; /* its start */
+	struct reading {
+		uint64_t lsn;
+		uint32_t database;
+	} * items;
+	uint32_t n, cap;
+};
+
+static bool
+recognizes_copies(struct gw_session *s)
+{
+	uint32_t level =
+	    gw_settings_derived(gw_session_settings(s))->compat_level;
+
+	return level && level <= SQL_RELEASE_10;
+}
+
+static void
+note_reading(struct gw_session *s, const struct ex_env *env, uint32_t database,
+    uint64_t lsn)
+{
+	struct gw_session_caches *caches = gw_session_caches(s);
+	const struct reading reading = {lsn, database};
+	struct gw_lsn_readings *r;
+	uint32_t at = 0;
+
+	if (!caches->lsns)
+		caches->lsns = NEW(caches->arena, struct gw_lsn_readings);
+	r = caches->lsns;
+	if (r->transaction_us != env->now_us)
+		r->n = 0;
+	r->transaction_us = env->now_us;
+	while (at < r->n &&
+	       (r->items[at].lsn != lsn || r->items[at].database != database))
+		at++;
+	if (at == READINGS_MAX)
+		at = 0;
+	if (at < r->n)
+		memmove(r->items + at, r->items + at + 1,
+		    (--r->n - at) * sizeof reading);
+	r->items =
+	    arena_more(caches->arena, r->items, r->n, &r->cap, sizeof reading);
+	r->items[r->n++] = reading;
+}
+
+struct val
+gw_lag_lsn(
+    const struct ex_env *env, struct arena *a, uint32_t database, uint64_t lsn)
+{
+	struct gw_session *s = gw_session_of(env->arg);
+
+	if (recognizes_copies(s))
+		note_reading(s, env, database, lsn);
+	return ex_live_lsn(a, lsn, database);
+}
+
+/* Lists the databases of the slots that have shown the LSN. Returns false if
+ * the transaction has not read it at all. */
+static bool
+find_readings(const struct gw_lsn_readings *r, uint64_t lsn,
+    uint32_t databases[GW_SLOTS_MAX], uint32_t *n)
+{
+	bool found = false;
+
+	*n = 0;
+	for (uint32_t i = 0; i < r->n && *n < GW_SLOTS_MAX; i++) {
+		if (r->items[i].lsn != lsn)
+			continue;
+		found = true;
+		if (r->items[i].database)
+			databases[(*n)++] = r->items[i].database;
+	}
+	return found;
+}
+
+/* A slot that is behind lags by at least 1, so no wait for it ends early. */
+bool
+gw_lag_between_copies(const struct ex_env *env, struct arena *a, uint64_t lower,
+    uint64_t upper, uint64_t *bytes)
+{
+	struct gw_session *s = gw_session_of(env->arg);
+	const struct gw_lsn_readings *r = gw_session_caches(s)->lsns;
+	uint32_t databases[GW_SLOTS_MAX], n;
+	bool is_behind;
+
+	if (!r || !recognizes_copies(s) || r->transaction_us != env->now_us ||
+	    !find_readings(r, upper, databases, &n) ||
+	    !find_readings(r, lower, databases, &n))
+		return false;
+	is_behind = n > 0;
+	if (!is_behind)
+		(void)find_readings(r, upper, databases, &n);
+	*bytes = 0;
+	for (uint32_t i = 0; i < n; i++)
+		*bytes += gw_lag_between(env, a, databases[i], lower, upper);
+	if (is_behind && !*bytes)
+		*bytes = 1;
+	return n > 0;
 }

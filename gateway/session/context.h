@@ -51,6 +51,7 @@ struct gw_session_caches {
 	struct gw_bodies *bodies;     /* of SQL functions */
 	struct gw_slot_use *slots;    /* its temporary replication slots */
 	struct gw_snapshot *exported; /* by its newest slot; or NULL */
+	struct gw_lsn_readings *lsns; /* for lag queries; or NULL */
 };
 struct gw_session_caches *gw_session_caches(struct gw_session *s);
 

@@ -292,4 +292,4 @@ operators(void *arg, struct arena *a, const char *schema, const char *name,
 
 const struct ex_names gw_session_names = {split, find, name_of, gw_dump_type,
     in_schemas, gw_session_notice, routine_or_operator_name, operators,
-    &gw_text_objects, gw_lag_between};
+    &gw_text_objects, gw_lag_between, gw_lag_between_copies};

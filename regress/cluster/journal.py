@@ -625,6 +625,16 @@ def subtraction_measures_by_the_source_of_an_lsn_and_not_by_its_value():
     equal(db("select distinct (x - '0/0') - (y - '0/0') = all (array[d, x - y, "
              "a[1] - a[2], (p).x - (p).y]) from copy"), [(True,)])
     equal(db("commit", "select count(distinct y) from v join copy using (y)"), [(1,)])
+    db("create function copied() returns numeric language plpgsql as $$ declare r "
+       "v%rowtype; begin select * into r from v; return r.x - r.y; end $$",
+       "set skaidb.compatibility_level = 10", "begin")
+    for sql in ("select copied()", "select (array[x])[1] - y from v limit 1",
+                "select pg_wal_lsn_diff('%s', '%s')" % db("select x, y from v")[0]):
+        # As in 0.4.0, a value that two slots have counts for both.
+        wait_for(lambda sql=sql: 2 * MB < db.one(sql) < 2.2 * MB, 30, sql)
+    equal(db("insert into copy select x, y from v "
+             "returning d = (x - '0/0') - (y - '0/0')"), [(True,)] * 2)
+    db("rollback", "reset skaidb.compatibility_level")
     db("create function gain() returns numeric language plpgsql as $$ declare earlier "
        "pg_lsn := pg_current_wal_lsn(); begin perform pg_create_logical_replication_"
        "slot('later', 'pgoutput'); return restart_lsn - earlier from "

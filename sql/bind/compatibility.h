@@ -11,7 +11,12 @@
 #define SQL_COMPATIBILITY_SETTING EX_COMPAT_SETTING
 
 /* Releases, by their feature level. */
-enum sql_release { SQL_RELEASE_2 = 2, SQL_RELEASE_8 = 8, SQL_RELEASE_9 = 9 };
+enum sql_release {
+	SQL_RELEASE_2 = 2,
+	SQL_RELEASE_8 = 8,
+	SQL_RELEASE_9 = 9,
+	SQL_RELEASE_10 = 10
+};
 
 /* Whether this value of the parameter names the release or an earlier one. */
 bool sql_compatibility_includes(const char *value, enum sql_release release);

@@ -5,6 +5,7 @@
 #include "expr/scalar/lsn.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/replication/lag.h"
 #include "gateway/replication/sender.h"
 #include "gateway/session/activity.h"
 #include "gateway/system/caller.h"
@@ -31,7 +32,7 @@ BODY(current_lsn)
 	TRY(gw_snapshots_check(
 	    gw_session_worker(s), ctx->arena, "pg_current_wal_lsn()"));
 	TRY(gw_current_lsn(gw_session_stmt(s), ctx->arena, &lsn));
-	*out = ex_live_lsn(ctx->arena, lsn, 0);
+	*out = gw_lag_lsn(ctx->env, ctx->arena, 0, lsn);
 	return NULL;
 }
 

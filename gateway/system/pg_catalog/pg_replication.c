@@ -110,8 +110,9 @@ static void
 set_position(struct gw_fill *f, const struct cl_replication_slot *s,
     const char *column, uint64_t lsn)
 {
-	if (is_journaled(f, s, lsn))
-		gw_set(f, column, ex_live_lsn(f->scratch, lsn, s->database));
+	if (is_journaled(f, s, lsn) && gw_wants(f, column))
+		gw_set(f, column,
+		    gw_lag_lsn(f->env->ex, f->scratch, s->database, lsn));
 	else
 		set_lsn(f, column, lsn);
 }

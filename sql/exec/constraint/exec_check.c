@@ -2,6 +2,7 @@
 
 #include "expr/domain.h"
 #include "expr/scalar/lsn.h"
+#include "expr/scalar/reg.h"
 #include "sql/bind/check.h"
 #include "sql/define/column_expr.h"
 #include "sql/define/computed.h"
@@ -42,6 +43,23 @@ checks_of(
 	return NULL;
 }
 
+/* A stored value must not depend on the LSNs that the session has read. */
+static struct err *
+generate(struct ex_ctx ctx, const struct expr *e, struct val *out)
+{
+	struct ex_names names;
+	struct ex_env env;
+
+	if (ctx.env && ctx.env->names) {
+		env = *ctx.env;
+		names = *env.names;
+		names.copied_lsn_bytes = NULL;
+		env.names = &names;
+		ctx.env = &env;
+	}
+	return ex_eval(&ctx, e, out);
+}
+
 struct err *
 sql_compute_generated(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct val *vals)
@@ -69,7 +87,7 @@ sql_compute_generated(struct sql_exec *x, const struct cl_table *t,
 			TRY(sql_generated_bind(x->arena, x->env, t,
 			    &t->columns[i], &c->generated[i]));
 		ctx = sql_ctx(x, a, vals, t->n_columns);
-		e = ex_eval(&ctx, c->generated[i], &v);
+		e = generate(ctx, c->generated[i], &v);
 		if (e)
 			return err_copy(x->arena, e);
 		vals[i] = v;

@@ -5,6 +5,19 @@
 
 #include "expr/func.h"
 
+struct ex_role_switch;
+
+/* How a subscription's session changes its role (sql/routine/author.h). */
+struct ex_authors {
+	/* The role that is to run the code of a table with this owner. For 0,
+	 * and inside a routine, that is the current role. */
+	uint32_t (*role_for)(void *arg, uint32_t owner);
+	struct ex_role_switch *(*enter)(
+	    void *arg, struct arena *a, uint32_t role);
+	void (*leave)(void *arg, struct ex_role_switch *entered);
+	struct str (*user)(void *arg); /* the name of the current role */
+};
+
 struct ex_routines {
 	/* These two run a routine. Both get one value for each input argument,
 	 * in declared order: defaults are filled in, a VARIADIC argument is one
@@ -20,6 +33,7 @@ struct ex_routines {
 	struct err *(*admit)(void *arg, struct arena *a, unsigned properties);
 	/* The owner of the innermost running routine, or 0. May be NULL. */
 	uint32_t (*owner)(const struct ex_routines *self, void *arg);
+	const struct ex_authors *authors; /* may be NULL */
 };
 
 static inline struct err *

@@ -25,6 +25,7 @@ struct gw_client {
 	struct buf in;
 	size_t in_used;
 	uint64_t heard_us, waited_us;
+	bool role_given; /* by the connection string */
 };
 
 /* The client lives in a child of `a`. Before it logs in, it has no stream. */

@@ -26,7 +26,7 @@ enum request {
 	    "search_path", ""
 /* PostgreSQL has no internal sessions, so its defaults are overridden one by
  * one. The connection string's own options follow these, and override them. */
-#define PUBLISHER_OPTIONS "-c role=none -c lock_timeout=0"
+#define PUBLISHER_OPTIONS "-c lock_timeout=0"
 
 struct login {
 	struct gw_client *client;
@@ -261,6 +261,7 @@ try_host(struct login *x, const struct wire_conninfo *c,
 		TRY(secure(l, x->arena, c, host, deadline_us));
 	TRY(log_in(
 	    x, c->dbname ? str_c(c->dbname) : x->user, settings, &standby));
+	l->role_given = c->options && strcasestr(c->options, "role=");
 	l->silence_max_us = QUERY_SILENCE_US;
 	return standby && c->wants_primary
 		   ? failure(x->arena, "the server is a standby")

@@ -81,6 +81,33 @@ set_newer_parameters(struct gw_client *l, struct arena *a)
 	    NULL);
 }
 
+/* Applies the rule of takes_role (session/login_settings.c) at a publisher that
+ * has no internal sessions. */
+static struct err *
+leave_needless_role(struct gw_client *l, struct arena *a)
+{
+	struct gw_client_rows changed = {.width = 1};
+
+	TRY(ask(l, a, "read the role",
+	    "SELECT 1 WHERE current_user <> session_user", &changed));
+	if (!changed.n)
+		return NULL;
+	return ask(l, a, "reset the role",
+	    "SELECT set_config('role', 'none', false) "
+	    "FROM pg_roles l, pg_roles r, pg_db_role_setting, pg_database d "
+	    "WHERE l.rolname = session_user AND r.rolname = current_user "
+	    "AND datname = current_database() AND setdatabase = d.oid "
+	    "AND setrole = 0 AND 'role=' || r.rolname = ANY (setconfig) "
+	    "AND (l.rolsuper OR NOT r.rolsuper "
+	    "AND r.rolreplication <= l.rolreplication "
+	    "AND r.rolbypassrls <= l.rolbypassrls "
+	    "AND pg_has_role(l.oid, r.oid, 'USAGE')) "
+	    "AND NOT EXISTS (SELECT FROM pg_db_role_setting own "
+	    "WHERE own.setrole = l.oid AND own.setdatabase IN (0, d.oid) "
+	    "AND 'role=' || r.rolname = ANY (own.setconfig))",
+	    NULL);
+}
+
 struct err *
 gw_publisher_connect(struct gw_client *l, struct arena *a,
     const struct cl_catalog *c, const struct cl_subscription *s)
@@ -92,11 +119,12 @@ gw_publisher_connect(struct gw_client *l, struct arena *a,
 	TRY(gw_client_connect(
 	    l, a, s->conninfo, s->name, owner ? owner->name : STR_NONE));
 	TRY(ask(l, a, "read the version", "SHOW server_version_num", &version));
-	if (version.n && str_u64(version.values[0], &number) &&
-	    number >= OLDEST_VERSION)
-		return set_newer_parameters(l, a);
-	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "the publisher must be PostgreSQL 15 or newer");
+	if (!version.n || !str_u64(version.values[0], &number) ||
+	    number < OLDEST_VERSION)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "the publisher must be PostgreSQL 15 or newer");
+	TRY(set_newer_parameters(l, a));
+	return l->role_given ? NULL : leave_needless_role(l, a);
 }
 
 struct err *

@@ -3,6 +3,7 @@
 #include "expr/record/record.h"
 #include "gateway/routine/invocation.h"
 #include "gateway/routine/routine.h"
+#include "gateway/session/internal.h"
 #include "gateway/session/misprediction.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/speculate.h"
@@ -115,7 +116,9 @@ running_owner(const struct ex_routines *self, void *arg)
 }
 
 const struct ex_routines gw_routines = {
-    call_ev, &set_of_results, gw_admit_builtin, running_owner};
+    call_ev, &set_of_results, gw_admit_builtin, running_owner, NULL};
+const struct ex_routines gw_applied_routines = {
+    call_ev, &set_of_results, gw_admit_builtin, running_owner, &gw_authors};
 
 static struct err *
 refuse_effects(void *arg, struct arena *a, unsigned properties)
@@ -127,7 +130,8 @@ refuse_effects(void *arg, struct arena *a, unsigned properties)
 	    "a function with side effects cannot be called in this context");
 }
 
-const struct ex_routines gw_no_routines = {NULL, NULL, refuse_effects, NULL};
+const struct ex_routines gw_no_routines = {
+    NULL, NULL, refuse_effects, NULL, NULL};
 
 struct err *
 gw_routine_trigger(void *arg, struct arena *a,

@@ -10,6 +10,8 @@
 extern const struct ex_routines gw_no_routines;
 /* ex_env.routines and sql_env.run_trigger. */
 extern const struct ex_routines gw_routines;
+/* The same for a subscription without run_as_owner. */
+extern const struct ex_routines gw_applied_routines;
 struct err *gw_routine_trigger(void *arg, struct arena *a,
     const struct sql_trigger_data *data, struct val *out);
 

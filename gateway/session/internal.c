@@ -1,14 +1,11 @@
 #include "gateway/session/internal.h"
 
 #include "cluster/catalog_kind.h"
-#include "cluster/hierarchy.h"
-#include "cluster/oid.h"
 #include "cluster/roles.h"
-#include "gateway/schema/checks.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/login.h"
+#include "gateway/settings/settings_info.h"
 #include "sql/bind/system.h"
-#include "sql/define/computed.h"
 
 bool
 gw_session_upgrades(const struct gw_session *s)
@@ -16,15 +13,101 @@ gw_session_upgrades(const struct gw_session *s)
 	return s->login && s->login->upgrades;
 }
 
-uint32_t
-gw_applying_role(
-    const struct gw_session *s, const struct cl_catalog *c, uint32_t owner)
+bool
+gw_applies_as_owners(const struct gw_session *s)
 {
-	return s->login && s->login->as_table_owners && !s->nesting.routine &&
-		       !cl_role_is_superuser(c, owner)
-		   ? owner
-		   : 0;
+	return s->login && s->login->as_table_owners;
 }
+
+/* ---- the roles of a subscription ---- */
+
+/* Whether a table's code has issued the running statement. */
+static bool
+inside_code(const struct gw_session *s)
+{
+	return s->nesting.routine ||
+	       (s->nesting.portal && s->nesting.portal->run->outer);
+}
+
+/* The subscription's owner stands for all superusers. */
+static uint32_t
+role_for_ev(void *arg, uint32_t owner)
+{
+	struct gw_session *s = gw_session_of(arg);
+
+	if (!owner || inside_code(s))
+		return s->role;
+	return cl_role_is_superuser(gw_txn_catalog(s), owner)
+		   ? gw_identity_login_role(s)
+		   : owner;
+}
+
+/* One role's settings must not reach the code of the next. Custom parameters
+ * stay, because triggers pass values to their deferred calls in them. */
+static void
+become(struct gw_session *s, uint32_t definer, unsigned context)
+{
+	if (gw_identity_set_definer(s, definer))
+		gw_settings_reset_built_in(s->settings);
+	gw_identity_set_context(s, context);
+}
+
+struct ex_role_switch {
+	uint32_t definer, as_role;
+	unsigned context;
+	/* SET CONSTRAINTS has interrupted a routine, which needs its settings
+	 * back. */
+	bool interrupts;
+	const struct gw_setting_was *settings;
+};
+
+static struct ex_role_switch *
+enter_role_ev(void *arg, struct arena *a, uint32_t role)
+{
+	struct gw_session *s = gw_session_of(arg);
+	struct ex_role_switch *was;
+
+	if (role == s->role)
+		return NULL;
+	was = NEW(a, struct ex_role_switch);
+	*was = (struct ex_role_switch){.definer = gw_identity_definer(s),
+	    .context = gw_identity_context(s),
+	    .interrupts = inside_code(s)};
+	if (was->interrupts)
+		was->settings = gw_settings_mark(s->settings);
+	/* The restriction also protects the mark. */
+	become(s, role,
+	    was->interrupts || role != gw_identity_login_role(s) ? GW_RESTRICTED
+								 : 0);
+	if (s->stmt) {
+		was->as_role = s->stmt->as_role;
+		s->stmt->as_role = s->superuser ? 0 : role;
+	}
+	gw_session_settings_changed(s);
+	return was;
+}
+
+static void
+leave_role_ev(void *arg, struct ex_role_switch *was)
+{
+	struct gw_session *s = gw_session_of(arg);
+
+	become(s, was->definer, was->context);
+	if (s->stmt)
+		s->stmt->as_role = was->as_role;
+	if (was->interrupts)
+		gw_settings_back(s->settings, was->settings);
+	gw_session_settings_changed(s);
+}
+
+static struct str
+user_ev(void *arg)
+{
+	return gw_session_of(arg)->user;
+}
+
+const struct ex_authors gw_authors = {
+    role_for_ev, enter_role_ev, leave_role_ev, user_ev};
 
 static const struct sql_name *
 target_of(const struct sql_stmt *stmt)
@@ -43,93 +126,29 @@ target_of(const struct sql_stmt *stmt)
 	}
 }
 
-/* For an immutable expression, whose built-in functions are harmless. */
-static bool
-may_call_routines(const struct cl_stored_sql *sql)
-{
-	for (uint32_t i = 0; sql && i < sql->n_references; i++)
-		if (sql->references[i].kind != CL_TABLE)
-			return true;
-	return false;
-}
-
-/* Whether applying a row to partition t may run code of its owner's choice. */
-static bool
-has_own_code(const struct cl_catalog *c, const struct cl_table *root,
-    const struct cl_table *t)
-{
-	const struct cl_trigger *g;
-
-	for (size_t at = 0; (g = cl_trigger_each(c, cl_table_oid(t), &at));)
-		if (g->enabled == 'A' || g->enabled == 'R') {
-			const struct cl_object *o =
-			    cl_find(c, CL_TRIGGER, g->inherited_from);
-
-			if (!o || o->u.trigger.relation != cl_table_oid(root))
-				return true;
-		}
-	for (uint32_t i = 0; i < t->n_checks; i++)
-		if (!gw_checks_find(
-			root->checks, root->n_checks, t->checks[i].name))
-			return true;
-	for (uint32_t i = 0; i < t->n_columns; i++)
-		if (may_call_routines(t->columns[i].generated))
-			return true;
-	return may_call_routines(t->partitioning.key) ||
-	       sql_table_has_computed(t);
-}
-
-/* One statement writes all partitions, as the owner of `root`. */
-static struct err *
-check_partitions(
-    struct arena *a, const struct cl_catalog *c, const struct cl_table *root)
-{
-	uint32_t n;
-	const struct cl_table **all = cl_descendants(a, c, root, &n);
-
-	for (uint32_t i = 1; i < n; i++)
-		if (!cl_role_is_member(c, all[i]->owner, root->owner) &&
-		    has_own_code(c, root, all[i]))
-			return err_hint(
-			    ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
-				"cannot run the code of partition \"%.*s\" as "
-				"the owner of table \"%.*s\"",
-				STR_FMT(all[i]->name), STR_FMT(root->name)),
-			    "Give both the same owner.");
-	return NULL;
-}
-
 /* The owner comes from the catalog that the statement is bound with. The worker
  * could not name it: the table may be replaced while the statement waits. */
-struct err *
-gw_follow_applied_table(
-    struct gw_session *s, struct arena *a, const struct gw_statement *st)
+void
+gw_follow_applied_table(struct gw_session *s, const struct gw_statement *st)
 {
 	const struct gw_portal *p = s->nesting.portal;
 	const struct sql_name *name;
 	uint32_t role = 0;
 
-	if (!s->login || !s->login->as_table_owners || !st->stmt ||
-	    s->nesting.routine || (p && (p->st != st || p->run->outer)))
-		return NULL;
+	if (!gw_applies_as_owners(s) || !st->stmt || inside_code(s) ||
+	    (p && p->st != st))
+		return;
 	if ((name = target_of(st->stmt)) != NULL) {
 		const struct cl_catalog *c = gw_txn_catalog(s);
 		const struct cl_object *o = cl_find_relation(c,
 		    sql_schema_id(c, s->database, str_c(name->schema)),
 		    str_c(name->name));
 
-		if (o && o->kind == CL_TABLE &&
-		    o->u.table.partitioning.strategy)
-			TRY(check_partitions(a, c, &o->u.table));
-		role = o ? gw_applying_role(s, c, cl_object_owner(c, o)) : 0;
+		if (o && !cl_role_is_superuser(c, cl_object_owner(c, o)))
+			role = cl_object_owner(c, o);
 	}
-	if (role == gw_identity_definer(s))
-		return NULL;
-	/* One owner's settings must not reach the code of the next. */
-	if (gw_identity_set_definer(s, role))
-		gw_settings_reset_all(s->settings);
-	gw_identity_set_context(s, role ? GW_RESTRICTED : 0);
-	return NULL;
+	if (role != gw_identity_definer(s))
+		become(s, role, role ? GW_RESTRICTED : 0);
 }
 
 /* A subscription is unrestricted only for a superuser's table, or on request.

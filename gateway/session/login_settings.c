@@ -4,6 +4,8 @@
 #include "base/conf.h"
 #include "base/tls.h"
 #include "cluster/options.h"
+#include "cluster/roles.h"
+#include "expr/name_settings.h"
 #include "expr/text/locale.h"
 #include "expr/upgrade/compat.h"
 #include "gateway/auth/auth.h"
@@ -76,12 +78,25 @@ apply_presets(struct gw_session *s, struct arena *a)
 		gw_setting_preset(s->settings, "port", port + 1);
 }
 
+static bool
+changes_results(const char *name)
+{
+	static const char *const prefixes[] = {EX_COMPAT_SETTING,
+	    EX_DATABASE_QUALIFIERS, "bytea_output", "xmlbinary", "pg_trgm.",
+	    "hnsw.", "ivfflat."};
+
+	for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
+		if (str_has_prefix(str_c(name), str_c(prefixes[i])))
+			return true;
+	return false;
+}
+
 /* An internal session takes only these defaults:
  * - those that need a superuser, because any client can ask for such a session,
  *   and must not escape the statement log by that;
  * - the locale and custom parameters, on which the values of tables and the
  *   results of their triggers depend;
- * - for the same reason the compatibility level, if it is a subscription's. */
+ * - for the same reason those of changes_results, if it is a subscription's. */
 static bool
 takes_default(const struct gw_session *s, const char *name)
 {
@@ -90,12 +105,34 @@ takes_default(const struct gw_session *s, const char *name)
 	if (!s->login || !s->login->internal)
 		return true;
 	known = gw_setting_name(s->settings, name);
-	if (known && strcmp(known, EX_COMPAT_SETTING) == 0)
+	if (known && changes_results(known))
 		return s->login->applies && !s->login->upgrades;
 	return !known || gw_setting_needs_superuser(str_c(known)) ||
 	       str_has_prefix(str_c(known), STR("lc_")) ||
 	       strcmp(known, "TimeZone") == 0 ||
 	       strcmp(known, "default_text_search_config") == 0;
+}
+
+/* A login may depend on a default role for its privileges. The owner of a
+ * database must not be able to merely take privileges away by one. */
+static bool
+takes_role(
+    const struct gw_session *s, struct gw_defaults_key key, struct str name)
+{
+	const struct cl_catalog *c = gw_worker_catalog(s->w);
+	const struct cl_role *login =
+	    cl_catalog_role(c, gw_identity_login_role(s));
+	const struct cl_object *o = cl_find_name(c, CL_ROLE, 0, name);
+
+	if (s->login->applies)
+		return false;
+	if (!s->login->internal || key.role)
+		return true;
+	return o && login && !login->superuser &&
+	       (o->u.role.superuser ||
+		   o->u.role.replication > login->replication ||
+		   o->u.role.bypassrls > login->bypassrls ||
+		   !cl_role_has_privileges_of(c, login->id, o->id));
 }
 
 /* A stored value can have become invalid, such as a time zone that this host
@@ -112,7 +149,9 @@ apply_defaults(struct gw_session *s, struct arena *a,
 		struct err *e;
 
 		if (str_eq(name, STR(GW_VERSION_SETTING)) ||
-		    !takes_default(s, arena_cstr(a, name)))
+		    !(str_ieq(name, STR("role"))
+			    ? takes_role(s, key, value)
+			    : takes_default(s, arena_cstr(a, name))))
 			continue;
 		e = gw_setting_set(s->settings, a, arena_cstr(a, name),
 		    arena_cstr(a, value), GW_SET_DEFAULT);

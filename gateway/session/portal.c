@@ -11,6 +11,7 @@
 #include "gateway/session/command_event.h"
 #include "gateway/session/descriptors.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/internal.h"
 #include "gateway/session/misprediction.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/restart.h"
@@ -403,7 +404,8 @@ authorize(struct gw_session *s, struct gw_portal *p)
 {
 	for (bool last = false;; last = true) {
 		const struct sql_env env = {.catalog = p->plan->catalog,
-		    .role = s->superuser ? 0 : s->role};
+		    .role = s->superuser ? 0 : s->role,
+		    .applies = gw_applies_as_owners(s)};
 		struct err *e =
 		    sql_needs_check(p->arena, &env, p->plan->prepared->needs);
 

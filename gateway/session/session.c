@@ -415,9 +415,7 @@ gw_session_serve_apply(
 void
 gw_session_serve_upgrade(struct gw_worker *w, struct stream *stream)
 {
-	serve(w, stream,
-	    (struct start){
-		.applies = true, .as_table_owners = true, .upgrades = true});
+	serve(w, stream, (struct start){.applies = true, .upgrades = true});
 }
 
 struct err *

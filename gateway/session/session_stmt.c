@@ -215,8 +215,9 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	ex->mirrored = gw_session_mirrored;
 	ex->txn_id = gw_session_txn_id;
 	ex->txn_status = gw_session_txn_status;
-	ex->routines =
-	    s->login && s->login->only_plans ? &gw_no_routines : &gw_routines;
+	ex->routines = s->login && s->login->only_plans ? &gw_no_routines
+		       : gw_applies_as_owners(s)        ? &gw_applied_routines
+							: &gw_routines;
 	ex->arg = s;
 	ex->user = s->user;
 	ex->session_user = gw_identity_session_user(s);
@@ -370,7 +371,7 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	struct sql_env env;
 	struct err *e;
 
-	TRY(gw_follow_applied_table(s, a, st));
+	gw_follow_applied_table(s, st);
 	if (!st->stmt || (is_current(s, st->plan) && !borrows_columns(st)))
 		return NULL;
 	p = plan_new(s);

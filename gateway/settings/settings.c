@@ -811,6 +811,31 @@ gw_settings_digest(const struct gw_settings *s)
 	return (uint32_t)sum | 1;
 }
 
+/* A running transaction keeps its own properties. */
+static bool
+is_resettable(size_t i)
+{
+	const struct setting *d = &gw_setting_table[i];
+
+	return !(d->flags & SETTING_READONLY) &&
+	       strncmp(d->name, "transaction_", 12) != 0;
+}
+
+void
+gw_settings_reset_built_in(struct gw_settings *s)
+{
+	bool changed = false;
+
+	for (size_t i = 0; i < gw_setting_count; i++)
+		if ((s->values[i].now.set || s->values[i].kept.set) &&
+		    is_resettable(i)) {
+			assign(s, &s->values[i], NULL, GW_SET_SESSION);
+			changed = true;
+		}
+	if (changed)
+		derive(s);
+}
+
 void
 gw_settings_reset_all(struct gw_settings *s)
 {
@@ -818,14 +843,9 @@ gw_settings_reset_all(struct gw_settings *s)
 	void *value;
 	size_t at = 0;
 
-	for (size_t i = 0; i < gw_setting_count; i++) {
-		const struct setting *d = &gw_setting_table[i];
-
-		/* A running transaction keeps its own properties. */
-		if (!(d->flags & SETTING_READONLY) &&
-		    strncmp(d->name, "transaction_", 12) != 0)
+	for (size_t i = 0; i < gw_setting_count; i++)
+		if (is_resettable(i))
 			assign(s, &s->values[i], NULL, GW_SET_SESSION);
-	}
 	while (map_next(s->custom, &at, &name, &value)) {
 		struct value *v = value;
 

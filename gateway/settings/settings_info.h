@@ -22,6 +22,8 @@ struct err *gw_setting_validate(const struct gw_settings *s, struct arena *a,
  * while the parameter has its default. */
 const char *gw_setting_save(
     const struct gw_settings *s, struct arena *a, const char *name);
+/* RESET ALL, except for custom parameters. It is cheap if nothing is set. */
+void gw_settings_reset_built_in(struct gw_settings *s);
 /* Whether only superusers may set the parameter. */
 bool gw_setting_needs_superuser(struct str name);
 /* Names where the following GW_SET_DEFAULT values come from; a literal. */

@@ -455,6 +455,9 @@ def the_products_own_sql_ignores_stored_defaults():
     own = {"db": "rented", "internal": True}
     equal(s.sql(shown, **own)["rows"],
           [["postgres", "pg_catalog", "ddl", "Asia/Tokyo"]])
+    s.query("alter role postgres in database rented set role = ann")
+    equal(s.sql("select current_user", **own)["rows"], [["ann"]])
+    s.query("alter role postgres in database rented reset role")
     check(["btree"] in s.sql("select amname from pg_am", **own)["rows"])
     s.fails(403, "42501", "/query", {"sql": "table public.pg_am", **own})
     for name in "statement_timeout", "transaction_timeout", "idle_session_timeout":

@@ -1017,11 +1017,7 @@ def the_code_of_a_table_runs_as_its_owner():
                    "alter table %s enable always trigger %s" % (table, name))
     target("alter table closed.a add writer text default current_user",
            "alter table closed.a enable row level security, force row level security",
-           "alter table closed.a owner to lodger")
-    source("create table c (id int primary key)")
-    target("create table c (id int primary key check (id > 0)) partition by list (id)",
-           "create table c1 partition of c default", "alter table c1 owner to lodger",
-           "create trigger r after insert on c1 for each row execute function note()")
+           "alter table closed.a owner to lodger", "revoke all on closed.a from lodger")
     both = "insert into closed.a values ({0}); insert into b values ({0})".format
     source("create publication p for all tables", both(1))
     for db, default in itertools.product((source, target), ("role = lodger",
@@ -1044,17 +1040,97 @@ def the_code_of_a_table_runs_as_its_owner():
         expect("a DELETE lodger")
         source("truncate closed.a, b")
         expect("a TRUNCATE lodger", "b TRUNCATE postgres")
-        # Another role's partition is accepted only while it has no code of its own.
-        source("insert into c values (1)")
-        expect()
-        target("alter table c1 enable always trigger r")
-        source("insert into c values (2)")
-        assert "42501" in failure(target)[0]
-        target("alter table c owner to lodger")
-        expect("c1 INSERT lodger")
         target("alter subscription %s set (run_as_owner)" % target.name)
         source(both(3))
         expect("a INSERT postgres", "b INSERT postgres")
+
+
+AUTHORS = """
+    create role upper_owner; create role lower_owner;
+    create table seen (what text); create table relay (id int);
+    grant insert on seen, relay to public;
+    create function runs_as(wanted name, n int) returns int immutable language plpgsql
+    as $$ begin
+        assert current_user = wanted, format('%s runs for %s', current_user, wanted);
+        assert current_setting('search_path') in ('', wanted), 'a setting has leaked';
+        return n; end $$;
+    create function note() returns trigger language plpgsql as $$ begin
+        perform public.runs_as(tg_argv[0], 0);
+        insert into public.seen values (tg_name);
+        if tg_name = 'early' then
+            insert into public.relay values (1);
+            set local my.flag = 'kept';
+        elsif tg_name = 'late' then
+            assert current_setting('my.flag') = 'kept';
+        end if;
+        perform set_config('search_path', user, false) where user <> 'postgres';
+        if tg_name = 'early' and new.id = 5 then
+            set constraints all immediate;
+            assert current_setting('search_path') = current_user;
+        end if;
+        return new; end $$;
+    create table t (id int check (runs_as('upper_owner', id) > 0),
+        g int generated always as (runs_as('upper_owner', id)) stored)
+        partition by list (id);
+    create index on t (runs_as('upper_owner', id));
+    create table mid partition of t default
+        partition by range (runs_as('lower_owner', id));
+    create table leaf partition of mid for values from (0) to (99);
+    alter table leaf add check (current_user = 'lower_owner');
+    create unique index on leaf (runs_as('lower_owner', id));
+    create table high partition of t for values in (100);
+    alter table high add check (runs_as('postgres', id) > 0);
+    create trigger early before insert on leaf for each row
+        when (runs_as('lower_owner', new.id) > 0) execute function note('lower_owner');
+    alter table leaf enable always trigger early;
+    alter table t owner to upper_owner; alter table mid owner to lower_owner;
+    alter table leaf owner to lower_owner"""
+
+
+@claim
+def partitions_and_deferred_triggers_run_as_the_owner_that_declares_them():
+    source = database("skaidb")
+    source("create table t (id int primary key)", "create publication p for table t")
+    for target in database("skaidb"), without_journal():
+        target(AUTHORS)
+        for name, table, role in (("inherited", "t", "upper_owner"),
+                                  ("late", "leaf", "lower_owner"),
+                                  ("own", "high", "postgres"),
+                                  ("relayed", "relay", "lower_owner")):
+            target(f"create constraint trigger {name} after insert on {table} "
+                   f"deferrable for each row execute function note('{role}')",
+                   f"alter table {table} enable always trigger {name}")
+        source("delete from t", "insert into t values (1), (100)")
+        with subscribed(source, target) as wait:
+            for sql in ("select", "update t set id = 2 where id = 1; delete from t; "
+                        "insert into t values (100), (3)",
+                        "delete from t; insert into t values (100), (5)"):
+                source(sql)
+                wait()
+                equal(sorted(r for r, in target("delete from seen returning what")),
+                      ["early", "inherited", "inherited", "late", "own", "relayed"])
+
+
+@claim
+def the_login_at_a_publisher_takes_a_default_role_that_it_needs():
+    for kind in "skaidb", "postgresql":
+        source, target = database(kind), database("skaidb")
+        for db in source, target:
+            db("create table t (id int primary key)")
+        source("create role holder replication", "create role pauper",
+               "create role courier login replication noinherit in role holder",
+               "grant select on t to holder", "insert into t values (1)",
+               "create publication p for table t")
+        conninfo = source.conninfo()
+        for user, of, role in (("courier", "role courier", "holder"),
+                               ("courier", "database " + source.name, "holder"),
+                               ("postgres", "database " + source.name, "pauper")):
+            source(f"alter {of} set role = {role}")
+            source.conninfo = lambda user=user, to=conninfo: f"{to} user={user}"
+            with subscribed(source, target) as wait:
+                wait()
+                equal(target("delete from t returning id"), [(1,)])
+            source(f"alter {of} reset role")
 
 
 @claim

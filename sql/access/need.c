@@ -122,6 +122,11 @@ sql_needs_check(
 		if (!o || !cl_securable_of(env->catalog, o, &s))
 			return cl_require(a, env->catalog, role, n->kind, n->id,
 			    n->privileges);
+		/* An owner may have revoked its own privileges, so that only
+		 * the subscription writes to the table. */
+		if (env->applies && o->kind == CL_TABLE &&
+		    o->u.table.owner == env->role && !n->role)
+			continue;
 		missing = n->privileges & ~cl_securable_rights(&s, role);
 		if (missing && !columns_suffice(n, &s, role, missing))
 			return cl_denied(a, &s);

@@ -10,6 +10,7 @@
 #include "sql/bind/stored.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/user_type.h"
+#include "sql/routine/author.h"
 
 /* How deep the test of one domain may run the test of another. */
 #define NESTING_MAX 8
@@ -114,14 +115,20 @@ struct err *
 sql_check_bind(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_check *check, struct expr **out)
 {
+	uint32_t author = sql_check_author(env, t, check->name);
+	struct ex_role_switch *entered;
 	const struct sql_expr *tree;
 	struct err *e;
 
 	TRY(sql_stored_expr(a, check->condition.text, &tree));
+	entered = sql_author_enter(a, env->ex, author);
 	e = bind_condition(
 	    a, sql_stored_env(a, env, &check->condition), t, tree, out);
+	sql_author_leave(env->ex, entered);
 	if (e)
 		e->position = 0;
+	else
+		*out = sql_authored(a, *out, t->n_columns, author);
 	return e;
 }
 

@@ -2,6 +2,7 @@
 
 #include "cluster/oid.h"
 #include "expr/extension/moddatetime/moddatetime.h"
+#include "sql/routine/author.h"
 
 static const struct {
 	uint32_t oid;
@@ -46,11 +47,13 @@ sql_trigger_data_of(
 	    .new_row = val_null(type)};
 }
 
-struct err *
-sql_trigger_run(struct arena *a, const struct sql_env *env,
+static struct err *
+run_trigger_as(struct arena *a, const struct sql_env *env, uint32_t role,
     const struct sql_trigger_data *data, struct val *out)
 {
 	const char *builtin = sql_builtin_trigger_name(data->trigger->routine);
+	struct ex_role_switch *entered;
+	struct err *e;
 
 	if (builtin)
 		return ERR(a, ERRCODE_TRIGGER_PROTOCOL_VIOLATED,
@@ -59,7 +62,18 @@ sql_trigger_run(struct arena *a, const struct sql_env *env,
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "trigger \"%.*s\" cannot be fired by this statement",
 		    STR_FMT(data->trigger->name));
-	return env->run_trigger(env->ex->arg, a, data, out);
+	entered = sql_author_enter(a, env->ex, role);
+	e = env->run_trigger(env->ex->arg, a, data, out);
+	sql_author_leave(env->ex, entered);
+	return e;
+}
+
+struct err *
+sql_trigger_run(struct arena *a, const struct sql_env *env,
+    const struct sql_trigger_data *data, struct val *out)
+{
+	return run_trigger_as(
+	    a, env, sql_trigger_author(env, data->trigger), data, out);
 }
 
 uint32_t
@@ -80,8 +94,9 @@ sql_trigger_waits(const struct sql_env *env, const struct cl_trigger *t)
 				    t->initially_deferred);
 }
 
-/* The check's key is the trigger's id, the event, and the bytes of OLD and NEW,
- * which are empty for NULL. Their system fields follow, if any are read. */
+/* The check's key is the trigger's id, its role, the event, and the bytes of
+ * OLD and NEW, which are empty for NULL. Their system fields follow, if any are
+ * read. */
 struct err *
 sql_trigger_defer(struct arena *a, const struct sql_env *env,
     const struct sql_trigger_data *data)
@@ -93,6 +108,7 @@ sql_trigger_defer(struct arena *a, const struct sql_env *env,
 
 	buf_init(&b, a);
 	buf_le32(&b, data->trigger->id);
+	buf_le32(&b, sql_deferring_role(env, data->trigger));
 	buf_le32(&b, data->event);
 	buf_lenstr(&b, data->old_row.null ? STR("") : data->old_row.u.s);
 	buf_lenstr(&b, data->new_row.null ? STR("") : data->new_row.u.s);
@@ -123,6 +139,7 @@ sql_trigger_resume(struct arena *a, const struct sql_env *env,
 	struct cur in = {(const uint8_t *)key.p, key.len, false};
 	const struct cl_object *trigger =
 	    cl_find(env->catalog, CL_TRIGGER, cur_le32(&in));
+	uint32_t role = cur_le32(&in);
 	const struct cl_object *table =
 	    cl_relation_by_oid(env->catalog, c->table);
 	struct sql_trigger_data data;
@@ -140,5 +157,5 @@ sql_trigger_resume(struct arena *a, const struct sql_env *env,
 		data.old_id = cur_lenstr(&in);
 		data.new_id = cur_lenstr(&in);
 	}
-	return sql_trigger_run(a, env, &data, &result);
+	return run_trigger_as(a, env, role, &data, &result);
 }

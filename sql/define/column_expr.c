@@ -6,6 +6,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_cast.h"
+#include "sql/routine/author.h"
 
 static struct err *
 bind_over_row(struct sql_bind *b, const struct cl_table *t,
@@ -150,12 +151,17 @@ sql_generated_bind(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_column *column, struct expr **out)
 {
 	struct sql_bind b = {.arena = a, .env = env};
+	uint32_t author = sql_generated_author(env, t, column);
+	struct ex_role_switch *entered = sql_author_enter(a, env->ex, author);
 	struct err *e = bind_stored(&b, t, column->generated, out);
 
 	if (!e)
 		e = assign(&b, column, out);
+	sql_author_leave(env->ex, entered);
 	if (e)
 		e->position = 0;
+	else
+		*out = sql_authored(a, *out, t->n_columns, author);
 	return e;
 }
 

@@ -2,6 +2,7 @@
 
 #include "expr/index.h"
 #include "sql/define/column_expr.h"
+#include "sql/routine/author.h"
 
 #define VACANT (CL_COL_HIDDEN | CL_COL_DROPPED)
 
@@ -158,8 +159,14 @@ bind_part(struct arena *a, const struct sql_env *env, const struct cl_table *t,
 	    .n_references = x->n_references};
 	const struct cl_column column = {
 	    .name = x->name, .type = p->type, .typmod = -1, .generated = &sql};
+	uint32_t author = sql_index_author(env, x);
+	struct ex_role_switch *entered = sql_author_enter(a, env->ex, author);
+	struct err *e = sql_generated_bind(a, env, t, &column, &p->bound);
 
-	return sql_generated_bind(a, env, t, &column, &p->bound);
+	sql_author_leave(env->ex, entered);
+	if (!e)
+		p->bound = sql_authored(a, p->bound, t->n_columns, author);
+	return e;
 }
 
 struct err *

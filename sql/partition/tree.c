@@ -6,6 +6,7 @@
 #include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "cluster/system_column.h"
+#include "sql/routine/author.h"
 
 /* ---- the catalog ---- */
 
@@ -146,6 +147,31 @@ index_children(struct arena *a, struct sql_part_node *node)
 }
 
 static struct err *
+bind_key_as_author(struct arena *a, const struct sql_env *env,
+    struct sql_part_node *node, const struct cl_table *layout)
+{
+	struct sql_part_key *key = &node->key;
+	uint32_t author = sql_key_author(env, node->table);
+	struct ex_role_switch *entered = sql_author_enter(a, env->ex, author);
+	struct err *e = sql_part_key_bind(a, env, node->table, layout, key);
+
+	sql_author_leave(env->ex, entered);
+	for (uint32_t i = 0; !e && i < key->n; i++) {
+		bool collated = key->orders[i] != key->values[i];
+
+		/* Other sessions share a tree whose keys are columns. */
+		if (key->columns[i])
+			continue;
+		key->values[i] =
+		    sql_authored(a, key->values[i], layout->n_columns, author);
+		key->orders[i] = collated ? sql_authored(a, key->orders[i],
+						layout->n_columns, author)
+					  : key->values[i];
+	}
+	return e;
+}
+
+static struct err *
 fill_level(struct arena *a, const struct sql_env *env,
     struct sql_part_node *node, const struct cl_table *layout,
     const struct cl_table *only)
@@ -154,7 +180,7 @@ fill_level(struct arena *a, const struct sql_env *env,
 	const struct cl_table *t;
 	size_t at = 0;
 
-	TRY(sql_part_key_bind(a, env, node->table, layout, &node->key));
+	TRY(bind_key_as_author(a, env, node, layout));
 	while ((t = cl_partition_each(env->catalog, oid, &at))) {
 		struct sql_part_node *child;
 

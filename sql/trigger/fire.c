@@ -9,6 +9,7 @@
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/modify/system_values.h"
 #include "sql/partition/tree.h"
+#include "sql/routine/author.h"
 #include "sql/routine/effects.h"
 #include "sql/trigger/trigger_int.h"
 
@@ -129,6 +130,24 @@ need_system_fields(struct sql_armed *t, bool after_row)
 }
 
 static struct err *
+bind_when(struct sql_armed *t)
+{
+	const struct sql_exec *x = t->of->x;
+	const struct cl_table *table = t->of->table;
+	uint32_t author = sql_trigger_author(x->env, t->trigger);
+	struct ex_role_switch *entered =
+	    sql_author_enter(x->arena, x->env->ex, author);
+	struct err *e =
+	    sql_when_bind(x->arena, x->env, table, t->trigger->when, &t->when);
+
+	sql_author_leave(x->env->ex, entered);
+	if (!e)
+		t->when = sql_authored(
+		    x->arena, t->when, 2 * table->n_columns, author);
+	return e;
+}
+
+static struct err *
 arm(struct sql_triggers *ts, const struct cl_trigger *t)
 {
 	struct sql_armed_list *l = list_for(ts, t->type);
@@ -138,8 +157,7 @@ arm(struct sql_triggers *ts, const struct cl_trigger *t)
 	uint32_t at = l->n;
 
 	if (t->when)
-		TRY(sql_when_bind(
-		    x->arena, x->env, ts->table, t->when, &one.when));
+		TRY(bind_when(&one));
 	need_transitions(ts, t->old_table.len > 0, t->new_table.len > 0);
 	need_system_fields(&one, l == &ts->after_row);
 	if (one.system_fields && sql_trigger_needs_xid(x->env->catalog, t))

@@ -10,6 +10,7 @@
 #include "expr/routines.h"
 #include "sql/bind/bind_int.h"
 #include "sql/plpgsql/program.h"
+#include "sql/routine/author.h"
 #include "sql/routine/effects.h"
 #include "sql/trigger/trigger_int.h"
 
@@ -327,7 +328,8 @@ sql_fire_inlined(struct sql_armed *t, struct arena *a, const struct val *old,
 	enum step_kind last;
 	struct val *both;
 
-	if (next && t->calls++ == CALLS_BEFORE_INLINING)
+	if (next && t->calls++ == CALLS_BEFORE_INLINING &&
+	    !sql_trigger_author(t->of->x->env, t->trigger))
 		t->inlined = inline_function(t);
 	if (!t->inlined)
 		return false;

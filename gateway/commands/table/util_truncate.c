@@ -7,10 +7,8 @@
 #include "cluster/publication.h"
 #include "gateway/commands/table/table.h"
 #include "gateway/replication/output.h"
-#include "gateway/routine/as_owner.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/sequence/sequence.h"
-#include "gateway/session/internal.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/txn/txn_schema.h"
 #include "gateway/txn/capture.h"
@@ -124,32 +122,12 @@ truncate_in_block(struct gw_session *s, struct gw_portal *p,
 	return NULL;
 }
 
-struct firing {
-	struct gw_portal *p;
-	const struct cl_table *table;
-	bool before;
-};
-
-static struct err *
-fire_ev(void *arg)
-{
-	const struct firing *f = arg;
-
-	return sql_fire_truncate(f->p->arena, &f->p->env, f->table, f->before);
-}
-
-/* The tables of a subscription's TRUNCATE may have different owners. */
 static struct err *
 fire(struct gw_portal *p, const struct gw_truncated *list, bool before)
 {
-	for (uint32_t i = 0; i < list->n; i++) {
-		struct firing f = {p, list->tables[i], before};
-		uint32_t role = gw_applying_role(
-		    p->session, p->env.catalog, f.table->owner);
-
-		TRY(role ? gw_run_restricted(p, role, fire_ev, &f)
-			 : fire_ev(&f));
-	}
+	for (uint32_t i = 0; i < list->n; i++)
+		TRY(sql_fire_truncate(
+		    p->arena, &p->env, list->tables[i], before));
 	return NULL;
 }
 

@@ -442,14 +442,14 @@ copy_from(struct gw_session *s, struct gw_portal *p,
 	if (err_is(e, ERRCODE_WRONG_OBJECT_TYPE) && c.table)
 		return refuse_input(&c, e);
 	TRY(e);
-	/* A subscription's initial copy fires statement triggers too. */
-	p->env.applies = false;
 	progress->relation = cl_table_oid(c.table);
 	TRY(gw_txn_may_write(s, a, c.table));
 	TRY(copy_columns(&c));
 	TRY(sql_require_columns(
 	    a, &p->env, c.table->id, c.ids, c.n, CL_INSERT));
 	TRY(check_row_security(p, c.table));
+	/* A subscription's initial copy fires statement triggers too. */
+	p->env.applies = false;
 	c.in = wire_copy_in_new(a, &c.format.opts, c.n);
 	c.line = arena_new(a, "copy line");
 	if (sql_triggers_run_sql(a, &p->env, c.table, CL_TRIGGER_INSERT))

@@ -3,6 +3,7 @@
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/internal.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_nested.h"
 
@@ -14,8 +15,9 @@ gw_deferred_of(struct gw_session *s)
 	if (!s->deferred)
 		s->deferred =
 		    sql_deferred_new(s->txn_arena, &s->w->conf->spill);
-	sql_deferred_restrict(
-	    s->deferred, gw_identity_context(s) & GW_RESTRICTED);
+	/* A subscription's events record the role that is to run them. */
+	sql_deferred_restrict(s->deferred,
+	    gw_identity_context(s) & GW_RESTRICTED && !gw_applies_as_owners(s));
 	return s->deferred;
 }
 

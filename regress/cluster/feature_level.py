@@ -346,8 +346,8 @@ def lookups_find(cluster, n, use=""):
 
 
 def store_as_0_4_0_left_it(cluster):
-    cluster.query("set skaidb.compatibility_level = 9;" + STORED_RESULTS)
-    cluster.query("alter function number reset all")
+    cluster.query(STORED_RESULTS.replace("t::int", "replace(t, ''_'', ''?'')::int", 1))
+    cluster.query(STORED_RESULTS.split(";\n")[0].replace("create", "create or replace"))
 
 
 def raise_level(cluster, level=11):
@@ -492,7 +492,8 @@ def a_database_that_accepts_no_connections_is_verified():
 @claim
 def a_verification_continues_after_a_crash_and_repairs_no_other_differences():
     with Source(1, groups=1, feature_level="10") as cluster:
-        cluster.query("""create table gate (); create schema far;
+        cluster.query("""create table gate (); create role tenant;
+            create schema far authorization tenant;
             create function far.one() returns int language sql return 1;
             create function slow(t text) returns int language plpgsql immutable as $$
             begin
@@ -528,6 +529,27 @@ def a_verification_continues_after_a_crash_and_repairs_no_other_differences():
         check("first" in column(cluster, NAMED), "the table is not named")
         equal(column(cluster, "set search_path = public, far; set enable_seqscan = off;"
                      "select t from first where slow(t) = 1"), ["a"])
+
+
+@claim
+def a_verification_finds_the_settings_of_the_writers():
+    with Source(2, groups=1, feature_level="10") as cluster:
+        cluster.query("alter database postgres set datestyle = 'iso, dmy'")
+        for n, schema in enumerate(("near", "far", "open", "once_open")):
+            cluster.query(f"""create schema {schema}; set search_path = {schema};
+                create function step() returns int language sql return {n};
+                create function day(t text) returns date language plpgsql immutable as
+                'begin return t::date + step(); exception when others then return null;
+                end';
+                create table public.{schema} (t text);
+                create index on public.{schema} (day(t));
+                insert into public.{schema} values ('1/2/2020'), ('x')""")
+        cluster.query("""create role guest; grant create on schema open to guest;
+            alter function once_open.step owner to guest""")
+        restart(cluster, SKAIDB_FEATURE_LEVEL="0")
+        raise_level(cluster)
+        equal(column(cluster, INVALID), ["once_open_day_idx", "open_day_idx"])
+        equal(column(cluster, NAMED), ["once_open", "open"])
 
 
 @claim

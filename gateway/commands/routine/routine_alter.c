@@ -52,7 +52,6 @@ struct alter {
 	const struct sql_routine *tree;
 	uint32_t id;
 	uint32_t schema; /* of SET SCHEMA */
-	bool changes_level;
 };
 
 static struct err *
@@ -80,7 +79,7 @@ check_name_free(struct gw_change *ch, const struct cl_routine *f)
 static struct err *
 decide_alter(struct gw_change *ch, void *arg)
 {
-	struct alter *x = arg;
+	const struct alter *x = arg;
 	const struct cl_object *old = cl_find(ch->catalog, CL_ROUTINE, x->id);
 	struct cl_object o;
 	struct cl_routine *f = &o.u.routine;
@@ -92,8 +91,8 @@ decide_alter(struct gw_change *ch, void *arg)
 	o = *old;
 	if (x->tree->action == SQL_ROUTINE_OPTIONS) {
 		TRY(gw_routine_read_options(x->p, x->tree, f));
-		x->changes_level =
-		    gw_upgrade_clause_differs(ch->own, &old->u.routine, f);
+		TRY(gw_upgrade_guard_clause(
+		    x->p, ch->catalog, &old->u.routine, f));
 	} else if (x->schema != f->schema) {
 		if (x->schema)
 			f->schema = x->schema;
@@ -169,10 +168,7 @@ gw_util_alter_routine(struct gw_session *s, struct gw_portal *p)
 			return is_aggregate(p, tree->signatures);
 		break;
 	}
-	TRY(gw_change_run(&p->stmt, p->arena, decide_alter, &x));
-	if (x.changes_level)
-		gw_upgrade_warn_of_clause(p, x.id);
-	return NULL;
+	return gw_change_run(&p->stmt, p->arena, decide_alter, &x);
 }
 
 /* ---- DROP ---- */

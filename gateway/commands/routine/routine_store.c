@@ -1,7 +1,6 @@
 /* The catalog change that creates or replaces a routine. */
 #include "cluster/options.h"
 #include "expr/upgrade/compat.h"
-#include "expr/upgrade/former.h"
 #include "gateway/commands/routine/routine.h"
 #include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/schema/ddl_grant.h"
@@ -16,7 +15,6 @@ struct store {
 	struct cl_routine routine;
 	bool replace;
 	gw_routine_check *check;
-	bool changes_level;
 };
 
 /* The next input or output argument from *at on; NULL after the last. */
@@ -114,25 +112,21 @@ static void
 fix_level(
     struct gw_portal *p, const struct cl_object *old, struct cl_routine *f)
 {
-	struct cl_routine was = {
-	    .settings = old ? old->u.routine.settings : STR("")};
-	uint32_t level = ex_routine_level(&was);
+	uint32_t level =
+	    gw_settings_derived(gw_session_settings(p->session))->compat_level;
 
-	if (!old && f->volatility == CL_IMMUTABLE)
-		level = gw_settings_derived(gw_session_settings(p->session))
-			    ->compat_level;
 	if (f->form != CL_FUNCTION || !ex_routine_follows_level(f))
 		return;
-	if (level)
+	if (old)
+		gw_upgrade_copy_clause(p->arena, &old->u.routine, f);
+	else if (level && f->volatility == CL_IMMUTABLE)
 		ex_routine_set_level(p->arena, f, level);
-	else if (ex_routine_confirm_pin(p->arena, &was))
-		ex_routine_pin_provisionally(p->arena, f);
 }
 
 static struct err *
 decide_store(struct gw_change *ch, void *arg)
 {
-	struct store *x = arg;
+	const struct store *x = arg;
 	const struct cl_object *old = cl_find_name(
 	    ch->catalog, CL_ROUTINE, x->routine.schema, x->routine.signature);
 	struct cl_object o = {.kind = CL_ROUTINE, .u.routine = x->routine};
@@ -149,9 +143,9 @@ decide_store(struct gw_change *ch, void *arg)
 	}
 	fix_level(x->p, old, f);
 	o.id = f->id = old ? old->id : cl_ddl_ids_in(ch->ddl, f->schema, 1);
-	x->routine.id = o.id;
-	x->changes_level =
-	    old && gw_upgrade_clause_differs(ch->own, &old->u.routine, f);
+	if (old)
+		TRY(gw_upgrade_guard_clause(
+		    x->p, ch->catalog, &old->u.routine, f));
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
 	if (old) {
 		cl_ddl_replace(ch->ddl, &o);
@@ -170,7 +164,7 @@ struct err *
 gw_routine_store(struct gw_portal *p, const struct cl_routine *f, bool replace,
     gw_routine_check *check)
 {
-	struct store x = {p, *f, replace, check, false};
+	struct store x = {p, *f, replace, check};
 	struct cl_object o = {.kind = CL_ROUTINE, .u.routine = *f};
 
 	if (f->schema != CL_SCHEMA_TEMP &&
@@ -181,8 +175,5 @@ gw_routine_store(struct gw_portal *p, const struct cl_routine *f, bool replace,
 			str_c(arena_printf(p->arena, "%u", f->schema)));
 	}
 	cl_routine_sign(p->arena, &x.routine);
-	TRY(gw_change_run(&p->stmt, p->arena, decide_store, &x));
-	if (x.changes_level)
-		gw_upgrade_warn_of_clause(p, x.routine.id);
-	return NULL;
+	return gw_change_run(&p->stmt, p->arena, decide_store, &x);
 }

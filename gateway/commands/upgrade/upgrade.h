@@ -5,6 +5,7 @@
 
 #include "cluster/catalog.h"
 
+struct ex_reach;
 struct gw_portal;
 struct gw_worker;
 
@@ -15,11 +16,22 @@ struct err *gw_upgrade_raise(struct gw_portal *p, uint32_t level);
 /* REINDEX (VERIFY): computes the table's stored results again, and
  * records in the catalog which of them are outdated. */
 struct err *gw_upgrade_verify(struct gw_portal *p, const struct cl_table *t);
-/* Whether two definitions of a routine have different compatibility levels. */
-bool gw_upgrade_clause_differs(
-    struct arena *a, const struct cl_routine *f, const struct cl_routine *g);
-/* Names the stored results that such a change may have invalidated. */
-void gw_upgrade_warn_of_clause(struct gw_portal *p, uint32_t routine);
+/* Returns *n lists of settings (cluster/options.h) with which to repeat a
+ * verification that has failed under the search path `path`. */
+const struct str *gw_upgrade_writer_settings(struct arena *a,
+    const struct cl_catalog *c, const struct ex_reach *reach,
+    const struct cl_table *t, const char *path, uint32_t *n);
+
+/* Gives f the SET clause that fixes the compatibility level of `old`, if any.
+ */
+void gw_upgrade_copy_clause(
+    struct arena *a, const struct cl_routine *old, struct cl_routine *f);
+/* Precedes the replacement of `old` by f. While a table relies on the routine's
+ * results, f keeps a level that it would lose, and another level gives 2BP01.
+ */
+struct err *gw_upgrade_guard_clause(struct gw_portal *p,
+    const struct cl_catalog *c, const struct cl_routine *old,
+    struct cl_routine *f);
 
 /* Whether a retry may succeed where this error has occurred. */
 bool gw_upgrade_may_retry(const struct err *e);

@@ -11,6 +11,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "cluster/options.h"
 #include "expr/domain.h"
 #include "expr/upgrade/compat.h"
 #include "expr/upgrade/convert.h"
@@ -24,6 +25,7 @@
 #include "gateway/schema/pending.h"
 #include "gateway/session/internal.h"
 #include "gateway/session/nested.h"
+#include "gateway/settings/settings_info.h"
 #include "sql/bind/check.h"
 #include "sql/define/column_expr.h"
 #include "sql/define/computed.h"
@@ -59,6 +61,7 @@ struct verification {
 	uint32_t results;            /* the CL_RESULT_* to verify */
 	struct ex_reach *reach;
 	struct probe *probes; /* those of `leaf` come first */
+	bool tentative;       /* the first doubt ends the scan */
 };
 
 bool
@@ -209,14 +212,25 @@ is_unbound(const struct probe *k)
 	       !(k->result == CL_RESULT_CHECKS && k->column);
 }
 
+/* Whether queries would have to do without a result that may be sound. */
+static bool
+leaves_doubt(const struct probe *k)
+{
+	return k->unexplained && k->result & RELIED_ON;
+}
+
 static struct err *
 row_ev(void *arg, const struct ex_ctx *ctx)
 {
 	const struct verification *v = arg;
 
-	for (struct probe *k = v->probes; k && k->table == v->leaf; k = k->next)
+	for (struct probe *k = v->probes; k && k->table == v->leaf;
+	     k = k->next) {
 		if (!is_unbound(k))
 			TRY(judge(v->portal, k, ctx));
+		if (v->tentative && leaves_doubt(k))
+			return mismatch(ctx->arena);
+	}
 	gw_stmt_progress(&v->portal->stmt);
 	return NULL;
 }
@@ -435,6 +449,56 @@ scan_leaves(struct verification *v)
 	return NULL;
 }
 
+static bool
+is_in_doubt(const struct verification *v)
+{
+	for (const struct probe *k = v->probes; k; k = k->next)
+		if (leaves_doubt(k))
+			return true;
+	return false;
+}
+
+static struct err *
+scan_with(struct verification *v, struct str settings)
+{
+	struct gw_portal *p = v->portal;
+	struct gw_settings *own = gw_session_settings(p->session);
+	struct str name, value;
+	struct err *e = NULL;
+
+	gw_settings_reset_built_in(own);
+	while (!e && cl_options_next(&settings, &name, &value))
+		e = gw_setting_set(own, p->arena, arena_cstr(p->arena, name),
+		    arena_cstr(p->arena, value), GW_SET_SESSION);
+	gw_session_settings_changed(p->session);
+	return e ? e : scan_leaves(v);
+}
+
+/* The settings that explain all rows stay in force for the rebuild. */
+static struct err *
+try_writer_settings(struct verification *v)
+{
+	struct gw_portal *p = v->portal;
+	uint32_t n;
+	const struct str *all = gw_upgrade_writer_settings(p->arena,
+	    p->env.catalog, v->reach, v->table,
+	    gw_setting_get(gw_session_settings(p->session), "search_path"), &n);
+
+	for (uint32_t i = 0; i < n && is_in_doubt(v); i++) {
+		struct verification again = *v;
+		struct err *e;
+
+		again.probes = NULL;
+		again.tentative = true;
+		e = scan_with(&again, all[i]);
+		if (!e)
+			*v = again;
+		else if (gw_upgrade_may_retry(e))
+			return e;
+	}
+	return NULL;
+}
+
 struct err *
 gw_upgrade_verify(struct gw_portal *p, const struct cl_table *t)
 {
@@ -462,6 +526,8 @@ gw_upgrade_verify(struct gw_portal *p, const struct cl_table *t)
 		all[i].results = results_to_verify(&all[i]);
 		if (all[i].results)
 			TRY(scan_leaves(&all[i]));
+		if (gw_session_upgrades(p->session) && is_in_doubt(&all[i]))
+			TRY(try_writer_settings(&all[i]));
 	}
 	for (uint32_t i = 0; i < n; i++)
 		if (all[i].results)

@@ -47,11 +47,13 @@ create unique index on codes (parsed(t));
 insert into codes values ('1_0') returning n, attempt(t);
 insert into codes values ('0xA');
 alter function parsed set skaidb.compatibility_level = 9;
+drop table codes;
+alter function parsed set skaidb.compatibility_level = 9;
 select parsed('1_0');
 create function fits(t text) returns bool stable return pg_input_is_valid(t, 'int');
 create function valid(t text) returns bool immutable language sql as 'select fits(t)';
 select fits('1_0'), valid('1_0');
--- A change of a function's level names what depends on it, and VERIFY finds the differences.
+-- A function keeps its level while tables rely on its results. VERIFY finds those of another body.
 set skaidb.compatibility_level = 11;
 select '1_0'::int;
 set skaidb.compatibility_level = 'current';
@@ -74,6 +76,10 @@ reindex (verify) table plain;
 reindex (verify) table parted;
 alter function isint set skaidb.compatibility_level = 9;
 alter function isint cost 5;
+create or replace function isint(t text) returns bool immutable
+set skaidb.compatibility_level = 9 return true;
+create or replace function isint(t text) returns bool immutable language plpgsql
+as $$ begin return t <> '1_0'; end $$;
 reindex (verify) table plain;
 reindex (verify) table parted;
 table invalid order by 1;
@@ -83,5 +89,10 @@ update parted set v = v;
 reindex (verify) table parted;
 table invalid order by 1;
 select v from plain where isint(v) = false union all select v from parted where isint(v) = false order by 1;
-create or replace function isint(t text) returns bool immutable language plpgsql
-as $$ begin return true; end $$;
+create index on plain (parsed(v));
+alter function parsed reset all;
+create or replace function parsed(t text) returns int immutable language sql as 'select attempt(t)';
+select parsed('1_0');
+drop table plain;
+alter function parsed reset all;
+select parsed('1_0');

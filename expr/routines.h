@@ -7,7 +7,7 @@
 
 struct ex_role_switch;
 
-/* How a subscription's session changes its role (sql/routine/author.h). */
+/* How a subscription's session changes its role (sql/constraint/author.h). */
 struct ex_authors {
 	/* The role that is to run the code of a table with this owner. For 0,
 	 * and inside a routine, that is the current role. */

@@ -10,7 +10,7 @@
 #include "sql/bind/stored.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/user_type.h"
-#include "sql/routine/author.h"
+#include "sql/constraint/author.h"
 
 /* How deep the test of one domain may run the test of another. */
 #define NESTING_MAX 8

@@ -2,7 +2,7 @@
 
 #include "cluster/oid.h"
 #include "expr/extension/moddatetime/moddatetime.h"
-#include "sql/routine/author.h"
+#include "sql/constraint/author.h"
 
 static const struct {
 	uint32_t oid;

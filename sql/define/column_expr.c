@@ -6,7 +6,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_cast.h"
-#include "sql/routine/author.h"
+#include "sql/constraint/author.h"
 
 static struct err *
 bind_over_row(struct sql_bind *b, const struct cl_table *t,

@@ -1,8 +1,8 @@
 #include "sql/define/computed.h"
 
 #include "expr/index.h"
+#include "sql/constraint/author.h"
 #include "sql/define/column_expr.h"
-#include "sql/routine/author.h"
 
 #define VACANT (CL_COL_HIDDEN | CL_COL_DROPPED)
 

@@ -6,7 +6,7 @@
 #include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "cluster/system_column.h"
-#include "sql/routine/author.h"
+#include "sql/constraint/author.h"
 
 /* ---- the catalog ---- */
 

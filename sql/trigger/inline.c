@@ -9,8 +9,8 @@
 #include "expr/record/record.h"
 #include "expr/routines.h"
 #include "sql/bind/bind_int.h"
+#include "sql/constraint/author.h"
 #include "sql/plpgsql/program.h"
-#include "sql/routine/author.h"
 #include "sql/routine/effects.h"
 #include "sql/trigger/trigger_int.h"
 

@@ -1,10 +1,11 @@
-#include "sql/routine/author.h"
+#include "sql/constraint/author.h"
 
 #include "cluster/catalog_kind.h"
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "expr/property.h"
 #include "expr/routines.h"
 #include "sql/constraint/deferred_trigger.h"
-#include "sql/partition/tree.h"
 
 /* ---- finding the author ---- */
 
@@ -74,6 +75,14 @@ sql_index_author(const struct sql_env *env, const struct cl_index *x)
 	return t ? unless_current(env, t->owner) : 0;
 }
 
+static const struct cl_table *
+partitioned_parent(const struct cl_catalog *c, const struct cl_table *t)
+{
+	return t->partitioning.parent
+		   ? cl_table_by_oid(c, t->partitioning.parent)
+		   : NULL;
+}
+
 static bool
 has_check(const struct cl_table *t, struct str name)
 {
@@ -91,7 +100,7 @@ sql_check_author(
 
 	if (!has_authors(env))
 		return 0;
-	while ((parent = sql_part_parent(env->catalog, t)) &&
+	while ((parent = partitioned_parent(env->catalog, t)) &&
 	       has_check(parent, name))
 		t = parent;
 	return unless_current(env, t->owner);
@@ -131,7 +140,7 @@ sql_generated_author(const struct sql_env *env, const struct cl_table *t,
 	/* The column that stands for an index's expression has no id. */
 	if (!has_authors(env) || !column->id)
 		return 0;
-	while ((parent = sql_part_parent(env->catalog, t)) &&
+	while ((parent = partitioned_parent(env->catalog, t)) &&
 	       generates_alike(
 		   cl_table_column(parent, column->name), column->generated))
 		t = parent;
@@ -226,7 +235,7 @@ sql_authored(struct arena *a, struct expr *e, uint32_t width, uint32_t author)
 	    .author = author,
 	    .width = width,
 	    .columns = NEW_N(a, const struct expr *, width + 1)};
-	(void)sql_expr_any(e, note_argument_ev, f);
+	(void)ex_any_node(e, note_argument_ev, f);
 	args = NEW_N(a, struct expr *, width + 1);
 	for (uint32_t i = 0; i < width; i++)
 		if (f->columns[i])

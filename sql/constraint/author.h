@@ -1,8 +1,8 @@
 /* A subscription runs each piece of a table's code as its *author*: the owner
  * of the table that declares it. What a partition inherits is its parent's. In
  * other sessions, and inside routines, nothing here changes the role. */
-#ifndef SQL_ROUTINE_AUTHOR_H
-#define SQL_ROUTINE_AUTHOR_H
+#ifndef SQL_CONSTRAINT_AUTHOR_H
+#define SQL_CONSTRAINT_AUTHOR_H
 
 #include "sql/sql.h"
 

@@ -153,7 +153,13 @@ def rules_that_a_script_writes_hold_after_a_restart():
             sed -i '/^local/d' pg_hba.conf
             echo 'local all all peer map=m' >>pg_hba.conf
             echo 'm postgres ann' >>pg_ident.conf
-            echo "log_statement = 'ddl' # audit" >>postgresql.conf"""})
+            mkdir conf.d
+            printf '%s\\n' ssl=on shared_preload_libraries=pgaudit "include 'none'" \\
+                unix_socket_permissions=0700 "include_dir 'conf.d'" >>postgresql.conf
+            echo log_statement=all >conf.d/B.conf
+            echo "include_if_exists = 'it''s'" >conf.d/a.conf
+            echo "log_statement = 'ddl' # audit" >"conf.d/it's"
+            echo unix_socket_permissions=0777 >postgresql.auto.conf"""})
     for ready_lines in 2, 1:
         db.start().wait_log(READY, ready_lines)
         equal(ask(db, "show log_statement", "bob"), [("ddl",)])
@@ -199,7 +205,8 @@ def a_fragment_of_rules_from_an_earlier_release_is_completed():
 def rules_that_cannot_hold_stop_the_container():
     for script, reason in (
             ("echo 'host all all all ldap' >$PGDATA/pg_hba.conf", "pg_hba.conf:1: "),
-            ("echo ssl=on >>$PGDATA/postgresql.conf", "ssl is not supported")):
+            ("cd $PGDATA; echo include more >postgresql.conf;"
+             "echo unix_socket_permissions=0770 >more", "more: unix_socket_perm")):
         db = server({"POSTGRES_PASSWORD": PASSWORD}, {"1.sh": script})
         check(db.start().wait() and reason in db.log(), db.log())
     *nodes, gateway = compose(
@@ -219,7 +226,7 @@ def mistakes_stop_the_container_with_a_reason():
             ({"POSTGRES_PASSWORD_FILE": "/none"}, None, "could not read"),
             ({**good, "POSTGRES_INITDB_ARGS": "-E LATIN1"}, None, "-E is not"),
             (good, ["-c", "ssl=on"], "-c ssl is not supported"),
-            (good, ["-c", "shared_preload_libraries=pgaudit"], "a security module"),
+            (good, ["-c", "shared_preload_libraries=set_user"], "restricts access"),
             (good, ["--no-such-option"], "unknown option"),
             ({**good, "PGDATA": "/old"}, None, "holds PostgreSQL's files"),
             ({}, ["node"], "needs SKAIDB_CLUSTER_KEY"),

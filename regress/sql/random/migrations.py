@@ -6,14 +6,18 @@ import os
 import random
 import re
 import sys
+import tempfile
 import time
 from collections import Counter
+from concurrent.futures import ProcessPoolExecutor
+from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../../lib"))
 from migration import kinds  # noqa: E402
 from migration.accepted import accepted  # noqa: E402
 from migration.concurrent import ConcurrentPair  # noqa: E402
+from migration.database import create_roles  # noqa: E402
 from migration.ledger import Ledger  # noqa: E402
 from migration.pair import Pair, Step  # noqa: E402
 from migration.script import Script  # noqa: E402
@@ -27,7 +31,7 @@ STEP = re.compile(r"^(?!--)(?:/\* ([ABC]) \*/ )?(.* from stdin;\n(?s:.*?)^\\\.|.
                   re.M)
 
 
-def arguments():
+def arguments(ledger):
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
     add("seeds", nargs="*", metavar="SEED", help="a number, or FIRST-LAST")
@@ -38,7 +42,8 @@ def arguments():
     add("--shrink", type=int, default=1500, metavar="N",
         help="spend about N statements on shrinking a difference (default 1500)")
     add("--shrink-only", default="", metavar="PATTERN", help="of the kinds to shrink")
-    add("--ledger", metavar="FILE", help="add to this record of earlier runs")
+    add("--jobs", type=int, default=1, metavar="N", help="run N scripts at a time")
+    add("--ledger", default=ledger, metavar="FILE", help="add to this record of runs")
     add("--summary", action="store_true", help="only print the ledger")
     add("--replay", metavar="FILE", help="run printed scripts; empty lines part them")
     return parser.parse_args()
@@ -63,12 +68,13 @@ def run_seed(seed, pair, ledger, args):
     counts, failed, faults, found = pair.counts, pair.failed, {}, {}
     for d in itertools.filterfalse(accepted, differences):
         faults.setdefault(kinds.symptom(d), d)
+    ledger.read()
     for d in faults.values():
         new = kinds.is_silent(d) or kinds.kind(d) not in ledger.kinds
         if new and re.search(args.shrink_only, kinds.symptom(d)):
-            d = Shrinker(pair, d, args.shrink).shrink(failed)
+            d = Shrinker(pair, d, failed, args.shrink).shrink()
         kind = kinds.kind(d)
-        found[kind] = None if kind in ledger.kinds else kinds.report(d)
+        found[kind] = None if kind in ledger.kinds and not pair.lost else kinds.report(d)
         if found[kind]:
             print(f"-- FAIL seed {seed}: {kind}\n{found[kind]}\n", flush=True)
     if pair.lost and "no answer" not in found:
@@ -84,30 +90,49 @@ def run_seed(seed, pair, ledger, args):
 def replay(text, pair, args):
     steps = [Step("ABC".index(name or "A"), sql) for name, sql in STEP.findall(text)]
     faults = list(itertools.filterfalse(accepted, pair.replay(steps)))
+    failed = pair.failed
     for d in faults:
-        d = Shrinker(pair, d, args.shrink).shrink(set())
+        d = Shrinker(pair, d, failed, args.shrink).shrink()
         print(f"-- FAIL {kinds.kind(d)}\n{kinds.report(d)}\n", flush=True)
     return not faults
 
 
-def main(args):
+def run_job(args, job):
+    """Runs a share of the scripts in a database of its own, and counts the results."""
     ledger, results = Ledger(args.ledger), Counter()
+    pair = (ConcurrentPair if args.sessions else Pair)(
+        ports(), f"migrations_{job}", args.split)
+    scripts = (Path(args.replay).read_text("utf-8").strip().split("\n\n")
+               if args.replay else seeds(args, ledger))
+    for script in itertools.islice(scripts, job, None, args.jobs):
+        passed = (replay(script, pair, args) if args.replay
+                  else run_seed(script, pair, ledger, args))
+        results[passed] += 1
+        if pair.lost:
+            break
+    return results
+
+
+def ports():
+    return os.environ["ORACLE_PORT"], os.environ["PGPORT"]
+
+
+def main(args):
     if args.summary:
+        ledger = Ledger(args.ledger)
         print(*ledger.details(), *ledger.totals(), sep="\n")
         return False
-    pair = (ConcurrentPair if args.sessions else Pair)(
-        os.environ["ORACLE_PORT"], os.environ["PGPORT"], args.split)
-    if args.replay:
-        with open(args.replay, encoding="utf-8") as f:
-            results.update(replay(text, pair, args)
-                           for text in f.read().strip().split("\n\n") if not pair.lost)
-    else:
-        for seed in itertools.takewhile(lambda _: not pair.lost, seeds(args, ledger)):
-            results[run_seed(seed, pair, ledger, args)] += 1
-        print(*ledger.totals(), sep="\n")
+    for port in ports():
+        create_roles(port)
+    with ProcessPoolExecutor(args.jobs) as pool:
+        jobs = pool.map(run_job, [args] * args.jobs, range(args.jobs))
+        results = sum(jobs, Counter())
+    if not args.replay:
+        print(*Ledger(args.ledger).totals(), sep="\n")
     print(f"{results[True]} passed, {results[False]} failed")
-    return results[False] > 0 or pair.lost
+    return results[False] > 0
 
 
 if __name__ == "__main__":
-    sys.exit(main(arguments()))
+    with tempfile.NamedTemporaryFile() as own:
+        sys.exit(main(arguments(own.name)))

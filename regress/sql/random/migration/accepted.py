@@ -12,10 +12,12 @@ Rule = namedtuple("Rule", "name reason sql theirs ours what", defaults=["error"]
 
 WRITE = r"insert|update|delete|merge|copy|call|with changed"
 BAD_ROW = r"2[23]|44000|42501 new row"
+MUTABLE = r"42P17 .* (marked IMMUTABLE|not immutable)"
 # Reasons that lie in the rows or in other objects, and reasons in the statement.
-STATE = r"2[23]|2BP01|55006|42P17 partition .* would overlap"
+STATE = r"2[23]|2BP01|5500[06]|42P17 partition .* would overlap"
 DEFINITION = (r"42P1[67]|42804|42701|42710|42809"
-              r"|0A000 (cannot alter type of a column|unique constraint on part)")
+              r"|0A000 (cannot alter type of a column|unique constraint on part"
+              r"|ALTER TABLE / ADD CONSTRAINT USING)")
 
 RULES = [
     Rule("spelling of a dump",
@@ -36,6 +38,11 @@ RULES = [
          "Both refuse a definition that has two faults, and look in another order.",
          "create|alter", STATE, f"{STATE}|{DEFINITION}"),
     Rule("two reasons to refuse", "As above.", "create|alter", DEFINITION, STATE),
+    Rule("privilege and another reason",
+         "Both refuse. One finds the other reason while it plans the statement.",
+         WRITE, "42501 permission|2[23].* domain", "42501 permission|55000 ON CONFL"),
+    Rule("array of a domain over an array", "Not supported (user-types.md).",
+         "", "", "0A000 arrays of domains over arrays"),
     Rule("array of a domain",
          "A result describes it as an array of the base type (user-types.md).",
          "", "", "", "user-defined type"),
@@ -54,10 +61,26 @@ RULES = [
          "alter table|drop", "", "0A000 cannot drop column .* uses its row type"),
     Rule("key without an order", "PostgreSQL fails only when it compares two keys.",
          "create|alter", "ok|42883", r"42704 data type (\S+\[\]|[ty]\d+) has no"),
+    Rule("field without an order", "Such records sort by bytes (user-types.md).",
+         "", "42883 could not identify", "ok|" + BAD_ROW),
+    Rule("identity of a partition", "PostgreSQL 15 allows it too.",
+         "alter table", "42P16 cannot (add|drop|change) identity", "ok|55000"),
     Rule("deferrable arbiter",
          "PostgreSQL fails only if no other index has a conflict"
          " (deferred-constraints.md).",
          r"insert .* on conflict do|call", "ok|" + BAD_ROW, "55000 ON CONFLICT does"),
+    Rule("deferrable key beside the arbiter",
+         "The primary key decides, or the key is only that of a partition.",
+         "insert|call", "55000 ON CONFLICT does", "ok|" + BAD_ROW),
+    Rule("cast in an immutable expression",
+         "Nodes test no domains (user-types.md), and the text of floats, bytea and"
+         " shapes depends on settings (indexes.md).",
+         r"(create|alter table) .*(\)::text|::(\w+\.)?y\d)", "", MUTABLE),
+    Rule("text of a container",
+         "It is immutable here if the text of the elements is (indexes.md).",
+         r"(create|alter table) .*\)::text", MUTABLE, "ok|" + BAD_ROW),
+    Rule("bound outside a domain", "Rows are still tested (partitioning.md).",
+         ".* for values ", "23514 value for domain|23502 domain", "ok"),
     Rule("snapshot before a rewrite",
          "PostgreSQL shows such a snapshot an empty table (isolation.md).",
          "", "", "72000"),

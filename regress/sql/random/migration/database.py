@@ -4,7 +4,6 @@ import select
 import pgwire
 from servers import answer
 
-NAME = "migrations"
 PATIENCE = 120  # seconds
 COPY_DATA = " from stdin;\n"
 RESET_SEQUENCES = "select reset_sequences(%d)"
@@ -35,7 +34,7 @@ SETTINGS = "set search_path = app, aux, public; set timezone = 'UTC'"
 
 
 class Session(pgwire.Conn):
-    def __init__(self, port, database=NAME):
+    def __init__(self, port, database):
         super().__init__(port=port, database=database, timeout=PATIENCE)
         self.state = "I"
         self.pid = int(self.value("select pg_backend_pid()"))
@@ -85,23 +84,28 @@ class Session(pgwire.Conn):
         return self.must(sql).rows[0][0].decode()
 
 
+def create_roles(port):
+    admin = Session(port, "postgres")
+    for role in ("alice", "bob"):
+        if admin.value(f"select to_regrole('{role}') is null") == "t":
+            admin.must(f"create role {role}")
+    admin.close()
+
+
 class Database:
-    def __init__(self, port, sessions, settings=""):
-        self.port, self.count = port, sessions
+    def __init__(self, port, name, sessions, settings=""):
+        self.port, self.name, self.count = port, name, sessions
         self.settings, self.sessions = f"{SETTINGS}; {settings}", []
         self.admin = Session(port, "postgres")
         self.version = int(self.admin.value("show server_version_num")) // 10000
-        for role in ("alice", "bob"):
-            if self.admin.value(f"select to_regrole('{role}') is null") == "t":
-                self.admin.must(f"create role {role}")
         self.create()
 
     def create(self):
         for session in self.sessions:
             session.close()
-        self.admin.must(f"drop database if exists {NAME} with (force)")
-        self.admin.must(f"create database {NAME}")
-        self.sessions = [Session(self.port) for _ in range(self.count)]
+        self.admin.must(f"drop database if exists {self.name} with (force)")
+        self.admin.must(f"create database {self.name}")
+        self.sessions = [Session(self.port, self.name) for _ in range(self.count)]
         for sql in COMMON:
             self.sessions[0].must(sql)
 

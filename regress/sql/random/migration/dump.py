@@ -2,7 +2,7 @@
 import re
 import subprocess
 
-from .database import COPY_DATA, NAME, PATIENCE
+from .database import COPY_DATA, PATIENCE
 from .kinds import Difference, compare
 
 HEADER = re.compile(r"^--\n-- (?:Data for )?Name: (.*); Type: (.*); Schema: (.*);"
@@ -14,8 +14,8 @@ RELATIONS = """select oid::regclass from pg_class where relkind in ('r', 'v', 'm
 
 def dump(database):
     """The SQL of the script's objects by type, schema and name, in the dump's order."""
-    text = subprocess.run(["pg_dump", "-p", str(database.port), "-N", "public", NAME],
-                          capture_output=True, text=True, check=True,
+    command = ["pg_dump", "-p", str(database.port), "-N", "public", database.name]
+    text = subprocess.run(command, capture_output=True, text=True, check=True,
                           timeout=PATIENCE).stdout
     entries, pieces = {}, iter(HEADER.split(text)[1:])
     for name, kind, schema, sql in zip(pieces, pieces, pieces, pieces):

@@ -5,7 +5,7 @@ from collections import Counter, namedtuple
 # `theirs` and `ours` are text. `steps` is the script up to the difference.
 Difference = namedtuple("Difference", "what sql theirs ours steps", defaults=[()])
 
-is_query = re.compile(r"select|with w|execute|fetch|declare|lock|copy \S+ to").match
+is_query = re.compile(r"select|with w|execute|fetch|declare|lock|copy .* to std").match
 is_data = re.compile(r"select|with|execute|fetch|copy|insert|update|delete|merge|call"
                      r"|(re)?set role").match
 ACTION = re.compile(r" ((?:add|drop|set|rename|validate|attach|detach|no|owner) [a-z]+"

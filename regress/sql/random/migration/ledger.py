@@ -1,8 +1,6 @@
 """Counts of statements and the first sight of each kind, kept across runs."""
-import contextlib
 import fcntl
 import json
-import os
 from collections import Counter
 
 
@@ -10,12 +8,19 @@ class Ledger:
     """The file has one line of JSON for each script. Several runs can append to it."""
 
     def __init__(self, path):
-        self.path, self.statements = path or os.devnull, 0
+        self.path, self.position, self.statements = path, 0, 0
         self.shapes, self.kinds, self.accepted = {}, {}, Counter()
         self.played = set()
-        with contextlib.suppress(FileNotFoundError), open(self.path, "rb") as f:
+        self.read()
+
+    def read(self):
+        """Counts the lines that any run has added since the last call."""
+        with open(self.path, "a+b") as f:
+            fcntl.flock(f, fcntl.LOCK_SH)
+            f.seek(self.position)
             for line in f:
                 self.count(json.loads(line))
+            self.position = f.tell()
 
     def count(self, entry):
         # A seed that is repeated adds nothing to the number of statements.
@@ -28,10 +33,10 @@ class Ledger:
             self.kinds.setdefault(kind, []).append((self.statements, entry["seed"]))
 
     def add(self, **entry):
-        self.count(entry)
         with open(self.path, "a", encoding="utf-8") as f:
             fcntl.flock(f, fcntl.LOCK_EX)
             f.write(json.dumps(entry) + "\n")
+        self.read()
 
     def totals(self):
         for shape, counts in self.shapes.items():

@@ -32,10 +32,10 @@ class Pair:
     sessions = 1
     postgres_settings = ""
 
-    def __init__(self, postgres_port, skaidb_port, shards):
-        self.postgres = Database(postgres_port, self.sessions, self.postgres_settings)
+    def __init__(self, ports, name, shards):
+        self.postgres = Database(ports[0], name, self.sessions, self.postgres_settings)
         self.postgres.sessions[0].must(catalog.FUNCTION)
-        self.skaidb = Database(skaidb_port, self.sessions)
+        self.skaidb = Database(ports[1], name, self.sessions)
         self.shards, self.scripts, self.lost = shards, 0, False
 
     def play(self, script):
@@ -66,8 +66,8 @@ class Pair:
     def clear(self):
         self.note(compare("drop schema", self.postgres.clear(), self.skaidb.clear()))
 
-    def replay(self, steps):
-        return self.play(lambda: [self.run(step) for step in steps])
+    def replay(self, steps, optional=()):
+        return self.play(lambda: [self.run(step, step in optional) for step in steps])
 
     def note(self, difference):
         if difference:
@@ -156,7 +156,9 @@ class Pair:
             self.catalogs.clear()
         difference = compare(step.sql, theirs, ours)
         self.note(difference)
-        if difference and difference.what == "rows":
+        # A missing object would only cause more differences.
+        if difference and (difference.what == "rows" or not theirs.error
+                           and difference.ours.endswith("does not exist")):
             raise Diverged
         one_failed = bool(theirs.error) != bool(ours.error)
         if one_failed and not (undone or is_query(step.sql)):

@@ -41,9 +41,9 @@ def committed(steps):
 
 
 class Shrinker:
-    def __init__(self, pair, difference, budget):
+    def __init__(self, pair, difference, failed, budget):
         self.pair, self.best, self.budget = pair, difference, budget
-        self.tried = {difference.steps}
+        self.tried, self.failed = {difference.steps}, failed
 
     def attempt(self, steps):
         """Keeps these steps before the last one, if they show the difference."""
@@ -51,7 +51,8 @@ class Shrinker:
         if self.budget <= 0 or self.pair.lost or steps in self.tried:
             return False
         self.tried.add(steps)
-        found = self.pair.replay(steps)
+        # A step that fails because another was removed goes with it.
+        found = self.pair.replay(steps, set(steps) - self.failed - {steps[-1]})
         self.budget -= 5 + len(self.pair.steps) + DUMP_COST * (steps[-1].sql == DUMP)
         for difference in found:
             if symptom(difference) == symptom(self.best):
@@ -59,8 +60,8 @@ class Shrinker:
                 return True
         return False
 
-    def guess(self, failed):
-        best = self.best
+    def guess(self):
+        best, failed = self.best, self.failed
         names = NAME.findall(" ".join([best.steps[-1].sql, *best[1:4]]))
         guesses = [
             lambda steps: [s for s in steps if not is_query(s.sql) and s not in failed],
@@ -80,8 +81,8 @@ class Shrinker:
         for guess in guesses:
             self.attempt(guess(self.best.steps[:-1]))
 
-    def shrink(self, failed):
-        self.guess(failed)
+    def shrink(self):
+        self.guess()
         size = len(self.best.steps)
         while size > 1:
             size = max(1, min(size // 2, len(self.best.steps) // 4))

@@ -197,7 +197,7 @@ READS = parse("""
 2 select * from {t:rpvm} order by {sortable}<<| desc| nulls first>> fetch first 2 rows
     with ties
 1 select * from {t} where {condition} for <<update|share>>
-1 copy {t:r} to stdout<<| (format csv, header)>>
+1 copy {t:r} ({names}) to stdout<<| (format csv, header)>>
 2 select * from {reader}()
 .5 prepare q<<1|2>> as select {names} from {t:rpv} where {c} is not null
 1 execute q<<1|2>>

@@ -75,6 +75,21 @@ key_pairs(struct arena *a, struct sql_foreign *k)
 	return t->n_pkey == n;
 }
 
+/* The pair whose value goes into ids[i]; n if there is none. A child's column
+ * can be in several pairs, and each of them needs a key column of its own. */
+static uint32_t
+pair_for(const uint32_t *columns, uint32_t n, const uint32_t *ids, uint32_t i)
+{
+	uint32_t earlier = 0;
+
+	for (uint32_t k = 0; k < i; k++)
+		earlier += ids[k] == ids[i];
+	for (uint32_t pair = 0; pair < n; pair++)
+		if (columns[pair] == ids[i] && !earlier--)
+			return pair;
+	return n;
+}
+
 bool
 sql_foreign_fits(
     const uint32_t *columns, uint32_t n, const uint32_t *ids, uint32_t n_ids)
@@ -82,7 +97,7 @@ sql_foreign_fits(
 	if (n_ids < n)
 		return false;
 	for (uint32_t i = 0; i < n; i++)
-		if (pair_of(ids, n, columns[i]) == n)
+		if (pair_for(columns, n, ids, i) == n)
 			return false;
 	return true;
 }
@@ -135,7 +150,7 @@ choose_order(struct arena *a, const struct cl_catalog *c, struct sql_foreign *k)
 		return;
 	order = NEW_N(a, uint32_t, n);
 	for (uint32_t i = 0; i < n; i++)
-		order[i] = pair_of(k->f->columns, n, by[i]);
+		order[i] = pair_for(k->f->columns, n, by, i);
 	k->order = order;
 }
 

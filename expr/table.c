@@ -451,7 +451,9 @@ read_column(
 	uint32_t oid = col->type;
 	const struct ex_type *type = ex_type(oid);
 
-	if (rc->tag == CL_TAG_NONE && !rc->v.len) {
+	/* Old rows keep the value of a dropped column, but its type is lost. */
+	if ((rc->tag == CL_TAG_NONE && !rc->v.len) ||
+	    col->flags & CL_COL_DROPPED) {
 		*out = val_null(oid);
 		return NULL;
 	}

@@ -116,6 +116,30 @@ check_sql_types(struct arena *a, const struct cl_routine *f)
 	return NULL;
 }
 
+static bool
+checks_bodies(struct gw_session *s)
+{
+	return !strcmp(
+	    gw_setting_get(gw_session_settings(s), "check_function_bodies"),
+	    "on");
+}
+
+/* A table can gain a column after a function has begun to return its rows. The
+ * function then fails when it is called, but its dump must restore. */
+static struct err *
+bind_statements(
+    struct gw_portal *p, const struct sql_env *env, const struct cl_routine *f)
+{
+	struct err *e = sql_body_check(p->arena, env, f);
+	struct cl_routine without_result = *f;
+
+	if (!err_is(e, ERRCODE_INVALID_FUNCTION_DEFINITION) ||
+	    checks_bodies(p->session))
+		return e;
+	without_result.returns = EX_VOID;
+	return sql_body_check(p->arena, env, &without_result);
+}
+
 /* A standard body is bound now, and its names keep their meaning. */
 static struct err *
 bind_standard_body(struct gw_portal *p, struct cl_routine *f)
@@ -132,7 +156,7 @@ bind_standard_body(struct gw_portal *p, struct cl_routine *f)
 			    "%s is not yet supported in unquoted SQL function "
 			    "body",
 			    sql_tag(&stmts[i]));
-	TRY(in_body(p, f, sql_body_check(p->arena, env, f)));
+	TRY(in_body(p, f, bind_statements(p, env, f)));
 	f->body = sql_recorded(env, f->body.text);
 	return NULL;
 }
@@ -168,14 +192,12 @@ check_body(
     struct gw_portal *p, const struct sql_env *env, const struct cl_routine *f)
 {
 	struct gw_session *s = p->session;
-	const char *wanted =
-	    gw_setting_get(gw_session_settings(s), "check_function_bodies");
 	struct sql_stmt *stmts;
 	size_t n;
 
 	if (f->language == CL_LANGUAGE_PLPGSQL)
 		return gw_pl_check(s, p->arena, f);
-	if (strcmp(wanted, "on") != 0 || f->standard_body)
+	if (!checks_bodies(s) || f->standard_body)
 		return NULL;
 	TRY(gw_check_body_quotes(
 	    gw_session_settings(s), p->arena, f->body.text));

@@ -100,6 +100,14 @@ text_depends(uint32_t type)
 	}
 }
 
+/* A time of day is written alike under all settings; only "now" makes reading
+ * one depend on the session. */
+static bool
+output_depends(uint32_t type)
+{
+	return type != EX_TIME && type != EX_TIMETZ && text_depends(type);
+}
+
 /* Conversions that have no function of their own go through the text form. */
 static bool
 find_io(
@@ -110,7 +118,7 @@ find_io(
 	if (!ex_type(from) || !ex_type(to))
 		return false;
 	if (c >= EX_ASSIGNMENT && is_string(to))
-		id = (text_depends(from) ? EX_FN_OUT_STABLE : EX_FN_OUT) + to;
+		id = (output_depends(from) ? EX_FN_OUT_STABLE : EX_FN_OUT) + to;
 	else if (c == EX_EXPLICIT && is_string(from))
 		id = EX_FN_IN + to;
 	else if (c >= EX_ASSIGNMENT && ((from == EX_JSON && to == EX_JSONB) ||

@@ -1,5 +1,6 @@
 /* ALTER TABLE, and ALTER ... RENAME of what has a name.  A sub-command is an
  * entry of a table here, and what it does to the catalog a gw_alter_op. */
+#include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "expr/text/collation.h"
@@ -133,15 +134,37 @@ why_unfit(struct arena *a, const struct cl_table *t, const struct cl_index *i)
 }
 
 static struct err *
+has_constraint(struct arena *a, struct str index)
+{
+	return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	    "index \"%.*s\" is already associated with a constraint",
+	    STR_FMT(index));
+}
+
+/* The index of a primary key has a name, but is no catalog object. */
+static struct err *
+no_index(struct gw_alter_run *x, struct str name)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0;
+	     (o = cl_each_with_name(x->p->env.catalog, name, &at));)
+		if (o->kind == CL_TABLE && o->u.table.schema == x->t->schema &&
+		    cl_table_has_key(&o->u.table) &&
+		    str_eq(o->u.table.pkey_name, name))
+			return has_constraint(x->a, name);
+	return ERR(x->a, ERRCODE_UNDEFINED_OBJECT,
+	    "index \"%.*s\" does not exist", STR_FMT(name));
+}
+
+static struct err *
 check_usable(struct gw_alter_run *x, const struct cl_index *i)
 {
 	const char *state = ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE;
 	const char *why = why_unfit(x->a, x->t, i);
 
 	if (i->constraint)
-		return ERR(x->a, state,
-		    "index \"%.*s\" is already associated with a constraint",
-		    STR_FMT(i->name));
+		return has_constraint(x->a, i->name);
 	if (i->table != x->t->id)
 		return ERR(x->a, state,
 		    "index \"%.*s\" does not belong to table \"%.*s\"",
@@ -185,8 +208,7 @@ use_index(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 
 	TRY(gw_check_key(x->a, c));
 	e = o ? check_usable(x, &o->u.index)
-	      : ERR(x->a, ERRCODE_UNDEFINED_OBJECT,
-		    "index \"%s\" does not exist", c->using_index);
+	      : no_index(x, str_c(c->using_index));
 	use->primary = c->kind == SQL_CON_PRIMARY_KEY;
 	if (!e && use->primary && !adds_row_key(x, cmd)) {
 		struct cl_primary old;

@@ -208,6 +208,7 @@ struct cl_schema {
 	uint32_t database;
 	struct str name;
 	uint32_t owner; /* 0: the owner of the database */
+	bool unbound;   /* its definitions await conversion (definition.h) */
 	struct str acl; /* cluster/acl.h; empty: the default privileges */
 };
 

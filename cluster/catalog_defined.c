@@ -1,6 +1,7 @@
 /* Views, types and stored SQL as bytes; README.md has the layout. */
 #include "cluster/catalog_codec.h"
 #include "cluster/catalog_text.h"
+#include "cluster/definition.h"
 
 /* The fewest bytes that each takes. */
 #define SEEN_COLUMN_MIN 2
@@ -18,7 +19,7 @@ is_referable(uint32_t kind)
 {
 	return kind == CL_TYPE || kind == CL_EXTENSION || kind == CL_ROUTINE ||
 	       cl_is_text_object(kind) || kind == CL_OPERATOR ||
-	       kind == CL_CAST ||
+	       kind == CL_CAST || kind == CL_CONSTANT ||
 	       (kind <= CL_KIND_MAX && cl_name_kind(kind) == CL_TABLE);
 }
 

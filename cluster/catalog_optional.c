@@ -245,6 +245,7 @@ static const struct field fields[] = {
     [217] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.unverified), 0},
     [218] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.outdated), 0},
     [219] = {CL_TABLE, TEXT, IN_OBJECT(u.table.pkey_alias), 0},
+    [224] = {CL_SCHEMA, FLAG, IN_OBJECT(u.schema.unbound), 0},
 };
 
 /* By feature level: the first tag that needs it. */

@@ -217,4 +217,7 @@
  * of a journal. */
 #define CL_FEATURE_NET_SLOT_FENCES 11u
 
+/* Stored SQL records the fields and the reg* constants that it uses. */
+#define CL_FEATURE_BOUND_DEFINITIONS 11u
+
 #endif

@@ -1,5 +1,7 @@
 #include "cluster/needs.h"
 
+#include "cluster/definition.h"
+
 #include <ctype.h>
 
 struct walk {
@@ -60,12 +62,41 @@ need_columns(struct walk *w, const uint32_t *table, const uint32_t *columns,
 	w->next.column = 0;
 }
 
+/* The value may be the OID of a built-in object. A role can be dropped. */
+static void
+need_constant(struct walk *w, const struct cl_reference *r)
+{
+	switch (r->schema) {
+	case 2205: /* regclass */
+		need(w, CL_TABLE, &r->id, CL_NEED_OID | CL_NEED_OPTIONAL);
+		break;
+	case 2206: /* regtype */
+		need(w, CL_TYPE, &r->id, CL_NEED_OPTIONAL);
+		break;
+	case 24:   /* regproc */
+	case 2202: /* regprocedure */
+		need(w, CL_ROUTINE, &r->id, CL_NEED_OPTIONAL);
+		break;
+	case 2203: /* regoper */
+	case 2204: /* regoperator */
+		need(w, CL_OPERATOR, &r->id, CL_NEED_OPTIONAL);
+		break;
+	case 4089: /* regnamespace */
+		need(w, CL_SCHEMA, &r->id, CL_NEED_OPTIONAL);
+		break;
+	default:
+		break;
+	}
+}
+
 static void
 need_references(struct walk *w, const struct cl_reference *r, uint32_t n)
 {
 	for (; n; r++, n--) {
 		w->next.reference = r;
-		if (!cl_reference_is_label(r))
+		if (r->kind == CL_CONSTANT)
+			need_constant(w, r);
+		else if (!cl_reference_is_label(r))
 			need(w, r->kind, &r->id, 0);
 	}
 	w->next.reference = NULL;

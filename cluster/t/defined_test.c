@@ -1,5 +1,5 @@
 /* Views, types and tables of format 3 as bytes. */
-#include "cluster/catalog.h"
+#include "cluster/definition.h"
 #include "cluster/t/vec.h"
 
 static const struct cl_seen_column seen[] = {{3, STR("a")}};
@@ -7,6 +7,8 @@ static const struct cl_reference table_name[] = {
     {CL_TABLE, 20, 7, STR("s"), STR("t"), 1, seen}};
 static const struct cl_reference type_name[] = {
     {CL_TYPE, 0x10000015, 7, {NULL, 0}, STR("e"), 0, NULL}};
+static const struct cl_reference constant[] = {
+    {CL_CONSTANT, 20, 2205, {NULL, 0}, STR("t"), 0, NULL}};
 static const struct cl_column plain[] = {
     {.id = 1, .name = STR("a"), .type = 23, .typmod = -1}};
 static const struct cl_column declared[] = {{.id = 1,
@@ -76,6 +78,10 @@ static const struct sample {
 	     .checks = checks}},
 	"03 00 00 00 0174 00 00 00 00 01 01 0161 19 00 00 0178 00 00 02 00"
 	"09 9680808006 05 01 0d 9580808001 07 00 0165 00" CHECKS},
+    {{.kind = CL_VIEW,
+	 .u.view = {0, 7, 10, STR("v"), 1, plain,
+	     .definition = {STR("q"), 1, constant, STR("Z"), 0, 0, 0}}},
+	"01 07 0a 0176 01" PLAIN "0171 01 00 14 9d11 00 0174 00 015a 00 00 00"},
     {{.kind = CL_PENDING, .u.record.body = STR("ab")}, "01 026162"},
     {{.kind = CL_EXTENSION, .u.extension = {0, 5, 7, STR("x"), 0}},
 	"01 05 07 0178"},
@@ -150,6 +156,8 @@ static const struct sample {
 	 .comment = STR("c"),
 	 .unnamed = true},
 	"81 05 0173  01 00 0163  02 00  1f 00 0a  00"},
+    {{.kind = CL_SCHEMA, .u.schema = {0, 5, STR("s"), .unbound = true}},
+	"81 05 0173  e001 00  00"},
     {{.kind = CL_TABLE,
 	 .u.table = {.name = STR("t"),
 	     .n_columns = 2,
@@ -189,6 +197,8 @@ encoded(const struct cl_object *o)
 static uint32_t
 level_of(const struct cl_object *o)
 {
+	if (o->kind == CL_SCHEMA && o->u.schema.unbound)
+		return CL_FEATURE_BOUND_DEFINITIONS;
 	if (o->kind == CL_TABLE && o->u.table.unverified)
 		return CL_FEATURE_CONVERSION;
 	if ((o->kind == CL_DATABASE && o->u.database.locale.provider) ||

@@ -1,6 +1,7 @@
 /* The text and binary forms of records. */
 #include "base/guard.h"
 #include "expr/record/record_int.h"
+#include "expr/scalar/reg.h"
 #include "expr/type_impl.h"
 
 /* Composite types being read on this thread. Types can nest deeper than values
@@ -94,6 +95,8 @@ ex_record_in(struct arena *a, const struct ex_env *env, struct str text,
     int32_t typmod, struct val *out)
 {
 	struct cur c = cur_of(ex_trim(text));
+	const bool *dropped = NULL;
+	uint32_t written, next = 0;
 	struct ex_user_type t;
 	struct val *values;
 
@@ -102,19 +105,26 @@ ex_record_in(struct arena *a, const struct ex_env *env, struct str text,
 	values = NEW_N(a, struct val, t.shape.n + 1);
 	if (!accept(&c, '('))
 		return malformed(a, text, "Missing left parenthesis.");
-	for (uint32_t i = 0; i < t.shape.n; i++) {
+	written = t.shape.n;
+	if (env && env->names && env->label_arg)
+		dropped = env->names->written_fields(
+		    a, env->label_arg, out->type, &written);
+	for (uint32_t i = 0; i < t.shape.n; i++)
+		values[i] = val_null(t.shape.fields[i].type);
+	for (uint32_t k = 0; k < written; k++) {
+		uint32_t i = dropped && dropped[k] ? t.shape.n : next++;
 		struct buf field;
 
-		if (i > 0 && !accept(&c, ','))
+		if (k > 0 && !accept(&c, ','))
 			return malformed(a, text, "Too few columns.");
-		values[i] = val_null(t.shape.fields[i].type);
 		if (at_field_end(&c))
 			continue;
 		buf_init(&field, a);
 		if (!unquote(&c, &field))
 			return malformed(a, text, "Unexpected end of input.");
-		TRY(field_in(a, env, &t.shape.fields[i],
-		    str_c(buf_cstr(&field)), &values[i]));
+		if (i < t.shape.n)
+			TRY(field_in(a, env, &t.shape.fields[i],
+			    str_c(buf_cstr(&field)), &values[i]));
 	}
 	if (!accept(&c, ')'))
 		return malformed(a, text, "Too many columns.");

@@ -6,6 +6,7 @@
 #include "expr/func.h"
 
 struct cl_catalog;
+struct sql_stored_names;
 
 /* The session's view of regcollation, regconfig and regdictionary. */
 struct ex_text_objects {
@@ -59,6 +60,14 @@ struct ex_names {
 	 * recognizes both. May be NULL. */
 	bool (*copied_lsn_bytes)(const struct ex_env *env, struct arena *a,
 	    uint64_t lower, uint64_t upper, uint64_t *bytes);
+	/* For literals in stored SQL; they get `label_arg`, if that is set. See
+	 * sql_stored_recall, sql_stored_remember and sql_written_fields. */
+	bool (*recall)(struct sql_stored_names *s, uint32_t reg,
+	    struct str text, uint32_t *id);
+	void (*remember)(struct sql_stored_names *s, uint32_t reg,
+	    struct str text, uint32_t id);
+	const bool *(*written_fields)(struct arena *a,
+	    struct sql_stored_names *s, uint32_t type, uint32_t *n);
 };
 
 /* regproc, regprocedure, regoper and regoperator.  The writer appends nothing

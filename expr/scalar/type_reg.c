@@ -181,6 +181,25 @@ find(
 	return NULL;
 }
 
+/* Collations and text search objects have notes of their own in stored SQL. */
+static struct err *
+find_literal(
+    struct arena *a, const struct ex_env *env, struct str text, struct val *out)
+{
+	uint32_t reg = out->type, id;
+
+	if (!env->names || !env->label_arg || reg == EX_REGCOLLATION ||
+	    is_text_search(reg))
+		return find(a, env, text, out);
+	if (env->names->recall(env->label_arg, reg, text, &id)) {
+		*out = val_int(reg, id);
+		return NULL;
+	}
+	TRY(find(a, env, text, out));
+	env->names->remember(env->label_arg, reg, text, (uint32_t)out->u.i);
+	return NULL;
+}
+
 static struct err *
 reg_in(struct arena *a, const struct ex_env *env, struct str text,
     int32_t typmod, struct val *out)
@@ -190,7 +209,7 @@ reg_in(struct arena *a, const struct ex_env *env, struct str text,
 	if (!is_operator(reg) && str_eq(text, STR("-")))
 		text = STR("0");
 	if (!is_number(text))
-		return find(a, env, text, out);
+		return find_literal(a, env, text, out);
 	TRY(ex_in(a, env, EX_OID, typmod, text, out));
 	out->type = reg;
 	return NULL;

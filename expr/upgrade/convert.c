@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
+#include "cluster/definition.h"
 #include "cluster/event_log.h"
 #include "cluster/templates.h"
 #include "expr/index.h"
@@ -160,6 +161,27 @@ rename_key(struct conversion *x, struct cl_object *o)
 	return true;
 }
 
+/* Only the binder can convert a definition. The mark is on its schema. */
+static bool
+mark_unbound(struct conversion *x, struct cl_object *o)
+{
+	const struct cl_object *subject = cl_definition_subject(x->catalog, o);
+	const struct cl_object *old =
+	    subject
+		? cl_ddl_find(x->ddl, CL_SCHEMA, cl_object_parent_id(subject))
+		: NULL;
+	struct cl_object schema;
+
+	if (!old || old->u.schema.unbound ||
+	    (!x->only && cl_find(x->catalog, CL_HOLD, old->id)) ||
+	    !cl_definitions(x->arena, o))
+		return false;
+	schema = *old;
+	schema.u.schema.unbound = true;
+	cl_ddl_replace(x->ddl, &schema);
+	return false;
+}
+
 /* A step runs when the cluster passes its level. It returns whether it has
  * changed its copy of the object, and leaves a converted object alone. */
 static const struct step {
@@ -185,6 +207,15 @@ static const struct step {
     /* 0.4.0 stopped after 1,000 tables. */
     {CL_FEATURE_CONVERSION, CL_TABLE, record_icu},
     {CL_FEATURE_CONVERSION, CL_TABLE, rename_key},
+    {CL_FEATURE_BOUND_DEFINITIONS, CL_TABLE, mark_unbound},
+    {CL_FEATURE_BOUND_DEFINITIONS, CL_VIEW, mark_unbound},
+    {CL_FEATURE_BOUND_DEFINITIONS, CL_TYPE, mark_unbound},
+    {CL_FEATURE_BOUND_DEFINITIONS, CL_INDEX, mark_unbound},
+    {CL_FEATURE_BOUND_DEFINITIONS, CL_STATISTICS, mark_unbound},
+    {CL_FEATURE_BOUND_DEFINITIONS, CL_ROUTINE, mark_unbound},
+    {CL_FEATURE_BOUND_DEFINITIONS, CL_TRIGGER, mark_unbound},
+    {CL_FEATURE_BOUND_DEFINITIONS, CL_POLICY, mark_unbound},
+    {CL_FEATURE_BOUND_DEFINITIONS, CL_PUBLICATION_TABLE, mark_unbound},
 };
 
 /* ---- running them ---- */

@@ -78,8 +78,8 @@ struct err *gw_table_query_run(
 
 /* ---- util_like.c ---- */
 
-struct err *gw_like_read(
-    struct gw_portal *p, const struct sql_like *clause, struct gw_like *out);
+struct err *gw_like_read(struct gw_portal *p, const struct sql_like *clause,
+    const char *name, struct gw_like *out);
 
 /* ---- util_table.c ---- */
 

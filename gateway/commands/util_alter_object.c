@@ -78,7 +78,8 @@ rename_relation(struct gw_portal *p, const struct sql_rename *r)
 		sequence.id = t.object->id;
 		return gw_ddl_alter_sequence(&p->stmt, p->arena, &sequence);
 	default:
-		return gw_ddl_rename(&p->stmt, p->arena, t.object, key.name);
+		return gw_ddl_rename_relation(
+		    &p->stmt, p->arena, &p->env, t.object, key.name);
 	}
 }
 

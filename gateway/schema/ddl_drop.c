@@ -1,5 +1,7 @@
 /* DROP: finds everything that depends on the named objects (depend.h), reports
  * it as PostgreSQL does, and removes it in the same catalog change. */
+#include "cluster/catalog_kind.h"
+#include "cluster/definition.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "gateway/schema/ddl_int.h"
@@ -33,6 +35,7 @@ struct dropping {
 	struct map *seen;        /* struct victim_key -> struct victim */
 	struct victim **victims; /* dependents before what they depend on */
 	uint32_t n, cap;
+	uint32_t reshaped; /* the caller converts the values of this type */
 };
 
 /* ---- what goes ---- */
@@ -82,7 +85,7 @@ find_dependents(const struct dropping *x, struct victim *v)
 	env.catalog = x->ch->catalog;
 	if (d->part == CL_SUB_WHOLE)
 		found = gw_dependents(x->ch->own, env.catalog, d->object);
-	else if (d->part == CL_SUB_COLUMN && d->object->kind == CL_TABLE)
+	else if (d->part == CL_SUB_COLUMN)
 		found = gw_column_users(x->ch->own, &env, d->object, d->index);
 	if (d->part == CL_SUB_WHOLE && d->object->kind == CL_TABLE &&
 	    !d->object->unnamed)
@@ -209,6 +212,10 @@ describe(const struct dropping *x, const struct gw_dependency *d)
 static const char *
 describe_cause(const struct dropping *x, const struct gw_dependency *d)
 {
+	if (d->on_column && d->on->kind == CL_TYPE)
+		return describe(x, &(struct gw_dependency){.object = d->on,
+				       .part = CL_SUB_COLUMN,
+				       .index = d->on_column - 1});
 	if (d->on_column)
 		return arena_printf(x->ch->own, "column %.*s of table %s",
 		    STR_FMT(cl_table_column_id(&d->on->u.table, d->on_column)
@@ -322,6 +329,7 @@ check_column(const struct dropping *x, const struct gw_dependency *d)
 	const struct cl_object *o = d->object;
 	struct gw_dependencies all =
 	    gw_dependents(x->ch->own, x->ch->catalog, o);
+	bool bound = cl_definitions_are_bound(x->ch->catalog, o);
 
 	if (o->kind == CL_TABLE &&
 	    cl_table_in_key(&o->u.table, o->u.table.columns[d->index].id))
@@ -330,8 +338,9 @@ check_column(const struct dropping *x, const struct gw_dependency *d)
 			"cannot drop %s because it is part of the primary key",
 			describe(x, d)),
 		    "Drop the table first.");
-	for (uint32_t i = 0; i < all.n; i++)
-		if (gw_stores_type(&all.items[i]) && !goes(x, &all.items[i]) &&
+	for (uint32_t i = 0; o->id != x->reshaped && i < all.n; i++)
+		if (gw_stores_type(&all.items[i], bound) &&
+		    !goes(x, &all.items[i]) &&
 		    !only_reads_fields(x->ch->catalog, &all.items[i]))
 			return ERR(x->ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 			    "cannot drop %s because %s uses its row type",
@@ -538,25 +547,36 @@ gw_drop_listed(struct gw_change *ch, const struct gw_drop *how,
 }
 
 struct err *
-gw_drop_column(struct gw_change *ch, struct cl_table *t, uint32_t column,
-    const struct gw_drop *how)
+gw_drop_field(struct gw_change *ch, const struct cl_object *o,
+    uint32_t position, const struct gw_drop *how)
 {
-	struct cl_object o = *cl_ddl_find(ch->ddl, CL_TABLE, t->id);
-	const struct gw_drop d = {.kind = CL_TABLE,
+	const struct gw_drop d = {.kind = o->kind,
 	    .env = how->env,
 	    .n = 1,
 	    .cascade = how->cascade,
 	    .notice = how->notice};
 	struct dropping x = {.ch = ch, .d = &d, .seen = map_new(ch->own)};
 
-	o.u.table = *t;
-	cl_ddl_replace(ch->ddl, &o);
-	gw_change_see(ch);
-	collect(&x, cl_find(ch->catalog, CL_TABLE, t->id), CL_SUB_COLUMN,
-	    (uint32_t)(cl_table_column_id(t, column) - t->columns));
+	if (o->kind == CL_TYPE || cl_definitions_are_bound(ch->catalog, o))
+		x.reshaped = o->id;
+	collect(&x, o, CL_SUB_COLUMN, position);
 	TRY(report(&x));
 	TRY(remove_all(&x));
 	gw_change_see(ch);
+	return NULL;
+}
+
+struct err *
+gw_drop_column(struct gw_change *ch, struct cl_table *t, uint32_t column,
+    const struct gw_drop *how)
+{
+	struct cl_object o = *cl_ddl_find(ch->ddl, CL_TABLE, t->id);
+
+	o.u.table = *t;
+	cl_ddl_replace(ch->ddl, &o);
+	gw_change_see(ch);
+	TRY(gw_drop_field(ch, cl_find(ch->catalog, CL_TABLE, t->id),
+	    (uint32_t)(cl_table_column_id(t, column) - t->columns), how));
 	*t = *cl_catalog_table(ch->catalog, o.id);
 	ch->nothing = false;
 	return NULL;

@@ -3,6 +3,7 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "cluster/catalog_text.h"
+#include "cluster/oid.h"
 #include "cluster/privilege.h"
 #include "cluster/roles.h"
 #include "gateway/schema/checks.h"
@@ -12,16 +13,16 @@
 #include "sql/bind/member_conflict.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
-#include "sql/define/column_expr.h"
-#include "sql/define/computed.h"
+#include "sql/define/definition.h"
 
 /* A change of one object: `apply` edits a copy of its newest definition. */
 struct edit {
 	struct gw_target target;
 	struct err *(*apply)(
 	    struct gw_change *ch, struct cl_object *o, const struct edit *e);
-	struct str text; /* a name or a comment */
-	uint32_t id;     /* a schema or a role */
+	struct str text;           /* a name or a comment */
+	uint32_t id;               /* a schema or a role */
+	const struct sql_env *env; /* to rename a table */
 };
 
 static struct err *
@@ -81,17 +82,65 @@ check_name(struct gw_change *ch, const struct cl_object *o, struct str name)
 }
 
 static struct err *
-rename_in_indexes(struct gw_change *ch, const struct cl_table *t, struct str to)
+rename_in_keys(struct gw_change *ch, const struct sql_env *env,
+    const struct cl_object *old, const struct cl_table *t)
 {
+	struct cl_object *o = cl_object_copy(ch->own, old);
+	bool changed;
+
+	TRY(sql_definitions_rename(ch->arena, env, o, t, &changed));
+	if (changed)
+		cl_ddl_replace(ch->ddl, o);
+	return NULL;
+}
+
+struct err *
+gw_change_names(
+    struct gw_change *ch, const struct sql_env *env, struct cl_table *t)
+{
+	const struct cl_catalog *c = ch->catalog;
+	struct cl_object *o =
+	    cl_object_copy(ch->own, cl_find(c, CL_TABLE, t->id));
+	struct cl_column *columns =
+	    arena_dup(ch->own, t->columns, t->n_columns * sizeof *columns);
+	const struct cl_statistics *def;
+	struct sql_env before = *env;
 	const struct cl_index *x;
 
-	for (size_t at = 0; (x = cl_index_each(ch->catalog, t->id, &at));) {
-		struct cl_object o = *cl_find(ch->catalog, CL_INDEX, x->id);
+	before.catalog = c;
+	for (size_t at = 0; (x = cl_index_each(c, t->id, &at));)
+		TRY(rename_in_keys(
+		    ch, &before, cl_find(c, CL_INDEX, x->id), t));
+	for (size_t at = 0;
+	     (def = cl_statistics_each(c, cl_table_oid(t), &at));)
+		TRY(rename_in_keys(
+		    ch, &before, cl_find(c, CL_STATISTICS, def->id), t));
+	TRY(sql_definitions_rename(ch->arena, &before, o, t, &(bool){false}));
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		columns[i].generated = o->u.table.columns[i].generated;
+	t->columns = columns;
+	t->checks = o->u.table.checks;
+	t->partitioning.key = o->u.table.partitioning.key;
+	return NULL;
+}
 
-		if (!sql_index_is_computed(x))
+struct err *
+gw_check_same_names(struct gw_change *ch, const struct cl_table *t)
+{
+	const struct cl_table *was =
+	    ch->stmt->catalog ? cl_catalog_table(ch->stmt->catalog, t->id)
+			      : NULL;
+
+	for (uint32_t i = 0; was && i < was->n_columns; i++) {
+		const struct cl_column *c =
+		    cl_table_column_id(t, was->columns[i].id);
+
+		if (!c || !sql_column_visible(c) ||
+		    str_eq(c->name, was->columns[i].name))
 			continue;
-		TRY(sql_computed_rename_table(ch->arena, t, to, &o.u.index));
-		cl_ddl_replace(ch->ddl, &o);
+		ch->stmt->stale = true;
+		return ERR(ch->arena, ERRCODE_SERIALIZATION_FAILURE,
+		    "the table was changed while the statement ran");
 	}
 	return NULL;
 }
@@ -104,21 +153,27 @@ apply_name(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 	if (taken && o->kind == CL_TABLE)
 		taken->hint = NULL;
 	TRY(taken);
-	if (o->kind == CL_TABLE) {
-		TRY(sql_checks_rename_table(ch->arena, &o->u.table, e->text));
-		TRY(rename_in_indexes(ch, &o->u.table, e->text));
-	}
 	CL_FIELD(struct str, o, name_at) = e->text;
-	return NULL;
+	return o->kind == CL_TABLE ? gw_change_names(ch, e->env, &o->u.table)
+				   : NULL;
+}
+
+struct err *
+gw_ddl_rename_relation(struct gw_stmt *s, struct arena *a,
+    const struct sql_env *env, const struct cl_object *o, struct str name)
+{
+	struct edit e = {
+	    .target.object = o, .apply = apply_name, .text = name, .env = env};
+
+	return gw_change_run(s, a, decide, &e);
 }
 
 struct err *
 gw_ddl_rename(struct gw_stmt *s, struct arena *a, const struct cl_object *o,
     struct str name)
 {
-	struct edit e = {.target.object = o, .apply = apply_name, .text = name};
-
-	return gw_change_run(s, a, decide, &e);
+	ASSERT(o->kind != CL_TABLE);
+	return gw_ddl_rename_relation(s, a, NULL, o, name);
 }
 
 /* ---- SET SCHEMA ---- */

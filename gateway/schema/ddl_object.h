@@ -22,10 +22,22 @@ struct gw_target {
 	enum cl_derived_type derived;
 };
 
-/* Renames any object but an index, sequence or routine.  42P07, 42710, 42P06
- * or 42P04 if the name is taken. */
+/* Renames any object but a table, index, sequence or routine.  42P07, 42710,
+ * 42P06 or 42P04 if the name is taken. */
 struct err *gw_ddl_rename(struct gw_stmt *s, struct arena *a,
     const struct cl_object *o, struct str name);
+/* The same for what may be a table, whose expressions are bound in `env`. */
+struct sql_env;
+struct err *gw_ddl_rename_relation(struct gw_stmt *s, struct arena *a,
+    const struct sql_env *env, const struct cl_object *o, struct str name);
+/* `t` is a table of ch->catalog with new names for itself or its columns. Gives
+ * them to its own expressions, its indexes and its statistics objects. */
+struct gw_change;
+struct err *gw_change_names(
+    struct gw_change *ch, const struct sql_env *env, struct cl_table *t);
+/* Restarts a statement that has bound an expression over `t`, if another
+ * transaction has renamed a column since. */
+struct err *gw_check_same_names(struct gw_change *ch, const struct cl_table *t);
 /* Moves a table with its indexes and sequences, or a view, sequence or type.
  * 42P07 or 42710 if a name is taken in the schema. */
 struct err *gw_ddl_set_schema(struct gw_stmt *s, struct arena *a,
@@ -34,7 +46,6 @@ struct err *gw_ddl_set_schema(struct gw_stmt *s, struct arena *a,
 struct err *gw_ddl_set_owner(struct gw_stmt *s, struct arena *a,
     const struct cl_object *o, uint32_t role);
 /* The same as a step of a larger change. */
-struct gw_change;
 struct err *gw_change_owner(
     struct gw_change *ch, const struct cl_object *o, uint32_t role);
 /* An empty text removes the comment. */

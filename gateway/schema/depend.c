@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "cluster/catalog_kind.h"
+#include "cluster/definition.h"
 #include "cluster/oid.h"
 #include "expr/extension/extension.h"
 #include "sql/bind/stored.h"
@@ -38,6 +39,10 @@ gw_need_target(const struct cl_catalog *c, const struct cl_need *need)
 			ex_extension_of_type(*need->number))));
 	if (need->kind == CL_TYPE)
 		return sql_type_object(c, *need->number);
+	if (need->reference && need->reference->kind == CL_CONSTANT)
+		return need->flags & CL_NEED_OID
+			   ? cl_relation_by_oid(c, *need->number)
+			   : cl_find(c, need->kind, *need->number);
 	if (need->reference && need->kind != CL_ROUTINE)
 		return sql_stored_relation(c, need->reference);
 	if (!(need->flags & CL_NEED_OID))
@@ -72,6 +77,7 @@ resolve(void *arg, const struct cl_need *need)
 	    .on = gw_need_target(x->catalog, need),
 	    .type = need->kind == CL_TYPE ? *need->number : 0,
 	    .on_column = need->column,
+	    .in_sql = need->reference != NULL,
 	    .owned = need->flags & CL_NEED_OWNED};
 	bool column = need->part == CL_SUB_COLUMN;
 
@@ -125,7 +131,9 @@ by_report_order(const void *left, const void *right)
 					     : compare(y->index, x->index);
 	if (!r)
 		r = compare(x->on_column, y->on_column);
-	return r ? r : compare(x->type, y->type);
+	if (!r)
+		r = compare(x->type, y->type);
+	return r ? r : compare(x->in_sql, y->in_sql);
 }
 
 struct gw_dependencies

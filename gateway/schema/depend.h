@@ -14,15 +14,23 @@ struct gw_dependency {
 	uint32_t type; /* if not 0: it needs `on` as the type with this OID */
 	uint32_t on_column; /* if not 0: it needs the column with this id */
 	bool owned;         /* it goes with `on` even without CASCADE */
+	bool in_sql;        /* a stored definition refers to `on` */
 };
 
-/* Whether the dependent object rests on the fields that `on` has as a type. A
- * routine takes its types as they are when it is called. */
+/* Whether the dependent object has values or SQL that need the fields of `on`
+ * as they are. `bound` is cl_definitions_are_bound: definitions then follow a
+ * type, except the trees of indexes. A routine always takes its types as they
+ * are when it is called. */
 static inline bool
-gw_stores_type(const struct gw_dependency *d)
+gw_stores_type(const struct gw_dependency *d, bool bound)
 {
-	return d->type && d->object->kind != CL_ROUTINE &&
-	       d->object->kind != CL_OPERATOR && d->object->kind != CL_CAST;
+	enum cl_kind kind = d->object->kind;
+
+	if (bound && (d->in_sql || kind == CL_VIEW) && kind != CL_INDEX &&
+	    kind != CL_STATISTICS)
+		return false;
+	return d->type && kind != CL_ROUTINE && kind != CL_OPERATOR &&
+	       kind != CL_CAST;
 }
 
 struct gw_dependencies {
@@ -56,17 +64,18 @@ bool gw_depend_follow(struct gw_depend_walk *w, const struct cl_object *o);
 /* Sorts by kind and id, removes duplicates, and returns how many are left. */
 uint32_t gw_sort_objects(const struct cl_object **objects, uint32_t n);
 
-/* What depends on the column at `position` of a table: its indexes, checks,
- * sequences and foreign keys, which are `owned`, and the views, generated
- * columns and foreign keys that refer to it.  env->catalog is the
+/* What depends on the column at `position` of a table or type: its indexes,
+ * checks, sequences and foreign keys, which are `owned`, and the views,
+ * generated columns and foreign keys that refer to it.  env->catalog is the
  * table's snapshot. */
 struct sql_env;
 struct gw_dependencies gw_column_users(struct arena *a,
     const struct sql_env *env, const struct cl_object *table,
     uint32_t position);
-/* Whether the stored SQL of `o` reads a column of a table; both are ids. */
+/* Whether a definition of `o` uses the column or field at `position` of `of`.
+ */
 bool gw_reads_column(struct arena *a, const struct sql_env *env,
-    const struct cl_object *o, uint32_t table, uint32_t column);
+    const struct cl_object *o, const struct cl_object *of, uint32_t position);
 /* Sets *out for a view or materialized view; false for any other object. */
 bool gw_as_view(
     struct arena *a, const struct cl_object *o, struct cl_view *out);

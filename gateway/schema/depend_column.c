@@ -4,11 +4,11 @@
 #include "sql/bind/stored.h"
 
 #include "base/map.h"
+#include "cluster/catalog_kind.h"
 #include "sql/bind/column_use.h"
 #include "sql/bind/view.h"
-#include "sql/define/column_expr.h"
+#include "sql/define/definition.h"
 #include "sql/print/print.h"
-#include "sql/rewrite/policy.h"
 
 struct search {
 	struct arena *arena;
@@ -46,18 +46,13 @@ gw_as_view(struct arena *a, const struct cl_object *o, struct cl_view *out)
 
 bool
 gw_reads_column(struct arena *a, const struct sql_env *env,
-    const struct cl_object *o, uint32_t table, uint32_t column)
+    const struct cl_object *o, const struct cl_object *of, uint32_t position)
 {
-	struct cl_view v;
+	const struct cl_definition *d = cl_definitions(a, o);
 
-	if (o->kind == CL_POLICY)
-		return sql_policy_reads_column(
-		    a, env, &o->u.policy, table, column);
-	if (o->kind == CL_ROUTINE)
-		return sql_body_reads_column(
-		    a, env, &o->u.routine, table, column);
-	return gw_as_view(a, o, &v) &&
-	       sql_view_reads_column(a, env, &v, table, column);
+	while (d && !sql_definition_uses(a, env, d, of)[position])
+		d = d->next;
+	return d != NULL;
 }
 
 uint32_t
@@ -75,19 +70,24 @@ gw_grouping_keys(struct arena *a, const struct sql_env *env,
 	return n;
 }
 
+/* A generation expression takes its column with it. A table's own partition
+ * key is left to the caller. */
 static void
-add_own_parts(struct search *x)
+add_definitions(struct search *x, const struct cl_object *o)
 {
-	const struct cl_table *t = &x->table->u.table;
+	bool own = o == x->table;
 
-	for (uint32_t i = 0; i < t->n_checks; i++)
-		if (sql_check_reads_column(
-			x->arena, &x->env, t, &t->checks[i], x->position))
-			add(x, x->table, CL_SUB_CHECK, i, true);
-	for (uint32_t i = 0; i < t->n_columns; i++)
-		if (sql_generated_reads(
-			x->arena, &t->columns[i], t->columns[x->position].name))
-			add(x, x->table, CL_SUB_COLUMN, i, false);
+	for (const struct cl_definition *d = cl_definitions(x->arena, o); d;
+	     d = d->next) {
+		bool generated =
+		    d->part == CL_SUB_DEFAULT && d->kind == CL_DEF_ROW;
+
+		if ((!own || d->part != CL_SUB_WHOLE) &&
+		    sql_definition_uses(
+			x->arena, &x->env, d, x->table)[x->position])
+			add(x, o, generated ? CL_SUB_COLUMN : d->part, d->index,
+			    own && d->part == CL_SUB_CHECK);
+	}
 }
 
 /* An exclusion constraint is dropped silently only with a column that it lists,
@@ -116,11 +116,10 @@ gw_column_users(struct arena *a, const struct sql_env *env,
 	    .env = *env,
 	    .table = table,
 	    .position = position,
-	    .id = table->u.table.columns[position].id};
+	    .id = cl_object_columns(table, &(uint32_t){0})[position].id};
 	struct gw_dependencies all = gw_dependents(a, env->catalog, table);
 	struct map *bound = map_new(a);
 
-	x.env.role = 0;
 	for (uint32_t i = 0; i < all.n; i++) {
 		const struct cl_object *o = all.items[i].object;
 		/* DROP reports the partitioned table's trigger in its place. */
@@ -131,11 +130,13 @@ gw_column_users(struct arena *a, const struct sql_env *env,
 			add(&x, o, CL_SUB_WHOLE, 0,
 			    clone || (all.items[i].owned &&
 					 !needs_cascade(o, x.id)));
-		else if (!map_get(bound, MAP_KEY(&o->id)) &&
-			 gw_reads_column(a, &x.env, o, table->id, x.id))
-			add(&x, o, CL_SUB_WHOLE, 0, false);
+		if ((!all.items[i].in_sql && o->kind != CL_ROUTINE &&
+			o->kind != CL_VIEW) ||
+		    map_get(bound, MAP_KEY(&o->id)))
+			continue;
 		map_put(bound, MAP_KEY(&o->id), bound);
+		add_definitions(&x, o);
 	}
-	add_own_parts(&x);
+	add_definitions(&x, table);
 	return x.found;
 }

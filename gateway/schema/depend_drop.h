@@ -10,6 +10,11 @@
  * Of `how`, only env, cascade and notice are used. */
 struct err *gw_drop_column(struct gw_change *ch, struct cl_table *t,
     uint32_t column, const struct gw_drop *how);
+/* The same for a table or composite type of ch->catalog. After either, the
+ * caller converts the stored values of the type (gw_reshape_plan); for a table,
+ * only if cl_definitions_are_bound. */
+struct err *gw_drop_field(struct gw_change *ch, const struct cl_object *o,
+    uint32_t position, const struct gw_drop *how);
 /* Drops how->n objects of the change's snapshot. Of the rest of `how`, only
  * env, cascade and notice are used. */
 struct err *gw_drop_listed(struct gw_change *ch, const struct gw_drop *how,

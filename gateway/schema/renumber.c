@@ -1,6 +1,7 @@
 #include "gateway/schema/renumber.h"
 
 #include "cluster/catalog_link.h"
+#include "cluster/definition.h"
 #include "cluster/oid.h"
 #include "gateway/schema/depend.h"
 
@@ -158,19 +159,6 @@ follow_need(void *arg, const struct cl_need *need)
 		follow_id(arg, need->number);
 }
 
-/* Makes `o` independent of the snapshot that it points into. */
-static void
-make_private(struct arena *a, struct cl_object *o)
-{
-	struct buf b;
-	struct err *e;
-
-	buf_init(&b, a);
-	cl_object_encode(&b, o);
-	e = cl_object_decode(a, o->kind, o->id, buf_view(&b), o);
-	ASSERT(!e);
-}
-
 /* An index that was rebuilt on the same table keeps its name and its roles, and
  * takes from the copy all that describes the entries. */
 static struct cl_object
@@ -215,7 +203,7 @@ update(struct gw_renumbering *m, const struct cl_object *old)
 		put_index(m, old);
 	if (o.kind == CL_INDEX || (o.kind == CL_TABLE && o.unnamed))
 		return;
-	make_private(m->ch->own, &o);
+	o = *cl_object_copy(m->ch->own, &o);
 	/* Without a prepared successor, the table continues without rows. */
 	if (o.kind == CL_TABLE && m->changed &&
 	    !cl_find(m->ch->catalog, CL_TABLE, gw_renumbered(m, o.id)))

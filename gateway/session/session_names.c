@@ -13,6 +13,8 @@
 #include "gateway/system/relation.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/operator.h"
+#include "sql/bind/stored.h"
+#include "sql/bind/stored_fields.h"
 #include "sql/routine/signature.h"
 
 /* Whether the text, put between parentheses, cannot close them. */
@@ -292,4 +294,5 @@ operators(void *arg, struct arena *a, const char *schema, const char *name,
 
 const struct ex_names gw_session_names = {split, find, name_of, gw_dump_type,
     in_schemas, gw_session_notice, routine_or_operator_name, operators,
-    &gw_text_objects, gw_lag_between, gw_lag_between_copies};
+    &gw_text_objects, gw_lag_between, gw_lag_between_copies, sql_stored_recall,
+    sql_stored_remember, sql_written_fields};

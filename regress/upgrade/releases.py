@@ -13,6 +13,7 @@ from pathlib import Path
 
 from claims import equal, wait_for
 from conversion import upgrade_and_convert
+from definitions import convert_definitions
 from lib import Cluster
 from replication_lib import Database
 from restored import Restored
@@ -206,6 +207,13 @@ def a_rolling_upgrade_from_level_n_loses_nothing(old):
         check_upgraded(old, cluster)
 
 
+def stored_definitions_of_level_n_are_converted(old):
+    with release_of(old.level):
+        cluster = Cluster(2, 1, groups=1)
+    with cluster, tempfile.TemporaryDirectory() as folder:
+        convert_definitions(cluster, folder)
+
+
 def tables_of_level_n_are_converted_and_split_under_load(old):
     with release_of(old.level):
         cluster = Cluster(4, 2, groups=4)
@@ -293,4 +301,6 @@ def tests(old):
         add(a_cluster_that_an_index_build_keeps_crashing_starts_after_the_upgrade)
     if FULL and old.level == 9:
         add(tables_of_level_n_are_converted_and_split_under_load)
+    if FULL and old.level == 10:
+        add(stored_definitions_of_level_n_are_converted)
     return found

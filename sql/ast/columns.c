@@ -40,45 +40,6 @@ column_name(const struct sql_expr *e)
 }
 
 const struct sql_expr *
-sql_expr_rename_column(
-    struct arena *a, const struct sql_expr *e, const char *from, const char *to)
-{
-	struct pending p = {0};
-	const struct sql_expr *root = push(a, &p, e);
-	struct sql_expr *node;
-
-	while ((node = visit(a, &p))) {
-		const char *name = column_name(node);
-
-		if (!name)
-			continue;
-		node->u.column.parts = NEW(a, const char *);
-		node->u.column.parts[0] =
-		    from && strcmp(name, from) == 0 ? to : name;
-		node->u.column.n = 1;
-	}
-	return root;
-}
-
-const struct sql_expr *
-sql_expr_rename_table(
-    struct arena *a, const struct sql_expr *e, const char *from, const char *to)
-{
-	struct pending p = {0};
-	const struct sql_expr *root =
-	    push(a, &p, sql_expr_rename_column(a, e, from, to));
-	struct sql_expr *node;
-
-	while ((node = visit(a, &p))) {
-		if (node->kind != SQL_E_COLUMN || !node->u.column.star)
-			continue;
-		node->u.column.parts = arena_dup(a, &to, sizeof to);
-		node->u.column.n = 1;
-	}
-	return root;
-}
-
-const struct sql_expr *
 sql_expr_find_column(
     struct arena *a, const struct sql_expr *e, const char *name)
 {

@@ -2,7 +2,7 @@
 #include "expr/record/record.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/column_use.h"
-#include "sql/bind/stored.h"
+#include "sql/bind/stored_fields.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/value.h"
 #include "sql/routine/domains.h"
@@ -74,14 +74,9 @@ need_shape(
 	bool direct = is_constructor(e);
 	uint32_t left;
 
-	*out = sql_shape_of(b, e);
+	*out = sql_seen_shape(b, e);
 	if (*out) {
-		struct ex_shape seen = {
-		    sql_stored_n_fields(b->env, e->type, (*out)->n),
-		    (*out)->fields, (*out)->collations};
-
-		*out = arena_dup(b->arena, &seen, sizeof seen);
-		left = EXPANDED_NODES_MAX / (seen.n + 1);
+		left = EXPANDED_NODES_MAX / ((*out)->n + 1);
 		if (direct || !sql_expr_any(e, spend, &left))
 			return NULL;
 		return ERR(b->arena, ERRCODE_STATEMENT_TOO_COMPLEX,
@@ -142,18 +137,28 @@ struct err *
 sql_coerce_row(struct sql_bind *b, struct expr *e, uint32_t type,
     enum ex_coercion how, struct expr **out)
 {
-	struct expr **fields = NEW_N(b->arena, struct expr *, e->n_args + 1);
 	int position = e->position;
 	struct ex_user_type t;
+	struct expr **fields;
+	const bool *dropped;
+	uint32_t written;
 
 	TRY(ex_user_type_get(b->arena, type, &t));
-	if (e->n_args != t.shape.n)
+	fields = NEW_N(b->arena, struct expr *, t.shape.n + 1);
+	written = t.shape.n;
+	dropped = sql_written_fields(b->arena, b->env->stored, type, &written);
+	if (e->n_args != written)
 		return err_detail(cannot_cast(b, &t, position),
 		    "Input has too %s columns.",
-		    e->n_args < t.shape.n ? "few" : "many");
-	for (uint32_t i = 0; i < e->n_args; i++) {
+		    e->n_args < written ? "few" : "many");
+	for (uint32_t i = 0, k = 0; i < written && k < t.shape.n; i++)
+		if (!dropped || !dropped[i])
+			fields[k++] = e->args[i];
+	for (uint32_t i = 0; i < t.shape.n; i++) {
 		const struct ex_field *f = &t.shape.fields[i];
-		struct expr *x = e->args[i];
+		struct expr *x = fields[i]
+				     ? fields[i]
+				     : ex_const(b->arena, val_null(f->type));
 
 		if (x->type != EX_UNKNOWN &&
 		    !sql_can_cast(b->env, x->type, f->type, how))
@@ -189,17 +194,19 @@ sql_field_at(struct sql_bind *b, struct expr *e, const struct ex_shape *shape,
     uint32_t i)
 {
 	struct expr *args[2] = {e, ex_const(b->arena, val_int(EX_INT4, i))};
+	const struct cl_column *declared;
 	struct expr *field;
 
+	sql_note_field(b->env, e->type, i, SQL_USE_FIELD);
 	if (is_constructor(e))
 		return e->args[i];
-	sql_note_field(b->env, e->type, shape->fields[i].name);
+	declared = sql_field_column(b->env->catalog, e->type, i);
 	field = sql_call_of(
 	    b, EX_FN_FIELD, shape->fields[i].type, args, 2, e->position);
 	field->typmod = shape->fields[i].typmod;
 	field->domain = sql_field_domain(b, e->type, i);
 	field->collation =
-	    sql_declared_collation(b, e->type, shape->fields[i].name);
+	    (struct ex_collation){.id = declared ? declared->collation : 0};
 	if (e->type == EX_RECORD && shape->collations)
 		field->collation.id = shape->collations[i];
 	return field;
@@ -209,12 +216,11 @@ struct err *
 sql_field_named(struct sql_bind *b, struct expr *e, const char *name,
     int position, struct expr **out)
 {
-	const struct ex_shape *shape = sql_shape_of(b, e);
+	const struct ex_shape *shape = sql_seen_shape(b, e);
 
 	*out = NULL;
 	for (uint32_t i = 0; shape && i < shape->n; i++) {
-		if (strcmp(shape->fields[i].name, name) != 0 ||
-		    i >= sql_stored_n_fields(b->env, e->type, shape->n))
+		if (strcmp(shape->fields[i].name, name) != 0)
 			continue;
 		if (*out)
 			return err_at(

@@ -4,8 +4,8 @@
 #include "cluster/catalog_kind.h"
 #include "expr/array/array.h"
 #include "expr/numeric/currency.h"
-#include "sql/ast/columns.h"
 #include "sql/bind/bind_int.h"
+#include "sql/bind/canonical.h"
 #include "sql/bind/literal.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_cast.h"
@@ -102,12 +102,12 @@ sql_check_define(struct arena *a, const struct sql_env *env,
 
 	*column = STR_NONE;
 	TRY(sql_check_self_contained(a, e, "check constraint"));
+	e = sql_canonical(a, env, t, e, false);
 	TRY(bind_condition(a, recording, t, e, &bound));
 	if (!sql_expr_any(bound, note_column_ev, &position) &&
 	    position < t->n_columns)
 		*column = t->columns[position].name;
-	*out = sql_recorded(recording,
-	    str_c(sql_deparse(a, sql_expr_rename_column(a, e, NULL, NULL))));
+	*out = sql_recorded(recording, str_c(sql_deparse(a, e)));
 	return NULL;
 }
 
@@ -164,9 +164,9 @@ sql_default_define(struct arena *a, const struct sql_env *env,
 	struct sql_bind b = {.arena = a,
 	    .env = sql_recording_env(a, env),
 	    .literals = map_new(a)};
-	struct cl_reference *types;
 	struct expr *bound;
 
+	b.env->stored->bare = true;
 	TRY(sql_check_self_contained(a, e, "DEFAULT expression"));
 	TRY(sql_pin_sequences(a, env, e, sequences));
 	TRY(bind_value(&b, sequences->expr, &bound));
@@ -184,32 +184,9 @@ sql_default_define(struct arena *a, const struct sql_env *env,
 	    &b, bound, column->type, column->typmod, EX_ASSIGNMENT, &bound));
 	sql_literals_normalize(&b, sequences->expr);
 	column->default_sql = str_c(sql_deparse(a, sequences->expr));
-	types = NEW_N(a, struct cl_reference, b.env->stored->n + 1);
-	column->default_types = types;
-	column->n_default_types = 0;
-	for (uint32_t i = 0; i < b.env->stored->n; i++)
-		if (!cl_kinds[b.env->stored->references[i].kind].is_relation)
-			types[column->n_default_types++] =
-			    b.env->stored->references[i];
+	column->default_types = b.env->stored->references;
+	column->n_default_types = b.env->stored->n;
 	return NULL;
-}
-
-/* Names in regclass literals are left to the session, as they always were. */
-static const struct sql_env *
-default_env(struct sql_bind *b, const struct cl_column *column)
-{
-	const struct cl_stored_sql stored = {
-	    .n_references = column->n_default_types,
-	    .references = column->default_types};
-	struct sql_env *env;
-	struct ex_env *ex;
-
-	env = sql_stored_env(b->arena, b->env, &stored);
-	ex = arena_dup(b->arena, env->ex, sizeof *ex);
-	ex->relation_id = b->env->ex->relation_id;
-	ex->relation_arg = b->env->ex->relation_arg;
-	env->ex = ex;
-	return env;
 }
 
 /* Whether the default is a bare literal or row that the session would read with
@@ -242,7 +219,9 @@ sql_default_bind(
 	if (!column->default_sql.len)
 		return NULL;
 	TRY(sql_stored_expr(b->arena, column->default_sql, &tree));
-	b->env = default_env(b, column);
+	b->env = sql_stored_env(b->arena, env,
+	    &(struct cl_stored_sql){.n_references = column->n_default_types,
+		.references = column->default_types});
 	e = bind_value(b, tree, out);
 	if (!e && (is_unread(column, *out) || sql_user_cast(env, (*out)->type,
 						  column->type, EX_ASSIGNMENT)))

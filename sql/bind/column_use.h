@@ -1,11 +1,14 @@
-/* Which columns stored SQL reads.  The catalog does not record this; the
- * functions bind the text again.  Text that no longer binds, or that cannot be
- * bound because env->ex is NULL, counts as reading every column that it may. */
+/* Collects the columns and fields that stored SQL reads while it is bound. */
 #ifndef SQL_BIND_COLUMN_USE_H
 #define SQL_BIND_COLUMN_USE_H
 
 #include "sql/sql.h"
 
+#define SQL_USE_ANY   1u
+#define SQL_USE_NAMED 2u /* it is in sql_column_uses.named */
+#define SQL_USE_FIELD 4u /* as the field of a value */
+
+struct sql_bind;
 struct sql_item_col;
 struct sql_rel;
 
@@ -20,8 +23,8 @@ struct sql_column_uses {
 	 * PostgreSQL's catalogs list only these. */
 	struct sql_column_use *named;
 	uint32_t n_named, cap;
-	/* Also the table columns in a whole-row value or under a column alias.
-	 */
+	/* The SQL_USE_* bits of each column. A whole row of a named type uses
+	 * none. */
 	struct map *all;
 };
 
@@ -31,23 +34,16 @@ struct sql_column_uses *sql_collect_columns(
     struct arena *a, const struct sql_env *env);
 void sql_note_named_column(
     const struct sql_env *env, const struct sql_item_col *c);
-/* Notes the column behind a field, if the type is the row type of a table. */
-void sql_note_field(const struct sql_env *env, uint32_t type, const char *name);
+/* Notes the field at a position, if the type has a name. */
+void sql_note_field(
+    const struct sql_env *env, uint32_t type, uint32_t position, uint8_t how);
 /* Notes the table column behind a column of a table or function in FROM. */
 void sql_note_rel_column(
     const struct sql_env *env, const struct sql_rel *r, uint32_t col);
-bool sql_uses_column(
+uint8_t sql_column_use(
     const struct sql_column_uses *uses, uint32_t table, uint32_t column);
 
-/* Binds the view's query in `a` and collects its columns. */
-struct err *sql_view_column_uses(struct arena *a, const struct sql_env *env,
-    const struct cl_view *v, struct sql_column_uses **out);
-/* Whether the view's own query, not that of a view below it, reads the column
- * with this id. */
-bool sql_view_reads_column(struct arena *a, const struct sql_env *env,
-    const struct cl_view *v, uint32_t table, uint32_t column);
-/* Whether a check of `t` reads the column at this position. */
-bool sql_check_reads_column(struct arena *a, const struct sql_env *env,
-    const struct cl_table *t, const struct cl_check *check, uint32_t position);
+/* Binds the text of a view in b->env, only for the notes that this takes. */
+struct err *sql_view_text_bind(struct sql_bind *b, struct str text);
 
 #endif

@@ -6,6 +6,7 @@
 #include "sql/bind/large_object.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/stored_fields.h"
 #include "sql/bind/view.h"
 #include "sql/partition/tree.h"
 #include "sql/rewrite/policy.h"
@@ -282,8 +283,17 @@ bind_table(struct sql_bind *b, const struct sql_from *f, struct sql_rel **out)
 
 /* FROM t AS a (x, y). */
 static struct err *
-apply_alias(struct sql_bind *b, struct sql_rel *r, const struct sql_alias *al)
+apply_alias(
+    struct sql_bind *b, struct sql_rel *r, const struct sql_alias *written)
 {
+	const struct sql_alias left = sql_remaining_alias(b, r, *written),
+			       *al = &left;
+	/* Earlier releases would shift the aliases if a column were dropped. */
+	const bool depends = al->n_columns && b->env->stored &&
+			     b->env->stored->uses &&
+			     cl_catalog_cluster(b->env->catalog)->level <
+				 CL_FEATURE_BOUND_DEFINITIONS;
+
 	if (al->name)
 		r->name = al->name;
 	if (al->n_columns > r->n_cols)
@@ -291,10 +301,10 @@ apply_alias(struct sql_bind *b, struct sql_rel *r, const struct sql_alias *al)
 		    "table \"%s\" has %u columns available but %u columns "
 		    "specified",
 		    r->name, r->n_cols, al->n_columns);
-	/* Aliases go by position, so dropping a column would shift them. */
 	for (uint32_t i = 0; i < al->n_columns; i++) {
 		r->cols[i].name = al->columns[i];
-		sql_note_rel_column(b->env, r, i);
+		if (depends)
+			sql_note_rel_column(b->env, r, i);
 	}
 	return NULL;
 }
@@ -308,6 +318,8 @@ sql_bind_from_item(struct sql_bind *b, struct sql_scope *s,
 	switch (f->kind) {
 	case SQL_FROM_TABLE:
 		TRY(bind_table(b, f, &r));
+		r->schema =
+		    sql_stored_schema(b->env, &f->u.table.name, r->schema);
 		TRY(sql_secure_rel(b, s->query, r));
 		break;
 	case SQL_FROM_SUBQUERY:

@@ -5,7 +5,7 @@
 #include "sql/bind/bind_xml.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/compatibility.h"
-#include "sql/bind/stored.h"
+#include "sql/bind/stored_fields.h"
 #include "sql/routine/domains.h"
 #include "sql/routine/inline_set.h"
 #include "sql/routine/resolve.h"
@@ -63,15 +63,7 @@ find_shape(struct sql_bind *b, const struct sql_field_defs *defs,
 
 	/* The call has the columns with their polymorphic types resolved. */
 	c->shape = own ? (e->shape ? e->shape : &e->u.func->columns)
-		   : ex_type_is_record(e->type) ? sql_shape_of(b, e)
-						: NULL;
-	if (c->shape && e->type != EX_RECORD) {
-		struct ex_shape seen = {
-		    sql_stored_n_fields(b->env, e->type, c->shape->n),
-		    c->shape->fields, NULL};
-
-		c->shape = arena_dup(b->arena, &seen, sizeof seen);
-	}
+		       : sql_seen_shape(b, e);
 	if (!defs->n && e->type == EX_RECORD && !c->shape)
 		return syntax_error(b,
 		    "a column definition list is required for functions "
@@ -201,9 +193,12 @@ add_columns(struct sql_bind *b, struct sql_rel *r, uint32_t *cap,
 		const struct ex_field *field = &c->shape->fields[i];
 		uint32_t domain =
 		    sql_xml_column_domain(e, i) | sql_json_column_domain(e, i);
+		const struct cl_column *declared =
+		    sql_field_column(b->env->catalog, e->type, i);
 		struct ex_collation collation =
 		    domain ? sql_declared_collation(b, domain, NULL)
-			   : sql_declared_collation(b, e->type, field->name);
+			   : (struct ex_collation){
+				 .id = declared ? declared->collation : 0};
 
 		if (defs.n && defs.items[i].collation)
 			(void)sql_check_collation(b->arena, b->env,
@@ -217,6 +212,24 @@ add_columns(struct sql_bind *b, struct sql_rel *r, uint32_t *cap,
 			    domain ? domain : sql_field_domain(b, e->type, i),
 			.collation = collation});
 	}
+}
+
+/* Stored SQL cannot name the fields that the type has gained since, but they
+ * are part of the whole row. */
+static void
+add_later_fields(struct sql_bind *b, struct sql_rel *r, uint32_t *cap)
+{
+	const struct ex_shape *seen = r->calls[0].shape;
+	const struct ex_shape *now = sql_shape_of(b, r->calls[0].call);
+
+	if (!now || now->n <= seen->n)
+		return;
+	r->calls[0].shape = now;
+	r->n_cols = 0;
+	add_columns(b, r, cap, r->calls, (struct sql_field_defs){0}, NULL);
+	r->n_later = now->n - seen->n;
+	for (uint32_t i = 0; i < seen->n; i++)
+		r->cols[i].name = seen->fields[i].name;
 }
 
 struct err *
@@ -258,6 +271,8 @@ sql_bind_from_function(struct sql_bind *b, struct sql_scope *s,
 	if (r->calls[0].shape && r->calls[0].call->type != EX_RECORD &&
 	    !sql_written_for(b->arena, b->env, SQL_RELEASE_9))
 		r->result_type = r->calls[0].call->type;
+	if (r->result_type && b->env->stored)
+		add_later_fields(b, r, &cap);
 	sql_inline_set(b, s, r);
 	return NULL;
 }

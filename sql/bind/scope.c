@@ -7,6 +7,7 @@
 #include "sql/bind/privilege.h"
 #include "sql/bind/routine.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/stored_fields.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/trace.h"
 #include "sql/partition/tree.h"
@@ -270,6 +271,8 @@ find_item(struct sql_ectx *c, const char *schema, const char *name,
 
 	TRY(search_item(c, schema, name, position, f));
 	if (!f->item && schema && stored && !stored->recording)
+		TRY(search_item(c, "", name, position, f));
+	if (!f->item && schema && stored && !stored->recording)
 		TRY(search_item(c, NULL, name, position, f));
 	return check_lateral(c->b->arena, f, position);
 }
@@ -371,6 +374,23 @@ row_type_of(struct sql_bind *b, const struct sql_item *it, uint32_t n)
 	return EX_RECORD;
 }
 
+/* A row of a named type follows that type, and so depends on no column. */
+static struct expr *
+row_field(struct sql_bind *b, const struct found *f, uint32_t i, bool named,
+    int position)
+{
+	struct sql_stored_names *s = named ? b->env->stored : NULL;
+	struct sql_column_uses *uses = s ? s->uses : NULL;
+	struct expr *e;
+
+	if (uses)
+		s->uses = NULL;
+	e = sql_item_expr(b, f->scope->query, &f->item->cols[i], position);
+	if (uses)
+		s->uses = uses;
+	return e;
+}
+
 static struct err *
 whole_row(
     struct sql_ectx *c, const struct found *f, int position, struct expr **out)
@@ -382,16 +402,20 @@ whole_row(
 	struct expr **fields = NEW_N(b->arena, struct expr *, n + 1);
 	const char **names = NEW_N(b->arena, const char *, n + 1);
 	struct expr **args = NEW_N(b->arena, struct expr *, 2), *row;
+	uint32_t type = row_type_of(b, it, n);
 
 	sql_trace_column(b, position, q, it, NULL);
 	for (uint32_t i = 0; i < n; i++) {
-		fields[i] = sql_item_expr(b, q, &it->cols[i], position);
+		fields[i] = row_field(b, f, i, type != EX_RECORD, position);
 		names[i] = it->cols[i].name;
 	}
 	if (is_scalar_function(it->rel))
 		return bring_in(c, f->scope, fields[0], out);
-	TRY(sql_make_record(
-	    b, row_type_of(b, it, n), fields, names, n, position, &row));
+	TRY(sql_make_record(b, type, fields, names, n, position, &row));
+	/* Another text that gets this value has its own names for the fields.
+	 */
+	if (sql_sees_names(b, type, row->shape))
+		row->shape = NULL;
 	if (it->nullable) {
 		args[0] = sql_item_has_row(b, q, it);
 		args[1] = row;
@@ -525,6 +549,21 @@ bare_column(struct sql_ectx *c, const char *name, bool wants_row, int position,
 	return NULL;
 }
 
+/* A stored expression over one table may have been copied from another table,
+ * whose name it still has. */
+static const struct sql_item *
+own_row(const struct sql_ectx *c)
+{
+	const struct sql_stored_names *stored = c->b->env->stored;
+	const struct sql_item *it;
+
+	if (!stored || stored->recording || !c->scope || c->scope->outer ||
+	    c->scope->query->items.n != 1)
+		return NULL;
+	it = c->scope->query->items.list[0];
+	return it->rel->unstored ? it : NULL;
+}
+
 /* Finds the item that the first n parts of a column reference name. */
 static struct err *
 named_item(
@@ -540,6 +579,8 @@ named_item(
 			p[0], p[1], p[2], p[3], e->u.column.n > 4 ? p[4] : "*"),
 		    e->position);
 	TRY(find_item(c, n > 1 ? p[n - 2] : NULL, p[n - 1], e->position, f));
+	if (!f->item)
+		f->item = own_row(c);
 	return f->item ? NULL : sql_missing_item(c, p[n - 1], e->position);
 }
 

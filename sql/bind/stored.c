@@ -1,14 +1,16 @@
 #include "sql/bind/stored.h"
 
 #include "base/map.h"
+#include "cluster/catalog_kind.h"
 #include "cluster/catalog_text.h"
+#include "cluster/definition.h"
 #include "cluster/feature.h"
 #include "cluster/msg.h"
 #include "cluster/oid.h"
 #include "expr/numeric/currency.h"
 #include "sql/bind/bind_int.h"
-#include "sql/bind/check.h"
 #include "sql/bind/column_use.h"
+#include "sql/bind/stored_fields.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/routine/callee.h"
@@ -16,19 +18,34 @@
 
 /* ---- environments ---- */
 
-/* Resolves the names in regclass literals. */
+/* Resolves the names in regclass literals. A default or index of an earlier
+ * release has no note on them, and leaves them to the session. */
 static struct err *
 relation_id_ev(void *arg, struct arena *a, struct str text, uint32_t *id)
 {
+	const struct sql_env *env = arg;
+	struct sql_stored_names *s = env->stored;
+	const struct ex_env *session = s->session->ex;
 	struct sql_name name;
+	struct err *e;
 
+	if (sql_stored_recall(s, EX_REGCLASS, text, id))
+		return NULL;
 	TRY(sql_name_read(a, text, &name));
-	return sql_relation_oid(a, arg, &name, id);
+	e = sql_relation_oid(a, env, &name, id);
+	if (e && s->bare && !s->recording && session->relation_id)
+		e = session->relation_id(session->relation_arg
+					     ? session->relation_arg
+					     : session->arg,
+		    a, text, id);
+	if (!e)
+		sql_stored_remember(s, EX_REGCLASS, text, *id);
+	return e;
 }
 
-static struct cl_reference *
-append_note(struct sql_stored_names *s, enum cl_kind kind, struct str qualifier,
-    struct str name)
+struct cl_reference *
+sql_stored_append(struct sql_stored_names *s, enum cl_kind kind,
+    struct str qualifier, struct str name)
 {
 	struct cl_reference *list = arena_more(s->arena,
 	    (void *)(uintptr_t)s->references, s->n, &s->cap, sizeof *list);
@@ -53,8 +70,8 @@ label_rank_ev(void *arg, uint32_t type, struct str label, struct str rank)
 		    str_eq(r->name, label))
 			return r->qualifier;
 	}
-	if (s->recording && rank.len)
-		append_note(s, CL_TYPE, rank, label)->id = type;
+	if ((s->recording || s->converting) && rank.len)
+		sql_stored_append(s, CL_TYPE, rank, label)->id = type;
 	return rank;
 }
 
@@ -103,7 +120,8 @@ sql_stored_env(
 	copy->stored->n = s->n_references;
 	ex->null_word = EX_NULL_IS_NULL;
 	ex->currency = &ex_currency_any;
-	if (!s->timezone.len)
+	copy->stored->bare = !s->timezone.len;
+	if (copy->stored->bare)
 		return copy;
 	ex->timezone = arena_cstr(a, s->timezone);
 	ex->dateorder = (enum ex_dateorder)s->date_order;
@@ -185,7 +203,7 @@ sql_stored_find(
 
 		if ((r->kind == CL_TYPE) == type && !cl_reference_is_label(r) &&
 		    r->kind != CL_ROUTINE && r->kind != CL_OPERATOR &&
-		    !cl_is_text_object(r->kind) &&
+		    r->kind != CL_CONSTANT && !cl_is_text_object(r->kind) &&
 		    str_eq(r->name, str_c(n->name)) &&
 		    str_eq(r->qualifier, str_c(n->schema)))
 			return r;
@@ -199,15 +217,18 @@ new_note(const struct sql_env *env, enum cl_kind kind, const struct sql_name *n)
 {
 	struct sql_stored_names *s = env->stored;
 
-	if (!s || !s->recording || sql_stored_find(s, kind == CL_TYPE, n))
+	if (!s || !s->recording || (s->bare && kind != CL_TYPE) ||
+	    sql_stored_find(s, kind == CL_TYPE, n))
 		return NULL;
-	return append_note(s, kind, str_c(n->schema), str_c(n->name));
+	return sql_stored_append(s, kind, str_c(n->schema), str_c(n->name));
 }
 
-static void
-note_columns(struct arena *a, struct cl_reference *r,
-    const struct cl_column *columns, uint32_t n)
+void
+sql_stored_list_columns(
+    struct arena *a, struct cl_reference *r, const struct cl_object *o)
 {
+	uint32_t n;
+	const struct cl_column *columns = cl_object_columns(o, &n);
 	struct cl_seen_column *seen = NEW_N(a, struct cl_seen_column, n + 1);
 
 	for (uint32_t i = 0; i < n; i++)
@@ -228,12 +249,8 @@ sql_stored_note_relation(const struct sql_env *env, const struct sql_name *n,
 		return;
 	r->id = o->id;
 	(void)cl_object_name(o, &r->schema, &name);
-	if (o->kind == CL_TABLE)
-		note_columns(env->stored->arena, r, o->u.table.columns,
-		    o->u.table.n_columns);
-	if (o->kind == CL_VIEW)
-		note_columns(env->stored->arena, r, o->u.view.columns,
-		    o->u.view.n_columns);
+	if (o->kind == CL_TABLE || o->kind == CL_VIEW)
+		sql_stored_list_columns(env->stored->arena, r, o);
 }
 
 void
@@ -253,7 +270,7 @@ sql_stored_note_member(
     const struct sql_env *env, uint32_t extension, const char *qualifier)
 {
 	if (env->stored && env->stored->recording)
-		append_note(
+		sql_stored_append(
 		    env->stored, CL_EXTENSION, str_c(qualifier), STR(""))
 		    ->id = extension;
 }
@@ -279,7 +296,8 @@ sql_stored_note_routine(const struct sql_env *env, const struct sql_name *n,
 		    str_eq(x->name, str_c(n->name)) &&
 		    str_eq(x->qualifier, str_c(n->schema)))
 			return;
-	note = append_note(s, CL_ROUTINE, str_c(n->schema), str_c(n->name));
+	note =
+	    sql_stored_append(s, CL_ROUTINE, str_c(n->schema), str_c(n->name));
 	note->id = r->id;
 	note->schema = r->schema;
 }
@@ -297,8 +315,8 @@ sql_stored_note_use(const struct sql_env *env, enum cl_kind kind, uint32_t id,
 		    s->references[i].id == id &&
 		    str_eq(s->references[i].qualifier, str_c(written.schema)))
 			return;
-	append_note(s, kind, str_c(written.schema), str_c(written.name))->id =
-	    id;
+	sql_stored_append(s, kind, str_c(written.schema), str_c(written.name))
+	    ->id = id;
 }
 
 struct sql_column_uses *
@@ -310,27 +328,29 @@ sql_collect_columns(struct arena *a, const struct sql_env *env)
 	return env->stored->uses = u;
 }
 
-bool
-sql_uses_column(
+uint8_t
+sql_column_use(
     const struct sql_column_uses *uses, uint32_t table, uint32_t column)
 {
 	struct sql_column_use use = {table, column};
+	const uint8_t *how = map_get(uses->all, MAP_KEY(&use));
 
-	return map_get(uses->all, MAP_KEY(&use)) != NULL;
+	return how ? *how : 0;
 }
 
 static void
-note_use(struct sql_column_uses *u, struct sql_column_use use, bool named)
+note_use(struct sql_column_uses *u, struct sql_column_use use, uint8_t how)
 {
-	bool *listed = map_get(u->all, MAP_KEY(&use));
+	uint8_t *known = map_get(u->all, MAP_KEY(&use));
 
-	if (!listed) {
-		listed = NEW(u->arena, bool);
-		map_put(u->all, MAP_KEY(&use), listed);
+	if (!known) {
+		known = NEW(u->arena, uint8_t);
+		map_put(u->all, MAP_KEY(&use), known);
 	}
-	if (!named || *listed)
+	how &= (uint8_t) ~*known;
+	*known |= how | SQL_USE_ANY;
+	if (!(how & SQL_USE_NAMED))
 		return;
-	*listed = true;
 	u->named =
 	    arena_more(u->arena, u->named, u->n_named, &u->cap, sizeof use);
 	u->named[u->n_named++] = use;
@@ -342,21 +362,23 @@ sql_stored_note_column(
 {
 	if (env->stored && env->stored->uses && t)
 		note_use(env->stored->uses,
-		    (struct sql_column_use){t->id, column}, false);
+		    (struct sql_column_use){t->id, column}, SQL_USE_ANY);
 }
 
 void
-sql_note_field(const struct sql_env *env, uint32_t type, const char *name)
+sql_note_field(
+    const struct sql_env *env, uint32_t type, uint32_t position, uint8_t how)
 {
-	const struct cl_object *o;
-	const struct cl_column *c;
+	const struct cl_column *c =
+	    env->stored && env->stored->uses
+		? sql_field_column(env->catalog, type, position)
+		: NULL;
 
-	if (!env->stored || !env->stored->uses)
-		return;
-	o = sql_type_object(env->catalog, type);
-	if (o && o->kind == CL_TABLE &&
-	    (c = cl_table_column(&o->u.table, str_c(name))))
-		sql_stored_note_column(env, &o->u.table, c->id);
+	if (c)
+		note_use(env->stored->uses,
+		    (struct sql_column_use){
+			sql_type_object(env->catalog, type)->id, c->id},
+		    how);
 }
 
 void
@@ -371,8 +393,8 @@ sql_note_rel_column(
 
 		if (col < width) {
 			if (shape)
-				sql_note_field(env, r->calls[i].call->type,
-				    shape->fields[col].name);
+				sql_note_field(env, r->calls[i].call->type, col,
+				    SQL_USE_FIELD);
 			return;
 		}
 		col -= width;
@@ -404,41 +426,7 @@ sql_note_named_column(const struct sql_env *env, const struct sql_item_col *c)
 		return;
 	use = origin_of(env->catalog, c);
 	if (use.relation)
-		note_use(env->stored->uses, use, true);
-}
-
-/* A note on a type without a name lists the fields that the type had. */
-static const struct cl_reference *
-find_fields(const struct sql_stored_names *s, uint32_t type)
-{
-	for (uint32_t i = 0; i < s->n; i++) {
-		const struct cl_reference *r = &s->references[i];
-
-		if (r->kind == CL_TYPE && r->id == type && !r->name.len &&
-		    !cl_reference_is_label(r))
-			return r;
-	}
-	return NULL;
-}
-
-static void
-note_fields(
-    struct sql_stored_names *s, const struct cl_object *o, uint32_t type)
-{
-	struct cl_reference *note = append_note(s, CL_TYPE, STR(""), STR(""));
-	struct str name;
-
-	note->id = type;
-	(void)cl_object_name(o, &note->schema, &name);
-	if (o->kind == CL_VIEW)
-		note_columns(
-		    s->arena, note, o->u.view.columns, o->u.view.n_columns);
-	else if (o->kind == CL_TABLE)
-		note_columns(
-		    s->arena, note, o->u.table.columns, o->u.table.n_columns);
-	else
-		note_columns(
-		    s->arena, note, o->u.type.fields, o->u.type.n_fields);
+		note_use(env->stored->uses, use, SQL_USE_NAMED);
 }
 
 const struct cl_reference *
@@ -456,60 +444,17 @@ sql_stored_note_on(const struct sql_env *env, uint32_t relation)
 	return NULL;
 }
 
-/* The number of noted fields that have not been dropped since. */
-static uint32_t
-remaining_fields(const struct cl_object *o, const struct cl_reference *r)
-{
-	uint32_t n = r->n_columns;
-
-	for (uint32_t i = 0; o->kind == CL_TABLE && i < r->n_columns; i++) {
-		const struct cl_column *c =
-		    cl_table_column_id(&o->u.table, r->columns[i].id);
-
-		n -= !c || !sql_column_visible(c);
-	}
-	return n;
-}
-
-uint32_t
-sql_stored_n_fields(const struct sql_env *env, uint32_t type, uint32_t n)
-{
-	const struct cl_object *o = sql_type_object(env->catalog, type);
-	struct sql_stored_names *s = env->stored;
-	const struct cl_reference *r = s && o ? find_fields(s, type) : NULL;
-
-	if (!r && o)
-		r = sql_stored_note_on(env, o->id);
-	if (r) {
-		uint32_t seen = remaining_fields(o, r);
-
-		return seen < n ? seen : n;
-	}
-	if (s && o && s->recording && o->kind == CL_VIEW)
-		note_fields(s, o, type);
-	return n;
-}
-
-void
-sql_stored_note_result(const struct sql_env *env, uint32_t type)
-{
-	const struct cl_object *o = sql_type_object(env->catalog, type);
-	struct sql_stored_names *s = env->stored;
-
-	type &= ~EX_USER_ARRAY;
-	if (!s || !o || !ex_type_is_record(type))
-		return;
-	if (s->recording && !find_fields(s, type))
-		note_fields(s, o, type);
-}
-
 /* TRUNCATE renumbers the notes in the shared catalog, but cannot reach those of
- * other sessions' temporary objects: for these the name has to do. */
+ * other sessions' temporary objects: for these the OID or name has to do. */
 const struct cl_object *
 sql_stored_relation(const struct cl_catalog *c, const struct cl_reference *r)
 {
 	const struct cl_object *o = cl_find(c, r->kind, r->id);
 
+	if (r->kind == CL_CONSTANT)
+		return NULL;
+	if (!o && cl_kinds[r->kind].is_relation)
+		o = cl_relation_by_oid(c, r->id);
 	return o ? o : cl_find_name(c, r->kind, r->schema, r->name);
 }
 
@@ -562,22 +507,100 @@ sql_stored_table(const struct sql_env *env, const struct sql_name *n,
 	return copy;
 }
 
-/* ---- the columns that a check reads ---- */
+/* A nearer item of the same relation takes the qualifier of a farther one. */
+const char *
+sql_stored_schema(
+    const struct sql_env *env, const struct sql_name *n, const char *now)
+{
+	const struct sql_stored_names *s = env->stored;
+	const struct cl_reference *r =
+	    s && !s->recording && now ? sql_stored_find(s, false, n) : NULL;
+
+	if (!r || n->schema)
+		return r ? n->schema : now;
+	for (uint32_t i = s->n; i-- > 0;)
+		if (s->references[i].kind == r->kind &&
+		    s->references[i].id == r->id &&
+		    s->references[i].qualifier.len)
+			return arena_cstr(s->arena, s->references[i].qualifier);
+	return "";
+}
+
+/* ---- constants ---- */
 
 bool
-sql_check_reads_column(struct arena *a, const struct sql_env *env,
-    const struct cl_table *t, const struct cl_check *check, uint32_t position)
+sql_stored_binds(const struct sql_stored_names *s)
 {
-	struct arena *own;
-	struct expr *bound;
-	bool reads;
+	const struct cl_cluster *cluster =
+	    cl_catalog_cluster(s->session->catalog);
 
-	if (!env->ex)
-		return sql_text_names(
-		    a, check->condition.text, t->columns[position].name);
-	own = arena_new(a, "check");
-	reads = sql_check_bind(own, env, t, check, &bound) ||
-		sql_expr_reads(bound, position);
-	arena_free(own);
-	return reads;
+	return (s->recording || s->converting) &&
+	       (!cluster || cluster->level >= CL_FEATURE_BOUND_DEFINITIONS);
+}
+
+static bool
+is_constant(const struct cl_reference *r, uint32_t reg, struct str text)
+{
+	return r->kind == CL_CONSTANT && r->schema == reg &&
+	       str_eq(r->name, text);
+}
+
+/* Nothing keeps a role from being dropped; then its name counts again. */
+bool
+sql_stored_recall(
+    struct sql_stored_names *s, uint32_t reg, struct str text, uint32_t *id)
+{
+	for (uint32_t i = 0; i < s->n; i++) {
+		*id = s->references[i].id;
+		if (is_constant(&s->references[i], reg, text) &&
+		    (reg != EX_REGROLE ||
+			cl_find(s->session->catalog, CL_ROLE, *id)))
+			return true;
+	}
+	*id = 0;
+	return s->skips_constants;
+}
+
+void
+sql_stored_remember(
+    struct sql_stored_names *s, uint32_t reg, struct str text, uint32_t id)
+{
+	struct cl_reference *r;
+
+	if (!sql_stored_binds(s))
+		return;
+	r = sql_stored_append(s, CL_CONSTANT, STR(""), text);
+	r->schema = reg;
+	r->id = id;
+}
+
+/* The note is that of a regclass constant for the constraint's index. No
+ * literal begins with a dot. */
+const char *
+sql_stored_constraint(
+    const struct sql_env *env, const struct cl_table *t, const char *written)
+{
+	uint32_t pkey = sql_pkey_oid(cl_table_oid(t));
+	struct sql_stored_names *s = env->stored;
+	const struct cl_object *o;
+	struct str key;
+
+	if (!s || !written)
+		return written;
+	key = str_c(arena_printf(s->arena, ".%s", written));
+	for (uint32_t i = 0; i < s->n; i++) {
+		if (!is_constant(&s->references[i], EX_REGCLASS, key))
+			continue;
+		if (s->references[i].id == pkey)
+			return arena_cstr(s->arena, t->pkey_name);
+		o = cl_relation_by_oid(env->catalog, s->references[i].id);
+		if (o && o->kind == CL_INDEX && o->u.index.table == t->id)
+			return arena_cstr(s->arena, o->u.index.name);
+	}
+	o = cl_find_relation(env->catalog, t->schema, str_c(written));
+	if (o && o->kind == CL_INDEX && o->u.index.table == t->id)
+		sql_stored_remember(s, EX_REGCLASS, key, cl_object_oid(o));
+	else if (str_eq(t->pkey_name, str_c(written)))
+		sql_stored_remember(s, EX_REGCLASS, key, pkey);
+	return written;
 }

@@ -1,9 +1,8 @@
-/* SQL text that the catalog stores: views, CHECK constraints and defaults.
+/* SQL that the catalog stores (doc/internals/stored-definitions.md).
  *
- * The text is bound again at each use, and must mean the same each time.  So it
- * is first bound in a recording environment, which notes what every name and
- * enum label resolved to, and later in one that resolves them by those notes.
- */
+ * A definition is first bound in a recording environment, which notes what
+ * every name in it resolved to. Each later binding resolves names by those
+ * notes alone, so the text keeps its meaning. */
 #ifndef SQL_BIND_STORED_H
 #define SQL_BIND_STORED_H
 
@@ -15,6 +14,10 @@ struct sql_stored_names {
 	const struct sql_stored_names *up; /* of the text that uses this one */
 	uint32_t view;                     /* whose text this is, or 0 */
 	bool recording;
+	bool converting; /* it adds missing notes on fields and literals */
+	bool bare; /* of a default or index: no settings, no notes on relations
+		    */
+	bool skips_constants; /* the values of reg* literals do not matter */
 	struct sql_column_uses *uses; /* column_use.h; or NULL */
 	const struct cl_reference *references;
 	uint32_t n, cap;
@@ -59,10 +62,25 @@ void sql_stored_note_type(const struct sql_env *env, const struct sql_name *n,
 /* The text depends on this column of `t`, which may be NULL. */
 void sql_stored_note_column(
     const struct sql_env *env, const struct cl_table *t, uint32_t column);
-/* How many of the n fields of a record type the text sees when it expands a
- * value: the row type of a view may have gained fields since. */
-uint32_t sql_stored_n_fields(
-    const struct sql_env *env, uint32_t type, uint32_t n);
+/* Whether notes of CL_FEATURE_BOUND_DEFINITIONS are being taken. */
+bool sql_stored_binds(const struct sql_stored_names *s);
+/* Returns a new note, which is valid until the next one is taken. */
+struct cl_reference *sql_stored_append(struct sql_stored_names *s,
+    enum cl_kind kind, struct str qualifier, struct str name);
+void sql_stored_list_columns(
+    struct arena *a, struct cl_reference *r, const struct cl_object *o);
+/* The noted value of a literal of a reg* type; false if there is none. */
+bool sql_stored_recall(
+    struct sql_stored_names *s, uint32_t reg, struct str text, uint32_t *id);
+void sql_stored_remember(
+    struct sql_stored_names *s, uint32_t reg, struct str text, uint32_t id);
+/* The present name of the constraint of `t` that ON CONFLICT names. */
+const char *sql_stored_constraint(
+    const struct sql_env *env, const struct cl_table *t, const char *written);
+/* The schema by which the text may qualify the columns of a relation: "" if it
+ * names none, and `now` if the text is not a stored one. */
+const char *sql_stored_schema(
+    const struct sql_env *env, const struct sql_name *n, const char *now);
 /* The relation that a note means; NULL if it is gone. */
 const struct cl_object *sql_stored_relation(
     const struct cl_catalog *c, const struct cl_reference *r);

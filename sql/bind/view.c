@@ -199,6 +199,10 @@ name_columns(struct sql_bind *b, const struct sql_name *name,
 		r->cols[i].name = arena_cstr(b->arena,
 		    seen && i < seen->n_columns ? seen->columns[i].name
 						: v->columns[i].name);
+	/* The view's own names for the fields of a row type stay inside it. */
+	for (uint32_t i = 0; i < r->n_cols; i++)
+		if (ex_type_kind(r->cols[i].type) != EX_KIND_BUILTIN)
+			r->cols[i].shape = NULL;
 }
 
 /* ---- relations that the server defines by a query ---- */
@@ -324,61 +328,18 @@ sql_bind_view(
 
 /* ---- the columns that a view reads ---- */
 
-/* Whether the column existed when the text was stored. */
-static bool
-could_see(const struct cl_catalog *c, const struct cl_stored_sql *s,
-    uint32_t table, uint32_t column)
-{
-	for (uint32_t i = 0; i < s->n_references; i++) {
-		const struct cl_reference *r = &s->references[i];
-		const struct cl_object *o =
-		    r->kind == CL_TABLE  ? sql_stored_relation(c, r)
-		    : r->kind == CL_TYPE ? sql_type_object(c, r->id)
-					 : NULL;
-
-		for (uint32_t k = 0; o && o->id == table && k < r->n_columns;
-		     k++)
-			if (r->columns[k].id == column)
-				return true;
-	}
-	return false;
-}
-
 struct err *
-sql_view_column_uses(struct arena *a, const struct sql_env *env,
-    const struct cl_view *v, struct sql_column_uses **out)
+sql_view_text_bind(struct sql_bind *b, struct str text)
 {
-	struct sql_bind b = {
-	    .arena = a, .env = sql_stored_env(a, env, &v->definition)};
 	struct sql_stmt *stmts;
 	struct sql_query *q;
 	size_t n;
 
-	*out = sql_collect_columns(a, b.env);
-	TRY(sql_parse(a, v->definition.text, &stmts, &n));
+	TRY(sql_parse(b->arena, text, &stmts, &n));
 	if (n != 1 || stmts[0].kind != SQL_STMT_CREATE_VIEW)
-		return ERR(a, ERRCODE_DATA_CORRUPTED,
-		    "malformed definition of view \"%.*s\"", STR_FMT(v->name));
-	return sql_bind_select(&b, NULL, stmts[0].u.create_view->query, &q);
-}
-
-bool
-sql_view_reads_column(struct arena *a, const struct sql_env *env,
-    const struct cl_view *v, uint32_t table, uint32_t column)
-{
-	struct sql_column_uses *uses;
-	struct arena *own;
-	bool reads;
-
-	if (!could_see(env->catalog, &v->definition, table, column))
-		return false;
-	if (!env->ex)
-		return true;
-	own = arena_new(a, "view");
-	reads = sql_view_column_uses(own, env, v, &uses) ||
-		sql_uses_column(uses, table, column);
-	arena_free(own);
-	return reads;
+		return ERR(b->arena, ERRCODE_DATA_CORRUPTED,
+		    "malformed definition of a view");
+	return sql_bind_select(b, NULL, stmts[0].u.create_view->query, &q);
 }
 
 struct err *

@@ -7,6 +7,7 @@
 #include "expr/search/search.h"
 #include "expr/text/collation.h"
 #include "sql/bind/bind_int.h"
+#include "sql/bind/canonical.h"
 #include "sql/bind/equality.h"
 #include "sql/bind/literal.h"
 #include "sql/bind/locale.h"
@@ -392,6 +393,14 @@ bind_where(struct indexing *x, struct sql_expr *where)
 	return NULL;
 }
 
+static struct sql_expr *
+canonical(const struct indexing *x, struct sql_expr *e)
+{
+	return e && x->b.env->stored->recording
+		   ? sql_canonical(x->b.arena, x->b.env, x->t, e, false)
+		   : e;
+}
+
 static struct err *
 bind_method(struct indexing *x, const struct sql_create_index *ci)
 {
@@ -415,21 +424,6 @@ bind_method(struct indexing *x, const struct sql_create_index *ci)
 	return NULL;
 }
 
-/* Keeps the objects that the expressions name, apart from relations. */
-static void
-note_types(struct indexing *x)
-{
-	const struct cl_stored_sql all = sql_recorded(x->b.env, STR_NONE);
-	struct cl_reference *types =
-	    NEW_N(x->b.arena, struct cl_reference, all.n_references + 1);
-
-	x->out->references = types;
-	x->out->n_references = 0;
-	for (uint32_t i = 0; i < all.n_references; i++)
-		if (!cl_kinds[all.references[i].kind].is_relation)
-			types[x->out->n_references++] = all.references[i];
-}
-
 struct err *
 sql_bind_index(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct sql_create_index *ci,
@@ -448,6 +442,7 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
 		return ERR(a, ERRCODE_TOO_MANY_COLUMNS,
 		    "cannot use more than %d columns in an index",
 		    CL_INDEX_COLUMNS_MAX);
+	x.b.env->stored->bare = true;
 	TRY(bind_method(&x, ci));
 	x.columns = NEW_N(a, struct cl_index_column, ci->n_columns);
 	x.inputs = NEW_N(a, uint32_t, t->n_columns + ci->n_columns + 1);
@@ -462,9 +457,12 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
 	out->unique = ci->unique;
 	out->global = ci->global && !ci->unique; /* those are it anyway */
 	out->nulls_not_distinct = ci->unique && ci->nulls_not_distinct;
-	TRY(bind_where(&x, ci->where));
+	TRY(bind_where(&x, canonical(&x, ci->where)));
 	for (uint32_t i = 0; i < ci->n_columns; i++) {
-		TRY(bind_column(&x, &ci->columns[i], &x.columns[i]));
+		struct sql_index_elem el = ci->columns[i];
+
+		el.expr = canonical(&x, el.expr);
+		TRY(bind_column(&x, &el, &x.columns[i]));
 		x.names[i] = name_of(&x, &ci->columns[i], i);
 	}
 	for (uint32_t i = 0; i < ci->n_including; i++) {
@@ -474,8 +472,8 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
 		x.names[at] = name_of(&x, &ci->including[i], at);
 	}
 	out->n_columns = ci->n_columns;
-	if (x.b.env->stored->recording)
-		note_types(&x);
+	out->references = x.b.env->stored->references;
+	out->n_references = x.b.env->stored->n;
 	out->include = include;
 	out->n_include = ci->n_including;
 	return NULL;

@@ -3,6 +3,7 @@
 #include "expr/table.h"
 #include "sql/ast/columns.h"
 #include "sql/bind/bind_int.h"
+#include "sql/bind/canonical.h"
 #include "sql/bind/check.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_cast.h"
@@ -106,6 +107,7 @@ sql_generated_define(struct arena *a, const struct sql_env *env,
 		return sql_unsupported_at(
 		    a, e->position, "generated columns of open tables");
 	TRY(sql_check_self_contained(a, e, "column generation expression"));
+	e = sql_canonical(a, env, t, e, false);
 	TRY(bind_over_row(&b, t, e, GENERATION, &bound));
 	TRY(check_inputs(a, t, e));
 	if (sql_expr_any(bound, is_generated_ev, &t))
@@ -129,8 +131,7 @@ sql_generated_define(struct arena *a, const struct sql_env *env,
 			ex_type_format(a, bound->type, -1)),
 		    "You will need to rewrite or cast the expression.");
 	TRY(assign(&b, column, &bound));
-	*out = sql_recorded(b.env,
-	    str_c(sql_deparse(a, sql_expr_rename_column(a, e, NULL, NULL))));
+	*out = sql_recorded(b.env, str_c(sql_deparse(a, e)));
 	return NULL;
 }
 
@@ -284,50 +285,4 @@ sql_default_expr(struct arena *a, const struct sql_env *env,
 	TRY(sql_default_bind(&b, column, out));
 	*is_volatile = *out && sql_expr_volatile(*out);
 	return *out ? assign(&b, column, out) : NULL;
-}
-
-/* ---- a new name ---- */
-
-struct err *
-sql_text_rename_column(
-    struct arena *a, struct str *text, const char *from, const char *to)
-{
-	const struct sql_expr *tree;
-
-	if (!text->len)
-		return NULL;
-	TRY(sql_stored_expr(a, *text, &tree));
-	if (sql_expr_find_column(a, tree, from))
-		*text = str_c(
-		    sql_deparse(a, sql_expr_rename_column(a, tree, from, to)));
-	return NULL;
-}
-
-struct err *
-sql_text_rename_table(
-    struct arena *a, const struct cl_table *t, struct str to, struct str *text)
-{
-	const struct sql_expr *tree;
-
-	if (!text->len || !sql_text_names(a, *text, t->name))
-		return NULL;
-	TRY(sql_stored_expr(a, *text, &tree));
-	*text = str_c(sql_deparse(
-	    a, sql_expr_rename_table(a, tree,
-		   cl_table_column(t, t->name) ? NULL : arena_cstr(a, t->name),
-		   arena_cstr(a, to))));
-	return NULL;
-}
-
-struct err *
-sql_checks_rename_table(struct arena *a, struct cl_table *t, struct str to)
-{
-	struct cl_check *checks = NEW_N(a, struct cl_check, t->n_checks + 1);
-
-	for (uint32_t i = 0; i < t->n_checks; i++) {
-		checks[i] = t->checks[i];
-		TRY(sql_text_rename_table(a, t, to, &checks[i].condition.text));
-	}
-	t->checks = checks;
-	return NULL;
 }

@@ -37,15 +37,4 @@ struct err *sql_default_expr(struct arena *a, const struct sql_env *env,
  * text. */
 uint32_t sql_open_type(uint32_t type);
 
-/* Renames a column in the text of a stored expression over its table. */
-struct err *sql_text_rename_column(
-    struct arena *a, struct str *text, const char *from, const char *to);
-/* Makes the checks of t that read the whole row call it by the name `to`. */
-struct err *sql_checks_rename_table(
-    struct arena *a, struct cl_table *t, struct str to);
-
-/* Replaces the table's name in the text of one expression over its rows. */
-struct err *sql_text_rename_table(
-    struct arena *a, const struct cl_table *t, struct str to, struct str *text);
-
 #endif

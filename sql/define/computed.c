@@ -125,19 +125,6 @@ sql_computed_detach(
 }
 
 struct err *
-sql_computed_rename_table(struct arena *a, const struct cl_table *t,
-    struct str to, struct cl_index *x)
-{
-	struct cl_index_column *columns =
-	    arena_dup(a, x->columns, x->n_columns * sizeof *columns);
-
-	x->columns = columns;
-	for (uint32_t i = 0; i < x->n_columns; i++)
-		TRY(sql_text_rename_table(a, t, to, &columns[i].expr_sql));
-	return sql_text_rename_table(a, t, to, &x->where_sql);
-}
-
-struct err *
 sql_computed_refuse(struct arena *a, const struct cl_index *keys)
 {
 	if (!sql_index_is_computed(keys))

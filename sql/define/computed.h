@@ -21,9 +21,6 @@ struct err *sql_computed_attach(
 void sql_computed_detach(
     struct arena *a, struct cl_table *t, const struct cl_index *x);
 
-/* Makes the texts of an index of `t` call that table by another name. */
-struct err *sql_computed_rename_table(struct arena *a, const struct cl_table *t,
-    struct str to, struct cl_index *x);
 /* 0A000 if the keys of a statistics object are computed. */
 struct err *sql_computed_refuse(struct arena *a, const struct cl_index *keys);
 

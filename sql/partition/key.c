@@ -1,6 +1,7 @@
 /* Partition keys. The catalog stores a key as the text of ROW(elements). */
 #include "expr/text/collation.h"
 #include "sql/ast/columns.h"
+#include "sql/bind/canonical.h"
 #include "sql/bind/check.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/equality.h"
@@ -73,9 +74,7 @@ element_tree(struct arena *a, const struct cl_table *t,
 	} else {
 		TRY(sql_check_self_contained(
 		    a, el->expr, "partition key expression"));
-		buf_printf(&text, "(%s)",
-		    sql_deparse(
-			a, sql_expr_rename_column(a, el->expr, NULL, NULL)));
+		buf_printf(&text, "(%s)", sql_deparse(a, el->expr));
 	}
 	if (el->collation) {
 		buf_str(&text, STR(" COLLATE "));
@@ -143,10 +142,13 @@ sql_part_key_define(struct arena *a, const struct sql_env *env,
 	TRY(sql_query_of_table(&b, t, NULL, &scope.query));
 	buf_init(&text, a);
 	for (uint32_t i = 0; i < by->n; i++) {
+		struct sql_index_elem el = by->elements[i];
 		const struct sql_expr *tree;
 
-		TRY(element_tree(a, t, &by->elements[i], &tree));
-		TRY(check_element(&c, t, &by->elements[i], tree));
+		if (el.expr)
+			el.expr = sql_canonical(a, env, t, el.expr, false);
+		TRY(element_tree(a, t, &el, &tree));
+		TRY(check_element(&c, t, &el, tree));
 		buf_printf(
 		    &text, "%s%s", i ? ", " : "ROW(", sql_deparse(a, tree));
 	}

@@ -52,9 +52,6 @@ struct err *sql_print_body(
 /* *out is empty if the argument has no default. */
 struct err *sql_print_argument_default(const struct sql_print *p,
     const struct cl_routine_arg *arg, struct str *out);
-/* Whether a standard body may use the column with this id. */
-bool sql_body_reads_column(struct arena *a, const struct sql_env *env,
-    const struct cl_routine *f, uint32_t table, uint32_t column);
 
 /* The columns of tables and views that a view names. */
 struct err *sql_view_usage(const struct sql_print *p, const struct cl_view *v,

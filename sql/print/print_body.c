@@ -1,5 +1,6 @@
 /* Standard bodies of routines. */
 #include "sql/bind/stored.h"
+#include "sql/bind/stored_fields.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/print/print_int.h"
@@ -76,7 +77,9 @@ sql_print_argument(struct sql_printer *p, const struct sql_expr *e)
 	    p->n_scope ? "." : "", arena_cstr(p->arena, arg->name));
 	if (is_name && e->u.column.variable_parts < e->u.column.n)
 		return sql_phrase(p, SQL_FORM_FIELD, "(%p).%i", x,
-		    e->u.column.parts[e->u.column.n - 1]);
+		    sql_field_name_now(&p->bind,
+			body->callable->args[arg - f->args].type,
+			e->u.column.parts[e->u.column.n - 1]));
 	return x;
 }
 
@@ -169,26 +172,4 @@ sql_print_argument_default(const struct sql_print *how,
 	    .generated = arg->default_value};
 
 	return sql_print_default(how, NULL, &column, out);
-}
-
-bool
-sql_body_reads_column(struct arena *a, const struct sql_env *env,
-    const struct cl_routine *f, uint32_t table, uint32_t column)
-{
-	struct arena *own = arena_new(a, "body");
-	struct sql_stmt *stmts;
-	size_t n = 0;
-	bool reads = f->standard_body &&
-		     (!env->ex || sql_body_parse(own, f, &stmts, &n));
-
-	for (size_t i = 0; i < n && !reads; i++) {
-		struct sql_printer p = start(own, env, f);
-		const struct sql_column_uses *uses =
-		    sql_collect_columns(own, p.bind.env);
-
-		reads = prepare(&p, &stmts[i]) ||
-			sql_uses_column(uses, table, column);
-	}
-	arena_free(own);
-	return reads;
 }

@@ -1,5 +1,7 @@
 /* INSERT, UPDATE, DELETE and MERGE, as the standard body of a routine has them.
  */
+#include "sql/bind/stored.h"
+#include "sql/bind/stored_fields.h"
 #include "sql/bind/text_object.h"
 #include "sql/bind/value.h"
 #include "sql/print/print_int.h"
@@ -80,11 +82,14 @@ add_part(struct sql_printer *p, struct sql_phrase *x, const struct sql_expr *e)
 		return;
 	add_part(p, x, e->args[0]);
 	if (e->kind == SQL_E_FIELD) {
-		sql_phrase_add(p, x, ".%i", e->u.text);
+		const char *name =
+		    sql_field_name_now(&p->bind, x->value.type, e->u.text);
+
+		sql_phrase_add(p, x, ".%i", name);
 		(void)ex_user_type(p->arena, x->value.type, &t);
 		x->value.type = 0;
 		for (uint32_t i = 0; i < t.shape.n; i++)
-			if (strcmp(t.shape.fields[i].name, e->u.text) == 0)
+			if (strcmp(t.shape.fields[i].name, name) == 0)
 				x->value.type = t.shape.fields[i].type;
 		return;
 	}
@@ -266,7 +271,9 @@ add_conflict(struct changing *g, const struct sql_on_conflict *oc)
 	sql_phrase_add(p, g->out, oc->n_target ? ")" : "");
 	add_condition(g, "WHERE ", oc->target_where);
 	if (oc->constraint)
-		sql_phrase_add(p, g->out, " ON CONSTRAINT %i", oc->constraint);
+		sql_phrase_add(p, g->out, " ON CONSTRAINT %i",
+		    sql_stored_constraint(
+			p->bind.env, &g->target, oc->constraint));
 	sql_phrase_add(p, g->out, oc->set.n ? " DO UPDATE" : " DO NOTHING");
 	add_set(g, &oc->set);
 	add_condition(g, "WHERE ", oc->where);

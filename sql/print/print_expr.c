@@ -2,6 +2,7 @@
  * explicit stack, so that the depth of an expression costs no C stack. */
 #include "expr/extension/extension.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/stored_fields.h"
 #include "sql/bind/text_object.h"
 #include "sql/bind/value.h"
 #include "sql/print/print_int.h"
@@ -92,7 +93,7 @@ field_of(struct sql_printer *p, struct sql_phrase *record, const char *name)
 	    p, SQL_FORM_FIELD, bare ? "%p.%i" : "(%p).%i", record, name);
 }
 
-/* The shape of a whole row has the stored text's names, not the type's. */
+/* The shape has the stored text's names, not the type's. */
 static struct sql_phrase *
 field_at(struct sql_printer *p, struct sql_phrase *record,
     const struct ex_shape *shape, uint32_t i)
@@ -123,11 +124,9 @@ sql_print_field(struct sql_printer *p, const struct sql_expr *e,
 				   .col = &c->item->cols[i]});
 	if (!x->value.bound)
 		return field_of(p, x, name);
-	shape = sql_shape_of(&p->bind, x->value.bound);
+	shape = sql_seen_shape(&p->bind, x->value.bound);
 	for (uint32_t i = 0; shape && i < shape->n; i++)
-		if (strcmp(shape->fields[i].name, name) == 0 &&
-		    i < sql_stored_n_fields(
-			    p->bind.env, x->value.type, shape->n))
+		if (strcmp(shape->fields[i].name, name) == 0)
 			return field_at(p, x, shape, i);
 	return NULL;
 }
@@ -148,7 +147,7 @@ expand_fields(
     struct sql_printer *p, struct sql_phrase *record, struct sql_phrases *to)
 {
 	const struct ex_shape *shape =
-	    record->value.bound ? sql_shape_of(&p->bind, record->value.bound)
+	    record->value.bound ? sql_seen_shape(&p->bind, record->value.bound)
 				: NULL;
 
 	if (!shape) {
@@ -156,9 +155,7 @@ expand_fields(
 		    p, to, sql_phrase(p, SQL_FORM_FIELD, "(%p).*", record));
 		return;
 	}
-	for (uint32_t i = 0;
-	     i < sql_stored_n_fields(p->bind.env, record->value.type, shape->n);
-	     i++)
+	for (uint32_t i = 0; i < shape->n; i++)
 		sql_phrases_add(p, to, field_at(p, record, shape, i));
 }
 

@@ -181,7 +181,8 @@ list_results(struct sql_printer *p, const struct sql_item *it)
 		struct ex_user_type now = {0};
 		uint32_t k = 0;
 
-		for (; k < (c->shape ? c->shape->n : 1); k++, at++)
+		for (; k < (c->shape ? c->shape->n - it->rel->n_later : 1);
+		     k++, at++)
 			list_column(p, x, it->cols[at].name, at);
 		if (c->shape)
 			(void)ex_user_type(p->arena, c->call->type, &now);

@@ -333,8 +333,8 @@ sql_view_usage(const struct sql_print *how, const struct cl_view *v,
     struct sql_column_use **out, uint32_t *n)
 {
 	struct sql_printer p = start(how, &v->definition);
-	struct sql_column_uses *uses;
-	struct err *e = sql_view_column_uses(p.arena, p.session, v, &uses);
+	struct sql_column_uses *uses = sql_collect_columns(p.arena, p.bind.env);
+	struct err *e = sql_view_text_bind(&p.bind, v->definition.text);
 
 	e = list_usage(how, &p, e, uses, out, n);
 	/* The placeholder of an invalid view reads no columns. */

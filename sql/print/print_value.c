@@ -2,6 +2,7 @@
 #include <ctype.h>
 
 #include "expr/numeric/currency.h"
+#include "sql/bind/stored_fields.h"
 #include "sql/print/print_int.h"
 #include "sql/routine/literal_input.h"
 
@@ -162,16 +163,25 @@ sql_print_settled(struct sql_printer *p, struct sql_phrase *x, uint32_t type)
 static struct sql_phrase *
 typed_row(struct sql_printer *p, const struct sql_phrase *row, uint32_t type)
 {
-	struct sql_phrase **fields =
-	    NEW_N(p->arena, struct sql_phrase *, row->n_fields + 1);
+	uint32_t written = 0;
+	const bool *dropped =
+	    sql_written_fields(p->arena, p->bind.env->stored, type, &written);
+	struct sql_phrases fields = {0};
 	struct ex_user_type t = {0};
 	struct sql_phrase *bare, *x;
 
 	(void)ex_user_type(p->arena, type, &t);
 	for (uint32_t i = 0; i < row->n_fields; i++)
-		fields[i] = sql_print_coerced(p, row->fields[i],
-		    i < t.shape.n ? t.shape.fields[i].type : 0);
-	bare = sql_phrase(p, SQL_FORM_ATOM, "ROW(%l)", fields, row->n_fields);
+		if (i >= written || !dropped[i])
+			sql_phrases_add(p, &fields,
+			    sql_print_coerced(p, row->fields[i],
+				fields.n < t.shape.n
+				    ? t.shape.fields[fields.n].type
+				    : 0));
+	while (fields.n < t.shape.n)
+		sql_phrases_add(
+		    p, &fields, sql_phrase(p, SQL_FORM_CONSTANT, "NULL"));
+	bare = sql_phrase(p, SQL_FORM_ATOM, "ROW(%l)", fields.items, fields.n);
 	x = sql_phrase(p, SQL_FORM_ATOM, "%p::%s", bare,
 	    sql_print_type(p->arena, type, -1));
 	x->unlabeled = bare;

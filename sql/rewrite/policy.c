@@ -6,7 +6,6 @@
 #include "cluster/roles.h"
 #include "sql/access/need.h"
 #include "sql/bind/check.h"
-#include "sql/bind/column_use.h"
 #include "sql/bind/stored.h"
 #include "sql/partition/tree.h"
 
@@ -343,46 +342,4 @@ sql_secure_locked(struct sql_bind *b, struct sql_query *q, struct sql_rel *r)
 		return NULL;
 	r->secured->locked = true;
 	return restrict_rel(&(struct placing){b, q, r}, SQL_POLICY_UPDATE);
-}
-
-/* ---- the columns that a policy reads ---- */
-
-static bool
-reads_column(struct arena *a, const struct sql_env *env,
-    const struct cl_table *t, const struct cl_stored_sql *sql,
-    struct sql_column_use use)
-{
-	const struct cl_column *c =
-	    t->id == use.relation ? cl_table_column_id(t, use.column) : NULL;
-	uint32_t position = c ? (uint32_t)(c - t->columns) : UINT32_MAX;
-	struct sql_bind b = {.arena = a};
-	const struct sql_column_uses *uses;
-	const struct sql_expr *tree;
-	struct expr *bound;
-
-	if (!sql)
-		return false;
-	if (!env->ex)
-		return true;
-	b.env = sql_stored_env(a, env, sql);
-	uses = sql_collect_columns(a, b.env);
-	return sql_stored_expr(a, sql->text, &tree) ||
-	       bind_tree(&b, t, tree, &bound) ||
-	       sql_uses_column(uses, use.relation, use.column) ||
-	       sql_expr_reads(bound, position);
-}
-
-bool
-sql_policy_reads_column(struct arena *a, const struct sql_env *env,
-    const struct cl_policy *p, uint32_t table, uint32_t column)
-{
-	const struct cl_object *o = cl_relation_by_oid(env->catalog, p->table);
-	struct sql_column_use use = {table, column};
-	struct arena *own = arena_new(a, "policy");
-	bool reads =
-	    o && (reads_column(own, env, &o->u.table, p->visible, use) ||
-		     reads_column(own, env, &o->u.table, p->check, use));
-
-	arena_free(own);
-	return reads;
 }

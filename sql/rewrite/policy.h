@@ -75,10 +75,6 @@ struct err *sql_policy_bind(struct arena *a, const struct sql_env *env,
  * that of the stored text. */
 struct err *sql_policy_query(
     struct sql_bind *b, const struct cl_table *t, struct sql_query **out);
-/* Whether a condition of the policy reads this column of any table. As in
- * bind/column_use.h, one that cannot be bound counts as reading it. */
-bool sql_policy_reads_column(struct arena *a, const struct sql_env *env,
-    const struct cl_policy *p, uint32_t table, uint32_t column);
 
 /* As sql_query_of_table, for a table as stored SQL sees it: the columns that it
  * has gained since have their places in the table row too. */

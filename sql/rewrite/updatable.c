@@ -3,6 +3,7 @@
 #include "sql/bind/column_use.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/stored_fields.h"
 #include "sql/bind/system_column.h"
 #include "sql/partition/tree.h"
 #include "sql/rewrite/policy.h"
@@ -83,6 +84,7 @@ bind_below(struct sql_bind *b, const struct sql_from *f,
 	const struct sql_name *name = &f->u.table.name;
 	const struct cl_object *o;
 	const struct cl_table *t;
+	struct sql_alias alias;
 
 	*q = NULL;
 	if (sql_find_virtual(b->arena, b->env, name))
@@ -105,8 +107,9 @@ bind_below(struct sql_bind *b, const struct sql_from *f,
 	out->below = o;
 	out->only = f->u.table.only;
 	out->need = (*q)->rels[0]->need = sql_bind_need(b, o->kind, o->id, 0);
-	for (uint32_t i = 0; i < f->alias.n_columns; i++)
-		(*q)->items.list[0]->cols[i].name = f->alias.columns[i];
+	alias = sql_remaining_alias(b, (*q)->rels[0], f->alias);
+	for (uint32_t i = 0; i < alias.n_columns; i++)
+		(*q)->items.list[0]->cols[i].name = alias.columns[i];
 	return NULL;
 }
 

@@ -2,6 +2,7 @@
 
 #include "cluster/oid.h"
 #include "sql/ast/columns.h"
+#include "sql/bind/canonical.h"
 #include "sql/bind/check.h"
 #include "sql/bind/from.h"
 #include "sql/bind/stored.h"
@@ -154,6 +155,7 @@ sql_when_define(struct arena *a, const struct sql_env *env,
 	uint32_t n = 0;
 
 	TRY(sql_check_self_contained(a, e, "trigger WHEN condition"));
+	e = sql_canonical(a, env, t, e, true);
 	TRY(sql_when_query(&b, t, NULL, &q));
 	TRY(bind_condition(&b, q, e, &bound));
 	TRY(check_system_column(a, type, e));

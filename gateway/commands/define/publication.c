@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cluster/catalog_link.h"
+#include "cluster/definition.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "expr/pushdown/encodable.h"
@@ -262,7 +263,8 @@ is_built_in(const struct cl_catalog *c, const struct cl_stored_sql *sql,
     const struct cl_table *t, const bool *read)
 {
 	for (uint32_t i = 0; i < sql->n_references; i++)
-		if (sql->references[i].kind != CL_TABLE)
+		if (sql->references[i].kind != CL_TABLE &&
+		    sql->references[i].kind != CL_CONSTANT)
 			return false;
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		if (read[i] && (t->columns[i].domain ||

@@ -12,6 +12,7 @@
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
+#include "gateway/schema/ddl_object.h"
 #include "gateway/schema/event_log.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/presplit.h"
@@ -307,6 +308,8 @@ decide_create(struct gw_change *ch, void *arg)
 		ch->nothing = def->if_not_exists;
 		return ch->nothing ? NULL : gw_taken_error(ch, def->name);
 	}
+	if (def->index->n_inputs)
+		TRY(gw_check_same_names(ch, &t->u.table));
 	TRY(gw_place_await(ch, &t->u.table));
 	if (cl_index_has_entries(def->index))
 		TRY(gw_place_check(ch, &t->u.table));

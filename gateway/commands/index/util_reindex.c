@@ -16,6 +16,7 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/internal.h"
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
@@ -338,6 +339,9 @@ reindex_object(struct reindexing *x)
 	const struct cl_object *db =
 	    cl_find(p->env.catalog, CL_DATABASE, p->env.database);
 
+	if (x->verify && r->object == SQL_OBJ_SCHEMA &&
+	    gw_session_upgrades(p->session))
+		return gw_upgrade_definitions(p, str_c(r->name.name));
 	if (x->verify && r->object != SQL_OBJ_TABLE)
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "VERIFY is supported only by REINDEX TABLE");

@@ -1,6 +1,7 @@
 /* Rewrites a definition of the backup with the ids of the cluster. Every field
  * of cluster/catalog.h that holds an id, an OID or a value is handled here,
  * except for roles (roles.c), placements and partition bounds (create.c). */
+#include "cluster/definition.h"
 #include "cluster/needs.h"
 #include "cluster/options.h"
 #include "cluster/publication.h"
@@ -19,6 +20,10 @@ define_references(
 		struct cl_reference *x =
 		    GW_MUTABLE(struct cl_reference, &list[i]);
 
+		if (x->kind == CL_CONSTANT) {
+			x->id = gw_restore_reg(r, x->schema, x->id);
+			continue;
+		}
 		if (cl_reference_is_label(x))
 			x->qualifier = gw_restore_rank(r, x->id, x->qualifier);
 		if (x->kind == CL_TYPE)

@@ -95,6 +95,7 @@ struct err *gw_restore_check_match(
  * or unknown object is unchanged. */
 uint32_t gw_restore_id(struct gw_restore *r, enum cl_kind kind, uint32_t id);
 uint32_t gw_restore_oid(struct gw_restore *r, uint32_t relation);
+uint32_t gw_restore_reg(struct gw_restore *r, uint32_t reg, uint32_t number);
 uint32_t gw_restore_type(struct gw_restore *r, uint32_t type);
 /* The inverse of gw_restore_type, for a type that a copy uses. */
 uint32_t gw_restore_source_type(struct gw_restore *r, uint32_t type);

@@ -8,6 +8,7 @@
 #include "expr/upgrade/convert.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/restore/plan.h"
+#include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/schema/pending.h"
 #include "gateway/system/skaidb/virtual_int.h"
 #include "gateway/txn/temp.h"
@@ -234,6 +235,8 @@ gw_restore_run(struct gw_restore *r)
 	struct gw_portal *p = r->portal;
 
 	TRY(gw_pending_commit(p->stmt.pending, p->arena, copy(r)));
+	if (ex_converted_level(r->source) < CL_FEATURE_BOUND_DEFINITIONS)
+		gw_upgrade_await_definitions(p->stmt.worker);
 	for (uint32_t i = 0; i < r->n_reports; i++)
 		gw_session_notice(p->session, r->reports[i]);
 	return NULL;

@@ -2,6 +2,7 @@
  * need, without those whose needs cannot be met. */
 #include <stdlib.h>
 
+#include "cluster/definition.h"
 #include "expr/extension/extension.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/restore/plan.h"
@@ -244,6 +245,9 @@ static const struct cl_object *
 target_of(const struct walk *w, const struct cl_need *need)
 {
 	if (need->kind == CL_SCHEMA && w->item->requested && w->r->schema)
+		return NULL;
+	/* Like a reg* value in a row, a constant may name a missing object. */
+	if (need->reference && need->reference->kind == CL_CONSTANT)
 		return NULL;
 	return gw_need_target(w->r->source, need);
 }

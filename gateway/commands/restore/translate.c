@@ -106,6 +106,9 @@ named_kind(uint32_t type)
 	case EX_REGPROC:
 	case EX_REGPROCEDURE:
 		return CL_ROUTINE;
+	case EX_REGOPER:
+	case EX_REGOPERATOR:
+		return CL_OPERATOR;
 	case EX_REGNAMESPACE:
 		return CL_SCHEMA;
 	case EX_REGCOLLATION:
@@ -142,9 +145,11 @@ gw_restore_keeps(struct gw_restore *r, const struct cl_column *c)
 	       !gw_restore_item(r, o)->ranks;
 }
 
-static uint32_t
-translate_reg(struct gw_restore *r, enum cl_kind kind, uint32_t number)
+uint32_t
+gw_restore_reg(struct gw_restore *r, uint32_t reg, uint32_t number)
 {
+	enum cl_kind kind = named_kind(reg);
+
 	if (kind == CL_TABLE)
 		return gw_restore_oid(r, number);
 	return kind == CL_TYPE ? gw_restore_type(r, number)
@@ -221,8 +226,7 @@ gw_restore_value(struct gw_restore *r, struct arena *a, struct val *v)
 		v->u.s = gw_restore_rank(r, v->type, v->u.s);
 		break;
 	default:
-		v->u.i =
-		    translate_reg(r, named_kind(v->type), (uint32_t)v->u.i);
+		v->u.i = gw_restore_reg(r, v->type, (uint32_t)v->u.i);
 	}
 	v->type = gw_restore_type(r, v->type);
 	return NULL;

@@ -119,6 +119,9 @@ const struct cl_sequence *gw_identity_sequence(
 
 /* Handles all ALTER COLUMN TYPE sub-commands, which read the same old rows. */
 struct err *gw_alter_column_types(struct gw_alter_run *x);
+/* 0A000 if something needs the type of the column or field at `position`. */
+struct err *gw_check_type_users(struct arena *a, const struct sql_env *env,
+    const struct cl_object *of, uint32_t position);
 
 /* ---- alter_rename.c ---- */
 
@@ -129,10 +132,7 @@ struct err *gw_rename_column(struct gw_portal *p);
 
 /* ALTER TYPE ... ADD, DROP and ALTER ATTRIBUTE. */
 struct err *gw_alter_attributes(struct gw_portal *p);
-/* 0A000 if stored SQL may select the field from a value of the row type of a
- * table, view or composite type. */
-struct err *gw_field_unused(
-    struct gw_change *ch, const struct cl_object *o, const char *field);
+
 /* 42P16 if the column would put the table or type `owner` inside itself. */
 struct err *gw_check_not_recursive(struct arena *a,
     const struct cl_catalog *catalog, uint32_t owner,
@@ -144,12 +144,15 @@ struct err *gw_find_composite(struct gw_portal *p, const struct sql_name *n,
 /* ---- alter_reshape.c ---- */
 
 /* Plans the rewrites for a table or composite type `o` whose columns become
- * those of `after`. *out is NULL if no table stores its values. 0A000 if stored
- * SQL rests on the old fields. */
+ * those of `after`. *out is NULL if no table stores its values. 0A000 if an
+ * object cannot follow. */
 struct gw_reshaping;
 struct err *gw_reshape_plan(struct gw_change *ch, const struct sql_env *env,
     const struct cl_object *o, const struct cl_table *after,
     struct gw_reshaping **out);
+/* That error. */
+struct err *gw_fields_in_use(struct gw_change *ch, const struct cl_object *o,
+    const struct cl_object *user);
 /* Runs them, after that change and in its transaction. */
 struct err *gw_reshape_run(struct gw_portal *p, struct gw_reshaping *r);
 

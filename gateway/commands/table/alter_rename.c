@@ -3,9 +3,12 @@
 #include "cluster/oid.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/alter.h"
+#include "gateway/schema/ddl_object.h"
 #include "gateway/schema/depend.h"
 #include "gateway/worker/access.h"
-#include "sql/define/column_expr.h"
+#include "sql/bind/stored_fields.h"
+#include "sql/bind/user_type.h"
+#include "sql/define/definition.h"
 
 static struct err *
 no_such_column(struct arena *a, const char *name)
@@ -14,79 +17,56 @@ no_such_column(struct arena *a, const char *name)
 	    a, ERRCODE_UNDEFINED_COLUMN, "column \"%s\" does not exist", name);
 }
 
-/* ---- of a table ---- */
+/* ---- definitions of earlier releases ---- */
 
-static struct err *
-rename_in(struct gw_edit *e, struct str *text)
+/* Those releases let a field be renamed under a policy, and a note keeps the
+ * policy's meaning. */
+static bool
+needs_name(struct arena *a, const struct sql_env *env,
+    const struct cl_object *user, const struct cl_object *o, uint32_t position)
 {
-	const struct sql_rename *r = &e->run->p->st->stmt->u.rename;
+	struct str name = cl_object_columns(o, &(uint32_t){0})[position].name;
 
-	return sql_text_rename_column(e->ch->own, text, r->part, r->to);
+	for (const struct cl_definition *d = cl_definitions(a, user); d;
+	     d = d->next)
+		if (sql_text_names(a, *d->text, name) &&
+		    (d->kind != CL_DEF_POLICY ||
+			!sql_noted_fields(
+			    *d->references, *d->n_references, o)) &&
+		    sql_definition_uses(a, env, d, o)[position] & SQL_USE_FIELD)
+			return true;
+	return false;
 }
 
+/* Until its conversion, a definition may find a field of a value by name. */
 static struct err *
-rename_in_table(struct gw_edit *e)
+check_unconverted(struct gw_change *ch, struct sql_env env,
+    const struct cl_object *o, uint32_t position)
 {
-	struct cl_table *t = e->table;
-	struct cl_check *checks =
-	    NEW_N(e->ch->own, struct cl_check, t->n_checks + 1);
+	const struct gw_dependency *d;
+	struct gw_depend_walk *w;
 
-	for (uint32_t i = 0; i < t->n_checks; i++) {
-		checks[i] = t->checks[i];
-		TRY(rename_in(e, &checks[i].condition.text));
-	}
-	t->checks = checks;
-	if (t->partitioning.key) {
-		struct cl_stored_sql *key =
-		    arena_dup(e->ch->own, t->partitioning.key, sizeof *key);
-
-		TRY(rename_in(e, &key->text));
-		t->partitioning.key = key;
-	}
-	for (uint32_t i = 0; i < t->n_columns; i++) {
-		struct cl_stored_sql *s;
-
-		if (!e->columns[i].generated)
-			continue;
-		s = arena_dup(e->ch->own, e->columns[i].generated, sizeof *s);
-		TRY(rename_in(e, &s->text));
-		e->columns[i].generated = s;
-	}
-	return NULL;
-}
-
-/* In an index or a statistics object. */
-static struct err *
-rename_in_keys(
-    struct gw_edit *e, enum cl_kind kind, uint32_t id, uint32_t column)
-{
-	struct cl_object o = *cl_find(e->ch->catalog, kind, id);
-	struct cl_index *keys =
-	    kind == CL_INDEX ? &o.u.index : &o.u.statistics.keys;
-	struct cl_index_column *columns = arena_dup(
-	    e->ch->own, keys->columns, keys->n_columns * sizeof *columns);
-	bool reads = false;
-
-	for (uint32_t i = 0; i < keys->n_inputs; i++)
-		reads |= keys->inputs[i] == column;
-	if (!reads)
+	if (cl_definitions_are_bound(ch->catalog, o))
 		return NULL;
-	for (uint32_t i = 0; i < keys->n_columns; i++)
-		TRY(rename_in(e, &columns[i].expr_sql));
-	TRY(rename_in(e, &keys->where_sql));
-	keys->columns = columns;
-	cl_ddl_replace(e->ch->ddl, &o);
+	env.catalog = ch->catalog;
+	w = gw_depend_walk(ch->own, ch->catalog, o);
+	while ((d = gw_depend_next(w)))
+		if ((d->type || d->on->id != o->id) &&
+		    gw_depend_follow(w, d->object) &&
+		    needs_name(ch->own, &env, d->object, o, position))
+			return err_hint(gw_fields_in_use(ch, o, d->object),
+			    "This is possible at feature level %u.",
+			    CL_FEATURE_BOUND_DEFINITIONS);
 	return NULL;
 }
+
+/* ---- of a table ---- */
 
 static struct err *
 rename_table_column(struct gw_edit *e)
 {
 	const struct sql_rename *r = &e->run->p->st->stmt->u.rename;
 	const struct cl_column *c = cl_table_column(e->table, str_c(r->part));
-	const struct cl_statistics *def;
-	const struct cl_index *index;
-	size_t at = 0;
 
 	if (!c)
 		return gw_is_system_column(r->part)
@@ -95,14 +75,10 @@ rename_table_column(struct gw_edit *e)
 			   : no_such_column(e->a, r->part);
 	TRY(gw_edit_claim_name(e, r->to));
 	e->columns[c - e->table->columns].name = str_c(r->to);
-	while ((index = cl_index_each(e->ch->catalog, e->table->id, &at)))
-		TRY(rename_in_keys(e, CL_INDEX, index->id, c->id));
-	for (at = 0; (def = cl_statistics_each(
-			  e->ch->catalog, cl_table_oid(e->table), &at));)
-		TRY(rename_in_keys(e, CL_STATISTICS, def->id, c->id));
-	TRY(rename_in_table(e));
-	return gw_field_unused(
-	    e->ch, cl_find(e->ch->catalog, CL_TABLE, e->table->id), r->part);
+	TRY(check_unconverted(e->ch, e->env,
+	    cl_find(e->ch->catalog, CL_TABLE, e->table->id),
+	    (uint32_t)(c - e->table->columns)));
+	return gw_change_names(e->ch, &e->env, e->table);
 }
 
 static struct err *
@@ -116,6 +92,7 @@ rename_in_one(struct gw_alter_run *x)
 struct renaming {
 	const struct cl_object *o;
 	const struct sql_rename *r;
+	const struct sql_env *env;
 };
 
 static struct err *
@@ -144,7 +121,7 @@ decide_rename(struct gw_change *ch, void *arg)
 	if (cl_table_column(&shape, str_c(x->r->to)))
 		return gw_column_error(ch->arena, ERRCODE_DUPLICATE_COLUMN,
 		    shape.name, x->r->to, "already exists");
-	TRY(gw_field_unused(ch, old, x->r->part));
+	TRY(check_unconverted(ch, *x->env, old, (uint32_t)(c - shape.columns)));
 	columns =
 	    arena_dup(ch->own, shape.columns, shape.n_columns * sizeof *c);
 	columns[c - shape.columns].name = str_c(x->r->to);
@@ -156,7 +133,7 @@ decide_rename(struct gw_change *ch, void *arg)
 struct err *
 gw_rename_column(struct gw_portal *p)
 {
-	struct renaming x = {.r = &p->st->stmt->u.rename};
+	struct renaming x = {.r = &p->st->stmt->u.rename, .env = &p->env};
 	struct gw_alter_run run = {.p = p, .a = p->arena};
 
 	if (x.r->holder == SQL_OBJ_TYPE)

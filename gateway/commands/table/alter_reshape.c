@@ -1,5 +1,6 @@
 /* Stored records list their fields by position. When a row type gains or loses
  * a field, every table that stores its values is rewritten. */
+#include "cluster/definition.h"
 #include "expr/array/array.h"
 #include "expr/func.h"
 #include "expr/record/record.h"
@@ -81,8 +82,8 @@ reshape_ev(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 
 /* ---- what stores them ---- */
 
-static struct err *
-used_by(struct gw_change *ch, const struct cl_object *o,
+struct err *
+gw_fields_in_use(struct gw_change *ch, const struct cl_object *o,
     const struct cl_object *user)
 {
 	return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
@@ -98,19 +99,20 @@ used_by(struct gw_change *ch, const struct cl_object *o,
  * a column, or NULL. */
 static const struct cl_object *
 column_reader(struct gw_change *ch, const struct sql_env *env,
-    const struct gw_dependency *column)
+    const struct gw_dependency *column, bool bound)
 {
 	const struct cl_column *c =
 	    &column->object->u.table.columns[column->index];
 	struct gw_dependencies users =
 	    gw_column_users(ch->own, env, column->object, column->index);
 
-	if (c->default_sql.len || c->generated)
+	if (!bound && (c->default_sql.len || c->generated))
 		return column->object;
 	for (uint32_t i = 0; i < users.n; i++) {
 		const struct cl_object *o = users.items[i].object;
 
-		if (o->kind != CL_INDEX || o->u.index.n_inputs)
+		if (bound ? o->kind == CL_FOREIGN
+			  : o->kind != CL_INDEX || o->u.index.n_inputs)
 			return o;
 	}
 	return NULL;
@@ -119,16 +121,16 @@ column_reader(struct gw_change *ch, const struct sql_env *env,
 /* Returns the object that prevents a change because of this use of a type. */
 static const struct cl_object *
 obstacle(struct gw_change *ch, const struct sql_env *env,
-    const struct gw_dependency *d)
+    const struct gw_dependency *d, bool bound)
 {
 	const struct cl_type *type = &d->object->u.type;
 
 	if (d->object->kind == CL_TABLE && d->part == CL_SUB_COLUMN)
-		return column_reader(ch, env, d);
+		return column_reader(ch, env, d, bound);
 	if (d->object->kind == CL_TYPE && type->form != CL_RANGE &&
-	    !type->n_checks && !type->base.default_sql.len)
+	    (bound || (!type->n_checks && !type->base.default_sql.len)))
 		return NULL;
-	return d->object;
+	return bound && d->object->kind == CL_TABLE ? NULL : d->object;
 }
 
 static void
@@ -141,28 +143,61 @@ note_column(
 	    d->object->id, d->object->u.table.columns[d->index].id};
 }
 
+/* Whether a planned rewrite binds the index or statistics object again. */
+static bool
+is_rebound(const struct gw_reshaping *r, const struct cl_catalog *c,
+    const struct cl_object *o)
+{
+	const struct cl_index *x =
+	    o->kind == CL_INDEX ? &o->u.index : &o->u.statistics.keys;
+
+	for (uint32_t i = 0; i < r->n_columns; i++)
+		for (uint32_t k = 0; k < x->n_inputs; k++)
+			if (r->columns[i].column == x->inputs[k] &&
+			    r->columns[i].table ==
+				cl_definition_subject(c, o)->id)
+				return true;
+	return false;
+}
+
 static struct err *
 find_columns(struct gw_change *ch, const struct sql_env *env,
     const struct cl_object *o, struct gw_reshaping *r)
 {
 	struct gw_depend_walk *w = gw_depend_walk(ch->own, ch->catalog, o);
+	bool bound = cl_definitions_are_bound(ch->catalog, o);
+	struct gw_dependencies trees = {0};
 	const struct gw_dependency *d;
 
 	while ((d = gw_depend_next(w))) {
+		enum cl_kind kind = d->object->kind;
 		const struct cl_object *user;
 
+		/* A table may store the rows of a view that returns the type.
+		 */
+		if (bound && kind == CL_VIEW && d->type)
+			gw_depend_follow(w, d->object);
 		/* A view's whole row follows its table by itself. */
-		if (!gw_stores_type(d) ||
+		if (!gw_stores_type(d, bound) ||
 		    (o->kind == CL_TABLE && d->on->id == o->id &&
-			d->object->kind == CL_VIEW))
+			kind == CL_VIEW))
 			continue;
-		user = obstacle(ch, env, d);
+		if (bound && (kind == CL_INDEX || kind == CL_STATISTICS)) {
+			trees.items = arena_more(ch->own, trees.items, trees.n,
+			    &trees.cap, sizeof *d);
+			trees.items[trees.n++] = *d;
+			continue;
+		}
+		user = obstacle(ch, env, d, bound);
 		if (user)
-			return used_by(ch, o, user);
-		if (d->object->kind == CL_TABLE)
+			return gw_fields_in_use(ch, o, user);
+		if (kind == CL_TABLE && d->part == CL_SUB_COLUMN)
 			note_column(r, ch->arena, d);
 		gw_depend_follow(w, d->object);
 	}
+	for (uint32_t i = 0; i < trees.n; i++)
+		if (!is_rebound(r, ch->catalog, trees.items[i].object))
+			return gw_fields_in_use(ch, o, trees.items[i].object);
 	return NULL;
 }
 

@@ -263,8 +263,7 @@ gw_row_type_unstored(
 	const struct gw_dependency *d;
 
 	while ((d = gw_depend_next(w))) {
-		if (!d->type || d->part == CL_SUB_DEFAULT ||
-		    d->part == CL_SUB_CHECK)
+		if (!d->type || d->in_sql)
 			continue;
 		if (d->object->kind == CL_TABLE)
 			return stored_in(a, o, d);

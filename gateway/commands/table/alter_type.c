@@ -9,6 +9,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/column_expr.h"
+#include "sql/define/definition.h"
 #include "sql/print/print_object.h"
 
 struct retyping {
@@ -118,14 +119,13 @@ keeps_values(struct gw_alter_run *x, const struct retyping *r,
 
 /* ---- binding ---- */
 
-static struct err *
-check_users(struct gw_alter_run *x, const struct cl_column *c)
+struct err *
+gw_check_type_users(struct arena *a, const struct sql_env *env,
+    const struct cl_object *of, uint32_t position)
 {
-	const struct sql_env *env = &x->p->env;
-	const struct cl_object *table =
-	    cl_find(env->catalog, CL_TABLE, x->t->id);
-	struct gw_dependencies users =
-	    gw_column_users(x->a, env, table, (uint32_t)(c - x->t->columns));
+	const struct cl_column *c =
+	    &cl_object_columns(of, &(uint32_t){0})[position];
+	struct gw_dependencies users = gw_column_users(a, env, of, position);
 
 	for (uint32_t i = 0; i < users.n; i++) {
 		const struct gw_dependency *d = &users.items[i];
@@ -140,26 +140,26 @@ check_users(struct gw_alter_run *x, const struct cl_column *c)
 			use = "by a publication WHERE clause";
 		if (cl_kinds[o->kind].attached)
 			use = arena_printf(
-			    x->a, "in a %s definition", cl_object_noun(o));
+			    a, "in a %s definition", cl_object_noun(o));
 		if (use)
 			return err_detail(
-			    ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				"cannot alter type of a column used %s", use),
 			    "%s%s depends on column \"%.*s\"",
 			    view ? "rule _RETURN on " : "",
-			    sql_describe_object(x->a, env->catalog, env, o),
+			    sql_describe_object(a, env->catalog, env, o),
 			    STR_FMT(c->name));
 		if (d->part == CL_SUB_COLUMN)
 			return err_detail(
-			    ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				"cannot alter type of a column used by a "
 				"generated column"),
 			    "Column \"%.*s\" is used by generated column "
 			    "\"%.*s\".",
 			    STR_FMT(c->name),
-			    STR_FMT(x->t->columns[d->index].name));
+			    STR_FMT(o->u.table.columns[d->index].name));
 	}
-	return gw_row_type_unstored(x->a, env->catalog, table);
+	return gw_row_type_unstored(a, env->catalog, of);
 }
 
 static struct err *
@@ -213,7 +213,9 @@ bind_one(struct gw_alter_run *x, const struct sql_alter_cmd *cmd,
 	all->n++;
 	TRY(sql_default_convert(x->a, env, x->t, r->from, &r->to));
 	r->in_place = keeps_values(x, r, cmd->expr);
-	return check_users(x, r->from);
+	return gw_check_type_users(x->a, env,
+	    cl_find(env->catalog, CL_TABLE, x->t->id),
+	    (uint32_t)(r->from - x->t->columns));
 }
 
 /* ---- the change ---- */
@@ -248,6 +250,8 @@ static struct err *
 retype_in_place(struct gw_edit *e)
 {
 	const struct retypings *all = e->arg;
+	struct cl_object *old = cl_object_copy(
+	    e->a, cl_find(e->ch->catalog, CL_TABLE, e->table->id));
 
 	if (e->table->version != all->version) {
 		e->ch->stmt->stale = true;
@@ -261,6 +265,9 @@ retype_in_place(struct gw_edit *e)
 		    *to;
 		retype_indexes(e, to);
 	}
+	TRY(sql_definitions_retype(
+	    e->a, &e->env, old, &old->u.table, e->table));
+	e->table->checks = old->u.table.checks;
 	return NULL;
 }
 

@@ -3,6 +3,7 @@
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
+#include "gateway/schema/ddl_object.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending.h"
 #include "gateway/txn/temp.h"
@@ -73,6 +74,7 @@ begin_add(struct gw_altering *x, void *arg)
 	struct str name = gw_name_for_now(x, add->name);
 	struct cl_object o = {.kind = CL_TABLE, .id = t->id};
 
+	TRY(gw_check_same_names(x->ch, t));
 	if (!name.len)
 		name = gw_checks_name(
 		    x->ch->own, t->checks, t->n_checks, t->name, add->column);

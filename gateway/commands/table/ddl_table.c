@@ -238,12 +238,7 @@ copy_index(struct gw_change *ch, const struct gw_like *like, struct cl_table *t,
 	copy_keys(ch->own, like, t, &x);
 	if (sql_index_is_computed(&x)) {
 		struct cl_object o = *cl_ddl_find(ch->ddl, CL_TABLE, t->id);
-		const struct cl_table *from =
-		    cl_catalog_table(ch->catalog, like->id);
 
-		if (from)
-			TRY(sql_computed_rename_table(
-			    ch->arena, from, t->name, &x));
 		TRY(sql_computed_attach(ch->arena, t, &x));
 		o.u.table = *t;
 		cl_ddl_replace(ch->ddl, &o);

@@ -14,6 +14,7 @@
 #include "sql/bind/locale.h"
 #include "sql/bind/stored.h"
 #include "sql/define/bind_exclusion.h"
+#include "sql/define/definition.h"
 
 /* ---- requests ---- */
 
@@ -216,13 +217,22 @@ gw_rewrite_keeps_keys(const struct gw_rewrite *r, const struct cl_table *to)
 	return from->n_pkey == to->n_pkey;
 }
 
+static bool
+changes_types(const struct gw_rewrite *r)
+{
+	for (uint32_t i = 0; i < r->bound->n_columns; i++)
+		if (r->columns[i].type != r->bound->columns[i].type)
+			return true;
+	return false;
+}
+
 const struct cl_table *
 gw_rewrite_typed(
     struct arena *a, const struct gw_rewrite *r, const struct cl_table *t)
 {
 	struct cl_table *typed = arena_dup(a, t, sizeof *t);
 
-	if (!r->computes)
+	if (!changes_types(r))
 		typed->row_type = cl_table_row_type(r->bound);
 	return typed;
 }
@@ -328,8 +338,34 @@ rebind_index(struct arena *a, const struct sql_env *env,
 	x->inputs = bound.inputs;
 	x->n_inputs = bound.n_inputs;
 	x->where = bound.where;
+	x->where_sql = bound.where_sql;
 	x->where_computed = bound.where_computed;
 	return x->exclusion ? sql_exclusion_check_operators(a, env, x) : NULL;
+}
+
+static struct cl_index *
+keys_of(struct cl_object *o)
+{
+	return o->kind == CL_INDEX ? &o->u.index : &o->u.statistics.keys;
+}
+
+/* Binds an index or statistics object for the new table. Its constants keep
+ * their types if that gives an expression that can be indexed. */
+static struct err *
+retype_keys(struct arena *a, const struct gw_rewrite *r,
+    const struct cl_table *t, struct cl_object *o)
+{
+	struct cl_object *typed = cl_object_copy(a, o);
+	struct err *e;
+
+	t = gw_rewrite_typed(a, r, t);
+	TRY(sql_definitions_retype(a, r->env, typed, r->bound, t));
+	e = rebind_index(a, r->env, t, keys_of(typed));
+	if (!e)
+		*o = *typed;
+	return sql_definition_is_invalid(e)
+		   ? rebind_index(a, r->env, t, keys_of(o))
+		   : e;
 }
 
 static bool
@@ -365,7 +401,7 @@ create_index(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
 	struct cl_index *x = &o.u.index;
 	struct err *e = !old ? NULL
 			: reads_requested(r, x)
-			    ? rebind_index(ch->arena, r->env, t, x)
+			    ? retype_keys(ch->arena, r, t, &o)
 			    : gw_index_refresh(ch->arena, r->env,
 				  gw_rewrite_typed(ch->own, r, t), x,
 				  r->reindexes && x->unique);
@@ -423,8 +459,7 @@ rebind_statistics(
 
 		if (!reads_requested(r, &def->keys))
 			continue;
-		TRY(gw_without_position(
-		    rebind_index(ch->arena, r->env, t, &o.u.statistics.keys)));
+		TRY(gw_without_position(retype_keys(ch->arena, r, t, &o)));
 		TRY(sql_computed_refuse(ch->arena, &o.u.statistics.keys));
 		cl_ddl_replace(ch->ddl, &o);
 	}
@@ -462,7 +497,8 @@ struct err *
 gw_rewrite_create(
     struct gw_change *ch, struct gw_rewrite *r, struct cl_object *old)
 {
-	struct cl_object o = *old, added = {.kind = CL_INDEX};
+	struct cl_object o = *cl_object_copy(ch->own, old),
+			 added = {.kind = CL_INDEX};
 	struct cl_table *t = &o.u.table;
 	bool written = gw_pending_has_written(ch->stmt, t->id);
 	struct cl_column *columns;
@@ -476,6 +512,8 @@ gw_rewrite_create(
 		TRY(gw_index_choose_name(ch, t, r->added, &added.u.index.name));
 	}
 	columns = merge_columns(ch->own, r, t);
+	if (r->computes)
+		TRY(sql_definitions_retype(ch->arena, r->env, &o, r->bound, t));
 	TRY(gw_rewrite_key(ch, r, t, columns));
 	TRY(gw_sharding_set(ch, sharding_after(ch, r, &old->u.table), t));
 	if (t->n_columns > CL_COLUMNS_MAX)

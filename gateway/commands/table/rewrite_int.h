@@ -63,7 +63,7 @@ struct gw_rewrite_value gw_rewrite_value_of(
 bool gw_rewrite_keeps_keys(
     const struct gw_rewrite *r, const struct cl_table *to);
 /* Returns the new table for binding its indexes. Functions of the whole row
- * need the old row type, which fits unless columns change. */
+ * need the old row type, which fits unless column types change. */
 const struct cl_table *gw_rewrite_typed(
     struct arena *a, const struct gw_rewrite *r, const struct cl_table *t);
 /* Adds to the change the new table and its indexes, all unnamed.  `old` is the

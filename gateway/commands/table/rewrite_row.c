@@ -4,6 +4,7 @@
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "sql/bind/check.h"
+#include "sql/bind/user_type.h"
 
 struct gw_converter {
 	const struct gw_rewrite *r;
@@ -33,22 +34,38 @@ plan_columns(struct gw_converter *c, struct arena *a)
 	}
 }
 
-/* A check that is NOT VALID must still bind, but old rows may violate it. */
+static bool
+names_requested(struct arena *a, const struct gw_rewrite *r, struct str text)
+{
+	for (uint32_t i = 0; i < r->table.n_columns; i++)
+		if (r->values[i].requested &&
+		    sql_text_names(a, text, r->columns[i].name))
+			return true;
+	return false;
+}
+
+/* A check that is NOT VALID must still bind, but old rows may violate it. As in
+ * PostgreSQL, one that reads a changed column only in the whole row is not
+ * tested. */
 static struct err *
 plan_checks(struct gw_converter *c, struct arena *a, const struct cl_table *t)
 {
+	struct cl_table *typed = arena_dup(a, t, sizeof *t);
+
+	typed->row_type = cl_table_row_type(c->r->bound);
 	c->def.n_checks = c->r->computes ? t->n_checks : 0;
 	c->def.checks = NEW_N(a, const struct expr *, t->n_checks + 1);
 	for (uint32_t i = 0; i < c->def.n_checks; i++) {
 		struct expr *condition;
 		struct err *e =
-		    sql_check_bind(a, c->env, t, &t->checks[i], &condition);
+		    sql_check_bind(a, c->env, typed, &t->checks[i], &condition);
 
 		if (e) {
 			e->position = 0;
 			return e;
 		}
-		if (t->checks[i].validated)
+		if (t->checks[i].validated &&
+		    names_requested(a, c->r, t->checks[i].condition.text))
 			c->def.checks[i] = condition;
 	}
 	return NULL;

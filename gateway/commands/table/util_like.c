@@ -4,6 +4,7 @@
 #include "gateway/commands/partition/partition.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/user_type.h"
+#include "sql/define/definition.h"
 
 /* The constraint as it would be written, without a name. */
 static struct sql_constraint
@@ -110,6 +111,23 @@ read_indexes(struct gw_portal *p, const struct cl_table *t, struct gw_like *out)
 	}
 }
 
+/* An expression of the whole row has the name of its table. */
+static struct err *
+rename_copies(struct gw_portal *p, struct cl_table to, const char *name,
+    struct gw_like *like)
+{
+	to.name = str_c(name);
+	for (uint32_t i = 0; i < like->n_indexes; i++) {
+		struct cl_object *o = cl_object_copy(p->arena,
+		    cl_find(p->env.catalog, CL_INDEX, like->indexes[i]->id));
+
+		TRY(sql_definitions_rename(
+		    p->arena, &p->env, o, &to, &(bool){false}));
+		like->indexes[i] = &o->u.index;
+	}
+	return NULL;
+}
+
 static struct err *
 read_table(struct gw_portal *p, const struct cl_table *t, struct gw_like *out)
 {
@@ -141,8 +159,8 @@ find_source(struct gw_portal *p, const struct sql_name *name,
 }
 
 struct err *
-gw_like_read(
-    struct gw_portal *p, const struct sql_like *clause, struct gw_like *out)
+gw_like_read(struct gw_portal *p, const struct sql_like *clause,
+    const char *name, struct gw_like *out)
 {
 	const struct cl_object *o;
 
@@ -150,7 +168,8 @@ gw_like_read(
 	*out = (struct gw_like){.clause = clause, .id = o->id};
 	switch (o->kind) {
 	case CL_TABLE:
-		return read_table(p, &o->u.table, out);
+		TRY(read_table(p, &o->u.table, out));
+		return rename_copies(p, o->u.table, name, out);
 	case CL_VIEW:
 		out->columns = o->u.view.columns;
 		out->n_columns = o->u.view.n_columns;

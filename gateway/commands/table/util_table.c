@@ -832,7 +832,8 @@ find_likes(struct making *m, uint32_t *columns, uint32_t *constraints)
 {
 	m->likes = NEW_N(m->a, struct gw_like, m->ct->n_likes + 1);
 	for (uint32_t i = 0; i < m->ct->n_likes; i++) {
-		TRY(gw_like_read(m->p, &m->ct->likes[i], &m->likes[i]));
+		TRY(gw_like_read(
+		    m->p, &m->ct->likes[i], m->ct->table.name, &m->likes[i]));
 		*columns += m->likes[i].n_columns;
 		*constraints += m->likes[i].n_keys;
 		if (*columns > 2 * CL_COLUMNS_MAX)

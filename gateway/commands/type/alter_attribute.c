@@ -1,7 +1,9 @@
 /* ADD, DROP and ALTER ATTRIBUTE of a composite type. */
+#include "cluster/catalog_kind.h"
 #include "gateway/commands/ddl_define.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/schema/depend.h"
+#include "gateway/schema/depend_drop.h"
 #include "gateway/schema/pending.h"
 #include "sql/bind/user_type.h"
 
@@ -21,77 +23,6 @@ gw_find_composite(
 	    "\"%s\" is not a composite type", n->name);
 }
 
-/* ---- stored SQL that uses a row type ---- */
-
-/* The texts of an object's part that may select a field. */
-static bool
-names_field(struct arena *a, const struct cl_object *o, struct str field)
-{
-	const struct cl_table *t = &o->u.table;
-	bool table = o->kind == CL_TABLE, found = false;
-	const struct cl_check *checks = table ? t->checks : o->u.type.checks;
-	uint32_t n = table                ? t->n_checks
-		     : o->kind == CL_TYPE ? o->u.type.n_checks
-					  : 0;
-
-	if (table && t->query)
-		return sql_text_names(a, t->query->text, field);
-	if (o->kind == CL_ROUTINE)
-		return o->u.routine.standard_body &&
-		       sql_text_names(a, o->u.routine.body.text, field);
-	if (o->kind == CL_VIEW)
-		return sql_text_names(a, o->u.view.definition.text, field);
-	if (o->kind == CL_INDEX || o->kind == CL_STATISTICS) {
-		const struct cl_index *x =
-		    o->kind == CL_INDEX ? &o->u.index : &o->u.statistics.keys;
-
-		for (uint32_t i = 0; i < x->n_columns; i++)
-			found |=
-			    sql_text_names(a, x->columns[i].expr_sql, field);
-		return found || sql_text_names(a, x->where_sql, field);
-	}
-	for (uint32_t i = 0; i < n; i++)
-		found |= sql_text_names(a, checks[i].condition.text, field);
-	for (uint32_t i = 0; table && i < t->n_columns; i++)
-		found |=
-		    t->columns[i].generated &&
-		    sql_text_names(a, t->columns[i].generated->text, field);
-	return found;
-}
-
-/* Returns an object that can reach values of the row type of `o` and has the
- * field's name in its text. */
-static const struct cl_object *
-find_user(struct gw_change *ch, const struct cl_object *o, struct str field)
-{
-	struct gw_depend_walk *w = gw_depend_walk(ch->own, ch->catalog, o);
-	const struct gw_dependency *d;
-
-	while ((d = gw_depend_next(w)))
-		if ((d->type || d->on->id != o->id) &&
-		    gw_depend_follow(w, d->object) &&
-		    names_field(ch->own, d->object, field))
-			return d->object;
-	return NULL;
-}
-
-struct err *
-gw_field_unused(
-    struct gw_change *ch, const struct cl_object *o, const char *field)
-{
-	const struct cl_object *user = find_user(ch, o, str_c(field));
-
-	if (!user)
-		return NULL;
-	return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "cannot alter %s %s because the definition of %s %s uses its "
-	    "fields",
-	    cl_kind_name(o->kind),
-	    sql_object_name(ch->own, ch->catalog, NULL, o),
-	    cl_kind_name(user->kind),
-	    sql_object_name(ch->own, ch->catalog, NULL, user));
-}
-
 /* ---- the sub-commands ---- */
 
 struct changing {
@@ -99,7 +30,8 @@ struct changing {
 	uint32_t id;
 	struct cl_table shape; /* the type's name and fields */
 	struct cl_column *fields;
-	bool *skipped; /* by sub-command */
+	bool *skipped;         /* by sub-command */
+	struct err **cascaded; /* notices, by sub-command */
 	struct gw_reshaping *stored;
 };
 
@@ -178,6 +110,33 @@ gw_check_not_recursive(struct arena *a, const struct cl_catalog *catalog,
 	    sql_object_name(a, catalog, NULL, o));
 }
 
+/* Deals with what depends on the field of sub-command i. */
+static struct err *
+release_field(struct gw_change *ch, struct changing *x, uint32_t i)
+{
+	const struct sql_alter_cmd *cmd =
+	    &x->p->st->stmt->u.alter_table.cmds[i];
+	const struct cl_object *o = cl_find(ch->catalog, CL_TYPE, x->id);
+	const struct cl_column *c = cl_object_column(o, str_c(cmd->name));
+	struct sql_env env = x->p->env;
+
+	env.catalog = ch->catalog;
+	x->cascaded[i] = NULL;
+	if (!c || cmd->kind == SQL_ALTER_ADD_COLUMN)
+		return NULL;
+	if (cmd->kind == SQL_ALTER_COLUMN_TYPE)
+		return gw_check_type_users(ch->arena, &env, o, c->id - 1);
+	TRY(gw_drop_field(ch, o, c->id - 1,
+	    &(struct gw_drop){.env = &env,
+		.cascade = cmd->cascade,
+		.notice = &x->cascaded[i]}));
+	/* Values have the old fields until the change is applied, so the next
+	 * sub-command binds definitions against those. */
+	cl_ddl_replace(ch->ddl, o);
+	gw_change_see(ch);
+	return NULL;
+}
+
 static struct err *
 decide(struct gw_change *ch, void *arg)
 {
@@ -207,8 +166,7 @@ decide(struct gw_change *ch, void *arg)
 		TRY(gw_check_not_recursive(
 		    ch->arena, ch->catalog, o.id, &x->fields[i]));
 	for (uint32_t i = 0; i < at->n_cmds; i++)
-		if (at->cmds[i].kind == SQL_ALTER_COLUMN_TYPE)
-			TRY(gw_row_type_unstored(ch->arena, ch->catalog, old));
+		TRY(release_field(ch, x, i));
 	env.catalog = ch->catalog;
 	TRY(gw_reshape_plan(ch, &env, old, &x->shape, &x->stored));
 	o.u.type.fields = x->fields;
@@ -222,8 +180,9 @@ struct err *
 gw_alter_attributes(struct gw_portal *p)
 {
 	const struct sql_alter_table *at = &p->st->stmt->u.alter_table;
-	struct changing x = {
-	    .p = p, .skipped = NEW_N(p->arena, bool, at->n_cmds)};
+	struct changing x = {.p = p,
+	    .skipped = NEW_N(p->arena, bool, at->n_cmds),
+	    .cascaded = NEW_N(p->arena, struct err *, at->n_cmds)};
 	const struct cl_object *o;
 
 	TRY(gw_find_composite(p, &at->table, &o));
@@ -232,7 +191,9 @@ gw_alter_attributes(struct gw_portal *p)
 	TRY(gw_change_run(&p->stmt, p->arena, decide, &x));
 	TRY(gw_reshape_run(p, x.stored));
 	for (uint32_t i = 0; i < at->n_cmds; i++)
-		if (x.skipped[i])
+		if (x.cascaded[i])
+			gw_session_notice(p->session, x.cascaded[i]);
+		else if (x.skipped[i])
 			gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
 			    "column \"%s\" of relation \"%s\" does not exist, "
 			    "skipping",

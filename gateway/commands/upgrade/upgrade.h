@@ -33,6 +33,12 @@ struct err *gw_upgrade_guard_clause(struct gw_portal *p,
     const struct cl_catalog *c, const struct cl_routine *old,
     struct cl_routine *f);
 
+/* The upgrader's REINDEX (VERIFY) SCHEMA: converts the stored definitions, and
+ * clears cl_schema.unbound. 55006 while a transaction holds one of them. */
+struct err *gw_upgrade_definitions(struct gw_portal *p, struct str schema);
+/* Gives the upgrader a few seconds to convert restored definitions. */
+void gw_upgrade_await_definitions(struct gw_worker *w);
+
 /* Whether a retry may succeed where this error has occurred. */
 bool gw_upgrade_may_retry(const struct err *e);
 

@@ -61,6 +61,17 @@ next_unverified(const struct cl_catalog *c, size_t *at)
 	return NULL;
 }
 
+static const struct cl_schema *
+next_unbound(const struct cl_catalog *c, size_t *at)
+{
+	const struct cl_object *o;
+
+	while ((o = cl_each(c, CL_SCHEMA, at)))
+		if (o->u.schema.unbound && !o->unnamed)
+			return &o->u.schema;
+	return NULL;
+}
+
 static bool
 has_work(const struct gw_worker *w)
 {
@@ -69,7 +80,7 @@ has_work(const struct gw_worker *w)
 
 	return c && cl_catalog_cluster(c) && !cl_catalog_is_mirror(c) &&
 	       (cl_catalog_cluster(c)->converting_from ||
-		   next_unverified(c, &at));
+		   next_unbound(c, &(size_t){0}) || next_unverified(c, &at));
 }
 
 /* ---- the conversion ---- */
@@ -134,9 +145,9 @@ path_for(struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
 
 static struct err *
 log_in(struct gw_client *client, struct arena *a, const struct cl_catalog *c,
-    const struct cl_table *t)
+    uint32_t database, const char *path)
 {
-	const struct cl_object *db = cl_find(c, CL_DATABASE, t->database);
+	const struct cl_object *db = cl_find(c, CL_DATABASE, database);
 	const struct cl_object *role;
 	size_t at = 0;
 
@@ -144,11 +155,11 @@ log_in(struct gw_client *client, struct arena *a, const struct cl_catalog *c,
 		;
 	if (!db || !role)
 		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		    "no superuser can connect to the table's database");
+		    "no superuser can connect to the database");
 	TRY(gw_client_open_upgrade(
 	    client, a, role->u.role.name, db->u.database.name));
-	return gw_client_query(client, a,
-	    arena_printf(a, "SET search_path = %s", path_for(a, c, t)), NULL);
+	return gw_client_query(
+	    client, a, arena_printf(a, "SET search_path = %s", path), NULL);
 }
 
 /* A verification leaves the indexes unverified if they are to be rebuilt. */
@@ -205,7 +216,7 @@ upgrade_table(struct upgrader *u, struct arena *a, const struct cl_catalog *c,
 
 	client->waiting = check_ev;
 	client->arg = u;
-	e = log_in(client, a, c, t);
+	e = log_in(client, a, c, t->database, path_for(a, c, t));
 	if (!e) {
 		e = verify_and_rebuild(client, a, c, t);
 		is_final = e && !gw_upgrade_may_retry(e);
@@ -215,6 +226,59 @@ upgrade_table(struct upgrader *u, struct arena *a, const struct cl_catalog *c,
 		return e;
 	return gw_change_run(gw_owner_stmt(&u->owner), a, decide_failure,
 	    &(struct failure){t->id, e});
+}
+
+/* ---- stored definitions ---- */
+
+/* The path resolves the reg* literals for which a release has kept no note. */
+static struct err *
+bind_schema(struct upgrader *u, struct arena *a, const struct cl_catalog *c,
+    const struct cl_schema *s)
+{
+	struct gw_client *client = gw_client_new(u->owner.worker, a);
+	const char *name = quoted(a, s->name);
+	struct err *e;
+
+	client->waiting = check_ev;
+	client->arg = u;
+	e = log_in(
+	    client, a, c, s->database, arena_printf(a, "%s, public", name));
+	if (!e)
+		e = gw_client_query(client, a,
+		    arena_printf(a, "REINDEX (VERIFY) SCHEMA %s", name), NULL);
+	gw_client_close(client);
+	return e;
+}
+
+/* Returns the first error, after it has tried every schema. */
+static struct err *
+bind_schemas(struct upgrader *u, struct arena *a)
+{
+	const struct cl_catalog *c = pin_catalog(u->owner.worker, a);
+	struct arena *own = arena_new(a, "schema");
+	const struct cl_schema *s;
+	struct err *first = NULL;
+
+	for (size_t at = 0; (s = next_unbound(c, &at)); arena_reset(own)) {
+		struct err *e;
+
+		TRY(check_ev(u, a));
+		e = bind_schema(u, own, c, s);
+		if (e && !first)
+			first = err_copy(a, e);
+	}
+	return first;
+}
+
+void
+gw_upgrade_await_definitions(struct gw_worker *w)
+{
+	uint64_t until = world_mono_us(w->world) + DRAIN_US;
+
+	while (next_unbound(gw_catalog_now(w->catalog), &(size_t){0}) &&
+	       gw_catalog_wait(
+		   w->catalog, gw_catalog_version(w->catalog) + 1, until))
+		continue;
 }
 
 /* ---- all of the work ---- */
@@ -228,6 +292,7 @@ run_locked(struct upgrader *u, struct arena *a)
 
 	TRY(gw_owner_catch_up(&u->owner, a));
 	TRY(convert(u, a));
+	first = bind_schemas(u, a);
 	for (size_t at = 0;; arena_reset(own)) {
 		const struct cl_catalog *c = pin_catalog(u->owner.worker, own);
 		const struct cl_table *t = next_unverified(c, &at);

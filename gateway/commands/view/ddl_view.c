@@ -1,4 +1,5 @@
 /* Views: creating, replacing and renaming them. */
+#include "cluster/definition.h"
 #include "gateway/commands/ddl_define.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
@@ -80,7 +81,9 @@ check_row_type_unused(struct gw_change *ch, const struct cl_view *v)
 	    ch->own, ch->catalog, cl_find(ch->catalog, CL_VIEW, v->id));
 
 	for (uint32_t i = 0; i < all.n; i++)
-		if (gw_stores_type(&all.items[i]) &&
+		if (gw_stores_type(
+			&all.items[i], cl_definitions_are_bound(
+					   ch->catalog, all.items[i].on)) &&
 		    all.items[i].object->kind != CL_VIEW)
 			return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 			    "cannot add columns to view \"%.*s\" because its "

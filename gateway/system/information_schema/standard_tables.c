@@ -1,4 +1,5 @@
 /* information_schema: schemas, tables and views. */
+#include "cluster/definition.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/information_schema/standard.h"
 #include "sql/rewrite/target.h"
@@ -100,7 +101,7 @@ emit_view_tables(struct gw_fill *f, const struct gw_class *c)
 		while (sql->references[first].id != r->id)
 			first++;
 		if (first == i && r->kind != CL_TYPE &&
-		    set_usage(f, c, r->id).kind)
+		    r->kind != CL_CONSTANT && set_usage(f, c, r->id).kind)
 			TRY(gw_emit(f));
 	}
 	return NULL;

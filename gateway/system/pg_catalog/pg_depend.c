@@ -18,6 +18,7 @@
 #include "sql/bind/extension.h"
 #include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
+#include "sql/define/definition.h"
 #include "sql/print/print.h"
 
 enum {
@@ -134,12 +135,39 @@ dependent(const struct cl_object *o, const struct cl_need *need)
 	return address_of(o, 0);
 }
 
+/* Adds the columns or fields of `on` that the needing part uses. */
+static bool
+on_used_columns(struct listing *l, struct address x, const struct cl_need *need,
+    const struct cl_object *on)
+{
+	uint32_t n;
+	const struct cl_column *columns = cl_object_columns(on, &n);
+	bool any = false;
+
+	for (const struct cl_definition *d = n ? cl_definitions(l->arena, l->o)
+					       : NULL;
+	     d; d = d->next) {
+		const uint8_t *uses;
+
+		if (d->part != need->part || d->index != need->index)
+			continue;
+		uses = sql_definition_uses(l->arena, &l->env, d, on);
+		for (uint32_t i = 0; i < n; i++)
+			if (uses[i] && sql_column_visible(&columns[i])) {
+				add(l, x, address_of(on, columns[i].id),
+				    NORMAL);
+				any = true;
+			}
+	}
+	return any;
+}
+
 /* Adds the columns of `on` that stored SQL reads. Returns whether they replace
  * the row for the whole relation. */
 static bool
-on_read_columns(struct listing *l, struct address x, const struct cl_object *on)
+on_read_columns(struct listing *l, struct address x, const struct cl_need *need,
+    const struct cl_object *on)
 {
-	const struct cl_table *t = &on->u.table;
 	bool any = false;
 
 	if (x.catalog == GW_PG_REWRITE) {
@@ -151,11 +179,8 @@ on_read_columns(struct listing *l, struct address x, const struct cl_object *on)
 			}
 		return any;
 	}
-	for (uint32_t i = 0; on->kind == CL_TABLE && i < t->n_columns; i++)
-		if (sql_column_visible(&t->columns[i]) &&
-		    gw_reads_column(
-			l->arena, &l->env, l->o, t->id, t->columns[i].id))
-			add(l, x, address_of(on, t->columns[i].id), NORMAL);
+	if (on->kind == CL_TABLE)
+		(void)on_used_columns(l, x, need, on);
 	return cl_object_relation(l->f->catalog, l->o) == on;
 }
 
@@ -179,10 +204,13 @@ of_need(void *arg, const struct cl_need *need)
 
 	if (!on || on->kind == CL_DATABASE || !x.oid || !is_wanted(l->f, x))
 		return;
+	if (need->reference && cl_reference_is_fields(need->reference) &&
+	    on_used_columns(l, x, need, on))
+		return;
 	if (need->kind == CL_TYPE)
 		add(l, x, object(GW_PG_TYPE, *need->number), NORMAL);
 	else if (!need->reference || need->part != CL_SUB_WHOLE ||
-		 !on_read_columns(l, x, on))
+		 !on_read_columns(l, x, need, on))
 		add(l, x, address_of(on, need->column),
 		    dependency_type(l->o, need));
 }

@@ -1,5 +1,6 @@
 /* Assignment to a part of a column: SET a[1].x = 7, INSERT INTO t (a[1:2]). */
 #include "expr/record/record.h"
+#include "sql/bind/stored_fields.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/value.h"
 
@@ -102,7 +103,7 @@ assign_field(
     struct assignment *s, uint32_t left, struct part p, struct expr **out)
 {
 	struct sql_bind *b = s->c->b;
-	const struct ex_shape *shape = sql_shape_of(b, p.old);
+	const struct ex_shape *shape = sql_seen_shape(b, p.old);
 	const char *name = s->steps[left - 1]->u.text;
 	struct sql_shared shared = {0};
 	struct expr *args[3];

@@ -6,6 +6,7 @@
 #include "expr/json/json_func.h"
 #include "expr/text/retired.h"
 #include "sql/bind/privilege.h"
+#include "sql/bind/stored.h"
 #include "sql/bind/text_object.h"
 #include "sql/define/computed.h"
 #include "sql/plan/plan_int.h"
@@ -17,6 +18,7 @@ struct inferring {
 	const struct cl_table *t;
 	struct sql_need *need;
 	const struct sql_on_conflict *oc;
+	struct str constraint; /* the present name of oc->constraint */
 	struct sql_scope scope;
 	struct expr **targets;  /* over the table's columns */
 	struct sql_conj *given; /* what WHERE says */
@@ -268,8 +270,7 @@ is_meant(struct inferring *x, const struct cl_index *index, bool *yes)
 	    index->state != CL_INDEX_PUBLIC)
 		return NULL;
 	if (x->oc->constraint) {
-		*yes = index->constraint &&
-		       str_eq(index->name, str_c(x->oc->constraint));
+		*yes = index->constraint && str_eq(index->name, x->constraint);
 		return NULL;
 	}
 	TRY(columns_of(x, index, columns));
@@ -305,8 +306,10 @@ find_indexes(struct inferring *x, struct sql_arbiters *out)
 static struct err *
 find_constraint(struct inferring *x, struct sql_arbiters *out)
 {
-	out->pkey = str_eq(x->t->pkey_name, str_c(x->oc->constraint)) ||
-		    str_eq(x->t->pkey_alias, str_c(x->oc->constraint));
+	x->constraint =
+	    str_c(sql_stored_constraint(x->b->env, x->t, x->oc->constraint));
+	out->pkey = str_eq(x->t->pkey_name, x->constraint) ||
+		    str_eq(x->t->pkey_alias, x->constraint);
 	if (!out->pkey)
 		TRY(find_indexes(x, out));
 	if (!out->pkey && !out->n && !sql_needs_arbiter(x->b->env))
@@ -354,6 +357,8 @@ sql_infer(struct sql_bind *b, const struct sql_change *ch,
 	size_t at = 0;
 
 	TRY(find_arbiters(b, ch, s, out));
+	if (!sql_needs_arbiter(b->env))
+		return NULL;
 	if (out->n && out->indexes[0]->exclusion &&
 	    s->conflict.action == SQL_CONFLICT_UPDATE)
 		return ERR(b->arena, ERRCODE_WRONG_OBJECT_TYPE,

@@ -191,6 +191,25 @@ sql_definition_uses(struct arena *a, const struct sql_env *env,
 
 /* ---- names ---- */
 
+bool
+sql_same_definition(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_stored_sql *x,
+    const struct cl_stored_sql *y)
+{
+	const struct sql_print how = {a, env, false};
+	struct cl_check checks[2] = {{.condition = *x}, {.condition = *x}};
+	struct str shown[2];
+
+	/* Both take the settings of x, so that 'now' equals 'now'. */
+	checks[1].condition.text = y->text;
+	checks[1].condition.references = y->references;
+	checks[1].condition.n_references = y->n_references;
+	for (int i = 0; i < 2; i++)
+		if (sql_print_check(&how, t, &checks[i], &shown[i]))
+			return str_eq(x->text, y->text);
+	return str_eq(shown[0], shown[1]);
+}
+
 /* Binds the definition, and writes it with the names of `to`. */
 static struct err *
 restate(struct arena *a, const struct sql_env *env,

@@ -18,6 +18,12 @@ bool sql_definition_is_invalid(const struct err *e);
 const uint8_t *sql_definition_uses(struct arena *a, const struct sql_env *env,
     const struct cl_definition *d, const struct cl_object *of);
 
+/* Whether two expressions over `t` mean the same. Their texts do not show that,
+ * because each has the names of its own time. */
+bool sql_same_definition(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_stored_sql *x,
+    const struct cl_stored_sql *y);
+
 /* Adds what a release before CL_FEATURE_BOUND_DEFINITIONS did not record, by
  * the present meaning of the names. An error leaves the definition unchanged.
  */

@@ -12,6 +12,7 @@
 #include "gateway/schema/pending_int.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/check.h"
+#include "sql/define/definition.h"
 
 struct attaching {
 	uint32_t table; /* its id */
@@ -34,8 +35,8 @@ gw_partition_check_temp(struct arena *a, const char *verb,
 }
 
 static struct err *
-check_column(
-    struct arena *a, const struct cl_column *c, const struct cl_table *t)
+check_column(struct arena *a, const struct sql_env *env,
+    const struct cl_column *c, const struct cl_table *t)
 {
 	const struct cl_column *own = cl_table_column(t, c->name);
 	const char *must = NULL;
@@ -59,7 +60,7 @@ check_column(
 	else if (c->generated && !own->generated)
 		must = "must be a generated column";
 	else if (c->generated &&
-		 !str_eq(c->generated->text, own->generated->text))
+		 !sql_same_definition(a, env, t, c->generated, own->generated))
 		must = "has a conflicting generation expression";
 	return must ? ERR(a, ERRCODE_DATATYPE_MISMATCH,
 			  "column \"%.*s\" in child table %s", STR_FMT(c->name),
@@ -97,7 +98,7 @@ gw_same_condition(struct arena *a, const struct sql_env *env,
 {
 	struct expr *ex, *ey;
 
-	return str_eq(x->condition.text, y->condition.text) ||
+	return sql_same_definition(a, env, t, &x->condition, &y->condition) ||
 	       (!sql_check_bind(a, env, t, x, &ex) &&
 		   !sql_check_bind(a, env, t, y, &ey) && ex_equal(ex, ey));
 }
@@ -113,7 +114,8 @@ gw_check_child(
 			    e->a, e->env.catalog, parent, t, i));
 	for (uint32_t i = 0; i < parent->n_columns; i++)
 		if (sql_column_visible(&parent->columns[i]))
-			TRY(check_column(e->a, &parent->columns[i], t));
+			TRY(check_column(
+			    e->a, &e->env, &parent->columns[i], t));
 	for (uint32_t i = 0; i < parent->n_checks; i++) {
 		const struct cl_check *c = &parent->checks[i];
 		const struct cl_check *own =

@@ -10,6 +10,7 @@
 #include "gateway/schema/checks.h"
 #include "gateway/txn/temp.h"
 #include "sql/bind/text_object.h"
+#include "sql/define/definition.h"
 
 struct pair {
 	struct gw_portal *p;
@@ -196,6 +197,17 @@ gw_partition_index(
 }
 
 static bool
+same_text(const struct pair *x, const struct cl_index *i, struct str text,
+    const struct cl_index *own, struct str own_text)
+{
+	const struct cl_stored_sql sql[] = {
+	    {.text = text, i->n_references, i->references},
+	    {.text = own_text, own->n_references, own->references}};
+
+	return sql_same_definition(x->a, &x->p->env, x->child, sql, sql + 1);
+}
+
+static bool
 same_index(
     const struct pair *x, const struct cl_index *i, const struct cl_index *own)
 {
@@ -205,7 +217,8 @@ same_index(
 	    i->nulls_not_distinct == own->nulls_not_distinct &&
 	    i->deferrable == own->deferrable && !own->exclusion &&
 	    i->where_computed == own->where_computed &&
-	    (!i->where_computed || str_eq(i->where_sql, own->where_sql)) &&
+	    (!i->where_computed ||
+		same_text(x, i, i->where_sql, own, own->where_sql)) &&
 	    str_eq(i->method, own->method) && str_eq(i->where, own->where) &&
 	    own->state == CL_INDEX_PUBLIC && !own->copy_of &&
 	    same_columns(
@@ -220,7 +233,8 @@ same_index(
 		same = child_column(x, c->column) == d->column &&
 		       str_eq(c->expr, d->expr) && c->desc == d->desc &&
 		       c->computed == d->computed &&
-		       (!c->computed || str_eq(c->expr_sql, d->expr_sql)) &&
+		       (!c->computed ||
+			   same_text(x, i, c->expr_sql, own, d->expr_sql)) &&
 		       c->collation == d->collation &&
 		       str_eq(c->opclass, d->opclass);
 	}
@@ -427,7 +441,9 @@ inherit_check(struct pair *x, const struct cl_check *check)
 	    .not_valid = !check->validated,
 	    .env = &x->p->env};
 
-	if (own && str_eq(own->condition.text, check->condition.text) &&
+	if (own &&
+	    sql_same_definition(x->a, &x->p->env, x->child, &own->condition,
+		&check->condition) &&
 	    (own->validated || !check->validated))
 		return NULL;
 	TRY(gw_ddl_alter_table(&x->p->stmt, x->a, x->child->id,

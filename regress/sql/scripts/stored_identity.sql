@@ -152,4 +152,18 @@ SET timezone = 'Asia/Tokyo';
 ALTER TABLE typed ALTER at TYPE timestamptz, ALTER n TYPE int, ALTER v TYPE int USING v::int;
 INSERT INTO typed VALUES ('2020-06-01 01:00', 1, 10), (NULL, 2, NULL), (NULL, 3, NULL);
 SELECT * FROM shown ORDER BY 1;
+-- ATTACH PARTITION compares what definitions mean.
+CREATE TYPE duo AS (a int, b int);
+CREATE TABLE top (k int, d duo CONSTRAINT c CHECK ((d).a > 0), g int GENERATED ALWAYS AS ((d).a) STORED) PARTITION BY LIST (k);
+ALTER TYPE duo RENAME ATTRIBUTE a TO z;
+ALTER TYPE duo RENAME ATTRIBUTE b TO a;
+CREATE TABLE leaf (d duo CONSTRAINT c CHECK ((d).a > 0), g int GENERATED ALWAYS AS ((d).z) STORED, k int);
+ALTER TABLE top ATTACH PARTITION leaf DEFAULT;
+ALTER TABLE leaf DROP CONSTRAINT c, ADD CONSTRAINT c CHECK ((d).z > 0);
+ALTER TABLE top ATTACH PARTITION leaf DEFAULT;
+-- A policy on the whole row outlasts a column.
+CREATE TABLE pair (a int, b int);
+CREATE POLICY other ON pair USING (pair <> '(1,2)'::pair);
+ALTER TABLE pair DROP a CASCADE;
+SELECT qual FROM pg_policies WHERE schemaname = 'si' ORDER BY 1;
 DROP SCHEMA si, si_moved CASCADE;

@@ -2,6 +2,8 @@
 
 #include <inttypes.h>
 
+#include "cluster/catalog.h"
+#include "cluster/msg.h"
 #include "cluster/options.h"
 
 #define OPEN STR("open")
@@ -149,13 +151,99 @@ cl_option_under(const struct conf *options, struct str stored, const char *name)
 	return conf_takes_stored(options, name) ? value : local;
 }
 
-uint64_t
-cl_retention(const struct conf *options, const struct cl_catalog *c,
-    const char *name, uint64_t now_us)
+void
+cl_retentions_set(struct cl_retentions *own, struct str list)
 {
-	/* The process's options may follow a newer catalog than this thread's,
-	 * whose former values would then be incomplete. */
-	return (uint64_t)cl_retention_longest(cl_former_settings(c), name,
-	    cl_option_under(options, cl_stored_settings(c), name),
-	    cl_option_under(options, STR(""), name), now_us);
+	if (list.len > sizeof own->list)
+		return;
+	own->len = list.len;
+	if (list.len)
+		memcpy(own->list, list.p, list.len);
+}
+
+/* The process's options may follow a newer catalog than `c`, whose former
+ * values would then be incomplete. So the present value comes from `c` too. */
+static int64_t
+in_force(const struct cl_retentions *own, const struct conf *options,
+    const struct cl_catalog *c, const char *name, uint64_t at_us)
+{
+	int64_t local = cl_option_under(options, STR(""), name);
+	int64_t value = cl_option_under(options, cl_stored_settings(c), name);
+
+	value = cl_retention_longest(
+	    cl_former_settings(c), name, value, local, at_us);
+	return cl_retention_longest(
+	    str_of(own->list, own->len), name, value, local, at_us);
+}
+
+uint64_t
+cl_retention(struct cl_retentions *own, const struct conf *options,
+    const struct cl_catalog *c, const char *name, uint64_t now_us)
+{
+	struct arena *a = arena_new(NULL, "retentions");
+	struct str stored = cl_stored_settings(c),
+		   list = str_of(own->list, own->len);
+	uint64_t grace_us =
+	    (uint64_t)cl_option_under(options, stored, "retention_grace");
+
+	/* Expired values go even if the new one finds no room. */
+	if (cl_catalog_cluster(c)) {
+		list = cl_retention_trim(a, list, now_us, grace_us);
+		cl_retentions_set(own, list);
+		list = cl_retention_use(a, list, name,
+		    cl_option_under(options, stored, name), true);
+		cl_retentions_set(
+		    own, cl_retention_trim(a, list, now_us, grace_us));
+	}
+	arena_free(a);
+	return (uint64_t)in_force(own, options, c, name, now_us);
+}
+
+/* Returns when the last entry with this value ends, or `end_us` if that is
+ * later. */
+static uint64_t
+last_end(struct str former, const char *name, int64_t value, int64_t local,
+    uint64_t end_us)
+{
+	struct str key, end;
+
+	while (cl_options_next(&former, &key, &end)) {
+		int64_t was = local;
+		uint64_t us;
+
+		if (read_key(key, name, &was) && was == value &&
+		    str_u64(end, &us) && us > end_us)
+			end_us = us;
+	}
+	return end_us;
+}
+
+void
+cl_retention_describe(struct cl_retentions *own, const struct conf *options,
+    const struct cl_catalog *c, const char *name, uint64_t now_us,
+    struct arena *a, struct cl_options_state *out)
+{
+	int64_t value = (int64_t)cl_retention(own, options, c, name, now_us);
+	int64_t local = cl_option_under(options, STR(""), name);
+	uint64_t end_us =
+	    last_end(cl_former_settings(c), name, value, local, now_us);
+	struct cl_option_state *all;
+	struct conf_state x;
+
+	end_us =
+	    last_end(str_of(own->list, own->len), name, value, local, end_us);
+	if (end_us == now_us || !conf_state_of(options, a, name, &x) ||
+	    x.number == value)
+		return;
+	all = NEW_N(a, struct cl_option_state, out->n_options + 1);
+	for (uint32_t i = 0; i < out->n_options; i++)
+		all[i] = out->options[i];
+	all[out->n_options++] = (struct cl_option_state){
+	    .name = str_c(arena_printf(a, "former.%s", name)),
+	    .value = str_c(conf_number_text(a, x.item, value)),
+	    .source = str_c(
+		arena_printf(a, "retention_grace, for another %" PRIu64 " s",
+		    (end_us - now_us) / 1000000)),
+	    .change = CONF_ONLINE};
+	out->options = all;
 }

@@ -4,8 +4,8 @@
 #include "base/http.h"
 #include "base/tls.h"
 #include "cluster/msg.h"
+#include "cluster/retention.h"
 #include "cluster/secrets.h"
-#include "cluster/settings.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/sizing.h"
 #include "storage/member/restore_options.h"
@@ -92,6 +92,7 @@ const struct conf_item st_conf_items[] = {
 	"Id of the cluster that this node belongs to, 32 hexadecimal digits. "
 	"If it is set, the node joins no other cluster and refuses --init."},
     CL_STORED_SETTINGS_ITEM,
+    CL_RETENTION_GRACE_ITEM,
     CL_NODE_OPTION_ITEMS,
     ST_SIZING_ITEMS,
     ST_COMPRESSION_ITEM,

@@ -14,9 +14,13 @@
 #include "storage/runtime/node_int.h"
 #include "storage/task/resident.h"
 
-/* The file has this line, and then a line "name=value" for each option. */
+/* The file has this line, and then a line "name=value" for each option, and
+ * for each of the node's own former values (cluster/retention.h). Earlier
+ * releases skip the latter. */
 #define SAVED_FILE   "SETTINGS"
 #define SAVED_HEADER "skaidb settings 1\n"
+
+#define HISTORY "storage.history_retention"
 
 #define LOOK_US  500000u /* for a reloaded file, and between cache steps */
 #define REPLY_US 3000000u
@@ -38,6 +42,7 @@ struct st_settings {
 	bool cannot_save;
 	uint64_t version; /* of the catalog whose values are in effect */
 	struct cond followed;
+	struct cl_retentions retentions;
 };
 
 /* ---- reading the options ---- */
@@ -79,7 +84,7 @@ void
 st_conf_read_shared(const struct conf *c, struct st_conf *out)
 {
 	read_online(c, out);
-	out->history_retention_us = number(c, "storage.history_retention");
+	out->history_retention_us = number(c, HISTORY);
 	out->cache_bytes = st_conf_cache(c);
 	out->scan_cache_bytes = st_conf_scan_cache(c);
 	out->engine_threads = st_conf_threads(c);
@@ -124,6 +129,20 @@ node_entries(struct arena *a, struct str list, char end)
 	return buf_view(&b);
 }
 
+/* Appends the former values of the list, and ends each with `end`. */
+static void
+put_former(struct buf *b, struct str list, char end)
+{
+	struct str name, value;
+
+	while (cl_options_next(&list, &name, &value)) {
+		if (!str_has_prefix(name, STR(CL_FORMER_MARK)))
+			continue;
+		buf_printf(b, "%.*s=%.*s", STR_FMT(name), STR_FMT(value));
+		buf_u8(b, (uint8_t)end);
+	}
+}
+
 static struct err *
 read_saved(struct arena *a, const char *path, struct str *list)
 {
@@ -164,6 +183,26 @@ st_settings_load(const struct conf *c, const char *dir)
 	arena_free(a);
 }
 
+/* The node may prune before it has a catalog and the cluster's time, so all
+ * former values count until then. */
+static void
+load_retentions(struct st_node *n)
+{
+	struct arena *a = arena_new(NULL, "saved settings");
+	struct buf former;
+	struct str list;
+
+	buf_init(&former, a);
+	if (!read_saved(
+		a, arena_printf(a, "%s/" SAVED_FILE, n->conf.dir), &list))
+		put_former(&former, list, '\0');
+	cl_retentions_set(&n->settings->retentions, buf_view(&former));
+	n->conf.history_retention_us =
+	    (uint64_t)cl_retention_longest(buf_view(&former), HISTORY,
+		(int64_t)n->conf.history_retention_us, 0, 0);
+	arena_free(a);
+}
+
 struct saving {
 	struct arena *arena;
 	const char *path;
@@ -191,11 +230,15 @@ save(struct st_node *n)
 	struct st_settings *s = n->settings;
 	struct st_scratch *scratch = st_scratch_new(n, "settings");
 	struct arena *a = scratch->arena;
-	struct saving x = {.arena = a,
-	    .path = arena_printf(a, "%s/" SAVED_FILE, n->conf.dir),
-	    .lines =
-		node_entries(a, cl_stored_settings(n->catalog.snap), '\n')};
+	struct saving x = {
+	    .arena = a, .path = arena_printf(a, "%s/" SAVED_FILE, n->conf.dir)};
+	struct buf lines;
 
+	buf_init(&lines, a);
+	buf_str(
+	    &lines, node_entries(a, cl_stored_settings(n->catalog.snap), '\n'));
+	put_former(&lines, str_of(s->retentions.list, s->retentions.len), '\n');
+	x.lines = buf_view(&lines);
 	if (!s->saved_arena || !str_eq(x.lines, s->saved)) {
 		fiber_compute(n->world, write_saved, &x);
 		if (s->saved_arena)
@@ -222,8 +265,8 @@ apply(struct st_node *n)
 
 	conf_store(s->conf, cl_catalog_version(n->catalog.snap),
 	    cl_stored_settings(n->catalog.snap));
-	n->conf.history_retention_us = cl_retention(s->conf, n->catalog.snap,
-	    "storage.history_retention", st_wall_ms(n) * 1000);
+	n->conf.history_retention_us = cl_retention(&s->retentions, s->conf,
+	    n->catalog.snap, HISTORY, st_wall_ms(n) * 1000);
 	generation = conf_generation(s->conf);
 	if (generation == s->generation)
 		return;
@@ -301,6 +344,7 @@ st_settings_attach(struct st_node *n, const struct conf *c)
 	    .cache_size = n->conf.cache_bytes};
 	cond_init(&s->followed, n->world);
 	n->settings = s;
+	load_retentions(n);
 }
 
 void
@@ -334,8 +378,11 @@ st_settings_serve(struct st_request *r, void *msg)
 	if (s && s->version < m->version)
 		return ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
 		    "this node does not have the newest settings yet");
-	if (s)
+	if (s) {
 		cl_options_describe(s->conf, r->arena, &out);
+		cl_retention_describe(&s->retentions, s->conf, n->catalog.snap,
+		    HISTORY, st_wall_ms(n) * 1000, r->arena, &out);
+	}
 	st_reply(r, CL_MSG_OPTIONS_STATE, &out);
 	return NULL;
 }

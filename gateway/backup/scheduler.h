@@ -6,6 +6,7 @@
 #include "base/conf.h"
 #include "base/cron.h"
 #include "base/filestore.h"
+#include "cluster/retention.h"
 #include "gateway/worker/worker.h"
 
 #define GW_SCHEDULER_ITEMS                                                     \
@@ -19,11 +20,7 @@
 		3660ll * 86400 * 1000000, "TIME",                              \
 		"Age at which a scheduled backup is removed. 0: no complete "  \
 		"backup is removed."},                                         \
-	    {"retention_grace", CONF_DURATION, "24h", 0,                       \
-		366ll * 86400 * 1000000, "TIME",                               \
-		"How long deletions still follow the former value after "      \
-		"a change has shortened the retention of backups, the "        \
-		"archive, replication slots or row versions."},                \
+	    CL_RETENTION_GRACE_ITEM,                                           \
 	    {"backup.incrementals", CONF_INT, "0", 0, 99, "N",                 \
 		"Number of incremental backups that the schedule takes after " \
 		"each full one."},                                             \

@@ -1,5 +1,6 @@
 #include "gateway/worker/options.h"
 
+#include <pthread.h>
 #include <xxhash.h>
 
 #include "cluster/retention.h"
@@ -57,10 +58,40 @@ gw_option_or(const struct gw_worker *w, const char *name, uint64_t otherwise)
 	return w->settings ? (uint64_t)conf_int(w->settings, name) : otherwise;
 }
 
+/* Only the workers of a real process have options, and they all have the same.
+ */
+static struct cl_retentions retentions;
+static pthread_mutex_t retentions_lock = PTHREAD_MUTEX_INITIALIZER;
+
 uint64_t
 gw_retention_or(struct gw_worker *w, const char *name, uint64_t otherwise)
 {
-	return w->settings ? cl_retention(w->settings, gw_worker_catalog(w),
-				 name, gw_peers_time_us(w->peers))
-			   : otherwise;
+	uint64_t now_us, value;
+
+	if (!w->settings)
+		return otherwise;
+	now_us = gw_peers_time_us(w->peers);
+	pthread_mutex_lock(&retentions_lock);
+	value = cl_retention(
+	    &retentions, w->settings, gw_worker_catalog(w), name, now_us);
+	pthread_mutex_unlock(&retentions_lock);
+	return value;
+}
+
+void
+gw_options_describe(
+    struct gw_worker *w, struct arena *a, struct cl_options_state *out)
+{
+	uint64_t now_us = gw_peers_time_us(w->peers);
+	struct cl_retentions *own = NEW(a, struct cl_retentions);
+	const char *name;
+
+	cl_options_describe(w->settings, a, out);
+	pthread_mutex_lock(&retentions_lock);
+	*own = retentions;
+	pthread_mutex_unlock(&retentions_lock);
+	for (size_t i = 0; (name = cl_retention_name(i)); i++)
+		if (!cl_node_option(str_c(name)))
+			cl_retention_describe(own, w->settings,
+			    gw_worker_catalog(w), name, now_us, a, out);
 }

@@ -19,5 +19,10 @@ uint64_t gw_option_or(
  * force (cluster/retention.h). */
 uint64_t gw_retention_or(
     struct gw_worker *w, const char *name, uint64_t otherwise);
+/* cl_options_describe for a worker that has options, with such former values.
+ */
+struct cl_options_state;
+void gw_options_describe(
+    struct gw_worker *w, struct arena *a, struct cl_options_state *out);
 
 #endif

@@ -237,7 +237,8 @@ def no_stored_value_keeps_a_process_from_starting():
     equal(cluster.query("show superuser_reserved_connections", gateway=1), [("19",)])
     saved = os.path.join(node.option("dir"), "SETTINGS")
     with open(saved) as f:
-        equal(f.read(), "skaidb settings 1\nstorage.cache=4TB\nstorage.move_rate=1MB\n")
+        equal(f.read(), "skaidb settings 1\nstorage.cache=4TB\nstorage.move_rate=1MB\n"
+              ":storage.history_retention:300000000=open\n")
     for content in (b"\xff\0", b"skaidb settings 1\nstorage.threads=99\ndir=x\n=\n",
                     b"skaidb settings 1\nstorage.threads=0\nstorage.cache=16MB\n"):
         node.kill()
@@ -356,30 +357,49 @@ def write_for(one, seconds):
         % (start, seconds))[0][0], 60, "later commits")
 
 
-@claim
-def a_mistaken_retention_deletes_nothing():
-    folder = os.path.join(scratch.name, "archive")
+def delayed(one):
+    return [name for name, in one.query("""select substr(name, 8) from skaidb.settings
+        where name ~ '^former' and source ~ 'another 86... s' order by 1""")]
+
+
+def lower_by_mistake(level):
+    folder = os.path.join(scratch.name, "archive" + level)
 
     def chains():
         return {x for x in os.listdir(folder) if x.startswith("base")}
 
-    with Source(0, archive=folder, archive_interval="100ms") as one:
+    with Source(0, archive=folder, archive_interval="100ms",
+                feature_level=level) as one:
         one.query("create table t as select 1 as i")
         one.query("select pg_create_logical_replication_slot('s', 'pgoutput')")
         then, = one.query("select now()")[0]
         wait_for(chains, 60, "a base")
         first = chains()
-        for name in "archive_retention", "slot_retention", "storage.history_retention":
+        names = ["archive_retention", "slot_retention", "storage.history_retention"]
+        write_for(one, 1)
+        for name in names:
             one.query("alter system set %s = 1" % name)
         write_for(one, 5)
         past = "select * from t as of system time '%s'" % then
         lost = "select wal_status = 'lost' from pg_replication_slots"
         equal((chains(), one.query(past), one.query(lost)), (first, [(1,)], [(False,)]))
+        equal(delayed(one), names)
         one.query("alter system set retention_grace = 0")
+        equal(delayed(one), [])
         wait_for(lambda: write_for(one, 0) or not chains() & first, 60,
                  "the base goes")
         wait_for(lambda: one.query(lost)[0][0], 60, "the slot goes")
         wait_for(lambda: one.refusal(past), 60, "the versions go")
+
+
+@claim
+def a_mistaken_retention_deletes_nothing():
+    lower_by_mistake("11")
+
+
+@claim
+def a_mistaken_retention_deletes_nothing_at_level_10():
+    lower_by_mistake("10")
 
 
 @claim
@@ -398,8 +418,14 @@ def a_retention_that_is_lowered_at_a_restart_deletes_nothing():
         base = os.path.join(folder, "base-000001")
         write_for(one, 1)
         wait_for(lambda: os.path.exists(base), 60, "a base")
-        restart(SKAIDB_ARCHIVE_RETENTION="1", SKAIDB_SLOT_RETENTION="1s")
+        then, count = one.query("select now(), count(*) from t")[0]
+        past = "select count(*) from t as of system time '%s'" % then
+        one.query("delete from t")
+        for _ in range(2):
+            restart(SKAIDB_ARCHIVE_RETENTION="1", SKAIDB_SLOT_RETENTION="1s",
+                    SKAIDB_STORAGE_HISTORY_RETENTION="1s")
         write_for(one, 5)
+        equal((one.query(past), len(delayed(one))), ([(count,)], 3))
         equal((os.path.exists(base), one.query(lost)), (True, [(False,)]))
         with open(one.gateways[0].log) as log:
             check("archive_retention = 1 has no unit" in log.read(), "no warning")
@@ -407,6 +433,7 @@ def a_retention_that_is_lowered_at_a_restart_deletes_nothing():
         wait_for(lambda: write_for(one, 0) or not os.path.exists(base), 60,
                  "the base goes")
         wait_for(lambda: one.query(lost)[0][0], 60, "the slot goes")
+        wait_for(lambda: one.refusal(past), 60, "the versions go")
 
 
 @claim

@@ -79,10 +79,16 @@ static void
 run_pass(struct recorder *r, struct arena *a)
 {
 	const struct cl_catalog *c = gw_catalog_now(r->worker->catalog);
+	const char *name;
 	struct str former;
 
-	if (!c || !cl_catalog_cluster(c) || cl_catalog_is_mirror(c) ||
-	    gw_level(r->worker) < CL_FEATURE_RETENTION_GRACE)
+	if (!c || !cl_catalog_cluster(c) || cl_catalog_is_mirror(c))
+		return;
+	/* A value may be lowered before any deletion has asked for it. */
+	for (size_t i = 0; (name = cl_retention_name(i)); i++)
+		if (deletes_by(r->worker, c, str_c(name)))
+			(void)gw_retention_or(r->worker, name, 0);
+	if (gw_level(r->worker) < CL_FEATURE_RETENTION_GRACE)
 		return;
 	if (revise(r, a, c, &former)) {
 		struct gw_owner *owner = NEW(a, struct gw_owner);

@@ -13,6 +13,7 @@
 #include "gateway/settings/program_options.h"
 #include "gateway/settings/settings_base.h"
 #include "gateway/system/relation.h"
+#include "gateway/worker/options.h"
 #include "sql/parse/redact.h"
 
 #define NEEDS_RESTART "setting could not be applied"
@@ -395,7 +396,7 @@ fill_processes(struct gw_fill *f)
 	    w, f->arena, CL_FEATURE_STORED_SETTINGS, "skaidb.settings"));
 	nodes = ask(f->session, f->arena, &n);
 	if (w->settings)
-		cl_options_describe(w->settings, f->arena, &own);
+		gw_options_describe(w, f->arena, &own);
 	TRY(emit_process(f, STR_NONE, &own));
 	for (uint32_t i = 0; i < n; i++)
 		TRY(emit_process(f, nodes[i].alias, nodes[i].state));

@@ -26,6 +26,7 @@
 #include "gateway/system/skaidb/index_status.h"
 #include "gateway/worker/catalog_pace.h"
 #include "gateway/worker/options.h"
+#include "gateway/worker/pin_file.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/threads.h"
 #include "sql/parse/parse.h"
@@ -440,6 +441,8 @@ seat_start(struct gw_server *s, uint32_t i)
 	seat->worker->forward_cancel = forward_cancel;
 	seat->worker->forward_arg = seat;
 	seat->worker->settings = s->conf.settings;
+	if (!i)
+		gw_pin_file_start(seat->worker);
 	if (!i && s->conf.settings)
 		gw_retentions_start(seat->worker);
 	if (!i && s->conf.settings)

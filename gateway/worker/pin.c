@@ -16,7 +16,7 @@ enum pin_state { PIN_OPEN, PIN_WRITING, PIN_SET };
 
 struct gw_pin {
 	_Atomic int state;
-	_Atomic bool doubt_logged;
+	_Atomic bool doubt_logged, confirmed;
 	const struct gw_pin_file *file; /* or NULL */
 	uint8_t id[CL_CLUSTER_ID];
 };
@@ -54,6 +54,18 @@ gw_pin_use_file(struct gw_pin *pin, const struct gw_pin_file *file)
 	pin->file = file;
 }
 
+const struct gw_pin_file *
+gw_pin_file_of(const struct gw_pin *pin)
+{
+	return pin->file;
+}
+
+bool
+gw_pin_is_confirmed(const struct gw_pin *pin)
+{
+	return pin->confirmed;
+}
+
 /* ---- the vote ---- */
 
 struct vote {
@@ -81,6 +93,13 @@ count(struct vote *v)
 	return cl_seeds_count(v->seeds, v->n);
 }
 
+static bool
+contradicts_file(const struct vote *v, const struct cl_seed_vote *r)
+{
+	return v->file && v->file->known &&
+	       memcmp(r->cluster, v->file->cluster, CL_CLUSTER_ID) != 0;
+}
+
 static void
 decide(struct vote *v, const struct cl_seed_vote *r)
 {
@@ -93,18 +112,40 @@ decide(struct vote *v, const struct cl_seed_vote *r)
 	    "peer", "cluster_chosen", "cluster=%s seeds=\"%s\"",
 	    cl_cluster_id_text(v->arena, r->cluster),
 	    cl_seeds_text(v->arena, v->seeds, v->n));
-	if (v->file && 2 * r->votes > v->n)
-		gw_pin_file_save(v->file, w, r->cluster);
+	if (contradicts_file(v, r))
+		LOG(w, LOG_WARN, "peer", "cluster_replaced", "former=%s",
+		    cl_cluster_id_text(v->arena, v->file->cluster));
+	v->peers->conf.pin->confirmed =
+	    2 * r->votes > v->n || (v->file && v->file->known);
+}
+
+/* Whether most recorded nodes now belong to the cluster. Asks the others again.
+ */
+static bool
+nodes_agree(const struct vote *v, const uint8_t *cluster)
+{
+	uint32_t votes = 0;
+
+	for (uint32_t i = 0; i < v->file->n_nodes; i++) {
+		struct gw_peer *p = gw_peers_at(v->peers, v->file->nodes[i], 0);
+
+		if (p->voted && memcmp(p->vote, cluster, CL_CLUSTER_ID) == 0)
+			votes++;
+		else
+			gw_link_want(&p->links[GW_LANE_SHORT]);
+	}
+	return 2 * votes > v->file->n_nodes;
 }
 
 /* Whether the answers so far are too few to choose a cluster. Only a majority
- * of all seeds overrules the file, as after a restore. */
+ * overrules the file, as after a restore. */
 static bool
 is_in_doubt(const struct vote *v, const struct cl_seed_vote *r)
 {
-	return r->tied ||
-	       (v->file && v->file->known && 2 * r->votes <= v->n &&
-		   memcmp(r->cluster, v->file->cluster, CL_CLUSTER_ID) != 0);
+	if (r->tied || !contradicts_file(v, r))
+		return r->tied;
+	return 2 * r->votes <= v->n || (v->n == 1 && v->file->n_nodes > 1 &&
+					   !nodes_agree(v, r->cluster));
 }
 
 static void
@@ -121,7 +162,7 @@ log_doubt(const struct vote *v, const struct cl_seed_vote *r)
 	else
 		LOG(v->peers->world, LOG_ERROR, "peer", "cluster_changed",
 		    "seeds=\"%s\" why=\"this gateway last served cluster %s, "
-		    "and waits for more seeds\" hint=\"to serve the new "
+		    "and waits for more nodes\" hint=\"to serve the new "
 		    "cluster now, delete %s and restart\"",
 		    seeds, cl_cluster_id_text(v->arena, v->file->cluster),
 		    v->file->path);

@@ -22,8 +22,13 @@ void gw_pin_use_file(struct gw_pin *pin, const struct gw_pin_file *file);
 /* In a fiber: asks the seeds for their cluster until the pin is set, by this
  * worker or another, or until *stop is true. A majority of the seeds decides at
  * once. Otherwise the seeds that answer within a short time decide, unless they
- * are tied or the file names another cluster. */
+ * are tied or the file names another cluster. A single seed overrules the file
+ * only with a majority of the recorded nodes. */
 void gw_pin_choose(struct gw_peers *ps, const struct str *seeds, size_t n_seeds,
     const bool *stop);
+/* Returns the pin's file, or NULL. */
+const struct gw_pin_file *gw_pin_file_of(const struct gw_pin *pin);
+/* Whether a majority of the seeds, or the file, has confirmed the choice. */
+bool gw_pin_is_confirmed(const struct gw_pin *pin);
 
 #endif

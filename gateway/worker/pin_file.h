@@ -10,13 +10,16 @@ struct gw_pin_file {
 	const char *path, *seeds;
 	bool known; /* the file names `cluster` for these very seeds */
 	uint8_t cluster[CL_CLUSTER_ID];
+	struct str *nodes; /* the addresses of its voting nodes */
+	uint32_t n_nodes;
 };
 
 /* Reads the file, which may be missing. Any other content is an error, so that
  * a wrong path destroys nothing. */
 struct err *gw_pin_file_load(struct gw_pin_file *f, struct arena *a);
-/* In a fiber: replaces the file if it differs. A failure is only logged. */
-void gw_pin_file_save(const struct gw_pin_file *f, struct world *w,
-    const uint8_t cluster[CL_CLUSTER_ID]);
+/* Starts a fiber that keeps the file up to date with the worker's cluster. A
+ * failure is only logged. */
+struct gw_worker;
+void gw_pin_file_start(struct gw_worker *w);
 
 #endif

@@ -119,19 +119,39 @@ def a_gateway_serves_one_cluster_when_a_seed_is_initialized_again():
         equal(sees_table(tied), {True})
 
 
+def records(ps, node, seeds, nodes):
+    path = os.path.join(ps.dir, "id")
+    text = f"skaidb cluster 1\n{node.cluster}\n{ps.addrs(seeds)}\n{ps.addrs(nodes)}\n"
+    wait_for(lambda: os.path.exists(path) and open(path).read() == text, 60,
+             "the cluster is recorded")
+
+
+@claim
+def a_single_seed_needs_most_recorded_nodes_to_change_the_cluster():
+    with Programs() as ps:
+        (a, b, _), _ = three_nodes(ps)
+        gateway = ps.gateway("a", "--cluster-id-file=%s/id" % ps.dir)
+        records(ps, a, "a", "abc")
+        gateway.terminate()
+        ps.lose(a, "a")
+        a = ps.serve("a", "--init")
+        gateway.start()
+        logged(gateway, "event=cluster_changed")
+        ps.lose(b, "b")
+        with open(gateway.log) as log:
+            check("cluster_replaced" not in log.read(), "it did not wait")
+        ps.serve("b", "--join=" + ps.addr["a"])
+        records(ps, a, "a", "ab")
+        equal(sees_table(gateway), {False})
+
+
 @claim
 def a_gateway_remembers_its_cluster_until_most_seeds_disagree():
     with Programs() as ps:
         (a, b, c), _ = three_nodes(ps)
-        path = os.path.join(ps.dir, "id")
-        option = "--cluster-id-file=" + path
-
-        def records(node):
-            wait_for(lambda: os.path.exists(path) and open(path).read()
-                     == "skaidb cluster 1\n%s\n%s\n" % (node.cluster, ps.addrs("abc")),
-                     60, "the id is recorded")
+        option = "--cluster-id-file=%s/id" % ps.dir
         ps.gateway("abc", option)
-        records(a)
+        records(ps, a, "abc", "abc")
         b.kill()
         c.kill()
         ps.lose(a, "a")
@@ -144,7 +164,7 @@ def a_gateway_remembers_its_cluster_until_most_seeds_disagree():
         ps.lose(b, "b")
         ps.serve("b", "--join=" + ps.addr["a"])
         equal(sees_table(ps.gateway("abc", option)), {False})
-        records(a)
+        records(ps, a, "abc", "ab")
         status, said = waiting.run(replace={"--cluster-id-file": ps.dir + "/key"})
         check(status and "unknown format" in said, said)
 

@@ -10,6 +10,8 @@
 
 #include "base/map.h"
 #include "cluster/family.h"
+#include "cluster/privilege.h"
+#include "cluster/roles.h"
 
 /* ---- members ---- */
 
@@ -24,6 +26,23 @@ lacks_tenants(const struct plan *p, const struct plan_table *t,
 		seen += !str_eq(cl_tenant_of(root->def, t->shards[i].is.start),
 		    cl_tenant_of(root->def, t->shards[i - 1].is.start));
 	return seen < wanted || (!root->frozen && root->rows < wanted);
+}
+
+/* A member is cut at keys of the root, and keeps these bounds after it has left
+ * the family. Its owner sees them, and so must be able to read the root. */
+static bool
+may_take_bounds(const struct cl_catalog *c, const struct cl_table *t,
+    const struct cl_table *root)
+{
+	const uint32_t owner =
+	    t->index ? cl_catalog_table(c, t->index->table)->owner : t->owner;
+
+	return owner == root->owner || cl_role_is_superuser(c, owner) ||
+	       cl_role_has_privileges_in(
+		   c, root->database, owner, root->owner) ||
+	       (!root->row_security &&
+		   cl_may(c, owner, CL_TABLE, root->id, CL_SELECT) &&
+		   cl_may(c, owner, CL_SCHEMA, root->schema, CL_USAGE));
 }
 
 static int
@@ -53,7 +72,8 @@ find_members(struct plan *p)
 		t->family = NULL;
 		for (uint32_t i = 0; i < t->n; i++)
 			t->shards[i].follows = false;
-		if (!root || lacks_tenants(p, t, root))
+		if (!root || !may_take_bounds(p->catalog, t->def, def) ||
+		    lacks_tenants(p, t, root))
 			continue;
 		f = map_get(by_root, MAP_KEY(&def->id));
 		if (!f) {

@@ -596,6 +596,28 @@ a_family_spreads_by_load_or_request(void)
 }
 
 static void
+a_table_takes_no_bounds_that_its_owner_cannot_read(void)
+{
+	struct cl_object child;
+
+	start(5, 1);
+	create_member(60, 30, 0);
+	create_member(0, 1, 0);
+	for (uint32_t i = 0; i < 2; i++) {
+		child = *cl_find(rig.catalog, CL_TABLE, CL_ID_FIRST + i);
+		child.u.table.owner = 90000 + i;
+		put(child);
+	}
+	settle();
+	CHECK(cl_kind_count(rig.catalog, CL_SHARDS) == 1);
+	child = *cl_find(rig.catalog, CL_TABLE, CL_ID_FIRST + 1);
+	child.u.table.owner = 90000;
+	put(child);
+	settle();
+	CHECK(cl_kind_count(rig.catalog, CL_SHARDS) == 2);
+}
+
+static void
 a_single_tenant_is_spread_too(void)
 {
 	for (unsigned cause = 0; cause < 3; cause++) {
@@ -752,6 +774,7 @@ CU_MAIN("balancer", CASE(bytes_follow_growth_and_the_nodes),
     CASE(a_carrier_turns_back_from_a_node_that_is_down),
     CASE(a_new_home_group_may_move_only_leaders),
     CASE(a_family_grows_and_shrinks_together),
+    CASE(a_table_takes_no_bounds_that_its_owner_cannot_read),
     CASE(a_family_spreads_by_load_or_request),
     CASE(a_single_tenant_is_spread_too),
     CASE(the_ends_of_ascending_tables_stay_together),

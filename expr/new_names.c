@@ -154,3 +154,14 @@ ex_new_name_record(struct arena *a, struct cl_ddl *d,
 	o.u.role.kept_names = buf_view(&names);
 	cl_ddl_replace(d, &o);
 }
+
+bool
+ex_has_kept_name(const struct cl_catalog *c, const struct cl_object *o)
+{
+	const struct cl_role *r = cl_catalog_role(c, cl_object_owner(c, o));
+
+	return r && r->kept_names.len &&
+	       (ex_role_had_name(r, taken_name(o), CL_FEATURE_GEOMETRY) ||
+		   ex_role_had_name(
+		       r, reserved_name(o), CL_FEATURE_RESERVED_NAMES));
+}

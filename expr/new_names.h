@@ -29,5 +29,7 @@ void ex_new_name_record(struct arena *a, struct cl_ddl *d,
     const struct cl_catalog *c, const struct cl_object *of, uint32_t level);
 /* Whether the role had the name when feature level `level` took it. */
 bool ex_role_had_name(const struct cl_role *r, struct str name, uint32_t level);
+/* Whether the object has such a name of its owner. */
+bool ex_has_kept_name(const struct cl_catalog *c, const struct cl_object *o);
 
 #endif

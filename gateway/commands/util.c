@@ -22,6 +22,7 @@
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/routine/trigger.h"
 #include "gateway/commands/table/statistics.h"
+#include "gateway/session/statement_log.h"
 #include "sql/bind/system.h"
 #include "sql/parse/parse.h"
 
@@ -203,6 +204,7 @@ gw_utility(struct gw_session *s, struct gw_portal *p)
 		return gw_need_level(p->stmt.worker, p->arena,
 		    CL_FEATURE_GRAMMAR_17,
 		    "a definition in the syntax of PostgreSQL 17");
+	TRY(gw_log_inner_body(p));
 	TRY(gw_restricted_check(p));
 	TRY(gw_deferred_allow(s, p));
 	notice_database_qualifiers(p);

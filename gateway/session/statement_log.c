@@ -154,6 +154,13 @@ end_line(const struct gw_session *s, const char *event, struct buf *fields)
 
 /* ---- log_statement ---- */
 
+static bool
+logs_secrets(const struct gw_session *s)
+{
+	return strcmp(gw_setting_get(s->settings, "skaidb.log_secrets"),
+		   "on") == 0;
+}
+
 struct whole {
 	struct str text;
 	enum sql_text_kind kind;
@@ -299,7 +306,8 @@ gw_log_query(struct gw_session *s, struct str text,
 	if (i == n)
 		return;
 	fields = begin_line(s);
-	kind = kind_of_valid(s, fields.arena, text);
+	kind = logs_secrets(s) ? SQL_TEXT_VERBATIM
+			       : kind_of_valid(s, fields.arena, text);
 	cut = put_command(&fields, &stmts[i], text, kind);
 	end_line(s, "statement", &fields);
 	if (cut)
@@ -307,25 +315,49 @@ gw_log_query(struct gw_session *s, struct str text,
 }
 
 /* The text may come from constants that were masked in any earlier statement,
- * such as the routine's definition. So every command is logged, and any of its
+ * such as the routine's definition. So any of its
  * constants may be a secret. */
+static struct err *
+log_dynamic(struct gw_session *s, struct arena *a, const struct sql_stmt *stmt,
+    struct str text)
+{
+	const enum sql_text_kind kind =
+	    logs_secrets(s) ? SQL_TEXT_VERBATIM : SQL_TEXT_DYNAMIC;
+	struct buf fields;
+	bool cut;
+
+	TRY(gw_speculation_refuse(s, a));
+	fields = begin_line(s);
+	cut = put_command(&fields, stmt, text, kind);
+	end_line(s, "dynamic_statement", &fields);
+	if (cut)
+		log_parts(s, text, kind);
+	return NULL;
+}
+
 struct err *
 gw_parse_dynamic(struct gw_session *s, struct arena *a, struct str text,
     struct sql_stmt **stmts, size_t *n)
 {
-	struct buf fields;
-	bool cut;
-
 	TRY(gw_session_parse(s, a, text, stmts, n));
-	if (!*n || wanted_class(s) != GW_LOG_ALL)
-		return NULL;
-	TRY(gw_speculation_refuse(s, a));
-	fields = begin_line(s);
-	cut = put_command(&fields, *stmts, text, SQL_TEXT_DYNAMIC);
-	end_line(s, "dynamic_statement", &fields);
-	if (cut)
-		log_parts(s, text, SQL_TEXT_DYNAMIC);
+	for (size_t i = 0; i < *n; i++)
+		if (is_logged(s, &(*stmts)[i]))
+			return log_dynamic(s, a, &(*stmts)[i], text);
 	return NULL;
+}
+
+/* A body can have commands of any class. */
+struct err *
+gw_log_inner_body(struct gw_portal *p)
+{
+	struct gw_session *s = p->session;
+	const struct sql_stmt *stmt = p->st->stmt;
+
+	if (!s->nesting.routine || wanted_class(s) == GW_LOG_NONE ||
+	    (stmt->kind != SQL_STMT_DO &&
+		stmt->kind != SQL_STMT_CREATE_FUNCTION))
+		return NULL;
+	return log_dynamic(s, p->arena, stmt, stmt->text);
 }
 
 static void
@@ -353,12 +385,12 @@ put_parameters(struct buf *fields, struct gw_portal *p)
 	struct arena *a = fields->arena;
 	struct buf list, value;
 	struct gw_env env;
-	bool sensitive;
+	bool masks = !logs_secrets(s), sensitive;
 
 	if (!p->n_params || !max)
 		return;
-	sensitive = sql_is_sensitive(p->st->stmt->text) ||
-		    executes_sensitive(s, a, p->st->stmt->text);
+	sensitive = masks && (sql_is_sensitive(p->st->stmt->text) ||
+				 executes_sensitive(s, a, p->st->stmt->text));
 	buf_init(&list, a);
 	buf_init(&value, a);
 	(void)gw_env_now(s, &env);
@@ -371,7 +403,7 @@ put_parameters(struct buf *fields, struct gw_portal *p)
 		}
 		value.len = 0;
 		ex_out(&value, &env.ex, p->params[i]);
-		sensitive = sql_is_sensitive(buf_view(&value));
+		sensitive = masks && sql_is_sensitive(buf_view(&value));
 		put_literal(&list, buf_view(&value),
 		    max < 0 || max > TEXT_MAX ? TEXT_MAX : (size_t)max);
 	}
@@ -394,7 +426,8 @@ gw_log_execute(struct gw_portal *p)
 	if (!is_logged(s, stmt))
 		return;
 	fields = begin_line(s);
-	kind = kind_of_valid(s, fields.arena, stmt->text);
+	kind = logs_secrets(s) ? SQL_TEXT_VERBATIM
+			       : kind_of_valid(s, fields.arena, stmt->text);
 	cut = put_command(&fields, stmt, stmt->text, kind);
 	put_parameters(&fields, p);
 	end_line(s, p->run->opened ? "fetch" : "statement", &fields);

@@ -62,5 +62,8 @@ void gw_log_raise(struct gw_session *s, const char *level, const struct err *e);
 /* This is gw_ops.log_wait. It does not yield. */
 void gw_log_lock_wait(
     void *session, const struct gw_lock_wait *w, const char *event);
+/* Logs a DO block or a routine's definition that a routine is about to run. In
+ * the outer text, its body may have been masked as a constant. It can yield. */
+struct err *gw_log_inner_body(struct gw_portal *p);
 
 #endif

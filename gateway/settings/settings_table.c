@@ -652,6 +652,13 @@ const struct setting gw_setting_table[] = {
     ENUM("skaidb.dump_mode", "auto", 0, "auto,on,off",
 	"Makes the system catalogs describe tables in the form that pg_dump "
 	"needs; auto means on if application_name is pg_dump."),
+    {EX_KEPT_NAMES, SETTING_BOOL, "on", SETTING_SUPERUSER, 0, 0, NULL, NULL,
+	"Lets a role that had the name of a built-in object before an upgrade "
+	"hide that object from other roles."},
+    {"skaidb.log_secrets", SETTING_BOOL, "off", SETTING_SUPERUSER, 0, 0, NULL,
+	NULL,
+	"Makes log_statement log all constants and parameters, including "
+	"passwords."},
     BOOL("skaidb.network_costs", "on",
 	"Lets plans depend on the number of nodes and the measured latency; "
 	"with off, the planner assumes three nearby nodes."),

@@ -192,7 +192,31 @@ def computed_commands_are_logged_without_their_constants():
         equal("".join(x["text"] for x in lines(pid_of(c), "statement_part")),
               "select;" * 2000 + "select <redacted> as last")
     with session("set log_statement = 'mod'", *statements) as c:
-        equal(lines(pid_of(c), "dynamic_statement"), [])
+        equal([x["statement"] for x in lines(pid_of(c), "dynamic_statement")],
+              ["drop table t"])
+
+
+@claim
+def a_body_that_was_masked_is_logged_when_it_runs():
+    deep = "drop table t"
+    for i in range(12):
+        deep = f"do $a{i}$ begin {deep}; end $a{i}$"
+    misread = """do $$ declare r record; begin
+        for r in select language plx from t loop
+        do 'begin truncate u; end'; end loop; end $$"""
+    with session("create temp table t as select 1 as language",
+                 "create temp table u ()", "set log_statement = 'all'",
+                 misread + " -- pwd", deep + " -- pwd") as c:
+        logged = str(lines(pid_of(c), "dynamic_statement"))
+    check("truncate u" in logged and "drop table t" in logged, logged)
+
+
+@claim
+def with_log_secrets_no_word_hides_a_constant():
+    sql = "/* pwd */ do $$ begin execute 'select ' || 7; end $$"
+    with session("set skaidb.log_secrets = on; set log_statement = 'all'", sql) as c:
+        equal([x["statement"] for event in ("statement", "dynamic_statement")
+               for x in lines(pid_of(c), event)], [sql, "select 7"])
 
 
 @claim

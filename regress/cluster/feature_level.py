@@ -87,6 +87,11 @@ def kept_names_bind_superusers_only_in_the_routines_of_their_owner():
                  60, "the feature level is raised")
         equal(cluster.query("set role app;" + call), [(7, "mine", 7)])
         equal(cluster.query(call), [(-1905060026, "<a/>", 7)])
+        equal(sorted(re.findall(r'"public.(\w+)"', raise_level(cluster))),
+              ["hashint4", "text"])
+        cluster.query("alter system set skaidb.kept_names = off")
+        equal(cluster.query("set role app;" + call), [(-1905060026, "<a/>", 7)])
+        equal(cluster.query("set role maker;" + call), [(7, "mine", 7)])
 
 
 @claim

@@ -42,7 +42,8 @@ keeps(
 	return ex_converted_level(c) < level ||
 	       cl_role_is_member(c, owner, env->role) ||
 	       owner == code_owner(env) ||
-	       (r && env->role && ex_role_had_name(r, name, level)) ||
+	       (r && env->role && ex_role_had_name(r, name, level) &&
+		   !ex_setting_is(env->ex, EX_KEPT_NAMES, "off")) ||
 	       sql_prefers_user_objects(env);
 }
 

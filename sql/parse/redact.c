@@ -445,7 +445,8 @@ sql_redact(
 	    head(text, max > SQL_SENSITIVE_SCAN ? max : SQL_SENSITIVE_SCAN);
 	bool masked = false;
 
-	if (kind == SQL_TEXT_VALID && !sql_is_sensitive(text)) {
+	if (kind == SQL_TEXT_VERBATIM ||
+	    (kind == SQL_TEXT_VALID && !sql_is_sensitive(text))) {
 		if (text.len > max)
 			put_unpadded(out, text, max);
 		else

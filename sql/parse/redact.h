@@ -30,7 +30,8 @@ enum sql_text_kind {
 	/* It has a syntax error, so its quotes may be misplaced or missing. It
 	 * is also cut at the first sign of a secret. */
 	SQL_TEXT_INVALID,
-	SQL_TEXT_MESSAGE /* no SQL: it is cut where a secret seems to begin */
+	SQL_TEXT_MESSAGE, /* no SQL: it is cut where a secret seems to begin */
+	SQL_TEXT_VERBATIM /* it keeps its secrets */
 };
 
 /* Appends the text without its secrets. A result of more than `max` bytes may

@@ -7,6 +7,8 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/roles.h"
 #include "expr/func.h"
+#include "expr/name_settings.h"
+#include "expr/new_names.h"
 #include "expr/upgrade/convert.h"
 #include "gateway/commands/command.h"
 #include "gateway/replication/client.h"
@@ -401,6 +403,35 @@ warn_of_outdated(struct gw_portal *p)
 			    STR_FMT(db->u.database.name));
 }
 
+/* Only the administrator can tell a program's object from a trap. */
+static void
+warn_of_kept_names(struct gw_portal *p)
+{
+	static const enum cl_kind kinds[] = {
+	    CL_TABLE, CL_VIEW, CL_TYPE, CL_ROUTINE, CL_OPERATOR};
+	const struct cl_catalog *c = pin_catalog(p->stmt.worker, p->arena);
+	const struct cl_object *o, *db;
+
+	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+		for (size_t at = 0; (o = cl_each(c, kinds[i], &at));) {
+			if (o->unnamed || !ex_has_kept_name(c, o))
+				continue;
+			db = cl_find(c, CL_DATABASE, cl_object_database(c, o));
+			if (db)
+				gw_session_warn(p->session, p->arena,
+				    ERRCODE_WARNING,
+				    "%s \"%.*s.%.*s\" of database \"%.*s\" can "
+				    "hide a built-in object from other roles, "
+				    "unless %s is off",
+				    cl_object_noun(o),
+				    STR_FMT(sql_schema_name(
+					c, cl_object_parent_id(o))),
+				    STR_FMT(cl_object_label(o)),
+				    STR_FMT(db->u.database.name),
+				    EX_KEPT_NAMES);
+		}
+}
+
 /* The level is raised whatever happens afterwards, so that is no error. */
 struct err *
 gw_upgrade_raise(struct gw_portal *p, uint32_t level)
@@ -415,5 +446,6 @@ gw_upgrade_raise(struct gw_portal *p, uint32_t level)
 		gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
 		    "the upgrade continues in the background: %s", e->message);
 	warn_of_outdated(p);
+	warn_of_kept_names(p);
 	return NULL;
 }

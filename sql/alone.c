@@ -335,7 +335,8 @@ inserter_of(const struct sql_exec *x)
 bool
 sql_copy_can_go_stepwise(const struct sql_exec *x)
 {
-	return !inserter_of(x)->batch.writing && !x->no_ties;
+	return x->plan->change && !x->plan->change->query &&
+	       !inserter_of(x)->batch.writing && !x->no_ties;
 }
 
 struct err *

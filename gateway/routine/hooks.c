@@ -31,15 +31,21 @@ static struct err *
 attempt_ev(void *arg)
 {
 	const struct attempt *x = arg;
+	struct gw_results *results = x->in->results;
+	struct err *e = gw_invoke(x->in, x->arena, x->out);
 
-	return gw_invoke(x->in, x->arena, x->out);
+	if (e && results) {
+		gw_sql_body_close(results);
+		*results = (struct gw_results){.arena = results->arena};
+	}
+	return e;
 }
 
 static struct err *
 invoke(struct gw_invocation *in, struct arena *a, struct val *out)
 {
-	return gw_call_predicted(
-	    in->session, attempt_ev, &(struct attempt){in, a, out});
+	return gw_call_predicted(in->session, in->trigger, attempt_ev,
+	    &(struct attempt){in, a, out});
 }
 
 static struct err *
@@ -58,7 +64,6 @@ open_ev(
 {
 	struct gw_invocation in = invocation_of(ctx, args);
 	struct val unused;
-	struct err *e;
 
 	(void)n;
 	in.results = NEW(ctx->arena, struct gw_results);
@@ -66,10 +71,7 @@ open_ev(
 	in.results->arena = arena_new(ctx->arena, "function results");
 	arena_spill(
 	    in.results->arena, &gw_session_worker(in.session)->conf->spill);
-	e = gw_invoke(&in, ctx->arena, &unused);
-	if (e)
-		gw_sql_body_close(in.results);
-	return e;
+	return invoke(&in, ctx->arena, &unused);
 }
 
 static struct err *

@@ -275,7 +275,10 @@ run_newest(struct gw_invocation *in, struct arena *a, struct val *out)
 	const struct cl_object *o = cl_find(now, CL_ROUTINE, planned->id);
 	struct err *e;
 
-	if (o)
+	/* Without a hold, any change was committed by another session. */
+	if (o && (cl_id_is_temp(o->id) ||
+		     cl_find(gw_worker_catalog(gw_session_worker(in->session)),
+			 CL_HOLD, o->id)))
 		in->routine = &o->u.routine;
 	if (in->routine->language == planned->language &&
 	    in->routine->volatility == planned->volatility &&

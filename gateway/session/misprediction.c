@@ -6,6 +6,7 @@
 #include "gateway/session/notify.h"
 #include "gateway/session/restart.h"
 #include "gateway/session/speculate.h"
+#include "sql/ast/ast_trigger.h"
 #include "sql/exec/prediction.h"
 #include "sql/routine/effects.h"
 
@@ -72,8 +73,9 @@ caller_can_restart(const struct gw_session *s, const struct gw_activation *act)
 	return false;
 }
 
-/* A query relies on a prediction only to evaluate stable calls early. STABLE
- * allows that, so a query that cannot restart keeps their values. */
+/* Without a batch, a statement relies on a prediction only to evaluate stable
+ * calls early. STABLE allows that, so it keeps their values if it cannot
+ * restart. */
 static bool
 must_stop(const struct gw_session *s, const struct gw_activation *act,
     const struct sql_routine_step *step)
@@ -81,7 +83,8 @@ must_stop(const struct gw_session *s, const struct gw_activation *act,
 	const struct sql_exec *run = calling_run(act);
 
 	if (run && !sql_prediction_holds(run, act->trigger, step))
-		return sql_run_writes(run) || caller_can_restart(s, act);
+		return sql_run_batches(run, act->trigger) ||
+		       caller_can_restart(s, act);
 	return act->fixed_settings && step->effects & SQL_SETS_CONFIG &&
 	       caller_can_restart(s, act);
 }
@@ -107,6 +110,37 @@ find_mispredicted(const struct gw_session *s, unsigned effects,
 	return depth;
 }
 
+static struct cl_catalog *
+planned_catalog(const struct gw_portal *p)
+{
+	return (p->run->owns_inner && p->inner->plan ? p->inner : p)
+	    ->plan->catalog;
+}
+
+/* Whether only other sessions can have changed definitions since p began. */
+static bool
+is_overtaken(const struct gw_portal *p)
+{
+	return !p->run->redefined &&
+	       cl_catalog_version(planned_catalog(p)) !=
+		   gw_catalog_version(p->session->w->catalog);
+}
+
+static struct err *
+unforeseen(const struct gw_session *s, struct arena *a)
+{
+	const char *sqlstate = ERRCODE_FEATURE_NOT_SUPPORTED;
+
+	for (const struct gw_portal *p = s->nesting.portal; p;
+	     p = p->run->outer)
+		if (is_overtaken(p))
+			sqlstate = ERRCODE_SERIALIZATION_FAILURE;
+	return err_hint(ERR(a, sqlstate,
+			    "a function has an unforeseen effect on a "
+			    "statement that cannot be restarted"),
+	    "Run the statement again in this session.");
+}
+
 static struct err *
 admit(struct gw_session *s, struct arena *a, unsigned effects,
     const struct sql_need *relations)
@@ -120,10 +154,7 @@ admit(struct gw_session *s, struct arena *a, unsigned effects,
 	/* A speculative pass may have taken the wrong branch. */
 	TRY(gw_speculation_refuse(s, a));
 	s->nesting.mispredicted = depth;
-	return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			    "a function has an unforeseen effect on a "
-			    "statement that cannot be restarted"),
-	    "Run the statement again in this session.");
+	return unforeseen(s, a);
 }
 
 struct err *
@@ -137,7 +168,11 @@ gw_admit_statement(struct gw_portal *p)
 		return NULL;
 	if (p->st->stmt->kind == SQL_STMT_SET)
 		effects |= SQL_SETS_CONFIG;
-	return admit(p->session, p->arena, effects, pr->needs);
+	TRY(admit(p->session, p->arena, effects, pr->needs));
+	if (pr->utility && gw_utility_writes(p->st->stmt))
+		for (p = p->session->nesting.portal; p; p = p->run->outer)
+			p->run->redefined = true;
+	return NULL;
 }
 
 struct err *
@@ -149,22 +184,35 @@ gw_admit_builtin(void *session, struct arena *a, unsigned properties)
 	return admit(s, a, sql_builtin_effects(properties), NULL);
 }
 
-/* Returns the run of a COPY with a batch that is about to call a routine. */
-static const struct sql_exec *
-calling_copy(const struct gw_session *s)
-{
-	const struct gw_portal *p = s->nesting.portal;
+/* ---- repeating one call ---- */
 
-	if (!p || s->nesting.routine || p->st->stmt->kind != SQL_STMT_COPY ||
-	    !p->source || !p->source->run)
-		return NULL;
-	return sql_copy_is_batched(p->source->run) ? p->source->run : NULL;
+struct cl_catalog *
+gw_kept_catalog(const struct gw_session *s)
+{
+	const struct gw_portal *p =
+	    s->nesting.in_kept_call ? s->nesting.portal : NULL;
+
+	while (p && !p->run->keeps_definitions)
+		p = p->run->outer;
+	return p && !p->run->redefined ? planned_catalog(p) : NULL;
+}
+
+static struct err *
+call_as_planned(struct gw_session *s, gw_routine_call_fn *call, void *arg)
+{
+	struct err *e;
+
+	s->nesting.portal->run->keeps_definitions = true;
+	s->nesting.in_kept_call = true;
+	e = call(arg);
+	s->nesting.in_kept_call = false;
+	return e;
 }
 
 /* The first attempt was stopped before any write, so only its parameters,
  * locks, notifications and cursors have to be undone. */
 static __attribute__((noinline)) struct err *
-call_from_copy(struct gw_session *s, const struct sql_exec *copy,
+call_repeatably(struct gw_session *s, const struct sql_exec *run,
     gw_routine_call_fn *call, void *arg)
 {
 	struct gw_portal *p = s->nesting.portal;
@@ -177,8 +225,10 @@ call_from_copy(struct gw_session *s, const struct sql_exec *copy,
 	/* The locks of earlier calls stay. */
 	gw_objects_statement_end(s->ops.objects, p->run->depth);
 	gw_settings_span_begin(s->settings, &span);
+	p->run->call_spent = false;
 	e = call(arg);
-	again = e && gw_is_mispredicted(s) && sql_copy_can_go_stepwise(copy) &&
+	again = e && gw_misprediction_arrived(s) && !p->run->call_spent &&
+		(sql_copy_can_go_stepwise(run) || is_overtaken(p)) &&
 		gw_objects_rewind(s->ops.objects, p->run->depth);
 	if (again)
 		gw_settings_span_undo(s->settings);
@@ -189,14 +239,41 @@ call_from_copy(struct gw_session *s, const struct sql_exec *copy,
 	gw_session_settings_changed(s);
 	gw_notify_cut(s, notifications);
 	gw_session_drop_newer(s, p, portals);
-	TRY(sql_copy_go_stepwise(copy));
+	if (!sql_copy_can_go_stepwise(run))
+		return call_as_planned(s, call, arg);
+	TRY(sql_copy_go_stepwise(run));
 	return call(arg);
 }
 
-struct err *
-gw_call_predicted(struct gw_session *s, gw_routine_call_fn *call, void *arg)
+/* Returns the run of a change that is about to make a call beside its batch, if
+ * it will never restart. An AFTER trigger may write before it is stopped. */
+static __attribute__((noinline)) const struct sql_exec *
+exposed_run(const struct gw_session *s, const struct sql_trigger_data *trigger)
 {
-	const struct sql_exec *copy = calling_copy(s);
+	const struct gw_activation next = {
+	    .outer = s->nesting.routine, .stmt = s->stmt};
+	const struct gw_portal *p = s->nesting.portal;
+	const struct sql_exec *run;
 
-	return copy ? call_from_copy(s, copy, call, arg) : call(arg);
+	if (!p || !s->stmt || !(p->spent || s->stmt->applied) ||
+	    (trigger && !trigger->batched))
+		return NULL;
+	run = calling_run(&next);
+	return run && sql_run_batches(run, trigger) &&
+		       !caller_can_restart(s, &next)
+		   ? run
+		   : NULL;
+}
+
+struct err *
+gw_call_predicted(struct gw_session *s, const struct sql_trigger_data *trigger,
+    gw_routine_call_fn *call, void *arg)
+{
+	const struct sql_exec *run = exposed_run(s, trigger);
+
+	if (!run)
+		return call(arg);
+	return s->nesting.portal->run->keeps_definitions
+		   ? call_as_planned(s, call, arg)
+		   : call_repeatably(s, run, call, arg);
 }

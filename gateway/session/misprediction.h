@@ -22,10 +22,15 @@ bool gw_is_mispredicted(const struct gw_session *s);
 /* Whether it has arrived at the mispredicted statement, or at one around it. */
 bool gw_misprediction_arrived(const struct gw_session *s);
 
-/* Makes a routine's call. COPY cannot restart, so after a misprediction it
- * writes its earlier rows and repeats only this call. */
+/* Makes a routine's call, for `trigger` or else an expression. After a
+ * misprediction, a change that cannot restart repeats only this call. COPY
+ * first writes its earlier rows if it can. Otherwise the statement's routines
+ * go on with the definitions that it began with. */
 typedef struct err *gw_routine_call_fn(void *arg);
-struct err *gw_call_predicted(
-    struct gw_session *s, gw_routine_call_fn *call, void *arg);
+struct err *gw_call_predicted(struct gw_session *s,
+    const struct sql_trigger_data *trigger, gw_routine_call_fn *call,
+    void *arg);
+/* Returns these definitions during such a call, and otherwise NULL. */
+struct cl_catalog *gw_kept_catalog(const struct gw_session *s);
 
 #endif

@@ -106,7 +106,7 @@ void
 gw_nested_forbid_restart(struct gw_session *s)
 {
 	for (struct gw_portal *p = s->nesting.portal; p; p = p->run->outer)
-		p->spent = true;
+		p->spent = p->run->call_spent = true;
 }
 
 void

@@ -227,6 +227,8 @@ rewind_portal(struct gw_session *s, struct gw_portal *p, struct restart *r)
 	gw_settings_span_undo(s->settings);
 	gw_descriptors_rewind(s);
 	p->run->end_us = p->stmt.end_us;
+	if (at->stmt.stale)
+		s->nesting.in_kept_call = false;
 	/* The node that refused the plan may have a newer catalog. */
 	if (at->stmt.stale &&
 	    gw_catalog_version(c) == cl_catalog_version(at->plan->catalog))

@@ -87,6 +87,9 @@ struct gw_portal_run {
 	uint32_t checked_settings;
 	struct gw_portal *next_suspended; /* see gw_nesting.suspended */
 	bool no_predictions;              /* misprediction.h */
+	bool keeps_definitions; /* its routines bind to its plan's catalog */
+	bool redefined;         /* one of them has run DDL */
+	bool call_spent; /* the present call has done what cannot be undone */
 	/* For a restart with a new snapshot: gw_snapshot.begun_us of the first
 	 * attempt, or 0. */
 	uint64_t begun_us;
@@ -140,6 +143,7 @@ struct gw_nesting {
 	 * restart, or 0; and whether a restart has ever been impossible. */
 	uint32_t mispredicted;
 	bool no_predictions;
+	bool in_kept_call; /* see gw_kept_catalog */
 };
 
 struct gw_session {

@@ -6,6 +6,7 @@
 #include "gateway/session/identity.h"
 #include "gateway/session/internal.h"
 #include "gateway/session/login.h"
+#include "gateway/session/misprediction.h"
 #include "gateway/session/services.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/speculate.h"
@@ -303,6 +304,7 @@ gw_session_names_version(const struct gw_session *s)
 {
 	return s->uses + s->columns.version + gw_temp_version(s->temp) +
 	       ((uint64_t)gw_identity_definer(s) << 32) +
+	       ((uint64_t)s->nesting.in_kept_call << 60) +
 	       ((uint64_t)reads_past(s) << 61) +
 	       ((uint64_t)(gw_identity_context(s) & GW_IN_CASCADE) << 62) +
 	       ((uint64_t)gw_settings_derived(s->settings)->row_security
@@ -313,9 +315,12 @@ gw_session_names_version(const struct gw_session *s)
 static bool
 is_current(struct gw_session *s, const struct gw_plan *p)
 {
+	const struct cl_catalog *kept = gw_kept_catalog(s);
+
 	return p && p->names_version == gw_session_names_version(s) &&
 	       cl_catalog_version(p->catalog) ==
-		   gw_catalog_version(s->w->catalog);
+		   (kept ? cl_catalog_version(kept)
+			 : gw_catalog_version(s->w->catalog));
 }
 
 /* The name in FETCH or EXECUTE may stand for another query by the next time. */

@@ -303,6 +303,22 @@ def a_query_that_cannot_restart_outlasts_a_replaced_function() -> None:
 
 
 @claim
+def a_change_that_cannot_restart_keeps_its_definitions() -> None:
+    """The creation of a slot cannot be taken back."""
+    run(admin, "create table rt_kept (g int, n int)")
+    for body in ("return (select count(*) + 1 from rt_kept)",
+                 "insert into rt_kept values (9, 9); return 9"):
+        answer = while_replaced("""insert into rt_kept select g, rt_gate(g)
+            from pg_create_logical_replication_slot('rt', 'pgoutput'),
+                generate_series(1, 3) g;
+            select rt_gate(2) > 0""", body)
+        run(admin, "select pg_drop_replication_slot('rt')")
+        equal((state(answer), w.rows(answer)), (None, [[b"t"]]))
+    equal(run(admin, "select count(*), sum(n) from rt_kept"), [[b"7", b"9"]])
+    run(admin, "drop table rt_kept")
+
+
+@claim
 def copy_outlasts_a_replaced_function() -> None:
     """In the third and fourth row, rt_gate() must count the earlier ones."""
     run(admin, """create or replace function rt_gate(g int) returns int

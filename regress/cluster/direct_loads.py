@@ -262,6 +262,26 @@ def an_older_snapshot_cannot_read_the_table():
 
 
 @claim
+def a_load_keeps_the_definitions_that_it_began_with():
+    """The new body would miss the rows of the load."""
+    def define(name, result):
+        cluster.query(f"""create or replace function {name}() returns int
+            language plpgsql as 'begin return (select {result}); end'""")
+
+    def pieces():
+        define("early", "count(*) + 1 from lasting")
+        yield from until_direct("lasting", lambda: line(100))
+        define("late", "count(*) + 1 from lasting")
+        yield line(101)
+
+    define("late", "0")
+    define("early", "late()")
+    create("lasting", ", n int default early()")
+    equal(copy(session(), "lasting", pieces()), None)
+    equal(cluster.query("select count(*), sum(n) from lasting"), [(OLD + ROWS + 2, 0)])
+
+
+@claim
 def by_default_only_a_truncated_table_is_loaded_directly():
     create("plain")
     create("parent")

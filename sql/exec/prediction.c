@@ -22,16 +22,32 @@ is_copy(const struct sql_plan *p)
 	return p->change && !p->change->query;
 }
 
-bool
-sql_run_writes(const struct sql_exec *x)
+static bool
+run_writes(const struct sql_exec *x)
 {
 	return x->plan->change || x->plan->writing_ctes;
 }
 
-bool
-sql_copy_is_batched(const struct sql_exec *x)
+static bool
+fires_after(const struct sql_trigger_data *trigger)
 {
-	return is_copy(x->plan) && x->batched;
+	return !(
+	    trigger->trigger->type & (CL_TRIGGER_BEFORE | CL_TRIGGER_INSTEAD));
+}
+
+static bool
+is_direct_load(const struct sql_exec *x)
+{
+	return is_copy(x->plan) && x->no_ties;
+}
+
+bool
+sql_run_batches(
+    const struct sql_exec *x, const struct sql_trigger_data *trigger)
+{
+	if (trigger)
+		return trigger->batched || fires_after(trigger);
+	return run_writes(x) && (!x->src->stepwise || is_direct_load(x));
 }
 
 static bool
@@ -55,7 +71,7 @@ holds_for_call(const struct sql_exec *x, const struct sql_routine_step *step)
 
 	if (unexpected & SQL_SETS_CONFIG && sql_reads_settings(p))
 		return false;
-	if (x->src->stepwise || !sql_run_writes(x))
+	if (x->src->stepwise || !run_writes(x))
 		return true;
 	if (unexpected & SQL_ROUTINE_DRAWS && p->calls_routines &&
 	    sql_returning_may_draw(p))
@@ -104,8 +120,11 @@ sql_prediction_holds(const struct sql_exec *x,
 {
 	if (x->env->no_predictions)
 		return true;
-	if (trigger && !(trigger->trigger->type &
-			   (CL_TRIGGER_BEFORE | CL_TRIGGER_INSTEAD)))
+	/* No routine sees the rows of a direct load, even if it goes stepwise.
+	 */
+	if (is_direct_load(x) && touches(x, x->needs, step))
+		return false;
+	if (trigger && fires_after(trigger))
 		return holds_after_actions(x, step);
 	if (trigger ? holds_before_write(x, trigger, step)
 		    : holds_for_call(x, step))

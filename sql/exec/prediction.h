@@ -23,10 +23,10 @@ void sql_prediction_watch(struct sql_exec *x, const struct sql_need *needs);
 bool sql_prediction_holds(const struct sql_exec *x,
     const struct sql_trigger_data *trigger,
     const struct sql_routine_step *step);
-bool sql_run_writes(const struct sql_exec *x);
-/* Whether x is the run of a COPY FROM whose batch may hold rows. */
-bool sql_copy_is_batched(const struct sql_exec *x);
-/* Such a COPY can write these rows between two attempts of a routine's call,
+/* Whether x may have written rows later or earlier than this call expects. */
+bool sql_run_batches(
+    const struct sql_exec *x, const struct sql_trigger_data *trigger);
+/* Whether x is a COPY that can write its batch between two attempts of a call,
  * which yields. It then relies on no prediction. Both are in sql/alone.c. */
 bool sql_copy_can_go_stepwise(const struct sql_exec *x);
 struct err *sql_copy_go_stepwise(const struct sql_exec *x);

@@ -11,6 +11,7 @@
 #include "gateway/kv/source.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/session/context.h"
 #include "gateway/settings/settings.h"
@@ -179,8 +180,8 @@ gw_direct_copy_new(struct gw_portal *p, const struct cl_table *t,
 	/* The new table would have rows that the snapshot must not see. */
 	if (c->n_shared && gw_settings_derived(settings)->serializable)
 		return NULL;
-	/* A direct load cannot outlast a misprediction, so with routines it
-	 * must be asked for, or be the only way to succeed. */
+	/* A direct load cannot follow a routine that gains effects, so with
+	 * routines it must be asked for, or be the only way to succeed. */
 	if (goes_unnoticed(c) &&
 	    (size ? early < c->due_bytes : !sql_copy_calls_routines(in)))
 		c->due_bytes = early;
@@ -406,6 +407,32 @@ load_rows(const struct walk *w, struct arena *a)
 	return c->source->ops->write(c->source, a, all.items, all.n);
 }
 
+/* The load binds the table's expressions again. They must keep the routines
+ * whose effects allowed a direct load. */
+static const struct cl_catalog *
+with_planned_routines(struct gw_portal *p, struct cl_catalog *now)
+{
+	const struct cl_object **replaced = NULL, *o;
+	uint32_t n = 0, cap = 0;
+
+	for (size_t at = 0; (o = cl_each(p->env.catalog, CL_ROUTINE, &at));) {
+		const struct cl_object *newest =
+		    cl_find(now, CL_ROUTINE, o->id);
+
+		if (!newest || newest == o ||
+		    gw_same_object(p->arena, newest, o))
+			continue;
+		replaced = arena_more(p->arena, replaced, n, &cap,
+		    sizeof(const struct cl_object *));
+		replaced[n++] = o;
+	}
+	if (!n)
+		return now;
+	now = cl_catalog_apply(now, cl_catalog_version(now), replaced, n);
+	cl_catalog_keep(now, p->arena);
+	return now;
+}
+
 static struct err *
 replace_table(struct gw_direct_copy *c)
 {
@@ -421,8 +448,8 @@ replace_table(struct gw_direct_copy *c)
 	now = cl_catalog_ref(gw_temp_newest(&p->stmt));
 	cl_catalog_keep(now, p->arena);
 	c->env = p->env;
-	p->stmt.catalog = c->env.catalog = now;
-	c->to = cl_catalog_table(now, id);
+	p->stmt.catalog = c->env.catalog = with_planned_routines(p, now);
+	c->to = cl_catalog_table(c->env.catalog, id);
 	return c->to ? NULL : gw_pending_lost(p->arena);
 }
 
@@ -444,6 +471,8 @@ start(struct gw_direct_copy *c, struct sql_inserter **in)
 	c->source = gw_direct_source(p->arena, &p->stmt, &c->env);
 	TRY(walk_table(w, loaded, c->table->id, load_rows));
 	TRY(sql_insert_redirect(in, &c->env, c->to, c->source));
+	/* The session verifies predictions against the run of this source. */
+	p->source->run = c->source->run;
 	gw_overlay_tidy(c->buffer);
 	return NULL;
 }
@@ -456,7 +485,7 @@ gw_direct_copy_step(struct gw_direct_copy *c, struct sql_inserter **in)
 	bool starts;
 	struct err *e;
 
-	if (!c || c->source || !is_due(c))
+	if (!c || c->source || !is_due(c) || !sql_insert_is_plain(*in))
 		return NULL;
 	s = &c->p->stmt;
 	role = s->as_role;
@@ -494,6 +523,7 @@ gw_direct_copy_end(struct gw_direct_copy *c, struct err *e)
 
 	if (!c || !c->source)
 		return e;
+	c->p->source->run = NULL;
 	e = gw_direct_close(c->source, c->p->arena, e);
 	if (e)
 		return e;

@@ -5,6 +5,7 @@
  * already. */
 #include "base/guard.h"
 #include "gateway/schema/ddl.h"
+#include "gateway/session/misprediction.h"
 #include "gateway/session/session_int.h"
 #include "gateway/txn/commit.h"
 #include "gateway/worker/view.h"
@@ -45,8 +46,10 @@ gw_txn_catalog(struct gw_session *s)
 {
 	/* Expressions call this, and must not leave its caches half built. */
 	struct guard_frame *guard = guard_suspend();
-	struct cl_catalog *c = gw_temp_catalog(s->temp, with_columns(s));
+	struct cl_catalog *c = gw_kept_catalog(s);
 
+	if (!c)
+		c = gw_temp_catalog(s->temp, with_columns(s));
 	guard_resume(guard);
 	return c;
 }

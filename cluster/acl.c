@@ -452,8 +452,8 @@ cl_defaults_find(struct str stored, const struct cl_default_acl *key)
 	return STR_NONE;
 }
 
-static void
-put_default(struct buf *b, const struct cl_default_acl *d)
+void
+cl_defaults_append(struct buf *b, const struct cl_default_acl *d)
 {
 	if (!d->acl.len)
 		return;
@@ -475,8 +475,8 @@ cl_defaults_put(
 
 	buf_init(&b, a);
 	while (cl_defaults_next(stored, &at, &d))
-		put_default(&b, same_key(&d, entry) ? entry : &d);
+		cl_defaults_append(&b, same_key(&d, entry) ? entry : &d);
 	if (!cl_defaults_find(stored, entry).len)
-		put_default(&b, entry);
+		cl_defaults_append(&b, entry);
 	return buf_view(&b);
 }

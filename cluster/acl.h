@@ -162,5 +162,7 @@ struct str cl_defaults_find(
 /* Adds or replaces an entry, or removes it if entry->acl is empty. */
 struct str cl_defaults_put(
     struct arena *a, struct str stored, const struct cl_default_acl *entry);
+/* Appends an entry with a new key to a list that is being built. */
+void cl_defaults_append(struct buf *b, const struct cl_default_acl *d);
 
 #endif

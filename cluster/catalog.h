@@ -220,6 +220,7 @@ struct cl_extension {
 	struct str name;
 	uint32_t owner;        /* 0: the owner of the database */
 	uint32_t prerequisite; /* an extension that it needs, or 0 */
+	struct str acls;       /* cluster/extension_acl.h */
 };
 
 /* An object of kind CL_PENDING or CL_HOLD. Only gateways interpret the body. */

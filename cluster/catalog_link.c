@@ -141,6 +141,7 @@ link_roles(const struct update *u, const struct cl_object *o)
 	for (uint32_t i = 0; i < n_roles; i++)
 		link_role(u, roles[i]);
 	if ((o->kind == CL_ROLE && o->u.role.default_acl.len) ||
+	    (o->kind == CL_EXTENSION && o->u.extension.acls.len) ||
 	    (o->kind == CL_SCHEMA && !o->u.schema.owner))
 		link_from(u, CL_LINK_ROLE, 0);
 }

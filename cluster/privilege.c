@@ -1,6 +1,7 @@
 #include "cluster/privilege.h"
 
 #include "cluster/catalog_kind.h"
+#include "cluster/extension_acl.h"
 #include "cluster/roles.h"
 
 /* ---- objects ---- */
@@ -306,6 +307,28 @@ forget_defaults(struct arena *a, const struct cl_catalog *c, struct cl_role *r,
 	return !str_eq(old, r->default_acl);
 }
 
+static bool
+forget_in_extension(struct arena *a, const struct cl_catalog *c,
+    struct cl_extension *x, uint32_t role)
+{
+	bool changed = false;
+	struct buf acls;
+	uint32_t id;
+
+	buf_init(&acls, a);
+	for (size_t at = 0; (id = cl_extension_next_acl(x, &at));) {
+		struct cl_securable s = cl_extension_function(a, c, x, id);
+		struct cl_acl acl = without_role(a, &s.context, s.stored, role);
+
+		changed |=
+		    role != s.context.owner && cl_acl_names(s.stored, role);
+		cl_extension_put_acl(&acls, id, cl_acl_encode(a, &acl));
+	}
+	if (changed)
+		x->acls = buf_view(&acls);
+	return changed;
+}
+
 bool
 cl_object_acls_forget(struct arena *a, const struct cl_catalog *c,
     struct cl_object *o, uint32_t role, uint32_t database)
@@ -316,6 +339,8 @@ cl_object_acls_forget(struct arena *a, const struct cl_catalog *c,
 
 	if (o->kind == CL_ROLE)
 		return forget_defaults(a, c, &o->u.role, role, database);
+	if (o->kind == CL_EXTENSION)
+		return forget_in_extension(a, c, &o->u.extension, role);
 	if (!cl_object_acls_name(c, o, role) || !cl_securable_of(c, o, &s) ||
 	    s.context.owner == role)
 		return false;

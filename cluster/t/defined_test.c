@@ -120,6 +120,10 @@ static const struct sample {
     {{.kind = CL_EXTENSION,
 	 .u.extension = {0, 5, 7, STR("x"), .prerequisite = 22}},
 	"81 05 07 0178  9401 00 16  00"},
+    {{.kind = CL_EXTENSION,
+	 .u.extension = {0, 5, 7, STR("x"),
+	     .acls = STR("\1\0\0\0\0\7\0\0\0f\2\1\0")}},
+	"81 05 07 0178  d701 00 0d 01 00000000 07000000 66 020100  00"},
     {{.kind = CL_INDEX,
 	 .u.index = {.table = 7,
 	     .state = CL_INDEX_PUBLIC,
@@ -201,6 +205,8 @@ level_of(const struct cl_object *o)
 		return CL_FEATURE_BOUND_DEFINITIONS;
 	if (o->kind == CL_TABLE && o->u.table.unverified)
 		return CL_FEATURE_CONVERSION;
+	if (o->kind == CL_EXTENSION && o->u.extension.acls.len)
+		return CL_FEATURE_EXTENSION_ACLS;
 	if ((o->kind == CL_DATABASE && o->u.database.locale.provider) ||
 	    (o->kind == CL_COLLATION && o->u.collation.builtin) ||
 	    (o->kind == CL_TABLE && o->u.table.partitioning.icu_version) ||

@@ -1,7 +1,10 @@
 #include "gateway/schema/ddl_grant.h"
 
+#include "base/map.h"
 #include "cluster/roles.h"
 #include "gateway/schema/ddl_int.h"
+#include "sql/access/member.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/system.h"
 
 struct granting {
@@ -302,6 +305,46 @@ store(struct gw_change *ch, const struct cl_object *old,
 }
 
 static struct err *
+change_members(struct granting *x, const struct cl_object *old)
+{
+	struct arena *a = x->ch->own;
+	const struct sql_env env = {
+	    .catalog = x->ch->catalog, .database = old->u.extension.database};
+	struct map *done = map_new(a);
+	struct cl_object o = *old;
+	struct buf acls;
+	uint32_t id;
+
+	buf_init(&acls, a);
+	for (uint32_t i = 0; i < x->g->n_members; i++) {
+		const uint32_t *member = &x->g->members[i];
+		const struct cl_object *of =
+		    sql_member_extension(&env, *member);
+		struct cl_securable s;
+		struct cl_acl acl;
+
+		if (!of || of->id != old->id || map_get(done, MAP_KEY(member)))
+			continue;
+		map_put(done, MAP_KEY(member), x);
+		s = sql_member_securable(a, env.catalog, old, *member);
+		acl = cl_securable_acl(a, &s);
+		TRY(change_acl(x,
+		    &(struct change){&s, cl_securable_acl(a, &s), STR_NONE,
+			privileges_of(x->g, s.kind), x->g->all},
+		    &acl));
+		cl_extension_put_acl(&acls, *member, cl_acl_encode(a, &acl));
+	}
+	for (size_t at = 0;
+	     (id = cl_extension_next_acl(&old->u.extension, &at));)
+		if (!map_get(done, MAP_KEY(&id)))
+			cl_extension_put_acl(&acls, id,
+			    sql_member_securable(a, env.catalog, old, id)
+				.stored);
+	o.u.extension.acls = buf_view(&acls);
+	return store(x->ch, old, &o);
+}
+
+static struct err *
 change_object(struct granting *x, const struct cl_object *named)
 {
 	struct gw_change *ch = x->ch;
@@ -313,6 +356,8 @@ change_object(struct granting *x, const struct cl_object *named)
 	struct cl_acl acl;
 	uint32_t implied;
 
+	if (old && old->kind == CL_EXTENSION)
+		return change_members(x, old);
 	if (!old || !cl_securable_of(ch->catalog, old, &s))
 		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
 		    "the %s was dropped while the statement ran",

@@ -22,6 +22,8 @@ struct gw_grant {
 	uint32_t role; /* the current role, also if it is a superuser */
 	const uint32_t *grantees;
 	uint32_t n_grantees;
+	/* The functions that are meant, if the objects include extensions. */
+	uint32_t *members, n_members;
 };
 
 /* Changes the ACLs of the objects in one step, and then sends the warnings.

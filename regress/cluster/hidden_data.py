@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Views, functions and traces show a role no data that it cannot read."""
 import contextlib
+import subprocess
 
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
@@ -86,6 +87,28 @@ def locked_keys_obey_policies():
         c.cursor().execute("begin; select from crate for update")
         wait_for(lambda: cluster.query(keys) == [("(k)=(7)",)], 30, "the key is locked")
         equal(as_guest(keys), [(None,)])
+
+
+@claim
+def privileges_on_extensions_survive_a_dump_and_a_copy():
+    acls = """select oid::regprocedure::text, proacl::text from pg_proc
+        where pronamespace = 'public'::regnamespace order by 1"""
+    server = ["-h127.0.0.1", "-p%d" % cluster.gateways[0].port(), "-Upostgres"]
+    for database in "locked", "loaded":
+        cluster.query("create database " + database)
+    for name, in cluster.query("select name from pg_available_extensions"):
+        cluster.query(f'use locked; create extension if not exists "{name}" cascade')
+    cluster.query("""use locked;
+        revoke all on all functions in schema public from public;
+        grant all on all functions in schema public to guest""")
+    expected = cluster.query("use locked;" + acls)
+    equal({acl for _, acl in expected}, {"{postgres=X/postgres,guest=X/postgres}"})
+    subprocess.run(["psql", *server, "-Xq", "-vON_ERROR_STOP=1", "loaded"], check=True,
+                   input=subprocess.check_output(["pg_dump", *server, "locked"]),
+                   stdout=subprocess.DEVNULL)
+    cluster.query("create database copied template locked")
+    for database in "loaded", "copied":
+        equal(set(cluster.query(f"use {database};" + acls)) ^ set(expected), set())
 
 
 main(before)

@@ -2,6 +2,7 @@
 
 #include "cluster/options.h"
 #include "cluster/roles.h"
+#include "sql/access/member.h"
 
 #define OF_COLUMNS (CL_SELECT | CL_INSERT | CL_UPDATE | CL_REFERENCES)
 
@@ -119,6 +120,10 @@ sql_needs_check(
 		if (!role || !n->privileges)
 			continue;
 		o = cl_find(env->catalog, n->kind, n->id);
+		if (o && n->kind == CL_EXTENSION) {
+			TRY(sql_member_require(a, env, o, n->function));
+			continue;
+		}
 		if (!o || !cl_securable_of(env->catalog, o, &s))
 			return cl_require(a, env->catalog, role, n->kind, n->id,
 			    n->privileges);

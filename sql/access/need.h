@@ -21,6 +21,7 @@ struct sql_need {
 	    whole; /* those of them for which column privileges do not do */
 	uint8_t *columns; /* by column id: the privileges needed there */
 	uint32_t n_columns;
+	uint32_t function; /* of an extension: the member that is called */
 	/* If set, the need is of this system relation instead. */
 	const struct sql_virtual *system;
 };

@@ -228,7 +228,8 @@ find_function(struct binding *g)
 			    "of the aggregate.");
 	if (!e)
 		e = check_syntax(g);
-	return e ? err_at(e, g->position) : NULL;
+	return e ? err_at(e, g->position)
+		 : sql_member_called(g->c->b, g->out.agg->id);
 }
 
 /* Each direct argument takes a common type with its sort key. */

@@ -114,6 +114,7 @@ sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
 		(*out)->position = position;
 		return NULL;
 	}
+	TRY(sql_member_called(b, f->id));
 	f = follow_settings(b, f);
 	args = with_defaults(b, f, args, n, &n);
 	declared = NEW_N(b->arena, uint32_t, n + 1);

@@ -4,7 +4,10 @@
 #include "expr/agg/agg.h"
 #include "expr/resolve_parts.h"
 #include "expr/scalar/reg.h"
+#include "sql/access/member.h"
 #include "sql/access/need.h"
+#include "sql/bind/bind_int.h"
+#include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_cast.h"
@@ -276,6 +279,36 @@ sql_member_routine_name(
 	}
 	ex_routine_put(&b, reg, id);
 	return buf_cstr(&b);
+}
+
+/* ---- privileges ---- */
+
+const struct cl_object *
+sql_member_extension(const struct sql_env *env, uint32_t function)
+{
+	const struct ex_extension *x =
+	    ex_extension_of_name(sql_built_in_name(function));
+
+	return x && env->catalog ? sql_extension_installed(env, x) : NULL;
+}
+
+/* Not every expression has its needs checked, so a role's own text is refused
+ * at once. Stored SQL is also bound only to be planned with or printed. */
+struct err *
+sql_member_called(struct sql_bind *b, uint32_t function)
+{
+	const struct sql_env *env = b->env;
+	const struct cl_object *o = sql_member_extension(env, function);
+	struct sql_need *need;
+
+	if (!o || !o->u.extension.acls.len)
+		return NULL;
+	need = sql_bind_need(b, CL_EXTENSION, o->id, CL_EXECUTE);
+	need->role = 0;
+	need->function = function;
+	return env->stored && !env->stored->recording
+		   ? NULL
+		   : sql_member_require(b->arena, env, o, function);
 }
 
 /* ---- types ---- */

@@ -48,6 +48,14 @@ struct err *sql_find_agg(struct arena *a, const struct sql_env *env,
     const char *qualifier, const struct ex_call_form *form,
     const struct ex_agg **out);
 
+/* Returns the installed extension that has the function or aggregate, or NULL.
+ */
+const struct cl_object *sql_member_extension(
+    const struct sql_env *env, uint32_t function);
+/* Requires EXECUTE for a call of a built-in function or aggregate. */
+struct sql_bind;
+struct err *sql_member_called(struct sql_bind *b, uint32_t function);
+
 /* Returns the text of a regproc or regprocedure, or NULL unless the id is that
  * of a function or aggregate of an installed extension. */
 const char *sql_member_routine_name(

@@ -1,19 +1,23 @@
 #include "expr/extension/extension.h"
-#include "expr/register.h"
 #include "gateway/commands/access/role_commands.h"
 
 #include "cluster/catalog_link.h"
+#include "cluster/feature.h"
 #include "cluster/roles.h"
+#include "expr/agg/agg.h"
 #include "gateway/commands/access/large_object.h"
 #include "gateway/commands/routine/routine.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/session/identity.h"
+#include "sql/access/member.h"
 #include "sql/access/need.h"
 #include "sql/ast/ast_grant.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/system.h"
 #include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
+#include "sql/routine/callee.h"
 #include "sql/routine/signature.h"
 
 struct command {
@@ -22,7 +26,7 @@ struct command {
 	const struct sql_grant *tree;
 	struct gw_grant grant;
 	const struct cl_object **objects;
-	uint32_t n_objects, objects_cap;
+	uint32_t n_objects, objects_cap, members_cap;
 };
 
 static const struct {
@@ -219,31 +223,90 @@ add_relation(struct command *c, const struct sql_name *n)
 	return NULL;
 }
 
-/* PUBLIC always has all privileges on the members of extensions, so a plain
- * GRANT on one has nothing to add. */
+/* Such a statement has nothing to add where PUBLIC has all privileges. */
 static bool
 is_plain_grant(const struct command *c)
 {
 	return !c->tree->revoke && !c->tree->grant_option;
 }
 
+static void
+add_member(struct command *c, const struct cl_object *extension, uint32_t id)
+{
+	struct gw_grant *g = &c->grant;
+	uint32_t i = c->n_objects;
+
+	g->members = arena_more(
+	    c->a, g->members, g->n_members, &c->members_cap, sizeof id);
+	g->members[g->n_members++] = id;
+	while (i && c->objects[i - 1] != extension)
+		i--;
+	if (!i)
+		add_object(c, extension);
+}
+
+static bool
+may_grant_member(
+    struct command *c, const struct cl_object *extension, uint32_t id)
+{
+	struct cl_securable s =
+	    sql_member_securable(c->a, c->p->env.catalog, extension, id);
+
+	return gw_has_level(&c->p->stmt, CL_FEATURE_EXTENSION_ACLS) &&
+	       cl_securable_rights(&s, c->grant.role) &
+		   CL_GRANT_OPTION(CL_EXECUTE);
+}
+
+/* Returns the function or aggregate of an extension with this signature, or 0.
+ */
+static uint32_t
+find_member(struct command *c, const struct sql_signature *sig)
+{
+	const struct sql_env *env = &c->p->env;
+	const struct cl_routine *stored;
+	const struct ex_func *f;
+	const struct ex_agg *g;
+	uint32_t type;
+
+	if (c->tree->routines->word == SQL_WORD_PROCEDURE)
+		return 0;
+	if (!sql_function_find(c->a, env, sig, &stored, &f))
+		return !stored && sql_member_extension(env, f->id) ? f->id : 0;
+	for (size_t at = 0; (g = ex_extension_agg_at(at)); at++) {
+		const struct ex_extension *x = ex_extension_of_name(g->name);
+		bool same =
+		    x && sql_member_rank(env, x, sig->name.schema) &&
+		    g->n_args == sig->n_args &&
+		    strcmp(ex_member_name(g->name), sig->name.name) == 0;
+
+		for (uint32_t i = 0; same && i < g->n_args; i++)
+			same = !sql_routine_type(
+				   c->a, env, sig->args[i].type, &type) &&
+			       type == g->args[i];
+		if (same)
+			return g->id;
+	}
+	return 0;
+}
+
 static struct err *
 add_routine(struct command *c, const struct sql_signature *sig)
 {
-	const struct sql_name *n = &sig->name;
+	const uint32_t member = find_member(c, sig);
 	const struct cl_object *o;
-	const struct cl_routine *f;
-	const char *built_in_name;
-	bool in_catalog =
-	    (!n->schema || strcmp(n->schema, "pg_catalog") == 0) &&
-	    ex_func_count(str_c(n->name));
 
-	TRY(sql_routine_find(c->a, &c->p->env, sig, c->tree->routines->word, &f,
-	    &built_in_name));
-	if (!f && !in_catalog && is_plain_grant(c))
+	if (!member) {
+		TRY(gw_routine_find(c->p, sig, c->tree->routines->word, &o));
+		add_object(c, o);
 		return NULL;
-	TRY(gw_routine_find(c->p, sig, c->tree->routines->word, &o));
-	add_object(c, o);
+	}
+	o = sql_member_extension(&c->p->env, member);
+	if (is_plain_grant(c) && !o->u.extension.acls.len &&
+	    !may_grant_member(c, o, member))
+		return NULL;
+	TRY(gw_need_level(c->p->stmt.worker, c->a, CL_FEATURE_EXTENSION_ACLS,
+	    "changing privileges on the function of an extension"));
+	add_member(c, o, member);
 	return NULL;
 }
 
@@ -288,6 +351,52 @@ add_all(struct command *c, enum cl_kind kind, uint32_t schema)
 			add_object(c, o);
 }
 
+static bool
+revokes_from_public(const struct sql_grant *t)
+{
+	bool everyone = false;
+
+	for (uint32_t i = 0; i < t->grantees.n; i++)
+		everyone |= t->grantees.items[i].kind == SQL_GRANTEE_PUBLIC;
+	return everyone && t->revoke && !t->grant_option;
+}
+
+/* Returns false if the extension has the function, and it had to be left out.
+ */
+static bool
+offer_member(struct command *c, const struct cl_object *extension, uint32_t id)
+{
+	if (sql_member_extension(&c->p->env, id) != extension)
+		return true;
+	if (!may_grant_member(c, extension, id))
+		return false;
+	add_member(c, extension, id);
+	return true;
+}
+
+/* PostgreSQL warns of each function that the role cannot grant. */
+static void
+add_all_members(struct command *c, const struct cl_object *extension)
+{
+	const struct ex_func *f;
+	const struct ex_agg *g;
+	bool all = true;
+
+	for (size_t i = 0; (f = ex_func_at(i)); i++)
+		all &= offer_member(c, extension, f->id);
+	for (size_t i = 0; (g = ex_extension_agg_at(i)); i++)
+		all &= offer_member(c, extension, g->id);
+	if (!all &&
+	    (extension->u.extension.acls.len || revokes_from_public(c->tree)))
+		gw_session_warn(c->p->session, c->a,
+		    c->tree->revoke ? ERRCODE_WARNING_PRIVILEGE_NOT_REVOKED
+				    : ERRCODE_WARNING_PRIVILEGE_NOT_GRANTED,
+		    "functions of extension \"%.*s\" were skipped: they need a "
+		    "grant option and feature level %u",
+		    STR_FMT(extension->u.extension.name),
+		    CL_FEATURE_EXTENSION_ACLS);
+}
+
 static void
 add_all_routines(struct command *c, uint32_t schema)
 {
@@ -302,6 +411,10 @@ add_all_routines(struct command *c, uint32_t schema)
 			(word == SQL_WORD_PROCEDURE) ==
 			    (o->u.routine.form == CL_PROCEDURE)))
 			add_object(c, o);
+	for (at = 0; (o = cl_each(c->p->env.catalog, CL_EXTENSION, &at));)
+		if (word != SQL_WORD_PROCEDURE &&
+		    o->u.extension.schema == schema)
+			add_all_members(c, o);
 }
 
 static struct err *
@@ -405,40 +518,6 @@ alter_defaults(struct command *c)
 	return gw_ddl_grant_defaults(&c->p->stmt, c->a, &c->grant, &scope);
 }
 
-static bool
-revokes_all_functions_from_public(const struct command *c)
-{
-	const struct sql_grant *t = c->tree;
-	bool everyone = false;
-
-	for (uint32_t i = 0; i < c->grant.n_grantees; i++)
-		everyone |= c->grant.grantees[i] == CL_PUBLIC;
-	return everyone && t->revoke && !t->grant_option &&
-	       t->target == SQL_GRANT_ALL_IN_SCHEMA &&
-	       t->object == SQL_OBJ_FUNCTION &&
-	       t->routines->word != SQL_WORD_PROCEDURE;
-}
-
-/* The members of an extension are built in, and have no privileges to revoke.
- */
-static struct err *
-warn_of_extensions(struct command *c, const struct sql_name *schema)
-{
-	const struct cl_object *o;
-	struct gw_target t;
-
-	TRY(gw_target_named(c->p, SQL_OBJ_SCHEMA, schema, &t));
-	for (size_t at = 0;
-	     (o = cl_each(c->p->env.catalog, CL_EXTENSION, &at));)
-		if (o->u.extension.schema == t.object->id)
-			gw_session_warn(c->p->session, c->a,
-			    ERRCODE_WARNING_PRIVILEGE_NOT_REVOKED,
-			    "every role with USAGE on schema \"%s\" can still "
-			    "call the functions of extension \"%.*s\"",
-			    schema->name, STR_FMT(o->u.extension.name));
-	return NULL;
-}
-
 struct err *
 gw_util_grant(struct gw_session *s, struct gw_portal *p)
 {
@@ -459,9 +538,6 @@ gw_util_grant(struct gw_session *s, struct gw_portal *p)
 		TRY(add_named(&c, &tree->names.items[i]));
 	TRY(read_grantees(&c));
 	TRY(read_privileges(&c));
-	if (revokes_all_functions_from_public(&c))
-		for (uint32_t i = 0; i < tree->names.n; i++)
-			TRY(warn_of_extensions(&c, &tree->names.items[i]));
 	if (large)
 		return gw_lo_grant(p, &c.grant);
 	return gw_ddl_grant(&p->stmt, c.a, &c.grant, c.objects, c.n_objects);

@@ -3,6 +3,7 @@
  * A missing role is created without any attribute. Giving its objects to the
  * restoring superuser would make its views and SECURITY DEFINER functions run
  * with that user's privileges. */
+#include "cluster/extension_acl.h"
 #include "cluster/options.h"
 #include "gateway/commands/restore/plan.h"
 
@@ -113,6 +114,23 @@ translate_all_defaults(struct gw_restore *r, struct gw_change *ch, bool store)
 		translate_defaults(r, ch, &o->u.role, store);
 }
 
+static void
+translate_extension(
+    struct gw_restore *r, struct gw_change *ch, struct cl_extension *x)
+{
+	struct buf acls;
+	uint32_t id;
+
+	buf_init(&acls, ch->own);
+	for (size_t at = 0; (id = cl_extension_next_acl(x, &at));) {
+		struct cl_securable s =
+		    cl_extension_function(ch->own, r->source, x, id);
+
+		cl_extension_put_acl(&acls, id, translate_acl(r, ch, s.stored));
+	}
+	x->acls = buf_view(&acls);
+}
+
 void
 gw_restore_roles(
     struct gw_restore *r, struct gw_change *ch, struct cl_object *o)
@@ -132,6 +150,8 @@ gw_restore_roles(
 		    translate_acl(r, ch, c->acl);
 	for (role = cl_object_roles(o, &n); n; n--, role++)
 		*GW_MUTABLE(uint32_t, role) = role_for(r, ch, *role);
+	if (o->kind == CL_EXTENSION)
+		translate_extension(r, ch, &o->u.extension);
 	if (o->kind != CL_DATABASE)
 		return;
 	o->u.database.settings =

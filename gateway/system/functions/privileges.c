@@ -6,6 +6,8 @@
 #include "expr/scalar/reg.h"
 #include "expr/type_impl.h"
 #include "gateway/system/acl.h"
+#include "sql/access/member.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
 
@@ -245,10 +247,19 @@ find_function(struct inquiry *q)
 	TRY(oid_of(q, EX_REGPROCEDURE, &oid));
 	o = cl_find(q->call.catalog, CL_ROUTINE, oid);
 	q->exists = o || ex_func(oid) || ex_agg(oid);
-	if (o)
+	if (o) {
 		note_rights(q, o);
-	else
+		return NULL;
+	}
+	o = sql_member_extension(&q->call.env, oid);
+	if (o) {
+		struct cl_securable s = sql_member_securable(
+		    q->ctx->arena, q->call.catalog, o, oid);
+
+		q->rights = cl_securable_rights(&s, q->role);
+	} else {
 		q->open = ",EXECUTE,";
+	}
 	return NULL;
 }
 

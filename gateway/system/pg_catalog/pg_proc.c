@@ -3,9 +3,11 @@
 #include "expr/property.h"
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
+#include "gateway/system/acl.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/stored_routines.h"
 #include "gateway/system/pg_catalog/user_operators.h"
+#include "sql/access/member.h"
 #include "sql/bind/extension.h"
 #include "sql/routine/aggregate.h"
 
@@ -29,6 +31,18 @@ begin_routine(struct gw_fill *f, uint32_t id, const char *name, uint32_t schema,
 	gw_set_char(f, "provolatile", 'i');
 	gw_set_char(f, "proparallel", 's');
 	gw_set_text(f, "prosrc", name);
+}
+
+static struct err *
+end_routine(struct gw_fill *f, uint32_t id)
+{
+	const struct cl_object *o = sql_member_extension(f->env, id);
+
+	if (o)
+		TRY(gw_set_acl(f, "proacl",
+		    sql_member_securable(f->scratch, f->catalog, o, id)
+			.stored));
+	return gw_emit(f);
 }
 
 /* Output columns are OUT arguments that follow the others. */
@@ -91,7 +105,7 @@ emit_function(struct gw_fill *f, const struct ex_func *func)
 	gw_set_int(f, "pronargdefaults", func->n_opt);
 	gw_set_int(f, "prorettype", func->ret);
 	set_arguments(f, func);
-	return gw_emit(f);
+	return end_routine(f, func->id);
 }
 
 static struct err *
@@ -107,7 +121,7 @@ emit_aggregate(struct gw_fill *f, const struct ex_agg *g)
 	gw_set_int(f, "pronargs", g->n_args);
 	gw_set_int(f, "prorettype", g->ret);
 	gw_set_ints(f, "proargtypes", g->args, g->n_args);
-	return gw_emit(f);
+	return end_routine(f, g->id);
 }
 
 static struct err *

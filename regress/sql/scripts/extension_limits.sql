@@ -19,9 +19,15 @@ select * from o;
 select 'a'::hstore;
 select hstore_hash('');
 create unique index on note (owner text_ops);
+-- A privilege on a member does not keep its role.
+create role extension_caller;
+grant execute on function akeys(hstore) to extension_caller;
+set role extension_caller;
 revoke execute on all functions in schema public from public;
 revoke execute on all procedures in schema public from public;
-revoke execute on function akeys(hstore) from public;
+reset role;
+drop role extension_caller;
+select proacl from pg_proc where proname = 'akeys';
 select owner collate "en-x-icu" ~ 'a' from note;
 create collation loose (provider = icu, locale = 'und-u-ks-level1', deterministic = false);
 select owner collate loose = 'a' from note;

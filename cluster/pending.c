@@ -440,3 +440,27 @@ cl_pending_view(struct cl_catalog *c, uint32_t txn)
 {
 	return cl_pending_view_from(&(struct cl_derived){0}, c, txn);
 }
+
+struct cl_catalog *
+cl_committed_view(const struct cl_catalog *c)
+{
+	struct arena *a = arena_new(NULL, "catalog view");
+	const struct cl_object *o, **holds = NEW_N(a, const struct cl_object *,
+				       cl_kind_count(c, CL_HOLD) + 1);
+	struct cl_catalog *hidden, *view;
+	struct cl_object plain;
+	struct cl_hold h;
+	size_t n = 0;
+
+	for (size_t at = 0; (o = cl_each(c, CL_HOLD, &at));)
+		if (cl_hold_read(a, o, &h) && h.exposed) {
+			h.exposed = false;
+			plain = cl_hold_object(a, &h);
+			holds[n++] = arena_dup(a, &plain, sizeof plain);
+		}
+	hidden = cl_catalog_apply(c, cl_catalog_version(c), holds, n);
+	view = cl_pending_view(hidden, 0);
+	cl_catalog_unref(hidden);
+	arena_free(a);
+	return view;
+}

@@ -106,6 +106,10 @@ struct cl_object *cl_hold_image(struct arena *a, const struct cl_catalog *c,
  * caller owns the reference. */
 struct cl_catalog *cl_pending_view(struct cl_catalog *c, uint32_t txn);
 
+/* The view of transaction 0 without exposed holds, whose constraints the rows
+ * may still violate. The caller owns the reference. */
+struct cl_catalog *cl_committed_view(const struct cl_catalog *c);
+
 /* A view, and the arguments that it was made from. */
 struct cl_derived {
 	struct cl_catalog *view, *stored;

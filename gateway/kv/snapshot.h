@@ -73,6 +73,13 @@ struct gw_snapshot {
 	/* Of an open snapshot: the catalog version whose partitions it reads on
 	 * the strength of the catalog lease; or 0. */
 	uint64_t leased;
+
+	/* The catalog as of the stamp (snapshot_definitions.h); NULL at first.
+	 */
+	struct cl_catalog *definitions;
+	bool lacks_definitions; /* they could not be read */
+	bool
+	    catalog_is_complete; /* `catalog` has all changes up to the stamp */
 };
 
 /* The session's next commit is to be above that stamp. */

@@ -7,6 +7,7 @@
 #include "gateway/kv/catalog_read.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/kv/snapshot_definitions.h"
 #include "gateway/worker/view.h"
 
 /* What the statement's own transaction has done to a table. */
@@ -108,6 +109,13 @@ object_then(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	struct buf key;
 	struct err *e = NULL;
 
+	if (snap->definitions) {
+		static const struct cl_object absent = {.deleted = true};
+
+		*out = cl_find(snap->definitions, CL_TABLE, t->id);
+		*out = *out ? *out : &absent;
+		return NULL;
+	}
 	if (!snap->checked)
 		snap->checked = map_new(snap->arena);
 	*out = map_get(snap->checked, MAP_KEY(&t->id));
@@ -154,11 +162,11 @@ check_columns(
 /* Another session may give a name that the block has read to a new table or
  * column, since readers hold no locks against that. */
 static struct err *
-check_names(const struct gw_snapshot *snap, struct arena *a,
+check_names(const struct cl_catalog *then, struct arena *a,
     const struct sql_read *what, const struct cl_table *t)
 {
 	const struct cl_object *was =
-	    cl_find_name(snap->catalog, CL_TABLE, t->schema, t->name);
+	    cl_find_name(then, CL_TABLE, t->schema, t->name);
 
 	if (was && was->id != t->id)
 		return too_old(a, t, "The table was replaced");
@@ -173,6 +181,7 @@ gw_snapshot_check_table(
 	const struct cl_index *index = what->table->index;
 	uint32_t id = index ? index->table : what->table->id;
 	const struct cl_object *o = cl_find(s->catalog, CL_TABLE, id), *then;
+	const struct cl_catalog *names;
 	enum own_change change;
 	bool first_id;
 
@@ -183,6 +192,8 @@ gw_snapshot_check_table(
 	*own = change == OWN_CREATED;
 	if (*own)
 		return NULL;
+	if (snap->past && !snap->travels)
+		TRY(gw_snapshot_load_definitions(s, a));
 	/* A table that still has its first id has lost no rows. If it is newer
 	 * than the snapshot, it is empty, as in PostgreSQL. */
 	first_id = cl_table_oid(&o->u.table) == id;
@@ -197,7 +208,8 @@ gw_snapshot_check_table(
 		if (snap->travels)
 			return check_columns(a, what, &then->u.table);
 	}
-	return snap->catalog && change == OWN_NONE
-		   ? check_names(snap, a, what, &o->u.table)
+	names = snap->definitions ? snap->definitions : snap->catalog;
+	return names && change == OWN_NONE
+		   ? check_names(names, a, what, &o->u.table)
 		   : NULL;
 }

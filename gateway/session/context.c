@@ -1,4 +1,5 @@
 #include "gateway/session/login.h"
+#include "gateway/session/txn/txn_definitions.h"
 
 struct gw_session *
 gw_session_of(void *arg)
@@ -68,6 +69,8 @@ gw_session_reads_catalog(struct gw_session *s)
 const struct cl_catalog *
 gw_session_catalog(struct gw_session *s)
 {
+	if (gw_described(s))
+		return gw_described(s);
 	return s->stmt ? s->stmt->catalog : gw_txn_catalog(s);
 }
 

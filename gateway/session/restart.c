@@ -241,7 +241,8 @@ rewind_portal(struct gw_session *s, struct gw_portal *p, struct restart *r)
 	if (p->run->cursor)
 		sql_close(p->run->cursor);
 	p->run->cursor = NULL;
-	p->run->opened = false;
+	p->run->definitions = NULL;
+	p->run->opened = p->run->describing = false;
 }
 
 /* Commits the block that began for the statement. If that surely applied

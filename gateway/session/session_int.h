@@ -98,6 +98,10 @@ struct gw_portal_run {
 	uint64_t max_rows;
 	bool fresh;
 	uint64_t flushes; /* gw_session.flushes when that run began */
+	/* What it shows of its snapshot's catalog, and when
+	 * (txn/txn_definitions.h); NULL until that is needed. */
+	struct cl_catalog *definitions;
+	bool describing, dumping;
 };
 
 struct gw_savepoint {

@@ -6,6 +6,7 @@
 #include "gateway/replication/lag.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/text_objects.h"
+#include "gateway/session/txn/txn_definitions.h"
 #include "gateway/session/type_name.h"
 #include "gateway/system/dump.h"
 #include "gateway/system/objects.h"
@@ -71,7 +72,7 @@ gw_session_type_named(struct gw_session *s, struct arena *a, struct str text,
 	ASSERT(n == 1 && stmts->kind == SQL_STMT_SELECT);
 	cast = stmts->u.select->targets.items[0].expr;
 	ASSERT(cast->kind == SQL_E_CAST);
-	gw_env_now(s, &env);
+	gw_names_env(s, &env);
 	e = sql_type_find(a, &env.sql, cast->u.type, out);
 	if (e)
 		*out = (struct sql_declared){
@@ -101,11 +102,11 @@ find_named(struct gw_session *s, struct arena *a, bool role, struct str text,
 		return ERR(a, ERRCODE_INVALID_NAME, "invalid name syntax");
 	if (role) {
 		o = cl_find_name(
-		    gw_txn_catalog(s), CL_ROLE, 0, str_c(read.name));
+		    gw_names_catalog(s), CL_ROLE, 0, str_c(read.name));
 		*id = o ? o->id : 0;
 	} else {
 		*id = sql_schema_id(
-		    gw_txn_catalog(s), s->database, str_c(read.name));
+		    gw_names_catalog(s), s->database, str_c(read.name));
 	}
 	if (!*id)
 		return ERR(a,
@@ -179,17 +180,17 @@ static struct str
 name_of(void *arg, uint32_t reg, uint32_t id)
 {
 	struct gw_session *s = gw_session_of(arg);
-	const struct cl_object *o = cl_find(gw_txn_catalog(s), CL_SCHEMA, id);
+	const struct cl_object *o = cl_find(gw_names_catalog(s), CL_SCHEMA, id);
 	struct str name;
 	uint32_t parent;
 
 	if (reg == EX_REGTYPE)
 		return row_type_name(id);
 	if (reg == EX_REGROLE)
-		return gw_role_name(gw_txn_catalog(s), id);
+		return gw_role_name(gw_names_catalog(s), id);
 	if (reg == EX_REGNAMESPACE &&
 	    (sql_schema_is_system(id) || id == CL_SCHEMA_TEMP))
-		return sql_schema_name(gw_txn_catalog(s), id);
+		return sql_schema_name(gw_names_catalog(s), id);
 	if (!o || !cl_object_name(o, &parent, &name) || parent != s->database)
 		return STR_NONE;
 	return name;
@@ -205,7 +206,7 @@ in_extension(void *arg, struct arena *a, const char *schema, const char *name,
 	struct gw_env env;
 
 	for (size_t at = 0; (x = ex_extension_next_with(str_c(name), &at));)
-		if (sql_member_rank(gw_env_now(s, &env), x, schema))
+		if (sql_member_rank(gw_names_env(s, &env), x, schema))
 			count += ex_routine_count(
 			    arena_printf(a, "%s.%s", x->name, name), types, n,
 			    id);
@@ -218,7 +219,7 @@ in_catalog(struct gw_session *s, const struct sql_name *name,
 {
 	struct gw_env env;
 
-	return sql_routine_count(gw_env_now(s, &env), name, types, n, id);
+	return sql_routine_count(gw_names_env(s, &env), name, types, n, id);
 }
 
 /* A name that the cached catalog lacks is looked up again in a fresh one. */
@@ -250,11 +251,11 @@ routine_name(void *arg, struct arena *a, uint32_t reg, uint32_t id)
 	struct gw_env env;
 	uint32_t found = 0;
 
-	if (!cl_find(gw_txn_catalog(s), CL_ROUTINE, id))
+	if (!cl_find(gw_names_catalog(s), CL_ROUTINE, id))
 		return id < CL_ID_FIRST ? NULL
-					: sql_member_routine_name(
-					      a, gw_env_now(s, &env), reg, id);
-	gw_env_now(s, &env);
+					: sql_member_routine_name(a,
+					      gw_names_env(s, &env), reg, id);
+	gw_names_env(s, &env);
 	f = gw_stored_routine(&env.sql, id);
 	if (!f || reg == EX_REGPROCEDURE)
 		return f ? sql_routine_name(a, env.sql.catalog, &env.sql, f)
@@ -274,7 +275,8 @@ routine_or_operator_name(void *arg, struct arena *a, uint32_t reg, uint32_t id)
 
 	if (reg != EX_REGOPER && reg != EX_REGOPERATOR)
 		return routine_name(arg, a, reg, id);
-	if (!sql_operator_by_oid(gw_env_now(gw_session_of(arg), &env), id, &op))
+	if (!sql_operator_by_oid(
+		gw_names_env(gw_session_of(arg), &env), id, &op))
 		return NULL;
 	return sql_operator_name(a, &env.sql, &op, reg == EX_REGOPERATOR);
 }
@@ -285,8 +287,9 @@ operators(void *arg, struct arena *a, const char *schema, const char *name,
 {
 	struct sql_operator op;
 	struct gw_env env;
-	unsigned n = sql_operator_count(a, gw_env_now(gw_session_of(arg), &env),
-	    (struct sql_op){schema, name}, types, &op);
+	unsigned n =
+	    sql_operator_count(a, gw_names_env(gw_session_of(arg), &env),
+		(struct sql_op){schema, name}, types, &op);
 
 	*id = n ? sql_operator_oid(&op) : 0;
 	return n;

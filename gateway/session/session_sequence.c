@@ -11,6 +11,7 @@
 #include "gateway/session/login.h"
 #include "gateway/session/sequence_guess.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/txn/txn_definitions.h"
 #include "gateway/session/txn/txn_travel.h"
 #include "gateway/system/functions/regclass.h"
 #include "gateway/system/pg_catalog/class.h"
@@ -34,7 +35,7 @@ find(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
 	struct gw_env env;
 
 	TRY(sql_name_read(a, text, &name));
-	gw_env_now(s, &env);
+	gw_names_env(s, &env);
 	if (name.schema && !name.catalog &&
 	    !sql_schema_id(env.sql.catalog, s->database, str_c(name.schema)) &&
 	    strcmp(name.schema, "skaidb") != 0 &&
@@ -78,7 +79,7 @@ gw_session_relation_name(void *arg, struct arena *a, uint32_t id)
 	struct gw_session *s = gw_session_of(arg);
 	struct gw_env env;
 
-	return gw_regclass_text(a, gw_env_now(s, &env), id);
+	return gw_regclass_text(a, gw_names_env(s, &env), id);
 }
 
 /* Fails with 42703 unless the relation, of any kind, has the column. */
@@ -89,7 +90,7 @@ check_column(
 	struct gw_env env;
 	struct gw_pg_class c;
 
-	if (!gw_class_by_oid(gw_env_now(s, &env), oid, &c))
+	if (!gw_class_by_oid(gw_names_env(s, &env), oid, &c))
 		return no_relation(a, oid);
 	if (gw_has_attribute(&c, column))
 		return NULL;
@@ -111,7 +112,7 @@ gw_session_serial(void *arg, struct arena *a, struct str table,
 
 	*name = STR_NONE;
 	TRY(gw_session_relation_id(s, a, table, &id));
-	c = gw_txn_catalog(s);
+	c = gw_names_catalog(s);
 	o = cl_relation_by_oid(c, id);
 	col = o && o->kind == CL_TABLE ? cl_table_column(&o->u.table, column)
 				       : NULL;

@@ -5,6 +5,7 @@
 #include "gateway/session/nested.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/tid_handles.h"
+#include "gateway/session/txn/txn_definitions.h"
 #include "sql/bind/check.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/user_type.h"
@@ -26,7 +27,7 @@ describe_ev(void *arg, struct arena *a, uint32_t oid, struct ex_user_type *out)
 	const struct gw_types *t = arg;
 	struct gw_env env;
 
-	gw_env_now(t->session, &env);
+	gw_names_env(t->session, &env);
 	return sql_user_type_describe(a, &env.sql, oid, out);
 }
 
@@ -55,7 +56,7 @@ enum_type_ev(void *arg, uint32_t oid, bool newest)
 	if (newest && !t->lost)
 		(void)gw_catalog_confirm(
 		    s->w->catalog, world_mono_us(s->world) + NEWS_US);
-	o = sql_type_object(gw_txn_catalog(s), oid);
+	o = sql_type_object(gw_names_catalog(s), oid);
 	/* The statement that is running may outlive the type. */
 	if (!o && s->stmt)
 		o = sql_type_object(s->stmt->catalog, oid);
@@ -72,7 +73,7 @@ static bool
 inherits_ev(void *arg, uint32_t child, uint32_t ancestor)
 {
 	const struct cl_catalog *c =
-	    gw_txn_catalog(((struct gw_types *)arg)->session);
+	    gw_names_catalog(((struct gw_types *)arg)->session);
 	const struct cl_object *below = sql_type_object(c, child);
 	const struct cl_object *above = sql_type_object(c, ancestor);
 

@@ -1,6 +1,7 @@
 #include "gateway/session/text_objects.h"
 
 #include "gateway/session/session_int.h"
+#include "gateway/session/txn/txn_definitions.h"
 #include "sql/bind/system.h"
 #include "sql/bind/text_object.h"
 
@@ -48,7 +49,7 @@ name_of(const struct ex_env *ex, struct arena *a, uint32_t reg, uint32_t oid)
 	struct gw_env env;
 
 	return sql_text_object_name(
-	    a, gw_env_now(gw_session_of(ex->arg), &env), kind_of(reg), oid);
+	    a, gw_names_env(gw_session_of(ex->arg), &env), kind_of(reg), oid);
 }
 
 static const struct cl_catalog *
@@ -57,7 +58,7 @@ catalog_of(const struct ex_env *ex, uint32_t *database)
 	struct gw_session *s = gw_session_of(ex->arg);
 
 	*database = s->database;
-	return gw_txn_catalog(s);
+	return gw_names_catalog(s);
 }
 
 const struct ex_text_objects gw_text_objects = {find, name_of, catalog_of};

@@ -3,6 +3,7 @@
 #include "cluster/zones.h"
 #include "gateway/schema/sharding.h"
 #include "gateway/session/context.h"
+#include "gateway/session/txn/txn_definitions.h"
 #include "gateway/session/txn/txn_travel.h"
 #include "gateway/system/caller.h"
 #include "gateway/system/objects.h"
@@ -225,7 +226,7 @@ const char *
 gw_dump_type(void *session, struct arena *a, int32_t typmod)
 {
 	struct gw_session *s = gw_session_of(session);
-	const struct cl_catalog *catalog = gw_session_catalog(s);
+	const struct cl_catalog *catalog = gw_names_catalog(s);
 	const struct cl_object *o =
 	    gw_session_dumps(s) ? cl_relation_by_oid(catalog, -(uint32_t)typmod)
 				: NULL;

@@ -2,6 +2,7 @@
 #include "expr/array/array.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/session/context.h"
+#include "gateway/session/txn/txn_definitions.h"
 #include "gateway/system/postgres_17.h"
 #include "gateway/system/relation.h"
 #include "sql/access/need.h"
@@ -249,6 +250,43 @@ fill_keys(struct gw_fill *f)
 	return NULL;
 }
 
+/* Whether the relation has only definitions. Those that show data or activity
+ * by the role's privileges must use the present ones. */
+static bool
+is_read_in_snapshot(const struct gw_system *s)
+{
+	struct str views = STR("pg_group, pg_indexes, pg_roles, pg_sequences, "
+			       "pg_shadow, pg_user"),
+		   view;
+
+	if (s->def->is_table)
+		return strcmp(s->def->name, "pg_statistic_ext_data") != 0;
+	while ((view = str_next_item(&views)).len)
+		if (str_eq(view, str_c(s->def->name)))
+			return true;
+	return s->schema == SQL_SCHEMA_INFORMATION;
+}
+
+static struct err *
+fill_rows(struct gw_fill *f)
+{
+	struct gw_env *room;
+	bool begun = false;
+	struct err *e;
+
+	if (is_read_in_snapshot(f->system))
+		TRY(gw_describing_begin(f->session, f->arena, &begun));
+	if (!begun)
+		return fill_keys(f);
+	room = NEW(f->arena, struct gw_env);
+	gw_names_env(f->session, room)->role = f->env->role;
+	f->env = &room->sql;
+	f->catalog = f->env->catalog;
+	e = fill_keys(f);
+	gw_describing_end(f->session);
+	return e;
+}
+
 struct err *
 gw_system_fill(const struct sql_virtual *t, const struct sql_env *env,
     struct sql_source *source, struct arena *a, struct sql_virtual_rows *out)
@@ -273,7 +311,7 @@ gw_system_fill(const struct sql_virtual *t, const struct sql_env *env,
 	f.scratch = arena_new(a, "catalog row");
 	f.blank = blank_row(a, f.system);
 	f.row = arena_dup(a, f.blank, (t->n_columns + 1) * sizeof *f.row);
-	e = fill_keys(&f);
+	e = fill_rows(&f);
 	if (e)
 		e = err_copy(a, e);
 	arena_free(f.scratch);

@@ -73,14 +73,8 @@ decide_pending(struct reading *r)
 {
 	const struct cl_object *o;
 	struct cl_pending txn;
-	struct cl_hold h;
 	struct str key;
 
-	for (size_t at = 0; (o = cl_each(r->catalog, CL_HOLD, &at));)
-		if (cl_hold_read(r->arena, o, &h) && h.exposed) {
-			h.exposed = false;
-			change(r, cl_hold_object(r->arena, &h));
-		}
 	for (size_t at = 0; (o = cl_each(r->catalog, CL_PENDING, &at));) {
 		if (!cl_pending_read(o, &txn) || !txn.committing ||
 		    txn.decision)
@@ -114,7 +108,7 @@ gw_input_catalog(struct gw_portal *p, struct gw_backup_input *in,
 		return gw_input_malformed(a, &objects);
 	TRY(decide_pending(&r));
 	apply_changes(&r);
-	*out = view = cl_pending_view(r.catalog, 0);
+	*out = view = cl_committed_view(r.catalog);
 	cl_catalog_keep(view, p->arena);
 	arena_free(a);
 	return NULL;

@@ -4,6 +4,7 @@
 #include "gateway/schema/locked_read.h"
 #include "gateway/schema/pending_read.h"
 #include "gateway/session/txn/past_access.h"
+#include "gateway/session/txn/txn_definitions.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/txn/reads_schema.h"
 #include "sql/access/need.h"
@@ -180,6 +181,7 @@ begin_block(struct gw_session *s, struct gw_portal *p)
 	catalog = cl_catalog_ref(gw_catalog_now(s->w->catalog));
 	cl_catalog_keep(catalog, snap->arena);
 	snap->catalog = catalog;
+	snap->catalog_is_complete = snap->confirmed == snap->kept.stamp;
 	s->snapshot = snap;
 	return NULL;
 }
@@ -232,6 +234,7 @@ gw_txn_snapshot_check(struct gw_portal *p, const struct sql_prepared *query)
 {
 	TRY(gw_locked_read_note(&p->stmt, p->arena, query));
 	TRY(gw_txn_snapshot_partitions(p, query));
+	TRY(gw_definitions_open(p, query));
 	if (gw_txn_reads(p->session))
 		gw_reads_note_tables(p->session->reads, p->env.catalog, query);
 	return p->run->snapshot && p->run->snapshot->past

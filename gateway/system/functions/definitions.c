@@ -4,6 +4,7 @@
 
 #include "cluster/options.h"
 #include "expr/search/search.h"
+#include "gateway/system/describing.h"
 #include "gateway/system/dump.h"
 #include "gateway/system/functions/definitions.h"
 #include "gateway/system/objects.h"
@@ -263,7 +264,7 @@ gw_index_definition(const struct sql_print *p, const struct cl_table *t,
 	return NULL;
 }
 
-BODY(get_indexdef)
+DEFINITION_BODY(get_indexdef)
 {
 	struct gw_caller call;
 	struct sql_print p = {ctx->arena, &call.env, n == 3 && args[2].u.b};
@@ -404,7 +405,7 @@ gw_check_condition(const struct sql_print *p, const struct cl_object *owner,
 	    check, out);
 }
 
-BODY(get_constraintdef)
+DEFINITION_BODY(get_constraintdef)
 {
 	uint32_t oid = (uint32_t)args[0].u.i;
 	struct gw_caller call;
@@ -497,7 +498,7 @@ print_of_index(
 }
 
 /* A pg_node_tree is a handle, "{KIND id number}", for a stored expression. */
-BODY(get_expr)
+DEFINITION_BODY(get_expr)
 {
 	struct gw_caller call;
 	struct sql_print p = {ctx->arena, &call.env, n == 3 && args[2].u.b};
@@ -533,7 +534,7 @@ BODY(get_expr)
 
 /* A second argument that is a number is a line width, and asks for the pretty
  * style. */
-BODY(get_viewdef)
+DEFINITION_BODY(get_viewdef)
 {
 	struct gw_caller call;
 	struct sql_print p = {ctx->arena, &call.env,
@@ -569,7 +570,7 @@ BODY(get_viewdef)
 }
 
 /* The only rules are those of views, and have the OID of their view. */
-BODY(get_ruledef)
+DEFINITION_BODY(get_ruledef)
 {
 	struct gw_caller call;
 	struct sql_print p = {ctx->arena, &call.env, n == 2 && args[1].u.b};

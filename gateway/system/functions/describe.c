@@ -2,6 +2,7 @@
 #include "cluster/catalog_kind.h"
 #include "expr/fts/config.h"
 #include "expr/scalar/reg.h"
+#include "gateway/system/describing.h"
 #include "gateway/system/functions/regclass.h"
 #include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/class.h"
@@ -245,7 +246,7 @@ describe(struct arena *a, const struct sql_env *env, uint32_t catalog,
 	}
 }
 
-BODY(describe_object)
+DEFINITION_BODY(describe_object)
 {
 	struct gw_caller caller;
 	const char *text;

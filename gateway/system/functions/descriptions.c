@@ -1,6 +1,7 @@
 /* obj_description, col_description and shobj_description. */
 #include "cluster/catalog_kind.h"
 #include "gateway/largeobject/object.h"
+#include "gateway/system/describing.h"
 #include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/user_type.h"
@@ -91,17 +92,17 @@ describe(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 	return NULL;
 }
 
-BODY(obj_description)
+SNAPSHOT_BODY(obj_description)
 {
 	return describe(ctx, args, n, false, out);
 }
 
-BODY(shobj_description)
+SNAPSHOT_BODY(shobj_description)
 {
 	return describe(ctx, args, n, true, out);
 }
 
-BODY(col_description)
+SNAPSHOT_BODY(col_description)
 {
 	uint32_t oid = (uint32_t)args[0].u.i;
 	const struct cl_column *column;

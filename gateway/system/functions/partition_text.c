@@ -1,5 +1,6 @@
 /* Partition keys, bounds and partition constraints as SQL text. */
 #include "cluster/oid.h"
+#include "gateway/system/describing.h"
 #include "gateway/system/pg_catalog/partitions.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/text_object.h"
@@ -64,7 +65,7 @@ table_argument(const struct ex_ctx *ctx, struct val oid, struct gw_caller *call,
 	return NULL;
 }
 
-BODY(get_partkeydef)
+DEFINITION_BODY(get_partkeydef)
 {
 	struct gw_caller call;
 	const struct sql_print p = {ctx->arena, &call.env, false};
@@ -305,7 +306,7 @@ put_constraint(const struct sql_print *p, const struct cl_table *t,
 	return NULL;
 }
 
-BODY(get_partition_constraintdef)
+DEFINITION_BODY(get_partition_constraintdef)
 {
 	struct gw_caller call;
 	const struct sql_print p = {ctx->arena, &call.env, false};

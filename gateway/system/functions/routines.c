@@ -2,6 +2,7 @@
  * points for stored ones. */
 #include "expr/agg/agg.h"
 #include "expr/array/array.h"
+#include "gateway/system/describing.h"
 #include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/stored_routines.h"
 #include "sql/bind/extension.h"
@@ -78,13 +79,13 @@ parameters(
 	return NULL;
 }
 
-BODY(get_arguments)
+DEFINITION_BODY(get_arguments)
 {
 	UNUSED(n);
 	return parameters(ctx, (uint32_t)args[0].u.i, true, out);
 }
 
-BODY(get_identity_arguments)
+DEFINITION_BODY(get_identity_arguments)
 {
 	UNUSED(n);
 	return parameters(ctx, (uint32_t)args[0].u.i, false, out);
@@ -97,7 +98,7 @@ result_of(struct arena *a, const struct ex_func *f)
 	    a, "%s%s", f->set ? "SETOF " : "", type_name(a, f->ret));
 }
 
-BODY(get_result)
+DEFINITION_BODY(get_result)
 {
 	const struct ex_func *f = ex_func((uint32_t)args[0].u.i);
 	const struct ex_agg *g = ex_agg((uint32_t)args[0].u.i);
@@ -113,7 +114,7 @@ BODY(get_result)
 	return NULL;
 }
 
-BODY(get_arg_default)
+DEFINITION_BODY(get_arg_default)
 {
 	const struct ex_func *f = ex_func((uint32_t)args[0].u.i);
 	int64_t i = args[1].u.i;
@@ -129,7 +130,7 @@ BODY(get_arg_default)
 	return NULL;
 }
 
-BODY(get_functiondef)
+DEFINITION_BODY(get_functiondef)
 {
 	const struct ex_func *f = ex_func((uint32_t)args[0].u.i);
 	const struct ex_agg *g = ex_agg((uint32_t)args[0].u.i);
@@ -170,7 +171,7 @@ BODY(get_functiondef)
 	return NULL;
 }
 
-BODY(get_sqlbody)
+DEFINITION_BODY(get_sqlbody)
 {
 	UNUSED(n);
 	return gw_routine_text(

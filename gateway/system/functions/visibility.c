@@ -2,6 +2,7 @@
  * returns NULL for an OID that is not of its kind. */
 #include "expr/agg/agg.h"
 #include "expr/fts/config.h"
+#include "gateway/system/describing.h"
 #include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/stored_routines.h"
 #include "sql/bind/extension.h"
@@ -50,7 +51,7 @@ comes_first(const struct sql_env *env, uint32_t schema, struct str name,
 	return false;
 }
 
-BODY(table_is_visible)
+DEFINITION_BODY(table_is_visible)
 {
 	struct gw_caller call;
 	struct gw_class c;

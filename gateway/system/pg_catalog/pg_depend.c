@@ -11,6 +11,7 @@
 #include "expr/scalar/reg.h"
 #include "gateway/largeobject/object.h"
 #include "gateway/schema/depend.h"
+#include "gateway/session/context.h"
 #include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/stored_routines.h"
@@ -642,8 +643,9 @@ fill_shdepend(struct gw_fill *f)
 		TRY(needs_roles(f, o));
 	TRY(each_below(f, f->env->database, needs_roles));
 	return gw_lo_scan(f->source, f->arena,
-	    sql_lo_relation(f->catalog, f->env->database, "objects"), 0,
-	    large_object_needs, f);
+	    sql_lo_relation(gw_session_stmt(f->session)->catalog,
+		f->env->database, "objects"),
+	    0, large_object_needs, f);
 }
 
 static const struct gw_relation relations[] = {

@@ -1,6 +1,7 @@
 /* pg_description and pg_shdescription. Built-in objects have no comments. */
 #include "cluster/catalog_kind.h"
 #include "gateway/largeobject/tables.h"
+#include "gateway/session/context.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/user_type.h"
@@ -106,7 +107,8 @@ fill_description(struct gw_fill *f)
 	}
 	TRY(gw_each_class_in(f, &list, emit_of_class));
 	return gw_lo_scan(f->source, f->arena,
-	    sql_lo_relation(f->catalog, f->env->database, "comments"),
+	    sql_lo_relation(gw_session_stmt(f->session)->catalog,
+		f->env->database, "comments"),
 	    f->key ? (uint32_t)f->key->value.u.i : 0, emit_of_large_object, f);
 }
 

@@ -4,6 +4,7 @@
 #include "cluster/catalog_kind.h"
 #include "expr/array/array.h"
 #include "gateway/system/caller.h"
+#include "gateway/system/describing.h"
 #include "sql/bind/statistics_name.h"
 #include "sql/bind/user_type.h"
 
@@ -112,19 +113,19 @@ definition(const struct ex_ctx *ctx, struct val id, bool whole, struct val *out)
 	return NULL;
 }
 
-BODY(get_definition)
+DEFINITION_BODY(get_definition)
 {
 	UNUSED(n);
 	return definition(ctx, args[0], true, out);
 }
 
-BODY(get_columns)
+DEFINITION_BODY(get_columns)
 {
 	UNUSED(n);
 	return definition(ctx, args[0], false, out);
 }
 
-BODY(get_expressions)
+DEFINITION_BODY(get_expressions)
 {
 	struct val texts[CL_STATISTICS_KEYS_MAX];
 	struct gw_caller call;

@@ -1,4 +1,5 @@
 /* The views of sequences, and the functions that read their state. */
+#include "cluster/oid.h"
 #include "gateway/sequence/sequence.h"
 #include "gateway/session/context.h"
 #include "gateway/system/information_schema/standard.h"
@@ -79,12 +80,16 @@ static struct err *
 emit_pg_sequence(struct gw_fill *f, const struct gw_class *c)
 {
 	const struct cl_sequence *q = &c->object->u.sequence;
+	/* The value, and the privilege to read it, are those of the present. */
+	const struct cl_catalog *present = gw_session_stmt(f->session)->catalog;
+	const struct cl_object *now =
+	    cl_relation_by_oid(present, cl_object_oid(c->object));
 	struct gw_seq_value v = {0};
 
-	if (gw_wants(f, "last_value") &&
-	    cl_may(f->catalog, f->env->role, CL_SEQUENCE, q->id,
+	if (now && gw_wants(f, "last_value") &&
+	    cl_may(present, f->env->role, CL_SEQUENCE, now->id,
 		CL_SELECT | CL_USAGE))
-		TRY(read_state(f->session, f->scratch, q, &v));
+		TRY(read_state(f->session, f->scratch, &now->u.sequence, &v));
 	gw_set_str(f, "schemaname", sql_schema_name(f->catalog, c->schema));
 	gw_set_str(f, "sequencename", c->name);
 	gw_set_str(f, "sequenceowner", gw_role_name(f->catalog, c->owner));

@@ -6,6 +6,7 @@
 #include "cluster/privilege.h"
 #include "expr/extension/moddatetime/moddatetime.h"
 #include "gateway/system/acl.h"
+#include "gateway/system/describing.h"
 #include "gateway/system/information_schema/standard.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/user_type.h"
@@ -130,7 +131,7 @@ add_clauses(
 		    sql_print_ident(p->arena, t->new_table));
 }
 
-BODY(get_triggerdef)
+DEFINITION_BODY(get_triggerdef)
 {
 	struct gw_caller call;
 	struct sql_print p = {ctx->arena, &call.env, n == 2 && args[1].u.b};

@@ -179,7 +179,7 @@ cl_catalog_bootstrap(
 	    !str_eq(how->user, STR("template1")))
 		create_templates(d, none, how->level, locale);
 	counter.u.counter =
-	    (struct cl_counter){next, 2, CL_PLACEMENT_DEFAULT + 1, 0};
+	    (struct cl_counter){next, 2, CL_PLACEMENT_DEFAULT + 1, 0, 0};
 	cl_ddl_create(d, &counter);
 	e = cl_ddl_propose(d, p);
 	ASSERT(!e);

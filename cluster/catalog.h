@@ -102,6 +102,7 @@ struct cl_counter {
 	uint32_t next_member;
 	uint32_t next_placement;
 	int64_t last_event; /* cluster/event_log.h; 0: there was none */
+	uint64_t notified;  /* a completed serial (storage/relay.c), or 0 */
 };
 
 struct cl_cluster {

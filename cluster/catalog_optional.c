@@ -241,6 +241,7 @@ static const struct field fields[] = {
     /* From here on, level 11. */
     [211] = {CL_REPLICATION_SLOT, FLAG, IN_OBJECT(u.slot.omits_values), 0},
     [212] = {CL_REPLICATION_SLOT, NUMBER, IN_OBJECT(u.slot.net_fence), 0},
+    [214] = {CL_COUNTER, BIG, IN_OBJECT(u.counter.notified), 0},
     [215] = {CL_EXTENSION, TEXT, IN_OBJECT(u.extension.acls), 0},
     [216] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.converting_from), 0},
     [217] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.unverified), 0},

@@ -200,6 +200,10 @@
 
 /* ---- 0.5.0 ---- */
 
+/* The relay stores the serial of a notification that a listener may lack. */
+#define CL_FEATURE_STORED_SERIAL 11u
+/* Every DROP of a table commits only after its shards refuse writes. */
+#define CL_FEATURE_FENCE_BEFORE_DROP 11u
 /* Subscriptions store run_as_owner. */
 #define CL_FEATURE_RUN_AS_OWNER 11u
 /* A slot stores whether its consumer expects omitted values. */

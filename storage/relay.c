@@ -3,8 +3,11 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "base/probe.h"
+#include "cluster/ddl.h"
 #include "cluster/leases.h"
+#include "storage/raft/catalog.h"
 #include "storage/raft/serving.h"
+#include "storage/txn/propose.h"
 
 /* A worker leaves the roster this long after its connection was closed. */
 #define CLOSED_US 1000000u
@@ -72,6 +75,9 @@ struct st_relay {
 	uint64_t roster; /* changes with `workers` */
 	uint64_t serial;
 	uint64_t completed;
+	/* A listener outside the roster has no notification above this serial.
+	 */
+	uint64_t absent_have;
 	uint32_t sends;
 	/* These outlast the roster: a delayed copy can outlive its sender. */
 	struct sender senders[SENDERS_MAX];
@@ -204,9 +210,44 @@ remove_silent(struct st_relay *y)
 		 * the previous relay completed. */
 		if (!w->attached)
 			note_completed(y, ++y->serial, true);
+		if (w->listening)
+			y->absent_have = y->serial;
 		remove_worker(y, w);
 		roster_changed(y);
 	}
+}
+
+/* ---- the stored serial ---- */
+
+static uint64_t
+stored_serial(const struct st_node *n)
+{
+	const struct cl_object *o = cl_find(n->catalog.snap, CL_COUNTER, 0);
+
+	return o && !n->witness ? o->u.counter.notified : 0;
+}
+
+/* The relay and all workers that know of a notification may fail together. So
+ * before one completes without a listener, the catalog gets a serial that this
+ * listener lacks. Can wait. Returns false if that has failed. */
+static bool
+store_serial(struct st_relay *y, struct arena *a, uint64_t serial)
+{
+	struct st_node *n = y->node;
+	uint64_t stored = stored_serial(n);
+	struct cl_object counter;
+	struct cl_ddl *d;
+
+	if (stored >= serial || stored > y->absent_have || n->witness ||
+	    cl_catalog_cluster(n->catalog.snap)->level <
+		CL_FEATURE_STORED_SERIAL ||
+	    mutate("relay_serial_unstored"))
+		return true;
+	d = cl_ddl_new(a, st_catalog_pin(n, a));
+	counter = *cl_ddl_find(d, CL_COUNTER, 0);
+	counter.u.counter.notified = serial;
+	cl_ddl_replace(d, &counter);
+	return st_propose_ddl(n, a, d);
 }
 
 /* ---- being the relay ---- */
@@ -249,6 +290,8 @@ relay_for(struct st_node *n, const struct st_ballot *ballot)
 			       ? world_mono_us(n->world) + CL_CATALOG_LEASE_US
 			       : 0;
 	y->serial = st_now(n) > y->serial ? st_now(n) : y->serial;
+	y->completed = cl_stamp_max(y->completed, stored_serial(n));
+	y->absent_have = y->serial = cl_stamp_max(y->serial, y->completed);
 	return y;
 }
 
@@ -653,6 +696,9 @@ serve_send(struct turn *t, const struct cl_relay_send *m, struct send *s)
 		wait_tick(y, &s->done, WORLD_FOREVER);
 	ASSERT(!s->pending);
 	y->sends--;
+	if (m->kind == CL_MSG_NOTIFY && turn_lasts(t) &&
+	    !store_serial(y, s->arena, s->letter.serial))
+		return CL_REFUSE_BUSY;
 	if (!turn_verified(t))
 		return CL_REFUSE_LEADER;
 	if (m->kind == CL_MSG_NOTIFY)

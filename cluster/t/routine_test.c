@@ -109,6 +109,8 @@ static const struct sample {
     {{.kind = CL_SUBSCRIPTION,
 	 .u.subscription = {5, 10, STR("s"), 2, .run_as_owner = true}},
 	"01 05 0a 0173 0200000000000000 20 00 00 00 00  00  00 00"},
+    {{.kind = CL_COUNTER, .u.counter = {3, 2, 1, .notified = 5}},
+	"81 03 02 01  d601 00 0a 00"},
     {{.kind = CL_REPLICATION_SLOT,
 	 .u.slot = {5, STR("s"), 2, STR("p"), true, 9, STR("x")}},
 	"01 05 0173 0200000000000000 0170 01 09 0178"},
@@ -174,7 +176,8 @@ objects_match_their_vectors(void)
 		MUST(!cl_object_decode(
 		    arena, s->o.kind, 1, vec_unhex(s->hex), &back));
 		CHECK(cl_object_level(&back) ==
-		      (back.kind >= CL_STATISTICS ||
+		      (back.kind == CL_COUNTER ? CL_FEATURE_STORED_SERIAL
+			  : back.kind >= CL_STATISTICS ||
 				  (back.kind == CL_TABLE &&
 				      (back.u.table.n_parents ||
 					  back.u.table.generation))

@@ -17,6 +17,13 @@ byte changes, completed, posted;	/* the relay's */
 bool listed = true, attached = true;	/* the listener, there */
 bool sender_listed = true, delivered;
 bool inherited;		/* the listener came from an earlier relay */
+byte stored;		/* in the catalog, from feature level 11 on */
+
+/* With STRANGER, the listener's roster lacks the sender. Only the stored serial
+ * protects it then, and the claim is about acknowledged notifications. */
+#ifndef STRANGER
+#define STRANGER 0
+#endif
 
 #ifndef EARLY_SERIAL
 #define ALL_REPORTED (sender_attached || !sender_listed)
@@ -49,6 +56,9 @@ active proctype world() {
 		fi }
 	/* The relay completes a batch; its reply can be lost. */
 	:: atomic { posted && (delivered || !listed) ->
+#if STRANGER && !defined(UNSTORED)
+		if :: !delivered && stored <= seen -> stored = posted :: else fi;
+#endif
 		completed = posted; posted = 0;
 		if :: alive -> sender_knows = batch; batch++ :: skip fi }
 	:: atomic { listed -> listed = false; attached = false }
@@ -59,7 +69,7 @@ active proctype world() {
 #endif
 		}
 	:: atomic { changes < CHANGES ->
-		changes++; completed = 0; posted = 0;
+		changes++; completed = stored; posted = 0;
 		attached = false; sender_attached = false; inherited = true }
 	:: atomic { alive && !sender_attached ->
 		sender_attached = true;
@@ -74,7 +84,7 @@ active proctype world() {
 	/* A dead sender leaves the roster that the listener has. */
 	:: atomic { !alive && sender_listed && attached && !posted ->
 		sender_listed = false;
-#ifndef SILENT_DEATH
+#if !STRANGER && !defined(SILENT_DEATH)
 		if :: !sender_attached -> dropped = true :: else fi;
 #endif
 #ifndef UNANNOUNCED
@@ -83,6 +93,6 @@ active proctype world() {
 		}
 	:: assert(received <= committed)
 	:: atomic { attached && (alive -> sender_attached && batch > BATCHES : !sender_listed) ->
-		assert(dropped || received == committed) }
+		assert(dropped || received >= (STRANGER -> sender_knows / 2 : committed)) }
 	od
 }

@@ -221,7 +221,7 @@ carry_out(struct gw_change *ch, struct table_locks *own, bool losing,
 	bool reserved, excluded, announced;
 	struct cl_propose m = {.placement = 0};
 	struct gw_claims claims = {0};
-	struct gw_dropped_partitions partitions;
+	struct gw_fenced_drops drops;
 	uint32_t blocker;
 	struct err *e;
 
@@ -253,8 +253,8 @@ carry_out(struct gw_change *ch, struct table_locks *own, bool losing,
 	}
 	TRY(gw_stmt_settle(ch->stmt, ch->arena));
 	claims.large = gw_pending_is_large(ch, &claims, losing);
-	partitions = gw_dropped_partitions(ch, &claims);
-	if (claims.large || partitions.n) {
+	drops = gw_fenced_drops(ch, &claims);
+	if (claims.large || drops.n) {
 		ch->online = false;
 		gw_stmt_progress(ch->stmt);
 		TRY(gw_pending_begin(ch->stmt, ch->arena));
@@ -273,14 +273,13 @@ carry_out(struct gw_change *ch, struct table_locks *own, bool losing,
 		*result = DECIDE_AGAIN;
 		return gw_pending_reserve(ch->stmt, ch->arena);
 	}
-	TRY(staged ? gw_pending_stage(ch, &m, &claims, &again)
-		   : propose_with_event(ch, &m, &again));
+	e = staged ? gw_pending_stage(ch, &m, &claims, &again)
+		   : propose_with_event(ch, &m, &again);
+	TRY(drops.n && !again ? gw_fence_before_drop(ch, drops, e) : e);
 	if (again) {
 		*result = LOST_RACE;
 		return NULL;
 	}
-	if (partitions.n)
-		TRY(gw_drop_fence_partitions(ch, partitions));
 	apply_temp(ch);
 	return NULL;
 }

@@ -217,10 +217,42 @@ leaves_ancestor(struct gw_change *ch, const struct gw_claims *claims,
 	return false;
 }
 
-struct gw_dropped_partitions
-gw_dropped_partitions(struct gw_change *ch, const struct gw_claims *claims)
+/* Whether a quorum of one of the groups needs nodes that are being removed or
+ * have been replaced. If those are lost, only DROP lets the removal end. */
+static bool
+is_given_up(const struct cl_catalog *c, const struct cl_placement *p)
 {
-	struct gw_dropped_partitions out = {0};
+	for (uint32_t i = 0; p && i < p->n_slots; i++) {
+		uint32_t voters[CL_COPIES_MAX], staying = 0;
+		uint32_t n = cl_slot_from(&p->slots[i], voters);
+
+		for (uint32_t k = 0; k < n; k++) {
+			const struct cl_object *o =
+			    cl_find(c, CL_MEMBER, voters[k]);
+
+			staying += o && cl_member_stays(&o->u.member);
+		}
+		if (2 * staying <= n)
+			return true;
+	}
+	return false;
+}
+
+static bool
+needs_fence(const struct gw_change *ch, const struct cl_table *t)
+{
+	return gw_has_level(ch->stmt, CL_FEATURE_FENCE_BEFORE_DROP) &&
+	       !ch->stmt->pending->drops_first &&
+	       !gw_pending_is_new(ch->stmt, t->id) &&
+	       !is_given_up(ch->stored,
+		   cl_catalog_placement(ch->stored, t->placement)) &&
+	       !mutate("drop_before_fence");
+}
+
+struct gw_fenced_drops
+gw_fenced_drops(struct gw_change *ch, const struct gw_claims *claims)
+{
+	struct gw_fenced_drops out = {0};
 	const struct gw_stmt *s = ch->stmt;
 	const struct cl_catalog *after = NULL;
 	uint32_t cap = 0;
@@ -233,9 +265,13 @@ gw_dropped_partitions(struct gw_change *ch, const struct gw_claims *claims)
 	for (uint32_t i = 0; i < claims->n; i++) {
 		const struct cl_object *o = claims->items[i].after;
 		const struct cl_table *t = cl_catalog_table(ch->stored, o->id);
+		bool leaves;
 
-		if (!o->deleted || !t || t->partitioning.strategy ||
-		    !leaves_ancestor(ch, claims, t))
+		if (!o->deleted || o->kind != CL_TABLE || !t ||
+		    t->partitioning.strategy)
+			continue;
+		leaves = leaves_ancestor(ch, claims, t);
+		if (!leaves && !needs_fence(ch, t))
 			continue;
 		/* TRUNCATE and rewrites leave a table with the same OID. */
 		after = after ? after : cl_ddl_outcome(ch->ddl);
@@ -244,19 +280,55 @@ gw_dropped_partitions(struct gw_change *ch, const struct gw_claims *claims)
 		out.ids =
 		    arena_more(ch->own, out.ids, out.n, &cap, sizeof *out.ids);
 		out.ids[out.n++] = t->id;
+		out.drains |= leaves;
 	}
 	return out;
 }
 
-struct err *
-gw_drop_fence_partitions(
-    struct gw_change *ch, struct gw_dropped_partitions dropped)
+static bool
+all_informed(const struct fence *f, uint32_t table)
 {
-	struct err *e =
-	    gw_await_writes_of(ch->stmt, ch->arena, dropped.ids, dropped.n);
+	const struct cl_catalog *c =
+	    gw_catalog_now(f->ch->stmt->worker->catalog);
+	const struct cl_table *t = cl_catalog_table(c, table);
+	const struct cl_placement *p =
+	    t ? cl_catalog_placement(c, t->placement) : NULL;
+
+	for (uint32_t i = 0; p && i < p->n_slots; i++)
+		if (count_uninformed(f, &p->slots[i]))
+			return false;
+	return true;
+}
+
+/* A node whose catalog has the hold refuses the table's old schema version.
+ * Groups with any other replica have to log the new one. */
+static struct err *
+fence_holds(struct gw_change *ch, struct gw_fenced_drops drops)
+{
+	struct fence f = {.ch = ch};
+	uint32_t n = 0;
+
+	if (!drops.drains)
+		ask_nodes(&f, gw_catalog_version(ch->stmt->worker->catalog));
+	for (uint32_t i = 0; i < drops.n; i++)
+		if (drops.drains || !all_informed(&f, drops.ids[i]))
+			drops.ids[n++] = drops.ids[i];
+	for (uint32_t at = 0; at < n; at += MARKS_MAX) {
+		gw_stmt_progress(ch->stmt);
+		TRY(gw_await_writes_of(ch->stmt, ch->arena, drops.ids + at,
+		    n - at < MARKS_MAX ? n - at : MARKS_MAX));
+	}
+	return NULL;
+}
+
+struct err *
+gw_fence_before_drop(
+    struct gw_change *ch, struct gw_fenced_drops drops, struct err *staged)
+{
+	struct err *e = staged ? staged : fence_holds(ch, drops);
 
 	if (!err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
 		return e;
-	return err_hint(e, "If the partition's replicas are lost for good, use "
-			   "SET skaidb.drop_unreachable = on.");
+	return err_hint(e, "If the replicas are lost for good, use SET "
+			   "skaidb.drop_unreachable = on.");
 }

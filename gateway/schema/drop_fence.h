@@ -5,23 +5,24 @@
 
 #include "gateway/schema/pending_change.h"
 
-/* Call it after `m` has been applied as catalog version `version`. Yields if it
- * drops tables. It only warns of a group that cannot be reached, because DROP
- * is also the way to remove a table whose replicas are lost. */
-void gw_drop_fence(
-    struct gw_change *ch, const struct cl_propose *m, uint64_t version);
-
-/* A warning is not enough for a partition whose parent stays: a gateway with an
- * old catalog would go on routing the parent's rows there. Such a drop is
- * staged as a hold, and commits only after the shards refuse writes. */
-struct gw_dropped_partitions {
+/* The tables whose drop is staged as a hold, and commits only after their
+ * shards refuse writes. An operator can exempt those whose replicas are lost.
+ */
+struct gw_fenced_drops {
 	uint32_t *ids;
 	uint32_t n;
+	bool drains; /* a partition leaves, so accepted writes must end too */
 };
-struct gw_dropped_partitions gw_dropped_partitions(
+struct gw_fenced_drops gw_fenced_drops(
     struct gw_change *ch, const struct gw_claims *claims);
-/* Call it after the change has been staged. */
-struct err *gw_drop_fence_partitions(
-    struct gw_change *ch, struct gw_dropped_partitions dropped);
+/* Call it after the change has been staged, with the result of that. */
+struct err *gw_fence_before_drop(
+    struct gw_change *ch, struct gw_fenced_drops drops, struct err *staged);
+
+/* The best that can be done for the other tables. Call it after `m` has been
+ * applied as catalog version `version`. Yields if it drops tables, and warns of
+ * a group that cannot be reached. */
+void gw_drop_fence(
+    struct gw_change *ch, const struct cl_propose *m, uint64_t version);
 
 #endif

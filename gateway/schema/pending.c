@@ -147,6 +147,12 @@ gw_pending_is_new(const struct gw_stmt *s, uint32_t table)
 	return is_new;
 }
 
+void
+gw_pending_drop_first(struct gw_pending *p, bool first)
+{
+	p->drops_first = first;
+}
+
 bool
 gw_pending_has_moved(const struct gw_pending *p)
 {

@@ -61,6 +61,9 @@ struct err *gw_pending_identify(struct gw_pending *p, const struct gw_stmt *s,
 /* Records new columns of open tables as pending changes. */
 struct err *gw_pending_register(struct gw_stmt *s, struct arena *a,
     const struct sql_new_column *columns, uint32_t n);
+/* Sets whether the next statement may drop a table that is no partition before
+ * its shards refuse writes (drop_fence.h). */
+void gw_pending_drop_first(struct gw_pending *p, bool first);
 /* Whether the transaction has changed something that ROLLBACK leaves as it is:
  * the placement of a table. */
 bool gw_pending_has_moved(const struct gw_pending *p);

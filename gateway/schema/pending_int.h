@@ -38,6 +38,7 @@ struct gw_pending {
 	bool moved;       /* gw_pending_has_moved */
 	bool registering; /* gw_pending_register is running */
 	bool loads;       /* gw_pending_note_load */
+	bool drops_first; /* gw_pending_drop_first */
 	struct arena *undo_arena;
 	struct gw_undo *undo;
 	uint32_t n_undo, undo_cap;

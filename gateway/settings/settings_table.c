@@ -648,7 +648,7 @@ const struct setting gw_setting_table[] = {
 	"against writers and load it directly; -1: only when the gateway has "
 	"no room for more; 0: never."),
     BOOL("skaidb.drop_unreachable", "off",
-	"Allows dropping a partition whose replicas cannot be reached."),
+	"Allows dropping a table whose replicas cannot be reached."),
     ENUM("skaidb.dump_mode", "auto", 0, "auto,on,off",
 	"Makes the system catalogs describe tables in the form that pg_dump "
 	"needs; auto means on if application_name is pg_dump."),

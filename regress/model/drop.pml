@@ -9,24 +9,26 @@
 
 #define NODES 3
 
-bit informed[NODES];	/* the node's catalog has the drop */
-bit dropped, returned;
+bit informed[NODES];	/* the node's catalog has the hold or the drop */
+bit held, dropped, returned;
 bit marked;		/* committed in the group's log, so every leader has it */
 
 active [NODES] proctype node()
 {
 end:	do
-	:: atomic { dropped && !informed[_pid] -> informed[_pid] = 1 }
+	:: atomic { (held || dropped) && !informed[_pid] -> informed[_pid] = 1 }
 	:: atomic { !informed[_pid] && !marked -> assert(!returned) }
 	od
 }
 
 active proctype drop()
 {
-#if PARTITION
+#if STAGED
 	/* The group may be unreachable.  DROP then fails, and drops nothing. */
+	held = 1;
 	if
 	:: marked = 1
+	:: informed[0] && informed[1] && informed[2]
 #ifdef ONLY_WARNS
 	:: skip
 #else

@@ -54,6 +54,7 @@ play(struct script *s)
 	uint64_t started;
 
 	isolate_writer(s, writer, dropper);
+	script_run(s, dropper, "SET skaidb.drop_unreachable = on");
 	dropped = script_run(s, dropper, "DROP TABLE doomed");
 	if (dropped && dropped->n_notices)
 		run_fail(
@@ -66,7 +67,45 @@ play(struct script *s)
 	sim_net_heal(s->fleet->sim);
 }
 
-/* Here the gateway that drops cannot reach the partition's node either. */
+/* The gateway that drops may not reach the table's node either. */
+static void
+drop_fenced(struct script *s, bool reaches)
+{
+	struct script_session *writer = script_session(s),
+			      *owner = script_at_first_gateway(s);
+	struct fleet *f = s->fleet;
+	struct sim_pg_result r;
+	uint64_t started;
+
+	isolate_writer(s, writer, owner);
+	if (!reaches)
+		sim_net_block(
+		    f->gateways[0].host, f->nodes[SCRIPT_FAST].host, true);
+	if (!s->abandoned &&
+	    client_query(&owner->client, &r, &started, "DROP TABLE doomed") &&
+	    r.status == SIM_PG_OK &&
+	    client_query(&writer->client, &r, &started,
+		"INSERT INTO doomed VALUES (9, 0)") &&
+	    r.status == SIM_PG_OK)
+		run_fail(s->client->run, "a dropped table accepted a row");
+	script_run(s, owner, "SET skaidb.drop_unreachable = on");
+	script_run(s, owner, "DROP TABLE IF EXISTS doomed");
+	sim_net_heal(f->sim);
+}
+
+static void
+play_uninformed(struct script *s)
+{
+	drop_fenced(s, true);
+}
+
+static void
+play_unreachable(struct script *s)
+{
+	drop_fenced(s, false);
+}
+
+/* The writer reaches the dropped partition through its parent. */
 static void
 play_partition(struct script *s)
 {
@@ -134,6 +173,8 @@ static void
 check(struct client *c)
 {
 	work(c);
+	script_insist(c, "DROP at an uninformed node", play_uninformed, 3);
+	script_insist(c, "DROP at an unreachable node", play_unreachable, 3);
 	script_insist(c, "write after DROP of a partition", play_partition, 3);
 	script_insist(c, "an export without a quorum", play_export, 3);
 }

@@ -10,13 +10,8 @@
 
 #define FORMAT     1u
 #define STANDALONE 1u
-#define VARINT_MAX 10u /* bytes */
-/* A piece's row has one of these columns. */
-#define PLAIN_COLUMN      3u
-#define COMPRESSED_COLUMN 4u
-/* Small transactions do not pay for a compressor. */
-#define COMPRESS_MIN 8192u
-#define ZSTD_LEVEL   (-1) /* it removes repetitions, and no more */
+#define VARINT_MAX 10u  /* bytes */
+#define ZSTD_LEVEL (-1) /* it removes repetitions, and no more */
 
 /* ---- which databases have one ---- */
 
@@ -214,15 +209,17 @@ compress(struct arena *a, struct str bytes)
 void
 cl_journal_piece_put(struct buf *row, struct str bytes)
 {
-	struct str frame =
-	    bytes.len < COMPRESS_MIN ? STR_NONE : compress(row->arena, bytes);
+	struct str frame = bytes.len < CL_JOURNAL_COMPRESS_MIN
+			       ? STR_NONE
+			       : compress(row->arena, bytes);
 
 	ASSERT(bytes.len <= CL_JOURNAL_PIECE_MAX);
 	cl_row_begin(row, 0);
 	if (frame.len)
-		cl_row_col(row, COMPRESSED_COLUMN, CL_TAG_BYTEA, frame);
+		cl_row_col(
+		    row, CL_JOURNAL_COMPRESSED_COLUMN, CL_TAG_BYTEA, frame);
 	else
-		cl_row_col(row, PLAIN_COLUMN, CL_TAG_BYTEA, bytes);
+		cl_row_col(row, CL_JOURNAL_PLAIN_COLUMN, CL_TAG_BYTEA, bytes);
 }
 
 struct err *
@@ -262,10 +259,11 @@ cl_journal_piece_get(struct arena *a, struct str row, struct str *bytes)
 	if (!cl_row_open(row, &it) || !cl_row_next(&it, &col) ||
 	    col.tag != CL_TAG_BYTEA)
 		return cl_journal_malformed(a);
-	if (col.id == COMPRESSED_COLUMN)
+	if (col.id == CL_JOURNAL_COMPRESSED_COLUMN)
 		return decompress(a, col.v, bytes);
 	*bytes = col.v;
-	return col.id == PLAIN_COLUMN ? NULL : cl_journal_malformed(a);
+	return col.id == CL_JOURNAL_PLAIN_COLUMN ? NULL
+						 : cl_journal_malformed(a);
 }
 
 /* ---- records ---- */

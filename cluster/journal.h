@@ -69,6 +69,11 @@ bool cl_journal_key_get(struct str pk, struct cl_journal_key *out);
 struct str cl_journal_bound(struct arena *a, uint32_t database, cl_stamp time);
 
 #define CL_JOURNAL_PIECE_MAX 65535u /* bytes, before compression */
+/* Small transactions do not pay for a compressor. */
+#define CL_JOURNAL_COMPRESS_MIN 8192u
+/* A piece's row has one of these columns. */
+#define CL_JOURNAL_PLAIN_COLUMN      3u
+#define CL_JOURNAL_COMPRESSED_COLUMN 4u
 
 /* Compresses a large piece, with scratch memory from the row's arena. */
 void cl_journal_piece_put(struct buf *row, struct str bytes);

@@ -36,6 +36,9 @@ bool gw_journal_probe(struct gw_worker *w, struct arena *a, bool *has_pieces);
  * if it has counted only some of them, because all would take long. */
 bool gw_journal_count(struct gw_worker *w, struct arena *a, uint32_t database,
     cl_stamp since, cl_stamp until, uint64_t *bytes);
+/* The same after compression, which it measures in a sample of the pieces. */
+bool gw_journal_count_stored(struct gw_worker *w, struct arena *a,
+    uint32_t database, cl_stamp since, cl_stamp until, uint64_t *bytes);
 
 /* ---- journal_size.c ---- */
 

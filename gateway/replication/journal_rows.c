@@ -10,8 +10,10 @@
 
 #define BATCH_ROWS    512u
 #define PURGE_BATCHES 128u /* of one call */
+#define SAMPLE_PIECES 128u
 /* Time limits of the reads that give up. */
 #define GLANCE_US  1000000u
+#define SAMPLE_US  5000000u
 #define EARLIER_US 200000u
 
 struct piece {
@@ -206,7 +208,66 @@ struct tally {
 	uint32_t database;
 	cl_stamp since, until;
 	uint64_t bytes;
+	/* The pieces that may be compressed, and a reservoir sample of them. */
+	uint64_t n_large, large_bytes;
+	struct cl_journal_key *sample; /* NULL: none is wanted */
 };
+
+static void
+add_piece(struct world *w, struct tally *t, const struct cl_journal_key *key)
+{
+	uint64_t at = t->n_large;
+
+	t->bytes += CL_JOURNAL_KEY_BYTES + key->size;
+	if (!t->sample || key->size < CL_JOURNAL_COMPRESS_MIN)
+		return;
+	t->large_bytes += key->size;
+	if (++t->n_large > SAMPLE_PIECES)
+		at = world_random_below(w, t->n_large);
+	if (at < SAMPLE_PIECES)
+		t->sample[at] = *key;
+}
+
+/* Subtracts what compression has saved, in the proportion of the sample. */
+static struct err *
+subtract_savings(struct gw_stmt *s, struct arena *a, struct tally *t)
+{
+	const struct cl_column columns[] = {
+	    ex_outcomes.columns[0], {.id = CL_JOURNAL_COMPRESSED_COLUMN,
+					.type = EX_BYTEA,
+					.typmod = -1}};
+	struct cl_table pieces = ex_outcomes;
+	const struct sql_get_req what = {.table = &pieces,
+	    .columns = &columns[1].id,
+	    .n_columns = 1,
+	    .in_snapshot = true};
+	uint32_t n =
+	    t->n_large < SAMPLE_PIECES ? (uint32_t)t->n_large : SAMPLE_PIECES;
+	struct sql_source *src = gw_source_new(a, s);
+	struct sql_row *rows = NEW_N(a, struct sql_row, n);
+	struct str *keys = NEW_N(a, struct str, n);
+	bool *found = NEW_N(a, bool, n);
+	uint64_t plain = 0, saved = 0;
+
+	pieces.columns = columns;
+	pieces.next_column = CL_JOURNAL_COMPRESSED_COLUMN + 1;
+	for (uint32_t i = 0; i < n; i++) {
+		struct buf key;
+
+		buf_init(&key, a);
+		cl_journal_key_put(&key, &t->sample[i]);
+		keys[i] = buf_view(&key);
+		plain += t->sample[i].size;
+	}
+	TRY(src->ops->get(src, a, &what, keys, n, rows, found));
+	for (uint32_t i = 0; i < n; i++)
+		if (found[i] && !rows[i].vals[0].null &&
+		    rows[i].vals[0].u.s.len < t->sample[i].size)
+			saved += t->sample[i].size - rows[i].vals[0].u.s.len;
+	t->bytes -=
+	    (uint64_t)((double)t->large_bytes * (double)saved / (double)plain);
+	return NULL;
+}
 
 /* Adds the pieces whose keys have a time from `first` to below `end`. */
 static struct err *
@@ -231,7 +292,7 @@ add_pieces(struct gw_stmt *s, struct arena *a, struct tally *t, cl_stamp first,
 	       !(e = gw_stmt_breathe(s, scratch))) {
 		if (row.stamp > t->since && row.stamp <= t->until &&
 		    cl_journal_key_get(row.key, &key))
-			t->bytes += row.key.len + key.size;
+			add_piece(s->worker->world, t, &key);
 		arena_reset(scratch);
 	}
 	if (e)
@@ -242,19 +303,43 @@ add_pieces(struct gw_stmt *s, struct arena *a, struct tally *t, cl_stamp first,
 
 /* Only a commit that was in flight at `since` has earlier keys. Another slot
  * may retain very many of those, so the search for it is short and optional. */
+static bool
+count(struct gw_worker *w, struct arena *a, struct tally t, uint64_t *bytes)
+{
+	struct glance g;
+	bool complete =
+	    glance_begin(&g, w, a) &&
+	    !add_pieces(&g.owner.stmt, g.arena, &t, t.since, t.until);
+
+	if (complete)
+		(void)add_pieces(
+		    glance_for(&g, EARLIER_US), g.arena, &t, 0, t.since);
+	/* An unknown size must not make a slot look like the largest. */
+	if (complete && t.n_large &&
+	    subtract_savings(glance_for(&g, SAMPLE_US), g.arena, &t)) {
+		complete = false;
+		t.bytes = 0;
+	}
+	glance_end(&g);
+	*bytes = t.bytes;
+	return complete;
+}
+
 bool
 gw_journal_count(struct gw_worker *w, struct arena *a, uint32_t database,
     cl_stamp since, cl_stamp until, uint64_t *bytes)
 {
-	struct tally t = {database, since, cl_stamp_ceil(until), 0};
-	struct glance g;
-	bool complete = glance_begin(&g, w, a) &&
-			!add_pieces(&g.owner.stmt, g.arena, &t, since, t.until);
+	return count(w, a,
+	    (struct tally){database, since, .until = cl_stamp_ceil(until)},
+	    bytes);
+}
 
-	if (complete)
-		(void)add_pieces(
-		    glance_for(&g, EARLIER_US), g.arena, &t, 0, since);
-	glance_end(&g);
-	*bytes = t.bytes;
-	return complete;
+bool
+gw_journal_count_stored(struct gw_worker *w, struct arena *a, uint32_t database,
+    cl_stamp since, cl_stamp until, uint64_t *bytes)
+{
+	return count(w, a,
+	    (struct tally){database, since, cl_stamp_ceil(until),
+		.sample = NEW_N(a, struct cl_journal_key, SAMPLE_PIECES)},
+	    bytes);
 }

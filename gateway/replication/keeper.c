@@ -182,10 +182,10 @@ confirmed_of(const struct pass *p, const struct cl_object *o)
 	return gw_slot_confirmed(&o->u.slot, &s);
 }
 
-/* The slot with the most unconfirmed bytes, or the oldest of those that have
- * too many to count. It is 0 if a slot retains even more that it has confirmed.
- * It is also 0 if no slot explains a journal of that size, as when a replica
- * has not applied the last purge yet. */
+/* The slot with the most unconfirmed bytes as stored, or the oldest of those
+ * that have too many to count. It is 0 if a slot retains even more that it has
+ * confirmed. It is also 0 if no slot explains a journal of that size, as when a
+ * replica has not applied the last purge yet. */
 static uint32_t
 largest_slot(struct keeper *k, struct pass *p, uint64_t journal_bytes)
 {
@@ -205,13 +205,13 @@ largest_slot(struct keeper *k, struct pass *p, uint64_t journal_bytes)
 		if (!s->journal_from || cl_slot_loss(p->catalog, s).len)
 			continue;
 		if (from < now &&
-		    !gw_journal_count(k->worker, p->arena, s->database, from,
-			now, &unconfirmed) &&
+		    !gw_journal_count_stored(k->worker, p->arena, s->database,
+			from, now, &unconfirmed) &&
 		    unconfirmed)
 			unconfirmed = UINT64_MAX - from;
 		if (from > s->position)
-			(void)gw_journal_count(k->worker, p->arena, s->database,
-			    s->position, from, &confirmed);
+			(void)gw_journal_count_stored(k->worker, p->arena,
+			    s->database, s->position, from, &confirmed);
 		if (unconfirmed > most) {
 			most = unconfirmed;
 			largest = o->id;

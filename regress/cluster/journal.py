@@ -381,6 +381,21 @@ def the_slot_that_fills_the_journal_is_invalidated():
 
 
 @claim
+def slots_are_compared_by_their_compressed_size():
+    with Source(0, slot_journal_size="1MB") as server:
+        top = Database([server.port])
+        airy, dense = top.fresh("airy"), top.fresh("dense")
+        for db in airy, dense:
+            db("create table t (id int primary key, v text)")
+            create_slot(db)
+        airy("insert into t select g, repeat('x', 6000) from generate_series(1, 999) g")
+        dense("insert into t select g, %s from generate_series(1, 9) g" % LARGE)
+        lost = "select slot_name from pg_replication_slots where wal_status = 'lost'"
+        wait_for(lambda: top(lost), 40, "a slot is lost")
+        equal(top(lost), [("dense",)])
+
+
+@claim
 def a_consumer_that_keeps_up_keeps_its_slot():
     with Source(0, slot_journal_size="4MB") as server:
         db = Database([server.port])

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/log_text.h"
+#include "base/mutate.h"
 #include "cluster/publication.h"
 #include "cluster/roles.h"
 #include "gateway/relay/relay.h"
@@ -13,9 +14,11 @@
 #include "gateway/worker/view.h"
 #include "wire/replication.h"
 
-#define RETRY_MIN_US 200000u
-#define RETRY_MAX_US 5000000u
-#define LOGGED_MAX   2000u
+#define LEASE_WAIT_US 500000u
+#define LEASE_WAITS   20u /* before an attempt fails */
+#define RETRY_MIN_US  200000u
+#define RETRY_MAX_US  5000000u
+#define LOGGED_MAX    2000u
 
 struct worker {
 	struct gw_worker *worker;
@@ -76,15 +79,13 @@ gw_apply_clear_skip(struct gw_apply *x, struct arena *a)
 	    &(struct edit){x->id, x->subscription->skip_lsn});
 }
 
-struct err *
-gw_apply_check(struct gw_apply *x, struct arena *a)
+/* Judges by the cached catalog. */
+static struct err *
+check_unchanged(struct gw_apply *x, struct arena *a)
 {
-	const struct cl_catalog *c;
-	const struct cl_object *now;
+	const struct cl_catalog *c = gw_apply_catalog(x);
+	const struct cl_object *now = cl_find(c, CL_SUBSCRIPTION, x->id);
 
-	(void)gw_relay_await_catalog(gw_services_of(x->worker)->relay, 0);
-	c = gw_apply_catalog(x);
-	now = cl_find(c, CL_SUBSCRIPTION, x->id);
 	x->outdated = x->worker->draining || gw_worker_stopping(x->worker) ||
 		      !now ||
 		      (cl_catalog_version(c) != x->checked_version &&
@@ -104,7 +105,25 @@ waiting(void *arg, struct arena *a)
 
 	if (x->streaming)
 		gw_apply_send_status(x, true);
-	return gw_apply_check(x, a);
+	return check_unchanged(x, a);
+}
+
+/* Without a lease, ALTER SUBSCRIPTION may have returned unnoticed. */
+struct err *
+gw_apply_check(struct gw_apply *x, struct arena *a)
+{
+	struct gw_relay *relay = gw_services_of(x->worker)->relay;
+
+	for (unsigned i = 0; i < LEASE_WAITS; i++) {
+		if (mutate("apply_without_lease") ||
+		    gw_relay_await_catalog(
+			relay, world_mono_us(x->worker->world) + LEASE_WAIT_US))
+			return check_unchanged(x, a);
+		TRY(waiting(x, a));
+	}
+	return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+	    "could not reach the catalog leader to check whether the "
+	    "subscription has changed");
 }
 
 /* ---- local transactions ---- */

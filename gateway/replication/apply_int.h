@@ -15,7 +15,8 @@ struct gw_apply_table {
 	struct arena *mapping;
 	uint64_t catalog; /* the version that it was made from */
 	bool subscribed;
-	uint64_t from_lsn;       /* its copy has the commits below this */
+	bool ignored;      /* it is missing here, and is no subscribed table */
+	uint64_t from_lsn; /* its copy has the commits below this */
 	const char *name, *only; /* for statements */
 	struct gw_apply_column { /* by position in `remote` */
 		const char *name, *type;
@@ -85,7 +86,8 @@ struct gw_apply {
 struct cl_catalog *gw_apply_catalog(const struct gw_apply *x);
 /* An error if the subscription has changed, or the worker is to end. It must
  * precede every advance of the position: with other publications or origins,
- * the stream may have had changes that this one has left out. */
+ * the stream may have had changes that this one has left out. It waits for a
+ * catalog lease, and fails without one. */
 struct err *gw_apply_check(struct gw_apply *x, struct arena *a);
 struct err *gw_apply_begin(struct gw_apply *x, struct arena *a);
 /* Commits the block together with x->progress. */

@@ -1,9 +1,11 @@
 /* Maps the publisher's tables and columns to the local ones, by name. */
+#include "base/log.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
 #include "expr/scalar/reg.h"
 #include "gateway/replication/apply_int.h"
+#include "gateway/replication/publisher.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/system.h"
 
@@ -255,18 +257,71 @@ has_slot(const struct cl_catalog *c, uint32_t database)
 	return false;
 }
 
+/* Whether each subscribed table is fed by another of the published ones. */
+static bool
+feeds_none(const struct gw_apply *x, struct arena *a,
+    const struct gw_client_rows *published, uint32_t oid)
+{
+	const struct cl_subscription *s = x->subscription;
+	struct map *fed = map_new(a);
+
+	for (size_t i = 0; i < published->n; i++) {
+		const struct str *row = &published->values[3 * i];
+		const struct cl_table *local = find_local(x,
+		    gw_apply_catalog(x),
+		    &(struct wire_relation){.schema = row[0], .name = row[1]});
+		uint32_t target = local ? cl_table_oid(local) : 0;
+		uint64_t source;
+
+		if (str_u64(row[2], &source) && source != oid)
+			map_put(fed, MAP_KEY(&target), fed);
+	}
+	for (uint32_t i = 0; i < s->n_tables; i++)
+		if (!map_get(fed, MAP_KEY(&s->tables[i].table)))
+			return false;
+	return true;
+}
+
+/* The changes of a table that the publication has gained are skipped until a
+ * REFRESH, so it need not exist here. But a subscribed table that was renamed
+ * on either side must stop the stream, or its changes would be lost. */
 static struct err *
-map_table(struct gw_apply *x, struct arena *a, struct gw_apply_table *t)
+ignore_missing(
+    struct gw_apply *x, struct arena *a, struct gw_apply_table *t, uint32_t oid)
+{
+	const struct wire_relation *r = &t->remote;
+	struct gw_client *l = gw_client_new(x->worker, a);
+	struct gw_client_rows published;
+	struct err *e;
+
+	l->waiting = x->remote->waiting;
+	l->arg = x->remote->arg;
+	e = gw_publisher_connect(l, a, x->catalog, x->subscription);
+	if (!e)
+		e = gw_publisher_tables(l, a, x->subscription, &published);
+	gw_client_close(l);
+	TRY(e);
+	if (t->subscribed || !feeds_none(x, a, &published, oid))
+		return ERR(a, ERRCODE_UNDEFINED_TABLE,
+		    "logical replication target relation \"%.*s.%.*s\" does "
+		    "not exist",
+		    STR_FMT(r->schema), STR_FMT(r->name));
+	LOG(x->worker->world, LOG_INFO, "replication", "table_not_subscribed",
+	    "subscription=%u oid=%u", x->id, oid);
+	t->ignored = true;
+	return NULL;
+}
+
+static struct err *
+map_table(
+    struct gw_apply *x, struct arena *a, struct gw_apply_table *t, uint32_t oid)
 {
 	const struct cl_catalog *c = gw_apply_catalog(x);
 	const struct wire_relation *r = &t->remote;
 	const struct cl_table *local = find_local(x, c, r);
 
 	if (!local)
-		return ERR(a, ERRCODE_UNDEFINED_TABLE,
-		    "logical replication target relation \"%.*s.%.*s\" does "
-		    "not exist",
-		    STR_FMT(r->schema), STR_FMT(r->name));
+		return ignore_missing(x, a, t, oid);
 	arena_free(t->mapping);
 	t->mapping = arena_new(t->arena, "mapping");
 	t->catalog = cl_catalog_version(c);
@@ -288,10 +343,12 @@ gw_apply_find(struct gw_apply *x, struct arena *a, uint32_t oid,
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "the publisher has not described the table with OID %u",
 		    oid);
+	if (t->ignored)
+		return NULL;
 	if (!t->mapping ||
 	    (!t->n_rows &&
 		t->catalog != cl_catalog_version(gw_apply_catalog(x))))
-		TRY(map_table(x, a, t));
+		TRY(map_table(x, a, t, oid));
 	if (t->subscribed && x->commit_lsn >= t->from_lsn)
 		*out = t;
 	return NULL;

@@ -145,7 +145,7 @@ gw_publisher_tables(struct gw_client *l, struct arena *a,
     const struct cl_subscription *s, struct gw_client_rows *out)
 {
 	/* A partition's rows come through its root if that is published too. */
-	*out = (struct gw_client_rows){.width = 2};
+	*out = (struct gw_client_rows){.width = 3};
 	return ask(l, a, "list the published tables",
 	    arena_printf(a,
 		"WITH t AS (SELECT DISTINCT schemaname, tablename, c.oid, "
@@ -154,7 +154,8 @@ gw_publisher_tables(struct gw_client *l, struct arena *a,
 		"JOIN pg_catalog.pg_namespace n ON nspname = schemaname "
 		"JOIN pg_catalog.pg_class c ON relnamespace = n.oid AND "
 		"relname = tablename "
-		"WHERE pubname IN (%s)) SELECT schemaname, tablename FROM t "
+		"WHERE pubname IN (%s)) SELECT schemaname, tablename, oid "
+		"FROM t "
 		"WHERE NOT (relispartition AND EXISTS (SELECT FROM "
 		"pg_catalog.pg_partition_ancestors(t.oid) a WHERE a.relid::oid "
 		"<> t.oid "

@@ -10,7 +10,7 @@ struct err *gw_publisher_connect(struct gw_client *l, struct arena *a,
 /* Rows of one column: the publications that the publisher lacks. */
 struct err *gw_publisher_missing(struct gw_client *l, struct arena *a,
     const struct cl_subscription *s, struct gw_client_rows *out);
-/* Rows of schema and name: the published tables. */
+/* Rows of schema, name and OID: the published tables. */
 struct err *gw_publisher_tables(struct gw_client *l, struct arena *a,
     const struct cl_subscription *s, struct gw_client_rows *out);
 /* Whether a subscription of the publisher writes one of those tables. */

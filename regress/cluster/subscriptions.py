@@ -853,6 +853,27 @@ def a_conflict_names_table_and_key_and_skip_resumes():
 
 
 @claim
+def a_restored_copy_is_skipped_but_a_renamed_table_stops_the_stream():
+    source, target = database("skaidb"), database("skaidb")
+    for db in source, target:
+        db("create table t (id int primary key)")
+    source("insert into t values (1)", "create publication p for all tables")
+    with subscribed(source, target) as wait, tempfile.TemporaryDirectory() as place:
+        wait()
+        source("backup to '%s/b'" % place, "restore table t from '%s/b' as u" % place)
+        check('"p" includes table "u"' in source.link.notices[-1])
+        source("update u set id = 5", "insert into t values (2)")
+        wait()
+        equal(target.contents("t"), source.contents("t"))
+        source("alter table t rename to v", "insert into v values (3)")
+        check("42P01" in str(failure(target)))
+        target("alter table t rename to v", "create table u (id int primary key)",
+               "alter subscription %s refresh publication" % target.name)
+        wait_for(lambda: all(target.contents(t) == source.contents(t) for t in "uv"),
+                 60, "both tables arrive")
+
+
+@claim
 def a_failed_copy_leaves_no_row_and_is_retried():
     source, target = database("postgresql"), database("skaidb")
     for db in source, target:

@@ -138,7 +138,7 @@ list_tables(struct command *c)
 	c->published = map_new(a);
 	for (uint32_t i = 0; i < rows.n; i++)
 		TRY(add_published(
-		    c, rows.values[2 * i], rows.values[2 * i + 1]));
+		    c, rows.values[3 * i], rows.values[3 * i + 1]));
 	return NULL;
 }
 

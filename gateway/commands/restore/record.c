@@ -74,6 +74,25 @@ commit(struct gw_portal *p, struct arena *a, struct gw_overlay *o)
 	return NULL;
 }
 
+static void
+warn_of_subscribers(
+    struct gw_restore *r, const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_object *pub;
+	struct cl_coverage how;
+
+	for (size_t at = 0; (pub = cl_each(c, CL_PUBLICATION, &at));)
+		if (cl_publishes(c, pub, t, &how))
+			err_hint(
+			    gw_restore_report(r, true,
+				"publication \"%.*s\" includes table \"%.*s\"",
+				STR_FMT(pub->u.publication.name),
+				STR_FMT(t->name)),
+			    "A PostgreSQL subscriber stops until it has a "
+			    "table "
+			    "of that name.");
+}
+
 struct err *
 gw_restore_record(struct gw_restore *r)
 {
@@ -92,6 +111,8 @@ gw_restore_record(struct gw_restore *r)
 	for (uint32_t at = 0; (item = gw_restore_next(r, &at));) {
 		const struct cl_table *t = cl_catalog_table(view, item->id);
 
+		if (t && str_eq(t->name, r->name))
+			warn_of_subscribers(r, view, t);
 		if (item->def.kind == CL_TABLE && t &&
 		    !t->partitioning.strategy && cl_is_publishable(view, t))
 			TRY(record_table(&x, a, t));

@@ -1,4 +1,5 @@
 /* Scripts (script.h) in which a gateway loses the catalog leader. */
+#include "gateway/relay/relay.h"
 #include "regress/sim/ledger.h"
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
@@ -56,13 +57,7 @@ unpublished_migration(struct script *s)
 
 /* ---- a subscription without a catalog lease ---- */
 
-static bool
-renews_lease(const struct script *s, const struct script_frame *f)
-{
-	(void)s;
-	return f->kind == CL_MSG_RELAY_MAIL;
-}
-
+/* Only the renewals end. A partition would stop the publisher too. */
 static void
 subscription_without_lease(struct script *s)
 {
@@ -72,14 +67,18 @@ subscription_without_lease(struct script *s)
 	script_run(s, copy, "USE copy");
 	script_run(s, copy, "ALTER SUBSCRIPTION s ENABLE");
 	client_sleep(s->client, 4000 * MS);
-	s->held.when = renews_lease;
+	for (uint32_t i = 0; i < s->fleet->conf.gateways; i++)
+		gw_relay_stop(s->fleet->gateways[i].worker->relay);
 	client_sleep(s->client, 1500 * MS);
 	script_run(s, source, "UPDATE one SET v = 7");
 	client_sleep(s->client, 3000 * MS);
 	script_expect(s, script_run(s, copy, "SELECT v FROM one"), "0",
 	    "a subscription without a lease commits nothing");
-	s->held.when = NULL;
-	client_sleep(s->client, 8000 * MS);
+	for (uint32_t i = 0; i < s->fleet->conf.gateways; i++)
+		fleet_crash_gateway(&s->fleet->gateways[i], false, 0);
+	client_sleep(s->client, 25000 * MS);
+	copy = script_session(s);
+	script_run(s, copy, "USE copy");
 	script_expect(s, script_run(s, copy, "SELECT v FROM one"), "7",
 	    "a subscription resumes with its lease");
 	script_run(s, copy, "DROP SUBSCRIPTION s");

@@ -222,6 +222,8 @@
 /* A slot of net changes takes a fence. Earlier releases take any fence for that
  * of a journal. */
 #define CL_FEATURE_NET_SLOT_FENCES 11u
+/* New search indexes get the second revision of some analyzers. */
+#define CL_FEATURE_ANALYZER_REVISIONS 11u
 
 /* Stored SQL records the fields and the reg* constants that it uses. */
 #define CL_FEATURE_BOUND_DEFINITIONS 11u

@@ -29,7 +29,25 @@ enum { STANDARD, FOLDING, KEYWORD, WHITESPACE, FIRST_LANGUAGE };
 
 static const char *const plain_names[FIRST_LANGUAGE] = {
     "standard", "folding", "keyword", "whitespace"};
-static const struct ex_analyzer analyzers[FIRST_LANGUAGE + EX_LANGUAGES];
+
+static const struct revision {
+	const char *name;
+	/* The words that are dropped before an apostrophe, each followed by
+	 * one. */
+	const char *elided;
+	bool dotless_i; /* is the lower case of I */
+} revisions[] = {
+    {"catalan/2", "d'l'm'n's't'", false},
+    {"french/2", "c'd'j'l'm'n's't'qu'jusqu'lorsqu'puisqu'quoiqu'", false},
+    {"italian/2",
+	"c'd'l'm's't'v'un'gl'all'coll'dall'dell'nell'sull'quell'quest'", false},
+    {"turkish/2", "", true},
+};
+
+#define FIRST_REVISION ((size_t)FIRST_LANGUAGE + EX_LANGUAGES)
+#define N_REVISIONS    (sizeof revisions / sizeof *revisions)
+
+static const struct ex_analyzer analyzers[FIRST_REVISION + N_REVISIONS];
 
 #define N_ANALYZERS (sizeof analyzers / sizeof *analyzers)
 
@@ -38,6 +56,8 @@ ex_analyzer_name(const struct ex_analyzer *an)
 {
 	size_t i = (size_t)(an - analyzers);
 
+	if (i >= FIRST_REVISION)
+		return revisions[i - FIRST_REVISION].name;
 	return i < FIRST_LANGUAGE ? plain_names[i]
 				  : ex_language_at(i - FIRST_LANGUAGE)->name;
 }
@@ -51,13 +71,30 @@ ex_analyzer_find(struct str name)
 	return NULL;
 }
 
+struct str
+ex_analyzer_family(struct str name)
+{
+	const char *slash = name.len ? memchr(name.p, '/', name.len) : NULL;
+
+	return slash ? str_of(name.p, (size_t)(slash - name.p)) : name;
+}
+
+struct str
+ex_analyzer_newest(struct str name)
+{
+	for (size_t i = N_REVISIONS; i-- > 0;)
+		if (str_eq(name, ex_analyzer_family(str_c(revisions[i].name))))
+			return str_c(revisions[i].name);
+	return name;
+}
+
 const char *
 ex_analyzer_names(struct arena *a)
 {
 	struct buf b;
 
 	buf_init(&b, a);
-	for (size_t i = 0; i < N_ANALYZERS; i++)
+	for (size_t i = 0; i < FIRST_REVISION; i++)
 		buf_printf(
 		    &b, "%s%s", i ? ", " : "", ex_analyzer_name(&analyzers[i]));
 	return buf_cstr(&b);
@@ -68,7 +105,8 @@ ex_analyzer_names(struct arena *a)
 struct analysis {
 	struct str text;
 	const struct ex_language *language; /* NULL: no stemming */
-	bool folds_accents;
+	bool folds_accents, dotless_i;
+	const char *elided; /* as in struct revision, or NULL */
 	ex_token_fn *fn;
 	void *arg;
 	const struct ex_sieve *sieve; /* or NULL */
@@ -114,6 +152,25 @@ static size_t
 poll_at(size_t at, size_t end)
 {
 	return end - at > LONG_PIECE ? at + LONG_PIECE : end;
+}
+
+/* Returns where a word begins without an elided word before it. */
+static size_t
+skip_elided(const struct analysis *x, size_t start, size_t end)
+{
+	struct str word = str_of(x->text.p + start, end - start);
+
+	for (const char *p = x->elided; p && *p; p = strchr(p, '\'') + 1) {
+		size_t n = strcspn(p, "'");
+
+		if (word.len <= n || !str_ieq(str_of(word.p, n), str_of(p, n)))
+			continue;
+		if (word.p[n] == '\'')
+			return start + n + 1;
+		if (str_has_prefix(str_skip(word, n), STR("\u2019")))
+			return start + n + 3;
+	}
+	return start;
 }
 
 static void
@@ -191,6 +248,11 @@ emit_normalized(struct analysis *x, size_t start, size_t end)
 
 	u_strFromUTF8WithSub(x->units[0], x->room, &n, x->text.p + start,
 	    (int32_t)(end - start), 0xfffd, NULL, &x->status);
+	/* An I with a combining dot is the capital of i. */
+	for (int32_t i = 0; x->dotless_i && U_SUCCESS(x->status) && i < n; i++)
+		if (x->units[0][i] == 'I' &&
+		    (i + 1 == n || x->units[0][i + 1] != 0x307))
+			x->units[0][i] = 0x131;
 	n = unorm2_normalize(unorm2_getNFKCCasefoldInstance(&x->status),
 	    x->units[0], n, x->units[1], x->room, &x->status);
 	if (x->folds_accents)
@@ -306,6 +368,7 @@ static void
 emit_if_word(struct analysis *x, size_t from, size_t to)
 {
 	guard_poll();
+	from = skip_elided(x, from, to);
 	if (is_word(str_of(x->text.p + from, to - from)))
 		(to - from > WORD_MAX ? emit_lowered : emit_normalized)(
 		    x, from, to);
@@ -391,7 +454,7 @@ divide_ascii(struct analysis *x, size_t start, size_t end)
 				break;
 		}
 		if (word)
-			emit_ascii(x, start, at);
+			emit_ascii(x, skip_elided(x, start, at), at);
 	}
 }
 
@@ -419,7 +482,9 @@ split_words(struct analysis *x, bool by_icu)
 			while (at < stop && !separates(x->text.p[at]))
 				bits |= (uint8_t)x->text.p[at++];
 		}
-		if (at > start && (by_icu || bits & 0x80))
+		if (at > start && (by_icu || bits & 0x80 ||
+				      (x->dotless_i && memchr(x->text.p + start,
+							   'I', at - start))))
 			divide_by_icu(x, start, at);
 		else
 			divide_ascii(x, start, at);
@@ -466,6 +531,15 @@ run(struct arena *a, struct analysis *x, const struct ex_analyzer *an,
 	guard_undo_push(&undo, close_icu, x);
 	buf_init(&x->word, a);
 	x->folds_accents = kind == FOLDING;
+	if (kind >= FIRST_REVISION) {
+		const struct revision *r = &revisions[kind - FIRST_REVISION];
+
+		x->elided = r->elided;
+		x->dotless_i = r->dotless_i;
+		kind = (size_t)(ex_analyzer_find(
+				    ex_analyzer_family(str_c(r->name))) -
+				analyzers);
+	}
 	if (kind >= FIRST_LANGUAGE && how != EX_ANALYZE_WORDS)
 		x->language = ex_language_at(kind - FIRST_LANGUAGE);
 	if (x->language && strcmp(x->language->name, SIEVED_LANGUAGE) != 0)

@@ -14,6 +14,11 @@ struct ex_analyzer;
 /* Returns NULL for an unknown name. */
 const struct ex_analyzer *ex_analyzer_find(struct str name);
 const char *ex_analyzer_name(const struct ex_analyzer *an);
+/* An analyzer that was corrected has several revisions, such as "french" and
+ * "french/2". An index keeps the one that it was created with. These return the
+ * name of the newest revision, and the name that users see. */
+struct str ex_analyzer_newest(struct str name);
+struct str ex_analyzer_family(struct str name);
 /* Returns all names, separated by commas. */
 const char *ex_analyzer_names(struct arena *a);
 

@@ -164,8 +164,8 @@ add_origin(struct origins *o, const struct cl_table *t, uint32_t column)
 	o->several |= !x || x != o->index || place != o->place;
 	if (!x)
 		return NULL;
-	first = o->index->columns[o->place].analyzer;
-	other = x->columns[place].analyzer;
+	first = ex_analyzer_family(o->index->columns[o->place].analyzer);
+	other = ex_analyzer_family(x->columns[place].analyzer);
 	if (str_eq(first, other))
 		return NULL;
 	return err_hint(

@@ -20,7 +20,7 @@ struct err *gw_key_clauses_read(struct arena *a, const struct sql_constraint *c,
 /* Sets the options of a new search index, and the analyzer and boost of each of
  * its columns. 22023, 42703. */
 struct err *gw_search_index_options(struct arena *a, const struct cl_table *t,
-    const struct sql_options *options, struct cl_index *x);
+    const struct sql_options *options, uint32_t level, struct cl_index *x);
 /* 0A000 for options that ALTER INDEX cannot set or reset. */
 struct err *gw_search_index_check_change(
     struct arena *a, const struct sql_options *options);

@@ -14,7 +14,7 @@ read_analyzer(struct arena *a, const struct sql_option *o, struct str *out)
 
 	TRY(sql_option_text(a, o, &text));
 	*out = str_c(text);
-	if (ex_analyzer_find(*out))
+	if (ex_analyzer_find(*out) && str_eq(*out, ex_analyzer_family(*out)))
 		return NULL;
 	return err_hint(ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 			    "analyzer \"%s\" does not exist", text),
@@ -76,7 +76,7 @@ read_column_option(struct arena *a, const struct cl_table *t,
 
 struct err *
 gw_search_index_options(struct arena *a, const struct cl_table *t,
-    const struct sql_options *options, struct cl_index *x)
+    const struct sql_options *options, uint32_t level, struct cl_index *x)
 {
 	struct cl_index_column *columns =
 	    arena_dup(a, x->columns, x->n_columns * sizeof *columns);
@@ -98,6 +98,9 @@ gw_search_index_options(struct arena *a, const struct cl_table *t,
 	for (uint32_t i = 0; i < x->n_columns; i++) {
 		if (!columns[i].analyzer.len)
 			columns[i].analyzer = analyzer;
+		if (level >= CL_FEATURE_ANALYZER_REVISIONS)
+			columns[i].analyzer =
+			    ex_analyzer_newest(columns[i].analyzer);
 		if (!columns[i].boost)
 			columns[i].boost = EX_SEARCH_BOOST_UNIT;
 	}

@@ -62,7 +62,8 @@ define_search(struct gw_portal *p, const struct cl_table *t,
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "search indexes on time-series tables are not supported");
 	x->inverted = true;
-	return gw_search_index_options(p->arena, t, &ci->options, x);
+	return gw_search_index_options(p->arena, t, &ci->options,
+	    cl_catalog_cluster(p->env.catalog)->level, x);
 }
 
 struct binding {

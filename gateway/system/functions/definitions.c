@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "cluster/options.h"
+#include "expr/search/analyzer.h"
 #include "expr/search/search.h"
 #include "gateway/system/describing.h"
 #include "gateway/system/dump.h"
@@ -152,7 +153,7 @@ put_search_options(
 		bool boost = i % 2;
 
 		if (boost ? k->boost == EX_SEARCH_BOOST_UNIT
-			  : str_eq(k->analyzer, usual))
+			  : str_eq(ex_analyzer_family(k->analyzer), usual))
 			continue;
 		buf_str(b, b->len > start ? STR(", ") : STR(" WITH ("));
 		put_column(b, t, k->column);
@@ -160,7 +161,8 @@ put_search_options(
 			buf_printf(b, ".boost='%s'", boost_text(b->arena, k));
 		else
 			buf_printf(b, ".analyzer=%s",
-			    sql_print_ident(b->arena, k->analyzer));
+			    sql_print_ident(
+				b->arena, ex_analyzer_family(k->analyzer)));
 	}
 	if (b->len > start)
 		buf_u8(b, ')');
@@ -191,7 +193,8 @@ dumped_search_index(const struct sql_print *p, const struct cl_table *t,
 		buf_u8(&b, ')');
 		sql_annotation_put(
 		    &entries, i ? NULL : "search", c ? c->name : STR("?"));
-		sql_annotation_put(&entries, NULL, k->analyzer);
+		sql_annotation_put(
+		    &entries, NULL, ex_analyzer_family(k->analyzer));
 		sql_annotation_put(&entries, NULL, str_c(boost_text(a, k)));
 	}
 	while (cl_options_next(&options, &name, &value))

@@ -7,5 +7,8 @@
 /* Like ex_fold, but keeps the stable calls that may depend on a parameter. */
 struct expr *ex_fold_invariant(const struct ex_ctx *ctx, struct expr *e);
 bool ex_may_read_settings(const struct ex_func *f);
+/* Whether e is immutable, if a function that casts an argument to text, as in
+ * `text || integer`, counts as that cast. ex_fold replaces such calls. */
+bool ex_folds_to_immutable(const struct expr *e);
 
 #endif

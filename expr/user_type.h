@@ -100,6 +100,9 @@ struct ex_user_types {
 	uint32_t (*level)(void *arg);
 	/* The level whose rules values follow. May be NULL. */
 	uint32_t (*value_level)(void *arg);
+	/* Applies a user's cast function to json, if the type of *v has one.
+	 * May be NULL. */
+	struct err *(*to_json)(void *arg, struct arena *a, struct val *v);
 };
 
 /* Sets the hook of the calling fiber (of the thread, outside fibers); NULL

@@ -6,6 +6,7 @@
 #include "expr/func_int.h"
 #include "expr/json/json_int.h"
 #include "expr/record/record.h"
+#include "expr/user_type.h"
 
 static const struct ex_env *
 env_of(const struct ex_ctx *ctx)
@@ -118,6 +119,22 @@ extension_cast(uint32_t type)
 		   : NULL;
 }
 
+/* As in PostgreSQL, casts of built-in types, arrays and records do not count.
+ */
+static struct err *
+apply_user_cast(struct arena *a, struct val *v)
+{
+	const struct ex_user_types *hook;
+
+	if (v->null ||
+	    (ex_type_kind(v->type) == EX_KIND_BUILTIN &&
+		!ex_is_extension_type(v->type)) ||
+	    ex_type_elem(v->type) || ex_type_is_record(v->type))
+		return NULL;
+	hook = ex_user_types();
+	return hook && hook->to_json ? hook->to_json(hook->arg, a, v) : NULL;
+}
+
 static struct err *
 put(const struct ex_ctx *ctx, struct buf *b, struct val v, struct str comma)
 {
@@ -125,6 +142,7 @@ put(const struct ex_ctx *ctx, struct buf *b, struct val v, struct str comma)
 	struct ex_array array;
 	struct buf text;
 
+	TRY(apply_user_cast(ctx->arena, &v));
 	if (v.null) {
 		buf_str(b, STR("null"));
 	} else if (v.type == EX_JSON || v.type == EX_JSONB) {

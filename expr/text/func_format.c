@@ -1,6 +1,8 @@
 /* Putting text together: concatenation of any values, format(), quoting. */
 #include "base/guard.h"
+#include "expr/fold.h"
 #include "expr/func_int.h"
+#include "expr/property.h"
 #include "expr/text/text_int.h"
 
 static const struct ex_env *
@@ -402,13 +404,79 @@ BODY(format)
 	return NULL;
 }
 
+/* ---- functions that cast an argument to text ---- */
+
+static const struct text_form {
+	uint32_t id, of_text; /* the function, and its immutable counterpart */
+	uint32_t arg;
+} text_forms[] = {
+    {2003, 1258, 1}, {2004, 1258, 0}, {1285, 1283, 0}, {1290, 1289, 0}};
+
+/* Returns NULL unless the call is of such a function and its cast immutable. */
+static const struct text_form *
+text_form_of(const struct expr *call)
+{
+	const struct ex_func *cast;
+
+	for (size_t i = 0; i < sizeof text_forms / sizeof *text_forms; i++) {
+		const struct text_form *f = &text_forms[i];
+
+		if (call->u.func->id == f->id && !call->u.func->stored &&
+		    ex_find_cast(call->args[f->arg]->type, EX_TEXT, EX_EXPLICIT,
+			&cast) &&
+		    (!cast || cast->volatility == EX_IMMUTABLE))
+			return f;
+	}
+	return NULL;
+}
+
+/* Spells the cast out, so that nodes and indexes can evaluate the call. */
+static struct expr *
+with_text_cast(const struct ex_ctx *ctx, struct expr *call)
+{
+	const struct text_form *f = text_form_of(call);
+	struct expr *text;
+
+	if (!f || ex_coerce(ctx->arena, ctx->env, call->args[f->arg], EX_TEXT,
+		      -1, EX_EXPLICIT, &text))
+		return call;
+	if (call->args[f->arg]->node == EX_CONST)
+		text = ex_fold(ctx, text);
+	call = arena_dup(ctx->arena, call, sizeof *call);
+	call->args = arena_dup(
+	    ctx->arena, call->args, call->n_args * sizeof(struct expr *));
+	call->args[f->arg] = text;
+	call->u.func = ex_func(f->of_text);
+	return call;
+}
+
+static bool
+stays_mutable(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_CALL && e->u.func->volatility != EX_IMMUTABLE &&
+	       !text_form_of(e);
+}
+
+bool
+ex_folds_to_immutable(const struct expr *e)
+{
+	return !ex_any_node(e, stays_mutable, NULL);
+}
+
 #define TXT EX_TEXT
+#define FN_CASTING(is, strict_, id, name, body, ...)                           \
+	{                                                                      \
+		FN_HEAD(id, name, TXT, __VA_ARGS__),                           \
+		    .fn = body, .strict = strict_, .volatility = EX_STABLE,    \
+		    .properties = is, .specialize = with_text_cast             \
+	}
 
 static const struct ex_func funcs[] = {
-    FN_STABLE_IS(
-	EX_ROBUST, 2003, "textanycat", any_cat, TXT, TXT, EX_ANYNONARRAY),
-    FN_STABLE_IS(
-	EX_ROBUST, 2004, "anytextcat", any_cat, TXT, EX_ANYNONARRAY, TXT),
+    FN_CASTING(
+	EX_ROBUST, true, 2003, "textanycat", any_cat, TXT, EX_ANYNONARRAY),
+    FN_CASTING(
+	EX_ROBUST, true, 2004, "anytextcat", any_cat, EX_ANYNONARRAY, TXT),
     {FN_HEAD(3058, "concat", TXT, EX_ANY), .fn = concat, .variadic = true,
 	.volatility = EX_STABLE, .properties = EX_ROBUST},
     FN_VARIADIC(3059, "concat_ws", concat_ws, EX_STABLE, TXT, TXT, EX_ANY),
@@ -416,8 +484,8 @@ static const struct ex_func funcs[] = {
     FN_VARIADIC(3539, "format", format, EX_STABLE, TXT, TXT, EX_ANY),
     FN(1282, "quote_ident", quote_ident, TXT, TXT),
     FN(1283, "quote_literal", quote_literal, TXT, TXT),
-    FN_STABLE(1285, "quote_literal", quote_literal, TXT, EX_ANY),
+    FN_CASTING(0, true, 1285, "quote_literal", quote_literal, EX_ANY),
     FN_NULLS(1289, "quote_nullable", quote_nullable, EX_IMMUTABLE, TXT, TXT),
-    FN_NULLS(1290, "quote_nullable", quote_nullable, EX_STABLE, TXT, EX_ANY),
+    FN_CASTING(0, false, 1290, "quote_nullable", quote_nullable, EX_ANY),
 };
 EX_FUNCS(ex_funcs_format);

@@ -1,5 +1,6 @@
 /* The hook through which expressions learn about the session's user types. */
 
+#include "base/guard.h"
 #include "cluster/hierarchy.h"
 #include "expr/upgrade/convert.h"
 #include "gateway/session/nested.h"
@@ -19,6 +20,7 @@ struct gw_types {
 	struct gw_session *session;
 	struct sql_domains *domains;
 	uint32_t lost; /* the enum of a value that had no label; 0: none */
+	bool in_json_cast;
 };
 
 static bool
@@ -130,16 +132,45 @@ has_cast_ev(void *arg, uint32_t from, uint32_t to)
 }
 
 static struct err *
-cast_ev(void *arg, struct arena *a, struct val *v, uint32_t to, int32_t typmod)
+run_cast(struct gw_session *s, struct arena *a, struct val *v, uint32_t to,
+    int32_t typmod, enum ex_coercion how)
 {
-	struct gw_session *s = ((struct gw_types *)arg)->session;
 	struct gw_env *env = NEW(a, struct gw_env);
 	struct sql_bind b = {.arena = a, .env = gw_env_now(s, env)};
 	struct expr *e = ex_const(a, *v);
 
 	cl_catalog_keep(cl_catalog_ref(gw_txn_catalog(s)), a);
-	TRY(sql_apply_user_cast(&b, &e, to, typmod, EX_ASSIGNMENT));
+	TRY(sql_apply_user_cast(&b, &e, to, typmod, how));
 	return ex_eval(&(struct ex_ctx){.arena = a, .env = &env->ex}, e, v);
+}
+
+static struct err *
+cast_ev(void *arg, struct arena *a, struct val *v, uint32_t to, int32_t typmod)
+{
+	return run_cast(
+	    ((struct gw_types *)arg)->session, a, v, to, typmod, EX_ASSIGNMENT);
+}
+
+/* The function of a cast may itself pass its argument to to_json. */
+static struct err *
+to_json_ev(void *arg, struct arena *a, struct val *v)
+{
+	struct gw_types *t = arg;
+	const struct sql_env env = {.catalog = gw_txn_catalog(t->session),
+	    .database = t->session->database};
+	const struct cl_cast *k =
+	    sql_user_cast(&env, v->type, EX_JSON, EX_EXPLICIT);
+	struct guard_frame *guard;
+	struct err *e;
+
+	if (!k || k->method != 'f' || t->in_json_cast)
+		return NULL;
+	guard = guard_suspend();
+	t->in_json_cast = true;
+	e = run_cast(t->session, a, v, EX_JSON, -1, EX_EXPLICIT);
+	t->in_json_cast = false;
+	guard_resume(guard);
+	return e;
 }
 
 struct gw_types *
@@ -156,6 +187,7 @@ gw_types_new(struct gw_session *s)
 	    .inherits = inherits_ev,
 	    .has_cast = has_cast_ev,
 	    .cast = cast_ev,
+	    .to_json = to_json_ev,
 	    .level = level_ev,
 	    .value_level = value_level_ev,
 	    .arg = t};

@@ -1,6 +1,7 @@
 /* CREATE INDEX: columns, expressions and predicate against a table. */
 #include "cluster/catalog_kind.h"
 #include "expr/extension/extension.h"
+#include "expr/fold.h"
 #include "expr/index.h"
 #include "expr/inverted/opclass.h"
 #include "expr/pushdown/encodable.h"
@@ -65,7 +66,7 @@ encode(struct indexing *x, struct expr *e, const char *what, struct str *out,
 	struct ex_ctx ctx = {.arena = x->b.arena, .env = x->b.env->ex};
 	struct buf bytes;
 
-	if (sql_expr_mutable(e))
+	if (!ex_folds_to_immutable(e))
 		return ERR(x->b.arena, ERRCODE_INVALID_OBJECT_DEFINITION,
 		    "functions in %s must be marked IMMUTABLE", what);
 	*computed = sql_expr_any(e, is_stored_call, NULL);

@@ -1,5 +1,6 @@
 #include "sql/define/column_expr.h"
 
+#include "expr/fold.h"
 #include "expr/table.h"
 #include "sql/ast/columns.h"
 #include "sql/bind/bind_int.h"
@@ -44,9 +45,6 @@ type_name(struct arena *a, const struct cl_column *c, int32_t typmod)
 
 /* ---- generated columns ---- */
 
-#define FN_TEXTANYCAT 2003u
-#define FN_ANYTEXTCAT 2004u
-
 #define GENERATION "column generation expressions"
 
 static struct err *
@@ -81,20 +79,6 @@ is_generated_ev(const struct expr *e, void *arg)
 	return e->node == EX_COLUMN && (*t)->columns[e->u.col].generated;
 }
 
-/* Concatenation with text is as mutable as the other operand's cast to text. */
-static bool
-is_mutable_ev(const struct expr *e, void *arg)
-{
-	const struct ex_func *f = e->node == EX_CALL ? e->u.func : NULL;
-
-	(void)arg;
-	if (f && (f->id == FN_TEXTANYCAT || f->id == FN_ANYTEXTCAT) &&
-	    !ex_find_cast(e->args[f->id == FN_TEXTANYCAT]->type, EX_TEXT,
-		EX_EXPLICIT, &f))
-		return true;
-	return f && f->volatility != EX_IMMUTABLE;
-}
-
 struct err *
 sql_generated_define(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_column *column,
@@ -119,7 +103,7 @@ sql_generated_define(struct arena *a, const struct sql_env *env,
 			"its "
 			"own value."),
 		    sql_expr_position(e));
-	if (sql_expr_any(bound, is_mutable_ev, NULL))
+	if (!ex_folds_to_immutable(bound))
 		return ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
 		    "generation expression is not immutable");
 	if (!is_assignable(env, bound->type, column->type))

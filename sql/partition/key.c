@@ -1,4 +1,5 @@
 /* Partition keys. The catalog stores a key as the text of ROW(elements). */
+#include "expr/fold.h"
 #include "expr/text/collation.h"
 #include "sql/ast/columns.h"
 #include "sql/bind/canonical.h"
@@ -109,7 +110,7 @@ check_element(struct sql_ectx *c, const struct cl_table *t,
 				"Column \"%.*s\" is a generated column.",
 				STR_FMT(t->columns[i].name)),
 			    el->position);
-	if (sql_expr_mutable(e))
+	if (!ex_folds_to_immutable(e))
 		return ERR(a, BAD_KEY,
 		    "functions in partition key expression must be marked "
 		    "IMMUTABLE");

@@ -11,6 +11,7 @@
 #include "sql/plan/plan_int.h"
 #include "sql/plan/plan_tid.h"
 #include "sql/plan/plan_vector.h"
+#include "sql/plan/pushdown.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/time_zone.h"
 #include "sql/rewrite/replace.h"
@@ -167,10 +168,18 @@ set_filters(struct sql_scan_spec *s, struct sql_conj *mine, uint32_t n)
 			all[n_all++] = mine[i].e;
 	test_key_first(s, all, n_all);
 	for (uint32_t i = 0; i < n_all; i++) {
-		if (!s->access.points && !x->env->no_pushdown &&
-		    sql_nodes_can_test(x, sql_with_zone(x, all[i])))
-			push[n_push++] = localise(&l, all[i]);
-		else
+		struct expr *e = all[i];
+		bool travels;
+
+		/* A condition that stays here may protect the later ones. */
+		if (n_keep && !s->access.points && !ex_is_lenient(e) &&
+		    sql_is_fallible(e) && sql_has_extended_programs(x))
+			e = ex_lenient(x->arena, e);
+		travels = !s->access.points && !x->env->no_pushdown &&
+			  sql_nodes_can_test(x, sql_with_zone(x, e));
+		if (travels)
+			push[n_push++] = localise(&l, e);
+		if (!travels || e != all[i])
 			keep[n_keep++] = all[i];
 	}
 	if (s->access.probe)

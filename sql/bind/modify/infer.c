@@ -3,6 +3,7 @@
  * any order, that is not partial or whose predicate the target's WHERE
  * implies. */
 #include "expr/corrected.h"
+#include "expr/fold.h"
 #include "expr/json/json_func.h"
 #include "expr/text/retired.h"
 #include "sql/bind/privilege.h"
@@ -71,7 +72,7 @@ bind_target(
 	if (e)
 		return err_at(e, x->oc->target_position);
 	/* As the index has it; what is not immutable is in no index. */
-	if (!sql_expr_mutable(*out))
+	if (ex_folds_to_immutable(*out))
 		*out = sql_fold(&x->exec, *out);
 	return NULL;
 }
@@ -92,7 +93,7 @@ bind_where(struct inferring *x)
 		struct expr *part = e->node == EX_AND ? e->args[i] : e;
 
 		/* What holds now only proves nothing. */
-		if (!sql_expr_mutable(part))
+		if (ex_folds_to_immutable(part))
 			x->given[x->n_given++].e = sql_fold(&x->exec, part);
 	}
 	return NULL;

@@ -172,6 +172,12 @@ sql_insert_begin(struct arena *a, const struct sql_env *env,
 	return NULL;
 }
 
+void
+sql_insert_in_domains(struct sql_inserter *in)
+{
+	in->change.in_domains = true;
+}
+
 struct err *
 sql_insert_where(struct sql_inserter *in, const struct sql_expr *where)
 {
@@ -231,7 +237,7 @@ fire_instead(struct sql_inserter *in)
 	bool keep;
 
 	TRY(sql_batch_begin(&in->batch));
-	TRY(sql_check_domains(in->exec, in->change.table, in->row));
+	TRY(sql_check_domains(in->exec, &in->change, NULL, in->row));
 	TRY(sql_fire_before_row(in->batch.on_insert, in->scratch,
 	    &(struct sql_edit){.next = in->row}, &keep));
 	in->batch.done += keep;

@@ -282,6 +282,8 @@ struct err *sql_insert_begin(struct arena *a, const struct sql_env *env,
  * row. */
 struct err *sql_insert_where(
     struct sql_inserter *in, const struct sql_expr *where);
+/* Declares that the values have the domains of their columns already. */
+void sql_insert_in_domains(struct sql_inserter *in);
 /* Computes the default of the column of value i, in `a`; 22P04 if it has none.
  */
 struct err *sql_insert_default(

@@ -90,6 +90,7 @@ enum sql_set_source {
 /* column = expression, of SET and of INSERT. */
 struct sql_set_col {
 	uint32_t index; /* in table->columns; UINT32_MAX for a record */
+	bool implied; /* a generated column that the statement does not name */
 	struct expr *expr;
 	enum sql_set_source source;
 	uint32_t n_fields; /* of a record */
@@ -122,7 +123,8 @@ struct sql_change {
 	uint32_t n_set;
 	struct sql_set_col *set; /* UPDATE, DO UPDATE */
 	bool key_set;            /* SET touches the primary key */
-	struct expr *where;      /* DO UPDATE ... WHERE */
+	bool in_domains;    /* the given values have their domains already */
+	struct expr *where; /* DO UPDATE ... WHERE */
 	uint32_t n_returning;
 	struct sql_out *returning;
 	/* Where the base row, and that of DO UPDATE, has system columns of the

@@ -6,6 +6,7 @@
 #include "sql/constraint/author.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/constraint/foreign_route.h"
+#include "sql/define/column_expr.h"
 #include "sql/exec/meter.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/modify/system_values.h"
@@ -32,22 +33,53 @@ fires_on(const struct sql_env *env, const struct cl_trigger *t, uint32_t event)
 }
 
 static bool
-is_assigned(const struct sql_triggers *ts, uint32_t column)
+is_assigned(const struct sql_triggers *ts, uint32_t index)
 {
 	for (uint32_t i = 0; i < ts->n_set; i++)
-		if (ts->set[i].index < ts->table->n_columns &&
-		    ts->table->columns[ts->set[i].index].id == column)
+		if (ts->set[i].index == index && !ts->set[i].implied)
 			return true;
 	return false;
 }
 
 static bool
-has_its_column(const struct sql_triggers *ts, const struct cl_trigger *t)
+is_assigned_ev(const struct expr *e, void *ts)
 {
-	for (uint32_t i = 0; i < t->n_columns; i++)
-		if (is_assigned(ts, t->columns[i]))
+	return e->node == EX_COLUMN && is_assigned(ts, e->u.col);
+}
+
+/* A BEFORE ROW trigger may change any input of a generated column. An error in
+ * its expression is reported when the column is computed. */
+static bool
+is_regenerated(struct sql_triggers *ts, const struct cl_column *c)
+{
+	const uint32_t before =
+	    CL_TRIGGER_BEFORE | CL_TRIGGER_ROW | CL_TRIGGER_UPDATE;
+	const struct sql_env *env = ts->x->env;
+	const struct cl_trigger *t;
+	struct expr *e;
+
+	for (size_t at = 0;
+	     (t = cl_trigger_each(env->catalog, cl_table_oid(ts->table), &at));)
+		if ((t->type & before) == before)
 			return true;
-	return !t->n_columns || ts->data.event != CL_TRIGGER_UPDATE;
+	return sql_generated_bind(ts->x->arena, env, ts->table, c, &e) ||
+	       sql_expr_any(e, is_assigned_ev, ts);
+}
+
+static bool
+has_its_column(struct sql_triggers *ts, const struct cl_trigger *t)
+{
+	if (ts->data.event != CL_TRIGGER_UPDATE)
+		return true;
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		const struct cl_column *c =
+		    cl_table_column_id(ts->table, t->columns[i]);
+
+		if (c && (is_assigned(ts, (uint32_t)(c - ts->table->columns)) ||
+			     (c->generated && is_regenerated(ts, c))))
+			return true;
+	}
+	return !t->n_columns;
 }
 
 static struct sql_firing *

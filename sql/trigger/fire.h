@@ -38,6 +38,11 @@ struct err *sql_fire_after_row(
 /* The same without filling transition tables. */
 struct err *sql_queue_after_row(
     struct sql_triggers *ts, const struct sql_edit *edit);
+/* Fills the transition tables of a partitioned table for a row that MERGE has
+ * moved to another partition, which counts as deleted and inserted. */
+struct err *sql_fire_after_move(struct sql_triggers *update,
+    struct sql_triggers *del, struct sql_triggers *insert,
+    const struct sql_edit *edit);
 /* Before foreign key actions: fires the queued row triggers whose names sort
  * before those of the triggers that run these actions in PostgreSQL. */
 struct err *sql_fire_early(struct sql_exec *x);

@@ -64,7 +64,7 @@ change_row(struct instead *in, const struct val *input)
 	else if (action->bound->kind != SQL_ACTION_DELETE)
 		TRY(sql_apply_set(&ctx, action->change, action->set, &e));
 	if (e.next)
-		TRY(sql_check_domains(x, ch->table, e.next));
+		TRY(sql_check_domains(x, action->change, e.old, e.next));
 	TRY(sql_fire_before_row(action->triggers, a, &e, &keep));
 	if (!keep)
 		return NULL;

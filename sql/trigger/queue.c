@@ -119,6 +119,23 @@ sql_fire_after_row(struct sql_triggers *ts, const struct sql_edit *edit)
 	return sql_queue_after_row(ts, edit);
 }
 
+/* PostgreSQL drops a half for which the statement has no transition table. The
+ * row stays an update then, so that triggers miss no change. */
+struct err *
+sql_fire_after_move(struct sql_triggers *update, struct sql_triggers *del,
+    struct sql_triggers *insert, const struct sql_edit *edit)
+{
+	bool sees_update =
+	    update && (update->event->old_rows || update->event->new_rows);
+
+	if (sees_update &&
+	    !(del && del->event->old_rows && insert && insert->event->new_rows))
+		return sql_fire_after_row(update, edit);
+	TRY(sql_fire_after_row(del, &(struct sql_edit){.old = edit->old}));
+	return sql_fire_after_row(
+	    insert, &(struct sql_edit){.next = edit->next});
+}
+
 struct err *
 sql_queue_after_row(struct sql_triggers *ts, const struct sql_edit *edit)
 {

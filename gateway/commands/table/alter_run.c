@@ -265,9 +265,10 @@ gw_row_type_unstored(
 	while ((d = gw_depend_next(w))) {
 		if (!d->type || d->in_sql)
 			continue;
-		if (d->object->kind == CL_TABLE)
+		if (d->object->kind != CL_TABLE)
+			gw_depend_follow(w, d->object);
+		else if (d->part == CL_SUB_COLUMN)
 			return stored_in(a, o, d);
-		gw_depend_follow(w, d->object);
 	}
 	return NULL;
 }

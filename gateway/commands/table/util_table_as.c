@@ -186,6 +186,7 @@ fill(struct gw_portal *p, const struct gw_table_query *q, uint32_t table,
 	TRY(gw_txn_snapshot_check(p, q->prepared));
 	p->source = gw_txn_source(p->session, p, true);
 	TRY(open_inserter(p, table, &inserter));
+	sql_insert_in_domains(inserter);
 	e = run_query(p, q, inserter);
 	TRY(check_not_dropped(p, table));
 	TRY(e);

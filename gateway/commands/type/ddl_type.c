@@ -93,6 +93,9 @@ raise_tables(struct gw_change *ch, const struct cl_object *domain)
 		if (!d->type || d->part == CL_SUB_DEFAULT ||
 		    d->part == CL_SUB_CHECK)
 			continue;
+		/* The query of a materialized view stores no values. */
+		if (d->object->kind == CL_TABLE && d->part != CL_SUB_COLUMN)
+			continue;
 		if (d->object->kind == CL_TABLE)
 			TRY(raise_table(ch, domain, d));
 		gw_depend_follow(w, d->object);

@@ -4,8 +4,11 @@
  * validated, and is removed again if one of them violates it. */
 #include "gateway/commands/create.h"
 #include "gateway/commands/ddl_define.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/schema/checks.h"
+#include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
+#include "gateway/schema/pending.h"
 #include "gateway/txn/temp.h"
 #include "sql/bind/check.h"
 #include "sql/bind/user_type.h"
@@ -238,8 +241,8 @@ violation(struct arena *a, const struct sql_validation *v)
 }
 
 static struct err *
-validate_table(struct gw_portal *p, const struct sql_env *env, uint32_t domain,
-    struct sql_validation *v)
+validate_table(struct gw_stmt *s, struct arena *a, const struct sql_env *env,
+    uint32_t domain, struct sql_validation *v)
 {
 	for (uint32_t i = 0; i < v->table->n_columns; i++) {
 		bool violated;
@@ -247,9 +250,9 @@ validate_table(struct gw_portal *p, const struct sql_env *env, uint32_t domain,
 		v->column = &v->table->columns[i];
 		if (!gw_column_has_domain(env->catalog, v->column, domain))
 			continue;
-		TRY(gw_validate_rows(&p->stmt, p->arena, env, v, &violated));
+		TRY(gw_validate_rows(s, a, env, v, &violated));
 		if (violated)
-			return violation(p->arena, v);
+			return violation(a, v);
 	}
 	return NULL;
 }
@@ -276,12 +279,29 @@ tables_using(struct arena *a, const struct cl_catalog *c, uint32_t id,
 	return gw_sort_objects(*out, n);
 }
 
+/* Writers do not test a value that they only move to another row or table, so
+ * such a value could evade scans of the newest rows. */
+static struct err *
+take_snapshot(struct gw_stmt *s, struct arena *a,
+    const struct cl_object **tables, uint32_t n)
+{
+	s->snapshot = NULL;
+	if (!n || gw_pending_in_block(s) || !gw_snapshots_possible(s->worker))
+		return NULL;
+	for (uint32_t i = 0; i < n; i++)
+		TRY(gw_await_old_writes(s, a, tables[i]->id));
+	s->consistency = CL_QUORUM;
+	s->snapshot = gw_snapshot_new(a, s->worker);
+	return gw_snapshot_take(s->snapshot, s, a, 0);
+}
+
 /* Tests all stored values against a check, or (NULL) against NOT NULL. */
 static struct err *
 validate(struct gw_portal *p, const struct cl_type *t, const struct cl_check *c)
 {
 	struct cl_catalog *now = cl_catalog_ref(gw_temp_newest(&p->stmt));
 	struct sql_env env = p->env;
+	struct gw_stmt *s = arena_dup(p->arena, &p->stmt, sizeof *s);
 	struct expr *condition = NULL;
 	const struct cl_object **tables;
 	uint32_t n = tables_using(p->arena, now, t->id, &tables);
@@ -291,11 +311,14 @@ validate(struct gw_portal *p, const struct cl_type *t, const struct cl_check *c)
 	if (c)
 		TRY(sql_check_bind(p->arena, &env,
 		    sql_domain_table(p->arena, &t->base), c, &condition));
+	TRY(take_snapshot(s, p->arena, tables, n));
 	for (uint32_t i = 0; i < n; i++) {
-		struct sql_validation v = {
-		    .table = &tables[i]->u.table, .condition = condition};
+		struct sql_validation v = {.table = &tables[i]->u.table,
+		    .condition = condition,
+		    .in_snapshot = s->snapshot != NULL};
 
-		TRY(validate_table(p, &env, t->id, &v));
+		TRY(validate_table(s, p->arena, &env, t->id, &v));
+		gw_stmt_progress(&p->stmt);
 	}
 	return NULL;
 }

@@ -338,6 +338,9 @@ insert_query(struct sql_bind *b, struct sql_change *ch,
 		TRY(cols[i].col
 			? sql_assign(b, t, index, ch->values[i], &ch->values[i])
 			: sql_assign_new(b, t, cols[i].name, &ch->values[i]));
+		if (ch->values[i]->node == EX_COLUMN &&
+		    o->expr->node == EX_COLUMN)
+			ch->values[i]->domain = o->expr->domain;
 		if (is_ignored(s, cols[i].col))
 			ch->targets[i] = UINT32_MAX;
 	}

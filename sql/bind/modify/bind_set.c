@@ -200,8 +200,9 @@ set_generated(struct arena *a, struct sql_change *ch)
 			continue;
 		while (k < ch->n_set && ch->set[k].index != i)
 			k++;
-		ch->set[k] = (struct sql_set_col){
-		    .index = i, .expr = ex_const(a, val_null(col->type))};
+		ch->set[k] = (struct sql_set_col){.index = i,
+		    .implied = k == ch->n_set || ch->set[k].implied,
+		    .expr = ex_const(a, val_null(col->type))};
 		ch->n_set += k == ch->n_set;
 		ch->key_set |= cl_table_in_key(ch->table, col->id);
 	}

@@ -168,6 +168,8 @@ act(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
 	e->next_key = e->key;
 	if (must_move(x, k, e))
 		return move(x, a, g, e, keep);
+	TRY(sql_check_domains(
+	    x, &(struct sql_change){.table = t}, e->old, next));
 	TRY(sql_check_not_null(x, t, next));
 	TRY(sql_check_size(x, t, next, a, &size));
 	for (uint32_t i = 0; i < k->f->n_columns; i++)

@@ -1,6 +1,7 @@
 #include "sql/exec/constraint/exec_check.h"
 
 #include "expr/domain.h"
+#include "expr/index.h"
 #include "expr/scalar/lsn.h"
 #include "expr/scalar/reg.h"
 #include "sql/bind/check.h"
@@ -95,15 +96,54 @@ sql_compute_generated(struct sql_exec *x, const struct cl_table *t,
 	return NULL;
 }
 
-struct err *
-sql_check_domains(
-    struct sql_exec *x, const struct cl_table *t, const struct val *vals)
+/* Returns the expression that the change gives to a column, or NULL. */
+static const struct expr *
+assigned_to(const struct sql_change *ch, bool updates, uint32_t column)
 {
+	if (!updates && ch->targets) {
+		for (uint32_t i = ch->n_targets; ch->values && i-- > 0;)
+			if (ch->targets[i] == column)
+				return ch->values[i];
+		return NULL;
+	}
+	for (uint32_t i = 0; i < ch->n_set; i++)
+		if (ch->set[i].index == column && !ch->set[i].implied)
+			return ch->set[i].expr;
+	return NULL;
+}
+
+static bool
+enters_domain(const struct sql_exec *x, const struct sql_change *ch,
+    const struct val *old, const struct val *vals, uint32_t i)
+{
+	const struct cl_column *c = &ch->table->columns[i];
+	const struct expr *e;
+
+	/* Only the partition computes a generated column. */
+	if (!c->domain || (c->generated ? ch->table->partitioning.strategy != 0
+					: ch->in_domains))
+		return false;
+	e = assigned_to(ch, old != NULL, i);
+	if (e && (e->node != EX_COLUMN || e->domain != c->domain))
+		return true;
+	if (old && ex_index_same_value(&old[i], &vals[i]))
+		return false;
+	/* A trigger may have replaced the copy, and an operator may have added
+	 * elements to an array. */
+	return !e || x->firing || c->domain & EX_USER_ARRAY;
+}
+
+struct err *
+sql_check_domains(struct sql_exec *x, const struct sql_change *ch,
+    const struct val *old, const struct val *vals)
+{
+	const struct cl_table *t = ch->table;
+
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		struct sql_table_checks *c;
 		struct err *e;
 
-		if (!t->columns[i].domain)
+		if (!enters_domain(x, ch, old, vals, i))
 			continue;
 		TRY(checks_of(x, t, &c));
 		e = ex_domain_check(c->scratch, t->columns[i].domain, vals[i]);
@@ -275,7 +315,9 @@ sql_validate_rows(struct arena *a, const struct sql_env *env,
 	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns);
 	struct validating v = {.what = what,
 	    .src = src,
-	    .request = {.table = t, .columns = ids},
+	    .request = {.table = t,
+		.columns = ids,
+		.in_snapshot = what->in_snapshot},
 	    .row = NEW_N(a, struct val, t->n_columns)};
 	struct err *e;
 

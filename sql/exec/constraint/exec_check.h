@@ -7,9 +7,11 @@
 
 struct sql_exec;
 
-/* Rows are values by position in t->columns. */
-struct err *sql_check_domains(
-    struct sql_exec *x, const struct cl_table *t, const struct val *vals);
+/* Rows are values by position in the table's columns. This tests the values
+ * that the change converts to a domain, and not those that it keeps from `old`
+ * (NULL for a new row) or copies from a column of the same domain. */
+struct err *sql_check_domains(struct sql_exec *x, const struct sql_change *ch,
+    const struct val *old, const struct val *vals);
 /* *violated is the first check that the row fails; NULL if it passes all. */
 struct err *sql_check_conditions(struct sql_exec *x, const struct cl_table *t,
     const struct val *vals, const struct cl_check **violated);

@@ -160,7 +160,6 @@ sql_check_not_null(
 {
 	const struct cl_check *violated;
 
-	TRY(sql_check_domains(x, t, vals));
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		const struct cl_column *c = &t->columns[i];
 
@@ -312,6 +311,7 @@ sql_check_update(struct sql_exec *x, const struct sql_change *ch,
 	if (ch->table->partitioning.strategy)
 		return sql_route_update(x, ch, a, e);
 	TRY(sql_compute_generated(x, ch->table, a, e->next));
+	TRY(sql_check_domains(x, ch, e->old, e->next));
 	TRY(sql_check_policies(x, ch, SQL_CHECK_UPDATED, a, e->next));
 	TRY(sql_check_not_null(x, ch->table, e->next));
 	TRY(sql_check_options(x, ch, a, e->next));

@@ -288,6 +288,7 @@ sql_check_insert(struct sql_exec *x, const struct sql_change *ch,
 		return sql_route_insert(x, ch, a, e);
 	fill_hidden(x, t, e->next);
 	TRY(sql_compute_generated(x, t, a, e->next));
+	TRY(sql_check_domains(x, ch, NULL, e->next));
 	TRY(sql_check_policies(x, ch, SQL_CHECK_INSERTED, a, e->next));
 	TRY(sql_check_not_null(x, t, e->next));
 	/* With ON CONFLICT, only once the row is known to be inserted. */

@@ -203,6 +203,29 @@ met_again(struct modify *m, struct item *it)
 	return it->action ? twice_error(m) : NULL;
 }
 
+static struct sql_triggers *
+triggers_for(const struct modify *m, enum sql_action_kind kind)
+{
+	for (uint32_t i = 0; i < m->joining->n_actions; i++)
+		if (m->actions[i].bound->kind == kind)
+			return m->actions[i].triggers;
+	return NULL;
+}
+
+static struct err *
+fire_after(const struct modify *m, const struct item *it)
+{
+	const struct sql_edit *e = &it->edit;
+
+	if (!m->ch->events || !m->ch->table->partitioning.key || !e->old ||
+	    !e->next ||
+	    sql_routed_table(e->key) == sql_routed_table(e->next_key))
+		return sql_fire_after_row(it->action->triggers, e);
+	return sql_fire_after_move(it->action->triggers,
+	    triggers_for(m, SQL_ACTION_DELETE),
+	    triggers_for(m, SQL_ACTION_INSERT), e);
+}
+
 static struct err *
 note_written(struct modify *m, struct item *it)
 {
@@ -212,7 +235,7 @@ note_written(struct modify *m, struct item *it)
 	    it->action->bound->kind == SQL_ACTION_UPDATE && !it->edit.next;
 
 	m->done += !lost;
-	TRY(sql_fire_after_row(it->action->triggers, &it->edit));
+	TRY(fire_after(m, it));
 	return lost || !m->returning.n
 		   ? NULL
 		   : sql_return_row(m->node.x, &m->returning, &ctx);

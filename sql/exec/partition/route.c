@@ -124,6 +124,7 @@ leaf_of(struct sql_exec *x, const struct cl_table *root, uint32_t id,
 	l = *out = NEW(x->arena, struct sql_leaf);
 	l->root = root;
 	l->table = l->change.table = t;
+	l->change.in_domains = true;
 	l->at = NEW_N(x->arena, uint32_t, root->n_columns);
 	for (uint32_t i = 0; i < root->n_columns; i++) {
 		const struct cl_column *c;
@@ -200,6 +201,7 @@ prepare_update(
 	    .table = l->table,
 	    .n_set = n,
 	    .set = set,
+	    .in_domains = !cl_is_hierarchy(l->root),
 	    .key_set = cl_table_has_key(l->table)};
 	return l->has_triggers ? sql_triggers_open(x, l->table,
 				     CL_TRIGGER_UPDATE, set, n, &l->on_update)
@@ -316,6 +318,7 @@ sql_route_insert(struct sql_exec *x, const struct sql_change *ch,
 {
 	struct sql_leaf *l;
 
+	TRY(sql_check_domains(x, ch, NULL, e->next));
 	TRY(route(x, ch->table, e->next, &l));
 	if (!l->admitted && x->env->may_route)
 		TRY(x->env->may_route(x->env, x->arena, l->root, l->table));
@@ -379,6 +382,7 @@ sql_route_update(struct sql_exec *x, const struct sql_change *ch,
 	TRY(prepare_update(x, ch, from));
 	if (e->member)
 		return update_member(x, ch, from, a, e);
+	TRY(sql_check_domains(x, ch, e->old, e->next));
 	TRY(route_again(x, from, e, &to));
 	TRY(check_policies(x, ch, to, a, e, SQL_CHECK_UPDATED));
 	TRY(check_row(x, to, a, e, to == from));
@@ -472,6 +476,8 @@ sql_route_cascade(struct sql_exec *x, const struct cl_table *root,
 	TRY(fire_move(x, from, a, e, keep));
 	if (!*keep || !e->next)
 		return NULL;
+	TRY(sql_check_domains(
+	    x, &(struct sql_change){.table = root}, e->old, e->next));
 	TRY(route(x, root, e->next, &to));
 	return check_row(x, to, a, e, false);
 }

@@ -20,6 +20,7 @@
 
 #include "gateway/commands/define/define.h"
 #include "gateway/commands/index/index.h"
+#include "gateway/commands/index/index_create.h"
 #include "gateway/commands/routine/trigger.h"
 #include "gateway/commands/table/statistics.h"
 #include "gateway/session/statement_log.h"
@@ -210,6 +211,9 @@ gw_utility(struct gw_session *s, struct gw_portal *p)
 	notice_database_qualifiers(p);
 	if (gw_is_trigger_command(p->st->stmt))
 		return gw_util_trigger(s, p);
+	if (kind == SQL_STMT_CREATE_INDEX || kind == SQL_STMT_ALTER_TABLE ||
+	    kind == SQL_STMT_REINDEX)
+		return gw_index_command(p, handlers[kind].run);
 	return handlers[kind].run(s, p);
 }
 

@@ -7,6 +7,7 @@
 #include "gateway/schema/event_log.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/txn/capture.h"
+#include "gateway/txn/reads_schema.h"
 #include "gateway/worker/worker.h"
 
 /* After so many lost races, only a small entry is likely to win one. */
@@ -118,6 +119,8 @@ gw_pending_undo(struct gw_pending *p, uint32_t mark)
 {
 	struct arena *a = arena_new(p->worker->world->arena, "schema undo");
 	struct cutting c = {.pending = p};
+	const struct cl_catalog *before =
+	    kept(a, gw_catalog_now(p->worker->catalog));
 	bool ok = plan_cut(&c, a, mark);
 
 	for (; ok && c.done < c.n; c.done = c.end) {
@@ -128,6 +131,8 @@ gw_pending_undo(struct gw_pending *p, uint32_t mark)
 		if (ok)
 			gw_pending_follow(
 			    p, c.items + c.done, c.end - c.done, c.from, c.to);
+		if (ok && p->reads && c.end == c.n)
+			gw_reads_undo(p->reads, before, c.to);
 		gw_chore_end(&chore);
 	}
 	arena_free(a);

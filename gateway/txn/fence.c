@@ -4,9 +4,12 @@
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
+#include "cluster/oid.h"
+#include "cluster/pending.h"
 #include "expr/table.h"
 #include "gateway/kv/source.h"
 #include "gateway/worker/view.h"
+#include "gateway/worker/worker.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/foreign_route.h"
 
@@ -53,6 +56,22 @@ gw_fence_new(struct gw_stmt *s, struct arena *a, const struct ex_env *ex,
 
 /* ---- what goes ---- */
 
+/* No other transaction has relied on a foreign key that this one has added. A
+ * rewrite gives a key a new id, so only the hold of its OID tells. */
+static bool
+is_own_key(const struct gw_fence *f, const struct cl_foreign *def)
+{
+	const struct gw_stmt *s = f->stmt;
+	uint32_t oid = cl_object_oid(cl_find(f->catalog, CL_FOREIGN, def->id));
+	struct cl_hold h;
+
+	return s->view && s->view->txn &&
+	       cl_hold_read(f->arena,
+		   cl_find(gw_catalog_now(s->worker->catalog), CL_HOLD, oid),
+		   &h) &&
+	       h.txn == s->view->txn && h.created && !h.exposed;
+}
+
 static struct err *
 table_of(struct gw_fence *f, const struct cl_table *rows,
     const struct fenced_table **out)
@@ -71,7 +90,7 @@ table_of(struct gw_fence *f, const struct cl_table *rows,
 		    cl_catalog_table(f->catalog, id);
 		struct sql_foreign *k;
 
-		if (def->parent_disabled ||
+		if (def->parent_disabled || is_own_key(f, def) ||
 		    cl_foreign_key_in(f->catalog, def, parent) != rows->id ||
 		    (def->parent != id && mutate("partition_unfenced")))
 			continue;
@@ -120,6 +139,18 @@ gw_fence_bytes(const struct gw_fence *f)
 
 /* ---- looking ---- */
 
+bool
+gw_fence_ignores_child(const struct sql_env *env, const struct cl_table *t)
+{
+	const struct cl_foreign *f;
+
+	for (size_t at = 0;
+	     !env->replica && (f = cl_foreign_of(env->catalog, t->id, &at));)
+		if (!f->child_disabled)
+			return false;
+	return true;
+}
+
 /* Does the child, which refers to a key that goes, still refer to it when the
  * write set is done with it? That it is changed there may have another reason
  * than this key: it may have come between the looks for two of its parents. */
@@ -133,7 +164,7 @@ refers(const struct gw_fence *f, const struct sql_foreign *k, struct arena *a,
 	struct str was, is;
 
 	*still = !c;
-	if (!c || !c->value.len)
+	if (!c || !c->value.len || c->unfenced)
 		return NULL;
 	TRY(ex_table_read_stored(a, c->table->t, child->key, c->value,
 	    k->f->columns, k->f->n_columns, vals));

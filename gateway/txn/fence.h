@@ -12,6 +12,11 @@
 #include "gateway/txn/overlay.h"
 
 struct gw_fence;
+struct sql_env;
+
+/* Whether rows that are written to t now need no parents. */
+bool gw_fence_ignores_child(
+    const struct sql_env *env, const struct cl_table *t);
 
 /* Of one write set, in `a`. */
 struct gw_fence *gw_fence_new(struct gw_stmt *s, struct arena *a,

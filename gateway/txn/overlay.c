@@ -55,6 +55,8 @@ struct gw_overlay {
 	struct gw_tables_read tables_read;
 	struct gw_overlay_sent sent;
 	struct gw_capture capture;
+	struct map *own_versions; /* by table id; may be NULL */
+	uint64_t follows;
 };
 
 /* A change in memory. Its key and value follow. */
@@ -164,6 +166,38 @@ gw_overlay_add_table(
 	return mine;
 }
 
+const struct gw_own_versions *
+gw_overlay_own_versions(const struct gw_overlay *o, uint32_t table)
+{
+	return o->own_versions ? map_get(o->own_versions, MAP_KEY(&table))
+			       : NULL;
+}
+
+uint64_t
+gw_overlay_follows(const struct gw_overlay *o)
+{
+	return o->follows;
+}
+
+static void
+note_version(
+    struct gw_overlay *o, const struct cl_table *then, uint64_t version)
+{
+	struct gw_own_versions *v;
+
+	if (!o->own_versions)
+		o->own_versions = map_new(o->arena);
+	v = map_get(o->own_versions, MAP_KEY(&then->id));
+	if (!v) {
+		v = NEW(o->arena, struct gw_own_versions);
+		map_put(o->own_versions, MAP_KEY(&then->id), v);
+	}
+	if (v->last != then->version)
+		v->before = then->version;
+	v->last = version;
+	v->time = ++o->follows;
+}
+
 void
 gw_overlay_follow(struct gw_overlay *o, uint32_t table,
     const struct cl_catalog *from, struct cl_catalog *to)
@@ -172,6 +206,8 @@ gw_overlay_follow(struct gw_overlay *o, uint32_t table,
 	const struct cl_table *then = cl_catalog_table(from, table);
 	const struct cl_table *now = cl_catalog_table(to, table);
 
+	if (then && now && then->version != now->version)
+		note_version(o, then, now->version);
 	if (!t || !then || !now || now == then ||
 	    then->version != t->t->version)
 		return;

@@ -83,6 +83,16 @@ const struct gw_overlay_table *gw_overlay_add_table(
  */
 void gw_overlay_follow(struct gw_overlay *o, uint32_t table,
     const struct cl_catalog *from, struct cl_catalog *to);
+/* The latest versions of a table that only its own transaction has made. */
+struct gw_own_versions {
+	uint64_t before, last;
+	uint64_t time; /* gw_overlay_follows after the last one */
+};
+/* NULL if the transaction has not changed the table. */
+const struct gw_own_versions *gw_overlay_own_versions(
+    const struct gw_overlay *o, uint32_t table);
+/* Counts the versions that gw_overlay_follow has seen, of all tables. */
+uint64_t gw_overlay_follows(const struct gw_overlay *o);
 /* Adopts the table's version in `to`, which must contain it. */
 void gw_overlay_follow_table(
     const struct gw_overlay_table *which, struct cl_catalog *to);

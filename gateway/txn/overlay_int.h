@@ -22,7 +22,8 @@ struct gw_overlay_source {
 	/* Foreign key checks report parents as found without reading them, and
 	 * the commit checks them. A statement tries that once. */
 	bool assumes, has_assumed;
-	bool relied; /* on the version of a row that it has locked */
+	bool relied;      /* on the version of a row that it has locked */
+	uint64_t follows; /* gw_overlay_follows when the statement began */
 };
 
 static inline bool

@@ -27,6 +27,7 @@
 #include "gateway/txn/own_rows.h"
 #include "gateway/txn/series_view.h"
 #include "gateway/txn/stream.h"
+#include "gateway/txn/superseded.h"
 #include "gateway/txn/truncated.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
@@ -402,7 +403,8 @@ struct sql_scan {
 	struct sql_scan *below;  /* NULL: it is not asked */
 	bool through;            /* the overlay has nothing here */
 	bool below_done;
-	struct arena *held_arena; /* of the row that waits for its turn */
+	const struct expr *recheck; /* see superseded.h; may be NULL */
+	struct arena *held_arena;   /* of the row that waits for its turn */
 	struct sql_row held;
 	bool has_held;
 	/* The overlay's next row, and its position in the scan's order. */
@@ -523,6 +525,8 @@ scan_begin(struct sql_scan *sc, struct arena *a)
 		limit_below(sc, mine);
 		sc->req.count_only = false;
 		sc->req.program = program_around_writes(sc);
+		TRY(gw_superseded_shield(
+		    os, sc->arena, sc->view, &sc->req, &sc->recheck));
 		TRY(next_own(sc, a));
 		sc->held_arena = arena_new(sc->arena, "row");
 	}
@@ -547,6 +551,8 @@ index_begin(struct sql_scan *sc, struct arena *a, const struct gw_pinned *p)
 		sc->prefix = p ? p->prefix : STR_NONE;
 		sc->req.limit = sc->req.skip = 0;
 		sc->req.program = program_around_writes(sc);
+		TRY(gw_superseded_shield(
+		    os, sc->arena, sc->view, &sc->req, &sc->recheck));
 		if (!p)
 			limit_below(sc, touched);
 		sc->held_arena = arena_new(sc->arena, "row");
@@ -700,8 +706,11 @@ untouched(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 		    may_hide_entry(sc->os, &sc->what->read, SQL_ROW_FREE, c))
 			return gw_reads_changed(a);
 		if (!c && str_has_prefix(row->key, sc->prefix))
-			return NULL;
+			break;
 	}
+	return sc->recheck ? gw_superseded_recheck(sc->os->src.stmt, a,
+				 sc->recheck, row->vals, sc->what->n_columns)
+			   : NULL;
 }
 
 static struct err *
@@ -1073,6 +1082,7 @@ gw_overlay_source_new(struct arena *a, struct gw_stmt *s, struct gw_overlay *o,
 	os->overlay = o;
 	os->view = rules->view ? *rules->view : gw_overlay_now(o);
 	os->newest = gw_overlay_newest(o);
+	os->follows = gw_overlay_follows(o);
 	os->rules = *rules;
 	os->env = env;
 	/* A statement's own one lasts as long as `a`. */

@@ -19,8 +19,10 @@
 #include "gateway/txn/departure.h"
 #include "gateway/txn/entry_writes.h"
 #include "gateway/txn/exclusion.h"
+#include "gateway/txn/fence.h"
 #include "gateway/txn/guess.h"
 #include "gateway/txn/later_index.h"
+#include "gateway/txn/nested_ddl.h"
 #include "gateway/txn/new_parent.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/overwrite.h"
@@ -322,6 +324,7 @@ table_of(struct writing *wr, const struct cl_table *t,
 		TRY(gw_table_register_writer(stmt, wr->arena,
 		    t->index ? t->index->table : t->id, &waited));
 	TRY(may_write(wr, t));
+	TRY(gw_nested_ddl_adopt(wr->os, wr->arena, wr->w, wr->n, &t));
 	*out = gw_overlay_table(wr->os->overlay, t->id);
 	if (*out && (*out)->t->version != t->version &&
 	    !has_changes(wr->os->overlay, t->id))
@@ -473,11 +476,17 @@ too_much(const struct writing *wr)
 }
 
 static bool
-is_unfenced(struct writing *wr, const struct cl_table *t)
+is_unfenced(struct writing *wr, const struct sql_write *w,
+    const struct gw_row_change *old)
 {
-	if (wr->asked != t)
-		wr->unfenced = sql_foreign_ignored(wr->os->env, t);
-	wr->asked = t;
+	const struct sql_env *env = wr->os->env;
+
+	if (w->kind != SQL_DELETE)
+		return old && ((old->value.len && old->unfenced) ||
+				  gw_fence_ignores_child(env, w->table));
+	if (wr->asked != w->table)
+		wr->unfenced = sql_foreign_ignored(env, w->table);
+	wr->asked = w->table;
 	return wr->unfenced;
 }
 
@@ -671,7 +680,7 @@ write_one(struct writing *wr, struct sql_write *w)
 		c.same_columns = gw_same_columns(os->src.stmt, w) &
 				 (old ? old->same_columns : UINT32_MAX);
 	c.inserted = old ? old->inserted : w->kind == SQL_INSERT;
-	c.unfenced = w->kind == SQL_DELETE && is_unfenced(wr, w->table);
+	c.unfenced = is_unfenced(wr, w, old);
 	TRY(gw_source_encode_large(&os->src, wr->arena, w, &c.value));
 	sql_count_write(&os->src.base, w->key.len + c.value.len);
 	note_large(os, w, old, &c);

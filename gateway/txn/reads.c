@@ -40,6 +40,7 @@ gw_reads_new(struct arena *parent, uint32_t max)
 	r->max = max;
 	r->by_key = map_new(a);
 	r->escalated = map_new(a);
+	r->undone = map_new(a);
 	r->queried = map_new(a);
 	r->bound = map_new(r->arena);
 	r->shapes = map_new(a);
@@ -284,6 +285,23 @@ look_at_table(struct looking *l, struct arena *a, uint32_t table)
 		return NULL;
 	map_put(l->whole, MAP_KEY(&table), l);
 	return gw_reads_same_table(l->reads, a, table, &l->same);
+}
+
+static struct err *
+look_at_undone(struct looking *l, const struct gw_reads *r)
+{
+	struct str key;
+	uint32_t id;
+	void *value;
+
+	for (size_t at = 0;
+	     l->same && map_next(r->undone, &at, &key, &value);) {
+		memcpy(&id, key.p, sizeof id);
+		l->same = r->snapshot && cl_catalog_table(l->catalog, id);
+		if (l->same)
+			TRY(look_at_table(l, l->arena, id));
+	}
+	return NULL;
 }
 
 static bool
@@ -690,6 +708,7 @@ look_once(struct looking *l, const struct gw_reads *r)
 	}
 	if (l->same)
 		TRY(look_at_ranges(l, r));
+	TRY(look_at_undone(l, r));
 	return l->same ? look_at_shapes(l, r) : NULL;
 }
 
@@ -766,7 +785,8 @@ gw_reads_precheck(struct gw_reads *r, struct arena *a)
 size_t
 gw_reads_bytes(const struct gw_reads *r)
 {
-	size_t rows = r->n_rows, omitted = 0;
+	size_t rows = r->n_rows,
+	       omitted = map_count(r->undone) ? OMITTED_ROWS : 0;
 
 	LIST_FOREACH(at, &r->ranges)
 	{
@@ -785,7 +805,7 @@ gw_reads_bytes(const struct gw_reads *r)
 static bool
 only_rows(const struct gw_reads *r)
 {
-	return !r->n_ranges && !map_count(r->shapes);
+	return !r->n_ranges && !map_count(r->shapes) && !map_count(r->undone);
 }
 
 struct err *
@@ -890,7 +910,7 @@ bool
 gw_reads_have_keys(const struct gw_reads *r, const struct gw_stmt *s)
 {
 	if (map_count(r->shapes) || r->has_trees || r->has_samples ||
-	    r->n_rows > RELY_MAX)
+	    map_count(r->undone) || r->n_rows > RELY_MAX)
 		return false;
 	LIST_FOREACH(at, &r->rows)
 	if (has_lost_index(gw_catalog_now(s->worker->catalog),

@@ -93,6 +93,8 @@ struct gw_reads {
 	 * get as many again. */
 	bool escalates;
 	struct map *escalated; /* by table: the range that covers all of it */
+	/* Ids of tables that count as read entirely, see gw_reads_undo. */
+	struct map *undone;
 };
 
 /* As gw_reads_row, for a query that has read `row` from the snapshot, without a

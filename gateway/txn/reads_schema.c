@@ -124,6 +124,80 @@ gw_reads_same_names(
 	return true;
 }
 
+/* ---- ROLLBACK TO ---- */
+
+static bool
+has_objects(const struct cl_catalog *c, const struct gw_read_range *x)
+{
+	const struct cl_table *t = cl_catalog_table(c, x->table);
+
+	for (uint32_t i = 0; t && i < x->n_columns; i++)
+		if (x->columns[i] < t->next_column &&
+		    !cl_table_column_id(t, x->columns[i]))
+			return false;
+	return t && (!x->index || cl_catalog_index(c, x->index));
+}
+
+static void
+note_undone(struct gw_reads *r, const struct cl_catalog *from, uint32_t table)
+{
+	const struct cl_table *t = cl_catalog_table(from, table);
+
+	t = t ? cl_table_by_oid(from, cl_table_oid(t)) : NULL;
+	if (t)
+		map_put(r->undone, MAP_KEY(&t->id), r);
+}
+
+static bool
+has_vanished(
+    const struct cl_catalog *from, const struct cl_catalog *to, uint32_t table)
+{
+	return cl_catalog_table(from, table) && !cl_catalog_table(to, table);
+}
+
+/* An earlier gw_reads_mark then forgets fewer reads, which is safe. */
+void
+gw_reads_undo(struct gw_reads *r, const struct cl_catalog *from,
+    const struct cl_catalog *to)
+{
+	struct map *shapes = r->shapes;
+	struct str key;
+	void *shape;
+
+	for (struct list *at = r->rows.next; at != &r->rows;) {
+		struct gw_read_row *x =
+		    LIST_ENTRY(at, struct gw_read_row, link);
+
+		at = at->next;
+		if (!has_vanished(from, to, x->table))
+			continue;
+		note_undone(r, from, x->origin.table);
+		list_del(&x->link);
+		r->n_rows--;
+	}
+	for (struct list *at = r->ranges.next; at != &r->ranges;) {
+		struct gw_read_range *x =
+		    LIST_ENTRY(at, struct gw_read_range, link);
+
+		at = at->next;
+		if (has_objects(to, x) || !has_objects(from, x))
+			continue;
+		note_undone(r, from, x->origin.table);
+		list_del(&x->link);
+		r->n_ranges--;
+	}
+	if (map_count(shapes))
+		r->shapes = map_new(r->arena);
+	for (size_t at = 0; map_next(shapes, &at, &key, &shape);) {
+		uint32_t table = ((const struct gw_read_shape *)shape)->table;
+
+		if (has_vanished(from, to, table))
+			note_undone(r, from, table);
+		else
+			map_put(r->shapes, key, shape);
+	}
+}
+
 /* ---- repeating reads ---- */
 
 /* reads_open.c validates the new columns and types of an open table. */

@@ -1,4 +1,4 @@
-/* Validation of a read set after another transaction's online schema change. */
+/* Validation of a read set after schema changes. */
 #ifndef GATEWAY_TXN_READS_SCHEMA_H
 #define GATEWAY_TXN_READS_SCHEMA_H
 
@@ -19,5 +19,11 @@ bool gw_reads_same_names(
     const struct gw_reads *r, const struct gw_stmt *s, struct arena *a);
 /* Whether the statement's transaction has created or changed the table. */
 bool gw_is_own_change(const struct gw_stmt *s, struct arena *a, uint32_t table);
+/* The transaction has undone schema changes between these stored catalogs. A
+ * read of a table, index or column that is gone cannot be repeated, so it
+ * becomes a read of the whole committed table from which its rows came, if any.
+ */
+void gw_reads_undo(struct gw_reads *r, const struct cl_catalog *from,
+    const struct cl_catalog *to);
 
 #endif

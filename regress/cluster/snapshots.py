@@ -277,6 +277,18 @@ def reindex_shows_no_rows_that_are_newer_than_the_snapshot():
 
 
 @claim
+def a_read_of_an_undone_copy_still_conflicts():
+    accounts("undone")
+    for change in "alter cents type numeric", "add extra int":
+        cur = session("begin isolation level serializable", "savepoint s",
+                      f"alter table undone {change}",
+                      "select * from undone where cents > 0", "rollback to s")
+        cluster.query("update undone set cents = cents + 1 where id = 1", gateway=1)
+        cur.execute("update undone set cents = 1 where id = 2")
+        equal(error(cur, "commit").pgcode, "40001")
+
+
+@claim
 def a_reused_unique_value_hides_no_row():
     accounts("reused")
     cur = session("begin isolation level repeatable read", "table reused")

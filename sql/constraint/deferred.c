@@ -162,17 +162,16 @@ sql_deferred_next(struct sql_deferred_reader *r, struct sql_deferred_check *c)
 }
 
 bool
-sql_deferred_pending(
-    struct arena *a, const struct sql_deferred *d, uint32_t table)
+sql_deferred_pending(struct arena *a, const struct sql_deferred *d,
+    uint32_t table, struct sql_deferred_check *first)
 {
 	struct sql_deferred_reader r;
-	struct sql_deferred_check c;
 
 	if (!d)
 		return false;
 	sql_deferred_read(&r, a, d);
-	while (sql_deferred_next(&r, &c))
-		if (c.table == table)
+	while (sql_deferred_next(&r, first))
+		if (first->table == table)
 			return true;
 	return false;
 }

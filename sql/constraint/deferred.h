@@ -66,9 +66,10 @@ void sql_deferred_read(struct sql_deferred_reader *r, struct arena *a,
 /* False at the end.  c->key is valid until the queue changes. */
 bool sql_deferred_next(
     struct sql_deferred_reader *r, struct sql_deferred_check *c);
-/* Whether a write to the table with this OID has a check that is not done. */
-bool sql_deferred_pending(
-    struct arena *a, const struct sql_deferred *d, uint32_t table);
+/* Whether a write to the table with this OID has a check that is not done.
+ * *first is then the oldest one. */
+bool sql_deferred_pending(struct arena *a, const struct sql_deferred *d,
+    uint32_t table, struct sql_deferred_check *first);
 
 /* ---- deferred_run.c ---- */
 

@@ -8,7 +8,10 @@
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/routine/as_owner.h"
 #include "gateway/schema/pending_int.h"
+#include "gateway/session/txn/txn_schema.h"
 #include "gateway/txn/conflict.h"
+#include "gateway/txn/superseded.h"
+#include "gateway/worker/worker.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/constraint/exclusion.h"
 #include "sql/define/bind_exclusion.h"
@@ -39,25 +42,92 @@ gw_computed_fill(struct arena *a, const struct sql_env *env,
 	return c ? gw_run_restricted_in(&own, t->owner, fill_ev, &f) : NULL;
 }
 
+struct err *
+gw_index_rewrite(struct gw_portal *p, struct gw_rewrite *r)
+{
+	struct gw_snapshot *snap = gw_txn_info(p->session).snapshot;
+	uint32_t id;
+
+	gw_rewrite_force(r);
+	TRY(gw_rewrite_run(&p->stmt, r, &id));
+	/* The block reads the copy from now on, which has the newest rows. */
+	return snap && !cl_id_is_temp(id)
+		   ? gw_conflict_table(&p->stmt, r->arena, snap, r->bound)
+		   : NULL;
+}
+
 static struct err *
 create_by_rewrite(struct gw_portal *p, const struct cl_table *t,
     const struct gw_index_def *def, bool *created)
 {
 	struct gw_rewrite *r = gw_rewrite_new(p->arena, &p->env, t);
 	struct err *e;
-	uint32_t id;
 
 	r->added = def;
-	gw_rewrite_force(r);
-	e = gw_rewrite_run(&p->stmt, r, &id);
+	e = gw_index_rewrite(p, r);
 	*created = !e;
 	if (def->if_not_exists && !r->id && err_is(e, ERRCODE_DUPLICATE_TABLE))
 		return NULL;
-	/* The block reads the copy from now on, which has the newest rows. */
-	if (e || !gw_txn_info(p->session).snapshot || cl_id_is_temp(t->id))
-		return e;
-	return gw_conflict_table(
-	    &p->stmt, p->arena, gw_txn_info(p->session).snapshot, t);
+	return e;
+}
+
+/* ---- builds that fail on superseded row versions ---- */
+
+/* Returns the OID of a table for which a build since the mark has, or 0. */
+static uint32_t
+obstructed_table(struct gw_portal *p, uint32_t mark)
+{
+	const struct gw_pending *pending = p->stmt.pending;
+	struct cl_catalog *c = gw_catalog_now(p->stmt.worker->catalog);
+	struct arena *a = arena_new(p->arena, "failed builds");
+	struct gw_stmt s = p->stmt;
+	uint32_t oid = 0;
+
+	cl_catalog_keep(cl_catalog_ref(c), a);
+	s.catalog = c;
+	s.as_role = 0;
+	s.consistency = CL_QUORUM;
+	for (uint32_t i = mark; i < pending->n_undo && !oid; i++) {
+		const struct cl_index *x =
+		    cl_catalog_index(c, pending->undo[i].id);
+
+		if (x && x->state == CL_INDEX_FAILED &&
+		    gw_superseded_lacks_key(
+			&s, a, gw_overlay_now(pending->block), x))
+			oid = cl_table_oid(cl_catalog_table(c, x->table));
+	}
+	arena_free(a);
+	return oid;
+}
+
+/* A rewritten table has no superseded versions, so each table causes at most
+ * one repetition. */
+struct err *
+gw_index_command(struct gw_portal *p,
+    struct err *(*run)(struct gw_session *, struct gw_portal *))
+{
+	struct gw_session *s = p->session;
+
+	while (gw_pending_in_block(&p->stmt)) {
+		struct gw_overlay *block = p->stmt.pending->block;
+		struct gw_schema_mark schema = gw_txn_schema_mark(s);
+		struct gw_overlay_mark rows = gw_overlay_mark(block);
+		struct err *e = run(s, p);
+		uint32_t oid = e ? obstructed_table(p, schema.changes) : 0;
+		const struct cl_table *t;
+
+		if (!oid)
+			return e;
+		gw_overlay_cut(block, rows);
+		TRY(gw_txn_schema_cut(s, p->arena, schema));
+		if (gw_partition_refresh(p, oid, &t) ||
+		    !gw_pending_has_written(&p->stmt, t->id))
+			return e;
+		TRY(gw_index_rewrite(p, gw_rewrite_new(p->arena, &p->env, t)));
+		TRY(gw_partition_refresh(p, oid, &t));
+		p->stmt.catalog = p->env.catalog;
+	}
+	return run(s, p);
 }
 
 /* ---- exclusion constraints ---- */

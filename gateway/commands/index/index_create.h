@@ -10,6 +10,15 @@
 /* As gw_ddl_create_index. The table may have another id afterwards. */
 struct err *gw_index_create(struct gw_portal *p, const struct cl_table *t,
     const struct gw_index_def *def, bool *created);
+/* Runs a statement that may build indexes. If a build fails on a row version
+ * that the block has superseded (gateway/txn/superseded.h), it undoes the
+ * statement, rewrites the table with the block's rows, and runs it again. */
+struct err *gw_index_command(struct gw_portal *p,
+    struct err *(*run)(struct gw_session *, struct gw_portal *));
+/* Runs a rewrite that must not change what the block sees: 40001 if the table
+ * has changed since the block's snapshot. */
+struct gw_rewrite;
+struct err *gw_index_rewrite(struct gw_portal *p, struct gw_rewrite *r);
 /* Adds an EXCLUDE constraint to the table with this OID, and sets *out to the
  * table as it is then. The statement's DDL must be a transaction. */
 struct err *gw_exclusion_add(struct gw_portal *p, uint32_t oid,

@@ -1,6 +1,6 @@
-/* REINDEX. It rewrites the table, which derives all of its indexes from the
- * rows again (gateway/commands/table/rewrite.h). CONCURRENTLY replaces each
- * index by a new one instead (gateway/commands/index/reindex.c). */
+/* REINDEX. It replaces each index by a new one (reindex.c), so that rows keep
+ * their ctid and xmin. Where that is not possible it rewrites the table, which
+ * derives all of its indexes again (gateway/commands/table/rewrite.h). */
 #include "cluster/oid.h"
 #include "cluster/roles.h"
 #include "expr/index.h"
@@ -9,17 +9,19 @@
 #include "expr/text/collation.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/index/index.h"
+#include "gateway/commands/index/index_create.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/commands/target.h"
 #include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/schema/pending_int.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/internal.h"
-#include "gateway/txn/conflict.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/system.h"
 #include "sql/define/computed.h"
 #include "sql/partition/tree.h"
@@ -27,6 +29,7 @@
 struct reindexing {
 	struct gw_portal *p;
 	bool verbose, concurrently, verify;
+	bool rewrites; /* all remaining tables */
 	uint32_t only; /* the OID of the one index to replace; 0: all */
 };
 
@@ -113,13 +116,7 @@ rebuild(const struct reindexing *x, uint32_t table)
 		struct gw_rewrite *r = gw_rewrite_new(a, &env, t);
 
 		gw_rewrite_reindex(r);
-		e = gw_rewrite_run(&p->stmt, r, &table);
-		/* The block reads the copy from now on, which has the newest
-		 * rows. */
-		if (!e && gw_txn_info(p->session).snapshot &&
-		    !cl_id_is_temp(t->id))
-			e = gw_conflict_table(
-			    &p->stmt, a, gw_txn_info(p->session).snapshot, t);
+		e = gw_index_rewrite(p, r);
 	}
 	e = e ? err_copy(p->arena, e) : NULL;
 	arena_free(a);
@@ -176,7 +173,7 @@ replace_indexes(struct reindexing *x, struct arena *a, uint32_t oid)
 		TRY(gw_index_refresh(a, &env, &o->u.table, &def, def.unique));
 		if (sql_index_is_computed(index) ||
 		    sql_index_is_computed(&def)) {
-			x->concurrently = false;
+			x->rewrites = true;
 			return NULL;
 		}
 		TRY(gw_ddl_replace_index(&p->stmt, a, &def));
@@ -186,7 +183,7 @@ replace_indexes(struct reindexing *x, struct arena *a, uint32_t oid)
 
 /* Other schema changes of the table wait meanwhile. */
 static struct err *
-rebuild_concurrently(struct reindexing *x, const struct cl_table *t)
+replace_all(struct reindexing *x, const struct cl_table *t)
 {
 	struct gw_stmt *s = &x->p->stmt;
 	struct arena *a = arena_new(x->p->arena, "reindex");
@@ -195,9 +192,61 @@ rebuild_concurrently(struct reindexing *x, const struct cl_table *t)
 	TRY(gw_table_lock(s, a, t, CL_MAINTENANCE, false));
 	(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
 	TRY(replace_indexes(x, a, cl_table_oid(t)));
-	gw_rowlocks_back(s->locks, before);
+	if (!gw_pending_in_block(s))
+		gw_rowlocks_back(s->locks, before);
 	arena_free(a);
 	return NULL;
+}
+
+/* Only a rewrite brings back the index for the order of the primary key. */
+static bool
+lacks_pkey_order(const struct gw_portal *p, const struct cl_table *t)
+{
+	const struct cl_catalog *c = p->env.catalog;
+	const struct cl_index *index;
+
+	for (size_t at = 0; (index = cl_index_each(c, t->id, &at));)
+		if (index->sorts_pkey)
+			return false;
+	for (uint32_t i = 0; !t->partitioning.strategy && i < t->n_pkey; i++) {
+		const struct cl_column *of = cl_table_column_id(t, t->pkey[i]);
+		const struct cl_index_column key = {
+		    .column = of->id, .type = of->type};
+
+		if (sql_index_order_locale(p->arena, c, t,
+			&(struct cl_index){.sorts_pkey = true}, &key,
+			of->collation)
+			.len)
+			return true;
+	}
+	return false;
+}
+
+/* A block could not use a new index that is younger than its snapshot, and
+ * would have to buffer all entry rows of a table whose rows it uses. Outside a
+ * block, writers would wait for a build that follows a rewrite. */
+static bool
+needs_rewrite(const struct reindexing *x, const struct cl_table *t)
+{
+	const struct gw_stmt *s = &x->p->stmt;
+	bool in_block = gw_pending_in_block(s);
+	const struct cl_index *index;
+
+	if (x->rewrites || cl_id_is_temp(t->id))
+		return true;
+	if (x->concurrently)
+		return false;
+	if (!gw_has_level(s, CL_FEATURE_ONLINE_DDL) || t->unverified ||
+	    t->outdated || gw_txn_info(x->p->session).snapshot ||
+	    (!in_block && gw_pending_active(s)))
+		return true;
+	for (size_t at = 0;
+	     (index = cl_index_each(x->p->env.catalog, t->id, &at));)
+		if (index->exclusion || sql_index_is_computed(index) ||
+		    (in_block && cl_index_has_entries(index) &&
+			gw_pending_uses_rows(s, t->id)))
+			return true;
+	return lacks_pkey_order(x->p, t);
 }
 
 /* A partitioned table has its rows, and its index entries, in its partitions.
@@ -210,9 +259,11 @@ rebuild_tree(struct reindexing *x, const struct cl_table *t)
 	    sql_part_tables(x->p->arena, x->p->env.catalog, t, &n);
 
 	for (uint32_t i = 0; i < n; i++) {
-		if (x->concurrently && !cl_id_is_temp(t->id))
-			TRY(rebuild_concurrently(x, tree[i]));
-		if (!x->concurrently || cl_id_is_temp(t->id))
+		bool rewrites = needs_rewrite(x, tree[i]);
+
+		if (!rewrites)
+			TRY(replace_all(x, tree[i]));
+		if (rewrites || x->rewrites)
 			TRY(rebuild(x, tree[i]->id));
 	}
 	return NULL;
@@ -239,7 +290,7 @@ check_partitions(struct reindexing *x, const struct cl_table *t)
 		n--;
 	if (n)
 		TRY(gw_partition_follow_icu(x->p, cl_table_oid(t), &changed));
-	x->concurrently &= !changed;
+	x->rewrites |= changed;
 	return NULL;
 }
 
@@ -289,7 +340,8 @@ reindex_index(struct reindexing *x, const struct sql_name *name)
 	if (x->p->st->stmt->u.reindex.search)
 		TRY(gw_search_index_expected(
 		    x->p->arena, found.index, name->name));
-	if (found.index && !found.table->partitioning.strategy)
+	if (x->concurrently && found.index &&
+	    !found.table->partitioning.strategy)
 		x->only = cl_index_oid(found.index);
 	if (found.index && is_rebuilt(found.index))
 		TRY(rebuild_tree(x, found.table));

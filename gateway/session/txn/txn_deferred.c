@@ -46,19 +46,44 @@ gw_deferred_check(
 
 /* ---- schema changes ---- */
 
+/* Every new row awaits its entry in a deferred index, but in PostgreSQL only a
+ * row with a conflict has a pending check. So these checks run now, and their
+ * constraints stay deferred. *left: the table still has a check. */
+static struct err *
+run_unique_checks(struct gw_portal *p, uint32_t oid, bool *left)
+{
+	struct sql_deferred *d = p->session->deferred;
+	struct sql_deferred_check c;
+
+	while ((*left = sql_deferred_pending(p->arena, d, oid, &c)) &&
+	       c.kind == SQL_CHECK_UNIQUE) {
+		struct err *e = gw_deferred_check(p->session, p, c.constraint);
+
+		if (err_is(e, ERRCODE_UNIQUE_VIOLATION) ||
+		    err_is(e, ERRCODE_EXCLUSION_VIOLATION) ||
+		    err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED))
+			return NULL;
+		TRY(e);
+		TRY(sql_deferred_set(d, p->arena, c.constraint, false));
+		TRY(sql_deferred_set(d, p->arena, c.constraint, true));
+	}
+	return NULL;
+}
+
 static struct err *
 check_table(struct gw_portal *p, uint32_t id, const char *verb)
 {
 	const struct cl_table *t = cl_catalog_table(p->env.catalog, id);
+	bool pending = false;
 
 	if (t && gw_nested_uses_table(p, id))
 		return ERR(p->arena, ERRCODE_OBJECT_IN_USE,
 		    "cannot %s \"%.*s\" because it is being used by active "
 		    "queries in this session",
 		    verb, STR_FMT(t->name));
-	if (!t || !sql_deferred_mark(p->session->deferred) ||
-	    !sql_deferred_pending(
-		p->arena, p->session->deferred, cl_table_oid(t)))
+	if (t && sql_deferred_mark(p->session->deferred))
+		TRY(run_unique_checks(p, cl_table_oid(t), &pending));
+	if (!pending)
 		return NULL;
 	return ERR(p->arena, ERRCODE_OBJECT_IN_USE,
 	    "cannot %s \"%.*s\" because it has pending trigger events", verb,

@@ -97,3 +97,17 @@ create or replace function same(x int) returns int language sql immutable as 'se
 \c
 reindex table plain;
 insert into plain values (5, 12);
+
+-- Rows keep their ctid and xmin, also in a block.
+create table kept (id int unique, n int references kept (id));
+create index on kept (n);
+insert into kept values (1, 1), (2, 1);
+create table places as select ctid place, xmin version from kept;
+reindex table kept;
+begin;
+reindex index kept_id_key;
+insert into kept values (3, 2);
+commit;
+select id from kept join places on ctid = place and xmin = version order by id;
+insert into kept values (3, 2);
+delete from kept where id = 2;

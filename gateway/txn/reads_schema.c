@@ -47,16 +47,21 @@ gw_reads_note_tables(struct gw_reads *r, const struct cl_catalog *c,
 	}
 }
 
-bool
-gw_is_own_change(const struct gw_stmt *s, struct arena *a, uint32_t table)
+static bool
+is_held_in(const struct cl_catalog *c, const struct gw_stmt *s, struct arena *a,
+    uint32_t table)
 {
 	struct cl_hold hold;
 
 	return s->view && s->view->txn &&
-	       cl_hold_read(a,
-		   cl_find(gw_catalog_now(s->worker->catalog), CL_HOLD, table),
-		   &hold) &&
+	       cl_hold_read(a, cl_find(c, CL_HOLD, table), &hold) &&
 	       hold.txn == s->view->txn;
+}
+
+bool
+gw_is_own_change(const struct gw_stmt *s, struct arena *a, uint32_t table)
+{
+	return is_held_in(gw_catalog_now(s->worker->catalog), s, a, table);
 }
 
 static bool
@@ -90,7 +95,8 @@ has_new_descendant(const struct gw_stmt *s, struct arena *a,
 			(p->parent && (was->partitioning.parent != p->parent ||
 					  !str_eq(was->partitioning.bound->text,
 					      p->bound->text)))) &&
-		    !gw_is_own_change(s, a, all[i]->id))
+		    !gw_is_own_change(s, a, all[i]->id) &&
+		    !is_held_in(then, s, a, all[i]->id))
 			return true;
 	}
 	return false;
@@ -117,8 +123,12 @@ gw_reads_same_names(
 			continue;
 		was = cl_catalog_table(then, id);
 		named = cl_find_name(now, CL_TABLE, was->schema, was->name);
-		if ((named && named->id != id) || has_replaced_column(was, t) ||
-		    has_new_descendant(s, a, then, now, t))
+		/* ROLLBACK TO may have undone names that a statement used. */
+		if (((named && named->id != id) ||
+			has_replaced_column(was, t)) &&
+		    !is_held_in(then, s, a, id))
+			return false;
+		if (has_new_descendant(s, a, then, now, t))
 			return false;
 	}
 	return true;

@@ -283,7 +283,7 @@ def a_read_of_an_undone_copy_still_conflicts():
         cur = session("begin isolation level serializable", "savepoint s",
                       f"alter table undone {change}",
                       "select * from undone where cents > 0", "rollback to s")
-        cluster.query("update undone set cents = cents + 1 where id = 1", gateway=1)
+        cluster.query("update undone set cents = cents + 1 where id = 1")
         cur.execute("update undone set cents = 1 where id = 2")
         equal(error(cur, "commit").pgcode, "40001")
 

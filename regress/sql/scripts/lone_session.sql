@@ -65,3 +65,18 @@ create function run(command text) returns int language plpgsql as
 insert into owner values (6, 'f', run('create table log_6 (id int references owner)'));
 update owner set n = run('truncate log_6') where id < 6;
 select id, n from owner order by id;
+
+-- Names and partitions that a savepoint brings back.
+create table visit (day int) partition by list (day);
+create table visit_1 partition of visit for values in (1) partition by list (day);
+create table visit_1_all partition of visit_1 default;
+begin isolation level serializable;
+savepoint s;
+alter table visit detach partition visit_1;
+alter table pet rename to animal;
+alter table collar rename to pet;
+alter table owner drop n, add n text;
+select (select count(*) from visit), (select count(*) from pet), (select count(n) from owner);
+rollback to s;
+insert into visit values (1);
+commit;

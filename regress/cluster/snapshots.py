@@ -279,12 +279,13 @@ def reindex_shows_no_rows_that_are_newer_than_the_snapshot():
 @claim
 def a_read_of_an_undone_copy_still_conflicts():
     accounts("undone")
-    for change in "alter cents type numeric", "add extra int":
-        cur = session("begin isolation level serializable", "savepoint s",
-                      f"alter table undone {change}",
-                      "select * from undone where cents > 0", "rollback to s")
+    for change, column in ("alter cents type numeric", "cents"), ("add n int", "n"):
+        cur = session("begin isolation level serializable",
+                      "update undone set cents = 1 where id = 2", "savepoint s")
         cluster.query("update undone set cents = cents + 1 where id = 1")
-        cur.execute("update undone set cents = 1 where id = 2")
+        cur.execute(f"alter table undone {change}")
+        cur.execute(f"select * from undone where coalesce({column}, 1) > 0")
+        cur.execute("rollback to s")
         equal(error(cur, "commit").pgcode, "40001")
 
 

@@ -40,18 +40,21 @@ begin(struct substitution *s, const struct sql_env *env, uint32_t type)
 {
 	bool stored = env->stored && !env->stored->recording;
 	bool inlined = env->body && env->body->budget;
-	bool calls =
-	    (stored || inlined) && sql_type_calls_routines(env->catalog, type);
+	/* A stored literal stays valid if its type gains a constraint or field.
+	 */
+	bool unchecked =
+	    stored ? ex_type_kind(type) != EX_KIND_BUILTIN
+		   : inlined && sql_type_calls_routines(env->catalog, type);
 	/* A stored literal means the same at every compatibility level. */
 	bool lowered = stored && !ex_values_have(EX_FORMER_VALUES + 1);
 
-	s->session = calls || lowered ? ex_user_types() : NULL;
+	s->session = unchecked || lowered ? ex_user_types() : NULL;
 	if (!s->session)
 		return;
 	s->hook = *s->session;
 	if (lowered)
 		s->hook.value_level = NULL;
-	if (calls)
+	if (unchecked)
 		s->hook.check_domain = stored ? accept_ev : refuse_ev;
 	/* No guard may unwind past the hook, which is on the stack. */
 	s->guard = guard_suspend();

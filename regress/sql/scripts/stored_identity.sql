@@ -166,4 +166,10 @@ CREATE TABLE pair (a int, b int);
 CREATE POLICY other ON pair USING (pair <> '(1,2)'::pair);
 ALTER TABLE pair DROP a CASCADE;
 SELECT qual FROM pg_policies WHERE schemaname = 'si' ORDER BY 1;
+-- A literal is not tested against a later field's domain.
+CREATE DOMAIN required AS int NOT NULL;
+CREATE TYPE solo AS (a int);
+CREATE VIEW literal AS SELECT '(1)'::solo;
+ALTER TYPE solo ADD ATTRIBUTE b required;
+SELECT * FROM literal ORDER BY 1;
 DROP SCHEMA si, si_moved CASCADE;

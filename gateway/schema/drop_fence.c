@@ -217,35 +217,12 @@ leaves_ancestor(struct gw_change *ch, const struct gw_claims *claims,
 	return false;
 }
 
-/* Whether a quorum of one of the groups needs nodes that are being removed or
- * have been replaced. If those are lost, only DROP lets the removal end. */
-static bool
-is_given_up(const struct cl_catalog *c, const struct cl_placement *p)
-{
-	for (uint32_t i = 0; p && i < p->n_slots; i++) {
-		uint32_t voters[CL_COPIES_MAX], staying = 0;
-		uint32_t n = cl_slot_from(&p->slots[i], voters);
-
-		for (uint32_t k = 0; k < n; k++) {
-			const struct cl_object *o =
-			    cl_find(c, CL_MEMBER, voters[k]);
-
-			staying += o && cl_member_stays(&o->u.member);
-		}
-		if (2 * staying <= n)
-			return true;
-	}
-	return false;
-}
-
 static bool
 needs_fence(const struct gw_change *ch, const struct cl_table *t)
 {
 	return gw_has_level(ch->stmt, CL_FEATURE_FENCE_BEFORE_DROP) &&
 	       !ch->stmt->pending->drops_first &&
 	       !gw_pending_is_new(ch->stmt, t->id) &&
-	       !is_given_up(ch->stored,
-		   cl_catalog_placement(ch->stored, t->placement)) &&
 	       !mutate("drop_before_fence");
 }
 

@@ -150,8 +150,7 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	p->stmt.event = event;
 	s->ops.log_waits_after_us = d->log_waits_after_us;
 	gw_pending_enter(s->pending, s->database, s->overlay, s->reads);
-	gw_pending_drop_first(s->pending,
-	    d->compat_level && d->compat_level < CL_FEATURE_FENCE_BEFORE_DROP);
+	gw_pending_drop_first(s->pending, !d->strict_drop);
 	gw_pending_wait_for_writers(s->pending,
 	    gw_txn_ddl_manner(
 		p->st->stmt, s->txn == GW_TXN_IDLE && !s->nesting.routine),

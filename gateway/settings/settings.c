@@ -330,6 +330,7 @@ derive(struct gw_settings *s)
 	derive_planning(s, d);
 	d->trace = on(s, "skaidb.trace");
 	d->postgres_17 = strcmp(now(s, GW_VERSION_SETTING), "17") == 0;
+	d->strict_drop = on(s, "skaidb.strict_drop");
 	d->drop_unreachable = on(s, "skaidb.drop_unreachable");
 	d->validate_writes = now(s, "skaidb.validate_writes");
 	d->transaction_bytes = bytes(s, "transaction_size_limit");

@@ -53,7 +53,7 @@ struct gw_derived {
 	uint64_t slow_us; /* log_min_duration_statement; UINT64_MAX: off */
 	bool track_statements, track_utilities; /* pg_stat_statements */
 	struct keepalive keepalive;             /* the tcp_* parameters */
-	bool drop_unreachable;
+	bool drop_unreachable, strict_drop;
 	bool postgres_17;
 	uint32_t compat_level;           /* expr/level.h; 0: the cluster's */
 	uint64_t transaction_timeout_us; /* 0 = none */

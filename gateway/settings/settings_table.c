@@ -681,6 +681,8 @@ const struct setting gw_setting_table[] = {
     BOOL("skaidb.statement_atomicity", "on",
 	"Makes each multi-row statement atomic; with off, a large statement "
 	"outside a transaction block commits in batches."),
+    BOOL("skaidb.strict_drop", "off",
+	"Makes DROP fail unless all shards of the table refuse writes."),
     BOOL("skaidb.trace", "off",
 	"Reports each request from the gateway to a storage node as a notice "
 	"after the statement."),

@@ -144,7 +144,7 @@ def neither_a_table_lock_nor_a_lost_and_dropped_table_stops_the_archive():
             holder.execute("commit")
             cluster.query("restore table kept from %s as early", (top + "/backup",))
             cluster.nodes[3].kill()
-            cluster.query("drop table lost", options="-c skaidb.compatibility_level=10")
+            cluster.query("drop table lost")
             cluster.query("alter cluster remove node 'skai4'")
             wait_archived(cluster)
             wait_for(lambda: len(cluster.members()) == 3, 60, "the node is removed")

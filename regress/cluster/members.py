@@ -255,8 +255,8 @@ def a_dead_node_is_replaced():
     dead.kill()
     shutil.rmtree(dead.option("dir"))
     # Its groups never answer again, and go all the same.
-    cluster.query("alter cluster remove node '%d'" % number)
     cluster.query("drop table lost")
+    cluster.query("alter cluster remove node '%d'" % number)
     gone(dead, number)
     join()
     load.wait_all_writers()

@@ -124,7 +124,7 @@ def a_dead_zone_is_rebuilt_and_gets_its_share_back():
                  ("pinned", "nothing", True)])
         has_state(c, "skai1", "blocked", "shards have no quorum; tables are pinned to "
                   "the node; no other node can take a replica")
-        c.query("drop table confined", options="-c skaidb.drop_unreachable=on")
+        c.query("drop table confined")
         has_state(c, "skai4", "rebuilt")
         load.wait_all_writers()
         c.nodes[0].start()

@@ -54,7 +54,6 @@ play(struct script *s)
 	uint64_t started;
 
 	isolate_writer(s, writer, dropper);
-	script_run(s, dropper, "SET skaidb.drop_unreachable = on");
 	dropped = script_run(s, dropper, "DROP TABLE doomed");
 	if (dropped && dropped->n_notices)
 		run_fail(
@@ -77,6 +76,7 @@ drop_fenced(struct script *s, bool reaches)
 	struct sim_pg_result r;
 	uint64_t started;
 
+	script_run(s, owner, "SET skaidb.strict_drop = on");
 	isolate_writer(s, writer, owner);
 	if (!reaches)
 		sim_net_block(

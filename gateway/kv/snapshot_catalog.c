@@ -101,11 +101,18 @@ confirm(struct gw_stmt *s, struct arena *a)
 	return gw_catalog_confirm(c, s->deadline_us);
 }
 
-/* A node adopts the timestamp of a request only up to CL_MAX_CLOCK_SKEW_MS
- * ahead of its own time. Returns whether a replica of the catalog that has
- * answered since `begun_us` may have left the snapshot's timestamp out. */
-static bool
-is_too_far_ahead(const struct gw_stmt *s, cl_stamp stamp, uint64_t begun_us)
+struct gw_sent
+gw_sent_now(const struct gw_worker *w)
+{
+	return (struct gw_sent){
+	    world_mono_us(w->world), gw_peers_latest(w->peers)};
+}
+
+/* A request carries the gateway's timestamp, and not the snapshot's. A node
+ * adopts it only up to CL_MAX_CLOCK_SKEW_MS ahead of its own time. */
+bool
+gw_is_ahead_of_catalog(
+    const struct gw_stmt *s, cl_stamp stamp, struct gw_sent sent)
 {
 	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
 	const struct cl_placement *p =
@@ -114,22 +121,23 @@ is_too_far_ahead(const struct gw_stmt *s, cl_stamp stamp, uint64_t begun_us)
 	for (uint32_t i = 0; p && p->n_slots && i < p->slots->n; i++) {
 		const struct gw_peer *peer =
 		    gw_peers_member(s->worker->peers, c, p->slots->members[i]);
-		cl_stamp time = peer ? gw_peer_time_since(peer, begun_us) : 0;
+		cl_stamp time = peer ? gw_peer_time_since(peer, sent.us) : 0;
 
 		if (time && stamp > time + CL_STAMP_OF_MS(ADOPTED_MS))
 			return true;
 	}
-	return false;
+	return stamp > sent.stamp;
 }
 
 bool
-gw_snapshot_fence_catalog(struct gw_stmt *s, struct arena *a, uint64_t begun_us)
+gw_snapshot_fence_catalog(
+    struct gw_stmt *s, struct arena *a, struct gw_sent sent)
 {
 	struct gw_catalog_read read = {.patience_us = WAIT_US,
 	    .snapshot = s->snapshot ? s->snapshot->kept.stamp : 0};
 	struct buf key;
 
-	if (!is_too_far_ahead(s, read.snapshot, begun_us) ||
+	if (!gw_is_ahead_of_catalog(s, read.snapshot, sent) ||
 	    mutate("catalog_behind_snapshot"))
 		return true;
 	buf_init(&key, a);
@@ -145,9 +153,9 @@ gw_snapshot_fence_catalog(struct gw_stmt *s, struct arena *a, uint64_t begun_us)
 bool
 gw_snapshot_confirm_catalog(struct gw_stmt *s, struct arena *a)
 {
-	uint64_t begun_us = world_mono_us(s->worker->world);
+	struct gw_sent sent = gw_sent_now(s->worker);
 
-	return confirm(s, a) && gw_snapshot_fence_catalog(s, a, begun_us);
+	return confirm(s, a) && gw_snapshot_fence_catalog(s, a, sent);
 }
 
 bool

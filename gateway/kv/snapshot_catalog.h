@@ -15,11 +15,22 @@ bool gw_replicas_confirm(const struct gw_everyone *all, cl_stamp stamp);
  * if the replicas leave that open. Yields. Returns false at the statement's
  * deadline. */
 bool gw_snapshot_confirm_catalog(struct gw_stmt *s, struct arena *a);
-/* Follows another confirmation that began at `begun_us`, and makes sure that
+
+/* Lower bounds for the time and the timestamp of the requests that follow. */
+struct gw_sent {
+	uint64_t us;
+	cl_stamp stamp;
+};
+struct gw_sent gw_sent_now(const struct gw_worker *w);
+/* Whether a replica of the catalog that has answered such a request may still
+ * commit a change below `stamp`. */
+bool gw_is_ahead_of_catalog(
+    const struct gw_stmt *s, cl_stamp stamp, struct gw_sent sent);
+/* Follows another confirmation that began at `sent`, and makes sure that
  * later changes of the catalog are above the statement's snapshot. That needs a
- * request only if the snapshot is far ahead of a replica's clock. */
+ * request only if the snapshot is ahead of a replica's clock. */
 bool gw_snapshot_fence_catalog(
-    struct gw_stmt *s, struct arena *a, uint64_t begun_us);
+    struct gw_stmt *s, struct arena *a, struct gw_sent sent);
 /* Whether the worker has every catalog change whose announcement has ended. */
 bool gw_catalog_is_leased(struct gw_worker *w);
 

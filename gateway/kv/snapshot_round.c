@@ -248,6 +248,7 @@ ask_once(struct gw_snapshot *snap, struct gw_stmt *s, struct gw_round *out)
 {
 	struct gw_worker *w = s->worker;
 	cl_stamp now, seen = s->ops ? s->ops->seen : 0;
+	struct gw_sent sent = gw_sent_now(w);
 	struct round *r = join_round(w, snap->scope);
 	uint64_t until = r->all.begun_us + ANSWER_US;
 
@@ -271,7 +272,11 @@ ask_once(struct gw_snapshot *snap, struct gw_stmt *s, struct gw_round *out)
 		    r->all.begun_us + RETENTION_KEPT_US;
 	}
 	/* A replica that has answered before the stamp existed says nothing
-	 * about the catalog changes below it. */
+	 * about the catalog changes below it. Nor does one that has not adopted
+	 * it. */
+	if (gw_is_ahead_of_catalog(s, out->stamp, sent) &&
+	    !mutate("seen_stamp_trusted"))
+		seen = 0;
 	if (!out->capped &&
 	    gw_replicas_confirm(
 		&r->all, out->stamp <= seen || mutate("catalog_before_stamp")

@@ -5,6 +5,7 @@
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
 #include "storage/raft/group.h"
+#include "storage/runtime/clock.h"
 #include "storage/state/txns.h"
 
 #define MS       SCRIPT_MS
@@ -239,6 +240,39 @@ read_without_leader(struct script *s)
 
 /* ---- the scenario ---- */
 
+/* ---- a snapshot that the catalog's replicas cannot adopt ---- */
+
+/* SCRIPT_FAST is ahead of the other nodes, and its timestamps are as far ahead
+ * of its own time. A query has confirmed the partitions for a snapshot with
+ * such a timestamp. No change of the catalog may commit below that afterwards.
+ */
+static void
+change_after_early_snapshot(struct script *s)
+{
+	struct script_session *reader = script_session(s),
+			      *owner = script_at_first_gateway(s);
+	struct st_node *fast = s->fleet->nodes[SCRIPT_FAST].node;
+	const struct cl_catalog *c;
+	cl_stamp ahead;
+
+	script_run(s, owner, "DROP TABLE IF EXISTS added");
+	script_run(s, reader, COUNT);
+	script_hurry(s, SCRIPT_FAST, AHEAD_MS);
+	ahead = CL_STAMP_OF_MS(st_wall_ms(fast) + AHEAD_MS);
+	st_clock_observe(fast, ahead);
+	script_run(s, reader, "UPDATE leaf SET v = v + 1 WHERE k = 0");
+	/* A volatile query does not rely on the catalog lease. */
+	script_run(s, reader, COUNT " WHERE random() < 2");
+	script_run(s, owner, "CREATE TABLE added (k int PRIMARY KEY)");
+	client_sleep(s->client, 200 * MS);
+	c = s->fleet->nodes[SCRIPT_ONE].node->catalog.snap;
+	s->abandoned |= !script_table_id(c, "added");
+	if (!s->abandoned &&
+	    cl_find(c, CL_TABLE, script_table_id(c, "added"))->stamp < ahead)
+		run_fail(s->client->run,
+		    "the catalog has changed below a confirmed snapshot");
+}
+
 static void
 setup(struct client *c)
 {
@@ -267,6 +301,8 @@ static void
 work(struct client *c)
 {
 	script_insist(c, "overwrite_unresolved", overwrite_unresolved, ROUNDS);
+	script_insist(c, "change_after_early_snapshot",
+	    change_after_early_snapshot, ROUNDS);
 	script_insist(c, "read_after_attach", read_after_attach, ROUNDS);
 	script_insist(c, "read_before_apply", read_before_apply, ROUNDS);
 	script_insist(c, "attach_during_round", attach_during_round, ROUNDS);

@@ -85,11 +85,11 @@ static bool
 leader_confirms(struct gw_portal *p)
 {
 	struct gw_worker *w = p->session->w;
-	uint64_t now = world_mono_us(w->world);
+	struct gw_sent sent = gw_sent_now(w);
 
 	return gw_catalog_is_leased(w) &&
-	       gw_catalog_confirm(w->catalog, now + LEADER_US) &&
-	       gw_snapshot_fence_catalog(&p->stmt, p->arena, now);
+	       gw_catalog_confirm(w->catalog, sent.us + LEADER_US) &&
+	       gw_snapshot_fence_catalog(&p->stmt, p->arena, sent);
 }
 
 /* Makes the gateway's catalog at least as new as the snapshot. A round that

@@ -227,5 +227,7 @@
 
 /* Stored SQL records the fields and the reg* constants that it uses. */
 #define CL_FEATURE_BOUND_DEFINITIONS 11u
+/* Gateways report the users of relations, and schema changes wait for them. */
+#define CL_FEATURE_TABLE_USERS 11u
 
 #endif

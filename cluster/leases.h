@@ -30,6 +30,10 @@
 #define CL_CATALOG_LEASE_US 1000000u
 #define CL_RELAY_SILENT_US  5000000u
 
+/* The gate that a schema change has closed at the workers. */
+#define CL_GATE_RENEW_US 1000000u
+#define CL_GATE_LEASE_US 3000000u
+
 /* The history for a worker's snapshots. The nodes' grace period covers a
  * snapshot until its first renewal. */
 #define CL_SNAPSHOT_RENEW_US 2000000u
@@ -54,6 +58,7 @@
 #if 3 * CL_ROWS_RENEW_US > CL_ROWS_SILENT_US ||                                \
     3 * CL_LOCK_RENEW_US > CL_LOCK_TRUST_US ||                                 \
     3 * CL_CATALOG_RENEW_US > CL_CATALOG_TRUST_US ||                           \
+    3 * CL_GATE_RENEW_US > CL_GATE_LEASE_US ||                                 \
     3 * CL_SNAPSHOT_RENEW_US > CL_SNAPSHOT_LEASE_US ||                         \
     3 * CL_JOB_RENEW_US > CL_STREAM_SILENT_US
 #error "a lease must survive a lost renewal"

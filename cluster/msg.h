@@ -76,6 +76,11 @@ cl_scope_of(uint32_t placement)
 #define CL_RELAY_WORKERS_MAX 4096u
 #define CL_RELAY_NUMBERS     16384u /* worker numbers are below this */
 
+/* The limits of USERS_GET and USERS, which must fit a letter. */
+#define CL_RELATIONS_MAX 150000u
+#define CL_USERS_MAX     50000u
+#define CL_PIDS_BYTES    (128u << 10)
+
 #define CL_FLAG_REPLY 1u
 #define CL_FLAGS      1u /* all of them; others are refused */
 

@@ -437,6 +437,32 @@ gw_table_lock_for_ddl(struct gw_stmt *s, struct arena *a,
 	return gw_has_level(s, CL_FEATURE_OBJECT_LOCKS) ? lock(&k) : NULL;
 }
 
+struct err *
+gw_table_lock_at_manager(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, enum cl_table_mode mode)
+{
+	struct locking k = locking_of(s, a, t->id, t->name, mode);
+
+	k.oid = cl_table_oid(t);
+	k.has_rows = false;
+	return lock(&k);
+}
+
+struct err *
+gw_table_try_barriers(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, uint64_t wait_us, bool *granted)
+{
+	struct locking k = locking_of(s, a, t->id, t->name, CL_SCHEMA_CHANGE);
+
+	k.timeout_at_us = gw_lock_timeout_at(s);
+	k.writers_until_us = now_us(s) + wait_us;
+	TRY(set_barriers(&k, CL_BLOCK_WRITERS));
+	*granted = !k.writers_remain;
+	if (*granted)
+		gw_rowlocks_have_table(s->locks, t->id, CL_SCHEMA_CHANGE, true);
+	return NULL;
+}
+
 /* ---- waiting without stopping writers ---- */
 
 struct err *
@@ -534,14 +560,10 @@ gw_tables_lock_when_idle(struct gw_stmt *s, struct arena *a,
 
 	for (uint32_t i = 0; i < n; i++) {
 		const struct cl_table *t = tables[i];
-		struct locking at_manager =
-		    locking_of(s, a, t->id, t->name, mode);
 
 		if (gw_rowlocks_has_table(s->locks, t->id, CL_SCHEMA_CHANGE))
 			continue;
-		at_manager.oid = cl_table_oid(t);
-		at_manager.has_rows = false;
-		TRY(lock(&at_manager));
+		TRY(gw_table_lock_at_manager(s, a, t, mode));
 		ks[missing] =
 		    locking_of(s, a, t->id, t->name, CL_SCHEMA_CHANGE);
 		ks[missing].partitioned = t->partitioning.strategy != 0;

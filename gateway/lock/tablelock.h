@@ -30,6 +30,13 @@ struct err *gw_table_lock_confirm(struct gw_stmt *s, struct arena *a,
 struct err *gw_table_lock_for_ddl(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, uint64_t writers_us);
 
+/* The two steps of that lock, for a caller that waits for the writers itself.
+ * *granted is false if the table still has row locks after `wait_us`. */
+struct err *gw_table_lock_at_manager(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, enum cl_table_mode mode);
+struct err *gw_table_try_barriers(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, uint64_t wait_us, bool *granted);
+
 /* Returns the packed cl_intent for a read of the statement, or 0. */
 uint64_t gw_table_intent(const struct gw_stmt *s, const struct sql_read *what);
 /* Waits until the node, which has refused a read with CL_REFUSE_LOCKED, lets

@@ -4,13 +4,13 @@
 #include "base/mutate.h"
 #include "gateway/kv/propose.h"
 #include "gateway/lock/registration.h"
-#include "gateway/lock/rowlocks.h"
-#include "gateway/lock/tablelock.h"
+#include "gateway/schema/change_locks.h"
 #include "gateway/schema/drop_fence.h"
 #include "gateway/schema/event_log.h"
 #include "gateway/schema/journal.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/schema/published.h"
+#include "gateway/schema/users.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
 
@@ -74,139 +74,6 @@ propose_with_event(
 	return NULL;
 }
 
-/* Whether the change drops an index of the table that has entry rows. */
-static bool
-drops_entries(
-    const struct gw_change *ch, const struct gw_claims *claims, uint32_t table)
-{
-	const struct cl_index *x;
-	size_t at = 0;
-
-	while ((x = cl_index_each(ch->stored, table, &at)))
-		if (cl_index_has_entries(x) &&
-		    map_get(claims->dropped, MAP_KEY(&x->id)))
-			return true;
-	return false;
-}
-
-static enum gw_ddl_manner
-manner_of(const struct gw_stmt *s)
-{
-	return s->pending && gw_has_level(s, CL_FEATURE_ONLINE_DDL)
-		   ? s->pending->manner
-		   : GW_DDL_EXCLUSIVE;
-}
-
-/* Whether the transaction has locked a partitioned table against writers. Its
- * hold shows this to the inserts that wait for an ATTACH. */
-static bool
-has_locked_parent(const struct gw_stmt *s, const struct cl_table *t)
-{
-	for (int mode = CL_SHARE; mode <= CL_ACCESS_EXCLUSIVE; mode++)
-		if (t->partitioning.strategy && s->locks &&
-		    gw_rowlocks_has_table(
-			s->locks, t->id, (enum cl_table_mode)mode))
-			return true;
-	return false;
-}
-
-/* The nodes learn of a passive change only when it is published. So it must not
- * alter how or where rows are written. */
-static void
-mark_passive(const struct gw_change *ch, struct gw_claims *claims)
-{
-	enum gw_ddl_manner manner = manner_of(ch->stmt);
-
-	if (ch->apart ||
-	    (manner != GW_DDL_PASSIVE && manner != GW_DDL_UNLOCKED))
-		return;
-	for (uint32_t i = 0; i < claims->n; i++) {
-		const struct cl_object *o = claims->items[i].after;
-		const struct cl_table *old =
-		    cl_catalog_table(ch->stored, o->id);
-
-		claims->items[i].passive =
-		    o->kind == CL_TABLE && old && !o->deleted &&
-		    o->u.table.version == old->version &&
-		    o->u.table.placement == old->placement &&
-		    o->u.table.goes_to == old->goes_to &&
-		    !has_locked_parent(ch->stmt, old) &&
-		    !drops_entries(ch, claims, o->id);
-	}
-}
-
-/* Whether the change makes a table's uncommitted writes fail, unless it is
- * passive. */
-static bool
-stops_writers(const struct gw_change *ch, const struct gw_claims *claims,
-    const struct gw_claim *c, bool staged)
-{
-	const struct cl_table *old = cl_catalog_table(ch->stored, c->after->id);
-
-	if (c->after->kind != CL_TABLE || !old || ch->apart ||
-	    gw_pending_is_new(ch->stmt, old->id))
-		return false;
-	return (staged && (!ch->online || gw_pending_in_block(ch->stmt))) ||
-	       c->after->deleted || c->after->u.table.version != old->version ||
-	       drops_entries(ch, claims, old->id);
-}
-
-/* The table locks of a change outside a block. They outlast a lost race, or a
- * change that has waited for writers might lose every race. They end with the
- * change, so that writers do not wait for what follows, such as a backfill. */
-struct table_locks {
-	struct gw_rowlocks *of; /* NULL: none was taken */
-	uint32_t savepoint;
-};
-
-static void
-unlock_tables(struct table_locks *own)
-{
-	if (own->of)
-		gw_rowlocks_back(own->of, own->savepoint);
-	own->of = NULL;
-}
-
-/* Lets the open transactions that use the tables end first. */
-static struct err *
-lock_tables(struct gw_change *ch, const struct gw_claims *claims, bool staged,
-    struct table_locks *own)
-{
-	struct gw_stmt *s = ch->stmt;
-	enum gw_ddl_manner manner = manner_of(s);
-	const struct cl_table **busy =
-	    NEW_N(ch->own, const struct cl_table *, claims->n + 1);
-	uint32_t n = 0;
-
-	for (uint32_t i = 0; i < claims->n && s->pending; i++) {
-		const struct gw_claim *c = &claims->items[i];
-		const struct cl_table *t =
-		    cl_catalog_table(ch->stored, c->after->id);
-
-		if (!stops_writers(ch, claims, c, staged))
-			continue;
-		if (s->alone && !own->of) {
-			own->of = gw_rowlocks_of(s);
-			own->savepoint = gw_rowlocks_savepoint(own->of);
-		}
-		if (manner == GW_DDL_CONCURRENT && s->locks)
-			busy[n++] = t;
-		else if (!c->passive)
-			TRY(gw_table_lock_for_ddl(
-			    s, ch->arena, t, s->pending->writers_us));
-		else if (manner == GW_DDL_PASSIVE && c->changed)
-			TRY(gw_table_lock(
-			    s, ch->arena, t, CL_MAINTENANCE, false));
-	}
-	if (n)
-		TRY(gw_pending_announce(s, ch->arena));
-	/* A rewrite or a detach also ends the snapshots of readers, so it waits
-	 * for those that have locked the table, such as pg_dump. */
-	return n ? gw_tables_lock_when_idle(s, ch->arena, busy, n,
-		       staged ? CL_SCHEMA_CHANGE : CL_MAINTENANCE)
-		 : NULL;
-}
-
 static bool
 is_announced(const struct gw_stmt *s)
 {
@@ -214,7 +81,7 @@ is_announced(const struct gw_stmt *s)
 }
 
 static struct err *
-carry_out(struct gw_change *ch, struct table_locks *own, bool losing,
+carry_out(struct gw_change *ch, struct gw_change_locks *own, bool losing,
     enum result *result)
 {
 	bool only_temp = cl_ddl_only_temp(ch->ddl), again = false, staged;
@@ -239,7 +106,7 @@ carry_out(struct gw_change *ch, struct table_locks *own, bool losing,
 	blocker = gw_claims_blocker(ch, &claims);
 	if (blocker) {
 		*result = DECIDE_AGAIN;
-		unlock_tables(own);
+		gw_change_unlock(own);
 		gw_pending_unreserve(ch->stmt->pending);
 		return gw_pending_await(ch->stmt, ch->arena, blocker);
 	}
@@ -248,7 +115,7 @@ carry_out(struct gw_change *ch, struct table_locks *own, bool losing,
 	if (excluded && claims.n && !ch->apart &&
 	    !mutate("ddl_reservation_ignored")) {
 		*result = DECIDE_AGAIN;
-		unlock_tables(own);
+		gw_change_unlock(own);
 		return gw_reservation_await(ch->stmt, ch->arena);
 	}
 	TRY(gw_stmt_settle(ch->stmt, ch->arena));
@@ -260,9 +127,8 @@ carry_out(struct gw_change *ch, struct table_locks *own, bool losing,
 		TRY(gw_pending_begin(ch->stmt, ch->arena));
 	}
 	staged = gw_pending_takes(ch, &claims);
-	mark_passive(ch, &claims);
 	announced = is_announced(ch->stmt);
-	TRY(lock_tables(ch, &claims, staged, own));
+	TRY(gw_change_lock(ch, &claims, staged, own));
 	/* The change would lose the race against its own announcement. */
 	if (announced != is_announced(ch->stmt)) {
 		*result = DECIDE_AGAIN;
@@ -275,6 +141,8 @@ carry_out(struct gw_change *ch, struct table_locks *own, bool losing,
 	}
 	e = staged ? gw_pending_stage(ch, &m, &claims, &again)
 		   : propose_with_event(ch, &m, &again);
+	if (!again)
+		gw_gate_open(&own->gate);
 	TRY(drops.n && !again ? gw_fence_before_drop(ch, drops, e) : e);
 	if (again) {
 		*result = LOST_RACE;
@@ -334,7 +202,7 @@ begin_try(struct gw_change *ch)
 }
 
 static struct err *
-run(struct gw_stmt *s, struct arena *a, struct table_locks *own,
+run(struct gw_stmt *s, struct arena *a, struct gw_change_locks *own,
     struct err *(*decide)(struct gw_change *ch, void *arg), void *arg)
 {
 	bool confirmed = false;
@@ -382,13 +250,13 @@ struct err *
 gw_change_run(struct gw_stmt *s, struct arena *a,
     struct err *(*decide)(struct gw_change *ch, void *arg), void *arg)
 {
-	struct table_locks own = {0};
+	struct gw_change_locks own = {0};
 	struct err *e = run(s, a, &own, decide, arg);
 
 	gw_pending_unreserve(s->pending);
 	if (!e && own.of && is_announced(s))
 		gw_registration_spread(s, a);
-	unlock_tables(&own);
+	gw_change_unlock(&own);
 	return e;
 }
 

@@ -31,6 +31,9 @@ struct gw_change {
 	bool unchecked; /* it changes holds, so it does not wait for them */
 	bool unlogged;  /* it only cleans up, so it gets no event */
 	bool waited;    /* out: for a newer catalog, by which to decide again */
+	/* A table whose writers stop for a rewrite, and its copy; or 0. The
+	 * change first waits for the readers, so that writers need not. */
+	uint32_t rewritten, copy;
 };
 
 struct err *gw_change_run(struct gw_stmt *s, struct arena *a,

@@ -7,11 +7,15 @@
 #include "gateway/relay/relay.h"
 #include "gateway/schema/event_log.h"
 #include "gateway/schema/pending_int.h"
+#include "gateway/schema/users.h"
 #include "gateway/txn/commit.h"
 #include "gateway/txn/outcome.h"
 #include "gateway/txn/overlay_source.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
+
+/* The default of skaidb.ddl_wait for a change that does not ask the workers. */
+#define WRITERS_US 5000000u
 
 struct gw_pending *
 gw_pending_new(struct gw_worker *w, struct arena *a, struct gw_ops *ops)
@@ -34,6 +38,7 @@ reset(struct gw_pending *p)
 	    .ops = p->ops,
 	    .view = p->view,
 	    .manner = p->manner,
+	    .asks_workers = p->asks_workers,
 	    .drop_unreachable = p->drop_unreachable,
 	    .writers_us = p->writers_us};
 }
@@ -60,6 +65,19 @@ gw_pending_wait_for_writers(struct gw_pending *p, enum gw_ddl_manner manner,
 	p->manner = manner;
 	p->writers_us = us;
 	p->drop_unreachable = drop_unreachable;
+}
+
+void
+gw_pending_ask_workers(struct gw_pending *p, bool asks)
+{
+	p->asks_workers = asks;
+}
+
+uint64_t
+gw_pending_writers_us(const struct gw_stmt *s)
+{
+	return s->pending->writers_us == WORLD_FOREVER ? WRITERS_US
+						       : s->pending->writers_us;
 }
 
 void
@@ -327,6 +345,8 @@ gw_pending_abort(struct gw_pending *p)
 		    &chore.stmt, chore.arena, p->outcome, false, &found);
 		gw_chore_end(&chore);
 	}
+	gw_gate_open(&p->gate);
+	gw_gate_open(&p->lock_gate);
 	if (p->identified)
 		gw_pending_release(p->worker, p->ops, p->outcome, false);
 	reset(p);
@@ -375,4 +395,11 @@ gw_pending_commit(struct gw_pending *p, struct arena *a, struct err *e)
 		p->proposed = false;
 	gw_pending_abort(p);
 	return e;
+}
+
+struct err *
+gw_pending_commit_alone(struct gw_stmt *s, struct arena *a, struct err *e)
+{
+	return gw_pending_commit(
+	    s->pending, a, e ? e : gw_pending_await_readers(s, a));
 }

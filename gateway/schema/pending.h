@@ -34,6 +34,17 @@ bool gw_pending_in_block(const struct gw_stmt *s);
 /* Whether the transaction created the table, so that no other session can have
  * written to it. */
 bool gw_pending_is_new(const struct gw_stmt *s, uint32_t table);
+/* Whether the statement waits for the users of its relations (users.h). If not,
+ * it waits only for writers, and for at most gw_pending_writers_us. */
+bool gw_pending_awaits_users(const struct gw_stmt *s);
+uint64_t gw_pending_writers_us(const struct gw_stmt *s);
+/* Precedes an ACCESS EXCLUSIVE lock on a table or view, and with `below` on its
+ * descendants. Waits for the readers that no node knows, and keeps new cursors
+ * out: one that stopped at the lock would deadlock with a later DROP. */
+struct err *gw_pending_lock_readers(struct gw_stmt *s, struct arena *a,
+    const struct cl_catalog *c, const struct cl_object *o, bool below);
+/* Admits cursors again if such a lock ends with this savepoint of row locks. */
+void gw_pending_unlock_readers(struct gw_pending *p, uint32_t savepoint);
 /* A table source that includes the transaction's own and temporary rows. */
 struct sql_source *gw_stmt_source(
     struct gw_stmt *s, struct arena *a, const struct sql_env *env);
@@ -48,12 +59,14 @@ struct gw_view *gw_pending_view(struct gw_pending *p);
  * these reads, or (NULL) alone. */
 void gw_pending_enter(struct gw_pending *p, uint32_t database,
     struct gw_overlay *block, struct gw_reads *reads);
-/* Sets how long the next statement's changes wait for open transactions that
- * have written their tables. The COMMIT of those fails with 40001 afterwards.
- * GW_DDL_CONCURRENT waits without that limit. With `drop_unreachable`, dropping
- * a partition does not wait for its shards (drop_fence.h). */
+/* Sets how long the next statement's changes wait for open transactions, which
+ * may fail afterwards; WORLD_FOREVER is the default. GW_DDL_CONCURRENT waits
+ * without that limit. With `drop_unreachable`, dropping a partition does not
+ * wait for its shards (drop_fence.h). */
 void gw_pending_wait_for_writers(struct gw_pending *p,
     enum gw_ddl_manner manner, uint64_t us, bool drop_unreachable);
+/* Sets whether the next statement may ask the workers for users. */
+void gw_pending_ask_workers(struct gw_pending *p, bool asks);
 /* Gives the transaction the id of its outcome row and locks that row among
  * `locks`, unless it has one already. */
 struct err *gw_pending_identify(struct gw_pending *p, const struct gw_stmt *s,
@@ -79,6 +92,12 @@ uint32_t gw_pending_mark(const struct gw_pending *p);
 struct err *gw_pending_cut(
     struct gw_pending *p, struct arena *a, uint32_t mark);
 
+/* The first step of a commit: waits for the readers that have come since the
+ * changes and would be harmed, and keeps new ones out until the end. */
+struct err *gw_pending_await_readers(struct gw_stmt *s, struct arena *a);
+/* Both that and gw_pending_commit, for a statement outside a block. */
+struct err *gw_pending_commit_alone(
+    struct gw_stmt *s, struct arena *a, struct err *e);
 /* COMMIT calls this before it commits the write set. If there is one, the
  * outcome row joins it, and committing it decides the transaction. */
 struct err *gw_pending_prepare(struct gw_stmt *s, struct arena *a);

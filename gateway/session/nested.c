@@ -387,6 +387,7 @@ gw_nested_block_beside(struct gw_session *s, struct arena *a)
 {
 	if (s->txn != GW_TXN_IDLE)
 		return NULL;
+	TRY(gw_pending_await_readers(&s->nesting.portal->stmt, a));
 	TRY(gw_pending_commit(s->pending, a, NULL));
 	gw_services_announce(s, true);
 	return promote(s, a);

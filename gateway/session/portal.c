@@ -15,6 +15,7 @@
 #include "gateway/session/misprediction.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/restart.h"
+#include "gateway/session/session_uses.h"
 #include "gateway/session/speculate.h"
 #include "gateway/session/timing.h"
 #include "gateway/session/txn/txn_nested.h"
@@ -134,13 +135,18 @@ doer(struct gw_portal *p)
 
 /* ---- starting ---- */
 
-/* Takes over the statement's newest plan. */
+/* Takes over the statement's newest plan, as a user of its relations. */
 static struct err *
 renew_plan(struct gw_session *s, struct gw_portal *p)
 {
 	struct gw_plan *old = p->plan;
+	bool outdated;
 
-	TRY(gw_statement_plan(s, p->st, p->arena));
+	do {
+		TRY(gw_statement_plan(s, p->st, p->arena));
+		TRY(gw_portal_use(p, p->st->plan->catalog,
+		    p->st->plan->prepared->needs, &outdated));
+	} while (outdated);
 	/* Formats were bound to the columns that it had. */
 	if (!p->st->no_params && p->st->plan->columns)
 		TRY(gw_plan_check_columns(p->arena, old, p->st->plan));

@@ -3,6 +3,7 @@
 #include "cluster/oid.h"
 #include "gateway/analyze/analyze.h"
 #include "gateway/lock/registration.h"
+#include "gateway/lock/uses.h"
 #include "gateway/relay/marker.h"
 #include "gateway/replication/journal.h"
 #include "gateway/session/activity.h"
@@ -27,6 +28,10 @@ letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
 		gw_inbox_receive(v->inbox, msg);
 	else if (kind == GW_LETTER_SURVEY)
 		gw_outbox_report(v->outbox, answer);
+	else if (kind == CL_MSG_USERS_GET)
+		gw_uses_serve(v->w, msg, answer);
+	else if (kind == CL_MSG_USES_GET)
+		gw_uses_serve_list(v->w, msg, answer);
 	else if (kind == GW_LETTER_REGISTER)
 		gw_registration_serve(v->w, msg, answer);
 	else if (kind == GW_LETTER_JOURNAL)

@@ -1,10 +1,12 @@
 #include "gateway/lock/rowlocks.h"
+#include "gateway/lock/uses.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/counting.h"
 #include "gateway/session/internal.h"
 #include "gateway/session/login.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/session_uses.h"
 #include "gateway/session/statement_log.h"
 #include "gateway/session/trace_access.h"
 #include "gateway/session/txn/txn_schema.h"
@@ -46,6 +48,7 @@ session_new(struct gw_worker *w, struct stream *stream)
 	s->statements = map_new(a);
 	s->portals = map_new(a);
 	s->sequences = map_new(a);
+	gw_session_uses_open(s);
 	list_init(&s->savepoints);
 	list_init(&s->free_savepoints);
 	gw_ops_init(&s->ops, w);
@@ -155,6 +158,12 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	    gw_txn_ddl_manner(
 		p->st->stmt, s->txn == GW_TXN_IDLE && !s->nesting.routine),
 	    d->ddl_wait_us, d->drop_unreachable);
+	/* A direct load replaces its table, but COPY must not wait for readers.
+	 */
+	gw_pending_ask_workers(
+	    s->pending, p->st->stmt->kind != SQL_STMT_COPY &&
+			    (!d->compat_level ||
+				d->compat_level >= CL_FEATURE_TABLE_USERS));
 	if (!gw_txn_changes_cluster(p->st->stmt)) {
 		p->stmt.pending = s->pending;
 		p->stmt.view = gw_pending_view(s->pending);
@@ -183,6 +192,10 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 void
 gw_session_end(struct gw_session *s)
 {
+	if (s->txn == GW_TXN_IDLE)
+		gw_uses_end_transaction(s->relations);
+	else
+		gw_uses_end_statement(s->relations);
 	if (!s->running)
 		return;
 	s->running = false;
@@ -332,6 +345,7 @@ session_close(struct gw_session *s)
 		gw_session_flush(s);
 		fiber_uncancel(s->fiber);
 	}
+	gw_uses_close(s->relations);
 	gw_notify_close(s);
 	gw_session_drop_portals(s, NULL, true);
 	gw_pending_abort(s->pending);

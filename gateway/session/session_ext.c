@@ -5,6 +5,7 @@
 #include "gateway/session/activity.h"
 #include "gateway/session/function_call.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/session_uses.h"
 #include "gateway/session/statement_log.h"
 #include "gateway/session/timing.h"
 #include "wire/oversize.h"
@@ -82,7 +83,7 @@ parse_into(
 	st->n_given = m->n_types;
 	if (st->stmt)
 		TRY(gw_txn_allow(s, s->msg_arena, st->stmt));
-	TRY(gw_statement_plan(s, st, s->msg_arena));
+	TRY(gw_statement_plan_for_client(s, st, s->msg_arena));
 	note_told(st);
 	return NULL;
 }
@@ -226,7 +227,7 @@ do_bind(struct gw_session *s, struct str body)
 	TRY(find_statement(s, m.statement, &st));
 	if (st->stmt)
 		TRY(gw_txn_allow(s, s->msg_arena, st->stmt));
-	TRY(gw_statement_plan(s, st, s->msg_arena));
+	TRY(gw_statement_plan_for_client(s, st, s->msg_arena));
 	if (m.portal.len)
 		TRY(gw_cursor_may_add(s, s->msg_arena, m.portal));
 	if (!m.portal.len) {
@@ -267,7 +268,7 @@ do_describe(struct gw_session *s, struct str body)
 	TRY(find_statement(s, t.name, &st));
 	if (st->stmt)
 		TRY(gw_txn_allow(s, s->msg_arena, st->stmt));
-	TRY(gw_statement_plan(s, st, s->msg_arena));
+	TRY(gw_statement_plan_for_client(s, st, s->msg_arena));
 	note_told(st);
 	wire_parameter_description(&s->out,
 	    st->stmt ? st->plan->prepared->params : NULL,

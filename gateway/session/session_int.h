@@ -246,6 +246,7 @@ struct gw_session {
 	struct gw_portal *unnamed_portal;
 	uint64_t transactions_ended; /* blocks, and statements outside them */
 	bool has_written; /* a statement that has ended (txn/txn_xid.h) */
+	struct gw_uses *relations; /* that its transaction uses */
 };
 
 /* ---- session_io.c ---- */

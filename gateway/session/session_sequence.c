@@ -11,6 +11,7 @@
 #include "gateway/session/login.h"
 #include "gateway/session/sequence_guess.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/session_uses.h"
 #include "gateway/session/txn/txn_definitions.h"
 #include "gateway/session/txn/txn_travel.h"
 #include "gateway/system/functions/regclass.h"
@@ -414,6 +415,7 @@ nextval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 	struct seq_state *st;
 
 	TRY(check_writable(s, a, call->id, "nextval"));
+	TRY(gw_session_use_sequence(s, a, call->id));
 	TRY(definition(s, a, call->id,
 	    call->value == EX_DRAW_FOR_IDENTITY ? 0 : CL_USAGE | CL_UPDATE,
 	    &o));
@@ -479,6 +481,7 @@ setval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 	bool own;
 
 	TRY(check_writable(s, a, call->id, "setval"));
+	TRY(gw_session_use_sequence(s, a, call->id));
 	TRY(definition(s, a, call->id, CL_UPDATE, &o));
 	q = &o->u.sequence;
 	if (call->value < q->min || call->value > q->max)

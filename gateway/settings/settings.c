@@ -179,7 +179,7 @@ is_serializable(const char *level)
 }
 
 static uint64_t
-slow_us(const char *text)
+limit_us(const char *text)
 {
 	return text[0] == '-' ? UINT64_MAX
 			      : (uint64_t)gw_setting_ms(text) * 1000;
@@ -190,7 +190,7 @@ derive_logging(const struct gw_settings *s, struct gw_derived *d)
 {
 	const char *logged = now(s, "log_statement");
 
-	d->slow_us = slow_us(now(s, "log_min_duration_statement"));
+	d->slow_us = limit_us(now(s, "log_min_duration_statement"));
 	d->log_statement = strcmp(logged, "none") == 0  ? GW_LOG_NONE
 			   : strcmp(logged, "ddl") == 0 ? GW_LOG_DDL
 			   : strcmp(logged, "mod") == 0 ? GW_LOG_MOD
@@ -296,8 +296,7 @@ derive(struct gw_settings *s)
 	    (uint64_t)gw_setting_ms(now(s, "statement_timeout")) * 1000;
 	d->lock_timeout_us =
 	    (uint64_t)gw_setting_ms(now(s, "lock_timeout")) * 1000;
-	d->ddl_wait_us =
-	    (uint64_t)gw_setting_ms(now(s, "skaidb.ddl_wait")) * 1000;
+	d->ddl_wait_us = limit_us(now(s, "skaidb.ddl_wait"));
 	d->idle_in_txn_timeout_us =
 	    (uint64_t)gw_setting_ms(
 		now(s, "idle_in_transaction_session_timeout")) *

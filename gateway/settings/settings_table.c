@@ -640,9 +640,9 @@ const struct setting gw_setting_table[] = {
 	"Lets database.table name a table of another database if no schema has "
 	"that name; with always, also with IF EXISTS, in to_regclass and under "
 	"an empty search path."),
-    MS("skaidb.ddl_wait", "5s",
-	"Sets how long a schema change waits for open transactions that have "
-	"written to its table."),
+    {"skaidb.ddl_wait", SETTING_MS, "-1", 0, -1, INT32_MAX, NULL, NULL,
+	"Sets how long a schema change waits for open transactions that use "
+	"its table, which may then fail; -1 waits until they end."},
     KB("skaidb.direct_load_size", "-1", -1, 0x1p40,
 	"Sets the amount of buffered rows after which COPY may lock its table "
 	"against writers and load it directly; -1: only when the gateway has "

@@ -16,6 +16,7 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_network.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/lock/uses.h"
 #include "gateway/txn/ahead.h"
 #include "gateway/txn/capture_rows.h"
 #include "gateway/txn/conflict.h"
@@ -93,6 +94,7 @@ confined(struct gw_overlay_source *os, struct arena *a,
     const struct sql_read *what, const struct gw_pinned **out)
 {
 	*out = NULL;
+	gw_uses_reach(os->src.stmt, what->table, false);
 	if (os->rules.applied == GW_AT_COMMIT && what->in_snapshot)
 		TRY(gw_truncated_check(
 		    os->src.stmt, a, os->overlay, what->table));

@@ -12,6 +12,7 @@
 #include "gateway/lock/registration.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/lock/uses.h"
 #include "gateway/txn/capture.h"
 #include "gateway/txn/capture_rows.h"
 #include "gateway/txn/commit.h"
@@ -324,6 +325,7 @@ table_of(struct writing *wr, const struct cl_table *t,
 		TRY(gw_table_register_writer(stmt, wr->arena,
 		    t->index ? t->index->table : t->id, &waited));
 	TRY(may_write(wr, t));
+	gw_uses_reach(stmt, t, true);
 	TRY(gw_nested_ddl_adopt(wr->os, wr->arena, wr->w, wr->n, &t));
 	*out = gw_overlay_table(wr->os->overlay, t->id);
 	if (*out && (*out)->t->version != t->version &&

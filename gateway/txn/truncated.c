@@ -4,6 +4,7 @@
 #include "cluster/oid.h"
 #include "cluster/publication.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/lock/uses.h"
 #include "gateway/txn/reads_schema.h"
 
 /* Returns the generation that the transaction read first. */
@@ -35,7 +36,7 @@ gw_truncated_check(const struct gw_stmt *s, struct arena *a,
 	 * truncate a temporary table. */
 	if (!t || t->query || cl_id_is_temp(t->id) ||
 	    first_generation(o, t) >= cl_table_generation(t) ||
-	    gw_is_own_change(s, a, t->id) ||
+	    gw_is_own_change(s, a, t->id) || gw_uses_overtaken(s) ||
 	    !gw_has_level(s, CL_FEATURE_CATALOG_FRESHNESS) ||
 	    mutate("truncation_unnoticed"))
 		return NULL;

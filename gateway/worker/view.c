@@ -56,24 +56,34 @@ gw_view_now(struct gw_view *v, const struct gw_worker *w)
 	return v->txn ? advance(v, w->view, stored) : shared;
 }
 
-struct err *
-gw_view_may_write(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+uint32_t
+gw_view_holder(const struct gw_view *v, const struct gw_worker *w,
+    struct arena *a, uint32_t table)
 {
-	const struct cl_object *o = cl_find(gw_catalog_now(s->worker->catalog),
-	    CL_HOLD, t->index ? t->index->table : t->id);
+	const struct cl_object *o =
+	    cl_find(gw_catalog_now(w->catalog), CL_HOLD, table);
 	struct arena *own;
 	struct cl_hold h;
 	bool held;
 
-	if (!o || !s->view)
-		return NULL;
+	if (!o || !v)
+		return 0;
 	own = arena_new(a, "hold");
 	held = cl_hold_read(own, o, &h) && !h.exposed && !h.passive &&
-	       h.txn != s->view->txn;
+	       h.txn != v->txn;
 	arena_free(own);
-	if (!held)
+	return held ? h.txn : 0;
+}
+
+struct err *
+gw_view_may_write(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+{
+	uint32_t holder = gw_view_holder(
+	    s->view, s->worker, a, t->index ? t->index->table : t->id);
+
+	if (!holder)
 		return NULL;
-	s->view->blocker = h.txn;
+	s->view->blocker = holder;
 	s->stale = true;
 	return err_hint(
 	    ERR(a, ERRCODE_SERIALIZATION_FAILURE,

@@ -11,6 +11,7 @@ struct gw_view {
 	/* The transaction whose hold made gw_view_may_write fail, or 0. */
 	uint32_t blocker;
 	struct cl_derived cached;
+	struct gw_uses *uses; /* of its session (lock/uses.h), or NULL */
 };
 
 /* A view without a transaction, which lives as long as `a`. */
@@ -19,6 +20,9 @@ struct gw_view *gw_view_new(struct arena *a);
  * next call or wait. */
 struct cl_catalog *gw_view_now(struct gw_view *v, const struct gw_worker *w);
 
+/* Returns another transaction that holds the table against writers, or 0. */
+uint32_t gw_view_holder(const struct gw_view *v, const struct gw_worker *w,
+    struct arena *a, uint32_t table);
 /* Fails with 40001 if another transaction holds the table against writers. The
  * statement is then stale, and its view names the blocker to wait for. */
 struct err *gw_view_may_write(

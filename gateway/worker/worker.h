@@ -107,6 +107,7 @@ struct gw_worker {
 	struct list *tasks;       /* task/task.c; NULL at first */
 	/* worker/options.c */
 	uint64_t options_generation, stored_hash, stored_changes;
+	struct gw_worker_uses *uses; /* lock/uses.c; NULL at first */
 };
 
 /* `conf` must outlive the worker. Starts following the catalog. */

@@ -145,7 +145,7 @@ def a_loop_that_may_set_parameters_outlasts_a_concurrent_truncate() -> None:
             end loop; assert seen = {rows}; end $$""")))
         wait_for(lambda: run(admin, f"""select 1 from pg_stat_activity
             where pid = {pid} and wait_event_type = 'Lock'"""), 60, "the loop")
-        run(admin, "truncate cu_gone")
+        run(admin, "set local skaidb.ddl_wait = 0; truncate cu_gone")
         run(admin, "select pg_advisory_unlock(72)")
         equal(w.error(c.until_ready()).get("M"), None)
         run(admin, "drop table cu_gone")

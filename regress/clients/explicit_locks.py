@@ -286,14 +286,15 @@ def an_open_reader_never_sees_the_effect_of_another_truncate():
     run(a, "begin", count, "savepoint s", "truncate xl_job")
     equal(one(a, count), 0)
     equal(one(run(a, "rollback to s"), count), 2)
+    later = blocked(session(), "begin; truncate xl_job; rollback", a)
+    run(a, "commit")
+    equal(later.end(), None)
     if os.environ.get("CLIENTS_ORACLE"):
-        blocked(session(), "truncate xl_job", a)
-        run(a, "commit")
         return
-    run(a, "commit", "begin", count)
+    run(a, "begin", count)
     b = run(session(), "vacuum full xl_job")
     equal(one(a, count), 2)
-    run(b, "truncate xl_job")
+    run(b, "set skaidb.ddl_wait = 0", "truncate xl_job")
     fails(a, count, errors.SerializationFailure)
     equal(one(run(a, "rollback", "begin"), count), 0)
 

@@ -134,7 +134,7 @@ def a_cursor_fails_only_if_it_reads_a_column_that_was_dropped():
             "insert into rw_cursor values (1, 1)")
         reader = connect()
         reader.cursor().execute("declare c cursor for " + query)
-        other.cursor().execute("alter table rw_cursor drop n")
+        other.cursor().execute("set skaidb.ddl_wait = 0; alter table rw_cursor drop n")
         other.cursor().execute("update rw_cursor set id = id")
         # A new statement makes the reader's gateway learn of the change.
         wait_for(lambda: one(reader, "select count(*) from pg_attribute where "

@@ -233,7 +233,7 @@ def a_loop_outlasts_a_rewrite_of_its_table() -> None:
                 from generate_series(1, 20) g loop
             perform pg_advisory_xact_lock(71); seen := seen || v; end loop;
         assert seen = repeat('x', 20); end $$""", "Lock")
-    run(admin, "truncate rt_old")
+    run(admin, "set local skaidb.ddl_wait = 0; truncate rt_old")
     run(admin, "select pg_advisory_unlock(71)")
     check(not w.error(c.until_ready()), "the loop ends")
 

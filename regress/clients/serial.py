@@ -466,7 +466,7 @@ def a_table_that_takes_over_what_was_read_is_a_conflict():
             run(watch, "drop table if exists ser_new, ser_more cascade; " + create)
             a, b = connect(), connect()
             run(a, read)
-            run(watch, change)
+            run(watch, "set skaidb.ddl_wait = 0; " + change)
             run(b, "select n from ser_flag where id = 1")
             check(commits(b, write))
             check(not commits(a, "update ser_flag set n = 1 where id = 1"),

@@ -38,7 +38,7 @@ def held_build(table, values="(1, 1), (2, 2)", ddl_wait="0"):
 
 @claim
 def a_cancelled_build_leaves_nothing():
-    holder, build = held_build("cancelled", ddl_wait="default")
+    holder, build = held_build("cancelled", ddl_wait="500")
     build.c.cancel()
     equal(build.end().pgcode, "57014")
     holder.close()

@@ -205,7 +205,7 @@ def who_outlives_a_table_and_its_groups_is_told_that_it_was_dropped():
     curs = [cluster.connect().cursor() for _ in late]
     for cur, sql in zip(curs, late):
         cur.execute(sql)
-    cluster.query("drop table brief")
+    cluster.query("drop table brief", options="-c skaidb.ddl_wait=0")
     wait_for(lambda: not cluster.query(
         "select 1 from skaidb.groups where placement = %s", (placement,)), 60,
              "its groups are gone")

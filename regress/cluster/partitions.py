@@ -121,7 +121,7 @@ def a_snapshot_that_has_read_a_table_notices_that_its_partitions_changed():
 
     def after(change, first="table o"):
         cur.execute("begin isolation level repeatable read; " + first)
-        cluster.query(change)
+        cluster.query(change, options="-c skaidb.ddl_wait=0")
         read = attempt(cur, "table o order by k", "72000") and cur.fetchall()
         cur.execute("rollback")
         return read
@@ -143,7 +143,7 @@ def a_cursor_whose_partition_is_dropped_fails_with_40001():
                   "insert into g values (0)")
     cur = cluster.connect(0).cursor()
     cur.execute("begin; declare x cursor for table g")
-    cluster.query("drop table g0")
+    cluster.query("drop table g0", options="-c skaidb.ddl_wait=0")
     equal(attempt(cur, "fetch x", "40001"), False)
     cur.execute("rollback")
 

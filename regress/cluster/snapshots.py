@@ -246,7 +246,7 @@ def a_name_that_passes_to_a_new_table_or_column_is_refused():
                 "alter table widened drop cents",
                 "alter table widened rename n to cents",
                 "alter table fetched drop cents"):
-        cluster.query(sql, gateway=1)
+        cluster.query(sql, gateway=1, options="-c skaidb.ddl_wait=0")
     equal(one(cur, "select count(tag) from widened"), ACCOUNTS)
     for sql in ("select sum(cents) from swapped", "select sum(cents) from widened",
                 "fetch all from c"):

@@ -209,7 +209,8 @@ def duplicates_can_be_changed_while_a_unique_index_is_built():
     holder, c = cluster.connect(), cluster.connect()
     # A lock on another row delays the build, but not the update.
     holder.cursor().execute("begin; select * from twins where id = 0 for update")
-    build = Later(cluster.connect(1), "create unique index twin on twins (u)")
+    build = Later(cluster.connect(1, options="-c skaidb.ddl_wait=0"),
+                  "create unique index twin on twins (u)")
     cur = c.cursor()
 
     def begun():

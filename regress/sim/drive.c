@@ -854,6 +854,9 @@ set_shape(struct run *r, struct fleet_conf *fc)
 	set_sharding(r, fc);
 	if (r->opts.scenario->shape)
 		r->opts.scenario->shape(fc);
+	if (r->opts.scenario->passes_users && !fc->level &&
+	    r->opts.seed % 2 == 0)
+		fc->level = CL_LEVEL_10;
 	/* Where groups split during the work, all nodes take part in that. */
 	if (fc->split_bytes && fc->min_groups == 1 &&
 	    fc->replication < fc->nodes - fc->witness)

@@ -69,6 +69,10 @@ struct scenario {
 	/* It needs more than feature level 2, so SETUP upgrades such a cluster.
 	 */
 	bool upgrades;
+	/* Even seeds have at most level 10. From level 11 on, schema changes
+	 * wait for their users, and so rarely reach the checks behind that
+	 * wait. */
+	bool passes_users;
 };
 
 struct run_opts {

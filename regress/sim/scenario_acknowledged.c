@@ -332,4 +332,5 @@ const struct scenario scenario_acknowledged = {
     .setup = setup,
     .work = work,
     .check = check,
+    .passes_users = true,
 };

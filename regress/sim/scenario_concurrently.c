@@ -110,7 +110,7 @@ child_beside_reindex(struct script *s)
 	script_run(s, NULL, "DROP TABLE child; DROP INDEX u");
 }
 
-/* Without CONCURRENTLY, the barrier does not wait for the gateways. A writer
+/* Below level 11, a plain barrier does not wait for the gateways. A writer
  * that has waited there gets its row lock before the new catalog. */
 static void
 waiter_learns_late(struct script *s)
@@ -133,10 +133,10 @@ waiter_learns_late(struct script *s)
 	client_sleep(s->client, LATE_US / 2);
 	d->kind = 0;
 	script_await(s, writer);
-	script_await(s, owner);
 	if (!script_run(s, writer, "COMMIT"))
 		run_fail(s->client->run, "%s: the writer failed: %s", s->name,
 		    writer->result.message);
+	script_await(s, owner);
 	script_run(s, NULL, "DELETE FROM one WHERE v = 2; DROP INDEX u");
 }
 
@@ -176,4 +176,5 @@ const struct scenario scenario_concurrently = {
     .setup = script_setup,
     .work = work,
     .check = check,
+    .passes_users = true,
 };

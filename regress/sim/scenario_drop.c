@@ -191,4 +191,5 @@ const struct scenario scenario_drop_missed = {
     .work = work,
     .check = check,
     .apart = true,
+    .passes_users = true,
 };

@@ -218,7 +218,8 @@ resent_after_change(struct script *s)
 	client_sleep(s->client, 100 * SCRIPT_MS);
 	crash_leader(s);
 	client_sleep(s->client, 2 * SECOND);
-	script_run(s, NULL, "ALTER TABLE three ADD CHECK (v >= 0)");
+	script_run(s, NULL,
+	    "SET skaidb.ddl_wait = 0; ALTER TABLE three ADD CHECK (v >= 0)");
 	s->held.when = NULL;
 	committed = succeeds(s, x, 6);
 	require(s, committed || !strcmp(x->result.sqlstate, "40001"),
@@ -372,7 +373,7 @@ implied_locks(struct script *s)
 	behind(s, "BEGIN; SELECT FROM job FOR KEY SHARE",
 	    "UPDATE job SET code = 6");
 	reader = holder(s, "BEGIN; TABLE job");
-	script_run(s, other, "TRUNCATE job");
+	script_run(s, other, "SET LOCAL skaidb.ddl_wait = 0; TRUNCATE job");
 	script_send(s, reader, "TABLE job");
 	require(s, !succeeds(s, reader, 2), "the reader must notice TRUNCATE");
 	behind(s, "BEGIN; INSERT INTO job DEFAULT VALUES; DELETE FROM job",

@@ -289,4 +289,5 @@ const struct scenario scenario_partitions = {
     .work = work,
     .check = check,
     .apart = true,
+    .passes_users = true,
 };

@@ -99,4 +99,5 @@ const struct scenario scenario_reindex_writers = {
     .setup = setup,
     .work = work,
     .check = check,
+    .passes_users = true,
 };

@@ -321,4 +321,5 @@ const struct scenario scenario_rewrite = {
     .work = work,
     .check = check,
     .apart = true,
+    .passes_users = true,
 };

@@ -167,6 +167,7 @@ const struct scenario scenario_swap = {
     .work = work,
     .check = check,
     .apart = true,
+    .passes_users = true,
 };
 
 const struct scenario scenario_swap_locked = {
@@ -182,6 +183,7 @@ const struct scenario scenario_swap_locked = {
     .work = work_locked,
     .check = check,
     .apart = true,
+    .passes_users = true,
 };
 
 const struct scenario scenario_swap_one = {
@@ -197,4 +199,5 @@ const struct scenario scenario_swap_one = {
     .work = work_one,
     .check = check,
     .apart = true,
+    .passes_users = true,
 };

@@ -60,4 +60,5 @@ const struct scenario scenario_swap_prepared = {
     .work = work,
     .check = work,
     .apart = true,
+    .passes_users = true,
 };

@@ -761,8 +761,8 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_counters, &scenario_witness_crash, &scenario_backfill,
     &scenario_entry_tables, &scenario_index_pages, &scenario_own_duplicate,
     &scenario_bulk, &scenario_sorted_build, &scenario_load,
-    &scenario_load_takeover, &scenario_reindex_writers, &scenario_riders,
-    &scenario_amcheck, &scenario_tasks, &scenario_nearest,
+    &scenario_load_takeover, &scenario_reindex_writers, &scenario_users,
+    &scenario_riders, &scenario_amcheck, &scenario_tasks, &scenario_nearest,
     &scenario_chunked_build, &scenario_rare_faults, &scenario_slot_advance,
     NULL};
 

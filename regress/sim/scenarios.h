@@ -51,7 +51,7 @@ extern const struct scenario scenario_rare_races, scenario_rare_faults;
 extern const struct scenario scenario_parallel, scenario_riders,
     scenario_parallel_witness;
 extern const struct scenario scenario_concurrently, scenario_reindex;
-extern const struct scenario scenario_reindex_writers;
+extern const struct scenario scenario_reindex_writers, scenario_users;
 extern const struct scenario scenario_exclusion;
 extern const struct scenario scenario_statistics;
 extern const struct scenario scenario_counters;

@@ -245,6 +245,14 @@ sql_part_bound_encode(struct arena *a, const struct sql_part_bound *bound)
 	return stored;
 }
 
+bool
+sql_part_is_default(const struct cl_table *partition)
+{
+	struct cur c = cur_of(partition->partitioning.bound->text);
+
+	return cur_u8(&c) == 0;
+}
+
 static struct err *
 get_datums(struct arena *a, const struct sql_env *env,
     const struct sql_part_key *key, struct cur *in, uint32_t n,

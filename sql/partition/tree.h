@@ -89,6 +89,7 @@ const struct cl_stored_sql *sql_part_bound_encode(
 struct err *sql_part_bound_decode(struct arena *a, const struct sql_env *env,
     const struct sql_part_key *key, const struct cl_table *partition,
     struct sql_part_bound *out);
+bool sql_part_is_default(const struct cl_table *partition);
 /* Compares two values of a key column; NULL is the greatest. */
 int sql_part_compare(struct val x, struct val y);
 /* Compares two ends of ranges. */

@@ -70,7 +70,7 @@ replace_referenced(struct gw_stmt *s, struct arena *a, struct replacing *r)
 	e = gw_change_run(s, a, decide_replace, r);
 	if (!e)
 		e = gw_await_writes_of(s, a, r->tables, r->n_tables);
-	return gw_pending_in_block(s) ? e : gw_pending_commit(s->pending, a, e);
+	return gw_pending_in_block(s) ? e : gw_pending_commit_alone(s, a, e);
 }
 
 struct err *

@@ -1,9 +1,12 @@
 /* CREATE and ALTER SEQUENCE. */
+#include "base/mutate.h"
 #include "cluster/feature.h"
 #include "gateway/commands/create.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/pending.h"
+#include "gateway/schema/users.h"
 #include "gateway/sequence/sequence.h"
+#include "gateway/txn/overlay.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
 
@@ -162,9 +165,32 @@ alter_in_block(struct gw_session *s, struct gw_portal *p,
 		   : NULL;
 }
 
-struct err *
-gw_sequence_alter(struct gw_portal *p, const struct cl_sequence *q,
-    const struct sql_options *options)
+static struct err *
+await_draws(struct gw_portal *p, const struct cl_sequence *q, bool restart,
+    struct gw_gate **gate)
+{
+	/* A draw from cached values passes an earlier ALTER of the block. */
+	struct gw_overlay *block = gw_txn_info(p->session).overlay;
+	struct gw_user_wait w = {.stmt = &p->stmt,
+	    .arena = p->arena,
+	    .overtakes = block && gw_overlay_table(block, q->id)
+			     ? GW_STAKE_TRANSACTION
+			     : GW_STAKE_STATEMENT};
+
+	if (gw_pending_awaits_users(&p->stmt)) {
+		if (!mutate("sequence_users_ignored"))
+			gw_users_add(&w, q->oid ? q->oid : q->id, GW_WRITERS);
+		return gw_users_exclude(&w, gate);
+	}
+	if (gw_has_level(&p->stmt, CL_FEATURE_SEQUENCE_USERS))
+		return gw_sequence_await_users(&p->stmt, p->arena, q, restart);
+	return gw_table_await_writers(
+	    &p->stmt, p->arena, q->id, gw_pending_writers_us(&p->stmt));
+}
+
+static struct err *
+alter_behind_gate(struct gw_portal *p, const struct cl_sequence *q,
+    const struct sql_options *options, struct gw_gate **gate)
 {
 	struct gw_session *s = p->session;
 	struct gw_sequence_change c = {.id = 0};
@@ -172,12 +198,8 @@ gw_sequence_alter(struct gw_portal *p, const struct cl_sequence *q,
 	struct gw_seq_value to = {0, false};
 
 	TRY(gw_seq_options_read(p->arena, options, false, &o));
-	if (changes_values(&o) &&
-	    gw_has_level(&p->stmt, CL_FEATURE_SEQUENCE_USERS))
-		TRY(gw_sequence_await_users(&p->stmt, p->arena, q, o.restart));
-	else if (changes_values(&o))
-		TRY(gw_table_await_writers(&p->stmt, p->arena, q->id,
-		    gw_settings_derived(gw_session_settings(s))->ddl_wait_us));
+	if (changes_values(&o))
+		TRY(await_draws(p, q, o.restart, gate));
 	TRY(check_value(p, &o, q, &to.last));
 	TRY(check_identity(p, &o, q));
 	TRY(find_owner(p, &o, q, &c));
@@ -195,6 +217,17 @@ gw_sequence_alter(struct gw_portal *p, const struct cl_sequence *q,
 	if (!only_restart(options))
 		TRY(gw_ddl_alter_sequence(&p->stmt, p->arena, &c));
 	return o.restart ? gw_sequence_set(&p->stmt, p->arena, c.id, to) : NULL;
+}
+
+struct err *
+gw_sequence_alter(struct gw_portal *p, const struct cl_sequence *q,
+    const struct sql_options *options)
+{
+	struct gw_gate *gate = NULL;
+	struct err *e = alter_behind_gate(p, q, options, &gate);
+
+	gw_gate_open(&gate);
+	return e;
 }
 
 static struct err *

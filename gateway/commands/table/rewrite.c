@@ -101,6 +101,8 @@ hold_writers(
 	struct foreign_keys it = {.table = old->id};
 	const struct cl_foreign *f;
 
+	ch->rewritten = old->id;
+	ch->copy = x->r->id;
 	x->n_held = 0;
 	hold(ch, x, *old);
 	while ((f = next_foreign(ch->catalog, &it))) {

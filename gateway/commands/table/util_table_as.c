@@ -1,8 +1,10 @@
 /* CREATE TABLE AS and SELECT INTO: the query is bound first, so that it cannot
  * see the new table; then the table is created and filled by one write set. */
 #include "gateway/commands/create.h"
+#include "gateway/kv/propose.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/pending_read.h"
+#include "gateway/session/session_uses.h"
 #include "gateway/session/trace_access.h"
 #include "gateway/session/txn/txn_snapshot.h"
 
@@ -90,10 +92,15 @@ struct err *
 gw_table_query_bind(struct gw_portal *p, const struct sql_table_as *as,
     struct gw_table_def *def, struct gw_table_query *out)
 {
+	bool outdated;
+
 	if (as->query->kind == SQL_STMT_EXECUTE)
 		TRY(bind_execute(p, &as->query->u.execute, out));
 	else
 		TRY(bind_select(p, as->query, out));
+	TRY(gw_portal_use(p, p->env.catalog, out->prepared->needs, &outdated));
+	if (outdated)
+		return gw_propose_stale(&p->stmt, p->arena);
 	if (out->prepared->n_new)
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "%s cannot add columns to an open table",

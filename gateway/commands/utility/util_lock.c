@@ -3,9 +3,12 @@
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/lock/uses.h"
 #include "gateway/schema/locked_read.h"
+#include "gateway/schema/pending.h"
 #include "gateway/session/session_locks.h"
 #include "gateway/worker/access.h"
+#include "gateway/worker/view.h"
 #include "sql/access/need.h"
 #include "sql/bind/stored.h"
 
@@ -132,10 +135,17 @@ lock_once(struct gw_portal *p, const struct sql_name *name, uint32_t *id)
 	*id = o->id;
 	add_target(p->arena, &t, o);
 	for (uint32_t i = 0; i < t.n; i++) {
-		TRY(lock_target(p, t.items[i]));
 		/* Writers lock partitions, and not the partitioned table. */
-		if (i || !l->only[name - l->tables.items] ||
-		    (o->kind == CL_TABLE && o->u.table.partitioning.strategy))
+		bool below =
+		    i || !l->only[name - l->tables.items] ||
+		    (o->kind == CL_TABLE && o->u.table.partitioning.strategy);
+
+		if (l->mode == CL_ACCESS_EXCLUSIVE && !l->nowait)
+			TRY(gw_pending_lock_readers(&p->stmt, p->arena,
+			    p->env.catalog, t.items[i], below));
+		TRY(lock_target(p, t.items[i]));
+		gw_uses_lock(p->stmt.view->uses, cl_object_oid(t.items[i]));
+		if (below)
 			add_partitions(p, &t, t.items[i]);
 		if (t.items[i]->kind == CL_VIEW)
 			TRY(add_view_targets(p, &t, &t.items[i]->u.view));

@@ -106,7 +106,7 @@ rewrite(struct gw_portal *p, uint32_t table)
 		/* An indexed function that runs SQL starts a block, which then
 		 * commits this table and the remaining ones. */
 		if (!gw_txn_info(p->session).in_block)
-			e = gw_pending_commit(p->stmt.pending, a, e);
+			e = gw_pending_commit_alone(&p->stmt, a, e);
 	}
 	e = e ? err_copy(p->arena, e) : NULL;
 	arena_free(a);

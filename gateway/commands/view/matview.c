@@ -2,9 +2,11 @@
 
 #include "cluster/oid.h"
 #include "gateway/commands/target.h"
+#include "gateway/kv/propose.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/routine/as_owner.h"
 #include "gateway/schema/depend.h"
+#include "gateway/session/session_uses.h"
 #include "gateway/session/txn/txn_schema.h"
 #include "gateway/session/txn/txn_snapshot.h"
 #include "sql/bind/stored.h"
@@ -232,6 +234,26 @@ prepare_query(
 	return NULL;
 }
 
+/* The snapshot comes last, because the rows to replace are the newest ones, and
+ * the query may have waited for a change of its tables. */
+static struct err *
+begin_query(struct gw_portal *p, uint32_t view, struct gw_table_query *q)
+{
+	for (;; renew_catalog(p)) {
+		const struct cl_table *t =
+		    cl_catalog_table(p->env.catalog, view);
+		bool outdated;
+
+		if (!t)
+			return gw_propose_stale(&p->stmt, p->arena);
+		TRY(prepare_query(p, t, q));
+		TRY(gw_portal_use(
+		    p, p->env.catalog, q->prepared->needs, &outdated));
+		if (!outdated)
+			return gw_txn_snapshot_query(p->session, p);
+	}
+}
+
 struct filling {
 	struct gw_portal *p;
 	uint32_t view;
@@ -245,8 +267,7 @@ fill_ev(void *arg)
 	struct gw_table_query stored;
 
 	if (!f->query)
-		TRY(prepare_query(f->p,
-		    cl_catalog_table(f->p->env.catalog, f->view), &stored));
+		TRY(begin_query(f->p, f->view, &stored));
 	return gw_table_query_run(f->p, f->query ? f->query : &stored, f->view);
 }
 
@@ -301,8 +322,6 @@ gw_util_refresh(struct gw_session *s, struct gw_portal *p)
 	p->spent = true;
 	if (r.no_data)
 		return NULL;
-	/* Only now, because the rows to replace are the newest ones. */
-	TRY(gw_txn_snapshot_query(s, p));
 	TRY(gw_matview_fill(p, t->id, t->owner, NULL));
 	p->tag = sql_tag(p->st->stmt);
 	return NULL;

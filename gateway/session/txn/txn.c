@@ -7,6 +7,7 @@
 #include "base/mutate.h"
 #include "gateway/analyze/analyze.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/lock/uses.h"
 #include "gateway/schema/ddl.h"
 #include "gateway/schema/locked_read.h"
 #include "gateway/session/activity.h"
@@ -40,17 +41,25 @@ refused(struct gw_portal *p, const char *what)
 	    "%s is not supported yet", what);
 }
 
+static void
+unlock_since(struct gw_session *s, const struct gw_savepoint *sp)
+{
+	gw_uses_back(s->relations, sp->locks);
+	gw_pending_unlock_readers(s->pending, sp->locks);
+	gw_rowlocks_back(s->locks, sp->locks);
+}
+
 /* Others need not wait for ROLLBACK: what the block has locked since its last
  * savepoint is of no use any more, whatever comes. */
 static void
 unlock_failed(struct gw_session *s)
 {
 	if (s->n_savepoints) {
-		gw_rowlocks_back(s->locks,
-		    LIST_ENTRY(s->savepoints.prev, struct gw_savepoint, link)
-			->locks);
+		unlock_since(s,
+		    LIST_ENTRY(s->savepoints.prev, struct gw_savepoint, link));
 		return;
 	}
+	gw_uses_end_transaction(s->relations);
 	gw_pending_abort(s->pending);
 	gw_rowlocks_end(s->locks);
 	s->locks = NULL;
@@ -496,6 +505,8 @@ gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
 	}
 	if (!e)
 		e = gw_ddl_on_commit(&p->stmt, p->arena);
+	if (!e)
+		e = gw_pending_await_readers(&p->stmt, p->arena);
 	e = gw_pending_commit(s->pending, p->arena, e);
 	gw_services_announce(s, outcome_is_known(e));
 	gw_txn_xid_end(s, p, !e);
@@ -712,6 +723,7 @@ savepoint(struct gw_session *s, struct arena *a, const char *name)
 	sp->settings = gw_settings_mark(s->settings);
 	sp->portals = s->portals_made;
 	sp->locks = gw_rowlocks_savepoint(s->locks);
+	gw_uses_savepoint(s->relations, sp->locks);
 	sp->columns = s->columns.n;
 	sp->schema = gw_txn_schema_mark(s);
 	sp->deferred = sql_deferred_mark(s->deferred);
@@ -754,7 +766,7 @@ roll_back(struct gw_session *s, struct arena *a, struct gw_savepoint *sp,
 	sql_deferred_cut(s->deferred, sp->deferred);
 	gw_temp_cut(s->temp, &sp->temp);
 	gw_notify_cut(s, sp->notifications);
-	gw_rowlocks_back(s->locks, sp->locks);
+	unlock_since(s, sp);
 	gw_settings_back(s->settings, sp->settings);
 	return NULL;
 }
@@ -903,6 +915,7 @@ end_block(struct gw_session *s, const struct gw_portal *p, bool committed)
 	s->transactions_ended++;
 	s->nesting.promoted = false;
 	gw_descriptors_end_txn(s);
+	gw_uses_end_transaction(s->relations);
 	end_writes(s, committed);
 	sql_deferred_cut(s->deferred, 0);
 	gw_session_drop_portals(s, p, false);
@@ -962,6 +975,8 @@ finish(
 		e = gw_deferred_check(s, p, 0);
 	if (commit && !e)
 		e = gw_ddl_on_commit(&p->stmt, p->arena);
+	if (commit && !e)
+		e = gw_pending_await_readers(&p->stmt, p->arena);
 	if (commit && !e)
 		e = gw_notify_prepare(s, p->arena);
 	if (commit && !e)

@@ -4,7 +4,9 @@
 #include "cluster/pending.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/session_uses.h"
 #include "gateway/worker/view.h"
+#include "sql/access/need.h"
 #include "sql/ast/ast_define.h"
 #include "sql/partition/tree.h"
 
@@ -184,6 +186,12 @@ gw_txn_schema_copy(struct gw_portal *p, bool *waited)
 	if (stmt->kind != SQL_STMT_COPY || !stmt->u.copy.from ||
 	    sql_find_relation(p->arena, &p->env, &stmt->u.copy.table, &o) ||
 	    o->kind != CL_TABLE)
+		return NULL;
+	TRY(gw_portal_use(p, p->env.catalog,
+	    &(struct sql_need){
+		.kind = CL_TABLE, .id = o->id, .privileges = CL_INSERT},
+	    waited));
+	if (*waited)
 		return NULL;
 	all = sql_part_tables(p->arena, p->env.catalog, &o->u.table, &n);
 	for (uint32_t i = 0; i < n; i++)

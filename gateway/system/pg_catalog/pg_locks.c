@@ -1,4 +1,5 @@
-/* pg_locks and pg_blocking_pids(), from the lock tables of all nodes. */
+/* pg_locks and pg_blocking_pids(), from all nodes and gateways. */
+#include "base/map.h"
 #include "cluster/locks.h"
 #include "cluster/oid.h"
 #include "expr/array/array.h"
@@ -6,19 +7,12 @@
 #include "gateway/session/context.h"
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/facts.h"
-#include "gateway/system/skaidb/pages.h"
+#include "gateway/system/skaidb/lock_list.h"
 
 #include <stdlib.h>
 
 #define INT4_ARRAY   1007u
 #define PG_LOCKS_OID 12073u
-
-struct locks {
-	struct arena *arena;
-	const struct cl_catalog *catalog;
-	struct cl_lock_info *items;
-	uint32_t n, cap;
-};
 
 /* Nodes know tables by id; the lock manager and clients know them by OID. */
 static void
@@ -42,35 +36,46 @@ is_advisory(const struct cl_lock_info *l)
 	return l->kind == CL_LOCK_ON_BIGINT || l->kind == CL_LOCK_ON_PAIR;
 }
 
+/* Puts the entry into PostgreSQL's terms. Returns false if it is not shown. */
 static bool
-take_page(void *arg, uint32_t member, const void *answer, void *next)
+translate(const struct cl_catalog *c, struct cl_lock_info *l)
 {
-	const struct cl_lock_list *page = answer;
-	struct cl_lock_list_get *from = next;
-	struct locks *all = arg;
+	if (l->mode >
+	    (l->kind == CL_LOCK_ON_ROW ? CL_ROW_UPDATE : CL_MAINTENANCE))
+		return false;
+	if (l->mode == CL_SCHEMA_CHANGE)
+		l->mode = CL_ACCESS_EXCLUSIVE;
+	if (l->mode == CL_MAINTENANCE)
+		l->mode = CL_SHARE_UPDATE_EXCLUSIVE;
+	if (!is_advisory(l))
+		name_relation(c, l);
+	/* Internal tables have no database. */
+	return l->database || !l->granted;
+}
 
-	(void)member;
-	for (uint32_t i = 0; i < page->n_locks; i++) {
-		struct cl_lock_info l = page->locks[i];
+/* Drops the entries that are not shown. Those from `first_use` on are from the
+ * workers, which cannot tell a lock of rows from a write, nor that a statement
+ * waits at a node. So what a node says of the session and table goes first. */
+static void
+select_shown(
+    struct gw_lock_list *all, const struct cl_catalog *c, uint32_t first_use)
+{
+	struct map *known = map_new(all->arena);
+	uint32_t n = 0;
 
-		if (l.mode >
-		    (l.kind == CL_LOCK_ON_ROW ? CL_ROW_UPDATE : CL_MAINTENANCE))
-			continue;
-		if (l.mode == CL_SCHEMA_CHANGE)
-			l.mode = CL_ACCESS_EXCLUSIVE;
-		if (l.mode == CL_MAINTENANCE)
-			l.mode = CL_SHARE_UPDATE_EXCLUSIVE;
-		if (!is_advisory(&l))
-			name_relation(all->catalog, &l);
-		/* Rows of internal tables. */
-		if (!l.database && l.granted)
-			continue;
-		all->items = arena_more(
-		    all->arena, all->items, all->n, &all->cap, sizeof l);
-		all->items[all->n++] = l;
+	for (uint32_t i = 0; i < all->n; i++) {
+		struct cl_lock_info l = all->items[i];
+		bool shown = translate(c, &l);
+		const uint64_t key[] = {l.pid, l.id, l.mode == CL_ACCESS_SHARE};
+
+		if (i < first_use && l.kind == CL_LOCK_ON_TABLE &&
+		    l.mode <= CL_ROW_EXCLUSIVE)
+			map_put(known, MAP_KEY(&key), known);
+		if (shown && (i < first_use || !l.granted ||
+				 !map_get(known, MAP_KEY(&key))))
+			all->items[n++] = l;
 	}
-	from->skip += page->n_locks;
-	return page->more && page->n_locks;
+	all->n = n;
 }
 
 static int
@@ -90,25 +95,24 @@ compare(const void *x, const void *y)
 /* Returns the entries sorted.  Several nodes may report the same lock. */
 static struct err *
 collect(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
-    struct locks *out)
+    bool only_waits, struct gw_lock_list *out)
 {
-	struct cl_lock_list_get first = {.skip = 0};
-	struct gw_pages what = {.ask = CL_MSG_LOCK_LIST_GET,
-	    .answer = CL_MSG_LOCK_LIST,
-	    .first = &first,
-	    .size = sizeof first,
-	    .take = take_page,
-	    .arg = out};
+	uint32_t first_use;
 
-	*out = (struct locks){.arena = a, .catalog = c};
+	*out = (struct gw_lock_list){.worker = gw_session_worker(s),
+	    .arena = a,
+	    .only_waits = only_waits};
 	if (!gw_session_stmt(s))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "pg_locks cannot be read in this context");
 	TRY(gw_need_level(
 	    gw_session_worker(s), a, CL_FEATURE_OBJECT_LOCKS, "pg_locks"));
 	gw_stmt_progress(gw_session_stmt(s));
-	gw_pages_ask(gw_session_worker(s), a,
-	    gw_facts_deadline(gw_session_stmt(s)), &what);
+	gw_lock_list_nodes(out, gw_facts_deadline(gw_session_stmt(s)));
+	first_use = out->n;
+	gw_stmt_progress(gw_session_stmt(s));
+	gw_lock_list_workers(out, gw_facts_deadline(gw_session_stmt(s)));
+	select_shown(out, c, first_use);
 	TRY(gw_stmt_check(gw_session_stmt(s), a));
 	if (out->n)
 		qsort(out->items, out->n, sizeof *out->items, compare);
@@ -179,9 +183,9 @@ emit_own_read(struct gw_fill *f)
 static struct err *
 fill_locks(struct gw_fill *f)
 {
-	struct locks all;
+	struct gw_lock_list all;
 
-	TRY(collect(f->session, f->arena, f->catalog, &all));
+	TRY(collect(f->session, f->arena, f->catalog, false, &all));
 	for (uint32_t i = 0; i < all.n; i++)
 		if (!i || compare(&all.items[i - 1], &all.items[i]) != 0)
 			TRY(emit_lock(f, &all.items[i]));
@@ -230,11 +234,11 @@ BODY(blocking_pids)
 {
 	struct pids pids = {.items = NULL};
 	struct gw_caller call;
-	struct locks all;
+	struct gw_lock_list all;
 
 	UNUSED(n);
 	TRY(gw_caller_of(ctx, &call));
-	TRY(collect(call.session, ctx->arena, call.catalog, &all));
+	TRY(collect(call.session, ctx->arena, call.catalog, true, &all));
 	for (uint32_t i = 0; i < all.n; i++)
 		if ((int32_t)all.items[i].pid == args[0].u.i)
 			add_pids(ctx->arena, &pids, all.items[i].blockers);

@@ -1,0 +1,579 @@
+#include "gateway/lock/uses.h"
+
+#include "base/map.h"
+#include "base/mutate.h"
+#include "cluster/leases.h"
+#include "cluster/oid.h"
+#include "gateway/lock/objlocks.h"
+#include "gateway/worker/lock_wait.h"
+#include "gateway/worker/view.h"
+#include "gateway/worker/worker.h"
+
+#define FEW_USES 16u
+/* How often a waiting session looks for the end of a gate's lease. */
+#define RECHECK_US 100000u
+
+/* The reads, writes or locks of one relation by one transaction. */
+struct access {
+	uint64_t first_portal; /* 0: there are none */
+	uint64_t last_statement;
+	uint32_t savepoint; /* of the first one */
+};
+
+struct use {
+	uint32_t oid;
+	struct access read, write, lock;
+	uint64_t cursor_statement; /* the last one to open a cursor */
+};
+
+struct gate {
+	struct list link;
+	struct arena *arena;
+	/* With GW_GATE_OPEN, the gate only waits for the catalog version. */
+	struct cl_users_get letter;
+	uint64_t expires_us;
+};
+
+struct gw_worker_uses {
+	struct list sessions, gates;
+	struct cond changed;
+};
+
+struct gw_uses {
+	struct list link;
+	struct gw_worker *worker;
+	struct arena *arena;
+	struct gw_ops *ops;
+	gw_cursor_test *has_cursor;
+	void *arg;
+
+	struct use *items;
+	uint32_t n, cap;
+	struct arena *index_arena;
+	struct map *index; /* positions from 1; NULL while the uses are few */
+
+	uint64_t statement;   /* counts the outermost ones */
+	uint64_t transaction; /* its first statement */
+	uint64_t portal;      /* 0 between statements */
+	uint32_t savepoint;
+	bool in_snapshot, overtaken;
+
+	/* The ids of the gate at which it waits, and of one that its statement
+	 * may pass; or 0. */
+	uint64_t stopped_at, admitted_at;
+	const struct cl_lock_info *wait;
+	uint64_t waits_since_us;
+};
+
+static struct gw_worker_uses *
+uses_of_worker(struct gw_worker *w)
+{
+	if (!w->uses) {
+		w->uses = NEW(w->world->arena, struct gw_worker_uses);
+		list_init(&w->uses->sessions);
+		list_init(&w->uses->gates);
+		cond_init(&w->uses->changed, w->world);
+	}
+	return w->uses;
+}
+
+struct gw_uses *
+gw_uses_open(struct gw_worker *w, struct arena *a, struct gw_ops *ops,
+    gw_cursor_test *has_cursor, void *arg)
+{
+	struct gw_uses *u = NEW(a, struct gw_uses);
+
+	*u = (struct gw_uses){.worker = w,
+	    .arena = a,
+	    .ops = ops,
+	    .has_cursor = has_cursor,
+	    .arg = arg,
+	    .statement = 1,
+	    .transaction = 1};
+	list_push(&uses_of_worker(w)->sessions, &u->link);
+	return u;
+}
+
+void
+gw_uses_close(struct gw_uses *u)
+{
+	list_del(&u->link);
+}
+
+static uint32_t
+pid_of(const struct gw_uses *u)
+{
+	return cl_session_pid(u->ops->session);
+}
+
+/* ---- noting uses ---- */
+
+static void
+index_uses(struct gw_uses *u)
+{
+	if (!u->index) {
+		u->index_arena = arena_new(u->arena, "uses");
+		u->index = map_new(u->index_arena);
+	}
+	for (uintptr_t i = map_count(u->index); i < u->n; i++)
+		map_put(u->index, MAP_KEY(&u->items[i].oid), (void *)(i + 1));
+}
+
+static struct use *
+use_of(struct gw_uses *u, uint32_t oid)
+{
+	uintptr_t at =
+	    u->index ? (uintptr_t)map_get(u->index, MAP_KEY(&oid)) : u->n;
+
+	while (at && u->items[at - 1].oid != oid)
+		at--;
+	if (at)
+		return &u->items[at - 1];
+	u->items =
+	    arena_more(u->arena, u->items, u->n, &u->cap, sizeof *u->items);
+	u->items[u->n++] = (struct use){.oid = oid};
+	if (u->n > FEW_USES)
+		index_uses(u);
+	return &u->items[u->n - 1];
+}
+
+static struct access *
+note_access(const struct gw_uses *u, struct access *x)
+{
+	if (!x->first_portal) {
+		x->first_portal = u->portal ? u->portal : UINT64_MAX;
+		x->savepoint = u->savepoint;
+	}
+	return x;
+}
+
+void
+gw_uses_enter(struct gw_uses *u, uint64_t portal, bool in_snapshot)
+{
+	u->portal = portal;
+	u->in_snapshot = in_snapshot;
+}
+
+bool
+gw_uses_add(struct gw_uses *u, uint32_t oid, enum gw_intent to)
+{
+	struct use *use = use_of(u, oid);
+	struct access *x =
+	    note_access(u, to == GW_TO_WRITE ? &use->write : &use->read);
+	bool added = x->last_statement != u->statement;
+
+	x->last_statement = u->statement;
+	if (to == GW_TO_OPEN_CURSOR)
+		use->cursor_statement = u->statement;
+	return added;
+}
+
+void
+gw_uses_lock(struct gw_uses *u, uint32_t oid)
+{
+	(void)note_access(u, &use_of(u, oid)->lock);
+}
+
+void
+gw_uses_reach(const struct gw_stmt *s, const struct cl_table *t, bool writes)
+{
+	if (t->index)
+		t = cl_catalog_table(s->catalog, t->index->table);
+	if (t && s->view && s->view->uses && !cl_id_is_temp(t->id) &&
+	    (writes || t->partitioning.parent || t->n_parents)) {
+		struct use *x = use_of(s->view->uses, cl_table_oid(t));
+
+		(void)note_access(s->view->uses, writes ? &x->write : &x->read);
+	}
+}
+
+void
+gw_uses_end_statement(struct gw_uses *u)
+{
+	u->statement++;
+	u->portal = u->admitted_at = 0;
+}
+
+void
+gw_uses_end_transaction(struct gw_uses *u)
+{
+	if (u->index)
+		arena_free(u->index_arena);
+	u->index = NULL;
+	u->n = u->savepoint = 0;
+	u->overtaken = false;
+	gw_uses_end_statement(u);
+	u->transaction = u->statement;
+}
+
+void
+gw_uses_savepoint(struct gw_uses *u, uint32_t savepoint)
+{
+	u->savepoint = savepoint;
+}
+
+void
+gw_uses_back(struct gw_uses *u, uint32_t savepoint)
+{
+	for (uint32_t i = 0; i < u->n; i++) {
+		struct use *x = &u->items[i];
+
+		if (x->read.savepoint >= savepoint)
+			x->read = (struct access){0};
+		if (x->write.savepoint >= savepoint)
+			x->write = (struct access){0};
+		if (x->lock.savepoint >= savepoint)
+			x->lock = (struct access){0};
+	}
+}
+
+bool
+gw_uses_overtaken(const struct gw_stmt *s)
+{
+	return s->view && s->view->uses && s->view->uses->overtaken;
+}
+
+/* ---- finding users ---- */
+
+uint8_t
+gw_uses_wanted(const struct cl_users_get *m, uint32_t oid)
+{
+	for (uint32_t low = 0, high = m->n_relations; low < high;) {
+		uint32_t middle = low + (high - low) / 2;
+
+		if (m->relations[middle].oid == oid)
+			return m->relations[middle].uses;
+		if (m->relations[middle].oid < oid)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return 0;
+}
+
+static bool
+is_earlier(const struct gw_uses *u, const struct access *x)
+{
+	return x->first_portal && x->first_portal != u->portal;
+}
+
+/* Returns the uses that outlast the running statement. */
+static unsigned
+lasting_uses(const struct gw_uses *u, const struct use *x)
+{
+	unsigned uses = x->read.first_portal ? GW_HAS_READ : 0;
+
+	if (x->write.first_portal)
+		uses |= GW_HAS_WRITTEN;
+	else if (is_earlier(u, &x->read) && !x->lock.first_portal)
+		uses |= GW_HAS_ONLY_READ;
+	return uses && u->in_snapshot ? uses | GW_IN_SNAPSHOT : uses;
+}
+
+static unsigned
+cursor_uses(const struct use *x)
+{
+	return x->write.first_portal || x->lock.first_portal
+		   ? GW_IS_READING
+		   : GW_IS_READING | GW_HAS_ONLY_CURSOR;
+}
+
+static unsigned
+running_uses(const struct gw_uses *u, const struct use *x)
+{
+	if (x->write.last_statement == u->statement)
+		return GW_IS_READING | GW_IS_WRITING;
+	if (x->cursor_statement == u->statement)
+		return cursor_uses(x);
+	return x->read.last_statement == u->statement ? GW_IS_READING : 0;
+}
+
+/* Returns whether the letter's sender has to wait for the session. */
+static bool
+is_user(
+    const struct gw_uses *u, const struct cl_users_get *m, struct cl_user *out)
+{
+	*out = (struct cl_user){.pid = pid_of(u), .since = u->statement};
+	if (m->gate && u->admitted_at == m->gate && m->n_relations)
+		out->oid = m->relations->oid;
+	for (uint32_t i = 0; i < u->n; i++) {
+		const struct use *x = &u->items[i];
+		unsigned wanted = gw_uses_wanted(m, x->oid);
+		bool cursor =
+		    wanted & cursor_uses(x) && u->has_cursor(u->arg, x->oid);
+
+		if (wanted & running_uses(u, x))
+			out->oid = x->oid;
+		if (!cursor && !(wanted & lasting_uses(u, x)))
+			continue;
+		out->oid = x->oid;
+		out->since = u->transaction;
+		if (cursor) {
+			out->stake = GW_STAKE_CURSOR;
+			break;
+		}
+		if (is_earlier(u, &x->write) ||
+		    (wanted & ~(unsigned)GW_WRITERS && is_earlier(u, &x->read)))
+			out->stake = GW_STAKE_TRANSACTION;
+	}
+	return out->oid != 0;
+}
+
+/* ---- gates ---- */
+
+static void
+remove_open_gates(struct gw_worker *w)
+{
+	LIST_FOREACH_SAFE(at, &w->uses->gates)
+	{
+		struct gate *g = LIST_ENTRY(at, struct gate, link);
+
+		if (world_mono_us(w->world) < g->expires_us &&
+		    (g->letter.step != GW_GATE_OPEN ||
+			gw_catalog_version(w->catalog) < g->letter.version))
+			continue;
+		list_del(&g->link);
+		arena_free(g->arena);
+	}
+}
+
+static struct gate *
+find_gate(struct gw_worker *w, uint64_t id)
+{
+	LIST_FOREACH(at, &w->uses->gates)
+	{
+		struct gate *g = LIST_ENTRY(at, struct gate, link);
+
+		if (g->letter.gate == id)
+			return g;
+	}
+	return NULL;
+}
+
+/* The relay limits the number of letters, and the lease a gate's life. */
+static void
+move_gate(struct gw_worker *w, const struct cl_users_get *m)
+{
+	struct gate *g = find_gate(w, m->gate);
+
+	if (!g && m->step == GW_GATE_CLOSE && m->n_relations) {
+		struct arena *a = arena_new(w->world->arena, "gate");
+
+		g = NEW(a, struct gate);
+		g->arena = a;
+		g->letter = (struct cl_users_get){.gate = m->gate,
+		    .pid = m->pid,
+		    .relations = arena_dup(
+			a, m->relations, m->n_relations * sizeof *m->relations),
+		    .n_relations = m->n_relations};
+		list_push(&w->uses->gates, &g->link);
+	}
+	if (!g || g->letter.step == GW_GATE_OPEN)
+		return;
+	g->letter.step = m->step;
+	g->letter.version = m->version;
+	g->expires_us = mutate("gate_lease_endless")
+			    ? WORLD_FOREVER
+			    : world_mono_us(w->world) + CL_GATE_LEASE_US;
+}
+
+/* A session passes a gate whose owner is waiting for it. */
+static const struct gate *
+gate_before(struct gw_uses *u, uint32_t oid, enum gw_intent to)
+{
+	unsigned uses =
+	    to == GW_TO_WRITE ? GW_IS_READING | GW_IS_WRITING : GW_IS_READING;
+	struct cl_user user;
+
+	if (to == GW_TO_OPEN_CURSOR && oid)
+		uses = cursor_uses(use_of(u, oid));
+	remove_open_gates(u->worker);
+	LIST_FOREACH(at, &u->worker->uses->gates)
+	{
+		const struct gate *g = LIST_ENTRY(at, struct gate, link);
+
+		if (g->letter.pid != pid_of(u) &&
+		    gw_uses_wanted(&g->letter, oid) & uses &&
+		    (g->letter.step == GW_GATE_OPEN ||
+			!is_user(u, &g->letter, &user)))
+			return g;
+	}
+	return NULL;
+}
+
+bool
+gw_gates_any(const struct gw_uses *u)
+{
+	return !list_empty(&u->worker->uses->gates) && !mutate("gate_ignored");
+}
+
+bool
+gw_gates_stop(struct gw_uses *u, uint32_t oid, enum gw_intent to)
+{
+	return gw_gates_any(u) && gate_before(u, oid, to);
+}
+
+static struct err *
+wait_at_gate(struct gw_stmt *s, struct arena *a, const struct gate *g,
+    uint64_t timeout_at_us)
+{
+	struct gw_worker *w = s->worker;
+	uint64_t now = world_mono_us(w->world), until = now + RECHECK_US;
+
+	gw_stmt_progress(s);
+	TRY(gw_stmt_check(s, a));
+	if (now >= timeout_at_us)
+		return gw_lock_timeout_error(a);
+	until = until < timeout_at_us ? until : timeout_at_us;
+	until = until < s->end_us ? until : s->end_us;
+	if (g->letter.step == GW_GATE_OPEN)
+		(void)gw_catalog_wait(w->catalog, g->letter.version, until);
+	else
+		(void)cond_wait(&w->uses->changed, until);
+	return NULL;
+}
+
+struct err *
+gw_gates_await(struct gw_uses *u, struct gw_stmt *s, struct arena *a,
+    uint32_t oid, enum gw_intent to)
+{
+	struct gw_lock_wait logged = {.kind = "relation", .table = oid};
+	uint64_t timeout_at_us = gw_lock_timeout_at(s);
+	uint8_t owner[4];
+	const struct cl_lock_info wait = {
+	    .mode = to == GW_TO_WRITE ? CL_ROW_EXCLUSIVE : CL_ACCESS_SHARE,
+	    .id = oid,
+	    .blockers = str_of(owner, sizeof owner)};
+	const struct gate *g;
+	struct err *e = NULL;
+
+	gw_lock_wait_begin(&logged, s);
+	gw_uses_show_wait(u, &wait);
+	while (!e && (g = gate_before(u, oid, to))) {
+		for (unsigned i = 0; i < sizeof owner; i++)
+			owner[i] = (uint8_t)(g->letter.pid >> (24 - 8 * i));
+		u->stopped_at = g->letter.gate;
+		e = wait_at_gate(s, a, g, timeout_at_us);
+	}
+	u->stopped_at = 0;
+	gw_uses_show_wait(u, NULL);
+	gw_lock_wait_end(&logged, !e);
+	return e;
+}
+
+/* ---- letters ---- */
+
+static bool
+lists_pid(struct str pids, uint32_t pid)
+{
+	struct cur c = cur_of(pids);
+
+	for (size_t left = pids.len / 4; left > 0; left--)
+		if (cur_be32(&c) == pid)
+			return true;
+	return false;
+}
+
+void
+gw_uses_serve(
+    struct gw_worker *w, const struct cl_users_get *m, struct buf *answer)
+{
+	struct gw_worker_uses *all = uses_of_worker(w);
+	struct cl_users found = {0};
+	uint32_t cap = 0;
+
+	move_gate(w, m);
+	remove_open_gates(w);
+	if (m->step == GW_GATE_OPEN || m->admitted.len)
+		cond_broadcast(&all->changed);
+	LIST_FOREACH(at, &all->sessions)
+	{
+		struct gw_uses *u = LIST_ENTRY(at, struct gw_uses, link);
+		struct cl_user user;
+
+		if (m->gate && u->stopped_at == m->gate &&
+		    lists_pid(m->admitted, pid_of(u)))
+			u->admitted_at = m->gate;
+		if (!is_user(u, m, &user) || user.pid == m->pid ||
+		    found.n_users == CL_USERS_MAX)
+			continue;
+		u->overtaken |= lists_pid(m->overtaken, user.pid);
+		found.users = arena_more(answer->arena, found.users,
+		    found.n_users, &cap, sizeof user);
+		found.users[found.n_users++] = user;
+	}
+	if (found.n_users)
+		cl_msg_encode(answer, CL_MSG_USERS, &found);
+}
+
+void
+gw_uses_show_wait(struct gw_uses *u, const struct cl_lock_info *wait)
+{
+	u->wait = wait;
+	u->waits_since_us = world_mono_us(u->worker->world);
+	u->ops->wait_type = wait ? "Lock" : NULL;
+	u->ops->wait_event = wait ? "relation" : NULL;
+}
+
+struct page {
+	struct arena *arena;
+	struct cl_lock_list list;
+	uint32_t skip, cap;
+	size_t blocker_bytes;
+};
+
+static void
+add_lock(struct page *p, const struct gw_uses *u, struct cl_lock_info l)
+{
+	if (p->skip) {
+		p->skip--;
+		return;
+	}
+	p->list.more = p->list.n_locks == CL_OBJECTS_MAX ||
+		       p->blocker_bytes > CL_RELAY_BODY_MAX / 2;
+	if (p->list.more)
+		return;
+	l.pid = pid_of(u);
+	l.kind = CL_LOCK_ON_TABLE;
+	if (!l.granted)
+		l.waited_us =
+		    world_mono_us(u->worker->world) - u->waits_since_us;
+	p->blocker_bytes += l.blockers.len;
+	p->list.locks = arena_more(
+	    p->arena, p->list.locks, p->list.n_locks, &p->cap, sizeof l);
+	p->list.locks[p->list.n_locks++] = l;
+}
+
+static void
+add_uses(struct page *p, const struct gw_uses *u)
+{
+	for (uint32_t i = 0; i < u->n; i++) {
+		struct cl_lock_info l = {.id = u->items[i].oid, .granted = 1};
+
+		l.mode = CL_ACCESS_SHARE;
+		if (u->items[i].read.first_portal)
+			add_lock(p, u, l);
+		l.mode = CL_ROW_EXCLUSIVE;
+		if (u->items[i].write.first_portal)
+			add_lock(p, u, l);
+	}
+}
+
+void
+gw_uses_serve_list(
+    struct gw_worker *w, const struct cl_uses_get *m, struct buf *answer)
+{
+	struct page p = {.arena = answer->arena, .skip = m->skip};
+
+	LIST_FOREACH(at, &uses_of_worker(w)->sessions)
+	{
+		const struct gw_uses *u = LIST_ENTRY(at, struct gw_uses, link);
+
+		if (u->wait && u->wait->blockers.len)
+			add_lock(&p, u, *u->wait);
+		if (!m->only_waits)
+			add_uses(&p, u);
+	}
+	if (p.list.n_locks)
+		cl_msg_encode(answer, CL_MSG_LOCK_LIST, &p.list);
+}

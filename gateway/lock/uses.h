@@ -1,0 +1,91 @@
+/* The relations that the open transactions of one worker use. A use is only an
+ * entry in the worker's memory, so it costs no message. A schema change asks
+ * all workers for the users of its relations, and closes a *gate* there, at
+ * which new users wait. See doc/internals/table-users.md. */
+#ifndef GATEWAY_LOCK_USES_H
+#define GATEWAY_LOCK_USES_H
+
+#include "gateway/worker/stmt.h"
+
+/* How a session uses a relation. The values of these enums are on the wire. */
+enum gw_use {
+	GW_HAS_READ = 1,
+	GW_HAS_WRITTEN = 2,
+	/* A running statement or an open cursor names the relation, and so may
+	 * yet reach its partitions, or other tables through foreign keys. */
+	GW_IS_READING = 4,
+	GW_IS_WRITING = 8,
+	GW_IN_SNAPSHOT = 16, /* any use above READ COMMITTED */
+	/* The next two are of a transaction that has neither written nor locked
+	 * the relation, so that no node knows it. */
+	GW_HAS_ONLY_READ = 32, /* in an earlier statement */
+	GW_HAS_ONLY_CURSOR = 64,
+	GW_WRITERS = GW_HAS_WRITTEN | GW_IS_WRITING,
+	GW_ALL_USERS = GW_WRITERS | GW_HAS_READ | GW_IS_READING | GW_IN_SNAPSHOT
+};
+
+/* What a user would notice of a change, in ascending order. */
+enum gw_stake {
+	GW_STAKE_STATEMENT = 0,   /* its running statement restarts */
+	GW_STAKE_TRANSACTION = 1, /* its statements see two definitions */
+	GW_STAKE_CURSOR = 2       /* its cursor fails */
+};
+
+enum gw_gate_step { GW_GATE_NONE = 0, GW_GATE_CLOSE = 1, GW_GATE_OPEN = 2 };
+
+enum gw_intent { GW_TO_READ, GW_TO_OPEN_CURSOR, GW_TO_WRITE };
+
+/* Those of one session. */
+struct gw_uses;
+/* Returns whether an open cursor of the session names the relation. */
+typedef bool gw_cursor_test(void *arg, uint32_t oid);
+
+/* Lives in `a`, and needs gw_uses_close before that is freed. */
+struct gw_uses *gw_uses_open(struct gw_worker *w, struct arena *a,
+    struct gw_ops *ops, gw_cursor_test *has_cursor, void *arg);
+void gw_uses_close(struct gw_uses *u);
+
+/* ---- noting uses ---- */
+
+/* Names the statement whose uses follow. A restart repeats its number. */
+void gw_uses_enter(struct gw_uses *u, uint64_t portal, bool in_snapshot);
+/* The caller has passed the gates, and has not yielded since. Returns
+ * whether the use is new for the outermost statement. */
+bool gw_uses_add(struct gw_uses *u, uint32_t oid, enum gw_intent to);
+/* For a table that a statement reaches without naming it. A gate on that table
+ * also covers the one that the statement names. */
+void gw_uses_reach(
+    const struct gw_stmt *s, const struct cl_table *t, bool writes);
+/* The transaction has taken an explicit lock. */
+void gw_uses_lock(struct gw_uses *u, uint32_t oid);
+/* The outermost statement has ended. */
+void gw_uses_end_statement(struct gw_uses *u);
+void gw_uses_end_transaction(struct gw_uses *u);
+/* Savepoints have rising numbers. Going back ends the uses since that one. */
+void gw_uses_savepoint(struct gw_uses *u, uint32_t savepoint);
+void gw_uses_back(struct gw_uses *u, uint32_t savepoint);
+/* Returns whether a schema change has gone ahead of the statement's
+ * transaction, because that was waiting for it. */
+bool gw_uses_overtaken(const struct gw_stmt *s);
+
+/* ---- gates ---- */
+
+bool gw_gates_any(const struct gw_uses *u);
+bool gw_gates_stop(struct gw_uses *u, uint32_t oid, enum gw_intent to);
+/* Waits until gw_gates_stop is false. Fails with 55P03 or 57014. */
+struct err *gw_gates_await(struct gw_uses *u, struct gw_stmt *s,
+    struct arena *a, uint32_t oid, enum gw_intent to);
+
+/* ---- for other sessions ---- */
+
+/* Shows the session's wait in lists of locks, until a call with NULL. */
+void gw_uses_show_wait(struct gw_uses *u, const struct cl_lock_info *wait);
+/* These answer the letters, and do not yield. */
+void gw_uses_serve(
+    struct gw_worker *w, const struct cl_users_get *m, struct buf *answer);
+void gw_uses_serve_list(
+    struct gw_worker *w, const struct cl_uses_get *m, struct buf *answer);
+/* Returns the uses of the relation that the letter concerns, or 0. */
+uint8_t gw_uses_wanted(const struct cl_users_get *m, uint32_t oid);
+
+#endif

@@ -1,0 +1,209 @@
+#include "gateway/schema/affected.h"
+
+#include "base/map.h"
+#include "base/mutate.h"
+#include "cluster/hierarchy.h"
+#include "cluster/oid.h"
+#include "cluster/publication.h"
+#include "sql/partition/tree.h"
+
+/* The users that rely on where a table's rows are stored. */
+#define SCANS (GW_IS_READING | GW_IN_SNAPSHOT)
+
+/* A search for the tables from which a statement can reach a given one. */
+struct origins {
+	struct arena *arena;
+	const struct cl_catalog *catalog;
+	struct map *seen;
+	const struct cl_table **tables;
+	uint32_t n, cap;
+};
+
+static void
+add_origin(struct origins *o, const struct cl_table *t)
+{
+	if (!t || map_get(o->seen, MAP_KEY(&t->id)))
+		return;
+	map_put(o->seen, MAP_KEY(&t->id), o);
+	o->tables = arena_more(o->arena, o->tables, o->n, &o->cap,
+	    sizeof(const struct cl_table *));
+	o->tables[o->n++] = t;
+}
+
+static struct origins
+origins_of(
+    struct arena *parent, const struct cl_catalog *c, const struct cl_table *t)
+{
+	struct arena *a = arena_new(parent, "origins");
+	struct origins o = {.arena = a, .catalog = c, .seen = map_new(a)};
+
+	add_origin(&o, t);
+	return o;
+}
+
+static void
+add_ancestors_and_end(struct origins *o, struct gw_user_wait *w, unsigned uses)
+{
+	for (uint32_t i = 0; i < o->n; i++) {
+		const struct cl_table *t = o->tables[i];
+
+		gw_users_add(w, cl_table_oid(t), uses);
+		if (t->partitioning.parent)
+			add_origin(o, cl_table_by_oid(
+					  o->catalog, t->partitioning.parent));
+		for (uint32_t k = 0; k < t->n_parents; k++)
+			add_origin(
+			    o, cl_table_by_oid(o->catalog, t->parents[k]));
+	}
+	arena_free(o->arena);
+}
+
+/* A write to a parent may cascade to the table, and one to a child relies on
+ * the table's keys. */
+void
+gw_affected_writers(struct gw_user_wait *w, const struct cl_catalog *c,
+    const struct cl_table *t)
+{
+	struct origins o = origins_of(w->arena, c, t);
+	const struct cl_foreign *f;
+
+	for (uint32_t i = 0; i < o.n; i++)
+		for (size_t at = 0;
+		     (f = cl_foreign_of(c, o.tables[i]->id, &at));)
+			if (!i || f->on_delete > CL_RESTRICT ||
+			    f->on_update > CL_RESTRICT)
+				add_origin(&o, cl_catalog_table(c, f->parent));
+	for (size_t at = 0; (f = cl_foreign_to_rows(c, t->id, &at));)
+		add_origin(&o, cl_catalog_table(c, f->table));
+	gw_users_add(w, cl_table_oid(t), GW_WRITERS);
+	add_ancestors_and_end(&o, w, GW_IS_WRITING);
+}
+
+static void
+add_readers(struct gw_user_wait *w, const struct cl_catalog *c,
+    const struct cl_table *t, unsigned uses)
+{
+	struct origins o;
+
+	if (!t || mutate("readers_ignored"))
+		return;
+	o = origins_of(w->arena, c, t);
+	gw_users_add(w, cl_table_oid(t), uses);
+	add_ancestors_and_end(&o, w, uses & SCANS);
+}
+
+static void
+add_readers_of_parents(struct gw_user_wait *w, const struct cl_catalog *c,
+    const struct cl_table *t)
+{
+	if (t->partitioning.parent)
+		add_readers(
+		    w, c, cl_table_by_oid(c, t->partitioning.parent), SCANS);
+	for (uint32_t i = 0; i < t->n_parents; i++)
+		add_readers(w, c, cl_table_by_oid(c, t->parents[i]), SCANS);
+}
+
+static bool
+keeps_columns(const struct cl_table *from, const struct cl_table *to)
+{
+	for (uint32_t i = 0; i < from->n_columns; i++) {
+		const struct cl_column *was = &from->columns[i];
+		const struct cl_column *is = cl_table_column_id(to, was->id);
+
+		if (!(was->flags & (CL_COL_DROPPED | CL_COL_HIDDEN)) &&
+		    (!is || is->flags & CL_COL_DROPPED ||
+			!str_eq(is->name, was->name) ||
+			(to->id != from->id && is->type != was->type)))
+			return false;
+	}
+	return true;
+}
+
+static bool
+keeps_parents(const struct cl_table *from, const struct cl_table *to)
+{
+	for (uint32_t i = 0; i < from->n_parents; i++)
+		if (i >= to->n_parents || to->parents[i] != from->parents[i])
+			return false;
+	return !from->partitioning.parent ||
+	       from->partitioning.parent == to->partitioning.parent;
+}
+
+void
+gw_affected_by_table(struct gw_user_wait *w, const struct cl_catalog *c,
+    const struct cl_table *from, const struct cl_table *to)
+{
+	if (!to || cl_table_generation(to) != cl_table_generation(from) ||
+	    !keeps_columns(from, to))
+		add_readers(w, c, from, GW_ALL_USERS);
+	else if (to->id != from->id)
+		add_readers(w, c, from, SCANS);
+	if (to && !keeps_parents(from, to))
+		add_readers_of_parents(w, c, from);
+}
+
+/* A new partition takes keys from the default one, where an older snapshot may
+ * have their rows. */
+static bool
+narrows_default(const struct cl_catalog *from, const struct cl_catalog *to,
+    const struct cl_table *t)
+{
+	const struct cl_table *part;
+	bool has_default = false, has_new = false;
+
+	for (size_t at = 0;
+	     t->partitioning.strategy && (part = cl_child_each(to, t, &at));) {
+		const struct cl_table *was =
+		    cl_table_by_oid(from, cl_table_oid(part));
+
+		if (!was || was->partitioning.parent != cl_table_oid(t))
+			has_new = true;
+		else
+			has_default |= sql_part_is_default(part);
+	}
+	return has_default && has_new;
+}
+
+static bool
+keeps_names(const struct cl_object *from, const struct cl_object *to)
+{
+	uint32_t old_schema = 0, new_schema = 0;
+	struct str was = STR_NONE, is = STR_NONE;
+
+	for (uint32_t i = 0;
+	     from->kind == CL_VIEW && i < from->u.view.n_columns; i++)
+		if (i >= to->u.view.n_columns ||
+		    !str_eq(from->u.view.columns[i].name,
+			to->u.view.columns[i].name))
+			return false;
+	(void)cl_object_name(from, &old_schema, &was);
+	(void)cl_object_name(to, &new_schema, &is);
+	return old_schema == new_schema && str_eq(was, is);
+}
+
+void
+gw_affected_readers(struct gw_user_wait *w, const struct cl_catalog *from,
+    const struct cl_catalog *to, uint32_t id)
+{
+	const struct cl_object *was = cl_relation_by_id(from, id), *is;
+
+	if (!was || was->unnamed)
+		return;
+	if (was->kind == CL_INDEX) {
+		if (was->u.index.state == CL_INDEX_PUBLIC &&
+		    !cl_catalog_index(to, id))
+			add_readers(w, from,
+			    cl_catalog_table(from, was->u.index.table),
+			    GW_IS_READING);
+		return;
+	}
+	is = cl_relation_by_oid(to, cl_object_oid(was));
+	if (was->kind == CL_TABLE)
+		gw_affected_by_table(
+		    w, from, &was->u.table, is ? &is->u.table : NULL);
+	if (is && is->kind == CL_TABLE &&
+	    narrows_default(from, to, &is->u.table))
+		add_readers(w, from, &was->u.table, GW_IN_SNAPSHOT);
+	if (!is || !keeps_names(was, is))
+		gw_users_add(w, cl_object_oid(was), GW_ALL_USERS);
+}

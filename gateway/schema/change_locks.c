@@ -1,0 +1,402 @@
+#include "gateway/schema/change_locks.h"
+
+#include "base/mutate.h"
+#include "cluster/hierarchy.h"
+#include "cluster/oid.h"
+#include "gateway/lock/rowlocks.h"
+#include "gateway/lock/tablelock.h"
+#include "gateway/schema/affected.h"
+#include "gateway/worker/worker.h"
+#include "sql/partition/tree.h"
+
+/* Whether the change drops an index of the table that has entry rows. */
+static bool
+drops_entries(
+    const struct gw_change *ch, const struct gw_claims *claims, uint32_t table)
+{
+	const struct cl_index *x;
+	size_t at = 0;
+
+	while ((x = cl_index_each(ch->stored, table, &at)))
+		if (cl_index_has_entries(x) &&
+		    map_get(claims->dropped, MAP_KEY(&x->id)))
+			return true;
+	return false;
+}
+
+static enum gw_ddl_manner
+manner_of(const struct gw_stmt *s)
+{
+	return s->pending && gw_has_level(s, CL_FEATURE_ONLINE_DDL)
+		   ? s->pending->manner
+		   : GW_DDL_EXCLUSIVE;
+}
+
+static bool
+is_locked_against_writers(const struct gw_stmt *s, const struct cl_table *t)
+{
+	for (int mode = CL_SHARE; mode <= CL_ACCESS_EXCLUSIVE; mode++)
+		if (s->locks && gw_rowlocks_has_table(
+				    s->locks, t->id, (enum cl_table_mode)mode))
+			return true;
+	return false;
+}
+
+/* The hold of a partitioned table shows its lock to the inserts that wait for
+ * an ATTACH. */
+static bool
+has_locked_parent(const struct gw_stmt *s, const struct cl_table *t)
+{
+	return t->partitioning.strategy && is_locked_against_writers(s, t);
+}
+
+/* The nodes learn of a passive change only when it is published. So it must not
+ * alter how or where rows are written. */
+static void
+mark_passive(const struct gw_change *ch, struct gw_claims *claims)
+{
+	enum gw_ddl_manner manner = manner_of(ch->stmt);
+
+	if (ch->apart ||
+	    (manner != GW_DDL_PASSIVE && manner != GW_DDL_UNLOCKED))
+		return;
+	for (uint32_t i = 0; i < claims->n; i++) {
+		const struct cl_object *o = claims->items[i].after;
+		const struct cl_table *old =
+		    cl_catalog_table(ch->stored, o->id);
+
+		claims->items[i].passive =
+		    o->kind == CL_TABLE && old && !o->deleted &&
+		    o->u.table.version == old->version &&
+		    o->u.table.placement == old->placement &&
+		    o->u.table.goes_to == old->goes_to &&
+		    !has_locked_parent(ch->stmt, old) &&
+		    !drops_entries(ch, claims, o->id);
+	}
+}
+
+/* Whether the change makes a table's uncommitted writes fail, unless it is
+ * passive. */
+static bool
+stops_writers(const struct gw_change *ch, const struct gw_claims *claims,
+    const struct gw_claim *c, bool staged)
+{
+	const struct cl_table *old = cl_catalog_table(ch->stored, c->after->id);
+
+	if (c->after->kind != CL_TABLE || !old || ch->apart ||
+	    gw_pending_is_new(ch->stmt, old->id))
+		return false;
+	return (staged && (!ch->online || gw_pending_in_block(ch->stmt))) ||
+	       c->after->deleted || c->after->u.table.version != old->version ||
+	       drops_entries(ch, claims, old->id);
+}
+
+void
+gw_change_unlock(struct gw_change_locks *own)
+{
+	gw_gate_open(&own->gate);
+	if (own->of)
+		gw_rowlocks_back(own->of, own->savepoint);
+	own->of = NULL;
+}
+
+/* ---- without the workers' help ---- */
+
+/* The nodes know only the writers that have row locks. */
+static struct err *
+lock_at_nodes(struct gw_change *ch, const struct gw_user_wait *w)
+{
+	struct gw_stmt *s = ch->stmt;
+
+	if (w->n_tables && manner_of(s) == GW_DDL_CONCURRENT) {
+		TRY(gw_pending_announce(s, ch->arena));
+		return gw_tables_lock_when_idle(
+		    s, ch->arena, w->tables, w->n_tables, w->mode);
+	}
+	for (uint32_t i = 0; i < w->n_tables; i++)
+		TRY(gw_table_lock_for_ddl(
+		    s, ch->arena, w->tables[i], gw_pending_writers_us(s)));
+	return NULL;
+}
+
+/* ---- with it ---- */
+
+bool
+gw_pending_awaits_users(const struct gw_stmt *s)
+{
+	return s->pending && s->pending->asks_workers &&
+	       gw_has_level(s, CL_FEATURE_TABLE_USERS);
+}
+
+/* DROP DATABASE ends the sessions that use its tables. */
+static bool
+drops_database(const struct gw_claims *claims)
+{
+	for (uint32_t i = 0; i < claims->n; i++)
+		if (claims->items[i].after->kind == CL_DATABASE &&
+		    claims->items[i].after->deleted)
+			return true;
+	return false;
+}
+
+/* Returns when an explicit skaidb.ddl_wait ends a wait that begins now, or 0.
+ */
+static uint64_t
+limit_of(const struct gw_stmt *s)
+{
+	return s->pending->writers_us == WORLD_FOREVER ||
+		       manner_of(s) == GW_DDL_CONCURRENT
+		   ? 0
+		   : world_mono_us(s->worker->world) + s->pending->writers_us;
+}
+
+/* The change conflicts with no other transaction, so any hold is its own. */
+static bool
+is_held(const struct gw_change *ch, uint32_t table)
+{
+	return gw_view_holder(ch->stmt->worker->view, ch->stmt->worker, ch->own,
+		   table) != 0;
+}
+
+/* The readers of a table that the transaction holds already are left to COMMIT,
+ * because some of them may be waiting for that hold. So are those of a
+ * partition that gets a passive hold. */
+static void
+add_harmed_readers(struct gw_change *ch, const struct gw_claims *claims,
+    bool staged, struct gw_user_wait *w)
+{
+	struct gw_worker *worker = ch->stmt->worker;
+	const struct cl_catalog *committed = gw_view_now(worker->view, worker);
+	const struct cl_table *old = cl_catalog_table(committed, ch->rewritten);
+
+	for (uint32_t i = 0; i < claims->n; i++) {
+		uint32_t id = claims->items[i].after->id;
+		const struct cl_index *x = cl_catalog_index(ch->base, id);
+		const struct cl_object *o = cl_relation_by_id(ch->base, id);
+
+		if (!o || !cl_relation_by_id(committed, id))
+			continue;
+		ch->stmt->pending->may_harm_readers |= staged;
+		if (!is_held(ch, x ? x->table : id) &&
+		    (!claims->items[i].passive ||
+			!o->u.table.partitioning.parent))
+			gw_affected_readers(
+			    w, ch->base, cl_ddl_outcome(ch->ddl), id);
+	}
+	if (old && !is_held(ch, old->id))
+		gw_affected_by_table(w, committed, old,
+		    cl_catalog_table(cl_ddl_outcome(ch->ddl), ch->copy));
+}
+
+/* DETACH CONCURRENTLY hides its partition from new snapshots, so it has to wait
+ * only for the older ones. */
+static void
+pass_new_snapshots(struct gw_user_wait *w)
+{
+	for (uint32_t i = 0; i < w->n; i++)
+		w->relations[i].uses &= (uint8_t)~GW_IN_SNAPSHOT;
+}
+
+/* The announcement keeps the partition hidden once its hold stops writers. */
+static struct err *
+prepare_detach(struct gw_change *ch, struct gw_user_wait *w)
+{
+	struct gw_stmt *s = ch->stmt;
+	bool detaches = false;
+	struct err *e = NULL;
+
+	for (uint32_t i = 0; i < w->n_tables; i++)
+		if (sql_part_is_detaching(ch->own, ch->stored, w->tables[i])) {
+			detaches = true;
+			gw_affected_by_table(w, ch->stored, w->tables[i],
+			    cl_catalog_table(ch->base, w->tables[i]->id));
+		}
+	if (!detaches)
+		return NULL;
+	if (!s->pending->announced)
+		e = gw_users_await(w);
+	pass_new_snapshots(w);
+	return e ? err_copy(ch->arena, e) : gw_pending_announce(s, ch->arena);
+}
+
+static struct err *
+exclude_users(
+    struct gw_change *ch, struct gw_user_wait *w, struct gw_gate **gate)
+{
+	struct gw_stmt *s = ch->stmt;
+	struct err *e;
+
+	for (uint32_t i = 0; i < w->n_tables; i++) {
+		if (!is_held(ch, w->tables[i]->id))
+			gw_affected_writers(w, ch->stored, w->tables[i]);
+		/* Users may have passed the transaction's LOCK TABLE, and wait
+		 * for it now. The lock of REFRESH stops no user. */
+		if (!w->tables[i]->query &&
+		    is_locked_against_writers(s, w->tables[i]))
+			w->overtakes = GW_STAKE_TRANSACTION;
+	}
+	if (*gate && gw_gate_covers(*gate, w))
+		return NULL;
+	gw_gate_open(gate);
+	w->until_us = limit_of(s);
+	/* With a limit, new writers wait from the start, so that they cannot
+	 * use it up. */
+	if (w->until_us) {
+		TRY(lock_at_nodes(ch, w));
+		w->n_tables = 0;
+		w->overtakes = GW_STAKE_TRANSACTION;
+	}
+	e = gw_users_exclude(w, gate);
+	s->pending->out_of_patience = !e && w->n && !*gate;
+	return e ? err_copy(ch->arena, e) : NULL;
+}
+
+/* The statement has resolved its names, perhaps before a long wait. If it has
+ * changed nothing yet, this error restarts it with their present meaning. */
+static struct err *
+check_not_renamed(const struct gw_change *ch, const struct gw_claims *claims)
+{
+	const struct gw_stmt *s = ch->stmt;
+
+	if (s->remains || (s->ops->changed_catalog && !gw_pending_in_block(s)))
+		return NULL;
+	for (uint32_t i = 0; i < claims->n; i++) {
+		uint32_t id = claims->items[i].after->id, schema, schema_now;
+		const struct cl_object *then =
+		    cl_relation_by_id(s->catalog, id);
+		const struct cl_object *now = cl_relation_by_id(ch->base, id);
+		struct str name, name_now;
+
+		if (then && now && !cl_find(ch->stored, CL_HOLD, id) &&
+		    cl_object_name(then, &schema, &name) &&
+		    cl_object_name(now, &schema_now, &name_now) &&
+		    (schema != schema_now || !str_eq(name, name_now)))
+			return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
+			    "relation \"%.*s\" does not exist", STR_FMT(name));
+	}
+	return NULL;
+}
+
+struct err *
+gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
+    struct gw_change_locks *own)
+{
+	struct gw_stmt *s = ch->stmt;
+	enum gw_ddl_manner manner = manner_of(s);
+	const struct cl_table **busy =
+	    NEW_N(ch->own, const struct cl_table *, claims->n + 1);
+	/* A rewrite or a detach also ends the snapshots of readers, so it waits
+	 * for those that have locked the table, such as pg_dump. */
+	struct gw_user_wait w = {.stmt = s,
+	    .arena = ch->own,
+	    .tables = busy,
+	    .mode = staged || manner != GW_DDL_CONCURRENT ? CL_SCHEMA_CHANGE
+							  : CL_MAINTENANCE};
+
+	mark_passive(ch, claims);
+	if (!s->pending || ch->apart)
+		return NULL;
+	for (uint32_t i = 0; i < claims->n; i++) {
+		const struct gw_claim *c = &claims->items[i];
+		const struct cl_table *t =
+		    cl_catalog_table(ch->stored, c->after->id);
+
+		if (!stops_writers(ch, claims, c, staged) || !gw_rowlocks_of(s))
+			continue;
+		if (s->alone && !own->of) {
+			own->of = s->locks;
+			own->savepoint = gw_rowlocks_savepoint(own->of);
+		}
+		if (!c->passive)
+			busy[w.n_tables++] = t;
+		else if (manner == GW_DDL_PASSIVE && c->changed)
+			TRY(gw_table_lock(
+			    s, ch->arena, t, CL_MAINTENANCE, false));
+	}
+	if (!gw_pending_awaits_users(s) || drops_database(claims) ||
+	    (s->pending->out_of_patience && limit_of(s)))
+		return lock_at_nodes(ch, &w);
+	TRY(check_not_renamed(ch, claims));
+	add_harmed_readers(ch, claims, staged, &w);
+	if (manner == GW_DDL_CONCURRENT)
+		TRY(prepare_detach(ch, &w));
+	TRY(exclude_users(ch, &w, &own->gate));
+	/* This finds nothing to do, unless a table was held already, or has got
+	 * a new id behind the gate. */
+	for (uint32_t i = 0; i < w.n_tables; i++)
+		TRY(gw_table_lock_for_ddl(
+		    s, ch->arena, busy[i], WORLD_FOREVER));
+	return NULL;
+}
+
+struct err *
+gw_pending_await_readers(struct gw_stmt *s, struct arena *a)
+{
+	struct gw_pending *p = s->pending;
+	struct gw_user_wait w = {
+	    .stmt = s, .arena = a, .overtakes = GW_STAKE_TRANSACTION};
+	const struct cl_catalog *committed, *own;
+
+	if (!p || !p->may_harm_readers || p->gate ||
+	    (p->out_of_patience && limit_of(s)) ||
+	    mutate("late_readers_ignored"))
+		return NULL;
+	own = gw_view_now(p->view, p->worker);
+	committed = gw_view_now(p->worker->view, p->worker);
+	/* An object's first change has no earlier hold. */
+	for (uint32_t i = 0; i < p->n_undo; i++)
+		if (!p->undo[i].hold.len)
+			gw_affected_readers(&w, committed, own, p->undo[i].id);
+	if (p->announced && manner_of(s) == GW_DDL_CONCURRENT)
+		pass_new_snapshots(&w);
+	w.until_us = limit_of(s);
+	return gw_users_exclude(&w, &p->gate);
+}
+
+/* ---- LOCK TABLE ---- */
+
+struct err *
+gw_pending_lock_readers(struct gw_stmt *s, struct arena *a,
+    const struct cl_catalog *c, const struct cl_object *o, bool below)
+{
+	struct gw_pending *p = s->pending;
+	struct gw_user_wait readers = {.stmt = s, .arena = a}, cursors;
+	const struct cl_table **all = NULL;
+	struct gw_gate *wider;
+	uint32_t n = 1;
+
+	if (!gw_pending_awaits_users(s))
+		return NULL;
+	if (o->kind == CL_TABLE && below)
+		all = cl_descendants(a, c, &o->u.table, &n);
+	/* Readers may be waiting for a lock that the transaction has. */
+	if (o->kind == CL_TABLE &&
+	    (is_locked_against_writers(s, &o->u.table) ||
+		gw_rowlocks_has_table(s->locks, o->id, CL_SCHEMA_CHANGE) ||
+		gw_pending_is_new(s, o->id)))
+		readers.overtakes = GW_STAKE_CURSOR;
+	readers.until_us = limit_of(s);
+	cursors = readers;
+	for (uint32_t i = 0; i < n; i++) {
+		uint32_t oid = all ? cl_table_oid(all[i]) : cl_object_oid(o);
+
+		gw_users_add(&readers, oid, GW_HAS_ONLY_READ);
+		gw_users_add(&cursors, oid, GW_HAS_ONLY_CURSOR);
+	}
+	if (p->lock_gate && gw_gate_covers(p->lock_gate, &cursors))
+		return NULL;
+	TRY(gw_users_await(&readers));
+	gw_users_add_gate(&cursors, p->lock_gate);
+	TRY(gw_users_exclude(&cursors, &wider));
+	gw_gate_open(&p->lock_gate);
+	p->lock_gate = wider;
+	p->lock_savepoint = gw_rowlocks_savepoint_now(s->locks);
+	return NULL;
+}
+
+void
+gw_pending_unlock_readers(struct gw_pending *p, uint32_t savepoint)
+{
+	if (p->lock_savepoint >= savepoint)
+		gw_gate_open(&p->lock_gate);
+}

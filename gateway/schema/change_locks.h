@@ -1,0 +1,23 @@
+/* What a catalog change waits for and locks before it is proposed. */
+#ifndef GATEWAY_SCHEMA_CHANGE_LOCKS_H
+#define GATEWAY_SCHEMA_CHANGE_LOCKS_H
+
+#include "gateway/schema/pending_change.h"
+
+/* The gate of a change, and outside a block its table locks. They outlast a
+ * lost race, or a change that has waited for users might lose every race. They
+ * end with the change, so that writers do not wait for what follows, such as a
+ * backfill. */
+struct gw_change_locks {
+	struct gw_gate *gate;
+	struct gw_rowlocks *of; /* NULL: no table lock was taken */
+	uint32_t savepoint;
+};
+
+/* Marks the claims that writers will not notice, and lets the transactions that
+ * the other claims would harm end first. Yields. */
+struct err *gw_change_lock(struct gw_change *ch, struct gw_claims *claims,
+    bool staged, struct gw_change_locks *own);
+void gw_change_unlock(struct gw_change_locks *own);
+
+#endif

@@ -1,0 +1,486 @@
+#include "gateway/schema/users.h"
+
+#include "base/mutate.h"
+#include "gateway/lock/objlocks.h"
+#include "gateway/lock/rowlocks.h"
+#include "gateway/lock/tablelock.h"
+#include "gateway/relay/relay.h"
+#include "gateway/schema/wait_graph.h"
+#include "gateway/worker/lock_wait.h"
+#include "gateway/worker/renewal.h"
+#include "gateway/worker/view.h"
+
+#include <stdlib.h>
+
+/* How long the first attempt keeps new users waiting. */
+#define PAUSE_US    20000u
+#define POLL_MIN_US 1000u
+#define POLL_MAX_US 100000u
+/* Between two searches of the waits-for graph. */
+#define SEARCH_MIN_US 4000u
+#define SEARCH_MAX_US 500000u
+/* A cycle must last this long, because the graph is not of one moment. */
+#define CYCLE_US       500000u
+#define BLOCKERS_BYTES 1024u /* as in lock_info */
+
+static uint64_t
+least(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+static const struct cl_relay_sent *
+send_letter(struct gw_worker *w, struct arena *a, const struct cl_users_get *m,
+    uint64_t deadline_us)
+{
+	return gw_relay_send(w->relay, a,
+	    &(struct gw_letter){0, CL_MSG_USERS_GET, m, deadline_us});
+}
+
+/* Encodes the keys of a map for a letter. */
+static struct str
+pids_of(struct arena *a, const struct map *sessions)
+{
+	struct buf pids;
+	struct str key;
+	void *value;
+
+	buf_init(&pids, a);
+	for (size_t at = 0; pids.len < CL_PIDS_BYTES &&
+			    map_next(sessions, &at, &key, &value);) {
+		uint32_t pid;
+
+		memcpy(&pid, key.p, sizeof pid);
+		buf_be32(&pids, pid);
+	}
+	return buf_view(&pids);
+}
+
+/* ---- gates ---- */
+
+struct gw_gate {
+	struct gw_worker *worker;
+	struct arena *arena;
+	struct cl_users_get letter;
+	/* Its owner, from the end of the last user until the gate opens. */
+	const struct gw_ops *owner;
+	struct gw_renewal renewal;
+};
+
+/* The owner of a drained gate may need a lock of a session that waits there.
+ * That session has to end before the change, so it is admitted. */
+static uint64_t
+renew_gate(void *arg, struct arena *a)
+{
+	struct gw_gate *g = arg;
+	struct gw_worker *w = g->worker;
+	uint64_t next_us = world_mono_us(w->world) + CL_GATE_RENEW_US;
+	struct cl_users_get m = g->letter;
+
+	if (g->owner && g->owner->wait_type && !w->stopping)
+		m.admitted =
+		    pids_of(a, gw_wait_graph_search(gw_wait_graph_fetch(w, a),
+				   m.pid, GW_BLOCKERS));
+	(void)send_letter(w, a, &m, world_mono_us(w->world) + CL_GATE_RENEW_US);
+	if (m.step == GW_GATE_OPEN)
+		return GW_RENEW_END;
+	return g->letter.step == GW_GATE_OPEN ? GW_RENEW_NOW : next_us;
+}
+
+static void
+free_gate(void *arg)
+{
+	arena_free(((struct gw_gate *)arg)->arena);
+}
+
+/* The gate closes at the workers with the first letter that names it. */
+static struct gw_gate *
+new_gate(struct gw_worker *w, const struct cl_users_get *m)
+{
+	static const struct gw_renewal_ops ops = {
+	    "gate", FIBER_STACK_GATEWAY, renew_gate, free_gate};
+	struct arena *a = arena_new(w->world->arena, "gate");
+	struct gw_gate *g = NEW(a, struct gw_gate);
+
+	*g = (struct gw_gate){.worker = w, .arena = a, .letter = *m};
+	g->letter.gate = world_random_u64(w->world) | 1;
+	g->letter.step = GW_GATE_CLOSE;
+	g->letter.relations =
+	    arena_dup(a, m->relations, m->n_relations * sizeof *m->relations);
+	gw_renewal_init(&g->renewal, w->world, a, &ops, g);
+	gw_renewal_start(&g->renewal, CL_GATE_RENEW_US);
+	return g;
+}
+
+void
+gw_gate_open(struct gw_gate **gate)
+{
+	struct gw_gate *g = *gate;
+
+	if (!g)
+		return;
+	*gate = NULL;
+	g->owner = NULL;
+	g->letter.step = GW_GATE_OPEN;
+	g->letter.n_relations = 0;
+	g->letter.version = gw_catalog_version(g->worker->catalog);
+	gw_renewal_wake(&g->renewal);
+}
+
+bool
+gw_gate_covers(const struct gw_gate *g, const struct gw_user_wait *w)
+{
+	for (uint32_t i = 0; i < w->n; i++)
+		if (w->relations[i].uses &
+		    ~gw_uses_wanted(&g->letter, w->relations[i].oid))
+			return false;
+	return true;
+}
+
+/* ---- one wait, with or without a gate ---- */
+
+struct waiting {
+	struct gw_user_wait *what;
+	struct gw_stmt *stmt;
+	struct cl_users_get letter;
+	uint64_t timeout_at_us, until_us;
+};
+
+struct round {
+	const struct waiting *w;
+	struct arena *arena;
+	struct cl_users_get letter;
+	uint64_t until_us;
+	/* By pid, a struct cl_user. Without a gate, only the users of the first
+	 * answer count; `present` is NULL until then. */
+	struct map *present, *overtaken;
+	struct cl_user *users; /* that remain */
+	uint32_t n, cap;
+	struct buf admitted, blockers;
+	struct cl_lock_info shown;
+	uint64_t begun_us, search_us;
+	uint64_t cycle_us; /* since when the searches find one; or 0 */
+};
+
+static uint64_t
+now_us(const struct waiting *w)
+{
+	return world_mono_us(w->stmt->worker->world);
+}
+
+static bool
+is_among(const struct map *users, const struct cl_user *u)
+{
+	const struct cl_user *known = map_get(users, MAP_KEY(&u->pid));
+
+	return known && known->since == u->since;
+}
+
+static void
+put_user(struct round *r, struct map *users, const struct cl_user *u)
+{
+	map_put(users, MAP_KEY(&u->pid), arena_dup(r->arena, u, sizeof *u));
+}
+
+static void
+take_user(struct round *r, const struct cl_user *u)
+{
+	if (is_among(r->overtaken, u) ||
+	    (r->present && !is_among(r->present, u)))
+		return;
+	r->users = arena_more(r->arena, r->users, r->n, &r->cap, sizeof *u);
+	r->users[r->n++] = *u;
+	if (r->blockers.len < BLOCKERS_BYTES)
+		buf_be32(&r->blockers, u->pid);
+	r->shown.id = u->oid;
+}
+
+/* An answer that did not fit the relay's reply counts as one unknown user. */
+static void
+take_answers(struct round *r, struct arena *a, const struct cl_relay_sent *sent)
+{
+	r->n = 0;
+	r->blockers.len = 0;
+	for (uint32_t i = 0; i < sent->n_answers; i++) {
+		const struct cl_users *in;
+		void *msg;
+
+		if (cl_msg_decode(
+			a, CL_MSG_USERS, sent->answers[i].body, &msg)) {
+			take_user(r, &(struct cl_user){0});
+			continue;
+		}
+		in = msg;
+		for (uint32_t k = 0; k < in->n_users; k++)
+			take_user(r, &in->users[k]);
+	}
+	r->shown.blockers = buf_view(&r->blockers);
+	if (r->present || r->letter.gate)
+		return;
+	r->present = map_new(r->arena);
+	for (uint32_t i = 0; i < r->n; i++)
+		put_user(r, r->present, &r->users[i]);
+}
+
+/* Resolves the cycles through this wait. Returns false for a deadlock. */
+static bool
+resolve_cycles(struct round *r, struct arena *a)
+{
+	const struct gw_wait_graph *g =
+	    gw_wait_graph_fetch(r->w->stmt->worker, a);
+	uint32_t pid = r->letter.pid;
+	const struct map *waiters = gw_wait_graph_search(g, pid, GW_WAITERS);
+	const struct map *lower =
+	    gw_wait_graph_search(g, pid, GW_LOWER_WAITERS);
+	struct map *blockers = gw_wait_graph_search(g, pid, GW_BLOCKERS);
+	bool resolved = true;
+
+	for (uint32_t i = 0; i < r->n; i++) {
+		const struct cl_user *u = &r->users[i];
+
+		/* Its next transaction has to stop at the gate. */
+		(void)map_del(blockers, MAP_KEY(&u->pid));
+		if (u->stake > r->w->what->overtakes ||
+		    mutate("waiting_user_awaited"))
+			resolved &= !map_get(lower, MAP_KEY(&u->pid));
+		else if (map_get(waiters, MAP_KEY(&u->pid)))
+			put_user(r, r->overtaken, u);
+	}
+	if (r->letter.gate)
+		buf_str(&r->admitted, pids_of(a, blockers));
+	return resolved;
+}
+
+/* Behind a gate, a cycle may run through this attempt's own locks, and so it
+ * only ends the attempt. */
+static struct err *
+search_graph(struct round *r, struct arena *a)
+{
+	bool resolved = resolve_cycles(r, a);
+	uint64_t now = now_us(r->w);
+
+	r->search_us = now + least(now - r->begun_us, SEARCH_MAX_US);
+	if (resolved)
+		r->cycle_us = 0;
+	else if (r->letter.gate)
+		r->until_us = 0;
+	else if (!r->cycle_us)
+		r->cycle_us = now;
+	else if (now >= r->cycle_us + CYCLE_US)
+		return gw_deadlock_error(r->w->what->arena);
+	return NULL;
+}
+
+/* Asks the workers, and sets *drained if no user remains. */
+static struct err *
+ask_workers(struct round *r, struct arena *a, bool *drained)
+{
+	const struct waiting *w = r->w;
+	struct gw_stmt *s = w->stmt;
+	const struct cl_relay_sent *sent;
+
+	gw_stmt_progress(s);
+	TRY(gw_stmt_check(s, w->what->arena));
+	r->letter.admitted = buf_view(&r->admitted);
+	r->letter.overtaken = pids_of(a, r->overtaken);
+	/* A silent worker delays the answer. That counts as a lock wait only
+	 * after a time in which every other worker answers. */
+	sent = send_letter(s->worker, a, &r->letter,
+	    least(least(s->end_us, s->deadline_us + CL_RELAY_SILENT_US),
+		least(w->until_us, least(w->timeout_at_us, WORLD_FOREVER / 2) +
+				       CL_CATALOG_LEASE_US)));
+	r->admitted.len = 0;
+	if (sent)
+		take_answers(r, a, sent);
+	*drained = sent && !r->n;
+	if (!*drained && now_us(w) >= w->timeout_at_us)
+		return gw_lock_timeout_error(w->what->arena);
+	if (!sent && now_us(w) < w->until_us)
+		return gw_relay_unreached(s, w->what->arena);
+	gw_stmt_progress(s);
+	return NULL;
+}
+
+/* A worker cannot wait while it handles a letter, so the sender polls. */
+static struct err *
+poll_users(struct round *r, bool *drained)
+{
+	const struct waiting *w = r->w;
+	struct arena *a = arena_new(r->arena, "letter");
+
+	for (;; arena_reset(a)) {
+		uint64_t now, pause;
+
+		TRY(ask_workers(r, a, drained));
+		now = now_us(w);
+		if (*drained || now >= r->until_us)
+			return NULL;
+		if (now >= r->search_us) {
+			TRY(search_graph(r, a));
+			continue;
+		}
+		pause =
+		    least(POLL_MIN_US + (now - r->begun_us) / 8, POLL_MAX_US);
+		(void)fiber_sleep(w->stmt->worker->world,
+		    least(least(now + pause, r->until_us), w->timeout_at_us));
+	}
+}
+
+static struct err *
+run_round(const struct waiting *w, const struct cl_users_get *letter,
+    uint64_t until_us, bool *drained)
+{
+	struct arena *a = arena_new(w->what->arena, "users");
+	struct gw_lock_wait logged = {
+	    .kind = "relation", .table = letter->relations->oid};
+	struct round r = {.w = w,
+	    .arena = a,
+	    .letter = *letter,
+	    .until_us = least(until_us, w->until_us),
+	    .overtaken = map_new(a),
+	    .shown.mode = CL_SCHEMA_CHANGE,
+	    .begun_us = now_us(w),
+	    .search_us = now_us(w) + SEARCH_MIN_US};
+	struct err *e;
+
+	*drained = false;
+	buf_init(&r.admitted, a);
+	buf_init(&r.blockers, a);
+	gw_lock_wait_begin(&logged, w->stmt);
+	gw_uses_show_wait(w->stmt->view->uses, &r.shown);
+	e = poll_users(&r, drained);
+	gw_uses_show_wait(w->stmt->view->uses, NULL);
+	gw_lock_wait_end(&logged, *drained);
+	arena_free(a);
+	return e;
+}
+
+/* ---- all attempts ---- */
+
+void
+gw_users_add(struct gw_user_wait *w, uint32_t oid, unsigned uses)
+{
+	if (!uses || cl_id_is_temp(oid))
+		return;
+	w->relations = arena_more(
+	    w->arena, w->relations, w->n, &w->cap, sizeof *w->relations);
+	w->relations[w->n++] = (struct cl_relation_uses){oid, (uint8_t)uses};
+}
+
+void
+gw_users_add_gate(struct gw_user_wait *w, const struct gw_gate *g)
+{
+	for (uint32_t i = 0; g && i < g->letter.n_relations; i++)
+		gw_users_add(
+		    w, g->letter.relations[i].oid, g->letter.relations[i].uses);
+}
+
+static int
+by_oid(const void *x, const void *y)
+{
+	const struct cl_relation_uses *a = x, *b = y;
+
+	return (a->oid > b->oid) - (a->oid < b->oid);
+}
+
+static struct err *
+begin_waiting(struct waiting *w, struct gw_user_wait *what)
+{
+	struct cl_relation_uses *all = what->relations;
+	uint32_t n = 1;
+
+	ASSERT(what->n && gw_has_level(what->stmt, CL_FEATURE_TABLE_USERS));
+	qsort(all, what->n, sizeof *all, by_oid);
+	for (uint32_t i = 1; i < what->n; i++)
+		if (all[i].oid == all[n - 1].oid)
+			all[n - 1].uses |= all[i].uses;
+		else
+			all[n++] = all[i];
+	what->n = n;
+	*w = (struct waiting){.what = what,
+	    .stmt = what->stmt,
+	    .letter = {.pid = cl_session_pid(what->stmt->ops->session),
+		.relations = all,
+		.n_relations = n},
+	    .timeout_at_us = gw_lock_timeout_at(what->stmt),
+	    .until_us = what->until_us ? what->until_us : WORLD_FOREVER};
+	if (n <= CL_RELATIONS_MAX)
+		return NULL;
+	return err_hint(ERR(what->arena, ERRCODE_OUT_OF_MEMORY,
+			    "the transaction changes too many relations"),
+	    "Split it into several transactions.");
+}
+
+struct err *
+gw_users_await(struct gw_user_wait *what)
+{
+	struct waiting w;
+	bool drained;
+
+	if (!what->n)
+		return NULL;
+	TRY(begin_waiting(&w, what));
+	return run_round(&w, &w.letter, WORLD_FOREVER, &drained);
+}
+
+/* Closes a gate for about `pause_us`, and leaves it closed if all users end in
+ * that time. *busy is a table in which the nodes still have row locks, such as
+ * those of a gateway that has left the roster; or 0. */
+static struct err *
+try_pause(const struct waiting *w, uint64_t pause_us, struct gw_gate **out,
+    uint32_t *busy)
+{
+	const struct gw_user_wait *x = w->what;
+	bool drained;
+	struct err *e;
+
+	for (uint32_t i = 0; i < x->n_tables; i++)
+		TRY(gw_table_lock_at_manager(
+		    w->stmt, x->arena, x->tables[i], x->mode));
+	*out = new_gate(w->stmt->worker, &w->letter);
+	e = run_round(w, &(*out)->letter, now_us(w) + pause_us, &drained);
+	for (uint32_t i = 0; !e && drained && i < x->n_tables; i++) {
+		e = gw_table_try_barriers(
+		    w->stmt, x->arena, x->tables[i], pause_us, &drained);
+		*busy = drained ? 0 : x->tables[i]->id;
+	}
+	if (e || !drained)
+		gw_gate_open(out);
+	else
+		(*out)->owner = w->stmt->ops;
+	return e;
+}
+
+/* Between two attempts the change has no lock and no gate, so a long
+ * transaction delays only the change. The pause grows, or transactions that
+ * always overlap would starve it. */
+struct err *
+gw_users_exclude(struct gw_user_wait *what, struct gw_gate **out)
+{
+	struct gw_rowlocks *locks = what->n_tables ? what->stmt->locks : NULL;
+	struct waiting w;
+
+	*out = NULL;
+	if (!what->n)
+		return NULL;
+	TRY(begin_waiting(&w, what));
+	for (uint64_t pause_us = PAUSE_US; now_us(&w) < w.until_us;) {
+		uint32_t before = locks ? gw_rowlocks_savepoint(locks) : 0;
+		uint32_t busy = 0;
+		bool drained;
+
+		TRY(run_round(&w, &w.letter, WORLD_FOREVER, &drained));
+		if (drained)
+			TRY(try_pause(&w, pause_us, out, &busy));
+		if (*out)
+			break;
+		if (locks)
+			gw_rowlocks_back(locks, before);
+		if (busy)
+			TRY(gw_table_await_writers(
+			    w.stmt, what->arena, busy, WORLD_FOREVER / 2));
+		if (!mutate("pause_never_grows"))
+			pause_us = least(2 * pause_us, WORLD_FOREVER / 4);
+	}
+	return NULL;
+}

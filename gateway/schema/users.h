@@ -1,0 +1,45 @@
+/* How a schema change waits for the users of its relations on all gateways,
+ * from CL_FEATURE_TABLE_USERS on. See doc/internals/table-users.md. */
+#ifndef GATEWAY_SCHEMA_USERS_H
+#define GATEWAY_SCHEMA_USERS_H
+
+#include "cluster/locks.h"
+#include "gateway/lock/uses.h"
+
+/* A closed gate, which keeps new users out. */
+struct gw_gate;
+
+struct gw_user_wait {
+	struct gw_stmt *stmt;
+	struct arena *arena;
+	struct cl_relation_uses *relations;
+	uint32_t n, cap;
+	/* A user that waits for this transaction is overtaken if it has at most
+	 * this stake. Otherwise the two are deadlocked. */
+	enum gw_stake overtakes;
+	/* Tables that get barriers, and a lock of `mode` at the lock manager.
+	 */
+	const struct cl_table *const *tables;
+	uint32_t n_tables;
+	enum cl_table_mode mode;
+	uint64_t until_us; /* then the wait ends in spite of users; 0: never */
+};
+
+/* Adds uses (enum gw_use) of a relation to those that must end. */
+void gw_users_add(struct gw_user_wait *w, uint32_t oid, unsigned uses);
+/* Waits for the present users, while new ones come and go. Fails with 55P03,
+ * 40P01, 57014 or 57P03. */
+struct err *gw_users_await(struct gw_user_wait *w);
+/* Waits likewise until there is no user, and returns the gate that keeps it so.
+ * *out is NULL after an error, at until_us, and without relations. */
+struct err *gw_users_exclude(struct gw_user_wait *w, struct gw_gate **out);
+
+/* Returns whether the gate keeps out all the users that `w` names. */
+bool gw_gate_covers(const struct gw_gate *g, const struct gw_user_wait *w);
+/* Adds the uses that the gate keeps out. `g` may be NULL. */
+void gw_users_add_gate(struct gw_user_wait *w, const struct gw_gate *g);
+/* Lets new users in at each worker that has this worker's catalog version, and
+ * clears *g, which may be NULL already. Does not yield. */
+void gw_gate_open(struct gw_gate **g);
+
+#endif

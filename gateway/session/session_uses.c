@@ -1,0 +1,244 @@
+#include "gateway/session/session_uses.h"
+
+#include "cluster/hierarchy.h"
+#include "cluster/oid.h"
+#include "gateway/lock/uses.h"
+#include "gateway/session/activity.h"
+#include "gateway/session/session_int.h"
+#include "gateway/worker/view.h"
+#include "sql/access/need.h"
+
+/* Returns 0 unless the need is of a relation that other sessions can change. */
+static uint32_t
+oid_of_need(const struct cl_catalog *c, const struct sql_need *n)
+{
+	const struct cl_object *o;
+
+	if (n->system || cl_id_is_temp(n->id) ||
+	    (n->kind != CL_TABLE && n->kind != CL_VIEW &&
+		n->kind != CL_SEQUENCE))
+		return 0;
+	o = cl_find(c, n->kind, n->id);
+	return o ? cl_object_oid(o) : 0;
+}
+
+static bool
+need_writes(const struct sql_need *n)
+{
+	return (n->privileges & (CL_INSERT | CL_UPDATE | CL_DELETE)) != 0;
+}
+
+static enum gw_intent
+intent_of(const struct sql_need *n, bool cursor)
+{
+	if (need_writes(n))
+		return GW_TO_WRITE;
+	return cursor ? GW_TO_OPEN_CURSOR : GW_TO_READ;
+}
+
+/* ---- cursors ---- */
+
+/* Returns the query of a portal that has yet to read rows, and cannot restart.
+ */
+static const struct gw_plan *
+unfinished_query(const struct gw_portal *p)
+{
+	if (p && p->run->owns_inner)
+		p = p->inner;
+	return p && p->run->cursor && !p->run->exhausted && !p->failed &&
+		       (p->run->is_cursor || p->run->taken)
+		   ? p->plan
+		   : NULL;
+}
+
+static bool
+still_reads(const struct gw_portal *p, uint32_t oid)
+{
+	const struct gw_plan *plan = unfinished_query(p);
+
+	for (const struct sql_need *n = plan ? plan->prepared->needs : NULL; n;
+	     n = n->next)
+		if (oid_of_need(plan->catalog, n) == oid)
+			return true;
+	return false;
+}
+
+static bool
+has_cursor_on(void *arg, uint32_t oid)
+{
+	const struct gw_session *s = gw_session_of(arg);
+	struct str name;
+	void *named;
+
+	for (size_t at = 0; map_next(s->portals, &at, &name, &named);)
+		if (still_reads(named, oid))
+			return true;
+	for (const struct gw_portal *p = s->nesting.suspended; p;
+	     p = p->run->next_suspended)
+		if (still_reads(p, oid))
+			return true;
+	return still_reads(s->unnamed_portal, oid);
+}
+
+void
+gw_session_uses_open(struct gw_session *s)
+{
+	s->relations = gw_pending_view(s->pending)->uses =
+	    gw_uses_open(s->w, s->arena, &s->ops, has_cursor_on, s);
+}
+
+static bool
+writes_held_table(
+    struct gw_portal *p, const struct cl_catalog *c, const struct sql_need *n)
+{
+	struct gw_session *s = p->session;
+
+	for (; n; n = n->next) {
+		const struct cl_table *t = !n->system && need_writes(n)
+					       ? cl_catalog_table(c, n->id)
+					       : NULL;
+		uint32_t count = 0;
+		const struct cl_table **all =
+		    t ? cl_descendants(p->arena, c, t, &count) : NULL;
+
+		while (count--)
+			if (gw_view_holder(gw_pending_view(s->pending), s->w,
+				p->arena, all[count]->id))
+				return true;
+	}
+	return false;
+}
+
+/* The statement is going to wait for a schema change, whose COMMIT may wait for
+ * the session's cursors. So those without effects read their rows now. */
+static struct err *
+finish_cursors(struct gw_portal *p)
+{
+	struct gw_session *s = p->session;
+	struct gw_stmt *running = s->stmt;
+	struct err *e = NULL;
+	struct str name;
+	void *value;
+
+	for (size_t at = 0; !e && map_next(s->portals, &at, &name, &value);) {
+		struct gw_portal *cursor = value;
+		const struct gw_plan *q = unfinished_query(cursor);
+
+		if (!q || q->prepared->writes || q->prepared->locks ||
+		    q->prepared->calls_volatile || q->prepared->calls_routines)
+			continue;
+		e = gw_portal_keep(s, cursor);
+		cursor->failed = e != NULL;
+	}
+	s->stmt = running;
+	return e ? err_copy(p->arena, e) : NULL;
+}
+
+/* ---- statements ---- */
+
+/* The statement may not have begun, so the wait has deadlines of its own. */
+static struct err *
+await_gate(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
+    uint32_t oid, enum gw_intent to)
+{
+	const struct gw_derived *d = gw_settings_derived(s->settings);
+	const struct gw_portal *p = s->nesting.portal;
+	uint32_t block_used = s->ops.block_used;
+	struct gw_stmt own = {.lock_timeout_us = d->lock_timeout_us};
+	bool running = s->running;
+	struct err *e;
+
+	gw_stmt_begin(&own, s->w, &s->ops, c, d->statement_timeout_us);
+	s->ops.block_used = block_used;
+	if (p && p->run->end_us && p->run->end_us < own.end_us)
+		gw_stmt_end_by(&own, p->run->end_us);
+	s->running = true;
+	e = gw_gates_await(s->relations, &own, a, oid, to);
+	s->running = running;
+	if (!running && !gw_activity_ending(s))
+		fiber_uncancel(s->fiber);
+	return e;
+}
+
+/* Returns at a moment when no gate stops any of the needs. */
+static struct err *
+pass_gates(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
+    const struct sql_need *needs, bool cursor)
+{
+	for (const struct sql_need *n = needs;
+	     n && gw_gates_any(s->relations);) {
+		uint32_t oid = oid_of_need(c, n);
+
+		if (gw_gates_stop(s->relations, oid, intent_of(n, cursor))) {
+			TRY(await_gate(s, a, c, oid, intent_of(n, cursor)));
+			n = needs;
+		} else {
+			n = n->next;
+		}
+	}
+	return NULL;
+}
+
+static bool
+is_outdated(const struct gw_session *s, const struct cl_catalog *c)
+{
+	return cl_catalog_version(c) < gw_catalog_version(s->w->catalog);
+}
+
+struct err *
+gw_portal_use(struct gw_portal *p, const struct cl_catalog *c,
+    const struct sql_need *needs, bool *outdated)
+{
+	struct gw_session *s = p->session;
+	bool cursor = p->st->for_cursor || p->pauses, added = false;
+
+	TRY(pass_gates(s, p->arena, c, needs, cursor));
+	gw_uses_enter(s->relations,
+	    (s->nesting.portal ? s->nesting.portal : p)->run->number,
+	    s->snapshot ||
+		(s->overlay && gw_settings_derived(s->settings)->serializable));
+	for (const struct sql_need *n = needs; n; n = n->next) {
+		uint32_t oid = oid_of_need(c, n);
+
+		added |=
+		    oid && gw_uses_add(s->relations, oid, intent_of(n, cursor));
+	}
+	*outdated = added && is_outdated(s, c);
+	if (map_count(s->portals) &&
+	    cl_pending_any(gw_catalog_now(s->w->catalog)) &&
+	    gw_level(s->w) >= CL_FEATURE_TABLE_USERS && !s->ops.guesses &&
+	    writes_held_table(p, c, needs))
+		return finish_cursors(p);
+	return NULL;
+}
+
+struct err *
+gw_session_use_sequence(struct gw_session *s, struct arena *a, uint32_t oid)
+{
+	if (cl_id_is_temp(oid))
+		return NULL;
+	if (gw_gates_stop(s->relations, oid, GW_TO_WRITE))
+		TRY(gw_gates_await(s->relations, s->stmt, a, oid, GW_TO_WRITE));
+	(void)gw_uses_add(s->relations, oid, GW_TO_WRITE);
+	return NULL;
+}
+
+struct err *
+gw_statement_plan_for_client(
+    struct gw_session *s, struct gw_statement *st, struct arena *a)
+{
+	bool told = st->plan != NULL;
+
+	TRY(gw_statement_plan(s, st, a));
+	if (!st->plan || !gw_gates_any(s->relations))
+		return NULL;
+	TRY(pass_gates(
+	    s, a, st->plan->catalog, st->plan->prepared->needs, false));
+	if (!is_outdated(s, st->plan->catalog))
+		return NULL;
+	if (!told) {
+		gw_plan_unref(st->plan);
+		st->plan = NULL;
+	}
+	return gw_statement_plan(s, st, a);
+}

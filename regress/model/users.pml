@@ -1,0 +1,93 @@
+/* A schema change in a block, beside the users of its table; see README.md. */
+#define WORKERS 2
+
+bool held, changed;		/* the catalog: the hold, and its publication */
+bool has_change[WORKERS];	/* what each worker has fetched */
+bool closed[WORKERS], needs_change[WORKERS];	/* its gate */
+bool uses[WORKERS], waits[WORKERS], overtaken[WORKERS];	/* its one session */
+
+active [WORKERS] proctype session() {
+	bool plan;
+
+	plan = has_change[_pid];
+	atomic {
+		!closed[_pid] && (!needs_change[_pid] || has_change[_pid]);
+		uses[_pid] = true;
+#ifndef NOT_REPLANNED
+		plan = has_change[_pid]
+#endif
+	};
+	if
+	:: skip				/* it only reads */
+	:: atomic { waits[_pid] = held };
+		atomic { !held -> waits[_pid] = false };
+		if
+		:: overtaken[_pid] -> plan = changed
+		:: else
+		fi;
+		assert(!held)		/* a hold would fail its write */
+	fi;
+	atomic { assert(plan == changed); uses[_pid] = false }
+}
+
+active proctype fetcher() {
+end:	do
+	:: atomic { changed && !has_change[0] -> has_change[0] = true }
+	:: atomic { changed && !has_change[1] -> has_change[1] = true }
+	od
+}
+
+#ifdef NOT_OVERTAKEN
+#define GONE(i) (!uses[i])
+#else
+#define GONE(i) (!uses[i] || waits[i])
+#endif
+
+inline open_gates() {
+	for (i : 0 .. WORKERS - 1) {
+		atomic {
+			closed[i] = false;
+#ifndef OPENED_EARLY
+			needs_change[i] = changed
+#endif
+		}
+	}
+}
+
+/* A letter reaches the workers one by one. */
+inline exclude() {
+	do
+	:: for (i : 0 .. WORKERS - 1) { GONE(i) };
+		drained = true;
+		for (i : 0 .. WORKERS - 1) {
+			atomic {
+#ifndef NO_GATE
+				closed[i] = true;
+#endif
+				overtaken[i] = waits[i];
+				drained = drained && GONE(i) }
+		};
+		if
+		:: drained -> break
+		:: else -> open_gates()
+		fi
+	od
+}
+
+active proctype change() {
+	bool drained;
+	byte i;
+
+	exclude();
+	held = true;
+	open_gates();
+#ifndef LATE_READERS
+	exclude();
+#endif
+	atomic { changed = true; held = false };
+	open_gates()
+}
+
+active proctype no_deadlock() {
+	timeout -> assert(changed && !uses[0] && !uses[1])
+}

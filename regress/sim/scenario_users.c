@@ -1,0 +1,170 @@
+/* Scripts (script.h) in which the first gateway changes a table that sessions
+ * of the second one use. No user may get an error. */
+#include "cluster/msg.h"
+#include "regress/sim/scenarios.h"
+#include "regress/sim/script.h"
+
+#define MS     SCRIPT_MS
+#define RELOAD "TRUNCATE one; INSERT INTO one VALUES (1, 0)"
+#define COUNT  "SELECT count(*) FROM one"
+
+static void
+expect_busy(
+    struct script *s, const struct script_session *x, uint64_t ms, bool busy)
+{
+	client_sleep(s->client, ms * MS);
+	if (!s->abandoned && x->busy != busy)
+		run_fail(s->client->run, "%s: \"%s\" %s", s->name, x->sql,
+		    busy ? "did not wait" : "still waits");
+}
+
+static void
+long_reader(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *user = script_session(s);
+
+	script_run(s, user, "BEGIN; " COUNT);
+	script_send(s, owner, RELOAD);
+	expect_busy(s, owner, 7000, true);
+	script_run(s, NULL, "UPDATE one SET v = 1");
+	script_run(s, user, "UPDATE one SET v = 2; COMMIT");
+	script_await(s, owner);
+}
+
+static void
+late_users(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *reader = script_session(s);
+	struct script_session *writer = script_session(s);
+
+	script_run(s, owner, "BEGIN; " RELOAD);
+	script_run(s, reader, "BEGIN; " COUNT);
+	script_run(s, writer, "BEGIN; " COUNT);
+	script_send(s, writer, "UPDATE one SET v = 2; " COUNT "; COMMIT");
+	script_send(s, owner, "COMMIT");
+	expect_busy(s, owner, 2000, true);
+	script_run(s, reader, COUNT "; COMMIT");
+	script_await(s, owner);
+	script_await(s, writer);
+}
+
+static bool
+brings_change(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->second_gateway && f->kind == CL_MSG_CATALOG;
+}
+
+static bool
+commits_change(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return !f->second_gateway && f->kind == CL_MSG_PROPOSE;
+}
+
+/* The writer takes no row lock, so only the gate can stop it. */
+static void
+writer_at_gate(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *writer = script_session(s);
+
+	script_run(s, writer, "BEGIN ATOMIC");
+	script_run(s, owner, COUNT);
+	s->held.when = commits_change;
+	script_send(s, owner, "ALTER TABLE one ADD w int");
+	expect_busy(s, owner, 400, true);
+	script_send(s, writer, "UPDATE one SET v = 3");
+	client_sleep(s->client, 100 * MS);
+	s->held.when = brings_change;
+	client_sleep(s->client, 500 * MS);
+	s->held.when = NULL;
+	script_await(s, writer);
+	script_await(s, owner);
+	script_run(s, writer, "COMMIT");
+	script_run(s, owner, "ALTER TABLE one DROP w");
+}
+
+static bool
+is_letter(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return !f->second_gateway && f->kind == CL_MSG_RELAY_SEND;
+}
+
+static void
+abandoned_gate(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *reader = script_session(s);
+
+	script_run(s, reader, COUNT);
+	script_run(s, owner, COUNT);
+	s->held.when = commits_change;
+	script_send(s, owner, "ALTER TABLE one RENAME v TO w");
+	expect_busy(s, owner, 400, true);
+	s->held.when = is_letter;
+	script_send(s, reader, COUNT);
+	expect_busy(s, reader, 4000, false);
+	s->held.when = NULL;
+	script_await(s, reader);
+	script_await(s, owner);
+	script_run(s, owner, "ALTER TABLE one RENAME w TO v");
+}
+
+/* Each transaction ends only after the next one has asked to begin. */
+static void
+overlapping_readers(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *users[] = {script_session(s), script_session(s)};
+
+	script_run(s, users[0], "BEGIN; " COUNT);
+	script_send(s, owner, "ALTER TABLE one RENAME v TO w");
+	for (unsigned i = 1; i < 40 && owner->busy; i++) {
+		script_send(s, users[i % 2], "BEGIN; " COUNT);
+		client_sleep(s->client, 200 * MS);
+		script_run(s, users[1 - i % 2], "COMMIT");
+		script_await(s, users[i % 2]);
+		client_sleep(s->client, 200 * MS);
+	}
+	expect_busy(s, owner, 1, false);
+	script_run(s, users[0], "COMMIT");
+	script_run(s, users[1], "COMMIT");
+	script_await(s, owner);
+	script_run(s, owner, "ALTER TABLE one RENAME w TO v");
+}
+
+static void
+work(struct client *c)
+{
+	static const struct named_script all[] = {NAMED_SCRIPT(long_reader),
+	    NAMED_SCRIPT(late_users), NAMED_SCRIPT(writer_at_gate),
+	    NAMED_SCRIPT(abandoned_gate), NAMED_SCRIPT(overlapping_readers)};
+
+	for (size_t i = 0; i < sizeof all / sizeof *all; i++)
+		script_insist(c, all[i].name, all[i].play, 1);
+}
+
+static void
+check(struct client *c)
+{
+	struct sim_pg_result r;
+
+	if (client_insist(c, &r, "SELECT v FROM one") && r.n_rows != 1)
+		run_fail(c->run, "%u rows remain instead of one", r.n_rows);
+}
+
+const struct scenario scenario_users = {
+    .name = "users",
+    .claim = "a schema change waits for its table's users, and fails none",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = MS,
+    .shape = script_shape,
+    .setup = script_setup,
+    .work = work,
+    .check = check,
+};

@@ -32,31 +32,40 @@ SCHEMA = """
     create materialized view report as {0};
     create table event (day int, n int) partition by list (day);
     create table today partition of event for values in (0)""".format(RATES)
-INVARIANTS = """select (select sum(cents) from account) = 0, (select count(*) from account) = 20,
+INVARIANTS = """select (select sum(cents) from account) = 0,
+    (select count(*) from account) = 20,
     not exists (select from account a where cents <>
         (select coalesce(sum(cents), 0) from entry where account = a.id)),
-    (select count(*) = count(distinct id) from entry), (select count(*) from rates) = {0},
-    (select count(*) from tag) = {0}, (select count(*) from report) = {0}""".format(ROWS)
+    (select count(*) = count(distinct id) from entry),
+    (select count(*) from rates) = {0},
+    (select count(*) from tag) = {0},
+    (select count(*) from report) = {0}""".format(ROWS)
 
 # The steps of each end with the schema that they began with.
 MIGRATIONS = (
     ("alter table account add extra int default 1", "alter table account drop extra"),
-    ("alter table account rename note to remark", "alter table account rename remark to note"),
-    ("alter table account alter cents type bigint", "alter table account alter cents type int"),
-    ("alter table account add constraint sane check (id > 0)", "alter table account drop constraint sane"),
+    ("alter table account rename note to remark",
+     "alter table account rename remark to note"),
+    ("alter table account alter cents type bigint",
+     "alter table account alter cents type int"),
+    ("alter table account add constraint sane check (id > 0)",
+     "alter table account drop constraint sane"),
     ("create index i on entry (account)", "drop index i"),
     ("create unique index concurrently u on entry (id)", "reindex index concurrently u",
      "drop index concurrently u"),
     ("begin", "alter table entry add extra int", "rollback"),
-    ("alter sequence entry_id_seq increment 2", "alter sequence entry_id_seq increment 1"),
+    ("alter sequence entry_id_seq increment 2",
+     "alter sequence entry_id_seq increment 1"),
     ("begin", "truncate rate", "insert into rate " + RATES, "commit"),
     ("vacuum full rate",),
     ("drop view rates; create view rates as select id from rate",),
-    ("begin", "lock tag", "create table next (id int primary key, pad text)", "insert into next table tag",
+    ("begin", "lock tag", "create table next (id int primary key, pad text)",
+     "insert into next table tag",
      "drop table tag", "alter table next rename to tag", "commit"),
     ("refresh materialized view report",),
     ("create table past partition of event for values in (1)", "drop table past"),
-    ("create table past (day int, n int)", "alter table event attach partition past for values in (1)",
+    ("create table past (day int, n int)",
+     "alter table event attach partition past for values in (1)",
      "alter table event detach partition past", "drop table past"))
 
 
@@ -69,20 +78,24 @@ def transfer(cur, rng):
     cur.execute("begin")
     equal(rows(cur, "select sum(cents) from account"), [(0,)])
     for account, cents in zip(sorted(rng.sample(range(1, 21), 2)), (7, -7)):
-        cur.execute("update account set cents = cents + %s where id = %s", (cents, account))
-        cur.execute("insert into entry (account, cents) values (%s, %s)", (account, cents))
+        cur.execute("update account set cents = cents + %s where id = %s",
+                    (cents, account))
+        cur.execute("insert into entry (account, cents) values (%s, %s)",
+                    (account, cents))
     cur.execute("commit")
 
 
 def scan(cur, rng):
-    equal(len(rows(cur, "table " + rng.choice(("rate", "rates", "tag", "report")))), ROWS)
+    equal(len(rows(cur, "table " + rng.choice(("rate", "rates", "tag", "report")))),
+          ROWS)
 
 
 def browse(cur, rng):
     table = rng.choice(("rate", "tag", "report"))
     first = rows(cur, "begin; declare c cursor for table %s; fetch 10 from c" % table)
     if table != "report":
-        cur.execute("update %s set pad = pad where id = %d" % (table, rng.randint(1, ROWS)))
+        cur.execute("update %s set pad = pad where id = %d" %
+                    (table, rng.randint(1, ROWS)))
         equal(cur.rowcount, 1)
     equal(len(first + rows(cur, "fetch all c")), ROWS)
     equal(rows(cur, "select count(*) from " + table), [(ROWS,)])
@@ -93,7 +106,8 @@ def record(cur, rng):
     if rng.random() < 0.5:
         cur.copy_expert("copy event from stdin", io.StringIO("0\t1\n"))
         return
-    for sql in "begin", "select count(*) from event", "insert into event values (0, 1)", "commit":
+    for sql in ("begin", "select count(*) from event",
+                "insert into event values (0, 1)", "commit"):
         cur.execute(sql)
 
 
@@ -104,12 +118,14 @@ def migrate(cur, rng):
 
 def dump(cur, rng):
     """As in PostgreSQL, a dump may fail if a change commits before it has its locks."""
-    server = ["-h", "127.0.0.1", "-p", str(cluster.port + rng.randrange(2)), "-U", "postgres"]
+    server = ["-h", "127.0.0.1", "-p", str(cluster.port + rng.randrange(2)), "-U",
+              "postgres"]
     made = subprocess.run(["pg_dump", *server, "postgres"], capture_output=True)
     if made.returncode:
         return "failed dump"
     cur.execute("create database restored")
-    loaded = subprocess.run(["psql", *server, "-XqAt", "-v", "ON_ERROR_STOP=1", "-f", "-", "-c",
+    loaded = subprocess.run(["psql", *server, "-XqAt", "-v", "ON_ERROR_STOP=1", "-f",
+                             "-", "-c",
                              "reset search_path", "-c", INVARIANTS, "restored"],
                             input=made.stdout, capture_output=True)
     equal((loaded.stderr, loaded.stdout.split()[-1:]), (b"", [b"t|t|t|t|t|t|t"]))
@@ -120,7 +136,8 @@ def dump(cur, rng):
 def work(number, actions, over):
     """Returns how often each action has run."""
     rng, done = random.Random(SEED * 100 + number), collections.Counter()
-    cursors = [cluster.connect(g, options="-c statement_timeout=120s").cursor() for g in (0, 1)]
+    cursors = [cluster.connect(g, options="-c statement_timeout=120s").cursor()
+               for g in (0, 1)]
     try:
         while not over.is_set() or not done:
             action, cur = rng.choice(actions), rng.choice(cursors)
@@ -140,13 +157,14 @@ def run_beside_clients(*others):
     roles = [(transfer, scan, browse, record)] * 4 + [(action,) for action in others]
     over = threading.Event()
     with concurrent.futures.ThreadPoolExecutor(len(roles)) as pool:
-        workers = [pool.submit(work, i, actions, over) for i, actions in enumerate(roles)]
+        workers = [pool.submit(work, i, actions, over) for i,
+                   actions in enumerate(roles)]
         over.wait(SECONDS)
         over.set()
     done = sum((w.result() for w in workers), collections.Counter())
     print("#", dict(done))
     equal(cluster.query(INVARIANTS), [(True,) * 7])
-    equal(cluster.query("select (select count(*) from entry), (select count(*) from event)"),
+    equal(cluster.query("select (select count(*) from entry), count(*) from event"),
           [(2 * done["transfer"], done["record"])])
 
 

@@ -45,8 +45,10 @@ class Session:
         """Returns the future of a statement once it waits for that session."""
         result = pool.submit(self.run, sql)
         wait_for(lambda: result.done() or cluster.query(
-            "select %s = any (pg_blocking_pids(%s))", (by.pid, self.pid))[0][0], 30, sql + " waits")
-        check(not result.done(), sql, "did not wait:", result.done() and result.result())
+            "select %s = any (pg_blocking_pids(%s))", (by.pid, self.pid))[0][0], 30,
+                 sql + " waits")
+        check(not result.done(), sql, "did not wait:",
+              result.done() and result.result())
         return result
 
 
@@ -61,17 +63,23 @@ def fresh():
 def a_harmful_change_waits_and_its_user_finishes():
     owner, user = fresh(), Session()
     for first, change, then in (
-            ("insert into log values (1)", "alter table log add m int", "insert into log values (2)"),
-            ("select spare from t", "alter table t drop spare", "update t set spare = 1 where id = 1"),
-            ("select v from t", "alter table t alter v type bigint", "delete from t where id = 1"),
-            ("declare c cursor for select id from t order by v", "drop index t_v", "move all c"),
+            ("insert into log values (1)", "alter table log add m int",
+             "insert into log values (2)"),
+            ("select spare from t", "alter table t drop spare",
+             "update t set spare = 1 where id = 1"),
+            ("select v from t", "alter table t alter v type bigint",
+             "delete from t where id = 1"),
+            ("declare c cursor for select id from t order by v", "drop index t_v",
+             "move all c"),
             ("select v from t", "alter table t rename v to w", "select v from t"),
-            ("set transaction isolation level repeatable read; " + COUNT, "vacuum full t", COUNT),
+            ("set transaction isolation level repeatable read; " + COUNT,
+             "vacuum full t", COUNT),
             (COUNT, "begin; lock t; commit", COUNT),
             (COUNT, "truncate t", "select 1 / count(*) from t"),
             ("create temp table copied as table t", "drop table t", COUNT),
             ("table seen", "drop view seen", "table seen"),
-            ("declare c cursor for table kept", "refresh materialized view kept", "move all c"),
+            ("declare c cursor for table kept", "refresh materialized view kept",
+             "move all c"),
             ("table tree", "truncate leaf1", "table tree"),
             ("declare c cursor for table tree", "drop table leaf2", "move all c"),
             ("create table rest partition of tree default; commit;"
@@ -80,16 +88,19 @@ def a_harmful_change_waits_and_its_user_finishes():
             ("select setval('s', 5)", "drop sequence s", "select nextval('s')")):
         user.cur.execute("begin; " + first)
         result = owner.blocked(change, by=user)
-        equal((change, user.run(then + "; commit"), result.result()), (change, None, None))
+        equal((change, user.run(then + "; commit"), result.result()),
+              (change, None, None))
 
 
 @claim
 def a_harmless_change_passes_readers():
     owner = fresh()
-    reader = Session("begin; table other; select * from tree where k = 1; savepoint s; table log;"
-                     "rollback to s; declare c cursor for select id from t; fetch c")
+    reader = Session("begin; table other; select * from tree where k = 1;"
+                     "savepoint s; table log; rollback to s;"
+                     "declare c cursor for select id from t; fetch c")
     for change in ("alter table t add note text", "create index on t (spare)",
-                   "alter table t add check (v > 0)", "vacuum full other", "drop table log",
+                   "alter table t add check (v > 0)", "vacuum full other",
+                   "drop table log",
                    "truncate leaf2", "create table leaf3 partition of tree default"):
         equal((change, owner.run(change)), (change, None))
     equal(len(reader.run("fetch all c")), 2999)
@@ -99,8 +110,10 @@ def a_harmless_change_passes_readers():
 def a_wait_is_shown_and_stalls_no_other_session():
     owner, reader = fresh(), Session("begin; " + COUNT)
     result = owner.blocked("truncate t", by=reader)
-    equal(cluster.query("select pid, mode, granted from pg_locks where relation = 't'::regclass order by 3"),
-          [(owner.pid, "AccessExclusiveLock", False), (reader.pid, "AccessShareLock", True)])
+    equal(cluster.query("select pid, mode, granted from pg_locks "
+                        "where relation = 't'::regclass order by 3"),
+          [(owner.pid, "AccessExclusiveLock", False),
+           (reader.pid, "AccessShareLock", True)])
     equal(Session().run("delete from t where id = 1; " + COUNT), [(2999,)])
     owner.cur.connection.cancel()
     equal(result.result(), "57014")
@@ -112,7 +125,8 @@ def a_wait_is_shown_and_stalls_no_other_session():
 def a_deadlock_fails_one_change():
     owner, user = fresh(), Session("begin; " + COUNT)
     result = owner.blocked("begin; update other set v = 1; truncate t", by=user)
-    equal((user.run("update other set v = 2; commit"), result.result()), (None, "40P01"))
+    equal((user.run("update other set v = 2; commit"), result.result()),
+          (None, "40P01"))
     for session in owner, user:
         session.run("rollback; begin; " + COUNT)
     result = owner.blocked("truncate t", by=user)
@@ -128,7 +142,8 @@ def commit_waits_for_later_readers_unless_they_wait_for_it():
     written = writer.blocked("insert into t values (1)", by=owner)
     committed = owner.blocked("commit", by=reader)
     equal(reader.run(COUNT), [(3000,)])
-    equal((reader.run("commit"), committed.result(), written.result()), (None, None, None))
+    equal((reader.run("commit"), committed.result(), written.result()),
+          (None, None, None))
     equal(len(writer.run("fetch all c")), 2999)
     equal((writer.run(COUNT), writer.run("commit")), ([(1,)], None))
 
@@ -138,7 +153,8 @@ def a_cursor_opens_after_the_end_of_an_exclusive_lock():
     owner, user = fresh(), Session()
     owner.run("begin; savepoint s; lock t")
     opened = user.blocked("begin; declare c cursor for table t; commit", by=owner)
-    equal((owner.run("rollback to s"), opened.result(), owner.run("lock t")), (None, None, None))
+    equal((owner.run("rollback to s"), opened.result(), owner.run("lock t")),
+          (None, None, None))
     fetched = user.blocked("begin; declare c cursor for table t; fetch c", by=owner)
     equal((owner.run("truncate t; commit"), fetched.result()), (None, []))
 
@@ -149,17 +165,21 @@ def alter_sequence_waits_for_a_draw_that_comes_during_its_wait():
     result = owner.blocked("alter sequence s increment 10", by=early)
     late = Session("begin; select nextval('s')")
     early.run("commit")
-    wait_for(lambda: early.run("select pg_blocking_pids(%d)" % owner.pid) == [([late.pid],)],
+    wait_for(lambda: early.run("select pg_blocking_pids(%d)" %
+                               owner.pid) == [([late.pid],)],
              30, "it waits for the later draw")
     equal(late.run("select nextval('s')"), [(3,)])
-    equal((late.run("commit"), result.result(), late.run("select nextval('s')")), (None, None, [(13,)]))
+    equal((late.run("commit"), result.result(), late.run("select nextval('s')")),
+          (None, None, [(13,)]))
 
 
 @claim
 def a_rename_follows_the_commit_of_a_serializable_reader():
     owner = fresh()
-    user = Session("begin isolation level serializable; %s; update other set v = 1" % COUNT)
-    result = owner.blocked("alter table t rename to old; alter table log rename to t", by=user)
+    user = Session("begin isolation level serializable; %s; update other set v = 1" %
+                   COUNT)
+    result = owner.blocked("alter table t rename to old; alter table log rename to t",
+                           by=user)
     equal((user.run("commit"), result.result()), (None, None))
 
 
@@ -179,9 +199,11 @@ def overlapping_transactions_do_not_starve_a_change():
 
     def work(session, seconds):
         while not over.is_set():
-            session.cur.execute("begin; table other; select pg_sleep(%s); commit", (seconds,))
+            session.cur.execute("begin; table other; select pg_sleep(%s); commit",
+                                (seconds,))
 
-    users = [pool.submit(work, Session("begin; table other"), s) for s in (0.11, 0.17, 0.23)]
+    users = [pool.submit(work, Session("begin; table other"), s)
+             for s in (0.11, 0.17, 0.23)]
     result = owner.run("truncate other")
     over.set()
     equal([result] + [u.result() for u in users], [None] * 4)
@@ -190,8 +212,11 @@ def overlapping_transactions_do_not_starve_a_change():
 @claim
 def an_explicit_limit_and_an_older_program_fail_the_users():
     owner = fresh()
-    writer, reader = Session("begin; update other set v = 1"), Session("begin; " + COUNT)
-    equal(owner.run("set local skaidb.ddl_wait = 50; alter table other add w int; truncate t"), None)
+    writer, reader = Session("begin; update other set v = 1"), Session(
+        "begin; " + COUNT)
+    equal(owner.run(
+        "set local skaidb.ddl_wait = 50; alter table other add w int; truncate t"),
+          None)
     equal((writer.run("commit"), reader.run(COUNT)), ("40001", "40001"))
     reader.run("rollback; begin; " + COUNT)
     equal(owner.run("set skaidb.compatibility_level = 10; drop table t"), None)

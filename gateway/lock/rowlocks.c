@@ -231,7 +231,9 @@ gw_rowlocks_end(struct gw_rowlocks *l)
 void
 gw_rowlocks_at(struct gw_rowlocks *l, uint32_t member)
 {
-	l->asked = l->savepoint;
+	/* A lock of no savepoint must not hide the earlier requests. */
+	if (l->savepoint > l->asked)
+		l->asked = l->savepoint;
 	for (uint32_t i = 0; i < l->n; i++)
 		if (l->members[i] == member)
 			return;

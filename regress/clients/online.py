@@ -117,6 +117,12 @@ def a_later_change_of_the_same_block_stops_writers():
 
 
 @claim
+def rolling_back_the_first_change_of_a_block_lets_writers_in():
+    fresh("begin", "savepoint s", "alter table t add m int", "rollback to s")
+    equal(one(writer("insert into t values (3, 3)"), "select count(*) from t"), 3)
+
+
+@claim
 def concurrently_waits_for_writers_and_lets_new_ones_pass():
     a = fresh("create table p (id int, n int) partition by range (id)",
               "alter table p attach partition t for values from (0) to (9)",

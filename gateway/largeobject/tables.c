@@ -72,8 +72,11 @@ add_schema(struct gw_change *ch, uint32_t database, uint32_t placement)
 	struct cl_object o = {.kind = CL_SCHEMA, .id = cl_ddl_ids(ch->ddl, 2)};
 	struct cl_object oids = {.kind = CL_SEQUENCE, .id = o.id + 1};
 
-	o.u.schema = (struct cl_schema){o.id, database, STR(SQL_LO_SCHEMA),
-	    CL_ROLE_POSTGRES, CL_ACL_MARKED_DEFAULT};
+	o.u.schema = (struct cl_schema){.id = o.id,
+	    .database = database,
+	    .name = STR(SQL_LO_SCHEMA),
+	    .owner = CL_ROLE_POSTGRES,
+	    .acl = CL_ACL_MARKED_DEFAULT};
 	cl_ddl_create(ch->ddl, &o);
 	oids.u.sequence = (struct cl_sequence){.id = oids.id,
 	    .schema = o.id,

@@ -74,7 +74,8 @@ def run_seed(seed, pair, ledger, args):
         if new and re.search(args.shrink_only, kinds.symptom(d)):
             d = Shrinker(pair, d, failed, args.shrink).shrink()
         kind = kinds.kind(d)
-        found[kind] = None if kind in ledger.kinds and not pair.lost else kinds.report(d)
+        known = kind in ledger.kinds and not pair.lost
+        found[kind] = None if known else kinds.report(d)
         if found[kind]:
             print(f"-- FAIL seed {seed}: {kind}\n{found[kind]}\n", flush=True)
     if pair.lost and "no answer" not in found:

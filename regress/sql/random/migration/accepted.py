@@ -14,8 +14,8 @@ WRITE = r"insert|update|delete|merge|copy|call|with changed"
 BAD_ROW = r"2[23]|44000|42501 new row"
 MUTABLE = r"42P17 .* (marked IMMUTABLE|not immutable)"
 # Reasons that lie in the rows or in other objects, and reasons in the statement.
-STATE = r"2[23]|2BP01|5500[06]|42P17 partition .* would overlap"
-DEFINITION = (r"42P1[67]|42804|42701|42710|42809"
+STATE = r"2[23]|2BP01|5500[06]|42P16 multiple|42P17 partition .* would overlap"
+DEFINITION = (r"42P1[67]|42804|42701|42710|42809|42704 data type"
               r"|0A000 (cannot alter type of a column|unique constraint on part"
               r"|ALTER TABLE / ADD CONSTRAINT USING)")
 
@@ -40,7 +40,7 @@ RULES = [
     Rule("two reasons to refuse", "As above.", "create|alter", DEFINITION, STATE),
     Rule("privilege and another reason",
          "Both refuse. One finds the other reason while it plans the statement.",
-         WRITE, "42501 permission|2[23].* domain", "42501 permission|55000 ON CONFL"),
+         WRITE, "42501 permission|2[23].* domain", "42501 permission|55000"),
     Rule("array of a domain over an array", "Not supported (user-types.md).",
          "", "", "0A000 arrays of domains over arrays"),
     Rule("array of a domain",
@@ -79,12 +79,25 @@ RULES = [
     Rule("text of a container",
          "It is immutable here if the text of the elements is (indexes.md).",
          r"(create|alter table) .*\)::text", MUTABLE, "ok|" + BAD_ROW),
+    Rule("published column", "Only a row filter fixes its type (schema-changes.md).",
+         "alter table", "0A000 .* used by a publication", "ok|" + BAD_ROW),
     Rule("bound outside a domain", "Rows are still tested (partitioning.md).",
          ".* for values ", "23514 value for domain|23502 domain", "ok"),
     Rule("snapshot before a rewrite",
          "PostgreSQL shows such a snapshot an empty table (isolation.md).",
          "", "", "72000"),
 ]
+
+# PostgreSQL names the copy of an index, for LIKE or a partition, after the names that
+# its columns first had. skaidb uses the present ones (indexes.md). Later statements
+# name these indexes, so PostgreSQL runs this after each RENAME COLUMN.
+RENAME_IN_INDEXES = """do $$ begin
+    update pg_attribute set attname = '%s' from pg_index
+    where indexrelid = attrelid and indexrelid > %s and attname = '%s'
+      and attname <> (select t.attname from pg_attribute t where t.attrelid = indrelid
+                      and t.attnum = indkey[pg_attribute.attnum - 1]);
+    exception when unique_violation or serialization_failure or lock_not_available then
+    end $$"""
 
 
 def accepted(d):

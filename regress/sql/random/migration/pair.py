@@ -9,6 +9,7 @@ from collections import Counter, namedtuple
 import pgwire
 
 from . import catalog, dump
+from .accepted import RENAME_IN_INDEXES
 from .database import SCHEMAS, Database
 from .kinds import Difference, compare, failure, is_data, is_query
 
@@ -18,6 +19,7 @@ CONTROL = re.compile(r"begin|commit|rollback|savepoint|release")
 OUTSIDE_BLOCKS = re.compile(r"vacuum|create index concurrently")
 KEEPS_OBJECTS = re.compile(r"begin|savepoint|release|grant|revoke|comment|declare|lock"
                            r"|refresh|truncate|prepare|.* level security$")
+RENAME = re.compile(r'rename column "?(.*?)"? to "?(.*?)"?$')
 UNDO = "rollback to trial; release trial"
 SPLIT_EVERY = 100
 VACUUM = """vacuum pg_class, pg_attribute, pg_type, pg_depend, pg_shdepend, pg_index,
@@ -152,6 +154,9 @@ class Pair:
         if theirs.error or ours.error:
             self.counts["failed statements"] += 1
             self.failed.add(step)
+        elif names := RENAME.search(step.sql):
+            self.postgres.sessions[step.session].must(
+                RENAME_IN_INDEXES % (names[2], self.first_oid, names[1]))
         if not (is_data(step.sql) or KEEPS_OBJECTS.match(step.sql)):
             self.catalogs.clear()
         difference = compare(step.sql, theirs, ours)

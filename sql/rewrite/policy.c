@@ -233,6 +233,21 @@ add_test(struct arena *a, struct sql_policy_tests *to, struct expr *condition,
 	to->items[to->n++] = (struct sql_policy_test){condition, name};
 }
 
+static const struct cl_stored_sql *
+condition_of(const struct cl_policy *p, bool new_row)
+{
+	return new_row && p->check ? p->check : p->visible;
+}
+
+static bool
+any_permits(const struct cl_policy **list, uint32_t n, bool new_row)
+{
+	for (uint32_t i = 0; i < n; i++)
+		if (!list[i]->restrictive && condition_of(list[i], new_row))
+			return true;
+	return false;
+}
+
 /* Without a permissive policy no row passes. Neither does any where the text is
  * only inspected, which must not depend on the policies. */
 struct err *
@@ -246,10 +261,12 @@ sql_bind_policies(struct sql_bind *b, const struct sql_secured *s,
 	struct expr **any = NEW_N(a, struct expr *, n + 1), *e;
 
 	add_test(a, out, ex_const(a, val_bool(false)), NULL);
+	/* The restrictive policies then need no privileges, and cannot fail. */
+	if (!any_permits(list, n, new_row))
+		return NULL;
 	for (uint32_t i = 0; i < n; i++) {
 		const struct cl_policy *p = list[i];
-		const struct cl_stored_sql *sql =
-		    new_row && p->check ? p->check : p->visible;
+		const struct cl_stored_sql *sql = condition_of(p, new_row);
 
 		if (!sql)
 			continue;

@@ -153,6 +153,31 @@ check_dependents(struct gw_edit *e)
 	return NULL;
 }
 
+/* The column takes its foreign keys along, so one that refers to the table's
+ * own key must not keep the rewrite from dropping that key. */
+static struct err *
+drop_self_references(struct gw_edit *e)
+{
+	struct gw_drop drop = {.kind = CL_FOREIGN, .env = &e->env};
+	uint32_t *ids = NULL, cap = 0;
+	const struct cl_foreign *f;
+
+	for (size_t at = 0;
+	     (f = cl_foreign_of(e->ch->catalog, e->table->id, &at));) {
+		bool uses = false;
+
+		for (uint32_t i = 0; i < f->n_columns; i++)
+			uses |= f->columns[i] == e->column->id;
+		if (!uses || f->parent != f->table)
+			continue;
+		drop.ids = ids =
+		    arena_more(e->ch->own, ids, drop.n, &cap, sizeof *ids);
+		ids[drop.n++] = f->id;
+	}
+	e->unchanged = !drop.n;
+	return drop.n ? gw_drop_objects(e->ch, &drop) : NULL;
+}
+
 struct err *
 gw_alter_drop_column(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
@@ -166,6 +191,7 @@ gw_alter_drop_column(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 		TRY(gw_alter_edit(
 		    x, cmd, check_dependents, &(struct dropping){0}));
 		TRY(gw_alter_atomic(x));
+		TRY(gw_alter_edit_column(x, cmd, drop_self_references, NULL));
 		TRY(gw_alter_rewrite(x));
 		gw_rewrite_drop_key(x->rewrite, cmd->cascade);
 	}

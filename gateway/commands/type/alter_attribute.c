@@ -5,6 +5,8 @@
 #include "gateway/schema/depend.h"
 #include "gateway/schema/depend_drop.h"
 #include "gateway/schema/pending.h"
+#include "gateway/worker/access.h"
+#include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 
 struct err *
@@ -13,9 +15,15 @@ gw_find_composite(
 {
 	struct err *e = gw_find_own_type(p, n, false, out);
 	const struct cl_object *relation;
+	uint32_t oid;
 
 	if (!e && (*out)->u.type.form == CL_COMPOSITE)
 		return NULL;
+	/* The name is that of a relation, which other types do not hide. */
+	if (!sql_relation_oid(p->arena, &p->env, n, &oid) &&
+	    (*out = cl_find(p->env.catalog, CL_TYPE, oid)))
+		return gw_must_own(&p->stmt, p->arena, (*out)->u.type.owner,
+		    "type", (*out)->u.type.name);
 	if (e && err_is(e, ERRCODE_INSUFFICIENT_PRIVILEGE))
 		return e;
 	TRY(gw_util_find(p, n, false, &relation));

@@ -43,3 +43,38 @@ create table shift (t time, z timetz, label text generated always as (z::text) s
 create index on shift ((t::text));
 insert into shift values ('8:15', '8:15+02');
 select label from shift where t::text = '08:15:00';
+
+-- A key column takes along its foreign key to the same table.
+create table node (tenant int, id int, up int, primary key (tenant, id),
+    foreign key (tenant, up) references node);
+insert into node values (1, 1, null), (1, 2, 1);
+begin;
+alter table node drop tenant;
+rollback;
+insert into node values (1, 3, 9);
+alter table node drop tenant;
+insert into node values (3, 9);
+select * from node order by id;
+
+-- Without a permissive policy, the restrictive ones are not used.
+create role finds_reader;
+grant select on shirt to finds_reader;
+alter table shirt enable row level security;
+create policy known on shirt as restrictive using (id in (select x from grid));
+set role finds_reader;
+select count(*) from shirt;
+reset role;
+create policy every on shirt using (true);
+set role finds_reader;
+select count(*) from shirt;
+reset role;
+drop owned by finds_reader;
+drop role finds_reader;
+
+-- A domain earlier in the path does not hide a composite type's attributes.
+create schema later;
+create type later.pair as (a int);
+create domain pair as text;
+set search_path = public, later;
+alter type pair add attribute b int;
+select '(1,2)'::later.pair;

@@ -25,8 +25,8 @@ from migration.shrink import Shrinker  # noqa: E402
 
 FULL = os.environ.get("SKAIDB_FULL") == "1"
 # A seed's script depends on the generators and on the version of PostgreSQL.
-SEEDS = [1]
-SESSION_SEEDS = [1]
+SEEDS = [7, 1, 3, 8, 9, 10, 11, 12, 15]
+SESSION_SEEDS = [6, 8, 11]
 STEP = re.compile(r"^(?!--)(?:/\* ([ABC]) \*/ )?(.* from stdin;\n(?s:.*?)^\\\.|.+?);?$",
                   re.M)
 
@@ -59,7 +59,7 @@ def seeds(args, ledger):
     fixed = SESSION_SEEDS if args.sessions else SEEDS
     ranges = [[int(n) for n in text.split("-")] for text in args.seeds]
     return ([seed for r in ranges for seed in range(r[0], r[-1] + 1)]
-            or (fixed if FULL else fixed[:2]))
+            or (fixed if FULL else fixed[:1]))
 
 
 def run_seed(seed, pair, ledger, args):

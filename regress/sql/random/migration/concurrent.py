@@ -16,7 +16,8 @@ LOCK_TIMEOUT = "set lock_timeout = 1"
 
 class ConcurrentPair(Pair):
     sessions = 3
-    postgres_settings = LOCK_TIMEOUT
+    # An attempt can close a cycle for a moment, which must not fail the waiter.
+    postgres_settings = LOCK_TIMEOUT + "; set deadlock_timeout = '1h'"
     waiting = None
 
     def clear(self):

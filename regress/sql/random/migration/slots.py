@@ -303,7 +303,7 @@ class Slots(Objects):
     @slot
     def copy_data(self):
         names, rows = self.new_rows(2)
-        # The printed script must have no empty line.
+        # An empty line would end the printed script.
         rows = [row for row in rows if row != [""]]
         return f"({names}) from stdin;\n" + "".join(
             "\t".join(r"\N" if v is None else v.replace("\\", "\\\\") for v in row)

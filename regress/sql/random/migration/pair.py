@@ -122,12 +122,16 @@ class Pair:
             for difference in dump.differences(self.postgres, self.skaidb):
                 self.note(difference)
             return True
+        # A shortened script may lack the end of the previous block.
+        if step.sql.startswith("begin") and self.in_block(step.session):
+            return False
         self.split()
         return self.follow(step, self.attempt(step), optional)
 
     def follow(self, step, theirs, optional):
         """Runs the step on skaidb, and leaves both servers in the same state."""
-        if theirs.error and optional and not OUTSIDE_BLOCKS.match(step.sql):
+        has_effects = step.sql == "commit" or OUTSIDE_BLOCKS.match(step.sql)
+        if theirs.error and optional and not has_effects:
             return False
         postgres, skaidb = self.both(step.session)
         guarded = theirs.error and postgres.state != "I"

@@ -1101,6 +1101,10 @@ AUTHORS = """
     create unique index on leaf (runs_as('lower_owner', id));
     create table high partition of t for values in (100);
     alter table high add check (runs_as('postgres', id) > 0);
+    create function private(n int) returns int language plpgsql
+    as 'begin return n; end';
+    revoke all on function private from public;
+    alter table high add check (private(id) > 0);
     create trigger early before insert on leaf for each row
         when (runs_as('lower_owner', new.id) > 0) execute function note('lower_owner');
     alter table leaf enable always trigger early;
@@ -1130,6 +1134,13 @@ def partitions_and_deferred_triggers_run_as_the_owner_that_declares_them():
                 wait()
                 equal(sorted(r for r, in target("delete from seen returning what")),
                       ["early", "inherited", "inherited", "late", "own", "relayed"])
+            # A partition does not borrow EXECUTE from its parent's owner.
+            target("grant execute on function private to upper_owner",
+                   "alter table leaf add check (private(id) > 0) not valid")
+            source("insert into t values (6)")
+            assert "42501" in failure(target)[0]
+            target("grant execute on function private to lower_owner")
+            wait()
 
 
 @claim

@@ -121,6 +121,7 @@ sql_check_bind(struct arena *a, const struct sql_env *env,
 	struct err *e;
 
 	TRY(sql_stored_expr(a, check->condition.text, &tree));
+	env = sql_author_env(a, env, author);
 	entered = sql_author_enter(a, env->ex, author);
 	e = bind_condition(
 	    a, sql_stored_env(a, env, &check->condition), t, tree, out);

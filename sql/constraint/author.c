@@ -3,6 +3,7 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "cluster/roles.h"
 #include "expr/property.h"
 #include "expr/routines.h"
 #include "sql/constraint/deferred_trigger.h"
@@ -148,6 +149,18 @@ sql_generated_author(const struct sql_env *env, const struct cl_table *t,
 }
 
 /* ---- acting as the author ---- */
+
+const struct sql_env *
+sql_author_env(struct arena *a, const struct sql_env *env, uint32_t author)
+{
+	struct sql_env *own;
+
+	if (!author)
+		return env;
+	own = arena_dup(a, env, sizeof *env);
+	own->role = cl_role_is_superuser(env->catalog, author) ? 0 : author;
+	return own;
+}
 
 struct ex_role_switch *
 sql_author_enter(struct arena *a, const struct ex_env *env, uint32_t author)

@@ -21,6 +21,10 @@ uint32_t sql_generated_author(const struct sql_env *env,
 uint32_t sql_deferring_role(
     const struct sql_env *env, const struct cl_trigger *g);
 
+/* Returns the environment in which to bind the author's code, because binding
+ * decides which routines that code may execute. */
+const struct sql_env *sql_author_env(
+    struct arena *a, const struct sql_env *env, uint32_t author);
 /* Makes `author` the current role until sql_author_leave, which takes the
  * result. Binding needs this too, because it can run routines. */
 struct ex_role_switch *sql_author_enter(

@@ -135,8 +135,8 @@ struct err *
 sql_generated_bind(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_column *column, struct expr **out)
 {
-	struct sql_bind b = {.arena = a, .env = env};
 	uint32_t author = sql_generated_author(env, t, column);
+	struct sql_bind b = {.arena = a, .env = sql_author_env(a, env, author)};
 	struct ex_role_switch *entered = sql_author_enter(a, env->ex, author);
 	struct err *e = bind_stored(&b, t, column->generated, out);
 

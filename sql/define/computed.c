@@ -148,7 +148,8 @@ bind_part(struct arena *a, const struct sql_env *env, const struct cl_table *t,
 	    .name = x->name, .type = p->type, .typmod = -1, .generated = &sql};
 	uint32_t author = sql_index_author(env, x);
 	struct ex_role_switch *entered = sql_author_enter(a, env->ex, author);
-	struct err *e = sql_generated_bind(a, env, t, &column, &p->bound);
+	struct err *e = sql_generated_bind(
+	    a, sql_author_env(a, env, author), t, &column, &p->bound);
 
 	sql_author_leave(env->ex, entered);
 	if (!e)

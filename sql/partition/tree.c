@@ -153,7 +153,8 @@ bind_key_as_author(struct arena *a, const struct sql_env *env,
 	struct sql_part_key *key = &node->key;
 	uint32_t author = sql_key_author(env, node->table);
 	struct ex_role_switch *entered = sql_author_enter(a, env->ex, author);
-	struct err *e = sql_part_key_bind(a, env, node->table, layout, key);
+	struct err *e = sql_part_key_bind(
+	    a, sql_author_env(a, env, author), node->table, layout, key);
 
 	sql_author_leave(env->ex, entered);
 	for (uint32_t i = 0; !e && i < key->n; i++) {

@@ -170,7 +170,8 @@ bind_when(struct sql_armed *t)
 	struct ex_role_switch *entered =
 	    sql_author_enter(x->arena, x->env->ex, author);
 	struct err *e =
-	    sql_when_bind(x->arena, x->env, table, t->trigger->when, &t->when);
+	    sql_when_bind(x->arena, sql_author_env(x->arena, x->env, author),
+		table, t->trigger->when, &t->when);
 
 	sql_author_leave(x->env->ex, entered);
 	if (!e)

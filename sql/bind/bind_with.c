@@ -144,6 +144,19 @@ check_types(struct sql_bind *b, const struct sql_bound_cte *cte)
 	return NULL;
 }
 
+/* The recursive term was bound with the first term's domains. If it takes one
+ * column out of its domain, it may copy that value to any other column. */
+static void
+settle_domains(struct sql_bound_cte *cte)
+{
+	bool lost = false;
+
+	for (uint32_t i = 0; i < cte->n_shown; i++)
+		lost |= cte->cols[i].domain != cte->query->outs[i].expr->domain;
+	for (uint32_t i = 0; lost && i < cte->n_shown; i++)
+		cte->cols[i].domain = 0;
+}
+
 /* ---- one query ---- */
 
 static struct err *
@@ -160,8 +173,10 @@ bind_body(struct sql_bind *b, struct sql_ctes *in, struct sql_bound_cte *cte)
 	if (in->recursive && is_union(ast->query))
 		b->nest.recursing = cte;
 	TRY(sql_bind_select(b, in->outer, ast->query->u.select, &cte->query));
-	if (cte->working)
+	if (cte->working) {
+		settle_domains(cte);
 		return check_types(b, cte);
+	}
 	if (ast->search || ast->cycle)
 		return err_at(ERR(b->arena, ERRCODE_SYNTAX_ERROR,
 				  "WITH query is not recursive"),

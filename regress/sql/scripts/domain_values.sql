@@ -46,3 +46,10 @@ refresh materialized view wide;
 refresh materialized view concurrently wide;
 select * from wide order by id;
 insert into detail (id) select 1;
+
+do $$ begin
+    insert into shelf (c) with recursive r (a, b) as
+        (select 1::code, 1::code union all select b, b - 1 from r where b > -1) select a from r;
+    raise 'stored a value outside the domain';
+exception when check_violation or datatype_mismatch then null;
+end $$;

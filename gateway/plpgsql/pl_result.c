@@ -1,4 +1,5 @@
 /* RETURN, RETURN NEXT and RETURN QUERY. */
+#include "expr/domain.h"
 #include "expr/record/record.h"
 #include "gateway/plpgsql/frame.h"
 #include "sql/bind/user_type.h"
@@ -126,6 +127,19 @@ gw_pl_return(struct pl_frame *f, struct arena *a, const struct pl_sql *sql)
 	return NULL;
 }
 
+/* Tests the values that enter a domain by becoming fields of a row of `type`.
+ */
+static struct err *
+check_field_domains(struct arena *a, const struct ex_user_type *type,
+    const struct pl_rows *rows, const struct val *vals)
+{
+	for (uint32_t i = 0; type->domains && i < type->shape.n; i++)
+		if (type->domains[i] &&
+		    (!rows->domains || rows->domains[i] != type->domains[i]))
+			TRY(ex_domain_check(a, type->domains[i], vals[i]));
+	return NULL;
+}
+
 struct err *
 gw_pl_return_query(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 {
@@ -133,6 +147,7 @@ gw_pl_return_query(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	struct arena *scratch = arena_new(a, "row");
 	struct ex_field one = {"", 0, -1};
 	struct ex_shape shape = {1, &one, NULL};
+	struct ex_user_type named = {0};
 	struct sql_declared type;
 
 	TRY(gw_pl_query(f, a, s, &rows));
@@ -144,6 +159,8 @@ gw_pl_return_query(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	if (ex_type_is_record(type.type)) {
 		shape = rows.shape;
 		TRY(row_shape(f, a, type.type, &shape));
+		if (type.type != EX_RECORD)
+			TRY(ex_user_type_fields(a, type.type, &named));
 	}
 	TRY(check_shape(a, &rows.shape, &shape,
 	    "structure of query does not match function result type"));
@@ -152,6 +169,7 @@ gw_pl_return_query(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 
 		arena_reset(scratch);
 		TRY(gw_stmt_breathe(gw_session_stmt(f->session), scratch));
+		TRY(check_field_domains(scratch, &named, &rows, row->vals));
 		if (ex_type_is_record(type.type))
 			TRY(ex_record_make(scratch, type.type, &shape,
 			    row->vals, shape.n, &v));

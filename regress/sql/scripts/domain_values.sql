@@ -53,3 +53,12 @@ do $$ begin
     raise 'stored a value outside the domain';
 exception when check_violation or datatype_mismatch then null;
 end $$;
+
+create function kept() returns setof item language plpgsql as 'begin return query table item; end';
+insert into shelf (c) select c from kept();
+create function made() returns setof item language plpgsql as 'begin return query select 1, -2, 0; end';
+do $$ begin
+    insert into shelf (c) select c from made();
+    raise 'stored a value outside the domain';
+exception when check_violation or datatype_mismatch then null;
+end $$;

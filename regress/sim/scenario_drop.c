@@ -174,7 +174,10 @@ check(struct client *c)
 {
 	work(c);
 	script_insist(c, "DROP at an uninformed node", play_uninformed, 3);
-	script_insist(c, "DROP at an unreachable node", play_unreachable, 3);
+	/* skaidb.strict_drop needs the newest level. */
+	if (!c->run->fleet->conf.level)
+		script_insist(
+		    c, "DROP at an unreachable node", play_unreachable, 3);
 	script_insist(c, "write after DROP of a partition", play_partition, 3);
 	script_insist(c, "an export without a quorum", play_export, 3);
 }

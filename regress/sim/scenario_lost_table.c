@@ -696,7 +696,15 @@ advance_work(struct client *c)
 	static const struct named_script all[] = {
 	    NAMED_SCRIPT(commit_after_advance), NAMED_SCRIPT(writer_is_awaited),
 	    NAMED_SCRIPT(writer_is_missed), NAMED_SCRIPT(commit_is_late),
-	    NAMED_SCRIPT(commit_beside_unfinished_slot),
+	    NAMED_SCRIPT(commit_beside_unfinished_slot)};
+
+	script_play_all(c, all, sizeof all / sizeof *all);
+}
+
+static void
+fence_work(struct client *c)
+{
+	static const struct named_script all[] = {
 	    NAMED_SCRIPT(publishing_is_late),
 	    NAMED_SCRIPT(commit_during_switch),
 	    NAMED_SCRIPT(commit_beside_lost_shard)};
@@ -767,6 +775,15 @@ const struct scenario scenario_slot_advance = {
     .shape = shape,
     .setup = setup_net_changes,
     .work = advance_work,
+};
+
+const struct scenario scenario_slot_fence = {
+    .name = "slot_fence",
+    .claim = "no commit passes the fence of a slot that reads row versions",
+    SCRIPTED,
+    .shape = shape,
+    .setup = setup_net_changes,
+    .work = fence_work,
 };
 
 const struct scenario scenario_slot_shards = {

@@ -764,7 +764,7 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_load_takeover, &scenario_reindex_writers, &scenario_users,
     &scenario_riders, &scenario_amcheck, &scenario_tasks, &scenario_nearest,
     &scenario_chunked_build, &scenario_rare_faults, &scenario_slot_advance,
-    NULL};
+    &scenario_slot_fence, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

@@ -129,7 +129,8 @@ extern const struct scenario scenario_snapshot_rules;
 extern const struct scenario scenario_local_snapshots;
 extern const struct scenario scenario_history_rules;
 extern const struct scenario scenario_lost_table, scenario_slot_rules;
-extern const struct scenario scenario_slot_shards, scenario_slot_advance;
+extern const struct scenario scenario_slot_shards, scenario_slot_advance,
+    scenario_slot_fence;
 extern const struct scenario scenario_slot_move;
 extern const struct scenario scenario_snapshot_takeover;
 extern const struct scenario scenario_recover, scenario_recover_shards;

@@ -128,12 +128,11 @@ gw_pending_awaits_users(const struct gw_stmt *s)
 	       gw_has_level(s, CL_FEATURE_TABLE_USERS);
 }
 
-/* DROP DATABASE ends the sessions that use its tables. */
 static bool
-drops_database(const struct gw_claims *claims)
+drops_any(const struct gw_claims *claims, enum cl_kind kind)
 {
 	for (uint32_t i = 0; i < claims->n; i++)
-		if (claims->items[i].after->kind == CL_DATABASE &&
+		if (claims->items[i].after->kind == kind &&
 		    claims->items[i].after->deleted)
 			return true;
 	return false;
@@ -313,10 +312,16 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 			TRY(gw_table_lock(
 			    s, ch->arena, t, CL_MAINTENANCE, false));
 	}
-	if (!gw_pending_awaits_users(s) || drops_database(claims) ||
+	/* DROP DATABASE ends the sessions that use its tables. */
+	if (!gw_pending_awaits_users(s) || drops_any(claims, CL_DATABASE) ||
 	    (s->pending->out_of_patience && limit_of(s)))
 		return lock_at_nodes(ch, &w);
 	TRY(check_not_renamed(ch, claims));
+	/* A user may have passed an earlier hold of the block, and wait for it
+	 * now. It must not lose the rows of another table by that. */
+	if (s->pending->n_undo && gw_pending_in_block(s) &&
+	    !drops_any(claims, CL_TABLE))
+		w.overtakes = GW_STAKE_TRANSACTION;
 	add_harmed_readers(ch, claims, staged, &w);
 	if (manner == GW_DDL_CONCURRENT)
 		TRY(prepare_detach(ch, &w));

@@ -134,6 +134,16 @@ def a_deadlock_fails_one_change():
 
 
 @claim
+def a_block_passes_a_reader_that_waits_for_its_earlier_change():
+    owner = fresh()
+    owner.run("begin; alter table t add later int")
+    user = Session("begin; select count(*) from t, other")
+    written = user.blocked("insert into t values (-1)", by=owner)
+    equal(owner.run("alter table other drop v; commit"), None)
+    equal((written.result(), user.run("commit")), (None, None))
+
+
+@claim
 def commit_waits_for_later_readers_unless_they_wait_for_it():
     owner = fresh()
     owner.run("begin; truncate t")

@@ -10,6 +10,7 @@
 #define SQL_BIND_BIND_INT_H
 
 #include "expr/func.h"
+#include "sql/bind/expr_rewrite.h"
 #include "sql/bind/from.h"
 #include "sql/bind/select.h"
 #include "sql/constraint/unique.h"
@@ -277,17 +278,6 @@ bool sql_expr_mutable(const struct expr *e);
 bool sql_expr_volatile(const struct expr *e);
 /* Returns CASE WHEN guard THEN e END, or e if `guard` is NULL. */
 struct expr *sql_only_if(struct arena *a, struct expr *guard, struct expr *e);
-/* How to rewrite a tree; either may be NULL. The tree itself stays: what
- * changes is copied. */
-struct sql_rewrite {
-	/* *out: e's replacement, which is not looked into; NULL: look. */
-	struct err *(*before)(struct expr *e, void *arg, struct expr **out);
-	/* The node with its arguments rewritten; returns what stands there. */
-	struct expr *(*after)(struct expr *e, void *arg);
-	void *arg;
-};
-struct err *sql_expr_rewrite(struct arena *a, struct expr *e,
-    const struct sql_rewrite *how, struct expr **out);
 
 /* ---- bind_select.c, bind_group.c, bind_order.c ---- */
 struct err *sql_bind_select(struct sql_bind *b, struct sql_scope *outer,

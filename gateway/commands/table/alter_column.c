@@ -6,8 +6,8 @@
 #include "gateway/schema/checks.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/depend_drop.h"
-#include "sql/bind/bind_int.h"
 #include "sql/bind/check.h"
+#include "sql/bind/expr_rewrite.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/define/column_expr.h"
 

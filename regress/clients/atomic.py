@@ -16,7 +16,7 @@ BEGIN = "begin atomic partition (tenant = 't')"
 def fresh(name, rows=0):
     """A table, and a connection with an open transaction over it."""
     c = w.Conn()
-    c.query("drop table if exists %s" % name)
+    c.query("set local skaidb.ddl_wait = 0; drop table if exists %s" % name)
     got = c.query("create table %s (tenant text, id int, v text, "
                   "primary key (tenant, id)) with (distribute_by = (tenant))"
                   % name)

@@ -26,7 +26,7 @@ from migration.shrink import Shrinker  # noqa: E402
 FULL = os.environ.get("SKAIDB_FULL") == "1"
 # A seed's script depends on the generators and on the version of PostgreSQL.
 SEEDS = [7, 1, 3, 8, 9, 10, 11, 12, 15]
-SESSION_SEEDS = [6, 8, 11]
+SESSION_SEEDS = [8, 6, 11]
 STEP = re.compile(r"^(?!--)(?:/\* ([ABC]) \*/ )?(.* from stdin;\n(?s:.*?)^\\\.|.+?);?$",
                   re.M)
 

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "cluster/event_log.h"
 #include "cluster/locks.h"
 #include "cluster/row.h"
@@ -125,13 +126,30 @@ range_is_right(struct kv *kv, struct st_check *x, const struct st_buckets *b,
 		       (int64_t)sums[ST_SUM_BYTES], sums[ST_SUM_DIGEST]});
 }
 
+/* Whether the node checks every shard that has some of these stored keys. */
+static bool
+is_all_wanted(const struct st_check *x, struct cl_key_range keys)
+{
+	for (struct str at = keys.start; str_cmp(at, keys.end) < 0;
+	     at = st_stored_shard(x->arena, x->shards, at).end) {
+		uint16_t group =
+		    x->shards->list[cl_shard_at(x->shards, at)].group;
+
+		if (group >= x->placement->n_slots || !x->wanted[group])
+			return false;
+	}
+	return true;
+}
+
+/* Only a whole bucket has stored sums. One that is not yet cut at a new shard
+ * bound is therefore read for each of its groups. */
 static void
 ordered_job(struct kv *kv, void *arg)
 {
 	struct slice *s = arg;
 	struct st_check *x = &s->check;
 	struct st_buckets b = st_count_buckets(kv, x->arena, x->table, NULL);
-	struct cl_key_range range;
+	struct cl_key_range range, read;
 	struct st_bucket_walk w;
 	uint16_t group;
 
@@ -142,12 +160,18 @@ ordered_job(struct kv *kv, void *arg)
 	st_bucket_walk_open(&w, &b,
 	    cl_range_intersection(
 		range, (struct cl_key_range){s->from, STR_NONE}));
-	if (st_bucket_walk_next(&w))
+	read = range;
+	if (st_bucket_walk_next(&w)) {
 		range = cl_range_intersection(range, w.at.keys);
-	range.start = arena_str(x->arena, range.start);
+		read = is_all_wanted(x, w.at.keys) ? w.at.keys : range;
+		CODE_PROBE(
+		    "recount_of_uncut_bucket", !st_bucket_walk_covers(&w));
+	}
+	read.start = arena_str(x->arena, read.start);
+	read.end = arena_str(x->arena, read.end);
 	range.end = arena_str(x->arena, range.end);
 	st_bucket_walk_close(&w);
-	x->wrong[group] = !range_is_right(kv, x, &b, range);
+	x->wrong[group] = !range_is_right(kv, x, &b, read);
 	if (str_cmp(range.end, ST_CHUNKS_END) < 0)
 		buf_str(&s->next, range.end);
 }

@@ -148,6 +148,20 @@ st_check_fingerprint(const struct st_check *x, struct kv *kv)
 	return sum;
 }
 
+/* The catalog can give a group rows just before its replica applies their
+ * adoption. Returns whether that was so, and the replica has them now. */
+static bool
+awaits_adoption(struct st_group *g)
+{
+	uint64_t until = world_mono_us(g->node->world) + OPEN_US;
+	bool waited = false;
+
+	for (; st_group_complete(g) && st_adopted_is_behind(g); waited = true)
+		if (cond_wait(&g->changed, until) != WAKE_EVENT)
+			return false;
+	return waited;
+}
+
 enum st_suspicion
 st_check_confirm(
     const struct st_check *x, uint32_t group, struct st_group **out)
@@ -158,8 +172,9 @@ st_check_confirm(
 	struct st_group *g = *out =
 	    st_group_open(n, gid, 0, world_mono_us(n->world) + OPEN_US, &why);
 
-	if (st_extent_version(x->catalog, gid) !=
-	    st_extent_version(n->catalog.snap, gid))
+	if ((g && awaits_adoption(g)) ||
+	    st_extent_version(x->catalog, gid) !=
+		st_extent_version(n->catalog.snap, gid))
 		return ST_SUSPICION_OUTDATED;
 	return g && st_group_complete(g) && !st_adopted_is_behind(g) &&
 		       st_slice_has(n->catalog.snap, gid, x->table)

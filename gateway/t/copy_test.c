@@ -498,6 +498,8 @@ prepare_three(struct rig *r)
 {
 	static const char parse[] = "\0select * from t\0\0";
 
+	/* The fake nodes have no relay through which DROP could find users. */
+	run(r, "set skaidb.compatibility_level = 10");
 	run(r, "prepare first as select * from t");
 	run(r, "create table other (id bigint primary key)");
 	run(r, "prepare second as select * from other");

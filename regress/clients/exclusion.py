@@ -88,6 +88,7 @@ def the_atomic_forms_and_deferred_checks_fail_at_commit():
         c.cursor().execute(book(9, 8, 9))
         for b in blocks:
             equal(outcome(Later(b, "commit")), "23P01")
+            b.close()  # An atomic block stays open, and DROP would wait for it.
 
 
 @claim
@@ -96,6 +97,8 @@ def a_deadlock_is_detected():
     a, b = holder("begin", 1, 1, 5), holder("begin", 2, 11, 15)
     both = [Later(a, book(3, 12, 13)), Later(b, book(4, 2, 3))]
     equal({outcome(later) for later in both}, {"40P01", None})
+    a.close()
+    b.close()
 
 
 @claim

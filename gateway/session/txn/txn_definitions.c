@@ -134,7 +134,10 @@ gw_describing_begin(struct gw_session *s, struct arena *a, bool *begun)
 void
 gw_describing_end(struct gw_session *s)
 {
-	running_portal(s)->run->describing = false;
+	struct gw_portal *p = running_portal(s);
+
+	ASSERT(p);
+	p->run->describing = false;
 }
 
 const struct cl_catalog *
@@ -157,8 +160,10 @@ gw_names_are_fixed(const struct gw_session *s)
 const struct cl_catalog *
 gw_names_catalog(struct gw_session *s)
 {
-	return gw_described(s) || gw_names_are_fixed(s)
-		   ? running_portal(s)->run->definitions
+	const struct gw_portal *p = running_portal(s);
+
+	return p && (gw_described(s) || gw_names_are_fixed(s))
+		   ? p->run->definitions
 		   : gw_txn_catalog(s);
 }
 

@@ -4,6 +4,7 @@
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/worker.h"
+#include "sql/access/member.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/member_conflict.h"
 #include "sql/bind/system.h"
@@ -57,6 +58,8 @@ add_extension(struct gw_change *ch, const struct ex_extension *x,
 	if (cl_catalog_cluster(ch->catalog)->level < CL_FEATURE_OBJECT_DETAILS)
 		o.u.extension.owner = 0;
 	o.u.extension.name = str_c(x->name);
+	o.u.extension.acls =
+	    sql_members_initial_acls(ch->own, ch->catalog, &o.u.extension);
 	o.comment = str_c(x->comment);
 	*id = o.id = o.u.extension.id = cl_ddl_ids(ch->ddl, 1);
 	cl_ddl_create(ch->ddl, &o);

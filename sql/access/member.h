@@ -15,5 +15,11 @@ struct cl_securable sql_member_securable(struct arena *a,
 /* Returns 42501 unless env->role may call the function. */
 struct err *sql_member_require(struct arena *a, const struct sql_env *env,
     const struct cl_object *extension, uint32_t function);
+/* The body that a function gets for a role that lacks EXECUTE. */
+struct err *sql_denied_ev(const struct ex_ctx *ctx, const struct val *args,
+    uint32_t n, struct val *out);
+/* The `acls` of a new extension, from the default privileges. */
+struct str sql_members_initial_acls(struct arena *a, const struct cl_catalog *c,
+    const struct cl_extension *def);
 
 #endif

@@ -143,7 +143,10 @@ sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
 		TRY(resolve_columns(b, *out));
 	else
 		(*out)->shape = inherited_shape(*out);
-	return sql_apply_collation(b, out);
+	TRY(sql_apply_collation(b, out));
+	if (b->env->stored && (*out)->node == EX_CALL)
+		sql_member_deny(b, *out);
+	return NULL;
 }
 
 /* These schemas are not in the catalog. */

@@ -237,7 +237,7 @@ struct sql_domains {
 	struct arena *parent;
 	struct arena *arena;              /* holds a reference to `catalog` */
 	const struct cl_catalog *catalog; /* NULL: nothing is cached */
-	struct map *conditions;           /* domain id -> struct expr *[] */
+	struct map *conditions;           /* role, domain -> struct expr *[] */
 	uint32_t nesting;
 };
 
@@ -275,11 +275,13 @@ static struct err *
 conditions_of(
     const struct testing *x, const struct cl_type *t, struct expr ***out)
 {
+	/* Binding checks EXECUTE, so each role has its own. */
+	const uint64_t key = (uint64_t)x->env.role << 32 | t->id;
 	struct sql_domains *d = x->cache;
 	struct arena *a;
 	struct err *e = NULL;
 
-	*out = map_get(d->conditions, MAP_KEY(&t->id));
+	*out = map_get(d->conditions, MAP_KEY(&key));
 	if (*out)
 		return NULL;
 	a = arena_new(d->arena, "domain");
@@ -288,7 +290,7 @@ conditions_of(
 		e = sql_check_bind(a, &x->env, sql_domain_table(a, &t->base),
 		    &t->checks[i], &(*out)[i]);
 	if (!e) {
-		map_put(d->conditions, MAP_KEY(&t->id), *out);
+		map_put(d->conditions, MAP_KEY(&key), *out);
 		return NULL;
 	}
 	e = err_copy(x->arena, e);

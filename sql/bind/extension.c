@@ -311,6 +311,23 @@ sql_member_called(struct sql_bind *b, uint32_t function)
 		   : sql_member_require(b->arena, env, o, function);
 }
 
+void
+sql_member_deny(struct sql_bind *b, struct expr *call)
+{
+	const uint32_t id = ex_plain_id(call->u.func);
+	const struct cl_object *o = sql_member_extension(b->env, id);
+	struct ex_func *denied;
+
+	if (!o || !o->u.extension.acls.len || call->u.func->set ||
+	    !sql_member_require(b->arena, b->env, o, id))
+		return;
+	denied = arena_dup(b->arena, call->u.func, sizeof *denied);
+	denied->fn = sql_denied_ev;
+	denied->wants_call = true;
+	denied->specialize = NULL;
+	call->u.func = denied;
+}
+
 /* ---- types ---- */
 
 uint32_t

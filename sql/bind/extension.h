@@ -55,6 +55,9 @@ const struct cl_object *sql_member_extension(
 /* Requires EXECUTE for a call of a built-in function or aggregate. */
 struct sql_bind;
 struct err *sql_member_called(struct sql_bind *b, uint32_t function);
+/* Constraints, defaults and similar expressions have no needs to check. So this
+ * makes the evaluation of a call fail if the role lacks EXECUTE. */
+void sql_member_deny(struct sql_bind *b, struct expr *call);
 
 /* Returns the text of a regproc or regprocedure, or NULL unless the id is that
  * of a function or aggregate of an installed extension. */

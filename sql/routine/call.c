@@ -1,6 +1,7 @@
 /* Makes the expression that calls a stored routine. */
 #include "expr/domain.h"
 #include "expr/stored_func.h"
+#include "sql/access/member.h"
 #include "sql/bind/check.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/privilege.h"
@@ -42,17 +43,6 @@ call_ev(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 		return NULL;
 	TRY(check_runner(ctx));
 	return ctx->env->routines->call(ctx, args, n, out);
-}
-
-static struct err *
-denied_ev(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
-    struct val *out)
-{
-	(void)args;
-	(void)n;
-	(void)out;
-	return ERR(ctx->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
-	    "permission denied for function %s", ctx->call->u.func->name);
 }
 
 struct running_set {
@@ -385,7 +375,7 @@ sql_routine_deny(const struct sql_env *env, struct expr *call)
 	if (r->returns_set ||
 	    cl_may(env->catalog, env->role, CL_ROUTINE, r->id, CL_EXECUTE))
 		return false;
-	((struct ex_func *)(uintptr_t)call->u.func)->fn = denied_ev;
+	((struct ex_func *)(uintptr_t)call->u.func)->fn = sql_denied_ev;
 	return true;
 }
 

@@ -41,6 +41,30 @@ select column_default from information_schema.columns
     where table_name = 'd' and column_name = 'b';
 reset role;
 
+create table checked (b bytea check (digest(b, 'md5') <> ''));
+create table derived (b bytea, h bytea generated always as (digest(b, 'md5')) stored);
+create domain hashed as bytea check (digest(value, 'md5') <> '');
+grant all on checked, derived to public;
+set role extension_user;
+copy d (k) from stdin;
+4
+\.
+insert into checked values ('a');
+insert into derived values ('a');
+select 'a'::hashed;
+select pg_get_constraintdef(oid) from pg_constraint where conname = 'checked_b_check';
+reset role;
+insert into checked values ('a'::hashed);
+
+alter default privileges revoke execute on functions from public;
+alter default privileges in schema public grant execute on functions to extension_user;
+create extension pg_trgm;
+set role extension_guest;
+select show_trgm('a');
+set role extension_user;
+select show_trgm('a');
+reset role;
+
 grant execute on function digest(bytea, text), min(citext) to extension_user
     with grant option;
 set role extension_user;

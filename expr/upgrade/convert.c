@@ -305,3 +305,30 @@ ex_convert_copies(
 	(void)run_steps(&x);
 	return cl_ddl_bytes(d) != before;
 }
+
+struct cl_catalog *
+ex_convert_temporary(struct arena *a, const struct cl_catalog *temp,
+    const struct cl_catalog *all)
+{
+	const struct ex_reach *reach = ex_reach_new(a, all);
+	const struct cl_object *old,
+	    **tables = NEW_N(
+		a, const struct cl_object *, cl_kind_count(temp, CL_TABLE) + 1);
+	size_t n = 0;
+
+	for (size_t at = 0; (old = cl_each(temp, CL_TABLE, &at));) {
+		struct cl_object *o = arena_dup(a, old, sizeof *o);
+		struct cl_table *t = &o->u.table;
+		struct cl_check *checks;
+
+		tables[n++] = o;
+		t->outdated = ex_reach_results(reach, o->id);
+		if (!(t->outdated & CL_RESULT_CHECKS) || !t->n_checks)
+			continue;
+		t->checks = checks =
+		    arena_dup(a, t->checks, t->n_checks * sizeof *checks);
+		for (uint32_t i = 0; i < t->n_checks; i++)
+			checks[i].validated = false;
+	}
+	return cl_catalog_apply(temp, 0, tables, n);
+}

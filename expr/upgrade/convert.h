@@ -14,6 +14,11 @@ bool ex_raise_level(struct arena *a, struct cl_ddl *d, uint32_t level);
 struct map;
 bool ex_convert_copies(
     struct arena *a, struct cl_ddl *d, uint32_t from, const struct map *ids);
+/* Returns a copy of a session's temporary objects, for a raise from
+ * EX_FORMER_VALUES. Nothing in it relies on a stored result that may have
+ * changed. `all` has them with the shared objects. */
+struct cl_catalog *ex_convert_temporary(struct arena *a,
+    const struct cl_catalog *temp, const struct cl_catalog *all);
 /* The level to which all objects of the catalog have been converted. */
 uint32_t ex_converted_level(const struct cl_catalog *c);
 /* Adds an event that says what has become of the object. */

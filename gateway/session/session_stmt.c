@@ -367,6 +367,18 @@ lists_objects(const struct sql_stmt *stmt)
 		   stmt->u.show_list != SQL_SHOW_CLUSTER);
 }
 
+static void
+warn_of_outdated_tables(struct gw_session *s, struct arena *a)
+{
+	const struct cl_table *t;
+
+	for (size_t at = 0; (t = gw_temp_each_unreported(s->temp, &at));)
+		gw_session_warn(s, a, ERRCODE_WARNING,
+		    "temporary table \"%.*s\" may have results of an earlier "
+		    "feature level",
+		    STR_FMT(t->name));
+}
+
 static struct err *
 plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 {
@@ -380,6 +392,7 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	if (!st->stmt || (is_current(s, st->plan) && !borrows_columns(st)))
 		return NULL;
 	p = plan_new(s);
+	warn_of_outdated_tables(s, a);
 	if (st->stmt->text.len >= PARSE_HERE_MAX)
 		arena_spill(p->arena, &s->w->conf->spill);
 	gw_session_env(s, p->catalog, &ex, path, &env);

@@ -3,7 +3,6 @@
 #include "base/map.h"
 #include "expr/upgrade/compat.h"
 #include "expr/upgrade/convert.h"
-#include "expr/upgrade/reach.h"
 #include "gateway/txn/overlay.h"
 #include "gateway/txn/temp_fields.h"
 #include "gateway/txn/temp_nested.h"
@@ -33,7 +32,9 @@ struct gw_temp {
 	struct gw_temp_mark committed;
 	uint64_t version;
 	uint32_t next_id;
-	uint32_t former_ids; /* lower ones were in use at EX_FORMER_VALUES */
+	/* FORMER_LEVEL: the tables were in use at EX_FORMER_VALUES. */
+	enum { NO_LEVEL, FORMER_LEVEL, PRESENT_LEVEL } values_of;
+	bool unreported; /* the client has not been told of their conversion */
 	/* The cached result of gw_temp_catalog, and what it was made of. */
 	struct cl_catalog *merged, *merged_from;
 	struct gw_overlay *rows;
@@ -119,38 +120,35 @@ all_objects(struct arena *a, const struct cl_catalog *c, size_t *n)
 	return all;
 }
 
-/* A raise of the level sees no temporary table, so queries stop relying on the
- * stored results that it may have changed. */
-static void
-distrust_former_results(
-    struct gw_temp *t, struct arena *a, const struct cl_object **all, size_t n)
+static struct cl_catalog *
+merge(
+    struct arena *a, const struct cl_catalog *state, struct cl_catalog *shared)
 {
-	struct cl_catalog *trusting = t->merged;
-	struct ex_reach *reach = NULL;
+	size_t n;
+	const struct cl_object **all = all_objects(a, state, &n);
 
-	for (size_t i = 0; i < n; i++) {
-		struct cl_object *o;
+	return cl_catalog_apply(shared, cl_catalog_version(shared), all, n);
+}
 
-		if (all[i]->kind != CL_TABLE || all[i]->id >= t->former_ids)
-			continue;
-		if (!reach)
-			reach = ex_reach_new(a, trusting);
-		all[i] = o = arena_dup(a, all[i], sizeof *o);
-		o->u.table.outdated = ex_reach_results(reach, o->id);
+/* A raise of the level sees no temporary table, so the session converts its
+ * own. A running statement may still refer to the former states. */
+static void
+convert_states(struct gw_temp *t, struct arena *a, struct cl_catalog *shared)
+{
+	for (uint32_t i = 0; i < t->n_states; i++) {
+		struct cl_catalog *all = merge(a, t->states[i], shared);
+
+		cl_catalog_keep(all, a);
+		cl_catalog_keep(t->states[i], t->arena);
+		t->states[i] = ex_convert_temporary(a, t->states[i], all);
 	}
-	if (!reach)
-		return;
-	t->merged = cl_catalog_apply(
-	    t->merged_from, cl_catalog_version(trusting), all, n);
-	cl_catalog_unref(trusting);
+	t->unreported = true;
 }
 
 struct cl_catalog *
 gw_temp_catalog(struct gw_temp *t, struct cl_catalog *shared)
 {
-	const struct cl_object **all;
 	struct arena *scratch;
-	size_t n;
 
 	if (!gw_temp_in_use(t))
 		return shared;
@@ -158,16 +156,29 @@ gw_temp_catalog(struct gw_temp *t, struct cl_catalog *shared)
 		return t->merged;
 	forget_merged(t);
 	scratch = arena_new(t->arena, "merging");
-	all = all_objects(scratch, definitions(t), &n);
-	t->merged =
-	    cl_catalog_apply(shared, cl_catalog_version(shared), all, n);
+	if (ex_converted_level(shared) > EX_FORMER_VALUES) {
+		if (t->values_of == FORMER_LEVEL)
+			convert_states(t, scratch, shared);
+		t->values_of = PRESENT_LEVEL;
+	} else if (t->values_of == NO_LEVEL) {
+		t->values_of = FORMER_LEVEL;
+	}
+	t->merged = merge(scratch, definitions(t), shared);
 	t->merged_from = cl_catalog_ref(shared);
-	if (ex_converted_level(shared) <= EX_FORMER_VALUES)
-		t->former_ids = t->next_id;
-	else
-		distrust_former_results(t, scratch, all, n);
 	arena_free(scratch);
 	return t->merged;
+}
+
+const struct cl_table *
+gw_temp_each_unreported(struct gw_temp *t, size_t *at)
+{
+	const struct cl_object *o;
+
+	while (t->unreported && (o = cl_each(definitions(t), CL_TABLE, at)))
+		if (o->u.table.outdated)
+			return &o->u.table;
+	t->unreported = false;
+	return NULL;
 }
 
 struct cl_catalog *

@@ -25,6 +25,8 @@ struct cl_catalog *gw_temp_catalog(
 struct cl_catalog *gw_temp_newest(const struct gw_stmt *s);
 /* Changes whenever the definitions do. */
 uint64_t gw_temp_version(const struct gw_temp *t);
+/* Lists, once, the tables whose results a raise of the level has outdated. */
+const struct cl_table *gw_temp_each_unreported(struct gw_temp *t, size_t *at);
 /* Creates the schema pg_temp unless it exists. */
 void gw_temp_open_schema(struct gw_temp *t, uint32_t database);
 /* The id counter, for cl_ddl_allow_temp.  No id is used twice. */

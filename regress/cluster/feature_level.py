@@ -406,7 +406,9 @@ def stored_results_outlast_a_stop_at_level_10():
         own.execute("""create temp table mine (t text) partition by list (unused(t));
             create temp table my_words partition of mine for values in (-1);
             create index on my_words (unused(t)); insert into mine values ('1_0');
-            set enable_seqscan = off""")
+            create temp table my_check (t text check (unused(t) < 0));
+            create temp table my_plain (t text check (t > ''));
+            insert into my_check values ('1_0'); set enable_seqscan = off""")
         for level, clause in ((10, "skaidb_upgrade.former_values=on"),
                               (11, "skaidb.compatibility_level=9")):
             equal(raise_level(cluster, level), "")
@@ -420,6 +422,14 @@ def stored_results_outlast_a_stop_at_level_10():
             equal(cluster.query("update spans set i = i where i = (table longest)"), 1)
             own.execute("select t from mine where unused(t) = 10")
             equal(own.fetchall(), [("1_0",)])
+        equal(sorted(n.split('"')[1] for n in own.connection.notices),
+              ["mine", "my_check", "my_words"])
+        invalid = "select conname from pg_constraint where not convalidated"
+        own.execute(invalid)
+        equal(own.fetchall(), [("my_check_t_check",)])
+        own.execute("delete from my_check; alter table my_check "
+                    "validate constraint my_check_t_check;" + invalid)
+        equal(own.fetchall(), [])
 
 
 @claim

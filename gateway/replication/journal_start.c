@@ -281,6 +281,7 @@ gw_journal_fence_versions(
 	if (!gw_has_level(gw_owner_stmt(o), CL_FEATURE_NET_SLOT_FENCES))
 		return NULL;
 	TRY(gw_change_run(&o->stmt, a, decide_net_fence, &id));
+	gw_relay_announce_catalog(gw_services_of(o->worker)->relay);
 	TRY(gw_owner_catch_up(o, a));
 	slot = unstarted(o, id);
 	if (!slot)

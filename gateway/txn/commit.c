@@ -307,6 +307,9 @@ gw_commit_parts(struct gw_stmt *s, struct arena *parent,
 	    .rows = v,
 	    .view = v,
 	    .samples = gw_series_conditional(v)};
+	if (gw_overlay_size(v))
+		TRY(gw_capture_await_lease(
+		    s, a, gw_overlay_at(v, 0)->table->owner));
 	TRY(derive_stored(s, a, out));
 	out->large = gw_commit_in_slices(
 	    s, gw_overlay_view_bytes(out->view), gw_overlay_size(out->view));

@@ -27,6 +27,7 @@ bit logged;
 bit changed[2];   /* the transaction is open, and has made its change */
 byte prepared;
 bit sealed;       /* the catalog says that the rewrite is committing */
+bit leased = 1;   /* a cut-off gateway still has the catalog lease */
 bit started;      /* later commits are above the slot's start */
 
 active [2] proctype writer()
@@ -63,6 +64,18 @@ refused:
 done:	changed[_pid] = 0
 }
 
+/* This writer's shard is cut off too, and never logs the fence. Its commit is
+ * taken to end before the creator gives up on that shard. */
+active proctype isolated()
+{
+end:	atomic {
+#ifndef UNLEASED
+		leased;
+#endif
+		assert(!started)
+	}
+}
+
 active proctype rewrite()
 {
 end:	atomic {
@@ -92,6 +105,7 @@ active proctype creator()
 	known[0] == CREATED && !changed[0];
 #endif
 	catalog = FENCED;
+	leased = 0;
 #ifndef SEALED_PASSED
 	!sealed;
 #endif

@@ -392,8 +392,6 @@ is_of_second_gateway(const struct script *s, const struct script_frame *f)
 static void
 delay_commit(struct script *s, struct script_session *writer)
 {
-	s->held.when = is_poll;
-	client_sleep(s->client, ROSTER_US);
 	s->held.when = is_of_second_gateway;
 	script_send(s, writer, "COMMIT");
 	client_sleep(s->client, SECOND / 2);
@@ -462,6 +460,8 @@ publishing_is_late(struct script *s)
 	script_run(s, writer,
 	    "BEGIN; TRUNCATE emptied; "
 	    "ALTER PUBLICATION p SET (publish = 'update, truncate')");
+	s->held.when = is_poll;
+	client_sleep(s->client, ROSTER_US);
 	delay_commit(s, writer);
 	release_commit(s, writer);
 }
@@ -489,6 +489,44 @@ commit_during_switch(struct script *s)
 	s->abandoned |= !ledger_start_journal(s->client);
 	script_wait(s, is_switching, ROSTER_US / SCRIPT_MS);
 	release_commit(s, writer);
+}
+
+/* The second gateway and SCRIPT_FAST reach only each other. */
+static void
+cut_off_gateway_and_shard(struct fleet *f)
+{
+	struct sim_host *inside[] = {
+	    f->gateways[1].host, f->nodes[SCRIPT_FAST].host};
+
+	for (uint32_t i = 0; i <= SCRIPT_FAST; i++) {
+		struct sim_host *outside =
+		    i < SCRIPT_FAST ? f->nodes[i].host : f->gateways[0].host;
+
+		for (size_t k = 0; k < 2; k++) {
+			sim_net_block(inside[k], outside, true);
+			sim_net_block(outside, inside[k], true);
+		}
+	}
+}
+
+static void
+commit_behind_partition(struct script *s)
+{
+	struct script_session *writer = script_session(s);
+
+	script_run(s, writer,
+	    "BEGIN; INSERT INTO fast VALUES (7, 0); "
+	    "UPDATE fast SET v = 1 WHERE k = 7");
+	cut_off_gateway_and_shard(s->fleet);
+	script_run(s, script_at_first_gateway(s), CREATE_SLOT("test_decoding"));
+	if (!s->abandoned) {
+		require(s, !script_run(s, writer, "COMMIT"),
+		    "a second change must not commit after the slot's start");
+		s->abandoned = strcmp(writer->result.sqlstate, "57P03") != 0;
+	}
+	sim_net_heal(s->fleet->sim);
+	client_sleep(s->client, ROSTER_US);
+	expect_empty_slot(s);
 }
 
 /* The slot cannot start its journal, though the writer records its change. */
@@ -709,6 +747,7 @@ fence_work(struct client *c)
 	    NAMED_SCRIPT(commit_during_switch),
 	    NAMED_SCRIPT(commit_beside_lost_shard)};
 
+	script_insist(c, "commit_behind_partition", commit_behind_partition, 2);
 	script_play_all(c, all, sizeof all / sizeof *all);
 }
 

@@ -24,7 +24,9 @@ enum kv_file { KV_ROWS, KV_INDEX, KV_LOG, KV_META, KV_HISTORY, KV_FILES };
 enum engine_result {
 	ENGINE_OK,
 	ENGINE_ABORT, /* the job called kv_abort: nothing changed */
-	ENGINE_FULL   /* refused: disk space below the guard */
+	ENGINE_FULL,  /* refused: disk space below the guard */
+	/* A reading job has needed a corrupt row, so its results are wrong. */
+	ENGINE_CORRUPT
 };
 
 /* How much disk space is left, from most to least. */
@@ -112,7 +114,8 @@ struct engine_job {
 	/* It may take any length of time, as users' expressions do. It delays
 	 * only the later jobs of its lane. */
 	bool slow;
-	enum engine_result result; /* the engine's */
+	struct engine_checksums *checksums; /* set by engine_submit */
+	enum engine_result result;          /* the engine's */
 };
 
 struct engine_ops {
@@ -131,6 +134,12 @@ struct engine {
 	const struct engine_ops *ops;
 	struct world *world;
 	struct engine_damage *damage; /* storage/engine/damage.h; or NULL */
+	/* storage/engine/checksums.h; or NULL */
+	struct engine_checksums *checksums;
+	/* If set, a fiber that has waited for a job calls it first. */
+	void (*after_job)(void *arg);
+	void *after_job_arg;
+	bool torn; /* opening has dropped an incomplete end of the log */
 };
 
 struct err *engine_open(struct world *w, struct arena *a,

@@ -224,6 +224,13 @@
 #define CL_FEATURE_NET_SLOT_FENCES 11u
 /* New search indexes get the second revision of some analyzers. */
 #define CL_FEATURE_ANALYZER_REVISIONS 11u
+/* Replicas compare the values of their rows, and store that they are corrupt.
+ */
+#define CL_FEATURE_VALUE_CHECK 11u
+/* Proposed rows, log entries and stored rows carry checksums. */
+#define CL_FEATURE_ROW_CHECKSUMS 11u
+/* A node whose log was torn compares it with others before it votes. */
+#define CL_FEATURE_TORN_LOGS 11u
 
 /* Stored SQL records the fields and the reg* constants that it uses. */
 #define CL_FEATURE_BOUND_DEFINITIONS 11u

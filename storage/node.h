@@ -92,12 +92,13 @@ struct st_conf {
 	uint32_t connections_max;
 	uint64_t drain_us; /* longest wait for requests at stop */
 
-	uint64_t leader_lease_us;   /* 0: no leases, majorities confirm reads */
-	uint64_t beat_us;           /* between heartbeats: link.h */
-	uint64_t log_retention;     /* bytes of log kept for members behind */
-	uint64_t resync_rate;       /* bytes per second that a node fetches */
-	uint64_t move_rate;         /* the same of slots that move here */
-	uint32_t resync_page;       /* bytes of rows at once */
+	uint64_t leader_lease_us; /* 0: no leases, majorities confirm reads */
+	uint64_t beat_us;         /* between heartbeats: link.h */
+	uint64_t log_retention;   /* bytes of log kept for members behind */
+	uint64_t resync_rate;     /* bytes per second that a node fetches */
+	uint64_t move_rate;       /* the same of slots that move here */
+	uint32_t resync_page;     /* bytes of rows at once */
+	uint64_t torn_log_wait_us;
 	uint64_t scrub_interval_us; /* 0 = never by itself */
 	uint64_t reclaim_after_us;  /* 0 = only by RECLAIM */
 	uint64_t split_bytes;       /* of a group's rows; 0 = no limit */

@@ -41,6 +41,7 @@
 #include "storage/repair/reclaim.h"
 #include "storage/repair/scrub.h"
 #include "storage/repair/source.h"
+#include "storage/repair/values.h"
 #include "storage/runtime/analyses.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/conn.h"
@@ -683,6 +684,18 @@ serve_digest_get(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_values_get(struct st_request *r, void *msg)
+{
+	struct cl_values out;
+	uint32_t from;
+
+	TRY(member(r, &from));
+	TRY(st_values_serve(r->node, r->arena, msg, r->frame.catalog, &out));
+	st_reply(r, CL_MSG_VALUES, &out);
+	return NULL;
+}
+
+static struct err *
 serve_resync_ask(struct st_request *r, void *msg)
 {
 	struct cl_pong out = {0};
@@ -1058,6 +1071,7 @@ static const struct {
     {CL_MSG_FOLLOWER_SCAN, serve_follower_scan},
     {CL_MSG_PAST_DROPS_GET, serve_past_drops},
     {CL_MSG_DIGEST_GET, serve_digest_get},
+    {CL_MSG_VALUES_GET, serve_values_get},
     {CL_MSG_RESYNC_ASK, serve_resync_ask},
     {CL_MSG_REPAIR, serve_repair},
     {CL_MSG_PAGES_CHECK, st_pages_serve},

@@ -279,6 +279,7 @@ apply(struct st_node *n)
 	s->cache_option = cache;
 	cond_broadcast(&n->wakeup);
 	st_residents_wake(n, ST_FILE_CHECK);
+	st_residents_wake(n, ST_ROW_CHECK);
 }
 
 /* The node sizes its engine jobs by st_conf.cache_bytes, which therefore never

@@ -28,6 +28,7 @@ static const struct st_page_kind kinds[] = {
     {ST_LOCAL_BACKFILL, st_fill_page, &st_fill_units},
     {ST_ENTRY_BACKFILL, st_unique_page, &st_unique_units},
     {ST_FILE_CHECK, st_pages_page, &st_pages_units},
+    {ST_ROW_CHECK, st_recount_scrub_page, &st_recount_units},
 };
 #define KINDS_END (kinds + sizeof kinds / sizeof *kinds)
 

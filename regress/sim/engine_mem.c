@@ -754,6 +754,44 @@ engine_mem_copy(struct arena *a, const struct engine_mem_disk *d)
 	return copy;
 }
 
+static struct mem_node *
+find_stored(const struct engine_mem_disk *d, enum kv_file f, struct str key)
+{
+	struct arena *a = arena_new(NULL, "key");
+	struct mem_node *n;
+	struct buf stored;
+
+	buf_init(&stored, a);
+	n = mem_map_find(&d->files[f], with_slot(&stored, f, key, NULL));
+	arena_free(a);
+	return n;
+}
+
+struct str
+engine_mem_stored(
+    const struct engine_mem_disk *d, enum kv_file f, struct str key)
+{
+	const struct mem_node *n = find_stored(d, f, key);
+
+	return n ? n->val : STR_NONE;
+}
+
+void
+engine_mem_forge(struct engine_mem_disk *d, enum kv_file f, struct str key,
+    struct str new_key, struct str stored)
+{
+	struct mem_node *n = find_stored(d, f, key);
+	struct str val = mem_pool_str(&d->pool, stored);
+
+	ASSERT(n && new_key.len == key.len);
+	mem_map_unlink(&d->files[f], n);
+	memcpy((char *)(uintptr_t)n->key.p + CL_KEY_PREFIX,
+	    new_key.p + CL_KEY_PREFIX, key.len - CL_KEY_PREFIX);
+	mem_pool_put(&d->pool, n->val.p, n->val.len);
+	n->val = val;
+	mem_map_link(&d->files[f], n);
+}
+
 void
 engine_mem_damage(
     struct engine_mem_disk *d, enum kv_file f, struct str key, size_t at)

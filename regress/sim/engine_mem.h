@@ -62,6 +62,12 @@ struct engine_mem_disk *engine_mem_copy(
 /* Changes one byte of a record's value, behind everybody's back. */
 void engine_mem_damage(
     struct engine_mem_disk *disk, enum kv_file f, struct str key, size_t at);
+/* The bytes that are stored for a key, with slot and checksum; or none. */
+struct str engine_mem_stored(
+    const struct engine_mem_disk *disk, enum kv_file f, struct str key);
+/* Gives that record a key of the same length, and these bytes. */
+void engine_mem_forge(struct engine_mem_disk *disk, enum kv_file f,
+    struct str key, struct str new_key, struct str stored);
 /* A number that is the same for equal content of all files. */
 uint64_t engine_mem_digest(const struct engine_mem_disk *disk);
 

@@ -304,6 +304,13 @@ condemn_fiber(void *arg)
 	st_resync_damaged(arg);
 }
 
+static void
+condemn(struct script *s, uint32_t node)
+{
+	sim_spawn(s->fleet->nodes[node].host, "verdict", condemn_fiber,
+	    script_group(s, node, "three"));
+}
+
 /* Compacts the node's logs as if other groups had filled them. */
 static void
 compact_fiber(void *arg)
@@ -357,8 +364,7 @@ leave_log_to_corrupt_replicas(struct script *s)
 		return;
 	for (uint32_t node = LEADER; node <= FOLLOWER; node++) {
 		damage_row(s, node);
-		sim_spawn(s->fleet->nodes[node].host, "verdict", condemn_fiber,
-		    script_group(s, node, "three"));
+		condemn(s, node);
 	}
 	client_sleep(s->client, 800 * MS);
 	compact_corrupt_logs(s);
@@ -437,6 +443,66 @@ relays_fail(struct script *s)
 			    "%s: a corrupt leader does not step down", s->name);
 		client_sleep(s->client, MS);
 	}
+	expect_rebuilt(s);
+}
+
+/* The sound replica and one corrupt one are a majority. */
+static void
+relay_without_a_node(struct script *s)
+{
+	struct sim_pg_result r;
+
+	leave_log_to_corrupt_replicas(s);
+	if (s->abandoned)
+		return;
+	fleet_crash_node(&s->fleet->nodes[FOLLOWER], false, 20 * SECOND);
+	if (client_insist(s->client, &r, "SELECT count(*) FROM three") &&
+	    s->fleet->nodes[FOLLOWER].ready)
+		run_fail(s->client->run, "%s: the group has needed all nodes",
+		    s->name);
+	expect_rebuilt(s);
+}
+
+static bool
+is_snapshot_request(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->kind == CL_MSG_RESYNC_GET;
+}
+
+static bool
+victim_is_corrupt(const struct script *s)
+{
+	const struct st_group *g = script_group(s, VICTIM, "three");
+
+	return g && g->resync.damaged;
+}
+
+static void
+restart_before_the_rebuild(struct script *s)
+{
+	if (s->abandoned)
+		return;
+	s->held.when = is_snapshot_request;
+	condemn(s, VICTIM);
+	client_sleep(s->client, 500 * MS);
+	fleet_crash_node(&s->fleet->nodes[VICTIM], true, SECOND);
+	client_sleep(s->client, SECOND);
+	script_wait(s, victim_is_corrupt, 10000);
+	if (s->abandoned)
+		run_fail(s->client->run, "%s: the verdict is lost", s->name);
+	expect_rebuilt(s);
+}
+
+/* Since verdicts are stored, not even a restart would help this group. */
+static void
+no_replica_is_sound(struct script *s)
+{
+	if (s->abandoned)
+		return;
+	for (uint32_t node = LEADER; node <= VICTIM; node++)
+		condemn(s, node);
+	client_sleep(s->client, 5 * SECOND);
 	expect_rebuilt(s);
 }
 
@@ -545,7 +611,9 @@ work(struct client *c)
 	    NAMED_SCRIPT(exchange_lost_while_stored),
 	    NAMED_SCRIPT(exchange_lost_halfway),
 	    NAMED_SCRIPT(only_corrupt_replicas_have_the_log),
-	    NAMED_SCRIPT(relays_fail)};
+	    NAMED_SCRIPT(relays_fail), NAMED_SCRIPT(relay_without_a_node),
+	    NAMED_SCRIPT(restart_before_the_rebuild),
+	    NAMED_SCRIPT(no_replica_is_sound)};
 
 	for (size_t i = 0; i < sizeof scripts / sizeof *scripts; i++)
 		script_insist(c, scripts[i].name, scripts[i].play, ATTEMPTS);

@@ -34,6 +34,7 @@ struct st_wt {
 	WT_CONNECTION *conn;
 	int lock_fd;
 	bool compressed;
+	bool torn;          /* as in struct engine */
 	uint64_t dirty_max; /* bytes of changed pages in the cache */
 	struct st_space *space;
 	_Atomic bool alarm; /* WiredTiger spoke of corruption while opening */

@@ -110,6 +110,18 @@ kv_get(struct kv *kv, enum kv_file f, struct str key, struct str *val)
 }
 
 bool
+kv_get_exact(struct kv *kv, enum kv_file f, struct str key, struct str *val)
+{
+	if (!has_slots(kv, f) || !cl_key_is_interleaved(key))
+		return kv_get(kv, f, key, val);
+	if (!kv->ops->get(kv, f, stored_key(kv, &kv->key, key), val) ||
+	    !str_has_prefix(*val, str_of(key.p + SLOT_AT, SLOT_BYTES)))
+		return false;
+	*val = without_slot(*val);
+	return f != KV_ROWS || kv_get(kv, f, key, val);
+}
+
+bool
 kv_get_covered(struct kv *kv, struct str key, cl_stamp stamp, struct buf *row)
 {
 	struct cl_row_head h;

@@ -34,7 +34,11 @@ struct kv {
 	struct world *world; /* a job may only read its clocks */
 	bool aborted;
 	bool failed;
-	bool freed; /* see kv_freed */
+	bool freed;   /* see kv_freed */
+	bool corrupt; /* see kv_need_row */
+	/* The job is a check, which reports corrupt rows by itself. */
+	bool inspects;
+	struct engine_checksums *checksums; /* of the job; or NULL */
 	/* It lies over another one, and gets keys with their slots. */
 	bool is_view;
 	/* During a put: a cursor that is at its key, or NULL. */
@@ -67,6 +71,10 @@ struct kv_cur {
 	struct str stored;
 	uint8_t tombstone[CL_ROW_HEADER];
 };
+
+/* As kv_get, but a record that is stored with another slot counts as absent. */
+bool kv_get_exact(
+    struct kv *kv, enum kv_file f, struct str key, struct str *val);
 
 /* As kv_put, but returns false and writes nothing if the key is stored. That
  * takes one search, where kv_get and kv_put take two. */

@@ -90,6 +90,15 @@ st_catalog_init(struct st_node *n)
 	arena_cleanup(n->arena, drop_ev, &n->catalog);
 }
 
+bool
+st_catalog_has_level(const struct st_node *n, uint32_t level)
+{
+	const struct cl_cluster *c =
+	    n->catalog.snap ? cl_catalog_cluster(n->catalog.snap) : NULL;
+
+	return c && c->level >= level;
+}
+
 struct cl_catalog *
 st_catalog_pin(struct st_node *n, struct arena *a)
 {

@@ -56,4 +56,7 @@ struct err *st_catalog_get(struct st_node *n, struct arena *a,
  * if it is known; "" when none is known. */
 struct str st_catalog_addrs(struct st_node *n, struct arena *a);
 
+/* Whether the cluster has that feature level, by the node's catalog. */
+bool st_catalog_has_level(const struct st_node *n, uint32_t level);
+
 #endif

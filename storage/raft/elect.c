@@ -309,8 +309,6 @@ st_group_lead(struct st_node *n, struct st_gid gid, uint64_t catalog,
 	}
 }
 
-/* While a sound replica is down, a new term would only leave it further behind.
- */
 static bool
 should_relay(struct st_group *g)
 {
@@ -321,12 +319,8 @@ should_relay(struct st_group *g)
 	    g->state != ST_GROUP_FOLLOWING || n->state > ST_NODE_SERVING ||
 	    now < g->again_us + RELAY_AFTER_US || known_leader(g))
 		return false;
-	for (uint32_t i = 0; i < g->n_members; i++)
-		if (g->members[i] != n->id.member &&
-		    !st_link_alive(n, g->members[i]))
-			return false;
-	return !n->witness && !st_config_alone(g) && may_append(g) &&
-	       bound_until(g) <= now;
+	return majority_alive(g) && !n->witness && !st_config_alone(g) &&
+	       may_append(g) && bound_until(g) <= now;
 }
 
 static void

@@ -112,6 +112,13 @@ struct st_resync {
 	uint64_t rows, bytes; /* moved to or from this copy, ever */
 
 	uint32_t history_from; /* tables with lower ids have their history */
+
+	/* It is corrupt, but serves because no replica is sound (corrupt.h). */
+	bool last_resort;
+	struct buf
+	    bad_key; /* of a row that has failed its checksum; or empty */
+	uint64_t unsound_us; /* since when no replica is sound; or 0 */
+	uint64_t poll_us;    /* when to ask the other replicas again */
 };
 
 /* What a leader waits for before it freezes shards (txn/drain.h). */

@@ -8,6 +8,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/logfile.h"
+#include "storage/repair/corrupt.h"
 #include "storage/repair/resync.h"
 #include "storage/rows/part_record.h"
 #include "storage/state/pass.h"
@@ -22,7 +23,7 @@ struct piece {
 struct load {
 	struct arena *arena;
 	struct st_gid gid;
-	struct str record, promise, pass, members, purged;
+	struct str record, promise, pass, members, purged, corrupt;
 	struct piece *sessions, *schemas, *entries;
 	struct piece *txns[3]; /* decisions, resolved ones, parts */
 	uint64_t first;        /* index of the oldest entry kept; 0 = none */
@@ -110,6 +111,7 @@ load_job(struct kv *kv, void *arg)
 	l->promise = load_record(kv, l, st_key_promise);
 	l->purged = load_record(kv, l, st_key_purged);
 	l->pass = load_record(kv, l, st_key_pass);
+	l->corrupt = load_record(kv, l, st_corrupt_key);
 	l->members = load_record(kv, l, st_key_members);
 	load_meta(kv, l, 'S', &l->sessions);
 	load_meta(kv, l, 'V', &l->schemas);
@@ -256,7 +258,7 @@ take_record(struct st_group *g, const struct st_group_record *r)
 }
 
 static struct err *
-load_group(struct st_group *g, struct arena *a)
+load_group(struct st_group *g, struct arena *a, struct str *corrupt)
 {
 	struct load l = {.arena = a, .gid = g->gid};
 	struct st_group_record r = {.applied = 0};
@@ -270,6 +272,7 @@ load_group(struct st_group *g, struct arena *a)
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
 		    "the state record of slot %u is malformed", g->gid.slot);
 	take_record(g, &r);
+	*corrupt = l.corrupt;
 	g->trimmed = g->erased = l.first ? l.first - 1 : r.applied;
 	TRY(take_sessions(g, a, &l));
 	TRY(take_schemas(g, a, &l));
@@ -290,16 +293,18 @@ void
 st_group_load(struct st_group *g)
 {
 	struct st_scratch *s = st_scratch_new(g->node, "load group");
+	struct str corrupt = STR_NONE;
 	struct err *e;
 
 	st_group_move(g, ST_GROUP_LOADING);
 	g->arena = arena_new(g->node->arena, "group");
 	st_locks_init(&g->locks, g->arena);
-	e = load_group(g, s->arena);
+	e = load_group(g, s->arena, &corrupt);
 	if (!e) {
 		st_group_move(g, ST_GROUP_FOLLOWING);
 		if (g->incomplete)
 			st_resync_resume(g);
+		st_corrupt_load(g, corrupt);
 	} else {
 		if (!err_is(e, ERRCODE_UNDEFINED_OBJECT))
 			LOG(g->node->world, LOG_ERROR, "group", "damaged",

@@ -19,12 +19,13 @@
 
 #include "base/mutate.h"
 #include "cluster/row.h"
+#include "storage/engine/kv.h"
 #include "storage/repair/index_check.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/index_terms.h"
 
 #define BINS 4096u
-/* If writes have made many bins differ, the last pass checks a sample of them.
+/* If writes have made many bins differ, the background check takes a sample.
  * It computes the terms of a row this many times on average. */
 #define SAMPLE_EFFORT 2u
 
@@ -86,7 +87,8 @@ is_stored(struct slice *s, struct str key, struct str value)
 {
 	struct str stored;
 
-	return kv_get(s->kv, KV_INDEX, key, &stored) && str_eq(stored, value);
+	return kv_get_exact(s->kv, KV_INDEX, key, &stored) &&
+	       str_eq(stored, value);
 }
 
 static void
@@ -108,6 +110,14 @@ bin_of(struct slice *s, struct str pk)
 	return &s->at.bins[XXH3_64bits(pk.p, pk.len) % BINS];
 }
 
+/* Each row has its own weight, so that a write seldom hides a stray entry. */
+static void
+add_to_bin(struct slice *s, struct str pk, uint64_t entries)
+{
+	*bin_of(s, pk) +=
+	    (uint8_t)(entries * (XXH3_64bits(pk.p, pk.len) / BINS | 1));
+}
+
 static void
 check_terms(struct slice *s, int group, struct str key, struct str row)
 {
@@ -115,7 +125,7 @@ check_terms(struct slice *s, int group, struct str key, struct str row)
 
 	s->check->wrong[group] |= !st_terms_check_row(s->kv, s->indexes.row,
 	    s->index, &(struct cl_row){key, row}, &entries, &s->at.sums);
-	*bin_of(s, str_skip(key, CL_KEY_PREFIX)) += (uint8_t)entries;
+	add_to_bin(s, str_skip(key, CL_KEY_PREFIX), entries);
 	s->at.rows++;
 	s->at.expected += entries;
 }
@@ -125,8 +135,11 @@ has_its_row(struct slice *s, struct str key, struct str row_key)
 {
 	struct str row, entry, value;
 
-	if (!kv_get(s->kv, KV_ROWS, row_key, &row))
+	if (!kv_get_exact(s->kv, KV_ROWS, row_key, &row))
 		return false;
+	/* The rebuild of a corrupt replica includes its indexes. */
+	if (!row.len)
+		return true;
 	row = arena_str(s->indexes.row, row);
 	if (s->def->inverted)
 		return st_terms_row_has(s->kv, s->indexes.row, s->index,
@@ -134,15 +147,25 @@ has_its_row(struct slice *s, struct str key, struct str row_key)
 	return entry_of(s, row_key, row, &entry, &value) && str_eq(entry, key);
 }
 
-/* An entry counts only if a search finds it too, as a query has to. Its page is
- * in the cache at this moment. */
 static void
 count_entry(struct slice *s, struct str key, struct str value, struct str pk)
 {
 	if (s->def->inverted)
-		--*bin_of(s, pk);
-	else if (is_stored(s, key, value))
+		add_to_bin(s, pk, UINT64_MAX);
+	else
 		s->at.balance -= hash_entry(key, value);
+}
+
+/* Whether the entry's slot contradicts the rest of its key, or its table. */
+static bool
+is_misplaced(const struct slice *s, struct str key)
+{
+	struct cur rest = cur_of(str_skip(key, CL_KEY_PREFIX));
+
+	if (s->check->shards)
+		return !cl_key_is_ordered(key);
+	return s->def->inverted && cur_u8(&rest) == ST_TERMS_SUMS &&
+	       (cur_be16(&rest) != cl_key_slot_of(key) || !cur_done(&rest));
 }
 
 /* A malformed entry of an ordered table is that of every group. */
@@ -155,6 +178,8 @@ check_entry(struct slice *s, struct str key, struct str value)
 	struct buf row_key;
 	int group;
 
+	if (is_misplaced(s, key))
+		memcpy(x->wrong, x->wanted, x->placement->n_slots);
 	if (s->def->inverted && st_terms_is_kind(key, ST_TERMS_SUMS))
 		return;
 	buf_init(&row_key, s->indexes.row);
@@ -165,7 +190,8 @@ check_entry(struct slice *s, struct str key, struct str value)
 		memcpy(x->wrong, x->wanted, x->placement->n_slots);
 	if (group < 0)
 		return;
-	if (!formed ||
+	/* A search must find the entry too, whose page is in the cache now. */
+	if (!formed || (!s->def->inverted && !is_stored(s, key, value)) ||
 	    (s->def->inverted && st_terms_is_kind(key, ST_TERMS_UNRELIABLE)))
 		x->wrong[group] = true;
 	else if (s->at.pass == PASS_COUNT)
@@ -222,13 +248,49 @@ keep_complete(struct slice *s)
 		st_index_read(s->kv, x->arena, s->def->id, (uint16_t)i, &r);
 		if (r.state == ST_INDEX_WHOLE)
 			continue;
-		x->wrong[i] = !st_index_right(
-		    s->kv, x->arena, x->catalog, s->def, st_check_gid(x, i));
+		x->wrong[i] = !x->background &&
+			      !st_index_right(s->kv, x->arena, x->catalog,
+				  s->def, st_check_gid(x, i));
 		x->wanted[i] = false;
 	}
 }
 
-/* Only a fault costs a pass for each group, to find the groups concerned. */
+/* Writes have outdated the sums of the first pass. That pass has verified each
+ * row's entry of lengths, so this transaction adds up those. */
+static void
+sum_lengths(struct slice *s)
+{
+	struct st_check *x = s->check;
+	struct kv_cur *c = kv_open(s->kv, KV_INDEX);
+	struct buf from, row_key;
+	struct str k, v, pk;
+	bool more = kv_seek(c, st_check_first_key(x, s->def->id), &k, &v);
+
+	s->at.sums = (struct st_terms_sums){{0}};
+	buf_init(&from, x->arena);
+	buf_init(&row_key, x->arena);
+	while (more && st_check_within(k, s->def->id)) {
+		from.len = row_key.len = 0;
+		buf_put(&from, k.p, CL_KEY_PREFIX);
+		buf_u8(&from, ST_TERMS_ROW);
+		if (cl_key_cmp(k, buf_view(&from)) < 0) {
+			more = kv_seek(c, buf_view(&from), &k, &v);
+			continue;
+		}
+		if (st_terms_is_kind(k, ST_TERMS_ROW) &&
+		    st_terms_entry_pk(k, &pk)) {
+			cl_key_prefix(&row_key, x->table, cl_key_slot_of(k));
+			buf_str(&row_key, pk);
+			if (st_check_group(x, buf_view(&row_key)) >= 0)
+				st_terms_sums_add(&s->at.sums, v, 1);
+		}
+		more = kv_next(c, &k, &v);
+	}
+	kv_close(c);
+}
+
+/* Only a fault costs a pass for each group, to find the groups concerned. A
+ * damaged bucket also spoils its neighbours, which any group may own. */
 static void
 check_sums(struct slice *s)
 {
@@ -246,19 +308,20 @@ check_sums(struct slice *s)
 	if (memcmp(&stored, &s->at.sums, sizeof stored) == 0)
 		return;
 	for (uint32_t i = 0; i < x->placement->n_slots; i++)
-		x->wrong[i] |=
-		    x->wanted[i] && !st_index_right(s->kv, x->arena, x->catalog,
-					s->def, st_check_gid(x, i));
+		x->wrong[i] |= x->wanted[i] &&
+			       (x->shards || x->background ||
+				   !st_index_right(s->kv, x->arena, x->catalog,
+				       s->def, st_check_gid(x, i)));
 }
 
 /* Leaves the bins that the last pass is to check, and returns their number.
  * The fingerprint makes each check choose others. */
 static uint32_t
-choose_bins(struct place *at, bool written)
+choose_bins(struct place *at, bool sample)
 {
 	uint64_t terms = at->expected / (at->rows ? at->rows : 1) + 1;
 	uint64_t most =
-	    written ? (uint64_t)SAMPLE_EFFORT * BINS / terms + 1 : BINS;
+	    sample ? (uint64_t)SAMPLE_EFFORT * BINS / terms + 1 : BINS;
 	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < BINS; i++) {
@@ -282,13 +345,19 @@ end_pass(struct slice *s)
 {
 	struct place *at = &s->at;
 
-	if (at->pass == PASS_ROWS && s->def->inverted && !was_written(s))
+	if (at->pass == PASS_ROWS && s->def->inverted && !was_written(s)) {
 		check_sums(s);
+	} else if (at->pass == PASS_ROWS && ex_index_is_search(s->def) &&
+		   !s->check->background &&
+		   !mutate("written_totals_unchecked")) {
+		sum_lengths(s);
+		check_sums(s);
+	}
 	if (at->pass != PASS_COUNT)
 		at->pass++;
 	else if (!s->def->inverted)
 		at->pass = at->balance ? PASS_MISSING : PASS_DONE;
-	else if (choose_bins(at, was_written(s)))
+	else if (choose_bins(at, s->check->background && was_written(s)))
 		at->pass = PASS_STRAYS;
 	else
 		at->pass = PASS_DONE;

@@ -415,6 +415,8 @@ st_inventory_install(const struct st_inventory *x, struct st_books *b,
 	struct installing in = {x, b, page, .n = 0};
 	struct st_count count;
 
+	ASSERT(x->mode != ST_PASS_FULL);
+	ASSERT(!x->counted || (x->mode == ST_PASS_TRUSTED && !page->n_rows));
 	if (x->counted)
 		return st_page_count(b->kv, b->arena, b->catalog, b->gid, after,
 			   upto, &count) &&

@@ -1,9 +1,9 @@
 /* A position, in format 1, with varints for numbers:
  *
- *   format (1) indexes (1) id state
+ *   format (1) stage (1) id state
  *
  * `id` is the table or index that is being checked, and `state` says how far.
- * For an ordered table that is a stored key. For a hashed one:
+ * That is a key, except for the counts of a hashed table:
  *
  *   way (1) mark (8) key (with its length) { the count of a group (24) } */
 #include "storage/repair/recount.h"
@@ -16,7 +16,9 @@
 #include "cluster/locks.h"
 #include "cluster/row.h"
 #include "storage/raft/catalog.h"
+#include "storage/repair/corrupt.h"
 #include "storage/repair/index_check.h"
+#include "storage/repair/values.h"
 #include "storage/repair/walk.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/counts.h"
@@ -30,11 +32,22 @@
 /* A replica has normally applied the writes that are this old. */
 #define SETTLED_AGE CL_STAMP_OF_MS(3000)
 
+#define SCRUBS_PER_CHECK 24u
+/* The background check reads at most this many bytes a second, and rests this
+ * many times as long as it works. */
+#define BACKGROUND_RATE (16u << 20)
+#define BACKGROUND_REST 20u
+
+/* The values are compared before the indexes are checked. */
+enum stage { STAGE_COUNTS, STAGE_INDEXES, STAGE_VALUES };
+
 struct recount {
 	struct st_node *node;
 	struct arena *arena;
 	const struct st_gid *only;
-	bool indexes, done;
+	enum stage stage;
+	bool background, postponed; /* as in struct st_check */
+	bool done;
 	uint32_t id;
 	struct buf state; /* empty: the start */
 	bool needs_history;
@@ -115,7 +128,8 @@ range_is_right(struct kv *kv, struct st_check *x, const struct st_buckets *b,
 	     more && st_check_within(k, x->table) &&
 	     str_cmp(str_skip(k, CL_KEY_PREFIX), range.end) < 0;
 	     more = kv_next(c, &k, &v)) {
-		right &= count_row(&real, k, v);
+		/* No rebuild removes a row of a shard that has moved away. */
+		right &= count_row(&real, k, v) || st_check_group(x, k) < 0;
 		(void)st_check_spend(x, k, v);
 	}
 	kv_close(c);
@@ -126,23 +140,9 @@ range_is_right(struct kv *kv, struct st_check *x, const struct st_buckets *b,
 		       (int64_t)sums[ST_SUM_BYTES], sums[ST_SUM_DIGEST]});
 }
 
-/* Whether the node checks every shard that has some of these stored keys. */
-static bool
-is_all_wanted(const struct st_check *x, struct cl_key_range keys)
-{
-	for (struct str at = keys.start; str_cmp(at, keys.end) < 0;
-	     at = st_stored_shard(x->arena, x->shards, at).end) {
-		uint16_t group =
-		    x->shards->list[cl_shard_at(x->shards, at)].group;
-
-		if (group >= x->placement->n_slots || !x->wanted[group])
-			return false;
-	}
-	return true;
-}
-
 /* Only a whole bucket has stored sums. One that is not yet cut at a new shard
- * bound is therefore read for each of its groups. */
+ * bound is therefore read for each of its groups, and a difference counts
+ * against all of them. */
 static void
 ordered_job(struct kv *kv, void *arg)
 {
@@ -163,7 +163,7 @@ ordered_job(struct kv *kv, void *arg)
 	read = range;
 	if (st_bucket_walk_next(&w)) {
 		range = cl_range_intersection(range, w.at.keys);
-		read = is_all_wanted(x, w.at.keys) ? w.at.keys : range;
+		read = w.at.keys;
 		CODE_PROBE(
 		    "recount_of_uncut_bucket", !st_bucket_walk_covers(&w));
 	}
@@ -387,34 +387,35 @@ hashed_job(struct kv *kv, void *arg)
 /* ---- a step ---- */
 
 static void
-report(struct recount *r, const struct slice *s, const struct st_group *g)
+report(struct recount *r, const struct st_check *x, struct cl_key_range rows,
+    struct st_group *g)
 {
 	struct cl_recounted *found = &r->found;
 
 	LOG(r->node->world, LOG_ERROR, "scrub", "recount",
-	    "placement=%u slot=%u table=%u: the rows do not match their stored "
-	    "count and checksum",
-	    g->gid.placement, g->gid.slot, s->check.table);
+	    "placement=%u slot=%u table=%u: %s", g->gid.placement, g->gid.slot,
+	    x->table,
+	    r->stage == STAGE_VALUES
+		? "a row is corrupt, or differs from that of the other replicas"
+		: "the rows do not match their stored count and checksum");
+	if (r->background) {
+		st_corrupt_found(g);
+		return;
+	}
 	found->wrong = arena_more(r->arena, found->wrong, found->n_wrong,
 	    &r->found_cap, sizeof *found->wrong);
-	found->wrong[found->n_wrong++] = (struct cl_wrong_rows){s->check.table,
-	    s->check.shards ? 0 : cl_range_id(s->check.placement, g->gid.slot),
-	    arena_str(r->arena, s->rows.start),
-	    arena_str(r->arena, s->rows.end)};
+	found->wrong[found->n_wrong++] = (struct cl_wrong_rows){x->table,
+	    x->shards ? 0 : cl_range_id(x->placement, g->gid.slot),
+	    arena_str(r->arena, rows.start), arena_str(r->arena, rows.end)};
 }
 
+/* Reports the step's findings, and moves on unless it has to be repeated. */
 static void
-check_rows(struct recount *r, struct st_check *x)
+end_step(struct recount *r, struct st_check *x, struct cl_key_range rows,
+    struct str next)
 {
-	struct slice s = {*x, .from = arena_str(x->arena, buf_view(&r->state))};
 	bool outdated = false;
 
-	buf_init(&s.next, x->arena);
-	s.settled = cl_stamp_max(st_now(r->node), SETTLED_AGE) - SETTLED_AGE;
-	engine_run_slow(r->node->engine, ST_LANE_SCRUB, ENGINE_READ,
-	    x->shards ? ordered_job : hashed_job, &s);
-	*x = s.check;
-	metric_add(M_NODE_SCRUB_ROWS, x->rows);
 	for (uint32_t i = 0; i < x->placement->n_slots; i++) {
 		enum st_suspicion verdict;
 		struct st_group *g;
@@ -424,15 +425,46 @@ check_rows(struct recount *r, struct st_check *x)
 		verdict = st_check_confirm(x, i, &g);
 		outdated |= verdict == ST_SUSPICION_OUTDATED;
 		if (verdict == ST_SUSPICION_HOLDS)
-			report(r, &s, g);
+			report(r, x, rows, g);
 	}
-	if (outdated)
+	/* One unavailable group must not end the scrubbing of all others. */
+	if (outdated || (x->postponed && !r->background))
 		return;
+	if (x->postponed)
+		metric_inc(M_NODE_SCRUBS_SKIPPED);
 	r->state.len = 0;
-	buf_str(&r->state, buf_view(&s.next));
-	r->id += !r->state.len;
+	buf_str(&r->state, next);
+	r->id += !next.len;
+}
+
+static void
+check_counts(struct recount *r, struct st_check *x)
+{
+	struct slice s = {*x, .from = arena_str(x->arena, buf_view(&r->state))};
+
+	buf_init(&s.next, x->arena);
+	s.settled = cl_stamp_max(st_now(r->node), SETTLED_AGE) - SETTLED_AGE;
+	engine_run_slow(r->node->engine, ST_LANE_SCRUB, ENGINE_READ,
+	    x->shards ? ordered_job : hashed_job, &s);
+	*x = s.check;
+	metric_add(M_NODE_SCRUB_ROWS, x->rows);
+	if (r->background && !x->shards && s.next.len &&
+	    s.next.p[0] == WAY_AT_ONCE) {
+		metric_inc(M_NODE_SCRUBS_SKIPPED);
+		s.next.len = 0;
+	}
+	end_step(r, x, s.rows, buf_view(&s.next));
 	r->needs_history =
 	    !x->shards && r->state.len && r->state.p[0] == WAY_AS_OF;
+}
+
+static void
+check_values(struct recount *r, struct st_check *x)
+{
+	struct st_values_step s =
+	    st_values_compare(x, arena_str(x->arena, buf_view(&r->state)));
+
+	end_step(r, x, s.rows, s.next);
 }
 
 /* Returns the first id with rows from r->id on, or 0. */
@@ -454,12 +486,17 @@ next_table(const struct recount *r, const struct cl_catalog *c)
 static bool
 find_next(struct recount *r, const struct cl_catalog *c)
 {
-	uint32_t id = r->indexes ? 0 : next_table(r, c);
+	uint32_t id = r->stage == STAGE_INDEXES ? 0 : next_table(r, c);
 	const struct cl_object *o;
-	size_t at = r->indexes ? r->id : 0;
+	size_t at = r->stage == STAGE_INDEXES ? r->id : 0;
 
+	if (!id && r->stage == STAGE_COUNTS && !r->only &&
+	    st_catalog_has_level(r->node, CL_FEATURE_VALUE_CHECK)) {
+		r->stage = STAGE_VALUES;
+		id = CL_TABLE_OBJECTS;
+	}
 	if (!id && (o = cl_each(c, CL_INDEX, &at))) {
-		r->indexes = true;
+		r->stage = STAGE_INDEXES;
 		id = o->id;
 	}
 	if (id != r->id)
@@ -476,17 +513,22 @@ step(struct recount *r)
 	    r->node, s->arena, .catalog = st_catalog_pin(r->node, s->arena)};
 	const struct cl_index *def;
 
+	x.background = r->background;
 	r->needs_history = false;
 	r->done = !find_next(r, x.catalog);
-	def = r->indexes ? cl_catalog_index(x.catalog, r->id) : NULL;
+	def = r->stage == STAGE_INDEXES ? cl_catalog_index(x.catalog, r->id)
+					: NULL;
 	if (r->done || !st_check_open(&x, def ? def->table : r->id, r->only)) {
 		r->state.len = 0;
 		r->id++;
 	} else if (def) {
 		r->id += st_index_check_step(&x, def, &r->state);
+	} else if (r->stage == STAGE_VALUES) {
+		check_values(r, &x);
 	} else {
-		check_rows(r, &x);
+		check_counts(r, &x);
 	}
+	r->postponed = x.postponed;
 	r->rows += x.rows;
 	r->bytes += x.bytes;
 	st_scratch_free(s);
@@ -498,14 +540,14 @@ static struct err *
 get_position(struct recount *r, struct str position)
 {
 	struct cur c = cur_of(position);
-	unsigned format = cur_u8(&c), indexes = cur_u8(&c);
+	unsigned format = cur_u8(&c), stage = cur_u8(&c);
 	uint64_t id = cur_varint(&c);
 
-	if (!cur_ok(&c) || format != FORMAT || indexes > 1 || !id ||
+	if (!cur_ok(&c) || format != FORMAT || stage > STAGE_VALUES || !id ||
 	    id >= CL_ID_TEMP)
 		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed position of a recount");
-	r->indexes = indexes;
+	r->stage = stage;
 	r->id = (uint32_t)id;
 	buf_str(&r->state, str_of(c.p, c.left));
 	return NULL;
@@ -518,7 +560,7 @@ position_of(const struct recount *r)
 
 	buf_init(&b, r->arena);
 	buf_u8(&b, FORMAT);
-	buf_u8(&b, r->indexes);
+	buf_u8(&b, (uint8_t)r->stage);
 	buf_varint(&b, r->id);
 	buf_str(&b, buf_view(&r->state));
 	return buf_view(&b);
@@ -547,9 +589,13 @@ st_recount_page(struct st_task_page *p)
 		TRY(get_position(&r, p->m->position));
 	do
 		step(&r);
-	while (!r.done && !r.needs_history && r.bytes < n->conf.resync_page &&
+	while (!r.done && !r.postponed && !r.needs_history &&
+	       r.bytes < n->conf.resync_page &&
 	       r.found.n_wrong < FINDINGS_MAX &&
 	       world_mono_us(n->world) < until_us);
+	if (r.postponed && str_eq(position_of(&r), p->m->position))
+		return ERR(r.arena, ERRCODE_CANNOT_CONNECT_NOW,
+		    "a replica that the check needs is unreachable or behind");
 	buf_init(&output, r.arena);
 	cl_msg_encode(&output, CL_MSG_RECOUNTED, &r.found);
 	p->out = (struct cl_task_paged){.done = r.done,
@@ -573,4 +619,69 @@ st_recount_group(struct st_group *g)
 		step(&r);
 	arena_free(r.arena);
 	return r.found.n_wrong > 0;
+}
+
+/* ---- in the background ---- */
+
+struct background {
+	struct recount recount; /* its id is 0 between two checks */
+	uint64_t start_us, period_us;
+};
+
+static void
+survey(struct st_node *n)
+{
+	(void)st_resident_add(n, ST_ROW_CHECK, 0, false);
+}
+
+static enum st_unit_plan
+plan(struct st_task_page *p)
+{
+	struct st_resident *u = p->unit;
+	struct background *b = u->state;
+	struct st_node *n = p->node;
+	uint64_t period = n->conf.scrub_interval_us * SCRUBS_PER_CHECK;
+	uint64_t now = world_mono_us(n->world);
+
+	if (!period)
+		return ST_UNIT_ENDED;
+	if (!b) {
+		b = u->state = NEW(u->arena, struct background);
+		b->recount = (struct recount){n, u->arena, .background = true};
+		buf_init(&b->recount.state, u->arena);
+	}
+	/* The nodes begin at different times, and none just after its start. */
+	if (b->period_us != period) {
+		b->period_us = period;
+		b->start_us = now + n->conf.scrub_interval_us +
+			      world_random_below(n->world, period);
+	}
+	if (b->recount.id)
+		return ST_UNIT_PAGE;
+	if (now < b->start_us) {
+		u->wake_us = b->start_us;
+		return ST_UNIT_IDLE;
+	}
+	b->start_us = now + period;
+	b->recount.stage = STAGE_COUNTS;
+	b->recount.id = CL_TABLE_OBJECTS;
+	return ST_UNIT_PAGE;
+}
+
+const struct st_resident_def st_recount_units = {"row check", survey, plan};
+
+struct err *
+st_recount_scrub_page(struct st_task_page *p)
+{
+	struct recount *r = &((struct background *)p->unit->state)->recount;
+	uint64_t begun = world_mono_us(p->node->world), now, pause;
+
+	r->bytes = 0;
+	step(r);
+	if (r->done)
+		r->id = 0;
+	now = world_mono_us(p->node->world);
+	pause = r->bytes * 1000000 / BACKGROUND_RATE;
+	p->unit->not_before_us = now + pause + BACKGROUND_REST * (now - begun);
+	return NULL;
 }

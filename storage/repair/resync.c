@@ -19,6 +19,7 @@
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
 #include "storage/repair/clear.h"
+#include "storage/repair/corrupt.h"
 #include "storage/repair/resync_int.h"
 #include "storage/repair/throttle.h"
 #include "storage/runtime/dropped.h"
@@ -40,6 +41,7 @@
 static void
 count_incomplete(struct st_node *n, bool more)
 {
+	ASSERT(more || n->n_incomplete);
 	n->n_incomplete += more ? 1 : -1u;
 	metric_set(M_NODE_INCOMPLETE, n->n_incomplete);
 }
@@ -502,7 +504,7 @@ mode_for(const struct pull *p, const struct state *s)
 	const struct cl_cluster *c;
 
 	if (g->gid.placement == CL_PLACEMENT_CATALOG || p->empties ||
-	    (g->resync.damaged && !mutate("damaged_replica_trusted")))
+	    (s->damaged && !mutate("damaged_replica_trusted")))
 		return ST_PASS_FULL;
 	c = cl_catalog_cluster(p->node->catalog.snap);
 	if (!c || c->level < CL_FEATURE_COMPARED_RESYNC)
@@ -551,7 +553,7 @@ adopt(struct pull *p, struct state *s)
 	while (g->flushed < g->last)
 		cond_wait_hard(&g->changed);
 	ok = may_adopt(g, s);
-	s->damaged = g->resync.damaged;
+	s->damaged = g->resync.damaged || g->resync.last_resort;
 	s->mode = mode_for(p, s);
 	s->since = applied_upto(g);
 	/* It goes ahead of the others. */
@@ -570,6 +572,9 @@ adopt(struct pull *p, struct state *s)
 		e = adopt_memory(g, s);
 		ASSERT(!e); /* is_sound */
 		ASSERT(st_ballot_cmp(&g->last_ballot, &g->promise) <= 0);
+		ASSERT(!st_group_complete(g) && !st_group_is_leader(g));
+		ASSERT(!s->damaged || s->pass.mode == ST_PASS_FULL ||
+		       mutate("damaged_replica_trusted"));
 		st_config_load(g);
 		observe_reset(g);
 		LOG(p->node->world, LOG_INFO, "resync", "begun",
@@ -678,6 +683,9 @@ finish_job(struct kv *kv, void *arg)
 	buf_init(&key, f->arena);
 	st_key_pass(&key, f->gid);
 	kv_del(kv, KV_META, buf_view(&key));
+	key.len = 0;
+	st_corrupt_key(&key, f->gid);
+	kv_del(kv, KV_META, buf_view(&key));
 }
 
 /* The catalog's copy becomes this node's catalog again, unless that is newer
@@ -705,6 +713,8 @@ finish(struct pull *p, struct finish *f)
 	struct st_group *g = p->group;
 	bool ok;
 
+	ASSERT(g->incomplete && g->resync.begun && !st_group_is_leader(g));
+	ASSERT(g->applied >= st_pass_index(&f->pass));
 	st_group_hold(g);
 	/* The copy may be ahead of what others have by now. */
 	if (p->node->witness)
@@ -718,7 +728,8 @@ finish(struct pull *p, struct finish *f)
 			adopt_catalog(g);
 		st_history_keep_for_slots(p->node);
 		g->resync.begun = g->resync.damaged = false;
-		g->resync.again = false;
+		g->resync.again = g->resync.last_resort = false;
+		g->resync.bad_key.len = 0;
 		note_incomplete(g, false);
 		cond_broadcast(&g->changed);
 		st_fill_wake(p->node);
@@ -795,14 +806,16 @@ step(struct st_group *g, struct pull_inventory *inventory)
 	    g->committed > g->resync.behind)
 		return GOING_DONE;
 	p.source = whom_to_ask(&p);
-	if (!p.source)
+	if (!p.source) {
+		st_corrupt_seek_source(g);
 		return GOING_AGAIN;
+	}
 	p.arena = arena_new(n->arena, "resync");
 	if (needs_state(g)) {
 		st_pull_forget(inventory);
 		going = take_state(&p);
 		if (going == GOING_AGAIN)
-			st_group_relay_log(g);
+			st_corrupt_seek_source(g);
 	} else {
 		going = take_rows(&p);
 	}
@@ -907,6 +920,9 @@ st_resync_damaged(struct st_group *g)
 	if (!st_group_complete(g))
 		return;
 	g->resync.damaged = true;
+	g->resync.last_resort = false;
+	g->resync.unsound_us = 0;
+	st_corrupt_mark(g);
 	/* st_group_relay_log waits from now on. */
 	g->again_us = world_mono_us(g->node->world);
 	metric_inc(M_NODE_RESYNCS);
@@ -974,15 +990,13 @@ struct unfinished {
 };
 
 static void
-unfinished_job(struct kv *kv, void *arg)
+list_groups(struct kv *kv, struct unfinished *u, struct str letter)
 {
-	struct unfinished *u = arg;
 	struct kv_cur *c = kv_open(kv, KV_META);
 	struct str k, v;
-	bool more = kv_seek(c, STR("R"), &k, &v);
+	bool more = kv_seek(c, letter, &k, &v);
 
-	u->n = 0;
-	while (more && k.len == 1 + ST_GID_LEN && k.p[0] == 'R') {
+	while (more && k.len == 1 + ST_GID_LEN && k.p[0] == letter.p[0]) {
 		struct cur at = cur_of(str_skip(k, 1));
 
 		if (u->n == u->cap) {
@@ -996,6 +1010,16 @@ unfinished_job(struct kv *kv, void *arg)
 		more = kv_next(c, &k, &v);
 	}
 	kv_close(c);
+}
+
+static void
+unfinished_job(struct kv *kv, void *arg)
+{
+	struct unfinished *u = arg;
+
+	u->n = 0;
+	list_groups(kv, u, STR("R"));
+	list_groups(kv, u, STR("x"));
 }
 
 static void

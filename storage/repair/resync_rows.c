@@ -132,6 +132,7 @@ install_job(struct kv *kv, void *arg)
 		kv_abort(kv);
 		return;
 	}
+	ASSERT(cl_key_cmp(x->upto, x->after) > 0);
 	if (!write_page(kv, x)) {
 		kv_abort(kv);
 		return;
@@ -354,6 +355,7 @@ st_pull_page(struct pull *p, struct st_scratch *s, const struct st_pass *pass)
 	    .result = INSTALL_OLD};
 	bool ok;
 
+	ASSERT(g->incomplete && !st_group_is_leader(g));
 	if (!own && pass->mode != ST_PASS_FULL)
 		return GOING_AGAIN;
 	if (!mutate("resync_page_any_index"))

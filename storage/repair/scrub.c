@@ -24,6 +24,8 @@
 #define POLL_US      200000u
 #define ATTEMPTS     5
 #define PAUSE_MIN_US 10000u
+/* A table's digest counts as this much of a page. */
+#define TABLE_BYTES 256u
 
 /* ---- deciding ---- */
 
@@ -47,6 +49,8 @@ st_scrub_judge(struct st_opinion *o, size_t n)
 		o[i].odd = best < n && (o[i].wrong || o[i].sum != o[best].sum);
 		odd += o[i].odd;
 	}
+	/* A rebuild needs a source. */
+	ASSERT(!n || odd < n);
 	return odd;
 }
 
@@ -56,6 +60,7 @@ struct digest_job {
 	struct arena *arena; /* a root */
 	struct st_gid gid;
 	const struct cl_catalog *catalog;
+	uint64_t after; /* a table id */
 	uint64_t applied;
 	struct cl_table_digest *list;
 	uint32_t n;
@@ -95,6 +100,8 @@ digest_job(struct kv *kv, void *arg)
 	       st_slice_each(j->catalog, j->gid, &at, &table)) {
 		struct cl_extent e = st_extent_of(j->catalog, j->gid, table);
 
+		if (table <= j->after)
+			continue;
 		c = st_count_extent(kv, j->arena, table, &e);
 		if (!c.rows && !c.digest)
 			continue;
@@ -123,9 +130,10 @@ stop_at(struct st_group *g, uint64_t index)
 }
 
 static enum cl_refusal
-digests_at(
-    struct st_group *g, struct arena *a, uint64_t index, struct cl_digests *out)
+digests_at(struct st_group *g, struct arena *a, const struct cl_digest_get *m,
+    struct cl_digests *out)
 {
+	uint64_t index = m->index;
 	struct st_scratch *s;
 	struct digest_job j;
 
@@ -133,9 +141,11 @@ digests_at(
 		return CL_REFUSE_BUSY;
 	/* No wait since it stopped there: nothing goes on before this. */
 	st_group_hold(g);
+	ASSERT(g->applied >= index && !g->applying);
 	s = st_scratch_new(g->node, "digests");
 	j = (struct digest_job){.arena = s->arena,
 	    .gid = g->gid,
+	    .after = m->after,
 	    .catalog = st_catalog_pin(g->node, s->arena)};
 	j.list = NEW_N(s->arena, struct cl_table_digest, CL_OBJECTS_MAX);
 	engine_run(
@@ -161,7 +171,7 @@ digests_of(struct st_group *g, struct arena *a, const struct cl_digest_get *m,
 	else if (m->deep && st_group_complete(g))
 		wrong = st_recount_group(g);
 	if (!why && m->index && st_group_complete(g))
-		why = digests_at(g, a, m->index, out);
+		why = digests_at(g, a, m, out);
 	/* It must not be one that is being made anew. */
 	if (!st_group_complete(g))
 		why = CL_REFUSE_LEADER;
@@ -214,6 +224,7 @@ struct asker {
 	struct cl_digests out;
 	bool answered;
 	bool wrong;
+	uint64_t sum;     /* of the rounds so far */
 	uint64_t catalog; /* at the one who answered */
 };
 
@@ -226,6 +237,7 @@ struct scrub {
 	struct asker askers[CL_COPIES_MAX]; /* the first is the leader */
 	uint32_t n, running;
 	struct cond ended;
+	uint32_t after, upto; /* the table ids of this round */
 };
 
 static void
@@ -284,7 +296,8 @@ ask_all(struct scrub *s, uint64_t index, bool deep)
 		    .slot = g->gid.slot,
 		    .epoch = g->gid.epoch,
 		    .index = index,
-		    .deep = deep};
+		    .deep = deep,
+		    .after = s->after};
 		k->answered = false;
 		s->running++;
 		st_background(s->node, "digest", ask_fiber, k);
@@ -330,16 +343,17 @@ align(struct scrub *s)
 /* Dropped tables are swept when each node comes to it: only those count that
  * were there before and are there after. */
 static uint64_t
-sum_of(const struct cl_digests *d, const struct cl_catalog *before,
-    const struct cl_catalog *after, struct st_gid gid)
+sum_of(const struct scrub *s, const struct cl_digests *d,
+    const struct cl_catalog *before, const struct cl_catalog *after)
 {
+	struct st_gid gid = s->group->gid;
 	uint64_t sum = 0;
 
 	for (uint32_t i = 0; i < d->n_tables; i++) {
 		const struct cl_table_digest *t = &d->tables[i];
 		uint64_t x[3] = {t->table, t->rows, t->digest};
 
-		if ((t->rows || t->digest) &&
+		if ((t->rows || t->digest) && t->table <= s->upto &&
 		    st_slice_has(before, gid, t->table) &&
 		    st_slice_has(after, gid, t->table))
 			sum += XXH3_64bits(x, sizeof x);
@@ -384,6 +398,7 @@ leave_a_leader(struct scrub *s, const struct st_opinion *o, uint32_t odd)
 		return false;
 	while (o[sound].odd)
 		sound++;
+	ASSERT(sound < s->n);
 	st_group_hand_over(s->group, s->askers[sound].member);
 	return s->group->promise.member == s->askers[sound].member;
 }
@@ -409,27 +424,71 @@ rebuild_odd(struct scrub *s, const struct st_opinion *o, uint32_t odd)
 	return allowed;
 }
 
-static enum scrubbed
-judge(struct scrub *s, const struct cl_catalog *before, uint32_t *different)
+/* The last table whose digest certainly fits into the replies of this round. */
+static uint32_t
+end_of_round(const struct scrub *s, const struct cl_catalog *c)
+{
+	uint32_t table, n = 0;
+	size_t at = 0;
+
+	if (!st_catalog_has_level(s->node, CL_FEATURE_VALUE_CHECK))
+		return UINT32_MAX;
+	while (st_slice_each(c, s->group->gid, &at, &table))
+		if (table > s->after &&
+		    (++n == CL_OBJECTS_MAX ||
+			n > s->node->conf.resync_page / TABLE_BYTES))
+			return table;
+	return UINT32_MAX;
+}
+
+static bool
+add_round(struct scrub *s, const struct cl_catalog *before)
 {
 	struct st_node *n = s->node;
-	struct st_opinion o[CL_COPIES_MAX];
 	const struct cl_catalog *after;
-	uint32_t odd;
 
 	for (uint32_t i = 0; i < s->n; i++)
 		if (!st_catalog_wait(n, s->askers[i].catalog,
 			world_mono_us(n->world) + REACH_US))
-			return SCRUB_SKIPPED;
+			return false;
 	after = st_catalog_pin(n, s->arena);
 	/* The replicas may have summed different slots or shards. */
 	if (st_extent_version(before, s->group->gid) !=
 	    st_extent_version(after, s->group->gid))
-		return SCRUB_SKIPPED;
+		return false;
+	for (struct asker *k = s->askers; k < s->askers + s->n; k++) {
+		ASSERT(k->answered && k->out.index == s->askers->out.index);
+		k->sum += sum_of(s, &k->out, before, after);
+	}
+	if (s->upto == UINT32_MAX && s->askers->out.n_tables == CL_OBJECTS_MAX)
+		LOG(n->world, LOG_WARN, "scrub", "tables_skipped",
+		    "placement=%u slot=%u hint=\"raise the feature level\"",
+		    s->group->gid.placement, s->group->gid.slot);
+	return true;
+}
+
+/* Sums each replica's digests in rounds, each at a log index of its own. */
+static bool
+sum_tables(struct scrub *s, const struct cl_catalog *before)
+{
+	do {
+		s->after = s->upto;
+		s->upto = end_of_round(s, before);
+		if (!align(s) || !add_round(s, before))
+			return false;
+	} while (s->upto != UINT32_MAX && !mutate("later_tables_skipped"));
+	return true;
+}
+
+static enum scrubbed
+judge(struct scrub *s, uint32_t *different)
+{
+	struct st_opinion o[CL_COPIES_MAX];
+	uint32_t odd;
+
 	for (uint32_t i = 0; i < s->n; i++)
-		o[i] = (struct st_opinion){.sum = sum_of(&s->askers[i].out,
-					       before, after, s->group->gid),
-		    .wrong = s->askers[i].wrong};
+		o[i] = (struct st_opinion){
+		    .sum = s->askers[i].sum, .wrong = s->askers[i].wrong};
 	odd = st_scrub_judge(o, s->n);
 	if (odd && !rebuild_odd(s, o, odd))
 		return SCRUB_SKIPPED;
@@ -501,8 +560,8 @@ scrub_group(struct st_group *g, struct arena *a, const struct cl_repair *repair,
 	if (g->state != ST_GROUP_LEADING)
 		return r;
 	open_scrub(s, g, a);
-	if ((!repair || find_wrong(s, repair)) && align(s))
-		r = judge(s, before, different);
+	if ((!repair || find_wrong(s, repair)) && sum_tables(s, before))
+		r = judge(s, different);
 	metric_inc(r ? M_NODE_SCRUBS : M_NODE_SCRUBS_SKIPPED);
 	return r;
 }

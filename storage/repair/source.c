@@ -12,6 +12,7 @@
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
+#include "storage/repair/corrupt.h"
 #include "storage/repair/page.h"
 #include "storage/repair/resync.h"
 #include "storage/rows/history_copy.h"
@@ -448,6 +449,7 @@ give_rows(struct giving *x)
 		refuse(out, why, 0);
 		return;
 	}
+	ASSERT(st_group_complete(g));
 	out->has_history = st_shares_history(x->node);
 	out->drop_horizon = out->has_history ? x->drop_horizon : 0;
 	put_record(&r, out);
@@ -480,7 +482,7 @@ st_source_serve(struct st_node *n, struct arena *a, uint32_t from,
 	if (!begin(&x, catalog))
 		return NULL;
 	learn_adoption(&x);
-	if (!reach(&x))
+	if (!st_corrupt_may_send(x.group) || !reach(&x))
 		refuse(out, CL_REFUSE_BUSY, 0);
 	else if (m->what == CL_RESYNC_STATE)
 		give_state(&x);

@@ -3,6 +3,7 @@
 #include <xxhash.h>
 
 #include "cluster/shard_walk.h"
+#include "storage/engine/kv.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/elect.h"
 #include "storage/repair/scrub.h"
@@ -48,6 +49,7 @@ st_check_open(struct st_check *x, uint32_t table, const struct st_gid *only)
 void
 st_check_begin(struct st_check *x, struct kv *kv)
 {
+	kv->inspects = true;
 	x->rows = x->bytes = 0;
 	x->until_us = world_mono_us(x->node->world) + SLICE_US;
 	for (uint32_t i = 0; i < x->placement->n_slots; i++) {
@@ -80,7 +82,9 @@ st_check_group(const struct st_check *x, struct str key)
 {
 	uint16_t group;
 
-	if (cl_key_is_interleaved(key) != x->placement->ranged)
+	if (cl_key_is_interleaved(key) != x->placement->ranged ||
+	    (x->shards &&
+		str_cmp(str_skip(key, CL_KEY_PREFIX), ST_CHUNKS_END) >= 0))
 		return -1;
 	group = x->shards
 		    ? cl_shards_group(x->shards, str_skip(key, CL_KEY_PREFIX))
@@ -162,9 +166,17 @@ awaits_adoption(struct st_group *g)
 	return waited;
 }
 
+bool
+st_check_is_outdated(const struct st_check *x, uint32_t group)
+{
+	struct st_gid gid = st_check_gid(x, group);
+
+	return st_extent_version(x->catalog, gid) !=
+	       st_extent_version(x->node->catalog.snap, gid);
+}
+
 enum st_suspicion
-st_check_confirm(
-    const struct st_check *x, uint32_t group, struct st_group **out)
+st_check_confirm(struct st_check *x, uint32_t group, struct st_group **out)
 {
 	struct st_gid gid = st_check_gid(x, group);
 	struct st_node *n = x->node;
@@ -172,11 +184,13 @@ st_check_confirm(
 	struct st_group *g = *out =
 	    st_group_open(n, gid, 0, world_mono_us(n->world) + OPEN_US, &why);
 
-	if ((g && awaits_adoption(g)) ||
-	    st_extent_version(x->catalog, gid) !=
-		st_extent_version(n->catalog.snap, gid))
+	if ((g && awaits_adoption(g)) || st_check_is_outdated(x, group))
 		return ST_SUSPICION_OUTDATED;
-	return g && st_group_complete(g) && !st_adopted_is_behind(g) &&
+	if (g && st_group_complete(g) && st_adopted_is_behind(g)) {
+		x->postponed = true;
+		return ST_SUSPICION_OUTDATED;
+	}
+	return g && st_group_complete(g) &&
 		       st_slice_has(n->catalog.snap, gid, x->table)
 		   ? ST_SUSPICION_HOLDS
 		   : ST_SUSPICION_MOOT;

@@ -18,6 +18,10 @@ struct st_check {
 	bool *wrong;                    /* out, by group */
 	uint64_t rows, bytes;           /* that it has read */
 	uint64_t until_us;
+	/* The periodic scrub, which takes no step of unbounded length. */
+	bool background;
+	/* Out: the step needs a replica that is unreachable or behind. */
+	bool postponed;
 };
 
 /* Prepares the check of the node's replicas of a table, or with `only`, of that
@@ -44,13 +48,17 @@ bool st_check_skip(
 /* A number that changes with the rows, and with the wanted groups. */
 uint64_t st_check_fingerprint(const struct st_check *x, struct kv *kv);
 
+/* Whether the group's rows have changed hands since the check's catalog. */
+bool st_check_is_outdated(const struct st_check *x, uint32_t group);
+
 enum st_suspicion {
 	ST_SUSPICION_HOLDS,
 	ST_SUSPICION_MOOT,    /* the replica is being replaced anyway */
 	ST_SUSPICION_OUTDATED /* its rows have changed hands: check again */
 };
-/* After the job, for a group that seemed wrong. Yields. */
+/* After the job, for a group that seemed wrong. May set x->postponed. Yields.
+ */
 enum st_suspicion st_check_confirm(
-    const struct st_check *x, uint32_t group, struct st_group **out);
+    struct st_check *x, uint32_t group, struct st_group **out);
 
 #endif

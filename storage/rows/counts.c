@@ -342,7 +342,7 @@ measure_row(uint64_t *sums, struct str key, struct str row)
 {
 	struct cl_row_head h;
 
-	if (!cl_row_head(row, &h))
+	if (!cl_key_is_ordered(key) || !cl_row_head(row, &h))
 		return;
 	sums[ST_SUM_KEYS]++;
 	sums[ST_SUM_DIGEST] += cl_row_digest(key, h.flags, h.stamp);

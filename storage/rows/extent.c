@@ -52,6 +52,12 @@ st_extent_is_empty(const struct cl_extent *e)
 	       !cl_shards_next_run(e->shards, e->group, &at, &run);
 }
 
+bool
+st_extent_is_ordered(const struct cl_extent *e)
+{
+	return st_span_is_empty(e->slots) && !st_extent_is_empty(e);
+}
+
 static bool
 is_among_chunks(struct str key)
 {

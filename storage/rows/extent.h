@@ -46,6 +46,8 @@ st_span_prefix(struct cl_span s)
 }
 
 bool st_extent_is_empty(const struct cl_extent *e);
+/* Whether it consists of shards of an ordered table. */
+bool st_extent_is_ordered(const struct cl_extent *e);
 /* Finds the first stored range of the group's shards that ends after `from`. */
 bool st_extent_next(const struct cl_extent *e, struct arena *a, struct str from,
     struct cl_key_range *out);

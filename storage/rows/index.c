@@ -61,7 +61,8 @@ st_index_entry_is_in(const struct cl_extent *e, const struct cl_index *def,
 	struct str pk;
 
 	if (!cl_key_is_ordered(key))
-		return cl_span_has(e->slots, cl_key_slot_of(key));
+		return cl_span_has(e->slots, cl_key_slot_of(key)) ||
+		       st_extent_is_ordered(e); /* its slot is corrupt */
 	if (st_index_entry_pk(def, key, value, &pk))
 		return cl_extent_has(e, CL_SLOT_ORDERED, pk);
 	return !def->inverted || !st_terms_is_kind(key, ST_TERMS_SUMS);

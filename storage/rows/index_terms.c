@@ -1,6 +1,7 @@
 #include "storage/rows/index_terms.h"
 
 #include "base/mutate.h"
+#include "storage/engine/kv.h"
 #include "storage/rows/chunks.h"
 
 /* ---- keys and values ---- */
@@ -110,8 +111,7 @@ measure_entry(uint64_t *sums, struct str key, struct str value)
 {
 	struct cur c = cur_of(value);
 
-	(void)key;
-	if (cur_u8(&c) != ST_INDEX_FORMAT)
+	if (!cl_key_is_ordered(key) || cur_u8(&c) != ST_INDEX_FORMAT)
 		return;
 	for (uint32_t i = 0; c.left && i < ST_BUCKET_SUMS; i++)
 		sums[i] += cur_varint(&c);
@@ -286,7 +286,8 @@ update_sums(struct change *c, const struct ex_postings *new)
 	struct str value = new->in ? row_value(&c->value, def, new) : STR_NONE;
 	struct st_terms_sums sums = {{0}};
 
-	if (!kv_get(c->kv, KV_INDEX, key, &old) || mutate("row_summed_twice"))
+	if (!kv_get_exact(c->kv, KV_INDEX, key, &old) ||
+	    mutate("row_summed_twice"))
 		old = STR_NONE;
 	if (str_eq(old, value))
 		return;
@@ -303,7 +304,7 @@ update_sums(struct change *c, const struct ex_postings *new)
 		return;
 	}
 	key = slot_key(&c->entry, def, c->key, ST_TERMS_SUMS);
-	if (kv_get(c->kv, KV_INDEX, key, &old))
+	if (kv_get_exact(c->kv, KV_INDEX, key, &old))
 		st_terms_sums_add(&sums, old, 1);
 	if (sums.n[0])
 		kv_put(c->kv, KV_INDEX, key, sums_value(&c->value, def, &sums));
@@ -404,7 +405,7 @@ is_stored(struct check *c, struct str key, struct str value)
 	struct str v;
 
 	c->entries++;
-	return kv_get(c->kv, KV_INDEX, key, &v) && str_eq(v, value);
+	return kv_get_exact(c->kv, KV_INDEX, key, &v) && str_eq(v, value);
 }
 
 static bool

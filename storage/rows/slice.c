@@ -131,7 +131,8 @@ owns(struct st_slice *s, uint16_t slot, struct str pk)
 {
 	struct cl_key_range run;
 
-	if (slot != CL_SLOT_ORDERED)
+	/* A rebuild must also find an ordered row whose slot is corrupt. */
+	if (slot != CL_SLOT_ORDERED && !st_extent_is_ordered(&s->extent))
 		return cl_span_has(s->span, slot);
 	if (str_cmp(pk, s->run_end) < 0)
 		return true;
@@ -146,7 +147,8 @@ owns(struct st_slice *s, uint16_t slot, struct str pk)
 static bool
 skip_rows(struct st_slice *s, struct str *k, struct str *v)
 {
-	bool ordered = cl_key_is_ordered(*k);
+	bool ordered =
+	    cl_key_is_ordered(*k) || st_extent_is_ordered(&s->extent);
 	struct cl_key_range run;
 
 	if (!s->skips_left--) {

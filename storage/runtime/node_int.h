@@ -172,8 +172,8 @@ struct st_node {
 	bool witness;            /* by the catalog: witness.h */
 	struct list held;        /* groups there that wait for others */
 	struct st_mirrored mirrored;
-	struct st_relay *relay; /* NULL until a gateway uses it */
-	bool scrubbing;
+	struct st_relay *relay;         /* NULL until a gateway uses it */
+	struct st_torn *torn;           /* raft/torn.h; usually NULL */
 	struct st_successor *successor; /* member/successor.c */
 	struct list scratches;
 	/* After slow expressions, the loop evaluates none until these times, so

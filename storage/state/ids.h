@@ -32,6 +32,7 @@
  *     Q group stamp (8) row key  -> a list of such tombstones (tombstones.h)
  *     r table (4) ...            -> a range tombstone (range_tombstones.h)
  *     R group                    -> the copy is incomplete: how far (pass.h)
+ *     x group                    -> the replica is corrupt (corrupt.h)
  *     Z placement (4)            -> its groups were purged here (purge.c)
  *     C table (4) slot (2)       -> rows, bytes and digest (counts.h)
  *     F table (4) record (1)     -> its statistics (analyses.c)
@@ -50,7 +51,7 @@
 #include "cluster/stamp.h"
 
 /* The letters of all records that a group has. */
-#define ST_GROUP_RECORDS "DEGMPQRSTVY"
+#define ST_GROUP_RECORDS "DEGMPQRSTVYx"
 
 struct st_gid {
 	uint32_t placement;

@@ -44,6 +44,7 @@ enum st_resident_kind {
 	ST_LOCAL_BACKFILL = ST_RESIDENT_FIRST, /* storage/index/fill.h */
 	ST_ENTRY_BACKFILL,                     /* storage/index/unique.h */
 	ST_FILE_CHECK,                         /* storage/repair/pages.h */
+	ST_ROW_CHECK,                          /* storage/repair/recount.h */
 	ST_RESIDENT_END
 };
 

@@ -1,0 +1,32 @@
+/* A replica between the discovery of its corruption and its rebuild
+ * (doc/internals/damage.md, "Corrupt replicas").
+ *
+ *  1. It neither serves nor sends a snapshot, and that outlasts a restart. The
+ *     record 'x' has the format (1), and the key of a corrupt row if one is
+ * known.
+ *  2. Its rows stay until a sound leader has sent it a state. The transaction
+ *     that completes the snapshot removes the record.
+ *  3. If no replica of the group is sound, it serves again as the *last
+ * resort*. Only requests that need a corrupt row then fail. */
+#ifndef STORAGE_REPAIR_CORRUPT_H
+#define STORAGE_REPAIR_CORRUPT_H
+
+#include "storage/raft/group.h"
+
+/* This node has found that its own replica is corrupt. Does not yield. */
+void st_corrupt_found(struct st_group *g);
+
+void st_corrupt_key(struct buf *b, struct st_gid gid);
+/* Stores the record in the background. */
+void st_corrupt_mark(struct st_group *g);
+/* Takes the record of a group that has just been loaded. */
+void st_corrupt_load(struct st_group *g, struct str record);
+
+/* For a corrupt replica that has got no snapshot. It asks the other replicas,
+ * and then relays its log to a sound one or becomes the last resort. Yields. */
+void st_corrupt_seek_source(struct st_group *g);
+/* Returns false while a last resort still has its corrupt row. Its snapshot
+ * could not end, and would destroy what the receiver has. Yields. */
+bool st_corrupt_may_send(struct st_group *g);
+
+#endif

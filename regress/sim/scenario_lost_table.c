@@ -388,13 +388,22 @@ is_of_second_gateway(const struct script *s, const struct script_frame *f)
 	return f->second_gateway;
 }
 
-/* The commit passes its gateway's check before the slot exists. */
-static void
-delay_commit(struct script *s, struct script_session *writer)
+static bool
+is_its_proposal(const struct script *s, const struct script_frame *f)
 {
-	s->held.when = is_of_second_gateway;
+	return is_of_second_gateway(s, f) && f->kind == CL_MSG_PROPOSE;
+}
+
+/* The commit passes its gateway's check before the slot exists, and gets as far
+ * as the first frame for which `stops` is true. */
+static void
+delay_commit(struct script *s, struct script_session *writer,
+    bool (*stops)(const struct script *, const struct script_frame *))
+{
+	s->held.when = stops;
 	script_send(s, writer, "COMMIT");
 	client_sleep(s->client, SECOND / 2);
+	s->held.when = is_of_second_gateway;
 	script_run(s, script_at_first_gateway(s), CREATE_SLOT("test_decoding"));
 }
 
@@ -411,7 +420,7 @@ commit_is_late(struct script *s)
 {
 	struct script_session *writer = begin_key_change(s);
 
-	delay_commit(s, writer);
+	delay_commit(s, writer, is_of_second_gateway);
 	release_commit(s, writer);
 }
 
@@ -460,9 +469,7 @@ publishing_is_late(struct script *s)
 	script_run(s, writer,
 	    "BEGIN; TRUNCATE emptied; "
 	    "ALTER PUBLICATION p SET (publish = 'update, truncate')");
-	s->held.when = is_poll;
-	client_sleep(s->client, ROSTER_US);
-	delay_commit(s, writer);
+	delay_commit(s, writer, is_its_proposal);
 	release_commit(s, writer);
 }
 
@@ -485,7 +492,7 @@ commit_during_switch(struct script *s)
 
 	script_run(
 	    s, script_at_first_gateway(s), "BEGIN; UPDATE one SET v = 1");
-	delay_commit(s, writer);
+	delay_commit(s, writer, is_of_second_gateway);
 	s->abandoned |= !ledger_start_journal(s->client);
 	script_wait(s, is_switching, ROSTER_US / SCRIPT_MS);
 	release_commit(s, writer);

@@ -1,6 +1,9 @@
 #include "gateway/txn/temp.h"
 
 #include "base/map.h"
+#include "cluster/catalog_kind.h"
+#include "cluster/definition.h"
+#include "cluster/oid.h"
 #include "expr/upgrade/compat.h"
 #include "expr/upgrade/convert.h"
 #include "gateway/txn/overlay.h"
@@ -37,6 +40,8 @@ struct gw_temp {
 	bool unreported; /* the client has not been told of their conversion */
 	/* The cached result of gw_temp_catalog, and what it was made of. */
 	struct cl_catalog *merged, *merged_from;
+	struct map
+	    *oids; /* of shared relations in use, by id, if they differ */
 	struct gw_overlay *rows;
 	uint64_t row_number;
 	size_t written; /* weight of all writes in `rows` */
@@ -120,13 +125,58 @@ all_objects(struct arena *a, const struct cl_catalog *c, size_t *n)
 	return all;
 }
 
+struct following {
+	struct gw_temp *temp;
+	const struct cl_catalog *shared;
+	bool outdated, rewrites;
+};
+
+/* Another session's TRUNCATE or rewrite gives a relation a new id, and cannot
+ * tell this session's objects. So they follow its OID. */
+static void
+follow_need_ev(void *arg, const struct cl_need *need)
+{
+	struct following *f = arg;
+	struct map *oids = f->temp->oids;
+	const struct cl_object *o;
+	const uint32_t *oid;
+
+	if (!cl_kinds[need->kind].is_relation || need->flags & CL_NEED_OID ||
+	    cl_id_is_temp(*need->number))
+		return;
+	oid = map_get(oids, MAP_KEY(need->number));
+	o = cl_find(f->shared, need->kind, *need->number);
+	if (o && !oid && cl_object_oid(o) != o->id)
+		map_put(oids, MAP_KEY(need->number),
+		    arena_dup(f->temp->arena, &(uint32_t){cl_object_oid(o)},
+			sizeof *oid));
+	if (o)
+		return;
+	o = cl_relation_by_oid(f->shared, oid ? *oid : *need->number);
+	if (!o || o->kind != need->kind)
+		return;
+	f->outdated = true;
+	if (f->rewrites)
+		*(uint32_t *)(uintptr_t)need->number = o->id;
+}
+
 static struct cl_catalog *
-merge(
-    struct arena *a, const struct cl_catalog *state, struct cl_catalog *shared)
+merge(struct gw_temp *t, struct arena *a, const struct cl_catalog *state,
+    struct cl_catalog *shared)
 {
 	size_t n;
 	const struct cl_object **all = all_objects(a, state, &n);
 
+	for (size_t i = 0; i < n; i++) {
+		struct following f = {.temp = t, .shared = shared};
+
+		cl_each_need(all[i], follow_need_ev, &f);
+		if (!f.outdated)
+			continue;
+		f.rewrites = true;
+		all[i] = cl_object_copy(a, all[i]);
+		cl_each_need(all[i], follow_need_ev, &f);
+	}
 	return cl_catalog_apply(shared, cl_catalog_version(shared), all, n);
 }
 
@@ -136,7 +186,7 @@ static void
 convert_states(struct gw_temp *t, struct arena *a, struct cl_catalog *shared)
 {
 	for (uint32_t i = 0; i < t->n_states; i++) {
-		struct cl_catalog *all = merge(a, t->states[i], shared);
+		struct cl_catalog *all = merge(t, a, t->states[i], shared);
 
 		cl_catalog_keep(all, a);
 		cl_catalog_keep(t->states[i], t->arena);
@@ -163,7 +213,7 @@ gw_temp_catalog(struct gw_temp *t, struct cl_catalog *shared)
 	} else if (t->values_of == NO_LEVEL) {
 		t->values_of = FORMER_LEVEL;
 	}
-	t->merged = merge(scratch, definitions(t), shared);
+	t->merged = merge(t, scratch, definitions(t), shared);
 	t->merged_from = cl_catalog_ref(shared);
 	arena_free(scratch);
 	return t->merged;
@@ -254,6 +304,7 @@ gw_temp_open_schema(struct gw_temp *t, uint32_t database)
 
 	if (!t->empty) {
 		t->empty = cl_catalog_new();
+		t->oids = map_new(t->arena);
 		t->rows = overlay_new(t);
 		t->values_arena = arena_new(t->arena, "sequence values");
 		t->values = map_new(t->values_arena);

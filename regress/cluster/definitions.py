@@ -94,5 +94,23 @@ def temporary_objects_stay_in_their_session():
     mine.connection.close()
 
 
+@claim
+def a_temporary_view_keeps_its_table_when_another_takes_the_name():
+    cluster.query("create table first (a int, b int)")
+    cluster.query("truncate first")
+    mine = cluster.connect().cursor()
+    mine.execute("create temp view seen as select b from first")
+    for sql in ("truncate first", "insert into first values (1, 2)",
+                "alter table first alter a type text",
+                "alter table first rename b to c", "alter table first rename to second",
+                "create table first as select 3 as a, 4 as b"):
+        cluster.query(sql, gateway=1)
+    mine.execute("table seen")
+    equal(mine.fetchall(), [(2,)])
+    mine.execute("drop table second cascade; select to_regclass('seen')")
+    equal(mine.fetchall(), [(None,)])
+    mine.connection.close()
+
+
 cluster = Cluster(nodes=2, gateways=2)
 main()

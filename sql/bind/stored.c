@@ -444,8 +444,8 @@ sql_stored_note_on(const struct sql_env *env, uint32_t relation)
 	return NULL;
 }
 
-/* TRUNCATE renumbers the notes in the shared catalog, but cannot reach those of
- * other sessions' temporary objects: for these the OID or name has to do. */
+/* Another session can drop what a temporary object uses. Then the relation that
+ * has taken the name counts. */
 const struct cl_object *
 sql_stored_relation(const struct cl_catalog *c, const struct cl_reference *r)
 {

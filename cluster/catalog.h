@@ -28,13 +28,10 @@
 #include "cluster/token.h"
 
 /* Fixed ids; PostgreSQL's own where it has one. Objects made later count from
- * CL_ID_FIRST. */
+ * CL_ID_FIRST. marks.h reserves further table ids. */
 #define CL_TABLE_OBJECTS     1u
 #define CL_TABLE_NAMES       2u
 #define CL_TABLE_OUTCOMES    3u /* of transactions: gateway/txn_status.c */
-#define CL_TABLE_SHAPE       4u /* no rows: see st_group_span */
-#define CL_TABLE_ADOPTIONS   5u /* no rows: see storage/placement/adopt.h */
-#define CL_TABLE_DEPARTURES  7u /* no rows: see st_entry_is_freeze */
 #define CL_DB_TEMPLATE1      1u
 #define CL_DB_TEMPLATE0      4u
 #define CL_DB_POSTGRES       5u

@@ -3,10 +3,8 @@
 #ifndef CLUSTER_DROPPED_H
 #define CLUSTER_DROPPED_H
 
+#include "cluster/marks.h"
 #include "cluster/msg.h"
-
-/* A schema version that no table reaches. It is on disk. */
-#define CL_SCHEMA_DROPPED (UINT32_MAX - 2)
 
 /* A gateway sends such a condition only after the drop has committed, so it
  * holds whatever the node's catalog says. */

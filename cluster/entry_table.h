@@ -8,11 +8,8 @@
 #define CLUSTER_ENTRY_TABLE_H
 
 #include "cluster/catalog.h"
+#include "cluster/marks.h"
 #include "cluster/msg.h"
-
-/* No rows. A group logs an id as the schema version of this table. Its leaders
- * then need a catalog in which that id has been taken. */
-#define CL_TABLE_ENTRY_FENCE 9u
 
 #define CL_LOCAL_INDEX_NODES     5u /* the default of local_index_nodes */
 #define CL_LOCAL_INDEX_NODES_MAX 1000u

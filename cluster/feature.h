@@ -236,5 +236,7 @@
 #define CL_FEATURE_BOUND_DEFINITIONS 11u
 /* Gateways report the users of relations, and schema changes wait for them. */
 #define CL_FEATURE_TABLE_USERS 11u
+/* Freeze and Adopt entries list their key ranges. */
+#define CL_FEATURE_LOGGED_RANGES 11u
 
 #endif

@@ -3,14 +3,12 @@
 #ifndef CLUSTER_LOCKS_H
 #define CLUSTER_LOCKS_H
 
+#include "cluster/marks.h"
 #include "cluster/msg.h"
 
 /* Table and advisory locks of one session; each mode counts separately. */
 #define CL_SESSION_LOCKS_MAX 20000u
 
-/* A reserved table id without rows.  Its schema version in the catalog's Raft
- * group is odd while sessions may hold leased locks that are not logged. */
-#define CL_TABLE_LOCKS 4u
 /* In the catalog's Raft group: see storage/txn/lock_log.h. */
 #define CL_TABLE_LOCK_LOG 6u
 

@@ -183,7 +183,7 @@ static bool
 has_moved(const struct st_group *g)
 {
 	for (uint32_t i = 0; i < g->n_schemas; i++)
-		if (g->schemas[i].version == ST_SCHEMA_LEFT)
+		if (st_table_state_of(g->schemas[i].version) == ST_TABLE_LEFT)
 			return true;
 	return g->changed_to.n > 0;
 }

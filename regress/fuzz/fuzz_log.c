@@ -14,6 +14,7 @@
 #include "storage/state/entry.h"
 #include "storage/state/lineage.h"
 #include "storage/state/logrun.h"
+#include "storage/state/passed.h"
 #include "storage/txn/lock_log.h"
 
 #define LAST 1000u
@@ -31,6 +32,18 @@ read_as_roster(struct str record)
 	if (st_roster_get(a, record, &r))
 		(void)st_lineage_check(r.lineage, r.lineage.processes);
 	arena_free(a);
+}
+
+static void
+read_as_passed(struct str record)
+{
+	const struct st_owned owned = {.frozen = 5, .adopted = 3};
+	struct st_passed p;
+
+	st_passed_get(record, &owned, &p);
+	ASSERT(st_passages_last(&p.frozen) == owned.frozen);
+	(void)st_passages_concern(&p.frozen, 0, CL_ID_FIRST,
+	    (struct cl_key_range){STR("c"), STR_NONE});
 }
 
 static void
@@ -201,6 +214,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	read_as_derived(record);
 	read_as_pack(record);
+	read_as_passed(record);
 	read_as_history(record, ST_HISTORY_PACK);
 	read_as_history(record, ST_HISTORY_CHANGES);
 	read_as_tombstones(record);

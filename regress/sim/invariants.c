@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/map.h"
 #include "cluster/shape.h"
+#include "regress/sim/owners.h"
 #include "storage/raft/group.h"
 
 /* An entry as whoever applied it first saw it. */
@@ -63,6 +64,7 @@ struct invariants {
 	struct arena *scratch;
 	struct map *groups;
 	struct map *txns;
+	struct owners *owners;
 	bool rebooted; /* somebody: it may have applied what nobody told of */
 	void (*fail)(void *arg, const char *text);
 	void *arg;
@@ -326,12 +328,17 @@ static void
 check_scope(struct invariants *v, struct group *g, const struct inv_event *e,
     const struct st_entry *entry)
 {
+	const char *wrong = owners_take(v->owners, g->gid, entry);
+
+	if (wrong)
+		complain(v, e, "%s", wrong);
 	if (entry->kind == ST_ENTRY_SCHEMA &&
-	    entry->version == ST_SCHEMA_CLOSED)
+	    st_table_state_of(entry->version) == ST_TABLE_CLOSED)
 		map_put(g->closed, MAP_KEY(&entry->table),
 		    arena_dup(v->arena, &e->index, sizeof e->index));
 	for (uint32_t i = 0; i < entry->n_adopted; i++)
-		if (entry->adopted[i].version < ST_SCHEMA_CLOSED)
+		if (st_table_state_of(entry->adopted[i].version) ==
+		    ST_TABLE_OWNED)
 			map_del(g->closed, MAP_KEY(&entry->adopted[i].table));
 	v->counts.transfers += st_entry_is_freeze(entry);
 	if (entry->kind == ST_ENTRY_SPLIT) {
@@ -510,6 +517,7 @@ invariants_new(
 	v->scratch = arena_new(a, "invariants");
 	v->groups = map_new(a);
 	v->txns = map_new(a);
+	v->owners = owners_new(a);
 	v->fail = fail;
 	v->arg = arg;
 	return v;

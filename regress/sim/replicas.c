@@ -303,7 +303,7 @@ take_version(void *arg, struct str key, struct str val)
 
 	if (!str_has_prefix(key, d->prefix))
 		return false;
-	return (table != CL_TABLE_SHAPE && !has_rows(d->view, table)) ||
+	return (table >= CL_ID_FIRST && !has_rows(d->view, table)) ||
 	       take_row(arg, key, val);
 }
 
@@ -317,7 +317,8 @@ digest_state(struct digest *d, const struct fleet_node *n, struct arena *a,
 		char letter;
 		bool (*take)(void *arg, struct str key, struct str val);
 	} kinds[] = {{'D', take_row}, {'E', take_row}, {'M', take_row},
-	    {'S', take_row}, {'V', take_version}, {'Y', take_row}};
+	    {'S', take_row}, {'V', take_version}, {'Y', take_row},
+	    {'o', take_row}};
 
 	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
 		struct buf prefix;

@@ -5,10 +5,11 @@
  * accounts. Transactions move money between them, swap their unique tags and
  * re-create them. So each scan must find every account once, with the same
  * total, and each tag must lead to one account. */
-#include "cluster/catalog.h"
+#include "cluster/transfer.h"
 #include "regress/sim/scenarios.h"
 
 #define SECOND   1000000ull
+#define POLL_US  500u
 #define ACCOUNTS 40u
 #define BALANCE  100000u
 
@@ -44,7 +45,8 @@ any_account(struct client *c)
 static bool
 succeeded(struct client *c, const struct sim_pg_result *r)
 {
-	if (r->status != SIM_PG_OK && c->run->opts.no_faults)
+	if (r->status != SIM_PG_OK && c->run->opts.no_faults &&
+	    !c->run->fleet->upgraded)
 		run_fail(c->run,
 		    "a statement has failed with %s, without a fault",
 		    r->sqlstate);
@@ -153,14 +155,20 @@ work(struct client *c)
 		    c, (unsigned)rng_below(&c->rng, READINGS), any_account(c));
 }
 
-static void
-check(struct client *c)
+static const struct cl_placement *
+default_placement(const struct client *c)
 {
 	const struct cl_catalog *catalog =
 	    scenario_newest_catalog(c->run->fleet);
-	const struct cl_placement *p =
-	    catalog ? cl_catalog_placement(catalog, CL_PLACEMENT_DEFAULT)
-		    : NULL;
+
+	return catalog ? cl_catalog_placement(catalog, CL_PLACEMENT_DEFAULT)
+		       : NULL;
+}
+
+static void
+check(struct client *c)
+{
+	const struct cl_placement *p = default_placement(c);
 
 	if (c->run->opts.no_faults && p && !p->adoptions.begun)
 		run_fail(c->run, "no shard was transferred");
@@ -238,4 +246,76 @@ const struct scenario scenario_shards_ddl = {
     .setup = setup,
     .work = work_with_ddl,
     .check = check_after_ddl,
+};
+
+/* ---- a raise of the feature level ---- */
+
+/* The number of the transfer in progress, or 0. */
+static uint32_t
+open_transfer(const struct client *c)
+{
+	const struct cl_placement *p = default_placement(c);
+
+	return p && cl_transfer_in_progress(p) ? p->adoptions.begun : 0;
+}
+
+/* The statement fails until all nodes are back with the new release. */
+static void
+work_upgrading(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (c->index != 1) {
+		work(c);
+		return;
+	}
+	client_sleep(c, 5 * SECOND);
+	while (c->run->phase == RUN_WORK && !open_transfer(c))
+		client_sleep(c, POLL_US);
+	if (c->run->phase != RUN_WORK)
+		return;
+	for (uint32_t i = 0; !f->upgraded && i < f->conf.nodes; i++)
+		fleet_crash_node(&f->nodes[i], false, SECOND / 10);
+	f->upgraded = true;
+	client_sleep(c, rng_below(&c->rng, 20 * POLL_US));
+	(void)client_query(c, &r, &started,
+	    "ALTER CLUSTER SET FEATURE LEVEL %d", CL_FEATURE_LEVEL);
+}
+
+static void
+check_upgraded(struct client *c)
+{
+	const uint64_t until = sim_now(c->run->sim) + 30 * SECOND;
+	const uint32_t number = open_transfer(c);
+
+	while (number && open_transfer(c) == number) {
+		if (sim_now(c->run->sim) > until) {
+			run_fail(c->run, "transfer %u does not end", number);
+			return;
+		}
+		client_sleep(c, SECOND / 10);
+	}
+	check(c);
+}
+
+static void
+shape_upgrading(struct fleet_conf *f)
+{
+	shape(f);
+	f->level = CL_LEVEL_10;
+}
+
+const struct scenario scenario_shards_upgrade = {
+    .name = "shards_upgrade",
+    .claim = "transfers go on while the feature level rises",
+    .clients = 4,
+    .faults_not = CHAOS_APART,
+    .think_us = 80000,
+    .replication = 3,
+    .shape = shape_upgrading,
+    .setup = setup,
+    .work = work_upgrading,
+    .check = check_upgraded,
 };

@@ -83,6 +83,7 @@ extern const struct scenario scenario_lease;
 extern const struct scenario scenario_move;
 extern const struct scenario scenario_return;
 extern const struct scenario scenario_shards, scenario_shards_ddl;
+extern const struct scenario scenario_shards_upgrade;
 extern const struct scenario scenario_merge;
 extern const struct scenario scenario_merge_rules;
 extern const struct scenario scenario_many_shards;

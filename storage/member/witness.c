@@ -348,8 +348,9 @@ is_in_catalog(const struct st_group *g, const struct st_entry *e)
 	t = cl_catalog_table(c, e->table);
 	if (!t)
 		return e->table < counter->u.counter.next_id; /* dropped */
-	return e->version < ST_SCHEMA_CLOSED ? e->version <= t->version
-					     : leaves(g, t);
+	return st_table_state_of(e->version) == ST_TABLE_OWNED
+		   ? e->version <= t->version
+		   : leaves(g, t);
 }
 
 /* ---- what waits ---- */
@@ -367,8 +368,7 @@ splits(const struct st_group *g, const struct st_entry *e)
 			return true;
 	if (overtakes_groups(g, e))
 		return true;
-	if (e->kind == ST_ENTRY_SCHEMA || e->kind == ST_ENTRY_LEAVE ||
-	    e->kind == ST_ENTRY_SPLIT || e->kind == ST_ENTRY_ADOPT)
+	if (e->kind == ST_ENTRY_SCHEMA || st_entry_changes_owner(e))
 		return !is_in_catalog(g, e);
 	/* What it settles may be in the entries right before it: they come
 	 * first, and say who takes part. */

@@ -13,6 +13,7 @@
 #include "storage/raft/replicate.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/peer.h"
+#include "storage/state/passed.h"
 #include "storage/txn/drain.h"
 #include "storage/txn/propose.h"
 
@@ -115,8 +116,7 @@ static bool
 is_frozen(const struct adopting *x, const struct st_group *g)
 {
 	if (!x->table)
-		return st_group_applied_schema(g, CL_TABLE_DEPARTURES) >=
-		       x->m->number;
+		return g->owned.frozen >= x->m->number;
 	for (uint32_t i = 0; i < x->n_ids; i++)
 		if (!st_group_left(g, x->ids[i].table))
 			return false;
@@ -265,6 +265,7 @@ list_tables(
 	}
 	e->adopted = ids;
 	e->n_adopted = n;
+	e->ranges = st_ranges_in_transfer(x->arena, x->catalog, p, g->gid.slot);
 }
 
 /* Returns NULL if this node may not append the entry now. Its timestamp is
@@ -276,7 +277,9 @@ append(const struct adopting *x, struct st_group *g)
 	    .version = x->m->number,
 	    .comes_from = x->source,
 	    .adopted = x->ids,
-	    .n_adopted = x->n_ids};
+	    .n_adopted = x->n_ids,
+	    .ranges =
+		st_ranges_of_tables(x->arena, x->catalog, x->ids, x->n_ids)};
 
 	while (x->node->state == ST_NODE_SERVING && may_take(x, g) &&
 	       target_of(x->node->catalog.snap, x->m) && st_adopted_holds(g)) {

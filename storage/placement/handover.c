@@ -82,14 +82,21 @@ stored_version(
 }
 
 static bool
+is_stored_as_left(
+    struct kv *kv, struct arena *a, struct st_gid gid, uint32_t table)
+{
+	return st_table_state_of(stored_version(kv, a, gid, table)) ==
+	       ST_TABLE_LEFT;
+}
+
+static bool
 is_fenced(struct kv *kv, struct arena *a, const struct st_handover *h)
 {
 	if (!h->n_tables)
-		return stored_version(kv, a, h->from, CL_TABLE_SHAPE) ==
+		return stored_version(kv, a, h->from, st_owned_groups_id()) ==
 		       h->groups;
 	for (uint32_t i = 0; i < h->n_tables; i++)
-		if (stored_version(kv, a, h->from, h->tables[i].table) !=
-		    ST_SCHEMA_LEFT)
+		if (!is_stored_as_left(kv, a, h->from, h->tables[i].table))
 			return false;
 	return true;
 }
@@ -105,9 +112,9 @@ st_handover_froze(struct kv *kv, struct arena *a, const struct cl_catalog *c,
 
 	if (!cl_key_split(key, &table, &slot, &rest))
 		return false;
-	if (stored_version(kv, a, gid, table) == ST_SCHEMA_LEFT)
+	if (is_stored_as_left(kv, a, gid, table))
 		return true;
-	groups = stored_version(kv, a, gid, CL_TABLE_SHAPE);
+	groups = stored_version(kv, a, gid, st_owned_groups_id());
 	return groups && p && slot != CL_SLOT_ORDERED &&
 	       cl_group_of(slot, groups) != cl_group_position(p, gid.slot);
 }

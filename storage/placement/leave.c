@@ -76,12 +76,12 @@ is_leading(const struct st_group *g)
 
 /* By the newest entry, or by the applied ones: has each of them come so far? */
 static bool
-has_come_to(const struct leaving *x, const struct st_group *g, uint32_t version,
-    bool applied)
+has_come_to(const struct leaving *x, const struct st_group *g,
+    enum st_table_state state, bool applied)
 {
 	for (uint32_t i = 0; i < x->n; i++)
-		if ((applied ? st_group_applied_schema(g, x->ids[i].table)
-			     : st_group_schema(g, x->ids[i].table)) < version)
+		if ((applied ? st_group_applied_table(g, x->ids[i].table)
+			     : st_group_table(g, x->ids[i].table)) < state)
 			return false;
 	return true;
 }
@@ -115,12 +115,12 @@ close_tables(struct leaving *x)
 
 	for (uint32_t i = 0; i < x->m->n_slots; i++)
 		for (uint32_t k = 0; k < x->n; k++) {
-			const struct st_entry e = {.kind = ST_ENTRY_SCHEMA,
-			    .table = x->ids[k].table,
-			    .version = ST_SCHEMA_CLOSED};
+			const struct st_entry e =
+			    st_entry_close(x->ids[k].table);
 
 			if (is_leading(x->groups[i]) && still_leaves(x) &&
-			    st_group_schema(x->groups[i], e.table) < e.version)
+			    st_group_table(x->groups[i], e.table) ==
+				ST_TABLE_OWNED)
 				all[n++] = st_propose_begin(x->groups[i], &e);
 		}
 	wait_all(all, n);
@@ -179,8 +179,8 @@ let_go(struct leaving *x, const bool *clear, uint32_t goes_to)
 		struct st_group *g = x->groups[i];
 
 		if (clear[i] && is_leading(g) && still_leaves(x) &&
-		    has_come_to(x, g, ST_SCHEMA_CLOSED, true) &&
-		    !has_come_to(x, g, ST_SCHEMA_LEFT, false))
+		    has_come_to(x, g, ST_TABLE_CLOSED, true) &&
+		    !has_come_to(x, g, ST_TABLE_LEFT, false))
 			all[i] = st_propose_begin(g, &e);
 	}
 	wait_all(all, x->m->n_slots);
@@ -247,7 +247,7 @@ tell_left(struct leaving *x, struct cl_progress *out)
 		if (!is_leading(x->groups[i]))
 			continue;
 		out->slots[i].state = CL_SLOT_UNDER_WAY;
-		if (!has_come_to(x, x->groups[i], ST_SCHEMA_LEFT, true))
+		if (!has_come_to(x, x->groups[i], ST_TABLE_LEFT, true))
 			x->groups[i] = NULL;
 	}
 	st_handover_poll(

@@ -80,8 +80,7 @@ append_fence(struct st_group *g, const struct st_entry *fence)
 	struct st_entry e = *fence;
 	enum cl_clock_state why;
 
-	if (g->node->state != ST_NODE_SERVING ||
-	    st_group_schema(g, CL_TABLE_SHAPE) >= e.version)
+	if (g->node->state != ST_NODE_SERVING || !st_group_allows(g, &e))
 		return NULL;
 	e.stamp = st_clock_next(g->node, g->last_stamp, &why);
 	if (e.stamp)
@@ -98,8 +97,7 @@ fence(struct st_group *g, const struct st_entry *e)
 	for (int attempt = 0; attempt < 2; attempt++) {
 		struct st_pending *p;
 
-		if (g->state != ST_GROUP_LEADING ||
-		    st_group_schema(g, CL_TABLE_SHAPE) >= e->version)
+		if (g->state != ST_GROUP_LEADING || !st_group_allows(g, e))
 			return;
 		if (!quorum_keeps_up(g) || !drain_parts(g)) {
 			fiber_sleep(g->node->world,
@@ -136,7 +134,7 @@ st_split_serve(struct st_node *n, struct arena *a, const void *msg,
     uint64_t catalog, uint64_t deadline_us, struct cl_progress *out)
 {
 	const struct cl_split *m = msg;
-	struct st_entry e = {.kind = ST_ENTRY_SPLIT, .table = CL_TABLE_SHAPE};
+	struct st_entry e = {.kind = ST_ENTRY_SPLIT};
 	struct cl_slot_ref parent = {0, 0};
 	const struct cl_placement *p;
 	struct st_handover h;
@@ -164,7 +162,7 @@ st_split_serve(struct st_node *n, struct arena *a, const void *msg,
 		return;
 	out->slots[0].state = CL_SLOT_UNDER_WAY;
 	fence(g, &e);
-	if (st_group_applied_schema(g, CL_TABLE_SHAPE) == e.version)
+	if (g->owned.groups == e.version)
 		st_handover_poll(&(struct st_handover_poll){n, a, &g, &h, 1,
 				     ask_to_start, m},
 		    out->slots);

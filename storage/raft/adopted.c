@@ -98,8 +98,7 @@ is_frozen(const struct sources *s, const struct st_group *source)
 	if (!has_all_rows(source))
 		return false;
 	if (!s->table)
-		return st_group_applied_schema(source, CL_TABLE_DEPARTURES) ==
-			   s->source->adoptions.begun ||
+		return source->owned.frozen == s->source->adoptions.begun ||
 		       mutate("adopted_before_freeze");
 	if (!st_group_left(source, s->table->id))
 		return false;
@@ -286,7 +285,7 @@ st_adopted_number(const struct st_group *g, uint64_t index)
 	     i--)
 		if (st_group_pending(g, i)->entry.kind == ST_ENTRY_ADOPT)
 			return st_group_pending(g, i)->entry.version;
-	return st_group_applied_schema(g, CL_TABLE_ADOPTIONS);
+	return g->owned.adopted;
 }
 
 bool
@@ -333,20 +332,17 @@ st_adopted_pending(const struct st_group *g)
 	return NULL;
 }
 
-/* The answer "the key has left" covers all attempts of an operation. So an
- * attempt from before the key's return must not apply after it, and a leader
- * that does not know of the return must not give that answer to a gateway that
- * does. The catalog does not record the version of an arrival, so the group
- * keeps an upper bound. */
-bool
-st_adopted_refuses(struct st_group *g, uint64_t catalog)
+/* The catalog does not record the version of an arrival, so the group keeps an
+ * upper bound. */
+uint64_t
+st_adopted_arrival(struct st_group *g)
 {
 	const struct cl_object *o =
 	    cl_find(g->node->catalog.snap, CL_PLACEMENT, g->gid.placement);
 	uint32_t last;
 
 	if (!o || !o->u.placement.adoptions.begun)
-		return false;
+		return 0;
 	last = cl_adoption_last(&o->u.placement, g->gid.slot);
 	if (last < o->u.placement.adoptions.done)
 		last = o->u.placement.adoptions.done;
@@ -354,9 +350,20 @@ st_adopted_refuses(struct st_group *g, uint64_t catalog)
 		g->arrival = last;
 		g->arrival_version = o->version;
 	}
-	return st_adopted_is_behind(g) ||
-	       (catalog && catalog < g->arrival_version &&
-		   !mutate("attempt_before_return"));
+	return g->arrival_version;
+}
+
+/* The answer "the key has left" covers all attempts of an operation. So an
+ * attempt from before the key's return must not apply after it, and a leader
+ * that does not know of the return must not give that answer to a gateway that
+ * does. */
+bool
+st_adopted_refuses(struct st_group *g, uint64_t catalog)
+{
+	const uint64_t arrival = st_adopted_arrival(g);
+
+	return st_adopted_is_behind(g) || (catalog && catalog < arrival &&
+					      !mutate("attempt_before_return"));
 }
 
 void
@@ -453,13 +460,9 @@ st_adopted_applied(struct st_group *g, const struct st_entry *e)
 	    "placement=%u slot=%u table=%u from=%u", g->gid.placement,
 	    g->gid.slot, e->adopted[0].table, e->comes_from);
 	g->adopted_at = e->index;
-	st_group_set_schema(g, CL_TABLE_ADOPTIONS, e->version);
-	for (uint32_t i = 0; i < e->n_adopted; i++) {
-		st_group_set_schema(
-		    g, e->adopted[i].table, e->adopted[i].version);
-		/* The table may have changed since it left. */
+	/* The tables may have changed since they left. */
+	for (uint32_t i = 0; i < e->n_adopted; i++)
 		g->writes[e->adopted[i].table % ST_GROUP_WRITES]++;
-	}
 }
 
 /* ---- a replica of the source ---- */

@@ -4,8 +4,7 @@
  * The entry stands for the frozen rows of a table or of shards, which it does
  * not carry. A replica therefore appends it only if its node *holds* those rows
  * in complete replicas of the source groups. Raft's commit of the entry then
- * proves that a majority has them. The group's state records the number of its
- * last adoption as the schema version of CL_TABLE_ADOPTIONS. */
+ * proves that a majority has them. */
 #ifndef STORAGE_RAFT_ADOPTED_H
 #define STORAGE_RAFT_ADOPTED_H
 
@@ -63,6 +62,8 @@ bool st_adopted_is_ahead(
     const struct st_group *g, const struct cl_catalog *c, uint64_t index);
 /* The unapplied Adopt entry of a replica that is behind, or NULL. */
 const struct st_entry *st_adopted_pending(const struct st_group *g);
+/* A catalog version that has the group's last known arrival, or 0. */
+uint64_t st_adopted_arrival(struct st_group *g);
 /* Whether a write that was routed by that catalog version must be refused
  * for now. 0 stands for the node's own version. */
 bool st_adopted_refuses(struct st_group *g, uint64_t catalog);

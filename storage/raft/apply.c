@@ -20,6 +20,7 @@
 #include "storage/rows/written.h"
 #include "storage/runtime/analyses.h"
 #include "storage/state/pass.h"
+#include "storage/state/passed.h"
 #include "storage/state/skipped.h"
 #include "storage/state/txns.h"
 
@@ -112,6 +113,9 @@ struct job {
 	struct st_handover handover;  /* of the fence */
 	struct st_group_record at_fence;
 	bool may_start, started; /* the new group */
+	/* A Freeze or Adopt that lists ranges, also the last; or NULL. */
+	const struct st_entry *passage;
+	struct st_owned owned; /* before the job */
 	/* The table that was looked up last, and whether it has left. */
 	uint32_t table;
 	bool left, gone;
@@ -311,6 +315,24 @@ apply_rows(struct kv *kv, struct job *j)
 }
 
 static void
+store_ranges(struct kv *kv, const struct job *j)
+{
+	struct st_passed *passed = NEW(j->arena, struct st_passed);
+	struct buf key, value;
+	struct str record;
+
+	buf_init(&key, j->arena);
+	st_key_passed(&key, j->gid);
+	if (!kv_get(kv, KV_META, buf_view(&key), &record))
+		record = STR_NONE;
+	st_passed_get(record, &j->owned, passed);
+	st_passed_take(passed, j->passage);
+	buf_init(&value, j->arena);
+	st_passed_put(&value, passed);
+	kv_put(kv, KV_META, buf_view(&key), buf_view(&value));
+}
+
+static void
 apply_job(struct kv *kv, void *arg)
 {
 	struct job *j = arg;
@@ -323,6 +345,8 @@ apply_job(struct kv *kv, void *arg)
 		return;
 	j->started = j->may_start && st_handover_start(kv, j->arena, j->catalog,
 					 &j->handover, &j->at_fence);
+	if (j->passage)
+		store_ranges(kv, j);
 	if (j->detached)
 		st_part_record_detach(kv, j->arena, j->detached_key);
 	for (uint32_t i = 0; i < j->n_ops; i++)
@@ -418,29 +442,21 @@ collect_members(struct st_group *g, struct job *j, const struct st_entry *e)
 }
 
 static void
-collect_fence(struct st_group *g, struct job *j, const struct st_entry *e,
+collect_ownership(struct st_group *g, struct job *j, const struct st_entry *e,
     const struct st_group_record *r)
 {
-	if (e->kind == ST_ENTRY_SPLIT)
-		put_schema(
-		    j, g->gid, &(struct st_schema){e->table, e->version});
-	for (uint32_t i = 0; i < e->n_leaves; i++) {
-		struct st_schema left = {e->leaves[i].table, ST_SCHEMA_LEFT};
+	struct st_schema stored;
 
-		put_schema(j, g->gid, &left);
-	}
+	for (uint32_t at = 0; st_owned_stores(e, &at, &stored);)
+		put_schema(j, g->gid, &stored);
+	if (e->ranges.len)
+		j->passage = e;
+	if (!st_entry_is_fence(e->kind))
+		return;
 	j->fence = e;
 	j->at_fence = *r;
 	j->handover = st_handover_of(g->node->catalog.snap, g->gid, e);
 	j->may_start = st_handover_may_start(g, &j->handover);
-}
-
-static void
-collect_adopted(struct st_group *g, struct job *j, const struct st_entry *e)
-{
-	put_schema(j, g->gid, &(struct st_schema){e->table, e->version});
-	for (uint32_t i = 0; i < e->n_adopted; i++)
-		put_schema(j, g->gid, &e->adopted[i]);
 }
 
 static bool
@@ -590,10 +606,8 @@ take_entry(struct st_group *g, struct job *j, const struct st_entry *e,
 		collect_schema(g, j, e);
 	if (e->kind == ST_ENTRY_MEMBERS)
 		collect_members(g, j, e);
-	if (st_entry_is_fence(e->kind))
-		collect_fence(g, j, e, r);
-	if (e->kind == ST_ENTRY_ADOPT)
-		collect_adopted(g, j, e);
+	if (st_entry_changes_owner(e))
+		collect_ownership(g, j, e, r);
 	for (uint32_t i = 0; i < e->n_riders; i++)
 		take_effects(g, j, &e->riders[i]);
 	take_effects(g, j, e);
@@ -630,6 +644,7 @@ prepare(
 	struct buf key, record;
 
 	j->gid = g->gid;
+	j->owned = g->owned;
 	j->incomplete = g->incomplete;
 	j->keeps = mutate("tombstones_apart") && !st_group_is_leader(g);
 	for (uint64_t i = g->applied + 1; i <= upto; i++) {
@@ -649,7 +664,7 @@ prepare(
 		}
 		take_entry(g, j, &p->entry, r);
 		/* Later entries depend on which tables are the group's. */
-		if (j->fence || p->entry.kind == ST_ENTRY_ADOPT)
+		if (st_entry_changes_owner(&p->entry))
 			break;
 	}
 	ASSERT(j->n_entries > 0);
@@ -717,7 +732,7 @@ submit(struct st_node *n, struct job *j)
 	if (may_compute(j))
 		return engine_run_slow(
 		    n->engine, lane, ENGINE_WRITE, apply_job, j);
-	if (!j->fence && j->n_changes <= LIGHT_WRITES &&
+	if (!j->fence && !j->passage && j->n_changes <= LIGHT_WRITES &&
 	    j->bytes <= LIGHT_BYTES) {
 		n->short_work_us = world_mono_us(n->world);
 		return engine_run_light(n->engine, lane, apply_job, j);
@@ -773,12 +788,14 @@ take_schema(struct st_group *g, const struct st_entry *e)
 }
 
 static void
-take_fence(struct st_group *g, const struct st_entry *e)
+take_ownership(struct st_group *g, const struct st_entry *e)
 {
-	if (e->kind == ST_ENTRY_SPLIT)
-		st_group_set_schema(g, e->table, e->version);
-	for (uint32_t i = 0; i < e->n_leaves; i++)
-		st_group_set_schema(g, e->leaves[i].table, ST_SCHEMA_LEFT);
+	struct st_schema stored;
+
+	for (uint32_t at = 0; st_owned_stores(e, &at, &stored);)
+		st_group_set_schema(g, stored.table, stored.version);
+	if (e->kind == ST_ENTRY_ADOPT)
+		st_adopted_applied(g, e);
 }
 
 /* The rows of a large part are not in memory: they may be of any table. */
@@ -831,10 +848,8 @@ st_apply(struct st_group *g, uint64_t upto)
 			add_to_journal(g, &j.steps[i]);
 			if (j.steps[i].e->kind == ST_ENTRY_SCHEMA)
 				take_schema(g, j.steps[i].e);
-			if (st_entry_is_fence(j.steps[i].e->kind))
-				take_fence(g, j.steps[i].e);
-			if (j.steps[i].e->kind == ST_ENTRY_ADOPT)
-				st_adopted_applied(g, j.steps[i].e);
+			if (st_entry_changes_owner(j.steps[i].e))
+				take_ownership(g, j.steps[i].e);
 			st_config_applied(g, j.steps[i].e);
 		}
 		if (j.detached)

@@ -7,7 +7,6 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
-#include "cluster/entry_table.h"
 #include "storage/member/witness.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
@@ -165,8 +164,7 @@ st_group_next(const struct st_node *n, size_t *at)
 static bool
 is_of_schemas(const struct st_entry *e)
 {
-	return e->kind == ST_ENTRY_SCHEMA || e->kind == ST_ENTRY_LEAVE ||
-	       e->kind == ST_ENTRY_SPLIT;
+	return e->kind == ST_ENTRY_SCHEMA || st_entry_changes_owner(e);
 }
 
 void
@@ -240,9 +238,7 @@ add_pending(struct st_group *g, struct st_pending *p, bool write)
 	for (uint32_t i = 0; i < e->n_riders; i++)
 		note_write(g->node, e->riders[i].committed);
 	g->born = true;
-	if (e->kind == ST_ENTRY_MEMBERS || e->kind == ST_ENTRY_LEAVE ||
-	    e->kind == ST_ENTRY_SPLIT || e->kind == ST_ENTRY_ADOPT ||
-	    st_entry_is_freeze(e))
+	if (e->kind == ST_ENTRY_MEMBERS || st_entry_changes_owner(e))
 		g->moved_at = e->index;
 	if (e->kind == ST_ENTRY_ADOPT)
 		st_group_inherit(g);
@@ -300,6 +296,7 @@ st_group_append(struct st_group *g, const struct st_entry *entry)
 
 	ASSERT(st_group_is_leader(g));
 	ASSERT(e.stamp > g->last_stamp || mutate("stamp_below_group"));
+	ASSERT(st_group_allows(g, &e));
 	e.index = g->last + 1;
 	e.ballot = g->ballot;
 	st_riders_board(g, p->arena, &e);
@@ -661,6 +658,7 @@ st_group_reset(struct st_group *g, const struct st_group_record *r)
 	g->state_arena = arena_new(g->arena, "state");
 	g->ring = NULL;
 	g->ring_size = 0;
+	g->owned = (struct st_owned){0};
 	g->schemas = NULL;
 	g->n_schemas = g->cap_schemas = 0;
 	g->results = NULL;
@@ -701,6 +699,9 @@ st_group_set_schema(struct st_group *g, uint32_t table, uint32_t version)
 {
 	uint32_t at = schema_position(g, table);
 
+	if (st_owned_load(
+		&g->owned, g->gid, (struct st_schema){table, version}))
+		return;
 	if (at < g->n_schemas && g->schemas[at].table == table) {
 		g->schemas[at].version = version;
 		return;
@@ -727,9 +728,7 @@ is_dropped_before(const struct st_group *g, uint32_t table, uint32_t by)
 	uint32_t placement;
 
 	/* One that this node has yet to hear of is not there either. */
-	return counter && table != CL_TABLE_SHAPE &&
-	       table != CL_TABLE_ADOPTIONS && table != CL_TABLE_DEPARTURES &&
-	       table != CL_TABLE_ENTRY_FENCE && table < by &&
+	return counter && table >= CL_ID_FIRST && table < by &&
 	       table < counter->u.counter.next_id &&
 	       !cl_catalog_rows_of(c, table, &placement);
 }
@@ -767,10 +766,49 @@ st_group_applied_schema(const struct st_group *g, uint32_t table)
 		   : 0;
 }
 
+enum st_table_state
+st_group_table(const struct st_group *g, uint32_t table)
+{
+	return st_table_state_of(st_group_schema(g, table));
+}
+
+enum st_table_state
+st_group_applied_table(const struct st_group *g, uint32_t table)
+{
+	return st_table_state_of(st_group_applied_schema(g, table));
+}
+
 bool
 st_group_left(const struct st_group *g, uint32_t table)
 {
-	return st_group_applied_schema(g, table) == ST_SCHEMA_LEFT;
+	return st_group_applied_table(g, table) == ST_TABLE_LEFT;
+}
+
+struct st_owned
+st_group_logged(const struct st_group *g)
+{
+	struct st_owned o = g->owned;
+
+	for (uint64_t i = g->applied + 1; g->n_schemas_ahead && i <= g->last;
+	     i++)
+		st_owned_take(&o, &st_group_pending(g, i)->entry);
+	return o;
+}
+
+bool
+st_group_allows(const struct st_group *g, const struct st_entry *e)
+{
+	struct st_owned logged;
+
+	if (e->kind == ST_ENTRY_SCHEMA)
+		return st_table_allows(st_group_table(g, e->table), e);
+	if (!st_entry_changes_owner(e))
+		return true;
+	for (uint32_t i = 0; i < e->n_leaves; i++)
+		if (!st_table_allows(st_group_table(g, e->leaves[i].table), e))
+			return false;
+	logged = st_group_logged(g);
+	return st_owned_allows(&logged, e);
 }
 
 struct cl_span
@@ -778,7 +816,7 @@ st_group_span(const struct st_group *g)
 {
 	const struct cl_placement *p =
 	    cl_catalog_placement(g->node->catalog.snap, g->gid.placement);
-	uint32_t groups = st_group_applied_schema(g, CL_TABLE_SHAPE);
+	uint32_t groups = g->owned.groups;
 
 	if (g->gid.placement == CL_PLACEMENT_CATALOG)
 		return (struct cl_span){0, 0};
@@ -797,13 +835,14 @@ st_group_schema(const struct st_group *g, uint32_t table)
 	for (uint64_t i = g->applied + 1; g->n_schemas_ahead && i <= g->last;
 	     i++) {
 		const struct st_entry *e = &st_group_pending(g, i)->entry;
+		struct st_schema left;
 
-		if ((e->kind == ST_ENTRY_SCHEMA || e->kind == ST_ENTRY_SPLIT) &&
-		    e->table == table)
+		if (e->kind == ST_ENTRY_SCHEMA && e->table == table)
 			version = e->version;
-		for (uint32_t k = 0; k < e->n_leaves; k++)
-			if (e->leaves[k].table == table)
-				version = ST_SCHEMA_LEFT;
+		for (uint32_t k = 0;
+		     e->n_leaves && st_owned_stores(e, &k, &left);)
+			if (left.table == table)
+				version = left.version;
 	}
 	return version;
 }

@@ -1,5 +1,5 @@
-/* A group at this member: one Raft log with the rows of one slot of one
- * placement (CONSENSUS 1).
+/* This node's replica of a Raft group: one log for the ordered shards and hash
+ * slots that the group owns (doc/internals/raft.md).
  *
  *              load             asked to lead         a majority's votes
  *   CLOSED ---> LOADING ---> FOLLOWING <---> CAMPAIGNING ---> ELECTED
@@ -25,6 +25,7 @@
 #include "storage/runtime/node_int.h"
 #include "storage/state/entry.h"
 #include "storage/state/locks.h"
+#include "storage/state/owned.h"
 #include "storage/state/raft.h"
 #include "storage/state/results.h"
 #include "storage/state/timeline.h"
@@ -63,11 +64,6 @@ struct st_pending {
 void st_pending_unref(struct st_pending *p);
 
 #define ST_GROUP_WRITES 16u
-
-/* Versions of a table that goes to another placement (leave.h): it takes no
- * writes here any more; and it is another group's. */
-#define ST_SCHEMA_CLOSED (UINT32_MAX - 1)
-#define ST_SCHEMA_LEFT   UINT32_MAX
 
 /* What the leader knows of another member (Raft's nextIndex and matchIndex). */
 struct st_progress {
@@ -231,6 +227,7 @@ struct st_group {
 	 * one.
 	 */
 	uint32_t writes[ST_GROUP_WRITES];
+	struct st_owned owned;     /* as of the applied entries */
 	struct st_schema *schemas; /* as of the applied entries; by table */
 	uint32_t n_schemas;
 	uint32_t cap_schemas;
@@ -363,11 +360,16 @@ bool st_group_end(struct st_group *g);
 uint32_t st_group_schema(const struct st_group *g, uint32_t table);
 /* The same of the entries that are applied. */
 uint32_t st_group_applied_schema(const struct st_group *g, uint32_t table);
+/* The group's ownership as of its newest entry. */
+struct st_owned st_group_logged(const struct st_group *g);
+enum st_table_state st_group_table(const struct st_group *g, uint32_t table);
+enum st_table_state st_group_applied_table(
+    const struct st_group *g, uint32_t table);
+/* Whether the entry is a valid next step for that ownership. */
+bool st_group_allows(const struct st_group *g, const struct st_entry *e);
 /* Are rows of it another group's by now, by what is applied here? */
 bool st_group_left(const struct st_group *g, uint32_t table);
-/* The slots that it owns, by the catalog and the applied entries. A split is
- * recorded as a schema version of CL_TABLE_SHAPE: the placement's number of
- * groups with slots after that split. */
+/* The slots that it owns, by the catalog and the applied entries. */
 struct cl_span st_group_span(const struct st_group *g);
 /* Whether the schema entry `by` removes g->schemas[at]: the version of an older
  * table that is gone, such as TRUNCATE leaves behind. The newest version stays
@@ -375,6 +377,7 @@ struct cl_span st_group_span(const struct st_group *g);
 bool st_group_schema_is_over(
     const struct st_group *g, uint32_t at, const struct st_entry *by);
 void st_group_forget_schemas(struct st_group *g, const struct st_entry *by);
+/* Takes a version as it is stored, so it may belong to g->owned. */
 void st_group_set_schema(struct st_group *g, uint32_t table, uint32_t version);
 
 /* Its transactions, made if it had none. */

@@ -249,6 +249,7 @@ take_record(struct st_group *g, const struct st_group_record *r)
 	g->floor = r->floor;
 	g->catalog_version = r->catalog_version;
 	g->n_schemas = g->cap_schemas = g->n_schemas_ahead = 0;
+	g->owned = (struct st_owned){0};
 	g->schemas = NULL;
 	g->ring = NULL;
 	g->ring_size = 0;

@@ -29,10 +29,9 @@ st_ownership_of(const struct st_group *g, uint32_t table)
 	    cl_catalog_placement(c, g->gid.placement);
 	struct st_ownership o = {
 	    .group = g->gid.slot, .foreign = CL_REFUSE_CATALOG};
-	uint32_t applied = st_group_applied_schema(g, CL_TABLE_DEPARTURES);
-	uint32_t logged = g->n_schemas_ahead && !mutate("frozen_by_apply")
-			      ? st_group_schema(g, CL_TABLE_DEPARTURES)
-			      : applied;
+	uint32_t applied = g->owned.frozen;
+	uint32_t logged =
+	    mutate("frozen_by_apply") ? applied : st_group_logged(g).frozen;
 
 	if (!p || o.group >= p->n_slots ||
 	    (logged > p->adoptions.begun && !mutate("freeze_unknown")) ||

@@ -200,12 +200,20 @@ listed(const struct st_recovery *r, struct st_rc_shard s)
 		   : NULL;
 }
 
-static uint32_t
-version_of(const struct st_rc_replica *x, uint32_t table)
+static bool
+has_left(const struct st_rc_replica *x, uint32_t table)
 {
 	const uint32_t *version = map_get(x->schemas, MAP_KEY(&table));
 
-	return version ? *version : 0;
+	return version && st_table_state_of(*version) == ST_TABLE_LEFT;
+}
+
+static bool
+passed_since(const struct st_recovery *r, const struct st_passages *p,
+    uint32_t since, struct st_rc_shard s)
+{
+	return st_passages_concern(p, since, s.table,
+	    cl_shard_keys(cl_shards_of(r->catalog, s.table), s.number));
 }
 
 /* Whether the table may have come by an adoption that `x` has not applied. */
@@ -214,7 +222,7 @@ awaits_adoption(const struct st_rc_replica *x, const struct cl_placement *p,
     const struct cl_table *t)
 {
 	const struct cl_adoptions *a = &p->adoptions;
-	uint32_t applied = version_of(x, CL_TABLE_ADOPTIONS);
+	uint32_t applied = x->owned.adopted;
 
 	if (t->placement != p->id)
 		return !p->waits && applied < a->begun;
@@ -225,37 +233,47 @@ awaits_adoption(const struct st_rc_replica *x, const struct cl_placement *p,
 }
 
 /* Whether the log of `x` has a Freeze by which the shard may have left without
- * the catalog's knowledge. Only a committed intent tells which shards it took.
- */
+ * the catalog's knowledge. If the Freeze lists no ranges, only a committed
+ * intent tells which shards it took. */
 static bool
 may_have_sent(const struct st_recovery *r, const struct st_rc_replica *x,
-    const struct cl_shard *shard)
+    struct st_rc_shard s)
 {
 	const struct cl_placement *p =
 	    cl_catalog_placement(r->catalog, x->group->gid.placement);
-	uint32_t frozen = version_of(x, CL_TABLE_DEPARTURES);
+	const struct cl_shard *shard =
+	    &cl_shards_of(r->catalog, s.table)->list[s.number];
+	const uint32_t frozen = st_passages_last(&x->passed.frozen);
 
-	for (uint32_t i = 0; i < x->n_tail; i++)
-		if (st_entry_is_freeze(&x->tail[i]))
-			frozen = x->tail[i].version;
-	if (frozen <= st_rc_known_transfers(r, p) ||
+	if (!passed_since(
+		r, &x->passed.frozen, st_rc_known_transfers(r, p), s) ||
 	    mutate("recover_ignores_freeze"))
 		return false;
 	return frozen != p->adoptions.begun || shard->goes_to != shard->group ||
 	       map_get(r->tail_placements, MAP_KEY(&p->id));
 }
 
-/* Whether the group's last arrival is certain, and `x` has applied it. The
- * catalog does not record which shards it brought. */
+/* Whether the shard came by no arrival that is uncertain, or that `x` has not
+ * applied. Any log of the group that reaches the last arrival can tell. */
 static bool
 has_received(const struct st_recovery *r, const struct st_rc_replica *x,
-    const struct cl_placement *p)
+    const struct cl_placement *p, struct st_rc_shard s)
 {
 	const uint32_t last = p->slots[x->group->gid.slot].received;
+	const uint32_t known = st_rc_known_transfers(r, p);
+	const uint32_t certain =
+	    known < x->owned.adopted ? known : x->owned.adopted;
 
-	return (last <= version_of(x, CL_TABLE_ADOPTIONS) &&
-		   last <= st_rc_known_transfers(r, p)) ||
-	       mutate("recover_ignores_arrival");
+	if (last <= certain || mutate("recover_ignores_arrival"))
+		return true;
+	for (uint32_t i = 0; i < r->n; i++) {
+		const struct st_rc_replica *y = x->group->replicas[i];
+
+		if (y && st_passages_last(&y->passed.adopted) >= last &&
+		    !passed_since(r, &y->passed.adopted, certain, s))
+			return true;
+	}
+	return false;
 }
 
 /* Whether `x` has skipped writes because of a change that the catalog may lack.
@@ -278,7 +296,7 @@ has_table(
 	    cl_catalog_placement(r->catalog, x->group->gid.placement);
 	const struct cl_table *t = cl_catalog_table(r->catalog, table);
 
-	if (!st_rc_is_complete(x) || version_of(x, table) == ST_SCHEMA_LEFT ||
+	if (!st_rc_is_complete(x) || has_left(x, table) ||
 	    (t && awaits_adoption(x, p, t)) || has_skipped(r, x, table))
 		return false;
 	/* A witness may leave tables out. */
@@ -294,13 +312,13 @@ covers(const struct st_recovery *r, const struct st_rc_replica *x,
 	    cl_catalog_placement(r->catalog, gid.placement);
 	const struct cl_shard *shard = listed(r, s);
 	const uint16_t position = cl_group_position(p, gid.slot);
-	uint32_t groups = version_of(x, CL_TABLE_SHAPE);
+	uint32_t groups = x->owned.groups;
 
 	if (!has_table(r, x, s.table))
 		return false;
 	if (shard)
-		return gid.slot < p->n_slots && has_received(r, x, p) &&
-		       !may_have_sent(r, x, shard);
+		return gid.slot < p->n_slots && has_received(r, x, p, s) &&
+		       !may_have_sent(r, x, s);
 	return groups <= position || groups > CL_SLOTS_MAX ||
 	       cl_group_of(s.key_slot, groups) == position;
 }
@@ -399,7 +417,7 @@ is_exact(const struct st_recovery *r, const struct st_rc_replica *authority,
 		if (x->record.applied > authority->record.applied &&
 		    !covers(r, x, s))
 			return false;
-		if (shard && may_have_sent(r, x, shard))
+		if (shard && may_have_sent(r, x, s))
 			return false;
 		for (uint32_t k = 0; k < x->n_tail; k++)
 			if (st_entry_is_fence(x->tail[k].kind))

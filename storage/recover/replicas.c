@@ -148,11 +148,15 @@ take_record(void *arg, struct st_survivor *s, struct cur *key, struct str value)
 		ok = ok && st_members_get(&c, &x->members);
 	} else if (l->letter == 'R') {
 		x->resyncing = true;
+	} else if (l->letter == ST_PASSED_RECORD) {
+		x->passed_record = arena_str(r->arena, value);
 	} else if (l->letter == 'V') {
 		uint32_t table = cur_be32(key), version = cur_le32(&c);
 
-		map_put(x->schemas, MAP_KEY(&table),
-		    arena_dup(r->arena, &version, sizeof version));
+		if (!st_owned_load(
+			&x->owned, gid, (struct st_schema){table, version}))
+			map_put(x->schemas, MAP_KEY(&table),
+			    arena_dup(r->arena, &version, sizeof version));
 	}
 	return ok && cur_ok(&c) ? NULL : st_rc_malformed(r, s, "Raft state");
 }
@@ -275,6 +279,14 @@ cut_tails(const struct st_recovery *r, const struct st_rc_replica *by,
 	}
 }
 
+static void
+list_ranges(struct st_rc_replica *x)
+{
+	st_passed_get(x->passed_record, &x->owned, &x->passed);
+	for (uint32_t i = 0; i < x->n_tail; i++)
+		st_passed_take(&x->passed, &x->tail[i]);
+}
+
 static struct err *
 load_tails(struct st_recovery *r, struct st_rc_group *g)
 {
@@ -290,6 +302,9 @@ load_tails(struct st_recovery *r, struct st_rc_group *g)
 	cut_tails(r, best_log(r, g, false), diverges, false);
 	g->best = best_log(r, g, true);
 	cut_tails(r, g->best, diverges, true);
+	for (uint32_t i = 0; i < r->n; i++)
+		if (g->replicas[i])
+			list_ranges(g->replicas[i]);
 	return NULL;
 }
 
@@ -300,7 +315,7 @@ st_rc_replicas_load(struct st_recovery *r)
 	size_t at = 0;
 
 	/* A replica that has applied nothing yet has only its vote ('P'). */
-	for (const char *letter = "GMPRV"; *letter; letter++)
+	for (const char *letter = "GMPRVo"; *letter; letter++)
 		TRY(st_rc_each_record(
 		    r, *letter, take_record, &(struct loading){r, *letter}));
 	TRY(st_rc_each_record(r, ST_SKIPPED_RECORD, take_skipped, r));

@@ -6,6 +6,7 @@
 #include "storage/recover/recover.h"
 #include "storage/recover/team.h"
 #include "storage/rows/counts.h"
+#include "storage/state/passed.h"
 
 #define ST_RC_LISTED_MAX 20u /* examples of one kind in a report */
 
@@ -16,8 +17,11 @@ struct st_rc_replica {
 	struct st_group_record record;
 	bool resyncing; /* or reclaimed */
 	struct st_members members;
-	struct map *schemas;   /* versions, by table id */
-	struct st_entry *tail; /* the entries after record.applied */
+	struct st_owned owned; /* as of record.applied */
+	struct str passed_record;
+	struct st_passed passed; /* including the tail */
+	struct map *schemas;     /* versions, by table id */
+	struct st_entry *tail;   /* the entries after record.applied */
 	uint32_t n_tail, cap_tail;
 	struct map *skipped; /* timestamps (state/skipped.h), by table id */
 };

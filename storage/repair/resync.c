@@ -25,6 +25,7 @@
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/history_record.h"
 #include "storage/runtime/peer.h"
+#include "storage/state/passed.h"
 #include "storage/state/txns.h"
 
 /* Groups at once; the others wait for their turn. */
@@ -237,8 +238,11 @@ take_pieces(struct state *s, const struct cl_resync_page *page)
 		bool schema =
 		    r->key.len == 5 && r->key.p[0] == 'V' && r->value.len == 4;
 		bool members = str_eq(r->key, STR("M"));
+		bool passed =
+		    r->key.len == 1 && r->key.p[0] == ST_PASSED_RECORD;
 
-		if (!session && !schema && !members && !st_txns_owns(r->key))
+		if (!session && !schema && !members && !passed &&
+		    !st_txns_owns(r->key))
 			return false;
 		x->key = arena_str(s->arena, r->key);
 		x->value = arena_str(s->arena, r->value);
@@ -344,7 +348,7 @@ adopt_job(struct kv *kv, void *arg)
 	struct state *s = arg;
 	struct buf key, from;
 
-	for (const char *letter = "DEMSVY"; *letter; letter++)
+	for (const char *letter = ST_STATE_RECORDS; *letter; letter++)
 		del_letter(kv, s, *letter);
 	begin_pass(kv, s);
 	if (s->pass.mode != ST_PASS_TRUSTED)
@@ -384,7 +388,7 @@ adopt_memory(struct st_group *g, const struct state *s)
 		else if (st_txns_owns(x->key))
 			TRY(st_txns_load(
 			    s->arena, st_group_txns(g), x->key, x->value));
-		else
+		else if (x->key.p[0] == 'S')
 			TRY(st_results_load(s->arena, g->results,
 			    (const uint8_t *)x->key.p + 1, x->value));
 	}
@@ -485,14 +489,17 @@ promise_state(struct st_group *g, const struct state *s)
 static uint32_t
 adoption_of(const struct state *s)
 {
+	struct st_owned o = {0};
+
 	for (const struct piece *x = s->pieces; x; x = x->next) {
 		struct cur k = cur_of(str_skip(x->key, 1));
 		struct cur v = cur_of(x->value);
 
-		if (x->key.p[0] == 'V' && cur_be32(&k) == CL_TABLE_ADOPTIONS)
-			return cur_le32(&v);
+		if (x->key.p[0] == 'V')
+			(void)st_owned_load(&o, s->gid,
+			    (struct st_schema){cur_be32(&k), cur_le32(&v)});
 	}
-	return 0;
+	return o.adopted;
 }
 
 /* A replica's counters, indexes and history stand only for the rows that it has
@@ -511,7 +518,7 @@ mode_for(const struct pull *p, const struct state *s)
 		return ST_PASS_FULL;
 	if (!g->applied && !mutate("new_replica_trusted"))
 		return ST_PASS_CHECKED;
-	if (adoption_of(s) != st_group_applied_schema(g, CL_TABLE_ADOPTIONS) &&
+	if (adoption_of(s) != g->owned.adopted &&
 	    !mutate("adopted_rows_trusted"))
 		return ST_PASS_CHECKED;
 	return ST_PASS_TRUSTED;

@@ -121,7 +121,7 @@ state_job(struct kv *kv, void *arg)
 
 	read_record(kv, r);
 	/* In the order of their keys, by which pages go on. */
-	for (const char *letter = "DEMSVY"; *letter; letter++)
+	for (const char *letter = ST_STATE_RECORDS; *letter; letter++)
 		read_letter(kv, r, *letter);
 }
 

@@ -3,7 +3,9 @@
 #include "base/cur_inline.h"
 #include "base/mutate.h"
 #include "cluster/catalog.h"
+#include "cluster/marks.h"
 #include "cluster/row.h"
+#include "storage/state/passed.h"
 
 #define LIST_MAX 65536u
 #define PARALLEL 1u /* begins the last section of a prepare */
@@ -191,6 +193,18 @@ put_adopt(struct buf *b, const struct st_entry *e)
 	buf_le64(b, e->floor);
 	buf_le32(b, e->comes_from);
 	put_tables(b, e->adopted, e->n_adopted);
+	if (e->ranges.len)
+		buf_lenstr(b, e->ranges);
+}
+
+static void
+put_freeze(struct buf *b, const struct st_entry *e)
+{
+	if (!e->ranges.len)
+		buf_le32(b, CL_MARK_FROZEN);
+	buf_le32(b, e->version);
+	if (e->ranges.len)
+		buf_lenstr(b, e->ranges);
 }
 
 static void
@@ -238,8 +252,11 @@ st_entry_row_stamp(const struct st_entry *e)
 void
 st_entry_encode(struct buf *b, const struct st_entry *e)
 {
+	const enum st_entry_kind kind =
+	    st_entry_is_freeze(e) && !e->ranges.len ? ST_ENTRY_SCHEMA : e->kind;
+
 	buf_u8(b, ST_ENTRY_FORMAT);
-	buf_u8(b, (uint8_t)(e->kind | (e->n_riders ? ST_ENTRY_CARRIES : 0)));
+	buf_u8(b, (uint8_t)(kind | (e->n_riders ? ST_ENTRY_CARRIES : 0)));
 	st_ballot_put(b, &e->ballot);
 	buf_le64(b, e->index);
 	buf_le64(b, e->stamp);
@@ -283,6 +300,9 @@ st_entry_encode(struct buf *b, const struct st_entry *e)
 		break;
 	case ST_ENTRY_ADOPT:
 		put_adopt(b, e);
+		break;
+	case ST_ENTRY_FREEZE:
+		put_freeze(b, e);
 		break;
 	case ST_ENTRY_SPLIT:
 		buf_le32(b, e->version);
@@ -534,13 +554,20 @@ get_leave(struct arena *a, struct cur *c, struct st_entry *e)
 }
 
 static bool
+get_ranges(struct cur *c, struct st_entry *e)
+{
+	e->ranges = cur_lenstr(c);
+	return st_ranges_are_valid(e->ranges);
+}
+
+static bool
 get_adopt(struct arena *a, struct cur *c, struct st_entry *e)
 {
-	e->table = CL_TABLE_ADOPTIONS;
 	e->version = cur_le32(c);
 	e->floor = cur_le64(c);
 	e->comes_from = cur_le32(c);
-	return get_tables(a, c, &e->adopted, &e->n_adopted) && e->version;
+	return get_tables(a, c, &e->adopted, &e->n_adopted) && e->version &&
+	       (!c->left || get_ranges(c, e));
 }
 
 static bool
@@ -613,6 +640,12 @@ st_entry_decode(struct arena *a, struct str bytes, struct st_entry *e)
 	case ST_ENTRY_SCHEMA:
 		e->table = cur_le32(&c);
 		e->version = cur_le32(&c);
+		if (e->table == CL_MARK_FROZEN)
+			e->kind = ST_ENTRY_FREEZE;
+		break;
+	case ST_ENTRY_FREEZE:
+		e->version = cur_le32(&c);
+		ok = get_ranges(&c, e);
 		break;
 	case ST_ENTRY_FORGET:
 		ok = get_forget(a, &c, e);
@@ -643,7 +676,6 @@ st_entry_decode(struct arena *a, struct str bytes, struct st_entry *e)
 		ok = get_adopt(a, &c, e);
 		break;
 	case ST_ENTRY_SPLIT:
-		e->table = CL_TABLE_SHAPE;
 		e->version = cur_le32(&c);
 		ok = e->version >= 2 && e->version <= CL_SLOTS_MAX;
 		break;

@@ -22,8 +22,10 @@
  *   members:  count | { member 4 }
  *   leave:    placement 4 | count | { table 4 | version 4 }
  *   split:    groups 4
- *   adopt:    number 4 | floor 8 | placement 4 | count | { table 4 | version 4
- * }
+ *   adopt:    number 4 | floor 8 | placement 4 | count |
+ *             { table 4 | version 4 } | ranges, if it lists them
+ *   freeze:   number 4 | ranges (passed.h), with their length. Without ranges
+ *             it is a schema entry for CL_MARK_FROZEN.
  *
  * little-endian; counts and sequences are varints, keys and values have a
  * varint length; groups and transactions are as in keys (ids.h).  A row's value
@@ -66,14 +68,15 @@ enum st_entry_kind {           /* on disk */
 	ST_ENTRY_MEMBERS = 10,     /* who the group's members are (config.h) */
 	ST_ENTRY_LEAVE = 11,       /* tables that are another group's from here
 				    * on (leave.h) */
-	/* The upper half of its slots is a new group's (split.h). `table` is
-	 * CL_TABLE_SHAPE, and `version` the number of groups from here on. */
+	/* The upper half of its slots is a new group's (split.h). `version` is
+	   the number of groups from here on. */
 	ST_ENTRY_SPLIT = 12,
 	/* The group takes over the frozen rows of a table or of shards
-	 * (adopt.h). `table` is CL_TABLE_ADOPTIONS, and `version` the
-	 * adoption's number. */
+	 * (adopt.h). `version` is the adoption's number. */
 	ST_ENTRY_ADOPT = 13,
 	ST_ENTRY_OUTCOMES = 14, /* has nothing but riders */
+	/* Freezes the departing shards of the transfer number `version`. */
+	ST_ENTRY_FREEZE = 15,
 };
 
 static inline bool
@@ -167,6 +170,7 @@ struct st_entry {
 	uint32_t comes_from; /* adopt: the placement that had the rows */
 	const struct st_schema *adopted;
 	uint32_t n_adopted;
+	struct str ranges; /* freeze, adopt: see passed.h; empty if unlisted */
 	/* Commits without writes of their own (raft/riders.h). They have this
 	 * entry's ballot, index and stamp, and are applied before it. */
 	uint32_t n_riders;
@@ -187,11 +191,10 @@ st_entry_is_veto(const struct st_entry *e)
 	return e->kind == ST_ENTRY_RESOLVE && e->outcome == CL_UNDECIDED;
 }
 
-/* Whether it freezes the departing shards of the transfer number `version`. */
 static inline bool
 st_entry_is_freeze(const struct st_entry *e)
 {
-	return e->kind == ST_ENTRY_SCHEMA && e->table == CL_TABLE_DEPARTURES;
+	return e->kind == ST_ENTRY_FREEZE;
 }
 
 /* Returns the Decide that commits a commit record, for the entry stamp `stamp`.

@@ -26,7 +26,8 @@
  *     S group session (16)       -> kept results (results.h)
  *     D group transaction (22)   -> its decision (txns.h)
  *     E group transaction        -> it was resolved here: until when to know
- *     V group table (4)          -> schema version
+ *     V group table (4)          -> schema version, or ownership (owned.h)
+ *     o group                    -> key ranges of its transfers (passed.h)
  *     Y group transaction part (4) -> a prepared part (part_record.h)
  *     T group stamp (8) row key  -> nothing: a tombstone to drop one day
  *     Q group stamp (8) row key  -> a list of such tombstones (tombstones.h)
@@ -51,7 +52,9 @@
 #include "cluster/stamp.h"
 
 /* The letters of all records that a group has. */
-#define ST_GROUP_RECORDS "DEGMPQRSTVYx"
+#define ST_GROUP_RECORDS "DEGMPQRSTVYox"
+/* Those that a Raft snapshot carries, in the order of their keys. */
+#define ST_STATE_RECORDS "DEMSVYo"
 
 struct st_gid {
 	uint32_t placement;

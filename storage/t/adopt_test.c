@@ -349,9 +349,7 @@ a_table_returns_although_a_replica_misses_its_adoption(void)
 static void
 rebuilding(struct rig *r)
 {
-	const struct st_entry freeze = {.kind = ST_ENTRY_SCHEMA,
-	    .table = CL_TABLE_DEPARTURES,
-	    .version = 2};
+	const struct st_entry freeze = {.kind = ST_ENTRY_FREEZE, .version = 2};
 	struct scene x = {.id = 0};
 
 	(void)r;

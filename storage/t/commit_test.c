@@ -635,8 +635,7 @@ depose(void *group)
 static void
 leaving(struct rig *r)
 {
-	struct st_entry close = {
-	    .kind = ST_ENTRY_SCHEMA, .version = ST_SCHEMA_CLOSED};
+	struct st_entry close = st_entry_close(0);
 	const struct cl_table *t;
 	struct st_pending *closed;
 	struct cl_proposed out;

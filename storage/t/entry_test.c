@@ -141,7 +141,6 @@ encodings_are_what_they_were(void)
 			 "00400000"
 			 "05000000");
 	e = base(ST_ENTRY_SPLIT);
-	e.table = CL_TABLE_SHAPE;
 	e.version = 3;
 	check_golden(&e, "010c" HEAD "03000000");
 	e = base(ST_ENTRY_ADOPT);
@@ -156,6 +155,16 @@ encodings_are_what_they_were(void)
 			 "01"
 			 "00400000"
 			 "05000000");
+	e.ranges = STR("\0\100\0\0\1b\0");
+	check_golden(&e, "010d" HEAD "02000000090000000000000007000000"
+			 "010040000005000000"
+			 "0700400000016200");
+	e.kind = ST_ENTRY_FREEZE;
+	check_golden(&e, "010f" HEAD "02000000"
+			 "0700400000016200");
+	e.ranges = STR_NONE;
+	check_golden(&e, "0103" HEAD "07000000"
+			 "02000000");
 	e = proposal(w, row);
 	e.n_writes = 0;
 	e.op.reply = STR("row");

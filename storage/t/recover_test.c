@@ -252,6 +252,50 @@ add_skipped(struct rig *r)
 	    disks[0], KV_META, buf_view(&key), STR("\1\2\1\0\0\0\0\0\0"));
 }
 
+static struct st_recovery *
+load_in_transfer(struct rig *r)
+{
+	struct st_recovery *x = load(r);
+
+	x->catalog = catalog_in_transfer(r->arena);
+	x->survivors[0].id.member = 1;
+	x->counts = map_new(r->arena);
+	x->tail_placements = map_new(r->arena);
+	return x;
+}
+
+/* The log's tail has an entry for a part of the second shard. */
+static void
+listed_ranges(struct rig *r)
+{
+	struct st_entry entries[] = {{.kind = ST_ENTRY_FREEZE, .version = 6},
+	    {.kind = ST_ENTRY_ADOPT,
+		.version = 3,
+		.adopted = &(struct st_schema){TABLE, 1},
+		.n_adopted = 1}};
+	struct buf ranges;
+
+	buf_init(&ranges, r->arena);
+	st_ranges_add(
+	    &ranges, TABLE, (struct cl_key_range){STR("m"), STR("p")});
+	for (struct st_entry *e = entries; e < entries + 2; e++) {
+		struct st_recovery *x;
+		struct st_rc_loss loss;
+
+		e->ranges = buf_view(&ranges);
+		add_log(r, 0, participant, "111", 2, e);
+		add_log(r, 1, coordinator, "1", 1, NULL);
+		x = load_in_transfer(r);
+		if (st_entry_is_freeze(e))
+			st_rc_group_find(x, 1, 1)->best->owned.adopted = 3;
+		loss = st_rc_loss_of(x, TABLE);
+		CHECK(loss.slots_moving == 1 && loss.slots_behind == 1 &&
+		      loss.since == 2);
+		CHECK(!st_rc_authority(
+		    x, (struct st_rc_shard){TABLE, CL_SLOT_ORDERED, 1}));
+	}
+}
+
 static void
 transfers(struct rig *r)
 {
@@ -274,30 +318,25 @@ transfers(struct rig *r)
 	    {3, 4, 0, false, 0, 258},
 	    {3, 4, 0, true, 0, 257},
 	};
-	const uint32_t adoptions = CL_TABLE_ADOPTIONS,
-		       departures = CL_TABLE_DEPARTURES;
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct st_recovery *x;
-		struct map *applied;
+		struct st_rc_replica *replica;
 
 		add_log(r, 0, participant, "1", 1, NULL);
 		add_log(r, 1, coordinator, "1", 1, NULL);
 		if (cases[i].catalog)
 			add_skipped(r);
-		x = load(r);
-		x->catalog = catalog_in_transfer(r->arena);
-		x->survivors[0].id.member = 1;
+		x = load_in_transfer(r);
 		x->catalog_exact = cases[i].exact;
 		x->catalog_stamp = cases[i].catalog;
-		x->counts = map_new(r->arena);
-		x->tail_placements = map_new(r->arena);
 		if (cases[i].ended)
 			map_put(x->tail_placements,
 			    MAP_KEY(&participant.placement), &cases[i].ended);
-		applied = st_rc_group_find(x, 1, 1)->best->schemas;
-		map_put(applied, MAP_KEY(&adoptions), &cases[i].adopted);
-		map_put(applied, MAP_KEY(&departures), &cases[i].frozen);
+		replica = st_rc_group_find(x, 1, 1)->best;
+		replica->owned.adopted = cases[i].adopted;
+		replica->owned.frozen = cases[i].frozen;
+		st_passed_get(STR_NONE, &replica->owned, &replica->passed);
 		CHECK(st_rc_loss_of(x, TABLE).slots_lost == cases[i].lost);
 		/* Skipped writes are a loss; a transfer is only a doubt. */
 		CHECK(st_rc_loss_of(x, TABLE).slots_moving ==
@@ -359,7 +398,14 @@ uncertain_transfers_are_reported(void)
 	on_rig(transfers);
 }
 
-CU_MAIN("recover", {"divergent_tails_are_cut", divergent_tails_are_cut},
+static void
+the_log_names_the_shard(void)
+{
+	on_rig(listed_ranges);
+}
+
+CU_MAIN("recover", {"the_log_names_the_shard", the_log_names_the_shard},
+    {"divergent_tails_are_cut", divergent_tails_are_cut},
     {"any_group_can_prove_an_outcome", any_group_can_prove_an_outcome},
     {"a_parallel_commit_needs_no_decide", a_parallel_commit_needs_no_decide},
     {"uncertain_transfers_are_reported", uncertain_transfers_are_reported},

@@ -41,7 +41,7 @@ placement_at(const struct st_node *n)
 static bool
 has_fence(const struct st_group *g)
 {
-	return st_group_applied_schema(g, CL_TABLE_SHAPE) == 2;
+	return g->owned.groups == 2;
 }
 
 /* What the leader tells the catalog leader. */
@@ -204,7 +204,7 @@ fenced_rows(struct rig *r)
 	begin_scene(&x);
 	st_group_hold(x.leader);
 	want_split();
-	AWAIT(st_group_schema(x.leader, CL_TABLE_SHAPE) == 2);
+	AWAIT(st_group_logged(x.leader).groups == 2);
 	/* A write that got in would wait for the hold to end. */
 	st_background(nr.node, "release", release_ev, &x);
 	CHECK(write_refusal(&x, x.upper) == CL_REFUSE_CATALOG);

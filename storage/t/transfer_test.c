@@ -18,6 +18,7 @@
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
 #include "storage/runtime/record.h"
+#include "storage/state/passed.h"
 #include "storage/state/skipped.h"
 #include "storage/t/cluster_rig.h"
 #include "storage/txn/decide.h"
@@ -386,8 +387,7 @@ freeze_by_hand(uint16_t source)
 	      cl_catalog_version(catalog()));
 	hold_catalogs(st_group_hold);
 	(void)st_drain_and_freeze(x.leader[source], number);
-	AWAIT(
-	    st_group_schema(x.follower[source], CL_TABLE_DEPARTURES) == number);
+	AWAIT(st_group_logged(x.follower[source]).frozen == number);
 	return number;
 }
 
@@ -403,8 +403,7 @@ static void
 lagging(struct rig *r)
 {
 	struct st_entry adopt = {.kind = ST_ENTRY_ADOPT, .n_adopted = 1};
-	const struct st_entry freeze = {
-	    .kind = ST_ENTRY_SCHEMA, .table = CL_TABLE_DEPARTURES};
+	const struct st_entry freeze = {.kind = ST_ENTRY_FREEZE, .version = 1};
 	cl_stamp stamp = 0, floor = 0;
 
 	(void)r;
@@ -429,7 +428,7 @@ lagging(struct rig *r)
 	MUST(st_propose_entry(x.leader[AWAY], &freeze));
 	AWAIT(x.follower[AWAY]->last == x.leader[AWAY]->last);
 	st_group_release(x.follower[HOME]);
-	AWAIT(st_group_applied_schema(x.follower[HOME], CL_TABLE_DEPARTURES));
+	AWAIT(x.follower[HOME]->owned.frozen);
 	CHECK(!st_adopted_check(x.follower[AWAY]));
 	CHECK(!st_adopted_relies_on(x.follower[HOME]));
 	st_group_release(x.follower[AWAY]);
@@ -441,6 +440,57 @@ lagging(struct rig *r)
 	await_end();
 	CHECK(propose(proposal(owner(), MOVES), 0).outcome == CL_APPLIED);
 	end_scene();
+}
+
+static void
+set_level(uint32_t level)
+{
+	struct cl_ddl *d = cl_ddl_new(nr.r.arena, catalog());
+	struct cl_object cluster = *cl_ddl_find(d, CL_CLUSTER, 0);
+
+	cluster.u.cluster.level = level;
+	cl_ddl_replace(d, &cluster);
+	nr_propose(&nr, d);
+}
+
+static bool
+has_stored_ranges(const struct st_group *g)
+{
+	struct buf key;
+	struct str record;
+
+	buf_init(&key, nr.r.arena);
+	st_key_passed(&key, g->gid);
+	return st_record_get(g->node, buf_view(&key), nr.r.arena, &record);
+}
+
+/* The level rises between the Freeze and the Adopt. A slow machine may have the
+ * transfer cancelled. */
+static void
+raising(struct rig *r)
+{
+	(void)r;
+	begin_scene();
+	for (int tries = 0; owner() != AWAY; tries++) {
+		MUST(tries < 10);
+		set_level(CL_LEVEL_10);
+		(void)freeze_by_hand(HOME);
+		hold_catalogs(st_group_release);
+		set_level(CL_FEATURE_LOGGED_RANGES);
+		hold_catalogs(st_group_hold);
+		await_end();
+	}
+	CHECK(!has_stored_ranges(x.leader[HOME]));
+	CHECK(has_stored_ranges(x.leader[AWAY]));
+	CHECK(propose(proposal(AWAY, MOVES), 0).outcome == CL_APPLIED);
+	transfer_to(HOME);
+	end_scene();
+}
+
+static void
+a_transfer_outlasts_a_raise_of_the_level(void)
+{
+	on_cluster(raising);
 }
 
 /* A row's history is kept for a moment only, so its tombstone is soon due. */
@@ -707,5 +757,7 @@ CU_MAIN("transfer",
 	only_locks_and_parts_in_the_shard_postpone_it},
     {"a_lagging_replica_neither_serves_nor_adopts",
 	a_lagging_replica_neither_serves_nor_adopts},
+    {"a_transfer_outlasts_a_raise_of_the_level",
+	a_transfer_outlasts_a_raise_of_the_level},
     {"frozen_tombstones_stay", frozen_tombstones_stay},
     {"an_unknown_split_starts_no_group", an_unknown_split_starts_no_group})

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "storage/raft/ownership.h"
 #include "storage/raft/replicate.h"
+#include "storage/state/passed.h"
 #include "storage/state/txns.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/rowlocks_int.h"
@@ -121,7 +122,7 @@ may_freeze(const struct st_group *g, uint32_t number)
 	       g->state == ST_GROUP_LEADING && p &&
 	       p->adoptions.begun == number && cl_transfer_in_progress(p) &&
 	       cl_transfer_source(p) == g->gid.slot &&
-	       st_group_schema(g, CL_TABLE_DEPARTURES) < number;
+	       st_group_logged(g).frozen < number;
 }
 
 /* Returns whether the shards have become free. */
@@ -158,19 +159,31 @@ drain_row_locks(struct st_group *g)
 	return now - d->blocked_us >= LOCKS_US;
 }
 
+static struct st_pending *
+append_with_ranges(struct st_group *g, struct st_entry freeze)
+{
+	const struct cl_catalog *c = g->node->catalog.snap;
+	struct arena *a = arena_new(g->node->arena, "freeze");
+	struct st_pending *p;
+
+	freeze.ranges = st_ranges_in_transfer(
+	    a, c, cl_catalog_placement(c, g->gid.placement), CL_ANY_GROUP);
+	p = st_group_append(g, &freeze);
+	arena_free(a);
+	return p;
+}
+
 /* Nothing yields between the last check and the append. The timestamp is above
  * every snapshot that the group has served. */
 static struct st_pending *
 append_freeze(struct st_group *g, uint32_t number)
 {
-	struct st_entry e = {.kind = ST_ENTRY_SCHEMA,
-	    .table = CL_TABLE_DEPARTURES,
-	    .version = number};
+	struct st_entry e = {.kind = ST_ENTRY_FREEZE, .version = number};
 
 	while (may_freeze(g, number) && !has_parts(g) &&
 	       st_propose_stamp(g, 0, &e.stamp))
 		if (e.stamp)
-			return st_group_append(g, &e);
+			return append_with_ranges(g, e);
 	return NULL;
 }
 

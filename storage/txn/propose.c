@@ -105,7 +105,7 @@ answer(struct st_prop *p, const struct st_result *r)
 static enum cl_refusal
 refuse_closed(const struct st_group *g, uint32_t table)
 {
-	return st_group_applied_schema(g, table) >= ST_SCHEMA_CLOSED ||
+	return st_group_applied_table(g, table) != ST_TABLE_OWNED ||
 		       mutate("left_by_append")
 		   ? CL_REFUSE_LEFT
 		   : CL_REFUSE_CATALOG;
@@ -128,9 +128,9 @@ check_table(const struct st_prop *p, uint32_t table)
 		return CL_REFUSE_CATALOG;
 	if (cl_catalog_rows_of(c, table, &placement)) {
 		if ((mutate("closed_by_apply")
-			    ? st_group_applied_schema(p->group, table)
-			    : st_group_schema(p->group, table)) >=
-		    ST_SCHEMA_CLOSED)
+			    ? st_group_applied_table(p->group, table)
+			    : st_group_table(p->group, table)) !=
+		    ST_TABLE_OWNED)
 			return cl_catalog_version(c) < p->catalog
 				   ? CL_REFUSE_CATALOG
 				   : refuse_closed(p->group, table);
@@ -147,7 +147,7 @@ check_table(const struct st_prop *p, uint32_t table)
 static struct cl_span
 writable_span(const struct st_group *g)
 {
-	uint32_t groups = st_group_schema(g, CL_TABLE_SHAPE);
+	uint32_t groups = st_group_logged(g).groups;
 	const struct cl_placement *p =
 	    cl_catalog_placement(g->node->catalog.snap, g->gid.placement);
 
@@ -167,7 +167,7 @@ st_prop_has_rows(const struct st_prop *p, uint32_t table, struct cl_span slots)
 static enum cl_refusal
 refuse_split_off(const struct st_group *g, uint16_t slot)
 {
-	uint32_t groups = st_group_applied_schema(g, CL_TABLE_SHAPE);
+	uint32_t groups = g->owned.groups;
 	const struct cl_placement *p =
 	    cl_catalog_placement(g->node->catalog.snap, g->gid.placement);
 
@@ -1078,8 +1078,9 @@ st_propose_begin(struct st_group *g, const struct st_entry *entry)
 	struct st_ballot ballot = g->ballot;
 	struct st_entry e = *entry;
 
+	/* A table may be closed during the wait for a timestamp. */
 	while (st_group_leads(g, &ballot) &&
-	       g->node->state <= ST_NODE_SERVING &&
+	       g->node->state <= ST_NODE_SERVING && st_group_allows(g, &e) &&
 	       st_propose_stamp(g, e.committed, &e.stamp))
 		if (e.stamp)
 			return st_group_append(g, &e);

@@ -248,8 +248,13 @@ gw_pending_follow(struct gw_pending *p, const struct gw_undo *changed,
 		while ((x = cl_index_each(to, changed[i].id, &at)))
 			gw_overlay_follow(p->block, x->id, from, to);
 	}
-	if (p->reads)
-		gw_reads_follow(p->reads, from, to);
+	if (!p->reads)
+		return;
+	gw_reads_follow(p->reads, from, to);
+	for (uint32_t i = 0; i < n; i++)
+		gw_reads_note_change(p->reads,
+		    cl_catalog_table(from, changed[i].id),
+		    cl_catalog_table(to, changed[i].id));
 }
 
 /* ---- ROLLBACK TO ---- */

@@ -197,6 +197,36 @@ gw_reads_values(struct gw_reads *r, struct arena *a,
 	return NULL;
 }
 
+void
+gw_reads_note_change(
+    struct gw_reads *r, const struct cl_table *then, const struct cl_table *now)
+{
+	uint64_t key[2], version;
+
+	if (!then || !now || now->version <= then->version)
+		return;
+	key[0] = then->id;
+	key[1] = then->version;
+	version = now->version;
+	if (!r->own_versions)
+		r->own_versions = map_new(r->arena);
+	map_put(r->own_versions, MAP_KEY(&key),
+	    arena_dup(r->arena, &version, sizeof version));
+}
+
+/* A cursor can begin a scan with a plan from before its transaction's DDL. */
+static uint64_t
+own_version(const struct gw_reads *r, const struct cl_table *t)
+{
+	uint64_t key[2] = {t->id, t->version};
+	const uint64_t *next;
+
+	while (
+	    r->own_versions && (next = map_get(r->own_versions, MAP_KEY(&key))))
+		key[1] = *next;
+	return key[1];
+}
+
 struct gw_read_range *
 gw_reads_range(struct gw_reads *r, const struct sql_scan_req *what)
 {
@@ -208,7 +238,7 @@ gw_reads_range(struct gw_reads *r, const struct sql_scan_req *what)
 	x = NEW(r->arena, struct gw_read_range);
 	x->table = what->table->id;
 	x->origin = gw_read_origin(what->table, what->index);
-	x->version = what->table->version;
+	x->version = own_version(r, what->table);
 	x->index = what->index ? what->index->id : 0;
 	x->start = arena_str(r->arena, what->start);
 	x->end = arena_str(r->arena, what->end);

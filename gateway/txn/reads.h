@@ -86,6 +86,9 @@ struct err *gw_reads_verify(
 /* As gw_overlay_follow, for the tables that the transaction has scanned. */
 void gw_reads_follow(struct gw_reads *r, const struct cl_catalog *from,
     const struct cl_catalog *to);
+/* The same for the scans of one table that begin later. Either may be NULL. */
+void gw_reads_note_change(struct gw_reads *r, const struct cl_table *then,
+    const struct cl_table *now);
 /* How many scans there were so far; r may be NULL. */
 uint32_t gw_reads_scans(const struct gw_reads *r);
 /* For a statement that has scanned, and failed with `e`. Without a snapshot it

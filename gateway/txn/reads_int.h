@@ -95,6 +95,9 @@ struct gw_reads {
 	struct map *escalated; /* by table: the range that covers all of it */
 	/* Ids of tables that count as read entirely, see gw_reads_undo. */
 	struct map *undone;
+	/* By table and version: the version that the transaction's own DDL has
+	 * made of it. May be NULL. */
+	struct map *own_versions;
 };
 
 /* As gw_reads_row, for a query that has read `row` from the snapshot, without a

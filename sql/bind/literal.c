@@ -1,6 +1,7 @@
 #include "sql/bind/literal.h"
 
 #include "base/map.h"
+#include "sql/bind/stored.h"
 
 /* Records and user-defined ranges count whatever they contain. */
 static bool
@@ -49,6 +50,10 @@ normalize(struct sql_bind *b, struct sql_expr *literal)
 	struct buf text;
 
 	if (!v || v->null || !may_hold_time(v->type))
+		return;
+	/* The notes describe the fields and labels as the text has them. */
+	if (ex_type_kind(v->type) != EX_KIND_BUILTIN && b->env->stored &&
+	    !b->env->stored->recording)
 		return;
 	buf_init(&text, b->arena);
 	ex_out(&text, &ex_env_default, *v);

@@ -145,6 +145,22 @@ sql_definition_is_invalid(const struct err *e)
 	return false;
 }
 
+struct err *
+sql_definition_check(
+    struct arena *a, const struct sql_env *env, const struct cl_definition *d)
+{
+	struct arena *own = arena_new(a, "definition");
+	struct binding x = start(own, env, d);
+	struct err *e;
+
+	x.b.env->stored->skips_constants = true;
+	e = bind(&x);
+	if (e)
+		e = err_copy(a, e);
+	arena_free(own);
+	return e;
+}
+
 /* ---- dependencies ---- */
 
 static bool

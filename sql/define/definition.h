@@ -11,6 +11,9 @@
 /* Whether the error comes from the definition, and not from a cancel or a lack
  * of resources. */
 bool sql_definition_is_invalid(const struct err *e);
+/* Binds the definition, and returns only the error. */
+struct err *sql_definition_check(
+    struct arena *a, const struct sql_env *env, const struct cl_definition *d);
 
 /* How the definition uses each column or field of `of`, by position: SQL_USE_*
  * bits. If it cannot be bound, as with env->ex NULL, it uses each that it may.

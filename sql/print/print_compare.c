@@ -55,6 +55,12 @@ sql_print_resolve(
 
 	if (!pair[0] || types[0].type)
 		shown = resolve(p, op, types);
+	/* Two arrays of one domain fit anyarray as they are. */
+	if (pair[0] && pair[0]->value.domain & EX_USER_ARRAY &&
+	    pair[0]->value.domain == pair[1]->value.domain &&
+	    types[0].type == pair[0]->value.type &&
+	    types[1].type == types[0].type)
+		return shown;
 	for (int i = 0; shown.result && i < 2; i++)
 		if (pair[i])
 			pair[i] = coerced(p, pair[i], types[i]);

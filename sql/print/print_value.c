@@ -194,6 +194,7 @@ sql_print_cast(
     struct sql_printer *p, struct sql_phrase *x, struct sql_traced_type to)
 {
 	struct sql_phrase *cast;
+	bool literal = x->untyped && to.domain & EX_USER_ARRAY;
 
 	x = sql_print_settled_as(p, x, to.type, to.typmod);
 	if (x->fields && to.type != EX_RECORD && ex_type_is_record(to.type))
@@ -202,7 +203,7 @@ sql_print_cast(
 	    (to.domain || x->value.typmod == to.typmod) &&
 	    x->form != SQL_FORM_WHOLE_ROW)
 		return x;
-	if (x->unlabeled && x->value.type == to.type && !to.domain)
+	if (x->unlabeled && x->value.type == to.type && (!to.domain || literal))
 		x = x->unlabeled;
 	else if (x->form != SQL_FORM_WHOLE_ROW || x->value.type != to.type)
 		x = sql_phrase_enclosed(

@@ -81,3 +81,9 @@ sql_needs_arbiter(const struct sql_env *env)
 {
 	return !env->stored || (!env->stored->recording && !env->stored->trace);
 }
+
+bool
+sql_needs_writable(const struct sql_env *env)
+{
+	return !env->stored || !env->stored->trace;
+}

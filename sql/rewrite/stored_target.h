@@ -19,5 +19,8 @@ const char *sql_stored_target_column(
 /* False while a body is only defined or printed. The index for its ON CONFLICT
  * may not exist then, because a restore creates indexes after routines. */
 bool sql_needs_arbiter(const struct sql_env *env);
+/* False while a body is only traced. A column may have become an identity
+ * since, and a restore creates INSTEAD OF triggers after routines. */
+bool sql_needs_writable(const struct sql_env *env);
 
 #endif

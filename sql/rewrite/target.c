@@ -175,7 +175,7 @@ sql_open_target(
 	}
 	ch->views = NEW(b->arena, struct sql_view_path);
 	ch->need = sql_bind_need(b, CL_VIEW, o->id, ev->privilege);
-	while (o->kind == CL_VIEW &&
+	while (o->kind == CL_VIEW && sql_needs_writable(b->env) &&
 	       events_of(ch) & ~sql_instead_events(b->env->catalog, &o->u.view))
 		TRY(descend(b, ch, &o));
 	ch->views->instead = o->kind == CL_VIEW ? o : NULL;
@@ -400,11 +400,15 @@ sql_target_default(struct sql_bind *b, const struct sql_change *ch,
 		const struct cl_view *v = p->levels[k].view;
 
 		for (uint32_t i = 0; i < v->n_columns; i++) {
-			if (!v->columns[i].default_sql.len ||
-			    !reaches(p, k, i, index))
+			if (!reaches(p, k, i, index))
 				continue;
+			/* As in PostgreSQL, even a domain's default comes
+			 * before that of the table. */
 			TRY(sql_default_bind(b, &v->columns[i], out));
-			return sql_assign(b, ch->table, index, *out, out);
+			if (*out && (v->columns[i].default_sql.len ||
+					!ch->table->columns[index].generated))
+				return sql_assign(
+				    b, ch->table, index, *out, out);
 		}
 	}
 	return sql_bind_default(b, ch->table, index, out);

@@ -90,9 +90,7 @@ bind_below(struct sql_bind *b, const struct sql_from *f,
 	if (sql_find_virtual(b->arena, b->env, name))
 		return NULL;
 	TRY(sql_find_relation(b->arena, b->env, name, &o));
-	if (o->kind != CL_VIEW &&
-	    (o->kind != CL_TABLE || o->u.table.query ||
-		(f->u.table.only && o->u.table.partitioning.strategy)))
+	if (o->kind != CL_VIEW && (o->kind != CL_TABLE || o->u.table.query))
 		return NULL;
 	t = o->kind == CL_VIEW ? sql_view_as_table(b->arena, &o->u.view)
 			       : &o->u.table;

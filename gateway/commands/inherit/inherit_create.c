@@ -201,15 +201,7 @@ merge_own(struct merging *m, uint32_t i, const struct cl_column *own,
 	TRY(merge_properties(m->a, to, own));
 	if (source == SQL_CON_NULL)
 		return NULL;
-	if (to->generated && source == SQL_CON_GENERATED)
-		return err_hint(
-		    ERR(m->a, BAD_COLUMN,
-			"child column \"%.*s\" specifies generation expression",
-			STR_FMT(own->name)),
-		    "Omit the generation expression in the definition of the "
-		    "child table column to inherit the generation expression "
-		    "from the parent table.");
-	if (to->generated)
+	if (to->generated && source != SQL_CON_GENERATED)
 		return ERR(m->a, BAD_COLUMN,
 		    "column \"%.*s\" inherits from generated column but "
 		    "specifies %s",

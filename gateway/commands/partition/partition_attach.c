@@ -35,8 +35,8 @@ gw_partition_check_temp(struct arena *a, const char *verb,
 }
 
 static struct err *
-check_column(struct arena *a, const struct sql_env *env,
-    const struct cl_column *c, const struct cl_table *t)
+check_column(
+    struct arena *a, const struct cl_column *c, const struct cl_table *t)
 {
 	const struct cl_column *own = cl_table_column(t, c->name);
 	const char *must = NULL;
@@ -59,9 +59,6 @@ check_column(struct arena *a, const struct sql_env *env,
 		must = "must be marked NOT NULL";
 	else if (c->generated && !own->generated)
 		must = "must be a generated column";
-	else if (c->generated &&
-		 !sql_same_definition(a, env, t, c->generated, own->generated))
-		must = "has a conflicting generation expression";
 	return must ? ERR(a, ERRCODE_DATATYPE_MISMATCH,
 			  "column \"%.*s\" in child table %s", STR_FMT(c->name),
 			  must)
@@ -114,8 +111,7 @@ gw_check_child(
 			    e->a, e->env.catalog, parent, t, i));
 	for (uint32_t i = 0; i < parent->n_columns; i++)
 		if (sql_column_visible(&parent->columns[i]))
-			TRY(check_column(
-			    e->a, &e->env, &parent->columns[i], t));
+			TRY(check_column(e->a, &parent->columns[i], t));
 	for (uint32_t i = 0; i < parent->n_checks; i++) {
 		const struct cl_check *c = &parent->checks[i];
 		const struct cl_check *own =

@@ -4,6 +4,7 @@
 #include "gateway/plpgsql/call.h"
 #include "gateway/settings/settings_checks.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/trace.h"
 #include "sql/parse/lex.h"
 #include "sql/routine/call.h"
 
@@ -156,6 +157,9 @@ bind_standard_body(struct gw_portal *p, struct cl_routine *f)
 			    "%s is not yet supported in unquoted SQL function "
 			    "body",
 			    sql_tag(&stmts[i]));
+	/* See sql_needs_writable. */
+	if (!checks_bodies(p->session))
+		(void)sql_trace_start(p->arena, env);
 	TRY(in_body(p, f, bind_statements(p, env, f)));
 	f->body = sql_recorded(env, f->body.text);
 	return NULL;

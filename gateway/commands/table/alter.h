@@ -155,6 +155,10 @@ struct err *gw_fields_in_use(struct gw_change *ch, const struct cl_object *o,
     const struct cl_object *user);
 /* Runs them, after that change and in its transaction. */
 struct err *gw_reshape_run(struct gw_portal *p, struct gw_reshaping *r);
+/* Call it after fields of the table or type have got other types. 0A000 if a
+ * stored definition has a row that no longer fits them. */
+struct err *gw_check_row_constants(
+    struct gw_portal *p, enum cl_kind kind, uint32_t id);
 
 /* ---- alter_storage.c ---- */
 

@@ -6,7 +6,11 @@
 #include "expr/record/record.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/schema/depend.h"
+#include "gateway/schema/pending.h"
+#include "sql/bind/stored_fields.h"
 #include "sql/bind/user_type.h"
+#include "sql/define/definition.h"
+#include "sql/print/print_object.h"
 
 #define NEW_FIELD UINT32_MAX
 
@@ -275,5 +279,55 @@ gw_reshape_run(struct gw_portal *p, struct gw_reshaping *r)
 	for (uint32_t i = 0; r && i < r->n_columns; i++)
 		if (r->columns[i].table)
 			TRY(rewrite_table(p, r, r->columns[i].table));
+	return NULL;
+}
+
+/* ---- constants ---- */
+
+static struct err *
+check_constants_of(struct arena *a, const struct sql_env *env,
+    const struct cl_object *type, const struct cl_object *user)
+{
+	for (const struct cl_definition *d = cl_definitions(a, user); d;
+	     d = d->next) {
+		struct err *e =
+		    sql_noted_fields(*d->references, *d->n_references, type)
+			? sql_definition_check(a, env, d)
+			: NULL;
+
+		if (e && !sql_definition_is_invalid(e))
+			return e;
+		if (e &&
+		    (e->sqlstate[0] == '2' || err_is(e, ERRCODE_CANNOT_COERCE)))
+			return err_detail(
+			    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				"cannot alter type of a column used by a row "
+				"constant"),
+			    "The definition of %s would fail: %s.",
+			    sql_describe_object(a, env->catalog, env, user),
+			    e->message);
+	}
+	return NULL;
+}
+
+struct err *
+gw_check_row_constants(struct gw_portal *p, enum cl_kind kind, uint32_t id)
+{
+	struct cl_catalog *now = cl_catalog_ref(gw_txn_catalog(p->session));
+	const struct cl_object *o = cl_find(now, kind, id);
+	struct sql_env env = p->env;
+	const struct gw_dependency *d;
+	struct gw_depend_walk *w;
+
+	cl_catalog_keep(now, p->arena);
+	env.catalog = now;
+	/* A change outside a transaction has kept all values valid. */
+	if (!o || !gw_pending_active(&p->stmt) ||
+	    (kind == CL_TABLE && o->u.table.open))
+		return NULL;
+	TRY(check_constants_of(p->arena, &env, o, o));
+	for (w = gw_depend_walk(p->arena, now, o); (d = gw_depend_next(w));)
+		if (gw_depend_follow(w, d->object))
+			TRY(check_constants_of(p->arena, &env, o, d->object));
 	return NULL;
 }

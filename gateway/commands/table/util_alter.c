@@ -942,7 +942,11 @@ gw_alter_run_commands(struct gw_alter_run *x)
 		TRY(gw_alter_atomic(x));
 	for (enum pass pass = DROPS; pass < PASSES; pass++)
 		TRY(run_pass(x, pass));
-	return run_list(x);
+	TRY(run_list(x));
+	for (uint32_t i = 0; i < x->n_cmds; i++)
+		if (x->cmds[i]->kind == SQL_ALTER_COLUMN_TYPE)
+			return gw_check_row_constants(x->p, CL_TABLE, x->t->id);
+	return NULL;
 }
 
 struct err *

@@ -199,6 +199,9 @@ gw_alter_attributes(struct gw_portal *p)
 	TRY(gw_change_run(&p->stmt, p->arena, decide, &x));
 	TRY(gw_reshape_run(p, x.stored));
 	for (uint32_t i = 0; i < at->n_cmds; i++)
+		if (at->cmds[i].kind == SQL_ALTER_COLUMN_TYPE)
+			TRY(gw_check_row_constants(p, CL_TYPE, x.id));
+	for (uint32_t i = 0; i < at->n_cmds; i++)
 		if (x.cascaded[i])
 			gw_session_notice(p->session, x.cascaded[i]);
 		else if (x.skipped[i])

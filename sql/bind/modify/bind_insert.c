@@ -152,8 +152,9 @@ check_always(struct sql_bind *b, const struct cl_column *col,
 {
 	struct err *e;
 
-	if (!col || (!col->generated && (!(col->flags & CL_COL_ALWAYS) ||
-					    overriding != SQL_OVERRIDING_NONE)))
+	if (!col || !sql_needs_writable(b->env) ||
+	    (!col->generated && (!(col->flags & CL_COL_ALWAYS) ||
+				    overriding != SQL_OVERRIDING_NONE)))
 		return NULL;
 	e = sql_always_error(b->arena, col,
 	    "cannot insert a non-DEFAULT value into column \"%.*s\"",

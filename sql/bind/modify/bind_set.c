@@ -164,7 +164,8 @@ set_column(struct setting *s, const struct sql_assign *a, uint32_t index,
 		return ERR(b->arena, ERRCODE_SYNTAX_ERROR,
 		    "multiple assignments to same column \"%.*s\"",
 		    STR_FMT(col->name));
-	if (value && !(b->env->applies && col->flags & CL_COL_ALWAYS))
+	if (value && sql_needs_writable(b->env) &&
+	    !(b->env->applies && col->flags & CL_COL_ALWAYS))
 		TRY(sql_may_set(b->arena, col));
 	if (a->part)
 		TRY(sql_set_part(s->c, ch->table, index, a,

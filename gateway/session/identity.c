@@ -45,6 +45,7 @@ struct gw_identity {
 	struct basis basis; /* of the last computation */
 	bool valid;         /* its result */
 	struct path_cache path;
+	const char *qualified_path; /* see gw_identity_qualify */
 };
 
 static const struct cl_catalog *
@@ -543,4 +544,24 @@ gw_identity_login_name(const struct gw_session *s)
 	    gw_catalog_now(s->w->catalog), CL_ROLE, gw_identity_login_role(s));
 
 	return o ? o->u.role.name : STR_NONE;
+}
+
+const char *
+gw_identity_qualify(struct gw_session *s, const char *path)
+{
+	const char *old = s->identity->qualified_path;
+
+	s->identity->qualified_path = path;
+	return old;
+}
+
+struct sql_env *
+gw_identity_for_output(struct gw_session *s, struct sql_env *env)
+{
+	const char *path = s->identity ? s->identity->qualified_path : NULL;
+
+	if (path &&
+	    strcmp(path, gw_setting_get(s->settings, "search_path")) == 0)
+		env->n_path = 0;
+	return env;
 }

@@ -58,5 +58,11 @@ void gw_identity_set_path(
 /* Updates env->path after a change of the role, and leaves the old ids intact.
  */
 void gw_identity_renew_path(struct gw_session *s, struct sql_env *env);
+/* As long as search_path is `path`, values of reg* types are written with their
+ * schemas. NULL ends that. Returns the previous one. */
+const char *gw_identity_qualify(struct gw_session *s, const char *path);
+/* Makes `env` the environment in which such values are written. */
+struct sql_env *gw_identity_for_output(
+    struct gw_session *s, struct sql_env *env);
 
 #endif

@@ -4,6 +4,7 @@
 #include "expr/resolve_parts.h"
 #include "expr/type_impl.h"
 #include "gateway/replication/lag.h"
+#include "gateway/session/identity.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/text_objects.h"
 #include "gateway/session/txn/txn_definitions.h"
@@ -251,11 +252,11 @@ routine_name(void *arg, struct arena *a, uint32_t reg, uint32_t id)
 	struct gw_env env;
 	uint32_t found = 0;
 
-	if (!cl_find(gw_names_catalog(s), CL_ROUTINE, id))
-		return id < CL_ID_FIRST ? NULL
-					: sql_member_routine_name(a,
-					      gw_names_env(s, &env), reg, id);
-	gw_names_env(s, &env);
+	gw_identity_for_output(s, gw_names_env(s, &env));
+	if (!cl_find(env.sql.catalog, CL_ROUTINE, id))
+		return id < CL_ID_FIRST
+			   ? NULL
+			   : sql_member_routine_name(a, &env.sql, reg, id);
 	f = gw_stored_routine(&env.sql, id);
 	if (!f || reg == EX_REGPROCEDURE)
 		return f ? sql_routine_name(a, env.sql.catalog, &env.sql, f)
@@ -278,7 +279,9 @@ routine_or_operator_name(void *arg, struct arena *a, uint32_t reg, uint32_t id)
 	if (!sql_operator_by_oid(
 		gw_names_env(gw_session_of(arg), &env), id, &op))
 		return NULL;
-	return sql_operator_name(a, &env.sql, &op, reg == EX_REGOPERATOR);
+	return sql_operator_name(a,
+	    gw_identity_for_output(gw_session_of(arg), &env.sql), &op,
+	    reg == EX_REGOPERATOR);
 }
 
 static unsigned

@@ -8,6 +8,7 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/sequence/sequence.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/identity.h"
 #include "gateway/session/login.h"
 #include "gateway/session/sequence_guess.h"
 #include "gateway/session/session_int.h"
@@ -80,7 +81,8 @@ gw_session_relation_name(void *arg, struct arena *a, uint32_t id)
 	struct gw_session *s = gw_session_of(arg);
 	struct gw_env env;
 
-	return gw_regclass_text(a, gw_names_env(s, &env), id);
+	return gw_regclass_text(
+	    a, gw_identity_for_output(s, gw_names_env(s, &env)), id);
 }
 
 /* Fails with 42703 unless the relation, of any kind, has the column. */

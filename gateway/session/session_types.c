@@ -3,6 +3,7 @@
 #include "base/guard.h"
 #include "cluster/hierarchy.h"
 #include "expr/upgrade/convert.h"
+#include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/tid_handles.h"
@@ -29,7 +30,7 @@ describe_ev(void *arg, struct arena *a, uint32_t oid, struct ex_user_type *out)
 	const struct gw_types *t = arg;
 	struct gw_env env;
 
-	gw_names_env(t->session, &env);
+	gw_identity_for_output(t->session, gw_names_env(t->session, &env));
 	return sql_user_type_describe(a, &env.sql, oid, out);
 }
 

@@ -1,5 +1,6 @@
 #include "gateway/session/text_objects.h"
 
+#include "gateway/session/identity.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_definitions.h"
 #include "sql/bind/system.h"
@@ -48,8 +49,10 @@ name_of(const struct ex_env *ex, struct arena *a, uint32_t reg, uint32_t oid)
 {
 	struct gw_env env;
 
-	return sql_text_object_name(
-	    a, gw_names_env(gw_session_of(ex->arg), &env), kind_of(reg), oid);
+	return sql_text_object_name(a,
+	    gw_identity_for_output(gw_session_of(ex->arg),
+		gw_names_env(gw_session_of(ex->arg), &env)),
+	    kind_of(reg), oid);
 }
 
 static const struct cl_catalog *

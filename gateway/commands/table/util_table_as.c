@@ -4,6 +4,7 @@
 #include "gateway/kv/propose.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/pending_read.h"
+#include "gateway/session/identity.h"
 #include "gateway/session/session_uses.h"
 #include "gateway/session/trace_access.h"
 #include "gateway/session/txn/txn_snapshot.h"
@@ -171,6 +172,24 @@ run_query(struct gw_portal *p, const struct gw_table_query *q,
 	return e;
 }
 
+/* PostgreSQL 17 fills a materialized view under an empty search path, so that
+ * its rows do not depend on the session. Functions still find their objects
+ * here, as they did in every release. */
+static struct err *
+run_qualified(struct gw_portal *p, const struct gw_table_query *q,
+    struct sql_inserter *to)
+{
+	struct gw_session *s = p->session;
+	const char *path =
+	    gw_setting_get(gw_session_settings(s), "search_path");
+	const char *outer =
+	    gw_identity_qualify(s, arena_cstr(p->arena, str_c(path)));
+	struct err *e = run_query(p, q, to);
+
+	(void)gw_identity_qualify(s, outer);
+	return e;
+}
+
 /* A function that the query calls may drop the table, also by a cascade. */
 static struct err *
 check_not_dropped(struct gw_portal *p, uint32_t table)
@@ -187,6 +206,7 @@ fill(struct gw_portal *p, const struct gw_table_query *q, uint32_t table,
     uint64_t *rows)
 {
 	struct sql_inserter *inserter;
+	const struct cl_table *t;
 	struct err *e;
 
 	TRY(gw_pending_before_read(&p->stmt, p->arena, q->prepared));
@@ -194,7 +214,9 @@ fill(struct gw_portal *p, const struct gw_table_query *q, uint32_t table,
 	p->source = gw_txn_source(p->session, p, true);
 	TRY(open_inserter(p, table, &inserter));
 	sql_insert_in_domains(inserter);
-	e = run_query(p, q, inserter);
+	t = cl_catalog_table(gw_txn_catalog(p->session), table);
+	e = t && t->query && p->env.postgres_17 ? run_qualified(p, q, inserter)
+						: run_query(p, q, inserter);
 	TRY(check_not_dropped(p, table));
 	TRY(e);
 	TRY(sql_insert_end(inserter, rows));

@@ -31,6 +31,13 @@ ex_domain_cast(struct arena *a, struct expr *e, uint32_t domain)
 	return call;
 }
 
+bool
+ex_is_domain_cast(const struct expr *e)
+{
+	return e->node == EX_CALL && !e->u.func->stored &&
+	       e->u.func->id == FN_DOMAIN_CHECK;
+}
+
 BODY(domain_check)
 {
 	UNUSED(n);

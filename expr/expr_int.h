@@ -33,8 +33,6 @@ struct err *ex_no_comparison(struct arena *a, uint32_t type, bool equality);
 /* NULL when e (its args given, not looked into) is well-typed: what eval may
  * rely on; else what is wrong with it. */
 const char *ex_check_node(const struct expr *e);
-/* The part of that check that concerns polymorphic arguments and results. */
-bool ex_polymorphic_check(const struct expr *call);
 /* Comparison of two non-null values of one type that has an order. */
 int ex_cmp(struct val x, struct val y);
 bool ex_has_order(uint32_t type);

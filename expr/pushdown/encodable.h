@@ -7,5 +7,7 @@
 
 /* ex_can_travel without regard to the session. */
 bool ex_is_encodable(const struct expr *e);
+/* Whether a call's polymorphic types can be seen to agree without a catalog. */
+bool ex_polymorphic_check(const struct expr *call);
 
 #endif

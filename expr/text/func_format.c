@@ -1,5 +1,6 @@
 /* Putting text together: concatenation of any values, format(), quoting. */
 #include "base/guard.h"
+#include "expr/domain.h"
 #include "expr/fold.h"
 #include "expr/func_int.h"
 #include "expr/property.h"
@@ -455,7 +456,7 @@ stays_mutable(const struct expr *e, void *arg)
 {
 	(void)arg;
 	return e->node == EX_CALL && e->u.func->volatility != EX_IMMUTABLE &&
-	       !text_form_of(e);
+	       !text_form_of(e) && !ex_is_domain_cast(e);
 }
 
 bool

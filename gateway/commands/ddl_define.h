@@ -24,6 +24,7 @@ struct gw_type_change {
 	    struct arena *scratch, struct cl_type *t, void *arg);
 	void *arg;
 	bool tables;
+	bool not_valid; /* their values will not be validated */
 };
 struct err *gw_ddl_alter_type(
     struct gw_stmt *s, struct arena *a, const struct gw_type_change *change);

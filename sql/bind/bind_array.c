@@ -4,6 +4,7 @@
 #include "expr/extension/extension.h"
 #include "expr/geometry/shape.h"
 #include "expr/scalar/system_types.h"
+#include "sql/bind/stored.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/value.h"
 
@@ -19,6 +20,27 @@ vector_as_array(struct sql_bind *b, struct expr **e)
 
 /* ---- ARRAY[...] ---- */
 
+/* PostgreSQL makes each such value one element. Every release has given a
+ * result for them, so this is no error. */
+static void
+warn_of_domains(struct sql_bind *b, struct expr *const *args, uint32_t n)
+{
+	const struct sql_env *env = b->env;
+	struct err *w;
+
+	if (!env->notice || (env->stored && !env->stored->recording))
+		return;
+	for (uint32_t i = 0; i < n; i++)
+		if (ex_type_elem(args[i]->type) &&
+		    (!args[i]->domain || args[i]->domain & EX_USER_ARRAY))
+			return;
+	w = ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "arrays of domains over arrays are not supported");
+	w->severity = ERR_WARNING;
+	env->notice(env->notice_arg,
+	    err_detail(w, "The result is a multidimensional array."));
+}
+
 struct err *
 sql_bind_array(struct sql_bind *b, const struct sql_expr *e, struct expr **args,
     uint32_t n, uint32_t cast, int32_t typmod, struct expr **out)
@@ -33,6 +55,8 @@ sql_bind_array(struct sql_bind *b, const struct sql_expr *e, struct expr **args,
 	}
 	if (ex_type_is_vector(cast))
 		cast = 0;
+	if (nested && !cast)
+		warn_of_domains(b, args, n);
 	if (!cast && n == 0)
 		return err_at(
 		    err_hint(ERR(b->arena, ERRCODE_INDETERMINATE_DATATYPE,

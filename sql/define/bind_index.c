@@ -1,5 +1,7 @@
 /* CREATE INDEX: columns, expressions and predicate against a table. */
+#include "sql/define/bind_index.h"
 #include "cluster/catalog_kind.h"
+#include "expr/domain.h"
 #include "expr/extension/extension.h"
 #include "expr/fold.h"
 #include "expr/index.h"
@@ -56,6 +58,15 @@ is_stored_call(const struct expr *e, void *arg)
 	return e->node == EX_CALL && e->u.func->stored;
 }
 
+/* Nodes know neither a domain's constraints nor a user range's subtype. */
+static bool
+needs_catalog(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return ex_is_domain_cast(e) ||
+	       (e->node == EX_CALL && !ex_polymorphic_check(e));
+}
+
 /* e as bytes; `what` is "index expression" or "index predicate". If it is
  * computed (computed.h), it reads an input that has no column yet. */
 static struct err *
@@ -71,8 +82,13 @@ encode(struct indexing *x, struct expr *e, const char *what, struct str *out,
 		    "functions in %s must be marked IMMUTABLE", what);
 	*computed = sql_expr_any(e, is_stored_call, NULL);
 	/* Folded as those of queries are, which are compared with it. */
-	TRY(sql_expr_rewrite(
-	    x->b.arena, *computed ? e : ex_fold(&ctx, e), &how, &e));
+	if (!*computed) {
+		struct expr *folded = ex_fold(&ctx, e);
+
+		*computed = sql_expr_any(folded, needs_catalog, NULL);
+		e = *computed ? e : folded;
+	}
+	TRY(sql_expr_rewrite(x->b.arena, e, &how, &e));
 	if (*computed)
 		e = ex_column(x->b.arena, x->out->n_inputs++, e->type, -1);
 	if (!ex_is_encodable(e))
@@ -360,19 +376,23 @@ bind_included(struct indexing *x, const struct sql_index_elem *el, uint32_t *id)
 static struct str
 name_of(struct indexing *x, const struct sql_index_elem *el, uint32_t i)
 {
-	const char *name = el->column ? el->column : NULL;
-	struct str out;
+	const char *name =
+	    el->column ? el->column : sql_figure_colname(el->expr);
 
-	if (!name)
-		name = sql_figure_colname(el->expr);
-	if (strcmp(name, "?column?") == 0)
-		name = "expr";
-	out = str_c(name);
-	for (uint32_t k = 0, n = 1; k < i; k++) {
-		if (!str_eq(x->names[k], out))
+	return sql_distinct_name(x->b.arena, x->names, i,
+	    str_c(strcmp(name, "?column?") == 0 ? "expr" : name));
+}
+
+struct str
+sql_distinct_name(
+    struct arena *a, const struct str *taken, uint32_t n, struct str name)
+{
+	struct str out = name;
+
+	for (uint32_t k = 0, suffix = 1; k < n; k++) {
+		if (!str_eq(taken[k], out))
 			continue;
-		out = str_c(arena_printf(
-		    x->b.arena, "%.*s%u", (int)strnlen(name, 63), name, n++));
+		out = str_c(arena_printf(a, "%.*s%u", STR_FMT(name), suffix++));
 		k = UINT32_MAX; /* from the first */
 	}
 	return out;

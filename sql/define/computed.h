@@ -3,7 +3,8 @@
  * Nodes cannot run a stored function. An index expression or predicate that
  * calls one is *computed*: gateways evaluate its text and store the result in a
  * hidden column of the row, and the tree that the nodes get only reads that
- * column. Each such column belongs to one index. */
+ * column. Each such column belongs to one index. The same holds for casts to
+ * domains, and for functions of users' range types. */
 #ifndef SQL_DEFINE_COMPUTED_H
 #define SQL_DEFINE_COMPUTED_H
 

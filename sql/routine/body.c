@@ -248,7 +248,9 @@ sql_body_result(struct arena *a, const struct sql_callable *f,
 	struct val *fields;
 
 	if (!s->result) {
-		*out = val_str(EX_VOID, STR(""));
+		*out = last->n_columns == 1 && row[0].null
+			   ? val_null(EX_VOID)
+			   : val_str(EX_VOID, STR(""));
 		return NULL;
 	}
 	TRY(ex_eval(&ctx, s->result, out));

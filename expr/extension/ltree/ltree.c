@@ -177,6 +177,7 @@ static const struct ex_op ops[] = {
 
 static const struct ex_opclass opclasses[] = {
     {2030190, "ltree_ops", EX_BTREE, P, .is_default = true},
+    {2030193, "hash_ltree_ops", EX_HASH, P, .is_default = true},
     {2030191, "gist_ltree_ops", EX_GIST, P, .is_default = true, .siglen = 4,
 	.terms = ex_ltree_terms, .query = ex_ltree_query},
     {2030192, "gist__ltree_ops", EX_GIST, P + 1, .is_default = true,

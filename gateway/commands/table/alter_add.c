@@ -36,7 +36,9 @@ set_missing(struct gw_edit *e, struct cl_column *c, bool *rewrite)
 	struct val v;
 
 	TRY(sql_default_expr(e->a, &e->env, c, &value, rewrite));
-	*rewrite |= has_constraints(e->env.catalog, c->domain);
+	/* A NULL array has no elements to test. */
+	if (value || !(c->domain & EX_USER_ARRAY))
+		*rewrite |= has_constraints(e->env.catalog, c->domain);
 	if (*rewrite || !value)
 		return NULL;
 	TRY(ex_eval(&ctx, value, &v));

@@ -59,18 +59,18 @@ gw_column_has_domain(
 	return false;
 }
 
-/* A table that stores the domain's values inside arrays, records or ranges
- * could not be validated; 0A000, as in PostgreSQL. */
+/* As in PostgreSQL, a domain that is stored inside arrays, records or ranges
+ * takes only a check that is NOT VALID. */
 static struct err *
 raise_table(struct gw_change *ch, const struct cl_object *domain,
-    const struct gw_dependency *d)
+    const struct gw_dependency *d, bool not_valid)
 {
 	const struct cl_table *t = &d->object->u.table;
 	const struct cl_object *now;
 	struct cl_object raised;
 
-	if (!gw_column_has_domain(
-		ch->catalog, &t->columns[d->index], domain->id))
+	if (!not_valid && !gw_column_has_domain(
+			      ch->catalog, &t->columns[d->index], domain->id))
 		return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "cannot alter type \"%.*s\" because column \"%.*s.%.*s\" "
 		    "uses it",
@@ -84,7 +84,8 @@ raise_table(struct gw_change *ch, const struct cl_object *domain,
 }
 
 static struct err *
-raise_tables(struct gw_change *ch, const struct cl_object *domain)
+raise_tables(
+    struct gw_change *ch, const struct cl_object *domain, bool not_valid)
 {
 	struct gw_depend_walk *w = gw_depend_walk(ch->own, ch->catalog, domain);
 	const struct gw_dependency *d;
@@ -97,7 +98,7 @@ raise_tables(struct gw_change *ch, const struct cl_object *domain)
 		if (d->object->kind == CL_TABLE && d->part != CL_SUB_COLUMN)
 			continue;
 		if (d->object->kind == CL_TABLE)
-			TRY(raise_table(ch, domain, d));
+			TRY(raise_table(ch, domain, d, not_valid));
 		gw_depend_follow(w, d->object);
 	}
 	return NULL;
@@ -120,7 +121,7 @@ decide_alter(struct gw_change *ch, void *arg)
 		return err_copy(ch->arena, e);
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
 	cl_ddl_replace(ch->ddl, &o);
-	return c->tables ? raise_tables(ch, old) : NULL;
+	return c->tables ? raise_tables(ch, old, c->not_valid) : NULL;
 }
 
 struct err *

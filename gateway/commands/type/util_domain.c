@@ -2,6 +2,9 @@
  *
  * A new constraint takes effect for all writers before the stored values are
  * validated, and is removed again if one of them violates it. */
+#include "expr/array/array.h"
+#include "expr/range/range.h"
+#include "expr/record/record.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/ddl_define.h"
 #include "gateway/kv/snapshot.h"
@@ -11,6 +14,7 @@
 #include "gateway/schema/pending.h"
 #include "gateway/txn/temp.h"
 #include "sql/bind/check.h"
+#include "sql/bind/stored_fields.h"
 #include "sql/bind/user_type.h"
 
 /* How many domains may stand on each other. */
@@ -159,6 +163,7 @@ struct edit {
 	struct cl_column base; /* with the new default */
 	struct cl_check check; /* the one that is added, or only its name */
 	struct str new_name;
+	bool not_valid;
 };
 
 static struct err *
@@ -218,6 +223,7 @@ change(struct gw_stmt *s, struct arena *a, uint32_t id, struct edit x)
 	const struct gw_type_change c = {.id = id,
 	    .edit = edit_domain,
 	    .arg = &x,
+	    .not_valid = x.not_valid,
 	    .tables = x.action == SQL_DOMAIN_SET_NOT_NULL ||
 		      x.action == SQL_DOMAIN_ADD_CONSTRAINT};
 
@@ -240,17 +246,106 @@ violation(struct arena *a, const struct sql_validation *v)
 	    STR_FMT(v->column->name), STR_FMT(v->table->name));
 }
 
+/* The search for a domain's values in a column of arrays, records or ranges. */
+struct search {
+	const struct cl_catalog *catalog;
+	uint32_t domain;
+	const struct sql_validation *what;
+	struct ex_ctx ctx;
+};
+
+/* The domain of an array's elements, or 0. */
+static uint32_t
+element_domain(const struct cl_catalog *c, uint32_t oid)
+{
+	const struct cl_object *o;
+
+	while (!(oid & EX_USER_ARRAY) && (o = sql_type_object(c, oid)))
+		oid = o->u.type.base.domain;
+	return oid & ~EX_USER_ARRAY;
+}
+
+/* `declared` is the value's domain, or 0. The recursion is bounded by the
+ * nesting limit of values. */
+static struct err *
+test_value(struct search *x, uint32_t declared, struct val v)
+{
+	const struct cl_object *type = sql_type_object(x->catalog, v.type);
+	bool violated = false;
+
+	if (gw_column_has_domain(x->catalog,
+		&(struct cl_column){.domain = declared}, x->domain)) {
+		struct ex_ctx ctx = x->ctx;
+
+		ctx.row = &v;
+		TRY(sql_check_test(&ctx, x->what->condition, &violated));
+	}
+	if (violated || v.null)
+		return violated ? violation(x->ctx.arena, x->what) : NULL;
+	if (ex_type_elem(v.type)) {
+		struct ex_array array = ex_array_open(v);
+
+		while (ex_array_next(&array, &v))
+			TRY(test_value(
+			    x, element_domain(x->catalog, declared), v));
+	} else if (ex_type_is_record(v.type)) {
+		uint32_t n;
+		const struct val *fields =
+		    ex_record_values(x->ctx.arena, v, &n);
+		const struct cl_column *c;
+
+		for (uint32_t i = 0;
+		     i < n && (c = sql_field_column(x->catalog, v.type, i));
+		     i++)
+			TRY(test_value(x, c->domain, fields[i]));
+	} else if (type && type->u.type.form == CL_RANGE) {
+		struct ex_spans s = ex_spans_of(x->ctx.arena, v);
+
+		for (uint32_t i = 0; i < 2 * s.n; i++) {
+			v = i % 2 ? s.p[i / 2].upper.v : s.p[i / 2].lower.v;
+			if (!v.null)
+				TRY(test_value(x, type->u.type.base.domain, v));
+		}
+	}
+	return NULL;
+}
+
+static struct err *
+search_ev(void *arg, const struct ex_ctx *row)
+{
+	struct search *x = arg;
+
+	x->ctx = *row;
+	return test_value(x, x->what->column->domain, row->row[0]);
+}
+
+static bool
+may_hold_domains(const struct cl_catalog *c, const struct cl_column *column)
+{
+	return element_domain(c, column->domain) ||
+	       (sql_type_object(c, column->type) &&
+		   ex_type_kind(column->type) != EX_KIND_ENUM);
+}
+
 static struct err *
 validate_table(struct gw_stmt *s, struct arena *a, const struct sql_env *env,
-    uint32_t domain, struct sql_validation *v)
+    uint32_t domain, bool inside, struct sql_validation *v)
 {
 	for (uint32_t i = 0; i < v->table->n_columns; i++) {
+		struct search x = {env->catalog, domain, .what = v};
+		struct sql_validation scan;
 		bool violated;
 
 		v->column = &v->table->columns[i];
-		if (!gw_column_has_domain(env->catalog, v->column, domain))
-			continue;
-		TRY(gw_validate_rows(s, a, env, v, &violated));
+		scan = *v;
+		if (!gw_column_has_domain(env->catalog, v->column, domain)) {
+			if (!inside || !sql_column_visible(v->column) ||
+			    !may_hold_domains(env->catalog, v->column))
+				continue;
+			scan.visit = search_ev;
+			scan.arg = &x;
+		}
+		TRY(gw_validate_rows(s, a, env, &scan, &violated));
 		if (violated)
 			return violation(a, v);
 	}
@@ -269,9 +364,9 @@ tables_using(struct arena *a, const struct cl_catalog *c, uint32_t id,
 
 	*out = NULL;
 	while (w && (d = gw_depend_next(w))) {
-		if (d->object->kind == CL_TYPE)
+		if (d->object->kind == CL_TYPE || d->type)
 			gw_depend_follow(w, d->object);
-		if (d->object->kind != CL_TABLE)
+		if (d->object->kind != CL_TABLE || !d->type)
 			continue;
 		*out = arena_more(a, *out, n, &cap, sizeof(struct cl_object *));
 		(*out)[n++] = d->object;
@@ -305,6 +400,9 @@ validate(struct gw_portal *p, const struct cl_type *t, const struct cl_check *c)
 	struct expr *condition = NULL;
 	const struct cl_object **tables;
 	uint32_t n = tables_using(p->arena, now, t->id, &tables);
+	/* Only a check that was added as NOT VALID can have such values. */
+	bool inside = c && !c->validated &&
+		      gw_checks_find(t->checks, t->n_checks, c->name);
 
 	cl_catalog_keep(now, p->arena);
 	env.catalog = now;
@@ -317,7 +415,7 @@ validate(struct gw_portal *p, const struct cl_type *t, const struct cl_check *c)
 		    .condition = condition,
 		    .in_snapshot = s->snapshot != NULL};
 
-		TRY(validate_table(s, p->arena, &env, t->id, &v));
+		TRY(validate_table(s, p->arena, &env, t->id, inside, &v));
 		gw_stmt_progress(&p->stmt);
 	}
 	return NULL;
@@ -368,7 +466,8 @@ static struct err *
 add_check(struct gw_portal *p, const struct cl_type *t,
     const struct sql_constraint *c)
 {
-	struct edit x = {.action = SQL_DOMAIN_ADD_CONSTRAINT};
+	struct edit x = {
+	    .action = SQL_DOMAIN_ADD_CONSTRAINT, .not_valid = c->not_valid};
 	struct err *e;
 
 	TRY(define_check(p, t, c, &x.check));

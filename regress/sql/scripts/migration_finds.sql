@@ -78,3 +78,82 @@ create domain pair as text;
 set search_path = public, later;
 alter type pair add attribute b int;
 select '(1,2)'::later.pair;
+
+-- An index that is built again keeps the meaning of its row constants.
+\set VERBOSITY terse
+create type grade as enum ('good', 'bad');
+create type mark as (note text, g grade, n int);
+create table marked (id int, m mark);
+create index marked_some on marked (id) where m <> '(x,good,1)'::mark;
+alter type grade rename value 'good' to 'fine';
+alter type grade rename value 'bad' to 'good';
+alter type mark rename to rating;
+alter type rating drop attribute note;
+select pg_get_indexdef('marked_some'::regclass);
+
+-- Immutable expressions can cast to domains, and use users' ranges.
+create domain digit as int default 7 check (value < 10);
+create type stretch as range (subtype = int);
+create table lane (n int, s stretch, g int generated always as (n::digit + 1) stored);
+create unique index on lane (n) where s && '[1,5)'::stretch;
+create unique index on lane ((lower(s)::digit)) where n > 1::digit;
+insert into lane values (1, '[1,2)'), (1, '[6,7)'), (2, '[6,8)');
+insert into lane values (1, '[4,9)');
+insert into lane values (3, '[6,9)');
+insert into lane values (3, '[10,11)');
+insert into lane values (10, null);
+select * from lane where s && '[1,5)'::stretch and n = 1;
+
+-- A view's column has the default of its domain.
+create table dial (id int, d digit default 1);
+create view dials as select * from dial;
+insert into dials (id) values (1) returning d;
+
+-- Arrays of a domain.
+create table box_of_dials (d dial);
+alter table dial add history digit[] check (history <> '{2}'::digit[]);
+select pg_get_constraintdef(oid) from pg_constraint where conrelid = 'dial'::regclass;
+alter domain digit add check (value <> 3) not valid;
+update dial set history = array[3];
+
+-- A view of only a partitioned table, and the name of a partition's index.
+create table whole (a int) partition by list (a);
+create table piece partition of whole default;
+create index on whole (a, a);
+create view only_whole as select * from only whole;
+insert into only_whole values (1);
+update only_whole set a = 2 returning a;
+delete from only_whole returning a;
+select a, 'piece_a_a1_idx'::regclass from whole;
+
+create function nothing() returns void return null::void;
+select nothing() is null;
+
+-- A body that cannot run is still dumped and restored.
+create table ticket (id int primary key);
+create view tickets as select * from ticket;
+create view distinct_tickets as select distinct id from ticket;
+create procedure issue() begin atomic
+    insert into tickets values (1) on conflict (id) do update set id = 3;
+    update ticket set id = 2;
+end;
+alter table ticket alter id add generated always as identity;
+select pg_get_function_sqlbody('issue'::regproc);
+call issue();
+set check_function_bodies = off;
+create procedure reissue() begin atomic insert into distinct_tickets values (1); end;
+create procedure renumber() begin atomic update ticket set id = 2; end;
+reset check_function_bodies;
+call reissue();
+create function ignore_row() returns trigger language plpgsql as 'begin return new; end';
+create trigger ignored instead of insert on distinct_tickets
+    for each row execute function ignore_row();
+call reissue();
+
+-- A cursor begins to read after its own transaction has changed the table.
+begin isolation level serializable;
+insert into ticket default values;
+declare late cursor for select * from dials;
+alter table dial rename id to number;
+fetch all from late;
+commit;

@@ -49,12 +49,18 @@ def arguments(ledger):
     return parser.parse_args()
 
 
+def shape(args):
+    return (os.environ.get("RANDOM_TARGETS", "").strip().partition("/run ")[2]
+            + " --sessions" * args.sessions + f" --split {args.split}")
+
+
 def seeds(args, ledger):
     if args.fresh or args.statements:
         deadline = time.monotonic() + (args.fresh or float("inf"))
-        goal = ledger.statements + (args.statements or float("inf"))
+        counts = ledger.shapes.setdefault(shape(args), Counter())
+        goal = counts["statements"] + (args.statements or float("inf"))
         return itertools.takewhile(
-            lambda _: time.monotonic() < deadline and ledger.statements < goal,
+            lambda _: time.monotonic() < deadline and counts["statements"] < goal,
             itertools.count(random.SystemRandom().randrange(10 ** 9)))
     fixed = SESSION_SEEDS if args.sessions else SEEDS
     ranges = [[int(n) for n in text.split("-")] for text in args.seeds]
@@ -81,9 +87,7 @@ def run_seed(seed, pair, ledger, args):
     if pair.lost and "no answer" not in found:
         found["no answer"] = kinds.report(pair.differences[-1])
         print(f"-- FAIL while shrinking seed {seed}\n{found['no answer']}\n")
-    shape = (os.environ.get("RANDOM_TARGETS", "").strip().partition("/run ")[2]
-             + " --sessions" * args.sessions + f" --split {args.split}")
-    ledger.add(seed=seed, shape=shape, counts=counts, kinds=found,
+    ledger.add(seed=seed, shape=shape(args), counts=counts, kinds=found,
                accepted=Counter(filter(None, map(accepted, differences))))
     return not found
 

@@ -6,6 +6,8 @@ spelling of a dump. No rule can accept other rows. Faults do not belong here.
 import re
 from collections import namedtuple
 
+from .kinds import NO_ROWS
+
 # `sql`, `theirs` and `ours` are patterns for the start of the statement, and of the
 # answers of PostgreSQL and skaidb: "ok", or the SQLSTATE and the message.
 Rule = namedtuple("Rule", "name reason sql theirs ours what", defaults=["error"])
@@ -17,7 +19,16 @@ MUTABLE = r"42P17 .* (marked IMMUTABLE|not immutable)"
 STATE = r"2[23]|2BP01|5500[06]|42P16 multiple|42P17 partition .* would overlap"
 DEFINITION = (r"42P1[67]|42804|42701|42710|42809|42704 data type"
               r"|0A000 (cannot alter type of a column|unique constraint on part"
-              r"|ALTER TABLE / ADD CONSTRAINT USING)")
+              r"|ALTER TABLE / ADD CONSTRAINT USING)|42P21|42P10 cannot use generated"
+              r"|42601 invalid ON")
+# Reasons in the target of a write.
+TARGET = (r"55000 (cannot \w+( \w+)? view|ON CONFLICT does)|0A000 cannot .* of view"
+          r"|428C9|42601 multiple assignments|42501 permission|42P10 there is no unique"
+          r"|42P17 infinite recursion")
+BAD_CONSTANT = (r"23502 domain|23514 value for domain|22026 bit string|22001 value too"
+                r"|22003 (numeric field|\w+ out of range)")
+# A server that lacks one reason to refuse a statement can find another.
+GOES_ON = f"ok|{BAD_ROW}|{STATE}|{DEFINITION}|{TARGET}"
 
 RULES = [
     Rule("spelling of a dump",
@@ -33,14 +44,75 @@ RULES = [
          "23505|23P01", "ok"),
     Rule("new label",
          "A transaction can use an enum label that it has added (user-types.md).",
-         "", "55P04", "ok|42501|" + BAD_ROW),
+         "", "55P04", GOES_ON),
     Rule("two reasons to refuse",
          "Both refuse a definition that has two faults, and look in another order.",
          "create|alter", STATE, f"{STATE}|{DEFINITION}"),
-    Rule("two reasons to refuse", "As above.", "create|alter", DEFINITION, STATE),
-    Rule("privilege and another reason",
-         "Both refuse. One finds the other reason while it plans the statement.",
-         WRITE, "42501 permission|2[23].* domain", "42501 permission|55000"),
+    Rule("two reasons to refuse", "As above.", "create|alter", DEFINITION,
+         f"{STATE}|{DEFINITION}"),
+    Rule("two reasons to refuse a write",
+         "Both refuse its target or a constant, and look in another order.",
+         WRITE + "|create procedure", f"{TARGET}|{BAD_CONSTANT}",
+         f"{TARGET}|{BAD_CONSTANT}"),
+    Rule("constant that no row gets", "PostgreSQL converts it while it plans.",
+         WRITE, BAD_CONSTANT, NO_ROWS),
+    Rule("default outside a domain", "Each row that gets it is tested.",
+         r"(create|alter) .* default '[{(]", "23502 domain|23514 value for domain",
+         GOES_ON),
+    Rule("own row type in a new column's default",
+         "The literal has the fields from before the statement.",
+         r"alter table (\S+) .*add column .*'::\1", "22P02 malformed record", GOES_ON),
+    Rule("COPY without a NOT NULL domain", "A bug: PostgreSQL stores the NULL.",
+         "copy", "ok", "23502 domain"),
+    Rule("rows left in a default partition",
+         "A bug: with NULL in the list and other column numbers, PostgreSQL skips the"
+         " scan, and then no longer finds those rows.",
+         r"alter table .* attach .*null\)$", "ok", "23514 updated partition"),
+    Rule("constraint that a dropped field breaks",
+         "PostgreSQL keeps the violating rows, so its dump does not restore.",
+         r"alter (type|table) .*drop (attribute|column)", "ok",
+         "23514 check .* by some row|23505 could not create|23P01 could not create"),
+    Rule("change under an own cursor", "The cursor keeps its rows (cursors.md).",
+         "", "55006 .* active queries", GOES_ON),
+    Rule("cursor on a dropped type", "A bug: PostgreSQL has an internal error.",
+         "fetch", "XX000 cache lookup failed", "ok|42704"),
+    Rule("row constant that no longer fits", "A bug: PostgreSQL misreads its bytes.",
+         "alter .* type ", "", "0A000 .* used by a row constant"),
+    Rule("array that is not needed", "The order of evaluation is undefined.",
+         r"(select|update|delete|with).* where .*array\[", "2202E", GOES_ON),
+    Rule("whole row in a parent's check", "Each child tests its own row.",
+         "alter table .* check ", r'42703 column "t\d+" does not', GOES_ON),
+    Rule("pending check of a referencing table",
+         "The check runs at COMMIT, or its row is gone (deferred-constraints.md).",
+         "truncate .* cascade|alter table .* type ", "55006 .* pending trigger",
+         GOES_ON),
+    Rule("REINDEX of partitions in a block", "It is one transaction here.",
+         "reindex", "25001", "ok"),
+    Rule("operator on a domain",
+         "A domain over an enum, and an array of a domain, have the operators of the"
+         " base type (user-types.md).",
+         "", r"42883 operator does not exist: (.*y\d+\[\]|\S*y\d+ [<=>]+ \S*y\d+$)",
+         GOES_ON),
+    Rule("prepared query with the same types",
+         "A client sees neither a column's domain nor its collation.",
+         "execute", "0A000 cached plan", "ok"),
+    Rule("DEFAULT for a view's generated column", "The value is computed again.",
+         r"update \S+( \S+)? set [^=]* = default", "428C9", GOES_ON),
+    Rule("cascade to a repeated column", "The key is tested after the cascade.",
+         WRITE, "42601 multiple assignments", "ok|" + BAD_ROW),
+    Rule("row filter with a user's objects", "Gateways can evaluate it.",
+         "(create|alter) publication", "0A000 invalid publication WHERE", GOES_ON),
+    Rule("ARRAY of a domain over an array",
+         "Not supported, with a warning (user-types.md).",
+         r".*array\[", "", "arrays of domains over arrays", "warning"),
+    Rule("cascade to a key column", "Not supported (user-types.md).",
+         "(drop|alter) .* cascade", "", "0A000 cannot drop .* part of the primary key"),
+    Rule("fields under a key", "Not supported (schema-changes.md).", "alter", "",
+         "0A000 cannot alter .* of (foreign key|index) .* uses its fields"),
+    Rule("stored row type of a view", "Not supported (views.md).",
+         "create or replace view", "", "0A000 cannot add columns to view"),
+    Rule("domain inside a value", "skaidb validates such values (user-types.md).",
+         "alter domain", "0A000 cannot alter type .* uses it", GOES_ON),
     Rule("array of a domain over an array", "Not supported (user-types.md).",
          "", "", "0A000 arrays of domains over arrays"),
     Rule("array of a domain",
@@ -49,7 +121,7 @@ RULES = [
     Rule("USING with unrelated types", "The SQLSTATE is that of PostgreSQL 15.",
          "", "42883|42725|XX000 failed to find conversion", "428.. JOIN/USING"),
     Rule("unlogged parent", "Unlogged tables are durable (no-effect.md).",
-         "alter table", "42P16 (constraints on permanent|could not change)", "ok|23"),
+         "alter table", "42P16 (constraints on permanent|could not change)", GOES_ON),
     Rule("composite partition key", "Not supported (partitioning.md).",
          "create", "", "0A000 partition keys of composite"),
     Rule("limits of collations", "Not supported (text.md).", "", "",
@@ -62,53 +134,56 @@ RULES = [
     Rule("key without an order", "PostgreSQL fails only when it compares two keys.",
          "create|alter", "ok|42883", r"42704 data type (\S+\[\]|[ty]\d+) has no"),
     Rule("field without an order", "Such records sort by bytes (user-types.md).",
-         "", "42883 could not identify", "ok|" + BAD_ROW),
+         "", "42883 could not identify", GOES_ON),
     Rule("identity of a partition", "PostgreSQL 15 allows it too.",
          "alter table", "42P16 cannot (add|drop|change) identity", "ok|55000"),
     Rule("deferrable arbiter",
          "PostgreSQL fails only if no other index has a conflict"
          " (deferred-constraints.md).",
-         r"insert .* on conflict do|call", "ok|" + BAD_ROW, "55000 ON CONFLICT does"),
+         r"insert .* on conflict |call", GOES_ON, "55000 ON CONFLICT does"),
     Rule("deferrable key beside the arbiter",
          "The primary key decides, or the key is only that of a partition.",
-         "insert|call", "55000 ON CONFLICT does", "ok|" + BAD_ROW),
+         "insert|call", "55000 ON CONFLICT does", GOES_ON),
     Rule("cast in an immutable expression",
-         "Nodes test no domains (user-types.md), and the text of floats, bytea and"
-         " shapes depends on settings (indexes.md).",
-         r"(create|alter table) .*(\)::text|::(\w+\.)?y\d)", "", MUTABLE),
+         "The text of floats, bytea and shapes depends on settings (indexes.md).",
+         r"(create|alter table) .*\)::text", "", MUTABLE),
     Rule("text of a container",
          "It is immutable here if the text of the elements is (indexes.md).",
-         r"(create|alter table) .*\)::text", MUTABLE, "ok|" + BAD_ROW),
+         r"(create|alter table) .*\)::text", MUTABLE, GOES_ON),
     Rule("row type in a definition", "PostgreSQL treats it like a stored column.",
-         "alter", "0A000 .* because (function|rule) .* uses", "ok|" + BAD_ROW),
+         "alter", "0A000 .* because (function|rule) .* uses", GOES_ON),
     Rule("name taken during a wait", "PostgreSQL reports its catalog's unique index.",
          "create|alter", '23505 .* "pg_', "42P07|42710|42723"),
     Rule("trigger of a partition", "Both refuse; PostgreSQL 15 has no SQLSTATE for it.",
          "alter trigger", "XX000 cannot rename", "0A000 cannot rename"),
     Rule("published column", "Only a row filter fixes its type (schema-changes.md).",
-         "alter table", "0A000 .* used by a publication", "ok|" + BAD_ROW),
+         "alter table", "0A000 .* used by a publication", GOES_ON),
     Rule("bound outside a domain", "Rows are still tested (partitioning.md).",
-         ".* for values ", "23514 value for domain|23502 domain", "ok"),
+         ".* for values ", "23514 value for domain|23502 domain", GOES_ON),
     Rule("snapshot before a rewrite",
          "PostgreSQL shows such a snapshot an empty table (isolation.md).",
          "", "", "72000"),
 ]
 
-# PostgreSQL names the copy of an index, for LIKE or a partition, after the names that
-# its columns first had. skaidb uses the present ones (indexes.md). Later statements
-# name these indexes, so PostgreSQL runs this after each RENAME COLUMN.
-RENAME_IN_INDEXES = """do $$ begin
-    update pg_attribute set attname = '%s' from pg_index
-    where indexrelid = attrelid and indexrelid > %s and attname = '%s'
-      and attname <> (select t.attname from pg_attribute t where t.attrelid = indrelid
-                      and t.attnum = indkey[pg_attribute.attnum - 1]);
-    exception when unique_violation or serialization_failure or lock_not_available then
-    end $$"""
+# Two entries of a dump may differ in these parts. `sql` is the entry's type.
+Detail = namedtuple("Detail", "name reason sql pattern")
+DETAILS = [
+    Detail("default collation of an index", "It is not recorded (indexes.md).",
+           "INDEX", r' COLLATE "(default|C)"(?=[,)]| DESC| NULLS)'),
+    Detail("schema of a multirange", "It moves with its range type (user-types.md).",
+           "TYPE", r"(?<=multirange_type_name = )\w+"),
+    Detail("name of a domain's NOT NULL", "It has none, as in PostgreSQL 15.",
+           "DOMAIN", r" CONSTRAINT \w+_not_null\d*"),
+]
 
 
 def accepted(d):
     """The name of the rule that accepts the difference, or None."""
-    if d.what not in ("error", "spelling", "user-defined type"):
+    if d.what == "dump":
+        return next((x.name for x in DETAILS if re.fullmatch(x.sql, d.sql)
+                     and len({re.sub(x.pattern, "", text) for text in d[2:4]}) == 1),
+                    None)
+    if d.what not in ("error", "warning", "spelling", "user-defined type"):
         return None
     return next((rule.name for rule in RULES if rule.what == d.what
                  and re.match(rule.sql, d.sql) and re.match(rule.theirs, d.theirs)

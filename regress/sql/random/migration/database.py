@@ -64,6 +64,8 @@ class Session(pgwire.Conn):
         messages = self.until_ready()
         got = answer(messages)
         self.state = got.state
+        self.unsupported = next((pgwire.fields(body)["M"] for kind, body in messages
+                                 if kind == "N" and b"\0C0A000\0" in body), None)
         if got.error:
             return got._replace(tags=[], columns=[], rows=[], state=None)
         rows = got.rows + [[body] for kind, body in messages if kind == "d"]
@@ -119,7 +121,8 @@ class Database:
         if got.error:
             self.create()
             self.clear()
-        return got
+        # A script that has ended early leaves different numbers of notes.
+        return got._replace(tags=[])
 
     def is_blocked(self, session):
         """Waits until the session has answered, or waits for another session."""

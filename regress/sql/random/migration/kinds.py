@@ -4,6 +4,7 @@ from collections import Counter, namedtuple
 
 # `theirs` and `ours` are text. `steps` is the script up to the difference.
 Difference = namedtuple("Difference", "what sql theirs ours steps", defaults=[()])
+NO_ROWS = "ok, no rows"
 
 is_query = re.compile(r"select|with w|execute|fetch|declare|lock|copy .* to std").match
 is_data = re.compile(r"select|with|execute|fetch|copy|insert|update|delete|merge|call"
@@ -21,11 +22,16 @@ def failure(answer):
     return answer.error[0] if answer.error else ""
 
 
+def outcome(answer):
+    if answer.error:
+        return " ".join(answer.error[:2])
+    return NO_ROWS if answer.tags and answer.tags[-1].endswith(" 0") else "ok"
+
+
 def compare(sql, theirs, ours):
     """The difference between two answers, or None."""
     if failure(theirs) != failure(ours):
-        return Difference("error", sql, *(" ".join(a.error[:2]) if a.error else "ok"
-                                          for a in (theirs, ours)))
+        return Difference("error", sql, outcome(theirs), outcome(ours))
     if theirs.error or theirs == ours:
         return None
     if (theirs.rows, theirs.tags) == (ours.rows, ours.tags):
@@ -64,7 +70,8 @@ def symptom(d):
         return f"dump: {d.sql} {contrast(d)}"
     if not d.what.startswith(("error", "restore", "pg_dump")):
         return d.what
-    answers = " / ".join(PARTICULAR.sub("_", text) for text in (d.theirs, d.ours))
+    answers = " / ".join("ok" if text == NO_ROWS else PARTICULAR.sub("_", text)
+                         for text in (d.theirs, d.ours))
     if VAGUE.search(answers) and not is_data(d.sql):
         return f"{d.what} in {command(d.sql)}: {answers}"
     return f"{d.what}: {answers}"

@@ -8,8 +8,7 @@ from collections import Counter, namedtuple
 
 import pgwire
 
-from . import catalog, dump
-from .accepted import RENAME_IN_INDEXES
+from . import catalog, dump, oracle
 from .database import SCHEMAS, Database
 from .kinds import Difference, compare, failure, is_data, is_query
 
@@ -19,7 +18,6 @@ CONTROL = re.compile(r"begin|commit|rollback|savepoint|release")
 OUTSIDE_BLOCKS = re.compile(r"vacuum|create index concurrently")
 KEEPS_OBJECTS = re.compile(r"begin|savepoint|release|grant|revoke|comment|declare|lock"
                            r"|refresh|truncate|prepare|.* level security$")
-RENAME = re.compile(r'rename column "?(.*?)"? to "?(.*?)"?$')
 UNDO = "rollback to trial; release trial"
 SPLIT_EVERY = 100
 VACUUM = """vacuum pg_class, pg_attribute, pg_type, pg_depend, pg_shdepend, pg_index,
@@ -95,19 +93,25 @@ class Pair:
     def attempt(self, step):
         """PostgreSQL's answer. A failure is undone. A success outside a block stays
         uncommitted, if the statement can run in one."""
-        postgres, sql = self.postgres.sessions[step.session], step.sql
+        postgres = self.postgres.sessions[step.session]
+        sql = oracle.as_documented(postgres, step.sql)
         if self.in_block(step.session):
             if CONTROL.match(sql) and not sql.endswith(" s"):
                 return postgres.run(sql)
             before, undo = "savepoint trial", UNDO
-            after = "" if CONTROL.match(sql) else "; release trial"
+            # PostgreSQL cannot undo SET CONSTRAINTS once its savepoint is released.
+            stays = CONTROL.match(sql) or sql.startswith("set constraints")
+            after = "" if stays else "; release trial"
         elif CONTROL.match(sql) or OUTSIDE_BLOCKS.match(sql) or is_query(sql):
             return postgres.run(sql)
         else:
             before, after, undo = "begin", "; set constraints all immediate", "rollback"
         got = postgres.run(f"{before}; {sql}", after)
-        if got.error:
-            postgres.must(undo)
+        # After a syntax error, there is no savepoint.
+        if got.error and postgres.run(undo).error:
+            raise Diverged
+        if failure(got) == "25001" and before == "begin":
+            return postgres.run(sql)
         return got._replace(tags=got.tags[1:-1] if after else got.tags[1:])
 
     def ask_skaidb(self, step):
@@ -158,11 +162,17 @@ class Pair:
         if theirs.error or ours.error:
             self.counts["failed statements"] += 1
             self.failed.add(step)
-        elif names := RENAME.search(step.sql):
-            self.postgres.sessions[step.session].must(
-                RENAME_IN_INDEXES % (names[2], self.first_oid, names[1]))
+        elif oracle.is_corrupted(self.both(step.session)[0], step.sql, self.first_oid):
+            raise Diverged
+        else:
+            oracle.adjust(self.both(step.session)[0], step.sql, self.first_oid)
         if not (is_data(step.sql) or KEEPS_OBJECTS.match(step.sql)):
             self.catalogs.clear()
+        if warning := self.skaidb.sessions[step.session].unsupported:
+            self.note(Difference("warning", step.sql, "", warning))
+            if is_query(step.sql):
+                return False
+            raise Diverged
         difference = compare(step.sql, theirs, ours)
         self.note(difference)
         # A missing object would only cause more differences.

@@ -86,7 +86,7 @@ class Objects:
     result = slot(lambda s: s.function.result)
     procedure = slot(lambda s: s.pick(f for f in s.catalog.functions if f.kind == "p"))
     reader = slot(lambda s: s.pick(f for f in s.catalog.functions
-                                   if f.result != "void" and not f.arguments))
+                                   if f.kind == "f" and not f.arguments))
     n = slot(lambda s: str(s.v.r.randint(1, 9)))
     new_table = slot(lambda s: s.unused("t", s.catalog.relations))
     spare_table = slot(lambda s: s.unused("t", [*s.catalog.relations, s.new_table]))

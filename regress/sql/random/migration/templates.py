@@ -197,7 +197,7 @@ READS = parse("""
 2 select * from {t:rpvm} order by {sortable}<<| desc| nulls first>> fetch first 2 rows
     with ties
 1 select * from {t} where {condition} for <<update|share>>
-1 copy {t:r} ({names}) to stdout<<| (format csv, header)>>
+1 copy {t:r}<<| ({names})>> to stdout<<| (format csv, header)>>
 2 select * from {reader}()
 .5 prepare q<<1|2>> as select {names} from {t:rpv} where {c} is not null
 1 execute q<<1|2>>
@@ -236,6 +236,6 @@ QUERIES = parse("""
 1 select {c} from {t:rpv} union all select {u_value} from {u}
 1 with w as (select * from {t:rpv}) select {names} from w
 1 select l.* from {t:rpv}, lateral (select {outputs}) l
-.5 select split_part(<<'{t}'::regclass|'{own_type}'::regtype>>::text, '.', -1) as a
+.5 select <<'{t}'::regclass|'{own_type}'::regtype>>::text as a
 .5 select * from {reader}() a
 """)

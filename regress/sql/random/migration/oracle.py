@@ -1,0 +1,99 @@
+"""Keeps PostgreSQL in step where it has a bug, or chooses other names than skaidb.
+
+Later statements use these objects, so it would not do to accept a single answer.
+"""
+import re
+
+BLOCK = """do $$ declare c record; begin %s;
+    exception when unique_violation or duplicate_object or serialization_failure
+        or lock_not_available then
+    end $$"""
+
+# A pattern for a statement that has succeeded, and what PostgreSQL runs after it.
+# {first} is an OID below those of the script's objects.
+ADJUSTMENTS = [
+    # PostgreSQL names the copy of an index, for LIKE or a partition, after the names
+    # that its columns first had. skaidb uses the present ones (indexes.md).
+    (r'rename column "?(.*?)"? to "?(.*?)"?$',
+     """update pg_attribute a set attname = '{1}' || substr(attname, length('{0}') + 1)
+        from pg_index
+        where indexrelid = attrelid and indexrelid > {first} and attname ~ '^{0}1?$'
+          and '{1}' = (select t.attname from pg_attribute t where t.attrelid = indrelid
+                       and t.attnum = indkey[a.attnum - 1])"""),
+    # The name that PostgreSQL chooses for a check is unique in the schema. That of
+    # skaidb is unique in the table or domain (tables.md).
+    (r"^(?!create policy).*(?<!k\d) check \(",
+     r"""for c in select *, rtrim(conname, '0123456789') as stem from pg_constraint
+           where oid > {first} and conname ~ '_check\d+$' and conislocal and xmin =
+             (select xmin from pg_constraint order by oid desc limit 1) order by oid
+         loop
+           c.stem := (select name from generate_series(0, 99) n,
+                        concat(c.stem, nullif(n, 0)) name
+                      where name not in (select conname from pg_constraint
+                        where conrelid = c.conrelid and contypid = c.contypid
+                          and oid <> c.oid) order by n limit 1);
+           continue when c.stem = c.conname;
+           execute format('alter %s rename constraint %I to %I',
+             case c.contypid when 0 then 'table ' || c.conrelid::regclass
+                  else 'domain ' || c.contypid::regtype end, c.conname, c.stem);
+         end loop"""),
+    # A bug: if a parent loses a check with its column, and a child keeps both, the
+    # child's check still counts as inherited. pg_dump then omits it.
+    (r" drop column ",
+     """for c in select k.oid, coninhcount, (select count(*) from pg_inherits
+            join pg_constraint p on p.conrelid = inhparent and p.conname = k.conname
+            where inhrelid = k.conrelid) as n
+          from pg_constraint k where oid > {first} and contype = 'c' and coninhcount > 0
+        loop
+          update pg_constraint set coninhcount = c.n, conislocal = conislocal or c.n = 0
+          where oid = c.oid and c.n < c.coninhcount;
+        end loop"""),
+]
+
+WHOLE_COPY = re.compile(r"copy (\S+) to stdout")
+STORED_COLUMNS = """select
+    coalesce('(' || string_agg(quote_ident(attname), ', ' order by attnum) || ')', '')
+    from pg_attribute where attrelid = to_regclass('%s') and attnum > 0
+    and not attisdropped and attgenerated = '' and row_security_active(attrelid)"""
+
+RETYPED = re.compile(r"alter (?:table|type) (\S+) .*alter .* type ")
+# The types that contain the row type, and then a constant of one of them.
+HAS_CONSTANT = """with recursive users (class, id) as (
+      select 'pg_class'::regclass::oid, to_regclass('%s')::oid
+      union select classid, objid from pg_depend, users
+      where refclassid = class and refobjid = id
+        and classid in ('pg_class'::regclass, 'pg_type'::regclass)),
+    trees (tree) as (select adbin::text from pg_attrdef
+      union all select conbin from pg_constraint where oid > {first}
+      union all select ev_action from pg_rewrite where oid > {first}
+      union all select concat(polqual, polwithcheck) from pg_policy
+      union all select tgqual from pg_trigger
+      union all select typdefaultbin from pg_type where oid > {first}
+      union all select concat(indexprs, indpred) from pg_index
+      union all select concat(prosqlbody, proargdefaults) from pg_proc
+        where oid > {first})
+    select exists (select from users, trees where class = 'pg_type'::regclass
+                   and strpos(tree, ':consttype ' || id || ' ') > 0)"""
+
+
+def is_corrupted(session, sql, first_oid):
+    """A bug: after a field gets another type, PostgreSQL reads the old bytes of stored
+    row constants as that type."""
+    found = RETYPED.match(sql)
+    return found and session.value(
+        HAS_CONSTANT.format(first=first_oid) % found[1]) == "t"
+
+
+def adjust(session, sql, first_oid):
+    for pattern, body in ADJUSTMENTS if sql.startswith(("create", "alter")) else ():
+        if found := re.search(pattern, sql):
+            session.must(BLOCK % body.format(*found.groups(), first=first_oid))
+
+
+def as_documented(session, sql):
+    """PostgreSQL's manual says that COPY omits generated columns, and COPY FROM relies
+    on that. Under row security, a bug makes COPY TO include them."""
+    found = WHOLE_COPY.match(sql)
+    if not found:
+        return sql
+    return sql.replace(" to ", f" {session.value(STORED_COLUMNS % found[1])} to ")

@@ -57,6 +57,7 @@ STORED_COLUMNS = """select
     and not attisdropped and attgenerated = '' and row_security_active(attrelid)"""
 
 RETYPED = re.compile(r"alter (?:table|type) (\S+) .*alter .* type ")
+STORES_ROW = re.compile(r"""(create|alter) .*('|")\(""")
 # The types that contain the row type, and then a constant of one of them.
 HAS_CONSTANT = """with recursive users (class, id) as (
       select 'pg_class'::regclass::oid, to_regclass('%s')::oid
@@ -64,11 +65,11 @@ HAS_CONSTANT = """with recursive users (class, id) as (
       where refclassid = class and refobjid = id
         and classid in ('pg_class'::regclass, 'pg_type'::regclass)),
     trees (tree) as (select adbin::text from pg_attrdef
-      union all select conbin from pg_constraint where oid > {first}
-      union all select ev_action from pg_rewrite where oid > {first}
+      union all select conbin::text from pg_constraint where oid > {first}
+      union all select ev_action::text from pg_rewrite where oid > {first}
       union all select concat(polqual, polwithcheck) from pg_policy
-      union all select tgqual from pg_trigger
-      union all select typdefaultbin from pg_type where oid > {first}
+      union all select tgqual::text from pg_trigger
+      union all select typdefaultbin::text from pg_type where oid > {first}
       union all select concat(indexprs, indpred) from pg_index
       union all select concat(prosqlbody, proargdefaults) from pg_proc
         where oid > {first})
@@ -76,12 +77,12 @@ HAS_CONSTANT = """with recursive users (class, id) as (
                    and strpos(tree, ':consttype ' || id || ' ') > 0)"""
 
 
-def is_corrupted(session, sql, first_oid):
+def is_corrupted(session, sql, steps, first_oid):
     """A bug: after a field gets another type, PostgreSQL reads the old bytes of stored
     row constants as that type."""
     found = RETYPED.match(sql)
-    return found and session.value(
-        HAS_CONSTANT.format(first=first_oid) % found[1]) == "t"
+    return (found and any(STORES_ROW.match(step.sql) for step in steps)
+            and session.value(HAS_CONSTANT.format(first=first_oid) % found[1]) == "t")
 
 
 def adjust(session, sql, first_oid):

@@ -158,18 +158,19 @@ class Pair:
         return [connection.run(how) for connection in self.both(session)]
 
     def judge(self, step, theirs, ours, undone):
+        postgres, skaidb = self.both(step.session)
         self.counts["statements"] += 1
         if theirs.error or ours.error:
             self.counts["failed statements"] += 1
             self.failed.add(step)
-        elif oracle.is_corrupted(self.both(step.session)[0], step.sql, self.first_oid):
+        elif oracle.is_corrupted(postgres, step.sql, self.steps, self.first_oid):
             raise Diverged
         else:
-            oracle.adjust(self.both(step.session)[0], step.sql, self.first_oid)
+            oracle.adjust(postgres, step.sql, self.first_oid)
         if not (is_data(step.sql) or KEEPS_OBJECTS.match(step.sql)):
             self.catalogs.clear()
-        if warning := self.skaidb.sessions[step.session].unsupported:
-            self.note(Difference("warning", step.sql, "", warning))
+        if skaidb.unsupported:
+            self.note(Difference("warning", step.sql, "", skaidb.unsupported))
             if is_query(step.sql):
                 return False
             raise Diverged

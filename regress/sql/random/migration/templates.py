@@ -208,7 +208,8 @@ CATALOGS = parse("""
     attgenerated, attislocal, attinhcount, attcollation::regcollation from pg_attribute
     where attrelid = '{t:rpvm}'::regclass and attnum > 0 and not attisdropped
 1 select conname, contype, convalidated, conislocal, coninhcount from pg_constraint
-    where conrelid = '{t}'::regclass
+    where conrelid = '{t}'::regclass and conparentid not in (select oid from
+    pg_constraint where conrelid = '{t}'::regclass)
 1 select indexrelid::regclass, indisunique, indisvalid from pg_index where indrelid =
     '{t}'::regclass
 """)

@@ -7,6 +7,7 @@
 #include "cluster/leases.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/serving.h"
+#include "storage/relay_gates.h"
 #include "storage/txn/propose.h"
 
 /* A worker leaves the roster this long after its connection was closed. */
@@ -82,6 +83,7 @@ struct st_relay {
 	/* These outlast the roster: a delayed copy can outlive its sender. */
 	struct sender senders[SENDERS_MAX];
 	uint32_t n_senders;
+	struct st_relay_gates *gates;
 };
 
 /* ---- the roster ---- */
@@ -278,6 +280,7 @@ relay_for(struct st_node *n, const struct st_ballot *ballot)
 	if (!y) {
 		y = n->relay = NEW(n->arena, struct st_relay);
 		y->node = n;
+		y->gates = st_relay_gates_new(n->world, n->arena);
 		list_init(&y->workers);
 	}
 	if (y->epoch && st_ballot_cmp(&y->ballot, ballot) == 0)
@@ -484,6 +487,12 @@ fill_mail(struct st_relay *y, struct worker *w, struct arena *a,
 	    .serial = y->serial,
 	    .completed = y->completed,
 	    .missed = w->missed};
+	/* The later letters are in the mailbox. */
+	if (m->attach)
+		out->letters = st_relay_gates_list(
+		    y->gates, a, w->joined, &out->n_letters);
+	for (; cap < out->n_letters; cap++)
+		bytes += out->letters[cap].body.len;
 	LIST_FOREACH(n, &w->mailbox)
 	{
 		const struct cl_relay_letter *letter =
@@ -617,6 +626,7 @@ post(struct st_relay *y, const struct cl_relay_send *m, struct send *s)
 	/* Serials follow the clock, so that they rise across relays. */
 	y->serial = now > y->serial ? now : y->serial + 1;
 	s->letter = (struct cl_relay_letter){y->serial, m->kind, m->body};
+	st_relay_gates_note(y->gates, &s->letter);
 	LIST_FOREACH(n, &y->workers)
 	{
 		struct worker *w = LIST_ENTRY(n, struct worker, link);

@@ -53,27 +53,33 @@ a_listener_keeps_its_serial_until_every_inherited_worker_has_reported(void)
 	on_cluster(two_workers);
 }
 
-/* Returns the serial of the completed batch. */
+/* Returns the serial of the completed letter. */
 static uint64_t
-send_batch(
-    struct second *caller, uint64_t epoch, uint64_t worker, uint64_t sequence)
+send_letter(
+    struct second *caller, uint64_t epoch, uint8_t kind, const void *msg)
 {
 	/* The addressee does not exist, so no answer is awaited. */
-	struct cl_relay_send m = {
-	    .epoch = epoch, .to = 99, .kind = CL_MSG_NOTIFY};
+	struct cl_relay_send m = {.epoch = epoch, .to = 99, .kind = kind};
 	const struct cl_relay_sent *sent;
 	struct st_reply_msg reply;
 	struct buf body;
 
 	buf_init(&body, nr.r.arena);
-	cl_msg_encode(&body, m.kind,
-	    &(struct cl_notify){.worker = worker, .sequence = sequence});
+	cl_msg_encode(&body, m.kind, msg);
 	m.body = buf_view(&body);
 	MUST(!st_peer_call(caller->node, nr.r.arena, str_c(nr.conf.listen),
 	    CL_MSG_RELAY_SEND, &m, soon(), &reply));
 	sent = reply.msg;
 	MUST(reply.kind == CL_MSG_RELAY_SENT && sent->reason == CL_REFUSE_NONE);
 	return sent->serial;
+}
+
+static uint64_t
+send_batch(
+    struct second *caller, uint64_t epoch, uint64_t worker, uint64_t sequence)
+{
+	return send_letter(caller, epoch, CL_MSG_NOTIFY,
+	    &(struct cl_notify){.worker = worker, .sequence = sequence});
 }
 
 static void
@@ -102,7 +108,40 @@ a_completed_batch_is_not_posted_again(void)
 	on_cluster(delayed_copies);
 }
 
+static void
+late_workers(struct rig *r)
+{
+	struct cl_relation_uses table = {20000, 1};
+	struct cl_users_get gate = {
+	    .gate = 7, .relations = &table, .n_relations = 1};
+	const struct cl_relay_mail *mail;
+	struct second caller;
+	uint64_t epoch, serial;
+
+	(void)r;
+	nr_node(&nr);
+	start_second(&caller, "second", true);
+	settle(&caller);
+	epoch = attach(&caller, 1, 1)->epoch;
+	(void)send_letter(&caller, epoch, CL_MSG_USERS_GET, &gate);
+	serial = send_letter(&caller, epoch, CL_MSG_USERS_GET, &gate);
+	mail = attach(&caller, 3, 1);
+	CHECK(mail->n_letters == 1 && mail->letters->serial == serial);
+	gate.n_relations = 0;
+	(void)send_letter(&caller, epoch, CL_MSG_USERS_GET, &gate);
+	CHECK(attach(&caller, 4, 1)->n_letters == 0);
+	stop_second(&caller);
+	nr_node_stop(&nr);
+}
+
+static void
+a_new_worker_gets_the_closed_gates(void)
+{
+	on_cluster(late_workers);
+}
+
 CU_MAIN("relay",
+    {"a_new_worker_gets_the_closed_gates", a_new_worker_gets_the_closed_gates},
     {"a_completed_batch_is_not_posted_again",
 	a_completed_batch_is_not_posted_again},
     {"a_listener_keeps_its_serial_until_every_inherited_worker_has_reported",

@@ -174,9 +174,15 @@ serve_draw(struct st_request *r, void *msg)
 /* Table locks do not block a transaction that has prepared, or the work of
  * other nodes. */
 static bool
+obeys_locks(const struct st_request *r)
+{
+	return !r->as && !st_request_member(r);
+}
+
+static bool
 is_unreadable(const struct st_request *r, uint32_t table, uint64_t intent)
 {
-	return !r->as && !st_request_member(r) &&
+	return obeys_locks(r) &&
 	       st_table_unreadable(r->node, r->session, table, intent);
 }
 
@@ -218,7 +224,9 @@ scan_ask(struct st_request *r, const struct cl_scan *m, struct str resume)
 	    .resume = resume,
 	    .catalog = r->frame.catalog,
 	    .deadline_us = r->deadline_us,
-	    .as = r->as};
+	    .as = r->as,
+	    .obeys_locks = obeys_locks(r),
+	    .session = r->session};
 }
 
 static struct err *

@@ -44,6 +44,9 @@ struct st_scan_ask {
 	const struct st_reader *as; /* may be NULL */
 	/* Set if the leader has passed the scan on (scan_follower.h). */
 	const struct cl_follower_scan *delegated;
+	/* Whether table locks apply, and the session that passes its own. */
+	bool obeys_locks;
+	const uint8_t *session; /* may be NULL */
 };
 struct err *st_scan(const struct st_scan_ask *ask, struct cl_page *out);
 /* The same by an index: bounds, ranges, order and resume key are of its keys.

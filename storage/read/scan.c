@@ -22,6 +22,7 @@
 #include "storage/read/series_compact.h"
 #include "storage/read/snapshot.h"
 #include "storage/runtime/suspects.h"
+#include "storage/txn/tablelocks.h"
 
 /* How long a request waits for an index that is being filled in here. */
 #define INDEX_US 1000000u
@@ -331,6 +332,10 @@ read_request(struct st_scan *s, const struct st_scan_ask *ask, uint32_t index)
 		return st_scan_malformed(s->arena, "candidates in an order");
 	if (ask->program.len)
 		TRY(ex_program_decode(s->arena, ask->program, &program));
+	/* The gateway then reads the table itself, and waits for the lock. */
+	if (program && program->join.table && ask->obeys_locks &&
+	    st_table_unreadable(s->node, ask->session, program->join.table, 0))
+		return st_scan_join_refused(s->arena);
 	s->program = program;
 	s->program_bytes = ask->program;
 	s->candidates = ask->candidates;

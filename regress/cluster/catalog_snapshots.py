@@ -120,12 +120,14 @@ def a_dump_has_the_definitions_of_its_snapshot():
 
 @claim
 def a_dump_whose_rows_are_gone_fails():
-    for migration in DESTRUCTIVE:
+    for migration, name in [(m, "pg_dump") for m in DESTRUCTIVE] + [
+            (DESTRUCTIVE[0], "nightly")]:
         here, there = sessions()
         here(SCHEMA)
         snapshot = export(here)
         there(migration)
-        done = run("pg_dump", there.conninfo(), "--snapshot", snapshot)
+        done = run("pg_dump", there.conninfo() + " application_name=" + name,
+                   "--snapshot", snapshot)
         check(done.returncode and re.search("too old|not exist|view", done.stderr),
               (migration, done.stderr))
 

@@ -103,6 +103,15 @@ find_definitions(struct gw_portal *p, struct arena *a)
 	return e;
 }
 
+/* pg_dump and its parallel workers set these under any application name. */
+static bool
+has_settings_of_dump(const struct gw_session *s)
+{
+	return !*gw_setting_get(s->settings, "search_path") &&
+	       !strcmp(
+		   gw_setting_get(s->settings, "synchronize_seqscans"), "off");
+}
+
 struct err *
 gw_definitions_open(struct gw_portal *p, const struct sql_prepared *query)
 {
@@ -110,7 +119,7 @@ gw_definitions_open(struct gw_portal *p, const struct sql_prepared *query)
 
 	p->run->dumping = has_block_snapshot(p) && !s->nesting.routine &&
 			  gw_settings_derived(s->settings)->read_only &&
-			  gw_session_dumps(s);
+			  (gw_session_dumps(s) || has_settings_of_dump(s));
 	if (!p->run->dumping)
 		return NULL;
 	TRY(find_definitions(p, p->arena));

@@ -50,6 +50,9 @@ struct cl_hold {
 	 * CL_FEATURE_LARGE_DDL on. */
 	bool passive;
 	bool loaded; /* a created table whose rows bypass the write set */
+	/* Other definitions may rely on the object (gateway/schema/minor.h).
+	 * From CL_FEATURE_TABLE_USERS on. */
+	bool minor;
 	/* Encoded objects. `before` is kept only for a table that existed, and
 	 * `after` is empty if the object is dropped. */
 	struct str before, after;

@@ -23,7 +23,8 @@ struct access {
 struct use {
 	uint32_t oid;
 	struct access read, write, lock;
-	uint64_t cursor_statement; /* the last one to open a cursor */
+	uint64_t named_portal; /* the first one that named it, or 0 */
+	bool read_in_block, overtaken;
 };
 
 struct gate {
@@ -32,6 +33,7 @@ struct gate {
 	/* With GW_GATE_OPEN, the gate only waits for the catalog version. */
 	struct cl_users_get letter;
 	uint64_t expires_us;
+	bool lasting;
 };
 
 struct gw_worker_uses {
@@ -56,11 +58,13 @@ struct gw_uses {
 	uint64_t transaction; /* its first statement */
 	uint64_t portal;      /* 0 between statements */
 	uint32_t savepoint;
-	bool in_snapshot, overtaken;
+	bool in_snapshot;
 
 	/* The ids of the gate at which it waits, and of one that its statement
 	 * may pass; or 0. */
 	uint64_t stopped_at, admitted_at;
+	uint32_t kept_out_by; /* the owner of that gate if it lasts, or 0 */
+	bool passes_lasting;  /* for the rest of the statement */
 	const struct cl_lock_info *wait;
 	uint64_t waits_since_us;
 };
@@ -155,7 +159,7 @@ gw_uses_enter(struct gw_uses *u, uint64_t portal, bool in_snapshot)
 }
 
 bool
-gw_uses_add(struct gw_uses *u, uint32_t oid, enum gw_intent to)
+gw_uses_add(struct gw_uses *u, uint32_t oid, unsigned to)
 {
 	struct use *use = use_of(u, oid);
 	struct access *x =
@@ -163,8 +167,9 @@ gw_uses_add(struct gw_uses *u, uint32_t oid, enum gw_intent to)
 	bool added = x->last_statement != u->statement;
 
 	x->last_statement = u->statement;
-	if (to == GW_TO_OPEN_CURSOR)
-		use->cursor_statement = u->statement;
+	use->read_in_block |= (to & GW_TO_READ_IN_BLOCK) != 0;
+	if (!use->named_portal)
+		use->named_portal = u->portal;
 	return added;
 }
 
@@ -192,6 +197,7 @@ gw_uses_end_statement(struct gw_uses *u)
 {
 	u->statement++;
 	u->portal = u->admitted_at = 0;
+	u->passes_lasting = false;
 }
 
 void
@@ -201,7 +207,6 @@ gw_uses_end_transaction(struct gw_uses *u)
 		arena_free(u->index_arena);
 	u->index = NULL;
 	u->n = u->savepoint = 0;
-	u->overtaken = false;
 	gw_uses_end_statement(u);
 	u->transaction = u->statement;
 }
@@ -228,9 +233,16 @@ gw_uses_back(struct gw_uses *u, uint32_t savepoint)
 }
 
 bool
-gw_uses_overtaken(const struct gw_stmt *s)
+gw_uses_overtaken(const struct gw_stmt *s, uint32_t oid)
 {
-	return s->view && s->view->uses && s->view->uses->overtaken;
+	return s->view && s->view->uses &&
+	       use_of(s->view->uses, oid)->overtaken;
+}
+
+uint64_t
+gw_uses_idle_mark(const struct gw_uses *u)
+{
+	return u->portal ? 0 : u->statement;
 }
 
 /* ---- finding users ---- */
@@ -263,6 +275,8 @@ lasting_uses(const struct gw_uses *u, const struct use *x)
 {
 	unsigned uses = x->read.first_portal ? GW_HAS_READ : 0;
 
+	if (uses && x->read_in_block && !x->lock.first_portal)
+		uses |= GW_MAY_READ_AGAIN;
 	if (x->write.first_portal)
 		uses |= GW_HAS_WRITTEN;
 	else if (is_earlier(u, &x->read) && !x->lock.first_portal)
@@ -271,20 +285,10 @@ lasting_uses(const struct gw_uses *u, const struct use *x)
 }
 
 static unsigned
-cursor_uses(const struct use *x)
-{
-	return x->write.first_portal || x->lock.first_portal
-		   ? GW_IS_READING
-		   : GW_IS_READING | GW_HAS_ONLY_CURSOR;
-}
-
-static unsigned
 running_uses(const struct gw_uses *u, const struct use *x)
 {
 	if (x->write.last_statement == u->statement)
 		return GW_IS_READING | GW_IS_WRITING;
-	if (x->cursor_statement == u->statement)
-		return cursor_uses(x);
 	return x->read.last_statement == u->statement ? GW_IS_READING : 0;
 }
 
@@ -300,7 +304,7 @@ is_user(
 		const struct use *x = &u->items[i];
 		unsigned wanted = gw_uses_wanted(m, x->oid);
 		bool cursor =
-		    wanted & cursor_uses(x) && u->has_cursor(u->arg, x->oid);
+		    wanted & GW_IS_READING && u->has_cursor(u->arg, x->oid);
 
 		if (wanted & running_uses(u, x))
 			out->oid = x->oid;
@@ -308,11 +312,7 @@ is_user(
 			continue;
 		out->oid = x->oid;
 		out->since = u->transaction;
-		if (cursor) {
-			out->stake = GW_STAKE_CURSOR;
-			break;
-		}
-		if (is_earlier(u, &x->write) ||
+		if (cursor || is_earlier(u, &x->write) ||
 		    (wanted & ~(unsigned)GW_WRITERS && is_earlier(u, &x->read)))
 			out->stake = GW_STAKE_TRANSACTION;
 	}
@@ -356,11 +356,17 @@ move_gate(struct gw_worker *w, const struct cl_users_get *m)
 {
 	struct gate *g = find_gate(w, m->gate);
 
-	if (!g && m->step == GW_GATE_CLOSE && m->n_relations) {
+	if (g && g->letter.step == GW_GATE_KEEP && m->step == GW_GATE_KEEP) {
+		list_del(&g->link);
+		arena_free(g->arena);
+		g = NULL;
+	}
+	if (!g && m->gate && m->n_relations) {
 		struct arena *a = arena_new(w->world->arena, "gate");
 
 		g = NEW(a, struct gate);
 		g->arena = a;
+		g->lasting = m->step == GW_GATE_KEEP;
 		g->letter = (struct cl_users_get){.gate = m->gate,
 		    .pid = m->pid,
 		    .relations = arena_dup(
@@ -377,25 +383,44 @@ move_gate(struct gw_worker *w, const struct cl_users_get *m)
 			    : world_mono_us(w->world) + CL_GATE_LEASE_US;
 }
 
-/* A session passes a gate whose owner is waiting for it. */
-static const struct gate *
-gate_before(struct gw_uses *u, uint32_t oid, enum gw_intent to)
+static bool
+is_newcomer(struct gw_uses *u, uint32_t oid)
 {
-	unsigned uses =
-	    to == GW_TO_WRITE ? GW_IS_READING | GW_IS_WRITING : GW_IS_READING;
+	const struct use *x = use_of(u, oid);
+
+	return !x->read.first_portal && !x->write.first_portal &&
+	       !x->lock.first_portal;
+}
+
+/* A session passes a gate whose owner is waiting for it. */
+static bool
+stops(const struct gate *g, struct gw_uses *u, uint32_t oid, unsigned to)
+{
+	unsigned wanted = gw_uses_wanted(&g->letter, oid), uses = GW_IS_READING;
 	struct cl_user user;
 
-	if (to == GW_TO_OPEN_CURSOR && oid)
-		uses = cursor_uses(use_of(u, oid));
+	if (!wanted || g->letter.pid == pid_of(u))
+		return false;
+	if (g->lasting)
+		return wanted & to && !u->passes_lasting &&
+		       (to == GW_TO_INSERT_UNLOCKED || is_newcomer(u, oid));
+	if (to == GW_TO_WRITE)
+		uses |= GW_IS_WRITING;
+	if (to & GW_TO_READ_IN_BLOCK && is_newcomer(u, oid))
+		uses |= GW_MAY_READ_AGAIN;
+	return wanted & uses && (g->letter.step == GW_GATE_OPEN ||
+				    !is_user(u, &g->letter, &user));
+}
+
+static const struct gate *
+gate_before(struct gw_uses *u, uint32_t oid, unsigned to)
+{
 	remove_open_gates(u->worker);
 	LIST_FOREACH(at, &u->worker->uses->gates)
 	{
 		const struct gate *g = LIST_ENTRY(at, struct gate, link);
 
-		if (g->letter.pid != pid_of(u) &&
-		    gw_uses_wanted(&g->letter, oid) & uses &&
-		    (g->letter.step == GW_GATE_OPEN ||
-			!is_user(u, &g->letter, &user)))
+		if (stops(g, u, oid, to))
 			return g;
 	}
 	return NULL;
@@ -408,9 +433,27 @@ gw_gates_any(const struct gw_uses *u)
 }
 
 bool
-gw_gates_stop(struct gw_uses *u, uint32_t oid, enum gw_intent to)
+gw_gates_stop(struct gw_uses *u, uint32_t oid, unsigned to)
 {
 	return gw_gates_any(u) && gate_before(u, oid, to);
+}
+
+bool
+gw_gates_show_lock(const struct gw_stmt *s, const struct cl_table *t)
+{
+	return s->view && s->view->uses &&
+	       gw_gates_stop(
+		   s->view->uses, cl_table_oid(t), GW_TO_INSERT_UNLOCKED);
+}
+
+/* A statement keeps half of its time for its work. */
+static uint64_t
+passes_at(const struct gw_stmt *s)
+{
+	uint64_t half = world_mono_us(s->worker->world) / 2 + s->end_us / 2;
+	uint64_t timeout_at_us = gw_lock_timeout_at(s);
+
+	return half < timeout_at_us ? half : timeout_at_us;
 }
 
 static struct err *
@@ -422,7 +465,7 @@ wait_at_gate(struct gw_stmt *s, struct arena *a, const struct gate *g,
 
 	gw_stmt_progress(s);
 	TRY(gw_stmt_check(s, a));
-	if (now >= timeout_at_us)
+	if (now >= timeout_at_us && !g->lasting)
 		return gw_lock_timeout_error(a);
 	until = until < timeout_at_us ? until : timeout_at_us;
 	until = until < s->end_us ? until : s->end_us;
@@ -435,10 +478,10 @@ wait_at_gate(struct gw_stmt *s, struct arena *a, const struct gate *g,
 
 struct err *
 gw_gates_await(struct gw_uses *u, struct gw_stmt *s, struct arena *a,
-    uint32_t oid, enum gw_intent to)
+    uint32_t oid, unsigned to)
 {
 	struct gw_lock_wait logged = {.kind = "relation", .table = oid};
-	uint64_t timeout_at_us = gw_lock_timeout_at(s);
+	uint64_t timeout_at_us = gw_lock_timeout_at(s), pass_us = passes_at(s);
 	uint8_t owner[4];
 	const struct cl_lock_info wait = {
 	    .mode = to == GW_TO_WRITE ? CL_ROW_EXCLUSIVE : CL_ACCESS_SHARE,
@@ -453,9 +496,11 @@ gw_gates_await(struct gw_uses *u, struct gw_stmt *s, struct arena *a,
 		for (unsigned i = 0; i < sizeof owner; i++)
 			owner[i] = (uint8_t)(g->letter.pid >> (24 - 8 * i));
 		u->stopped_at = g->letter.gate;
-		e = wait_at_gate(s, a, g, timeout_at_us);
+		u->kept_out_by = g->lasting ? g->letter.pid : 0;
+		e = wait_at_gate(s, a, g, g->lasting ? pass_us : timeout_at_us);
+		u->passes_lasting |= world_mono_us(u->worker->world) >= pass_us;
 	}
-	u->stopped_at = 0;
+	u->stopped_at = u->kept_out_by = 0;
 	gw_uses_show_wait(u, NULL);
 	gw_lock_wait_end(&logged, !e);
 	return e;
@@ -474,6 +519,35 @@ lists_pid(struct str pids, uint32_t pid)
 	return false;
 }
 
+/* Lets a session pass the sender's gate if the sender is waiting for it. */
+static void
+admit(struct gw_uses *u, const struct cl_users_get *m, bool awaited)
+{
+	bool listed = u->stopped_at && lists_pid(m->admitted, pid_of(u));
+
+	if (u->kept_out_by && u->kept_out_by == m->pid && (listed || awaited))
+		u->passes_lasting = true;
+	else if (listed && u->stopped_at == m->gate)
+		u->admitted_at = m->gate;
+	else
+		return;
+	cond_broadcast(&u->worker->uses->changed);
+}
+
+static void
+overtake(struct gw_uses *u, const struct cl_users_get *m)
+{
+	for (uint32_t i = 0; i < u->n; i++) {
+		struct use *x = &u->items[i];
+		unsigned wanted = gw_uses_wanted(m, x->oid);
+
+		if (wanted)
+			x->overtaken = !(wanted & GW_LOSES_ROWS) ||
+				       !x->named_portal ||
+				       x->named_portal == u->portal;
+	}
+}
+
 void
 gw_uses_serve(
     struct gw_worker *w, const struct cl_users_get *m, struct buf *answer)
@@ -484,20 +558,20 @@ gw_uses_serve(
 
 	move_gate(w, m);
 	remove_open_gates(w);
-	if (m->step == GW_GATE_OPEN || m->admitted.len)
+	if (m->step == GW_GATE_OPEN || m->step == GW_GATE_KEEP)
 		cond_broadcast(&all->changed);
 	LIST_FOREACH(at, &all->sessions)
 	{
 		struct gw_uses *u = LIST_ENTRY(at, struct gw_uses, link);
 		struct cl_user user;
 
-		if (m->gate && u->stopped_at == m->gate &&
-		    lists_pid(m->admitted, pid_of(u)))
-			u->admitted_at = m->gate;
-		if (!is_user(u, m, &user) || user.pid == m->pid ||
-		    found.n_users == CL_USERS_MAX)
+		admit(u, m, false);
+		if (m->step == GW_GATE_KEEP || !is_user(u, m, &user) ||
+		    user.pid == m->pid || found.n_users == CL_USERS_MAX)
 			continue;
-		u->overtaken |= lists_pid(m->overtaken, user.pid);
+		admit(u, m, true);
+		if (lists_pid(m->overtaken, user.pid))
+			overtake(u, m);
 		found.users = arena_more(answer->arena, found.users,
 		    found.n_users, &cap, sizeof user);
 		found.users[found.n_users++] = user;

@@ -16,24 +16,41 @@ enum gw_use {
 	GW_IS_READING = 4,
 	GW_IS_WRITING = 8,
 	GW_IN_SNAPSHOT = 16, /* any use above READ COMMITTED */
-	/* The next two are of a transaction that has neither written nor locked
-	 * the relation, so that no node knows it. */
-	GW_HAS_ONLY_READ = 32, /* in an earlier statement */
-	GW_HAS_ONLY_CURSOR = 64,
+	/* In an earlier statement. The transaction has neither written nor
+	 * locked the relation, so no node knows it. */
+	GW_HAS_ONLY_READ = 32,
+	GW_MAY_READ_AGAIN = 64, /* a block reads it without a table lock */
+	GW_LOSES_ROWS = 128, /* no use: the change discards the table's rows */
 	GW_WRITERS = GW_HAS_WRITTEN | GW_IS_WRITING,
 	GW_ALL_USERS = GW_WRITERS | GW_HAS_READ | GW_IS_READING | GW_IN_SNAPSHOT
 };
 
 /* What a user would notice of a change, in ascending order. */
 enum gw_stake {
-	GW_STAKE_STATEMENT = 0,   /* its running statement restarts */
-	GW_STAKE_TRANSACTION = 1, /* its statements see two definitions */
-	GW_STAKE_CURSOR = 2       /* its cursor fails */
+	GW_STAKE_STATEMENT = 0,  /* its running statement restarts */
+	GW_STAKE_TRANSACTION = 1 /* its statements see two definitions */
 };
 
-enum gw_gate_step { GW_GATE_NONE = 0, GW_GATE_CLOSE = 1, GW_GATE_OPEN = 2 };
+enum gw_gate_step {
+	GW_GATE_NONE = 0,
+	GW_GATE_CLOSE = 1,
+	GW_GATE_OPEN = 2,
+	/* Sets the relations of a *lasting* gate, with intents in place of
+	 * uses. It stops only transactions that do not use the relation yet. */
+	GW_GATE_KEEP = 3
+};
 
-enum gw_intent { GW_TO_READ, GW_TO_OPEN_CURSOR, GW_TO_WRITE };
+/* What a statement is about to do with a relation. A plain read has no bit. */
+enum gw_intent {
+	GW_TO_WRITE = 1,
+	GW_TO_READ_IN_BLOCK = 2,
+	GW_TO_OPEN_CURSOR = 4,
+	/* The next two are only of READ COMMITTED transactions that can write.
+	 */
+	GW_TO_READ_THEN_WRITE = 8,
+	GW_TO_READ_LAZILY = 16, /* by a cursor that cannot read ahead */
+	GW_TO_INSERT_UNLOCKED = 32
+};
 
 /* Those of one session. */
 struct gw_uses;
@@ -51,7 +68,7 @@ void gw_uses_close(struct gw_uses *u);
 void gw_uses_enter(struct gw_uses *u, uint64_t portal, bool in_snapshot);
 /* The caller has passed the gates, and has not yielded since. Returns
  * whether the use is new for the outermost statement. */
-bool gw_uses_add(struct gw_uses *u, uint32_t oid, enum gw_intent to);
+bool gw_uses_add(struct gw_uses *u, uint32_t oid, unsigned to);
 /* For a table that a statement reaches without naming it. A gate on that table
  * also covers the one that the statement names. */
 void gw_uses_reach(
@@ -64,17 +81,23 @@ void gw_uses_end_transaction(struct gw_uses *u);
 /* Savepoints have rising numbers. Going back ends the uses since that one. */
 void gw_uses_savepoint(struct gw_uses *u, uint32_t savepoint);
 void gw_uses_back(struct gw_uses *u, uint32_t savepoint);
-/* Returns whether a schema change has gone ahead of the statement's
- * transaction, because that was waiting for it. */
-bool gw_uses_overtaken(const struct gw_stmt *s);
+/* Returns whether a change of the relation has gone ahead of the waiting
+ * transaction, which may go on: no earlier statement has named lost rows. */
+bool gw_uses_overtaken(const struct gw_stmt *s, uint32_t oid);
+/* Returns 0 during a statement, and else a number that each statement raises.
+ */
+uint64_t gw_uses_idle_mark(const struct gw_uses *u);
 
 /* ---- gates ---- */
 
 bool gw_gates_any(const struct gw_uses *u);
-bool gw_gates_stop(struct gw_uses *u, uint32_t oid, enum gw_intent to);
-/* Waits until gw_gates_stop is false. Fails with 55P03 or 57014. */
+bool gw_gates_stop(struct gw_uses *u, uint32_t oid, unsigned to);
+/* Returns whether an INSERT without a key has to look for a table lock. */
+bool gw_gates_show_lock(const struct gw_stmt *s, const struct cl_table *t);
+/* Waits until gw_gates_stop is false. Fails with 55P03 or 57014, but passes a
+ * lasting gate instead of timing out there. */
 struct err *gw_gates_await(struct gw_uses *u, struct gw_stmt *s,
-    struct arena *a, uint32_t oid, enum gw_intent to);
+    struct arena *a, uint32_t oid, unsigned to);
 
 /* ---- for other sessions ---- */
 

@@ -129,12 +129,17 @@ keeps_parents(const struct cl_table *from, const struct cl_table *to)
 	       from->partitioning.parent == to->partitioning.parent;
 }
 
+bool
+gw_keeps_rows(const struct cl_table *from, const struct cl_table *to)
+{
+	return to && cl_table_generation(to) == cl_table_generation(from);
+}
+
 void
 gw_affected_by_table(struct gw_user_wait *w, const struct cl_catalog *c,
     const struct cl_table *from, const struct cl_table *to)
 {
-	if (!to || cl_table_generation(to) != cl_table_generation(from) ||
-	    !keeps_columns(from, to))
+	if (!gw_keeps_rows(from, to) || !keeps_columns(from, to))
 		add_readers(w, c, from, GW_ALL_USERS);
 	else if (to->id != from->id)
 		add_readers(w, c, from, SCANS);
@@ -206,4 +211,25 @@ gw_affected_readers(struct gw_user_wait *w, const struct cl_catalog *from,
 		add_readers(w, from, &was->u.table, GW_IN_SNAPSHOT);
 	if (!is || !keeps_names(was, is))
 		gw_users_add(w, cl_object_oid(was), GW_ALL_USERS);
+}
+
+/* Unlike that of TRUNCATE, the new table of a rewrite exists already. No reader
+ * of a materialized view goes on to write it. */
+void
+gw_affected_newcomers(struct gw_user_wait *w, const struct cl_catalog *from,
+    const struct cl_catalog *to, uint32_t id)
+{
+	const struct cl_index *x = cl_catalog_index(from, id);
+	const struct cl_object *was =
+				   cl_find(from, CL_TABLE, x ? x->table : id),
+			       *is;
+
+	if (!was || was->unnamed || was->u.table.query ||
+	    (x && cl_catalog_index(to, id)))
+		return;
+	is = cl_relation_by_oid(to, cl_object_oid(was));
+	if (!is || !cl_catalog_table(from, is->id) || !keeps_names(was, is))
+		gw_users_add(w, cl_object_oid(was), GW_TO_READ_THEN_WRITE);
+	else if (x || is->id != was->id)
+		gw_users_add(w, cl_object_oid(was), GW_TO_READ_LAZILY);
 }

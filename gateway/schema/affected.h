@@ -15,5 +15,11 @@ void gw_affected_readers(struct gw_user_wait *w, const struct cl_catalog *from,
 /* The same for a table in `c` that becomes `to`, or with NULL is dropped. */
 void gw_affected_by_table(struct gw_user_wait *w, const struct cl_catalog *c,
     const struct cl_table *from, const struct cl_table *to);
+/* Returns whether `to`, which may be NULL, has the rows of `from`. */
+bool gw_keeps_rows(const struct cl_table *from, const struct cl_table *to);
+/* Adds the intents of the new readers that such a change would harm if they
+ * passed its hold and then had to wait for it. */
+void gw_affected_newcomers(struct gw_user_wait *w,
+    const struct cl_catalog *from, const struct cl_catalog *to, uint32_t id);
 
 #endif

@@ -10,6 +10,7 @@
 #include "gateway/schema/journal.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/schema/published.h"
+#include "gateway/schema/rebind.h"
 #include "gateway/schema/users.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
@@ -118,6 +119,7 @@ carry_out(struct gw_change *ch, struct gw_change_locks *own, bool losing,
 		gw_change_unlock(own);
 		return gw_reservation_await(ch->stmt, ch->arena);
 	}
+	TRY(gw_rebind_check(ch, &claims));
 	TRY(gw_stmt_settle(ch->stmt, ch->arena));
 	claims.large = gw_pending_is_large(ch, &claims, losing);
 	drops = gw_fenced_drops(ch, &claims);

@@ -1,7 +1,6 @@
 #include "gateway/schema/change_locks.h"
 
 #include "base/mutate.h"
-#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
@@ -32,12 +31,12 @@ manner_of(const struct gw_stmt *s)
 		   : GW_DDL_EXCLUSIVE;
 }
 
-static bool
-is_locked_against_writers(const struct gw_stmt *s, const struct cl_table *t)
+bool
+gw_pending_has_locked(const struct gw_stmt *s, uint32_t table)
 {
 	for (int mode = CL_SHARE; mode <= CL_ACCESS_EXCLUSIVE; mode++)
 		if (s->locks && gw_rowlocks_has_table(
-				    s->locks, t->id, (enum cl_table_mode)mode))
+				    s->locks, table, (enum cl_table_mode)mode))
 			return true;
 	return false;
 }
@@ -47,7 +46,7 @@ is_locked_against_writers(const struct gw_stmt *s, const struct cl_table *t)
 static bool
 has_locked_parent(const struct gw_stmt *s, const struct cl_table *t)
 {
-	return t->partitioning.strategy && is_locked_against_writers(s, t);
+	return t->partitioning.strategy && gw_pending_has_locked(s, t->id);
 }
 
 /* The nodes learn of a passive change only when it is published. So it must not
@@ -138,10 +137,8 @@ drops_any(const struct gw_claims *claims, enum cl_kind kind)
 	return false;
 }
 
-/* Returns when an explicit skaidb.ddl_wait ends a wait that begins now, or 0.
- */
-static uint64_t
-limit_of(const struct gw_stmt *s)
+uint64_t
+gw_pending_wait_limit(const struct gw_stmt *s)
 {
 	return s->pending->writers_us == WORLD_FOREVER ||
 		       manner_of(s) == GW_DDL_CONCURRENT
@@ -231,13 +228,13 @@ exclude_users(
 		/* Users may have passed the transaction's LOCK TABLE, and wait
 		 * for it now. The lock of REFRESH stops no user. */
 		if (!w->tables[i]->query &&
-		    is_locked_against_writers(s, w->tables[i]))
+		    gw_pending_has_locked(s, w->tables[i]->id))
 			w->overtakes = GW_STAKE_TRANSACTION;
 	}
 	if (*gate && gw_gate_covers(*gate, w))
 		return NULL;
 	gw_gate_open(gate);
-	w->until_us = limit_of(s);
+	w->until_us = gw_pending_wait_limit(s);
 	/* With a limit, new writers wait from the start, so that they cannot
 	 * use it up. */
 	if (w->until_us) {
@@ -250,30 +247,27 @@ exclude_users(
 	return e ? err_copy(ch->arena, e) : NULL;
 }
 
-/* The statement has resolved its names, perhaps before a long wait. If it has
- * changed nothing yet, this error restarts it with their present meaning. */
-static struct err *
-check_not_renamed(const struct gw_change *ch, const struct gw_claims *claims)
+/* The hold will last until COMMIT. The caller's gate is still closed. */
+static void
+keep_newcomers_out(struct gw_change *ch, const struct gw_claims *claims)
 {
-	const struct gw_stmt *s = ch->stmt;
+	struct gw_stmt *s = ch->stmt;
+	struct gw_user_wait w = {.stmt = s, .arena = ch->own};
+	const struct cl_catalog *committed =
+	    gw_view_now(s->worker->view, s->worker);
+	const struct cl_table *old = cl_catalog_table(committed, ch->rewritten);
 
-	if (s->remains || (s->ops->changed_catalog && !gw_pending_in_block(s)))
-		return NULL;
 	for (uint32_t i = 0; i < claims->n; i++) {
-		uint32_t id = claims->items[i].after->id, schema, schema_now;
-		const struct cl_object *then =
-		    cl_relation_by_id(s->catalog, id);
-		const struct cl_object *now = cl_relation_by_id(ch->base, id);
-		struct str name, name_now;
+		uint32_t id = claims->items[i].after->id;
+		const struct cl_object *o = cl_relation_by_id(ch->base, id);
 
-		if (then && now && !cl_find(ch->stored, CL_HOLD, id) &&
-		    cl_object_name(then, &schema, &name) &&
-		    cl_object_name(now, &schema_now, &name_now) &&
-		    (schema != schema_now || !str_eq(name, name_now)))
-			return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
-			    "relation \"%.*s\" does not exist", STR_FMT(name));
+		if (o && cl_relation_by_oid(committed, cl_object_oid(o)))
+			gw_affected_newcomers(
+			    &w, ch->base, cl_ddl_outcome(ch->ddl), id);
 	}
-	return NULL;
+	if (old)
+		gw_users_add(&w, cl_table_oid(old), GW_TO_READ_LAZILY);
+	gw_gate_keep(&s->pending->lasting_gate, &w);
 }
 
 struct err *
@@ -314,13 +308,11 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 	}
 	/* DROP DATABASE ends the sessions that use its tables. */
 	if (!gw_pending_awaits_users(s) || drops_any(claims, CL_DATABASE) ||
-	    (s->pending->out_of_patience && limit_of(s)))
+	    (s->pending->out_of_patience && gw_pending_wait_limit(s)))
 		return lock_at_nodes(ch, &w);
-	TRY(check_not_renamed(ch, claims));
 	/* A user may have passed an earlier hold of the block, and wait for it
-	 * now. It must not lose the rows of another table by that. */
-	if (s->pending->n_undo && gw_pending_in_block(s) &&
-	    !drops_any(claims, CL_TABLE))
+	 * now. */
+	if (s->pending->n_undo && gw_pending_in_block(s))
 		w.overtakes = GW_STAKE_TRANSACTION;
 	add_harmed_readers(ch, claims, staged, &w);
 	if (manner == GW_DDL_CONCURRENT)
@@ -331,6 +323,8 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 	for (uint32_t i = 0; i < w.n_tables; i++)
 		TRY(gw_table_lock_for_ddl(
 		    s, ch->arena, busy[i], WORLD_FOREVER));
+	if (gw_pending_in_block(s) && s->locks && !w.until_us)
+		keep_newcomers_out(ch, claims);
 	return NULL;
 }
 
@@ -343,7 +337,7 @@ gw_pending_await_readers(struct gw_stmt *s, struct arena *a)
 	const struct cl_catalog *committed, *own;
 
 	if (!p || !p->may_harm_readers || p->gate ||
-	    (p->out_of_patience && limit_of(s)) ||
+	    (p->out_of_patience && gw_pending_wait_limit(s)) ||
 	    mutate("late_readers_ignored"))
 		return NULL;
 	own = gw_view_now(p->view, p->worker);
@@ -354,54 +348,13 @@ gw_pending_await_readers(struct gw_stmt *s, struct arena *a)
 			gw_affected_readers(&w, committed, own, p->undo[i].id);
 	if (p->announced && manner_of(s) == GW_DDL_CONCURRENT)
 		pass_new_snapshots(&w);
-	w.until_us = limit_of(s);
+	gw_users_add_losses(&w, p->lasting_gate);
+	w.until_us = gw_pending_wait_limit(s);
 	return gw_users_exclude(&w, &p->gate);
-}
-
-/* ---- LOCK TABLE ---- */
-
-struct err *
-gw_pending_lock_readers(struct gw_stmt *s, struct arena *a,
-    const struct cl_catalog *c, const struct cl_object *o, bool below)
-{
-	struct gw_pending *p = s->pending;
-	struct gw_user_wait readers = {.stmt = s, .arena = a}, cursors;
-	const struct cl_table **all = NULL;
-	struct gw_gate *wider;
-	uint32_t n = 1;
-
-	if (!gw_pending_awaits_users(s))
-		return NULL;
-	if (o->kind == CL_TABLE && below)
-		all = cl_descendants(a, c, &o->u.table, &n);
-	/* Readers may be waiting for a lock that the transaction has. */
-	if (o->kind == CL_TABLE &&
-	    (is_locked_against_writers(s, &o->u.table) ||
-		gw_rowlocks_has_table(s->locks, o->id, CL_SCHEMA_CHANGE) ||
-		gw_pending_is_new(s, o->id)))
-		readers.overtakes = GW_STAKE_CURSOR;
-	readers.until_us = limit_of(s);
-	cursors = readers;
-	for (uint32_t i = 0; i < n; i++) {
-		uint32_t oid = all ? cl_table_oid(all[i]) : cl_object_oid(o);
-
-		gw_users_add(&readers, oid, GW_HAS_ONLY_READ);
-		gw_users_add(&cursors, oid, GW_HAS_ONLY_CURSOR);
-	}
-	if (p->lock_gate && gw_gate_covers(p->lock_gate, &cursors))
-		return NULL;
-	TRY(gw_users_await(&readers));
-	gw_users_add_gate(&cursors, p->lock_gate);
-	TRY(gw_users_exclude(&cursors, &wider));
-	gw_gate_open(&p->lock_gate);
-	p->lock_gate = wider;
-	p->lock_savepoint = gw_rowlocks_savepoint_now(s->locks);
-	return NULL;
 }
 
 void
 gw_pending_unlock_readers(struct gw_pending *p, uint32_t savepoint)
 {
-	if (p->lock_savepoint >= savepoint)
-		gw_gate_open(&p->lock_gate);
+	gw_gate_back(p->lasting_gate, savepoint);
 }

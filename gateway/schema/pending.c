@@ -3,8 +3,11 @@
 #include "base/fiber.h"
 #include "base/mutate.h"
 #include "cluster/ddl.h"
+#include "cluster/hierarchy.h"
+#include "cluster/oid.h"
 #include "gateway/kv/source.h"
 #include "gateway/relay/relay.h"
+#include "gateway/schema/affected.h"
 #include "gateway/schema/event_log.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/schema/users.h"
@@ -37,6 +40,7 @@ reset(struct gw_pending *p)
 	    .arena = p->arena,
 	    .ops = p->ops,
 	    .view = p->view,
+	    .rebind = p->rebind,
 	    .manner = p->manner,
 	    .asks_workers = p->asks_workers,
 	    .drop_unreachable = p->drop_unreachable,
@@ -309,6 +313,27 @@ announce_partitions(const struct gw_pending *p)
 		gw_relay_announce_catalog(w->relay);
 }
 
+/* TRUNCATE and DROP write rows in effect, so a serializable transaction needs
+ * the commit that validates its reads. */
+static bool
+removes_rows(struct gw_pending *p)
+{
+	const struct cl_catalog *own = gw_view_now(p->view, p->worker);
+	const struct cl_catalog *committed =
+	    gw_view_now(p->worker->view, p->worker);
+
+	for (uint32_t i = 0; i < p->n_undo; i++) {
+		const struct cl_table *was =
+		    cl_catalog_table(committed, p->undo[i].id);
+
+		if (was && !was->query &&
+		    !gw_keeps_rows(
+			was, cl_table_by_oid(own, cl_table_oid(was))))
+			return true;
+	}
+	return false;
+}
+
 struct err *
 gw_pending_prepare(struct gw_stmt *s, struct arena *a)
 {
@@ -317,7 +342,8 @@ gw_pending_prepare(struct gw_stmt *s, struct arena *a)
 
 	if (p->doomed)
 		return gw_pending_lost(a);
-	if (!p->n_undo || !gw_overlay_size(gw_overlay_now(p->block)))
+	if (!p->n_undo || !(gw_overlay_size(gw_overlay_now(p->block)) ||
+			      (p->reads && removes_rows(p))))
 		return NULL;
 	announce_partitions(p);
 	e = gw_pending_seal(s, a);
@@ -351,7 +377,7 @@ gw_pending_abort(struct gw_pending *p)
 		gw_chore_end(&chore);
 	}
 	gw_gate_open(&p->gate);
-	gw_gate_open(&p->lock_gate);
+	gw_gate_open(&p->lasting_gate);
 	if (p->identified)
 		gw_pending_release(p->worker, p->ops, p->outcome, false);
 	reset(p);

@@ -38,12 +38,13 @@ bool gw_pending_is_new(const struct gw_stmt *s, uint32_t table);
  * it waits only for writers, and for at most gw_pending_writers_us. */
 bool gw_pending_awaits_users(const struct gw_stmt *s);
 uint64_t gw_pending_writers_us(const struct gw_stmt *s);
-/* Precedes an ACCESS EXCLUSIVE lock on a table or view, and with `below` on its
- * descendants. Waits for the readers that no node knows, and keeps new cursors
- * out: one that stopped at the lock would deadlock with a later DROP. */
-struct err *gw_pending_lock_readers(struct gw_stmt *s, struct arena *a,
-    const struct cl_catalog *c, const struct cl_object *o, bool below);
-/* Admits cursors again if such a lock ends with this savepoint of row locks. */
+/* Returns when an explicit skaidb.ddl_wait ends a wait that begins now, or 0.
+ */
+uint64_t gw_pending_wait_limit(const struct gw_stmt *s);
+/* Whether the transaction has an explicit lock that stops the table's writers.
+ */
+bool gw_pending_has_locked(const struct gw_stmt *s, uint32_t table);
+/* Admits the users that were kept out since this savepoint of row locks. */
 void gw_pending_unlock_readers(struct gw_pending *p, uint32_t savepoint);
 /* A table source that includes the transaction's own and temporary rows. */
 struct sql_source *gw_stmt_source(

@@ -10,6 +10,7 @@ struct gw_claim {
 	const struct cl_object *after; /* may be a deleted one */
 	bool changed; /* false: a table whose index or foreign key changes */
 	bool passive; /* a table whose writers the change does not concern */
+	bool minor;   /* minor.h */
 };
 struct gw_claims {
 	struct gw_claim *items;

@@ -8,6 +8,7 @@
 #include "cluster/hierarchy.h"
 #include "cluster/privilege.h"
 #include "gateway/schema/depend.h"
+#include "gateway/schema/minor.h"
 #include "gateway/schema/pending_change.h"
 
 /* ---- what a change claims ---- */
@@ -85,6 +86,7 @@ gw_claims_of(struct gw_change *ch)
 		claim_tables_of(
 		    ch, &all, seen, cl_find(ch->stored, o->kind, o->id));
 	}
+	gw_claims_mark_minor(ch, &all);
 	return all;
 }
 
@@ -176,6 +178,9 @@ gw_hold_note(struct arena *a, const struct cl_catalog *c,
 	for (uint32_t i = 0; i < n_roles; i++)
 		note_use(a, h, roles[i]);
 	note_acls(a, c, o, h);
+	/* The committed definition has the same needs, and protects them. */
+	if (h->minor)
+		return;
 	needs = gw_dependencies_needed(a, c, o);
 	for (uint32_t i = 0; i < needs.n; i++)
 		note_use(a, h, needs.items[i].on->id);
@@ -222,15 +227,16 @@ holds_name(const struct rival *r, struct str name)
 
 /* Within one transaction, different ids have different keys. */
 static bool
-needs_object(const struct rival *r, uint32_t id)
+needs_object(const struct rival *r, const struct cl_object *o, bool minor)
 {
-	uint32_t key = cl_hold_use_key(r->record.id, id);
+	uint32_t key = cl_hold_use_key(r->record.id, o->id);
 	struct cl_hold h;
 	size_t at = 0;
 
 	while (cl_hold_read(
 	    r->arena, cl_linked(r->stored, CL_LINK_HELD_USES, key, &at), &h))
-		if (h.txn == r->record.id)
+		if (h.txn == r->record.id &&
+		    !(minor && gw_tolerates_minor(h.kind, o->kind)))
 			return true;
 	return false;
 }
@@ -257,13 +263,15 @@ conflicts(const struct rival *r, const struct cl_object *o,
 
 	for (uint32_t i = 0; i < wanted->n_uses; i++)
 		if (holds_object(r, wanted->uses[i], &h) &&
-		    (published || disturbs_users(h.kind, h.dropped)))
+		    (published ||
+			(disturbs_users(h.kind, h.dropped) &&
+			    !(h.minor && gw_tolerates_minor(o->kind, h.kind)))))
 			return true;
 	for (uint32_t i = 0; i < wanted->n_names; i++)
 		if (holds_name(r, wanted->names[i]))
 			return true;
 	return (disturbs_users(o->kind, o->deleted) &&
-		   needs_object(r, o->id)) ||
+		   needs_object(r, o, wanted->minor)) ||
 	       (published && meets_remains(r, o));
 }
 
@@ -275,6 +283,7 @@ wanted_by(struct gw_change *ch, const struct gw_claims *claims)
 
 	for (uint32_t i = 0; i < claims->n; i++) {
 		all[i].kind = claims->items[i].after->kind;
+		all[i].minor = claims->items[i].minor;
 		gw_hold_note(ch->own, after, claims->items[i].after, &all[i]);
 	}
 	return all;

@@ -48,10 +48,11 @@ struct gw_pending {
 	struct gw_locked_table *locked; /* locked_read.c; in undo_arena */
 	/* change_locks.c */
 	bool asks_workers, may_harm_readers;
-	bool out_of_patience;      /* skaidb.ddl_wait has ended a wait */
-	struct gw_gate *gate;      /* of COMMIT, or NULL */
-	struct gw_gate *lock_gate; /* of LOCK TABLE, or NULL */
-	uint32_t lock_savepoint;   /* of its last extension */
+	bool out_of_patience;         /* skaidb.ddl_wait has ended a wait */
+	struct gw_gate *gate;         /* of COMMIT, or NULL */
+	struct gw_gate *lasting_gate; /* or NULL */
+
+	struct gw_rebind *rebind; /* gw_rebind_enter */
 };
 
 /* ---- pending.c ---- */

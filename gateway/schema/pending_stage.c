@@ -203,6 +203,7 @@ make_hold(struct staging *x, const struct gw_claim *c, struct cl_hold *h)
 		h->before = encoded(ch->own, stored);
 		h->passive = false;
 	}
+	h->minor = c->minor;
 	h->dropped = o.deleted;
 	h->after = o.deleted ? STR_NONE : encoded(ch->own, &o);
 	gw_hold_note(ch->own, x->after, &o, h);

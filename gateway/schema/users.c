@@ -20,7 +20,9 @@
 #define SEARCH_MIN_US 4000u
 #define SEARCH_MAX_US 500000u
 /* A cycle must last this long, because the graph is not of one moment. */
-#define CYCLE_US       500000u
+#define CYCLE_US 500000u
+/* After so many renewals without a statement, a session counts as idle. */
+#define IDLE_RENEWALS  2u
 #define BLOCKERS_BYTES 1024u /* as in lock_info */
 
 static uint64_t
@@ -56,7 +58,35 @@ pids_of(struct arena *a, const struct map *sessions)
 	return buf_view(&pids);
 }
 
+static int
+by_oid(const void *x, const void *y)
+{
+	const struct cl_relation_uses *a = x, *b = y;
+
+	return (a->oid > b->oid) - (a->oid < b->oid);
+}
+
+/* Sorts the list, and returns its length without repetitions. */
+static uint32_t
+merge_by_oid(struct cl_relation_uses *all, uint32_t count)
+{
+	uint32_t n = count > 0;
+
+	qsort(all, count, sizeof *all, by_oid);
+	for (uint32_t i = 1; i < count; i++)
+		if (all[i].oid == all[n - 1].oid)
+			all[n - 1].uses |= all[i].uses;
+		else
+			all[n++] = all[i];
+	return n;
+}
+
 /* ---- gates ---- */
+
+struct extension {
+	struct cl_relation_uses relation;
+	uint32_t savepoint;
+};
 
 struct gw_gate {
 	struct gw_worker *worker;
@@ -65,7 +95,38 @@ struct gw_gate {
 	/* Its owner, from the end of the last user until the gate opens. */
 	const struct gw_ops *owner;
 	struct gw_renewal renewal;
+	/* Of a lasting gate. */
+	const struct gw_uses *session;
+	struct extension *extensions;
+	uint32_t n, cap;
+	uint64_t idle_mark;
+	unsigned idle_renewals;
 };
+
+/* An idle owner's client may be waiting for a read on another connection, so
+ * its gate lets readers pass. */
+static struct cl_users_get
+lasting_letter(struct gw_gate *g, struct arena *a)
+{
+	struct cl_relation_uses *all =
+	    NEW_N(a, struct cl_relation_uses, g->n + 1);
+	uint64_t mark = gw_uses_idle_mark(g->session);
+	struct cl_users_get m = g->letter;
+
+	g->idle_renewals =
+	    mark && mark == g->idle_mark ? g->idle_renewals + 1 : 0;
+	g->idle_mark = mark;
+	for (uint32_t i = 0; i < g->n; i++) {
+		all[i] = g->extensions[i].relation;
+		if (g->idle_renewals >= IDLE_RENEWALS &&
+		    !mutate("idle_gate_closed"))
+			all[i].uses &=
+			    GW_TO_OPEN_CURSOR | GW_TO_INSERT_UNLOCKED;
+	}
+	m.relations = all;
+	m.n_relations = merge_by_oid(all, g->n);
+	return m;
+}
 
 /* The owner of a drained gate may need a lock of a session that waits there.
  * That session has to end before the change, so it is admitted. */
@@ -75,12 +136,15 @@ renew_gate(void *arg, struct arena *a)
 	struct gw_gate *g = arg;
 	struct gw_worker *w = g->worker;
 	uint64_t next_us = world_mono_us(w->world) + CL_GATE_RENEW_US;
-	struct cl_users_get m = g->letter;
+	struct str admitted = STR_NONE;
+	struct cl_users_get m;
 
 	if (g->owner && g->owner->wait_type && !w->stopping)
-		m.admitted =
+		admitted =
 		    pids_of(a, gw_wait_graph_search(gw_wait_graph_fetch(w, a),
-				   m.pid, GW_BLOCKERS));
+				   g->letter.pid, GW_BLOCKERS));
+	m = g->letter.step == GW_GATE_KEEP ? lasting_letter(g, a) : g->letter;
+	m.admitted = admitted;
 	(void)send_letter(w, a, &m, world_mono_us(w->world) + CL_GATE_RENEW_US);
 	if (m.step == GW_GATE_OPEN)
 		return GW_RENEW_END;
@@ -95,7 +159,7 @@ free_gate(void *arg)
 
 /* The gate closes at the workers with the first letter that names it. */
 static struct gw_gate *
-new_gate(struct gw_worker *w, const struct cl_users_get *m)
+new_gate(struct gw_worker *w, const struct cl_users_get *m, uint8_t step)
 {
 	static const struct gw_renewal_ops ops = {
 	    "gate", FIBER_STACK_GATEWAY, renew_gate, free_gate};
@@ -104,9 +168,10 @@ new_gate(struct gw_worker *w, const struct cl_users_get *m)
 
 	*g = (struct gw_gate){.worker = w, .arena = a, .letter = *m};
 	g->letter.gate = world_random_u64(w->world) | 1;
-	g->letter.step = GW_GATE_CLOSE;
-	g->letter.relations =
-	    arena_dup(a, m->relations, m->n_relations * sizeof *m->relations);
+	g->letter.step = step;
+	if (m->n_relations)
+		g->letter.relations = arena_dup(
+		    a, m->relations, m->n_relations * sizeof *m->relations);
 	gw_renewal_init(&g->renewal, w->world, a, &ops, g);
 	gw_renewal_start(&g->renewal, CL_GATE_RENEW_US);
 	return g;
@@ -125,6 +190,51 @@ gw_gate_open(struct gw_gate **gate)
 	g->letter.n_relations = 0;
 	g->letter.version = gw_catalog_version(g->worker->catalog);
 	gw_renewal_wake(&g->renewal);
+}
+
+/* For a letter that only spares users an error. */
+static const struct cl_relay_sent *
+send_briefly(struct gw_stmt *s, struct arena *a, const struct cl_users_get *m)
+{
+	const struct cl_relay_sent *sent = send_letter(s->worker, a, m,
+	    least(s->end_us,
+		world_mono_us(s->worker->world) + CL_CATALOG_LEASE_US));
+
+	gw_stmt_progress(s);
+	return sent;
+}
+
+void
+gw_gate_keep(struct gw_gate **gate, const struct gw_user_wait *w)
+{
+	struct gw_stmt *s = w->stmt;
+	struct cl_users_get m = {.pid = cl_session_pid(s->ops->session)};
+	struct gw_gate *g = *gate;
+
+	if (!w->n || mutate("no_lasting_gate"))
+		return;
+	if (!g) {
+		g = *gate = new_gate(s->worker, &m, GW_GATE_KEEP);
+		g->owner = s->ops;
+		g->session = s->view->uses;
+	}
+	for (uint32_t i = 0; i < w->n && g->n < CL_RELATIONS_MAX; i++) {
+		g->extensions = arena_more(g->arena, g->extensions, g->n,
+		    &g->cap, sizeof *g->extensions);
+		g->extensions[g->n++] = (struct extension){
+		    w->relations[i], gw_rowlocks_savepoint_now(s->locks)};
+	}
+	m = lasting_letter(g, w->arena);
+	(void)send_briefly(s, w->arena, &m);
+}
+
+void
+gw_gate_back(struct gw_gate *g, uint32_t savepoint)
+{
+	while (g && g->n && g->extensions[g->n - 1].savepoint >= savepoint) {
+		g->n--;
+		gw_renewal_wake(&g->renewal);
+	}
 }
 
 bool
@@ -368,34 +478,21 @@ gw_users_add(struct gw_user_wait *w, uint32_t oid, unsigned uses)
 }
 
 void
-gw_users_add_gate(struct gw_user_wait *w, const struct gw_gate *g)
+gw_users_add_losses(struct gw_user_wait *w, const struct gw_gate *g)
 {
-	for (uint32_t i = 0; g && i < g->letter.n_relations; i++)
-		gw_users_add(
-		    w, g->letter.relations[i].oid, g->letter.relations[i].uses);
-}
-
-static int
-by_oid(const void *x, const void *y)
-{
-	const struct cl_relation_uses *a = x, *b = y;
-
-	return (a->oid > b->oid) - (a->oid < b->oid);
+	for (uint32_t i = 0; g && i < g->n; i++)
+		if (g->extensions[i].relation.uses & GW_TO_READ_THEN_WRITE)
+			gw_users_add(
+			    w, g->extensions[i].relation.oid, GW_LOSES_ROWS);
 }
 
 static struct err *
 begin_waiting(struct waiting *w, struct gw_user_wait *what)
 {
 	struct cl_relation_uses *all = what->relations;
-	uint32_t n = 1;
+	uint32_t n = merge_by_oid(all, what->n);
 
 	ASSERT(what->n && gw_has_level(what->stmt, CL_FEATURE_TABLE_USERS));
-	qsort(all, what->n, sizeof *all, by_oid);
-	for (uint32_t i = 1; i < what->n; i++)
-		if (all[i].oid == all[n - 1].oid)
-			all[n - 1].uses |= all[i].uses;
-		else
-			all[n++] = all[i];
 	what->n = n;
 	*w = (struct waiting){.what = what,
 	    .stmt = what->stmt,
@@ -409,6 +506,18 @@ begin_waiting(struct waiting *w, struct gw_user_wait *what)
 	return err_hint(ERR(what->arena, ERRCODE_OUT_OF_MEMORY,
 			    "the transaction changes too many relations"),
 	    "Split it into several transactions.");
+}
+
+bool
+gw_users_any(struct gw_user_wait *what)
+{
+	const struct cl_relay_sent *sent;
+	struct waiting w;
+
+	if (!what->n || begin_waiting(&w, what))
+		return false;
+	sent = send_briefly(what->stmt, what->arena, &w.letter);
+	return sent && sent->n_answers;
 }
 
 struct err *
@@ -437,7 +546,7 @@ try_pause(const struct waiting *w, uint64_t pause_us, struct gw_gate **out,
 	for (uint32_t i = 0; i < x->n_tables; i++)
 		TRY(gw_table_lock_at_manager(
 		    w->stmt, x->arena, x->tables[i], x->mode));
-	*out = new_gate(w->stmt->worker, &w->letter);
+	*out = new_gate(w->stmt->worker, &w->letter, GW_GATE_CLOSE);
 	e = run_round(w, &(*out)->letter, now_us(w) + pause_us, &drained);
 	for (uint32_t i = 0; !e && drained && i < x->n_tables; i++) {
 		e = gw_table_try_barriers(

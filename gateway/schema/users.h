@@ -27,6 +27,8 @@ struct gw_user_wait {
 
 /* Adds uses (enum gw_use) of a relation to those that must end. */
 void gw_users_add(struct gw_user_wait *w, uint32_t oid, unsigned uses);
+/* Returns whether a worker reports a user. Yields. */
+bool gw_users_any(struct gw_user_wait *w);
 /* Waits for the present users, while new ones come and go. Fails with 55P03,
  * 40P01, 57014 or 57P03. */
 struct err *gw_users_await(struct gw_user_wait *w);
@@ -36,8 +38,14 @@ struct err *gw_users_exclude(struct gw_user_wait *w, struct gw_gate **out);
 
 /* Returns whether the gate keeps out all the users that `w` names. */
 bool gw_gate_covers(const struct gw_gate *g, const struct gw_user_wait *w);
-/* Adds the uses that the gate keeps out. `g` may be NULL. */
-void gw_users_add_gate(struct gw_user_wait *w, const struct gw_gate *g);
+/* Extends a lasting gate, or with NULL in *g makes one. The relations of `w`
+ * have intents (enum gw_intent). Yields; a worker that does not answer gets the
+ * gate with a renewal. */
+void gw_gate_keep(struct gw_gate **g, const struct gw_user_wait *w);
+/* Undoes the extensions since a savepoint of row locks. `g` may be NULL. */
+void gw_gate_back(struct gw_gate *g, uint32_t savepoint);
+/* Marks the tables that the lasting gate, or NULL, guards for their rows. */
+void gw_users_add_losses(struct gw_user_wait *w, const struct gw_gate *g);
 /* Lets new users in at each worker that has this worker's catalog version, and
  * clears *g, which may be NULL already. Does not yield. */
 void gw_gate_open(struct gw_gate **g);

@@ -8,6 +8,7 @@
 #include "gateway/routine/event.h"
 #include "gateway/schema/ddl.h"
 #include "gateway/schema/journal.h"
+#include "gateway/schema/rebind.h"
 #include "gateway/session/command_event.h"
 #include "gateway/session/descriptors.h"
 #include "gateway/session/identity.h"
@@ -293,14 +294,20 @@ check_read_only(struct gw_session *s, struct gw_portal *p)
 static struct err *
 try_utility(struct gw_session *s, struct gw_portal *p)
 {
-	struct err *e;
+	for (unsigned tries = 0;;) {
+		struct gw_rebind r = {&p->stmt, &p->spent, false};
+		struct gw_rebind *outer = gw_rebind_enter(s->pending, &r);
+		struct err *e = gw_utility_with_event(s, p);
 
-	for (unsigned tries = 0; (e = gw_utility_with_event(s, p)); tries++) {
-		TRY(gw_restart_utility(p, e, tries));
+		(void)gw_rebind_enter(s->pending, outer);
+		if (!e)
+			return NULL;
+		/* Each such restart follows another session's change. */
+		TRY(r.wanted ? gw_restart_rebind(p, e)
+			     : gw_restart_utility(p, e, tries++));
 		TRY(renew_plan(s, p));
 		set_env(s, p);
 	}
-	return NULL;
 }
 
 /* COPY FROM cannot be run again once it has read data, so it waits for schema

@@ -307,6 +307,15 @@ gw_restart_utility(struct gw_portal *p, struct err *e, unsigned tries)
 				  p->st->stmt->kind != SQL_STMT_CREATE_TABLE))
 		TRY(gw_session_missing(
 		    s, p->arena, e, cl_catalog_version(p->plan->catalog)));
+	return gw_restart_rebind(p, e);
+}
+
+struct err *
+gw_restart_rebind(struct gw_portal *p, struct err *e)
+{
+	struct gw_session *s = p->session;
+
+	TRY(gw_stmt_check(&p->stmt, p->arena));
 	if (s->nesting.portal == p &&
 	    !gw_objects_rewind(s->ops.objects, p->run->depth))
 		return e;

@@ -18,5 +18,7 @@ bool gw_restart_can_drop_predictions(const struct gw_portal *p);
  */
 struct err *gw_restart_utility(
     struct gw_portal *p, struct err *e, unsigned tries);
+/* The same for the error of gw_rebind_check. */
+struct err *gw_restart_rebind(struct gw_portal *p, struct err *e);
 
 #endif

@@ -5,6 +5,7 @@
 #include "gateway/lock/uses.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/txn/txn_nested.h"
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
 
@@ -28,12 +29,50 @@ need_writes(const struct sql_need *n)
 	return (n->privileges & (CL_INSERT | CL_UPDATE | CL_DELETE)) != 0;
 }
 
-static enum gw_intent
-intent_of(const struct sql_need *n, bool cursor)
+static unsigned
+intent_of(const struct sql_need *n, unsigned of_reads)
 {
-	if (need_writes(n))
-		return GW_TO_WRITE;
-	return cursor ? GW_TO_OPEN_CURSOR : GW_TO_READ;
+	return need_writes(n) ? GW_TO_WRITE : of_reads;
+}
+
+static bool
+can_read_ahead(const struct sql_prepared *q)
+{
+	return !q->writes && !q->locks && !q->calls_volatile &&
+	       !q->calls_routines;
+}
+
+static bool
+is_in_snapshot(const struct gw_session *s)
+{
+	return s->snapshot ||
+	       (s->overlay && gw_settings_derived(s->settings)->serializable);
+}
+
+/* `p` is NULL before Execute. A reader that has a snapshot already would lose
+ * its table by waiting for a change. */
+static unsigned
+intent_of_reads(const struct gw_session *s, const struct gw_statement *st,
+    const struct gw_portal *p)
+{
+	const struct gw_derived *d = gw_settings_derived(s->settings);
+	const struct sql_prepared *q = st->plan ? st->plan->prepared : NULL;
+	unsigned to = s->txn != GW_TXN_IDLE ? GW_TO_READ_IN_BLOCK : 0;
+	bool may_write = to || s->nesting.routine || (q && q->writes);
+
+	if (p && (st->for_cursor || p->pauses))
+		to |= GW_TO_OPEN_CURSOR;
+	/* REFRESH cannot restart either, once it holds its view. */
+	if (st->stmt->kind == SQL_STMT_REFRESH)
+		to |= GW_TO_OPEN_CURSOR;
+	if (!may_write || d->read_only || is_in_snapshot(s) ||
+	    (q && q->as_of) || (p && gw_nested_reads_as(s, p)) ||
+	    (d->compat_level && d->compat_level < CL_FEATURE_TABLE_USERS))
+		return to;
+	if (to & GW_TO_OPEN_CURSOR &&
+	    (s->nesting.routine || (q && !can_read_ahead(q))))
+		to |= GW_TO_READ_LAZILY;
+	return to | GW_TO_READ_THEN_WRITE;
 }
 
 /* ---- cursors ---- */
@@ -124,8 +163,7 @@ finish_cursors(struct gw_portal *p)
 		struct gw_portal *cursor = value;
 		const struct gw_plan *q = unfinished_query(cursor);
 
-		if (!q || q->prepared->writes || q->prepared->locks ||
-		    q->prepared->calls_volatile || q->prepared->calls_routines)
+		if (!q || !can_read_ahead(q->prepared))
 			continue;
 		e = gw_portal_keep(s, cursor);
 		cursor->failed = e != NULL;
@@ -139,7 +177,7 @@ finish_cursors(struct gw_portal *p)
 /* The statement may not have begun, so the wait has deadlines of its own. */
 static struct err *
 await_gate(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
-    uint32_t oid, enum gw_intent to)
+    uint32_t oid, unsigned to)
 {
 	const struct gw_derived *d = gw_settings_derived(s->settings);
 	const struct gw_portal *p = s->nesting.portal;
@@ -163,14 +201,14 @@ await_gate(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
 /* Returns at a moment when no gate stops any of the needs. */
 static struct err *
 pass_gates(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
-    const struct sql_need *needs, bool cursor)
+    const struct sql_need *needs, unsigned of_reads)
 {
 	for (const struct sql_need *n = needs;
 	     n && gw_gates_any(s->relations);) {
 		uint32_t oid = oid_of_need(c, n);
 
-		if (gw_gates_stop(s->relations, oid, intent_of(n, cursor))) {
-			TRY(await_gate(s, a, c, oid, intent_of(n, cursor)));
+		if (gw_gates_stop(s->relations, oid, intent_of(n, of_reads))) {
+			TRY(await_gate(s, a, c, oid, intent_of(n, of_reads)));
 			n = needs;
 		} else {
 			n = n->next;
@@ -190,18 +228,18 @@ gw_portal_use(struct gw_portal *p, const struct cl_catalog *c,
     const struct sql_need *needs, bool *outdated)
 {
 	struct gw_session *s = p->session;
-	bool cursor = p->st->for_cursor || p->pauses, added = false;
+	unsigned of_reads = intent_of_reads(s, p->st, p);
+	bool added = false;
 
-	TRY(pass_gates(s, p->arena, c, needs, cursor));
+	TRY(pass_gates(s, p->arena, c, needs, of_reads));
 	gw_uses_enter(s->relations,
 	    (s->nesting.portal ? s->nesting.portal : p)->run->number,
-	    s->snapshot ||
-		(s->overlay && gw_settings_derived(s->settings)->serializable));
+	    is_in_snapshot(s));
 	for (const struct sql_need *n = needs; n; n = n->next) {
 		uint32_t oid = oid_of_need(c, n);
 
-		added |=
-		    oid && gw_uses_add(s->relations, oid, intent_of(n, cursor));
+		added |= oid &&
+			 gw_uses_add(s->relations, oid, intent_of(n, of_reads));
 	}
 	*outdated = added && is_outdated(s, c);
 	if (map_count(s->portals) &&
@@ -232,8 +270,8 @@ gw_statement_plan_for_client(
 	TRY(gw_statement_plan(s, st, a));
 	if (!st->plan || !gw_gates_any(s->relations))
 		return NULL;
-	TRY(pass_gates(
-	    s, a, st->plan->catalog, st->plan->prepared->needs, false));
+	TRY(pass_gates(s, a, st->plan->catalog, st->plan->prepared->needs,
+	    intent_of_reads(s, st, NULL)));
 	if (!is_outdated(s, st->plan->catalog))
 		return NULL;
 	if (!told) {

@@ -101,9 +101,8 @@ is_outdated(const struct writing *wr, const struct sql_write *w)
 	       (!cl_row_head(row, &head) || head.stamp != w->stamp);
 }
 
-/* While a schema change is in progress, a block locks its first row in a table
- * without a primary key. It then waits for the change instead of failing at
- * COMMIT. */
+/* During a schema change or a table lock, a block locks its first row in a
+ * table without a primary key. It then waits instead of failing at COMMIT. */
 static bool
 must_pass_barrier(const struct writing *wr, const struct sql_write *w)
 {
@@ -112,7 +111,8 @@ must_pass_barrier(const struct writing *wr, const struct sql_write *w)
 	return s->locks && !cl_table_has_key(w->table) &&
 	       (w == wr->w || w[-1].table != w->table) &&
 	       !gw_rowlocks_in_table(s->locks, w->table->id) &&
-	       cl_pending_any(gw_catalog_now(s->worker->catalog));
+	       (cl_pending_any(gw_catalog_now(s->worker->catalog)) ||
+		   gw_gates_show_lock(s, w->table));
 }
 
 static enum sql_row_lock

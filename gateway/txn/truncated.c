@@ -36,7 +36,8 @@ gw_truncated_check(const struct gw_stmt *s, struct arena *a,
 	 * truncate a temporary table. */
 	if (!t || t->query || cl_id_is_temp(t->id) ||
 	    first_generation(o, t) >= cl_table_generation(t) ||
-	    gw_is_own_change(s, a, t->id) || gw_uses_overtaken(s) ||
+	    gw_is_own_change(s, a, t->id) ||
+	    gw_uses_overtaken(s, cl_table_oid(t)) ||
 	    !gw_has_level(s, CL_FEATURE_CATALOG_FRESHNESS) ||
 	    mutate("truncation_unnoticed"))
 		return NULL;

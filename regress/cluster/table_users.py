@@ -2,6 +2,7 @@
 """A schema change waits for the users of its table, which are on another
 gateway here, and fails none of them."""
 import concurrent.futures
+import contextlib
 import threading
 
 import psycopg2
@@ -139,23 +140,149 @@ def a_block_passes_a_reader_that_waits_for_its_earlier_change():
     owner.run("begin; alter table t add later int")
     user = Session("begin; select count(*) from t, other")
     written = user.blocked("insert into t values (-1)", by=owner)
-    equal(owner.run("alter table other drop v; commit"), None)
+    equal(owner.run("alter table other drop v; truncate other; commit"), None)
     equal((written.result(), user.run("commit")), (None, None))
 
 
 @claim
 def commit_waits_for_later_readers_unless_they_wait_for_it():
     owner = fresh()
-    owner.run("begin; truncate t")
+    owner.run("begin; alter table t alter v type bigint")
     reader = Session("begin; " + COUNT)
     writer = Session("begin; declare c cursor for table t; fetch c")
-    written = writer.blocked("insert into t values (1)", by=owner)
+    written = writer.blocked("insert into t values (0)", by=owner)
     committed = owner.blocked("commit", by=reader)
     equal(reader.run(COUNT), [(3000,)])
     equal((reader.run("commit"), committed.result(), written.result()),
           (None, None, None))
     equal(len(writer.run("fetch all c")), 2999)
-    equal((writer.run(COUNT), writer.run("commit")), ([(1,)], None))
+    equal((writer.run(COUNT), writer.run("commit")), ([(3001,)], None))
+
+
+@contextlib.contextmanager
+def at_work(session):
+    """Keeps the session inside a statement."""
+    other = Session("select pg_advisory_lock(1)")
+    result = session.blocked("select pg_advisory_xact_lock(1)", by=other)
+    yield
+    other.run("select pg_advisory_unlock(1)")
+    result.result()
+
+
+@claim
+def only_a_reader_that_may_write_waits_for_an_uncommitted_truncate():
+    for change in ("truncate t", "drop table t; create table t ()",
+                   "alter table t rename to old; create table t ()"):
+        owner, user = fresh(), Session()
+        owner.run("begin; savepoint s; truncate other; rollback to s;" + change)
+        with at_work(owner):
+            for first in ("", "begin read only;", "set local lock_timeout = 20;",
+                          "begin isolation level repeatable read;",
+                          "set local skaidb.compatibility_level = 10;"):
+                equal((first, user.run(first + COUNT)), (first, [(3000,)]))
+                user.run("rollback")
+            equal(user.run("begin; table other"), [(1, 0)])
+            counted = user.blocked(COUNT, by=owner)
+        equal((owner.run("commit"), counted.result()), (None, [(0,)]))
+
+
+@claim
+def a_reader_passes_an_idle_truncate_and_never_sees_its_rows_vanish():
+    owner = fresh()
+    owner.run("begin; truncate t")
+    reader, writer = Session("begin; " + COUNT), Session("begin")
+    results = [s.blocked("delete from t where v = 1", by=owner)
+               for s in (reader, writer)]
+    equal([owner.run("commit")] + [r.result() for r in results], [None, "40001", None])
+
+
+@claim
+def a_cursor_that_cannot_read_ahead_waits_for_an_uncommitted_rewrite():
+    owner = fresh()
+    owner.run("begin; alter table t alter v type bigint")
+    with at_work(owner):
+        looped = Session().blocked("""do $$ declare r record; begin
+            for r in select id, random() from t loop
+                if r.id % 1000 = 1 then delete from t where id = r.id; end if;
+            end loop; end $$""", by=owner)
+    equal((owner.run("commit"), looped.result(), owner.run(COUNT)),
+          (None, None, [(2997,)]))
+
+
+@claim
+def an_exclusive_lock_waits_for_a_reader_that_came_while_it_was_queued():
+    owner, holder = fresh(), Session("begin; lock t in access share mode")
+    result = owner.blocked("begin; lock t; truncate t; commit", by=holder)
+    reader = Session("begin; " + COUNT)
+    holder.run("commit")
+    wait_for(lambda: holder.run("select pg_blocking_pids(%d)" % owner.pid) ==
+             [([reader.pid],)], 30, "it waits for the reader")
+    equal((reader.run(COUNT), reader.run("commit"), result.result()),
+          ([(3000,)], None, None))
+
+
+@claim
+def an_insert_without_a_key_waits_for_a_table_lock():
+    owner, user = fresh(), Session()
+    owner.run("begin; lock log in share mode")
+    inserted = user.blocked("begin; insert into log values (1)", by=owner)
+    equal((owner.run("alter table log add m int; commit"), inserted.result()),
+          (None, None))
+    equal(user.run("commit; table log"), [(1, None)])
+
+
+@claim
+def a_join_at_the_nodes_waits_for_a_lock_on_either_table():
+    owner, user = fresh(), Session()
+    for name in "ab":
+        owner.cur.execute("""create table {0} (id int primary key, v int)
+            with (distribute_by = 'id'); insert into {0} select id, v from t;
+            commit; analyze {0}""".format(name))
+    join = "select count(a.v + b.v) from a join b using (id)"
+    check("Partitionwise Join" in str(user.run("explain " + join)), "it is pushed down")
+    for name, left in ("a", 2999), ("b", 2998):
+        owner.run("begin; lock {0}; delete from {0} where id = {1}".format(name, left))
+        counted = user.blocked(join, by=owner)
+        equal((owner.run("commit"), counted.result()), (None, [(left,)]))
+
+
+@claim
+def refresh_waits_for_a_locked_source_before_it_locks_its_view():
+    owner = fresh()
+    owner.run("create materialized view copied as table other; commit;"
+              "begin; lock other")
+    refreshed = Session().blocked("refresh materialized view copied", by=owner)
+    equal((owner.run("truncate other; commit"), refreshed.result()), (None, None))
+    equal(owner.run("table copied"), [])
+
+
+@claim
+def a_definition_and_a_minor_change_of_its_source_pass_each_other():
+    owner, other = fresh(), Session("create type mood as enum ('low')")
+    view = "create view more as select v from other"
+    for pair in (("grant select (v) on other to public", view),
+                 ("create index on other (v)", view),
+                 ("comment on table other is 'x'", view),
+                 ("grant select on seen to public", "alter table other add w int"),
+                 ("alter type mood add value 'high'", "create table diary (m mood)")):
+        for first, second in pair, pair[::-1]:
+            owner.cur.execute("begin;" + first)
+            equal((first, other.run("begin; set local lock_timeout = '5s';" + second)),
+                  (first, None))
+            equal((owner.run("rollback"), other.run("rollback")), (None, None))
+    owner.run("begin; alter table other drop v; grant select on other to public")
+    created = other.blocked(view, by=owner)
+    equal((owner.run("commit"), created.result()), (None, "42703"))
+
+
+@claim
+def a_serializable_truncate_or_drop_validates_its_reads():
+    for change in "truncate other", "drop table other cascade":
+        owner, begin = fresh(), "begin isolation level serializable;"
+        owner.run(begin + "table log")
+        Session(begin + "insert into log select id from other; commit")
+        equal((owner.run(change), owner.run("commit")), (None, "40001"))
+        equal(owner.run(begin + "table log; table other;" + change + "; commit"), None)
 
 
 @claim
@@ -228,7 +355,8 @@ def an_explicit_limit_and_an_older_program_fail_the_users():
         "set local skaidb.ddl_wait = 50; alter table other add w int; truncate t"),
           None)
     equal((writer.run("commit"), reader.run(COUNT)), ("40001", "40001"))
-    reader.run("rollback; begin; " + COUNT)
+    reader.run("rollback; begin; select nextval('s');" + COUNT)
+    equal(owner.run("set local skaidb.ddl_wait = 50; alter sequence s restart"), None)
     equal(owner.run("set skaidb.compatibility_level = 10; drop table t"), None)
 
 

@@ -5,13 +5,19 @@ bool held, changed;		/* the catalog: the hold, and its publication */
 bool has_change[WORKERS];	/* what each worker has fetched */
 bool closed[WORKERS], needs_change[WORKERS];	/* its gate */
 bool uses[WORKERS], waits[WORKERS], overtaken[WORKERS];	/* its one session */
+bool lasting[WORKERS], was_idle;	/* the gate of a TRUNCATE, and its owner */
 
 active [WORKERS] proctype session() {
-	bool plan;
+	bool plan, may_write;
 
+	if
+	:: may_write = true
+	:: skip
+	fi;
 	plan = has_change[_pid];
 	atomic {
-		!closed[_pid] && (!needs_change[_pid] || has_change[_pid]);
+		!closed[_pid] && (!needs_change[_pid] || has_change[_pid]) &&
+		    !(may_write && lasting[_pid] && !was_idle);
 		uses[_pid] = true;
 #ifndef NOT_REPLANNED
 		plan = has_change[_pid]
@@ -19,10 +25,10 @@ active [WORKERS] proctype session() {
 	};
 	if
 	:: skip				/* it only reads */
-	:: atomic { waits[_pid] = held };
+	:: atomic { may_write -> waits[_pid] = held };
 		atomic { !held -> waits[_pid] = false };
 		if
-		:: overtaken[_pid] -> plan = changed
+		:: overtaken[_pid] -> assert(was_idle); plan = changed
 		:: else
 		fi;
 		assert(!held)		/* a hold would fail its write */
@@ -79,13 +85,21 @@ active proctype change() {
 	byte i;
 
 	exclude();
+#ifndef NO_LASTING_GATE
+	for (i : 0 .. WORKERS - 1) { lasting[i] = true };
+#endif
 	held = true;
 	open_gates();
+	if
+	:: was_idle = true
+	:: skip
+	fi;
 #ifndef LATE_READERS
 	exclude();
 #endif
 	atomic { changed = true; held = false };
-	open_gates()
+	open_gates();
+	for (i : 0 .. WORKERS - 1) { lasting[i] = false }
 }
 
 active proctype no_deadlock() {

@@ -39,7 +39,7 @@ late_users(struct script *s)
 	struct script_session *reader = script_session(s);
 	struct script_session *writer = script_session(s);
 
-	script_run(s, owner, "BEGIN; " RELOAD);
+	script_run(s, owner, "BEGIN; ALTER TABLE one ALTER v TYPE numeric");
 	script_run(s, reader, "BEGIN; " COUNT);
 	script_run(s, writer, "BEGIN; " COUNT);
 	script_send(s, writer, "UPDATE one SET v = 2; " COUNT "; COMMIT");
@@ -48,6 +48,46 @@ late_users(struct script *s)
 	script_run(s, reader, COUNT "; COMMIT");
 	script_await(s, owner);
 	script_await(s, writer);
+	script_run(s, owner, "ALTER TABLE one ALTER v TYPE int");
+}
+
+/* The second reader passes, because the owner is idle then. */
+static void
+readers_of_reload(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *user = script_session(s);
+
+	script_run(s, owner, "BEGIN; " RELOAD);
+	script_send(s, owner, "SELECT pg_sleep(6); COMMIT");
+	script_send(s, user, "BEGIN; " COUNT "; UPDATE one SET v = 2; COMMIT");
+	script_await(s, owner);
+	script_await(s, user);
+	script_run(s, owner, "BEGIN; " RELOAD);
+	script_send(s, owner, "SELECT pg_sleep(2)");
+	script_send(s, user, "BEGIN; " COUNT "; COMMIT");
+	expect_busy(s, user, 1000, true);
+	expect_busy(s, user, 6000, false);
+	script_await(s, owner);
+	script_run(s, owner, "COMMIT");
+	script_await(s, user);
+}
+
+static void
+reader_beside_queued_lock(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *holder = script_session(s);
+	struct script_session *reader = script_session(s);
+
+	script_run(s, holder, "BEGIN; LOCK one IN ACCESS SHARE MODE");
+	script_send(s, owner, "BEGIN; LOCK one; " RELOAD "; COMMIT");
+	expect_busy(s, owner, 1000, true);
+	script_run(s, reader, "BEGIN; " COUNT);
+	script_run(s, holder, "COMMIT");
+	expect_busy(s, owner, 1000, true);
+	script_run(s, reader, COUNT "; COMMIT");
+	script_await(s, owner);
 }
 
 static bool
@@ -141,8 +181,10 @@ static void
 work(struct client *c)
 {
 	static const struct named_script all[] = {NAMED_SCRIPT(long_reader),
-	    NAMED_SCRIPT(late_users), NAMED_SCRIPT(writer_at_gate),
-	    NAMED_SCRIPT(abandoned_gate), NAMED_SCRIPT(overlapping_readers)};
+	    NAMED_SCRIPT(late_users), NAMED_SCRIPT(readers_of_reload),
+	    NAMED_SCRIPT(reader_beside_queued_lock),
+	    NAMED_SCRIPT(writer_at_gate), NAMED_SCRIPT(abandoned_gate),
+	    NAMED_SCRIPT(overlapping_readers)};
 
 	for (size_t i = 0; i < sizeof all / sizeof *all; i++)
 		script_insist(c, all[i].name, all[i].play, 1);

@@ -4,8 +4,8 @@
 #include "cluster/oid.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/lock/uses.h"
+#include "gateway/schema/lock_users.h"
 #include "gateway/schema/locked_read.h"
-#include "gateway/schema/pending.h"
 #include "gateway/session/session_locks.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/view.h"
@@ -120,12 +120,24 @@ lock_target(struct gw_portal *p, const struct cl_object *o)
 	    &p->stmt, p->arena, o->id, o->u.view.name, mode, l->nowait);
 }
 
+static struct err *
+lock_targets(const struct gw_lock_request *r)
+{
+	for (uint32_t i = 0; i < r->n; i++) {
+		TRY(lock_target(r->arg, r->relations[i]));
+		gw_uses_lock(
+		    r->stmt->view->uses, cl_object_oid(r->relations[i]));
+	}
+	return NULL;
+}
+
 /* Locks what the name means in p->env.catalog, and returns its id. */
 static struct err *
 lock_once(struct gw_portal *p, const struct sql_name *name, uint32_t *id)
 {
 	const struct sql_lock *l = &p->st->stmt->u.lock;
 	struct targets t = {.items = NULL};
+	struct gw_lock_request r;
 	const struct cl_object *o;
 
 	TRY(gw_util_find(p, name, false, &o));
@@ -140,17 +152,14 @@ lock_once(struct gw_portal *p, const struct sql_name *name, uint32_t *id)
 		    i || !l->only[name - l->tables.items] ||
 		    (o->kind == CL_TABLE && o->u.table.partitioning.strategy);
 
-		if (l->mode == CL_ACCESS_EXCLUSIVE && !l->nowait)
-			TRY(gw_pending_lock_readers(&p->stmt, p->arena,
-			    p->env.catalog, t.items[i], below));
-		TRY(lock_target(p, t.items[i]));
-		gw_uses_lock(p->stmt.view->uses, cl_object_oid(t.items[i]));
 		if (below)
 			add_partitions(p, &t, t.items[i]);
 		if (t.items[i]->kind == CL_VIEW)
 			TRY(add_view_targets(p, &t, &t.items[i]->u.view));
 	}
-	return NULL;
+	r = (struct gw_lock_request){&p->stmt, p->arena, t.items, t.n,
+	    (enum cl_table_mode)l->mode, lock_targets, p};
+	return l->nowait ? lock_targets(&r) : gw_lock_among_users(&r);
 }
 
 static void

@@ -9,6 +9,7 @@
 #include "gateway/session/session_uses.h"
 #include "gateway/session/txn/txn_schema.h"
 #include "gateway/session/txn/txn_snapshot.h"
+#include "sql/access/need.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/view.h"
@@ -181,6 +182,25 @@ renew_catalog(struct gw_portal *p)
 	p->env.catalog = now;
 }
 
+/* A TRUNCATE or rewrite of a source changes the view's references to it. So
+ * REFRESH waits for its sources before it locks the view, in the same order. */
+static struct err *
+use_sources(struct gw_portal *p, const struct cl_stored_sql *query)
+{
+	struct sql_need *needs = NULL;
+	bool outdated;
+
+	for (uint32_t i = 0; i < query->n_references; i++) {
+		const struct cl_reference *r = &query->references[i];
+		struct sql_need n = {
+		    .next = needs, .kind = r->kind, .id = r->id};
+
+		if (r->kind == CL_TABLE)
+			needs = arena_dup(p->arena, &n, sizeof n);
+	}
+	return gw_portal_use(p, p->env.catalog, needs, &outdated);
+}
+
 /* Refreshes take turns. One that has waited finds the view under a new id. */
 static struct err *
 lock_view(struct gw_portal *p, const struct sql_name *name,
@@ -198,6 +218,9 @@ lock_view(struct gw_portal *p, const struct sql_name *name,
 		if (locked == t.object->id)
 			return NULL;
 		locked = t.object->id;
+		if (!p->st->stmt->u.refresh.no_data)
+			TRY(use_sources(p, (*out)->query));
+		gw_stmt_progress(&p->stmt);
 		TRY(gw_table_lock(
 		    &p->stmt, p->arena, *out, CL_EXCLUSIVE, false));
 		renew_catalog(p);

@@ -1,0 +1,91 @@
+#include "gateway/schema/lock_users.h"
+
+#include "base/mutate.h"
+#include "cluster/oid.h"
+#include "gateway/lock/rowlocks.h"
+#include "gateway/schema/pending_int.h"
+
+static struct gw_user_wait
+users_of(const struct gw_lock_request *r, unsigned uses)
+{
+	struct gw_user_wait w = {.stmt = r->stmt,
+	    .arena = r->arena,
+	    .until_us = gw_pending_wait_limit(r->stmt)};
+
+	for (uint32_t i = 0; i < r->n; i++)
+		gw_users_add(&w, cl_object_oid(r->relations[i]), uses);
+	return w;
+}
+
+/* Returns whether readers may be waiting for a lock that the transaction has.
+ */
+static bool
+has_barrier(const struct gw_lock_request *r)
+{
+	const struct gw_stmt *s = r->stmt;
+
+	for (uint32_t i = 0; i < r->n; i++) {
+		uint32_t id = r->relations[i]->id;
+
+		if (gw_pending_has_locked(s, id) || gw_pending_is_new(s, id) ||
+		    gw_rowlocks_has_table(s->locks, id, CL_SCHEMA_CHANGE))
+			return true;
+	}
+	return false;
+}
+
+/* A cursor that stopped at the lock would not survive a later DROP, and neither
+ * would an INSERT that passed it. */
+static void
+stop_newcomers(const struct gw_lock_request *r)
+{
+	struct gw_user_wait w =
+	    users_of(r, r->mode == CL_ACCESS_EXCLUSIVE ? GW_TO_OPEN_CURSOR : 0);
+
+	for (uint32_t i = 0; i < r->n; i++) {
+		const struct cl_object *o = r->relations[i];
+
+		if (o->kind == CL_TABLE && !cl_table_has_key(&o->u.table))
+			gw_users_add(
+			    &w, cl_object_oid(o), GW_TO_INSERT_UNLOCKED);
+	}
+	gw_gate_keep(&r->stmt->pending->lasting_gate, &w);
+}
+
+/* Readers go on while the request is queued, which may take long. If one of
+ * them is still there at the grant, the request is repeated behind a gate. */
+static struct err *
+lock_without_readers(const struct gw_lock_request *r)
+{
+	struct gw_user_wait readers = users_of(r, GW_MAY_READ_AGAIN);
+	uint32_t before = gw_rowlocks_savepoint(r->stmt->locks);
+	struct gw_gate *gate;
+	struct err *e;
+
+	TRY(r->lock(r));
+	if (readers.until_us || !gw_users_any(&readers) ||
+	    mutate("lock_keeps_readers"))
+		return NULL;
+	gw_rowlocks_back(r->stmt->locks, before);
+	readers.overtakes = GW_STAKE_TRANSACTION;
+	TRY(gw_users_exclude(&readers, &gate));
+	e = r->lock(r);
+	gw_gate_open(&gate);
+	return e;
+}
+
+struct err *
+gw_lock_among_users(const struct gw_lock_request *r)
+{
+	bool exclusive = r->mode == CL_ACCESS_EXCLUSIVE;
+	struct gw_user_wait readers;
+
+	if (r->mode < CL_SHARE || !gw_pending_awaits_users(r->stmt))
+		return r->lock(r);
+	readers = users_of(r, exclusive ? GW_HAS_ONLY_READ : 0);
+	if (has_barrier(r))
+		readers.overtakes = GW_STAKE_TRANSACTION;
+	TRY(gw_users_await(&readers));
+	stop_newcomers(r);
+	return exclusive ? lock_without_readers(r) : r->lock(r);
+}

@@ -1,0 +1,91 @@
+#include "gateway/schema/rebind.h"
+
+#include "cluster/catalog_kind.h"
+#include "gateway/schema/depend.h"
+#include "gateway/schema/pending_change.h"
+
+struct comparing {
+	const struct gw_change *ch;
+	bool only_names, differs;
+};
+
+struct gw_rebind *
+gw_rebind_enter(struct gw_pending *p, struct gw_rebind *r)
+{
+	struct gw_rebind *outer = p->rebind;
+
+	p->rebind = r;
+	return outer;
+}
+
+static bool
+is_own(const struct gw_change *ch, uint32_t id)
+{
+	struct cl_hold h;
+
+	return cl_id_is_temp(id) ||
+	       (cl_hold_read(ch->own, cl_find(ch->stored, CL_HOLD, id), &h) &&
+		   h.txn == ch->stmt->view->txn);
+}
+
+/* Writers may add columns to an open table all the time, but keep its version.
+ */
+static bool
+is_redefined(const struct cl_object *then, const struct cl_object *now)
+{
+	if (then->kind == CL_TABLE && then->u.table.open)
+		return now->u.table.version != then->u.table.version;
+	return then->kind != CL_INDEX && now->stamp != then->stamp;
+}
+
+static void
+compare(struct comparing *c, const struct cl_object *then)
+{
+	const struct cl_object *now;
+
+	if (!then || is_own(c->ch, then->id) ||
+	    !(cl_kinds[then->kind].is_relation || then->kind == CL_TYPE ||
+		then->kind == CL_ROUTINE))
+		return;
+	now = cl_find(c->ch->base, then->kind, then->id);
+	c->differs |= !now ||
+		      cl_object_parent_id(now) != cl_object_parent_id(then) ||
+		      !str_eq(cl_object_label(now), cl_object_label(then)) ||
+		      (!c->only_names && is_redefined(then, now));
+}
+
+static void
+compare_need(void *arg, const struct cl_need *need)
+{
+	struct comparing *c = arg;
+
+	compare(c, gw_need_target(c->ch->stmt->catalog, need));
+}
+
+/* DROP and TRUNCATE rely only on names. */
+struct err *
+gw_rebind_check(struct gw_change *ch, const struct gw_claims *claims)
+{
+	const struct gw_stmt *s = ch->stmt;
+	struct gw_rebind *r = s->pending ? s->pending->rebind : NULL;
+	struct comparing c = {.ch = ch};
+
+	if (!r || r->stmt != s || *r->spent || s->remains || ch->apart ||
+	    !claims->n ||
+	    (s->ops->changed_catalog && !gw_pending_in_block(s)) ||
+	    cl_catalog_version(s->catalog) >= cl_catalog_version(ch->stored))
+		return NULL;
+	c.only_names = map_count(claims->dropped) > 0;
+	for (uint32_t i = 0; i < claims->n && !c.differs; i++) {
+		const struct cl_object *o = claims->items[i].after;
+
+		compare(&c, cl_find(s->catalog, o->kind, o->id));
+		if (!c.only_names)
+			cl_each_need(o, compare_need, &c);
+	}
+	r->wanted = c.differs;
+	return c.differs
+		   ? ERR(ch->arena, ERRCODE_SERIALIZATION_FAILURE,
+			 "a definition was changed while the statement ran")
+		   : NULL;
+}

@@ -1,0 +1,28 @@
+/* A utility statement binds its names and expressions before its change is
+ * decided, perhaps before a long wait. If another session has changed those
+ * objects since, the statement restarts, provided that it has done nothing yet.
+ */
+#ifndef GATEWAY_SCHEMA_REBIND_H
+#define GATEWAY_SCHEMA_REBIND_H
+
+#include "gateway/worker/stmt.h"
+
+struct gw_change;
+struct gw_claims;
+
+/* One attempt of the statement. */
+struct gw_rebind {
+	const struct gw_stmt *stmt;
+	const bool *spent; /* it has had an effect outside the catalog */
+	bool wanted;       /* out: its error asks for a restart */
+};
+
+/* Makes `r`, or NULL, the session's innermost attempt. Returns the previous
+ * one.
+ */
+struct gw_rebind *gw_rebind_enter(struct gw_pending *p, struct gw_rebind *r);
+/* Returns an error if the statement has to restart. */
+struct err *gw_rebind_check(
+    struct gw_change *ch, const struct gw_claims *claims);
+
+#endif

@@ -10,6 +10,7 @@ import concurrent.futures
 import io
 import os
 import random
+import re
 import subprocess
 import threading
 import time
@@ -21,7 +22,7 @@ from claims import check, claim, equal
 SECONDS = float(os.environ.get("MIGRATION_SECONDS", 2))
 SEED = int(os.environ.get("MIGRATION_SEED", 1))
 ROWS = 1500
-RATES = "select g, repeat('x', 40) from generate_series(1, %d) g" % ROWS
+RATES = "select g, now()::text from generate_series(1, %d) g" % ROWS
 SCHEMA = """
     create table account (id int primary key, cents int not null, note text);
     insert into account select generate_series(1, 20), 0;
@@ -57,6 +58,9 @@ MIGRATIONS = (
     ("alter sequence entry_id_seq increment 2",
      "alter sequence entry_id_seq increment 1"),
     ("begin", "truncate rate", "insert into rate " + RATES, "commit"),
+    ("begin", "lock rate", "truncate rate", "insert into rate " + RATES, "commit"),
+    ("begin", "lock event", "alter table event add constraint sane check (n > 0)",
+     "commit", "alter table event drop constraint sane"),
     ("vacuum full rate",),
     ("drop view rates; create view rates as select id from rate",),
     ("begin", "lock tag", "create table next (id int primary key, pad text)",
@@ -98,7 +102,9 @@ def browse(cur, rng):
                     (table, rng.randint(1, ROWS)))
         equal(cur.rowcount, 1)
     equal(len(first + rows(cur, "fetch all c")), ROWS)
-    equal(rows(cur, "select count(*) from " + table), [(ROWS,)])
+    # Each reload writes another value.
+    equal(rows(cur, "select count(*), max(pad) from %s t (id, pad)" % table),
+          [(ROWS, first[0][1])])
     cur.execute("commit")
 
 
@@ -106,7 +112,7 @@ def record(cur, rng):
     if rng.random() < 0.5:
         cur.copy_expert("copy event from stdin", io.StringIO("0\t1\n"))
         return
-    for sql in ("begin", "select count(*) from event",
+    for sql in ("begin", rng.choice(("select", "select count(*) from event")),
                 "insert into event values (0, 1)", "commit"):
         cur.execute(sql)
 
@@ -122,6 +128,7 @@ def dump(cur, rng):
               "postgres"]
     made = subprocess.run(["pg_dump", *server, "postgres"], capture_output=True)
     if made.returncode:
+        check(re.search(b"too old|does not exist", made.stderr), made.stderr)
         return "failed dump"
     cur.execute("create database restored")
     loaded = subprocess.run(["psql", *server, "-XqAt", "-v", "ON_ERROR_STOP=1", "-f",

@@ -36,6 +36,7 @@ struct dropping {
 	struct victim **victims; /* dependents before what they depend on */
 	uint32_t n, cap;
 	uint32_t reshaped; /* the caller converts the values of this type */
+	struct gw_dependencies spared;
 };
 
 /* ---- what goes ---- */
@@ -75,8 +76,30 @@ add_keys_from_above(const struct dropping *x, const struct cl_object *table,
 	}
 }
 
+/* A definition needs a type only if it names the type, or reads a column or
+ * function that goes with it. A part of a row constant goes with its field. The
+ * trees of indexes cannot follow that. */
 static void
-find_dependents(const struct dropping *x, struct victim *v)
+spare_constants(struct dropping *x, struct gw_dependencies *all)
+{
+	struct gw_dependencies *l = &x->spared;
+	uint32_t n = 0;
+
+	for (const struct gw_dependency *d = all->items; all->n--; d++) {
+		if (!d->by_fields || gw_stores_type(d, true) ||
+		    !cl_definitions_are_bound(x->ch->catalog, d->on)) {
+			all->items[n++] = *d;
+			continue;
+		}
+		l->items =
+		    arena_more(x->ch->own, l->items, l->n, &l->cap, sizeof *d);
+		l->items[l->n++] = *d;
+	}
+	all->n = n;
+}
+
+static void
+find_dependents(struct dropping *x, struct victim *v)
 {
 	const struct gw_dependency *d = &v->cause;
 	struct sql_env env = x->d->env ? *x->d->env : (struct sql_env){0};
@@ -90,6 +113,8 @@ find_dependents(const struct dropping *x, struct victim *v)
 	if (d->part == CL_SUB_WHOLE && d->object->kind == CL_TABLE &&
 	    !d->object->unnamed)
 		add_keys_from_above(x, d->object, &found);
+	if (d->part == CL_SUB_WHOLE)
+		spare_constants(x, &found);
 	v->next = found.items;
 	v->left = found.n;
 }
@@ -468,6 +493,33 @@ drop_computed(const struct dropping *x, const struct cl_index *index)
 	cl_ddl_replace(x->ch->ddl, &o);
 }
 
+static void
+drop_field_notes(const struct dropping *x, const struct gw_dependency *spared)
+{
+	const struct cl_object *o = spared->object;
+	struct arena *a = x->ch->own;
+
+	if (find_victim(x, o->id, CL_SUB_WHOLE, 0))
+		return;
+	o = cl_object_copy(a, cl_ddl_find(x->ch->ddl, o->kind, o->id));
+	for (const struct cl_definition *d = cl_definitions(a, o); d;
+	     d = d->next) {
+		struct cl_stored_sql sql = cl_definition_sql(d);
+		struct cl_reference *kept =
+		    NEW_N(a, struct cl_reference, sql.n_references + 1);
+		uint32_t n = 0;
+
+		for (uint32_t i = 0; i < sql.n_references; i++)
+			if (!cl_reference_is_fields(&sql.references[i]) ||
+			    sql.references[i].id != spared->type)
+				kept[n++] = sql.references[i];
+		sql.references = kept;
+		sql.n_references = n;
+		cl_definition_set(d, sql);
+	}
+	cl_ddl_replace(x->ch->ddl, o);
+}
+
 static struct err *
 remove_all(const struct dropping *x)
 {
@@ -493,6 +545,8 @@ remove_all(const struct dropping *x)
 		else if (x->victims[i]->cause.object->kind == CL_TRIGGER)
 			raise_version(
 			    x, &x->victims[i]->cause.object->u.trigger);
+	for (uint32_t i = 0; i < x->spared.n; i++)
+		drop_field_notes(x, &x->spared.items[i]);
 	return NULL;
 }
 

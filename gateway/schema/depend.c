@@ -78,6 +78,8 @@ resolve(void *arg, const struct cl_need *need)
 	    .type = need->kind == CL_TYPE ? *need->number : 0,
 	    .on_column = need->column,
 	    .in_sql = need->reference != NULL,
+	    .by_fields =
+		need->reference && cl_reference_is_fields(need->reference),
 	    .owned = need->flags & CL_NEED_OWNED};
 	bool column = need->part == CL_SUB_COLUMN;
 
@@ -133,6 +135,8 @@ by_report_order(const void *left, const void *right)
 		r = compare(x->on_column, y->on_column);
 	if (!r)
 		r = compare(x->type, y->type);
+	if (!r)
+		r = compare(x->by_fields, y->by_fields);
 	return r ? r : compare(x->in_sql, y->in_sql);
 }
 

@@ -15,6 +15,7 @@ struct gw_dependency {
 	uint32_t on_column; /* if not 0: it needs the column with this id */
 	bool owned;         /* it goes with `on` even without CASCADE */
 	bool in_sql;        /* a stored definition refers to `on` */
+	bool by_fields;     /* with a note that only lists its fields */
 };
 
 /* Whether the dependent object has values or SQL that need the fields of `on`

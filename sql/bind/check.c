@@ -4,6 +4,7 @@
 #include "cluster/catalog_kind.h"
 #include "expr/array/array.h"
 #include "expr/numeric/currency.h"
+#include "sql/ast/columns.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/canonical.h"
 #include "sql/bind/literal.h"
@@ -105,7 +106,9 @@ sql_check_define(struct arena *a, const struct sql_env *env,
 	e = sql_canonical(a, env, t, e, false);
 	TRY(bind_condition(a, recording, t, e, &bound));
 	if (!sql_expr_any(bound, note_column_ev, &position) &&
-	    position < t->n_columns)
+	    position < t->n_columns &&
+	    sql_expr_find_column(
+		a, e, arena_cstr(a, t->columns[position].name)))
 		*column = t->columns[position].name;
 	*out = sql_recorded(recording, str_c(sql_deparse(a, e)));
 	return NULL;

@@ -595,7 +595,8 @@ sql_print_column(struct sql_printer *p, const struct sql_traced_column *c)
 		x = table_column(p, c->col);
 	else
 		x = item_column(p, c);
-	x->reads_columns = true;
+	/* The VALUE of a domain is no column. */
+	x->reads_columns = !p->table || p->table->name.len;
 	x->mixed =
 	    c->col && c->col->rel && c->col->rel->cols[c->col->col].mixed;
 	if (x->form == SQL_FORM_WHOLE_ROW)

@@ -157,3 +157,18 @@ declare late cursor for select * from dials;
 alter table dial rename id to number;
 fetch all from late;
 commit;
+
+-- A row constant loses a field whose type is dropped, and its definition stays.
+create type place as (x int, y int);
+create table pin (id int, at place);
+alter table pin add check (pin <> '(9,"(1,2)")'::pin);
+create view origin as select '(1,"(0,0)")'::pin as p;
+create view lefts as select (at).x from pin;
+drop type place cascade;
+select p, to_regclass('lefts') from origin;
+insert into pin values (9);
+alter table pin add check (pin <> '(8)'::pin);
+insert into pin values (8);
+
+create domain small as int check (3 in (value, 4));
+select pg_get_constraintdef(oid) from pg_constraint where conname = 'small_check';

@@ -18,7 +18,8 @@ MUTABLE = r"42P17 .* (marked IMMUTABLE|not immutable)"
 # Reasons that lie in the rows or in other objects, and reasons in the statement.
 STATE = r"2[23]|2BP01|5500[06]|42P16 multiple|42P17 partition .* would overlap"
 DEFINITION = (r"42P1[67]|42804|42701|42710|42809|42704 data type"
-              r"|0A000 (cannot alter type of a column|unique constraint on part"
+              r"|0A000 (cannot alter (type of a|\w+ \S+ because) column"
+              r"|unique constraint on part"
               r"|ALTER TABLE / ADD CONSTRAINT USING)|42P21|42P10 cannot use generated"
               r"|42601 invalid ON")
 # Reasons in the target of a write.
@@ -27,6 +28,9 @@ TARGET = (r"55000 (cannot \w+( \w+)? view|ON CONFLICT does)|0A000 cannot .* of v
           r"|42P17 infinite recursion")
 BAD_CONSTANT = (r"23502 domain|23514 value for domain|22026 bit string|22001 value too"
                 r"|22003 (numeric field|\w+ out of range)")
+OUTSIDE_DOMAIN = "23502 domain|23514 value for domain"
+# A query, perhaps of a view, or a condition that casts a constant to a domain.
+CASTS = r"select|with w|fetch|execute|.* (where|using|check|when) .*'::(\w+\.)?y\d"
 # A server that lacks one reason to refuse a statement can find another.
 GOES_ON = f"ok|{BAD_ROW}|{STATE}|{DEFINITION}|{TARGET}"
 
@@ -57,8 +61,7 @@ RULES = [
     Rule("constant that no row gets", "PostgreSQL converts it while it plans.",
          WRITE, BAD_CONSTANT, NO_ROWS),
     Rule("default outside a domain", "Each row that gets it is tested.",
-         r"(create|alter) .* default '[{(]", "23502 domain|23514 value for domain",
-         GOES_ON),
+         r"(create|alter) .* default '[{(]", OUTSIDE_DOMAIN, GOES_ON),
     Rule("own row type in a new column's default",
          "The literal has the fields from before the statement.",
          r"alter table (\S+) .*add column .*'::\1", "22P02 malformed record", GOES_ON),
@@ -82,6 +85,14 @@ RULES = [
          r"(select|update|delete|with).* where .*array\[", "2202E", GOES_ON),
     Rule("whole row in a parent's check", "Each child tests its own row.",
          "alter table .* check ", r'42703 column "t\d+" does not', GOES_ON),
+    Rule("cast that is not needed", "The order of evaluation is undefined.",
+         CASTS, OUTSIDE_DOMAIN, "ok"),
+    Rule("cast that is not needed", "As above.", CASTS, "ok", OUTSIDE_DOMAIN),
+    Rule("statistics without an order", "As for an index on the column (text.md).",
+         "create statistics", "ok", "0A000 statistics are supported only"),
+    Rule("constant of a column's former type",
+         "A check or index reads it again as the new type (schema-changes.md).",
+         "alter table .* type ", "42883|42725|42846", GOES_ON),
     Rule("pending check of a referencing table",
          "The check runs at COMMIT, or its row is gone (deferred-constraints.md).",
          "truncate .* cascade|alter table .* type ", "55006 .* pending trigger",
@@ -177,8 +188,19 @@ DETAILS = [
 ]
 
 
+def is_collation_of_name(d):
+    """In a database with the locale C, text that is computed from a value of type name
+    has the default collation instead of "C", which is the same (text.md)."""
+    return ((d.what == "catalog pg_attribute" or d.sql == "TABLE")
+            and any(re.search(r'[ :]name\b(?!")', step.sql) for step in d.steps)
+            and len({re.sub(r'"(C|default)"| COLLATE pg_catalog."C"', "", text)
+                     for text in d[2:4]}) == 1)
+
+
 def accepted(d):
     """The name of the rule that accepts the difference, or None."""
+    if is_collation_of_name(d):
+        return "collation of a name"
     if d.what == "dump":
         return next((x.name for x in DETAILS if re.fullmatch(x.sql, d.sql)
                      and len({re.sub(x.pattern, "", text) for text in d[2:4]}) == 1),

@@ -37,6 +37,7 @@ class Session(pgwire.Conn):
     def __init__(self, port, database):
         super().__init__(port=port, database=database, timeout=PATIENCE)
         self.state = "I"
+        self.unsupported = None  # the warning 0A000, until the caller resets it
         self.pid = int(self.value("select pg_backend_pid()"))
 
     def start(self, statement, after=""):
@@ -65,7 +66,8 @@ class Session(pgwire.Conn):
         got = answer(messages)
         self.state = got.state
         self.unsupported = next((pgwire.fields(body)["M"] for kind, body in messages
-                                 if kind == "N" and b"\0C0A000\0" in body), None)
+                                 if kind == "N" and b"\0C0A000\0" in body),
+                                self.unsupported)
         if got.error:
             return got._replace(tags=[], columns=[], rows=[], state=None)
         rows = got.rows + [[body] for kind, body in messages if kind == "d"]
@@ -114,6 +116,7 @@ class Database:
     def clear(self):
         """Drops what a script has made, and returns the answer to that."""
         for session in self.sessions:
+            session.unsupported = None
             if session.state != "I":
                 session.must("rollback")
             session.must("reset role; reset all; deallocate all; " + self.settings)

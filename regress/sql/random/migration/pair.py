@@ -106,13 +106,16 @@ class Pair:
             return postgres.run(sql)
         else:
             before, after, undo = "begin", "; set constraints all immediate", "rollback"
-        got = postgres.run(f"{before}; {sql}", after)
-        # After a syntax error, there is no savepoint.
-        if got.error and postgres.run(undo).error:
-            raise Diverged
+        # A syntax error would prevent the savepoint if they shared a message.
+        postgres.start(before)
+        postgres.start(sql, after)
+        postgres.until_ready()
+        got = postgres.finish()
+        if got.error:
+            postgres.must(undo)
         if failure(got) == "25001" and before == "begin":
             return postgres.run(sql)
-        return got._replace(tags=got.tags[1:-1] if after else got.tags[1:])
+        return got._replace(tags=got.tags[:-1]) if after else got
 
     def ask_skaidb(self, step):
         return self.skaidb.sessions[step.session].run(step.sql)
@@ -171,6 +174,7 @@ class Pair:
             self.catalogs.clear()
         if skaidb.unsupported:
             self.note(Difference("warning", step.sql, "", skaidb.unsupported))
+            skaidb.unsupported = None
             if is_query(step.sql):
                 return False
             raise Diverged

@@ -198,8 +198,9 @@ class Slots(Objects):
 
     @slot
     def strategy(self):
-        return self.pick(["list", "range"]
-                         + ["hash"] * (self.new_terms[0].type in HASHED))
+        alike = (self.new_terms[0].type in HASHED
+                 and not re.match(r"[^,]* collate (caseless|l\d)", self.fields))
+        return self.pick(["list", "range"] + ["hash"] * alike)
 
     @slot
     def partitioned(self):

@@ -157,11 +157,20 @@ byte known, row, last[2], applied[2];
 #else
 #define MAY_FOLLOW(g) (!IS_AHEAD(g, last[g], known) || known >= NEXT(g).version)
 #endif
+#define MAX(x, y)   (x > y -> x : y)
+#define POSITION(g) MAX(AT(g, applied[g]).departure, AT(g, applied[g]).adoption)
 #ifdef LATE_WRITES
-#define MAY_WRITE(g) true
+#define IS_OVERTAKEN(g) false
 #else
-#define MAY_WRITE(g) (c[known].owner == g)
+#define IS_OVERTAKEN(g) (AT(1 - g, applied[1 - g]).adoption > POSITION(g))
 #endif
+#ifdef SKIPS_BY_CATALOG
+#define MAY_WRITE(g) (c[known].owner == g)
+#else
+#define MAY_WRITE(g) (c[known].owner == g || (c[known].sent[g] > POSITION(g) && !IS_OVERTAKEN(g)))
+#endif
+/* Until the disk shows a transfer, the row follows from the first owner's log. */
+#define FOLLOWS_LOG (POSITION(0) || POSITION(1) || row == AT(0, applied[0]).row)
 #define IS_RIGHT(g) (!OWNS(g, applied[g], known) || row == AT(g, applied[g]).row)
 
 init
@@ -255,7 +264,7 @@ init
 #endif
 		:: skip
 		fi;
-		assert(!(result && rerouted) && IS_RIGHT(0) && IS_RIGHT(1));
+		assert(!(result && rerouted) && IS_RIGHT(0) && IS_RIGHT(1) && FOLLOWS_LOG);
 		g = 0;
 		v = 0;
 		i = 0

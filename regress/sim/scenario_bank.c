@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "cluster/transfer.h"
 #include "regress/sim/bank.h"
 #include "regress/sim/mirrored.h"
 #include "regress/sim/rest.h"
@@ -835,6 +836,18 @@ stand_still(struct client *c)
 	client_sleep(c, us + rng_below(&c->rng, SECOND / 50));
 }
 
+static void
+rebuild_from(struct client *c, const struct st_node *witness)
+{
+	struct bank *b = bank_of(c->run);
+	const uint64_t now = sim_now(c->run->sim);
+
+	b->lost_from = CL_STAMP_MS(witness->mirrored.upto) * 1000 + now -
+		       sim_wall_us(c->run->sim);
+	b->lost_to = now;
+	fleet_rebuild(c->run->fleet);
+}
+
 /* What the witness says that it has must be there, by its clock, which is
  * right. Not before it has the accounts: all checks take them for granted. */
 static void
@@ -842,7 +855,7 @@ lose_all(struct client *c)
 {
 	struct bank *b = bank_of(c->run);
 	const struct st_node *n = mirrored_whole(c->run);
-	uint64_t until = sim_now(c->run->sim) + 2 * SECOND, now;
+	uint64_t until = sim_now(c->run->sim) + 2 * SECOND;
 	enum moment m;
 	cl_stamp said;
 
@@ -859,11 +872,7 @@ lose_all(struct client *c)
 			return;
 		client_sleep(c, 200);
 	}
-	now = sim_now(c->run->sim);
-	b->lost_from = CL_STAMP_MS(n->mirrored.upto) * 1000 + now -
-		       sim_wall_us(c->run->sim);
-	b->lost_to = now;
-	fleet_rebuild(c->run->fleet);
+	rebuild_from(c, n);
 }
 
 static void
@@ -915,6 +924,122 @@ const struct scenario scenario_bank_witness = {
     .shape = shape_witness,
     .setup = witness_setup,
     .work = witness_work,
+    .check = check,
+    .apart = true,
+};
+
+/* ---- a witness amid transfers of shards ---- */
+
+#define WITNESS_POLL_US 100u
+
+/* Hash splits would make the witness possibly inconsistent. */
+static void
+shape_witness_shards(struct fleet_conf *f)
+{
+	shape_witness(f);
+	f->level = 0;
+	f->ordered = f->shuffle_shards = true;
+	f->shard_bytes = 400;
+	f->split_bytes = 0;
+}
+
+static const struct cl_placement *
+placement_at(const struct st_group *g)
+{
+	return cl_catalog_placement(g->node->catalog.snap, g->gid.placement);
+}
+
+static bool
+is_adopting(const struct st_group *g)
+{
+	const struct cl_placement *p = placement_at(g);
+
+	return p && cl_transfer_in_progress(p) && st_group_loaded(g) &&
+	       st_group_logged(g).adopted == p->adoptions.begun;
+}
+
+/* Waits until a consistent witness has logged the Adopt of the transfer in
+ * progress. Returns NULL if the work ends first. */
+static struct st_group *
+await_adopt(struct client *c)
+{
+	for (; c->run->phase == RUN_WORK; client_sleep(c, WITNESS_POLL_US)) {
+		const struct st_node *n = mirrored_whole(c->run);
+		struct st_group *g;
+
+		if (!n ||
+		    CL_STAMP_MS(n->mirrored.upto) <= bank_of(c->run)->opened_ms)
+			continue;
+		for (size_t at = 0; (g = st_group_next(n, &at));)
+			if (is_adopting(g))
+				return g;
+	}
+	return NULL;
+}
+
+/* The cluster is lost after an arrival that the witness has applied only in the
+ * catalog, or only in the target. */
+static void
+lose_at_arrival(struct client *c, struct st_group *target)
+{
+	struct st_group *catalog =
+	    st_group_find(target->node, CL_PLACEMENT_CATALOG, 0);
+	struct st_group *slow = rng_below(&c->rng, 2) ? catalog : target;
+	uint64_t before;
+
+	slow->holds++;
+	while (is_adopting(target))
+		client_sleep(c, WITNESS_POLL_US);
+	before = target->last;
+	for (uint64_t i = rng_below(&c->rng, 3000);
+	     i > 0 && target->last - target->applied < 3; i--)
+		client_sleep(c, WITNESS_POLL_US);
+	if (!mirrored_whole(c->run)) {
+		slow->holds--;
+		return;
+	}
+	if (target->applied > before &&
+	    placement_at(target)->slots[target->gid.slot].received ==
+		target->owned.adopted)
+		run_fail(c->run, "the witness applies entries that follow an "
+				 "arrival which its disk lacks");
+	rebuild_from(c, target->node);
+}
+
+/* Other events can raise a doubt during one transfer, but not during each. */
+static void
+witness_shards_work(struct client *c)
+{
+	struct st_group *target;
+	unsigned doubted = 0;
+
+	if (c->index != 1 || bank_of(c->run)->lost_to) {
+		work(c);
+		return;
+	}
+	while ((target = await_adopt(c))) {
+		while (is_adopting(target))
+			client_sleep(c, WITNESS_POLL_US);
+		if (mirrored_whole(c->run))
+			break;
+		if (++doubted == 5)
+			run_fail(c->run,
+			    "the witness is not caught up after any transfer");
+	}
+	target = await_adopt(c);
+	if (target)
+		lose_at_arrival(c, target);
+}
+
+const struct scenario scenario_bank_witness_shards = {
+    .name = "bank_witness_shards",
+    .claim = "a witness stays caught up and consistent while shards move",
+    .clients = 6,
+    .faults_not = CHAOS_ALL,
+    .think_us = 20000,
+    .shape = shape_witness_shards,
+    .setup = witness_setup,
+    .work = witness_shards_work,
     .check = check,
     .apart = true,
 };

@@ -27,6 +27,7 @@ extern const struct scenario scenario_bank_takeover;
 extern const struct scenario scenario_bank_wide;
 extern const struct scenario scenario_bank_witness;
 extern const struct scenario scenario_bank_witness_move;
+extern const struct scenario scenario_bank_witness_shards;
 extern const struct scenario scenario_block;
 extern const struct scenario scenario_change;
 extern const struct scenario scenario_consistency;

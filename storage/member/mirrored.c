@@ -2,7 +2,6 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
-#include "cluster/adoption.h"
 #include "cluster/catalog_link.h"
 #include "storage/member/witness.h"
 #include "storage/raft/catalog.h"
@@ -119,7 +118,7 @@ forget_doubt(struct st_node *n)
  * table has come to groups of its own, that groups are needed no more, and that
  * an index has all rows. */
 void
-st_mirrored_catalog(struct st_node *n, bool removed)
+st_mirrored_catalog(struct st_node *n, bool overtakes)
 {
 	struct st_mirrored *m = &n->mirrored;
 	uint64_t indexed = m->indexed;
@@ -133,18 +132,13 @@ st_mirrored_catalog(struct st_node *n, bool removed)
 			    !o->u.placement.waits &&
 			    o->u.placement.slots[i].epoch == CL_EPOCH_CONTINUED;
 	at = 0;
-	while ((o = cl_each(n->catalog.snap, CL_PLACEMENT, &at)))
-		for (uint32_t i = 0; i < o->u.placement.n_slots; i++)
-			continued +=
-			    cl_adoption_last(&o->u.placement, (uint16_t)i);
-	at = 0;
 	while ((o = cl_linked(n->catalog.snap, CL_LINK_ADDED_INDEXES, 0, &at)))
 		if (o->u.index.state == CL_INDEX_PUBLIC && o->u.index.version &&
 		    o->version > indexed)
 			indexed = o->version;
 	/* The first one is that of this node's own disk. */
 	if (m->has_catalog &&
-	    (removed || continued != m->continued || indexed > m->indexed))
+	    (overtakes || continued != m->continued || indexed > m->indexed))
 		st_mirrored_doubt_soon(n);
 	m->has_catalog = true;
 	m->continued = continued;

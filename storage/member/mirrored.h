@@ -16,8 +16,9 @@
  * fiber: on disk when it returns; the other one may be called anywhere. */
 void st_mirrored_doubt(struct st_node *n);
 void st_mirrored_doubt_soon(struct st_node *n);
-/* The catalog is news. `removed`: it lacks a placement that there was. */
-void st_mirrored_catalog(struct st_node *n, bool removed);
+/* The catalog is news. `overtakes`: it lacks a placement that there was, or
+ * st_witness_misses_arrival. */
+void st_mirrored_catalog(struct st_node *n, bool overtakes);
 
 /* In a fiber, at any member: what is committed in these groups, as far as it is
  * for this one to say. */

@@ -43,16 +43,24 @@ record_key(struct arena *a, void (*name)(struct buf *b, struct st_gid g),
 	return buf_view(&b);
 }
 
+static struct st_group_record
+read_group(struct kv *kv, struct arena *a, struct st_gid gid)
+{
+	struct st_group_record r = {.applied = 0};
+	struct str v;
+
+	if (kv_get(kv, KV_META, record_key(a, st_key_group, gid), &v))
+		st_group_record_get(v, &r);
+	return r;
+}
+
 /* Its log ends with what is applied, and it has one member. */
 static void
 cut_group(struct kv *kv, struct slice *s, struct st_gid gid)
 {
-	struct st_group_record r = {.applied = 0};
+	const struct st_group_record r = read_group(kv, s->arena, gid);
 	struct buf members;
-	struct str v;
 
-	if (kv_get(kv, KV_META, record_key(s->arena, st_key_group, gid), &v))
-		st_group_record_get(v, &r);
 	st_logfile_truncate(kv, s->arena, gid, r.applied + 1);
 	/* Nobody is there to complete it. */
 	kv_del(kv, KV_META, record_key(s->arena, st_key_pass, gid));
@@ -246,6 +254,37 @@ struct begin {
 	cl_stamp stamp;
 };
 
+/* The Adopt of shards that have arrived may be among the entries that were cut
+ * off. It would have raised the target's timestamp and tombstone floor. */
+static void
+raise_targets(struct kv *kv, struct arena *a, const struct cl_placement *p)
+{
+	cl_stamp stamp = 0, floor = 0;
+
+	for (uint16_t i = 0; i < p->n_slots; i++) {
+		const struct st_group_record r = read_group(
+		    kv, a, (struct st_gid){p->id, i, p->slots[i].epoch});
+
+		stamp = r.stamp > stamp ? r.stamp : stamp;
+		floor = r.floor > floor ? r.floor : floor;
+	}
+	for (uint16_t i = 0; i < p->n_slots; i++) {
+		const struct st_gid gid = {p->id, i, p->slots[i].epoch};
+		struct st_group_record r;
+		struct buf record;
+
+		if (!p->slots[i].received || mutate("rebuilt_below_source"))
+			continue;
+		r = read_group(kv, a, gid);
+		r.stamp = stamp;
+		r.floor = floor;
+		buf_init(&record, a);
+		st_group_record_put(&record, &r);
+		kv_put(kv, KV_META, record_key(a, st_key_group, gid),
+		    buf_view(&record));
+	}
+}
+
 /* Groups that went on with a table begin with something, or cannot be led
  * (leave.h). This witness has nothing of those whose tables it did not mirror.
  */
@@ -274,6 +313,7 @@ begin_job(struct kv *kv, void *arg)
 			if (!kv_get(kv, KV_META, key, &v))
 				kv_put(kv, KV_META, key, buf_view(&record));
 		}
+		raise_targets(kv, b->arena, p);
 	}
 }
 

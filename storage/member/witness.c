@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/adoption.h"
 #include "storage/member/mirrored.h"
+#include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/replicate.h"
 #include "storage/runtime/record.h"
@@ -263,28 +264,58 @@ st_witness_has_catalog(struct st_node *n)
 	       own->catalog_version >= cl_catalog_version(n->catalog.snap);
 }
 
-/* Whether a placement's new row has an arrival that the node's catalog lacks.
- */
+/* A replica appends an Adopt only when the source has applied its Freeze. So
+ * the rows are complete, and a rebuild can do without the entry. */
 static bool
-records_arrival(struct st_node *n, uint32_t id, const struct cl_write *w)
+misses_arrival(struct st_node *n, const struct cl_placement *next)
 {
 	const struct cl_placement *p =
-	    cl_catalog_placement(n->catalog.snap, id);
+	    cl_catalog_placement(n->catalog.snap, next->id);
+
+	if (next->adoptions.done > (p ? p->adoptions.done : 0))
+		return true;
+	for (uint16_t i = 0; i < next->n_slots; i++) {
+		const uint32_t number = next->slots[i].received;
+		const struct st_group *g;
+
+		if (number <= (p ? cl_adoption_last(p, i) : 0))
+			continue;
+		g = group_of(
+		    n, (struct st_gid){next->id, i, next->slots[i].epoch});
+		if (!g || st_group_logged(g).adopted < number ||
+		    mutate("witness_doubts_arrivals"))
+			return true;
+	}
+	return false;
+}
+
+bool
+st_witness_misses_arrival(struct st_node *n, const struct cl_catalog *next)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(next, CL_PLACEMENT, &at));)
+		if (misses_arrival(n, &o->u.placement))
+			return true;
+	return false;
+}
+
+/* The same for a placement's new row. */
+static bool
+records_arrival(struct st_node *n, const struct cl_write *w)
+{
 	struct arena *a = arena_new(n->arena, "placement");
 	struct cl_object o = {0};
-	bool arrives = false;
+	const bool arrives = !cl_object_row_read(a, w->key, w->value, &o) &&
+			     misses_arrival(n, &o.u.placement);
 
-	if (!cl_object_row_read(a, w->key, w->value, &o))
-		for (uint16_t i = 0; i < o.u.placement.n_slots; i++)
-			arrives |= cl_adoption_last(&o.u.placement, i) >
-				   (p ? cl_adoption_last(p, i) : 0);
 	arena_free(a);
 	return arrives;
 }
 
 /* Whether a catalog entry is unsafe while other groups lag. A removed placement
- * takes its commit decisions with it. After an arrival, the source skips its
- * writes of the rows that have left. */
+ * takes its commit decisions with it. After a missed arrival, the target lacks
+ * rows. */
 static bool
 overtakes_groups(const struct st_group *g, const struct st_entry *e)
 {
@@ -300,8 +331,7 @@ overtakes_groups(const struct st_group *g, const struct st_entry *e)
 		    kind != CL_PLACEMENT)
 			continue;
 		if (w->kind == CL_WRITE_DELETE ||
-		    (w->kind == CL_WRITE_PUT &&
-			records_arrival(g->node, id, w)))
+		    (w->kind == CL_WRITE_PUT && records_arrival(g->node, w)))
 			return true;
 	}
 	return false;
@@ -324,6 +354,9 @@ is_in_catalog(const struct st_group *g, const struct st_entry *e)
 	const struct cl_object *counter = cl_find(c, CL_COUNTER, 0);
 	const struct cl_table *t;
 
+	/* The catalog's replica would wait for itself. */
+	if (g->gid.placement == CL_PLACEMENT_CATALOG)
+		return true;
 	if (!st_witness_has_catalog(g->node) || !counter)
 		return false;
 	if (e->kind == ST_ENTRY_ADOPT || st_entry_is_freeze(e)) {
@@ -397,17 +430,30 @@ waits_too_long(const struct st_group *g, uint64_t index)
 	       g->last - g->applied > g->node->conf.held_entries;
 }
 
+/* A rebuild cancels a transfer whose arrival is not on this disk. The target's
+ * prepared parts could then no longer write its keys. */
+static bool
+awaits_stored_arrival(struct st_group *g)
+{
+	const struct st_group *own =
+	    st_group_find(g->node, CL_PLACEMENT_CATALOG, 0);
+
+	return st_adopted_arrival(g) > (own ? own->catalog_version : 0) &&
+	       !mutate("witness_ahead_of_arrival");
+}
+
 uint64_t
 st_witness_may_apply(struct st_group *g, uint64_t upto)
 {
 	struct st_node *n = g->node;
+	const bool waits = awaits_stored_arrival(g);
 
 	for (uint64_t i = g->applied + 1; i <= upto && n->mirrored.holds; i++) {
 		const struct st_entry *e = &st_group_pending(g, i)->entry;
 
 		/* The catalog that has raised a doubt is in use already, so
 		 * nothing is applied until the doubt is on disk. */
-		if (!n->mirrored.writing && !splits(g, e))
+		if (!n->mirrored.writing && !waits && !splits(g, e))
 			continue;
 		if ((waits_too_long(g, i) || overtakes_groups(g, e)) &&
 		    !n->mirrored.writing)

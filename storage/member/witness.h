@@ -37,6 +37,11 @@ bool st_witness_is_there(const struct cl_catalog *c);
 /* Has its own copy of the catalog all that it has heard of? */
 bool st_witness_has_catalog(struct st_node *n);
 
+/* Whether the node's next catalog has the arrival of a table, or of shards
+ * whose Adopt is not in the log here. */
+bool st_witness_misses_arrival(
+    struct st_node *n, const struct cl_catalog *next);
+
 /* At a witness: entries up to which index, at most `upto`, may be applied? If
  * not all, the group is looked at again once others have applied more. */
 uint64_t st_witness_may_apply(struct st_group *g, uint64_t upto);

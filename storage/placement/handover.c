@@ -65,27 +65,11 @@ has_state(struct kv *kv, struct arena *a, struct st_gid gid)
 	return get_record(kv, a, st_key_group, gid, &value);
 }
 
-static uint32_t
-stored_version(
-    struct kv *kv, struct arena *a, struct st_gid gid, uint32_t table)
-{
-	struct buf key;
-	struct str value;
-	struct cur c;
-
-	buf_init(&key, a);
-	st_key_schema(&key, gid, table);
-	if (!kv_get(kv, KV_META, buf_view(&key), &value))
-		return 0;
-	c = cur_of(value);
-	return cur_le32(&c);
-}
-
 static bool
 is_stored_as_left(
     struct kv *kv, struct arena *a, struct st_gid gid, uint32_t table)
 {
-	return st_table_state_of(stored_version(kv, a, gid, table)) ==
+	return st_table_state_of(st_stored_version(kv, a, gid, table)) ==
 	       ST_TABLE_LEFT;
 }
 
@@ -93,8 +77,7 @@ static bool
 is_fenced(struct kv *kv, struct arena *a, const struct st_handover *h)
 {
 	if (!h->n_tables)
-		return stored_version(kv, a, h->from, st_owned_groups_id()) ==
-		       h->groups;
+		return st_stored_groups(kv, a, h->from) == h->groups;
 	for (uint32_t i = 0; i < h->n_tables; i++)
 		if (!is_stored_as_left(kv, a, h->from, h->tables[i].table))
 			return false;
@@ -114,8 +97,10 @@ st_handover_froze(struct kv *kv, struct arena *a, const struct cl_catalog *c,
 		return false;
 	if (is_stored_as_left(kv, a, gid, table))
 		return true;
-	groups = stored_version(kv, a, gid, st_owned_groups_id());
-	return groups && p && slot != CL_SLOT_ORDERED &&
+	if (!p || slot == CL_SLOT_ORDERED)
+		return false;
+	groups = st_stored_groups(kv, a, gid);
+	return groups &&
 	       cl_group_of(slot, groups) != cl_group_position(p, gid.slot);
 }
 
@@ -157,7 +142,7 @@ put_versions(struct kv *kv, struct arena *a, const struct st_handover *h)
 	for (uint32_t i = 0; i < h->n_tables; i++) {
 		struct buf key, value;
 
-		if (stored_version(kv, a, h->to, h->tables[i].table))
+		if (st_stored_version(kv, a, h->to, h->tables[i].table))
 			continue;
 		buf_init(&key, a);
 		st_key_schema(&key, h->to, h->tables[i].table);

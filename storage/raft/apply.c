@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "cluster/chunk.h"
 #include "cluster/row.h"
 #include "cluster/shards.h"
@@ -19,6 +20,7 @@
 #include "storage/rows/slice.h"
 #include "storage/rows/written.h"
 #include "storage/runtime/analyses.h"
+#include "storage/state/overtaken.h"
 #include "storage/state/pass.h"
 #include "storage/state/passed.h"
 #include "storage/state/skipped.h"
@@ -121,6 +123,8 @@ struct job {
 	bool left, gone;
 	uint32_t skipped;        /* the table of the last skipped write */
 	struct cl_extent extent; /* of that table, by the catalog */
+	bool lags;               /* behind a transfer that the catalog has */
+	const struct st_overtaken *overtaken; /* or NULL */
 	bool with_rows, with_record;
 	bool incomplete; /* the copy: some rows are not to be changed */
 	bool keeps;      /* tombstones, whatever entries say (a mutation) */
@@ -131,9 +135,8 @@ struct job {
 	struct st_postings_budget postings;       /* filled by the job */
 };
 
-/* The row is another group's by now. This copy is behind: it has yet to come to
- * the entry that says so, and the other group has a copy here that does not
- * rest on this one (leave.h). */
+/* Whether the row on this disk may be another group's by now, although this
+ * replica has yet to apply the entry that says so. */
 static bool
 has_left(struct job *j, struct str key)
 {
@@ -151,9 +154,17 @@ has_left(struct job *j, struct str key)
 			  placement != j->gid.placement &&
 			  !mutate("late_entries_written");
 	}
-	return j->left || (!cl_extent_has(&j->extent, cur_be16(&c),
-			       str_skip(key, CL_KEY_PREFIX)) &&
-			      !mutate("late_entries_written"));
+	if (j->left)
+		return true;
+	if (cl_extent_has(
+		&j->extent, cur_be16(&c), str_skip(key, CL_KEY_PREFIX)) ||
+	    mutate("late_entries_written"))
+		return false;
+	if (!j->overtaken || j->gone || !cl_key_is_ordered(key) ||
+	    st_overtaken_has(j->overtaken, table, str_skip(key, CL_KEY_PREFIX)))
+		return true;
+	CODE_PROBE("departed_key_written", true);
+	return false;
 }
 
 /* The catalog does not say whether a dropped table had left this group. If so,
@@ -186,7 +197,9 @@ apply_writes(struct job *j, struct st_books *b, const struct st_pass *p,
 	if (e->op.outcome != CL_APPLIED)
 		return;
 	st_analyses_count(j->analyses, j->catalog, e->writes, e->n_writes);
-	st_books_begin_run(b, e->n_writes);
+	/* A run ends at the catalog's shard bounds. The bounds of a lagging log
+	 * may be gone, and another lane may be writing beyond them. */
+	st_books_begin_run(b, j->lags ? 0 : e->n_writes);
 	for (uint32_t i = 0; i < e->n_writes && !kv_failed(b->kv); i++) {
 		const struct cl_write *w = &e->writes[i];
 
@@ -292,6 +305,12 @@ apply_rows(struct kv *kv, struct job *j)
 
 	j->extent = st_extent_of(j->catalog, j->gid, j->table);
 	st_books_open(&b, kv, j->arena, j->catalog, j->gid, j->gaps);
+	j->lags = st_lags_behind_transfer(j->catalog, j->gid, &j->owned);
+	j->overtaken =
+	    j->lags && !j->incomplete
+		? st_overtaken_read(kv, j->arena, j->catalog, j->gid, &j->owned)
+		: NULL;
+	b.takes_departed = j->overtaken != NULL;
 	st_books_history(&b, j->history, j->history_index);
 	j->postings = (struct st_postings_budget){
 	    .left = j->postings_cached + j->postings_extra};
@@ -317,15 +336,12 @@ apply_rows(struct kv *kv, struct job *j)
 static void
 store_ranges(struct kv *kv, const struct job *j)
 {
-	struct st_passed *passed = NEW(j->arena, struct st_passed);
+	struct st_passed *passed =
+	    st_passed_read(kv, j->arena, j->gid, &j->owned);
 	struct buf key, value;
-	struct str record;
 
 	buf_init(&key, j->arena);
 	st_key_passed(&key, j->gid);
-	if (!kv_get(kv, KV_META, buf_view(&key), &record))
-		record = STR_NONE;
-	st_passed_get(record, &j->owned, passed);
 	st_passed_take(passed, j->passage);
 	buf_init(&value, j->arena);
 	st_passed_put(&value, passed);

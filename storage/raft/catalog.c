@@ -142,12 +142,14 @@ set(struct st_node *n, struct cl_catalog *c)
 	const struct cl_object *own;
 	bool removed = placements_gone(c) != placements_gone(n->catalog.snap);
 	uint64_t slots, members;
+	bool missed;
 
 	ASSERT(cl_catalog_version(c) >= cl_catalog_version(n->catalog.snap));
 	own = cl_find(c, CL_MEMBER, n->id.member);
 	n->witness = own && own->u.member.witness && !n->id.rebuilds;
 	if (n->witness)
 		c = st_witness_view(n, last_view, c);
+	missed = n->witness && st_witness_misses_arrival(n, c);
 	st_dropped_note(n, n->catalog.snap, c);
 	cl_catalog_unref(n->catalog.snap);
 	n->catalog.snap = c;
@@ -165,7 +167,7 @@ set(struct st_node *n, struct cl_catalog *c)
 	if (removed)
 		(void)st_retire_groups(n);
 	if (n->witness)
-		st_mirrored_catalog(n, removed);
+		st_mirrored_catalog(n, removed || missed);
 	LOG(n->world, LOG_TRACE, "catalog", "version", "version=%" PRIu64,
 	    cl_catalog_version(c));
 	cond_broadcast(&n->catalog.changed);

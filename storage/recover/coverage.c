@@ -276,6 +276,27 @@ has_received(const struct st_recovery *r, const struct st_rc_replica *x,
 	return false;
 }
 
+/* Whether another group on the same disk has adopted the shard without the
+ * catalog's knowledge. Its snapshot may have removed the rows of `x`. */
+static bool
+is_overtaken(const struct st_recovery *r, const struct st_rc_replica *x,
+    const struct cl_placement *p, struct st_rc_shard s)
+{
+	const uint32_t known = st_rc_known_transfers(r, p);
+	const struct st_rc_group *g;
+
+	for (size_t at = 0; (g = st_rc_group_next(r, &at));) {
+		const struct st_rc_replica *y =
+		    g->replicas[x->survivor - r->survivors];
+
+		if (y && y != x && g->gid.placement == p->id &&
+		    y->passed.adopted.n &&
+		    passed_since(r, &y->passed.adopted, known, s))
+			return !mutate("recover_ignores_adopter");
+	}
+	return false;
+}
+
 /* Whether `x` has skipped writes because of a change that the catalog may lack.
  */
 static bool
@@ -318,7 +339,7 @@ covers(const struct st_recovery *r, const struct st_rc_replica *x,
 		return false;
 	if (shard)
 		return gid.slot < p->n_slots && has_received(r, x, p, s) &&
-		       !may_have_sent(r, x, s);
+		       !may_have_sent(r, x, s) && !is_overtaken(r, x, p, s);
 	return groups <= position || groups > CL_SLOTS_MAX ||
 	       cl_group_of(s.key_slot, groups) == position;
 }

@@ -169,8 +169,8 @@ put_moving_shards(const struct st_recovery *r, const struct cl_table *t,
     struct st_rc_loss l, struct buf *out)
 {
 	buf_printf(out,
-	    "    %u of the %u shards are in Raft groups that were exchanging "
-	    "shards. About %" PRId64 " of their rows survive, and may be "
+	    "    %u of the %u shards may have been changing their Raft "
+	    "group. About %" PRId64 " of their rows survive, and may be "
 	    "outdated. A shard that no survivor has received is LOST.\n",
 	    l.slots_moving, l.slots, l.rows_of_moving);
 	put_ranges(r, t, true, out);

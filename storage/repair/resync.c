@@ -648,6 +648,10 @@ take_state(struct pull *p)
 	if (ok)
 		let_others_end(p);
 	ok = ok && adopt(p, &s);
+	/* Jobs that began before the state was stored may write the keys that
+	 * it has adopted (overtaken.h). */
+	if (ok)
+		let_others_end(p);
 	g->resync.deaf = false;
 	cond_broadcast(&g->changed);
 	st_scratch_free(scratch);

@@ -170,6 +170,8 @@ delta_of(struct st_books *b, struct str key)
 	    (slot == CL_SLOT_ORDERED && str_has_prefix(pk, ST_CHUNKS_END)))
 		return NULL;
 	d = table_delta(b, table);
+	if (b->takes_departed && slot == CL_SLOT_ORDERED)
+		return d;
 	return cl_extent_has(&d->extent, slot, pk) ? d : NULL;
 }
 

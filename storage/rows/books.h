@@ -74,6 +74,8 @@ struct st_books {
 	/* Likewise: rows may be missing or uncounted, so no bucket is cut. */
 	bool restores;
 	bool history_follows; /* likewise; as in st_changes */
+	/* Likewise: the caller decides which ordered keys the group writes. */
+	bool takes_departed;
 	struct buf scratch, covered;
 	struct st_probe probe; /* has a cursor within a long run */
 	struct st_range_delete range;

@@ -1,6 +1,7 @@
 #include "storage/state/owned.h"
 
 #include "cluster/marks.h"
+#include "storage/engine/kv.h"
 
 /* The id of the number that the entry sets, or 0. */
 static uint32_t
@@ -96,7 +97,33 @@ st_owned_stores(const struct st_entry *e, uint32_t *at, struct st_schema *out)
 }
 
 uint32_t
-st_owned_groups_id(void)
+st_stored_version(
+    struct kv *kv, struct arena *a, struct st_gid gid, uint32_t table)
 {
-	return CL_MARK_GROUPS;
+	struct buf key;
+	struct str value;
+	struct cur c;
+
+	buf_init(&key, a);
+	st_key_schema(&key, gid, table);
+	if (!kv_get(kv, KV_META, buf_view(&key), &value))
+		return 0;
+	c = cur_of(value);
+	return cur_le32(&c);
+}
+
+uint32_t
+st_stored_groups(struct kv *kv, struct arena *a, struct st_gid gid)
+{
+	return st_stored_version(kv, a, gid, CL_MARK_GROUPS);
+}
+
+struct st_owned
+st_owned_read(struct kv *kv, struct arena *a, struct st_gid gid)
+{
+	struct st_owned o = {.groups = st_stored_groups(kv, a, gid)};
+
+	o.frozen = st_stored_version(kv, a, gid, CL_MARK_FROZEN);
+	o.adopted = st_stored_version(kv, a, gid, CL_MARK_ADOPTED);
+	return o;
 }

@@ -1,6 +1,6 @@
-/* What a Raft group's log says about the keys that the group owns. Pure
- * functions; see doc/internals/groups.md, "Ownership". passed.h has the key
- * ranges of the Freezes and Adopts that are counted here. */
+/* What a Raft group's log says about the keys that the group owns; see
+ * doc/internals/groups.md, "Ownership". passed.h has the key ranges of the
+ * Freezes and Adopts that are counted here. */
 #ifndef STORAGE_STATE_OWNED_H
 #define STORAGE_STATE_OWNED_H
 
@@ -45,7 +45,13 @@ bool st_owned_load(struct st_owned *o, struct st_gid gid, struct st_schema v);
  * starts at 0. */
 bool st_owned_stores(
     const struct st_entry *e, uint32_t *at, struct st_schema *out);
-/* The id under which `groups` is stored. */
-uint32_t st_owned_groups_id(void);
+
+struct kv;
+/* In an engine job. The version is 0 if none is stored. */
+uint32_t st_stored_version(
+    struct kv *kv, struct arena *a, struct st_gid gid, uint32_t table);
+uint32_t st_stored_groups(struct kv *kv, struct arena *a, struct st_gid gid);
+struct st_owned st_owned_read(
+    struct kv *kv, struct arena *a, struct st_gid gid);
 
 #endif

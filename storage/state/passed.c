@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/transfer.h"
+#include "storage/engine/kv.h"
 
 #define FORMAT 1u
 
@@ -15,8 +16,8 @@ st_ranges_add(struct buf *ranges, uint32_t table, struct cl_key_range keys)
 	buf_lenstr(ranges, keys.end);
 }
 
-static bool
-next_range(struct cur *c, uint32_t *table, struct cl_key_range *keys)
+bool
+st_ranges_next(struct cur *c, uint32_t *table, struct cl_key_range *keys)
 {
 	if (!c->left)
 		return false;
@@ -104,7 +105,7 @@ st_ranges_are_valid(struct str ranges)
 
 	if (!ranges.len || ranges.len > ST_PASSED_BYTES)
 		return false;
-	while (next_range(&c, &table, &keys))
+	while (st_ranges_next(&c, &table, &keys))
 		if (!starts_before_end(keys, keys))
 			return false;
 	return cur_done(&c);
@@ -117,7 +118,7 @@ st_ranges_overlap(struct str ranges, uint32_t table, struct cl_key_range keys)
 	struct cl_key_range listed;
 	uint32_t id;
 
-	while (next_range(&c, &id, &listed))
+	while (st_ranges_next(&c, &id, &listed))
 		if (id == table && starts_before_end(listed, keys) &&
 		    starts_before_end(keys, listed))
 			return true;
@@ -240,4 +241,21 @@ st_passed_get(struct str record, const struct st_owned *o, struct st_passed *p)
 		unlist_upto(&p->frozen, o->frozen);
 	if (!sound || st_passages_last(&p->adopted) != o->adopted)
 		unlist_upto(&p->adopted, o->adopted);
+}
+
+struct st_passed *
+st_passed_read(
+    struct kv *kv, struct arena *a, struct st_gid gid, const struct st_owned *o)
+{
+	struct st_passed *p = NEW(a, struct st_passed);
+	struct str record;
+	struct buf key;
+
+	buf_init(&key, a);
+	st_key_passed(&key, gid);
+	st_passed_get(kv_get(kv, KV_META, buf_view(&key), &record)
+			  ? arena_str(a, record)
+			  : STR_NONE,
+	    o, p);
+	return p;
 }

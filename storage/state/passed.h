@@ -30,6 +30,7 @@ struct str st_ranges_in_transfer(struct arena *a, const struct cl_catalog *c,
 /* The same for the adoption of whole tables. */
 struct str st_ranges_of_tables(struct arena *a, const struct cl_catalog *c,
     const struct st_schema *tables, uint32_t n);
+bool st_ranges_next(struct cur *c, uint32_t *table, struct cl_key_range *keys);
 bool st_ranges_are_valid(struct str ranges);
 bool st_ranges_overlap(
     struct str ranges, uint32_t table, struct cl_key_range keys);
@@ -56,6 +57,9 @@ void st_passed_put(struct buf *b, const struct st_passed *p);
  * it lacks are unlisted, and so are all if it is absent or malformed. */
 void st_passed_get(
     struct str record, const struct st_owned *o, struct st_passed *p);
+/* The same in an engine job, for the stored record. */
+struct st_passed *st_passed_read(struct kv *kv, struct arena *a,
+    struct st_gid gid, const struct st_owned *o);
 /* Continues with the log's next entry, which must outlive *p. */
 void st_passed_take(struct st_passed *p, const struct st_entry *e);
 

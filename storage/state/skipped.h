@@ -1,7 +1,8 @@
 /* A lagging replica skips the writes of keys that its node's catalog gives to
- * another group. That catalog may be only in memory. So the replica records the
- * timestamp of the change that it relied on, and a quorum recovery with an
- * older catalog does not take the replica's rows for complete. */
+ * another group, except as overtaken.h says. That catalog may be only in
+ * memory. So the replica records the timestamp of the change that it relied on,
+ * and a quorum recovery with an older catalog does not take the replica's rows
+ * for complete. */
 #ifndef STORAGE_STATE_SKIPPED_H
 #define STORAGE_STATE_SKIPPED_H
 

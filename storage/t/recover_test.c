@@ -264,7 +264,8 @@ load_in_transfer(struct rig *r)
 	return x;
 }
 
-/* The log's tail has an entry for a part of the second shard. */
+/* A log's tail has an entry for a part of the second shard. The last is in
+ * another group of the same survivor. */
 static void
 listed_ranges(struct rig *r)
 {
@@ -272,21 +273,27 @@ listed_ranges(struct rig *r)
 	    {.kind = ST_ENTRY_ADOPT,
 		.version = 3,
 		.adopted = &(struct st_schema){TABLE, 1},
+		.n_adopted = 1},
+	    {.kind = ST_ENTRY_ADOPT,
+		.version = 6,
+		.adopted = &(struct st_schema){TABLE, 1},
 		.n_adopted = 1}};
 	struct buf ranges;
 
 	buf_init(&ranges, r->arena);
 	st_ranges_add(
 	    &ranges, TABLE, (struct cl_key_range){STR("m"), STR("p")});
-	for (struct st_entry *e = entries; e < entries + 2; e++) {
+	for (struct st_entry *e = entries; e < entries + 3; e++) {
+		const bool own = e != &entries[2];
 		struct st_recovery *x;
 		struct st_rc_loss loss;
 
 		e->ranges = buf_view(&ranges);
-		add_log(r, 0, participant, "111", 2, e);
+		add_log(r, 0, participant, "111", 2, own ? e : NULL);
+		add_log(r, 0, coordinator, "11", 1, own ? NULL : e);
 		add_log(r, 1, coordinator, "1", 1, NULL);
 		x = load_in_transfer(r);
-		if (st_entry_is_freeze(e))
+		if (e->version == 6)
 			st_rc_group_find(x, 1, 1)->best->owned.adopted = 3;
 		loss = st_rc_loss_of(x, TABLE);
 		CHECK(loss.slots_moving == 1 && loss.slots_behind == 1 &&

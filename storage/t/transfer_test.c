@@ -609,6 +609,122 @@ skipped_writes_are_recorded(void)
 	on_cluster(skipping);
 }
 
+struct stored_row {
+	struct str key;
+	struct cl_row_head head;
+};
+
+static void
+read_row_job(struct kv *kv, void *arg)
+{
+	struct stored_row *row = arg;
+	struct str value;
+
+	if (kv_get(kv, KV_ROWS, row->key, &value))
+		(void)cl_row_head(value, &row->head);
+}
+
+/* Lets the third node apply the source's log, and reads its row. */
+static cl_stamp
+stamp_after(uint64_t index)
+{
+	struct stored_row row = {.key = key_of(MOVES)};
+
+	x.follower[HOME]->stop_at = index;
+	st_group_committed(x.follower[HOME]);
+	AWAIT(x.follower[HOME]->applied == index);
+	engine_run(x.third.node->engine, ENGINE_LANE_ANY, ENGINE_READ,
+	    read_row_job, &row);
+	return row.head.stamp;
+}
+
+/* Also if a slow machine has the transfer cancelled. */
+static void
+arrive_by_hand(void)
+{
+	const struct cl_catalog *then = arrived();
+	struct cl_object list, groups;
+	struct cl_ddl *d;
+
+	await_end();
+	d = cl_ddl_new(nr.r.arena, catalog());
+	list = *cl_ddl_find(d, CL_SHARDS, x.table->id);
+	groups = *cl_ddl_find(d, CL_PLACEMENT, CL_PLACEMENT_DEFAULT);
+	list.u.shards = *cl_shards_of(then, list.id);
+	groups.u = cl_find(then, CL_PLACEMENT, groups.id)->u;
+	cl_ddl_replace(d, &list);
+	cl_ddl_replace(d, &groups);
+	nr_propose(&nr, d);
+}
+
+/* The third node lags behind two writes while the shard arrives. It applies one
+ * before the target's snapshot, and the other after it. */
+static void
+overtaking(struct rig *r)
+{
+	struct st_entry adopt = {.kind = ST_ENTRY_ADOPT, .n_adopted = 1};
+	cl_stamp stamp;
+	uint64_t first;
+
+	begin_scene();
+	x.follower[HOME]->stop_at = x.leader[HOME]->last;
+	stamp = propose(proposal(HOME, MOVES), 0).stamp;
+	first = x.leader[HOME]->last;
+	CHECK(propose(proposal(HOME, MOVES), 0).outcome == CL_APPLIED);
+	x.follower[AWAY]->resync.deaf = true;
+	adopt.version = freeze_by_hand(HOME);
+	adopt.adopted = &(struct st_schema){x.table->id, x.table->version};
+	adopt.ranges =
+	    st_ranges_in_transfer(r->arena, catalog(), placement(), AWAY);
+	group_at(x.second.node, x.leader[AWAY]->gid)->resync.deaf = false;
+	st_pending_unref(st_propose_begin(x.leader[AWAY], &adopt));
+	AWAIT((st_replicate_wake(x.leader[HOME]),
+	    st_replicate_wake(x.leader[AWAY]), x.leader[AWAY]->owned.adopted));
+	arrive_by_hand();
+	AWAIT(st_node_catalog_version(x.third.node) >=
+	      cl_catalog_version(catalog()));
+	CHECK(stamp_after(first) == stamp);
+	x.follower[AWAY]->resync.deaf = false;
+	stamp = propose(proposal(AWAY, MOVES), 0).stamp;
+	AWAIT(st_group_complete(x.follower[AWAY]) &&
+	      x.follower[AWAY]->applied_stamp >= stamp);
+	CHECK(stamp_after(x.leader[HOME]->last) == stamp);
+	x.follower[HOME]->stop_at = 0;
+	end_scene();
+}
+
+static void
+only_a_snapshot_makes_a_replica_skip_writes(void)
+{
+	on_cluster(overtaking);
+}
+
+/* The first node stands in for a witness. */
+static void
+rebuilding(struct rig *r)
+{
+	const struct st_entry forget = {.kind = ST_ENTRY_FORGET, .floor = 7};
+	const struct st_gid target = {CL_PLACEMENT_DEFAULT, AWAY, 1};
+
+	(void)r;
+	begin_scene();
+	transfer_to(AWAY);
+	MUST(st_propose_entry(x.leader[HOME], &forget));
+	MUST(st_record_put(nr.node, STR("W"), STR("")) == ENGINE_OK);
+	end_scene();
+	nr.conf.rebuild = true;
+	nr_node(&nr);
+	MUST(nr.told.ready);
+	CHECK(group_at(nr.node, target)->floor >= forget.floor);
+	nr_node_stop(&nr);
+}
+
+static void
+a_rebuild_raises_the_floor_of_a_target(void)
+{
+	on_cluster(rebuilding);
+}
+
 static uint32_t
 first_kept_list(void)
 {
@@ -759,5 +875,9 @@ CU_MAIN("transfer",
 	a_lagging_replica_neither_serves_nor_adopts},
     {"a_transfer_outlasts_a_raise_of_the_level",
 	a_transfer_outlasts_a_raise_of_the_level},
+    {"only_a_snapshot_makes_a_replica_skip_writes",
+	only_a_snapshot_makes_a_replica_skip_writes},
+    {"a_rebuild_raises_the_floor_of_a_target",
+	a_rebuild_raises_the_floor_of_a_target},
     {"frozen_tombstones_stay", frozen_tombstones_stay},
     {"an_unknown_split_starts_no_group", an_unknown_split_starts_no_group})

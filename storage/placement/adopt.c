@@ -503,6 +503,8 @@ run_step(struct st_node *n, struct arena *a, const struct cl_placement *of,
 	    .ask = ask};
 	enum st_rounds_end end;
 
+	/* No target adopts rows before all sources have frozen them. */
+	ASSERT(step != CL_ADOPT_TAKE || m->step == CL_ADOPT_FREEZE);
 	m->step = (uint8_t)step;
 	do
 		end = st_rounds_run(&r);
@@ -522,6 +524,7 @@ end_transfer(struct st_node *n, struct arena *a, const struct cl_adopt *m,
 
 	if (!p)
 		return true;
+	ASSERT(!*arrives || m->step == CL_ADOPT_TAKE);
 	*arrives = *arrives && cl_transfer_is_valid(c, p);
 	cl_transfer_end(a, d, c, p->id, *arrives);
 	if (!st_propose_ddl(n, a, d))
@@ -634,6 +637,8 @@ step(struct st_node *n, struct arena *a, uint32_t id)
 	t = cl_adoption_next(c, target, p);
 	if (!t)
 		return false;
+	/* A placement has one adoption or transfer at a time. */
+	ASSERT(!cl_adoption_is_open(c, target, target->adoptions.begun));
 	cl_adoption_begin(d, t->id, target->id);
 	return st_propose_ddl(n, a, d) && finish(n, a, target->id);
 }

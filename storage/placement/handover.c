@@ -183,6 +183,8 @@ st_handover_start(struct kv *kv, struct arena *a, const struct cl_catalog *c,
 	    .applied = 1, .stamp = at->stamp, .floor = at->floor};
 	struct buf key, value;
 
+	ASSERT(h->to.placement != CL_PLACEMENT_CATALOG);
+	ASSERT(h->to.epoch == CL_EPOCH_CONTINUED);
 	if (has_arrived(c, h))
 		return false;
 	put_versions(kv, a, h);
@@ -503,12 +505,24 @@ are_enough(const struct st_group *g, const struct starts *s)
 	       s->never * 2 >= g->n_members && !mutate("left_by_majority_only");
 }
 
+static bool
+has_applied_fence(const struct st_group *g, const struct st_handover *h)
+{
+	for (uint32_t i = 0; i < h->n_tables; i++)
+		if (!st_group_left(g, h->tables[i].table))
+			return false;
+	return h->n_tables || g->owned.groups == h->groups;
+}
+
 void
 st_handover_poll(const struct st_handover_poll *p, struct cl_slot_progress *out)
 {
 	uint64_t until = world_mono_us(p->node->world) + FOLLOW_US;
 	struct starts *counts = NEW_N(p->arena, struct starts, p->n + 1);
 
+	for (uint32_t i = 0; i < p->n; i++)
+		ASSERT(!is_polled(p, i) ||
+		       has_applied_fence(p->groups[i], &p->handovers[i]));
 	for (uint32_t i = 0; i < p->n; i++)
 		if (is_polled(p, i) && !mutate("left_by_few"))
 			st_replicate_most(

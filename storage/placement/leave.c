@@ -192,6 +192,8 @@ freeze(struct leaving *x, uint32_t goes_to)
 {
 	bool *clear = NEW_N(x->arena, bool, x->m->n_slots + 1);
 
+	/* The intent comes first, and the table leaves with all its ids. */
+	ASSERT(x->table->goes_to && x->n && x->ids[0].table == x->table->id);
 	close_tables(x);
 	wait_clear(x, clear);
 	let_go(x, clear, goes_to);
@@ -314,6 +316,7 @@ arrive(struct st_rounds *r)
 	    cl_find(c, CL_PLACEMENT, then->u.table.goes_to);
 	struct cl_object table = *then, placement;
 
+	ASSERT(st_rounds_are_done(r));
 	if (!is_same(r) || !p)
 		return;
 	placement = *p;

@@ -190,6 +190,20 @@ wait_a_little(struct st_group *g)
 	cond_wait(&g->changed, world_mono_us(g->node->world) + LOOK_US);
 }
 
+/* Whether the two differ in exactly one node, so that their quorums intersect.
+ */
+static bool
+is_single_change(const struct st_group *g, const struct st_members *next)
+{
+	const struct st_members now = members_of(g);
+	const uint32_t added = first_without(g, next, &now);
+	const uint32_t node = added ? added : first_without(g, &now, next);
+	const struct st_members x = without(&now, node),
+				y = without(next, node);
+
+	return node && !first_without(g, &x, &y) && !first_without(g, &y, &x);
+}
+
 /* The next members; they count from the entry's append, and only one change is
  * under way at a time. */
 static void
@@ -199,6 +213,7 @@ change(
 	struct st_entry e = {.kind = ST_ENTRY_MEMBERS, .members = next};
 	struct st_pending *p;
 
+	ASSERT(st_group_is_leader(g) && is_single_change(g, next));
 	put_in_order(next, want);
 	if (!is_healthy(g, next)) {
 		wait_a_little(g);
@@ -278,6 +293,9 @@ static void
 take_out(struct st_group *g, uint32_t member, const struct st_members *want)
 {
 	struct st_members now = members_of(g), next = without(&now, member);
+
+	/* A leader transfers its leadership first. */
+	ASSERT(member != g->node->id.member);
 
 	change(g, &next, want);
 }
@@ -423,6 +441,7 @@ mover(void *arg)
 	while (
 	    more && n->state == ST_NODE_SERVING && st_group_leads(g, &ballot))
 		more = step(g);
+	ASSERT(n->n_moves > 0 && n->n_moves <= MOVES_MAX);
 	g->moving = false;
 	n->n_moves--;
 	cond_broadcast(&n->moved);
@@ -698,6 +717,7 @@ settle(struct st_rounds *r)
 	    cl_find(c, CL_PLACEMENT, r->placement->id);
 	struct cl_object o;
 
+	ASSERT(st_rounds_are_done(r));
 	if (!now || n->catalog.slots_version != r->slots_version)
 		return;
 	o = *now;

@@ -159,6 +159,9 @@ remove_some(struct kv *kv, struct purge *p, struct kv_cur *c, uint32_t id,
 	struct str end = id_prefix(p->arena, what->letter, id + 1);
 	bool more;
 
+	/* No row goes that a statement or a backup may read. */
+	ASSERT(!is_of_rows(what) ||
+	       (table_dropped(p->catalog, id) && !st_kept_has(p->kept, id)));
 	do {
 		if (what->letter == 'T' || what->letter == ST_TOMBSTONE_LIST)
 			keep_tombstones(kv, p, k, v);

@@ -59,6 +59,7 @@ take_slot(struct st_rounds *r, const struct cl_slot_progress *p)
 
 	switch (p->state) {
 	case CL_SLOT_DONE:
+		ASSERT(s->done || r->left > 0);
 		r->left -= !s->done;
 		s->done = true;
 		r->heard++;
@@ -190,6 +191,15 @@ st_rounds_only(struct arena *a, const struct cl_placement *p, uint16_t group)
 	return only;
 }
 
+bool
+st_rounds_are_done(const struct st_rounds *r)
+{
+	for (uint32_t i = 0; i < r->placement->n_slots; i++)
+		if (!r->slots[i].done)
+			return false;
+	return !r->failed;
+}
+
 enum st_rounds_end
 st_rounds_run(struct st_rounds *r)
 {
@@ -235,6 +245,7 @@ st_rounds_run(struct st_rounds *r)
 			turn_us = world_mono_us(w) + for_us;
 		}
 	}
+	ASSERT(r->failed || st_rounds_are_done(r));
 	return r->failed ? ST_ROUNDS_FAILED : ST_ROUNDS_DONE;
 }
 

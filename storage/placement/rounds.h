@@ -53,6 +53,8 @@ bool *st_rounds_only(
     struct arena *a, const struct cl_placement *p, uint16_t group);
 /* In a fiber. */
 enum st_rounds_end st_rounds_run(struct st_rounds *r);
+/* After a run: whether every group that was asked has reported success. */
+bool st_rounds_are_done(const struct st_rounds *r);
 
 /* What a member says to such a question. */
 typedef void st_slots_serve(struct st_node *n, struct arena *a, const void *msg,

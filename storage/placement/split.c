@@ -80,6 +80,7 @@ append_fence(struct st_group *g, const struct st_entry *fence)
 	struct st_entry e = *fence;
 	enum cl_clock_state why;
 
+	ASSERT(g->state == ST_GROUP_LEADING && !oldest_part(g));
 	if (g->node->state != ST_NODE_SERVING || !st_group_allows(g, &e))
 		return NULL;
 	e.stamp = st_clock_next(g->node, g->last_stamp, &why);
@@ -192,10 +193,12 @@ arrive(struct st_rounds *r)
 	uint32_t group = r->placement->n_slots;
 	struct cl_object o;
 
+	ASSERT(st_rounds_are_done(r));
 	if (!now || !is_next(&now->u.placement, group))
 		return false;
 	o = *now;
 	cl_placement_split(r->arena, &o.u.placement);
+	ASSERT(o.u.placement.n_slots == group + 1);
 	cl_placement_go_on(r->arena, c, &o.u.placement);
 	cl_ddl_require(d, CL_CLUSTER, 0); /* the nodes stay the same */
 	cl_ddl_replace(d, &o);

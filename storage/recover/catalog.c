@@ -102,6 +102,8 @@ choose(const struct source *s)
 	cl_catalog_keep(c, r->arena);
 	if (!cl_catalog_cluster(c) || !cl_find(c, CL_COUNTER, 0))
 		return;
+	/* No saved catalog replaces that of a majority. */
+	ASSERT(!r->catalog_exact);
 	r->catalog = c;
 	r->catalog_stamp = s->stamp;
 	r->tail_placements = s->tail_placements;

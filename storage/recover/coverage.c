@@ -41,6 +41,7 @@ st_rc_has_quorum(const struct st_recovery *r, const struct st_rc_group *g)
 
 	if (!g->best)
 		return false;
+	ASSERT(st_rc_is_complete(g->best));
 	voters = newest_voters(r, g->best);
 	for (uint32_t i = 0; i < r->n; i++)
 		n += st_rc_is_complete(g->replicas[i]) &&
@@ -529,7 +530,11 @@ st_rc_loss_of(const struct st_recovery *r, uint32_t table)
 			l.slots_former += is_former(r, x);
 			if (!l.slots_behind++ || x->record.stamp < l.since)
 				l.since = x->record.stamp;
+		} else {
+			/* Only a majority proves that nothing is lost. */
+			ASSERT(st_rc_is_complete(x) && x->group->has_quorum);
 		}
 	}
+	ASSERT(l.slots_lost + l.slots_behind <= l.slots);
 	return l;
 }

@@ -52,6 +52,7 @@ void
 st_rc_merge_select(
     struct st_rc_merge *m, const struct st_rc_range *ranges, uint32_t n)
 {
+	ASSERT(!m->readers);
 	m->ranges = ranges;
 	m->n_ranges = n;
 }
@@ -62,6 +63,8 @@ st_rc_merge_add(struct st_rc_merge *m, const struct st_rc_replica *x,
 {
 	struct st_recovery *r = m->recovery;
 
+	/* All outcomes are settled before the first row is merged. */
+	ASSERT(!m->readers);
 	if (w->kind != CL_WRITE_PUT && w->kind != CL_WRITE_DELETE)
 		return;
 	m->writes = arena_more(r->arena, m->writes, m->n_writes, &m->cap_writes,

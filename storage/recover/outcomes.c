@@ -321,6 +321,10 @@ decide_parallel(const struct st_recovery *r, struct txn *t)
 			committed = part->stamp;
 	}
 	if (complete) {
+		/* A transaction has one outcome, at or above its commit record.
+		 */
+		ASSERT(
+		    t->outcome == CL_UNDECIDED && committed >= record->stamp);
 		t->outcome = CL_COMMIT;
 		t->committed = committed;
 	}
@@ -392,6 +396,7 @@ never_decided(const struct st_recovery *r, const struct trace *part)
 {
 	const struct st_rc_group *g = group_of(r, part->entry.txn.gid);
 
+	ASSERT(is_unresolved(part));
 	return g->has_quorum &&
 	       (part->replica->group->has_quorum ||
 		   g->best->record.stamp <= part->entry.deadline);

@@ -92,13 +92,23 @@ st_recovery_close(struct st_recovery *r)
 
 /* ---- writing the new directory ---- */
 
+/* A new directory passes these in order. A fork ends after the checks. */
+enum phase { PLANNED, MET, AGREED, CHECKED, FLUSHED, FENCED };
+
 struct run {
 	struct st_recovery *recovery;
 	uint32_t next_catalog_row;
-	bool has_share;
+	enum phase phase;
 	uint64_t sequence_gap;
 	struct buf *report;
 };
+
+static void
+enter(struct run *run, enum phase phase)
+{
+	ASSERT(phase == run->phase + 1);
+	run->phase = phase;
+}
 
 static struct err *
 wait_for_all(struct st_recovery *r)
@@ -111,7 +121,7 @@ wait_for_all(struct st_recovery *r)
 /* The nodes agree on the timestamp of the recovery, and on a label for the new
  * cluster's id that no other attempt has. */
 static struct err *
-meet(const struct run *run, struct str *label)
+meet(struct run *run, struct str *label)
 {
 	struct st_recovery *r = run->recovery;
 	struct buf own, joint;
@@ -133,6 +143,7 @@ meet(const struct run *run, struct str *label)
 		buf_lenstr(&joint, all[i]);
 	}
 	*label = buf_view(&joint);
+	enter(run, MET);
 	return NULL;
 }
 
@@ -160,7 +171,7 @@ begin(void *arg, const struct cl_catalog *catalog)
 	}
 	if (r->nodes->n > 1)
 		st_rc_select_share(r, catalog);
-	run->has_share = true;
+	enter(run, AGREED);
 	return NULL;
 }
 
@@ -170,7 +181,8 @@ next_row(void *arg, struct str *key, struct str *value)
 	struct run *run = arg;
 	const struct st_recovery *r = run->recovery;
 
-	if (run->has_share) {
+	ASSERT(run->phase == MET || run->phase == AGREED);
+	if (run->phase == AGREED) {
 		TRY(st_rc_team_watch(r->team, r->arena));
 		return st_rc_merge_next(r->merge, key, value);
 	}
@@ -191,9 +203,9 @@ predecessor_job(struct kv *kv, void *arg)
 /* The first node fences the survivors once all nodes have their data on disk,
  * and the others wait for that. */
 static struct err *
-fence(
-    struct st_recovery *r, const struct st_restored *target, const uint8_t *id)
+fence(struct run *run, const struct st_restored *target, const uint8_t *id)
 {
+	struct st_recovery *r = run->recovery;
 	const bool fences = r->nodes->own == 1 && !mutate("recover_unfenced");
 
 	if (engine_run(target->engine, ST_LANE_META, ENGINE_WRITE,
@@ -202,16 +214,20 @@ fence(
 		    "not enough disk space for the recovery");
 	engine_sync(target->engine);
 	TRY(wait_for_all(r));
+	enter(run, FLUSHED);
 	for (uint32_t i = 0; fences && i < r->n; i++)
 		TRY(st_survivor_fence(
 		    &r->survivors[i], r->arena, str_of(id, CL_CLUSTER_ID)));
-	return mutate("recover_ends_before_fence") ? NULL : wait_for_all(r);
+	if (!mutate("recover_ends_before_fence"))
+		TRY(wait_for_all(r));
+	enter(run, FENCED);
+	return NULL;
 }
 
 /* The fences come after all that is likely to fail, and before the identity:
  * once a new node can start, no survivor can. */
 static struct err *
-check_and_fence(const struct run *run, const struct st_restored *target)
+check_and_fence(struct run *run, const struct st_restored *target)
 {
 	struct st_recovery *r = run->recovery;
 	const uint8_t *id = cl_catalog_cluster(target->catalog)->id;
@@ -223,8 +239,9 @@ check_and_fence(const struct run *run, const struct st_restored *target)
 	buf_printf(c.report, "\nChecks:\n");
 	TRY(st_rc_check_constraints(&c));
 	TRY(st_rc_advance_sequences(&c, run->sequence_gap));
+	enter(run, CHECKED);
 	if (!r->forks)
-		TRY(fence(r, target, id));
+		TRY(fence(run, target, id));
 	buf_printf(c.report,
 	    "  Findings that need your attention: %u.\n\n"
 	    "The new cluster's id is %s.\n",
@@ -237,11 +254,13 @@ check_and_fence(const struct run *run, const struct st_restored *target)
 static struct err *
 finish(void *arg, const struct st_restored *target)
 {
-	const struct run *run = arg;
+	struct run *run = arg;
 	struct err *e;
 
 	st_rc_team_offer(run->recovery->team, target->engine);
 	e = check_and_fence(run, target);
+	/* The directory gets its identity next. */
+	ASSERT(e || run->phase == (run->recovery->forks ? CHECKED : FENCED));
 	st_rc_team_leave(run->recovery->team);
 	return e;
 }
@@ -260,6 +279,8 @@ st_recovery_run(struct st_recovery *r, st_bulk_opener *open_bulk,
 	    .arg = &run,
 	    .nodes = &nodes};
 
+	/* The operator confirms a report, and the plan runs once. */
+	ASSERT(r->code && !r->team);
 	TRY(st_rc_team_open(r->client, r->arena, r->nodes, &r->team));
 	TRY(meet(&run, &nodes.label));
 	input.stamp = r->newest;

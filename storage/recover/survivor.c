@@ -299,6 +299,7 @@ st_survivor_fence(struct st_survivor *s, struct arena *a, struct str successor)
 	const struct cl_survivor_fence m = {successor};
 	struct st_reply_msg reply;
 
+	ASSERT(!s->is_new && successor.len == CL_CLUSTER_ID);
 	if (s->engine)
 		return write_fence(s->engine, a, s->name, successor);
 	TRY(call(s, a, CL_MSG_SURVIVOR_FENCE, &m, &reply));

@@ -139,6 +139,8 @@ await(struct st_rc_team *t, struct arena *a, uint32_t at, uint32_t round,
 	struct cl_recovery_round reply = {0};
 	uint64_t remind_us = 0;
 
+	/* A node that waited before it published would block all others. */
+	ASSERT(round + 1 == t->rounds && at + 1 != t->nodes->own);
 	while (reply.rounds <= round) {
 		const uint64_t until = world_mono_us(w) + CALL_US;
 		struct err *e;
@@ -180,6 +182,9 @@ st_rc_team_round(
     struct st_rc_team *t, struct arena *a, struct str own, struct str **all)
 {
 	const uint32_t round = publish(t, own);
+
+	/* The other nodes must be able to read this summary. */
+	ASSERT(t->serves || t->nodes->n == 1);
 
 	*all = NEW_N(a, struct str, t->nodes->n);
 	for (uint32_t i = 0; i < t->nodes->n; i++)

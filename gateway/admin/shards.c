@@ -8,7 +8,7 @@
 #include "gateway/schema/sharding.h"
 #include "gateway/session/context.h"
 #include "gateway/system/skaidb/facts.h"
-#include "gateway/system/skaidb/pages.h"
+#include "gateway/system/skaidb/survey.h"
 
 #define SURVEY_US 3000000u
 
@@ -108,20 +108,11 @@ emit_shards(struct gw_fill *f, struct cl_shard_survey *survey,
 	return NULL;
 }
 
-static bool
-take_page(void *survey, uint32_t member, const void *answer, void *next)
-{
-	return cl_shard_survey_add(survey, member, answer, next);
-}
-
 static struct err *
 fill_shards(struct gw_fill *f)
 {
 	struct cl_shard_survey *survey = cl_shard_survey_new(f->arena);
 	struct gw_stmt *stmt = gw_session_stmt(f->session);
-	const struct cl_shard_stats_get get = {.from = 0};
-	const struct gw_pages what = {CL_MSG_SHARD_STATS_GET,
-	    CL_MSG_SHARD_STATS, &get, sizeof get, take_page, survey};
 	uint64_t until = world_mono_us(stmt->worker->world) + SURVEY_US;
 	struct gw_bound_access access = {
 	    f->arena, f->catalog, f->env->role, NULL};
@@ -131,9 +122,9 @@ fill_shards(struct gw_fill *f)
 	if (t && gw_has_level(stmt, CL_FEATURE_ORDERED_SHARDS) &&
 	    (gw_wants(f, "rows") || gw_wants(f, "bytes") ||
 		gw_wants(f, "load")))
-		gw_pages_ask(stmt->worker, f->arena,
+		gw_survey_shards(stmt->worker, f->arena,
 		    until < stmt->deadline_us ? until : stmt->deadline_us,
-		    &what);
+		    survey);
 	TRY(gw_stmt_check(stmt, f->arena));
 	for (; t; t = cl_sharded_next(f->catalog, &id))
 		TRY(emit_shards(f, survey, &access, t));

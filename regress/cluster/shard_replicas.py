@@ -69,6 +69,36 @@ def leave_and_return(sharding: str, reclaims: bool) -> None:
 
 
 @claim
+def the_remaining_time_of_a_move_follows_its_bytes() -> None:
+    def progress() -> list:
+        return c.query("select slots - slots_done, eta_seconds from skaidb.transitions")
+
+    with mock.patch.dict(
+        os.environ, SKAIDB_STORAGE_MOVE_RATE="100kB", SKAIDB_PRESPLIT_TABLES="off"
+    ):
+        c = Cluster(nodes=2, gateways=1, groups=16)
+    with c:
+        c.wait_works()
+        for sharding, rows in ("hash", 400), ("range", 3000):
+            c.query(
+                "create table t (id int primary key, v text) "
+                f"with (sharding = '{sharding}', nodes = '1')"
+            )
+            c.query(
+                f"insert into t select generate_series(1, {rows}), repeat('x', 1000)"
+            )
+            c.query("alter table t set (nodes = '2')")
+            if sharding == "hash":
+                wait_for(lambda: any(eta is not None for _, eta in progress()), 60,
+                         "an estimate")
+            else:
+                # The one group that remains has all rows.
+                wait_for(lambda: progress()[0][0] == 1, 60, "the empty groups arrive")
+                equal(progress(), [(1, None)])
+            c.query("drop table t")
+
+
+@claim
 def hashed_rows_are_reclaimed_without_a_command() -> None:
     leave_and_return("hash", True)
 

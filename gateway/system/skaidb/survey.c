@@ -35,3 +35,20 @@ gw_survey(struct gw_worker *w, struct arena *a, const struct cl_catalog *c,
 	gw_pages_ask(w, a, deadline_us, &what);
 	return s;
 }
+
+static bool
+take_shards(void *survey, uint32_t member, const void *answer, void *next)
+{
+	return cl_shard_survey_add(survey, member, answer, next);
+}
+
+void
+gw_survey_shards(struct gw_worker *w, struct arena *a, uint64_t deadline_us,
+    struct cl_shard_survey *survey)
+{
+	const struct cl_shard_stats_get get = {.from = 0};
+	const struct gw_pages what = {CL_MSG_SHARD_STATS_GET,
+	    CL_MSG_SHARD_STATS, &get, sizeof get, take_shards, survey};
+
+	gw_pages_ask(w, a, deadline_us, &what);
+}

@@ -26,6 +26,16 @@ is_complete(
 	return false;
 }
 
+bool
+gw_transition_is_done(
+    const struct cl_slot_map *s, const struct gw_group_fact *f)
+{
+	for (unsigned i = 0; i < s->n; i++)
+		if ((s->to >> i & 1) && !is_complete(s, i, f))
+			return false;
+	return f && !f->info.moves;
+}
+
 /* `lacking` is a set of members. */
 static void
 count_slot(struct gw_transition *t, const struct cl_slot_map *s,
@@ -43,7 +53,7 @@ count_slot(struct gw_transition *t, const struct cl_slot_map *s,
 		map_put(lacking, MAP_KEY(&s->members[i]), lacking);
 	}
 	t->slots++;
-	t->done += f && !f->info.moves && !missing;
+	t->done += gw_transition_is_done(s, f);
 	t->minorities += missing * 2 >= owners;
 	t->missing += missing;
 }

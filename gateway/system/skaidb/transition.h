@@ -19,4 +19,8 @@ struct gw_transition gw_transition_of(struct arena *a,
     const struct cl_catalog *c, const struct cl_placement *p,
     const struct gw_group_facts *groups);
 
+/* For one group that has to change nodes; `f` may be NULL. */
+bool gw_transition_is_done(
+    const struct cl_slot_map *s, const struct gw_group_fact *f);
+
 #endif

@@ -1,9 +1,14 @@
 /* skaidb.transitions: tables whose rows are on their way to other nodes. */
+#include "base/map.h"
 #include "cluster/move_phase.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/system/skaidb/counts.h"
+#include "gateway/system/skaidb/survey.h"
 #include "gateway/system/skaidb/transition.h"
 #include "gateway/system/skaidb/virtual_int.h"
+
+/* A smaller part of the work says too little about the rate. */
+#define ETA_FROM 0.05
 
 /* Only ever appended. */
 enum {
@@ -43,19 +48,75 @@ struct known {
 	struct gw_table_count *counts;
 	uint32_t n_counts;
 	uint64_t now_ms;
+	struct map *work; /* a struct work, by placement */
 };
 
-/* As long again for each slot as it has taken for those that are done. */
+/* The bytes of a placement's moving groups, and of those that have arrived. */
+struct work {
+	double all, done;
+	bool unknown; /* no node has reported the size of a shard that has yet
+			 to arrive */
+};
+
+static void
+add_work(struct arena *a, const struct known *k, struct cl_shard_survey *sizes,
+    const struct cl_table *t)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(k->catalog, t->placement);
+	const struct cl_owners o = cl_owners_of(k->catalog, p, t);
+	struct work *w = map_get(k->work, MAP_KEY(&t->placement));
+
+	if (!w) {
+		w = NEW(a, struct work);
+		map_put(k->work, MAP_KEY(&t->placement), w);
+	}
+	for (uint32_t i = 0; p && i < o.n; i++) {
+		const uint16_t group = cl_owner_at(o, i);
+		const struct cl_shard_fact *size;
+
+		if (group >= p->n_slots || !p->slots[group].to)
+			continue;
+		size = cl_shard_fact(sizes, t->id, cl_surveyed_keys(a, o, i));
+		w->all += (double)size->bytes;
+		if (gw_transition_is_done(&p->slots[group],
+			gw_facts_group(&k->groups, p->id, group)))
+			w->done += (double)size->bytes;
+		else
+			w->unknown |= !size->member;
+	}
+}
+
+static void
+measure_work(struct gw_stmt *stmt, struct arena *a, struct known *k)
+{
+	struct cl_shard_survey *sizes = cl_shard_survey_new(a);
+	const struct cl_table *t;
+
+	k->work = map_new(a);
+	if (!gw_has_level(stmt, CL_FEATURE_ORDERED_SHARDS))
+		return;
+	gw_survey_shards(stmt->worker, a, gw_facts_deadline(stmt), sizes);
+	for (uint32_t id = 0; (t = cl_sharded_next(k->catalog, &id));)
+		add_work(a, k, sizes, t);
+}
+
+/* The remaining bytes take as long as those that have arrived. Each group
+ * counts one more, so that empty groups weigh equally. */
 static struct val
 eta(const struct known *k, const struct cl_object *placement, uint64_t slots,
-    uint64_t done)
+    uint64_t slots_done)
 {
-	uint64_t begun = CL_STAMP_MS(placement->stamp);
+	const struct work *w = map_get(k->work, MAP_KEY(&placement->id));
+	const double all = (double)slots + (w ? w->all : 0);
+	const double done = (double)slots_done + (w ? w->done : 0);
+	const uint64_t begun = CL_STAMP_MS(placement->stamp);
 
-	if (!done || k->now_ms < begun)
+	if (!slots_done || done < all * ETA_FROM || done > all ||
+	    (w && w->unknown) || k->now_ms < begun)
 		return val_null(EX_INT8);
-	return gw_virtual_number(
-	    (k->now_ms - begun) * (slots - done) / done / 1000);
+	return gw_virtual_number((uint64_t)((double)(k->now_ms - begun) *
+					    (all - done) / done / 1000));
 }
 
 static struct val
@@ -132,6 +193,7 @@ fill(const struct sql_virtual *t, const struct sql_env *env,
 	if (!cl_catalog_moves_tables(stmt->catalog))
 		return NULL;
 	gw_facts_groups(stmt->worker, a, gw_facts_deadline(stmt), &k.groups);
+	measure_work(stmt, a, &k);
 	TRY(gw_stmt_check(stmt, a));
 	TRY(gw_counts(stmt, a, &k.counts, &k.n_counts, &missing));
 	while ((o = cl_each(stmt->catalog, CL_TABLE, &at)))

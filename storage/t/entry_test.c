@@ -132,6 +132,39 @@ encodings_are_what_they_were(void)
 	check_golden(&e, "010a" HEAD "02"
 			 "03000000"
 			 "01000000");
+	e = proposal(w, row);
+	e.n_writes = 0;
+	e.op.reply = STR("row");
+	check_golden(&e, "0102" HEAD "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+			 "ac02"
+			 "07"
+			 "81"
+			 "03726f77"
+			 "00");
+	e = proposal(w, row);
+	/* The row's stamp is the entry's. */
+	check_golden(&e, "0102" HEAD "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+			 "ac02"
+			 "07"
+			 "01"
+			 "02"
+			 "01"
+			 "036b6579"
+			 "0a"
+			 "0100"
+			 "8877665544332211"
+			 "02"
+			 "026b32"
+			 "00");
+	arena_free(arena);
+}
+
+static void
+encodings_of_ownership_are_what_they_were(void)
+{
+	struct st_entry e;
+
+	arena = arena_new(NULL, "test");
 	e = base(ST_ENTRY_LEAVE);
 	e.goes_to = 7;
 	e.leaves = &(struct st_schema){16384, 5};
@@ -165,30 +198,6 @@ encodings_are_what_they_were(void)
 	e.ranges = STR_NONE;
 	check_golden(&e, "0103" HEAD "07000000"
 			 "02000000");
-	e = proposal(w, row);
-	e.n_writes = 0;
-	e.op.reply = STR("row");
-	check_golden(&e, "0102" HEAD "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
-			 "ac02"
-			 "07"
-			 "81"
-			 "03726f77"
-			 "00");
-	e = proposal(w, row);
-	/* The row's stamp is the entry's. */
-	check_golden(&e, "0102" HEAD "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
-			 "ac02"
-			 "07"
-			 "01"
-			 "02"
-			 "01"
-			 "036b6579"
-			 "0a"
-			 "0100"
-			 "8877665544332211"
-			 "02"
-			 "026b32"
-			 "00");
 	arena_free(arena);
 }
 
@@ -438,6 +447,8 @@ CU_MAIN("entry", {"encodings_are_what_they_were", encodings_are_what_they_were},
 	encodings_of_transactions_are_what_they_were},
     {"entries_of_transactions_come_back_or_are_errors",
 	entries_of_transactions_come_back_or_are_errors},
+    {"encodings_of_ownership_are_what_they_were",
+	encodings_of_ownership_are_what_they_were},
     {"what_is_encoded_is_decoded", what_is_encoded_is_decoded},
     {"riders_precede_their_carrier", riders_precede_their_carrier},
     {"damaged_bytes_are_errors", damaged_bytes_are_errors},

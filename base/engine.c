@@ -27,6 +27,7 @@ void
 engine_submit(struct engine *e, struct engine_job *job)
 {
 	ASSERT(job->run && job->done);
+	job->checksums = e->checksums;
 	e->ops->submit(e, job);
 }
 
@@ -109,6 +110,8 @@ run_and_wait(struct engine *e, struct engine_job *job,
 	cond_init(&w.done, e->world);
 	engine_submit(e, job);
 	wait(&w);
+	if (e->after_job)
+		e->after_job(e->after_job_arg);
 	return w.result;
 }
 

@@ -216,6 +216,8 @@ enum cl_refusal {
 	CL_REFUSE_LEFT = 16,
 	/* A strict snapshot read has met a later version. */
 	CL_REFUSE_UNCERTAIN = 17,
+	/* A row fails its checksum, and no replica is sound. */
+	CL_REFUSE_CORRUPT = 27,
 	/* The versions that the snapshot needs are gone. */
 	CL_REFUSE_TOO_OLD = 18
 };

@@ -7,8 +7,10 @@
 #include "base/guard_copy.h"
 #include "cluster/chunk.h"
 
-#define ROW_FLAGS    (CL_ROW_TOMBSTONE | CL_ROW_LARGE | CL_ROW_NEWCOMER)
-#define ROW_STAMP_AT 2
+#define ROW_FLAGS        (CL_ROW_TOMBSTONE | CL_ROW_LARGE | CL_ROW_NEWCOMER)
+#define ROW_STAMP_AT     2
+#define SIGNED           0xc5u
+#define SIGNED_BYTES_MAX 0xffffffu
 
 void
 cl_row_begin(struct buf *b, uint8_t flags)
@@ -39,6 +41,42 @@ cl_row_set_stamp(void *row, cl_stamp s)
 		p[ROW_STAMP_AT + i] = (uint8_t)(s >> 8 * i);
 }
 
+static uint64_t
+signature_of(struct str row, uint64_t bytes)
+{
+	return (uint64_t)SIGNED << 56 | bytes << 32 |
+	       (uint32_t)XXH3_64bits(row.p + CL_ROW_HEADER, bytes);
+}
+
+void
+cl_row_sign(struct str row)
+{
+	if (row.len - CL_ROW_HEADER <= SIGNED_BYTES_MAX)
+		cl_row_set_stamp((void *)(uintptr_t)row.p,
+		    signature_of(row, row.len - CL_ROW_HEADER));
+}
+
+bool
+cl_row_is_signed(struct str row)
+{
+	return row.len >= CL_ROW_HEADER &&
+	       (uint8_t)row.p[CL_ROW_HEADER - 1] == SIGNED;
+}
+
+bool
+cl_row_is_intact(struct str row)
+{
+	uint64_t field, bytes;
+
+	if (!cl_row_is_signed(row))
+		return true;
+	memcpy(&field, row.p + ROW_STAMP_AT, sizeof field);
+	field = le64toh(field);
+	bytes = field >> 32 & SIGNED_BYTES_MAX;
+	return bytes <= row.len - CL_ROW_HEADER &&
+	       field == signature_of(row, bytes);
+}
+
 uint64_t
 cl_row_digest(struct str key, uint8_t flags, cl_stamp stamp)
 {
@@ -60,7 +98,7 @@ cl_row_head(struct str row, struct cl_row_head *h)
 		return false;
 	h->flags = p[1];
 	memcpy(&h->stamp, p + ROW_STAMP_AT, sizeof h->stamp);
-	h->stamp = le64toh(h->stamp);
+	h->stamp = cl_row_is_signed(row) ? 0 : le64toh(h->stamp);
 	return p[0] == CL_ROW_FORMAT && !(h->flags & ~ROW_FLAGS) &&
 	       (!(h->flags & CL_ROW_TOMBSTONE) ||
 		   (h->flags == CL_ROW_TOMBSTONE && row.len == CL_ROW_HEADER));

@@ -5,7 +5,11 @@
  *
  * A NULL is not written, except as tag 0 without bytes in a column that has a
  * missing value (catalog.h).  The stamp sits at a fixed
- * place, since the leader fills it in when the entry gets its stamp. */
+ * place, since the leader fills it in when the entry gets its stamp.
+ *
+ * Until then that field may hold a checksum, and the stamp reads as 0:
+ *
+ *   hash of the columns (4) their length (3) 0xc5 */
 #ifndef CLUSTER_ROW_H
 #define CLUSTER_ROW_H
 
@@ -48,6 +52,12 @@ struct cl_row_head {
 void cl_row_begin(struct buf *b, uint8_t flags);
 void cl_row_col(struct buf *b, uint32_t id, enum cl_tag tag, struct str v);
 void cl_row_set_stamp(void *row, cl_stamp s);
+/* Gives a row that has just been built its checksum, unless it is too long to
+ * be stored. Afterwards its flags may change, and columns may be appended. */
+void cl_row_sign(struct str row);
+bool cl_row_is_signed(struct str row);
+/* Returns false if the row is signed and has changed since. */
+bool cl_row_is_intact(struct str row);
 /* False: too short, unknown format or flags. */
 bool cl_row_head(struct str row, struct cl_row_head *h);
 /* Of which version of which row this is. Sums of these tell whether two sets of

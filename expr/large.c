@@ -308,6 +308,8 @@ ex_large_fill(struct arena *a, const struct ex_chunk_reader *r, struct str pk,
 	(void)buf_reserve(&b, size);
 	TRY(arena_check(a));
 	buf_put(&b, row.p, CL_ROW_HEADER);
+	if (cl_row_is_signed(row))
+		cl_row_set_stamp(b.p, 0);
 	b.p[1] &= (uint8_t)~CL_ROW_LARGE;
 	while (whole && cl_row_next(&it, &col)) {
 		if (!ex_large_pointer(&col, &v)) {

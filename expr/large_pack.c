@@ -235,6 +235,8 @@ ex_large_pack(const struct ex_packing *p, struct str row, struct str *out)
 	if (k.size > p->row_max)
 		TRY(shrink_to(&k, p->row_max, VALUE_MIN));
 	*out = encode(&k);
+	if (cl_row_is_signed(row))
+		cl_row_sign(*out);
 	if (!mutate("newcomer_lost_in_packing"))
 		cl_row_set_newcomer(*out, cl_row_is_newcomer(row));
 	return out->len > p->row_max ? too_big(p, out->len) : delete_old(&k);

@@ -47,6 +47,7 @@
 #include "storage/recover/saved_catalog.h"
 #include "storage/recover/survivor.h"
 #include "storage/relay.h"
+#include "storage/repair/corrupt.h"
 #include "storage/repair/reclaim.h"
 #include "storage/repair/resync.h"
 #include "storage/repair/scrub.h"
@@ -590,6 +591,7 @@ st_node_start(struct world *w, struct arena *a, const struct st_conf *conf,
 	ec.auto_rebuild = conf->auto_rebuild && !conf->offer &&
 			  !conf->rebuild && !conf->rebuild_anyway;
 	TRY_TO(failed, e, engine_open(w, a, &ec, &n->engine));
+	st_corrupt_watch(n);
 	e = st_node_listen(n, a);
 	if (e) {
 		st_node_unlisten(n);

@@ -130,7 +130,31 @@ digest_has_its_vectors(void)
 	      0xe344c9c62df79071u);
 }
 
-CU_MAIN("row", {"row_has_its_vector", row_has_its_vector},
+static void
+a_signed_row_shows_any_change_of_its_columns(void)
+{
+	char bytes[] = "\1\0\0\0\0\0\0\0\0\0\1\2\1x";
+	struct str row = str_of(bytes, sizeof bytes - 1);
+	struct cl_row_head h;
+
+	cl_row_sign(row);
+	CHECK(!memcmp(bytes + 2, "\xf8\x8f\xb4\x0b\x04\x00\x00\xc5", 8));
+	CHECK(cl_row_head(row, &h) && !h.stamp);
+	cl_row_set_newcomer(row, true);
+	CHECK(cl_row_is_intact(row));
+	CHECK(cl_row_is_intact(str_of(bytes, row.len + 1)));
+	CHECK(!cl_row_is_intact(str_of(bytes, row.len - 1)));
+	for (size_t i = CL_ROW_HEADER; i < row.len; i++) {
+		bytes[i] ^= 1;
+		CHECK(!cl_row_is_intact(row));
+		bytes[i] ^= 1;
+	}
+}
+
+CU_MAIN("row",
+    {"a_signed_row_shows_any_change_of_its_columns",
+	a_signed_row_shows_any_change_of_its_columns},
+    {"row_has_its_vector", row_has_its_vector},
     {"digest_has_its_vectors", digest_has_its_vectors},
     {"tombstone_has_its_vector", tombstone_has_its_vector},
     {"columns_come_back_in_order", columns_come_back_in_order},

@@ -169,6 +169,8 @@ event_refused(struct run *r, struct gw_proposal *p, struct gw_event *ev)
 		p->fail_hint = "Free space with DROP, TRUNCATE or DELETE, or "
 			       "enlarge the disk. Writes resume automatically.";
 	}
+	if (ev->reason == CL_REFUSE_CORRUPT)
+		p->sqlstate = ERRCODE_DATA_CORRUPTED;
 	if (ev->reason == CL_REFUSE_MEMORY)
 		p->sqlstate = ERRCODE_OUT_OF_MEMORY;
 	if (ev->reason == CL_REFUSE_MEMORY && p->answer->failed)

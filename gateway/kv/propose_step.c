@@ -36,6 +36,7 @@ step_refused(struct gw_op *op, const struct gw_event *ev)
 		return op_nothing_out(op) ? GW_END_FAILED : GW_END_LOST;
 	case CL_REFUSE_ANSWERED:
 	case CL_REFUSE_FULL:
+	case CL_REFUSE_CORRUPT:
 	case CL_REFUSE_MEMORY:
 	case CL_REFUSE_LOCKED: /* gw_proposal_held */
 		return step_end(op, GW_END_FAILED);
@@ -154,6 +155,8 @@ gw_refusal_text(enum cl_refusal r)
 		return "no longer has the row versions of the snapshot";
 	case CL_REFUSE_DEADLOCK:
 		return "detected a deadlock";
+	case CL_REFUSE_CORRUPT:
+		return "stores a row that does not match its checksum";
 	case CL_REFUSE_MEMORY:
 		return "has reached storage.lock_memory, its limit for the "
 		       "rows of committing transactions";

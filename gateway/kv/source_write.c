@@ -3,7 +3,9 @@
 
 #include "base/arena_room.h"
 #include "base/map.h"
+#include "cluster/feature.h"
 #include "expr/large.h"
+#include "expr/level.h"
 #include "expr/table.h"
 #include "gateway/kv/batch.h"
 #include "gateway/kv/xmin.h"
@@ -29,6 +31,8 @@ encode(struct arena *a, const struct sql_write *w, size_t row_max,
 		return NULL;
 	buf_init(&b, a);
 	TRY(ex_table_row(a, w->table, w->vals, row_max, &b));
+	if (ex_has_level(CL_FEATURE_ROW_CHECKSUMS))
+		cl_row_sign(buf_view(&b));
 	*value = buf_view(&b);
 	return NULL;
 }

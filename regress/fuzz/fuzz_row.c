@@ -21,6 +21,9 @@ read_row(struct arena *a, struct str bytes)
 	buf_init(&b, a);
 	cl_row_begin(&b, h.flags);
 	cl_row_set_stamp(b.p, h.stamp);
+	if (cl_row_is_signed(bytes))
+		memcpy(b.p, bytes.p, CL_ROW_HEADER);
+	ASSERT(cl_row_is_intact(bytes) || cl_row_is_signed(bytes));
 	while (cl_row_next(&it, &col))
 		cl_row_col(&b, col.id, col.tag, col.v);
 	ASSERT(!cl_row_ok(&it) || str_eq(buf_view(&b), bytes));

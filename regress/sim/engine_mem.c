@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "cluster/key.h"
 #include "regress/sim/mem_map.h"
+#include "storage/engine/checksums.h"
 #include "storage/engine/kv.h"
 
 /* So small that a few hundred rows take several segments. */
@@ -327,6 +328,7 @@ attempt(struct mem_kv *kv, struct engine_mem *e, const struct engine_job *job)
 {
 	*kv = (struct mem_kv){
 	    .kv = {.ops = &mem_ops, .world = e->base.world}, .disk = e->disk};
+	kv->kv.checksums = job->checksums;
 	kv->kv.range_hints = e->range_hints;
 	st_segments_begin(&kv->kv.cached, e->segments);
 	job->run(&kv->kv, job->arg);
@@ -356,7 +358,6 @@ run_job(struct engine_mem *e, struct engine_job *job)
 	const struct engine_mem_hooks *h = &e->hooks;
 	struct mem_kv kv;
 
-	job->result = ENGINE_OK;
 	if (job->kind == ENGINE_WRITE && h->space &&
 	    h->space(h->arg) == ENGINE_MEM_FULL) {
 		job->result = ENGINE_FULL;
@@ -368,9 +369,9 @@ run_job(struct engine_mem *e, struct engine_job *job)
 	}
 	attempt(&kv, e, job);
 	ASSERT(job->kind == ENGINE_WRITE || !kv.last);
+	job->result = kv_result(&kv.kv, job->kind);
 	if (kv.kv.aborted) {
 		take_back(e->disk, kv.last);
-		job->result = ENGINE_ABORT;
 		return;
 	}
 	commit(e, &kv);
@@ -725,6 +726,8 @@ engine_mem_each(const struct engine_mem_disk *d, enum kv_file f,
 		struct str val = n->val, k = with_slot(&key, f, n->key, &val);
 		uint8_t tombstone[CL_ROW_HEADER];
 
+		if (f == KV_ROWS && st_has_checksum(val))
+			val = str_skip(val, ST_CHECKSUM_BYTES);
 		if (f == KV_ROWS)
 			val = as_read(d, k, val, tombstone);
 		if (!fn(arg, k, val))
@@ -792,22 +795,39 @@ engine_mem_forge(struct engine_mem_disk *d, enum kv_file f, struct str key,
 	mem_map_link(&d->files[f], n);
 }
 
+static size_t
+slot_bytes(enum kv_file f, struct str key)
+{
+	return f <= KV_INDEX && cl_key_is_interleaved(key) ? sizeof(uint16_t)
+							   : 0;
+}
+
+void
+engine_mem_strip(struct engine_mem_disk *d, struct str key)
+{
+	struct str stored = engine_mem_stored(d, KV_ROWS, key);
+	size_t at = slot_bytes(KV_ROWS, key);
+	struct buf b;
+
+	if (!st_has_checksum(str_skip(stored, at)))
+		return;
+	buf_init(&b, d->arena);
+	buf_put(&b, stored.p, at);
+	buf_str(&b, str_skip(stored, at + ST_CHECKSUM_BYTES));
+	engine_mem_forge(d, KV_ROWS, key, key, buf_view(&b));
+}
+
 void
 engine_mem_damage(
     struct engine_mem_disk *d, enum kv_file f, struct str key, size_t at)
 {
-	struct arena *a = arena_new(NULL, "key");
-	const struct mem_node *n;
-	struct buf stored;
-	uint8_t *val;
+	struct str val =
+	    str_skip(engine_mem_stored(d, f, key), slot_bytes(f, key));
 
-	buf_init(&stored, a);
-	n = mem_map_find(&d->files[f], with_slot(&stored, f, key, NULL));
-	at += stored.len ? sizeof(uint16_t) : 0;
-	arena_free(a);
-	ASSERT(n && at < n->val.len);
-	memcpy(&val, &n->val.p, sizeof val);
-	val[at] ^= 1;
+	if (f == KV_ROWS && st_has_checksum(val))
+		at += ST_CHECKSUM_BYTES;
+	ASSERT(at < val.len);
+	((uint8_t *)(uintptr_t)val.p)[at] ^= 1;
 }
 
 uint64_t

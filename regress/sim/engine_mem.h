@@ -68,6 +68,8 @@ struct str engine_mem_stored(
 /* Gives that record a key of the same length, and these bytes. */
 void engine_mem_forge(struct engine_mem_disk *disk, enum kv_file f,
     struct str key, struct str new_key, struct str stored);
+/* Removes a row's checksum, as if an earlier release had stored the row. */
+void engine_mem_strip(struct engine_mem_disk *disk, struct str key);
 /* A number that is the same for equal content of all files. */
 uint64_t engine_mem_digest(const struct engine_mem_disk *disk);
 

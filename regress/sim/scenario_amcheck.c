@@ -123,6 +123,8 @@ damage(struct client *c, uint32_t id, enum part part)
 		engine_mem_each(disk, file, s.prefix, find_record, &s);
 		if (!s.key.len)
 			continue;
+		if (file == KV_ROWS)
+			engine_mem_strip(disk, s.key);
 		engine_mem_damage(disk, file, s.key,
 		    part == OWNER ? s.len - 1 : part == ENTRY_ROW);
 		changed++;

@@ -8,6 +8,7 @@
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
 #include "storage/raft/group.h"
+#include "storage/repair/resync.h"
 #include "storage/rows/index_terms.h"
 
 #define MS       1000ull
@@ -21,7 +22,6 @@
 
 struct state {
 	struct str content;
-	cl_stamp loaded; /* no row with a positive key is newer */
 };
 
 enum part { ROW, CHUNK, ENTRY, TOTALS, PARTS };
@@ -31,6 +31,7 @@ struct damage {
 	struct fleet_node *node;
 	enum part part;
 	enum kv_file file;
+	bool checksummed; /* any read of the record reveals the damage */
 	uint64_t candidates;
 	struct str key, new_key, stored;
 };
@@ -55,6 +56,9 @@ shape(struct fleet_conf *f)
 	f->nodes = f->replication = 3;
 	f->witness = f->shuffle_shards = f->entry_tables = false;
 	f->level = 0;
+	/* Writes then come between the steps of a pass. */
+	if (f->gateways == 1)
+		f->page_bytes = 128;
 }
 
 static void
@@ -80,7 +84,6 @@ setup(struct client *c)
 		if (!client_insist(c, &r, "%s", steps[i]))
 			return;
 	x->content = arena_str(a, sim_pg_value(&r, 0, 0));
-	x->loaded = st_now(c->run->fleet->nodes->node);
 	(void)client_insist(c, &r, "REPAIR CLUSTER");
 }
 
@@ -90,7 +93,6 @@ setup(struct client *c)
 static bool
 is_candidate(const struct damage *d, struct str key, struct str value)
 {
-	const struct state *x = d->client->run->state;
 	struct cur id = cur_of(key);
 	const struct cl_index *index =
 	    cl_catalog_index(d->node->node->catalog.snap, cur_be32(&id));
@@ -101,7 +103,8 @@ is_candidate(const struct damage *d, struct str key, struct str value)
 				    st_terms_is_kind(key, ST_TERMS_SUMS)) ==
 				    (d->part == TOTALS);
 	return cl_key_is_chunk(key) == (d->part == CHUNK) &&
-	       cl_row_head(value, &h) && h.stamp <= x->loaded;
+	       cl_row_head(value, &h) && !(h.flags & CL_ROW_TOMBSTONE) &&
+	       !memmem(value.p, value.len, "busy", 4);
 }
 
 static bool
@@ -143,6 +146,10 @@ inflict(struct client *c, struct damage *d)
 		run_fail(c->run, "no record of kind %u is stored", d->part);
 		return false;
 	}
+	if (d->file == KV_ROWS && pick(c, 2))
+		engine_mem_strip(disk, d->key);
+	else
+		d->checksummed = d->file == KV_ROWS && !in_key;
 	d->new_key = arena_str(c->arena, d->key);
 	d->stored =
 	    arena_str(c->arena, engine_mem_stored(disk, d->file, d->key));
@@ -153,8 +160,14 @@ inflict(struct client *c, struct damage *d)
 	    in_key ? "key" : "value");
 	change_byte(
 	    c, in_key ? str_skip(d->new_key, CL_KEY_PREFIX) : d->stored);
-	if (in_key && engine_mem_stored(disk, d->file, d->new_key).len)
-		return false;
+	while (in_key && engine_mem_stored(disk, d->file, d->new_key).len)
+		change_byte(c, str_skip(d->new_key, CL_KEY_PREFIX));
+	if (!in_key && !d->checksummed && cl_key_is_interleaved(d->key)) {
+		/* Only a checksum covers the redundant first bit of a slot. */
+		*(uint8_t *)(uintptr_t)d->stored.p |= CL_SLOT_INTERLEAVED >> 8;
+		if (str_eq(d->stored, engine_mem_stored(disk, d->file, d->key)))
+			return false;
+	}
 	engine_mem_forge(disk, d->file, d->key, d->new_key, d->stored);
 	return true;
 }
@@ -189,6 +202,40 @@ expect_content(struct client *c)
 		run_fail(c->run, "a query has returned a damaged value");
 }
 
+static void
+rebuild_fiber(void *arg)
+{
+	struct st_group *g;
+
+	for (size_t at = 0; (g = st_group_next(arg, &at));)
+		if (g->gid.placement != CL_PLACEMENT_CATALOG &&
+		    st_group_loaded(g))
+			st_resync_damaged(g);
+}
+
+/* No statement fails or sees the damage, and no write or snapshot spreads it.
+ */
+static void
+use_rows(struct client *c, const struct damage *d)
+{
+	static const char *const uses[] = {CONTENT,
+	    "UPDATE t SET words = words || '' WHERE k > 0",
+	    "INSERT INTO t SELECT generate_series(1, 24) ON CONFLICT DO "
+	    "NOTHING",
+	    "CREATE INDEX t_new ON t (n, words)",
+	    "CREATE UNIQUE INDEX t_new ON t (n, words)"};
+	struct fleet_node *other =
+	    &c->run->fleet->nodes[(d->node->index + 1) % 3];
+	uint32_t use = pick(c, sizeof uses / sizeof *uses + 1);
+	struct sim_pg_result r;
+
+	if (!use)
+		sim_spawn(other->host, "rebuild", rebuild_fiber, other->node);
+	else if (client_insist(c, &r, "%s", uses[use - 1]))
+		(void)client_insist(c, &r, "DROP INDEX IF EXISTS t_new");
+	expect_content(c);
+}
+
 static uint64_t
 findings(void)
 {
@@ -217,6 +264,8 @@ damage_and_repair(struct client *c)
 
 	if (!inflict(c, &d))
 		return;
+	if (d.checksummed)
+		use_rows(c, &d);
 	if (!scrubs(c) && !client_insist(c, &r, "REPAIR CLUSTER"))
 		return;
 	while (!is_healed(&d) && run_now(c->run) < until)
@@ -235,9 +284,9 @@ work(struct client *c)
 		damage_and_repair(c);
 	else if (!scrubs(c))
 		(void)client_insist(c, &r,
-		    "INSERT INTO t VALUES (-%u, NULL, repeat('w ', %u)) ON "
+		    "INSERT INTO t VALUES (-%u, NULL, repeat('busy ', %u)) ON "
 		    "CONFLICT (k) DO UPDATE SET words = excluded.words",
-		    pick(c, 4), pick(c, 4));
+		    pick(c, 4), 1 + pick(c, 4));
 }
 
 const struct scenario scenario_corruption = {
@@ -245,7 +294,7 @@ const struct scenario scenario_corruption = {
     .claim = "a repair restores any byte of a row, a chunk or an index entry",
     .clients = 2,
     .faults_not = CHAOS_ALL,
-    .think_us = 50 * MS,
+    .think_us = 20 * MS,
     .replication = 3,
     .log_retention = 1u << 24,
     .shape = shape,

@@ -5,6 +5,7 @@
 #include "regress/sim/script.h"
 #include "storage/raft/group.h"
 #include "storage/repair/resync.h"
+#include "storage/rows/books.h"
 
 #define MS       SCRIPT_MS
 #define SECOND   (1000ull * MS)
@@ -213,18 +214,28 @@ copy_key(void *arg, struct str key, struct str value)
 	return false;
 }
 
-/* Changes the stamp of the first row of `three`. */
-static void
-damage_row(struct script *s, uint32_t node)
+static struct str
+first_key(const struct script *s, uint32_t node, const char *table)
 {
 	const struct fleet_node *n = &s->fleet->nodes[node];
 	struct buf from, key;
 
 	buf_init(&from, s->client->arena);
 	buf_init(&key, s->client->arena);
-	buf_be32(&from, script_table_id(n->node->catalog.snap, "three"));
+	buf_be32(&from, script_table_id(n->node->catalog.snap, table));
 	engine_mem_each(n->disk.disk, KV_ROWS, buf_view(&from), copy_key, &key);
-	engine_mem_damage(n->disk.disk, KV_ROWS, buf_view(&key), 3);
+	return buf_view(&key);
+}
+
+/* Changes the stamp of a row of `three`, so that only a scrub notices. */
+static void
+damage_row(struct script *s, uint32_t node)
+{
+	struct engine_mem_disk *disk = s->fleet->nodes[node].disk.disk;
+	struct str key = first_key(s, node, "three");
+
+	engine_mem_strip(disk, key);
+	engine_mem_damage(disk, KV_ROWS, key, 3);
 }
 
 /* It is the last message that the leader of `three` needs for its verdict. */
@@ -506,6 +517,92 @@ no_replica_is_sound(struct script *s)
 	expect_rebuilt(s);
 }
 
+/* ---- a row that fails its checksum everywhere ---- */
+
+static void
+lose_a_row(struct script *s, uint32_t replicas)
+{
+	static const char *const needs[] = {"SELECT v FROM lost WHERE k = 1",
+	    "SELECT sum(v) FROM lost", "UPDATE lost SET v = v + 1 WHERE k = 1",
+	    "INSERT INTO lost VALUES (1, 1)", "DELETE FROM lost WHERE k = 1",
+	    "CREATE INDEX ON lost (v)", "CREATE UNIQUE INDEX ON lost (v)"};
+	struct client *c = s->client;
+	struct sim_pg_result r;
+	uint64_t started;
+
+	create_table(s, "lost", replicas);
+	(void)repair(c);
+	if (s->abandoned)
+		return;
+	for (uint32_t node = LEADER; node < LEADER + replicas; node++)
+		engine_mem_damage(s->fleet->nodes[node].disk.disk, KV_ROWS,
+		    first_key(s, node, "lost"), 3);
+	for (size_t i = 0; i < sizeof needs / sizeof *needs; i++)
+		if (!client_query(c, &r, &started, "%s", needs[i]) ||
+		    strcmp(r.sqlstate, "XX001") != 0)
+			run_fail(c->run, "%s: %s gives \"%s\"", s->name,
+			    needs[i], r.sqlstate);
+	script_run(s, NULL, "INSERT INTO lost VALUES (2, 5)");
+	script_expect(s, script_run(s, NULL, "SELECT v FROM lost WHERE k = 2"),
+	    "5", "other rows must stay available");
+	script_run(s, NULL, "DROP TABLE lost");
+	(void)repair(c);
+}
+
+static void
+the_only_replica_loses_a_row(struct script *s)
+{
+	lose_a_row(s, 1);
+}
+
+static void
+all_replicas_lose_a_row(struct script *s)
+{
+	lose_a_row(s, 3);
+}
+
+/* ---- more tables than one comparison takes ---- */
+
+static void
+drop_row_job(struct kv *kv, void *arg)
+{
+	const struct script *s = arg;
+	const struct st_group *g = script_group(s, VICTIM, "later");
+	struct st_books b;
+
+	st_books_open(
+	    &b, kv, s->client->arena, g->node->catalog.snap, g->gid, NULL);
+	st_books_drop(&b, first_key(s, VICTIM, "later"));
+	st_books_close(&b);
+}
+
+static void
+drop_row_fiber(void *arg)
+{
+	const struct st_group *g = script_group(arg, VICTIM, "later");
+
+	engine_run(g->node->engine, st_group_lane(g->gid), ENGINE_WRITE,
+	    drop_row_job, arg);
+}
+
+/* The replica's counters agree with its rows, and a round takes one table. */
+static void
+a_later_table_lacks_a_row(struct script *s)
+{
+	create_table(s, "later", 3);
+	(void)repair(s->client);
+	if (s->abandoned)
+		return;
+	for (uint32_t node = LEADER; node <= VICTIM; node++)
+		s->fleet->nodes[node].node->conf.resync_page = 255;
+	sim_spawn(s->fleet->nodes[VICTIM].host, "drop", drop_row_fiber, s);
+	if (!repair(s->client))
+		run_fail(s->client->run, "%s: no replica differs", s->name);
+	for (uint32_t node = LEADER; node <= VICTIM; node++)
+		s->fleet->nodes[node].node->conf.resync_page =
+		    (uint32_t)s->fleet->conf.page_bytes;
+}
+
 /* ---- a table that is adopted while a replica of it is rebuilt ---- */
 
 static const struct cl_table *
@@ -613,7 +710,10 @@ work(struct client *c)
 	    NAMED_SCRIPT(only_corrupt_replicas_have_the_log),
 	    NAMED_SCRIPT(relays_fail), NAMED_SCRIPT(relay_without_a_node),
 	    NAMED_SCRIPT(restart_before_the_rebuild),
-	    NAMED_SCRIPT(no_replica_is_sound)};
+	    NAMED_SCRIPT(no_replica_is_sound),
+	    NAMED_SCRIPT(the_only_replica_loses_a_row),
+	    NAMED_SCRIPT(all_replicas_lose_a_row),
+	    NAMED_SCRIPT(a_later_table_lacks_a_row)};
 
 	for (size_t i = 0; i < sizeof scripts / sizeof *scripts; i++)
 		script_insist(c, scripts[i].name, scripts[i].play, ATTEMPTS);

@@ -272,21 +272,16 @@ static void
 check_damage_is_found(struct client *c)
 {
 	struct repaired out;
-	uint64_t found, resyncs;
+	uint64_t found;
 	int tries = DAMAGES_MAX;
 
 	do {
 		found = metric_total(M_NODE_SCRUB_DIFFERENCES);
-		resyncs = metric_total(M_NODE_RESYNCS_ENDED);
 		if (!damage(c) || !repair(c, &out))
 			return;
-		resyncs = metric_total(M_NODE_RESYNCS_ENDED) - resyncs;
 		found = metric_total(M_NODE_SCRUB_DIFFERENCES) - found;
 	} while (found > out.different && --tries);
-	/* Each replica that differs takes one snapshot. Any other snapshot may
-	 * have copied the damaged row to a replica that had fallen behind. */
-	if (!out.different || !out.rows ||
-	    (out.different > 1 && resyncs < 2 * out.different - 1))
+	if (out.different != 1 || !out.rows)
 		run_fail(c->run,
 		    "a damaged row, and %" PRIu64 " copies differ, %" PRIu64
 		    " rows were moved",

@@ -356,6 +356,8 @@ transact(struct wt_kv *kv, const struct engine_job *job)
 	if (r != 0)
 		st_wt_die(kv->store, "begin", r);
 	kv->kv.failed = kv->kv.aborted = kv->kv.freed = false;
+	kv->kv.corrupt = kv->kv.inspects = false;
+	kv->kv.checksums = job->checksums;
 	kv->kv.dropped = kv->kv.pruned = 0;
 	kv->churn = (struct st_churn){.written = 0};
 	job->run(&kv->kv, job->arg);
@@ -436,7 +438,7 @@ st_wt_run(struct wt_kv *kv, struct engine_job *job)
 		if (pause < PAUSE_MAX_US)
 			pause += pause / 8;
 	}
-	job->result = kv->kv.aborted ? ENGINE_ABORT : ENGINE_OK;
+	job->result = kv_result(&kv->kv, job->kind);
 }
 
 void

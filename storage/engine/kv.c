@@ -4,11 +4,13 @@
  * the slot field CL_SLOT_INTERLEAVED, and its slot field precedes the value. So
  * a table has one key order, and a split of a Raft group moves nothing.
  *
- * A row that a range tombstone covers is read as a tombstone. */
+ * A row that a range tombstone covers is read as a tombstone, and one that
+ * fails its checksum (checksums.h) as an empty value. */
 #include "storage/engine/kv.h"
 
 #include "base/mutate.h"
 #include "cluster/key.h"
+#include "storage/engine/checksums.h"
 
 #define SLOT_AT    4u
 #define SLOT_BYTES 2u
@@ -68,10 +70,47 @@ stored_key(struct kv *kv, struct buf *b, struct str key)
 }
 
 /* A value that is too short for its slot is corrupt, and reads as empty. */
-static struct str
-without_slot(struct str val)
+static inline uint16_t
+take_slot(struct str *val)
 {
-	return val.len >= SLOT_BYTES ? str_skip(val, SLOT_BYTES) : STR_NONE;
+	const uint8_t *p = (const uint8_t *)val->p;
+
+	if (val->len < SLOT_BYTES) {
+		*val = STR_NONE;
+		return 0;
+	}
+	*val = str_of(p + SLOT_BYTES, val->len - SLOT_BYTES);
+	return (uint16_t)(p[0] << 8 | p[1]);
+}
+
+static void
+report(struct kv *kv, struct str key, struct str *row)
+{
+	*row = STR_NONE;
+	if (!kv->inspects)
+		st_checksums_report(kv->checksums, key);
+}
+
+/* As st_checksum_verify, for a row that may have no checksum. */
+static inline bool
+verify(struct str stored_key, uint16_t *slot, struct str *row)
+{
+	return !st_has_checksum(*row) ||
+	       st_checksum_verify(stored_key, slot, row);
+}
+
+void
+kv_need_row(struct kv *kv, struct str row)
+{
+	kv->corrupt |= !row.len;
+}
+
+enum engine_result
+kv_result(const struct kv *kv, enum engine_kind kind)
+{
+	if (kv->aborted)
+		return ENGINE_ABORT;
+	return kv->corrupt && kind == ENGINE_READ ? ENGINE_CORRUPT : ENGINE_OK;
 }
 
 /* If a range covers the row, replaces it by a tombstone in `room`. */
@@ -91,21 +130,42 @@ cover(struct kv *kv, struct str key, struct str *row, uint8_t *room)
 	return true;
 }
 
+static bool
+get_row(struct kv *kv, struct str key, struct str *row)
+{
+	bool interleaved = cl_key_is_interleaved(key);
+	struct str stored = key;
+	uint16_t slot;
+
+	if (interleaved && kv->cached.serves_gets &&
+	    st_segments_get(&kv->cached, key, row))
+		return true;
+	if (interleaved)
+		stored = stored_key(kv, &kv->key, key);
+	if (!kv->ops->get(kv, KV_ROWS, stored, row))
+		return false;
+	slot = interleaved ? take_slot(row) : 0;
+	if (!verify(stored, &slot, row)) {
+		report(kv, key, row);
+		kv_need_row(kv, *row);
+	} else if (interleaved) {
+		(void)cover(kv, key, row, kv->tombstone);
+	}
+	return true;
+}
+
 bool
 kv_get(struct kv *kv, enum kv_file f, struct str key, struct str *val)
 {
 	ASSERT(f < KV_FILES && key.len > 0);
 	*val = STR_NONE;
+	if (f == KV_ROWS && !kv->is_view)
+		return get_row(kv, key, val);
 	if (!has_slots(kv, f) || !cl_key_is_interleaved(key))
 		return kv->ops->get(kv, f, key, val);
-	if (f == KV_ROWS && kv->cached.serves_gets &&
-	    st_segments_get(&kv->cached, key, val))
-		return true;
 	if (!kv->ops->get(kv, f, stored_key(kv, &kv->key, key), val))
 		return false;
-	*val = without_slot(*val);
-	if (f == KV_ROWS)
-		(void)cover(kv, key, val, kv->tombstone);
+	(void)take_slot(val);
 	return true;
 }
 
@@ -115,9 +175,8 @@ kv_get_exact(struct kv *kv, enum kv_file f, struct str key, struct str *val)
 	if (!has_slots(kv, f) || !cl_key_is_interleaved(key))
 		return kv_get(kv, f, key, val);
 	if (!kv->ops->get(kv, f, stored_key(kv, &kv->key, key), val) ||
-	    !str_has_prefix(*val, str_of(key.p + SLOT_AT, SLOT_BYTES)))
+	    take_slot(val) != cl_key_slot_of(key))
 		return false;
-	*val = without_slot(*val);
 	return f != KV_ROWS || kv_get(kv, f, key, val);
 }
 
@@ -144,14 +203,26 @@ kv_get_covered(struct kv *kv, struct str key, cl_stamp stamp, struct buf *row)
 static void
 store(struct kv *kv, enum kv_file f, struct str key, struct str val)
 {
+	bool interleaved = has_slots(kv, f) && cl_key_is_interleaved(key);
+	/* A value that is no row may look as if it had a checksum. */
+	bool sums = f == KV_ROWS && (st_checksums_enabled(kv->checksums) ||
+					st_has_checksum(val));
+	uint16_t slot = interleaved ? cl_key_slot_of(key) : 0;
+
 	ASSERT(f < KV_FILES && key.len > 0);
 	if (is_cacheable(f, key))
 		st_segments_write(&kv->cached, key, key);
-	if (has_slots(kv, f) && cl_key_is_interleaved(key)) {
-		buf_be16(emptied(kv, &kv->value), cl_key_slot_of(key));
-		buf_str(&kv->value, val);
-		val = buf_view(&kv->value);
-		key = stored_key(kv, &kv->key, key);
+	if (interleaved || sums) {
+		struct buf *b = emptied(kv, &kv->value);
+
+		if (interleaved) {
+			buf_be16(b, slot);
+			key = stored_key(kv, &kv->key, key);
+		}
+		if (sums)
+			buf_le32(b, st_checksum(key, slot, val));
+		buf_str(b, val);
+		val = buf_view(b);
 	}
 	kv->ops->put(kv, f, key, val);
 }
@@ -228,30 +299,36 @@ kv_open(struct kv *kv, enum kv_file f)
 	return c;
 }
 
-/* Gives the key at which the cursor has arrived its slot back. */
+/* Gives the key at which the cursor has arrived its slot back, and verifies a
+ * row. */
 static bool
 restore(struct kv_cur *c, struct str *k, struct str *v)
 {
-	const uint8_t *from = (const uint8_t *)k->p;
-	struct str stored = *v, row = without_slot(stored);
+	bool interleaved, sound = true;
+	uint16_t slot;
 
 	c->covered = false;
-	if (!c->has_slots || !cl_key_is_interleaved(*k))
+	if (!c->has_slots)
 		return true;
-	if (c->key.cap < k->len)
-		(void)buf_reserve(emptied(c->kv, &c->key), k->len);
-	c->key.len = k->len;
-	memcpy(c->key.p, from, k->len);
-	if (stored.len >= SLOT_BYTES) {
-		const uint8_t slot[] = {
-		    from[SLOT_AT] | (uint8_t)stored.p[0], (uint8_t)stored.p[1]};
+	interleaved = cl_key_is_interleaved(*k);
+	slot = interleaved ? take_slot(v) : 0;
+	if (c->file == KV_ROWS)
+		sound = verify(*k, &slot, v);
+	if (interleaved) {
+		const uint8_t field[] = {
+		    (uint8_t)(k->p[SLOT_AT] | slot >> 8), (uint8_t)slot};
 
-		memcpy(c->key.p + SLOT_AT, slot, sizeof slot);
+		if (c->key.cap < k->len)
+			(void)buf_reserve(emptied(c->kv, &c->key), k->len);
+		c->key.len = k->len;
+		memcpy(c->key.p, k->p, k->len);
+		memcpy(c->key.p + SLOT_AT, field, sizeof field);
+		k->p = (const char *)c->key.p;
 	}
-	k->p = (const char *)c->key.p;
-	c->stored = row;
-	*v = row;
-	c->covered = c->file == KV_ROWS &&
+	if (!sound)
+		report(c->kv, *k, v);
+	c->stored = *v;
+	c->covered = interleaved && c->file == KV_ROWS &&
 		     st_range_possible(c->kv->range_hints, *k) &&
 		     cover(c->kv, *k, v, c->tombstone);
 	return true;

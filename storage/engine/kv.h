@@ -85,6 +85,13 @@ bool kv_put_new(struct kv *kv, enum kv_file f, struct str key, struct str val);
 bool kv_get_covered(
     struct kv *kv, struct str key, cl_stamp stamp, struct buf *row);
 
+/* Declares that the job's result depends on a row that a cursor has returned.
+ * If that is corrupt, a reading job gets ENGINE_CORRUPT. kv_get implies this.
+ */
+void kv_need_row(struct kv *kv, struct str row);
+/* For an engine: the result of the job's last attempt. */
+enum engine_result kv_result(const struct kv *kv, enum engine_kind kind);
+
 /* An arena that lasts for the present attempt of the job. */
 struct arena *kv_scratch(struct kv *kv);
 /* An engine calls this after each attempt of a job. */

@@ -9,6 +9,7 @@
 #include "cluster/shape.h"
 #include "expr/index_libraries.h"
 #include "expr/table.h"
+#include "storage/engine/kv.h"
 #include "storage/index/unique_int.h"
 #include "storage/raft/link.h"
 #include "storage/rows/chunks.h"
@@ -98,6 +99,7 @@ add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
 	uint16_t key_slot;
 	struct buf out;
 
+	kv_need_row(r->kv, row);
 	if (!cl_row_head(row, &h) || (h.flags & CL_ROW_TOMBSTONE))
 		return NULL;
 	arena_reset(r->row);
@@ -459,8 +461,9 @@ read_at(struct st_claims *c, uint32_t member, const struct cl_read *m)
 		const struct cl_rows rows = {
 		    .rows = r.rows, .n_rows = m->n_points};
 
-		engine_run(
-		    n->engine, ENGINE_LANE_ANY, ENGINE_READ, local_job, &r);
+		if (engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ,
+			local_job, &r) != ENGINE_OK)
+			return NULL;
 		return arena_dup(c->arena, &rows, sizeof rows);
 	}
 	if (st_member_call(n, c->arena, member, CL_MSG_READ, m,

@@ -45,10 +45,13 @@ fill_row(struct kv *kv, struct st_fill_slice *s, struct st_indexes *x,
 	struct cl_row_head h;
 	struct err *e;
 
-	if (!cl_row_head(value, &h) || (h.flags & CL_ROW_TOMBSTONE))
+	if (!cl_row_head(value, &h))
+		e = ERR(s->arena, ERRCODE_DATA_CORRUPTED, "a row is corrupt");
+	else if (h.flags & CL_ROW_TOMBSTONE)
 		return true;
-	e = cl_row_is_large(value) ? add_large(kv, s, x, i, key, value)
-				   : st_index_add(x, i, kv, key, value);
+	else
+		e = cl_row_is_large(value) ? add_large(kv, s, x, i, key, value)
+					   : st_index_add(x, i, kv, key, value);
 	if (!e)
 		return true;
 	s->r = (struct st_index_record){

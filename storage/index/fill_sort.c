@@ -146,7 +146,9 @@ add_row(
 	struct cl_row_head h;
 
 	part->read++;
-	if (!cl_row_head(row, &h) || (h.flags & CL_ROW_TOMBSTONE))
+	if (!cl_row_head(row, &h))
+		return false;
+	if (h.flags & CL_ROW_TOMBSTONE)
 		return true;
 	if (st_chunks_indexed(p->index->def, row)) {
 		add_record(p, &from, pk, ST_ENTRY_UNKNOWN);

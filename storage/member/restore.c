@@ -9,6 +9,8 @@
 #include "cluster/key.h"
 #include "cluster/pending.h"
 #include "cluster/zones.h"
+#include "storage/engine/checksums.h"
+#include "storage/engine/kv.h"
 #include "storage/member/restore_catalog.h"
 #include "storage/member/restore_layout.h"
 #include "storage/member/restore_outcomes.h"
@@ -138,7 +140,7 @@ bulk_job(struct kv *kv, void *arg)
 {
 	const struct batch *batch = arg;
 
-	(void)kv;
+	batch->bulk->checksums = kv->checksums;
 	for (struct cur c = cur_of(buf_view(&batch->rows)); c.left;) {
 		struct str key = cur_lenstr(&c);
 
@@ -240,12 +242,15 @@ static struct err *
 end_bulk(struct restore *r)
 {
 	struct engine_config conf = st_engine_config(r->made.conf);
+	struct engine_checksums *checksums = r->engine->checksums;
 
 	TRY(flush(r));
 	if (!r->bulk)
 		return NULL;
 	close_engine(r);
-	return engine_open(r->world, r->arena, &conf, &r->engine);
+	TRY(engine_open(r->world, r->arena, &conf, &r->engine));
+	r->engine->checksums = checksums;
+	return NULL;
 }
 
 /* The first key of the base that does not rise ends the bulk load. */
@@ -589,6 +594,11 @@ write_rows(struct restore *r, const struct st_restore_input *in)
 	struct str key, value;
 
 	TRY(read_catalog(r, in, &key, &value));
+	if (cl_catalog_cluster(made->catalog)->level >=
+	    CL_FEATURE_ROW_CHECKSUMS) {
+		r->engine->checksums = st_checksums_new(r->arena);
+		st_checksums_enable(r->engine->checksums);
+	}
 	if (in->keeps_zones)
 		TRY(check_zones(made->arena, made->catalog));
 	if (in->begin) {

@@ -672,6 +672,9 @@ prepare(
 			j->n_changes >=
 			    g->node->conf.cache_bytes / CACHE_PER_CHANGE))
 			break;
+		/* Only a fault in memory changes a decoded entry. The next
+		 * process reads it from the disk. */
+		ASSERT(st_entry_is_intact(p->bytes));
 		j->bytes += p->bytes.len;
 		if (!st_entry_of_txn(p->entry.kind)) {
 			j->n_changes += p->entry.n_writes + p->entry.n_forget;

@@ -5,6 +5,9 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/key.h"
+#include "storage/engine/checksums.h"
+#include "storage/engine/damage.h"
+#include "storage/engine/kv.h"
 #include "storage/index/fill.h"
 #include "storage/member/join.h"
 #include "storage/member/mirrored.h"
@@ -153,6 +156,9 @@ set(struct st_node *n, struct cl_catalog *c)
 	st_dropped_note(n, n->catalog.snap, c);
 	cl_catalog_unref(n->catalog.snap);
 	n->catalog.snap = c;
+	if (n->engine && n->engine->checksums &&
+	    st_catalog_has_level(n, CL_FEATURE_ROW_CHECKSUMS))
+		st_checksums_enable(n->engine->checksums);
 	slots = newest_of(c, CL_PLACEMENT);
 	members = newest_of(c, CL_MEMBER);
 	n->catalog.burst_until_us = 0;
@@ -338,6 +344,7 @@ rows_job(struct kv *kv, void *arg)
 	while (more && str_has_prefix(k, buf_view(&prefix))) {
 		struct piece *p = NEW(j->arena, struct piece);
 
+		kv_need_row(kv, v);
 		p->key = arena_str(j->arena, k);
 		p->value = arena_str(j->arena, v);
 		*tail = p;
@@ -380,7 +387,12 @@ st_catalog_rebuild(struct st_node *n, struct arena *a, struct st_group *g)
 		return NULL;
 	s = st_scratch_new(n, "catalog");
 	j = (struct rows_job){.arena = s->arena};
-	engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ, rows_job, &j);
+	/* Without a catalog the node cannot ask for a snapshot. */
+	if (engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ, rows_job, &j) ==
+		ENGINE_CORRUPT &&
+	    n->engine->damage)
+		n->engine->damage->abandon(n->engine->damage,
+		    "a row of the catalog does not match its checksum");
 	objects = NEW_N(s->arena, const struct cl_object *, j.n + 1);
 	e = objects_of_rows(s->arena, &j, g->catalog_version, objects, &count);
 	if (!e && g->catalog_version > cl_catalog_version(n->catalog.snap)) {

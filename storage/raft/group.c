@@ -271,7 +271,7 @@ new_pending(struct st_group *g)
 static size_t
 size_about(const struct st_entry *e)
 {
-	size_t size = 80 + (size_t)e->n_riders * 80;
+	size_t size = 88 + (size_t)e->n_riders * 80;
 
 	for (uint32_t i = 0; i < e->n_writes; i++)
 		size += e->writes[i].key.len + e->writes[i].value.len + 6;
@@ -299,6 +299,8 @@ st_group_append(struct st_group *g, const struct st_entry *entry)
 	ASSERT(st_group_allows(g, &e));
 	e.index = g->last + 1;
 	e.ballot = g->ballot;
+	e.summed = e.n_writes &&
+		   st_catalog_has_level(g->node, CL_FEATURE_ROW_CHECKSUMS);
 	st_riders_board(g, p->arena, &e);
 	buf_init(&b, p->arena);
 	buf_reserve(&b, size_about(&e));

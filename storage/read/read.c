@@ -8,6 +8,7 @@
 #include "storage/raft/demand.h"
 #include "storage/raft/ownership.h"
 #include "storage/read/snapshot.h"
+#include "storage/repair/corrupt.h"
 #include "storage/rows/books.h"
 #include "storage/txn/settle.h"
 
@@ -207,6 +208,7 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 	    .ceiling = m->ceiling,
 	    .reads_parts = true};
 	struct st_scratch *s;
+	enum engine_result result;
 	struct read_job j;
 
 	memset(out, 0, sizeof *out);
@@ -235,8 +237,9 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 		out->snapshot = j.as_of.stamp;
 	j.rows = NEW_N(s->arena, struct cl_row, m->n_points + 1);
 	n->short_work_us = world_mono_us(n->world);
-	engine_run(n->engine, on.unapplied ? ENGINE_LANE_POOL : ENGINE_LANE_ANY,
-	    ENGINE_READ, read_job, &j);
+	result = engine_run(n->engine,
+	    on.unapplied ? ENGINE_LANE_POOL : ENGINE_LANE_ANY, ENGINE_READ,
+	    read_job, &j);
 	if (!st_serving_end(&on))
 		out->reason = (uint8_t)on.why;
 	else if (any_dropped(n, m))
@@ -249,7 +252,8 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 		copy_rows(a, &j, out);
 	metric_add(M_NODE_ROWS_READ, j.n_rows);
 	st_scratch_free(s);
-	return NULL;
+	return result == ENGINE_CORRUPT && !out->reason ? st_corrupt_error(a)
+							: NULL;
 }
 
 /* ---- counters ---- */

@@ -21,6 +21,7 @@
 #include "storage/read/scan_int.h"
 #include "storage/read/scan_postings.h"
 #include "storage/read/scan_series.h"
+#include "storage/repair/corrupt.h"
 
 #define SLICE_ROWS 1000u
 /* Of a scan that sends few of the rows that it reads. */
@@ -153,6 +154,7 @@ run_slice(struct st_scan *s, uint64_t rows_max, bool probes)
 	    .moved = moved,
 	    .probes = probes,
 	    .rows_max = reduced ? SLICE_ROWS_REDUCED : SLICE_ROWS};
+	enum engine_result result;
 
 	if (sl.rows_max > rows_max)
 		sl.rows_max = rows_max;
@@ -164,12 +166,14 @@ run_slice(struct st_scan *s, uint64_t rows_max, bool probes)
 	sl.before = *s;
 	sl.slow = is_slow(s);
 	if (sl.slow)
-		engine_run_slow(
+		result = engine_run_slow(
 		    n->engine, ENGINE_LANE_POOL, ENGINE_READ, slow_slice, &sl);
 	else
-		engine_run(n->engine,
+		result = engine_run(n->engine,
 		    background ? ENGINE_LANE_BACKGROUND : lane_of(s),
 		    ENGINE_READ, st_scan_slice, &sl);
+	if (result == ENGINE_CORRUPT)
+		s->err = st_corrupt_error(s->job);
 	if (s->late_checks)
 		n->no_scans_until_us = world_mono_us(n->world) + OFF_LOOP_US;
 	if (s->long_run)

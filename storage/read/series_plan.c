@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "storage/engine/kv.h"
 
 #define SEARCH_ROWS 4096u /* that one search reads, about */
 /* One step looks at so many chunks, and at so many loose rows. */
@@ -114,6 +115,7 @@ read_window(struct kv_cur *c, struct window *w, struct str from)
 	while (more && str_has_prefix(k, w->series) &&
 	       ex_series_split_time(k, &key) && key.time <= w->times.last &&
 	       w->n < chunks + ITEMS_MAX) {
+		kv_need_row(c->kv, v);
 		add_item(w, k, v, &key);
 		w->read++;
 		if (key.is_chunk)

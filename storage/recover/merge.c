@@ -2,6 +2,7 @@
  * its Raft group, and its versions have rising stamps, so the highest wins. */
 #include <stdlib.h>
 
+#include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/row.h"
 #include "storage/recover/state.h"
@@ -172,6 +173,16 @@ merge_rows(struct st_rc_merge *m, const struct st_rc_replica *authority,
 
 		if (cl_key_cmp(in->key, buf_view(&m->key)) != 0)
 			continue;
+		if (!in->value.len) {
+			struct cur table = cur_of(in->key);
+
+			LOG(in->survivor->client->world, LOG_WARN, "recover",
+			    "checksum",
+			    "member=%u table=%u: a corrupt row is left out",
+			    in->survivor->id.member, cur_be32(&table));
+			TRY(st_rc_reader_next(in));
+			continue;
+		}
 		if (!cl_row_head(in->value, &h))
 			return st_rc_malformed(
 			    m->recovery, in->survivor, "row");

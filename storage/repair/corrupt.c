@@ -4,6 +4,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "base/probe.h"
+#include "storage/engine/checksums.h"
 #include "storage/engine/kv.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
@@ -106,7 +107,7 @@ st_corrupt_load(struct st_group *g, struct str record)
 	if (record.p[0] == FORMAT && record.len <= 1 + CL_KEY_MAX)
 		set_bad_key(g, str_skip(record, 1));
 	if (g->incomplete)
-		g->resync.damaged = true;
+		g->resync.damaged = g->resync.again = true;
 	else
 		st_resync_damaged(g);
 }
@@ -136,6 +137,67 @@ st_corrupt_found(struct st_group *g)
 		serve_as_last_resort(g);
 	else
 		st_resync_damaged(g);
+}
+
+static void
+take_report(struct st_node *n, struct str key)
+{
+	struct cur table = cur_of(key);
+	struct st_group *g;
+	struct st_gid gid;
+
+	if (!n->catalog.snap ||
+	    !st_slice_group_of(n->catalog.snap, key, &gid) ||
+	    !st_catalog_is_member(n, gid))
+		return;
+	g = st_group_exactly(n, gid);
+	if (!g || !st_group_loaded(g) || g->ended || g->resync.damaged)
+		return;
+	if (!g->resync.bad_key.len)
+		LOG(n->world, LOG_ERROR, "scrub", "checksum",
+		    "placement=%u slot=%u table=%u: a row does not match its "
+		    "checksum",
+		    gid.placement, gid.slot, cur_be32(&table));
+	set_bad_key(g, key);
+	if (!g->incomplete) {
+		st_corrupt_found(g);
+		return;
+	}
+	/* Its snapshot may rely on counters and indexes that include the row.
+	 */
+	metric_inc(M_NODE_SCRUB_DIFFERENCES);
+	g->resync.damaged = g->resync.again = true;
+	st_corrupt_mark(g);
+}
+
+static void
+after_job(void *arg)
+{
+	struct st_node *n = arg;
+
+	while (st_checksums_pending(n->engine->checksums)) {
+		struct arena *a = arena_new(n->arena, "corrupt row");
+
+		take_report(n, st_checksums_take(n->engine->checksums, a));
+		arena_free(a);
+	}
+}
+
+void
+st_corrupt_watch(struct st_node *n)
+{
+	n->engine->checksums = st_checksums_new(n->arena);
+	n->engine->after_job = after_job;
+	n->engine->after_job_arg = n;
+}
+
+struct err *
+st_corrupt_error(struct arena *a)
+{
+	return err_hint(ERR(a, ERRCODE_DATA_CORRUPTED,
+			    "a stored row does not match its checksum"),
+	    "Run REPAIR CLUSTER. If no replica has the row intact, restore "
+	    "the table from a backup.");
 }
 
 /* ---- without a source ---- */

@@ -13,6 +13,11 @@
 
 #include "storage/raft/group.h"
 
+/* Once the engine is open: a replica is found corrupt as soon as a job has read
+ * a row of it that fails its checksum, and before that job's caller goes on. */
+void st_corrupt_watch(struct st_node *n);
+/* XX001, for a request that no other replica can serve. */
+struct err *st_corrupt_error(struct arena *a);
 /* This node has found that its own replica is corrupt. Does not yield. */
 void st_corrupt_found(struct st_group *g);
 

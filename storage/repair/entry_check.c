@@ -255,8 +255,8 @@ keep_complete(struct slice *s)
 	}
 }
 
-/* Writes have outdated the sums of the first pass. That pass has verified each
- * row's entry of lengths, so this transaction adds up those. */
+/* Writes or wrong rows can spoil the sums of the first pass. That pass has
+ * verified each row's entry of lengths, so this transaction adds up those. */
 static void
 sum_lengths(struct slice *s)
 {
@@ -307,6 +307,9 @@ check_sums(struct slice *s)
 	}
 	if (memcmp(&stored, &s->at.sums, sizeof stored) == 0)
 		return;
+	sum_lengths(s);
+	if (memcmp(&stored, &s->at.sums, sizeof stored) == 0)
+		return;
 	for (uint32_t i = 0; i < x->placement->n_slots; i++)
 		x->wrong[i] |= x->wanted[i] &&
 			       (x->shards || x->background ||
@@ -345,14 +348,10 @@ end_pass(struct slice *s)
 {
 	struct place *at = &s->at;
 
-	if (at->pass == PASS_ROWS && s->def->inverted && !was_written(s)) {
+	if (at->pass == PASS_ROWS && s->def->inverted &&
+	    !((s->check->background || mutate("written_totals_unchecked")) &&
+		was_written(s)))
 		check_sums(s);
-	} else if (at->pass == PASS_ROWS && ex_index_is_search(s->def) &&
-		   !s->check->background &&
-		   !mutate("written_totals_unchecked")) {
-		sum_lengths(s);
-		check_sums(s);
-	}
 	if (at->pass != PASS_COUNT)
 		at->pass++;
 	else if (!s->def->inverted)

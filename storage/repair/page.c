@@ -4,6 +4,7 @@
 
 #include "base/mutate.h"
 #include "cluster/key.h"
+#include "storage/engine/kv.h"
 #include "storage/rows/slice.h"
 #include "storage/state/pass.h"
 
@@ -159,6 +160,7 @@ read_run(struct reading *r, const struct cl_row_run *run, uint64_t *sum,
 		    has_rows ? st_page_digest(r->key, r->value) : 1;
 		uint64_t bit = bit_of(run, digest);
 
+		kv_need_row(r->slice.cur->kv, r->value);
 		if (r->visited > (size_t)READ_PAGES * r->m->bytes ||
 		    (!bit && r->m->what == CL_RESYNC_ROWS && !send_row(r)))
 			return false;

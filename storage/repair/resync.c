@@ -572,7 +572,8 @@ adopt(struct pull *p, struct state *s)
 		if (!g->incomplete)
 			note_incomplete(g, true);
 		g->resync.begun = true;
-		g->resync.again = false;
+		/* Corruption may have been found during the job. */
+		g->resync.again = g->resync.damaged && !s->damaged;
 		g->resync.history_from = 0;
 		g->resync.place =
 		    (struct st_place){s->record.ballot, s->record.applied};

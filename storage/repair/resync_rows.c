@@ -35,6 +35,7 @@ struct install {
 	const struct st_inventory *inventory; /* NULL: the old rows are gone */
 	struct str after, upto;
 	bool history_follows;
+	bool damaged; /* the replica */
 	int result;
 };
 
@@ -84,6 +85,9 @@ put_rows(struct st_books *b, const struct install *x)
 		/* A table that is dropped here already is swept here. */
 		if (!ours)
 			continue;
+		/* The clearing has passed a row whose slot is corrupt. */
+		if (x->damaged && !x->inventory && slot != CL_SLOT_ORDERED)
+			kv_del(b->kv, KV_ROWS, r->key);
 		st_books_put(b, r->key, r->value);
 		/* The row may have been live since the gap was recorded. */
 		if (cl_row_head(r->value, &h) && (h.flags & CL_ROW_TOMBSTONE))
@@ -351,6 +355,7 @@ st_pull_page(struct pull *p, struct st_scratch *s, const struct st_pass *pass)
 	    .gaps = g->node->gaps,
 	    .gid = g->gid,
 	    .inventory = own,
+	    .damaged = g->resync.damaged,
 	    .after = st_pass_end(pass),
 	    .result = INSTALL_OLD};
 	bool ok;

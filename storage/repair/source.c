@@ -418,7 +418,9 @@ read_tables(
 	if (x->follows && (!end(x) || st_adopted_is_behind(x->group)))
 		return CL_REFUSE_BUSY;
 	/* On the loop, the pages of many groups would delay its heartbeats. */
-	engine_run(n->engine, ENGINE_LANE_POOL, ENGINE_READ, job, r);
+	if (engine_run(n->engine, ENGINE_LANE_POOL, ENGINE_READ, job, r) ==
+	    ENGINE_CORRUPT)
+		return CL_REFUSE_LEADER;
 	/* A purge may have begun during the job. */
 	if (st_dropped_horizon(n) > x->drop_horizon)
 		x->drop_horizon = st_dropped_horizon(n);

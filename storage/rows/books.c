@@ -247,6 +247,16 @@ uncount(struct st_tally *t, struct str key, struct str row,
 	n->bytes -= (int64_t)(key.len + row.len);
 }
 
+/* The index entries of a corrupt row are unknown, so they outlast it. */
+static void
+note_strays(struct st_books *b, uint32_t table)
+{
+	const struct cl_index *def;
+
+	for (size_t at = 0; (def = cl_index_each(b->catalog, table, &at));)
+		st_index_note_strays(b->kv, b->arena, b->catalog, def->id);
+}
+
 /* Takes the old row, live or tombstone, out of the books; is there one? *live
  * is it as long as no other row is read, empty for a tombstone. */
 static bool
@@ -261,8 +271,10 @@ take_out(
 	if (b->probe.cursor ? !st_probe_get(&b->probe, key, &old)
 			    : !kv_get(b->kv, KV_ROWS, key, &old))
 		return false;
-	if (!cl_row_head(old, &h))
+	if (!cl_row_head(old, &h)) {
+		note_strays(b, t->count.table);
 		return true;
+	}
 	if (b->replacing > h.stamp && b->packs)
 		st_history_pack_add(&t->versions, b->kv, &b->scratch,
 		    &(struct cl_row){key, old}, b->replacing);

@@ -76,6 +76,8 @@ st_probe_get(struct st_probe *p, struct str key, struct str *value)
 		order = order_at(p, key);
 	}
 	*value = p->value;
+	if (!order)
+		kv_need_row(p->kv, *value);
 	p->misses = order ? p->misses + 1 : 0;
 	return p->found = order == 0;
 }

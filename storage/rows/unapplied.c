@@ -569,7 +569,10 @@ arrive(struct view_cur *c, struct str *k, struct str *v)
 	c->took_below = order >= 0 && c->live;
 	*k = c->took_head ? h->w.key : c->key;
 	*v = c->took_head ? h->w.value : c->value;
-	if (c->took_head && c->file == KV_ROWS)
+	/* A corrupt row stays so, whatever is written over it. */
+	if (c->took_below && c->file == KV_ROWS && !c->value.len)
+		*v = c->value;
+	else if (c->took_head && c->file == KV_ROWS)
 		*v = row_after(c->view, h->source, &h->w,
 		    c->took_below ? c->value : STR_NONE, &c->row);
 	return done(c->view, c->took_head || c->took_below);

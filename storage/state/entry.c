@@ -1,5 +1,7 @@
 #include "storage/state/entry.h"
 
+#include <xxhash.h>
+
 #include "base/cur_inline.h"
 #include "base/mutate.h"
 #include "cluster/catalog.h"
@@ -249,8 +251,8 @@ st_entry_row_stamp(const struct st_entry *e)
 								  : e->stamp;
 }
 
-void
-st_entry_encode(struct buf *b, const struct st_entry *e)
+static void
+put_entry(struct buf *b, const struct st_entry *e)
 {
 	const enum st_entry_kind kind =
 	    st_entry_is_freeze(e) && !e->ranges.len ? ST_ENTRY_SCHEMA : e->kind;
@@ -308,6 +310,32 @@ st_entry_encode(struct buf *b, const struct st_entry *e)
 		buf_le32(b, e->version);
 		break;
 	}
+}
+
+void
+st_entry_encode(struct buf *b, const struct st_entry *e)
+{
+	size_t start = b->len;
+
+	put_entry(b, e);
+	if (!e->summed)
+		return;
+	b->p[start + 1] |= ST_ENTRY_SUMMED;
+	buf_le64(b, XXH3_64bits(b->p + start, b->len - start));
+}
+
+bool
+st_entry_is_intact(struct str bytes)
+{
+	struct cur sum;
+
+	if (bytes.len < 2 || !(bytes.p[1] & ST_ENTRY_SUMMED))
+		return true;
+	if (bytes.len < 2 + sizeof(uint64_t))
+		return false;
+	sum = cur_of(str_skip(bytes, bytes.len - sizeof(uint64_t)));
+	return cur_le64(&sum) ==
+	       XXH3_64bits(bytes.p, bytes.len - sizeof(uint64_t));
 }
 
 static inline bool
@@ -623,6 +651,14 @@ st_entry_decode(struct arena *a, struct str bytes, struct st_entry *e)
 	memset(e, 0, sizeof *e);
 	if (cur_ok(&c) && format != ST_ENTRY_FORMAT)
 		return unknown(a, "format", format);
+	e->summed = (kind ^ ST_ENTRY_SUMMED) <= ST_ENTRY_OUTCOMES;
+	if (e->summed) {
+		if (!st_entry_is_intact(bytes))
+			return malformed(a);
+		c.left -= sizeof(uint64_t);
+		kind ^= ST_ENTRY_SUMMED;
+		flagged ^= ST_ENTRY_SUMMED;
+	}
 	e->kind = (enum st_entry_kind)kind;
 	e->ballot = st_ballot_get(&c);
 	e->index = cur_le64(&c);

@@ -51,7 +51,10 @@
 
 #define ST_ENTRY_FORMAT  1
 #define ST_ENTRY_CARRIES 0x80u
-#define ST_RIDERS_MAX    256u
+/* Another flag of the kind: a hash (8) of all earlier bytes ends the entry.
+ * From CL_FEATURE_ROW_CHECKSUMS on, entries with writes have it. */
+#define ST_ENTRY_SUMMED 0x40u
+#define ST_RIDERS_MAX   256u
 
 enum st_entry_kind {           /* on disk */
 	ST_ENTRY_EMPTY = 1,    /* a leader's first; or one that only brings a
@@ -129,6 +132,7 @@ struct st_forget {
 };
 
 struct st_entry {
+	bool summed; /* ST_ENTRY_SUMMED */
 	enum st_entry_kind kind;
 	struct st_ballot ballot;
 	uint64_t index;
@@ -209,5 +213,7 @@ void st_entry_encode(struct buf *b, const struct st_entry *e);
  * bytes, 0A000 on a format or kind of the future. */
 struct err *st_entry_decode(
     struct arena *a, struct str bytes, struct st_entry *e);
+/* Returns false if the encoded entry has a checksum that does not match. */
+bool st_entry_is_intact(struct str bytes);
 
 #endif

@@ -558,6 +558,7 @@ rows_in_memory(
 {
 	struct cl_write *all = NEW_N(a, struct cl_write, p->e.n_writes);
 
+	ASSERT(st_entry_is_intact(p->bytes));
 	for (uint32_t i = 0; i < p->e.n_writes; i++) {
 		struct cl_write *w = &all[i];
 

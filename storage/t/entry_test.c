@@ -442,7 +442,32 @@ ballots_are_compared_as_a_whole(void)
 	CHECK(st_ballot_cmp(&a, &b) < 0);
 }
 
-CU_MAIN("entry", {"encodings_are_what_they_were", encodings_are_what_they_were},
+static void
+a_checksum_covers_every_bit(void)
+{
+	struct arena *a = arena_new(NULL, "entry");
+	struct st_entry e = {.kind = ST_ENTRY_EMPTY, .summed = true};
+	struct cur sum;
+	struct buf b;
+
+	buf_init(&b, a);
+	st_entry_encode(&b, &e);
+	sum = cur_of(str_skip(buf_view(&b), 34));
+	CHECK(b.p[1] == 0x41 && cur_le64(&sum) == 0x96fbb157cd6f3de3u &&
+	      cur_done(&sum));
+	CHECK(!st_entry_decode(a, buf_view(&b), &e) && e.summed &&
+	      e.kind == ST_ENTRY_EMPTY);
+	for (size_t bit = 0; bit < 8 * b.len; bit++) {
+		b.p[bit / 8] ^= 1u << bit % 8;
+		CHECK(st_entry_decode(a, buf_view(&b), &e) != NULL);
+		b.p[bit / 8] ^= 1u << bit % 8;
+		CHECK(st_entry_decode(a, str_of(b.p, bit / 8), &e) != NULL);
+	}
+	arena_free(a);
+}
+
+CU_MAIN("entry", {"a_checksum_covers_every_bit", a_checksum_covers_every_bit},
+    {"encodings_are_what_they_were", encodings_are_what_they_were},
     {"encodings_of_transactions_are_what_they_were",
 	encodings_of_transactions_are_what_they_were},
     {"entries_of_transactions_come_back_or_are_errors",

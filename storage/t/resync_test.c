@@ -7,6 +7,7 @@
 #include "base/mutate.h"
 #include "cluster/row.h"
 #include "regress/lib/cu.h"
+#include "storage/engine/checksums.h"
 #include "storage/raft/apply.h"
 #include "storage/repair/inventory.h"
 #include "storage/repair/page.h"
@@ -410,7 +411,36 @@ a_slice_has_all_that_lies_in_its_group(void)
 	cl_catalog_unref(c);
 }
 
+static void
+a_stored_checksum_covers_row_key_and_slot(void)
+{
+	uint8_t bytes[] = {0xbf, 0x96, 0x30, 0x36, 'r', 'o', 'w'};
+	const struct str stored = str_of(bytes, sizeof bytes);
+	uint16_t slot = CL_SLOT_ORDERED;
+	struct str row = stored;
+
+	CHECK(st_checksum(STR("key"), slot, STR("row")) == 0x363096bfu);
+	CHECK(st_checksum_verify(STR("key"), &slot, &row) &&
+	      str_eq(row, STR("row")));
+	row = stored;
+	CHECK(!st_checksum_verify(STR("kez"), &slot, &row));
+	row = stored;
+	slot = 7;
+	CHECK(!st_checksum_verify(STR("key"), &slot, &row) &&
+	      slot == CL_SLOT_ORDERED);
+	for (size_t bit = 0; bit < 8 * sizeof bytes; bit++) {
+		row = stored;
+		slot = CL_SLOT_ORDERED;
+		bytes[bit / 8] ^= 1u << bit % 8;
+		CHECK(st_has_checksum(row) &&
+		      !st_checksum_verify(STR("key"), &slot, &row));
+		bytes[bit / 8] ^= 1u << bit % 8;
+	}
+}
+
 CU_MAIN("resync",
+    {"a_stored_checksum_covers_row_key_and_slot",
+	a_stored_checksum_covers_row_key_and_slot},
     {"a_slice_has_all_that_lies_in_its_group",
 	a_slice_has_all_that_lies_in_its_group},
     {"a_pass_is_what_it_was", a_pass_is_what_it_was},

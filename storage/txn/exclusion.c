@@ -77,6 +77,7 @@ exceeds(struct lookup *l, const struct cl_cond *c)
 		ex_conflict_skip(&l->search, l->request->keys[l->done].value);
 	while (
 	    n <= c->arg && ex_conflict_next(&l->search, seek_stored, l, &key)) {
+		kv_need_row(l->cursor->kv, l->value);
 		if (!cl_row_head(l->value, &h) || h.flags & CL_ROW_TOMBSTONE)
 			continue;
 		n++;
@@ -128,7 +129,8 @@ st_exclusion_holds(struct st_prop *p)
 		return true;
 	s = st_scratch_new(p->node, "exclusion");
 	l.arena = s->arena;
-	holds = run_lookup(p->node, &l) && l.done == p->m->n_conds;
+	p->corrupt |= !run_lookup(p->node, &l);
+	holds = !p->corrupt && l.done == p->m->n_conds;
 	if (!holds)
 		p->out->failed = l.done;
 	st_scratch_free(s);

@@ -73,7 +73,7 @@ st_prop_false(struct st_prop *p)
 	bool owns = !st_prop_tables(p) || mutate("false_after_freeze");
 
 	CL_ATTEMPT_MOVE(&p->attempt, CL_ATTEMPT_FAILED);
-	if (owns &&
+	if (owns && !p->corrupt &&
 	    (mutate("false_unconfirmed")
 		    ? st_group_leads(p->group, &p->ballot)
 		    : st_group_confirm(p->group, &p->ballot, p->deadline_us))) {
@@ -81,7 +81,10 @@ st_prop_false(struct st_prop *p)
 		return;
 	}
 	p->out->n_rows = 0;
-	st_prop_refuse(p, owns ? CL_REFUSE_LEADER : CL_REFUSE_CATALOG);
+	if (p->corrupt)
+		st_prop_refuse(p, st_prop_owns(p));
+	else
+		st_prop_refuse(p, owns ? CL_REFUSE_LEADER : CL_REFUSE_CATALOG);
 }
 
 static void
@@ -308,8 +311,9 @@ st_prop_deadline(const struct st_prop *p, cl_stamp now)
 enum cl_refusal
 st_prop_owns(const struct st_prop *p)
 {
-	return st_group_leads(p->group, &p->ballot) ? st_prop_tables(p)
-						    : CL_REFUSE_LEADER;
+	if (!st_group_leads(p->group, &p->ballot))
+		return CL_REFUSE_LEADER;
+	return p->corrupt ? CL_REFUSE_CORRUPT : st_prop_tables(p);
 }
 
 /* Everything that may have changed while the proposal waited; asked at arrival
@@ -325,6 +329,8 @@ st_prop_now(const struct st_prop *p)
 		return CL_REFUSE_LEADER;
 	if (st_full_refuses(p))
 		return st_full_refusal(p);
+	if (p->corrupt)
+		return CL_REFUSE_CORRUPT;
 	if (p->unindexable)
 		return CL_REFUSE_MEMORY;
 	why = st_prop_tables(p);
@@ -614,15 +620,16 @@ conditions_hold(struct st_prop *p)
 	r = (struct cond_read){.arena = s->arena, .m = p->m};
 	r.holds = NEW_N(s->arena, bool, p->m->n_conds);
 	r.rows = NEW_N(s->arena, struct str, p->m->n_conds);
-	engine_run(p->node->engine,
-	    n_keys > INLINE_CONDS ? ENGINE_LANE_POOL : ENGINE_LANE_ANY,
-	    ENGINE_READ, cond_job, &r);
+	p->corrupt |=
+	    engine_run(p->node->engine,
+		n_keys > INLINE_CONDS ? ENGINE_LANE_POOL : ENGINE_LANE_ANY,
+		ENGINE_READ, cond_job, &r) == ENGINE_CORRUPT;
 	if (vacant && !mutate("vacant_below_floor"))
 		check_floor(p, &r);
 	if (r.n_false)
 		give_rows(p, &r);
 	st_scratch_free(s);
-	return r.n_false == 0 && st_exclusion_holds(p);
+	return r.n_false == 0 && !p->corrupt && st_exclusion_holds(p);
 }
 
 bool
@@ -658,7 +665,8 @@ st_prop_read(struct st_prop *p, struct str key)
 	struct st_scratch *s = st_scratch_new(p->node, "row");
 	struct row_read r = {.arena = s->arena, .key = key};
 
-	engine_run(p->node->engine, ENGINE_LANE_ANY, ENGINE_READ, row_job, &r);
+	p->corrupt |= engine_run(p->node->engine, ENGINE_LANE_ANY, ENGINE_READ,
+			  row_job, &r) == ENGINE_CORRUPT;
 	r.row = arena_str(p->arena, r.row);
 	st_scratch_free(s);
 	return r.row;

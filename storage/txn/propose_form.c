@@ -37,6 +37,10 @@ check_write(
 		if (!cl_row_head(w->value, &h) ||
 		    h.flags & ~(CL_ROW_LARGE | CL_ROW_NEWCOMER))
 			return malformed(a, "a value is no row");
+		if (!cl_row_is_intact(w->value))
+			return ERR(a, ERRCODE_DATA_CORRUPTED,
+			    "a new row was corrupted in memory before its "
+			    "commit");
 		return NULL;
 	case CL_WRITE_DELETE:
 	case CL_WRITE_LOCK:

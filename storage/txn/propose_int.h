@@ -27,7 +27,8 @@ struct st_prop {
 	struct st_reads *reads;         /* unchanged.h; or NULL */
 	cl_stamp stamp_max; /* of its entry, by key leases; 0: none */
 	struct str reply;   /* the row that its answer has, also on a retry */
-	bool grows; /* it was found to add data to a full disk: full.h */
+	bool grows;   /* it was found to add data to a full disk: full.h */
+	bool corrupt; /* it has needed a row that fails its checksum */
 	uint32_t unindexable; /* the index whose limits a row exceeds; or 0 */
 	struct cl_attempt attempt;
 };

@@ -73,6 +73,7 @@ const struct conf_rule cl_option_rules[] = {
     ONLINE("storage.sweep_interval"),
     AT_START("storage.threads"),
     ONLINE("storage.tombstone_age"),
+    ONLINE("storage.torn_log_wait"),
     {NULL, CONF_LOCAL, NULL},
 };
 

@@ -1,5 +1,6 @@
 #include "storage/prune.h"
 #include "storage/raft/time_sync.h"
+#include "storage/raft/torn.h"
 #include "storage/rows/gaps.h"
 #include "storage/rows/history.h"
 #include "storage/runtime/node_int.h"
@@ -343,6 +344,7 @@ start(struct st_node *n, struct arena *a)
 	TRY(st_seeds_check(n, a));
 	if (n->conf.rebuild || n->conf.rebuild_anyway || n->id.rebuilds)
 		TRY(st_rebuild(n, a));
+	st_torn_open(n, a);
 	st_lives_load(n);
 	TRY(st_generation_load(n, a));
 	TRY(become(n, a));
@@ -354,6 +356,7 @@ start(struct st_node *n, struct arena *a)
 	st_log_start(n);
 	st_lease_open(n);
 	st_links_start(n);
+	st_torn_start(n);
 	st_discovery_start(n);
 	TRY(first_catalog(n, a));
 	TRY(st_witness_check(n, a));

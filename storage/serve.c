@@ -30,6 +30,7 @@
 #include "storage/raft/link.h"
 #include "storage/raft/sickness.h"
 #include "storage/raft/time_sync.h"
+#include "storage/raft/torn.h"
 #include "storage/read/links.h"
 #include "storage/read/read.h"
 #include "storage/read/sample.h"
@@ -692,6 +693,18 @@ serve_digest_get(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_log_end_get(struct st_request *r, void *msg)
+{
+	struct cl_log_end out;
+	uint32_t from;
+
+	TRY(member(r, &from));
+	TRY(st_log_end_serve(r->node, r->arena, msg, &out));
+	st_reply(r, CL_MSG_LOG_END, &out);
+	return NULL;
+}
+
+static struct err *
 serve_values_get(struct st_request *r, void *msg)
 {
 	struct cl_values out;
@@ -1067,6 +1080,7 @@ static const struct {
     {CL_MSG_CONSENT_GET, st_consent_serve},
     {CL_MSG_VOTE, serve_vote},
     {CL_MSG_CANVASS, serve_canvass},
+    {CL_MSG_LOG_END_GET, serve_log_end_get},
     {CL_MSG_LEAD, serve_lead},
     {CL_MSG_APPEND, serve_append},
     {CL_MSG_BEAT, serve_beat},

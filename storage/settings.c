@@ -77,6 +77,7 @@ read_online(const struct conf *c, struct st_conf *out)
 	out->split_rate = (uint32_t)number(c, "storage.split_rate");
 	out->merge_after_us = number(c, "storage.merge_after");
 	out->reclaim_after_us = number(c, "storage.reclaim_after");
+	out->torn_log_wait_us = number(c, "storage.torn_log_wait");
 	out->scrub_interval_us = number(c, "storage.scrub_interval");
 }
 

@@ -846,6 +846,7 @@ set_shape(struct run *r, struct fleet_conf *fc)
 	fc->no_shortcuts = r->opts.seed % 41 == 0;
 	fc->txn_abort_after_us = fc->decision_age_us = 0;
 	fc->scrub_us = r->opts.scenario->scrub_us;
+	fc->torn_log_wait_us = r->opts.seed % 4 == 1 ? 2 * SECOND : 0;
 	fc->resync_rate = r->opts.scenario->resync_rate;
 	if (r->opts.gateways)
 		fc->gateways = r->opts.gateways;

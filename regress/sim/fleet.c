@@ -98,6 +98,8 @@ open_engine(void *arg, struct world *w, struct arena *a,
 
 	(void)conf;
 	TRY(engine_mem_open(w, a, n->disk.disk, &hooks, out));
+	(*out)->torn = n->disk.torn;
+	n->disk.torn = false;
 	(*out)->damage = n->damage ? &n->damage->engine : NULL;
 	return NULL;
 }
@@ -266,10 +268,13 @@ replace_disk(struct fleet_node *n)
 static void
 set_up_disk(struct fleet_node *n)
 {
+	size_t lost;
+
 	if (sim_host_boots(n->host) == 1)
 		return;
-	n->fleet->lost_txns +=
-	    engine_mem_crash(n->disk.disk, rng_u64(&n->disk.rng));
+	lost = engine_mem_crash(n->disk.disk, rng_u64(&n->disk.rng));
+	n->fleet->lost_txns += lost;
+	n->disk.torn |= lost % 2 && n->fleet->conf.torn_log_wait_us;
 	if (n->wipe)
 		replace_disk(n);
 }
@@ -339,6 +344,7 @@ boot_node(void *arg, struct world *w)
 		c.reclaim_after_us = c.sweep_interval_us / 4;
 	c.beat_us = n->fleet->conf.beat_us;
 	c.log_retention = n->fleet->conf.log_retention;
+	c.torn_log_wait_us = n->fleet->conf.torn_log_wait_us;
 	c.resync_page = (uint32_t)n->fleet->conf.page_bytes;
 	if (n->fleet->conf.row_locks_max)
 		c.row_locks_max = n->fleet->conf.row_locks_max;

@@ -52,6 +52,7 @@ struct fleet_conf {
 	uint64_t txn_abort_after_us; /* 0 = as usual */
 	uint64_t decision_age_us;    /* 0 = as usual */
 	uint64_t scrub_us;           /* 0 = as usual */
+	uint64_t torn_log_wait_us;   /* 0 = no crash tears a log */
 	uint64_t resync_rate;        /* 0 = as usual */
 };
 
@@ -62,6 +63,7 @@ struct fleet_disk {
 	uint64_t low_until;   /* not writable, but accepted work is done */
 	uint64_t stall_until; /* nothing completes */
 	bool io_error;        /* the next flush fails */
+	bool torn;            /* its log, at the next start */
 	uint32_t slow;        /* times slower than usual */
 	uint64_t flush_us;    /* added to every flush */
 	uint32_t conflict_ppm;

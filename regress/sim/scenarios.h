@@ -35,6 +35,7 @@ extern const struct scenario scenario_doubt;
 extern const struct scenario scenario_copies, scenario_addresses,
     scenario_bootstrap;
 extern const struct scenario scenario_damage, scenario_corruption;
+extern const struct scenario scenario_torn_log;
 extern const struct scenario scenario_sick_disk, scenario_sick_link;
 extern const struct scenario scenario_ddl_race;
 extern const struct scenario scenario_failover;

@@ -578,6 +578,7 @@ engine_wt_open(struct world *w, struct arena *a,
 
 	*out = NULL;
 	TRY(st_wt_open(&e->store, a));
+	e->base.torn = e->store.torn;
 	e->store.segments = st_segments_new(e->arena, conf->scan_cache_bytes);
 	e->store.range_hints = st_range_hints_new(e->arena);
 	start_threads(e);

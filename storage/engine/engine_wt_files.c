@@ -423,7 +423,7 @@ reopen(struct st_wt *e, struct arena *a)
 static struct err *
 open_files(struct st_wt *e, struct arena *a)
 {
-	struct st_horizon last = {0, 0};
+	struct st_horizon last = {0};
 	bool changed = false;
 	int r;
 
@@ -435,6 +435,7 @@ open_files(struct st_wt *e, struct arena *a)
 		TRY(st_space_open(e->world, a, &e->conf, &e->space));
 	e->dirty_max = st_space_dirty_max(e->space, e->conf.cache_bytes);
 	TRY(st_wal_check(a, e->conf.dir, &last));
+	e->torn = last.torn;
 	r = try_open(e, a, "");
 	if (r == WT_TRY_SALVAGE)
 		TRY(open_by_salvage(e, a));

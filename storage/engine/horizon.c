@@ -33,7 +33,7 @@ st_horizon_read(struct arena *a, const char *dir)
 	const char *path = arena_printf(a, "%s/" ST_HORIZON_FILE, dir);
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 	uint8_t bytes[ST_HORIZON_BYTES] = {0};
-	struct st_horizon h, none = {0, 0};
+	struct st_horizon h, none = {0};
 	struct cur c = cur_of(str_of(bytes, sizeof bytes));
 	ssize_t n;
 

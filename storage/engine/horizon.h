@@ -23,6 +23,7 @@
 struct st_horizon {
 	uint64_t mark;     /* 0: none is known */
 	uint32_t log_file; /* the mark is in this log file or a later one */
+	bool torn;         /* from st_wal_check, and not stored */
 };
 
 void st_horizon_encode(const struct st_horizon *h, uint8_t *out);

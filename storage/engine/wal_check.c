@@ -418,9 +418,11 @@ st_wal_check(struct arena *a, const char *dir, struct st_horizon *last)
 	for (size_t i = 0; i < n; i++)
 		TRY(check_file(&c, &files[i], i + 2 >= n));
 	TRY(check_horizon(&c, dir, files, n));
-	if (last)
-		last->mark = c.intact_mark > c.horizon.mark ? c.intact_mark
-							    : c.horizon.mark;
+	if (!last)
+		return NULL;
+	last->torn = c.bad_file != NULL;
+	last->mark =
+	    c.intact_mark > c.horizon.mark ? c.intact_mark : c.horizon.mark;
 	return NULL;
 }
 

@@ -44,7 +44,7 @@ uint32_t st_wal_crc32c(uint32_t crc, const void *p, size_t n);
 
 /* Returns NULL if the log is intact or ends in a torn tail, and XX001 if
  * opening it would lose flushed records. Sets last->mark, unless `last` is
- * NULL, to the mark that the next one must follow. */
+ * NULL, to the mark that the next one must follow, and last->torn. */
 struct err *st_wal_check(
     struct arena *a, const char *dir, struct st_horizon *last);
 

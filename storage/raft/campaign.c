@@ -14,6 +14,7 @@
 #include "storage/raft/read_bound.h"
 #include "storage/raft/replicate.h"
 #include "storage/raft/riders.h"
+#include "storage/raft/torn.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/peer.h"
 #include "storage/state/txns.h"
@@ -483,7 +484,8 @@ has_a_chance(struct st_group *g, const struct st_ballot *b)
 	c = ask_all(g, b, true);
 	chance = is_elected(c, &promise);
 	campaign_unref(c);
-	return chance;
+	/* The waits of a torn candidate and its torn voters must not add up. */
+	return st_torn_may_vote(g, st_group_log(g)) && chance;
 }
 
 void
@@ -562,7 +564,7 @@ vote(struct st_group *g, const struct st_vote_asked *ask, struct cl_voted *out)
 	if (st_ballot_cmp(&g->promise, &ask->ballot) == 0) {
 		/* The same question again. */
 		out->granted = g->state == ST_GROUP_FOLLOWING;
-	} else if (st_vote_ok(&v, ask)) {
+	} else if (st_vote_ok(&v, ask) && st_torn_may_vote(g, ask->log)) {
 		out->granted = 1;
 		st_group_promise(g, &ask->ballot);
 	}
@@ -602,8 +604,9 @@ st_vote_serve(struct st_node *n, struct arena *a, uint32_t from,
 	}
 	if (canvass) {
 		v = voter_of(g, &ask.ballot);
-		out->granted = st_vote_ok(&v, &ask) ||
-			       st_ballot_cmp(&g->promise, &ask.ballot) == 0;
+		out->granted =
+		    (st_vote_ok(&v, &ask) && st_torn_may_vote(g, ask.log)) ||
+		    st_ballot_cmp(&g->promise, &ask.ballot) == 0;
 	} else {
 		vote(g, &ask, out);
 	}

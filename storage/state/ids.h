@@ -20,6 +20,7 @@
  *     c [kind (1) id (4)]        -> the saved catalog (saved_catalog.h)
  *     p; s                       -> previous and next cluster (survivor.h)
  *     h                          -> the horizon of dropped tables (dropped.c)
+ *     w                          -> its log was torn (raft/torn.h)
  *     P group                    -> ballot voted for, or acknowledged
  *     G group                    -> state of the group: applied, stamp, floor
  *     M group                    -> its members, once they were changed

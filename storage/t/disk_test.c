@@ -98,6 +98,7 @@ static void
 a_torn_tail_passes_and_damage_before_a_record_does_not(void)
 {
 	static uint8_t log[8192];
+	struct st_horizon last;
 
 	begin();
 	CHECK(st_wal_check(arena, dir, NULL) == NULL); /* no log at all */
@@ -106,11 +107,11 @@ a_torn_tail_passes_and_damage_before_a_record_does_not(void)
 	put_record(log + 128, 256);
 	put_record(log + 384, 128);
 	write_file("WiredTigerLog.0000000001", log, sizeof log);
-	CHECK(st_wal_check(arena, dir, NULL) == NULL);
+	CHECK(st_wal_check(arena, dir, &last) == NULL && !last.torn);
 	/* The last record is torn. */
 	log[400] ^= 1;
 	write_file("WiredTigerLog.0000000001", log, sizeof log);
-	CHECK(st_wal_check(arena, dir, NULL) == NULL);
+	CHECK(st_wal_check(arena, dir, &last) == NULL && last.torn);
 	log[400] ^= 1;
 	/* One in the middle is damaged. */
 	log[200] ^= 1;
@@ -418,7 +419,7 @@ the_horizon_has_its_format(void)
 {
 	static const uint8_t golden[16] = {
 	    1, 0, 0, 0, 2, 1, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0};
-	struct st_horizon h = {258, 7};
+	struct st_horizon h = {258, 7, false};
 	uint8_t bytes[ST_HORIZON_BYTES];
 
 	begin();

@@ -1,0 +1,231 @@
+#include "storage/raft/torn.h"
+
+#include "base/log.h"
+#include "base/mutate.h"
+#include "base/probe.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/config.h"
+#include "storage/raft/elect.h"
+#include "storage/raft/link.h"
+#include "storage/runtime/peer.h"
+#include "storage/runtime/record.h"
+
+/* Its value is the format while the rules hold, and empty afterwards. */
+#define RECORD_KEY STR("w")
+#define FORMAT     STR("\1")
+#define CALL_US    500000u
+#define PAUSE_US   50000u
+
+struct comparison {
+	struct st_members answered;
+	struct st_place newest; /* of the answers */
+	bool complete;
+};
+
+struct st_torn {
+	struct arena *arena;
+	struct map *groups; /* struct comparison, by lane and epoch */
+	bool stored;
+	uint64_t refused_us; /* when it first prevented a vote; or 0 */
+};
+
+void
+st_torn_open(struct st_node *n, struct arena *a)
+{
+	struct str record;
+	bool stored = st_record_get(n, RECORD_KEY, a, &record) && record.len;
+
+	if (!stored && !n->engine->torn)
+		return;
+	a = arena_new(n->arena, "torn log");
+	n->torn = NEW(a, struct st_torn);
+	*n->torn = (struct st_torn){a, map_new(a), .stored = stored};
+}
+
+static struct comparison *
+comparison_of(const struct st_group *g)
+{
+	const uint64_t id[] = {st_group_lane(g->gid), g->gid.epoch};
+	struct st_torn *t = g->node->torn;
+	struct comparison *c = map_get(t->groups, str_of(id, sizeof id));
+
+	if (!c) {
+		c = NEW(t->arena, struct comparison);
+		map_put(t->groups, str_of(id, sizeof id), c);
+	}
+	return c;
+}
+
+static bool
+covers(const struct st_group *g, struct st_place log)
+{
+	const struct comparison *c = comparison_of(g);
+
+	return st_config_alone(g) ||
+	       (c->complete && st_log_covers(log, c->newest));
+}
+
+bool
+st_torn_may_vote(struct st_group *g, struct st_place log)
+{
+	struct st_node *n = g->node;
+
+	if (!n->torn || !st_catalog_has_level(n, CL_FEATURE_TORN_LOGS) ||
+	    covers(g, log) || mutate("torn_log_votes"))
+		return true;
+	CODE_PROBE("torn_log_refuses_vote", true);
+	if (!n->torn->refused_us)
+		n->torn->refused_us = world_mono_us(n->world);
+	return false;
+}
+
+/* ---- comparing ---- */
+
+struct err *
+st_log_end_serve(struct st_node *n, struct arena *a,
+    const struct cl_log_end_get *m, struct cl_log_end *out)
+{
+	enum cl_refusal why;
+	struct st_group *g =
+	    st_group_open(n, (struct st_gid){m->placement, m->slot, m->epoch},
+		0, world_mono_us(n->world) + CALL_US, &why);
+	struct st_place end;
+
+	if (!g)
+		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+		    "the node has not loaded a replica of the Raft group");
+	end = st_group_acknowledged(g);
+	*out = (struct cl_log_end){end.index, end.ballot.round,
+	    end.ballot.member, end.ballot.incarnation};
+	return NULL;
+}
+
+/* Returns whether the voter has answered, now or before. */
+static bool
+ask(struct st_group *g, struct arena *a, uint32_t member)
+{
+	const struct cl_log_end_get m = {
+	    g->gid.placement, g->gid.slot, g->gid.epoch};
+	struct comparison *c = comparison_of(g);
+	struct st_node *n = g->node;
+	const struct cl_log_end *in;
+	struct st_reply_msg reply;
+	struct st_place end;
+
+	if (member == n->id.member || st_members_has(&c->answered, member))
+		return true;
+	if (!st_link_alive(n, member) ||
+	    st_member_call(n, a, member, CL_MSG_LOG_END_GET, &m,
+		world_mono_us(n->world) + CALL_US, &reply) ||
+	    reply.kind != CL_MSG_LOG_END)
+		return false;
+	in = reply.msg;
+	end = (struct st_place){
+	    {in->round, in->member, in->incarnation}, in->index};
+	if (!st_log_covers(c->newest, end))
+		c->newest = end;
+	if (c->answered.n < CL_COPIES_MAX)
+		c->answered.ids[c->answered.n++] = member;
+	return true;
+}
+
+/* Returns whether the replica's own log has caught up. */
+static bool
+compare(struct st_node *n, struct arena *a, struct st_gid gid)
+{
+	enum cl_refusal why;
+	struct st_group *g =
+	    st_group_open(n, gid, 0, world_mono_us(n->world) + CALL_US, &why);
+	struct st_members voters;
+	struct comparison *c;
+	uint32_t answers = 0;
+
+	if (!g)
+		return why == CL_REFUSE_EPOCH;
+	c = comparison_of(g);
+	voters.n = g->n_members;
+	memcpy(voters.ids, g->members, voters.n * sizeof *voters.ids);
+	for (uint32_t i = 0; i < voters.n && !c->complete; i++) {
+		answers += ask(g, a, voters.ids[i]);
+		c->complete = answers == voters.n;
+	}
+	return covers(g, st_group_acknowledged(g)) &&
+	       g->flushed >=
+		   (c->newest.index < g->last ? c->newest.index : g->last);
+}
+
+/* Returns the number of replicas for which the rules still matter. */
+static uint32_t
+compare_all(struct st_node *n)
+{
+	struct arena *a = arena_new(n->arena, "log ends");
+	const struct cl_catalog *c = st_catalog_pin(n, a);
+	uint32_t left = !n->catalog.followed;
+	const struct cl_object *o;
+
+	if (left) {
+		(void)compare(n, a, st_catalog_gid);
+		arena_free(a);
+		return left;
+	}
+	for (size_t at = 0; (o = cl_each(c, CL_PLACEMENT, &at));) {
+		const struct cl_placement *p = &o->u.placement;
+
+		for (uint32_t i = 0; i < p->n_slots; i++) {
+			struct st_gid gid = {
+			    p->id, (uint16_t)i, p->slots[i].epoch};
+
+			left +=
+			    n->state > ST_NODE_SERVING || !compare(n, a, gid);
+		}
+	}
+	arena_free(a);
+	return left;
+}
+
+static bool
+is_over(struct st_node *n)
+{
+	struct st_torn *t = n->torn;
+	uint32_t left;
+
+	if (n->witness || !st_catalog_has_level(n, CL_FEATURE_TORN_LOGS))
+		return n->catalog.followed;
+	if (!t->stored)
+		t->stored = st_record_put(n, RECORD_KEY, FORMAT) == ENGINE_OK;
+	left = compare_all(n);
+	if (!left)
+		return true;
+	if (!t->refused_us ||
+	    world_mono_us(n->world) - t->refused_us < n->conf.torn_log_wait_us)
+		return false;
+	LOG(n->world, LOG_WARN, "group", "torn_log",
+	    "groups=%u why=\"the node votes again after storage.torn_log_wait, "
+	    "although its log may lack entries of other nodes\"",
+	    left);
+	return true;
+}
+
+static void
+torn_fiber(void *arg)
+{
+	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
+	struct st_torn *t = n->torn;
+
+	while (n->state <= ST_NODE_SERVING && !is_over(n))
+		st_rest_until(n, world_mono_us(n->world) + PAUSE_US);
+	if (n->state <= ST_NODE_SERVING) {
+		n->torn = NULL;
+		if (t->stored)
+			(void)st_record_put(n, RECORD_KEY, STR_NONE);
+		arena_free(t->arena);
+	}
+	st_background_end(n);
+}
+
+void
+st_torn_start(struct st_node *n)
+{
+	if (n->torn)
+		st_background(n, "torn log", torn_fiber, n);
+}

@@ -10,6 +10,7 @@
 #include "sql/bind/view.h"
 #include "sql/partition/tree.h"
 #include "sql/rewrite/policy.h"
+#include "sql/rewrite/target.h"
 
 /* ---- relations ---- */
 
@@ -35,7 +36,12 @@ add_later_columns(struct sql_bind *b, struct sql_rel *r)
 {
 	const struct cl_table *now =
 	    cl_catalog_table(b->env->catalog, r->table->id);
+	/* A write through a view treats the view below it as a table. */
+	const struct cl_object *view =
+	    now ? NULL : cl_find(b->env->catalog, CL_VIEW, r->table->id);
 
+	if (view)
+		now = sql_view_as_table(b->arena, &view->u.view);
 	for (uint32_t i = 0; now && i < r->table->n_columns; i++) {
 		const struct cl_column *seen = &r->table->columns[i];
 		const struct cl_column *c = cl_table_column_id(now, seen->id);

@@ -37,7 +37,9 @@ sql_bind_variable(struct sql_bind *b, const struct sql_expr *e, bool is_column,
 	TRY(sql_param_ref(b, &param, &x));
 	x->typmod = v->typmod;
 	x->shape = v->shape;
-	x->domain = v->domain;
+	/* The argument of a SQL function has the domain of its parameter. */
+	if (v->domain || !b->env->body)
+		x->domain = v->domain;
 	if (v->collation)
 		(void)sql_check_collation(
 		    b->arena, b->env, v->collation, x->type, &x->collation.id);

@@ -278,6 +278,10 @@ coerce_arguments(struct sql_printer *p, const struct sql_expr *e,
 			return true;
 	if (!declared_types(p, e, types, declared, schema))
 		return false;
+	/* An array of a domain fits anyarray as it is. */
+	if (n == 1 && declared[0] == EX_ANYARRAY &&
+	    args[0]->value.domain & EX_USER_ARRAY)
+		return true;
 	if (!ex_polymorphic_resolve(p->arena, declared, types, n, &result))
 		for (uint32_t i = 0; i < n; i++)
 			if (!sql_print_passes_domain(p, e, args[i]))

@@ -127,6 +127,8 @@ static struct sql_phrase *
 assigned(
     struct sql_printer *p, struct sql_phrase *x, const struct sql_phrase *to)
 {
+	if (x->untyped && to->value.type == EX_INTERVAL)
+		return sql_print_cast(p, x, to->value);
 	return sql_print_settled_as(p, x, to->value.type, to->value.typmod);
 }
 

@@ -3,6 +3,7 @@
 
 #include "expr/numeric/currency.h"
 #include "sql/bind/stored_fields.h"
+#include "sql/bind/user_type.h"
 #include "sql/print/print_int.h"
 #include "sql/routine/literal_input.h"
 
@@ -145,12 +146,10 @@ struct sql_phrase *
 sql_print_settled_as(
     struct sql_printer *p, struct sql_phrase *x, uint32_t type, int32_t typmod)
 {
-	bool interval =
-	    type == EX_INTERVAL || ex_type_elem(type) == EX_INTERVAL;
-
 	if (!x->untyped || !is_concrete(type))
 		return x;
-	return typed_constant(p, x->literal, type, interval ? typmod : -1);
+	return typed_constant(
+	    p, x->literal, type, type == EX_INTERVAL ? typmod : -1);
 }
 
 struct sql_phrase *
@@ -189,6 +188,18 @@ typed_row(struct sql_printer *p, const struct sql_phrase *row, uint32_t type)
 	return x;
 }
 
+/* The array of a domain that a domain is built on, or 0. */
+static uint32_t
+array_below(const struct sql_printer *p, uint32_t domain)
+{
+	const struct cl_object *o;
+
+	while (!(domain & EX_USER_ARRAY) &&
+	       (o = sql_type_object(p->session->catalog, domain)))
+		domain = o->u.type.base.domain;
+	return domain & EX_USER_ARRAY ? domain : 0;
+}
+
 struct sql_phrase *
 sql_print_cast(
     struct sql_printer *p, struct sql_phrase *x, struct sql_traced_type to)
@@ -196,6 +207,10 @@ sql_print_cast(
 	struct sql_phrase *cast;
 	bool literal = x->untyped && to.domain & EX_USER_ARRAY;
 
+	if (x->untyped && !literal && array_below(p, to.domain))
+		x = sql_print_cast(p, x,
+		    (struct sql_traced_type){
+			to.type, -1, array_below(p, to.domain), NULL});
 	x = sql_print_settled_as(p, x, to.type, to.typmod);
 	if (x->fields && to.type != EX_RECORD && ex_type_is_record(to.type))
 		x = typed_row(p, x, to.type);

@@ -159,20 +159,21 @@ base_type(const struct search *s, uint32_t type)
 	return sql_type_declared(s->b->env->catalog, type).type;
 }
 
-/* How many arguments have exactly the declared type, domains included. */
+/* For how many arguments exactly these types are declared. */
 static uint32_t
-n_exact(const struct search *s, const struct sql_match *m)
+n_exact(
+    const struct search *s, const struct sql_match *m, const uint32_t *types)
 {
 	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < s->n; i++)
-		n += m->declared[i] == s->given[i];
+		n += m->declared[i] == types[i];
 	return n;
 }
 
 /* Of two candidates with the same base types only one stays: the one with the
  * better domains, then the earlier in the path, then the one that is not
- * variadic. */
+ * variadic, then the one without other domains. */
 static void
 add(struct search *s, const struct sql_match *m)
 {
@@ -186,9 +187,13 @@ add(struct search *s, const struct sql_match *m)
 			i++;
 		if (i < s->n)
 			continue;
-		order = (int)n_exact(s, m) - (int)n_exact(s, x);
+		order =
+		    (int)n_exact(s, m, s->given) - (int)n_exact(s, x, s->given);
 		order = order ? order : (int)x->rank - (int)m->rank;
 		order = order ? order : x->packs - m->packs;
+		if (!order && m->routine)
+			order = (int)n_exact(s, m, s->types) -
+				(int)n_exact(s, x, s->types);
 		if (order > 0)
 			*x = *m;
 		x->ambiguous |=

@@ -1,6 +1,7 @@
 /* ALTER TABLE on inheritance parents and children. The statement runs on its
  * table, and then on each descendant after all parents of that descendant. */
 #include "base/map.h"
+#include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/table/ddl_alter.h"
@@ -489,12 +490,33 @@ mark_origins(struct gw_edit *e)
 	return NULL;
 }
 
-/* A column that is about to be dropped may draw from the parent's sequence,
- * which is dropped first. */
-static struct err *
-drop_doomed_defaults(const struct family *f, struct member *m)
+static void
+list_doomed_keys(
+    const struct family *f, const struct member *m, struct gw_alter_run *run)
 {
-	struct gw_alter_run run = {f->p, f->a, .t = m->was};
+	const struct cl_foreign *key;
+
+	for (size_t at = 0;
+	     (key = cl_foreign_of(f->before, m->was->id, &at));) {
+		const struct sql_alter_cmd cmd = {SQL_ALTER_DROP_CONSTRAINT,
+		    .name = arena_cstr(f->a, key->name)};
+		bool doomed = false;
+
+		for (uint32_t i = 0; i < key->n_columns; i++)
+			doomed |= drops(f, m, SQL_ALTER_DROP_COLUMN,
+			    cl_table_column_id(m->was, key->columns[i])->name);
+		if (doomed)
+			gw_alter_append(run, arena_dup(f->a, &cmd, sizeof cmd));
+	}
+}
+
+/* A column that is about to be dropped may draw from the parent's sequence, or
+ * refer to the parent's column. Those are dropped first. */
+static struct err *
+release_doomed_columns(
+    const struct family *f, struct member *m, const struct gw_alter_run *top)
+{
+	struct gw_alter_run run = {f->p, f->a, .t = m->was, .stmt = top->stmt};
 
 	for (uint32_t i = 0; i < f->n_cmds; i++) {
 		const struct sql_alter_cmd *cmd = &f->cmds[i];
@@ -508,7 +530,8 @@ drop_doomed_defaults(const struct family *f, struct member *m)
 			    &(struct sql_alter_cmd){
 				SQL_ALTER_DROP_DEFAULT, .name = cmd->name}));
 	}
-	return NULL;
+	list_doomed_keys(f, m, &run);
+	return run.n_cmds ? gw_alter_run_commands(&run) : NULL;
 }
 
 static struct err *
@@ -545,7 +568,7 @@ gw_inherit_alter(struct gw_alter_run *x)
 	TRY(open_family(x, &f));
 	TRY(plan_top(&f, x));
 	for (uint32_t i = 1; i < f.n; i++)
-		TRY(drop_doomed_defaults(&f, f.order[i]));
+		TRY(release_doomed_columns(&f, f.order[i], x));
 	TRY(gw_alter_run_commands(x));
 	for (uint32_t i = 1; i < f.n; i++)
 		TRY(alter_descendant(&f, f.order[i], x));

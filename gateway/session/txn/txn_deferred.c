@@ -108,8 +108,20 @@ check_descendants(
 /* Whether the sub-command may rewrite descendants, or drop their constraints.
  */
 static bool
-disturbs_descendants(enum sql_alter_kind kind)
+disturbs_descendants(const struct cl_object *o, const struct sql_alter_cmd *cmd)
 {
+	enum sql_alter_kind kind = cmd->kind;
+	bool inherited =
+	    o->kind == CL_TABLE && !o->u.table.partitioning.strategy;
+
+	/* Only checks and NOT NULL reach inheritance children. */
+	if (inherited && kind == SQL_ALTER_ADD_CONSTRAINT)
+		return !cmd->constraint->no_inherit &&
+		       (cmd->constraint->kind == SQL_CON_CHECK ||
+			   cmd->constraint->kind == SQL_CON_PRIMARY_KEY);
+	if (inherited && kind == SQL_ALTER_DROP_CONSTRAINT)
+		return cl_inheritable_check(&o->u.table, str_c(cmd->name)) !=
+		       NULL;
 	return kind == SQL_ALTER_ADD_COLUMN || kind == SQL_ALTER_DROP_COLUMN ||
 	       kind == SQL_ALTER_COLUMN_TYPE ||
 	       kind == SQL_ALTER_SET_EXPRESSION ||
@@ -143,7 +155,7 @@ check_alter(struct gw_portal *p, const struct sql_alter_table *at)
 		return NULL;
 	TRY(check_table(p, t->id, "ALTER TABLE"));
 	for (uint32_t i = 0; i < at->n_cmds; i++) {
-		if (!at->only && disturbs_descendants(at->cmds[i].kind))
+		if (!at->only && disturbs_descendants(t, &at->cmds[i]))
 			TRY(check_descendants(p, t, "ALTER TABLE"));
 		if (at->cmds[i].kind != SQL_ALTER_DROP_CONSTRAINT)
 			continue;

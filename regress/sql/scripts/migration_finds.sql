@@ -172,3 +172,49 @@ insert into pin values (8);
 
 create domain small as int check (3 in (value, 4));
 select pg_get_constraintdef(oid) from pg_constraint where conname = 'small_check';
+
+-- A write through a view sees the whole row of a view that has grown.
+create table bin (a int, b int);
+insert into bin values (1, 2);
+create view near as select a from bin;
+create view far as select to_jsonb(near) as j from near;
+create or replace view near as select a, b from bin;
+delete from far where j ? 'b' returning *;
+
+-- A value of a third domain prefers the base type.
+create function which(digit) returns text return 'digit';
+create function which(int) returns text return 'int';
+select which(3::small);
+
+create table pause (length interval day);
+create procedure rest() begin atomic insert into pause values ('1 day'); end;
+select pg_get_function_sqlbody('rest'::regproc);
+create view pauses as select '{5}'::interval day[] as a;
+select pg_get_viewdef('pauses'), * from pauses;
+
+-- A child's foreign key goes with the column that it shares with its parent.
+create table elder (id int primary key, n int);
+create table heir (foreign key (id) references elder) inherits (elder);
+alter table elder drop id;
+select * from heir;
+
+-- Domains in printed definitions.
+create domain digits as digit[];
+create domain word as text;
+create function count_of(x digit[], w word) returns text
+    return cardinality(x) || coalesce(w, 'b'::word) || '{1}'::digits::text;
+select pg_get_function_sqlbody('count_of'::regproc);
+create function or_b(x word) returns word return coalesce(x, 'b'::word);
+select pg_get_function_sqlbody('or_b'::regproc);
+create function types_of(x word, y text, d digit) returns text
+    return concat_ws(' ', pg_typeof(x), pg_typeof(y), which(d));
+create function type_of(y text) returns regtype stable return pg_typeof(y);
+select types_of('a', 'b'::word, 1), type_of('b'::word);
+
+-- A key does not reach a child, so the child's pending check is no obstacle.
+alter table heir add foreign key (n) references ticket initially deferred;
+begin;
+insert into heir values (99);
+alter table elder add unique (n);
+alter table elder drop constraint elder_n_key;
+commit;

@@ -9,8 +9,10 @@ from collections import namedtuple
 from .kinds import NO_ROWS
 
 # `sql`, `theirs` and `ours` are patterns for the start of the statement, and of the
-# answers of PostgreSQL and skaidb: "ok", or the SQLSTATE and the message.
-Rule = namedtuple("Rule", "name reason sql theirs ours what", defaults=["error"])
+# answers of PostgreSQL and skaidb: "ok", or the SQLSTATE and the message. `after` is a
+# pattern for a part of any statement of the script.
+Rule = namedtuple("Rule", "name reason sql theirs ours what after",
+                  defaults=["error", ""])
 
 WRITE = r"insert|update|delete|merge|copy|call|with changed"
 BAD_ROW = r"2[23]|44000|42501 new row"
@@ -21,7 +23,8 @@ DEFINITION = (r"42P1[67]|42804|42701|42710|42809|42704 data type"
               r"|0A000 (cannot alter (type of a|\w+ \S+ because) column"
               r"|unique constraint on part"
               r"|ALTER TABLE / ADD CONSTRAINT USING)|42P21|42P10 cannot use generated"
-              r"|42601 invalid ON")
+              r"|42601 invalid ON|42611|42723"
+              r"|0A000 cannot change ownership of identity")
 # Reasons in the target of a write.
 TARGET = (r"55000 (cannot \w+( \w+)? view|ON CONFLICT does)|0A000 cannot .* of view"
           r"|428C9|42601 multiple assignments|42501 permission|42P10 there is no unique"
@@ -60,8 +63,8 @@ RULES = [
          f"{TARGET}|{BAD_CONSTANT}"),
     Rule("constant that no row gets", "PostgreSQL converts it while it plans.",
          WRITE, BAD_CONSTANT, NO_ROWS),
-    Rule("default outside a domain", "Each row that gets it is tested.",
-         r"(create|alter) .* default '[{(]", OUTSIDE_DOMAIN, GOES_ON),
+    Rule("stored array outside its domain", "It is tested at each use.",
+         r"(create|alter) .*'\{", OUTSIDE_DOMAIN, GOES_ON),
     Rule("own row type in a new column's default",
          "The literal has the fields from before the statement.",
          r"alter table (\S+) .*add column .*'::\1", "22P02 malformed record", GOES_ON),
@@ -93,9 +96,30 @@ RULES = [
     Rule("constant of a column's former type",
          "A check or index reads it again as the new type (schema-changes.md).",
          "alter table .* type ", "42883|42725|42846", GOES_ON),
-    Rule("pending check of a referencing table",
+    Rule("orphan with a new primary key", "It counts as a new row (foreign-keys.md).",
+         "update|merge|with changed|call|commit|insert .* do update", "ok",
+         "23503 insert or update", after="foreign key .* not valid"),
+    Rule("index key of a skipped row", "It is computed first (indexes.md).",
+         "insert .* on conflict|call", "ok", "22012|2202E|22003", after="index .*on "),
+    Rule("whole row in a parent's index", "Each partition indexes its own row.",
+         "create|alter table", "0A000 cannot convert whole-row", GOES_ON),
+    Rule("row type in an index", "The index is built again.", "alter",
+         r'0A000 .* because column "(i\d+|[^"]*_idx\d*)\.', GOES_ON),
+    Rule("view column that only passes a column on",
+         "The call of a function that returns its argument is updatable here.",
+         WRITE, r"0A000 cannot .* of view|55000 cannot \w+( into)? view", GOES_ON,
+         after=r"view .*f\d\([^(),]*\)+ as "),
+    Rule("indexed comparison of caseless fields", "Not supported (text.md).",
+         r"(create|alter table) .*\)'::", "", MUTABLE,
+         after=r"collate (caseless|l\d)"),
+    Rule("cascade beside a restriction", "The order of the deleted rows is undefined.",
+         "delete|merge", "ok", "23503 update or delete", after=" on delete "),
+    Rule("key of a former partition", "A bug: PostgreSQL looks for it in the children.",
+         "alter table .* drop constraint", "42704 constraint", "ok", after=" detach "),
+    Rule("pending check of another table",
          "The check runs at COMMIT, or its row is gone (deferred-constraints.md).",
-         "truncate .* cascade|alter table .* type ", "55006 .* pending trigger",
+         "truncate|alter table|create .*index|reindex",
+         "55006 .* pending trigger",
          GOES_ON),
     Rule("REINDEX of partitions in a block", "It is one transaction here.",
          "reindex", "25001", "ok"),
@@ -130,7 +154,8 @@ RULES = [
          "A result describes it as an array of the base type (user-types.md).",
          "", "", "", "user-defined type"),
     Rule("USING with unrelated types", "The SQLSTATE is that of PostgreSQL 15.",
-         "", "42883|42725|XX000 failed to find conversion", "428.. JOIN/USING"),
+         "", "42883|42725|XX000 failed to find conversion",
+         "428.. JOIN/USING|42P17 infinite recursion"),
     Rule("unlogged parent", "Unlogged tables are durable (no-effect.md).",
          "alter table", "42P16 (constraints on permanent|could not change)", GOES_ON),
     Rule("composite partition key", "Not supported (partitioning.md).",
@@ -170,7 +195,7 @@ RULES = [
     Rule("published column", "Only a row filter fixes its type (schema-changes.md).",
          "alter table", "0A000 .* used by a publication", GOES_ON),
     Rule("bound outside a domain", "Rows are still tested (partitioning.md).",
-         ".* for values ", "23514 value for domain|23502 domain", GOES_ON),
+         ".* for values ", OUTSIDE_DOMAIN + "|2202E", GOES_ON),
     Rule("snapshot before a rewrite",
          "PostgreSQL shows such a snapshot an empty table (isolation.md).",
          "", "", "72000"),
@@ -209,4 +234,5 @@ def accepted(d):
         return None
     return next((rule.name for rule in RULES if rule.what == d.what
                  and re.match(rule.sql, d.sql) and re.match(rule.theirs, d.theirs)
-                 and re.match(rule.ours, d.ours)), None)
+                 and re.match(rule.ours, d.ours)
+                 and any(re.search(rule.after, step.sql) for step in d.steps)), None)

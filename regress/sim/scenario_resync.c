@@ -106,6 +106,9 @@ damage(struct client *c)
 	if (!v.key.len)
 		return false;
 	sim_trace(c->run->sim, sim_host_name(n->host), "a row is damaged");
+	/* Otherwise any read would find the damage before REPAIR CLUSTER. */
+	if (c->run->opts.scenario == &scenario_repair_transfers)
+		engine_mem_strip(n->disk.disk, v.key);
 	engine_mem_damage(n->disk.disk, KV_ROWS, v.key, 3);
 	resync_of(c->run)->damages++;
 	return true;

@@ -54,6 +54,15 @@ st_checksum_verify(struct str key, uint16_t *slot, struct str *stored)
 	return false;
 }
 
+struct err *
+st_checksum_error(struct arena *a)
+{
+	return err_hint(ERR(a, ERRCODE_DATA_CORRUPTED,
+			    "a stored row does not match its checksum"),
+	    "Run REPAIR CLUSTER. If no replica has the row intact, restore "
+	    "the table from a backup.");
+}
+
 struct engine_checksums {
 	_Atomic bool enabled;
 	_Atomic uint32_t n; /* changes only under the lock */

@@ -11,6 +11,7 @@
 #define STORAGE_ENGINE_CHECKSUMS_H
 
 #include "base/buf.h"
+#include "base/err.h"
 
 #define ST_CHECKSUM_BYTES 4u
 
@@ -25,6 +26,8 @@ uint32_t st_checksum(struct str key, uint16_t slot, struct str row);
 /* Strips the checksum from *stored, and returns whether it is right. If only
  * the slot is wrong, it also corrects *slot. */
 bool st_checksum_verify(struct str key, uint16_t *slot, struct str *stored);
+/* XX001, for a request that no other replica can serve. */
+struct err *st_checksum_error(struct arena *a);
 
 /* What a node shares with its jobs. Any thread may use it. */
 struct engine_checksums *st_checksums_new(struct arena *a);

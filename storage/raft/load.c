@@ -8,7 +8,6 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/logfile.h"
-#include "storage/repair/corrupt.h"
 #include "storage/repair/resync.h"
 #include "storage/rows/part_record.h"
 #include "storage/state/pass.h"
@@ -111,7 +110,7 @@ load_job(struct kv *kv, void *arg)
 	l->promise = load_record(kv, l, st_key_promise);
 	l->purged = load_record(kv, l, st_key_purged);
 	l->pass = load_record(kv, l, st_key_pass);
-	l->corrupt = load_record(kv, l, st_corrupt_key);
+	l->corrupt = load_record(kv, l, st_key_corrupt);
 	l->members = load_record(kv, l, st_key_members);
 	load_meta(kv, l, 'S', &l->sessions);
 	load_meta(kv, l, 'V', &l->schemas);
@@ -303,9 +302,7 @@ st_group_load(struct st_group *g)
 	e = load_group(g, s->arena, &corrupt);
 	if (!e) {
 		st_group_move(g, ST_GROUP_FOLLOWING);
-		if (g->incomplete)
-			st_resync_resume(g);
-		st_corrupt_load(g, corrupt);
+		st_resync_resume(g, corrupt);
 	} else {
 		if (!err_is(e, ERRCODE_UNDEFINED_OBJECT))
 			LOG(g->node->world, LOG_ERROR, "group", "damaged",

@@ -3,12 +3,12 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/row.h"
+#include "storage/engine/checksums.h"
 #include "storage/engine/kv.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
 #include "storage/raft/ownership.h"
 #include "storage/read/snapshot.h"
-#include "storage/repair/corrupt.h"
 #include "storage/rows/books.h"
 #include "storage/txn/settle.h"
 
@@ -252,7 +252,7 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 		copy_rows(a, &j, out);
 	metric_add(M_NODE_ROWS_READ, j.n_rows);
 	st_scratch_free(s);
-	return result == ENGINE_CORRUPT && !out->reason ? st_corrupt_error(a)
+	return result == ENGINE_CORRUPT && !out->reason ? st_checksum_error(a)
 							: NULL;
 }
 

@@ -17,11 +17,11 @@
 #include "expr/pushdown/groups.h"
 #include "expr/pushdown/trial.h"
 #include "expr/table.h"
+#include "storage/engine/checksums.h"
 #include "storage/engine/sizing.h"
 #include "storage/read/scan_int.h"
 #include "storage/read/scan_postings.h"
 #include "storage/read/scan_series.h"
-#include "storage/repair/corrupt.h"
 
 #define SLICE_ROWS 1000u
 /* Of a scan that sends few of the rows that it reads. */
@@ -173,7 +173,7 @@ run_slice(struct st_scan *s, uint64_t rows_max, bool probes)
 		    background ? ENGINE_LANE_BACKGROUND : lane_of(s),
 		    ENGINE_READ, st_scan_slice, &sl);
 	if (result == ENGINE_CORRUPT)
-		s->err = st_corrupt_error(s->job);
+		s->err = st_checksum_error(s->job);
 	if (s->late_checks)
 		n->no_scans_until_us = world_mono_us(n->world) + OFF_LOOP_US;
 	if (s->long_run)

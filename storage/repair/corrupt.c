@@ -36,13 +36,6 @@ set_bad_key(struct st_group *g, struct str key)
 
 /* ---- the record ---- */
 
-void
-st_corrupt_key(struct buf *b, struct st_gid gid)
-{
-	buf_u8(b, 'x');
-	st_gid_put(b, gid);
-}
-
 static void
 mark_job(struct kv *kv, void *arg)
 {
@@ -65,7 +58,7 @@ write_mark(struct st_group *g, bool corrupt)
 
 	buf_init(&key, a);
 	buf_init(&value, a);
-	st_corrupt_key(&key, g->gid);
+	st_key_corrupt(&key, g->gid);
 	buf_u8(&value, FORMAT);
 	buf_str(&value, buf_view(&g->resync.bad_key));
 	r = engine_run(n->engine, st_group_lane(g->gid), ENGINE_WRITE, mark_job,
@@ -189,15 +182,6 @@ st_corrupt_watch(struct st_node *n)
 	n->engine->checksums = st_checksums_new(n->arena);
 	n->engine->after_job = after_job;
 	n->engine->after_job_arg = n;
-}
-
-struct err *
-st_corrupt_error(struct arena *a)
-{
-	return err_hint(ERR(a, ERRCODE_DATA_CORRUPTED,
-			    "a stored row does not match its checksum"),
-	    "Run REPAIR CLUSTER. If no replica has the row intact, restore "
-	    "the table from a backup.");
 }
 
 /* ---- without a source ---- */

@@ -16,12 +16,9 @@
 /* Once the engine is open: a replica is found corrupt as soon as a job has read
  * a row of it that fails its checksum, and before that job's caller goes on. */
 void st_corrupt_watch(struct st_node *n);
-/* XX001, for a request that no other replica can serve. */
-struct err *st_corrupt_error(struct arena *a);
 /* This node has found that its own replica is corrupt. Does not yield. */
 void st_corrupt_found(struct st_group *g);
 
-void st_corrupt_key(struct buf *b, struct st_gid gid);
 /* Stores the record in the background. */
 void st_corrupt_mark(struct st_group *g);
 /* Takes the record of a group that has just been loaded. */

@@ -696,7 +696,7 @@ finish_job(struct kv *kv, void *arg)
 	st_key_pass(&key, f->gid);
 	kv_del(kv, KV_META, buf_view(&key));
 	key.len = 0;
-	st_corrupt_key(&key, f->gid);
+	st_key_corrupt(&key, f->gid);
 	kv_del(kv, KV_META, buf_view(&key));
 }
 
@@ -947,8 +947,11 @@ st_resync_damaged(struct st_group *g)
 }
 
 void
-st_resync_resume(struct st_group *g)
+st_resync_resume(struct st_group *g, struct str corrupt)
 {
+	st_corrupt_load(g, corrupt);
+	if (!g->incomplete)
+		return;
 	note_incomplete(g, true);
 	g->resync.begun = true;
 	LOG(g->node->world, LOG_INFO, "resync", "resumed",

@@ -26,8 +26,9 @@ void st_resync_wanted(struct st_group *g);
 /* This copy differs from the others: it answers and leads no more until it has
  * been made anew. */
 void st_resync_damaged(struct st_group *g);
-/* The group was loaded, and is incomplete. */
-void st_resync_resume(struct st_group *g);
+/* The group was loaded, and may be incomplete. `corrupt` is its record of
+ * corrupt.h, or empty. */
+void st_resync_resume(struct st_group *g, struct str corrupt);
 /* In a fiber, for a group that the catalog gives to others: takes over the
  * state of its leader, so that it is sure that the group has all of this copy
  * that can be committed, and removes the rows.  What is left is an incomplete

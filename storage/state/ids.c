@@ -159,6 +159,13 @@ st_key_purged(struct buf *b, struct st_gid g)
 }
 
 void
+st_key_corrupt(struct buf *b, struct st_gid gid)
+{
+	buf_u8(b, 'x');
+	st_gid_put(b, gid);
+}
+
+void
 st_key_pass(struct buf *b, struct st_gid g)
 {
 	buf_u8(b, 'R');

@@ -106,6 +106,7 @@ void st_key_schema(struct buf *b, struct st_gid g, uint32_t table);
 void st_key_tombstone(
     struct buf *b, struct st_gid g, cl_stamp s, struct str key);
 void st_key_purged(struct buf *b, struct st_gid g);
+void st_key_corrupt(struct buf *b, struct st_gid gid);
 void st_key_pass(struct buf *b, struct st_gid g);
 void st_key_decision(struct buf *b, struct st_gid g, const struct st_txn *t);
 void st_key_resolved(struct buf *b, struct st_gid g, const struct st_txn *t);

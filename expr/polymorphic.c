@@ -5,6 +5,7 @@
  * their common type. */
 #include "expr/array/array.h"
 #include "expr/func_int.h"
+#include "expr/pushdown/encodable.h"
 #include "expr/resolve_parts.h"
 #include "expr/type_impl.h"
 

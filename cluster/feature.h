@@ -238,5 +238,7 @@
 #define CL_FEATURE_TABLE_USERS 11u
 /* Freeze and Adopt entries list their key ranges. */
 #define CL_FEATURE_LOGGED_RANGES 11u
+/* Row locks follow their rows to other nodes, and COMMIT verifies them. */
+#define CL_FEATURE_LOCK_TRANSFER 11u
 
 #endif

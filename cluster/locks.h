@@ -12,6 +12,10 @@
 /* In the catalog's Raft group: see storage/txn/lock_log.h. */
 #define CL_TABLE_LOCK_LOG 6u
 
+/* These bits of a row lock's token are zero. CL_COND_LOCKED has the lock's
+ * strength there. */
+#define CL_TOKEN_STRENGTH UINT64_C(3)
+
 /* The lock manager names a node as just started for this long. */
 #define CL_LOCK_STARTED_US 5000000u
 

@@ -11,6 +11,9 @@
 #define CL_MARK_GROUPS  4u
 #define CL_MARK_ADOPTED 5u
 #define CL_MARK_FROZEN  7u
+/* How often the leaders of a group with rows have revoked row locks
+ * (storage/txn/tenure.h). */
+#define CL_MARK_REVOCATIONS 6u
 /* Only in the catalog's group: odd while sessions may hold leased locks that
  * are not logged. */
 #define CL_TABLE_LOCKS 4u

@@ -117,7 +117,12 @@ enum cl_cond_kind {
 	CL_COND_LEASED = 9,
 	/* Always true. The write of this key changes a unique value, so it
 	 * waits for KEY SHARE locks too. From CL_FEATURE_IMPLIED_LOCKS on. */
-	CL_COND_UNSHARED = 10
+	CL_COND_UNSHARED = 10,
+	/* No other transaction has been let past the sender's lock on this row.
+	 * The argument is the lock's token plus its enum cl_row_lock. It
+	 * follows another condition on the key. From CL_FEATURE_LOCK_TRANSFER
+	 * on. */
+	CL_COND_LOCKED = 11
 };
 
 /* The kind of letter that follows a catalog change. Its body is irrelevant: the

@@ -65,6 +65,7 @@
 #include "storage/tasks.h"
 #include "storage/txn/barrier_recovery.h"
 #include "storage/txn/draw.h"
+#include "storage/txn/lock_transfer.h"
 #include "storage/txn/lockmgr.h"
 #include "storage/txn/rowlocks.h"
 
@@ -657,6 +658,7 @@ drain_fiber(void *arg)
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
 	bool quiet;
 
+	st_lock_transfer_stop(n);
 	st_node_unlisten(n);
 	st_conns_pause(n);
 	st_relay_stop(n);

@@ -59,6 +59,7 @@
 #include "storage/txn/drivers.h"
 #include "storage/txn/exclusion.h"
 #include "storage/txn/key_leases.h"
+#include "storage/txn/lock_transfer.h"
 #include "storage/txn/locklist.h"
 #include "storage/txn/lockmgr.h"
 #include "storage/txn/notify.h"
@@ -74,7 +75,7 @@ static struct err *
 serve_ping(struct st_request *r, void *msg)
 {
 	const struct cl_ping *m = msg;
-	struct cl_pong out = {m->sent};
+	struct cl_pong out = {.sent = m->sent};
 
 	st_reply(r, CL_MSG_PONG, &out);
 	return NULL;
@@ -897,9 +898,10 @@ serve_key_lease(struct st_request *r, void *msg)
 static struct err *
 serve_unlock(struct st_request *r, void *msg)
 {
-	struct cl_pong out = {0};
+	const struct cl_unlock *m = msg;
+	struct cl_pong out = {.heirs = st_lock_heirs(r->node, m->age)};
 
-	st_unlock_serve(r->node, msg);
+	st_unlock_serve(r->node, m);
 	st_reply(r, CL_MSG_PONG, &out);
 	return NULL;
 }
@@ -1131,6 +1133,8 @@ static const struct {
     {CL_MSG_KEY_LEASE, serve_key_lease},
     {CL_MSG_CONFLICTS_GET, serve_conflicts},
     {CL_MSG_UNLOCK, serve_unlock},
+    {CL_MSG_ROW_LOCKS_GET, st_row_locks_serve},
+    {CL_MSG_ROW_LOCKS_OFFER, st_row_locks_offer_serve},
     {CL_MSG_WAITS_GET, serve_waits},
     {CL_MSG_OBJECTS_LOCK, serve_objects_lock},
     {CL_MSG_TABLE_LOCK, serve_table_lock},

@@ -494,6 +494,8 @@ static const struct sample {
     {CL_MSG_FAIL, &fail, "053537503033 016d 0164 0168 01"},
     {CL_MSG_PING, &ping, "0100000000000000"},
     {CL_MSG_PONG, &pong, "0200000000000000"},
+    {CL_MSG_PONG, &(const struct cl_pong){1, 2},
+	"0100000000000000 0200000000000000"},
     {CL_MSG_JOIN, &join,
 	"1030313233343536373839616263646566 0161 03683a31 017a "
 	"01000000 02000000 01"},
@@ -530,6 +532,11 @@ static const struct sample {
 	"01000000 0500 06000000 00000000 02 "
 	"016b 0176 "
 	"026b6b 00"},
+    {CL_MSG_ROWS,
+	&(const struct cl_rows){
+	    .grants = (struct cl_lock_grant[]){{4}}, .n_grants = 1, .heirs = 5},
+	"00 00 00 0000000000000000 0000000000000000 01 0400000000000000 "
+	"0500000000000000"},
     {CL_MSG_SCAN, &scan,
 	"01 01000000 02 "
 	"0201 03000000 "
@@ -859,6 +866,18 @@ static const struct sample {
 	"01000000 0200 03000000 01 02 026b6b 0400000000000000"},
     {CL_MSG_UNLOCK, &unlock_msg,
 	"10 30313233343536373839616263646566 0200000000000000 03000000"},
+    {CL_MSG_ROW_LOCKS_GET,
+	&(const struct cl_row_locks_get){1, 2, 3, 4, 5, 6, 1, 7, 8, 9, 10},
+	"01000000 0200 03000000 0400000000000000 05000000 06000000 01 07000000 "
+	"0800 0900000000000000 0a000000"},
+    {CL_MSG_ROW_LOCKS,
+	&(const struct cl_row_locks){1, 2, 3,
+	    (struct cl_lock_copy[]){{{"s", 1}, 4, 1, 2, 5, 6, {"k", 1}}}, 1},
+	"01 0200000000000000 0300000000000000 01 0173 0400000000000000 01 02 "
+	"05000000 0600000000000000 016b"},
+    {CL_MSG_ROW_LOCKS_OFFER,
+	&(const struct cl_row_locks_offer){1, 2, 3, 4, 5, 6},
+	"01000000 0200 03000000 0400000000000000 05000000 06000000"},
     {CL_MSG_WAITS_GET, &waits_get_msg, "10 30313233343536373839616263646566"},
     {CL_MSG_WAITS_GET, &(const struct cl_waits_get){.transaction = 3},
 	"00 0300000000000000"},

@@ -61,11 +61,11 @@ messages_come_back(void)
 static void
 fields_come_back_where_they_were(void)
 {
-	struct buf b = encoded(&samples[11]);
+	struct buf b = encoded(&samples[12]);
 	const struct cl_propose *p;
 	void *msg;
 
-	MUST(samples[11].kind == CL_MSG_PROPOSE);
+	MUST(samples[12].kind == CL_MSG_PROPOSE);
 	MUST(!cl_msg_decode(b.arena, CL_MSG_PROPOSE, buf_view(&b), &msg));
 	p = msg;
 	CHECK(p->placement == 1 && p->slot == 2 && p->epoch == 3);

@@ -232,7 +232,8 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 		    (g->found[i] ||
 			(b->lock.mode & CL_LOCK_MODE_MASK) == CL_LOCK_WAIT)) {
 			gw_rowlocks_have(g->locks, g->what->table, g->keys[i],
-			    g->what->lock.strength, row.value);
+			    g->what->lock.strength, row.value,
+			    r < in->n_grants ? in->grants[r].token : 0);
 			gw_rowlocks_imply(g->locks, g->what->table->id,
 			    (enum cl_row_lock)b->lock.strength);
 		}

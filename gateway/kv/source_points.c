@@ -123,6 +123,8 @@ take_rows(const struct asking *k, const struct request *r)
 			return false;
 		k->points[r->at[i]].value =
 		    head.flags & CL_ROW_TOMBSTONE ? STR_NONE : value;
+		k->points[r->at[i]].token =
+		    i < in->n_grants ? in->grants[i].token : 0;
 	}
 	return true;
 }

@@ -12,6 +12,7 @@ struct gw_point {
 	struct str key;         /* primary-key bytes */
 	enum sql_row_lock lock; /* for gw_points_lock */
 	struct str value; /* out: the stored row; empty if there is none */
+	uint64_t token;   /* out: of the lock */
 };
 
 /* Reads n > 0 rows from s->snapshot, or else the newest ones. Returns false on

@@ -1,6 +1,7 @@
 #include "gateway/lock/rowlocks.h"
 
 #include "base/map.h"
+#include "base/mutate.h"
 #include "cluster/key.h"
 #include "cluster/pending.h"
 #include "expr/seq_row.h"
@@ -16,6 +17,8 @@
  */
 #define BARRIER_TURNS 5u
 #define GIVE_UP_US    2000000u
+/* A renewal or a release follows the locks for so many rounds of requests. */
+#define ROUNDS_MAX 8u
 /* Further locks are not remembered here, and are requested again if needed. */
 #define KNOWN_ROWS_MAX 200000u
 /* Of the locked rows that a transaction remembers. */
@@ -82,6 +85,8 @@ struct row {
 	bool known;       /* `value` is the row that came with the lock, ... */
 	uint64_t version; /* ... at this version of its table */
 	struct str value;
+	uint64_t token; /* of the first grant; 0: none */
+	bool regranted; /* a later grant had another token */
 };
 
 static uint64_t renew(void *arg, struct arena *scratch);
@@ -126,16 +131,31 @@ gw_rowlocks_age(const struct gw_rowlocks *l)
 	return l->age;
 }
 
-/* Says something to every member that was asked; what they answer does not
- * matter. */
-static void
-tell_all(
-    struct gw_rowlocks *l, uint16_t kind, const void *msg, uint64_t wait_us)
+/* Returns the nodes that may have copies of the locks at the called node. One
+ * that does not answer may have passed them to any other before it stopped. */
+static uint64_t
+heirs_of(const struct gw_call *c)
+{
+	if (c->state != GW_CALL_DONE || c->result != GW_OK)
+		return UINT64_MAX;
+	if (c->reply_kind == CL_MSG_ROWS)
+		return ((const struct cl_rows *)c->reply)->heirs;
+	return c->reply_kind == CL_MSG_PONG
+		   ? ((const struct cl_pong *)c->reply)->heirs
+		   : 0;
+}
+
+/* Sends the message to those of l->members whose bits are in `among`. Returns
+ * their heirs, and adds the members that have not answered to *silent. */
+static uint64_t
+tell(struct gw_rowlocks *l, uint64_t among, uint16_t kind, const void *msg,
+    uint64_t wait_us, uint64_t *silent)
 {
 	struct gw_worker *w = l->worker;
 	struct arena *a = arena_new(l->arena, "calls");
 	struct gw_call *calls = NEW_N(a, struct gw_call, l->n + 1);
-	uint64_t until = world_mono_us(w->world) + wait_us;
+	uint64_t *bits = NEW_N(a, uint64_t, l->n + 1);
+	uint64_t until = world_mono_us(w->world) + wait_us, heirs = 0;
 	uint32_t n = l->n;
 	struct cond answered;
 
@@ -144,15 +164,79 @@ tell_all(
 		struct gw_peer *p = gw_peers_member(
 		    w->peers, gw_catalog_now(w->catalog), l->members[i]);
 
+		bits[i] = among & cl_member_bit(l->members[i]);
 		calls[i].arena = a;
 		calls[i].wake = &answered;
-		if (p)
+		if (p && bits[i])
 			gw_call_begin(p, &calls[i], kind, msg);
 	}
-	for (uint32_t i = 0; i < n; i++)
-		if (calls[i].state != GW_CALL_NEW)
-			(void)gw_call_wait(&calls[i], until);
+	for (uint32_t i = 0; i < n; i++) {
+		if (calls[i].state == GW_CALL_NEW ||
+		    gw_call_wait(&calls[i], until) != GW_OK)
+			*silent |= bits[i];
+		if (bits[i])
+			heirs |= heirs_of(&calls[i]);
+	}
 	arena_free(a);
+	return heirs;
+}
+
+static void
+tell_all(
+    struct gw_rowlocks *l, uint16_t kind, const void *msg, uint64_t wait_us)
+{
+	(void)tell(l, UINT64_MAX, kind, msg, wait_us, &(uint64_t){0});
+}
+
+/* Returns whether the member is new. */
+static bool
+add_member(struct gw_rowlocks *l, uint32_t member)
+{
+	for (uint32_t i = 0; i < l->n; i++)
+		if (l->members[i] == member)
+			return false;
+	l->members =
+	    arena_more(l->arena, l->members, l->n, &l->cap, sizeof *l->members);
+	l->members[l->n++] = member;
+	return true;
+}
+
+/* Returns the heirs that were not among l->members. */
+static uint64_t
+add_heirs(struct gw_rowlocks *l, uint64_t heirs)
+{
+	const struct cl_catalog *c = gw_catalog_now(l->worker->catalog);
+	const struct cl_object *o;
+	uint64_t added = 0;
+	size_t at = 0;
+
+	while (heirs && (o = cl_each(c, CL_MEMBER, &at)))
+		if (!o->u.member.witness && (heirs & cl_member_bit(o->id)) &&
+		    add_member(l, o->id))
+			added |= cl_member_bit(o->id);
+	return added;
+}
+
+/* Sends a renewal or an UNLOCK to every node that may have the locks. An heir
+ * gets the UNLOCK again, because it may have copied the locks after its first.
+ */
+static void
+tell_holders(
+    struct gw_rowlocks *l, uint16_t kind, const void *msg, uint64_t wait_us)
+{
+	uint64_t next = UINT64_MAX, silent = 0;
+
+	for (unsigned round = 0; next && round < ROUNDS_MAX; round++) {
+		uint64_t heirs = tell(l, next, kind, msg, wait_us, &silent);
+
+		if (!heirs || mutate("heirs_not_told") ||
+		    cl_catalog_cluster(gw_catalog_now(l->worker->catalog))
+			    ->level < CL_FEATURE_LOCK_TRANSFER)
+			return;
+		next = add_heirs(l, heirs);
+		if (kind == CL_MSG_UNLOCK && (next || !round))
+			next |= heirs & ~silent;
+	}
 }
 
 /* For nodes that were unreachable. */
@@ -201,12 +285,12 @@ renew(void *arg, struct arena *scratch)
 		tell_all(l, CL_MSG_LOCK, &watched, CL_ROWS_RENEW_US);
 	}
 	if (!l->over)
-		tell_all(l, CL_MSG_LOCK, &still, CL_ROWS_RENEW_US);
+		tell_holders(l, CL_MSG_LOCK, &still, CL_ROWS_RENEW_US);
 	if (++l->turns % BARRIER_TURNS == 0 || l->barriers_in_doubt)
 		repeat_barriers(l);
 	if (!l->over)
 		return next;
-	tell_all(l, CL_MSG_UNLOCK, &end, GIVE_UP_US);
+	tell_holders(l, CL_MSG_UNLOCK, &end, GIVE_UP_US);
 	return GW_RENEW_END;
 }
 
@@ -234,13 +318,8 @@ gw_rowlocks_at(struct gw_rowlocks *l, uint32_t member)
 	/* A lock of no savepoint must not hide the earlier requests. */
 	if (l->savepoint > l->asked)
 		l->asked = l->savepoint;
-	for (uint32_t i = 0; i < l->n; i++)
-		if (l->members[i] == member)
-			return;
-	l->members =
-	    arena_more(l->arena, l->members, l->n, &l->cap, sizeof *l->members);
-	l->members[l->n++] = member;
-	gw_renewal_start(&l->renewal, CL_ROWS_RENEW_US);
+	if (add_member(l, member))
+		gw_renewal_start(&l->renewal, CL_ROWS_RENEW_US);
 }
 
 void
@@ -302,7 +381,7 @@ gw_rowlocks_keeps_values(const struct gw_rowlocks *l)
 
 void
 gw_rowlocks_have(struct gw_rowlocks *l, const struct cl_table *t,
-    struct str key, enum sql_row_lock lock, struct str value)
+    struct str key, enum sql_row_lock lock, struct str value, uint64_t token)
 {
 	struct row *r = row_of(l, t->id, key);
 
@@ -316,11 +395,54 @@ gw_rowlocks_have(struct gw_rowlocks *l, const struct cl_table *t,
 		    .lock = lock, .savepoint = l->savepoint, .weaker = weaker};
 		map_put(l->rows, row_name(l, t->id, key), r);
 	}
+	if (lock == r->lock && !r->token)
+		r->token = token;
+	r->regranted |= token != r->token;
 	r->known = gw_rowlocks_keeps_values(l) && value.len <= VALUES_BYTES;
 	r->version = t->version;
 	r->value =
 	    r->known && value.len ? arena_str(l->arena, value) : STR_NONE;
 	l->value_bytes += r->value.len;
+}
+
+uint32_t
+gw_rowlocks_tokens(const struct gw_rowlocks *l, uint32_t table, struct str key,
+    uint64_t out[GW_ROW_TOKENS])
+{
+	uint64_t stronger = 0;
+	uint32_t n = 0;
+
+	for (const struct row *r = l ? row_of(l, table, key) : NULL; r;
+	     r = r->weaker) {
+		ASSERT(n < GW_ROW_TOKENS);
+		if (r->token && r->token != stronger)
+			out[n++] = r->token | (r->lock - SQL_ROW_KEY_SHARE);
+		stronger = r->token;
+	}
+	return n;
+}
+
+bool
+gw_rowlocks_unbroken(
+    const struct gw_rowlocks *l, uint32_t table, struct str key)
+{
+	const struct row *last = row_of(l, table, key);
+
+	for (const struct row *r = last; r; r = r->weaker)
+		if (r->token && (r->regranted || r->token != last->token))
+			return false;
+	return true;
+}
+
+void
+gw_rowlocks_forget_tokens(struct gw_rowlocks *l)
+{
+	size_t at = 0;
+	void *value;
+
+	while (l && map_next(l->rows, &at, NULL, &value))
+		for (struct row *r = value; r; r = r->weaker)
+			r->token = 0;
 }
 
 enum sql_row_lock
@@ -765,7 +887,7 @@ gw_rowlocks_back(struct gw_rowlocks *l, uint32_t savepoint)
 	l->asked = savepoint - 1;
 	/* What is asked for from now on is none of that. */
 	l->savepoint++;
-	tell_all(l, CL_MSG_UNLOCK, &since, GIVE_UP_US);
+	tell_holders(l, CL_MSG_UNLOCK, &since, GIVE_UP_US);
 }
 
 /* ---- statements outside of blocks ---- */

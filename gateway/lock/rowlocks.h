@@ -1,7 +1,7 @@
 /* The row locks of an open transaction block: who was asked for them, and that
  * they are heard of until the block ends.  They order writers as PostgreSQL's
- * do; what COMMIT applies rests on its own conditions, so a lock that was lost
- * with its node costs a 40001 at worst.
+ * do. A crash can lose a lock, so COMMIT presents the token of each, and fails
+ * with 40001 if another transaction has been let past it.
  *
  * A statement outside of blocks writes without any.  It has some of its own
  * when it asks for rows FOR UPDATE, and once a node has told it that a row
@@ -62,9 +62,20 @@ void gw_rowlocks_released(struct gw_rowlocks *l, uint32_t member);
 /* Returns whether the transaction may have locks at any node. */
 bool gw_rowlocks_any(const struct gw_rowlocks *l);
 /* Records a row's lock by primary key, with the row that the node returned
- * (empty: none). */
+ * (empty: none) and the lock's token (0: none). */
 void gw_rowlocks_have(struct gw_rowlocks *l, const struct cl_table *t,
-    struct str key, enum sql_row_lock lock, struct str value);
+    struct str key, enum sql_row_lock lock, struct str value, uint64_t token);
+/* Lists the arguments of CL_COND_LOCKED for the row, and returns their number.
+ * A lock that was upgraded at another leader has several. `l` may be NULL. */
+#define GW_ROW_TOKENS (CL_ROW_UPDATE + 1)
+uint32_t gw_rowlocks_tokens(const struct gw_rowlocks *l, uint32_t table,
+    struct str key, uint64_t out[GW_ROW_TOKENS]);
+/* Returns whether all grants of the row's lock have had the same token. */
+bool gw_rowlocks_unbroken(
+    const struct gw_rowlocks *l, uint32_t table, struct str key);
+/* A statement has tried to commit, which may have released its locks. What it
+ * does next relies on later grants only. `l` may be NULL. */
+void gw_rowlocks_forget_tokens(struct gw_rowlocks *l);
 enum sql_row_lock gw_rowlocks_has(
     const struct gw_rowlocks *l, uint32_t table, struct str key);
 /* As gw_rowlocks_has, but SQL_ROW_FREE unless the row that came with the lock

@@ -176,8 +176,9 @@ want_parent(struct wanting *w, const struct sql_parent *p)
 /* A write checks what it has read only when it lacks the lock. So the lock of a
  * row that has changed or appeared since the read is not recorded. */
 static void
-take_row(struct gw_rowlocks *l, const struct want *x, struct str value)
+take_row(struct gw_rowlocks *l, const struct want *x, const struct gw_point *p)
 {
+	struct str value = p->value;
 	struct cl_row_head head;
 
 	gw_rowlocks_imply(
@@ -186,7 +187,7 @@ take_row(struct gw_rowlocks *l, const struct want *x, struct str value)
 		return;
 	if (x->stamp && (!cl_row_head(value, &head) || head.stamp != x->stamp))
 		return;
-	gw_rowlocks_have(l, x->table, x->key, x->lock, value);
+	gw_rowlocks_have(l, x->table, x->key, x->lock, value, p->token);
 }
 
 static void
@@ -196,11 +197,11 @@ ask(const struct wanting *w, struct arena *a)
 
 	for (uint32_t i = 0; i < w->n; i++)
 		points[i] = (struct gw_point){w->wants[i].table,
-		    w->wants[i].key, w->wants[i].lock, STR_NONE};
+		    w->wants[i].key, w->wants[i].lock, STR_NONE, 0};
 	if (!gw_points_lock(w->stmt, a, points, w->n))
 		return;
 	for (uint32_t i = 0; i < w->n; i++)
-		take_row(w->stmt->locks, &w->wants[i], points[i].value);
+		take_row(w->stmt->locks, &w->wants[i], &points[i]);
 }
 
 void

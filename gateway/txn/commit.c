@@ -138,6 +138,31 @@ touch_kind(const struct gw_stmt *s, const struct cl_table *t)
 		   : CL_WRITE_TOUCH;
 }
 
+/* A lock on an absent row needs no check: only an insert can conflict with it.
+ */
+static uint32_t
+lock_tokens(const struct gw_stmt *s, const struct gw_row_change *c,
+    uint64_t tokens[GW_ROW_TOKENS])
+{
+	if (!s->locks || (c->cond != GW_IF_STAMP && c->cond != GW_IF_PRESENT) ||
+	    ex_is_exclusion(c->table->t) || mutate("locks_unverified"))
+		return 0;
+	return gw_rowlocks_tokens(s->locks, c->table->t->id, c->key, tokens);
+}
+
+static void
+part_locks(const struct gw_stmt *s, struct gw_commit_part *p,
+    const struct gw_row_change *c, struct str key)
+{
+	uint64_t tokens[GW_ROW_TOKENS];
+
+	for (uint32_t i = lock_tokens(s, c, tokens); i-- > 0;) {
+		p->asked[p->msg.n_conds - p->n_schemas] = c;
+		p->msg.conds[p->msg.n_conds++] =
+		    (struct cl_cond){CL_COND_LOCKED, key, tokens[i]};
+	}
+}
+
 static void
 part_change(const struct gw_stmt *s, struct arena *a, struct gw_commit_part *p,
     const struct gw_row_change *c, struct str key)
@@ -160,6 +185,7 @@ part_change(const struct gw_stmt *s, struct arena *a, struct gw_commit_part *p,
 		p->asked[m->n_conds - p->n_schemas] = c;
 		m->conds[m->n_conds++] =
 		    (struct cl_cond){(uint8_t)kind, key, c->stamp};
+		part_locks(s, p, c, key);
 	}
 	if (c->unshared) {
 		p->asked[m->n_conds - p->n_schemas] = c;
@@ -184,8 +210,11 @@ part_of(const struct sharing *sh, const struct gw_group *g,
 	struct arena *a = sh->by.arena;
 	size_t asked = (size_t)g->n * (sh->unshared ? 2 : 1);
 	uint32_t tables = sh->n_tables < g->n ? sh->n_tables : g->n;
+	uint64_t tokens[GW_ROW_TOKENS];
 	struct buf keys;
 
+	for (uint32_t i = 0; i < g->n; i++)
+		asked += lock_tokens(sh->stmt, change_at(g, i), tokens);
 	buf_init(&keys, a);
 	buf_reserve(&keys, g->key_bytes);
 	p->msg.placement = g->placement;
@@ -427,6 +456,7 @@ asked_of(
 
 		for (uint32_t k = 0; k < p->msg.n_conds - p->n_schemas; k++)
 			if (p->asked[k]->cond == cond &&
+			    (!k || p->asked[k] != p->asked[k - 1]) &&
 			    !ex_is_exclusion(p->asked[k]->table->t))
 				in.items[in.n++] = p->asked[k];
 	}

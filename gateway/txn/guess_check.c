@@ -51,8 +51,8 @@ points_of(struct arena *a, struct gw_guess_row *const *rows, uint32_t n)
 	struct gw_point *points = NEW_N(a, struct gw_point, n);
 
 	for (uint32_t i = 0; i < n; i++)
-		points[i] = (struct gw_point){
-		    rows[i]->table, rows[i]->key, rows[i]->use.lock, STR_NONE};
+		points[i] = (struct gw_point){rows[i]->table, rows[i]->key,
+		    rows[i]->use.lock, STR_NONE, 0};
 	return points;
 }
 
@@ -437,6 +437,7 @@ gw_guesses_keep(struct gw_guesses *g)
 
 		gw_rowlocks_imply(l, p->table->id,
 		    (enum cl_row_lock)(p->lock - SQL_ROW_KEY_SHARE));
-		gw_rowlocks_have(l, p->table, p->key, p->lock, p->value);
+		gw_rowlocks_have(
+		    l, p->table, p->key, p->lock, p->value, p->token);
 	}
 }

@@ -74,7 +74,8 @@ add_restamp(struct gw_overlay *to, const struct gw_row_change *row)
 	return gw_overlay_put(to, &c);
 }
 
-/* Locks the rows again, and adds those below the horizon to `restamps`. */
+/* Locks the rows again, and adds to `restamps` those whose locks may have been
+ * lost. */
 static struct err *
 confirm(const struct batch *b, struct gw_overlay *restamps)
 {
@@ -102,7 +103,9 @@ confirm(const struct batch *b, struct gw_overlay *restamps)
 
 		if (!found[i] || (c->guarded && now[i].stamp != c->stamp))
 			return lock_lost(a, what.table);
-		if (c->locked && c->stamp < gw_source_of(src)->lock_horizon)
+		if ((c->locked && c->stamp < gw_source_of(src)->lock_horizon) ||
+		    !gw_rowlocks_unbroken(
+			b->stmt->locks, what.table->id, c->key))
 			TRY(add_restamp(restamps, c));
 	}
 	return NULL;

@@ -2,9 +2,8 @@
  *
  * A row lock can be lost, and such a transaction has no preconditions that
  * would show it. So it locks its rows again, without waiting, and compares
- * their versions. A version below the leader's *lock horizon* may also be held
- * by a transaction that has lost its lock. The commit gives such a row a new
- * version, so that only one of the two succeeds. See doc/internals/locking.md.
+ * their versions and tokens. It commits the rows whose locks may have been
+ * lost, so that their leaders verify them. See doc/internals/locking.md.
  */
 #ifndef GATEWAY_TXN_HELD_ROWS_H
 #define GATEWAY_TXN_HELD_ROWS_H

@@ -2,6 +2,7 @@
 
 #include <xxhash.h>
 
+#include "cluster/locks.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/worker.h"
 
@@ -19,6 +20,7 @@
 
 struct lease {
 	cl_stamp end;
+	uint64_t token;   /* of the row locks that its leader was granting */
 	uint32_t version; /* of the table */
 	uint8_t len;
 	char key[KEY_MAX];
@@ -100,10 +102,14 @@ has_leases(const struct gw_stmt *s, const struct cl_table *t)
 static bool
 suits(struct gw_stmt *s, const struct gw_commit_part *p)
 {
-	uint32_t n = p->msg.n_conds - p->n_schemas;
+	uint32_t n = p->msg.n_conds - p->n_schemas, keys = 0;
 	bool wanted = true;
 
-	if (p->msg.n_writes || !n || n > KEYS_MAX)
+	if (p->msg.n_writes || !n)
+		return false;
+	for (uint32_t i = p->n_schemas; i < p->msg.n_conds; i++)
+		keys += p->msg.conds[i].kind != CL_COND_LOCKED;
+	if (keys > KEYS_MAX)
 		return false;
 	for (uint32_t i = 0; i < n; i++)
 		if (p->asked[i]->cond != GW_IF_PRESENT ||
@@ -129,6 +135,10 @@ cached_end(struct gw_stmt *s, const struct gw_commit_part *p)
 		if (!str_eq(key, str_of(l->key, l->len)) ||
 		    l->version != p->asked[i - p->n_schemas]->table->t->version)
 			return 0;
+		/* Only the leader can verify a lock from another tenure. */
+		if (p->msg.conds[i].kind == CL_COND_LOCKED &&
+		    (p->msg.conds[i].arg & ~CL_TOKEN_STRENGTH) != l->token)
+			return 0;
 		gw_stmt_saw(s, l->end - CL_KEY_LEASE);
 		end = l->end < end ? l->end : end;
 	}
@@ -136,13 +146,15 @@ cached_end(struct gw_stmt *s, const struct gw_commit_part *p)
 }
 
 static void
-remember(struct gw_stmt *s, const struct gw_commit_part *p, cl_stamp end)
+remember(struct gw_stmt *s, const struct gw_commit_part *p,
+    const struct cl_proposed *granted)
 {
 	for (uint32_t i = p->n_schemas; i < p->msg.n_conds; i++) {
 		struct str key = p->msg.conds[i].key;
 		struct lease *l = lease_of(s->worker, key);
 
-		l->end = end;
+		l->end = granted->stamp;
+		l->token = granted->index;
 		l->version = p->asked[i - p->n_schemas]->table->t->version;
 		l->len = (uint8_t)key.len;
 		memcpy(l->key, key.p, key.len);
@@ -194,8 +206,7 @@ acquire(struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
 	for (size_t i = 0; i < n; i++)
 		if (ps[i].outcome == GW_END_APPLIED &&
 		    ps[i].answer->stamp > CL_KEY_LEASE)
-			remember(s, &c->parts[requests[i].part],
-			    ps[i].answer->stamp);
+			remember(s, &c->parts[requests[i].part], ps[i].answer);
 		else
 			note_refusal(s->worker, &c->parts[requests[i].part]);
 }

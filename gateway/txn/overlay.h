@@ -52,7 +52,7 @@ struct gw_row_change {
 	bool inserted;  /* the transaction's first change of it was an insert */
 	uint16_t depth; /* of its statement: gw_overlay_rules.depth */
 	bool unshared;  /* it changes a unique value, without the row's lock */
-	bool restamps;  /* `locked`, and committed even without other writes */
+	bool restamps;  /* idle, but committed even without other writes */
 	/* Bit i: the columns whose ids are i modulo 32 are known to have the
 	 * values of the replaced row (entry_writes.h). */
 	uint32_t same_columns;

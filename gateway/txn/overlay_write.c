@@ -968,6 +968,8 @@ apply(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 		if (!e)
 			e = gw_commit_statement(os->src.stmt, own, &c, &lost);
 	} while (!e && c.moved);
+	if (os->src.stmt->alone)
+		gw_rowlocks_forget_tokens(os->src.stmt->locks);
 	/* A second run records its changes. */
 	if (err_is(e, ERRCODE_SERIALIZATION_FAILURE) &&
 	    gw_capture_check(os->src.stmt, own, os->overlay))

@@ -2,7 +2,7 @@
  * (lock_loss), and those that a statement only implies (lock_implied). */
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
-#include "storage/raft/group.h"
+#include "storage/txn/tenure.h"
 
 #define SECOND (1000ull * SCRIPT_MS)
 #define CYCLE  8u
@@ -62,6 +62,12 @@ crash_leader(struct script *s)
 	    &s->fleet->nodes[script_leader(s)], pick(s, 2), 5 * SECOND);
 }
 
+static bool
+locks_travel(const struct script *s)
+{
+	return st_locks_travel(s->fleet->nodes[SCRIPT_ONE].node);
+}
+
 enum loss { CRASH, HANG, SILENCE, MOVE, N_LOSSES };
 
 /* Takes the first gateway's locks in `three` away. */
@@ -90,7 +96,7 @@ two_holders(struct script *s)
 	    "BEGIN; UPDATE three SET v = 1"};
 	struct script_session *x[] = {
 	    holder(s, takes[pick(s, 4)]), script_session(s)};
-	enum loss how = (enum loss)pick(s, N_LOSSES);
+	enum loss how = (enum loss)pick(s, locks_travel(s) ? MOVE : N_LOSSES);
 	bool second_first = pick(s, 3);
 	unsigned commits = 0;
 
@@ -197,6 +203,11 @@ resent_commit(struct script *s)
 	script_run(s, y, "BEGIN; UPDATE three SET v = v + 10");
 	script_send(s, y, next);
 	s->held.when = NULL;
+	if (locks_travel(s)) {
+		require(s, !succeeds(s, x, 6), "the lost lock must fail");
+		require(s, succeeds(s, y, 2), "its rival must go on");
+		return;
+	}
 	require(s, !succeeds(s, y, 6), "the younger one must be the victim");
 	require(s, succeeds(s, x, 2), "the older one must commit");
 	script_expect(s, script_run(s, NULL, "SELECT v FROM three"), "1",
@@ -327,6 +338,7 @@ const struct scenario scenario_lock_loss = {
     .setup = script_setup,
     .work = work_loss,
     .check = work_loss,
+    .passes_users = true, /* level 10 has only the lock horizon */
     .apart = true,
 };
 

@@ -15,6 +15,7 @@
 #include "storage/runtime/peer.h"
 #include "storage/state/passed.h"
 #include "storage/txn/drain.h"
+#include "storage/txn/lock_transfer.h"
 #include "storage/txn/propose.h"
 
 /* A replica that misses the adoption needs a snapshot of the whole target
@@ -281,6 +282,9 @@ append(const struct adopting *x, struct st_group *g)
 	    .ranges =
 		st_ranges_of_tables(x->arena, x->catalog, x->ids, x->n_ids)};
 
+	/* Unlike a transfer, the adoption of a table cannot be cancelled. */
+	if (!st_lock_transfer_adopt(g, x->m->number, x->table != NULL))
+		return NULL;
 	while (x->node->state == ST_NODE_SERVING && may_take(x, g) &&
 	       target_of(x->node->catalog.snap, x->m) && st_adopted_holds(g)) {
 		cl_stamp after = g->last_stamp;

@@ -13,6 +13,7 @@
 #include "storage/rows/index.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/peer.h"
+#include "storage/txn/lock_transfer.h"
 
 /* Time for the replicas that are up to apply the fence, or to answer. */
 #define FOLLOW_US 200000u
@@ -514,6 +515,17 @@ has_applied_fence(const struct st_group *g, const struct st_handover *h)
 	return h->n_tables || g->owned.groups == h->groups;
 }
 
+static void
+bequeath_locks(struct st_group *g, const struct st_handover *h)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(g->node->catalog.snap, h->to.placement);
+
+	st_lock_transfer_bequeath(g, h->to,
+	    p && !h->n_tables ? cl_group_span_at(p, h->to.slot, h->groups)
+			      : (struct cl_span){0, UINT16_MAX});
+}
+
 void
 st_handover_poll(const struct st_handover_poll *p, struct cl_slot_progress *out)
 {
@@ -528,9 +540,12 @@ st_handover_poll(const struct st_handover_poll *p, struct cl_slot_progress *out)
 			st_replicate_most(
 			    p->groups[i], p->groups[i]->applied, until);
 	count_starts(p, counts);
-	for (uint32_t i = 0; i < p->n; i++)
-		if (is_polled(p, i))
-			out[i].state = are_enough(p->groups[i], &counts[i])
-					   ? CL_SLOT_DONE
-					   : CL_SLOT_UNDER_WAY;
+	for (uint32_t i = 0; i < p->n; i++) {
+		if (!is_polled(p, i))
+			continue;
+		bequeath_locks(p->groups[i], &p->handovers[i]);
+		out[i].state = are_enough(p->groups[i], &counts[i])
+				   ? CL_SLOT_DONE
+				   : CL_SLOT_UNDER_WAY;
+	}
 }

@@ -82,6 +82,22 @@ sources_next(struct sources *s, struct st_gid *gid)
 	return false;
 }
 
+uint32_t
+st_adopted_sources(
+    const struct st_group *g, struct arena *a, struct st_gid **out)
+{
+	struct sources s;
+	uint32_t n = 0;
+
+	*out = NULL;
+	if (!sources_open(&s, g->node->catalog.snap, g))
+		return 0;
+	*out = NEW_N(a, struct st_gid, s.source->n_slots + 1);
+	while (sources_next(&s, &(*out)[n]))
+		n++;
+	return n;
+}
+
 static bool
 has_all_rows(const struct st_group *source)
 {

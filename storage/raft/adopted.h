@@ -25,6 +25,9 @@ bool st_adopted_check(struct st_group *g);
 bool st_adopted_could_hold(struct st_group *g);
 /* Whether it still holds them. Does not yield. */
 bool st_adopted_holds(struct st_group *g);
+/* Lists the source groups of that adoption, and returns their number. */
+uint32_t st_adopted_sources(
+    const struct st_group *g, struct arena *a, struct st_gid **out);
 /* Raises *stamp and *floor to those of the source groups, which it holds. */
 void st_adopted_stamps(struct st_group *g, cl_stamp *stamp, cl_stamp *floor);
 

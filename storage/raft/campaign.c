@@ -406,7 +406,9 @@ relay_log(struct st_group *g)
 static void
 take_office(struct st_group *g, const struct campaign *c)
 {
-	g->ballot = g->promise;
+	struct st_ballot ballot = g->promise;
+
+	g->ballot = ballot;
 	g->leader = g->node->id.member;
 	/* From now on, not only once that entry has its stamp: members may
 	 * acknowledge older ones before. */
@@ -422,6 +424,11 @@ take_office(struct st_group *g, const struct campaign *c)
 	LOG(g->node->world, LOG_TRACE, "group", "elected",
 	    "placement=%u slot=%u round=%" PRIu64 " last=%" PRIu64,
 	    g->gid.placement, g->gid.slot, g->ballot.round, g->last);
+	if (!g->node->inherit_locks(g)) {
+		if (is_in_office(g, &ballot))
+			st_group_step_down(g);
+		return;
+	}
 	if (!start_term(g, c->read_bound) ||
 	    (!g->resync.damaged && !learn_tables(g))) {
 		st_group_step_down(g);

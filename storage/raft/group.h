@@ -218,6 +218,7 @@ struct st_group {
 	struct arena *state_arena; /* of results, schemas and ring, when they
 				    * came by a resync */
 	struct st_locks locks;
+	struct st_tenure *tenure; /* txn/tenure.h; NULL until it is needed */
 	struct st_results *results;
 	struct st_txns *txns; /* NULL: no transaction over several groups since
 			       * it was loaded, nor any trace of one */

@@ -250,7 +250,7 @@ check_hello(struct st_conn *c, struct arena *a, const struct cl_hello *h)
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION, "malformed HELLO");
 	/* With the incarnation of the process before, it would be taken for a
 	 * copy of that one's directory. */
-	if (!greets || n->state > ST_NODE_SERVING)
+	if (!greets || (n->state > ST_NODE_SERVING && !n->offers_locks))
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW, "%s",
 		    n->introduced ? "this node is shutting down"
 		    : n->id.known ? "this node is starting"

@@ -115,6 +115,8 @@ struct st_mirrored {
 	uint64_t indexed;   /* when an index was complete, last */
 };
 
+struct st_group;
+
 struct st_node {
 	uint32_t magic;
 	enum st_node_state state;
@@ -136,6 +138,9 @@ struct st_node {
 	struct st_log log;
 	struct map *groups; /* by placement and slot */
 	struct st_rowlocks *rowlocks;
+	/* Precedes the first entry of a term (txn/lock_transfer.h). */
+	bool (*inherit_locks)(struct st_group *g);
+	bool offers_locks; /* it is stopping, but members may still connect */
 	struct st_analyses *analyses;   /* runtime/analyses.h */
 	struct st_row_heads *row_heads; /* change_row.c; NULL before its use */
 	struct st_sequences *sequences; /* draw.c; NULL before its use */

@@ -124,6 +124,25 @@ st_key_set_count(const struct st_key_set *s)
 	return s->n;
 }
 
+uint64_t
+st_key_set_at(
+    const struct st_key_set *s, uint32_t position, uint32_t *savepoint)
+{
+	ASSERT(position < s->n);
+	*savepoint = item_at(s, position + 1)->savepoint;
+	return item_at(s, position + 1)->hash;
+}
+
+bool
+st_key_set_range(
+    const struct st_key_set *s, struct str bounds[2], uint32_t *savepoint)
+{
+	bounds[0] = buf_view(&s->first);
+	bounds[1] = buf_view(&s->last);
+	*savepoint = s->range_savepoint;
+	return s->has_range;
+}
+
 bool
 st_key_set_has(const struct st_key_set *s, uint64_t hash)
 {

@@ -25,6 +25,12 @@ void st_key_set_rollback(struct st_key_set *s, uint32_t savepoint);
 
 /* Returns the number of hashes. */
 uint32_t st_key_set_count(const struct st_key_set *s);
+/* Returns the hash at a position below that number, and its savepoint. */
+uint64_t st_key_set_at(
+    const struct st_key_set *s, uint32_t position, uint32_t *savepoint);
+/* Returns false if the set has no range. */
+bool st_key_set_range(
+    const struct st_key_set *s, struct str bounds[2], uint32_t *savepoint);
 bool st_key_set_has(const struct st_key_set *s, uint64_t hash);
 /* Returns whether the key is in the range, by the order of cl_key_cmp. */
 bool st_key_set_covers(const struct st_key_set *s, struct str key);

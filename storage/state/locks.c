@@ -246,14 +246,22 @@ conflicts_with_earlier(const struct st_locks *l, const struct st_lock_want *w)
 	return blocker_of(bucket_of(l, w->hash), w) || run_in_the_way(l, w);
 }
 
-/* What w goes before: nobody, or, if its owner has a lock on the key or nobody
- * has one that conflicts, the first that waits for it. If the owner waits for
- * it already, it is behind that: the same request, sent again, would otherwise
- * wait for those who wait for the first copy. */
+static bool
+began_later(const struct st_lock_req *x, const struct st_lock_req *than)
+{
+	return x->since_us && than->since_us &&
+	       (int64_t)(x->since_us - than->since_us) > 0 &&
+	       !mutate("queue_by_arrival");
+}
+
+/* What w goes before: the waiters that began later, or, if its owner has a lock
+ * on the key or nobody has one that conflicts, the first that waits for it. If
+ * the owner waits for it already, it is behind that: the same request, sent
+ * again, would otherwise wait for those who wait for the first copy. */
 static struct list *
 place_of(struct list *bucket, const struct st_lock_want *w)
 {
-	struct list *waits = NULL;
+	struct list *waits = NULL, *later = bucket;
 	bool has = false, fits = true;
 
 	if (!w->req->by)
@@ -267,6 +275,9 @@ place_of(struct list *bucket, const struct st_lock_want *w)
 			continue;
 		if (x->blocked && !waits)
 			waits = at;
+		if (x->blocked && later == bucket &&
+		    began_later(x->req, w->req))
+			later = at;
 		fits = fits && (x->blocked || !conflict(x, w));
 		if (!st_lock_same_owner(x->req->by, w->req->by))
 			continue;
@@ -274,7 +285,7 @@ place_of(struct list *bucket, const struct st_lock_want *w)
 			return at->next;
 		has |= !x->blocked;
 	}
-	return (has || fits) && waits ? waits : bucket;
+	return (has || fits) && waits ? waits : later;
 }
 
 /* It is queued now. */
@@ -367,6 +378,20 @@ st_locks_acquire(struct st_locks *l, struct st_lock_req *req)
 	}
 	count(l, req);
 	return req->n_blocked == 0;
+}
+
+void
+st_locks_impose(struct st_locks *l, struct st_lock_req *req)
+{
+	ASSERT(!req->queued && !req->n_blocked);
+	list_wants(l);
+	while (l->n_wants + req->n > l->n_buckets * 2)
+		grow(l);
+	req->queued = true;
+	for (uint32_t i = 0; i < req->n; i++)
+		list_push(bucket_of(l, req->wants[i].hash)->next,
+		    &req->wants[i].link);
+	count(l, req);
 }
 
 /* A transaction does not wait for who waits and is in no transaction: through
@@ -583,9 +608,15 @@ in_the_way(const struct ahead *a, const struct st_lock_req *req)
 	return a->one && (a->more || !same_txn(a->one, req));
 }
 
+/* A row lock moves ahead of the waiters that it has passed. A request that is
+ * placed among those would otherwise overlook it. */
 static void
-grant(struct st_lock_want *w)
+grant(struct st_locks *l, struct st_lock_want *w)
 {
+	if (w->req->by) {
+		list_del(&w->link);
+		list_push(bucket_of(l, w->hash)->next, &w->link);
+	}
 	w->blocked = false;
 	ASSERT(w->req->n_blocked > 0);
 	if (--w->req->n_blocked == 0) {
@@ -601,7 +632,7 @@ unblock(struct st_locks *l, const struct st_lock_want *gone)
 	struct list *bucket = bucket_of(l, gone->hash);
 	struct ahead ahead[CL_ROW_UPDATE + 1] = {{NULL, false}}; /* by lock */
 
-	LIST_FOREACH(at, bucket)
+	LIST_FOREACH_SAFE(at, bucket)
 	{
 		struct st_lock_want *w =
 		    LIST_ENTRY(at, struct st_lock_want, link);
@@ -615,7 +646,7 @@ unblock(struct st_locks *l, const struct st_lock_want *gone)
 				   in_the_way(&ahead[i], w->req);
 		add_ahead(&ahead[w->lock], w->req);
 		if (w->blocked && !blocked && !run_in_the_way(l, w))
-			grant(w);
+			grant(l, w);
 	}
 }
 
@@ -632,7 +663,7 @@ st_locks_reconsider(struct st_locks *l)
 		for (uint32_t i = 0; i < r->n; i++)
 			if (r->wants[i].blocked &&
 			    !conflicts_with_earlier(l, &r->wants[i]))
-				grant(&r->wants[i]);
+				grant(l, &r->wants[i]);
 	}
 }
 
@@ -664,6 +695,28 @@ st_locks_has(struct st_locks *l, const struct st_lock_owner *by, struct str key,
 
 	list_wants(l);
 	return owns(l, by, &want, false);
+}
+
+const struct st_lock_want *
+st_locks_next_own(struct st_locks *l, const struct st_lock_owner *by,
+    struct str key, const struct st_lock_want *after)
+{
+	struct st_lock_want want = {.key = key,
+	    .hash = after ? after->hash : XXH3_64bits(key.p, key.len)};
+	struct list *bucket, *at;
+
+	list_wants(l);
+	bucket = bucket_of(l, want.hash);
+	for (at = after ? after->link.next : bucket->next; at != bucket;
+	     at = at->next) {
+		const struct st_lock_want *x =
+		    LIST_ENTRY(at, struct st_lock_want, link);
+
+		if (!x->blocked && same_key(x, &want) &&
+		    st_lock_same_owner(x->req->by, by))
+			return x;
+	}
+	return NULL;
 }
 
 const struct st_lock_req *

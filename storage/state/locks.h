@@ -73,6 +73,9 @@ struct st_lock_req {
 	uint64_t age;      /* of its transaction, the older the less; 0: none */
 	struct st_txn txn; /* which one; stamp 0: none, or it has no other */
 	const struct st_lock_owner *by; /* NULL: nobody's */
+	/* When its owner began to wait, perhaps at another node; 0: unknown. It
+	 * queues ahead of the requests that began later. */
+	uint64_t since_us;
 	/* Called by st_locks_release of another when this one is granted. */
 	void (*granted)(struct st_lock_req *req);
 	/* Set while it is unlisted; calls st_lock_req_init, without yielding.
@@ -104,6 +107,13 @@ void st_lock_req_init(
 uint32_t st_lock_req_from(const struct st_lock_req *r, struct str from);
 /* Queues the request; true when it is granted at once. */
 bool st_locks_acquire(struct st_locks *l, struct st_lock_req *req);
+/* Grants a request that another node has granted, even if it conflicts. */
+void st_locks_impose(struct st_locks *l, struct st_lock_req *req);
+/* Iterates over the owner's granted wants of the key; `after` is NULL at first.
+ */
+const struct st_lock_want *st_locks_next_own(struct st_locks *l,
+    const struct st_lock_owner *by, struct str key,
+    const struct st_lock_want *after);
 /* Grants a request without its wants, if no other transaction has a lock.
  * Otherwise it returns false, and does not queue the request. */
 bool st_locks_acquire_unlisted(struct st_locks *l, struct st_lock_req *req,

@@ -58,6 +58,41 @@ shared_locks_do_not_wait_for_each_other(void)
 	arena_free(a);
 }
 
+/* Session 2 gets its lock while session 3, which came before it, still waits.
+ */
+static void
+an_upgrade_waits_for_a_lock_that_has_passed_a_waiter(void)
+{
+	static const struct {
+		int session;
+		enum cl_row_lock lock;
+	} steps[] = {{0, CL_ROW_UPDATE}, {1, CL_ROW_NO_KEY_UPDATE},
+	    {3, CL_ROW_NO_KEY_UPDATE}, {2, CL_ROW_KEY_SHARE},
+	    {1, CL_ROW_UPDATE}};
+	const struct st_lock_owner by[] = {
+	    {.age = 1}, {.age = 2}, {.age = 3}, {.age = 4}};
+	struct arena *a = arena_new(NULL, "locks");
+	struct st_lock_want w[5];
+	struct st_lock_req r[5];
+	struct st_locks l;
+
+	st_locks_init(&l, a);
+	for (int i = 0; i < 5; i++) {
+		w[i] = (struct st_lock_want){
+		    .key = STR("k"), .lock = steps[i].lock};
+		r[i] = (struct st_lock_req){
+		    .by = &by[steps[i].session], .granted = granted_ev};
+		st_lock_req_init(&r[i], &w[i], 1);
+		if (i == 4)
+			st_locks_release(&l, &r[0]);
+		CHECK(st_locks_acquire(&l, &r[i]) == (i == 0));
+	}
+	CHECK(!r[1].n_blocked && !r[3].n_blocked);
+	st_locks_release(&l, &r[3]);
+	CHECK(!r[4].n_blocked);
+	arena_free(a);
+}
+
 /* The owner is the request's one want. */
 static void
 list_ev(struct st_lock_req *req)
@@ -561,6 +596,8 @@ a_key_set_stands_for_locks(void)
 }
 
 CU_MAIN("locks",
+    {"an_upgrade_waits_for_a_lock_that_has_passed_a_waiter",
+	an_upgrade_waits_for_a_lock_that_has_passed_a_waiter},
     {"shared_locks_do_not_wait_for_each_other",
 	shared_locks_do_not_wait_for_each_other},
     {"unlisted_request_is_listed_when_another_asks",

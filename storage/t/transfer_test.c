@@ -23,6 +23,7 @@
 #include "storage/t/cluster_rig.h"
 #include "storage/txn/decide.h"
 #include "storage/txn/drain.h"
+#include "storage/txn/lock_copy.h"
 #include "storage/txn/prepare.h"
 #include "storage/txn/watch.h"
 
@@ -315,6 +316,7 @@ draining(struct rig *r)
 	struct cl_resolve part;
 	struct cl_rows rows;
 
+	nr.conf.level = CL_FEATURE_LOCK_TRANSFER - 1;
 	begin_scene();
 	point.key = key_of(MOVES);
 	MUST(!st_lock_serve(nr.node, r->arena, &lock, 0, soon(), &rows) &&
@@ -336,6 +338,47 @@ draining(struct rig *r)
 	st_resolve_serve(nr.node, &part, 0, &resolved);
 	transfer_to(AWAY);
 	end_scene();
+}
+
+static void
+locked(struct rig *r)
+{
+	struct cl_point point = {.placement = CL_PLACEMENT_DEFAULT, .epoch = 1};
+	const struct cl_lock lock = {
+	    .session = str_of(nr.session, sizeof nr.session),
+	    .age = 1,
+	    .strength = CL_ROW_SHARE,
+	    .points = &point,
+	    .n_points = 1};
+	struct cl_propose m;
+	struct cl_cond held;
+	struct cl_rows rows;
+
+	begin_scene();
+	point.key = key_of(MOVES);
+	MUST(!st_lock_serve(nr.node, r->arena, &lock, 0, soon(), &rows) &&
+	     rows.n_grants == 1);
+	for (int round = 0; round < 4; round++) {
+		/* In the end, the other group loses the lock. */
+		if (round == 3)
+			st_grants_invalidate(
+			    st_tenure_of(x.leader[AWAY]), NULL);
+		transfer_to(!owner());
+		held = (struct cl_cond){CL_COND_LOCKED, point.key,
+		    rows.grants->token | CL_ROW_SHARE};
+		m = proposal(owner(), MOVES);
+		m.conds = &held;
+		m.n_conds = 1;
+		CHECK(propose(m, 0).outcome ==
+		      (round < 3 ? CL_APPLIED : CL_FALSE));
+	}
+	end_scene();
+}
+
+static void
+a_lock_follows_its_shard_and_no_old_copy_counts(void)
+{
+	on_cluster(locked);
 }
 
 /* A catalog in which the transfer in progress has arrived. */
@@ -864,6 +907,8 @@ only_one_of_two_overlapping_scrubs_rebuilds(void)
 CU_MAIN("transfer",
     {"only_one_of_two_overlapping_scrubs_rebuilds",
 	only_one_of_two_overlapping_scrubs_rebuilds},
+    {"a_lock_follows_its_shard_and_no_old_copy_counts",
+	a_lock_follows_its_shard_and_no_old_copy_counts},
     {"skipped_writes_are_recorded", skipped_writes_are_recorded},
     {"a_hold_keeps_the_list_of_a_purged_table",
 	a_hold_keeps_the_list_of_a_purged_table},

@@ -496,7 +496,9 @@ try_once(struct commit *c)
 		refuse(c, CL_REFUSE_DEADLINE);
 		break;
 	}
-	st_prop_unlock(&c->o.p, out->outcome && out->outcome != CL_REFUSED);
+	/* After an unknown outcome, the next attempt needs the row locks. */
+	st_prop_unlock(
+	    &c->o.p, out->outcome == CL_APPLIED || out->outcome == CL_FALSE);
 }
 
 /* ---- one operation ---- */

@@ -8,6 +8,7 @@
 #include "storage/txn/propose.h"
 #include "storage/txn/rowlocks_int.h"
 #include "storage/txn/settle.h"
+#include "storage/txn/tenure.h"
 
 /* The longest that each phase keeps new transactions out. */
 #define PHASE_US 100000u
@@ -143,15 +144,15 @@ run_phase(struct st_group *g, enum st_drain_phase phase,
 	return true;
 }
 
-/* Safety does not depend on row locks. A session that loses one fails with
- * 40001 if another transaction changes the row first. */
+/* Below CL_FEATURE_LOCK_TRANSFER, a transfer loses the row locks. */
 static bool
 drain_row_locks(struct st_group *g)
 {
 	struct st_drain *d = &g->drain;
 	uint64_t now = world_mono_us(g->node->world);
 
-	if (run_phase(g, ST_DRAIN_ROW_LOCKS, has_row_locks))
+	if (st_locks_travel(g->node) ||
+	    run_phase(g, ST_DRAIN_ROW_LOCKS, has_row_locks))
 		return true;
 	if (!d->blocked_us || now - d->tried_us > FORGET_US)
 		d->blocked_us = now;

@@ -9,6 +9,7 @@
 #include "storage/runtime/clock.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/tablelocks.h"
+#include "storage/txn/tenure.h"
 
 /* Keys, and tables, with the same hash share a record. That can only cause a
  * needless wait or refusal. */
@@ -24,7 +25,8 @@
 #define MARGIN CL_STAMP_OF_MS(50)
 
 struct table {
-	cl_stamp end; /* of its last lease */
+	cl_stamp end;       /* of its last lease */
+	cl_stamp inherited; /* of those that other nodes have granted */
 	uint64_t quiet_until_us;
 };
 
@@ -117,6 +119,7 @@ grant(struct st_prop *p)
 	}
 	p->out->outcome = CL_APPLIED;
 	p->out->stamp = end;
+	p->out->index = st_tenure_token(p->group);
 	metric_inc(M_NODE_KEY_LEASES);
 }
 
@@ -159,6 +162,7 @@ st_key_lease_serve(struct st_node *n, struct arena *a,
 	TRY(st_prop_message(a, &as));
 	for (uint32_t i = 0; i < m->n_conds; i++)
 		if (m->conds[i].kind != CL_COND_SCHEMA &&
+		    m->conds[i].kind != CL_COND_LOCKED &&
 		    m->conds[i].kind != CL_COND_PRESENT)
 			return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 			    "malformed request for a key lease");
@@ -250,7 +254,29 @@ st_key_leases_outlast(
 void
 st_key_leases_await(struct st_node *n, struct str key)
 {
-	await_end(n, note_removal(n, key));
+	await_end(n, later(note_removal(n, key),
+			 table_of(n, st_table_of_key(key))->inherited));
+}
+
+cl_stamp
+st_key_leases_next(const struct st_node *n, uint32_t *table)
+{
+	for (cl_stamp now = st_now(n); *table < TABLES; ++*table) {
+		const struct table *t = table_of(n, *table);
+
+		if (later(t->end, t->inherited) > now)
+			return later(t->end, t->inherited);
+	}
+	return 0;
+}
+
+void
+st_key_leases_inherit(struct st_node *n, uint32_t table, cl_stamp end)
+{
+	struct table *t = table_of(n, table);
+
+	t->inherited =
+	    later(t->inherited, earlier(end, st_now(n) + CL_KEY_LEASE));
 }
 
 void

@@ -31,6 +31,11 @@ cl_stamp st_key_leases_outlast(
 void st_key_leases_await(struct st_node *n, struct str key);
 /* The same for all keys of a table that is locked. */
 void st_key_leases_await_table(struct st_node *n, uint32_t table);
+/* Advances *table to the next id, modulo a constant, that has leases. Returns
+ * their end, or 0 if there is no such id. */
+cl_stamp st_key_leases_next(const struct st_node *n, uint32_t *table);
+/* Makes st_key_leases_await wait for such leases of another node too. */
+void st_key_leases_inherit(struct st_node *n, uint32_t table, cl_stamp end);
 
 /* Whether the part relies on leases. */
 bool st_is_leased(const struct cl_propose *m);

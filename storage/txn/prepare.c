@@ -98,6 +98,8 @@ shared_keys(const struct cl_propose *m, struct str *shared)
 
 		if (m->conds[i].kind == CL_COND_SCHEMA ||
 		    m->conds[i].kind == CL_COND_LEASED ||
+		    (m->conds[i].kind == CL_COND_LOCKED && i &&
+			str_eq(m->conds[i - 1].key, key)) ||
 		    (m->conds[i].kind == CL_COND_UNSHARED && w &&
 			str_eq(m->writes[w - 1].key, key)))
 			continue;

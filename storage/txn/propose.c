@@ -30,6 +30,7 @@
 #include "storage/txn/rowlocks.h"
 #include "storage/txn/settle.h"
 #include "storage/txn/tablelocks.h"
+#include "storage/txn/tenure.h"
 #include "storage/txn/unchanged.h"
 #include "storage/txn/watch.h"
 
@@ -387,9 +388,12 @@ pass_rows(struct st_prop *p)
 	memset(&p->rows, 0, sizeof p->rows);
 	memcpy(p->rows.by.session, p->m->session.p, sizeof p->rows.by.session);
 	p->rows.by.age = p->age;
-	return st_rowlocks_pass(p->node, p->arena, &p->rows, p->m, now + wait)
-		   ? ST_LOCKS_GRANTED
-		   : ST_LOCKS_HELD;
+	if (!st_rowlocks_pass(p->node, p->arena, &p->rows, p->m, now + wait)) {
+		/* A lost lock's holder need not wait for its rival. */
+		p->rows.doomed = !st_tenure_locks_hold(p);
+		return p->rows.doomed ? ST_LOCKS_GRANTED : ST_LOCKS_HELD;
+	}
+	return st_tenure_admit_write(p) ? ST_LOCKS_GRANTED : ST_LOCKS_BUSY;
 }
 
 void
@@ -527,7 +531,8 @@ static bool
 needs_row(const struct cl_cond *c)
 {
 	return c->kind != CL_COND_SCHEMA && c->kind != CL_COND_EXCLUDES &&
-	       c->kind != CL_COND_LEASED && c->kind != CL_COND_UNSHARED;
+	       c->kind != CL_COND_LEASED && c->kind != CL_COND_UNSHARED &&
+	       c->kind != CL_COND_LOCKED;
 }
 
 /* Runs on an engine thread. */
@@ -637,7 +642,7 @@ st_prop_conditions(struct st_prop *p)
 {
 	/* This may take long, and leases and watches must hold afterwards. */
 	st_precompute_proposal(p);
-	return conditions_hold(p);
+	return conditions_hold(p) && !p->rows.doomed && st_tenure_locks_hold(p);
 }
 
 struct row_read {

@@ -10,13 +10,17 @@
 #include "storage/txn/drain.h"
 #include "storage/txn/drivers.h"
 #include "storage/txn/key_leases.h"
+#include "storage/txn/lock_transfer.h"
 #include "storage/txn/lockmgr.h"
 #include "storage/txn/settle.h"
 #include "storage/txn/tablelocks.h"
+#include "storage/txn/tenure.h"
 #include "storage/txn/watch.h"
 
 /* A waiter checks this often for silent holders. */
 #define SILENCE_LOOK_US 250000u
+/* A waiter has this long to follow its queue to another node. */
+#define RESERVED_US 500000u
 
 void
 st_rowlocks_open(struct st_node *n)
@@ -35,6 +39,8 @@ st_rowlocks_open(struct st_node *n)
 	r->watches = st_watches_new(n->arena);
 	r->leases = st_key_leases_new(n->arena);
 	r->drivers = st_drivers_new(n->arena);
+	r->tenures = map_new(n->arena);
+	r->transfers = st_lock_transfers_new(n);
 	n->rowlocks = r;
 }
 
@@ -104,10 +110,13 @@ let_go(struct st_node *n, struct st_holder *h, struct st_held *x)
 		return;
 	x->over = true;
 	h->n -= x->rows;
+	n->rowlocks->n_copies -= x->copied;
 	if (x->use)
 		x->use->requests--;
 	list_del(&x->link);
-	if (x->req.n_blocked)
+	if (x == h->reserved)
+		h->reserved = NULL;
+	else if (x->req.n_blocked)
 		cond_signal(x->req.owner);
 	st_locks_release(&n->rowlocks->locks, &x->req);
 	if (x->use && x->req.set) {
@@ -115,6 +124,19 @@ let_go(struct st_node *n, struct st_holder *h, struct st_held *x)
 		x->use->escalated[x->req.set_lock] = NULL;
 		st_key_set_free(x->req.set);
 	}
+}
+
+static void
+end_reservation(struct st_node *n, struct st_holder *h)
+{
+	if (h->reserved)
+		let_go(n, h, h->reserved);
+}
+
+void
+st_held_dismiss(struct st_node *n, struct st_held *x)
+{
+	let_go(n, st_holder_find(n, x->req.by->session), x);
 }
 
 static void
@@ -144,8 +166,8 @@ let_go_since(struct st_node *n, struct st_holder *h, uint32_t savepoint)
 }
 
 /* Its requests under way end it, if there are any. */
-static void
-holder_end(struct st_node *n, struct st_holder *h)
+void
+st_holder_end(struct st_node *n, struct st_holder *h)
 {
 	let_go_since(n, h, 0);
 	h->over = true;
@@ -167,7 +189,7 @@ st_holder_enter(struct st_node *n, const uint8_t *session, uint64_t age)
 	if (h && h->by.age > age)
 		return NULL;
 	if (h && h->by.age < age) {
-		holder_end(n, h);
+		st_holder_end(n, h);
 		h = NULL;
 	}
 	if (!h) {
@@ -192,8 +214,10 @@ void
 st_holder_leave(struct st_node *n, struct st_holder *h)
 {
 	h->running--;
-	if (h->over || (!h->n && !h->n_barriers && !h->running))
-		holder_end(n, h);
+	/* A wait at a barrier can take several requests. */
+	if (h->over || (!h->n && !h->n_barriers && !h->running &&
+			   h->turn.until_us <= world_mono_us(n->world)))
+		st_holder_end(n, h);
 }
 
 /* Ends a holder whose transaction may still be running. */
@@ -202,7 +226,8 @@ holder_revoke(struct st_node *n, struct st_holder *h)
 {
 	if (h->n && !mutate("revocation_unrecorded"))
 		n->rowlocks->revoked_stamp = n->newest_write;
-	holder_end(n, h);
+	st_tenure_revoke(h);
+	st_holder_end(n, h);
 }
 
 void
@@ -210,12 +235,15 @@ st_rowlocks_forget(struct st_node *n)
 {
 	uint64_t now = world_mono_us(n->world);
 
+	st_lock_transfer_sweep(n);
 	for (size_t i = 0; i < ST_HOLDER_LISTS; i++)
 		LIST_FOREACH_SAFE(at, &n->rowlocks->holders[i])
 		{
 			struct st_holder *h =
 			    LIST_ENTRY(at, struct st_holder, link);
 
+			if (h->reserved_until_us < now)
+				end_reservation(n, h);
 			if (h->until_us < now && !h->running)
 				holder_revoke(n, h);
 		}
@@ -251,8 +279,8 @@ evict_blockers(struct st_node *n, const struct st_lock_req *req)
 	st_holders_evict(n, &blockers);
 }
 
-static void
-granted_ev(struct st_lock_req *req)
+void
+st_held_granted_ev(struct st_lock_req *req)
 {
 	cond_signal(req->owner);
 }
@@ -293,9 +321,9 @@ look_and_wait(struct st_node *n, struct st_lock_req *req, struct cond *granted,
 	return CL_REFUSE_NONE;
 }
 
-static enum cl_refusal
-wait_granted(struct st_node *n, struct st_lock_req *req, struct cond *granted,
-    uint64_t until_us, const struct st_held *x)
+enum cl_refusal
+st_rowlocks_wait(struct st_node *n, struct st_lock_req *req,
+    struct cond *granted, uint64_t until_us, const struct st_held *x)
 {
 	uint64_t begun = world_mono_us(n->world);
 	enum cl_refusal why;
@@ -359,24 +387,45 @@ check_room(struct st_node *n, struct arena *a, const struct st_holder *h,
 	    "Use LOCK TABLE, or raise storage.select_locks_max.");
 }
 
-/* Those of the points that the session does not have yet. */
+static struct st_held *
+held_of(struct arena *a, struct st_holder *h, struct st_lock_want *wants,
+    uint32_t count, uint32_t savepoint)
+{
+	struct st_held *x = NEW(a, struct st_held);
+
+	st_lock_req_init(&x->req, wants, count);
+	x->req.by = &h->by;
+	x->req.granted = st_held_granted_ev;
+	x->savepoint = savepoint;
+	x->rows = x->req.n;
+	h->n += x->rows;
+	if (count) {
+		x->grants = NEW_N(a, struct st_row_grant, x->req.n);
+		x->use = st_table_use(h, st_table_of_key(wants->key),
+		    cl_mode_of_row_lock(wants->lock));
+		x->use->requests++;
+	}
+	list_push(&h->held, &x->link);
+	return x;
+}
+
+/* Those of the points that the session does not have yet. A lock that it has
+ * lost may still be in the table, beside the copy of its rival's. */
 static struct st_held *
 held_new(struct st_node *n, struct arena *a, struct st_holder *h,
     const struct cl_lock *m)
 {
-	struct st_held *x = NEW(a, struct st_held);
+	struct st_locks *locks = &n->rowlocks->locks;
 	struct st_lock_want *wants = NULL;
 	enum cl_row_lock lock = (enum cl_row_lock)m->strength;
-	struct st_table_use *use =
-	    m->n_points ? st_table_use(h, st_table_of_key(m->points[0].key),
-			      cl_mode_of_row_lock(lock))
-			: NULL;
 	uint32_t k = 0;
 
 	for (uint32_t i = 0; i < m->n_points; i++) {
 		struct str key = m->points[i].key;
 
-		if (st_locks_has(&n->rowlocks->locks, &h->by, key, lock))
+		if (!h->reserved && st_locks_has(locks, &h->by, key, lock) &&
+		    (!n->rowlocks->n_copies ||
+			st_locks_free(locks, &h->by, key, lock)))
 			continue;
 		if (!n->conf.row_locks_max && !is_outcome(key))
 			break;
@@ -385,17 +434,44 @@ held_new(struct st_node *n, struct arena *a, struct st_holder *h,
 		wants[k].lock = lock;
 		wants[k++].key = arena_str(a, key);
 	}
-	st_lock_req_init(&x->req, wants, k);
-	x->req.by = &h->by;
-	x->req.granted = granted_ev;
-	x->savepoint = m->savepoint;
-	x->rows = x->req.n;
-	h->n += x->rows;
-	x->use = k ? use : NULL;
-	if (x->use)
-		x->use->requests++;
-	list_push(&h->held, &x->link);
-	return x;
+	return held_of(a, h, wants, k, m->savepoint);
+}
+
+/* Copies count as one row, since the node may have several of each lock. */
+void
+st_holder_impose(struct st_node *n, struct st_holder *h,
+    struct st_lock_want *wants, uint32_t count, uint32_t savepoint)
+{
+	struct st_held *x = held_of(h->arena, h, wants, count, savepoint);
+
+	h->n -= x->rows - 1;
+	x->rows = 1;
+	x->copied = true;
+	n->rowlocks->n_copies++;
+	st_locks_impose(&n->rowlocks->locks, &x->req);
+}
+
+static void
+reservation_granted_ev(struct st_lock_req *req)
+{
+	(void)req;
+}
+
+void
+st_holder_reserve(
+    struct st_node *n, struct st_holder *h, const struct cl_lock_copy *waiter)
+{
+	struct st_lock_want *want = NEW(h->arena, struct st_lock_want);
+	uint64_t now = world_mono_us(n->world);
+
+	end_reservation(n, h);
+	want->key = arena_str(h->arena, waiter->key);
+	want->lock = (enum cl_row_lock)waiter->lock;
+	h->reserved = held_of(h->arena, h, want, 1, waiter->savepoint);
+	h->reserved->req.granted = reservation_granted_ev;
+	h->reserved->req.since_us = h->waits_since_us = now - waiter->token;
+	h->reserved_until_us = now + RESERVED_US;
+	(void)st_locks_acquire(&n->rowlocks->locks, &h->reserved->req);
 }
 
 struct st_held *
@@ -448,25 +524,27 @@ must_escalate(
 	       (uint64_t)h->n + m->n_points > n->conf.row_locks_max;
 }
 
-/* Returns the session's key set for the table and the lock of `like`. */
-static struct st_key_set *
-set_for(struct st_node *n, struct st_holder *h, const struct st_held *like)
+struct st_key_set *
+st_holder_set(struct st_node *n, struct st_holder *h, uint32_t table,
+    enum cl_row_lock lock, uint32_t savepoint)
 {
-	enum cl_row_lock lock = like->req.wants[0].lock;
-	struct st_held *x = like->use->escalated[lock];
+	struct st_table_use *use =
+	    st_table_use(h, table, cl_mode_of_row_lock(lock));
+	struct st_held *x = use->escalated[lock];
 
+	if (x && savepoint < x->savepoint)
+		x->savepoint = savepoint;
 	if (x)
 		return x->req.set;
-	x = like->use->escalated[lock] =
-	    held_in_table(h, like->use, like->savepoint);
+	x = use->escalated[lock] = held_in_table(h, use, savepoint);
 	x->req = (struct st_lock_req){
 	    .by = &h->by, .set = st_key_set_new(h->arena), .set_lock = lock};
 	(void)st_locks_acquire(&n->rowlocks->locks, &x->req);
 	return x->req.set;
 }
 
-static bool
-has_hash_room(const struct st_node *n, size_t more)
+bool
+st_has_hash_room(const struct st_node *n, size_t more)
 {
 	size_t hashes = n->rowlocks->n_hashes + more;
 
@@ -480,9 +558,12 @@ static void
 escalate(struct st_node *n, struct st_holder *h, struct st_held *x,
     const struct cl_lock *m, const struct cl_rows *read)
 {
-	struct st_key_set *set = x->req.n ? set_for(n, h, x) : NULL;
+	struct st_key_set *set = x->req.n
+				     ? st_holder_set(n, h, x->use->table,
+					   x->req.wants->lock, x->savepoint)
+				     : NULL;
 
-	if (has_hash_room(n, x->req.n)) {
+	if (st_has_hash_room(n, x->req.n)) {
 		for (uint32_t i = 0; i < x->req.n; i++)
 			st_key_set_add(set, x->req.wants[i].hash, x->savepoint);
 		n->rowlocks->n_hashes += x->req.n;
@@ -504,10 +585,14 @@ take(struct st_node *n, struct st_holder *h, struct st_held *x,
 
 	cond_init(&granted, n->world);
 	x->req.owner = &granted;
-	if (!st_locks_acquire(&n->rowlocks->locks, &x->req)) {
-		/* It may wrap around: only the difference is used. */
-		h->waits_since_us = world_mono_us(n->world) - waited_us;
-		why = wait_granted(n, &x->req, &granted, until_us, x);
+	/* It may wrap around: only differences are used. */
+	x->req.since_us = world_mono_us(n->world) - waited_us;
+	(void)st_locks_acquire(&n->rowlocks->locks, &x->req);
+	if (x->req.n)
+		end_reservation(n, h);
+	if (x->req.n_blocked) {
+		h->waits_since_us = x->req.since_us;
+		why = st_rowlocks_wait(n, &x->req, &granted, until_us, x);
 	}
 	if (x->over)
 		return CL_REFUSE_LOCKED;
@@ -526,7 +611,8 @@ await_writers(struct st_group *g, struct st_lock_req *req, uint64_t until_us)
 		uint64_t look = world_mono_us(w) + ST_SETTLE_PAUSE_US;
 		enum wake why;
 
-		if (st_locks_prepared(&g->locks, req->wants->key))
+		if (req->wants->lock ||
+		    st_locks_prepared(&g->locks, req->wants->key))
 			st_settle_hurry(g);
 		why = cond_wait(req->owner, look < until_us ? look : until_us);
 		if (why == WAKE_CANCEL)
@@ -537,19 +623,22 @@ await_writers(struct st_group *g, struct st_lock_req *req, uint64_t until_us)
 }
 
 /* Writers that passed before the locks were taken are let finish, so that what
- * is read next is what they leave. */
+ * is read next is what they leave. So are commits whose shared lock is lost. */
 static bool
-let_finish(struct st_node *n, struct arena *a, const struct cl_lock *m,
-    uint64_t until_us)
+let_finish(struct st_granting *x, struct arena *a, uint64_t until_us)
 {
-	for (uint32_t i = 0; i < m->n_points; i++) {
-		const struct cl_point *p = &m->points[i];
+	struct st_node *n = x->node;
+
+	for (uint32_t i = 0; i < x->n; i++) {
+		const struct cl_point *p = &x->points[i];
 		struct st_group *g = st_group_find(n, p->placement, p->slot);
 		struct st_lock_want *want;
 		struct st_lock_req req = {0};
 		struct cond granted;
 		bool got;
 
+		if (g && !g->locks.n_wants)
+			st_tenure_of(g)->unguarded = false;
 		/* A prepared write is waited for by the read, but a writer
 		 * that is queued behind it is not. */
 		if (!g || !st_group_loaded(g) || !g->locks.n_wants ||
@@ -559,8 +648,10 @@ let_finish(struct st_node *n, struct arena *a, const struct cl_lock *m,
 		cond_init(&granted, n->world);
 		want = NEW(a, struct st_lock_want);
 		want->key = p->key;
+		if (st_granting_awaits_sharers(x, i, g))
+			want->lock = CL_ROW_UPDATE;
 		st_lock_req_init(&req, want, 1);
-		req.granted = granted_ev;
+		req.granted = st_held_granted_ev;
 		req.owner = &granted;
 		if (!st_locks_acquire(&g->locks, &req))
 			await_writers(g, &req, until_us);
@@ -583,14 +674,59 @@ wait_end(struct st_node *n, const struct cl_lock *m, uint64_t deadline_us)
 }
 
 static struct err *
-lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
-    const struct cl_lock *m, uint64_t catalog, uint64_t deadline_us,
-    struct cl_rows *out)
+only_read(struct st_node *n, struct arena *a, const struct cl_lock *m,
+    uint64_t catalog, uint64_t deadline_us, struct cl_rows *out)
 {
 	struct cl_read read = {.consistency = CL_QUORUM,
 	    .points = m->points,
 	    .n_points = m->n_points};
 	struct st_read_ask ask = {n, a, &read, catalog, deadline_us, NULL};
+
+	return st_read(&ask, out);
+}
+
+static struct st_granting
+granting_of(struct st_node *n, struct arena *a, const struct st_holder *h,
+    const struct cl_lock *m)
+{
+	return (struct st_granting){n, &h->by, m->points, m->n_points,
+	    (enum cl_row_lock)m->strength,
+	    .grants = NEW_N(a, struct cl_lock_grant, m->n_points + 1)};
+}
+
+/* Waits until rows that have just been locked can be read. */
+static enum cl_refusal
+settle_rows(struct st_granting *x, struct arena *a, uint64_t deadline_us)
+{
+	if (!st_granting_begin(x, deadline_us))
+		return CL_REFUSE_LEADER;
+	if (!let_finish(x, a, deadline_us))
+		return CL_REFUSE_LOCKED;
+	for (uint32_t i = 0; i < x->n; i++)
+		if (st_granting_strength(x, i) == CL_ROW_UPDATE)
+			st_key_leases_await(x->node, x->points[i].key);
+	return CL_REFUSE_NONE;
+}
+
+/* Adds the tokens to a reply, or turns it into a refusal. */
+static void
+give_tokens(
+    struct st_granting *x, const struct st_holder *h, struct cl_rows *out)
+{
+	if (h->over || !st_granting_end(x)) {
+		*out = (struct cl_rows){.reason = CL_REFUSE_CATALOG};
+	} else if (st_locks_travel(x->node)) {
+		out->grants = x->grants;
+		out->n_grants = out->n_rows;
+	}
+}
+
+static struct err *
+lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
+    const struct cl_lock *m, uint64_t catalog, uint64_t deadline_us,
+    struct cl_rows *out)
+{
+	struct st_granting granting = granting_of(n, a, h, m);
 	bool escalates = must_escalate(n, h, m);
 	struct st_held *x;
 	struct err *e = NULL;
@@ -601,22 +737,21 @@ lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
 	    (uint8_t)take(n, h, x, m->waited_us, wait_end(n, m, deadline_us));
 	if (out->reason)
 		return NULL;
-	if (st_drain_refuses_locks(n, h, x, m)) {
-		out->reason = CL_REFUSE_CATALOG;
-	} else if (let_finish(n, a, m, deadline_us)) {
-		for (uint32_t i = 0;
-		     m->strength == CL_ROW_UPDATE && i < m->n_points; i++)
-			st_key_leases_await(n, m->points[i].key);
-		e = st_read(&ask, out);
-	} else {
-		out->reason = CL_REFUSE_LOCKED;
+	out->reason = st_drain_refuses_locks(n, h, x, m)
+			  ? CL_REFUSE_CATALOG
+			  : (uint8_t)settle_rows(&granting, a, deadline_us);
+	if (!out->reason)
+		e = only_read(n, a, m, catalog, deadline_us, out);
+	if (!e && !out->reason) {
+		if (mode_of(m) == CL_LOCK_THERE && out->n_rows == 1 &&
+		    m->n_points == 1 && !out->rows[0].value.len)
+			let_go(n, h, x);
+		else if (escalates && !x->over)
+			escalate(n, h, x, m, out);
+		give_tokens(&granting, h, out);
 	}
-	if (e || out->reason ||
-	    (mode_of(m) == CL_LOCK_THERE && out->n_rows == 1 &&
-		m->n_points == 1 && !out->rows[0].value.len))
+	if (e || out->reason)
 		let_go(n, h, x);
-	else if (escalates && !x->over)
-		escalate(n, h, x, m, out);
 	return e;
 }
 
@@ -626,18 +761,6 @@ is_free(struct st_node *n, const struct st_holder *h, struct str key,
 {
 	return st_locks_free(&n->rowlocks->locks, &h->by, key, lock) &&
 	       !st_barriers_block(n, &h->by, key, lock);
-}
-
-static struct err *
-only_read(struct st_node *n, struct arena *a, const struct cl_lock *m,
-    uint64_t catalog, uint64_t deadline_us, struct cl_rows *out)
-{
-	struct cl_read read = {.consistency = CL_QUORUM,
-	    .points = m->points,
-	    .n_points = m->n_points};
-	struct st_read_ask ask = {n, a, &read, catalog, deadline_us, NULL};
-
-	return st_read(&ask, out);
 }
 
 /* Which of the rows are there. Those that did not fit may be. */
@@ -658,6 +781,8 @@ some_rows(struct st_node *n, struct arena *a, struct st_holder *h,
     const bool *wanted, struct cl_rows *out)
 {
 	struct cl_row *rows = NEW_N(a, struct cl_row, m->n_points + 1);
+	struct cl_lock_grant *grants =
+	    NEW_N(a, struct cl_lock_grant, m->n_points + 1);
 	struct cl_lock some = *m;
 	uint32_t k = 0, n_rows = 0;
 
@@ -675,12 +800,16 @@ some_rows(struct st_node *n, struct arena *a, struct st_holder *h,
 		/* What did not fit is asked for again. */
 		if (wanted[i] && k == out->n_rows)
 			break;
+		if (wanted[i] && k < out->n_grants)
+			grants[i] = out->grants[k];
 		rows[i] = wanted[i]
 			      ? out->rows[k++]
 			      : (struct cl_row){m->points[i].key, STR_NONE};
 	}
 	out->rows = rows;
 	out->n_rows = n_rows;
+	out->grants = grants;
+	out->n_grants = out->n_grants ? n_rows : 0;
 	return NULL;
 }
 
@@ -811,6 +940,8 @@ st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
 		return NULL;
 	}
 	e = serve(n, a, h, m, catalog, deadline_us, out);
+	if (!m->n_points)
+		out->heirs = st_lock_heirs(n, m->age);
 	if (m->n_points && !m->wait_us &&
 	    cl_catalog_cluster(n->catalog.snap)->level >=
 		CL_FEATURE_IMPLIED_LOCKS)
@@ -869,14 +1000,6 @@ take_alike(struct st_node *n, struct arena *a, struct st_holder *h,
 	return x;
 }
 
-static void
-await_leases(struct st_node *n, const struct cl_lock_all *m)
-{
-	for (uint32_t i = 0; i < m->n_points; i++)
-		if (strength_at(m, i) == CL_ROW_UPDATE)
-			st_key_leases_await(n, m->points[i].key);
-}
-
 struct err *
 st_lock_all_serve(struct st_node *n, struct arena *a,
     const struct cl_lock_all *m, uint64_t catalog, uint64_t deadline_us,
@@ -886,6 +1009,7 @@ st_lock_all_serve(struct st_node *n, struct arena *a,
 	struct st_held **held = NEW_N(a, struct st_held *, m->n_points + 1);
 	struct err *e = NULL;
 	struct st_holder *h;
+	struct st_granting granting;
 	uint32_t n_held = 0;
 	bool escalates;
 
@@ -902,24 +1026,28 @@ st_lock_all_serve(struct st_node *n, struct arena *a,
 	h = st_holder_enter(n, (const uint8_t *)m->session.p, m->age);
 	if (!h)
 		return NULL;
+	end_reservation(n, h);
 	escalates = must_escalate(n, h, &all);
+	granting = granting_of(n, a, h, &all);
+	granting.strengths = m->strengths.p;
 	if (all_free(n, h, m) && !st_drain_refuses_locks(n, h, NULL, &all)) {
 		for (uint32_t at = 0; at < m->n_points;)
 			held[n_held++] = take_alike(
 			    n, escalates ? a : h->arena, h, m, at, &at);
-		if (let_finish(n, a, &all, deadline_us)) {
-			await_leases(n, m);
+		if (!settle_rows(&granting, a, deadline_us))
 			e = only_read(n, a, &all, catalog, deadline_us, out);
-		}
 	}
 	/* A key range would not do for FOR UPDATE, which may be among them. */
-	if (!e && !out->reason && escalates && !has_hash_room(n, m->n_points))
+	if (!e && !out->reason && escalates &&
+	    !st_has_hash_room(n, m->n_points))
 		*out = (struct cl_rows){.reason = CL_REFUSE_LOCKED};
-	while ((e || out->reason) && n_held)
-		let_go(n, h, held[--n_held]);
-	for (uint32_t i = 0; escalates && i < n_held; i++)
+	for (uint32_t i = 0; escalates && !e && !out->reason && i < n_held; i++)
 		if (!held[i]->over)
 			escalate(n, h, held[i], &all, out);
+	if (!e && !out->reason)
+		give_tokens(&granting, h, out);
+	while ((e || out->reason) && n_held)
+		let_go(n, h, held[--n_held]);
 	st_holder_leave(n, h);
 	return e;
 }
@@ -934,8 +1062,8 @@ st_rowlocks_committed(struct st_node *n, const uint8_t *session, uint64_t age)
 	if (h && (h->by.age != age || h->n_barriers))
 		return false;
 	if (h)
-		holder_end(n, h);
-	return true;
+		st_holder_end(n, h);
+	return !st_lock_heirs(n, age);
 }
 
 void
@@ -946,189 +1074,12 @@ st_unlock_serve(struct st_node *n, const struct cl_unlock *m)
 		? st_holder_find(n, (const uint8_t *)m->session.p)
 		: NULL;
 
+	st_lock_transfer_unlock(n, m);
 	if (!h || h->by.age != m->age)
 		return;
 	if (m->savepoint > h->back)
 		h->back = m->savepoint;
 	let_go_since(n, h, m->savepoint);
 	if (!h->n && !h->n_barriers)
-		holder_end(n, h);
-}
-
-/* ---- writers ---- */
-
-/* Whether the proposal's CL_WRITE_LOCKs are those of an index backfill, which
- * checks row versions. The locks on parent keys that are being removed come
- * without such preconditions. */
-static bool
-checks_versions(const struct cl_propose *m)
-{
-	for (uint32_t i = 0; i < m->n_conds; i++)
-		if (m->conds[i].kind == CL_COND_STAMP)
-			return true;
-	return false;
-}
-
-static bool
-keeps_values(const struct cl_write *w, bool backfill)
-{
-	return w->kind == CL_WRITE_TOUCH || w->kind == CL_WRITE_RESTAMP ||
-	       (w->kind == CL_WRITE_LOCK && backfill);
-}
-
-/* What is put under a key that is there leaves that as it is; unique values
- * have rows of their own, which are made and deleted. */
-static enum cl_row_lock
-lock_of(const struct cl_write *w, bool backfill)
-{
-	return w->kind == CL_WRITE_PUT || keeps_values(w, backfill)
-		   ? CL_ROW_NO_KEY_UPDATE
-		   : CL_ROW_UPDATE;
-}
-
-/* The rows that it writes, and the parents of such. */
-static uint32_t
-wants_of(const struct cl_propose *m, struct st_lock_want *wants)
-{
-	bool backfill = checks_versions(m);
-	uint32_t n = 0;
-
-	for (uint32_t i = 0; i < m->n_conds; i++)
-		if (m->conds[i].kind == CL_COND_PRESENT) {
-			wants[n].lock = CL_ROW_KEY_SHARE;
-			wants[n++].key = m->conds[i].key;
-		} else if (m->conds[i].kind == CL_COND_UNSHARED) {
-			wants[n].lock = CL_ROW_UPDATE;
-			wants[n++].key = m->conds[i].key;
-		}
-	for (uint32_t i = 0; i < m->n_writes; i++) {
-		wants[n].lock = lock_of(&m->writes[i], backfill);
-		wants[n++].key = m->writes[i].key;
-	}
-	return n;
-}
-
-/* A unique index's backfill locks the rows of a table that the transaction
- * which creates the index may have locked. That changes no value. */
-static bool
-only_touches(const struct cl_propose *m, uint32_t table)
-{
-	bool touches = false, backfill = checks_versions(m);
-
-	for (uint32_t i = 0; i < m->n_writes; i++) {
-		if (st_table_of_key(m->writes[i].key) != table)
-			continue;
-		if (!keeps_values(&m->writes[i], backfill))
-			return false;
-		touches = true;
-	}
-	return touches;
-}
-
-/* The gateway waits for a table lock as it does for a locked row. */
-static bool
-is_barred(struct st_node *n, struct st_row_pass *p, const struct cl_propose *m)
-{
-	uint32_t passed = 0;
-
-	for (uint32_t i = 0; i < p->req.n; i++) {
-		const struct st_lock_want *w = &p->req.wants[i];
-
-		if (st_table_of_key(w->key) == passed ||
-		    !st_barriers_block(n, &p->by, w->key, w->lock))
-			continue;
-		passed = st_table_of_key(w->key);
-		if (only_touches(m, passed))
-			continue;
-		p->held = w->key;
-		p->needs = w->lock;
-		return true;
-	}
-	return false;
-}
-
-static bool
-pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
-    const struct cl_propose *m, uint64_t deadline_us)
-{
-	struct st_lock_want *wants;
-
-	if (!st_rowlocks_count(n) && !n->rowlocks->n_barriers)
-		return true;
-	wants =
-	    NEW_N(a, struct st_lock_want, (size_t)m->n_conds + m->n_writes + 1);
-	st_lock_req_init(&p->req, wants, wants_of(m, wants));
-	cond_init(&p->granted, n->world);
-	p->req.by = &p->by;
-	p->req.granted = granted_ev;
-	p->req.owner = &p->granted;
-	if ((st_locks_acquire(&n->rowlocks->locks, &p->req) ||
-		!wait_granted(n, &p->req, &p->granted, deadline_us, NULL)) &&
-	    !is_barred(n, p, m))
-		return true;
-	for (uint32_t i = p->req.n; i-- > 0;)
-		if (p->req.wants[i].blocked) {
-			p->held = p->req.wants[i].key;
-			p->needs = p->req.wants[i].lock;
-		}
-	st_locks_release(&n->rowlocks->locks, &p->req);
-	return false;
-}
-
-bool
-st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
-    const struct cl_propose *m, uint64_t deadline_us)
-{
-	if (!pass(n, a, p, m, deadline_us))
-		return false;
-	st_watch_mark(n, a, m);
-	st_settle_for_write(n, m);
-	return true;
-}
-
-bool
-st_rowlocks_blocks(struct st_node *n, struct str key)
-{
-	return st_rowlocks_count(n) && !st_locks_free(&n->rowlocks->locks, NULL,
-					   key, CL_ROW_NO_KEY_UPDATE);
-}
-
-void
-st_rowlocks_leave(struct st_node *n, struct st_row_pass *p, bool ended)
-{
-	struct st_holder *h =
-	    ended && !p->goes_on ? st_holder_find(n, p->by.session) : NULL;
-	bool has = false;
-
-	if (!p->req.queued)
-		return;
-	st_locks_release(&n->rowlocks->locks, &p->req);
-	for (uint32_t i = 0; h && i < p->req.n && !has; i++)
-		has = st_locks_has(&n->rowlocks->locks, &h->by,
-		    p->req.wants[i].key, CL_ROW_NO_KEY_UPDATE);
-	/* Table locks last until UNLOCK: a schema change commits in steps. */
-	if (has && !h->n_barriers)
-		holder_end(n, h);
-}
-
-void
-st_count_lock_wait(const struct st_node *n, const struct st_lock_req *req)
-{
-	uint32_t last = 0;
-
-	for (uint32_t i = 0; i < req->n; i++) {
-		const struct st_lock_want *w = &req->wants[i];
-		uint32_t table;
-		uint16_t slot;
-		struct str pk;
-
-		if (!w->blocked || !cl_key_split(w->key, &table, &slot, &pk) ||
-		    table == last)
-			continue;
-		if (cl_is_referred(n->catalog.snap, table)) {
-			metric_inc(M_NODE_FK_WAITS);
-			return;
-		}
-		last = table;
-	}
+		st_holder_end(n, h);
 }

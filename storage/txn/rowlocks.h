@@ -1,7 +1,6 @@
-/* Row locks of transaction blocks (CONSENSUS 5, "session locks"): in the memory
- * of whoever leads a row's group, kept as long as the session is heard of, and
- * lost with the leader.  They only order writers, as PostgreSQL's do; that no
- * change is lost rests on the conditions that COMMIT carries.
+/* Row locks of transaction blocks. The leader of a row's group keeps them in
+ * memory for as long as the session renews them. They follow the row to its
+ * next leader (lock_transfer.h), and COMMIT verifies them (tenure.h).
  *
  * Every writer passes here before it locks keys in the group
  * (st_rowlocks_pass), but only while there are such locks at all. */
@@ -46,6 +45,7 @@ struct st_row_pass {
 	struct st_lock_owner by;
 	struct st_lock_req req;
 	struct cond granted;
+	bool doomed;  /* it has not passed, and fails for a lost lock */
 	bool goes_on; /* its transaction commits again if this write fails */
 };
 /* In a fiber: false at the deadline. Keys live until st_rowlocks_leave. */

@@ -34,8 +34,10 @@ struct st_table_wait {
 struct st_held {
 	struct list link; /* st_holder.held */
 	struct st_lock_req req;
-	struct st_table_use *use; /* NULL: it implies no table lock */
-	uint32_t rows;            /* its share of st_holder.n */
+	struct st_row_grant *grants; /* for each of req.wants (tenure.h) */
+	bool copied;                 /* another node or group has granted it */
+	struct st_table_use *use;    /* NULL: it implies no table lock */
+	uint32_t rows;               /* its share of st_holder.n */
 	uint32_t savepoint;
 	bool over; /* given up, maybe before it is granted */
 };
@@ -55,6 +57,9 @@ struct st_holder {
 	    *table_index; /* by table and mode; NULL while they are few */
 	struct st_table_wait wait;
 	uint64_t waits_since_us;
+	/* Its last wait at a barrier, to which later barriers give way. */
+	struct st_table_wait turn;
+	uint64_t turn_since_us;
 	struct list barriers;
 	uint32_t n_barriers;
 	bool was_barred; /* it has waited at a barrier, and has not been told */
@@ -65,6 +70,10 @@ struct st_holder {
 	 * that, and comes now, nobody waits for: later ones have higher
 	 * numbers. */
 	uint32_t back;
+	/* Keeps its place in a queue that has moved here, until the request has
+	 * followed or the time is over. May be NULL. */
+	struct st_held *reserved;
+	uint64_t reserved_until_us;
 	struct st_entry_claims *claims; /* exclusion_locks.c; or NULL */
 };
 
@@ -87,6 +96,12 @@ struct st_rowlocks {
 	/* No row version was above this when a session last lost its locks. */
 	cl_stamp revoked_stamp;
 	uint32_t n_draining; /* groups (drain.h) */
+	struct map *tenures; /* struct st_tenure, by group */
+	size_t n_rivals;     /* in all of them */
+	/* Requests that are `copied`. Only they can conflict with granted ones.
+	 */
+	size_t n_copies;
+	struct st_lock_transfers *transfers;
 };
 
 struct st_holder *st_holder_find(struct st_node *n, const uint8_t *session);
@@ -100,6 +115,13 @@ void st_holder_blockers(
 struct st_holder *st_holder_enter(
     struct st_node *n, const uint8_t *session, uint64_t age);
 void st_holder_leave(struct st_node *n, struct st_holder *h);
+/* Releases all its locks. */
+void st_holder_end(struct st_node *n, struct st_holder *h);
+/* Waits for a queued request, which signals `granted`. `x` is NULL for a
+ * writer.
+ */
+enum cl_refusal st_rowlocks_wait(struct st_node *n, struct st_lock_req *req,
+    struct cond *granted, uint64_t until_us, const struct st_held *x);
 /* Locks one key for update if that needs no wait. Otherwise returns NULL. */
 struct st_held *st_holder_try_lock(
     struct st_node *n, struct st_holder *h, struct str key, uint32_t savepoint);
@@ -107,5 +129,20 @@ struct st_held *st_holder_try_lock(
 void st_holders_evict(struct st_node *n, const struct st_blockers *blockers);
 /* Counts the session as a writer of the table, as one row lock would. */
 void st_holder_writes(struct st_holder *h, uint32_t table, uint32_t savepoint);
+
+/* The `granted` callback that marks a struct st_held among the row locks. */
+void st_held_granted_ev(struct st_lock_req *req);
+/* Refuses a request that is waiting. */
+void st_held_dismiss(struct st_node *n, struct st_held *x);
+/* Adds copied locks of one table and strength. `wants` is in h->arena. */
+void st_holder_impose(struct st_node *n, struct st_holder *h,
+    struct st_lock_want *wants, uint32_t count, uint32_t savepoint);
+/* Sets h->reserved, for a request that has waited for `token` microseconds. */
+void st_holder_reserve(
+    struct st_node *n, struct st_holder *h, const struct cl_lock_copy *waiter);
+/* Returns the session's key set for locks from that savepoint on. */
+struct st_key_set *st_holder_set(struct st_node *n, struct st_holder *h,
+    uint32_t table, enum cl_row_lock lock, uint32_t savepoint);
+bool st_has_hash_room(const struct st_node *n, size_t more);
 
 #endif

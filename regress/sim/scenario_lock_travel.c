@@ -1,0 +1,327 @@
+/* Row locks follow their rows through planned changes (lock_travel), and no
+ * transaction commits after a rival has passed its lost lock (lock_rivals). */
+#include "regress/sim/scenarios.h"
+#include "regress/sim/script.h"
+#include "storage/raft/group.h"
+
+#define SECOND   (1000ull * SCRIPT_MS)
+#define COUNT(x) (sizeof(x) / sizeof *(x))
+
+/* Two statements that conflict on the row of `three`, without changing its
+ * version before the first one commits. */
+static const struct conflict {
+	const char *holds, *rival;
+} conflicts[] = {
+    {"SELECT FROM three FOR UPDATE", "SELECT FROM three FOR SHARE"},
+    {"SELECT FROM three FOR UPDATE", "SELECT FROM three FOR KEY SHARE"},
+    {"SELECT FROM three FOR UPDATE", "INSERT INTO child VALUES (1)"},
+    {"SELECT FROM three FOR NO KEY UPDATE", "SELECT FROM three FOR SHARE"},
+    {"SELECT FROM three FOR SHARE", "SELECT FROM three FOR NO KEY UPDATE"},
+    {"SELECT FROM three FOR KEY SHARE", "SELECT FROM three FOR UPDATE"},
+    {"UPDATE three SET v = 1", "SELECT FROM three FOR SHARE"},
+    {"INSERT INTO child VALUES (1)", "SELECT FROM three FOR UPDATE"},
+};
+
+static void
+shape(struct fleet_conf *f)
+{
+	script_shape(f);
+	f->leader_lease_us = 600 * SCRIPT_MS;
+	f->beat_us = 150 * SCRIPT_MS;
+	f->history_grace_us = f->tombstone_age_us = 60 * SECOND;
+}
+
+static void
+setup(struct client *c)
+{
+	struct sim_pg_result r;
+
+	script_setup(c);
+	(void)client_insist(c, &r,
+	    "CREATE TABLE IF NOT EXISTS child (k int REFERENCES three) WITH "
+	    "(nodes = '%u')",
+	    st_node_member(c->run->fleet->nodes[SCRIPT_ONE].node));
+}
+
+static uint64_t
+pick(struct script *s, uint64_t n)
+{
+	return rng_below(&s->client->rng, n);
+}
+
+static void
+require(struct script *s, bool holds, const char *claim)
+{
+	if (!holds && !s->abandoned)
+		run_fail(s->client->run, "%s: %s", s->name, claim);
+}
+
+static struct script_session *
+holder(struct script *s, const char *sql)
+{
+	struct script_session *x = script_at_first_gateway(s);
+
+	script_run(s, x, "BEGIN");
+	script_run(s, x, sql);
+	return x;
+}
+
+static bool
+succeeds(struct script *s, const struct script_session *x, uint64_t seconds)
+{
+	uint64_t until = sim_now(s->fleet->sim) + seconds * SECOND;
+
+	while (x->busy)
+		client_sleep(s->client, 10 * SCRIPT_MS);
+	require(s, sim_now(s->fleet->sim) < until, "a statement took too long");
+	return x->result.status == SIM_PG_OK;
+}
+
+/* Taking the lock again, or a stronger one, must not hide its loss. */
+static bool
+commits(struct script *s, struct script_session *x)
+{
+	static const char *const ends[] = {"COMMIT",
+	    "UPDATE one SET v = 1; COMMIT", "UPDATE three SET v = 2; COMMIT",
+	    "SELECT FROM three FOR UPDATE; COMMIT"};
+
+	script_send(s, x, ends[pick(s, COUNT(ends))]);
+	return succeeds(s, x, 10);
+}
+
+static bool
+all_are_ready(const struct script *s)
+{
+	return fleet_ready(s->fleet);
+}
+
+/* Groups elect a leader only on demand. */
+static uint32_t
+leader(struct script *s)
+{
+	script_run(s, &s->sessions[0], "SELECT count(v) FROM three");
+	return script_leader(s);
+}
+
+static void
+play(struct client *c, const struct named_script *script)
+{
+	while (!fleet_catalog_is_grown(c->run->fleet))
+		client_sleep(c, SECOND);
+	/* A node that has returned gets its groups back by then. */
+	client_sleep(c, 16 * SECOND);
+	if (!script_play(c, script->name, script->play))
+		run_fail(c->run, "%s: a step failed", script->name);
+}
+
+/* ---- planned changes ---- */
+
+static void
+change_leader(struct script *s)
+{
+	uint32_t at = leader(s);
+
+	switch (pick(s, 3)) {
+	case 0:
+		script_lead_at(s, at % 3 + 1);
+		break;
+	case 1:
+		s->fleet->nodes[at].down_us = pick(s, 2) ? 4 * SECOND : 0;
+		fleet_restart_node(&s->fleet->nodes[at]);
+		client_sleep(s->client, 5 * SECOND);
+		script_wait(s, all_are_ready, 10000);
+		break;
+	default:
+		/* The table joins the group of `fast`, and leaves it again. */
+		script_move(s, SCRIPT_FAST, 1);
+		script_move(s, SCRIPT_ONE + 1, 3);
+	}
+	client_sleep(s->client, 4 * SECOND);
+}
+
+static void
+lock_stays(struct script *s)
+{
+	const struct conflict *c = &conflicts[pick(s, COUNT(conflicts))];
+	struct script_session *x = holder(s, c->holds), *y = script_session(s);
+
+	if (pick(s, 2))
+		change_leader(s);
+	script_send(s, y, c->rival);
+	change_leader(s);
+	require(s, y->busy, "the rival must wait");
+	require(s, commits(s, x), "the holder must commit");
+	require(s, succeeds(s, y, 1), "the rival must follow");
+}
+
+static bool
+is_second_lock(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->kind == CL_MSG_LOCK && f->second_gateway;
+}
+
+/* The first waiter reaches the new leader after the second. */
+static void
+queue_stays(struct script *s)
+{
+	struct script_session *x = holder(s, "UPDATE three SET v = 1"),
+			      *first = script_session(s),
+			      *second = script_at_first_gateway(s);
+	uint32_t at = leader(s);
+
+	script_send(s, first, "BEGIN; UPDATE three SET v = 10 * v + 2; COMMIT");
+	client_sleep(s->client, SECOND);
+	s->held.when = is_second_lock;
+	script_lead_at(s, at % 3 + 1);
+	script_send(
+	    s, second, "BEGIN; UPDATE three SET v = 10 * v + 3; COMMIT");
+	client_sleep(s->client, 50 * SCRIPT_MS);
+	if (pick(s, 2)) {
+		/* Its reservation ends, but it still has waited longer. */
+		client_sleep(s->client, 900 * SCRIPT_MS);
+		s->held.when = NULL;
+		client_sleep(s->client, 100 * SCRIPT_MS);
+	}
+	script_run(s, x, "COMMIT");
+	s->held.when = NULL;
+	script_await(s, first);
+	script_await(s, second);
+	script_expect(s, script_run(s, x, "SELECT v FROM three"), "123",
+	    "the waiters must keep their order");
+}
+
+static void
+rollback_follows(struct script *s)
+{
+	struct script_session *x = holder(s, "SELECT FROM three FOR KEY SHARE"),
+			      *y = script_session(s);
+
+	script_run(s, x, "SAVEPOINT a; SELECT FROM three FOR UPDATE");
+	change_leader(s);
+	script_run(s, x, "ROLLBACK TO a");
+	script_run(s, y, "SELECT FROM three FOR NO KEY UPDATE NOWAIT");
+	script_expect(s,
+	    script_run(s, y, "SELECT k FROM three FOR UPDATE SKIP LOCKED"),
+	    "no row", "the earlier lock must stay");
+	require(s, commits(s, x), "the holder must commit");
+}
+
+static void
+work_travel(struct client *c)
+{
+	static const struct named_script all[] = {NAMED_SCRIPT(lock_stays),
+	    NAMED_SCRIPT(lock_stays), NAMED_SCRIPT(queue_stays),
+	    NAMED_SCRIPT(rollback_follows)};
+
+	play(c, &all[rng_below(&c->rng, COUNT(all))]);
+}
+
+const struct scenario scenario_lock_travel = {
+    .name = "lock_travel",
+    .claim = "row locks and their queues outlast moves, handovers and restarts",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = 1000,
+    .shape = shape,
+    .setup = setup,
+    .work = work_travel,
+    .check = work_travel,
+    .apart = true,
+};
+
+/* ---- failures ---- */
+
+static void
+crash_leader(struct script *s)
+{
+	fleet_crash_node(&s->fleet->nodes[leader(s)], pick(s, 2), 5 * SECOND);
+}
+
+static void
+rival_passes(struct script *s)
+{
+	const struct conflict *c = &conflicts[pick(s, COUNT(conflicts))];
+	struct script_session *x = holder(s, c->holds);
+	struct sim_host *hosts[] = {
+	    s->fleet->nodes[leader(s)].host, s->fleet->gateways[0].host};
+	uint64_t how = pick(s, 3);
+
+	if (how < COUNT(hosts))
+		sim_pause(hosts[how], sim_now(s->fleet->sim) + 7 * SECOND);
+	else
+		crash_leader(s);
+	script_run(s, NULL, c->rival);
+	/* A leader that has hung returns with the lock still in its table. */
+	client_sleep(s->client, 25 * SECOND);
+	if (how && pick(s, 2))
+		crash_leader(s);
+	require(s, !commits(s, x), "the holder must fail");
+}
+
+static void
+no_rival(struct script *s)
+{
+	struct script_session *x = holder(s, "SELECT FROM three FOR SHARE");
+
+	crash_leader(s);
+	script_run(s, NULL, "BEGIN; SELECT FROM three FOR SHARE; COMMIT");
+	client_sleep(s->client, pick(s, 2) * 25 * SECOND);
+	require(s, commits(s, x), "the holder must commit");
+}
+
+static bool
+is_prepare_at_one(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->to == SCRIPT_ONE &&
+	       (f->kind == CL_MSG_PREPARE || f->kind == CL_MSG_BATCH);
+}
+
+/* The commit has been verified in `three`, but its write has yet to reach
+ * `one`.
+ */
+static void
+commit_in_progress(struct script *s)
+{
+	struct script_session *x = holder(s, "SELECT FROM three FOR SHARE"),
+			      *y = script_session(s);
+
+	script_run(s, x, "UPDATE one SET v = 1");
+	crash_leader(s);
+	script_run(s, y, "TABLE three");
+	s->held.when = is_prepare_at_one;
+	script_send(s, x, "COMMIT");
+	client_sleep(s->client, 300 * SCRIPT_MS);
+	script_send(
+	    s, y, "BEGIN; SELECT FROM three FOR UPDATE; SELECT v FROM one");
+	client_sleep(s->client, 200 * SCRIPT_MS);
+	s->held.when = NULL;
+	script_await(s, y);
+	script_expect(s, &y->result, succeeds(s, x, 10) ? "1" : "0",
+	    "the next holder must see what the last one commits");
+}
+
+static void
+work_rivals(struct client *c)
+{
+	static const struct named_script all[] = {NAMED_SCRIPT(rival_passes),
+	    NAMED_SCRIPT(rival_passes), NAMED_SCRIPT(rival_passes),
+	    NAMED_SCRIPT(no_rival), NAMED_SCRIPT(commit_in_progress)};
+
+	play(c, &all[rng_below(&c->rng, COUNT(all))]);
+}
+
+const struct scenario scenario_lock_rivals = {
+    .name = "lock_rivals",
+    .claim =
+	"a lost row lock of any mode commits only if no rival has passed it",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = 1000,
+    .shape = shape,
+    .setup = setup,
+    .work = work_rivals,
+    .check = work_rivals,
+    .apart = true,
+};

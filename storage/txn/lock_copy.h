@@ -1,0 +1,53 @@
+/* Turns a group's row locks into a list for another node or group, and back.
+ * No function here yields. */
+#ifndef STORAGE_TXN_LOCK_COPY_H
+#define STORAGE_TXN_LOCK_COPY_H
+
+#include "storage/txn/tenure.h"
+
+/* These values are sent in cl_lock_copy.kind. */
+enum st_copy_kind {
+	ST_COPY_ROW = 0,
+	ST_COPY_HASH =
+	    1, /* of a key set: `token` is a hash, `key` a table id */
+	ST_COPY_BOUND = 2,  /* of a key set's range */
+	ST_COPY_WAITER = 3, /* `token` is its wait so far, in microseconds */
+	ST_COPY_RIVAL = 4,  /* st_tenure.rivals: `token` is the key's hash */
+	ST_COPY_LEASE = 5 /* key leases of the table id `key` end at `token` */
+};
+
+struct st_copies {
+	struct arena *arena;
+	struct cl_lock_copy *list;
+	uint32_t n, cap;
+	uint64_t lost; /* st_tenure.lost */
+};
+
+/* Selects keys. A NULL filter selects all. */
+struct st_key_filter {
+	bool (*has)(const struct st_key_filter *f, struct str key);
+};
+
+void st_copies_add(struct st_copies *c, struct cl_lock_copy x);
+/* Lists the valid locks on the selected keys, which also stay on this node. */
+void st_copies_of_rows(struct st_copies *c, const struct st_tenure *t,
+    const struct st_key_filter *f);
+/* Lists the key sets and key leases of the placement's tables. The node does
+ * not know their groups. */
+void st_copies_of_tables(
+    struct st_copies *c, struct st_node *n, uint32_t placement);
+void st_copies_of_rivals(struct st_copies *c, const struct st_tenure *t);
+/* Lists the waiters for the listed rows. If they are to `leave`, it refuses
+ * their requests, which the gateways then repeat at the next leader. */
+void st_copies_of_waiters(struct st_copies *c, struct st_node *n, bool leave);
+/* Refuses all waiting requests. */
+void st_dismiss_waiters(struct st_node *n);
+
+/* Returns whether a copy from another node can be installed. */
+bool st_copy_is_sound(const struct cl_lock_copy *x);
+/* Grants the locks, and makes them valid for t's present generation. */
+void st_copies_install(const struct st_copies *c, struct st_tenure *t);
+/* The selected locks stay in the table, but no longer prove anything. */
+void st_grants_invalidate(struct st_tenure *t, const struct st_key_filter *f);
+
+#endif

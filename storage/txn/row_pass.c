@@ -1,0 +1,189 @@
+/* How a write passes the row locks of sessions (rowlocks.h). */
+#include "base/metrics.h"
+#include "cluster/key.h"
+#include "storage/txn/rowlocks_int.h"
+#include "storage/txn/settle.h"
+#include "storage/txn/tablelocks.h"
+#include "storage/txn/watch.h"
+
+/* Whether the proposal's CL_WRITE_LOCKs are those of an index backfill, which
+ * checks row versions. The locks on parent keys that are being removed come
+ * without such preconditions. */
+static bool
+checks_versions(const struct cl_propose *m)
+{
+	for (uint32_t i = 0; i < m->n_conds; i++)
+		if (m->conds[i].kind == CL_COND_STAMP)
+			return true;
+	return false;
+}
+
+static bool
+keeps_values(const struct cl_write *w, bool backfill)
+{
+	return w->kind == CL_WRITE_TOUCH || w->kind == CL_WRITE_RESTAMP ||
+	       (w->kind == CL_WRITE_LOCK && backfill);
+}
+
+/* What is put under a key that is there leaves that as it is; unique values
+ * have rows of their own, which are made and deleted. */
+static enum cl_row_lock
+lock_of(const struct cl_write *w, bool backfill)
+{
+	return w->kind == CL_WRITE_PUT || keeps_values(w, backfill)
+		   ? CL_ROW_NO_KEY_UPDATE
+		   : CL_ROW_UPDATE;
+}
+
+/* The rows that it writes, and the parents of such. */
+static uint32_t
+wants_of(const struct cl_propose *m, struct st_lock_want *wants)
+{
+	bool backfill = checks_versions(m);
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < m->n_conds; i++)
+		if (m->conds[i].kind == CL_COND_PRESENT) {
+			wants[n].lock = CL_ROW_KEY_SHARE;
+			wants[n++].key = m->conds[i].key;
+		} else if (m->conds[i].kind == CL_COND_UNSHARED) {
+			wants[n].lock = CL_ROW_UPDATE;
+			wants[n++].key = m->conds[i].key;
+		}
+	for (uint32_t i = 0; i < m->n_writes; i++) {
+		wants[n].lock = lock_of(&m->writes[i], backfill);
+		wants[n++].key = m->writes[i].key;
+	}
+	return n;
+}
+
+/* A unique index's backfill locks the rows of a table that the transaction
+ * which creates the index may have locked. That changes no value. */
+static bool
+only_touches(const struct cl_propose *m, uint32_t table)
+{
+	bool touches = false, backfill = checks_versions(m);
+
+	for (uint32_t i = 0; i < m->n_writes; i++) {
+		if (st_table_of_key(m->writes[i].key) != table)
+			continue;
+		if (!keeps_values(&m->writes[i], backfill))
+			return false;
+		touches = true;
+	}
+	return touches;
+}
+
+/* The gateway waits for a table lock as it does for a locked row. */
+static bool
+is_barred(struct st_node *n, struct st_row_pass *p, const struct cl_propose *m)
+{
+	uint32_t passed = 0;
+
+	for (uint32_t i = 0; i < p->req.n; i++) {
+		const struct st_lock_want *w = &p->req.wants[i];
+
+		if (st_table_of_key(w->key) == passed ||
+		    !st_barriers_block(n, &p->by, w->key, w->lock))
+			continue;
+		passed = st_table_of_key(w->key);
+		if (only_touches(m, passed))
+			continue;
+		p->held = w->key;
+		p->needs = w->lock;
+		return true;
+	}
+	return false;
+}
+
+static void
+passed_ev(struct st_lock_req *req)
+{
+	cond_signal(&CONTAINER(req, struct st_row_pass, req)->granted);
+}
+
+static bool
+pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
+    const struct cl_propose *m, uint64_t deadline_us)
+{
+	struct st_lock_want *wants;
+
+	if (!st_rowlocks_count(n) && !n->rowlocks->n_barriers)
+		return true;
+	wants =
+	    NEW_N(a, struct st_lock_want, (size_t)m->n_conds + m->n_writes + 1);
+	st_lock_req_init(&p->req, wants, wants_of(m, wants));
+	cond_init(&p->granted, n->world);
+	p->req.by = &p->by;
+	p->req.granted = passed_ev;
+	if ((st_locks_acquire(&n->rowlocks->locks, &p->req) ||
+		!st_rowlocks_wait(
+		    n, &p->req, &p->granted, deadline_us, NULL)) &&
+	    !is_barred(n, p, m))
+		return true;
+	for (uint32_t i = p->req.n; i-- > 0;)
+		if (p->req.wants[i].blocked) {
+			p->held = p->req.wants[i].key;
+			p->needs = p->req.wants[i].lock;
+		}
+	st_locks_release(&n->rowlocks->locks, &p->req);
+	return false;
+}
+
+bool
+st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
+    const struct cl_propose *m, uint64_t deadline_us)
+{
+	if (!pass(n, a, p, m, deadline_us))
+		return false;
+	st_watch_mark(n, a, m);
+	st_settle_for_write(n, m);
+	return true;
+}
+
+bool
+st_rowlocks_blocks(struct st_node *n, struct str key)
+{
+	return st_rowlocks_count(n) && !st_locks_free(&n->rowlocks->locks, NULL,
+					   key, CL_ROW_NO_KEY_UPDATE);
+}
+
+void
+st_rowlocks_leave(struct st_node *n, struct st_row_pass *p, bool ended)
+{
+	struct st_holder *h =
+	    ended && !p->goes_on ? st_holder_find(n, p->by.session) : NULL;
+	bool has = false;
+
+	if (!p->req.queued)
+		return;
+	st_locks_release(&n->rowlocks->locks, &p->req);
+	for (uint32_t i = 0; h && i < p->req.n && !has; i++)
+		has = st_locks_has(&n->rowlocks->locks, &h->by,
+		    p->req.wants[i].key, CL_ROW_NO_KEY_UPDATE);
+	/* Table locks last until UNLOCK: a schema change commits in steps. */
+	if (has && !h->n_barriers)
+		st_holder_end(n, h);
+}
+
+void
+st_count_lock_wait(const struct st_node *n, const struct st_lock_req *req)
+{
+	uint32_t last = 0;
+
+	for (uint32_t i = 0; i < req->n; i++) {
+		const struct st_lock_want *w = &req->wants[i];
+		uint32_t table;
+		uint16_t slot;
+		struct str pk;
+
+		if (!w->blocked || !cl_key_split(w->key, &table, &slot, &pk) ||
+		    table == last)
+			continue;
+		if (cl_is_referred(n->catalog.snap, table)) {
+			metric_inc(M_NODE_FK_WAITS);
+			return;
+		}
+		last = table;
+	}
+}

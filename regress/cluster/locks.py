@@ -2,6 +2,8 @@
 """Advisory and table locks across two gateways, also when nodes or a gateway fail,
 and the limit of FOR UPDATE."""
 import os
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
@@ -36,6 +38,32 @@ def locks_cross_gateways() -> None:
                         gateway=1), [("advisory",), ("relation",)])
     a.close()
     wait_for(lambda: is_free(1, 1), 10, "the lock is released")
+
+
+@claim
+def overlapping_table_locks_do_not_starve_a_writer() -> None:
+    cluster.query("create table fair (id int primary key, n int); "
+                  "insert into fair values (1, 0)")
+    stop, locked = threading.Event(), threading.Event()
+
+    def lock_repeatedly() -> None:
+        c = connect(0)
+        while not stop.is_set():
+            equal(state(c, "begin; lock fair in exclusive mode"), "")
+            locked.set()
+            equal(state(c, "select pg_sleep(0.2); commit"), "")
+
+    with ThreadPoolExecutor(3) as pool:
+        jobs = [pool.submit(lock_repeatedly) for _ in range(3)]
+        try:
+            check(locked.wait(30))
+            for sql in ("update fair set n = 1", "insert into fair values (2)",
+                        "begin; delete from fair where id = 1; commit"):
+                equal(state(connect(1), "set lock_timeout = '20s'; " + sql), "")
+        finally:
+            stop.set()
+        for job in jobs:
+            job.result()
 
 
 @claim

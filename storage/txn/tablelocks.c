@@ -11,7 +11,10 @@
 #define POLL_MAX_US 20000u
 /* A session's wait stays visible between two of its requests. */
 #define WAIT_GAP_US 200000u
-#define FEW_TABLES  8u
+/* A new barrier gives way to the writers that have waited so long. */
+#define STARVED_US   1000000u
+#define YIELD_MAX_US 10000000u
+#define FEW_TABLES   8u
 
 struct barrier {
 	struct list link; /* st_rowlocks.barriers */
@@ -25,6 +28,8 @@ struct barrier {
 	/* If not 0, the barrier is open: it blocks nothing, and only waits for
 	 * the holders up to this number. */
 	uint64_t last_holder;
+	bool yields; /* to starved writers, until it is granted */
+	uint64_t set_us;
 };
 
 uint32_t
@@ -142,6 +147,36 @@ find_users(struct st_node *n, struct st_table_wait what,
 
 /* ---- passing barriers ---- */
 
+/* Without this, overlapping table locks would starve writers. The writer may be
+ * waiting, through others, for the barrier's own transaction. So the barrier
+ * gives way only for as long as the writer had waited before it. */
+static bool
+gives_way(
+    struct st_node *n, const struct barrier *b, const struct st_holder *to)
+{
+	uint64_t now = world_mono_us(n->world);
+
+	return to && to != b->holder && to->turn.table == b->table &&
+	       now < to->turn.until_us &&
+	       (cl_mode_conflicts(b->mode) & CL_MODE_BIT(to->turn.mode)) &&
+	       to->turn_since_us + STARVED_US <= b->set_us &&
+	       now - b->set_us < b->set_us - to->turn_since_us &&
+	       now - b->set_us < YIELD_MAX_US;
+}
+
+static bool
+is_giving_way(struct st_node *n, const struct barrier *b)
+{
+	for (size_t i = 0; b->yields && i < ST_HOLDER_LISTS; i++)
+		LIST_FOREACH(at, &n->rowlocks->holders[i])
+		{
+			if (gives_way(
+				n, b, LIST_ENTRY(at, struct st_holder, link)))
+				return true;
+		}
+	return false;
+}
+
 /* A transaction passes a barrier that is waiting for it. */
 static bool
 blocks(struct st_node *n, const struct barrier *b,
@@ -155,6 +190,8 @@ blocks(struct st_node *n, const struct barrier *b,
 		return b->blocks_reads;
 	return (cl_mode_conflicts(b->mode) & CL_MODE_BIT(what->mode)) &&
 	       !(what->passes & cl_lock_passes(b->mode)) &&
+	       !(b->yields &&
+		   gives_way(n, b, st_holder_find(n, by->session))) &&
 	       !find_users(n, wait_of(b), by, true, NULL);
 }
 
@@ -235,6 +272,10 @@ st_barriers_await(struct st_node *n, struct st_holder *h,
 	if (!find_barriers(n, &h->by, what, NULL))
 		return CL_REFUSE_NONE;
 	begin_wait(n, h, what, until_us);
+	if (h->turn.table != what->table ||
+	    h->turn.until_us < h->waits_since_us)
+		h->turn_since_us = h->waits_since_us;
+	h->turn = h->wait;
 	h->was_barred |= !what->reads;
 	while (!why && find_barriers(n, &h->by, what, NULL)) {
 		enum wake w = cond_wait(&n->rowlocks->barrier_removed,
@@ -256,6 +297,7 @@ st_barriers_await(struct st_node *n, struct st_holder *h,
 			why = CL_REFUSE_LOCKED;
 	}
 	h->wait.until_us = 0;
+	h->turn.until_us = world_mono_us(n->world) + WAIT_GAP_US;
 	return !why && h->over ? CL_REFUSE_LOCKED : why;
 }
 
@@ -296,11 +338,16 @@ static struct barrier *
 barrier_set(
     struct st_node *n, struct st_holder *h, const struct cl_table_lock *m)
 {
+	bool yields = m->step == CL_BLOCK_WRITERS &&
+		      m->mode != CL_SCHEMA_CHANGE && m->wait_us >= POLL_MAX_US;
 	struct barrier *b;
 
 	LIST_FOREACH(at, barriers_of(n, m->table))
 	{
 		b = LIST_ENTRY(at, struct barrier, link);
+		if (b->table == m->table &&
+		    st_lock_same_owner(&b->holder->by, &h->by))
+			yields = false;
 		if (b->holder == h && b->table == m->table &&
 		    b->mode == m->mode)
 			return reuse(n, b, m);
@@ -313,7 +360,9 @@ barrier_set(
 	*b = (struct barrier){.holder = h,
 	    .table = m->table,
 	    .mode = (enum cl_table_mode)m->mode,
-	    .savepoint = m->savepoint};
+	    .savepoint = m->savepoint,
+	    .yields = yields && !uses_against(h, m->table, CL_ACCESS_EXCLUSIVE),
+	    .set_us = world_mono_us(n->world)};
 	if (m->step == CL_AWAIT_WRITERS)
 		b->last_holder = n->rowlocks->last_holder;
 	list_push(barriers_of(n, m->table), &b->link);
@@ -395,10 +444,12 @@ drain(struct st_node *n, struct barrier *b, uint64_t wait_us)
 	uint64_t until = world_mono_us(n->world) + wait_us, step = POLL_MIN_US;
 	struct st_holder *h = b->holder;
 
+	b->yields &= wait_us > 0;
 	if (!wait_us)
 		return is_drained(n, b) ? CL_LOCKS_OK : CL_LOCKS_WAITING;
 	begin_wait(n, h, &what, until);
-	while (list_linked(&b->link) && !is_drained(n, b)) {
+	while (list_linked(&b->link) &&
+	       (!is_drained(n, b) || is_giving_way(n, b))) {
 		uint64_t now = world_mono_us(n->world);
 
 		if (now >= until) {
@@ -420,6 +471,7 @@ drain(struct st_node *n, struct barrier *b, uint64_t wait_us)
 		return CL_LOCKS_WAITING;
 	h->wait.until_us = 0;
 	b->granted = true;
+	b->yields = false;
 	return CL_LOCKS_OK;
 }
 

@@ -4,14 +4,27 @@
    compared when it ends. Only one statement waits at a time, so there is no race
    between waiters, and no deadlock.
 2. If it waits only on skaidb, that is a difference, and the statement is cancelled.
+   Its answer names the cause, so that accepted.py can tell the documented waits.
 3. If it waits only on PostgreSQL, skaidb must have passed the others harmlessly. Their
    last queries must still run, and their blocks then end. They commit if the statement
-   has changed something, and else roll back. The answers must then be equal.
+   has changed something and has not read past them, and else roll back. The answers
+   must then be equal.
 """
+import re
+
 from .kinds import compare, failure, is_query
 from .pair import OUTSIDE_BLOCKS, Diverged, Pair
 
 LOCK_TIMEOUT = "set lock_timeout = 1"
+AWAITED = "select * from pg_locks where pid = {0} and not granted"
+# Relation 3 has the rows that stand for transactions with schema changes.
+CAUSE = """select case when w.relation = 3 then 'a schema change' else
+    'a holder of ' || coalesce(string_agg(distinct h.mode, ', '), 'nothing') end
+    from (%s) w left join pg_locks h on h.granted and h.relation = w.relation
+    and h.pid = any (pg_blocking_pids({0})) group by w.relation""" % AWAITED
+TARGET = re.compile(r"\bt\d+")
+LINKED = """select from pg_constraint, pg_class t
+    where contype = 'f' and t.oid in (conrelid, confrelid) and relname = '%s'"""
 
 
 class ConcurrentPair(Pair):
@@ -36,14 +49,23 @@ class ConcurrentPair(Pair):
         self.last_query.pop(session, None)
         return super().end_block(session, how)
 
+    def cause_of_wait(self, step):
+        postgres, skaidb = self.both(step.session)
+        found = self.skaidb.admin.must(CAUSE.format(skaidb.pid)).rows
+        table = TARGET.search(step.sql)
+        linked = bool(table and postgres.must(LINKED % table[0]).rows)
+        return found and found[0][0].decode() + " near a foreign key" * linked
+
     def ask_skaidb(self, step):
         session = self.skaidb.sessions[step.session]
         session.start(step.sql)
+        cause = "another session"
         if self.skaidb.is_blocked(session):
+            cause = self.cause_of_wait(step) or cause
             self.skaidb.admin.must(f"select pg_cancel_backend({session.pid})")
         got = session.finish()
         if failure(got) == "57014":
-            return got._replace(error=("waits", "for another session", None, None))
+            return got._replace(error=("waits", f"for {cause}", None, None))
         return got
 
     def run(self, step, optional=False):
@@ -93,7 +115,9 @@ class ConcurrentPair(Pair):
         self.counts["waits only on PostgreSQL" if there else "waits"] += 1
         if there:
             self.early = skaidb.finish()
-            idle = (self.early.error or is_query(step.sql)
+            reads = self.postgres.admin.must(
+                AWAITED.format(postgres.pid) + " and mode = 'AccessShareLock'").rows
+            idle = (self.early.error or reads or is_query(step.sql)
                     or self.early.tags[-1].endswith(" 0"))
             self.end_others("rollback" if idle else "commit")
         elif here:

@@ -978,7 +978,7 @@ static const struct sample {
 	    .n_relations = 1,
 	    .admitted = {"a", 1},
 	    .overtaken = {"o", 1}},
-	"01000000 02 0300000000000000 0400000000000000 01 05000000 06 0161 "
+	"01000000 02 0300000000000000 0400000000000000 01 05000000 0600 0161 "
 	"016f"},
     {CL_MSG_USERS,
 	&(const struct cl_users){

@@ -23,8 +23,9 @@ struct access {
 struct use {
 	uint32_t oid;
 	struct access read, write, lock;
-	uint64_t named_portal; /* the first one that named it, or 0 */
-	bool read_in_block, overtaken;
+	uint64_t named_portal;   /* the first one that named it, or 0 */
+	uint64_t load_statement; /* the last COPY */
+	bool read_in_block, without_key, overtaken;
 };
 
 struct gate {
@@ -163,11 +164,13 @@ gw_uses_add(struct gw_uses *u, uint32_t oid, unsigned to)
 {
 	struct use *use = use_of(u, oid);
 	struct access *x =
-	    note_access(u, to == GW_TO_WRITE ? &use->write : &use->read);
+	    note_access(u, to & GW_TO_WRITE ? &use->write : &use->read);
 	bool added = x->last_statement != u->statement;
 
 	x->last_statement = u->statement;
 	use->read_in_block |= (to & GW_TO_READ_IN_BLOCK) != 0;
+	if (to & GW_TO_LOAD)
+		use->load_statement = u->statement;
 	if (!use->named_portal)
 		use->named_portal = u->portal;
 	return added;
@@ -189,6 +192,23 @@ gw_uses_reach(const struct gw_stmt *s, const struct cl_table *t, bool writes)
 		struct use *x = use_of(s->view->uses, cl_table_oid(t));
 
 		(void)note_access(s->view->uses, writes ? &x->write : &x->read);
+		x->without_key |= writes && !s->alone && !cl_table_has_key(t);
+	}
+}
+
+void
+gw_uses_withdraw(struct gw_uses *u)
+{
+	for (uint32_t i = 0; i < u->n; i++) {
+		struct use *x = &u->items[i];
+
+		if (x->read.first_portal == u->portal)
+			x->read.first_portal = 0;
+		if (x->write.first_portal == u->portal)
+			x->write.first_portal = 0;
+		x->read.last_statement = x->write.last_statement = 0;
+		x->load_statement = 0;
+		x->overtaken |= !x->read.first_portal && !x->write.first_portal;
 	}
 }
 
@@ -247,7 +267,7 @@ gw_uses_idle_mark(const struct gw_uses *u)
 
 /* ---- finding users ---- */
 
-uint8_t
+unsigned
 gw_uses_wanted(const struct cl_users_get *m, uint32_t oid)
 {
 	for (uint32_t low = 0, high = m->n_relations; low < high;) {
@@ -278,7 +298,8 @@ lasting_uses(const struct gw_uses *u, const struct use *x)
 	if (uses && x->read_in_block && !x->lock.first_portal)
 		uses |= GW_MAY_READ_AGAIN;
 	if (x->write.first_portal)
-		uses |= GW_HAS_WRITTEN;
+		uses |=
+		    GW_HAS_WRITTEN | (x->without_key ? GW_WRITES_UNLOCKED : 0);
 	else if (is_earlier(u, &x->read) && !x->lock.first_portal)
 		uses |= GW_HAS_ONLY_READ;
 	return uses && u->in_snapshot ? uses | GW_IN_SNAPSHOT : uses;
@@ -287,6 +308,8 @@ lasting_uses(const struct gw_uses *u, const struct use *x)
 static unsigned
 running_uses(const struct gw_uses *u, const struct use *x)
 {
+	if (x->load_statement == u->statement)
+		return GW_IS_READING | GW_IS_WRITING | GW_WRITES_UNLOCKED;
 	if (x->write.last_statement == u->statement)
 		return GW_IS_READING | GW_IS_WRITING;
 	return x->read.last_statement == u->statement ? GW_IS_READING : 0;
@@ -312,7 +335,12 @@ is_user(
 			continue;
 		out->oid = x->oid;
 		out->since = u->transaction;
-		if (cursor || is_earlier(u, &x->write) ||
+		if (cursor || (running_uses(u, x) | lasting_uses(u, x)) &
+				  GW_WRITES_UNLOCKED) {
+			out->stake = GW_STAKE_FAILURE;
+			break;
+		}
+		if (is_earlier(u, &x->write) ||
 		    (wanted & ~(unsigned)GW_WRITERS && is_earlier(u, &x->read)))
 			out->stake = GW_STAKE_TRANSACTION;
 	}
@@ -404,8 +432,10 @@ stops(const struct gate *g, struct gw_uses *u, uint32_t oid, unsigned to)
 	if (g->lasting)
 		return wanted & to && !u->passes_lasting &&
 		       (to == GW_TO_INSERT_UNLOCKED || is_newcomer(u, oid));
-	if (to == GW_TO_WRITE)
+	if (to & GW_TO_WRITE)
 		uses |= GW_IS_WRITING;
+	if (to & GW_TO_LOAD && is_newcomer(u, oid))
+		uses |= GW_WRITES_UNLOCKED;
 	if (to & GW_TO_READ_IN_BLOCK && is_newcomer(u, oid))
 		uses |= GW_MAY_READ_AGAIN;
 	return wanted & uses && (g->letter.step == GW_GATE_OPEN ||
@@ -484,7 +514,7 @@ gw_gates_await(struct gw_uses *u, struct gw_stmt *s, struct arena *a,
 	uint64_t timeout_at_us = gw_lock_timeout_at(s), pass_us = passes_at(s);
 	uint8_t owner[4];
 	const struct cl_lock_info wait = {
-	    .mode = to == GW_TO_WRITE ? CL_ROW_EXCLUSIVE : CL_ACCESS_SHARE,
+	    .mode = to & GW_TO_WRITE ? CL_ROW_EXCLUSIVE : CL_ACCESS_SHARE,
 	    .id = oid,
 	    .blockers = str_of(owner, sizeof owner)};
 	const struct gate *g;

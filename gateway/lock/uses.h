@@ -21,14 +21,16 @@ enum gw_use {
 	GW_HAS_ONLY_READ = 32,
 	GW_MAY_READ_AGAIN = 64, /* a block reads it without a table lock */
 	GW_LOSES_ROWS = 128, /* no use: the change discards the table's rows */
+	GW_WRITES_UNLOCKED = 256, /* by COPY, or in a block without a key */
 	GW_WRITERS = GW_HAS_WRITTEN | GW_IS_WRITING,
 	GW_ALL_USERS = GW_WRITERS | GW_HAS_READ | GW_IS_READING | GW_IN_SNAPSHOT
 };
 
 /* What a user would notice of a change, in ascending order. */
 enum gw_stake {
-	GW_STAKE_STATEMENT = 0,  /* its running statement restarts */
-	GW_STAKE_TRANSACTION = 1 /* its statements see two definitions */
+	GW_STAKE_STATEMENT = 0,   /* its running statement restarts */
+	GW_STAKE_TRANSACTION = 1, /* its statements see two definitions */
+	GW_STAKE_FAILURE = 2      /* its cursor or its unlocked writes fail */
 };
 
 enum gw_gate_step {
@@ -49,7 +51,8 @@ enum gw_intent {
 	 */
 	GW_TO_READ_THEN_WRITE = 8,
 	GW_TO_READ_LAZILY = 16, /* by a cursor that cannot read ahead */
-	GW_TO_INSERT_UNLOCKED = 32
+	GW_TO_INSERT_UNLOCKED = 32,
+	GW_TO_LOAD = 64 /* with GW_TO_WRITE */
 };
 
 /* Those of one session. */
@@ -75,6 +78,8 @@ void gw_uses_reach(
     const struct gw_stmt *s, const struct cl_table *t, bool writes);
 /* The transaction has taken an explicit lock. */
 void gw_uses_lock(struct gw_uses *u, uint32_t oid);
+/* The outermost statement has been undone, and will restart after a wait. */
+void gw_uses_withdraw(struct gw_uses *u);
 /* The outermost statement has ended. */
 void gw_uses_end_statement(struct gw_uses *u);
 void gw_uses_end_transaction(struct gw_uses *u);
@@ -109,6 +114,6 @@ void gw_uses_serve(
 void gw_uses_serve_list(
     struct gw_worker *w, const struct cl_uses_get *m, struct buf *answer);
 /* Returns the uses of the relation that the letter concerns, or 0. */
-uint8_t gw_uses_wanted(const struct cl_users_get *m, uint32_t oid);
+unsigned gw_uses_wanted(const struct cl_users_get *m, uint32_t oid);
 
 #endif

@@ -207,7 +207,7 @@ static struct err *
 run(struct gw_stmt *s, struct arena *a, struct gw_change_locks *own,
     struct err *(*decide)(struct gw_change *ch, void *arg), void *arg)
 {
-	bool confirmed = false;
+	bool confirmed = false, was_valid = false;
 
 	for (unsigned tries = 1;; tries++) {
 		uint64_t version = gw_catalog_version(s->worker->catalog);
@@ -236,6 +236,9 @@ run(struct gw_stmt *s, struct arena *a, struct gw_change_locks *own,
 				e = NULL;
 			}
 		}
+		if (e && was_valid && !strncmp(e->sqlstate, "42", 2))
+			e = gw_rebind_failed(&ch, e);
+		was_valid |= result == DONE && !e;
 		if (result == DONE && !e && !ch.nothing)
 			e = carry_out(&ch, own, tries > PAUSES, &result);
 		if (result == DONE && !e && !ch.nothing)

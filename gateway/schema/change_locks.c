@@ -78,15 +78,15 @@ mark_passive(const struct gw_change *ch, struct gw_claims *claims)
  * passive. */
 static bool
 stops_writers(const struct gw_change *ch, const struct gw_claims *claims,
-    const struct gw_claim *c, bool staged)
+    const struct gw_claim *c, bool held)
 {
 	const struct cl_table *old = cl_catalog_table(ch->stored, c->after->id);
 
 	if (c->after->kind != CL_TABLE || !old || ch->apart ||
 	    gw_pending_is_new(ch->stmt, old->id))
 		return false;
-	return (staged && (!ch->online || gw_pending_in_block(ch->stmt))) ||
-	       c->after->deleted || c->after->u.table.version != old->version ||
+	return held || c->after->deleted ||
+	       c->after->u.table.version != old->version ||
 	       drops_entries(ch, claims, old->id);
 }
 
@@ -190,7 +190,7 @@ static void
 pass_new_snapshots(struct gw_user_wait *w)
 {
 	for (uint32_t i = 0; i < w->n; i++)
-		w->relations[i].uses &= (uint8_t)~GW_IN_SNAPSHOT;
+		w->relations[i].uses &= (uint16_t)~GW_IN_SNAPSHOT;
 }
 
 /* The announcement keeps the partition hidden once its hold stops writers. */
@@ -285,16 +285,21 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 	    .tables = busy,
 	    .mode = staged || manner != GW_DDL_CONCURRENT ? CL_SCHEMA_CHANGE
 							  : CL_MAINTENANCE};
+	bool offline = staged && (!ch->online || gw_pending_in_block(s)),
+	     hidden;
 
 	mark_passive(ch, claims);
 	if (!s->pending || ch->apart)
 		return NULL;
+	hidden = staged && !gw_pending_exposes(ch, claims);
 	for (uint32_t i = 0; i < claims->n; i++) {
 		const struct gw_claim *c = &claims->items[i];
 		const struct cl_table *t =
 		    cl_catalog_table(ch->stored, c->after->id);
 
-		if (!stops_writers(ch, claims, c, staged) || !gw_rowlocks_of(s))
+		if (!stops_writers(
+			ch, claims, c, c->passive ? offline : hidden) ||
+		    !gw_rowlocks_of(s))
 			continue;
 		if (s->alone && !own->of) {
 			own->of = s->locks;

@@ -34,13 +34,11 @@ has_barrier(const struct gw_lock_request *r)
 	return false;
 }
 
-/* A cursor that stopped at the lock would not survive a later DROP, and neither
- * would an INSERT that passed it. */
+/* An INSERT without a key asks no node, and would pass the lock. */
 static void
-stop_newcomers(const struct gw_lock_request *r)
+warn_inserters(const struct gw_lock_request *r)
 {
-	struct gw_user_wait w =
-	    users_of(r, r->mode == CL_ACCESS_EXCLUSIVE ? GW_TO_OPEN_CURSOR : 0);
+	struct gw_user_wait w = users_of(r, 0);
 
 	for (uint32_t i = 0; i < r->n; i++) {
 		const struct cl_object *o = r->relations[i];
@@ -52,23 +50,30 @@ stop_newcomers(const struct gw_lock_request *r)
 	gw_gate_keep(&r->stmt->pending->lasting_gate, &w);
 }
 
-/* Readers go on while the request is queued, which may take long. If one of
- * them is still there at the grant, the request is repeated behind a gate. */
+/* Readers and writers without row locks go on while the request is queued,
+ * which may take long. If one is still there at the grant, the request is
+ * repeated behind a gate. Later cursors and loads wait before they begin,
+ * because they cannot restart. */
 static struct err *
-lock_without_readers(const struct gw_lock_request *r)
+lock_alone(const struct gw_lock_request *r)
 {
-	struct gw_user_wait readers = users_of(r, GW_MAY_READ_AGAIN);
+	bool reads = r->mode == CL_ACCESS_EXCLUSIVE;
+	struct gw_user_wait present =
+	    users_of(r, GW_WRITES_UNLOCKED | (reads ? GW_MAY_READ_AGAIN : 0));
+	struct gw_user_wait later =
+	    users_of(r, GW_TO_LOAD | (reads ? GW_TO_OPEN_CURSOR : 0));
 	uint32_t before = gw_rowlocks_savepoint(r->stmt->locks);
 	struct gw_gate *gate;
 	struct err *e;
 
 	TRY(r->lock(r));
-	if (readers.until_us || !gw_users_any(&readers) ||
+	gw_gate_keep(&r->stmt->pending->lasting_gate, &later);
+	if (present.until_us || !gw_users_any(&present) ||
 	    mutate("lock_keeps_readers"))
 		return NULL;
 	gw_rowlocks_back(r->stmt->locks, before);
-	readers.overtakes = GW_STAKE_TRANSACTION;
-	TRY(gw_users_exclude(&readers, &gate));
+	present.overtakes = GW_STAKE_TRANSACTION;
+	TRY(gw_users_exclude(&present, &gate));
 	e = r->lock(r);
 	gw_gate_open(&gate);
 	return e;
@@ -86,6 +91,6 @@ gw_lock_among_users(const struct gw_lock_request *r)
 	if (has_barrier(r))
 		readers.overtakes = GW_STAKE_TRANSACTION;
 	TRY(gw_users_await(&readers));
-	stop_newcomers(r);
-	return exclusive ? lock_without_readers(r) : r->lock(r);
+	warn_inserters(r);
+	return r->mode > CL_SHARE ? lock_alone(r) : r->lock(r);
 }

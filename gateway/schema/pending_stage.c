@@ -232,8 +232,8 @@ is_private(const struct staging *x, const struct cl_object *o)
 	return !table || table->unnamed;
 }
 
-/* An online change is exposed as a whole or not at all. */
-static void
+/* An online change is exposed as a whole or not at all. Returns which. */
+static bool
 make_holds(struct staging *x, const struct gw_claims *claims)
 {
 	bool online = x->ch->online && !x->pending->block;
@@ -250,6 +250,25 @@ make_holds(struct staging *x, const struct gw_claims *claims)
 	}
 	for (uint32_t i = 0; i < x->n; i++)
 		x->holds[i].exposed &= online;
+	return online;
+}
+
+bool
+gw_pending_exposes(struct gw_change *ch, const struct gw_claims *claims)
+{
+	struct gw_pending *p = ch->stmt->pending;
+
+	return ch->online && !p->block &&
+	       make_holds(
+		   &(struct staging){.ch = ch,
+		       .pending = p,
+		       .after = cl_ddl_outcome(ch->ddl),
+		       .txn = p->view->txn,
+		       .holds = NEW_N(ch->own, struct cl_hold, claims->n + 1),
+		       .n = claims->n,
+		       .indexes =
+			   NEW_N(ch->own, struct cl_index, claims->n + 1)},
+		   claims);
 }
 
 static struct err *
@@ -578,7 +597,7 @@ gw_pending_stage(struct gw_change *ch, const struct cl_propose *as,
 	    p, ch->stmt, ch->arena, gw_rowlocks_of(ch->stmt), p->outcome));
 	pass_through(&x);
 	TRY(find_record(&x));
-	make_holds(&x, claims);
+	(void)make_holds(&x, claims);
 	TRY(check_size(&x));
 	if (claims->large)
 		gw_stmt_progress(ch->stmt);

@@ -62,18 +62,39 @@ compare_need(void *arg, const struct cl_need *need)
 	compare(c, gw_need_target(c->ch->stmt->catalog, need));
 }
 
+static bool
+can_restart(const struct gw_change *ch)
+{
+	const struct gw_stmt *s = ch->stmt;
+	const struct gw_rebind *r = s->pending ? s->pending->rebind : NULL;
+
+	return r && r->stmt == s && !*r->spent && !s->remains && !ch->apart &&
+	       (!s->ops->changed_catalog || gw_pending_in_block(s)) &&
+	       cl_catalog_version(s->catalog) < cl_catalog_version(ch->stored);
+}
+
+static struct err *
+restart(struct gw_change *ch)
+{
+	ch->stmt->pending->rebind->wanted = true;
+	return ERR(ch->arena, ERRCODE_SERIALIZATION_FAILURE,
+	    "a definition was changed while the statement ran");
+}
+
+struct err *
+gw_rebind_failed(struct gw_change *ch, struct err *e)
+{
+	return can_restart(ch) ? restart(ch) : e;
+}
+
 /* DROP and TRUNCATE rely only on names. */
 struct err *
 gw_rebind_check(struct gw_change *ch, const struct gw_claims *claims)
 {
 	const struct gw_stmt *s = ch->stmt;
-	struct gw_rebind *r = s->pending ? s->pending->rebind : NULL;
 	struct comparing c = {.ch = ch};
 
-	if (!r || r->stmt != s || *r->spent || s->remains || ch->apart ||
-	    !claims->n ||
-	    (s->ops->changed_catalog && !gw_pending_in_block(s)) ||
-	    cl_catalog_version(s->catalog) >= cl_catalog_version(ch->stored))
+	if (!can_restart(ch))
 		return NULL;
 	c.only_names = map_count(claims->dropped) > 0;
 	for (uint32_t i = 0; i < claims->n && !c.differs; i++) {
@@ -83,9 +104,5 @@ gw_rebind_check(struct gw_change *ch, const struct gw_claims *claims)
 		if (!c.only_names)
 			cl_each_need(o, compare_need, &c);
 	}
-	r->wanted = c.differs;
-	return c.differs
-		   ? ERR(ch->arena, ERRCODE_SERIALIZATION_FAILURE,
-			 "a definition was changed while the statement ran")
-		   : NULL;
+	return c.differs ? restart(ch) : NULL;
 }

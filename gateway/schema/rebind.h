@@ -24,5 +24,8 @@ struct gw_rebind *gw_rebind_enter(struct gw_pending *p, struct gw_rebind *r);
 /* Returns an error if the statement has to restart. */
 struct err *gw_rebind_check(
     struct gw_change *ch, const struct gw_claims *claims);
+/* For a change that was valid before a wait, and now fails with `e`. Returns
+ * that, or the error that restarts the statement. */
+struct err *gw_rebind_failed(struct gw_change *ch, struct err *e);
 
 #endif

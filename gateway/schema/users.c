@@ -120,8 +120,8 @@ lasting_letter(struct gw_gate *g, struct arena *a)
 		all[i] = g->extensions[i].relation;
 		if (g->idle_renewals >= IDLE_RENEWALS &&
 		    !mutate("idle_gate_closed"))
-			all[i].uses &=
-			    GW_TO_OPEN_CURSOR | GW_TO_INSERT_UNLOCKED;
+			all[i].uses &= (uint16_t) ~(
+			    GW_TO_READ_THEN_WRITE | GW_TO_READ_LAZILY);
 	}
 	m.relations = all;
 	m.n_relations = merge_by_oid(all, g->n);
@@ -376,7 +376,11 @@ search_graph(struct round *r, struct arena *a)
 		r->until_us = 0;
 	else if (!r->cycle_us)
 		r->cycle_us = now;
-	else if (now >= r->cycle_us + CYCLE_US)
+	else if (now < r->cycle_us + CYCLE_US)
+		return NULL;
+	else if (r->w->what->overtakes == GW_STAKE_TRANSACTION)
+		r->w->what->overtakes = GW_STAKE_FAILURE;
+	else
 		return gw_deadlock_error(r->w->what->arena);
 	return NULL;
 }
@@ -474,7 +478,7 @@ gw_users_add(struct gw_user_wait *w, uint32_t oid, unsigned uses)
 		return;
 	w->relations = arena_more(
 	    w->arena, w->relations, w->n, &w->cap, sizeof *w->relations);
-	w->relations[w->n++] = (struct cl_relation_uses){oid, (uint8_t)uses};
+	w->relations[w->n++] = (struct cl_relation_uses){oid, (uint16_t)uses};
 }
 
 void

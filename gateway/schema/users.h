@@ -15,7 +15,8 @@ struct gw_user_wait {
 	struct cl_relation_uses *relations;
 	uint32_t n, cap;
 	/* A user that waits for this transaction is overtaken if it has at most
-	 * this stake. Otherwise the two are deadlocked. */
+	 * this stake. Otherwise the two are deadlocked, and
+	 * GW_STAKE_TRANSACTION rises to GW_STAKE_FAILURE. */
 	enum gw_stake overtakes;
 	/* Tables that get barriers, and a lock of `mode` at the lock manager.
 	 */

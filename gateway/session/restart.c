@@ -3,6 +3,7 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/lock/uses.h"
 #include "gateway/session/descriptors.h"
 #include "gateway/session/misprediction.h"
 #include "gateway/session/txn/txn_nested.h"
@@ -64,6 +65,8 @@ await_blocker(struct gw_portal *p, struct restart *r, uint32_t blocker)
 	if (p->session->atomic)
 		stmt->locks = p->session->locks;
 	release_rows(stmt, r->locks);
+	if (!p->run->outer)
+		gw_uses_withdraw(p->session->relations);
 	r->tries = 0;
 	return gw_pending_await(stmt, p->arena, blocker);
 }

@@ -30,9 +30,10 @@ need_writes(const struct sql_need *n)
 }
 
 static unsigned
-intent_of(const struct sql_need *n, unsigned of_reads)
+intent_of(const struct sql_need *n, unsigned of_statement)
 {
-	return need_writes(n) ? GW_TO_WRITE : of_reads;
+	return need_writes(n) ? GW_TO_WRITE | (of_statement & GW_TO_LOAD)
+			      : of_statement;
 }
 
 static bool
@@ -52,7 +53,7 @@ is_in_snapshot(const struct gw_session *s)
 /* `p` is NULL before Execute. A reader that has a snapshot already would lose
  * its table by waiting for a change. */
 static unsigned
-intent_of_reads(const struct gw_session *s, const struct gw_statement *st,
+intent_of_statement(const struct gw_session *s, const struct gw_statement *st,
     const struct gw_portal *p)
 {
 	const struct gw_derived *d = gw_settings_derived(s->settings);
@@ -60,6 +61,8 @@ intent_of_reads(const struct gw_session *s, const struct gw_statement *st,
 	unsigned to = s->txn != GW_TXN_IDLE ? GW_TO_READ_IN_BLOCK : 0;
 	bool may_write = to || s->nesting.routine || (q && q->writes);
 
+	if (st->stmt->kind == SQL_STMT_COPY && st->stmt->u.copy.from)
+		return GW_TO_LOAD;
 	if (p && (st->for_cursor || p->pauses))
 		to |= GW_TO_OPEN_CURSOR;
 	/* REFRESH cannot restart either, once it holds its view. */
@@ -201,14 +204,16 @@ await_gate(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
 /* Returns at a moment when no gate stops any of the needs. */
 static struct err *
 pass_gates(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
-    const struct sql_need *needs, unsigned of_reads)
+    const struct sql_need *needs, unsigned of_statement)
 {
 	for (const struct sql_need *n = needs;
 	     n && gw_gates_any(s->relations);) {
 		uint32_t oid = oid_of_need(c, n);
 
-		if (gw_gates_stop(s->relations, oid, intent_of(n, of_reads))) {
-			TRY(await_gate(s, a, c, oid, intent_of(n, of_reads)));
+		if (gw_gates_stop(
+			s->relations, oid, intent_of(n, of_statement))) {
+			TRY(await_gate(
+			    s, a, c, oid, intent_of(n, of_statement)));
 			n = needs;
 		} else {
 			n = n->next;
@@ -228,18 +233,18 @@ gw_portal_use(struct gw_portal *p, const struct cl_catalog *c,
     const struct sql_need *needs, bool *outdated)
 {
 	struct gw_session *s = p->session;
-	unsigned of_reads = intent_of_reads(s, p->st, p);
+	unsigned of_statement = intent_of_statement(s, p->st, p);
 	bool added = false;
 
-	TRY(pass_gates(s, p->arena, c, needs, of_reads));
+	TRY(pass_gates(s, p->arena, c, needs, of_statement));
 	gw_uses_enter(s->relations,
 	    (s->nesting.portal ? s->nesting.portal : p)->run->number,
 	    is_in_snapshot(s));
 	for (const struct sql_need *n = needs; n; n = n->next) {
 		uint32_t oid = oid_of_need(c, n);
 
-		added |= oid &&
-			 gw_uses_add(s->relations, oid, intent_of(n, of_reads));
+		added |= oid && gw_uses_add(s->relations, oid,
+				    intent_of(n, of_statement));
 	}
 	*outdated = added && is_outdated(s, c);
 	if (map_count(s->portals) &&
@@ -271,7 +276,7 @@ gw_statement_plan_for_client(
 	if (!st->plan || !gw_gates_any(s->relations))
 		return NULL;
 	TRY(pass_gates(s, a, st->plan->catalog, st->plan->prepared->needs,
-	    intent_of_reads(s, st, NULL)));
+	    intent_of_statement(s, st, NULL)));
 	if (!is_outdated(s, st->plan->catalog))
 		return NULL;
 	if (!told) {

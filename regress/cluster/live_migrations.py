@@ -61,6 +61,16 @@ MIGRATIONS = (
     ("begin", "lock rate", "truncate rate", "insert into rate " + RATES, "commit"),
     ("begin", "lock event", "alter table event add constraint sane check (n > 0)",
      "commit", "alter table event drop constraint sane"),
+    ("alter table event alter n set not null, alter n set default 1",
+     "alter table event alter n drop not null, alter n drop default"),
+    ("alter table event alter n type bigint", "alter table event alter n type int"),
+    ("alter table event rename n to m", "alter table event rename m to n"),
+    ("create index e on event (n)", "reindex table event", "drop index e"),
+    ("create trigger same before update on event for each row"
+     " execute function suppress_redundant_updates_trigger()",
+     "drop trigger same on event"),
+    ("grant select on event to public", "create policy p on event using (true)",
+     "drop policy p on event", "revoke all on event from public"),
     ("vacuum full rate",),
     ("drop view rates; create view rates as select id from rate",),
     ("begin", "lock tag", "create table next (id int primary key, pad text)",
@@ -71,6 +81,7 @@ MIGRATIONS = (
     ("create table past (day int, n int)",
      "alter table event attach partition past for values in (1)",
      "alter table event detach partition past", "drop table past"))
+last_steps = collections.deque(maxlen=8)
 
 
 def rows(cur, sql):
@@ -119,6 +130,7 @@ def record(cur, rng):
 
 def migrate(cur, rng):
     for sql in rng.choice(MIGRATIONS):
+        last_steps.append(sql[:60])
         cur.execute(sql)
 
 
@@ -151,7 +163,8 @@ def work(number, actions, over):
             done[action(cur, rng) or action.__name__] += 1
             time.sleep(rng.random() / 50)
     except psycopg2.Error as e:
-        check(False, cur.query, "failed with", e.pgcode, e)
+        check(False, action.__name__, cur.query, "failed with", e.pgcode, e, "after",
+              list(last_steps))
     finally:
         over.set()
         for cur in cursors:

@@ -3,6 +3,8 @@
 gateway here, and fails none of them."""
 import concurrent.futures
 import contextlib
+import io
+import os
 import threading
 
 import psycopg2
@@ -81,6 +83,9 @@ def a_harmful_change_waits_and_its_user_finishes():
             ("table seen", "drop view seen", "table seen"),
             ("declare c cursor for table kept", "refresh materialized view kept",
              "move all c"),
+            ("alter table tree add constraint c check (k > 0); commit;"
+             "begin; insert into tree values (1)", "alter table tree drop constraint c",
+             "insert into tree values (2)"),
             ("table tree", "truncate leaf1", "table tree"),
             ("declare c cursor for table tree", "drop table leaf2", "move all c"),
             ("create table rest partition of tree default; commit;"
@@ -232,6 +237,25 @@ def an_insert_without_a_key_waits_for_a_table_lock():
 
 
 @claim
+def a_copy_runs_before_or_after_a_table_lock():
+    owner, user = fresh(), Session()
+    source, sink = map(open, os.pipe(), "rw")
+    copy = "copy other (id) from stdin"
+    copied = pool.submit(user.cur.copy_expert, copy, source)
+    locks = "select granted from pg_locks where pid = %d" % user.pid
+    wait_for(lambda: cluster.query(locks), 30, "it has begun")
+    with sink:
+        locked = owner.blocked("begin; lock other in exclusive mode", by=user)
+        sink.write("2\n")
+    equal((copied.result(), locked.result()), (None, None))
+    copied = pool.submit(user.cur.copy_expert, copy, io.StringIO("3\n"))
+    wait_for(lambda: (False,) in cluster.query(locks), 30, "it waits")
+    equal((owner.run("alter table other drop v; commit"), copied.result()),
+          (None, None))
+    equal(user.run("select count(*) from other"), [(3,)])
+
+
+@claim
 def a_join_at_the_nodes_waits_for_a_lock_on_either_table():
     owner, user = fresh(), Session()
     for name in "ab":
@@ -328,6 +352,9 @@ def a_change_that_has_waited_resolves_its_names_again():
         result = owner.blocked(change, by=first)
         equal((first.run("commit"), result.result()), (None, None))
         equal(owner.run("select count(v) from old"), [(3000,)])
+    first.run("begin; alter table old rename to older")
+    result = owner.blocked("alter table old rename to older", by=first)
+    equal((first.run("commit"), result.result()), (None, "42P01"))
 
 
 @claim

@@ -153,6 +153,7 @@ struct st_node {
 	struct st_catalog_state catalog;
 	struct st_fill fill;
 	struct st_residents *residents; /* task/resident.h */
+	struct map *open_pieces;        /* task/restore.c; NULL at first */
 
 	struct list listeners;
 	struct list conns;

@@ -3,6 +3,7 @@
  * commit if one may still be running. */
 #include "storage/task/restore.h"
 
+#include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/backup/excerpt.h"
 #include "cluster/chunk.h"
@@ -21,18 +22,34 @@
 /* A node learns of its clients only while it works, so batches start small. */
 #define FIRST_BYTES (64u << 10)
 #define GROWTH      4u
-/* The next page reads the piece again from its start. So a page is longer than
- * those of other kinds, and pauses between its batches. */
+/* Batches stop growing once a read takes this share of a page. */
+#define SLOW_DIVISOR 4u
+/* Batches grow within a page. So it is longer than those of other kinds, and
+ * pauses between its batches. */
 #define PAGE_DIVISOR 6u /* of storage.statement_timeout_secs */
 #define OUTPUT_BYTES (1u << 20)
 #define ROW_US       60000000u
+
+#define OPEN_MAX 16u /* pieces that wait for their next page */
+#define OPEN_US  60000000u
+
+/* A reader cannot seek, so it stays open between the pages of its piece. A page
+ * that finds none reads the piece from its start, and skips to the position. */
+struct open_piece {
+	struct st_node *node;
+	struct st_scratch *memory;
+	struct cl_excerpt *source;
+	struct str key, value; /* a row that was read but not used, or empty */
+	struct buf name;       /* in node->open_pieces, between pages */
+	struct timer expiry;
+};
 
 struct page {
 	struct st_task_page *task;
 	struct st_node *node;
 	struct arena *arena, *batch, *scratch; /* below a root */
 	struct str address, changes, excerpt;
-	struct cl_excerpt *source;
+	struct open_piece *piece;
 	struct ex_import import;
 	struct st_inserts inserts;
 	struct ex_env env;
@@ -44,20 +61,105 @@ struct page {
 	uint32_t n_rows, next;
 	struct buf last, output;
 	uint64_t copied, bytes;
-	bool ended, full;
+	bool ended, full, slow;
 	struct err *error;
 };
+
+/* ---- open pieces ---- */
+
+static struct str
+piece_name(struct buf *b, const struct cl_task_page *m, struct str position)
+{
+	b->len = 0;
+	buf_le64(b, m->task);
+	buf_lenstr(b, m->input);
+	buf_str(b, position);
+	return buf_view(b);
+}
+
+static void
+clear_expiry_ev(void *arg)
+{
+	struct open_piece *x = arg;
+
+	timer_clear(x->node->world, &x->expiry);
+}
+
+static void
+expire_ev(void *arg)
+{
+	struct open_piece *x = arg;
+
+	(void)map_del(x->node->open_pieces, buf_view(&x->name));
+	st_scratch_free(x->memory);
+}
+
+static struct open_piece *
+take_piece(struct page *p)
+{
+	const struct cl_task_page *m = p->task->m;
+	struct st_node *n = p->node;
+	struct open_piece *x;
+	struct st_scratch *s;
+	struct buf name;
+
+	if (!n->open_pieces)
+		n->open_pieces = map_new(n->arena);
+	buf_init(&name, p->arena);
+	x = map_del(n->open_pieces, piece_name(&name, m, m->position));
+	if (x) {
+		clear_expiry_ev(x);
+		return x;
+	}
+	s = st_scratch_new(n, "open piece");
+	x = NEW(s->arena, struct open_piece);
+	*x = (struct open_piece){.node = n, .memory = s};
+	buf_init(&x->name, s->arena);
+	arena_cleanup(s->arena, clear_expiry_ev, x);
+	return x;
+}
+
+static bool
+may_keep_piece(const struct page *p)
+{
+	return map_count(p->node->open_pieces) < OPEN_MAX;
+}
+
+static void
+keep_piece(struct page *p)
+{
+	struct open_piece *x = p->piece;
+	struct st_node *n = p->node;
+	struct str name = piece_name(&x->name, p->task->m, buf_view(&p->last));
+
+	if (!may_keep_piece(p) || map_get(n->open_pieces, name))
+		return;
+	map_put(n->open_pieces, name, x);
+	timer_set(n->world, &x->expiry, world_mono_us(n->world) + OPEN_US,
+	    expire_ev, x);
+	p->piece = NULL;
+}
 
 /* ---- reading, beside the loop ---- */
 
 static struct err *
 open_source(struct page *p)
 {
+	struct arena *a = p->piece->memory->arena;
 	struct filestore *store;
 
-	TRY(filestore_open(
-	    p->arena, arena_cstr(p->arena, p->address), false, &store));
-	return cl_excerpt_open(store, p->arena, p->excerpt, &p->source);
+	TRY(filestore_open(a, arena_cstr(a, p->address), false, &store));
+	return cl_excerpt_open(
+	    store, a, arena_str(a, p->excerpt), &p->piece->source);
+}
+
+static struct err *
+next_row(struct open_piece *x, struct str *key, struct str *value)
+{
+	*key = x->key;
+	*value = x->value;
+	x->key = STR_NONE;
+	return key->len ? NULL : cl_excerpt_next(x->source, key, value);
 }
 
 /* Returns false if the output has no room for the row. */
@@ -77,18 +179,20 @@ static struct err *
 read_rows(struct page *p)
 {
 	struct str key, value, after = p->task->m->position;
-	size_t bytes = 0, keys = 0;
+	size_t bytes = 0, skipped = 0, keys = 0;
 	uint32_t cap = 0;
 
-	if (!p->source)
+	if (!p->piece->source)
 		TRY(open_source(p));
-	while (bytes < p->batch_bytes && p->n_rows < BATCH_ROWS &&
+	while (bytes + skipped < p->batch_bytes && p->n_rows < BATCH_ROWS &&
 	       keys < OUTPUT_BYTES / 2) {
-		TRY(cl_excerpt_next(p->source, &key, &value));
+		TRY(next_row(p->piece, &key, &value));
 		if ((p->ended = !key.len))
 			break;
-		if (after.len && cl_key_cmp(key, after) <= 0)
+		if (after.len && cl_key_cmp(key, after) <= 0) {
+			skipped += key.len + value.len;
 			continue;
+		}
 		after = STR_NONE;
 		if (!ex_changes_have(p->changes, key) ||
 		    mutate("restore_copies_changed_rows")) {
@@ -99,6 +203,8 @@ read_rows(struct page *p)
 			    arena_str(p->batch, value)};
 			keys += cl_row_is_large(value) ? key.len : 0;
 		} else if ((p->full = !hand_back(p, key, value))) {
+			p->piece->key = key;
+			p->piece->value = value;
 			break;
 		}
 		bytes += key.len + value.len;
@@ -195,12 +301,19 @@ stopping(struct arena *a)
 	return ERR(a, ERRCODE_CANNOT_CONNECT_NOW, "the node is stopping");
 }
 
+static uint64_t
+page_us(const struct page *p)
+{
+	return p->node->conf.statement_timeout_us / PAGE_DIVISOR;
+}
+
 static size_t
 next_batch_bytes(const struct page *p)
 {
 	size_t most =
 	    st_yield_is_wanted(p->node) ? YIELDING_BYTES : BATCH_BYTES;
-	size_t grown = p->batch_bytes ? GROWTH * p->batch_bytes : FIRST_BYTES;
+	size_t grown = p->batch_bytes ? (p->slow ? 1 : GROWTH) * p->batch_bytes
+				      : FIRST_BYTES;
 
 	return grown < most ? grown : most;
 }
@@ -209,6 +322,7 @@ static struct err *
 copy_batch(struct page *p)
 {
 	struct st_inserts *x = &p->inserts;
+	uint64_t begun_us = world_mono_us(p->node->world);
 
 	arena_reset(p->batch);
 	p->rows = NULL;
@@ -216,6 +330,8 @@ copy_batch(struct page *p)
 	p->n_rows = p->next = x->n = x->cap = 0;
 	p->batch_bytes = next_batch_bytes(p);
 	filestore_offload(p->node->world, WORLD_FOREVER, read_batch, p);
+	p->slow |= world_mono_us(p->node->world) - begun_us >
+		   page_us(p) / SLOW_DIVISOR;
 	if (p->node->state != ST_NODE_SERVING ||
 	    (p->error && err_is(p->error, ERRCODE_QUERY_CANCELED)))
 		return stopping(p->arena);
@@ -285,10 +401,10 @@ static struct err *
 run(struct page *p)
 {
 	struct st_task_page *task = p->task;
-	uint64_t end_us = world_mono_us(p->node->world) +
-			  p->node->conf.statement_timeout_us / PAGE_DIVISOR;
+	uint64_t end_us = world_mono_us(p->node->world) + page_us(p);
 
 	TRY(prepare(p));
+	p->piece = take_piece(p);
 	buf_init(&p->last, p->arena);
 	buf_init(&p->output, p->arena);
 	buf_str(&p->last, task->m->position);
@@ -296,13 +412,16 @@ run(struct page *p)
 	for (;;) {
 		TRY(copy_batch(p));
 		if (p->ended || p->full || p->output.len > OUTPUT_BYTES ||
-		    world_mono_us(p->node->world) >= end_us)
+		    (world_mono_us(p->node->world) >= end_us &&
+			may_keep_piece(p)))
 			break;
 		st_task_pause(task);
 	}
 	if (p->output.len > CL_VALUE_MAX)
 		return ERR(p->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "a changed row is too large to be returned");
+	if (!p->ended)
+		keep_piece(p);
 	task->out.done = p->ended;
 	task->out.position = arena_str(task->arena, buf_view(&p->last));
 	task->out.rows = p->copied;
@@ -326,6 +445,8 @@ st_restore_page(struct st_task_page *task)
 	e = run(&p);
 	if (e)
 		e = err_copy(task->arena, e);
+	if (p.piece)
+		st_scratch_free(p.piece->memory);
 	st_scratch_free(s);
 	return e;
 }

@@ -231,6 +231,10 @@
 #define CL_FEATURE_ROW_CHECKSUMS 11u
 /* A node whose log was torn compares it with others before it votes. */
 #define CL_FEATURE_TORN_LOGS 11u
+/* The catalog lists the tasks that another gateway can continue. */
+#define CL_FEATURE_STORED_TASKS 11u
+/* A new node learns the earlier steps of the cluster time from a peer. */
+#define CL_FEATURE_INHERITED_STEPS 11u
 
 /* Stored SQL records the fields and the reg* constants that it uses. */
 #define CL_FEATURE_BOUND_DEFINITIONS 11u

@@ -230,3 +230,31 @@ cl_time_get(struct str record, struct cl_timekeeper *k, struct cl_instant at)
 	memcpy(k->steps, steps, sizeof steps);
 	return stored_us;
 }
+
+void
+cl_time_forget_steps(struct cl_timekeeper *k, struct cl_instant at)
+{
+	note_step(k, at, CL_TIME_MAX_US);
+}
+
+bool
+cl_time_lacks_steps(const struct cl_timekeeper *k)
+{
+	for (uint32_t i = 0; i < CL_TIME_STEPS; i++)
+		if (k->steps[i].size_us == CL_TIME_MAX_US)
+			return true;
+	return false;
+}
+
+void
+cl_time_inherit(
+    struct cl_timekeeper *k, struct cl_instant at, struct str record)
+{
+	struct cl_timekeeper heir = *k;
+	int64_t peer_us = cl_time_get(record, &heir, at);
+
+	if (!peer_us || cl_time_lacks_steps(&heir))
+		return;
+	note_step(&heir, at, cl_time_cluster(k, at) - peer_us);
+	*k = heir;
+}

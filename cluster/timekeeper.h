@@ -83,4 +83,13 @@ void cl_time_put(
 int64_t cl_time_get(
     struct str record, struct cl_timekeeper *k, struct cl_instant at);
 
+/* A new node does not know the cluster's earlier steps. It notes one that is
+ * longer than any time, and so expires nothing that preceded its start. */
+void cl_time_forget_steps(struct cl_timekeeper *k, struct cl_instant at);
+bool cl_time_lacks_steps(const struct cl_timekeeper *k);
+/* Replaces the steps by those in a peer's record, unless that is malformed or
+ * lacks them too. The expiry time is then at most the peer's. */
+void cl_time_inherit(
+    struct cl_timekeeper *k, struct cl_instant at, struct str record);
+
 #endif

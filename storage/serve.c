@@ -1092,6 +1092,7 @@ static const struct {
     {CL_MSG_HISTORY_GET, serve_history_get},
     {CL_MSG_LOWEST_HOLD_GET, serve_lowest_hold},
     {CL_MSG_EXPIRY_GET, serve_expiry},
+    {CL_MSG_STEPS_GET, st_time_serve_steps},
     {CL_MSG_FOLLOWER_SCAN, serve_follower_scan},
     {CL_MSG_PAST_DROPS_GET, serve_past_drops},
     {CL_MSG_DIGEST_GET, serve_digest_get},

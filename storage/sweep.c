@@ -16,6 +16,7 @@
 #include "storage/raft/log.h"
 #include "storage/raft/ownership.h"
 #include "storage/raft/sickness.h"
+#include "storage/raft/time_sync.h"
 #include "storage/read/scan_unapplied.h"
 #include "storage/read/series_compact.h"
 #include "storage/rows/books.h"
@@ -503,6 +504,7 @@ st_sweep(struct st_node *n)
 {
 	struct arena *a = arena_new(n->arena, "sweep");
 
+	st_time_inherit(n, a);
 	st_clock_sweep(n);
 	st_prune_prepare(n, a);
 	drop_tombstones(n, a);

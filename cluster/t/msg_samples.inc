@@ -1126,6 +1126,8 @@ static const struct sample {
 		{"s", 1}, {"r", 1}, 2, 1}},
 	    .n_options = 1},
 	"01 016e 0176 0173 0172 02 01"},
+    {CL_MSG_STEPS_GET, &(const struct cl_steps_get){0}, "00"},
+    {CL_MSG_STEPS, &(const struct cl_steps){{"r", 1}}, "0172"},
     {CL_MSG_HOLDS_GET, &(const struct cl_holds_get){0}, "00"},
     {CL_MSG_HOLDS,
 	&(const struct cl_holds){

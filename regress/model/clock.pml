@@ -40,6 +40,17 @@ inline start(peer) {
 	settled[ME] = true
 }
 
+/* A node with an empty directory takes the time and the steps of a peer. */
+inline join(peer) {
+	calendar[ME] = calendar[peer];
+	lowest[ME] = lowest[peer];
+#ifdef NOT_INHERITED
+	stepped[ME] = false
+#else
+	stepped[ME] = stepped[peer]
+#endif
+}
+
 /* Two clocks are a majority, and the real time lies between them. */
 inline steer(peer) {
 #ifdef BY_ONE_CLOCK
@@ -70,7 +81,11 @@ active [3] proctype node()
 
 	do
 	:: d_step { ME < WRONG -> machine[ME] = (machine[ME] + 1) % 3 }
+#ifdef JOINS
+	:: d_step { ME == 2 -> join(0) }
+#else
 	:: settled[ME] = false
+#endif
 	:: d_step { !settled[ME] -> start((ME + 1) % 3) }
 	:: d_step { !settled[ME] -> start((ME + 2) % 3) }
 	:: d_step { settled[ME] -> steer((ME + 1) % 3) }

@@ -7,11 +7,14 @@
 #include "base/mutate.h"
 #include "cluster/feature.h"
 #include "storage/runtime/clock.h"
+#include "storage/runtime/conn.h"
+#include "storage/runtime/peer.h"
 
 /* A larger cluster takes the time from its first nodes. */
 #define CLOCKS_MAX 64u
 /* A node that could serve waits so long for a second clock. */
 #define LONELY_US 3000000u
+#define ANSWER_US 1000000u
 /* Right clocks leave timestamps up to twice the skew ahead of another node. */
 #define RAN_AHEAD_US (4 * CL_TIME_SKEW_US)
 
@@ -34,6 +37,14 @@ shares_clocks(const struct st_node *n)
 	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
 
 	return c && c->level >= CL_FEATURE_TIME_SYNC;
+}
+
+static bool
+shares_steps(const struct st_node *n)
+{
+	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
+
+	return c && c->level >= CL_FEATURE_INHERITED_STEPS;
 }
 
 static int64_t
@@ -152,6 +163,10 @@ settle(struct st_node *n, struct cl_instant at, const struct poll *p)
 		offset = p->clocks[0].least;
 	cl_time_settle(
 	    &c->time, at, offset, earlier(proven, at.mono_us + offset));
+	/* The first node to settle has no peer that could know more. */
+	if (!c->stored_us && p->earliest_settled != INT64_MAX &&
+	    shares_steps(n) && !mutate("clock_steps_not_inherited"))
+		cl_time_forget_steps(&c->time, at);
 	/* The system clock may have hidden how far ahead the bound is. */
 	st_clock_reach_bound(n);
 	cond_broadcast(&c->flushed);
@@ -260,4 +275,43 @@ st_time_await(struct st_node *n)
 	while (n->state == ST_NODE_STARTING && !n->witness && !n->outdated &&
 	       !n->clock.time.settled)
 		st_clock_wait(n);
+}
+
+/* ---- the steps before a node's first start ---- */
+
+struct err *
+st_time_serve_steps(struct st_request *r, void *msg)
+{
+	const struct st_node *n = r->node;
+	struct buf b;
+
+	(void)msg;
+	buf_init(&b, r->arena);
+	if (n->clock.time.settled)
+		cl_time_put(&b, &n->clock.time, st_instant(n));
+	st_reply(r, CL_MSG_STEPS, &(struct cl_steps){buf_view(&b)});
+	return NULL;
+}
+
+void
+st_time_inherit(struct st_node *n, struct arena *a)
+{
+	struct cl_timekeeper *k = &n->clock.time;
+	const struct cl_object *o;
+
+	for (size_t at = 0; cl_time_lacks_steps(k) && shares_steps(n) &&
+			    (o = cl_each(n->catalog.snap, CL_MEMBER, &at));) {
+		struct st_reply_msg reply;
+
+		if (o->id == n->id.member || o->u.member.witness ||
+		    !st_link_alive(n, o->id) ||
+		    st_member_call(n, a, o->id, CL_MSG_STEPS_GET,
+			&(struct cl_steps_get){0},
+			world_mono_us(n->world) + ANSWER_US, &reply) ||
+		    reply.kind != CL_MSG_STEPS)
+			continue;
+		cl_time_inherit(k, st_instant(n),
+		    ((const struct cl_steps *)reply.msg)->record);
+		n->clock.store_due_us = 0;
+	}
 }

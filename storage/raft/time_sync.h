@@ -14,4 +14,10 @@ void st_time_sync(struct st_node *n);
 /* In the start fiber: waits until the node's time has settled. */
 void st_time_await(struct st_node *n);
 
+/* In a fiber: asks the peers for the steps of the cluster time, if this node
+ * lacks them. */
+void st_time_inherit(struct st_node *n, struct arena *a);
+struct st_request;
+struct err *st_time_serve_steps(struct st_request *r, void *msg);
+
 #endif

@@ -91,7 +91,8 @@ enum cl_kind { /* numbers are on disk */
 	CL_REPLICATION_SLOT = 31,
 	CL_SHARDS = 32, /* of an ordered table */
 	CL_ENTRY_TABLE = 33,
-	CL_KIND_MAX = 33
+	CL_TASK = 34, /* cluster/stored_task.h */
+	CL_KIND_MAX = 34
 };
 
 struct cl_counter {

@@ -920,4 +920,6 @@ const struct cl_kind_info cl_kinds[CL_KIND_MAX + 1] = {
 	.read = cl_shards_read},
     [CL_ENTRY_TABLE] = {"entry table", CL_FEATURE_ENTRY_TABLES,
 	cl_entry_table_put, .read = cl_entry_table_read},
+    [CL_TASK] = {"job", CL_FEATURE_STORED_TASKS, cl_record_put,
+	.read = cl_record_read},
 };

@@ -28,7 +28,8 @@ enum cl_task_kind {
 	CL_TASK_INDEX = 2,
 	CL_TASK_REWRITE = 3,
 	CL_TASK_BACKUP = 4,
-	CL_TASK_RESTORE = 5
+	CL_TASK_RESTORE = 5,
+	CL_TASK_VALIDATION = 6
 };
 
 #endif

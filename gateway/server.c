@@ -14,6 +14,7 @@
 #include "expr/text/collation.h"
 #include "expr/text/regex.h"
 #include "gateway/auth/auth.h"
+#include "gateway/commands/cluster/adopter.h"
 #include "gateway/commands/cluster/retentions.h"
 #include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/replication/keeper.h"
@@ -448,8 +449,10 @@ seat_start(struct gw_server *s, uint32_t i)
 	if (!i && s->conf.settings)
 		gw_keeper_start(seat->worker,
 		    (uint64_t)conf_int(s->conf.settings, "slot_retention"));
-	if (!i)
+	if (!i) {
 		gw_upgrader_start(seat->worker);
+		gw_adopter_start(seat->worker);
+	}
 	world_real_thread(name, seat_thread, seat, &seat->thread);
 }
 

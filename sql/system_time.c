@@ -57,7 +57,7 @@ read_text(struct arena *a, const struct ex_env *ex, struct val *v)
 struct err *
 sql_system_time(struct arena *a, const struct sql_env *env,
     const struct sql_prepared *p, const struct val *params, int64_t now,
-    int64_t *out)
+    int64_t *out, bool *absolute)
 {
 	struct ex_ctx ctx = {.arena = a,
 	    .env = env->ex,
@@ -72,7 +72,8 @@ sql_system_time(struct arena *a, const struct sql_env *env,
 		    "argument of " CLAUSE " must not be null");
 	if (v.type == EX_TEXT)
 		TRY(read_text(a, env->ex, &v));
-	sum = v.type == EX_INTERVAL ? now + dt_interval_span(v.u.iv) : v.u.i;
+	*absolute = v.type != EX_INTERVAL;
+	sum = *absolute ? v.u.i : now + dt_interval_span(v.u.iv);
 	*out = sum < INT64_MIN   ? INT64_MIN
 	       : sum > INT64_MAX ? INT64_MAX
 				 : (int64_t)sum;

@@ -29,6 +29,8 @@ cl_backup_new(
 	b->arena = own;
 	b->store = s;
 	b->base = base;
+	b->guests = map_new(own);
+	buf_init(&b->progress, own);
 	b->manifest.source = *source;
 	b->manifest.has_pieces = source->level >= CL_FEATURE_BACKUP_PIECES;
 	return b;
@@ -56,11 +58,8 @@ is_named_like_base(const struct filestore *s)
 static bool
 has_other_files(const char **names, size_t n)
 {
-	uint32_t stream;
-	uint64_t tag;
-
 	for (size_t i = 0; i < n; i++)
-		if (!cl_is_guest_file(names[i], &stream, &tag))
+		if (!cl_is_guest_file(names[i]))
 			return true;
 	return false;
 }
@@ -139,6 +138,8 @@ cl_backup_set_parent(struct cl_backup *b, struct arena *a, const char *address)
 	TRY(cl_manifest_read(s, a, 0, &m));
 	if (memcmp(m.source.cluster, own->cluster, sizeof own->cluster) != 0)
 		return unfit_parent(a, s, "it is of another cluster");
+	if (b->term && m.checksum != own->parent_checksum)
+		return unfit_parent(a, s, "it has been replaced");
 	if (!m.has_pieces)
 		return unfit_parent(a, s, "it is from before the upgrade");
 	if (m.source.stamp > own->stamp)
@@ -183,14 +184,15 @@ cl_backup_stream(struct cl_backup *b)
 
 		s->files[i] = (struct cl_rows_writer){.store = b->store,
 		    .arena = own,
-		    .name = cl_rows_name(
-			own, b->base, kind, b->n, b->manifest.source.tag),
+		    .name = cl_rows_name(own, b->base, kind, b->next_stream,
+			b->manifest.source.tag),
 		    .limits = {kind, 0, b->manifest.source.stamp,
 			i && b->since},
-		    .stream = b->n,
+		    .stream = b->next_stream,
 		    .has_pieces = i && b->manifest.has_pieces};
 	}
 	b->streams[b->n++] = s;
+	b->next_stream++;
 	return s;
 }
 
@@ -247,29 +249,89 @@ cl_backup_omit(struct cl_backup *b, const struct cl_omissions *omitted)
 	cl_omissions_copy(&b->manifest.omitted, b->arena, omitted);
 }
 
-static int
-by_stream(const void *left, const void *right)
-{
-	const struct cl_manifest_file *x = left, *y = right;
+/* ---- finished files ---- */
 
-	return (x->stream > y->stream) - (x->stream < y->stream);
+void
+cl_backup_keep_file(struct cl_backup *b, const struct cl_manifest_file *file)
+{
+	struct cl_guest_file *f = NEW(b->arena, struct cl_guest_file);
+	uint32_t table = cl_stream_is_guest(file->stream) && file->n_pieces
+			     ? file->pieces[0].table
+			     : 0;
+
+	*f = (struct cl_guest_file){*file, map_get(b->guests, MAP_KEY(&table))};
+	map_put(b->guests, MAP_KEY(&table), f);
+	b->n_adopted++;
 }
 
 static struct err *
-list_adopted(struct cl_backup *b, struct arena *a)
+finish_file(struct cl_backup *b, struct arena *a, struct cl_rows_writer *w)
 {
-	struct cl_manifest *m = &b->manifest;
-	struct cl_rows_reader reader;
-	uint32_t own = m->n;
+	struct cl_manifest_file file;
+
+	if (!w->trailer.rows)
+		return NULL;
+	TRY(cl_rows_finish(w, a));
+	cl_rows_count(w, &b->adopted);
+	file = cl_rows_entry(w);
+	file.pieces = NEW_N(b->arena, struct cl_piece, file.n_pieces + 1);
+	for (uint32_t i = 0; i < file.n_pieces; i++) {
+		file.pieces[i] = w->pieces[i];
+		file.pieces[i].first = arena_str(b->arena, w->pieces[i].first);
+		file.pieces[i].last = arena_str(b->arena, w->pieces[i].last);
+	}
+	cl_backup_keep_file(b, &file);
+	return NULL;
+}
+
+static struct err *
+finish_streams(struct cl_backup *b, struct arena *a)
+{
+	for (uint32_t i = 0; i < FILES_PER_STREAM; i++)
+		for (uint32_t stream = 0; stream < b->n; stream++)
+			TRY(finish_file(b, a, &b->streams[stream]->files[i]));
+	return NULL;
+}
+
+static void
+free_streams(struct cl_backup *b)
+{
+	while (b->n)
+		arena_free(b->streams[--b->n]->arena);
+}
+
+struct err *
+cl_backup_seal(struct cl_backup *b, struct arena *a)
+{
+	TRY(finish_streams(b, a));
+	if (b->n && b->next_stream < CL_STREAM_LATER)
+		b->next_stream = CL_STREAM_LATER;
+	free_streams(b);
+	return NULL;
+}
+
+static int
+by_kind_and_stream(const void *left, const void *right)
+{
+	const struct cl_manifest_file *x = left, *y = right;
+
+	if (x->kind != y->kind)
+		return x->kind < y->kind ? -1 : 1;
+	return (x->stream > y->stream) - (x->stream < y->stream);
+}
+
+void
+cl_backup_list_files(
+    const struct cl_backup *b, struct arena *a, struct cl_manifest *m)
+{
 	void *each;
 
+	m->files = NEW_N(a, struct cl_manifest_file, b->n_adopted + 1);
+	m->n = 0;
 	for (size_t at = 0; map_next(b->guests, &at, NULL, &each);)
 		for (const struct cl_guest_file *f = each; f; f = f->next)
 			m->files[m->n++] = f->entry;
-	qsort(m->files + own, m->n - own, sizeof *m->files, by_stream);
-	TRY(cl_guests_dismiss(b, a, true));
-	cl_rows_reader_init(&reader, b->store, a);
-	return cl_rows_check_listed(&reader, b->base, m);
+	qsort(m->files, m->n, sizeof *m->files, by_kind_and_stream);
 }
 
 struct err *
@@ -277,35 +339,28 @@ cl_backup_finish(
     struct cl_backup *b, struct arena *a, struct cl_backup_totals *totals)
 {
 	struct cl_manifest *m = &b->manifest;
-	struct cl_backup_totals sum = b->adopted;
+	struct cl_rows_reader reader;
 	struct err *e;
 
-	ASSERT(!m->files);
-	m->files = NEW_N(b->arena, struct cl_manifest_file,
-	    FILES_PER_STREAM * b->n + b->n_adopted + 1);
-	for (uint32_t i = 0; i < FILES_PER_STREAM; i++)
-		for (uint32_t stream = 0; stream < b->n; stream++) {
-			struct cl_rows_writer *w =
-			    &b->streams[stream]->files[i];
-
-			if (!w->trailer.rows)
-				continue;
-			TRY(cl_rows_finish(w, a));
-			cl_rows_count(w, &sum);
-			m->files[m->n++] = cl_rows_entry(w);
-		}
-	if (b->guests)
-		TRY(list_adopted(b, a));
+	ASSERT(!m->files && !(b->progress.len && b->n));
+	TRY(finish_streams(b, a));
+	cl_backup_list_files(b, b->arena, m);
+	if (b->invited || b->term > 1) {
+		TRY(cl_guests_dismiss(b, a, true));
+		cl_rows_reader_init(&reader, b->store, a);
+		TRY(cl_rows_check_listed(&reader, b->base, m));
+	}
 	e = cl_manifest_write(b->store, a, b->base, m);
-	b->in_doubt = e && m->source.tag && !err_is(e, FILESTORE_CHANGED) &&
-		      !mutate("backup_in_doubt_removed");
-	if (b->in_doubt && !e->detail)
+	b->in_doubt |= e && m->source.tag && !err_is(e, FILESTORE_CHANGED) &&
+		       !mutate("backup_in_doubt_removed");
+	if (e && b->in_doubt && !e->detail)
 		err_detail(e, "The files remain. The backup is complete "
 			      "if " CL_MANIFEST_NAME " appears among them.");
 	TRY(e);
 	b->finished = true;
+	free_streams(b);
 	if (totals)
-		*totals = sum;
+		*totals = b->adopted;
 	return NULL;
 }
 
@@ -327,6 +382,14 @@ cl_backup_chain(const struct cl_backup *b)
 	    .omitted = m->omitted};
 }
 
+static void
+discard_streams(struct cl_backup *b)
+{
+	for (uint32_t stream = 0; stream < b->n; stream++)
+		for (uint32_t i = 0; i < FILES_PER_STREAM; i++)
+			cl_rows_discard(&b->streams[stream]->files[i]);
+}
+
 /* What cannot be removed stays: without a manifest it is no backup. */
 static void
 remove_files(struct cl_backup *b)
@@ -334,10 +397,8 @@ remove_files(struct cl_backup *b)
 	if (b->manifest.files && !b->manifest.source.tag)
 		(void)filestore_remove(
 		    b->store, b->arena, cl_manifest_name(b->arena, b->base));
-	for (uint32_t stream = 0; stream < b->n; stream++)
-		for (uint32_t i = 0; i < FILES_PER_STREAM; i++)
-			cl_rows_discard(&b->streams[stream]->files[i]);
-	if (b->guests)
+	discard_streams(b);
+	if (b->invited || b->term)
 		(void)cl_guests_dismiss(b, b->arena, false);
 	if (b->base)
 		(void)filestore_remove(
@@ -351,10 +412,16 @@ cl_backup_free(struct cl_backup *b)
 {
 	if (!b)
 		return;
-	if (!b->finished && !b->in_doubt)
-		remove_files(b);
-	for (uint32_t i = 0; i < b->n; i++)
-		arena_free(b->streams[i]->arena);
+	if (b->left) {
+		discard_streams(b);
+		cl_progress_remove_strays(b);
+	} else {
+		if (!b->finished && !b->in_doubt)
+			remove_files(b);
+		if (b->term)
+			cl_progress_remove(b);
+	}
+	free_streams(b);
 	if (!b->base)
 		filestore_unlock(b->store);
 	arena_free(b->arena);

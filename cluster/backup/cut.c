@@ -312,6 +312,13 @@ cl_cut_open_unmerged(
 }
 
 struct err *
+cl_cut_reopen_unmerged(
+    struct filestore *s, struct arena *a, cl_stamp until, struct cl_cut **out)
+{
+	return open_stamp(s, a, until, UNMERGED, out);
+}
+
+struct err *
 cl_cut_open_partial(
     struct filestore *s, struct arena *a, uint64_t us, struct cl_cut **out)
 {

@@ -37,8 +37,7 @@ cl_excerpts_by_guest(const struct cl_excerpts *x, uint32_t i)
 {
 	const struct cl_layer *l = cl_merge_layer(x->merge, 0);
 
-	return l->manifest.files[l->parts[i].file].stream >=
-	       CL_BACKUP_STREAMS_MAX;
+	return cl_stream_is_guest(l->manifest.files[l->parts[i].file].stream);
 }
 
 static void

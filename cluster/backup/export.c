@@ -1,5 +1,6 @@
 #include "cluster/backup/export.h"
 
+#include <fnmatch.h>
 #include <inttypes.h>
 
 #include "base/filestore_crypt.h"
@@ -34,8 +35,8 @@ cl_backup_invite(struct cl_backup *b, struct arena *a, struct buf *out)
 {
 	const struct cl_backup_source *source = &b->manifest.source;
 
-	ASSERT(source->tag && b->manifest.has_pieces && !b->guests);
-	b->guests = map_new(b->arena);
+	ASSERT(source->tag && b->manifest.has_pieces && !b->invited);
+	b->invited = true;
 	buf_u8(out, INVITATION_FORMAT);
 	buf_lenstr(out, str_c(filestore_path(b->store)));
 	buf_le32(out, b->base);
@@ -50,28 +51,26 @@ struct err *
 cl_backup_adopt(struct cl_backup *b, struct arena *a, uint32_t table,
     struct str entry, bool check)
 {
-	struct cl_guest_file *f = NEW(b->arena, struct cl_guest_file);
+	struct cl_manifest_file file;
 	struct cur c = cur_of(arena_str(b->arena, entry));
 	struct cl_manifest alone = b->manifest;
 	struct cl_rows_reader reader;
-	bool sound = cl_manifest_file_get(&c, b->arena, &f->entry) &&
-		     cur_done(&c) && f->entry.n_pieces &&
-		     f->entry.stream >= CL_BACKUP_STREAMS_MAX;
+	bool sound = cl_manifest_file_get(&c, b->arena, &file) &&
+		     cur_done(&c) && file.n_pieces &&
+		     cl_stream_is_guest(file.stream);
 
-	for (uint32_t i = 0; sound && i < f->entry.n_pieces; i++)
-		sound = f->entry.pieces[i].table == table;
+	for (uint32_t i = 0; sound && i < file.n_pieces; i++)
+		sound = file.pieces[i].table == table;
 	if (!sound)
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "a node described its backup file wrongly");
 	if (check) {
-		alone.files = &f->entry;
+		alone.files = &file;
 		cl_rows_reader_init(&reader, b->store, a);
 		TRY(cl_rows_open_listed(&reader, b->base, &alone, 0));
 	}
-	f->next = map_get(b->guests, MAP_KEY(&table));
-	map_put(b->guests, MAP_KEY(&table), f);
-	b->n_adopted++;
-	cl_manifest_file_count(&f->entry, &b->adopted);
+	cl_backup_keep_file(b, &file);
+	cl_manifest_file_count(&file, &b->adopted);
 	return NULL;
 }
 
@@ -94,23 +93,17 @@ cl_backup_disown(struct cl_backup *b, uint32_t table)
 }
 
 bool
-cl_is_guest_file(const char *name, uint32_t *stream, uint64_t *tag)
+cl_is_guest_file(const char *name)
 {
 	const char *dot = strchr(name, '.');
 	struct str prefix = STR("rows-");
 	uint64_t number;
 
-	if (!dot || !cl_is_backup_file(name) ||
-	    !str_has_prefix(str_c(name), prefix) ||
-	    !str_u64(str_skip(str_of(name, (size_t)(dot - name)), prefix.len),
-		&number) ||
-	    number < CL_BACKUP_STREAMS_MAX || number > UINT32_MAX)
-		return false;
-	*stream = (uint32_t)number;
-	*tag = 0;
-	while (str_hex_digit(*++dot) >= 0)
-		*tag = *tag << 4 | (uint64_t)str_hex_digit(*dot);
-	return true;
+	return dot && cl_is_backup_file(name) &&
+	       str_has_prefix(str_c(name), prefix) &&
+	       str_u64(str_skip(str_of(name, (size_t)(dot - name)), prefix.len),
+		   &number) &&
+	       number <= UINT32_MAX && cl_stream_is_guest((uint32_t)number);
 }
 
 /* The marker goes first. A guest whose file the listing misses therefore finds
@@ -121,21 +114,24 @@ cl_guests_dismiss(struct cl_backup *b, struct arena *a, bool keep_adopted)
 	const struct cl_manifest *m = &b->manifest;
 	const char *folder = b->base ? cl_base_folder(a, b->base) : "", **names;
 	struct map *kept = map_new(a);
-	uint32_t stream;
-	uint64_t tag;
+	const char *tagged = arena_printf(a, "*.%016" PRIx64, m->source.tag);
 	size_t n;
 
 	TRY(filestore_remove(
 	    b->store, a, marker_name(a, b->base, m->source.tag)));
 	TRY(filestore_list(b->store, a, folder, &names, &n));
 	for (uint32_t i = 0; keep_adopted && i < m->n; i++)
-		map_put(kept, MAP_KEY(&m->files[i].stream), b);
+		map_put(kept,
+		    str_c(cl_rows_name(a, 0, m->files[i].kind,
+			m->files[i].stream, m->source.tag)),
+		    b);
 	for (size_t i = 0; i < n; i++)
-		if (cl_is_guest_file(names[i], &stream, &tag) &&
-		    tag == m->source.tag && !map_get(kept, MAP_KEY(&stream)))
+		if (cl_is_backup_file(names[i]) &&
+		    fnmatch(tagged, names[i], 0) == 0 &&
+		    !map_get(kept, str_c(names[i])))
 			TRY(filestore_remove(b->store, a,
-			    cl_rows_name(
-				a, b->base, CL_FILE_ROWS, stream, tag)));
+			    b->base ? filestore_join(a, folder, names[i])
+				    : names[i]));
 	return NULL;
 }
 

@@ -53,7 +53,7 @@ cl_is_backup_file(const char *name)
 {
 	static const char *const patterns[] = {CL_MANIFEST_NAME,
 	    CL_MANIFEST_NAME FILESTORE_DRAFT, "*" TAG FILESTORE_DRAFT,
-	    "catalog-[0-9][0-9]", "catalog-[0-9][0-9]" TAG, "rows-[0-9][0-9]",
+	    "catalog-[0-9][0-9]", "catalog-[0-9][0-9]*" TAG, "rows-[0-9][0-9]",
 	    "rows-[0-9][0-9]*" TAG};
 
 	for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
@@ -203,7 +203,8 @@ struct err *
 cl_small_read(
     const struct cl_file *f, enum cl_file_kind kind, struct cl_small *out)
 {
-	bool large = kind == CL_FILE_MANIFEST || kind == CL_FILE_PACK;
+	bool large = kind == CL_FILE_MANIFEST || kind == CL_FILE_PACK ||
+		     kind == CL_FILE_PROGRESS;
 
 	TRY(filestore_load(f->store, f->arena, f->name,
 	    large ? LARGE_FILE_MAX : SMALL_FILE_MAX, &out->bytes));
@@ -233,8 +234,8 @@ check_size(const struct cl_file *f, size_t size)
 	    filestore_path(f->store), f->name);
 }
 
-static struct err *
-swap(const struct cl_file *f, struct str expected, struct str bytes)
+struct err *
+cl_large_swap(const struct cl_file *f, struct str expected, struct str bytes)
 {
 	struct err *e =
 	    filestore_swap(f->store, f->arena, f->name, expected, bytes);
@@ -251,7 +252,7 @@ struct err *
 cl_small_swap(const struct cl_file *f, struct str expected, struct str bytes)
 {
 	TRY(check_size(f, bytes.len));
-	return swap(f, expected, bytes);
+	return cl_large_swap(f, expected, bytes);
 }
 
 void
@@ -345,8 +346,8 @@ cl_manifest_file_count(
 	t->stored += file->size;
 }
 
-static void
-put_manifest(struct buf *b, const struct cl_manifest *m)
+void
+cl_manifest_put(struct buf *b, const struct cl_manifest *m)
 {
 	uint16_t format = m->has_pieces   ? 4
 			  : m->omitted.n  ? 3
@@ -392,14 +393,14 @@ cl_manifest_write(
 	cl_omissions_put(&b, &m->omitted);
 	TRY(check_size(&f, b.len));
 	b.len = 0;
-	put_manifest(&b, m);
+	cl_manifest_put(&b, m);
 	m->checksum = seal(&b, 0);
 	if (b.len > LARGE_FILE_MAX)
 		return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "the manifest of backup \"%s\" is too large",
 		    filestore_path(s));
 	if (m->source.tag && !mutate("backup_manifest_replaced")) {
-		struct err *e = swap(&f, STR_NONE, buf_view(&b));
+		struct err *e = cl_large_swap(&f, STR_NONE, buf_view(&b));
 
 		/* Without conditional writes, the reservation must suffice. */
 		if (!e || !err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED))
@@ -468,6 +469,23 @@ get_manifest(struct cur *c, struct arena *a, struct cl_manifest *m)
 }
 
 struct err *
+cl_manifest_get(
+    const struct cl_file *f, struct cl_small *file, struct cl_manifest *m)
+{
+	*m = (struct cl_manifest){
+	    .has_pieces = file->format > 3, .checksum = file->checksum};
+	if (file->format > 1)
+		m->source.tag = cur_le64(&file->body);
+	if (file->format > 2)
+		m->omitted = cl_omissions_get(&file->body, f->arena);
+	if (m->has_pieces)
+		get_scope(&file->body, &m->source);
+	return get_manifest(&file->body, f->arena, m)
+		   ? NULL
+		   : cl_file_damaged(f, "it is malformed");
+}
+
+struct err *
 cl_manifest_read(
     struct filestore *s, struct arena *a, uint32_t base, struct cl_manifest *m)
 {
@@ -475,17 +493,7 @@ cl_manifest_read(
 	struct cl_small file;
 
 	TRY(cl_small_read(&f, CL_FILE_MANIFEST, &file));
-	*m = (struct cl_manifest){
-	    .has_pieces = file.format > 3, .checksum = file.checksum};
-	if (file.format > 1)
-		m->source.tag = cur_le64(&file.body);
-	if (file.format > 2)
-		m->omitted = cl_omissions_get(&file.body, a);
-	if (m->has_pieces)
-		get_scope(&file.body, &m->source);
-	return get_manifest(&file.body, a, m)
-		   ? NULL
-		   : cl_file_damaged(&f, "it is malformed");
+	return cl_manifest_get(&f, &file, m);
 }
 
 uint16_t

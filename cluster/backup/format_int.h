@@ -11,9 +11,21 @@
  * From CL_FEATURE_BACKUP_PIECES on, every manifest has format 4. */
 #define CL_HEAD_FORMAT     3u
 #define CL_MANIFEST_FORMAT 4u
+#define CL_FILE_MAGIC      8u
 #define CL_FILE_HEADER     12u
 #define CL_FILE_TRAILER    80u
 #define CL_BASES_MAX       10000u
+
+/* The writer's first files have the numbers below CL_BACKUP_STREAMS_MAX, and
+ * those of guests follow. After a checkpoint the writer's begin here. */
+#define CL_STREAM_LATER 0x90000000u
+#define CL_STREAM_TERM  (1u << 24) /* of these, for each term */
+
+static inline bool
+cl_stream_is_guest(uint32_t stream)
+{
+	return stream >= CL_BACKUP_STREAMS_MAX && stream < CL_STREAM_LATER;
+}
 
 #define CL_MANIFEST_NAME "MANIFEST"
 #define CL_HEAD_NAME     "HEAD"
@@ -25,7 +37,8 @@ enum cl_file_kind { /* numbers are on disk */
 	CL_FILE_ROWS = 4,
 	CL_FILE_SEGMENT = 5,
 	CL_FILE_SCHEDULE = 6,
-	CL_FILE_PACK = 7
+	CL_FILE_PACK = 7,
+	CL_FILE_PROGRESS = 8
 };
 
 /* The end of a file of rows. The fields from `base` to `exact_from` are zero
@@ -138,6 +151,9 @@ uint64_t cl_small_seal(struct buf *b);
  * does when the store has repeated the request. */
 struct err *cl_small_swap(
     const struct cl_file *f, struct str expected, struct str bytes);
+/* The same for a file that may be as large as a manifest. */
+struct err *cl_large_swap(
+    const struct cl_file *f, struct str expected, struct str bytes);
 void cl_small_cluster(struct cur *c, uint8_t out[16]);
 
 /* A file's entry in a manifest of format 4. The keys are views. */
@@ -147,6 +163,10 @@ bool cl_manifest_file_get(
 /* Adds a file that has pieces to the totals. */
 void cl_manifest_file_count(
     const struct cl_manifest_file *file, struct cl_backup_totals *t);
+/* Appends the header and the body. */
+void cl_manifest_put(struct buf *b, const struct cl_manifest *m);
+struct err *cl_manifest_get(
+    const struct cl_file *f, struct cl_small *file, struct cl_manifest *m);
 struct err *cl_manifest_write(
     struct filestore *s, struct arena *a, uint32_t base, struct cl_manifest *m);
 struct err *cl_manifest_read(

@@ -55,6 +55,9 @@ bool cl_cut_in_base(const struct cl_cut *c);
  * newest version of each row. */
 struct err *cl_cut_open_unmerged(
     struct filestore *s, struct arena *a, uint64_t us, struct cl_cut **out);
+/* The same for the exact stamp of a cut that was opened before. */
+struct err *cl_cut_reopen_unmerged(
+    struct filestore *s, struct arena *a, cl_stamp until, struct cl_cut **out);
 /* Starts a pass over such a cut. With `only_catalog` it skips the base's other
  * files. */
 void cl_cut_rewind(struct cl_cut *c, bool only_catalog);
@@ -64,6 +67,9 @@ void cl_cut_rewind_base(struct cl_cut *c);
  * for which cl_cut_in_base is true come last. Otherwise as cl_cut_next. */
 struct err *cl_cut_next_version(
     struct cl_cut *c, struct str *key, struct str *value);
+
+/* Returns the newest stamp of an archive, or 0 if it cannot be read. */
+cl_stamp cl_archive_newest(struct filestore *s, struct arena *a);
 
 /* Stamps that can be restored, both ends included. */
 struct cl_period {

@@ -394,3 +394,11 @@ cl_backup_report_text(struct buf *b, const struct cl_backup_report *r)
 	for (uint32_t i = 0; i < r->omitted.n; i++)
 		put_omission(b, &r->omitted.items[i]);
 }
+
+cl_stamp
+cl_archive_newest(struct filestore *s, struct arena *a)
+{
+	struct cl_head h;
+
+	return cl_head_read(s, a, &h) || !h.n ? 0 : h.chains[h.n - 1].until;
+}

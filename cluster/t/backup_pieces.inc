@@ -437,3 +437,49 @@ format_4_and_packs_stay_readable(void)
 	OK(filestore_sub(store, a, "2", false, &store));
 	expect_rows(rows, 0);
 }
+
+/* ---- checkpoints ---- */
+
+static void
+a_successor_fences_the_writer_of_a_backup(void)
+{
+	struct cl_backup_progress from;
+	struct cl_backup_source *source;
+	struct cl_backup_report report;
+	struct cl_backup *old, *b, *late;
+	const char **names;
+	struct buf bytes;
+	size_t n;
+
+	begin();
+	source = source_at(9);
+	source->level = CL_FEATURE_STORED_TASKS;
+	source->tag = 7;
+	OK(cl_backup_begin(store, a, source, &old));
+	OK(cl_backup_checkpoint(old, a, STR("0")));
+	buf_init(&bytes, a);
+	buf_str(&bytes, content_of("PROGRESS.0000000000000007.new"));
+	GOLDEN(&bytes,
+	    "736b61696462424b 0100 0800 01000000"
+	    "0000000000000000 0000000000000000 0000000000000000 0130"
+	    "736b61696462424b 0400 0100 0700000000000000"
+	    "000000000000000000000000000000 01020300000000000000000000000000"
+	    "0b000000 0000090000000000 00000000 9d035f2c3462ff1e");
+	OK(cl_backup_put(old, a, table_key(0), row_of(1, STR("r"))));
+	OK(cl_backup_checkpoint(old, a, STR("1")));
+	OK(cl_backup_resume(store, a, 7, 3, &from, &b));
+	CHECK(str_eq(from.positions, STR("1")));
+	CHECK(says(cl_backup_resume(store, a, 7, 2, &from, &late), "55006",
+	    "taken over"));
+	OK(cl_backup_put(old, a, table_key(1), row_of(1, STR("r"))));
+	CHECK(err_is(cl_backup_checkpoint(old, a, STR("")), "55006"));
+	cl_backup_leave(old);
+	cl_backup_free(old);
+	OK(cl_backup_put(b, a, table_key(1), row_of(1, STR("r"))));
+	OK(cl_backup_checkpoint(b, a, STR("")));
+	OK(cl_backup_finish(b, a, NULL));
+	cl_backup_free(b);
+	OK(cl_backup_verify(store, a, &report));
+	OK(filestore_list(store, a, "", &names, &n));
+	CHECK(report.in_bases.rows == 2 && n == 3);
+}

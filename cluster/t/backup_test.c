@@ -5,6 +5,7 @@
 #include "cluster/backup/backup_set.h"
 #include "cluster/backup/excerpt.h"
 #include "cluster/backup/export.h"
+#include "cluster/backup/progress.h"
 #include "cluster/backup/reader.h"
 #include "cluster/catalog.h"
 #include "cluster/feature.h"
@@ -1113,6 +1114,8 @@ CU_MAIN("backup",
     {"an_inherited_row_must_exist", an_inherited_row_must_exist},
     {"an_excerpt_names_one_backup", an_excerpt_names_one_backup},
     {"format_4_and_packs_stay_readable", format_4_and_packs_stay_readable},
+    {"a_successor_fences_the_writer_of_a_backup",
+	a_successor_fences_the_writer_of_a_backup},
     {"format_3_is_stable", format_3_is_stable},
     {"level_9_formats_are_stable", level_9_formats_are_stable},
     {"each_changed_or_missing_byte_is_refused_by_name",

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "cluster/pending.h"
+#include "cluster/stored_task.h"
 #include "cluster/t/vec.h"
 
 #define RECORD  "01 0102030405060708090a0b0c0d0e0f10 05 "
@@ -206,7 +207,35 @@ an_advanced_view_equals_a_new_one(void)
 	}
 }
 
+static void
+read_task(struct str bytes)
+{
+	const struct cl_object o = {
+	    .kind = CL_TASK, .id = 1, .u.record = {1, bytes}};
+	struct cl_stored_task t;
+
+	CHECK(!cl_stored_task_read(&o, &t) || t.term);
+}
+
+static void
+a_stored_task_keeps_its_format(void)
+{
+	struct cl_stored_task t = {1, {1}, 2, 3, 4, 5, 6, 7, 8, 9, 10, STR("d"),
+				  STR("q"), STR("s")},
+			      back;
+	struct cl_object o = cl_stored_task_object(vec_arena(), &t);
+	struct buf b;
+
+	MUST(cl_stored_task_read(&o, &back));
+	buf_init(&b, vec_arena());
+	buf_str(&b, cl_stored_task_object(vec_arena(), &back).u.record.body);
+	GOLDEN(&b, "01 01000000000000000000000000000000 0200000000000000 "
+		   "0300000000000000 04 05 06 07 08 09 0a 0164 0171 0173");
+	vec_hostile(buf_view(&b), read_task);
+}
+
 CU_MAIN("pending",
+    {"a_stored_task_keeps_its_format", a_stored_task_keeps_its_format},
     {"an_advanced_view_equals_a_new_one", an_advanced_view_equals_a_new_one},
     {"records_have_their_vectors", records_have_their_vectors},
     {"a_damaged_hold_is_refused_or_encodes_the_same",

@@ -12,19 +12,27 @@
 #define ATTEMPTS_MAX 5u
 
 static struct err *
-attempt(struct gw_job *j, struct arena *a, const struct gw_base_target *to)
+start(struct gw_job *j, struct arena *a, const struct gw_base_target *to,
+    struct gw_copy *copy)
+{
+	TRY(gw_job_take_stamp(j, a, j->held, &copy->until));
+	/* The backup reports its time in microseconds. Rounding up makes AS OF
+	 * SYSTEM TIME show exactly its commits for that time. */
+	copy->until = cl_stamp_of_us(cl_stamp_us(copy->until - 1) + 1);
+	j->held = j->status.as_of = copy->until;
+	TRY(gw_copy_plan(j, a, NULL, copy));
+	if (!to->whole_only)
+		gw_copy_allow_partial(j, a, copy);
+	return gw_base_write(j, a, to, copy);
+}
+
+static struct err *
+attempt(struct gw_job *j, struct arena *a, struct gw_base_target *to)
 {
 	struct gw_copy copy = {.since = 0};
 
-	TRY(gw_job_take_stamp(j, a, j->held, &copy.until));
-	/* The backup reports its time in microseconds. Rounding up makes AS OF
-	 * SYSTEM TIME show exactly its commits for that time. */
-	copy.until = cl_stamp_of_us(cl_stamp_us(copy.until - 1) + 1);
-	j->held = j->status.as_of = copy.until;
-	TRY(gw_copy_plan(j, a, NULL, &copy));
-	if (!to->whole_only)
-		gw_copy_allow_partial(j, a, &copy);
-	TRY(gw_base_write(j, a, to, &copy));
+	TRY(j->stmt->ops->resumed_term ? gw_base_resume(j, a, to, &copy)
+				       : start(j, a, to, &copy));
 	if (!copy.omitted.n)
 		return NULL;
 	/* A script that ignores warnings must not take this backup for whole.
@@ -41,8 +49,10 @@ struct err *
 gw_backup_write(
     struct gw_job *j, struct arena *a, const struct gw_base_target *to)
 {
+	struct gw_base_target own = *to;
+
 	for (unsigned n = 1;; n++) {
-		struct err *e = attempt(j, a, to);
+		struct err *e = attempt(j, a, &own);
 
 		if (!e || !err_is(e, ERRCODE_SNAPSHOT_TOO_OLD))
 			return e;
@@ -63,6 +73,13 @@ end_job(struct gw_job *j, const struct err *e)
 	bool partial = j->status.state == GW_BACKUP_PARTIAL;
 
 	gw_job_set_error(j, e);
+	/* A successor needs the history, and then ends this hold. */
+	if (j->status.state == GW_BACKUP_RETRYING) {
+		if (!j->held)
+			j->lasts_us = 0;
+		gw_job_end(j, GW_BACKUP_RETRYING);
+		return;
+	}
 	j->held = 0;
 	j->lasts_us = LISTED_US;
 	gw_job_end(j, partial ? GW_BACKUP_PARTIAL

@@ -4,18 +4,21 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/backup/progress.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/feature.h"
 #include "gateway/backup/pace.h"
 #include "gateway/backup/pages.h"
 #include "gateway/system/skaidb/counts.h"
 #include "gateway/worker/worker.h"
+#include "sql/print/print.h"
 
 /* Counts serve only to show progress, and to find the large tables. */
 #define COUNTS_WAIT_US 2000000u
 #define FILE_BYTES     (16u << 20)
 /* Tables below this fraction of a file share the files of the gateway. */
 #define SMALL_DIVISOR 16u
+#define STATE_FORMAT  1u
 
 struct base {
 	struct gw_job *job;
@@ -26,7 +29,10 @@ struct base {
 	struct cl_backup *backup;
 	const struct gw_raw_page *page;
 	struct cl_backup_totals totals;
-	uint64_t expected_rows;
+	uint64_t expected_rows, expected_bytes;
+	struct gw_stored *stored;       /* NULL: it ends with its gateway */
+	struct cl_backup_progress from; /* of a successor */
+	bool ended;                     /* it has its manifest */
 	struct gw_pace pace;
 };
 
@@ -43,6 +49,26 @@ begin_files(void *arg, struct arena *a)
 	TRY(cl_backup_begin(b->to.store, a, &b->source, &b->backup));
 	return b->to.parent ? cl_backup_set_parent(b->backup, a, b->to.parent)
 			    : NULL;
+}
+
+static struct err *
+find_files(void *arg, struct arena *a)
+{
+	struct base *b = arg;
+
+	return cl_backup_find(b->to.store, a, b->source.tag, &b->ended);
+}
+
+static struct err *
+resume_files(void *arg, struct arena *a)
+{
+	struct base *b = arg;
+
+	TRY(cl_backup_resume(b->to.store, a, b->source.tag,
+	    b->stored->record.term, &b->from, &b->backup));
+	return b->to.parent && b->from.positions.len
+		   ? cl_backup_set_parent(b->backup, a, b->to.parent)
+		   : NULL;
 }
 
 static struct err *
@@ -74,6 +100,8 @@ free_files(void *arg)
 {
 	struct base *b = arg;
 
+	if (b->backup && !b->ended && b->stored && b->stored->stored)
+		cl_backup_leave(b->backup);
 	cl_backup_free(b->backup);
 	b->backup = NULL;
 }
@@ -143,7 +171,7 @@ copy_rows(struct base *b, struct arena *a, struct gw_copy *copy)
 {
 	const struct gw_backup_pages how = {b->job, b->task, b->backup,
 	    filestore_path(b->to.store), b->to.file_bytes, b->large, after_page,
-	    b};
+	    b, b->stored, b->from.positions};
 
 	return has_pages(b) ? gw_backup_pages_run(&how, a, copy)
 			    : scan_rows(b, a, copy);
@@ -207,12 +235,131 @@ estimate_rows(struct base *b, struct arena *a, const struct cl_catalog *c)
 		    !is_wanted(b, c, t->table))
 			continue;
 		b->expected_rows += t->rows;
+		b->expected_bytes += t->bytes;
 		if (t->bytes > b->to.file_bytes / SMALL_DIVISOR &&
 		    nodes_may_write(b, c))
 			map_put(b->large, MAP_KEY(&t->table), b);
 	}
 	b->task->info.rows_total = b->expected_rows;
 	return NULL;
+}
+
+/* ---- the stored task ---- */
+
+static void
+describe_task(struct base *b, struct arena *a)
+{
+	struct cl_stored_task *t = &b->stored->record;
+	struct buf state;
+
+	buf_init(&state, a);
+	buf_u8(&state, STATE_FORMAT);
+	buf_le64(&state, b->source.tag);
+	buf_le64(&state, b->source.stamp);
+	buf_le64(&state, b->job->hold_id);
+	buf_le64(&state, b->to.file_bytes);
+	buf_le32(&state, b->to.database);
+	buf_lenstr(&state, str_c(b->to.parent));
+	t->database = b->to.resumes_in;
+	t->sql = str_c(arena_printf(a, "BACKUP TO %s",
+	    sql_print_literal(a, str_c(filestore_path(b->to.store)))));
+	t->state = buf_view(&state);
+}
+
+static struct err *
+read_task(struct base *b, struct arena *a, uint64_t *hold)
+{
+	struct cur c = cur_of(b->stored->record.state);
+	struct str parent;
+
+	c.bad |= cur_u8(&c) != STATE_FORMAT;
+	b->source.tag = cur_le64(&c);
+	b->source.stamp = cur_le64(&c);
+	*hold = cur_le64(&c);
+	b->to.file_bytes = cur_le64(&c);
+	b->to.database = b->task->info.database = cur_le32(&c);
+	parent = cur_lenstr(&c);
+	b->to.parent = parent.len ? arena_cstr(b->job->arena, parent) : NULL;
+	b->to.resumes_in = b->stored->record.database;
+	return cur_done(&c) ? NULL : gw_stored_malformed(a);
+}
+
+/* A small backup into a directory ends before a checkpoint would pay. */
+static bool
+is_worth_storing(const struct base *b)
+{
+	return b->to.resumes_in && !b->to.whole_only && has_pages(b) &&
+	       gw_stored_possible(b->job->stmt) &&
+	       (filestore_is_remote(filestore_path(b->to.store)) ||
+		   b->expected_bytes > b->to.file_bytes / SMALL_DIVISOR);
+}
+
+/* Files are removed only after the record, so no successor needs them. */
+static struct err *
+end_task(struct base *b, struct arena *a, struct err *e)
+{
+	bool in_doubt = e && b->backup && cl_backup_is_in_doubt(b->backup) &&
+			!fiber_cancelled(fiber_self());
+	struct err *reported = in_doubt ? e : gw_stored_end(b->stored, a, e);
+
+	if (!e)
+		return NULL;
+	if (b->stored->stored || (b->stored->resumed && !b->stored->claimed))
+		b->job->status.state = GW_BACKUP_RETRYING;
+	return reported;
+}
+
+/* ---- all steps ---- */
+
+static struct err *
+finish(struct base *b, struct arena *a, const struct gw_copy *copy)
+{
+	TRY(gw_stmt_check(b->job->stmt, a));
+	cl_backup_omit(b->backup, &copy->omitted);
+	TRY(gw_job_offload(b->job, a, finish_files, b));
+	b->ended = true;
+	show_progress(b);
+	return NULL;
+}
+
+static struct err *
+copy_rest(struct base *b, struct arena *a, struct gw_copy *copy)
+{
+	uint32_t term = b->stored->record.term;
+
+	if (term > CL_BACKUP_TERMS_MAX)
+		return ERR(a, ERRCODE_SNAPSHOT_TOO_OLD,
+		    "the backup has changed its gateway too often");
+	b->task->attempts = (uint64_t)(term - 1) * CL_BACKUP_TERM_NUMBERS;
+	TRY(gw_copy_plan(b->job, a, NULL, copy));
+	gw_copy_allow_partial(b->job, a, copy);
+	TRY(estimate_rows(b, a, copy->catalog));
+	return copy_rows(b, a, copy);
+}
+
+static struct err *
+resume_base(struct base *b, struct arena *a, struct gw_copy *copy)
+{
+	struct gw_job *j = b->job;
+	uint64_t hold = 0;
+
+	TRY(gw_stored_new(b->task, a, &b->stored));
+	TRY(read_task(b, a, &hold));
+	TRY(gw_job_offload(j, a, find_files, b));
+	TRY(gw_stored_claim(b->stored, a));
+	j->held = j->status.as_of = copy->until = b->source.stamp;
+	j->status.started_us = b->task->info.started;
+	gw_job_end_hold(j, hold);
+	if (b->ended)
+		return NULL;
+	describe_task(b, a);
+	TRY(gw_stored_save(b->stored, a));
+	TRY(gw_job_offload(j, a, resume_files, b));
+	b->source = b->from.source;
+	cl_omissions_copy(&copy->omitted, a, &b->from.omitted);
+	if (b->from.positions.len)
+		TRY(copy_rest(b, a, copy));
+	return finish(b, a, copy);
 }
 
 static struct err *
@@ -235,23 +382,24 @@ write_base(struct base *b, struct arena *a, struct gw_copy *copy)
 	if (b->to.database)
 		TRY(choose_database(b, a, copy));
 	TRY(estimate_rows(b, a, copy->catalog));
-	if (map_count(b->large) ||
+	if (is_worth_storing(b))
+		TRY(gw_stored_new(b->task, a, &b->stored));
+	if (map_count(b->large) || b->stored ||
 	    (!b->to.archive &&
 		filestore_is_remote(filestore_path(b->to.store)) &&
 		!mutate("backup_untagged")))
 		b->source.tag = world_random_u64(b->job->world) | 1;
+	if (b->stored)
+		describe_task(b, a);
 	TRY(gw_job_offload(b->job, a, begin_files, b));
 	TRY(copy_rows(b, a, copy));
-	TRY(gw_stmt_check(b->job->stmt, a));
-	cl_backup_omit(b->backup, &copy->omitted);
-	TRY(gw_job_offload(b->job, a, finish_files, b));
-	show_progress(b);
-	return NULL;
+	return finish(b, a, copy);
 }
 
-struct err *
-gw_base_write(struct gw_job *j, struct arena *a,
-    const struct gw_base_target *to, struct gw_copy *copy)
+static struct err *
+run_base(struct gw_job *j, struct arena *a, struct gw_base_target *to,
+    struct gw_copy *copy,
+    struct err *(*steps)(struct base *, struct arena *, struct gw_copy *))
 {
 	struct arena *own = arena_new(a, "base backup");
 	struct base *b = NEW(own, struct base);
@@ -270,7 +418,10 @@ gw_base_write(struct gw_job *j, struct arena *a,
 	arena_cleanup(own, free_files, b);
 	j->status.state = GW_BACKUP_RUNNING;
 	j->status.rows = j->status.bytes = j->status.permille = 0;
-	e = write_base(b, own, copy);
+	e = steps(b, own, copy);
+	if (b->stored)
+		e = end_task(b, own, e);
+	*to = b->to;
 	if (e)
 		e = err_copy(a, e);
 	cl_omissions_copy(&omitted, a, &copy->omitted);
@@ -278,4 +429,20 @@ gw_base_write(struct gw_job *j, struct arena *a,
 	gw_job_call(j, free_files, b);
 	arena_free(own);
 	return e;
+}
+
+struct err *
+gw_base_write(struct gw_job *j, struct arena *a,
+    const struct gw_base_target *to, struct gw_copy *copy)
+{
+	struct gw_base_target own = *to;
+
+	return run_base(j, a, &own, copy, write_base);
+}
+
+struct err *
+gw_base_resume(struct gw_job *j, struct arena *a, struct gw_base_target *to,
+    struct gw_copy *copy)
+{
+	return run_base(j, a, to, copy, resume_base);
 }

@@ -19,6 +19,9 @@ struct gw_base_target {
 	uint32_t database; /* the only one to copy; 0: all */
 	const char
 	    *parent; /* address of an incremental backup's parent, or NULL */
+	/* Unless it is 0, another gateway may continue the backup, by a session
+	 * in this database. */
+	uint32_t resumes_in;
 };
 
 /* Copies the rows of a plan without `since`, and counts the progress in the
@@ -26,5 +29,11 @@ struct gw_base_target {
  * files are removed. 72000: the nodes no longer have that state. */
 struct err *gw_base_write(struct gw_job *j, struct arena *a,
     const struct gw_base_target *to, struct gw_copy *copy);
+
+/* Continues the stored backup for which the job's session was opened. Fills in
+ * `to`, except for its store, and `copy`. Both functions set the job's state to
+ * GW_BACKUP_RETRYING if they leave the backup to another gateway. */
+struct err *gw_base_resume(struct gw_job *j, struct arena *a,
+    struct gw_base_target *to, struct gw_copy *copy);
 
 #endif

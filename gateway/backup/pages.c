@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/backup/progress.h"
 #include "cluster/row.h"
 #include "gateway/task/phase.h"
 #include "gateway/worker/worker.h"
@@ -32,6 +33,8 @@ struct run {
 	struct str entry;
 	struct arena *invitation; /* a root */
 	struct buf invited;
+	struct buf positions;
+	bool advanced; /* since the last checkpoint */
 };
 
 static struct err *
@@ -71,6 +74,15 @@ put_rows(void *arg, struct arena *a)
 			       : malformed(a));
 	}
 	return NULL;
+}
+
+static struct err *
+store_progress(void *arg, struct arena *a)
+{
+	struct run *r = arg;
+
+	cl_backup_omit(r->how.backup, &r->copy->omitted);
+	return cl_backup_checkpoint(r->how.backup, a, buf_view(&r->positions));
 }
 
 /* ---- nodes that cannot write ---- */
@@ -163,15 +175,39 @@ static struct err *
 check_page(void *arg, struct arena *a, struct gw_unit *u,
     const struct cl_task_paged *page)
 {
-	const struct run *r = arg;
+	struct run *r = arg;
 	struct cur c = cur_of(page->output);
 	unsigned kind = cur_u8(&c);
 
 	(void)u;
+	r->advanced = true;
 	return kind == CL_EXPORT_ROWS || kind == CL_EXPORT_FAILED ||
 		       (kind == CL_EXPORT_FILE && r->invitation)
 		   ? NULL
 		   : malformed(a);
+}
+
+/* The files must have the rows of all accepted pages. */
+static struct err *
+checkpoint(struct run *r, struct arena *a)
+{
+	struct gw_stored *stored = r->how.stored;
+	struct err *e;
+
+	if (!stored)
+		return NULL;
+	ASSERT(!r->rows.len);
+	/* A cancel also fails a probe, and must not pass for an omission. */
+	TRY(gw_stmt_breathe(r->how.job->stmt, a));
+	r->advanced = false;
+	r->positions.len = 0;
+	gw_phase_save(r->phase, &r->positions);
+	e = gw_job_offload(r->how.job, a, store_progress, r);
+	if (e && !stored->stored && err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED)) {
+		r->how.stored = NULL;
+		return NULL;
+	}
+	return e || !r->positions.len ? e : gw_stored_checkpoint(stored, a);
 }
 
 /* The next pages are in flight meanwhile. */
@@ -183,6 +219,9 @@ tick(void *arg, struct arena *a)
 	if (r->rows.len)
 		TRY(gw_job_offload(r->how.job, a, put_rows, r));
 	r->rows.len = 0;
+	if (r->how.stored && r->advanced && gw_stored_is_due(r->how.stored) &&
+	    r->how.task->info.units_done < r->how.task->info.units)
+		TRY(checkpoint(r, a));
 	return r->how.tick(r->how.arg, a);
 }
 
@@ -203,22 +242,54 @@ unit_failed(void *arg, struct gw_unit *u, struct err *e)
 }
 
 static void
-add_table(struct run *r, struct gw_raw_table *t)
+describe_unit(struct run *r, struct gw_unit *u, struct gw_raw_table *t)
 {
-	const struct gw_raw_request rows = {
-	    .table = *t, .until = r->copy->until};
-	struct gw_unit *u;
 	struct buf input;
 
-	if (gw_copy_skips(r->arena, r->copy, *t))
-		return;
 	buf_init(&input, r->arena);
 	buf_le64(&input, cl_backup_inherits(r->how.backup, t->id));
 	buf_u8(&input, map_get(r->how.large, MAP_KEY(&t->id)) != NULL &&
 			   t->placement != CL_PLACEMENT_CATALOG);
-	u = gw_phase_add_rows(r->phase, &rows);
 	u->tag = t;
 	u->input = buf_view(&input);
+}
+
+static struct err *
+add_tables(struct run *r)
+{
+	for (uint32_t i = 0; i < r->copy->n_tables; i++) {
+		struct gw_raw_table *t = &r->copy->tables[i];
+		const struct gw_raw_request rows = {
+		    .table = *t, .until = r->copy->until};
+
+		if (!gw_copy_skips(r->arena, r->copy, *t))
+			describe_unit(r, gw_phase_add_rows(r->phase, &rows), t);
+	}
+	return checkpoint(r, r->arena);
+}
+
+static struct err *
+add_saved_units(struct run *r)
+{
+	struct map *tables = map_new(r->arena);
+	struct gw_copy *copy = r->copy;
+
+	for (uint32_t i = 0; i < copy->n_tables; i++)
+		map_put(tables, MAP_KEY(&copy->tables[i].id), &copy->tables[i]);
+	for (uint32_t i = 0; i < copy->omitted.n; i++)
+		map_put(r->failed, MAP_KEY(&copy->omitted.items[i].id), r);
+	for (struct cur c = cur_of(r->how.positions); c.left;) {
+		struct gw_unit *u =
+		    gw_phase_add_saved(r->phase, &c, copy->until);
+		struct gw_raw_table *t =
+		    u ? map_get(tables, MAP_KEY(&u->table)) : NULL;
+
+		if (!t)
+			return ERR(r->arena, ERRCODE_DATA_CORRUPTED,
+			    "the backup's checkpoint is malformed");
+		describe_unit(r, u, t);
+	}
+	return NULL;
 }
 
 static void
@@ -265,15 +336,16 @@ gw_backup_pages_run(
 	    .failed = map_new(a)};
 	buf_init(&r->args, a);
 	buf_init(&r->rows, a);
+	buf_init(&r->positions, a);
 	if (map_count(how->large))
 		TRY(invite_nodes(r));
 	r->phase = gw_phase_new(how->task, a, &r->def);
-	for (uint32_t i = 0; i < copy->n_tables; i++)
-		add_table(r, &copy->tables[i]);
+	TRY(how->positions.len ? add_saved_units(r) : add_tables(r));
 	TRY(gw_phase_run(r->phase));
 	TRY(tick(r, a));
-	for (uint32_t i = 0; r->invitation && i < copy->omitted.n; i++)
+	for (uint32_t i = 0; i < copy->omitted.n; i++)
 		cl_backup_disown(how->backup, copy->omitted.items[i].id);
+	TRY(checkpoint(r, a));
 	/* A cancel also fails a probe. */
 	return gw_stmt_breathe(how->job->stmt, a);
 }

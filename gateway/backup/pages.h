@@ -5,7 +5,7 @@
 
 #include "cluster/backup/export.h"
 #include "gateway/backup/copy.h"
-#include "gateway/task/task.h"
+#include "gateway/task/stored.h"
 
 struct gw_backup_pages {
 	struct gw_job *job;
@@ -17,6 +17,10 @@ struct gw_backup_pages {
 	/* Called several times a second. May yield. */
 	struct err *(*tick)(void *arg, struct arena *a);
 	void *arg;
+	/* NULL if the backup takes no checkpoints. */
+	struct gw_stored *stored;
+	struct str
+	    positions; /* of the checkpoint that a successor starts from */
 };
 
 /* As gw_copy_rows without `since`, from CL_FEATURE_TASKS on. */

@@ -54,13 +54,29 @@ route(struct round *r, size_t n)
 	return NULL;
 }
 
+static const struct cl_table *
+schema_of(const struct gw_batch_row *row)
+{
+	return row->indexed ? row->indexed : row->table;
+}
+
+static struct cl_cond
+schema_condition(struct arena *a, const struct cl_table *t)
+{
+	struct buf id;
+
+	buf_init(&id, a);
+	buf_be32(&id, t->id);
+	return (struct cl_cond){CL_COND_SCHEMA, buf_view(&id), t->version};
+}
+
 /* The table of a sequence has no version. */
 static bool
 needs_schema(const struct round *r, const struct gw_routed *rows, uint32_t i)
 {
-	const struct cl_table *t = row_of(r, &rows[i])->table;
+	const struct cl_table *t = schema_of(row_of(r, &rows[i]));
 
-	return t->version && (!i || t != row_of(r, &rows[i - 1])->table);
+	return t->version && (!i || t != schema_of(row_of(r, &rows[i - 1])));
 }
 
 /* Takes as many of the group's rows from `first` on as fit. */
@@ -93,8 +109,8 @@ make_proposal(const struct round *r, const struct gw_group *g, uint32_t first,
 		ex_table_row_key(keys, t, rows[i].key_slot, row->pk);
 		key = str_skip(buf_view(keys), at);
 		if (needs_schema(r, rows, i))
-			m.conds[m.n_conds++] = (struct cl_cond){CL_COND_SCHEMA,
-			    str_of(key.p, sizeof t->id), t->version};
+			m.conds[m.n_conds++] =
+			    schema_condition(r->by.arena, schema_of(row));
 		if (row->cond)
 			m.conds[m.n_conds++] =
 			    (struct cl_cond){row->cond, key, row->stamp};
@@ -163,7 +179,7 @@ has_moved(const struct round *r, const struct gw_proposal *p,
 	    world_mono_us(r->stmt->worker->world) >= r->stmt->deadline_us)
 		return false;
 	for (uint32_t i = 0; i < p->msg.n_writes; i++) {
-		const struct cl_table *t = row_of(r, &rows[i])->table;
+		const struct cl_table *t = schema_of(row_of(r, &rows[i]));
 		const struct cl_table *current = cl_catalog_table(now, t->id);
 
 		if (!current || current->version != t->version)

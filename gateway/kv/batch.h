@@ -7,6 +7,9 @@
 
 struct gw_batch_row {
 	const struct cl_table *table;
+	/* Of an entry, unless it is NULL: the indexed table, whose schema
+	 * version must still hold. */
+	const struct cl_table *indexed;
 	struct str pk, value; /* an empty value deletes the row */
 	cl_stamp stamp;       /* of CL_COND_STAMP */
 	uint8_t cond;         /* enum cl_cond_kind, or 0 */

@@ -40,6 +40,9 @@ struct err *gw_client_open_local(struct gw_client *l, struct arena *a,
 /* Opens the session in which the upgrader verifies a table. */
 struct err *gw_client_open_upgrade(
     struct gw_client *l, struct arena *a, struct str user, struct str database);
+/* Opens the session that continues a stored task. */
+struct err *gw_client_open_task(struct gw_client *l, struct arena *a,
+    struct str user, struct str database, uint32_t task, uint32_t term);
 /* Waits a moment for the server to end its session. `l` may be NULL. */
 void gw_client_close(struct gw_client *l);
 

@@ -205,6 +205,16 @@ gw_client_open_upgrade(
 	return log_in_locally(&x, database, "upgrade");
 }
 
+struct err *
+gw_client_open_task(struct gw_client *l, struct arena *a, struct str user,
+    struct str database, uint32_t task, uint32_t term)
+{
+	struct login x = {.client = l, .arena = a, .user = user};
+
+	gw_session_serve_task(l->worker, connect_locally(l), task, term);
+	return log_in_locally(&x, database, "job");
+}
+
 /* ---- to a publisher ---- */
 
 static struct err *

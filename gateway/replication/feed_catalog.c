@@ -215,7 +215,7 @@ affects_decoding(const struct cl_object *o)
 {
 	return o->kind > CL_ROLE && o->kind != CL_SUBSCRIPTION &&
 	       o->kind != CL_REPLICATION_SLOT && o->kind != CL_SHARDS &&
-	       o->kind != CL_ENTRY_TABLE;
+	       o->kind != CL_ENTRY_TABLE && o->kind != CL_TASK;
 }
 
 static struct err *

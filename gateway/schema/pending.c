@@ -230,12 +230,21 @@ gw_pending_lost(struct arena *a)
 	    "Nothing was applied. Roll back and retry the transaction.");
 }
 
+bool
+gw_pending_is_own(const struct gw_pending *p, const struct cl_catalog *c)
+{
+	struct cl_pending record;
+
+	return cl_pending_read(cl_find(c, CL_PENDING, p->view->txn), &record) &&
+	       !record.decision &&
+	       memcmp(record.outcome, p->outcome, sizeof p->outcome) == 0;
+}
+
 struct err *
 gw_pending_check(const struct gw_pending *p, struct arena *a)
 {
 	if (!p->view->txn ||
-	    cl_pending_is_open(
-		gw_catalog_now(p->worker->catalog), p->view->txn))
+	    gw_pending_is_own(p, gw_catalog_now(p->worker->catalog)))
 		return NULL;
 	return gw_pending_lost(a);
 }

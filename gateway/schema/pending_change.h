@@ -73,7 +73,7 @@ bool gw_batch_is_full(
 static inline bool
 gw_is_transactional(enum cl_kind kind)
 {
-	return kind >= CL_ROLE && kind != CL_SHARDS;
+	return kind >= CL_ROLE && kind != CL_SHARDS && kind != CL_TASK;
 }
 
 #endif

@@ -3,6 +3,7 @@
  * change no session's view. */
 #include "base/mutate.h"
 #include "cluster/journal.h"
+#include "cluster/stored_task.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/event_log.h"
 #include "gateway/schema/pending_change.h"
@@ -86,7 +87,7 @@ decide_cut(struct gw_change *ch, void *arg)
 	size_t limit = gw_batch_bytes(ch->stmt);
 
 	ch->unchecked = true;
-	if (!cl_pending_is_open(ch->stored, txn))
+	if (!gw_pending_is_own(c->pending, ch->stored))
 		return gw_pending_lost(ch->arena);
 	for (c->end = c->done; c->end < c->n; c->end++) {
 		const struct gw_undo *u = &c->items[c->end];
@@ -211,7 +212,9 @@ decide_finish(struct gw_change *ch, void *arg)
 	ch->nothing = !f->found && f->decision == CL_PUBLISHED;
 	if (!f->found)
 		return NULL;
-	if (record.decision) {
+	if (record.decision ||
+	    (f->decision == CL_UNDONE &&
+		cl_stored_task_protects(ch->stored, record.id))) {
 		f->found = record.decision == f->decision;
 		ch->nothing = true;
 		return NULL;

@@ -69,6 +69,8 @@ void gw_chore_end(struct gw_chore *c);
 /* A copy of the statement that changes the stored catalog directly. */
 struct gw_stmt gw_stmt_without_view(const struct gw_stmt *s);
 struct err *gw_pending_lost(struct arena *a); /* 40001 */
+/* Whether its record is undecided, and no other gateway has adopted it. */
+bool gw_pending_is_own(const struct gw_pending *p, const struct cl_catalog *c);
 /* After a change from one stored catalog to the next: the rows that the block
  * has written are now written with the new versions of their tables. */
 void gw_pending_follow(struct gw_pending *p, const struct gw_undo *changed,

@@ -306,7 +306,7 @@ find_record(struct staging *x)
 
 	x->txn = p->view->txn;
 	if (x->txn)
-		return cl_pending_is_open(x->ch->stored, x->txn)
+		return gw_pending_is_own(p, x->ch->stored)
 			   ? NULL
 			   : gw_pending_lost(x->ch->arena);
 	/* gw_pending_announce or gw_pending_reserve may have stored it. */

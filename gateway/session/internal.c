@@ -157,7 +157,8 @@ struct err *
 gw_internal_check(
     struct gw_session *s, struct arena *a, const struct cl_routine *r)
 {
-	if (!s->login || !s->login->internal || s->login->applies ||
+	if (!s->login || !s->login->internal ||
+	    (s->login->applies && !s->ops.resumed_task) ||
 	    gw_identity_context(s) & GW_RESTRICTED)
 		return NULL;
 	return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,

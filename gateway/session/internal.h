@@ -9,6 +9,10 @@
 /* As gw_session_serve_apply, for the upgrader. The session may also enter a
  * database that accepts no connections. */
 void gw_session_serve_upgrade(struct gw_worker *w, struct stream *s);
+/* The same, to continue a stored task (see struct gw_ops). It runs no routine.
+ */
+void gw_session_serve_task(
+    struct gw_worker *w, struct stream *s, uint32_t task, uint32_t term);
 bool gw_session_upgrades(const struct gw_session *s);
 
 /* Whether the session is that of a subscription without run_as_owner. */

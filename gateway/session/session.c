@@ -369,6 +369,7 @@ struct start {
 	struct arena *arena;
 	const struct gw_http_client *http; /* NULL for a SQL client */
 	bool applies, as_table_owners, upgrades;
+	uint32_t task, term;
 };
 
 static void
@@ -382,6 +383,8 @@ session_fiber(void *arg)
 	s->login->applies = st->applies;
 	s->login->as_table_owners = st->as_table_owners;
 	s->login->upgrades = st->upgrades;
+	s->ops.resumed_task = st->task;
+	s->ops.resumed_term = st->term;
 	arena_free(st->arena);
 	if (gw_session_startup(s))
 		while (turn(s, &idle)) {
@@ -431,6 +434,15 @@ void
 gw_session_serve_upgrade(struct gw_worker *w, struct stream *stream)
 {
 	serve(w, stream, (struct start){.applies = true, .upgrades = true});
+}
+
+void
+gw_session_serve_task(
+    struct gw_worker *w, struct stream *stream, uint32_t task, uint32_t term)
+{
+	serve(w, stream,
+	    (struct start){
+		.applies = true, .upgrades = true, .task = task, .term = term});
 }
 
 struct err *

@@ -414,6 +414,40 @@ send_pages(struct gw_phase *p)
 	return NULL;
 }
 
+/* ---- checkpoints ---- */
+
+static uint32_t
+save_units(const struct list *units, struct buf *out)
+{
+	uint32_t n = 0;
+
+	LIST_FOREACH(at, units)
+	{
+		gw_unit_save(LIST_ENTRY(at, struct unit, link), out);
+		n++;
+	}
+	return n;
+}
+
+void
+gw_phase_save(const struct gw_phase *p, struct buf *out)
+{
+	uint32_t n = save_units(&p->fresh, out);
+	void *node;
+
+	n += save_units(&p->waiting, out);
+	for (size_t at = 0; map_next(p->nodes, &at, NULL, &node);)
+		n += save_units(&((struct node *)node)->queue, out);
+	LIST_FOREACH(at, &p->attempts)
+	{
+		if (!mutate("task_saved_without_attempts"))
+			gw_unit_save(
+			    LIST_ENTRY(at, struct attempt, link)->unit, out);
+		n++;
+	}
+	ASSERT(n == p->task->info.units - p->task->info.units_done);
+}
+
 /* ---- the loop ---- */
 
 static void

@@ -100,6 +100,13 @@ struct gw_unit *gw_phase_add_group(
 struct gw_unit *gw_phase_add_rows(
     struct gw_phase *p, const struct gw_raw_request *rows);
 
+/* Before the run, or in `tick`: appends what is left of each unit of rows. */
+void gw_phase_save(const struct gw_phase *p, struct buf *out);
+/* Adds the next such unit, to read the live rows as of `until`. The bytes must
+ * last as long as the phase. Returns NULL if they are malformed. */
+struct gw_unit *gw_phase_add_saved(
+    struct gw_phase *p, struct cur *saved, cl_stamp until);
+
 /* For `failed`, which returns its result: lets the unit continue from its
  * position, at another node if there is a choice. */
 struct err *gw_phase_resume(struct gw_phase *p, struct gw_unit *u);

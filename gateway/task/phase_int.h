@@ -65,4 +65,6 @@ bool gw_unit_missed(struct gw_phase *p, struct unit *u, bool gone);
 bool gw_unit_heard(
     struct gw_phase *p, struct unit *u, const struct cl_task_paged *page);
 
+void gw_unit_save(const struct unit *u, struct buf *out);
+
 #endif

@@ -54,9 +54,8 @@ gw_task_end(struct gw_task *t)
 	list_del(&t->link);
 }
 
-/* Copies the text, without a character that the limit would cut. */
-static struct str
-clipped(struct arena *a, struct str text)
+struct str
+gw_task_clipped(struct arena *a, struct str text)
 {
 	size_t bad;
 
@@ -86,9 +85,9 @@ serve_here(struct gw_worker *w, struct arena *a, uint64_t cancel)
 		    a, out.items, out.n_items, &cap, sizeof *out.items);
 		x = &out.items[out.n_items++];
 		*x = t->info;
-		x->gateway = clipped(a, x->gateway);
-		x->phase = clipped(a, x->phase);
-		x->detail = clipped(a, x->detail);
+		x->gateway = gw_task_clipped(a, x->gateway);
+		x->phase = gw_task_clipped(a, x->phase);
+		x->detail = gw_task_clipped(a, x->detail);
 	}
 	return out;
 }
@@ -152,4 +151,13 @@ gw_tasks_ask(
 			TRY(add_answer(a, &one->answers[0], out, &cap));
 	}
 	return NULL;
+}
+
+bool
+gw_tasks_have(const struct cl_tasks *all, uint64_t id)
+{
+	for (uint32_t i = 0; i < all->n_items; i++)
+		if (all->items[i].id == id)
+			return true;
+	return false;
 }

@@ -29,6 +29,8 @@ struct gw_task {
 struct gw_task *gw_task_begin(
     struct gw_stmt *s, struct arena *a, enum cl_task_kind kind);
 void gw_task_end(struct gw_task *t);
+/* Copies as many whole characters as a text of cl_task_info may have. */
+struct str gw_task_clipped(struct arena *a, struct str text);
 
 /* Answers the letter TASKS_GET. */
 void gw_tasks_serve(
@@ -38,5 +40,7 @@ void gw_tasks_serve(
  */
 struct err *gw_tasks_ask(
     struct gw_stmt *s, struct arena *a, uint64_t cancel, struct cl_tasks *out);
+
+bool gw_tasks_have(const struct cl_tasks *all, uint64_t id);
 
 #endif

@@ -58,6 +58,53 @@ gw_phase_add_rows(struct gw_phase *p, const struct gw_raw_request *rows)
 		    ->shown;
 }
 
+/* ---- saving; the bytes are part of a backup's file PROGRESS ---- */
+
+void
+gw_unit_save(const struct unit *u, struct buf *out)
+{
+	ASSERT(u->kind == UNIT_ROWS && !u->rows.since && !u->rows.end.len);
+	buf_le32(out, u->rows.table.id);
+	buf_le32(out, u->rows.table.placement);
+	buf_u8(out, u->placed);
+	buf_lenstr(out, u->rows.start);
+	buf_lenstr(out, u->shown.position);
+	buf_lenstr(out, u->keys.start);
+	buf_lenstr(out, u->keys.end);
+	buf_le16(out, (uint16_t)u->n_ranges);
+	for (uint32_t i = 0; i < u->n_ranges; i++)
+		buf_le16(out, u->ranges[i]);
+}
+
+struct gw_unit *
+gw_phase_add_saved(struct gw_phase *p, struct cur *saved, cl_stamp until)
+{
+	struct unit u = {
+	    .kind = UNIT_ROWS, .rows.until = until, .repeated = true};
+
+	u.shown.table = u.rows.table.id = cur_le32(saved);
+	u.rows.table.placement = cur_le32(saved);
+	u.placed = cur_u8(saved);
+	u.rows.start = cur_lenstr(saved);
+	u.shown.position = cur_lenstr(saved);
+	u.keys.start = cur_lenstr(saved);
+	u.keys.end = cur_lenstr(saved);
+	u.n_ranges = cur_le16(saved);
+	u.ordered = u.placed && !u.n_ranges;
+	if (u.n_ranges > CL_SLOTS_MAX || u.rows.start.len > CL_SCAN_KEY_MAX ||
+	    u.shown.position.len > 2 * CL_SCAN_KEY_MAX ||
+	    u.keys.start.len > CL_KEY_MAX || u.keys.end.len > CL_KEY_MAX)
+		return NULL;
+	u.ranges = NEW_N(p->arena, uint16_t, u.n_ranges + 1);
+	for (uint32_t i = 0; i < u.n_ranges; i++) {
+		struct cl_span span =
+		    cl_range_span(u.ranges[i] = cur_le16(saved));
+
+		saved->bad |= span.first > span.last;
+	}
+	return cur_ok(saved) ? &add(p, &u)->shown : NULL;
+}
+
 /* ---- dividing ---- */
 
 /* Returns a new unit with the same rows left. A resume key may name a list that

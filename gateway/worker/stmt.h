@@ -62,6 +62,11 @@ struct gw_ops {
 	 * that time are suspect too, because the statement may restart. */
 	uint32_t suspect_table;
 	uint64_t suspect_until_us;
+	/* The record that the session is to continue (task/stored.h), and the
+	 * term in which it was abandoned; usually 0. */
+	uint32_t resumed_task, resumed_term;
+	/* Of the running ALTER TABLE (schema/validation.h); usually NULL. */
+	struct gw_validation *validation;
 };
 #define GW_HIDDEN_BLOCK 1000u
 

@@ -1,7 +1,10 @@
 #!/usr/bin/python3
 """Wrong system clocks stop no client and expire nothing."""
+import contextlib
 import os
 import time
+
+import psycopg2
 
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
@@ -110,6 +113,11 @@ def a_single_node_recovers_from_a_start_in_the_future():
         cluster.restart(node)
         cluster.await_event(node, "slewing")
         cluster.verify()
+        for moment, warned in ("'-1 ms'", False), ("now()", True):
+            link = cluster.connect()
+            with contextlib.suppress(psycopg2.Error):
+                link.cursor().execute("select from works as of system time " + moment)
+            equal("ahead of the gateway's clock" in str(link.notices), warned)
 
 
 @claim

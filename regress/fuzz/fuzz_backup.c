@@ -10,6 +10,7 @@
 #include "cluster/backup/backup_set.h"
 #include "cluster/backup/excerpt.h"
 #include "cluster/backup/export.h"
+#include "cluster/backup/progress.h"
 #include "cluster/backup/reader.h"
 #include "cluster/catalog.h"
 #include "cluster/feature.h"
@@ -179,6 +180,25 @@ use_set(struct filestore *s, struct arena *a, struct str mask)
 		ASSERT(!cl_set_expire(&set, 2, 1) && !cl_set_sweep(&set));
 }
 
+static void
+use_progress(struct arena *a, struct str mask)
+{
+	const struct cl_backup_source source = {
+	    .level = CL_FEATURE_STORED_TASKS, .stamp = 1, .tag = 1};
+	struct filestore *s = filestore_memory(a, "backup");
+	struct cl_backup_progress from;
+	struct cl_backup *b;
+
+	ASSERT(!cl_backup_begin(s, a, &source, &b) &&
+	       !cl_backup_checkpoint(b, a, mask));
+	cl_backup_leave(b);
+	cl_backup_free(b);
+	change(s, a, "PROGRESS.0000000000000001.new", 0x80, mask);
+	if (!cl_backup_resume(s, a, 1, 2, &from, &b))
+		(void)cl_backup_finish(b, a, NULL);
+	cl_backup_free(b);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -198,8 +218,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		make_archive(s, a, size ? data[0] : 0);
 	if (size)
 		use_excerpt(s, a, str_of(data + 1, size - 1));
-	if (size && data[0] & 0x20)
+	if (size && data[0] & 0x20) {
 		use_set(s, a, str_of(data + 1, size - 1));
+		use_progress(a, str_of(data + 1, size - 1));
+	}
 	if (size)
 		change(s, a, names[data[0] % 8], data[0],
 		    str_of(data + 1, size - 1));

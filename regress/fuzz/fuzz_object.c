@@ -2,6 +2,7 @@
  * the same bytes, and go into a snapshot. */
 #include "cluster/event_log.h"
 #include "cluster/pending.h"
+#include "cluster/stored_task.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -39,6 +40,8 @@ into_view(struct arena *a, const struct cl_object *o)
 	struct cl_pending record;
 	struct cl_hold hold;
 
+	if (o->kind == CL_TASK)
+		(void)cl_stored_task_read(o, &(struct cl_stored_task){0});
 	if (o->kind == CL_PENDING)
 		(void)cl_pending_read(o, &record);
 	if (o->kind != CL_HOLD || !cl_hold_read(a, o, &hold))

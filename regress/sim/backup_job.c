@@ -26,7 +26,8 @@ backup_fiber(void *arg)
 	e = gw_backup_run(s, a,
 	    &(struct gw_base_target){.store = j->store,
 		.file_bytes = j->file_bytes,
-		.parent = j->parent},
+		.parent = j->parent,
+		.resumes_in = j->resumes_in},
 	    &out);
 	if (e) {
 		j->result.status = SIM_PG_ERROR;

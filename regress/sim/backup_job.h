@@ -11,6 +11,7 @@ struct backup_job {
 	/* As in gw_base_target. They may be set until the caller yields. */
 	const char *parent;
 	uint64_t file_bytes;
+	uint32_t resumes_in;
 	bool done, succeeded;
 	cl_stamp stamp; /* if it has succeeded */
 	struct sim_pg_result result;

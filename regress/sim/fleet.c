@@ -6,6 +6,7 @@
 #include "base/mutate.h"
 #include "base/stream.h"
 #include "cluster/msg.h"
+#include "gateway/commands/cluster/adopter.h"
 #include "gateway/session/session.h"
 #include "gateway/worker/worker.h"
 #include "regress/sim/damaged_disk.h"
@@ -449,6 +450,7 @@ boot_gateway(void *arg, struct world *w)
 			c->staged_bytes = g->index % 2 ? 64 : 256;
 	}
 	g->worker = gw_worker_new(w, c, 0, 1);
+	gw_adopter_start(g->worker);
 	e = sim_tunnel_listen(w, w->arena, g->addr, client_ev, g);
 	ASSERT(!e);
 	if (g->fleet->gateway_started)

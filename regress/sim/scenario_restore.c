@@ -4,8 +4,10 @@
  * and may lose sight of it. A row that is deleted from a new copy stays
  * deleted, however late a page runs. */
 #include "base/filestore_conf.h"
+#include "cluster/backup/reader.h"
 #include "gateway/backup/archiver.h"
 #include "gateway/kv/holds.h"
+#include "gateway/task/stored.h"
 #include "gateway/worker/worker.h"
 #include "regress/lib/filestore_memory.h"
 #include "regress/sim/accounts.h"
@@ -28,6 +30,11 @@ struct state {
 	enum expected copies[COPIES_MAX];
 	bool trimmed[COPIES_MAX]; /* its extra rows have been deleted */
 	unsigned n;
+
+	/* Of the running job of stored_tasks. */
+	unsigned stalls, strikes; /* that are left for it */
+	bool struck;              /* when the catalog had its record */
+	uint64_t paused_until;
 };
 
 /* With the usual few bytes for a group, the balancer would give a group to each
@@ -291,6 +298,220 @@ const struct scenario scenario_restore = {
     .shape = shape,
     .setup = setup,
     .work = work,
+    .check = check,
+    .apart = true,
+};
+
+/* ---- stored_tasks ----
+ *
+ * One client runs jobs. Another one stalls their gateways, so that checkpoints
+ * fall due, and kills them or pauses them past a takeover. A third one trims a
+ * copy as soon as it appears, before a paused gateway wakes. */
+
+static void
+tasks_shape(struct fleet_conf *f)
+{
+	shape(f);
+	f->level = 0;
+}
+
+static void
+tasks_setup(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+
+	setup(c);
+	f->gateway_started = NULL;
+	for (uint32_t i = 0; i < f->conf.gateways; i++)
+		if (f->gateways[i].worker)
+			f->gateways[i].worker->simulated_store = NULL;
+}
+
+static const struct cl_catalog *
+catalog_at(const struct fleet_gateway *g)
+{
+	return g->worker ? gw_catalog_now(g->worker->catalog) : NULL;
+}
+
+static bool
+runs_task(const struct fleet_gateway *g)
+{
+	return g->worker && g->worker->tasks && !list_empty(g->worker->tasks);
+}
+
+static void
+harass(struct client *c, struct fleet_gateway *g)
+{
+	struct state *s = c->run->state;
+	uint64_t now = sim_now(c->run->sim);
+
+	if (s->stalls && !rng_below(&c->rng, 4)) {
+		s->stalls--;
+		sim_pause(g->host, now + SECOND);
+		client_sleep(c, SECOND);
+	} else if (s->strikes && cl_kind_count(catalog_at(g), CL_TASK) &&
+		   now >= s->paused_until && !rng_below(&c->rng, 8)) {
+		s->strikes--;
+		s->struck = true;
+		if (rng_below(&c->rng, 2)) {
+			fleet_crash_gateway(g, false, SECOND);
+			return;
+		}
+		s->paused_until =
+		    now + rng_between(&c->rng, 8 * SECOND, 25 * SECOND);
+		sim_pause(g->host, s->paused_until);
+		client_sleep(c, s->paused_until - now);
+	}
+}
+
+static void
+begin_job(struct client *c)
+{
+	struct state *s = c->run->state;
+
+	client_leave(c);
+	s->struck = false;
+	s->stalls = 4;
+	s->strikes = (unsigned)rng_between(&c->rng, 1, 2);
+}
+
+/* Returns whether the job must have been carried out. */
+static bool
+await_job(struct client *c, const struct sim_pg_result *r)
+{
+	const struct state *s = c->run->state;
+	const struct fleet *f = c->run->fleet;
+
+	c->doing = "a stored task";
+	for (uint32_t i = 0; i < f->conf.gateways; i++)
+		while (runs_task(&f->gateways[i]) ||
+		       !catalog_at(&f->gateways[i]) ||
+		       !gw_worker_ready(f->gateways[i].worker) ||
+		       cl_kind_count(catalog_at(&f->gateways[i]), CL_TASK))
+			client_sleep(c, SECOND / 10);
+	c->doing = NULL;
+	if (r->status == SIM_PG_ERROR && strcmp(r->sqlstate, "40003") != 0)
+		run_fail(
+		    c->run, "a job has failed: %s %s", r->sqlstate, r->message);
+	return s->struck || r->status == SIM_PG_OK;
+}
+
+static void
+back_up_harassed(struct client *c)
+{
+	struct state *s = c->run->state;
+	struct backup_job *j =
+	    backup_job_start_to(c, c->gateway, new_folder(c));
+	struct cl_backup_report report;
+	const struct err *e;
+
+	if (!j)
+		return;
+	j->file_bytes = rng_below(&c->rng, 2) ? 1 : 4096;
+	j->resumes_in = cl_find_name(
+	    catalog_at(j->gateway), CL_DATABASE, 0, STR("postgres"))
+			    ->id;
+	(void)backup_job_join(c, j);
+	(void)await_job(c, &j->result);
+	if ((e = cl_backup_verify(j->store, c->arena, &report)))
+		run_fail(c->run, "the backup is incomplete: %s", e->message);
+	s->backup = j->store;
+}
+
+static void
+restore_harassed(struct client *c)
+{
+	struct state *s = c->run->state;
+	unsigned i = s->n++;
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (client_query(c, &r, &started, "RESTORE TABLE t FROM '%s' AS c%u",
+		filestore_path(s->backup), i) &&
+	    await_job(c, &r))
+		s->copies[i] = PRESENT;
+}
+
+/* A gateway that dies between its record's end and the commit leaves nothing.
+ */
+static void
+validate_harassed(struct client *c)
+{
+	unsigned k = (unsigned)rng_between(&c->rng, 1, 2 * (ROWS + EXTRA));
+	struct sim_pg_result r, found;
+	uint64_t started;
+
+	if (!client_query(c, &r, &started,
+		"ALTER TABLE t ADD CONSTRAINT x CHECK (u <> %u)", k))
+		return;
+	(void)await_job(c, &(struct sim_pg_result){.status = SIM_PG_OK});
+	/* Any change of the table waits for the end of that transaction. */
+	client_insist(c, &found, "COMMENT ON TABLE t IS '%llu'",
+	    (unsigned long long)started);
+	if (!client_insist(c, &found,
+		"SELECT convalidated::int FROM pg_constraint WHERE conname = "
+		"'x'"))
+		return;
+	if (found.n_rows
+		? k <= ROWS + EXTRA || !accounts_number(c, &found, 0, 0) ||
+		      (r.status == SIM_PG_ERROR &&
+			  strcmp(r.sqlstate, "40003") != 0)
+		: r.status == SIM_PG_OK)
+		run_fail(c->run, "a validation has had the wrong result");
+	client_insist(c, &r, "ALTER TABLE t DROP CONSTRAINT IF EXISTS x");
+}
+
+static void
+trim(struct client *c, unsigned i)
+{
+	struct state *s = c->run->state;
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (!s->trimmed[i] && client_query(c, &r, &started,
+				  "DELETE FROM c%u WHERE k > %u", i, ROWS))
+		s->trimmed[i] |= r.status == SIM_PG_OK;
+}
+
+static void
+tasks_work(struct client *c)
+{
+	static void (*const jobs[])(struct client *) = {
+	    restore_harassed, back_up_harassed, validate_harassed};
+	struct state *s = c->run->state;
+	struct fleet *f = c->run->fleet;
+
+	if (c->index == 1 && s->n < COPIES_MAX) {
+		uint64_t job = rng_below(&c->rng, 3);
+
+		begin_job(c);
+		jobs[job](c);
+		if (jobs[job] == back_up_harassed) {
+			begin_job(c);
+			restore_harassed(c);
+		}
+	} else if (c->index == 2) {
+		for (uint32_t i = 0; i < f->conf.gateways; i++)
+			if (runs_task(&f->gateways[i]))
+				harass(c, &f->gateways[i]);
+	} else {
+		if (s->n)
+			trim(c, s->n - 1);
+		client_sleep(c, SECOND / 2);
+	}
+}
+
+const struct scenario scenario_stored_tasks = {
+    .name = "stored_tasks",
+    .claim =
+	"a backup, restore or validation outlasts its gateway's death or pause",
+    .clients = 4,
+    .faults_not = CHAOS_ALL,
+    .think_us = 2000,
+    .gateways = 2,
+    .shape = tasks_shape,
+    .setup = tasks_setup,
+    .work = tasks_work,
     .check = check,
     .apart = true,
 };

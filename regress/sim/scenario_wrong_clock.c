@@ -23,7 +23,7 @@ struct state {
 	uint64_t samples;         /* that were acknowledged */
 	uint64_t disrupted_until; /* earlier statements may fail */
 	uint64_t served;          /* statements that had to succeed */
-	bool corrected;
+	bool corrected, rebuilt;
 };
 
 static void
@@ -365,4 +365,76 @@ const struct scenario scenario_clocks_ahead = {
     .setup = ahead_setup,
     .work = ahead_work,
     .check = ahead_check,
+};
+
+/* ---- join_ahead ---- */
+
+static void
+rebuild_ahead(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct fleet_node *n =
+	    &f->nodes[1 + rng_below(&c->rng, f->conf.nodes - 1)];
+
+	while (ahead_us(n) < DAY && c->run->phase == RUN_WORK)
+		client_sleep(c, SECOND);
+	await_recovery(c);
+	fleet_lose_disk(n, SECOND);
+	await_recovery(c);
+}
+
+/* Returns the least of the nodes' expiry times. */
+static uint64_t
+check_expiry(struct client *c)
+{
+	const struct fleet *f = c->run->fleet;
+	uint64_t least = UINT64_MAX;
+
+	for (uint32_t i = 0; i < f->conf.nodes; i++) {
+		uint64_t us =
+		    f->nodes[i].ready
+			? cl_stamp_us(st_expiry_now(f->nodes[i].node, HOUR))
+			: 0;
+
+		if (us > sim_wall_us(f->sim) + LIMIT_US)
+			run_fail(
+			    c->run, "node %u would expire data early", i + 1);
+		least = us < least ? us : least;
+	}
+	return least;
+}
+
+static void
+join_work(struct client *c)
+{
+	struct state *s = c->run->state;
+
+	if (!s->rebuilt)
+		rebuild_ahead(c);
+	s->rebuilt = true;
+	(void)check_expiry(c);
+}
+
+static void
+join_check(struct client *c)
+{
+	struct sim_pg_result r;
+
+	if (check_expiry(c) < sim_wall_us(c->run->sim) - HOUR / 10)
+		run_fail(c->run, "a node has not learned the earlier steps");
+	client_insist(c, &r, "SELECT pg_drop_replication_slot('s')");
+}
+
+const struct scenario scenario_join_ahead = {
+    .name = "join_ahead",
+    .claim = "a node that is rebuilt while all clocks are ahead expires "
+	     "nothing early",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = 200000,
+    .replication = 3,
+    .shape = shape,
+    .setup = ahead_setup,
+    .work = join_work,
+    .check = join_check,
 };

@@ -79,6 +79,8 @@ extern const struct scenario scenario_zones, scenario_zone_steps;
 extern const struct scenario scenario_gateway_clocks;
 extern const struct scenario scenario_wrong_clock;
 extern const struct scenario scenario_clocks_ahead;
+extern const struct scenario scenario_join_ahead;
+extern const struct scenario scenario_stored_tasks;
 extern const struct scenario scenario_index;
 extern const struct scenario scenario_large_values;
 extern const struct scenario scenario_large_values_move;

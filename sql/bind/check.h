@@ -56,7 +56,8 @@ struct sql_validation {
 	/* If set, it gets each row instead, with the computed columns. */
 	struct err *(*visit)(void *arg, const struct ex_ctx *row);
 	void *arg;
-	bool in_snapshot; /* as in struct sql_read */
+	bool in_snapshot;              /* as in struct sql_read */
+	struct sql_position *position; /* may be NULL */
 };
 struct err *sql_validate_rows(struct arena *a, const struct sql_env *env,
     struct sql_source *src, const struct sql_validation *v, bool *violated);

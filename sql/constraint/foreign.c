@@ -14,6 +14,7 @@
 #include "sql/access/usage.h"
 #include "sql/constraint/foreign_locale.h"
 #include "sql/constraint/foreign_route.h"
+#include "sql/constraint/position.h"
 #include "sql/constraint/vanished.h"
 #include "sql/value.h"
 
@@ -559,6 +560,7 @@ struct orphans {
 	struct sql_children children; /* a scan of all */
 	struct sql_row *suspects;     /* whose parent has not been seen */
 	uint32_t n;
+	struct sql_position *position; /* may be NULL */
 };
 
 static void
@@ -643,8 +645,11 @@ find_orphan(struct orphans *o, struct arena *a, const struct val **out)
 
 	o->suspects = NEW_N(a, struct sql_row, VALIDATE_BATCH);
 	while (more && !*out) {
+		struct str last;
+
 		arena_reset(batch);
 		TRY(next_batch(o, batch, &more));
+		last = more ? o->suspects[o->n - 1].key : STR_NONE;
 		for (int tries = 0; o->n && !*out; tries++) {
 			if (tries == VALIDATE_TRIES)
 				return sql_lost_race(a);
@@ -652,6 +657,9 @@ find_orphan(struct orphans *o, struct arena *a, const struct val **out)
 			TRY(look_again(o, batch, out));
 			TRY(o->src->ops->check(o->src, a));
 		}
+		if (o->position && more && !*out)
+			TRY(o->position->passed(
+			    o->position, a, last, VALIDATE_BATCH));
 	}
 	return NULL;
 }
@@ -660,12 +668,23 @@ struct err *
 sql_foreign_validate(struct arena *a, const struct sql_env *env,
     const struct sql_foreign *k, struct sql_source *src)
 {
+	return sql_foreign_validate_from(a, env, k, src, NULL);
+}
+
+struct err *
+sql_foreign_validate_from(struct arena *a, const struct sql_env *env,
+    const struct sql_foreign *k, struct sql_source *src,
+    struct sql_position *from)
+{
 	struct arena *own = arena_new(a, "children");
-	struct orphans o = {.k = k, .src = src, .children = {.k = k}};
+	struct orphans o = {
+	    .position = from, .k = k, .src = src, .children = {.k = k}};
 	const struct val *row = NULL;
 	struct err *e;
 
-	o.children.what = (struct sql_scan_req){.table = k->child};
+	o.children.what = (struct sql_scan_req){.table = k->child,
+	    .ordered = from != NULL,
+	    .start = from ? from->start : STR_NONE};
 	ask_columns(own, &o.children, false);
 	e = src->ops->scan_open(src, own, &o.children.what, &o.children.scan);
 	if (!e) {

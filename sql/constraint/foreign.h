@@ -106,6 +106,11 @@ bool sql_foreign_ignored(const struct sql_env *env, const struct cl_table *t);
  * parent at some moment. */
 struct err *sql_foreign_validate(struct arena *a, const struct sql_env *env,
     const struct sql_foreign *k, struct sql_source *src);
+/* The same from a position, which may be NULL. */
+struct sql_position;
+struct err *sql_foreign_validate_from(struct arena *a,
+    const struct sql_env *env, const struct sql_foreign *k,
+    struct sql_source *src, struct sql_position *from);
 
 /* Does one of the table's foreign keys, or one that refers to it, look at the
  * column? */

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/fiber.h"
+#include "base/log.h"
 #include "base/world_real.h"
 #include "expr/type.h"
 #include "storage/engine/datadir.h"
@@ -12,6 +13,7 @@
 #include "storage/engine/sizing.h"
 #include "storage/member/restore.h"
 
+#define LEAD_WARNED_US  3000000u /* more than right clocks can cause */
 #define UNIX_US_OF_2000 INT64_C(946684800000000)
 #define UNIX_US_OF_9999 INT64_C(253370764800000000)
 
@@ -76,6 +78,19 @@ parse_until(const struct run *r, const char *text, uint64_t *us)
 	    "Give a date and time, such as '2026-01-31 12:00:00.5+01'.");
 }
 
+static void
+warn_of_lead(const struct run *r, struct filestore *store)
+{
+	uint64_t end_us = cl_stamp_us(cl_archive_newest(store, r->arena));
+	uint64_t now_us = world_wall_us(r->world);
+
+	if (end_us >= now_us + LEAD_WARNED_US)
+		LOG(r->world, LOG_WARN, "restore", "timestamps_ahead",
+		    "ahead_s=%llu why=\"the archive ends in the future, so "
+		    "--until may give an earlier state\"",
+		    (unsigned long long)((end_us - now_us) / 1000000));
+}
+
 static struct err *
 open_cut(const struct run *r, struct cl_cut **cut)
 {
@@ -86,6 +101,8 @@ open_cut(const struct run *r, struct cl_cut **cut)
 	if (*until)
 		TRY(parse_until(r, until, &us));
 	TRY(open_backup(r->arena, conf_text(r->settings, "restore"), &store));
+	if (*until)
+		warn_of_lead(r, store);
 	if (conf_bool(r->settings, "restore_partial"))
 		return cl_cut_open_partial(
 		    store, r->arena, *until ? us : CL_CUT_LATEST, cut);

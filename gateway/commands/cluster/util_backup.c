@@ -27,6 +27,7 @@ gw_backup_columns(uint32_t *n)
 struct directory {
 	struct arena *arena;
 	const char *path;
+	bool resumed;
 	struct filestore *store;
 	struct err *e;
 };
@@ -36,7 +37,7 @@ open_directory(void *arg)
 {
 	struct directory *d = arg;
 
-	d->e = filestore_open(d->arena, d->path, true, &d->store);
+	d->e = filestore_open(d->arena, d->path, !d->resumed, &d->store);
 }
 
 static struct err *
@@ -64,7 +65,8 @@ choose_scope(struct gw_portal *p, struct gw_base_target *to)
 struct err *
 gw_util_backup(struct gw_session *s, struct gw_portal *p)
 {
-	struct directory d = {.path = p->st->stmt->u.backup.directory};
+	struct directory d = {.path = p->st->stmt->u.backup.directory,
+	    .resumed = p->stmt.ops->resumed_task != 0};
 	struct gw_base_target to = {.store = NULL};
 	struct gw_backup_result done;
 	struct val *v;
@@ -87,12 +89,15 @@ gw_util_backup(struct gw_session *s, struct gw_portal *p)
 		/* An invalid address may contain credentials. */
 		if (filestore_is_remote(d.path) && strchr(d.path, '@'))
 			d.path = "s3://";
-		gw_backup_refused(&p->stmt, d.arena, d.path, d.e);
+		if (!d.resumed)
+			gw_backup_refused(&p->stmt, d.arena, d.path, d.e);
 		return d.e;
 	}
 	to.store = d.store;
 	/* Such a program may retry into the same directory. */
 	to.whole_only = sql_written_for(p->arena, &p->env, SQL_RELEASE_9);
+	if (!sql_written_for(p->arena, &p->env, SQL_RELEASE_10))
+		to.resumes_in = p->env.database;
 	TRY(gw_backup_run(&p->stmt, d.arena, &to, &done));
 	p->rows = gw_rows_new(p->arena, N_COLUMNS);
 	v = gw_rows_add(p->rows);

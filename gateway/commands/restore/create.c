@@ -227,13 +227,19 @@ begin_attempt(struct gw_restore *r, struct gw_change *ch)
 }
 
 struct err *
+gw_restore_plan(struct gw_change *ch, struct gw_restore *r)
+{
+	TRY(begin_attempt(r, ch));
+	return gw_restore_select(r, ch);
+}
+
+struct err *
 gw_restore_create(struct gw_change *ch, void *restore)
 {
 	struct gw_restore *r = restore;
 	struct gw_restore_item *root, *item;
 
-	TRY(begin_attempt(r, ch));
-	TRY(gw_restore_select(r, ch));
+	TRY(gw_restore_plan(ch, r));
 	TRY(place_tables(r, ch));
 	/* The root has the first choice of a name. */
 	root = gw_restore_item(r, r->root);

@@ -16,6 +16,7 @@ struct gw_backup_input {
 	struct arena *files; /* a root, since another thread uses it */
 	const char *address;
 	uint64_t us;
+	cl_stamp exact;
 	struct cl_cut *cut;
 
 	const struct map *tables;
@@ -32,7 +33,8 @@ struct gw_input_pass {
 	uint8_t *filter; /* of the changed rows */
 	size_t filter_bytes;
 	uint64_t versions;
-	struct map *changed; /* the ids of the tables that have any */
+	struct map *changed;  /* the ids of the tables that have any */
+	struct map *deferred; /* and of those that have rows in the sort */
 	struct sql_sorter *sorter;
 	struct buf key, record;
 
@@ -85,8 +87,10 @@ open_files(void *arg)
 		in->error =
 		    filestore_open(in->files, in->address, false, &store);
 	if (!in->error)
-		in->error =
-		    cl_cut_open_unmerged(store, in->files, in->us, &in->cut);
+		in->error = in->exact ? cl_cut_reopen_unmerged(store, in->files,
+					    in->exact, &in->cut)
+				      : cl_cut_open_unmerged(
+					    store, in->files, in->us, &in->cut);
 }
 
 static void
@@ -127,7 +131,7 @@ close_files(void *arg)
 
 struct err *
 gw_input_open(struct gw_portal *p, const char *address, uint64_t us,
-    struct gw_backup_input **out)
+    cl_stamp exact, struct gw_backup_input **out)
 {
 	struct gw_backup_input *in = *out =
 	    NEW(p->arena, struct gw_backup_input);
@@ -135,7 +139,8 @@ gw_input_open(struct gw_portal *p, const char *address, uint64_t us,
 	*in = (struct gw_backup_input){.portal = p,
 	    .files = arena_new(NULL, "backup files"),
 	    .address = address,
-	    .us = us};
+	    .us = us,
+	    .exact = exact};
 	arena_cleanup(p->arena, close_files, in->files);
 	buf_init(&in->page, in->files);
 	return offload(in, open_files);
@@ -167,10 +172,12 @@ gw_input_defer(struct gw_input_pass *x, struct str key, struct str value)
 	struct str pk = str_skip(key, CL_KEY_PREFIX);
 	bool chunk = cl_is_chunk(pk);
 	struct str owner = chunk ? cl_chunk_owner(pk) : pk;
+	uint32_t table = gw_input_table_id(key);
 	struct val record;
 
+	map_put(x->deferred, MAP_KEY(&table), x);
 	x->key.len = x->record.len = 0;
-	buf_be32(&x->key, gw_input_table_id(key));
+	buf_be32(&x->key, table);
 	cl_key_bytes(&x->key, CL_TAG_NONE, CL_KEY_ASC, owner);
 	buf_u8(&x->key, chunk);
 	if (chunk)
@@ -180,6 +187,12 @@ gw_input_defer(struct gw_input_pass *x, struct str key, struct str value)
 	buf_lenstr(&x->record, value);
 	record = val_str(EX_BYTEA, buf_view(&x->record));
 	return sql_sorter_add(x->sorter, buf_view(&x->key), &record);
+}
+
+bool
+gw_input_has_deferred(const struct gw_input_pass *x, uint32_t table)
+{
+	return map_get(x->deferred, MAP_KEY(&table)) != NULL;
 }
 
 static struct err *
@@ -366,6 +379,7 @@ gw_input_begin(struct gw_backup_input *in, const struct map *tables,
 	    .filter = arena_alloc(a, EX_CHANGES_MAX),
 	    .filter_bytes = EX_CHANGES_MAX,
 	    .changed = map_new(a),
+	    .deferred = map_new(a),
 	    .sorter = gw_input_sorter(in->portal, a),
 	    .large = arena_new(a, "chunks")};
 	TRY(check_omitted(in, tables));

@@ -10,10 +10,10 @@
 
 struct gw_backup_input;
 
-/* Opens the state at a Unix microsecond, or CL_CUT_LATEST. The input and all
- * errors live as long as the portal. */
+/* Opens the state at a Unix microsecond, or CL_CUT_LATEST; or at `exact`,
+ * unless that is 0. The input and all errors live as long as the portal. */
 struct err *gw_input_open(struct gw_portal *p, const char *address, uint64_t us,
-    struct gw_backup_input **out);
+    cl_stamp exact, struct gw_backup_input **out);
 const struct cl_backup_source *gw_input_source(
     const struct gw_backup_input *in);
 const struct cl_cut *gw_input_cut(const struct gw_backup_input *in);
@@ -43,6 +43,8 @@ struct err *gw_input_take(
 /* The same for one that is in the filter. It may come twice. */
 struct err *gw_input_defer(
     struct gw_input_pass *x, struct str key, struct str value);
+/* Whether rows of the table wait for the end of the pass. */
+bool gw_input_has_deferred(const struct gw_input_pass *x, uint32_t table);
 /* Visits the remaining rows, and frees the pass. */
 struct err *gw_input_end(struct gw_input_pass *x);
 

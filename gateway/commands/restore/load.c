@@ -3,6 +3,8 @@
  * are computed again, because their values may change. So are the rows that an
  * archive's segments change. Checks and foreign keys held in the backup, and
  * are not tested. */
+#include <xxhash.h>
+
 #include "expr/index.h"
 #include "expr/large.h"
 #include "expr/seq_row.h"
@@ -43,7 +45,19 @@ struct load {
 	struct gw_writer *writer;
 	struct gw_samples *samples;
 	const struct cl_table *packing; /* the table of write_chunk */
+	uint64_t seed;                  /* of the row from a backup */
 };
+
+/* A successor must write the same row again, so its ids follow from its key. */
+static uint64_t
+new_id(void *arg)
+{
+	struct load *l = arg;
+
+	if (!l->r->input)
+		return world_random_u64(l->world);
+	return l->seed = XXH3_64bits_withSeed("", 0, l->seed);
+}
 
 /* ---- preparation ---- */
 
@@ -151,7 +165,7 @@ rearrange(struct load *l, const struct cl_table *from, const struct val *row,
 
 		out[i] = same ? row[same - from->columns] : val_null(c->type);
 		if (c->flags & CL_COL_HIDDEN && cl_table_in_key(to, c->id)) {
-			uint64_t random = world_random_u64(l->world);
+			uint64_t random = new_id(l);
 
 			out[i] = val_int(c->type,
 			    (int64_t)(c->type == EX_INT8 ? random
@@ -187,12 +201,6 @@ reroute(struct load *l, struct target **t, struct val **row)
 
 /* ---- one row ---- */
 
-static uint64_t
-new_value_id(void *arg)
-{
-	return world_random_u64(((struct load *)arg)->world);
-}
-
 static struct err *
 write_chunk(void *arg, struct str pk, struct str row)
 {
@@ -209,7 +217,7 @@ write_values(struct load *l, const struct cl_table *t, struct str pk,
 	    .table = t,
 	    .row_max = l->env->row_max,
 	    .pk = pk,
-	    .new_id = new_value_id,
+	    .new_id = new_id,
 	    .write = write_chunk,
 	    .arg = l};
 	bool may_pack = ex_large_allowed(l->env->catalog, t);
@@ -305,6 +313,7 @@ convert_row(void *arg, struct str key, struct str value)
 	struct target *t = target_of(l, gw_input_table_id(key));
 	struct val *read = NEW_N(l->row, struct val, t->n_ids);
 
+	l->seed = XXH3_64bits_withSeed(key.p, key.len, l->r->task->info.id);
 	TRY((t->from.open ? ex_table_read_stored : ex_table_read)(l->row,
 	    &t->from, str_skip(key, CL_KEY_PREFIX), value, t->ids, t->n_ids,
 	    read));
@@ -368,10 +377,13 @@ gw_restore_load(struct gw_restore *r)
 	l.samples = gw_samples_new(p, l.writer, convert_row, &l);
 	TRY(prepare(&l));
 	r->dangling = false;
+	if (r->adopted)
+		gw_writer_set_in_doubt(l.writer);
 	TRY(r->input ? load_backup(&l)
 		     : gw_template_rows(r, convert_values, &l));
 	TRY(gw_samples_finish(l.samples));
 	TRY(gw_writer_flush(l.writer));
+	r->in_doubt = gw_writer_is_in_doubt(l.writer);
 	if (r->lacks_role)
 		err_detail(
 		    gw_restore_report(r, true,

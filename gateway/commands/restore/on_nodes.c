@@ -28,11 +28,14 @@ struct table {
 	struct sql_store *postponed; /* primary keys; may be NULL */
 };
 
-/* A piece that the nodes were given. */
+/* A piece that the nodes were given, or that a predecessor has loaded. */
 struct piece {
 	struct table *table;
 	uint64_t rows; /* of its accepted pages */
+	uint32_t number;
 	bool done;
+	bool
+	    returned; /* some of its rows or keys are in the gateway's memory */
 };
 
 struct gw_importer {
@@ -49,6 +52,8 @@ struct gw_importer {
 	struct gw_phase *phase;
 	struct map *strikes; /* by node that has served a page */
 	bool abandoned;      /* too few nodes can read the files */
+	bool advanced;       /* a piece was loaded since the last checkpoint */
+	uint32_t passed; /* the gateway has read all pieces before this one */
 };
 
 /* ---- tables ---- */
@@ -114,6 +119,72 @@ table_of(const struct gw_importer *x, uint32_t from)
 	return map_get(x->tables, MAP_KEY(&from));
 }
 
+/* ---- checkpoints ---- */
+
+static struct piece *
+add_piece(struct gw_importer *x, const struct cl_piece *p, uint32_t number)
+{
+	struct piece *piece = NEW(x->arena, struct piece);
+	uintptr_t address = (uintptr_t)p;
+
+	*piece =
+	    (struct piece){.table = table_of(x, p->table), .number = number};
+	map_put(x->pieces, MAP_KEY(&address), piece);
+	return piece;
+}
+
+static void
+skip_loaded(struct gw_importer *x)
+{
+	const struct cl_piece *p;
+
+	for (uint32_t i = 0; (p = cl_cut_piece(gw_input_cut(x->r->input), i));
+	     i++) {
+		const struct table *t = table_of(x, p->table);
+		uint64_t rows = cl_key_is_chunk(p->first) ? 0 : p->rows;
+
+		if (!t || !gw_restore_is_loaded(x->r, i))
+			continue;
+		add_piece(x, p, i)->done = true;
+		*t->rows += rows;
+		x->r->task->info.rows += rows;
+	}
+}
+
+static void
+note_loaded(struct gw_importer *x, uint32_t number)
+{
+	x->advanced |= !gw_restore_is_loaded(x->r, number);
+	gw_restore_set_loaded(x->r, number);
+}
+
+/* The gateway reads the rows of its pieces in key order. */
+static void
+note_passed(struct gw_importer *x, struct str key)
+{
+	const struct cl_piece *p;
+
+	for (; (p = cl_cut_piece(gw_input_cut(x->r->input), x->passed)) &&
+	       cl_key_cmp(p->last, key) < 0;
+	     x->passed++) {
+		const struct table *t = table_of(x, p->table);
+
+		if (t && !t->postponed &&
+		    !gw_input_has_deferred(x->pass, t->from))
+			note_loaded(x, x->passed);
+	}
+}
+
+static struct err *
+checkpoint(struct gw_importer *x, struct arena *a)
+{
+	if (!x->advanced || !x->r->stored || !gw_stored_is_due(x->r->stored))
+		return NULL;
+	x->advanced = false;
+	TRY(gw_writer_flush(x->writer));
+	return gw_restore_checkpoint(x->r, a);
+}
+
 /* ---- on the nodes ---- */
 
 static bool
@@ -162,6 +233,10 @@ take_page(void *arg, struct arena *a, struct gw_unit *u,
 		    x->strikes, MAP_KEY(&u->member), NEW(x->arena, unsigned));
 	piece->rows += page->rows;
 	piece->done = page->done;
+	piece->returned |=
+	    page->output.len > 1 && !mutate("restore_saves_returned_rows");
+	if (piece->done && !piece->returned)
+		note_loaded(x, piece->number);
 	if (piece->done)
 		*piece->table->rows += piece->rows;
 	return take_output(piece->table, a, page->output);
@@ -202,7 +277,10 @@ unit_failed(void *arg, struct gw_unit *u, struct err *e)
 static struct err *
 tick(void *arg, struct arena *a)
 {
-	return gw_pending_check(((struct gw_importer *)arg)->stmt->pending, a);
+	struct gw_importer *x = arg;
+
+	TRY(gw_pending_check(x->stmt->pending, a));
+	return checkpoint(x, a);
 }
 
 /* The leader of the rows' group need not send them to itself. */
@@ -223,11 +301,9 @@ best_node(const struct gw_importer *x, const struct cl_table *t,
 
 static void
 add_unit(struct gw_importer *x, struct table *t, const struct cl_piece *p,
-    struct str excerpt)
+    uint32_t number, struct str excerpt)
 {
 	const struct cl_table *to = t->import.table;
-	struct piece *piece = NEW(x->arena, struct piece);
-	uintptr_t address = (uintptr_t)p;
 	struct gw_unit *u;
 	struct buf input;
 
@@ -238,10 +314,8 @@ add_unit(struct gw_importer *x, struct table *t, const struct cl_piece *p,
 	buf_lenstr(&input, excerpt);
 	if (input.len > CL_EXPR_MAX)
 		return;
-	piece->table = t;
-	map_put(x->pieces, MAP_KEY(&address), piece);
 	u = gw_phase_add_node(x->phase, 0);
-	u->tag = piece;
+	u->tag = add_piece(x, p, number);
 	u->input = arena_str(x->arena, buf_view(&input));
 	u->member = best_node(x, to, p);
 }
@@ -256,11 +330,11 @@ add_units(struct gw_importer *x, struct cl_excerpts *excerpts)
 		struct table *t = table_of(x, p->table);
 		struct buf excerpt;
 
-		if (!t || !t->for_nodes)
+		if (!t || !t->for_nodes || gw_restore_is_loaded(x->r, i))
 			continue;
 		buf_init(&excerpt, x->scratch);
 		cl_excerpts_put(excerpts, i, &excerpt);
-		add_unit(x, t, p, buf_view(&excerpt));
+		add_unit(x, t, p, i, buf_view(&excerpt));
 		arena_reset(x->scratch);
 		TRY(gw_stmt_breathe(x->stmt, x->arena));
 	}
@@ -384,6 +458,8 @@ take_row(void *arg, struct str key, struct str value)
 	struct table *t = table_of(x, gw_input_table_id(key));
 	bool is_row = !cl_key_is_chunk(key);
 
+	note_passed(x, key);
+	TRY(checkpoint(x, x->arena));
 	x->r->task->info.bytes += key.len + value.len;
 	if (!t->import.table)
 		return gw_input_take(x->pass, key, value);
@@ -469,6 +545,7 @@ gw_importer_run(struct gw_importer *x)
 	struct cl_task_info *info = &x->r->task->info;
 	void *each;
 
+	skip_loaded(x);
 	TRY(run_on_nodes(x));
 	info->phase = STR("loading rows at the gateway");
 	info->units = info->units_done = 0;

@@ -8,7 +8,7 @@
 #include "cluster/oid.h"
 #include "gateway/commands/restore/input.h"
 #include "gateway/schema/ddl_int.h"
-#include "gateway/task/task.h"
+#include "gateway/task/stored.h"
 
 struct gw_restore_item {
 	struct cl_object def; /* with the ids of the backup */
@@ -23,6 +23,17 @@ struct gw_restore_item {
 	bool as_type;      /* copies have values of its type */
 	uint32_t id;       /* of the copy */
 	struct map *ranks; /* of an existing enum: rank -> struct str */
+};
+
+/* The state in the record of a stored restore. */
+struct gw_restore_saved {
+	struct str cluster; /* this and the next two: of the backup */
+	cl_stamp stamp;
+	uint32_t root;
+	uint32_t first_id, root_copy;
+	uint64_t digest;   /* of the plan and the pieces */
+	struct buf loaded; /* bit i: all rows of piece i are in the copy */
+	struct buf encoded;
 };
 
 struct gw_restore {
@@ -52,7 +63,11 @@ struct gw_restore {
 	 * another role's here, so the bootstrap superuser takes its place. */
 	bool large_object, lacks_role;
 
-	struct gw_task *task; /* NULL for a template */
+	struct gw_task *task;     /* NULL for a template */
+	struct gw_stored *stored; /* NULL: it ends with its gateway */
+	struct gw_restore_saved saved;
+	bool adopted;  /* a predecessor has created the copies */
+	bool in_doubt; /* a gateway's write to any copy may still arrive */
 	/* From gw_restore_survey. Without it, the tables start in one group. */
 	bool surveyed;
 	struct cl_layout_limits limits;
@@ -151,6 +166,24 @@ struct err *gw_template_rows(
  * the journal, which decides the restore. */
 struct err *gw_restore_record(struct gw_restore *r);
 
+/* ---- resume.c ---- */
+
+/* Sets r->saved and r->schema from a successor's record. */
+struct err *gw_restore_read_task(struct gw_restore *r);
+/* A client that has lost its connection may repeat its statement. This joins
+ * the first one's task, or cancels it if it restores another time. */
+struct err *gw_restore_join_earlier(struct gw_restore *r);
+/* Lets another gateway continue, once the copies have been created. */
+struct err *gw_restore_store(struct gw_restore *r);
+/* Derives the plan for adopted copies again, or starts over if that differs. */
+struct err *gw_restore_replan(struct gw_restore *r);
+/* Gives up the adopted copies, so that the next successor creates new ones.
+ * Returns the statement's error. */
+struct err *gw_restore_start_over(struct gw_restore *r);
+bool gw_restore_is_loaded(const struct gw_restore *r, uint32_t piece);
+void gw_restore_set_loaded(struct gw_restore *r, uint32_t piece);
+struct err *gw_restore_checkpoint(struct gw_restore *r, struct arena *a);
+
 /* ---- restore.c ---- */
 
 /* Runs all steps, commits, and sends the reports. */
@@ -158,6 +191,8 @@ struct err *gw_restore_run(struct gw_restore *r);
 
 /* ---- the steps; all but the load are for gw_change_run ---- */
 
+/* Only decides the items; gw_restore_create begins with it. */
+struct err *gw_restore_plan(struct gw_change *ch, struct gw_restore *r);
 struct err *gw_restore_create(struct gw_change *ch, void *restore);
 struct err *gw_restore_complete(struct gw_change *ch, void *restore);
 struct err *gw_restore_load(struct gw_restore *r);

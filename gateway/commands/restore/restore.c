@@ -1,6 +1,6 @@
 /* The steps of RESTORE. They run in one transaction of schema changes, so other
- * sessions see the copies only once they are complete, and a failure or the
- * death of the gateway drops them. */
+ * sessions see the copies only once they are complete, and a failure drops
+ * them. Another gateway can adopt that transaction (resume.c). */
 #include "gateway/commands/restore/restore.h"
 
 #include "base/mutate.h"
@@ -9,14 +9,16 @@
 #include "gateway/commands/create.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/commands/upgrade/upgrade.h"
-#include "gateway/schema/pending.h"
+#include "gateway/schema/pending_adopt.h"
+#include "gateway/schema/pending_int.h"
+#include "gateway/session/txn/txn_travel.h"
 #include "gateway/system/skaidb/virtual_int.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/clock.h"
 #include "gateway/worker/worker.h"
 #include "sql/ast/ast_restore.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/system.h"
-#include "sql/system_time.h"
 
 #define UNIX_EPOCH_US (DT_UNIX_DAYS * DT_DAY)
 #define TIME_MAX_US   (DT_DAY * 365 * 8000) /* fits a cluster timestamp */
@@ -50,8 +52,8 @@ wanted_time(struct gw_portal *p, uint64_t *us)
 	*us = CL_CUT_LATEST;
 	if (!p->plan->prepared->as_of)
 		return NULL;
-	TRY(sql_system_time(p->arena, &p->env, p->plan->prepared, p->params,
-	    (int64_t)cl_stamp_us(now) - UNIX_EPOCH_US, &time));
+	TRY(gw_travel_time(
+	    p, (int64_t)cl_stamp_us(now) - UNIX_EPOCH_US, &time));
 	if (time < -UNIX_EPOCH_US || time > TIME_MAX_US)
 		return ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "argument of AS OF SYSTEM TIME is out of range");
@@ -67,7 +69,7 @@ open_source(struct gw_restore *r, const char *address)
 	uint64_t us;
 
 	TRY(wanted_time(p, &us));
-	TRY(gw_input_open(p, address, us, &r->input));
+	TRY(gw_input_open(p, address, us, r->saved.stamp, &r->input));
 	TRY(gw_input_catalog(p, r->input, &r->source));
 	then = cl_catalog_cluster(r->source);
 	r->same_cluster =
@@ -138,6 +140,26 @@ find_root(struct gw_restore *r, const struct sql_restore *tree)
 	return tree->database ? NULL : find_table(r, &tree->source);
 }
 
+/* Another machine may have another backup at that path. */
+static struct err *
+find_saved_root(struct gw_restore *r, const struct sql_restore *tree)
+{
+	const struct cl_backup_source *backup = gw_input_source(r->input);
+
+	r->root = r->database = cl_find(
+	    r->source, tree->database ? CL_DATABASE : CL_TABLE, r->saved.root);
+	if (r->root && !tree->database)
+		r->database =
+		    cl_find(r->source, CL_DATABASE, r->root->u.table.database);
+	if (r->database && backup->stamp == r->saved.stamp &&
+	    (!backup->database || backup->database == r->database->id) &&
+	    str_eq(r->saved.cluster,
+		str_of(backup->cluster, sizeof backup->cluster)))
+		return NULL;
+	return ERR(r->portal->arena, FILESTORE_MISSING,
+	    "\"%s\" is not the backup that the job began with", tree->address);
+}
+
 /* ---- the copy ---- */
 
 static struct err *
@@ -155,29 +177,54 @@ find_target(struct gw_restore *r, const struct sql_restore *tree)
 	return NULL;
 }
 
-/* Afterwards the portal's catalog has every copy. */
 static struct err *
-change(struct gw_restore *r, struct err *(*decide)(struct gw_change *, void *))
+see_copies(struct gw_portal *p)
 {
-	struct gw_portal *p = r->portal;
-	struct cl_catalog *now;
+	struct cl_catalog *now = cl_catalog_ref(gw_temp_newest(&p->stmt));
 
-	gw_stmt_progress(&p->stmt);
-	TRY(gw_change_run(&p->stmt, p->arena, decide, r));
-	now = cl_catalog_ref(gw_temp_newest(&p->stmt));
 	cl_catalog_keep(now, p->arena);
 	p->stmt.catalog = p->env.catalog = now;
 	return gw_pending_check(p->stmt.pending, p->arena);
 }
 
-/* A page that the gateway has abandoned may still run on a node. It must not
- * reinsert a row that a client deletes after the commit. */
+static struct err *
+change(struct gw_restore *r, struct err *(*decide)(struct gw_change *, void *))
+{
+	struct gw_portal *p = r->portal;
+
+	gw_stmt_progress(&p->stmt);
+	TRY(gw_change_run(&p->stmt, p->arena, decide, r));
+	return see_copies(p);
+}
+
+static void
+unfence_all(struct gw_restore *r)
+{
+	const struct gw_restore_item *item;
+
+	r->unfenced = NEW_N(r->arena, uint32_t, r->n_work);
+	r->n_unfenced = 0;
+	for (uint32_t at = 0; (item = gw_restore_next(r, &at));)
+		if (item->def.kind == CL_TABLE)
+			r->unfenced[r->n_unfenced++] = item->id;
+}
+
+static bool
+is_stored(const struct gw_restore *r)
+{
+	return r->stored && r->stored->stored;
+}
+
+/* An abandoned page may still run on a node, and a predecessor may wake.
+ * Neither must reinsert a row that a client deletes after the commit. */
 static struct err *
 fence(struct gw_restore *r)
 {
 	struct gw_portal *p = r->portal;
 	struct err *e;
 
+	if (r->in_doubt && !mutate("restore_predecessor_unfenced"))
+		unfence_all(r);
 	if (!r->n_unfenced || mutate("restore_unfenced"))
 		return NULL;
 	TRY(change(r, gw_restore_fence));
@@ -185,6 +232,8 @@ fence(struct gw_restore *r)
 	if (!e || !err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
 		return e;
 	TRY(gw_stmt_check(&p->stmt, p->arena));
+	if (is_stored(r))
+		return e;
 	return gw_stmt_unreached(&p->stmt, p->arena,
 	    "A shard's leader did not confirm the restored rows.");
 }
@@ -206,13 +255,10 @@ convert(struct gw_change *ch, void *restore)
 }
 
 static struct err *
-copy(struct gw_restore *r)
+create(struct gw_restore *r)
 {
 	struct gw_portal *p = r->portal;
 
-	/* A partition key may call a routine, which must not run as a
-	 * superuser. */
-	p->ex.routines = NULL;
 	TRY(gw_ddl_default_slots(&p->stmt, p->arena));
 	if (r->input)
 		TRY(gw_restore_survey(r));
@@ -221,12 +267,59 @@ copy(struct gw_restore *r)
 	TRY(change(r, gw_restore_complete));
 	if (mutate("restore_published_early"))
 		TRY(gw_pending_commit(p->stmt.pending, p->arena, NULL));
-	TRY(gw_restore_await_groups(r));
-	TRY(gw_restore_load(r));
+	if (r->stored)
+		TRY(gw_restore_store(r));
+	return gw_restore_await_groups(r);
+}
+
+static struct err *
+load_rest(struct gw_restore *r)
+{
+	struct err *e;
+
+	TRY(see_copies(r->portal));
+	TRY(gw_restore_replan(r));
+	e = gw_restore_load(r);
+	return err_is(e, ERRCODE_UNIQUE_VIOLATION) ? gw_restore_start_over(r)
+						   : e;
+}
+
+static struct err *
+copy(struct gw_restore *r)
+{
+	struct gw_portal *p = r->portal;
+
+	/* A partition key may call a routine, which must not run as a
+	 * superuser. */
+	p->ex.routines = NULL;
+	if (!r->adopted)
+		TRY(create(r));
+	TRY(r->adopted ? load_rest(r) : gw_restore_load(r));
 	TRY(fence(r));
 	TRY(change(r, convert));
 	TRY(change(r, gw_restore_default_privileges));
 	return gw_restore_record(r);
+}
+
+/* The record prevents an undo, so it goes first. After a catalog change with an
+ * unknown outcome, only a successor can commit. */
+static struct err *
+end(struct gw_restore *r, struct err *e)
+{
+	struct gw_portal *p = r->portal;
+	struct err *reported;
+
+	if (!is_stored(r))
+		return gw_pending_commit(p->stmt.pending, p->arena, e);
+	if (e && p->stmt.pending->doomed && !err_is(e, ERRCODE_QUERY_CANCELED))
+		e = gw_stored_continues(p->arena, e);
+	else if (e)
+		e = gw_stored_end(r->stored, p->arena, e);
+	if (e)
+		return gw_pending_commit(p->stmt.pending, p->arena, e);
+	e = gw_pending_commit(p->stmt.pending, p->arena, NULL);
+	reported = gw_stored_end(r->stored, p->arena, e);
+	return e ? reported : NULL;
 }
 
 struct err *
@@ -234,7 +327,7 @@ gw_restore_run(struct gw_restore *r)
 {
 	struct gw_portal *p = r->portal;
 
-	TRY(gw_pending_commit(p->stmt.pending, p->arena, copy(r)));
+	TRY(end(r, copy(r)));
 	if (ex_converted_level(r->source) < CL_FEATURE_BOUND_DEFINITIONS)
 		gw_upgrade_await_definitions(p->stmt.worker);
 	for (uint32_t i = 0; i < r->n_reports; i++)
@@ -243,16 +336,58 @@ gw_restore_run(struct gw_restore *r)
 }
 
 static struct err *
+take_over(struct gw_restore *r, const struct sql_restore *tree)
+{
+	struct gw_portal *p = r->portal;
+
+	TRY(gw_restore_read_task(r));
+	if (!r->input)
+		TRY(open_source(r, tree->address));
+	TRY(find_saved_root(r, tree));
+	TRY(gw_stored_claim(r->stored, p->arena));
+	if (!r->stored->record.txn)
+		return NULL;
+	TRY(gw_pending_adopt(r->stored, p->arena, &r->adopted));
+	if (r->adopted || cl_find(gw_temp_newest(&p->stmt), r->root->kind,
+			      r->saved.root_copy))
+		return NULL;
+	return ERR(
+	    p->arena, ERRCODE_UNDEFINED_OBJECT, "the copy no longer exists");
+}
+
+static struct err *
+resume(struct gw_restore *r, const struct sql_restore *tree)
+{
+	struct err *e = take_over(r, tree);
+	bool has_work = r->adopted || !r->stored->record.txn;
+
+	return !e && has_work ? gw_restore_run(r) : end(r, e);
+}
+
+static struct err *
 run_task(struct gw_restore *r, const struct sql_restore *tree)
 {
 	struct cl_task_info *info = &r->task->info;
+	struct gw_portal *p = r->portal;
 
 	info->database = tree->database ? 0 : r->portal->env.database;
 	info->detail = r->name;
 	info->phase = STR("reading the catalog");
+	buf_init(&r->saved.loaded, p->arena);
+	buf_init(&r->saved.encoded, p->arena);
+	/* A program of an earlier release may rely on its being undone. */
+	if (p->stmt.ops->resumed_task ||
+	    (gw_stored_possible(&p->stmt) &&
+		!sql_written_for(p->arena, &p->env, SQL_RELEASE_10)))
+		TRY(gw_stored_new(r->task, p->arena, &r->stored));
+	if (r->stored && r->stored->resumed)
+		return resume(r, tree);
 	TRY(open_source(r, tree->address));
 	TRY(find_root(r, tree));
-	return gw_restore_run(r);
+	if (r->stored)
+		TRY(gw_restore_join_earlier(r));
+	return r->stored && r->stored->resumed ? resume(r, tree)
+					       : gw_restore_run(r);
 }
 
 struct err *

@@ -12,6 +12,8 @@
 
 /* Other writers of a Raft group wait while it applies a batch. */
 #define BATCH_ROWS 4096u
+/* Unknown outcomes of one batch, each after the statement timeout. */
+#define UNKNOWN_MAX 4u
 
 struct gw_writer {
 	struct gw_stmt *stmt;
@@ -22,6 +24,7 @@ struct gw_writer {
 	uint32_t n;
 	size_t bytes;
 	struct map *repeatable; /* the ids of such tables */
+	bool in_doubt;
 };
 
 struct gw_writer *
@@ -42,13 +45,25 @@ gw_writer_allow_repeats(struct gw_writer *w, uint32_t table)
 	map_put(w->repeatable, MAP_KEY(&table), w);
 }
 
+void
+gw_writer_set_in_doubt(struct gw_writer *w)
+{
+	w->in_doubt = true;
+}
+
+bool
+gw_writer_is_in_doubt(const struct gw_writer *w)
+{
+	return w->in_doubt;
+}
+
 static bool
 may_repeat(const struct gw_writer *w, const struct gw_batch_row *row)
 {
 	const struct cl_table *t = row->table;
 	uint32_t id = t->index ? t->index->table : t->id;
 
-	return map_get(w->repeatable, MAP_KEY(&id)) != NULL;
+	return w->in_doubt || map_get(w->repeatable, MAP_KEY(&id)) != NULL;
 }
 
 static int
@@ -61,13 +76,14 @@ by_key(const void *left, const void *right)
 	return str_cmp(x->pk, y->pk);
 }
 
-/* Repeats the rows that went to a group which no longer has their shard. A lost
- * reply is a plain failure, because the tables are then dropped. */
+/* Repeats the rows that went to a group which no longer has their shard, and
+ * those with an unknown outcome. In the end that is a plain failure, because
+ * the tables are then dropped. */
 static struct err *
 write_rows(struct gw_writer *w, struct arena *a)
 {
 	struct gw_stmt *s = w->stmt;
-	unsigned tries = 0;
+	unsigned tries = 0, unknown = 0;
 
 	do {
 		struct err *e;
@@ -77,6 +93,12 @@ write_rows(struct gw_writer *w, struct arena *a)
 		e = gw_batch_rows_write(s, a, w->rows, w->n);
 		stale = s->stale;
 		s->stale = false;
+		if (err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN) &&
+		    ++unknown < UNKNOWN_MAX) {
+			w->in_doubt = true;
+			gw_stmt_progress(s);
+			continue;
+		}
 		if (e && err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
 			return gw_stmt_unreached(s, a,
 			    "A shard's leader did not confirm the restored "
@@ -124,6 +146,9 @@ gw_writer_put(struct gw_writer *w, const struct cl_table *t, struct str pk,
 	struct gw_batch_row *row = &w->rows[w->n++];
 
 	*row = (struct gw_batch_row){.table = t,
+	    .indexed = t->index
+			   ? cl_catalog_table(w->stmt->catalog, t->index->table)
+			   : NULL,
 	    .pk = arena_str(w->batch, pk),
 	    .value = arena_str(w->batch, value),
 	    .cond = CL_COND_ABSENT};

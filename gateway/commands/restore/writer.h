@@ -18,4 +18,8 @@ struct err *gw_writer_put(struct gw_writer *w, const struct cl_table *t,
     struct str pk, struct str value);
 struct err *gw_writer_flush(struct gw_writer *w);
 
+/* Any row may be there already, or may arrive later from an earlier write. */
+void gw_writer_set_in_doubt(struct gw_writer *w);
+bool gw_writer_is_in_doubt(const struct gw_writer *w);
+
 #endif

@@ -7,6 +7,7 @@
 #include "gateway/kv/source.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
+#include "gateway/schema/validation.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
 #include "sql/access/need.h"
@@ -560,6 +561,8 @@ validate(
 {
 	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(s));
 	const struct cl_object *o = cl_find(c, CL_FOREIGN, id);
+	struct sql_position *from =
+	    o ? gw_validation_scan(s, c, o->u.foreign.name, id) : NULL;
 	uint32_t role = s->as_role;
 	struct sql_foreign *k;
 	struct err *e;
@@ -568,7 +571,8 @@ validate(
 	s->as_role = 0;
 	e = o ? sql_foreign_open(a, env->ex, c, &o->u.foreign, &k) : gone(a);
 	if (o && !e)
-		e = sql_foreign_validate(a, env, k, gw_stmt_source(s, a, env));
+		e = sql_foreign_validate_from(
+		    a, env, k, gw_stmt_source(s, a, env), from);
 	s->as_role = role;
 	return e ? err_copy(a, e) : NULL;
 }

@@ -18,10 +18,14 @@
 #include "gateway/commands/view/matview.h"
 #include "gateway/commands/view/view_alter.h"
 #include "gateway/schema/checks.h"
+#include "gateway/schema/pending.h"
+#include "gateway/schema/validation.h"
 #include "gateway/system/dump.h"
+#include "gateway/task/stored.h"
 #include "gateway/worker/access.h"
 #include "sql/ast/columns.h"
 #include "sql/bind/check.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/modify/series_rules.h"
 
 static void
@@ -949,6 +953,42 @@ gw_alter_run_commands(struct gw_alter_run *x)
 	return NULL;
 }
 
+/* Whether VALIDATE CONSTRAINT at another gateway can complete the statement. A
+ * program of an earlier release may rely on its being undone. */
+static bool
+may_continue_elsewhere(const struct gw_alter_run *x)
+{
+	const struct sql_alter_cmd *cmd = x->cmds[0];
+	struct gw_portal *p = x->p;
+
+	if (x->n_cmds != 1 || cl_id_is_temp(x->t->id) ||
+	    x->t->series.window_us || gw_pending_active(&p->stmt) ||
+	    !gw_stored_possible(&p->stmt) ||
+	    (!p->stmt.ops->resumed_task &&
+		sql_written_for(x->a, &p->env, SQL_RELEASE_10)))
+		return false;
+	return cmd->kind == SQL_ALTER_VALIDATE ||
+	       (cmd->kind == SQL_ALTER_ADD_CONSTRAINT &&
+		   (cmd->constraint->kind == SQL_CON_CHECK ||
+		       cmd->constraint->kind == SQL_CON_FOREIGN_KEY));
+}
+
+static struct err *
+alter_plain_table(struct gw_alter_run *x)
+{
+	struct gw_stmt *s = &x->p->stmt;
+	struct err *e;
+
+	if (!may_continue_elsewhere(x))
+		return s->ops->resumed_task
+			   ? unsupported(x, "continuing this job", 0)
+			   : gw_alter_run_commands(x);
+	e = gw_validation_begin(s, x->a, x->t);
+	if (!e && s->ops->resumed_task)
+		e = gw_alter_refresh(x, x->t->id);
+	return gw_validation_end(s, e ? e : gw_alter_run_commands(x));
+}
+
 struct err *
 gw_util_alter(struct gw_session *s, struct gw_portal *p)
 {
@@ -983,7 +1023,7 @@ gw_util_alter(struct gw_session *s, struct gw_portal *p)
 		return gw_inherit_alter(&x);
 	return x.t->partitioning.strategy || x.t->partitioning.parent
 		   ? gw_partition_alter(&x)
-		   : gw_alter_run_commands(&x);
+		   : alter_plain_table(&x);
 }
 
 /* ---- RENAME ---- */

@@ -8,6 +8,7 @@
 #include "gateway/worker/retry.h"
 #include "sql/system_time.h"
 
+#define LEAD_WARNED_S 3 /* more than right clocks can cause */
 #define UNIX_EPOCH_US (DT_UNIX_DAYS * DT_DAY)
 /* Followers have usually applied what is older than this. */
 #define SETTLED_US 200000
@@ -158,6 +159,25 @@ time_after(cl_stamp stamp)
 	return (int64_t)cl_stamp_us(stamp) + 1 - UNIX_EPOCH_US;
 }
 
+struct err *
+gw_travel_time(struct gw_portal *p, int64_t now, int64_t *time)
+{
+	int64_t lead_s = (now + UNIX_EPOCH_US -
+			     (int64_t)world_wall_us(p->stmt.worker->world)) /
+			 1000000;
+	bool absolute;
+
+	TRY(sql_system_time(p->arena, &p->env, p->plan->prepared, p->params,
+	    now, time, &absolute));
+	if (absolute && lead_s >= LEAD_WARNED_S)
+		gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
+		    "commit timestamps are %lld s ahead of the gateway's "
+		    "clock, "
+		    "so this time may show an earlier state",
+		    (long long)lead_s);
+	return NULL;
+}
+
 /* Evaluates the clause, and gives the portal a snapshot. Only a time near the
  * present or near the end of the retention needs a round. */
 static struct err *
@@ -166,10 +186,10 @@ choose_time(struct gw_session *s, struct gw_portal *p, int64_t *time)
 	const struct sql_prepared *pr = p->plan->prepared;
 	int64_t now = time_after(gw_peers_latest(s->w->peers));
 	int64_t kept = (int64_t)gw_snapshots_retention_us(s->w);
-	bool settled;
+	bool settled, absolute;
 	cl_stamp newest;
 
-	TRY(sql_system_time(p->arena, &p->env, pr, p->params, now, time));
+	TRY(gw_travel_time(p, now, time));
 	settled = gw_snapshots_are_local(s->w) && *time <= now - SETTLED_US;
 	if (settled && *time >= now - kept + HOLD_MARGIN_US) {
 		new_snapshot(s, p);
@@ -178,7 +198,7 @@ choose_time(struct gw_session *s, struct gw_portal *p, int64_t *time)
 		TRY(begin_snapshot(s, p, &newest));
 		now = time_after(newest);
 		TRY(sql_system_time(
-		    p->arena, &p->env, pr, p->params, now, time));
+		    p->arena, &p->env, pr, p->params, now, time, &absolute));
 		TRY(check_time(p, *time, now));
 	}
 	p->run->snapshot->nearest =

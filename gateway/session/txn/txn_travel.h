@@ -30,4 +30,8 @@ struct err *gw_travel_may_adopt(
     struct gw_session *s, struct arena *a, const char *what);
 void gw_travel_adopt(struct gw_session *s, cl_stamp stamp);
 
+/* Evaluates the clause at the cluster time `now`. Warns if an absolute time is
+ * off because timestamps have run ahead. */
+struct err *gw_travel_time(struct gw_portal *p, int64_t now, int64_t *time);
+
 #endif

@@ -10,16 +10,18 @@
 #include "gateway/session/identity.h"
 #include "gateway/system/caller.h"
 #include "gateway/system/skaidb/facts.h"
-#include "gateway/task/task.h"
+#include "gateway/task/stored.h"
 
 /* How long the list waits for the worker's catalog to catch up. */
-#define FETCH_US 3000000u
+#define FETCH_US  3000000u
+#define ABANDONED STR("waiting for a gateway")
 
 static const char *const kinds[] = {[CL_TASK_REPAIR] = "repair",
     [CL_TASK_INDEX] = "index",
     [CL_TASK_REWRITE] = "rewrite",
     [CL_TASK_BACKUP] = "backup",
-    [CL_TASK_RESTORE] = "restore"};
+    [CL_TASK_RESTORE] = "restore",
+    [CL_TASK_VALIDATION] = "validation"};
 
 /* ---- the list ---- */
 
@@ -50,6 +52,28 @@ add_build(struct arena *a, const struct cl_catalog *c,
 	    .detail = def->name};
 }
 
+static void
+add_abandoned(struct arena *a, const struct cl_catalog *c,
+    const struct cl_object *o, struct cl_tasks *all)
+{
+	uint32_t cap = all->n_items;
+	struct cl_stored_task t;
+
+	if (!cl_stored_task_read(o, &t) || gw_tasks_have(all, t.id) ||
+	    cl_stored_task_is_foreign(c, &t) || cl_catalog_is_mirror(c))
+		return;
+	all->items =
+	    arena_more(a, all->items, all->n_items, &cap, sizeof *all->items);
+	all->items[all->n_items++] = (struct cl_task_info){.id = t.id,
+	    .kind = (uint8_t)t.kind,
+	    .database = t.relation ? t.database : 0,
+	    .role = t.role,
+	    .relation = t.relation,
+	    .started = t.started,
+	    .phase = ABANDONED,
+	    .detail = t.detail};
+}
+
 static struct err *
 list_jobs(struct gw_stmt *s, struct arena *a, struct cl_tasks *all)
 {
@@ -72,6 +96,8 @@ list_jobs(struct gw_stmt *s, struct arena *a, struct cl_tasks *all)
 	for (size_t at = 0; (o = cl_each(c, CL_ENTRY_TABLE, &at));)
 		if (o->u.entry_table.state == CL_ENTRIES_BUILDING)
 			add_build(a, c, o, &o->u.entry_table.def, all);
+	for (size_t at = 0; (o = cl_each(c, CL_TASK, &at));)
+		add_abandoned(a, c, o, all);
 	return NULL;
 }
 
@@ -352,6 +378,20 @@ cancel_build(
 	return NULL;
 }
 
+static struct err *
+cancel_abandoned(struct gw_worker *w, struct arena *a, uint64_t id)
+{
+	const struct cl_object *o;
+	struct cl_stored_task t;
+
+	for (size_t at = 0;
+	     (o = cl_each(gw_catalog_now(w->catalog), CL_TASK, &at));)
+		if (cl_stored_task_read(o, &t) && t.id == id)
+			return gw_stored_drop(
+			    w, a, &t, "failed with " ERRCODE_QUERY_CANCELED);
+	return NULL;
+}
+
 BODY(cancel_job)
 {
 	uint64_t id = (uint64_t)args[0].u.i;
@@ -369,6 +409,9 @@ BODY(cancel_job)
 		if (id == all.items[i].index)
 			return cancel_build(s, ctx->arena, (uint32_t)id, out);
 		*out = val_bool(true);
+		if (str_eq(all.items[i].phase, ABANDONED))
+			TRY(cancel_abandoned(
+			    gw_session_worker(s), ctx->arena, id));
 		return gw_tasks_ask(gw_session_stmt(s), ctx->arena, id, &all);
 	}
 	return NULL;

@@ -5,6 +5,7 @@
 #include "expr/scalar/lsn.h"
 #include "expr/scalar/reg.h"
 #include "sql/bind/check.h"
+#include "sql/constraint/position.h"
 #include "sql/define/column_expr.h"
 #include "sql/define/computed.h"
 #include "sql/exec/exec_int.h"
@@ -293,6 +294,7 @@ validate_row(struct validating *v, const struct val *vals, bool *violated)
 static struct err *
 validate_scan(struct validating *v, bool *violated)
 {
+	struct sql_position *at = v->what->position;
 	bool more = true;
 
 	while (more && !*violated) {
@@ -303,6 +305,8 @@ validate_scan(struct validating *v, bool *violated)
 		TRY(v->src->ops->scan_next(v->scan, v->ctx.arena, &row, &more));
 		if (more)
 			TRY(validate_row(v, row.vals, violated));
+		if (more && at && !*violated)
+			TRY(at->passed(at, v->ctx.arena, row.key, 1));
 	}
 	return NULL;
 }
@@ -317,7 +321,9 @@ sql_validate_rows(struct arena *a, const struct sql_env *env,
 	    .src = src,
 	    .request = {.table = t,
 		.columns = ids,
-		.in_snapshot = what->in_snapshot},
+		.in_snapshot = what->in_snapshot,
+		.ordered = what->position != NULL,
+		.start = what->position ? what->position->start : STR_NONE},
 	    .row = NEW_N(a, struct val, t->n_columns)};
 	struct err *e;
 

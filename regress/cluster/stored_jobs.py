@@ -1,0 +1,180 @@
+#!/usr/bin/python3
+"""Backups, restores and validations outlast their gateway."""
+import threading
+import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+
+import psycopg2
+
+from lib import Cluster, main
+from claims import check, claim, equal, wait_for
+from restored import Source
+from s3_lib import MockS3
+
+CONTENT = "select count(*), sum(hashtext(x::text)) from %s x"
+ENDINGS = "select statement from skaidb.events where command = 'END JOB' order by id"
+
+
+def fill(c: Cluster, shards: int) -> None:
+    c.query("create extension pgcrypto; create table t (k int primary key, v bytea)")
+    c.query("insert into t select g, gen_random_bytes(1000)"
+            " from generate_series(1, 6000) g")
+    if shards > 1:
+        c.query(f"select skaidb.split('t', {shards})")
+
+
+def at_victim(c: Cluster, sql: str) -> str:
+    try:
+        c.query(sql, gateway=1)
+        return "done"
+    except psycopg2.Error as e:
+        return e.pgcode or "disconnected"
+
+
+def await_end(c: Cluster, *endings: str) -> None:
+    wait_for(lambda: len(c.query(ENDINGS)) == len(endings), 180, "the job ends")
+    equal(tuple(x for x, in c.query(ENDINGS)), endings)
+
+
+class SlowFiles:
+    """Serves one of the nodes' files a second, until it is released."""
+
+    def __init__(self, s3: MockS3, command: str):
+        self.s3, self.command, self.files = s3, command, Counter()
+        self.halfway, self.released = threading.Event(), threading.Event()
+        self.turn = threading.Lock()
+        s3.fault = self
+
+    def __call__(self, request):
+        name = request.key.split("/")[-1].split(".")[0]
+        first = int((request.headers["range"] or "bytes=1")[6:].split("-")[0])
+        if (request.command == self.command and name.startswith("rows-")
+                and 64 <= int(name[5:]) < 2 ** 31 and 0 < first < 100):
+            with self.turn:
+                self.files[name] += 1
+                if len(self.files) > 8:
+                    self.halfway.set()
+                self.released.wait(60 if self.halfway.is_set() else 1)
+        return self.s3.serve(request)
+
+
+@claim
+def a_backup_and_a_restore_continue_from_their_checkpoints() -> None:
+    with MockS3() as s3, ThreadPoolExecutor() as pool, \
+            Source(2, 2, groups=1, **s3.settings()) as c:
+        fill(c, 12)
+        victim, expected = c.gateways[1], c.query(CONTENT % "t")
+        slow = SlowFiles(s3, "PUT")
+        running = pool.submit(at_victim, c, f"backup to '{s3.url('b')}'")
+        check(slow.halfway.wait(90), slow.files)
+        victim.pause()
+        slow.released.set()
+        c.query("delete from t where k % 2 = 0")
+        await_end(c, "completed")
+        check(len(slow.files) < 20, "it has started again:", slow.files)
+        wait_for(lambda: not [x for x in set(s3.objects) if x.endswith(".new")], 30,
+                 "the drafts are removed")
+        files = set(s3.objects)
+        victim.resume()
+        equal(running.result(120), "40003")
+        wait_for(lambda: set(s3.objects) == files, 30, "no stray file is left")
+
+        slow = SlowFiles(s3, "GET")
+        pool.submit(at_victim, c, f"restore table t from '{s3.url('b')}' as u")
+        check(slow.halfway.wait(90), slow.files)
+        victim.kill()
+        slow.released.set()
+        await_end(c, "completed", "completed")
+        check(sum(slow.files.values()) < 20, "it has started again:", slow.files)
+        equal(c.query(CONTENT % "u"), expected)
+
+
+@claim
+def an_abandoned_restore_can_be_cancelled_or_repeated() -> None:
+    def stall(request):
+        if "rows-" in request.key and c.query(loading):
+            reading.set()
+            released.wait(60)
+        return s3.serve(request)
+
+    loading = "select from skaidb.jobs where phase like 'loading%'"
+    reading, released = threading.Event(), threading.Event()
+    with MockS3() as s3, ThreadPoolExecutor() as pool, \
+            Source(1, 2, groups=1, **s3.settings()) as c:
+        fill(c, 1)
+        c.query("create role r; grant select on t to r")
+        c.query("backup to %s", (s3.url("b"),))
+        c.query("drop owned by r; drop role r")
+        restore = f"restore database postgres from '{s3.url('b')}' as d"
+        for cancels in True, False:
+            reading.clear()
+            s3.fault = stall
+            running = pool.submit(at_victim, c, restore)
+            wait_for(lambda: reading.is_set() or running.done(), 30, "it loads rows")
+            check(not running.done(), running.done() and running.result())
+            c.gateways[1].kill()
+            if cancels:
+                equal(c.query("select skaidb.cancel_job(id) from skaidb.jobs"),
+                      [(True,)])
+                await_end(c, "failed with 57014")
+                c.gateways[1].start(*s3.flags())
+                c.wait_works()
+        s3.fault = None
+        released.set()
+        check(c.query(restore)[0][3] >= 6000)
+        await_end(c, "failed with 57014", "completed")
+        equal(c.query(CONTENT % "d.t"), c.query(CONTENT % "t"))
+
+
+@claim
+def a_validation_is_completed_or_undone() -> None:
+    def interrupt(sql):
+        pool.submit(at_victim, c, sql)
+        wait_for(stored, 60, "the validation runs")
+        c.gateways[1].kill()
+        c.gateways[1].start()
+        c.wait_works()
+
+    def stored():
+        return c.query("select from skaidb.jobs where started < now() - interval '2 s'")
+
+    costly = "md5(repeat(k::text, 100000)) > ''"
+    checks = "select conname, convalidated from pg_constraint where conname ~ '^x'"
+    with ThreadPoolExecutor() as pool, Source(1, 2, groups=1) as c:
+        c.query("create table t (k int primary key, v int)")
+        begun = time.monotonic()
+        c.query(f"select count({costly}) from generate_series(1000, 1099) k")
+        rows = int(100 * 6 / (time.monotonic() - begun))
+        c.query("insert into t select g, g from generate_series(1000, %s) g",
+                (1000 + rows,))
+        interrupt(f"alter table t add constraint x1 check ({costly})")
+        await_end(c, "completed")
+        interrupt("alter table t add constraint x2"
+                  f" check ({costly} and k < {1000 + rows})")
+        await_end(c, "completed", "failed with 23514")
+        c.query("comment on table t is 'waits for the undo'")
+        equal(c.query(checks), [("x1", True)])
+
+
+@claim
+def a_restore_reads_a_slow_store_once() -> None:
+    def slowly(request):
+        reply = s3.serve(request)
+        sizes.append(len(reply[2]))
+        time.sleep(sizes[-1] / 1e6)
+        return reply
+
+    sizes = []
+    with MockS3() as s3, Source(0, groups=1, **s3.settings()) as c:
+        fill(c, 1)
+        c.query("backup to %s", (s3.url("b"),))
+        c.query("alter system set storage.statement_timeout_secs = 10")
+        s3.fault = slowly
+        c.query(f"restore table t from '{s3.url('b')}' as u")
+        check(sum(sizes) < 1.3 * sum(map(len, s3.objects.values())), sizes)
+        equal(c.query(CONTENT % "u"), c.query(CONTENT % "t"))
+
+
+if __name__ == "__main__":
+    main()

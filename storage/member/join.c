@@ -232,8 +232,11 @@ ask_to_join(struct st_node *n, struct arena *a, struct str addr,
 	struct err *e = st_peer_call(
 	    n, a, addr, kind, msg, world_mono_us(n->world) + CALL_US, reply);
 
-	/* Who does not lead the catalog names who does. */
-	if (e && err_is(e, ERRCODE_CANNOT_CONNECT_NOW) && e->detail)
+	/* A node without a vote in the catalog names a voter, and a voter names
+	 * the leader. */
+	for (int hop = 0;
+	     hop < 2 && e && err_is(e, ERRCODE_CANNOT_CONNECT_NOW) && e->detail;
+	     hop++)
 		e = st_peer_call(n, a, str_c(e->detail), kind, msg,
 		    world_mono_us(n->world) + CALL_US, reply);
 	if (!e && reply->kind != CL_MSG_JOINED)

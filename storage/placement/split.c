@@ -22,6 +22,10 @@
 #define OLD_PART_MS 1000u
 /* After an attempt that came to nothing. */
 #define RETRY_US 300000u
+/* A scan needs a moment at which none of a node's slots is frozen. So a series
+ * of splits is interrupted after this long, for that long. */
+#define SERIES_US 600000u
+#define REST_US   400000u
 
 /* ---- at the leader of the parent ---- */
 
@@ -231,8 +235,14 @@ split_once(struct st_node *n, uint32_t id)
 static void
 split_placement(struct st_node *n, uint32_t id)
 {
-	while (split_once(n, id))
-		continue;
+	uint64_t rested_us = world_mono_us(n->world);
+
+	while (split_once(n, id)) {
+		if (world_mono_us(n->world) < rested_us + SERIES_US)
+			continue;
+		rested_us = world_mono_us(n->world) + REST_US;
+		st_rest_until(n, rested_us);
+	}
 }
 
 static uint32_t

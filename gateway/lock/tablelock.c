@@ -19,6 +19,7 @@
 /* How long the first attempt of a concurrent schema change delays writers. */
 #define PAUSE_US        20000u
 #define CONNECT_POLL_US 20000u
+#define RESTARTS_MAX    16u
 
 /* One TABLE_LOCK step at a set of nodes. */
 struct step {
@@ -29,6 +30,8 @@ struct step {
 	uint32_t n;
 	uint64_t until_us;
 	uint32_t granted; /* out: by so many nodes */
+	bool repeats;
+	bool dropped; /* out: a node has gone during the step */
 };
 
 static uint64_t
@@ -69,8 +72,13 @@ step_round(struct step *st, struct arena *a)
 
 		if (calls[i].state == GW_CALL_NEW ||
 		    gw_call_wait(&calls[i], victim ? 0 : until) != GW_OK ||
-		    calls[i].reply_kind != CL_MSG_OBJECTS_LOCKED)
+		    calls[i].reply_kind != CL_MSG_OBJECTS_LOCKED) {
+			/* A node that hangs has passed no locks on. */
+			st->dropped |=
+			    now_us(st->stmt) < until &&
+			    (calls[i].state != GW_CALL_NEW || st->repeats);
 			continue;
+		}
 		in = calls[i].reply;
 		victim = victim || in->state == CL_LOCKS_DEADLOCK;
 		st->granted += in->state == CL_LOCKS_OK;
@@ -78,6 +86,7 @@ step_round(struct step *st, struct arena *a)
 			st->members[waiting++] = st->members[i];
 	}
 	st->n = waiting;
+	st->repeats = true;
 	gw_stmt_progress(st->stmt);
 	TRY(gw_stmt_check(st->stmt, st->arena));
 	return victim ? gw_deadlock_error(st->arena) : NULL;
@@ -248,6 +257,7 @@ struct locking {
 	bool has_rows, nowait, partitioned;
 	uint64_t timeout_at_us;
 	uint64_t writers_until_us; /* then proceed in spite of them */
+	unsigned restarts;         /* of steps, because a node has gone */
 	bool writers_remain;       /* out: that has happened */
 };
 
@@ -292,6 +302,12 @@ set_barriers(struct locking *k, enum cl_table_step step)
 	TRY(step_run(&st));
 	if (k->mode != CL_SCHEMA_CHANGE && st.granted + st.n < asked)
 		gw_rowlocks_doubt_barriers(locks);
+	/* A node that stops leaves its row locks with others, which may have
+	 * answered before they had them. */
+	if (st.dropped && !st.n &&
+	    (step == CL_BLOCK_WRITERS || step == CL_AWAIT_WRITERS) &&
+	    k->restarts++ < RESTARTS_MAX && !mutate("stopped_node_skipped"))
+		return set_barriers(k, step);
 	k->writers_remain = st.n > 0;
 	return st.n && st.until_us == fails_us ? not_obtained(k) : NULL;
 }

@@ -5,7 +5,8 @@
 
 Each chore runs at least once. A transaction lasts up to a minute, or a tenth of
 the run. SKAIDB_CALM_DELAY is the limit in seconds for a statement that waits for
-no lock; raise it on a busy machine."""
+no lock; raise it on a busy machine. With PGOPTIONS="-c skaidb.trace=on" the test
+prints the requests of slower statements."""
 import contextlib
 import itertools
 import os

@@ -51,8 +51,13 @@ class Session:
 
     def run(self, sql: str) -> Any:
         begun = time.monotonic()
+        notices = self.cursor.connection.notices
+        notices.clear()
         value = self.wait(sql)
-        self.clients.note_time(time.monotonic() - begun, sql)
+        seconds = time.monotonic() - begun
+        if seconds > self.clients.delay:
+            print(f"   {time.strftime('%T')}: {seconds:.2f} s: {sql}\n", *notices)
+        self.clients.note_time(seconds, f"{self.layout}: {sql}")
         return value
 
     def linger(self) -> None:

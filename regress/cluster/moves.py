@@ -343,7 +343,7 @@ def a_group_with_most_copies_decides():
 
 
 @claim
-def a_lock_that_went_with_its_leader_is_found_out():
+def a_lock_moves_with_its_table():
     cluster.query("create table locked (id int primary key)")
     cluster.query("insert into locked values (1)")
     cluster.query("create table counted (id int primary key, n int)")
@@ -352,18 +352,14 @@ def a_lock_that_went_with_its_leader_is_found_out():
     curs = [c.cursor() for c in both]
     curs[0].execute("begin; select * from locked where id = 1 for update")
     move("alter table locked set (nodes = ['skai2'])")
-    # The new leader knows of no lock.
-    curs[1].execute("begin; select * from locked where id = 1 for update")
-    for i in 1, 0:
-        curs[i].execute("insert into counted select %s, count(*) from counted",
-                        (i,))
-    curs[1].execute("commit")
     try:
-        curs[0].execute("commit")
+        curs[1].execute("select * from locked for key share nowait")
         check(False, "both had the row")
-    except errors.SerializationFailure:
+    except errors.LockNotAvailable:
         pass
-    equal(cluster.query("select * from counted"), [(1, 0)])
+    curs[0].execute("insert into counted values (0, 0); commit")
+    curs[1].execute("select * from locked for update")
+    equal(cluster.query("select * from counted"), [(0, 0)])
     for c in both:
         c.close()
     cluster.query("drop table locked, counted")

@@ -3,6 +3,7 @@
  */
 #include "regress/sim/scenarios.h"
 #include "storage/raft/group.h"
+#include "storage/txn/rowlocks_int.h"
 
 #define SECOND    1000000ull
 #define ROWS      12u
@@ -13,6 +14,7 @@ struct calm {
 	uint32_t holders[ROWS][STRENGTHS];
 	uint64_t updates, children;
 	uint32_t restarts;
+	bool guarded; /* a client has locked that table or its row */
 };
 
 static void
@@ -34,7 +36,9 @@ setup(struct client *c)
 	    "CREATE TABLE parent (k int PRIMARY KEY, v int, pad text); "
 	    "CREATE TABLE child (id uuid PRIMARY KEY DEFAULT "
 	    "gen_random_uuid(), k int REFERENCES parent); INSERT INTO parent "
-	    "SELECT generate_series(0, %u), 0, repeat('x', 100)",
+	    "SELECT generate_series(0, %u), 0, repeat('x', 100); CREATE TABLE "
+	    "guarded (k int PRIMARY KEY, v int); INSERT INTO guarded VALUES "
+	    "(1, 0)",
 	    ROWS - 1);
 }
 
@@ -101,6 +105,25 @@ transact(struct client *c)
 	must(c, false, "COMMIT");
 }
 
+static void
+lock_table(struct client *c)
+{
+	static const char *const locks[] = {"BEGIN; LOCK guarded",
+	    "BEGIN; LOCK guarded IN EXCLUSIVE MODE",
+	    "BEGIN; SELECT FROM guarded FOR UPDATE"};
+	struct calm *all = c->run->state;
+
+	must(c, true, locks[rng_below(&c->rng, 3)]);
+	if (all->guarded)
+		run_fail(c->run, "a table has conflicting holders");
+	all->guarded = true;
+	must(c, false, "TABLE guarded");
+	client_sleep(c, rng_exp(&c->rng, SECOND));
+	must(c, false, "UPDATE guarded SET v = v + 1");
+	all->guarded = false;
+	must(c, false, "COMMIT");
+}
+
 /* Whether each group can do without any one node. */
 static bool
 may_restart(const struct fleet *f)
@@ -130,10 +153,15 @@ work(struct client *c)
 	struct calm *all = c->run->state;
 
 	if (c->index) {
-		transact(c);
+		(c->index < 3 ? lock_table : transact)(c);
 		return;
 	}
 	client_sleep(c, SECOND + rng_exp(&c->rng, 2 * SECOND));
+	for (uint32_t i = 0; i < f->conf.nodes; i++)
+		if (f->nodes[i].ready &&
+		    f->nodes[i].node->rowlocks->revoked_stamp)
+			run_fail(c->run,
+			    "node %u has missed a renewal or an UNLOCK", i + 1);
 	if (may_restart(f))
 		fleet_restart_node(&f->nodes[all->restarts++ % f->conf.nodes]);
 }
@@ -156,7 +184,7 @@ check(struct client *c)
 const struct scenario scenario_calm = {
     .name = "calm",
     .claim = "clients that hold locks notice no move and no restart",
-    .clients = 7,
+    .clients = 8,
     .faults_not = CHAOS_ALL,
     .think_us = 50000,
     .replication = 3,

@@ -37,6 +37,8 @@ setup(struct client *c)
 	struct sim_pg_result r;
 
 	script_setup(c);
+	/* With the most replicas, its group coordinates a commit. */
+	script_create(c->run->state, "wide", SCRIPT_ONE + 1, 4);
 	(void)client_insist(c, &r,
 	    "CREATE TABLE IF NOT EXISTS child (k int REFERENCES three) WITH "
 	    "(nodes = '%u')",
@@ -154,6 +156,20 @@ lock_stays(struct script *s)
 	require(s, succeeds(s, y, 1), "the rival must follow");
 }
 
+static void
+table_lock_waits(struct script *s)
+{
+	struct script_session *x = holder(s, "UPDATE three SET v = 1"),
+			      *y = script_session(s);
+
+	script_send(s, y, "BEGIN; LOCK three IN SHARE MODE");
+	client_sleep(s->client, 100 * SCRIPT_MS);
+	fleet_restart_node(&s->fleet->nodes[script_leader(s)]);
+	client_sleep(s->client, 5 * SECOND);
+	require(s, y->busy, "the table lock must wait for the row lock");
+	require(s, commits(s, x) && succeeds(s, y, 1), "both must succeed");
+}
+
 static bool
 is_second_lock(const struct script *s, const struct script_frame *f)
 {
@@ -212,7 +228,7 @@ work_travel(struct client *c)
 {
 	static const struct named_script all[] = {NAMED_SCRIPT(lock_stays),
 	    NAMED_SCRIPT(lock_stays), NAMED_SCRIPT(queue_stays),
-	    NAMED_SCRIPT(rollback_follows)};
+	    NAMED_SCRIPT(rollback_follows), NAMED_SCRIPT(table_lock_waits)};
 
 	play(c, &all[rng_below(&c->rng, COUNT(all))]);
 }
@@ -290,11 +306,12 @@ commit_in_progress(struct script *s)
 	script_run(s, x, "UPDATE one SET v = 1");
 	crash_leader(s);
 	script_run(s, y, "TABLE three");
+	script_run(s, x, "UPDATE wide SET v = 1");
 	s->held.when = is_prepare_at_one;
 	script_send(s, x, "COMMIT");
 	client_sleep(s->client, 300 * SCRIPT_MS);
-	script_send(
-	    s, y, "BEGIN; SELECT FROM three FOR UPDATE; SELECT v FROM one");
+	script_send(s, y,
+	    "BEGIN; SELECT FROM three FOR NO KEY UPDATE; SELECT v FROM one");
 	client_sleep(s->client, 200 * SCRIPT_MS);
 	s->held.when = NULL;
 	script_await(s, y);
@@ -302,12 +319,34 @@ commit_in_progress(struct script *s)
 	    "the next holder must see what the last one commits");
 }
 
+/* The statement takes no row lock. Its parent is in a participant's group,
+ * which has prepared while the child has yet to reach its own. */
+static void
+insert_in_progress(struct script *s)
+{
+	struct script_session *x = holder(s, "DELETE FROM child; COMMIT"),
+			      *y = script_session(s);
+
+	s->held.when = is_prepare_at_one;
+	script_send(s, x,
+	    "WITH w AS (UPDATE wide SET v = 1) INSERT INTO child VALUES (1)");
+	client_sleep(s->client, 300 * SCRIPT_MS);
+	script_send(s, y,
+	    "BEGIN; SELECT FROM three FOR UPDATE; SELECT count(*) FROM child");
+	client_sleep(s->client, 200 * SCRIPT_MS);
+	s->held.when = NULL;
+	script_await(s, x);
+	script_expect(
+	    s, script_await(s, y), "1", "the holder must see the child");
+}
+
 static void
 work_rivals(struct client *c)
 {
 	static const struct named_script all[] = {NAMED_SCRIPT(rival_passes),
 	    NAMED_SCRIPT(rival_passes), NAMED_SCRIPT(rival_passes),
-	    NAMED_SCRIPT(no_rival), NAMED_SCRIPT(commit_in_progress)};
+	    NAMED_SCRIPT(no_rival), NAMED_SCRIPT(commit_in_progress),
+	    NAMED_SCRIPT(insert_in_progress)};
 
 	play(c, &all[rng_below(&c->rng, COUNT(all))]);
 }

@@ -55,7 +55,7 @@ setup(struct client *c)
 
 /* ---- the clients ---- */
 
-/* A change of leader loses row locks, so a transaction may have to be retried.
+/* A failed leader loses row locks, so a transaction may have to be retried.
  * The time for that counts. */
 static bool
 serve(struct client *c, const char *sql)

@@ -232,6 +232,7 @@ st_dismiss_waiters(struct st_node *n)
 
 	for (uint32_t i = 0; i < count; i++)
 		st_held_dismiss(n, all[i]);
+	cond_broadcast(&n->rowlocks->barrier_removed);
 	arena_free(a);
 }
 

@@ -40,7 +40,7 @@ void st_copies_of_rivals(struct st_copies *c, const struct st_tenure *t);
 /* Lists the waiters for the listed rows. If they are to `leave`, it refuses
  * their requests, which the gateways then repeat at the next leader. */
 void st_copies_of_waiters(struct st_copies *c, struct st_node *n, bool leave);
-/* Refuses all waiting requests. */
+/* Refuses all waiting requests of a node that is stopping. */
 void st_dismiss_waiters(struct st_node *n);
 
 /* Returns whether a copy from another node can be installed. */

@@ -10,6 +10,7 @@
 #include "storage/runtime/peer.h"
 #include "storage/state/txns.h"
 #include "storage/txn/lock_copy.h"
+#include "storage/txn/lockmgr.h"
 #include "storage/txn/rowlocks_int.h"
 #include "storage/txn/tablelocks.h"
 
@@ -692,5 +693,6 @@ st_lock_transfer_stop(struct st_node *n)
 		cond_wait_hard(&all.ended);
 	n->offers_locks = false;
 	st_dismiss_waiters(n);
+	st_lockmgr_dismiss(n);
 	arena_free(all.arena);
 }

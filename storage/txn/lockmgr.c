@@ -559,6 +559,18 @@ st_lockmgr_sweep(struct st_node *n)
 }
 
 void
+st_lockmgr_dismiss(struct st_node *n)
+{
+	LIST_FOREACH(at, &n->rowlocks->manager->clients)
+	{
+		struct client *c = LIST_ENTRY(at, struct client, by_expiry);
+
+		if (c->wake)
+			cond_signal(c->wake);
+	}
+}
+
+void
 st_lockmgr_stop(struct st_node *n)
 {
 	st_lock_log_stop(n->rowlocks->manager->log);
@@ -784,6 +796,8 @@ grant(struct request *r)
 		} else {
 			break;
 		}
+		if (m->node->state > ST_NODE_SERVING)
+			break;
 		c->wake = &r->wake;
 		if (cond_wait(&r->wake, until) == WAKE_CANCEL) {
 			(void)client_again(r, &g);

@@ -25,6 +25,8 @@ void st_lockmgr_barriers(struct st_node *n, struct arena *a,
 /* Expires leases, and clears the mark when no lock relies on it.  In a fiber.
  */
 void st_lockmgr_sweep(struct st_node *n);
+/* Ends the waits at a node that is stopping. */
+void st_lockmgr_dismiss(struct st_node *n);
 /* Logs the last releases, so that the next leader does not wait for them. */
 void st_lockmgr_stop(struct st_node *n);
 

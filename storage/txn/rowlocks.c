@@ -623,7 +623,7 @@ await_writers(struct st_group *g, struct st_lock_req *req, uint64_t until_us)
 }
 
 /* Writers that passed before the locks were taken are let finish, so that what
- * is read next is what they leave. So are commits whose shared lock is lost. */
+ * is read next is what they leave. See also st_granting_awaits_sharers. */
 static bool
 let_finish(struct st_granting *x, struct arena *a, uint64_t until_us)
 {
@@ -653,8 +653,14 @@ let_finish(struct st_granting *x, struct arena *a, uint64_t until_us)
 		st_lock_req_init(&req, want, 1);
 		req.granted = st_held_granted_ev;
 		req.owner = &granted;
-		if (!st_locks_acquire(&g->locks, &req))
-			await_writers(g, &req, until_us);
+		/* The transaction's own parts may have been sent ahead. */
+		if (!st_locks_acquire(&g->locks, &req) && want->lock &&
+		    st_locks_ahead(&g->locks, &req)->age == x->by->age) {
+			st_locks_release(&g->locks, &req);
+			want->lock = CL_ROW_KEY_SHARE;
+			(void)st_locks_acquire(&g->locks, &req);
+		}
+		await_writers(g, &req, until_us);
 		got =
 		    req.n_blocked == 0 || st_locks_prepared(&g->locks, p->key);
 		st_locks_release(&g->locks, &req);

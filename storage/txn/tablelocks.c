@@ -282,7 +282,7 @@ st_barriers_await(struct st_node *n, struct st_holder *h,
 		    check_us < until_us ? check_us : until_us);
 		uint64_t now = world_mono_us(n->world);
 
-		if (w == WAKE_CANCEL || h->over) {
+		if (w == WAKE_CANCEL || h->over || n->state > ST_NODE_SERVING) {
 			why = CL_REFUSE_LOCKED;
 			break;
 		}
@@ -463,7 +463,8 @@ drain(struct st_node *n, struct barrier *b, uint64_t wait_us)
 				   ? CL_LOCKS_DEADLOCK
 				   : CL_LOCKS_WAITING;
 		}
-		if (fiber_sleep(n->world, now + step) == WAKE_CANCEL)
+		if (fiber_sleep(n->world, now + step) == WAKE_CANCEL ||
+		    n->state > ST_NODE_SERVING)
 			return CL_LOCKS_WAITING;
 		step = step * 2 < POLL_MAX_US ? step * 2 : POLL_MAX_US;
 	}

@@ -215,8 +215,11 @@ bool
 st_granting_awaits_sharers(
     const struct st_granting *x, uint32_t i, struct st_group *g)
 {
-	return st_granting_strength(x, i) >= CL_ROW_NO_KEY_UPDATE &&
-	       st_tenure_of(g)->unguarded && !mutate("sharers_passed");
+	enum cl_row_lock weakest =
+	    st_tenure_of(g)->unguarded ? CL_ROW_NO_KEY_UPDATE : CL_ROW_UPDATE;
+
+	return st_granting_strength(x, i) >= weakest &&
+	       !mutate("sharers_passed");
 }
 
 static bool

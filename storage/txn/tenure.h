@@ -86,7 +86,8 @@ bool st_granting_begin(struct st_granting *x, uint64_t deadline_us);
 bool st_granting_end(struct st_granting *x);
 enum cl_row_lock st_granting_strength(const struct st_granting *x, uint32_t i);
 /* Returns whether the point must wait for the commits in progress that only
- * rely on its row, because they may lack their row locks. */
+ * rely on its row. They may have lost a shared lock, and a single statement
+ * checks a foreign key without one. */
 bool st_granting_awaits_sharers(
     const struct st_granting *x, uint32_t i, struct st_group *g);
 

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
 #include "cluster/entry_table.h"
+#include "cluster/loss.h"
 #include "cluster/shape.h"
 #include "cluster/transfer.h"
 
@@ -144,6 +145,7 @@ cl_adoption_next(const struct cl_catalog *c, const struct cl_placement *target,
 		if (o->u.table.placement == source->id &&
 		    !cl_builds_index(c, o->id) &&
 		    !cl_builds_entry_table(c, o->id) &&
+		    !cl_relation_has_loss(c, o->id) &&
 		    cl_shards_are_gathered(c, o->id))
 			return &o->u.table;
 	return NULL;

@@ -1,6 +1,7 @@
 #include "cluster/balancer_int.h"
 
 #include "cluster/adoption.h"
+#include "cluster/loss.h"
 #include "cluster/transfer.h"
 #include "cluster/zones.h"
 
@@ -19,7 +20,7 @@ read_table(struct plan *p, const struct cl_table *def, struct plan_table *t)
 	    .n = m->n,
 	    .parts = m->parts,
 	    .is_cut = m->is_cut,
-	    .frozen = def->goes_to != 0,
+	    .frozen = def->goes_to || cl_rows_are_lost(p->catalog, def->id),
 	    .loading = cl_table_is_loading(p->catalog, def->id)};
 	for (uint32_t i = 0; i < m->n; i++) {
 		struct plan_shard *s = &t->shards[i];
@@ -294,6 +295,24 @@ count_nodes(struct plan *p)
 	return up;
 }
 
+/* Whether the home groups have no shards left, and have not been in use for a
+ * while. As carriers they keep to the nodes of group 0. */
+static bool
+homes_are_idle(const struct plan *p)
+{
+	const struct cl_placement *pl = &p->placement;
+	const bool *used = groups_in_use(p);
+
+	for (uint32_t i = 0; i < pl->n_slotless; i++)
+		if (used[pl->slotless[i]])
+			return false;
+	return p->in->merge_after_us &&
+	       pl->n_slotless + 1 - p->n_homes <= CL_CARRIERS_MAX &&
+	       cl_stamp_us(cl_find(p->catalog, CL_PLACEMENT, pl->id)->stamp) +
+		       p->in->merge_after_us <=
+		   cl_stamp_us(p->in->now);
+}
+
 /* Beyond one group for each node, all nodes are to have the same number. A dead
  * node counts, since its replacement will need the groups. */
 static uint32_t
@@ -304,6 +323,8 @@ homes_to_keep(const struct plan *p, uint32_t wanted)
 
 	if (keep > nodes && nodes == p->nodes && !p->partial)
 		keep -= keep % nodes;
+	if (keep > 1 && homes_are_idle(p))
+		keep = 1;
 	return keep > wanted ? keep : wanted;
 }
 

@@ -23,8 +23,9 @@ struct cl_balancing {
 	uint64_t group_bytes;    /* storage.split_size */
 	uint64_t busy_load;      /* storage.split_rate, per minute */
 	uint64_t merge_after_us; /* storage.merge_after */
-	bool shuffles;           /* storage.shuffle_shards */
-	uint64_t shuffle_seed;   /* 0: no random change this time */
+	cl_stamp now;
+	bool shuffles;         /* storage.shuffle_shards */
+	uint64_t shuffle_seed; /* 0: no random change this time */
 };
 
 /* Notes in the survey at which offsets the table's shards are to be cut. The

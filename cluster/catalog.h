@@ -120,6 +120,7 @@ struct cl_cluster {
 	/* The earlier level whose objects are not all converted yet, or 0
 	 * (doc/internals/level-raise.md). */
 	uint32_t converting_from;
+	int64_t last_loss; /* the timestamp of a declared loss (loss.h), or 0 */
 };
 
 #define CL_ALIAS_MAX     63u
@@ -404,6 +405,7 @@ struct cl_table {
 	uint32_t unverified, outdated;
 	/* The primary key's name before a raise of the level changed it. */
 	struct str pkey_alias;
+	uint32_t losses; /* how often it has returned from a loss (loss.h) */
 };
 
 /* Whether queries must not rely on these results. */

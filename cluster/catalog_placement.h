@@ -13,6 +13,9 @@ enum cl_placement_kind {
 /* Groups of this epoch went on with tables of others (storage/leave.h): one of
  * their members that has nothing yet must not be taken for a copy. */
 #define CL_EPOCH_CONTINUED 2u
+/* This epoch and later ones replace a group that lost its quorum (loss.h). They
+ * begin with rows too. */
+#define CL_EPOCH_FOUNDED 3u
 
 struct cl_slot_map {
 	uint32_t epoch; /* of others: 1 */
@@ -28,6 +31,9 @@ struct cl_slot_map {
 	/* A carrier keeps to the nodes of this group number minus 1. 0: none.
 	 */
 	uint32_t follows;
+	/* From CL_EPOCH_FOUNDED on: the node that starts this epoch, and the
+	 * epoch of the replica that it continues, or 0 if it has none. */
+	uint32_t founder, continues;
 };
 
 /* The tables that a placement's groups take over from other groups, one at a
@@ -75,7 +81,8 @@ struct cl_placement {
 	/* The groups that own only shards of ordered tables, ascending. */
 	uint32_t n_slotless;
 	const uint32_t *slotless;
-	bool paused; /* a statement waits for its carriers to rest */
+	bool paused;     /* a statement waits for its carriers to rest */
+	struct str lost; /* the marks of lost rows (loss.h) */
 };
 
 #endif

@@ -244,5 +244,7 @@
 #define CL_FEATURE_LOGGED_RANGES 11u
 /* Row locks follow their rows to other nodes, and COMMIT verifies them. */
 #define CL_FEATURE_LOCK_TRANSFER 11u
+/* A Raft group without a quorum can be replaced by a new epoch. */
+#define CL_FEATURE_LOST_GROUPS 11u
 
 #endif

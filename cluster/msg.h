@@ -122,7 +122,11 @@ enum cl_cond_kind {
 	 * The argument is the lock's token plus its enum cl_row_lock. It
 	 * follows another condition on the key. From CL_FEATURE_LOCK_TRANSFER
 	 * on. */
-	CL_COND_LOCKED = 11
+	CL_COND_LOCKED = 11,
+	/* The rows are marked as lost, and these writes restore them. The key
+	 * is that of a write. All conditions of a proposal or none, from
+	 * CL_FEATURE_LOST_GROUPS on. */
+	CL_COND_LOST = 14
 };
 
 /* The kind of letter that follows a catalog change. Its body is irrelevant: the
@@ -224,7 +228,9 @@ enum cl_refusal {
 	/* A row fails its checksum, and no replica is sound. */
 	CL_REFUSE_CORRUPT = 27,
 	/* The versions that the snapshot needs are gone. */
-	CL_REFUSE_TOO_OLD = 18
+	CL_REFUSE_TOO_OLD = 18,
+	/* The rows are marked as lost (loss.h). */
+	CL_REFUSE_LOST = 24
 };
 
 /* What a lock on a row is good for, as in PostgreSQL (its manual, "Row-Level

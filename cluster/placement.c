@@ -7,6 +7,7 @@
 #include "cluster/adoption.h"
 #include "cluster/carriers.h"
 #include "cluster/catalog_link.h"
+#include "cluster/loss.h"
 #include "cluster/merge.h"
 #include "cluster/shape.h"
 #include "cluster/spread.h"
@@ -752,7 +753,8 @@ cl_placement_want_groups(
 		groups = CL_SLOTS_MAX - p->n_slotless;
 	if (!p->ranged || p->retired || groups <= cl_hash_groups(p) ||
 	    groups <= p->splits_to || is_unused(c, p) || is_left(c, p->id) ||
-	    (cl_placement_moves(p) && !p->splits_to))
+	    (cl_placement_moves(p) && !p->splits_to) ||
+	    cl_placement_has_loss(c, p))
 		return false;
 	p->splits_to = groups;
 	return true;
@@ -775,7 +777,7 @@ static void
 begin_log(struct cl_slot_map *s)
 {
 	s->epoch = CL_EPOCH_CONTINUED;
-	s->sent = s->received = 0;
+	s->sent = s->received = s->founder = s->continues = 0;
 }
 
 void
@@ -876,6 +878,7 @@ cl_placement_continue(struct arena *a, struct cl_placement *p)
 	p->slots = slots;
 	p->waits = true;
 	p->adoptions = (struct cl_adoptions){0};
+	p->lost = STR_NONE;
 }
 
 void

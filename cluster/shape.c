@@ -1,5 +1,7 @@
 #include "cluster/shape.h"
 
+#include "cluster/loss.h"
+
 #define SLOT_BITS 15u
 #define SLOT_MASK ((1u << SLOT_BITS) - 1)
 #define DEPTH_MAX 12u
@@ -114,7 +116,8 @@ cl_groups_are_valid(const struct cl_placement *p)
 	for (uint32_t i = 0; i < p->n_slots; i++)
 		if (p->slots[i].follows > p->n_slots)
 			return false;
-	return p->adoptions.source <= p->n_slots;
+	return p->adoptions.source <= p->n_slots &&
+	       cl_losses_are_valid(p->lost);
 }
 
 uint16_t

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/entry_table.h"
+#include "cluster/loss.h"
 #include "cluster/pending.h"
 
 /* The table that a shard list belongs to, directly or through an index. */
@@ -45,7 +46,8 @@ cl_transfer_allows_table(const struct cl_catalog *c, uint32_t id)
 	const struct cl_object *t = base_table(c, id);
 
 	return t && !t->u.table.goes_to && !cl_transfer_blocker(c, t->id) &&
-	       !cl_builds_index(c, t->id) && !cl_builds_entry_table(c, id);
+	       !cl_builds_index(c, t->id) && !cl_builds_entry_table(c, id) &&
+	       !cl_rows_are_lost(c, id);
 }
 
 bool

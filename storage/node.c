@@ -1,6 +1,8 @@
+#include "storage/placement/census.h"
 #include "storage/prune.h"
 #include "storage/raft/time_sync.h"
 #include "storage/raft/torn.h"
+#include "storage/repair/founding.h"
 #include "storage/rows/gaps.h"
 #include "storage/rows/history.h"
 #include "storage/runtime/node_int.h"
@@ -463,6 +465,8 @@ start_fiber(void *arg)
 		st_grow_start(n);
 		st_merge_start(n);
 		st_retire_start(n);
+		st_epochs_start(n);
+		st_census_start(n);
 		st_balance_start(n);
 		st_shard_driver_start(n);
 		st_self_repair_start(n);

@@ -14,6 +14,7 @@
 #include "storage/member/roll_call.h"
 #include "storage/member/successor.h"
 #include "storage/placement/adopt.h"
+#include "storage/placement/census.h"
 #include "storage/placement/grow.h"
 #include "storage/placement/health_report.h"
 #include "storage/placement/leave.h"
@@ -504,6 +505,14 @@ static struct err *
 serve_health(struct st_request *r, void *msg)
 {
 	st_reply(r, CL_MSG_HEALTH, st_health_report(r->node, r->arena, msg));
+	return NULL;
+}
+
+static struct err *
+serve_remnants(struct st_request *r, void *msg)
+{
+	st_reply(r, CL_MSG_REMNANTS,
+	    st_remnants(r->node, r->arena, msg, r->frame.catalog));
 	return NULL;
 }
 
@@ -1068,6 +1077,7 @@ static const struct {
     {CL_MSG_MEMBER_GET, serve_member},
     {CL_MSG_GROUPS_GET, serve_groups},
     {CL_MSG_HEALTH_GET, serve_health},
+    {CL_MSG_REMNANTS_GET, serve_remnants},
     {CL_MSG_TXNS_GET, serve_txns},
     {CL_MSG_LOCKS_GET, serve_locks},
     {CL_MSG_LINKS_GET, st_links_serve},

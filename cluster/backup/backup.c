@@ -160,6 +160,13 @@ cl_backup_set_parent(struct cl_backup *b, struct arena *a, const char *address)
 	return NULL;
 }
 
+void
+cl_backup_distrust_parent(struct cl_backup *b, cl_stamp until)
+{
+	if (b->since <= until)
+		b->inherited = map_new(b->arena);
+}
+
 cl_stamp
 cl_backup_inherits(const struct cl_backup *b, uint32_t table)
 {

@@ -54,6 +54,8 @@ struct err *cl_backup_begin(struct filestore *s, struct arena *a,
  * address cannot be its parent. */
 struct err *cl_backup_set_parent(
     struct cl_backup *b, struct arena *a, const char *address);
+/* Stores all rows after all, unless the parent is later than that stamp. */
+void cl_backup_distrust_parent(struct cl_backup *b, cl_stamp until);
 /* Returns the stamp up to which the parent has the table's rows, so that this
  * backup stores only their keys; or 0. Does not block. */
 cl_stamp cl_backup_inherits(const struct cl_backup *b, uint32_t table);

@@ -2,6 +2,7 @@
  * end at once. A key is a row's number, and the load is even over some rows. */
 #include "cluster/balancer.h"
 #include "cluster/key.h"
+#include "cluster/loss.h"
 #include "cluster/pending.h"
 #include "cluster/t/vec.h"
 #include "cluster/transfer.h"
@@ -762,6 +763,58 @@ similar_shards_of_similar_tables_differ(void)
 	}
 }
 
+static void
+empty_home_groups_retire_to_the_nodes_of_the_first(void)
+{
+	start(7, 0);
+	create((struct table){.rows = 20});
+	for (unsigned round = 0; round < 12; round++) {
+		rig.how.now = UINT64_MAX / 2;
+		request(0, 7);
+		settle();
+		CHECK(homes(0) == 7);
+		rig.how.now = 0;
+		request(0, 1);
+		settle();
+		CHECK(homes(0) == 7);
+		rig.how.now = UINT64_MAX / 2;
+		settle();
+		CHECK(homes(0) == 1);
+		for (uint32_t g = 0; g < placement()->n_slots; g++)
+			CHECK(cl_same_nodes(
+			    placement()->slots, &placement()->slots[g]));
+	}
+	CHECK(placement()->n_slotless < CL_CARRIERS_MAX + 7);
+}
+
+static void
+lost_shards_stay_and_their_marks_have_a_stored_form(void)
+{
+	struct cl_object o = {CL_PLACEMENT, .id = CL_PLACEMENT_DEFAULT};
+	struct buf b;
+
+	start(1, 0);
+	create((struct table){.rows = 20});
+	o.u.placement = *placement();
+	o.u.placement.slots = &(struct cl_slot_map){
+	    CL_EPOCH_FOUNDED, 1, {1}, .founder = 1, .continues = 2};
+	buf_init(&b, vec_arena());
+	for (uint16_t i = 0; i < 3; i++)
+		cl_loss_put(&b, (struct cl_loss){CL_ID_FIRST, i == 1 ? 0 : 2});
+	cl_losses_edit(
+	    vec_arena(), rig.catalog, &o.u.placement, buf_view(&b), 0);
+	CHECK(cl_transfer_allows_table(rig.catalog, CL_ID_FIRST));
+	put(o);
+	CHECK(!cl_transfer_allows_table(rig.catalog, CL_ID_FIRST));
+	CHECK(cl_is_lost(placement(), CL_ID_FIRST, 2) &&
+	      !cl_is_lost(placement(), CL_ID_FIRST, 1));
+	b.len = 0;
+	cl_object_encode(&b, &o);
+	GOLDEN(&b, "81 01 00 00 01 030101 3d00 f0010001 f1010002 "
+		   "f20100 0c 000040000000 000040000002 00");
+	vec_hostile_object(CL_PLACEMENT, buf_view(&b));
+}
+
 #define CASE(name)                                                             \
 	{                                                                      \
 #name, name                                                    \
@@ -776,6 +829,8 @@ CU_MAIN("balancer", CASE(bytes_follow_growth_and_the_nodes),
     CASE(a_family_grows_and_shrinks_together),
     CASE(a_table_takes_no_bounds_that_its_owner_cannot_read),
     CASE(a_family_spreads_by_load_or_request),
+    CASE(empty_home_groups_retire_to_the_nodes_of_the_first),
+    CASE(lost_shards_stay_and_their_marks_have_a_stored_form),
     CASE(a_single_tenant_is_spread_too),
     CASE(the_ends_of_ascending_tables_stay_together),
     CASE(an_ascending_load_spreads_with_few_copies),

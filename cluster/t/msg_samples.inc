@@ -1077,6 +1077,14 @@ static const struct sample {
 	"01 0800000000000000"},
     {CL_MSG_HOLD, &(const struct cl_history_hold){1, 2, 3, 1, {"n", 1}},
 	"0100000000000000 0200000000000000 0300000000000000 01 016e"},
+    {CL_MSG_REMNANTS_GET, &(const struct cl_remnants_get){1}, "01000000"},
+    {CL_MSG_REMNANTS,
+	&(const struct cl_remnants){
+	    .groups = (struct cl_remnant[]){{1, 2, {"abcd", 4}, 3, 4, 5,
+		{"efgh", 4}, 6}},
+	    .n_groups = 1},
+	"01 0100 02000000 0461626364 0300000000000000 0400000000000000 "
+	"0500000000000000 0465666768 06000000"},
     {CL_MSG_HEALTH_GET, &(const struct cl_health_get){1, 2, 3},
 	"01 02000000 0300"},
     {CL_MSG_HEALTH,

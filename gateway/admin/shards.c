@@ -1,6 +1,8 @@
-/* The view skaidb.shards: the shards of tables and of their indexes. */
+/* The views of the shards of tables and of their indexes. */
 #include <math.h>
 
+#include "cluster/catalog_kind.h"
+#include "cluster/loss.h"
 #include "cluster/shard_survey.h"
 #include "expr/shard_bound.h"
 #include "gateway/admin/placements.h"
@@ -131,6 +133,60 @@ fill_shards(struct gw_fill *f)
 	return NULL;
 }
 
+/* ---- skaidb.lost_shards ---- */
+
+static struct err *
+emit_lost(struct gw_fill *f, struct gw_bound_access *access,
+    const struct cl_placement *p, uint32_t id)
+{
+	const struct cl_object *of = cl_loss_relation(f->catalog, id);
+	const struct cl_table *t = cl_catalog_table(f->catalog, id);
+	struct cl_owners o = cl_owners_of(f->catalog, p, t);
+	struct cl_table named = {.id = id, .placement = p->id};
+
+	if (!of)
+		return NULL;
+	named.database = cl_object_database(f->catalog, of);
+	named.schema = t ? of->u.table.schema : of->u.sequence.schema;
+	named.name = cl_object_label(of);
+	if (!t)
+		return gw_set_table_name(f, &named) ? gw_emit(f) : NULL;
+	for (uint32_t i = 0; i < o.n; i++) {
+		if (!cl_is_lost(p, id, cl_owner_at(o, i)) ||
+		    !gw_set_table_name(f, &named))
+			continue;
+		if (t->index)
+			gw_set_str(f, "index", t->index->name);
+		if (!o.shards) {
+			set_hash_bounds(f, cl_group_span(p, cl_owner_at(o, i)));
+		} else if (!gw_hides_bounds(access, t)) {
+			set_bound(f, "start_key", t,
+			    cl_shard_keys(o.shards, i).start);
+			set_bound(
+			    f, "end_key", t, cl_shard_keys(o.shards, i).end);
+		}
+		gw_set_int(f, "placement", p->id);
+		gw_set_int(f, "slot", cl_owner_at(o, i));
+		TRY(gw_emit(f));
+	}
+	return NULL;
+}
+
+static struct err *
+fill_lost_shards(struct gw_fill *f)
+{
+	struct gw_bound_access access = {
+	    f->arena, f->catalog, f->env->role, NULL};
+	uint32_t placement;
+
+	for (uint32_t id = 0;
+	     cl_catalog_rows_next(f->catalog, &id, &placement);)
+		if (cl_rows_are_lost(f->catalog, id))
+			TRY(emit_lost(f, &access,
+			    cl_catalog_placement(f->catalog, placement), id));
+	return NULL;
+}
+
 static const struct gw_relation relations[] = {
     {.oid = 14737,
 	.schema = "skaidb",
@@ -140,5 +196,11 @@ static const struct gw_relation relations[] = {
 		   "bytes int8, load float8, placement int8, slot int8, "
 		   "nodes text[], moving_to int8, kept bool, sharding text",
 	.fill = fill_shards},
+    {.oid = 14746,
+	.schema = "skaidb",
+	.name = "lost_shards",
+	.columns = "database text, schema text, name text, index text, "
+		   "start_key text, end_key text, placement int8, slot int8",
+	.fill = fill_lost_shards},
 };
 GW_RELATIONS(shards);

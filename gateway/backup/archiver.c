@@ -8,6 +8,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/backup/reader.h"
+#include "cluster/loss.h"
 #include "gateway/backup/base.h"
 #include "gateway/backup/segment.h"
 #include "gateway/kv/expiry.h"
@@ -462,7 +463,8 @@ prune(struct gw_archiver *ar, struct arena *a)
 
 	ar->conf.retention_us = gw_retention_or(
 	    ar->worker, "archive_retention", ar->conf.retention_us);
-	if (!ar->conf.retention_us || end_us <= ar->conf.retention_us)
+	if (!ar->conf.retention_us || end_us <= ar->conf.retention_us ||
+	    cl_catalog_has_loss(gw_catalog_now(ar->worker->catalog)))
 		return NULL;
 	ar->keep_from = cl_stamp_of_us(
 	    gw_expired_before(ar->worker, a, end_us, ar->conf.retention_us));

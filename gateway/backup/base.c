@@ -392,6 +392,8 @@ write_base(struct base *b, struct arena *a, struct gw_copy *copy)
 	if (b->stored)
 		describe_task(b, a);
 	TRY(gw_job_offload(b->job, a, begin_files, b));
+	/* A surviving replica may have older rows than the parent. */
+	cl_backup_distrust_parent(b->backup, (cl_stamp)cluster->last_loss);
 	TRY(copy_rows(b, a, copy));
 	return finish(b, a, copy);
 }

@@ -5,6 +5,7 @@
 
 #include "base/metrics.h"
 #include "cluster/backup/backup_set.h"
+#include "cluster/loss.h"
 #include "gateway/backup/backup.h"
 #include "gateway/backup/reach.h"
 #include "gateway/kv/expiry.h"
@@ -239,6 +240,9 @@ back_up(struct gw_scheduler *sc, struct arena *a)
 	follow_options(sc); /* a backup can take hours */
 	sc->expired_us =
 	    gw_expired_before(sc->worker, a, sc->now_us, sc->conf.retention_us);
+	/* Only earlier backups have the lost shards. */
+	if (cl_catalog_has_loss(gw_catalog_now(sc->worker->catalog)))
+		sc->expired_us = 0;
 	untidy = gw_job_offload(j, a, clean_up, sc);
 	if (untidy && !e && !err_is(untidy, FILESTORE_CHANGED)) {
 		gw_job_set_error(j, untidy);

@@ -4,6 +4,7 @@
 
 #include "cluster/entry_table.h"
 #include "cluster/key.h"
+#include "cluster/loss.h"
 #include "cluster/scan_hints.h"
 #include "cluster/shard_walk.h"
 #include "expr/index.h"
@@ -31,7 +32,10 @@ ready_table(const struct cl_catalog *c, const struct cl_index *x)
 {
 	const struct cl_entry_table *e = cl_entry_table_of(c, x);
 
-	return e && e->state == CL_ENTRIES_READY && e->def.entries ? e : NULL;
+	return e && e->state == CL_ENTRIES_READY && e->def.entries &&
+		       !cl_rows_are_lost(c, e->def.id)
+		   ? e
+		   : NULL;
 }
 
 /* Unique and global indexes have no entry rows for NULLs, which sort last. NOT

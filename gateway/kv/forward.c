@@ -113,6 +113,18 @@ check_repartitioned(
 	}
 }
 
+/* While the default placement has no quorum, the statement restarts instead. */
+static struct err *
+without_records(struct sql_row_trace *rows, size_t n, struct err *e)
+{
+	if (!err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
+		return e;
+	for (struct sql_row_trace *r = rows; r < rows + n; r++)
+		if (may_have_moved(r))
+			r->fate = SQL_FATE_UNKNOWN;
+	return NULL;
+}
+
 struct err *
 gw_forward_trace(
     struct sql_source *s, struct arena *a, struct sql_row_trace *rows, size_t n)
@@ -124,6 +136,7 @@ gw_forward_trace(
 	const struct sql_row *of_table = NULL;
 	const struct cl_table *t = NULL;
 	struct sql_row *got;
+	struct err *e;
 	size_t k = 0;
 
 	for (struct sql_row_trace *r = rows; r < rows + n; r++) {
@@ -144,7 +157,9 @@ gw_forward_trace(
 	if (!k)
 		return NULL;
 	got = NEW_N(a, struct sql_row, k);
-	TRY(read_records(stmt, a, keys, k, got));
+	e = read_records(stmt, a, keys, k, got);
+	if (e)
+		return without_records(rows, n, e);
 	t = NULL;
 	for (struct sql_row_trace *r = rows; r < rows + n; r++) {
 		if (!may_have_moved(r))

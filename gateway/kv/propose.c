@@ -5,6 +5,7 @@
 #include "base/probe.h"
 #include "cluster/dropped.h"
 #include "cluster/entry_table.h"
+#include "cluster/loss.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/trace.h"
 #include "gateway/worker/worker.h"
@@ -123,6 +124,18 @@ proposal_stale(const struct run *r, const struct gw_proposal *p)
 	return false;
 }
 
+/* Whether an attempt may have been applied in an epoch that was replaced. The
+ * new one may lack its deduplication record, so no retry is safe. */
+static bool
+outlived_epoch(const struct run *r, const struct gw_proposal *p, uint32_t sends)
+{
+	struct gw_route to;
+
+	return sends > p->op.refused && !p->op.stage &&
+	       proposal_route(r, p, &to) && to.epoch >= CL_EPOCH_FOUNDED &&
+	       to.epoch != p->msg.epoch;
+}
+
 /* Whether a group that it needs no longer exists. No node is left to refuse it
  * then. */
 static bool
@@ -171,6 +184,10 @@ event_refused(struct run *r, struct gw_proposal *p, struct gw_event *ev)
 	}
 	if (ev->reason == CL_REFUSE_CORRUPT)
 		p->sqlstate = ERRCODE_DATA_CORRUPTED;
+	if (ev->reason == CL_REFUSE_LOST) {
+		p->sqlstate = ERRCODE_DATA_CORRUPTED;
+		p->fail_hint = CL_LOSS_HINT;
+	}
 	if (ev->reason == CL_REFUSE_MEMORY)
 		p->sqlstate = ERRCODE_OUT_OF_MEMORY;
 	if (ev->reason == CL_REFUSE_MEMORY && p->answer->failed)
@@ -263,7 +280,8 @@ event_of_call(struct run *r, struct gw_proposal *p)
 	proposal_trace(r, p);
 	if (p->call->result == GW_NOT_SENT)
 		ev = (struct gw_event){.kind = GW_EVENT_NOT_SENT,
-		    .stale = proposal_orphaned(r, p)};
+		    .stale = proposal_orphaned(r, p) ||
+			     outlived_epoch(r, p, p->op.sends - 1)};
 	else if (p->call->result == GW_FAILED)
 		event_failed(r, p, &ev);
 	else if (p->answer)
@@ -392,7 +410,7 @@ proposal_aim(struct run *r, struct gw_proposal *p, bool *others)
 
 	*others = false;
 	p->peer = NULL;
-	if (!proposal_route(r, p, &to))
+	if (!proposal_route(r, p, &to) || outlived_epoch(r, p, p->op.sends))
 		return;
 	p->msg.epoch = to.epoch;
 	p->peer =

@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/holders.h"
 #include "gateway/kv/everyone.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_catalog.h"
@@ -63,6 +64,7 @@ meets_quorums(
 	for (uint32_t i = 0; i < s->n; i++)
 		silent += !has_answered(all, s->members[i]);
 	return silent <= cl_placement_fewest_voters(p, slot) / 2 ||
+	       cl_group_is_spare(all->catalog, p, slot) ||
 	       mutate("round_without_quorums");
 }
 

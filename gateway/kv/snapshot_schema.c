@@ -65,6 +65,12 @@ too_old(struct arena *a, const struct cl_table *t, const char *what)
 	    "Retry the transaction, or read as of a later time.");
 }
 
+struct err *
+gw_snapshot_before_repair(struct arena *a, const struct cl_table *t)
+{
+	return too_old(a, t, "Its lost shards were restored");
+}
+
 /* Reads a row of the catalog as of the snapshot; *row is empty if there was
  * none. Errors name the table. */
 static struct err *
@@ -197,6 +203,11 @@ gw_snapshot_check_table(
 	/* A table that still has its first id has lost no rows. If it is newer
 	 * than the snapshot, it is empty, as in PostgreSQL. */
 	first_id = cl_table_oid(&o->u.table) == id;
+	if (o->u.table.losses && !mutate("snapshot_of_loss")) {
+		TRY(object_then(s, a, &o->u.table, &then));
+		if (then->deleted || then->u.table.losses != o->u.table.losses)
+			return gw_snapshot_before_repair(a, &o->u.table);
+	}
 	if (!first_id || snap->travels) {
 		TRY(object_then(s, a, &o->u.table, &then));
 		/* It gets its name when the transaction that fills it commits.

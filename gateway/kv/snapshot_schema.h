@@ -17,5 +17,8 @@ bool gw_snapshot_has_index(void *stmt, const struct cl_index *index);
  * yield. */
 struct err *gw_snapshot_check_table(
     struct gw_stmt *s, struct arena *a, const struct sql_read *what, bool *own);
+/* The error for a snapshot in which the table had lost shards (72000). */
+struct err *gw_snapshot_before_repair(
+    struct arena *a, const struct cl_table *t);
 
 #endif

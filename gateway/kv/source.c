@@ -8,6 +8,7 @@
 #include "gateway/kv/forward.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/source_entries.h"
 #include "gateway/kv/source_large.h"
 #include "gateway/kv/source_network.h"
@@ -58,6 +59,19 @@ gw_source_dropped(
 	    "the table was dropped while the statement ran");
 }
 
+/* Whether lost shards of the table have returned since the statement began. */
+static bool
+was_repaired(const struct gw_stmt *s, const struct cl_catalog *now, uint32_t id)
+{
+	const struct cl_table *t, *then;
+
+	if (!s->snapshot || !s->catalog || s->catalog == now)
+		return false;
+	t = cl_catalog_table(now, id);
+	then = t && t->losses ? cl_catalog_table(s->catalog, id) : NULL;
+	return then && then->losses < t->losses;
+}
+
 struct err *
 gw_source_there(
     struct gw_source *src, struct arena *a, const struct cl_table *t)
@@ -65,6 +79,8 @@ gw_source_there(
 	const struct cl_catalog *now =
 	    gw_catalog_now(src->stmt->worker->catalog);
 
+	if (was_repaired(src->stmt, now, t->id))
+		return gw_snapshot_before_repair(a, t);
 	return cl_placement_gone(now, gw_route_placement(now, t))
 		   ? gw_source_dropped(src, a, t)
 		   : NULL;

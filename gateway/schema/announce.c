@@ -1,10 +1,13 @@
 /* Announces the schema versions of tables to their groups.
  *
  * A node with an old catalog would accept writes that were planned with an old
- * definition.  So each group gets a proposal that changes no row but leaves the
- * versions in its log.  The current leader must know them to accept it, and a
- * later leader finds that its catalog lacks them (storage/raft/elect.c). */
+ * definition.  So each group that holds them gets a proposal that changes no
+ * row but leaves the versions in its log.  The current leader must know them to
+ * accept it, and a later leader finds that its catalog lacks them
+ * (storage/raft/elect.c). */
+#include "base/mutate.h"
 #include "cluster/entry_table.h"
+#include "cluster/holders.h"
 #include "cluster/journal.h"
 #include "cluster/shape.h"
 #include "gateway/kv/propose.h"
@@ -19,6 +22,7 @@ struct telling {
 	const struct cl_catalog *catalog;
 	const struct cl_table **tables; /* that are still there */
 	uint32_t n;
+	const struct gw_replaced *replaced; /* or NULL */
 };
 
 static struct cl_cond
@@ -61,17 +65,45 @@ tell_slot(const struct telling *x, const struct cl_table *first, uint32_t slot,
 			    x, CL_COND_SCHEMA, x->tables[i], span.first);
 }
 
+/* A partitioned table has no rows, but writers of its partitions name it. */
+static const bool *
+groups_to_tell(const struct telling *x, const struct cl_placement *p)
+{
+	const struct gw_replaced *old = x->replaced;
+	bool *held = NEW_N(x->arena, bool, p->n_slots);
+
+	for (uint32_t i = 0; i < x->n; i++) {
+		const struct cl_table *t = x->tables[i];
+
+		if (t->placement != p->id)
+			continue;
+		cl_holders_of_table(x->catalog, p, t->id, held);
+		for (uint32_t g = 0; t->partitioning.strategy && g < p->n_slots;
+		     g++)
+			held[g] |= !cl_group_is_spare(x->catalog, p, g);
+	}
+	for (uint32_t i = 0; old && i < old->n && !mutate("old_holders_untold");
+	     i++)
+		cl_holders_of_dropped(
+		    old->catalog, x->catalog, p, old->ids[i], held);
+	return held;
+}
+
 /* *again: a table was changed meanwhile. */
 static struct err *
 tell_placement(
     const struct telling *x, const struct cl_table *first, bool *again)
 {
-	uint32_t n =
-	    cl_catalog_placement(x->catalog, first->placement)->n_slots;
-	struct gw_proposal *ps = NEW_N(x->arena, struct gw_proposal, n);
+	const struct cl_placement *p =
+	    cl_catalog_placement(x->catalog, first->placement);
+	struct gw_proposal *ps =
+	    NEW_N(x->arena, struct gw_proposal, p->n_slots);
+	const bool *held = groups_to_tell(x, p);
+	uint32_t n = 0;
 
-	for (uint32_t i = 0; i < n; i++)
-		tell_slot(x, first, i, &ps[i].msg);
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		if (held[i])
+			tell_slot(x, first, i, &ps[n++].msg);
 	gw_propose_run(x->stmt, x->arena, ps, n);
 	for (uint32_t i = 0; i < n; i++)
 		if (ps[i].err && ps[i].outcome != GW_END_STALE)
@@ -112,14 +144,23 @@ struct err *
 gw_tell_groups(
     struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n)
 {
+	return gw_tell_replacement(s, a, ids, n, NULL);
+}
+
+struct err *
+gw_tell_replacement(struct gw_stmt *s, struct arena *a, const uint32_t *ids,
+    uint32_t n, const struct gw_replaced *old)
+{
 	struct err *e = NULL;
 	bool again = true;
 
 	while (again && !e) {
 		struct cl_catalog *held =
 		    cl_catalog_ref(gw_catalog_now(s->worker->catalog));
-		struct telling x = {
-		    .stmt = s, .arena = arena_new(a, "news"), .catalog = held};
+		struct telling x = {.stmt = s,
+		    .arena = arena_new(a, "news"),
+		    .catalog = held,
+		    .replaced = old};
 
 		cl_catalog_keep(held, x.arena);
 		x.tables = NEW_N(x.arena, const struct cl_table *, n + 1);

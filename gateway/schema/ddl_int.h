@@ -95,6 +95,14 @@ struct err *gw_temp_index_build(
  * groups.  Afterwards every write of an older version is applied or refused. */
 struct err *gw_tell_groups(
     struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n);
+/* The same for tables that replace others, whose groups are told too. */
+struct gw_replaced {
+	const struct cl_catalog *catalog; /* from before the change */
+	uint32_t *ids;
+	uint32_t n;
+};
+struct err *gw_tell_replacement(struct gw_stmt *s, struct arena *a,
+    const uint32_t *ids, uint32_t n, const struct gw_replaced *old);
 /* The same for one table, before a constraint is validated. It changes no row,
  * so a lost reply is a plain failure and not an unknown outcome. */
 struct err *gw_await_old_writes(

@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/dropped.h"
+#include "cluster/holders.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "gateway/kv/propose.h"
@@ -135,10 +136,17 @@ mark_groups(const struct fence *f, const struct batch *b)
 	struct gw_stmt own = *f->ch->stmt; /* its outcome is decided */
 	uint64_t until = world_mono_us(own.worker->world) + MARK_US;
 	uint32_t n = 0;
-	bool gone;
+	bool gone, *held = NEW_N(f->ch->own, bool, p->n_slots + 1);
 
+	for (uint32_t i = 0; i < b->n; i++) {
+		struct cur table = cur_of(b->marks[i].key);
+
+		cl_holders_of_dropped(f->ch->stored,
+		    gw_catalog_now(own.worker->catalog), p, cur_be32(&table),
+		    held);
+	}
 	for (uint32_t i = 0; i < p->n_slots; i++)
-		if (count_uninformed(f, &p->slots[i]))
+		if (held[i] && count_uninformed(f, &p->slots[i]))
 			ps[n++].msg =
 			    (struct cl_propose){.placement = b->placement,
 				.slot = (uint16_t)i,

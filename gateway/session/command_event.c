@@ -33,7 +33,9 @@ category_of(const struct sql_stmt *stmt)
 	case SQL_STMT_ALTER_CLUSTER:
 		return stmt->u.alter_cluster.action == SQL_CLUSTER_ADD_NODE ||
 			       stmt->u.alter_cluster.action ==
-				   SQL_CLUSTER_REMOVE_NODE
+				   SQL_CLUSTER_REMOVE_NODE ||
+			       stmt->u.alter_cluster.action ==
+				   SQL_CLUSTER_DECLARE_LOST
 			   ? CL_EVENT_MEMBERSHIP
 			   : CL_EVENT_SETTING;
 	case SQL_STMT_ALTER_NODE:

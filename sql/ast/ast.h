@@ -291,10 +291,11 @@ enum sql_show_list {
 };
 
 enum sql_cluster_action {
-	SQL_CLUSTER_ADD_NODE,     /* ref = alias or NULL, address */
-	SQL_CLUSTER_REMOVE_NODE,  /* ref */
-	SQL_CLUSTER_SET,          /* options */
-	SQL_CLUSTER_FEATURE_LEVEL /* level */
+	SQL_CLUSTER_ADD_NODE,      /* ref = alias or NULL, address */
+	SQL_CLUSTER_REMOVE_NODE,   /* ref */
+	SQL_CLUSTER_SET,           /* options */
+	SQL_CLUSTER_FEATURE_LEVEL, /* level */
+	SQL_CLUSTER_DECLARE_LOST   /* all_groups, or placement and group */
 };
 
 struct sql_alter_cluster {
@@ -305,6 +306,8 @@ struct sql_alter_cluster {
 	int address_position;
 	uint32_t level;
 	struct sql_options options;
+	bool all_groups;
+	uint32_t placement, group;
 };
 
 struct sql_alter_node {

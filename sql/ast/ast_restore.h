@@ -8,7 +8,9 @@ struct sql_restore {
 	bool database;          /* otherwise a table */
 	struct sql_name source; /* its name in the backup */
 	struct sql_name target; /* AS; the name is NULL without that clause */
-	const char *address;
+	const char *address;    /* NULL: ACCEPT DATA LOSS */
+	/* LOST SHARDS: `source` is a current name, or empty for all. */
+	bool lost;
 };
 
 #endif

@@ -208,7 +208,8 @@ accept_as_of(struct own *o, const struct sql_as_of *clause)
 }
 
 /* DATABASE | TABLE name FROM 'address' [AS OF SYSTEM TIME x] [AS name]; the
- * last two come in any order. */
+ * last two come in any order. Or LOST SHARDS [OF name], and then either
+ * FROM 'address' [AS OF SYSTEM TIME x] or ACCEPT DATA LOSS. */
 static struct err *
 parse_restore(struct own *o, struct sql_stmt *s)
 {
@@ -218,17 +219,23 @@ parse_restore(struct own *o, struct sql_stmt *s)
 	int at;
 
 	s->kind = SQL_STMT_RESTORE;
-	r->database = accept_word(o, "database");
+	r->lost = accept_word(o, "lost");
+	r->database = !r->lost && accept_word(o, "database");
 	if (!r->database)
-		TRY(expect_word(o, "table"));
-	TRY(expect_restored(o, r->database, &r->source));
+		TRY(expect_word(o, r->lost ? "shards" : "table"));
+	if (!r->lost || accept_word(o, "of"))
+		TRY(expect_restored(o, r->database, &r->source));
+	if (r->lost && accept_word(o, "accept")) {
+		TRY(expect_word(o, "data"));
+		return expect_word(o, "loss");
+	}
 	TRY(expect_word(o, "from"));
 	TRY(expect_string(o, &r->address, &at));
 	TRY(sql_as_of_find(o->arena, o->piece, &clause));
 	s->as_of = clause.time;
 	s->n_params = clause.n_params;
 	accept_as_of(o, &clause);
-	if (accept_word(o, "as"))
+	if (!r->lost && accept_word(o, "as"))
 		TRY(expect_restored(o, r->database, &r->target));
 	accept_as_of(o, &clause);
 	return NULL;
@@ -288,22 +295,44 @@ parse_add_node(struct own *o, struct sql_alter_cluster *s)
 }
 
 static struct err *
+expect_number(struct own *o, uint32_t *out)
+{
+	struct str digits =
+	    str_of(o->lexer.text.p + o->tok.start, o->tok.end - o->tok.start);
+	uint64_t n;
+
+	if (o->tok.kind != SQL_TOK_NUMBER || !str_u64(digits, &n) ||
+	    n > UINT32_MAX)
+		return syntax_error(o);
+	*out = (uint32_t)n;
+	advance(o);
+	return NULL;
+}
+
+static struct err *
 parse_feature_level(struct own *o, struct sql_alter_cluster *s)
 {
-	struct str digits;
-	uint64_t level;
-
 	s->action = SQL_CLUSTER_FEATURE_LEVEL;
 	TRY(expect_word(o, "feature"));
 	TRY(expect_word(o, "level"));
-	digits =
-	    str_of(o->lexer.text.p + o->tok.start, o->tok.end - o->tok.start);
-	if (o->tok.kind != SQL_TOK_NUMBER || !str_u64(digits, &level) ||
-	    level > UINT32_MAX)
-		return syntax_error(o);
-	s->level = (uint32_t)level;
-	advance(o);
-	return NULL;
+	return expect_number(o, &s->level);
+}
+
+/* LOST GROUPS | LOST GROUP (placement, slot) */
+static struct err *
+parse_declare_lost(struct own *o, struct sql_alter_cluster *s)
+{
+	s->action = SQL_CLUSTER_DECLARE_LOST;
+	TRY(expect_word(o, "lost"));
+	s->all_groups = accept_word(o, "groups");
+	if (s->all_groups)
+		return NULL;
+	TRY(expect_word(o, "group"));
+	TRY(expect_char(o, '('));
+	TRY(expect_number(o, &s->placement));
+	TRY(expect_char(o, ','));
+	TRY(expect_number(o, &s->group));
+	return expect_char(o, ')');
 }
 
 static struct err *
@@ -314,6 +343,8 @@ parse_alter_cluster(struct own *o, struct sql_stmt *s)
 	s->kind = SQL_STMT_ALTER_CLUSTER;
 	if (accept_word(o, "add"))
 		return parse_add_node(o, c);
+	if (accept_word(o, "declare"))
+		return parse_declare_lost(o, c);
 	if (accept_word(o, "remove")) {
 		c->action = SQL_CLUSTER_REMOVE_NODE;
 		TRY(expect_word(o, "node"));

@@ -259,6 +259,10 @@ clusters_are_altered(void)
 	c = &one("alter cluster remove node '3'", SQL_STMT_ALTER_CLUSTER)
 		 ->u.alter_cluster;
 	CHECK(c->action == SQL_CLUSTER_REMOVE_NODE);
+	c = &one(
+	    "alter cluster declare lost group (1, 3)", SQL_STMT_ALTER_CLUSTER)
+		 ->u.alter_cluster;
+	CHECK(!c->all_groups && c->placement == 1 && c->group == 3);
 	c = &one("alter cluster set feature level 2", SQL_STMT_ALTER_CLUSTER)
 		 ->u.alter_cluster;
 	CHECK(c->action == SQL_CLUSTER_FEATURE_LEVEL && c->level == 2);

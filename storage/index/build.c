@@ -4,6 +4,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/ddl.h"
 #include "cluster/entry_table.h"
+#include "cluster/holders.h"
 #include "storage/index/entry_tables.h"
 #include "storage/index/fill.h"
 #include "storage/index/unique.h"
@@ -288,9 +289,15 @@ build_index(struct st_node *n, uint32_t id)
 	    .wanted = is_building,
 	    .ask = ask};
 
-	if (r.placement && r.placement->n_slots &&
-	    st_rounds_run(&r) != ST_ROUNDS_OVER)
-		propose_end(&r);
+	if (t && r.placement && r.placement->n_slots) {
+		bool *held = NEW_N(a, bool, r.placement->n_slots);
+
+		/* No shard of the table is transferred during a build. */
+		cl_holders_of_table(c, r.placement, t->id, held);
+		r.only = held;
+		if (st_rounds_run(&r) != ST_ROUNDS_OVER)
+			propose_end(&r);
+	}
 	arena_free(a);
 }
 

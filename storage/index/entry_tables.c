@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/ddl.h"
+#include "cluster/loss.h"
 #include "storage/index/build.h"
 #include "storage/placement/rounds.h"
 #include "storage/raft/catalog.h"
@@ -200,7 +201,8 @@ take_turn(struct turn *x, const struct cl_catalog *c)
 	const struct cl_placement *p =
 	    t ? cl_catalog_placement(c, t->placement) : NULL;
 	const struct cl_index *index = cl_catalog_index(c, x->e->index);
-	bool wanted = index && cl_index_wants_entry_table(c, index, true);
+	bool wanted = index && cl_index_wants_entry_table(c, index, true) &&
+		      !cl_rows_are_lost(c, x->object->id);
 	enum cl_entries_state state = x->e->state;
 
 	if (p) {
@@ -230,6 +232,7 @@ may_create(const struct cl_catalog *c, const struct cl_index *x)
 
 	return t && !t->unnamed && !t->u.table.goes_to &&
 	       !cl_find(c, CL_HOLD, t->id) && !cl_entry_table_of(c, x) &&
+	       !cl_rows_are_lost(c, t->id) &&
 	       cl_index_wants_entry_table(c, x, false);
 }
 

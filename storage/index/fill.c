@@ -883,7 +883,7 @@ announce_index(
 		struct st_group *g = st_group_find(n, p->id, (uint16_t)i);
 
 		if (g &&
-		    (g->gid.epoch == CL_EPOCH_CONTINUED ||
+		    (g->gid.epoch >= CL_EPOCH_CONTINUED ||
 			p->slots[i].received) &&
 		    !owns_nothing(g, def))
 			announce(g, def);

@@ -128,9 +128,9 @@ st_mirrored_catalog(struct st_node *n, bool overtakes)
 
 	while ((o = cl_each(n->catalog.snap, CL_PLACEMENT, &at)))
 		for (uint32_t i = 0; i < o->u.placement.n_slots; i++)
-			continued +=
-			    !o->u.placement.waits &&
-			    o->u.placement.slots[i].epoch == CL_EPOCH_CONTINUED;
+			continued += o->u.placement.waits
+					 ? 0
+					 : o->u.placement.slots[i].epoch - 1;
 	at = 0;
 	while ((o = cl_linked(n->catalog.snap, CL_LINK_ADDED_INDEXES, 0, &at)))
 		if (o->u.index.state == CL_INDEX_PUBLIC && o->u.index.version &&
@@ -156,7 +156,7 @@ state_of(struct st_node *n, const struct st_group *g)
 	if (g->state == ST_GROUP_LEADING)
 		return CL_TOLD_COMMITTED;
 	/* It has rows from its beginning, be they on one member only. */
-	if (g->gid.epoch == CL_EPOCH_CONTINUED && !mutate("continued_is_empty"))
+	if (g->gid.epoch >= CL_EPOCH_CONTINUED && !mutate("continued_is_empty"))
 		return CL_TOLD_UNKNOWN;
 	return !g->born && st_catalog_is_member(n, g->gid) ? CL_TOLD_EMPTY
 							   : CL_TOLD_UNKNOWN;
@@ -331,6 +331,8 @@ mark_all(struct asking *q)
 			continue;
 		}
 		g = st_group_make(q->node, gid);
+		if (!st_gid_eq(g->gid, gid))
+			return false;
 		g->mark = mutate("mirrored_by_own_log") ? g->committed
 							: t->by_leader.index;
 	}

@@ -307,7 +307,7 @@ begin_job(struct kv *kv, void *arg)
 			    p->id, (uint16_t)i, p->slots[i].epoch};
 			struct str key, v;
 
-			if (gid.epoch != CL_EPOCH_CONTINUED)
+			if (gid.epoch < CL_EPOCH_CONTINUED)
 				continue;
 			key = record_key(b->arena, st_key_group, gid);
 			if (!kv_get(kv, KV_META, key, &v))
@@ -363,6 +363,7 @@ replace_placements(struct st_node *n, struct arena *a, struct cl_ddl *d)
 			    .ranged = p->ranged,
 			    .superseded = p->superseded,
 			    .splits_to = p->splits_to,
+			    .lost = p->lost,
 			    .adoptions = p->adoptions};
 		/* No other replica is left to repair one that missed an
 		 * adoption. A log may also know of adoptions that the catalog

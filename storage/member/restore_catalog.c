@@ -4,6 +4,7 @@
 
 #include "base/log_text.h"
 #include "cluster/key.h"
+#include "cluster/loss.h"
 #include "cluster/row.h"
 #include "storage/member/restore_layout.h"
 
@@ -224,7 +225,8 @@ replace_placement(struct st_restored_catalog *r, const struct cl_catalog *old,
 	    .zones = was->zones,
 	    .leader_zone = was->leader_zone,
 	    .n_slots = groups_of(cl_catalog_cluster(old), was),
-	    .ranged = was->ranged};
+	    .ranged = was->ranged,
+	    .lost = cl_losses_anywhere(r->arena, old, was)};
 	struct cl_slot_map *slots =
 	    NEW_N(r->arena, struct cl_slot_map, p.n_slots + 1);
 	uint32_t *pins = NEW_N(r->arena, uint32_t, CL_COPIES_MAX);

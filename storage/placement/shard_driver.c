@@ -9,6 +9,7 @@
 #include "storage/placement/shard_stats.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/link.h"
+#include "storage/runtime/clock.h"
 #include "storage/runtime/peer.h"
 #include "storage/txn/propose.h"
 
@@ -245,6 +246,7 @@ plan(struct driver *x)
 	    .group_bytes = n->conf.split_bytes,
 	    .busy_load = n->conf.split_rate * 60ull,
 	    .merge_after_us = n->conf.merge_after_us,
+	    .now = st_now(n),
 	    .shuffles = n->conf.shuffle_shards};
 	const struct cl_object *o;
 

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
+#include "storage/raft/epoch.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/raft/load.h"
@@ -60,6 +61,8 @@ st_group_open(struct st_node *n, struct st_gid gid, uint64_t catalog,
 	while (!st_catalog_is_member(n, gid))
 		if (!newer_catalog(n, catalog, deadline_us))
 			return NULL;
+	if (gid.epoch >= CL_EPOCH_FOUNDED && !st_epoch_has_begun(n, gid))
+		return NULL;
 	g = st_group_make(n, gid);
 	while (g->state == ST_GROUP_LOADING)
 		if (cond_wait(&g->changed, deadline_us) != WAKE_EVENT)

@@ -130,15 +130,12 @@ st_group_exactly(struct st_node *n, struct st_gid gid)
 	return g && st_gid_eq(g->gid, gid) && st_group_loaded(g) ? g : NULL;
 }
 
-struct st_group *
-st_group_make(struct st_node *n, struct st_gid gid)
+static struct st_group *
+new_group(struct st_node *n, struct st_gid gid)
 {
-	struct st_group *g = st_group_find(n, gid.placement, gid.slot);
+	struct st_group *g = NEW(n->arena, struct st_group);
 	uint8_t bytes[6];
 
-	if (g)
-		return g;
-	g = NEW(n->arena, struct st_group);
 	g->magic = ST_GROUP_MAGIC;
 	g->node = n;
 	g->gid = gid;
@@ -147,6 +144,25 @@ st_group_make(struct st_node *n, struct st_gid gid)
 	list_init(&g->operations);
 	map_put(n->groups, map_key(gid.placement, gid.slot, bytes), g);
 	return g;
+}
+
+struct st_group *
+st_group_make(struct st_node *n, struct st_gid gid)
+{
+	struct st_group *g = st_group_find(n, gid.placement, gid.slot);
+
+	return g ? g : new_group(n, gid);
+}
+
+void
+st_group_renew(struct st_node *n, struct st_gid gid)
+{
+	const struct st_group *g = st_group_find(n, gid.placement, gid.slot);
+
+	if (g && g->gid.epoch >= gid.epoch)
+		return;
+	ASSERT(!g || g->ended || g->state == ST_GROUP_CLOSED);
+	(void)new_group(n, gid);
 }
 
 struct st_group *
@@ -670,7 +686,7 @@ bool
 st_group_complete(const struct st_group *g)
 {
 	return !g->incomplete && !g->resync.damaged &&
-	       (g->last || g->gid.epoch != CL_EPOCH_CONTINUED ||
+	       (g->last || g->gid.epoch < CL_EPOCH_CONTINUED ||
 		   mutate("left_by_few"));
 }
 

@@ -288,6 +288,9 @@ struct st_group *st_group_find(
 /* Just that one, of that epoch, in memory; or NULL. */
 struct st_group *st_group_exactly(struct st_node *n, struct st_gid gid);
 struct st_group *st_group_make(struct st_node *n, struct st_gid gid);
+/* Replaces the ended replica of an earlier epoch. Pointers to that stay valid.
+ */
+void st_group_renew(struct st_node *n, struct st_gid gid);
 /* All that are known, loaded or not, one by one; *at from 0. */
 struct st_group *st_group_next(const struct st_node *n, size_t *at);
 void st_group_move(struct st_group *g, enum st_group_state to);

@@ -109,6 +109,8 @@ load_job(struct kv *kv, void *arg)
 		st_group_record_get(l->record, &r);
 	l->promise = load_record(kv, l, st_key_promise);
 	l->purged = load_record(kv, l, st_key_purged);
+	if (!l->purged.len)
+		l->purged = load_record(kv, l, st_key_replaced);
 	l->pass = load_record(kv, l, st_key_pass);
 	l->corrupt = load_record(kv, l, st_key_corrupt);
 	l->members = load_record(kv, l, st_key_members);

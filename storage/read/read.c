@@ -7,6 +7,7 @@
 #include "storage/engine/kv.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
+#include "storage/raft/lost_rows.h"
 #include "storage/raft/ownership.h"
 #include "storage/read/snapshot.h"
 #include "storage/rows/books.h"
@@ -193,6 +194,17 @@ any_dropped(struct st_node *n, const struct cl_read *m)
 	return false;
 }
 
+static struct err *
+check_losses(const struct st_serving *on, const struct st_read_ask *ask)
+{
+	for (uint32_t i = 0; i < ask->m->n_points; i++) {
+		struct cur key = cur_of(ask->m->points[i].key);
+
+		TRY(st_loss_check_read(on, i, cur_be32(&key), ask->catalog));
+	}
+	return NULL;
+}
+
 struct err *
 st_read(const struct st_read_ask *ask, struct cl_rows *out)
 {
@@ -210,6 +222,7 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 	struct st_scratch *s;
 	enum engine_result result;
 	struct read_job j;
+	bool serves;
 
 	memset(out, 0, sizeof *out);
 	if (m->consistency > CL_ALL)
@@ -218,8 +231,10 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 	TRY(st_read_groups(a, m->points, m->n_points, &on.gids));
 	/* What is committed and not yet written is waited for before the
 	 * read. */
-	if (!st_serving_begin(&on, ask->catalog) ||
-	    !st_snapshot_fence(&on, m->snapshot, m->strict) ||
+	serves = st_serving_begin(&on, ask->catalog);
+	if (serves)
+		TRY(check_losses(&on, ask));
+	if (!serves || !st_snapshot_fence(&on, m->snapshot, m->strict) ||
 	    !st_settle_points(&on, m->points, m->n_points)) {
 		out->reason = (uint8_t)on.why;
 		out->elsewhere = on.elsewhere;

@@ -14,6 +14,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
 #include "storage/raft/entry_fence.h"
+#include "storage/raft/lost_rows.h"
 #include "storage/read/read.h"
 #include "storage/read/scan_entry.h"
 #include "storage/read/scan_follower.h"
@@ -478,6 +479,8 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 		out->n_elsewhere = on.n_elsewhere;
 		return NULL;
 	}
+	for (size_t i = 0; i < on.n && !is_raw(s); i++)
+		TRY(st_loss_check_read(&on, i, m->table, ask->catalog));
 	if (!admit(ask, s, &on, index != 0)) {
 		out->reason = (uint8_t)on.why;
 		out->elsewhere = on.elsewhere;

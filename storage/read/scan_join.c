@@ -7,6 +7,7 @@
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "cluster/shard_walk.h"
+#include "storage/raft/lost_rows.h"
 #include "storage/read/scan_int.h"
 
 #define MATCHES_MAX     4096u
@@ -78,6 +79,7 @@ has_joined_table(
     const struct st_scan *s, const struct st_group *g, const struct cl_table *t)
 {
 	return !st_group_left(g, t->id) &&
+	       !st_is_lost(g->node, g->gid, t->id) &&
 	       (t->ordered || !s->table->ordered ||
 		   cl_span_covers(st_group_span(g), CL_SPAN_ALL));
 }

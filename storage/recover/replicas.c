@@ -114,7 +114,7 @@ bool
 st_rc_is_complete(const struct st_rc_replica *x)
 {
 	return x && (!x->resyncing || mutate("recover_trusts_resync")) &&
-	       (x->record.applied || x->group->gid.epoch != CL_EPOCH_CONTINUED);
+	       (x->record.applied || x->group->gid.epoch < CL_EPOCH_CONTINUED);
 }
 
 /* ---- loading ---- */
@@ -124,6 +124,20 @@ note_stamp(struct st_recovery *r, cl_stamp stamp)
 {
 	if (stamp > r->newest)
 		r->newest = stamp;
+}
+
+/* The rows of the earlier epoch would replace those that were restored. */
+static struct err *
+two_epochs(
+    struct st_recovery *r, const struct st_survivor *s, struct st_gid gid)
+{
+	return err_hint(
+	    err_detail(ERR(r->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			   "the survivors have group (%u, %u) from before and "
+			   "from after it was declared lost",
+			   gid.placement, gid.slot),
+		"Survivor \"%s\" has epoch %u.", s->name, gid.epoch),
+	    "Leave out the nodes that were lost at that time.");
 }
 
 struct loading {
@@ -141,6 +155,8 @@ take_record(void *arg, struct st_survivor *s, struct cur *key, struct str value)
 	bool ok = st_gid_get(key, &gid);
 	struct st_rc_replica *x = st_rc_replica_of(r, s, gid);
 
+	if (ok && !st_gid_eq(gid, x->group->gid))
+		return two_epochs(r, s, gid);
 	if (l->letter == 'G') {
 		ok = ok && st_group_record_get(value, &x->record);
 		note_stamp(r, x->record.stamp);

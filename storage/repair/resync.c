@@ -603,8 +603,8 @@ no_job(struct kv *kv, void *arg)
 
 /* Rows of these slots may have been another group's. That group's jobs under
  * way may go by an older catalog, and must not come after the new rows. */
-static void
-let_others_end(struct pull *p)
+void
+st_pull_await_others(struct pull *p)
 {
 	const struct cl_catalog *c = st_catalog_pin(p->node, p->arena);
 	const struct cl_object *o;
@@ -647,12 +647,12 @@ take_state(struct pull *p)
 	}
 	/* Only now does the catalog have all rows that the state stands for. */
 	if (ok)
-		let_others_end(p);
+		st_pull_await_others(p);
 	ok = ok && adopt(p, &s);
 	/* Jobs that began before the state was stored may write the keys that
 	 * it has adopted (overtaken.h). */
 	if (ok)
-		let_others_end(p);
+		st_pull_await_others(p);
 	g->resync.deaf = false;
 	cond_broadcast(&g->changed);
 	st_scratch_free(scratch);

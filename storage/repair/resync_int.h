@@ -39,6 +39,8 @@ const void *st_pull_ask(
 /* The same for a RESYNC_GET, in which it names the group and a page's size. */
 const struct cl_resync_page *st_pull_get(
     struct pull *p, struct arena *a, struct cl_resync_get *m);
+/* Waits for the engine jobs of groups that may have owned the group's rows. */
+void st_pull_await_others(struct pull *p);
 /* The newest catalog, with the dropped tables that are kept. Returns NULL if
  * the node cannot find out which those are. */
 const struct cl_catalog *st_pull_view(struct pull *p);

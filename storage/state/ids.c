@@ -166,6 +166,13 @@ st_key_corrupt(struct buf *b, struct st_gid gid)
 }
 
 void
+st_key_replaced(struct buf *b, struct st_gid g)
+{
+	buf_u8(b, 'Z');
+	st_gid_put(b, g);
+}
+
+void
 st_key_pass(struct buf *b, struct st_gid g)
 {
 	buf_u8(b, 'R');

@@ -36,6 +36,7 @@
  *     R group                    -> the copy is incomplete: how far (pass.h)
  *     x group                    -> the replica is corrupt (corrupt.h)
  *     Z placement (4)            -> its groups were purged here (purge.c)
+ *     Z group                    -> that epoch was purged (founding.c)
  *     C table (4) slot (2)       -> rows, bytes and digest (counts.h)
  *     F table (4) record (1)     -> its statistics (analyses.c)
  *     k table (4) group          -> the replica skipped writes (skipped.h)
@@ -105,6 +106,7 @@ void st_key_schema(struct buf *b, struct st_gid g, uint32_t table);
 /* `key` empty: the prefix of all with that stamp. */
 void st_key_tombstone(
     struct buf *b, struct st_gid g, cl_stamp s, struct str key);
+void st_key_replaced(struct buf *b, struct st_gid g);
 void st_key_purged(struct buf *b, struct st_gid g);
 void st_key_corrupt(struct buf *b, struct st_gid gid);
 void st_key_pass(struct buf *b, struct st_gid g);

@@ -88,6 +88,9 @@ st_blind_writes_hold(struct st_prop *p)
 {
 	struct blind b = {.n = 0};
 
+	/* A restore of lost shards deletes the replaced chunks itself. */
+	if (p->m->n_conds && p->m->conds->kind == CL_COND_LOST)
+		return true;
 	if (!st_history_has_large(p->node->history) ||
 	    mutate("blind_write_unchecked"))
 		return true;

@@ -3,6 +3,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/epoch.h"
 #include "storage/raft/riders.h"
 #include "storage/runtime/clock.h"
 #include "storage/state/txns.h"
@@ -160,7 +161,8 @@ st_outcome_serve(struct st_node *n, const struct cl_outcome_get *m,
 	struct st_group *g;
 
 	memset(out, 0, sizeof *out);
-	g = st_group_lead(n, ST_MSG_TXN(m).gid, catalog, until, &why);
+	g = st_group_lead(
+	    n, st_epoch_current(n, ST_MSG_TXN(m).gid), catalog, until, &why);
 	if (!g) {
 		out->reason = (uint8_t)why.why;
 		out->leader = why.leader;
@@ -322,7 +324,7 @@ st_resolve_serve(struct st_node *n, const struct cl_resolve *m,
 	struct st_group *g;
 
 	memset(out, 0, sizeof *out);
-	g = st_group_lead(n, gid, catalog, until, &why);
+	g = st_group_lead(n, st_epoch_current(n, gid), catalog, until, &why);
 	if (!g) {
 		out->reason = (uint8_t)why.why;
 		out->leader = why.leader;

@@ -5,6 +5,7 @@
 #include "cluster/key.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
+#include "storage/raft/epoch.h"
 #include "storage/raft/riders.h"
 #include "storage/state/txns.h"
 #include "storage/txn/key_leases.h"
@@ -82,6 +83,9 @@ may_prepare(const struct prepare *x)
 	if (cl_placement_retired(
 		x->p.node->catalog.snap, x->txn.gid.placement) &&
 	    !mutate("prepared_for_retired"))
+		return CL_REFUSE_BUSY;
+	/* Nodes that were declared lost may still run an earlier epoch. */
+	if (!st_gid_eq(st_epoch_current(x->p.node, x->txn.gid), x->txn.gid))
 		return CL_REFUSE_BUSY;
 	return st_prop_now(&x->p);
 }

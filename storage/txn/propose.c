@@ -16,6 +16,7 @@
 #include "storage/raft/entry_fence.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
+#include "storage/raft/lost_rows.h"
 #include "storage/raft/ownership.h"
 #include "storage/rows/probe.h"
 #include "storage/runtime/clock.h"
@@ -164,6 +165,7 @@ bool
 st_prop_has_rows(const struct st_prop *p, uint32_t table, struct cl_span slots)
 {
 	return !check_table(p, table) &&
+	       !st_is_lost(p->node, p->group->gid, table) &&
 	       cl_span_covers(writable_span(p->group), slots);
 }
 
@@ -240,6 +242,8 @@ st_prop_tables(const struct st_prop *p)
 		else if (!cl_span_has(span, cl_key_slot_of(key)))
 			why = refuse_split_off(p->group, cl_key_slot_of(key));
 	}
+	if (!why && st_loss_refuses(p->node, m))
+		return CL_REFUSE_LOST;
 	return why == CL_REFUSE_DROPPED && is_withdrawal(m) ? CL_REFUSE_NONE
 							    : why;
 }
@@ -532,7 +536,7 @@ needs_row(const struct cl_cond *c)
 {
 	return c->kind != CL_COND_SCHEMA && c->kind != CL_COND_EXCLUDES &&
 	       c->kind != CL_COND_LEASED && c->kind != CL_COND_UNSHARED &&
-	       c->kind != CL_COND_LOCKED;
+	       c->kind != CL_COND_LOCKED && c->kind != CL_COND_LOST;
 }
 
 /* Runs on an engine thread. */
@@ -998,7 +1002,8 @@ st_prop_find_group(struct st_prop *p, uint64_t catalog)
 		return false;
 	}
 	/* A table that the sender knows may be news here. */
-	if (st_prop_tables(p) == CL_REFUSE_CATALOG)
+	if (st_prop_tables(p) == CL_REFUSE_CATALOG ||
+	    st_loss_refuses(p->node, p->m))
 		st_catalog_wait(p->node, catalog, p->deadline_us);
 	/* Its keys may leave and return after its preconditions were checked.
 	 */

@@ -82,6 +82,7 @@ st_prop_message(struct arena *a, const struct cl_propose *m)
 
 		if ((c->kind < CL_COND_ABSENT || c->kind > CL_COND_EXCLUDES) &&
 		    c->kind != CL_COND_UNSHARED && c->kind != CL_COND_LOCKED &&
+		    c->kind != CL_COND_LOST &&
 		    (c->kind != CL_COND_LEASED || i + 1 < m->n_conds))
 			return malformed(a, "unknown kind of condition");
 		if (c->kind == CL_COND_SCHEMA && c->key.len != 4)

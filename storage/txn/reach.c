@@ -1,6 +1,7 @@
 #include "storage/txn/reach.h"
 
 #include "storage/raft/catalog.h"
+#include "storage/raft/epoch.h"
 #include "storage/raft/link.h"
 #include "storage/raft/silenced.h"
 #include "storage/runtime/peer.h"
@@ -184,6 +185,8 @@ st_reach(struct st_node *n, struct arena *a, struct st_gid gid,
 	struct reach r = {n, a, gid, kind, msg, deadline_us, .out = out};
 	uint32_t members[CL_COPIES_MAX];
 
+	if (kind == CL_MSG_RESOLVE || kind == CL_MSG_OUTCOME_GET)
+		r.gid = st_epoch_current(n, gid);
 	*out = (struct st_reached){.why = CL_REFUSE_LEADER};
 	while (n->state <= ST_NODE_SERVING &&
 	       world_mono_us(n->world) < deadline_us) {

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/epoch.h"
 #include "storage/state/txns.h"
 #include "storage/txn/decide.h"
 #include "storage/txn/operation.h"
@@ -101,10 +102,15 @@ struct ending {
 	struct st_ballot begun;
 };
 
-/* Only in the ballot in which it was opened. */
+/* Only in the ballot in which it was opened. A later epoch of a participant may
+ * lack its parts. */
 static bool
 may_commit(const struct ending *x)
 {
+	for (uint32_t i = 0; i < x->o.n_participants; i++)
+		if (!st_gid_eq(x->o.participants[i],
+			st_epoch_current(x->o.p.node, x->o.participants[i])))
+			return false;
 	return st_ballot_cmp(&x->begun, &x->o.p.ballot) == 0 ||
 	       mutate("staged_any_ballot");
 }

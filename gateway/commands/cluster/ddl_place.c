@@ -1,4 +1,5 @@
 /* Where tables have their copies: placements, and what moves them. */
+#include "cluster/loss.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/schema/ddl_int.h"
 
@@ -358,6 +359,8 @@ place_table(struct gw_altering *x, void *arg)
 		cl_ddl_replace(ch->ddl, &o);
 		return NULL;
 	}
+	if (cl_relation_has_loss(ch->catalog, t->id))
+		return cl_loss_error(ch->arena, ch->catalog, t->id);
 	/* The members of now are those that the new groups begin with. */
 	cl_ddl_require(ch->ddl, CL_PLACEMENT, o.id);
 	o.id = o.u.placement.id = t->goes_to = cl_ddl_placement_ids(ch->ddl, 1);

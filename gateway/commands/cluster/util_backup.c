@@ -2,6 +2,7 @@
 
 #include "base/filestore_crypt.h"
 #include "cluster/catalog_kind.h"
+#include "cluster/loss.h"
 #include "gateway/backup/backup.h"
 #include "gateway/backup/job.h"
 #include "gateway/kv/snapshot.h"
@@ -99,6 +100,10 @@ gw_util_backup(struct gw_session *s, struct gw_portal *p)
 	if (!sql_written_for(p->arena, &p->env, SQL_RELEASE_10))
 		to.resumes_in = p->env.database;
 	TRY(gw_backup_run(&p->stmt, d.arena, &to, &done));
+	if (cl_catalog_has_loss(p->env.catalog))
+		gw_session_warn(s, p->arena, ERRCODE_WARNING,
+		    "the backup may lack rows of the shards in "
+		    "skaidb.lost_shards");
 	p->rows = gw_rows_new(p->arena, N_COLUMNS);
 	v = gw_rows_add(p->rows);
 	v[DIRECTORY] = val_str(EX_TEXT, arena_str(p->arena, str_c(d.path)));

@@ -3,6 +3,7 @@
 #include "cluster/dead_nodes.h"
 #include "cluster/entry_table.h"
 #include "gateway/commands/cluster/cluster.h"
+#include "gateway/commands/cluster/declare_lost.h"
 #include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/schema/ddl.h"
@@ -248,6 +249,8 @@ gw_util_cluster(struct gw_session *s, struct gw_portal *p)
 		return set_options(p, &c->options);
 	case SQL_CLUSTER_REMOVE_NODE:
 		return remove_node(p, c);
+	case SQL_CLUSTER_DECLARE_LOST:
+		return gw_declare_lost(p, c);
 	case SQL_CLUSTER_ADD_NODE:
 		return add_node(p, c);
 	case SQL_CLUSTER_FEATURE_LEVEL:

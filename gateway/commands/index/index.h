@@ -44,6 +44,8 @@ gw_command gw_util_alter_index;
 /* ---- util_reindex.c ---- */
 
 gw_command gw_util_index, gw_util_reindex;
+/* REINDEX TABLE within another statement, without a check of privileges. */
+struct err *gw_reindex_table(struct gw_portal *p, const struct cl_table *t);
 
 /* ---- util_extension.c ---- */
 

@@ -310,6 +310,12 @@ reindex_table(struct reindexing *x, const struct cl_table *t)
 	return NULL;
 }
 
+struct err *
+gw_reindex_table(struct gw_portal *p, const struct cl_table *t)
+{
+	return rebuild_tree(&(struct reindexing){.p = p}, t);
+}
+
 static struct err *
 reindex_named_table(struct reindexing *x, const struct sql_name *name)
 {

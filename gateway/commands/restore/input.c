@@ -41,6 +41,7 @@ struct gw_input_pass {
 	struct arena *large; /* of the row that waits for its chunks */
 	struct str large_key, large_value;
 	struct map *chunks; /* primary key -> struct str */
+	bool keeps_chunks;
 };
 
 struct err *
@@ -299,6 +300,8 @@ finish_large_row(struct gw_input_pass *x)
 static struct err *
 take_live(struct gw_input_pass *x, struct str key, struct str value)
 {
+	if (x->keeps_chunks)
+		return x->visit(x->arg, key, value);
 	if (cl_key_is_chunk(key)) {
 		if (!x->chunks)
 			return NULL;
@@ -391,6 +394,12 @@ gw_input_begin(struct gw_backup_input *in, const struct map *tables,
 	x->filter_bytes =
 	    ex_changes_fold(x->filter, x->filter_bytes, x->versions);
 	return NULL;
+}
+
+void
+gw_input_keep_chunks(struct gw_input_pass *x)
+{
+	x->keeps_chunks = true;
 }
 
 struct err *

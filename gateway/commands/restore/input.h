@@ -45,6 +45,8 @@ struct err *gw_input_defer(
     struct gw_input_pass *x, struct str key, struct str value);
 /* Whether rows of the table wait for the end of the pass. */
 bool gw_input_has_deferred(const struct gw_input_pass *x, uint32_t table);
+/* Has rows and chunks visited as they are stored. */
+void gw_input_keep_chunks(struct gw_input_pass *x);
 /* Visits the remaining rows, and frees the pass. */
 struct err *gw_input_end(struct gw_input_pass *x);
 

@@ -7,6 +7,7 @@
 #include "expr/datetime/datetime.h"
 #include "expr/upgrade/convert.h"
 #include "gateway/commands/create.h"
+#include "gateway/commands/restore/lost.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/schema/pending_adopt.h"
@@ -167,6 +168,10 @@ find_target(struct gw_restore *r, const struct sql_restore *tree)
 {
 	struct gw_portal *p = r->portal;
 
+	if (!tree->source.name) {
+		r->name = gw_session_info(p->session).database_name;
+		return NULL;
+	}
 	r->name =
 	    str_c(tree->target.name ? tree->target.name : tree->source.name);
 	if (tree->target.schema)
@@ -297,6 +302,7 @@ copy(struct gw_restore *r)
 	TRY(r->adopted ? load_rest(r) : gw_restore_load(r));
 	TRY(fence(r));
 	TRY(change(r, convert));
+	TRY(change(r, gw_restore_copy_marks));
 	TRY(change(r, gw_restore_default_privileges));
 	return gw_restore_record(r);
 }
@@ -373,6 +379,10 @@ run_task(struct gw_restore *r, const struct sql_restore *tree)
 	info->database = tree->database ? 0 : r->portal->env.database;
 	info->detail = r->name;
 	info->phase = STR("reading the catalog");
+	if (tree->lost && tree->address)
+		TRY(open_source(r, tree->address));
+	if (tree->lost)
+		return gw_restore_lost(r, tree);
 	buf_init(&r->saved.loaded, p->arena);
 	buf_init(&r->saved.encoded, p->arena);
 	/* A program of an earlier release may rely on its being undone. */
@@ -414,7 +424,8 @@ gw_util_restore(struct gw_session *s, struct gw_portal *p)
 	p->rows = gw_rows_new(p->arena, N_COLUMNS);
 	v = gw_rows_add(p->rows);
 	v[NAME] = val_str(EX_TEXT, arena_str(p->arena, r.name));
-	v[TIME] = gw_virtual_time(cl_stamp_us(gw_input_source(r.input)->stamp));
+	v[TIME] = gw_virtual_time(
+	    r.input ? cl_stamp_us(gw_input_source(r.input)->stamp) : 0);
 	v[TABLES] = gw_virtual_number(r.tables);
 	v[ROWS] = gw_virtual_number(r.rows);
 	return NULL;

@@ -193,6 +193,7 @@ restart_sequences(struct gw_change *ch, struct gw_renumbering *m,
 /* ---- the statement ---- */
 
 struct truncation {
+	struct gw_replaced old;
 	struct gw_truncate what;
 	uint32_t *ids; /* the tables' new ones */
 	uint32_t n;
@@ -297,8 +298,13 @@ decide(struct gw_change *ch, void *arg)
 		    !x->what.unpopulated);
 	x->ids = NEW_N(ch->arena, uint32_t, list.n + 1);
 	x->n = list.n;
-	for (uint32_t i = 0; i < list.n; i++)
+	cl_catalog_keep(cl_catalog_ref(ch->base), ch->arena);
+	x->old = (struct gw_replaced){
+	    ch->base, NEW_N(ch->arena, uint32_t, list.n + 1), list.n};
+	for (uint32_t i = 0; i < list.n; i++) {
+		x->old.ids[i] = list.tables[i]->id;
 		x->ids[i] = gw_renumbered(m, list.tables[i]->id);
+	}
 	return NULL;
 }
 
@@ -313,7 +319,7 @@ gw_ddl_truncate(struct gw_stmt *s, struct arena *a, const struct gw_truncate *t)
 	TRY(gw_change_run(s, a, decide, &x));
 	if (mutate("truncate_untold"))
 		return NULL;
-	e = gw_tell_groups(s, a, x.ids, x.n);
+	e = gw_tell_replacement(s, a, x.ids, x.n, &x.old);
 	if (!e)
 		return NULL;
 	if (gw_pending_active(s))

@@ -180,7 +180,10 @@ struct sql_bind {
 	struct sql_new_column *new_columns;
 	bool calls_volatile;
 	bool calls_routines;
-	bool inline_all;   /* a routine that cannot be inlined is an error */
+	bool inline_all; /* a routine that cannot be inlined is an error */
+	/* A partition key. Earlier releases have placed rows by the collation
+	 * of an inlined body, so it stays. */
+	bool places_rows;
 	const char *locks; /* "FOR UPDATE": the first that is about a table */
 	struct map *literals; /* see literal.h; NULL: none are noted */
 	/* The privileges required so far (privilege.h), and the role that needs

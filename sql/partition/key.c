@@ -194,7 +194,7 @@ sql_part_key_bind(struct arena *a, const struct sql_env *env,
     struct sql_part_key *out)
 {
 	struct sql_env plain = *env;
-	struct sql_bind b = {.arena = a};
+	struct sql_bind b = {.arena = a, .places_rows = true};
 	struct sql_scope scope = {0};
 	struct sql_ectx c = {
 	    .b = &b, .scope = &scope, .clause = "partition key expressions"};

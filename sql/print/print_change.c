@@ -117,8 +117,9 @@ assignee(struct changing *g, const char *name, const struct sql_expr *part)
 	struct sql_phrase *x = sql_phrase(g->p, SQL_FORM_COLUMN, "%i", name);
 
 	if (c && !g->target.open)
-		x->value = (struct sql_traced_type){
-		    .type = c->type, .typmod = c->typmod};
+		x->value = (struct sql_traced_type){.type = c->type,
+		    .typmod = c->typmod,
+		    .domain = part ? 0 : c->domain};
 	add_part(g->p, x, part);
 	return x;
 }
@@ -127,9 +128,9 @@ static struct sql_phrase *
 assigned(
     struct sql_printer *p, struct sql_phrase *x, const struct sql_phrase *to)
 {
-	if (x->untyped && to->value.type == EX_INTERVAL)
+	if (x->untyped && to->value.type == EX_INTERVAL && !to->value.domain)
 		return sql_print_cast(p, x, to->value);
-	return sql_print_settled_as(p, x, to->value.type, to->value.typmod);
+	return sql_print_read_as(p, x, to->value);
 }
 
 static void

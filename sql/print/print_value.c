@@ -201,17 +201,24 @@ array_below(const struct sql_printer *p, uint32_t domain)
 }
 
 struct sql_phrase *
+sql_print_read_as(
+    struct sql_printer *p, struct sql_phrase *x, struct sql_traced_type to)
+{
+	to.domain = array_below(p, to.domain);
+	return x->untyped && to.domain
+		   ? sql_print_cast(p, x, to)
+		   : sql_print_settled_as(p, x, to.type, to.typmod);
+}
+
+struct sql_phrase *
 sql_print_cast(
     struct sql_printer *p, struct sql_phrase *x, struct sql_traced_type to)
 {
 	struct sql_phrase *cast;
 	bool literal = x->untyped && to.domain & EX_USER_ARRAY;
 
-	if (x->untyped && !literal && array_below(p, to.domain))
-		x = sql_print_cast(p, x,
-		    (struct sql_traced_type){
-			to.type, -1, array_below(p, to.domain), NULL});
-	x = sql_print_settled_as(p, x, to.type, to.typmod);
+	x = literal ? sql_print_settled(p, x, to.type)
+		    : sql_print_read_as(p, x, to);
 	if (x->fields && to.type != EX_RECORD && ex_type_is_record(to.type))
 		x = typed_row(p, x, to.type);
 	if (x->value.type == to.type && x->value.domain == to.domain &&
@@ -233,6 +240,7 @@ sql_print_cast(
 struct sql_phrase *
 sql_print_coerced(struct sql_printer *p, struct sql_phrase *x, uint32_t type)
 {
+	struct sql_traced_type to = {.type = type, .typmod = -1};
 	uint32_t from = x->value.type;
 
 	if (x->untyped)
@@ -241,8 +249,9 @@ sql_print_coerced(struct sql_printer *p, struct sql_phrase *x, uint32_t type)
 	    (from == type && !x->value.domain) ||
 	    (from != type && ex_type_passes_as(from, type)))
 		return x;
-	return sql_print_cast(
-	    p, x, (struct sql_traced_type){.type = type, .typmod = -1});
+	if (from == type && !(x->value.domain & EX_USER_ARRAY))
+		to.domain = array_below(p, x->value.domain);
+	return sql_print_cast(p, x, to);
 }
 
 bool

@@ -227,7 +227,8 @@ adopt(struct sql_bind *b, const struct sql_bind *inner)
 		sql_note_volatile(b);
 }
 
-/* The result looks like the call: it has no typmod, and the call's domain. */
+/* The result looks like the call: it has no typmod, and the call's domain and
+ * collation. */
 static struct expr *
 in_place_of(struct sql_bind *b, const struct expr *call, struct expr *e)
 {
@@ -238,6 +239,8 @@ in_place_of(struct sql_bind *b, const struct expr *call, struct expr *e)
 		e = arena_dup(b->arena, e, sizeof *e);
 	e->typmod = -1;
 	e->domain = call->domain;
+	if (!b->places_rows)
+		e->collation = call->collation;
 	e->position = call->position;
 	return e;
 }
@@ -247,8 +250,9 @@ sql_inline(struct sql_bind *b, struct expr *call)
 {
 	const struct sql_callable *f = sql_callable_of(call);
 	const struct sql_env *env = b->env;
-	struct sql_bind inner = {
-	    .arena = b->arena, .inline_all = b->inline_all};
+	struct sql_bind inner = {.arena = b->arena,
+	    .inline_all = b->inline_all,
+	    .places_rows = b->places_rows};
 	struct sql_rewrite how = {.before = substitute, .arg = call};
 	uint32_t budget = CALLS_MAX;
 	struct sql_body body = {.callable = f,

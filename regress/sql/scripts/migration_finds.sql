@@ -218,3 +218,12 @@ insert into heir values (99);
 alter table elder add unique (n);
 alter table elder drop constraint elder_n_key;
 commit;
+
+create table tally (a digit[], b digits check (cardinality(b) > 0));
+create procedure mark() begin atomic insert into tally values ('{1}', '{2}'); end;
+select pg_get_function_sqlbody('mark'::regproc), pg_get_constraintdef(oid)
+    from pg_constraint where conrelid = 'tally'::regclass;
+
+-- The collation of a function's body stays inside it.
+create function same(x text) returns text immutable return x collate "en-x-icu";
+select same('Z') < 'x', same('Z' collate "en-x-icu") < 'x';

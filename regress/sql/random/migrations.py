@@ -80,9 +80,9 @@ def run_seed(seed, pair, ledger, args):
         if new and re.search(args.shrink_only, kinds.symptom(d)):
             d = Shrinker(pair, d, failed, args.shrink).shrink()
         kind = kinds.kind(d)
-        known = kind in ledger.kinds and not pair.lost
-        found[kind] = None if known else kinds.report(d)
-        if found[kind]:
+        # A known kind can have a new cause, so the ledger gets each script.
+        found[kind] = kinds.report(d)
+        if kind not in ledger.kinds or pair.lost:
             print(f"-- FAIL seed {seed}: {kind}\n{found[kind]}\n", flush=True)
     if pair.lost and "no answer" not in found:
         found["no answer"] = kinds.report(pair.differences[-1])

@@ -1,7 +1,7 @@
 """The differences that are no faults, each with its reason.
 
-A rule can accept an error on one or both servers, the description of a column, or the
-spelling of a dump. No rule can accept other rows. Faults do not belong here.
+A rule can accept an error, a warning, the description of a column, or a detail of a
+dump. No rule can accept other rows that come silently. Faults do not belong here.
 """
 import re
 from collections import namedtuple
@@ -10,7 +10,7 @@ from .kinds import NO_ROWS
 
 # `sql`, `theirs` and `ours` are patterns for the start of the statement, and of the
 # answers of PostgreSQL and skaidb: "ok", or the SQLSTATE and the message. `after` is a
-# pattern for a part of any statement of the script.
+# pattern for a part of the script so far.
 Rule = namedtuple("Rule", "name reason sql theirs ours what after",
                   defaults=["error", ""])
 
@@ -34,13 +34,24 @@ BAD_CONSTANT = (r"23502 domain|23514 value for domain|22026 bit string|22001 val
 OUTSIDE_DOMAIN = "23502 domain|23514 value for domain"
 # A query, perhaps of a view, or a condition that casts a constant to a domain.
 CASTS = r"select|with w|fetch|execute|.* (where|using|check|when) .*'::(\w+\.)?y\d"
+CONDITIONAL = "select|update|delete|with|fetch|execute|.* where "
+IN_BLOCK = r"(?=(?s:.*)\nbegin.*(\n(?!commit$|rollback$).*)*\Z)"
+COLLATED_DOMAIN = r'create domain .* collate "\w+-x-icu"'
+FAILED_DOMAIN = "23514 (value for domain|column .* contains values)"
+TYPE_NAME = r'[ :]name\b(?!")'
 # A server that lacks one reason to refuse a statement can find another.
 GOES_ON = f"ok|{BAD_ROW}|{STATE}|{DEFINITION}|{TARGET}"
 
 RULES = [
+    # Descriptions.
     Rule("spelling of a dump",
          "PostgreSQL restores both dumps to the same definitions and rows.",
          "", "", "", "spelling"),
+    Rule("array of a domain",
+         "A result describes it as an array of the base type (user-types.md).",
+         "", "", "", "user-defined type"),
+
+    # Both refuse, or the order of evaluation decides.
     Rule("first of several violations",
          "Both refuse the rows. The order of rows and of constraints is undefined.",
          WRITE + "|alter table|commit|set constraints|create unique", BAD_ROW, BAD_ROW),
@@ -49,25 +60,37 @@ RULES = [
          " depends on the order of its rows.",
          r"(with changed as \()?update (only )?\S+ set [^=]* = (?!'|-?\d|null|default)",
          "23505|23P01", "ok"),
-    Rule("new label",
-         "A transaction can use an enum label that it has added (user-types.md).",
-         "", "55P04", GOES_ON),
     Rule("two reasons to refuse",
          "Both refuse a definition that has two faults, and look in another order.",
          "create|alter", STATE, f"{STATE}|{DEFINITION}"),
     Rule("two reasons to refuse", "As above.", "create|alter", DEFINITION,
          f"{STATE}|{DEFINITION}"),
+    Rule("two reasons to refuse", "As above.", "alter table .* type ",
+         f"{STATE}|{DEFINITION}", "42883 (operator|function)"),
     Rule("two reasons to refuse a write",
          "Both refuse its target or a constant, and look in another order.",
          WRITE + "|create procedure", f"{TARGET}|{BAD_CONSTANT}",
          f"{TARGET}|{BAD_CONSTANT}"),
     Rule("constant that no row gets", "PostgreSQL converts it while it plans.",
          WRITE, BAD_CONSTANT, NO_ROWS),
-    Rule("stored array outside its domain", "It is tested at each use.",
-         r"(create|alter) .*'\{", OUTSIDE_DOMAIN, GOES_ON),
-    Rule("own row type in a new column's default",
-         "The literal has the fields from before the statement.",
-         r"alter table (\S+) .*add column .*'::\1", "22P02 malformed record", GOES_ON),
+    Rule("array that is not needed", "The order of evaluation is undefined.",
+         CONDITIONAL, "2202E", GOES_ON, after=r"array\["),
+    Rule("array that is not needed", "As above.",
+         CONDITIONAL, "ok", "2202E", after=r"array\["),
+    Rule("cast that is not needed", "The order of evaluation is undefined.",
+         CASTS, OUTSIDE_DOMAIN, "ok|2202E"),
+    Rule("cast that is not needed", "As above.", CASTS, "ok", OUTSIDE_DOMAIN),
+    Rule("cascade beside a restriction", "The order of the deleted rows is undefined.",
+         "delete|merge", "ok", "23503 update or delete", after=" on delete "),
+    Rule("USING with unrelated types", "The SQLSTATE is that of PostgreSQL 15.",
+         "", "42883|42725|XX000 failed to find conversion",
+         "428.. JOIN/USING|42P17 infinite recursion"),
+    Rule("name taken during a wait", "PostgreSQL reports its catalog's unique index.",
+         "create|alter", '23505 .* "pg_', "42P07|42710|42723"),
+    Rule("trigger of a partition", "Both refuse; PostgreSQL 15 has no SQLSTATE for it.",
+         "alter trigger", "XX000 cannot rename", "0A000 cannot rename"),
+
+    # PostgreSQL's bugs.
     Rule("COPY without a NOT NULL domain", "A bug: PostgreSQL stores the NULL.",
          "copy", "ok", "23502 domain"),
     Rule("rows left in a default partition",
@@ -78,29 +101,94 @@ RULES = [
          "PostgreSQL keeps the violating rows, so its dump does not restore.",
          r"alter (type|table) .*drop (attribute|column)", "ok",
          "23514 check .* by some row|23505 could not create|23P01 could not create"),
-    Rule("change under an own cursor", "The cursor keeps its rows (cursors.md).",
-         "", "55006 .* active queries", GOES_ON),
     Rule("cursor on a dropped type", "A bug: PostgreSQL has an internal error.",
          "fetch", "XX000 cache lookup failed", "ok|42704"),
     Rule("row constant that no longer fits", "A bug: PostgreSQL misreads its bytes.",
          "alter .* type ", "", "0A000 .* used by a row constant"),
-    Rule("array that is not needed", "The order of evaluation is undefined.",
-         r"(select|update|delete|with).* where .*array\[", "2202E", GOES_ON),
-    Rule("whole row in a parent's check", "Each child tests its own row.",
-         "alter table .* check ", r'42703 column "t\d+" does not', GOES_ON),
-    Rule("cast that is not needed", "The order of evaluation is undefined.",
-         CASTS, OUTSIDE_DOMAIN, "ok"),
-    Rule("cast that is not needed", "As above.", CASTS, "ok", OUTSIDE_DOMAIN),
+    Rule("key of a former partition", "A bug: PostgreSQL looks for it in the children.",
+         "alter table .* drop constraint", "42704 constraint", "ok", after=" detach "),
+    Rule("NOT VALID check of a child", "A bug: PostgreSQL cannot create it again.",
+         "alter table .* type ", "42P17 .* conflicts with NOT VALID", GOES_ON),
+    Rule("orphan with a NULL field", "A bug: PostgreSQL's validation skips the row.",
+         "alter table", "ok", "23503 .*: a field is NULL"),
+
+    # Only skaidb refuses, or warns.
     Rule("statistics without an order", "As for an index on the column (text.md).",
          "create statistics", "ok", "0A000 statistics are supported only"),
-    Rule("constant of a column's former type",
-         "A check or index reads it again as the new type (schema-changes.md).",
-         "alter table .* type ", "42883|42725|42846", GOES_ON),
     Rule("orphan with a new primary key", "It counts as a new row (foreign-keys.md).",
          "update|merge|with changed|call|commit|insert .* do update", "ok",
          "23503 insert or update", after="foreign key .* not valid"),
     Rule("index key of a skipped row", "It is computed first (indexes.md).",
          "insert .* on conflict|call", "ok", "22012|2202E|22003", after="index .*on "),
+    Rule("indexed comparison of caseless fields", "Not supported (text.md).",
+         r"(create|alter table) .*\)'::", "", MUTABLE,
+         after=r"collate (caseless|l\d)"),
+    Rule("collation of VALUE", "It is that of the domain (user-types.md).",
+         "", "ok", FAILED_DOMAIN, after=COLLATED_DOMAIN),
+    Rule("collation of VALUE", "As above.", "", FAILED_DOMAIN, "ok",
+         after=COLLATED_DOMAIN),
+    Rule("value that is tested again", "It violates its domain (user-types.md).",
+         "", "ok", "23514 value for domain", after="alter domain .* not valid"),
+    Rule("value that is tested again", "As above.", r".*\bf\d\(", "ok", "23502 domain"),
+    Rule("default in a stored row type",
+         "PostgreSQL refuses it too, except for a partitioned table.",
+         "alter table .*add column", "ok", "0A000 .* uses its row type",
+         after="partition by"),
+    Rule("whole row during a change of type", "Not supported (schema-changes.md).",
+         "alter table .* type ", "", "42804 .* types (record and|.* and record)"),
+    Rule("ARRAY of a domain over an array",
+         "Not supported, with a warning (user-types.md).",
+         r".*array\[", "", "arrays of domains over arrays", "warning"),
+    Rule("cascade to a key column", "Not supported (user-types.md).",
+         "(drop|alter) .* cascade", "", "0A000 cannot drop .* part of the primary key"),
+    Rule("fields under a key", "Not supported (schema-changes.md).", "alter", "",
+         "0A000 cannot alter .* of (foreign key|index) .* uses its fields"),
+    Rule("stored row type of a view", "Not supported (views.md).",
+         "create or replace view", "", "0A000 cannot add columns to view"),
+    Rule("array of a domain over an array", "Not supported (user-types.md).",
+         "", "", "0A000 arrays of domains over arrays"),
+    Rule("composite partition key", "Not supported (partitioning.md).",
+         "create", "", "0A000 partition keys of composite"),
+    Rule("limits of collations", "Not supported (text.md).", "", "",
+         "0A000 (nondeterministic collations are not|ordering records that have"
+         "|cannot give a nondeterministic)"),
+    Rule("conflict of collations",
+         "skaidb reports it even if no row is compared (text.md).", "", "", "42P22"),
+    Rule("stored row type", "Not supported (user-types.md).",
+         "(drop|alter) .* cascade", "",
+         "0A000 cannot drop column .* uses its row type"),
+    Rule("key without an order", "PostgreSQL fails only when it compares two keys.",
+         "create|alter", "ok|42883", r"42704 data type (\S+\[\]|[ty]\d+) has no"),
+    Rule("deferrable arbiter",
+         "PostgreSQL fails only if no other index has a conflict"
+         " (deferred-constraints.md).",
+         r"insert .* on conflict |call", GOES_ON, "55000 ON CONFLICT does"),
+    Rule("cast in an immutable expression",
+         "The text of floats, bytea and shapes depends on settings (indexes.md).",
+         r"(create|alter table) .*\)::text", "", MUTABLE),
+    Rule("cast in an immutable expression", "As above.",
+         "alter table .* type ", "", MUTABLE, after=r"(index|exclude).*\)::text"),
+    Rule("snapshot before a rewrite",
+         "PostgreSQL shows such a snapshot an empty table (isolation.md).",
+         "", "", "72000"),
+
+    # Only PostgreSQL refuses.
+    Rule("new label",
+         "A transaction can use an enum label that it has added (user-types.md).",
+         "", "55P04", GOES_ON),
+    Rule("stored array outside its domain", "It is tested at each use.",
+         r"(create|alter) .*'\{", OUTSIDE_DOMAIN, GOES_ON),
+    Rule("own row type in a new column's default",
+         "The literal has the fields from before the statement.",
+         r"alter table (\S+) .*add column .*'::\1", "22P02 malformed record", GOES_ON),
+    Rule("change under an own cursor", "The cursor keeps its rows (cursors.md).",
+         "", "55006 .* active queries", GOES_ON),
+    Rule("whole row in a parent's check", "Each child tests its own row.",
+         "alter table .* check ", r'42703 column "t\d+" does not', GOES_ON),
+    Rule("constant of a column's former type",
+         "A check or index reads it again as the new type (schema-changes.md).",
+         "alter table .* type ", "42883|42725|42846|XX000 could not find cast",
+         GOES_ON + "|42883|22P02"),
     Rule("whole row in a parent's index", "Each partition indexes its own row.",
          "create|alter table", "0A000 cannot convert whole-row", GOES_ON),
     Rule("row type in an index", "The index is built again.", "alter",
@@ -109,13 +197,17 @@ RULES = [
          "The call of a function that returns its argument is updatable here.",
          WRITE, r"0A000 cannot .* of view|55000 cannot \w+( into)? view", GOES_ON,
          after=r"view .*f\d\([^(),]*\)+ as "),
-    Rule("indexed comparison of caseless fields", "Not supported (text.md).",
-         r"(create|alter table) .*\)'::", "", MUTABLE,
-         after=r"collate (caseless|l\d)"),
-    Rule("cascade beside a restriction", "The order of the deleted rows is undefined.",
-         "delete|merge", "ok", "23503 update or delete", after=" on delete "),
-    Rule("key of a former partition", "A bug: PostgreSQL looks for it in the children.",
-         "alter table .* drop constraint", "42704 constraint", "ok", after=" detach "),
+    Rule("collation of a name", "See is_collation_of_name.", "",
+         '42P16 cannot change collation .*"C"|42P2[12]', GOES_ON, after=TYPE_NAME),
+    Rule("option of a partitioned table", "It has no effect (no-effect.md).",
+         "alter table .*fillfactor", "42809|22023", "ok"),
+    Rule("orphan that is updated twice",
+         "PostgreSQL checks an unchanged key if its transaction has written the row.",
+         "update|merge|with changed|call|insert .* do update", "23503 insert or update",
+         "ok", after=rf"\A{IN_BLOCK}(?s:.*)foreign key .* not valid"),
+    Rule("new values beside a stored row type", "The stored rows stay valid.",
+         "alter table .*(add column|set expression)", "0A000 .* uses its row type",
+         GOES_ON),
     Rule("pending check of another table",
          "The check runs at COMMIT, or its row is gone (deferred-constraints.md).",
          "truncate|alter table|create .*index|reindex",
@@ -134,60 +226,32 @@ RULES = [
     Rule("DEFAULT for a view's generated column", "The value is computed again.",
          r"update \S+( \S+)? set [^=]* = default", "428C9", GOES_ON),
     Rule("cascade to a repeated column", "The key is tested after the cascade.",
-         WRITE, "42601 multiple assignments", "ok|" + BAD_ROW),
+         WRITE, "42601 multiple assignments", "ok|" + BAD_ROW,
+         after=r"foreign key \((.*), \1\)"),
     Rule("row filter with a user's objects", "Gateways can evaluate it.",
          "(create|alter) publication", "0A000 invalid publication WHERE", GOES_ON),
-    Rule("ARRAY of a domain over an array",
-         "Not supported, with a warning (user-types.md).",
-         r".*array\[", "", "arrays of domains over arrays", "warning"),
-    Rule("cascade to a key column", "Not supported (user-types.md).",
-         "(drop|alter) .* cascade", "", "0A000 cannot drop .* part of the primary key"),
-    Rule("fields under a key", "Not supported (schema-changes.md).", "alter", "",
-         "0A000 cannot alter .* of (foreign key|index) .* uses its fields"),
-    Rule("stored row type of a view", "Not supported (views.md).",
-         "create or replace view", "", "0A000 cannot add columns to view"),
     Rule("domain inside a value", "skaidb validates such values (user-types.md).",
          "alter domain", "0A000 cannot alter type .* uses it", GOES_ON),
-    Rule("array of a domain over an array", "Not supported (user-types.md).",
-         "", "", "0A000 arrays of domains over arrays"),
-    Rule("array of a domain",
-         "A result describes it as an array of the base type (user-types.md).",
-         "", "", "", "user-defined type"),
-    Rule("USING with unrelated types", "The SQLSTATE is that of PostgreSQL 15.",
-         "", "42883|42725|XX000 failed to find conversion",
-         "428.. JOIN/USING|42P17 infinite recursion"),
     Rule("unlogged parent", "Unlogged tables are durable (no-effect.md).",
          "alter table", "42P16 (constraints on permanent|could not change)", GOES_ON),
-    Rule("composite partition key", "Not supported (partitioning.md).",
-         "create", "", "0A000 partition keys of composite"),
-    Rule("limits of collations", "Not supported (text.md).", "", "",
-         "0A000 (nondeterministic collations are not|ordering records that have"
-         "|cannot give a nondeterministic)"),
-    Rule("conflict of collations",
-         "skaidb reports it even if no row is compared (text.md).", "", "", "42P22"),
-    Rule("stored row type", "Not supported (user-types.md).",
-         "drop", "", "0A000 cannot drop column .* uses its row type"),
-    Rule("key without an order", "PostgreSQL fails only when it compares two keys.",
-         "create|alter", "ok|42883", r"42704 data type (\S+\[\]|[ty]\d+) has no"),
     Rule("field without an order", "Such records sort by bytes (user-types.md).",
          "", "42883 could not identify", GOES_ON),
     Rule("identity of a partition", "PostgreSQL 15 allows it too.",
          "alter table", "42P16 cannot (add|drop|change) identity", "ok|55000"),
-    Rule("deferrable arbiter",
-         "PostgreSQL fails only if no other index has a conflict"
-         " (deferred-constraints.md).",
-         r"insert .* on conflict |call", GOES_ON, "55000 ON CONFLICT does"),
     Rule("deferrable key beside the arbiter",
          "The primary key decides, or the key is only that of a partition.",
          "insert|call", "55000 ON CONFLICT does", GOES_ON),
-    Rule("cast in an immutable expression",
-         "The text of floats, bytea and shapes depends on settings (indexes.md).",
-         r"(create|alter table) .*\)::text", "", MUTABLE),
     Rule("text of a container",
          "It is immutable here if the text of the elements is (indexes.md).",
          r"(create|alter table) .*\)::text", MUTABLE, GOES_ON),
     Rule("row type in a definition", "PostgreSQL treats it like a stored column.",
          "alter", "0A000 .* because (function|rule) .* uses", GOES_ON),
+    Rule("published column", "Only a row filter fixes its type (schema-changes.md).",
+         "alter table", "0A000 .* used by a publication", GOES_ON),
+    Rule("bound outside a domain", "Rows are still tested (partitioning.md).",
+         ".* for values ", OUTSIDE_DOMAIN + "|2202E", GOES_ON),
+
+    # Waits for other sessions.
     Rule("two schema changes",
          "They exclude each other if their objects are related (schema-changes.md).",
          "create|alter|drop|truncate|refresh|reindex|grant|revoke|comment", "",
@@ -208,22 +272,14 @@ RULES = [
          "alter type .* (add|drop) attribute", "", "waits for a holder"),
     Rule("catalog row changed during a wait", "PostgreSQL has an internal error.",
          "alter|drop|grant|revoke|truncate|create", "XX000 tuple concurrently", "ok"),
-    Rule("name taken during a wait", "PostgreSQL reports its catalog's unique index.",
-         "create|alter", '23505 .* "pg_', "42P07|42710|42723"),
-    Rule("trigger of a partition", "Both refuse; PostgreSQL 15 has no SQLSTATE for it.",
-         "alter trigger", "XX000 cannot rename", "0A000 cannot rename"),
-    Rule("published column", "Only a row filter fixes its type (schema-changes.md).",
-         "alter table", "0A000 .* used by a publication", GOES_ON),
-    Rule("bound outside a domain", "Rows are still tested (partitioning.md).",
-         ".* for values ", OUTSIDE_DOMAIN + "|2202E", GOES_ON),
-    Rule("snapshot before a rewrite",
-         "PostgreSQL shows such a snapshot an empty table (isolation.md).",
-         "", "", "72000"),
 ]
 
-# Two entries of a dump may differ in these parts. `sql` is the entry's type.
-Detail = namedtuple("Detail", "name reason sql pattern")
+# Two entries of a dump may differ in these parts. `sql` is the entry's type, and
+# `needs` a pattern for a part of PostgreSQL's entry.
+Detail = namedtuple("Detail", "name reason sql pattern needs", defaults=[""])
 DETAILS = [
+    Detail("IN list of reg* values", "One casts the array, and one its elements.",
+           "(?!TABLE DATA).*", r"[()]|::oid(\[\])?", r"ARRAY\[\(*'\w+'::reg"),
     Detail("default collation of an index", "It is not recorded (indexes.md).",
            "INDEX", r' COLLATE "(default|C)"(?=[,)]| DESC| NULLS)'),
     Detail("schema of a multirange", "It moves with its range type (user-types.md).",
@@ -237,7 +293,7 @@ def is_collation_of_name(d):
     """In a database with the locale C, text that is computed from a value of type name
     has the default collation instead of "C", which is the same (text.md)."""
     return ((d.what == "catalog pg_attribute" or d.sql == "TABLE")
-            and any(re.search(r'[ :]name\b(?!")', step.sql) for step in d.steps)
+            and any(re.search(TYPE_NAME, step.sql) for step in d.steps)
             and len({re.sub(r'"(C|default)"| COLLATE pg_catalog."C"', "", text)
                      for text in d[2:4]}) == 1)
 
@@ -248,11 +304,13 @@ def accepted(d):
         return "collation of a name"
     if d.what == "dump":
         return next((x.name for x in DETAILS if re.fullmatch(x.sql, d.sql)
+                     and re.search(x.needs, d.theirs)
                      and len({re.sub(x.pattern, "", text) for text in d[2:4]}) == 1),
                     None)
     if d.what not in ("error", "warning", "spelling", "user-defined type"):
         return None
+    script = "\n".join(step.sql for step in d.steps)
     return next((rule.name for rule in RULES if rule.what == d.what
                  and re.match(rule.sql, d.sql) and re.match(rule.theirs, d.theirs)
                  and re.match(rule.ours, d.ours)
-                 and any(re.search(rule.after, step.sql) for step in d.steps)), None)
+                 and re.search(rule.after, script, re.M)), None)

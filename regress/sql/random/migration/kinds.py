@@ -5,6 +5,7 @@ from collections import Counter, namedtuple
 # `theirs` and `ours` are text. `steps` is the script up to the difference.
 Difference = namedtuple("Difference", "what sql theirs ours steps", defaults=[()])
 NO_ROWS = "ok, no rows"
+NULL_FIELD = re.compile(r"=\(.*(\(,|,,|,\))")
 
 is_query = re.compile(r"select|with w|execute|fetch|declare|lock|copy .* to std").match
 is_data = re.compile(r"select|with|execute|fetch|copy|insert|update|delete|merge|call"
@@ -23,6 +24,8 @@ def failure(answer):
 
 
 def outcome(answer):
+    if failure(answer) == "23503" and NULL_FIELD.search(answer.error[2] or ""):
+        return " ".join(answer.error[:2]) + ": a field is NULL"
     if answer.error:
         return " ".join(answer.error[:2])
     return NO_ROWS if answer.tags and answer.tags[-1].endswith(" 0") else "ok"

@@ -6,7 +6,7 @@ import re
 
 BLOCK = """do $$ declare c record; begin %s;
     exception when unique_violation or duplicate_object or serialization_failure
-        or lock_not_available then
+        or lock_not_available or object_in_use then
     end $$"""
 
 # A pattern for a statement that has succeeded, and what PostgreSQL runs after it.
@@ -18,8 +18,18 @@ ADJUSTMENTS = [
      """update pg_attribute a set attname = '{1}' || substr(attname, length('{0}') + 1)
         from pg_index
         where indexrelid = attrelid and indexrelid > {first} and attname ~ '^{0}1?$'
-          and '{1}' = (select t.attname from pg_attribute t where t.attrelid = indrelid
-                       and t.attnum = indkey[a.attnum - 1])"""),
+          and exists (select from pg_attribute t where t.attrelid = indrelid
+            and t.attname = '{1}' and (t.attnum = indkey[a.attnum - 1]
+              or indkey[a.attnum - 1] = 0
+                and indexprs ~ (':varattno ' || t.attnum)))"""),
+    # A bug: a type that loses a field changes its order, but its indexes stay.
+    (r" drop (?:attribute|column) ",
+     """for c in select distinct indexrelid::regclass as name from pg_index
+          join pg_attribute on attrelid = indexrelid join pg_class r on r.oid = attrelid
+          join pg_type t on t.oid = atttypid
+          where indexrelid > {first} and atttypid > {first} and relkind = 'i'
+            and typcategory in ('C', 'A') and indisvalid
+        loop execute 'reindex index ' || c.name; end loop"""),
     # The name that PostgreSQL chooses for a check is unique in the schema. That of
     # skaidb is unique in the table or domain (tables.md).
     (r"^(?!create policy).*(?<!k\d) check \(",
@@ -56,7 +66,8 @@ STORED_COLUMNS = """select
     from pg_attribute where attrelid = to_regclass('%s') and attnum > 0
     and not attisdropped and attgenerated = '' and row_security_active(attrelid)"""
 
-RETYPED = re.compile(r"alter (?:table|type) (\S+) .*alter .* type ")
+RETYPED = re.compile(r"alter (?:table|type) (\S+) .*"
+                     r"(alter .* type |add column .* (default |(\w+\.)?y\d))")
 STORES_ROW = re.compile(r"""(create|alter) .*('|")\(""")
 # The types that contain the row type, and then a constant of one of them.
 HAS_CONSTANT = """with recursive users (class, id) as (
@@ -78,8 +89,9 @@ HAS_CONSTANT = """with recursive users (class, id) as (
 
 
 def is_corrupted(session, sql, steps, first_oid):
-    """A bug: after a field gets another type, PostgreSQL reads the old bytes of stored
-    row constants as that type."""
+    """Two bugs: after a field gets another type, PostgreSQL reads the old bytes of
+    stored row constants as that type. And they show the default of a new column, but
+    only until the table is rewritten, as by VACUUM FULL."""
     found = RETYPED.match(sql)
     return (found and any(STORES_ROW.match(step.sql) for step in steps)
             and session.value(HAS_CONSTANT.format(first=first_oid) % found[1]) == "t")

@@ -19,6 +19,7 @@
 #include "gateway/kv/exchange.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/retained.h"
+#include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/source_entries.h"
 #include "gateway/kv/source_large.h"
 #include "gateway/kv/trace.h"
@@ -981,6 +982,26 @@ scan_prepare(struct sql_scan *sc)
 		    sc->arena, t, what->columns, what->n_columns, NULL);
 }
 
+/* Nodes read a joined table at the scan's timestamp. That is wrong if either
+ * table has been created or replaced since a block's snapshot. */
+static bool
+can_join_at_nodes(const struct sql_scan *sc)
+{
+	const struct ex_program_join *join = &sc->what->program->join;
+	struct gw_stmt *s = sc->src->stmt;
+	struct sql_read inner = {.columns = join->columns,
+	    .n_columns = join->n_columns,
+	    .in_snapshot = true};
+	bool own;
+
+	if (!join->table || !s->snapshot || !s->snapshot->lasting ||
+	    !sc->what->in_snapshot)
+		return true;
+	inner.table = cl_catalog_table(s->catalog, join->table);
+	return sc->as_of.snapshot && inner.table &&
+	       !gw_snapshot_check_table(s, sc->arena, &inner, &own) && !own;
+}
+
 static struct err *
 scan_new(struct gw_source *src, struct arena *a,
     const struct sql_scan_req *what, uint32_t stride, struct sql_scan **out)
@@ -1021,6 +1042,8 @@ scan_new(struct gw_source *src, struct arena *a,
 	    src->stmt, a, &what->read, one_group ? &only : NULL, &sc->as_of));
 	if (!sc->as_of.snapshot)
 		sc->retained = NULL;
+	if (sc->program.len && !can_join_at_nodes(sc))
+		sc->program = STR_NONE;
 	return NULL;
 }
 

@@ -227,3 +227,16 @@ select pg_get_function_sqlbody('mark'::regproc), pg_get_constraintdef(oid)
 -- The collation of a function's body stays inside it.
 create function same(x text) returns text immutable return x collate "en-x-icu";
 select same('Z') < 'x', same('Z' collate "en-x-icu") < 'x';
+
+-- A join by key sees a table that its block has rewritten since its snapshot.
+create table lock (id int primary key);
+create table latch (id int primary key, n int);
+insert into lock values (1), (2);
+insert into latch values (1, 1), (2, 2), (3, 3);
+begin isolation level repeatable read;
+select count(*) from lock;
+alter table latch alter n type bigint;
+select * from lock join latch using (id) order by id;
+select sum(n) from lock left join latch using (id);
+select count(lock.id) from latch left join lock using (id);
+commit;

@@ -25,6 +25,7 @@
 #include "storage/txn/drain.h"
 #include "storage/txn/lock_copy.h"
 #include "storage/txn/prepare.h"
+#include "storage/txn/rowlocks_int.h"
 #include "storage/txn/watch.h"
 
 #define AWAIT(cond)                                                            \
@@ -379,6 +380,69 @@ static void
 a_lock_follows_its_shard_and_no_old_copy_counts(void)
 {
 	on_cluster(locked);
+}
+
+struct locking {
+	struct cl_lock m;
+	struct cl_rows rows;
+	bool answered;
+};
+
+static void
+lock_fiber(void *arg)
+{
+	struct locking *l = arg;
+
+	CHECK(!st_lock_serve(nr.node, nr.r.arena, &l->m, 0, soon(), &l->rows));
+	l->answered = true;
+}
+
+/* The transaction ends while its request reads a row with a prepared write. */
+static void
+ended_during_read(struct rig *r)
+{
+	struct cl_point points[2] = {
+	    {.placement = CL_PLACEMENT_DEFAULT, .epoch = 1}};
+	struct locking first = {.m = {.session = STR("the first holder"),
+				    .age = 2,
+				    .strength = CL_ROW_UPDATE,
+				    .points = points,
+				    .n_points = 1}},
+		       late = first;
+	struct cl_resolved resolved;
+	struct cl_resolve part;
+
+	begin_scene();
+	points[0].key = key_of(STAYS);
+	points[1] = points[0];
+	points[1].key = key_of(MOVES);
+	MUST(propose(proposal(HOME, STAYS), 0).outcome == CL_APPLIED);
+	lock_fiber(&first);
+	MUST(!first.rows.reason);
+	part = prepare(MOVES, 0, CL_APPLIED);
+	late.m.session = STR("another session.");
+	late.m.age = 3;
+	late.m.mode = CL_LOCK_THERE;
+	late.m.wait_us = CL_ROWS_LEASE_US;
+	late.m.n_points = 2;
+	fiber_spawn(
+	    nr.node->world, "lock", FIBER_STACK_NODE, lock_fiber, &late);
+	AWAIT(st_holder_find(nr.node, (const uint8_t *)late.m.session.p));
+	st_unlock_serve(
+	    nr.node, &(struct cl_unlock){.session = late.m.session, .age = 3});
+	st_resolve_serve(nr.node, &part, 0, &resolved);
+	AWAIT(late.answered || st_rowlocks_count(nr.node) > 1);
+	CHECK(late.answered && late.rows.reason == CL_REFUSE_LOCKED);
+	st_dismiss_waiters(nr.node);
+	AWAIT(late.answered);
+	end_scene();
+	(void)r;
+}
+
+static void
+an_ended_transaction_joins_no_queue(void)
+{
+	on_cluster(ended_during_read);
 }
 
 /* A catalog in which the transfer in progress has arrived. */
@@ -909,6 +973,8 @@ CU_MAIN("transfer",
 	only_one_of_two_overlapping_scrubs_rebuilds},
     {"a_lock_follows_its_shard_and_no_old_copy_counts",
 	a_lock_follows_its_shard_and_no_old_copy_counts},
+    {"an_ended_transaction_joins_no_queue",
+	an_ended_transaction_joins_no_queue},
     {"skipped_writes_are_recorded", skipped_writes_are_recorded},
     {"a_hold_keeps_the_list_of_a_purged_table",
 	a_hold_keeps_the_list_of_a_purged_table},

@@ -136,7 +136,11 @@ end_reservation(struct st_node *n, struct st_holder *h)
 void
 st_held_dismiss(struct st_node *n, struct st_held *x)
 {
-	let_go(n, st_holder_find(n, x->req.by->session), x);
+	struct st_holder *h = st_holder_find(n, x->req.by->session);
+
+	/* A holder that has ended has no requests. */
+	ASSERT(h && &h->by == x->req.by);
+	let_go(n, h, x);
 }
 
 static void
@@ -860,8 +864,9 @@ serve(struct st_node *n, struct arena *a, struct st_holder *h,
 	}
 	if (h && (out->reason = (uint8_t)pass_barriers(n, h, m, deadline_us)))
 		return NULL;
-	if (h &&
-	    ((m->savepoint && m->savepoint <= h->back) || may_live(n, m))) {
+	/* The transaction or the savepoint may have ended during the read. */
+	if (h && (h->over || (m->savepoint && m->savepoint <= h->back) ||
+		     may_live(n, m))) {
 		out->reason = CL_REFUSE_LOCKED;
 		return NULL;
 	}

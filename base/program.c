@@ -18,6 +18,7 @@
 #include "base/memory.h"
 #include "base/metrics.h"
 #include "base/sandbox.h"
+#include "base/stop_timeout.h"
 #include "base/stream.h"
 #include "base/supervisor.h"
 #include "base/tls.h"
@@ -248,6 +249,8 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	atomic_store(&reload.world, p->world);
 	TRY(pid_write(a, conf_text(c, "pid_file")));
 	world_real_on_signal(p->world, signal_ev, p);
+	if (p->stop_timeout_us)
+		stop_timeout_start(p->stop_timeout_us);
 	return NULL;
 }
 

@@ -21,6 +21,8 @@ struct program {
 	void (*stop)(struct program *p);
 	struct world *world;
 	int status; /* of the process, once the loop has stopped */
+	/* The process exits so long after SIGTERM or SIGINT; 0: no limit. */
+	uint64_t stop_timeout_us;
 	/* base/conf_online.h. The items must include stored_settings. */
 	const struct conf_rule *rules;
 };

@@ -222,6 +222,9 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	world_real_shortcut(sc.advertise, socket);
 	world_random(p->world, random, sizeof random);
 	gw_server_conf_read(c, &gc);
+	p->stop_timeout_us = (uint64_t)conf_int(c, "storage.stop_timeout");
+	if (p->stop_timeout_us)
+		p->stop_timeout_us += gc.drain_delay_us + gc.drain_us;
 	/* A bad file is found before a cluster is created. */
 	TRY(bootstrap_password(p->world, a, c, &sc));
 	TRY(gw_auth_open(p->world, a, c, &gc.worker.auth));

@@ -13,6 +13,11 @@
 	{"storage.nodes_per_machine", CONF_INT, "1", 1, 4096, "N",             \
 	 "Number of nodes that share this machine. It divides the defaults "   \
 	 "of storage.cache and storage.threads, and the time for jobs."},                             \
+	{"storage.stop_timeout", CONF_DURATION, "25s", 0, 3600ll * 1000000,    \
+	 "TIME",                                                               \
+	 "Time after SIGTERM at which a node that has not stopped exits with " \
+	 "status 1. The next start then recovers as after a crash. The "       \
+	 "embedded server adds its drain times. 0: no limit."},                \
 	{"storage.disk_reserve", CONF_BYTES, "0", 0, 1ll << 50, "SIZE",        \
 	 "Free disk space below which writes that add data fail (53100); "     \
 	 "DROP, TRUNCATE and DELETE still work. 0: 5 % of the file system, "   \

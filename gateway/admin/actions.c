@@ -1,4 +1,4 @@
-/* POST /admin/... */
+/* POST /admin/..., and GET /may-stop. */
 #include "gateway/admin/call.h"
 
 #include "base/log.h"
@@ -101,6 +101,33 @@ gw_admin_remove_node(struct gw_admin_call *c)
 		    "required");
 	put_quoted(&sql, '\'', c->in.node.p ? c->in.node : c->in.alias);
 	return run(c, &sql);
+}
+
+/* The status carries the answer, so that a script need not parse the body. */
+struct err *
+gw_admin_may_stop(struct gw_admin_call *c)
+{
+	const char *node = arena_cstr(c->arena, c->in.node);
+	struct buf row;
+
+	buf_init(&row, c->arena);
+	TRY(gw_admin_objects(c, &row,
+	    "SELECT may_stop, reason, groups_waiting, groups_unprotected "
+	    "FROM skaidb.maintenance WHERE $1 IN (alias, address, id::text) "
+	    "ORDER BY alias = $1 DESC, id DESC LIMIT 1",
+	    &c->in.node));
+	if (!row.len) {
+		c->status = 404;
+		return ERR(c->arena, ERRCODE_UNDEFINED_OBJECT,
+		    "node \"%s\" does not exist", node);
+	}
+	buf_u8(&row, '\n');
+	http_reply(c->exchange,
+	    str_has_prefix(buf_view(&row), STR("{\"may_stop\":true")) ? 200
+								      : 409,
+	    HTTP_JSON, buf_view(&row));
+	c->answered = true;
+	return NULL;
 }
 
 struct err *

@@ -54,6 +54,7 @@ struct err *gw_admin_repair(struct gw_admin_call *c);
 struct err *gw_admin_reclaim(struct gw_admin_call *c);
 struct err *gw_admin_add_node(struct gw_admin_call *c);
 struct err *gw_admin_remove_node(struct gw_admin_call *c);
+struct err *gw_admin_may_stop(struct gw_admin_call *c);
 struct err *gw_admin_drain(struct gw_admin_call *c);
 struct err *gw_admin_cancel(struct gw_admin_call *c);
 

@@ -341,8 +341,8 @@ gw_admin_read_query(struct arena *a, struct str query, const char *accepted,
 
 		TRY(http_query_next(a, &query, &name, &value));
 		TRY(find_field(a, name, accepted, &f));
-		ASSERT(f && f->kind == STRING);
+		ASSERT(f && (f->kind == STRING || f->kind == STRING_OR_NUMBER));
 		*(struct str *)place_of(f, out) = value;
 	}
-	return NULL;
+	return check_required(a, accepted, out);
 }

@@ -22,6 +22,7 @@ static const struct route {
     {"/backups", false, "", gw_admin_backups},
     {"/replication", false, "", gw_admin_replication},
     {"/config", false, "", gw_admin_config},
+    {"/may-stop", false, "node!", gw_admin_may_stop},
     {"/diagnostics", false, "", gw_admin_diagnostics},
     {"/explain", true, "sql!,db", gw_admin_explain},
     {"/query", true, "sql!,params,db,consistency,format,internal",

@@ -199,8 +199,11 @@ def every_route_is_described_and_needs_a_login():
         equal((r.status, r.getheader("WWW-Authenticate")[:5]), (401, "Basic"))
         s.fails(401, "28P01", path, body, login=("postgres", "wrong"))
         equal(s.status(path, {} if body is None else None), 405)
-        if body is None:
+        if body is None and "!" not in arguments:
             s.ok(path)
+    for query, status in (("", 400), ("?node=", 404), ("?node=%27", 404),
+                          ("?node=%ff", 400), ("?node=1", 409)):
+        equal(s.status("/may-stop" + query), status, query)
     for path in ("/healthz", "/readyz", "/metrics", "/status", "/ui/"):
         equal(s.status(path, login=None), 200, path)
     for path in ("/", "/ui"):

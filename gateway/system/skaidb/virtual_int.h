@@ -8,6 +8,7 @@
 
 extern const struct sql_virtual gw_virtual_backups;
 extern const struct sql_virtual gw_virtual_groups;
+extern const struct sql_virtual gw_virtual_maintenance;
 extern const struct sql_virtual gw_virtual_ranges;
 extern const struct sql_virtual gw_virtual_repairs;
 extern const struct sql_virtual gw_virtual_transactions;

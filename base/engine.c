@@ -55,6 +55,12 @@ engine_headroom(const struct engine *e)
 	return e->ops->headroom ? e->ops->headroom(e) : UINT64_MAX;
 }
 
+uint64_t
+engine_surplus(const struct engine *e)
+{
+	return e->ops->surplus ? e->ops->surplus(e) : UINT64_MAX;
+}
+
 bool
 engine_writable(const struct engine *e)
 {

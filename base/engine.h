@@ -125,6 +125,7 @@ struct engine_ops {
 	void (*close)(struct engine *e);
 	enum engine_room (*room)(const struct engine *e);
 	uint64_t (*headroom)(const struct engine *e); /* NULL: unlimited */
+	uint64_t (*surplus)(const struct engine *e);  /* NULL: unlimited */
 	/* In a fiber: changes the size of the cache, and returns false if that
 	 * fails. Only the engine of the programs has it. */
 	bool (*resize)(struct engine *e, uint64_t cache_bytes);
@@ -140,6 +141,8 @@ struct engine {
 	void (*after_job)(void *arg);
 	void *after_job_arg;
 	bool torn; /* opening has dropped an incomplete end of the log */
+	/* The mean time of the latest reads of pages from the disk, or 0. */
+	uint64_t page_read_us;
 };
 
 struct err *engine_open(struct world *w, struct arena *a,
@@ -151,6 +154,8 @@ void engine_close(struct engine *e);
 enum engine_room engine_room(const struct engine *e);
 /* The free bytes above ENGINE_ROOM_TIGHT. */
 uint64_t engine_headroom(const struct engine *e);
+/* The free bytes above the whole reserve. */
+uint64_t engine_surplus(const struct engine *e);
 /* True with ENGINE_ROOM_OK. */
 bool engine_writable(const struct engine *e);
 

@@ -246,5 +246,7 @@
 #define CL_FEATURE_LOCK_TRANSFER 11u
 /* A Raft group without a quorum can be replaced by a new epoch. */
 #define CL_FEATURE_LOST_GROUPS 11u
+/* Nodes probe each other, and report their delay and their overload. */
+#define CL_FEATURE_PROGRESS 11u
 
 #endif

@@ -81,8 +81,12 @@ cl_scope_of(uint32_t placement)
 #define CL_USERS_MAX     50000u
 #define CL_PIDS_BYTES    (128u << 10)
 
+#define CL_PROBE_BYTES 9216u /* fills the largest jumbo frame */
+
 #define CL_FLAG_REPLY 1u
-#define CL_FLAGS      1u /* all of them; others are refused */
+/* In a reply to a gateway: the node is overloaded. */
+#define CL_FLAG_BUSY 2u
+#define CL_FLAGS     3u /* all of them; others are refused */
 
 /* How a node joins. */
 #define CL_JOIN_INVITED  1u /* by INVITE */

@@ -16,7 +16,14 @@ grade_of(const struct cl_condition *c)
 		return UNUSABLE;
 	if (c->flags & CL_SICK_DISK_FULL)
 		return FULL;
-	return c->flags & CL_SICK_DISK_SLOW ? SLOW : WELL;
+	return c->flags & (CL_SICK_DISK_SLOW | CL_SICK_SLOW) ? SLOW : WELL;
+}
+
+bool
+cl_is_quicker(const struct cl_condition *other, uint64_t delay_us)
+{
+	return other->delay_us && (other->delay_us <= delay_us / FASTER_TIMES ||
+				      mutate("slow_without_margin"));
 }
 
 bool
@@ -29,9 +36,15 @@ cl_is_fitter(const struct cl_condition *other, const struct cl_condition *sick)
 		(CL_SICK_NO_INBOUND | CL_SICK_NO_OUTBOUND | CL_SICK_CLOCK) ||
 	    mutate("yields_without_margin"))
 		return true;
+	if (sick->flags & CL_SICK_NO_PROGRESS)
+		return cl_is_quicker(other, sick->delay_us);
 	if (grade_of(sick) == FULL)
 		return other->headroom == UINT64_MAX ||
 		       other->headroom / ROOMIER_TIMES >= sick->headroom;
+	/* A load that slows any leader must not chase the leadership around. */
+	if (sick->flags & CL_SICK_SLOW)
+		return cl_is_quicker(other, sick->delay_us) &&
+		       !(other->flags & CL_SICK_RECOVERING);
 	return other->flush_us <= sick->flush_us / FASTER_TIMES;
 }
 
@@ -47,6 +60,8 @@ cl_sickness_describe(struct buf *out, uint64_t flags)
 	    {CL_SICK_DISK_SLOW, "disk slow"},
 	    {CL_SICK_NO_INBOUND, "incoming connections blocked"},
 	    {CL_SICK_NO_OUTBOUND, "outgoing connections blocked"},
+	    {CL_SICK_NO_PROGRESS, "no progress"},
+	    {CL_SICK_SLOW, "slow"},
 	    {CL_SICK_CLOCK, "clock wrong"},
 	    {CL_SICK_CLOCK_IGNORED, "system clock ignored"},
 	    {CL_SICK_RECOVERING, "recovering"},

@@ -12,10 +12,13 @@
 #define CL_SICK_NO_INBOUND   0x8u  /* other nodes cannot connect to it */
 #define CL_SICK_NO_OUTBOUND  0x10u /* it cannot connect to other nodes */
 #define CL_SICK_CLOCK        0x20u
+#define CL_SICK_SLOW         0x40u /* by its delay, whatever the cause */
+#define CL_SICK_NO_PROGRESS  0x80u /* heartbeats pass, but data does not */
 #define CL_SICK_CAUSES       0xffu
 /* With one of these causes a node is of no use as a follower either. */
 #define CL_SICK_GRAVE                                                          \
-	(CL_SICK_DISK_STALLED | CL_SICK_NO_INBOUND | CL_SICK_NO_OUTBOUND)
+	(CL_SICK_DISK_STALLED | CL_SICK_NO_INBOUND | CL_SICK_NO_OUTBOUND |     \
+	    CL_SICK_NO_PROGRESS)
 /* The causes have ended, but the node is not given groups back yet. */
 #define CL_SICK_RECOVERING 0x100u
 /* The node keeps time without its system clock, and so can still lead. */
@@ -37,8 +40,11 @@ struct cl_condition {
 	uint64_t flags;
 	uint64_t flush_us; /* how long a flush takes */
 	uint64_t headroom; /* as engine_headroom */
+	uint64_t delay_us; /* storage/raft/delay.h; 0: not measured */
 };
 
+/* Whether the delay of `other` is known, and a small part of `delay_us`. */
+bool cl_is_quicker(const struct cl_condition *other, uint64_t delay_us);
 /* Whether `other` would clearly lead better than `sick`. The relation is
  * asymmetric, so two nodes never yield to each other on the same reports. */
 bool cl_is_fitter(

@@ -143,6 +143,10 @@ const struct conf_item st_conf_items[] = {
 	"Duration of one flush from which this node's disk counts as stalled. "
 	"It counts as slow if most flushes take a tenth of that. Healthier "
 	"nodes then lead its shards. 0: flushes are not timed."},
+    {"storage.delay_limit", CONF_DURATION, "50ms", 0, 3600ll * 1000000, "TIME",
+	"Lasting delay of this node's processor, reads or network from which "
+	"clearly faster nodes lead its shards. From half of it, the node "
+	"slows its gateways down. 0: delays are not measured."},
     {"storage.forwarding", CONF_BOOL, "on", 0, 0, NULL,
 	"Forward the connections of nodes and gateways that have lost their "
 	"direct link to another node."},
@@ -207,6 +211,7 @@ st_conf_defaults(struct st_conf *c)
 	    .leader_lease_us = 600000u,
 	    .beat_us = 100000u,
 	    .disk_stall_us = 3000000u,
+	    .delay_limit_us = 50000u,
 	    .forwarding = true,
 	    .log_retention = 64u << 20,
 	    .resync_rate = 32u << 20,
@@ -275,6 +280,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->leader_lease_us = (uint64_t)conf_int(c, "storage.leader_lease");
 	out->beat_us = (uint64_t)conf_int(c, "storage.heartbeat");
 	out->disk_stall_us = (uint64_t)conf_int(c, "storage.disk_stall");
+	out->delay_limit_us = (uint64_t)conf_int(c, "storage.delay_limit");
 	out->forwarding = conf_bool(c, "storage.forwarding");
 	out->postgres_version = (uint32_t)conf_int(c, "postgres_version");
 	out->min_groups = (uint32_t)conf_int(c, "min_groups");

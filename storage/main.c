@@ -12,6 +12,7 @@
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
 #include "storage/engine/sizing.h"
+#include "storage/member/readiness.h"
 #include "storage/member/restore_options.h"
 #include "storage/node.h"
 #include "storage/recover/options.h"
@@ -53,7 +54,7 @@ static bool
 page_ready(void *arg)
 {
 	return st_node_ready(arg) && !st_node_out_of_disk(arg) &&
-	       !st_node_withdrawn(arg);
+	       !st_node_withdrawn(arg) && st_has_its_replicas(arg);
 }
 
 static void
@@ -94,6 +95,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	TRY(st_verify_option(a, c));
 	st_settings_load(c, conf_text(c, "dir"));
 	st_conf_read(c, &sc);
+	p->stop_timeout_us = (uint64_t)conf_int(c, "storage.stop_timeout");
 	TRY(tls_process_advertise(a, *sc.advertise ? sc.advertise : sc.listen));
 	TRY(st_recover_option(a, c, &sc));
 	if (conf_bool(c, "init_only"))

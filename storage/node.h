@@ -106,8 +106,9 @@ struct st_conf {
 	uint64_t spread_bytes;      /* of a placement's rows; 0 = no limit */
 	uint64_t merge_after_us;    /* of idleness; 0 = never */
 	uint32_t split_rate;        /* keys per second that count as load */
-	uint64_t disk_stall_us; /* of one flush; 0 = flushes are not timed */
-	bool forwarding;        /* for the detours of other programs */
+	uint64_t disk_stall_us;  /* of one flush; 0 = flushes are not timed */
+	uint64_t delay_limit_us; /* raft/delay.h; 0 = delays are not measured */
+	bool forwarding;         /* for the detours of other programs */
 
 	const struct st_observer *observer; /* NULL outside tests */
 

@@ -26,6 +26,7 @@
 #include "storage/placement/split.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
+#include "storage/raft/delay.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/follow.h"
 #include "storage/raft/link.h"
@@ -1098,6 +1099,7 @@ static const struct {
     {CL_MSG_BEAT, serve_beat},
     {CL_MSG_FORWARD, st_forward_serve},
     {CL_MSG_PROBLEMS_GET, st_problems_serve},
+    {CL_MSG_PROBE, st_delay_serve_probe},
     {CL_MSG_RESYNC_GET, serve_resync_get},
     {CL_MSG_HISTORY_GET, serve_history_get},
     {CL_MSG_LOWEST_HOLD_GET, serve_lowest_hold},

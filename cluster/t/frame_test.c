@@ -89,6 +89,9 @@ unknown_flags_are_refused(void)
 	struct cl_frame f;
 
 	b.p[7] = 3;
+	CHECK(resealed(&b, &f) == NULL);
+	CHECK(f.flags == (CL_FLAG_REPLY | CL_FLAG_BUSY));
+	b.p[7] = 5;
 	CHECK(resealed(&b, &f) != NULL);
 	b.p[7] = 0;
 	CHECK(resealed(&b, &f) == NULL);

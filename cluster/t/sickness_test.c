@@ -5,7 +5,8 @@
 #define MB (UINT64_C(1) << 20)
 #define NODE(causes, flush_ms, free_mb)                                        \
 	(&(struct cl_condition){CL_SICK_REPORTED | (causes),                   \
-	    (flush_ms)*UINT64_C(1000), (free_mb)*MB})
+	    (flush_ms)*UINT64_C(1000), (free_mb)*MB,                           \
+	    (flush_ms)*UINT64_C(1000)})
 
 static void
 only_a_clear_difference_counts(void)
@@ -20,6 +21,19 @@ only_a_clear_difference_counts(void)
 	CHECK(cl_is_fitter(
 	    NODE(CL_SICK_DISK_FULL, 900, 0), NODE(CL_SICK_NO_INBOUND, 2, 900)));
 	CHECK(!cl_is_fitter(NODE(0, 2, 900), NODE(CL_SICK_RECOVERING, 90, 90)));
+}
+
+static void
+a_recovering_node_relieves_only_a_node_without_progress(void)
+{
+	const struct cl_condition *recovering =
+	    NODE(CL_SICK_RECOVERING, 2, 900);
+
+	CHECK(cl_is_fitter(NODE(0, 2, 900), NODE(CL_SICK_SLOW, 80, 900)));
+	CHECK(!cl_is_fitter(NODE(0, 30, 900), NODE(CL_SICK_SLOW, 80, 900)));
+	CHECK(!cl_is_fitter(NODE(0, 0, 900), NODE(CL_SICK_SLOW, 80, 900)));
+	CHECK(!cl_is_fitter(recovering, NODE(CL_SICK_SLOW, 80, 900)));
+	CHECK(cl_is_fitter(recovering, NODE(CL_SICK_NO_PROGRESS, 60000, 900)));
 }
 
 static void
@@ -51,10 +65,15 @@ flags_have_their_vectors(void)
 	cl_sickness_describe(&b, 0x131);
 	CHECK(str_eq(buf_view(&b), STR("disk slow, outgoing connections "
 				       "blocked, clock wrong, recovering")));
+	buf_init(&b, vec_arena());
+	cl_sickness_describe(&b, 0xc0);
+	CHECK(str_eq(buf_view(&b), STR("no progress, slow")));
 }
 
 CU_MAIN("sickness",
     {"only_a_clear_difference_counts", only_a_clear_difference_counts},
+    {"a_recovering_node_relieves_only_a_node_without_progress",
+	a_recovering_node_relieves_only_a_node_without_progress},
     {"a_node_without_a_report_is_not_fitter",
 	a_node_without_a_report_is_not_fitter},
     {"two_nodes_never_yield_to_each_other",

@@ -60,6 +60,13 @@ groups:
         annotations:
           summary: "The disk of node {{ $labels.instance }} is slow."
 
+      - alert: SkaidbNodeSlow
+        expr: skaidb_node_slow > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} is much slower than its peers."
+
       - alert: SkaidbIncomingBlocked
         expr: skaidb_node_incoming_blocked > 0
         for: 1m

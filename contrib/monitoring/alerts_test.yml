@@ -113,6 +113,18 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'skaidb_node_slow{job="skaidb-storage",instance="bad"}', values: '1x40'}
+      - {series: 'skaidb_node_slow{job="skaidb-storage",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbNodeSlow
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "Node bad is much slower than its peers."
+
+  - interval: 1m
+    input_series:
       - {series: 'skaidb_node_incoming_blocked{job="skaidb-storage",instance="bad"}', values: '1x40'}
       - {series: 'skaidb_node_incoming_blocked{job="skaidb-storage",instance="good"}', values: '0x40'}
     alert_rule_test:

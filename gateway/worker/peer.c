@@ -421,8 +421,10 @@ call_end(struct gw_call *c, enum gw_result r, const char *why)
 	ASSERT(c->state != GW_CALL_DONE);
 	if (c->state == GW_CALL_WAITING)
 		c->on->n_waiting--;
-	if (c->state == GW_CALL_SENT)
+	if (c->state == GW_CALL_SENT) {
 		c->on->inflight--;
+		gw_window_ended(&c->on->window, c->kind, c->request);
+	}
 	list_del(&c->link);
 	c->state = GW_CALL_DONE;
 	c->result = r;
@@ -446,11 +448,15 @@ gw_call_end_all(struct gw_link *l, const char *why)
 			    GW_UNKNOWN, why);
 		}
 	}
+	while ((n = list_pop(&l->held)))
+		list_push(&l->waiting, n);
 	while (!list_empty(&l->waiting)) {
 		n = l->waiting.next;
 		call_end(LIST_ENTRY(n, struct gw_call, link), GW_NOT_SENT, why);
 	}
 	ASSERT(l->inflight == 0 && l->n_waiting == 0);
+	l->window.size = 0;
+	timer_clear(l->peer->all->world, &l->window_timer);
 }
 
 static void
@@ -472,6 +478,7 @@ gw_peers_forget_calls(struct gw_peers *ps)
 		for (struct gw_peer *p = first; p; p = p->next)
 			for (unsigned lane = 0; lane < GW_LANES; lane++) {
 				forget_calls(&p->links[lane].waiting);
+				forget_calls(&p->links[lane].held);
 				for (unsigned i = 0; i < GW_LINK_BUCKETS; i++)
 					forget_calls(&p->links[lane].sent[i]);
 			}
@@ -485,6 +492,7 @@ call_send(struct gw_link *l, struct gw_call *c)
 	l->n_waiting--;
 	c->state = GW_CALL_SENT;
 	c->request = ++l->next_request;
+	gw_window_sent(&l->window, c->kind);
 	list_push(call_bucket(l, c->request), &c->link);
 	if (l->inflight++ == 0)
 		gw_link_watch(l);
@@ -492,15 +500,52 @@ call_send(struct gw_link *l, struct gw_call *c)
 	gw_link_send(l, c->kind, c->request, c->msg);
 }
 
+/* Returns the next call to send, or NULL. Calls that the window does not limit
+ * pass the held ones. */
+static struct gw_call *
+next_call(struct gw_link *l)
+{
+	bool full = gw_window_is_full(&l->window);
+
+	if (!full && !list_empty(&l->held))
+		return LIST_ENTRY(l->held.next, struct gw_call, link);
+	while (!list_empty(&l->waiting)) {
+		struct gw_call *c =
+		    LIST_ENTRY(l->waiting.next, struct gw_call, link);
+
+		if (!full || !gw_window_limits(c->kind))
+			return c;
+		list_del(&c->link);
+		list_push(&l->held, &c->link);
+		metric_inc(M_GW_CALLS_HELD);
+	}
+	return NULL;
+}
+
 void
 gw_link_pump(struct gw_link *l)
 {
 	const struct gw_peers *all = l->peer->all;
+	struct gw_call *c;
 
-	while (l->state == GW_LINK_UP && !list_empty(&l->waiting) &&
+	while (l->state == GW_LINK_UP && l->n_waiting &&
 	       l->inflight < all->conf.inflight_max &&
-	       net_backlog(all->world, l->conn) < all->conf.backlog_max)
-		call_send(l, LIST_ENTRY(l->waiting.next, struct gw_call, link));
+	       net_backlog(all->world, l->conn) < all->conf.backlog_max &&
+	       (c = next_call(l)))
+		call_send(l, c);
+}
+
+static void
+window_ev(void *arg)
+{
+	struct gw_link *l = TAKE(struct gw_link, arg, GW_LINK_MAGIC);
+	struct world *w = l->peer->all->world;
+
+	gw_window_adjust(&l->window, l->next_request);
+	if (l->window.size)
+		timer_set(w, &l->window_timer,
+		    world_mono_us(w) + GW_WINDOW_PERIOD_US, window_ev, l);
+	gw_link_pump(l);
 }
 
 void
@@ -575,7 +620,12 @@ gw_call_answer(struct gw_link *l, const struct cl_frame *f)
 	} else {
 		call_end(c, GW_OK, NULL);
 	}
-	gw_link_pump(l);
+	l->window.busy |=
+	    f->flags & CL_FLAG_BUSY && !mutate("overload_ignored");
+	if (l->window.busy && !l->window.size)
+		window_ev(l);
+	else
+		gw_link_pump(l);
 }
 
 void

@@ -8,6 +8,7 @@
 #include "cluster/handshake.h"
 #include "gateway/worker/latency.h"
 #include "gateway/worker/peer.h"
+#include "gateway/worker/window.h"
 
 /*        +-------------------- backoff over ------------------+
  *        v                                                    |
@@ -55,6 +56,9 @@ struct gw_link {
 	uint32_t n_waiting;
 	struct list sent[GW_LINK_BUCKETS]; /* by request id */
 	struct list waiting;
+	struct gw_window window;
+	struct list held; /* waiting calls that the window has no room for */
+	struct timer window_timer;
 	char why[160];
 };
 

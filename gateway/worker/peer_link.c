@@ -66,6 +66,7 @@ gw_link_init(struct gw_link *l, struct gw_peer *p)
 	for (unsigned i = 0; i < GW_LINK_BUCKETS; i++)
 		list_init(&l->sent[i]);
 	list_init(&l->waiting);
+	list_init(&l->held);
 }
 
 /* ---- timers ---- */

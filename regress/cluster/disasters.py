@@ -220,16 +220,8 @@ class Run:
         self.checksums[point] = self.checksums_at(point)
 
     def checksums_at(self, point):
-        """A node whose disk was full cannot serve earlier snapshots. The restore
-        is then compared only with what the clients were told."""
-        try:
-            return self.cluster.query(
-                CHECKSUMS + " as of system time %s", (timestamp(point),))
-        except psycopg2.Error as e:
-            if e.pgcode != "72000" or "fill_disk" not in self.faults[-1][1]:
-                raise
-            print("      no snapshot of", timestamp(point))
-            return None
+        return self.cluster.query(
+            CHECKSUMS + " as of system time %s", (timestamp(point),))
 
     # ---- checks ----
 
@@ -258,8 +250,7 @@ class Run:
     def check_restores(self, archive):
         for point, checksums in self.checksums.items():
             with Restored(archive, "--until=" + timestamp(point), seconds=300) as r:
-                if checksums:
-                    equal(r.query(CHECKSUMS), checksums, timestamp(point))
+                equal(r.query(CHECKSUMS), checksums, timestamp(point))
                 verify(r.query, self.clients, point)
 
     def check(self, archive):

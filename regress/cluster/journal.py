@@ -424,7 +424,7 @@ def a_consumer_that_keeps_up_keeps_its_slot():
 def the_slot_that_would_fill_a_disk_is_invalidated():
     with Source(0) as server:
         node = server.gateways[0]
-        disk = preload(node, "sick_disk", "SKAIDB_DISK_FAULTS", 3)
+        disk = preload(node, "sick_disk", "SKAIDB_DISK_FAULTS", 4)
         disk[FREE_BYTES] = 200 * MB
         restart(node, "--storage-disk-reserve=50MB")
         db = Database([server.port])

@@ -281,10 +281,10 @@ def temporary_files_leave_room_for_writers() -> None:
     sql = ("explain analyze select x.pad, y.pad from x join y "
            "on x.id % 20 = y.id % 20")
     with Nodes(SKAIDB_STORAGE_DISK_RESERVE="48MB") as c:
-        # Half of the reserve and a margin of 32 MB do not count as free.
+        # The reserve and a margin of 32 MB do not count as free.
         for node in c.nodes:
-            disk = preload(node, "sick_disk", "SKAIDB_DISK_FAULTS", 3)
-            disk[FREE_BYTES] = ((24 + 32) << 20) + (256 << 10)
+            disk = preload(node, "sick_disk", "SKAIDB_DISK_FAULTS", 4)
+            disk[FREE_BYTES] = ((48 + 32) << 20) + (256 << 10)
             node.prefix += [f"{name}={value}" for name, value in c.limits.items()]
             node.terminate()
             node.start()

@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 """Clients are served while one machine is half dead, and operators see why."""
+import random
 import re
 
 from lib import Workload, main
 from claims import check, claim, equal, wait_for
 from hosts import own_network
-from sick_cluster import SickCluster
+from sick_cluster import READ_MS, SickCluster
 
 cluster = None
 FETCH = """import http.client, sys
@@ -74,6 +75,77 @@ def a_slow_disk_leads_nothing():
 @claim
 def one_full_disk_refuses_no_write():
     endure(cluster.fill_disk, "skaidb_engine_disk_full")
+
+
+def wait_well():
+    wait_for(lambda: all(cluster.shown(n)[0] == "up" for n in cluster.nodes), 400,
+             "all nodes have recovered")
+
+
+@claim
+def snapshots_outlast_one_full_disk():
+    wait_well()
+    cluster.query("create table past (id int primary key, n int); "
+                  "insert into past select generate_series(1, 200), 1")
+    with cluster.connect().cursor() as old:
+        old.execute("begin isolation level repeatable read; select sum(n) from past")
+        node = max(cluster.nodes, key=lambda n: cluster.shown(n)[1])
+        cluster.fill_disk(node)
+        wait_for(lambda: cluster.shown(node) == ("disk full", 0), 30, "it yields")
+        cluster.query("update past set n = 2")
+        equal(may_stop(), [n is node for n in cluster.nodes])
+        cluster.heal()
+        wait_for(lambda: cluster.shown(node)[1], 400, "the node leads again")
+        old.execute("select sum(n) from past")
+        equal(old.fetchall(), [(200,)])
+        old.execute("commit")
+
+
+@claim
+def a_node_with_a_wrong_mtu_leads_nothing():
+    endure(cluster.wrong_mtu, "skaidb_node_slow")
+
+
+def may_stop():
+    answers = dict(cluster.query("select address, may_stop from skaidb.maintenance"))
+    return [answers[n.option("listen")] for n in cluster.nodes]
+
+
+def restart(node, *options):
+    wait_for(lambda: all(may_stop()), 60, "any node may stop")
+    node.terminate()
+    equal(may_stop(), [n is node for n in cluster.nodes])
+    node.start(*options)
+    wait_for(lambda: all(may_stop()), 60, "the node is back")
+
+
+@claim
+def a_node_with_slow_reads_leads_nothing():
+    def yields():
+        cluster.query("select id from cold where id = %s", (random.randrange(30000),))
+        return cluster.shown(node) == ("slow", 0)
+
+    wait_well()
+    cluster.query("create table cold (id int primary key, t text); insert into cold "
+                  "select i, repeat(md5(i::text), 9) from generate_series(1, 30000) i")
+    node = max(cluster.nodes, key=lambda n: cluster.shown(n)[1])
+    restart(node)  # empties its cache
+    wait_for(lambda: cluster.shown(node)[1], 60, "the node leads again")
+    node.disk[READ_MS] = 150
+    wait_for(yields, 30, "the node leads nothing")
+
+
+@claim
+def sigterm_ends_a_node_whose_disk_hangs():
+    node = cluster.nodes[1]
+    restart(node, "--storage-stop-timeout=2s")
+    cluster.stall_writes(node)
+    node.terminate(15)
+    equal(node.child.wait(), 1)
+    cluster.heal()
+    node.start()
+    wait_for(lambda: all(may_stop()), 60, "the node is back")
+    wait_for(lambda: page(cluster.host(node), "/readyz")[:3] == "200", 30, "ready")
 
 
 @claim

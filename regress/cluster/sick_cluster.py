@@ -4,14 +4,14 @@ from hosts import NetCluster
 from preload import preload
 from wrong_clock import Clock
 
-FLUSH_MS, WRITE_MS, FREE_BYTES = range(3)  # struct faults of sick_disk.c
+FLUSH_MS, WRITE_MS, FREE_BYTES, READ_MS = range(4)  # struct faults of sick_disk.c
 FOREVER = 1 << 40
 NODE_PORT = ("-p", "tcp", "--dport", "7433")
 
 
 class SickCluster(NetCluster):
     def prepare(self, process):
-        process.disk = preload(process, "sick_disk", "SKAIDB_DISK_FAULTS", 3)
+        process.disk = preload(process, "sick_disk", "SKAIDB_DISK_FAULTS", 4)
         process.clock = Clock(process)
         process.argv.append("--http-listen=127.0.0.1:7480")
 
@@ -19,6 +19,7 @@ class SickCluster(NetCluster):
         super().heal()
         for node in self.nodes:
             node.disk[FLUSH_MS] = node.disk[WRITE_MS] = node.disk[FREE_BYTES] = 0
+            node.disk[READ_MS] = 0
             node.clock.set(0)
 
     def shown(self, node, gateway=0):
@@ -53,6 +54,11 @@ class SickCluster(NetCluster):
             other.rule("-s", self.host(node).address, *NODE_PORT, "-j", "DROP")
         return "outgoing connections blocked"
 
+    def wrong_mtu(self, node):
+        self.host(node).rule("!", "-i", "lo", "-m", "length", "--length", "1401:65535",
+                             "-j", "DROP")
+        return "no progress"
+
     def cut_link(self, node):
         self.host(node).hears_not(self.node_hosts[self.nodes.index(node) - 1])
         return "no link from skai"
@@ -62,4 +68,4 @@ class SickCluster(NetCluster):
         return "no link from this gateway"
 
     FAULTS = (stall_flushes, stall_writes, slow_disk, fill_disk, block_port,
-              block_outgoing, cut_link, hide_from_gateway)
+              block_outgoing, cut_link, hide_from_gateway, wrong_mtu)

@@ -12,6 +12,7 @@
 struct faults {
 	int64_t flush_ms, write_ms;
 	int64_t free_bytes; /* 0: as it really is */
+	int64_t read_ms;
 };
 
 static const volatile struct faults *faults;
@@ -55,6 +56,13 @@ pwrite(int fd, const void *buf, size_t n, off_t offset)
 {
 	delay(&faults->write_ms);
 	return syscall(SYS_pwrite64, fd, buf, n, offset);
+}
+
+ssize_t
+pread(int fd, void *buf, size_t nbytes, off_t offset)
+{
+	delay(&faults->read_ms);
+	return syscall(SYS_pread64, fd, buf, nbytes, offset);
 }
 
 int

@@ -35,11 +35,12 @@ delay_ev(void *arg, enum engine_mem_step step, uint64_t lane)
 	struct fleet_disk *d = &n->disk;
 	uint64_t now = sim_now(n->fleet->sim), us;
 
-	(void)lane;
 	us = rng_exp(&d->rng, step == ENGINE_MEM_FLUSH ? 1500 : 30);
 	us *= d->slow;
 	if (step == ENGINE_MEM_FLUSH)
 		us += d->flush_us;
+	if (step == ENGINE_MEM_RUN && lane == ENGINE_LANE_ANY)
+		us += d->read_us;
 	if (d->stall_until > now && step != ENGINE_MEM_DONE)
 		us += d->stall_until - now;
 	return us;
@@ -360,6 +361,8 @@ boot_node(void *arg, struct world *w)
 		c.scrub_interval_us = n->fleet->conf.scrub_us;
 	if (n->fleet->conf.resync_rate)
 		c.resync_rate = n->fleet->conf.resync_rate;
+	if (n->fleet->conf.move_rate)
+		c.move_rate = n->fleet->conf.move_rate;
 	c.observer = n->observer;
 	c.witness = n->fleet->conf.witness && n->index == 0;
 	/* So few that a witness gets there. */
@@ -707,7 +710,7 @@ fleet_heal(struct fleet *f)
 		struct fleet_node *n = &f->nodes[i];
 
 		n->disk.full_until = n->disk.low_until = 0;
-		n->disk.stall_until = n->disk.flush_us = 0;
+		n->disk.stall_until = n->disk.flush_us = n->disk.read_us = 0;
 		n->disk.io_error = false;
 		n->disk.slow = 1;
 		sim_clock_skew(n->host, 0);

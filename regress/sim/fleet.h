@@ -54,6 +54,7 @@ struct fleet_conf {
 	uint64_t scrub_us;           /* 0 = as usual */
 	uint64_t torn_log_wait_us;   /* 0 = no crash tears a log */
 	uint64_t resync_rate;        /* 0 = as usual */
+	uint64_t move_rate;          /* 0 = as usual */
 };
 
 /* Of one node's disk; times are virtual. */
@@ -66,6 +67,7 @@ struct fleet_disk {
 	bool torn;            /* its log, at the next start */
 	uint32_t slow;        /* times slower than usual */
 	uint64_t flush_us;    /* added to every flush */
+	uint64_t read_us;     /* added to every short read */
 	uint32_t conflict_ppm;
 	struct rng rng;
 };

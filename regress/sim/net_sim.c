@@ -26,6 +26,8 @@
 #define HOUR_US        3600000000u
 /* How often a frame asks again whether it may arrive. */
 #define GATE_US 500u
+/* TCP repeats a lost segment after this time, which then doubles. */
+#define RETRANSMIT_US 200000u
 
 enum conn_state { CONN_CONNECTING, CONN_OPEN, CONN_DEAD };
 enum link_state { LINK_CONNECTING, LINK_OPEN, LINK_BROKEN };
@@ -120,6 +122,24 @@ firewall(const struct link *l)
 	return l->host[1]
 		   ? l->sim->firewall[l->host[0]->index][l->host[1]->index]
 		   : SIM_FIREWALL_OFF;
+}
+
+static uint64_t
+nic_delay(const struct sim_host *h)
+{
+	uint64_t us = h ? h->nic.delay_us : 0, wait_us = RETRANSMIT_US;
+
+	for (;
+	     h && h->nic.loss_ppm && rng_ppm(&h->sim->net_rng, h->nic.loss_ppm);
+	     wait_us *= 2)
+		us += wait_us;
+	return us;
+}
+
+static bool
+exceeds_mtu(const struct sim_host *h, const struct frame *f)
+{
+	return h->nic.mtu && f->data.len > h->nic.mtu;
 }
 
 static bool
@@ -288,6 +308,8 @@ put(struct dir *d, struct str data, const char *end)
 	f->arena = a;
 	f->sent = s->now;
 	f->ready = s->now + latency(s);
+	for (int i = 0; i < 2; i++)
+		f->ready += nic_delay(d->link->host[i]);
 	if (f->ready < d->last_ready)
 		f->ready = d->last_ready;
 	d->last_ready = f->ready;
@@ -459,7 +481,8 @@ dir_ev(void *arg)
 			 l->state == LINK_BROKEN)
 			drop_frame(d, f);
 		else if ((!f->end && s->blocked[from->index][to->index]) ||
-			 firewall(l) == SIM_FIREWALL_ALL)
+			 firewall(l) == SIM_FIREWALL_ALL ||
+			 exceeds_mtu(from, f) || exceeds_mtu(to, f))
 			/* As TCP does it: again and again. */
 			schedule(d,
 			    s->now + rng_between(&s->net_rng, 200000, 1500000));
@@ -928,10 +951,18 @@ sim_net_misresolve(struct sim *s, const char *name, const char *target)
 }
 
 void
+sim_net_nic(struct sim_host *h, struct sim_nic nic)
+{
+	h->nic = nic;
+}
+
+void
 sim_net_heal(struct sim *s)
 {
 	s->stale_name = NULL;
 	memset(s->firewall, SIM_FIREWALL_OFF, sizeof s->firewall);
+	for (uint32_t i = 0; i < s->n_hosts; i++)
+		s->hosts[i]->nic = (struct sim_nic){.mtu = 0};
 	for (uint32_t i = 0; i < s->n_hosts; i++)
 		for (uint32_t j = 0; j < s->n_hosts; j++)
 			if (s->blocked[i][j])

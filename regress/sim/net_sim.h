@@ -40,6 +40,14 @@ enum sim_firewall {
 };
 void sim_net_firewall(
     struct sim_host *from, struct sim_host *to, enum sim_firewall how);
+/* Faults of a host's network interface, for both directions. They last until
+ * the next call, or until sim_net_heal. */
+struct sim_nic {
+	uint32_t mtu;      /* a longer frame blocks its connection; 0: none */
+	uint32_t loss_ppm; /* transmissions that TCP has to repeat */
+	uint64_t delay_us; /* added to every frame */
+};
+void sim_net_nic(struct sim_host *h, struct sim_nic nic);
 /* New connections to `name` reach the listener at `target`, as with an outdated
  * DNS record. This lasts until the next call, or until sim_net_heal. */
 void sim_net_misresolve(struct sim *s, const char *name, const char *target);

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "regress/sim/scenarios.h"
+#include "storage/member/readiness.h"
 #include "storage/raft/group.h"
 
 #define MS       1000ull
@@ -19,6 +20,8 @@ struct sick {
 	uint32_t n_faults;
 	bool paused;      /* the clients begin no statement */
 	uint32_t working; /* clients in a statement */
+	uint32_t crowd;   /* further clients that overload a node */
+	uint64_t crowd_until;
 };
 
 static struct sick *
@@ -47,7 +50,7 @@ setup(struct client *c)
 
 	sick_of(c)->fault = "no fault";
 	(void)client_insist(c, &r,
-	    "CREATE TABLE s (k bigint PRIMARY KEY, n bigint); "
+	    "CREATE TABLE s (k bigint PRIMARY KEY, n bigint, pad text); "
 	    "CREATE TABLE added (id bigserial PRIMARY KEY, u bigint UNIQUE); "
 	    "INSERT INTO s SELECT k, 0 FROM generate_series(0, %u) k",
 	    ROWS - 1);
@@ -110,7 +113,14 @@ use(struct client *c)
 	unsigned k = (unsigned)rng_below(&c->rng, ROWS - 1);
 	const char *add = "UPDATE s SET n = n + 1 WHERE k";
 
-	switch (rng_below(&c->rng, 5)) {
+	switch (rng_below(&c->rng, 6)) {
+	case 4: /* larger than a packet */
+		serve(c, arena_printf(c->arena,
+			     "UPDATE s SET pad = (SELECT "
+			     "string_agg(md5(g::text), '') "
+			     "FROM generate_series(1, 60) g) WHERE k = %u",
+			     k % 2));
+		break;
 	case 0:
 		if (serve(c, arena_printf(c->arena, "%s = %u", add, k)))
 			s->added++;
@@ -327,6 +337,222 @@ gateways_miss_node(struct client *c, struct fleet_node *n)
 	endure_cut(c, n, "no link from this gateway");
 }
 
+/* ---- faults that only the progress shows ---- */
+
+/* Sleeps, while the node gets a processor for 1 ms after each `gap_us`. */
+static void
+sleep_starving(
+    struct client *c, struct fleet_node *n, uint64_t us, uint64_t gap_us)
+{
+	uint64_t until = sim_now(c->run->sim) + us;
+
+	while (sim_now(c->run->sim) < until && c->run->phase == RUN_WORK) {
+		if (gap_us)
+			sim_pause(n->host, sim_now(c->run->sim) + gap_us);
+		client_sleep(c, gap_us ? gap_us + MS : 100 * MS);
+	}
+}
+
+static void
+await_recovery(struct client *c)
+{
+	struct sim_pg_result r;
+
+	heal(c);
+	do
+		client_sleep(c, 2 * SECOND);
+	while (
+	    c->run->phase == RUN_WORK &&
+	    client_insist(c, &r, "SELECT count(problem) FROM skaidb.cluster") &&
+	    !str_eq(sim_pg_value(&r, 0, 0), STR("0")));
+}
+
+/* `cause` may be empty. */
+static void
+expect_handover(
+    struct client *c, struct fleet_node *n, const char *cause, uint64_t gap_us)
+{
+	for (int i = 0; i < 3; i++) {
+		sleep_starving(c, n, i ? 2 * SECOND : LIMIT_US, gap_us);
+		if (c->run->phase == RUN_WORK && n->node->n_leading)
+			run_fail(c->run, "%s: %s still leads",
+			    sick_of(c)->fault, n->addr);
+	}
+	expect_problem(c, n, cause);
+	await_recovery(c);
+}
+
+static void
+wrong_mtu(struct client *c, struct fleet_node *n)
+{
+	sick_of(c)->fault = "wrong MTU";
+	sim_net_nic(n->host,
+	    (struct sim_nic){.mtu = rng_below(&c->rng, 4) ? 1400 : 8900});
+	expect_handover(c, n, "no progress", 0);
+}
+
+/* Enough losses in a row look like any other fault of the network. */
+static void
+lossy_link(struct client *c, struct fleet_node *n)
+{
+	sick_of(c)->fault = "lossy link";
+	sim_net_nic(n->host, (struct sim_nic){.loss_ppm = 200000});
+	expect_handover(c, n, "", 0);
+}
+
+static void
+slow_reads(struct client *c, struct fleet_node *n)
+{
+	sick_of(c)->fault = "slow reads";
+	n->disk.read_us = rng_between(&c->rng, 70 * MS, 900 * MS);
+	expect_handover(c, n, "slow", 0);
+}
+
+static void
+starved_processor(struct client *c, struct fleet_node *n)
+{
+	sick_of(c)->fault = "starved processor";
+	expect_handover(c, n, "slow", rng_between(&c->rng, 90 * MS, 350 * MS));
+}
+
+static void
+expect_no_sickness(struct client *c, const char *fault)
+{
+	struct fleet *f = c->run->fleet;
+
+	sick_of(c)->fault = fault;
+	client_sleep(c, LIMIT_US);
+	for (uint32_t i = 0; i < f->conf.nodes; i++)
+		expect_problem(c, &f->nodes[i], "none");
+}
+
+static void
+distant_node(struct client *c, struct fleet_node *n)
+{
+	sim_net_nic(n->host, (struct sim_nic){.delay_us = 45 * MS});
+	expect_no_sickness(c, "a distant node");
+	await_recovery(c);
+}
+
+static void
+all_nodes_slow(struct client *c, struct fleet_node *n)
+{
+	for (uint32_t i = 0; i < n->fleet->conf.nodes; i++)
+		n->fleet->nodes[i].disk.read_us =
+		    rng_between(&c->rng, 40 * MS, 120 * MS);
+	expect_no_sickness(c, "all nodes slow");
+	await_recovery(c);
+}
+
+/* ---- overload ---- */
+
+static void
+crowd_fiber(void *arg)
+{
+	struct client c = *(struct client *)arg;
+	struct fleet *f = c.run->fleet;
+
+	c.pg = NULL;
+	c.arena = arena_new(c.world->arena, "crowd");
+	while (sim_now(f->sim) < sick_of(&c)->crowd_until &&
+	       c.run->phase == RUN_WORK &&
+	       serve(&c, "SELECT n FROM s WHERE k = 1")) {
+		/* The requests at a node share its processor. */
+		for (uint32_t i = 0; i < f->conf.nodes; i++)
+			f->nodes[i].disk.read_us =
+			    f->nodes[i].node->n_requests * 3 * MS / 2;
+		arena_reset(c.arena);
+	}
+	client_leave(&c);
+	arena_free(c.arena);
+	sick_of(&c)->crowd--;
+}
+
+/* The load would follow the leadership, so the gateway has to hold it back. */
+static void
+hot_row(struct client *c, struct fleet_node *n)
+{
+	struct sick *s = sick_of(c);
+
+	(void)n;
+	if (s->n_faults > 1)
+		return;
+	s->crowd_until = sim_now(c->run->sim) + 8 * SECOND;
+	for (s->crowd = 0; s->crowd < 64; s->crowd++)
+		fiber_spawn(
+		    c->world, "crowd", FIBER_STACK_NODE, crowd_fiber, c);
+	expect_no_sickness(c, "overload");
+	while (s->crowd)
+		client_sleep(c, 100 * MS);
+	heal(c);
+}
+
+/* ---- maintenance ---- */
+
+static bool
+all_are_ready(struct client *c, struct fleet_node *n)
+{
+	(void)c;
+	for (uint32_t i = 0; i < n->fleet->conf.nodes; i++) {
+		struct fleet_node *x = &n->fleet->nodes[i];
+
+		if (!x->ready || !st_node_ready(x->node) ||
+		    !st_has_its_replicas(x->node))
+			return false;
+	}
+	return true;
+}
+
+static bool
+may_stop(struct client *c, struct fleet_node *n)
+{
+	struct sim_pg_result r;
+
+	return client_insist(c, &r,
+		   "SELECT bool_and(may_stop) FROM skaidb.maintenance "
+		   "WHERE address = '%s'",
+		   n->addr) &&
+	       str_eq(sim_pg_value(&r, 0, 0), STR("t"));
+}
+
+static bool
+await_consent(struct client *c, struct fleet_node *n,
+    bool (*consents)(struct client *c, struct fleet_node *n))
+{
+	uint64_t until = sim_now(c->run->sim) + 4 * LIMIT_US;
+
+	while (c->run->phase == RUN_WORK && !consents(c, n)) {
+		if (sim_now(c->run->sim) > until) {
+			run_fail(c->run, "%s: no consent to stop %s",
+			    sick_of(c)->fault, n->addr);
+			return false;
+		}
+		client_sleep(c, 20 * MS);
+	}
+	return c->run->phase == RUN_WORK;
+}
+
+/* A node loses its volume. At the first consent, another one stops for longer
+ * than any client may wait. */
+static void
+replace_volume(struct client *c, struct fleet_node *n)
+{
+	bool asks = (c->run->opts.seed + sick_of(c)->n_faults) % 2;
+
+	if (!await_consent(c, n, all_are_ready))
+		return;
+	sick_of(c)->fault = asks ? "stop by may_stop" : "stop by readiness";
+	if (sick_of(c)->n_faults == 1)
+		fleet_lose_disk(n, SECOND);
+	else
+		fleet_crash_node(n, false, SECOND);
+	client_sleep(c, 10 * MS);
+	if (!await_consent(c, node_after(n), asks ? may_stop : all_are_ready))
+		return;
+	fleet_crash_node(node_after(n), false, LIMIT_US + 2 * SECOND);
+	client_sleep(c, LIMIT_US);
+}
+
 typedef void fault_fn(struct client *c, struct fleet_node *n);
 
 /* Most faults hit a leader. The seed decides the first kind. */
@@ -348,7 +574,7 @@ work(struct client *c, fault_fn *const *faults, size_t count)
 	client_sleep(c, rng_below(&c->rng, 2 * SECOND));
 	if (c->run->phase != RUN_WORK || !fleet_catalog_is_grown(f))
 		return;
-	while (!n->node->n_leading && rng_below(&c->rng, 8))
+	while (n->ready && !n->node->n_leading && rng_below(&c->rng, 8))
 		n = node_after(n);
 	sim_trace(c->run->sim, "run", "the next fault hits %s", n->addr);
 	faults[(c->run->opts.seed + s->n_faults++) % count](c, n);
@@ -373,6 +599,35 @@ work_with_links(struct client *c)
 }
 
 static void
+work_with_delays(struct client *c)
+{
+	static fault_fn *const faults[] = {wrong_mtu, distant_node, lossy_link,
+	    slow_reads, all_nodes_slow, starved_processor};
+
+	work(c, faults, sizeof faults / sizeof *faults);
+}
+
+static void
+work_with_crowd(struct client *c)
+{
+	work(c, (fault_fn *const[]){hot_row}, 1);
+}
+
+static void
+work_with_stops(struct client *c)
+{
+	work(c, (fault_fn *const[]){replace_volume}, 1);
+}
+
+static void
+shape_of_pods(struct fleet_conf *f)
+{
+	shape(f);
+	f->bootstrap = true;
+	f->move_rate = 16 << 10;
+}
+
+static void
 check(struct client *c)
 {
 	struct sick *s = sick_of(c);
@@ -394,20 +649,42 @@ check(struct client *c)
 	    (double)s->worst_us / SECOND);
 }
 
-#define SICK_SCENARIO                                                          \
+#define SICK_SCENARIO(shape_fn)                                                \
 	.clients = 6, .faults_not = CHAOS_ALL, .think_us = 150000,             \
-	.replication = 3, .shape = shape, .setup = setup, .check = check
+	.replication = 3, .shape = (shape_fn), .setup = setup, .check = check
 
 const struct scenario scenario_sick_disk = {
     .name = "sick_disk",
     .claim = "clients are served while one disk is stalled, slow or full",
     .work = work_with_disks,
-    SICK_SCENARIO,
+    SICK_SCENARIO(shape),
 };
 
 const struct scenario scenario_sick_link = {
     .name = "sick_link",
     .claim = "clients are served while a port is blocked or a link is cut",
     .work = work_with_links,
-    SICK_SCENARIO,
+    SICK_SCENARIO(shape),
+};
+
+const struct scenario scenario_sick_progress = {
+    .name = "sick_progress",
+    .claim = "a node that is slow for any cause hands over within 10 s",
+    .work = work_with_delays,
+    SICK_SCENARIO(shape),
+};
+
+const struct scenario scenario_overload = {
+    .name = "overload",
+    .claim = "an overloaded node slows its gateway, and keeps its groups",
+    .work = work_with_crowd,
+    .gateways = 1,
+    SICK_SCENARIO(shape),
+};
+
+const struct scenario scenario_maintenance = {
+    .name = "maintenance",
+    .claim = "a stop that readiness or may_stop allows takes no quorum",
+    .work = work_with_stops,
+    SICK_SCENARIO(shape_of_pods),
 };

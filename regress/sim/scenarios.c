@@ -716,6 +716,7 @@ static const struct scenario drop = {
 const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scan, &ddl, &clocks, &disk, &scenario_ddl_race, &scenario_failover,
     &scenario_sick_disk, &scenario_sick_link, &scenario_takeover,
+    &scenario_sick_progress, &scenario_overload, &scenario_maintenance,
     &scenario_lease, &scenario_consistency, &scenario_reinsert,
     &scenario_corruption, &scenario_torn_log, &scenario_repair_transfers,
     &scenario_resync, &scenario_returning, &scenario_returning_rules,

@@ -31,6 +31,7 @@ struct sim_host {
 	uint64_t mono_base;
 	int32_t drift_ppm;
 	int64_t skew_us;
+	struct sim_nic nic;
 };
 
 struct sim_event {

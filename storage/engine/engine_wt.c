@@ -461,6 +461,12 @@ wt_headroom(const struct engine *base)
 	return st_space_headroom(engine_wt(base)->store.space);
 }
 
+static uint64_t
+wt_surplus(const struct engine *base)
+{
+	return st_space_surplus(engine_wt(base)->store.space);
+}
+
 /* ---- opening and closing ---- */
 
 static void
@@ -541,6 +547,7 @@ static const struct engine_ops wt_engine_ops = {
     .close = wt_close,
     .room = wt_room,
     .headroom = wt_headroom,
+    .surplus = wt_surplus,
     .resize = wt_resize,
 };
 
@@ -552,6 +559,7 @@ new_engine(struct world *w, const struct engine_config *conf)
 	e->base.ops = &wt_engine_ops;
 	e->base.world = w;
 	e->base.damage = &e->store.damage;
+	e->store.page_reads.mean_us = &e->base.page_read_us;
 	e->magic = ENGINE_MAGIC;
 	e->arena = arena_new(w->arena, "engine");
 	e->store.world = w;

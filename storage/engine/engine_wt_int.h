@@ -46,6 +46,10 @@ struct st_wt {
 	struct st_wt_checkpointer *checkpointer;
 	WT_SESSION *sampler; /* of the loop, for statistics */
 	struct timer sample_timer;
+	struct st_wt_page_reads {
+		uint64_t count, total_us, at_us; /* as of their last change */
+		uint64_t *mean_us;               /* of struct engine, or NULL */
+	} page_reads;
 	struct st_segments *segments;       /* or NULL */
 	struct st_range_hints *range_hints; /* NULL during a bulk load */
 	/* Has KV_ROWS and KV_INDEX to itself; usually NULL. */

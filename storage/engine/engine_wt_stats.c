@@ -38,12 +38,31 @@ copy_statistics(WT_SESSION *s)
 	(void)c->close(c);
 }
 
+/* The statistics count a read when it ends. So a mean stays valid for as long
+ * as the next such read may take. */
+static void
+time_page_reads(struct st_wt_page_reads *r, uint64_t now_us)
+{
+	uint64_t count = (uint64_t)metric_total(M_ENGINE_CACHE_MISSES);
+	uint64_t total_us = (uint64_t)metric_total(M_ENGINE_READ_TIME);
+
+	if (count > r->count && total_us >= r->total_us)
+		*r->mean_us = (total_us - r->total_us) / (count - r->count);
+	else if (now_us - r->at_us > 2 * *r->mean_us)
+		*r->mean_us = 0;
+	if (count != r->count)
+		*r = (struct st_wt_page_reads){
+		    count, total_us, now_us, r->mean_us};
+}
+
 static void
 sample_ev(void *arg)
 {
 	struct st_wt *e = arg;
 
 	copy_statistics(e->sampler);
+	if (e->page_reads.mean_us)
+		time_page_reads(&e->page_reads, world_mono_us(e->world));
 	resources_sample();
 	timer_set(e->world, &e->sample_timer,
 	    world_mono_us(e->world) + SAMPLE_US, sample_ev, e);

@@ -391,6 +391,12 @@ st_space_headroom(const struct st_space *s)
 	return s->unused - lesser(s->unused, s->limits.reserve / 2);
 }
 
+uint64_t
+st_space_surplus(const struct st_space *s)
+{
+	return s->unused - lesser(s->unused, s->limits.reserve);
+}
+
 void
 st_space_freed(struct st_space *s)
 {

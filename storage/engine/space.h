@@ -57,6 +57,7 @@ void st_space_stop(struct st_space *s);
 uint64_t st_space_dirty_max(const struct st_space *s, uint64_t cache_bytes);
 enum engine_room st_space_now(const struct st_space *s);
 uint64_t st_space_headroom(const struct st_space *s);
+uint64_t st_space_surplus(const struct st_space *s);
 /* Any thread: a transaction that deleted rows or index entries has committed.
  */
 void st_space_freed(struct st_space *s);

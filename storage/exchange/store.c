@@ -286,15 +286,15 @@ write_job(struct kv *kv, void *arg)
 		w->error = errno;
 }
 
-/* The headroom reaches into the disk reserve, where writes fail. So the files
- * leave as much of it as they take. */
+/* The files stay out of the disk reserve, where writes fail. The last
+ * measurement of the free space may not include any of them yet. */
 static bool
 has_room(const struct st_node *n, size_t bytes)
 {
 	uint64_t total = n->exchanges->disk + bytes;
 
 	return total <= n->conf.exchange_disk && engine_writable(n->engine) &&
-	       engine_headroom(n->engine) >= total + DISK_MARGIN;
+	       engine_surplus(n->engine) >= total + DISK_MARGIN;
 }
 
 static struct err *

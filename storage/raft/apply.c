@@ -781,7 +781,7 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 		j->written = n->fill.written;
 		/* On a full disk a deletion has to free space. */
 		j->history_index =
-		    engine_writable(n->engine) ? g->applied + j->n_entries : 0;
+		    st_keeps_history(n) ? g->applied + j->n_entries : 0;
 		if (submit(n, j) != ENGINE_FULL)
 			break;
 		if (n->state >= ST_NODE_STOPPED)

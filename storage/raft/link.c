@@ -7,6 +7,7 @@
 #include "base/mutate.h"
 #include "storage/facts.h"
 #include "storage/raft/catalog.h"
+#include "storage/raft/delay.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/read_bound.h"
@@ -208,14 +209,17 @@ st_beat_serve(struct st_node *n, struct arena *a, uint32_t from,
 	    .incarnation = n->id.incarnation,
 	    .flags = own.flags,
 	    .flush_us = own.flush_us,
-	    .headroom = own.headroom};
+	    .headroom = own.headroom,
+	    .delay_us = own.delay_us};
 	out->generation = st_generation(n);
 	st_generation_seen(n, from, m->incarnation, m->generation);
 	out->applied = NEW_N(a, struct cl_group_index, m->n_commits + 1);
 	if (m->incarnation < l->given_incarnation)
 		return NULL; /* of a process that is no more */
-	alive = st_sickness_heard(
-	    l, (struct cl_condition){m->flags, m->flush_us, m->headroom}, true);
+	alive = st_sickness_heard(l,
+	    (struct cl_condition){
+		m->flags, m->flush_us, m->headroom, m->delay_us},
+	    true);
 	if (m->deaf_us == CL_BEAT_LEAVES) {
 		take_leave(l, m->incarnation);
 		return NULL;
@@ -291,7 +295,8 @@ take_beaten(struct st_link *l, const struct cl_beaten *m)
 
 	if (m->incarnation < l->incarnation ||
 	    !st_sickness_heard(l,
-		(struct cl_condition){m->flags, m->flush_us, m->headroom},
+		(struct cl_condition){
+		    m->flags, m->flush_us, m->headroom, m->delay_us},
 		false))
 		return;
 	heard(l);
@@ -349,7 +354,8 @@ beat_once(struct st_link *l)
 	    .lost_seen = l->lost_seen,
 	    .flags = st_sickness_beat_flags(l),
 	    .flush_us = own.flush_us,
-	    .headroom = own.headroom};
+	    .headroom = own.headroom,
+	    .delay_us = own.delay_us};
 	struct st_reply_msg reply;
 	struct err *e;
 
@@ -365,6 +371,7 @@ beat_once(struct st_link *l)
 	    n, a, l->member, CL_MSG_BEAT, &m, m.sent + BEAT_CALL_US, &reply);
 	metric_inc(M_NODE_BEATS);
 	l->beat_failed = e != NULL;
+	st_delay_note_beat(l, m.sent, !e);
 	if (e)
 		l->connect_failed_us = 0; /* the node was down, not blocked */
 	if (!e && reply.kind == CL_MSG_BEATEN) {
@@ -620,6 +627,7 @@ links_fiber(void *arg)
 		st_life_look(n);
 		check_quiet(n);
 		(void)st_clock_watch(n);
+		st_delay_review(n);
 		st_sickness_review(n);
 		time_contacts(n, now - timed);
 		timed = now;

@@ -86,7 +86,8 @@ struct st_link {
 	 * of that report, of its last heartbeat and of its last reply. */
 	struct cl_condition condition;
 	uint64_t reported_us, inbound_us, outbound_us;
-	bool beat_failed; /* the last heartbeat got no reply */
+	bool beat_failed;            /* the last heartbeat got no reply */
+	struct st_link_delay *delay; /* delay.h; may be NULL */
 	uint64_t
 	    connect_failed_us; /* of a detour to it; 0: the last one opened */
 

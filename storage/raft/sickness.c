@@ -4,7 +4,9 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/feature.h"
+#include "storage/raft/delay.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/replicate.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/disk_probe.h"
 
@@ -13,6 +15,9 @@
 /* Links must work in one direction only for so long. Until then a detour may
  * repair them. */
 #define ONE_WAY_US 2000000u
+/* A node must stand out by its delay for so long. When all nodes slow down or
+ * recover together, their measurements follow up to a period apart. */
+#define OUTLIER_US 1500000u
 /* A failure to connect to a live node is reported to it for so long. */
 #define CONNECT_FAILED_US 12000000u
 /* A node counts as recovering for so long. The time doubles with each relapse
@@ -23,13 +28,14 @@
 /* If the fitter nodes elect no leader for so long after their leases ended, a
  * sick node leads for as long again, so that they can catch up. */
 #define LAST_RESORT_US 4000000u
-/* A leader with a full disk has so long to finish the entries in flight. */
+/* A leader that still works has so long to finish its entries or hand over. */
 #define FINISH_US 1000000u
 
 struct st_sickness {
 	struct cl_condition own;
 	uint64_t one_way_since_us; /* by world_watch_us; 0: links are fine */
 	uint64_t yields_since_us;
+	uint64_t ordinary_us; /* when its delay last did not stand out */
 	uint64_t probation_us, recovered_at_us;
 };
 
@@ -50,11 +56,24 @@ st_sickness_report(const struct st_node *n)
 	return c;
 }
 
+/* A node that is only slow first tries planned transfers of leadership, which
+ * disturb no transaction. It keeps its lease for that time. */
+static bool
+is_transferring(const struct st_node *n)
+{
+	const struct st_sickness *s = n->sickness;
+
+	return s && (s->own.flags & CL_SICK_CAUSES) == CL_SICK_SLOW &&
+	       world_mono_us(n->world) < s->yields_since_us + FINISH_US;
+}
+
 uint64_t
 st_sickness_beat_flags(const struct st_link *l)
 {
 	uint64_t flags = st_sickness_report(l->node).flags;
 
+	if (is_transferring(l->node))
+		flags &= ~(uint64_t)CL_SICK_YIELDS;
 	if (flags && l->connect_failed_us &&
 	    world_mono_us(l->node->world) <
 		l->connect_failed_us + CONNECT_FAILED_US)
@@ -211,6 +230,50 @@ network_causes(struct st_node *n)
 					 : CL_SICK_NO_OUTBOUND;
 }
 
+/* Two nodes cannot tell which of them delays their link, and a cluster that is
+ * slow as a whole has no sick node. So most peers must be clearly quicker. */
+static bool
+is_outlier(const struct st_node *n, uint64_t delay_us)
+{
+	uint32_t peers = 0, quicker = 0;
+
+	LIST_FOREACH(at, &n->links)
+	{
+		const struct st_link *l = LIST_ENTRY(at, struct st_link, link);
+
+		if (!st_delay_is_measured(l))
+			continue;
+		peers++;
+		quicker += cl_is_quicker(&l->condition, delay_us);
+	}
+	return quicker >= 2 && quicker * 2 > peers;
+}
+
+/* The verdict on the node's progress. A cause among `named` explains a delay
+ * better. */
+static uint64_t
+progress_causes(struct st_node *n, uint64_t named)
+{
+	struct cl_condition *own = &n->sickness->own;
+	uint64_t now = world_mono_us(n->world);
+	/* A diagnosis ends only well below the limits at which it began. */
+	unsigned weight =
+	    own->flags & (CL_SICK_SLOW | CL_SICK_NO_PROGRESS) ? 2 : 1;
+
+	if (named & CL_SICK_GRAVE)
+		st_delay_forget(n);
+	own->delay_us = st_delay_us(n);
+	if (own->delay_us * weight <= n->conf.delay_limit_us ||
+	    !is_outlier(n, own->delay_us * weight))
+		n->sickness->ordinary_us = now;
+	if (now < n->sickness->ordinary_us +
+		      (mutate("first_to_slow_yields") ? 1 : OUTLIER_US))
+		return 0;
+	if (own->delay_us == ST_DELAY_ENDLESS_US)
+		return CL_SICK_NO_PROGRESS;
+	return named ? 0 : CL_SICK_SLOW;
+}
+
 /* Returns the causes, or CL_SICK_RECOVERING for a while after they ended. */
 static uint64_t
 with_probation(struct st_node *n, uint64_t causes)
@@ -248,6 +311,28 @@ is_shunned_anywhere(struct st_node *n)
 			n, p->slots[0].members, p->slots[0].n, n->id.member);
 }
 
+/* Whether all groups of this node accept writes while its disk is full. That
+ * is presumed until the disk fills up. */
+static bool
+is_spared(struct st_node *n)
+{
+	const struct cl_object *o;
+
+	if (list_empty(&n->links) || n->witness)
+		return false;
+	for (size_t at = 0; !engine_writable(n->engine) &&
+			    (o = cl_each(n->catalog.snap, CL_PLACEMENT, &at));)
+		for (uint32_t i = 0; i < o->u.placement.n_slots; i++) {
+			const struct cl_slot_map *s = &o->u.placement.slots[i];
+
+			if (cl_slot_has(s, n->id.member) &&
+			    !has_fitter_quorum(
+				n, s->members, s->n, n->id.member))
+				return false;
+		}
+	return true;
+}
+
 static void
 announce(struct st_node *n, uint64_t flags)
 {
@@ -256,14 +341,17 @@ announce(struct st_node *n, uint64_t flags)
 
 	metric_set(M_NODE_DISK_STALLED, !!(flags & CL_SICK_DISK_STALLED));
 	metric_set(M_NODE_DISK_SLOW, !!(flags & CL_SICK_DISK_SLOW));
+	metric_set(
+	    M_NODE_SLOW, !!(flags & (CL_SICK_SLOW | CL_SICK_NO_PROGRESS)));
 	metric_set(M_NODE_NO_INBOUND, !!(flags & CL_SICK_NO_INBOUND));
 	metric_set(M_NODE_NO_OUTBOUND, !!(flags & CL_SICK_NO_OUTBOUND));
 	buf_init(&text, a);
 	cl_sickness_describe(&text, flags);
 	if (flags & CL_SICK_CAUSES)
 		LOG(n->world, LOG_WARN, "node", "sick",
-		    "why=\"%s\" yields=%d withdrawn=%d", buf_cstr(&text),
-		    !!(flags & CL_SICK_YIELDS), n->withdrawn);
+		    "why=\"%s\" yields=%d withdrawn=%d %s", buf_cstr(&text),
+		    !!(flags & CL_SICK_YIELDS), n->withdrawn,
+		    st_delay_describe(n, a));
 	else
 		LOG(n->world, LOG_INFO, "node",
 		    flags & CL_SICK_RECOVERING ? "recovering" : "well",
@@ -279,6 +367,7 @@ diagnose(struct st_node *n)
 	uint64_t causes = disk_causes(n) | network_causes(n) |
 			  (n->clock.wrong ? CL_SICK_CLOCK : 0);
 
+	causes |= progress_causes(n, causes);
 	s->own.flags = CL_SICK_REPORTED | with_probation(n, causes);
 	if (st_clock_error_ms(n))
 		s->own.flags |= CL_SICK_CLOCK_IGNORED;
@@ -289,6 +378,7 @@ diagnose(struct st_node *n)
 	if (!(was & CL_SICK_YIELDS))
 		s->yields_since_us = world_mono_us(n->world);
 	n->withdrawn = s->own.flags & CL_SICK_WITHDRAWN;
+	n->spared = is_spared(n);
 	/* The callers then retry their requests at other nodes. Behind a
 	 * firewall, the nodes' remaining connections carry the reports. */
 	if (n->withdrawn && !(was & CL_SICK_WITHDRAWN)) {
@@ -311,6 +401,46 @@ is_finishing(const struct st_group *g)
 	return s && (s->own.flags & CL_SICK_CAUSES) == CL_SICK_DISK_FULL &&
 	       g->applied < g->last &&
 	       world_mono_us(g->node->world) < s->yields_since_us + FINISH_US;
+}
+
+/* The first voter that could take the group over at once, or 0. */
+static uint32_t
+successor_of(const struct st_group *g)
+{
+	struct st_node *n = g->node;
+
+	for (uint32_t i = 0; i < g->n_members; i++) {
+		uint32_t m = g->members[i];
+
+		if (m != n->id.member && st_replicate_keeps_up(g, m) &&
+		    st_link_leads(g, m) && st_link_get(n, m)->incarnation &&
+		    !(st_sickness_of(n, m) & CL_SICK_CAUSES))
+			return m;
+	}
+	return 0;
+}
+
+static void
+transfer_fiber(void *arg)
+{
+	struct st_group *g = TAKE(struct st_group, arg, ST_GROUP_MAGIC);
+
+	if (g->state == ST_GROUP_LEADING && successor_of(g))
+		st_group_hand_over(g, successor_of(g));
+	g->moving = false;
+	cond_broadcast(&g->node->moved);
+	st_background_end(g->node);
+}
+
+static void
+give_up_group(struct st_group *g)
+{
+	if (!is_transferring(g->node)) {
+		st_group_step_down(g);
+	} else if (!g->moving) {
+		g->moving = true;
+		st_background(g->node, "yield", transfer_fiber, g);
+	}
 }
 
 void
@@ -337,7 +467,7 @@ st_sickness_review(struct st_node *n)
 		if (!yields || st_group_follows(g))
 			g->leaderless_us = 0;
 		if (yields && st_group_is_leader(g) && !is_finishing(g))
-			st_group_step_down(g);
+			give_up_group(g);
 	}
 }
 
@@ -351,7 +481,7 @@ st_sickness_admit(const struct st_request *r)
 
 	if (!n->sickness || !(n->sickness->own.flags & CL_SICK_YIELDS) ||
 	    n->state != ST_NODE_SERVING || kind == CL_MSG_BEAT ||
-	    kind == CL_MSG_BATCH)
+	    kind == CL_MSG_PROBE || kind == CL_MSG_BATCH)
 		return NULL;
 	if (n->sickness->own.flags & CL_SICK_DISK_STALLED)
 		return ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,

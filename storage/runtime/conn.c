@@ -199,6 +199,8 @@ void
 st_reply(struct st_request *r, enum cl_msg_kind kind, const void *msg)
 {
 	struct st_conn *c = r->conn;
+	bool busy = r->node->overloaded && c->role == CL_PEER_GATEWAY &&
+		    c->level >= CL_FEATURE_PROGRESS;
 	struct str frame;
 
 	if (!c->net) {
@@ -208,7 +210,8 @@ st_reply(struct st_request *r, enum cl_msg_kind kind, const void *msg)
 	frame = frame_at(r->node, r->arena,
 	    c->role == CL_PEER_GATEWAY ? stamp_for_gateway(c, kind)
 				       : st_now(r->node),
-	    r->frame.request, CL_FLAG_REPLY, kind, msg);
+	    r->frame.request, CL_FLAG_REPLY | (busy ? CL_FLAG_BUSY : 0), kind,
+	    msg);
 	ASSERT(frame.len <= NET_FRAME_MAX);
 	net_send(r->node->world, c->net, frame);
 	if (net_backlog(r->node->world, c->net) > BACKLOG_MAX)

@@ -452,8 +452,11 @@ st_holds_cut(struct st_node *n)
 	cl_stamp age = CL_STAMP_OF_MS(
 	    (n->conf.history_retention_us + n->conf.history_grace_us) / 1000);
 
-	if (engine_room(n->engine) != ENGINE_ROOM_OK)
+	if (!st_keeps_history(n))
 		return now > FULL_AGE ? now - FULL_AGE : 0;
+	/* A hold may last for days, and the other replicas honour it. */
+	if (!engine_writable(n->engine))
+		return now > age ? now - age : 0;
 	now = lower(st_expiry_now(n, cl_stamp_us(age)), k.at);
 	return lower(k.least.stamp, now > age ? now - age : 0);
 }

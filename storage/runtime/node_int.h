@@ -166,8 +166,12 @@ struct st_node {
 	struct cl_router *router;     /* peer.c; NULL before the first call */
 	struct st_sickness *sickness; /* raft/sickness.h; may be NULL */
 	bool withdrawn;               /* as CL_SICK_WITHDRAWN */
-	struct list resyncs;          /* groups that wait for one: resync.c */
-	uint32_t n_resyncs;           /* workers */
+	bool overloaded;              /* as CL_FLAG_BUSY */
+	bool
+	    spared; /* no group needs this node's disk space to accept writes */
+	struct st_delay *delay; /* raft/delay.h; may be NULL */
+	struct list resyncs;    /* groups that wait for one: resync.c */
+	uint32_t n_resyncs;     /* workers */
 	uint32_t n_incomplete;
 	uint32_t n_moves;        /* groups whose members are being changed */
 	struct cond moved;       /* one of them ended */
@@ -276,6 +280,17 @@ static inline uint64_t
 st_wall_ms(const struct st_node *n)
 {
 	return st_wall_us(n) / 1000;
+}
+
+/* Whether the node keeps old row versions. On a full disk it gives them up only
+ * if writes wait for that space. */
+static inline bool
+st_keeps_history(const struct st_node *n)
+{
+	enum engine_room room = engine_room(n->engine);
+
+	return room == ENGINE_ROOM_OK ||
+	       (n->spared && room != ENGINE_ROOM_NONE);
 }
 
 /* A stamp for frames: the node's idea of cluster time. Not an issued one. */

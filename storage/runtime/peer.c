@@ -49,6 +49,7 @@ struct batch {
 enum purpose {
 	FOR_REQUESTS,
 	FOR_URGENT, /* heartbeats and votes */
+	FOR_PROBES, /* one that is stuck must hold up nothing else */
 	FOR_VISITS  /* st_peer_visit */
 };
 
@@ -459,6 +460,8 @@ connect_peer(struct peer *p, struct arena *a, uint64_t deadline_us)
 static enum purpose
 purpose_of(enum cl_msg_kind kind)
 {
+	if (kind == CL_MSG_PROBE)
+		return FOR_PROBES;
 	return kind == CL_MSG_BEAT || kind == CL_MSG_VOTE ||
 		       kind == CL_MSG_CANVASS
 		   ? FOR_URGENT

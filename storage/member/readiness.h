@@ -1,0 +1,18 @@
+/* Readiness of a node, on which rolling updates and disruption budgets rely:
+ * while all nodes are ready, any one of them can stop.
+ *
+ * A node waits only for what the other nodes provide by themselves, ready or
+ * not. So a new or wholly restarted cluster becomes ready without a gateway. A
+ * move between live nodes never affects readiness. */
+#ifndef STORAGE_MEMBER_READINESS_H
+#define STORAGE_MEMBER_READINESS_H
+
+#include <stdbool.h>
+
+struct st_node;
+
+/* Whether no group's fault tolerance waits for this node, which must be
+ * serving. Does not yield. */
+bool st_has_its_replicas(struct st_node *n);
+
+#endif

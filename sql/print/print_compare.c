@@ -15,6 +15,7 @@ static struct sql_shown_op
 resolve(struct sql_printer *p, struct sql_op name, struct sql_declared types[2])
 {
 	struct sql_shown_op shown = {name.name, 0};
+	const struct sql_declared given[2] = {types[0], types[1]};
 	struct sql_operator op, seen;
 	struct arena *a = p->arena;
 
@@ -22,6 +23,10 @@ resolve(struct sql_printer *p, struct sql_op name, struct sql_declared types[2])
 	    sql_operator_find(a, p->bind.env, name, types, &op) ||
 	    sql_operator_types(a, p->bind.env, &op, types, &shown.result))
 		return (struct sql_shown_op){name.name, 0};
+	/* A domain over a composite type fits `record` as it is. */
+	for (int i = 0; i < 2 && !op.user; i++)
+		if (given[i].domain && ex_type_is_record(types[i].type))
+			types[i] = given[i];
 	name.schema = NULL;
 	if (sql_operator_find(a, p->session, name, types, &seen) ||
 	    sql_operator_oid(&seen) != sql_operator_oid(&op))

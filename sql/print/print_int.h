@@ -72,6 +72,7 @@ struct sql_shown_item {
 	const char *using_alias;
 	struct sql_phrase
 	    *after_using; /* " AS using_alias", once there is one */
+	const struct sql_query *query; /* in whose FROM it is, or NULL */
 };
 
 struct sql_printer {

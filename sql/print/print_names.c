@@ -424,6 +424,7 @@ name_item(struct sql_printer *p, const struct sql_query *q,
 		name_relation(p, x, o);
 	if (o && !f->alias.name)
 		x->name = x->own_name;
+	x->query = q;
 	claim_name(p, x);
 	return it;
 }
@@ -508,6 +509,14 @@ name_if_target(struct sql_printer *p, const struct sql_traced_column *c)
 	name_columns(p, c->query, c->item, p->changed, 0);
 	if (c->item == c->query->items.list[0])
 		x->name = p->target->name;
+}
+
+/* Whether a subquery of q has brought the last item into scope. */
+static bool
+is_outer(const struct sql_printer *p, const struct sql_query *q)
+{
+	return p->n_scope && p->scope[p->n_scope - 1]->query &&
+	       p->scope[p->n_scope - 1]->query != q;
 }
 
 static struct sql_phrase *
@@ -595,8 +604,9 @@ sql_print_column(struct sql_printer *p, const struct sql_traced_column *c)
 		x = table_column(p, c->col);
 	else
 		x = item_column(p, c);
-	/* The VALUE of a domain is no column. */
-	x->reads_columns = !p->table || p->table->name.len;
+	/* Neither the VALUE of a domain nor an outer query's column counts. */
+	x->reads_columns =
+	    (!p->table || p->table->name.len) && !is_outer(p, c->query);
 	x->mixed =
 	    c->col && c->col->rel && c->col->rel->cols[c->col->col].mixed;
 	if (x->form == SQL_FORM_WHOLE_ROW)

@@ -1,5 +1,6 @@
 #include "sql/routine/trigger_bind.h"
 
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "sql/ast/columns.h"
 #include "sql/bind/canonical.h"
@@ -46,10 +47,42 @@ as_written(
 	return copy;
 }
 
+/* In a partition's copy of a trigger, OLD and NEW are rows of the table that
+ * has declared it, whose columns may have another order. */
+static void
+show_as_declared(struct sql_bind *b, struct sql_item *it,
+    const struct cl_table *t, const struct cl_table *declared)
+{
+	struct sql_item_col *cols =
+	    NEW_N(b->arena, struct sql_item_col, declared->n_columns + 1);
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < declared->n_columns; i++) {
+		const struct cl_column *own =
+		    sql_column_visible(&declared->columns[i])
+			? cl_table_column(t, declared->columns[i].name)
+			: NULL;
+
+		for (uint32_t k = 0; own && k < it->n_cols; k++)
+			if (it->rel->cols[k].id == own->id)
+				cols[n++] = it->cols[k];
+	}
+	/* An ALTER TABLE may not have reached both tables yet. */
+	if (n != it->n_cols)
+		return;
+	it->cols = cols;
+	it->rel->row_type = sql_rel_table(b, declared, NULL)->row_type;
+}
+
 struct err *
 sql_when_query(struct sql_bind *b, const struct cl_table *t,
     const struct cl_stored_sql *when, struct sql_query **out)
 {
+	const struct cl_table *own = t;
+	const struct cl_table *declared =
+	    when && t->partitioning.parent
+		? cl_table_by_oid(b->env->catalog, sql_when_columns(when)->id)
+		: NULL;
 	struct sql_rel *next;
 	uint32_t k = 0;
 
@@ -64,6 +97,8 @@ sql_when_query(struct sql_bind *b, const struct cl_table *t,
 	sql_rel_append(b, *out, next);
 	sql_item_of_rel(b, *out);
 	(*out)->width = 2 * t->n_columns;
+	for (int i = 0; declared && declared->id != t->id && i < 2; i++)
+		show_as_declared(b, (*out)->items.list[i], own, declared);
 	return NULL;
 }
 

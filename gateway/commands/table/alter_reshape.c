@@ -7,6 +7,7 @@
 #include "gateway/commands/table/alter.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending.h"
+#include "gateway/session/cursor.h"
 #include "sql/bind/stored_fields.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/definition.h"
@@ -279,6 +280,8 @@ gw_reshape_run(struct gw_portal *p, struct gw_reshaping *r)
 	for (uint32_t i = 0; r && i < r->n_columns; i++)
 		if (r->columns[i].table)
 			TRY(rewrite_table(p, r, r->columns[i].table));
+	if (r)
+		gw_cursors_warn_of_fields(p->session, p->arena);
 	return NULL;
 }
 

@@ -240,3 +240,21 @@ select * from lock join latch using (id) order by id;
 select sum(n) from lock left join latch using (id);
 select count(lock.id) from latch left join lock using (id);
 commit;
+
+create domain sure_rating as rating;
+create table verdict (n int, r sure_rating check (r <> '(fine,1)'::rating));
+create view judged as select n from verdict where exists (select from lock where id in (n, 1));
+select pg_get_viewdef('judged'), pg_get_constraintdef(oid)
+    from pg_constraint where conrelid = 'verdict'::regclass;
+
+-- A trigger's condition sees the rows of a partition as those of its parent.
+create table span (low int, high int) partition by list (low);
+create table turned (high int, low int);
+alter table span attach partition turned default;
+create function skip_row() returns trigger language plpgsql as 'begin return null; end';
+create trigger skipped before insert on span for each row
+    when (new = '(1,2)'::span or new.high = 9) execute function skip_row();
+insert into span values (1, 2), (2, 1), (3, 9), (9, 3) returning *;
+alter table span rename high to top;
+insert into turned values (2, 1), (9, 3), (1, 2) returning *;
+select count(pg_get_triggerdef(oid)) from pg_trigger where tgname = 'skipped';

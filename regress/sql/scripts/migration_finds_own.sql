@@ -37,3 +37,10 @@ alter table note alter body type int using 1;
 alter type line_item alter attribute body type int;
 alter table note alter n type numeric(3, 1);
 select * from samples;
+
+-- A cursor keeps the fields that it began with. PostgreSQL shows the new ones.
+begin;
+declare early cursor for select pairs from holder;
+alter type pair add attribute extra int;
+fetch early;
+commit;

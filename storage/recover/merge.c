@@ -153,6 +153,19 @@ authority_of(struct st_rc_merge *m, struct st_rc_shard s)
 	return m->authorities[i].replica;
 }
 
+/* A replica whose row is corrupt must not overrule the other survivors. */
+static const struct st_rc_replica *
+authority_of_row(struct st_rc_merge *m, struct st_rc_shard s, struct str key)
+{
+	const struct st_rc_replica *x = authority_of(m, s);
+	const struct st_rc_reader *in;
+
+	if (!x)
+		return NULL;
+	in = &m->readers[x->survivor - m->recovery->survivors];
+	return !in->value.len && cl_key_cmp(in->key, key) == 0 ? NULL : x;
+}
+
 static void
 keep(struct st_rc_merge *m, struct str value)
 {
@@ -225,7 +238,8 @@ st_rc_merge_next(struct st_rc_merge *m, struct str *key, struct str *value)
 	TRY(next_key(m, key));
 	while (key->len) {
 		const struct st_rc_shard s = st_rc_shard_of(r, *key);
-		const struct st_rc_replica *authority = authority_of(m, s);
+		const struct st_rc_replica *authority =
+		    authority_of_row(m, s, *key);
 		uint32_t placement;
 		cl_stamp newest = 0;
 		struct cl_row_head h;

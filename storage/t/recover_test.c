@@ -1,6 +1,8 @@
 /* Which log tails and outcomes a recovery takes from two survivors. */
+#include "cluster/row.h"
 #include "expr/table.h"
 #include "regress/lib/cu.h"
+#include "storage/engine/checksums.h"
 #include "storage/recover/saved_catalog.h"
 #include "storage/recover/state.h"
 #include "storage/t/rig.h"
@@ -45,7 +47,7 @@ add_log(struct rig *r, uint32_t survivor, struct st_gid gid, const char *terms,
 
 /* `majorities` has a bit for each group with a surviving majority. */
 static struct st_recovery *
-load_with(struct rig *r, uint32_t majorities)
+open_with(struct rig *r, uint32_t majorities)
 {
 	struct st_recovery *x = NEW(r->arena, struct st_recovery);
 	struct cl_catalog *none = cl_catalog_new();
@@ -71,6 +73,14 @@ load_with(struct rig *r, uint32_t majorities)
 	for (size_t at = 0; (g = st_rc_group_next(x, &at));)
 		g->has_quorum = majorities >> g->gid.slot & 1;
 	MUST(!st_rc_outcomes_settle(x));
+	return x;
+}
+
+static struct st_recovery *
+load_with(struct rig *r, uint32_t majorities)
+{
+	struct st_recovery *x = open_with(r, majorities);
+
 	st_recovery_close(x);
 	return x;
 }
@@ -303,6 +313,57 @@ listed_ranges(struct rig *r)
 	}
 }
 
+/* Stores a row of the first shard with the stamp 1. */
+static void
+add_row(struct rig *r, uint32_t survivor, struct str pk, bool corrupt)
+{
+	struct buf key, row, stored;
+
+	buf_init(&key, r->arena);
+	buf_init(&row, r->arena);
+	buf_init(&stored, r->arena);
+	cl_key_prefix(&key, TABLE, CL_SLOT_INTERLEAVED);
+	buf_str(&key, pk);
+	cl_row_begin(&row, 0);
+	cl_row_set_stamp(row.p, 1);
+	buf_be16(&stored, CL_SLOT_ORDERED);
+	buf_le32(&stored,
+	    st_checksum(buf_view(&key), CL_SLOT_ORDERED, buf_view(&row)));
+	buf_str(&stored, buf_view(&row));
+	stored.p[stored.len - 1] ^= corrupt;
+	engine_mem_add(
+	    disks[survivor], KV_ROWS, buf_view(&key), buf_view(&stored));
+}
+
+/* The authority has deleted "a" and dropped its tombstone. */
+static void
+corrupt_rows(struct rig *r)
+{
+	for (uint32_t own = 0; own < 2; own++) {
+		struct st_rc_replica *authority;
+		struct st_recovery *x;
+		struct str key, row;
+
+		add_log(r, own, participant, "111", 3, NULL);
+		add_log(r, !own, participant, "1", 1, NULL);
+		add_row(r, !own, STR("a"), false);
+		add_row(r, own, STR("b"), true);
+		add_row(r, !own, STR("b"), false);
+		x = open_with(r, 0);
+		x->catalog = catalog_in_transfer(r->arena);
+		x->catalog_exact = true;
+		x->tail_placements = map_new(r->arena);
+		authority = st_rc_group_find(x, 1, 1)->replicas[own];
+		authority->owned.adopted = 3;
+		authority->record.floor = 2;
+		x->merge = st_rc_merge_new(x);
+		MUST(!st_rc_merge_next(x->merge, &key, &row));
+		CHECK(
+		    key.len && str_eq(str_skip(key, CL_KEY_PREFIX), STR("b")));
+		st_recovery_close(x);
+	}
+}
+
 static void
 transfers(struct rig *r)
 {
@@ -411,7 +472,15 @@ the_log_names_the_shard(void)
 	on_rig(listed_ranges);
 }
 
-CU_MAIN("recover", {"the_log_names_the_shard", the_log_names_the_shard},
+static void
+a_sound_row_replaces_a_corrupt_one(void)
+{
+	on_rig(corrupt_rows);
+}
+
+CU_MAIN("recover",
+    {"a_sound_row_replaces_a_corrupt_one", a_sound_row_replaces_a_corrupt_one},
+    {"the_log_names_the_shard", the_log_names_the_shard},
     {"divergent_tails_are_cut", divergent_tails_are_cut},
     {"any_group_can_prove_an_outcome", any_group_can_prove_an_outcome},
     {"a_parallel_commit_needs_no_decide", a_parallel_commit_needs_no_decide},

@@ -100,9 +100,9 @@ static struct err *
 find(struct filestore *s, struct arena *a, uint64_t tag, struct cl_manifest *m,
     bool *ended)
 {
-	uint64_t size;
-	struct err *e =
-	    filestore_size(s, a, progress_file(s, a, tag).name, &size);
+	const struct cl_file f = progress_file(s, a, tag);
+	struct cl_small file;
+	struct err *e = cl_small_read(&f, CL_FILE_PROGRESS, &file);
 
 	*ended = e && err_is(e, FILESTORE_MISSING);
 	if (!*ended)
@@ -112,11 +112,15 @@ find(struct filestore *s, struct arena *a, uint64_t tag, struct cl_manifest *m,
 }
 
 struct err *
-cl_backup_find(struct filestore *s, struct arena *a, uint64_t tag, bool *ended)
+cl_backup_find(struct filestore *s, struct arena *a, uint64_t tag, bool *ended,
+    struct cl_omissions *omitted)
 {
-	struct cl_manifest m;
+	struct cl_manifest m = {.n = 0};
 
-	return find(s, a, tag, &m, ended);
+	TRY(find(s, a, tag, &m, ended));
+	if (*ended)
+		*omitted = m.omitted;
+	return NULL;
 }
 
 static struct err *

@@ -28,10 +28,11 @@ struct cl_backup_progress {
 struct err *cl_backup_checkpoint(
     struct cl_backup *b, struct arena *a, struct str positions);
 
-/* Checks that the store has the backup with this tag: 58P01 if not. *ended: it
- * has its manifest, and no checkpoint. */
-struct err *cl_backup_find(
-    struct filestore *s, struct arena *a, uint64_t tag, bool *ended);
+/* Checks that the store has the backup with this tag: 58P01 if not. It also
+ * fails if this process lacks the key. *ended: the backup has its manifest, and
+ * no checkpoint. Only then is *omitted set, in `a`. */
+struct err *cl_backup_find(struct filestore *s, struct arena *a, uint64_t tag,
+    bool *ended, struct cl_omissions *omitted);
 /* Fences the writers of earlier terms. *from lives as long as the writer.
  * 55006: a later term has begun. */
 struct err *cl_backup_resume(struct filestore *s, struct arena *a, uint64_t tag,

@@ -32,6 +32,7 @@ struct base {
 	uint64_t expected_rows, expected_bytes;
 	struct gw_stored *stored;       /* NULL: it ends with its gateway */
 	struct cl_backup_progress from; /* of a successor */
+	struct arena *found;            /* a root, for find_files */
 	bool ended;                     /* it has its manifest */
 	struct gw_pace pace;
 };
@@ -56,7 +57,10 @@ find_files(void *arg, struct arena *a)
 {
 	struct base *b = arg;
 
-	return cl_backup_find(b->to.store, a, b->source.tag, &b->ended);
+	(void)a;
+	b->found = arena_new(NULL, "found backup");
+	return cl_backup_find(
+	    b->to.store, b->found, b->source.tag, &b->ended, &b->from.omitted);
 }
 
 static struct err *
@@ -104,6 +108,8 @@ free_files(void *arg)
 		cl_backup_leave(b->backup);
 	cl_backup_free(b->backup);
 	b->backup = NULL;
+	arena_free(b->found);
+	b->found = NULL;
 }
 
 /* ---- in the job's fiber ---- */
@@ -173,6 +179,9 @@ copy_rows(struct base *b, struct arena *a, struct gw_copy *copy)
 	    filestore_path(b->to.store), b->to.file_bytes, b->large, after_page,
 	    b, b->stored, b->from.positions};
 
+	/* A surviving replica may have older rows than the parent. */
+	cl_backup_distrust_parent(
+	    b->backup, (cl_stamp)cl_catalog_cluster(copy->catalog)->last_loss);
 	return has_pages(b) ? gw_backup_pages_run(&how, a, copy)
 			    : scan_rows(b, a, copy);
 }
@@ -350,8 +359,10 @@ resume_base(struct base *b, struct arena *a, struct gw_copy *copy)
 	j->held = j->status.as_of = copy->until = b->source.stamp;
 	j->status.started_us = b->task->info.started;
 	gw_job_end_hold(j, hold);
-	if (b->ended)
+	if (b->ended) {
+		cl_omissions_copy(&copy->omitted, a, &b->from.omitted);
 		return NULL;
+	}
 	describe_task(b, a);
 	TRY(gw_stored_save(b->stored, a));
 	TRY(gw_job_offload(j, a, resume_files, b));
@@ -392,8 +403,6 @@ write_base(struct base *b, struct arena *a, struct gw_copy *copy)
 	if (b->stored)
 		describe_task(b, a);
 	TRY(gw_job_offload(b->job, a, begin_files, b));
-	/* A surviving replica may have older rows than the parent. */
-	cl_backup_distrust_parent(b->backup, (cl_stamp)cluster->last_loss);
 	TRY(copy_rows(b, a, copy));
 	return finish(b, a, copy);
 }
@@ -421,8 +430,10 @@ run_base(struct gw_job *j, struct arena *a, struct gw_base_target *to,
 	j->status.state = GW_BACKUP_RUNNING;
 	j->status.rows = j->status.bytes = j->status.permille = 0;
 	e = steps(b, own, copy);
-	if (b->stored)
+	if (b->stored) {
+		b->stored->partial = copy->omitted.n > 0;
 		e = end_task(b, own, e);
+	}
 	*to = b->to;
 	if (e)
 		e = err_copy(a, e);

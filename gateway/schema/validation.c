@@ -76,6 +76,11 @@ gw_validation_begin(
 	buf_init(&v->state, a);
 	if (!s->ops->resumed_task)
 		return NULL;
+	/* The session restarts a statement after a schema change. The first
+	 * attempt has ended the task, or left it to the next successor. */
+	if (!s->ops->resumed_term)
+		return ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+		    "the table has changed during the job");
 	v->task = gw_task_begin(s, a, CL_TASK_VALIDATION);
 	TRY(gw_stored_new(v->task, a, &v->stored));
 	return take_over(v, a);

@@ -332,9 +332,11 @@ gw_stored_end(struct gw_stored *x, struct arena *a, struct err *e)
 		return e;
 	if (e && is_left_to_others(x, e))
 		return gw_stored_continues(a, e);
-	if (x->resumed)
+	/* A successor that starts its backup again has no client either. */
+	if (x->resumed || x->task->stmt->ops->resumed_task)
 		ch.outcome = e ? arena_printf(a, "failed with %s", e->sqlstate)
-			       : "completed";
+			     : x->partial ? "partial"
+					  : "completed";
 	kept = change_own(a, &ch, CHANGE_US);
 	if (kept && !mutate("task_fails_unrecorded"))
 		return gw_stored_continues(a, e ? e : kept);

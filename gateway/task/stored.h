@@ -18,8 +18,9 @@ struct gw_stored {
 	struct cl_stored_task record;
 	bool resumed; /* another statement has begun the task */
 	bool claimed;
-	bool stored; /* the catalog may have the record */
-	bool seen;   /* it has had it */
+	bool stored;  /* the catalog may have the record */
+	bool seen;    /* it has had it */
+	bool partial; /* for gw_stored_end: the result lacks some tables */
 	uint64_t begun_us, saved_us;
 };
 

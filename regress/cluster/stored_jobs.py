@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 """Backups, restores and validations outlast their gateway."""
+import os
+import tempfile
 import threading
 import time
 from collections import Counter
@@ -7,7 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import psycopg2
 
-from lib import Cluster, main
+from backup_lib import sqlstate
+from lib import Cluster, long_claim, main
 from claims import check, claim, equal, wait_for
 from restored import Source
 from s3_lib import MockS3
@@ -35,6 +38,31 @@ def at_victim(c: Cluster, sql: str) -> str:
 def await_end(c: Cluster, *endings: str) -> None:
     wait_for(lambda: len(c.query(ENDINGS)) == len(endings), 180, "the job ends")
     equal(tuple(x for x, in c.query(ENDINGS)), endings)
+
+
+def kill_during(c: Cluster, s3: MockS3, sql: str, phase: str = "writing%") -> None:
+    """Kills the statement's gateway at its first request for rows in that phase."""
+    def stall(request):
+        if "rows-" in request.key and c.query(
+                "select from skaidb.jobs where phase like %s", (phase,)):
+            reached.set()
+            killed.wait(60)
+        return s3.serve(request)
+
+    reached, killed = threading.Event(), threading.Event()
+    s3.fault = stall
+    with ThreadPoolExecutor() as pool:
+        running = pool.submit(at_victim, c, sql)
+        wait_for(lambda: reached.is_set() or running.done(), 90, "it reaches the rows")
+        c.gateways[1].kill()
+        s3.fault = None
+        killed.set()
+        equal(running.result(), "disconnected")
+
+
+def restart_victim(c: Cluster, *flags: str) -> None:
+    c.gateways[1].start(*flags)
+    wait_for(lambda: at_victim(c, "select") == "done", 60, "the gateway answers")
 
 
 class SlowFiles:
@@ -127,6 +155,82 @@ def an_abandoned_restore_can_be_cancelled_or_repeated() -> None:
         equal(c.query(CONTENT % "d.t"), c.query(CONTENT % "t"))
 
 
+@long_claim
+def a_successor_knows_of_unreachable_and_lost_shards() -> None:
+    def size(name):
+        return sum(len(v) for k, v in s3.objects.items() if k.startswith(name + "/"))
+
+    with MockS3() as s3, Source(3, 2, groups=1, **s3.settings()) as c:
+        c.wait_voters(3)
+        c.query("create table pinned (k int primary key) with (nodes = 'skai3');"
+                "create table t as select k, gen_random_uuid()"
+                " from generate_series(1, 3000) k; alter table t add primary key (k)")
+        c.query("backup to %s", (s3.url("full"),))
+        (address,), = c.query(
+            "select address from skaidb.cluster where alias = 'skai3'")
+        next(n for n in c.nodes if address.endswith(":%d" % n.port())).kill()
+        kill_during(c, s3, f"backup to '{s3.url('partial')}'")
+        await_end(c, "partial")
+
+        restart_victim(c, *s3.flags())
+        wait_for(lambda: not sqlstate(c, "alter cluster declare lost groups"), 60,
+                 "the node counts as absent")
+        c.query("restore lost shards accept data loss")
+        c.query("delete from t where k = 1; table pinned")
+        kill_during(
+            c, s3, f"backup to '{s3.url('next')}' incremental from '{s3.url('full')}'")
+        await_end(c, "partial", "completed")
+        # A surviving replica may have older rows than the parent.
+        check(size("next") > 0.9 * size("full"), size("next"), size("full"))
+        c.query("restore table t from %s as u", (s3.url("next"),))
+        equal(c.query(CONTENT % "u"), c.query(CONTENT % "t"))
+
+
+@long_claim
+def a_gateway_without_the_key_leaves_a_backup_to_others() -> None:
+    def has_tried():
+        with open(c.gateways[0].log) as log:
+            return "not_completed" in log.read()
+
+    with MockS3() as s3, tempfile.NamedTemporaryFile("w") as key, \
+            Source(1, 2, groups=1, **s3.settings()) as c:
+        print(os.urandom(32).hex(), file=key, flush=True)
+        flags = s3.flags(backup_key_file=key.name)
+        c.gateways[1].kill()
+        restart_victim(c, *flags)
+        c.query("create table t (k int primary key, v int unique);"
+                "insert into t select g, g from generate_series(1, 100) g")
+        equal(at_victim(c, f"backup to '{s3.url('a')}'"), "done")
+        c.query("delete from t where k < 10; update t set v = -v where k > 90")
+        kill_during(
+            c, s3, f"backup to '{s3.url('b')}' incremental from '{s3.url('a')}'")
+        wait_for(has_tried, 90, "the other gateway tries to continue")
+        restart_victim(c, *flags)
+        await_end(c, "completed")
+        equal(at_victim(c, f"restore table t from '{s3.url('b')}' as u"), "done")
+        equal(c.query(CONTENT % "u"), c.query(CONTENT % "t"))
+
+
+@long_claim
+def a_restore_starts_over_or_is_undone() -> None:
+    with MockS3() as s3, Source(1, 2, groups=1, **s3.settings()) as c:
+        c.query("create table t (k regclass primary key, v int unique);"
+                "insert into t values ('pg_class', 1), ('pg_type', 2)")
+        c.query("backup to %s", (s3.url("b"),))
+        restore = f"restore table t from '{s3.url('b')}' as "
+        kill_during(c, s3, restore + "u", "loading%")
+        await_end(c, "completed")
+        equal(c.query(CONTENT % "u"), c.query(CONTENT % "t"))
+        with open(c.gateways[0].log) as log:
+            check("must start again" in log.read(), "it has kept a translated key")
+
+        c.query("alter database postgres set skaidb.compatibility_level = 10")
+        restart_victim(c, *s3.flags())
+        kill_during(c, s3, restore + "w", "loading%")
+        c.query("create table w ()")
+        await_end(c, "completed")
+
+
 @claim
 def a_validation_is_completed_or_undone() -> None:
     def interrupt(sql):
@@ -155,6 +259,14 @@ def a_validation_is_completed_or_undone() -> None:
         await_end(c, "completed", "failed with 23514")
         c.query("comment on table t is 'waits for the undo'")
         equal(c.query(checks), [("x1", True)])
+        c.query(f"alter table t add constraint x3 check ({costly}) not valid")
+        interrupt("alter table t validate constraint x3")
+        c.query("alter table t drop constraint x3")
+        await_end(c, "completed", "failed with 23514", "failed with 42704")
+        wait_for(lambda: not c.query("select from pg_stat_activity"
+                                     " where application_name = 'job'"), 30,
+                 "the successor ends")
+        check(all(g.alive() for g in c.gateways), "a gateway has ended")
 
 
 @claim

@@ -280,8 +280,13 @@ coerce_arguments(struct sql_printer *p, const struct sql_expr *e,
 		return false;
 	/* An array of a domain fits anyarray as it is. */
 	if (n == 1 && declared[0] == EX_ANYARRAY &&
-	    args[0]->value.domain & EX_USER_ARRAY)
+	    sql_print_array_below(p, args[0]->value.domain)) {
+		struct sql_traced_type to = args[0]->value;
+
+		to.domain = sql_print_array_below(p, to.domain);
+		args[0] = sql_print_cast(p, args[0], to);
 		return true;
+	}
 	if (!ex_polymorphic_resolve(p->arena, declared, types, n, &result))
 		for (uint32_t i = 0; i < n; i++)
 			if (!sql_print_passes_domain(p, e, args[i]))

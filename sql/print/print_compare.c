@@ -57,15 +57,16 @@ sql_print_resolve(
 {
 	struct sql_declared types[2] = {type_of(pair[0]), type_of(pair[1])};
 	struct sql_shown_op shown = {op.name, 0};
+	uint32_t domain = sql_print_array_below(p, types[0].domain);
 
 	if (!pair[0] || types[0].type)
 		shown = resolve(p, op, types);
 	/* Two arrays of one domain fit anyarray as they are. */
-	if (pair[0] && pair[0]->value.domain & EX_USER_ARRAY &&
-	    pair[0]->value.domain == pair[1]->value.domain &&
+	if (domain &&
+	    domain == sql_print_array_below(p, pair[1]->value.domain) &&
 	    types[0].type == pair[0]->value.type &&
 	    types[1].type == types[0].type)
-		return shown;
+		types[0].domain = types[1].domain = domain;
 	for (int i = 0; shown.result && i < 2; i++)
 		if (pair[i])
 			pair[i] = coerced(p, pair[i], types[i]);

@@ -142,7 +142,9 @@ struct sql_phrase *sql_print_settled(
 /* The same with a typmod, by which an interval literal is read. */
 struct sql_phrase *sql_print_settled_as(
     struct sql_printer *p, struct sql_phrase *x, uint32_t type, int32_t typmod);
-/* The same for a type that may be, or be built on, an array of a domain. */
+/* The array of a domain that `domain` is, or is built on; or 0. */
+uint32_t sql_print_array_below(const struct sql_printer *p, uint32_t domain);
+/* As sql_print_settled_as, for a type that may have such an array. */
 struct sql_phrase *sql_print_read_as(
     struct sql_printer *p, struct sql_phrase *x, struct sql_traced_type to);
 struct sql_phrase *sql_print_cast(

@@ -188,9 +188,8 @@ typed_row(struct sql_printer *p, const struct sql_phrase *row, uint32_t type)
 	return x;
 }
 
-/* The array of a domain that a domain is built on, or 0. */
-static uint32_t
-array_below(const struct sql_printer *p, uint32_t domain)
+uint32_t
+sql_print_array_below(const struct sql_printer *p, uint32_t domain)
 {
 	const struct cl_object *o;
 
@@ -204,7 +203,7 @@ struct sql_phrase *
 sql_print_read_as(
     struct sql_printer *p, struct sql_phrase *x, struct sql_traced_type to)
 {
-	to.domain = array_below(p, to.domain);
+	to.domain = sql_print_array_below(p, to.domain);
 	return x->untyped && to.domain
 		   ? sql_print_cast(p, x, to)
 		   : sql_print_settled_as(p, x, to.type, to.typmod);
@@ -249,8 +248,6 @@ sql_print_coerced(struct sql_printer *p, struct sql_phrase *x, uint32_t type)
 	    (from == type && !x->value.domain) ||
 	    (from != type && ex_type_passes_as(from, type)))
 		return x;
-	if (from == type && !(x->value.domain & EX_USER_ARRAY))
-		to.domain = array_below(p, x->value.domain);
 	return sql_print_cast(p, x, to);
 }
 

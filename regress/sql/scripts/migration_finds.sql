@@ -219,7 +219,7 @@ alter table elder add unique (n);
 alter table elder drop constraint elder_n_key;
 commit;
 
-create table tally (a digit[], b digits check (cardinality(b) > 0));
+create table tally (a digit[], b digits check (cardinality(b) > 0 and b <> '{7}'::digit[]));
 create procedure mark() begin atomic insert into tally values ('{1}', '{2}'); end;
 select pg_get_function_sqlbody('mark'::regproc), pg_get_constraintdef(oid)
     from pg_constraint where conrelid = 'tally'::regclass;

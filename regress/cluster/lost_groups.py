@@ -147,7 +147,9 @@ def rows_stay_unreadable_until_a_superuser_accepts_their_loss():
         node.start()
         settled(cluster, 3)
         equal(cluster.query("select name from skaidb.lost_shards"), [("t",)])
-        equal(sqlstate(cluster, "table t"), "XX001")
+        for sql in ("alter table t alter k type bigint using k + 1",
+                    "vacuum full t", "table t"):
+            equal((sql, sqlstate(cluster, sql)), (sql, "XX001"))
         backup, accept = new_path(), "restore lost shards accept data loss"
         cluster.query("backup to %s", (backup,))
         cluster.query("restore table t from %s as copy", (backup,))

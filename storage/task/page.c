@@ -1,5 +1,6 @@
 #include "storage/task/page.h"
 
+#include "cluster/loss.h"
 #include "storage/raft/catalog.h"
 #include "storage/read/read.h"
 #include "storage/runtime/yield.h"
@@ -83,6 +84,10 @@ st_task_read(struct st_task_page *p, struct arena *a,
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed page of a task: its scan is not raw");
 	TRY(st_scan(&ask, &page));
+	/* Raw scans pass the marks of a loss, which only a backup stores. */
+	if (p->m->kind != CL_PAGE_BACKUP &&
+	    cl_rows_are_lost(node->catalog.snap, ask.m->table))
+		return cl_loss_error(a, node->catalog.snap, ask.m->table);
 	/* The gateway then asks for each group, whose followers may have more.
 	 */
 	if (!page.reason && page.exact_from && ask.m->n_slots > 1)

@@ -125,12 +125,24 @@ count_uninformed(const struct fence *f, const struct cl_slot_map *group)
 	return n;
 }
 
+/* A shard may have reached a new group while the drop was on its way. A
+ * placement that is gone has only the groups that the change knew. */
+static const struct cl_catalog *
+newest_with(const struct fence *f, uint32_t placement)
+{
+	struct cl_catalog *now =
+	    cl_catalog_ref(gw_catalog_now(f->ch->stmt->worker->catalog));
+
+	cl_catalog_keep(now, f->ch->own);
+	return cl_catalog_placement(now, placement) ? now : f->ch->stored;
+}
+
 /* Returns whether all groups of the batch now refuse its tables. */
 static bool
 mark_groups(const struct fence *f, const struct batch *b)
 {
-	const struct cl_placement *p =
-	    cl_catalog_placement(f->ch->stored, b->placement);
+	const struct cl_catalog *now = newest_with(f, b->placement);
+	const struct cl_placement *p = cl_catalog_placement(now, b->placement);
 	struct gw_proposal *ps =
 	    NEW_N(f->ch->own, struct gw_proposal, p->n_slots + 1);
 	struct gw_stmt own = *f->ch->stmt; /* its outcome is decided */
@@ -141,9 +153,8 @@ mark_groups(const struct fence *f, const struct batch *b)
 	for (uint32_t i = 0; i < b->n; i++) {
 		struct cur table = cur_of(b->marks[i].key);
 
-		cl_holders_of_dropped(f->ch->stored,
-		    gw_catalog_now(own.worker->catalog), p, cur_be32(&table),
-		    held);
+		cl_holders_of_dropped(
+		    f->ch->stored, now, p, cur_be32(&table), held);
 	}
 	for (uint32_t i = 0; i < p->n_slots; i++)
 		if (held[i] && count_uninformed(f, &p->slots[i]))

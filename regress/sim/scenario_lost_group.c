@@ -5,6 +5,7 @@
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
 #include "storage/raft/group.h"
+#include "storage/repair/corrupt.h"
 
 #define SECOND    UINT64_C(1000000)
 #define ABSENT_US (12 * SECOND)
@@ -234,6 +235,49 @@ survivor_is_accepted(struct script *s)
 	expect_after_return(s, "2");
 }
 
+static bool
+copy_first_key(void *out, struct str key, struct str value)
+{
+	(void)value;
+	buf_str(out, key);
+	return false;
+}
+
+static void
+report_corrupt(void *group)
+{
+	st_corrupt_found(group);
+}
+
+/* The first row of `t` fails its checksum on the only node that is left. */
+static void
+corrupt_survivor_is_kept(struct script *s)
+{
+	struct fleet_node *n = &s->fleet->nodes[3];
+	struct buf from, key;
+
+	create_table(s, 1, 3);
+	insist(s, "DROP INDEX t_v_idx");
+	insist(s, "INSERT INTO t VALUES (2, 5)");
+	client_sleep(s->client, SECOND);
+	buf_init(&from, s->client->arena);
+	buf_init(&key, s->client->arena);
+	buf_be32(&from, script_table_id(n->node->catalog.snap, "t"));
+	engine_mem_each(
+	    n->disk.disk, KV_ROWS, buf_view(&from), copy_first_key, &key);
+	engine_mem_damage(n->disk.disk, KV_ROWS, buf_view(&key), 3);
+	lose_pair(s, 1, 2);
+	sim_spawn(n->host, "corrupt", report_corrupt, script_group(s, 3, "t"));
+	declare_lost(s, 3);
+	script_run(s, NULL, ACCEPT);
+	expect_value(s, "SELECT max(v) FROM t WHERE k = 2", "5",
+	    "the sound rows of a corrupt survivor must stay");
+	expect_error(s, "SELECT v FROM t WHERE k = 1", "XX001");
+	insist(s, "TRUNCATE t");
+	insist(s, "INSERT INTO t VALUES (3, 0)");
+	expect_after_return(s, "3");
+}
+
 static void
 backup_is_restored(struct script *s)
 {
@@ -389,7 +433,8 @@ work(struct client *c)
 	    NAMED_SCRIPT(decision_survives),
 	    NAMED_SCRIPT(empty_coordinator_is_awaited),
 	    NAMED_SCRIPT(rows_are_awaited),
-	    NAMED_SCRIPT(truncate_reaches_old_holders)};
+	    NAMED_SCRIPT(truncate_reaches_old_holders),
+	    NAMED_SCRIPT(corrupt_survivor_is_kept)};
 	const struct named_script *x =
 	    &scripts[c->run->opts.seed % (sizeof scripts / sizeof *scripts)];
 

@@ -8,6 +8,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/epoch.h"
 #include "storage/raft/link.h"
 #include "storage/runtime/peer.h"
 #include "storage/state/txns.h"
@@ -76,15 +77,18 @@ note_replica(const struct report *r, const struct st_group *g)
 	struct cl_remnant *out = &r->groups[g->gid.slot];
 	struct buf voters;
 
-	if (!st_group_complete(g) || (!g->last && !st_config_votes(g)))
+	if (!st_epoch_can_continue(g) || (!g->last && !st_config_votes(g)))
 		return;
 	buf_init(&voters, r->arena);
 	for (uint32_t i = 0; i < g->n_members; i++)
 		buf_le32(&voters, g->members[i]);
 	out->voters = buf_view(&voters);
+	out->stamp = g->last_stamp;
+	/* Without a log position, it ranks below the sound replicas. */
+	if (g->resync.damaged)
+		return;
 	out->round = g->last_ballot.round;
 	out->last = g->last;
-	out->stamp = g->last_stamp;
 }
 
 /* Returns false if a replica cannot be opened. */

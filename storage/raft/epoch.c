@@ -1,5 +1,7 @@
 #include "storage/raft/epoch.h"
 
+#include "base/mutate.h"
+
 static const struct cl_slot_map *
 listing_of(const struct st_node *n, struct st_gid gid)
 {
@@ -26,4 +28,11 @@ st_epoch_has_begun(struct st_node *n, struct st_gid gid)
 	const struct cl_slot_map *s = g ? NULL : listing_of(n, gid);
 
 	return g ? g->gid.epoch == gid.epoch : s && s->founder != n->id.member;
+}
+
+bool
+st_epoch_can_continue(const struct st_group *g)
+{
+	return st_group_complete(g) || (g->resync.damaged && !g->incomplete &&
+					   !mutate("corrupt_survivor_cleared"));
 }

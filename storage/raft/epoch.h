@@ -9,5 +9,8 @@
 struct st_gid st_epoch_current(const struct st_node *n, struct st_gid gid);
 /* Whether a group of the catalog may be opened here yet. */
 bool st_epoch_has_begun(struct st_node *n, struct st_gid gid);
+/* Whether a new epoch can start from this replica. A corrupt one counts, as its
+ * other rows may be the only ones left. */
+bool st_epoch_can_continue(const struct st_group *g);
 
 #endif

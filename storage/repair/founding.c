@@ -245,7 +245,7 @@ apply_whole_log(struct st_group *g)
 }
 
 /* A group that holds nothing could write its parts only into shards that come
- * to it later. */
+ * to it later. A corrupt replica stays marked as such. */
 static bool
 inherit_state(struct change *x, struct st_group *old, bool holds)
 {
@@ -255,7 +255,7 @@ inherit_state(struct change *x, struct st_group *old, bool holds)
 	    .applied = old->applied,
 	    .stamp = old->applied_stamp,
 	    .floor = old->floor};
-	for (const char *letter = holds ? "DESVY" : "DESV"; *letter; letter++)
+	for (const char *letter = holds ? "DESVYx" : "DESV"; *letter; letter++)
 		if ((*letter == 'V' || !mutate("founded_without_decisions")) &&
 		    !for_records(x, copy_job, *letter))
 			return false;
@@ -295,7 +295,7 @@ found_epoch(struct change *x)
 	if (old && (old->state == ST_GROUP_LOADING || old->resync.running))
 		return false;
 	survives = old && st_gid_eq(old->gid, x->old) && st_group_loaded(old) &&
-		   st_group_complete(old);
+		   st_epoch_can_continue(old);
 	st_dropped_give_up(n, x->placement->stamp);
 	st_dropped_store(n);
 	if (!(survives ? inherit_state(x, old, holds) : clear_rows(x)))

@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 from backup_lib import archived, new_path, now, sqlstate, wait_archived
 from claims import check, claim, equal, wait_for
 from lib import Cluster, long_claim, main
+from quorum_lib import Procedure
 from restored import Restored
 
 DECLARE = "alter cluster declare lost groups"
@@ -215,6 +216,26 @@ def a_statement_that_has_waited_for_a_row_needs_no_other_placement():
         node_named(cluster, home).kill()
         holder.execute("commit")
         equal(waiter.result(), [(2,)])
+
+
+@long_claim
+def a_recovery_does_not_take_a_replaced_group_for_complete():
+    with Cluster(3, 1, groups=1) as cluster:
+        cluster.wait_voters(3)
+        cluster.query("create table t (k int primary key); insert into t values (1)")
+        cluster.query("alter table t set (nodes = 'skai3')")
+        wait_for(lambda: cluster.query("select nodes from skaidb.shards") ==
+                 [(["skai3"],)], 60, "the table has moved")
+        settled(cluster, 3)
+        cluster.nodes[2].kill()
+        declare(cluster)
+        cluster.query("restore lost shards accept data loss")
+        cluster.query("alter cluster remove node 'skai3'")
+        settled(cluster, 2)
+        (home,), = cluster.query("select nodes[1] from skaidb.shards")
+        cluster.query("insert into t values (2), (3)")
+        report = Procedure(cluster, 2 if home == "skai1" else 1, 3).prepare()
+        check("Writes after" in report.partition("public.t:")[2], report)
 
 
 if __name__ == "__main__":

@@ -31,6 +31,18 @@ newest_voters(const struct st_recovery *r, const struct st_rc_replica *x)
 	return m;
 }
 
+/* The replicas of a group that was declared lost lack all later writes. */
+static bool
+was_replaced(const struct st_recovery *r, struct st_gid gid)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(r->catalog, gid.placement);
+	const uint32_t epoch =
+	    p && gid.slot < p->n_slots ? p->slots[gid.slot].epoch : 0;
+
+	return epoch >= CL_EPOCH_FOUNDED && epoch > gid.epoch;
+}
+
 /* A majority intersects every quorum of these voters and of the next change.
  * Half of them would miss that change. */
 bool
@@ -39,7 +51,7 @@ st_rc_has_quorum(const struct st_recovery *r, const struct st_rc_group *g)
 	struct st_members voters;
 	uint32_t n = 0;
 
-	if (!g->best)
+	if (!g->best || was_replaced(r, g->gid))
 		return false;
 	ASSERT(st_rc_is_complete(g->best));
 	voters = newest_voters(r, g->best);

@@ -1069,7 +1069,10 @@ describe(struct making *m)
 	m->checks = NEW_N(m->a, const struct sql_constraint *, constraints + 1);
 	m->t->foreigns = m->foreigns;
 	m->t->name = str_c(ct->table.name);
-	m->t->open = ct->open && (ct->constraints.n || series || ct->n_columns);
+	m->t->open = ct->open && (series || ct->n_columns);
+	/* A table that has lost all its columns is dumped with only checks. */
+	for (uint32_t i = 0; ct->open && i < ct->constraints.n; i++)
+		m->t->open |= ct->constraints.items[i].kind != SQL_CON_CHECK;
 	m->t->owner = gw_session_info(m->s).role;
 	m->t->if_not_exists = ct->if_not_exists;
 	for (uint32_t i = 0; i < ct->n_columns; i++) {

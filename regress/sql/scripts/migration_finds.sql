@@ -258,3 +258,7 @@ insert into span values (1, 2), (2, 1), (3, 9), (9, 3) returning *;
 alter table span rename high to top;
 insert into turned values (2, 1), (9, 3), (1, 2) returning *;
 select count(pg_get_triggerdef(oid)) from pg_trigger where tgname = 'skipped';
+
+-- This is the dump of a table that has lost all its columns.
+create table bare (constraint filled check (to_jsonb(bare.*) <> '{}'));
+insert into bare default values;

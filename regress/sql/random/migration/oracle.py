@@ -29,7 +29,11 @@ ADJUSTMENTS = [
           join pg_type t on t.oid = atttypid
           where indexrelid > {first} and atttypid > {first} and relkind = 'i'
             and typcategory in ('C', 'A') and indisvalid
-        loop execute 'reindex index ' || c.name; end loop"""),
+        loop
+          begin execute 'reindex index ' || c.name;
+          exception when others then -- as for a key without an order
+          end;
+        end loop"""),
     # The name that PostgreSQL chooses for a check is unique in the schema. That of
     # skaidb is unique in the table or domain (tables.md).
     (r"^(?!create policy).*(?<!k\d) check \(",

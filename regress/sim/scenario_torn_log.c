@@ -2,6 +2,7 @@
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
 #include "storage/raft/group.h"
+#include "storage/runtime/generation.h"
 
 #define MS       SCRIPT_MS
 #define SECOND   (1000ull * MS)
@@ -58,13 +59,17 @@ acknowledged_entry_is_torn(struct script *s)
 	struct fleet_node *torn = &s->fleet->nodes[TORN];
 	struct script_session *writer = script_session(s);
 	struct engine_mem_disk *before;
+	uint64_t generation;
 
 	script_lead_at(s, LEADER);
 	script_run(s, writer, "UPDATE three SET v = 1 WHERE k = 1");
 	s->held.when = reveals_the_commit;
+	generation = st_generation(torn->node);
 	before =
 	    engine_mem_copy(sim_arena(s->client->run->sim), torn->disk.disk);
 	script_run(s, writer, "UPDATE three SET v = 2 WHERE k = 1");
+	/* A node that loses an announced generation is refused as a copy. */
+	s->abandoned |= st_generation(torn->node) != generation;
 	if (s->abandoned)
 		return;
 	fleet_crash_node(&s->fleet->nodes[LEADER], true, WAIT_US / 2);

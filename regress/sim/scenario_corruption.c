@@ -302,3 +302,93 @@ const struct scenario scenario_corruption = {
     .work = work,
     .check = check,
 };
+
+/* ---- two replicas, and no checksum ---- */
+
+static void
+shape_pair(struct fleet_conf *f)
+{
+	shape(f);
+	f->scrub_us = SCRUB_US;
+	f->nodes = f->replication = 2;
+}
+
+static bool
+find_word(void *arg, struct str key, struct str value)
+{
+	struct damage *d = arg;
+	const char *at = memmem(value.p, value.len, "right", 5);
+
+	if (at)
+		d->key = arena_str(d->client->arena, key);
+	return !at;
+}
+
+static bool
+stores(struct client *c, uint32_t node, struct str key, const char *word)
+{
+	struct str row = engine_mem_stored(
+	    c->run->fleet->nodes[node].disk.disk, KV_ROWS, key);
+
+	return row.len && memmem(row.p, row.len, word, strlen(word));
+}
+
+static void
+setup_pair(struct client *c)
+{
+	struct sim_pg_result r;
+
+	if (client_insist(
+		c, &r, "CREATE TABLE t (k int PRIMARY KEY, word text)"))
+		(void)client_insist(c, &r, "INSERT INTO t VALUES (1, 'right')");
+}
+
+static void
+work_pair(struct client *c)
+{
+	client_sleep(c, SECOND);
+}
+
+static void
+check_pair(struct client *c)
+{
+	struct damage d = {.client = c};
+	uint32_t node = pick(c, 2);
+	struct engine_mem_disk *disk = c->run->fleet->nodes[node].disk.disk;
+	uint64_t before = findings(), until = run_now(c->run) + HEAL_US;
+	struct sim_pg_result r;
+	struct buf from;
+	char *word;
+
+	buf_init(&from, c->arena);
+	buf_be32(&from, CL_ID_FIRST);
+	engine_mem_each(disk, KV_ROWS, buf_view(&from), find_word, &d);
+	ASSERT(d.key.len);
+	engine_mem_strip(disk, d.key);
+	d.stored = arena_str(c->arena, engine_mem_stored(disk, KV_ROWS, d.key));
+	word = memmem(d.stored.p, d.stored.len, "right", 5);
+	ASSERT(word);
+	*word = 'n';
+	engine_mem_forge(disk, KV_ROWS, d.key, d.key, d.stored);
+	while (findings() < before + 2 && run_now(c->run) < until)
+		client_sleep(c, 10 * MS);
+	if (findings() < before + 2 || !stores(c, node, d.key, "night") ||
+	    !stores(c, !node, d.key, "right"))
+		run_fail(c->run, "the scrub must report a tie, and keep both");
+	if (client_insist(c, &r, "REPAIR CLUSTER") &&
+	    stores(c, 0, d.key, "right") != stores(c, 1, d.key, "right"))
+		run_fail(c->run, "the repair has left a tie");
+}
+
+const struct scenario scenario_tied_values = {
+    .name = "tied_values",
+    .claim = "only REPAIR CLUSTER chooses between two values without checksums",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = 20 * MS,
+    .replication = 2,
+    .shape = shape_pair,
+    .setup = setup_pair,
+    .work = work_pair,
+    .check = check_pair,
+};

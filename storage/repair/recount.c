@@ -461,8 +461,8 @@ check_counts(struct recount *r, struct st_check *x)
 static void
 check_values(struct recount *r, struct st_check *x)
 {
-	struct st_values_step s =
-	    st_values_compare(x, arena_str(x->arena, buf_view(&r->state)));
+	struct st_values_step s = st_values_compare(
+	    x, arena_str(x->arena, buf_view(&r->state)), !r->background);
 
 	end_step(r, x, s.rows, s.next);
 }

@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "base/log.h"
+#include "base/metrics.h"
 #include "base/mutate.h"
 #include "base/probe.h"
 #include "cluster/row.h"
@@ -212,6 +214,7 @@ struct comparison {
 	struct poll *polls;
 	/* The other replicas first apply as much as this one had. */
 	bool aligned;
+	bool breaks_ties;
 };
 
 static int
@@ -389,6 +392,12 @@ poll_replicas(struct comparison *c)
 	return disputed;
 }
 
+static bool
+is_tie(const struct row *r)
+{
+	return count_of(r->agree) + 1 == count_of(r->differ);
+}
+
 /* Of two equal parties, the one with the group's preferred leader wins. Both
  * come to that result, whenever they compare. */
 static bool
@@ -396,7 +405,7 @@ is_outvoted(const struct comparison *c, const struct row *r)
 {
 	unsigned own = r->agree | c->polls[r->group].self;
 
-	if (count_of(own) != count_of(r->differ))
+	if (!is_tie(r))
 		return count_of(own) < count_of(r->differ);
 	return __builtin_ctz(r->differ) < __builtin_ctz(own);
 }
@@ -411,6 +420,7 @@ confirm(struct comparison *c)
 	uint64_t until = world_mono_us(x->node->world) + APPLY_US;
 	struct st_check again = *x;
 	struct str from = c->own.first;
+	uint32_t ties = 0;
 
 	for (uint32_t i = 0; i < x->placement->n_slots; i++)
 		x->postponed |=
@@ -429,16 +439,25 @@ confirm(struct comparison *c)
 			    !is_outvoted(c, r))
 				continue;
 			CODE_PROBE("value_outvoted", true);
-			x->wrong[r->group] = true;
+			if (is_tie(r) && !c->breaks_ties &&
+			    !mutate("scrub_breaks_ties"))
+				ties++;
+			else
+				x->wrong[r->group] = true;
 		}
 		from = p.step.next;
 	}
+	if (!ties)
+		return;
+	metric_inc(M_NODE_SCRUB_DIFFERENCES);
+	LOG(x->node->world, LOG_ERROR, "scrub", "undecided", "table=%u rows=%u",
+	    x->table, ties);
 }
 
 struct st_values_step
-st_values_compare(struct st_check *x, struct str from)
+st_values_compare(struct st_check *x, struct str from, bool breaks_ties)
 {
-	struct comparison c = {.check = x};
+	struct comparison c = {.check = x, .breaks_ties = breaks_ties};
 
 	if (!st_check_within(from, x->table))
 		from = st_check_first_key(x, x->table);

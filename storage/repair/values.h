@@ -17,8 +17,10 @@ struct st_values_step {
 
 /* Compares a page of rows from the key `from` on, which is empty at the table's
  * start. Sets x->wrong for the groups in which this node has a corrupt row or
- * is outvoted, or sets x->postponed. Yields. */
-struct st_values_step st_values_compare(struct st_check *x, struct str from);
+ * is outvoted, or sets x->postponed. Without `breaks_ties` it only logs a tie,
+ * because a rebuild could destroy the right value. Yields. */
+struct st_values_step st_values_compare(
+    struct st_check *x, struct str from, bool breaks_ties);
 
 struct err *st_values_serve(struct st_node *n, struct arena *a,
     const struct cl_values_get *m, uint64_t catalog, struct cl_values *out);

@@ -419,6 +419,47 @@ requests_beyond_the_limit_wait_unsent(void)
 	bench_run(2, few_in_flight, limit_body);
 }
 
+static enum gw_call_state
+state_at_begin(struct bench *b, uint16_t kind, const void *msg)
+{
+	struct cond wake;
+	struct gw_call call = {.arena = b->arena, .wake = &wake};
+	enum gw_call_state state;
+
+	cond_init(&wake, b->world);
+	gw_call_begin(peer_of(b, 2), &call, kind, msg);
+	state = call.state;
+	gw_call_abandon(&call, NULL);
+	return state;
+}
+
+static void
+full_window_body(struct bench *b)
+{
+	struct cl_point point = {.placement = CL_PLACEMENT_DEFAULT};
+	struct cl_read read = {.points = &point, .n_points = 1};
+	struct cl_propose write = {.placement = CL_PLACEMENT_DEFAULT};
+	struct cl_commit commit = {.send = 1};
+	struct gw_window *window = &peer_of(b, 2)->links->window;
+	const char *why;
+
+	CHECK(ask(b, 2, SECOND, &why) == GW_OK);
+	b->store.nodes[1]->deaf = true;
+	window->size = window->inflight[1] = GW_WINDOW_MIN;
+	CHECK(state_at_begin(b, CL_MSG_READ, &read) == GW_CALL_WAITING);
+	CHECK(state_at_begin(b, CL_MSG_PROPOSE, &write) == GW_CALL_WAITING);
+	CHECK(state_at_begin(b, CL_MSG_COMMIT, &commit) == GW_CALL_SENT);
+	point.placement = write.placement = CL_PLACEMENT_CATALOG;
+	CHECK(state_at_begin(b, CL_MSG_READ, &read) == GW_CALL_SENT);
+	CHECK(state_at_begin(b, CL_MSG_PROPOSE, &write) == GW_CALL_SENT);
+}
+
+static void
+commits_and_the_catalog_pass_a_full_window(void)
+{
+	bench_run(2, few_in_flight, full_window_body);
+}
+
 static void
 late_body(struct bench *b)
 {
@@ -618,6 +659,8 @@ CU_MAIN("peer",
     {"a_broken_link_replays_nothing", a_broken_link_replays_nothing},
     {"requests_beyond_the_limit_wait_unsent",
 	requests_beyond_the_limit_wait_unsent},
+    {"commits_and_the_catalog_pass_a_full_window",
+	commits_and_the_catalog_pass_a_full_window},
     {"late_answers_are_counted_and_dropped",
 	late_answers_are_counted_and_dropped},
     {"the_catalog_is_followed_from_whoever_answers",

@@ -513,7 +513,7 @@ next_call(struct gw_link *l)
 		struct gw_call *c =
 		    LIST_ENTRY(l->waiting.next, struct gw_call, link);
 
-		if (!full || !gw_window_limits(c->kind))
+		if (!full || !gw_window_holds(c->kind, c->msg))
 			return c;
 		list_del(&c->link);
 		list_push(&l->held, &c->link);

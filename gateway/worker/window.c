@@ -1,5 +1,6 @@
 #include "gateway/worker/window.h"
 
+#include "cluster/catalog.h"
 #include "cluster/msg.h"
 
 #define LIFTED_FROM 1024u
@@ -11,7 +12,6 @@ gw_window_limits(uint16_t kind)
 	case CL_MSG_READ:
 	case CL_MSG_PROPOSE:
 	case CL_MSG_CHANGE_ROW:
-	case CL_MSG_COMMIT:
 	case CL_MSG_SCAN:
 	case CL_MSG_SCAN_INDEX:
 	case CL_MSG_SCAN_AMONG:
@@ -21,6 +21,24 @@ gw_window_limits(uint16_t kind)
 	default:
 		return false;
 	}
+}
+
+static bool
+is_for_catalog(uint16_t kind, const void *msg)
+{
+	const struct cl_propose *write = msg;
+	const struct cl_read *read = msg;
+
+	if (kind == CL_MSG_PROPOSE)
+		return write->placement == CL_PLACEMENT_CATALOG;
+	return kind == CL_MSG_READ && read->n_points &&
+	       read->points->placement == CL_PLACEMENT_CATALOG;
+}
+
+bool
+gw_window_holds(uint16_t kind, const void *msg)
+{
+	return gw_window_limits(kind) && !is_for_catalog(kind, msg);
 }
 
 bool

@@ -37,17 +37,24 @@ judge_group(struct arena *a, const struct cl_survey *s,
     struct cl_stop_verdict *out)
 {
 	struct cl_voters v = cl_survey_voters(s, p, slot);
-	uint32_t usable = 0, missing = v.n, targets[CL_COPIES_MAX];
+	uint32_t usable = 0, missing = 0, targets[CL_COPIES_MAX];
+	const char *why = NULL;
 	bool votes = false;
 
-	for (uint32_t i = 0; i < v.n; i++)
-		if (v.ids[i] == member)
+	for (uint32_t i = 0; i < v.n; i++) {
+		const char *defect = defect_of(s, &v, i, member);
+
+		if (!defect && cl_survey_abstains(s, p->id, slot, v.ids[i]))
+			defect = "cannot vote yet after a torn log";
+		if (v.ids[i] == member) {
 			votes = true;
-		else if (defect_of(s, &v, i, member) &&
-			 !mutate("stops_with_any_voters"))
-			missing = i;
-		else
+		} else if (defect && !mutate("stops_with_any_voters")) {
+			missing = v.ids[i];
+			why = defect;
+		} else {
 			usable++;
+		}
+	}
 	if (!votes || usable * 2 > v.n)
 		return;
 	if (cl_slot_to(&p->slots[slot], targets) < CL_FEWEST_VOTERS) {
@@ -55,10 +62,8 @@ judge_group(struct arena *a, const struct cl_survey *s,
 		return;
 	}
 	if (out->waiting++ == 0)
-		out->reason = missing == v.n
-				  ? "replicas are being added"
-				  : blame(a, s, v.ids[missing],
-					defect_of(s, &v, missing, member));
+		out->reason = why ? blame(a, s, missing, why)
+				  : "replicas are being added";
 }
 
 struct cl_stop_verdict

@@ -9,6 +9,7 @@ struct cl_survey {
 	struct map *nodes;      /* struct node, by member */
 	struct map *groups;     /* struct group, by key with member 0 */
 	struct map *incomplete; /* by key */
+	struct map *abstaining; /* by key */
 };
 
 struct key {
@@ -33,7 +34,8 @@ cl_survey_new(struct arena *a, const struct cl_catalog *c)
 	struct cl_survey *s = NEW(a, struct cl_survey);
 	const struct cl_object *o;
 
-	*s = (struct cl_survey){a, c, map_new(a), map_new(a), map_new(a)};
+	*s = (struct cl_survey){
+	    a, c, map_new(a), map_new(a), map_new(a), map_new(a)};
 	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));)
 		map_put(s->nodes, MAP_KEY(&o->id), NEW(a, struct node));
 	return s;
@@ -71,7 +73,9 @@ add_replica(
 	if (r->bytes > g->bytes)
 		g->bytes = r->bytes;
 	key.member = member;
-	if (r->incomplete)
+	if (r->incomplete == CL_REPLICA_ABSTAINS)
+		map_put(s->abstaining, MAP_KEY(&key), g);
+	else if (r->incomplete)
 		map_put(s->incomplete, MAP_KEY(&key), g);
 }
 
@@ -188,6 +192,15 @@ cl_survey_voters(
 	}
 	mark_healthy(s, key, accepted, &v);
 	return v;
+}
+
+bool
+cl_survey_abstains(const struct cl_survey *s, uint32_t placement, uint32_t slot,
+    uint32_t member)
+{
+	const struct key key = {placement, slot, member};
+
+	return map_get(s->abstaining, MAP_KEY(&key)) != NULL;
 }
 
 uint64_t

@@ -13,6 +13,12 @@ enum cl_health_detail { /* numbers are on the wire */
 	CL_HEALTH_SIZES = 1 /* all its replicas, with their sizes */
 };
 
+enum cl_replica_defect { /* numbers are on the wire; 0: none */
+	CL_REPLICA_UNUSABLE = 1,
+	/* From CL_FEATURE_TORN_LOGS on: it is healthy, but gives no vote. */
+	CL_REPLICA_ABSTAINS = 2
+};
+
 struct cl_survey;
 
 /* The catalog and all replies must outlive the survey. */
@@ -40,6 +46,8 @@ struct cl_voters {
 /* A group's voters according to its leader, or else to the catalog. */
 struct cl_voters cl_survey_voters(
     const struct cl_survey *s, const struct cl_placement *p, uint32_t slot);
+bool cl_survey_abstains(const struct cl_survey *s, uint32_t placement,
+    uint32_t slot, uint32_t member);
 /* The size of the group's largest replica, after CL_HEALTH_SIZES. */
 uint64_t cl_survey_bytes(
     const struct cl_survey *s, uint32_t placement, uint32_t slot);

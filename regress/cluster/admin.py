@@ -809,7 +809,12 @@ def protected_pages_survive_the_loss_of_quorum():
                 check(b"HTTP" not in plain.recv(100))
             except ConnectionResetError:
                 pass
+        wait_for(lambda: s.status("/may-stop?node=skai3") == 200, 60, "it may stop")
         s.nodes[1].kill()
+        equal(s.status("/may-stop?node=skai3"), 409)
+        equal(s.ok("/may-stop?node=skai2"), {
+            "may_stop": True, "reason": None, "groups_waiting": 0,
+            "groups_unprotected": 0})
         s.nodes[2].kill()
         check({"no_quorum", "node_down"} <= warnings(s))
         # The surviving node may still act as the relay.

@@ -1,6 +1,7 @@
 /* Scripts in which nodes start with a torn log (storage/raft/torn.h). */
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
+#include "storage/member/readiness.h"
 #include "storage/raft/group.h"
 #include "storage/runtime/generation.h"
 
@@ -103,6 +104,34 @@ a_node_stays_down(struct script *s)
 	expect_value(s, "4", WAIT_US * 3 / 2);
 }
 
+static bool
+torn_node_is_ready(const struct script *s)
+{
+	const struct fleet_node *n = &s->fleet->nodes[TORN];
+
+	return n->ready && st_node_ready(n->node) &&
+	       st_has_its_replicas(n->node);
+}
+
+/* The catalog has five voters. With one down and one torn, it needs the rest.
+ */
+static void
+a_torn_node_stands_in_for_none(struct script *s)
+{
+	struct sim_pg_result r;
+
+	fleet_crash_node(&s->fleet->nodes[SCRIPT_FAST], false, WAIT_US / 2);
+	tear(s, TORN, SECOND);
+	client_sleep(s->client, 3 * SECOND);
+	script_wait(s, torn_node_is_ready, WAIT_US / 4 / MS);
+	if (client_insist(s->client, &r,
+		"SELECT groups_waiting > 0 FROM skaidb.maintenance "
+		"WHERE address = '%s'",
+		s->fleet->nodes[SCRIPT_ONE].addr))
+		script_expect(s, &r, "t", "a torn node gives no vote");
+	script_wait(s, all_have_compared, WAIT_US / MS);
+}
+
 static void
 shape(struct fleet_conf *f)
 {
@@ -116,7 +145,8 @@ work(struct client *c)
 {
 	static const struct named_script scripts[] = {
 	    NAMED_SCRIPT(acknowledged_entry_is_torn),
-	    NAMED_SCRIPT(all_logs_are_torn), NAMED_SCRIPT(a_node_stays_down)};
+	    NAMED_SCRIPT(all_logs_are_torn), NAMED_SCRIPT(a_node_stays_down),
+	    NAMED_SCRIPT(a_torn_node_stands_in_for_none)};
 
 	for (size_t i = 0; i < sizeof scripts / sizeof *scripts; i++)
 		script_insist(c, scripts[i].name, scripts[i].play, ATTEMPTS);

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/voters.h"
 #include "storage/raft/link.h"
+#include "storage/raft/torn.h"
 
 static bool
 is_listed(const uint32_t *ids, uint32_t count, uint32_t member)
@@ -37,6 +38,16 @@ has_bare_quorum(struct st_node *n, const uint32_t *voters, uint32_t count)
 }
 
 static bool
+reaches_all(struct st_node *n, const struct cl_slot_map *s)
+{
+	for (uint32_t i = 0; i < s->n; i++)
+		if (s->members[i] != n->id.member &&
+		    !st_link_alive(n, s->members[i]))
+			return false;
+	return true;
+}
+
+static bool
 group_waits(struct st_node *n, const struct cl_placement *p, uint16_t slot)
 {
 	const struct st_group *g = st_group_find(n, p->id, slot);
@@ -47,6 +58,9 @@ group_waits(struct st_node *n, const struct cl_placement *p, uint16_t slot)
 
 	if (n_to < CL_FEWEST_VOTERS || !is_listed(to, n_to, n->id.member))
 		return false;
+	/* With a voter down, the comparison of the logs would not end. */
+	if (had && st_torn_abstains(n, g) && reaches_all(n, &p->slots[slot]))
+		return true;
 	if (!g || !st_group_loaded(g) ||
 	    !is_listed(g->members, g->n_members, n->id.member))
 		return !had && has_bare_quorum(n, from, n_from);

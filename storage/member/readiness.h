@@ -3,7 +3,8 @@
  *
  * A node waits only for what the other nodes provide by themselves, ready or
  * not. So a new or wholly restarted cluster becomes ready without a gateway. A
- * move between live nodes never affects readiness. */
+ * move between live nodes affects readiness only if it raises a group to
+ * three replicas or more. */
 #ifndef STORAGE_MEMBER_READINESS_H
 #define STORAGE_MEMBER_READINESS_H
 

@@ -5,6 +5,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
+#include "storage/raft/torn.h"
 
 static void
 list_contacts(struct st_node *n, struct arena *a, struct cl_health *out)
@@ -45,9 +46,12 @@ state_of(struct st_node *n, struct arena *a, struct st_gid gid)
 	struct st_group *g = st_group_find(n, gid.placement, gid.slot);
 	struct buf voters;
 
+	if (st_torn_abstains(n, g))
+		r.incomplete = CL_REPLICA_ABSTAINS;
 	if (!g || !st_group_loaded(g))
 		return r;
-	r.incomplete = !st_group_complete(g);
+	if (!st_group_complete(g))
+		r.incomplete = CL_REPLICA_UNUSABLE;
 	if (!st_group_is_leader(g))
 		return r;
 	buf_init(&voters, a);

@@ -79,6 +79,14 @@ st_torn_may_vote(struct st_group *g, struct st_place log)
 	return false;
 }
 
+bool
+st_torn_abstains(struct st_node *n, const struct st_group *g)
+{
+	if (!n->torn || !st_catalog_has_level(n, CL_FEATURE_TORN_LOGS))
+		return false;
+	return !g || !st_group_loaded(g) || !comparison_of(g)->complete;
+}
+
 /* ---- comparing ---- */
 
 struct err *

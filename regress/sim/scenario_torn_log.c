@@ -8,7 +8,7 @@
 #define MS       SCRIPT_MS
 #define SECOND   (1000ull * MS)
 #define WAIT_US  (20 * SECOND)
-#define ATTEMPTS 4u
+#define ATTEMPTS 24u /* up to half meet a new generation */
 
 #define LEADER  (SCRIPT_ONE + 1)
 #define LAGGING (SCRIPT_ONE + 2)

@@ -14,9 +14,13 @@ struct finding {
 	bool settled; /* all its rows were rebuilt, wherever they go now */
 	/* The groups that have been told, each with its last departure. */
 	struct map *compared;
-	/* Their slots, which stay repaired when those groups split. */
-	struct cl_span *repaired;
-	uint32_t n_repaired, cap;
+	/* Their slots, which stay repaired when those groups split later. Only
+	 * the first n_spans have a span yet. */
+	struct repaired_group {
+		struct cl_group_at at;
+		struct cl_span span;
+	} * repaired;
+	uint32_t n_spans, n_repaired, cap;
 };
 
 struct node {
@@ -169,9 +173,8 @@ owns_some(
 	if (!cl_rows_are_ordered(c, w->table)) {
 		span = cl_range_span(w->range);
 		own = cl_group_span(p, at.slot);
-		for (uint32_t i = 0; i < f->n_repaired; i++)
-			if (f->repaired[i].first <= own.first &&
-			    own.last <= f->repaired[i].last)
+		for (uint32_t i = 0; i < f->n_spans; i++)
+			if (cl_span_covers(f->repaired[i].span, own))
 				return false;
 		return own.first <= own.last && own.first <= span.last &&
 		       span.first <= own.last;
@@ -225,6 +228,22 @@ is_rebuilt(const struct finding *f, const struct cl_catalog *c)
 	return true;
 }
 
+/* A group may have split before its replica was rebuilt. So only the slots that
+ * it has afterwards count as repaired. */
+static void
+note_spans(struct finding *f, const struct cl_catalog *c)
+{
+	for (; f->n_spans < f->n_repaired; f->n_spans++) {
+		struct repaired_group *g = &f->repaired[f->n_spans];
+		const struct cl_placement *p =
+		    cl_catalog_placement(c, g->at.placement);
+
+		g->span = p && g->at.slot < p->n_slots
+			      ? cl_group_span(p, g->at.slot)
+			      : CL_SPAN_NONE;
+	}
+}
+
 void
 gw_recounts_settle(struct gw_recounts *r, const struct cl_catalog *c)
 {
@@ -233,8 +252,10 @@ gw_recounts_settle(struct gw_recounts *r, const struct cl_catalog *c)
 	for (size_t k = 0; map_next(r->nodes, &k, NULL, &v);) {
 		struct node *n = v;
 
-		for (uint32_t i = 0; i < n->n; i++)
+		for (uint32_t i = 0; i < n->n; i++) {
+			note_spans(&n->findings[i], c);
 			n->findings[i].settled = is_rebuilt(&n->findings[i], c);
+		}
 	}
 }
 
@@ -279,8 +300,7 @@ gw_recounts_used(
 				sizeof(uint32_t)));
 			f->repaired = arena_more(r->arena, f->repaired,
 			    f->n_repaired, &f->cap, sizeof *f->repaired);
-			f->repaired[f->n_repaired++] = cl_group_span(
-			    cl_catalog_placement(c, at.placement), at.slot);
+			f->repaired[f->n_repaired++].at = at;
 		}
 	}
 }

@@ -51,6 +51,7 @@
 #include "storage/runtime/holds.h"
 #include "storage/runtime/tallies.h"
 #include "storage/runtime/yield.h"
+#include "storage/serve_read.h"
 #include "storage/settings.h"
 #include "storage/task/page.h"
 #include "storage/tasks.h"
@@ -173,245 +174,6 @@ serve_draw(struct st_request *r, void *msg)
 	    r->node, r->arena, msg, r->frame.catalog, r->deadline_us, &out));
 	st_reply(r, CL_MSG_PROPOSED, &out);
 	return NULL;
-}
-
-/* Table locks do not block a transaction that has prepared, or the work of
- * other nodes. */
-static bool
-obeys_locks(const struct st_request *r)
-{
-	return !r->as && !st_request_member(r);
-}
-
-static bool
-is_unreadable(const struct st_request *r, uint32_t table, uint64_t intent)
-{
-	return obeys_locks(r) &&
-	       st_table_unreadable(r->node, r->session, table, intent);
-}
-
-/* Refuses the scan if another session has locked its table. Backups and the
- * archive pass, since one open transaction would stop them for all tables. */
-static bool
-refuse_scan(struct st_request *r, const struct cl_scan *m)
-{
-	struct cl_page out = {.reason = CL_REFUSE_LOCKED};
-
-	if (m->flags & CL_SCAN_VERSIONS ||
-	    !is_unreadable(r, m->table, m->intent))
-		return false;
-	st_reply(r, CL_MSG_PAGE, &out);
-	return true;
-}
-
-static struct err *
-serve_read(struct st_request *r, void *msg)
-{
-	struct st_read_ask ask = {
-	    r->node, r->arena, msg, r->frame.catalog, r->deadline_us, r->as};
-	const struct cl_read *m = msg;
-	struct cl_rows out = {.reason = CL_REFUSE_LOCKED};
-
-	if (!m->n_points ||
-	    !is_unreadable(r, st_table_of_key(m->points[0].key), m->intent))
-		TRY(st_read(&ask, &out));
-	st_reply(r, CL_MSG_ROWS, &out);
-	return NULL;
-}
-
-static struct st_scan_ask
-scan_ask(struct st_request *r, const struct cl_scan *m, struct str resume)
-{
-	return (struct st_scan_ask){.node = r->node,
-	    .arena = r->arena,
-	    .m = m,
-	    .resume = resume,
-	    .catalog = r->frame.catalog,
-	    .deadline_us = r->deadline_us,
-	    .as = r->as,
-	    .obeys_locks = obeys_locks(r),
-	    .session = r->session};
-}
-
-static struct err *
-serve_scan(struct st_request *r, void *msg)
-{
-	struct st_scan_ask ask = scan_ask(r, msg, STR_NONE);
-	struct cl_page out;
-
-	if (refuse_scan(r, msg))
-		return NULL;
-	TRY(st_scan(&ask, &out));
-	st_reply(r, CL_MSG_PAGE, &out);
-	return NULL;
-}
-
-static struct err *
-serve_scan_more(struct st_request *r, void *msg)
-{
-	const struct cl_scan_more *m = msg;
-	struct st_scan_ask ask;
-	struct cl_page out;
-	void *scan;
-
-	if (!m->resume.len)
-		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
-		    "malformed scan: no resume key");
-	TRY(cl_msg_decode(r->arena, CL_MSG_SCAN, m->scan, &scan));
-	if (refuse_scan(r, scan))
-		return NULL;
-	ask = scan_ask(r, scan, m->resume);
-	TRY(st_scan(&ask, &out));
-	st_reply(r, CL_MSG_PAGE, &out);
-	return NULL;
-}
-
-static struct err *
-serve_follower_scan(struct st_request *r, void *msg)
-{
-	const struct cl_follower_scan *m = msg;
-	struct st_scan_ask ask;
-	struct cl_page out;
-	void *scan;
-
-	TRY(cl_msg_decode(r->arena, CL_MSG_SCAN, m->scan, &scan));
-	ask = scan_ask(r, scan, m->resume);
-	ask.delegated = m;
-	if (ask.m->flags != CL_SCAN_VERSIONS || ask.m->n_slots != m->n_applied)
-		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
-		    "malformed scan: it cannot be delegated");
-	TRY(st_scan(&ask, &out));
-	st_reply(r, CL_MSG_PAGE, &out);
-	return NULL;
-}
-
-static struct err *
-serve_scan_index(struct st_request *r, void *msg)
-{
-	const struct cl_scan_index *m = msg;
-	struct st_scan_ask ask;
-	struct cl_page out;
-	void *scan;
-
-	TRY(cl_msg_decode(r->arena, CL_MSG_SCAN, m->scan, &scan));
-	if (refuse_scan(r, scan))
-		return NULL;
-	ask = scan_ask(r, scan, m->resume);
-	TRY(st_scan_index(&ask, m->index, &out));
-	st_reply(r, CL_MSG_PAGE, &out);
-	return NULL;
-}
-
-static struct err *
-serve_scan_plan(struct st_request *r, void *msg)
-{
-	const struct cl_scan_plan *m = msg;
-	struct st_scan_ask ask;
-	struct cl_page out;
-	void *scan;
-
-	TRY(cl_msg_decode(r->arena, CL_MSG_SCAN, m->scan, &scan));
-	if (refuse_scan(r, scan))
-		return NULL;
-	ask = scan_ask(r, scan, m->resume);
-	ask.among = m->ranges;
-	ask.n_among = m->n_ranges;
-	ask.candidates = m->candidates;
-	ask.n_candidates = m->n_candidates;
-	ask.program = m->program;
-	TRY(m->index ? st_scan_index(&ask, m->index, &out)
-		     : st_scan(&ask, &out));
-	if (m->exchange)
-		st_exchange_take_page(r, m, &out);
-	st_reply(r, CL_MSG_PAGE, &out);
-	return NULL;
-}
-
-static struct err *
-serve_scan_terms(struct st_request *r, void *msg)
-{
-	const struct cl_scan_terms *m = msg;
-	struct st_scan_ask ask;
-	struct cl_page out;
-	void *scan;
-
-	TRY(cl_msg_decode(r->arena, CL_MSG_SCAN, m->scan, &scan));
-	if (refuse_scan(r, scan))
-		return NULL;
-	ask = scan_ask(r, scan, m->resume);
-	ask.among = m->ranges;
-	ask.n_among = m->n_ranges;
-	ask.inverted = m->index;
-	ask.term_request = m->request;
-	ask.program = m->program;
-	TRY(st_scan(&ask, &out));
-	st_reply(r, CL_MSG_PAGE, &out);
-	return NULL;
-}
-
-static struct err *
-serve_scan_among(struct st_request *r, void *msg)
-{
-	const struct cl_scan_among *m = msg;
-	struct cl_scan_plan plan = {.index = m->index,
-	    .resume = m->resume,
-	    .scan = m->scan,
-	    .ranges = m->ranges,
-	    .n_ranges = m->n_ranges};
-
-	return serve_scan_plan(r, &plan);
-}
-
-/* Serves the read that another message wraps. */
-static struct err *
-serve_inner(struct st_request *r, uint16_t kind, struct str body)
-{
-	static const struct {
-		uint16_t kind;
-		struct err *(*serve)(struct st_request *r, void *msg);
-	} reads[] = {
-	    {CL_MSG_READ, serve_read},
-	    {CL_MSG_SCAN, serve_scan},
-	    {CL_MSG_SCAN_MORE, serve_scan_more},
-	    {CL_MSG_SCAN_INDEX, serve_scan_index},
-	    {CL_MSG_SCAN_AMONG, serve_scan_among},
-	    {CL_MSG_SCAN_PLAN, serve_scan_plan},
-	    {CL_MSG_SCAN_TERMS, serve_scan_terms},
-	};
-	void *read;
-
-	for (size_t i = 0; i < sizeof reads / sizeof *reads; i++) {
-		if (reads[i].kind != kind ||
-		    (r->as && kind == CL_MSG_SCAN_PLAN))
-			continue;
-		TRY(cl_msg_decode(r->arena, kind, body, &read));
-		return reads[i].serve(r, read);
-	}
-	return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
-	    "message of kind %u is no read", kind);
-}
-
-static struct err *
-serve_within(struct st_request *r, void *msg)
-{
-	const struct cl_read_within *m = msg;
-	struct st_reader *as = NEW(r->arena, struct st_reader);
-
-	*as = (struct st_reader){ST_MSG_TXN(m), m->age, m->fence};
-	r->as = as;
-	return serve_inner(r, m->kind, m->read);
-}
-
-static struct err *
-serve_read_as(struct st_request *r, void *msg)
-{
-	const struct cl_read_as *m = msg;
-
-	if (m->session.len != 16)
-		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
-		    "malformed read: no session");
-	r->session = (const uint8_t *)m->session.p;
-	return serve_inner(r, m->kind, m->read);
 }
 
 static struct err *
@@ -1058,14 +820,14 @@ static const struct {
     {CL_MSG_PROPOSE, serve_propose},
     {CL_MSG_CHANGE_ROW, serve_change_row},
     {CL_MSG_DRAW, serve_draw},
-    {CL_MSG_READ, serve_read},
-    {CL_MSG_SCAN, serve_scan},
-    {CL_MSG_SCAN_MORE, serve_scan_more},
-    {CL_MSG_SCAN_INDEX, serve_scan_index},
-    {CL_MSG_SCAN_AMONG, serve_scan_among},
-    {CL_MSG_SCAN_PLAN, serve_scan_plan},
-    {CL_MSG_SCAN_TERMS, serve_scan_terms},
-    {CL_MSG_READ_WITHIN, serve_within},
+    {CL_MSG_READ, st_serve_read},
+    {CL_MSG_SCAN, st_serve_scan},
+    {CL_MSG_SCAN_MORE, st_serve_scan_more},
+    {CL_MSG_SCAN_INDEX, st_serve_scan_index},
+    {CL_MSG_SCAN_AMONG, st_serve_scan_among},
+    {CL_MSG_SCAN_PLAN, st_serve_scan_plan},
+    {CL_MSG_SCAN_TERMS, st_serve_scan_terms},
+    {CL_MSG_READ_WITHIN, st_serve_within},
     {CL_MSG_NEWEST_GET, serve_newest},
     {CL_MSG_HOLD, serve_hold},
     {CL_MSG_HOLDS_GET, serve_holds},
@@ -1105,7 +867,7 @@ static const struct {
     {CL_MSG_LOWEST_HOLD_GET, serve_lowest_hold},
     {CL_MSG_EXPIRY_GET, serve_expiry},
     {CL_MSG_STEPS_GET, st_time_serve_steps},
-    {CL_MSG_FOLLOWER_SCAN, serve_follower_scan},
+    {CL_MSG_FOLLOWER_SCAN, st_serve_follower_scan},
     {CL_MSG_PAST_DROPS_GET, serve_past_drops},
     {CL_MSG_DIGEST_GET, serve_digest_get},
     {CL_MSG_VALUES_GET, serve_values_get},
@@ -1152,7 +914,7 @@ static const struct {
     {CL_MSG_OBJECTS_LOCK, serve_objects_lock},
     {CL_MSG_TABLE_LOCK, serve_table_lock},
     {CL_MSG_BARRIERS_GET, serve_barriers},
-    {CL_MSG_READ_AS, serve_read_as},
+    {CL_MSG_READ_AS, st_serve_read_as},
     {CL_MSG_LOCK_LIST_GET, serve_lock_list},
     {CL_MSG_TXN_OPEN, serve_txn_open},
     {CL_MSG_TXN_COMMIT, serve_txn_commit},

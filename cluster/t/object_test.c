@@ -4,11 +4,11 @@
 #include "cluster/t/vec.h"
 
 static const uint32_t pins[] = {1, 3};
-static const struct cl_slot_map slots[] = {{1, 2, {1, 3}, 0, 0, 0, 0, 0},
-    {200, 2, {3, 1}, 0, 0, 0, 0, 0}, {1, 1, {300}, 0, 0, 0, 0, 0}};
+static const struct cl_slot_map slots[] = {{1, 2, {1, 3}, 0, 0, 0, 0, 0, 0, 0},
+    {200, 2, {3, 1}, 0, 0, 0, 0, 0, 0, 0}, {1, 1, {300}, 0, 0, 0, 0, 0, 0, 0}};
 /* 3 is to go, 4 to come. */
 static const struct cl_slot_map moving[] = {
-    {1, 3, {4, 1, 3}, 6, 3, 0, 0, 0}, {1, 1, {1}, 0, 0, 0, 0, 0}};
+    {1, 3, {4, 1, 3}, 6, 3, 0, 0, 0, 0, 0}, {1, 1, {1}, 0, 0, 0, 0, 0, 0, 0}};
 static const struct cl_placement former = {
     .kind = CL_PLACE_PINS, .n_pins = 2, .pins = pins};
 static const struct cl_column columns[] = {

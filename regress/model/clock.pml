@@ -2,6 +2,10 @@
  * against the real time, so a clock in holdover keeps its value. The system
  * clocks of the first WRONG nodes jump freely. Any node may restart, and may
  * reach only one peer, or none. */
+
+#ifndef JOINS
+#define JOINS 0
+#endif
 #ifndef WRONG
 #define WRONG 1
 #endif
@@ -81,7 +85,7 @@ active [3] proctype node()
 
 	do
 	:: d_step { ME < WRONG -> machine[ME] = (machine[ME] + 1) % 3 }
-#ifdef JOINS
+#if JOINS
 	:: d_step { ME == 2 -> join(0) }
 #else
 	:: settled[ME] = false

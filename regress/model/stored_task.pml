@@ -1,5 +1,9 @@
 /* Three gateways run one stored task, in terms 1 to 3; see README.md. Each may
  * pause anywhere, and a successor may start at any time. */
+
+#ifndef BACKUP
+#define BACKUP 0
+#endif
 #define ME (_pid + 1)
 
 byte record = 1;	/* its term; 0: removed */
@@ -20,7 +24,7 @@ inline remove(ok) {
 	}
 }
 
-#ifdef BACKUP
+#if BACKUP
 /* A set of files has one bit for each term. */
 byte files, manifest;
 byte term = 1, listed;	/* PROGRESS; with a file it is the last checkpoint */

@@ -3,7 +3,7 @@
  */
 #include "regress/sim/scenarios.h"
 #include "storage/raft/group.h"
-#include "storage/txn/rowlocks_int.h"
+#include "storage/txn/rowlocks.h"
 
 #define SECOND    1000000ull
 #define ROWS      12u
@@ -159,7 +159,7 @@ work(struct client *c)
 	client_sleep(c, SECOND + rng_exp(&c->rng, 2 * SECOND));
 	for (uint32_t i = 0; i < f->conf.nodes; i++)
 		if (f->nodes[i].ready &&
-		    f->nodes[i].node->rowlocks->revoked_stamp)
+		    st_rowlocks_ever_revoked(f->nodes[i].node))
 			run_fail(c->run,
 			    "node %u has missed a renewal or an UNLOCK", i + 1);
 	if (may_restart(f))

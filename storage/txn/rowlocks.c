@@ -1094,3 +1094,9 @@ st_unlock_serve(struct st_node *n, const struct cl_unlock *m)
 	if (!h->n && !h->n_barriers)
 		st_holder_end(n, h);
 }
+
+bool
+st_rowlocks_ever_revoked(const struct st_node *n)
+{
+	return n->rowlocks->revoked_stamp != 0;
+}

@@ -60,4 +60,7 @@ void st_count_lock_wait(const struct st_node *n, const struct st_lock_req *req);
 /* Whether a change of the row would have to wait for a row lock. */
 bool st_rowlocks_blocks(struct st_node *n, struct str key);
 
+/* Whether the node has taken locks away from a transaction since its start. */
+bool st_rowlocks_ever_revoked(const struct st_node *n);
+
 #endif

@@ -195,12 +195,17 @@ static bool
 is_over(struct st_node *n)
 {
 	struct st_torn *t = n->torn;
+	bool applies =
+	    !n->witness && st_catalog_has_level(n, CL_FEATURE_TORN_LOGS);
 	uint32_t left;
 
-	if (n->witness || !st_catalog_has_level(n, CL_FEATURE_TORN_LOGS))
-		return n->catalog.followed;
+	if (!applies && n->catalog.followed)
+		return true;
+	/* The node may restart again before it learns the cluster's level. */
 	if (!t->stored)
 		t->stored = st_record_put(n, RECORD_KEY, FORMAT) == ENGINE_OK;
+	if (!applies)
+		return false;
 	left = compare_all(n);
 	if (!left)
 		return true;

@@ -289,6 +289,12 @@ sum_lengths(struct slice *s)
 	kv_close(c);
 }
 
+static bool
+was_written(const struct slice *s)
+{
+	return s->at.fingerprint != st_check_fingerprint(s->check, s->kv);
+}
+
 /* Only a fault costs a pass for each group, to find the groups concerned. A
  * damaged bucket also spoils its neighbours, which any group may own. */
 static void
@@ -305,7 +311,8 @@ check_sums(struct slice *s)
 			st_terms_stored_sums(
 			    s->kv, x->arena, s->index, &e, &stored);
 	}
-	if (memcmp(&stored, &s->at.sums, sizeof stored) == 0)
+	/* A write during the pass can cancel out the damage. */
+	if (!was_written(s) && memcmp(&stored, &s->at.sums, sizeof stored) == 0)
 		return;
 	sum_lengths(s);
 	if (memcmp(&stored, &s->at.sums, sizeof stored) == 0)
@@ -335,12 +342,6 @@ choose_bins(struct place *at, bool sample)
 		n += *bin != 0;
 	}
 	return n;
-}
-
-static bool
-was_written(const struct slice *s)
-{
-	return s->at.fingerprint != st_check_fingerprint(s->check, s->kv);
 }
 
 static void

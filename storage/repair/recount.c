@@ -15,6 +15,7 @@
 #include "cluster/event_log.h"
 #include "cluster/locks.h"
 #include "cluster/row.h"
+#include "storage/engine/kv.h"
 #include "storage/raft/catalog.h"
 #include "storage/repair/corrupt.h"
 #include "storage/repair/index_check.h"
@@ -253,7 +254,8 @@ undo_change(void *arg, uint16_t slot, struct str pk, cl_stamp stamp)
 	cl_key_prefix(&key, h->check->table, slot);
 	buf_str(&key, pk);
 	group = st_check_group(h->check, buf_view(&key));
-	if (group >= 0 && kv_get(h->kv, KV_ROWS, buf_view(&key), &row) &&
+	/* The walk omits this version, so only this read verifies its slot. */
+	if (group >= 0 && kv_get_exact(h->kv, KV_ROWS, buf_view(&key), &row) &&
 	    cl_row_head(row, &head) && head.stamp == stamp) {
 		(void)count_row(&h->balance[group], buf_view(&key), row);
 		(void)count_version(

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
@@ -690,6 +691,38 @@ wait_mended(struct st_node *n, struct mend *m, uint64_t deadline_us)
 	}
 }
 
+/* A rebuild after a Split entry omits the slots that have left, and the gateway
+ * learns of their new group from the catalog version of the reply. Returns
+ * false if the catalog does not get the group's last split in time. */
+static bool
+await_split(struct st_group *g, uint64_t deadline_us)
+{
+	for (;;) {
+		const struct cl_catalog *c = g->node->catalog.snap;
+		const struct cl_placement *p =
+		    cl_catalog_placement(c, g->gid.placement);
+
+		if (!p || !p->ranged || g->owned.groups <= cl_hash_groups(p))
+			return true;
+		CODE_PROBE("repair_awaits_split", true);
+		if (!st_catalog_wait(
+			g->node, cl_catalog_version(c) + 1, deadline_us))
+			return false;
+	}
+}
+
+static void
+report_as_skipped(struct cl_repaired *out, struct st_gid gid)
+{
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < out->n_groups; i++)
+		if (out->groups[i].placement != gid.placement ||
+		    out->groups[i].slot != gid.slot)
+			out->groups[n++] = out->groups[i];
+	out->n_groups = n;
+}
+
 struct repair {
 	struct st_node *node;
 	struct arena *arena;
@@ -769,6 +802,8 @@ st_repair_serve(struct st_node *n, struct arena *a, const struct cl_repair *m,
 		struct st_group *g = r.mends[i].group;
 
 		wait_mended(n, &r.mends[i], deadline_us);
+		if (!await_split(g, deadline_us))
+			report_as_skipped(out, g->gid);
 		out->rows += g->resync.rows;
 		out->bytes += g->resync.bytes;
 	}

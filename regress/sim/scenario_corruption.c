@@ -9,6 +9,7 @@
 #include "regress/sim/script.h"
 #include "storage/raft/group.h"
 #include "storage/repair/resync.h"
+#include "storage/rows/buckets.h"
 #include "storage/rows/index_terms.h"
 
 #define MS       1000ull
@@ -174,6 +175,48 @@ inflict(struct client *c, struct damage *d)
 
 /* ---- repair ---- */
 
+static struct fleet_node *
+sound_node(const struct damage *d)
+{
+	return &d->client->run->fleet->nodes[(d->node->index + 1) % 3];
+}
+
+struct totals {
+	struct str prefix;
+	uint64_t sums[2]; /* rows, and the terms of one column */
+};
+
+static bool
+add_bucket(void *arg, struct str key, struct str value)
+{
+	struct totals *t = arg;
+	uint64_t sums[2];
+
+	if (!str_has_prefix(key, t->prefix))
+		return false;
+	(void)st_bucket_decode(value, sums, 2);
+	t->sums[0] += sums[0];
+	t->sums[1] += sums[1];
+	return true;
+}
+
+/* A cut at a shard bound rewrites a damaged bucket, but keeps its error. */
+static bool
+totals_agree(const struct damage *d)
+{
+	struct totals t[2];
+
+	for (uint32_t i = 0; i < 2; i++) {
+		struct fleet_node *n = i ? sound_node(d) : d->node;
+
+		t[i] = (struct totals){
+		    .prefix = str_of(d->key.p, CL_KEY_PREFIX + 1)};
+		engine_mem_each(
+		    n->disk.disk, KV_INDEX, t[i].prefix, add_bucket, &t[i]);
+	}
+	return memcmp(t[0].sums, t[1].sums, sizeof t->sums) == 0;
+}
+
 static bool
 is_healed(const struct damage *d)
 {
@@ -182,6 +225,16 @@ is_healed(const struct damage *d)
 	for (size_t at = 0; (g = st_group_next(d->node->node, &at));)
 		if (g->incomplete || g->resync.damaged)
 			return false;
+	if (d->part == TOTALS && d->client->run->fleet->conf.ordered &&
+	    scrubs(d->client) && !totals_agree(d))
+		return false;
+	/* The two keys may belong to different groups, or to a dropped index.
+	 */
+	if (!str_eq(d->key, d->new_key) &&
+	    (d->file == KV_ROWS || (d->part == ENTRY && scrubs(d->client))) &&
+	    engine_mem_stored(sound_node(d)->disk.disk, d->file, d->key).len &&
+	    !engine_mem_stored(d->node->disk.disk, d->file, d->key).len)
+		return false;
 	/* No group owns or reads a row with such a key. */
 	if (d->file == KV_ROWS &&
 	    str_has_prefix(str_skip(d->new_key, CL_KEY_PREFIX), ST_CHUNKS_END))
@@ -224,8 +277,7 @@ use_rows(struct client *c, const struct damage *d)
 	    "NOTHING",
 	    "CREATE INDEX t_new ON t (n, words)",
 	    "CREATE UNIQUE INDEX t_new ON t (n, words)"};
-	struct fleet_node *other =
-	    &c->run->fleet->nodes[(d->node->index + 1) % 3];
+	struct fleet_node *other = sound_node(d);
 	uint32_t use = pick(c, sizeof uses / sizeof *uses + 1);
 	struct sim_pg_result r;
 

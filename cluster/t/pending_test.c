@@ -223,12 +223,13 @@ a_stored_task_keeps_its_format(void)
 	struct cl_stored_task t = {1, {1}, 2, 3, 4, 5, 6, 7, 8, 9, 10, STR("d"),
 				  STR("q"), STR("s")},
 			      back;
-	struct cl_object o = cl_stored_task_object(vec_arena(), &t);
+	struct arena *a = vec_arena();
+	struct cl_object o = cl_stored_task_object(a, &t);
 	struct buf b;
 
 	MUST(cl_stored_task_read(&o, &back));
-	buf_init(&b, vec_arena());
-	buf_str(&b, cl_stored_task_object(vec_arena(), &back).u.record.body);
+	buf_init(&b, a);
+	buf_str(&b, cl_stored_task_object(a, &back).u.record.body);
 	GOLDEN(&b, "01 01000000000000000000000000000000 0200000000000000 "
 		   "0300000000000000 04 05 06 07 08 09 0a 0164 0171 0173");
 	vec_hostile(buf_view(&b), read_task);

@@ -14,7 +14,7 @@ is_listed(const uint32_t *ids, uint32_t count, uint32_t member)
 	return false;
 }
 
-/* A node that has been replaced or given up has no readiness of its own that
+/* A node that has been replaced or abandoned has no readiness of its own that
  * would hold an update back. */
 static bool
 is_lost(struct st_node *n, uint32_t member)

@@ -26,5 +26,6 @@ ex_tolerates(const struct expr *e, const struct err *error)
 	for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
 		if (memcmp(error->sqlstate, classes[i], 2) == 0)
 			return ex_is_lenient(e);
-	return false;
+	return e->typmod == EX_TYPMOD_LENIENT_ON_LIMITS &&
+	       memcmp(error->sqlstate, "54", 2) == 0;
 }

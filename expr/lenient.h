@@ -11,11 +11,15 @@
 #include "expr/expr.h"
 
 #define EX_TYPMOD_LENIENT (1 << 30)
+/* The row also passes if it exceeds a limit. The second test may then reject it
+ * without an error, since a gateway's limits differ from a node's. */
+#define EX_TYPMOD_LENIENT_ON_LIMITS (EX_TYPMOD_LENIENT + 1)
 
 static inline bool
 ex_is_lenient(const struct expr *e)
 {
-	return e->typmod == EX_TYPMOD_LENIENT;
+	return e->typmod == EX_TYPMOD_LENIENT ||
+	       e->typmod == EX_TYPMOD_LENIENT_ON_LIMITS;
 }
 
 /* Returns a lenient copy of the condition e. */

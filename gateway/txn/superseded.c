@@ -57,7 +57,8 @@ conjunction(struct arena *a, struct expr **parts, uint32_t n)
  * *strict; or NULL if it has none. A row that passes the former either passes
  * the latter or raises an error, so the scan's limit keeps its meaning. */
 static const struct expr *
-relax(struct arena *a, const struct expr *filter, const struct expr **strict)
+relax(struct gw_stmt *s, struct arena *a, const struct expr *filter,
+    const struct expr **strict)
 {
 	uint32_t n = filter->node == EX_AND ? filter->n_args : 1, k = 0;
 	struct expr **all = NEW_N(a, struct expr *, n);
@@ -71,6 +72,8 @@ relax(struct arena *a, const struct expr *filter, const struct expr **strict)
 			continue;
 		fallible[k++] = all[i];
 		all[i] = ex_lenient(a, all[i]);
+		if (gw_has_level(s, CL_FEATURE_LENIENT_LIMITS))
+			all[i]->typmod = EX_TYPMOD_LENIENT_ON_LIMITS;
 	}
 	if (!k)
 		return NULL;
@@ -108,7 +111,7 @@ gw_superseded_shield(struct gw_overlay_source *os, struct arena *a,
 
 	if (!req->filter || cl_id_is_temp(req->table->id) ||
 	    !gw_has_level(os->src.stmt, CL_FEATURE_SCAN_OPTIONS) ||
-	    !(lenient = relax(a, req->filter, &strict)) ||
+	    !(lenient = relax(os->src.stmt, a, req->filter, &strict)) ||
 	    !ex_is_encodable(lenient))
 		return NULL;
 	/* The rows that a program absorbs cannot be tested again. Reading the
@@ -143,7 +146,12 @@ gw_superseded_recheck(struct gw_stmt *s, struct arena *a,
 
 	env.breathe = breathe_ev;
 	env.arg = s;
-	return ex_test(&ctx, recheck, &passes);
+	TRY(ex_test(&ctx, recheck, &passes));
+	/* The row has counted towards the scan's limit, so it cannot be
+	 * skipped. */
+	return passes ? NULL
+		      : ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+			    "a condition exceeded a limit on a storage node");
 }
 
 /* ---- index builds ---- */

@@ -27,6 +27,19 @@ alter table lot add check (60 / size > 0);
 alter table lot alter id type bigint using id + 0 / size;
 rollback;
 
+-- A limit counts as an error about the row.
+insert into lot values (62, 0, 2000000000, '62');
+begin;
+delete from lot where id = 1;
+savepoint s;
+select id from lot where repeat(label, size) = '22';
+rollback to s;
+delete from lot where id = 62;
+select id from lot where repeat(label, size) = '22';
+select count(*) from lot where repeat(label, size) = '333';
+rollback;
+delete from lot where id = 62;
+
 -- A visible row still fails, in the cluster and in the write buffer.
 begin;
 delete from lot where id = 0;

@@ -1,7 +1,8 @@
 /* Sequences that a block has set anew: where such a one stands is a row of the
  * block's write set, from which the block draws.  COMMIT applies it with the
- * rest, and ROLLBACK [TO] drops it.  The row is locked meanwhile, so that who
- * else wants a value waits for the block. */
+ * rest. Each ALTER puts a new row, which a rollback drops. Draws overwrite the
+ * newest row, so a rollback undoes them only together with its ALTER. The row
+ * is locked, so other sessions wait for the block before they draw. */
 #include "expr/table.h"
 #include "gateway/kv/source.h"
 #include "gateway/lock/rowlocks.h"
@@ -10,20 +11,40 @@
 #include "gateway/worker/worker.h"
 
 static struct err *
-put(struct arena *a, struct gw_overlay *o, const struct gw_seq_row *r,
-    struct gw_seq_value v)
+encode(struct arena *a, const struct gw_seq_row *r, struct gw_seq_value v,
+    struct str *out)
 {
-	struct gw_row_change c = {.table = gw_overlay_table(o, r->table.id),
-	    .key = r->key,
-	    .cond = GW_IF_ANY};
 	struct val vals[EX_SEQ_COLUMNS];
 	struct buf value;
 
 	gw_sequence_vals(r, v, vals);
 	buf_init(&value, a);
 	TRY(ex_table_row(a, &r->table, vals, SIZE_MAX, &value));
-	c.value = buf_view(&value);
+	*out = buf_view(&value);
+	return NULL;
+}
+
+static struct err *
+put(struct arena *a, struct gw_overlay *o, const struct gw_seq_row *r,
+    struct gw_seq_value v)
+{
+	struct gw_row_change c = {.table = gw_overlay_table(o, r->table.id),
+	    .key = r->key,
+	    .cond = GW_IF_ANY};
+
+	TRY(encode(a, r, v, &c.value));
 	return gw_overlay_put(o, &c);
+}
+
+static struct err *
+overwrite(struct arena *a, struct gw_overlay *o, const struct gw_seq_row *r,
+    struct gw_seq_value v)
+{
+	struct str value;
+
+	TRY(encode(a, r, v, &value));
+	gw_overlay_overwrite(gw_overlay_get(o, r->table.id, r->key), value);
+	return NULL;
 }
 
 struct err *
@@ -57,7 +78,8 @@ gw_sequence_own_begin(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
 	if (!gw_overlay_table(o, q->id)) {
 		t = arena_dup(gw_overlay_arena(o), &r.table, sizeof r.table);
 		t->name = arena_str(gw_overlay_arena(o), q->name);
-		gw_overlay_add_table(o, t, gw_catalog_now(s->worker->catalog));
+		gw_overlay_add_table(o, t, gw_catalog_now(s->worker->catalog))
+		    ->is_sequence = true;
 	}
 	return put(a, o, &r, to);
 }
@@ -91,7 +113,7 @@ gw_sequence_own_take(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
 	TRY(gw_sequence_row(a, q, &r));
 	TRY(value_of(a, o, &r, &v, &own));
 	if (own)
-		return NULL;
+		return put(a, o, &r, v);
 	/* The value is read once the row is locked. */
 	TRY(gw_sequence_own_begin(s, a, o, q, v));
 	TRY(gw_sequence_get(s, a, q->id, &v));
@@ -117,7 +139,7 @@ gw_sequence_own_set(struct arena *a, struct gw_overlay *o,
 
 	TRY(gw_sequence_row(a, q, &r));
 	TRY(value_of(a, o, &r, &before, own));
-	return *own ? put(a, o, &r, to) : NULL;
+	return *own ? overwrite(a, o, &r, to) : NULL;
 }
 
 struct err *
@@ -133,7 +155,7 @@ gw_sequence_own_draw(struct arena *a, struct gw_overlay *o,
 		return NULL;
 	if (!gw_sequence_take(q, &v, want, out))
 		return gw_sequence_limit(a, q);
-	return put(a, o, &r, v);
+	return overwrite(a, o, &r, v);
 }
 
 void

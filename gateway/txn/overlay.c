@@ -27,6 +27,7 @@
 /* The tree's pages go too, if there was at most one search in so many bytes of
  * traffic. Each search may have to map a page again. */
 #define BYTES_PER_SEARCH (16u << 10)
+#define SEQUENCE_BYTES   (64u + CHANGE_BYTES)
 #define FEW_TABLES       8u
 
 struct gw_overlay {
@@ -147,7 +148,7 @@ release_table(void *arg)
 	cl_catalog_unref(t->held);
 }
 
-const struct gw_overlay_table *
+struct gw_overlay_table *
 gw_overlay_add_table(
     struct gw_overlay *o, const struct cl_table *t, struct cl_catalog *held)
 {
@@ -237,6 +238,9 @@ gw_change_bytes(const struct gw_row_change *c)
 {
 	if (!c->value.len && cl_is_chunk(c->key))
 		return CL_CHUNK_DELETION_BYTES;
+	/* The tree's totals must not change with an overwritten value. */
+	if (c->table->is_sequence)
+		return SEQUENCE_BYTES;
 	/* The key stands in the condition and in the write. */
 	return c->idle && !c->restamps
 		   ? 0
@@ -341,6 +345,19 @@ gw_overlay_put_as(struct gw_overlay *o, const struct gw_row_change *c)
 {
 	store(o, c, c->seq);
 	return check_growth(o);
+}
+
+void
+gw_overlay_overwrite(const struct gw_row_change *c, struct str value)
+{
+	struct gw_overlay *o = c->table->owner;
+	char *room = value.len <= c->value.len
+			 ? (char *)(uintptr_t)c->value.p
+			 : arena_alloc_raw(o->changes, value.len);
+
+	ASSERT(c->table->is_sequence && c->value.len && value.len);
+	stored_of(c)->change.value = guard_copy(room, value);
+	o->sent.intact &= !c->table->sent;
 }
 
 bool

@@ -18,7 +18,8 @@ struct gw_overlay_table {
 	struct cl_catalog *held; /* whose it is */
 	struct gw_overlay *owner;
 	struct gw_overlay_table *next;
-	bool sent; /* some of its changes were (gw_overlay_note_sent) */
+	bool sent;        /* some of its changes were (gw_overlay_note_sent) */
+	bool is_sequence; /* for gw_overlay_overwrite */
 };
 
 /* What must be true of the row in the cluster for COMMIT to be carried out. */
@@ -75,7 +76,7 @@ struct arena *gw_overlay_arena(struct gw_overlay *o);
  * catalog that has it. */
 const struct gw_overlay_table *gw_overlay_table(
     const struct gw_overlay *o, uint32_t id);
-const struct gw_overlay_table *gw_overlay_add_table(
+struct gw_overlay_table *gw_overlay_add_table(
     struct gw_overlay *o, const struct cl_table *t, struct cl_catalog *held);
 
 /* The transaction itself has changed the catalog `from` into `to`. If it wrote
@@ -103,6 +104,9 @@ struct err *gw_overlay_put(struct gw_overlay *o, const struct gw_row_change *c);
 /* The same with c->seq, for another form of the same change. */
 struct err *gw_overlay_put_as(
     struct gw_overlay *o, const struct gw_row_change *c);
+/* Gives a sequence's change another value in every state that has the change,
+ * so only a cut of the change itself undoes that. */
+void gw_overlay_overwrite(const struct gw_row_change *c, struct str value);
 /* Whether a change that is `large` was ever put. */
 bool gw_overlay_has_large(const struct gw_overlay *o);
 /* The change of a key as it is now; as gw_overlay_find. */

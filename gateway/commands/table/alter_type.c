@@ -6,6 +6,7 @@
 #include "gateway/commands/table/alter.h"
 #include "gateway/routine/event.h"
 #include "gateway/schema/depend.h"
+#include "gateway/schema/pending.h"
 #include "sql/bind/check.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/column_expr.h"
@@ -280,7 +281,8 @@ retype_sequence(struct gw_alter_run *x, const struct retyping *r)
 	    .kind = SQL_OPT_IDENT,
 	    .text = ex_type(r->to.type)->name};
 
-	if (!q || q->type == r->to.type)
+	/* A rollback undoes the draws that follow, even for the same type. */
+	if (!q || (q->type == r->to.type && !gw_pending_in_block(&x->p->stmt)))
 		return NULL;
 	TRY(gw_alter_atomic(x));
 	return gw_sequence_alter(x->p, q, &(struct sql_options){&as, 1});

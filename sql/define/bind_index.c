@@ -1,5 +1,4 @@
 /* CREATE INDEX: columns, expressions and predicate against a table. */
-#include "sql/define/bind_index.h"
 #include "cluster/catalog_kind.h"
 #include "expr/domain.h"
 #include "expr/extension/extension.h"
@@ -378,21 +377,14 @@ name_of(struct indexing *x, const struct sql_index_elem *el, uint32_t i)
 {
 	const char *name =
 	    el->column ? el->column : sql_figure_colname(el->expr);
+	struct str stem = str_c(strcmp(name, "?column?") == 0 ? "expr" : name);
+	struct str out = stem;
 
-	return sql_distinct_name(x->b.arena, x->names, i,
-	    str_c(strcmp(name, "?column?") == 0 ? "expr" : name));
-}
-
-struct str
-sql_distinct_name(
-    struct arena *a, const struct str *taken, uint32_t n, struct str name)
-{
-	struct str out = name;
-
-	for (uint32_t k = 0, suffix = 1; k < n; k++) {
-		if (!str_eq(taken[k], out))
+	for (uint32_t k = 0, n = 1; k < i; k++) {
+		if (!str_eq(x->names[k], out))
 			continue;
-		out = str_c(arena_printf(a, "%.*s%u", STR_FMT(name), suffix++));
+		out = str_c(
+		    arena_printf(x->b.arena, "%.*s%u", STR_FMT(stem), n++));
 		k = UINT32_MAX; /* from the first */
 	}
 	return out;

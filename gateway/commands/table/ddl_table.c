@@ -10,7 +10,6 @@
 #include "gateway/schema/sharding.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/stored.h"
-#include "sql/define/bind_index.h"
 
 /* ---- CREATE TABLE ---- */
 
@@ -189,8 +188,6 @@ gw_index_name_parts(
 	for (uint32_t i = 0; i < x->n_include; i++)
 		names[x->n_columns + i] =
 		    cl_table_column_id(t, x->include[i])->name;
-	for (uint32_t i = 0; i < x->n_columns + x->n_include; i++)
-		names[i] = sql_distinct_name(a, names, i, names[i]);
 	return names;
 }
 

@@ -537,6 +537,7 @@ struct cl_index {
 	bool sorts_pkey;
 	/* Only the order of its keys depends on `term_libraries`. */
 	bool portable_values;
+	bool precedes_pkey; /* unique, and older than its table's primary key */
 };
 
 enum cl_entries_state {          /* numbers are on disk */

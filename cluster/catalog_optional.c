@@ -248,6 +248,7 @@ static const struct field fields[] = {
     [218] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.outdated), 0},
     [219] = {CL_TABLE, TEXT, IN_OBJECT(u.table.pkey_alias), 0},
     [224] = {CL_SCHEMA, FLAG, IN_OBJECT(u.schema.unbound), 0},
+    [228] = {CL_INDEX, FLAG, IN_OBJECT(u.index.precedes_pkey), 0},
     [240] = {GROUP, NUMBER, offsetof(struct cl_slot_map, founder), 0},
     [241] = {GROUP, NUMBER, offsetof(struct cl_slot_map, continues), 0},
     [242] = {CL_PLACEMENT, TEXT, IN_OBJECT(u.placement.lost), 0},

@@ -3,6 +3,7 @@
 #include "gateway/commands/database_locale.h"
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/restore/template.h"
+#include "gateway/commands/table/alter.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
@@ -428,7 +429,7 @@ drop(struct gw_session *s, struct gw_portal *p)
 		ids[what.n++] = id;
 	}
 	if (what.n)
-		TRY(gw_ddl_drop(&p->stmt, p->arena, &what));
+		TRY(gw_drop_and_rebuild(p, what));
 	if (what.n && what.kind == CL_DATABASE)
 		gw_activity_evict(s, p->arena, ids[0]);
 	if (cascaded)

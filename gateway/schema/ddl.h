@@ -188,6 +188,8 @@ struct gw_drop {
 	bool constraints;    /* indexes: those of constraints, too; else they
 			      * are 2BP01 */
 	struct err **notice; /* what went by cascade; may be NULL */
+	/* Gets the indexes to rebuild (stale_index.h). NULL drops those too. */
+	struct gw_stale *stale;
 };
 struct err *gw_ddl_drop(
     struct gw_stmt *s, struct arena *a, const struct gw_drop *drop);

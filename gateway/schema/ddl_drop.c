@@ -8,6 +8,9 @@
 #include "gateway/schema/depend.h"
 #include "gateway/schema/depend_drop.h"
 #include "gateway/schema/journal.h"
+#include "gateway/schema/pending.h"
+#include "gateway/schema/stale_index.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/user_type.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/define/computed.h"
@@ -76,18 +79,43 @@ add_keys_from_above(const struct dropping *x, const struct cl_object *table,
 	}
 }
 
+static bool
+can_rebuild(const struct dropping *x, const struct cl_object *o)
+{
+	return o->kind == CL_INDEX && x->d->stale &&
+	       (cl_id_is_temp(o->id) || gw_pending_possible(x->ch->stmt));
+}
+
 /* A definition needs a type only if it names the type, or reads a column or
- * function that goes with it. A part of a row constant goes with its field. The
- * trees of indexes cannot follow that. */
+ * function that goes with it. A part of a row constant goes with its field.
+ * In 0.4.0, a reg* constant did not need its object. */
+static bool
+survives(const struct dropping *x, const struct sql_env *env,
+    const struct gw_dependency *d)
+{
+	if (d->by_constant)
+		return sql_written_for(x->ch->own, env, SQL_RELEASE_10);
+	return d->by_fields &&
+	       (!gw_stores_type(d, true) || can_rebuild(x, d->object)) &&
+	       cl_definitions_are_bound(env->catalog, d->on);
+}
+
+/* Removes the dependents that stay when this part of their target goes. */
 static void
-spare_constants(struct dropping *x, struct gw_dependencies *all)
+spare(struct dropping *x, const struct sql_env *env, enum cl_subobject part,
+    struct gw_dependencies *all)
 {
 	struct gw_dependencies *l = &x->spared;
 	uint32_t n = 0;
 
 	for (const struct gw_dependency *d = all->items; all->n--; d++) {
-		if (!d->by_fields || gw_stores_type(d, true) ||
-		    !cl_definitions_are_bound(x->ch->catalog, d->on)) {
+		bool stays =
+		    part == CL_SUB_WHOLE
+			? survives(x, env, d)
+			: can_rebuild(x, d->object) &&
+			      gw_index_outlives_column(x->ch->own, env, d);
+
+		if (!stays) {
 			all->items[n++] = *d;
 			continue;
 		}
@@ -113,8 +141,7 @@ find_dependents(struct dropping *x, struct victim *v)
 	if (d->part == CL_SUB_WHOLE && d->object->kind == CL_TABLE &&
 	    !d->object->unnamed)
 		add_keys_from_above(x, d->object, &found);
-	if (d->part == CL_SUB_WHOLE)
-		spare_constants(x, &found);
+	spare(x, &env, d->part, &found);
 	v->next = found.items;
 	v->left = found.n;
 }
@@ -363,13 +390,19 @@ check_column(const struct dropping *x, const struct gw_dependency *d)
 			"cannot drop %s because it is part of the primary key",
 			describe(x, d)),
 		    "Drop the table first.");
-	for (uint32_t i = 0; o->id != x->reshaped && i < all.n; i++)
-		if (gw_stores_type(&all.items[i], bound) &&
-		    !goes(x, &all.items[i]) &&
-		    !only_reads_fields(x->ch->catalog, &all.items[i]))
+	for (uint32_t i = 0; o->id != x->reshaped && i < all.n; i++) {
+		const struct gw_dependency *use = &all.items[i];
+
+		if (!gw_stores_type(use, bound) || goes(x, use) ||
+		    only_reads_fields(x->ch->catalog, use))
+			continue;
+		if (!bound || !can_rebuild(x, use->object))
 			return ERR(x->ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 			    "cannot drop %s because %s uses its row type",
-			    describe(x, d), describe(x, &all.items[i]));
+			    describe(x, d), describe(x, use));
+		gw_stale_add(
+		    x->d->stale, x->ch->catalog, &use->object->u.index);
+	}
 	return NULL;
 }
 
@@ -493,14 +526,22 @@ drop_computed(const struct dropping *x, const struct cl_index *index)
 	cl_ddl_replace(x->ch->ddl, &o);
 }
 
+/* A constant without its note is found by name again. */
+static bool
+is_note_of(const struct cl_reference *r, const struct gw_dependency *d)
+{
+	if (d->by_fields)
+		return cl_reference_is_fields(r) && r->id == d->type;
+	return r->kind == CL_CONSTANT &&
+	       r->id == (d->type ? d->type : cl_object_oid(d->on));
+}
+
 static void
-drop_field_notes(const struct dropping *x, const struct gw_dependency *spared)
+drop_notes(const struct dropping *x, const struct gw_dependency *spared)
 {
 	const struct cl_object *o = spared->object;
 	struct arena *a = x->ch->own;
 
-	if (find_victim(x, o->id, CL_SUB_WHOLE, 0))
-		return;
 	o = cl_object_copy(a, cl_ddl_find(x->ch->ddl, o->kind, o->id));
 	for (const struct cl_definition *d = cl_definitions(a, o); d;
 	     d = d->next) {
@@ -510,14 +551,35 @@ drop_field_notes(const struct dropping *x, const struct gw_dependency *spared)
 		uint32_t n = 0;
 
 		for (uint32_t i = 0; i < sql.n_references; i++)
-			if (!cl_reference_is_fields(&sql.references[i]) ||
-			    sql.references[i].id != spared->type)
+			if (!is_note_of(&sql.references[i], spared))
 				kept[n++] = sql.references[i];
 		sql.references = kept;
 		sql.n_references = n;
 		cl_definition_set(d, sql);
 	}
 	cl_ddl_replace(x->ch->ddl, o);
+}
+
+static struct err *
+release_spared(const struct dropping *x)
+{
+	for (uint32_t i = 0; i < x->spared.n; i++) {
+		const struct gw_dependency *d = &x->spared.items[i];
+
+		if (find_victim(x, d->object->id, CL_SUB_WHOLE, 0))
+			continue;
+		if (d->on_column)
+			TRY(gw_index_detach_column(x->ch, d));
+		else
+			drop_notes(x, d);
+		if (d->object->kind == CL_INDEX && !d->by_constant)
+			gw_stale_add(
+			    x->d->stale, x->ch->catalog, &d->object->u.index);
+	}
+	/* The rebuild can fail, and must then undo the drop. */
+	return x->d->stale && x->d->stale->n && gw_pending_possible(x->ch->stmt)
+		   ? gw_pending_begin(x->ch->stmt, x->ch->arena)
+		   : NULL;
 }
 
 static struct err *
@@ -545,9 +607,7 @@ remove_all(const struct dropping *x)
 		else if (x->victims[i]->cause.object->kind == CL_TRIGGER)
 			raise_version(
 			    x, &x->victims[i]->cause.object->u.trigger);
-	for (uint32_t i = 0; i < x->spared.n; i++)
-		drop_field_notes(x, &x->spared.items[i]);
-	return NULL;
+	return release_spared(x);
 }
 
 /* An identity column cannot do without its sequence. */
@@ -608,7 +668,8 @@ gw_drop_field(struct gw_change *ch, const struct cl_object *o,
 	    .env = how->env,
 	    .n = 1,
 	    .cascade = how->cascade,
-	    .notice = how->notice};
+	    .notice = how->notice,
+	    .stale = how->stale};
 	struct dropping x = {.ch = ch, .d = &d, .seen = map_new(ch->own)};
 
 	if (o->kind == CL_TYPE || cl_definitions_are_bound(ch->catalog, o))

@@ -80,6 +80,8 @@ resolve(void *arg, const struct cl_need *need)
 	    .in_sql = need->reference != NULL,
 	    .by_fields =
 		need->reference && cl_reference_is_fields(need->reference),
+	    .by_constant =
+		need->reference && need->reference->kind == CL_CONSTANT,
 	    .owned = need->flags & CL_NEED_OWNED};
 	bool column = need->part == CL_SUB_COLUMN;
 

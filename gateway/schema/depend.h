@@ -16,6 +16,7 @@ struct gw_dependency {
 	bool owned;         /* it goes with `on` even without CASCADE */
 	bool in_sql;        /* a stored definition refers to `on` */
 	bool by_fields;     /* with a note that only lists its fields */
+	bool by_constant;   /* with a reg* constant */
 };
 
 /* Whether the dependent object has values or SQL that need the fields of `on`
@@ -96,5 +97,10 @@ struct gw_dependencies gw_dependencies_needed(
 /* Whether it needs a temporary object. */
 bool gw_needs_temporary(
     struct arena *a, const struct cl_catalog *c, const struct cl_object *o);
+
+/* Whether f has a referencing column that is dropped with this column of t:
+ * that column itself, or its namesake in the same tree of partitions. */
+bool gw_foreign_loses_column(const struct cl_catalog *c,
+    const struct cl_foreign *f, const struct cl_table *t, struct str column);
 
 #endif

@@ -5,9 +5,11 @@
 
 #include "base/map.h"
 #include "cluster/catalog_kind.h"
+#include "cluster/publication.h"
 #include "sql/bind/column_use.h"
 #include "sql/bind/view.h"
 #include "sql/define/definition.h"
+#include "sql/partition/tree.h"
 #include "sql/print/print.h"
 
 struct search {
@@ -108,6 +110,25 @@ needs_cascade(const struct cl_object *o, uint32_t column)
 	return true;
 }
 
+static uint32_t
+partition_root(const struct cl_catalog *c, const struct cl_table *t)
+{
+	for (const struct cl_table *above; (above = sql_part_parent(c, t));)
+		t = above;
+	return t->id;
+}
+
+bool
+gw_foreign_loses_column(const struct cl_catalog *c, const struct cl_foreign *f,
+    const struct cl_table *t, struct str column)
+{
+	const struct cl_table *child = cl_catalog_table(c, f->table);
+	const struct cl_column *own = cl_table_column(child, column);
+
+	return own && cl_ids_have(f->columns, f->n_columns, own->id) &&
+	       partition_root(c, child) == partition_root(c, t);
+}
+
 struct gw_dependencies
 gw_column_users(struct arena *a, const struct sql_env *env,
     const struct cl_object *table, uint32_t position)
@@ -125,11 +146,16 @@ gw_column_users(struct arena *a, const struct sql_env *env,
 		/* DROP reports the partitioned table's trigger in its place. */
 		bool clone =
 		    o->kind == CL_TRIGGER && o->u.trigger.inherited_from;
+		bool loses =
+		    o->kind == CL_FOREIGN &&
+		    gw_foreign_loses_column(env->catalog, &o->u.foreign,
+			&table->u.table, table->u.table.columns[position].name);
 
 		if (all.items[i].on_column == x.id)
 			add(&x, o, CL_SUB_WHOLE, 0,
-			    clone || (all.items[i].owned &&
-					 !needs_cascade(o, x.id)));
+			    clone || loses ||
+				(all.items[i].owned &&
+				    !needs_cascade(o, x.id)));
 		if ((!all.items[i].in_sql && o->kind != CL_ROUTINE &&
 			o->kind != CL_VIEW) ||
 		    map_get(bound, MAP_KEY(&o->id)))

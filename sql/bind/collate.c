@@ -1,6 +1,7 @@
 #include "sql/bind/collate.h"
 
 #include "base/map.h"
+#include "expr/domain.h"
 #include "expr/extension/citext/citext.h"
 #include "expr/op.h"
 #include "expr/scalar/system_types.h"
@@ -233,6 +234,32 @@ sql_domain_collation(struct sql_bind *b, const struct sql_expr *e,
 				   ex_type_is_collatable(args[i]->type)))
 			return;
 	*derived = own;
+}
+
+struct err *
+sql_argument_collation(
+    struct sql_bind *b, const struct expr *call, struct ex_collation *derived)
+{
+	struct ex_collation all = {0};
+	bool cast = false;
+
+	if (call->node != EX_CALL || !call->u.func->stored ||
+	    derived->is_explicit)
+		return NULL;
+	for (uint32_t i = 0; i < call->n_args; i++) {
+		const struct expr *arg = call->args[i];
+		struct ex_collation own = {0};
+
+		if (ex_is_domain_cast(arg)) {
+			own = sql_declared_collation(b, arg->domain, NULL);
+			arg = arg->args[0];
+		}
+		cast |= own.id != 0;
+		TRY(merge(b, &all, own.id ? own : arg->collation));
+	}
+	if (cast && !all.rival)
+		*derived = all;
+	return NULL;
 }
 
 /* ---- records ---- */

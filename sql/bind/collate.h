@@ -36,6 +36,10 @@ struct err *sql_derive_collation(struct sql_bind *b, const struct sql_expr *e,
 void sql_domain_collation(struct sql_bind *b, const struct sql_expr *e,
     struct expr *const *args, uint32_t n, uint32_t domain,
     struct ex_collation *derived);
+/* An argument that a call of a stored function casts to a domain passes that
+ * domain's collation on to the result. */
+struct err *sql_argument_collation(
+    struct sql_bind *b, const struct expr *call, struct ex_collation *derived);
 /* Makes a call, GREATEST or LEAST follow the collation of its arguments. 42P22
  * if it needs one and they conflict. */
 struct err *sql_apply_collation(struct sql_bind *b, struct expr **e);

@@ -5,8 +5,10 @@
 #include "gateway/commands/access/large_object.h"
 #include "gateway/commands/access/policy.h"
 #include "gateway/commands/access/role_change.h"
+#include "gateway/commands/table/alter.h"
 #include "gateway/schema/ddl_object.h"
 #include "gateway/schema/depend_drop.h"
+#include "gateway/schema/stale_index.h"
 #include "gateway/session/txn/txn_deferred.h"
 
 uint32_t
@@ -134,6 +136,12 @@ reassign(struct gw_roles *x, const struct owners *w)
 
 /* ---- DROP OWNED ---- */
 
+/* What has to follow the catalog change. */
+struct disowning {
+	struct gw_lo_owned large;
+	struct gw_stale stale;
+};
+
 /* Subscriptions stay, because only DROP SUBSCRIPTION removes the slot that each
  * has on its publisher. */
 static struct err *
@@ -144,7 +152,8 @@ drop_objects(struct gw_roles *x, const struct owners *w)
 	struct gw_drop how = {.kind = CL_TABLE,
 	    .env = &x->p->env,
 	    .cascade = x->stmt->u.owned->cascade,
-	    .notice = &cascaded};
+	    .notice = &cascaded,
+	    .stale = &((struct disowning *)x->arg)->stale};
 	const struct cl_object **owned = NULL, *o;
 	uint32_t cap = 0;
 
@@ -192,7 +201,7 @@ revoke_all(struct gw_roles *x, const struct owners *w)
 static struct err *
 decide_owned(struct gw_roles *x)
 {
-	struct gw_lo_owned *large = x->arg;
+	struct gw_lo_owned *large = &((struct disowning *)x->arg)->large;
 	struct owners w;
 
 	TRY(find_owners(x, &w));
@@ -212,13 +221,14 @@ decide_owned(struct gw_roles *x)
 struct err *
 gw_util_owned(struct gw_session *s, struct gw_portal *p)
 {
-	struct gw_lo_owned large = {0};
+	struct disowning rest = {.stale.arena = p->arena};
 	bool any;
 
 	/* The catalog and the large objects change in one transaction. */
 	TRY(gw_lo_has_table(s, p->arena, "objects", &any));
 	if (any)
 		TRY(gw_nested_enter(s, p->arena));
-	TRY(gw_roles_run(p, decide_owned, &large));
-	return any ? gw_lo_disown(p, &large) : NULL;
+	TRY(gw_roles_run(p, decide_owned, &rest));
+	TRY(gw_stale_rebuild(p, &rest.stale));
+	return any ? gw_lo_disown(p, &rest.large) : NULL;
 }

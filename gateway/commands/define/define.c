@@ -3,6 +3,7 @@
 #include "gateway/commands/access/large_object.h"
 #include "gateway/commands/define/kinds.h"
 #include "gateway/commands/define/text_object.h"
+#include "gateway/commands/table/alter.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
 
@@ -168,7 +169,7 @@ drop(struct gw_portal *p, const struct sql_define *d)
 		ids[what.n++] = o->id;
 	}
 	if (what.n)
-		TRY(gw_ddl_drop(&p->stmt, p->arena, &what));
+		TRY(gw_drop_and_rebuild(p, what));
 	if (cascaded)
 		gw_session_notice(p->session, cascaded);
 	return NULL;

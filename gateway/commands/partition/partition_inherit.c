@@ -231,8 +231,7 @@ same_index(
 		const struct cl_index_column *d = &own->columns[k];
 
 		same = child_column(x, c->column) == d->column &&
-		       str_eq(c->expr, d->expr) && c->desc == d->desc &&
-		       c->computed == d->computed &&
+		       str_eq(c->expr, d->expr) && c->computed == d->computed &&
 		       (!c->computed ||
 			   same_text(x, i, c->expr_sql, own, d->expr_sql)) &&
 		       c->collation == d->collation &&
@@ -245,14 +244,15 @@ static const struct cl_index *
 equivalent_index(const struct pair *x, const struct cl_index *i)
 {
 	const struct cl_catalog *c = x->p->env.catalog;
-	const struct cl_index *own;
+	const struct cl_index *own, *oldest = NULL;
 	size_t at = 0;
 
 	while ((own = cl_index_each(c, x->child->id, &at)))
 		if (!own->inherited_from && same_index(x, i, own) &&
-		    !gw_index_is_implicit(c, own))
-			break;
-	return own;
+		    !gw_index_is_implicit(c, own) &&
+		    (!oldest || cl_index_oid(own) < cl_index_oid(oldest)))
+			oldest = own;
+	return oldest;
 }
 
 static struct err *
@@ -288,7 +288,7 @@ add_index(struct pair *x, const struct cl_index *from)
 	i.table = x->child->id;
 	i.oid = i.inherited_from = 0;
 	i.entries = NULL;
-	i.entries_supplied = false;
+	i.entries_supplied = i.precedes_pkey = false;
 	TRY(gw_index_create(x->p, x->child, &def, &created));
 	return refresh(x);
 }

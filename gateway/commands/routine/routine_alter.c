@@ -1,5 +1,6 @@
 /* ALTER, COMMENT ON and DROP of functions, procedures and aggregates. */
 #include "gateway/commands/routine/routine.h"
+#include "gateway/commands/table/alter.h"
 #include "gateway/commands/target.h"
 #include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/schema/ddl_int.h"
@@ -260,7 +261,7 @@ gw_util_drop_routine(struct gw_session *s, struct gw_portal *p)
 		names[d.n++] = f->name;
 	}
 	if (d.n)
-		TRY(gw_ddl_drop(&p->stmt, p->arena, &d));
+		TRY(gw_drop_and_rebuild(p, d));
 	if (notice)
 		gw_session_notice(s, notice);
 	return NULL;

@@ -149,7 +149,11 @@ struct err *gw_find_composite(struct gw_portal *p, const struct sql_name *n,
 struct gw_reshaping;
 struct err *gw_reshape_plan(struct gw_change *ch, const struct sql_env *env,
     const struct cl_object *o, const struct cl_table *after,
-    struct gw_reshaping **out);
+    struct gw_stale *stale, struct gw_reshaping **out);
+/* Rewrites the tables whose indexes a change has left stale (stale_index.h). */
+struct err *gw_stale_rebuild(struct gw_portal *p, const struct gw_stale *stale);
+/* gw_ddl_drop, for objects that can take a column along. */
+struct err *gw_drop_and_rebuild(struct gw_portal *p, struct gw_drop drop);
 /* That error. */
 struct err *gw_fields_in_use(struct gw_change *ch, const struct cl_object *o,
     const struct cl_object *user);

@@ -76,7 +76,7 @@ plan_row_type(struct gw_edit *e, struct adding *x, const struct cl_column *c)
 
 	if (x->rewrite || c->missing.len)
 		TRY(gw_row_type_unstored(e->a, e->ch->catalog, old));
-	TRY(gw_reshape_plan(e->ch, &e->env, old, e->table, &x->stored));
+	TRY(gw_reshape_plan(e->ch, &e->env, old, e->table, NULL, &x->stored));
 	return x->stored ? gw_alter_atomic(e->run) : NULL;
 }
 

@@ -2,12 +2,13 @@
 #include "cluster/definition.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
+#include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/depend_drop.h"
+#include "gateway/schema/stale_index.h"
 #include "sql/bind/check.h"
-#include "sql/bind/expr_rewrite.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/define/column_expr.h"
 
@@ -16,96 +17,27 @@
 /* What has to follow the catalog change. */
 struct dropping {
 	struct gw_reshaping *stored; /* values of the row type, or NULL */
-	bool rebuild;                /* an index reads the whole row */
+	struct gw_stale stale;
 };
-
-static struct err *
-drop_input_ev(struct expr *e, void *arg, struct expr **out)
-{
-	uint32_t input = *(const uint32_t *)arg;
-
-	*out = NULL;
-	if (e->node == EX_COLUMN && e->u.col == input) {
-		e->node = EX_CONST;
-		e->u.con = val_null(e->type);
-	} else if (e->node == EX_COLUMN && e->u.col > input) {
-		e->u.col--;
-	}
-	return NULL;
-}
-
-/* Makes an encoded tree read NULL in place of an input. */
-static struct err *
-drop_input(struct arena *a, struct str *tree, uint32_t input)
-{
-	const struct sql_rewrite how = {.before = drop_input_ev, .arg = &input};
-	struct expr *e;
-	struct buf b;
-
-	if (!tree->len)
-		return NULL;
-	TRY(ex_decode(a, *tree, &e));
-	TRY(sql_expr_rewrite(a, e, &how, &e));
-	buf_init(&b, a);
-	ex_encode(&b, e);
-	*tree = buf_view(&b);
-	return NULL;
-}
-
-/* An index that has the column only as part of the whole row survives it. */
-static struct err *
-detach_index(struct gw_edit *e, const struct cl_column *c, uint32_t id)
-{
-	const struct cl_object *table =
-	    cl_find(e->ch->catalog, CL_TABLE, e->table->id);
-	struct cl_object o = *cl_find(e->ch->catalog, CL_INDEX, id);
-	struct cl_index *x = &o.u.index;
-	struct cl_index_column *keys =
-	    arena_dup(e->a, x->columns, x->n_columns * sizeof *keys);
-	uint32_t *inputs = NEW_N(e->a, uint32_t, x->n_inputs + 1), n = 0,
-		 at = 0;
-
-	for (uint32_t i = 0; i < x->n_inputs; i++)
-		if (x->inputs[i] == c->id)
-			at = i;
-		else
-			inputs[n++] = x->inputs[i];
-	if (n == x->n_inputs || gw_reads_column(e->a, &e->env, &o, table,
-				    (uint32_t)(c - e->table->columns)))
-		return NULL;
-	for (uint32_t i = 0; i < x->n_columns; i++) {
-		if (keys[i].column == c->id || ex_type_is_record(keys[i].type))
-			return NULL;
-		TRY(drop_input(e->a, &keys[i].expr, at));
-	}
-	TRY(drop_input(e->a, &x->where, at));
-	x->columns = keys;
-	x->inputs = inputs;
-	x->n_inputs = n;
-	cl_ddl_replace(e->ch->ddl, &o);
-	((struct dropping *)e->arg)->rebuild = true;
-	return NULL;
-}
 
 static struct err *
 drop_existing(struct gw_edit *e, const struct cl_column *c)
 {
 	const struct cl_object *old =
 	    cl_find(e->ch->catalog, CL_TABLE, e->table->id);
-	const struct gw_drop how = {
-	    .env = &e->env, .cascade = e->cmd->cascade, .notice = &e->notice};
 	struct dropping *x = e->arg;
-	const struct cl_index *index;
+	const struct gw_drop how = {.env = &e->env,
+	    .cascade = e->cmd->cascade,
+	    .notice = &e->notice,
+	    .stale = &x->stale};
 
-	*x = (struct dropping){0};
-	for (size_t at = 0;
-	     (index = cl_index_each(e->ch->catalog, old->id, &at));)
-		TRY(detach_index(e, c, index->id));
+	*x = (struct dropping){.stale.arena = e->a};
 	TRY(gw_drop_column(e->ch, e->table, c->id, &how));
 	e->env.catalog = e->ch->catalog;
 	if (cl_definitions_are_bound(e->ch->catalog, old))
-		TRY(gw_reshape_plan(e->ch, &e->env, old, e->table, &x->stored));
-	return x->stored || x->rebuild ? gw_alter_atomic(e->run) : NULL;
+		TRY(gw_reshape_plan(
+		    e->ch, &e->env, old, e->table, &x->stale, &x->stored));
+	return x->stored || x->stale.n ? gw_alter_atomic(e->run) : NULL;
 }
 
 static struct err *
@@ -163,12 +95,9 @@ drop_self_references(struct gw_edit *e)
 	const struct cl_foreign *f;
 
 	for (size_t at = 0;
-	     (f = cl_foreign_of(e->ch->catalog, e->table->id, &at));) {
-		bool uses = false;
-
-		for (uint32_t i = 0; i < f->n_columns; i++)
-			uses |= f->columns[i] == e->column->id;
-		if (!uses || f->parent != f->table)
+	     (f = cl_foreign_to(e->ch->catalog, e->table->id, &at));) {
+		if (!gw_foreign_loses_column(
+			e->ch->catalog, f, e->table, e->column->name))
 			continue;
 		drop.ids = ids =
 		    arena_more(e->ch->own, ids, drop.n, &cap, sizeof *ids);
@@ -183,7 +112,6 @@ gw_alter_drop_column(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	const struct cl_column *c = cl_table_column(x->t, str_c(cmd->name));
 	struct dropping rest = {0};
-	uint32_t id;
 
 	if (c && takes_key_along(x, c)) {
 		TRY(sql_series_refuse(
@@ -196,15 +124,11 @@ gw_alter_drop_column(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 		gw_rewrite_drop_key(x->rewrite, cmd->cascade);
 	}
 	TRY(gw_alter_edit(x, cmd, drop_column, &rest));
-	id = x->t->id;
-	if (rest.rebuild) {
-		struct gw_rewrite *r = gw_rewrite_new(x->a, &x->p->env, x->t);
-
-		gw_rewrite_force(r);
-		TRY(gw_rewrite_run(&x->p->stmt, r, &id));
-	}
+	if (!rest.stored && !rest.stale.n)
+		return NULL;
 	TRY(gw_reshape_run(x->p, rest.stored));
-	return rest.rebuild || rest.stored ? gw_alter_refresh(x, id) : NULL;
+	TRY(gw_stale_rebuild(x->p, &rest.stale));
+	return gw_partition_refresh(x->p, cl_table_oid(x->t), &x->t);
 }
 
 /* ---- defaults ---- */

@@ -4,10 +4,13 @@
 #include "expr/array/array.h"
 #include "expr/func.h"
 #include "expr/record/record.h"
+#include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending.h"
+#include "gateway/schema/stale_index.h"
 #include "gateway/session/cursor.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/stored_fields.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/definition.h"
@@ -167,7 +170,7 @@ is_rebound(const struct gw_reshaping *r, const struct cl_catalog *c,
 
 static struct err *
 find_columns(struct gw_change *ch, const struct sql_env *env,
-    const struct cl_object *o, struct gw_reshaping *r)
+    const struct cl_object *o, struct gw_stale *stale, struct gw_reshaping *r)
 {
 	struct gw_depend_walk *w = gw_depend_walk(ch->own, ch->catalog, o);
 	bool bound = cl_definitions_are_bound(ch->catalog, o);
@@ -200,16 +203,22 @@ find_columns(struct gw_change *ch, const struct sql_env *env,
 			note_column(r, ch->arena, d);
 		gw_depend_follow(w, d->object);
 	}
-	for (uint32_t i = 0; i < trees.n; i++)
-		if (!is_rebound(r, ch->catalog, trees.items[i].object))
-			return gw_fields_in_use(ch, o, trees.items[i].object);
+	for (uint32_t i = 0; i < trees.n; i++) {
+		const struct cl_object *user = trees.items[i].object;
+
+		if (is_rebound(r, ch->catalog, user))
+			continue;
+		if (!stale || user->kind != CL_INDEX)
+			return gw_fields_in_use(ch, o, user);
+		gw_stale_add(stale, ch->catalog, &user->u.index);
+	}
 	return NULL;
 }
 
 struct err *
 gw_reshape_plan(struct gw_change *ch, const struct sql_env *env,
     const struct cl_object *o, const struct cl_table *after,
-    struct gw_reshaping **out)
+    struct gw_stale *stale, struct gw_reshaping **out)
 {
 	bool table = o->kind == CL_TABLE;
 	const struct cl_column *old =
@@ -237,7 +246,7 @@ gw_reshape_plan(struct gw_change *ch, const struct sql_env *env,
 		}
 		position += i < n_old && sql_column_visible(&old[i]);
 	}
-	TRY(find_columns(ch, env, o, r));
+	TRY(find_columns(ch, env, o, stale, r));
 	if (r->n_columns)
 		*out = r;
 	return NULL;
@@ -285,6 +294,31 @@ gw_reshape_run(struct gw_portal *p, struct gw_reshaping *r)
 	return NULL;
 }
 
+struct err *
+gw_stale_rebuild(struct gw_portal *p, const struct gw_stale *stale)
+{
+	for (uint32_t i = 0; i < stale->n; i++) {
+		const struct cl_table *t;
+		struct gw_rewrite *r;
+
+		TRY(gw_partition_refresh(p, stale->tables[i], &t));
+		r = gw_rewrite_new(p->arena, &p->env, t);
+		gw_rewrite_rebind(r);
+		TRY(gw_rewrite_run(&p->stmt, r, &(uint32_t){0}));
+	}
+	return NULL;
+}
+
+struct err *
+gw_drop_and_rebuild(struct gw_portal *p, struct gw_drop drop)
+{
+	struct gw_stale stale = {.arena = p->arena};
+
+	drop.stale = &stale;
+	TRY(gw_ddl_drop(&p->stmt, p->arena, &drop));
+	return gw_stale_rebuild(p, &stale);
+}
+
 /* ---- constants ---- */
 
 static struct err *
@@ -326,7 +360,8 @@ gw_check_row_constants(struct gw_portal *p, enum cl_kind kind, uint32_t id)
 	env.catalog = now;
 	/* A change outside a transaction has kept all values valid. */
 	if (!o || !gw_pending_active(&p->stmt) ||
-	    (kind == CL_TABLE && o->u.table.open))
+	    (kind == CL_TABLE && o->u.table.open) ||
+	    sql_written_for(p->arena, &env, SQL_RELEASE_10))
 		return NULL;
 	TRY(check_constants_of(p->arena, &env, o, o));
 	for (w = gw_depend_walk(p->arena, now, o); (d = gw_depend_next(w));)

@@ -1,6 +1,7 @@
 /* Foreign keys in the catalog: finding the key that one refers to, and the
  * sub-commands of ALTER TABLE. */
 #include "cluster/hierarchy.h"
+#include "cluster/oid.h"
 #include "expr/index.h"
 #include "expr/table.h"
 #include "gateway/commands/table/ddl_alter.h"
@@ -88,26 +89,28 @@ no_key(const struct making *x)
 	    STR_FMT(x->parent->name));
 }
 
+/* As in PostgreSQL, it takes the oldest key that fits. */
 static struct err *
 find_key(struct making *x)
 {
 	const struct cl_table *p = x->parent;
-	const struct cl_index *i;
+	const struct cl_index *i, *oldest = NULL;
+	bool primary = same_set(x->refs, x->def->n_refs, p->pkey, p->n_pkey);
 	bool deferrable = false;
-	size_t at = 0;
 
-	if (same_set(x->refs, x->def->n_refs, p->pkey, p->n_pkey))
+	for (size_t at = 0; (i = cl_index_each(x->ch->catalog, p->id, &at));) {
+		if (!is_key(i, x) || !stays(x, i) ||
+		    (primary && !i->precedes_pkey))
+			continue;
+		deferrable |= i->deferrable;
+		if (!i->deferrable &&
+		    (!oldest || cl_index_oid(i) < cl_index_oid(oldest)))
+			oldest = i;
+	}
+	x->f->key = oldest ? oldest->id : 0;
+	if (oldest || primary)
 		return NULL;
-	while ((i = cl_index_each(x->ch->catalog, p->id, &at)))
-		if (is_key(i, x) && stays(x, i)) {
-			x->f->key = i->id;
-			if (!i->deferrable)
-				return NULL;
-			deferrable = true;
-		}
-	if (deferrable)
-		return deferrable_key(x, "unique constraint");
-	return no_key(x);
+	return deferrable ? deferrable_key(x, "unique constraint") : no_key(x);
 }
 
 static struct err *

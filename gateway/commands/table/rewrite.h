@@ -56,6 +56,8 @@ void gw_rewrite_for_load(struct gw_rewrite *r);
 /* As gw_rewrite_force, but 0A000 if a unique index would keep a function's old
  * body. */
 void gw_rewrite_reindex(struct gw_rewrite *r);
+/* Forces it, and binds the expressions of all indexes again. */
+void gw_rewrite_rebind(struct gw_rewrite *r);
 
 /* Makes the statement's DDL a transaction, and rewrites the table in it.  It
  * rebuilds the indexes, and enforces NOT NULL, domains, checks, unique indexes

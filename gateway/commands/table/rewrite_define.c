@@ -11,6 +11,7 @@
 #include "gateway/schema/pending.h"
 #include "gateway/schema/published.h"
 #include "gateway/schema/renumber.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/stored.h"
 #include "sql/define/bind_exclusion.h"
@@ -101,6 +102,12 @@ void
 gw_rewrite_reindex(struct gw_rewrite *r)
 {
 	r->forced = r->reindexes = true;
+}
+
+void
+gw_rewrite_rebind(struct gw_rewrite *r)
+{
+	r->forced = r->rebinds = true;
 }
 
 void
@@ -249,6 +256,15 @@ reads_requested(const struct gw_rewrite *r, const struct cl_index *x)
 	return false;
 }
 
+static bool
+has_expressions(const struct cl_index *x)
+{
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		if (!x->columns[i].column)
+			return true;
+	return x->where.len > 0;
+}
+
 /* An index holds the inlined body, which may have been replaced since. */
 static bool
 calls_routine(const struct cl_index *x)
@@ -349,15 +365,42 @@ keys_of(struct cl_object *o)
 	return o->kind == CL_INDEX ? &o->u.index : &o->u.statistics.keys;
 }
 
+/* As in PostgreSQL, a COLLATE that only repeats the collation of the key's
+ * column does not outlive that. */
+static void
+drop_repeated_collations(
+    struct arena *a, const struct gw_rewrite *r, struct cl_index *x)
+{
+	struct cl_index_column *keys =
+	    arena_dup(a, x->columns, x->n_columns * sizeof *keys);
+
+	x->columns = keys;
+	for (uint32_t i = 0; i < r->bound->n_columns; i++) {
+		const struct cl_column *c = &r->bound->columns[i];
+
+		if (c->collation == r->columns[i].collation)
+			continue;
+		for (uint32_t k = 0; k < x->n_columns; k++)
+			if (keys[k].collation == c->collation &&
+			    (keys[k].column ? keys[k].column == c->id
+					    : sql_text_names(a,
+						  keys[k].expr_sql, c->name)))
+				keys[k].collation = 0;
+	}
+}
+
 /* Binds an index or statistics object for the new table. Its constants keep
  * their types if that gives an expression that can be indexed. */
 static struct err *
 retype_keys(struct arena *a, const struct gw_rewrite *r,
     const struct cl_table *t, struct cl_object *o)
 {
-	struct cl_object *typed = cl_object_copy(a, o);
+	struct cl_object *typed;
 	struct err *e;
 
+	if (!sql_written_for(a, r->env, SQL_RELEASE_10))
+		drop_repeated_collations(a, r, keys_of(o));
+	typed = cl_object_copy(a, o);
 	t = gw_rewrite_typed(a, r, t);
 	TRY(sql_definitions_retype(a, r->env, typed, r->bound, t));
 	e = rebind_index(a, r->env, t, keys_of(typed));
@@ -392,6 +435,19 @@ gw_index_refresh(struct arena *a, const struct sql_env *env,
 	return e;
 }
 
+static bool
+precedes_new_key(const struct gw_change *ch, const struct gw_rewrite *r,
+    const struct cl_index *x)
+{
+	const struct cl_index *key =
+	    cl_catalog_index(ch->catalog, r->key_index);
+
+	return r->keys_added && x->unique &&
+	       !sql_written_for(ch->own, r->env, SQL_RELEASE_10) &&
+	       gw_has_level(ch->stmt, CL_FEATURE_BOUND_DEFINITIONS) &&
+	       (!key || cl_index_oid(x) < cl_index_oid(key));
+}
+
 /* The new table is empty, so the index is complete from the start. */
 static struct err *
 create_index(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
@@ -399,12 +455,13 @@ create_index(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
 {
 	const uint32_t old = o.id;
 	struct cl_index *x = &o.u.index;
-	struct err *e = !old ? NULL
-			: reads_requested(r, x)
-			    ? retype_keys(ch->arena, r, t, &o)
-			    : gw_index_refresh(ch->arena, r->env,
-				  gw_rewrite_typed(ch->own, r, t), x,
-				  r->reindexes && x->unique);
+	struct err *e =
+	    !old ? NULL
+	    : reads_requested(r, x) || (r->rebinds && has_expressions(x))
+		? retype_keys(ch->arena, r, t, &o)
+		: gw_index_refresh(ch->arena, r->env,
+		      gw_rewrite_typed(ch->own, r, t), x,
+		      r->reindexes && x->unique);
 
 	if (e) {
 		e->position = 0;
@@ -413,6 +470,8 @@ create_index(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
 	TRY(sql_computed_attach(ch->arena, t, x));
 	if (!old || !gw_index_is_implicit(ch->catalog, x))
 		gw_index_follow_collations(ch, t, x);
+	if (old && (r->drops_key || r->keys_added))
+		x->precedes_pkey = precedes_new_key(ch, r, x);
 	x->id = o.id = cl_ddl_ids_in(ch->ddl, t->id, GW_INDEX_IDS(x));
 	gw_index_define_terms(ch, t, x);
 	x->table = t->id;

@@ -31,7 +31,7 @@ struct gw_rewrite {
 	struct gw_rewrite_value *values; /* by position in `columns` */
 	uint32_t columns_cap, values_cap;
 	bool computes; /* some column is requested */
-	bool forced, reindexes, loads;
+	bool forced, reindexes, rebinds, loads;
 	bool drops_key, cascade;
 	uint32_t keys_added;
 	struct gw_unique_def key;

@@ -5,6 +5,7 @@
 #include "gateway/schema/depend.h"
 #include "gateway/schema/depend_drop.h"
 #include "gateway/schema/pending.h"
+#include "gateway/schema/stale_index.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
@@ -34,6 +35,7 @@ gw_find_composite(
 /* ---- the sub-commands ---- */
 
 struct changing {
+	struct gw_stale stale;
 	struct gw_portal *p;
 	uint32_t id;
 	struct cl_table shape; /* the type's name and fields */
@@ -137,7 +139,8 @@ release_field(struct gw_change *ch, struct changing *x, uint32_t i)
 	TRY(gw_drop_field(ch, o, c->id - 1,
 	    &(struct gw_drop){.env = &env,
 		.cascade = cmd->cascade,
-		.notice = &x->cascaded[i]}));
+		.notice = &x->cascaded[i],
+		.stale = &x->stale}));
 	/* Values have the old fields until the change is applied, so the next
 	 * sub-command binds definitions against those. */
 	cl_ddl_replace(ch->ddl, o);
@@ -176,7 +179,7 @@ decide(struct gw_change *ch, void *arg)
 	for (uint32_t i = 0; i < at->n_cmds; i++)
 		TRY(release_field(ch, x, i));
 	env.catalog = ch->catalog;
-	TRY(gw_reshape_plan(ch, &env, old, &x->shape, &x->stored));
+	TRY(gw_reshape_plan(ch, &env, old, &x->shape, &x->stale, &x->stored));
 	o.u.type.fields = x->fields;
 	o.u.type.n_fields = x->shape.n_columns;
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
@@ -189,6 +192,7 @@ gw_alter_attributes(struct gw_portal *p)
 {
 	const struct sql_alter_table *at = &p->st->stmt->u.alter_table;
 	struct changing x = {.p = p,
+	    .stale.arena = p->arena,
 	    .skipped = NEW_N(p->arena, bool, at->n_cmds),
 	    .cascaded = NEW_N(p->arena, struct err *, at->n_cmds)};
 	const struct cl_object *o;
@@ -198,6 +202,7 @@ gw_alter_attributes(struct gw_portal *p)
 	TRY(gw_pending_begin(&p->stmt, p->arena));
 	TRY(gw_change_run(&p->stmt, p->arena, decide, &x));
 	TRY(gw_reshape_run(p, x.stored));
+	TRY(gw_stale_rebuild(p, &x.stale));
 	for (uint32_t i = 0; i < at->n_cmds; i++)
 		if (at->cmds[i].kind == SQL_ALTER_COLUMN_TYPE)
 			TRY(gw_check_row_constants(p, CL_TYPE, x.id));

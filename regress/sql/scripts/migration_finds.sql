@@ -116,15 +116,14 @@ select pg_get_constraintdef(oid) from pg_constraint where conrelid = 'dial'::reg
 alter domain digit add check (value <> 3) not valid;
 update dial set history = array[3];
 
--- A view of only a partitioned table, and the name of a partition's index.
+-- A view of only a partitioned table.
 create table whole (a int) partition by list (a);
 create table piece partition of whole default;
-create index on whole (a, a);
 create view only_whole as select * from only whole;
 insert into only_whole values (1);
 update only_whole set a = 2 returning a;
 delete from only_whole returning a;
-select a, 'piece_a_a1_idx'::regclass from whole;
+select a from whole;
 
 create function nothing() returns void return null::void;
 select nothing() is null;
@@ -262,3 +261,76 @@ select count(pg_get_triggerdef(oid)) from pg_trigger where tgname = 'skipped';
 -- This is the dump of a table that has lost all its columns.
 create table bare (constraint filled check (to_jsonb(bare.*) <> '{}'));
 insert into bare default values;
+
+-- An index on the whole row outlives the columns that it does not name.
+create type tone as enum ('warm', 'cold');
+create domain weight as int;
+create table lamp (a tone, n int, w weight, b text, c int, d int generated always as (c) stored);
+create function lamp_n(lamp) returns int immutable language plpgsql as 'begin return $1.n; end';
+create unique index lamp_by_function on lamp (lamp_n(lamp));
+create unique index lamp_by_row on lamp (coalesce(lamp, '(warm,1,2,x,3,3)'));
+create unique index lamp_if_full on lamp (b) where lamp is not null;
+create index lamp_by_both on lamp (lamp_n(lamp), (w + 1));
+create table shade (n int);
+create unique index shade_by_constant on shade ((n + ('(warm,1,2,x,3,3)'::lamp).n));
+insert into lamp values ('warm', 1, 1, 'p', 1), ('cold', 2, 2, 'q', 2);
+drop domain weight cascade;
+alter table lamp drop column c cascade;
+begin;
+insert into lamp values ('cold', 3, 'r');
+drop type tone cascade;
+commit;
+select indexdef from pg_indexes where tablename in ('lamp', 'shade') order by indexname;
+insert into lamp values (3, 's');
+insert into lamp values (4, 'p');
+insert into shade values (1), (1);
+delete from lamp where coalesce(lamp, '(1,x)') = '(2,q)'::lamp returning *;
+insert into lamp values (2, 'q');
+
+-- A foreign key depends on the oldest key that fits, unless it names no columns.
+create table twice (n int not null constraint z_first unique);
+alter table twice add constraint a_second unique (n);
+alter table twice add primary key (n);
+truncate twice;
+create table to_twice (named int references twice (n), unnamed int references twice);
+select conname, conindid::regclass from pg_constraint where conrelid = 'to_twice'::regclass order by 1;
+alter table twice drop constraint twice_pkey cascade;
+insert into to_twice values (1, null);
+
+-- A column takes along the foreign keys between the partitions of its table.
+create table ring (k int, a int, b int, unique (k, a), primary key (k, b)) partition by list (k);
+create table ring_rest partition of ring default;
+alter table ring_rest add foreign key (k, a) references ring (k, a);
+alter table ring_rest add foreign key (k, b) references ring (k, b);
+alter table ring drop column a;
+alter table ring drop column b;
+-- The direction of a partition's index does not matter.
+create index ring_down on ring_rest (k desc);
+create index on ring (k);
+select indexname from pg_indexes where tablename = 'ring_rest' order by 1;
+
+-- ROLLBACK TO undoes draws only together with the ALTER SEQUENCE before them.
+create sequence ticket;
+begin;
+alter sequence ticket increment 2;
+savepoint s;
+select nextval('ticket'), setval('ticket', 5000000000);
+alter sequence ticket increment 10;
+select nextval('ticket');
+rollback to s;
+select nextval('ticket') / 0;
+rollback to s;
+select nextval('ticket');
+rollback to s;
+commit;
+select nextval('ticket');
+
+-- An argument passes on the collation of the domain that it is cast to.
+create domain posix_text as text collate "POSIX";
+create function same_text(x posix_text) returns text immutable language plpgsql as 'begin return x; end';
+select collation for (same_text('a'::text)), collation for (same_text('a' collate "C"));
+-- An index follows its column's collation if it has only repeated that.
+create table spelled (a text collate "POSIX");
+create index on spelled (a collate "POSIX", lower(a) collate "POSIX", upper(a) collate "C");
+alter table spelled alter a type text;
+select indexdef from pg_indexes where tablename = 'spelled';

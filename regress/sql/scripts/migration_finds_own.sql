@@ -44,3 +44,33 @@ declare early cursor for select pairs from holder;
 alter type pair add attribute extra int;
 fetch early;
 commit;
+
+-- The copy of an index does not number a repeated column.
+create table doubled (a int);
+create index on doubled (a, a);
+create table doubled_too (like doubled including indexes);
+select indexname from pg_indexes where tablename = 'doubled_too';
+
+-- A drop is undone if the rebuilt index would have a duplicate.
+create domain serial_no as int;
+create table unit (n int, s serial_no);
+create unique index unit_row on unit ((unit));
+insert into unit values (1, 1), (1, 2);
+drop domain serial_no cascade;
+select n, s::serial_no from unit order by s;
+
+-- A program of 0.4.0 can re-create the object of a constant, and break a row constant.
+create table target (n int);
+create domain target_type as int;
+truncate target;
+create table pointer (t regclass default 'target', y regtype default 'target_type');
+drop table target;
+set skaidb.compatibility_level = 10;
+drop table target;
+drop domain target_type cascade;
+create table target (n text);
+create domain target_type as text;
+insert into pointer default values returning *;
+create view sample as select '(x)'::target::text;
+alter table target alter n type int using 0;
+reset skaidb.compatibility_level;

@@ -15,20 +15,9 @@ Rule = namedtuple("Rule", "name reason sql theirs ours what after",
                   defaults=["error", ""])
 
 WRITE = r"insert|update|delete|merge|copy|call|with changed"
-BAD_ROW = r"2[23]|44000|42501 new row"
 MUTABLE = r"42P17 .* (marked IMMUTABLE|not immutable)"
-# Reasons that lie in the rows or in other objects, and reasons in the statement.
-STATE = r"2[23]|2BP01|5500[06]|42P16 multiple|42P17 partition .* would overlap"
-DEFINITION = (r"42P1[67]|42804|42701|42710|42809|42704 data type"
-              r"|0A000 (cannot alter (type of a|\w+ \S+ because) column"
-              r"|unique constraint on part"
-              r"|ALTER TABLE / ADD CONSTRAINT USING)|42P21|42P10 cannot use generated"
-              r"|42601 invalid ON|42611|42723"
-              r"|0A000 cannot change ownership of identity")
-# Reasons in the target of a write.
-TARGET = (r"55000 (cannot \w+( \w+)? view|ON CONFLICT does)|0A000 cannot .* of view"
-          r"|428C9|42601 multiple assignments|42501 permission|42P10 there is no unique"
-          r"|42P17 infinite recursion")
+# An error whose cause is the statement, and not a fault or the state of the server.
+REFUSAL = r"0A|2[0-3B]|25001|3[4BF]|4[24]|5500[06]|55P04"
 BAD_CONSTANT = (r"23502 domain|23514 value for domain|22026 bit string|22001 value too"
                 r"|22003 (numeric field|\w+ out of range)")
 OUTSIDE_DOMAIN = "23502 domain|23514 value for domain"
@@ -39,77 +28,66 @@ IN_BLOCK = r"(?=(?s:.*)\nbegin.*(\n(?!commit$|rollback$).*)*\Z)"
 COLLATED_DOMAIN = r'create domain .* collate "\w+-x-icu"'
 FAILED_DOMAIN = "23514 (value for domain|column .* contains values)"
 TYPE_NAME = r'[ :]name\b(?!")'
-# A server that lacks one reason to refuse a statement can find another.
-GOES_ON = f"ok|{BAD_ROW}|{STATE}|{DEFINITION}|{TARGET}"
 
 RULES = [
     # Descriptions.
     Rule("spelling of a dump",
          "PostgreSQL restores both dumps to the same definitions and rows.",
          "", "", "", "spelling"),
+    Rule("chosen name", "See names.py.", "", "", "", "chosen name"),
     Rule("array of a domain",
          "A result describes it as an array of the base type (user-types.md).",
          "", "", "", "user-defined type"),
 
-    # Both refuse, or the order of evaluation decides.
-    Rule("first of several violations",
-         "Both refuse the rows. The order of rows and of constraints is undefined.",
-         WRITE + "|alter table|commit|set constraints|create unique", BAD_ROW, BAD_ROW),
+    # Nothing changes on either server.
+    Rule("both refuse",
+         "Which of several faults is reported is undefined (compatibility.md).",
+         "", REFUSAL + "|XX000", REFUSAL),
+
+    # The order of evaluation decides.
     Rule("uniqueness at the end of a statement",
          "Rows may take each other's keys (indexes.md). The result on PostgreSQL"
          " depends on the order of its rows.",
          r"(with changed as \()?update (only )?\S+ set [^=]* = (?!'|-?\d|null|default)",
          "23505|23P01", "ok"),
-    Rule("two reasons to refuse",
-         "Both refuse a definition that has two faults, and look in another order.",
-         "create|alter", STATE, f"{STATE}|{DEFINITION}"),
-    Rule("two reasons to refuse", "As above.", "create|alter", DEFINITION,
-         f"{STATE}|{DEFINITION}"),
-    Rule("two reasons to refuse", "As above.", "alter table .* type ",
-         f"{STATE}|{DEFINITION}", "42883 (operator|function)"),
-    Rule("two reasons to refuse a write",
-         "Both refuse its target or a constant, and look in another order.",
-         WRITE + "|create procedure", f"{TARGET}|{BAD_CONSTANT}",
-         f"{TARGET}|{BAD_CONSTANT}"),
-    Rule("two reasons to refuse a write", "As above.", WRITE, "42883 operator", TARGET),
     Rule("constant that no row gets", "PostgreSQL converts it while it plans.",
          WRITE, BAD_CONSTANT, NO_ROWS),
     Rule("array that is not needed", "The order of evaluation is undefined.",
-         CONDITIONAL, "2202E", GOES_ON, after=r"array\["),
+         CONDITIONAL, "2202E", "ok", after=r"array\["),
     Rule("array that is not needed", "As above.",
-         CONDITIONAL, "ok", "2202E", after=r"array\["),
+         CONDITIONAL + "|(insert|create) .* select |refresh", "ok", "2202E",
+         after=r"array\["),
+    Rule("array that is not needed", "PostgreSQL skips the key of a lone partition.",
+         WRITE, "ok", "2202E", after=r"partition by .*array\["),
     Rule("cast that is not needed", "The order of evaluation is undefined.",
-         CASTS, OUTSIDE_DOMAIN, "ok|2202E|42501 permission"),
+         CASTS, OUTSIDE_DOMAIN, "ok"),
     Rule("cast that is not needed", "As above.", CASTS, "ok", OUTSIDE_DOMAIN),
     Rule("cascade beside a restriction", "The order of the deleted rows is undefined.",
          "delete|merge", "ok", "23503 update or delete", after=" on delete "),
-    Rule("USING with unrelated types", "The SQLSTATE is that of PostgreSQL 15.",
-         "", "42883|42725|XX000 failed to find conversion",
-         "428.. JOIN/USING|42P17 infinite recursion"),
-    Rule("name taken during a wait", "PostgreSQL reports its catalog's unique index.",
-         "create|alter", '23505 .* "pg_', "42P07|42710|42723"),
-    Rule("trigger of a partition", "Both refuse; PostgreSQL 15 has no SQLSTATE for it.",
-         "alter trigger", "XX000 cannot rename", "0A000 cannot rename"),
 
     # PostgreSQL's bugs.
     Rule("COPY without a NOT NULL domain", "A bug: PostgreSQL stores the NULL.",
          "copy", "ok", "23502 domain"),
+    Rule("COPY without a checked domain", "As above.",
+         "copy", "ok", "2202E|23514 value for domain",
+         after=r"domain .*check .*(array\[|is not null|coalesce|is null then)"),
+    Rule("internal error", "A bug: PostgreSQL gives XX000.", "", "XX000", "ok"),
+    Rule("foreign key on a domain over an array", "A bug: PostgreSQL cannot check it.",
+         "", r"42883 operator does not exist: .* pg_catalog\.= ", "ok"),
     Rule("rows left in a default partition",
          "A bug: with NULL in the list and other column numbers, PostgreSQL skips the"
          " scan, and then no longer finds those rows.",
          r"alter table .* attach .*null\)$", "ok", "23514 updated partition"),
     Rule("constraint that a dropped field breaks",
          "PostgreSQL keeps the violating rows, so its dump does not restore.",
-         r"alter (type|table) .*drop (attribute|column)", "ok",
+         r"alter (type|table) .*drop (attribute|column)|drop .* cascade", "ok",
          "23514 check .* by some row|23505 could not create|23P01 could not create"),
-    Rule("cursor on a dropped type", "A bug: PostgreSQL has an internal error.",
-         "fetch", "XX000 cache lookup failed", "ok|42704"),
     Rule("row constant that no longer fits", "A bug: PostgreSQL misreads its bytes.",
          "alter .* type ", "", "0A000 .* used by a row constant"),
     Rule("key of a former partition", "A bug: PostgreSQL looks for it in the children.",
          "alter table .* drop constraint", "42704 constraint", "ok", after=" detach "),
     Rule("NOT VALID check of a child", "A bug: PostgreSQL cannot create it again.",
-         "alter table .* type ", "42P17 .* conflicts with NOT VALID", GOES_ON),
+         "alter table .* type ", "42P17 .* conflicts with NOT VALID", "ok"),
     Rule("orphan with a NULL field", "A bug: PostgreSQL's validation skips the row.",
          "alter table", "ok", "23503 .*: a field is NULL"),
 
@@ -170,11 +148,11 @@ RULES = [
          "(drop|alter) .* cascade", "",
          "0A000 cannot drop column .* uses its row type"),
     Rule("key without an order", "PostgreSQL fails only when it compares two keys.",
-         "create|alter", "ok|42883", r"42704 data type (\S+\[\]|[ty]\d+) has no"),
+         "create|alter", "ok", r"42704 data type (\S+\[\]|[ty]\d+) has no"),
     Rule("deferrable arbiter",
          "PostgreSQL fails only if no other index has a conflict"
          " (deferred-constraints.md).",
-         r"insert .* on conflict |call", GOES_ON, "55000 ON CONFLICT does"),
+         r"insert .* on conflict |call", "ok", "55000 ON CONFLICT does"),
     Rule("cast in an immutable expression",
          "The text of floats, bytea and shapes depends on settings (indexes.md).",
          r"(create|alter table) .*\)::text", "", MUTABLE),
@@ -183,34 +161,38 @@ RULES = [
     Rule("snapshot before a rewrite",
          "PostgreSQL shows such a snapshot an empty table (isolation.md).",
          "", "", "72000"),
+    Rule("not supported", "The statement changes nothing (compatibility.md).",
+         "", "ok", "0A000"),
 
     # Only PostgreSQL refuses.
+    Rule("collation of a former type", "The index loses it (indexes.md).",
+         "alter table .* type ", "42804 collations are not supported", "ok"),
     Rule("new label",
          "A transaction can use an enum label that it has added (user-types.md).",
-         "", "55P04", GOES_ON),
+         "", "55P04", "ok"),
     Rule("stored array outside its domain", "It is tested at each use.",
-         r"(create|alter) .*'\{", OUTSIDE_DOMAIN, GOES_ON),
+         r"(create|alter) .*'\{", OUTSIDE_DOMAIN, "ok"),
     Rule("own row type in a new column's default",
          "The literal has the fields from before the statement.",
-         r"alter table (\S+) .*add column .*'::\1", "22P02 malformed record", GOES_ON),
+         r"alter table (\S+) .*add column .*'::\1", "22P02 malformed record", "ok"),
     Rule("change under an own cursor", "The cursor keeps its rows (cursors.md).",
-         "", "55006 .* active queries", GOES_ON),
+         "", "55006 .* active queries", "ok"),
     Rule("whole row in a parent's check", "Each child tests its own row.",
-         "alter table .* check ", r'42703 column "t\d+" does not', GOES_ON),
+         "alter table .* check ", r'42703 column "t\d+" does not', "ok"),
     Rule("constant of a column's former type",
          "A check or index reads it again as the new type (schema-changes.md).",
          "alter table .* type ", "42883|42725|42846|XX000 could not find cast",
-         GOES_ON + "|42883|22P02"),
+         "ok"),
     Rule("whole row in a parent's index", "Each partition indexes its own row.",
-         "create|alter table", "0A000 cannot convert whole-row", GOES_ON),
+         "create|alter table", "0A000 cannot convert whole-row", "ok"),
     Rule("row type in an index", "The index is built again.", "alter",
-         r'0A000 .* because column "(i\d+|[^"]*_idx\d*)\.', GOES_ON),
+         r'0A000 .* because column "(i\d+|[^"]*_idx\d*)\.', "ok"),
     Rule("view column that only passes a column on",
          "The call of a function that returns its argument is updatable here.",
-         WRITE, r"0A000 cannot .* of view|55000 cannot \w+( into)? view", GOES_ON,
+         WRITE, r"0A000 cannot .* of view|55000 cannot \w+( into)? view", "ok",
          after=r"view .*f\d\([^(),]*\)+ as "),
     Rule("collation of a name", "See is_collation_of_name.", "",
-         '42P16 cannot change collation .*"C"|42P2[12]', GOES_ON, after=TYPE_NAME),
+         '42P16 cannot change collation .*"C"|42P2[12]', "ok", after=TYPE_NAME),
     Rule("option of a partitioned table", "It has no effect (no-effect.md).",
          "alter table .*fillfactor", "42809|22023", "ok"),
     Rule("orphan that is updated twice", "As below, for a deferred check.",
@@ -222,50 +204,50 @@ RULES = [
          "ok", after=rf"\A{IN_BLOCK}(?s:.*)foreign key .* not valid"),
     Rule("new values beside a stored row type", "The stored rows stay valid.",
          "alter table .*(add column|set expression)", "0A000 .* uses its row type",
-         GOES_ON),
+         "ok"),
     Rule("pending check of another table",
          "The check runs at COMMIT, or its row is gone (deferred-constraints.md).",
          "truncate|(alter|drop) table|create .*index|reindex",
          "55006 .* pending trigger",
-         GOES_ON),
+         "ok"),
     Rule("REINDEX of partitions in a block", "It is one transaction here.",
          "reindex", "25001", "ok"),
     Rule("operator on a domain",
          "A domain over an enum, and an array of a domain, have the operators of the"
          " base type (user-types.md).",
          "", r"42883 operator does not exist: (.*y\d+\[\]|\S*y\d+ [<=>]+ \S*y\d+$)",
-         GOES_ON),
+         "ok"),
     Rule("prepared query with the same types",
          "A client sees neither a column's domain nor its collation.",
-         "execute", "0A000 cached plan", "ok|42501 permission"),
+         "execute", "0A000 cached plan", "ok"),
     Rule("DEFAULT for a view's generated column", "The value is computed again.",
-         r"update \S+( \S+)? set [^=]* = default", "428C9", GOES_ON),
+         r"update \S+( \S+)? set [^=]* = default", "428C9", "ok"),
     Rule("cascade to a repeated column", "The key is tested after the cascade.",
-         WRITE, "42601 multiple assignments", "ok|" + BAD_ROW,
+         WRITE, "42601 multiple assignments", "ok",
          after=r"foreign key \((.*), \1\)"),
     Rule("row filter with a user's objects", "Gateways can evaluate it.",
-         "(create|alter) publication", "0A000 invalid publication WHERE", GOES_ON),
+         "(create|alter) publication", "0A000 invalid publication WHERE", "ok"),
     Rule("domain inside a value", "skaidb validates such values (user-types.md).",
-         "alter domain", "0A000 cannot alter type .* uses it", GOES_ON),
+         "alter domain", "0A000 cannot alter type .* uses it", "ok"),
     Rule("unlogged parent", "Unlogged tables are durable (no-effect.md).",
-         "alter table", "42P16 (constraints on permanent|could not change)", GOES_ON),
+         "alter table", "42P16 (constraints on permanent|could not change)", "ok"),
     Rule("field without an order", "Such records sort by bytes (user-types.md).",
          "", "42883 could not identify"
-         r"|0A000 .* in statistics .* type (\w+\.)?[ty]\d", GOES_ON),
+         r"|0A000 .* in statistics .* type (\w+\.)?[ty]\d", "ok"),
     Rule("identity of a partition", "PostgreSQL 15 allows it too.",
-         "alter table", "42P16 cannot (add|drop|change) identity", "ok|55000"),
+         "alter table", "42P16 cannot (add|drop|change) identity", "ok"),
     Rule("deferrable key beside the arbiter",
          "The primary key decides, or the key is only that of a partition.",
-         "insert|call", "55000 ON CONFLICT does", GOES_ON),
+         "insert|call", "55000 ON CONFLICT does", "ok"),
     Rule("text of a container",
          "It is immutable here if the text of the elements is (indexes.md).",
-         r"(create|alter table) .*\)::text", MUTABLE, GOES_ON),
+         r"(create|alter table) .*\)::text", MUTABLE, "ok"),
     Rule("row type in a definition", "PostgreSQL treats it like a stored column.",
-         "alter", "0A000 .* because (function|rule) .* uses", GOES_ON),
+         "alter", "0A000 .* because (function|rule) .* uses", "ok"),
     Rule("published column", "Only a row filter fixes its type (schema-changes.md).",
-         "alter table", "0A000 .* used by a publication", GOES_ON),
+         "alter table", "0A000 .* used by a publication", "ok"),
     Rule("bound outside a domain", "Rows are still tested (partitioning.md).",
-         ".* for values ", OUTSIDE_DOMAIN + "|2202E", GOES_ON),
+         ".* for values ", OUTSIDE_DOMAIN + "|2202E", "ok"),
 
     # Waits for other sessions.
     Rule("two schema changes",
@@ -286,14 +268,14 @@ RULES = [
          "waits for a holder of .*Row.* foreign key"),
     Rule("field of a stored type", "It rewrites tables (schema-changes.md).",
          "alter type .* (add|drop) attribute", "", "waits for a holder"),
-    Rule("catalog row changed during a wait", "PostgreSQL has an internal error.",
-         "alter|drop|grant|revoke|truncate|create", "XX000 tuple concurrently", "ok"),
 ]
 
 # Two entries of a dump may differ in these parts. `sql` is the entry's type, and
 # `needs` a pattern for a part of PostgreSQL's entry.
 Detail = namedtuple("Detail", "name reason sql pattern needs", defaults=[""])
 DETAILS = [
+    Detail("aliases under USING", "They keep the names of columns apart (views.md).",
+           "(MATERIALIZED )?VIEW", r"(?<= [xy])\([^()]*\)", r" USING \("),
     Detail("IN list of reg* values", "One casts the array, and one its elements.",
            "(?!TABLE DATA).*", r"[()]|::oid(\[\])?", r"ARRAY\[\(*'\w+'::reg"),
     Detail("default collation of an index", "It is not recorded (indexes.md).",
@@ -323,7 +305,8 @@ def accepted(d):
                      and re.search(x.needs, d.theirs)
                      and len({re.sub(x.pattern, "", text) for text in d[2:4]}) == 1),
                     None)
-    if d.what not in ("error", "warning", "spelling", "user-defined type"):
+    if d.what not in ("error", "warning", "spelling", "user-defined type",
+                      "chosen name"):
         return None
     script = "\n".join(step.sql for step in d.steps)
     return next((rule.name for rule in RULES if rule.what == d.what

@@ -1,5 +1,7 @@
 """The tester's database on one server, and sessions in it."""
 import select
+import subprocess
+import time
 
 import pgwire
 from servers import answer
@@ -126,6 +128,17 @@ class Database:
             self.clear()
         # A script that has ended early leaves different numbers of notes.
         return got._replace(tags=[])
+
+    def has_restarted(self):
+        """Whether a crash has ended all sessions. Waits for the recovery then."""
+        if not select.select([self.admin.sock], [], [], 10)[0]:
+            return False
+        deadline = time.monotonic() + PATIENCE
+        while subprocess.run(["pg_isready", "-q", "-p", str(self.port)]).returncode:
+            if time.monotonic() > deadline:
+                return False
+            time.sleep(1)
+        return True
 
     def is_blocked(self, session):
         """Waits until the session has answered, or waits for another session."""

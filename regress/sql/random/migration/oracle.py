@@ -90,12 +90,19 @@ HAS_CONSTANT = """with recursive users (class, id) as (
         where oid > {first})
     select exists (select from users, trees where class = 'pg_type'::regclass
                    and strpos(tree, ':consttype ' || id || ' ') > 0)"""
+LACKS_CHECK = """select exists (select from pg_inherits
+    join pg_constraint p on conrelid = inhparent and contype = 'c' and not connoinherit
+    where not exists (select from pg_constraint
+                      where conrelid = inhrelid and conname = p.conname))"""
 
 
 def is_corrupted(session, sql, steps, first_oid):
-    """Two bugs: after a field gets another type, PostgreSQL reads the old bytes of
+    """Three bugs: after a field gets another type, PostgreSQL reads the old bytes of
     stored row constants as that type. And they show the default of a new column, but
-    only until the table is rewritten, as by VACUUM FULL."""
+    only until the table is rewritten, as by VACUUM FULL. SET EXPRESSION on a child
+    drops the inherited checks on that column."""
+    if " set expression " in sql:
+        return session.value(LACKS_CHECK) == "t"
     found = RETYPED.match(sql)
     return (found and any(STORES_ROW.match(step.sql) for step in steps)
             and session.value(HAS_CONSTANT.format(first=first_oid) % found[1]) == "t")

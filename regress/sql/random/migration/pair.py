@@ -4,12 +4,13 @@ PostgreSQL keeps the statement open until skaidb has answered. If only one serve
 fails, the other undoes the statement where it can, so that the script goes on.
 """
 import re
+import subprocess
 from collections import Counter, namedtuple
 
 import pgwire
 
-from . import catalog, dump, oracle
-from .database import SCHEMAS, Database
+from . import catalog, dump, names, oracle
+from .database import SCHEMAS, Database, Session
 from .kinds import Difference, compare, failure, is_data, is_query
 
 Step = namedtuple("Step", "session sql")
@@ -20,6 +21,8 @@ KEEPS_OBJECTS = re.compile(r"begin|savepoint|release|grant|revoke|comment|declar
                            r"|refresh|truncate|prepare|.* level security$")
 UNDO = "rollback to trial; release trial"
 SPLIT_EVERY = 100
+TABLES = """select oid from pg_class where relkind = 'r'
+    and relnamespace::regnamespace::text in ('app', 'aux')"""
 VACUUM = """vacuum pg_class, pg_attribute, pg_type, pg_depend, pg_shdepend, pg_index,
     pg_constraint, pg_trigger, pg_policy, pg_proc, pg_inherits, notes"""
 
@@ -33,16 +36,15 @@ class Pair:
     postgres_settings = ""
 
     def __init__(self, ports, name, shards):
-        self.postgres = Database(ports[0], name, self.sessions, self.postgres_settings)
-        self.postgres.sessions[0].must(catalog.FUNCTION)
+        self.connect_postgres(ports[0], name)
         self.skaidb = Database(ports[1], name, self.sessions)
         self.shards, self.scripts, self.lost = shards, 0, False
 
-    def play(self, script):
-        """Calls `script` with empty schemas, and returns the differences."""
-        self.steps, self.failed, self.differences = [], set(), []
-        self.counts, self.catalogs = Counter(), {}
-        self.next_split = 25
+    def connect_postgres(self, port, name):
+        self.postgres = Database(port, name, self.sessions, self.postgres_settings)
+        self.postgres.sessions[0].must(catalog.FUNCTION)
+
+    def prepare(self):
         if not self.scripts:
             self.clear()
         if self.scripts % 10 == 0:
@@ -52,15 +54,29 @@ class Pair:
             database.sessions[0].must(SCHEMAS)
         self.first_oid = self.postgres.sessions[0].value(
             "select 'app'::regnamespace::oid")
+
+    def play(self, script):
+        """Calls `script` with empty schemas, and returns the differences."""
+        self.steps, self.failed, self.differences = [], set(), []
+        self.counts, self.catalogs = Counter(), {}
+        self.next_split = 25
         try:
+            self.prepare()
             try:
                 script()
             except Diverged:
                 self.counts["scripts that ended early"] += 1
             self.clear()
-        except (OSError, pgwire.Closed) as e:
-            self.lost = True
-            self.note(Difference("no answer", self.steps[-1].sql, "", repr(e)))
+        except (OSError, pgwire.Closed, subprocess.CalledProcessError) as e:
+            if self.postgres.has_restarted():
+                self.counts["crashes of PostgreSQL"] += 1
+                self.connect_postgres(self.postgres.port, self.postgres.name)
+                self.skaidb.create()
+                self.clear()
+            else:
+                self.lost = True
+                last = self.steps[-1].sql if self.steps else ""
+                self.note(Difference("no answer", last, "", repr(e)))
         return self.differences
 
     def clear(self):
@@ -133,7 +149,14 @@ class Pair:
         if step.sql.startswith("begin") and self.in_block(step.session):
             return False
         self.split()
-        return self.follow(step, self.attempt(step), optional)
+        chooses = self.sessions == 1 and names.CHOOSES.match(step.sql)
+        before = chooses and self.catalog(0)
+        done = self.follow(step, self.attempt(step), optional)
+        if done and before:
+            for d in names.align(*self.both(0), step.sql, before, self.catalog(0)):
+                self.note(d)
+                self.catalogs.clear()
+        return done
 
     def follow(self, step, theirs, optional):
         """Runs the step on skaidb, and leaves both servers in the same state."""
@@ -198,9 +221,13 @@ class Pair:
                 or any(map(self.in_block, range(self.sessions)))):
             return
         self.next_split = len(self.steps) + SPLIT_EVERY
-        sql = f"""set local role none; select skaidb.split(oid::regclass, {self.shards})
-            from pg_class where relkind = 'r'
-            and relnamespace::regnamespace::text in ('app', 'aux')"""
-        got = self.skaidb.sessions[0].run(sql)
-        self.note(compare("split", got._replace(error=None), got))
-        self.counts["split tables"] += sum(int(row[0]) > 1 for row in got.rows)
+        # Concurrent requests share the balancer's moves, which take seconds.
+        tables = self.skaidb.sessions[0].must(TABLES).rows
+        sessions = [Session(self.skaidb.port, self.skaidb.name) for _ in tables]
+        for session, (oid,) in zip(sessions, tables):
+            session.start(f"select skaidb.split({int(oid)}::regclass, {self.shards})")
+        for session in sessions:
+            got = session.finish()
+            session.close()
+            self.note(compare("split", got._replace(error=None), got))
+            self.counts["split tables"] += sum(int(row[0]) > 1 for row in got.rows)

@@ -259,7 +259,9 @@ def wrong_reads_are_retried_or_reported():
         s3.requests.clear()
         verify(s3, s3.url("b"))
         megabytes = sum(map(len, s3.objects.values())) >> 20
-        check(len(s3.requests) <= 3 * len(s3.objects) + megabytes, s3.requests)
+        # A slow backup begins a new file of rows whenever it stores its progress.
+        files = sum("/rows-" in name for name in s3.objects)
+        check(len(s3.requests) <= 3 + 6 * files + megabytes, s3.requests)
         for fault, expected in [
                 (other_range, "invalid reply"),
                 (altered(lambda b: b[:-1]), "invalid reply"),

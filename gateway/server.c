@@ -25,6 +25,7 @@
 #include "gateway/session/statement_log.h"
 #include "gateway/stats/counters.h"
 #include "gateway/system/skaidb/index_status.h"
+#include "gateway/txn/doomed.h"
 #include "gateway/worker/catalog_pace.h"
 #include "gateway/worker/options.h"
 #include "gateway/worker/pin_file.h"
@@ -439,6 +440,7 @@ seat_start(struct gw_server *s, uint32_t i)
 	    gw_worker_new(seat->world, &s->conf.worker, i, s->conf.threads);
 	gw_stats_share(seat->worker->stats, s->writes);
 	seat->worker->index_reports = s->control->index_reports;
+	seat->worker->committed_keys = s->control->committed_keys;
 	seat->worker->forward_cancel = forward_cancel;
 	seat->worker->forward_arg = seat;
 	seat->worker->settings = s->conf.settings;
@@ -523,6 +525,7 @@ gw_server_start(struct world *w, struct arena *a,
 	gw_catalog_pace_polls(s->control->catalog);
 	s->control->settings = conf->settings;
 	s->control->index_reports = gw_index_reports_new(w->arena);
+	s->control->committed_keys = gw_committed_keys_new(w->arena);
 	s->probe = gw_probe_start(s->control, !s->conf.with_node);
 	s->writes = gw_write_counts_new(w->arena);
 	s->seats = NEW_N(w->arena, struct seat, s->conf.threads);

@@ -246,7 +246,8 @@ struct gw_session {
 	struct gw_portal *unnamed_portal;
 	uint64_t transactions_ended; /* blocks, and statements outside them */
 	bool has_written; /* a statement that has ended (txn/txn_xid.h) */
-	struct gw_uses *relations; /* that its transaction uses */
+	struct gw_uses *relations;  /* that its transaction uses */
+	struct gw_doom_watch *doom; /* NULL before its first read set */
 };
 
 /* ---- session_io.c ---- */

@@ -530,10 +530,11 @@ gw_reads_follow(struct gw_reads *r, const struct cl_catalog *from,
 	}
 }
 
-static struct err *
-look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
+/* Returns the scan without its filter. */
+static struct sql_scan_req
+request_of_range(const struct looking *l, const struct gw_read_range *r)
 {
-	struct sql_scan_req what = {
+	return (struct sql_scan_req){
 	    .table = cl_catalog_table(l->catalog, r->table),
 	    .index = r->index ? cl_catalog_index(l->catalog, r->index) : NULL,
 	    .columns = r->columns,
@@ -546,6 +547,12 @@ look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
 	    .n_places = r->n_places,
 	    .reverse = r->reverse,
 	    .in_snapshot = true};
+}
+
+static struct err *
+look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
+{
+	struct sql_scan_req what = request_of_range(l, r);
 	struct expr *filter = NULL;
 	struct ex_term_request terms;
 
@@ -810,6 +817,45 @@ gw_reads_precheck(struct gw_reads *r, struct arena *a)
 	note_gaps(&l, r);
 	/* The validation that follows reports any failure. */
 	return look_once(&l, r) || l.same ? NULL : gw_reads_changed(a);
+}
+
+static bool
+row_has_changed(struct looking *l, const struct gw_read_row *row)
+{
+	const struct sql_get_req what = {
+	    .table = cl_catalog_table(l->catalog, row->table)};
+	struct sql_row now;
+	bool found;
+
+	return what.table &&
+	       !l->src->ops->get(
+		   l->src, l->arena, &what, &row->key, 1, &now, &found) &&
+	       (found ? now.stamp : 0) != row->stamp &&
+	       !look_at_values(l, l->arena, what, row) && !l->same;
+}
+
+bool
+gw_suspect_changed(const struct gw_reads *r, struct gw_stmt *s, struct arena *a,
+    struct gw_suspect read, struct sql_scan_req *scan)
+{
+	struct looking l = {.reads = r,
+	    .stmt = s,
+	    .arena = a,
+	    .src = gw_source_new(a, s),
+	    .same = true};
+	const struct gw_read_range *x = read.range;
+	struct expr *filter = NULL;
+
+	take_catalog(&l);
+	if (!x)
+		return row_has_changed(&l, read.row);
+	*scan = consumed(a, x, request_of_range(&l, x));
+	if (!scan->table || scan->table->version != x->version ||
+	    (x->index && !scan->index) ||
+	    (x->filter.len && ex_decode(a, x->filter, &filter)))
+		return false;
+	scan->filter = filter;
+	return !look_at_range(&l, a, x) && !l.same;
 }
 
 size_t

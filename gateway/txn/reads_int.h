@@ -111,6 +111,16 @@ bool gw_reads_have_keys(const struct gw_reads *r, const struct gw_stmt *s);
 struct cl_key_range gw_read_range_consumed(
     struct arena *a, const struct gw_read_range *r);
 
+/* One read that may have changed: a row or a range. */
+struct gw_suspect {
+	const struct gw_read_row *row;
+	const struct gw_read_range *range;
+};
+/* Repeats the read, and returns true if it differs. An error or a schema change
+ * gives false. *scan is the request for a range that differs. */
+bool gw_suspect_changed(const struct gw_reads *r, struct gw_stmt *s,
+    struct arena *a, struct gw_suspect read, struct sql_scan_req *scan);
+
 /* NULL when there is no room for it. */
 struct gw_read_range *gw_reads_range(
     struct gw_reads *r, const struct sql_scan_req *what);

@@ -108,6 +108,7 @@ struct gw_worker {
 	/* worker/options.c */
 	uint64_t options_generation, stored_hash, stored_changes;
 	struct gw_worker_uses *uses; /* lock/uses.c; NULL at first */
+	struct gw_committed_keys *committed_keys; /* txn/doomed.h */
 };
 
 /* `conf` must outlive the worker. Starts following the catalog. */

@@ -26,6 +26,7 @@
 #include "gateway/session/txn/txn_xid.h"
 #include "gateway/txn/capture.h"
 #include "gateway/txn/commit.h"
+#include "gateway/txn/doomed.h"
 #include "gateway/txn/held_rows.h"
 #include "gateway/txn/reads_schema.h"
 #include "gateway/txn/temp_nested.h"
@@ -219,8 +220,10 @@ struct gw_reads *
 gw_txn_reads(struct gw_session *s)
 {
 	if (!s->reads && s->overlay &&
-	    tracks_reads(s, gw_settings_derived(s->settings)))
+	    tracks_reads(s, gw_settings_derived(s->settings))) {
 		s->reads = gw_reads_new(s->txn_arena, s->w->conf->reads_max);
+		gw_doom_begin(&s->doom, s->arena, s->w);
+	}
 	return s->reads;
 }
 
@@ -490,6 +493,28 @@ outcome_is_known(const struct err *e)
 			 err_is(e, ERRCODE_CANNOT_CONNECT_NOW));
 }
 
+/* ROLLBACK TO could make the transaction a reader again, which commits. An
+ * implicit block is about to commit. */
+static bool
+fails_early(struct gw_session *s, struct gw_portal *p)
+{
+	uint32_t level = gw_settings_derived(s->settings)->compat_level;
+	const char *mode;
+
+	if (!s->snapshot || s->txn != GW_TXN_BLOCK || s->implicit ||
+	    s->atomic || s->n_savepoints || p->run->outer || s->ops.guesses ||
+	    p->st->stmt->kind == SQL_STMT_TRANSACTION ||
+	    !gw_overlay_bytes(s->overlay) || gw_pending_mark(s->pending) ||
+	    (level && level < CL_FEATURE_TABLE_USERS))
+		return false;
+	mode = gw_setting_get(s->settings, "skaidb.fail_early");
+	gw_reads_set_snapshot(s->reads, s->snapshot);
+	return strcmp(mode, "off") != 0 &&
+	       gw_is_doomed(s->doom, p->arena,
+		   &(struct gw_doom_check){&p->stmt, s->reads, s->overlay,
+		       strcmp(mode, "certain") == 0});
+}
+
 struct err *
 gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
 {
@@ -501,7 +526,9 @@ gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
 		e = lost;
 	if (s->txn != GW_TXN_IDLE) {
 		gw_txn_xid_note(s, p);
-		return e;
+		return !e && s->reads && fails_early(s, p)
+			   ? gw_reads_changed(p->arena)
+			   : e;
 	}
 	if (!e)
 		e = gw_ddl_on_commit(&p->stmt, p->arena);
@@ -570,6 +597,8 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 			TRY(gw_reads_verify(reads, &p->stmt, a));
 		TRY(gw_commit_run(&p->stmt, a, &c, open));
 	} while (c.moved);
+	if (c.n && reads)
+		gw_committed_keys_add(s->w, c.rows);
 	if (c.n || s->atomic)
 		return NULL;
 	return gw_held_rows_commit(
@@ -983,6 +1012,8 @@ finish(
 		e = gw_txn_name_whole(s, p->arena);
 	if (commit && !e)
 		e = commit_writes(s, p, &open);
+	if (s->reads && err_is(e, ERRCODE_SERIALIZATION_FAILURE))
+		gw_doom_missed(s->doom);
 	if (e && open && s->atomic) {
 		gw_notify_retract(s);
 		return e;

@@ -5,6 +5,7 @@
 #include "cluster/oid.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/commands/target.h"
+#include "gateway/lock/tablelock.h"
 #include "sql/bind/system.h"
 
 static bool
@@ -54,6 +55,7 @@ cluster_table(
 		    "\"%s\" is not a table or materialized view", name->name);
 	TRY(gw_target_must_maintain(p, &target));
 	x.t = &target.object->u.table;
+	TRY(gw_table_await_maintenance(&p->stmt, x.a, x.t, false));
 	if (index) {
 		TRY(check_method(p, x.t, index));
 		return gw_alter_table_storage(&x, &cmd);

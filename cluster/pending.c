@@ -16,7 +16,8 @@ enum {
 	LOADED = 8,
 	PASSIVE = 16,
 	MINOR = 32,
-	HOLD_FLAGS = 63
+	LOCKABLE = 64,
+	HOLD_FLAGS = 127
 };
 
 enum {
@@ -95,7 +96,8 @@ cl_hold_object(struct arena *a, const struct cl_hold *h)
 	buf_varint(&b, (h->created ? CREATED : 0) | (h->dropped ? DROPPED : 0) |
 			   (h->exposed ? EXPOSED : 0) |
 			   (h->loaded ? LOADED : 0) |
-			   (h->passive ? PASSIVE : 0) | (h->minor ? MINOR : 0));
+			   (h->passive ? PASSIVE : 0) | (h->minor ? MINOR : 0) |
+			   (h->lockable ? LOCKABLE : 0));
 	buf_lenstr(&b, h->before);
 	buf_lenstr(&b, h->after);
 	buf_varint(&b, h->n_names);
@@ -125,6 +127,7 @@ cl_hold_read(struct arena *a, const struct cl_object *o, struct cl_hold *out)
 	out->loaded = flags & LOADED;
 	out->passive = flags & PASSIVE;
 	out->minor = flags & MINOR;
+	out->lockable = flags & LOCKABLE;
 	out->before = cur_lenstr(&r.c);
 	out->after = cur_lenstr(&r.c);
 	out->n_names = read_count(&r, UINT32_MAX, 1);

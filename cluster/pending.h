@@ -53,6 +53,9 @@ struct cl_hold {
 	/* Other definitions may rely on the object (gateway/schema/minor.h).
 	 * From CL_FEATURE_TABLE_USERS on. */
 	bool minor;
+	/* Other sessions may lock the table's rows, but not write them. From
+	 * CL_FEATURE_TABLE_USERS on. */
+	bool lockable;
 	/* Encoded objects. `before` is kept only for a table that existed, and
 	 * `after` is empty if the object is dropped. */
 	struct str before, after;

@@ -57,6 +57,10 @@ records_have_their_vectors(void)
 	o = cl_hold_object(a, &h2);
 	CHECK(o.u.record.body.p[3] == 0x30);
 	CHECK(cl_hold_read(a, &o, &h2) && h2.minor);
+	h2.lockable = true;
+	o = cl_hold_object(a, &h2);
+	CHECK(o.u.record.body.p[3] == 0x70);
+	CHECK(cl_hold_read(a, &o, &h2) && h2.lockable);
 }
 
 static void

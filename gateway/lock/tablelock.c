@@ -162,8 +162,8 @@ gw_table_waited(struct gw_stmt *s, struct arena *a)
 }
 
 /* A locking clause needs the UPDATE privilege, but on no particular column. */
-static enum cl_table_mode
-implied_mode(const struct sql_need *n)
+enum cl_table_mode
+gw_implied_mode(const struct sql_need *n)
 {
 	if (n->privileges & (CL_INSERT | CL_DELETE) || n->whole & CL_UPDATE)
 		return CL_ROW_EXCLUSIVE;
@@ -201,7 +201,7 @@ gw_table_intent(const struct gw_stmt *s, const struct sql_read *what)
 		return 0;
 	t = cl_catalog_table(s->catalog, i.table);
 	for (const struct sql_need *n = s->needs; n; n = n->next) {
-		enum cl_table_mode mode = implied_mode(n);
+		enum cl_table_mode mode = gw_implied_mode(n);
 		const struct cl_table *named =
 		    mode > i.mode && !n->system
 			? cl_catalog_table(s->catalog, n->id)
@@ -355,6 +355,19 @@ bar_started_nodes(struct locking *k, uint64_t begun_us)
 	return set_barriers(k, CL_BLOCK_WRITERS);
 }
 
+/* The lock of a change with a lockable hold has no barriers yet. */
+static bool
+has_lock(const struct gw_stmt *s, struct arena *a, uint32_t id,
+    enum cl_table_mode mode)
+{
+	const struct gw_worker *w = s->worker;
+
+	return gw_rowlocks_has_table(s->locks, id, mode) &&
+	       (mode != CL_SCHEMA_CHANGE ||
+		   !gw_view_holder(w->view, w, a, id) ||
+		   gw_view_bars_locks(w->view, w, id));
+}
+
 static struct err *
 lock(struct locking *k)
 {
@@ -369,7 +382,7 @@ lock(struct locking *k)
 	    .nowait = k->nowait};
 
 	if (cl_id_is_temp(k->id) || !locks ||
-	    gw_rowlocks_has_table(locks, k->id, k->mode))
+	    has_lock(s, k->arena, k->id, k->mode))
 		return NULL;
 	k->timeout_at_us = r.timeout_at_us = gw_lock_timeout_at(s);
 	r.savepoint = gw_rowlocks_savepoint_now(locks);
@@ -577,7 +590,7 @@ gw_tables_lock_when_idle(struct gw_stmt *s, struct arena *a,
 	for (uint32_t i = 0; i < n; i++) {
 		const struct cl_table *t = tables[i];
 
-		if (gw_rowlocks_has_table(s->locks, t->id, CL_SCHEMA_CHANGE))
+		if (has_lock(s, a, t->id, CL_SCHEMA_CHANGE))
 			continue;
 		TRY(gw_table_lock_at_manager(s, a, t, mode));
 		ks[missing] =

@@ -37,6 +37,8 @@ struct err *gw_table_lock_at_manager(struct gw_stmt *s, struct arena *a,
 struct err *gw_table_try_barriers(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, uint64_t wait_us, bool *granted);
 
+/* Returns the table lock that a statement with this need implies. */
+enum cl_table_mode gw_implied_mode(const struct sql_need *n);
 /* Returns the packed cl_intent for a read of the statement, or 0. */
 uint64_t gw_table_intent(const struct gw_stmt *s, const struct sql_read *what);
 /* Waits until the node, which has refused a read with CL_REFUSE_LOCKED, lets

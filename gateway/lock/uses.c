@@ -23,6 +23,7 @@ struct access {
 struct use {
 	uint32_t oid;
 	struct access read, write, lock;
+	struct access change;    /* as `write`, but without mere row locks */
 	uint64_t named_portal;   /* the first one that named it, or 0 */
 	uint64_t load_statement; /* the last COPY */
 	bool read_in_block, without_key, overtaken;
@@ -169,6 +170,8 @@ gw_uses_add(struct gw_uses *u, uint32_t oid, unsigned to)
 
 	x->last_statement = u->statement;
 	use->read_in_block |= (to & GW_TO_READ_IN_BLOCK) != 0;
+	if (to & GW_TO_WRITE && !(to & GW_TO_LOCK_ROWS))
+		(void)note_access(u, &use->change);
 	if (to & GW_TO_LOAD)
 		use->load_statement = u->statement;
 	if (!use->named_portal)
@@ -182,9 +185,11 @@ gw_uses_lock(struct gw_uses *u, uint32_t oid)
 	(void)note_access(u, &use_of(u, oid)->lock);
 }
 
-void
-gw_uses_reach(const struct gw_stmt *s, const struct cl_table *t, bool writes)
+static void
+reach_table(const struct gw_stmt *s, const struct cl_table *t, unsigned to)
 {
+	bool writes = to & GW_TO_WRITE;
+
 	if (t->index)
 		t = cl_catalog_table(s->catalog, t->index->table);
 	if (t && s->view && s->view->uses && !cl_id_is_temp(t->id) &&
@@ -192,8 +197,23 @@ gw_uses_reach(const struct gw_stmt *s, const struct cl_table *t, bool writes)
 		struct use *x = use_of(s->view->uses, cl_table_oid(t));
 
 		(void)note_access(s->view->uses, writes ? &x->write : &x->read);
-		x->without_key |= writes && !s->alone && !cl_table_has_key(t);
+		if (to != GW_TO_WRITE)
+			return;
+		(void)note_access(s->view->uses, &x->change);
+		x->without_key |= !s->alone && !cl_table_has_key(t);
 	}
+}
+
+void
+gw_uses_reach(const struct gw_stmt *s, const struct cl_table *t, bool writes)
+{
+	reach_table(s, t, writes ? GW_TO_WRITE : 0);
+}
+
+void
+gw_uses_lock_rows(const struct gw_stmt *s, const struct cl_table *t)
+{
+	reach_table(s, t, GW_TO_WRITE | GW_TO_LOCK_ROWS);
 }
 
 void
@@ -206,6 +226,8 @@ gw_uses_withdraw(struct gw_uses *u)
 			x->read.first_portal = 0;
 		if (x->write.first_portal == u->portal)
 			x->write.first_portal = 0;
+		if (x->change.first_portal == u->portal)
+			x->change.first_portal = 0;
 		x->read.last_statement = x->write.last_statement = 0;
 		x->load_statement = 0;
 		x->overtaken |= !x->read.first_portal && !x->write.first_portal;
@@ -247,6 +269,8 @@ gw_uses_back(struct gw_uses *u, uint32_t savepoint)
 			x->read = (struct access){0};
 		if (x->write.savepoint >= savepoint)
 			x->write = (struct access){0};
+		if (x->change.savepoint >= savepoint)
+			x->change = (struct access){0};
 		if (x->lock.savepoint >= savepoint)
 			x->lock = (struct access){0};
 	}
@@ -297,6 +321,8 @@ lasting_uses(const struct gw_uses *u, const struct use *x)
 
 	if (uses && x->read_in_block && !x->lock.first_portal)
 		uses |= GW_MAY_READ_AGAIN;
+	if (x->change.first_portal)
+		uses |= GW_HAS_CHANGED;
 	if (x->write.first_portal)
 		uses |=
 		    GW_HAS_WRITTEN | (x->without_key ? GW_WRITES_UNLOCKED : 0);
@@ -340,8 +366,10 @@ is_user(
 			out->stake = GW_STAKE_FAILURE;
 			break;
 		}
-		if (is_earlier(u, &x->write) ||
-		    (wanted & ~(unsigned)GW_WRITERS && is_earlier(u, &x->read)))
+		if (is_earlier(
+			u, wanted & GW_HAS_CHANGED ? &x->change : &x->write) ||
+		    (wanted & ~(unsigned)(GW_WRITERS | GW_HAS_CHANGED) &&
+			is_earlier(u, &x->read)))
 			out->stake = GW_STAKE_TRANSACTION;
 	}
 	return out->oid != 0;

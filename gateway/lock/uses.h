@@ -10,7 +10,7 @@
 /* How a session uses a relation. The values of these enums are on the wire. */
 enum gw_use {
 	GW_HAS_READ = 1,
-	GW_HAS_WRITTEN = 2,
+	GW_HAS_WRITTEN = 2, /* or has locked rows */
 	/* A running statement or an open cursor names the relation, and so may
 	 * yet reach its partitions, or other tables through foreign keys. */
 	GW_IS_READING = 4,
@@ -22,6 +22,7 @@ enum gw_use {
 	GW_MAY_READ_AGAIN = 64, /* a block reads it without a table lock */
 	GW_LOSES_ROWS = 128, /* no use: the change discards the table's rows */
 	GW_WRITES_UNLOCKED = 256, /* by COPY, or in a block without a key */
+	GW_HAS_CHANGED = 512,     /* has written, and not only locked rows */
 	GW_WRITERS = GW_HAS_WRITTEN | GW_IS_WRITING,
 	GW_ALL_USERS = GW_WRITERS | GW_HAS_READ | GW_IS_READING | GW_IN_SNAPSHOT
 };
@@ -52,7 +53,8 @@ enum gw_intent {
 	GW_TO_READ_THEN_WRITE = 8,
 	GW_TO_READ_LAZILY = 16, /* by a cursor that cannot read ahead */
 	GW_TO_INSERT_UNLOCKED = 32,
-	GW_TO_LOAD = 64 /* with GW_TO_WRITE */
+	GW_TO_LOAD = 64,      /* with GW_TO_WRITE */
+	GW_TO_LOCK_ROWS = 128 /* with GW_TO_WRITE, if it does no more */
 };
 
 /* Those of one session. */
@@ -76,6 +78,8 @@ bool gw_uses_add(struct gw_uses *u, uint32_t oid, unsigned to);
  * also covers the one that the statement names. */
 void gw_uses_reach(
     const struct gw_stmt *s, const struct cl_table *t, bool writes);
+/* The same for a table in which it locks a row. */
+void gw_uses_lock_rows(const struct gw_stmt *s, const struct cl_table *t);
 /* The transaction has taken an explicit lock. */
 void gw_uses_lock(struct gw_uses *u, uint32_t oid);
 /* The outermost statement has been undone, and will restart after a wait. */

@@ -75,7 +75,8 @@ gw_affected_writers(struct gw_user_wait *w, const struct cl_catalog *c,
 				add_origin(&o, cl_catalog_table(c, f->parent));
 	for (size_t at = 0; (f = cl_foreign_to_rows(c, t->id, &at));)
 		add_origin(&o, cl_catalog_table(c, f->table));
-	gw_users_add(w, cl_table_oid(t), GW_WRITERS);
+	gw_users_add(w, cl_table_oid(t),
+	    w->spares_locks ? GW_HAS_CHANGED | GW_IS_WRITING : GW_WRITERS);
 	add_ancestors_and_end(&o, w, GW_IS_WRITING);
 }
 

@@ -154,6 +154,59 @@ is_held(const struct gw_change *ch, uint32_t table)
 		   table) != 0;
 }
 
+static bool
+is_held_against_locks(const struct gw_change *ch, uint32_t table)
+{
+	return gw_view_bars_locks(
+	    ch->stmt->worker->view, ch->stmt->worker, table);
+}
+
+/* Whether the table keeps its rows and their versions. The backfill of entry
+ * rows needs the row locks itself. */
+static bool
+keeps_row_locks(const struct gw_change *ch, const struct gw_claims *claims,
+    const struct cl_object *after)
+{
+	const struct cl_table *old = cl_catalog_table(ch->base, after->id);
+	const struct cl_index *x;
+
+	if (!old || after->deleted || ch->rewritten == old->id ||
+	    after->u.table.partitioning.parent != old->partitioning.parent ||
+	    drops_entries(ch, claims, old->id))
+		return false;
+	for (size_t at = 0;
+	     (x = cl_index_each(cl_ddl_outcome(ch->ddl), old->id, &at));)
+		if (cl_index_has_entries(x) &&
+		    !cl_catalog_index(ch->base, x->id))
+			return false;
+	return true;
+}
+
+/* Returns whether the change lets other transactions lock rows in the tables
+ * that it begins to hold. Those may then wait for the hold in order to write,
+ * so later changes leave it lockable if they can. */
+static bool
+mark_lockable(const struct gw_change *ch, struct gw_claims *claims)
+{
+	bool spares = manner_of(ch->stmt) == GW_DDL_SHARED &&
+		      gw_pending_awaits_users(ch->stmt) &&
+		      !gw_pending_wait_limit(ch->stmt);
+
+	for (uint32_t i = 0; spares && i < claims->n; i++)
+		spares = claims->items[i].after->kind != CL_TABLE ||
+			 keeps_row_locks(ch, claims, claims->items[i].after);
+	for (uint32_t i = 0; i < claims->n; i++) {
+		const struct cl_object *o = claims->items[i].after;
+
+		if (o->kind == CL_TABLE && !is_held_against_locks(ch, o->id))
+			claims->items[i].lockable =
+			    spares || (is_held(ch, o->id) &&
+					  (claims->items[i].passive ||
+					      keeps_row_locks(ch, claims, o)));
+	}
+	return spares;
+}
+
 /* The readers of a table that the transaction holds already are left to COMMIT,
  * because some of them may be waiting for that hold. So are those of a
  * partition that gets a passive hold. */
@@ -223,7 +276,7 @@ exclude_users(
 	struct err *e;
 
 	for (uint32_t i = 0; i < w->n_tables; i++) {
-		if (!is_held(ch, w->tables[i]->id))
+		if (!is_held_against_locks(ch, w->tables[i]->id))
 			gw_affected_writers(w, ch->stored, w->tables[i]);
 		/* Users may have passed the transaction's LOCK TABLE, and wait
 		 * for it now. The lock of REFRESH stops no user. */
@@ -289,6 +342,7 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 	     hidden;
 
 	mark_passive(ch, claims);
+	w.spares_locks = mark_lockable(ch, claims);
 	if (!s->pending || ch->apart)
 		return NULL;
 	hidden = staged && !gw_pending_exposes(ch, claims);
@@ -299,6 +353,7 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 
 		if (!stops_writers(
 			ch, claims, c, c->passive ? offline : hidden) ||
+		    (c->lockable && is_held(ch, c->after->id)) ||
 		    !gw_rowlocks_of(s))
 			continue;
 		if (s->alone && !own->of) {
@@ -325,7 +380,7 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 	TRY(exclude_users(ch, &w, &own->gate));
 	/* This finds nothing to do, unless a table was held already, or has got
 	 * a new id behind the gate. */
-	for (uint32_t i = 0; i < w.n_tables; i++)
+	for (uint32_t i = 0; !w.spares_locks && i < w.n_tables; i++)
 		TRY(gw_table_lock_for_ddl(
 		    s, ch->arena, busy[i], WORLD_FOREVER));
 	if (gw_pending_in_block(s) && s->locks && !w.until_us)

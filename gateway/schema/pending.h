@@ -15,9 +15,10 @@ enum gw_ddl_manner {
 	GW_DDL_EXCLUSIVE,
 	/* Writers go on, unless their table gets a new schema version. */
 	GW_DDL_PASSIVE,
-	GW_DDL_UNLOCKED,  /* as GW_DDL_PASSIVE, and LOCK TABLE does not conflict
-			   */
-	GW_DDL_CONCURRENT /* the change waits for a moment without writers */
+	GW_DDL_UNLOCKED, /* as GW_DDL_PASSIVE, and LOCK TABLE does not conflict
+			  */
+	GW_DDL_CONCURRENT, /* the change waits for a moment without writers */
+	GW_DDL_SHARED /* as GW_DDL_EXCLUSIVE, but row locks do not conflict */
 };
 
 /* ---- for statements ---- */

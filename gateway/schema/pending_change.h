@@ -8,9 +8,10 @@
 /* The objects that a change takes hold of. */
 struct gw_claim {
 	const struct cl_object *after; /* may be a deleted one */
-	bool changed; /* false: a table whose index or foreign key changes */
-	bool passive; /* a table whose writers the change does not concern */
-	bool minor;   /* minor.h */
+	bool changed;  /* false: a table whose index or foreign key changes */
+	bool passive;  /* a table whose writers the change does not concern */
+	bool minor;    /* minor.h */
+	bool lockable; /* as in struct cl_hold */
 };
 struct gw_claims {
 	struct gw_claim *items;

@@ -204,6 +204,7 @@ make_hold(struct staging *x, const struct gw_claim *c, struct cl_hold *h)
 		h->passive = false;
 	}
 	h->minor = c->minor;
+	h->lockable = c->lockable;
 	h->dropped = o.deleted;
 	h->after = o.deleted ? STR_NONE : encoded(ch->own, &o);
 	gw_hold_note(ch->own, x->after, &o, h);

@@ -552,7 +552,8 @@ try_pause(const struct waiting *w, uint64_t pause_us, struct gw_gate **out,
 		    w->stmt, x->arena, x->tables[i], x->mode));
 	*out = new_gate(w->stmt->worker, &w->letter, GW_GATE_CLOSE);
 	e = run_round(w, &(*out)->letter, now_us(w) + pause_us, &drained);
-	for (uint32_t i = 0; !e && drained && i < x->n_tables; i++) {
+	for (uint32_t i = 0;
+	     !e && drained && !x->spares_locks && i < x->n_tables; i++) {
 		e = gw_table_try_barriers(
 		    w->stmt, x->arena, x->tables[i], pause_us, &drained);
 		*busy = drained ? 0 : x->tables[i]->id;

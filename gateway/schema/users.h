@@ -23,6 +23,8 @@ struct gw_user_wait {
 	const struct cl_table *const *tables;
 	uint32_t n_tables;
 	enum cl_table_mode mode;
+	bool
+	    spares_locks; /* they get no barriers, which row locks would meet */
 	uint64_t until_us; /* then the wait ends in spite of users; 0: never */
 };
 

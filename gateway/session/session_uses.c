@@ -2,6 +2,7 @@
 
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "gateway/lock/tablelock.h"
 #include "gateway/lock/uses.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
@@ -32,8 +33,13 @@ need_writes(const struct sql_need *n)
 static unsigned
 intent_of(const struct sql_need *n, unsigned of_statement)
 {
-	return need_writes(n) ? GW_TO_WRITE | (of_statement & GW_TO_LOAD)
-			      : of_statement;
+	if (!need_writes(n))
+		return of_statement;
+	/* A cursor cannot be planned again for a new version of its table. */
+	if (!(of_statement & GW_TO_OPEN_CURSOR) &&
+	    gw_implied_mode(n) == CL_ROW_SHARE_MODE)
+		return GW_TO_WRITE | GW_TO_LOCK_ROWS;
+	return GW_TO_WRITE | (of_statement & GW_TO_LOAD);
 }
 
 static bool

@@ -2,6 +2,7 @@
 
 #include "expr/index.h"
 #include "gateway/kv/source_large.h"
+#include "gateway/txn/lock_only.h"
 #include "gateway/worker/worker.h"
 
 struct checking {
@@ -63,7 +64,9 @@ gw_later_index_adopt(struct gw_stmt *s, const struct gw_overlay_table *t)
 	/* An index's entries keep their meaning as long as it exists. The row
 	 * that writes or references one is subject to its own table's version.
 	 */
-	if (t->t->index && x.table && gw_has_level(s, CL_FEATURE_ONLINE_DDL)) {
+	if ((t->t->index && x.table &&
+		gw_has_level(s, CL_FEATURE_ONLINE_DDL)) ||
+	    gw_lock_only(s, gw_overlay_now(t->owner), t)) {
 		gw_overlay_follow_table(t, now);
 		return true;
 	}

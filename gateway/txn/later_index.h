@@ -9,7 +9,8 @@
 #include "gateway/worker/stmt.h"
 
 /* Moves the buffered rows of t to the table's newest version. Returns false if
- * that version has other changes, or a row has no valid key. May yield. */
+ * that version has other changes, or a row has no valid key. Mere locks
+ * follow more changes (lock_only.h). May yield. */
 bool gw_later_index_adopt(struct gw_stmt *s, const struct gw_overlay_table *t);
 
 /* Whether t holds the entry rows of an index whose build or REINDEX has since

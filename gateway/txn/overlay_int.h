@@ -41,9 +41,10 @@ struct err *gw_overlay_pinned(struct gw_overlay_source *os, struct arena *a,
 struct err *gw_overlay_rely(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct sql_row *row,
     enum sql_row_lock lock);
-/* COMMIT is to ask whether the row is still there. */
+/* COMMIT is to ask whether the row is still there: as the parent of a new
+ * child, or for FOR KEY SHARE. */
 struct err *gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
-    const struct cl_table *t, const struct sql_row *row);
+    const struct cl_table *t, const struct sql_row *row, bool for_child);
 /* For a write that does not fit the overlay: 27000 if the reason is a statement
  * that ran inside this one. */
 struct err *gw_overlay_check_nested(const struct gw_overlay_source *os,

@@ -255,8 +255,8 @@ get_below(const struct getting *g)
 			TRY(gw_overlay_rely(g->os, g->arena, locked_table(g),
 			    &rows[i], g->what->lock.strength));
 		if (found[i] && (g->what->lock.stays || only_key))
-			TRY(gw_overlay_stays(
-			    g->os, g->arena, g->what->table, &rows[i]));
+			TRY(gw_overlay_stays(g->os, g->arena, g->what->table,
+			    &rows[i], g->what->lock.stays));
 	}
 	return NULL;
 }

@@ -23,6 +23,7 @@
 #include "gateway/txn/fence.h"
 #include "gateway/txn/guess.h"
 #include "gateway/txn/later_index.h"
+#include "gateway/txn/lock_only.h"
 #include "gateway/txn/nested_ddl.h"
 #include "gateway/txn/new_parent.h"
 #include "gateway/txn/overlay_int.h"
@@ -304,7 +305,9 @@ may_write(struct writing *wr, const struct cl_table *t)
 	struct gw_stmt *stmt = wr->os->src.stmt;
 	struct err *e = gw_view_may_write(stmt, wr->arena, t);
 
-	if (e && gw_overlay_count(wr->os->view, t->id, STR_NONE, STR_NONE)) {
+	if (e && gw_overlay_count(wr->os->view, t->id, STR_NONE, STR_NONE) &&
+	    !gw_lock_only(
+		stmt, wr->os->view, gw_overlay_table(wr->os->overlay, t->id))) {
 		stmt->view->blocker = 0;
 		stmt->stale = false;
 	}
@@ -881,7 +884,9 @@ gw_overlay_rely(struct gw_overlay_source *os, struct arena *a,
 	    .locked = os->src.stmt->locks && lock >= SQL_ROW_NO_KEY_UPDATE};
 
 	os->relied = true;
-	TRY(table_of(&wr, t, &c.table));
+	c.table = gw_lock_only_table(os->src.stmt, os->overlay, t);
+	if (!c.table)
+		TRY(table_of(&wr, t, &c.table));
 	keep_asking(os->overlay, &c);
 	return gw_overlay_put(os->overlay, &c);
 }
@@ -913,7 +918,7 @@ parent_of(struct writing *wr, const struct cl_table *t,
 
 struct err *
 gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
-    const struct cl_table *t, const struct sql_row *row)
+    const struct cl_table *t, const struct sql_row *row, bool for_child)
 {
 	struct writing wr = {.os = os, .arena = a};
 	struct gw_row_change c = {
@@ -924,7 +929,10 @@ gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
 	/* What is asked of it already is as much. */
 	if (old && (!old->idle || asks_for_row(old)))
 		return NULL;
-	TRY(parent_of(&wr, t, &c.table));
+	if (!for_child)
+		c.table = gw_lock_only_table(os->src.stmt, os->overlay, t);
+	if (!c.table)
+		TRY(parent_of(&wr, t, &c.table));
 	keep_asking(os->overlay, &c);
 	return gw_overlay_put(os->overlay, &c);
 }

@@ -56,9 +56,9 @@ gw_view_now(struct gw_view *v, const struct gw_worker *w)
 	return v->txn ? advance(v, w->view, stored) : shared;
 }
 
-uint32_t
-gw_view_holder(const struct gw_view *v, const struct gw_worker *w,
-    struct arena *a, uint32_t table)
+static uint32_t
+holder_against(const struct gw_view *v, const struct gw_worker *w,
+    struct arena *a, uint32_t table, bool writes)
 {
 	const struct cl_object *o =
 	    cl_find(gw_catalog_now(w->catalog), CL_HOLD, table);
@@ -70,9 +70,23 @@ gw_view_holder(const struct gw_view *v, const struct gw_worker *w,
 		return 0;
 	own = arena_new(a, "hold");
 	held = cl_hold_read(own, o, &h) && !h.exposed && !h.passive &&
-	       h.txn != v->txn;
+	       h.txn != v->txn && (writes || !h.lockable);
 	arena_free(own);
 	return held ? h.txn : 0;
+}
+
+uint32_t
+gw_view_holder(const struct gw_view *v, const struct gw_worker *w,
+    struct arena *a, uint32_t table)
+{
+	return holder_against(v, w, a, table, true);
+}
+
+bool
+gw_view_bars_locks(
+    const struct gw_view *v, const struct gw_worker *w, uint32_t table)
+{
+	return holder_against(v, w, w->world->arena, table, false) != 0;
 }
 
 struct err *

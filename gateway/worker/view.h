@@ -23,6 +23,9 @@ struct cl_catalog *gw_view_now(struct gw_view *v, const struct gw_worker *w);
 /* Returns another transaction that holds the table against writers, or 0. */
 uint32_t gw_view_holder(const struct gw_view *v, const struct gw_worker *w,
     struct arena *a, uint32_t table);
+/* Returns whether such a hold also forbids row locks. */
+bool gw_view_bars_locks(
+    const struct gw_view *v, const struct gw_worker *w, uint32_t table);
 /* Fails with 40001 if another transaction holds the table against writers. The
  * statement is then stale, and its view names the blocker to wait for. */
 struct err *gw_view_may_write(

@@ -112,6 +112,84 @@ def a_harmless_change_passes_readers():
     equal(len(reader.run("fetch all c")), 2999)
 
 
+TRIGGER = """
+    create or replace function mark() returns trigger language plpgsql
+        as 'begin new.spare = 7; return new; end';
+    create or replace trigger mark before update on t
+        for each row execute function mark()"""
+FOREIGN_KEY = "alter table other add foreign key (id) references t"
+
+
+@claim
+def triggers_and_foreign_keys_pass_row_locks():
+    owner, locker, rival = fresh(), Session(), Session()
+    for change, then in (
+            (FOREIGN_KEY, "insert into log values (1)"),
+            ("alter table t add foreign key (spare) references t", "select 1"),
+            ("alter table tree add foreign key (k) references t",
+             "update tree set k = k"),
+            (TRIGGER, "update t set v = 0 where id = 1"),
+            ("alter table t disable trigger mark", "update t set v = 0 where id = 2")):
+        locker.cur.execute("begin; select from t where id < 3 for update;"
+                           "select from t where id = 3 for key share;"
+                           "select from tree for share")
+        equal((change, owner.run(change)), (change, None))
+        equal(rival.run("select from t where id = 1 for update nowait"), "55P03")
+        equal((change, locker.run(then + "; commit")), (change, None))
+    equal(owner.run("select spare from t where id < 3 order by id"), [(7,), (None,)])
+    for first, change in (("update t set v = 1 where id = 1", TRIGGER),
+                          ("select from t for update", "alter table t add x int")):
+        locker.run("begin;" + first)
+        result = owner.blocked(change, by=locker)
+        equal((locker.run("commit"), result.result()), (None, None))
+
+
+@claim
+def row_locks_pass_such_a_change_and_writes_wait():
+    for end, spare in ("commit", 7), ("rollback", None):
+        owner, lock = fresh(), "begin; select from t where id = %d for update;"
+        early = Session(lock % 1)
+        equal(owner.run("begin;" + TRIGGER + ";" + FOREIGN_KEY), None)
+        late, idle = Session(lock % 2), Session(lock % 3)
+        Session(lock % 4 + "insert into log values (1); commit")
+        writes = [s.blocked("update t set v = 0 where id = %d returning spare" % n,
+                            by=owner) for s, n in ((early, 1), (late, 2))]
+        equal(owner.run("create index on t (spare); alter table t add x int;"
+                        "create table child (id int references t);" + end), None)
+        equal([w.result() for w in writes], [[(spare,)]] * 2)
+        equal([s.run("commit") for s in (early, late, idle)], [None] * 3)
+
+
+@claim
+def a_later_change_that_needs_the_rows_waits_for_their_locks():
+    owner, locker = fresh(), Session()
+    lock = "begin; select id from t where id = 1 for update"
+    for change in ("create unique index on t (v)", "alter table t alter v type bigint",
+                   "truncate t", "drop table t"):
+        owner.run("begin;" + TRIGGER)
+        equal(locker.run(lock), [(1,)])
+        result = owner.blocked(change, by=locker)
+        equal((change, locker.run("insert into log values (1); commit"),
+               result.result()), (change, None, None))
+        result = locker.blocked(lock, by=owner)
+        owner.run("rollback")
+        equal((result.result(), locker.run("commit")), ([(1,)], None))
+
+
+@claim
+def a_locked_row_obeys_the_new_foreign_key():
+    owner, locker = fresh(), Session("begin; select from t where id = 1 for update")
+    equal(owner.run(FOREIGN_KEY), None)
+    equal(locker.run("delete from t where id = 1"), "23503")
+
+
+@claim
+def cluster_waits_for_a_maintenance_lock():
+    owner, holder = fresh(), Session("begin; lock t in share update exclusive mode")
+    result = owner.blocked("cluster t using t_v", by=holder)
+    equal((holder.run("commit"), result.result()), (None, None))
+
+
 @claim
 def a_wait_is_shown_and_stalls_no_other_session():
     owner, reader = fresh(), Session("begin; " + COUNT)

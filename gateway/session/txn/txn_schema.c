@@ -48,6 +48,8 @@ gw_txn_needs_block(const struct sql_stmt *stmt)
 static enum gw_ddl_manner
 manner_of_commands(const struct sql_alter_cmd *cmds, uint32_t n, bool alone)
 {
+	enum gw_ddl_manner manner = GW_DDL_PASSIVE;
+
 	if (alone && n == 1 && sql_option_find(&cmds->options, "sharding"))
 		return GW_DDL_CONCURRENT;
 	for (uint32_t i = 0; i < n; i++)
@@ -63,6 +65,15 @@ manner_of_commands(const struct sql_alter_cmd *cmds, uint32_t n, bool alone)
 		case SQL_ALTER_INHERIT:
 		case SQL_ALTER_NO_INHERIT:
 			break;
+		case SQL_ALTER_ADD_CONSTRAINT:
+			if (cmds[i].constraint->kind != SQL_CON_FOREIGN_KEY)
+				return GW_DDL_EXCLUSIVE;
+			manner = GW_DDL_SHARED;
+			break;
+		case SQL_ALTER_ENABLE_TRIGGER:
+		case SQL_ALTER_DISABLE_TRIGGER:
+			manner = GW_DDL_SHARED;
+			break;
 		case SQL_ALTER_DETACH:
 			return cmds[i].partition->concurrently
 				   ? GW_DDL_CONCURRENT
@@ -70,7 +81,7 @@ manner_of_commands(const struct sql_alter_cmd *cmds, uint32_t n, bool alone)
 		default:
 			return GW_DDL_EXCLUSIVE;
 		}
-	return GW_DDL_PASSIVE;
+	return manner;
 }
 
 enum gw_ddl_manner
@@ -81,6 +92,8 @@ gw_txn_ddl_manner(const struct sql_stmt *stmt, bool alone)
 	switch (stmt->kind) {
 	case SQL_STMT_GRANT:
 		return GW_DDL_UNLOCKED;
+	case SQL_STMT_CREATE_TRIGGER:
+		return GW_DDL_SHARED;
 	case SQL_STMT_COMMENT:
 	case SQL_STMT_STATISTICS:
 		return GW_DDL_PASSIVE;

@@ -34,7 +34,8 @@ struct err *net_listen(struct world *w, struct arena *a, const char *addr,
     void (*accept_ev)(void *owner, struct net_conn *c), void *owner,
     struct net_listener **out);
 void net_unlisten(struct world *w, struct net_listener *l);
-/* Called inside accept_ev: who handles the new connection. */
+/* Sets the handlers of a new connection, inside accept_ev, or gives an open one
+ * to another owner. */
 void net_adopt(struct world *w, struct net_conn *c, const struct net_events *ev,
     void *owner);
 /* Copies the frame. */

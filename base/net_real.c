@@ -553,7 +553,7 @@ accepted(void *arg, int fd)
 void
 real_net_adopt(struct net_conn *c, const struct net_events *ev, void *owner)
 {
-	ASSERT(c->magic == CONN_MAGIC && c->state != CONN_DEAD && !c->ev);
+	ASSERT(c->magic == CONN_MAGIC && c->state != CONN_DEAD);
 	c->ev = ev;
 	c->owner = owner;
 	if (c->state == CONN_OPEN)

@@ -474,11 +474,12 @@ static void
 op_adopt(struct net_conn *c, const struct net_events *ev, void *owner)
 {
 	struct proxy *p = proxy_of(c);
+	bool is_new = !p->ev;
 
-	ASSERT(!p->ev);
 	p->ev = ev;
 	p->owner = owner;
-	order(p, ORDER_ACCEPT);
+	if (is_new)
+		order(p, ORDER_ACCEPT);
 }
 
 static void

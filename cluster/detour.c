@@ -5,6 +5,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/feature.h"
+#include "cluster/route_race.h"
 
 #define ROUTE_MAGIC 0x524f5554u
 /* For each step of a probe. */
@@ -17,11 +18,14 @@
 #define PAUSE_MAX_US 2000000u
 /* A detour ends after so many direct probes in a row have succeeded. */
 #define DIRECT_PROBES 5u
+/* Load makes replies late too, so a router limits its races. */
+#define RACES_MAX     2u
+#define RACE_PAUSE_US 1500000u
 
 /* ---- one connection ---- */
 
-static void
-send_message(const struct cl_dial *d, struct net_conn *c, enum cl_msg_kind kind,
+void
+cl_dial_send(const struct cl_dial *d, struct net_conn *c, enum cl_msg_kind kind,
     const void *msg)
 {
 	struct arena *a = arena_new(d->router->arena, "dial");
@@ -47,11 +51,11 @@ send_hello(struct cl_dial *d, struct net_conn *c)
 	    .nonce = str_of(d->nonce, CL_NONCE)};
 
 	world_random(d->router->world, d->nonce, CL_NONCE);
-	send_message(d, c, CL_MSG_HELLO, &h);
+	cl_dial_send(d, c, CL_MSG_HELLO, &h);
 }
 
-static const char *
-dial_via(struct cl_dial *d, const struct cl_router *r, struct arena *a,
+const char *
+cl_dial_via(struct cl_dial *d, const struct cl_router *r, struct arena *a,
     const char *target, uint32_t via)
 {
 	const struct cl_object *o =
@@ -67,7 +71,17 @@ const char *
 cl_dial_begin(struct cl_dial *d, const struct cl_router *r, struct arena *a,
     const char *target)
 {
-	return dial_via(d, r, a, target, cl_route_via(r, str_c(target)));
+	return cl_dial_via(d, r, a, target, cl_route_via(r, str_c(target)));
+}
+
+void
+cl_dial_ask(struct cl_dial *d, const struct cl_router *r, enum cl_msg_kind kind,
+    const void *request)
+{
+	*d = (struct cl_dial){.state = CL_DIAL_CONNECTING,
+	    .router = r,
+	    .kind = kind,
+	    .request = request};
 }
 
 void
@@ -91,10 +105,13 @@ take_welcome(struct cl_dial *d, struct arena *a, struct net_conn *c,
 		    "the forwarding node does not know the cluster key");
 	cl_proof(d->router->key, 'c', d->nonce, nonce, proof);
 	d->state = CL_DIAL_PROVING;
-	send_message(d, c, CL_MSG_PROVE,
+	cl_dial_send(d, c, CL_MSG_PROVE,
 	    &(struct cl_prove){.proof = str_of(proof, CL_PROOF)});
-	send_message(
-	    d, c, CL_MSG_FORWARD, &(struct cl_forward){str_c(d->target)});
+	if (d->request)
+		cl_dial_send(d, c, d->kind, d->request);
+	else
+		cl_dial_send(d, c, CL_MSG_FORWARD,
+		    &(struct cl_forward){str_c(d->target)});
 	return NULL;
 }
 
@@ -116,7 +133,9 @@ cl_dial_frame(
 		return take_welcome(d, a, c, msg);
 	if (d->state == CL_DIAL_PROVING && f.kind == CL_MSG_READY)
 		d->state = CL_DIAL_ASKING;
-	else if (d->state == CL_DIAL_ASKING && f.kind == CL_MSG_PONG)
+	else if (d->state == CL_DIAL_ASKING &&
+		 f.kind ==
+		     (d->kind == CL_MSG_PROBE ? CL_MSG_PROBE : CL_MSG_PONG))
 		d->state = CL_DIAL_THROUGH;
 	else
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
@@ -127,7 +146,8 @@ cl_dial_frame(
 /* ---- the search for a route ---- */
 
 /* A search is a series of probes: the direct link first, and then other nodes
- * in turn. A probe succeeds if the target replies to a HELLO in any way. */
+ * in turn. A probe succeeds if the target replies to a HELLO in any way. A race
+ * (route_race.h) then judges a direct link that passes this test. */
 struct route {
 	uint32_t magic;
 	struct cl_router *router;
@@ -143,6 +163,8 @@ struct route {
 	struct timer timer;
 	struct net_conn *probe;
 	struct cl_dial dial;
+	struct cl_race race;
+	uint64_t race_after_us;
 };
 
 static void probe_ended(struct route *t, bool replied);
@@ -207,7 +229,7 @@ probe_begin(struct route *t, uint32_t via)
 	    .closed = probe_closed_ev};
 	struct cl_router *r = t->router;
 	struct arena *a = arena_new(r->arena, "probe");
-	const char *addr = dial_via(&t->dial, r, a, t->addr, via);
+	const char *addr = cl_dial_via(&t->dial, r, a, t->addr, via);
 
 	ASSERT(t->active && !t->probe);
 	if (net_connect(r->world, a, addr, &events, t, &t->probe))
@@ -224,9 +246,9 @@ probe_close(struct route *t)
 	t->probe = NULL;
 }
 
-/* The next node after the last candidate that could forward, or 0. */
+/* The next node after `last` that could forward, or 0. */
 static uint32_t
-next_candidate(const struct route *t)
+next_candidate(const struct route *t, uint32_t last)
 {
 	const struct cl_router *r = t->router;
 	const struct cl_object *o;
@@ -239,12 +261,19 @@ next_candidate(const struct route *t)
 		if (str_eq(m->addr, str_c(t->addr)) ||
 		    cl_route_via(r, m->addr) || !r->reaches(r->owner, m))
 			continue;
-		if (o->id > t->candidate)
+		if (o->id > last)
 			return o->id;
 		if (!first)
 			first = o->id;
 	}
 	return first;
+}
+
+static void
+cancel_race(struct route *t)
+{
+	t->router->n_races -= t->race.running;
+	cl_race_cancel(&t->race);
 }
 
 static void
@@ -256,10 +285,20 @@ set_via(struct route *t, uint32_t via)
 		return;
 	metric_move(M_NET_DETOURS, (via != 0) - (t->via != 0));
 	t->via = via;
+	cancel_race(t);
 	LOG(r->world, via ? LOG_WARN : LOG_INFO, "peer",
 	    via ? "detour" : "detour_ended", "addr=%s via=%u", t->addr, via);
 	r->rerouted(r->owner, t->addr);
 	t->failed = false;
+}
+
+static bool
+has_level(const struct cl_router *r, uint32_t level)
+{
+	const struct cl_catalog *c = r->catalog(r->owner);
+	const struct cl_cluster *cluster = c ? cl_catalog_cluster(c) : NULL;
+
+	return cluster && cluster->level >= level;
 }
 
 /* Only members have detours, which also bounds the number of routes. */
@@ -267,12 +306,10 @@ static bool
 may_detour(const struct cl_router *r, const char *addr)
 {
 	const struct cl_catalog *c = r->catalog(r->owner);
-	const struct cl_cluster *cluster = c ? cl_catalog_cluster(c) : NULL;
 	const struct cl_object *o;
 	size_t at = 0;
 
-	if (!cluster || cluster->level < CL_FEATURE_SICKNESS ||
-	    mutate("no_detours"))
+	if (!has_level(r, CL_FEATURE_SICKNESS) || mutate("no_detours"))
 		return false;
 	while ((o = cl_each(c, CL_MEMBER, &at)))
 		if (str_eq(o->u.member.addr, str_c(addr)))
@@ -308,22 +345,81 @@ end_search(struct route *t, uint32_t via)
 }
 
 static void
+race_ended_ev(void *arg, enum cl_race_result result)
+{
+	struct route *t = TAKE(struct route, arg, ROUTE_MAGIC);
+
+	ASSERT(t->router->n_races);
+	t->router->n_races--;
+	t->race_after_us = world_mono_us(t->router->world) + RACE_PAUSE_US;
+	t->direct_probes = 0;
+	if (result != (t->via ? CL_RACE_DIRECT : CL_RACE_DETOUR))
+		return;
+	probe_close(t);
+	t->active = true;
+	t->broken = false;
+	end_search(t, t->via ? 0 : t->race.via);
+}
+
+/* Races the direct link against the present detour, or else the next node. */
+static void
+begin_race(struct route *t)
+{
+	struct cl_router *r = t->router;
+
+	if (t->race.running || r->n_races == RACES_MAX ||
+	    world_mono_us(r->world) < t->race_after_us ||
+	    !has_level(r, CL_FEATURE_PROGRESS) || mutate("lossy_link_kept"))
+		return;
+	t->race = (struct cl_race){.router = r,
+	    .target = t->addr,
+	    .via = t->via ? t->via : next_candidate(t, t->race.via),
+	    .thorough = t->via != 0,
+	    .ended = race_ended_ev,
+	    .arg = t};
+	if (!t->race.via)
+		return;
+	r->n_races++;
+	cl_race_begin(&t->race);
+}
+
+/* After a routine probe of the direct link. */
+static void
+review_detour(struct route *t)
+{
+	bool works = t->direct_probes >= DIRECT_PROBES;
+	bool races = has_level(t->router, CL_FEATURE_PROGRESS) &&
+		     t->via != CL_VIA_CALLBACK && !mutate("lossy_link_resumed");
+
+	end_search(t, works && !races ? 0 : t->via);
+	if (works && races)
+		begin_race(t);
+}
+
+static void
 probe_ended(struct route *t, bool replied)
 {
+	const struct cl_router *r = t->router;
 	uint32_t next;
 
 	probe_close(t);
 	if (!t->tries)
 		t->direct_probes = replied ? t->direct_probes + 1 : 0;
 	if (!t->broken) {
-		end_search(t, t->direct_probes < DIRECT_PROBES ? t->via : 0);
+		review_detour(t);
 		return;
 	}
 	if (replied) {
 		end_search(t, t->tries ? t->candidate : 0);
+		if (!t->via)
+			begin_race(t);
 		return;
 	}
-	next = t->tries < TRIES_MAX ? next_candidate(t) : 0;
+	if (r->calls_back && r->calls_back(r->owner, t->addr)) {
+		end_search(t, CL_VIA_CALLBACK);
+		return;
+	}
+	next = t->tries < TRIES_MAX ? next_candidate(t, t->candidate) : 0;
 	if (!next || (t->tries && next == t->candidate)) {
 		end_search(t, 0);
 		return;
@@ -333,13 +429,14 @@ probe_ended(struct route *t, bool replied)
 	probe_begin(t, next);
 }
 
-void
-cl_route_failed(struct cl_router *r, const char *addr)
+/* Returns NULL if the address can have no detour. */
+static struct route *
+route_to(struct cl_router *r, const char *addr)
 {
 	struct route *t;
 
 	if (r->closed || !may_detour(r, addr))
-		return;
+		return NULL;
 	if (!r->routes)
 		r->routes = map_new(r->arena);
 	t = map_get(r->routes, str_c(addr));
@@ -350,6 +447,28 @@ cl_route_failed(struct cl_router *r, const char *addr)
 		t->addr = arena_strdup(r->arena, addr);
 		map_put(r->routes, str_c(addr), t);
 	}
+	return t;
+}
+
+void
+cl_route_timed(
+    struct cl_router *r, const char *addr, uint64_t us, uint64_t before_us)
+{
+	struct route *t = before_us && us > before_us + CL_ROUTE_LATE_US
+			      ? route_to(r, addr)
+			      : NULL;
+
+	if (t && !t->via)
+		begin_race(t);
+}
+
+void
+cl_route_failed(struct cl_router *r, const char *addr)
+{
+	struct route *t = route_to(r, addr);
+
+	if (!t)
+		return;
 	/* A detour that has just failed is not left in place for a pause. */
 	if (!t->active || (t->via && !t->broken && !t->probe))
 		set_timer(t, 0, search_ev);
@@ -375,5 +494,6 @@ cl_router_close(struct cl_router *r)
 
 		timer_clear(r->world, &t->timer);
 		probe_close(t);
+		cancel_race(t);
 	}
 }

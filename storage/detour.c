@@ -1,10 +1,12 @@
 #include "storage/detour.h"
 
+#include "cluster/detour.h"
 #include "storage/raft/link.h"
+#include "storage/runtime/callback.h"
 #include "storage/runtime/peer.h"
 
-/* A node forwards only to a member that replies to it directly. So detours form
- * no chains, and reach no address outside the cluster. */
+/* A node forwards only to a member that replies to it directly, or calls it
+ * back. So detours form no chains, and reach no address outside the cluster. */
 static struct st_link *
 direct_link(struct st_node *n, struct str addr)
 {
@@ -26,14 +28,18 @@ st_forward_serve(struct st_request *r, void *msg)
 	const struct cl_forward *m = msg;
 	struct st_node *n = r->node;
 	struct st_link *l = direct_link(n, m->addr);
+	bool calls_back = st_callback_is_offered(n, m->addr) ||
+			  st_peer_via(n, m->addr) == CL_VIA_CALLBACK;
 	bool unreachable = false;
 	struct err *e;
 
+	if (calls_back && n->conf.forwarding)
+		return st_conn_forward(r, m->addr, true, &unreachable);
 	if (!l || !n->conf.forwarding)
 		return ERR(r->arena, ERRCODE_CONNECTION_FAILURE, "%s",
-		    l ? "storage.forwarding is off"
-		      : "it does not reach that node either");
-	e = st_conn_forward(r, m->addr, &unreachable);
+		    l || calls_back ? "storage.forwarding is off"
+				    : "it does not reach that node either");
+	e = st_conn_forward(r, m->addr, false, &unreachable);
 	/* A firewall may let old connections live and block only new ones. The
 	 * heartbeats alone would not show that. */
 	if (!e)

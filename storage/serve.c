@@ -46,6 +46,7 @@
 #include "storage/repair/source.h"
 #include "storage/repair/values.h"
 #include "storage/runtime/analyses.h"
+#include "storage/runtime/callback.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/conn.h"
 #include "storage/runtime/holds.h"
@@ -860,6 +861,7 @@ static const struct {
     {CL_MSG_APPEND, serve_append},
     {CL_MSG_BEAT, serve_beat},
     {CL_MSG_FORWARD, st_forward_serve},
+    {CL_MSG_CALLBACK, st_callback_serve},
     {CL_MSG_PROBLEMS_GET, st_problems_serve},
     {CL_MSG_PROBE, st_delay_serve_probe},
     {CL_MSG_RESYNC_GET, serve_resync_get},

@@ -485,14 +485,23 @@ static void
 link_note(struct gw_link *l, const struct cl_frame *f)
 {
 	struct gw_peers *all = l->peer->all;
+	const uint64_t *last_us = l->peer->latency.last_us;
+	uint64_t now = world_watch_us(all->world);
+	bool late = l->inflight && l == &l->peer->links[GW_LANE_SHORT] &&
+		    now > l->heard_us + last_us[0] + CL_ROUTE_LATE_US;
 
-	l->heard_us = world_watch_us(all->world);
+	l->heard_us = now;
 	l->suspected = false;
 	l->peer->latency.overdue = false;
 	if (f->request == l->timed_request && f->request) {
 		gw_latency_note(
 		    &l->peer->latency, l->timed_us, world_mono_us(all->world));
 		l->timed_request = 0;
+		cl_route_timed(
+		    &all->router, l->peer->addr, last_us[0], last_us[1]);
+	} else if (late && !l->ping_request) {
+		/* Its reply shows whether the link or the request was slow. */
+		link_ping(l);
 	}
 	gw_peer_said(l->peer, f->stamp);
 	if (all->on_catalog)

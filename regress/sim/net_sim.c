@@ -124,6 +124,15 @@ firewall(const struct link *l)
 		   : SIM_FIREWALL_OFF;
 }
 
+/* The host at that side, if the faults of its interface affect the link. */
+static const struct sim_host *
+faulty_host(const struct link *l, unsigned side)
+{
+	const struct sim_host *h = l->host[side];
+
+	return h && (!h->nic.peer || h->nic.peer == l->host[!side]) ? h : NULL;
+}
+
 static uint64_t
 nic_delay(const struct sim_host *h)
 {
@@ -139,7 +148,7 @@ nic_delay(const struct sim_host *h)
 static bool
 exceeds_mtu(const struct sim_host *h, const struct frame *f)
 {
-	return h->nic.mtu && f->data.len > h->nic.mtu;
+	return h && h->nic.mtu && f->data.len > h->nic.mtu;
 }
 
 static bool
@@ -308,8 +317,8 @@ put(struct dir *d, struct str data, const char *end)
 	f->arena = a;
 	f->sent = s->now;
 	f->ready = s->now + latency(s);
-	for (int i = 0; i < 2; i++)
-		f->ready += nic_delay(d->link->host[i]);
+	for (unsigned i = 0; i < 2; i++)
+		f->ready += nic_delay(faulty_host(d->link, i));
 	if (f->ready < d->last_ready)
 		f->ready = d->last_ready;
 	d->last_ready = f->ready;
@@ -482,7 +491,8 @@ dir_ev(void *arg)
 			drop_frame(d, f);
 		else if ((!f->end && s->blocked[from->index][to->index]) ||
 			 firewall(l) == SIM_FIREWALL_ALL ||
-			 exceeds_mtu(from, f) || exceeds_mtu(to, f))
+			 exceeds_mtu(faulty_host(l, 0), f) ||
+			 exceeds_mtu(faulty_host(l, 1), f))
 			/* As TCP does it: again and again. */
 			schedule(d,
 			    s->now + rng_between(&s->net_rng, 200000, 1500000));
@@ -836,7 +846,7 @@ sim_net_unlisten(struct net_listener *n)
 void
 sim_net_adopt(struct net_conn *c, const struct net_events *ev, void *owner)
 {
-	ASSERT(c->magic == CONN_MAGIC && c->state == CONN_OPEN && !c->ev);
+	ASSERT(c->magic == CONN_MAGIC && c->state == CONN_OPEN);
 	c->ev = ev;
 	c->owner = owner;
 }

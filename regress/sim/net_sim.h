@@ -46,6 +46,7 @@ struct sim_nic {
 	uint32_t mtu;      /* a longer frame blocks its connection; 0: none */
 	uint32_t loss_ppm; /* transmissions that TCP has to repeat */
 	uint64_t delay_us; /* added to every frame */
+	const struct sim_host *peer; /* only the link to it; NULL: all */
 };
 void sim_net_nic(struct sim_host *h, struct sim_nic nic);
 /* New connections to `name` reach the listener at `target`, as with an outdated

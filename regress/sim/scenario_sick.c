@@ -400,6 +400,90 @@ lossy_link(struct client *c, struct fleet_node *n)
 	expect_handover(c, n, "", 0);
 }
 
+/* No node is to blame for one link. The detour must come in time, last as long
+ * as the fault, and then end. */
+static void
+endure_bad_link(struct client *c, struct fleet_node *n, bool of_gateways,
+    struct sim_nic nic)
+{
+	struct fleet *f = n->fleet;
+	uint64_t healed;
+
+	nic.peer = n->host;
+	sick_of(c)->fault = nic.mtu ? "one wrong MTU" : "one lossy link";
+	sim_net_nic(of_gateways ? f->gateways->host : node_after(n)->host, nic);
+	client_sleep(c, LIMIT_US);
+	for (int i = 0; i < 12; i++) {
+		expect_problem(c, n,
+		    of_gateways ? "no link from this" : "no link from skai");
+		client_sleep(c, SECOND);
+	}
+	healed = sim_now(f->sim);
+	await_recovery(c);
+	if (sim_now(f->sim) > healed + 2 * LIMIT_US)
+		run_fail(c->run, "%s: the detour stays", sick_of(c)->fault);
+}
+
+static void
+loss_between_nodes(struct client *c, struct fleet_node *n)
+{
+	endure_bad_link(c, n, false, (struct sim_nic){.loss_ppm = 150000});
+}
+
+static void
+mtu_between_nodes(struct client *c, struct fleet_node *n)
+{
+	endure_bad_link(c, n, false, (struct sim_nic){.mtu = 1400});
+}
+
+/* A gateway judges only the links that it uses. */
+static struct fleet_node *
+busiest_node(struct fleet *f)
+{
+	struct fleet_node *best = f->nodes;
+
+	for (uint32_t i = 1; i < f->conf.nodes; i++)
+		if (f->nodes[i].node->n_leading > best->node->n_leading)
+			best = &f->nodes[i];
+	return best;
+}
+
+static void
+loss_at_gateway(struct client *c, struct fleet_node *n)
+{
+	endure_bad_link(c, busiest_node(n->fleet), true,
+	    (struct sim_nic){.loss_ppm = 150000});
+}
+
+/* Without a detour, the large statements would not end. */
+static void
+mtu_at_gateway(struct client *c, struct fleet_node *n)
+{
+	sick_of(c)->fault = "wrong MTU at the gateway";
+	sim_net_nic(n->fleet->gateways->host,
+	    (struct sim_nic){.mtu = 1400, .peer = n->host});
+	client_sleep(c, 2 * LIMIT_US);
+	await_recovery(c);
+}
+
+/* The blocked node has withdrawn by the time that another one dies. */
+static void
+blocked_and_dead(struct client *c, struct fleet_node *n)
+{
+	bool inbound = rng_below(&c->rng, 3);
+
+	sick_of(c)->fault = "a blocked node and a dead one";
+	if (inbound)
+		block_port(n, SIM_FIREWALL_ALL);
+	for (uint32_t i = 0; !inbound && i < n->fleet->conf.nodes; i++)
+		sim_net_firewall(
+		    n->host, n->fleet->nodes[i].host, SIM_FIREWALL_ALL);
+	client_sleep(c, LIMIT_US);
+	fleet_crash_node(node_after(n), false, 3 * LIMIT_US);
+	client_sleep(c, 4 * LIMIT_US);
+	await_recovery(c);
+}
+
 static void
 slow_reads(struct client *c, struct fleet_node *n)
 {
@@ -608,6 +692,21 @@ work_with_delays(struct client *c)
 }
 
 static void
+work_with_one_link(struct client *c)
+{
+	static fault_fn *const faults[] = {loss_between_nodes,
+	    mtu_between_nodes, loss_at_gateway, mtu_at_gateway};
+
+	work(c, faults, sizeof faults / sizeof *faults);
+}
+
+static void
+work_with_two_faults(struct client *c)
+{
+	work(c, (fault_fn *const[]){blocked_and_dead}, 1);
+}
+
+static void
 work_with_crowd(struct client *c)
 {
 	work(c, (fault_fn *const[]){hot_row}, 1);
@@ -671,6 +770,21 @@ const struct scenario scenario_sick_progress = {
     .name = "sick_progress",
     .claim = "a node that is slow for any cause hands over within 10 s",
     .work = work_with_delays,
+    SICK_SCENARIO(shape),
+};
+
+const struct scenario scenario_lossy_link = {
+    .name = "lossy_link",
+    .claim = "one link that loses packets gets a detour within 10 s",
+    .work = work_with_one_link,
+    .gateways = 1,
+    SICK_SCENARIO(shape),
+};
+
+const struct scenario scenario_stand_in = {
+    .name = "stand_in",
+    .claim = "a node with a blocked port stands in for a dead one",
+    .work = work_with_two_faults,
     SICK_SCENARIO(shape),
 };
 

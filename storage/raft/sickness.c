@@ -7,6 +7,7 @@
 #include "storage/raft/delay.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/replicate.h"
+#include "storage/runtime/callback.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/disk_probe.h"
 
@@ -311,17 +312,13 @@ is_shunned_anywhere(struct st_node *n)
 			n, p->slots[0].members, p->slots[0].n, n->id.member);
 }
 
-/* Whether all groups of this node accept writes while its disk is full. That
- * is presumed until the disk fills up. */
+/* Whether each group of this node has a quorum of fitter ones. */
 static bool
-is_spared(struct st_node *n)
+is_dispensable(struct st_node *n)
 {
 	const struct cl_object *o;
 
-	if (list_empty(&n->links) || n->witness)
-		return false;
-	for (size_t at = 0; !engine_writable(n->engine) &&
-			    (o = cl_each(n->catalog.snap, CL_PLACEMENT, &at));)
+	for (size_t at = 0; (o = cl_each(n->catalog.snap, CL_PLACEMENT, &at));)
 		for (uint32_t i = 0; i < o->u.placement.n_slots; i++) {
 			const struct cl_slot_map *s = &o->u.placement.slots[i];
 
@@ -331,6 +328,56 @@ is_spared(struct st_node *n)
 				return false;
 		}
 	return true;
+}
+
+/* Whether all groups of this node accept writes while its disk is full. That
+ * is presumed until the disk fills up. */
+static bool
+is_spared(struct st_node *n)
+{
+	return !list_empty(&n->links) && !n->witness &&
+	       (engine_writable(n->engine) || is_dispensable(n));
+}
+
+static bool
+has_callbacks(const struct st_node *n)
+{
+	return cl_catalog_cluster(n->catalog.snap)->level >=
+		   CL_FEATURE_PROGRESS &&
+	       !mutate("no_callbacks");
+}
+
+/* A blocked node that some group needs stays, and callbacks repair its links.
+ */
+static bool
+must_withdraw(struct st_node *n, uint64_t causes)
+{
+	if (causes & (CL_SICK_DISK_STALLED | CL_SICK_NO_PROGRESS))
+		return true;
+	return causes & CL_SICK_GRAVE &&
+	       (!has_callbacks(n) || is_dispensable(n));
+}
+
+static bool
+stays_despite(uint64_t flags, uint64_t cause)
+{
+	return flags & cause && !(flags & CL_SICK_WITHDRAWN);
+}
+
+static void
+offer_callbacks(struct st_node *n)
+{
+	LIST_FOREACH(at, &n->links)
+	{
+		const struct st_link *l = LIST_ENTRY(at, struct st_link, link);
+
+		if (!l->beat_failed && st_link_is_recent(n, l->outbound_us))
+			st_callback_offer(n, l->member,
+			    stays_despite(
+				n->sickness->own.flags, CL_SICK_NO_INBOUND) ||
+				stays_despite(
+				    l->condition.flags, CL_SICK_NO_OUTBOUND));
+	}
 }
 
 static void
@@ -372,13 +419,15 @@ diagnose(struct st_node *n)
 	if (st_clock_error_ms(n))
 		s->own.flags |= CL_SICK_CLOCK_IGNORED;
 	if (causes && is_shunned_anywhere(n))
-		s->own.flags |= causes & CL_SICK_GRAVE
+		s->own.flags |= must_withdraw(n, causes)
 				    ? CL_SICK_YIELDS | CL_SICK_WITHDRAWN
 				    : CL_SICK_YIELDS;
 	if (!(was & CL_SICK_YIELDS))
 		s->yields_since_us = world_mono_us(n->world);
 	n->withdrawn = s->own.flags & CL_SICK_WITHDRAWN;
 	n->spared = is_spared(n);
+	if (has_callbacks(n))
+		offer_callbacks(n);
 	/* The callers then retry their requests at other nodes. Behind a
 	 * firewall, the nodes' remaining connections carry the reports. */
 	if (n->withdrawn && !(was & CL_SICK_WITHDRAWN)) {

@@ -43,6 +43,7 @@ struct st_conn {
 	uint64_t heard_us; /* by world_watch_us */
 	struct timer timer;
 	struct st_forward *forward; /* NULL unless it is a detour */
+	uint32_t offered_to;        /* a member (callback.h), or 0 */
 };
 
 static void
@@ -561,10 +562,10 @@ static const struct net_events events = {
     .drained = drained_ev,
 };
 
-void
-st_conn_accept_ev(void *owner, struct net_conn *net)
+/* Returns NULL if it has closed the connection. */
+static struct st_conn *
+accept_conn(struct st_node *n, struct net_conn *net)
 {
-	struct st_node *n = TAKE(struct st_node, owner, ST_NODE_MAGIC);
 	struct arena *a = arena_new(n->arena, "connection");
 	struct st_conn *c = NEW(a, struct st_conn);
 
@@ -580,10 +581,38 @@ st_conn_accept_ev(void *owner, struct net_conn *net)
 	net_adopt(n->world, net, &events, c);
 	if (n->n_conns > n->conf.connections_max) {
 		give_up(c, "too many connections");
-		return;
+		return NULL;
 	}
 	timer_set(n->world, &c->timer, world_mono_us(n->world) + HELLO_MAX_US,
 	    silent_ev, c);
+	return c;
+}
+
+void
+st_conn_accept_ev(void *owner, struct net_conn *net)
+{
+	(void)accept_conn(TAKE(struct st_node, owner, ST_NODE_MAGIC), net);
+}
+
+void
+st_conn_accept_callback(
+    struct st_node *n, struct net_conn *net, uint32_t member, struct str frame)
+{
+	struct st_conn *c = accept_conn(n, net);
+
+	if (!c)
+		return;
+	c->offered_to = member;
+	take_frame(c, frame);
+}
+
+bool
+st_conns_have_callback(const struct st_node *n, uint32_t member)
+{
+	LIST_FOREACH(at, &n->conns)
+	if (LIST_ENTRY(at, struct st_conn, link)->offered_to == member)
+		return true;
+	return false;
 }
 
 bool
@@ -684,21 +713,46 @@ forward_ended_ev(void *arg)
 	drop(TAKE(struct st_conn, arg, CONN_MAGIC));
 }
 
+/* The reply to another request would reach the connection's next user. */
+static struct err *
+check_alone(const struct st_request *r)
+{
+	const struct st_conn *c = r->conn;
+
+	if (!c->net || c->forward || c->n_requests > 1)
+		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "a request of kind %u must be the only one of its "
+		    "connection",
+		    r->frame.kind);
+	return NULL;
+}
+
 struct err *
-st_conn_forward(struct st_request *r, struct str addr, bool *unreachable)
+st_conn_release(struct st_request *r, struct net_conn **out)
+{
+	TRY(check_alone(r));
+	st_reply(r, CL_MSG_PONG, &(struct cl_pong){0});
+	pause_for(r->conn, r->conn->paused, false);
+	*out = r->conn->net;
+	end(r->conn);
+	return NULL;
+}
+
+struct err *
+st_conn_forward(
+    struct st_request *r, struct str addr, bool calls_back, bool *unreachable)
 {
 	struct st_conn *c = r->conn;
 
-	/* The reply to another request would seem to come from the target. */
-	if (!c->net || c->forward || c->n_requests > 1)
-		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
-		    "FORWARD must be the only request of its connection");
+	TRY(check_alone(r));
 	c->forward = NEW(c->arena, struct st_forward);
 	*c->forward = (struct st_forward){.world = r->node->world,
 	    .caller = c->net,
 	    .ended = forward_ended_ev,
 	    .arg = c};
-	TRY(st_forward_open(c->forward, r->arena, addr, unreachable));
+	TRY(calls_back
+		? st_forward_take(c->forward, r->arena, r->node, addr)
+		: st_forward_open(c->forward, r->arena, addr, unreachable));
 	st_reply(r, CL_MSG_PONG, &(struct cl_pong){0});
 	return NULL;
 }

@@ -29,6 +29,13 @@ struct st_request {
 };
 
 void st_conn_accept_ev(void *owner, struct net_conn *c);
+/* Accepts a connection that this node has offered to `member` (callback.h),
+ * with the first frame of its user. */
+void st_conn_accept_callback(
+    struct st_node *n, struct net_conn *net, uint32_t member, struct str frame);
+bool st_conns_have_callback(const struct st_node *n, uint32_t member);
+/* Replies with PONG, and leaves the request's connection to the caller. */
+struct err *st_conn_release(struct st_request *r, struct net_conn **out);
 /* Encodes and sends an answer; dropped when the connection is gone. */
 void st_reply(struct st_request *r, enum cl_msg_kind kind, const void *msg);
 void st_reply_err(struct st_request *r, const struct err *e);
@@ -56,9 +63,9 @@ void st_conns_close_before(
 enum log_level st_refusal_log_level(const struct err *e);
 void st_conns_close_gateways(struct st_node *n);
 /* Turns the request's connection into a detour to `addr`, and replies. For
- * `unreachable` see st_forward_open. */
+ * `calls_back` and `unreachable` see forward.h. */
 struct err *st_conn_forward(
-    struct st_request *r, struct str addr, bool *unreachable);
+    struct st_request *r, struct str addr, bool calls_back, bool *unreachable);
 
 /* serve.c: runs the request and answers it. */
 void st_serve(struct st_request *r);

@@ -1,5 +1,7 @@
 #include "storage/runtime/forward.h"
 
+#include "storage/runtime/callback.h"
+
 #define CONNECT_US 600000u
 
 static void
@@ -48,12 +50,27 @@ drained_ev(void *owner)
 	net_pause(f->world, f->caller, false);
 }
 
+static const struct net_events events = {
+    opened_ev, frame_ev, closed_ev, drained_ev};
+
+struct err *
+st_forward_take(
+    struct st_forward *f, struct arena *a, struct st_node *n, struct str addr)
+{
+	cond_init(&f->changed, f->world);
+	if (!st_callback_await(n, addr, world_mono_us(f->world) + CONNECT_US) ||
+	    !f->caller)
+		return ERR(a, ERRCODE_CONNECTION_FAILURE,
+		    "node %.*s does not call back", STR_FMT(addr));
+	f->target = st_callback_take(n, addr, &events, f);
+	f->open = true;
+	return NULL;
+}
+
 struct err *
 st_forward_open(
     struct st_forward *f, struct arena *a, struct str addr, bool *unreachable)
 {
-	static const struct net_events events = {
-	    opened_ev, frame_ev, closed_ev, drained_ev};
 	uint64_t until = world_mono_us(f->world) + CONNECT_US;
 
 	cond_init(&f->changed, f->world);

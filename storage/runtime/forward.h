@@ -21,6 +21,9 @@ struct st_forward {
  * the target did not accept the connection. */
 struct err *st_forward_open(
     struct st_forward *f, struct arena *a, struct str addr, bool *unreachable);
+/* The same for a target that calls back (callback.h). */
+struct err *st_forward_take(
+    struct st_forward *f, struct arena *a, struct st_node *n, struct str addr);
 /* The events of the caller's connection. */
 void st_forward_frame(struct st_forward *f, struct str frame);
 void st_forward_drained(struct st_forward *f);

@@ -164,6 +164,7 @@ struct st_node {
 	struct cond wakeup; /* the state changed, or a sweep is wanted */
 	struct list peers;
 	struct cl_router *router;     /* peer.c; NULL before the first call */
+	struct map *callbacks;        /* callback.c; may be NULL */
 	struct st_sickness *sickness; /* raft/sickness.h; may be NULL */
 	bool withdrawn;               /* as CL_SICK_WITHDRAWN */
 	bool overloaded;              /* as CL_FLAG_BUSY */

@@ -6,6 +6,7 @@
 #include "cluster/handshake.h"
 #include "storage/raft/link.h"
 #include "storage/raft/silenced.h"
+#include "storage/runtime/callback.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/conn.h"
 #include "storage/runtime/introduction.h"
@@ -70,6 +71,7 @@ struct peer {
 	uint64_t dial_until_us; /* the timeout of the attempt */
 	struct cond changed;
 	uint64_t heard_us; /* when the last frame came */
+	uint64_t beat_us;  /* the round trip of the last heartbeat */
 	struct list calls;
 	struct batch *batch; /* that is being gathered, or NULL */
 	uint8_t own_nonce[CL_NONCE];
@@ -373,6 +375,13 @@ rerouted_ev(void *owner, const char *addr)
 	}
 }
 
+static bool
+calls_back_ev(void *owner, const char *addr)
+{
+	return st_callback_is_offered(
+	    TAKE(struct st_node, owner, ST_NODE_MAGIC), str_c(addr));
+}
+
 static struct cl_router *
 router_of(struct st_node *n)
 {
@@ -385,7 +394,8 @@ router_of(struct st_node *n)
 		    .owner = n,
 		    .catalog = catalog_ev,
 		    .reaches = reaches_ev,
-		    .rerouted = rerouted_ev};
+		    .rerouted = rerouted_ev,
+		    .calls_back = calls_back_ev};
 	}
 	return n->router;
 }
@@ -420,11 +430,36 @@ find_or_make(struct st_node *n, struct str addr, enum purpose purpose)
 	return p;
 }
 
+/* Another fiber may open the connection during the wait. */
+static struct err *
+take_callback(struct peer *p, struct arena *a, uint64_t deadline_us)
+{
+	struct st_node *n = p->node;
+	uint64_t until = world_mono_us(n->world) + DETOUR_US;
+
+	if (!st_callback_await(
+		n, str_c(p->addr), until < deadline_us ? until : deadline_us)) {
+		cl_route_failed(n->router, p->addr);
+		return ERR(a, ERRCODE_CONNECTION_FAILURE,
+		    "could not connect to node %s: it does not call back",
+		    p->addr);
+	}
+	if (p->state == PEER_CLOSED) {
+		p->net = st_callback_take(n, str_c(p->addr), &events, p);
+		p->dial.state = CL_DIAL_THROUGH;
+		greet(p);
+	}
+	return NULL;
+}
+
 static struct err *
 connect_peer(struct peer *p, struct arena *a, uint64_t deadline_us)
 {
 	struct st_node *n = p->node;
 
+	if (p->state == PEER_CLOSED &&
+	    st_peer_via(n, str_c(p->addr)) == CL_VIA_CALLBACK)
+		TRY(take_callback(p, a, deadline_us));
 	if (p->state == PEER_CLOSED) {
 		const char *addr =
 		    cl_dial_begin(&p->dial, router_of(n), a, p->addr);
@@ -610,6 +645,12 @@ call_at(struct peer *p, struct arena *a, uint32_t member, enum cl_msg_kind kind,
 		return ERR(a, ERRCODE_QUERY_CANCELED,
 		    "node %s did not answer in time", p->addr);
 	}
+	if (kind == CL_MSG_BEAT && !c.err) {
+		uint64_t us = world_mono_us(n->world) - sent_us + 1;
+
+		cl_route_timed(n->router, p->addr, us, p->beat_us);
+		p->beat_us = us;
+	}
 	return c.err;
 }
 
@@ -704,6 +745,7 @@ st_peers_close(struct st_node *n)
 {
 	if (n->state > ST_NODE_SERVING)
 		cl_router_close(router_of(n));
+	st_callbacks_close(n);
 	LIST_FOREACH(at, &n->peers)
 	{
 		struct peer *p = LIST_ENTRY(at, struct peer, link);

@@ -27,15 +27,26 @@
 /* A child that has handled a larger message is ended to release its memory. */
 #define REUSE_BYTES (4u << 20)
 
+/* A stretched call gets so many times the limits, and at least STRETCHED_BYTES.
+ * It exceeds the usual limit only within this part of the machine's memory. */
+#define STRETCH         4u
+#define STRETCHED_BYTES (UINT64_C(2) << 30)
+#define MACHINE_PART    4u
+
+struct limits {
+	uint64_t bytes, seconds; /* 0: none */
+};
+
 struct header {
 	uint64_t bytes;
-	uint64_t function, memory_max, timed; /* of a request */
+	uint64_t function; /* this and the next: of a request */
+	struct limits limits;
 };
 
 static enum { IN_PLACE, PARENT, CHILD } role;
-static atomic_size_t memory_max;
+static atomic_size_t memory_max, stretched_max;
 static _Thread_local bool inside;
-static bool timed; /* in a child: the request has a time limit */
+static time_t step_seconds; /* in a child: the request's time limit */
 
 struct child {
 	pid_t pid; /* 0: there is none */
@@ -149,9 +160,9 @@ sandbox_get_error(struct arena *a, struct cur *reply)
 void
 sandbox_step(void)
 {
-	const struct itimerval limit = {.it_value = {SANDBOX_STEP_SECONDS, 0}};
+	const struct itimerval limit = {.it_value = {step_seconds, 0}};
 
-	if (timed)
+	if (step_seconds)
 		(void)setitimer(ITIMER_PROF, &limit, NULL);
 }
 
@@ -217,8 +228,8 @@ serve(int socket)
 		if (!receive(socket, &h, sizeof h) ||
 		    !receive_body(socket, a, h.bytes, &request))
 			return;
-		timed = h.timed;
-		arena_limit(a, h.memory_max ? h.memory_max + h.bytes : 0);
+		step_seconds = (time_t)h.limits.seconds;
+		arena_limit(a, h.limits.bytes ? h.limits.bytes + h.bytes : 0);
 		reply =
 		    run(a, (sandbox_fn *)((uintptr_t)sandbox_main + h.function),
 			request);
@@ -241,7 +252,15 @@ sandbox_main(int argc, char **argv)
 void
 sandbox_limit(size_t bytes)
 {
+	uint64_t part = role == PARENT ? memory_limit("") / MACHINE_PART : 0;
+	uint64_t more = (uint64_t)bytes * STRETCH;
+
+	if (more < STRETCHED_BYTES)
+		more = STRETCHED_BYTES;
+	if (more > part)
+		more = part;
 	memory_max = bytes;
+	stretched_max = bytes && more > bytes ? more : bytes;
 }
 
 /* Returns the signal that ended the child, or 0. */
@@ -306,12 +325,10 @@ has_child(struct child *c)
 
 static bool
 exchange(const struct child *c, struct arena *a, sandbox_fn *fn,
-    struct str request, struct str *reply)
+    struct limits limits, struct str request, struct str *reply)
 {
-	bool limited = c == &thread_child;
 	struct header h = {.function = (uintptr_t)fn - (uintptr_t)sandbox_main,
-	    .memory_max = limited ? memory_max : 0,
-	    .timed = limited};
+	    .limits = limits};
 
 	return send_message(c->socket, h, request) &&
 	       receive(c->socket, &h, sizeof h) && h.bytes <= REPLY_MAX &&
@@ -320,7 +337,8 @@ exchange(const struct child *c, struct arena *a, sandbox_fn *fn,
 
 /* One death proves nothing: an operator may have killed the child. */
 static struct err *
-call(struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
+call(struct arena *a, sandbox_fn *fn, struct limits limits, struct str request,
+    struct str *reply)
 {
 	struct child *c = &thread_child;
 	int ended_by = 0;
@@ -330,28 +348,47 @@ call(struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
 		return NULL;
 	}
 	for (int attempt = 0; attempt < 2 && has_child(c); attempt++) {
-		if (exchange(c, a, fn, request, reply))
+		if (exchange(c, a, fn, limits, request, reply))
 			return NULL;
 		ended_by = end_child(c);
 		if (ended_by == SIGPROF)
 			return ERR(a, ERRCODE_QUERY_CANCELED,
 			    "an expression took more than %d seconds for one "
 			    "row on a storage node",
-			    SANDBOX_STEP_SECONDS);
+			    (int)limits.seconds);
 	}
 	return crash_error(a, ended_by);
 }
 
 /* A guard must not abandon the exchange halfway. */
+static struct err *
+call_unguarded(struct arena *a, sandbox_fn *fn, struct limits limits,
+    struct str request, struct str *reply)
+{
+	struct guard_frame *guard = guard_suspend();
+	struct err *e = call(a, fn, limits, request, reply);
+
+	guard_resume(guard);
+	return e;
+}
+
 struct err *
 sandbox_call(
     struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
 {
-	struct guard_frame *guard = guard_suspend();
-	struct err *e = call(a, fn, request, reply);
+	struct limits limits = {memory_max, SANDBOX_STEP_SECONDS};
 
-	guard_resume(guard);
-	return e;
+	return call_unguarded(a, fn, limits, request, reply);
+}
+
+struct err *
+sandbox_call_stretched(
+    struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
+{
+	struct limits limits = {
+	    stretched_max, (uint64_t)STRETCH * SANDBOX_STEP_SECONDS};
+
+	return call_unguarded(a, fn, limits, request, reply);
 }
 
 /* ---- cancellable calls ---- */
@@ -394,16 +431,17 @@ static struct err *
 call_polling(struct child *c, struct arena *a, sandbox_fn *fn,
     struct str request, struct str *reply)
 {
+	const struct limits none = {0, 0};
 	int error;
 
-	if (c->pid && exchange(c, a, fn, request, reply))
+	if (c->pid && exchange(c, a, fn, none, request, reply))
 		return NULL;
 	discard_child(c);
 	error = start_child(c, false);
 	if (error)
 		return ERR(a, ERRCODE_OUT_OF_MEMORY,
 		    "could not start a sandbox process: %s", strerror(error));
-	return exchange(c, a, fn, request, reply)
+	return exchange(c, a, fn, none, request, reply)
 		   ? NULL
 		   : crash_error(a, end_child(c));
 }

@@ -18,6 +18,10 @@ typedef void sandbox_fn(struct arena *a, struct str request, struct buf *reply);
  * (crash.h) if two children in a row die, and with 57014 at the time limit. */
 struct err *sandbox_call(struct arena *a, sandbox_fn *fn, struct str request,
     struct str *reply) MUST_USE;
+/* The same for work that must not fail merely because this process has lower
+ * limits or a slower processor than the one that admitted it. */
+struct err *sandbox_call_stretched(struct arena *a, sandbox_fn *fn,
+    struct str request, struct str *reply) MUST_USE;
 /* For a long call into a library that cannot poll. The caller polls its guard
  * meanwhile, and the child is killed if the region is abandoned. The sandbox's
  * limits do not apply. Fails with 53200 if no child can be started. If the

@@ -13,7 +13,7 @@ from pathlib import Path
 from unittest import mock
 from urllib.request import urlopen
 
-from lib import Cluster, free_ports, main, program
+from lib import Cluster, free_ports, long_claim, main, program
 from claims import check, claim, equal, wait_for
 from restored import Restored
 
@@ -324,6 +324,54 @@ def a_row_over_the_limit_is_indexed_or_refused():
         cluster.query("repair cluster")
         equal(logged(cluster, "event=fault"), 0)
         equal({row[6] for row in cluster.query("show indexes")}, {"public"})
+
+
+@claim
+def every_replica_indexes_a_row_that_was_admitted():
+    key = "length(repeat('x', bad * 30000000))"
+
+    def lower_limit(node):
+        node.argv.append("--storage-request-memory-max=16MB")
+        restart(cluster, [node])
+
+    with loaded(groups=1) as cluster:
+        leader = cluster.leader("select * from t where k = 7")
+        small, other = [n for n in cluster.nodes if n is not leader]
+        cluster.query("create index terms on t using gin ((array[%s]))" % key)
+        cluster.query("repair cluster")
+        small.terminate()
+        cluster.query("create index i on t (%s)" % key)
+        lower_limit(small)
+        cluster.query("insert into t values (41, 1), (42, 1)")
+        cluster.query("delete from t where k in (7, 41)")
+        cluster.rows("t", "all")
+        for node in leader, other:
+            lower_limit(node)
+        fails(cluster, "insert into t values (43, 1)", "53200")
+        equal(cluster.query("delete from t where k = 42"), 1)
+        cluster.rows("t", "all")
+        equal(cluster.query("set enable_seqscan = off; "
+                            "select count(*) from t where %s = 0" % key), [(39,)])
+        equal(logged(cluster, "event=fault"), 0)
+
+
+@long_claim
+@with_faults
+def an_index_that_has_exceeded_a_limit_is_rebuilt():
+    with tempfile.TemporaryDirectory() as switches, loaded(1, groups=1) as cluster:
+        switch = Path(switches, "off")
+        switch.touch()
+        cluster.nodes[0].prefix = ["env", "SKAIDB_NO_FAULTS=%s" % switch,
+                                   "prlimit", "--data=%d" % (1 << 30)]
+        restart(cluster, cluster.nodes)
+        cluster.query(having(INDEXES[0], "node allocate"))
+        switch.unlink()
+        cluster.query("delete from t where k = 7")
+        check(logged(cluster, "event=fault", "53200"))
+        lookup = having("set enable_seqscan = off; " + LOOKUP, "node allocate")
+        wait_for(lambda: logged(cluster, "event=retried")
+                 and not cluster.refusal(lookup), 60, "the index is rebuilt")
+        equal(cluster.query(lookup), [(0,)])
 
 
 @claim

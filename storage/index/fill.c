@@ -11,6 +11,7 @@
 #include "storage/raft/elect.h"
 #include "storage/raft/index_health.h"
 #include "storage/raft/pace.h"
+#include "storage/rows/derive.h"
 #include "storage/rows/history.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/clock.h"
@@ -44,8 +45,9 @@ struct st_seen {
 	bool *derived; /* by slot: the history has the entries of those too */
 	uint32_t slice_rows; /* of a computed index */
 	uint64_t begun_us;
-	struct st_fill_sort *round; /* or NULL */
-	bool unsortable;            /* a temporary file has failed */
+	uint64_t retry_us, retry_pause_us; /* of retry_index */
+	struct st_fill_sort *round;        /* or NULL */
+	bool unsortable;                   /* a temporary file has failed */
 	/* A pass goes over the slots once, and then finishes the round. */
 	bool in_pass, only_led;
 	uint32_t next_slot;
@@ -845,6 +847,50 @@ st_fill_again(struct st_group *g, uint32_t index)
 	st_scratch_free(scratch);
 }
 
+/* Between two attempts. It doubles, for a row that never fits. */
+#define RETRY_US 10000000u
+
+/* A row that exceeded a limit may be gone by now. It may also fit, because the
+ * limits are stretched once the index is public (derive.h). */
+static void
+retry_index(struct st_node *n, struct arena *a, const struct cl_catalog *c,
+    uint32_t index)
+{
+	const struct cl_index *def = cl_catalog_index(c, index);
+	const struct cl_table *t = def ? cl_catalog_table(c, def->table) : NULL;
+	const struct cl_placement *p =
+	    t ? cl_catalog_placement(c, t->placement) : NULL;
+	struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&index));
+	enum st_index_state *states;
+	struct str why;
+
+	if (!p || !s || world_mono_us(n->world) < s->retry_us)
+		return;
+	s->retry_pause_us =
+	    s->retry_pause_us ? 2 * s->retry_pause_us : RETRY_US;
+	s->retry_us = world_mono_us(n->world) + s->retry_pause_us;
+	states = NEW_N(a, enum st_index_state, p->n_slots + 1);
+	st_fill_states(n, a, index, states, p->n_slots, &why);
+	LOG(n->world, LOG_INFO, "index", "retried", "index=%u", index);
+	for (uint32_t i = 0; i < p->n_slots; i++) {
+		struct st_group *g = st_group_find(n, p->id, (uint16_t)i);
+
+		if (states[i] == ST_INDEX_FAILED && g && st_group_loaded(g) &&
+		    st_group_complete(g))
+			st_fill_again(g, index);
+	}
+}
+
+/* The list may be replaced meanwhile. The next pass finds what this one skips.
+ */
+static void
+retry_indexes(struct st_node *n, struct arena *a, const struct cl_catalog *c)
+{
+	for (uint32_t i = 0; n->index_health && i < n->index_health->n; i++)
+		if (st_names_limit(n->index_health->list[i].failure))
+			retry_index(n, a, c, n->index_health->list[i].index);
+}
+
 /* ---- schema versions of new groups ---- */
 
 static void
@@ -907,4 +953,5 @@ st_fill_sweep(struct st_node *n, struct arena *a)
 		if (p && p->ranged && o->u.index.state == CL_INDEX_PUBLIC)
 			announce_index(n, p, &o->u.index);
 	}
+	retry_indexes(n, a, c);
 }

@@ -40,7 +40,7 @@ void st_fill_again(struct st_group *g, uint32_t index);
 void st_fill_note_cleared(struct st_group *g, uint32_t index);
 /* In a fiber, periodically. A group that a split has made has no schema
  * versions in its log. Its replicas need them for their backfills, so its
- * leader appends them. */
+ * leader appends them. Indexes that have exceeded a limit are rebuilt. */
 void st_fill_sweep(struct st_node *n, struct arena *a);
 /* In a fiber. A read has found the index incomplete, so the backfill reads the
  * group's record again and does not wait for housekeeping. */

@@ -22,15 +22,20 @@ bool
 st_is_fault(struct str text)
 {
 	return str_has_prefix(text, STR(ERRCODE_INTERNAL_ERROR)) ||
-	       str_has_prefix(text, STR(ERRCODE_OUT_OF_MEMORY)) ||
+	       st_names_limit(text);
+}
+
+bool
+st_names_limit(struct str text)
+{
+	return str_has_prefix(text, STR(ERRCODE_OUT_OF_MEMORY)) ||
 	       str_has_prefix(text, STR(ERRCODE_QUERY_CANCELED));
 }
 
 bool
 st_is_over_limit(const struct err *e)
 {
-	return e && (err_is(e, ERRCODE_OUT_OF_MEMORY) ||
-			err_is(e, ERRCODE_QUERY_CANCELED));
+	return e && st_names_limit(str_c(e->sqlstate));
 }
 
 /* ---- messages ---- */
@@ -171,12 +176,13 @@ derive_rows(struct arena *a, struct str request, struct buf *reply)
 /* ---- in the node ---- */
 
 static struct err *
-call(struct arena *a, struct str request, struct str *reply)
+call(struct arena *a, bool admitted, struct str request, struct str *reply)
 {
 	struct buf here;
 
 	if (!mutate("index_outside_sandbox"))
-		return sandbox_call(a, derive_rows, request, reply);
+		return (admitted ? sandbox_call_stretched : sandbox_call)(
+		    a, derive_rows, request, reply);
 	buf_init(&here, a);
 	derive_rows(a, request, &here);
 	*reply = buf_view(&here);
@@ -186,6 +192,15 @@ call(struct arena *a, struct str request, struct str *reply)
 void
 st_derive(struct arena *a, const struct cl_table *t, const struct cl_index *x,
     struct st_derived *list, uint32_t n)
+{
+	st_derive_as(
+	    a, t, x, list, n, !x->inverted && x->state == CL_INDEX_PUBLIC);
+}
+
+void
+st_derive_as(struct arena *a, const struct cl_table *t,
+    const struct cl_index *x, struct st_derived *list, uint32_t n,
+    bool admitted)
 {
 	struct str reply = STR_NONE;
 	uint32_t sent = 0;
@@ -206,12 +221,12 @@ st_derive(struct arena *a, const struct cl_table *t, const struct cl_index *x,
 		buf_lenstr(&request, list[i].row);
 		sent++;
 	}
-	list->error = call(a, buf_view(&request), &reply);
+	list->error = call(a, admitted, buf_view(&request), &reply);
 	arena_free(request.arena);
 	/* The time limit ends the sandbox without naming the row. */
 	if (sent > 1 && st_is_over_limit(list->error)) {
 		for (uint32_t i = 0; i < n; i++)
-			st_derive(a, t, x, &list[i], 1);
+			st_derive_as(a, t, x, &list[i], 1, admitted);
 		return;
 	}
 	if (list->error) {

@@ -23,10 +23,21 @@ bool st_is_fault(struct str text);
  */
 bool st_is_over_limit(const struct err *e);
 
+/* The same for the SQLSTATE that begins this text. */
+bool st_names_limit(struct str text);
+
 /* Completes list[0], and as many of the following rows as fit into one reply.
  * Rows that are done are passed over. The results live in `a`. */
 void st_derive(struct arena *a, const struct cl_table *t,
     const struct cl_index *x, struct st_derived *list, uint32_t n);
+
+/* The limits decide whether a row is admitted: to the log, to an index that is
+ * being built, or with its terms to an inverted one. For a row that is
+ * `admitted` they are stretched (base/sandbox.h). st_derive presumes that of
+ * the rows of any other index. */
+void st_derive_as(struct arena *a, const struct cl_table *t,
+    const struct cl_index *x, struct st_derived *list, uint32_t n,
+    bool admitted);
 
 /* Reads one row's part of the sandbox's reply; false if it is malformed. */
 bool st_derived_get(struct arena *a, struct cur *c, struct st_derived *d);

@@ -381,6 +381,19 @@ struct st_index_batch {
 	size_t bytes;
 };
 
+/* An old row that exceeds a limit now may have had its terms stored. */
+static void
+find_old_terms(struct st_indexes *x, struct st_index *i, struct kv *kv,
+    struct str key, struct st_derived *old)
+{
+	if (st_terms_were_waived(x, i, kv, key)) {
+		st_terms_waive(x->row, i->def, old);
+		return;
+	}
+	*old = input_of(key, old->row);
+	st_derive_as(x->row, i->table, i->def, old, 1, true);
+}
+
 static void
 finish_change(struct st_indexes *x, struct st_index *i, struct kv *kv,
     const struct change *c, struct st_derived *old, struct st_derived *new)
@@ -392,9 +405,8 @@ finish_change(struct st_indexes *x, struct st_index *i, struct kv *kv,
 		return;
 	}
 	arena_reset(x->row);
-	if (i->def->inverted && st_is_over_limit(old->error) &&
-	    st_terms_were_waived(x, i, kv, c->key))
-		st_terms_waive(x->row, i->def, old);
+	if (i->def->inverted && st_is_over_limit(old->error))
+		find_old_terms(x, i, kv, c->key, old);
 	note_errors(x, i, kv, old->error, new->error);
 	if (i->faulted)
 		return;
@@ -471,9 +483,13 @@ batch_row(const struct st_indexes *x, const struct st_index *i, struct str key,
 	struct st_derived input = input_of(key, row);
 	const struct st_derived *d;
 
-	if (input.done || st_derive_cache_get(
-			      x->precomputed, i->batch->arena, i->def, &input))
+	if (input.done || st_derive_cache_get(x->precomputed, i->batch->arena,
+			      i->def, &input)) {
+		/* find_old_terms needs the row. */
+		if (input.error)
+			input.row = arena_str(i->batch->arena, row);
 		return input;
+	}
 	d = i->known ? map_get(i->known, key) : NULL;
 	return d && str_eq(d->row, row)
 		   ? *d

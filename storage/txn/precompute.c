@@ -69,7 +69,14 @@ finish_batch(struct batch *b)
 		struct st_derived *d = &b->rows[i];
 		bool over;
 
-		st_derive(b->arena, b->index->table, def, d, b->n - i);
+		st_derive_as(
+		    b->arena, b->index->table, def, d, b->n - i, false);
+		/* Only a new row of a proposal can still be refused. */
+		if (st_is_over_limit(d->error) && !def->inverted &&
+		    !(b->is_new[i] && b->job->proposal)) {
+			*d = (struct st_derived){.pk = d->pk, .row = d->row};
+			st_derive(b->arena, b->index->table, def, d, 1);
+		}
 		over = st_is_over_limit(d->error);
 		b->faulted = d->error && !(over && def->inverted) &&
 			     st_is_fault(str_c(d->error->sqlstate));

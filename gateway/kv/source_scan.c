@@ -762,7 +762,8 @@ feed_poll(struct feed *st)
 		feed_missed(st, st->call.why);
 		return NULL;
 	}
-	if (st->scan->raw && gw_feed_needs_division(st, in)) {
+	if ((st->scan->raw || in->reason == CL_REFUSE_TOO_OLD) &&
+	    gw_feed_needs_division(st, in)) {
 		feed_retry(st, "lacks old row versions", 0);
 		gw_feed_reroute(st);
 		return NULL;

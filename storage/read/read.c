@@ -9,6 +9,7 @@
 #include "storage/raft/demand.h"
 #include "storage/raft/lost_rows.h"
 #include "storage/raft/ownership.h"
+#include "storage/read/scan_follower.h"
 #include "storage/read/snapshot.h"
 #include "storage/rows/books.h"
 #include "storage/txn/settle.h"
@@ -267,8 +268,9 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 		copy_rows(a, &j, out);
 	metric_add(M_NODE_ROWS_READ, j.n_rows);
 	st_scratch_free(s);
-	return result == ENGINE_CORRUPT && !out->reason ? st_checksum_error(a)
-							: NULL;
+	return result == ENGINE_CORRUPT && !out->reason
+		   ? st_checksum_error(a)
+		   : st_read_at_follower(ask, &on, &j.as_of, out);
 }
 
 /* ---- counters ---- */

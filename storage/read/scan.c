@@ -517,7 +517,8 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 	if (m->flags & EX_SERIES_SCAN_COMPACT)
 		return compact_series(s, out);
 	TRY(scan_page(s, &on, out));
-	return is_raw(s) ? st_scan_delegate(ask, &on, true, out) : NULL;
+	return is_raw(s) ? st_scan_delegate(ask, &on, true, out)
+			 : st_scan_at_follower(ask, index, &on, &s->as_of, out);
 }
 
 struct err *

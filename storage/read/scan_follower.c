@@ -3,8 +3,10 @@
 #include "base/mutate.h"
 #include "cluster/feature.h"
 #include "cluster/page_history.h"
+#include "storage/raft/catalog.h"
 #include "storage/raft/replicate.h"
 #include "storage/raft/sickness.h"
+#include "storage/read/snapshot.h"
 #include "storage/runtime/peer.h"
 #include "storage/state/txns.h"
 
@@ -122,6 +124,134 @@ st_scan_delegate(const struct st_scan_ask *ask, struct st_serving *on,
 	}
 	if (awaited || 2 * lacking <= n + 1)
 		*page = (struct cl_page){.reason = CL_REFUSE_BUSY};
+	return NULL;
+}
+
+/* ---- snapshot reads at the leader ---- */
+
+/* A follower cannot tell whether a later version makes a strict read uncertain.
+ */
+static bool
+needs_follower(
+    const struct st_serving *on, const struct st_as_of *at, unsigned reason)
+{
+	return reason == CL_REFUSE_TOO_OLD && on->snapshot > CL_SNAPSHOT_NEW &&
+	       at->uncertain <= at->stamp &&
+	       st_catalog_has_level(on->node, CL_FEATURE_PROGRESS) &&
+	       !mutate("snapshot_of_leader_only");
+}
+
+static bool
+is_answer(enum cl_msg_kind asked, const struct st_reply_msg *r)
+{
+	const struct cl_rows *rows = r->msg;
+	const struct cl_page *page = r->msg;
+
+	return asked == CL_MSG_READ ? r->kind == CL_MSG_ROWS && !rows->reason
+				    : r->kind == CL_MSG_PAGE && !page->reason;
+}
+
+/* Lets the followers' logs pass the snapshot. */
+static void
+await_followers(const struct st_serving *on)
+{
+	uint64_t until_us = world_mono_us(on->node->world) + CATCH_UP_US;
+
+	(void)st_snapshot_reached(on, on->snapshot);
+	for (size_t i = 0; i < on->n; i++)
+		(void)st_replicate_most(
+		    on->groups[i], on->groups[i]->last, until_us);
+}
+
+/* *out is NULL if no follower has answered. A lost call ends the search,
+ * because the request may have crashed that node. */
+static struct err *
+ask_in_turn(const struct st_serving *on, enum cl_msg_kind kind, const void *m,
+    const void **out)
+{
+	uint32_t followers[CL_COPIES_MAX], n = list_followers(on, followers);
+	struct st_reply_msg reply;
+
+	*out = NULL;
+	for (uint32_t i = 0; i < 2 * n && !*out; i++) {
+		struct err *e;
+
+		if (i == n)
+			await_followers(on);
+		if (!st_link_alive(on->node, followers[i % n]))
+			continue;
+		e = st_member_call(on->node, on->arena, followers[i % n], kind,
+		    m, on->deadline_us, &reply);
+		if (e && !err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
+			return reply.kind == CL_MSG_FAIL ? e : NULL;
+		if (!e && is_answer(kind, &reply))
+			*out = reply.msg;
+	}
+	return NULL;
+}
+
+struct err *
+st_read_at_follower(const struct st_read_ask *ask, const struct st_serving *on,
+    const struct st_as_of *at, struct cl_rows *rows)
+{
+	const void *other;
+	struct cl_read m;
+
+	if (!needs_follower(on, at, rows->reason))
+		return NULL;
+	m = *ask->m;
+	m.consistency = CL_ONE;
+	m.strict = 0;
+	TRY(ask_in_turn(on, CL_MSG_READ, &m, &other));
+	if (other)
+		*rows = *(const struct cl_rows *)other;
+	return NULL;
+}
+
+static struct err *
+ask_for_page(const struct st_scan_ask *ask, uint32_t index,
+    const struct st_serving *on, const void **out)
+{
+	struct cl_scan_plan plan = {.index = index,
+	    .resume = ask->resume,
+	    .ranges = (struct cl_key_range *)(uintptr_t)ask->among,
+	    .n_ranges = ask->n_among,
+	    .candidates = (struct cl_index_range *)(uintptr_t)ask->candidates,
+	    .n_candidates = ask->n_candidates,
+	    .program = ask->program};
+	struct cl_scan m = *ask->m;
+	struct buf scan;
+
+	m.consistency = CL_ONE;
+	m.strict = 0;
+	buf_init(&scan, ask->arena);
+	cl_msg_encode(&scan, CL_MSG_SCAN, &m);
+	plan.scan = buf_view(&scan);
+	if (!ask->inverted)
+		return ask_in_turn(on, CL_MSG_SCAN_PLAN, &plan, out);
+	return ask_in_turn(on, CL_MSG_SCAN_TERMS,
+	    &(struct cl_scan_terms){.index = ask->inverted,
+		.resume = plan.resume,
+		.scan = plan.scan,
+		.ranges = plan.ranges,
+		.n_ranges = plan.n_ranges,
+		.request = ask->term_request,
+		.program = plan.program},
+	    out);
+}
+
+struct err *
+st_scan_at_follower(const struct st_scan_ask *ask, uint32_t index,
+    const struct st_serving *on, const struct st_as_of *at,
+    struct cl_page *page)
+{
+	const void *other = NULL;
+
+	if (needs_follower(on, at, page->reason) &&
+	    cl_msg_size(CL_MSG_SCAN, ask->m) <= CL_EXPR_MAX)
+		TRY(ask_for_page(ask, index, on, &other));
+	if (other)
+		*page = *(const struct cl_page *)other;
 	return NULL;
 }
 

@@ -43,6 +43,7 @@
 #include "storage/repair/pages.h"
 #include "storage/repair/reclaim.h"
 #include "storage/repair/scrub.h"
+#include "storage/repair/shed.h"
 #include "storage/repair/source.h"
 #include "storage/repair/values.h"
 #include "storage/runtime/analyses.h"
@@ -873,6 +874,7 @@ static const struct {
     {CL_MSG_PAST_DROPS_GET, serve_past_drops},
     {CL_MSG_DIGEST_GET, serve_digest_get},
     {CL_MSG_VALUES_GET, serve_values_get},
+    {CL_MSG_REPLICA_SIZE_GET, st_shed_serve_size},
     {CL_MSG_RESYNC_ASK, serve_resync_ask},
     {CL_MSG_REPAIR, serve_repair},
     {CL_MSG_PAGES_CHECK, st_pages_serve},

@@ -19,6 +19,7 @@
 #include "storage/raft/time_sync.h"
 #include "storage/read/scan_unapplied.h"
 #include "storage/read/series_compact.h"
+#include "storage/repair/shed.h"
 #include "storage/rows/books.h"
 #include "storage/rows/derive_cache.h"
 #include "storage/rows/slice.h"
@@ -519,6 +520,7 @@ st_sweep(struct st_node *n)
 	st_scan_unapplied_expire(n);
 	st_purge(n, a);
 	st_prune(n);
+	st_shed_sweep(n, a);
 	st_rebucket(n);
 	st_log_trim_all(n);
 	elect_headless(n, a);

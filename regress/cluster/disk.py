@@ -332,6 +332,26 @@ def a_follower_with_a_smaller_disk_recovers_by_a_drop():
         c.same_copies(["kept"])
 
 
+@long_claim
+def a_follower_with_a_smaller_disk_recovers_by_a_delete():
+    brief = {"SKAIDB_STORAGE_HISTORY_RETENTION": "1s", "SKAIDB_STORAGE_CACHE": "16MB",
+             "SKAIDB_STORAGE_DISK_RESERVE": "40MB", "SKAIDB_STORAGE_LOG_FILE": "2MB",
+             "SKAIDB_STORAGE_CHECKPOINT_LOG": "4MB"}
+    with Disk(80) as disk, mock.patch.dict(os.environ, brief), with_http(disk.dir) as c:
+        c.wait_voters(3)
+        c.query("create table kept as select 1 as id")
+        equal(state(c.port, FAMILY), None)
+        for _ in range(160):
+            state(c.port, "insert into big (k, t) values (1, '%s')"
+                  % random.randbytes(320_000).hex())
+        check(not ready(c.nodes[1]), "the full node is ready")
+        equal(state(c.port, "delete from big where id % 40 > 1"), None)
+        takes_writes(c.port, c.nodes)
+        with open(c.nodes[1].log) as log:
+            check("event=sheds" in log.read(), "the follower never fell behind")
+        c.same_copies(["kept", "big"])
+
+
 if os.getuid() != 0:
     print("not run: a disk of its own needs root")
     sys.exit(77)

@@ -5,6 +5,8 @@
 #include "storage/raft/link.h"
 #include "storage/raft/torn.h"
 
+#define SOURCELESS_US 20000000u
+
 static bool
 is_listed(const uint32_t *ids, uint32_t count, uint32_t member)
 {
@@ -47,6 +49,26 @@ reaches_all(struct st_node *n, const struct cl_slot_map *s)
 	return true;
 }
 
+/* Whether all nodes that are not lost have long refused to send the replica.
+ * Waiting would not end, and the update that it halts may bring the cure. */
+static bool
+has_no_source(const struct st_group *g, const struct cl_slot_map *s)
+{
+	struct st_node *n = g->node;
+
+	if (g->resync.sourceless_us < SOURCELESS_US ||
+	    mutate("unready_without_source"))
+		return false;
+	for (uint32_t i = 0; i < s->n; i++) {
+		uint32_t m = s->members[i];
+
+		if (m != n->id.member && !is_lost(n, m) &&
+		    st_link_get(n, m)->steady_us < SOURCELESS_US)
+			return false;
+	}
+	return true;
+}
+
 static bool
 group_waits(struct st_node *n, const struct cl_placement *p, uint16_t slot)
 {
@@ -56,7 +78,8 @@ group_waits(struct st_node *n, const struct cl_placement *p, uint16_t slot)
 	uint32_t n_to = cl_slot_to(&p->slots[slot], to);
 	bool had = is_listed(from, n_from, n->id.member);
 
-	if (n_to < CL_FEWEST_VOTERS || !is_listed(to, n_to, n->id.member))
+	if (n_to < CL_FEWEST_VOTERS || !is_listed(to, n_to, n->id.member) ||
+	    (g && has_no_source(g, &p->slots[slot])))
 		return false;
 	/* With a voter down, the comparison of the logs would not end. */
 	if (had && st_torn_abstains(n, g) && reaches_all(n, &p->slots[slot]))

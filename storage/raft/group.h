@@ -105,7 +105,7 @@ struct st_resync {
 	uint32_t asked;   /* how many members, to ask another one each time */
 	uint32_t hint;    /* who leads, as another member said; 0: nobody did */
 	uint32_t refused; /* who did not give, last */
-	/* Since when no other replica has been able to send; or 0. */
+	/* For how long, at least, no other replica has agreed to send. */
 	uint64_t sourceless_us;
 	bool sheds; /* its rows are to be removed first (repair/shed.h) */
 	uint64_t rows, bytes; /* moved to or from this copy, ever */

@@ -10,6 +10,7 @@
  * own log, and the free space shows that only later. */
 #define AMPLIFICATION 4u
 #define WAIT_US       100000u
+#define TURN_US       3000000u
 #define WINDOW_US     1000000u
 
 /* The bytes of rows that may still be taken in the present window. */
@@ -41,15 +42,24 @@ take(const struct st_group *g, size_t bytes)
 }
 
 bool
+st_room_is_exhausted(const struct st_node *n)
+{
+	return !engine_writable(n->engine) &&
+	       engine_headroom(n->engine) / AMPLIFICATION < IN_FLIGHT_BYTES;
+}
+
+bool
 st_room_wait(const struct st_group *g, const struct cl_resync_page *page)
 {
 	struct st_node *n = g->node;
+	uint64_t until = world_mono_us(n->world) + TURN_US;
 	size_t bytes = 0;
 
 	for (uint32_t i = 0; i < page->n_rows; i++)
 		bytes += page->rows[i].key.len + page->rows[i].value.len;
 	while (!take(g, bytes)) {
-		if (n->state > ST_NODE_SERVING)
+		if (n->state > ST_NODE_SERVING ||
+		    world_mono_us(n->world) >= until)
 			return false;
 		fiber_sleep(n->world, world_mono_us(n->world) + WAIT_US);
 	}

@@ -94,6 +94,14 @@ whom_to_ask(struct pull *p)
 	return 0;
 }
 
+/* Only the pause after an attempt counts, and not the wait for other groups. */
+static void
+note_sourceless(struct st_group *g)
+{
+	g->resync.sourceless_us +=
+	    list_empty(&g->node->resyncs) ? PAUSE_US : PULL_TURN_US;
+}
+
 static bool
 is_refusal(struct pull *p, const struct st_reply_msg *reply)
 {
@@ -102,8 +110,11 @@ is_refusal(struct pull *p, const struct st_reply_msg *reply)
 	bool has_rows = reply->kind == CL_MSG_RESYNC_PAGE;
 	unsigned reason = has_rows ? rows->reason : history->reason;
 
-	if (!reason)
+	if (!reason) {
+		p->group->resync.sourceless_us = 0;
 		return false;
+	}
+	note_sourceless(p->group);
 	p->group->resync.hint = has_rows ? rows->leader : history->leader;
 	p->group->resync.refused = p->source;
 	LOG(p->node->world, LOG_TRACE, "resync", "refused",
@@ -511,6 +522,7 @@ mode_for(const struct pull *p, const struct state *s)
 	const struct cl_cluster *c;
 
 	if (g->gid.placement == CL_PLACEMENT_CATALOG || p->empties ||
+	    g->resync.sheds ||
 	    (s->damaged && !mutate("damaged_replica_trusted")))
 		return ST_PASS_FULL;
 	c = cl_catalog_cluster(p->node->catalog.snap);
@@ -575,6 +587,7 @@ adopt(struct pull *p, struct state *s)
 		/* Corruption may have been found during the job. */
 		g->resync.again = g->resync.damaged && !s->damaged;
 		g->resync.history_from = 0;
+		g->resync.sheds = false;
 		g->resync.place =
 		    (struct st_place){s->record.ballot, s->record.applied};
 		e = adopt_memory(g, s);
@@ -819,6 +832,7 @@ step(struct st_group *g, struct pull_inventory *inventory)
 		return GOING_DONE;
 	p.source = whom_to_ask(&p);
 	if (!p.source) {
+		note_sourceless(g);
 		st_corrupt_seek_source(g);
 		return GOING_AGAIN;
 	}
@@ -872,8 +886,11 @@ worker(void *arg)
 			going = may_step(g) ? step(g, &inventory) : GOING_AGAIN;
 		st_pull_forget(&inventory);
 		g->resync.running = false;
-		if (going == GOING_DONE)
+		if (going == GOING_DONE) {
+			g->resync.sheds = false;
+			g->resync.sourceless_us = 0;
 			continue;
+		}
 		/* Behind all others, the catalog too: a copy that was begun for
 		 * a vote which another member got is never finished. */
 		list_push(&n->resyncs, &g->resync.link);

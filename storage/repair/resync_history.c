@@ -7,6 +7,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
+#include "storage/raft/room.h"
 #include "storage/repair/resync_int.h"
 #include "storage/repair/throttle.h"
 #include "storage/rows/history_copy.h"
@@ -112,7 +113,8 @@ copy_page(struct pull *p, struct senders *s, struct cl_history_get *m,
 	m->from = buf_view(position);
 	m->bytes = st_throttle_page(p->group);
 	/* Without room for it, the replica is worth more than its history. */
-	if (st_keeps_history(p->node) && !mutate("history_left_behind"))
+	if (st_keeps_history(p->node) && !st_room_is_exhausted(p->node) &&
+	    !mutate("history_left_behind"))
 		page = st_pull_ask(p, p->arena, CL_MSG_HISTORY_GET, m);
 	if (page && !st_history_page_is_valid(page, m->upto)) {
 		LOG(p->node->world, LOG_ERROR, "resync", "malformed_page",

@@ -298,6 +298,9 @@ static bool
 install(struct pull *p, struct install *x, enum st_pass_mode mode)
 {
 	struct st_emptied old = {.rows = 0};
+	/* On a full disk the first page may need the space of all old rows. */
+	bool all = mode == ST_PASS_FULL && !x->after.len &&
+		   !engine_writable(p->node->engine);
 
 	x->upto = x->page->done ? ST_PASS_END : x->page->upto;
 	x->history_follows = x->page->has_history && !p->node->witness;
@@ -305,7 +308,7 @@ install(struct pull *p, struct install *x, enum st_pass_mode mode)
 		st_dropped_give_up(p->node, x->page->has_history
 						? x->page->drop_horizon
 						: ST_DROPS_ALL);
-	return clear(p, x->after, x->page->upto, mode, &old) &&
+	return clear(p, x->after, all ? STR_NONE : x->page->upto, mode, &old) &&
 	       st_room_wait(p->group, x->page) &&
 	       st_pull_write(p, install_job, x, &x->catalog);
 }

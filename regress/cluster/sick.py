@@ -159,6 +159,29 @@ def a_node_that_cannot_connect_leads_nothing():
 
 
 @claim
+def a_node_with_a_blocked_port_stands_in_for_a_dead_one():
+    blocked, dead = cluster.nodes[:2]
+    problem = cluster.block_port(blocked)
+    wait_for(lambda: cluster.shown(blocked)[0] == problem, 30, problem)
+    dead.kill()
+    cluster.wait_works()
+    cluster.query("create table stood_in as select generate_series(1, 100) id")
+    dead.start()
+    equal(cluster.query("select count(*) from stood_in"), [(100,)])
+
+
+@claim
+def one_link_with_a_wrong_mtu_gets_a_detour():
+    def narrow_link(node):
+        other = cluster.node_hosts[cluster.nodes.index(node) - 1]
+        cluster.host(node).rule("-s", other.address, "-m", "length", "--length",
+                                "1401:65535", "-j", "DROP")
+        return "no link from skai"
+
+    endure(narrow_link, "skaidb_net_detours", yields=False)
+
+
+@claim
 def two_nodes_go_around_their_cut_link():
     endure(cluster.cut_link, "skaidb_net_detours", yields=False)
 

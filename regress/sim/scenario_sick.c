@@ -22,6 +22,7 @@ struct sick {
 	uint32_t working; /* clients in a statement */
 	uint32_t crowd;   /* further clients that overload a node */
 	uint64_t crowd_until;
+	uint64_t quorum_by_us; /* until then, a group may have no quorum */
 };
 
 static struct sick *
@@ -73,7 +74,9 @@ serve(struct client *c, const char *sql)
 		took = sim_now(c->run->sim) - begun;
 	} while (sent && r.status == SIM_PG_ERROR && took <= LIMIT_US &&
 		 (!strcmp(r.sqlstate, ERRCODE_SERIALIZATION_FAILURE) ||
-		     !strcmp(r.sqlstate, "40P01")));
+		     !strcmp(r.sqlstate, "40P01") ||
+		     (sim_now(c->run->sim) < s->quorum_by_us &&
+			 !strcmp(r.sqlstate, ERRCODE_CANNOT_CONNECT_NOW))));
 	if (took > s->worst_us)
 		s->worst_us = took;
 	if (sent && r.status == SIM_PG_OK && took <= LIMIT_US)
@@ -215,6 +218,45 @@ full_disk(struct client *c, struct fleet_node *n)
 	n->disk.low_until = UINT64_MAX;
 	n->disk.full_until = rng_below(&c->rng, 2) ? UINT64_MAX : 0;
 	endure_sickness(c, n, "disk full");
+}
+
+static void
+expect_value(struct client *c, const char *sql, const char *value)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (!client_query(c, &r, &started, "%s", sql) || r.status != SIM_PG_OK)
+		run_fail(c->run, "%s failed: %s", sql, r.message);
+	else if (!str_eq(sim_pg_value(&r, 0, 0), str_c(value)))
+		run_fail(c->run, "%s returned %.*s", sql,
+		    STR_FMT(sim_pg_value(&r, 0, 0)));
+}
+
+/* The node discards the versions that a snapshot needs, and then leads again.
+ */
+static void
+full_disk_under_snapshot(struct client *c, struct fleet_node *n)
+{
+	struct client writer = *c;
+
+	writer.pg = NULL;
+	serve(c, "CREATE TABLE past (k int PRIMARY KEY, v int); CREATE INDEX "
+		 "ON past (v); "
+		 "INSERT INTO past SELECT k, k FROM generate_series(1, 20) k");
+	serve(c, "BEGIN ISOLATION LEVEL REPEATABLE READ; SET LOCAL "
+		 "enable_seqscan = off; "
+		 "SELECT v FROM past WHERE k = 1");
+	serve(&writer, "UPDATE past SET v = 0");
+	n->disk.low_until = UINT64_MAX;
+	client_sleep(c, 3 * LIMIT_US);
+	heal(c);
+	client_sleep(c, 2 * LIMIT_US);
+	expect_value(c, "SELECT v FROM past WHERE k = 7", "7");
+	expect_value(c, "SELECT sum(v) FROM past", "210");
+	expect_value(c, "SELECT sum(k) FROM past WHERE v > 18", "39");
+	serve(c, "COMMIT; DROP TABLE past");
+	client_leave(&writer);
 }
 
 static void
@@ -479,6 +521,7 @@ blocked_and_dead(struct client *c, struct fleet_node *n)
 		sim_net_firewall(
 		    n->host, n->fleet->nodes[i].host, SIM_FIREWALL_ALL);
 	client_sleep(c, LIMIT_US);
+	sick_of(c)->quorum_by_us = sim_now(c->run->sim) + LIMIT_US;
 	fleet_crash_node(node_after(n), false, 3 * LIMIT_US);
 	client_sleep(c, 4 * LIMIT_US);
 	await_recovery(c);
@@ -637,6 +680,59 @@ replace_volume(struct client *c, struct fleet_node *n)
 	client_sleep(c, LIMIT_US);
 }
 
+static bool
+find_marked_row(void *arg, struct str key, struct str value)
+{
+	if (!memmem(value.p, value.len, "marked", strlen("marked")))
+		return true;
+	buf_str(arg, key);
+	return false;
+}
+
+static void
+corrupt_marked_row(struct client *c, struct engine_mem_disk *disk)
+{
+	struct buf key, row;
+
+	buf_init(&key, c->arena);
+	buf_init(&row, c->arena);
+	engine_mem_each(disk, KV_ROWS, STR(""), find_marked_row, &key);
+	if (!key.len)
+		return;
+	buf_str(&row, engine_mem_stored(disk, KV_ROWS, buf_view(&key)));
+	row.p[row.len - 1] ^= 1;
+	engine_mem_forge(
+	    disk, KV_ROWS, buf_view(&key), buf_view(&key), buf_view(&row));
+}
+
+/* All replicas of a row are corrupt, so none can fill a new volume. */
+static void
+replace_without_source(struct client *c, struct fleet_node *n)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (sick_of(c)->n_faults > 1)
+		return;
+	sick_of(c)->fault = "a replica without a source";
+	serve(c, "CREATE TABLE bad (k int PRIMARY KEY, t text); "
+		 "INSERT INTO bad VALUES (1, 'marked'); INSERT INTO bad "
+		 "SELECT k, md5(k::text) FROM generate_series(2, 900) k");
+	serve(c, "REPAIR CLUSTER");
+	for (uint32_t i = 0; i < n->fleet->conf.nodes; i++)
+		corrupt_marked_row(c, n->fleet->nodes[i].disk.disk);
+	(void)client_query(c, &r, &started, "SELECT t FROM bad WHERE k = 1");
+	client_sleep(c, 3 * SECOND);
+	fleet_lose_disk(n, SECOND);
+	client_sleep(c, LIMIT_US);
+	for (int i = 0; i < 60 && !all_are_ready(c, n); i++)
+		client_sleep(c, SECOND);
+	if (!all_are_ready(c, n))
+		run_fail(
+		    c->run, "%s waits for a replica without a source", n->addr);
+	(void)client_insist(c, &r, "DROP TABLE IF EXISTS bad");
+}
+
 typedef void fault_fn(struct client *c, struct fleet_node *n);
 
 /* Most faults hit a leader. The seed decides the first kind. */
@@ -707,6 +803,20 @@ work_with_two_faults(struct client *c)
 }
 
 static void
+work_with_snapshot(struct client *c)
+{
+	if (c->index == 1)
+		work(c, (fault_fn *const[]){full_disk_under_snapshot}, 1);
+}
+
+static void
+shape_without_retention(struct fleet_conf *f)
+{
+	shape(f);
+	f->history_retention_us = 0;
+}
+
+static void
 work_with_crowd(struct client *c)
 {
 	work(c, (fault_fn *const[]){hot_row}, 1);
@@ -716,6 +826,13 @@ static void
 work_with_stops(struct client *c)
 {
 	work(c, (fault_fn *const[]){replace_volume}, 1);
+}
+
+static void
+work_without_source(struct client *c)
+{
+	if (c->index == 1)
+		work(c, (fault_fn *const[]){replace_without_source}, 1);
 }
 
 static void
@@ -786,6 +903,20 @@ const struct scenario scenario_stand_in = {
     .claim = "a node with a blocked port stands in for a dead one",
     .work = work_with_two_faults,
     SICK_SCENARIO(shape),
+};
+
+const struct scenario scenario_full_history = {
+    .name = "full_history",
+    .claim = "followers serve a snapshot that a full disk has discarded",
+    .work = work_with_snapshot,
+    SICK_SCENARIO(shape_without_retention),
+};
+
+const struct scenario scenario_sourceless = {
+    .name = "sourceless",
+    .claim = "a replica that no node can rebuild keeps no node unready",
+    .work = work_without_source,
+    SICK_SCENARIO(shape_of_pods),
 };
 
 const struct scenario scenario_overload = {

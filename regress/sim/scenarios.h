@@ -41,7 +41,8 @@ extern const struct scenario scenario_tied_values;
 extern const struct scenario scenario_torn_log;
 extern const struct scenario scenario_sick_disk, scenario_sick_link;
 extern const struct scenario scenario_lossy_link, scenario_stand_in,
-    scenario_sick_progress, scenario_overload, scenario_maintenance;
+    scenario_sourceless, scenario_full_history, scenario_sick_progress,
+    scenario_overload, scenario_maintenance;
 extern const struct scenario scenario_ddl_race;
 extern const struct scenario scenario_failover;
 extern const struct scenario scenario_feed, scenario_feed_move,

@@ -4,13 +4,14 @@
 #include "expr/table.h"
 #include "gateway/kv/parts.h"
 #include "gateway/kv/propose.h"
-#include "gateway/lock/rowlocks.h"
+#include "gateway/lock/awaited.h"
 #include "gateway/worker/worker.h"
 
 #define FRAMING_BYTES 64u
 
 struct round {
 	struct gw_stmt *stmt;
+	struct gw_awaited *awaited;
 	struct gw_grouping by;
 	struct gw_batch_row *rows;
 	struct gw_proposal *proposals; /* in the order of the grouped rows */
@@ -195,7 +196,7 @@ take_outcome(const struct round *r, const struct gw_proposal *p,
 	if (p->outcome == GW_END_FALSE)
 		return mark_false(r, p, rows);
 	if (gw_proposal_held(p))
-		return gw_rowlocks_await(r->stmt, r->by.arena, p->answer);
+		return gw_awaited_add(r->awaited, p->answer);
 	if (p->outcome != GW_END_APPLIED)
 		return has_moved(r, p, rows) ? NULL : p->err;
 	for (uint32_t i = 0; i < p->msg.n_writes; i++)
@@ -236,11 +237,13 @@ struct err *
 gw_batch_rows_write(
     struct gw_stmt *s, struct arena *a, struct gw_batch_row *rows, size_t n)
 {
+	struct gw_awaited awaited = {.stmt = s, .arena = a};
 	struct err *e = NULL;
 
 	for (size_t i = 0; i < n; i++)
 		while (!e && rows[i].state == GW_ROW_PENDING) {
 			struct round r = {.stmt = s,
+			    .awaited = &awaited,
 			    .by = {.arena = arena_new(a, "proposals"),
 				.now = gw_catalog_now(s->worker->catalog)},
 			    .rows = &rows[i]};
@@ -250,5 +253,7 @@ gw_batch_rows_write(
 				e = err_copy(a, e);
 			arena_free(r.by.arena);
 		}
+	if (n > 1)
+		gw_awaited_release(&awaited);
 	return e;
 }

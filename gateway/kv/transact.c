@@ -2,6 +2,7 @@
 
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/staged.h"
+#include "gateway/lock/awaited.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/worker/worker.h"
 
@@ -268,14 +269,16 @@ attempt(struct gw_stmt *s, struct arena *a, struct gw_transact *c,
 /* Nothing was done, since a session has one of the rows. Nodes know whose locks
  * the statement has by the age of its transaction. */
 static bool
-await_row(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
+await_row(struct gw_awaited *w, struct gw_transact *c)
 {
+	struct gw_stmt *s = w->stmt;
+
 	if ((c->waits_once && ++c->waits > 1) ||
-	    (!c->slice && gw_rowlocks_parent_missing(s, a, c->held))) {
+	    (!c->slice && gw_rowlocks_parent_missing(s, w->arena, c->held))) {
 		end_violated(c);
 		return false;
 	}
-	c->err = gw_rowlocks_await(s, a, c->held);
+	c->err = gw_awaited_add(w, c->held);
 	if (s->locks)
 		c->age = gw_rowlocks_age(s->locks);
 	return !c->err;
@@ -303,11 +306,17 @@ void
 gw_transact_run(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 {
 	enum gw_commit_path paths[GW_PATHS], *path = paths;
+	struct gw_awaited awaited = {.stmt = s, .arena = a};
 
 	ASSERT(c->n_parts);
 	c->attempt = (struct cl_attempt){CL_ACTOR_GATEWAY, CL_ATTEMPT_NEW};
 	gw_commit_paths(s, c, paths);
 	do
 		attempt(s, a, c, *path);
-	while ((c->held && await_row(s, a, c)) || falls_back(s, a, c, *path++));
+	while ((c->held && await_row(&awaited, c)) ||
+	       falls_back(s, a, c, *path++));
+	/* The writer of a single row keeps its turn for the next attempt. */
+	if ((c->outcome == GW_END_FALSE || c->outcome == GW_END_STALE) &&
+	    (c->slice || c->n_parts > 1 || c->parts->n_writes > 1))
+		gw_awaited_release(&awaited);
 }

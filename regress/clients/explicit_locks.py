@@ -22,6 +22,23 @@ def is_free(key, kind="", dsn=""):
     return one(session(dsn), "select pg_try_advisory_xact_lock%s(%s)" % (kind, key))
 
 
+@claim
+def a_commit_holds_no_higher_row_while_it_waits_for_a_lower_one():
+    table("xl_order")
+    lock = "select from xl_order where id = %d for update"
+    add = "update xl_order set n = n + 1 where id < 3"
+    for sql in add, f"begin atomic; {add}; commit":
+        high = run(session(), "begin", lock % 2)
+        c = session()
+        writer = blocked(c, sql, high)
+        low = run(session(), "begin", lock % 1)
+        run(high, "rollback")
+        wait_for(lambda: one(high, f"select pg_blocking_pids({c.pid})") == [low.pid],
+                 20, "the writer waits for the lower row")
+        run(low, lock % 2, "rollback")
+        equal(writer.end(), None)
+
+
 # ---- advisory locks ----
 
 @claim

@@ -1,0 +1,26 @@
+/* The rows that a write without row locks has waited for. It keeps them locked
+ * for its next attempt, so that other writers cannot starve it.
+ *
+ * Leaders name those rows in any order. But a writer that waits for a row must
+ * hold no higher one, or it deadlocks with statements that lock in key order.
+ */
+#ifndef GATEWAY_LOCK_AWAITED_H
+#define GATEWAY_LOCK_AWAITED_H
+
+#include "gateway/worker/stmt.h"
+
+/* The caller sets the first two fields, and the others to zero. */
+struct gw_awaited {
+	struct gw_stmt *stmt;
+	struct arena *arena;
+	struct gw_awaited_row *rows; /* by table and primary key */
+	uint32_t n, cap;
+};
+
+/* As gw_rowlocks_await. The higher rows are unlocked during the wait. */
+struct err *gw_awaited_add(
+    struct gw_awaited *w, const struct cl_proposed *held);
+/* Unlocks the rows, before a statement goes on to lock others. Yields. */
+void gw_awaited_release(struct gw_awaited *w);
+
+#endif

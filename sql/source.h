@@ -21,6 +21,7 @@ struct sql_row {
 	/* The scan's program made the row: it has only `vals`, as
 	 * ex_program_get_row returns them. */
 	bool computed;
+	bool after_snapshot; /* a lock has returned a version newer than that */
 };
 
 /* In a transaction block, get can lock the rows that it reads. Of two that are

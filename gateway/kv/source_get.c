@@ -865,6 +865,16 @@ ignore_updates(const struct get *g)
 	return NULL;
 }
 
+static void
+mark_newer(const struct get *g)
+{
+	const struct gw_snapshot *snap = g->src->stmt->snapshot;
+
+	for (size_t i = 0; snap && snap->kept.stamp && i < g->n; i++)
+		g->rows[i].after_snapshot =
+		    g->found[i] && g->rows[i].stamp > snap->kept.stamp;
+}
+
 /* Locked rows, and those that ON CONFLICT meets. */
 static bool
 must_compare(const struct get *g)
@@ -911,6 +921,8 @@ gw_source_get(struct sql_source *s, struct arena *a,
 			what->lock.wait == SQL_ROW_THERE)
 		? get_in_order(&g)
 		: get_all(&g));
+	if (g.locks)
+		mark_newer(&g);
 	if (g.locks && gw_source_locks_only_key(src->stmt, what))
 		TRY(ignore_updates(&g));
 	return must_compare(&g) ? compare_with_snapshot(&g) : NULL;

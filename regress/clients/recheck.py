@@ -89,12 +89,36 @@ def a_waiter_follows_its_row_and_no_other():
             (move((1, 5)) + "savepoint s;" + move((5, 6)) + "rollback to s", [(5,)]),
             (move((1, 5)) + "delete from rck; insert into rck values (5, 1, 0)", []),
             ("delete from rck where id = 1; update rck set id = 1, tag = 1", []),
+            ("delete from rck; insert into rck values (1, 1, 0), (5, 1, 0)", []),
+            (move((1, 5), (5, 1)), [(1,)]),
+            (move((1, 1)), [(1,)]),
             ("delete from rck; insert into rck values (5, 1, 0)", [])):
         for sql in ("update rck set n = 1 where tag = 1 returning id",
                     "begin; declare c cursor for select id from rck where tag = 1"
                     " for update; fetch all c"):
             run(A, ROWS)
             equal(behind(change, sql), wanted, f"{sql} behind {change}")
+
+
+@claim
+def a_waiter_by_key_does_not_mix_a_new_match_with_an_old_subquery():
+    create()
+    other = "(select tag from rck where id = 2)"
+    for sql in (f"update rck set n = {other} where id = 1 and tag > 9 returning n",
+                "delete from rck r where id = 1 and tag >"
+                " (select tag from rck where id = r.id + 1) returning n",
+                f"delete from rck where id = 1 and tag > {other} returning n"):
+        run(A, ROWS)
+        run(A, "begin; update rck set tag = tag + 10")
+        later = Later(B, "begin;" + sql)
+        wait_for(lambda: not later.thread.is_alive() or one(A, BLOCKED), 20, sql)
+        run(A, "commit")
+        equal([n for n, in result(later) if n != 12], [], sql)
+        run(B, "commit")
+    run(A, ROWS)
+    equal(behind("update rck set n = 5",
+                 f"begin; update rck set n = n + {other} where id = 1 returning n"),
+          [(7,)])
 
 
 @claim

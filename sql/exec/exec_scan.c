@@ -114,6 +114,32 @@ points_fetch(struct scan *s)
 		   : NULL;
 }
 
+static struct val *place(struct scan *s);
+
+/* A scan that locks its rows gets their newest versions, as if the statement
+ * had begun after the wait. But subqueries read the snapshot. Beside those, a
+ * row counts only if it matched in the snapshot too. */
+static struct err *
+matched_in_snapshot(struct scan *s, bool *pass)
+{
+	const struct sql_get_req get = {.read = s->req.read};
+	struct sql_row newest = s->cur, then = {.stamp = 0};
+	struct sql_node *n = &s->node;
+	struct ex_ctx ctx;
+
+	if (!n->x->plan || !n->x->plan->nested.n_subs)
+		return NULL;
+	TRY(n->x->src->ops->get(
+	    n->x->src, n->scratch, &get, &newest.key, 1, &then, pass));
+	if (!*pass || !s->residual)
+		return NULL;
+	s->cur = then;
+	ctx = sql_ctx(n->x, n->scratch, place(s), s->spec->node.width);
+	TRY(ex_test(&ctx, s->residual, pass));
+	s->cur = newest;
+	return NULL;
+}
+
 static struct err *
 points_next(struct scan *s, bool *more)
 {
@@ -133,7 +159,11 @@ points_next(struct scan *s, bool *more)
 		s->cur = s->rows[i];
 		s->cur.computed = false;
 		*more = true;
-		return NULL;
+		if (s->lock.strength && !s->lock.relies &&
+		    s->cur.after_snapshot)
+			TRY(matched_in_snapshot(s, more));
+		if (*more)
+			return NULL;
 	}
 }
 

@@ -148,6 +148,7 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	out->dir = conf_text(c, "dir");
 	out->listen = *more ? arena_printf(a, "%s,%s", socket, more) : socket;
 	out->advertise = *more ? more : socket;
+	out->sole_gateway = !*more;
 	out->alias = conf_text(c, "alias");
 	out->init = out->init_if_empty = true;
 	out->postgres_version = (uint32_t)conf_int(c, "postgres_version");

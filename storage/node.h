@@ -114,6 +114,8 @@ struct st_conf {
 
 	uint64_t shard_bytes; /* of an ordered shard; 0 = no limit */
 	bool shuffle_shards;
+	bool sole_gateway; /* only the gateway in this process reaches the node
+			    */
 
 	/* Of all exchanges together (exchange/exchange.h). */
 	_Atomic uint64_t exchange_memory, exchange_disk;

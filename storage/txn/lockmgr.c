@@ -58,6 +58,7 @@ struct st_lockmgr {
 	uint64_t challenge; /* random for each term; 0 before use */
 	uint64_t started_until_us[MEMBER_BITS]; /* by cl_member_bit */
 	bool inherited; /* the term began with the mark set */
+	bool served;    /* a session has reported to this process */
 	bool unmarking; /* st_lockmgr_sweep is writing to the log */
 	struct list *objects, *sessions; /* hash buckets; NULL before use */
 	struct list clients;             /* by expiry */
@@ -392,6 +393,14 @@ collect_ev(void *arg, const uint8_t *session, struct st_lock_record *out)
 	}
 }
 
+/* The sessions of an embedded server end with its process. */
+static bool
+holders_are_dead(const struct st_lockmgr *m)
+{
+	return m->node->conf.sole_gateway && !m->served &&
+	       cl_kind_count(m->node->catalog.snap, CL_MEMBER) == 1;
+}
+
 /* No earlier leader has renewed a lease after this term began. */
 static void
 restore_ev(void *arg, const uint8_t *session, const struct st_lock_record *r)
@@ -403,7 +412,7 @@ restore_ev(void *arg, const uint8_t *session, const struct st_lock_record *r)
 	c->restored = true;
 	c->incomplete = r->incomplete && !mutate("lock_overflow_ignored");
 	m->n_incomplete += c->incomplete;
-	c->expires_us = m->led_us + CL_LOCK_LEASE_US;
+	c->expires_us = holders_are_dead(m) ? 0 : m->led_us + CL_LOCK_LEASE_US;
 	list_push(&m->clients, &c->by_expiry);
 	for (uint32_t i = 0; i < r->n; i++)
 		entry_add(m, c, &r->locks[i])->granted = true;
@@ -492,7 +501,7 @@ refresh(struct st_lockmgr *m)
 	if (st_ballot_cmp(&g->ballot, &m->term) != 0) {
 		begin_term(m, g->ballot);
 		m->led_us = g->led_us;
-		m->inherited = mark_of(g) % 2 == 1;
+		m->inherited = mark_of(g) % 2 == 1 && !holders_are_dead(m);
 	}
 	if (!mutate("lock_lease_endless"))
 		expire(m, now_us(m));
@@ -660,6 +669,7 @@ admit(struct request *r)
 	if (!c && !msg->n_held && m->n_clients >= CLIENTS_MAX)
 		return CL_LOCKS_FULL;
 	c = c ? c : client_add(m, r->session);
+	m->served = true;
 	client_interrupt(c);
 	c->sequence = msg->sequence;
 	c->by.age = msg->age;

@@ -13,6 +13,9 @@
 #define SESSIONS_MAX 1024u
 #define ASKS_MAX     1024u
 #define ASK_US       500000u
+/* In WAITS_GET: any transaction, with st_blockers.with_turns. Earlier releases
+ * also take it for any transaction. */
+#define WITH_TURNS UINT64_MAX
 
 bool
 st_owner_has_ended(
@@ -67,7 +70,8 @@ void
 st_waits_serve(struct st_node *n, struct arena *a, const struct cl_waits_get *m,
     struct cl_waits *out)
 {
-	struct st_blockers blockers = {.n = 0};
+	struct st_blockers blockers = {
+	    .with_turns = m->transaction == WITH_TURNS};
 	struct st_lock_owner of = {.age = m->transaction}, by;
 	uint32_t *turn;
 
@@ -130,6 +134,8 @@ ask_once(const struct inquiry *q, struct st_lock_owner *blocker)
 		return false;
 	if (!q->of->of_session && tells_transactions(s->node))
 		m.transaction = q->of->age;
+	if (q->out->with_turns && tells_transactions(s->node))
+		m.transaction = WITH_TURNS;
 	if (!st_member_call(s->node, s->arena, q->member, CL_MSG_WAITS_GET, &m,
 		world_mono_us(s->node->world) + ASK_US, &in))
 		return in.kind == CL_MSG_WAITS && take_answer(in.msg, blocker);
@@ -199,7 +205,7 @@ is_younger(const struct st_lock_owner *a, const struct st_lock_owner *b)
 }
 
 /* Returns whether the origin is among the blockers. A cycle through a younger
- * transaction is left to the search of that one. */
+ * transaction is left to the search of that one, unless it needs no victim. */
 static bool
 reach(struct search *s, const struct st_blockers *b)
 {
@@ -215,7 +221,7 @@ reach(struct search *s, const struct st_blockers *b)
 		while (i < s->n && !covers(&s->reached[i], x))
 			i++;
 		if (i < s->n || s->n == SESSIONS_MAX ||
-		    is_younger(x, &s->origin))
+		    (!b->with_turns && is_younger(x, &s->origin)))
 			continue;
 		s->reached =
 		    arena_more(s->arena, s->reached, s->n, &s->cap, sizeof *x);
@@ -237,13 +243,13 @@ next_session(struct search *s)
 	return next;
 }
 
-bool
-st_deadlock(struct st_node *n, const struct st_lock_owner *who)
+static bool
+finds_cycle(struct st_node *n, const struct st_lock_owner *who, bool with_turns)
 {
 	struct search s = {.node = n,
 	    .arena = arena_new(n->arena, "deadlock"),
 	    .origin = *who};
-	struct st_blockers blockers = {.n = 0};
+	struct st_blockers blockers = {.with_turns = with_turns};
 	bool cycle;
 
 	s.silent = map_new(s.arena);
@@ -256,6 +262,20 @@ st_deadlock(struct st_node *n, const struct st_lock_owner *who)
 		all_blockers(&s, &next, &blockers);
 	}
 	arena_free(s.arena);
+	return cycle;
+}
+
+bool
+st_turn_deadlocks(struct st_node *n, const struct st_lock_owner *who)
+{
+	return finds_cycle(n, who, true);
+}
+
+bool
+st_deadlock(struct st_node *n, const struct st_lock_owner *who)
+{
+	bool cycle = finds_cycle(n, who, false);
+
 	if (cycle)
 		metric_inc(M_NODE_DEADLOCKS);
 	return cycle;

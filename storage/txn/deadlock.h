@@ -13,6 +13,8 @@
 struct st_blockers {
 	struct st_lock_owner owners[ST_BLOCKERS_MAX];
 	uint32_t n;
+	/* In: include the sessions that a table lock only lets go first. */
+	bool with_turns;
 };
 void st_blockers_add(struct st_blockers *b, const struct st_lock_owner *by);
 
@@ -26,5 +28,8 @@ bool st_owner_has_ended(
 /* Returns whether the session, which waits at this node, is a deadlock victim.
  * Yields. */
 bool st_deadlock(struct st_node *n, const struct st_lock_owner *who);
+/* Returns whether the session's table lock must go ahead of its turn, because
+ * the sessions before it may be waiting for it. Yields. */
+bool st_turn_deadlocks(struct st_node *n, const struct st_lock_owner *who);
 
 #endif

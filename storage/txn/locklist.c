@@ -74,7 +74,7 @@ list_wait(struct st_lock_listing *l, const struct st_holder *h)
 	struct cl_object_lock lock = {.kind = CL_LOCK_ON_TABLE,
 	    .mode = (uint8_t)h->wait.mode,
 	    .id = h->wait.table};
-	struct st_blockers blockers = {.n = 0};
+	struct st_blockers blockers = {.with_turns = true};
 	struct cl_lock_info *info;
 
 	st_holder_blockers(l->node, h, &blockers);

@@ -11,10 +11,7 @@
 #define POLL_MAX_US 20000u
 /* A session's wait stays visible between two of its requests. */
 #define WAIT_GAP_US 200000u
-/* A new barrier gives way to the writers that have waited so long. */
-#define STARVED_US   1000000u
-#define YIELD_MAX_US 10000000u
-#define FEW_TABLES   8u
+#define FEW_TABLES  8u
 
 struct barrier {
 	struct list link; /* st_rowlocks.barriers */
@@ -28,7 +25,7 @@ struct barrier {
 	/* If not 0, the barrier is open: it blocks nothing, and only waits for
 	 * the holders up to this number. */
 	uint64_t last_holder;
-	bool yields; /* to starved writers, until it is granted */
+	bool yields; /* to earlier waiters, until it is granted */
 	uint64_t set_us;
 };
 
@@ -147,34 +144,41 @@ find_users(struct st_node *n, struct st_table_wait what,
 
 /* ---- passing barriers ---- */
 
-/* Without this, overlapping table locks would starve writers. The writer may be
- * waiting, through others, for the barrier's own transaction. So the barrier
- * gives way only for as long as the writer had waited before it. */
+/* Table locks and the statements that wait at barriers go in order of arrival.
+ */
 static bool
 gives_way(
     struct st_node *n, const struct barrier *b, const struct st_holder *to)
 {
 	uint64_t now = world_mono_us(n->world);
 
-	return to && to != b->holder && to->turn.table == b->table &&
-	       now < to->turn.until_us &&
+	return to && !to->over && to != b->holder &&
+	       to->turn.table == b->table && now < to->turn.until_us &&
 	       (cl_mode_conflicts(b->mode) & CL_MODE_BIT(to->turn.mode)) &&
-	       to->turn_since_us + STARVED_US <= b->set_us &&
-	       now - b->set_us < b->set_us - to->turn_since_us &&
-	       now - b->set_us < YIELD_MAX_US;
+	       to->turn_since_us < b->set_us && !mutate("table_lock_overtakes");
 }
 
+/* `out` gets the sessions that go first, and may be NULL. */
 static bool
-is_giving_way(struct st_node *n, const struct barrier *b)
+is_giving_way(
+    struct st_node *n, const struct barrier *b, struct st_blockers *out)
 {
+	bool found = false;
+
 	for (size_t i = 0; b->yields && i < ST_HOLDER_LISTS; i++)
 		LIST_FOREACH(at, &n->rowlocks->holders[i])
 		{
-			if (gives_way(
-				n, b, LIST_ENTRY(at, struct st_holder, link)))
+			const struct st_holder *h =
+			    LIST_ENTRY(at, struct st_holder, link);
+
+			if (!gives_way(n, b, h))
+				continue;
+			if (!out)
 				return true;
+			found = true;
+			st_blockers_add(out, &h->by);
 		}
-	return false;
+	return found;
 }
 
 /* A transaction passes a barrier that is waiting for it. */
@@ -262,6 +266,16 @@ begin_wait(struct st_node *n, struct st_holder *h,
 	h->wait.until_us = until_us > now ? until_us + WAIT_GAP_US : 0;
 }
 
+/* A turn lasts until the statement's next request. After a short wait, it must
+ * not delay the next table lock for long. */
+static uint64_t
+turn_end(struct st_node *n, const struct st_holder *h)
+{
+	uint64_t now = world_mono_us(n->world), waited = now - h->turn_since_us;
+
+	return now + (waited < WAIT_GAP_US ? waited : WAIT_GAP_US);
+}
+
 enum cl_refusal
 st_barriers_await(struct st_node *n, struct st_holder *h,
     const struct st_table_wait *what, uint64_t until_us)
@@ -297,7 +311,7 @@ st_barriers_await(struct st_node *n, struct st_holder *h,
 			why = CL_REFUSE_LOCKED;
 	}
 	h->wait.until_us = 0;
-	h->turn.until_us = world_mono_us(n->world) + WAIT_GAP_US;
+	h->turn.until_us = turn_end(n, h);
 	return !why && h->over ? CL_REFUSE_LOCKED : why;
 }
 
@@ -313,6 +327,10 @@ st_barriers_blockers(
 		(void)find_users(n, *w, &h->by, false, out);
 	else
 		(void)find_barriers(n, &h->by, w, out);
+	if (out->with_turns && h->n_barriers)
+		(void)is_giving_way(n,
+		    LIST_ENTRY(h->barriers.prev, struct barrier, of_holder),
+		    out);
 }
 
 /* ---- setting barriers ---- */
@@ -449,7 +467,7 @@ drain(struct st_node *n, struct barrier *b, uint64_t wait_us)
 		return is_drained(n, b) ? CL_LOCKS_OK : CL_LOCKS_WAITING;
 	begin_wait(n, h, &what, until);
 	while (list_linked(&b->link) &&
-	       (!is_drained(n, b) || is_giving_way(n, b))) {
+	       (!is_drained(n, b) || is_giving_way(n, b, NULL))) {
 		uint64_t now = world_mono_us(n->world);
 
 		if (now >= until) {
@@ -458,6 +476,10 @@ drain(struct st_node *n, struct barrier *b, uint64_t wait_us)
 			st_rowlocks_forget(n);
 			(void)find_users(n, what, &h->by, false, &writers);
 			st_holders_evict(n, &writers);
+			if (wait_us >= ST_DEADLOCK_LOOK_US &&
+			    is_giving_way(n, b, NULL) &&
+			    st_turn_deadlocks(n, &h->by))
+				b->yields = mutate("turn_deadlock_ignored");
 			return wait_us >= ST_DEADLOCK_LOOK_US &&
 				       st_deadlock(n, &h->by)
 				   ? CL_LOCKS_DEADLOCK

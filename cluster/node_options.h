@@ -63,7 +63,7 @@
 	 "Memory for the locks of transactions that are committing. A "        \
 	 "large one takes about 5 bytes for each row, and locks key ranges "   \
 	 "instead once a quarter is in use. Beyond it, further commits "       \
-	 "fail (53200). Escalated row locks may take another quarter."},       \
+	 "fail (53200). Escalated row locks may take a further third."},       \
 	{"storage.row_locks_max", CONF_INT, "10000", 0, 1000000, "N",          \
 	 "Number of row locks of one transaction on this node beyond which "   \
 	 "the locks of its writes are escalated to a compact form. 0 "         \

@@ -1,8 +1,11 @@
 #include "gateway/lock/rowlocks.h"
 
+#include <xxhash.h>
+
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/key.h"
+#include "cluster/key_set.h"
 #include "cluster/pending.h"
 #include "expr/seq_row.h"
 #include "expr/table.h"
@@ -19,8 +22,11 @@
 #define GIVE_UP_US    2000000u
 /* A renewal or a release follows the locks for so many rounds of requests. */
 #define ROUNDS_MAX 8u
-/* Further locks are not remembered here, and are requested again if needed. */
+/* Of further locks only the tokens are kept. They are requested again if
+ * needed. */
 #define KNOWN_ROWS_MAX 200000u
+/* In a label of gw_rowlocks.further, beside the token: as in struct row. */
+#define REGRANTED UINT64_C(1)
 /* Of the locked rows that a transaction remembers. */
 #define VALUES_BYTES (256u << 10)
 #define FEW_TABLES   8u
@@ -42,6 +48,9 @@ struct gw_rowlocks {
 	uint32_t asked;     /* the last one before nodes were asked for rows */
 	struct map *rows;   /* struct row, by table and key */
 	struct buf *name;   /* scratch for its keys */
+	/* The first tokens of the rows that are not in `rows`; or NULL. */
+	struct cl_key_set *further;
+	uint32_t further_locks; /* a bit for each enum sql_row_lock in it */
 	size_t value_bytes;
 	uint32_t *members;
 	uint32_t n, cap;
@@ -371,6 +380,58 @@ row_of(const struct gw_rowlocks *l, uint32_t table, struct str key)
 				  : NULL;
 }
 
+static uint64_t
+further_hash(uint32_t table, struct str key, enum sql_row_lock lock)
+{
+	return XXH3_64bits_withSeed(
+	    key.p, key.len, (uint64_t)table << 8 | lock);
+}
+
+static void
+add_further(struct gw_rowlocks *l, uint32_t table, struct str key,
+    enum sql_row_lock lock, uint64_t token)
+{
+	uint64_t *first;
+
+	if (!l->further) {
+		l->further = cl_key_set_new(l->arena);
+		arena_spill(
+		    cl_key_set_arena(l->further), &l->worker->conf->spill);
+	}
+	l->further_locks |= 1u << lock;
+	first = cl_key_set_add(
+	    l->further, further_hash(table, key, lock), l->savepoint);
+	if (*first != token)
+		*first |= *first ? REGRANTED : token;
+}
+
+/* As row_of, but also finds the further locks, which it builds in `room`. */
+static const struct row *
+grants_of(const struct gw_rowlocks *l, uint32_t table, struct str key,
+    struct row room[GW_ROW_TOKENS])
+{
+	struct row *r = row_of(l, table, key);
+
+	if (r || !l->further)
+		return r;
+	for (enum sql_row_lock k = SQL_ROW_KEY_SHARE; k <= SQL_ROW_UPDATE;
+	     k++) {
+		const uint64_t *first = l->further_locks & 1u << k
+					    ? cl_key_set_label(l->further,
+						  further_hash(table, key, k))
+					    : NULL;
+
+		if (!first)
+			continue;
+		*room = (struct row){.lock = k,
+		    .weaker = r,
+		    .token = *first & ~REGRANTED,
+		    .regranted = *first & REGRANTED};
+		r = room++;
+	}
+	return r;
+}
+
 /* The transaction's own schema changes may rewrite rows that it has locked.
  * They set barriers. */
 bool
@@ -385,8 +446,14 @@ gw_rowlocks_have(struct gw_rowlocks *l, const struct cl_table *t,
 {
 	struct row *r = row_of(l, t->id, key);
 
-	if (!r && map_count(l->rows) >= KNOWN_ROWS_MAX)
+	/* No row is in both places. COMMIT verifies no lock of an absent row.
+	 */
+	if (!r && (map_count(l->rows) >= KNOWN_ROWS_MAX ||
+		      (l->further && cl_key_set_count(l->further)))) {
+		if (token && value.len)
+			add_further(l, t->id, key, lock, token);
 		return;
+	}
 	if (!r || r->lock < lock) {
 		struct row *weaker = r;
 
@@ -409,10 +476,11 @@ uint32_t
 gw_rowlocks_tokens(const struct gw_rowlocks *l, uint32_t table, struct str key,
     uint64_t out[GW_ROW_TOKENS])
 {
+	struct row room[GW_ROW_TOKENS];
 	uint64_t stronger = 0;
 	uint32_t n = 0;
 
-	for (const struct row *r = l ? row_of(l, table, key) : NULL; r;
+	for (const struct row *r = l ? grants_of(l, table, key, room) : NULL; r;
 	     r = r->weaker) {
 		ASSERT(n < GW_ROW_TOKENS);
 		if (r->token && r->token != stronger)
@@ -426,7 +494,8 @@ bool
 gw_rowlocks_unbroken(
     const struct gw_rowlocks *l, uint32_t table, struct str key)
 {
-	const struct row *last = row_of(l, table, key);
+	struct row room[GW_ROW_TOKENS];
+	const struct row *last = grants_of(l, table, key, room);
 
 	for (const struct row *r = last; r; r = r->weaker)
 		if (r->token && (r->regranted || r->token != last->token))
@@ -443,6 +512,17 @@ gw_rowlocks_forget_tokens(struct gw_rowlocks *l)
 	while (l && map_next(l->rows, &at, NULL, &value))
 		for (struct row *r = value; r; r = r->weaker)
 			r->token = 0;
+	if (l && l->further)
+		cl_key_set_rollback(l->further, 0);
+}
+
+enum sql_row_lock
+gw_rowlocks_granted(const struct gw_rowlocks *l, uint32_t table, struct str key)
+{
+	struct row room[GW_ROW_TOKENS];
+	const struct row *r = grants_of(l, table, key, room);
+
+	return r ? r->lock : SQL_ROW_FREE;
 }
 
 enum sql_row_lock
@@ -884,6 +964,8 @@ gw_rowlocks_back(struct gw_rowlocks *l, uint32_t savepoint)
 		if (r->savepoint >= savepoint)
 			map_del(l->rows, name);
 	}
+	if (l->further)
+		cl_key_set_rollback(l->further, savepoint);
 	l->asked = savepoint - 1;
 	/* What is asked for from now on is none of that. */
 	l->savepoint++;

@@ -78,6 +78,9 @@ bool gw_rowlocks_unbroken(
 void gw_rowlocks_forget_tokens(struct gw_rowlocks *l);
 enum sql_row_lock gw_rowlocks_has(
     const struct gw_rowlocks *l, uint32_t table, struct str key);
+/* As gw_rowlocks_has, but also for the locks of which only a token is kept. */
+enum sql_row_lock gw_rowlocks_granted(
+    const struct gw_rowlocks *l, uint32_t table, struct str key);
 /* As gw_rowlocks_has, but SQL_ROW_FREE unless the row that came with the lock
  * is still known. *value lives as long as `l`. */
 enum sql_row_lock gw_rowlocks_value(const struct gw_rowlocks *l,

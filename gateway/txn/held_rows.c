@@ -23,11 +23,11 @@ static enum sql_row_lock
 lock_of(const struct gw_stmt *s, const struct gw_row_change *c)
 {
 	const struct cl_table *t = c->table->t;
-	enum sql_row_lock known = gw_rowlocks_has(s->locks, t->id, c->key);
+	enum sql_row_lock known = gw_rowlocks_granted(s->locks, t->id, c->key);
 
 	if (t->index || (c->cond != GW_IF_STAMP && c->cond != GW_IF_PRESENT))
 		return SQL_ROW_FREE;
-	/* The gateway remembers a limited number of locks. */
+	/* The gateway remembers a limited number of locks without tokens. */
 	if (known || !c->guarded)
 		return known;
 	return c->locked ? SQL_ROW_NO_KEY_UPDATE : SQL_ROW_SHARE;

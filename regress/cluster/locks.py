@@ -5,7 +5,7 @@ import os
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from lib import Cluster, main
+from lib import Cluster, long_claim, main
 from claims import check, claim, equal, wait_for
 from sessions import Later
 
@@ -64,6 +64,25 @@ def overlapping_table_locks_do_not_starve_a_writer() -> None:
             stop.set()
         for job in jobs:
             job.result()
+
+
+@claim
+def writers_of_the_same_rows_get_no_deadlock() -> None:
+    cluster.query("create table same (id int primary key, n int)")
+    cluster.query("insert into same select generate_series(1, 8), 0")
+    add = "update same set n = n + 1"
+
+    def write(sql: str) -> int:
+        c = connect(len(sql) % 2)
+        equal(state(c, "set skaidb.validate_writes = on"), "")
+        codes = [state(c, sql) for _ in range(25)]
+        equal(set(codes) - {"", "40001" if "atomic" in sql else ""}, set(), sql)
+        return codes.count("")
+
+    with ThreadPoolExecutor(6) as pool:
+        done = sum(pool.map(write, 2 * [add, f"begin; {add}; commit",
+                                        f"begin atomic; {add}; commit"]))
+    equal(cluster.query("select distinct n from same"), [(done,)])
 
 
 @claim
@@ -133,6 +152,47 @@ def a_wait_keeps_its_start_when_the_gateway_repeats_its_request() -> None:
                  20, "the wait is shown as longer than one request")
         holder.execute("commit")
         equal(waiter.end(), None)
+
+
+@long_claim
+def commit_verifies_the_last_of_very_many_locks() -> None:
+    with Cluster(nodes=1, gateways=1, groups=1) as own:
+        own.query("create table many (id int primary key); insert into many values (0)")
+        holder = w.Conn("127.0.0.1", own.port, user="postgres", database="postgres")
+        equal(state(holder, "begin; insert into many select generate_series(1, 200001);"
+                    "delete from many where id = 0"), "")
+        own.nodes[0].kill()
+        own.nodes[0].start()
+        own.wait_works()
+        equal(own.query("select id from many where id = 0 for share"), [(0,)])
+        equal(state(holder, "commit"), "40001")
+
+
+@claim
+def a_gateway_that_stops_releases_its_locks() -> None:
+    c = connect(0)
+    equal(state(c, "select pg_advisory_lock(4); begin; lock works"), "")
+    cluster.gateways[0].terminate()
+    try:
+        equal(state(connect(1), "set lock_timeout = '5s'; table works; "
+                    "select pg_advisory_xact_lock(4)"), "")
+    finally:
+        cluster.gateways[0].start()
+        cluster.wait_works()
+
+
+@claim
+def an_embedded_server_keeps_no_lock_from_before_a_crash() -> None:
+    with Cluster(nodes=0, gateways=1) as own:
+        holder = own.connect().cursor()
+        holder.execute("create table kept ()")
+        holder.execute("select pg_advisory_lock(5); begin; lock kept")
+        server = own.gateways[0]
+        server.kill()
+        server.start()
+        wait_for(own.works, 60, "the server has started")
+        equal(own.query("select pg_try_advisory_xact_lock(5)"), [(True,)])
+        own.query("set lock_timeout = '2s'; table kept")
 
 
 @claim

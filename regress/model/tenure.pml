@@ -11,7 +11,7 @@
 
 #define EVENTS 4
 
-/* By node and transaction: the token of a valid grant, or 0. */
+/* By node and transaction: the token of a valid grant or cover, or 0. */
 byte grant[4];
 #define AT(node, t) grant[2 * (node) + (t)]
 
@@ -114,7 +114,9 @@ active proctype cluster()
 		:: atomic { /* the row returns from a group that lost its locks */
 			faulty = true;
 			passed = passed | holding;
+#ifndef COVER_OUTLIVES_ADOPT
 			drop();
+#endif
 #ifndef LOST_OUTLIVES_ADOPT
 			lost = 0;
 #endif

@@ -51,6 +51,15 @@ pick(struct script *s, uint64_t n)
 	return rng_below(&s->client->rng, n);
 }
 
+/* Only the last two holders are writes, whose locks can be escalated. */
+static const struct conflict *
+some_conflict(struct script *s)
+{
+	return s->fleet->conf.row_locks_max == 1
+		   ? &conflicts[COUNT(conflicts) - 1 - pick(s, 2)]
+		   : &conflicts[pick(s, COUNT(conflicts))];
+}
+
 static void
 require(struct script *s, bool holds, const char *claim)
 {
@@ -64,6 +73,11 @@ holder(struct script *s, const char *sql)
 	struct script_session *x = script_at_first_gateway(s);
 
 	script_run(s, x, "BEGIN");
+	/* The lock on an absent key uses up row_locks_max. */
+	if (s->fleet->conf.row_locks_max == 1)
+		script_run(s, x,
+		    "INSERT INTO three VALUES (2); DELETE FROM three WHERE k = "
+		    "2");
 	script_run(s, x, sql);
 	return x;
 }
@@ -144,7 +158,7 @@ change_leader(struct script *s)
 static void
 lock_stays(struct script *s)
 {
-	const struct conflict *c = &conflicts[pick(s, COUNT(conflicts))];
+	const struct conflict *c = some_conflict(s);
 	struct script_session *x = holder(s, c->holds), *y = script_session(s);
 
 	if (pick(s, 2))
@@ -257,7 +271,7 @@ crash_leader(struct script *s)
 static void
 rival_passes(struct script *s)
 {
-	const struct conflict *c = &conflicts[pick(s, COUNT(conflicts))];
+	const struct conflict *c = some_conflict(s);
 	struct script_session *x = holder(s, c->holds);
 	struct sim_host *hosts[] = {
 	    s->fleet->nodes[leader(s)].host, s->fleet->gateways[0].host};
@@ -362,5 +376,123 @@ const struct scenario scenario_lock_rivals = {
     .setup = setup,
     .work = work_rivals,
     .check = work_rivals,
+    .apart = true,
+};
+
+/* ---- escalated locks and exclusion constraints ---- */
+
+static void
+shape_escalated(struct fleet_conf *f)
+{
+	shape(f);
+	f->row_locks_max = 1;
+}
+
+static void
+escalated_rollback(struct script *s)
+{
+	struct script_session *x = holder(s, "INSERT INTO three VALUES (3)"),
+			      *y = script_session(s);
+
+	script_run(s, x,
+	    "SAVEPOINT a; DELETE FROM child; DELETE FROM three WHERE k = 1");
+	change_leader(s);
+	script_run(s, x, "ROLLBACK TO a");
+	script_run(s, y, "SELECT FROM three FOR UPDATE NOWAIT");
+	script_send(s, y, "BEGIN; INSERT INTO three VALUES (3); ROLLBACK");
+	client_sleep(s->client, SECOND);
+	require(s, y->busy, "the earlier lock must stay");
+	script_run(s, x, "ROLLBACK");
+	require(s, succeeds(s, y, 1), "the rival must follow");
+}
+
+static void
+claim_stays(struct script *s)
+{
+	struct script_session *y = script_session(s), *x;
+
+	script_run(s, y, "ALTER TABLE three ADD r int4range");
+	script_run(
+	    s, y, "ALTER TABLE three ADD EXCLUDE USING gist (r WITH &&)");
+	x = holder(s, "INSERT INTO three VALUES (3, 0, '[1,5)')");
+	change_leader(s);
+	script_send(
+	    s, y, "BEGIN; INSERT INTO three VALUES (4, 0, '[4,9)'); ROLLBACK");
+	change_leader(s);
+	require(s, y->busy, "the overlapping row must wait");
+	script_run(s, x, "ROLLBACK");
+	require(s, succeeds(s, y, 1), "the rival must follow");
+	script_run(s, y, "ALTER TABLE three DROP r");
+}
+
+static void
+work_escalated(struct client *c)
+{
+	static const struct named_script all[] = {NAMED_SCRIPT(lock_stays),
+	    NAMED_SCRIPT(rival_passes), NAMED_SCRIPT(queue_stays),
+	    NAMED_SCRIPT(escalated_rollback), NAMED_SCRIPT(claim_stays)};
+
+	play(c, &all[rng_below(&c->rng, COUNT(all))]);
+}
+
+const struct scenario scenario_lock_sets = {
+    .name = "lock_sets",
+    .claim = "escalated locks and exclusion claims travel, and COMMIT notices "
+	     "a rival",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = 1000,
+    .shape = shape_escalated,
+    .setup = setup,
+    .work = work_escalated,
+    .check = work_escalated,
+    .apart = true,
+};
+
+/* ---- the queue of table locks ---- */
+
+/* The second table lock queues behind a writer. If the first holder then waits
+ * for the second, that one goes ahead, and no transaction fails. */
+static void
+writer_keeps_turn(struct script *s)
+{
+	struct script_session *first = holder(s, "LOCK three IN SHARE MODE"),
+			      *second = holder(s, "UPDATE one SET v = 1"),
+			      *writer = script_session(s);
+	bool cycle = pick(s, 2);
+
+	script_send(s, writer, "UPDATE three SET v = 1");
+	client_sleep(s->client, 500 * SCRIPT_MS);
+	script_send(s, second, "LOCK three IN SHARE MODE; SELECT v FROM three");
+	client_sleep(s->client, 12 * SECOND);
+	require(s, second->busy, "the table lock must wait for its turn");
+	script_send(
+	    s, first, cycle ? "UPDATE one SET v = 2; COMMIT" : "COMMIT");
+	for (int i = 0; i < 5 && second->busy; i++)
+		client_sleep(s->client, SECOND);
+	require(s, !second->busy, "the table lock must be granted");
+	script_expect(s, script_await(s, second), cycle ? "0" : "1",
+	    "only a cycle may change the order");
+	script_run(s, second, "COMMIT");
+	require(s, succeeds(s, first, 2) && succeeds(s, writer, 2),
+	    "all must succeed");
+}
+
+static void
+work_turns(struct client *c)
+{
+	play(c, &(struct named_script)NAMED_SCRIPT(writer_keeps_turn));
+}
+
+const struct scenario scenario_lock_turns = {
+    .name = "lock_turns",
+    .claim = "a table lock passes a waiting writer only to avoid a deadlock",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = 1000,
+    .shape = shape,
+    .setup = setup,
+    .work = work_turns,
+    .check = work_turns,
     .apart = true,
 };

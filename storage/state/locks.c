@@ -176,8 +176,8 @@ owns(const struct st_locks *l, const struct st_lock_owner *by,
 		    LIST_ENTRY(at, struct st_lock_req, wait);
 
 		if (r->set_lock >= w->lock && st_lock_same_owner(r->by, by) &&
-		    (st_key_set_has(r->set, w->hash) ||
-			(ranges && st_key_set_covers(r->set, w->key))))
+		    (cl_key_set_has(r->set, w->hash) ||
+			(ranges && cl_key_set_covers(r->set, w->key))))
 			return true;
 	}
 	return false;
@@ -192,9 +192,9 @@ set_excludes(const struct st_locks *l, const struct st_lock_req *r,
 	if (!cl_row_lock_excludes(r->set_lock, w->lock) ||
 	    same_txn(r, w->req) || mutate("key_sets_ignored"))
 		return false;
-	return st_key_set_has(r->set, w->hash) ||
-	       (st_key_set_covers(r->set, w->key) &&
-		   !owns(l, w->req->by, w, true));
+	return cl_key_set_has(r->set, w->hash) ||
+	       (cl_key_set_covers(r->set, w->key) &&
+		   !owns(l, w->req->by, w, !w->req->exact));
 }
 
 /* A request of another transaction whose run or key set conflicts with w, or
@@ -259,8 +259,9 @@ began_later(const struct st_lock_req *x, const struct st_lock_req *than)
  * the owner waits for it already, it is behind that: the same request, sent
  * again, would otherwise wait for those who wait for the first copy. */
 static struct list *
-place_of(struct list *bucket, const struct st_lock_want *w)
+place_of(const struct st_locks *l, const struct st_lock_want *w)
 {
+	struct list *bucket = bucket_of(l, w->hash);
 	struct list *waits = NULL, *later = bucket;
 	bool has = false, fits = true;
 
@@ -284,6 +285,13 @@ place_of(struct list *bucket, const struct st_lock_want *w)
 		if (x->blocked && x->lock >= w->lock)
 			return at->next;
 		has |= !x->blocked;
+	}
+	if (waits && !has && !list_empty(&l->sets)) {
+		const struct st_lock_want any = {
+		    .key = w->key, .hash = w->hash, .lock = CL_ROW_KEY_SHARE};
+
+		has = owns(l, w->req->by, &any, true);
+		fits = fits && !run_in_the_way(l, w);
 	}
 	return (has || fits) && waits ? waits : later;
 }
@@ -369,10 +377,9 @@ st_locks_acquire(struct st_locks *l, struct st_lock_req *req)
 	req->n_blocked = 0;
 	for (uint32_t i = 0; i < req->n; i++) {
 		struct st_lock_want *w = &req->wants[i];
-		struct list *bucket = bucket_of(l, w->hash);
 
 		/* Pushing to the end before one is inserting there. */
-		list_push(place_of(bucket, w), &w->link);
+		list_push(place_of(l, w), &w->link);
 		w->blocked = conflicts_with_earlier(l, w);
 		req->n_blocked += w->blocked;
 	}

@@ -31,10 +31,10 @@
 
 #include "base/arena.h"
 #include "base/list.h"
+#include "cluster/key_set.h"
 #include "cluster/msg.h"
 #include "storage/state/ids.h"
 #include "storage/state/key_runs.h"
-#include "storage/state/key_set.h"
 
 struct st_lock_req;
 
@@ -64,10 +64,13 @@ struct st_lock_req {
 	uint32_t n;
 	struct st_key_run *runs; /* then it has no wants */
 	uint32_t n_runs;
-	struct st_key_set *set; /* then it has no wants either; or NULL */
+	struct cl_key_set *set; /* then it has no wants either; or NULL */
 	enum cl_row_lock set_lock;
 	uint32_t n_blocked; /* 0 = granted */
 	bool queued;
+	/* It waits for the range of another's key set even within its owner's.
+	 */
+	bool exact;
 	struct list wait;  /* st_locks.waiting, sets or unlisted */
 	bool prepared;     /* held by the log: readers wait for it too */
 	uint64_t age;      /* of its transaction, the older the less; 0: none */

@@ -563,39 +563,63 @@ a_key_set_stands_for_locks(void)
 				   other = {.session = {2}, .age = 2};
 	struct arena *a = arena_new(NULL, "locks");
 	struct st_lock_req r[7], set = {.by = &bulk,
-				     .set = st_key_set_new(a),
+				     .set = cl_key_set_new(a),
 				     .set_lock = CL_ROW_UPDATE};
 	struct st_locks l;
 
 	st_locks_init(&l, a);
 	CHECK(st_locks_acquire(&l, &set) && ask_for(&l, &r[0], &bulk, "a"));
-	st_key_set_add(set.set, r[0].wants->hash, 1);
+	cl_key_set_add(set.set, r[0].wants->hash, 1);
 	st_locks_release(&l, &r[0]);
 	for (uint64_t i = 0; i < 5000; i++)
-		st_key_set_add(set.set, i * 7, 2);
+		cl_key_set_add(set.set, i * 7, 2);
 	CHECK(!ask_for(&l, &r[1], &other, "a"));
 	CHECK(ask_for(&l, &r[2], &bulk, "a"));
 	st_locks_release(&l, &r[2]);
 
 	/* A range spares the locks that were there first. */
 	CHECK(ask_for(&l, &r[3], &other, "d"));
-	st_key_set_widen(set.set, STR("f"), 2);
-	st_key_set_widen(set.set, STR("c"), 2);
+	cl_key_set_widen(set.set, STR("f"), 2);
+	cl_key_set_widen(set.set, STR("c"), 2);
 	CHECK(
 	    ask_for(&l, &r[4], &other, "d") && ask_for(&l, &r[5], &other, "g"));
 	CHECK(!ask_for(&l, &r[6], &other, "e"));
 	CHECK(!st_locks_free(&l, &bulk, STR("d"), CL_ROW_UPDATE));
 
-	st_key_set_rollback(set.set, 2);
+	cl_key_set_rollback(set.set, 2);
 	st_locks_reconsider(&l);
-	CHECK(st_key_set_count(set.set) == 1 && !st_key_set_has(set.set, 7));
+	CHECK(cl_key_set_count(set.set) == 1 && !cl_key_set_has(set.set, 7));
 	CHECK(r[1].n_blocked && !r[6].n_blocked);
 	st_locks_release(&l, &set);
 	CHECK(!r[1].n_blocked);
 	arena_free(a);
 }
 
+static void
+a_key_set_rolls_back_copies_in_any_order(void)
+{
+	struct arena *a = arena_new(NULL, "locks");
+	struct cl_key_set *s = cl_key_set_new(a);
+
+	for (uint32_t i = 0; i < 2000; i++)
+		*cl_key_set_add(s, i, 9 - i % 5) = i;
+	for (uint32_t i = 0; i < 2000; i++)
+		CHECK(*cl_key_set_add(s, i, i % 10) == i);
+	cl_key_set_widen(s, STR("a"), 7);
+	cl_key_set_widen(s, STR("b"), 3);
+	for (uint32_t back = 10; back-- > 0;) {
+		cl_key_set_rollback(s, back);
+		for (uint32_t i = 0; i < 2000; i++)
+			CHECK(cl_key_set_has(s, i) ==
+			      (9 - i % 5 < back || i % 10 < back));
+		CHECK(cl_key_set_covers(s, STR("b")) == (back > 3));
+	}
+	arena_free(a);
+}
+
 CU_MAIN("locks",
+    {"a_key_set_rolls_back_copies_in_any_order",
+	a_key_set_rolls_back_copies_in_any_order},
     {"an_upgrade_waits_for_a_lock_that_has_passed_a_waiter",
 	an_upgrade_waits_for_a_lock_that_has_passed_a_waiter},
     {"shared_locks_do_not_wait_for_each_other",

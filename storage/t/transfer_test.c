@@ -382,6 +382,57 @@ a_lock_follows_its_shard_and_no_old_copy_counts(void)
 	on_cluster(locked);
 }
 
+static bool
+lock_counts(uint16_t group, int64_t row, uint64_t token)
+{
+	struct cl_cond held = {
+	    CL_COND_LOCKED, key_of(row), token | CL_ROW_SHARE};
+	struct cl_propose m = proposal(group, row);
+
+	m.conds = &held;
+	m.n_conds = 1;
+	return propose(m, 0).outcome == CL_APPLIED;
+}
+
+/* Both locks are in one key set, and have one token. */
+static void
+escalated(struct rig *r)
+{
+	struct cl_point points[2] = {
+	    {.placement = CL_PLACEMENT_DEFAULT, .epoch = 1}};
+	const struct cl_lock lock = {
+	    .session = str_of(nr.session, sizeof nr.session),
+	    .age = 1,
+	    .strength = CL_ROW_SHARE,
+	    .points = points,
+	    .n_points = 2};
+	struct cl_rows rows;
+
+	begin_scene();
+	nr.node->conf.row_locks_max = 1;
+	points[1] = points[0];
+	points[0].key = key_of(STAYS);
+	points[1].key = key_of(MOVES);
+	MUST(!st_lock_serve(nr.node, r->arena, &lock, 0, soon(), &rows) &&
+	     rows.n_grants == 2 && nr.node->rowlocks->n_hashes == 2);
+	for (int round = 0; round < 4; round++) {
+		if (round == 3)
+			st_grants_invalidate(
+			    st_tenure_of(x.leader[AWAY]), NULL);
+		transfer_to(!owner());
+		CHECK(lock_counts(HOME, STAYS, rows.grants[0].token));
+		CHECK(lock_counts(owner(), MOVES, rows.grants[1].token) ==
+		      (round < 3));
+	}
+	end_scene();
+}
+
+static void
+an_escalated_lock_is_lost_only_with_its_own_shard(void)
+{
+	on_cluster(escalated);
+}
+
 struct locking {
 	struct cl_lock m;
 	struct cl_rows rows;
@@ -973,6 +1024,8 @@ CU_MAIN("transfer",
 	only_one_of_two_overlapping_scrubs_rebuilds},
     {"a_lock_follows_its_shard_and_no_old_copy_counts",
 	a_lock_follows_its_shard_and_no_old_copy_counts},
+    {"an_escalated_lock_is_lost_only_with_its_own_shard",
+	an_escalated_lock_is_lost_only_with_its_own_shard},
     {"an_ended_transaction_joins_no_queue",
 	an_ended_transaction_joins_no_queue},
     {"skipped_writes_are_recorded", skipped_writes_are_recorded},

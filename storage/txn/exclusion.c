@@ -177,7 +177,7 @@ search(struct st_prop *p, const struct cl_conflicts_get *m)
 	if (got != ST_LOCKS_GRANTED)
 		return got == ST_LOCKS_HELD ? CL_REFUSE_NONE : CL_REFUSE_BUSY;
 	if (m->mode == CL_CONFLICTS_CLAIM)
-		st_exclusion_claim(p->node, p->arena, m);
+		st_exclusion_claim(p->group, m);
 	s = st_scratch_new(p->node, "conflicts");
 	l.arena = s->arena;
 	if (run_lookup(p->node, &l) &&

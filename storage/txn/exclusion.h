@@ -17,8 +17,7 @@ enum st_locked st_exclusion_await(struct st_prop *p, bool claims);
 enum st_locked st_exclusion_lock(struct st_prop *p);
 void st_exclusion_unlock(struct st_prop *p);
 /* Claims the request's keys for its transaction, as far as memory allows. */
-void st_exclusion_claim(
-    struct st_node *n, struct arena *a, const struct cl_conflicts_get *m);
+void st_exclusion_claim(struct st_group *g, const struct cl_conflicts_get *m);
 
 /* ---- exclusion.c; both may yield ---- */
 

@@ -3,11 +3,14 @@
 #include "base/mutate.h"
 #include "base/ordered_map.h"
 #include "cluster/key.h"
+#include "cluster/shards.h"
 #include "expr/exclusion/search.h"
 #include "storage/state/txns.h"
 #include "storage/txn/exclusion.h"
+#include "storage/txn/lock_copy.h"
 #include "storage/txn/rowlocks_int.h"
 #include "storage/txn/settle.h"
+#include "storage/txn/tablelocks.h"
 
 #define FIRST_PAUSE_US 500u
 
@@ -168,52 +171,136 @@ claims_of(struct st_rowlocks *all, struct st_holder *h)
 	return h->claims;
 }
 
-/* The key of the row lock is unique and in the request's Raft group. */
 static void
-add_claims(struct st_node *n, struct arena *a, struct st_holder *h,
-    const struct cl_conflicts_get *m)
+count_claim(struct st_entry_claims *c, size_t bytes)
 {
+	c->bytes += bytes;
+	c->all->claim_bytes += bytes;
+}
+
+/* Takes the row lock that stands for some claims. Its key is unique, and in the
+ * Raft group of `entry`. Returns NULL if the node has no room for claims. */
+static struct st_held *
+claim_lock(struct st_tenure *t, struct st_holder *h, struct str entry,
+    uint32_t savepoint)
+{
+	struct st_node *n = t->node;
 	struct st_entry_claims *c = claims_of(n->rowlocks, h);
 	struct ex_conflict_search first;
-	size_t bytes = sizeof(struct st_held);
 	struct st_held *lock;
+	struct arena *a;
 	struct buf key;
 
+	/* One large load leaves room for the claims of others. */
+	if (n->rowlocks->claim_bytes + c->bytes >= n->conf.lock_memory / 4)
+		return NULL;
+	a = arena_new(h->arena, "claim");
 	ex_conflict_init(&first, a, CL_KEY_PREFIX);
-	ex_conflict_begin(&first, m->keys->key);
+	ex_conflict_begin(&first, entry);
 	buf_init(&key, a);
 	buf_str(&key, first.bucket);
-	buf_be64(&key, h->number);
+	buf_be64(&key, world_random_below(n->world, UINT64_MAX));
 	buf_be64(&key, c->bytes);
-	lock = st_holder_try_lock(n, h, buf_view(&key), m->savepoint);
-	for (uint32_t i = 0; lock && i < m->n_keys; i++) {
-		struct ordered_item *item =
-		    ordered_put(&c->keys, h->arena, m->keys[i].key);
-		const struct st_held *earlier = item->value;
+	lock = st_holder_try_lock(n, h, buf_view(&key), savepoint);
+	arena_free(a);
+	count_claim(c, sizeof *lock);
+	if (lock)
+		*lock->grants = (struct st_row_grant){t, t->generation, 0};
+	return lock;
+}
 
-		if (!earlier)
-			bytes += sizeof *item + item->key.len;
-		if (!earlier || earlier->over)
-			item->value = lock;
-	}
-	c->bytes += bytes;
-	n->rowlocks->claim_bytes += bytes;
+/* A lock that is not valid for the group would not follow it. */
+static void
+add_claim(struct st_holder *h, struct str entry, struct st_held *lock)
+{
+	struct ordered_item *item =
+	    ordered_put(&h->claims->keys, h->arena, entry);
+	const struct st_held *earlier = item->value;
+
+	if (!earlier)
+		count_claim(h->claims, sizeof *item + entry.len);
+	if (!earlier || earlier->over ||
+	    (lock->savepoint <= earlier->savepoint &&
+		!st_grant_is_valid(earlier->grants, lock->grants->tenure)))
+		item->value = lock;
 }
 
 void
-st_exclusion_claim(
-    struct st_node *n, struct arena *a, const struct cl_conflicts_get *m)
+st_exclusion_claim(struct st_group *g, const struct cl_conflicts_get *m)
 {
 	struct st_holder *h =
-	    st_holder_enter(n, (const uint8_t *)m->session.p, m->age);
+	    st_holder_enter(g->node, (const uint8_t *)m->session.p, m->age);
+	struct st_held *lock = NULL;
 
 	if (!h)
 		return;
-	/* One large load leaves room for the claims of others. */
-	if (n->rowlocks->claim_bytes + (h->claims ? h->claims->bytes : 0) <
-	    n->conf.lock_memory / 4)
-		add_claims(n, a, h, m);
-	st_holder_leave(n, h);
+	if (!m->savepoint || m->savepoint > h->back)
+		lock =
+		    claim_lock(st_tenure_of(g), h, m->keys->key, m->savepoint);
+	for (uint32_t i = 0; lock && i < m->n_keys; i++)
+		add_claim(h, m->keys[i].key, lock);
+	st_holder_leave(g->node, h);
+}
+
+/* One lock stands for entries that may have gone to several groups since. So
+ * the catalog decides, except for a new group, which it does not have yet. */
+static bool
+claim_is_in(const struct st_tenure *t, const struct ordered_item *claim)
+{
+	const struct cl_catalog *c = t->node->catalog.snap;
+	const struct cl_placement *p =
+	    cl_catalog_placement(c, t->gid.placement);
+	const struct st_held *lock = claim->value;
+	uint32_t of;
+
+	if (p && t->gid.slot < p->n_slots &&
+	    cl_catalog_rows_of(c, st_table_of_key(claim->key), &of) &&
+	    of == t->gid.placement)
+		return cl_key_group(c, p, claim->key) == t->gid.slot;
+	return st_grant_is_valid(lock->grants, t);
+}
+
+static void
+list_claims(struct st_copies *c, const struct ordered_item *claim,
+    const struct st_tenure *t, const struct st_key_filter *f)
+{
+	for (; claim; claim = claim->right) {
+		const struct st_held *lock = claim->value;
+		struct cl_lock_copy y;
+
+		list_claims(c, claim->left, t, f);
+		if (lock->over || !claim_is_in(t, claim) ||
+		    (f && !f->has(f, claim->key)))
+			continue;
+		y = st_copy_for(c, lock->req.by, ST_COPY_CLAIM, CL_ROW_UPDATE);
+		y.savepoint = lock->savepoint;
+		y.key = arena_str(c->arena, claim->key);
+		st_copies_add(c, y);
+	}
+}
+
+void
+st_claims_list(struct st_copies *c, const struct st_tenure *t,
+    const struct st_key_filter *f)
+{
+	LIST_FOREACH(at, &t->node->rowlocks->claims)
+	{
+		list_claims(c,
+		    LIST_ENTRY(at, struct st_entry_claims, link)->keys, t, f);
+	}
+}
+
+void
+st_claims_install(struct st_tenure *t, struct st_holder *h,
+    const struct cl_lock_copy *list, uint32_t n)
+{
+	struct st_held *lock =
+	    mutate("claims_stay_behind")
+		? NULL
+		: claim_lock(t, h, list->key, list->savepoint);
+
+	for (uint32_t i = 0; lock && i < n; i++)
+		add_claim(h, list[i].key, lock);
 }
 
 /* ---- waiting ---- */

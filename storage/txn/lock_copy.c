@@ -1,11 +1,9 @@
 #include "storage/txn/lock_copy.h"
 
+#include "storage/txn/escalated.h"
 #include "storage/txn/key_leases.h"
 #include "storage/txn/rowlocks_int.h"
 #include "storage/txn/tablelocks.h"
-
-/* Of all key sets. A bulk load must not slow every transfer of its table. */
-#define HASHES_MAX 100000u
 
 void
 st_copies_add(struct st_copies *c, struct cl_lock_copy x)
@@ -45,8 +43,8 @@ next_held(struct held_walk *w, struct st_node *n)
 	}
 }
 
-static struct cl_lock_copy
-copy_for(struct st_copies *c, const struct st_lock_owner *by,
+struct cl_lock_copy
+st_copy_for(struct st_copies *c, const struct st_lock_owner *by,
     enum st_copy_kind kind, enum cl_row_lock lock)
 {
 	struct str session = str_of(by->session, sizeof by->session);
@@ -75,19 +73,23 @@ st_copies_of_rows(struct st_copies *c, const struct st_tenure *t,
 	struct held_walk w = {0};
 	const struct st_held *x;
 
-	while ((x = next_held(&w, t->node)))
+	while ((x = next_held(&w, t->node))) {
+		if (x->req.set)
+			st_escalated_list(c, x, t, f);
 		for (uint32_t i = 0; i < x->req.n; i++) {
 			struct cl_lock_copy y;
 
 			if (!is_selected(x, i, t, f))
 				continue;
-			y = copy_for(
+			y = st_copy_for(
 			    c, x->req.by, ST_COPY_ROW, x->req.wants[i].lock);
 			y.savepoint = x->savepoint;
 			y.token = x->grants[i].token;
 			y.key = arena_str(c->arena, x->req.wants[i].key);
 			st_copies_add(c, y);
 		}
+	}
+	st_claims_list(c, t, f);
 }
 
 static struct str
@@ -100,45 +102,12 @@ table_key(struct arena *a, uint32_t table)
 	return buf_view(&b);
 }
 
-static void
-list_set(struct st_copies *c, const struct st_held *x, uint32_t *room)
-{
-	struct cl_lock_copy y =
-	    copy_for(c, x->req.by, ST_COPY_HASH, x->req.set_lock);
-	uint32_t n = st_key_set_count(x->req.set);
-	struct str bounds[2];
-
-	if (n > *room)
-		n = 0;
-	*room -= n;
-	y.key = table_key(c->arena, x->use->table);
-	for (uint32_t i = 0; i < n; i++) {
-		y.token = st_key_set_at(x->req.set, i, &y.savepoint);
-		st_copies_add(c, y);
-	}
-	if (!st_key_set_range(x->req.set, bounds, &y.savepoint))
-		return;
-	y.kind = ST_COPY_BOUND;
-	for (int i = 0; i < 2; i++) {
-		y.key = arena_str(c->arena, bounds[i]);
-		st_copies_add(c, y);
-	}
-}
-
 void
-st_copies_of_tables(struct st_copies *c, struct st_node *n, uint32_t placement)
+st_copies_of_leases(struct st_copies *c, struct st_node *n)
 {
-	struct cl_lock_copy lease = copy_for(c,
+	struct cl_lock_copy lease = st_copy_for(c,
 	    &(struct st_lock_owner){.age = 0}, ST_COPY_LEASE, CL_ROW_KEY_SHARE);
-	uint32_t room = HASHES_MAX, of;
-	struct held_walk w = {0};
-	const struct st_held *x;
 
-	while ((x = next_held(&w, n)))
-		if (x->req.set &&
-		    cl_catalog_rows_of(n->catalog.snap, x->use->table, &of) &&
-		    of == placement)
-			list_set(c, x, &room);
 	for (uint32_t table = 0; (lease.token = st_key_leases_next(n, &table));
 	     table++) {
 		lease.key = table_key(c->arena, table);
@@ -154,7 +123,8 @@ list_rival(struct st_copies *c, struct str hash, const struct st_lock_owner *by,
 
 	if (!strongest)
 		return;
-	y = copy_for(c, by, ST_COPY_RIVAL, (enum cl_row_lock)(strongest - 1));
+	y = st_copy_for(
+	    c, by, ST_COPY_RIVAL, (enum cl_row_lock)(strongest - 1));
 	memcpy(&y.token, hash.p, sizeof y.token);
 	st_copies_add(c, y);
 }
@@ -194,6 +164,20 @@ find_waiters(struct st_node *n, struct arena *a, uint32_t *count)
 	return all;
 }
 
+static void
+remove_covered(struct map *keys, const struct cl_lock_copy *cover)
+{
+	struct cl_key_range range;
+	struct str key;
+	size_t at = 0;
+	void *value;
+
+	(void)st_cover_parse(cover->key, &range);
+	while (map_next(keys, &at, &key, &value))
+		if (cl_ranges_have(&range, 1, key))
+			map_del(keys, key);
+}
+
 /* A request that waits for long has one row. */
 void
 st_copies_of_waiters(struct st_copies *c, struct st_node *n, bool leave)
@@ -207,13 +191,15 @@ st_copies_of_waiters(struct st_copies *c, struct st_node *n, bool leave)
 	for (uint32_t i = 0; i < c->n && map_count(staying); i++)
 		if (c->list[i].kind == ST_COPY_ROW)
 			map_del(staying, c->list[i].key);
+		else if (c->list[i].kind == ST_COPY_COVER)
+			remove_covered(staying, &c->list[i]);
 	for (uint32_t i = 0; i < count; i++) {
 		const struct st_lock_req *r = &all[i]->req;
 		struct cl_lock_copy y;
 
 		if (r->n > 1 || map_get(staying, r->wants->key))
 			continue;
-		y = copy_for(c, r->by, ST_COPY_WAITER, r->wants->lock);
+		y = st_copy_for(c, r->by, ST_COPY_WAITER, r->wants->lock);
 		y.savepoint = all[i]->savepoint;
 		y.token = world_mono_us(n->world) - r->since_us;
 		y.key = arena_str(c->arena, r->wants->key);
@@ -241,15 +227,21 @@ st_dismiss_waiters(struct st_node *n)
 bool
 st_copy_is_sound(const struct cl_lock_copy *x)
 {
+	struct cl_key_range keys;
+
 	if (x->session.len != 16 || x->lock > CL_ROW_UPDATE)
 		return false;
 	switch (x->kind) {
 	case ST_COPY_ROW:
 	case ST_COPY_BOUND:
 	case ST_COPY_WAITER:
+	case ST_COPY_CLAIM:
 		return x->age && x->key.len >= CL_KEY_PREFIX;
-	case ST_COPY_HASH:
-		return x->age && x->key.len == sizeof(uint32_t);
+	case ST_COPY_HASHES:
+		return x->age &&
+		       x->key.len % sizeof(uint64_t) == sizeof(uint32_t);
+	case ST_COPY_COVER:
+		return x->age && st_cover_parse(x->key, &keys);
 	default:
 		return x->kind <= ST_COPY_LEASE;
 	}
@@ -300,23 +292,6 @@ install_rows(struct st_tenure *t, struct st_holder *h,
 	}
 }
 
-static void
-install_set(struct st_node *n, struct st_holder *h,
-    const struct cl_lock_copy *list, uint32_t count)
-{
-	struct st_key_set *set = st_holder_set(n, h, st_table_of_key(list->key),
-	    (enum cl_row_lock)list->lock, list->savepoint);
-
-	for (const struct cl_lock_copy *y = list; y < list + count; y++)
-		if (y->kind == ST_COPY_BOUND) {
-			st_key_set_widen(set, y->key, y->savepoint);
-		} else if (!st_key_set_has(set, y->token) &&
-			   st_has_hash_room(n, 1)) {
-			st_key_set_add(set, y->token, y->savepoint);
-			n->rowlocks->n_hashes++;
-		}
-}
-
 /* A copy is no sign of life from a session that the node knows already. */
 static void
 install_alike(struct st_tenure *t, const struct cl_lock_copy *list, uint32_t n)
@@ -331,8 +306,11 @@ install_alike(struct st_tenure *t, const struct cl_lock_copy *list, uint32_t n)
 		install_rows(t, h, list, n);
 	else if (list->kind == ST_COPY_WAITER)
 		st_holder_reserve(t->node, h, list);
+	else if (list->kind == ST_COPY_CLAIM)
+		st_claims_install(t, h, list, n);
 	else
-		install_set(t->node, h, list, n);
+		for (uint32_t i = 0; i < n; i++)
+			st_escalated_install(t, h, &list[i]);
 	if (!known)
 		st_holder_leave(t->node, h);
 }
@@ -374,8 +352,11 @@ st_grants_invalidate(struct st_tenure *t, const struct st_key_filter *f)
 	struct held_walk w = {0};
 	struct st_held *x;
 
-	while ((x = next_held(&w, t->node)))
+	while ((x = next_held(&w, t->node))) {
+		if (x->req.set)
+			st_escalated_invalidate(x, t, f);
 		for (uint32_t i = 0; i < x->req.n; i++)
 			if (is_selected(x, i, t, f))
 				x->grants[i].tenure = NULL;
+	}
 }

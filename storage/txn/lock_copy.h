@@ -8,12 +8,15 @@
 /* These values are sent in cl_lock_copy.kind. */
 enum st_copy_kind {
 	ST_COPY_ROW = 0,
-	ST_COPY_HASH =
-	    1, /* of a key set: `token` is a hash, `key` a table id */
+	/* Of a key set. `key` is a table id and hashes of 8 bytes, and `token`
+	 * is 1 if their keys have rows. */
+	ST_COPY_HASHES = 1,
 	ST_COPY_BOUND = 2,  /* of a key set's range */
 	ST_COPY_WAITER = 3, /* `token` is its wait so far, in microseconds */
 	ST_COPY_RIVAL = 4,  /* st_tenure.rivals: `token` is the key's hash */
-	ST_COPY_LEASE = 5 /* key leases of the table id `key` end at `token` */
+	ST_COPY_LEASE = 5, /* key leases of the table id `key` end at `token` */
+	ST_COPY_COVER = 6, /* `key` is a table id and two bounds with lengths */
+	ST_COPY_CLAIM = 7  /* `key` is an entry of an exclusion constraint */
 };
 
 struct st_copies {
@@ -26,16 +29,20 @@ struct st_copies {
 /* Selects keys. A NULL filter selects all. */
 struct st_key_filter {
 	bool (*has)(const struct st_key_filter *f, struct str key);
+	/* It treats all keys of a shard in the node's catalog alike. Only a new
+	 * group may do without that, since it gets the covers of all keys. */
+	bool by_shard;
 };
 
+struct cl_lock_copy st_copy_for(struct st_copies *c,
+    const struct st_lock_owner *by, enum st_copy_kind kind,
+    enum cl_row_lock lock);
 void st_copies_add(struct st_copies *c, struct cl_lock_copy x);
 /* Lists the valid locks on the selected keys, which also stay on this node. */
 void st_copies_of_rows(struct st_copies *c, const struct st_tenure *t,
     const struct st_key_filter *f);
-/* Lists the key sets and key leases of the placement's tables. The node does
- * not know their groups. */
-void st_copies_of_tables(
-    struct st_copies *c, struct st_node *n, uint32_t placement);
+/* Lists all key leases. The node does not know their groups. */
+void st_copies_of_leases(struct st_copies *c, struct st_node *n);
 void st_copies_of_rivals(struct st_copies *c, const struct st_tenure *t);
 /* Lists the waiters for the listed rows. If they are to `leave`, it refuses
  * their requests, which the gateways then repeat at the next leader. */
@@ -49,5 +56,12 @@ bool st_copy_is_sound(const struct cl_lock_copy *x);
 void st_copies_install(const struct st_copies *c, struct st_tenure *t);
 /* The selected locks stay in the table, but no longer prove anything. */
 void st_grants_invalidate(struct st_tenure *t, const struct st_key_filter *f);
+
+/* exclusion_locks.c: the part of listing and installing that concerns claims.
+ */
+void st_claims_list(struct st_copies *c, const struct st_tenure *t,
+    const struct st_key_filter *f);
+void st_claims_install(struct st_tenure *t, struct st_holder *h,
+    const struct cl_lock_copy *list, uint32_t n);
 
 #endif

@@ -136,7 +136,7 @@ arriving_at(const struct cl_catalog *c, uint32_t placement, uint16_t to)
 {
 	const struct cl_placement *p = cl_catalog_placement(c, placement);
 
-	return (struct arriving){{arrives_ev}, c, p,
+	return (struct arriving){{arrives_ev, true}, c, p,
 	    p ? cl_adoption_table(c, p) : NULL, to, CL_NO_POSITION};
 }
 
@@ -216,7 +216,7 @@ listing_new(struct st_node *n, uint32_t heir, const struct cl_row_locks_get *m)
 		listing_free(n, l);
 		return NULL;
 	}
-	st_copies_of_tables(&l->copies, n, m->placement);
+	st_copies_of_leases(&l->copies, n);
 	/* A stopping node has several heirs. */
 	if (!mutate("waiters_stay_behind"))
 		st_copies_of_waiters(&l->copies, n, !n->offers_locks);
@@ -333,7 +333,7 @@ was_unlocked(const struct fetch *f, const struct cl_lock_copy *y)
 {
 	const struct cl_unlock *u = map_get(f->unlocks, y->session);
 
-	return u && y->kind < ST_COPY_RIVAL &&
+	return u && y->kind != ST_COPY_RIVAL && y->kind != ST_COPY_LEASE &&
 	       (y->age < u->age ||
 		   (y->age == u->age && y->savepoint >= u->savepoint));
 }
@@ -562,7 +562,7 @@ st_lock_transfer_bequeath(
     struct st_group *from, struct st_gid to, struct cl_span slots)
 {
 	struct st_tenure *t = st_tenure_get(from->node, to);
-	struct in_slots keys = {{in_slots_ev}, slots};
+	struct in_slots keys = {{in_slots_ev, false}, slots};
 	struct fetch *f;
 
 	if (t->generation || !st_locks_travel(from->node))
@@ -643,7 +643,7 @@ is_worth_offering(const struct st_tenure *t, const struct st_group *g)
 	c.arena = arena_new(t->node->arena, "departing locks");
 	st_copies_of_rows(&c, t, NULL);
 	if (!c.n)
-		st_copies_of_tables(&c, t->node, t->gid.placement);
+		st_copies_of_leases(&c, t->node);
 	arena_free(c.arena);
 	return c.n || t->lost;
 }

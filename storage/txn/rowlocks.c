@@ -120,9 +120,9 @@ let_go(struct st_node *n, struct st_holder *h, struct st_held *x)
 		cond_signal(x->req.owner);
 	st_locks_release(&n->rowlocks->locks, &x->req);
 	if (x->use && x->req.set) {
-		n->rowlocks->n_hashes -= st_key_set_count(x->req.set);
+		n->rowlocks->n_hashes -= cl_key_set_count(x->req.set);
 		x->use->escalated[x->req.set_lock] = NULL;
-		st_key_set_free(x->req.set);
+		cl_key_set_free(x->req.set);
 	}
 }
 
@@ -144,12 +144,12 @@ st_held_dismiss(struct st_node *n, struct st_held *x)
 }
 
 static void
-shrink_set(struct st_node *n, struct st_key_set *set, uint32_t savepoint)
+shrink_set(struct st_node *n, struct cl_key_set *set, uint32_t savepoint)
 {
-	uint32_t before = st_key_set_count(set);
+	uint32_t before = cl_key_set_count(set);
 
-	st_key_set_rollback(set, savepoint);
-	n->rowlocks->n_hashes -= before - st_key_set_count(set);
+	cl_key_set_rollback(set, savepoint);
+	n->rowlocks->n_hashes -= before - cl_key_set_count(set);
 	st_locks_reconsider(&n->rowlocks->locks);
 }
 
@@ -488,7 +488,7 @@ st_holder_try_lock(
 	    .n_points = 1};
 	struct st_held *x;
 
-	if ((savepoint && savepoint <= h->back) || !n->conf.row_locks_max ||
+	if (!n->conf.row_locks_max ||
 	    !st_locks_free(&n->rowlocks->locks, &h->by, key, CL_ROW_UPDATE))
 		return NULL;
 	x = held_new(n, h->arena, h, &m);
@@ -528,7 +528,7 @@ must_escalate(
 	       (uint64_t)h->n + m->n_points > n->conf.row_locks_max;
 }
 
-struct st_key_set *
+struct st_held *
 st_holder_set(struct st_node *n, struct st_holder *h, uint32_t table,
     enum cl_row_lock lock, uint32_t savepoint)
 {
@@ -539,12 +539,13 @@ st_holder_set(struct st_node *n, struct st_holder *h, uint32_t table,
 	if (x && savepoint < x->savepoint)
 		x->savepoint = savepoint;
 	if (x)
-		return x->req.set;
+		return x;
 	x = use->escalated[lock] = held_in_table(h, use, savepoint);
 	x->req = (struct st_lock_req){
-	    .by = &h->by, .set = st_key_set_new(h->arena), .set_lock = lock};
+	    .by = &h->by, .set = cl_key_set_new(h->arena), .set_lock = lock};
 	(void)st_locks_acquire(&n->rowlocks->locks, &x->req);
-	return x->req.set;
+	list_init(&x->covers);
+	return x;
 }
 
 bool
@@ -552,7 +553,7 @@ st_has_hash_room(const struct st_node *n, size_t more)
 {
 	size_t hashes = n->rowlocks->n_hashes + more;
 
-	return hashes <= n->conf.lock_memory / 4 / ST_KEY_SET_BYTES &&
+	return hashes <= n->conf.lock_memory / 3 / CL_KEY_SET_BYTES &&
 	       hashes < UINT32_MAX;
 }
 
@@ -562,19 +563,21 @@ static void
 escalate(struct st_node *n, struct st_holder *h, struct st_held *x,
     const struct cl_lock *m, const struct cl_rows *read)
 {
-	struct st_key_set *set = x->req.n
+	struct cl_key_set *set = x->req.n
 				     ? st_holder_set(n, h, x->use->table,
 					   x->req.wants->lock, x->savepoint)
+					   ->req.set
 				     : NULL;
 
-	if (st_has_hash_room(n, x->req.n)) {
+	if (set && st_has_hash_room(n, x->req.n)) {
+		n->rowlocks->n_hashes -= cl_key_set_count(set);
 		for (uint32_t i = 0; i < x->req.n; i++)
-			st_key_set_add(set, x->req.wants[i].hash, x->savepoint);
-		n->rowlocks->n_hashes += x->req.n;
+			cl_key_set_add(set, x->req.wants[i].hash, x->savepoint);
+		n->rowlocks->n_hashes += cl_key_set_count(set);
 	} else {
 		for (uint32_t i = 0; set && i < read->n_rows; i++)
 			if (read->rows[i].value.len)
-				st_key_set_widen(
+				cl_key_set_widen(
 				    set, m->points[i].key, x->savepoint);
 	}
 	let_go(n, h, x);
@@ -723,6 +726,7 @@ static void
 give_tokens(
     struct st_granting *x, const struct st_holder *h, struct cl_rows *out)
 {
+	x->read = out;
 	if (h->over || !st_granting_end(x)) {
 		*out = (struct cl_rows){.reason = CL_REFUSE_CATALOG};
 	} else if (st_locks_travel(x->node)) {
@@ -743,6 +747,7 @@ lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
 
 	TRY(check_room(n, a, h, m));
 	x = held_new(n, escalates ? a : h->arena, h, m);
+	x->req.exact = m->mode & CL_LOCK_EVERY_ROW;
 	out->reason =
 	    (uint8_t)take(n, h, x, m->waited_us, wait_end(n, m, deadline_us));
 	if (out->reason)

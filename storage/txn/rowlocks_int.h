@@ -35,6 +35,7 @@ struct st_held {
 	struct list link; /* st_holder.held */
 	struct st_lock_req req;
 	struct st_row_grant *grants; /* for each of req.wants (tenure.h) */
+	struct list covers;          /* of req.set (escalated.h) */
 	bool copied;                 /* another node or group has granted it */
 	struct st_table_use *use;    /* NULL: it implies no table lock */
 	uint32_t rows;               /* its share of st_holder.n */
@@ -141,7 +142,7 @@ void st_holder_impose(struct st_node *n, struct st_holder *h,
 void st_holder_reserve(
     struct st_node *n, struct st_holder *h, const struct cl_lock_copy *waiter);
 /* Returns the session's key set for locks from that savepoint on. */
-struct st_key_set *st_holder_set(struct st_node *n, struct st_holder *h,
+struct st_held *st_holder_set(struct st_node *n, struct st_holder *h,
     uint32_t table, enum cl_row_lock lock, uint32_t savepoint);
 bool st_has_hash_room(const struct st_node *n, size_t more);
 

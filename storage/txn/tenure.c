@@ -7,6 +7,7 @@
 #include "cluster/feature.h"
 #include "cluster/marks.h"
 #include "storage/raft/adopted.h"
+#include "storage/txn/escalated.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/rowlocks_int.h"
 
@@ -157,18 +158,23 @@ has_rival(const struct st_tenure *t, const struct st_lock_owner *by,
 /* ---- revocation ---- */
 
 void
+st_grant_revoke(const struct st_row_grant *x)
+{
+	if (x->tenure && st_grant_is_valid(x, x->tenure))
+		x->tenure->revoked = !mutate("revocation_unlogged");
+}
+
+void
 st_tenure_revoke(const struct st_holder *h)
 {
 	LIST_FOREACH(at, &h->held)
 	{
 		const struct st_held *x = LIST_ENTRY(at, struct st_held, link);
 
-		for (uint32_t i = 0; i < x->req.n; i++) {
-			struct st_tenure *t = x->grants[i].tenure;
-
-			if (t && st_grant_is_valid(&x->grants[i], t))
-				t->revoked = !mutate("revocation_unlogged");
-		}
+		for (uint32_t i = 0; i < x->req.n; i++)
+			st_grant_revoke(&x->grants[i]);
+		if (x->req.set)
+			st_escalated_revoke(x);
 	}
 }
 
@@ -292,16 +298,22 @@ st_granting_end(struct st_granting *x)
 				return false;
 		}
 		own = own_grant(x, i, g->tenure);
-		if (own && !st_grant_is_valid(own, g->tenure)) {
-			/* The key's true holder may have arrived meanwhile. */
-			if (all->n_copies &&
-			    !st_locks_free(&all->locks, x->by, x->points[i].key,
-				st_granting_strength(x, i)))
-				return false;
+		if (own && st_grant_is_valid(own, g->tenure)) {
+			x->grants[i].token = own->token;
+			continue;
+		}
+		if (!own && !st_escalated_grant(x, i, g->tenure)) {
+			x->grants[i].token = 0;
+			continue;
+		}
+		/* The key's true holder may have arrived meanwhile. */
+		if (all->n_copies &&
+		    !st_locks_free(&all->locks, x->by, x->points[i].key,
+			st_granting_strength(x, i)))
+			return false;
+		if (own)
 			*own = (struct st_row_grant){g->tenure,
 			    g->tenure->generation, x->grants[i].token};
-		}
-		x->grants[i].token = own ? own->token : 0;
 	}
 	return true;
 }
@@ -354,6 +366,8 @@ has_lasted(struct st_prop *p, const struct cl_cond *c)
 		    x->token == token)
 			return true;
 	}
+	if (st_escalated_proves(t, &p->rows.by, c))
+		return true;
 	if (!token || token != t->lost ||
 	    has_rival(t, &p->rows.by, c->key, lock))
 		return false;

@@ -67,6 +67,7 @@ void st_tenure_add_rival(struct st_tenure *t, uint64_t key_hash,
 struct st_holder;
 /* The holder is about to lose its locks, although it may be alive. */
 void st_tenure_revoke(const struct st_holder *h);
+void st_grant_revoke(const struct st_row_grant *x);
 
 /* The rows of a LOCK or LOCK_ALL request, which are locked in the table. */
 struct st_granting {
@@ -77,6 +78,7 @@ struct st_granting {
 	enum cl_row_lock strength;
 	const char *strengths; /* if not NULL, one for each point instead */
 	struct cl_lock_grant *grants; /* n, for the reply */
+	const struct cl_rows *read;   /* for st_granting_end */
 };
 /* Precedes the read of the rows, and may yield. Returns false if the request
  * has to be repeated. */

@@ -248,6 +248,12 @@
 #define CL_FEATURE_LOCK_TRANSFER 11u
 /* A Raft group without a quorum can be replaced by a new epoch. */
 #define CL_FEATURE_LOST_GROUPS 11u
+/* Backups omit only the unreachable groups of a table. */
+#define CL_FEATURE_OMITTED_GROUPS 11u
+/* The catalog records large steps and leads of the cluster time. */
+#define CL_FEATURE_CLOCK_HISTORY 11u
+/* A primary key can change while its forwarding record cannot be written. */
+#define CL_FEATURE_UNFORWARDED_KEYS 11u
 /* Nodes probe each other, and report their delay and their overload. */
 #define CL_FEATURE_PROGRESS 11u
 

@@ -231,6 +231,38 @@ cl_time_get(struct str record, struct cl_timekeeper *k, struct cl_instant at)
 	return stored_us;
 }
 
+/* The middle of a step is far from any record, which tolerates slewing. */
+int64_t
+cl_time_stepped_since(
+    const struct cl_timekeeper *k, struct cl_instant at, struct str record)
+{
+	struct cl_timekeeper unused;
+	int64_t since = cl_time_get(record, &unused, at), sum = 0;
+
+	for (uint32_t i = CL_TIME_STEPS; i-- > 0;) {
+		const struct cl_time_step *s = &k->steps[i];
+		int64_t end =
+		    cl_time_cluster(k, at) - sum - (at.mono_us - s->at);
+
+		if (end - s->size_us / 2 > since)
+			sum += s->size_us;
+		else
+			break;
+	}
+	return sum;
+}
+
+void
+cl_time_put_later(struct buf *b, struct str record, int64_t cluster_us)
+{
+	struct cl_timekeeper k = {.settled = false};
+	int64_t stored_us = cl_time_get(record, &k, (struct cl_instant){0, 0});
+
+	cl_time_put(b, &k,
+	    (struct cl_instant){
+		cluster_us, clamp(cluster_us - stored_us, 0, CL_TIME_MAX_US)});
+}
+
 void
 cl_time_forget_steps(struct cl_timekeeper *k, struct cl_instant at)
 {

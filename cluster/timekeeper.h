@@ -83,6 +83,14 @@ void cl_time_put(
 int64_t cl_time_get(
     struct str record, struct cl_timekeeper *k, struct cl_instant at);
 
+/* Returns the size of the steps that are later than the record, or of all if it
+ * is empty. */
+int64_t cl_time_stepped_since(
+    const struct cl_timekeeper *k, struct cl_instant at, struct str record);
+/* Appends the record as it would be at a later cluster time, without further
+ * steps. An empty record has no steps. */
+void cl_time_put_later(struct buf *b, struct str record, int64_t cluster_us);
+
 /* A new node does not know the cluster's earlier steps. It notes one that is
  * longer than any time, and so expires nothing that preceded its start. */
 void cl_time_forget_steps(struct cl_timekeeper *k, struct cl_instant at);

@@ -7,6 +7,7 @@
 #include "cluster/publication.h"
 #include "storage/index/fill.h"
 #include "storage/member/witness.h"
+#include "storage/placement/clock_history.h"
 #include "storage/placement/move.h"
 #include "storage/placement/purge.h"
 #include "storage/prune.h"
@@ -507,6 +508,7 @@ st_sweep(struct st_node *n)
 
 	st_time_inherit(n, a);
 	st_clock_sweep(n);
+	st_clock_history_sweep(n, a);
 	st_prune_prepare(n, a);
 	drop_tombstones(n, a);
 	forget_results(n, a);

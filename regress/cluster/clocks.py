@@ -8,6 +8,7 @@ import psycopg2
 
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
+from restored import RestoredCluster
 from wrong_clock import Clock
 
 YEAR = 365 * 86400
@@ -118,6 +119,12 @@ def a_single_node_recovers_from_a_start_in_the_future():
             with contextlib.suppress(psycopg2.Error):
                 link.cursor().execute("select from works as of system time " + moment)
             equal("ahead of the gateway's clock" in str(link.notices), warned)
+        # A gateway that sees no lead itself finds it in the catalog.
+        cluster.clocks[cluster.gateways[0]].set(2 * YEAR)
+        link = cluster.connect()
+        with contextlib.suppress(psycopg2.Error):
+            link.cursor().execute("select from works as of system time '2020-01-01'")
+        check("were ahead of the nodes' clocks" in str(link.notices), link.notices)
 
 
 @claim
@@ -132,6 +139,29 @@ def nothing_expires_if_all_nodes_start_in_the_future():
             cluster.wait_works()
             cluster.provoke_expiry()
         cluster.verify()
+
+
+@claim
+def nothing_expires_in_a_cluster_that_is_restored_in_the_future():
+    with Aging(1) as cluster:
+        node, = cluster.nodes
+        cluster.query("backup to %s", (cluster.dir + "/before",))
+        cluster.clocks[node].set(YEAR)
+        cluster.restart(node)
+        cluster.await_event(node, "recorded")
+        cluster.query("backup to %s", (cluster.dir + "/after",))
+        for backup in "/before", "/after":
+            with RestoredCluster(cluster.dir + backup, 1) as copy:
+                clock = Clock(copy.nodes[0])
+                clock.set(YEAR)
+                copy.start()
+                copy.query("vacuum heat")
+                copy.nodes[0].terminate()
+                clock.set(0)
+                copy.nodes[0].start()
+                wait_for(lambda: "event=slewing" in open(copy.nodes[0].log).read(),
+                         60, "the node has restarted")
+                equal(copy.query("select count(*) from heat"), [(1,)], backup)
 
 
 @claim

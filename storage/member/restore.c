@@ -17,6 +17,7 @@
 #include "storage/raft/apply.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/clock.h"
 #include "storage/runtime/identity.h"
 #include "storage/runtime/rebucket.h"
 
@@ -464,6 +465,8 @@ node_job(struct kv *kv, void *arg)
 	buf_init(&b, j->arena);
 	buf_le64(&b, made->stamp);
 	kv_put(kv, KV_META, STR("B"), buf_view(&b));
+	st_clock_restore_steps(
+	    kv, j->arena, cl_catalog_cluster(made->catalog), made->stamp);
 	b.len = 0;
 	for (uint32_t i = 0; i < made->nodes->n; i++)
 		if (made->nodes->list[i].id != id.member)
@@ -599,6 +602,12 @@ write_rows(struct restore *r, const struct st_restore_input *in)
 		r->engine->checksums = st_checksums_new(r->arena);
 		st_checksums_enable(r->engine->checksums);
 	}
+	if (in->cut && (int64_t)cl_stamp_us(in->stamp) <
+			   cl_catalog_cluster(made->catalog)->lead_until_us)
+		LOG(r->world, LOG_WARN, "restore", "timestamps_ahead",
+		    "why=\"%s\"",
+		    "timestamps were ahead of the clocks, so the state is "
+		    "earlier than its time");
 	if (in->keeps_zones)
 		TRY(check_zones(made->arena, made->catalog));
 	if (in->begin) {

@@ -52,6 +52,19 @@ write_bound(struct kv *kv, void *arg)
 		kv_put(kv, KV_META, STEPS_KEY, j->steps);
 }
 
+void
+st_clock_restore_steps(
+    struct kv *kv, struct arena *a, const struct cl_cluster *c, cl_stamp stamp)
+{
+	struct buf steps;
+
+	if (c->level < CL_FEATURE_TIME_SYNC)
+		return;
+	buf_init(&steps, a);
+	cl_time_put_later(&steps, c->clock_steps, (int64_t)cl_stamp_us(stamp));
+	kv_put(kv, KV_META, STEPS_KEY, buf_view(&steps));
+}
+
 /* A starting node may issue timestamps before it knows the feature level. */
 static bool
 stores_steps(const struct st_node *n)

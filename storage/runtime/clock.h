@@ -18,6 +18,11 @@ void st_clock_start(struct st_node *n);
 /* No stamp is issued any more: the last one becomes the bound, so that the next
  * start need not wait. To be flushed by the caller. */
 void st_clock_stop(struct st_node *n);
+struct kv;
+/* In a job of a restore: gives the node the steps of the backup's cluster. The
+ * time after `stamp` then counts as the node's downtime. */
+void st_clock_restore_steps(
+    struct kv *kv, struct arena *a, const struct cl_cluster *c, cl_stamp stamp);
 /* In the sweeper: stores the time of a node that issues no timestamps. */
 void st_clock_sweep(struct st_node *n);
 /* The next stamp above `floor`; 0 with *why = CL_CLOCK_BOUND: wait, then try

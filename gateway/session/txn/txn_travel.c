@@ -165,6 +165,9 @@ gw_travel_time(struct gw_portal *p, int64_t now, int64_t *time)
 	int64_t lead_s = (now + UNIX_EPOCH_US -
 			     (int64_t)world_wall_us(p->stmt.worker->world)) /
 			 1000000;
+	int64_t lead_until =
+	    cl_catalog_cluster(gw_catalog_now(p->stmt.worker->catalog))
+		->lead_until_us;
 	bool absolute;
 
 	TRY(sql_system_time(p->arena, &p->env, p->plan->prepared, p->params,
@@ -175,6 +178,10 @@ gw_travel_time(struct gw_portal *p, int64_t now, int64_t *time)
 		    "clock, "
 		    "so this time may show an earlier state",
 		    (long long)lead_s);
+	else if (absolute && lead_until && *time < lead_until - UNIX_EPOCH_US)
+		gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
+		    "commit timestamps were ahead of the nodes' clocks at or "
+		    "after this time, so it may show an earlier state");
 	return NULL;
 }
 

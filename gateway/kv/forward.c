@@ -1,13 +1,25 @@
 #include "gateway/kv/forward.h"
 
 #include "base/mutate.h"
+#include "cluster/ddl.h"
 #include "cluster/pending.h"
+#include "cluster/row.h"
 #include "expr/outcome_row.h"
+#include "gateway/kv/propose.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_int.h"
+#include "gateway/kv/source_large.h"
+#include "gateway/relay/relay.h"
 #include "gateway/worker/route.h"
 #include "gateway/worker/worker.h"
+
+/* The time for a commit without records. A suspension lasts for two or three
+ * times as long, which covers the error of the gateway's cluster time. */
+#define COMMIT_US  UINT64_C(60000000)
+#define CATALOG_US UINT64_C(1000000)
+/* A statement restarts rather than read more of a row's history. */
+#define UPDATES_MAX 64u
 
 static bool
 records_have_shards(const struct gw_stmt *s)
@@ -113,17 +125,150 @@ check_repartitioned(
 	}
 }
 
-/* While the default placement has no quorum, the statement restarts instead. */
+/* ---- without records ---- */
+
+/* Replaces *stamp by that of the key's version at that time. *kept is false if
+ * the key had no row or had just passed to another row, or if the history is
+ * lost. */
 static struct err *
-without_records(struct sql_row_trace *rows, size_t n, struct err *e)
+read_version(struct gw_stmt *s, struct arena *a, const struct sql_row_trace *r,
+    cl_stamp *stamp, bool *kept)
 {
-	if (!err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
-		return e;
-	for (struct sql_row_trace *r = rows; r < rows + n; r++)
-		if (may_have_moved(r))
-			r->fate = SQL_FATE_UNKNOWN;
+	struct arena *scratch = arena_new(a, "row version");
+	struct gw_snapshot *own = s->snapshot;
+	enum cl_consistency consistency = s->consistency;
+	struct cl_row_head head = {0};
+	struct str row;
+	struct err *e;
+
+	s->snapshot = gw_snapshot_new(scratch, s->worker);
+	s->consistency = CL_QUORUM;
+	gw_snapshot_fix(s->snapshot, *stamp);
+	e = gw_get_stored(s, scratch, r->table, true, &r->key, 1, &row);
+	s->snapshot = own;
+	s->consistency = consistency;
+	*kept = !e && cl_row_head(row, &head) &&
+		(head.stamp == r->stamp || !cl_row_is_newcomer(row));
+	*stamp = head.stamp;
+	e = e && !err_is(e, ERRCODE_SNAPSHOT_TOO_OLD) ? err_copy(a, e) : NULL;
+	arena_free(scratch);
+	return e;
+}
+
+struct err *
+gw_forward_same_row(struct gw_stmt *s, struct arena *a,
+    const struct sql_row_trace *r, cl_stamp stamp, uint64_t updates_max,
+    bool *same)
+{
+	/* Without snapshots, a row is identified by its key alone. */
+	*same = true;
+	if (stamp == r->stamp || !gw_snapshots_possible(s->worker))
+		return NULL;
+	for (uint64_t n = 0; n <= updates_max && stamp >= r->stamp;
+	     n++, stamp--) {
+		TRY(read_version(s, a, r, &stamp, same));
+		gw_stmt_progress(s);
+		if (!*same || stamp == r->stamp)
+			return NULL;
+	}
+	*same = false;
 	return NULL;
 }
+
+/* The key's history shows whether the row has stayed, but not where it went. */
+static struct err *
+trace_by_history(struct gw_stmt *s, struct arena *a, struct sql_row_trace *r)
+{
+	struct cl_row_head newest;
+	struct str row = STR_NONE;
+	bool same = false;
+
+	if (r->occupied && r->stamp)
+		TRY(gw_get_stored(s, a, r->table, false, &r->key, 1, &row));
+	if (cl_row_head(row, &newest) && newest.stamp > r->stamp)
+		TRY(gw_forward_same_row(
+		    s, a, r, newest.stamp, UPDATES_MAX, &same));
+	if (!same)
+		r->fate = SQL_FATE_UNKNOWN;
+	return NULL;
+}
+
+static struct err *
+without_records(
+    struct gw_stmt *s, struct arena *a, struct sql_row_trace *rows, size_t n)
+{
+	gw_stmt_progress(s);
+	for (struct sql_row_trace *r = rows; r < rows + n; r++)
+		if (may_have_moved(r))
+			TRY(trace_by_history(s, a, r));
+	return NULL;
+}
+
+static cl_stamp
+suspended_until(const struct gw_worker *w)
+{
+	return (cl_stamp)cl_catalog_cluster(gw_catalog_now(w->catalog))
+	    ->unforwarded_until;
+}
+
+/* Whether a commit since the statement's snapshot may have left no records. */
+static bool
+may_lack_records(struct gw_stmt *s, cl_stamp snapshot)
+{
+	struct gw_worker *w = s->worker;
+	uint64_t now_us = world_mono_us(w->world);
+
+	if (!w->relay || gw_level(w) < CL_FEATURE_UNFORWARDED_KEYS ||
+	    mutate("forward_suspension_ignored"))
+		return false;
+	if (!snapshot)
+		snapshot = cl_stamp_of_us(
+		    gw_peers_time_us(w->peers) - (now_us - s->begun_us));
+	return !gw_relay_await_catalog(w->relay, 0) ||
+	       snapshot < suspended_until(w);
+}
+
+static void
+extend_suspension(struct gw_worker *w, struct arena *a, cl_stamp until)
+{
+	struct cl_catalog *c = cl_catalog_ref(gw_catalog_now(w->catalog));
+	struct cl_object o = *cl_find(c, CL_CLUSTER, 0);
+	struct cl_ddl *d = cl_ddl_new(a, c);
+	struct gw_proposal p = {.err = NULL};
+	struct gw_stmt s = {.worker = w};
+	struct gw_ops ops;
+
+	cl_catalog_keep(c, a);
+	gw_ops_init(&ops, w);
+	gw_stmt_begin(&s, w, &ops, c, CATALOG_US);
+	o.u.cluster.unforwarded_until = (int64_t)until;
+	cl_ddl_replace(d, &o);
+	if (!cl_ddl_propose(d, &p.msg))
+		gw_propose_run(&s, a, &p, 1);
+	/* Another session may have been faster. */
+	(void)gw_catalog_confirm(w->catalog, s.end_us);
+}
+
+bool
+gw_forward_suspend(struct gw_stmt *s, struct arena *a)
+{
+	struct gw_worker *w = s->worker;
+	uint64_t end_us = world_mono_us(w->world) + COMMIT_US;
+	uint64_t needed_us = gw_peers_time_us(w->peers) + 2 * COMMIT_US;
+
+	if (!w->relay || gw_level(w) < CL_FEATURE_UNFORWARDED_KEYS ||
+	    !gw_relay_await_catalog(w->relay, 0))
+		return false;
+	if (suspended_until(w) < cl_stamp_of_us(needed_us))
+		extend_suspension(w, a, cl_stamp_of_us(needed_us + COMMIT_US));
+	if (suspended_until(w) < cl_stamp_of_us(needed_us))
+		return false;
+	gw_relay_announce_catalog(w->relay);
+	gw_stmt_end_by(s, end_us < s->end_us ? end_us : s->end_us);
+	return true;
+}
+
+/* ---- both ways ---- */
 
 struct err *
 gw_forward_trace(
@@ -136,6 +281,7 @@ gw_forward_trace(
 	const struct sql_row *of_table = NULL;
 	const struct cl_table *t = NULL;
 	struct sql_row *got;
+	bool incomplete;
 	struct err *e;
 	size_t k = 0;
 
@@ -159,7 +305,10 @@ gw_forward_trace(
 	got = NEW_N(a, struct sql_row, k);
 	e = read_records(stmt, a, keys, k, got);
 	if (e)
-		return without_records(rows, n, e);
+		return err_is(e, ERRCODE_CANNOT_CONNECT_NOW)
+			   ? without_records(stmt, a, rows, n)
+			   : e;
+	incomplete = may_lack_records(stmt, snapshot);
 	t = NULL;
 	for (struct sql_row_trace *r = rows; r < rows + n; r++) {
 		if (!may_have_moved(r))
@@ -169,6 +318,8 @@ gw_forward_trace(
 		t = r->table;
 		decide(r, r->stamp && r->stamp < snapshot ? snapshot : r->stamp,
 		    of_table, got++);
+		if (incomplete && r->fate == SQL_FATE_STAYED && r->stamp)
+			TRY(trace_by_history(stmt, a, r));
 	}
 	check_repartitioned(stmt, a, rows, n);
 	return NULL;

@@ -39,4 +39,16 @@ struct gw_forward gw_forward_parse(struct str record);
 struct err *gw_forward_trace(struct sql_source *s, struct arena *a,
     struct sql_row_trace *rows, size_t n);
 
+struct gw_stmt;
+/* *same: only updates, at most `updates_max`, lead from the version r to that
+ * of `stamp`. Each costs a read. The caller's snapshot must keep the versions
+ * in between from being pruned. */
+struct err *gw_forward_same_row(struct gw_stmt *s, struct arena *a,
+    const struct sql_row_trace *r, cl_stamp stamp, uint64_t updates_max,
+    bool *same);
+/* Lets the statement commit without its records. It tells all gateways that an
+ * absent record proves nothing before cl_cluster.unforwarded_until, and makes
+ * the statement end by then. Returns false if the catalog does not answer. */
+bool gw_forward_suspend(struct gw_stmt *s, struct arena *a);
+
 #endif

@@ -1,11 +1,11 @@
 /* What statements can learn about the session's cursors: the current row for
  * WHERE CURRENT OF, and the view pg_cursors. */
 #include "cluster/hierarchy.h"
+#include "gateway/kv/forward.h"
 #include "gateway/kv/source.h"
 #include "gateway/session/cursor.h"
 #include "gateway/session/session_int.h"
 #include "gateway/system/relation.h"
-#include "gateway/txn/conflict.h"
 #include "gateway/txn/departure.h"
 #include "gateway/txn/temp.h"
 #include "sql/exec/partition/route.h"
@@ -48,7 +48,7 @@ check_committed(struct gw_stmt *s, struct arena *a, const struct gw_overlay *o,
 	cluster = gw_source_new(a, s);
 	TRY(cluster->ops->get(cluster, a, &what, &r->key, 1, &now, &found));
 	if (found)
-		TRY(gw_conflict_same_row(
+		TRY(gw_forward_same_row(
 		    s, a, r, now.stamp, UPDATES_MAX, &same));
 	if (same)
 		return NULL;

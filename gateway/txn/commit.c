@@ -17,6 +17,7 @@
 #include "gateway/txn/later_index.h"
 #include "gateway/txn/overwrite.h"
 #include "gateway/txn/reads_schema.h"
+#include "gateway/txn/rekey.h"
 #include "gateway/txn/series_write.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
@@ -297,7 +298,8 @@ gw_commit_share(struct gw_stmt *s, struct arena *a, size_t first, size_t end,
  * but not to the overlay. Index keys need the values before these go into
  * chunks. */
 static struct err *
-derive_stored(struct gw_stmt *s, struct arena *a, struct gw_commit *c)
+derive_stored(
+    struct gw_stmt *s, struct arena *a, bool unforwarded, struct gw_commit *c)
 {
 	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
 	bool entries = cl_kind_count(now, CL_ENTRY_TABLE) > 0;
@@ -308,7 +310,8 @@ derive_stored(struct gw_stmt *s, struct arena *a, struct gw_commit *c)
 	if (!gw_overlay_size(c->view))
 		return NULL;
 	o = gw_overlay_at(c->view, 0)->table->owner;
-	if (!entries && !cl_kind_count(now, CL_REPLICATION_SLOT) &&
+	if (!entries && !unforwarded &&
+	    !cl_kind_count(now, CL_REPLICATION_SLOT) &&
 	    !gw_overlay_capture(o)->arena)
 		return gw_chunking_run(s, a, &c->view);
 	TRY(gw_capture_check(s, a, o));
@@ -316,6 +319,8 @@ derive_stored(struct gw_stmt *s, struct arena *a, struct gw_commit *c)
 	before = gw_overlay_mark(o);
 	ASSERT(before.view.root == c->view.root);
 	e = gw_overwrite_store(s, a, o);
+	if (!e && unforwarded)
+		e = gw_rekey_drop_records(a, o);
 	if (!e && entries)
 		e = gw_entry_writes_add(s, a, o);
 	c->view = gw_overlay_now(o);
@@ -330,16 +335,20 @@ gw_commit_parts(struct gw_stmt *s, struct arena *parent,
     const struct sql_env *env, struct gw_overlay_view v, struct gw_commit *out)
 {
 	struct arena *a = arena_new(parent, "commit");
+	bool unforwarded = false;
 
 	*out = (struct gw_commit){.stmt = s,
 	    .env = env,
 	    .rows = v,
 	    .view = v,
 	    .samples = gw_series_conditional(v)};
-	if (gw_overlay_size(v))
-		TRY(gw_capture_await_lease(
-		    s, a, gw_overlay_at(v, 0)->table->owner));
-	TRY(derive_stored(s, a, out));
+	if (gw_overlay_size(v)) {
+		struct gw_overlay *o = gw_overlay_at(v, 0)->table->owner;
+
+		unforwarded = gw_rekey_is_cut_off(s, a, o);
+		TRY(gw_capture_await_lease(s, a, o));
+	}
+	TRY(derive_stored(s, a, unforwarded, out));
 	out->large = gw_commit_in_slices(
 	    s, gw_overlay_view_bytes(out->view), gw_overlay_size(out->view));
 	if (out->large)

@@ -180,54 +180,6 @@ gw_conflict_unlocked(struct sql_source *s)
 	return contended;
 }
 
-/* Replaces *stamp by that of the key's version at that time. *kept is false if
- * the key had no row or had just passed to another row, or if the history is
- * lost. */
-static struct err *
-read_version(struct gw_stmt *s, struct arena *a, const struct sql_row_trace *r,
-    cl_stamp *stamp, bool *kept)
-{
-	struct arena *scratch = arena_new(a, "row version");
-	struct gw_snapshot *own = s->snapshot;
-	enum cl_consistency consistency = s->consistency;
-	struct cl_row_head head = {0};
-	struct str row;
-	struct err *e;
-
-	s->snapshot = gw_snapshot_new(scratch, s->worker);
-	s->consistency = CL_QUORUM;
-	gw_snapshot_fix(s->snapshot, *stamp);
-	e = gw_get_stored(s, scratch, r->table, true, &r->key, 1, &row);
-	s->snapshot = own;
-	s->consistency = consistency;
-	*kept = !e && cl_row_head(row, &head) &&
-		(head.stamp == r->stamp || !cl_row_is_newcomer(row));
-	*stamp = head.stamp;
-	e = e && !err_is(e, ERRCODE_SNAPSHOT_TOO_OLD) ? err_copy(a, e) : NULL;
-	arena_free(scratch);
-	return e;
-}
-
-struct err *
-gw_conflict_same_row(struct gw_stmt *s, struct arena *a,
-    const struct sql_row_trace *r, cl_stamp stamp, uint64_t updates_max,
-    bool *same)
-{
-	/* Without snapshots, a row is identified by its key alone. */
-	*same = true;
-	if (stamp == r->stamp || !gw_snapshots_possible(s->worker))
-		return NULL;
-	for (uint64_t n = 0; n <= updates_max && stamp >= r->stamp;
-	     n++, stamp--) {
-		TRY(read_version(s, a, r, &stamp, same));
-		gw_stmt_progress(s);
-		if (!*same || stamp == r->stamp)
-			return NULL;
-	}
-	*same = false;
-	return NULL;
-}
-
 /* Gives the stamp as of which the block reads t, or 0 if there is none. */
 static struct err *
 snapshot_of(
@@ -358,7 +310,7 @@ check_not_replaced(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	bool same = true;
 
 	if (!t->index)
-		TRY(gw_conflict_same_row(s, a, &r, now, UINT64_MAX, &same));
+		TRY(gw_forward_same_row(s, a, &r, now, UINT64_MAX, &same));
 	return same ? NULL : gw_reads_changed(a);
 }
 

@@ -12,12 +12,6 @@ struct err *gw_conflict_trace(struct sql_source *s, struct arena *a,
  * updated or deleted without a lock. False if the nodes do not answer. Neither
  * takes row locks nor waits for them. */
 bool gw_conflict_unlocked(struct sql_source *s);
-/* *same: only updates, at most `updates_max`, lead from the version r to that
- * of `stamp`. Each costs a read. The caller's snapshot must keep the versions
- * in between from being pruned. */
-struct err *gw_conflict_same_row(struct gw_stmt *s, struct arena *a,
-    const struct sql_row_trace *r, cl_stamp stamp, uint64_t updates_max,
-    bool *same);
 /* Compares the parents that a foreign key check has looked up with the block's
  * snapshot, if it has one. Clears found[i] for a parent that was inserted
  * since, and returns 40001 for one that was deleted or got another unique

@@ -10,10 +10,13 @@
 #include "expr/outcome_row.h"
 #include "gateway/kv/forward.h"
 #include "gateway/txn/departure.h"
+#include "gateway/worker/route.h"
 #include "gateway/worker/worker.h"
 
 /* Beyond so many records and arrivals, one record stands for a whole table. */
 #define ENTRIES_MAX 512u
+/* A failure to connect to a node counts for so long. */
+#define FAILURE_US UINT64_C(60000000)
 
 static const struct gw_forward unknown = {.fate = SQL_FATE_UNKNOWN};
 
@@ -191,5 +194,59 @@ gw_rekey_note(struct gw_overlay_source *os, struct arena *a,
 		if (w[i].moves_to.len && w[i].result == SQL_WRITE_DONE &&
 		    w[i].table != skipped)
 			TRY(arrive(os, a, &w[i], origins[i]));
+	return NULL;
+}
+
+/* ---- a commit without records ---- */
+
+/* Returns the rank of the first record, and sets that after the last one. */
+static size_t
+find_records(struct arena *a, struct gw_overlay_view v, size_t *end)
+{
+	*end = gw_overlay_rank(v, ex_outcomes.id, CL_JOURNAL_FROM);
+	return gw_overlay_rank(
+	    v, ex_outcomes.id, gw_forward_key(a, GW_FORWARD_TABLE, 0));
+}
+
+static bool
+lacks_quorum(const struct gw_stmt *s, struct str key)
+{
+	struct gw_stmt observer = {.worker = s->worker,
+	    .consistency = CL_QUORUM,
+	    .begun_us =
+		s->begun_us > FAILURE_US ? s->begun_us - FAILURE_US : 0};
+	struct gw_route to;
+
+	return gw_route_row(gw_catalog_now(s->worker->catalog), &ex_outcomes,
+		   key, &to) &&
+	       gw_stmt_away(&observer, &to, 0, UINT32_MAX);
+}
+
+bool
+gw_rekey_is_cut_off(struct gw_stmt *s, struct arena *a, struct gw_overlay *o)
+{
+	const struct gw_overlay_view v = gw_overlay_now(o);
+
+	if (!gw_overlay_table(o, ex_outcomes.id))
+		return false;
+	for (size_t end, i = find_records(a, v, &end); i < end; i++)
+		if (lacks_quorum(s, gw_overlay_at(v, i)->key))
+			return gw_forward_suspend(s, a);
+	return false;
+}
+
+struct err *
+gw_rekey_drop_records(struct arena *a, struct gw_overlay *o)
+{
+	for (size_t end, i = find_records(a, gw_overlay_now(o), &end); i < end;
+	     i++) {
+		const struct gw_row_change *c =
+		    gw_overlay_at(gw_overlay_now(o), i);
+
+		TRY(gw_overlay_put(o, &(struct gw_row_change){.table = c->table,
+					  .key = c->key,
+					  .cond = GW_IF_ABSENT,
+					  .idle = true}));
+	}
 	return NULL;
 }

@@ -9,4 +9,10 @@
 struct err *gw_rekey_note(struct gw_overlay_source *os, struct arena *a,
     const struct sql_write *w, size_t n);
 
+/* For COMMIT: whether a group of the records has had no quorum for some
+ * seconds, and the transaction may do without them. May yield. */
+bool gw_rekey_is_cut_off(
+    struct gw_stmt *s, struct arena *a, struct gw_overlay *o);
+struct err *gw_rekey_drop_records(struct arena *a, struct gw_overlay *o);
+
 #endif

@@ -410,6 +410,14 @@ cl_archive_base(struct cl_archive *ar, struct arena *a,
 	return NULL;
 }
 
+uint32_t
+cl_archive_begun_base(const struct cl_archive *ar)
+{
+	return ar->head.last_base > cl_archive_state(ar).base
+		   ? ar->head.last_base
+		   : 0;
+}
+
 struct err *
 cl_archive_base_finish(struct cl_archive *ar, struct arena *a,
     struct cl_backup *b, struct cl_backup_totals *totals)

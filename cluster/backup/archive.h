@@ -100,4 +100,8 @@ struct err *cl_segment_finish(struct cl_segment *s, struct arena *a,
  * archive stays usable. */
 void cl_segment_free(struct cl_segment *s);
 
+/* Returns the number of a base that was begun after the newest one, or 0. Does
+ * not block. */
+uint32_t cl_archive_begun_base(const struct cl_archive *ar);
+
 #endif

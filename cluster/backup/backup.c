@@ -423,10 +423,10 @@ cl_backup_free(struct cl_backup *b)
 		discard_streams(b);
 		cl_progress_remove_strays(b);
 	} else {
-		if (!b->finished && !b->in_doubt)
-			remove_files(b);
 		if (b->term)
 			cl_progress_remove(b);
+		if (!b->finished && !b->in_doubt)
+			remove_files(b);
 	}
 	free_streams(b);
 	if (!b->base)

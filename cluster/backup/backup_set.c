@@ -168,6 +168,14 @@ cl_set_begin(struct cl_backup_set *s, uint64_t writer, uint64_t now_us)
 }
 
 struct err *
+cl_set_continue(struct cl_backup_set *s, uint64_t writer)
+{
+	ASSERT(writer && s->writer && writer != s->writer);
+	s->writer = writer;
+	return store(s);
+}
+
+struct err *
 cl_set_commit(struct cl_backup_set *s)
 {
 	ASSERT(s->writer);

@@ -46,6 +46,9 @@ const char *cl_set_folder(
 /* Starts an attempt, which becomes s->last, and so fences the previous one. */
 struct err *cl_set_begin(
     struct cl_backup_set *s, uint64_t writer, uint64_t now_us);
+/* Takes over the last attempt, which is not committed, and fences its writer.
+ */
+struct err *cl_set_continue(struct cl_backup_set *s, uint64_t writer);
 /* Lists the last attempt, whose backup must be finished. */
 struct err *cl_set_commit(struct cl_backup_set *s);
 

@@ -1,6 +1,8 @@
 #include "cluster/backup/omission.h"
 
 #define NAMES_SHOWN 4u
+/* In a stored placement id: a bitmap of groups follows the name. */
+#define HAS_GROUPS (1u << 31)
 
 void
 cl_omissions_add(
@@ -45,16 +47,44 @@ cl_omissions_find(const struct cl_omissions *all, uint32_t id, cl_stamp stamp)
 	return NULL;
 }
 
+static struct cl_group_set
+groups_of(const struct cl_omission *o)
+{
+	return cl_group_set_any(&o->groups) ? o->groups
+					    : cl_group_set_complement(NULL);
+}
+
+struct cl_group_set
+cl_omissions_groups(const struct cl_omissions *all, uint32_t id, cl_stamp stamp)
+{
+	struct cl_group_set missing = {0}, more;
+
+	for (uint32_t i = 0; i < all->n; i++) {
+		if (all->items[i].id != id || !covers(&all->items[i], stamp))
+			continue;
+		more = groups_of(&all->items[i]);
+		cl_group_set_unite(&missing, &more);
+	}
+	return missing;
+}
+
 /* Only an omission of the base covers the stamp 1. */
 bool
 cl_omissions_grow(
     const struct cl_omissions *earlier, const struct cl_omissions *later)
 {
-	for (uint32_t i = 0; i < later->n; i++)
-		if (!later->items[i].after &&
-		    (!earlier ||
-			!cl_omissions_find(earlier, later->items[i].id, 1)))
+	for (uint32_t i = 0; i < later->n; i++) {
+		struct cl_group_set more = groups_of(&later->items[i]), before;
+
+		if (later->items[i].after)
+			continue;
+		if (!earlier)
 			return true;
+		before = cl_omissions_groups(earlier, later->items[i].id, 1);
+		cl_group_set_subtract(&more, &before);
+		if (cl_group_set_any(&more))
+			return true;
+	}
 	return false;
 }
 
@@ -126,14 +156,31 @@ cl_omissions_put(struct buf *b, const struct cl_omissions *all)
 	buf_varint(b, all->n);
 	for (uint32_t i = 0; i < all->n; i++) {
 		const struct cl_omission *o = &all->items[i];
+		struct str groups =
+		    str_of(o->groups.bits, sizeof o->groups.bits);
 
+		while (groups.len && !groups.p[groups.len - 1])
+			groups.len--;
 		buf_le32(b, o->id);
 		buf_le32(b, o->owner);
-		buf_le32(b, o->placement);
+		buf_le32(b, o->placement | (groups.len ? HAS_GROUPS : 0));
 		buf_le64(b, o->after);
 		buf_le64(b, o->until);
 		buf_lenstr(b, str_c(o->name));
+		if (groups.len)
+			buf_lenstr(b, groups);
 	}
+}
+
+static void
+get_groups(struct cur *c, struct cl_group_set *out)
+{
+	struct str bits = cur_lenstr(c);
+
+	c->bad |=
+	    !bits.len || bits.len > sizeof out->bits || !bits.p[bits.len - 1];
+	if (cur_ok(c))
+		memcpy(out->bits, bits.p, bits.len);
 }
 
 struct cl_omissions
@@ -150,6 +197,9 @@ cl_omissions_get(struct cur *c, struct arena *a)
 		o.after = cur_le64(c);
 		o.until = cur_le64(c);
 		name = cur_lenstr(c);
+		if (o.placement & HAS_GROUPS)
+			get_groups(c, &o.groups);
+		o.placement &= ~HAS_GROUPS;
 		c->bad |= o.after >= o.until || name.len >= sizeof o.name ||
 			  !str_utf8(name, NULL);
 		if (cur_ok(c) && name.len)

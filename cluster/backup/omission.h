@@ -1,10 +1,11 @@
 /* Omissions: the tables that a backup or a chain of an archive lacks, because
  * they were unreachable (doc/internals/backup.md). The files may have some rows
- * of such a table, which readers must not use. No function here blocks. */
+ * of what is omitted, which readers must not use. No function here blocks. */
 #ifndef CLUSTER_BACKUP_OMISSION_H
 #define CLUSTER_BACKUP_OMISSION_H
 
 #include "base/buf.h"
+#include "cluster/group_set.h"
 #include "cluster/stamp.h"
 
 #define CL_OMISSION_OPEN UINT64_MAX
@@ -22,6 +23,10 @@ struct cl_omission {
 	 * `after` is 0 if the base lacks them. */
 	cl_stamp after, until;
 	char name[CL_OMISSION_NAME]; /* database.schema.table */
+	/* Unless it is empty, only the keys of these groups are missing. They
+	 * have had the same keys throughout, so the catalog of any time between
+	 * the stamps says which. An id can have several omissions. */
+	struct cl_group_set groups;
 };
 
 struct cl_omissions {
@@ -41,8 +46,12 @@ struct cl_omissions cl_omissions_at(
  * NULL. */
 const struct cl_omission *cl_omissions_find(
     const struct cl_omissions *all, uint32_t id, cl_stamp stamp);
-/* Whether `later` lacks a table from its base on, and `earlier` does not. Then
- * retention must keep the earlier files. `earlier` may be NULL, for none. */
+/* Returns the groups whose rows of that id are unknown at the stamp. */
+struct cl_group_set cl_omissions_groups(
+    const struct cl_omissions *all, uint32_t id, cl_stamp stamp);
+/* Whether `later` lacks some rows from its base on, and `earlier` does not.
+ * Then retention must keep the earlier files. `earlier` may be NULL, for none.
+ */
 bool cl_omissions_grow(
     const struct cl_omissions *earlier, const struct cl_omissions *later);
 

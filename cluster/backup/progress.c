@@ -9,6 +9,9 @@
 
 /* A predecessor that is alive may store a checkpoint during the takeover. */
 #define CLAIM_TRIES 4u
+/* The backup itself may be what ends its writers. */
+#define UNFINISHED_TERMS 8u
+#define TERM_WITHDRAWN   UINT32_MAX
 
 struct checkpoint {
 	uint32_t term;
@@ -17,12 +20,25 @@ struct checkpoint {
 	struct cl_manifest files;
 };
 
+static const char *
+folder_of(struct arena *a, uint32_t base)
+{
+	return base ? cl_base_folder(a, base) : "";
+}
+
+static struct cl_file
+file_in(struct filestore *s, struct arena *a, uint32_t base, const char *name)
+{
+	return (struct cl_file){s, a,
+	    base ? filestore_join(a, cl_base_folder(a, base), name) : name};
+}
+
 /* Removers of backups know such a name as that of a draft. */
 static struct cl_file
-progress_file(struct filestore *s, struct arena *a, uint64_t tag)
+progress_file(struct filestore *s, struct arena *a, uint32_t base, uint64_t tag)
 {
-	return (struct cl_file){
-	    s, a, arena_printf(a, "PROGRESS.%016" PRIx64 FILESTORE_DRAFT, tag)};
+	return file_in(s, a, base,
+	    arena_printf(a, "PROGRESS.%016" PRIx64 FILESTORE_DRAFT, tag));
 }
 
 static struct str
@@ -67,7 +83,7 @@ store(struct cl_backup *b, struct arena *a, const struct checkpoint *c,
     struct str expected)
 {
 	const struct cl_file f =
-	    progress_file(b->store, a, c->files.source.tag);
+	    progress_file(b->store, a, b->base, c->files.source.tag);
 	struct str bytes = encode(a, c);
 
 	TRY(mutate("backup_progress_replaced")
@@ -83,7 +99,7 @@ cl_backup_checkpoint(struct cl_backup *b, struct arena *a, struct str positions)
 {
 	struct checkpoint c = {.positions = positions, .files = b->manifest};
 
-	ASSERT(!b->base && b->manifest.source.tag && b->manifest.has_pieces);
+	ASSERT(b->manifest.source.tag && b->manifest.has_pieces);
 	c.term = b->term = b->term ? b->term : 1;
 	TRY(cl_backup_seal(b, a));
 	c.totals = b->adopted;
@@ -97,17 +113,17 @@ cl_backup_checkpoint(struct cl_backup *b, struct arena *a, struct str positions)
 /* PROGRESS outlasts the writing of the manifest. So without either of them, in
  * this order, the backup has failed or is not in this store. */
 static struct err *
-find(struct filestore *s, struct arena *a, uint64_t tag, struct cl_manifest *m,
-    bool *ended)
+find(struct filestore *s, struct arena *a, uint32_t base, uint64_t tag,
+    struct cl_manifest *m, bool *ended)
 {
-	const struct cl_file f = progress_file(s, a, tag);
+	const struct cl_file f = progress_file(s, a, base, tag);
 	struct cl_small file;
 	struct err *e = cl_small_read(&f, CL_FILE_PROGRESS, &file);
 
 	*ended = e && err_is(e, FILESTORE_MISSING);
 	if (!*ended)
 		return e;
-	TRY(cl_manifest_read(s, a, 0, m));
+	TRY(cl_manifest_read(s, a, base, m));
 	return m->source.tag == tag ? NULL : e;
 }
 
@@ -117,16 +133,41 @@ cl_backup_find(struct filestore *s, struct arena *a, uint64_t tag, bool *ended,
 {
 	struct cl_manifest m = {.n = 0};
 
-	TRY(find(s, a, tag, &m, ended));
+	TRY(find(s, a, 0, tag, &m, ended));
 	if (*ended)
 		*omitted = m.omitted;
 	return NULL;
 }
 
+struct cl_unfinished
+cl_backup_unfinished(struct filestore *s, struct arena *a, uint32_t base)
+{
+	const char **names;
+	size_t n;
+
+	if (filestore_list(s, a, folder_of(a, base), &names, &n))
+		n = 0;
+	for (size_t i = 0; i < n; i++) {
+		const struct cl_file f = file_in(s, a, base, names[i]);
+		struct checkpoint c = {0};
+		struct str bytes;
+
+		if (fnmatch("PROGRESS.*", names[i], 0) == 0 &&
+		    !load(&f, &c, &bytes) && c.term < UNFINISHED_TERMS &&
+		    strcmp(f.name,
+			progress_file(s, a, base, c.files.source.tag).name) ==
+			0)
+			return (struct cl_unfinished){
+			    base, c.term, c.files.source};
+	}
+	return (struct cl_unfinished){0};
+}
+
 static struct err *
 claim(struct cl_backup *b, uint64_t tag, struct checkpoint *c)
 {
-	const struct cl_file f = progress_file(b->store, b->arena, tag);
+	const struct cl_file f =
+	    progress_file(b->store, b->arena, b->base, tag);
 	struct str bytes;
 
 	TRY(load(&f, c, &bytes));
@@ -140,11 +181,12 @@ claim(struct cl_backup *b, uint64_t tag, struct checkpoint *c)
 }
 
 struct err *
-cl_backup_resume(struct filestore *s, struct arena *a, uint64_t tag,
-    uint32_t term, struct cl_backup_progress *from, struct cl_backup **out)
+cl_backup_resume(struct filestore *s, struct arena *a, uint32_t base,
+    uint64_t tag, uint32_t term, struct cl_backup_progress *from,
+    struct cl_backup **out)
 {
 	struct cl_backup *b =
-	    cl_backup_new(s, 0, &(struct cl_backup_source){0});
+	    cl_backup_new(s, base, &(struct cl_backup_source){0});
 	struct checkpoint c = {0};
 	unsigned tries = 0;
 	struct err *e;
@@ -187,23 +229,39 @@ cl_backup_leave(struct cl_backup *b)
 }
 
 void
+cl_backup_withdraw(struct cl_backup *b)
+{
+	struct checkpoint c = {.term = TERM_WITHDRAWN, .files = b->manifest};
+
+	if (!b->term)
+		return;
+	if (!b->progress.len || store(b, b->arena, &c, buf_view(&b->progress)))
+		cl_backup_leave(b);
+}
+
+void
 cl_progress_remove(struct cl_backup *b)
 {
 	struct arena *a = b->arena;
 	const char *own =
-	    progress_file(b->store, a, b->manifest.source.tag).name;
+	    progress_file(b->store, a, b->base, b->manifest.source.tag).name;
 	const char **names;
 	size_t n = 0;
 
 	/* Predecessors have left uploads, drafts and a reservation. */
 	if (b->term > 1) {
-		(void)filestore_abort_uploads(b->store, a, "");
-		(void)filestore_list(b->store, a, "", &names, &n);
+		(void)filestore_abort_uploads(
+		    b->store, a, folder_of(a, b->base));
+		(void)filestore_list(
+		    b->store, a, folder_of(a, b->base), &names, &n);
 	}
-	for (size_t i = 0; i < n; i++)
-		if (str_has_prefix(str_c(names[i]), str_c(own)) ||
-		    fnmatch("writer.*" FILESTORE_DRAFT, names[i], 0) == 0)
-			(void)filestore_remove(b->store, a, names[i]);
+	for (size_t i = 0; i < n; i++) {
+		const char *name = file_in(b->store, a, b->base, names[i]).name;
+
+		if (str_has_prefix(str_c(name), str_c(own)) ||
+		    fnmatch("writer.*" FILESTORE_DRAFT, name, 0) == 0)
+			(void)filestore_remove(b->store, a, name);
+	}
 	(void)filestore_remove(b->store, a, own);
 }
 
@@ -213,7 +271,8 @@ cl_progress_remove_strays(struct cl_backup *b)
 	struct cl_manifest m;
 	bool ended;
 
-	if (find(b->store, b->arena, b->manifest.source.tag, &m, &ended) ||
+	if (find(b->store, b->arena, b->base, b->manifest.source.tag, &m,
+		&ended) ||
 	    !ended)
 		return;
 	b->manifest = m;

@@ -33,10 +33,26 @@ struct err *cl_backup_checkpoint(
  * no checkpoint. Only then is *omitted set, in `a`. */
 struct err *cl_backup_find(struct filestore *s, struct arena *a, uint64_t tag,
     bool *ended, struct cl_omissions *omitted);
+
+/* A backup without a record in the catalog, whose writer has stopped. */
+struct cl_unfinished {
+	uint32_t base; /* of an archive, or 0 */
+	uint32_t term; /* 0: there is none */
+	struct cl_backup_source source;
+};
+/* Looks for the checkpoint of such a backup. An unreadable one counts as none,
+ * and so does one that has outlasted many writers. */
+struct cl_unfinished cl_backup_unfinished(
+    struct filestore *s, struct arena *a, uint32_t base);
+/* After its failure: keeps other writers from continuing such a backup, so
+ * that cl_backup_free may remove the files. If it is too late, they stay. */
+void cl_backup_withdraw(struct cl_backup *b);
+
 /* Fences the writers of earlier terms. *from lives as long as the writer.
  * 55006: a later term has begun. */
-struct err *cl_backup_resume(struct filestore *s, struct arena *a, uint64_t tag,
-    uint32_t term, struct cl_backup_progress *from, struct cl_backup **out);
+struct err *cl_backup_resume(struct filestore *s, struct arena *a,
+    uint32_t base, uint64_t tag, uint32_t term, struct cl_backup_progress *from,
+    struct cl_backup **out);
 
 /* Whether the manifest may appear although this writer has failed. */
 bool cl_backup_is_in_doubt(const struct cl_backup *b);

@@ -467,13 +467,14 @@ a_successor_fences_the_writer_of_a_backup(void)
 	    "0b000000 0000090000000000 00000000 9d035f2c3462ff1e");
 	OK(cl_backup_put(old, a, table_key(0), row_of(1, STR("r"))));
 	OK(cl_backup_checkpoint(old, a, STR("1")));
-	OK(cl_backup_resume(store, a, 7, 3, &from, &b));
+	OK(cl_backup_resume(store, a, 0, 7, 3, &from, &b));
 	CHECK(str_eq(from.positions, STR("1")));
-	CHECK(says(cl_backup_resume(store, a, 7, 2, &from, &late), "55006",
+	CHECK(says(cl_backup_resume(store, a, 0, 7, 2, &from, &late), "55006",
 	    "taken over"));
 	OK(cl_backup_put(old, a, table_key(1), row_of(1, STR("r"))));
 	CHECK(err_is(cl_backup_checkpoint(old, a, STR("")), "55006"));
-	cl_backup_leave(old);
+	CHECK(cl_backup_unfinished(store, a, 0).term == 3);
+	cl_backup_withdraw(old);
 	cl_backup_free(old);
 	OK(cl_backup_put(b, a, table_key(1), row_of(1, STR("r"))));
 	OK(cl_backup_checkpoint(b, a, STR("")));

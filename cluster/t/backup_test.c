@@ -802,8 +802,8 @@ only_the_last_attempt_commits(void)
 static void
 omit(uint32_t id, cl_stamp after, cl_stamp until)
 {
-	cl_omissions_add(
-	    &omitted, a, &(struct cl_omission){id, id, 2, after, until, "t"});
+	cl_omissions_add(&omitted, a,
+	    &(struct cl_omission){id, id, 2, after, until, .name = "t"});
 }
 
 static void
@@ -840,6 +840,29 @@ a_missing_table_is_refused_until_the_catch_up(void)
 	CHECK_STR(periods(), "10-10 ");
 	CHECK(says(restore(AT(15)), "58P01", "segment-0000000002"));
 	cl_archive_free(ar);
+}
+
+static void
+an_omission_can_name_groups(void)
+{
+	struct cl_omissions read;
+	struct buf b;
+	struct cur c;
+
+	begin();
+	omit(5, 0, CL_OMISSION_OPEN);
+	cl_group_set_add(&omitted.items[0].groups, 9);
+	buf_init(&b, a);
+	cl_omissions_put(&b, &omitted);
+	GOLDEN(&b, "01 05000000 05000000 02000080 0000000000000000"
+		   "ffffffffffffffff 0174 020002");
+	c = cur_of(buf_view(&b));
+	read = cl_omissions_get(&c, a);
+	CHECK(cur_done(&c) && read.items[0].placement == 2);
+	CHECK(!cl_omissions_grow(&omitted, &read));
+	cl_group_set_add(&read.items[0].groups, 3);
+	CHECK(cl_omissions_grow(&omitted, &read));
+	CHECK(!cl_omissions_grow(&read, &omitted));
 }
 
 static void
@@ -1107,6 +1130,7 @@ CU_MAIN("backup",
 	a_missing_table_is_refused_until_the_catch_up},
     {"retention_keeps_the_last_files_with_a_missing_table",
 	retention_keeps_the_last_files_with_a_missing_table},
+    {"an_omission_can_name_groups", an_omission_can_name_groups},
     {"packs_replace_old_segments", packs_replace_old_segments},
     {"incremental_backups_match_a_model", incremental_backups_match_a_model},
     {"only_adopted_files_of_guests_remain",

@@ -21,6 +21,10 @@
 #define RETRY_MAX_US (10u * 1000000u)
 /* Between two bases for the sake of tables that have returned. */
 #define RECOVERY_US (60u * 1000000u)
+/* A standby replaces a writer that goes on omitting for so long what the
+ * standby reaches. The time doubles with each such takeover, up to a limit. */
+#define OUTREACH      CL_STAMP_OF_MS(10 * 1000)
+#define DOUBLINGS_MAX 6u
 /* Stamps that one pass tries, if moves keep invalidating them. */
 #define STAMPS_MAX 5u
 /* What a file costs besides its contents. */
@@ -47,6 +51,7 @@ struct gw_archiver {
 	cl_stamp catalog_at;
 	cl_stamp span; /* of the longest segment to try */
 	cl_stamp keep_from;
+	struct cl_unfinished unfinished; /* a base of its predecessor */
 	cl_stamp base_at;    /* of the base that it is writing; 0: none */
 	uint64_t due_us;     /* of the next segment, during that base */
 	cl_stamp target;     /* of this pass */
@@ -62,6 +67,8 @@ struct gw_archiver {
 	 * as a standby. */
 	uint64_t stuck_us;
 	cl_stamp stuck_at;
+	cl_stamp reaches_from; /* what the writer omits; 0: it does not */
+	unsigned doublings;    /* of OUTREACH */
 
 	struct fiber *fiber;
 	struct cond wake;
@@ -90,6 +97,16 @@ claim_files(void *arg, struct arena *a)
 	struct gw_archiver *ar = arg;
 
 	return cl_archive_claim(ar->archive, a, ar->own_id);
+}
+
+static struct err *
+find_unfinished_base(void *arg, struct arena *a)
+{
+	struct gw_archiver *ar = arg;
+
+	ar->unfinished = cl_backup_unfinished(
+	    ar->store, a, cl_archive_begun_base(ar->archive));
+	return NULL;
 }
 
 static struct err *
@@ -206,6 +223,32 @@ check_vacant(struct gw_archiver *ar, struct arena *a)
 	return gw_job_check_vacant(ar->job, a, cl_archive_writer(ar->archive));
 }
 
+/* Whether only the writer seems to be cut off from what it omits. */
+static bool
+outreaches_writer(struct gw_archiver *ar, struct arena *a)
+{
+	const struct cl_omissions *all = cl_archive_omitted(ar->archive);
+	cl_stamp from = ar->reaches_from, now = 0;
+	struct gw_reach *reach = NULL;
+	struct cl_group_set skipped;
+
+	ar->reaches_from = 0;
+	for (uint32_t i = 0; i < all->n && !ar->reaches_from; i++) {
+		if (all->items[i].until != CL_OMISSION_OPEN ||
+		    !all->items[i].placement)
+			continue;
+		if (!reach && gw_job_take_stamp(ar->job, a, 0, &now))
+			return false;
+		if (!reach)
+			reach = gw_reach_new(ar->job, a, now, false);
+		if (gw_reach_has_returned(reach, all, &all->items[i], &skipped))
+			ar->reaches_from = from ? from : now;
+	}
+	return ar->reaches_from && !mutate("standby_ignores_omissions") &&
+	       cl_archive_state(ar->archive).until >
+		   ar->reaches_from + (OUTREACH << ar->doublings);
+}
+
 /* The new hold is in place before the predecessor can learn that it has been
  * replaced, so the nodes keep the versions after the archive's end throughout.
  */
@@ -214,20 +257,35 @@ claim(struct gw_archiver *ar, struct arena *a)
 {
 	uint64_t before = cl_archive_writer(ar->archive);
 	bool takes_over = before && before != ar->own_id;
+	struct err *occupied = check_vacant(ar, a);
 
-	TRY(check_vacant(ar, a));
+	if (occupied && !outreaches_writer(ar, a))
+		return occupied;
+	if (takes_over && cl_archive_begun_base(ar->archive))
+		TRY(gw_job_offload(ar->job, a, find_unfinished_base, ar));
+	ar->base_at = ar->unfinished.source.stamp;
 	/* The predecessor may still be ending this archiver's former hold. */
 	if (takes_over)
 		ar->own_id = world_random_u64(ar->world) | 1;
 	ar->job->status.writing = true;
 	if (!mutate("archive_claimed_unheld"))
 		publish_end(ar);
-	if (takes_over) {
+	if (occupied) {
+		/* That writer has replaced HEAD in the meantime. */
+		gw_job_call(ar->job, close_files, ar);
+		TRY(gw_job_offload(ar->job, a, open_files, ar));
+		if (cl_archive_writer(ar->archive) != before ||
+		    (ar->base_at && cl_archive_begun_base(ar->archive) !=
+					ar->unfinished.base))
+			return occupied;
+	} else if (takes_over) {
 		if (!mutate("archive_claimed_by_minority"))
 			TRY(gw_job_reach_quorum(ar->job, a));
 		TRY(check_vacant(ar, a));
 	}
 	TRY(gw_job_offload(ar->job, a, claim_files, ar));
+	ar->reaches_from = 0;
+	ar->doublings += occupied && ar->doublings < DOUBLINGS_MAX;
 	gw_job_end_hold(
 	    ar->job, before ? before : cl_archive_state(ar->archive).from);
 	if (takes_over)
@@ -422,11 +480,12 @@ write_base(struct gw_archiver *ar, struct arena *a)
 	    .archive = ar->archive,
 	    .between_pages = between_pages,
 	    .arg = ar,
-	    .file_bytes = ar->conf.file_bytes};
-	struct gw_copy copy = {.until = ar->target};
+	    .file_bytes = ar->conf.file_bytes,
+	    .stopping = &ar->stopping,
+	    .unfinished = ar->unfinished};
+	struct gw_copy copy = {.until = ar->base_at ? ar->base_at : ar->target};
 	struct cl_omissions missing =
 	    cl_omissions_at(cl_archive_omitted(ar->archive), a, copy.until);
-	struct err *e;
 
 	/* The reason may be a disk that is not mounted. */
 	if (!cl_archive_state(ar->archive).base)
@@ -435,15 +494,17 @@ write_base(struct gw_archiver *ar, struct arena *a)
 		    "the directory has no base backup; starting a new archive");
 	ar->job->held = copy.until;
 	ar->due_us = world_mono_us(ar->world) + ar->conf.interval_us;
-	TRY(gw_copy_plan(ar->job, a, NULL, &copy));
-	allow_partial(ar, a, &copy);
 	/* A base must not replace a chain that has more tables. */
 	copy.may_omit = has_chain(ar) ? &missing : NULL;
 	ar->base_at = copy.until;
-	e = gw_base_write(ar->job, a, &to, &copy);
-	ar->base_at = 0;
-	TRY(e);
-	remember_catalog(ar, copy.catalog, copy.until);
+	if (to.unfinished.term) {
+		TRY(gw_base_resume(ar->job, a, &to, &copy));
+	} else {
+		TRY(gw_copy_plan(ar->job, a, NULL, &copy));
+		allow_partial(ar, a, &copy);
+		TRY(gw_base_write(ar->job, a, &to, &copy));
+		remember_catalog(ar, copy.catalog, copy.until);
+	}
 	if (ar->needs_base && copy.omitted.n)
 		ar->recover_us = world_mono_us(ar->world) + RECOVERY_US;
 	ar->needs_base = false;
@@ -516,7 +577,8 @@ run_pass(struct gw_archiver *ar, struct arena *a)
 	/* The target may be old by now, and its history gone as well. */
 	if (ar->chain_lost)
 		TRY(take_target(ar, a));
-	if (!has_chain(ar) || (wants_base(ar) && !ar->stopping))
+	if (!has_chain(ar) ||
+	    ((ar->base_at || wants_base(ar)) && !ar->stopping))
 		return write_base(ar, a);
 	pack(ar, a);
 	return NULL;
@@ -612,6 +674,8 @@ pass(struct gw_archiver *ar)
 
 	gw_job_begin_pass(ar->job, a, &ar->ops);
 	e = run_pass(ar, a);
+	ar->unfinished = (struct cl_unfinished){0};
+	ar->base_at = 0;
 	if (!e)
 		passed(ar, a);
 	else if (!err_is(e, ERRCODE_OBJECT_IN_USE))

@@ -31,8 +31,9 @@ attempt(struct gw_job *j, struct arena *a, struct gw_base_target *to)
 {
 	struct gw_copy copy = {.since = 0};
 
-	TRY(j->stmt->ops->resumed_term ? gw_base_resume(j, a, to, &copy)
-				       : start(j, a, to, &copy));
+	TRY(j->stmt->ops->resumed_term || to->unfinished.term
+		? gw_base_resume(j, a, to, &copy)
+		: start(j, a, to, &copy));
 	if (!copy.omitted.n)
 		return NULL;
 	/* A script that ignores warnings must not take this backup for whole.

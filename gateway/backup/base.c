@@ -34,6 +34,7 @@ struct base {
 	struct cl_backup_progress from; /* of a successor */
 	struct arena *found;            /* a root, for find_files */
 	bool ended;                     /* it has its manifest */
+	bool withdrawn;                 /* see cl_backup_withdraw */
 	struct gw_pace pace;
 };
 
@@ -68,8 +69,8 @@ resume_files(void *arg, struct arena *a)
 {
 	struct base *b = arg;
 
-	TRY(cl_backup_resume(b->to.store, a, b->source.tag,
-	    b->stored->record.term, &b->from, &b->backup));
+	TRY(cl_backup_resume(b->to.store, a, b->to.unfinished.base,
+	    b->source.tag, b->stored->record.term, &b->from, &b->backup));
 	return b->to.parent && b->from.positions.len
 		   ? cl_backup_set_parent(b->backup, a, b->to.parent)
 		   : NULL;
@@ -98,13 +99,20 @@ finish_files(void *arg, struct arena *a)
 			     : cl_backup_finish(b->backup, a, &b->totals);
 }
 
+static void
+withdraw_files(void *backup)
+{
+	cl_backup_withdraw(backup);
+}
+
 /* Also a cleanup, for a world that ends in the middle of the backup. */
 static void
 free_files(void *arg)
 {
 	struct base *b = arg;
 
-	if (b->backup && !b->ended && b->stored && b->stored->stored)
+	if (b->backup && !b->ended && b->stored && !b->withdrawn &&
+	    (b->stored->stored || b->stored->unrecorded))
 		cl_backup_leave(b->backup);
 	cl_backup_free(b->backup);
 	b->backup = NULL;
@@ -297,9 +305,10 @@ read_task(struct base *b, struct arena *a, uint64_t *hold)
 static bool
 is_worth_storing(const struct base *b)
 {
-	return b->to.resumes_in && !b->to.whole_only && has_pages(b) &&
-	       gw_stored_possible(b->job->stmt) &&
-	       (filestore_is_remote(filestore_path(b->to.store)) ||
+	return (b->to.resumes_in || b->to.stopping) && !b->to.whole_only &&
+	       has_pages(b) && gw_stored_possible(b->job->stmt) &&
+	       ((b->to.resumes_in &&
+		    filestore_is_remote(filestore_path(b->to.store))) ||
 		   b->expected_bytes > b->to.file_bytes / SMALL_DIVISOR);
 }
 
@@ -316,6 +325,25 @@ end_task(struct base *b, struct arena *a, struct err *e)
 	if (b->stored->stored || (b->stored->resumed && !b->stored->claimed))
 		b->job->status.state = GW_BACKUP_RETRYING;
 	return reported;
+}
+
+static struct err *
+begin_checkpoints(struct base *b, struct arena *a)
+{
+	TRY(gw_stored_new(b->task, a, &b->stored));
+	b->stored->unrecorded = b->to.stopping != NULL;
+	return NULL;
+}
+
+/* 55006: another gateway has replaced this one. */
+static void
+fail_unrecorded(struct base *b, const struct err *e)
+{
+	b->withdrawn = !*b->to.stopping && !err_is(e, ERRCODE_OBJECT_IN_USE);
+	if (b->withdrawn)
+		gw_job_call(b->job, withdraw_files, b->backup);
+	else
+		b->job->status.state = GW_BACKUP_RETRYING;
 }
 
 /* ---- all steps ---- */
@@ -336,6 +364,7 @@ copy_rest(struct base *b, struct arena *a, struct gw_copy *copy)
 {
 	uint32_t term = b->stored->record.term;
 
+	TRY(gw_stored_given_up(b->stored, a));
 	if (term > CL_BACKUP_TERMS_MAX)
 		return ERR(a, ERRCODE_SNAPSHOT_TOO_OLD,
 		    "the backup has changed its gateway too often");
@@ -344,6 +373,33 @@ copy_rest(struct base *b, struct arena *a, struct gw_copy *copy)
 	gw_copy_allow_partial(b->job, a, copy);
 	TRY(estimate_rows(b, a, copy->catalog));
 	return copy_rows(b, a, copy);
+}
+
+static struct err *
+continue_files(struct base *b, struct arena *a, struct gw_copy *copy)
+{
+	TRY(gw_job_offload(b->job, a, resume_files, b));
+	b->source = b->from.source;
+	cl_omissions_copy(&copy->omitted, a, &b->from.omitted);
+	if (b->from.positions.len)
+		TRY(copy_rest(b, a, copy));
+	return finish(b, a, copy);
+}
+
+static struct err *
+resume_unfinished(struct base *b, struct arena *a, struct gw_copy *copy)
+{
+	struct gw_job *j = b->job;
+
+	TRY(begin_checkpoints(b, a));
+	b->stored->record.term = b->to.unfinished.term + 1;
+	b->to.unfinished.term = 0;
+	b->source = b->to.unfinished.source;
+	j->held = copy->until = b->source.stamp;
+	if (!b->to.archive)
+		j->status.as_of = j->held;
+	gw_job_publish(j);
+	return continue_files(b, a, copy);
 }
 
 static struct err *
@@ -365,12 +421,7 @@ resume_base(struct base *b, struct arena *a, struct gw_copy *copy)
 	}
 	describe_task(b, a);
 	TRY(gw_stored_save(b->stored, a));
-	TRY(gw_job_offload(j, a, resume_files, b));
-	b->source = b->from.source;
-	cl_omissions_copy(&copy->omitted, a, &b->from.omitted);
-	if (b->from.positions.len)
-		TRY(copy_rest(b, a, copy));
-	return finish(b, a, copy);
+	return continue_files(b, a, copy);
 }
 
 static struct err *
@@ -394,13 +445,13 @@ write_base(struct base *b, struct arena *a, struct gw_copy *copy)
 		TRY(choose_database(b, a, copy));
 	TRY(estimate_rows(b, a, copy->catalog));
 	if (is_worth_storing(b))
-		TRY(gw_stored_new(b->task, a, &b->stored));
+		TRY(begin_checkpoints(b, a));
 	if (map_count(b->large) || b->stored ||
 	    (!b->to.archive &&
 		filestore_is_remote(filestore_path(b->to.store)) &&
 		!mutate("backup_untagged")))
 		b->source.tag = world_random_u64(b->job->world) | 1;
-	if (b->stored)
+	if (b->stored && b->to.resumes_in)
 		describe_task(b, a);
 	TRY(gw_job_offload(b->job, a, begin_files, b));
 	TRY(copy_rows(b, a, copy));
@@ -430,7 +481,10 @@ run_base(struct gw_job *j, struct arena *a, struct gw_base_target *to,
 	j->status.state = GW_BACKUP_RUNNING;
 	j->status.rows = j->status.bytes = j->status.permille = 0;
 	e = steps(b, own, copy);
-	if (b->stored) {
+	if (b->stored && b->stored->unrecorded) {
+		if (e && b->backup)
+			fail_unrecorded(b, e);
+	} else if (b->stored) {
 		b->stored->partial = copy->omitted.n > 0;
 		e = end_task(b, own, e);
 	}
@@ -457,5 +511,6 @@ struct err *
 gw_base_resume(struct gw_job *j, struct arena *a, struct gw_base_target *to,
     struct gw_copy *copy)
 {
-	return run_base(j, a, to, copy, resume_base);
+	return run_base(j, a, to, copy,
+	    to->unfinished.term ? resume_unfinished : resume_base);
 }

@@ -3,6 +3,7 @@
 #define GATEWAY_BACKUP_BASE_H
 
 #include "cluster/backup/archive.h"
+#include "cluster/backup/progress.h"
 #include "gateway/backup/copy.h"
 
 struct gw_base_target {
@@ -22,6 +23,11 @@ struct gw_base_target {
 	/* Unless it is 0, another gateway may continue the backup, by a session
 	 * in this database. */
 	uint32_t resumes_in;
+
+	/* For a schedule or an archiver, whose successor finds the checkpoints
+	 * by itself. While *stopping, a failure leaves the files to it. */
+	const bool *stopping;
+	struct cl_unfinished unfinished; /* to continue, if it has a term */
 };
 
 /* Copies the rows of a plan without `since`, and counts the progress in the
@@ -30,9 +36,10 @@ struct gw_base_target {
 struct err *gw_base_write(struct gw_job *j, struct arena *a,
     const struct gw_base_target *to, struct gw_copy *copy);
 
-/* Continues the stored backup for which the job's session was opened. Fills in
- * `to`, except for its store, and `copy`. Both functions set the job's state to
- * GW_BACKUP_RETRYING if they leave the backup to another gateway. */
+/* Continues to->unfinished, or else the stored backup for which the job's
+ * session was opened. Fills in `to`, except for its store, and `copy`. Both
+ * functions set the job's state to GW_BACKUP_RETRYING if they leave the backup
+ * to another gateway. */
 struct err *gw_base_resume(struct gw_job *j, struct arena *a,
     struct gw_base_target *to, struct gw_copy *copy);
 

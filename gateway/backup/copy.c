@@ -4,8 +4,10 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/adoption.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/feature.h"
+#include "cluster/shape.h"
 #include "gateway/worker/worker.h"
 
 /* Scans that are open at once. Small tables then cost no round trip each. */
@@ -31,8 +33,82 @@ name_table(const struct gw_copy *c, uint32_t id, struct err *e)
 void
 gw_copy_allow_partial(struct gw_job *j, struct arena *a, struct gw_copy *c)
 {
+	const struct cl_cluster *then = cl_catalog_cluster(c->catalog);
+
 	if (gw_has_level(j->stmt, CL_FEATURE_PARTIAL_BACKUPS))
-		c->reach = gw_reach_new(j, a, c->until);
+		c->reach = gw_reach_new(j, a, c->until, c->since != 0);
+	c->by_group = then && then->level >= CL_FEATURE_OMITTED_GROUPS &&
+		      gw_has_level(j->stmt, CL_FEATURE_OMITTED_GROUPS);
+}
+
+static struct cl_group_set *
+find_skipped(const struct gw_copy *c, uint32_t id)
+{
+	return c->skipped ? map_get(c->skipped, MAP_KEY(&id)) : NULL;
+}
+
+struct cl_group_set *
+gw_copy_skipped(struct arena *a, struct gw_copy *c, uint32_t id)
+{
+	struct cl_group_set *groups = find_skipped(c, id);
+
+	if (groups)
+		return groups;
+	if (!c->skipped)
+		c->skipped = map_new(a);
+	groups = NEW(a, struct cl_group_set);
+	map_put(c->skipped, MAP_KEY(&id), groups);
+	return groups;
+}
+
+/* Transfers and adoptions have rising numbers, and a span only shrinks. So a
+ * group that is equal in two catalogs has had the same keys between them. */
+static bool
+has_same_keys(
+    const struct cl_placement *p, const struct cl_placement *q, uint16_t group)
+{
+	return group < p->n_slots && group < q->n_slots &&
+	       p->slots[group].sent == q->slots[group].sent &&
+	       cl_adoption_last(p, group) == cl_adoption_last(q, group) &&
+	       (cl_group_position(p, group) == CL_NO_POSITION ||
+		   cl_group_span(p, group).last ==
+		       cl_group_span(q, group).last);
+}
+
+static bool
+omits_same_keys(const struct cl_omission *o, const struct cl_placement *p,
+    const struct cl_catalog *other)
+{
+	const struct cl_placement *q =
+	    cl_catalog_placement(other, o->placement);
+	uint32_t placement;
+
+	if (!p || !q ||
+	    (cl_catalog_rows_of(other, o->id, &placement) &&
+		placement != p->id))
+		return false;
+	for (uint16_t i = 0; i < CL_SLOTS_MAX; i++)
+		if (cl_group_set_has(&o->groups, i) && !has_same_keys(p, q, i))
+			return false;
+	return true;
+}
+
+/* The scans have followed the worker's catalog. */
+bool
+gw_copy_widen(
+    const struct gw_job *j, const struct gw_copy *c, struct cl_omission *o)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(c->catalog, o->placement);
+
+	if (!o->placement || !cl_group_set_any(&o->groups) ||
+	    mutate("omitted_keys_unwatched") ||
+	    (omits_same_keys(o, p, gw_catalog_now(j->worker->catalog)) &&
+		omits_same_keys(o, p, j->stmt->catalog) &&
+		(!c->before || omits_same_keys(o, p, c->before))))
+		return false;
+	o->groups = (struct cl_group_set){0};
+	return true;
 }
 
 static bool
@@ -58,8 +134,10 @@ full_name(struct arena *a, const struct gw_copy *c, uint32_t id)
 	return name;
 }
 
+/* Without any groups, it omits the whole table. */
 static void
-omit(struct arena *a, struct gw_copy *c, struct gw_raw_table t)
+omit(struct arena *a, struct gw_copy *c, struct gw_raw_table t,
+    const struct cl_group_set *groups)
 {
 	const struct cl_index *index = cl_catalog_index(c->catalog, t.id);
 	struct cl_omission o = {.id = t.id,
@@ -72,27 +150,50 @@ omit(struct arena *a, struct gw_copy *c, struct gw_raw_table t)
 	(void)snprintf(o.name, sizeof o.name, "%s", full_name(a, c, o.owner));
 	if (!str_utf8(str_c(o.name), &bad))
 		o.name[bad] = '\0';
+	if (c->by_group) {
+		o.groups = *groups;
+		cl_group_set_unite(gw_copy_skipped(a, c, t.id), groups);
+	}
 	if (!mutate("omission_unrecorded"))
 		cl_omissions_add(&c->omitted, a, &o);
+}
+
+/* Returns whether it has omitted anything. */
+static bool
+omit_unreachable(struct arena *a, struct gw_copy *c, struct gw_raw_table t,
+    enum gw_probing when)
+{
+	struct cl_group_set missing;
+
+	if (!may_omit(c, t) || !gw_reach_misses(c->reach, t,
+				   find_skipped(c, t.id), when, &missing))
+		return false;
+	omit(a, c, t, &missing);
+	return true;
 }
 
 bool
 gw_copy_skips(struct arena *a, struct gw_copy *c, struct gw_raw_table t)
 {
-	if (!may_omit(c, t) || gw_reach_expects(c->reach, t))
-		return false;
-	omit(a, c, t);
-	return true;
+	return omit_unreachable(a, c, t, GW_PROBE_IN_DOUBT) && !c->by_group;
 }
 
-/* Returns a scan's error, unless it omits the table. */
+bool
+gw_copy_goes_on(const struct gw_copy *c)
+{
+	return c->omitted.n &&
+	       cl_group_set_any(&c->omitted.items[c->omitted.n - 1].groups);
+}
+
+/* Returns a scan's error, unless it adds an omission. */
 static struct err *
 scan_failed(
     struct arena *a, struct gw_copy *c, struct gw_raw_table t, struct err *e)
 {
-	if (!may_omit(c, t) || !gw_reach_explains(c->reach, t, e))
+	if (!may_omit(c, t) || !gw_reach_explains(c->reach, e))
 		return name_table(c, t.id, e);
-	omit(a, c, t);
+	if (!omit_unreachable(a, c, t, GW_PROBE_ALWAYS))
+		omit(a, c, t, &(struct cl_group_set){0});
 	return NULL;
 }
 
@@ -127,7 +228,7 @@ static struct err *
 open_scan(struct gw_job *j, struct arena *a, struct gw_copy *c,
     struct gw_raw_table table, struct gw_raw_scan **out)
 {
-	const struct gw_raw_request req = {.table = table,
+	struct gw_raw_request req = {.table = table,
 	    .until = c->until,
 	    .since = c->since,
 	    .changes = c->changes,
@@ -136,10 +237,17 @@ open_scan(struct gw_job *j, struct arena *a, struct gw_copy *c,
 	struct err *e;
 
 	*out = NULL;
-	if (gw_copy_skips(a, c, table))
+	if (omit_unreachable(a, c, table, GW_PROBE_NEVER) && !c->by_group)
 		return NULL;
-	e = gw_raw_open(j->stmt, a, &req, out);
-	return e ? scan_failed(a, c, table, e) : NULL;
+	for (;;) {
+		req.skipped = find_skipped(c, table.id);
+		e = gw_raw_open(j->stmt, a, &req, out);
+		if (!e)
+			return NULL;
+		TRY(scan_failed(a, c, table, e));
+		if (!gw_copy_goes_on(c))
+			return NULL;
+	}
 }
 
 static struct err *
@@ -149,7 +257,7 @@ drain(struct gw_job *j, struct arena *a, struct gw_copy *c,
 {
 	struct gw_raw_page page;
 
-	if (!scan || gw_copy_skips(a, c, table))
+	if (!scan || omit_unreachable(a, c, table, GW_PROBE_IN_DOUBT))
 		return NULL;
 	do {
 		struct err *e;
@@ -173,6 +281,25 @@ drain(struct gw_job *j, struct arena *a, struct gw_copy *c,
 	return NULL;
 }
 
+/* Closes the scan. After an omission of some groups, it scans the others again:
+ * a segment may have a version twice, and a base has pages instead. */
+static struct err *
+copy_table(struct gw_job *j, struct arena *a, struct gw_copy *c,
+    struct gw_raw_table table, struct gw_raw_scan *scan, gw_copy_fn *fn,
+    void *arg)
+{
+	for (;;) {
+		uint32_t omitted = c->omitted.n;
+		struct err *e = drain(j, a, c, table, scan, fn, arg);
+
+		gw_raw_close(scan);
+		if (e || omitted == c->omitted.n || !gw_copy_goes_on(c))
+			return e;
+		ASSERT(c->since);
+		TRY(open_scan(j, a, c, table, &scan));
+	}
+}
+
 struct err *
 gw_copy_rows(struct gw_job *j, struct arena *a, struct gw_copy *c,
     gw_copy_fn *fn, void *arg)
@@ -188,9 +315,9 @@ gw_copy_rows(struct gw_job *j, struct arena *a, struct gw_copy *c,
 			opened += !e;
 			continue;
 		}
-		e = drain(j, a, c, c->tables[closed], scans[closed % SCANS_MAX],
-		    fn, arg);
-		gw_raw_close(scans[closed++ % SCANS_MAX]);
+		e = copy_table(j, a, c, c->tables[closed],
+		    scans[closed % SCANS_MAX], fn, arg);
+		closed++;
 	}
 	while (closed < opened)
 		gw_raw_close(scans[closed++ % SCANS_MAX]);

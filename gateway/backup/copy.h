@@ -21,6 +21,7 @@ struct gw_copy {
 	uint32_t n_tables;
 	struct map *names;          /* of tables, for errors: C strings by id */
 	struct cl_catalog *catalog; /* as of `until` */
+	const struct cl_catalog *before; /* as of `since`, or NULL */
 
 	cl_stamp exact_from; /* as in gw_raw_page, over all scans so far */
 	bool too_old;        /* after 72000: a later `until` may succeed */
@@ -31,6 +32,8 @@ struct gw_copy {
 	const struct cl_omissions
 	    *may_omit; /* only those as of `until`; NULL: any */
 	struct cl_omissions omitted;
+	bool by_group;       /* it omits single groups, and copies the others */
+	struct map *skipped; /* struct cl_group_set, by id; may be NULL */
 };
 
 /* Takes a page of rows, which are valid only during the call. May yield. */
@@ -53,10 +56,21 @@ struct err *gw_copy_plan(struct gw_job *j, struct arena *a,
 /* Lets a planned copy omit tables, if the feature level allows it. */
 void gw_copy_allow_partial(
     struct gw_job *j, struct arena *a, struct gw_copy *c);
-/* Omits the table if it is known to be unreachable. May yield. */
+/* Returns the groups that the copy does not ask for that id's rows. The caller
+ * may add some. The set lives in `a`, which must outlast the scans. */
+struct cl_group_set *gw_copy_skipped(
+    struct arena *a, struct gw_copy *c, uint32_t id);
+/* Omits what is unreachable of the table. Returns true if that leaves nothing
+ * to scan. May yield. */
 bool gw_copy_skips(struct arena *a, struct gw_copy *c, struct gw_raw_table t);
+/* Whether the last omission leaves the table's other groups to be copied. */
+bool gw_copy_goes_on(const struct gw_copy *c);
+/* To be called after the scans. If the omitted groups may have gained or lost
+ * keys since the copy's start, omits the whole table and returns true. */
+bool gw_copy_widen(
+    const struct gw_job *j, const struct gw_copy *c, struct cl_omission *o);
 /* Takes the error of a unit of rows (gateway/task/phase.h). Returns NULL if it
- * has omitted the table, and otherwise the error for the copy. */
+ * has added an omission, and otherwise the error for the copy. */
 struct err *gw_copy_failed(struct gw_job *j, struct arena *a, struct gw_copy *c,
     struct gw_raw_table t, struct err *e);
 /* Passes the rows of c->tables to fn, one table after the other. 72000: the

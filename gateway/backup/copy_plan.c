@@ -194,6 +194,7 @@ gw_copy_plan(struct gw_job *j, struct arena *a, struct cl_catalog *before,
 	struct err *e;
 
 	ASSERT(!before == !c->since);
+	c->before = before;
 	c->catalog = before ? cl_catalog_ref(before) : cl_catalog_new();
 	cl_catalog_keep(c->catalog, a);
 	e = plan(j, a, &v, c);

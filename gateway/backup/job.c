@@ -286,8 +286,9 @@ owners_of(const struct cl_catalog *c, struct gw_raw_table t)
 	return (struct cl_owners){p, m, m->n};
 }
 
-bool
-gw_job_misses(const struct gw_job *j, struct gw_raw_table t)
+void
+gw_job_sort_groups(const struct gw_job *j, struct gw_raw_table t,
+    struct cl_group_set *missing, struct cl_group_set *others)
 {
 	struct cl_owners then = owners_of(j->gaps ? j->gaps->catalog : NULL, t);
 	struct cl_owners now =
@@ -299,14 +300,15 @@ gw_job_misses(const struct gw_job *j, struct gw_raw_table t)
 		const uint32_t key[] = {t.placement, cl_owner_at(then, i)};
 
 		if (map_get(j->gaps->groups, str_of(key, sizeof key)))
-			return true;
+			cl_group_set_add(missing, key[1]);
 	}
 	for (uint32_t i = 0; i < now.n; i++) {
 		to.slot = cl_owner_at(now, i);
-		if (gw_stmt_away(&s, &to, t.id, UINT_MAX))
-			return true;
+		cl_group_set_add(
+		    gw_stmt_away(&s, &to, t.id, UINT_MAX) ? missing : others,
+		    to.slot);
 	}
-	return false;
+	cl_group_set_subtract(others, missing);
 }
 
 static bool

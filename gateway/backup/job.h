@@ -80,9 +80,11 @@ struct err *gw_job_take_stamp(
 /* Takes a stamp only to reach the quorums that it needs. A gateway that hears a
  * minority of the nodes must not replace a writer that they cannot hear. */
 struct err *gw_job_reach_quorum(struct gw_job *j, struct arena *a);
-/* Whether a group with shards of the table has had no quorum for some seconds,
- * or had none for the job's last stamp. Does not yield. */
-bool gw_job_misses(const struct gw_job *j, struct gw_raw_table t);
+/* Adds the groups with shards of the table to `missing` if they have had no
+ * quorum for some seconds, or had none for the job's last stamp, and otherwise
+ * to `others`. Does not yield. */
+void gw_job_sort_groups(const struct gw_job *j, struct gw_raw_table t,
+    struct cl_group_set *missing, struct cl_group_set *others);
 
 /* Runs fn through filestore_offload. While the store stalls, the job does not
  * report `writing`, so that another gateway takes over. */

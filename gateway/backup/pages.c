@@ -25,7 +25,7 @@ struct run {
 	struct gw_phase *phase;
 	struct buf args;    /* see storage/task/backup.h */
 	struct map *nodes;  /* by member */
-	struct map *failed; /* the ids of the omitted tables */
+	struct map *failed; /* the ids of the tables that are omitted whole */
 
 	/* For the work beside the loop. */
 	struct buf rows; /* that were returned, and are yet to be written */
@@ -237,8 +237,11 @@ unit_failed(void *arg, struct gw_unit *u, struct err *e)
 		excuse(r, u->member, e);
 		return gw_phase_resume(r->phase, u);
 	}
+	TRY(gw_copy_failed(r->how.job, r->arena, r->copy, *t, e));
+	if (gw_copy_goes_on(r->copy))
+		return gw_phase_resume(r->phase, u);
 	map_put(r->failed, MAP_KEY(&t->id), r);
-	return gw_copy_failed(r->how.job, r->arena, r->copy, *t, e);
+	return NULL;
 }
 
 static void
@@ -251,6 +254,7 @@ describe_unit(struct run *r, struct gw_unit *u, struct gw_raw_table *t)
 	buf_u8(&input, map_get(r->how.large, MAP_KEY(&t->id)) != NULL &&
 			   t->placement != CL_PLACEMENT_CATALOG);
 	u->tag = t;
+	u->skipped = gw_copy_skipped(r->arena, r->copy, t->id);
 	u->input = buf_view(&input);
 }
 
@@ -276,8 +280,14 @@ add_saved_units(struct run *r)
 
 	for (uint32_t i = 0; i < copy->n_tables; i++)
 		map_put(tables, MAP_KEY(&copy->tables[i].id), &copy->tables[i]);
-	for (uint32_t i = 0; i < copy->omitted.n; i++)
-		map_put(r->failed, MAP_KEY(&copy->omitted.items[i].id), r);
+	for (uint32_t i = 0; i < copy->omitted.n; i++) {
+		const struct cl_omission *o = &copy->omitted.items[i];
+
+		cl_group_set_unite(
+		    gw_copy_skipped(r->arena, copy, o->id), &o->groups);
+		if (!cl_group_set_any(&o->groups))
+			map_put(r->failed, MAP_KEY(&o->id), r);
+	}
 	for (struct cur c = cur_of(r->how.positions); c.left;) {
 		struct gw_unit *u =
 		    gw_phase_add_saved(r->phase, &c, copy->until);
@@ -343,8 +353,13 @@ gw_backup_pages_run(
 	TRY(how->positions.len ? add_saved_units(r) : add_tables(r));
 	TRY(gw_phase_run(r->phase));
 	TRY(tick(r, a));
-	for (uint32_t i = 0; i < copy->omitted.n; i++)
-		cl_backup_disown(how->backup, copy->omitted.items[i].id);
+	for (uint32_t i = 0; i < copy->omitted.n; i++) {
+		struct cl_omission *o = &copy->omitted.items[i];
+
+		(void)gw_copy_widen(how->job, copy, o);
+		if (!cl_group_set_any(&o->groups))
+			cl_backup_disown(how->backup, o->id);
+	}
 	TRY(checkpoint(r, a));
 	/* A cancel also fails a probe. */
 	return gw_stmt_breathe(how->job->stmt, a);

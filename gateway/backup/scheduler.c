@@ -39,6 +39,7 @@ struct gw_scheduler {
 	uint64_t now_us;
 	uint64_t expired_us; /* earlier backups may be removed; 0: none */
 	struct filestore *folder;
+	struct cl_unfinished unfinished; /* in that folder */
 	const char *parent; /* of the attempt; NULL: it is a full backup */
 	const struct cl_set_attempt *newest;
 	struct cl_backup_report report; /* of `newest` */
@@ -46,6 +47,7 @@ struct gw_scheduler {
 
 	struct fiber *fiber;
 	bool stopping;
+	bool left; /* a successor needs the hold, to continue the backup */
 	void (*stopped)(void *arg);
 	void *stopped_arg;
 };
@@ -79,13 +81,33 @@ find_newest(void *arg, struct arena *a)
 	return NULL;
 }
 
+/* Whether another process has left its attempt at a checkpoint. */
+static bool
+find_unfinished(struct gw_scheduler *sc, struct arena *a)
+{
+	struct cl_backup_set *s = &sc->set;
+	const char *parent = sc->unfinished.source.parent;
+
+	sc->unfinished.term = 0;
+	if (!s->writer || s->writer == sc->job->hold_id ||
+	    filestore_sub(s->store, s->arena, cl_set_folder(s, &s->last), false,
+		&sc->folder))
+		return false;
+	sc->unfinished = cl_backup_unfinished(sc->folder, a, 0);
+	sc->parent =
+	    *parent ? filestore_join(s->arena, filestore_path(s->store), parent)
+		    : NULL;
+	return sc->unfinished.term != 0;
+}
+
 static struct err *
 begin_attempt(void *arg, struct arena *a)
 {
 	struct gw_scheduler *sc = arg;
 	struct cl_backup_set *s = &sc->set;
 
-	(void)a;
+	if (find_unfinished(sc, a))
+		return cl_set_continue(s, sc->job->hold_id);
 	TRY(cl_set_begin(s, sc->job->hold_id, sc->now_us));
 	/* This makes room. The sweep after the attempt reports errors. */
 	(void)cl_set_sweep(s);
@@ -115,7 +137,8 @@ clean_up(void *arg, struct arena *a)
 	(void)a;
 	TRY(cl_set_open(s));
 	/* A change of SCHEDULE would fence another gateway's attempt. */
-	if (s->last.number == own && sc->expired_us)
+	if (s->last.number == own &&
+	    (!s->writer || s->writer == sc->job->hold_id) && sc->expired_us)
 		TRY(cl_set_expire(s, sc->expired_us, sc->conf.keep));
 	return cl_set_sweep(s);
 }
@@ -181,8 +204,15 @@ write_backup(struct gw_scheduler *sc, struct arena *a)
 	j->status.as_of = j->status.rows = j->status.bytes =
 	    j->status.permille = 0;
 	e = outcome = gw_backup_write(j, a,
-	    &(struct gw_base_target){
-		.store = sc->folder, .parent = sc->parent});
+	    &(struct gw_base_target){.store = sc->folder,
+		.parent = sc->parent,
+		.stopping = &sc->stopping,
+		.unfinished = sc->unfinished});
+	if (j->status.state == GW_BACKUP_RETRYING) {
+		sc->left = sc->stopping;
+		j->status = before;
+		return e;
+	}
 	sc->unfit_parent =
 	    e && sc->parent && err_is(e, ERRCODE_INVALID_PARAMETER_VALUE);
 	if (!e || j->status.state == GW_BACKUP_PARTIAL)
@@ -265,12 +295,13 @@ can_do_better(struct gw_scheduler *sc, struct arena *a)
 	    sc->now_us < s->backups[s->n - 1].started_us + WAITING_US ||
 	    gw_job_take_stamp(sc->job, a, 0, &stamp))
 		return false;
-	reach = gw_reach_new(sc->job, a, stamp);
+	reach = gw_reach_new(sc->job, a, stamp, false);
 	for (uint32_t i = 0; i < sc->omitted.n; i++) {
 		struct gw_raw_table t = {.id = sc->omitted.items[i].id};
+		struct cl_group_set missing;
 
 		if (!cl_catalog_rows_of(sc->stmt.catalog, t.id, &t.placement) ||
-		    gw_reach_probe(reach, t))
+		    !gw_reach_misses(reach, t, NULL, GW_PROBE_ALWAYS, &missing))
 			return true;
 	}
 	return false;
@@ -339,7 +370,8 @@ pass(struct gw_scheduler *sc)
 	/* A user can cancel a backup, but not the schedule. */
 	if (!sc->stopping)
 		fiber_uncancel(sc->fiber);
-	j->held = 0;
+	if (!sc->left)
+		j->held = 0;
 	j->status.writing = false;
 	if (j->status.state == GW_BACKUP_RETRYING ||
 	    j->status.state == GW_BACKUP_PARTIAL)
@@ -374,7 +406,8 @@ scheduler_fiber(void *arg)
 			pass(sc);
 		while (fiber_sleep(sc->world, world_mono_us(sc->world) +
 						  sc->pause_us) != WAKE_CANCEL);
-		sc->job->lasts_us = 0;
+		if (!sc->left)
+			sc->job->lasts_us = 0;
 		gw_job_end(sc->job, GW_BACKUP_STOPPED);
 	}
 	if (sc->stopped)

@@ -13,7 +13,7 @@ struct segment {
 	struct cl_segment *file;
 	const struct gw_raw_page *page;
 	struct cl_backup_totals totals;
-	struct cl_omissions omitted; /* by the chain, with this segment */
+	struct cl_omissions omitted, left; /* before and after this segment */
 	bool needs_base;
 };
 
@@ -78,26 +78,32 @@ gw_segment_needs_from(const struct cl_archive *archive)
 	return from;
 }
 
-/* Takes the tables out of the plan whose earlier versions are missing. */
+/* Takes the tables and groups out of the plan whose earlier versions are
+ * missing. */
 static void
 set_aside(struct segment *s, struct arena *a, struct gw_copy *copy)
 {
-	struct map *open = map_new(a);
+	struct map *planned = map_new(a), *whole = map_new(a);
 	uint32_t n = 0;
 
-	for (uint32_t i = 0; i < s->omitted.n; i++)
-		if (s->omitted.items[i].until == CL_OMISSION_OPEN)
-			map_put(open, MAP_KEY(&s->omitted.items[i].id),
-			    &s->omitted.items[i]);
-	for (uint32_t i = 0; i < copy->n_tables; i++) {
-		struct cl_omission *o =
-		    map_get(open, MAP_KEY(&copy->tables[i].id));
+	for (uint32_t i = 0; s->omitted.n && i < copy->n_tables; i++)
+		map_put(
+		    planned, MAP_KEY(&copy->tables[i].id), &copy->tables[i]);
+	for (uint32_t i = 0; i < s->omitted.n; i++) {
+		struct cl_omission *o = &s->omitted.items[i];
+		const struct gw_raw_table *t =
+		    map_get(planned, MAP_KEY(&o->id));
 
-		if (o)
-			o->placement = copy->tables[i].placement;
-		else
-			copy->tables[n++] = copy->tables[i];
+		if (!t || o->until != CL_OMISSION_OPEN)
+			continue;
+		o->placement = t->placement;
+		cl_group_set_unite(gw_copy_skipped(a, copy, o->id), &o->groups);
+		if (!cl_group_set_any(&o->groups))
+			map_put(whole, MAP_KEY(&o->id), o);
 	}
+	for (uint32_t i = 0; i < copy->n_tables; i++)
+		if (!map_get(whole, MAP_KEY(&copy->tables[i].id)))
+			copy->tables[n++] = copy->tables[i];
 	copy->n_tables = n;
 }
 
@@ -130,6 +136,19 @@ close_omission(const struct segment *s, struct cl_omission *o)
 		o->until = s->copy->until;
 }
 
+/* The groups that a catch-up skips get an omission of their own. */
+static void
+split_omission(struct segment *s, struct arena *a, struct cl_omission *o,
+    const struct cl_group_set *skipped)
+{
+	struct cl_omission rest = *o;
+
+	cl_group_set_subtract(&o->groups, skipped);
+	cl_group_set_subtract(&rest.groups, &o->groups);
+	if (cl_group_set_any(&rest.groups))
+		cl_omissions_add(&s->left, a, &rest);
+}
+
 /* *filled: the segment now has all versions that were missing. */
 static struct err *
 catch_up(
@@ -142,10 +161,14 @@ catch_up(
 	    .names = s->copy->names,
 	    .catalog = s->copy->catalog,
 	    .reach = s->copy->reach};
+	struct cl_group_set skipped;
 	struct err *e;
 
-	if (!o->placement || !c.reach || !gw_reach_probe(c.reach, t))
+	if (!o->placement || !c.reach ||
+	    !gw_reach_has_returned(c.reach, &s->omitted, o, &skipped))
 		return NULL;
+	*gw_copy_skipped(a, &c, t.id) = skipped;
+	split_omission(s, a, o, &skipped);
 	if (mutate("catch_up_from_return"))
 		c.since = s->copy->since;
 	e = o->after ? copy_late(s, a, &c) : NULL;
@@ -155,7 +178,7 @@ catch_up(
 	if (e || !o->after) {
 		s->needs_base |= o->until == CL_OMISSION_OPEN;
 		o->placement = 0;
-	} else if (!c.omitted.n) {
+	} else if (!c.omitted.n && !gw_copy_widen(s->job, s->copy, o)) {
 		/* With only the net changes, the times between stay unknown. */
 		*filled = !c.exact_from;
 		close_omission(s, o);
@@ -184,10 +207,11 @@ static struct err *
 copy_tables(struct segment *s, struct arena *a, struct gw_copy *copy)
 {
 	struct cl_omission late = {.after = copy->until, .until = copy->until};
-	struct cl_omissions left = {0};
 
 	set_aside(s, a, copy);
 	TRY(gw_copy_rows(s->job, a, copy, take_versions, s));
+	for (uint32_t i = 0; i < s->omitted.n; i++)
+		(void)gw_copy_widen(s->job, copy, &s->omitted.items[i]);
 	for (uint32_t i = 0; i < s->omitted.n; i++) {
 		struct cl_omission *o = &s->omitted.items[i];
 		bool filled = false;
@@ -195,17 +219,18 @@ copy_tables(struct segment *s, struct arena *a, struct gw_copy *copy)
 		note_if_dropped(s, o);
 		TRY(catch_up(s, a, o, &filled));
 		if (!filled)
-			cl_omissions_add(&left, a, o);
+			cl_omissions_add(&s->left, a, o);
 		else if (o->after < late.after)
 			late.after = o->after;
 	}
 	if (late.after < late.until)
-		cl_omissions_add(&left, a, &late);
+		cl_omissions_add(&s->left, a, &late);
 	for (uint32_t i = 0; i < copy->omitted.n; i++) {
+		(void)gw_copy_widen(s->job, copy, &copy->omitted.items[i]);
 		note_if_dropped(s, &copy->omitted.items[i]);
-		cl_omissions_add(&left, a, &copy->omitted.items[i]);
+		cl_omissions_add(&s->left, a, &copy->omitted.items[i]);
 	}
-	cl_segment_omit(s->file, &left);
+	cl_segment_omit(s->file, &s->left);
 	return NULL;
 }
 

@@ -126,6 +126,10 @@ struct sql_scan {
 /* As gw_scan_open, of one in `stride` slots of a plain placement. */
 struct err *gw_scan_open_some(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, uint32_t stride, struct sql_scan **out);
+/* After an error, the scan ends with `a`. */
+struct err *gw_scan_open_raw(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, struct gw_raw_scan *raw,
+    struct sql_scan **out);
 /* Returns the flags of the scan's requests. */
 uint8_t gw_scan_flags(const struct sql_scan *sc);
 /* Takes in the pages that have arrived, and asks for more. */
@@ -139,6 +143,7 @@ void gw_scan_pass_page(struct sql_scan *sc);
 
 /* Completes a request of a raw scan. */
 void gw_raw_prepare(struct gw_raw_scan *r, struct cl_scan *m);
+bool gw_raw_skips(const struct gw_raw_scan *r, uint16_t group);
 /* Checks a reply before the feed takes it in. An error ends the scan. */
 struct err *gw_raw_inspect(struct gw_raw_scan *r, const struct cl_page *in);
 

@@ -1004,7 +1004,7 @@ can_join_at_nodes(const struct sql_scan *sc)
 }
 
 static struct err *
-scan_new(struct gw_source *src, struct arena *a,
+scan_new(struct gw_source *src, struct arena *a, struct gw_raw_scan *raw,
     const struct sql_scan_req *what, uint32_t stride, struct sql_scan **out)
 {
 	const struct cl_catalog *now =
@@ -1020,6 +1020,7 @@ scan_new(struct gw_source *src, struct arena *a,
 	sc->src = src;
 	sc->arena = own;
 	sc->what = what;
+	sc->raw = raw;
 	sc->look = true;
 	cond_init(&sc->wake, src->stmt->worker->world);
 	gw_stmt_progress(src->stmt);
@@ -1055,12 +1056,20 @@ gw_scan_open_some(struct sql_source *s, struct arena *a,
 	struct err *e;
 
 	*out = NULL;
-	e = scan_new(gw_source_of(s), a, what, stride, out);
+	e = scan_new(gw_source_of(s), a, NULL, what, stride, out);
 	if (e) {
 		gw_scan_close(*out);
 		*out = NULL;
 	}
 	return e;
+}
+
+struct err *
+gw_scan_open_raw(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, struct gw_raw_scan *raw,
+    struct sql_scan **out)
+{
+	return scan_new(gw_source_of(s), a, raw, what, 1, out);
 }
 
 struct err *

@@ -207,7 +207,8 @@ group_position(const struct feed *st, uint16_t group)
 	return i;
 }
 
-/* Gives a range or a group to a feed to the node that serves it now. */
+/* Gives a range or a group to a feed to the node that serves it now. Returns
+ * NULL if a raw scan skips it. */
 static struct feed *
 share_whole(struct sql_scan *sc, const struct share *keys, uint16_t range,
     struct whom whom)
@@ -218,6 +219,8 @@ share_whole(struct sql_scan *sc, const struct share *keys, uint16_t range,
 	struct feed *st =
 	    feed_open(sc, keys->first, leader, whom.paused, range);
 
+	if (sc->raw && to.n && gw_raw_skips(sc->raw, to.slot))
+		return NULL;
 	if (!st) {
 		st = feed_new(sc, leader, keys);
 		if (whom.paused) {
@@ -280,8 +283,11 @@ share_shards(struct sql_scan *sc, const struct share *keys,
 		uint32_t at = old ? group_position(old, run.group) : 0;
 		struct feed *st = share_whole(sc, keys, run.group,
 		    old && at < old->msg.n_slots ? old->whom[at] : anew);
-		struct cl_scan *m = &st->msg;
+		struct cl_scan *m;
 
+		if (!st)
+			continue;
+		m = &st->msg;
 		m->shards = arena_more(a, m->shards, m->n_shards,
 		    &st->cap_shards, sizeof *m->shards);
 		m->shards[m->n_shards++] = (struct cl_shard_ref){

@@ -57,6 +57,12 @@ gw_raw_prepare(struct gw_raw_scan *r, struct cl_scan *m)
 	m->hints = r->req.changes ? CL_HINT_CHANGES : 0;
 }
 
+bool
+gw_raw_skips(const struct gw_raw_scan *r, uint16_t group)
+{
+	return cl_group_set_has(r->req.skipped, group);
+}
+
 static void
 lose(struct gw_raw_scan *r, const char *why)
 {
@@ -164,9 +170,8 @@ static struct err *
 open_scan(struct gw_raw_scan *r)
 {
 	r->table.ordered = is_ordered(r);
-	TRY(gw_scan_open(
-	    gw_source_new(r->arena, &r->stmt), r->arena, &r->what, &r->scan));
-	r->scan->raw = r;
+	TRY(gw_scan_open_raw(gw_source_new(r->arena, &r->stmt), r->arena,
+	    &r->what, r, &r->scan));
 	return gw_scan_turn(r->scan);
 }
 

@@ -4,6 +4,7 @@
 #ifndef GATEWAY_KV_SOURCE_VERSIONS_H
 #define GATEWAY_KV_SOURCE_VERSIONS_H
 
+#include "cluster/group_set.h"
 #include "gateway/worker/stmt.h"
 
 /* An id under which rows are stored: a table, the entries of a unique or global
@@ -38,6 +39,8 @@ struct gw_raw_request {
 	/* Without it, from that level on: a range of primary keys; may be
 	 * empty. */
 	struct str start, end;
+	/* Groups that are not asked; may be NULL. It outlives the scan. */
+	const struct cl_group_set *skipped;
 };
 
 enum gw_raw_status {

@@ -15,7 +15,7 @@
 #define INTERVAL_MIN_US  UINT64_C(1000000)
 #define INTERVAL_MAX_US  UINT64_C(300000000)
 
-enum action { SAVE, CLAIM, REMOVE };
+enum action { SAVE, CLAIM, CANCEL, REMOVE };
 
 struct change {
 	struct gw_stored *of;
@@ -104,9 +104,10 @@ plan_replacement(struct change *ch, struct arena *a, struct cl_stored_task now,
 	const struct cl_stored_task *own = &ch->of->record;
 	struct cl_object o;
 
-	if (ch->action == CLAIM) {
+	if (ch->action != SAVE) {
 		now.term++;
-		now.stalls++;
+		now.stalls =
+		    ch->action == CLAIM ? now.stalls + 1 : GW_STALLS_CANCELLED;
 	} else {
 		if (now.txn != own->txn)
 			cl_ddl_in_turn(d);
@@ -301,6 +302,10 @@ gw_stored_checkpoint(struct gw_stored *x, struct arena *a)
 	struct change ch = {.of = x};
 
 	ASSERT(x->resumed == x->claimed);
+	if (x->unrecorded) {
+		x->saved_us = world_mono_us(x->task->stmt->worker->world);
+		return NULL;
+	}
 	x->record.stalls = 0;
 	(void)change_own(a, &ch, x->stored ? CHECKPOINT_US : CHANGE_US);
 	return ch.replaced ? changed_hands(a) : NULL;
@@ -314,7 +319,8 @@ is_left_to_others(const struct gw_stored *x, const struct err *e)
 	    err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN) ||
 	    err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN))
 		return true;
-	if (!x->resumed || fiber_cancelled(fiber_self()))
+	if (!x->resumed || fiber_cancelled(fiber_self()) ||
+	    (x->claimed && x->record.stalls > GW_STALLS_MAX))
 		return false;
 	return !x->claimed || err_is(e, ERRCODE_CANNOT_CONNECT_NOW) ||
 	       err_is(e, ERRCODE_SERIALIZATION_FAILURE) ||
@@ -353,4 +359,28 @@ gw_stored_drop(struct gw_worker *w, struct arena *a,
 	return run_change(w, a,
 	    &(struct change){.of = &x, .action = REMOVE, .outcome = reason},
 	    CHANGE_US);
+}
+
+struct err *
+gw_stored_cancel(
+    struct gw_worker *w, struct arena *a, const struct cl_stored_task *record)
+{
+	struct gw_stored x = {.record = *record, .stored = true};
+
+	if (record->kind != CL_TASK_BACKUP)
+		return gw_stored_drop(
+		    w, a, record, "failed with " ERRCODE_QUERY_CANCELED);
+	return run_change(
+	    w, a, &(struct change){.of = &x, .action = CANCEL}, CHANGE_US);
+}
+
+struct err *
+gw_stored_given_up(const struct gw_stored *x, struct arena *a)
+{
+	if (x->record.stalls > GW_STALLS_CANCELLED)
+		return ERR(a, ERRCODE_QUERY_CANCELED, "the job was cancelled");
+	return x->record.stalls > GW_STALLS_MAX
+		   ? ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+			 "no gateway could continue the job")
+		   : NULL;
 }

@@ -12,15 +12,21 @@
 #include "cluster/stored_task.h"
 #include "gateway/task/task.h"
 
+/* From so many stalls on a task is given up: it may be what ends its gateways.
+ * A cancel sets the second number. */
+#define GW_STALLS_MAX       8u
+#define GW_STALLS_CANCELLED 1000u
+
 struct gw_stored {
 	struct gw_task *task;
 	/* The owner sets `database`, `txn`, `sql` and `state` for each save. */
 	struct cl_stored_task record;
 	bool resumed; /* another statement has begun the task */
 	bool claimed;
-	bool stored;  /* the catalog may have the record */
-	bool seen;    /* it has had it */
-	bool partial; /* for gw_stored_end: the result lacks some tables */
+	bool stored;     /* the catalog may have the record */
+	bool seen;       /* it has had it */
+	bool partial;    /* for gw_stored_end: the result lacks some tables */
+	bool unrecorded; /* a service finds it again without the catalog */
 	uint64_t begun_us, saved_us;
 };
 
@@ -63,5 +69,12 @@ struct err *gw_stored_malformed(struct arena *a);
 /* Removes the record of a task that no gateway runs, and logs the reason. */
 struct err *gw_stored_drop(struct gw_worker *w, struct arena *a,
     const struct cl_stored_task *record, const char *reason);
+/* Cancels such a task. A backup keeps its record until a successor has removed
+ * its files. */
+struct err *gw_stored_cancel(
+    struct gw_worker *w, struct arena *a, const struct cl_stored_task *record);
+/* For a successor after its claim: the error with which a task that was given
+ * up or cancelled must end, or NULL. */
+struct err *gw_stored_given_up(const struct gw_stored *x, struct arena *a);
 
 #endif

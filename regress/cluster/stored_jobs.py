@@ -119,6 +119,46 @@ def a_backup_and_a_restore_continue_from_their_checkpoints() -> None:
 
 
 @claim
+def a_scheduled_backup_and_a_base_continue_from_their_checkpoints() -> None:
+    with MockS3() as s3, Source(2, 2, groups=1, **s3.settings()) as c:
+        fill(c, 12)
+        for name, *flags in (
+                ("s", "--backup-to=" + s3.url("s"), "--backup-schedule=@yearly"),
+                ("a", "--archive=" + s3.url("a"))):
+            slow = SlowFiles(s3, "PUT")
+            c.gateways[1].kill()
+            restart_victim(c, *s3.flags(), *flags)
+            check(slow.halfway.wait(90), slow.files)
+            c.gateways[1].kill()
+            slow.released.set()
+            restart_victim(c, *s3.flags(), *flags)
+            wait_for(lambda: c.query(
+                "select from skaidb.backups where directory ^@ %s"
+                " and state in ('completed', 'archiving')", (s3.url(name),)),
+                90, "the successor ends")
+            folder, = [os.path.dirname(x) for x in set(s3.objects)
+                       if x.startswith(name + "/") and x.endswith("MANIFEST")]
+            check(folder.endswith("1") and sum(slow.files.values()) < 20,
+                  "it has started again:", folder, slow.files)
+            equal([x for x in set(s3.objects) if x.endswith(".new")], [])
+            c.query("restore table t from %s as u",
+                    (s3.url(folder if name == "s" else name),))
+            equal(c.query(CONTENT % "u"), c.query(CONTENT % "t"))
+            c.query("drop table u")
+
+
+@claim
+def a_cancel_removes_the_files_of_an_abandoned_backup() -> None:
+    with MockS3() as s3, Source(1, 2, groups=1, **s3.settings()) as c:
+        c.query("create table t as select 1 k")
+        kill_during(c, s3, f"backup to '{s3.url('b')}'")
+        check(s3.objects, "it has written nothing")
+        equal(c.query("select skaidb.cancel_job(id) from skaidb.jobs"), [(True,)])
+        await_end(c, "failed with 57014")
+        wait_for(lambda: not s3.objects, 30, "the files are removed")
+
+
+@claim
 def an_abandoned_restore_can_be_cancelled_or_repeated() -> None:
     def stall(request):
         if "rows-" in request.key and c.query(loading):

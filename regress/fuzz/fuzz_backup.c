@@ -194,7 +194,7 @@ use_progress(struct arena *a, struct str mask)
 	cl_backup_leave(b);
 	cl_backup_free(b);
 	change(s, a, "PROGRESS.0000000000000001.new", 0x80, mask);
-	if (!cl_backup_resume(s, a, 1, 2, &from, &b))
+	if (!cl_backup_resume(s, a, 0, 1, 2, &from, &b))
 		(void)cl_backup_finish(b, a, NULL);
 	cl_backup_free(b);
 }

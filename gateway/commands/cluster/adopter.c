@@ -18,9 +18,7 @@
 /* Attempts in one term, for about five minutes. Perhaps only a gateway that is
  * restarting has the task's directory. */
 #define REFUSALS_MAX 40u
-/* The task itself may be what ends its gateways. */
-#define STALLS_MAX 8u
-#define LOGGED_MAX 300u
+#define LOGGED_MAX   300u
 
 struct watch {
 	struct gw_worker *worker;
@@ -52,12 +50,15 @@ static struct err *
 adopt(struct watch *x, struct arena *a, const struct cl_catalog *c,
     const struct cl_stored_task *t)
 {
+	/* One more successor removes the files of a backup. */
+	uint32_t stalls_max = GW_STALLS_MAX + (t->kind == CL_TASK_BACKUP);
 	struct gw_client *client;
 	struct err *e;
 
 	if (cl_stored_task_is_foreign(c, t))
 		return gw_stored_drop(x->worker, a, t, NULL);
-	if (t->stalls >= STALLS_MAX || x->refusals++ >= REFUSALS_MAX)
+	if (t->stalls % GW_STALLS_CANCELLED >= stalls_max ||
+	    x->refusals++ >= REFUSALS_MAX)
 		return gw_stored_drop(
 		    x->worker, a, t, "no gateway could continue it");
 	LOG(x->worker->world, LOG_INFO, "job", "resuming", "id=%llu",

@@ -387,8 +387,7 @@ cancel_abandoned(struct gw_worker *w, struct arena *a, uint64_t id)
 	for (size_t at = 0;
 	     (o = cl_each(gw_catalog_now(w->catalog), CL_TASK, &at));)
 		if (cl_stored_task_read(o, &t) && t.id == id)
-			return gw_stored_drop(
-			    w, a, &t, "failed with " ERRCODE_QUERY_CANCELED);
+			return gw_stored_cancel(w, a, &t);
 	return NULL;
 }
 

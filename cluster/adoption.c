@@ -85,8 +85,8 @@ cl_same_nodes(const struct cl_slot_map *x, const struct cl_slot_map *y)
 	return x->n == y->n;
 }
 
-static bool
-is_on_same_nodes(
+bool
+cl_adoption_is_aligned(
     const struct cl_placement *target, const struct cl_placement *source)
 {
 	for (uint32_t i = 0; i < source->n_slots; i++) {
@@ -138,7 +138,7 @@ cl_adoption_next(const struct cl_catalog *c, const struct cl_placement *target,
 	if (cl_hash_groups(source) < cl_hash_groups(target) ||
 	    !cl_adoption_is_quiet(c, source) ||
 	    !cl_adoption_is_quiet(c, target) ||
-	    !is_on_same_nodes(target, source) ||
+	    !cl_adoption_is_aligned(target, source) ||
 	    has_schema_change(c, source->id))
 		return NULL;
 	while ((o = cl_linked(c, CL_LINK_PLACED_TABLES, source->id, &at)))

@@ -55,4 +55,8 @@ bool cl_table_is_adopted(const struct cl_catalog *c, const struct cl_table *t);
 void cl_adoption_begin(struct cl_ddl *d, uint32_t table, uint32_t target);
 void cl_adoption_end(struct cl_ddl *d, uint32_t table);
 
+/* Whether each group of the source has the nodes of its adopting group. */
+bool cl_adoption_is_aligned(
+    const struct cl_placement *target, const struct cl_placement *source);
+
 #endif

@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "base/mutate.h"
+#include "cluster/adoption.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/entry_table.h"
 
@@ -187,6 +189,47 @@ cl_losses_anywhere(
 	for (size_t at = 0; cl_loss_next(c, p, &at, &mark);)
 		cl_loss_put(&all, (struct cl_loss){mark.id, CL_LOST_ANYWHERE});
 	return sorted(a, &all);
+}
+
+void
+cl_losses_follow_table(struct arena *a, struct cl_ddl *d,
+    const struct cl_catalog *c, const struct cl_table *t)
+{
+	struct cl_object from = *cl_ddl_find(d, CL_PLACEMENT, t->placement);
+	struct cl_object to = *cl_ddl_find(d, CL_PLACEMENT, t->goes_to);
+	struct buf kept, moved;
+	struct cl_loss mark;
+
+	buf_init(&kept, a);
+	buf_init(&moved, a);
+	for (size_t at = 0; cl_loss_next(c, &from.u.placement, &at, &mark);) {
+		const struct cl_object *o = cl_loss_relation(c, mark.id);
+		bool moves = o && o->id == t->id;
+
+		if (moves && mark.group != CL_LOST_ANYWHERE &&
+		    cl_table_is_adopted(c, t))
+			mark.group = cl_adopting_group(
+			    &to.u.placement, &from.u.placement, mark.group);
+		cl_loss_put(moves ? &moved : &kept, mark);
+	}
+	if (!moved.len || mutate("loss_marks_left_behind"))
+		return;
+	from.u.placement.lost = buf_view(&kept);
+	cl_losses_edit(a, c, &to.u.placement, buf_view(&moved), 0);
+	cl_ddl_replace(d, &from);
+	cl_ddl_replace(d, &to);
+}
+
+void
+cl_loss_distrust_checks(struct arena *a, struct cl_table *t)
+{
+	struct cl_check *checks = NEW_N(a, struct cl_check, t->n_checks + 1);
+
+	for (uint32_t i = 0; i < t->n_checks; i++) {
+		checks[i] = t->checks[i];
+		checks[i].validated = false;
+	}
+	t->checks = checks;
 }
 
 void

@@ -54,6 +54,13 @@ void cl_losses_edit(struct arena *a, const struct cl_catalog *c,
 struct str cl_losses_anywhere(
     struct arena *a, const struct cl_catalog *c, const struct cl_placement *p);
 
+/* Moves the marks of `t`, a table of `c`, to the placement in which `d` lets it
+ * arrive. */
+void cl_losses_follow_table(struct arena *a, struct cl_ddl *d,
+    const struct cl_catalog *c, const struct cl_table *t);
+
+/* Marks the table's checks NOT VALID, since its rows may be older than they. */
+void cl_loss_distrust_checks(struct arena *a, struct cl_table *t);
 /* Invalidates the replication slots of a database, or with 0 of all. */
 void cl_loss_invalidate_slots(
     struct cl_ddl *d, const struct cl_catalog *c, uint32_t database);

@@ -2,10 +2,13 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/adoption.h"
+#include "cluster/carriers.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "cluster/holders.h"
 #include "cluster/loss.h"
+#include "cluster/shape.h"
 #include "cluster/zones.h"
 
 struct cl_census {
@@ -173,20 +176,6 @@ cl_census_is_exhaustive(const struct cl_census *s)
 
 /* ---- the new epoch ---- */
 
-/* Absent nodes may have started the new groups of a handover, from rows that
- * the next epoch lacks. */
-static bool
-is_handing_over(const struct cl_catalog *c, const struct cl_placement *p)
-{
-	const struct cl_object *o;
-
-	for (size_t at = 0; (o = cl_linked(c, CL_LINK_MOVING_TABLES, 0, &at));)
-		if (o->u.table.placement == p->id ||
-		    o->u.table.goes_to == p->id)
-			return true;
-	return p->waits || p->splits_to;
-}
-
 /* A pin would keep the group waiting for the lost node, and the node from being
  * removed. */
 static void
@@ -206,17 +195,35 @@ unpin_absent(const struct cl_census *s, struct cl_placement *p)
 	}
 }
 
-/* For a group without a survivor. Returns 0 if no node suits it. */
+/* For a group without a survivor. Returns 0 if no node suits it. One of its own
+ * nodes comes first, since an adoption needs the same founder for two groups.
+ */
 static uint32_t
-choose_founder(const struct cl_census *s, const struct cl_placement *p)
+choose_founder(const struct cl_census *s, const struct cl_placement *p,
+    const struct cl_slot_map *g)
 {
 	const struct cl_object *o;
 
+	for (unsigned i = 0; i < g->n; i++)
+		if (remnant_on(s, g->members[i], 0) &&
+		    cl_placement_may_use(s->catalog, p, g->members[i]))
+			return g->members[i];
 	for (size_t at = 0; (o = cl_each(s->catalog, CL_MEMBER, &at));)
 		if (remnant_on(s, o->id, 0) &&
 		    cl_placement_may_use(s->catalog, p, o->id))
 			return o->id;
 	return 0;
+}
+
+static void
+begin_epoch(struct cl_slot_map *g, uint32_t founder, uint32_t continues)
+{
+	g->continues = continues;
+	g->epoch =
+	    g->epoch < CL_EPOCH_FOUNDED ? CL_EPOCH_FOUNDED : g->epoch + 1;
+	g->n = 1;
+	g->members[0] = g->founder = founder;
+	g->from = g->to = 0;
 }
 
 static struct err *
@@ -226,19 +233,14 @@ next_epoch(const struct cl_census *s, const struct cl_placement *p,
 	struct cl_group_fate f = cl_census_fate(s, group);
 
 	ASSERT(f.state == CL_GROUP_LOST);
-	g->founder = f.survivor ? f.survivor : choose_founder(s, p);
+	g->founder = f.survivor ? f.survivor : choose_founder(s, p, g);
 	if (!g->founder)
 		return err_hint(
 		    ERR(s->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 			"no running node may store group (%u, %u)", p->id,
 			group),
 		    "Add a node to the zones of its tables.");
-	g->continues = f.survivor ? g->epoch : 0;
-	g->epoch =
-	    g->epoch < CL_EPOCH_FOUNDED ? CL_EPOCH_FOUNDED : g->epoch + 1;
-	g->n = 1;
-	g->members[0] = g->founder;
-	g->from = g->to = 0;
+	begin_epoch(g, g->founder, f.survivor ? g->epoch : 0);
 	return NULL;
 }
 
@@ -278,6 +280,78 @@ mark_rows(const struct cl_census *s, struct cl_ddl *d, struct cl_placement *p,
 	cl_losses_edit(s->arena, c, p, buf_view(&marks), 0);
 }
 
+/* ---- handovers in progress ---- */
+
+/* Marked rows must stay in their group, so only a split of a sound group ends.
+ * Absent nodes may have started the new group of any other. Its number becomes
+ * that of an empty group, whose epoch makes those nodes purge it. */
+static struct err *
+limit_splits(struct arena *a, struct cl_placement *p, const bool *groups)
+{
+	uint16_t parent = cl_next_split_parent(p);
+	struct cl_slot_map *slots;
+
+	p->splits_to = groups[parent] ? 0 : cl_hash_groups(p) + 1;
+	if (p->splits_to)
+		return NULL;
+	if (!cl_slotless_room(p))
+		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "placement %u is splitting, and has no room for another "
+		    "group",
+		    p->id);
+	slots = cl_slotless_add(a, p, 1);
+	begin_epoch(&slots[p->n_slots - 1], slots[parent].founder, 0);
+	return NULL;
+}
+
+/* A table that is leaving `from` still does, since sound groups may have frozen
+ * it. A founder starts the new group alone. At the arrival it founds an epoch
+ * there too, which excludes the absent nodes that had started that group. */
+static void
+replace_waiting(const struct cl_census *s, struct cl_ddl *d,
+    const struct cl_placement *from, uint32_t id, const bool *groups)
+{
+	struct cl_object o = *cl_ddl_find(d, CL_PLACEMENT, id);
+	struct cl_placement *p = &o.u.placement;
+	struct cl_slot_map *slots =
+	    arena_dup(s->arena, p->slots, p->n_slots * sizeof *slots);
+
+	unpin_absent(s, p);
+	for (uint32_t i = 0; i < p->n_slots && i < s->placement->n_slots; i++)
+		if (groups[i])
+			begin_epoch(&slots[i], from->slots[i].founder,
+			    CL_EPOCH_CONTINUED);
+	p->slots = slots;
+	p->former = NULL;
+	p->splits_to = 0;
+	cl_ddl_replace(d, &o);
+}
+
+struct err *
+cl_census_finish(struct arena *a, struct cl_ddl *d)
+{
+	const struct cl_catalog *c = cl_ddl_outcome(d);
+	const struct cl_object *o;
+
+	for (size_t at = 0;
+	     (o = cl_linked(c, CL_LINK_MOVING_TABLES, 0, &at));) {
+		const struct cl_table *t = &o->u.table;
+
+		if (cl_table_is_adopted(c, t) &&
+		    !cl_adoption_is_aligned(cl_catalog_placement(c, t->goes_to),
+			cl_catalog_placement(c, t->placement)))
+			return err_hint(
+			    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+				"placements %u and %u are exchanging a table, "
+				"and must keep the same nodes",
+				t->placement, t->goes_to),
+			    "Declare all groups at once. If several nodes of a "
+			    "lost group survive, stop all but one.");
+	}
+	(void)cl_ddl_follow(d);
+	return NULL;
+}
+
 struct err *
 cl_census_replace(
     const struct cl_census *s, struct cl_ddl *d, const bool *groups)
@@ -287,14 +361,11 @@ cl_census_replace(
 	struct cl_placement *p = &o.u.placement;
 	struct cl_slot_map *slots =
 	    arena_dup(s->arena, p->slots, p->n_slots * sizeof *slots);
+	const struct cl_object *t;
 
-	if (is_handing_over(s->catalog, p))
-		return err_hint(
-		    ERR(s->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			"placement %u is splitting, or exchanging a table with "
-			"another one",
-			p->id),
-		    "Bring a node back, or use skaidb-storage --recover.");
+	if (p->waits)
+		return ERR(s->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "the groups of placement %u have not started yet", p->id);
 	unpin_absent(s, p);
 	for (uint32_t i = 0; i < p->n_slots; i++)
 		if (groups[i])
@@ -302,6 +373,13 @@ cl_census_replace(
 	p->slots = slots;
 	p->former = NULL;
 	mark_rows(s, d, p, groups);
+	if (p->splits_to)
+		TRY(limit_splits(s->arena, p, groups));
+	for (size_t at = 0;
+	     (t = cl_linked(s->catalog, CL_LINK_MOVING_TABLES, 0, &at));)
+		if (t->u.table.placement == p->id && t->u.table.goes_to &&
+		    !cl_table_is_adopted(s->catalog, &t->u.table))
+			replace_waiting(s, d, p, t->u.table.goes_to, groups);
 	/* No table may have been created, and no node removed. */
 	cl_ddl_in_turn(d);
 	cl_ddl_require(d, CL_CLUSTER, 0);

@@ -39,8 +39,11 @@ bool cl_census_is_exhaustive(const struct cl_census *s);
 
 /* Gives a new epoch to each flagged group, which must be lost, and marks its
  * rows. `d` is a change of the census' catalog. 55000 if that is not possible
- * now. The caller ends with cl_ddl_follow. */
+ * now. */
 struct err *cl_census_replace(
     const struct cl_census *s, struct cl_ddl *d, const bool *groups);
+/* Completes such a change of any number of placements, and lets the groups grow
+ * again. 55000 if an adoption in progress could not end afterwards. */
+struct err *cl_census_finish(struct arena *a, struct cl_ddl *d);
 
 #endif

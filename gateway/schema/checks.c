@@ -1,5 +1,6 @@
 #include "gateway/schema/checks.h"
 
+#include "expr/fold.h"
 #include "expr/index.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
@@ -72,6 +73,17 @@ gw_checks_name(struct arena *a, const struct cl_check *list, uint32_t n,
 		name = gw_object_name(
 		    a, owner, column, arena_printf(a, "check%u", i));
 	return name;
+}
+
+bool
+gw_check_is_portable(const struct cl_check *c, const struct expr *condition)
+{
+	for (uint32_t i = 0; i < c->condition.n_references; i++)
+		if (c->condition.references[i].kind != CL_EXTENSION &&
+		    c->condition.references[i].kind != CL_TABLE &&
+		    c->condition.references[i].kind != CL_TYPE)
+			return false;
+	return ex_folds_to_immutable(condition);
 }
 
 struct err *

@@ -18,6 +18,12 @@ void gw_checks_remove(struct arena *a, const struct cl_check **list,
 struct str gw_checks_name(struct arena *a, const struct cl_check *list,
     uint32_t n, struct str owner, struct str column);
 
+struct expr;
+/* Whether a session of another role, with other settings, gets the same
+ * verdict, and runs no user's code for it. */
+bool gw_check_is_portable(
+    const struct cl_check *c, const struct expr *condition);
+
 struct gw_stmt;
 struct sql_env;
 struct sql_validation;

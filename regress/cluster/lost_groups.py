@@ -166,6 +166,50 @@ def rows_stay_unreadable_until_a_superuser_accepts_their_loss():
         equal(sqlstate(cluster, accept), "55000")
 
 
+@claim
+def a_pinned_table_is_restored_and_its_lost_node_removed():
+    with archived(3, groups=1) as cluster:
+        cluster.wait_voters(3)
+        cluster.query("create table t (k int primary key) with (nodes = 'skai3');"
+                      "insert into t values (1)")
+        backup = new_path()
+        cluster.query("backup to %s", (backup,))
+        node_named(cluster, "skai3").kill()
+        cluster.query("restore table t from %s as copy", (backup,))
+        cluster.query("drop table t", options="-c skaidb.drop_unreachable=on")
+        cluster.query("alter cluster remove node 'skai3'")
+        settled(cluster, 2)
+        equal(cluster.query("table copy"), [(1,)])
+
+
+@claim
+def restored_rows_are_checked_against_newer_constraints():
+    with Cluster(3, 1, groups=1) as cluster:
+        cluster.wait_voters(3)
+        cluster.query("create domain d int;"
+                      "create table t (k int primary key, v int, w d,"
+                      " constraint x1 check (k > 0)) with (nodes = 'skai3');"
+                      "insert into t values (1, null, 1), (2, -1, -1)")
+        backup = new_path()
+        cluster.query("backup to %s", (backup,))
+        cluster.query("update t set v = 1, w = 1")
+        cluster.query("alter table t alter v set not null,"
+                      " add constraint x2 check (v > 0),"
+                      " add constraint x3 check (now() is not null)")
+        cluster.query("alter domain d add constraint y check (value > 0)")
+        node_named(cluster, "skai3").kill()
+        declare(cluster)
+        cluster.query("alter cluster remove node 'skai3'")
+        link = cluster.connect()
+        link.cursor().execute("restore lost shards from %s", (backup,))
+        for text in ("contains 1 null values", '"t" violate check constraint "x2"',
+                     'may violate check constraint "x3"',
+                     '"t" violate check constraint "y"', "only in the other shards"):
+            check(text in "".join(link.notices), text, link.notices)
+        equal(cluster.query("select conname from pg_constraint "
+                            "where conname ~ '^x' and convalidated"), [("x1",)])
+
+
 @long_claim
 def the_default_placement_returns_with_its_sequences():
     with Cluster(3, 1, groups=4, sharding="hash") as cluster:
@@ -216,6 +260,7 @@ def a_statement_that_has_waited_for_a_row_needs_no_other_placement():
         node_named(cluster, home).kill()
         holder.execute("commit")
         equal(waiter.result(), [(2,)])
+        equal(cluster.query("update t set k = 7 returning *"), [(7, 2)])
 
 
 @long_claim

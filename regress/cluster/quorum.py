@@ -9,6 +9,7 @@ import shutil
 import psycopg2
 
 from lib import Cluster, Workload, main
+from backup_lib import sqlstate
 from claims import check, claim, equal, wait_for
 from quorum_lib import Procedure
 
@@ -174,6 +175,34 @@ def survivors_of_different_times_have_duplicates_that_can_be_mended():
         c.query(remedy)
         for u in twice:
             equal(c.refusal("insert into t values (0, %s)" % u).pgcode, "23505")
+
+
+@claim
+def rows_that_are_older_than_their_constraints_are_reported():
+    with Cluster(nodes=3, gateways=1, groups=1) as c:
+        c.wait_voters(3)
+        alias, = c.query("select array_agg(alias order by address)"
+                         " from skaidb.cluster")[0]
+        c.query("create table t (id int primary key, v int) with (nodes = %s)",
+                (",".join(alias[1:]),))
+        c.query("insert into t values (1, 1), (2, null), (3, -1)")
+        node, folder = c.nodes[1], c.nodes[1].option("dir")
+        node.terminate()
+        shutil.copytree(folder, folder + ".then")
+        node.start()
+        c.wait_works()
+        wait_for(lambda: not sqlstate(c, "update t set v = 1"), 30, "t is back")
+        wait_for(lambda: not sqlstate(
+            c, "alter table t alter v set not null, add check (v > 0)"), 30, "the DDL")
+        node.kill()
+        shutil.rmtree(folder)
+        os.rename(folder + ".then", folder)
+        steps = Procedure(c, 1, 2)
+        steps.prepare()
+        report = steps.confirm()
+        says(report, "violate NOT NULL: 1", "(id)=(2)")
+        remedy, = re.findall("then run: (.*)", report)
+        equal(c.refusal(remedy).pgcode, "23514")
 
 
 @claim

@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
+#include "cluster/loss.h"
 #include "cluster/transfer.h"
 #include "storage/placement/leave.h"
 #include "storage/placement/merge.h"
@@ -583,6 +584,7 @@ finish(struct st_node *n, struct arena *a, uint32_t target)
 		return false;
 	d = cl_ddl_new(a, c);
 	cl_adoption_end(d, t->id);
+	cl_losses_follow_table(a, d, c, t);
 	cl_shards_follow_table(
 	    a, d, c, &cl_ddl_find(d, CL_TABLE, t->id)->u.table);
 	if (!st_propose_ddl(n, a, d))

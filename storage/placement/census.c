@@ -221,9 +221,8 @@ replace_in(struct st_node *n, struct arena *a, struct cl_catalog *c,
 		count += groups[i];
 	}
 	d = cl_ddl_new(a, c);
-	if (!count || cl_census_replace(s, d, groups))
+	if (!count || cl_census_replace(s, d, groups) || cl_census_finish(a, d))
 		return false;
-	(void)cl_ddl_follow(d);
 	if (st_propose_ddl(n, a, d))
 		LOG(n->world, LOG_INFO, "census", "empty_groups_replaced",
 		    "placement=%u groups=%u", p->id, count);

@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
 #include "cluster/ddl.h"
+#include "cluster/loss.h"
 #include "cluster/transfer.h"
 #include "storage/placement/handover.h"
 #include "storage/placement/rounds.h"
@@ -328,6 +329,7 @@ arrive(struct st_rounds *r)
 	cl_shards_follow_table(r->arena, d, c, &table.u.table);
 	cl_ddl_replace(d, &table);
 	cl_ddl_replace(d, &placement);
+	cl_losses_follow_table(r->arena, d, c, &then->u.table);
 	if (!st_propose_ddl(n, r->arena, d))
 		return;
 	LOG(n->world, LOG_INFO, "move", "left", "table=%u placement=%u",

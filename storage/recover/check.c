@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "base/mutate.h"
+#include "cluster/loss.h"
 #include "cluster/system_column.h"
 #include "expr/exclusion/search.h"
 #include "expr/index.h"
@@ -35,6 +36,29 @@ report_violations(struct st_rc_walk *w, const char *subject,
 	    w->found.violations > ST_RC_LISTED_MAX ? "      ...\n" : "",
 	    remedy);
 	w->check->unmended++;
+}
+
+static struct err *
+put_object(struct st_rc_walk *w, struct str no_key, struct str no_row)
+{
+	const struct cl_object *o = w->arg;
+	struct buf key, row;
+
+	(void)no_key;
+	(void)no_row;
+	buf_init(&key, w->arena);
+	buf_init(&row, w->arena);
+	cl_object_key(&key, o->kind, o->id);
+	cl_object_row(&row, o);
+	st_rc_put(w, buf_view(&key), buf_view(&row));
+	return NULL;
+}
+
+static struct err *
+replace_object(struct st_rc_check *c, struct cl_object *o)
+{
+	return st_rc_walk(&(struct st_rc_walk){
+	    .check = c, .steps = {put_object}, .arg = o, .once = true});
 }
 
 /* ---- rows and their chunks ---- */
@@ -141,6 +165,89 @@ check_rows(struct st_rc_check *c, const struct cl_table *t)
 	    "The value is now NULL. If its column is NOT NULL, the row was "
 	    "removed.");
 	return NULL;
+}
+
+/* ---- NOT NULL and CHECK ---- */
+
+static bool
+is_required(const struct cl_table *t, const struct cl_column *c)
+{
+	return (c->flags & (CL_COL_NOT_NULL | CL_COL_DROPPED)) ==
+		   CL_COL_NOT_NULL &&
+	       !cl_table_in_key(t, c->id);
+}
+
+static bool
+is_null_in(struct str row, const struct cl_column *c)
+{
+	struct cl_row_cur it = cl_row_columns(row);
+	struct cl_row_col col;
+
+	while (cl_row_step(&it, &col) && col.id <= c->id)
+		if (col.id == c->id)
+			return col.tag == CL_TAG_NONE;
+	return !c->missing.len;
+}
+
+static struct err *
+find_null(struct st_rc_walk *w, struct str key, struct str row)
+{
+	const struct cl_table *t = w->table;
+
+	for (uint32_t i = 0; !cl_key_is_chunk(key) && i < t->n_columns; i++)
+		if (is_required(t, &t->columns[i]) &&
+		    is_null_in(row, &t->columns[i]))
+			return list_row(w, key, row);
+	return NULL;
+}
+
+/* Whether a shard of the table may have missed the validation of an object. */
+static bool
+may_predate(const struct st_rc_loss *l, const struct cl_object *o)
+{
+	return l->rows_of_lost || (l->slots_behind && l->since < o->stamp);
+}
+
+static void
+report_unchecked(struct st_rc_check *c, const struct cl_table *t,
+    const struct cl_check *check)
+{
+	const char *table = st_rc_name(c->recovery, t->id);
+	const char *name = st_rc_identifier(c->recovery->arena, check->name);
+
+	buf_printf(c->report,
+	    "  Check %s of %s may be newer than some rows.\n"
+	    "    Change or delete those that violate it, then run: "
+	    "ALTER TABLE %s VALIDATE CONSTRAINT %s;\n",
+	    name, table, table, name);
+	c->unmended++;
+}
+
+/* Only a gateway can bind a condition. A time series packs its samples. */
+static struct err *
+check_values(struct st_rc_check *c, struct cl_object o)
+{
+	struct st_recovery *r = c->recovery;
+	struct cl_table *t = &o.u.table;
+	const struct st_rc_loss loss = st_rc_loss_of(r, t->id);
+	struct st_rc_walk w = {.check = c, .table = t, .steps = {find_null}};
+	const char *subject =
+	    arena_printf(r->arena, "Table %s", st_rc_name(r, t->id));
+	bool stale = may_predate(&loss, &o), required = false;
+	uint32_t before;
+
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		required |= is_required(t, &t->columns[i]);
+	if (required && !t->series.window_us && (stale || !r->catalog_exact))
+		TRY(run(&w, subject));
+	report_violations(&w, subject, "rows that violate NOT NULL",
+	    "Change or delete them by primary key.");
+	before = c->unmended;
+	for (uint32_t i = 0; stale && loss.rows && i < t->n_checks; i++)
+		if (t->checks[i].validated)
+			report_unchecked(c, t, &t->checks[i]);
+	cl_loss_distrust_checks(r->arena, t);
+	return c->unmended > before ? replace_object(c, &o) : NULL;
 }
 
 /* ---- entries of unique and global indexes ---- */
@@ -427,24 +534,6 @@ list_orphan(struct st_rc_walk *w, struct str key, struct str nothing)
 }
 
 static struct err *
-mark_not_valid(struct st_rc_walk *w, struct str no_key, struct str no_row)
-{
-	const struct foreign_check *x = w->arg;
-	struct cl_object o = *x->object;
-	struct buf key, row;
-
-	(void)no_key;
-	(void)no_row;
-	o.u.foreign.validated = false;
-	buf_init(&key, w->arena);
-	buf_init(&row, w->arena);
-	cl_object_key(&key, o.kind, o.id);
-	cl_object_row(&row, &o);
-	st_rc_put(w, buf_view(&key), buf_view(&row));
-	return NULL;
-}
-
-static struct err *
 check_foreign(struct st_rc_check *c, const struct cl_object *o)
 {
 	const struct cl_foreign *f = &o->u.foreign;
@@ -457,6 +546,7 @@ check_foreign(struct st_rc_check *c, const struct cl_object *o)
 	const char *table, *name = st_rc_identifier(a, f->name), *subject,
 			   *remedy;
 	const uint32_t before = c->unmended;
+	struct cl_object not_valid = *o;
 
 	if (!f->validated || !w.table || w.table->partitioning.strategy)
 		return NULL;
@@ -475,9 +565,8 @@ check_foreign(struct st_rc_check *c, const struct cl_object *o)
 		    remedy);
 		c->unmended++;
 	}
-	w = (struct st_rc_walk){
-	    .check = c, .steps = {mark_not_valid}, .arg = &x, .once = true};
-	return c->unmended > before ? st_rc_walk(&w) : NULL;
+	not_valid.u.foreign.validated = false;
+	return c->unmended > before ? replace_object(c, &not_valid) : NULL;
 }
 
 struct err *
@@ -488,6 +577,8 @@ st_rc_check_constraints(struct st_rc_check *c)
 	for (size_t at = 0; (o = cl_each(c->catalog, CL_TABLE, &at));)
 		if (!mutate("recover_keeps_torn_values"))
 			TRY(check_rows(c, &o->u.table));
+	for (size_t at = 0; (o = cl_each(c->catalog, CL_TABLE, &at));)
+		TRY(check_values(c, *o));
 	for (size_t at = 0; (o = cl_each(c->catalog, CL_INDEX, &at));)
 		if (o->u.index.entries)
 			TRY(check_index(c, &o->u.index));

@@ -7,6 +7,7 @@
 #include "cluster/adoption.h"
 #include "cluster/holders.h"
 #include "cluster/key.h"
+#include "cluster/marks.h"
 #include "storage/index/fill.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
@@ -63,13 +64,19 @@ find_state_job(struct kv *kv, void *arg)
 	x->founded = kv_get(kv, KV_META, buf_view(&key), &value);
 }
 
-/* The replica may have missed the return of a table that had left. */
+/* The replica may have missed the return of a table that had left. A handover
+ * in progress gets a new fence, and a split is withdrawn. */
 static bool
 is_outdated_fence(const struct change *x, struct str table, struct str version)
 {
 	struct cur id = cur_of(table), v = cur_of(version);
-	const struct cl_table *t = cl_catalog_table(x->catalog, cur_be32(&id));
+	uint32_t of = cur_be32(&id);
+	const struct cl_table *t = cl_catalog_table(x->catalog, of);
 
+	if (of == CL_MARK_GROUPS)
+		return cur_le32(&v) >
+			   cl_hash_groups(&x->placement->u.placement) &&
+		       !mutate("withdrawn_split_fenced");
 	return t && t->placement == x->gid.placement &&
 	       st_table_state_of(cur_le32(&v)) != ST_TABLE_OWNED;
 }
@@ -378,7 +385,7 @@ begin_epochs(struct st_node *n, struct map *begun)
 	bool all = true;
 
 	for (size_t at = 0; (o = cl_each(c, CL_PLACEMENT, &at));)
-		all &= begin_epochs_of(n, c, o, begun);
+		all &= o->u.placement.waits || begin_epochs_of(n, c, o, begun);
 	arena_free(a);
 	return all;
 }

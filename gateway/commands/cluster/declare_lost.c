@@ -147,8 +147,9 @@ decide(struct gw_change *ch, void *arg)
 	if (!tree->all_groups)
 		TRY(check_group(ch, tree));
 	for (size_t at = 0; (o = cl_each(ch->stored, CL_PLACEMENT, &at));)
-		if (tree->all_groups ? o->id != CL_PLACEMENT_CATALOG
-				     : o->id == tree->placement)
+		if (tree->all_groups
+			? o->id != CL_PLACEMENT_CATALOG && !o->u.placement.waits
+			: o->id == tree->placement)
 			TRY(declare_in(ch, x, &o->u.placement));
 	if (!x->n && tree->all_groups)
 		return ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -161,7 +162,7 @@ decide(struct gw_change *ch, void *arg)
 	cluster.u.cluster.last_loss = (int64_t)cl_stamp_max(
 	    now, (cl_stamp)cluster.u.cluster.last_loss + 1);
 	cl_ddl_replace(ch->ddl, &cluster);
-	(void)cl_ddl_follow(ch->ddl);
+	TRY(cl_census_finish(ch->arena, ch->ddl));
 	/* A schema change that holds objects may be waiting for these groups.
 	 */
 	ch->unchecked = true;

@@ -3,8 +3,11 @@
 #include "cluster/zones.h"
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/restore/plan.h"
+#include "gateway/worker/worker.h"
 #include "sql/bind/user_type.h"
 #include "sql/partition/tree.h"
+
+#define NODE_DOWN_US 3000000u
 
 /* ---- placements ---- */
 
@@ -29,6 +32,59 @@ find_pins(
 	return true;
 }
 
+/* Waits until the node answers, or has been unreachable for longer than a
+ * restart takes. */
+static bool
+is_node_down(struct gw_restore *r, uint32_t member)
+{
+	struct gw_stmt *s = &r->portal->stmt;
+	struct gw_worker *w = s->worker;
+
+	for (unsigned n = 1; !gw_stmt_check(s, r->arena); n++) {
+		struct gw_peer *peer =
+		    gw_peers_member(w->peers, r->target, member);
+		struct gw_call call = {.arena = r->arena};
+		struct cond wake;
+
+		if (!peer || gw_peer_away_us(peer, s->begun_us) >= NODE_DOWN_US)
+			return true;
+		cond_init(call.wake = &wake, w->world);
+		gw_call_begin(peer, &call, CL_MSG_PING, &(struct cl_ping){0});
+		(void)gw_call_wait(
+		    &call, world_mono_us(w->world) + NODE_DOWN_US);
+		if (call.result == GW_OK)
+			break;
+		(void)gw_stmt_backoff(s, n);
+	}
+	return false;
+}
+
+/* A copy could not be written if most of its nodes are down. The cluster would
+ * also give them replicas of a copy with a low replication factor. */
+static void
+unpin_down_nodes(
+    struct gw_restore *r, const struct cl_object *table, struct gw_placing *how)
+{
+	struct str *up = NEW_N(r->arena, struct str, how->n_nodes);
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < how->n_nodes && 2 * n <= how->n_nodes; i++) {
+		const struct cl_object *node =
+		    cl_find_name(r->target, CL_MEMBER, 0, how->nodes[i]);
+
+		if (node && !is_node_down(r, node->id))
+			up[n++] = how->nodes[i];
+	}
+	if (2 * n > how->n_nodes)
+		return;
+	how->nodes = up;
+	how->n_nodes = n;
+	err_detail(gw_restore_report(r, true,
+		       "%s was pinned to a node that is not available",
+		       gw_restore_describe(r, table)),
+	    "Its copy is %s.", n ? "pinned to the other nodes" : "not pinned");
+}
+
 static struct gw_placing
 options_of(struct gw_restore *r, const struct cl_object *table,
     const struct cl_placement *p)
@@ -42,6 +98,8 @@ options_of(struct gw_restore *r, const struct cl_object *table,
 			       "%s was pinned to a node that is not available",
 			       gw_restore_describe(r, table)),
 		    "Its copy has replication = %u instead.", p->n_pins);
+	} else if (p->n_pins && r->input) {
+		unpin_down_nodes(r, table, &how);
 	}
 	if (p->zones.len && !cl_zones_nodes(r->target, p->zones))
 		err_detail(

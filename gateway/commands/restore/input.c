@@ -4,12 +4,22 @@
  * version. */
 #include "gateway/commands/restore/input.h"
 
+#include "base/mutate.h"
+#include "cluster/holders.h"
+#include "cluster/shards.h"
 #include "expr/large.h"
 #include "expr/pushdown/import.h"
 #include "expr/series/layout.h"
 #include "gateway/worker/worker.h"
 
 #define PAGE_BYTES (1u << 20) /* read between two checks for a cancel */
+
+/* What is omitted of a relation whose other rows are read. */
+struct gap {
+	const struct cl_placement *placement;
+	struct cl_group_set groups;
+	bool lacks_rows;
+};
 
 struct gw_backup_input {
 	struct gw_portal *portal;
@@ -18,6 +28,8 @@ struct gw_backup_input {
 	uint64_t us;
 	cl_stamp exact;
 	struct cl_cut *cut;
+	const struct cl_catalog *catalog; /* of the backup, for `gaps` */
+	struct map *gaps;                 /* struct gap, by id; may be NULL */
 
 	const struct map *tables;
 	struct buf page; /* of keys and values */
@@ -165,6 +177,78 @@ gw_input_address(const struct gw_backup_input *in)
 	return in->address;
 }
 
+/* ---- omitted groups ---- */
+
+static const struct gap *
+gap_of(const struct gw_backup_input *in, uint32_t id)
+{
+	return in->gaps ? map_get(in->gaps, MAP_KEY(&id)) : NULL;
+}
+
+bool
+gw_input_lacks_rows(const struct gw_backup_input *in, uint32_t id)
+{
+	const struct gap *g = in ? gap_of(in, id) : NULL;
+
+	return g && g->lacks_rows;
+}
+
+static bool
+is_omitted(const struct gw_backup_input *in, struct str key)
+{
+	const struct gap *g = gap_of(in, gw_input_table_id(key));
+
+	return g &&
+	       cl_group_set_has(
+		   &g->groups, cl_key_group(in->catalog, g->placement, key)) &&
+	       !mutate("omitted_rows_restored");
+}
+
+/* Returns whether the backup has any shard of the relation. */
+static bool
+measure_gap(const struct gw_backup_input *in, uint32_t id, struct gap *g)
+{
+	bool *held = NEW_N(in->portal->arena, bool, g->placement->n_slots + 1),
+	     any = false;
+
+	g->groups = cl_omissions_groups(
+	    cl_cut_omitted(in->cut), id, cl_cut_source(in->cut)->stamp);
+	cl_holders_of_rows(in->catalog, g->placement, id, held);
+	for (uint32_t i = 0; i < g->placement->n_slots; i++) {
+		g->lacks_rows |= held[i] && cl_group_set_has(&g->groups, i);
+		any |= held[i] && !cl_group_set_has(&g->groups, i);
+	}
+	return any;
+}
+
+/* A missing sequence must not keep the rest of its table from being restored.
+ */
+void
+gw_input_allow_gaps(struct gw_backup_input *in, const struct cl_catalog *c,
+    const struct map *tables)
+{
+	const struct cl_omissions *all = cl_cut_omitted(in->cut);
+	struct map *gaps = map_new(in->portal->arena);
+
+	in->catalog = c;
+	for (uint32_t i = 0; i < all->n; i++) {
+		uint32_t id = all->items[i].id, placement;
+		struct gap g = {.placement = NULL};
+
+		if (map_get(tables, MAP_KEY(&id)) &&
+		    cl_catalog_rows_of(c, id, &placement))
+			g.placement = cl_catalog_placement(c, placement);
+		if (!g.placement || !g.placement->n_slots)
+			continue;
+		if (measure_gap(in, id, &g))
+			in->gaps = gaps;
+		else if (!cl_catalog_sequence(c, id))
+			continue;
+		map_put(gaps, MAP_KEY(&id),
+		    arena_dup(in->portal->arena, &g, sizeof g));
+	}
+}
+
 /* ---- before the sort ---- */
 
 struct err *
@@ -234,9 +318,10 @@ read_files(struct gw_input_pass *x, gw_input_visit *take, void *arg)
 	do {
 		TRY(offload(in, read_page));
 		for (struct cur c = cur_of(buf_view(&in->page)); c.left;) {
-			struct str key = cur_lenstr(&c);
+			struct str key = cur_lenstr(&c), value = cur_lenstr(&c);
 
-			TRY(take(arg, key, cur_lenstr(&c)));
+			if (!is_omitted(in, key))
+				TRY(take(arg, key, value));
 			TRY(gw_stmt_breathe(&in->portal->stmt, x->arena));
 		}
 	} while (!in->ended);
@@ -355,7 +440,7 @@ check_omitted(const struct gw_backup_input *in, const struct map *tables)
 		const struct cl_omission *o = &all->items[i];
 		struct err *e;
 
-		if (!map_get(tables, MAP_KEY(&o->id)))
+		if (!map_get(tables, MAP_KEY(&o->id)) || gap_of(in, o->id))
 			continue;
 		e = ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "the backup lacks \"%s\", which was unreachable at %s",

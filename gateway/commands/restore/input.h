@@ -66,4 +66,11 @@ gw_input_table_id(struct str key)
 	return cur_be32(&c);
 }
 
+/* Lets later passes read these tables although some of their shards were
+ * unreachable, and leave out those. `c` is the backup's catalog. */
+void gw_input_allow_gaps(struct gw_backup_input *in, const struct cl_catalog *c,
+    const struct map *tables);
+/* Whether they leave out any shard of that relation. `in` may be NULL. */
+bool gw_input_lacks_rows(const struct gw_backup_input *in, uint32_t id);
+
 #endif

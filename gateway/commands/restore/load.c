@@ -16,6 +16,7 @@
 #include "gateway/commands/restore/samples.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/large_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/partition/tree.h"
@@ -336,7 +337,8 @@ keeps_rows(struct gw_restore *r, const struct target *t)
 	for (uint32_t i = 0; i < t->from.n_columns; i++)
 		if (!gw_restore_keeps(r, &t->from.columns[i]))
 			return false;
-	return !t->sequence && !t->tree && !ex_is_series(&t->from);
+	return !t->sequence && !t->tree && !ex_is_series(&t->from) &&
+	       !gw_input_lacks_rows(r->input, t->from.id);
 }
 
 static struct err *
@@ -348,6 +350,8 @@ load_backup(struct load *l)
 	void *each;
 
 	r->task->info.phase = STR("reading changes");
+	if (!sql_written_for(r->arena, l->env, SQL_RELEASE_10))
+		gw_input_allow_gaps(r->input, r->source, l->sources);
 	TRY(gw_input_begin(r->input, l->sources, take_stored, l, &pass));
 	importer = gw_importer_new(r, pass, l->writer);
 	for (size_t at = 0; map_next(l->copies, &at, NULL, &each);) {

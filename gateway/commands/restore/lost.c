@@ -1,6 +1,7 @@
 #include "gateway/commands/restore/lost.h"
 
 #include "cluster/catalog_kind.h"
+#include "cluster/catalog_link.h"
 #include "cluster/entry_table.h"
 #include "cluster/hierarchy.h"
 #include "cluster/loss.h"
@@ -183,6 +184,7 @@ reopen_table(struct repair *x, struct gw_change *ch, struct cl_object o,
 		distrust_key(x, ch, f);
 	for (size_t at = 0; (f = cl_foreign_to_rows(c, o.id, &at));)
 		distrust_key(x, ch, f);
+	cl_loss_distrust_checks(ch->own, &o.u.table);
 	o.u.table.losses++;
 	cl_ddl_replace(ch->ddl, &o);
 	/* A slot that is younger than the loss has missed the restored rows. */
@@ -222,6 +224,7 @@ static struct err *
 return_to_service(struct repair *x, uint32_t id)
 {
 	struct gw_portal *p = x->portal;
+	const struct cl_table *was = cl_catalog_table(x->catalog, id);
 	const struct cl_catalog *now;
 
 	x->reopened = id;
@@ -231,11 +234,43 @@ return_to_service(struct repair *x, uint32_t id)
 		gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
 		    "foreign keys are now NOT VALID: %s",
 		    buf_cstr(&x->unchecked));
+	(void)follow_catalog(p);
+	if (was && cl_rows_are_lost(x->catalog, id))
+		TRY(gw_check_restored_rows(p, was));
 	now = follow_catalog(p);
 	if (!has_marked_index(now, id))
 		return NULL;
 	return gw_pending_commit_alone(
 	    &p->stmt, p->arena, gw_reindex_table(p, cl_catalog_table(now, id)));
+}
+
+static bool
+has_moving_loss(const struct cl_catalog *c, uint32_t database)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_linked(c, CL_LINK_MOVING_TABLES, 0, &at));)
+		if (o->u.table.goes_to && o->u.table.database == database &&
+		    cl_relation_has_loss(c, o->id))
+			return true;
+	return false;
+}
+
+/* The founders complete a handover that the loss has interrupted. Until then
+ * the marks keep its rows frozen. */
+static struct err *
+await_handovers(struct gw_portal *p)
+{
+	struct gw_catalog *catalog = p->stmt.worker->catalog;
+
+	while (has_moving_loss(gw_catalog_now(catalog), p->env.database))
+		if (!gw_catalog_wait(catalog, gw_catalog_version(catalog) + 1,
+			p->stmt.deadline_us))
+			return gw_stmt_unreached(&p->stmt, p->arena,
+			    "A table with lost shards is changing its "
+			    "placement, which needs a quorum in all its "
+			    "groups.");
+	return NULL;
 }
 
 struct err *
@@ -247,6 +282,7 @@ gw_restore_lost(struct gw_restore *r, const struct sql_restore *tree)
 	TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_LOST_GROUPS,
 	    "RESTORE LOST SHARDS"));
 	(void)gw_catalog_confirm(p->stmt.worker->catalog, p->stmt.deadline_us);
+	TRY(await_handovers(p));
 	x.catalog = follow_catalog(p);
 	TRY(choose(&x, tree));
 	r->task->info.phase = STR("restoring lost shards");
@@ -254,7 +290,36 @@ gw_restore_lost(struct gw_restore *r, const struct sql_restore *tree)
 	r->task->info.phase = STR("rebuilding indexes");
 	for (uint32_t i = 0; i < x.n; i++)
 		TRY(return_to_service(&x, x.relations[i]->id));
+	if (r->tables)
+		gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
+		    "transactions that wrote to the lost shards after %s "
+		    "remain only in the other shards",
+		    r->input ? cl_backup_time(
+				   p->arena, gw_input_source(r->input)->stamp)
+			     : "their surviving state");
 	return NULL;
+}
+
+static bool
+lacks_shards(const struct gw_restore *r, const struct gw_restore_item *item)
+{
+	return (item->def.kind == CL_TABLE || item->def.kind == CL_SEQUENCE) &&
+	       (cl_rows_are_lost(r->source, item->def.id) ||
+		   gw_input_lacks_rows(r->input, item->def.id));
+}
+
+void
+gw_restore_report_marks(struct gw_restore *r)
+{
+	const struct gw_restore_item *item;
+
+	for (uint32_t at = 0; (item = gw_restore_next(r, &at));)
+		if (lacks_shards(r, item))
+			err_hint(gw_restore_report(r, true,
+				     "the backup lacks shards of %s",
+				     gw_restore_describe(r, &item->def)),
+			    "The copy is unreadable until RESTORE LOST SHARDS "
+			    "ACCEPT DATA LOSS.");
 }
 
 struct err *
@@ -269,9 +334,7 @@ gw_restore_copy_marks(struct gw_change *ch, void *restore)
 		struct buf mark;
 		uint32_t placement;
 
-		if ((item->def.kind != CL_TABLE &&
-			item->def.kind != CL_SEQUENCE) ||
-		    !cl_rows_are_lost(r->source, item->def.id) ||
+		if (!lacks_shards(r, item) ||
 		    !cl_catalog_rows_of(ch->catalog, item->id, &placement))
 			continue;
 		o = *cl_ddl_find(ch->ddl, CL_PLACEMENT, placement);

@@ -10,8 +10,16 @@
 struct err *gw_restore_lost(
     struct gw_restore *r, const struct sql_restore *tree);
 /* For the other forms of RESTORE: a change that marks the copies of relations
- * which had lost shards in the backup. */
+ * which had lost or unreachable shards in the backup. */
 struct err *gw_restore_copy_marks(struct gw_change *ch, void *restore);
+void gw_restore_report_marks(struct gw_restore *r);
+
+/* ---- lost_checks.c ---- */
+
+/* Warns of the rows of a reopened table that violate a constraint. The checks
+ * that were valid in `was` become so again if all rows pass them. */
+struct err *gw_check_restored_rows(
+    struct gw_portal *p, const struct cl_table *was);
 
 /* ---- lost_rows.c ---- */
 

@@ -303,6 +303,7 @@ copy(struct gw_restore *r)
 	TRY(fence(r));
 	TRY(change(r, convert));
 	TRY(change(r, gw_restore_copy_marks));
+	gw_restore_report_marks(r);
 	TRY(change(r, gw_restore_default_privileges));
 	return gw_restore_record(r);
 }

@@ -1,6 +1,5 @@
 /* The sub-commands of ALTER TABLE for CHECK constraints.  Like a foreign key, a
  * new check binds all writers before the stored rows are validated. */
-#include "expr/fold.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
@@ -36,19 +35,6 @@ replace(struct gw_altering *x, struct str old, const struct cl_check *c)
 	x->changed = true;
 }
 
-/* Whether a session of another role, with other settings, gets the same
- * verdict, and runs no user's code for it. */
-static bool
-is_portable(const struct cl_check *c, const struct expr *condition)
-{
-	for (uint32_t i = 0; i < c->condition.n_references; i++)
-		if (c->condition.references[i].kind != CL_EXTENSION &&
-		    c->condition.references[i].kind != CL_TABLE &&
-		    c->condition.references[i].kind != CL_TYPE)
-			return false;
-	return ex_folds_to_immutable(condition);
-}
-
 static struct err *
 validate_rows(struct gw_stmt *s, struct arena *a, void *arg)
 {
@@ -68,7 +54,7 @@ validate_rows(struct gw_stmt *s, struct arena *a, void *arg)
 		    "the table was dropped while the statement ran");
 	TRY(sql_check_bind(a, &env, v.table, &x->check, &condition));
 	v.condition = condition;
-	if (is_portable(&x->check, condition))
+	if (gw_check_is_portable(&x->check, condition))
 		v.position = gw_validation_scan(s, now, x->check.name, 0);
 	/* The owner may have replaced the constraint. */
 	if (s->ops->resumed_task && !v.position)

@@ -27,6 +27,7 @@ byte row[KEYS] = { WANTED, OTHER, 0 };
 byte written[KEYS];		/* the version under each key */
 byte locked;			/* the statement's keys, as bits */
 byte clock;
+byte suspended;		/* records may be missing up to this time */
 
 inline pick(k)
 {
@@ -64,6 +65,7 @@ active proctype transactions()
 		:: a == b
 		:: a != b -> depart(a, b); depart(b, a)
 		:: a != b -> table_record = clock
+		:: a != b -> suspended = clock
 		fi;
 		moved = row[a]; row[a] = row[b]; row[b] = moved;
 		written[a] = clock; written[b] = clock;
@@ -100,7 +102,15 @@ follow:
 #endif
 	atomic {
 		if
-		:: BUCKET(key).stamp <= since -> goto done
+		:: BUCKET(key).stamp <= since ->
+#ifndef SUSPENSION_IGNORED
+		   /* The key's history shows whether its row has stayed. */
+		   if
+		   :: suspended > since && row[key] != WANTED -> goto restart
+		   :: else
+		   fi;
+#endif
+		   goto done
 		:: else
 		fi;
 		if

@@ -69,7 +69,14 @@ end:	claim();
 	:: skip
 	fi;
 failure:
+#if BACKUP == 1
 	remove(ok);
+#elif defined(UNWITHDRAWN)
+	ok = true;
+#else
+	/* A service has no record, and withdraws the checkpoint instead. */
+	atomic { ok = term == ME; term = (ok -> 0 : term) }
+#endif
 	if
 	:: ok && !in_doubt -> failed = true; files = 0; term = 0
 	:: else

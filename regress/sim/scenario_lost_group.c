@@ -425,6 +425,16 @@ shape(struct fleet_conf *f)
 }
 
 static void
+play_by_seed(struct client *c, const struct named_script *all, size_t n)
+{
+	const struct named_script *x = &all[c->run->opts.seed % n];
+
+	script_insist(c, x->name, x->play, 1);
+	while (c->run->phase == RUN_WORK)
+		client_sleep(c, SECOND);
+}
+
+static void
 work(struct client *c)
 {
 	static const struct named_script scripts[] = {
@@ -435,12 +445,8 @@ work(struct client *c)
 	    NAMED_SCRIPT(rows_are_awaited),
 	    NAMED_SCRIPT(truncate_reaches_old_holders),
 	    NAMED_SCRIPT(corrupt_survivor_is_kept)};
-	const struct named_script *x =
-	    &scripts[c->run->opts.seed % (sizeof scripts / sizeof *scripts)];
 
-	script_insist(c, x->name, x->play, 1);
-	while (c->run->phase == RUN_WORK)
-		client_sleep(c, SECOND);
+	play_by_seed(c, scripts, sizeof scripts / sizeof *scripts);
 }
 
 static void
@@ -550,5 +556,150 @@ const struct scenario scenario_lost_shards = {
     .shape = shards_shape,
     .setup = script_setup,
     .work = shards_work,
+    .check = check,
+};
+
+/* ---- amid handovers ---- */
+
+static bool
+has_fence(const struct script *s)
+{
+	for (uint32_t node = 1; node < SCRIPT_FAST; node++) {
+		const struct st_group *g = script_group(s, node, "t");
+
+		if (g && st_group_loaded(g) &&
+		    (g->owned.groups ||
+			st_group_left(
+			    g, script_table_id(g->node->catalog.snap, "t"))))
+			return true;
+	}
+	return false;
+}
+
+static bool
+delays_arrival(const struct script *s, const struct script_frame *f)
+{
+	return f->kind == CL_MSG_PROGRESS && has_fence(s);
+}
+
+/* `three` shares the placement that `t` leaves or enters. */
+static void
+lose_at_fence(struct script *s, uint32_t nodes, const char *sql)
+{
+	uint32_t survivor = 1 + (uint32_t)rng_below(&s->client->rng, 3);
+
+	script_wait(s, all_vote_in_catalog, OUTAGE_US / SCRIPT_MS);
+	script_create(s, "t", 1, nodes);
+	insist(s, "INSERT INTO t SELECT generate_series(2, 6), 0");
+	insist(s, "CREATE INDEX ON t (v)");
+	s->held.when = delays_arrival;
+	script_send(s, script_session(s), sql);
+	script_wait(s, has_fence, OUTAGE_US / SCRIPT_MS);
+	client_sleep(s->client, rng_below(&s->client->rng, 2) * SECOND / 10);
+	lose_pair(
+	    s, next_of_three(survivor), next_of_three(next_of_three(survivor)));
+	client_sleep(s->client, ABSENT_US);
+	s->held.when = NULL;
+	script_run(s, NULL, "ALTER CLUSTER DECLARE LOST GROUPS");
+	client_sleep(s->client, 5 * SECOND);
+	expect_error(s, KEYS, "XX001");
+	insist(s, "TRUNCATE three");
+	script_run(s, NULL, "RESTORE LOST SHARDS ACCEPT DATA LOSS");
+	insist(s, "UPDATE t SET v = 1; DELETE FROM t WHERE k < 3");
+	expect_after_return(s, "3456");
+}
+
+static void
+lost_amid_split(struct script *s)
+{
+	static const char fill[] =
+	    "INSERT INTO three SELECT generate_series(2, 200), 0";
+
+	lose_at_fence(s, 3, fill);
+	insist(s, fill);
+	client_sleep(s->client, ABSENT_US);
+	expect_value(s,
+	    "SELECT count(*) = 199 AND count(DISTINCT "
+	    "skaidb.placement_of('three', k) ->> 'slot') > 1 FROM three",
+	    "t", "the placement must split again");
+}
+
+static void
+lost_amid_departure(struct script *s)
+{
+	lose_at_fence(s, 3, "ALTER TABLE t SET (replication = 5)");
+}
+
+static void
+lost_amid_adoption(struct script *s)
+{
+	lose_at_fence(s, 2,
+	    arena_printf(sim_arena(s->fleet->sim),
+		"ALTER TABLE t SET (nodes = '%u,%u,%u')", script_member(s, 1),
+		script_member(s, 2), script_member(s, 3)));
+}
+
+/* The waiting statement looks for its row only when the default placement is
+ * back, and then finds no forwarding record. */
+static void
+key_changes_without_record(struct script *s)
+{
+	struct script_session *mover = script_session(s),
+			      *blocker = script_session(s),
+			      *waiter = script_at_first_gateway(s);
+	uint32_t home = 0;
+
+	create_table(s, 1, 3);
+	insist(s, "CREATE TABLE plain (); INSERT INTO t VALUES (0, 1)");
+	while (!cl_slot_has(
+	    cl_catalog_placement(
+		s->fleet->nodes[0].node->catalog.snap, CL_PLACEMENT_DEFAULT)
+		->slots,
+	    script_member(s, home)))
+		home++;
+	fleet_crash_node(&s->fleet->nodes[home], false, ABSENT_US);
+	client_sleep(s->client, ABSENT_US - 3 * SECOND);
+	script_run(s, mover, "BEGIN; UPDATE t SET k = 5 WHERE k = 1");
+	script_run(s, blocker, "BEGIN; UPDATE t SET v = 2 WHERE k = 0");
+	script_send(s, waiter, "BEGIN; UPDATE t SET v = v + 10; COMMIT");
+	client_sleep(s->client, SECOND);
+	script_run(s, mover, "COMMIT");
+	client_sleep(s->client, 6 * SECOND);
+	script_run(s, blocker, "COMMIT");
+	script_await(s, waiter);
+	expect_value(s, "SELECT sum(v) FROM t", "22",
+	    "an update must not miss a row whose key has changed");
+}
+
+static void
+handover_work(struct client *c)
+{
+	static const struct named_script scripts[] = {
+	    NAMED_SCRIPT(key_changes_without_record),
+	    NAMED_SCRIPT(lost_amid_split), NAMED_SCRIPT(lost_amid_departure),
+	    NAMED_SCRIPT(lost_amid_adoption)};
+
+	play_by_seed(c, scripts, sizeof scripts / sizeof *scripts);
+}
+
+static void
+handover_shape(struct fleet_conf *f)
+{
+	shape(f);
+	f->ordered = false;
+	f->split_bytes = 2000;
+	f->min_groups = 0; /* one, although groups can split */
+}
+
+const struct scenario scenario_lost_handover = {
+    .name = "lost_handover",
+    .claim = "keys can change their group or their value beside a lost group",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = SCRIPT_MS,
+    .holds_us = 60 * SECOND,
+    .shape = handover_shape,
+    .setup = script_setup,
+    .work = handover_work,
     .check = check,
 };

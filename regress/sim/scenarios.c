@@ -771,7 +771,8 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_load_takeover, &scenario_reindex_writers, &scenario_users,
     &scenario_riders, &scenario_amcheck, &scenario_tasks, &scenario_nearest,
     &scenario_chunked_build, &scenario_rare_faults, &scenario_slot_advance,
-    &scenario_slot_fence, &scenario_lost_group, &scenario_lost_shards, NULL};
+    &scenario_slot_fence, &scenario_lost_group, &scenario_lost_shards,
+    &scenario_lost_handover, &scenario_lost_range, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

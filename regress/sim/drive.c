@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
+#include "base/metrics.h"
 #include "base/mutate.h"
 #include "gateway/worker/stmt.h"
 #include "regress/sim/replicas.h"
@@ -665,6 +666,17 @@ is_pruned(const struct run *r)
 	return replicas_history(r->fleet, r->settling) == 0;
 }
 
+/* Seeds in the upper half of each kind scrub often. Scripts and scenarios that
+ * damage rows keep their own interval. */
+static bool
+scrubs_at_random(const struct run *r)
+{
+	const struct scenario *s = r->opts.scenario;
+
+	return r->opts.seed % RUN_ORDERED_SEEDS >= RUN_ORDERED_SEEDS / 2 &&
+	       !s->scrub_us && s->faults_not != CHAOS_ALL;
+}
+
 static void
 settle(struct run *r)
 {
@@ -689,6 +701,12 @@ settle(struct run *r)
 	if (!run_until(r, is_equal, EQUAL_US)) {
 		run_fail(r, "copies differ at the end: %s",
 		    replicas_differ(r->fleet, sim_arena(r->sim)));
+		return;
+	}
+	if (scrubs_at_random(r) && (metric_total(M_NODE_SCRUB_DIFFERENCES) ||
+				       metric_total(M_NODE_INDEX_MENDED))) {
+		run_fail(
+		    r, "a scrub has found a difference without any damage");
 		return;
 	}
 	if (!run_until(r, is_pruned, pruning)) {
@@ -845,7 +863,9 @@ set_shape(struct run *r, struct fleet_conf *fc)
 	fc->row_locks_max = 0;
 	fc->no_shortcuts = r->opts.seed % 41 == 0;
 	fc->txn_abort_after_us = fc->decision_age_us = 0;
-	fc->scrub_us = r->opts.scenario->scrub_us;
+	fc->scrub_us = scrubs_at_random(r)
+			   ? SECOND / 2 + rng_exp(&shape, SECOND)
+			   : r->opts.scenario->scrub_us;
 	fc->torn_log_wait_us = r->opts.seed % 4 == 1 ? 2 * SECOND : 0;
 	fc->resync_rate = r->opts.scenario->resync_rate;
 	if (r->opts.gateways)

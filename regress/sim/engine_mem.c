@@ -1,5 +1,7 @@
 #include "regress/sim/engine_mem.h"
 
+#include <stdlib.h>
+
 #include <xxhash.h>
 
 #include "base/map.h"
@@ -681,14 +683,64 @@ with_slot(struct buf *b, enum kv_file f, struct str key, struct str *val)
 	return buf_view(b);
 }
 
-/* The row as a job reads it. This searches all ranges, and so checks the
- * lookups of range_tombstones.c and their first invariant. */
-static struct str
-as_read(const struct engine_mem_disk *d, struct str key, struct str row,
-    uint8_t *tombstone)
+/* The range tombstones of one table, for a walk in key order. */
+struct ranges {
+	struct arena *arena;
+	const struct engine_mem_disk *disk;
+	uint32_t table;
+	struct st_range_tombstone *list;
+	uint32_t n, cap;
+	/* Those in [ended, begun) have the key. The rest ascend by start. */
+	uint32_t ended, begun;
+};
+
+static int
+by_start(const void *a, const void *b)
 {
-	const struct mem_node *n = mem_map_from(&d->files[KV_META], STR("r"));
+	const struct st_range_tombstone *x = a, *y = b;
+
+	return str_cmp(x->start, y->start);
+}
+
+static void
+load_ranges(struct ranges *x, uint32_t table)
+{
 	struct st_range_tombstone r;
+	struct buf from;
+
+	buf_init(&from, x->arena);
+	buf_u8(&from, ST_RANGE_RECORD);
+	buf_be32(&from, x->table = table);
+	x->n = x->ended = x->begun = 0;
+	for (const struct mem_node *n =
+		 mem_map_from(&x->disk->files[KV_META], buf_view(&from));
+	     n && st_range_decode(n->key, n->val, &r) && r.table == table;
+	     n = n->next[0]) {
+		x->list =
+		    arena_more(x->arena, x->list, x->n, &x->cap, sizeof r);
+		x->list[x->n++] = r;
+	}
+	if (x->n)
+		qsort(x->list, x->n, sizeof r, by_start);
+}
+
+static void
+advance_ranges(struct ranges *x, uint32_t table, struct str pk)
+{
+	if (table != x->table)
+		load_ranges(x, table);
+	while (x->begun < x->n && str_cmp(x->list[x->begun].start, pk) <= 0)
+		x->begun++;
+	for (uint32_t i = x->ended; i < x->begun; i++)
+		if (str_cmp(x->list[i].end, pk) <= 0)
+			x->list[i] = x->list[x->ended++];
+}
+
+/* The row as a job reads it. This allows for any overlap of ranges, and so
+ * checks the lookups of range_tombstones.c and their first invariant. */
+static struct str
+as_read(struct ranges *x, struct str key, struct str row, uint8_t *tombstone)
+{
 	struct str read = row, pk;
 	struct cl_row_head h;
 	uint32_t table;
@@ -697,10 +749,11 @@ as_read(const struct engine_mem_disk *d, struct str key, struct str row,
 	if (!cl_key_split(key, &table, &slot, &pk) || !cl_row_head(row, &h) ||
 	    (h.flags & CL_ROW_TOMBSTONE))
 		return row;
-	for (; n && st_range_decode(n->key, n->val, &r); n = n->next[0]) {
-		if (r.table != table || !cl_span_has(r.span, slot) ||
-		    h.stamp >= r.stamp || str_cmp(pk, r.start) < 0 ||
-		    str_cmp(pk, r.end) >= 0)
+	advance_ranges(x, table, pk);
+	for (uint32_t i = x->ended; i < x->begun; i++) {
+		const struct st_range_tombstone r = x->list[i];
+
+		if (!cl_span_has(r.span, slot) || h.stamp >= r.stamp)
 			continue;
 		ASSERT(read.p == row.p);
 		tombstone[0] = CL_ROW_FORMAT;
@@ -717,6 +770,7 @@ engine_mem_each(const struct engine_mem_disk *d, enum kv_file f,
     void *arg)
 {
 	struct arena *a = arena_new(NULL, "keys");
+	struct ranges ranges = {a, .disk = d};
 	const struct mem_node *n;
 	struct buf key;
 
@@ -729,7 +783,7 @@ engine_mem_each(const struct engine_mem_disk *d, enum kv_file f,
 		if (f == KV_ROWS && st_has_checksum(val))
 			val = str_skip(val, ST_CHECKSUM_BYTES);
 		if (f == KV_ROWS)
-			val = as_read(d, k, val, tombstone);
+			val = as_read(&ranges, k, val, tombstone);
 		if (!fn(arg, k, val))
 			break;
 	}

@@ -106,43 +106,53 @@ extent_of(const struct view *v, const struct cl_placement *p, uint32_t group,
 
 /* ---- one copy of one slot of one table ---- */
 
-/* The keys of a table or index in the extent of one group. */
+/* The rows of a table in the extent of one group. */
 struct walk {
 	struct str prefix;
 	struct cl_extent extent;
 	bool (*take)(void *arg, struct str key, struct str val);
 	void *arg;
-	const struct cl_index *index; /* NULL: the keys are of rows */
-	bool has_shards;              /* if the table is ordered */
+	struct arena *arena;
+	struct str next; /* the start of the group's next shard; or empty */
 };
 
 static bool
 walk_ev(void *arg, struct str key, struct str val)
 {
 	struct walk *w = arg;
+	struct cl_key_range run;
+	struct str pk;
 
-	if (!cl_key_is_under(key, w->prefix) ||
-	    (cl_key_is_ordered(key) && !w->has_shards))
+	if (!cl_key_is_under(key, w->prefix))
 		return false;
-	return !(w->index ? st_index_entry_is_in(&w->extent, w->index, key, val)
-			  : st_extent_has(&w->extent, key)) ||
-	       w->take(w->arg, key, val);
+	if (st_extent_has(&w->extent, key))
+		return w->take(w->arg, key, val);
+	if (!cl_key_is_ordered(key))
+		return true;
+	pk = str_skip(key, CL_KEY_PREFIX);
+	if (!st_extent_next(&w->extent, w->arena, pk, &run))
+		return false;
+	if (str_cmp(run.start, pk) > 0)
+		w->next = run.start;
+	return !w->next.len;
 }
 
 static void
-walk(const struct fleet_node *n, enum kv_file f, struct arena *a, uint32_t id,
-    struct walk w)
+walk(const struct fleet_node *n, struct arena *a, uint32_t id, struct walk w)
 {
-	struct cl_key_range run;
-	struct buf prefix;
-	uint32_t at = 0;
+	struct buf from;
 
-	w.has_shards =
-	    cl_shards_next_run(w.extent.shards, w.extent.group, &at, &run);
-	buf_init(&prefix, a);
-	cl_key_prefix(&prefix, id, st_span_prefix(w.extent.slots));
-	w.prefix = buf_view(&prefix);
-	engine_mem_each(n->disk.disk, f, w.prefix, walk_ev, &w);
+	w.arena = a;
+	buf_init(&from, a);
+	do {
+		from.len = 0;
+		cl_key_prefix(&from, id, st_span_prefix(w.extent.slots));
+		buf_str(&from, w.next);
+		w.prefix = str_of(from.p, CL_KEY_PREFIX);
+		w.next = STR_NONE;
+		engine_mem_each(
+		    n->disk.disk, KV_ROWS, buf_view(&from), walk_ev, &w);
+	} while (w.next.len);
 }
 
 struct digest {
@@ -169,7 +179,7 @@ digest_slot(struct digest *d, const struct fleet_node *n, struct arena *a,
     uint32_t table, struct cl_extent extent)
 {
 	*d = (struct digest){.rows = 0};
-	walk(n, KV_ROWS, a, table,
+	walk(n, a, table,
 	    (struct walk){.extent = extent, .take = take_row, .arg = d});
 }
 
@@ -442,7 +452,7 @@ chunks_at(const struct fleet_node *n, struct arena *a, uint32_t table,
 	struct stored_chunks x = {.arena = a};
 
 	if (n)
-		walk(n, KV_ROWS, a, table,
+		walk(n, a, table,
 		    (struct walk){.extent = extent,
 			.take = stored_chunks_take,
 			.arg = &x});
@@ -553,7 +563,7 @@ sum_values(const struct fleet *f, const struct view *v, struct values *x,
 			continue;
 		x->chunks =
 		    chunks_at(n, x->arena, table, extent_of(v, p, i, table));
-		walk(n, KV_ROWS, x->arena, table,
+		walk(n, x->arena, table,
 		    (struct walk){.extent = extent_of(v, p, i, table),
 			.take = take_value,
 			.arg = x});
@@ -624,17 +634,15 @@ take_posting(struct entries *x, struct str key, struct str val)
 	x->sum += sums.n[0] + sums.n[1];
 }
 
-static bool
-take_entry(void *arg, struct str key, struct str val)
+static void
+take_entry(struct entries *x, struct str key, struct str val)
 {
-	struct entries *x = arg;
 	size_t columns;
 
 	if (ex_index_definition(x->keys)->inverted)
 		take_posting(x, key, val);
 	else if (st_index_value_get(key, val, &columns))
 		add_entry(x, key);
-	return true;
 }
 
 static void
@@ -700,24 +708,61 @@ take_record(void *arg, struct str key, struct str val)
 	return false;
 }
 
+/* The entries of all groups lie together, so one pass sums them by group. */
+struct stored_index {
+	struct str prefix;
+	uint32_t n_groups;
+	struct cl_extent *extents;
+	struct entries *sums;
+};
+
+static bool
+take_stored(void *arg, struct str key, struct str val)
+{
+	struct stored_index *x = arg;
+	const struct cl_index *def = ex_index_definition(x->sums->keys);
+	uint32_t first = 0, last = UINT32_MAX;
+	struct str pk;
+
+	if (!str_has_prefix(key, x->prefix))
+		return false;
+	if (cl_key_is_ordered(key) && st_index_entry_pk(def, key, val, &pk))
+		first = last = cl_shards_group(x->extents->shards, pk);
+	for (uint32_t i = first; i <= last && i < x->n_groups; i++)
+		if (st_index_entry_is_in(&x->extents[i], def, key, val))
+			take_entry(&x->sums[i], key, val);
+	return true;
+}
+
+static const struct entries *
+entries_by_group(const struct fleet_node *n, struct arena *a,
+    struct stored_index x, const struct ex_index *keys)
+{
+	const uint32_t index = ex_index_definition(keys)->id;
+	struct buf prefix;
+
+	buf_init(&prefix, a);
+	buf_be32(&prefix, index);
+	x.prefix = buf_view(&prefix);
+	x.sums = NEW_N(a, struct entries, x.n_groups);
+	for (uint32_t i = 0; i < x.n_groups; i++)
+		x.sums[i] =
+		    (struct entries){.arena = a, .keys = keys, .index = index};
+	engine_mem_each(n->disk.disk, KV_INDEX, x.prefix, take_stored, &x);
+	return x.sums;
+}
+
 static const char *
 entries_wrong(const struct fleet_node *n, struct arena *a,
-    const struct cl_index *def, const struct ex_index *keys,
-    struct cl_extent extent)
+    const struct cl_index *def, struct entries is, struct cl_extent extent)
 {
-	struct entries is = {.arena = a, .keys = keys, .index = def->id};
-	struct entries should = is;
+	struct entries should = {.arena = a, .keys = is.keys, .index = def->id};
 	struct record at = {.r.state = ST_INDEX_NONE};
 	uint16_t slot = extent.group;
 	struct buf key;
 
-	walk(n, KV_INDEX, a, def->id,
-	    (struct walk){.extent = extent,
-		.take = take_entry,
-		.arg = &is,
-		.index = def});
 	should.chunks = chunks_at(n, a, def->table, extent);
-	walk(n, KV_ROWS, a, def->table,
+	walk(n, a, def->table,
 	    (struct walk){
 		.extent = extent, .take = take_indexed, .arg = &should});
 	buf_init(&key, a);
@@ -743,6 +788,9 @@ index_wrong(const struct fleet *f, struct view *v, struct arena *a,
 	const struct cl_object *o =
 	    t ? object_find(v, CL_PLACEMENT, t->u.table.placement) : NULL;
 	const struct cl_placement *p = o ? &o->u.placement : NULL;
+	const struct entries **sums =
+	    NEW_N(a, const struct entries *, f->conf.nodes);
+	struct stored_index x;
 	struct ex_index *keys;
 	const char *why = NULL;
 
@@ -755,13 +803,21 @@ index_wrong(const struct fleet *f, struct view *v, struct arena *a,
 		why = buckets_wrong(f, a, def->table, def);
 	if (def->ordered)
 		return why; /* an entry table has no local entries */
+	x = (struct stored_index){.n_groups = p->n_slots,
+	    .extents = NEW_N(a, struct cl_extent, p->n_slots)};
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		x.extents[i] = extent_of(v, p, i, def->table);
 	for (uint32_t i = 0; i < p->n_slots && !why; i++)
 		for (uint32_t m = 0; m < p->slots[i].n && !why; m++) {
 			const struct fleet_node *n = replica_at(f, p, i, m);
 
-			if (n)
-				why = entries_wrong(n, a, def, keys,
-				    extent_of(v, p, i, def->table));
+			if (!n)
+				continue;
+			if (!sums[n->index])
+				sums[n->index] =
+				    entries_by_group(n, a, x, keys);
+			why = entries_wrong(
+			    n, a, def, sums[n->index][i], x.extents[i]);
 		}
 	return why;
 }

@@ -217,6 +217,7 @@ const struct scenario scenario_amcheck = {
     .clients = 5,
     /* A check needs every node that has a replica. */
     .faults_not = CHAOS_DISK_LOSS,
+    .scrub_us = 3600000000u, /* the damage must stay until it is checked */
     .think_us = 100000,
     .shape = shape,
     .setup = setup,

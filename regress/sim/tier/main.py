@@ -19,6 +19,7 @@ from search import check_all_listed, check_mutants, check_probes, entries
 # A seed also selects the kind of the tables (RUN_ORDERED_SEEDS in drive.h).
 HASHED, ORDERED, ENTRY_TABLES = 0, 10**10, 2 * 10**10
 KINDS = HASHED, ORDERED, HASHED, ORDERED, ENTRY_TABLES
+SCRUBS = 0, 0, 0, ORDERED // 2
 FIXED_SEEDS = [KINDS[n % len(KINDS)] + n + 1 for n in range(20)]
 SAMPLE_SECONDS = 10
 
@@ -73,7 +74,8 @@ def fresh(tier, scenarios, first=None, count=None, seconds=None):
         # the scenarios changes in each round.
         if n % len(scenarios) == 0:
             order = random.Random(first + n).sample(scenarios, len(scenarios))
-        kind = random.Random(first + n).choice(KINDS) if first < ORDERED else 0
+        draw = random.Random(first + n).choice
+        kind = draw(KINDS) + draw(SCRUBS) if first < max(SCRUBS) else 0
         yield order.pop(), kind + first + n, None, n % 50 == 49
 
 

@@ -95,10 +95,11 @@
 	 "Time between background comparisons of the checksums of each "       \
 	 "shard's replicas. Pages, rows and indexes are verified about "       \
 	 "every 24 intervals. 0: do all that only on REPAIR CLUSTER."},        \
-	{"storage.torn_log_wait", CONF_DURATION, "30s", 0,                     \
+	{"storage.torn_log_wait", CONF_DURATION, "0", 0,                       \
 	 366ll * 86400 * 1000000, "TIME",                                      \
 	 "How long a node whose log has a torn end delays elections while "    \
-	 "it cannot compare that log with those of other nodes."},             \
+	 "it cannot compare that log with those of other nodes. 0: no "        \
+	 "limit. Any other value can lose the last commits."},                 \
 	{"storage.split_size", CONF_BYTES, "4GB", 0, 1ll << 50, "SIZE",        \
 	 "Size of a Raft group's rows above which its placement gets more "    \
 	 "groups; 0: never."},                                                 \

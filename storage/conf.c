@@ -224,7 +224,6 @@ st_conf_defaults(struct st_conf *c)
 	    .split_rate = 1000,
 	    .merge_after_us = 3600000000u,
 	    .auto_rebuild = true,
-	    .torn_log_wait_us = 30000000u,
 	    .reclaim_after_us = 30000000u,
 	    .scrub_interval_us = 3600000000u};
 }

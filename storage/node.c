@@ -339,6 +339,7 @@ static struct err *
 start(struct st_node *n, struct arena *a)
 {
 	world_random(n->world, n->life, sizeof n->life);
+	st_torn_open(n, a);
 	TRY(st_identity_load(n, a));
 	if (n->conf.offer)
 		return st_offer(n, a);
@@ -347,7 +348,6 @@ start(struct st_node *n, struct arena *a)
 	TRY(st_seeds_check(n, a));
 	if (n->conf.rebuild || n->conf.rebuild_anyway || n->id.rebuilds)
 		TRY(st_rebuild(n, a));
-	st_torn_open(n, a);
 	st_lives_load(n);
 	TRY(st_generation_load(n, a));
 	TRY(become(n, a));

@@ -98,10 +98,19 @@ a_node_stays_down(struct script *s)
 {
 	if (!script_run(s, NULL, "UPDATE three SET v = 4 WHERE k = 1"))
 		return;
-	tear(s, LEADER, 2 * WAIT_US);
+	tear(s, LEADER, 3 * WAIT_US);
 	tear(s, LAGGING, SECOND);
 	tear(s, TORN, SECOND);
-	expect_value(s, "4", WAIT_US * 3 / 2);
+	client_sleep(s->client, 2 * WAIT_US);
+	for (uint32_t node = LAGGING; node <= TORN; node++) {
+		struct st_node *n = s->fleet->nodes[node].node;
+
+		if (!n->torn)
+			run_fail(
+			    s->client->run, "a node votes without consent");
+		n->conf.torn_log_wait_us = MS;
+	}
+	expect_value(s, "4", WAIT_US / 2);
 }
 
 static bool
@@ -137,7 +146,7 @@ shape(struct fleet_conf *f)
 {
 	script_shape(f);
 	f->beat_us = 200 * MS;
-	f->torn_log_wait_us = WAIT_US;
+	f->torn_log_wait_us = 0;
 }
 
 static void

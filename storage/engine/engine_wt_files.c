@@ -436,6 +436,8 @@ open_files(struct st_wt *e, struct arena *a)
 	e->dirty_max = st_space_dirty_max(e->space, e->conf.cache_bytes);
 	TRY(st_wal_check(a, e->conf.dir, &last));
 	e->torn = last.torn;
+	if (last.torn)
+		st_horizon_note_torn(a, e->conf.dir);
 	r = try_open(e, a, "");
 	if (r == WT_TRY_SALVAGE)
 		TRY(open_by_salvage(e, a));

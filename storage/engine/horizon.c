@@ -10,6 +10,9 @@
 
 #define FORMAT  1u
 #define CHECKED (ST_HORIZON_BYTES - 4)
+#define BOOT_ID "/proc/sys/kernel/random/boot_id"
+
+static const char torn_note[ST_HORIZON_NOTE] = "torn";
 
 static void
 put_le(uint8_t *p, uint64_t v, int bytes)
@@ -27,25 +30,52 @@ st_horizon_encode(const struct st_horizon *h, uint8_t *out)
 	put_le(out + CHECKED, st_wal_crc32c(0, out, CHECKED), 4);
 }
 
+/* Fills what the file lacks with zeros. */
+static void
+read_start(const char *path, void *out, size_t size)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	memset(out, 0, size);
+	if (fd < 0)
+		return;
+	(void)!read(fd, out, size);
+	close(fd);
+}
+
 struct st_horizon
 st_horizon_read(struct arena *a, const char *dir)
 {
-	const char *path = arena_printf(a, "%s/" ST_HORIZON_FILE, dir);
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	uint8_t bytes[ST_HORIZON_BYTES] = {0};
+	uint8_t bytes[ST_HORIZON_BYTES + ST_HORIZON_NOTE];
+	const uint8_t *note = bytes + ST_HORIZON_BYTES;
 	struct st_horizon h, none = {0};
-	struct cur c = cur_of(str_of(bytes, sizeof bytes));
-	ssize_t n;
+	char boot[ST_HORIZON_NOTE];
+	struct cur c;
 
-	if (fd < 0)
-		return none;
-	n = read(fd, bytes, sizeof bytes);
-	close(fd);
-	if (n != ST_HORIZON_BYTES || cur_le32(&c) != FORMAT)
+	read_start(
+	    arena_printf(a, "%s/" ST_HORIZON_FILE, dir), bytes, sizeof bytes);
+	read_start(BOOT_ID, boot, sizeof boot);
+	c = cur_of(str_of(bytes, sizeof bytes));
+	h.torn = none.torn = memcmp(note, torn_note, sizeof torn_note) == 0;
+	h.exact = boot[0] && memcmp(note, boot, sizeof boot) == 0;
+	if (cur_le32(&c) != FORMAT)
 		return none;
 	h.mark = cur_le64(&c);
 	h.log_file = cur_le32(&c);
 	return cur_le32(&c) == st_wal_crc32c(0, bytes, CHECKED) ? h : none;
+}
+
+/* A failure matters only if this start is interrupted too. */
+void
+st_horizon_note_torn(struct arena *a, const char *dir)
+{
+	int fd = open(arena_printf(a, "%s/" ST_HORIZON_FILE, dir),
+	    O_WRONLY | O_DSYNC | O_CLOEXEC);
+
+	if (fd < 0)
+		return;
+	(void)!pwrite(fd, torn_note, sizeof torn_note, ST_HORIZON_BYTES);
+	close(fd);
 }
 
 struct err *
@@ -56,6 +86,7 @@ st_horizon_open(struct arena *a, const char *dir, struct st_horizon last,
 
 	w->now = last;
 	w->fd = -1;
+	read_start(BOOT_ID, w->boot, sizeof w->boot);
 	w->dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (w->dir_fd >= 0)
 		w->fd = openat(w->dir_fd, ST_HORIZON_FILE,
@@ -93,11 +124,14 @@ st_horizon_next(struct st_horizon_writer *w)
 void
 st_horizon_flushed(struct st_horizon_writer *w)
 {
-	uint8_t bytes[ST_HORIZON_BYTES];
+	uint8_t bytes[ST_HORIZON_BYTES + ST_HORIZON_NOTE];
 
 	st_horizon_encode(&w->now, bytes);
-	/* If this fails, an older horizon stays, which is true as well. */
-	(void)!pwrite(w->fd, bytes, sizeof bytes, 0);
+	memcpy(bytes + ST_HORIZON_BYTES, w->boot, sizeof w->boot);
+	/* If this fails, an older horizon stays, which is true but not exact.
+	 */
+	if (pwrite(w->fd, bytes, sizeof bytes, 0) != (ssize_t)sizeof bytes)
+		(void)!ftruncate(w->fd, ST_HORIZON_BYTES);
 }
 
 void

@@ -420,7 +420,7 @@ st_wal_check(struct arena *a, const char *dir, struct st_horizon *last)
 	TRY(check_horizon(&c, dir, files, n));
 	if (!last)
 		return NULL;
-	last->torn = c.bad_file != NULL;
+	last->torn = c.horizon.torn || (c.bad_file && !c.horizon.exact);
 	last->mark =
 	    c.intact_mark > c.horizon.mark ? c.intact_mark : c.horizon.mark;
 	return NULL;

@@ -15,6 +15,7 @@
 #define FORMAT     STR("\1")
 #define CALL_US    500000u
 #define PAUSE_US   50000u
+#define WARN_US    10000000u
 
 struct comparison {
 	struct st_members answered;
@@ -27,7 +28,19 @@ struct st_torn {
 	struct map *groups; /* struct comparison, by lane and epoch */
 	bool stored;
 	uint64_t refused_us; /* when it first prevented a vote; or 0 */
+	uint64_t warned_us;
+	/* `groups` has all replicas that the node had before its start. */
+	bool listed;
 };
+
+static void
+store_record(struct st_node *n)
+{
+	struct st_torn *t = n->torn;
+
+	if (!t->stored)
+		t->stored = st_record_put(n, RECORD_KEY, FORMAT) == ENGINE_OK;
+}
 
 void
 st_torn_open(struct st_node *n, struct arena *a)
@@ -40,20 +53,47 @@ st_torn_open(struct st_node *n, struct arena *a)
 	a = arena_new(n->arena, "torn log");
 	n->torn = NEW(a, struct st_torn);
 	*n->torn = (struct st_torn){a, map_new(a), .stored = stored};
+	store_record(n);
+}
+
+static struct comparison *
+comparison_for(struct st_torn *t, struct st_gid gid)
+{
+	const uint64_t id[] = {st_group_lane(gid), gid.epoch};
+	struct comparison *c = map_get(t->groups, str_of(id, sizeof id));
+
+	if (!c) {
+		c = NEW(t->arena, struct comparison);
+		c->complete = t->listed;
+		map_put(t->groups, str_of(id, sizeof id), c);
+	}
+	return c;
 }
 
 static struct comparison *
 comparison_of(const struct st_group *g)
 {
-	const uint64_t id[] = {st_group_lane(g->gid), g->gid.epoch};
-	struct st_torn *t = g->node->torn;
-	struct comparison *c = map_get(t->groups, str_of(id, sizeof id));
+	return comparison_for(g->node->torn, g->gid);
+}
 
-	if (!c) {
-		c = NEW(t->arena, struct comparison);
-		map_put(t->groups, str_of(id, sizeof id), c);
-	}
-	return c;
+static void
+warn_of_refusal(const struct st_group *g)
+{
+	struct st_node *n = g->node;
+	struct st_torn *t = n->torn;
+	uint64_t now = world_mono_us(n->world);
+
+	if (!t->refused_us)
+		t->refused_us = t->warned_us = now;
+	if (now - t->warned_us < WARN_US)
+		return;
+	t->warned_us = now;
+	LOG(n->world, LOG_ERROR, "group", "torn_log_waits",
+	    "placement=%u slot=%u hint=\"Start all nodes of this Raft group. "
+	    "To go "
+	    "on without them, and risk the last commits, set "
+	    "storage.torn_log_wait.\"",
+	    g->gid.placement, g->gid.slot);
 }
 
 static bool
@@ -74,8 +114,7 @@ st_torn_may_vote(struct st_group *g, struct st_place log)
 	    covers(g, log) || mutate("torn_log_votes"))
 		return true;
 	CODE_PROBE("torn_log_refuses_vote", true);
-	if (!n->torn->refused_us)
-		n->torn->refused_us = world_mono_us(n->world);
+	warn_of_refusal(g);
 	return false;
 }
 
@@ -162,6 +201,24 @@ compare(struct st_node *n, struct arena *a, struct st_gid gid)
 		   (c->newest.index < g->last ? c->newest.index : g->last);
 }
 
+/* A replica that the node gets later has acknowledged nothing in the torn end.
+ */
+static void
+list_replicas(struct st_node *n, const struct cl_catalog *c)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(c, CL_PLACEMENT, &at));)
+		for (uint32_t i = 0; i < o->u.placement.n_slots; i++) {
+			struct st_gid gid = {
+			    o->id, (uint16_t)i, o->u.placement.slots[i].epoch};
+
+			if (st_catalog_is_member(n, gid))
+				(void)comparison_for(n->torn, gid);
+		}
+	n->torn->listed = true;
+}
+
 /* Returns the number of replicas for which the rules still matter. */
 static uint32_t
 compare_all(struct st_node *n)
@@ -176,6 +233,8 @@ compare_all(struct st_node *n)
 		arena_free(a);
 		return left;
 	}
+	if (!n->torn->listed)
+		list_replicas(n, c);
 	for (size_t at = 0; (o = cl_each(c, CL_PLACEMENT, &at));) {
 		const struct cl_placement *p = &o->u.placement;
 
@@ -201,15 +260,15 @@ is_over(struct st_node *n)
 
 	if (!applies && n->catalog.followed)
 		return true;
-	/* The node may restart again before it learns the cluster's level. */
-	if (!t->stored)
-		t->stored = st_record_put(n, RECORD_KEY, FORMAT) == ENGINE_OK;
+	store_record(n); /* the disk may have been full */
 	if (!applies)
 		return false;
 	left = compare_all(n);
 	if (!left)
 		return true;
 	if (!t->refused_us ||
+	    (!n->conf.torn_log_wait_us &&
+		!mutate("torn_log_needs_no_consent")) ||
 	    world_mono_us(n->world) - t->refused_us < n->conf.torn_log_wait_us)
 		return false;
 	LOG(n->world, LOG_WARN, "group", "torn_log",

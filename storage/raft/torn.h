@@ -9,15 +9,16 @@
  *  2. Until all have answered it gives no vote, not even to itself. Then it
  *     votes only for a log that is as up to date as all those answers.
  *
- * The rules end when all its logs have caught up, or storage.torn_log_wait
- * after the first vote that they prevented. The record 'w' keeps them over a
- * restart. */
+ * The rules end when all its logs have caught up. If the operator has set
+ * storage.torn_log_wait, they also end that long after the first vote that they
+ * prevented. The record 'w' keeps them over a restart. */
 #ifndef STORAGE_RAFT_TORN_H
 #define STORAGE_RAFT_TORN_H
 
 #include "storage/raft/group.h"
 
-/* At the start, before the node answers any candidate. Yields. */
+/* At the start, before the first flush, with which the engine forgets that its
+ * log was torn. Yields. */
 void st_torn_open(struct st_node *n, struct arena *a);
 /* Once the node can reach others. */
 void st_torn_start(struct st_node *n);

@@ -419,7 +419,7 @@ the_horizon_has_its_format(void)
 {
 	static const uint8_t golden[16] = {
 	    1, 0, 0, 0, 2, 1, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0};
-	struct st_horizon h = {258, 7, false};
+	struct st_horizon h = {.mark = 258, .log_file = 7};
 	uint8_t bytes[ST_HORIZON_BYTES];
 
 	begin();
@@ -431,6 +431,32 @@ the_horizon_has_its_format(void)
 	bytes[4] ^= 1;
 	write_file(ST_HORIZON_FILE, bytes, sizeof bytes);
 	CHECK(st_horizon_read(arena, dir).mark == 0);
+	end();
+}
+
+static void
+a_torn_end_counts_after_a_boot_and_until_a_flush(void)
+{
+	static uint8_t log[8192];
+	struct st_horizon_writer w;
+	struct st_horizon last = {0};
+
+	begin();
+	put_record(log, 128);
+	log[130] = 1;
+	write_file("WiredTigerLog.0000000001", log, sizeof log);
+	MUST(!st_horizon_open(arena, dir, last, &w));
+	st_horizon_flushed(&w);
+	CHECK(!st_wal_check(arena, dir, &last) && !last.torn);
+	w.boot[0] ^= 1;
+	st_horizon_flushed(&w);
+	CHECK(!st_wal_check(arena, dir, &last) && last.torn);
+	st_horizon_note_torn(arena, dir);
+	write_file("WiredTigerLog.0000000001", log, 128);
+	CHECK(!st_wal_check(arena, dir, &last) && last.torn);
+	st_horizon_flushed(&w);
+	CHECK(!st_wal_check(arena, dir, &last) && !last.torn);
+	st_horizon_close(&w);
 	end();
 }
 
@@ -795,6 +821,8 @@ CU_MAIN("disk",
     {"an_unknown_wiredtiger_is_refused_without_claiming_damage",
 	an_unknown_wiredtiger_is_refused_without_claiming_damage},
     {"the_checksum_is_crc32c", the_checksum_is_crc32c},
+    {"a_torn_end_counts_after_a_boot_and_until_a_flush",
+	a_torn_end_counts_after_a_boot_and_until_a_flush},
     {"a_torn_tail_passes_and_damage_before_a_record_does_not",
 	a_torn_tail_passes_and_damage_before_a_record_does_not},
     {"a_page_that_was_never_written_is_no_damage",

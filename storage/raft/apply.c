@@ -180,10 +180,13 @@ is_superseded(struct kv *kv, struct str key, cl_stamp stamp)
 }
 
 static bool
-skips_write(struct job *j, struct kv *kv, struct str key)
+skips_write(struct job *j, struct kv *kv, const struct cl_write *w)
 {
-	if (!has_left(j, key))
+	if (w->kind == CL_WRITE_LOCK)
+		return true;
+	if (!has_left(j, w->key))
 		return false;
+	ASSERT(st_skip_is_harmless(j->catalog, j->gid, &j->owned, w->key));
 	if (!j->gone && j->skipped != j->table)
 		st_skipped_note(kv, j->arena, j->catalog, j->gid, j->table);
 	j->skipped = j->table;
@@ -204,11 +207,10 @@ apply_writes(struct job *j, struct st_books *b, const struct st_pass *p,
 		const struct cl_write *w = &e->writes[i];
 
 		if ((p && !st_pass_takes(p, w->key, e->index)) ||
-		    skips_write(j, b->kv, w->key) ||
+		    skips_write(j, b->kv, w) ||
 		    (j->gone && is_superseded(b->kv, w->key, e->stamp)))
 			continue;
-		if (w->kind != CL_WRITE_LOCK)
-			st_written_add(j->written, w->key);
+		st_written_add(j->written, w->key);
 		if (w->kind == CL_WRITE_DELETE)
 			st_books_delete(b, w->key, e->stamp);
 		else if (w->kind == CL_WRITE_TOUCH ||

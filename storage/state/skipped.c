@@ -1,6 +1,8 @@
 #include "storage/state/skipped.h"
 
+#include "cluster/adoption.h"
 #include "cluster/feature.h"
+#include "cluster/shape.h"
 
 #define FORMAT 1u
 
@@ -12,6 +14,50 @@ st_skipped_get(struct str value)
 	cl_stamp stamp = cur_le64(&c);
 
 	return format == FORMAT && cur_done(&c) ? stamp : 0;
+}
+
+/* Whether the replica may have applied an Adopt of the table whose arrival the
+ * catalog lacks. */
+static bool
+may_have_adopted(const struct cl_catalog *c, const struct cl_placement *p,
+    const struct st_owned *o, const struct cl_table *t)
+{
+	const struct cl_table *coming = cl_adoption_table(c, p);
+
+	return o->adopted > p->adoptions.begun ||
+	       (o->adopted == p->adoptions.begun && coming &&
+		   coming->id == (t->index ? t->index->table : t->id));
+}
+
+bool
+st_skip_is_harmless(const struct cl_catalog *c, struct st_gid gid,
+    const struct st_owned *o, struct str key)
+{
+	struct cur id = cur_of(key);
+	const struct cl_table *t = cl_catalog_table(c, cur_be32(&id));
+	const struct cl_placement *p = cl_catalog_placement(c, gid.placement);
+	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+
+	if (!cluster || cluster->level < CL_FEATURE_LOGGED_RANGES)
+		return true;
+	/* The table is dropped, has no such keys, or a witness omits it. */
+	if (!t || t->ordered != cl_key_is_ordered(key) ||
+	    t->placement == CL_PLACEMENT_NOWHERE)
+		return true;
+	/* The group is retired or replaced. */
+	if (!p || gid.slot >= p->n_slots ||
+	    p->slots[gid.slot].epoch != gid.epoch)
+		return true;
+	if (t->placement != p->id)
+		return !may_have_adopted(c, p, o, t);
+	if (!t->ordered)
+		return o->groups < cl_hash_groups(p);
+	/* A cluster that is built from a witness forgets its transfers. */
+	if (p->slots[gid.slot].n == 1 && !p->slots[gid.slot].sent)
+		return o->frozen < p->adoptions.begun;
+	/* A Freeze is ahead, or the table has returned with other shards. */
+	return o->frozen < p->slots[gid.slot].sent ||
+	       o->adopted < p->adoptions.done;
 }
 
 /* A split and a transfer change the placement; a departure changes the table.

@@ -8,10 +8,15 @@
 
 #include "cluster/catalog.h"
 #include "storage/engine/kv.h"
-#include "storage/state/ids.h"
+#include "storage/state/owned.h"
 
 #define ST_SKIPPED_RECORD 'k'
 
+/* Whether the catalog denies the key to a replica in the state `o` for a reason
+ * that no reader can notice (doc/internals/groups.md, "Skipped writes"). A
+ * catalog that lags behind the log is no such reason. */
+bool st_skip_is_harmless(const struct cl_catalog *c, struct st_gid gid,
+    const struct st_owned *o, struct str key);
 /* In the engine transaction that skips a write of the table. */
 void st_skipped_note(struct kv *kv, struct arena *a, const struct cl_catalog *c,
     struct st_gid gid, uint32_t table);

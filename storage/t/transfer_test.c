@@ -731,7 +731,9 @@ an_unknown_split_starts_no_group(void)
 static void
 skipping(struct rig *r)
 {
-	struct cl_object list;
+	struct cl_object list, groups;
+	struct cl_placement *p = &groups.u.placement;
+	struct cl_slot_map *slots;
 	struct cl_ddl *d;
 	struct buf key;
 	struct str v;
@@ -745,6 +747,14 @@ skipping(struct rig *r)
 	list.u.shards.list = &(struct cl_shard){
 	    .group = AWAY, .goes_to = AWAY, .target = AWAY, .kept = true};
 	cl_ddl_replace(d, &list);
+	/* After a table's adoption, no stored state tells what is overtaken. */
+	groups = *cl_ddl_find(d, CL_PLACEMENT, CL_PLACEMENT_DEFAULT);
+	p->slots = slots =
+	    arena_dup(r->arena, p->slots, p->n_slots * sizeof *slots);
+	slots[HOME].sent = p->adoptions.done = ++p->adoptions.begun;
+	cl_ddl_replace(d, &groups);
+	CHECK(!st_skip_is_harmless(catalog(), x.leader[AWAY]->gid,
+	    &x.leader[AWAY]->owned, key_of(MOVES)));
 	nr_propose(&nr, d);
 	AWAIT(st_node_catalog_version(x.third.node) >=
 	      cl_catalog_version(catalog()));

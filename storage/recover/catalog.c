@@ -105,26 +105,34 @@ choose(const struct source *s)
 	/* No saved catalog replaces that of a majority. */
 	ASSERT(!r->catalog_exact);
 	r->catalog = c;
+	r->catalog_corrupt = false;
 	r->catalog_stamp = s->stamp;
 	r->tail_placements = s->tail_placements;
 	r->slots = cl_catalog_cluster(c)->slots;
 }
 
+/* The rows may come from a sound replica, whose log that of `x` continues. */
 static struct err *
 read_replica(struct st_recovery *r, const struct st_rc_replica *x)
 {
 	struct source s = {
 	    r, map_new(r->arena), x->record.stamp, map_new(r->arena)};
+	const struct st_rc_replica *rows = x;
 	struct st_rc_reader in;
 
+	for (uint32_t i = 0; rows->corrupt && i < r->n; i++)
+		if (st_rc_stands_in(x->group->replicas[i], x))
+			rows = x->group->replicas[i];
 	TRY(st_rc_reader_open(
-	    &in, x->survivor, r->arena, KV_ROWS, OBJECTS_FROM, OBJECTS_END));
+	    &in, rows->survivor, r->arena, KV_ROWS, OBJECTS_FROM, OBJECTS_END));
 	while (in.key.len) {
 		TRY(put_object(&s, in.key, in.value));
 		TRY(st_rc_reader_next(&in));
 	}
-	TRY(replay(&s, x, 0));
+	TRY(replay(&s, rows, 0));
+	TRY(replay(&s, x, rows->record.applied + rows->n_tail));
 	choose(&s);
+	r->catalog_corrupt = rows->corrupt;
 	r->catalog_exact = r->catalog && st_rc_has_quorum(r, x->group);
 	return NULL;
 }

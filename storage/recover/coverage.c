@@ -419,6 +419,12 @@ newest_cover(const struct st_recovery *r, uint32_t placement,
 		    (!best || x->record.stamp > best->record.stamp))
 			best = x;
 	}
+	for (uint32_t i = 0; best && best->corrupt && i < r->n; i++) {
+		const struct st_rc_replica *x = best->group->replicas[i];
+
+		if (st_rc_stands_in(x, best) && covers(r, x, s))
+			best = x;
+	}
 	return best;
 }
 
@@ -531,6 +537,7 @@ st_rc_loss_of(const struct st_recovery *r, uint32_t table)
 		x = st_rc_authority(r, s);
 		rows = rows_in(r, x, table, i);
 		l.rows += rows;
+		l.slots_corrupt += x && x->corrupt;
 		if (!x) {
 			l.slots_lost++;
 			l.rows_of_lost += rows;

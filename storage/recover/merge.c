@@ -2,10 +2,11 @@
  * its Raft group, and its versions have rising stamps, so the highest wins. */
 #include <stdlib.h>
 
-#include "base/log.h"
 #include "base/mutate.h"
+#include "cluster/chunk.h"
 #include "cluster/row.h"
 #include "storage/recover/state.h"
+#include "storage/rows/slice.h"
 
 #define ROWS_FROM STR("\0\0\0\3") /* after the catalog's tables */
 #define ROWS_END  STR("\xff")
@@ -29,6 +30,8 @@ struct st_rc_merge {
 	struct st_rc_reader *readers; /* by survivor; NULL before any range */
 	struct str end;               /* of their range */
 	struct buf key, value;
+	struct buf findings; /* lines about the first corrupt rows */
+	uint32_t n_findings;
 	struct {
 		struct st_rc_shard shard;
 		const struct st_rc_replica *replica;
@@ -44,6 +47,7 @@ st_rc_merge_new(struct st_recovery *r)
 	m->recovery = r;
 	m->pages = arena_new(r->arena, "pages");
 	st_rc_merge_select(m, arena_dup(r->arena, &all, sizeof all), 1);
+	buf_init(&m->findings, r->arena);
 	buf_init(&m->key, r->arena);
 	buf_init(&m->value, r->arena);
 	return m;
@@ -153,17 +157,85 @@ authority_of(struct st_rc_merge *m, struct st_rc_shard s)
 	return m->authorities[i].replica;
 }
 
-/* A replica whose row is corrupt must not overrule the other survivors. */
+/* The survivor's replica of the present key, or NULL. */
 static const struct st_rc_replica *
-authority_of_row(struct st_rc_merge *m, struct st_rc_shard s, struct str key)
+replica_at(const struct st_rc_merge *m, const struct st_rc_replica *authority,
+    uint32_t survivor)
 {
-	const struct st_rc_replica *x = authority_of(m, s);
-	const struct st_rc_reader *in;
+	const struct st_rc_group *g = authority ? authority->group : NULL;
+	struct st_gid gid;
 
-	if (!x)
-		return NULL;
-	in = &m->readers[x->survivor - m->recovery->survivors];
-	return !in->value.len && cl_key_cmp(in->key, key) == 0 ? NULL : x;
+	if (!g &&
+	    st_slice_group_of(m->recovery->catalog, buf_view(&m->key), &gid))
+		g = st_rc_group_find(m->recovery, gid.placement, gid.slot);
+	return g ? g->replicas[survivor] : NULL;
+}
+
+static bool
+is_at_key(const struct st_rc_merge *m, uint32_t survivor)
+{
+	return cl_key_cmp(m->readers[survivor].key, buf_view(&m->key)) == 0;
+}
+
+static bool
+is_readable(const struct st_rc_merge *m, uint32_t survivor)
+{
+	struct cl_row_head h;
+
+	return cl_row_head(m->readers[survivor].value, &h);
+}
+
+/* A replica whose row is corrupt must not overrule the other survivors. Sets
+ * *doubtful if none of those is known to have as new a version. */
+static const struct st_rc_replica *
+authority_of_row(struct st_rc_merge *m, struct st_rc_shard s, bool *doubtful)
+{
+	const struct st_recovery *r = m->recovery;
+	const struct st_rc_replica *x = authority_of(m, s);
+
+	*doubtful = false;
+	for (uint32_t i = 0; i < r->n; i++)
+		*doubtful |= (!x || x->survivor == &r->survivors[i]) &&
+			     !is_readable(m, i) && is_at_key(m, i);
+	if (!*doubtful)
+		return x;
+	for (uint32_t i = 0; x && i < r->n; i++)
+		if (st_rc_stands_in(x->group->replicas[i], x) &&
+		    is_at_key(m, i) && is_readable(m, i))
+			*doubtful = false;
+	return NULL;
+}
+
+static void
+note_corrupt(struct st_rc_merge *m, uint32_t table, bool replaced)
+{
+	const struct st_recovery *r = m->recovery;
+	const struct cl_object *o = cl_find(r->catalog, CL_TABLE, table);
+	struct str pk = str_skip(buf_view(&m->key), CL_KEY_PREFIX);
+
+	/* The checks derive the entries of indexes from the rows. */
+	if ((!o && !cl_catalog_sequence(r->catalog, table)) ||
+	    m->n_findings++ >= ST_RC_LISTED_MAX)
+		return;
+	buf_printf(&m->findings, "  %s", st_rc_name(r, table));
+	if (o) {
+		buf_printf(&m->findings, ": %srow ",
+		    cl_is_chunk(pk) ? "a value of " : "");
+		st_rc_put_key(r, &o->u.table,
+		    cl_is_chunk(pk) ? cl_chunk_owner(pk) : pk, &m->findings);
+	}
+	buf_printf(&m->findings, " is corrupt, and %s.\n",
+	    replaced ? "the version that replaces it may be outdated" : "LOST");
+}
+
+uint32_t
+st_rc_merge_report(const struct st_rc_merge *m, struct buf *out)
+{
+	buf_str(out, buf_view(&m->findings));
+	if (m->n_findings > ST_RC_LISTED_MAX)
+		buf_printf(out, "  %u more rows are corrupt.\n",
+		    m->n_findings - ST_RC_LISTED_MAX);
+	return m->n_findings;
 }
 
 static void
@@ -173,36 +245,47 @@ keep(struct st_rc_merge *m, struct str value)
 	buf_str(&m->value, value);
 }
 
+/* Which survivor's row counts among those with one stamp. */
+enum trust { IGNORED, SUSPECT, SOUND, AUTHORITATIVE };
+
+/* The keys and stamps of a corrupt replica may be wrong too. */
+static enum trust
+trust_in(const struct st_rc_replica *x, const struct st_rc_replica *authority)
+{
+	if (!x || !x->corrupt)
+		return x && x == authority ? AUTHORITATIVE : SOUND;
+	return authority && st_rc_stands_in(authority, x) ? IGNORED : SUSPECT;
+}
+
 /* Up to its floor the authority may have dropped the tombstone that deleted
  * another survivor's row. */
 static struct err *
 merge_rows(struct st_rc_merge *m, const struct st_rc_replica *authority,
     cl_stamp *newest)
 {
+	const uint32_t own =
+	    authority ? (uint32_t)(authority->survivor - m->recovery->survivors)
+		      : 0;
+	struct cl_row_head has = {0, 0}, h;
+	enum trust best = IGNORED;
+
+	if (authority && is_at_key(m, own))
+		(void)cl_row_head(m->readers[own].value, &has);
 	for (uint32_t i = 0; i < m->recovery->n; i++) {
 		struct st_rc_reader *in = &m->readers[i];
-		bool own = authority && authority->survivor == in->survivor;
-		struct cl_row_head h;
+		enum trust trust;
 
-		if (cl_key_cmp(in->key, buf_view(&m->key)) != 0)
+		if (!is_at_key(m, i))
 			continue;
-		if (!in->value.len) {
-			struct cur table = cur_of(in->key);
-
-			LOG(in->survivor->client->world, LOG_WARN, "recover",
-			    "checksum",
-			    "member=%u table=%u: a corrupt row is left out",
-			    in->survivor->id.member, cur_be32(&table));
-			TRY(st_rc_reader_next(in));
-			continue;
-		}
-		if (!cl_row_head(in->value, &h))
-			return st_rc_malformed(
-			    m->recovery, in->survivor, "row");
-		if ((own || !authority || h.stamp > authority->record.floor ||
+		trust = trust_in(replica_at(m, authority, i), authority);
+		if (trust != IGNORED && cl_row_head(in->value, &h) &&
+		    (!authority || h.stamp == has.stamp ||
+			h.stamp > authority->record.floor ||
 			mutate("recover_ignores_floor")) &&
-		    (h.stamp > *newest || (own && h.stamp == *newest))) {
+		    (h.stamp > *newest ||
+			(h.stamp == *newest && trust > best))) {
 			*newest = h.stamp;
+			best = trust;
 			keep(m, in->value);
 		}
 		TRY(st_rc_reader_next(in));
@@ -238,16 +321,19 @@ st_rc_merge_next(struct st_rc_merge *m, struct str *key, struct str *value)
 	TRY(next_key(m, key));
 	while (key->len) {
 		const struct st_rc_shard s = st_rc_shard_of(r, *key);
-		const struct st_rc_replica *authority =
-		    authority_of_row(m, s, *key);
+		const struct st_rc_replica *authority;
+		bool doubtful;
 		uint32_t placement;
 		cl_stamp newest = 0;
 		struct cl_row_head h;
 
 		m->key.len = m->value.len = 0;
 		buf_str(&m->key, *key);
+		authority = authority_of_row(m, s, &doubtful);
 		TRY(merge_rows(m, authority, &newest));
 		merge_writes(m, authority, &newest);
+		if (doubtful && m->key.len >= CL_KEY_PREFIX)
+			note_corrupt(m, s.table, newest != 0);
 		*key = buf_view(&m->key);
 		*value = buf_view(&m->value);
 		if (key->len >= CL_KEY_PREFIX && cl_row_head(*value, &h) &&

@@ -237,6 +237,7 @@ check_and_fence(struct run *run, const struct st_restored *target)
 	    .report = run->report};
 
 	buf_printf(c.report, "\nChecks:\n");
+	c.unmended += st_rc_merge_report(r->merge, c.report);
 	TRY(st_rc_check_constraints(&c));
 	TRY(st_rc_advance_sequences(&c, run->sequence_gap));
 	enter(run, CHECKED);

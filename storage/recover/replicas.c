@@ -117,6 +117,15 @@ st_rc_is_complete(const struct st_rc_replica *x)
 	       (x->record.applied || x->group->gid.epoch < CL_EPOCH_CONTINUED);
 }
 
+bool
+st_rc_stands_in(
+    const struct st_rc_replica *x, const struct st_rc_replica *other)
+{
+	return st_rc_is_complete(x) && !x->corrupt &&
+	       x->group == other->group &&
+	       x->record.applied + x->n_tail >= other->record.applied;
+}
+
 /* ---- loading ---- */
 
 static void
@@ -194,6 +203,25 @@ take_skipped(
 	if (g && g->replicas[s - r->survivors])
 		map_put(g->replicas[s - r->survivors]->skipped, MAP_KEY(&table),
 		    arena_dup(r->arena, &stamp, sizeof stamp));
+	return NULL;
+}
+
+/* So can this one. */
+static struct err *
+take_corrupt(
+    void *arg, struct st_survivor *s, struct cur *key, struct str value)
+{
+	struct st_recovery *r = arg;
+	const struct st_rc_group *g;
+	struct st_gid gid;
+
+	(void)value;
+	if (!st_gid_get(key, &gid))
+		return st_rc_malformed(r, s, "Raft state");
+	g = st_rc_group_find(r, gid.placement, gid.slot);
+	if (g && st_gid_eq(gid, g->gid) && g->replicas[s - r->survivors])
+		g->replicas[s - r->survivors]->corrupt =
+		    !mutate("recover_ignores_mark");
 	return NULL;
 }
 
@@ -335,6 +363,7 @@ st_rc_replicas_load(struct st_recovery *r)
 		TRY(st_rc_each_record(
 		    r, *letter, take_record, &(struct loading){r, *letter}));
 	TRY(st_rc_each_record(r, ST_SKIPPED_RECORD, take_skipped, r));
+	TRY(st_rc_each_record(r, 'x', take_corrupt, r));
 	TRY(st_rc_each_record(r, 'B', take_clock_bound, r));
 	while ((g = st_rc_group_next(r, &at)))
 		TRY(load_tails(r, g));

@@ -64,6 +64,9 @@ put_catalog(const struct st_recovery *r, struct buf *out)
 		buf_printf(out,
 		    "Definitions and roles: changes after %s may be lost.\n",
 		    cl_backup_time(r->arena, r->catalog_stamp));
+	if (r->catalog_corrupt)
+		buf_printf(out, "  They come from a replica that was found "
+				"CORRUPT, and may be wrong.\n");
 	for (size_t at = 0; map_next(r->counts, &at, &key, &any);) {
 		uint32_t table;
 
@@ -91,16 +94,12 @@ put_no_replica(
 	buf_printf(out, "the table survives. ");
 }
 
-static void
-put_bound(const struct st_recovery *r, const struct cl_table *t, struct str key,
-    const char *none, struct buf *out)
+void
+st_rc_put_key(const struct st_recovery *r, const struct cl_table *t,
+    struct str key, struct buf *out)
 {
 	size_t at = out->len;
 
-	if (!key.len) {
-		buf_printf(out, "%s", none);
-		return;
-	}
 	buf_u8(out, '(');
 	ex_shard_bound_text(out, r->arena, &ex_env_default, r->catalog, t, key);
 	buf_u8(out, ')');
@@ -108,6 +107,16 @@ put_bound(const struct st_recovery *r, const struct cl_table *t, struct str key,
 	for (; at < out->len; at++)
 		if (out->p[at] < ' ')
 			out->p[at] = '?';
+}
+
+static void
+put_bound(const struct st_recovery *r, const struct cl_table *t, struct str key,
+    const char *none, struct buf *out)
+{
+	if (key.len)
+		st_rc_put_key(r, t, key, out);
+	else
+		buf_printf(out, "%s", none);
 }
 
 static bool
@@ -236,6 +245,10 @@ put_table(
 	if (l.slots_behind && o->u.table.oid && o->stamp > l.since)
 		buf_printf(out, "    If it was rewritten since then, older "
 				"rows may be lost too.\n");
+	if (l.slots_corrupt)
+		buf_printf(out,
+		    "    It needs a replica that was found CORRUPT. "
+		    "Rows may be wrong or missing.\n");
 	if (l.in_doubt)
 		buf_printf(out, "    Transactions in doubt have written it.\n");
 	put_placement(r, &o->u.table, out);

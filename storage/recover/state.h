@@ -16,6 +16,7 @@ struct st_rc_replica {
 	struct st_survivor *survivor;
 	struct st_group_record record;
 	bool resyncing; /* or reclaimed */
+	bool corrupt;   /* by its stored mark (storage/repair/corrupt.h) */
 	struct st_members members;
 	struct st_owned owned; /* as of record.applied */
 	struct str passed_record;
@@ -41,6 +42,7 @@ struct st_rc_loss {
 	uint32_t slots_moving; /* of those lost: only a transfer is in doubt */
 	uint32_t slots_behind; /* with one that may lack writes after `since` */
 	uint32_t slots_former; /* of those behind: it is a former replica */
+	uint32_t slots_corrupt; /* for which no sound replica is as advanced */
 	cl_stamp since;
 	bool in_doubt; /* a transaction in `doubts` has written it */
 	int64_t rows, rows_of_lost, rows_of_moving;
@@ -70,7 +72,7 @@ struct st_recovery {
 
 	const struct cl_catalog *catalog;
 	uint32_t slots;
-	bool catalog_exact;
+	bool catalog_exact, catalog_corrupt;
 	cl_stamp catalog_stamp;
 	/* The placements that the catalog's log tail has changed, by id, with
 	 * the number of their last transfer that ended before that tail. */
@@ -112,6 +114,9 @@ struct st_rc_group *st_rc_group_find(
 /* *at starts at 0. Returns NULL at the end. */
 struct st_rc_group *st_rc_group_next(const struct st_recovery *r, size_t *at);
 bool st_rc_is_complete(const struct st_rc_replica *x);
+/* Whether `x` is sound, and has or logs all that `other` has applied. */
+bool st_rc_stands_in(
+    const struct st_rc_replica *x, const struct st_rc_replica *other);
 
 /* ---- catalog.c ---- */
 
@@ -150,7 +155,8 @@ struct st_rc_loss st_rc_loss_of(const struct st_recovery *r, uint32_t table);
 static inline bool
 st_rc_nothing_lost(struct st_rc_loss l)
 {
-	return !l.slots_lost && !l.slots_behind && !l.in_doubt;
+	return !l.slots_lost && !l.slots_behind && !l.slots_corrupt &&
+	       !l.in_doubt;
 }
 
 /* ---- outcomes.c ---- */
@@ -173,6 +179,15 @@ void st_rc_merge_select(
  * empty key. The bytes are valid until the next call. */
 struct err *st_rc_merge_next(
     struct st_rc_merge *m, struct str *key, struct str *value);
+/* After the last row: lists the corrupt rows that may have cost data, and
+ * returns their number. */
+uint32_t st_rc_merge_report(const struct st_rc_merge *m, struct buf *out);
+
+/* ---- report.c ---- */
+
+/* Appends the values of a primary key, in parentheses. */
+void st_rc_put_key(const struct st_recovery *r, const struct cl_table *t,
+    struct str key, struct buf *out);
 
 /* ---- share.c ---- */
 

@@ -341,6 +341,7 @@ corrupt_rows(struct rig *r)
 {
 	for (uint32_t own = 0; own < 2; own++) {
 		struct st_rc_replica *authority;
+		struct buf report;
 		struct st_recovery *x;
 		struct str key, row;
 
@@ -349,6 +350,7 @@ corrupt_rows(struct rig *r)
 		add_row(r, !own, STR("a"), false);
 		add_row(r, own, STR("b"), true);
 		add_row(r, !own, STR("b"), false);
+		add_row(r, own, STR("c"), true);
 		x = open_with(r, 0);
 		x->catalog = catalog_in_transfer(r->arena);
 		x->catalog_exact = true;
@@ -360,6 +362,45 @@ corrupt_rows(struct rig *r)
 		MUST(!st_rc_merge_next(x->merge, &key, &row));
 		CHECK(
 		    key.len && str_eq(str_skip(key, CL_KEY_PREFIX), STR("b")));
+		MUST(!st_rc_merge_next(x->merge, &key, &row) && !key.len);
+		buf_init(&report, r->arena);
+		CHECK(st_rc_merge_report(x->merge, &report) == 2);
+		CHECK(strstr(buf_cstr(&report), "may be outdated") &&
+		      strstr(buf_cstr(&report), "LOST"));
+		st_recovery_close(x);
+	}
+}
+
+/* The marked replica has applied most, and has the key "a" in place of "b". The
+ * other one's log reaches as far, or does not. */
+static void
+marked_replica(struct rig *r)
+{
+	for (uint32_t reaches = 0; reaches < 2; reaches++) {
+		struct st_recovery *x;
+		struct str key, row;
+		struct buf mark;
+
+		add_log(r, 0, participant, "111", 3, NULL);
+		add_log(r, 1, participant, reaches ? "111" : "11", 2, NULL);
+		add_row(r, 0, STR("a"), false);
+		add_row(r, 1, STR("b"), false);
+		buf_init(&mark, r->arena);
+		st_key_corrupt(&mark, participant);
+		engine_mem_add(disks[0], KV_META, buf_view(&mark), STR("\1"));
+		x = open_with(r, 0);
+		x->catalog = catalog_in_transfer(r->arena);
+		x->catalog_exact = true;
+		x->tail_placements = map_new(r->arena);
+		x->merge = st_rc_merge_new(x);
+		x->counts = map_new(r->arena);
+		for (uint32_t i = 0; i < 2; i++)
+			st_rc_group_find(x, 1, 1)->replicas[i]->owned.adopted =
+			    3;
+		CHECK(
+		    st_rc_loss_of(x, TABLE).slots_corrupt == (reaches ? 0 : 2));
+		MUST(!st_rc_merge_next(x->merge, &key, &row) && key.len);
+		CHECK(key.p[CL_KEY_PREFIX] == (reaches ? 'b' : 'a'));
 		st_recovery_close(x);
 	}
 }
@@ -478,7 +519,15 @@ a_sound_row_replaces_a_corrupt_one(void)
 	on_rig(corrupt_rows);
 }
 
+static void
+a_marked_replica_is_passed_over_or_reported(void)
+{
+	on_rig(marked_replica);
+}
+
 CU_MAIN("recover",
+    {"a_marked_replica_is_passed_over_or_reported",
+	a_marked_replica_is_passed_over_or_reported},
     {"a_sound_row_replaces_a_corrupt_one", a_sound_row_replaces_a_corrupt_one},
     {"the_log_names_the_shard", the_log_names_the_shard},
     {"divergent_tails_are_cut", divergent_tails_are_cut},

@@ -428,13 +428,19 @@ check_pair(struct client *c)
 	    !stores(c, !node, d.key, "right"))
 		run_fail(c->run, "the scrub must report a tie, and keep both");
 	if (client_insist(c, &r, "REPAIR CLUSTER") &&
-	    stores(c, 0, d.key, "right") != stores(c, 1, d.key, "right"))
-		run_fail(c->run, "the repair has left a tie");
+	    (!str_eq(sim_pg_value(&r, 0, 2), STR("1")) ||
+		!stores(c, node, d.key, "night") ||
+		!stores(c, !node, d.key, "right")))
+		run_fail(c->run, "the repair must report a tie, and keep both");
+	if (client_insist(c, &r, "UPDATE t SET word = 'right'") &&
+	    client_insist(c, &r, "REPAIR CLUSTER") &&
+	    !str_eq(sim_pg_value(&r, 0, 2), STR("0")))
+		run_fail(c->run, "a write must end the tie");
 }
 
 const struct scenario scenario_tied_values = {
     .name = "tied_values",
-    .claim = "only REPAIR CLUSTER chooses between two values without checksums",
+    .claim = "only a write chooses between two values without checksums",
     .clients = 1,
     .faults_not = CHAOS_ALL,
     .think_us = 20 * MS,

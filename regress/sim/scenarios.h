@@ -39,6 +39,7 @@ extern const struct scenario scenario_copies, scenario_addresses,
     scenario_bootstrap;
 extern const struct scenario scenario_damage, scenario_corruption;
 extern const struct scenario scenario_tied_values;
+extern const struct scenario scenario_last_resort;
 extern const struct scenario scenario_torn_log;
 extern const struct scenario scenario_sick_disk, scenario_sick_link;
 extern const struct scenario scenario_lossy_link, scenario_stand_in,

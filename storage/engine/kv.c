@@ -399,3 +399,44 @@ kv_failed(const struct kv *kv)
 {
 	return kv->failed;
 }
+
+/* ---- corrupt rows ---- */
+
+static struct str
+row_key_as_stored(struct kv *kv, struct str key)
+{
+	return cl_key_is_interleaved(key) ? stored_key(kv, &kv->key, key) : key;
+}
+
+bool
+kv_get_corrupt(struct kv *kv, struct str key, struct str *stored)
+{
+	struct str row;
+	uint16_t slot;
+
+	key = row_key_as_stored(kv, key);
+	if (!kv->ops->get(kv, KV_ROWS, key, stored))
+		return false;
+	slot = cl_key_is_interleaved(key) ? take_slot(stored) : 0;
+	row = *stored;
+	return !verify(key, &slot, &row) || !row.len;
+}
+
+void
+kv_put_corrupt(struct kv *kv, struct str key, struct str stored)
+{
+	struct buf *b = emptied(kv, &kv->value);
+
+	st_segments_write(&kv->cached, key, key);
+	if (cl_key_is_interleaved(key))
+		buf_be16(b, cl_key_slot_of(key));
+	buf_str(b, stored);
+	kv->ops->put(kv, KV_ROWS, row_key_as_stored(kv, key), buf_view(b));
+}
+
+uint32_t
+kv_row_checksum(struct kv *kv, struct str key, struct str row)
+{
+	return st_checksum(row_key_as_stored(kv, key),
+	    cl_key_is_interleaved(key) ? cl_key_slot_of(key) : 0, row);
+}

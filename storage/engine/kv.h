@@ -85,6 +85,14 @@ bool kv_put_new(struct kv *kv, enum kv_file f, struct str key, struct str val);
 bool kv_get_covered(
     struct kv *kv, struct str key, cl_stamp stamp, struct buf *row);
 
+/* Returns whether the row fails its checksum, without reporting it. *stored is
+ * then what follows its slot. */
+bool kv_get_corrupt(struct kv *kv, struct str key, struct str *stored);
+/* Stores such bytes as they are. */
+void kv_put_corrupt(struct kv *kv, struct str key, struct str stored);
+/* The checksum with which the row would be stored. */
+uint32_t kv_row_checksum(struct kv *kv, struct str key, struct str row);
+
 /* Declares that the job's result depends on a row that a cursor has returned.
  * If that is corrupt, a reading job gets ENGINE_CORRUPT. kv_get implies this.
  */

@@ -9,6 +9,7 @@
 #include "storage/placement/retire.h"
 #include "storage/raft/catalog.h"
 #include "storage/rows/books.h"
+#include "storage/rows/remains.h"
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
 #include "storage/runtime/tallies.h"
@@ -89,6 +90,7 @@ static const struct leavings leavings[] = {
     {KV_META, 'U', backfill_over, 0, 0},
     {KV_META, 'F', table_dropped, 0, 0},
     {KV_META, ST_SKIPPED_RECORD, table_dropped, 0, 0},
+    {KV_META, ST_UNCOUNTED_RECORD, table_dropped, 0, 0},
     {KV_META, ST_TALLY_RECORD, tally_dropped, 0, 0},
 };
 

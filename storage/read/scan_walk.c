@@ -7,6 +7,7 @@
 #include "cluster/key.h"
 #include "storage/engine/kv.h"
 #include "storage/read/scan_skip.h"
+#include "storage/rows/remains.h"
 
 #define EXPENSIVE_US 50000u
 /* A skip scan takes so many steps before it seeks, which costs more. */
@@ -486,7 +487,8 @@ slice_counted(struct kv *kv, struct st_scan_slice *sl)
 	if (!s->ranged || (m->flags & ~CL_SCAN_SOME) != CL_SCAN_COUNT ||
 	    s->series || s->index || s->filter || s->listed ||
 	    s->n_candidates || s->bounded || m->limit ||
-	    (s->differs && !mutate("counted_past_snapshot")))
+	    (s->differs && !mutate("counted_past_snapshot")) ||
+	    st_has_uncounted(kv, m->table))
 		return false;
 	if (s->n_owned && !mutate("counted_other_shards")) {
 		sl->finished = st_scan_count_shards(kv, sl) && !kv_failed(kv);

@@ -6,6 +6,7 @@
 #include "storage/rows/books.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/history_copy.h"
+#include "storage/rows/remains.h"
 #include "storage/rows/slice.h"
 
 /* Rows removed in one engine transaction. */
@@ -218,6 +219,30 @@ remove_hashed(
 	kv_freed(kv);
 }
 
+void
+st_clear_spared(struct st_books *b, struct str key)
+{
+	struct st_clearing x = {b->arena, b->catalog, .gid = b->gid};
+	struct str row;
+
+	if (cl_key_is_ordered(key))
+		st_books_drop(b, key);
+	else if (kv_get(b->kv, KV_ROWS, key, &row))
+		remove_hashed(b->kv, &x, key, row);
+}
+
+/* *at follows the page's rows as the keys ascend. */
+static bool
+is_spared(const struct cl_resync_page *page, uint32_t *at, struct str key)
+{
+	if (!page)
+		return false;
+	while (*at < page->n_rows && cl_key_cmp(page->rows[*at].key, key) < 0)
+		++*at;
+	return *at < page->n_rows && str_eq(page->rows[*at].key, key) &&
+	       st_is_remains(page->rows[*at].value);
+}
+
 /* Removes the terms that st_count_reset has left. */
 static void
 forget_counts(struct kv *kv, const struct st_clearing *x)
@@ -235,6 +260,7 @@ clear_rows(struct kv *kv, struct st_clearing *x)
 {
 	struct st_books books;
 	size_t derived = 0;
+	uint32_t in_page = 0;
 	struct st_slice s;
 	struct str k, v;
 	bool more;
@@ -248,8 +274,10 @@ clear_rows(struct kv *kv, struct st_clearing *x)
 		x->next.key = arena_str(x->arena, k);
 		x->rows++;
 		x->bytes += k.len + v.len;
-		if (!cl_key_is_ordered(k) ||
-		    mutate("shard_cleared_uncounted")) {
+		if (is_spared(x->page, &in_page, k)) {
+			x->rows--;
+		} else if (!cl_key_is_ordered(k) ||
+			   mutate("shard_cleared_uncounted")) {
 			remove_hashed(kv, x, x->next.key, v);
 		} else if (!mutate("stale_shard_kept")) {
 			derived +=

@@ -5,6 +5,7 @@
 
 #include "base/engine.h"
 #include "cluster/catalog.h"
+#include "cluster/msg.h"
 #include "storage/state/ids.h"
 
 /* When the replica's state is replaced. From then on its counters and indexes
@@ -45,6 +46,9 @@ struct st_clearing {
 	bool reclaims; /* no rows will take their place */
 	/* The rows stay, and so do their entries as far as that is cheap. */
 	bool keeps_rows;
+	/* Or NULL. The rows of which it has only remains stay, because they may
+	 * be the last intact ones. */
+	const struct cl_resync_page *page;
 
 	/* Results of one job. */
 	struct st_clear_position next; /* its key is in `arena` */
@@ -56,5 +60,9 @@ struct st_clearing {
 /* One bounded step. No entry changes the rows, and no
  * reader asks for them. */
 void st_clear_job(struct kv *kv, void *arg);
+
+struct st_books;
+/* Removes a row that has stayed for the page, in the job that installs it. */
+void st_clear_spared(struct st_books *b, struct str key);
 
 #endif

@@ -9,6 +9,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/index_health.h"
 #include "storage/raft/link.h"
 #include "storage/repair/resync.h"
 #include "storage/rows/slice.h"
@@ -18,10 +19,14 @@
 #define CALL_US 2000000u
 #define POLL_US 500000u
 #define FULL_US 100000u
-/* A replica that knows its corrupt row gives no wrong answers, so it becomes
- * the last resort sooner than one that was outvoted. */
-#define LAST_RESORT_US          1000000u
-#define LAST_RESORT_OUTVOTED_US 10000000u
+/* A replica becomes a last resort soon if it knows its corrupt row, and so
+ * gives no wrong answers, and if no other is worth waiting for. */
+#define LAST_RESORT_US      1000000u
+#define LAST_RESORT_LATE_US 10000000u
+#define WATCH_US            2000000u
+/* A corrupt old version shows only when it is read. So a last resort counts as
+ * sound only when it has met none for this long. */
+#define QUIET_US 30000000u
 
 static void
 set_bad_key(struct st_group *g, struct str key)
@@ -36,15 +41,38 @@ set_bad_key(struct st_group *g, struct str key)
 
 /* ---- the record ---- */
 
+void
+st_corrupt_store(struct kv *kv, struct st_gid gid, struct str row_key)
+{
+	struct buf key, value;
+
+	buf_init(&key, kv_scratch(kv));
+	buf_init(&value, kv_scratch(kv));
+	st_key_corrupt(&key, gid);
+	buf_u8(&value, FORMAT);
+	buf_str(&value, row_key);
+	kv_put(kv, KV_META, buf_view(&key), buf_view(&value));
+}
+
+struct mark {
+	struct st_gid gid;
+	struct str key; /* of the row */
+	bool corrupt;
+};
+
 static void
 mark_job(struct kv *kv, void *arg)
 {
-	const struct cl_row *record = arg;
+	const struct mark *m = arg;
+	struct buf key;
 
-	if (record->value.len)
-		kv_put(kv, KV_META, record->key, record->value);
-	else
-		kv_del(kv, KV_META, record->key);
+	if (m->corrupt) {
+		st_corrupt_store(kv, m->gid, m->key);
+		return;
+	}
+	buf_init(&key, kv_scratch(kv));
+	st_key_corrupt(&key, m->gid);
+	kv_del(kv, KV_META, buf_view(&key));
 }
 
 /* The group's lane orders this with the installation of a state. */
@@ -53,17 +81,11 @@ write_mark(struct st_group *g, bool corrupt)
 {
 	struct st_node *n = g->node;
 	struct arena *a = arena_new(n->arena, "corrupt");
-	enum engine_result r;
-	struct buf key, value;
+	struct mark m = {
+	    g->gid, arena_str(a, buf_view(&g->resync.bad_key)), corrupt};
+	enum engine_result r = engine_run(
+	    n->engine, st_group_lane(g->gid), ENGINE_WRITE, mark_job, &m);
 
-	buf_init(&key, a);
-	buf_init(&value, a);
-	st_key_corrupt(&key, g->gid);
-	buf_u8(&value, FORMAT);
-	buf_str(&value, buf_view(&g->resync.bad_key));
-	r = engine_run(n->engine, st_group_lane(g->gid), ENGINE_WRITE, mark_job,
-	    &(struct cl_row){
-		buf_view(&key), corrupt ? buf_view(&value) : STR_NONE});
 	arena_free(a);
 	if (r == ENGINE_OK)
 		engine_sync(n->engine);
@@ -107,6 +129,8 @@ st_corrupt_load(struct st_group *g, struct str record)
 
 /* ---- the discovery ---- */
 
+static void watch_fiber(void *arg);
+
 static void
 serve_as_last_resort(struct st_group *g)
 {
@@ -117,7 +141,28 @@ serve_as_last_resort(struct st_group *g)
 	    g->gid.placement, g->gid.slot);
 	g->resync.damaged = false;
 	g->resync.last_resort = true;
+	g->resync.unsound_us = g->resync.poll_us =
+	    world_mono_us(g->node->world);
 	cond_broadcast(&g->changed);
+	if (g->node->state <= ST_NODE_SERVING)
+		st_background(g->node, "last resort", watch_fiber, g);
+}
+
+void
+st_corrupt_received(struct st_group *g, struct str row_key)
+{
+	ASSERT(g->incomplete);
+	set_bad_key(g, row_key);
+	g->resync.last_resort = true;
+}
+
+void
+st_corrupt_rebuilt(struct st_group *g)
+{
+	if (g->resync.last_resort)
+		serve_as_last_resort(g);
+	else
+		g->resync.bad_key.len = 0;
 }
 
 void
@@ -152,7 +197,8 @@ take_report(struct st_node *n, struct str key)
 		    "checksum",
 		    gid.placement, gid.slot, cur_be32(&table));
 	set_bad_key(g, key);
-	if (!g->incomplete) {
+	g->resync.poll_us = world_mono_us(n->world);
+	if (!g->incomplete || g->resync.last_resort) {
 		st_corrupt_found(g);
 		return;
 	}
@@ -186,10 +232,11 @@ st_corrupt_watch(struct st_node *n)
 
 /* ---- without a source ---- */
 
-enum condition { UNKNOWN, SOUND, UNSOUND };
+enum condition { UNKNOWN, SOUND, BEHIND, UNSOUND };
 
+/* A sound replica is BEHIND unless it has applied that index. */
 static enum condition
-condition_of(struct st_group *g, uint32_t member)
+condition_of(struct st_group *g, uint32_t member, uint64_t index)
 {
 	const struct cl_digest_get m = {.placement = g->gid.placement,
 	    .slot = g->gid.slot,
@@ -206,13 +253,22 @@ condition_of(struct st_group *g, uint32_t member)
 		const struct cl_digests *d = reply.msg;
 
 		/* A replica that is still loading reports no index. */
-		if (!d->reason)
-			c = SOUND;
-		else if (d->reason == CL_REFUSE_LEADER && d->index)
+		if (!d->reason && !d->wrong)
+			c = d->index >= index ? SOUND : BEHIND;
+		else if (d->wrong ||
+			 (d->reason == CL_REFUSE_LEADER && d->index))
 			c = UNSOUND;
 	}
 	arena_free(a);
 	return c;
+}
+
+static void
+ask_others(struct st_group *g, uint64_t index, bool seen[UNSOUND + 1])
+{
+	for (uint32_t i = 0; i < g->n_members && !seen[SOUND]; i++)
+		if (g->members[i] != g->node->id.member)
+			seen[condition_of(g, g->members[i], index)] = true;
 }
 
 void
@@ -221,65 +277,117 @@ st_corrupt_seek_source(struct st_group *g)
 	struct st_resync *r = &g->resync;
 	struct st_node *n = g->node;
 	uint64_t now = world_mono_us(n->world);
-	bool seen[UNSOUND + 1] = {false};
+	bool seen[UNSOUND + 1] = {false}, hope;
 
 	ASSERT(r->running);
 	if (!r->damaged || g->incomplete || n->witness || now < r->poll_us)
 		return;
 	r->poll_us = now + POLL_US;
-	for (uint32_t i = 0; i < g->n_members && !seen[SOUND]; i++)
-		if (g->members[i] != n->id.member)
-			seen[condition_of(g, g->members[i])] = true;
+	ask_others(g, g->trimmed, seen);
 	/* While all sound replicas are down, a new term would only leave them
 	 * further behind. */
-	if (seen[SOUND])
+	if (seen[SOUND] || seen[BEHIND])
 		st_group_relay_log(g);
-	if (seen[SOUND] || seen[UNKNOWN] || mutate("no_last_resort"))
+	hope = seen[UNKNOWN] || seen[BEHIND];
+	if (seen[SOUND] || (hope && !r->bad_key.len) ||
+	    mutate("no_last_resort"))
 		r->unsound_us = 0;
 	else if (!r->unsound_us)
 		r->unsound_us = now;
 	else if (g->state == ST_GROUP_FOLLOWING &&
-		 now - r->unsound_us >= (r->bad_key.len
+		 now - r->unsound_us >= (r->bad_key.len && !hope
 						? LAST_RESORT_US
-						: LAST_RESORT_OUTVOTED_US))
+						: LAST_RESORT_LATE_US))
 		serve_as_last_resort(g);
 }
 
-struct look {
-	struct str key;
-	bool corrupt;
-};
+/* ---- as a last resort ---- */
 
-static void
-look_job(struct kv *kv, void *arg)
+bool
+st_corrupt_has_row(const struct st_group *g)
 {
-	struct look *l = arg;
-	struct str row;
+	struct st_gid owner;
 
-	kv->inspects = true;
-	l->corrupt = kv_get(kv, KV_ROWS, l->key, &row) && !row.len;
+	return g->resync.last_resort &&
+	       st_slice_group_of(g->node->catalog.snap,
+		   buf_view(&g->resync.bad_key), &owner) &&
+	       st_gid_eq(owner, g->gid);
+}
+
+static bool
+count_as_sound(struct st_group *g)
+{
+	ASSERT(!g->resync.damaged && !g->incomplete);
+	g->resync.last_resort = false;
+	g->resync.bad_key.len = 0;
+	return write_mark(g, false);
 }
 
 bool
 st_corrupt_may_send(struct st_group *g)
 {
-	struct st_node *n = g->node;
-	struct look l = {.corrupt = false};
-	struct st_gid owner;
-	struct arena *a;
-
-	if (!g->resync.last_resort)
-		return true;
-	a = arena_new(n->arena, "corrupt row");
-	l.key = arena_str(a, buf_view(&g->resync.bad_key));
-	if (st_slice_group_of(n->catalog.snap, l.key, &owner) &&
-	    st_gid_eq(owner, g->gid))
-		engine_run(
-		    n->engine, ENGINE_LANE_ANY, ENGINE_READ, look_job, &l);
-	arena_free(a);
-	if (l.corrupt || g->resync.damaged)
+	if (!st_group_complete(g))
 		return false;
-	g->resync.last_resort = false;
-	g->resync.bad_key.len = 0;
-	return write_mark(g, false);
+	if (st_corrupt_has_row(g))
+		return g->gid.placement != CL_PLACEMENT_CATALOG;
+	return !g->resync.last_resort || count_as_sound(g);
+}
+
+static void
+read_job(struct kv *kv, void *arg)
+{
+	struct str row;
+
+	(void)kv_get(kv, KV_ROWS, *(const struct str *)arg, &row);
+}
+
+/* If the row is still corrupt, take_report notes the time in poll_us. */
+static void
+read_again(struct st_group *g)
+{
+	struct arena *a = arena_new(g->node->arena, "corrupt row");
+	struct str key = arena_str(a, buf_view(&g->resync.bad_key));
+
+	engine_run(
+	    g->node->engine, ENGINE_LANE_ANY, ENGINE_READ, read_job, &key);
+	arena_free(a);
+}
+
+static bool
+is_last_resort_since(const struct st_group *g, uint64_t since_us)
+{
+	return g->resync.last_resort && g->resync.unsound_us == since_us &&
+	       st_group_complete(g) && !g->ended &&
+	       g->node->state <= ST_NODE_SERVING;
+}
+
+static void
+watch_fiber(void *arg)
+{
+	struct st_group *g = TAKE(struct st_group, arg, ST_GROUP_MAGIC);
+	const uint64_t since_us = g->resync.unsound_us;
+	struct st_node *n = g->node;
+
+	st_index_health_check(n);
+	while (is_last_resort_since(g, since_us)) {
+		const uint64_t applied = g->applied;
+		bool seen[UNSOUND + 1] = {false};
+		uint64_t now;
+
+		st_rest_until(n, world_mono_us(n->world) + WATCH_US);
+		now = world_mono_us(n->world);
+		if (!is_last_resort_since(g, since_us) ||
+		    !g->resync.bad_key.len || !st_catalog_is_member(n, g->gid))
+			continue;
+		read_again(g);
+		if (st_corrupt_has_row(g))
+			ask_others(g, applied, seen);
+		if (!is_last_resort_since(g, since_us))
+			break;
+		if (seen[SOUND])
+			st_resync_damaged(g);
+		else if (now > g->resync.poll_us + QUIET_US)
+			(void)count_as_sound(g);
+	}
+	st_background_end(n);
 }

@@ -2,12 +2,13 @@
  * (doc/internals/damage.md, "Corrupt replicas").
  *
  *  1. It neither serves nor sends a snapshot, and that outlasts a restart. The
- *     record 'x' has the format (1), and the key of a corrupt row if one is
- * known.
- *  2. Its rows stay until a sound leader has sent it a state. The transaction
- *     that completes the snapshot removes the record.
- *  3. If no replica of the group is sound, it serves again as the *last
- * resort*. Only requests that need a corrupt row then fail. */
+ *     record 'x' has the format (1), and the key of a corrupt row, if known.
+ *  2. Its rows stay until a leader has sent it a state. The transaction that
+ *     completes the snapshot removes the record.
+ *  3. If no sound replica can lead, it serves again as a *last resort*. Only
+ *     requests that need a corrupt row then fail.
+ *  4. A replica that stores the remains of such a row (storage/rows/remains.h)
+ *     is a last resort too. Each is rebuilt as soon as a sound one appears. */
 #ifndef STORAGE_REPAIR_CORRUPT_H
 #define STORAGE_REPAIR_CORRUPT_H
 
@@ -27,8 +28,16 @@ void st_corrupt_load(struct st_group *g, struct str record);
 /* For a corrupt replica that has got no snapshot. It asks the other replicas,
  * and then relays its log to a sound one or becomes the last resort. Yields. */
 void st_corrupt_seek_source(struct st_group *g);
-/* Returns false while a last resort still has its corrupt row. Its snapshot
- * could not end, and would destroy what the receiver has. Yields. */
+/* Whether it is a last resort with a row that is known to be corrupt. */
+bool st_corrupt_has_row(const struct st_group *g);
+/* Returns false for such a replica of the catalog, of which a node needs every
+ * row. An outvoted last resort counts as sound from here on. Yields. */
 bool st_corrupt_may_send(struct st_group *g);
+
+/* For a snapshot with remains: in the job that stores them, and after it. */
+void st_corrupt_store(struct kv *kv, struct st_gid gid, struct str row_key);
+void st_corrupt_received(struct st_group *g, struct str row_key);
+/* After any snapshot. */
+void st_corrupt_rebuilt(struct st_group *g);
 
 #endif

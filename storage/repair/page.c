@@ -5,6 +5,7 @@
 #include "base/mutate.h"
 #include "cluster/key.h"
 #include "storage/engine/kv.h"
+#include "storage/rows/remains.h"
 #include "storage/rows/slice.h"
 #include "storage/state/pass.h"
 
@@ -156,11 +157,14 @@ read_run(struct reading *r, const struct cl_row_run *run, uint64_t *sum,
 	bool has_rows = run->sum || run->digests.len;
 
 	while (r->more && cl_key_cmp(r->key, run->upto) <= 0) {
-		uint64_t digest =
-		    has_rows ? st_page_digest(r->key, r->value) : 1;
-		uint64_t bit = bit_of(run, digest);
+		struct kv *kv = r->slice.cur->kv;
+		uint64_t digest, bit;
 
-		kv_need_row(r->slice.cur->kv, r->value);
+		if (!r->value.len && kv->inspects)
+			r->value = st_remains_of(kv, r->slice.arena, r->key);
+		kv_need_row(kv, r->value);
+		digest = has_rows ? st_page_digest(r->key, r->value) : 1;
+		bit = bit_of(run, digest);
 		if (r->visited > (size_t)READ_PAGES * r->m->bytes ||
 		    (!bit && r->m->what == CL_RESYNC_ROWS && !send_row(r)))
 			return false;

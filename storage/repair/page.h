@@ -23,7 +23,8 @@ bool st_page_count(struct kv *kv, struct arena *a, const struct cl_catalog *c,
 /* Whether a received request may be passed to st_page_read. */
 bool st_page_request_is_valid(const struct cl_resync_get *m);
 /* Sets `done`, `upto`, `rows` and `matches`, in `a`, and clears the rest. The
- * reason is CL_REFUSE_CATALOG if the catalog lacks a table that has rows. */
+ * reason is CL_REFUSE_CATALOG if the catalog lacks a table that has rows.
+ * A job that `inspects` gets the remains of corrupt rows (remains.h). */
 void st_page_read(struct kv *kv, struct arena *a, const struct cl_catalog *c,
     struct st_gid gid, const struct cl_resync_get *m,
     struct cl_resync_page *out);

@@ -54,7 +54,7 @@ struct recount {
 	bool needs_history;
 	uint64_t rows, bytes;
 	struct cl_recounted found;
-	uint32_t found_cap;
+	uint32_t found_cap, tied_cap;
 };
 
 struct slice {
@@ -463,9 +463,18 @@ check_counts(struct recount *r, struct st_check *x)
 static void
 check_values(struct recount *r, struct st_check *x)
 {
-	struct st_values_step s = st_values_compare(
-	    x, arena_str(x->arena, buf_view(&r->state)), !r->background);
+	struct st_values_step s =
+	    st_values_compare(x, arena_str(x->arena, buf_view(&r->state)));
+	struct cl_recounted *found = &r->found;
 
+	for (uint32_t i = 0; i < s.n_tied && !r->background && !x->postponed;
+	     i++) {
+		found->tied = arena_more(r->arena, found->tied, found->n_tied,
+		    &r->tied_cap, sizeof *found->tied);
+		found->tied[found->n_tied++] = (struct cl_wrong_rows){
+		    x->table, .start = arena_str(r->arena,
+				  str_skip(s.tied[i], CL_KEY_PREFIX))};
+	}
 	end_step(r, x, s.rows, s.next);
 }
 
@@ -593,7 +602,7 @@ st_recount_page(struct st_task_page *p)
 		step(&r);
 	while (!r.done && !r.postponed && !r.needs_history &&
 	       r.bytes < n->conf.resync_page &&
-	       r.found.n_wrong < FINDINGS_MAX &&
+	       r.found.n_wrong + r.found.n_tied < FINDINGS_MAX &&
 	       world_mono_us(n->world) < until_us);
 	if (r.postponed && str_eq(position_of(&r), p->m->position))
 		return ERR(r.arena, ERRCODE_CANNOT_CONNECT_NOW,

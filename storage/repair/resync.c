@@ -586,6 +586,8 @@ adopt(struct pull *p, struct state *s)
 		g->resync.begun = true;
 		/* Corruption may have been found during the job. */
 		g->resync.again = g->resync.damaged && !s->damaged;
+		g->resync.damaged |= g->resync.last_resort;
+		g->resync.last_resort = false;
 		g->resync.history_from = 0;
 		g->resync.sheds = false;
 		g->resync.place =
@@ -680,6 +682,7 @@ struct finish {
 	const struct cl_catalog *catalog;
 	struct st_pass pass;
 	bool there, ended;
+	bool has_remains;
 };
 
 static void
@@ -708,6 +711,8 @@ finish_job(struct kv *kv, void *arg)
 	buf_init(&key, f->arena);
 	st_key_pass(&key, f->gid);
 	kv_del(kv, KV_META, buf_view(&key));
+	if (f->has_remains)
+		return;
 	key.len = 0;
 	st_key_corrupt(&key, f->gid);
 	kv_del(kv, KV_META, buf_view(&key));
@@ -744,6 +749,7 @@ finish(struct pull *p, struct finish *f)
 	/* The copy may be ahead of what others have by now. */
 	if (p->node->witness)
 		st_mirrored_doubt(p->node);
+	f->has_remains = g->resync.last_resort;
 	ok = st_pull_write(p, finish_job, f,
 		 f->pass.mode == ST_PASS_TRUSTED ? &f->catalog : NULL) &&
 	     f->ended;
@@ -753,9 +759,9 @@ finish(struct pull *p, struct finish *f)
 			adopt_catalog(g);
 		st_history_keep_for_slots(p->node);
 		g->resync.begun = g->resync.damaged = false;
-		g->resync.again = g->resync.last_resort = false;
-		g->resync.bad_key.len = 0;
+		g->resync.again = false;
 		note_incomplete(g, false);
+		st_corrupt_rebuilt(g);
 		cond_broadcast(&g->changed);
 		st_fill_wake(p->node);
 		metric_inc(M_NODE_RESYNCS_ENDED);

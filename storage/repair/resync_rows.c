@@ -4,13 +4,16 @@
 #include "base/mutate.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
+#include "storage/engine/kv.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/room.h"
 #include "storage/repair/clear.h"
+#include "storage/repair/corrupt.h"
 #include "storage/repair/inventory.h"
 #include "storage/repair/page.h"
 #include "storage/repair/resync_int.h"
 #include "storage/repair/throttle.h"
+#include "storage/rows/remains.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/dropped.h"
 
@@ -37,6 +40,7 @@ struct install {
 	bool history_follows;
 	bool damaged; /* the replica */
 	int result;
+	struct str corrupt; /* out: a key under which it has stored remains */
 };
 
 bool
@@ -66,8 +70,35 @@ st_pull_read_applied(struct kv *kv, struct arena *a, struct st_gid gid)
 	return r.applied;
 }
 
+/* Returns the page's rows, with this replica's own in place of their remains.
+ */
+static const struct cl_row *
+restore_rows(struct st_books *b, const struct install *x)
+{
+	const struct cl_resync_page *page = x->page;
+	struct cl_row *rows = NULL;
+
+	for (uint32_t i = 0; i < page->n_rows; i++) {
+		const struct cl_row *r = &page->rows[i];
+		struct cur table = cur_of(r->key);
+
+		if (!st_is_remains(r->value) || !st_books_owns(b, r->key))
+			continue;
+		if (!rows)
+			rows = arena_dup(
+			    x->arena, page->rows, page->n_rows * sizeof *rows);
+		b->kv->inspects = true;
+		rows[i].value =
+		    st_remains_restore(b->kv, x->arena, r->key, r->value);
+		if (!x->inventory &&
+		    st_slice_has(x->catalog, x->gid, cur_be32(&table)))
+			st_clear_spared(b, r->key);
+	}
+	return rows ? rows : page->rows;
+}
+
 static void
-put_rows(struct st_books *b, const struct install *x)
+put_rows(struct st_books *b, struct install *x, const struct cl_row *rows)
 {
 	uint32_t table, last = 0;
 	struct cl_row_head h;
@@ -76,7 +107,7 @@ put_rows(struct st_books *b, const struct install *x)
 	bool ours = false;
 
 	for (uint32_t i = 0; i < x->page->n_rows && !kv_failed(b->kv); i++) {
-		const struct cl_row *r = &x->page->rows[i];
+		const struct cl_row *r = &rows[i];
 
 		cl_key_split(r->key, &table, &slot, &rest);
 		if (table != last)
@@ -88,7 +119,12 @@ put_rows(struct st_books *b, const struct install *x)
 		/* The clearing has passed a row whose slot is corrupt. */
 		if (x->damaged && !x->inventory && slot != CL_SLOT_ORDERED)
 			kv_del(b->kv, KV_ROWS, r->key);
-		st_books_put(b, r->key, r->value);
+		if (!st_is_remains(r->value)) {
+			st_books_put(b, r->key, r->value);
+		} else if (st_books_owns(b, r->key)) {
+			st_remains_put(b, r->key, r->value);
+			x->corrupt = r->key;
+		}
 		/* The row may have been live since the gap was recorded. */
 		if (cl_row_head(r->value, &h) && (h.flags & CL_ROW_TOMBSTONE))
 			st_gaps_insert(x->gaps, r->key);
@@ -97,17 +133,22 @@ put_rows(struct st_books *b, const struct install *x)
 
 /* Returns false if the inventory is outdated. */
 static bool
-write_page(struct kv *kv, const struct install *x)
+write_page(struct kv *kv, struct install *x)
 {
+	const struct cl_row *rows;
 	struct st_books b;
 
 	st_books_open(&b, kv, x->arena, x->catalog, x->gid, x->gaps);
 	st_books_history(&b, x->history, 0);
 	b.history_follows = x->history_follows;
+	x->corrupt = STR_NONE;
+	rows = restore_rows(&b, x);
 	if (x->inventory &&
 	    !st_inventory_install(x->inventory, &b, x->page, x->after, x->upto))
 		return false;
-	put_rows(&b, x);
+	put_rows(&b, x, rows);
+	if (x->corrupt.len)
+		st_corrupt_store(kv, x->gid, x->corrupt);
 	st_books_close(&b);
 	return true;
 }
@@ -165,7 +206,8 @@ is_page(const struct cl_resync_page *page, struct st_gid gid, struct str after)
 
 		if (!cl_key_split(r->key, &table, &slot, &rest) ||
 		    (slot != gid.slot && !(slot & CL_SLOT_INTERLEAVED)) ||
-		    cl_key_cmp(r->key, last) <= 0 || !cl_row_head(r->value, &h))
+		    cl_key_cmp(r->key, last) <= 0 ||
+		    (!cl_row_head(r->value, &h) && !st_is_remains(r->value)))
 			return false;
 		last = r->key;
 	}
@@ -174,14 +216,15 @@ is_page(const struct cl_resync_page *page, struct st_gid gid, struct str after)
 				 str_cmp(page->upto, ST_PASS_END) < 0);
 }
 
-/* Removes this replica's rows after one key and up to another. Before the first
- * page that includes the history and the index entries. */
+/* Removes this replica's rows after one key and up to the page's end. Before
+ * the first page that includes the history and the index entries. */
 static bool
-clear(struct pull *p, struct str after, struct str upto, enum st_pass_mode mode,
-    struct st_emptied *out)
+clear(struct pull *p, struct str after, const struct cl_resync_page *page,
+    enum st_pass_mode mode, struct st_emptied *out)
 {
 	struct st_clearing x = {.gid = p->group->gid,
-	    .upto = upto,
+	    .upto = page ? page->upto : STR_NONE,
+	    .page = page,
 	    .reclaims = p->group->resync.away && mode == ST_PASS_FULL,
 	    .keeps_rows = mode != ST_PASS_FULL,
 	    .at = {after.len ? ST_CLEAR_ROWS : ST_CLEAR_HISTORY, .key = after},
@@ -217,7 +260,7 @@ clear(struct pull *p, struct str after, struct str upto, enum st_pass_mode mode,
 bool
 st_pull_clear(struct pull *p, struct st_emptied *out)
 {
-	return clear(p, STR_NONE, STR_NONE, ST_PASS_FULL, out);
+	return clear(p, STR_NONE, NULL, ST_PASS_FULL, out);
 }
 
 static void
@@ -308,7 +351,7 @@ install(struct pull *p, struct install *x, enum st_pass_mode mode)
 		st_dropped_give_up(p->node, x->page->has_history
 						? x->page->drop_horizon
 						: ST_DROPS_ALL);
-	return clear(p, x->after, all ? STR_NONE : x->page->upto, mode, &old) &&
+	return clear(p, x->after, all ? NULL : x->page, mode, &old) &&
 	       st_room_wait(p->group, x->page) &&
 	       st_pull_write(p, install_job, x, &x->catalog);
 }
@@ -369,6 +412,8 @@ st_pull_page(struct pull *p, struct st_scratch *s, const struct st_pass *pass)
 	if (!mutate("resync_page_any_index"))
 		st_group_hold(g);
 	ok = fetch_page(p, &x, pass, own);
+	if (ok && x.result == INSTALL_OK && x.corrupt.len)
+		st_corrupt_received(g, x.corrupt);
 	if (!mutate("resync_page_any_index"))
 		st_group_release(g);
 	if (!ok || x.result == INSTALL_OLD)

@@ -13,6 +13,7 @@
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
+#include "storage/repair/corrupt.h"
 #include "storage/repair/recount.h"
 #include "storage/repair/resync.h"
 #include "storage/rows/books.h"
@@ -177,7 +178,7 @@ digests_of(struct st_group *g, struct arena *a, const struct cl_digest_get *m,
 	if (!st_group_complete(g))
 		why = CL_REFUSE_LEADER;
 	out->reason = (uint8_t)why;
-	out->wrong = wrong;
+	out->wrong = wrong || st_corrupt_has_row(g);
 	out->index = why || !m->index ? g->applied : m->index;
 }
 

@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "base/probe.h"
 #include "cluster/key.h"
+#include "storage/engine/kv.h"
 #include "storage/placement/past_drops.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/apply.h"
@@ -43,6 +44,7 @@ struct read {
 	/* A page of rows. */
 	const struct cl_resync_get *request;
 	struct cl_resync_page *page;
+	bool with_remains;
 };
 
 /* A state that did not fit into one frame, kept until it is fetched. */
@@ -131,6 +133,7 @@ rows_job(struct kv *kv, void *arg)
 	struct read *r = arg;
 
 	read_record(kv, r);
+	kv->inspects = r->with_remains;
 	st_page_read(kv, r->arena, r->catalog, r->gid, r->request, r->page);
 	r->unknown = r->page->reason != CL_REFUSE_NONE;
 }
@@ -444,6 +447,7 @@ give_rows(struct giving *x)
 	enum cl_refusal why;
 
 	m.bytes = m.bytes < PAGE_MAX ? m.bytes : PAGE_MAX;
+	r.with_remains = st_corrupt_has_row(g);
 	why = read_tables(x, rows_job, &r);
 	list_del(&s->link);
 	arena_adopt(x->arena, s->arena);

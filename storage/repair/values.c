@@ -22,6 +22,7 @@
 
 struct row {
 	uint64_t version, value; /* digests */
+	struct str key;          /* if the page keeps keys */
 	uint16_t group;
 	/* The other replicas with this version, by the bits of their ranks. */
 	uint16_t agree, differ;
@@ -36,6 +37,7 @@ struct page {
 	struct row *rows;
 	uint32_t n, cap;
 	uint64_t *applied; /* by group */
+	bool keeps_keys;
 };
 
 static void
@@ -52,7 +54,9 @@ add_row(struct page *p, uint16_t group, struct str key, struct str value)
 	p->rows = arena_more(
 	    p->check->arena, p->rows, p->n, &p->cap, sizeof *p->rows);
 	p->rows[p->n++] = (struct row){cl_row_digest(key, 0, h.stamp),
-	    st_page_digest(key, value), .group = group};
+	    st_page_digest(key, value),
+	    p->keeps_keys ? arena_str(p->check->arena, key) : STR_NONE,
+	    .group = group};
 }
 
 /* A finding names one shard, so the rows of a page come from only one. */
@@ -113,9 +117,10 @@ read_job(struct kv *kv, void *arg)
 }
 
 static struct page
-read_page(struct st_check *x, struct str first, struct str last)
+read_page(
+    struct st_check *x, struct str first, struct str last, bool keeps_keys)
 {
-	struct page p = {x, first, last,
+	struct page p = {x, first, last, .keeps_keys = keeps_keys,
 	    .applied = NEW_N(x->arena, uint64_t, x->placement->n_slots)};
 
 	engine_run_slow(
@@ -158,7 +163,7 @@ answer(struct st_check *x, struct arena *a, const struct cl_values_get *m,
 			asked[at.group] = await_applied(x, at, until);
 	}
 	x->wanted = asked;
-	p = read_page(x, m->first, m->last);
+	p = read_page(x, m->first, m->last, false);
 	buf_init(&digests, a);
 	for (uint32_t i = 0; i < p.n; i++) {
 		buf_le64(&digests, p.rows[i].version);
@@ -214,7 +219,6 @@ struct comparison {
 	struct poll *polls;
 	/* The other replicas first apply as much as this one had. */
 	bool aligned;
-	bool breaks_ties;
 };
 
 static int
@@ -398,8 +402,8 @@ is_tie(const struct row *r)
 	return count_of(r->agree) + 1 == count_of(r->differ);
 }
 
-/* Of two equal parties, the one with the group's preferred leader wins. Both
- * come to that result, whenever they compare. */
+/* Of two equal parties, the one without the group's preferred leader reports
+ * the tie. */
 static bool
 is_outvoted(const struct comparison *c, const struct row *r)
 {
@@ -420,6 +424,7 @@ confirm(struct comparison *c)
 	uint64_t until = world_mono_us(x->node->world) + APPLY_US;
 	struct st_check again = *x;
 	struct str from = c->own.first;
+	struct st_values_step *out = &c->own.step;
 	uint32_t ties = 0;
 
 	for (uint32_t i = 0; i < x->placement->n_slots; i++)
@@ -430,7 +435,7 @@ confirm(struct comparison *c)
 			until);
 	again.wrong = NEW_N(x->arena, bool, x->placement->n_slots);
 	while (from.len && !x->postponed) {
-		struct page p = read_page(&again, from, c->own.reached);
+		struct page p = read_page(&again, from, c->own.reached, true);
 
 		for (uint32_t i = 0; i < p.n; i++) {
 			const struct row *r = find_row(c, p.rows[i].version);
@@ -439,11 +444,10 @@ confirm(struct comparison *c)
 			    !is_outvoted(c, r))
 				continue;
 			CODE_PROBE("value_outvoted", true);
-			if (is_tie(r) && !c->breaks_ties &&
-			    !mutate("scrub_breaks_ties"))
-				ties++;
-			else
+			if (!is_tie(r) || mutate("scrub_breaks_ties"))
 				x->wrong[r->group] = true;
+			else if (ties++ < ST_TIES_LISTED)
+				out->tied[out->n_tied++] = p.rows[i].key;
 		}
 		from = p.step.next;
 	}
@@ -455,13 +459,13 @@ confirm(struct comparison *c)
 }
 
 struct st_values_step
-st_values_compare(struct st_check *x, struct str from, bool breaks_ties)
+st_values_compare(struct st_check *x, struct str from)
 {
-	struct comparison c = {.check = x, .breaks_ties = breaks_ties};
+	struct comparison c = {.check = x};
 
 	if (!st_check_within(from, x->table))
 		from = st_check_first_key(x, x->table);
-	c.own = read_page(x, from, STR_NONE);
+	c.own = read_page(x, from, STR_NONE, false);
 	if (!c.own.n)
 		return c.own.step;
 	qsort(c.own.rows, c.own.n, sizeof *c.own.rows, by_version);

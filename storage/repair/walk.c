@@ -49,7 +49,7 @@ st_check_open(struct st_check *x, uint32_t table, const struct st_gid *only)
 void
 st_check_begin(struct st_check *x, struct kv *kv)
 {
-	kv->inspects = true;
+	kv->inspects = !x->background;
 	x->rows = x->bytes = 0;
 	x->until_us = world_mono_us(x->node->world) + SLICE_US;
 	for (uint32_t i = 0; i < x->placement->n_slots; i++) {

@@ -273,6 +273,10 @@ take_out(
 		return false;
 	if (!cl_row_head(old, &h)) {
 		note_strays(b, t->count.table);
+		/* A snapshot must not take the new version for the first. */
+		if (b->replacing && !old.len)
+			st_history_put_row(
+			    b->kv, &b->scratch, key, old, b->replacing);
 		return true;
 	}
 	if (b->replacing > h.stamp && b->packs)

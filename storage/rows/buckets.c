@@ -4,6 +4,8 @@
 
 #include "base/mutate.h"
 #include "cluster/chunk.h"
+#include "storage/engine/kv.h"
+#include "storage/rows/remains.h"
 
 #define FORMAT      1u
 #define ITEM_WEIGHT 64u
@@ -160,10 +162,10 @@ add(const struct st_buckets *b, uint64_t *to, const uint64_t *sums)
 }
 
 /* Counts the range's items until they have that weight. The result ends at the
- * first item that it lacks. */
+ * first item that it lacks. With `stores` it is for a record. */
 static struct st_bucket
-read_items(
-    const struct st_buckets *b, struct cl_key_range range, int64_t weight)
+read_items(const struct st_buckets *b, struct cl_key_range range,
+    int64_t weight, bool stores)
 {
 	struct kv_cur *c = kv_open(b->kv, b->kind->items);
 	struct str end = prefixed(b, b->item_prefix, range.end), k, v;
@@ -177,7 +179,12 @@ read_items(
 			    b->arena, str_skip(k, b->item_prefix.len));
 			break;
 		}
-		b->kind->measure(x.sums, k, v);
+		if (v.len || b->kind->items != KV_ROWS)
+			b->kind->measure(x.sums, k, v);
+		else if (stores)
+			st_note_uncounted(b->kv, k);
+		else if (!b->kv->inspects)
+			kv_need_row(b->kv, v);
 	}
 	kv_close(c);
 	return x;
@@ -232,7 +239,7 @@ add_part(const struct st_bucket_walk *w, uint64_t *sums)
 {
 	const struct st_buckets *b = w->of;
 	struct cl_key_range part = cl_range_intersection(w->range, w->at.keys);
-	struct st_bucket x = read_items(b, part, INT64_MAX);
+	struct st_bucket x = read_items(b, part, INT64_MAX, false);
 
 	add(b, sums, x.sums);
 }
@@ -283,7 +290,7 @@ cut_front(const struct st_buckets *b, struct st_bucket *x)
 	struct st_bucket part;
 
 	if (x->sums[0] && !is_in_one_shard(b, x->keys)) {
-		struct str first = read_items(b, x->keys, 0).keys.end;
+		struct str first = read_items(b, x->keys, 0, false).keys.end;
 		struct cl_key_range shard;
 
 		if (str_eq(first, x->keys.end))
@@ -294,7 +301,7 @@ cut_front(const struct st_buckets *b, struct st_bucket *x)
 	} else if (weight_of(b, x->sums) <= b->weight_max) {
 		return false;
 	}
-	part = read_items(b, front, b->weight_max / 2);
+	part = read_items(b, front, b->weight_max / 2, true);
 	if (str_eq(part.keys.end, x->keys.end) || kv_failed(b->kv))
 		return false;
 	x->keys.start = part.keys.end;
@@ -309,7 +316,7 @@ cut_tail(const struct st_buckets *b, struct st_bucket *x, struct str key)
 {
 	struct st_bucket tail =
 	    read_items(b, (struct cl_key_range){key, x->keys.end},
-		b->weight_max / CHEAP_FRACTION);
+		b->weight_max / CHEAP_FRACTION, true);
 
 	if (!str_eq(tail.keys.end, x->keys.end) || str_eq(key, x->keys.start) ||
 	    !is_in_one_shard(b, tail.keys))
@@ -456,7 +463,7 @@ st_buckets_recount(const struct st_buckets *b, const struct cl_extent *e,
 		if (str_cmp(own.start, *from) > 0)
 			*from = own.start;
 		find(b, start_of(b, *from), &stored);
-		real = read_items(b, stored.keys, INT64_MAX);
+		real = read_items(b, stored.keys, INT64_MAX, true);
 		if (stored.malformed || memcmp(real.sums, stored.sums,
 					    b->n_sums * sizeof *real.sums) != 0)
 			store(b, &real);

@@ -6,6 +6,7 @@
 #include "cluster/catalog.h"
 #include "cluster/feature.h"
 #include "cluster/key.h"
+#include "storage/engine/checksums.h"
 #include "storage/engine/kv.h"
 #include "storage/rows/history_pack.h"
 
@@ -163,6 +164,35 @@ st_history_has_large(const struct st_history *h)
 	return atomic_load(&h->large);
 }
 
+/* ---- checksums ---- */
+
+void
+st_history_seal(const struct kv *kv, struct buf *b, struct str key,
+    struct str row, bool with_length)
+{
+	bool sums = st_checksums_enabled(kv->checksums);
+
+	if (with_length)
+		buf_varint(b, row.len + (sums ? ST_CHECKSUM_BYTES : 0));
+	if (sums)
+		buf_le32(b, st_checksum(str_skip(key, CL_KEY_PREFIX), 0, row));
+	buf_str(b, row);
+}
+
+bool
+st_history_unseal(struct kv *kv, struct str key, struct str *row)
+{
+	uint16_t slot = 0;
+
+	if (st_has_checksum(*row) &&
+	    !st_checksum_verify(str_skip(key, CL_KEY_PREFIX), &slot, row) &&
+	    !mutate("old_versions_unchecked"))
+		*row = STR_NONE;
+	if (!row->len && !kv->inspects)
+		st_checksums_report(kv->checksums, key);
+	return row->len > 0;
+}
+
 /* ---- writing ---- */
 
 void
@@ -189,8 +219,13 @@ void
 st_history_put_row(struct kv *kv, struct buf *scratch, struct str key,
     struct str old, cl_stamp stamp)
 {
+	size_t len;
+
 	row_record_key(scratch, key, stamp, stamp);
-	kv_put(kv, KV_HISTORY, buf_view(scratch), old);
+	len = scratch->len;
+	st_history_seal(kv, scratch, key, old, false);
+	kv_put(kv, KV_HISTORY, str_of(scratch->p, len),
+	    str_skip(buf_view(scratch), len));
 }
 
 static struct str
@@ -281,12 +316,14 @@ st_history_find(struct kv_cur *c, struct buf *scratch, struct str key,
 	struct str k;
 
 	row_record_key(scratch, key, upto, after + 1);
-	if (kv_seek(c, buf_view(scratch), &k, row) && k.len == scratch->len &&
-	    memcmp(k.p, scratch->p, k.len - STAMP_BYTES) == 0 &&
-	    stamp_at(k, k.len - STAMP_BYTES) <= upto)
+	if ((kv_seek(c, buf_view(scratch), &k, row) && k.len == scratch->len &&
+		memcmp(k.p, scratch->p, k.len - STAMP_BYTES) == 0 &&
+		stamp_at(k, k.len - STAMP_BYTES) <= upto) ||
+	    st_history_pack_find(c, scratch, key, upto, row)) {
+		if (!st_history_unseal(c->kv, key, row))
+			kv_need_row(c->kv, *row);
 		return true;
-	if (st_history_pack_find(c, scratch, key, upto, row))
-		return true;
+	}
 	if (!kv_get_covered(c->kv, key, upto, scratch))
 		return false;
 	*row = buf_view(scratch);

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
+#include "storage/engine/kv.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/history_pack.h"
 #include "storage/rows/view.h"
@@ -75,6 +76,12 @@ add_items(struct sending *s, uint32_t skip)
 		if (v.stamp <= w->since || v.stamp > w->range->upto ||
 		    !st_extent_has(&w->extent, v.key) || n++ < skip)
 			continue;
+		if (w->kind != ST_HISTORY_CHANGES &&
+		    !st_history_unseal(w->cursor->kv, v.key, &v.row)) {
+			/* All versions of a record have one stamp. */
+			add_horizon(s, w->table, v.stamp);
+			break;
+		}
 		s->bytes += ITEM_BYTES + v.key.len + v.row.len;
 		if (w->kind == ST_HISTORY_CHANGES)
 			covered = st_history_walk_covered(w, &v);
@@ -356,6 +363,8 @@ derive_entries(struct deriving *d, struct st_history_range *r, cl_stamp since)
 				continue;
 			if (w->kind == ST_HISTORY_CHANGES)
 				v.row = st_history_walk_covered(w, &v);
+			else
+				(void)st_history_unseal(d->kv, v.key, &v.row);
 			derive_entry(d, &v);
 		}
 	kv_close(w->cursor);

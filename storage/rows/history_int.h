@@ -36,9 +36,16 @@ uint32_t st_history_next_epoch(
     struct kv_cur *c, struct buf *scratch, uint32_t id, uint32_t epoch);
 /* Finds the row's oldest record with a stamp in (after, upto], in the period of
  * `upto`, or else the packed or covered one of `upto`. *row is good until the
- * cursor moves or `scratch` changes. */
+ * cursor moves or `scratch` changes. It is empty if the version is corrupt. */
 bool st_history_find(struct kv_cur *c, struct buf *scratch, struct str key,
     cl_stamp after, cl_stamp upto, struct str *row);
+/* Appends an old version in its stored form, which is that of a row
+ * (storage/engine/checksums.h). */
+void st_history_seal(const struct kv *kv, struct buf *b, struct str key,
+    struct str row, bool with_length);
+/* Strips the checksum. If the version is corrupt, it reports the key, empties
+ * *row and returns false. */
+bool st_history_unseal(struct kv *kv, struct str key, struct str *row);
 /* As st_history_put_entry, but it keeps a later removal of the entry. */
 void st_history_merge_entry(struct kv *kv, struct buf *scratch, struct str key,
     struct str value, cl_stamp stamp);

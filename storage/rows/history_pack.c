@@ -81,10 +81,13 @@ put_singly(const struct st_history_pack *p, struct kv *kv, struct buf *scratch)
 	buf_init(&key, scratch->arena);
 	buf_put(&key, p->first.p, CL_KEY_PREFIX);
 	while (versions.left) {
+		struct str row;
+
 		key.len = CL_KEY_PREFIX;
 		buf_str(&key, cur_lenstr(&versions));
-		st_history_put_row(kv, scratch, buf_view(&key),
-		    cur_lenstr(&versions), p->stamp);
+		row = cur_lenstr(&versions);
+		(void)st_history_unseal(kv, buf_view(&key), &row);
+		st_history_put_row(kv, scratch, buf_view(&key), row, p->stamp);
 	}
 }
 
@@ -135,5 +138,5 @@ st_history_pack_add(struct st_history_pack *p, struct kv *kv,
 		(void)buf_reserve(&p->value, PACK_BYTES - p->value.len);
 	p->last = old->key;
 	buf_lenstr(&p->value, str_skip(old->key, CL_KEY_PREFIX));
-	buf_lenstr(&p->value, old->value);
+	st_history_seal(kv, &p->value, old->key, old->value, true);
 }

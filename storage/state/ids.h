@@ -40,6 +40,7 @@
  *     C table (4) slot (2)       -> rows, bytes and digest (counts.h)
  *     F table (4) record (1)     -> its statistics (analyses.c)
  *     k table (4) group          -> the replica skipped writes (skipped.h)
+ *     u row key                  -> a corrupt row, uncounted (remains.h)
  *     n OID (4)                  -> its cumulative counters (tallies.h)
  *     X index (4) slot (2)       -> how far the index is filled in (index.h)
  *     U index (4) slot (2)       -> position of the unique backfill (unique.c)

@@ -2,8 +2,11 @@
  * tombstones, and vacant keys. */
 #include "cluster/row.h"
 #include "regress/lib/cu.h"
+#include "storage/engine/kv.h"
 #include "storage/placement/purge.h"
 #include "storage/rows/books.h"
+#include "storage/rows/history_int.h"
+#include "storage/rows/remains.h"
 #include "storage/rows/view.h"
 #include "storage/runtime/clock.h"
 #include "storage/t/node_rig.h"
@@ -194,6 +197,25 @@ damaged(struct str good)
 }
 
 static void
+check_checksums(struct kv *kv, struct buf *b)
+{
+	const struct str key = STR(KEY("key"));
+	struct str v;
+
+	st_history_seal(kv, b, key, STR("row"), true);
+	CHECK(str_eq(buf_view(b), STR("\7\216\235\40\333row")));
+	v = str_skip(buf_view(b), 1);
+	CHECK(st_history_unseal(kv, key, &v) && str_eq(v, STR("row")));
+	kv_put_corrupt(kv, key,
+	    STR("\200\201ab\1\4"
+		"12345678columns"));
+	v = st_remains_of(kv, b->arena, key);
+	CHECK(st_is_remains(v) && str_eq(v, STR("\200\201ab\0\0"
+						"12345678")));
+	kv_del(kv, KV_ROWS, key);
+}
+
+static void
 formats_job(struct kv *kv, void *arg)
 {
 	const struct str four[] = {
@@ -206,6 +228,8 @@ formats_job(struct kv *kv, void *arg)
 	struct str v;
 
 	buf_init(&scratch, arg);
+	check_checksums(kv, &scratch);
+	kv->checksums = NULL; /* as below feature level 11 */
 	st_tombstones_init(&list, arg, (struct st_gid){2, 3, 4});
 	for (int i = 0; i < 4; i++) {
 		st_history_pack_add(&pack, kv, &scratch,

@@ -2,10 +2,15 @@
 
 #include "base/mutate.h"
 #include "base/probe.h"
+#include "cluster/chunk.h"
 #include "cluster/shard_walk.h"
+#include "expr/shard_bound.h"
 #include "gateway/commands/cluster/repair_pages.h"
 #include "gateway/kv/holds.h"
+#include "gateway/session/context.h"
 #include "gateway/task/phase.h"
+
+#define TIES_MAX 100u /* that one statement reports */
 
 /* Wrong rows are kept by their keys or slots, because they may pass to other
  * groups before those are compared. */
@@ -35,6 +40,8 @@ struct gw_recounts {
 	struct arena *arena;
 	struct map *nodes; /* by member */
 	struct gw_worker *worker;
+	struct cl_wrong_rows tied[TIES_MAX];
+	uint32_t n_tied;
 };
 
 struct gw_recounts *
@@ -74,6 +81,20 @@ keep_history(struct gw_recounts *r, struct node *n, cl_stamp from)
 	}
 }
 
+static void
+note_tie(struct gw_recounts *r, struct cl_wrong_rows row)
+{
+	if (cl_is_chunk(row.start))
+		row.start = cl_chunk_owner(row.start);
+	for (uint32_t i = 0; i < r->n_tied; i++)
+		if (r->tied[i].table == row.table &&
+		    str_eq(r->tied[i].start, row.start))
+			return;
+	if (r->n_tied < TIES_MAX)
+		r->tied[r->n_tied++] = (struct cl_wrong_rows){
+		    row.table, .start = arena_str(r->arena, row.start)};
+}
+
 static struct err *
 accept(void *arg, struct arena *a, struct gw_unit *u,
     const struct cl_task_paged *page)
@@ -86,6 +107,8 @@ accept(void *arg, struct arena *a, struct gw_unit *u,
 
 	TRY(cl_msg_decode(scratch, CL_MSG_RECOUNTED, page->output, &msg));
 	found = msg;
+	for (uint32_t i = 0; i < found->n_tied; i++)
+		note_tie(r, found->tied[i]);
 	for (uint32_t i = 0; i < found->n_wrong; i++) {
 		struct cl_wrong_rows w = found->wrong[i];
 
@@ -303,4 +326,36 @@ gw_recounts_used(
 			f->repaired[f->n_repaired++].at = at;
 		}
 	}
+}
+
+uint32_t
+gw_recounts_warn(const struct gw_recounts *r, struct gw_session *s,
+    const struct cl_catalog *c)
+{
+	for (uint32_t i = 0; i < r->n_tied; i++) {
+		const struct cl_table *t =
+		    cl_catalog_table(c, r->tied[i].table);
+		struct buf row;
+
+		buf_init(&row, r->arena);
+		if (t && t->index) {
+			buf_printf(&row, "an index entry of table \"%.*s\"",
+			    STR_FMT(t->name));
+		} else if (t) {
+			buf_printf(&row, "row (");
+			ex_shard_bound_text(&row, r->arena, &ex_env_default, c,
+			    t, r->tied[i].start);
+			buf_printf(
+			    &row, ") of table \"%.*s\"", STR_FMT(t->name));
+		} else {
+			buf_printf(
+			    &row, "a row of relation %u", r->tied[i].table);
+		}
+		gw_session_warn(s, r->arena, ERRCODE_DATA_CORRUPTED,
+		    "replicas disagree on %s, and no majority or checksum "
+		    "decides; "
+		    "both values stay until it is written again",
+		    buf_cstr(&row));
+	}
+	return r->n_tied;
 }

@@ -7,6 +7,7 @@
 #include "gateway/task/task.h"
 
 struct gw_recounts;
+struct gw_session;
 
 struct gw_recounts *gw_recounts_new(struct arena *a);
 /* Continues the recounts that have not ended, of the nodes in `verified`. */
@@ -21,5 +22,8 @@ void gw_recounts_used(
 /* Forgets the wrong rows of ordered tables that stayed in their groups until
  * those were compared. `c` is at least as new as the leaders' catalogs were. */
 void gw_recounts_settle(struct gw_recounts *r, const struct cl_catalog *c);
+/* Warns of the rows whose values are tied, and returns their number. */
+uint32_t gw_recounts_warn(const struct gw_recounts *r, struct gw_session *s,
+    const struct cl_catalog *c);
 
 #endif

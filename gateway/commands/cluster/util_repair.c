@@ -446,6 +446,9 @@ gw_util_repair(struct gw_session *s, struct gw_portal *p)
 	if (gw_stmt_cancelled(r.stmt) || now_us(&r) >= r.stmt->end_us)
 		TRY(gw_stmt_check(r.stmt, p->arena));
 	TRY(e);
+	if (r.recounts)
+		r.different += gw_recounts_warn(
+		    r.recounts, s, gw_repair_catalog(r.stmt, p->arena));
 	p->rows = gw_rows_new(p->arena, N_COLUMNS);
 	v = gw_rows_add(p->rows);
 	v[0] = val_int(EX_INT8, r.n_groups);

@@ -4,7 +4,6 @@
 #include "regress/sim/script.h"
 #include "storage/repair/corrupt.h"
 #include "storage/repair/resync.h"
-#include "storage/rows/history_int.h"
 
 #define MS       SCRIPT_MS
 #define SECOND   (1000ull * MS)
@@ -16,6 +15,8 @@
 #define OTHER   (SCRIPT_ONE + 3)
 
 #define SUM "SELECT sum(v) FROM three"
+/* Of a key in the history (storage/rows/history.h). */
+#define KIND_AT 8
 
 struct search {
 	struct arena *arena;
@@ -33,9 +34,8 @@ consider(void *arg, struct str key, struct str value)
 	(void)value;
 	if (!str_has_prefix(key, x->prefix))
 		return false;
-	if (x->file == KV_ROWS ||
-	    key.p[ST_HISTORY_HEAD - 1] == ST_HISTORY_ROW ||
-	    key.p[ST_HISTORY_HEAD - 1] == ST_HISTORY_PACK)
+	if (x->file == KV_ROWS || key.p[KIND_AT] == 'R' ||
+	    key.p[KIND_AT] == 'P')
 		x->key = arena_str(x->arena, key);
 	return x->file == KV_HISTORY || x->skips--;
 }

@@ -652,10 +652,6 @@ const struct setting gw_setting_table[] = {
     ENUM("skaidb.dump_mode", "auto", 0, "auto,on,off",
 	"Makes the system catalogs describe tables in the form that pg_dump "
 	"needs; auto means on if application_name is pg_dump."),
-    ENUM("skaidb.fail_early", "certain", 0, "off,certain,on",
-	"Sets when a serializable writer may fail before COMMIT because its "
-	"reads have changed: never (off), if it can no longer commit "
-	"(certain), or if it could not commit at that moment (on)."),
     {EX_KEPT_NAMES, SETTING_BOOL, "on", SETTING_SUPERUSER, 0, 0, NULL, NULL,
 	"Lets a role that had the name of a built-in object before an upgrade "
 	"hide that object from other roles."},

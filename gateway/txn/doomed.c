@@ -1,7 +1,6 @@
 #include "gateway/txn/doomed.h"
 
 #include "cluster/key.h"
-#include "gateway/kv/source.h"
 #include "gateway/txn/reads_int.h"
 #include "gateway/worker/worker.h"
 
@@ -164,8 +163,7 @@ find_suspects(const struct gw_doom_check *c, struct arena *a,
 	buf_be32(&name, k->table);
 	buf_str(&name, key);
 	row = map_get(c->reads->by_key, buf_view(&name));
-	/* Values and absence can return, but a row version cannot. */
-	if (row && (!c->certain || (row->exact && row->stamp)))
+	if (row)
 		add_suspect(out, (struct gw_suspect){.row = row});
 	LIST_FOREACH(at, &c->reads->ranges)
 	{
@@ -174,73 +172,12 @@ find_suspects(const struct gw_doom_check *c, struct arena *a,
 
 		if (++scans > WATCHED_SCANS)
 			break;
-		if (x->table == k->table &&
-		    (!c->certain || x->n || x->omitted) && may_cover(a, x, key))
+		if (x->table == k->table && may_cover(a, x, key))
 			add_suspect(out, (struct gw_suspect){.range = x});
 	}
 }
 
 /* ---- checking them ---- */
-
-/* A transaction that deletes all its new rows again commits as a reader. */
-static bool
-replaces_any_row(struct gw_overlay_view v)
-{
-	const struct gw_row_change *c;
-
-	for (size_t at = 0; (c = next_sample(v, &at));)
-		if (c->cond == GW_IF_STAMP && !c->table->t->index)
-			return true;
-	return false;
-}
-
-/* Both scans have one order. *lost: `now` lacks a row version of `then`. */
-static struct err *
-find_lost_version(struct sql_source *src, struct arena *a,
-    struct sql_scan *then, struct sql_scan *now, bool *lost)
-{
-	struct arena *of_then = arena_new(a, "row"),
-		     *of_now = arena_new(a, "row");
-	struct sql_row was, is;
-	bool more;
-
-	for (*lost = false; !*lost;) {
-		arena_reset(of_then);
-		TRY(src->ops->scan_next(then, of_then, &was, &more));
-		if (!more)
-			break;
-		do {
-			arena_reset(of_now);
-			TRY(src->ops->scan_next(now, of_now, &is, &more));
-		} while (more && !str_eq(is.key, was.key));
-		*lost = !more || is.stamp != was.stamp;
-	}
-	return NULL;
-}
-
-/* Returns whether a row of the scan was updated or deleted, which is final. */
-static bool
-has_lost_version(const struct gw_reads *r, struct gw_stmt *s, struct arena *a,
-    struct sql_scan_req what)
-{
-	struct gw_stmt *past = arena_dup(a, s, sizeof *s);
-	struct sql_source *src = gw_source_new(a, s);
-	struct sql_scan *then, *now;
-	bool lost = false;
-
-	past->snapshot = r->snapshot;
-	what.ordered = true;
-	what.inverted = NULL;
-	what.terms = NULL;
-	if (src->ops->scan_open(gw_source_new(a, past), a, &what, &then))
-		return false;
-	if (!src->ops->scan_open(src, a, &what, &now)) {
-		lost = !find_lost_version(src, a, then, now, &lost) && lost;
-		src->ops->scan_close(now);
-	}
-	src->ops->scan_close(then);
-	return lost;
-}
 
 static bool
 any_has_changed(
@@ -255,14 +192,9 @@ any_has_changed(
 	s->needs = NULL;
 	if (until < s->end_us)
 		gw_stmt_end_by(s, until);
-	for (uint32_t i = 0; i < all->n; i++) {
-		struct sql_scan_req scan;
-
-		if (gw_suspect_changed(c->reads, s, a, all->items[i], &scan) &&
-		    (!c->certain || all->items[i].row ||
-			has_lost_version(c->reads, s, a, scan)))
+	for (uint32_t i = 0; i < all->n; i++)
+		if (gw_suspect_changed(c->reads, s, a, all->items[i]))
 			return true;
-	}
 	return false;
 }
 
@@ -296,7 +228,7 @@ gw_is_doomed(struct gw_doom_watch *watch, struct arena *parent,
 
 	/* The reads would wait for the rows that a load has prepared. */
 	if (!n || gw_overlay_sent(c->writes)->stream ||
-	    (c->certain && !replaces_any_row(gw_overlay_now(c->writes))))
+	    !next_sample(gw_overlay_now(c->writes), &(size_t){0}))
 		return false;
 	a = arena_new(parent, "early validation");
 	keys = copy_keys(watch, a, n);

@@ -25,8 +25,6 @@ struct gw_doom_check {
 	const struct gw_stmt *stmt;
 	struct gw_reads *reads;    /* with their snapshot */
 	struct gw_overlay *writes; /* no savepoint can undo them */
-	/* Only a conflict counts that no later write can remove. */
-	bool certain;
 };
 /* Returns true only if COMMIT would fail now. May yield. */
 bool gw_is_doomed(struct gw_doom_watch *watch, struct arena *a,

@@ -836,7 +836,7 @@ row_has_changed(struct looking *l, const struct gw_read_row *row)
 
 bool
 gw_suspect_changed(const struct gw_reads *r, struct gw_stmt *s, struct arena *a,
-    struct gw_suspect read, struct sql_scan_req *scan)
+    struct gw_suspect read)
 {
 	struct looking l = {.reads = r,
 	    .stmt = s,
@@ -844,18 +844,14 @@ gw_suspect_changed(const struct gw_reads *r, struct gw_stmt *s, struct arena *a,
 	    .src = gw_source_new(a, s),
 	    .same = true};
 	const struct gw_read_range *x = read.range;
-	struct expr *filter = NULL;
+	struct sql_scan_req scan;
 
 	take_catalog(&l);
 	if (!x)
 		return row_has_changed(&l, read.row);
-	*scan = consumed(a, x, request_of_range(&l, x));
-	if (!scan->table || scan->table->version != x->version ||
-	    (x->index && !scan->index) ||
-	    (x->filter.len && ex_decode(a, x->filter, &filter)))
-		return false;
-	scan->filter = filter;
-	return !look_at_range(&l, a, x) && !l.same;
+	scan = request_of_range(&l, x);
+	return scan.table && scan.table->version == x->version &&
+	       (!x->index || scan.index) && !look_at_range(&l, a, x) && !l.same;
 }
 
 size_t

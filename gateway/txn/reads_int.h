@@ -117,9 +117,9 @@ struct gw_suspect {
 	const struct gw_read_range *range;
 };
 /* Repeats the read, and returns true if it differs. An error or a schema change
- * gives false. *scan is the request for a range that differs. */
+ * gives false. */
 bool gw_suspect_changed(const struct gw_reads *r, struct gw_stmt *s,
-    struct arena *a, struct gw_suspect read, struct sql_scan_req *scan);
+    struct arena *a, struct gw_suspect read);
 
 /* NULL when there is no room for it. */
 struct gw_read_range *gw_reads_range(

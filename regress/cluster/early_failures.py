@@ -1,6 +1,5 @@
 #!/usr/bin/python3
-"""A SERIALIZABLE writer learns of a conflict before its COMMIT. By default it
-does so only if it can no longer commit."""
+"""A SERIALIZABLE writer learns of a conflict before its COMMIT."""
 import psycopg2
 from lib import Cluster, main
 from claims import check, claim, equal
@@ -55,7 +54,7 @@ def a_writer_fails_at_once_if_a_scanned_row_was_replaced():
 
 
 @claim
-def a_conflict_that_can_vanish_counts_only_on_request():
+def a_conflict_counts_unless_it_has_vanished():
     for read, write, undo in (
             (SUM, "insert into t values (0, 3)", "delete from t where id = 0"),
             ("select from t where id = 3", "insert into t values (3)",
@@ -63,27 +62,24 @@ def a_conflict_that_can_vanish_counts_only_on_request():
             ("select v from t where id = 1", CHANGE,
              "update t set v = 1 where id = 1")):
         reader, rival = after_conflict(read, write)
-        equal(run(reader, UPDATE), None)
         commit(rival, undo)
-        equal((read, run(reader, "commit")), (read, None))
-        reader, _ = after_conflict("set skaidb.fail_early = on;" + read, write)
+        equal((read, run(reader, UPDATE), run(reader, "commit")), (read, None, None))
+        reader, _ = after_conflict(read, write)
         equal((read, run(reader, UPDATE)), (read, "40001"))
 
 
 @claim
 def a_writer_that_undoes_its_writes_commits():
     for write, undo in (("savepoint s;" + UPDATE, "rollback to s"),
-                        ("insert into own values (2)", "delete from own where id = 2"),
                         ("select from own for update", "select 1")):
         reader, _ = after_conflict(SUM, CHANGE)
         equal([run(reader, sql) for sql in (write, undo, "commit")], [None] * 3)
 
 
 @claim
-def settings_leave_the_failure_to_commit():
-    for setting in "fail_early = off;", "compatibility_level = 10;":
-        reader, _ = after_conflict("set skaidb." + setting + SUM, CHANGE)
-        equal((run(reader, UPDATE), run(reader, "commit")), (None, "40001"))
+def an_older_program_fails_at_commit():
+    reader, _ = after_conflict("set skaidb.compatibility_level = 10;" + SUM, CHANGE)
+    equal((run(reader, UPDATE), run(reader, "commit")), (None, "40001"))
 
 
 def checks_beside(write):

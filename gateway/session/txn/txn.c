@@ -499,7 +499,6 @@ static bool
 fails_early(struct gw_session *s, struct gw_portal *p)
 {
 	uint32_t level = gw_settings_derived(s->settings)->compat_level;
-	const char *mode;
 
 	if (!s->snapshot || s->txn != GW_TXN_BLOCK || s->implicit ||
 	    s->atomic || s->n_savepoints || p->run->outer || s->ops.guesses ||
@@ -507,12 +506,9 @@ fails_early(struct gw_session *s, struct gw_portal *p)
 	    !gw_overlay_bytes(s->overlay) || gw_pending_mark(s->pending) ||
 	    (level && level < CL_FEATURE_TABLE_USERS))
 		return false;
-	mode = gw_setting_get(s->settings, "skaidb.fail_early");
 	gw_reads_set_snapshot(s->reads, s->snapshot);
-	return strcmp(mode, "off") != 0 &&
-	       gw_is_doomed(s->doom, p->arena,
-		   &(struct gw_doom_check){&p->stmt, s->reads, s->overlay,
-		       strcmp(mode, "certain") == 0});
+	return gw_is_doomed(s->doom, p->arena,
+	    &(struct gw_doom_check){&p->stmt, s->reads, s->overlay});
 }
 
 struct err *

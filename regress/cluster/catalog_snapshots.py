@@ -172,6 +172,24 @@ def dumps_beside_migrations_are_of_one_moment():
 
 
 @claim
+def a_block_that_began_without_the_catalogs_leader_keeps_its_definitions():
+    tables = "select relname from pg_class where relname ~ '^t_'"
+    with Cluster(nodes=3, gateways=1) as three:
+        three.wait_voters(3)
+        cur = three.connect().cursor()
+        cur.execute("create table t_early ()")
+        for node in three.nodes[1:]:
+            node.pause()
+        cur.execute("begin isolation level repeatable read;" + tables)
+        for node in three.nodes[1:]:
+            node.resume()
+        three.wait_works()
+        three.query("alter table t_early rename to t_late")
+        cur.execute(tables)
+        equal(cur.fetchall(), [("t_early",)])
+
+
+@claim
 def a_snapshot_gives_back_no_privilege():
     here, there = sessions()
     here("create role clerk; create sequence q; select nextval('q')",

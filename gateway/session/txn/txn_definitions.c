@@ -42,7 +42,8 @@ leader_answers(struct gw_session *s)
 }
 
 /* Drivers read the catalogs on their own, and must keep working without the
- * catalog's leader or history. So only a dump or an import fails then. */
+ * catalog's leader or history. So only a dump or an import fails then. Others
+ * get the catalog that the gateway had when it took the snapshot. */
 static struct err *
 load(struct gw_portal *p, struct arena *a)
 {
@@ -95,10 +96,17 @@ find_definitions(struct gw_portal *p, struct arena *a)
 {
 	/* Functions call this, and must not leave a catalog half built. */
 	struct guard_frame *guard = guard_suspend();
+	const struct gw_snapshot *snap = p->stmt.snapshot;
 	struct err *e = load(p, a);
 
-	if (!e && p->stmt.snapshot->definitions)
-		add_own_changes(p, p->stmt.snapshot->definitions);
+	if (!e && snap->definitions) {
+		add_own_changes(p, snap->definitions);
+	} else if (!e && snap->catalog) {
+		struct cl_catalog *first = cl_committed_view(snap->catalog);
+
+		cl_catalog_keep(first, p->arena);
+		add_own_changes(p, first);
+	}
 	guard_resume(guard);
 	return e;
 }

@@ -77,11 +77,14 @@ lock_for(const struct sql_write *w)
 						     : SQL_ROW_UPDATE;
 }
 
-/* Can both be looked at in one request? */
+/* Can both be looked at in one request? A row that moves is locked before its
+ * new key, which the holder of the row may be about to insert. */
 static bool
 is_alike(const struct sql_write *x, const struct sql_write *y)
 {
-	return x->table == y->table && lock_for(x) == lock_for(y);
+	return x->table == y->table && lock_for(x) == lock_for(y) &&
+	       (x->table->index ||
+		   (x->kind == SQL_INSERT) == (y->kind == SQL_INSERT));
 }
 
 /* Whether the transaction is known to have locked another version of the row

@@ -684,7 +684,8 @@ serve_send(struct turn *t, const struct cl_relay_send *m, struct send *s)
 	const struct cl_notify *batch = batch_of(s->arena, m);
 	struct sender *last;
 
-	if (m->epoch != y->epoch)
+	/* The cluster's gateways do not poll a witness, and know no epoch. */
+	if (m->epoch != y->epoch && (m->epoch || !y->node->witness))
 		return CL_REFUSE_EPOCH;
 	while (turn_lasts(t) && world_mono_us(y->node->world) < *from_us)
 		wait_tick(y, &s->done, *from_us);

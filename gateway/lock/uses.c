@@ -16,7 +16,7 @@
 /* The reads, writes or locks of one relation by one transaction. */
 struct access {
 	uint64_t first_portal; /* 0: there are none */
-	uint64_t last_statement;
+	uint64_t first_statement, last_statement;
 	uint32_t savepoint; /* of the first one */
 };
 
@@ -24,9 +24,9 @@ struct use {
 	uint32_t oid;
 	struct access read, write, lock;
 	struct access change;    /* as `write`, but without mere row locks */
-	uint64_t named_portal;   /* the first one that named it, or 0 */
 	uint64_t load_statement; /* the last COPY */
-	bool read_in_block, without_key, overtaken;
+	bool read_in_block, without_key, overtaken, replaced;
+	bool may_write_later;
 };
 
 struct gate {
@@ -48,7 +48,7 @@ struct gw_uses {
 	struct gw_worker *worker;
 	struct arena *arena;
 	struct gw_ops *ops;
-	gw_cursor_test *has_cursor;
+	const struct gw_uses_ops *session;
 	void *arg;
 
 	struct use *items;
@@ -60,7 +60,11 @@ struct gw_uses {
 	uint64_t transaction; /* its first statement */
 	uint64_t portal;      /* 0 between statements */
 	uint32_t savepoint;
+	unsigned intent; /* of the running statement */
+	uint32_t gated;  /* gw_uses_take_gated */
 	bool in_snapshot;
+	bool timed_out; /* the transaction has passed a lasting gate for that */
+	bool lost_rows; /* some use may be `replaced` */
 
 	/* The ids of the gate at which it waits, and of one that its statement
 	 * may pass; or 0. */
@@ -85,14 +89,14 @@ uses_of_worker(struct gw_worker *w)
 
 struct gw_uses *
 gw_uses_open(struct gw_worker *w, struct arena *a, struct gw_ops *ops,
-    gw_cursor_test *has_cursor, void *arg)
+    const struct gw_uses_ops *session, void *arg)
 {
 	struct gw_uses *u = NEW(a, struct gw_uses);
 
 	*u = (struct gw_uses){.worker = w,
 	    .arena = a,
 	    .ops = ops,
-	    .has_cursor = has_cursor,
+	    .session = session,
 	    .arg = arg,
 	    .statement = 1,
 	    .transaction = 1};
@@ -148,14 +152,16 @@ note_access(const struct gw_uses *u, struct access *x)
 {
 	if (!x->first_portal) {
 		x->first_portal = u->portal ? u->portal : UINT64_MAX;
+		x->first_statement = u->statement;
 		x->savepoint = u->savepoint;
 	}
 	return x;
 }
 
 void
-gw_uses_enter(struct gw_uses *u, uint64_t portal, bool in_snapshot)
+gw_uses_enter(struct gw_uses *u, uint64_t portal, bool in_snapshot, unsigned to)
 {
+	u->intent = to;
 	u->portal = portal;
 	u->in_snapshot = in_snapshot;
 }
@@ -174,8 +180,7 @@ gw_uses_add(struct gw_uses *u, uint32_t oid, unsigned to)
 		(void)note_access(u, &use->change);
 	if (to & GW_TO_LOAD)
 		use->load_statement = u->statement;
-	if (!use->named_portal)
-		use->named_portal = u->portal;
+	use->may_write_later |= (to & GW_TO_READ_THEN_WRITE) != 0;
 	return added;
 }
 
@@ -197,6 +202,8 @@ reach_table(const struct gw_stmt *s, const struct cl_table *t, unsigned to)
 		struct use *x = use_of(s->view->uses, cl_table_oid(t));
 
 		(void)note_access(s->view->uses, writes ? &x->write : &x->read);
+		x->may_write_later |=
+		    (s->view->uses->intent & GW_TO_READ_THEN_WRITE) != 0;
 		if (to != GW_TO_WRITE)
 			return;
 		(void)note_access(s->view->uses, &x->change);
@@ -222,11 +229,11 @@ gw_uses_withdraw(struct gw_uses *u)
 	for (uint32_t i = 0; i < u->n; i++) {
 		struct use *x = &u->items[i];
 
-		if (x->read.first_portal == u->portal)
+		if (x->read.first_statement == u->statement)
 			x->read.first_portal = 0;
-		if (x->write.first_portal == u->portal)
+		if (x->write.first_statement == u->statement)
 			x->write.first_portal = 0;
-		if (x->change.first_portal == u->portal)
+		if (x->change.first_statement == u->statement)
 			x->change.first_portal = 0;
 		x->read.last_statement = x->write.last_statement = 0;
 		x->load_statement = 0;
@@ -239,6 +246,7 @@ gw_uses_end_statement(struct gw_uses *u)
 {
 	u->statement++;
 	u->portal = u->admitted_at = 0;
+	u->intent = u->gated = 0;
 	u->passes_lasting = false;
 }
 
@@ -249,6 +257,7 @@ gw_uses_end_transaction(struct gw_uses *u)
 		arena_free(u->index_arena);
 	u->index = NULL;
 	u->n = u->savepoint = 0;
+	u->timed_out = u->lost_rows = false;
 	gw_uses_end_statement(u);
 	u->transaction = u->statement;
 }
@@ -281,6 +290,12 @@ gw_uses_overtaken(const struct gw_stmt *s, uint32_t oid)
 {
 	return s->view && s->view->uses &&
 	       use_of(s->view->uses, oid)->overtaken;
+}
+
+bool
+gw_uses_replaced(struct gw_uses *u, uint32_t oid)
+{
+	return u->lost_rows && use_of(u, oid)->replaced;
 }
 
 uint64_t
@@ -319,6 +334,8 @@ lasting_uses(const struct gw_uses *u, const struct use *x)
 {
 	unsigned uses = x->read.first_portal ? GW_HAS_READ : 0;
 
+	if (uses && x->may_write_later && !u->timed_out)
+		uses |= GW_MAY_WRITE_LATER;
 	if (uses && x->read_in_block && !x->lock.first_portal)
 		uses |= GW_MAY_READ_AGAIN;
 	if (x->change.first_portal)
@@ -341,6 +358,39 @@ running_uses(const struct gw_uses *u, const struct use *x)
 	return x->read.last_statement == u->statement ? GW_IS_READING : 0;
 }
 
+static bool
+loses_rows(const struct gw_uses *u, const struct use *x, unsigned wanted)
+{
+	return wanted & GW_LOSES_ROWS && is_earlier(u, &x->read);
+}
+
+/* A reader that lasting gates do not stop has no stake in its rows. A stream of
+ * such readers would otherwise fail every attempt of the change. */
+static enum gw_stake
+stake_of(
+    const struct gw_uses *u, const struct use *x, unsigned wanted, bool cursor)
+{
+	bool has_written =
+	    is_earlier(u, wanted & GW_HAS_CHANGED ? &x->change : &x->write);
+
+	if (wanted & GW_WRITERS && (x->load_statement == u->statement ||
+				       (x->without_key && has_written)))
+		return GW_STAKE_FAILURE;
+	if (wanted & GW_LOSES_ROWS && has_written &&
+	    x->write.first_statement != u->statement)
+		return GW_STAKE_FAILURE;
+	if (lasting_uses(u, x) & GW_MAY_WRITE_LATER &&
+	    (loses_rows(u, x, wanted) ||
+		(cursor && wanted & GW_BREAKS_CURSORS)) &&
+	    !mutate("losing_reader_overtaken"))
+		return GW_STAKE_FAILURE;
+	return cursor || has_written ||
+		       (wanted & ~(unsigned)(GW_WRITERS | GW_HAS_CHANGED) &&
+			   is_earlier(u, &x->read))
+		   ? GW_STAKE_TRANSACTION
+		   : GW_STAKE_STATEMENT;
+}
+
 /* Returns whether the letter's sender has to wait for the session. */
 static bool
 is_user(
@@ -352,8 +402,9 @@ is_user(
 	for (uint32_t i = 0; i < u->n; i++) {
 		const struct use *x = &u->items[i];
 		unsigned wanted = gw_uses_wanted(m, x->oid);
-		bool cursor =
-		    wanted & GW_IS_READING && u->has_cursor(u->arg, x->oid);
+		bool cursor = wanted & GW_IS_READING &&
+			      u->session->has_cursor(u->arg, x->oid);
+		enum gw_stake stake;
 
 		if (wanted & running_uses(u, x))
 			out->oid = x->oid;
@@ -361,16 +412,9 @@ is_user(
 			continue;
 		out->oid = x->oid;
 		out->since = u->transaction;
-		if (cursor || (running_uses(u, x) | lasting_uses(u, x)) &
-				  GW_WRITES_UNLOCKED) {
-			out->stake = GW_STAKE_FAILURE;
-			break;
-		}
-		if (is_earlier(
-			u, wanted & GW_HAS_CHANGED ? &x->change : &x->write) ||
-		    (wanted & ~(unsigned)(GW_WRITERS | GW_HAS_CHANGED) &&
-			is_earlier(u, &x->read)))
-			out->stake = GW_STAKE_TRANSACTION;
+		stake = stake_of(u, x, wanted, cursor);
+		if (stake > out->stake)
+			out->stake = (uint8_t)stake;
 	}
 	return out->oid != 0;
 }
@@ -466,6 +510,8 @@ stops(const struct gate *g, struct gw_uses *u, uint32_t oid, unsigned to)
 		uses |= GW_WRITES_UNLOCKED;
 	if (to & GW_TO_READ_IN_BLOCK && is_newcomer(u, oid))
 		uses |= GW_MAY_READ_AGAIN;
+	if (to & GW_TO_READ_THEN_WRITE && is_newcomer(u, oid))
+		uses |= GW_MAY_WRITE_LATER;
 	return wanted & uses && (g->letter.step == GW_GATE_OPEN ||
 				    !is_user(u, &g->letter, &user));
 }
@@ -502,6 +548,38 @@ gw_gates_show_lock(const struct gw_stmt *s, const struct cl_table *t)
 	return s->view && s->view->uses &&
 	       gw_gates_stop(
 		   s->view->uses, cl_table_oid(t), GW_TO_INSERT_UNLOCKED);
+}
+
+struct err *
+gw_uses_reach_read(
+    const struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+{
+	struct gw_uses *u = s->view ? s->view->uses : NULL;
+	const struct cl_table *of;
+	const struct gate *g;
+
+	if (u && u->intent & GW_TO_READ_THEN_WRITE && gw_gates_any(u) &&
+	    (of = t->index ? cl_catalog_table(s->catalog, t->index->table)
+			   : t) &&
+	    (of->partitioning.parent || of->n_parents) &&
+	    (g = gate_before(u, cl_table_oid(of), GW_TO_READ_THEN_WRITE)) &&
+	    g->lasting && u->session->can_restart(u->arg)) {
+		u->gated = cl_table_oid(of);
+		return ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+		    "table \"%.*s\" is being changed by another transaction",
+		    STR_FMT(of->name));
+	}
+	gw_uses_reach(s, t, false);
+	return NULL;
+}
+
+uint32_t
+gw_uses_take_gated(struct gw_uses *u)
+{
+	uint32_t oid = u->gated;
+
+	u->gated = 0;
+	return oid;
 }
 
 /* A statement keeps half of its time for its work. */
@@ -556,7 +634,8 @@ gw_gates_await(struct gw_uses *u, struct gw_stmt *s, struct arena *a,
 		u->stopped_at = g->letter.gate;
 		u->kept_out_by = g->lasting ? g->letter.pid : 0;
 		e = wait_at_gate(s, a, g, g->lasting ? pass_us : timeout_at_us);
-		u->passes_lasting |= world_mono_us(u->worker->world) >= pass_us;
+		if (world_mono_us(u->worker->world) >= pass_us)
+			u->passes_lasting = u->timed_out = true;
 	}
 	u->stopped_at = u->kept_out_by = 0;
 	gw_uses_show_wait(u, NULL);
@@ -595,15 +674,28 @@ admit(struct gw_uses *u, const struct cl_users_get *m, bool awaited)
 static void
 overtake(struct gw_uses *u, const struct cl_users_get *m)
 {
+	bool loses = false;
+
 	for (uint32_t i = 0; i < u->n; i++) {
 		struct use *x = &u->items[i];
 		unsigned wanted = gw_uses_wanted(m, x->oid);
 
 		if (wanted)
-			x->overtaken = !(wanted & GW_LOSES_ROWS) ||
-				       !x->named_portal ||
-				       x->named_portal == u->portal;
+			x->overtaken = !loses_rows(u, x, wanted);
+		loses |= loses_rows(u, x, wanted);
 	}
+	for (uint32_t i = 0; loses && i < m->n_relations; i++)
+		if (m->relations[i].uses & GW_SHOWS_OTHER_ROWS)
+			use_of(u, m->relations[i].oid)->replaced =
+			    u->lost_rows = true;
+}
+
+static void
+note_kept_rows(struct gw_uses *u, const struct cl_users_get *m)
+{
+	for (uint32_t i = 0; m->step == GW_GATE_CLOSE && i < u->n; i++)
+		if (gw_uses_wanted(m, u->items[i].oid) & GW_KEEPS_ROWS)
+			u->items[i].overtaken = true;
 }
 
 void
@@ -624,6 +716,7 @@ gw_uses_serve(
 		struct cl_user user;
 
 		admit(u, m, false);
+		note_kept_rows(u, m);
 		if (m->step == GW_GATE_KEEP || !is_user(u, m, &user) ||
 		    user.pid == m->pid || found.n_users == CL_USERS_MAX)
 			continue;

@@ -19,19 +19,27 @@ enum gw_use {
 	/* In an earlier statement. The transaction has neither written nor
 	 * locked the relation, so no node knows it. */
 	GW_HAS_ONLY_READ = 32,
-	GW_MAY_READ_AGAIN = 64, /* a block reads it without a table lock */
-	GW_LOSES_ROWS = 128, /* no use: the change discards the table's rows */
+	GW_MAY_READ_AGAIN = 64,   /* a block reads it without a table lock */
+	GW_MAY_WRITE_LATER = 128, /* read with GW_TO_READ_THEN_WRITE */
 	GW_WRITES_UNLOCKED = 256, /* by COPY, or in a block without a key */
 	GW_HAS_CHANGED = 512,     /* has written, and not only locked rows */
 	GW_WRITERS = GW_HAS_WRITTEN | GW_IS_WRITING,
 	GW_ALL_USERS = GW_WRITERS | GW_HAS_READ | GW_IS_READING | GW_IN_SNAPSHOT
 };
 
+/* What a change does to a table. A letter has these bits beside the uses. */
+enum gw_effect {
+	GW_BREAKS_CURSORS = 4096,
+	GW_LOSES_ROWS = 8192, /* a name that has led to them shows others */
+	GW_SHOWS_OTHER_ROWS = 16384, /* the relation now has such a name */
+	GW_KEEPS_ROWS = 32768        /* in spite of its new generation */
+};
+
 /* What a user would notice of a change, in ascending order. */
 enum gw_stake {
 	GW_STAKE_STATEMENT = 0,   /* its running statement restarts */
 	GW_STAKE_TRANSACTION = 1, /* its statements see two definitions */
-	GW_STAKE_FAILURE = 2      /* its cursor or its unlocked writes fail */
+	GW_STAKE_FAILURE = 2      /* it loses rows that it has used */
 };
 
 enum gw_gate_step {
@@ -59,18 +67,23 @@ enum gw_intent {
 
 /* Those of one session. */
 struct gw_uses;
-/* Returns whether an open cursor of the session names the relation. */
-typedef bool gw_cursor_test(void *arg, uint32_t oid);
+/* Questions to the session, which do not yield. */
+struct gw_uses_ops {
+	bool (*has_cursor)(void *arg, uint32_t oid); /* that names it */
+	bool (*can_restart)(void *arg);              /* the running statement */
+};
 
 /* Lives in `a`, and needs gw_uses_close before that is freed. */
 struct gw_uses *gw_uses_open(struct gw_worker *w, struct arena *a,
-    struct gw_ops *ops, gw_cursor_test *has_cursor, void *arg);
+    struct gw_ops *ops, const struct gw_uses_ops *session, void *arg);
 void gw_uses_close(struct gw_uses *u);
 
 /* ---- noting uses ---- */
 
-/* Names the statement whose uses follow. A restart repeats its number. */
-void gw_uses_enter(struct gw_uses *u, uint64_t portal, bool in_snapshot);
+/* Names the statement whose uses follow, and its intent for the tables that it
+ * reads. A restart repeats its number. */
+void gw_uses_enter(
+    struct gw_uses *u, uint64_t portal, bool in_snapshot, unsigned to);
 /* The caller has passed the gates, and has not yielded since. Returns
  * whether the use is new for the outermost statement. */
 bool gw_uses_add(struct gw_uses *u, uint32_t oid, unsigned to);
@@ -80,6 +93,12 @@ void gw_uses_reach(
     const struct gw_stmt *s, const struct cl_table *t, bool writes);
 /* The same for a table in which it locks a row. */
 void gw_uses_lock_rows(const struct gw_stmt *s, const struct cl_table *t);
+/* The same for a read. A lasting gate covers only its own partition, so this
+ * may return an error for the statement to restart after a wait there. */
+struct err *gw_uses_reach_read(
+    const struct gw_stmt *s, struct arena *a, const struct cl_table *t);
+/* Returns the partition of that error once, and otherwise 0. */
+uint32_t gw_uses_take_gated(struct gw_uses *u);
 /* The transaction has taken an explicit lock. */
 void gw_uses_lock(struct gw_uses *u, uint32_t oid);
 /* The outermost statement has been undone, and will restart after a wait. */
@@ -90,9 +109,12 @@ void gw_uses_end_transaction(struct gw_uses *u);
 /* Savepoints have rising numbers. Going back ends the uses since that one. */
 void gw_uses_savepoint(struct gw_uses *u, uint32_t savepoint);
 void gw_uses_back(struct gw_uses *u, uint32_t savepoint);
-/* Returns whether a change of the relation has gone ahead of the waiting
- * transaction, which may go on: no earlier statement has named lost rows. */
+/* Returns whether the transaction may go on with the table's new generation,
+ * because it has lost no rows of an earlier statement. */
 bool gw_uses_overtaken(const struct gw_stmt *s, uint32_t oid);
+/* Returns whether the relation has the name under which the transaction has
+ * read rows that it has lost. */
+bool gw_uses_replaced(struct gw_uses *u, uint32_t oid);
 /* Returns 0 during a statement, and else a number that each statement raises.
  */
 uint64_t gw_uses_idle_mark(const struct gw_uses *u);

@@ -362,6 +362,28 @@ gw_relay_unlisten(struct gw_relay *r)
 	r->listeners--;
 }
 
+static struct cl_relay_send
+request_of(struct arena *a, const struct gw_letter *letter)
+{
+	struct buf body;
+
+	buf_init(&body, a);
+	cl_msg_encode(&body, letter->kind, letter->msg);
+	return (struct cl_relay_send){
+	    .to = letter->to, .kind = letter->kind, .body = buf_view(&body)};
+}
+
+static const struct cl_relay_sent *
+answers_of(const struct gw_call *call)
+{
+	const struct cl_relay_sent *sent = call->reply;
+
+	return call->result == GW_OK && call->reply_kind == CL_MSG_RELAY_SENT &&
+		       !sent->reason
+		   ? sent
+		   : NULL;
+}
+
 /* One attempt, which is abandoned as soon as the worker loses that relay. */
 static const struct cl_relay_sent *
 send_once(struct gw_relay *r, struct arena *a, struct cl_relay_send *m,
@@ -369,7 +391,6 @@ send_once(struct gw_relay *r, struct arena *a, struct cl_relay_send *m,
 {
 	struct gw_call call = {.arena = a, .wake = &r->changed};
 	uint64_t until = now_us(r) + SEND_US;
-	const struct cl_relay_sent *sent;
 
 	m->epoch = r->epoch;
 	gw_call_begin(r->peer, &call, CL_MSG_RELAY_SEND, m);
@@ -377,23 +398,16 @@ send_once(struct gw_relay *r, struct arena *a, struct cl_relay_send *m,
 	       await_poll(r, until < deadline_us ? until : deadline_us))
 		;
 	gw_call_abandon(&call, "the relay has changed");
-	if (call.result != GW_OK || call.reply_kind != CL_MSG_RELAY_SENT)
-		return NULL;
-	sent = call.reply;
-	return sent->reason ? NULL : sent;
+	return answers_of(&call);
 }
 
 const struct cl_relay_sent *
 gw_relay_send(
     struct gw_relay *r, struct arena *a, const struct gw_letter *letter)
 {
-	struct cl_relay_send m = {.to = letter->to, .kind = letter->kind};
+	struct cl_relay_send m = request_of(a, letter);
 	const struct cl_relay_sent *sent = NULL;
-	struct buf body;
 
-	buf_init(&body, a);
-	cl_msg_encode(&body, letter->kind, letter->msg);
-	m.body = buf_view(&body);
 	while (!r->stop && now_us(r) < letter->deadline_us) {
 		if (r->peer && gw_relay_possible(r))
 			sent = send_once(r, a, &m, letter->deadline_us);
@@ -408,6 +422,26 @@ gw_relay_send(
 	if (sent && m.kind == CL_MSG_NOTIFY && sent->serial > r->completed)
 		r->completed = sent->serial;
 	return sent;
+}
+
+const struct cl_relay_sent *
+gw_relay_send_to_witness(struct gw_relay *r, struct arena *a, uint32_t member,
+    const struct gw_letter *letter)
+{
+	struct gw_peer *p = r->stop
+				? NULL
+				: gw_peers_member(r->w->peers,
+				      gw_catalog_now(r->w->catalog), member);
+	const struct cl_relay_send m = request_of(a, letter);
+	struct cond wake;
+	struct gw_call call = {.arena = a, .wake = &wake};
+
+	if (!p || gw_peer_lost(p, CL_MSG_RELAY_SEND))
+		return NULL;
+	cond_init(&wake, r->w->world);
+	gw_call_begin(p, &call, CL_MSG_RELAY_SEND, &m);
+	(void)gw_call_wait(&call, letter->deadline_us);
+	return answers_of(&call);
 }
 
 /* ---- the catalog lease ---- */

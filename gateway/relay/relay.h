@@ -63,6 +63,9 @@ struct gw_letter {
  * or after a cancel, when some addressees may have received the letter. */
 const struct cl_relay_sent *gw_relay_send(
     struct gw_relay *r, struct arena *a, const struct gw_letter *letter);
+/* Makes one attempt to send it to the workers of a witness's gateways. */
+const struct cl_relay_sent *gw_relay_send_to_witness(struct gw_relay *r,
+    struct arena *a, uint32_t member, const struct gw_letter *letter);
 /* The error of a statement for which one of these calls has failed. */
 struct err *gw_relay_unreached(struct gw_stmt *s, struct arena *a);
 

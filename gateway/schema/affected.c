@@ -90,7 +90,7 @@ add_readers(struct gw_user_wait *w, const struct cl_catalog *c,
 		return;
 	o = origins_of(w->arena, c, t);
 	gw_users_add(w, cl_table_oid(t), uses);
-	add_ancestors_and_end(&o, w, uses & SCANS);
+	add_ancestors_and_end(&o, w, uses & (SCANS | GW_BREAKS_CURSORS));
 }
 
 static void
@@ -142,8 +142,8 @@ gw_affected_by_table(struct gw_user_wait *w, const struct cl_catalog *c,
 {
 	if (!gw_keeps_rows(from, to) || !keeps_columns(from, to))
 		add_readers(w, c, from, GW_ALL_USERS);
-	else if (to->id != from->id)
-		add_readers(w, c, from, SCANS);
+	if (!to || to->id != from->id)
+		add_readers(w, c, from, SCANS | GW_BREAKS_CURSORS);
 	if (to && !keeps_parents(from, to))
 		add_readers_of_parents(w, c, from);
 }
@@ -200,7 +200,7 @@ gw_affected_readers(struct gw_user_wait *w, const struct cl_catalog *from,
 		    !cl_catalog_index(to, id))
 			add_readers(w, from,
 			    cl_catalog_table(from, was->u.index.table),
-			    GW_IS_READING);
+			    GW_IS_READING | GW_BREAKS_CURSORS);
 		return;
 	}
 	is = cl_relation_by_oid(to, cl_object_oid(was));
@@ -212,6 +212,15 @@ gw_affected_readers(struct gw_user_wait *w, const struct cl_catalog *from,
 		add_readers(w, from, &was->u.table, GW_IN_SNAPSHOT);
 	if (!is || !keeps_names(was, is))
 		gw_users_add(w, cl_object_oid(was), GW_ALL_USERS);
+}
+
+void
+gw_affected_lazy_readers(struct gw_user_wait *w, const struct cl_catalog *c,
+    const struct cl_table *t)
+{
+	struct origins o = origins_of(w->arena, c, t);
+
+	add_ancestors_and_end(&o, w, GW_TO_READ_LAZILY);
 }
 
 /* Unlike that of TRUNCATE, the new table of a rewrite exists already. No reader
@@ -231,6 +240,34 @@ gw_affected_newcomers(struct gw_user_wait *w, const struct cl_catalog *from,
 	is = cl_relation_by_oid(to, cl_object_oid(was));
 	if (!is || !cl_catalog_table(from, is->id) || !keeps_names(was, is))
 		gw_users_add(w, cl_object_oid(was), GW_TO_READ_THEN_WRITE);
-	else if (x || is->id != was->id)
-		gw_users_add(w, cl_object_oid(was), GW_TO_READ_LAZILY);
+	if (!is || x || is->id != was->id)
+		gw_affected_lazy_readers(w, from, &was->u.table);
+}
+
+/* A view that takes the name of a renamed table is taken to show its rows. */
+void
+gw_affected_names(struct gw_user_wait *w, const struct cl_catalog *from,
+    const struct cl_catalog *to, uint32_t oid)
+{
+	const struct cl_table *was = cl_table_by_oid(from, oid);
+	const struct cl_object *heir;
+	bool kept, shown;
+
+	if (!was)
+		return;
+	kept = gw_keeps_rows(was, cl_table_by_oid(to, oid));
+	heir = cl_find_relation(to, was->schema, was->name);
+	shown =
+	    heir &&
+	    (!kept || (heir->kind == CL_TABLE && cl_object_oid(heir) != oid));
+	if (shown)
+		gw_users_add(w, cl_object_oid(heir), GW_SHOWS_OTHER_ROWS);
+	if (!kept && (was->partitioning.parent || was->n_parents)) {
+		struct origins o = origins_of(w->arena, from, was);
+
+		add_ancestors_and_end(&o, w, GW_SHOWS_OTHER_ROWS);
+		shown = true;
+	}
+	if (shown)
+		gw_users_add(w, oid, GW_LOSES_ROWS | GW_MAY_WRITE_LATER);
 }

@@ -21,5 +21,13 @@ bool gw_keeps_rows(const struct cl_table *from, const struct cl_table *to);
  * passed its hold and then had to wait for it. */
 void gw_affected_newcomers(struct gw_user_wait *w,
     const struct cl_catalog *from, const struct cl_catalog *to, uint32_t id);
+/* The same for a table whose rows are copied to a new one. */
+void gw_affected_lazy_readers(struct gw_user_wait *w,
+    const struct cl_catalog *c, const struct cl_table *t);
+/* For a table that is truncated, dropped or renamed between the catalogs. Adds
+ * the effects (enum gw_effect) if a query of it would succeed with other rows.
+ */
+void gw_affected_names(struct gw_user_wait *w, const struct cl_catalog *from,
+    const struct cl_catalog *to, uint32_t oid);
 
 #endif

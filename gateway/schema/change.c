@@ -143,6 +143,8 @@ carry_out(struct gw_change *ch, struct gw_change_locks *own, bool losing,
 	}
 	e = staged ? gw_pending_stage(ch, &m, &claims, &again)
 		   : propose_with_event(ch, &m, &again);
+	if (!again && !staged)
+		gw_rebind_note_final(ch->stmt);
 	if (!again)
 		gw_gate_open(&own->gate);
 	TRY(drops.n && !again ? gw_fence_before_drop(ch, drops, e) : e);

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/oid.h"
+#include "cluster/publication.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/affected.h"
@@ -293,16 +294,16 @@ exclude_users(
 	if (w->until_us) {
 		TRY(lock_at_nodes(ch, w));
 		w->n_tables = 0;
-		w->overtakes = GW_STAKE_TRANSACTION;
+		w->overtakes = GW_STAKE_FAILURE;
 	}
 	e = gw_users_exclude(w, gate);
 	s->pending->out_of_patience = !e && w->n && !*gate;
 	return e ? err_copy(ch->arena, e) : NULL;
 }
 
-/* The hold will last until COMMIT. The caller's gate is still closed. */
-static void
-keep_newcomers_out(struct gw_change *ch, const struct gw_claims *claims)
+/* Returns the relations of the lasting gate for a hold that stops writers. */
+static struct gw_user_wait
+newcomers_of(struct gw_change *ch, const struct gw_claims *claims)
 {
 	struct gw_stmt *s = ch->stmt;
 	struct gw_user_wait w = {.stmt = s, .arena = ch->own};
@@ -319,8 +320,45 @@ keep_newcomers_out(struct gw_change *ch, const struct gw_claims *claims)
 			    &w, ch->base, cl_ddl_outcome(ch->ddl), id);
 	}
 	if (old)
-		gw_users_add(&w, cl_table_oid(old), GW_TO_READ_LAZILY);
-	gw_gate_keep(&s->pending->lasting_gate, &w);
+		gw_affected_lazy_readers(&w, committed, old);
+	return w;
+}
+
+static struct err *
+lock_among_users(struct gw_change *ch, const struct gw_claims *claims,
+    bool staged, bool hidden, struct gw_user_wait *w, struct gw_gate **gate)
+{
+	struct gw_stmt *s = ch->stmt;
+	struct gw_pending *p = s->pending;
+	struct gw_user_wait later = {.stmt = s};
+
+	if (hidden && s->locks && !gw_pending_wait_limit(s))
+		later = newcomers_of(ch, claims);
+	/* The load has stopped the writers, and leaves readers to COMMIT. */
+	if (p->begins_load) {
+		p->has_loaded = p->may_harm_readers = true;
+		gw_gate_keep(&p->lasting_gate, &later);
+		return lock_at_nodes(ch, w);
+	}
+	/* A user may have passed an earlier hold, and wait for it now. */
+	if (p->n_undo)
+		w->overtakes = GW_STAKE_TRANSACTION;
+	add_harmed_readers(ch, claims, staged, w);
+	/* COMMIT would find the same deadlock, but only after all the work. */
+	for (uint32_t i = 0; i < later.n; i++)
+		if (later.relations[i].uses & GW_TO_READ_THEN_WRITE)
+			gw_affected_names(w, ch->base, cl_ddl_outcome(ch->ddl),
+			    later.relations[i].oid);
+	if (manner_of(s) == GW_DDL_CONCURRENT)
+		TRY(prepare_detach(ch, w));
+	TRY(exclude_users(ch, w, gate));
+	/* This finds nothing to do, unless a table was held already, or has got
+	 * a new id behind the gate. */
+	for (uint32_t i = 0; !w->spares_locks && i < w->n_tables; i++)
+		TRY(gw_table_lock_for_ddl(
+		    s, ch->arena, w->tables[i], WORLD_FOREVER));
+	gw_gate_keep(&p->lasting_gate, &later);
+	return NULL;
 }
 
 struct err *
@@ -370,22 +408,28 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 	if (!gw_pending_awaits_users(s) || drops_any(claims, CL_DATABASE) ||
 	    (s->pending->out_of_patience && gw_pending_wait_limit(s)))
 		return lock_at_nodes(ch, &w);
-	/* A user may have passed an earlier hold of the block, and wait for it
-	 * now. */
-	if (s->pending->n_undo && gw_pending_in_block(s))
-		w.overtakes = GW_STAKE_TRANSACTION;
-	add_harmed_readers(ch, claims, staged, &w);
-	if (manner == GW_DDL_CONCURRENT)
-		TRY(prepare_detach(ch, &w));
-	TRY(exclude_users(ch, &w, &own->gate));
-	/* This finds nothing to do, unless a table was held already, or has got
-	 * a new id behind the gate. */
-	for (uint32_t i = 0; !w.spares_locks && i < w.n_tables; i++)
-		TRY(gw_table_lock_for_ddl(
-		    s, ch->arena, busy[i], WORLD_FOREVER));
-	if (gw_pending_in_block(s) && s->locks && !w.until_us)
-		keep_newcomers_out(ch, claims);
-	return NULL;
+	return lock_among_users(ch, claims, staged, hidden, &w, &own->gate);
+}
+
+/* A direct load begins a new generation, but keeps the rows as a rewrite does.
+ * Returns false if the object is no such table. */
+static bool
+add_readers_of_load(struct gw_user_wait *w, const struct cl_catalog *committed,
+    const struct cl_catalog *own, uint32_t id, const struct map *guarded)
+{
+	const struct cl_table *was = cl_catalog_table(committed, id);
+	uint32_t oid = was ? cl_table_oid(was) : 0;
+	const struct cl_table *is = was ? cl_table_by_oid(own, oid) : NULL;
+	struct cl_table rewritten;
+
+	if (!is || is->query || gw_keeps_rows(was, is) ||
+	    map_get(guarded, MAP_KEY(&oid)))
+		return false;
+	rewritten = *is;
+	rewritten.generation = cl_table_generation(was);
+	gw_affected_by_table(w, committed, was, &rewritten);
+	gw_users_add(w, oid, GW_KEEPS_ROWS);
+	return true;
 }
 
 struct err *
@@ -395,6 +439,9 @@ gw_pending_await_readers(struct gw_stmt *s, struct arena *a)
 	struct gw_user_wait w = {
 	    .stmt = s, .arena = a, .overtakes = GW_STAKE_TRANSACTION};
 	const struct cl_catalog *committed, *own;
+	const struct map *guarded;
+	struct str key;
+	void *value;
 
 	if (!p || !p->may_harm_readers || p->gate ||
 	    (p->out_of_patience && gw_pending_wait_limit(s)) ||
@@ -402,14 +449,25 @@ gw_pending_await_readers(struct gw_stmt *s, struct arena *a)
 		return NULL;
 	own = gw_view_now(p->view, p->worker);
 	committed = gw_view_now(p->worker->view, p->worker);
+	guarded = gw_gate_guarded(p->lasting_gate, a);
+	w.until_us = gw_pending_wait_limit(s);
+	if (w.until_us)
+		w.overtakes = GW_STAKE_FAILURE;
 	/* An object's first change has no earlier hold. */
 	for (uint32_t i = 0; i < p->n_undo; i++)
-		if (!p->undo[i].hold.len)
+		if (!p->undo[i].hold.len &&
+		    !(p->has_loaded && !w.until_us &&
+			add_readers_of_load(
+			    &w, committed, own, p->undo[i].id, guarded)))
 			gw_affected_readers(&w, committed, own, p->undo[i].id);
 	if (p->announced && manner_of(s) == GW_DDL_CONCURRENT)
 		pass_new_snapshots(&w);
-	gw_users_add_losses(&w, p->lasting_gate);
-	w.until_us = gw_pending_wait_limit(s);
+	for (size_t at = 0; map_next(guarded, &at, &key, &value);) {
+		uint32_t oid;
+
+		memcpy(&oid, key.p, sizeof oid);
+		gw_affected_names(&w, committed, own, oid);
+	}
 	return gw_users_exclude(&w, &p->gate);
 }
 

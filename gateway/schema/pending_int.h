@@ -53,6 +53,8 @@ struct gw_pending {
 	struct gw_gate *lasting_gate; /* or NULL */
 
 	struct gw_rebind *rebind; /* gw_rebind_enter */
+	/* A direct load is replacing its table; it has done so. */
+	bool begins_load, has_loaded;
 };
 
 /* ---- pending.c ---- */

@@ -62,14 +62,30 @@ compare_need(void *arg, const struct cl_need *need)
 	compare(c, gw_need_target(c->ch->stmt->catalog, need));
 }
 
+void
+gw_rebind_note_final(const struct gw_stmt *s)
+{
+	if (s->pending && s->pending->rebind)
+		s->pending->rebind->undoable = false;
+}
+
+static bool
+has_taken_step(const struct gw_stmt *s)
+{
+	return s->remains ||
+	       (s->ops->changed_catalog && !gw_pending_in_block(s));
+}
+
 static bool
 can_restart(const struct gw_change *ch)
 {
 	const struct gw_stmt *s = ch->stmt;
-	const struct gw_rebind *r = s->pending ? s->pending->rebind : NULL;
+	const struct gw_pending *p = s->pending;
+	const struct gw_rebind *r = p ? p->rebind : NULL;
 
-	return r && r->stmt == s && !*r->spent && !s->remains && !ch->apart &&
-	       (!s->ops->changed_catalog || gw_pending_in_block(s)) &&
+	return r && r->stmt == s && !*r->spent && !ch->apart &&
+	       (!has_taken_step(s) ||
+		   (r->undoable && !p->moved && !p->announced)) &&
 	       cl_catalog_version(s->catalog) < cl_catalog_version(ch->stored);
 }
 
@@ -84,10 +100,11 @@ restart(struct gw_change *ch)
 struct err *
 gw_rebind_failed(struct gw_change *ch, struct err *e)
 {
-	return can_restart(ch) ? restart(ch) : e;
+	return can_restart(ch) && !has_taken_step(ch->stmt) ? restart(ch) : e;
 }
 
-/* DROP and TRUNCATE rely only on names. */
+/* DROP and TRUNCATE rely only on names. Later steps of a statement read the
+ * definitions again, and keep their work if only a needed object is renamed. */
 struct err *
 gw_rebind_check(struct gw_change *ch, const struct gw_claims *claims)
 {
@@ -96,7 +113,7 @@ gw_rebind_check(struct gw_change *ch, const struct gw_claims *claims)
 
 	if (!can_restart(ch))
 		return NULL;
-	c.only_names = map_count(claims->dropped) > 0;
+	c.only_names = map_count(claims->dropped) > 0 || has_taken_step(s);
 	for (uint32_t i = 0; i < claims->n && !c.differs; i++) {
 		const struct cl_object *o = claims->items[i].after;
 

@@ -1,7 +1,7 @@
 /* A utility statement binds its names and expressions before its change is
  * decided, perhaps before a long wait. If another session has changed those
  * objects since, the statement restarts, provided that it has done nothing yet.
- */
+ * If a name has changed, it may also undo its first steps for that. */
 #ifndef GATEWAY_SCHEMA_REBIND_H
 #define GATEWAY_SCHEMA_REBIND_H
 
@@ -14,6 +14,7 @@ struct gw_claims;
 struct gw_rebind {
 	const struct gw_stmt *stmt;
 	const bool *spent; /* it has had an effect outside the catalog */
+	bool undoable;     /* its steps so far have only stored holds */
 	bool wanted;       /* out: its error asks for a restart */
 };
 
@@ -21,6 +22,8 @@ struct gw_rebind {
  * one.
  */
 struct gw_rebind *gw_rebind_enter(struct gw_pending *p, struct gw_rebind *r);
+/* The statement has made a change that takes effect at once. */
+void gw_rebind_note_final(const struct gw_stmt *s);
 /* Returns an error if the statement has to restart. */
 struct err *gw_rebind_check(
     struct gw_change *ch, const struct gw_claims *claims);

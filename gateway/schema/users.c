@@ -21,6 +21,8 @@
 #define SEARCH_MAX_US 500000u
 /* A cycle must last this long, because the graph is not of one moment. */
 #define CYCLE_US 500000u
+/* A change skips a witness that is silent for so long. */
+#define WITNESS_US 1000000u
 /* After so many renewals without a statement, a session counts as idle. */
 #define IDLE_RENEWALS  2u
 #define BLOCKERS_BYTES 1024u /* as in lock_info */
@@ -31,12 +33,18 @@ least(uint64_t a, uint64_t b)
 	return a < b ? a : b;
 }
 
+/* With the id of a witness, the letter goes to the gateways of that one. */
 static const struct cl_relay_sent *
-send_letter(struct gw_worker *w, struct arena *a, const struct cl_users_get *m,
-    uint64_t deadline_us)
+send_letter(struct gw_worker *w, struct arena *a, uint32_t witness,
+    const struct cl_users_get *m, uint64_t deadline_us)
 {
-	return gw_relay_send(w->relay, a,
-	    &(struct gw_letter){0, CL_MSG_USERS_GET, m, deadline_us});
+	struct gw_letter letter = {0, CL_MSG_USERS_GET, m, deadline_us};
+
+	if (!witness)
+		return gw_relay_send(w->relay, a, &letter);
+	letter.deadline_us =
+	    least(deadline_us, world_mono_us(w->world) + WITNESS_US);
+	return gw_relay_send_to_witness(w->relay, a, witness, &letter);
 }
 
 /* Encodes the keys of a map for a letter. */
@@ -92,6 +100,8 @@ struct gw_gate {
 	struct gw_worker *worker;
 	struct arena *arena;
 	struct cl_users_get letter;
+	uint32_t witness;     /* as for send_letter */
+	struct gw_gate *next; /* at a witness; it opens with this one */
 	/* Its owner, from the end of the last user until the gate opens. */
 	const struct gw_ops *owner;
 	struct gw_renewal renewal;
@@ -145,7 +155,8 @@ renew_gate(void *arg, struct arena *a)
 				   g->letter.pid, GW_BLOCKERS));
 	m = g->letter.step == GW_GATE_KEEP ? lasting_letter(g, a) : g->letter;
 	m.admitted = admitted;
-	(void)send_letter(w, a, &m, world_mono_us(w->world) + CL_GATE_RENEW_US);
+	(void)send_letter(
+	    w, a, g->witness, &m, world_mono_us(w->world) + CL_GATE_RENEW_US);
 	if (m.step == GW_GATE_OPEN)
 		return GW_RENEW_END;
 	return g->letter.step == GW_GATE_OPEN ? GW_RENEW_NOW : next_us;
@@ -180,23 +191,21 @@ new_gate(struct gw_worker *w, const struct cl_users_get *m, uint8_t step)
 void
 gw_gate_open(struct gw_gate **gate)
 {
-	struct gw_gate *g = *gate;
-
-	if (!g)
-		return;
-	*gate = NULL;
-	g->owner = NULL;
-	g->letter.step = GW_GATE_OPEN;
-	g->letter.n_relations = 0;
-	g->letter.version = gw_catalog_version(g->worker->catalog);
-	gw_renewal_wake(&g->renewal);
+	for (struct gw_gate *g; (g = *gate);) {
+		*gate = g->next;
+		g->owner = NULL;
+		g->letter.step = GW_GATE_OPEN;
+		g->letter.n_relations = 0;
+		g->letter.version = gw_catalog_version(g->worker->catalog);
+		gw_renewal_wake(&g->renewal);
+	}
 }
 
 /* For a letter that only spares users an error. */
 static const struct cl_relay_sent *
 send_briefly(struct gw_stmt *s, struct arena *a, const struct cl_users_get *m)
 {
-	const struct cl_relay_sent *sent = send_letter(s->worker, a, m,
+	const struct cl_relay_sent *sent = send_letter(s->worker, a, 0, m,
 	    least(s->end_us,
 		world_mono_us(s->worker->world) + CL_CATALOG_LEASE_US));
 
@@ -237,6 +246,18 @@ gw_gate_back(struct gw_gate *g, uint32_t savepoint)
 	}
 }
 
+struct map *
+gw_gate_guarded(const struct gw_gate *g, struct arena *a)
+{
+	struct map *oids = map_new(a);
+
+	for (uint32_t i = 0; g && i < g->n; i++)
+		if (g->extensions[i].relation.uses & GW_TO_READ_THEN_WRITE)
+			map_put(oids, MAP_KEY(&g->extensions[i].relation.oid),
+			    oids);
+	return oids;
+}
+
 bool
 gw_gate_covers(const struct gw_gate *g, const struct gw_user_wait *w)
 {
@@ -254,10 +275,13 @@ struct waiting {
 	struct gw_stmt *stmt;
 	struct cl_users_get letter;
 	uint64_t timeout_at_us, until_us;
+	uint32_t witness;     /* as for send_letter */
+	bool silent;          /* that witness has missed a letter */
+	struct waiting *next; /* the same wait at a witness */
 };
 
 struct round {
-	const struct waiting *w;
+	struct waiting *w;
 	struct arena *arena;
 	struct cl_users_get letter;
 	uint64_t until_us;
@@ -301,7 +325,7 @@ take_user(struct round *r, const struct cl_user *u)
 	r->users = arena_more(r->arena, r->users, r->n, &r->cap, sizeof *u);
 	r->users[r->n++] = *u;
 	if (r->blockers.len < BLOCKERS_BYTES)
-		buf_be32(&r->blockers, u->pid);
+		buf_be32(&r->blockers, r->w->witness ? 0 : u->pid);
 	r->shown.id = u->oid;
 }
 
@@ -376,12 +400,10 @@ search_graph(struct round *r, struct arena *a)
 		r->until_us = 0;
 	else if (!r->cycle_us)
 		r->cycle_us = now;
-	else if (now < r->cycle_us + CYCLE_US)
-		return NULL;
-	else if (r->w->what->overtakes == GW_STAKE_TRANSACTION)
-		r->w->what->overtakes = GW_STAKE_FAILURE;
-	else
-		return gw_deadlock_error(r->w->what->arena);
+	else if (now >= r->cycle_us + CYCLE_US)
+		return err_hint(gw_deadlock_error(r->w->what->arena),
+		    "A user of the changed table waits for this transaction. "
+		    "Begin the transaction with LOCK TABLE.");
 	return NULL;
 }
 
@@ -389,7 +411,7 @@ search_graph(struct round *r, struct arena *a)
 static struct err *
 ask_workers(struct round *r, struct arena *a, bool *drained)
 {
-	const struct waiting *w = r->w;
+	struct waiting *w = r->w;
 	struct gw_stmt *s = w->stmt;
 	const struct cl_relay_sent *sent;
 
@@ -399,17 +421,18 @@ ask_workers(struct round *r, struct arena *a, bool *drained)
 	r->letter.overtaken = pids_of(a, r->overtaken);
 	/* A silent worker delays the answer. That counts as a lock wait only
 	 * after a time in which every other worker answers. */
-	sent = send_letter(s->worker, a, &r->letter,
+	sent = send_letter(s->worker, a, w->witness, &r->letter,
 	    least(least(s->end_us, s->deadline_us + CL_RELAY_SILENT_US),
 		least(w->until_us, least(w->timeout_at_us, WORLD_FOREVER / 2) +
 				       CL_CATALOG_LEASE_US)));
 	r->admitted.len = 0;
 	if (sent)
 		take_answers(r, a, sent);
-	*drained = sent && !r->n;
+	w->silent = w->witness && !sent;
+	*drained = sent ? !r->n : w->silent;
 	if (!*drained && now_us(w) >= w->timeout_at_us)
 		return gw_lock_timeout_error(w->what->arena);
-	if (!sent && now_us(w) < w->until_us)
+	if (!sent && !w->silent && now_us(w) < w->until_us)
 		return gw_relay_unreached(s, w->what->arena);
 	gw_stmt_progress(s);
 	return NULL;
@@ -429,7 +452,7 @@ poll_users(struct round *r, bool *drained)
 		now = now_us(w);
 		if (*drained || now >= r->until_us)
 			return NULL;
-		if (now >= r->search_us) {
+		if (now >= r->search_us && !w->witness) {
 			TRY(search_graph(r, a));
 			continue;
 		}
@@ -441,7 +464,7 @@ poll_users(struct round *r, bool *drained)
 }
 
 static struct err *
-run_round(const struct waiting *w, const struct cl_users_get *letter,
+run_round(struct waiting *w, const struct cl_users_get *letter,
     uint64_t until_us, bool *drained)
 {
 	struct arena *a = arena_new(w->what->arena, "users");
@@ -479,15 +502,6 @@ gw_users_add(struct gw_user_wait *w, uint32_t oid, unsigned uses)
 	w->relations = arena_more(
 	    w->arena, w->relations, w->n, &w->cap, sizeof *w->relations);
 	w->relations[w->n++] = (struct cl_relation_uses){oid, (uint16_t)uses};
-}
-
-void
-gw_users_add_losses(struct gw_user_wait *w, const struct gw_gate *g)
-{
-	for (uint32_t i = 0; g && i < g->n; i++)
-		if (g->extensions[i].relation.uses & GW_TO_READ_THEN_WRITE)
-			gw_users_add(
-			    w, g->extensions[i].relation.oid, GW_LOSES_ROWS);
 }
 
 static struct err *
@@ -536,22 +550,68 @@ gw_users_await(struct gw_user_wait *what)
 	return run_round(&w, &w.letter, WORLD_FOREVER, &drained);
 }
 
+/* A witness has only readers, which wait for no lock. Its pids are its own. */
+static void
+add_witnesses(struct waiting *w)
+{
+	const struct cl_catalog *c = gw_catalog_now(w->stmt->worker->catalog);
+	const struct cl_object *o;
+	bool harms = false;
+
+	for (uint32_t i = 0; i < w->letter.n_relations; i++)
+		harms |= (w->letter.relations[i].uses & GW_ALL_USERS &
+			     ~GW_WRITERS) != 0;
+	for (size_t at = 0; harms && (o = cl_each(c, CL_MEMBER, &at));)
+		if (o->u.member.witness) {
+			w->next = arena_dup(w->what->arena, w, sizeof *w);
+			w->next->witness = o->id;
+			w->next->letter.pid = 0;
+		}
+}
+
+static struct err *
+await_present(struct waiting *w, bool *drained)
+{
+	for (*drained = true; w && *drained; w = w->next)
+		if (!w->silent)
+			TRY(run_round(w, &w->letter, WORLD_FOREVER, drained));
+	return NULL;
+}
+
+/* Adds a gate to the list *gates. */
+static struct err *
+close_gate(
+    struct waiting *w, uint64_t pause_us, struct gw_gate **gates, bool *drained)
+{
+	struct gw_gate *g =
+	    new_gate(w->stmt->worker, &w->letter, GW_GATE_CLOSE);
+
+	g->witness = w->witness;
+	g->next = *gates;
+	*gates = g;
+	return run_round(w, &g->letter, now_us(w) + pause_us, drained);
+}
+
 /* Closes a gate for about `pause_us`, and leaves it closed if all users end in
  * that time. *busy is a table in which the nodes still have row locks, such as
  * those of a gateway that has left the roster; or 0. */
 static struct err *
-try_pause(const struct waiting *w, uint64_t pause_us, struct gw_gate **out,
-    uint32_t *busy)
+try_pause(
+    struct waiting *w, uint64_t pause_us, struct gw_gate **out, uint32_t *busy)
 {
 	const struct gw_user_wait *x = w->what;
-	bool drained;
-	struct err *e;
+	bool drained = true;
+	struct err *e = NULL;
 
 	for (uint32_t i = 0; i < x->n_tables; i++)
 		TRY(gw_table_lock_at_manager(
 		    w->stmt, x->arena, x->tables[i], x->mode));
-	*out = new_gate(w->stmt->worker, &w->letter, GW_GATE_CLOSE);
-	e = run_round(w, &(*out)->letter, now_us(w) + pause_us, &drained);
+	/* A witness may be far away, so writers pause only after it. */
+	for (struct waiting *at = w->next; at && !e && drained; at = at->next)
+		if (!at->silent)
+			e = close_gate(at, pause_us, out, &drained);
+	if (!e && drained)
+		e = close_gate(w, pause_us, out, &drained);
 	for (uint32_t i = 0;
 	     !e && drained && !x->spares_locks && i < x->n_tables; i++) {
 		e = gw_table_try_barriers(
@@ -578,12 +638,13 @@ gw_users_exclude(struct gw_user_wait *what, struct gw_gate **out)
 	if (!what->n)
 		return NULL;
 	TRY(begin_waiting(&w, what));
+	add_witnesses(&w);
 	for (uint64_t pause_us = PAUSE_US; now_us(&w) < w.until_us;) {
 		uint32_t before = locks ? gw_rowlocks_savepoint(locks) : 0;
 		uint32_t busy = 0;
 		bool drained;
 
-		TRY(run_round(&w, &w.letter, WORLD_FOREVER, &drained));
+		TRY(await_present(&w, &drained));
 		if (drained)
 			TRY(try_pause(&w, pause_us, out, &busy));
 		if (*out)

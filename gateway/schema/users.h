@@ -3,6 +3,7 @@
 #ifndef GATEWAY_SCHEMA_USERS_H
 #define GATEWAY_SCHEMA_USERS_H
 
+#include "base/map.h"
 #include "cluster/locks.h"
 #include "gateway/lock/uses.h"
 
@@ -15,8 +16,7 @@ struct gw_user_wait {
 	struct cl_relation_uses *relations;
 	uint32_t n, cap;
 	/* A user that waits for this transaction is overtaken if it has at most
-	 * this stake. Otherwise the two are deadlocked, and
-	 * GW_STAKE_TRANSACTION rises to GW_STAKE_FAILURE. */
+	 * this stake. Otherwise the two are deadlocked. */
 	enum gw_stake overtakes;
 	/* Tables that get barriers, and a lock of `mode` at the lock manager.
 	 */
@@ -47,8 +47,9 @@ bool gw_gate_covers(const struct gw_gate *g, const struct gw_user_wait *w);
 void gw_gate_keep(struct gw_gate **g, const struct gw_user_wait *w);
 /* Undoes the extensions since a savepoint of row locks. `g` may be NULL. */
 void gw_gate_back(struct gw_gate *g, uint32_t savepoint);
-/* Marks the tables that the lasting gate, or NULL, guards for their rows. */
-void gw_users_add_losses(struct gw_user_wait *w, const struct gw_gate *g);
+/* Returns the tables whose rows the lasting gate, or NULL, guards. The keys are
+ * their OIDs. */
+struct map *gw_gate_guarded(const struct gw_gate *g, struct arena *a);
 /* Lets new users in at each worker that has this worker's catalog version, and
  * clears *g, which may be NULL already. Does not yield. */
 void gw_gate_open(struct gw_gate **g);

@@ -295,7 +295,11 @@ static struct err *
 try_utility(struct gw_session *s, struct gw_portal *p)
 {
 	for (unsigned tries = 0;;) {
-		struct gw_rebind r = {&p->stmt, &p->spent, false};
+		const struct gw_txn_mark mark = gw_txn_mark(s);
+		struct gw_rebind r = {.stmt = &p->stmt,
+		    .spent = &p->spent,
+		    .undoable = p->st->stmt->kind == SQL_STMT_ALTER_TABLE ||
+				p->st->stmt->kind == SQL_STMT_CREATE_TABLE};
 		struct gw_rebind *outer = gw_rebind_enter(s->pending, &r);
 		struct err *e = gw_utility_with_event(s, p);
 
@@ -303,7 +307,7 @@ try_utility(struct gw_session *s, struct gw_portal *p)
 		if (!e)
 			return NULL;
 		/* Each such restart follows another session's change. */
-		TRY(r.wanted ? gw_restart_rebind(p, e)
+		TRY(r.wanted ? gw_restart_rebind(p, &mark, e)
 			     : gw_restart_utility(p, e, tries++));
 		TRY(renew_plan(s, p));
 		set_env(s, p);

@@ -96,19 +96,46 @@ for_snapshot(struct gw_portal *p, const struct restart *r)
 	return true;
 }
 
-/* A statement restarts at most once for this reason. */
-bool
-gw_restart_can_drop_predictions(const struct gw_portal *p)
+static bool
+can_retract(const struct gw_portal *p)
 {
 	const struct gw_portal *at = p->run->owns_inner ? p->inner : p;
 
-	if (!p->run->fresh || p->run->no_predictions || p->spent || at->spent ||
-	    !at->plan || at->plan->prepared->utility || at->stmt.applied)
+	if (!p->run->fresh || p->spent || at->spent || !at->plan ||
+	    at->plan->prepared->utility || at->stmt.applied)
 		return false;
 	return !p->run->sent ||
 	       (p->session->flushes == p->run->flushes &&
 		   (p->run->sink ? p->run->sink->retract != NULL
 				 : p->run->restartable));
+}
+
+bool
+gw_restart_is_free(const struct gw_portal *p)
+{
+	const struct gw_portal *at = p->run->owns_inner ? p->inner : p;
+
+	return can_retract(p) && !at->plan->prepared->calls_volatile;
+}
+
+/* A statement restarts at most once for this reason. */
+bool
+gw_restart_can_drop_predictions(const struct gw_portal *p)
+{
+	return !p->run->no_predictions && can_retract(p);
+}
+
+static struct err *
+await_partition(struct gw_portal *p, const struct restart *r, uint32_t oid)
+{
+	struct gw_uses *uses = p->session->relations;
+
+	if (p->run->sent)
+		retract_output(p, r);
+	release_rows(&r->doer->stmt, r->locks);
+	gw_uses_withdraw(uses);
+	return gw_gates_await(
+	    uses, &r->doer->stmt, p->arena, oid, GW_TO_READ_THEN_WRITE);
 }
 
 static bool
@@ -187,6 +214,7 @@ decide(struct gw_portal *p, struct restart *r, struct err *e)
 	struct gw_session *s = p->session;
 	struct gw_stmt *stmt = &r->doer->stmt;
 	uint32_t blocker = gw_pending_view(s->pending)->blocker;
+	uint32_t gated = gw_uses_take_gated(s->relations);
 
 	gw_pending_view(s->pending)->blocker = 0;
 	/* Another attempt would get the same answers. */
@@ -203,8 +231,10 @@ decide(struct gw_portal *p, struct restart *r, struct err *e)
 		release_rows(stmt, r->locks);
 		r->tries = 0;
 	}
-	if (blocker && !stmt->applied && !p->run->sent && !p->spent &&
-	    !r->doer->spent)
+	if (gated && can_retract(p))
+		TRY(await_partition(p, r, gated));
+	else if (blocker && !stmt->applied && !p->run->sent && !p->spent &&
+		 !r->doer->spent)
 		TRY(await_blocker(p, r, blocker));
 	else if (!may_restart(s, p, r))
 		return give_up(p, stmt, e);
@@ -310,11 +340,12 @@ gw_restart_utility(struct gw_portal *p, struct err *e, unsigned tries)
 				  p->st->stmt->kind != SQL_STMT_CREATE_TABLE))
 		TRY(gw_session_missing(
 		    s, p->arena, e, cl_catalog_version(p->plan->catalog)));
-	return gw_restart_rebind(p, e);
+	return gw_restart_rebind(p, NULL, e);
 }
 
 struct err *
-gw_restart_rebind(struct gw_portal *p, struct err *e)
+gw_restart_rebind(
+    struct gw_portal *p, const struct gw_txn_mark *mark, struct err *e)
 {
 	struct gw_session *s = p->session;
 
@@ -322,7 +353,12 @@ gw_restart_rebind(struct gw_portal *p, struct err *e)
 	if (s->nesting.portal == p &&
 	    !gw_objects_rewind(s->ops.objects, p->run->depth))
 		return e;
-	p->stmt.stale = false;
+	if (mark && p->stmt.remains) {
+		gw_txn_cut(s, mark);
+		if (!gw_pending_in_block(&p->stmt))
+			gw_pending_abort(s->pending);
+	}
+	p->stmt.stale = p->stmt.remains = false;
 	gw_portal_drop_inner(p);
 	return NULL;
 }

@@ -11,6 +11,8 @@ typedef struct err *gw_run_fn(struct gw_portal *p, const void *arg, bool *more);
 /* Calls `attempt` until it succeeds or its error allows no restart. */
 struct err *gw_restart_run(
     struct gw_portal *p, gw_run_fn *attempt, const void *arg, bool *more);
+/* Whether the running portal can restart now without any trace. */
+bool gw_restart_is_free(const struct gw_portal *p);
 /* Whether the running portal would restart after a misprediction now. */
 bool gw_restart_can_drop_predictions(const struct gw_portal *p);
 /* Returns NULL if a utility that failed with `e` is to resolve its names again,
@@ -18,7 +20,9 @@ bool gw_restart_can_drop_predictions(const struct gw_portal *p);
  */
 struct err *gw_restart_utility(
     struct gw_portal *p, struct err *e, unsigned tries);
-/* The same for the error of gw_rebind_check. */
-struct err *gw_restart_rebind(struct gw_portal *p, struct err *e);
+/* The same for the error of gw_rebind_check. It undoes the steps since `mark`.
+ */
+struct err *gw_restart_rebind(
+    struct gw_portal *p, const struct gw_txn_mark *mark, struct err *e);
 
 #endif

@@ -158,12 +158,8 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	    gw_txn_ddl_manner(
 		p->st->stmt, s->txn == GW_TXN_IDLE && !s->nesting.routine),
 	    d->ddl_wait_us, d->drop_unreachable);
-	/* A direct load replaces its table, but COPY must not wait for readers.
-	 */
-	gw_pending_ask_workers(
-	    s->pending, p->st->stmt->kind != SQL_STMT_COPY &&
-			    (!d->compat_level ||
-				d->compat_level >= CL_FEATURE_TABLE_USERS));
+	gw_pending_ask_workers(s->pending,
+	    !d->compat_level || d->compat_level >= CL_FEATURE_TABLE_USERS);
 	if (!gw_txn_changes_cluster(p->st->stmt)) {
 		p->stmt.pending = s->pending;
 		p->stmt.view = gw_pending_view(s->pending);

@@ -1,11 +1,12 @@
 #include "gateway/session/session_uses.h"
 
+#include "cluster/catalog_kind.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/lock/uses.h"
 #include "gateway/session/activity.h"
-#include "gateway/session/session_int.h"
+#include "gateway/session/restart.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
@@ -128,11 +129,22 @@ has_cursor_on(void *arg, uint32_t oid)
 	return still_reads(s->unnamed_portal, oid);
 }
 
+static bool
+can_restart(void *arg)
+{
+	const struct gw_session *s = gw_session_of(arg);
+	const struct gw_portal *p = s->nesting.portal;
+
+	return p && !p->run->outer && !s->ops.guesses && gw_restart_is_free(p);
+}
+
 void
 gw_session_uses_open(struct gw_session *s)
 {
+	static const struct gw_uses_ops ops = {has_cursor_on, can_restart};
+
 	s->relations = gw_pending_view(s->pending)->uses =
-	    gw_uses_open(s->w, s->arena, &s->ops, has_cursor_on, s);
+	    gw_uses_open(s->w, s->arena, &s->ops, &ops, s);
 }
 
 static bool
@@ -234,6 +246,16 @@ is_outdated(const struct gw_session *s, const struct cl_catalog *c)
 	return cl_catalog_version(c) < gw_catalog_version(s->w->catalog);
 }
 
+static struct err *
+replaced(struct arena *a, const struct cl_object *o)
+{
+	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+			    "the rows of \"%.*s\" were replaced after the "
+			    "transaction read them",
+			    STR_FMT(cl_object_label(o))),
+	    "Retry the transaction.");
+}
+
 struct err *
 gw_portal_use(struct gw_portal *p, const struct cl_catalog *c,
     const struct sql_need *needs, bool *outdated)
@@ -245,10 +267,13 @@ gw_portal_use(struct gw_portal *p, const struct cl_catalog *c,
 	TRY(pass_gates(s, p->arena, c, needs, of_statement));
 	gw_uses_enter(s->relations,
 	    (s->nesting.portal ? s->nesting.portal : p)->run->number,
-	    is_in_snapshot(s));
+	    is_in_snapshot(s), of_statement);
 	for (const struct sql_need *n = needs; n; n = n->next) {
 		uint32_t oid = oid_of_need(c, n);
 
+		if (oid && gw_uses_replaced(s->relations, oid) &&
+		    n->privileges != CL_INSERT)
+			return replaced(p->arena, cl_relation_by_oid(c, oid));
 		added |= oid && gw_uses_add(s->relations, oid,
 				    intent_of(n, of_statement));
 	}

@@ -94,7 +94,7 @@ confined(struct gw_overlay_source *os, struct arena *a,
     const struct sql_read *what, const struct gw_pinned **out)
 {
 	*out = NULL;
-	gw_uses_reach(os->src.stmt, what->table, false);
+	TRY(gw_uses_reach_read(os->src.stmt, a, what->table));
 	if (os->rules.applied == GW_AT_COMMIT && what->in_snapshot)
 		TRY(gw_truncated_check(
 		    os->src.stmt, a, os->overlay, what->table));

@@ -4,6 +4,7 @@ it runs, and is still atomic."""
 import os
 import tempfile
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import psycopg2
@@ -244,21 +245,24 @@ def foreign_keys_are_checked():
 
 
 @claim
-def an_older_snapshot_cannot_read_the_table():
-    create("decoded")
-    old = cluster.connect(1).cursor()
-    old.execute("begin isolation level repeatable read; select count(*) from decoded")
-
-    def meanwhile():
-        old.execute("select count(*) from decoded")
-        equal(old.fetchall(), [(OLD,)])
-
-    equal(copy(session(), "decoded", until_direct("decoded", meanwhile)), None)
-    try:
-        meanwhile()
-        check(False, "the snapshot has read the new table")
-    except psycopg2.Error as e:
-        equal(e.pgcode, "72000")
+def the_commit_waits_only_for_snapshots_and_cursors():
+    for table, first, then, rows in (
+            ("snapped", "set transaction isolation level repeatable read; table {}",
+             "table {}", OLD),
+            ("scanned", "declare c cursor for table {}; fetch c", "fetch all c",
+             OLD - 1)):
+        create(table)
+        cur, old, plain = session(), session(1), session(1)
+        plain.execute("begin; table " + table)
+        old.execute("begin;" + first.format(table))
+        pid = cur.connection.get_backend_pid()
+        loaded = ThreadPoolExecutor().submit(copy, cur, table, until_direct(table))
+        wait_for(lambda: cluster.query("select pg_blocking_pids(%s)", (pid,)) ==
+                 [([old.connection.get_backend_pid()],)], 60, "it waits")
+        equal(len(outcome(old, then.format(table))), rows)
+        old.execute("commit")
+        equal((loaded.result(), counts(table, plain)), (None, {OLD + ROWS}))
+        plain.execute("commit")
 
 
 @claim
@@ -376,7 +380,7 @@ def by_default_other_loads_are_direct_only_without_room():
                                             ("", -1, 80, None, "72000"),
                                             ("begin;", -1, 80, None, "72000")):
             cur.execute("truncate t")
-            old.execute("begin isolation level repeatable read; table t")
+            old.execute("begin isolation level repeatable read; select")
             cur.execute(f"{start} set skaidb.direct_load_size = {size}")
             equal(copy(cur, "t", batches(n=n)), error)
             cur.execute("commit")

@@ -223,7 +223,7 @@ def a_block_passes_a_reader_that_waits_for_its_earlier_change():
     owner.run("begin; alter table t add later int")
     user = Session("begin; select count(*) from t, other")
     written = user.blocked("insert into t values (-1)", by=owner)
-    equal(owner.run("alter table other drop v; truncate other; commit"), None)
+    equal(owner.run("alter table other drop v; drop table other cascade; commit"), None)
     equal((written.result(), user.run("commit")), (None, None))
 
 
@@ -273,10 +273,89 @@ def only_a_reader_that_may_write_waits_for_an_uncommitted_truncate():
 def a_reader_passes_an_idle_truncate_and_never_sees_its_rows_vanish():
     owner = fresh()
     owner.run("begin; truncate t")
-    reader, writer = Session("begin; " + COUNT), Session("begin")
-    results = [s.blocked("delete from t where v = 1", by=owner)
-               for s in (reader, writer)]
-    equal([owner.run("commit")] + [r.result() for r in results], [None, "40001", None])
+    reader = Session("begin; " + COUNT)
+    deleted = reader.blocked("delete from t where v = 1; " + COUNT, by=owner)
+    equal((owner.run("commit"), deleted.result()), ("40P01", [(2999,)]))
+
+
+REPLACEMENTS = (
+    ("other", "truncate other"),
+    ("other", "drop table other cascade; create table other ()"),
+    ("other", "alter table other rename to old; create table other ()"),
+    ("tree", "truncate leaf1"), ("tree", "drop table leaf1"))
+
+
+@claim
+def a_change_yields_to_a_waiting_reader_that_would_lose_its_rows():
+    owner, user = fresh(), Session()
+    cursor = "declare c cursor for select id, random() from t; select"
+    for query, change in [("table " + name, sql) for name, sql in REPLACEMENTS] + [
+            (cursor, "alter table t alter v type bigint")]:
+        owner.run("begin; alter table log add m int")
+        rows = user.run("begin;" + query)
+        again = user.blocked("insert into log values (1); close all;" + query, by=owner)
+        equal((change, owner.run(change + "; commit")), (change, "40P01"))
+        equal((owner.run("rollback"), again.result(), user.run("commit")),
+              (None, rows, None))
+
+
+@claim
+def a_reader_beyond_its_timeout_fails_rather_than_read_other_rows():
+    for name, change in REPLACEMENTS:
+        owner = fresh()
+        owner.run("begin; alter table log add m int;" + change)
+        with at_work(owner):
+            user = Session("begin; set lock_timeout = 20; table " + name)
+        written = user.blocked("reset lock_timeout; insert into log values (1)", owner)
+        equal((change, owner.run("commit"), written.result(), user.run(COUNT),
+               user.run("table " + name)), (change, None, None, [(3000,)], "40001"))
+
+
+@claim
+def only_a_reader_of_the_replaced_partition_waits():
+    for change in "truncate leaf2", "drop table leaf2":
+        owner, user = fresh(), Session()
+        owner.run("begin;" + change)
+        with at_work(owner):
+            equal(user.run("begin; select * from tree where k = 1"), [(1,)])
+            rows = user.blocked("table tree", by=owner)
+            count = Session("begin").blocked("select count(*) from tree", by=owner)
+        equal((owner.run("commit"), rows.result(), count.result()),
+              (None, [(1,)], [(1,)]))
+
+
+@claim
+def a_change_of_several_steps_resolves_its_names_again():
+    for begin in "", "begin;":
+        owner = fresh()
+        first = Session("begin; alter table t rename to old; create table t (id int)")
+        result = owner.blocked(
+            begin + "alter table tree add n int, add foreign key (k) references t (id)",
+            by=first)
+        equal((first.run("alter table t add unique (id); insert into t values (1), (2);"
+                         "commit"), result.result()), (None, None))
+        equal(owner.run("commit; select distinct confrelid::regclass::text"
+                        " from pg_constraint where contype = 'f'"), [("t",)])
+
+
+@claim
+def no_inherit_locks_the_child_first():
+    owner = fresh()
+    owner.run("create table heir () inherits (log)")
+    user = Session("begin; insert into heir values (1)")
+    result = owner.blocked("alter table heir no inherit log", by=user)
+    equal((user.run("alter table log rename n to m; commit"), result.result()),
+          (None, None))
+
+
+@claim
+def an_update_locks_its_row_before_the_new_key():
+    for key in 0, 2:
+        owner = fresh()
+        owner.run("begin; update other set v = 1")
+        moved = Session("begin").blocked("update other set id = %d" % key, by=owner)
+        equal((owner.run("insert into other values (%d); commit" % key),
+               moved.result()), (None, "23505"))
 
 
 @claim

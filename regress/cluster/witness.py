@@ -2,6 +2,7 @@
 """A witness mirrors the cluster: it is read through a gateway of its own, nobody misses
 it when it is away, and what is lost with all other nodes is rebuilt from it."""
 import os
+from concurrent.futures import ThreadPoolExecutor
 
 import psycopg2
 
@@ -39,10 +40,15 @@ def gateway_at(node):
     return p
 
 
-def ask(sql, args=None):
+def connect():
     c = psycopg2.connect(host="127.0.0.1", port=mirror.port(), user="postgres",
                          dbname="postgres", connect_timeout=5)
     c.autocommit = True
+    return c
+
+
+def ask(sql, args=None):
+    c = connect()
     try:
         cur = c.cursor()
         cur.execute(sql, args)
@@ -84,6 +90,32 @@ def a_witness_collects_its_own_statistics():
     ask("explain select * from sampled x join sampled y using (a) where x.b = 1")
     shows("select n_distinct::text from pg_stats_ext", [('{"1, 2": 6}',)])
     cluster.query("drop table sampled")
+
+
+@claim
+def a_schema_change_waits_for_the_readers_of_a_witness_that_answers():
+    count = "select count(*) from report"
+    cluster.query("create table report as select generate_series(1, 3000) g")
+    shows(count, [(3000,)])
+    reader = connect().cursor()
+    reader.execute("begin; declare c cursor for table report; fetch c")
+    cluster.query("alter table report add n int")
+    equal(cluster.refusal("set lock_timeout = 50; drop table report").pgcode, "55P03")
+    emptied = ThreadPoolExecutor().submit(cluster.query, "truncate report")
+    wait_for(lambda: cluster.query("select pid from pg_locks where not granted"), 30,
+             "it waits")
+    equal(ask(count), [(3000,)])
+    reader.execute("fetch all c")
+    equal(reader.rowcount, 2999)
+    reader.execute("commit")
+    emptied.result()
+    shows(count, [(0,)])
+    reader.execute("begin;" + count)
+    witness.pause()
+    try:
+        cluster.query("set statement_timeout = '20s'; drop table report")
+    finally:
+        witness.resume()
 
 
 @claim

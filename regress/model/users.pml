@@ -6,6 +6,7 @@ bool has_change[WORKERS];	/* what each worker has fetched */
 bool closed[WORKERS], needs_change[WORKERS];	/* its gate */
 bool uses[WORKERS], waits[WORKERS], overtaken[WORKERS];	/* its one session */
 bool lasting[WORKERS], was_idle;	/* the gate of a TRUNCATE, and its owner */
+bool truncates, failed;		/* the change; it has lost a deadlock */
 
 active [WORKERS] proctype session() {
 	bool plan, may_write;
@@ -28,7 +29,7 @@ active [WORKERS] proctype session() {
 	:: atomic { may_write -> waits[_pid] = held };
 		atomic { !held -> waits[_pid] = false };
 		if
-		:: overtaken[_pid] -> assert(was_idle); plan = changed
+		:: overtaken[_pid] && !truncates -> plan = changed
 		:: else
 		fi;
 		assert(!held)		/* a hold would fail its write */
@@ -45,8 +46,10 @@ end:	do
 
 #ifdef NOT_OVERTAKEN
 #define GONE(i) (!uses[i])
-#else
+#elif defined(LOSER_OVERTAKEN)
 #define GONE(i) (!uses[i] || waits[i])
+#else
+#define GONE(i) (!uses[i] || (waits[i] && !truncates))
 #endif
 
 inline open_gates() {
@@ -63,7 +66,12 @@ inline open_gates() {
 /* A letter reaches the workers one by one. */
 inline exclude() {
 	do
-	:: for (i : 0 .. WORKERS - 1) { GONE(i) };
+	:: for (i : 0 .. WORKERS - 1) {
+			if
+			:: GONE(i)
+			:: waits[i] && truncates -> goto deadlock
+			fi
+		};
 		drained = true;
 		for (i : 0 .. WORKERS - 1) {
 			atomic {
@@ -84,9 +92,13 @@ active proctype change() {
 	bool drained;
 	byte i;
 
+	if
+	:: truncates = true
+	:: skip
+	fi;
 	exclude();
 #ifndef NO_LASTING_GATE
-	for (i : 0 .. WORKERS - 1) { lasting[i] = true };
+	for (i : 0 .. WORKERS - 1) { lasting[i] = truncates };
 #endif
 	held = true;
 	open_gates();
@@ -99,9 +111,12 @@ active proctype change() {
 #endif
 	atomic { changed = true; held = false };
 	open_gates();
-	for (i : 0 .. WORKERS - 1) { lasting[i] = false }
+	goto done;
+deadlock:
+	atomic { assert(was_idle); failed = true; held = false };
+done:	for (i : 0 .. WORKERS - 1) { lasting[i] = false }
 }
 
 active proctype no_deadlock() {
-	timeout -> assert(changed && !uses[0] && !uses[1])
+	timeout -> assert((changed || failed) && !uses[0] && !uses[1])
 }

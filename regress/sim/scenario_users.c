@@ -74,6 +74,21 @@ readers_of_reload(struct script *s)
 }
 
 static void
+reader_before_reload(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *user = script_session(s);
+
+	script_run(s, owner, "BEGIN; ALTER TABLE one ALTER v SET DEFAULT 1");
+	script_run(s, user, "BEGIN; " COUNT);
+	script_send(s, user, "UPDATE one SET v = 2; " COUNT "; COMMIT");
+	script_run(s, owner,
+	    "DO 'BEGIN " RELOAD "; "
+	    "EXCEPTION WHEN deadlock_detected THEN END'; COMMIT");
+	script_await(s, user);
+}
+
+static void
 reader_beside_queued_lock(struct script *s)
 {
 	struct script_session *owner = script_at_first_gateway(s);
@@ -182,6 +197,7 @@ work(struct client *c)
 {
 	static const struct named_script all[] = {NAMED_SCRIPT(long_reader),
 	    NAMED_SCRIPT(late_users), NAMED_SCRIPT(readers_of_reload),
+	    NAMED_SCRIPT(reader_before_reload),
 	    NAMED_SCRIPT(reader_beside_queued_lock),
 	    NAMED_SCRIPT(writer_at_gate), NAMED_SCRIPT(abandoned_gate),
 	    NAMED_SCRIPT(overlapping_readers)};

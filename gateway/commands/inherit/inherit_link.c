@@ -261,7 +261,8 @@ gw_alter_no_inherit(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	const struct cl_table *parent;
 
 	TRY(find_parent(x, cmd, &parent));
-	if (cl_descends_from(x->p->env.catalog, x->t, parent))
-		TRY(hold(x->p, &parent, cl_id_is_temp(x->t->id)));
-	return gw_alter_edit(x, cmd, remove_parent, &parent);
+	/* PostgreSQL's order of locks, so that only its deadlocks occur. */
+	TRY(gw_alter_atomic(x));
+	TRY(gw_alter_edit(x, cmd, remove_parent, &parent));
+	return hold(x->p, &parent, cl_id_is_temp(x->t->id));
 }

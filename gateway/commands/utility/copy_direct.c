@@ -440,11 +440,15 @@ replace_table(struct gw_direct_copy *c)
 	struct sql_env *owners = arena_dup(p->arena, &p->env, sizeof p->env);
 	struct gw_rewrite *r = gw_rewrite_new(p->arena, owners, c->table);
 	struct cl_catalog *now;
+	struct err *e;
 	uint32_t id;
 
 	owners->role = c->table->owner;
 	gw_rewrite_for_load(r);
-	TRY(gw_rewrite_run(&p->stmt, r, &id));
+	p->stmt.pending->begins_load = true;
+	e = gw_rewrite_run(&p->stmt, r, &id);
+	p->stmt.pending->begins_load = false;
+	TRY(e);
 	now = cl_catalog_ref(gw_temp_newest(&p->stmt));
 	cl_catalog_keep(now, p->arena);
 	c->env = p->env;

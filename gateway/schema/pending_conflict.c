@@ -61,6 +61,28 @@ claim_tables_of(struct gw_change *ch, struct gw_claims *all, struct map *seen,
 	}
 }
 
+/* Writers meet only the holds of the tables that get their rows. A block that
+ * renames a parent and then copies it would miss the rows of such writers. */
+static void
+claim_below_renamed(struct gw_change *ch, struct gw_claims *all,
+    struct map *seen, const struct cl_object *o)
+{
+	const struct cl_table *was, **tree;
+	uint32_t n;
+
+	if (o->kind != CL_TABLE || o->deleted ||
+	    !gw_pending_in_block(ch->stmt) ||
+	    !gw_pending_awaits_users(ch->stmt))
+		return;
+	was = cl_catalog_table(ch->base, o->id);
+	if (!was || cl_find(ch->base, CL_TABLE, o->id)->unnamed ||
+	    (was->schema == o->u.table.schema &&
+		str_eq(was->name, o->u.table.name)))
+		return;
+	for (tree = cl_descendants(ch->own, ch->base, was, &n); n--;)
+		claim_table(ch, all, seen, tree[n]->id);
+}
+
 struct gw_claims
 gw_claims_of(struct gw_change *ch)
 {
@@ -81,6 +103,7 @@ gw_claims_of(struct gw_change *ch)
 	for (uint32_t i = 0, direct = all.n; i < direct; i++) {
 		const struct cl_object *o = all.items[i].after;
 
+		claim_below_renamed(ch, &all, seen, o);
 		claim_tables_of(ch, &all, seen, o);
 		/* After gw_change_see, ch->catalog lacks a dropped object. */
 		claim_tables_of(

@@ -339,6 +339,15 @@ def a_change_of_several_steps_resolves_its_names_again():
 
 
 @claim
+def writers_wait_for_the_uncommitted_rename_of_a_parent():
+    owner = fresh()
+    owner.run("begin; alter table tree rename to old; create table tree as table old")
+    inserted = Session().blocked("insert into tree values (1)", by=owner)
+    equal((owner.run("commit"), inserted.result(),
+           owner.run("select count(*) from tree")), (None, None, [(3,)]))
+
+
+@claim
 def no_inherit_locks_the_child_first():
     owner = fresh()
     owner.run("create table heir () inherits (log)")

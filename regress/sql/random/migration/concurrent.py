@@ -47,7 +47,12 @@ class ConcurrentPair(Pair):
 
     def end_block(self, session, how):
         self.last_query.pop(session, None)
-        return super().end_block(session, how)
+        if how != "commit" or not self.waiting:
+            return super().end_block(session, how)
+        # On skaidb, COMMIT may wait for the session that has passed the block.
+        self.catalogs.clear()
+        return [self.both(session)[0].run(how),
+                self.ask_skaidb(self.waiting._replace(session=session, sql=how))]
 
     def cause_of_wait(self, step):
         postgres, skaidb = self.both(step.session)

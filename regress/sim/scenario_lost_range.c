@@ -113,6 +113,14 @@ create_wide(struct script *s, const char *sharding)
 	archive_at(s, 0);
 }
 
+static const char *
+keys_off_fast(struct script *s)
+{
+	return ask(s, KEY_LIST
+	    "wide WHERE skaidb.placement_of('wide', k) ->> 'members' <> "
+	    "skaidb.placement_of('fast', 1) ->> 'members'");
+}
+
 /* Two nodes fail in turn, and only the second one returns in time. */
 static void
 rest_is_saved(struct script *s, const char *sharding)
@@ -122,9 +130,7 @@ rest_is_saved(struct script *s, const char *sharding)
 	struct backup_job *j;
 
 	create_wide(s, sharding);
-	keys = ask(s, KEY_LIST
-	    "wide WHERE skaidb.placement_of('wide', k) ->> 'members' <> "
-	    "skaidb.placement_of('fast', 1) ->> 'members'");
+	keys = keys_off_fast(s);
 	fleet_crash_node(&f->nodes[SCRIPT_FAST], false, OUTAGE_US);
 	client_sleep(s->client, rng_below(&s->client->rng, 2) * 5 * SECOND);
 	fleet_crash_node(&f->nodes[2], false, 8 * SECOND);
@@ -167,6 +173,42 @@ static void
 rest_of_hash_is_saved(struct script *s)
 {
 	rest_is_saved(s, "hash");
+}
+
+static bool
+is_page_for_fast(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->kind == CL_MSG_TASK_PAGE && f->to == SCRIPT_FAST;
+}
+
+static void
+node_fails_amid_backup(struct script *s)
+{
+	struct gw_worker *w = s->fleet->gateways[1].worker;
+	struct gw_conf *conf =
+	    arena_dup(w->world->arena, w->conf, sizeof *conf);
+	struct backup_job *j;
+	const char *keys;
+
+	create_wide(s, rng_below(&s->client->rng, 2) ? "range" : "hash");
+	keys = keys_off_fast(s);
+	/* A unit must give up before the whole backup does. */
+	conf->statement_timeout_us = 10 * SECOND;
+	w->conf = conf;
+	s->held.when = is_page_for_fast;
+	j = backup_job_start(s->client, 1);
+	ASSERT(j);
+	client_sleep(s->client, SECOND / 2);
+	fleet_crash_node(&s->fleet->nodes[SCRIPT_FAST], false, OUTAGE_US);
+	s->held.when = NULL;
+	s->abandoned |= backup_job_join(s->client, j);
+	client_sleep(s->client, OUTAGE_US);
+	w->simulated_store = j->store;
+	ask(s, "RESTORE TABLE wide FROM 'backup' AS x");
+	ask(s, "RESTORE LOST SHARDS ACCEPT DATA LOSS");
+	script_expect(s, script_run(s, NULL, KEY_LIST "x"), keys,
+	    "the backup must go on with the other shards");
 }
 
 static void
@@ -245,10 +287,11 @@ static void
 work(struct client *c)
 {
 	static const struct named_script scripts[] = {
-	    NAMED_SCRIPT(doubt_delays_no_other_table),
+	    NAMED_SCRIPT(node_fails_amid_backup),
 	    NAMED_SCRIPT(rest_of_range_is_saved),
 	    NAMED_SCRIPT(rest_of_hash_is_saved),
-	    NAMED_SCRIPT(standby_takes_over), NAMED_SCRIPT(omitted_keys_move)};
+	    NAMED_SCRIPT(standby_takes_over), NAMED_SCRIPT(omitted_keys_move),
+	    NAMED_SCRIPT(doubt_delays_no_other_table)};
 	const struct named_script *x =
 	    &scripts[c->run->opts.seed % (sizeof scripts / sizeof *scripts)];
 

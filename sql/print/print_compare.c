@@ -284,6 +284,7 @@ constant_items(struct sql_printer *p, struct sql_phrase **args, uint32_t n)
 {
 	uint32_t *types = NEW_N(p->arena, uint32_t, n), type;
 	struct sql_phrases items = {0};
+	uint32_t domain = args[0]->value.domain;
 	struct sql_phrase *array;
 
 	types[0] = args[0]->value.type;
@@ -292,15 +293,18 @@ constant_items(struct sql_printer *p, struct sql_phrase **args, uint32_t n)
 			continue;
 		sql_phrases_add(p, &items, args[i]);
 		types[items.n] = args[i]->value.type;
+		if (args[i]->value.domain != domain)
+			domain = 0;
 	}
 	if (items.n < 2 ||
 	    ex_common_type(p->arena, types, items.n + 1, "IN", &type) ||
 	    type == EX_RECORD || !ex_type_array(type) || ex_type_elem(type))
 		return NULL;
-	for (uint32_t i = 0; i < items.n; i++)
+	for (uint32_t i = 0; !domain && i < items.n; i++)
 		items.items[i] = sql_print_coerced(p, items.items[i], type);
 	array = sql_phrase(p, SQL_FORM_ATOM, "ARRAY[%l]", items.items, items.n);
 	array->value.type = ex_type_array(type);
+	array->value.domain = domain ? domain | EX_USER_ARRAY : 0;
 	return array;
 }
 

@@ -334,3 +334,9 @@ create table spelled (a text collate "POSIX");
 create index on spelled (a collate "POSIX", lower(a) collate "POSIX", upper(a) collate "C");
 alter table spelled alter a type text;
 select indexdef from pg_indexes where tablename = 'spelled';
+
+-- An IN list of one domain is printed as an array of it.
+create domain some_shade as shade;
+create table listed (s some_shade check (s in ('(1)'::some_shade, '(2)'::some_shade)),
+    t posix_text check (t in ('a'::posix_text, 'b'::posix_text)));
+select pg_get_constraintdef(oid) from pg_constraint where conrelid = 'listed'::regclass order by conname;

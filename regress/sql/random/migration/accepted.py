@@ -24,6 +24,8 @@ OUTSIDE_DOMAIN = "23502 domain|23514 value for domain"
 # A query, perhaps of a view, or a condition that casts a constant to a domain.
 CASTS = r"select|with w|fetch|execute|.* (where|using|check|when) .*'::(\w+\.)?y\d"
 CONDITIONAL = "select|update|delete|with|fetch|execute|.* where "
+MOVES_KEYS = (r"((with changed as \()?update (only )?\S+|merge .* update)"
+              r" set [^=]* = (?!'|-?\d|null|default)")
 IN_BLOCK = r"(?=(?s:.*)\nbegin.*(\n(?!commit$|rollback$).*)*\Z)"
 COLLATED_DOMAIN = r'create domain .* collate "\w+-x-icu"'
 FAILED_DOMAIN = "23514 (value for domain|column .* contains values)"
@@ -48,8 +50,10 @@ RULES = [
     Rule("uniqueness at the end of a statement",
          "Rows may take each other's keys (indexes.md). The result on PostgreSQL"
          " depends on the order of its rows.",
-         r"(with changed as \()?update (only )?\S+ set [^=]* = (?!'|-?\d|null|default)",
-         "23505|23P01", "ok"),
+         MOVES_KEYS, "23505|23P01", "ok"),
+    Rule("uniqueness row by row",
+         "With a trigger, the result depends on the order of rows here too.",
+         MOVES_KEYS, "ok", "23505|23P01", after="create trigger .* update"),
     Rule("constant that no row gets", "PostgreSQL converts it while it plans.",
          WRITE, BAD_CONSTANT, NO_ROWS),
     Rule("array that is not needed", "The order of evaluation is undefined.",
@@ -72,8 +76,10 @@ RULES = [
          "copy", "ok", "2202E|23514 value for domain",
          after=r"domain .*check .*(array\[|is not null|coalesce|is null then)"),
     Rule("internal error", "A bug: PostgreSQL gives XX000.", "", "XX000", "ok"),
-    Rule("foreign key on a domain over an array", "A bug: PostgreSQL cannot check it.",
-         "", r"42883 operator does not exist: .* pg_catalog\.= ", "ok"),
+    Rule("foreign key on an array", "A bug: PostgreSQL's own query fails for some.",
+         "", r"42883 operator does not exist: .* pg_catalog\.= "
+         '|42804 cannot determine element type of "anyarray"', "ok",
+         after="foreign key"),
     Rule("rows left in a default partition",
          "A bug: with NULL in the list and other column numbers, PostgreSQL skips the"
          " scan, and then no longer finds those rows.",
@@ -161,12 +167,19 @@ RULES = [
     Rule("snapshot before a rewrite",
          "PostgreSQL shows such a snapshot an empty table (isolation.md).",
          "", "", "72000"),
+    Rule("equality of regtype values",
+         "It has no casts to oid, which would also fit the new type.",
+         "alter table .* type ", "ok", "42883 operator .* regtype"),
     Rule("not supported", "The statement changes nothing (compatibility.md).",
          "", "ok", "0A000"),
 
     # Only PostgreSQL refuses.
     Rule("collation of a former type", "The index loses it (indexes.md).",
          "alter table .* type ", "42804 collations are not supported", "ok"),
+    Rule("unique key in another collation",
+         "Equal values are still in one partition (partitioning.md).",
+         "create|alter table", "0A000 unique constraint on part", "ok",
+         after="unique index .* collate "),
     Rule("new label",
          "A transaction can use an enum label that it has added (user-types.md).",
          "", "55P04", "ok"),
@@ -274,8 +287,6 @@ RULES = [
 # `needs` a pattern for a part of PostgreSQL's entry.
 Detail = namedtuple("Detail", "name reason sql pattern needs", defaults=[""])
 DETAILS = [
-    Detail("aliases under USING", "They keep the names of columns apart (views.md).",
-           "(MATERIALIZED )?VIEW", r"(?<= [xy])\([^()]*\)", r" USING \("),
     Detail("IN list of reg* values", "One casts the array, and one its elements.",
            "(?!TABLE DATA).*", r"[()]|::oid(\[\])?", r"ARRAY\[\(*'\w+'::reg"),
     Detail("default collation of an index", "It is not recorded (indexes.md).",

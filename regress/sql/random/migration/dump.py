@@ -8,6 +8,9 @@ from .kinds import Difference, compare
 HEADER = re.compile(r"^--\n-- (?:Data for )?Name: (.*); Type: (.*); Schema: (.*);"
                     r" Owner: .*\n--\n", re.M)
 NOISE = re.compile(r"^(--.*|\\(un)?restrict .*|SET default_table.*)\n", re.M)
+VIEW = re.compile(r"(.*? AS\n)(.*?)((?:\n  WITH [A-Z ]*)?;(?:\n.*)?)", re.S)
+ALIASES = re.compile(r':(colnames|usingClause) (<>|\(("[^"]*" ?)*\))'
+                     r"|:(\w*location|stmt_len) -?\d+")
 RELATIONS = """select oid::regclass from pg_class where relkind in ('r', 'v', 'm')
     and relnamespace::regnamespace::text in ('app', 'aux', 'tmp')"""
 
@@ -50,6 +53,21 @@ def unequal(theirs, ours):
             if theirs.get(key) != ours.get(key) and key[0] != "SEQUENCE SET"]
 
 
+def is_same_view(session, d):
+    """Whether PostgreSQL binds both texts to one tree, apart from column aliases."""
+    found = [VIEW.fullmatch(text) for text in (d.theirs, d.ours)]
+    if not (d.sql.endswith("VIEW") and all(found)):
+        return False
+    session.must("begin")
+    answers = [session.run(f"""create or replace temporary view v as {view[2]};
+        select ev_action from pg_rewrite where ev_class = 'v'::regclass""")
+               for view in found]
+    session.must("rollback")
+    return not any(got.error for got in answers) and 1 == len({
+        (view[1], view[3], ALIASES.sub("", got.rows[0][0].decode()))
+        for view, got in zip(found, answers)})
+
+
 def differences(postgres, skaidb):
     if any(session.state != "I" for session in postgres.sessions):
         return
@@ -77,5 +95,6 @@ def differences(postgres, skaidb):
         if failed := restore(postgres, ours):
             yield failed._replace(what="restore into PostgreSQL")
         else:
-            yield from (unequal(theirs, dump(postgres))
+            yield from ([d for d in unequal(theirs, dump(postgres))
+                         if not is_same_view(postgres.sessions[0], d)]
                         or [texts[0]._replace(what="spelling")])

@@ -109,7 +109,7 @@ carry_out(struct gw_change *ch, struct gw_change_locks *own, bool losing,
 		*result = DECIDE_AGAIN;
 		gw_change_unlock(own);
 		gw_pending_unreserve(ch->stmt->pending);
-		return gw_pending_await(ch->stmt, ch->arena, blocker);
+		return gw_rebind_await(ch, blocker);
 	}
 	excluded = gw_reservation(ch->stored, ch->stmt->pending, &reserved) &&
 		   !reserved;

@@ -66,14 +66,32 @@ void
 gw_rebind_note_final(const struct gw_stmt *s)
 {
 	if (s->pending && s->pending->rebind)
-		s->pending->rebind->undoable = false;
+		s->pending->rebind->undoable = s->pending->rebind->only_helped =
+		    false;
 }
 
 static bool
 has_taken_step(const struct gw_stmt *s)
 {
 	return s->remains ||
-	       (s->ops->changed_catalog && !gw_pending_in_block(s));
+	       (s->ops->changed_catalog && !s->pending->rebind->only_helped &&
+		   !gw_pending_in_block(s));
+}
+
+struct err *
+gw_rebind_await(struct gw_change *ch, uint32_t txn)
+{
+	struct gw_stmt *s = ch->stmt;
+	struct gw_rebind *r =
+	    s->pending ? gw_rebind_enter(s->pending, NULL) : NULL;
+	bool unchanged = !s->ops->changed_catalog;
+	struct err *e = gw_pending_await(s, ch->arena, txn);
+
+	if (r) {
+		r->only_helped |= unchanged && s->ops->changed_catalog;
+		(void)gw_rebind_enter(s->pending, r);
+	}
+	return e;
 }
 
 static bool

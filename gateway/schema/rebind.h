@@ -15,6 +15,7 @@ struct gw_rebind {
 	const struct gw_stmt *stmt;
 	const bool *spent; /* it has had an effect outside the catalog */
 	bool undoable;     /* its steps so far have only stored holds */
+	bool only_helped;  /* it has changed the catalog only for a blocker */
 	bool wanted;       /* out: its error asks for a restart */
 };
 
@@ -22,6 +23,9 @@ struct gw_rebind {
  * one.
  */
 struct gw_rebind *gw_rebind_enter(struct gw_pending *p, struct gw_rebind *r);
+/* As gw_pending_await, which may publish or undo the other transaction. That is
+ * no step of this statement. */
+struct err *gw_rebind_await(struct gw_change *ch, uint32_t txn);
 /* The statement has made a change that takes effect at once. */
 void gw_rebind_note_final(const struct gw_stmt *s);
 /* Returns an error if the statement has to restart. */

@@ -524,6 +524,17 @@ def a_change_that_has_waited_resolves_its_names_again():
 
 
 @claim
+def a_change_that_publishes_its_blocker_resolves_its_names_again():
+    """After a commit with rows, the waiter and the owner race to publish it."""
+    owner, first = fresh(), Session()
+    for _ in range(20):
+        first.run("begin; alter table seen rename to shown; update other set v = v + 1")
+        result = owner.blocked("alter table seen rename to hidden", by=first)
+        equal((first.run("commit"), result.result()), (None, "42P01"))
+        first.run("alter table shown rename to seen")
+
+
+@claim
 def overlapping_transactions_do_not_starve_a_change():
     owner, over = fresh(), threading.Event()
 

@@ -103,6 +103,12 @@ byte restarts;
 /* Member i may not vote for c: it has granted the group to another. */
 #define BOUND(i, c) (m[i].grant > 0 && HOLDER(i) != (c) && HOLDER(i) != (i))
 
+#ifdef HEARSAY
+#define IS_OVER(i, c) true
+#else
+#define IS_OVER(i, c) (m[c].request_ballot > m[i].promised)
+#endif
+
 #ifdef SELF_VOTE
 #define MAY_CAMPAIGN(i) true
 #else
@@ -258,18 +264,15 @@ inline vote(i, c)
 	}
 }
 
-/* Member i hears of c's higher ballot, and may not vote for it. */
+/* Member i hears of c's higher ballot, and may not vote for it. It is released
+ * only if c's log shows that a later leader has been elected. */
 inline hear(i, c)
 {
-#ifdef HEARSAY
 	d_step {
-		m[c].ballot > m[i].promised && BOUND(i, c) ->
+		m[c].ballot > m[i].promised && BOUND(i, c) && IS_OVER(i, c) ->
 		printf("%d hears of %d's ballot\n", i, c);
 		m[i].grant = 0
 	}
-#else
-	false
-#endif
 }
 
 inline lead(i)

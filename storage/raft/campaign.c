@@ -604,6 +604,11 @@ st_vote_serve(struct st_node *n, struct arena *a, uint32_t from,
 	if (!g || n->state > ST_NODE_SERVING)
 		return NULL;
 	hear_promises(g, m);
+	/* An entry of a later term proves that the promised one is over. Its
+	 * leader may have left the group, and would then never say so. */
+	if (st_ballot_cmp(&ask.log.ballot, &g->promise) > 0 &&
+	    !st_group_is_leader(g) && !mutate("bound_to_former_leader"))
+		st_group_released(g);
 	/* Who stands for a higher ballot leads in none any more. */
 	if (g->leader == from && st_ballot_cmp(&ask.ballot, &g->promise) > 0) {
 		g->leader = 0;
@@ -614,6 +619,8 @@ st_vote_serve(struct st_node *n, struct arena *a, uint32_t from,
 		out->granted =
 		    (st_vote_ok(&v, &ask) && st_torn_may_vote(g, ask.log)) ||
 		    st_ballot_cmp(&g->promise, &ask.ballot) == 0;
+		if (!st_log_covers(ask.log, v.log))
+			st_group_stand_in(g);
 	} else {
 		vote(g, &ask, out);
 	}

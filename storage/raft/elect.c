@@ -1,6 +1,7 @@
 #include "storage/raft/elect.h"
 
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/epoch.h"
@@ -130,18 +131,24 @@ st_group_follows(struct st_group *g)
 	return known_leader(g) ? g->leader : 0;
 }
 
+static uint32_t
+others_alive(const struct st_group *g)
+{
+	uint32_t alive = 0;
+
+	for (uint32_t i = 0; i < g->n_members; i++)
+		alive += g->members[i] != g->node->id.member &&
+			 st_link_alive(g->node, g->members[i]);
+	return alive;
+}
+
 /* Votes of those that are not heard of are not waited for: a campaign without a
  * chance would only raise the ballot, and end the office of who leads the
  * others once they are back. */
 static bool
 majority_alive(struct st_group *g)
 {
-	uint32_t alive = st_config_votes(g);
-
-	for (uint32_t i = 0; i < g->n_members; i++)
-		alive += g->members[i] != g->node->id.member &&
-			 st_link_alive(g->node, g->members[i]);
-	return alive * 2 > g->n_members;
+	return (others_alive(g) + st_config_votes(g)) * 2 > g->n_members;
 }
 
 bool
@@ -243,8 +250,34 @@ stand(struct st_group *g, uint64_t asked_us, uint64_t until)
 	}
 	if (at > until)
 		return false;
-	cond_wait(&g->changed, at);
+	cond_wait(&g->changed, at < now + RANK_US ? at : now + RANK_US);
 	return !fiber_cancelled(fiber_self());
+}
+
+/* The node that has this replica's vote has renewed its lease during the wait.
+ * So the lease will not expire, and only that node can start an election. */
+static bool
+stays_bound(struct st_group *g, uint64_t asked_us)
+{
+	struct st_node *n = g->node;
+
+	return !g->released &&
+	       st_lease_given(n, &g->promise) >
+		   asked_us + n->conf.leader_lease_us &&
+	       !mutate("waits_for_renewed_lease");
+}
+
+/* A move does not tell the replicas that it removes, and their voters may all
+ * have gone too. So one that cannot win now leaves the request to the others.
+ */
+static bool
+may_be_removed(struct st_group *g, uint64_t asked_us)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(g->node->catalog.snap, g->gid.placement);
+
+	return p && g->gid.slot < p->n_slots && p->slots[g->gid.slot].to &&
+	       (g->again_us > asked_us || !majority_alive(g));
 }
 
 static struct st_group *
@@ -298,6 +331,12 @@ st_group_lead(struct st_node *n, struct st_gid gid, uint64_t catalog,
 				return refuse(out, CL_REFUSE_LEADER, 0);
 			continue;
 		}
+		if (stays_bound(g, asked))
+			return refuse(out, CL_REFUSE_LEADER, g->promise.member);
+		if (may_be_removed(g, asked)) {
+			CODE_PROBE("moving_replica_gives_up", true);
+			return refuse(out, CL_REFUSE_LEADER, 0);
+		}
 		if (!stand(g, asked, until))
 			return refuse(out, CL_REFUSE_LEADER, first_alive(g));
 		/* This member was out of the group for long, perhaps, and is
@@ -310,6 +349,37 @@ st_group_lead(struct st_node *n, struct st_gid gid, uint64_t catalog,
 			return refuse(out, CL_REFUSE_LEADER, leader);
 		}
 	}
+}
+
+static bool
+should_stand_in(struct st_group *g)
+{
+	return g->node->state <= ST_NODE_SERVING && !known_leader(g) &&
+	       g->again_us <= world_mono_us(g->node->world) &&
+	       st_group_may_stand(g) && majority_alive(g);
+}
+
+static void
+stand_in_fiber(void *arg)
+{
+	struct st_group *g = TAKE(struct st_group, arg, ST_GROUP_MAGIC);
+
+	if (should_stand_in(g)) {
+		CODE_PROBE("longer_log_stands", true);
+		st_group_campaign(g);
+		g->again_us = random_pause(g->node);
+	}
+	st_background_end(g->node);
+}
+
+void
+st_group_stand_in(struct st_group *g)
+{
+	enum cl_refusal why;
+
+	if (may_serve(g->node, g->gid, &why) && should_stand_in(g) &&
+	    !mutate("longer_log_waits"))
+		st_background(g->node, "stand in", stand_in_fiber, g);
 }
 
 static bool
@@ -424,4 +494,58 @@ st_groups_lead(struct st_node *n, const struct st_gid *gids, size_t count,
 			who[i].why = CL_REFUSE_LEADER;
 	}
 	return all;
+}
+
+/* ---- after a leader's shutdown ---- */
+
+struct orphans {
+	struct st_node *node;
+	struct arena *arena;
+	struct st_gid *gids;
+	size_t count;
+};
+
+static void
+succeed_fiber(void *arg)
+{
+	const struct orphans *o = arg;
+	struct st_node *n = o->node;
+
+	st_groups_lead(n, o->gids, o->count, 0,
+	    world_mono_us(n->world) + LEAD_WAIT_US,
+	    NEW_N(o->arena, struct st_refusal, o->count + 1));
+	arena_free(o->arena);
+	st_background_end(n);
+}
+
+void
+st_groups_succeed(struct st_node *n, uint32_t leader)
+{
+	struct arena *a = arena_new(n->arena, "orphans");
+	struct orphans *o = NEW(a, struct orphans);
+	struct st_group *g;
+
+	*o = (struct orphans){
+	    n, a, NEW_N(a, struct st_gid, map_count(n->groups) + 1), 0};
+	for (size_t at = 0; (g = st_group_next(n, &at));) {
+		if ((g->leader ? g->leader : g->promise.member) != leader)
+			continue;
+		g->leader = 0;
+		cond_broadcast(&g->changed);
+		if (st_group_headless(g))
+			o->gids[o->count++] = g->gid;
+	}
+	st_background(n, "succeed", succeed_fiber, o);
+}
+
+bool
+st_groups_have_successors(struct st_node *n)
+{
+	const struct st_group *g;
+
+	for (size_t at = 0; (g = st_group_next(n, &at));)
+		if (st_group_is_leader(g) &&
+		    others_alive(g) * 2 <= g->n_members)
+			return false;
+	return !list_empty(&n->links) && !n->witness;
 }

@@ -35,6 +35,17 @@ uint32_t st_group_follows(struct st_group *g);
 /* Nobody is known to lead it, and enough members are there to elect one. */
 bool st_group_headless(struct st_group *g);
 
+/* For a replica that has refused a candidate with a shorter log: starts its own
+ * election in the background, if it can. The requests that need a leader wait
+ * at the candidate, so none would start it. */
+void st_group_stand_in(struct st_group *g);
+
+/* That node has stepped down everywhere. Its groups elect leaders in the
+ * background, so that no statement waits for one election after another. */
+void st_groups_succeed(struct st_node *n, uint32_t leader);
+/* Whether other nodes can take over all that this node serves. */
+bool st_groups_have_successors(struct st_node *n);
+
 /* For a corrupt replica that has found no leader to send it a snapshot. If the
  * corrupt replicas are a majority, every sound one may lack an entry of theirs,
  * and then cannot be elected. So after a while this starts an election in the

@@ -602,6 +602,9 @@ st_group_step_down(struct st_group *g)
 		st_replicate_stop(g);
 		st_journal_drop(g);
 		g->matched = g->committed;
+		/* The node must poll for the catalog from now on. */
+		if (g->gid.placement == CL_PLACEMENT_CATALOG)
+			cond_broadcast(&g->node->catalog.changed);
 	}
 	st_group_move(g, ST_GROUP_FOLLOWING);
 }

@@ -134,6 +134,7 @@ st_link_incarnation(struct st_link *l, uint32_t incarnation)
 	if (incarnation <= l->incarnation)
 		return;
 	l->incarnation = incarnation;
+	l->up_us = world_mono_us(l->node->world);
 	l->grant_sent_us = l->grant_until_us = 0;
 	l->lost_seen = 0;
 	while ((g = next_led(l->node, &at))) {
@@ -179,21 +180,10 @@ take_commit(struct st_node *n, uint32_t from, uint32_t incarnation,
 static void
 take_leave(struct st_link *l, uint32_t incarnation)
 {
-	struct st_node *n = l->node;
-	size_t at = 0;
-	void *v;
-
 	if (l->given_incarnation == incarnation)
 		l->given_until_us = 0;
 	l->heard_us = 0;
-	while (map_next(n->groups, &at, NULL, &v)) {
-		struct st_group *g = TAKE(struct st_group, v, ST_GROUP_MAGIC);
-
-		if (g->leader != l->member)
-			continue;
-		g->leader = 0;
-		cond_broadcast(&g->changed);
-	}
+	st_groups_succeed(l->node, l->member);
 }
 
 struct err *

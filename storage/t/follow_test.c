@@ -364,6 +364,41 @@ a_leader_that_voted_for_another_is_not_waited_for(void)
 	on_cluster(deposed);
 }
 
+/* The second node has this one's vote, sends heartbeats, and does not lead. */
+static void
+bound_to_idle_node(struct rig *r)
+{
+	struct second s;
+	struct st_gid gid = both_members(&s);
+	struct st_group *g = group_at(nr.node, gid);
+	struct cl_vote m = {.placement = gid.placement,
+	    .epoch = gid.epoch,
+	    .round = 50,
+	    .member = 3,
+	    .last = 1,
+	    .last_round = 9};
+	struct st_refusal who;
+	struct cl_voted out;
+	uint64_t begun = world_mono_us(r->world);
+
+	st_group_promise(g, &(struct st_ballot){10, 2, s.node->id.incarnation});
+	CHECK(!st_group_lead(nr.node, gid, 0, soon(), &who) && who.leader == 2);
+	CHECK(world_mono_us(r->world) - begun < 2 * nr.conf.leader_lease_us);
+	MUST(!st_vote_serve(nr.node, r->arena, 3, &m, true, &out));
+	CHECK(!out.granted);
+	m.last_round = 11;
+	MUST(!st_vote_serve(nr.node, r->arena, 3, &m, true, &out));
+	CHECK(out.granted);
+	stop_second(&s);
+	nr_node_stop(&nr);
+}
+
+static void
+a_bound_replica_redirects_until_it_sees_a_later_term(void)
+{
+	on_cluster(bound_to_idle_node);
+}
+
 /* The followers of a leader that has handed over vote only for a candidate that
  * passes on that leader's promise. */
 static void
@@ -752,6 +787,8 @@ CU_MAIN("follow",
 	a_leader_believes_a_copy_only_of_the_same_entry},
     {"a_leader_that_voted_for_another_is_not_waited_for",
 	a_leader_that_voted_for_another_is_not_waited_for},
+    {"a_bound_replica_redirects_until_it_sees_a_later_term",
+	a_bound_replica_redirects_until_it_sees_a_later_term},
     {"the_last_promise_is_kept_after_any_number_of_leaders",
 	the_last_promise_is_kept_after_any_number_of_leaders},
     {"a_replica_under_repair_takes_a_term_to_release_it",

@@ -45,7 +45,7 @@ judge_group(struct arena *a, const struct cl_survey *s,
 		const char *defect = defect_of(s, &v, i, member);
 
 		if (!defect && cl_survey_abstains(s, p->id, slot, v.ids[i]))
-			defect = "cannot vote yet after a torn log";
+			defect = "cannot vote yet after a start or a torn log";
 		if (v.ids[i] == member) {
 			votes = true;
 		} else if (defect && !mutate("stops_with_any_voters")) {

@@ -71,6 +71,8 @@
 #include "storage/txn/lockmgr.h"
 #include "storage/txn/rowlocks.h"
 
+/* How long a stopping node keeps groups that other nodes can lead. */
+#define YIELD_US         200000u
 #define STOP_CHECK_US    20000u
 #define REFRESH_AGAIN_US 1000000u
 #define VOTERS_CHECK_US  200000u
@@ -626,16 +628,16 @@ is_quiet(const struct st_node *n)
  * wait. What still hangs after drain_us waits for something that may never
  * come, and is left behind as a crash would leave it. */
 static bool
-wait_quiet(struct st_node *n)
+wait_until(struct st_node *n, bool (*done)(const struct st_node *), uint64_t us)
 {
-	uint64_t until = world_mono_us(n->world) + n->conf.drain_us;
+	uint64_t until = world_mono_us(n->world) + us;
 
-	while (!is_quiet(n) && world_mono_us(n->world) < until) {
+	while (!done(n) && world_mono_us(n->world) < until) {
 		cond_broadcast(&n->catalog.changed);
 		cond_broadcast(&n->clock.flushed);
 		cond_wait(&n->idle, world_mono_us(n->world) + STOP_CHECK_US);
 	}
-	return is_quiet(n);
+	return done(n);
 }
 
 static bool
@@ -656,26 +658,33 @@ wait_fibers(struct st_node *n)
 	return n->n_fibers == 0;
 }
 
+/* Until the connections close, the groups that are led here serve no request.
+ * So if other nodes can lead them, a slow request loses its reply, and its
+ * sender retries there. */
 static void
 drain_fiber(void *arg)
 {
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
+	uint64_t patience_us = n->conf.drain_us;
 	bool quiet;
 
+	if (patience_us > YIELD_US && st_groups_have_successors(n))
+		patience_us = YIELD_US;
 	st_lock_transfer_stop(n);
 	st_node_unlisten(n);
 	st_conns_pause(n);
 	st_relay_stop(n);
 	cond_broadcast(&n->catalog.changed);
-	quiet = wait_quiet(n);
-	if (quiet) {
+	quiet = wait_until(n, is_quiet, patience_us);
+	if (quiet)
 		st_sequences_stop(n);
-		st_lockmgr_stop(n);
-		quiet = wait_quiet(n);
-	}
+	st_lockmgr_stop(n);
+	(void)wait_until(n, st_groups_idle, quiet ? patience_us : YIELD_US);
 	st_groups_close(n);
 	st_links_leave(n);
 	st_conns_close(n);
+	quiet = wait_until(
+	    n, is_quiet, n->conf.drain_us - (quiet ? 0 : patience_us));
 	st_peers_close(n);
 	st_node_move(n, ST_NODE_STOPPED);
 	if (wait_fibers(n) && quiet) {

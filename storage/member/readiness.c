@@ -6,6 +6,21 @@
 #include "storage/raft/torn.h"
 
 #define SOURCELESS_US 20000000u
+/* The longest pause between a gateway's attempts to connect. */
+#define RECONNECT_US 1000000u
+
+bool
+st_has_just_started(struct st_node *n, uint32_t member)
+{
+	uint64_t now = world_mono_us(n->world);
+	const struct st_link *l;
+
+	if (member == n->id.member)
+		return now < n->vote_after_us + RECONNECT_US;
+	l = st_link_get(n, member);
+	return l->incarnation > 1 &&
+	       now < l->up_us + n->conf.leader_lease_us + RECONNECT_US;
+}
 
 static bool
 is_listed(const uint32_t *ids, uint32_t count, uint32_t member)
@@ -126,8 +141,7 @@ st_has_its_replicas(struct st_node *n)
 		return true;
 	/* A restarted node cannot vote at first. In that time the leaders tell
 	 * it which of its replicas are too far behind. */
-	if ((n->id.incarnation > 1 &&
-		world_mono_us(n->world) < n->vote_after_us) ||
+	if ((n->id.incarnation > 1 && st_has_just_started(n, n->id.member)) ||
 	    catalog_waits(n))
 		return false;
 	for (size_t at = 0;

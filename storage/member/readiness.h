@@ -16,4 +16,9 @@ struct st_node;
  * serving. Does not yield. */
 bool st_has_its_replicas(struct st_node *n);
 
+/* For a moment after its start a node cannot vote, and gateways may not have
+ * reconnected to it. It can then neither stand in for another node nor take a
+ * group over. `member` may be this node. */
+bool st_has_just_started(struct st_node *n, uint32_t member);
+
 #endif

@@ -306,12 +306,14 @@ append(const struct adopting *x, struct st_group *g)
 	return NULL;
 }
 
-/* Witnesses count too. */
+/* Witnesses count too. A learner of a move does not: it may lack the rows, and
+ * gets no snapshot before they have arrived. */
 static bool
 has_straggler(const struct st_group *g, uint64_t index)
 {
 	for (uint32_t i = 0; is_leading(g) && i < g->n_peers; i++)
 		if (g->peers[i].match < index &&
+		    (!g->peers[i].learner || g->peers[i].witness) &&
 		    st_link_alive(g->node, g->peers[i].member))
 			return true;
 	return false;

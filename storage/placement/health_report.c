@@ -1,6 +1,8 @@
 #include "storage/placement/health_report.h"
 
+#include "cluster/feature.h"
 #include "cluster/survey.h"
+#include "storage/member/readiness.h"
 #include "storage/placement/grow.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/link.h"
@@ -44,9 +46,12 @@ state_of(struct st_node *n, struct arena *a, struct st_gid gid)
 	struct cl_replica_state r = {
 	    .placement = gid.placement, .slot = gid.slot};
 	struct st_group *g = st_group_find(n, gid.placement, gid.slot);
+	const struct cl_cluster *cluster = cl_catalog_cluster(n->catalog.snap);
 	struct buf voters;
 
-	if (st_torn_abstains(n, g))
+	if (st_torn_abstains(n, g) ||
+	    (st_has_just_started(n, n->id.member) && cluster &&
+		cluster->level >= CL_FEATURE_TORN_LOGS))
 		r.incomplete = CL_REPLICA_ABSTAINS;
 	if (!g || !st_group_loaded(g))
 		return r;

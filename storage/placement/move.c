@@ -6,6 +6,7 @@
 #include "cluster/ddl.h"
 #include "cluster/zones.h"
 #include "storage/member/join.h"
+#include "storage/member/readiness.h"
 #include "storage/placement/rounds.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
@@ -312,6 +313,7 @@ next_leader(const struct st_group *g, const struct st_members *want)
 		    st_replicate_keeps_up(g, m) &&
 		    (m == g->node->id.member ||
 			(st_link_leads(g, m) &&
+			    !st_has_just_started(g->node, m) &&
 			    st_link_get(g->node, m)->incarnation)))
 			return m;
 	}

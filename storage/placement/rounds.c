@@ -210,7 +210,7 @@ st_rounds_run(struct st_rounds *r)
 	uint64_t turn_us = world_mono_us(w) + for_us;
 	/* It takes some questions to find a leader that the catalog does not
 	 * tell: they are no lack of progress. */
-	uint32_t left, hints, detours = CL_COPIES_MAX;
+	uint32_t left, hints, detours = CL_COPIES_MAX, misses = 0;
 	bool first;
 
 	r->slots_version = r->node->catalog.slots_version;
@@ -236,7 +236,9 @@ st_rounds_run(struct st_rounds *r)
 			wait_us = r->waits ? LOOK_US : WAIT_US;
 		if (!r->left || r->failed)
 			break;
-		if (!r->heard && !r->waits && (r->hints == hints || !detours))
+		/* The first misses cost no pause, since rows may be frozen. */
+		if (!r->heard && !r->waits && (r->hints == hints || !detours) &&
+		    ++misses > CL_COPIES_MAX)
 			st_rounds_pause(r->node);
 		else if (r->left == left && !(first && wait_us))
 			fiber_sleep(w, world_mono_us(w) + AGAIN_US);
@@ -276,6 +278,14 @@ drive(void *arg)
 			if (!begun_us)
 				begun_us = world_mono_us(n->world);
 			w->work(n, id);
+			continue;
+		}
+		/* A new leader resumes at once: shards may be frozen. */
+		if (!st_leads_catalog(n)) {
+			cond_wait(&n->catalog.changed,
+			    world_mono_us(n->world) + PAUSE_US);
+			id = 0;
+			begun_us = 0;
 			continue;
 		}
 		/* All had their turn. A long cycle has waited by itself. */

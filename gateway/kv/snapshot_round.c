@@ -95,6 +95,19 @@ is_complete(struct round *r)
 	return true;
 }
 
+/* A merge takes tables to a placement that may lie outside the scope. */
+static bool
+is_merging(const struct cl_catalog *c, cl_scope scope)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(c, CL_PLACEMENT, &at));)
+		if (o->u.placement.superseded && cl_scope_of(o->id) & scope &&
+		    cl_placement_tables(c, o->id))
+			return !mutate("narrowed_during_merge");
+	return false;
+}
+
 /* Reads outside the scope are strict, so it is used only if it spares a node.
  */
 static bool
@@ -107,7 +120,7 @@ is_worth_narrowing(const struct gw_worker *w, cl_scope scope)
 		return false;
 	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));)
 		if (!o->u.member.witness && !gw_scope_has_node(c, scope, o->id))
-			return true;
+			return !is_merging(c, scope);
 	return false;
 }
 

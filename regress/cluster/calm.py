@@ -3,20 +3,24 @@
 
     SKAIDB_CALM_SECONDS=1800 SKAIDB_CALM_NODES=7 regress/cluster/run calm upkeep
 
-Each chore runs at least once. A transaction lasts up to a minute, or a tenth of
-the run. SKAIDB_CALM_DELAY is the limit in seconds for a statement that waits for
-no lock; raise it on a busy machine. With PGOPTIONS="-c skaidb.trace=on" the test
-prints the requests of slower statements."""
+Each chore runs at least once. A transaction lasts up to a minute, or a quarter
+of the run. SKAIDB_CALM_DELAY is the limit in seconds for a statement, apart from
+its waits for other clients; raise it on a busy machine. The test goes on after a
+violation. It prints each one with its trace, and keeps the cluster's logs."""
+import collections
 import contextlib
 import itertools
 import os
+import random
 import shutil
 import time
-from typing import Callable, Iterator
+from typing import Any, Callable, Iterator
 from unittest import mock
 
+import psycopg2.errors
+
 from calm_clients import Clients
-from lib import Cluster, Process, main
+from lib import Cluster, main
 from claims import check, claim, equal, wait_for
 
 SECONDS = float(os.environ.get("SKAIDB_CALM_SECONDS", 20))
@@ -25,57 +29,76 @@ DELAY = float(os.environ.get("SKAIDB_CALM_DELAY", 2))
 PATIENCE = 180
 
 
-def count_events(c: Cluster, event: str) -> int:
-    logs = (name for name in os.listdir(c.dir) if name.endswith(".log"))
-    return sum(f" event={event} " in x for name in logs for x in c.log_lines(name))
-
-
-def await_replicas(c: Cluster) -> None:
-    """Until each node is up, and no replica at rest is incomplete."""
-    wait_for(
-        lambda: [m[1] for m in c.members().values()] == ["up"] * len(c.nodes)
-        and not c.query("select from skaidb.groups where incomplete > 0"),
-        PATIENCE,
-        "all nodes have their replicas",
-    )
-
-
-def restart(c: Cluster, node: Process) -> None:
-    await_replicas(c)
-    node.terminate()
-    node.start()
-    wait_for(node.listens, PATIENCE, node.name + " listens")
-    await_replicas(c)
-
-
 class Upkeep:
     def __init__(self, c: Cluster) -> None:
         self.c = c
+        self.cursor = c.connect(options=f"-c statement_timeout={PATIENCE}s").cursor()
         self.numbers = itertools.count(len(c.nodes) + 1)
-        self.turns = itertools.count()
+        self.turns = list(c.nodes)
+        self.done: collections.Counter[str] = collections.Counter()
+        self.tables = itertools.cycle(["account", "invoice", "job"])
+        self.shards: dict[Any, int] = {}
 
-    def transfer_shards(self) -> None:
-        wanted = count_events(self.c, "transferred") + 3
-        wait_for(
-            lambda: count_events(self.c, "transferred") >= wanted,
-            PATIENCE,
-            "shards are transferred",
+    def query(self, sql: str) -> Any:
+        self.cursor.execute(sql)
+        return self.cursor.fetchall()
+
+    def count_shard_changes(self) -> None:
+        rows = self.query(
+            "select name, index, start_key, slot from skaidb.shards"
+            " where schema = 'range'"
         )
+        new = {row[:3]: row[3] for row in rows}
+        old, self.shards = self.shards or new, new
+        self.done["splits"] += len(new.keys() - old.keys())
+        self.done["merges"] += len(old.keys() - new.keys())
+        self.done["moves"] += sum(old.get(k, slot) != slot for k, slot in new.items())
+
+    def split_and_merge(self) -> None:
+        """The balancer also does this at random, during all chores. Moves that
+        outlast the statement go on beside the next chores."""
+        table = next(self.tables)
+        for shards in (5, 1):
+            self.count_shard_changes()
+            with contextlib.suppress(psycopg2.errors.QueryCanceled):
+                self.query(
+                    "set local statement_timeout = '10s';"
+                    f" select skaidb.split('range.{table}', {shards})"
+                )
 
     def restart_node(self) -> None:
-        restart(self.c, self.c.nodes[next(self.turns) % len(self.c.nodes)])
+        node = self.turns.pop(0)
+        self.turns.append(node)
+        sql = (
+            "select 1 from skaidb.maintenance"
+            f" where may_stop and address = '{node.option('listen')}'"
+        )
+        wait_for(lambda: self.query(sql), PATIENCE, node.name + " may stop", pause=0.2)
+        node.terminate()
+        # A statement that waits for the node's return must exceed the limit.
+        time.sleep(random.choice([0, DELAY + 1]))
+        node.start()
+        wait_for(node.listens, PATIENCE, node.name + " listens")
 
     def add_node(self) -> None:
+        """The next chore meets the moves to the new node."""
         seed = f"--join=127.0.0.1:{self.c.nodes[-1].port()}"
-        self.c.nodes.append(self.c.new_node(next(self.numbers), seed))
-        self.c.nodes[-1].start()
-        await_replicas(self.c)
+        node = self.c.new_node(next(self.numbers), seed)
+        self.c.nodes.append(node)
+        self.turns.append(node)
+        node.start()
+        wait_for(self.all_are_up, PATIENCE, node.name + " joins", pause=0.2)
+
+    def all_are_up(self) -> bool:
+        return [m[1] for m in self.c.members().values()] == ["up"] * len(self.c.nodes)
 
     def remove_node(self) -> None:
         node = self.c.nodes[1]
         self.c.query(f"alter cluster remove node '{node.name.split('-')[1]}'")
-        node.wait_end(PATIENCE)
+        wait_for(lambda: not node.alive(), PATIENCE, node.name + " leaves", pause=0.2)
         self.c.nodes.remove(node)
+        self.turns.remove(node)
+        shutil.rmtree(node.option("dir"))
 
     def back_up(self) -> None:
         path = os.path.join(self.c.dir, "backup")
@@ -87,14 +110,19 @@ class Upkeep:
 
     def chores(self) -> list[Callable[[], None]]:
         return [
-            self.transfer_shards,
-            self.restart_node,
+            self.split_and_merge,
             self.add_node,
-            self.back_up,
             self.restart_node,
+            self.restart_node,
+            self.back_up,
             self.remove_node,
             self.repair,
         ]
+
+    def is_at_rest(self) -> bool:
+        return not any(m[3] for m in self.c.members().values()) and not self.query(
+            "select 1 from skaidb.shards where moving_to is not null"
+        )
 
 
 @contextlib.contextmanager
@@ -107,25 +135,32 @@ def restless_cluster() -> Iterator[Cluster]:
     ), Cluster(nodes=NODES, groups=1) as c:
         c.wait_voters(3)
         c.wait_works()
-        yield c
+        try:
+            yield c
+        except Exception:
+            c.own_dir = False
+            print("   the logs stay in", c.dir)
+            raise
 
 
 @claim
 def clients_do_not_notice_upkeep() -> None:
     with restless_cluster() as c:
         upkeep = Upkeep(c)
-        with Clients(c, longest=min(60, SECONDS / 10), delay=DELAY) as clients:
+        with Clients(c, longest=min(60, SECONDS / 4), delay=DELAY) as clients:
             end = time.monotonic() + SECONDS
             while time.monotonic() < end:
                 for chore in upkeep.chores():
                     with clients.during(chore.__name__):
                         chore()
-        wait_for(
-            lambda: not any(m[3] for m in c.members().values()),
-            PATIENCE,
-            "every move has ended",
-        )
-        print("  ", {e: count_events(c, e) for e in ("transferred", "split")})
+                        upkeep.count_shard_changes()
+                    upkeep.done[chore.__name__] += 1
+                    c.revive()
+            print("  ", dict(upkeep.done))
+            clients.stop()
+            wait_for(upkeep.is_at_rest, PATIENCE, "every move has ended", pause=0.5)
+        check(all(upkeep.done.values()), "some upkeep has not happened")
+        c.quiet_logs("event=outdated")
 
 
 @claim

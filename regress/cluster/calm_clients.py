@@ -7,6 +7,8 @@ retry. Any error, wrong total or slow statement fails the test:
 """
 import collections
 import contextlib
+import datetime
+import os
 import random
 import threading
 import time
@@ -19,6 +21,8 @@ from claims import Failed, check, equal
 
 LAYOUTS = ("range", "hash")
 INVOICES, JOBS, ACCOUNTS = 4, 40, 100
+THINK_SECONDS = 0.2
+ERRORS_MAX = 200
 # The padding lets the tables split.
 SCHEMA = """
 create schema {layout}; set search_path = {layout};
@@ -28,46 +32,72 @@ create table line (invoice int references invoice, id uuid default gen_random_uu
 create table job (id int primary key, runs int, pad text) {options};
 create table account (id int primary key, cents int, pad text) {options};
 create table tally (id int primary key, n int) {options};
+create table shared (like tally including all) {options};
 create table guarded (like tally including all) {options};
 insert into invoice select i, 0, repeat('x', 300) from generate_series(0, 99) i;
 insert into job select i, 0, repeat('x', 300) from generate_series(1, {jobs}) i;
 insert into account select i, 0, repeat('x', 300) from generate_series(1, {accounts}) i;
 insert into tally values (1, 0); insert into guarded values (1, 0)
 """
+# In PostgreSQL's order. An X marks a conflict with the mode at that position.
+TABLE_MODES = {
+    "access share": ".......X",
+    "row share": "......XX",
+    "row exclusive": "....XXXX",
+    "share update exclusive": "...XXXXX",
+    "share": "..XX.XXX",
+    "share row exclusive": "..XXXXXX",
+    "exclusive": ".XXXXXXX",
+    "access exclusive": "XXXXXXXX",
+}
 
 
 class Session:
     def __init__(self, clients: "Clients", gateway: int) -> None:
-        self.clients = clients
-        self.cursor = clients.cluster.connect(gateway).cursor()
-        self.layout = self.sql = ""
+        self.clients, self.gateway = clients, gateway
+        self.layout = self.sql = self.lock = ""
+        self.longest_at = time.monotonic() + random.uniform(0, 4 * clients.longest)
+        self.connect()
 
-    def wait(self, sql: str) -> Any:
-        """Runs a statement that may wait for a lock. Returns its first value."""
-        self.sql = sql
+    def connect(self) -> None:
+        self.connection = self.clients.cluster.connect(
+            self.gateway, options="-c skaidb.trace=on"
+        )
+        self.connection.notices = collections.deque(maxlen=200)
+        self.cursor = self.connection.cursor()
+
+    def run(self, sql: str, lock: str = "") -> Any:
+        """Returns the statement's first value. If it may wait for a `lock`, its
+        time counts from the last release of that lock."""
+        self.sql, self.lock = sql, lock or self.lock
+        self.connection.notices.clear()
+        begun = time.monotonic()
         self.cursor.execute(sql)
+        begun = max(begun, self.clients.released.get(lock, 0))
+        self.clients.note_time(self, time.monotonic() - begun)
         self.rows = self.cursor.fetchall() if self.cursor.description else []
         return self.rows[0][0] if self.rows and self.rows[0] else None
 
-    def run(self, sql: str) -> Any:
-        begun = time.monotonic()
-        notices = self.cursor.connection.notices
-        notices.clear()
-        value = self.wait(sql)
-        seconds = time.monotonic() - begun
-        if seconds > self.clients.delay:
-            print(f"   {time.strftime('%T')}: {seconds:.2f} s: {sql}\n", *notices)
-        self.clients.note_time(seconds, f"{self.layout}: {sql}")
-        return value
+    def release(self, sql: str) -> Any:
+        """The next holder may get its reply before this session does."""
+        self.note_release()
+        return self.run(sql)
+
+    def note_release(self) -> None:
+        if self.lock:
+            self.clients.released[self.lock] = time.monotonic()
 
     def linger(self) -> None:
-        """Half of the time goes to short transactions, and half to long ones."""
+        """Half of the time goes to short transactions, and half to long ones.
+        One of each session has the full length."""
         longest = self.clients.longest
-        is_long = random.random() < 0.3 / longest
-        self.clients.over.wait(random.uniform(0, longest if is_long else 0.3))
+        seconds = random.uniform(0, longest if random.random() < 0.3 / longest else 0.3)
+        if time.monotonic() > self.longest_at:
+            seconds, self.longest_at = longest, float("inf")
+        self.clients.over.wait(seconds)
 
     def commit(self, total: str, amount: int = 1) -> None:
-        self.run("commit")
+        self.release("commit")
         self.clients.count(self.layout, total, amount)
 
 
@@ -78,9 +108,14 @@ def pick_invoice() -> tuple[int, str, str]:
     return 100 // INVOICES * k, *modes
 
 
+def lock_invoice(s: Session, k: int, mode: str) -> Any:
+    sql = f"begin; select total from invoice where id = {k} for {mode}"
+    return s.run(sql, lock=f"{s.layout} {k}")
+
+
 def close_invoice(s: Session) -> None:
     k, mode, _ = pick_invoice()
-    total = s.wait(f"begin; select total from invoice where id = {k} for {mode}")
+    total = lock_invoice(s, k, mode)
     lines = s.run(f"select count(*) from line where invoice = {k}")
     s.linger()
     s.run(f"delete from line where invoice = {k}")
@@ -93,10 +128,10 @@ def add_line(s: Session) -> None:
     k, _, mode = pick_invoice()
     insert = f"insert into line values ({k})"
     if mode == "key share" and random.random() < 0.5:
-        s.wait(insert)
+        s.run(insert, lock=f"{s.layout} {k}")
         s.clients.count(s.layout, "lines", 1)
         return
-    total = s.wait(f"begin; select total from invoice where id = {k} for {mode}")
+    total = lock_invoice(s, k, mode)
     s.linger()
     equal(s.run(f"select total from invoice where id = {k}"), total)
     adds = random.random() < 0.8
@@ -120,18 +155,39 @@ def count_under_lock(s: Session) -> None:
     table, lock, unlock = random.choice(
         [
             ("tally", "select pg_advisory_xact_lock(1)", None),
+            ("tally", "select pg_advisory_xact_lock_shared(1)", None),
             ("tally", "select pg_advisory_lock(1)", "select pg_advisory_unlock(1)"),
             ("guarded", "lock guarded in exclusive mode", None),
             ("guarded", "lock guarded", None),
             ("guarded", "select from guarded for update", None),
         ]
     )
-    s.wait("begin; " + lock)
+    s.run("begin; " + lock, lock=table if table == "tally" else s.layout + table)
+    count_or_read(s, table, counts="shared" not in lock)
+    check(not unlock or s.release(unlock), "an advisory lock was lost")
+
+
+def count_or_read(s: Session, table: str, counts: bool) -> None:
     n = s.run(f"select n from {table}")
     s.linger()
-    s.run(f"update {table} set n = {n + 1}")
-    s.commit(table)
-    check(not unlock or s.run(unlock), "an advisory lock was lost")
+    if counts:
+        s.run(f"update {table} set n = {n + 1}")
+    else:
+        equal(s.run(f"select n from {table}"), n)
+    s.commit(table, counts)
+
+
+def lock_in_any_mode(s: Session) -> None:
+    position, mode = random.choice(list(enumerate(TABLE_MODES)))
+    s.run(f"begin; lock shared in {mode} mode", lock=s.layout + "shared")
+    held = s.clients.table_modes[s.layout]
+    with s.clients.mutex:
+        check(all(TABLE_MODES[m][position] != "X" for m in held), mode, "beside", held)
+        held.append(mode)
+    s.linger()
+    with s.clients.mutex:
+        held.remove(mode)
+    s.release("commit")
 
 
 def move_money(s: Session) -> None:
@@ -154,7 +210,7 @@ def audit_by_cursor(s: Session) -> None:
 
 
 WORK = [
-    *[close_invoice, add_line, run_job, count_under_lock] * 2,
+    *[close_invoice, add_line, run_job, count_under_lock, lock_in_any_mode] * 2,
     add_line,
     move_money,
     audit_by_cursor,
@@ -169,8 +225,8 @@ TOTALS = {
 
 
 class Clients:
-    """A transaction lasts up to `longest` seconds. A statement that waits for no
-    lock may take `delay` seconds."""
+    """A transaction lasts up to `longest` seconds. A statement may take `delay`
+    seconds, apart from its waits for other clients."""
 
     def __init__(self, cluster: Cluster, longest: float, delay: float) -> None:
         self.cluster, self.longest, self.delay = cluster, longest, delay
@@ -178,6 +234,8 @@ class Clients:
         self.totals: collections.Counter[tuple[str, str]] = collections.Counter()
         self.errors: list[str] = []
         self.slowest: dict[str, tuple[float, str]] = {}
+        self.released: dict[str, float] = {}
+        self.table_modes: dict[str, list[str]] = {layout: [] for layout in LAYOUTS}
         self.chore = "the start"
         self.threads = [
             threading.Thread(target=self.work, args=x, daemon=True)
@@ -188,31 +246,48 @@ class Clients:
         with self.mutex:
             self.totals[layout, total] += amount
 
-    def note_time(self, seconds: float, sql: str) -> None:
+    def report(self, s: Session, what: str) -> None:
+        """Times are in UTC, as in the logs. The load shows a starved machine."""
+        error = (
+            f"{datetime.datetime.now(datetime.timezone.utc):%T.%f} during {self.chore},"
+            f" gateway {s.gateway + 1}, load {os.getloadavg()[0]:.1f}:"
+            f" {s.layout}: {s.sql}: {what}"
+        )
+        with self.mutex:
+            self.errors.append(error)
+            print(f"   {error}\n", *s.connection.notices)
+
+    def note_time(self, s: Session, seconds: float) -> None:
+        if seconds > self.delay:
+            self.report(s, f"delayed by {seconds:.2f} s")
         with self.mutex:
             before = self.slowest.get(self.chore, (0, ""))
-            self.slowest[self.chore] = max(before, (seconds, sql))
+            self.slowest[self.chore] = max(before, (seconds, f"{s.layout}: {s.sql}"))
 
     def work(self, number: int, transaction: Callable[[Session], None]) -> None:
         s = Session(self, number % len(self.cluster.gateways))
-        try:
-            while not self.over.wait(0.05):
-                s.layout = random.choice(LAYOUTS)
+        while not self.over.wait(random.uniform(0, 2 * THINK_SECONDS)):
+            try:
+                if s.connection.closed:
+                    s.connect()
+                s.layout, s.lock = random.choice(LAYOUTS), ""
                 s.run("set search_path = " + s.layout)
                 transaction(s)
-        except (psycopg2.Error, Failed, LookupError, TypeError) as e:
-            self.errors.append(
-                f"{time.strftime('%T')} during {self.chore}:"
-                f" {transaction.__name__} ({s.layout}): {s.sql}: {e!r}"
-            )
-        finally:
-            s.cursor.connection.close()
+            except (psycopg2.Error, Failed, LookupError, TypeError) as e:
+                self.report(s, f"{transaction.__name__}: {e!r}")
+                s.note_release()
+                s.connection.close()
+        s.connection.close()
 
     @contextlib.contextmanager
     def during(self, chore: str) -> Iterator[None]:
         self.chore = chore
-        yield
-        check(not self.errors, "a client has failed")
+        print("  ", time.strftime("%T", time.gmtime()), chore)
+        try:
+            yield
+        except psycopg2.Error as e:
+            self.errors.append(f"{time.strftime('%T', time.gmtime())} {chore}: {e!r}")
+        check(len(self.errors) < ERRORS_MAX, "too many violations")
 
     def __enter__(self) -> "Clients":
         for layout in LAYOUTS:
@@ -226,20 +301,29 @@ class Clients:
             t.start()
         return self
 
-    def __exit__(self, kind: object, *rest: object) -> None:
+    def stop(self) -> None:
         self.over.set()
         for t in self.threads:
             t.join(60)
-        for chore, (seconds, sql) in self.slowest.items():
-            print(f"   {chore}: at most {seconds:.2f} s ({sql})")
-        check(not self.errors, "\n".join(self.errors))
-        if kind:
-            return
-        check(not any(t.is_alive() for t in self.threads), "a client hangs")
+
+    def compare_totals(self) -> None:
         for layout in LAYOUTS:
             for total, sql in TOTALS.items():
                 stored = self.cluster.query(f"set search_path = {layout}; {sql}")[0][0]
                 wanted = self.totals[layout, total]
-                check(stored == wanted, layout, total, "is", stored, "not", wanted)
+                if stored != wanted:
+                    self.errors.append(f"{layout} {total} is {stored}, not {wanted}")
+
+    def __exit__(self, kind: object, error: object, *rest: object) -> None:
+        self.stop()
+        for chore, (seconds, sql) in self.slowest.items():
+            print(f"   {chore}: at most {seconds:.2f} s ({sql})")
+        print("  ", sum(self.totals.values()), "changes were counted")
+        if error:
+            self.errors.append(f"during {self.chore}: {error!r}")
+        elif any(t.is_alive() for t in self.threads):
+            self.errors.append("a client hangs")
+        else:
+            self.compare_totals()
+        check(not self.errors, "\n".join(self.errors))
         check(sum(self.totals.values()), "no client has committed")
-        check(max(self.slowest.values())[0] <= self.delay, "a statement was slow")

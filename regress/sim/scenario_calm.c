@@ -1,7 +1,10 @@
-/* Clients that never retry hold locks of all modes while shards move and nodes
- * restart in turn. regress/cluster/calm.py does the same with real processes.
- */
+/* Clients that never retry hold locks of all modes, while shards split, merge
+ * and move, nodes restart, leave and join, and backups and repairs run.
+ * regress/cluster/calm.py does the same with real processes. */
+#include "cluster/transfer.h"
+#include "regress/sim/backup_job.h"
 #include "regress/sim/scenarios.h"
+#include "storage/node.h"
 #include "storage/raft/group.h"
 #include "storage/txn/rowlocks.h"
 
@@ -9,20 +12,34 @@
 #define ROWS      12u
 #define STRENGTHS (CL_ROW_UPDATE + 1)
 #define DELAY_US  (2 * SECOND)
+#define POLL_US   (SECOND / 20)
+#define FLUSH_US  (SECOND / 50)
+#define CHORE_US  (40 * SECOND)
+
+/* The first clients. The others lock rows. */
+enum { OPERATOR = 1, KEEPER, TABLE_LOCKER, OTHER_TABLE_LOCKER, AUDITOR, PAYER };
 
 struct calm {
 	uint32_t holders[ROWS][STRENGTHS];
 	uint64_t updates, children;
-	uint32_t restarts;
-	bool guarded; /* a client has locked that table or its row */
+	uint64_t row_released_us[ROWS], table_released_us;
+	uint32_t stops;
+	uint32_t boots; /* of the node that stops */
+	bool guarded;   /* a client has locked that table or its row */
 };
+
+/* For the operator's statements, which may take any time. */
+static const uint64_t untimed = UINT64_MAX / 2;
 
 static void
 shape(struct fleet_conf *f)
 {
 	f->level = 0;
 	f->transactions = true;
-	f->nodes = f->nodes < 4 ? 4 : f->nodes;
+	f->nodes = f->nodes < 4 ? 5 : f->nodes;
+	f->slots = f->slots < 8 ? f->slots : 8;
+	if (!f->ordered && f->sweep_interval_us % 2)
+		merge_shape(f);
 	f->history_grace_us = 60 * SECOND;
 }
 
@@ -38,24 +55,29 @@ setup(struct client *c)
 	    "gen_random_uuid(), k int REFERENCES parent); INSERT INTO parent "
 	    "SELECT generate_series(0, %u), 0, repeat('x', 100); CREATE TABLE "
 	    "guarded (k int PRIMARY KEY, v int); INSERT INTO guarded VALUES "
-	    "(1, 0)",
+	    "(1, 0); CREATE TABLE account (LIKE parent INCLUDING ALL) WITH "
+	    "(sharding = 'hash'); INSERT INTO account TABLE parent",
 	    ROWS - 1);
+	if (c->run->fleet->conf.merge_after_us)
+		merge_setup(c);
 }
 
-/* Returns the number of rows. A statement that `waits` for locks is not timed.
- */
-static uint32_t
-must(struct client *c, bool waits, const char *sql)
+/* The time of a statement that may wait for a lock counts from *released_us,
+ * the last release of that lock. */
+static struct sim_pg_result
+must(struct client *c, const uint64_t *released_us, const char *sql)
 {
 	struct sim_pg_result r = {.message = "not sent"};
 	uint64_t begun = sim_now(c->run->sim), sent;
 
 	if (!client_query(c, &r, &sent, "%s", sql) || r.status != SIM_PG_OK)
 		run_fail(c->run, "%s: %s %s", sql, r.sqlstate, r.message);
-	else if (!waits && sim_now(c->run->sim) > begun + DELAY_US)
+	if (released_us && *released_us > begun)
+		begun = *released_us;
+	if (sim_now(c->run->sim) > begun + DELAY_US)
 		run_fail(c->run, "%s: took %u ms", sql,
 		    (unsigned)((sim_now(c->run->sim) - begun) / 1000));
-	return r.n_rows;
+	return r;
 }
 
 static void
@@ -71,18 +93,19 @@ hold(struct client *c, unsigned k, enum cl_row_lock lock)
 	client_sleep(c, rng_exp(&c->rng,
 			    rng_below(&c->rng, 20) ? SECOND / 10 : 4 * SECOND));
 	if (lock >= CL_ROW_NO_KEY_UPDATE && rng_below(&c->rng, 3)) {
-		must(c, false,
+		must(c, NULL,
 		    arena_printf(c->arena,
 			"UPDATE parent SET v = v + 1 WHERE k = %u", k));
 		all->updates++;
 	}
 	if (!rng_below(&c->rng, 3)) {
-		must(c, false,
+		must(c, NULL,
 		    arena_printf(
 			c->arena, "INSERT INTO child (k) VALUES (%u)", k));
 		all->children++;
 	}
 	all->holders[k][lock]--;
+	all->row_released_us[k] = sim_now(c->run->sim);
 }
 
 static void
@@ -92,17 +115,19 @@ transact(struct client *c)
 	    "KEY SHARE", "SHARE", "NO KEY UPDATE", "UPDATE"};
 	enum cl_row_lock lock = (enum cl_row_lock)rng_below(&c->rng, STRENGTHS);
 	unsigned k = (unsigned)rng_below(&c->rng, ROWS);
+	const struct calm *all = c->run->state;
 	bool waits = rng_below(&c->rng, 2);
 
-	must(c, false, "BEGIN");
+	must(c, NULL, "BEGIN");
 	if (!rng_below(&c->rng, 8))
-		must(c, false, "SELECT pg_advisory_xact_lock_shared(1)");
-	if (must(c, waits,
+		must(c, NULL, "SELECT pg_advisory_xact_lock_shared(1)");
+	if (must(c, waits ? &all->row_released_us[k] : NULL,
 		arena_printf(c->arena,
 		    "SELECT k FROM parent WHERE k = %u FOR %s%s", k,
-		    modes[lock], waits ? "" : " SKIP LOCKED")))
+		    modes[lock], waits ? "" : " SKIP LOCKED"))
+		.n_rows)
 		hold(c, k, lock);
-	must(c, false, "COMMIT");
+	must(c, NULL, "COMMIT");
 }
 
 static void
@@ -113,57 +138,181 @@ lock_table(struct client *c)
 	    "BEGIN; SELECT FROM guarded FOR UPDATE"};
 	struct calm *all = c->run->state;
 
-	must(c, true, locks[rng_below(&c->rng, 3)]);
+	must(c, &all->table_released_us, locks[rng_below(&c->rng, 3)]);
 	if (all->guarded)
 		run_fail(c->run, "a table has conflicting holders");
 	all->guarded = true;
-	must(c, false, "TABLE guarded");
+	must(c, NULL, "TABLE guarded");
 	client_sleep(c, rng_exp(&c->rng, SECOND));
-	must(c, false, "UPDATE guarded SET v = v + 1");
+	must(c, NULL, "UPDATE guarded SET v = v + 1");
 	all->guarded = false;
-	must(c, false, "COMMIT");
+	all->table_released_us = sim_now(c->run->sim);
+	must(c, NULL, "COMMIT");
 }
 
-/* Whether each group can do without any one node. */
-static bool
-may_restart(const struct fleet *f)
+/* No other client writes the accounts. */
+static void
+pay(struct client *c)
 {
-	if (!fleet_ready(f) || !fleet_catalog_is_grown(f))
-		return false;
-	for (uint32_t i = 0; i < f->conf.nodes; i++) {
-		const struct st_node *n = f->nodes[i].node;
-		const struct st_group *g;
-		size_t at = 0;
+	unsigned k = (unsigned)rng_below(&c->rng, ROWS / 2);
 
-		if (n->state != ST_NODE_SERVING ||
-		    world_mono_us(n->world) < n->vote_after_us)
+	must(c, NULL,
+	    arena_printf(c->arena,
+		"UPDATE account SET v = v + 1 WHERE k = %u; "
+		"UPDATE account SET v = v - 1 WHERE k = %u",
+		k, k + ROWS / 2));
+}
+
+static void
+audit(struct client *c)
+{
+	struct sim_pg_result r;
+
+	must(c, NULL,
+	    "BEGIN; SELECT pg_advisory_lock(2); DECLARE c CURSOR FOR SELECT 0 "
+	    "UNION ALL SELECT sum(a.v) FROM account a JOIN parent USING (k)");
+	must(c, NULL, "FETCH c");
+	client_sleep(c, rng_exp(&c->rng, SECOND));
+	r = must(c, NULL, "FETCH c");
+	if (r.n_rows != 1 || !str_eq(r.values[0], STR("0")))
+		run_fail(c->run, "a cursor has a wrong total");
+	if (!must(c, NULL, "COMMIT; SELECT WHERE pg_advisory_unlock(2)").count)
+		run_fail(c->run, "an advisory lock was lost");
+}
+
+/* ---- upkeep ---- */
+
+typedef bool condition_fn(struct client *c, const struct fleet_node *n);
+
+static bool
+await(struct client *c, condition_fn *holds, const struct fleet_node *n,
+    const char *what)
+{
+	uint64_t until = sim_now(c->run->sim) + CHORE_US;
+
+	while (!holds(c, n)) {
+		if (sim_now(c->run->sim) > until) {
+			run_fail(c->run, "%s: waited in vain until %s", n->addr,
+			    what);
 			return false;
-		while ((g = st_group_next(n, &at)))
-			if (st_group_loaded(g) && !st_group_complete(g) &&
-			    st_group_rank(g, n->id.member) < g->n_members)
-				return false;
+		}
+		client_sleep(c, POLL_US);
 	}
 	return true;
+}
+
+static bool
+may_stop(struct client *c, const struct fleet_node *n)
+{
+	return must(c, &untimed,
+	    arena_printf(c->arena,
+		"SELECT 1 FROM skaidb.maintenance WHERE may_stop AND "
+		"address = '%s'",
+		n->addr))
+	    .n_rows;
+}
+
+static bool
+has_returned(struct client *c, const struct fleet_node *n)
+{
+	const struct calm *all = c->run->state;
+
+	return n->ready && sim_host_boots(n->host) > all->boots;
+}
+
+static bool
+moves_have_ended(struct client *c, const struct fleet_node *n)
+{
+	const struct cl_object *o;
+
+	(void)c;
+	for (size_t at = 0;
+	     (o = cl_each(st_node_catalog(n->node), CL_PLACEMENT, &at));)
+		if (cl_placement_moves(&o->u.placement) ||
+		    cl_transfer_in_progress(&o->u.placement))
+			return false;
+	return true;
+}
+
+/* Whether one of its groups is between two leaders or two sets of voters. */
+static bool
+is_changing(const struct st_node *n)
+{
+	const struct st_group *g;
+
+	for (size_t at = 0; (g = st_group_next(n, &at));)
+		if (g->moving || g->drain.phase ||
+		    g->state == ST_GROUP_CAMPAIGNING ||
+		    (g->gid.placement != CL_PLACEMENT_CATALOG &&
+			g->n_members > 3 && g->applied < g->last))
+			return true;
+	return false;
+}
+
+/* The consent to a stop must outlast the moves that begin after it. */
+static void
+await_bad_moment(struct client *c, const struct fleet_node *n)
+{
+	for (int ms = 0; ms < 1000 && !is_changing(n->node); ms++)
+		client_sleep(c, 1000);
+	client_sleep(c, rng_exp(&c->rng, POLL_US));
+}
+
+/* A removed node returns with an empty disk, and joins. A restarted one may
+ * stay down for longer than any statement may wait. */
+static void
+operate(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct calm *all = c->run->state;
+	struct fleet_node *n = &f->nodes[all->stops % f->conf.nodes];
+
+	n->disk.flush_us = rng_below(&c->rng, 2) * rng_below(&c->rng, FLUSH_US);
+	if (!await(c, may_stop, n, "it may stop"))
+		return;
+	if (st_rowlocks_ever_revoked(n->node))
+		run_fail(
+		    c->run, "%s has missed a renewal or an UNLOCK", n->addr);
+	all->boots = sim_host_boots(n->host);
+	if (all->stops++ % 3 == 1) {
+		n->wipe = true;
+		must(c, &untimed,
+		    arena_printf(c->arena, "ALTER CLUSTER REMOVE NODE '%u'",
+			st_node_member(n->node)));
+	} else {
+		await_bad_moment(c, n);
+		n->down_us = rng_below(&c->rng, 2) ? DELAY_US : 2 * POLL_US;
+		sim_trace(f->sim, "run", "SIGTERM to %s", n->addr);
+		fleet_restart_node(n);
+	}
+	(void)await(c, has_returned, n, "it has returned");
+}
+
+static void
+keep(struct client *c)
+{
+	struct backup_job *j = backup_job_start(c, 0);
+
+	if (j && !backup_job_join(c, j))
+		run_fail(c->run, "a backup has failed: %s", j->result.message);
+	client_sleep(c, rng_exp(&c->rng, 3 * SECOND));
+	must(c, &untimed, "REPAIR CLUSTER");
+	if (c->run->fleet->conf.merge_after_us)
+		grow_and_shrink(c);
+	client_sleep(c, rng_exp(&c->rng, 3 * SECOND));
 }
 
 static void
 work(struct client *c)
 {
-	struct fleet *f = c->run->fleet;
-	struct calm *all = c->run->state;
+	static void (*const roles[])(struct client *) = {[OPERATOR] = operate,
+	    [KEEPER] = keep,
+	    [TABLE_LOCKER] = lock_table,
+	    [OTHER_TABLE_LOCKER] = lock_table,
+	    [AUDITOR] = audit,
+	    [PAYER] = pay};
 
-	if (c->index) {
-		(c->index < 3 ? lock_table : transact)(c);
-		return;
-	}
-	client_sleep(c, SECOND + rng_exp(&c->rng, 2 * SECOND));
-	for (uint32_t i = 0; i < f->conf.nodes; i++)
-		if (f->nodes[i].ready &&
-		    st_rowlocks_ever_revoked(f->nodes[i].node))
-			run_fail(c->run,
-			    "node %u has missed a renewal or an UNLOCK", i + 1);
-	if (may_restart(f))
-		fleet_restart_node(&f->nodes[all->restarts++ % f->conf.nodes]);
+	(c->index <= PAYER ? roles[c->index] : transact)(c);
 }
 
 static void
@@ -179,14 +328,17 @@ check(struct client *c)
 		str_number(sim_pg_value(&r, 0, 1), &children) &&
 		updates == all->updates && children == all->children))
 		run_fail(c->run, "the totals differ from what was committed");
+	if (!all->stops)
+		run_fail(c->run, "no node has stopped");
+	(void)await(c, moves_have_ended, c->run->fleet->nodes, "all moves end");
 }
 
 const struct scenario scenario_calm = {
     .name = "calm",
-    .claim = "clients that hold locks notice no move and no restart",
-    .clients = 8,
+    .claim = "clients that hold locks notice none of the cluster's upkeep",
+    .clients = 10,
     .faults_not = CHAOS_ALL,
-    .think_us = 50000,
+    .think_us = 150000,
     .replication = 3,
     .tombstone_age_us = 60 * SECOND,
     .shape = shape,

@@ -81,32 +81,43 @@ destroy(struct client *c)
 	while (!fleet_ready(f));
 }
 
+/* Increments that many rows in one transaction, by one statement each. */
 static void
-work(struct client *c)
+increment(struct client *c, uint64_t first, unsigned rows, uint64_t limit_us)
 {
 	struct failover *s = failover_of(c->run);
 	struct sim_pg_result r;
 	uint64_t started, took;
+	struct buf sql;
 
-	if (c->index == 1) {
-		destroy(c);
-		return;
-	}
-	if (!client_query(c, &r, &started,
-		"UPDATE f SET n = n + 1 WHERE k = %" PRIu64,
-		rng_below(&c->rng, 8)))
+	buf_init(&sql, c->arena);
+	for (uint64_t k = first; k < first + rows; k++)
+		buf_printf(
+		    &sql, "UPDATE f SET n = n + 1 WHERE k = %" PRIu64 ";", k);
+	if (!client_query(c, &r, &started, "%s", buf_cstr(&sql)))
 		return;
 	took = sim_now(c->run->sim) - started;
 	if (took > s->worst_us)
 		s->worst_us = took;
-	if (r.status != SIM_PG_OK || r.count != 1)
+	/* A crash can take the row locks of the earlier statements. */
+	if ((r.status != SIM_PG_OK || r.count != 1) &&
+	    !(rows > 1 && strcmp(r.sqlstate, "40001") == 0))
 		run_fail(c->run,
 		    "with a majority alive a statement ends with %s: %s",
 		    r.sqlstate, r.message ? r.message : "");
-	else if (took > LIMIT_US)
+	else if (took > limit_us)
 		run_fail(
 		    c->run, "a statement took %.3f s", (double)took / SECOND);
-	s->acked += r.status == SIM_PG_OK;
+	s->acked += r.status == SIM_PG_OK ? rows : 0;
+}
+
+static void
+work(struct client *c)
+{
+	if (c->index == 1)
+		destroy(c);
+	else
+		increment(c, rng_below(&c->rng, 8), 1, LIMIT_US);
 }
 
 static void
@@ -139,5 +150,70 @@ const struct scenario scenario_failover = {
     .replication = 3,
     .setup = setup,
     .work = work,
+    .check = check,
+};
+
+/* ---- a kill every few seconds, on busy machines ---- */
+
+#define WIDE_ROWS     8u
+#define WIDE_LIMIT_US (3 * SECOND)
+
+static void
+wide_shape(struct fleet_conf *f)
+{
+	f->nodes = 3;
+	f->slots = f->min_groups = 16;
+	f->split_bytes = 0;
+	f->ordered = f->shuffle_shards = false;
+	f->transactions = true;
+}
+
+static void
+wide_setup(struct client *c)
+{
+	struct sim_pg_result r;
+
+	setup(c);
+	(void)client_insist(
+	    c, &r, "INSERT INTO f SELECT generate_series(8, 47), 0");
+}
+
+static void
+kill_ev(void *arg)
+{
+	struct fleet_node *n = arg;
+
+	fleet_crash_node(n, false, n->down_us);
+}
+
+/* A slow follower lags in many groups at once, so a transaction needs several
+ * elections that only the other follower can win. */
+static void
+wide_work(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct fleet_node *n = &f->nodes[rng_below(&c->rng, f->conf.nodes)];
+
+	if (c->index > 1) {
+		increment(c, (uint64_t)c->index * WIDE_ROWS, WIDE_ROWS,
+		    WIDE_LIMIT_US);
+		return;
+	}
+	n->disk.flush_us = rng_below(&c->rng, SECOND / 20);
+	client_sleep(c, 7 * SECOND / 2);
+	n->down_us = rng_between(&c->rng, 1, SECOND);
+	sim_at(f->sim, sim_now(f->sim), kill_ev, n);
+}
+
+const struct scenario scenario_failover_wide = {
+    .name = "failover_wide",
+    .claim = "the waits for the elections of many groups do not add up",
+    .clients = 5,
+    .faults_not = CHAOS_ALL,
+    .think_us = 100000,
+    .replication = 3,
+    .shape = wide_shape,
+    .setup = wide_setup,
+    .work = wide_work,
     .check = check,
 };

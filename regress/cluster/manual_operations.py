@@ -280,8 +280,10 @@ def the_archive_brings_back_a_dropped_table():
 @claim
 def nodes_are_added_and_removed():
     with Page("membership") as p:
-        p.sh(CLUSTER)
-        p.sql(ORDERS)
+        p.sh(CLUSTER + " --http-port 7480")
+        p.sql(ORDERS + "ALTER ROLE postgres PASSWORD 'secret';")
+        p.wait_until(p.take("SELECT may_stop"), [(True, None)])
+        p.sh(p.take("/may-stop").replace("-u postgres", "-u postgres:secret"))
         waiting_node(p, "D/cluster.key")
         p.sql(p.take("ADD NODE"))
         has_nodes(p, "skai1", "skai3", "rack4")

@@ -27,6 +27,8 @@ SECONDS = float(os.environ.get("SKAIDB_CALM_SECONDS", 20))
 NODES = int(os.environ.get("SKAIDB_CALM_NODES", 4))
 DELAY = float(os.environ.get("SKAIDB_CALM_DELAY", 2))
 PATIENCE = 180
+# A round of chores lasts at least this long. The balancer never rests.
+ROUND_SECONDS = min(40, SECONDS / 4)
 
 
 class Upkeep:
@@ -150,12 +152,15 @@ def clients_do_not_notice_upkeep() -> None:
         with Clients(c, longest=min(60, SECONDS / 4), delay=DELAY) as clients:
             end = time.monotonic() + SECONDS
             while time.monotonic() < end:
+                next_round = time.monotonic() + ROUND_SECONDS
                 for chore in upkeep.chores():
                     with clients.during(chore.__name__):
                         chore()
                         upkeep.count_shard_changes()
                     upkeep.done[chore.__name__] += 1
                     c.revive()
+                with clients.during("balancing"):
+                    time.sleep(max(0, next_round - time.monotonic()))
             print("  ", dict(upkeep.done))
             clients.stop()
             wait_for(upkeep.is_at_rest, PATIENCE, "every move has ended", pause=0.5)

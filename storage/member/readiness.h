@@ -9,6 +9,7 @@
 #define STORAGE_MEMBER_READINESS_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct st_node;
 

@@ -84,7 +84,7 @@ sql_bind_array(struct sql_bind *b, const struct sql_expr *e, struct expr **args,
 				   : EX_FN_CAST_RECORD,
 			    each, &args[i], 1, args[i]->position);
 	*out = sql_call_of(b, EX_FN_ARRAY, type, args, n, e->position);
-	(*out)->typmod = sql_common_typmod(args, n);
+	(*out)->typmod = sql_common_typmod(b, args, n);
 	return NULL;
 }
 

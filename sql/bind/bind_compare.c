@@ -2,6 +2,7 @@
  * IS DISTINCT FROM, NULLIF, BETWEEN, IN, ANY and ALL. */
 #include "expr/array/array.h"
 #include "expr/set.h"
+#include "expr/text/collation.h"
 #include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/equality.h"
@@ -531,12 +532,17 @@ sql_bind_between(struct sql_ectx *c, const struct sql_expr *e,
 
 /* ---- IN ---- */
 
+/* An item's collation must not decide how the other items are compared. */
 static bool
-have_one_type(struct expr *const *args, uint32_t n)
+compare_alike(struct expr *const *args, uint32_t n)
 {
 	for (uint32_t i = 1; i < n; i++)
-		if (args[i]->type != args[0]->type &&
-		    args[i]->type != EX_UNKNOWN)
+		if ((args[i]->type != args[0]->type &&
+			args[i]->type != EX_UNKNOWN) ||
+		    (args[i]->collation.id != args[0]->collation.id &&
+			(args[i]->collation.is_explicit ||
+			    !ex_collation_is_deterministic(
+				args[i]->collation.id))))
 			return false;
 	return true;
 }
@@ -593,7 +599,7 @@ sql_bind_in(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	struct expr **parts = NEW_N(b->arena, struct expr *, n);
 	uint32_t n_list = 1, n_each = 0, first;
 	struct sql_shared shared = {0};
-	bool alike = have_one_type(args, n);
+	bool alike = compare_alike(args, n);
 
 	list[0] = repeated(b, &shared, args[0]);
 	alike = alike && !sql_expr_volatile(list[0]) &&

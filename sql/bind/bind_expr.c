@@ -222,7 +222,7 @@ bind_case(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	if (e->u.cases.other)
 		args[m - 1] = results[0];
 	*out = sql_node_of(b, EX_CASE, type, args, m, e->position);
-	(*out)->typmod = sql_common_typmod(results, k);
+	(*out)->typmod = sql_common_typmod(c->b, results, k);
 	*out = sql_with_shared(b, &shared, *out);
 	return refuse_sets(c, *out, "CASE");
 }
@@ -247,7 +247,7 @@ bind_choice(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 				  ex_type_format(c->b->arena, type, -1)),
 		    e->position);
 	*out = sql_node_of(c->b, node, type, args, n, e->position);
-	(*out)->typmod = sql_common_typmod(args, n);
+	(*out)->typmod = sql_common_typmod(c->b, args, n);
 	return node == EX_COALESCE ? refuse_sets(c, *out, what)
 				   : sql_apply_collation(c->b, out);
 }

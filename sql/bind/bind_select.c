@@ -214,10 +214,9 @@ values_out(
 
 	TRY(sql_common(b, column, q->n_rows, "VALUES", &type));
 	e = sql_column_for(b->arena, i, column[0]);
+	e->typmod = sql_common_typmod(b, column, q->n_rows);
 	for (uint32_t r = 0; r < q->n_rows; r++) {
 		q->rows[r][i] = column[r];
-		if (column[r]->typmod != e->typmod)
-			e->typmod = -1;
 		if (column[r]->domain != e->domain)
 			e->domain = 0;
 		if (!e->shape)

@@ -6,6 +6,7 @@
 #include "sql/bind/collate.h"
 #include "sql/bind/equality.h"
 #include "sql/bind/user_cast.h"
+#include "sql/bind/value.h"
 
 static const char *
 name_of(enum sql_select_kind kind)
@@ -88,6 +89,7 @@ common_column(struct sql_bind *b, struct sql_query *q,
 {
 	const struct expr *x = sides[0]->outs[i].expr,
 			  *y = sides[1]->outs[i].expr;
+	struct expr *pair[2] = {sides[0]->outs[i].expr, sides[1]->outs[i].expr};
 	uint32_t types[2] = {x->type, y->type}, type;
 	struct err *e = ex_common_type_by(b->arena, sql_user_casts(b->env),
 	    types, 2, name_of(q->kind), &type);
@@ -98,13 +100,12 @@ common_column(struct sql_bind *b, struct sql_query *q,
 	o->name = sides[0]->outs[i].name;
 	o->position = sql_leftmost(x);
 	o->expr = ex_column(b->arena, i, type,
-	    x->type == y->type && x->typmod == y->typmod ? x->typmod : -1);
+	    x->type == y->type ? sql_common_typmod(b, pair, 2) : -1);
 	o->expr->position = x->type == type ? o->position : sql_leftmost(y);
 	o->expr->shape = x->shape ? x->shape : y->shape;
 	o->expr->domain = x->domain == y->domain ? x->domain : 0;
-	TRY(sql_union_collation(b,
-	    (struct expr *[]){sides[0]->outs[i].expr, sides[1]->outs[i].expr},
-	    2, q->kind != SQL_SELECT_UNION || !q->setop->all, o->expr));
+	TRY(sql_union_collation(b, pair, 2,
+	    q->kind != SQL_SELECT_UNION || !q->setop->all, o->expr));
 	if ((q->kind == SQL_SELECT_UNION && q->setop->all) ||
 	    sql_can_sort(type))
 		return NULL;

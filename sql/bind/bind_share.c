@@ -1,4 +1,6 @@
 /* Making nodes, and computing a repeated operand only once. */
+#include "sql/bind/compatibility.h"
+#include "sql/bind/stored.h"
 #include "sql/bind/value.h"
 
 /* Repeating larger operands would make nested expressions grow exponentially.
@@ -33,11 +35,21 @@ sql_call_of(struct sql_bind *b, uint32_t func, uint32_t type,
 	return e;
 }
 
+bool
+sql_mixes_domains(const struct sql_bind *b)
+{
+	const struct sql_stored_names *s = b->env->stored;
+
+	return sql_written_for(
+	    b->arena, s && s->recording ? s->session : b->env, SQL_RELEASE_10);
+}
+
 int32_t
-sql_common_typmod(struct expr *const *es, uint32_t n)
+sql_common_typmod(const struct sql_bind *b, struct expr *const *es, uint32_t n)
 {
 	for (uint32_t i = 1; i < n; i++)
-		if (es[i]->typmod != es[0]->typmod)
+		if (es[i]->typmod != es[0]->typmod ||
+		    (es[i]->domain != es[0]->domain && !sql_mixes_domains(b)))
 			return -1;
 	return n ? es[0]->typmod : -1;
 }

@@ -1,5 +1,6 @@
 /* Binds WITH. Each query is bound once, whatever the number of references. */
 #include "sql/bind/change.h"
+#include "sql/bind/stored.h"
 
 static struct err *
 invalid_recursion(struct sql_bind *b, const struct sql_bound_cte *cte,
@@ -124,12 +125,16 @@ sql_bind_terms(struct sql_bind *b, struct sql_scope *outer,
 static struct err *
 check_types(struct sql_bind *b, const struct sql_bound_cte *cte)
 {
+	/* A text of 0.4.0 has passed with the modifiers of its domains. */
+	bool stored = b->env->stored && !b->env->stored->recording;
+
 	for (uint32_t i = 0; i < cte->n_shown; i++) {
 		const struct sql_rel_col *c = &cte->cols[i];
 		const struct sql_out *o = &cte->query->outs[i];
 		struct err *e;
 
-		if (c->type == o->expr->type && c->typmod == o->expr->typmod)
+		if (c->type == o->expr->type &&
+		    (stored || c->typmod == o->expr->typmod))
 			continue;
 		e = ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
 		    "recursive query \"%s\" column %u has type %s in "

@@ -3,6 +3,7 @@
 #include "sql/bind/collate.h"
 #include "sql/bind/column_use.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/value.h"
 
 /* A join whose two sides are bound. */
 struct joining {
@@ -84,8 +85,9 @@ merged_column(struct joining *j, struct expr *const given[2], struct expr **out)
 	else
 		*out = arena_dup(j->b->arena, pair[right], sizeof **out);
 	TRY(sql_common_collation(j->b, pair, 2, &(*out)->collation));
-	(*out)->typmod =
-	    pair[0]->typmod == pair[1]->typmod ? pair[0]->typmod : -1;
+	(*out)->typmod = sql_common_typmod(j->b, pair, 2);
+	if (pair[0]->domain != pair[1]->domain && !sql_mixes_domains(j->b))
+		(*out)->domain = 0;
 	return NULL;
 }
 

@@ -18,7 +18,8 @@ struct expr *sql_call_of(struct sql_bind *b, uint32_t func, uint32_t type,
     struct expr *const *args, uint32_t n, int position);
 
 /* The typmod that all n expressions have, or -1. */
-int32_t sql_common_typmod(struct expr *const *es, uint32_t n);
+int32_t sql_common_typmod(
+    const struct sql_bind *b, struct expr *const *es, uint32_t n);
 
 /* Operands that an expression uses several times; zeroed at first. */
 struct sql_shared {
@@ -109,5 +110,8 @@ struct expr *sql_subscript_set(struct sql_bind *b, struct expr *container,
 struct err *sql_assign_part(struct sql_ectx *c, const char *column,
     int position, const struct sql_expr *path, struct expr *old,
     struct expr *value, struct expr **out);
+/* Whether a value keeps traces of its domain beside values of the base type, as
+ * in 0.4.0. */
+bool sql_mixes_domains(const struct sql_bind *b);
 
 #endif

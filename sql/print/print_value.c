@@ -203,6 +203,10 @@ struct sql_phrase *
 sql_print_read_as(
     struct sql_printer *p, struct sql_phrase *x, struct sql_traced_type to)
 {
+	/* The fields of an interval decide what its literal means. */
+	if (to.domain && to.type == EX_INTERVAL)
+		to.typmod =
+		    sql_type_declared(p->session->catalog, to.domain).typmod;
 	to.domain = sql_print_array_below(p, to.domain);
 	return x->untyped && to.domain
 		   ? sql_print_cast(p, x, to)
@@ -214,10 +218,17 @@ sql_print_cast(
     struct sql_printer *p, struct sql_phrase *x, struct sql_traced_type to)
 {
 	struct sql_phrase *cast;
-	bool literal = x->untyped && to.domain & EX_USER_ARRAY;
+	bool untyped = x->untyped,
+	     literal = untyped && to.domain & EX_USER_ARRAY;
 
 	x = literal ? sql_print_settled(p, x, to.type)
 		    : sql_print_read_as(p, x, to);
+	if (untyped && to.domain && to.type == EX_INTERVAL)
+		x = sql_print_cast(p, x,
+		    (struct sql_traced_type){.type = to.type,
+			.typmod =
+			    sql_type_declared(p->session->catalog, to.domain)
+				.typmod});
 	if (x->fields && to.type != EX_RECORD && ex_type_is_record(to.type))
 		x = typed_row(p, x, to.type);
 	if (x->value.type == to.type && x->value.domain == to.domain &&

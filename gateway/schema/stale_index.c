@@ -3,7 +3,9 @@
 #include "cluster/definition.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
+#include "sql/ast/columns.h"
 #include "sql/bind/expr_rewrite.h"
+#include "sql/bind/stored.h"
 
 void
 gw_stale_add(
@@ -15,6 +17,56 @@ gw_stale_add(
 		return;
 	s->tables = arena_more(s->arena, s->tables, s->n, &s->cap, sizeof oid);
 	s->tables[s->n++] = oid;
+}
+
+/* The canonical form has no other star (sql/bind/canonical.h). */
+static bool
+has_whole_row(struct arena *a, struct str text)
+{
+	const struct sql_expr *e;
+
+	return text.len && !sql_stored_expr(a, text, &e) &&
+	       sql_expr_has_star(a, e);
+}
+
+bool
+gw_index_has_whole_row(struct arena *a, const struct cl_index *x)
+{
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		if (has_whole_row(a, x->columns[i].expr_sql))
+			return true;
+	return has_whole_row(a, x->where_sql);
+}
+
+static struct str
+null_tree(struct arena *a, uint32_t type)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	ex_encode(&b, ex_const(a, val_null(type)));
+	return buf_view(&b);
+}
+
+void
+gw_index_suspend(struct arena *a, const struct cl_table *t, struct cl_index *x)
+{
+	struct cl_index_column *keys =
+	    arena_dup(a, x->columns, x->n_columns * sizeof *keys);
+
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		keys[i].computed = false;
+		if (keys[i].column)
+			keys[i].type =
+			    cl_table_column_id(t, keys[i].column)->type;
+		else
+			keys[i].expr = null_tree(a, keys[i].type);
+	}
+	x->columns = keys;
+	x->n_inputs = 0;
+	if (x->where.len)
+		x->where = null_tree(a, EX_BOOL);
+	x->where_computed = false;
 }
 
 bool

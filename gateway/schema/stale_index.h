@@ -1,6 +1,6 @@
-/* Indexes that outlive a column or field which they have only as part of a
- * whole row or a row constant. Their keys change, so the statement rebuilds
- * them in the same transaction (gw_stale_rebuild). */
+/* Indexes that outlive the change of a column or field which they have as part
+ * of a whole row or a row constant. Their keys change, so the statement
+ * rebuilds them in the same transaction (gw_stale_rebuild). */
 #ifndef GATEWAY_SCHEMA_STALE_INDEX_H
 #define GATEWAY_SCHEMA_STALE_INDEX_H
 
@@ -15,6 +15,11 @@ struct gw_stale {
 
 void gw_stale_add(
     struct gw_stale *s, const struct cl_catalog *c, const struct cl_index *x);
+/* Whether an expression of the index has its table's whole row. */
+bool gw_index_has_whole_row(struct arena *a, const struct cl_index *x);
+/* Makes the index's expressions and predicate NULL, until the rebuild. */
+void gw_index_suspend(
+    struct arena *a, const struct cl_table *t, struct cl_index *x);
 /* Whether d is an index that has its column only as part of the whole row. */
 bool gw_index_outlives_column(
     struct arena *a, const struct sql_env *env, const struct gw_dependency *d);

@@ -52,3 +52,16 @@ sql_expr_find_column(
 			break;
 	return node;
 }
+
+bool
+sql_expr_has_star(struct arena *a, const struct sql_expr *e)
+{
+	struct pending p = {0};
+	const struct sql_expr *node;
+
+	(void)push(a, &p, e);
+	while ((node = visit(a, &p)))
+		if (node->kind == SQL_E_COLUMN && node->u.column.star)
+			return true;
+	return false;
+}

@@ -144,8 +144,8 @@ struct err *gw_find_composite(struct gw_portal *p, const struct sql_name *n,
 /* ---- alter_reshape.c ---- */
 
 /* Plans the rewrites for a table or composite type `o` whose columns become
- * those of `after`. *out is NULL if no table stores its values. 0A000 if an
- * object cannot follow. */
+ * those of `after`. *out is NULL if no table stores its values. `stale` gets
+ * other indexes that build such values. 0A000 if an object cannot follow. */
 struct gw_reshaping;
 struct err *gw_reshape_plan(struct gw_change *ch, const struct sql_env *env,
     const struct cl_object *o, const struct cl_table *after,

@@ -1,15 +1,19 @@
 /* ADD COLUMN. Existing rows get a constant default as the column's missing
  * value, without being written. Any other value needs a table rewrite, as does
  * SET EXPRESSION. */
+#include "cluster/oid.h"
 #include "expr/table.h"
+#include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/routine/event.h"
+#include "gateway/schema/stale_index.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/column_expr.h"
 
 #define MISSING_MAX 2048u /* bytes */
 
 struct adding {
+	struct gw_stale stale;
 	struct gw_column_spec spec;
 	bool rewrite; /* each row gets a value of its own, or must be checked */
 	bool skipped;
@@ -67,17 +71,34 @@ define_value(struct gw_edit *e, struct adding *x, struct cl_column *c)
 	    e->a, &e->env, e->table, c, x->spec.generated, generated));
 }
 
+/* A constraint on the whole row must see the new column. A function of the row
+ * is bound at each use, or else reads only older fields. */
+static bool
+constrains_whole_row(struct arena *a, const struct cl_index *x)
+{
+	for (uint32_t i = 0; i < x->n_references; i++)
+		if (x->references[i].kind == CL_ROUTINE)
+			return false;
+	return (x->unique || x->exclusion) && gw_index_has_whole_row(a, x);
+}
+
 /* Stored values of the table's row type can gain only a NULL field. */
 static struct err *
 plan_row_type(struct gw_edit *e, struct adding *x, const struct cl_column *c)
 {
 	const struct cl_object *old =
 	    cl_find(e->ch->catalog, CL_TABLE, e->table->id);
+	const struct cl_index *index;
 
+	for (size_t at = 0;
+	     (index = cl_index_each(e->ch->catalog, old->id, &at));)
+		if (constrains_whole_row(e->ch->own, index))
+			gw_stale_add(&x->stale, e->ch->catalog, index);
 	if (x->rewrite || c->missing.len)
 		TRY(gw_row_type_unstored(e->a, e->ch->catalog, old));
-	TRY(gw_reshape_plan(e->ch, &e->env, old, e->table, NULL, &x->stored));
-	return x->stored ? gw_alter_atomic(e->run) : NULL;
+	TRY(gw_reshape_plan(
+	    e->ch, &e->env, old, e->table, &x->stale, &x->stored));
+	return x->stored || x->stale.n ? gw_alter_atomic(e->run) : NULL;
 }
 
 static struct err *
@@ -168,7 +189,7 @@ is_single_step(struct gw_alter_run *x, const struct sql_column_def *d,
 struct err *
 gw_alter_add_column(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
-	struct adding add = {.skipped = false};
+	struct adding add = {.stale.arena = x->a};
 	const struct cl_column *c;
 
 	TRY(gw_column_read(x->p, x->t, cmd->column, &add.spec));
@@ -182,12 +203,16 @@ gw_alter_add_column(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 		TRY(gw_alter_refresh(x, x->t->id));
 	}
 	append_constraints(x, cmd->column);
-	if (add.rewrite)
-		return fill_rows(x, cmd->name);
 	c = cl_table_column(x->t, str_c(cmd->name));
-	if (c && c->flags & CL_COL_NOT_NULL && !c->missing.len)
-		return gw_alter_check_not_null(x, cmd->name);
-	return NULL;
+	if (add.rewrite)
+		TRY(fill_rows(x, cmd->name));
+	else if (c && c->flags & CL_COL_NOT_NULL && !c->missing.len)
+		TRY(gw_alter_check_not_null(x, cmd->name));
+	if (!add.stale.n)
+		return NULL;
+	TRY(gw_alter_flush(x));
+	TRY(gw_stale_rebuild(x->p, &add.stale));
+	return gw_partition_refresh(x->p, cl_table_oid(x->t), &x->t);
 }
 
 static struct err *

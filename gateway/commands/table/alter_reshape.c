@@ -14,6 +14,7 @@
 #include "sql/bind/stored_fields.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/definition.h"
+#include "sql/partition/tree.h"
 #include "sql/print/print_object.h"
 
 #define NEW_FIELD UINT32_MAX
@@ -103,6 +104,22 @@ gw_fields_in_use(struct gw_change *ch, const struct cl_object *o,
 	    sql_object_name(ch->own, ch->catalog, NULL, user));
 }
 
+/* Whether the bounds of t's partitions have records from the column. */
+static bool
+is_in_bounds(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_column *c)
+{
+	struct sql_part_key key;
+
+	if (!sql_part_key_reads(a, t, arena_cstr(a, c->name)) ||
+	    sql_part_key_bind(a, env, t, t, &key))
+		return false;
+	for (uint32_t i = 0; i < key.n; i++)
+		if (ex_type_is_record(ex_type_elem(key.values[i]->type)))
+			return true;
+	return false;
+}
+
 /* Returns an object whose SQL text or keys rest on the fields of the values in
  * a column, or NULL. */
 static const struct cl_object *
@@ -114,7 +131,8 @@ column_reader(struct gw_change *ch, const struct sql_env *env,
 	struct gw_dependencies users =
 	    gw_column_users(ch->own, env, column->object, column->index);
 
-	if (!bound && (c->default_sql.len || c->generated))
+	if ((!bound && (c->default_sql.len || c->generated)) ||
+	    is_in_bounds(ch->own, env, &column->object->u.table, c))
 		return column->object;
 	for (uint32_t i = 0; i < users.n; i++) {
 		const struct cl_object *o = users.items[i].object;
@@ -208,7 +226,7 @@ find_columns(struct gw_change *ch, const struct sql_env *env,
 
 		if (is_rebound(r, ch->catalog, user))
 			continue;
-		if (!stale || user->kind != CL_INDEX)
+		if (user->kind != CL_INDEX)
 			return gw_fields_in_use(ch, o, user);
 		gw_stale_add(stale, ch->catalog, &user->u.index);
 	}

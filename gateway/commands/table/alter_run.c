@@ -54,6 +54,12 @@ gw_alter_flush(struct gw_alter_run *x)
 		TRY(gw_rewrite_run(&x->p->stmt, rewrite, &id));
 		TRY(gw_alter_refresh(x, id));
 	}
+	if (rewrite && gw_rewrite_left_stale(rewrite)) {
+		rewrite = gw_rewrite_new(x->a, &x->p->env, x->t);
+		gw_rewrite_rebind(rewrite);
+		TRY(gw_rewrite_run(&x->p->stmt, rewrite, &id));
+		TRY(gw_alter_refresh(x, id));
+	}
 	if (!n)
 		return NULL;
 	TRY(gw_ddl_alter_table(&x->p->stmt, x->a, id, x->list, n));

@@ -13,6 +13,7 @@
 #include "gateway/worker/worker.h"
 #include "sql/access/need.h"
 #include "sql/bind/modify/series_rules.h"
+#include "sql/bind/text_object.h"
 #include "sql/constraint/foreign.h"
 #include "sql/partition/tree.h"
 
@@ -89,6 +90,32 @@ no_key(const struct making *x)
 	    STR_FMT(x->parent->name));
 }
 
+/* A foreign key compares as its index does, which may not be as the columns do.
+ */
+static bool
+has_own_equality(const struct making *x, const struct cl_index *i)
+{
+	for (uint32_t k = 0; k < i->n_columns; k++) {
+		const struct cl_column *c =
+		    cl_table_column_id(x->parent, i->columns[k].column);
+
+		if (!str_eq(i->columns[k].locale,
+			sql_equality_locale(
+			    x->ch->own, x->ch->catalog, c->collation)))
+			return true;
+	}
+	return false;
+}
+
+static bool
+is_better(const struct making *x, const struct cl_index *i,
+    const struct cl_index *other)
+{
+	if (has_own_equality(x, i) != has_own_equality(x, other))
+		return has_own_equality(x, other);
+	return cl_index_oid(i) < cl_index_oid(other);
+}
+
 /* As in PostgreSQL, it takes the oldest key that fits. */
 static struct err *
 find_key(struct making *x)
@@ -100,11 +127,10 @@ find_key(struct making *x)
 
 	for (size_t at = 0; (i = cl_index_each(x->ch->catalog, p->id, &at));) {
 		if (!is_key(i, x) || !stays(x, i) ||
-		    (primary && !i->precedes_pkey))
+		    (primary && (!i->precedes_pkey || has_own_equality(x, i))))
 			continue;
 		deferrable |= i->deferrable;
-		if (!i->deferrable &&
-		    (!oldest || cl_index_oid(i) < cl_index_oid(oldest)))
+		if (!i->deferrable && (!oldest || is_better(x, i, oldest)))
 			oldest = i;
 	}
 	x->f->key = oldest ? oldest->id : 0;

@@ -191,18 +191,21 @@ gw_index_name_parts(
 	return names;
 }
 
-/* INCLUDING COMMENTS, for the index `to` that was made after `from`. */
+/* Gives the copy of an index its age, and its comment if that is included. */
 static void
-copy_comments(struct gw_change *ch, const struct gw_like *like, uint32_t from,
+copy_details(struct gw_change *ch, const struct gw_like *like, uint32_t from,
     uint32_t to)
 {
 	const struct cl_object *source = cl_find(ch->catalog, CL_INDEX, from);
 	struct cl_object o;
 
-	if (!source || !to || !like->clause->comments)
+	if (!source || !to ||
+	    !(like->clause->comments || source->u.index.precedes_pkey))
 		return;
 	o = *cl_ddl_find(ch->ddl, CL_INDEX, to);
-	o.comment = source->comment;
+	o.u.index.precedes_pkey = source->u.index.precedes_pkey;
+	if (like->clause->comments)
+		o.comment = source->comment;
 	cl_ddl_replace(ch->ddl, &o);
 }
 
@@ -250,7 +253,7 @@ copy_index(struct gw_change *ch, const struct gw_like *like, struct cl_table *t,
 	def.parts = gw_index_name_parts(ch->own, t, &x);
 	TRY(gw_index_choose_name(ch, t, &def, &x.name));
 	gw_index_add(ch, t, &x);
-	copy_comments(ch, like, source, x.id);
+	copy_details(ch, like, source, x.id);
 	return NULL;
 }
 
@@ -259,7 +262,8 @@ is_copy_of(const struct gw_like *like, const struct cl_table *t,
     const struct cl_index *to, const struct cl_index *from)
 {
 	bool same = to->constraint && from->constraint && !to->exclusion &&
-		    !from->exclusion && to->n_columns == from->n_columns;
+		    !from->exclusion && to->primary == from->primary &&
+		    to->n_columns == from->n_columns;
 
 	for (uint32_t i = 0; same && i < to->n_columns; i++)
 		same = to->columns[i].column ==
@@ -269,23 +273,30 @@ is_copy_of(const struct gw_like *like, const struct cl_table *t,
 
 /* The keys of a LIKE clause were created as if they had been written out. */
 static void
-copy_key_comments(
+copy_key_details(
     struct gw_change *ch, const struct gw_like *like, struct cl_table *t)
 {
 	const struct cl_table *source = cl_catalog_table(ch->catalog, like->id);
 	const struct cl_index *from, *to;
+	struct map *paired;
 	struct cl_object o;
 
-	if (!source || !t->id || !like->clause->comments ||
-	    !like->clause->indexes)
+	if (!source || !t->id || !like->clause->indexes)
 		return;
 	gw_change_see(ch);
+	/* Equal keys are paired in their order. */
+	paired = map_new(ch->own);
 	for (size_t i = 0; (from = cl_index_each(ch->catalog, like->id, &i));)
 		for (size_t k = 0;
-		     (to = cl_index_each(ch->catalog, t->id, &k));)
-			if (is_copy_of(like, t, to, from))
-				copy_comments(ch, like, from->id, to->id);
-	if (!cl_table_has_key(source))
+		     (to = cl_index_each(ch->catalog, t->id, &k));) {
+			if (!is_copy_of(like, t, to, from) ||
+			    map_get(paired, MAP_KEY(&to->id)))
+				continue;
+			map_put(paired, MAP_KEY(&to->id), paired);
+			copy_details(ch, like, from->id, to->id);
+			break;
+		}
+	if (!cl_table_has_key(source) || !like->clause->comments)
 		return;
 	t->pkey_index_comment = source->pkey_index_comment;
 	o = *cl_ddl_find(ch->ddl, CL_TABLE, t->id);
@@ -350,7 +361,7 @@ table_copied_indexes(
 	for (uint32_t i = 0; i < def->n_likes; i++) {
 		const struct gw_like *like = &def->likes[i];
 
-		copy_key_comments(ch, like, t);
+		copy_key_details(ch, like, t);
 		for (uint32_t k = 0; k < like->n_indexes; k++)
 			TRY(copy_index(ch, like, t, *like->indexes[k]));
 		copy_statistics(ch, like, t);

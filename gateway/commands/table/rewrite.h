@@ -58,6 +58,8 @@ void gw_rewrite_for_load(struct gw_rewrite *r);
 void gw_rewrite_reindex(struct gw_rewrite *r);
 /* Forces it, and binds the expressions of all indexes again. */
 void gw_rewrite_rebind(struct gw_rewrite *r);
+/* Whether a rewrite that has changed types needs such a one to follow it. */
+bool gw_rewrite_left_stale(const struct gw_rewrite *r);
 
 /* Makes the statement's DDL a transaction, and rewrites the table in it.  It
  * rebuilds the indexes, and enforces NOT NULL, domains, checks, unique indexes

@@ -11,6 +11,7 @@
 #include "gateway/schema/pending.h"
 #include "gateway/schema/published.h"
 #include "gateway/schema/renumber.h"
+#include "gateway/schema/stale_index.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/stored.h"
@@ -108,6 +109,12 @@ void
 gw_rewrite_rebind(struct gw_rewrite *r)
 {
 	r->forced = r->rebinds = true;
+}
+
+bool
+gw_rewrite_left_stale(const struct gw_rewrite *r)
+{
+	return r->suspends;
 }
 
 void
@@ -463,7 +470,12 @@ create_index(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
 		      gw_rewrite_typed(ch->own, r, t), x,
 		      r->reindexes && x->unique);
 
-	if (e) {
+	/* The row type has its new fields only after the swap. */
+	if (sql_definition_is_invalid(e) && changes_types(r) &&
+	    !x->nulls_not_distinct && gw_index_has_whole_row(ch->own, x)) {
+		gw_index_suspend(ch->arena, t, x);
+		r->suspends = true;
+	} else if (e) {
 		e->position = 0;
 		return e;
 	}

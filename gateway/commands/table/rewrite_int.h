@@ -33,6 +33,7 @@ struct gw_rewrite {
 	bool computes; /* some column is requested */
 	bool forced, reindexes, rebinds, loads;
 	bool drops_key, cascade;
+	bool suspends; /* an index, by gw_index_suspend */
 	uint32_t keys_added;
 	struct gw_unique_def key;
 	uint32_t key_index;

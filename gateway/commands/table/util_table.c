@@ -17,6 +17,7 @@
 #include "gateway/schema/sharding.h"
 #include "gateway/system/skaidb/virtual.h"
 #include "sql/bind/check.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/equality.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/define/column_expr.h"
@@ -626,6 +627,18 @@ make_index_key(struct making *m, struct gw_unique_def *out)
 	    out);
 }
 
+/* LIKE copies each key, even one that repeats another. */
+static bool
+is_copied(const struct making *m, const struct sql_constraint *c)
+{
+	for (uint32_t i = 0; i < m->ct->n_likes; i++)
+		for (uint32_t k = 0; k < m->likes[i].n_keys; k++)
+			if (c == &m->likes[i].keys[k])
+				return !sql_written_for(
+				    m->a, &m->p->env, SQL_RELEASE_10);
+	return false;
+}
+
 static struct err *
 make_uniques(struct making *m)
 {
@@ -644,7 +657,10 @@ make_uniques(struct making *m)
 		for (uint32_t k = 0; k < def.n_columns; k++)
 			TRY(key_column(m, arena_cstr(m->a, def.columns[k]),
 			    u->c->position, &id));
-		gw_uniques_add(m->t, list, &def);
+		if (is_copied(m, u->c))
+			list[m->t->n_uniques++] = def;
+		else
+			gw_uniques_add(m->t, list, &def);
 	}
 	return NULL;
 }

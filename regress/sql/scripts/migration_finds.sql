@@ -340,3 +340,53 @@ create domain some_shade as shade;
 create table listed (s some_shade check (s in ('(1)'::some_shade, '(2)'::some_shade)),
     t posix_text check (t in ('a'::posix_text, 'b'::posix_text)));
 select pg_get_constraintdef(oid) from pg_constraint where conrelid = 'listed'::regclass order by conname;
+
+-- Indexes on the whole row follow a new column and a new type.
+create table bulb (n int, watts int);
+create function bulb_n(x bulb) returns int immutable language sql as 'select x.n';
+create function bulb_sign(x bulb) returns int immutable language plpgsql as 'begin return sign(x.n); end';
+create unique index bulb_if_full on bulb (watts) where bulb is not null;
+alter table bulb add column note text;
+insert into bulb values (1, 40), (2, 40);
+create unique index bulb_by_n on bulb (bulb_n(bulb));
+alter table bulb add exclude (watts with =, bulb_sign(bulb) with =) where (n < 0);
+insert into bulb values (-1, 25);
+alter table bulb alter watts type text;
+insert into bulb values (2, 'x');
+insert into bulb values (-2, '25');
+update bulb set note = 'x';
+
+-- Copies of keys keep their order.
+alter table twice add primary key (n);
+create table twice_too (like twice including indexes);
+create table to_twice_too (n int references twice_too (n));
+alter table twice_too drop constraint twice_too_pkey;
+select conname from pg_constraint where conrelid = 'twice_too'::regclass order by 1;
+-- An older key that compares differently does not decide what a foreign key accepts.
+create collation any_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+create table word (w text not null);
+create unique index on word (w collate any_case);
+alter table word add primary key (w);
+create table to_word (w text references word (w));
+insert into word values ('a');
+insert into to_word values ('A');
+create unique index word_twice on word (w, w);
+do $$ begin alter table word add unique using index word_twice;
+exception when duplicate_column then raise notice 'refused'; end $$;
+
+-- A value that leaves its domain loses the modifier of the base type.
+create domain tenths as numeric(3, 1);
+create table priced (d tenths, n numeric(3, 1));
+create table mixed as select d, coalesce(d, n), case when n > 0 then d else n end, array[d, n], v.*, u.*, j.k
+    from priced, lateral (values (d), (n)) v, lateral (select d union select n) u (u),
+    (priced a (k, x) join priced b (y, k) using (k)) j;
+select attname, format_type(atttypid, atttypmod) from pg_attribute
+    where attrelid = 'mixed'::regclass and attnum > 0 order by attnum;
+create domain days as interval day;
+create view two_days as select '2'::days;
+select pg_get_viewdef('two_days'), * from two_days;
+
+-- The collation of one operand does not spread to the other comparisons.
+select a in (g, 'a'), a not in (g, 'a', 'b'), a between g and 'B', (a, g) = ('a', 'X'),
+    case a when g then 1 when 'a' then 2 end, (a, g) in (('a', 'x'), ('b', 'x'))
+    from (values ('A', 'x' collate any_case)) v (a, g);

@@ -74,3 +74,8 @@ insert into pointer default values returning *;
 create view sample as select '(x)'::target::text;
 alter table target alter n type int using 0;
 reset skaidb.compatibility_level;
+
+-- The bounds of partitions cannot follow the fields of a type.
+create type corner as (x int, y int);
+create table outline (c corner[]) partition by list (c);
+alter type corner drop attribute x;

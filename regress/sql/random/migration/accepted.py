@@ -37,6 +37,9 @@ RULES = [
          "PostgreSQL restores both dumps to the same definitions and rows.",
          "", "", "", "spelling"),
     Rule("chosen name", "See names.py.", "", "", "", "chosen name"),
+    Rule("copied key",
+         "A partition gets its parent's key beside one of another kind"
+         " (partitioning.md).", "", "", "", "copied key"),
     Rule("array of a domain",
          "A result describes it as an array of the base type (user-types.md).",
          "", "", "", "user-defined type"),
@@ -80,6 +83,14 @@ RULES = [
          "", r"42883 operator does not exist: .* pg_catalog\.= "
          '|42804 cannot determine element type of "anyarray"', "ok",
          after="foreign key"),
+    Rule("foreign key on a collated domain",
+         "A bug: PostgreSQL's own query mixes the domain's and the column's collation.",
+         WRITE + "|alter table|commit|set constraints", "42P22", "ok",
+         after="create domain .* collate (?s:.*)foreign key"),
+    Rule("generated column of a partition", "A bug: PostgreSQL cannot drop its index.",
+         "alter table .* set expression", "2BP01 cannot drop (index|constraint)", "ok"),
+    Rule("DROP EXPRESSION with grandchildren", "A bug: PostgreSQL does not recurse.",
+         "alter table (?!only)", "0A000 .* DROP EXPRESSION must be applied", "ok"),
     Rule("rows left in a default partition",
          "A bug: with NULL in the list and other column numbers, PostgreSQL skips the"
          " scan, and then no longer finds those rows.",
@@ -130,8 +141,9 @@ RULES = [
          "PostgreSQL refuses it too, except for a partitioned table.",
          "alter table .*add column", "ok", "0A000 .* uses its row type",
          after="partition by"),
-    Rule("whole row during a change of type", "Not supported (schema-changes.md).",
-         "alter table .* type ", "", "42804 .* types (record and|.* and record)"),
+    Rule("foreign key within a hierarchy", "Not supported (schema-changes.md).",
+         "alter table .* type ", "ok", "42804 foreign key",
+         after="(inherit|partition of|attach)"),
     Rule("ARRAY of a domain over an array",
          "Not supported, with a warning (user-types.md).",
          r".*array\[", "", "arrays of domains over arrays", "warning"),
@@ -248,7 +260,8 @@ RULES = [
          "", "42883 could not identify"
          r"|0A000 .* in statistics .* type (\w+\.)?[ty]\d", "ok"),
     Rule("identity of a partition", "PostgreSQL 15 allows it too.",
-         "alter table", "42P16 cannot (add|drop|change) identity", "ok"),
+         "alter table", "42P16 cannot (add|drop|change) identity"
+         "|55000 .* being attached contains an identity", "ok"),
     Rule("deferrable key beside the arbiter",
          "The primary key decides, or the key is only that of a partition.",
          "insert|call", "55000 ON CONFLICT does", "ok"),
@@ -291,6 +304,8 @@ DETAILS = [
            "(?!TABLE DATA).*", r"[()]|::oid(\[\])?", r"ARRAY\[\(*'\w+'::reg"),
     Detail("default collation of an index", "It is not recorded (indexes.md).",
            "INDEX", r' COLLATE "(default|C)"(?=[,)]| DESC| NULLS)'),
+    Detail("indexed cast of a domain", "The key is the column itself (indexes.md).",
+           "INDEX", r"[()]|(?<=\))::text(?=\))", r'[( ]\(\((\w+|"[^"]*")\)::text\)'),
     Detail("schema of a multirange", "It moves with its range type (user-types.md).",
            "TYPE", r"(?<=multirange_type_name = )\w+"),
     Detail("name of a domain's NOT NULL", "It has none, as in PostgreSQL 15.",
@@ -307,17 +322,27 @@ def is_collation_of_name(d):
                      for text in d[2:4]}) == 1)
 
 
+def is_lost_comment(d):
+    """A bug: PostgreSQL re-creates a partition's index without its comment."""
+    return (not d.theirs and d.ours.startswith("COMMENT ON INDEX")
+            and re.search(r"partition by(?s:.*)\ncomment on index(?s:.*)"
+                          r"\nalter table .* (type|set expression) ",
+                          "\n".join(step.sql for step in d.steps)))
+
+
 def accepted(d):
     """The name of the rule that accepts the difference, or None."""
     if is_collation_of_name(d):
         return "collation of a name"
+    if is_lost_comment(d):
+        return "comment on a partition's index"
     if d.what == "dump":
         return next((x.name for x in DETAILS if re.fullmatch(x.sql, d.sql)
                      and re.search(x.needs, d.theirs)
                      and len({re.sub(x.pattern, "", text) for text in d[2:4]}) == 1),
                     None)
     if d.what not in ("error", "warning", "spelling", "user-defined type",
-                      "chosen name"):
+                      "chosen name", "copied key"):
         return None
     script = "\n".join(step.sql for step in d.steps)
     return next((rule.name for rule in RULES if rule.what == d.what

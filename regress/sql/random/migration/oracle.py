@@ -62,6 +62,17 @@ ADJUSTMENTS = [
           update pg_constraint set coninhcount = c.n, conislocal = conislocal or c.n = 0
           where oid = c.oid and c.n < c.coninhcount;
         end loop"""),
+    # The same bug, for a generated column that a parent loses by CASCADE.
+    (r" drop column .* cascade",
+     """for c in select attrelid, attnum, attinhcount, (select count(*) from pg_inherits
+            join pg_attribute p on p.attrelid = inhparent and p.attname = a.attname
+            where inhrelid = a.attrelid) as n
+          from pg_attribute a
+          where attrelid > {first} and attgenerated <> '' and attinhcount > 0
+        loop
+          update pg_attribute set attinhcount = c.n, attislocal = attislocal or c.n = 0
+          where attrelid = c.attrelid and attnum = c.attnum and c.n < c.attinhcount;
+        end loop"""),
 ]
 
 WHOLE_COPY = re.compile(r"copy (\S+) to stdout")

@@ -153,6 +153,9 @@ class Pair:
         before = chooses and self.catalog(0)
         done = self.follow(step, self.attempt(step), optional)
         if done and before:
+            if names.adopts_other_key(self.postgres.sessions[0], before):
+                self.note(Difference("copied key", step.sql, "", ""))
+                raise Diverged
             for d in names.align(*self.both(0), step.sql, before, self.catalog(0)):
                 self.note(d)
                 self.catalogs.clear()

@@ -82,9 +82,11 @@ rebuild_fiber(void *arg)
 static void
 rebuild(struct script *s, uint32_t node)
 {
-	sim_spawn(s->fleet->nodes[node].host, "rebuild", rebuild_fiber,
-	    script_group(s, node, "three"));
-	client_sleep(s->client, MS);
+	struct st_group *g = script_group(s, node, "three");
+
+	sim_spawn(s->fleet->nodes[node].host, "rebuild", rebuild_fiber, g);
+	for (uint32_t ms = 0; ms < WAIT_MS && st_group_complete(g); ms++)
+		client_sleep(s->client, MS);
 }
 
 static uint32_t
@@ -180,6 +182,23 @@ each_replica_has_another_corrupt_row(struct script *s)
 	expect_healed(s, "210");
 }
 
+/* Only the replicas that are rebuilt have the leader's corrupt row intact. */
+static void
+the_intact_rows_are_on_full_disks(struct script *s)
+{
+	fill(s);
+	if (s->abandoned)
+		return;
+	damage(s, LEADER, KV_ROWS, 0);
+	for (uint32_t node = REBUILT; node <= OTHER; node++) {
+		s->fleet->nodes[node].disk.low_until =
+		    sim_now(s->fleet->sim) + 15 * SECOND;
+		rebuild(s, node);
+	}
+	client_sleep(s->client, 15 * SECOND);
+	expect_healed(s, "210");
+}
+
 static void
 an_old_version_is_corrupt(struct script *s)
 {
@@ -217,7 +236,8 @@ work(struct client *c)
 	static const struct named_script scripts[] = {
 	    NAMED_SCRIPT(an_old_version_is_corrupt),
 	    NAMED_SCRIPT(the_quorum_needs_a_snapshot),
-	    NAMED_SCRIPT(each_replica_has_another_corrupt_row)};
+	    NAMED_SCRIPT(each_replica_has_another_corrupt_row),
+	    NAMED_SCRIPT(the_intact_rows_are_on_full_disks)};
 
 	for (size_t i = 0; i < sizeof scripts / sizeof *scripts; i++)
 		script_insist(c, scripts[i].name, scripts[i].play, ATTEMPTS);

@@ -341,8 +341,10 @@ static bool
 install(struct pull *p, struct install *x, enum st_pass_mode mode)
 {
 	struct st_emptied old = {.rows = 0};
-	/* On a full disk the first page may need the space of all old rows. */
+	/* On a full disk the first page may need the space of all old rows. But
+	 * a corrupt replica may have the last intact version of any row. */
 	bool all = mode == ST_PASS_FULL && !x->after.len &&
+		   (!x->damaged || mutate("full_disk_clears_intact_rows")) &&
 		   !engine_writable(p->node->engine);
 
 	x->upto = x->page->done ? ST_PASS_END : x->page->upto;

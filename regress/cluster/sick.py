@@ -6,7 +6,7 @@ import re
 from lib import Workload, main
 from claims import check, claim, equal, wait_for
 from hosts import own_network
-from sick_cluster import READ_MS, SickCluster
+from sick_cluster import READ_MS, SickCluster, SickTlsCluster
 
 cluster = None
 FETCH = """import http.client, sys
@@ -158,8 +158,7 @@ def a_node_that_cannot_connect_leads_nothing():
     endure(cluster.block_outgoing, "skaidb_node_outgoing_blocked")
 
 
-@claim
-def a_node_with_a_blocked_port_stands_in_for_a_dead_one():
+def stand_in():
     blocked, dead = cluster.nodes[:2]
     problem = cluster.block_port(blocked)
     wait_for(lambda: cluster.shown(blocked)[0] == problem, 30, problem)
@@ -168,6 +167,11 @@ def a_node_with_a_blocked_port_stands_in_for_a_dead_one():
     cluster.query("create table stood_in as select generate_series(1, 100) id")
     dead.start()
     equal(cluster.query("select count(*) from stood_in"), [(100,)])
+
+
+@claim
+def a_node_with_a_blocked_port_stands_in_for_a_dead_one():
+    stand_in()
 
 
 @claim
@@ -207,6 +211,15 @@ def a_gateway_without_a_quorum_is_not_ready():
     equal(page(cluster.gateway_hosts[1], "/readyz")[:3], "200")
     cluster.heal()
     wait_for(lambda: page(inside[0], "/readyz").startswith("200"), 30, "ready")
+
+
+@claim
+def a_node_calls_back_over_tls():
+    global cluster
+    cluster.__exit__(None)
+    cluster = SickTlsCluster()
+    start()
+    stand_in()
 
 
 own_network()

@@ -1,6 +1,9 @@
 """A cluster in network namespaces whose machines can half fail. Each fault takes a
 node, and returns what SHOW CLUSTER has to say about that node. heal() ends it."""
-from hosts import NetCluster
+import os
+
+from hosts import NetCluster, sh
+from lib import TOP
 from preload import preload
 from wrong_clock import Clock
 
@@ -69,3 +72,15 @@ class SickCluster(NetCluster):
 
     FAULTS = (stall_flushes, stall_writes, slow_disk, fill_disk, block_port,
               block_outgoing, cut_link, hide_from_gateway, wrong_mtu)
+
+
+class SickTlsCluster(SickCluster):
+    """Each program's certificate names only its own address."""
+
+    def launch(self, host, name, into, *options):
+        tls = os.path.join(self.dir, "tls")
+        sh(os.path.join(TOP, "contrib", "make-certificates"), tls, name, host.address)
+        return super().launch(
+            host, name, into, *options, "--tls-cluster=required",
+            "--tls-ca-file=%s/ca.crt" % tls, "--tls-cert-file=%s/%s.crt" % (tls, name),
+            "--tls-key-file=%s/%s.key" % (tls, name))

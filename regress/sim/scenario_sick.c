@@ -4,8 +4,10 @@
 #include <inttypes.h>
 
 #include "regress/sim/scenarios.h"
+#include "regress/sim/script.h"
 #include "storage/member/readiness.h"
 #include "storage/raft/group.h"
+#include "storage/repair/resync.h"
 
 #define MS       1000ull
 #define SECOND   1000000ull
@@ -680,56 +682,52 @@ replace_volume(struct client *c, struct fleet_node *n)
 	client_sleep(c, LIMIT_US);
 }
 
-static bool
-find_marked_row(void *arg, struct str key, struct str value)
-{
-	if (!memmem(value.p, value.len, "marked", strlen("marked")))
-		return true;
-	buf_str(arg, key);
-	return false;
-}
-
 static void
-corrupt_marked_row(struct client *c, struct engine_mem_disk *disk)
+outvote_fiber(void *arg)
 {
-	struct buf key, row;
+	struct st_node *n = arg;
+	const struct cl_catalog *c = n->catalog.snap;
+	const struct cl_table *t =
+	    cl_catalog_table(c, script_table_id(c, "bad"));
 
-	buf_init(&key, c->arena);
-	buf_init(&row, c->arena);
-	engine_mem_each(disk, KV_ROWS, STR(""), find_marked_row, &key);
-	if (!key.len)
-		return;
-	buf_str(&row, engine_mem_stored(disk, KV_ROWS, buf_view(&key)));
-	row.p[row.len - 1] ^= 1;
-	engine_mem_forge(
-	    disk, KV_ROWS, buf_view(&key), buf_view(&key), buf_view(&row));
+	ASSERT(t);
+	st_resync_damaged(st_group_find(n, t->placement, 0));
 }
 
-/* All replicas of a row are corrupt, so none can fill a new volume. */
+static uint32_t
+count_ready_others(const struct fleet_node *n)
+{
+	uint32_t ready = 0;
+
+	for (struct fleet_node *x = node_after(n); x != n; x = node_after(x))
+		ready += st_has_its_replicas(x->node);
+	return ready;
+}
+
+/* The only sound replica loses its volume. The others do not know which of
+ * their rows are wrong, so neither becomes a last resort. */
 static void
 replace_without_source(struct client *c, struct fleet_node *n)
 {
 	struct sim_pg_result r;
-	uint64_t started;
 
 	if (sick_of(c)->n_faults > 1)
 		return;
 	sick_of(c)->fault = "a replica without a source";
-	serve(c, "CREATE TABLE bad (k int PRIMARY KEY, t text); "
-		 "INSERT INTO bad VALUES (1, 'marked'); INSERT INTO bad "
-		 "SELECT k, md5(k::text) FROM generate_series(2, 900) k");
+	serve(c, "CREATE TABLE bad (k int PRIMARY KEY) "
+		 "WITH (nodes = ['skai1', 'skai2', 'skai3'])");
+	serve(c, "INSERT INTO bad SELECT generate_series(1, 20)");
 	serve(c, "REPAIR CLUSTER");
-	for (uint32_t i = 0; i < n->fleet->conf.nodes; i++)
-		corrupt_marked_row(c, n->fleet->nodes[i].disk.disk);
-	(void)client_query(c, &r, &started, "SELECT t FROM bad WHERE k = 1");
-	client_sleep(c, 3 * SECOND);
 	fleet_lose_disk(n, SECOND);
+	for (struct fleet_node *x = node_after(n); x != n; x = node_after(x))
+		sim_spawn(x->host, "outvote", outvote_fiber, x->node);
 	client_sleep(c, LIMIT_US);
-	for (int i = 0; i < 60 && !all_are_ready(c, n); i++)
+	if (count_ready_others(n))
+		run_fail(c->run, "a node is ready at once without its replica");
+	for (int i = 0; i < 60 && count_ready_others(n) < 2; i++)
 		client_sleep(c, SECOND);
-	if (!all_are_ready(c, n))
-		run_fail(
-		    c->run, "%s waits for a replica without a source", n->addr);
+	if (count_ready_others(n) < 2)
+		run_fail(c->run, "a node waits for a replica without a source");
 	(void)client_insist(c, &r, "DROP TABLE IF EXISTS bad");
 }
 
@@ -844,6 +842,13 @@ shape_of_pods(struct fleet_conf *f)
 }
 
 static void
+shape_of_three_pods(struct fleet_conf *f)
+{
+	shape_of_pods(f);
+	f->nodes = 3;
+}
+
+static void
 check(struct client *c)
 {
 	struct sick *s = sick_of(c);
@@ -916,7 +921,7 @@ const struct scenario scenario_sourceless = {
     .name = "sourceless",
     .claim = "a replica that no node can rebuild keeps no node unready",
     .work = work_without_source,
-    SICK_SCENARIO(shape_of_pods),
+    SICK_SCENARIO(shape_of_three_pods),
 };
 
 const struct scenario scenario_overload = {

@@ -261,6 +261,8 @@ gw_change_run(struct gw_stmt *s, struct arena *a,
 	struct err *e = run(s, a, &own, decide, arg);
 
 	gw_pending_unreserve(s->pending);
+	if (!s->alone)
+		own.of = NULL;
 	if (!e && own.of && is_announced(s))
 		gw_registration_spread(s, a);
 	gw_change_unlock(&own);

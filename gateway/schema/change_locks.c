@@ -394,7 +394,7 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 		    (c->lockable && is_held(ch, c->after->id)) ||
 		    !gw_rowlocks_of(s))
 			continue;
-		if (s->alone && !own->of) {
+		if (!own->of) {
 			own->of = s->locks;
 			own->savepoint = gw_rowlocks_savepoint(own->of);
 		}

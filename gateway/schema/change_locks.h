@@ -4,10 +4,11 @@
 
 #include "gateway/schema/pending_change.h"
 
-/* The gate of a change, and outside a block its table locks. They outlast a
- * lost race, or a change that has waited for users might lose every race. They
- * end with the change, so that writers do not wait for what follows, such as a
- * backfill. */
+/* The gate and the table locks of a change. They outlast a lost race, or a
+ * change that has waited for users might lose every race. They end before it
+ * waits for the winner's holds, since the winner may need them next. Outside a
+ * block they end with the change, so that writers do not wait for what follows,
+ * such as a backfill. */
 struct gw_change_locks {
 	struct gw_gate *gate;
 	struct gw_rowlocks *of; /* NULL: no table lock was taken */

@@ -104,6 +104,10 @@ restore_table(struct cl_ddl *d, struct arena *a, const struct cl_hold *h)
 		return;
 	o = decoded(a, h, h->before);
 	go_back(&o.u.table, &stored->u.table);
+	/* Writers went on under an exposed hold, and their rows suit the old
+	 * definition. A new version would make them fail. */
+	if (h->exposed)
+		o.u.table.version = stored->u.table.version;
 	cl_ddl_replace(d, &o);
 }
 

@@ -69,7 +69,7 @@ share_ev(void *arg, const struct gw_row_change *c)
 	if (c->table != sh->table) {
 		sh->table = c->table;
 		sh->newest = cl_catalog_table(sh->by.now, t->id);
-		sh->skips = gw_entries_abandoned(sh->stmt, t);
+		sh->skips = gw_entries_abandoned(sh->stmt, c->table->held, t);
 		sh->n_tables++;
 	}
 	sh->unshared |= c->unshared;
@@ -777,7 +777,8 @@ has_other_entries(const struct gw_stmt *s, const struct gw_commit *c)
 			if (cl_schema_lacks_entry_table(
 				gw_catalog_now(s->worker->catalog),
 				&c->parts[i].msg.conds[k]) ||
-			    gw_entries_refused(s, c->parts[i].tables[k]->t))
+			    gw_entries_refused(s, c->parts[i].tables[k]->held,
+				c->parts[i].tables[k]->t))
 				return true;
 	return false;
 }

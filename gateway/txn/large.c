@@ -40,7 +40,7 @@ measure_ev(void *arg, const struct gw_row_change *c)
 
 	x->end++;
 	if ((x->sent_seq && c->seq <= x->sent_seq) ||
-	    gw_entries_abandoned(x->stmt, c->table->t))
+	    gw_entries_abandoned(x->stmt, c->table->held, c->table->t))
 		return true;
 	x->matters |= gw_change_matters(c);
 	if (!c->idle)

@@ -1,5 +1,6 @@
 #include "gateway/txn/later_index.h"
 
+#include "cluster/pending.h"
 #include "expr/index.h"
 #include "gateway/kv/source_large.h"
 #include "gateway/txn/lock_only.h"
@@ -90,21 +91,39 @@ gw_later_index_adopt(struct gw_stmt *s, const struct gw_overlay_table *t)
 	return !x.failed;
 }
 
+/* A later step of its statement can still undo an index that is complete. */
 static bool
-was_provisional(const struct cl_table *t)
+is_uncommitted(const struct cl_catalog *c, uint32_t index)
+{
+	const struct cl_object *hold = c ? cl_find(c, CL_HOLD, index) : NULL;
+	struct arena *a;
+	struct cl_hold h;
+	bool created;
+
+	if (!hold)
+		return false;
+	a = arena_new(NULL, "hold");
+	created = cl_hold_read(a, hold, &h) && h.created && h.exposed;
+	arena_free(a);
+	return created;
+}
+
+static bool
+was_provisional(const struct cl_catalog *then, const struct cl_table *t)
 {
 	return t->index &&
 	       (t->index->state == CL_INDEX_BUILDING || t->index->copy_of ||
-		   t->index->ordered) &&
+		   t->index->ordered || is_uncommitted(then, t->id)) &&
 	       !cl_id_is_temp(t->id);
 }
 
 bool
-gw_entries_abandoned(const struct gw_stmt *s, const struct cl_table *t)
+gw_entries_abandoned(const struct gw_stmt *s, const struct cl_catalog *then,
+    const struct cl_table *t)
 {
 	const struct cl_catalog *now;
 
-	if (!was_provisional(t))
+	if (!was_provisional(then, t))
 		return false;
 	now = gw_catalog_now(s->worker->catalog);
 	return !cl_catalog_table(now, t->id) &&
@@ -112,9 +131,10 @@ gw_entries_abandoned(const struct gw_stmt *s, const struct cl_table *t)
 }
 
 bool
-gw_entries_refused(const struct gw_stmt *s, const struct cl_table *t)
+gw_entries_refused(const struct gw_stmt *s, const struct cl_catalog *then,
+    const struct cl_table *t)
 {
-	if (was_provisional(t) && !t->index->ordered)
+	if (was_provisional(then, t) && !t->index->ordered)
 		(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
-	return gw_entries_abandoned(s, t);
+	return gw_entries_abandoned(s, then, t);
 }

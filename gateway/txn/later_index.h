@@ -13,11 +13,13 @@
  * follow more changes (lock_only.h). May yield. */
 bool gw_later_index_adopt(struct gw_stmt *s, const struct gw_overlay_table *t);
 
-/* Whether t holds the entry rows of an index whose build or REINDEX has since
- * failed or was cancelled. A transaction commits without its writes to such a
- * table. */
-bool gw_entries_abandoned(const struct gw_stmt *s, const struct cl_table *t);
+/* Whether t, from the catalog `then`, holds the entry rows of an index whose
+ * statement has since failed or was cancelled. A transaction commits without
+ * its writes to such a table. */
+bool gw_entries_abandoned(const struct gw_stmt *s,
+    const struct cl_catalog *then, const struct cl_table *t);
 /* The same after a refusal by a node, whose catalog may be newer. May yield. */
-bool gw_entries_refused(const struct gw_stmt *s, const struct cl_table *t);
+bool gw_entries_refused(const struct gw_stmt *s, const struct cl_catalog *then,
+    const struct cl_table *t);
 
 #endif

@@ -204,7 +204,7 @@ get_unless_abandoned(const struct getting *g, struct sql_row *rows, bool *found)
 	    below, g->arena, g->what, g->keys, g->n, rows, found);
 
 	if (!e || !s->stale || !t->index || !t->index->deferrable ||
-	    !gw_entries_refused(s, t))
+	    !gw_entries_refused(s, s->catalog, t))
 		return e;
 	s->stale = false;
 	memset(found, 0, g->n * sizeof *found);

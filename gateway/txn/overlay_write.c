@@ -253,10 +253,11 @@ look_unless_abandoned(struct writing *wr, size_t from)
 {
 	struct gw_stmt *s = wr->os->src.stmt;
 	const struct cl_table *t = wr->w[from].table;
-	struct err *e =
-	    gw_entries_abandoned(s, t) ? NULL : look_below(wr, from);
+	struct err *e = gw_entries_abandoned(s, s->catalog, t)
+			    ? NULL
+			    : look_below(wr, from);
 
-	if (!e || !s->stale || !gw_entries_refused(s, t))
+	if (!e || !s->stale || !gw_entries_refused(s, s->catalog, t))
 		return e;
 	s->stale = false;
 	return NULL;
@@ -651,7 +652,7 @@ write_one(struct writing *wr, struct sql_write *w)
 			: !wr->changed[w - wr->w] && first_change(wr, w, &c);
 
 	w->result = SQL_WRITE_DONE;
-	if (gw_entries_abandoned(os->src.stmt, w->table))
+	if (gw_entries_abandoned(os->src.stmt, os->src.stmt->catalog, w->table))
 		return NULL;
 	if (sql_unique_is_guard(w))
 		return guard_entry(wr, w);

@@ -63,6 +63,46 @@ def fresh():
 
 
 @claim
+def a_change_that_fails_leaves_its_writers_alone():
+    owner, holder, writer = fresh(), Session(), Session()
+    owner.cur.execute("""
+        create function held(n int) returns int language plpgsql immutable as $$
+        begin
+            if n = 3000 then perform pg_advisory_xact_lock(1); end if;
+            return n / (3000 - n);
+        end $$""")
+    for n, change in enumerate((
+            "alter v type bigint using held(v)", "add check (held(v) >= 0)",
+            "alter v set not null, add check (held(v) >= 0)",
+            "add foreign key (spare) references other, add check (held(v) >= 0)",
+            "add unique (v), add check (held(v) >= 0)")):
+        holder.cur.execute("begin; select pg_advisory_xact_lock(1)")
+        done = owner.blocked("alter table t " + change, holder)
+        writer.cur.execute("begin; insert into t values (%s, %s, 1)", (-n, -n))
+        holder.cur.execute("commit")
+        if "type" in change:  # A writer might still correct the row.
+            cluster.query("select pg_cancel_backend(%s)", (owner.pid,))
+        check(done.result() in ("22012", "57014"), change, done.result())
+        equal((change, writer.run("update t set v = 3000 where id = 3000; commit")),
+              (change, None))
+    equal(writer.run(COUNT), [(3005,)])
+
+
+@claim
+def a_block_that_loses_a_race_lets_the_winner_finish():
+    """pg_restore loads a partition while it adds the parent's foreign key."""
+    owner, loader = fresh(), Session()
+    owner.cur.execute("insert into other values (2)")
+    for turn in range(20):
+        load = pool.submit(
+            loader.run, "select pg_sleep(%f); begin; truncate only leaf1;"
+            "insert into leaf1 values (1); commit" % (turn * turn / 4000))
+        added = owner.run("alter table tree add foreign key (k) references other")
+        equal((added, load.result()), (None, None))
+        owner.cur.execute("alter table tree drop constraint tree_k_fkey")
+
+
+@claim
 def a_harmful_change_waits_and_its_user_finishes():
     owner, user = fresh(), Session()
     for first, change, then in (

@@ -32,6 +32,10 @@ resolve(struct sql_printer *p, struct sql_op name, struct sql_declared types[2])
 	    sql_operator_oid(&seen) != sql_operator_oid(&op))
 		shown.text = arena_printf(a, "OPERATOR(%s)",
 		    sql_operator_qualified(a, p->session, &op));
+	/* PostgreSQL has no operators for regtype, and compares the OIDs. */
+	if (!op.user && given[0].type == EX_REGTYPE &&
+	    given[1].type == EX_REGTYPE)
+		types[0] = types[1] = (struct sql_declared){EX_OID, -1, 0};
 	return shown;
 }
 
@@ -184,7 +188,10 @@ struct sql_phrase *
 sql_print_nullif(
     struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
 {
-	(void)sql_print_resolve(p, sql_bare_op("="), args);
+	/* The cast of a regtype would change the type of the result. */
+	if (args[0]->value.type != EX_REGTYPE ||
+	    args[1]->value.type != EX_REGTYPE)
+		(void)sql_print_resolve(p, sql_bare_op("="), args);
 	return sql_phrase(p, SQL_FORM_CALL, "NULLIF(%l)", args, e->n_args);
 }
 

@@ -390,3 +390,9 @@ select pg_get_viewdef('two_days'), * from two_days;
 select a in (g, 'a'), a not in (g, 'a', 'b'), a between g and 'B', (a, g) = ('a', 'X'),
     case a when g then 1 when 'a' then 2 end, (a, g) in (('a', 'x'), ('b', 'x'))
     from (values ('A', 'x' collate any_case)) v (a, g);
+
+-- Values of regtype are compared as OIDs.
+create domain some_type as regtype;
+create table typed (d some_type check (d <> 'text'::regtype),
+    r regtype check (r in ('date'::regtype, 'text'::regtype)));
+select pg_get_constraintdef(oid) from pg_constraint where conname ~ '^typed_._check' order by conname;

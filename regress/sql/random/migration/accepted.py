@@ -179,9 +179,6 @@ RULES = [
     Rule("snapshot before a rewrite",
          "PostgreSQL shows such a snapshot an empty table (isolation.md).",
          "", "", "72000"),
-    Rule("equality of regtype values",
-         "It has no casts to oid, which would also fit the new type.",
-         "alter table .* type ", "ok", "42883 operator .* regtype"),
     Rule("not supported", "The statement changes nothing (compatibility.md).",
          "", "ok", "0A000"),
 

@@ -433,6 +433,85 @@ an_escalated_lock_is_lost_only_with_its_own_shard(void)
 	on_cluster(escalated);
 }
 
+/* Locks a row for a session whose id begins with the byte `id`. */
+static bool
+gets_lock(struct arena *a, uint8_t id, int64_t row, uint8_t mode)
+{
+	const uint8_t session[16] = {id};
+	struct cl_point point = {
+	    .placement = CL_PLACEMENT_DEFAULT, .epoch = 1, .key = key_of(row)};
+	const struct cl_lock lock = {.session = str_of(session, sizeof session),
+	    .age = 1,
+	    .strength = CL_ROW_UPDATE,
+	    .mode = mode,
+	    .points = &point,
+	    .n_points = 1};
+	struct cl_rows rows;
+
+	MUST(!st_lock_serve(nr.node, a, &lock, 0, soon(), &rows));
+	return !rows.reason;
+}
+
+/* The hash of a locked row arrives from another node. */
+static void
+receive_hash(struct arena *a, uint8_t id)
+{
+	const struct st_lock_owner by = {.session = {id}, .age = 1};
+	struct st_copies all = {.arena = a};
+	struct cl_lock_copy y =
+	    st_copy_for(&all, &by, ST_COPY_HASHES, CL_ROW_UPDATE);
+	struct buf key;
+
+	buf_init(&key, a);
+	buf_put(&key, key_of(STAYS).p, sizeof(uint32_t));
+	buf_be64(&key, id);
+	y.key = buf_view(&key);
+	y.token = 1;
+	st_copies_add(&all, y);
+	st_copies_install(&all, st_tenure_of(x.leader[HOME]));
+}
+
+static void
+without_room(struct rig *r)
+{
+	enum { EARLIER = 101, FIRST, SECOND, LATER };
+	struct arena *a = r->arena;
+	uint64_t memory;
+
+	begin_scene();
+	CHECK(gets_lock(a, EARLIER, STAYS, 0));
+	memory = nr.node->conf.lock_memory;
+	nr.node->conf.lock_memory = 0;
+	receive_hash(a, FIRST);
+	receive_hash(a, SECOND);
+	nr.node->conf.lock_memory = memory;
+	CHECK(!nr.node->rowlocks->n_hashes);
+	CHECK(!gets_lock(a, LATER, INT64_MIN, 0));
+	CHECK(!gets_lock(a, LATER, INT64_MAX, 0));
+	CHECK(gets_lock(a, EARLIER, STAYS, CL_LOCK_EVERY_ROW));
+	CHECK(!gets_lock(a, FIRST, STAYS, 0));
+	/* Overlapping ranges let writes pass, but not FOR UPDATE. */
+	CHECK(!gets_lock(a, FIRST, MOVES, CL_LOCK_EVERY_ROW));
+	CHECK(gets_lock(a, FIRST, MOVES, 0));
+	CHECK(!gets_lock(a, SECOND, MOVES, 0));
+	for (uint8_t id = FIRST; id <= SECOND; id++) {
+		CHECK(!gets_lock(a, LATER, MOVES, 0));
+		st_holder_end(
+		    nr.node, st_holder_find(nr.node, (uint8_t[16]){id}));
+	}
+	CHECK(gets_lock(a, LATER, MOVES, 0));
+	for (uint8_t id = EARLIER; id <= LATER; id += LATER - EARLIER)
+		st_holder_end(
+		    nr.node, st_holder_find(nr.node, (uint8_t[16]){id}));
+	end_scene();
+}
+
+static void
+hashes_without_room_lock_the_whole_table(void)
+{
+	on_cluster(without_room);
+}
+
 struct locking {
 	struct cl_lock m;
 	struct cl_rows rows;
@@ -1036,6 +1115,8 @@ CU_MAIN("transfer",
 	a_lock_follows_its_shard_and_no_old_copy_counts},
     {"an_escalated_lock_is_lost_only_with_its_own_shard",
 	an_escalated_lock_is_lost_only_with_its_own_shard},
+    {"hashes_without_room_lock_the_whole_table",
+	hashes_without_room_lock_the_whole_table},
     {"an_ended_transaction_joins_no_queue",
 	an_ended_transaction_joins_no_queue},
     {"skipped_writes_are_recorded", skipped_writes_are_recorded},

@@ -338,7 +338,7 @@ lasting_uses(const struct gw_uses *u, const struct use *x)
 		uses |= GW_MAY_WRITE_LATER;
 	if (uses && x->read_in_block && !x->lock.first_portal)
 		uses |= GW_MAY_READ_AGAIN;
-	if (x->change.first_portal)
+	if (x->change.first_portal && !mutate("write_counts_as_lock"))
 		uses |= GW_HAS_CHANGED;
 	if (x->write.first_portal)
 		uses |=

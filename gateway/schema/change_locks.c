@@ -203,6 +203,7 @@ mark_lockable(const struct gw_change *ch, struct gw_claims *claims)
 			claims->items[i].lockable =
 			    spares || (is_held(ch, o->id) &&
 					  (claims->items[i].passive ||
+					      mutate("hold_stays_lockable") ||
 					      keeps_row_locks(ch, claims, o)));
 	}
 	return spares;

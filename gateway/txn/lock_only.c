@@ -1,5 +1,6 @@
 #include "gateway/txn/lock_only.h"
 
+#include "base/mutate.h"
 #include "cluster/hierarchy.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/lock/uses.h"
@@ -49,7 +50,7 @@ gw_lock_only(const struct gw_stmt *s, struct gw_overlay_view v,
 
 	if (only && n)
 		gw_overlay_walk(v, first, first + n, is_lock_ev, &only);
-	return only;
+	return only && !mutate("row_locks_unadopted");
 }
 
 static bool

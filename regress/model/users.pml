@@ -8,6 +8,47 @@ bool uses[WORKERS], waits[WORKERS], overtaken[WORKERS];	/* its one session */
 bool lasting[WORKERS], was_idle;	/* the gate of a TRUNCATE, and its owner */
 bool truncates, failed;		/* the change; it has lost a deadlock */
 
+#if LOCKERS
+bool locks[WORKERS];		/* outlasts the use by its statement */
+bool lockable, spares;		/* the hold; the running change ignores locks */
+
+#define SEES_HOLD (held || (changed && !has_change[_pid]))
+
+inline begin_statement() {
+	atomic { !closed[_pid] || (locks[_pid] && !spares) -> uses[_pid] = true }
+}
+
+inline await_hold() {
+	waits[_pid] = SEES_HOLD;
+	atomic { !SEES_HOLD -> waits[_pid] = false }
+}
+
+active [WORKERS] proctype locker() {
+	bool buffered;		/* the table's version in the write buffer */
+
+	begin_statement();
+	if
+	:: lockable
+	:: else -> await_hold()
+	fi;
+	atomic { locks[_pid] = true; buffered = has_change[_pid]; uses[_pid] = false };
+	if
+	:: assert(!held || lockable)
+	:: begin_statement();
+#ifndef WRITE_PASSES
+		await_hold();
+#endif
+#ifndef UNADOPTED
+		buffered = has_change[_pid];
+#endif
+#ifdef WRITE_AS_LOCK
+		uses[_pid] = false;
+#endif
+		assert(!held && buffered == changed)
+	fi;
+	atomic { uses[_pid] = false; locks[_pid] = false }
+}
+#else
 active [WORKERS] proctype session() {
 	bool plan, may_write;
 
@@ -36,6 +77,7 @@ active [WORKERS] proctype session() {
 	fi;
 	atomic { assert(plan == changed); uses[_pid] = false }
 }
+#endif
 
 active proctype fetcher() {
 end:	do
@@ -46,6 +88,8 @@ end:	do
 
 #ifdef NOT_OVERTAKEN
 #define GONE(i) (!uses[i])
+#elif LOCKERS
+#define GONE(i) (!uses[i] && (spares || !locks[i]))
 #elif defined(LOSER_OVERTAKEN)
 #define GONE(i) (!uses[i] || waits[i])
 #else
@@ -88,6 +132,37 @@ inline exclude() {
 	od
 }
 
+#if LOCKERS
+/* The block adds a foreign key, and then makes a second change. */
+active proctype migration() {
+	bool drained;
+	byte i;
+
+	spares = true;
+	exclude();
+	atomic { held = true; lockable = true };
+	open_gates();
+	if
+	:: truncates = true
+#ifdef ALWAYS_BARRED
+	:: skip
+#else
+	:: goto commit
+#endif
+	fi;
+#ifndef LOCKS_IGNORED
+	spares = false;
+#endif
+	exclude();
+	lockable = false;
+	open_gates();
+commit:	atomic { changed = true; held = false };
+	goto done;
+deadlock:
+	atomic { failed = true; held = false };
+done:	skip
+}
+#else
 active proctype change() {
 	bool drained;
 	byte i;
@@ -116,6 +191,7 @@ deadlock:
 	atomic { assert(was_idle); failed = true; held = false };
 done:	for (i : 0 .. WORKERS - 1) { lasting[i] = false }
 }
+#endif
 
 active proctype no_deadlock() {
 	timeout -> assert((changed || failed) && !uses[0] && !uses[1])

@@ -192,6 +192,78 @@ overlapping_readers(struct script *s)
 	script_run(s, owner, "ALTER TABLE one RENAME w TO v");
 }
 
+/* ---- row locks beside a new foreign key ---- */
+
+#define LOCK_ROW(k) "BEGIN; SELECT FROM one WHERE k = " #k " FOR UPDATE"
+#define ADD_KEY                                                                \
+	"ALTER TABLE one ADD CONSTRAINT f FOREIGN KEY (v) REFERENCES three"
+#define DROP_KEY "ALTER TABLE one DROP CONSTRAINT f"
+/* The foreign key must refuse the second value. */
+#define WRITE_ROW(k)                                                           \
+	"UPDATE one SET v = 1 WHERE k = " #k "; "                              \
+	"DO 'BEGIN UPDATE one SET v = 9 WHERE k = " #k "; "                    \
+	"EXCEPTION WHEN foreign_key_violation THEN END'; COMMIT"
+
+/* The rows are locked before the hold and under it, and written under it and
+ * after it. */
+static void
+lockers_beside_key(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *early = script_session(s);
+	struct script_session *late = script_session(s);
+	struct script_session *idle = script_session(s);
+
+	script_run(s, owner,
+	    "UPDATE one SET v = NULL; "
+	    "INSERT INTO one VALUES (2, NULL), (3, NULL)");
+	script_run(s, early, LOCK_ROW(1));
+	script_run(s, idle, LOCK_ROW(3));
+	script_send(s, owner, "BEGIN; " ADD_KEY);
+	expect_busy(s, owner, 4000, false);
+	script_await(s, owner);
+	script_run(s, late, LOCK_ROW(2));
+	script_send(s, late, WRITE_ROW(2));
+	expect_busy(s, late, 1000, true);
+	script_run(s, owner, "ALTER TABLE one ALTER v DROP DEFAULT; COMMIT");
+	script_await(s, late);
+	script_run(s, early, WRITE_ROW(1));
+	script_run(s, idle, "UPDATE fast SET v = 1; COMMIT");
+	script_expect(s, script_run(s, owner, "SELECT sum(v) FROM one"), "2",
+	    "both writers obey the new foreign key");
+	script_run(s, owner, DROP_KEY "; DELETE FROM one WHERE k > 1");
+}
+
+/* The key is valid only once the writer has committed. */
+static void
+written_lock_before_key(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *user = script_session(s);
+
+	script_run(s, user, LOCK_ROW(1) "; UPDATE one SET v = 1");
+	script_send(s, owner, ADD_KEY);
+	expect_busy(s, owner, 2000, true);
+	script_run(s, user, "COMMIT");
+	script_await(s, owner);
+	script_run(s, owner, DROP_KEY);
+}
+
+static void
+locker_before_rewrite(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *user = script_session(s);
+
+	script_run(s, owner, "BEGIN; " ADD_KEY " NOT VALID");
+	script_run(s, user, LOCK_ROW(1));
+	script_send(s, owner, "ALTER TABLE one ALTER k TYPE numeric");
+	expect_busy(s, owner, 2000, true);
+	script_run(s, user, "UPDATE fast SET v = 1; COMMIT");
+	script_await(s, owner);
+	script_run(s, owner, "ROLLBACK");
+}
+
 static void
 work(struct client *c)
 {
@@ -200,7 +272,9 @@ work(struct client *c)
 	    NAMED_SCRIPT(reader_before_reload),
 	    NAMED_SCRIPT(reader_beside_queued_lock),
 	    NAMED_SCRIPT(writer_at_gate), NAMED_SCRIPT(abandoned_gate),
-	    NAMED_SCRIPT(overlapping_readers)};
+	    NAMED_SCRIPT(overlapping_readers), NAMED_SCRIPT(lockers_beside_key),
+	    NAMED_SCRIPT(written_lock_before_key),
+	    NAMED_SCRIPT(locker_before_rewrite)};
 
 	for (size_t i = 0; i < sizeof all / sizeof *all; i++)
 		script_insist(c, all[i].name, all[i].play, 1);

@@ -16,9 +16,10 @@ allows_locks(const struct gw_stmt *s, const struct cl_table *t)
 
 /* A foreign key may rely on the row as one of a partitioned table. */
 static bool
-keeps_ancestors(const struct gw_overlay_table *t, const struct cl_catalog *now)
+keeps_ancestors(const struct cl_table *was, const struct cl_catalog *then,
+    const struct cl_catalog *now)
 {
-	const struct cl_table *was = t->t, *is = cl_catalog_table(now, was->id);
+	const struct cl_table *is = cl_catalog_table(now, was->id);
 
 	while (
 	    was && is && was->partitioning.parent == is->partitioning.parent) {
@@ -26,7 +27,7 @@ keeps_ancestors(const struct gw_overlay_table *t, const struct cl_catalog *now)
 
 		if (!parent)
 			return true;
-		was = cl_table_by_oid(t->held, parent);
+		was = cl_table_by_oid(then, parent);
 		is = cl_table_by_oid(now, parent);
 	}
 	return false;
@@ -45,8 +46,9 @@ gw_lock_only(const struct gw_stmt *s, struct gw_overlay_view v,
 {
 	size_t first = gw_overlay_rank(v, t->t->id, STR_NONE);
 	size_t n = gw_overlay_count(v, t->t->id, STR_NONE, STR_NONE);
-	bool only = allows_locks(s, t->t) &&
-		    keeps_ancestors(t, gw_catalog_now(s->worker->catalog));
+	bool only =
+	    allows_locks(s, t->t) &&
+	    keeps_ancestors(t->t, t->held, gw_catalog_now(s->worker->catalog));
 
 	if (only && n)
 		gw_overlay_walk(v, first, first + n, is_lock_ev, &only);
@@ -75,7 +77,8 @@ gw_lock_only_table(
 	/* A statement with an old plan restarts, unless it may have returned
 	 * rows, as a cursor has. */
 	if (stored->version != t->version && !is_current(s, t) &&
-	    (!entry || !s->snapshot || s->snapshot->renewable))
+	    (!s->snapshot || s->snapshot->renewable ||
+		!keeps_ancestors(t, s->catalog, now)))
 		return NULL;
 	if (entry && entry->t->version != stored->version) {
 		if (!gw_lock_only(s, gw_overlay_now(o), entry))

@@ -201,6 +201,22 @@ def row_locks_pass_such_a_change_and_writes_wait():
 
 
 @claim
+def a_locking_query_that_has_sent_rows_goes_on_in_the_next_partition():
+    owner, locker, rival = fresh(), Session("begin"), Session()
+    owner.cur.execute("insert into tree select 1 from t")
+    pause = Session("select pg_advisory_lock(1)")
+    owner.cur.execute("begin; alter table tree add foreign key (k) references t")
+    result = locker.blocked(
+        "select repeat('x', 2000), case nextval('s') when 900"
+        " then pg_advisory_xact_lock(1) end from (table tree for update) x", by=pause)
+    equal(owner.run("commit"), None)
+    pause.run("select pg_advisory_unlock(1)")
+    equal(len(result.result()), 3002)
+    equal(rival.run("select from leaf2 for update nowait"), "55P03")
+    equal(locker.run("delete from leaf2; commit"), None)
+
+
+@claim
 def a_later_change_that_needs_the_rows_waits_for_their_locks():
     owner, locker = fresh(), Session()
     lock = "begin; select id from t where id = 1 for update"

@@ -167,6 +167,29 @@ def rows_stay_unreadable_until_a_superuser_accepts_their_loss():
 
 
 @claim
+def a_copy_with_rerouted_rows_marks_every_partition_that_may_lack_some():
+    with Cluster(3, 1, groups=1) as cluster:
+        cluster.wait_voters(3)
+        cluster.query("create table t (k regclass) partition by hash (k)")
+        for i in 0, 1:
+            cluster.query(f"create table t{i} partition of t for values with"
+                          f" (modulus 2, remainder {i}) with (nodes = 'skai{i + 2}')")
+        cluster.query("insert into t select generate_series(1, 20)::oid")
+        node = node_named(cluster, "skai3")
+        node.kill()
+        declare(cluster)
+        node.start()
+        settled(cluster, 3)
+        backup = new_path()
+        cluster.query("backup to %s", (backup,))
+        cluster.query("restore table t from %s as copy", (backup,))
+        leaves = cluster.query("select inhrelid::regclass::text from pg_inherits"
+                               " where inhparent = 'copy'::regclass")
+        equal([sqlstate(cluster, "table " + name) for name, in leaves], ["XX001"] * 2)
+        equal(cluster.query("select count(*) > 0 from t0"), [(True,)])
+
+
+@claim
 def a_pinned_table_is_restored_and_its_lost_node_removed():
     with archived(3, groups=1) as cluster:
         cluster.wait_voters(3)

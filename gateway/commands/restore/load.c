@@ -5,6 +5,7 @@
  * are not tested. */
 #include <xxhash.h>
 
+#include "cluster/loss.h"
 #include "expr/index.h"
 #include "expr/large.h"
 #include "expr/seq_row.h"
@@ -23,6 +24,7 @@
 
 /* A table or sequence and its copy. Their columns have the same positions. */
 struct target {
+	struct gw_restore_item *item;
 	struct cl_table from;
 	const struct cl_table *to;
 	bool sequence, large_objects;
@@ -63,13 +65,14 @@ new_id(void *arg)
 /* ---- preparation ---- */
 
 static struct err *
-add_target(struct load *l, const struct gw_restore_item *item)
+add_target(struct load *l, struct gw_restore_item *item)
 {
 	const struct cl_catalog *c = l->env->catalog;
 	struct arena *a = l->r->arena;
 	struct target *t = NEW(a, struct target);
 	const struct cl_index *x;
 
+	t->item = item;
 	t->sequence = item->def.kind == CL_SEQUENCE;
 	if (t->sequence) {
 		struct cl_table to =
@@ -131,7 +134,7 @@ mark_rerouted(struct load *l, const struct cl_table *layout,
 static struct err *
 prepare(struct load *l)
 {
-	const struct gw_restore_item *item;
+	struct gw_restore_item *item;
 	const struct sql_part_node *tree;
 	void *each;
 
@@ -365,6 +368,32 @@ load_backup(struct load *l)
 	return gw_input_end(pass);
 }
 
+/* A missing row that would have been routed again may belong to any partition
+ * of its tree. */
+static void
+mark_incomplete(struct load *l)
+{
+	struct map *roots = map_new(l->r->arena);
+	void *each;
+
+	for (size_t at = 0; map_next(l->copies, &at, NULL, &each);) {
+		struct target *t = each;
+
+		t->item->incomplete =
+		    cl_rows_are_lost(l->r->source, t->from.id) ||
+		    gw_input_lacks_rows(l->r->input, t->from.id);
+		if (t->item->incomplete && t->tree)
+			map_put(roots, MAP_KEY(&t->tree->table->id), t);
+	}
+	for (size_t at = 0; map_next(l->copies, &at, NULL, &each);) {
+		struct target *t = each;
+
+		if (t->tree && !t->to->partitioning.strategy &&
+		    map_get(roots, MAP_KEY(&t->tree->table->id)))
+			t->item->incomplete = true;
+	}
+}
+
 struct err *
 gw_restore_load(struct gw_restore *r)
 {
@@ -385,6 +414,7 @@ gw_restore_load(struct gw_restore *r)
 		gw_writer_set_in_doubt(l.writer);
 	TRY(r->input ? load_backup(&l)
 		     : gw_template_rows(r, convert_values, &l));
+	mark_incomplete(&l);
 	TRY(gw_samples_finish(l.samples));
 	TRY(gw_writer_flush(l.writer));
 	r->in_doubt = gw_writer_is_in_doubt(l.writer);

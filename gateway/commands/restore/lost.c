@@ -300,21 +300,13 @@ gw_restore_lost(struct gw_restore *r, const struct sql_restore *tree)
 	return NULL;
 }
 
-static bool
-lacks_shards(const struct gw_restore *r, const struct gw_restore_item *item)
-{
-	return (item->def.kind == CL_TABLE || item->def.kind == CL_SEQUENCE) &&
-	       (cl_rows_are_lost(r->source, item->def.id) ||
-		   gw_input_lacks_rows(r->input, item->def.id));
-}
-
 void
 gw_restore_report_marks(struct gw_restore *r)
 {
 	const struct gw_restore_item *item;
 
 	for (uint32_t at = 0; (item = gw_restore_next(r, &at));)
-		if (lacks_shards(r, item))
+		if (item->incomplete)
 			err_hint(gw_restore_report(r, true,
 				     "the backup lacks shards of %s",
 				     gw_restore_describe(r, &item->def)),
@@ -334,7 +326,7 @@ gw_restore_copy_marks(struct gw_change *ch, void *restore)
 		struct buf mark;
 		uint32_t placement;
 
-		if (!lacks_shards(r, item) ||
+		if (!item->incomplete ||
 		    !cl_catalog_rows_of(ch->catalog, item->id, &placement))
 			continue;
 		o = *cl_ddl_find(ch->ddl, CL_PLACEMENT, placement);

@@ -21,6 +21,7 @@ struct gw_restore_item {
 	bool requested;    /* the database or table, or a part of it */
 	bool needed;       /* by a copy */
 	bool as_type;      /* copies have values of its type */
+	bool incomplete;   /* the backup may lack rows of the copy */
 	uint32_t id;       /* of the copy */
 	struct map *ranks; /* of an existing enum: rank -> struct str */
 };

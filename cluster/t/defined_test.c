@@ -209,7 +209,8 @@ encoded(const struct cl_object *o)
 static uint32_t
 level_of(const struct cl_object *o)
 {
-	if (o->kind == CL_SCHEMA && o->u.schema.unbound)
+	if ((o->kind == CL_SCHEMA && o->u.schema.unbound) ||
+	    (o->kind == CL_INDEX && o->u.index.precedes_pkey))
 		return CL_FEATURE_BOUND_DEFINITIONS;
 	if (o->kind == CL_TABLE && o->u.table.unverified)
 		return CL_FEATURE_CONVERSION;

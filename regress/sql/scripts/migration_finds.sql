@@ -396,3 +396,16 @@ create domain some_type as regtype;
 create table typed (d some_type check (d <> 'text'::regtype),
     r regtype check (r in ('date'::regtype, 'text'::regtype)));
 select pg_get_constraintdef(oid) from pg_constraint where conname ~ '^typed_._check' order by conname;
+
+-- An UPDATE of a parent keeps a child's ordinary column that the parent generates.
+create table trunk (n int);
+create table twig (twice int) inherits (trunk);
+create table branch (twice int, own int primary key) inherits (trunk);
+insert into trunk values (1);
+insert into twig values (2, 77);
+insert into branch values (3, 88, 1);
+alter table trunk add column twice int generated always as (n * 2) stored;
+update trunk set n = n + 10;
+update trunk set n = 22 where n = 12 returning *;
+merge into trunk using (values (13)) v (k) on n = k when matched then update set n = 23;
+select * from trunk order by n;

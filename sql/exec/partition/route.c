@@ -180,6 +180,16 @@ sql_row_from_leaf(
 			     : row[l->at[i]];
 }
 
+/* Whether the assignment only stands for a generated column of the root, which
+ * is an ordinary column in this child. The child's value then stays. */
+static bool
+is_only_generated_above(const struct sql_leaf *l, const struct sql_set_col *s)
+{
+	return s->index != UINT32_MAX && s->implied &&
+	       l->root->columns[s->index].generated &&
+	       !l->table->columns[l->at[s->index]].generated;
+}
+
 /* Makes l->change the same UPDATE of the partition. */
 static struct err *
 prepare_update(
@@ -193,7 +203,8 @@ prepare_update(
 	l->update = ch;
 	set = NEW_N(x->arena, struct sql_set_col, ch->n_set + 1);
 	for (uint32_t i = 0; i < ch->n_set; i++)
-		if (ch->set[i].index != UINT32_MAX) {
+		if (ch->set[i].index != UINT32_MAX &&
+		    !is_only_generated_above(l, &ch->set[i])) {
 			set[n] = ch->set[i];
 			set[n++].index = l->at[ch->set[i].index];
 		}
@@ -497,6 +508,9 @@ fire_member(struct sql_exec *x, const struct sql_change *ch, struct arena *a,
 	own->xmin = e->xmin;
 	own->revision = e->revision;
 	own->old = sql_row_to_leaf(a, l, e->old);
+	for (uint32_t i = 0; e->next && i < ch->n_set; i++)
+		if (is_only_generated_above(l, &ch->set[i]))
+			e->next[ch->set[i].index] = e->old[ch->set[i].index];
 	own->next = sql_row_to_leaf(a, l, e->next);
 	for (uint32_t i = 0; i < l->n_extra; i++) {
 		own->old[l->extra[i]] = e->extra[i];

@@ -53,6 +53,7 @@ struct alter {
 	const struct sql_routine *tree;
 	uint32_t id;
 	uint32_t schema; /* of SET SCHEMA */
+	bool warned;
 };
 
 static struct err *
@@ -80,7 +81,7 @@ check_name_free(struct gw_change *ch, const struct cl_routine *f)
 static struct err *
 decide_alter(struct gw_change *ch, void *arg)
 {
-	const struct alter *x = arg;
+	struct alter *x = arg;
 	const struct cl_object *old = cl_find(ch->catalog, CL_ROUTINE, x->id);
 	struct cl_object o;
 	struct cl_routine *f = &o.u.routine;
@@ -93,7 +94,7 @@ decide_alter(struct gw_change *ch, void *arg)
 	if (x->tree->action == SQL_ROUTINE_OPTIONS) {
 		TRY(gw_routine_read_options(x->p, x->tree, f));
 		TRY(gw_upgrade_guard_clause(
-		    x->p, ch->catalog, &old->u.routine, f));
+		    x->p, ch->catalog, &old->u.routine, f, &x->warned));
 	} else if (x->schema != f->schema) {
 		if (x->schema)
 			f->schema = x->schema;

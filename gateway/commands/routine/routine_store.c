@@ -15,6 +15,7 @@ struct store {
 	struct cl_routine routine;
 	bool replace;
 	gw_routine_check *check;
+	bool warned;
 };
 
 /* The next input or output argument from *at on; NULL after the last. */
@@ -126,7 +127,7 @@ fix_level(
 static struct err *
 decide_store(struct gw_change *ch, void *arg)
 {
-	const struct store *x = arg;
+	struct store *x = arg;
 	const struct cl_object *old = cl_find_name(
 	    ch->catalog, CL_ROUTINE, x->routine.schema, x->routine.signature);
 	struct cl_object o = {.kind = CL_ROUTINE, .u.routine = x->routine};
@@ -145,7 +146,7 @@ decide_store(struct gw_change *ch, void *arg)
 	o.id = f->id = old ? old->id : cl_ddl_ids_in(ch->ddl, f->schema, 1);
 	if (old)
 		TRY(gw_upgrade_guard_clause(
-		    x->p, ch->catalog, &old->u.routine, f));
+		    x->p, ch->catalog, &old->u.routine, f, &x->warned));
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
 	if (old) {
 		cl_ddl_replace(ch->ddl, &o);
@@ -164,7 +165,7 @@ struct err *
 gw_routine_store(struct gw_portal *p, const struct cl_routine *f, bool replace,
     gw_routine_check *check)
 {
-	struct store x = {p, *f, replace, check};
+	struct store x = {p, *f, replace, check, false};
 	struct cl_object o = {.kind = CL_ROUTINE, .u.routine = *f};
 
 	if (f->schema != CL_SCHEMA_TEMP &&

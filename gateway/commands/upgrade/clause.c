@@ -45,7 +45,7 @@ relying_table(struct arena *a, const struct cl_catalog *c, uint32_t routine)
  * the clause, so a removal is no error. */
 struct err *
 gw_upgrade_guard_clause(struct gw_portal *p, const struct cl_catalog *c,
-    const struct cl_routine *old, struct cl_routine *f)
+    const struct cl_routine *old, struct cl_routine *f, bool *warned)
 {
 	struct arena *a = p->arena;
 	const struct cl_table *t;
@@ -65,6 +65,9 @@ gw_upgrade_guard_clause(struct gw_portal *p, const struct cl_catalog *c,
 		    "Drop the indexes, constraints and columns that use the "
 		    "function, and create them again afterwards.");
 	gw_upgrade_copy_clause(a, old, f);
+	if (*warned)
+		return NULL;
+	*warned = true;
 	gw_session_warn(p->session, a, ERRCODE_WARNING,
 	    "function \"%.*s\" keeps its compatibility level, because %s",
 	    STR_FMT(old->name), reason);

@@ -28,10 +28,10 @@ void gw_upgrade_copy_clause(
     struct arena *a, const struct cl_routine *old, struct cl_routine *f);
 /* Precedes the replacement of `old` by f. While a table relies on the routine's
  * results, f keeps a level that it would lose, and another level gives 2BP01.
- */
+ * *warned keeps a retried change from repeating its warning. */
 struct err *gw_upgrade_guard_clause(struct gw_portal *p,
     const struct cl_catalog *c, const struct cl_routine *old,
-    struct cl_routine *f);
+    struct cl_routine *f, bool *warned);
 
 /* The upgrader's REINDEX (VERIFY) SCHEMA: converts the stored definitions, and
  * clears cl_schema.unbound. 55006 while a transaction holds one of them. */

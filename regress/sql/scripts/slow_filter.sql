@@ -1,6 +1,7 @@
 -- skaidb: a filter that takes very long obeys statement_timeout, wherever it runs
 create table t (id int primary key, s text, p text);
 insert into t values (1, repeat('a', 600000), '%' || repeat('a', 100000) || 'b');
+\set VERBOSITY terse
 set statement_timeout = '300ms';
 select id from t where s like p;
 select count(*), max(id) from t where s like p;

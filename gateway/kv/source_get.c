@@ -898,6 +898,8 @@ gw_source_get(struct sql_source *s, struct arena *a,
 {
 	struct gw_source *src = gw_source_of(s);
 	struct get g = {src, a, what, keys, n, rows, found, .left = n};
+	bool waits =
+	    what->lock.wait == SQL_ROW_WAIT || what->lock.wait == SQL_ROW_THERE;
 
 	if (what->conflicts) {
 		memset(found, 0, n * sizeof *found);
@@ -912,15 +914,13 @@ gw_source_get(struct sql_source *s, struct arena *a,
 			return get_possible(&g);
 	gw_stmt_progress(src->stmt);
 	g.locks = locks_of(src->stmt, what);
+	if (g.locks && n && (waits || what->lock.wait == SQL_ROW_SKIP))
+		TRY(gw_table_yield_to_hold(src->stmt, a, what));
 	if (g.locks && what->lock.wait != SQL_ROW_PEEK)
 		TRY(gw_table_register_child(src->stmt, a, what->table->id));
 	if (!g.locks && n)
 		TRY(choose_snapshot(&g));
-	TRY(g.locks && n > 1 &&
-		    (what->lock.wait == SQL_ROW_WAIT ||
-			what->lock.wait == SQL_ROW_THERE)
-		? get_in_order(&g)
-		: get_all(&g));
+	TRY(g.locks && n > 1 && waits ? get_in_order(&g) : get_all(&g));
 	if (g.locks)
 		mark_newer(&g);
 	if (g.locks && gw_source_locks_only_key(src->stmt, what))

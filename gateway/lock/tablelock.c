@@ -5,9 +5,11 @@
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
+#include "gateway/kv/propose.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/lock/uses.h"
 #include "gateway/worker/lock_wait.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
@@ -38,6 +40,22 @@ static uint64_t
 now_us(const struct gw_stmt *s)
 {
 	return world_mono_us(s->worker->world);
+}
+
+static void
+step_to_all_nodes(struct step *st)
+{
+	const struct cl_catalog *c = gw_catalog_now(st->stmt->worker->catalog);
+	const struct cl_object *o;
+	uint32_t cap = 0;
+
+	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));) {
+		if (o->u.member.witness)
+			continue;
+		st->members = arena_more(
+		    st->arena, st->members, st->n, &cap, sizeof *st->members);
+		st->members[st->n++] = o->id;
+	}
 }
 
 /* Sends the step to the remaining nodes once, and keeps those that still wait.
@@ -128,10 +146,7 @@ check_unchanged(struct gw_stmt *s, struct arena *a, uint32_t table)
 	    (now->version == then->version && now->schema == then->schema &&
 		str_eq(now->name, then->name)))
 		return NULL;
-	s->stale = true;
-	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
-			    "the table was changed while the statement ran"),
-	    "Retry the statement.");
+	return gw_propose_stale(s, a);
 }
 
 static struct err *
@@ -218,6 +233,24 @@ gw_table_intent(const struct gw_stmt *s, const struct sql_read *what)
 	return cl_intent_pack(i);
 }
 
+static bool
+is_child(const struct cl_table *t)
+{
+	return t->partitioning.parent || t->n_parents;
+}
+
+/* A query that has returned the rows of other partitions cannot restart. Its
+ * plan suits its snapshot, so it goes on like a reader that a change passes. */
+static bool
+keeps_plan(const struct gw_stmt *s, uint32_t table)
+{
+	const struct cl_table *t = cl_catalog_table(s->catalog, table);
+	const struct gw_snapshot *snap = s->snapshot;
+
+	return t && is_child(t) && !s->needs && snap && snap->kept.stamp &&
+	       snap->refs == 1 && !snap->renewable && !snap->lasting;
+}
+
 struct err *
 gw_table_await_read(struct gw_stmt *s, struct arena *a,
     const struct sql_read *what, uint32_t member)
@@ -230,10 +263,12 @@ gw_table_await_read(struct gw_stmt *s, struct arena *a,
 		.table = t->id,
 		.step = CL_AWAIT_READ,
 		.intent = gw_table_intent(s, what)},
-	    .members = &member,
-	    .n = 1,
+	    .members = member ? &member : NULL,
+	    .n = member != 0,
 	    .until_us = gw_lock_timeout_at(s)};
 
+	if (!member)
+		step_to_all_nodes(&st);
 	TRY(step_run(&st));
 	if (st.n)
 		return gw_lock_timeout_error(a);
@@ -241,8 +276,86 @@ gw_table_await_read(struct gw_stmt *s, struct arena *a,
 	s->names_session = true;
 	if (st.granted && st.msg.intent)
 		s->awaited[s->n_awaited++ % GW_AWAITED_MAX] = table;
+	if (member && keeps_plan(s, table))
+		return NULL;
 	TRY(check_unchanged(s, a, table));
 	return renew_snapshot(s, a);
+}
+
+static bool
+has_session(const struct gw_stmt *s)
+{
+	return s->view && s->view->uses && !s->ops->guesses;
+}
+
+/* Whether the row locks that follow the read would wait for a schema hold. */
+static bool
+meets_hold(const struct gw_stmt *s, const struct sql_read *what)
+{
+	uint32_t id = what->table->id;
+
+	return gw_view_bars_locks(s->view, s->worker, id) &&
+	       !(s->locks && gw_rowlocks_in_table(s->locks, id)) &&
+	       gw_table_intent(s, what);
+}
+
+/* The lasting gate of a table lock shows its barriers without a request. It
+ * stops cursors if the lock stops readers, and loads if it stops writers. */
+struct err *
+gw_table_await_early(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+{
+	const struct sql_read what = {.table = t, .in_snapshot = true};
+
+	if (!has_session(s))
+		return NULL;
+	if (gw_uses_opens_cursor(s->view->uses) && meets_hold(s, &what))
+		return gw_view_may_write(s, a, t);
+	if (!gw_gates_any(s->view->uses) ||
+	    (s->snapshot && s->snapshot->past) ||
+	    !gw_gates_keep(s->view->uses, cl_table_oid(t),
+		gw_table_intent(s, &what) ? GW_TO_LOAD : GW_TO_OPEN_CURSOR))
+		return NULL;
+	TRY(gw_table_await_read(s, a, &what, 0));
+	return cl_catalog_table(gw_view_now(s->view, s->worker), t->id)
+		   ? NULL
+		   : gw_propose_stale(s, a);
+}
+
+struct err *
+gw_table_await_named(
+    struct gw_stmt *s, struct arena *a, const struct sql_need *needs)
+{
+	if (!needs || !has_session(s) ||
+	    !(gw_uses_opens_cursor(s->view->uses) ||
+		(needs->next && gw_gates_any(s->view->uses))))
+		return NULL;
+	for (const struct sql_need *n = needs; n; n = n->next) {
+		const struct cl_table *t =
+		    n->system ? NULL : cl_catalog_table(s->catalog, n->id);
+
+		if (t && !t->partitioning.strategy)
+			TRY(gw_table_await_early(s, a, t));
+	}
+	return NULL;
+}
+
+/* The write that follows a lock would ask for the same restart. */
+struct err *
+gw_table_yield_to_hold(
+    struct gw_stmt *s, struct arena *a, const struct sql_get_req *what)
+{
+	const struct cl_table *t = what->table;
+	bool writes =
+	    !what->lock.relies && what->lock.strength >= SQL_ROW_NO_KEY_UPDATE;
+
+	if (!is_child(t) || !has_session(s) ||
+	    !meets_hold(s, &(struct sql_read){.table = t,
+			       .in_snapshot = writes || what->in_snapshot}) ||
+	    !gw_rowlocks_any(s->locks) ||
+	    !(writes || gw_uses_can_restart(s->view->uses)))
+		return NULL;
+	return gw_view_may_write(s, a, t);
 }
 
 /* ---- locking ---- */
@@ -274,7 +387,6 @@ static struct err *
 set_barriers(struct locking *k, enum cl_table_step step)
 {
 	struct gw_rowlocks *locks = k->stmt->locks;
-	const struct cl_catalog *c = gw_catalog_now(k->stmt->worker->catalog);
 	uint64_t fails_us =
 	    k->nowait ? now_us(k->stmt) + NOWAIT_US : k->timeout_at_us;
 	struct step st = {.stmt = k->stmt,
@@ -286,18 +398,11 @@ set_barriers(struct locking *k, enum cl_table_step step)
 		.step = (uint8_t)step},
 	    .until_us = fails_us < k->writers_until_us ? fails_us
 						       : k->writers_until_us};
-	const struct cl_object *o;
-	uint32_t cap = 0, asked;
-	size_t at = 0;
+	uint32_t asked;
 
-	while ((o = cl_each(c, CL_MEMBER, &at))) {
-		if (o->u.member.witness)
-			continue;
-		st.members = arena_more(
-		    k->arena, st.members, st.n, &cap, sizeof *st.members);
-		st.members[st.n++] = o->id;
-		gw_rowlocks_at(locks, o->id);
-	}
+	step_to_all_nodes(&st);
+	for (uint32_t i = 0; i < st.n; i++)
+		gw_rowlocks_at(locks, st.members[i]);
 	asked = st.n;
 	TRY(step_run(&st));
 	if (k->mode != CL_SCHEMA_CHANGE && st.granted + st.n < asked)

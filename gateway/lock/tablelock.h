@@ -42,9 +42,23 @@ enum cl_table_mode gw_implied_mode(const struct sql_need *n);
 /* Returns the packed cl_intent for a read of the statement, or 0. */
 uint64_t gw_table_intent(const struct gw_stmt *s, const struct sql_read *what);
 /* Waits until the node, which has refused a read with CL_REFUSE_LOCKED, lets
- * this session read the table. */
+ * this session read the table. Member 0 stands for all nodes. */
 struct err *gw_table_await_read(struct gw_stmt *s, struct arena *a,
     const struct sql_read *what, uint32_t member);
+/* The same for a table that the statement plans to read. If it waited only on
+ * getting there, it could have row locks that the holder needs, and have
+ * returned rows that prevent a restart. A cursor that locks rows also waits for
+ * a schema hold. */
+struct err *gw_table_await_early(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t);
+/* The same for the tables that a query names. */
+struct err *gw_table_await_named(
+    struct gw_stmt *s, struct arena *a, const struct sql_need *needs);
+/* Before a row lock in a partition or child with a schema hold. Returns the
+ * error that makes the statement release its rows, wait and restart, if it can.
+ * It does not wait early, because it may find no row there. */
+struct err *gw_table_yield_to_hold(
+    struct gw_stmt *s, struct arena *a, const struct sql_get_req *what);
 
 /* Call it after a wait for a table lock. At READ COMMITTED the statement must
  * see what the holder has written, so this returns an error that restarts it,

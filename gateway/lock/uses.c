@@ -543,11 +543,38 @@ gw_gates_stop(struct gw_uses *u, uint32_t oid, unsigned to)
 }
 
 bool
+gw_gates_keep(const struct gw_uses *u, uint32_t oid, unsigned to)
+{
+	remove_open_gates(u->worker);
+	LIST_FOREACH(at, &u->worker->uses->gates)
+	{
+		const struct gate *g = LIST_ENTRY(at, struct gate, link);
+
+		if (g->lasting && g->letter.pid != pid_of(u) &&
+		    gw_uses_wanted(&g->letter, oid) & to)
+			return true;
+	}
+	return false;
+}
+
+bool
 gw_gates_show_lock(const struct gw_stmt *s, const struct cl_table *t)
 {
 	return s->view && s->view->uses &&
 	       gw_gates_stop(
 		   s->view->uses, cl_table_oid(t), GW_TO_INSERT_UNLOCKED);
+}
+
+bool
+gw_uses_opens_cursor(const struct gw_uses *u)
+{
+	return (u->intent & GW_TO_OPEN_CURSOR) != 0;
+}
+
+bool
+gw_uses_can_restart(const struct gw_uses *u)
+{
+	return u->session->can_restart(u->arg);
 }
 
 struct err *
@@ -563,7 +590,7 @@ gw_uses_reach_read(
 			   : t) &&
 	    (of->partitioning.parent || of->n_parents) &&
 	    (g = gate_before(u, cl_table_oid(of), GW_TO_READ_THEN_WRITE)) &&
-	    g->lasting && u->session->can_restart(u->arg)) {
+	    g->lasting && gw_uses_can_restart(u)) {
 		u->gated = cl_table_oid(of);
 		return ERR(a, ERRCODE_SERIALIZATION_FAILURE,
 		    "table \"%.*s\" is being changed by another transaction",

@@ -99,6 +99,10 @@ struct err *gw_uses_reach_read(
     const struct gw_stmt *s, struct arena *a, const struct cl_table *t);
 /* Returns the partition of that error once, and otherwise 0. */
 uint32_t gw_uses_take_gated(struct gw_uses *u);
+/* Returns whether the statement that has entered last opens a cursor. */
+bool gw_uses_opens_cursor(const struct gw_uses *u);
+/* Returns whether the running statement can restart without a trace. */
+bool gw_uses_can_restart(const struct gw_uses *u);
 /* The transaction has taken an explicit lock. */
 void gw_uses_lock(struct gw_uses *u, uint32_t oid);
 /* The outermost statement has been undone, and will restart after a wait. */
@@ -123,6 +127,8 @@ uint64_t gw_uses_idle_mark(const struct gw_uses *u);
 
 bool gw_gates_any(const struct gw_uses *u);
 bool gw_gates_stop(struct gw_uses *u, uint32_t oid, unsigned to);
+/* Returns whether another session has a lasting gate against that intent. */
+bool gw_gates_keep(const struct gw_uses *u, uint32_t oid, unsigned to);
 /* Returns whether an INSERT without a key has to look for a table lock. */
 bool gw_gates_show_lock(const struct gw_stmt *s, const struct cl_table *t);
 /* Waits until gw_gates_stop is false. Fails with 55P03 or 57014, but passes a

@@ -121,6 +121,26 @@ gw_rebind_failed(struct gw_change *ch, struct err *e)
 	return can_restart(ch) && !has_taken_step(ch->stmt) ? restart(ch) : e;
 }
 
+struct err *
+gw_rebind_unchanged(struct gw_change *ch, uint32_t table)
+{
+	const struct gw_stmt *s = ch->stmt;
+	struct comparing c = {.ch = ch, .only_names = true};
+	uint32_t holder = gw_view_holder(s->view, s->worker, ch->own, table);
+
+	if (!gw_pending_awaits_users(s))
+		return NULL;
+	if (holder) {
+		TRY(gw_rebind_await(ch, holder));
+		ch->waited = true;
+		return ERR(ch->arena, ERRCODE_OBJECT_IN_USE,
+		    "the table has just been changed");
+	}
+	if (can_restart(ch) && !has_taken_step(s))
+		compare(&c, cl_find(s->catalog, CL_TABLE, table));
+	return c.differs ? restart(ch) : NULL;
+}
+
 /* DROP and TRUNCATE rely only on names. Later steps of a statement read the
  * definitions again, and keep their work if only a needed object is renamed. */
 struct err *

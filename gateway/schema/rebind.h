@@ -31,6 +31,9 @@ void gw_rebind_note_final(const struct gw_stmt *s);
 /* Returns an error if the statement has to restart. */
 struct err *gw_rebind_check(
     struct gw_change *ch, const struct gw_claims *claims);
+/* For a step that finds its table as wanted. An uncommitted change may undo
+ * that, so this waits for it, and returns the error to decide again. */
+struct err *gw_rebind_unchanged(struct gw_change *ch, uint32_t table);
 /* For a change that was valid before a wait, and now fails with `e`. Returns
  * that, or the error that restarts the statement. */
 struct err *gw_rebind_failed(struct gw_change *ch, struct err *e);

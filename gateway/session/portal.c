@@ -149,7 +149,7 @@ renew_plan(struct gw_session *s, struct gw_portal *p)
 		    p->st->plan->prepared->needs, &outdated));
 	} while (outdated);
 	/* Formats were bound to the columns that it had. */
-	if (!p->st->no_params && p->st->plan->columns)
+	if (!p->st->no_params && !p->st->for_cursor && p->st->plan->columns)
 		TRY(gw_plan_check_columns(p->arena, old, p->st->plan));
 	p->plan = gw_plan_ref(p->st->plan);
 	p->stmt.catalog = p->plan->catalog;
@@ -289,7 +289,8 @@ check_read_only(struct gw_session *s, struct gw_portal *p)
 	    pr->verb ? pr->verb : sql_tag(p->st->stmt));
 }
 
-#define TABLE_RESTARTS_MAX 2u
+#define TABLE_RESTARTS_MAX  2u
+#define CURSOR_RESTARTS_MAX 8u
 
 static struct err *
 try_utility(struct gw_session *s, struct gw_portal *p)
@@ -465,8 +466,8 @@ may_wait_for_stream(const struct gw_portal *p)
 	       kind != SQL_STMT_SHOW;
 }
 
-struct err *
-gw_portal_open(struct gw_session *s, struct gw_portal *p)
+static struct err *
+open_once(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_prepared *pr;
 
@@ -515,6 +516,31 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 		    p->arena, pr, p->for_loop, fetched_fraction(s, p));
 	return sql_open(p->arena, &p->env, pr, p->params, p->n_params,
 	    p->source, &p->run->cursor);
+}
+
+/* A cursor is opened outside the loop that restarts statements. But a wait for
+ * a table may outdate its plan or snapshot. */
+struct err *
+gw_portal_open(struct gw_session *s, struct gw_portal *p)
+{
+	for (;; p->run->restarts++) {
+		struct err *e = open_once(s, p);
+		const struct gw_snapshot *snap = p->run->snapshot;
+		uint32_t blocker;
+
+		if (!e || !(p->st->for_cursor || p->run->is_cursor) ||
+		    p->plan->prepared->utility || p->plan->prepared->writes ||
+		    p->spent || p->run->restarts == CURSOR_RESTARTS_MAX ||
+		    !(p->stmt.stale ||
+			(snap && snap->outdated && snap->refs == 1)))
+			return e;
+		p->run->definitions = NULL;
+		p->run->opened = p->stmt.stale = false;
+		blocker = gw_pending_view(s->pending)->blocker;
+		gw_pending_view(s->pending)->blocker = 0;
+		if (blocker)
+			TRY(gw_pending_await(&p->stmt, p->arena, blocker));
+	}
 }
 
 /* ---- sending ---- */

@@ -60,6 +60,8 @@ await_blocker(struct gw_portal *p, struct restart *r, uint32_t blocker)
 		    cl_catalog_ref(gw_txn_catalog(p->session));
 		cl_catalog_keep(p->run->before_wait, p->arena);
 	}
+	if (p->run->sent)
+		retract_output(p, r);
 	stmt->stale = false;
 	/* BEGIN ATOMIC waits as its session, which may have advisory locks. */
 	if (p->session->atomic)
@@ -233,8 +235,8 @@ decide(struct gw_portal *p, struct restart *r, struct err *e)
 	}
 	if (gated && can_retract(p))
 		TRY(await_partition(p, r, gated));
-	else if (blocker && !stmt->applied && !p->run->sent && !p->spent &&
-		 !r->doer->spent)
+	else if (blocker && !stmt->applied && !p->spent && !r->doer->spent &&
+		 (!p->run->sent || gw_restart_is_free(p)))
 		TRY(await_blocker(p, r, blocker));
 	else if (!may_restart(s, p, r))
 		return give_up(p, stmt, e);

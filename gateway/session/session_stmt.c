@@ -406,7 +406,7 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 		    gw_temp_fields(s->temp), a, p->catalog, p->prepared->needs);
 	p->reads_catalog = s->names_catalog || lists_objects(st->stmt);
 	/* Who sent a simple query has not been told of columns yet. */
-	if (!e && st->plan && !st->no_params &&
+	if (!e && st->plan && !st->no_params && !st->for_cursor &&
 	    !same_columns(st->plan->prepared, p->prepared))
 		e = other_columns(a);
 	if (e) {

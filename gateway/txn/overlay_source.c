@@ -16,6 +16,7 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_network.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/lock/tablelock.h"
 #include "gateway/lock/uses.h"
 #include "gateway/txn/ahead.h"
 #include "gateway/txn/capture_rows.h"
@@ -81,6 +82,8 @@ overlay_reach(
 	struct gw_overlay_source *os = gw_overlay_source_of(s);
 	const struct gw_pinned *p;
 
+	if (what->n_ranges)
+		TRY(gw_table_await_early(os->src.stmt, a, what->table));
 	TRY(gw_overlay_pinned(os, a, what->table, &p));
 	if (p)
 		TRY(gw_pins_reach(os->rules.pins, a, p, what));

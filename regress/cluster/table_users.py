@@ -404,6 +404,50 @@ def writers_wait_for_the_uncommitted_rename_of_a_parent():
 
 
 @claim
+def a_statement_on_a_parent_survives_the_change_of_a_later_child():
+    owner, user = fresh(), Session()
+    owner.cur.execute("insert into tree select 1 from generate_series(1, 500);"
+                      "create table heir () inherits (other);"
+                      "insert into heir values (2, 0);"
+                      "create function pass() returns trigger language plpgsql"
+                      " as 'begin return new; end'; create trigger k before update"
+                      " on other for each row execute function pass()")
+    check_leaf = "alter table leaf2 add check (k > 0)"
+    cursor = "declare c cursor for table %s for update; fetch all c"
+    for first, statement, then, rows in (
+            (check_leaf, "table tree for update", "table leaf1 for update", 502),
+            (check_leaf, "table tree for update skip locked", "table leaf1 for share",
+             502),
+            (check_leaf, cursor % "tree", "table leaf1 for update", 502),
+            ("alter table other alter v type bigint", cursor % "only other", "", 1),
+            ("lock log", "table leaf1 union all table log", "truncate log", 501),
+            ("lock leaf2", "table tree for share", check_leaf, 502),
+            ("lock leaf2", "table tree", check_leaf, 502),
+            ("alter table heir add w int",
+             "with u as (update other set v = 1 returning v) table u",
+             "update other set v = 2", 2)):
+        owner.cur.execute("begin; " + first)
+        user.run("begin")
+        result = user.blocked(statement, by=owner)
+        equal((statement, owner.run(then + "; commit"), len(result.result()),
+               user.run("commit")), (statement, None, rows, None))
+    owner.cur.execute("begin; create table rest partition of tree default; commit;"
+                      "begin; lock leaf2; alter table heir drop w")
+    equal(user.run("begin; delete from tree where k in (1, 3);"
+                   "update other set v = 3 where id + 0 = 1; commit"), None)
+
+
+@claim
+def a_change_without_effect_waits_for_its_uncommitted_reverse():
+    owner, user = fresh(), Session()
+    for first, error in (("alter v set not null", None), ("rename to old", "42P01")):
+        owner.cur.execute("begin; alter table other " + first)
+        result = user.blocked("alter table other alter v drop not null", by=owner)
+        equal((owner.run("commit"), result.result()), (None, error))
+    equal(user.run("insert into old values (2, null)"), None)
+
+
+@claim
 def no_inherit_locks_the_child_first():
     owner = fresh()
     owner.run("create table heir () inherits (log)")

@@ -214,6 +214,20 @@ plans_lazily(const struct sql_exec *x)
 	       (!x->src->ops->reach || x->src->ignores_reach);
 }
 
+/* The source may have to wait for a partition's lock before the first row. */
+static struct err *
+announce_leaves(struct sql_exec *x, const struct sql_leaves *all)
+{
+	static const struct cl_key_range whole;
+	struct sql_bounds what = {.ranges = &whole, .n_ranges = 1};
+
+	for (uint32_t i = 0; x->src->ops->reach && i < all->n; i++) {
+		what.table = all->items[i].table;
+		TRY(x->src->ops->reach(x->src, x->arena, &what));
+	}
+	return NULL;
+}
+
 struct err *
 sql_append_plan(struct sql_exec *x, const struct sql_query *q,
     const struct sql_rel *r, struct sql_conjs *conjs, struct val *flat,
@@ -247,7 +261,7 @@ sql_append_plan(struct sql_exec *x, const struct sql_query *q,
 	if (p->wants_order)
 		TRY(choose_order(p));
 	return p->leaves.n > 1 && plans_lazily(x)
-		   ? NULL
+		   ? announce_leaves(x, &p->leaves)
 		   : sql_plan_branches(p, p->leaves.n);
 }
 

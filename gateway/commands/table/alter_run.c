@@ -5,6 +5,7 @@
 #include "gateway/routine/event.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending.h"
+#include "gateway/schema/rebind.h"
 #include "gateway/txn/temp.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/bind/user_type.h"
@@ -140,7 +141,7 @@ decide(struct gw_change *ch, void *arg)
 	TRY(x->edit(e));
 	ch->nothing = e->unchanged;
 	if (e->unchanged)
-		return NULL;
+		return gw_rebind_unchanged(ch, o.id);
 	o.u.table.version += !e->cosmetic;
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
 	cl_ddl_replace(ch->ddl, &o);

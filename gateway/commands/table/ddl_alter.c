@@ -7,6 +7,7 @@
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/pending_read.h"
+#include "gateway/schema/rebind.h"
 #include "gateway/worker/worker.h"
 
 /* How long a change of the catalog may outlast the statement's time, so that
@@ -112,7 +113,8 @@ decide(struct gw_change *ch, void *arg)
 		cl_ddl_replace(ch->ddl, &o);
 	ch->nothing = x.trial || (ch->nothing && !x.changed);
 	ch->held = gw_pending_excludes_writers(ch->stmt, st->table);
-	return NULL;
+	return ch->nothing && !x.trial ? gw_rebind_unchanged(ch, st->table)
+				       : NULL;
 }
 
 static bool

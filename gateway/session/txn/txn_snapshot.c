@@ -1,6 +1,7 @@
 #include "gateway/session/txn/txn_snapshot.h"
 
 #include "cluster/hierarchy.h"
+#include "gateway/lock/tablelock.h"
 #include "gateway/schema/locked_read.h"
 #include "gateway/schema/pending_read.h"
 #include "gateway/session/txn/past_access.h"
@@ -270,6 +271,12 @@ gw_txn_snapshot(struct gw_session *s, struct gw_portal *p)
 		return NULL;
 	if (p->plan->prepared->writes || p->plan->prepared->locks)
 		p->stmt.needs = p->plan->prepared->needs;
+	/* A write returns no row before it has read them all. */
+	if (p->st->stmt->kind == SQL_STMT_SELECT &&
+	    !p->plan->prepared->writes && !p->plan->prepared->as_of &&
+	    !s->snapshot)
+		TRY(gw_table_await_named(
+		    &p->stmt, p->arena, p->plan->prepared->needs));
 	TRY(gw_pending_before_read(&p->stmt, p->arena, p->plan->prepared));
 	TRY(gw_txn_snapshot_query(s, p));
 	return gw_txn_snapshot_check(p, p->plan->prepared);

@@ -29,6 +29,7 @@ MOVES_KEYS = (r"((with changed as \()?update (only )?\S+|merge .* update)"
 IN_BLOCK = r"(?=(?s:.*)\nbegin.*(\n(?!commit$|rollback$).*)*\Z)"
 COLLATED_DOMAIN = r'create domain .* collate "\w+-x-icu"'
 FAILED_DOMAIN = "23514 (value for domain|column .* contains values)"
+PARENT_CHANGE = r"alter table \S+ (rename to|set schema|[a-z ]+ row level security)"
 TYPE_NAME = r'[ :]name\b(?!")'
 
 RULES = [
@@ -176,6 +177,9 @@ RULES = [
          r"(create|alter table) .*\)::text", "", MUTABLE),
     Rule("cast in an immutable expression", "As above.",
          "alter table .* type ", "", MUTABLE, after=r"(index|exclude).*\)::text"),
+    Rule("REINDEX in an old snapshot", "The rows have changed since (isolation.md).",
+         "reindex", "ok|25001", "40001 could not serialize access due to concurrent",
+         after="^begin isolation level repeatable read"),
     Rule("snapshot before a rewrite",
          "PostgreSQL shows such a snapshot an empty table (isolation.md).",
          "", "", "72000"),
@@ -197,6 +201,9 @@ RULES = [
     Rule("own row type in a new column's default",
          "The literal has the fields from before the statement.",
          r"alter table (\S+) .*add column .*'::\1", "22P02 malformed record", "ok"),
+    Rule("own row type in a new column's default", "As above, for a child.",
+         r"alter table .*add column .*'::t\d", "22P02 malformed record", "ok",
+         after="inherit|partition of|attach"),
     Rule("change under an own cursor", "The cursor keeps its rows (cursors.md).",
          "", "55006 .* active queries", "ok"),
     Rule("whole row in a parent's check", "Each child tests its own row.",
@@ -283,14 +290,37 @@ RULES = [
          "waits for a holder of (AccessShareLock, )?RowShareLock(?!,)"),
     Rule("locked rows", "As above.", "select .* for (update|share)", "",
          "waits for a (schema change|holder of .*(AccessExclusive| Share)Lock)"),
+    Rule("locked rows", "As above. A node shows FOR UPDATE as a write.",
+         "create (unique )?index|reindex|lock .* share", "",
+         "waits for a holder of [^:]*RowExclusiveLock.*; select [^;]* for update"),
     Rule("partner of a foreign key",
          "Its writers count as writers of the changed table (schema-changes.md).",
-         WRITE, "", "waits for a (schema change|holder of AccessExcl).* foreign key"),
+         WRITE, "",
+         "waits for a (schema change|holder of AccessExcl)[^:]* foreign key"),
     Rule("partner of a foreign key", "As above.",
          "alter table|create (unique )?index|create .*trigger|reindex", "",
-         "waits for a holder of .*Row.* foreign key"),
+         "waits for a holder of [^:]*Row[^:]* foreign key"),
     Rule("field of a stored type", "It rewrites tables (schema-changes.md).",
          "alter type .* (add|drop) attribute", "", "waits for a holder"),
+    Rule("field of a stored type", "As above.", WRITE, "",
+         r"waits for a schema change.*; alter type \S+ (add|drop) attribute"),
+    Rule("column of a stored row type", "As above.", WRITE, "",
+         r"waits for a schema change.*; alter table \S+ drop column",
+         after=r'(create .*table .*[(,] ?|add column )(\w+|"[^"]*")(?<!like) t\d'),
+    Rule("constraint of a domain",
+         "It changes the tables that store the domain (schema-changes.md).",
+         r"alter domain \S+ add", "", "waits for a holder of [^:]*Row"),
+    Rule("constraint of a domain", "As above.", WRITE, "",
+         r"waits for a schema change.*; alter domain \S+ add"),
+    Rule("children of a changed parent", "They change with it (schema-changes.md).",
+         PARENT_CHANGE, "", "waits for a holder of [^:]*Exclusive[^:]* hierarchy"),
+    Rule("children of a changed parent", "As above.", WRITE, "",
+         "waits for a schema change[^:]* hierarchy.*; " + PARENT_CHANGE),
+    Rule("index on a PL/pgSQL function",
+         "Its rewrite waits for snapshots (schema-changes.md).",
+         r"commit|create .*index .*\bf\d\(", "",
+         "waits for a holder of AccessShareLock[^:,]*: begin isolation",
+         after=r"immutable language plpgsql(?s:.*)\ncreate .*index .*\bf\d\("),
 ]
 
 # Two entries of a dump may differ in these parts. `sql` is the entry's type, and

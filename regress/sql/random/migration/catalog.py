@@ -36,7 +36,8 @@ array(select json_build_array(proname, oidvectortypes(proargtypes),
 array(select json_build_array('index', indexrelid::regclass, indrelid::regclass,
   array(select quote_ident(attname) from pg_attribute where indisunique
         and attrelid = indrelid and attnum = any (indkey) order by attnum))
-  from pg_index where indexrelid > $1 and indrelid::regclass::text !~ '^pg_toast'
+  from pg_index where indexrelid > $1
+    and (select relkind from pg_class where oid = indrelid) <> 't'
   union all select json_build_array(
     case contypid when 0 then 'constraint' else 'rule' end, quote_ident(conname),
     case contypid when 0 then conrelid::regclass::text else contypid::regtype::text end,

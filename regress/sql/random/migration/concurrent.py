@@ -13,7 +13,7 @@
 import re
 
 from .kinds import compare, failure, is_query
-from .pair import OUTSIDE_BLOCKS, Diverged, Pair
+from .pair import OUTSIDE_BLOCKS, Diverged, Pair, Step
 
 LOCK_TIMEOUT = "set lock_timeout = 1"
 AWAITED = "select * from pg_locks where pid = {0} and not granted"
@@ -25,6 +25,8 @@ CAUSE = """select case when w.relation = 3 then 'a schema change' else
 TARGET = re.compile(r"\bt\d+")
 LINKED = """select from pg_constraint, pg_class t
     where contype = 'f' and t.oid in (conrelid, confrelid) and relname = '%s'"""
+IN_HIERARCHY = """select from pg_inherits, pg_class t
+    where t.oid in (inhrelid, inhparent) and relname = any ('{%s}')"""
 
 
 class ConcurrentPair(Pair):
@@ -54,12 +56,27 @@ class ConcurrentPair(Pair):
         return [self.both(session)[0].run(how),
                 self.ask_skaidb(self.waiting._replace(session=session, sql=how))]
 
+    def block_of(self, session):
+        """The statements of the session's open block that have succeeded."""
+        own = [s.sql.split("\n")[0] for s in self.steps
+               if s.session == session and s not in self.failed]
+        begins = [at for at, sql in enumerate(own) if sql.startswith("begin")]
+        return own[begins[-1]:] if begins and self.in_block(session) else []
+
     def cause_of_wait(self, step):
+        """After a colon, the text lists what the blockers have done."""
         postgres, skaidb = self.both(step.session)
         found = self.skaidb.admin.must(CAUSE.format(skaidb.pid)).rows
         table = TARGET.search(step.sql)
         linked = bool(table and postgres.must(LINKED % table[0]).rows)
-        return found and found[0][0].decode() + " near a foreign key" * linked
+        tables = ",".join(TARGET.findall(step.sql))
+        related = bool(postgres.must(IN_HIERARCHY % tables).rows)
+        pids = self.skaidb.admin.must(
+            f"select unnest(pg_blocking_pids({skaidb.pid}))").rows
+        done = [sql for at, s in enumerate(self.skaidb.sessions)
+                if [b"%d" % s.pid] in pids for sql in self.block_of(at)]
+        return found and (found[0][0].decode() + " near a foreign key" * linked
+                          + " in a hierarchy" * related + ": " + "; ".join(done))
 
     def ask_skaidb(self, step):
         session = self.skaidb.sessions[step.session]
@@ -123,6 +140,7 @@ class ConcurrentPair(Pair):
             reads = self.postgres.admin.must(
                 AWAITED.format(postgres.pid) + " and mode = 'AccessShareLock'").rows
             idle = (self.early.error or reads or is_query(step.sql)
+                    or step.sql.startswith("reindex")
                     or self.early.tags[-1].endswith(" 0"))
             self.end_others("rollback" if idle else "commit")
         elif here:
@@ -135,6 +153,7 @@ class ConcurrentPair(Pair):
                 got = self.ask_skaidb(self.waiting._replace(
                     session=session, sql=self.last_query[session]))
                 self.demand("repeated query", got._replace(error=None), got)
+            self.steps.append(Step(session, how))
             self.demand(how, *self.end_block(session, how))
 
     def demand(self, sql, theirs, ours):

@@ -38,7 +38,7 @@ RENAME_CONSTRAINT = """update pg_constraint set conname = 'copy_' || oid
 
 def align_table(postgres, skaidb, table, query, rename):
     theirs, ours = ({name.decode(): text.decode().split(" USING ")[-1]
-                     for name, text in session.must(query.format(table)).rows}
+                     for name, text in session.must(query.format(table)).rows if text}
                     for session in (postgres, skaidb))
     spare = [name for name in ours if name not in theirs]
     for name in theirs if len(theirs) == len(ours) else ():

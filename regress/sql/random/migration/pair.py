@@ -149,14 +149,15 @@ class Pair:
         if step.sql.startswith("begin") and self.in_block(step.session):
             return False
         self.split()
-        chooses = self.sessions == 1 and names.CHOOSES.match(step.sql)
-        before = chooses and self.catalog(0)
+        chooses = len(self.ready()) == self.sessions and names.CHOOSES.match(step.sql)
+        before = chooses and self.catalog(step.session)
         done = self.follow(step, self.attempt(step), optional)
         if done and before:
-            if names.adopts_other_key(self.postgres.sessions[0], before):
+            if names.adopts_other_key(self.postgres.sessions[step.session], before):
                 self.note(Difference("copied key", step.sql, "", ""))
                 raise Diverged
-            for d in names.align(*self.both(0), step.sql, before, self.catalog(0)):
+            for d in names.align(*self.both(step.session), step.sql, before,
+                                 self.catalog(step.session)):
                 self.note(d)
                 self.catalogs.clear()
         return done

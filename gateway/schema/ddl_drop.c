@@ -374,6 +374,35 @@ only_reads_fields(const struct cl_catalog *c, const struct gw_dependency *d)
 	return true;
 }
 
+static bool
+keeps_column(const struct dropping *x, uint32_t oid, struct str name)
+{
+	const struct cl_table *t =
+	    oid ? cl_table_by_oid(x->ch->catalog, oid) : NULL;
+	const struct cl_column *c = t ? cl_table_column(t, name) : NULL;
+
+	return c && !find_victim(
+			x, t->id, CL_SUB_COLUMN, (uint32_t)(c - t->columns));
+}
+
+/* A child's own generation expression can take a column along that its parent
+ * still needs. DROP COLUMN is exempt, since it reaches the tables in turn. */
+static bool
+stays_in_parent(const struct dropping *x, const struct gw_dependency *d)
+{
+	const struct gw_dependency *named = &x->victims[x->n - 1]->cause;
+	const struct cl_table *t = &d->object->u.table;
+
+	if (d->object->kind != CL_TABLE ||
+	    (named->part == CL_SUB_COLUMN && named->object->kind == CL_TABLE))
+		return false;
+	for (uint32_t i = 0; i < t->n_parents; i++)
+		if (keeps_column(x, t->parents[i], t->columns[d->index].name))
+			return true;
+	return keeps_column(
+	    x, t->partitioning.parent, t->columns[d->index].name);
+}
+
 /* Stored records list their fields by position, and rows are placed by key. */
 static struct err *
 check_column(const struct dropping *x, const struct gw_dependency *d)
@@ -383,6 +412,9 @@ check_column(const struct dropping *x, const struct gw_dependency *d)
 	    gw_dependents(x->ch->own, x->ch->catalog, o);
 	bool bound = cl_definitions_are_bound(x->ch->catalog, o);
 
+	if (stays_in_parent(x, d))
+		return ERR(x->ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "cannot drop %s because it is inherited", describe(x, d));
 	if (o->kind == CL_TABLE &&
 	    cl_table_in_key(&o->u.table, o->u.table.columns[d->index].id))
 		return err_hint(

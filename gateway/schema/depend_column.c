@@ -110,6 +110,24 @@ needs_cascade(const struct cl_object *o, uint32_t column)
 	return true;
 }
 
+/* The tree of an index lacks a column that only an unused argument or branch
+ * of its text reads. */
+static void
+add_unread_inputs(struct search *x)
+{
+	const struct cl_catalog *c = x->env.catalog;
+	const struct cl_index *index;
+
+	for (size_t at = 0; (index = cl_index_each(c, x->table->id, &at));) {
+		const struct cl_object *o = cl_find(c, CL_INDEX, index->id);
+
+		if (!cl_ids_have(index->inputs, index->n_inputs, x->id) &&
+		    gw_reads_column(
+			x->arena, &x->env, o, x->table, x->position))
+			add(x, o, CL_SUB_WHOLE, 0, true);
+	}
+}
+
 static uint32_t
 partition_root(const struct cl_catalog *c, const struct cl_table *t)
 {
@@ -163,6 +181,7 @@ gw_column_users(struct arena *a, const struct sql_env *env,
 		map_put(bound, MAP_KEY(&o->id), bound);
 		add_definitions(&x, o);
 	}
+	add_unread_inputs(&x);
 	add_definitions(&x, table);
 	return x.found;
 }

@@ -409,3 +409,12 @@ update trunk set n = n + 10;
 update trunk set n = 22 where n = 12 returning *;
 merge into trunk using (values (13)) v (k) on n = k when matched then update set n = 23;
 select * from trunk order by n;
+
+-- An index goes with a column that it names but does not need.
+create function first_of(x int, y int) returns int immutable return x;
+create table unread (a int, b int, c int);
+create index unread_argument on unread (first_of(a, b));
+create index unread_branch on unread (a) where true or b > 0;
+create index unread_other on unread (first_of(a, c));
+alter table unread drop column b;
+select indexname from pg_indexes where tablename = 'unread' order by 1;

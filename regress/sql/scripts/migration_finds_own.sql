@@ -79,3 +79,10 @@ reset skaidb.compatibility_level;
 create type corner as (x int, y int);
 create table outline (c corner[]) partition by list (c);
 alter type corner drop attribute x;
+
+-- CASCADE must not take a column from a partition alone.
+create function next_of(x int) returns int immutable return x + 1;
+create table counted (n int, g int generated always as (n) stored) partition by list (n);
+create table counted_rest partition of counted default;
+alter table counted_rest alter g set expression as (next_of(n));
+drop function next_of cascade;

@@ -226,11 +226,50 @@ others(const struct gw_fence *f, const struct sql_foreign *k, struct arena *a,
 		e = sql_children_next(c, row_arena, &row, &more);
 		if (!e && more)
 			e = refers(f, k, row_arena, &row, found);
-		if (!e && *found)
+		/* A key from before a rewrite has no current partitions. */
+		if (!e && *found && cl_catalog_table(f->catalog, k->child->id))
 			e = check_elsewhere(f, k, row_arena, &row, found);
 	}
 	sql_children_close(c);
 	return e;
+}
+
+/* Opens the committed form of a key whose child table the transaction has
+ * rewritten. Leaves *out alone for other keys. */
+static struct err *
+open_before_rewrite(const struct gw_fence *f, const struct sql_foreign *k,
+    struct arena *a, const struct sql_foreign **out)
+{
+	struct gw_worker *w = f->stmt->worker;
+	struct cl_catalog *c = cl_catalog_ref(gw_view_now(w->view, w));
+	const struct cl_table *parent = cl_catalog_table(c, k->parent->id);
+	uint32_t oid = cl_object_oid(cl_find(f->catalog, CL_FOREIGN, k->f->id));
+	const struct cl_foreign *def;
+	struct sql_foreign *top;
+
+	cl_catalog_keep(c, a);
+	if (!parent || cl_catalog_table(c, k->child->id))
+		return NULL;
+	for (size_t at = 0; (def = cl_foreign_to_rows(c, parent->id, &at));)
+		if (cl_object_oid(cl_find(c, CL_FOREIGN, def->id)) == oid &&
+		    cl_foreign_key_in(c, def, parent) == k->key->id) {
+			TRY(sql_foreign_open(a, f->ex, c, def, &top));
+			return sql_foreign_in_partition(top, parent, out);
+		}
+	return NULL;
+}
+
+/* A rewrite stores the transaction's own rows like those of others. But others
+ * have written only the old table, so their children must be there too. */
+static struct err *
+check_before_rewrite(const struct gw_fence *f, const struct sql_foreign *k,
+    struct arena *a, const struct sql_children_req *req, bool *found)
+{
+	const struct sql_foreign *old = NULL;
+
+	TRY(open_before_rewrite(f, k, a, &old));
+	*found = !old;
+	return old ? others(f, old, a, req, found) : NULL;
 }
 
 /* All keys that go and that one foreign key is about, from item `first` on. */
@@ -249,6 +288,8 @@ look_for(const struct gw_fence *f, uint32_t first, struct arena *a, bool *found)
 		    .n_keys = sql_children_most(&keys[at], n - at)};
 
 		TRY(others(f, k, a, &req, found));
+		if (*found)
+			TRY(check_before_rewrite(f, k, a, &req, found));
 		at += req.n_keys;
 	}
 	return NULL;

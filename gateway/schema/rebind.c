@@ -1,8 +1,11 @@
 #include "gateway/schema/rebind.h"
 
 #include "cluster/catalog_kind.h"
+#include "cluster/hierarchy.h"
+#include "gateway/lock/tablelock.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending_change.h"
+#include "gateway/worker/worker.h"
 
 struct comparing {
 	const struct gw_change *ch;
@@ -139,6 +142,35 @@ gw_rebind_unchanged(struct gw_change *ch, uint32_t table)
 	if (can_restart(ch) && !has_taken_step(s))
 		compare(&c, cl_find(s->catalog, CL_TABLE, table));
 	return c.differs ? restart(ch) : NULL;
+}
+
+struct err *
+gw_rebind_lock_unchanged(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t, bool only)
+{
+	struct gw_change ch = {.stmt = s,
+	    .arena = a,
+	    .own = a,
+	    .stored = gw_catalog_now(s->worker->catalog)};
+	struct comparing c = {.ch = &ch};
+	const struct cl_table **all = &t;
+	uint32_t n = 1;
+
+	if (!gw_pending_in_block(s) || !gw_pending_awaits_users(s) ||
+	    is_own(&ch, t->id))
+		return NULL;
+	if (!only)
+		all = cl_descendants(a, s->catalog, t, &n);
+	for (uint32_t i = 0; i < n; i++)
+		TRY(gw_table_lock(s, a, all[i], CL_MAINTENANCE, false));
+	(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
+	ch.stored = gw_catalog_now(s->worker->catalog);
+	ch.base = gw_view_now(s->view, s->worker);
+	for (uint32_t i = 0; i < n; i++)
+		compare(&c, cl_find(s->catalog, CL_TABLE, all[i]->id));
+	return c.differs && can_restart(&ch) && s->pending->rebind->undoable
+		   ? restart(&ch)
+		   : NULL;
 }
 
 /* DROP and TRUNCATE rely only on names. Later steps of a statement read the

@@ -34,6 +34,11 @@ struct err *gw_rebind_check(
 /* For a step that finds its table as wanted. An uncommitted change may undo
  * that, so this waits for it, and returns the error to decide again. */
 struct err *gw_rebind_unchanged(struct gw_change *ch, uint32_t table);
+/* Ends an ALTER TABLE. If that has left its block without a hold on `t`, this
+ * locks it, and unless `only` its descendants, against schema changes. Writers
+ * continue. Returns an error if the statement has to restart. */
+struct err *gw_rebind_lock_unchanged(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t, bool only);
 /* For a change that was valid before a wait, and now fails with `e`. Returns
  * that, or the error that restarts the statement. */
 struct err *gw_rebind_failed(struct gw_change *ch, struct err *e);

@@ -448,6 +448,68 @@ def a_change_without_effect_waits_for_its_uncommitted_reverse():
 
 
 @claim
+def a_change_without_effect_keeps_its_reverse_waiting():
+    owner, user, writer = fresh(), Session(), Session()
+    drop = "other drop constraint if exists c"
+    add = "other add constraint c check (v = 0)"
+    for same, reverse in (
+            ("other alter v drop not null", "other alter v set not null"),
+            ("other alter v drop default", "other alter v set default 1"),
+            ("t add if not exists spare int", "t drop spare"),
+            ("tree alter k drop not null", "leaf1 alter k set not null"),
+            (drop, add)):
+        owner.cur.execute("begin; alter table " + same)
+        result = user.blocked("alter table " + reverse, by=owner)
+        equal((writer.run("update other set v = 0"), owner.run(
+            "update other set v = 0; alter table other add w int; rollback"),
+            result.result()), (None, None, None))
+    owner.cur.execute("alter table " + drop)
+    owner.cur.execute("begin; alter table " + add)
+    result = user.blocked("begin; alter table " + drop, by=owner)
+    equal((owner.run("commit"), result.result(),
+           user.run("update other set v = 1; commit")), (None, None, None))
+
+
+@claim
+def a_lock_keeps_only_the_table_that_has_the_name():
+    owner, user = fresh(), Session()
+    owner.cur.execute("begin; lock log, other; alter table log rename to x;"
+                      "alter table other rename to log; alter table x rename to other")
+    result = user.blocked("begin; lock t, log", by=owner)
+    equal((owner.run("commit"), result.result()), (None, None))
+    for table, error in (("other", None), ("log", "55P03"), ("t", "55P03")):
+        equal((table, owner.run("begin; lock %s nowait" % table)), (table, error))
+        owner.run("rollback")
+    equal(owner.run("insert into other values (1); truncate other"), None)
+
+
+@claim
+def a_rewrite_keeps_own_orphans_apart_from_those_of_others():
+    orphan = "set local session_replication_role = replica; insert into kid values "
+    for index in ("", "create index on kid (p)"):
+        for error in (None, "40001"):
+            owner = fresh()
+            owner.cur.execute("create table kid (id int primary key,"
+                              " p int references other on delete cascade, v int);"
+                              "insert into kid values (1, 1);" + index)
+            owner.cur.execute("begin; delete from other;" + orphan + "(2, 1)")
+            if error:
+                Session(orphan + "(3, 1)")
+            owner.cur.execute("alter table kid alter v type text")
+            equal((owner.run("commit"), owner.run("select id from kid order by 1")),
+                  (error, [(1,), (3,)] if error else [(2,)]))
+
+
+@claim
+def a_reader_keeps_its_block_across_a_detach():
+    owner, user = fresh(), Session("begin; prepare q as table tree; execute q")
+    owner.cur.execute("alter table tree detach partition leaf2")
+    equal([user.run(q) for q in ("execute q", "table leaf2",
+                                 "delete from tree returning k", "commit")],
+          [[(1,)], [(2,)], [(1,)], None])
+
+
+@claim
 def no_inherit_locks_the_child_first():
     owner = fresh()
     owner.run("create table heir () inherits (log)")

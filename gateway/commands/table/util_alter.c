@@ -19,6 +19,7 @@
 #include "gateway/commands/view/view_alter.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/pending.h"
+#include "gateway/schema/rebind.h"
 #include "gateway/schema/validation.h"
 #include "gateway/system/dump.h"
 #include "gateway/task/stored.h"
@@ -1002,6 +1003,7 @@ gw_util_alter(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_alter_table *at = &p->st->stmt->u.alter_table;
 	struct gw_alter_run x = {.p = p, .a = p->arena, .stmt = at};
+	const struct cl_table *named;
 	bool handled;
 
 	(void)s;
@@ -1026,12 +1028,15 @@ gw_util_alter(struct gw_session *s, struct gw_portal *p)
 			return unsupported(&x, name_of(cmd), cmd->position);
 		gw_alter_append(&x, cmd);
 	}
+	named = x.t;
 	TRY(gw_register_unique_columns(&x));
 	if (x.t->n_parents || cl_has_inheritors(p->env.catalog, x.t))
-		return gw_inherit_alter(&x);
-	return x.t->partitioning.strategy || x.t->partitioning.parent
-		   ? gw_partition_alter(&x)
-		   : alter_plain_table(&x);
+		TRY(gw_inherit_alter(&x));
+	else if (x.t->partitioning.strategy || x.t->partitioning.parent)
+		TRY(gw_partition_alter(&x));
+	else
+		TRY(alter_plain_table(&x));
+	return gw_rebind_lock_unchanged(&p->stmt, x.a, named, at->only);
 }
 
 /* ---- RENAME ---- */

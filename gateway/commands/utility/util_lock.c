@@ -2,10 +2,12 @@
 
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/lock/uses.h"
 #include "gateway/schema/lock_users.h"
 #include "gateway/schema/locked_read.h"
+#include "gateway/schema/pending.h"
 #include "gateway/session/session_locks.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/view.h"
@@ -131,9 +133,34 @@ lock_targets(const struct gw_lock_request *r)
 	return NULL;
 }
 
-/* Locks what the name means in p->env.catalog, and returns its id. */
+/* The relation that has been locked for a name. */
+struct named_lock {
+	uint32_t id, oid;
+	uint32_t savepoint; /* before its locks */
+};
+
+/* Releases the relation that has lost the name. A rewritten table keeps its
+ * OID, and with that its lock. */
+static void
+retarget(struct gw_stmt *s, struct named_lock *k, const struct cl_object *o)
+{
+	k->id = o->id;
+	if (k->oid == cl_object_oid(o) || !s->locks)
+		return;
+	if (k->oid) {
+		gw_uses_back(s->view->uses, k->savepoint);
+		gw_pending_unlock_readers(s->pending, k->savepoint);
+		gw_rowlocks_back(s->locks, k->savepoint);
+	}
+	k->oid = cl_object_oid(o);
+	k->savepoint = gw_rowlocks_savepoint(s->locks);
+	gw_uses_savepoint(s->view->uses, k->savepoint);
+}
+
+/* Locks what the name means in p->env.catalog. */
 static struct err *
-lock_once(struct gw_portal *p, const struct sql_name *name, uint32_t *id)
+lock_once(
+    struct gw_portal *p, const struct sql_name *name, struct named_lock *k)
 {
 	const struct sql_lock *l = &p->st->stmt->u.lock;
 	struct targets t = {.items = NULL};
@@ -142,9 +169,9 @@ lock_once(struct gw_portal *p, const struct sql_name *name, uint32_t *id)
 
 	TRY(gw_util_find(p, name, false, &o));
 	TRY(check_target(p, o));
-	if (*id == o->id)
+	if (k->id == o->id)
 		return NULL;
-	*id = o->id;
+	retarget(&p->stmt, k, o);
 	add_target(p->arena, &t, o);
 	for (uint32_t i = 0; i < t.n; i++) {
 		/* Writers lock partitions, and not the partitioned table. */
@@ -172,13 +199,13 @@ unref_catalog(void *catalog)
 static struct err *
 lock_name(struct gw_session *s, struct gw_portal *p, const struct sql_name *n)
 {
-	for (uint32_t id = 0;;) {
+	for (struct named_lock k = {0};;) {
 		uint64_t begun = world_mono_us(p->stmt.worker->world);
-		uint32_t locked = id;
+		uint32_t locked = k.id;
 		struct cl_catalog *newest;
 
-		TRY(lock_once(p, n, &id));
-		if (id == locked)
+		TRY(lock_once(p, n, &k));
+		if (k.id == locked)
 			return NULL;
 		if (world_mono_us(p->stmt.worker->world) > begun + WAITED_US)
 			(void)gw_catalog_confirm(

@@ -30,7 +30,11 @@ static void
 make_archive(struct filestore *s, struct arena *a, unsigned how)
 {
 	bool claimed = how & 0x40, partial = how & 0x10;
-	struct cl_omission table = {CL_ID_FIRST, CL_ID_FIRST, 1, 0, 20, "t"};
+	struct cl_omission table = {.id = CL_ID_FIRST,
+	    .owner = CL_ID_FIRST,
+	    .placement = 1,
+	    .until = 20,
+	    .name = "t"};
 	const struct cl_backup_source source = {
 	    .level = how & 8 ? CL_FEATURE_BACKUP_PIECES : 8, .stamp = 10};
 	struct cl_segment *segment;

@@ -237,8 +237,9 @@ def a_previous_gateway_is_refused_at_the_new_level():
         restart_with_current_build(cluster.nodes[0])
         wait_for(lambda: not cluster.refusal("create role m in role pg_monitor"), 60,
                  "the single node raises the level")
+        # That gateway logs only its first failure, which may precede the refusal.
         wait_for(lambda: "the gateway supports only level 2" in
-                 "".join(cluster.log_lines("gateway-2.log")), 60,
+                 "".join(cluster.log_lines("node-1.log")), 60,
                  "the gateway is refused")
         try:
             cluster.query("set statement_timeout = '1s'; insert into t values (1)",

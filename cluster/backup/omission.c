@@ -1,7 +1,7 @@
 #include "cluster/backup/omission.h"
 
 #define NAMES_SHOWN 4u
-/* In a stored placement id: a bitmap of groups follows the name. */
+/* In a stored placement id: a bitmap of groups and `keys` follow the name. */
 #define HAS_GROUPS (1u << 31)
 
 void
@@ -69,20 +69,46 @@ cl_omissions_groups(const struct cl_omissions *all, uint32_t id, cl_stamp stamp)
 }
 
 /* Only an omission of the base covers the stamp 1. */
+static bool
+base_lacks_all(const struct cl_omissions *all, uint32_t id)
+{
+	for (uint32_t i = 0; i < all->n; i++)
+		if (all->items[i].id == id && covers(&all->items[i], 1) &&
+		    !cl_group_set_any(&all->items[i].groups))
+			return true;
+	return false;
+}
+
+static uint64_t
+base_keys(const struct cl_omissions *all, uint32_t id)
+{
+	uint64_t sum = 0;
+
+	for (uint32_t i = 0; i < all->n; i++)
+		if (all->items[i].id == id && covers(&all->items[i], 1))
+			sum += all->items[i].keys;
+	return sum;
+}
+
+/* A group may have gained keys between the two bases. */
 bool
 cl_omissions_grow(
     const struct cl_omissions *earlier, const struct cl_omissions *later)
 {
 	for (uint32_t i = 0; i < later->n; i++) {
 		struct cl_group_set more = groups_of(&later->items[i]), before;
+		uint32_t id = later->items[i].id;
 
 		if (later->items[i].after)
 			continue;
 		if (!earlier)
 			return true;
-		before = cl_omissions_groups(earlier, later->items[i].id, 1);
+		if (base_lacks_all(earlier, id))
+			continue;
+		before = cl_omissions_groups(earlier, id, 1);
 		cl_group_set_subtract(&more, &before);
-		if (cl_group_set_any(&more))
+		if (cl_group_set_any(&more) ||
+		    base_keys(earlier, id) != base_keys(later, id))
 			return true;
 	}
 	return false;
@@ -167,8 +193,10 @@ cl_omissions_put(struct buf *b, const struct cl_omissions *all)
 		buf_le64(b, o->after);
 		buf_le64(b, o->until);
 		buf_lenstr(b, str_c(o->name));
-		if (groups.len)
+		if (groups.len) {
 			buf_lenstr(b, groups);
+			buf_le64(b, o->keys);
+		}
 	}
 }
 
@@ -197,8 +225,10 @@ cl_omissions_get(struct cur *c, struct arena *a)
 		o.after = cur_le64(c);
 		o.until = cur_le64(c);
 		name = cur_lenstr(c);
-		if (o.placement & HAS_GROUPS)
+		if (o.placement & HAS_GROUPS) {
 			get_groups(c, &o.groups);
+			o.keys = cur_le64(c);
+		}
 		o.placement &= ~HAS_GROUPS;
 		c->bad |= o.after >= o.until || name.len >= sizeof o.name ||
 			  !str_utf8(name, NULL);

@@ -27,6 +27,8 @@ struct cl_omission {
 	 * have had the same keys throughout, so the catalog of any time between
 	 * the stamps says which. An id can have several omissions. */
 	struct cl_group_set groups;
+	/* The sum over an id's omissions is a fingerprint of those keys. */
+	uint64_t keys;
 };
 
 struct cl_omissions {
@@ -49,7 +51,7 @@ const struct cl_omission *cl_omissions_find(
 /* Returns the groups whose rows of that id are unknown at the stamp. */
 struct cl_group_set cl_omissions_groups(
     const struct cl_omissions *all, uint32_t id, cl_stamp stamp);
-/* Whether `later` lacks some rows from its base on, and `earlier` does not.
+/* Whether `later` may lack some rows from its base on that `earlier` has.
  * Then retention must keep the earlier files. `earlier` may be NULL, for none.
  */
 bool cl_omissions_grow(

@@ -852,10 +852,11 @@ an_omission_can_name_groups(void)
 	begin();
 	omit(5, 0, CL_OMISSION_OPEN);
 	cl_group_set_add(&omitted.items[0].groups, 9);
+	omitted.items[0].keys = 7;
 	buf_init(&b, a);
 	cl_omissions_put(&b, &omitted);
 	GOLDEN(&b, "01 05000000 05000000 02000080 0000000000000000"
-		   "ffffffffffffffff 0174 020002");
+		   "ffffffffffffffff 0174 020002 0700000000000000");
 	c = cur_of(buf_view(&b));
 	read = cl_omissions_get(&c, a);
 	CHECK(cur_done(&c) && read.items[0].placement == 2);
@@ -863,6 +864,19 @@ an_omission_can_name_groups(void)
 	cl_group_set_add(&read.items[0].groups, 3);
 	CHECK(cl_omissions_grow(&omitted, &read));
 	CHECK(!cl_omissions_grow(&read, &omitted));
+
+	/* The same keys, in two omissions. */
+	omit(5, 0, CL_OMISSION_OPEN);
+	cl_group_set_add(&omitted.items[1].groups, 3);
+	omitted.items[1].keys = 4;
+	read.items[0].keys = 11;
+	CHECK(!cl_omissions_grow(&omitted, &read));
+	/* The same groups, with other keys. */
+	read.items[0].keys = 12;
+	CHECK(cl_omissions_grow(&omitted, &read));
+	/* Files without the table have no rows of it to keep. */
+	omit(5, 0, CL_OMISSION_OPEN);
+	CHECK(!cl_omissions_grow(&omitted, &read));
 }
 
 static void

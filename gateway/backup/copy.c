@@ -1,6 +1,7 @@
 #include "gateway/backup/copy.h"
 
 #include <stdio.h>
+#include <xxhash.h>
 
 #include "base/map.h"
 #include "base/mutate.h"
@@ -73,6 +74,30 @@ has_same_keys(
 	       (cl_group_position(p, group) == CL_NO_POSITION ||
 		   cl_group_span(p, group).last ==
 		       cl_group_span(q, group).last);
+}
+
+/* Hashes what has_same_keys compares. A sum does not depend on how the groups
+ * are divided among omissions. */
+static uint64_t
+fingerprint_keys(struct arena *a, const struct cl_placement *p,
+    const struct cl_group_set *groups)
+{
+	uint64_t sum = 0;
+
+	for (uint16_t i = 0; p && i < p->n_slots; i++) {
+		struct buf b;
+
+		if (!cl_group_set_has(groups, i))
+			continue;
+		buf_init(&b, a);
+		buf_le32(&b, i);
+		buf_le32(&b, p->slots[i].sent);
+		buf_le32(&b, cl_adoption_last(p, i));
+		if (cl_group_position(p, i) != CL_NO_POSITION)
+			buf_le32(&b, cl_group_span(p, i).last);
+		sum += XXH3_64bits_withSeed(buf_view(&b).p, b.len, p->id);
+	}
+	return sum;
 }
 
 static bool
@@ -151,7 +176,12 @@ omit(struct arena *a, struct gw_copy *c, struct gw_raw_table t,
 	if (!str_utf8(str_c(o.name), &bad))
 		o.name[bad] = '\0';
 	if (c->by_group) {
+		struct cl_group_set added = *groups;
+
+		cl_group_set_subtract(&added, find_skipped(c, t.id));
 		o.groups = *groups;
+		o.keys = fingerprint_keys(
+		    a, cl_catalog_placement(c->catalog, t.placement), &added);
 		cl_group_set_unite(gw_copy_skipped(a, c, t.id), groups);
 	}
 	if (!mutate("omission_unrecorded"))

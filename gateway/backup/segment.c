@@ -143,6 +143,7 @@ split_omission(struct segment *s, struct arena *a, struct cl_omission *o,
 {
 	struct cl_omission rest = *o;
 
+	rest.keys = 0; /* preserves the sum */
 	cl_group_set_subtract(&o->groups, skipped);
 	cl_group_set_subtract(&rest.groups, &o->groups);
 	if (cl_group_set_any(&rest.groups))

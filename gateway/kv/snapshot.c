@@ -290,15 +290,18 @@ is_uncovered(const struct gw_snapshot *snap, uint32_t placement)
 	return false;
 }
 
-/* A table may have entered the round's scope since, with its commits. */
+/* A table takes its commits along when it enters or leaves the scope. So the
+ * round has covered them if it covered the table's placement of that time. */
 static bool
 was_out_of_scope(const struct gw_snapshot *snap, const struct cl_table *t)
 {
 	uint32_t placement;
 
-	return snap->scoped_by &&
-	       cl_catalog_rows_of(snap->scoped_by, t->id, &placement) &&
-	       is_uncovered(snap, placement);
+	if (!snap->scoped_by)
+		return false;
+	if (!cl_catalog_rows_of(snap->scoped_by, t->id, &placement))
+		placement = t->placement;
+	return is_uncovered(snap, placement);
 }
 
 struct err *
@@ -330,7 +333,8 @@ gw_snapshot_read(struct gw_stmt *s, struct arena *a,
 }
 
 static bool
-is_strict(const struct gw_snapshot *snap, uint32_t placement, int slot)
+is_strict(const struct gw_snapshot *snap, cl_stamp begun_at, uint32_t placement,
+    int slot)
 {
 	const struct gw_anchor *anchor = &snap->anchor;
 
@@ -339,6 +343,12 @@ is_strict(const struct gw_snapshot *snap, uint32_t placement, int slot)
 		       anchor->slot != slot ||
 		       anchor->catalog !=
 			   gw_catalog_version(snap->worker->catalog);
+	/* was_out_of_scope has decided for a read that began after the round.
+	 */
+	if (snap->scoped_by && begun_at == snap->kept.stamp &&
+	    !(cl_scope_of(placement) & snap->scope) &&
+	    !mutate("moved_table_strict"))
+		return snap->capped;
 	return snap->capped || is_uncovered(snap, placement);
 }
 
@@ -356,8 +366,9 @@ gw_snapshot_request(
 		snap->begun_us = now;
 		return read;
 	}
+	read.strict =
+	    read.strict || is_strict(snap, read.snapshot, placement, slot);
 	read.snapshot = snap->kept.stamp;
-	read.strict = read.strict || is_strict(snap, placement, slot);
 	read.ceiling = read.strict ? snap->ceiling : 0;
 	if (read.strict && snap->begun_us && gw_snapshots_are_local(s->worker))
 		read.strict = CL_STRICT_AGE + now - snap->begun_us;

@@ -95,19 +95,6 @@ is_complete(struct round *r)
 	return true;
 }
 
-/* A merge takes tables to a placement that may lie outside the scope. */
-static bool
-is_merging(const struct cl_catalog *c, cl_scope scope)
-{
-	const struct cl_object *o;
-
-	for (size_t at = 0; (o = cl_each(c, CL_PLACEMENT, &at));)
-		if (o->u.placement.superseded && cl_scope_of(o->id) & scope &&
-		    cl_placement_tables(c, o->id))
-			return !mutate("narrowed_during_merge");
-	return false;
-}
-
 /* Reads outside the scope are strict, so it is used only if it spares a node.
  */
 static bool
@@ -120,7 +107,7 @@ is_worth_narrowing(const struct gw_worker *w, cl_scope scope)
 		return false;
 	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));)
 		if (!o->u.member.witness && !gw_scope_has_node(c, scope, o->id))
-			return !is_merging(c, scope);
+			return true;
 	return false;
 }
 
@@ -322,8 +309,13 @@ gw_snapshot_round(struct gw_snapshot *snap, struct gw_stmt *s, struct arena *a,
 			    "No node answered the request for a snapshot."));
 		else if (!out->outdated || news++ == CATALOG_ROUNDS ||
 			 !gw_catalog_wait(w->catalog, out->catalog,
-			     world_mono_us(w->world) + CATALOG_US))
-			break;
+			     world_mono_us(w->world) + CATALOG_US)) {
+			if (!out->outdated || snap->scope == CL_SCOPE_ALL)
+				break;
+			/* The tables may have left the scope already. */
+			snap->scope = CL_SCOPE_ALL;
+			news = CATALOG_ROUNDS;
+		}
 	}
 	gw_stmt_progress(s);
 	return NULL;

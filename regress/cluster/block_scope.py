@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from psycopg2.extensions import cursor
 
 from lib import Cluster, main
-from claims import check, claim, equal
+from claims import check, claim, equal, wait_for
 
 BEGIN = "begin isolation level repeatable read"
 LESSONS, TRIALS = 18, 8
@@ -84,6 +84,27 @@ def around_writes(after: Callable[[], object]) -> None:
     write(writer)
     after()
     equal(finish(reader), wanted, "the value of the snapshot")
+
+
+@claim
+def a_cursor_follows_its_table_to_an_existing_placement() -> None:
+    with Cluster(nodes=3, gateways=1, groups=1) as c:
+        c.wait_works()
+        c.wait_replicas(3)
+        # The older placement adopts the table of the newer one.
+        c.query("create table other (id int primary key) with (replication = 2)")
+        c.query("create table m (id int primary key, v int) with (replication = 1)")
+        c.query("insert into m values (1, 0), (2, 0)")
+        reader = c.connect().cursor()
+        # The correlation keeps the cursor from reading ahead.
+        reader.execute("begin; declare c cursor for select case when g = 5000 then"
+                       " (select v from m where id = g - 4999) end"
+                       " from generate_series(0, 5000) g; move 1 in c")
+        c.query("update m set v = 1")
+        c.query("set statement_timeout = '30s'; alter table m set (replication = 2)")
+        wait_for(lambda: c.placement("m") == c.placement("other"), 60, "the adoption")
+        c.query("update m set v = 2")
+        equal(value(reader, "move 4999 in c; fetch c"), 0)
 
 
 @claim

@@ -122,6 +122,24 @@ def a_waiter_by_key_does_not_mix_a_new_match_with_an_old_subquery():
 
 
 @claim
+def a_waiter_by_key_does_not_mix_a_new_row_with_an_old_function_result():
+    create()
+    run(A, "create or replace function rck_tag(k int) returns int stable language"
+           " plpgsql as 'begin return (select tag from rck where id = k); end'")
+    replace = "delete from rck; insert into rck values (1, 11, 0), (2, 12, 0)"
+    for other in ("rck_tag(2)", "rck_tag(id + 1)",
+                  "(select tag from rck where id = 2)"):
+        sql = f"begin; update rck set n = n + {other} where id = 1 %s returning n"
+        for change, more in (("update rck set tag = tag + 10", "and tag > 9"),
+                             (replace, "")):
+            run(A, ROWS)
+            equal([n for n, in behind(change, sql % more) if n != 12], [], sql % more)
+        run(A, ROWS)
+        equal(behind("update rck set n = 5", sql % ""), [(7,)], sql)
+    run(A, "drop function rck_tag")
+
+
+@claim
 def rows_that_exchange_keys_are_each_updated_once():
     create()
     for sql in ("begin; update rck set n = n + tag",

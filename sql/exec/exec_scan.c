@@ -116,9 +116,29 @@ points_fetch(struct scan *s)
 
 static struct val *place(struct scan *s);
 
+/* Clears *same if the snapshot's row has left the key to another row. */
+static struct err *
+check_same_row(struct scan *s, cl_stamp then, bool *same)
+{
+	struct sql_source *src = s->node.x->src;
+	struct sql_row_trace t = {.table = s->req.table,
+	    .key = s->cur.key,
+	    .stamp = then,
+	    .occupied = true};
+
+	if (!src->ops->trace || s->access.n_keys > 1 || s->access.probe ||
+	    t.table->partitioning.strategy ||
+	    s->lock.strength == SQL_ROW_KEY_SHARE)
+		return NULL;
+	TRY(src->ops->trace(src, s->node.scratch, &t, 1));
+	*same = t.fate != SQL_FATE_DELETED;
+	return NULL;
+}
+
 /* A scan that locks its rows gets their newest versions, as if the statement
- * had begun after the wait. But subqueries read the snapshot. Beside those, a
- * row counts only if it matched in the snapshot too. */
+ * had begun after the wait. But subqueries and stable routines read the
+ * snapshot. Beside those, a row counts only if it matched in the snapshot too.
+ */
 static struct err *
 matched_in_snapshot(struct scan *s, bool *pass)
 {
@@ -127,10 +147,13 @@ matched_in_snapshot(struct scan *s, bool *pass)
 	struct sql_node *n = &s->node;
 	struct ex_ctx ctx;
 
-	if (!n->x->plan || !n->x->plan->nested.n_subs)
+	if (!n->x->plan ||
+	    (!n->x->plan->nested.n_subs && !n->x->plan->calls_routines))
 		return NULL;
 	TRY(n->x->src->ops->get(
 	    n->x->src, n->scratch, &get, &newest.key, 1, &then, pass));
+	if (*pass)
+		TRY(check_same_row(s, then.stamp, pass));
 	if (!*pass || !s->residual)
 		return NULL;
 	s->cur = then;

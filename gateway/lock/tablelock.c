@@ -10,6 +10,7 @@
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/uses.h"
+#include "gateway/worker/latency.h"
 #include "gateway/worker/lock_wait.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
@@ -417,12 +418,14 @@ set_barriers(struct locking *k, enum cl_table_step step)
 	return st.n && st.until_us == fails_us ? not_obtained(k) : NULL;
 }
 
-/* Waits a moment for connections to nodes that are known to have started. */
+/* Waits a moment for connections to nodes that are known to have started. One
+ * that refuses new connections has stopped again. */
 static void
 await_connections(struct gw_stmt *s, uint64_t members)
 {
 	struct gw_worker *w = s->worker;
 	uint64_t until = now_us(s) + ANSWER_US;
+	uint8_t dials[64] = {0}; /* by cl_member_bit */
 	bool missing;
 
 	do {
@@ -437,7 +440,8 @@ await_connections(struct gw_stmt *s, uint64_t members)
 				? gw_peers_member(w->peers, c, o->id)
 				: NULL;
 
-			missing |= p && gw_peer_lost(p, CL_MSG_TABLE_LOCK);
+			missing |= p && gw_peer_redial(
+					    p, &dials[o->id % sizeof dials]);
 		}
 	} while (missing && now_us(s) < until && now_us(s) < s->end_us &&
 		 fiber_sleep(w->world, now_us(s) + CONNECT_POLL_US) ==

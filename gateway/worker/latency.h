@@ -53,4 +53,8 @@ void gw_call_time_out(struct gw_call *c);
 /* Whether the call has not ended, and its node is overdue. */
 bool gw_call_is_overdue(const struct gw_call *c);
 
+/* Whether the link for short requests is down, but may be up in a moment. It
+ * connects without a backoff, a few times; *dials counts them, from 0. */
+bool gw_peer_redial(struct gw_peer *p, uint8_t *dials);
+
 #endif

@@ -231,6 +231,28 @@ gw_link_close(struct gw_link *l, const char *why)
 
 /* ---- coming up ---- */
 
+/* The later attempts can take a detour. */
+#define REDIALS_MAX 5u
+
+bool
+gw_peer_redial(struct gw_peer *p, uint8_t *dials)
+{
+	struct gw_link *l = &p->links[GW_LANE_SHORT];
+
+	if (l->state == GW_LINK_UP || !l->failures)
+		return false;
+	if (l->conn)
+		return true;
+	if (*dials == REDIALS_MAX)
+		return false;
+	++*dials;
+	timer_clear(p->all->world, &l->timer);
+	if (l->state == GW_LINK_BACKOFF)
+		link_move(l, GW_LINK_IDLE);
+	gw_link_want(l);
+	return true;
+}
+
 void
 gw_link_want(struct gw_link *l)
 {

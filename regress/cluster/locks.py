@@ -3,6 +3,7 @@
 and the limit of FOR UPDATE."""
 import os
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from lib import Cluster, long_claim, main
@@ -131,6 +132,29 @@ def restarted_nodes_recover_a_lost_barrier() -> None:
     wait_for(is_blocked, 60, "the nodes have started")
     equal(state(holder, "delete from queue; commit"), "")
     equal(state(writer, "insert into queue values (1)"), "")
+
+
+@claim
+def a_table_lock_does_not_wait_for_a_node_that_started_and_stopped() -> None:
+    c, node = connect(0), cluster.nodes[2]
+
+    def seconds_to_lock() -> float:
+        begun = time.monotonic()
+        equal(state(c, "begin; lock works; commit"), "")
+        return time.monotonic() - begun
+
+    node.terminate()
+    seconds_to_lock()
+    node.start()
+    wait_for(lambda: cluster.query("select count(*) from skaidb.cluster"
+                                   " where state = 'up'") == [(3,)], 60, "it is up")
+    seconds_to_lock()
+    node.terminate()
+    try:
+        check(min(seconds_to_lock(), seconds_to_lock()) < 1.4)
+    finally:
+        node.start()
+    cluster.wait_works()
 
 
 @claim

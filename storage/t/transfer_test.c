@@ -494,15 +494,15 @@ without_room(struct rig *r)
 	CHECK(!gets_lock(a, FIRST, MOVES, CL_LOCK_EVERY_ROW));
 	CHECK(gets_lock(a, FIRST, MOVES, 0));
 	CHECK(!gets_lock(a, SECOND, MOVES, 0));
-	for (uint8_t id = FIRST; id <= SECOND; id++) {
+	for (int id = FIRST; id <= SECOND; id++) {
 		CHECK(!gets_lock(a, LATER, MOVES, 0));
-		st_holder_end(
-		    nr.node, st_holder_find(nr.node, (uint8_t[16]){id}));
+		st_holder_end(nr.node,
+		    st_holder_find(nr.node, (uint8_t[16]){(uint8_t)id}));
 	}
 	CHECK(gets_lock(a, LATER, MOVES, 0));
-	for (uint8_t id = EARLIER; id <= LATER; id += LATER - EARLIER)
-		st_holder_end(
-		    nr.node, st_holder_find(nr.node, (uint8_t[16]){id}));
+	for (int id = EARLIER; id <= LATER; id += LATER - EARLIER)
+		st_holder_end(nr.node,
+		    st_holder_find(nr.node, (uint8_t[16]){(uint8_t)id}));
 	end_scene();
 }
 

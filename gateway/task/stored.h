@@ -12,7 +12,7 @@
 #include "cluster/stored_task.h"
 #include "gateway/task/task.h"
 
-/* From so many stalls on a task is given up: it may be what ends its gateways.
+/* A task is abandoned after this many stalls, as it may crash its gateways.
  * A cancel sets the second number. */
 #define GW_STALLS_MAX       8u
 #define GW_STALLS_CANCELLED 1000u

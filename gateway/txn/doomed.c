@@ -14,7 +14,7 @@
 /* Limits of one check. */
 #define SUSPECTS_MAX 4u
 #define CHECK_US     1000000u
-/* After n checks in vain, a session skips the next 4^n - 1. */
+/* After n false alarms, a session skips the next 4^n - 1. */
 #define SKIPS_MAX 1023u
 
 struct committed_key {

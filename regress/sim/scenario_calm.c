@@ -192,8 +192,8 @@ await(struct client *c, condition_fn *holds, const struct fleet_node *n,
 
 	while (!holds(c, n)) {
 		if (sim_now(c->run->sim) > until) {
-			run_fail(c->run, "%s: waited in vain until %s", n->addr,
-			    what);
+			run_fail(
+			    c->run, "%s: timed out before %s", n->addr, what);
 			return false;
 		}
 		client_sleep(c, POLL_US);

@@ -468,6 +468,18 @@ is_headless(struct st_node *n, struct st_gid gid)
 	return false;
 }
 
+/* A sole replica otherwise waits for a request before it leads. None may come
+ * once its tables have left, and only a leader settles transactions. */
+static bool
+has_unsettled(struct st_node *n, struct st_gid gid)
+{
+	const struct st_group *g = st_group_find(n, gid.placement, gid.slot);
+
+	return g && st_group_loaded(g) && g->txns &&
+	       (st_txns_n_unsettled(g->txns) ||
+		   !list_empty(st_txns_parts(g->txns)));
+}
+
 static void
 elect_headless(struct st_node *n, struct arena *a)
 {
@@ -487,7 +499,8 @@ elect_headless(struct st_node *n, struct arena *a)
 
 			if (n->state != ST_NODE_SERVING)
 				return;
-			if ((p->slots[s].n > 1 || mirrored) &&
+			if ((p->slots[s].n > 1 || mirrored ||
+				has_unsettled(n, gid)) &&
 			    is_headless(n, gid))
 				gids[count++] = gid;
 			if (count == HEADS_MAX) {

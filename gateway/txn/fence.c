@@ -54,6 +54,80 @@ gw_fence_new(struct gw_stmt *s, struct arena *a, const struct ex_env *ex,
 	return f;
 }
 
+/* ---- disabled foreign keys ---- */
+
+static uint32_t
+oid_of(const struct cl_foreign *def)
+{
+	return def->oid ? def->oid : def->id;
+}
+
+static bool
+was_off(const struct gw_row_change *c, const struct cl_foreign *def)
+{
+	for (uint16_t set = c->keys_off; set;) {
+		const struct gw_key_off *last =
+		    &gw_overlay_keys_off(c->table->owner)->sets[set - 1];
+
+		if (last->oid == oid_of(def))
+			return true;
+		set = last->rest;
+	}
+	return false;
+}
+
+/* If the numbers run out, COMMIT checks the key as an enabled one. */
+static void
+note_off(struct gw_row_change *c, const struct cl_foreign *def)
+{
+	struct gw_keys_off *all = gw_overlay_keys_off(c->table->owner);
+	uint32_t set = all->n;
+
+	if (was_off(c, def))
+		return;
+	while (set && (all->sets[set - 1].oid != oid_of(def) ||
+			  all->sets[set - 1].rest != c->keys_off))
+		set--;
+	if (!set && all->n < UINT16_MAX) {
+		all->sets = arena_more(gw_overlay_arena(c->table->owner),
+		    all->sets, all->n, &all->cap, sizeof *all->sets);
+		all->sets[all->n] =
+		    (struct gw_key_off){oid_of(def), c->keys_off};
+		set = ++all->n;
+	}
+	if (set)
+		c->keys_off = (uint16_t)set;
+}
+
+void
+gw_fence_mark_parent(const struct sql_env *env, const struct cl_table *t,
+    struct gw_row_change *c)
+{
+	uint32_t id = t->index ? t->index->table : t->id;
+	const struct cl_foreign *def;
+
+	c->unfenced = env->replica;
+	for (size_t at = 0; (def = cl_foreign_to_rows(env->catalog, id, &at));)
+		if (def->parent_disabled)
+			note_off(c, def);
+}
+
+void
+gw_fence_mark_child(const struct sql_env *env, const struct cl_table *t,
+    const struct gw_row_change *old, struct gw_row_change *c)
+{
+	const struct cl_foreign *def;
+	bool checked = false;
+
+	c->keys_off = old->value.len ? old->keys_off : 0;
+	for (size_t at = 0; (def = cl_foreign_of(env->catalog, t->id, &at));)
+		if (def->child_disabled)
+			note_off(c, def);
+		else
+			checked = !env->replica;
+	c->unfenced = !checked || (old->value.len && old->unfenced);
+}
+
 /* ---- what goes ---- */
 
 /* No other transaction has relied on a foreign key that this one has added. A
@@ -122,9 +196,12 @@ gw_fence_add(struct gw_fence *f, const struct gw_row_change *c, bool *fenced)
 		TRY(table_of(f, c->table->t, &t));
 	f->recent = t;
 	f->recent_id = c->table->t->id;
-	for (uint32_t i = 0; i < t->n; i++)
+	for (uint32_t i = 0; i < t->n; i++) {
+		if (was_off(c, t->keys[i]->f))
+			continue;
 		add(f, t->keys[i], c->key);
-	*fenced = t->n > 0;
+		*fenced = true;
+	}
 	return NULL;
 }
 
@@ -139,18 +216,6 @@ gw_fence_bytes(const struct gw_fence *f)
 
 /* ---- looking ---- */
 
-bool
-gw_fence_ignores_child(const struct sql_env *env, const struct cl_table *t)
-{
-	const struct cl_foreign *f;
-
-	for (size_t at = 0;
-	     !env->replica && (f = cl_foreign_of(env->catalog, t->id, &at));)
-		if (!f->child_disabled)
-			return false;
-	return true;
-}
-
 /* Does the child, which refers to a key that goes, still refer to it when the
  * write set is done with it? That it is changed there may have another reason
  * than this key: it may have come between the looks for two of its parents. */
@@ -164,7 +229,7 @@ refers(const struct gw_fence *f, const struct sql_foreign *k, struct arena *a,
 	struct str was, is;
 
 	*still = !c;
-	if (!c || !c->value.len || c->unfenced)
+	if (!c || !c->value.len || c->unfenced || was_off(c, k->f))
 		return NULL;
 	TRY(ex_table_read_stored(a, c->table->t, child->key, c->value,
 	    k->f->columns, k->f->n_columns, vals));

@@ -14,9 +14,12 @@
 struct gw_fence;
 struct sql_env;
 
-/* Whether rows that are written to t now need no parents. */
-bool gw_fence_ignores_child(
-    const struct sql_env *env, const struct cl_table *t);
+/* Set c->unfenced and c->keys_off to the foreign keys that the session ignores
+ * now: for deleting a row of t, and for writing one over the change `old`. */
+void gw_fence_mark_parent(const struct sql_env *env, const struct cl_table *t,
+    struct gw_row_change *c);
+void gw_fence_mark_child(const struct sql_env *env, const struct cl_table *t,
+    const struct gw_row_change *old, struct gw_row_change *c);
 
 /* Of one write set, in `a`. */
 struct gw_fence *gw_fence_new(struct gw_stmt *s, struct arena *a,

@@ -54,6 +54,7 @@ struct gw_overlay {
 	const struct spill *spill;
 	bool has_large, ordered, has_departures;
 	struct gw_tables_read tables_read;
+	struct gw_keys_off keys_off;
 	struct gw_overlay_sent sent;
 	struct gw_capture capture;
 	struct map *own_versions; /* by table id; may be NULL */
@@ -518,6 +519,12 @@ gw_overlay_mark(struct gw_overlay *o)
 {
 	return (struct gw_overlay_mark){
 	    gw_overlay_now(o), gw_overlay_bytes(o), o->tables_read.n};
+}
+
+struct gw_keys_off *
+gw_overlay_keys_off(struct gw_overlay *o)
+{
+	return &o->keys_off;
 }
 
 struct gw_tables_read *

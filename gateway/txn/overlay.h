@@ -54,6 +54,7 @@ struct gw_row_change {
 	uint16_t depth; /* of its statement: gw_overlay_rules.depth */
 	bool unshared;  /* it changes a unique value, without the row's lock */
 	bool restamps;  /* idle, but committed even without other writes */
+	uint16_t keys_off; /* as `unfenced`, for one set of gw_keys_off */
 	/* Bit i: the columns whose ids are i modulo 32 are known to have the
 	 * values of the replaced row (entry_writes.h). */
 	uint32_t same_columns;
@@ -132,6 +133,16 @@ const struct gw_row_change *gw_overlay_newest(const struct gw_overlay *o);
  * whether the commit will be stamped above all earlier ones. */
 struct ex_chunk_id *gw_overlay_chunks(struct gw_overlay *o);
 bool *gw_overlay_ordered(struct gw_overlay *o);
+/* Storage for fence.c: sets of disabled foreign keys, numbered from 1. Each one
+ * adds an OID to an earlier set. Number 0 is the empty set. */
+struct gw_keys_off {
+	struct gw_key_off {
+		uint32_t oid;
+		uint16_t rest;
+	} * sets;
+	uint32_t n, cap;
+};
+struct gw_keys_off *gw_overlay_keys_off(struct gw_overlay *o);
 /* Storage for truncated.c; gw_overlay_cut shortens it. */
 struct gw_tables_read {
 	struct gw_table_read {

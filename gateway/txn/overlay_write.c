@@ -34,7 +34,6 @@
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 #include "sql/access/usage.h"
-#include "sql/constraint/foreign.h"
 #include "sql/constraint/published.h"
 #include "sql/constraint/unique.h"
 
@@ -57,8 +56,9 @@ struct writing {
 	struct gw_captured *captured; /* or NULL */
 	bool *taken;                  /* inserts whose key the cluster has */
 	bool *changed; /* rows that others changed before they were locked */
-	const struct cl_table *asked;  /* of is_unfenced last, ... */
-	bool unfenced;                 /* ... and its answer */
+	const struct cl_table *asked; /* deleted from last, ... */
+	bool unfenced;                /* ... and the marks of that change */
+	uint16_t keys_off;
 	const struct cl_table *recent; /* written last, ... */
 	const struct gw_overlay_table
 	    *entry; /* ... and the transaction's entry */
@@ -484,19 +484,22 @@ too_much(const struct writing *wr)
 		: GW_BIT_BY_BIT_HINT);
 }
 
-static bool
-is_unfenced(struct writing *wr, const struct sql_write *w,
-    const struct gw_row_change *old)
+static void
+mark_ignored_keys(struct writing *wr, const struct sql_write *w,
+    const struct gw_row_change *old, struct gw_row_change *c)
 {
-	const struct sql_env *env = wr->os->env;
-
-	if (w->kind != SQL_DELETE)
-		return old && ((old->value.len && old->unfenced) ||
-				  gw_fence_ignores_child(env, w->table));
-	if (wr->asked != w->table)
-		wr->unfenced = sql_foreign_ignored(env, w->table);
-	wr->asked = w->table;
-	return wr->unfenced;
+	if (w->kind != SQL_DELETE) {
+		if (old)
+			gw_fence_mark_child(wr->os->env, w->table, old, c);
+	} else if (wr->asked == w->table) {
+		c->unfenced = wr->unfenced;
+		c->keys_off = wr->keys_off;
+	} else {
+		gw_fence_mark_parent(wr->os->env, w->table, c);
+		wr->asked = w->table;
+		wr->unfenced = c->unfenced;
+		wr->keys_off = c->keys_off;
+	}
 }
 
 static bool
@@ -689,7 +692,7 @@ write_one(struct writing *wr, struct sql_write *w)
 		c.same_columns = gw_same_columns(os->src.stmt, w) &
 				 (old ? old->same_columns : UINT32_MAX);
 	c.inserted = old ? old->inserted : w->kind == SQL_INSERT;
-	c.unfenced = is_unfenced(wr, w, old);
+	mark_ignored_keys(wr, w, old, &c);
 	TRY(gw_source_encode_large(&os->src, wr->arena, w, &c.value));
 	sql_count_write(&os->src.base, w->key.len + c.value.len);
 	note_large(os, w, old, &c);

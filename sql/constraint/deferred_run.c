@@ -72,7 +72,7 @@ check_parents(struct group *g, const struct sql_foreign *k)
 	struct str *keys = NEW_N(g->arena, struct str, g->n);
 	bool **has = NEW_N(g->arena, bool *, g->n);
 	struct map *wanted = map_new(g->arena);
-	bool found[WINDOW];
+	bool found[WINDOW], met[WINDOW];
 	uint32_t n = 0;
 
 	TRY(read_rows(g, k->child, k->f->columns, k->f->n_columns, rows));
@@ -94,7 +94,11 @@ check_parents(struct group *g, const struct sql_foreign *k)
 		TRY(sql_foreign_parents(k, g->src, g->arena, keys, n,
 		    !mutate("deferred_parent_unlocked"), found));
 	for (uint32_t i = 0; i < g->n; i++)
-		if (rows[i] && !(has[i] && *has[i]))
+		met[i] = has[i] && *has[i];
+	if (k->equality)
+		TRY(sql_foreign_recheck(k, g->src, g->arena, rows, g->n, met));
+	for (uint32_t i = 0; i < g->n; i++)
+		if (rows[i] && !met[i])
 			return violated(g, i,
 			    sql_orphan_error(g->arena, g->env, k, rows[i]));
 	return NULL;
@@ -131,8 +135,15 @@ check_children(struct group *g, const struct sql_foreign *k)
 		if (!there[i])
 			gone[n++] = g->keys[i];
 	TRY(any_child(g, k, gone, n, &any));
-	for (uint32_t i = 0; any && i < g->n; i++) {
-		TRY(any_child(g, k, &g->keys[i], !there[i], &has));
+	for (uint32_t i = 0; (any || k->equality) && i < g->n; i++) {
+		const struct sql_children_req one = {
+		    .keys = &g->keys[i], .n_keys = 1, .fresh = true};
+
+		if (there[i] && k->equality)
+			TRY(sql_children_unequal(
+			    k, g->src, g->arena, &one, &has));
+		else
+			TRY(any_child(g, k, one.keys, any && !there[i], &has));
 		if (!has)
 			continue;
 		TRY(sql_foreign_values(g->arena, k, g->keys[i], vals));

@@ -528,22 +528,143 @@ sql_foreign_parents(const struct sql_foreign *k, struct sql_source *src,
 	    k, src, a, what, keys, n, found);
 }
 
-bool
-sql_foreign_ignored(const struct sql_env *env, const struct cl_table *t)
-{
-	uint32_t parent = t->index ? t->index->table : t->id;
-	const struct cl_foreign *f;
-	bool any = false;
-	size_t at = 0;
+/* ---- an index with another collation ---- */
 
-	if (env->replica)
-		return true;
-	while ((f = cl_foreign_to_rows(env->catalog, parent, &at))) {
-		if (!f->parent_disabled)
-			return false;
-		any = true;
+/* A child, and its key in the table that would have its parent. */
+struct recheck {
+	const struct sql_foreign *in;
+	struct str key;
+	const struct val *child;
+	bool *found;
+};
+
+static struct err *
+compare_parent(struct arena *a, const struct recheck *r, const struct val *vals)
+{
+	const struct sql_foreign *k = r->in;
+	struct val *parent = NEW_N(a, struct val, k->parent->n_columns);
+	struct buf wanted, has;
+
+	for (uint32_t i = 0; i < k->f->n_columns; i++)
+		parent[k->ref_at[i]] = vals[i];
+	buf_init(&wanted, a);
+	TRY(sql_foreign_spelling(a, k, r->child, k->at, &wanted));
+	buf_init(&has, a);
+	TRY(sql_foreign_spelling(a, k, parent, k->ref_at, &has));
+	*r->found = str_eq(buf_view(&wanted), buf_view(&has));
+	return NULL;
+}
+
+/* All n are of one table. Its entries lead to the rows that have the values. */
+static struct err *
+recheck_in_table(struct sql_source *src, struct arena *a,
+    struct sql_get_req what, struct recheck *r, uint32_t n)
+{
+	const struct sql_foreign *k = r->in;
+	struct sql_row *rows = NEW_N(a, struct sql_row, n);
+	struct str *keys = NEW_N(a, struct str, n);
+	bool *there = NEW_N(a, bool, n);
+	uint32_t owner = k->key->n_columns, kept = 0;
+
+	for (uint32_t i = 0; i < n; i++)
+		keys[i] = r[i].key;
+	what.table = k->key;
+	what.columns = &owner;
+	what.n_columns = 1;
+	TRY(src->ops->get(src, a, &what, keys, n, rows, there));
+	for (uint32_t i = 0; i < n; i++)
+		if (there[i]) {
+			keys[kept] = rows[i].vals[0].u.s;
+			r[kept++] = r[i];
+		}
+	what.lock = (struct sql_lock_req){0};
+	what.table = k->parent;
+	what.columns = k->f->refs;
+	what.n_columns = k->f->n_columns;
+	if (kept)
+		TRY(src->ops->get(src, a, &what, keys, kept, rows, there));
+	for (uint32_t i = 0; i < kept; i++)
+		if (there[i])
+			TRY(compare_parent(a, &r[i], rows[i].vals));
+	return NULL;
+}
+
+static int
+by_parent(const void *left, const void *right)
+{
+	uint32_t x = ((const struct recheck *)left)->in->parent->id;
+	uint32_t y = ((const struct recheck *)right)->in->parent->id;
+
+	return (x > y) - (x < y);
+}
+
+static struct err *
+recheck_all(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, struct sql_get_req what, const struct val *const *rows,
+    uint32_t n, bool *found)
+{
+	struct recheck *all = NEW_N(a, struct recheck, n + 1), *end = all;
+
+	for (uint32_t i = 0; i < n; i++) {
+		if (!found[i])
+			continue;
+		*end = (struct recheck){k, STR_NONE, rows[i], &found[i]};
+		TRY(sql_foreign_of_child(a, k, rows[i], &end->key));
+		TRY(sql_foreign_route(a, &end->in, &end->key));
+		found[i] = false;
+		end += end->in != NULL;
 	}
-	return any;
+	qsort(all, (size_t)(end - all), sizeof *all, by_parent);
+	for (struct recheck *r = all, *next = r; r < end; r = next) {
+		while (next < end && next->in == r->in)
+			next++;
+		TRY(recheck_in_table(src, a, what, r, (uint32_t)(next - r)));
+	}
+	return NULL;
+}
+
+struct err *
+sql_foreign_recheck(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, const struct val *const *rows, uint32_t n, bool *found)
+{
+	const struct sql_get_req what = {.fresh = true,
+	    .anywhere = true,
+	    .lock.always = true,
+	    .lock.strength = SQL_ROW_KEY_SHARE};
+
+	return recheck_all(k, src, a, what, rows, n, found);
+}
+
+/* A parent's new spelling leaves its entry as it is, so COMMIT would not look
+ * for new children. The lock on the entry keeps them out instead. */
+struct err *
+sql_children_unequal(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, const struct sql_children_req *req, bool *found)
+{
+	struct arena *scratch = arena_new(a, "row");
+	struct sql_children *c = NULL;
+	const struct sql_get_req lock = {.fresh = true,
+	    .anywhere = true,
+	    .lock.always = true,
+	    .lock.strength = SQL_ROW_UPDATE};
+	bool more = true, equal = true;
+	struct err *e;
+
+	TRY((k->routes ? get_in_partitions : get_in_table)(k, src, a, lock,
+	    req->keys, req->n_keys, NEW_N(a, bool, req->n_keys)));
+	e = sql_children_open(k, src, a, req, &c);
+	while (!e && more && equal) {
+		struct sql_row row;
+
+		arena_reset(scratch);
+		e = sql_children_next(c, scratch, &row, &more);
+		if (!e && more)
+			e = sql_foreign_recheck(k, src, scratch,
+			    &(const struct val *){row.vals}, 1, &equal);
+	}
+	sql_children_close(c);
+	*found = !equal;
+	return e;
 }
 
 /* ---- all children ---- */
@@ -592,18 +713,22 @@ look_at_parents(struct orphans *o, struct arena *a)
 	struct sql_get_req what = {.table = o->k->key};
 	struct str *keys = NEW_N(a, struct str, o->n);
 	struct str *wanted = NEW_N(a, struct str, o->n);
+	const struct val **rows = NEW_N(a, const struct val *, o->n);
 	bool *found = NEW_N(a, bool, o->n);
 	uint32_t n = o->n, k = 0;
 
 	for (uint32_t i = 0; i < n; i++) {
 		TRY(sql_foreign_of_child(
 		    a, o->k, o->suspects[i].vals, &keys[i]));
+		rows[k] = o->suspects[i].vals;
 		if (keys[i].len)
 			wanted[k++] = keys[i];
 	}
 	if (k)
 		TRY((o->k->routes ? get_in_partitions : get_in_table)(
 		    o->k, o->src, a, what, wanted, k, found));
+	if (o->k->equality)
+		TRY(recheck_all(o->k, o->src, a, what, rows, k, found));
 	o->n = k = 0;
 	for (uint32_t i = 0; i < n; i++)
 		if (!keys[i].len || !found[k++])

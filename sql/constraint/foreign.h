@@ -24,6 +24,10 @@ struct sql_foreign {
 	const uint32_t *order;
 	/* Of a partitioned parent (foreign_route.h); otherwise NULL. */
 	struct sql_foreign_routes *routes;
+	/* By pair: the locale by which the parent's column compares. NULL
+	 * unless the index can find a parent that is not equal in that sense.
+	 */
+	const struct str *equality;
 };
 
 static inline bool
@@ -62,6 +66,10 @@ struct err *sql_foreign_of_child(struct arena *a, const struct sql_foreign *k,
     const struct val *row, struct str *out);
 struct err *sql_foreign_of_parent(struct arena *a, const struct sql_foreign *k,
     const struct val *row, struct str *out);
+/* Appends bytes that are the same for rows that are equal by k->equality. `at`
+ * is k->at or k->ref_at. */
+struct err *sql_foreign_spelling(struct arena *a, const struct sql_foreign *k,
+    const struct val *row, const uint32_t *at, struct buf *out);
 /* Back to values, by pair, of the parent's types. */
 struct err *sql_foreign_values(struct arena *a, const struct sql_foreign *k,
     struct str key, struct val *vals);
@@ -98,9 +106,15 @@ struct err *sql_children_any(const struct sql_foreign *k,
 struct err *sql_foreign_parents(const struct sql_foreign *k,
     struct sql_source *src, struct arena *a, const struct str *keys, uint32_t n,
     bool stays, bool *found);
-/* Whether a write of the session to rows under this table id, which may be
- * that of an index, is to ignore the foreign keys that refer to them. */
-bool sql_foreign_ignored(const struct sql_env *env, const struct cl_table *t);
+/* For a foreign key with `equality`. Clears found[i] unless the parent of child
+ * rows[i] also has equal columns. It skips rows whose flag is clear. */
+struct err *sql_foreign_recheck(const struct sql_foreign *k,
+    struct sql_source *src, struct arena *a, const struct val *const *rows,
+    uint32_t n, bool *found);
+/* Likewise. Sets *found to whether such a child lacks an equal parent. */
+struct err *sql_children_unequal(const struct sql_foreign *k,
+    struct sql_source *src, struct arena *a, const struct sql_children_req *req,
+    bool *found);
 
 /* Looks at all children while others write; 23503 for the first that had no
  * parent at some moment. */

@@ -1,5 +1,6 @@
-/* A foreign key compares by the collation of the index that it refers to. Under
- * a nondeterministic one, its keys hold equality keys instead of values. */
+/* A foreign key finds parents by the collation of the index that it refers to.
+ * Under a nondeterministic one, its keys hold equality keys instead of values.
+ */
 #ifndef SQL_CONSTRAINT_FOREIGN_LOCALE_H
 #define SQL_CONSTRAINT_FOREIGN_LOCALE_H
 

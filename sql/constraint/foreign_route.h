@@ -43,4 +43,9 @@ struct err *sql_still_referenced(struct arena *a, const struct sql_env *env,
     const struct sql_foreign *k, struct str key, struct str to,
     const struct val *vals);
 
+/* Sets k->equality, which a check of children needs. sql_foreign_open_in has
+ * done so. */
+void sql_foreign_choose_equality(
+    struct arena *a, const struct cl_catalog *c, struct sql_foreign *k);
+
 #endif

@@ -171,6 +171,21 @@ sql_foreign_of_parent(struct arena *a, const struct sql_foreign *k,
 }
 
 struct err *
+sql_foreign_spelling(struct arena *a, const struct sql_foreign *k,
+    const struct val *row, const uint32_t *at, struct buf *out)
+{
+	for (uint32_t i = 0; i < k->f->n_columns; i++) {
+		struct val v = row[at[i]];
+
+		if (v.null || !carry(k, a, k->parent, k->ref_at[i], &v))
+			break;
+		TRY(ex_equality_key(a, k->equality[i], &v));
+		ex_key_put(out, CL_TAG_NONE, CL_KEY_ASC, v);
+	}
+	return NULL;
+}
+
+struct err *
 sql_foreign_values(struct arena *a, const struct sql_foreign *k, struct str key,
     struct val *vals)
 {

@@ -5,16 +5,41 @@
 #include "cluster/oid.h"
 #include "expr/index_libraries.h"
 #include "expr/table.h"
+#include "sql/bind/compatibility.h"
+#include "sql/bind/text_object.h"
 #include "sql/constraint/foreign_locale.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/partition/cache.h"
 #include "sql/partition/tree.h"
+
+void
+sql_foreign_choose_equality(
+    struct arena *a, const struct cl_catalog *c, struct sql_foreign *k)
+{
+	struct str *own;
+	bool differs = false;
+
+	if (!sql_foreign_has_locale(k) || sql_foreign_is_open(k))
+		return;
+	own = NEW_N(a, struct str, k->f->n_columns);
+	for (uint32_t i = 0; i < k->f->n_columns; i++) {
+		struct str indexed = sql_foreign_locale(k, i);
+
+		own[i] = sql_equality_locale(
+		    a, c, k->parent->columns[k->ref_at[i]].collation);
+		differs |= indexed.len && !str_eq(indexed, own[i]);
+	}
+	if (differs &&
+	    !sql_written_for(a, &(struct sql_env){.ex = k->ex}, SQL_RELEASE_10))
+		k->equality = own;
+}
 
 struct err *
 sql_foreign_open_in(struct arena *a, const struct sql_env *env,
     const struct cl_foreign *f, struct sql_foreign **out)
 {
 	TRY(sql_foreign_open(a, env->ex, env->catalog, f, out));
+	sql_foreign_choose_equality(a, env->catalog, *out);
 	if ((*out)->routes)
 		(*out)->routes->env = env;
 	return NULL;
@@ -50,6 +75,7 @@ sql_foreign_in_partition(const struct sql_foreign *k, const struct cl_table *t,
 		refs[i] = c->id;
 	}
 	TRY(sql_foreign_open(r->arena, k->ex, r->catalog, f, &own));
+	own->equality = k->equality;
 	map_put(r->partitions, MAP_KEY(&t->id), own);
 	*out = own;
 	return NULL;

@@ -15,6 +15,7 @@
 #include "sql/bind/modify/series_rules.h"
 #include "sql/bind/text_object.h"
 #include "sql/constraint/foreign.h"
+#include "sql/constraint/foreign_route.h"
 #include "sql/partition/tree.h"
 
 struct making {
@@ -599,9 +600,11 @@ validate(
 	cl_catalog_keep(c, a);
 	s->as_role = 0;
 	e = o ? sql_foreign_open(a, env->ex, c, &o->u.foreign, &k) : gone(a);
-	if (o && !e)
+	if (o && !e) {
+		sql_foreign_choose_equality(a, c, k);
 		e = sql_foreign_validate_from(
 		    a, env, k, gw_stmt_source(s, a, env), from);
+	}
 	s->as_role = role;
 	return e ? err_copy(a, e) : NULL;
 }

@@ -13,6 +13,7 @@
 #include "gateway/txn/temp.h"
 #include "sql/constraint/exclusion.h"
 #include "sql/constraint/foreign.h"
+#include "sql/constraint/foreign_route.h"
 #include "sql/partition/tree.h"
 
 struct running {
@@ -409,6 +410,7 @@ check_foreign_keys(struct running *x)
 		if (!f->validated)
 			continue;
 		TRY(sql_foreign_open(a, x->env.ex, c, f, &k));
+		sql_foreign_choose_equality(a, c, k);
 		/* gw_referenced_validate runs once all partitions have changed.
 		 */
 		if (k->routes && cl_descends_from(c,

@@ -22,6 +22,7 @@
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
 #include "sql/constraint/foreign.h"
+#include "sql/constraint/foreign_route.h"
 #include "sql/constraint/unique.h"
 #include "sql/exec/prediction.h"
 
@@ -514,6 +515,7 @@ check_foreign_keys(struct gw_direct_copy *c)
 		struct sql_foreign *k;
 
 		TRY(sql_foreign_open(a, c->env.ex, c->env.catalog, f, &k));
+		sql_foreign_choose_equality(a, c->env.catalog, k);
 		TRY(sql_foreign_validate(
 		    a, &c->env, k, gw_stmt_source(&c->p->stmt, a, &c->env)));
 	}

@@ -228,7 +228,7 @@ note_up(struct sql_exec *x, struct arena *a, struct sql_tie *t,
 {
 	struct arena *kept = x->family->arena;
 	struct sql_need *need;
-	struct str key;
+	struct str key, name;
 
 	if (!e->next)
 		return NULL;
@@ -250,10 +250,19 @@ note_up(struct sql_exec *x, struct arena *a, struct sql_tie *t,
 	if (t->waits)
 		return sql_tie_defer(x, t, SQL_CHECK_PARENT, e->next_key);
 	TRY(sql_foreign_of_child(a, t->k, e->next, &key));
-	if (map_get(t->needed, key))
+	name = key;
+	if (t->k->equality) {
+		struct buf b;
+
+		buf_init(&b, a);
+		buf_str(&b, key);
+		TRY(sql_foreign_spelling(a, t->k, e->next, t->k->at, &b));
+		name = buf_view(&b);
+	}
+	if (map_get(t->needed, name))
 		return NULL;
 	key = arena_str(kept, key);
-	map_put(t->needed, key, t);
+	map_put(t->needed, name, t);
 	t->needs = arena_more(kept, t->needs, t->n, &t->cap, sizeof *t->needs);
 	need = &t->needs[t->n++];
 	*need = (struct sql_need){key,
@@ -483,7 +492,8 @@ sql_ties_parents(const struct sql_ties *ties, struct arena *a,
 		for (uint32_t i = 0; i < n; i++) {
 			const struct sql_foreign *in = ties->up[k]->k;
 
-			if (!parent_of(a, ties->up[k], es[i], &key))
+			if (in->equality ||
+			    !parent_of(a, ties->up[k], es[i], &key))
 				return false;
 			if (!key.len || str_eq(key, last))
 				continue;

@@ -22,7 +22,8 @@ is_needed(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
 
 	*needed = true;
 	return x->family->any_gone
-		   ? sql_children_any(k, x->src, a, &req, needed)
+		   ? (k->equality ? sql_children_unequal : sql_children_any)(
+			 k, x->src, a, &req, needed)
 		   : NULL;
 }
 
@@ -41,6 +42,13 @@ first_of_batch(struct sql_exec *x, const struct sql_tie *t, struct arena *a,
 		keys[n] = needs[n].key;
 	if (n)
 		TRY(sql_foreign_parents(t->k, x->src, a, keys, n, true, found));
+	if (t->k->equality) {
+		const struct val **rows = NEW_N(a, const struct val *, n + 1);
+
+		for (uint32_t i = 0; i < n; i++)
+			rows[i] = needs[i].row;
+		TRY(sql_foreign_recheck(t->k, x->src, a, rows, n, found));
+	}
 	for (uint32_t i = 0; i < n && !*out; i++) {
 		bool needed = false;
 
@@ -123,11 +131,14 @@ find_left(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
 	struct arena *a = arena_new(x->arena, "children");
 	struct sql_children_req req = {
 	    .keys = sql_gone_keys(a, g, n), .n_keys = n, .fresh = true};
+	const struct sql_children_req all = req;
 	struct err *e = at_once ? NULL : still_gone(x, k, a, &req);
 
 	*left = false;
 	if (!e && req.n_keys)
 		e = sql_children_any(k, x->src, a, &req, left);
+	if (!e && !*left && k->equality && req.n_keys < n)
+		e = sql_children_unequal(k, x->src, a, &all, left);
 	if (e)
 		e = err_copy(x->arena, e);
 	arena_free(a);

@@ -300,6 +300,18 @@ meets_hold(const struct gw_stmt *s, const struct sql_read *what)
 	       gw_table_intent(s, what);
 }
 
+/* Such a query may be unable to restart by the time it gets to the child. */
+static bool
+only_locks_child(const struct gw_stmt *s, const struct sql_read *what)
+{
+	return s->needs && is_child(what->table) &&
+	       cl_pending_any(gw_catalog_now(s->worker->catalog)) &&
+	       gw_has_level(s, CL_FEATURE_TABLE_USERS) &&
+	       gw_uses_waits_early(s->view->uses) &&
+	       cl_intent_unpack(gw_table_intent(s, what)).mode ==
+		   CL_ROW_SHARE_MODE;
+}
+
 /* The lasting gate of a table lock shows its barriers without a request. It
  * stops cursors if the lock stops readers, and loads if it stops writers. */
 struct err *
@@ -310,7 +322,9 @@ gw_table_await_early(
 
 	if (!has_session(s))
 		return NULL;
-	if (gw_uses_opens_cursor(s->view->uses) && meets_hold(s, &what))
+	if ((gw_uses_opens_cursor(s->view->uses) ||
+		only_locks_child(s, &what)) &&
+	    meets_hold(s, &what))
 		return gw_view_may_write(s, a, t);
 	if (!gw_gates_any(s->view->uses) ||
 	    (s->snapshot && s->snapshot->past) ||

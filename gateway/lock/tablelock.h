@@ -47,8 +47,8 @@ struct err *gw_table_await_read(struct gw_stmt *s, struct arena *a,
     const struct sql_read *what, uint32_t member);
 /* The same for a table that the statement plans to read. If it waited only on
  * getting there, it could have row locks that the holder needs, and have
- * returned rows that prevent a restart. A cursor that locks rows also waits for
- * a schema hold. */
+ * returned rows that prevent a restart. A query that locks rows also waits for
+ * a schema hold, if it is a cursor or t is a partition or child. */
 struct err *gw_table_await_early(
     struct gw_stmt *s, struct arena *a, const struct cl_table *t);
 /* The same for the tables that a query names. */
@@ -56,7 +56,7 @@ struct err *gw_table_await_named(
     struct gw_stmt *s, struct arena *a, const struct sql_need *needs);
 /* Before a row lock in a partition or child with a schema hold. Returns the
  * error that makes the statement release its rows, wait and restart, if it can.
- * It does not wait early, because it may find no row there. */
+ * A write does not wait early, because it may find no row there. */
 struct err *gw_table_yield_to_hold(
     struct gw_stmt *s, struct arena *a, const struct sql_get_req *what);
 

@@ -577,6 +577,12 @@ gw_uses_can_restart(const struct gw_uses *u)
 	return u->session->can_restart(u->arg);
 }
 
+bool
+gw_uses_waits_early(const struct gw_uses *u)
+{
+	return u->session->waits_early(u->arg);
+}
+
 struct err *
 gw_uses_reach_read(
     const struct gw_stmt *s, struct arena *a, const struct cl_table *t)

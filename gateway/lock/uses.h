@@ -71,6 +71,7 @@ struct gw_uses;
 struct gw_uses_ops {
 	bool (*has_cursor)(void *arg, uint32_t oid); /* that names it */
 	bool (*can_restart)(void *arg);              /* the running statement */
+	bool (*waits_early)(void *arg);
 };
 
 /* Lives in `a`, and needs gw_uses_close before that is freed. */
@@ -103,6 +104,8 @@ uint32_t gw_uses_take_gated(struct gw_uses *u);
 bool gw_uses_opens_cursor(const struct gw_uses *u);
 /* Returns whether the running statement can restart without a trace. */
 bool gw_uses_can_restart(const struct gw_uses *u);
+/* Returns whether it may still wait for a schema hold before its first row. */
+bool gw_uses_waits_early(const struct gw_uses *u);
 /* The transaction has taken an explicit lock. */
 void gw_uses_lock(struct gw_uses *u, uint32_t oid);
 /* The outermost statement has been undone, and will restart after a wait. */

@@ -138,10 +138,24 @@ can_restart(void *arg)
 	return p && !p->run->outer && !s->ops.guesses && gw_restart_is_free(p);
 }
 
+/* A transaction with a snapshot could lose the table by waiting. */
+static bool
+waits_early(void *arg)
+{
+	const struct gw_session *s = gw_session_of(arg);
+	const struct gw_portal *p = s->nesting.portal;
+	uint32_t level = gw_settings_derived(s->settings)->compat_level;
+
+	return p && !p->run->sent && !p->spent && !p->stmt.applied &&
+	       !is_in_snapshot(s) &&
+	       (!level || level >= CL_FEATURE_TABLE_USERS);
+}
+
 void
 gw_session_uses_open(struct gw_session *s)
 {
-	static const struct gw_uses_ops ops = {has_cursor_on, can_restart};
+	static const struct gw_uses_ops ops = {
+	    has_cursor_on, can_restart, waits_early};
 
 	s->relations = gw_pending_view(s->pending)->uses =
 	    gw_uses_open(s->w, s->arena, &s->ops, &ops, s);

@@ -510,6 +510,60 @@ def a_reader_keeps_its_block_across_a_detach():
 
 
 @claim
+def a_locking_query_that_cannot_restart_waits_before_its_first_row():
+    owner, user = fresh(), Session()
+    owner.cur.execute("insert into tree select 1 from generate_series(1, 500);"
+                      "create function locked() returns setof tree language plpgsql"
+                      " as 'begin return query table tree for update; end'")
+    for query in ("select * from locked()",
+                  "select nextval('s') from tree for share",
+                  "select repeat('x', 2000) from tree for update"):
+        owner.cur.execute("begin; alter table leaf2 add check (k > 0)")
+        user.run("begin")
+        result = user.blocked(query, by=owner)
+        equal((query, owner.run("update leaf1 set k = 1; truncate leaf2;"
+                                "insert into leaf2 values (2); commit"),
+               len(result.result()), user.run("commit")), (query, None, 502, None))
+    owner.cur.execute("begin; alter table leaf2 add check (k > 0)")
+    equal(len(user.run("select k from tree where k = 1 for update")), 501)
+    result = user.blocked(
+        "select repeat('x', 2000), case when id = 900 then"
+        " (select k from tree where k > id - 899 for update) end from t", by=owner)
+    equal((owner.run("commit"), len(result.result())), (None, 3000))
+
+
+@claim
+def a_migration_lets_a_running_locking_query_reach_its_partition():
+    owner, user = fresh(), Session("begin")
+    owner.cur.execute("insert into tree select 1 from t")
+    pause = Session("select pg_advisory_lock(1)")
+    result = user.blocked(
+        "select repeat('x', 2000), case nextval('s') when 900"
+        " then pg_advisory_xact_lock(1) end from (table tree for update) x", by=pause)
+    done = owner.blocked("begin; alter table leaf2 add check (k > 0);"
+                         "update leaf1 set k = 1; truncate leaf2; commit", by=user)
+    pause.run("select pg_advisory_unlock(1)")
+    equal((len(result.result()), user.run("commit"), done.result()), (3002, None, None))
+
+
+@claim
+def a_new_spelling_of_a_parent_and_a_new_child_wait_for_each_other():
+    owner, user = fresh(), Session()
+    owner.cur.execute("""
+        create collation any_case
+            (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+        create table tag (name text); insert into tag values ('a'), ('b');
+        create unique index on tag (name collate any_case);
+        create table item (tag text references tag (name))""")
+    child = "insert into item values ('%s')"
+    parent = "update tag set name = upper(name) where name = '%s'"
+    for name, first, second in (("a", child, parent), ("b", parent, child)):
+        owner.cur.execute("begin; " + first % name)
+        result = user.blocked(second % name, by=owner)
+        equal((name, owner.run("commit"), result.result()), (name, None, "23503"))
+
+
+@claim
 def no_inherit_locks_the_child_first():
     owner = fresh()
     owner.run("create table heir () inherits (log)")

@@ -1,4 +1,5 @@
 /* Reading, building and validating the flat form of records. */
+#include "expr/array/array.h"
 #include "expr/record/record_int.h"
 #include "expr/scalar/lsn.h"
 
@@ -169,4 +170,49 @@ ex_record_row_dec(struct arena *a, struct str bytes, struct val *v)
 	v->u.s = arena_str(a, bytes);
 	return cur_done(&r.fields) && (uint8_t)bytes.p[1] == depth + 1 &&
 	       ex_item_fits(bytes.len, depth + 1);
+}
+
+static struct err *
+edit_elements(
+    struct arena *a, ex_record_edit *edit, const void *arg, struct val *v)
+{
+	struct ex_array old = ex_array_open(*v);
+	struct ex_array_builder b;
+	struct val item;
+
+	ex_array_begin(&b, a, old.elem);
+	while (ex_array_next(&old, &item)) {
+		TRY(ex_records_edit(a, edit, arg, &item));
+		TRY(ex_array_add(&b, item));
+	}
+	return ex_array_finish(&b, a, &old.dims, v);
+}
+
+/* The recursion is bounded by the nesting limit of values. */
+struct err *
+ex_records_edit(
+    struct arena *a, ex_record_edit *edit, const void *arg, struct val *v)
+{
+	struct ex_shape names = {0};
+	struct val *fields;
+	uint32_t n;
+
+	if (v->null)
+		return NULL;
+	if (ex_type_elem(v->type))
+		return ex_type_kind(v->type) != EX_KIND_BUILTIN ||
+			       ex_type_elem(v->type) == EX_RECORD
+			   ? edit_elements(a, edit, arg, v)
+			   : NULL;
+	if (!ex_type_is_record(v->type))
+		return NULL;
+	fields = ex_record_values(a, *v, &n);
+	for (uint32_t i = 0; i < n; i++)
+		TRY(ex_records_edit(a, edit, arg, &fields[i]));
+	if (v->type != EX_RECORD)
+		edit(arg, a, v->type, &fields, &n);
+	else if (ex_record_open(*v).named)
+		names = ex_record_shape(a, *v);
+	return ex_record_make(
+	    a, v->type, names.n ? &names : NULL, fields, n, v);
 }

@@ -52,6 +52,13 @@ struct err *ex_record_make(struct arena *a, uint32_t type,
     const struct ex_shape *names, const struct val *values, uint32_t n,
     struct val *out);
 
+/* May replace the *n fields of a record of that type. */
+typedef void ex_record_edit(const void *arg, struct arena *a, uint32_t type,
+    struct val **fields, uint32_t *n);
+/* Rebuilds v, and edits each value of a named row type in it, at any depth. */
+struct err *ex_records_edit(
+    struct arena *a, ex_record_edit *edit, const void *arg, struct val *v);
+
 /* Compares two records as PostgreSQL's operators do: 42804 if the fields that
  * decide have different types, 42883 if they have no order. `equality` selects
  * the wording of that error. The `cmp` of the type never fails. */

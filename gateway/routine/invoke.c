@@ -5,6 +5,7 @@
 #include "expr/upgrade/former.h"
 #include "gateway/plpgsql/call.h"
 #include "gateway/routine/invocation.h"
+#include "gateway/session/cursor_fields.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/internal.h"
 #include "gateway/settings/settings_identity.h"
@@ -294,6 +295,31 @@ run_newest(struct gw_invocation *in, struct arena *a, struct val *out)
 	return e;
 }
 
+/* The body knows the present fields of composite types, unlike its caller. */
+static __attribute__((noinline)) struct err *
+run_for_cursor(struct gw_invocation *in, struct arena *a, struct val *out)
+{
+	const struct gw_portal *cursor = gw_fields_cursor(in->session);
+	struct gw_invocation call = *in;
+	struct val *args;
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < in->routine->n_args; i++)
+		n += cl_arg_is_input(&in->routine->args[i]);
+	if (!in->results || !in->results->rest) {
+		TRY(gw_fields_convert(cursor, a, in->args, n, &args));
+		call.args = args;
+	}
+	TRY(in->routine->language == CL_LANGUAGE_PLPGSQL
+		? run_newest(&call, a, out)
+		: run_activation(&call, a, out));
+	if (!in->results)
+		return gw_fields_check_result(cursor, a, *out);
+	for (const struct gw_set_item *i = in->results->first; i; i = i->next)
+		TRY(gw_fields_check_result(cursor, a, i->value));
+	return NULL;
+}
+
 struct err *
 gw_invoke(struct gw_invocation *in, struct arena *a, struct val *out)
 {
@@ -302,6 +328,8 @@ gw_invoke(struct gw_invocation *in, struct arena *a, struct val *out)
 	TRY(gw_internal_check(in->session, a, in->routine));
 	if (!stmt)
 		return run_between_statements(in, a, out);
+	if (in->callable && gw_fields_cursor(in->session))
+		return run_for_cursor(in, a, out);
 	if (stmt->view && stmt->view->txn &&
 	    in->routine->language == CL_LANGUAGE_PLPGSQL)
 		return run_newest(in, a, out);

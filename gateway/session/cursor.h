@@ -31,7 +31,7 @@ struct err *gw_cursor_next(
     struct gw_portal *c, struct arena *a, struct val **vals);
 
 /* Call it when the session has changed the fields of stored values. It warns if
- * a cursor may still return such values. */
+ * a cursor may still compute with the former ones. */
 void gw_cursors_warn_of_fields(struct gw_session *s, struct arena *a);
 
 #endif

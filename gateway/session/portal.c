@@ -10,6 +10,7 @@
 #include "gateway/schema/journal.h"
 #include "gateway/schema/rebind.h"
 #include "gateway/session/command_event.h"
+#include "gateway/session/cursor_fields.h"
 #include "gateway/session/descriptors.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/internal.h"
@@ -589,13 +590,24 @@ send_row(struct gw_session *s, struct gw_portal *p, struct arena *row,
 }
 
 static struct err *
+own_next(
+    struct gw_portal *p, struct arena *row, bool backward, struct val **vals)
+{
+	TRY(backward ? gw_portal_backward(p, vals)
+		     : gw_portal_forward(p, row, vals));
+	return *vals && p->run->follows_fields
+		   ? gw_fields_convert(p, row, *vals, p->plan->n_columns, vals)
+		   : NULL;
+}
+
+static struct err *
 inner_next(struct gw_portal *p, struct arena *row, struct val **vals)
 {
 	struct err *e;
 
 	if (p->run->inner_limited && !p->run->inner_left)
 		return NULL;
-	e = p->run->inner_backward ? gw_portal_backward(p->inner, vals)
+	e = p->run->inner_backward ? own_next(p->inner, row, true, vals)
 				   : gw_portal_next(p->inner, row, vals);
 	p->inner->failed |= e != NULL;
 	if (*vals && p->run->inner_limited)
@@ -610,7 +622,7 @@ gw_portal_next(struct gw_portal *p, struct arena *row, struct val **vals)
 	if (p->done)
 		return NULL;
 	return p->inner ? inner_next(p, row, vals)
-			: gw_portal_forward(p, row, vals);
+			: own_next(p, row, false, vals);
 }
 
 /* "SELECT 3". Nearly every statement needs one, and printf is slow. */

@@ -1,5 +1,6 @@
 /* The rows of a portal: its position among them, and those that it stores for
  * moving backward or for outliving its transaction. */
+#include "gateway/session/cursor_fields.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/session/txn/txn_snapshot.h"
@@ -139,7 +140,9 @@ take_row(struct gw_portal *p, struct arena *row, struct val **vals)
 		    "Access to the rows was checked with the earlier "
 		    "parameters. Run the query again.");
 	p->run->stepping = true;
-	if (p->run->cursor)
+	if (p->run->cursor && p->run->follows_fields)
+		e = gw_fields_next(p, row, vals);
+	else if (p->run->cursor)
 		e = sql_next(p->run->cursor, row, vals);
 	else if (p->rows && p->run->taken < p->rows->n)
 		*vals = p->rows->rows[p->run->taken];

@@ -189,7 +189,8 @@ gw_cursors_warn_of_fields(struct gw_session *s, struct arena *a)
 		    !returns_records(p->plan->prepared))
 			continue;
 		w = ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "open cursors keep the former fields of composite types");
+		    "open cursors keep the former fields of composite types in "
+		    "their expressions");
 		w->severity = ERR_WARNING;
 		gw_session_notice(s, w);
 		return;

@@ -102,6 +102,7 @@ struct gw_portal_run {
 	 * (txn/txn_definitions.h); NULL until that is needed. */
 	struct cl_catalog *definitions;
 	bool describing, dumping;
+	bool follows_fields; /* cursor_fields.h */
 };
 
 struct gw_savepoint {
@@ -248,6 +249,7 @@ struct gw_session {
 	bool has_written; /* a statement that has ended (txn/txn_xid.h) */
 	struct gw_uses *relations;  /* that its transaction uses */
 	struct gw_doom_watch *doom; /* NULL before its first read set */
+	const struct gw_fields_step *fields_step; /* cursor_fields.c, or NULL */
 };
 
 /* ---- session_io.c ---- */

@@ -3,6 +3,7 @@
 #include "base/guard.h"
 #include "cluster/hierarchy.h"
 #include "expr/upgrade/convert.h"
+#include "gateway/session/cursor_fields.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/session_int.h"
@@ -28,9 +29,12 @@ static bool
 describe_ev(void *arg, struct arena *a, uint32_t oid, struct ex_user_type *out)
 {
 	const struct gw_types *t = arg;
+	const struct gw_portal *cursor = gw_fields_cursor(t->session);
 	struct gw_env env;
 
 	gw_identity_for_output(t->session, gw_names_env(t->session, &env));
+	if (cursor && gw_fields_moved(cursor, oid))
+		env.sql.catalog = cursor->plan->catalog;
 	return sql_user_type_describe(a, &env.sql, oid, out);
 }
 

@@ -1,7 +1,6 @@
 /* Stored records list their fields by position. When a row type gains or loses
  * a field, every table that stores its values is rewritten. */
 #include "cluster/definition.h"
-#include "expr/array/array.h"
 #include "expr/func.h"
 #include "expr/record/record.h"
 #include "gateway/commands/partition/partition.h"
@@ -10,6 +9,7 @@
 #include "gateway/schema/pending.h"
 #include "gateway/schema/stale_index.h"
 #include "gateway/session/cursor.h"
+#include "gateway/session/cursor_fields.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/stored_fields.h"
 #include "sql/bind/user_type.h"
@@ -35,48 +35,20 @@ struct stored {
 	uint32_t table, column;
 };
 
-static struct err *reshape(
-    struct arena *a, const struct gw_reshaping *r, struct val *v);
-
-static struct err *
-reshape_array(struct arena *a, const struct gw_reshaping *r, struct val *v)
+static void
+reshape(const void *arg, struct arena *a, uint32_t type, struct val **fields,
+    uint32_t *n)
 {
-	struct ex_array old = ex_array_open(*v);
-	struct ex_array_builder b;
-	struct val item;
+	const struct gw_reshaping *r = arg;
+	const struct val *old = *fields;
 
-	ex_array_begin(&b, a, old.elem);
-	while (ex_array_next(&old, &item)) {
-		TRY(reshape(a, r, &item));
-		TRY(ex_array_add(&b, item));
-	}
-	return ex_array_finish(&b, a, &old.dims, v);
-}
-
-/* The recursion is bounded by the nesting limit of values. */
-static struct err *
-reshape(struct arena *a, const struct gw_reshaping *r, struct val *v)
-{
-	struct val *old, *fields;
-	uint32_t n;
-
-	if (v->null || ex_type_kind(v->type) == EX_KIND_BUILTIN)
-		return NULL;
-	if (ex_type_elem(v->type))
-		return reshape_array(a, r, v);
-	if (!ex_type_is_record(v->type))
-		return NULL;
-	old = ex_record_values(a, *v, &n);
-	if (v->type != r->type) {
-		for (uint32_t i = 0; i < n; i++)
-			TRY(reshape(a, r, &old[i]));
-		return ex_record_make(a, v->type, NULL, old, n, v);
-	}
-	fields = NEW_N(a, struct val, r->n + 1);
+	if (type != r->type)
+		return;
+	*fields = NEW_N(a, struct val, r->n + 1);
 	for (uint32_t i = 0; i < r->n; i++)
-		fields[i] = r->source[i] < n ? old[r->source[i]]
-					     : val_null(r->types[i]);
-	return ex_record_make(a, v->type, NULL, fields, r->n, v);
+		(*fields)[i] = r->source[i] < *n ? old[r->source[i]]
+						 : val_null(r->types[i]);
+	*n = r->n;
 }
 
 static struct err *
@@ -85,8 +57,7 @@ reshape_ev(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 {
 	(void)n;
 	*out = args[0];
-	return reshape(
-	    ctx->arena, (const struct gw_reshaping *)ctx->call->u.func, out);
+	return ex_records_edit(ctx->arena, reshape, ctx->call->u.func, out);
 }
 
 /* ---- what stores them ---- */
@@ -307,6 +278,7 @@ gw_reshape_run(struct gw_portal *p, struct gw_reshaping *r)
 	for (uint32_t i = 0; r && i < r->n_columns; i++)
 		if (r->columns[i].table)
 			TRY(rewrite_table(p, r, r->columns[i].table));
+	gw_cursors_follow_fields(p->session);
 	if (r)
 		gw_cursors_warn_of_fields(p->session, p->arena);
 	return NULL;

@@ -236,6 +236,8 @@ static struct err *
 prepare_query(
     struct sql_bind *b, const struct sql_stmt *inner, struct sql_prepared *p)
 {
+	struct sql_prepared written = {0};
+
 	TRY(bind_plan(b, inner, p->plan));
 	TRY(sql_params_settle(b));
 	if (p->plan->query)
@@ -244,6 +246,9 @@ prepare_query(
 	else if (p->plan->change && p->plan->change->n_returning)
 		note_collations(b->arena, p->plan->change->returning,
 		    p->plan->change->n_returning, p);
+	if (b->env->for_table && p->plan->query)
+		set_columns(b->arena, &written, p->plan->query->outs,
+		    p->plan->query->n_visible);
 	TRY(sql_check_xmin_order(b, p->plan));
 	TRY(sql_rewrite_queries(b));
 	sql_finish_changes(b, p->plan);
@@ -262,6 +267,10 @@ prepare_query(
 	sql_note_triggers(b->arena, b->env, p);
 	note_call_effects(b, p);
 	describe_plan(b->arena, p);
+	/* Rewriting can bring back a modifier that a cast has removed. */
+	for (uint32_t i = 0; i < written.n_columns && i < p->n_columns; i++)
+		if (written.columns[i].typmod < 0)
+			p->columns[i].typmod = -1;
 	p->plan->points = sql_find_points(b->arena, p);
 	sql_note_kept_columns(b->env->catalog, p);
 	return NULL;

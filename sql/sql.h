@@ -73,6 +73,7 @@ struct sql_env {
 	    const struct cl_table *root, const struct cl_table *leaf);
 	struct sql_part_cache *partitions; /* partition/cache.h; may be NULL */
 	bool for_cursor;   /* a query gets sql_prepared.row_keys */
+	bool for_table;    /* its columns become those of a new table */
 	size_t row_max;    /* row_size_max */
 	bool no_params;    /* a simple query: $1 does not exist */
 	size_t memory_max; /* of one statement's sorts and groups; 0: 256 MiB */

@@ -266,6 +266,17 @@ cast_target(struct sql_ectx *c, const struct sql_expr *e, uint32_t *type,
 	return NULL;
 }
 
+/* A new column must not round or refuse values that its written type allows. */
+static struct expr *
+without_typmod(struct sql_bind *b, struct expr *e)
+{
+	if (e->node == EX_TYPMOD)
+		return sql_node_of(b, EX_COALESCE, e->type, &e, 1, e->position);
+	e = arena_dup(b->arena, e, sizeof *e);
+	e->typmod = -1;
+	return e;
+}
+
 static struct err *
 bind_cast(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
     uint32_t n, struct expr **out)
@@ -285,6 +296,8 @@ bind_cast(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	if (to.domain)
 		(*out)->collation =
 		    sql_declared_collation(c->b, to.domain, NULL);
+	else if (c->b->env->for_table && to.typmod < 0 && (*out)->typmod >= 0)
+		*out = without_typmod(c->b, *out);
 	return NULL;
 }
 

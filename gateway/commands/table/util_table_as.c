@@ -8,8 +8,18 @@
 #include "gateway/session/session_uses.h"
 #include "gateway/session/trace_access.h"
 #include "gateway/session/txn/txn_snapshot.h"
+#include "sql/bind/compatibility.h"
 
 /* ---- the query ---- */
+
+static const struct sql_env *
+query_env(const struct gw_portal *p)
+{
+	struct sql_env *env = arena_dup(p->arena, &p->env, sizeof *env);
+
+	env->for_table = !sql_written_for(p->arena, env, SQL_RELEASE_10);
+	return env;
+}
 
 static struct err *
 bind_select(
@@ -18,7 +28,7 @@ bind_select(
 	const struct sql_prepared *outer = p->plan->prepared;
 	struct sql_prepared *prepared;
 
-	TRY(sql_prepare(p->arena, &p->env, query, outer->params,
+	TRY(sql_prepare(p->arena, query_env(p), query, outer->params,
 	    outer->n_params, &prepared));
 	q->prepared = prepared;
 	q->params = p->params;
@@ -45,8 +55,8 @@ bind_execute(
 				    "AS OF SYSTEM TIME is not supported in "
 				    "this statement"),
 		    "To write old rows back, COPY them to a file first.");
-	TRY(sql_prepare(
-	    p->arena, &p->env, st->stmt, st->given, st->n_given, &prepared));
+	TRY(sql_prepare(p->arena, query_env(p), st->stmt, st->given,
+	    st->n_given, &prepared));
 	if (ex->args.n != prepared->n_params)
 		return err_detail(
 		    ERR(p->arena, ERRCODE_SYNTAX_ERROR,

@@ -13,7 +13,9 @@
 #include "sql/bind/compatibility.h"
 #include "sql/bind/user_type.h"
 #include "sql/constraint/foreign_route.h"
+#include "sql/define/column_expr.h"
 #include "sql/define/computed.h"
+#include "sql/partition/tree.h"
 #include "sql/print/print_object.h"
 
 /* More dependents than this are counted but not listed. */
@@ -79,6 +81,38 @@ add_keys_from_above(const struct dropping *x, const struct cl_object *table,
 	}
 }
 
+/* A partition loses a generated column with its parent, also if it has an
+ * expression of its own that the cause of the drop would not reach. */
+static void
+add_columns_below(const struct dropping *x, const struct gw_dependency *d,
+    struct gw_dependencies *all)
+{
+	const struct cl_table *top = &d->object->u.table, **tree;
+	const struct cl_column *c = &top->columns[d->index];
+	const struct cl_column *cause =
+	    d->on == d->object ? cl_table_column_id(top, d->on_column) : NULL;
+	struct arena *a = x->ch->own;
+	uint32_t n;
+
+	tree = sql_part_tables(a, x->ch->catalog, top, &n);
+	for (uint32_t i = 1; c->generated && i < n; i++) {
+		const struct cl_column *own = cl_table_column(tree[i], c->name);
+
+		if (!own || !own->generated ||
+		    str_eq(own->generated->text, c->generated->text) ||
+		    (cause && sql_generated_reads(a, own, cause->name)))
+			continue;
+		all->items = arena_more(
+		    a, all->items, all->n, &all->cap, sizeof *all->items);
+		all->items[all->n++] = (struct gw_dependency){
+		    .object = cl_find(x->ch->catalog, CL_TABLE, tree[i]->id),
+		    .part = CL_SUB_COLUMN,
+		    .index = (uint32_t)(own - tree[i]->columns),
+		    .on = d->object,
+		    .on_column = c->id};
+	}
+}
+
 static bool
 can_rebuild(const struct dropping *x, const struct cl_object *o)
 {
@@ -141,6 +175,9 @@ find_dependents(struct dropping *x, struct victim *v)
 	if (d->part == CL_SUB_WHOLE && d->object->kind == CL_TABLE &&
 	    !d->object->unnamed)
 		add_keys_from_above(x, d->object, &found);
+	if (d->part == CL_SUB_COLUMN && d->on && d->object->kind == CL_TABLE &&
+	    d->object->u.table.partitioning.strategy)
+		add_columns_below(x, d, &found);
 	spare(x, &env, d->part, &found);
 	v->next = found.items;
 	v->left = found.n;
@@ -374,33 +411,49 @@ only_reads_fields(const struct cl_catalog *c, const struct gw_dependency *d)
 	return true;
 }
 
-static bool
-keeps_column(const struct dropping *x, uint32_t oid, struct str name)
+/* Returns the parent's column that d's is inherited from, unless it goes too.
+ * DROP COLUMN reaches the tables in turn, so it may yet take that one along. */
+static const struct cl_column *
+kept_above(
+    const struct dropping *x, uint32_t oid, const struct gw_dependency *d)
 {
+	const struct gw_dependency *named = &x->victims[x->n - 1]->cause;
+	const struct cl_column *own = d->object->u.table.columns;
 	const struct cl_table *t =
 	    oid ? cl_table_by_oid(x->ch->catalog, oid) : NULL;
-	const struct cl_column *c = t ? cl_table_column(t, name) : NULL;
+	const struct cl_column *c =
+	    t ? cl_table_column(t, own[d->index].name) : NULL;
 
-	return c && !find_victim(
-			x, t->id, CL_SUB_COLUMN, (uint32_t)(c - t->columns));
+	if (!c ||
+	    find_victim(x, t->id, CL_SUB_COLUMN, (uint32_t)(c - t->columns)))
+		return NULL;
+	if (named->part == CL_SUB_COLUMN &&
+	    named->object->id == d->object->id &&
+	    (named->index == d->index ||
+		sql_generated_reads(x->ch->own, c, own[named->index].name)))
+		return NULL;
+	return c;
 }
 
 /* A child's own generation expression can take a column along that its parent
- * still needs. DROP COLUMN is exempt, since it reaches the tables in turn. */
+ * still needs. An inheritance child that alone makes the column a generated one
+ * may lose it, because a migration replaces it by adding it again. */
 static bool
 stays_in_parent(const struct dropping *x, const struct gw_dependency *d)
 {
-	const struct gw_dependency *named = &x->victims[x->n - 1]->cause;
 	const struct cl_table *t = &d->object->u.table;
 
 	if (d->object->kind != CL_TABLE ||
-	    (named->part == CL_SUB_COLUMN && named->object->kind == CL_TABLE))
+	    (x->d->env &&
+		sql_written_for(x->ch->own, x->d->env, SQL_RELEASE_10)))
 		return false;
-	for (uint32_t i = 0; i < t->n_parents; i++)
-		if (keeps_column(x, t->parents[i], t->columns[d->index].name))
+	for (uint32_t i = 0; i < t->n_parents; i++) {
+		const struct cl_column *c = kept_above(x, t->parents[i], d);
+
+		if (c && c->generated)
 			return true;
-	return keeps_column(
-	    x, t->partitioning.parent, t->columns[d->index].name);
+	}
+	return kept_above(x, t->partitioning.parent, d) != NULL;
 }
 
 /* Stored records list their fields by position, and rows are placed by key. */

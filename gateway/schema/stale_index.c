@@ -4,6 +4,7 @@
 #include "cluster/oid.h"
 #include "cluster/publication.h"
 #include "sql/ast/columns.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/expr_rewrite.h"
 #include "sql/bind/stored.h"
 
@@ -78,6 +79,10 @@ gw_index_outlives_column(
 
 	if (d->object->kind != CL_INDEX || x->table != d->on->id ||
 	    cl_ids_have(x->include, x->n_include, d->on_column))
+		return false;
+	/* The rebuild of a constraint can fail, where 0.4.0 dropped it. */
+	if ((x->unique || x->exclusion) &&
+	    sql_written_for(a, env, SQL_RELEASE_10))
 		return false;
 	for (uint32_t i = 0; i < x->n_columns; i++)
 		if (x->columns[i].column == d->on_column ||

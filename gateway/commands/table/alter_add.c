@@ -7,6 +7,7 @@
 #include "gateway/commands/table/alter.h"
 #include "gateway/routine/event.h"
 #include "gateway/schema/stale_index.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/column_expr.h"
 
@@ -92,7 +93,8 @@ plan_row_type(struct gw_edit *e, struct adding *x, const struct cl_column *c)
 
 	for (size_t at = 0;
 	     (index = cl_index_each(e->ch->catalog, old->id, &at));)
-		if (constrains_whole_row(e->ch->own, index))
+		if (constrains_whole_row(e->ch->own, index) &&
+		    !sql_written_for(e->a, &e->env, SQL_RELEASE_10))
 			gw_stale_add(&x->stale, e->ch->catalog, index);
 	if (x->rewrite || c->missing.len)
 		TRY(gw_row_type_unstored(e->a, e->ch->catalog, old));

@@ -38,9 +38,9 @@ alter type line_item alter attribute body type int;
 alter table note alter n type numeric(3, 1);
 select * from samples;
 
--- A cursor keeps the fields that it began with. PostgreSQL shows the new ones.
+-- The expressions of a cursor keep their fields. PostgreSQL's have the new ones.
 begin;
-declare early cursor for select pairs from holder;
+declare early cursor for select pairs, pairs::text from holder;
 alter type pair add attribute extra int;
 fetch early;
 commit;
@@ -86,3 +86,51 @@ create table counted (n int, g int generated always as (n) stored) partition by 
 create table counted_rest partition of counted default;
 alter table counted_rest alter g set expression as (next_of(n));
 drop function next_of cascade;
+-- Nor does DROP COLUMN, unless the parent loses the column too.
+alter table counted add m int, add h int generated always as (m) stored;
+alter table counted_rest alter g set expression as (m);
+alter table counted drop m cascade;
+alter table counted_rest alter g set expression as (next_of(n));
+alter table counted drop m cascade;
+select * from counted order by n;
+-- A partition with its own expression loses the column with its parent.
+create function half(x int) returns int immutable return x / 2;
+alter table counted add m int, add h int generated always as (m) stored, add i int generated always as (half(n)) stored;
+alter table counted_rest alter h set expression as (n), alter i set expression as (n);
+alter table counted drop m cascade;
+drop function half cascade;
+insert into counted values (1);
+select * from counted_rest order by n;
+create table summed (a int, g int generated always as (a) stored);
+create table summed_more (b int, g int generated always as (a + b) stored) inherits (summed);
+alter table summed_more drop b cascade;
+alter table summed drop a cascade;
+select count(*) from summed;
+
+-- A function cannot hand a cursor a value whose fields have moved.
+create type span as (lo int, hi int);
+create function same(s span) returns span language plpgsql as 'begin return s; end';
+begin;
+declare spans cursor for select (same((i, 9)::span)).lo from generate_series(1, 2) i;
+alter type span drop attribute lo;
+fetch spans;
+rollback;
+
+-- These succeed for a program of 0.4.0.
+create table once (a int, b int);
+create unique index on once (a) where not once is not null;
+insert into once values (1, 1), (1, 2);
+alter table once add c int;
+create collation no_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+create table spelled (w text, other text);
+create unique index on spelled (w collate no_case);
+alter table spelled add foreign key (other) references spelled (w);
+insert into spelled values ('a', 'A');
+set skaidb.compatibility_level = 10;
+insert into spelled values ('a', 'A');
+alter table once add c int;
+create unique index on once ((once));
+alter table once drop b;
+select count(*) from pg_indexes where tablename = 'once';
+drop function next_of cascade;
+reset skaidb.compatibility_level;

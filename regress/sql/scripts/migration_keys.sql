@@ -1,0 +1,45 @@
+-- COMMIT ignores each foreign key that was off for a write, and only those.
+\set VERBOSITY terse
+create table team (k int primary key, code int unique);
+create table player (id int primary key, k int references team, code int references team (code));
+insert into team select i, i from generate_series(1, 4) i;
+insert into player select i, i, i from generate_series(1, 4) i;
+alter table team disable trigger all;
+create table coach (k int references team);
+insert into coach values (3);
+delete from team where k = 3;
+begin;
+delete from team where k < 3;
+alter table team enable trigger all;
+commit;
+create table shirt (id int primary key);
+insert into shirt select generate_series(1, 4);
+alter table player disable trigger all;
+alter table player add foreign key (id) references shirt;
+begin;
+delete from player where k = 4;
+delete from team where k = 4;
+insert into player values (4, 4, 4);
+alter table player enable trigger all;
+commit;
+select p.id, t.k from player p left join team t using (k) order by 1;
+
+-- A child that alone generates a column can lose it and add it again.
+create function twice(x int) returns int immutable return 2 * x;
+create table base (n int, g int);
+create table heir (g int generated always as (twice(n)) stored) inherits (base);
+insert into heir values (1);
+drop function twice cascade;
+alter table heir add g int generated always as (3 * n) stored;
+select * from base order by n;
+
+-- A cast without a modifier gives a new column none.
+create table price (n numeric(3, 1), v varchar(4), t timestamp(0)[]);
+create view plain as select n::numeric from price;
+create table wide as select n, n::numeric as a, v::varchar, t::timestamp[], n::numeric(5, 2)::numeric as b from price;
+create table wide_nested as select a, n::numeric from (select n, n::numeric as a from price) s;
+create table wide_grouped as select n, n::numeric as a, v::varchar from price group by n, v::varchar;
+create table wide_view as table plain;
+select attrelid::regclass, attname, format_type(atttypid, atttypmod) from pg_attribute
+    where attrelid in ('wide'::regclass, 'wide_nested'::regclass, 'wide_grouped'::regclass, 'wide_view'::regclass)
+    and attnum > 0 order by attrelid, attnum;

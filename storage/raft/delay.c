@@ -23,9 +23,10 @@
 #define PROBE_US          1500000u
 #define PROBE_ROUND_TRIPS 8u
 #define PROBES_LOST_MAX   2u
-/* Between two local probes. It is no multiple of the usual periods of CPU
- * quotas, or every probe might fall into the same phase. */
+/* The mean time between two local probes. It varies by the golden section,
+ * or every probe might fall into the same phase of a CPU quota's period. */
 #define LOCAL_PAUSE_US 137000u
+#define LOCAL_STEP_US  84671u
 /* With fewer requests in progress, none waits long behind the others. */
 #define FEW_REQUESTS 16u
 /* Committed entries that an overloaded node has yet to apply. */
@@ -52,6 +53,7 @@ struct st_link_delay {
 
 struct st_delay {
 	struct series local;
+	uint32_t phase_us;
 	uint32_t n_links; /* that are measured */
 };
 
@@ -248,9 +250,11 @@ probe_locally(struct st_node *n)
 {
 	uint64_t now = world_mono_us(n->world);
 	uint64_t due = n->delay->n_links
-			   ? now + LOCAL_PAUSE_US
+			   ? now + LOCAL_PAUSE_US / 2 + n->delay->phase_us
 			   : st_tick_within(n, now, n->conf.beat_us);
 
+	n->delay->phase_us =
+	    (n->delay->phase_us + LOCAL_STEP_US) % LOCAL_PAUSE_US;
 	st_rest_until(n, due);
 	if (n->state == ST_NODE_SERVING &&
 	    (n->delay->n_links || n->n_requests >= FEW_REQUESTS))

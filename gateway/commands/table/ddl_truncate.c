@@ -13,6 +13,7 @@
 #include "gateway/schema/pending.h"
 #include "gateway/schema/renumber.h"
 #include "gateway/worker/access.h"
+#include "gateway/worker/worker.h"
 #include "sql/define/computed.h"
 
 /* ---- which tables ---- */
@@ -308,6 +309,26 @@ decide(struct gw_change *ch, void *arg)
 	return NULL;
 }
 
+/* Once the change has committed, an error can only report an unknown outcome.
+ * So a shard without a quorum gets as much time as it would for a sent write.
+ */
+static struct err *
+announce(struct gw_stmt *s, struct arena *a, const struct truncation *x)
+{
+	uint64_t until = s->deadline_us;
+
+	for (unsigned n = 0;; n++) {
+		struct err *e =
+		    gw_tell_replacement(s, a, x->ids, x->n, &x->old);
+
+		if (!e || gw_pending_active(s) ||
+		    !err_is(e, ERRCODE_CANNOT_CONNECT_NOW) ||
+		    world_mono_us(s->worker->world) >= until ||
+		    !gw_stmt_backoff(s, n))
+			return e;
+	}
+}
+
 /* A node that has not heard of the new tables would accept writes to the old
  * ones, which no reader would find. */
 struct err *
@@ -319,7 +340,7 @@ gw_ddl_truncate(struct gw_stmt *s, struct arena *a, const struct gw_truncate *t)
 	TRY(gw_change_run(s, a, decide, &x));
 	if (mutate("truncate_untold"))
 		return NULL;
-	e = gw_tell_replacement(s, a, x.ids, x.n, &x.old);
+	e = announce(s, a, &x);
 	if (!e)
 		return NULL;
 	if (gw_pending_active(s))

@@ -7,6 +7,7 @@
 #include "cluster/catalog.h"
 #include "cluster/row.h"
 #include "regress/sim/acks.h"
+#include "regress/sim/invariants.h"
 #include "regress/sim/replicas.h"
 #include "regress/sim/rows.h"
 #include "regress/sim/scenarios.h"
@@ -269,21 +270,35 @@ wait_for_shards(struct client *c)
 	}
 }
 
+static uint64_t
+count_splits(const struct client *c)
+{
+	struct inv_counts counts;
+
+	invariants_counts(c->run->invariants, &counts);
+	return counts.splits;
+}
+
 /* One row of one copy. A REPAIR that its gateway has given up goes on at the
- * nodes, and may come first: then it takes another row to try this one. */
+ * nodes, and may come first: then it takes another row to try this one.
+ * The same holds after a split, because both halves are rebuilt and counted. */
 static void
 check_damage_is_found(struct client *c)
 {
 	struct repaired out;
 	uint64_t found;
 	int tries = DAMAGES_MAX;
+	bool both_halves;
 
 	do {
+		uint64_t splits = count_splits(c);
+
 		found = metric_total(M_NODE_SCRUB_DIFFERENCES);
 		if (!damage(c) || !repair(c, &out))
 			return;
 		found = metric_total(M_NODE_SCRUB_DIFFERENCES) - found;
-	} while (found > out.different && --tries);
+		both_halves = out.different > 1 && count_splits(c) > splits;
+	} while ((found > out.different || both_halves) && --tries);
 	if (out.different != 1 || !out.rows)
 		run_fail(c->run,
 		    "a damaged row, and %" PRIu64 " copies differ, %" PRIu64

@@ -458,9 +458,9 @@ a_checksum_covers_every_bit(void)
 	CHECK(!st_entry_decode(a, buf_view(&b), &e) && e.summed &&
 	      e.kind == ST_ENTRY_EMPTY);
 	for (size_t bit = 0; bit < 8 * b.len; bit++) {
-		b.p[bit / 8] ^= 1u << bit % 8;
+		b.p[bit / 8] ^= (uint8_t)(1u << bit % 8);
 		CHECK(st_entry_decode(a, buf_view(&b), &e) != NULL);
-		b.p[bit / 8] ^= 1u << bit % 8;
+		b.p[bit / 8] ^= (uint8_t)(1u << bit % 8);
 		CHECK(st_entry_decode(a, str_of(b.p, bit / 8), &e) != NULL);
 	}
 	arena_free(a);

@@ -431,10 +431,10 @@ a_stored_checksum_covers_row_key_and_slot(void)
 	for (size_t bit = 0; bit < 8 * sizeof bytes; bit++) {
 		row = stored;
 		slot = CL_SLOT_ORDERED;
-		bytes[bit / 8] ^= 1u << bit % 8;
+		bytes[bit / 8] ^= (uint8_t)(1u << bit % 8);
 		CHECK(st_has_checksum(row) &&
 		      !st_checksum_verify(STR("key"), &slot, &row));
-		bytes[bit / 8] ^= 1u << bit % 8;
+		bytes[bit / 8] ^= (uint8_t)(1u << bit % 8);
 	}
 }
 

@@ -546,9 +546,9 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 	if ((*out)->domain)
 		sql_domain_collation(
 		    c->b, f->e, f->args, f->n, (*out)->domain, &collation);
-	if (derives)
+	if (derives || !c->b->places_rows)
 		TRY(sql_argument_collation(c->b, *out, &collation));
-	else
+	if (!derives)
 		collation =
 		    sql_type_collation(c->b->env, (*out)->type, collation);
 	if (collation.id || collation.is_explicit || collation.of_field)

@@ -9,6 +9,7 @@
 #include "sql/bind/user_type.h"
 #include "sql/routine/aggregate.h"
 #include "sql/routine/callee.h"
+#include "sql/routine/signature.h"
 
 _Static_assert(offsetof(struct sql_callable, collation) ==
 		       offsetof(struct ex_stored_func, collation) &&
@@ -342,7 +343,9 @@ sql_routine_call(struct sql_bind *b, const struct sql_match *m,
 	}
 	f = describe(b->arena, b->env, r, types);
 	TRY(sql_common_collation(b, inputs, n_inputs, &collation));
-	f->collation = collation.rival ? 0 : collation.id;
+	if (collation.id && !collation.rival &&
+	    !sql_aggregate_number(r, SQL_ROUTINE_OWN_COLLATIONS))
+		f->collation = collation.id;
 	f->element_domain = element_domain(&p);
 	sql_stored_note_result(b->env, f->result.type);
 	for (uint32_t i = 0; f->shape && i < f->shape->n; i++)

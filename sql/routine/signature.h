@@ -10,6 +10,10 @@
  * PostgreSQL. It is kept in pg_temp, and this option has the id of the schema
  * in which it was created and where the session finds it. */
 #define SQL_ROUTINE_HOME "home"
+/* With this option, the parameters of a standard body have the collations of
+ * their types, and not that of the call. Routines of earlier releases lack it,
+ * because indexes and partitions may hold their results. */
+#define SQL_ROUTINE_OWN_COLLATIONS "own_collations"
 
 /* As cl_routine_each, with the session's routines whose home the schema is.
  * `at` starts as zeros. */

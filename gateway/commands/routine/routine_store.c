@@ -7,8 +7,10 @@
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/member_conflict.h"
 #include "sql/bind/new_names.h"
+#include "sql/routine/aggregate.h"
 
 struct store {
 	struct gw_portal *p;
@@ -124,6 +126,17 @@ fix_level(
 		ex_routine_set_level(p->arena, f, level);
 }
 
+/* A standard body that replaces another keeps its rule, for the same reason. */
+static bool
+has_own_collations(struct gw_portal *p, const struct cl_object *old)
+{
+	if (old && old->u.routine.standard_body)
+		return sql_aggregate_number(
+		    &old->u.routine, SQL_ROUTINE_OWN_COLLATIONS);
+	return gw_has_level(&p->stmt, CL_FEATURE_BOUND_DEFINITIONS) &&
+	       !sql_written_for(p->arena, &p->env, SQL_RELEASE_10);
+}
+
 static struct err *
 decide_store(struct gw_change *ch, void *arg)
 {
@@ -143,6 +156,9 @@ decide_store(struct gw_change *ch, void *arg)
 		TRY(sql_member_name_free(ch->arena, ch->catalog, &o));
 	}
 	fix_level(x->p, old, f);
+	if (f->standard_body && has_own_collations(x->p, old))
+		f->options = cl_options_set(ch->arena, f->options,
+		    STR(SQL_ROUTINE_OWN_COLLATIONS), STR("1"));
 	o.id = f->id = old ? old->id : cl_ddl_ids_in(ch->ddl, f->schema, 1);
 	if (old)
 		TRY(gw_upgrade_guard_clause(

@@ -160,6 +160,20 @@ bind_value(struct sql_bind *b, const struct sql_expr *e, struct expr **out)
 	return sql_bind_expr(&c, e, out);
 }
 
+bool
+sql_has_default(const struct cl_column *c)
+{
+	return c->default_sql.len && (!str_eq(c->default_sql, STR("NULL")) ||
+					 c->typmod >= 0 || c->domain);
+}
+
+static bool
+is_plain_null(const struct expr *e, const struct cl_column *c)
+{
+	return e->node == EX_CONST && e->u.con.null && e->type == c->type &&
+	       e->typmod < 0 && c->typmod < 0 && !e->domain && !c->domain;
+}
+
 struct err *
 sql_default_define(struct arena *a, const struct sql_env *env,
     const struct sql_expr *e, struct cl_column *column,
@@ -184,6 +198,12 @@ sql_default_define(struct arena *a, const struct sql_env *env,
 			ex_type_format(a, column->type, -1),
 			ex_type_format(a, bound->type, -1)),
 		    "You will need to rewrite or cast the expression.");
+	if (is_plain_null(bound, column)) {
+		column->default_sql = STR("NULL");
+		column->default_types = NULL;
+		column->n_default_types = 0;
+		return NULL;
+	}
 	TRY(sql_coerce(
 	    &b, bound, column->type, column->typmod, EX_ASSIGNMENT, &bound));
 	sql_literals_normalize(&b, sequences->expr);

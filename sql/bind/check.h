@@ -30,6 +30,8 @@ struct err *sql_check_test(
 struct err *sql_default_define(struct arena *a, const struct sql_env *env,
     const struct sql_expr *e, struct cl_column *column,
     struct sql_pinned *sequences);
+/* As in PostgreSQL, DEFAULT NULL counts only if it has to be coerced. */
+bool sql_has_default(const struct cl_column *c);
 /* The column's default, or else that of its domain, which the caller
  * coerces to the column's type; *out NULL if there is none. */
 struct sql_bind;

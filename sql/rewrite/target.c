@@ -361,7 +361,7 @@ sql_view_check_defaults(struct arena *a, const struct sql_change *ch)
 		const struct cl_column *target;
 
 		for (uint32_t i = 0; i < v->n_columns; i++)
-			if (v->columns[i].default_sql.len)
+			if (sql_has_default(&v->columns[i]))
 				TRY(follow(a, ch, k, i, CL_INSERT, &target));
 	}
 	return NULL;
@@ -405,8 +405,10 @@ sql_target_default(struct sql_bind *b, const struct sql_change *ch,
 			/* As in PostgreSQL, even a domain's default comes
 			 * before that of the table. */
 			TRY(sql_default_bind(b, &v->columns[i], out));
-			if (*out && (v->columns[i].default_sql.len ||
-					!ch->table->columns[index].generated))
+			if (*out &&
+			    (sql_has_default(&v->columns[i]) ||
+				(v->columns[i].domain &&
+				    !ch->table->columns[index].generated)))
 				return sql_assign(
 				    b, ch->table, index, *out, out);
 		}

@@ -236,14 +236,18 @@ check_as_parent(const struct family *f, const struct sql_alter_cmd *cmd)
 	return NULL;
 }
 
+static void
+make_local(struct gw_edit *e, struct cl_check own)
+{
+	own.inherited = false;
+	gw_checks_put(e->a, &e->table->checks, &e->table->n_checks, &own);
+}
+
 /* ADD CHECK with the name of an inherited check makes that one local too. */
 static struct err *
 declare_check(struct gw_edit *e)
 {
-	struct cl_check own = *(const struct cl_check *)e->arg;
-
-	own.inherited = false;
-	gw_checks_put(e->a, &e->table->checks, &e->table->n_checks, &own);
+	make_local(e, *(const struct cl_check *)e->arg);
 	return NULL;
 }
 
@@ -465,18 +469,43 @@ add_checks(
 	return NULL;
 }
 
+struct descendant {
+	const struct family *family;
+	const struct member *member;
+};
+
+/* What ONLY leaves to a child is its own, even if another parent has it too. */
+static void
+keep_dropped(struct gw_edit *e, const struct sql_alter_cmd *cmd)
+{
+	struct cl_table *t = e->table;
+	const struct cl_column *column = cl_table_column(t, str_c(cmd->name));
+	const struct cl_check *check =
+	    cl_inheritable_check(t, str_c(cmd->name));
+
+	if (cmd->kind == SQL_ALTER_DROP_COLUMN && column)
+		e->columns[column - t->columns].inherited = false;
+	if (cmd->kind == SQL_ALTER_DROP_CONSTRAINT && check)
+		make_local(e, *check);
+}
+
 /* New columns are inherited. What the parents have lost is local from now on.
  */
 static struct err *
 mark_origins(struct gw_edit *e)
 {
-	const struct member *m = e->arg;
+	const struct descendant *d = e->arg;
+	const struct family *f = d->family;
+	const struct member *m = d->member;
 	const struct cl_table *old = e->run->t;
 	struct cl_table *t = e->table;
 
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		e->columns[i].inherited |=
 		    e->columns[i].id >= m->was->next_column;
+	for (uint32_t i = 0; f->only && i < f->n_cmds; i++)
+		if (changed_parents(f, m, i))
+			keep_dropped(e, &f->cmds[i]);
 	gw_inherit_release(e->a, e->env.catalog, t);
 	e->cosmetic = true;
 	e->unchanged =
@@ -549,7 +578,8 @@ alter_descendant(
 		if (parent)
 			TRY(add_checks(f, parent, &run));
 	}
-	return gw_alter_edit(&run, NULL, mark_origins, m);
+	return gw_alter_edit(
+	    &run, NULL, mark_origins, &(struct descendant){f, m});
 }
 
 /* ---- the statements ---- */

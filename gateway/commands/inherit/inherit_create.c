@@ -4,6 +4,7 @@
 #include "gateway/commands/target.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/pending_int.h"
+#include "sql/bind/check.h"
 
 #define BAD_COLUMN ERRCODE_INVALID_COLUMN_DEFINITION
 #define MISMATCH   ERRCODE_DATATYPE_MISMATCH
@@ -150,9 +151,9 @@ merge_inherited(struct merging *m, const struct cl_column *from)
 	if (c.generated)
 		m->disputed[i] |=
 		    !str_eq(to->generated->text, c.generated->text);
-	else if (!to->default_sql.len)
+	else if (!sql_has_default(to))
 		take_default(to, &c);
-	else if (c.default_sql.len)
+	else if (sql_has_default(&c))
 		m->disputed[i] |= !str_eq(to->default_sql, c.default_sql);
 	return NULL;
 }

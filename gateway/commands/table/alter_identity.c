@@ -3,6 +3,7 @@
 #include "cluster/oid.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/schema/ddl_grant.h"
+#include "sql/bind/check.h"
 
 const struct cl_sequence *
 gw_identity_sequence(
@@ -66,7 +67,7 @@ add_identity(struct gw_edit *e)
 		    "must be declared NOT NULL before identity can be added");
 	if (gw_is_identity(c))
 		return wrong_state(e, "is already an identity column");
-	if (c->default_sql.len || c->generated)
+	if (sql_has_default(c) || c->generated)
 		return wrong_state(e, "already has a default value");
 	c->flags |=
 	    e->cmd->constraint->always ? CL_COL_ALWAYS : CL_COL_IDENTITY;

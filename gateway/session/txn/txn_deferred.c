@@ -70,6 +70,15 @@ run_unique_checks(struct gw_portal *p, uint32_t oid, bool *left)
 	return NULL;
 }
 
+/* Only the indexes of constraints serve pending checks, and DROP INDEX takes
+ * those only with CASCADE. */
+static bool
+spares_checks(const struct sql_stmt *stmt)
+{
+	return stmt->kind == SQL_STMT_DROP &&
+	       stmt->u.drop.object == SQL_OBJ_INDEX && !stmt->u.drop.cascade;
+}
+
 static struct err *
 check_table(struct gw_portal *p, uint32_t id, const char *verb)
 {
@@ -81,7 +90,8 @@ check_table(struct gw_portal *p, uint32_t id, const char *verb)
 		    "cannot %s \"%.*s\" because it is being used by active "
 		    "queries in this session",
 		    verb, STR_FMT(t->name));
-	if (t && sql_deferred_mark(p->session->deferred))
+	if (t && sql_deferred_mark(p->session->deferred) &&
+	    !spares_checks(p->st->stmt))
 		TRY(run_unique_checks(p, cl_table_oid(t), &pending));
 	if (!pending)
 		return NULL;

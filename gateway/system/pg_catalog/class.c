@@ -2,6 +2,7 @@
 
 #include "cluster/catalog_link.h"
 #include "cluster/options.h"
+#include "sql/bind/check.h"
 #include "sql/bind/large_object.h"
 
 /* ---- from objects ---- */
@@ -290,10 +291,7 @@ gw_attnum(const struct cl_table *t, uint32_t column)
 bool
 gw_has_default(const struct cl_column *c)
 {
-	/* PostgreSQL keeps DEFAULT NULL only if it has to be coerced. */
-	if (str_eq(c->default_sql, STR("NULL")) && c->typmod < 0 && !c->domain)
-		return false;
-	return (c->default_sql.len || c->generated) &&
+	return (sql_has_default(c) || c->generated) &&
 	       !(c->flags & (CL_COL_HIDDEN | CL_COL_DROPPED | CL_COL_ALWAYS |
 				CL_COL_IDENTITY));
 }

@@ -1,5 +1,6 @@
 /* pg_constraint. */
 #include "cluster/catalog_link.h"
+#include "cluster/oid.h"
 #include "expr/scalar/reg.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/partitions.h"
@@ -41,6 +42,18 @@ set_exclusion(struct gw_fill *f, const struct cl_index *x)
 	gw_set_ints(f, "conexclop", oids, x->n_columns);
 }
 
+/* A constraint stays a partition's own if a plain index adopts its index. */
+static bool
+inherits_key(const struct cl_catalog *catalog, const struct gw_pg_class *c)
+{
+	uint32_t oid = gw_class_parent(catalog, c);
+	const struct cl_object *above =
+	    oid ? cl_relation_by_oid(catalog, oid) : NULL;
+
+	return above && above->kind == CL_INDEX ? above->u.index.constraint
+						: oid != 0;
+}
+
 static struct err *
 emit_key(struct gw_fill *f, const struct gw_pg_class *c)
 {
@@ -63,7 +76,7 @@ emit_key(struct gw_fill *f, const struct gw_pg_class *c)
 	gw_set_int(f, "conrelid", cl_table_oid(c->table));
 	gw_set_int(f, "conindid", c->oid);
 	gw_set_ints(f, "conkey", attnums, n);
-	if (gw_class_parent(f->catalog, c))
+	if (inherits_key(f->catalog, c))
 		gw_constraint_inherited(
 		    f, sql_key_oid(gw_class_parent(f->catalog, c)));
 	return gw_emit(f);

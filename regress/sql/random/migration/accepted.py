@@ -30,6 +30,10 @@ IN_BLOCK = r"(?=(?s:.*)\nbegin.*(\n(?!commit$|rollback$).*)*\Z)"
 COLLATED_DOMAIN = r'create domain .* collate "\w+-x-icu"'
 FAILED_DOMAIN = "23514 (value for domain|column .* contains values)"
 PARENT_CHANGE = r"alter table \S+ (rename to|set schema|[a-z ]+ row level security)"
+# An index keeps the implied casts to text of its columns' former types.
+TO_UNSTABLE_TEXT = (r"alter table .* type (real|double precision|bytea|point|box"
+                    r"|polygon|circle)\b")
+TO_CONTAINER = r"alter table .* type (money|\w+range|[\w \"(,)]+\[\]|(\w+\.)?y\d)"
 TYPE_NAME = r'[ :]name\b(?!")'
 
 RULES = [
@@ -70,6 +74,15 @@ RULES = [
     Rule("cast that is not needed", "The order of evaluation is undefined.",
          CASTS, OUTSIDE_DOMAIN, "ok"),
     Rule("cast that is not needed", "As above.", CASTS, "ok", OUTSIDE_DOMAIN),
+    Rule("cast that is not needed", "PostgreSQL folds it to rebuild an empty index.",
+         "alter table .* type |reindex|vacuum|truncate", OUTSIDE_DOMAIN, "ok",
+         after=r"index .*'::(\w+\.)?y\d(?s:.*)\nalter domain \S+ add"),
+    Rule("call that is not needed", "PostgreSQL checks the body while it plans.",
+         "select|update|delete|declare|create .* as select", "42P13 return type", "ok",
+         after=r"returns setof(?s:.*)view .* from f\d\(\)"),
+    Rule("predicate that fails", "Such an index takes the row (indexes.md).",
+         WRITE + "|alter table|refresh", r"2202E|22003 \w+ out of range", "ok",
+         after="index on .* using (brin|gist|spgist) .* where "),
     Rule("cascade beside a restriction", "The order of the deleted rows is undefined.",
          "delete|merge", "ok", "23503 update or delete", after=" on delete "),
 
@@ -90,6 +103,17 @@ RULES = [
          after="create domain .* collate (?s:.*)foreign key"),
     Rule("generated column of a partition", "A bug: PostgreSQL cannot drop its index.",
          "alter table .* set expression", "2BP01 cannot drop (index|constraint)", "ok"),
+    Rule("constraint on a partition's index", "As above, to change a type.",
+         "alter table .* type ", "2BP01 cannot drop (index|constraint)", "ok",
+         after="partition by"),
+    Rule("name of a rebuilt foreign key", "A bug: an internal copy has taken it.",
+         "alter table .* type ", r'42710 constraint "[^"]*_fkey\d', "ok",
+         after="partition by"),
+    Rule("whole row in USING", "A bug: PostgreSQL reads the old row as the new type.",
+         "alter table .* using ", "42804 table row type and query-specified", "ok"),
+    Rule("duplicates in a concurrent refresh",
+         "A bug: PostgreSQL loses equal rows that have a NULL.",
+         "refresh materialized view concurrently", "ok", "23505"),
     Rule("DROP EXPRESSION with grandchildren", "A bug: PostgreSQL does not recurse.",
          "alter table (?!only)", "0A000 .* DROP EXPRESSION must be applied", "ok"),
     Rule("rows left in a default partition",
@@ -102,6 +126,8 @@ RULES = [
          "23514 check .* by some row|23505 could not create|23P01 could not create"),
     Rule("row constant that no longer fits", "A bug: PostgreSQL misreads its bytes.",
          "alter .* type ", "", "0A000 .* used by a row constant"),
+    Rule("row constant that no longer fits", "As above, in the table's own index.",
+         "alter table .* type ", "ok", "22P02", after=r"index .*\)'::(\w+\.)?t\d"),
     Rule("key of a former partition", "A bug: PostgreSQL looks for it in the children.",
          "alter table .* drop constraint", "42704 constraint", "ok", after=" detach "),
     Rule("NOT VALID check of a child", "A bug: PostgreSQL cannot create it again.",
@@ -110,6 +136,9 @@ RULES = [
          "alter table", "ok", "23503 .*: a field is NULL"),
 
     # Only skaidb refuses, or warns.
+    Rule("new column in its own default", "A row literal lacks it (schema-changes.md).",
+         r"alter table .*drop column .*add column .*'::(\w+\.)?t\d", "ok",
+         "22P02 malformed record"),
     Rule("statistics without an order", "As for an index on the column (text.md).",
          "create statistics", "ok", "0A000 statistics are supported only"),
     Rule("orphan with a new primary key", "It counts as a new row (foreign-keys.md).",
@@ -118,6 +147,12 @@ RULES = [
     Rule("pending check of a new primary key", "As above.",
          "alter table|create .*index|truncate|drop", "ok", "55006 .* pending trigger",
          after=r"\nbegin.*(\n(?!commit$|rollback$).*)* set id = "),
+    Rule("pending check of a partition", "PostgreSQL builds its new key regardless.",
+         r"alter table \S+ add (unique|primary)", "ok", "55006 .* pending trigger",
+         after="partition by"),
+    Rule("rewrite with a deferred duplicate", "It builds all keys (known-issues.md).",
+         r"reindex index|alter type \S+ add attribute", "ok", "23505 could not create",
+         after=rf"\A{IN_BLOCK}(?s:.*)add unique .* deferrable"),
     Rule("function under a row literal", "Not supported (user-types.md).",
          r".*'[({]", "", "0A000 a function cannot run SQL statements while"),
     Rule("fields under an own cursor", "Its expressions keep them (cursors.md).",
@@ -179,6 +214,8 @@ RULES = [
          r"(create|alter table) .*\)::text", "", MUTABLE),
     Rule("cast in an immutable expression", "As above.",
          "alter table .* type ", "", MUTABLE, after=r"(index|exclude).*\)::text"),
+    Rule("implied cast in an index", "As above.", TO_UNSTABLE_TEXT, "ok",
+         "42P17 functions in index|42883", after=r"(index|exclude) .*( where |\(\()"),
     Rule("REINDEX in an old snapshot", "The rows have changed since (isolation.md).",
          "reindex", "ok|25001", "40001 could not serialize access due to concurrent",
          after="^begin isolation level repeatable read"),
@@ -274,6 +311,19 @@ RULES = [
     Rule("text of a container",
          "It is immutable here if the text of the elements is (indexes.md).",
          r"(create|alter table) .*\)::text", MUTABLE, "ok"),
+    Rule("implied text of a container", "As above.",
+         TO_CONTAINER, "42P17 functions in index", "ok"),
+    Rule("foreign key on an enum's domain", "It has the enum's operators.",
+         "alter table", "42804 foreign key", "ok",
+         after=r"type (y\d+) as enum(?s:.*)create domain \S+ as \1\b"),
+    Rule("column that only a child generates", "PostgreSQL 15 allows it too.",
+         r"alter table \S+ inherit", "42804 .* must not be a generated", "ok"),
+    Rule("adopted key of a partition", "It goes with the index (partitioning.md).",
+         "drop index", "2BP01 cannot drop index .* other objects", "ok",
+         after=r"\A(?!(?s:.*)foreign key)(?s:.*)partition by"),
+    Rule("view's default for a column with a value", "See views.md.",
+         "insert", "428C9|42601 multiple assignments", "ok",
+         after=r"create view (\S+) (?s:.*)alter table (only )?\1 alter .* set default"),
     Rule("row type in a definition", "PostgreSQL treats it like a stored column.",
          "alter", "0A000 .* because (function|rule) .* uses", "ok"),
     Rule("published column", "Only a row filter fixes its type (schema-changes.md).",

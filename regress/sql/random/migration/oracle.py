@@ -105,13 +105,22 @@ LACKS_CHECK = """select exists (select from pg_inherits
     join pg_constraint p on conrelid = inhparent and contype = 'c' and not connoinherit
     where not exists (select from pg_constraint
                       where conrelid = inhrelid and conname = p.conname))"""
+SURPLUS_COLUMN = """select exists (select from pg_inherits
+    join pg_partitioned_table on partrelid = inhparent
+    join pg_attribute c on attrelid = inhrelid and attgenerated <> ''
+    where not exists (select from pg_attribute
+                      where attrelid = inhparent and attname = c.attname))"""
 
 
 def is_corrupted(session, sql, steps, first_oid):
-    """Three bugs: after a field gets another type, PostgreSQL reads the old bytes of
+    """Four bugs: after a field gets another type, PostgreSQL reads the old bytes of
     stored row constants as that type. And they show the default of a new column, but
     only until the table is rewritten, as by VACUUM FULL. SET EXPRESSION on a child
-    drops the inherited checks on that column."""
+    drops the inherited checks on that column. CASCADE takes a generated column from a
+    parent, but not from a partition that has another expression."""
+    if (sql.endswith(" cascade") and any(" set expression " in s.sql for s in steps)
+            and session.value(SURPLUS_COLUMN) == "t"):
+        return True
     if " set expression " in sql:
         return session.value(LACKS_CHECK) == "t"
     found = RETYPED.match(sql)

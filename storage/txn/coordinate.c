@@ -580,7 +580,8 @@ st_commit(struct st_node *n, struct arena *a, const struct cl_commit *m,
 	run(c);
 	metric_time(M_NODE_PROPOSE_TIME, world_mono_us(n->world) - from);
 	if (out->outcome == CL_APPLIED &&
-	    !st_holder_find(n, (const uint8_t *)m->session.p))
+	    !st_holder_find(n, (const uint8_t *)m->session.p) &&
+	    st_rowlocks_committed(n, (const uint8_t *)m->session.p, m->age))
 		out->failed = CL_COMMIT_UNLOCKED;
 	return NULL;
 }

@@ -801,8 +801,7 @@ lost_shards_stay_and_their_marks_have_a_stored_form(void)
 	buf_init(&b, vec_arena());
 	for (uint16_t i = 0; i < 3; i++)
 		cl_loss_put(&b, (struct cl_loss){CL_ID_FIRST, i == 1 ? 0 : 2});
-	cl_losses_edit(
-	    vec_arena(), rig.catalog, &o.u.placement, buf_view(&b), 0);
+	cl_losses_edit(b.arena, rig.catalog, &o.u.placement, buf_view(&b), 0);
 	CHECK(cl_transfer_allows_table(rig.catalog, CL_ID_FIRST));
 	put(o);
 	CHECK(!cl_transfer_allows_table(rig.catalog, CL_ID_FIRST));

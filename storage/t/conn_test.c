@@ -81,9 +81,11 @@ send_msg(struct caller *c, enum cl_msg_kind kind, const void *msg)
 	c->kind = 0;
 	net_send(
 	    nr.r.world, c->net, st_frame(nr.node, nr.r.arena, 1, 0, kind, msg));
-	for (int i = 0; i < 300 && !c->closed && !c->kind; i++)
+	/* In these tests, each FAIL ends its connection. */
+	for (int i = 0;
+	     i < 3000 && !c->closed && (!c->kind || c->kind == CL_MSG_FAIL);
+	     i++)
 		rig_sleep(&nr.r, 1000);
-	rig_sleep(&nr.r, 5000);
 }
 
 static struct cl_hello

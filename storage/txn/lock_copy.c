@@ -1,5 +1,6 @@
 #include "storage/txn/lock_copy.h"
 
+#include "base/mutate.h"
 #include "storage/txn/escalated.h"
 #include "storage/txn/key_leases.h"
 #include "storage/txn/rowlocks_int.h"
@@ -112,6 +113,26 @@ st_copies_of_leases(struct st_copies *c, struct st_node *n)
 	     table++) {
 		lease.key = table_key(c->arena, table);
 		st_copies_add(c, lease);
+	}
+}
+
+void
+st_copies_of_silence(struct st_copies *c, struct st_node *n)
+{
+	uint64_t now = world_watch_us(n->world);
+
+	for (uint32_t i = 0, listed = c->n; i < listed; i++) {
+		struct str session = c->list[i].session;
+		const struct st_holder *h;
+
+		if (i && str_eq(session, c->list[i - 1].session))
+			continue;
+		h = st_holder_find(n, (const uint8_t *)session.p);
+		if (h && !h->n_barriers &&
+		    now > h->heard_us + CL_ROWS_SILENT_US / 2 &&
+		    !mutate("copy_renews_holder"))
+			st_copies_add(c, st_copy_for(c, &h->by, ST_COPY_SILENCE,
+					     CL_ROW_KEY_SHARE));
 	}
 }
 
@@ -243,7 +264,7 @@ st_copy_is_sound(const struct cl_lock_copy *x)
 	case ST_COPY_COVER:
 		return x->age && st_cover_parse(x->key, &keys);
 	default:
-		return x->kind <= ST_COPY_LEASE;
+		return x->kind <= ST_COPY_SILENCE;
 	}
 }
 
@@ -315,6 +336,17 @@ install_alike(struct st_tenure *t, const struct cl_lock_copy *list, uint32_t n)
 		st_holder_leave(t->node, h);
 }
 
+/* The node has its own record of the holders up to the number `known`. */
+static void
+install_silence(struct st_node *n, const struct cl_lock_copy *y, uint64_t known)
+{
+	struct st_holder *h = st_holder_find(n, (const uint8_t *)y->session.p);
+	uint64_t now = world_watch_us(n->world);
+
+	if (h && h->number > known && now > CL_ROWS_SILENT_US)
+		h->heard_us = now - CL_ROWS_SILENT_US / 2;
+}
+
 static bool
 are_alike(const struct cl_lock_copy *x, const struct cl_lock_copy *y)
 {
@@ -326,6 +358,8 @@ are_alike(const struct cl_lock_copy *x, const struct cl_lock_copy *y)
 void
 st_copies_install(const struct st_copies *c, struct st_tenure *t)
 {
+	uint64_t known = t->node->rowlocks->last_holder;
+
 	for (uint32_t at = 0, n; at < c->n; at += n) {
 		const struct cl_lock_copy *y = &c->list[at];
 		struct st_lock_owner by = {.age = y->age};
@@ -334,6 +368,8 @@ st_copies_install(const struct st_copies *c, struct st_tenure *t)
 		if (y->kind == ST_COPY_LEASE) {
 			st_key_leases_inherit(
 			    t->node, st_table_of_key(y->key), y->token);
+		} else if (y->kind == ST_COPY_SILENCE) {
+			install_silence(t->node, y, known);
 		} else if (y->kind == ST_COPY_RIVAL) {
 			memcpy(by.session, y->session.p, sizeof by.session);
 			st_tenure_add_rival(

@@ -16,7 +16,8 @@ enum st_copy_kind {
 	ST_COPY_RIVAL = 4,  /* st_tenure.rivals: `token` is the key's hash */
 	ST_COPY_LEASE = 5, /* key leases of the table id `key` end at `token` */
 	ST_COPY_COVER = 6, /* `key` is a table id and two bounds with lengths */
-	ST_COPY_CLAIM = 7  /* `key` is an entry of an exclusion constraint */
+	ST_COPY_CLAIM = 7, /* `key` is an entry of an exclusion constraint */
+	ST_COPY_SILENCE = 8 /* the session has missed a renewal */
 };
 
 struct st_copies {
@@ -43,6 +44,9 @@ void st_copies_of_rows(struct st_copies *c, const struct st_tenure *t,
     const struct st_key_filter *f);
 /* Lists all key leases. The node does not know their groups. */
 void st_copies_of_leases(struct st_copies *c, struct st_node *n);
+/* Marks the listed sessions that have used up half of CL_ROWS_SILENT_US. The
+ * heir gives them only the other half. */
+void st_copies_of_silence(struct st_copies *c, struct st_node *n);
 void st_copies_of_rivals(struct st_copies *c, const struct st_tenure *t);
 /* Lists the waiters for the listed rows. If they are to `leave`, it refuses
  * their requests, which the gateways then repeat at the next leader. */

@@ -216,6 +216,7 @@ listing_new(struct st_node *n, uint32_t heir, const struct cl_row_locks_get *m)
 		listing_free(n, l);
 		return NULL;
 	}
+	st_copies_of_silence(&l->copies, n);
 	st_copies_of_leases(&l->copies, n);
 	/* A stopping node has several heirs. */
 	if (!mutate("waiters_stay_behind"))

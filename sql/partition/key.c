@@ -227,6 +227,17 @@ sql_part_key_reads(
 		   sql_expr_find_column(a, row, column));
 }
 
+uint32_t
+sql_part_key_written_column(const struct sql_part_key *key, uint32_t i)
+{
+	const struct sql_expr *e = key->written[i];
+
+	while (e->kind == SQL_E_COLLATE || e->kind == SQL_E_CAST ||
+	       e->kind == SQL_E_FIELD)
+		e = e->args[0];
+	return e->kind == SQL_E_COLUMN ? key->columns[i] : 0;
+}
+
 const char *
 sql_part_key_name(struct arena *a, const struct sql_part_key *key, uint32_t i)
 {

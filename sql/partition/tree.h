@@ -74,6 +74,10 @@ struct err *sql_part_check_icu(
 /* Whether the key of t, if it has one, reads the column. */
 bool sql_part_key_reads(
     struct arena *a, const struct cl_table *t, const char *column);
+/* The id of the column that element i is written as; 0 for an expression, even
+ * if that is inlined to a column. */
+uint32_t sql_part_key_written_column(
+    const struct sql_part_key *key, uint32_t i);
 /* The name of key column i, or the text of its expression. */
 const char *sql_part_key_name(
     struct arena *a, const struct sql_part_key *key, uint32_t i);

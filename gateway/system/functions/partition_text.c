@@ -20,7 +20,7 @@ element_text(const struct sql_print *p, const struct sql_part_node *level,
 	    .n_references = key->n_references,
 	    .references = key->references};
 
-	if (!level->key.columns[i])
+	if (!sql_part_key_written_column(&level->key, i))
 		return sql_print_index_key(
 		    p, level->table, &index, 0, as_key, out);
 	*out = str_c(sql_print_ident(p->arena,
@@ -40,7 +40,7 @@ put_key(const struct sql_print *p, struct buf *b, const struct cl_table *t,
 	for (uint32_t i = 0; i < level.key.n; i++) {
 		struct str text;
 
-		if (!all && level.key.columns[i])
+		if (!all && sql_part_key_written_column(&level.key, i))
 			continue;
 		TRY(element_text(p, &level, i, all, &text));
 		buf_printf(

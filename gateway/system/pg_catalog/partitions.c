@@ -163,7 +163,8 @@ emit_partitioned(struct gw_fill *f, const struct gw_pg_class *c)
 		const struct sql_opclass *class =
 		    sql_default_opclass(method, e->type);
 
-		attnums[i] = gw_attnum(t, level->key.columns[i]);
+		attnums[i] =
+		    gw_attnum(t, sql_part_key_written_column(&level->key, i));
 		classes[i] = class ? class->oid : 0;
 		collations[i] = gw_collation_oid(e->type, e->collation.id);
 		if (!attnums[i])

@@ -68,3 +68,11 @@ drop index spare;
 insert into waiting values (2, 1, 2, 1);
 commit;
 select * from waiting order by id;
+
+-- A partition key keeps a function or operator that only returns its argument.
+create function itself(x int) returns int immutable language sql as 'select x';
+create function former(x int, y int) returns int immutable return x;
+create operator ### (function = former, leftarg = int, rightarg = int);
+create table keyed (a int, b int, c int, d int) partition by range (itself(a), (b ### 1), (c::int), d);
+select partattrs, pg_get_partkeydef(partrelid), pg_get_expr(partexprs, partrelid)
+    from pg_partitioned_table where partrelid = 'keyed'::regclass;

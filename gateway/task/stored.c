@@ -163,15 +163,18 @@ try_change(struct change *ch, struct gw_stmt *s, struct arena *a)
 	struct cl_catalog *c = gw_catalog_now(catalog);
 	struct cl_ddl *d = cl_ddl_new(a, c);
 	struct gw_proposal p = {.err = NULL};
+	bool was_stored = ch->of->stored;
 
 	s->catalog = c;
 	TRY(plan(ch, a, c, d));
 	if (ch->done)
 		return NULL;
 	TRY(cl_ddl_propose(d, &p.msg));
+	/* A worker that ends during the wait must leave the task's files. */
+	ch->of->stored = true;
 	gw_propose_run(s, a, &p, 1);
 	ch->done = p.outcome == GW_END_APPLIED;
-	ch->of->stored |= ch->done || p.outcome == GW_END_LOST;
+	ch->of->stored = was_stored || ch->done || p.outcome == GW_END_LOST;
 	if (ch->done) {
 		(void)gw_catalog_wait(catalog, p.answer->index, s->deadline_us);
 		return NULL;

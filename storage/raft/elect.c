@@ -287,9 +287,9 @@ refuse(struct st_refusal *out, enum cl_refusal why, uint32_t leader)
 	return NULL;
 }
 
-struct st_group *
-st_group_lead(struct st_node *n, struct st_gid gid, uint64_t catalog,
-    uint64_t deadline_us, struct st_refusal *out)
+static struct st_group *
+await_leadership(struct st_node *n, struct st_gid gid, uint64_t catalog,
+    uint64_t deadline_us, bool serving, struct st_refusal *out)
 {
 	uint64_t asked = world_mono_us(n->world);
 	uint64_t until = asked + LEAD_WAIT_US;
@@ -308,6 +308,8 @@ st_group_lead(struct st_node *n, struct st_gid gid, uint64_t catalog,
 			return refuse(out, why, 0);
 		if (!may_serve(n, gid, &why))
 			return refuse(out, why, 0);
+		if (!serving && st_group_is_leader(g))
+			return g;
 		if (g->state == ST_GROUP_LEADING &&
 		    g->closed_until_us > world_mono_us(n->world)) {
 			cond_wait(&g->changed, g->closed_until_us);
@@ -349,6 +351,20 @@ st_group_lead(struct st_node *n, struct st_gid gid, uint64_t catalog,
 			return refuse(out, CL_REFUSE_LEADER, leader);
 		}
 	}
+}
+
+struct st_group *
+st_group_lead(struct st_node *n, struct st_gid gid, uint64_t catalog,
+    uint64_t deadline_us, struct st_refusal *out)
+{
+	return await_leadership(n, gid, catalog, deadline_us, true, out);
+}
+
+void
+st_group_elect(struct st_node *n, struct st_gid gid, uint64_t catalog,
+    uint64_t deadline_us, struct st_refusal *out)
+{
+	(void)await_leadership(n, gid, catalog, deadline_us, false, out);
 }
 
 static bool

@@ -21,7 +21,11 @@ struct st_group *st_group_open(struct st_node *n, struct st_gid gid,
  * leads it and it is this one's turn. */
 struct st_group *st_group_lead(struct st_node *n, struct st_gid gid,
     uint64_t catalog, uint64_t deadline_us, struct st_refusal *why);
-/* The same for many at once: they are opened side by side, sharing their
+/* The same, without the wait for the term's first commit. That may need the
+ * replica which the caller is about to rebuild. */
+void st_group_elect(struct st_node *n, struct st_gid gid, uint64_t catalog,
+    uint64_t deadline_us, struct st_refusal *why);
+/* st_group_lead for many at once: they are opened side by side, sharing their
  * flushes. True when all serve; else who[i] says for each. */
 bool st_groups_lead(struct st_node *n, const struct st_gid *gids, size_t count,
     uint64_t catalog, uint64_t deadline_us, struct st_refusal *who);

@@ -283,7 +283,7 @@ begin(struct giving *x, uint64_t catalog)
 	}
 	take_release(g, x->from, m);
 	if (!st_group_is_leader(g))
-		st_group_lead(x->node, gid, catalog, x->until_us, &who);
+		st_group_elect(x->node, gid, catalog, x->until_us, &who);
 	if (!st_group_is_leader(g) || !st_group_complete(g) ||
 	    x->node->state > ST_NODE_SERVING) {
 		refuse(x->out, CL_REFUSE_LEADER,

@@ -503,17 +503,24 @@ try_once(struct commit *c)
 
 /* ---- one operation ---- */
 
-/* Between two tries, longer each time; false: it would be too late. */
+/* Between two tries, longer each time; false: it would be too late.
+ * The participants need about as long to abort their parts as the last try
+ * took. An earlier try would fail on those parts, and leave others in turn. */
 static bool
-pause(struct commit *c, uint32_t tries)
+pause(struct commit *c, uint32_t tries, uint64_t tried_us)
 {
 	struct world *w = c->node->world;
+	uint64_t abort_us = tries > 1 ? world_mono_us(w) - tried_us : 0;
 	uint64_t most = (uint64_t)AGAIN_US << (tries < 6 ? tries : 6);
 	uint64_t until;
 
 	if (most > AGAIN_MAX_US)
 		most = AGAIN_MAX_US;
 	until = world_mono_us(w) + 1000 + world_random_below(w, most);
+	if (abort_us > AGAIN_MAX_US)
+		abort_us = AGAIN_MAX_US;
+	if (until < world_mono_us(w) + abort_us)
+		until = world_mono_us(w) + abort_us;
 	return until < c->o.p.deadline_us &&
 	       fiber_sleep(w, until) != WAKE_CANCEL;
 }
@@ -521,6 +528,8 @@ pause(struct commit *c, uint32_t tries)
 static void
 run(struct commit *c)
 {
+	uint64_t tried_us = 0;
+
 	if (!st_operation_begin(&c->o))
 		return;
 	try_once(c);
@@ -528,10 +537,12 @@ run(struct commit *c)
 	for (uint32_t tries = 1;
 	     !c->o.p.out->outcome && !st_operation_known(&c->o); tries++) {
 		CL_ATTEMPT_MOVE(&c->o.p.attempt, CL_ATTEMPT_NEW);
-		if (pause(c, tries))
+		if (pause(c, tries, tried_us)) {
+			tried_us = world_mono_us(c->node->world);
 			try_once(c);
-		else
+		} else {
 			refuse(c, CL_REFUSE_BUSY);
+		}
 	}
 	st_operation_end(&c->o);
 }

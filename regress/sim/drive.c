@@ -10,6 +10,8 @@
 #include "gateway/worker/stmt.h"
 #include "regress/sim/replicas.h"
 #include "regress/sim/rest.h"
+#include "regress/sim/scenarios.h"
+#include "storage/raft/group.h"
 
 #define SECOND 1000000ull
 #define POLL   50000ull
@@ -242,9 +244,28 @@ is_fair(const char *sqlstate)
 	return false;
 }
 
+/* With no sound replica in reach, a corrupt one leads and reports its rows. */
+static bool
+has_last_resort(const struct fleet *f)
+{
+	const struct st_group *g;
+
+	for (uint32_t i = 0; i < f->conf.nodes; i++)
+		for (size_t at = 0; f->nodes[i].ready &&
+				    (g = st_group_next(f->nodes[i].node, &at));)
+			if (g->resync.last_resort)
+				return true;
+	return false;
+}
+
 void
 client_expect_fair(struct client *c, const struct sim_pg_result *r)
 {
+	if (r->status == SIM_PG_ERROR &&
+	    !strcmp(r->sqlstate, ERRCODE_DATA_CORRUPTED) &&
+	    c->run->opts.scenario == &scenario_resync &&
+	    has_last_resort(c->run->fleet))
+		return;
 	if (r->status == SIM_PG_ERROR && !is_fair(r->sqlstate))
 		run_fail(c->run, "unexpected error %s: %s", r->sqlstate,
 		    r->message ? r->message : "");

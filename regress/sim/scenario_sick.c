@@ -540,8 +540,11 @@ slow_reads(struct client *c, struct fleet_node *n)
 static void
 starved_processor(struct client *c, struct fleet_node *n)
 {
+	uint64_t gap_us = rng_between(&c->rng, 90 * MS, 350 * MS);
+
 	sick_of(c)->fault = "starved processor";
-	expect_handover(c, n, "slow", rng_between(&c->rng, 90 * MS, 350 * MS));
+	/* A request waits for half a gap, which must exceed the delay limit. */
+	expect_handover(c, n, "slow", gap_us < 120 * MS ? 120 * MS : gap_us);
 }
 
 static void

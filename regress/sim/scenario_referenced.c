@@ -1,6 +1,7 @@
 /* A foreign key between two partitioned tables. Parents are inserted, deleted
  * and moved, children are added, and a referenced partition is detached and
  * attached again. */
+#include "cluster/feature.h"
 #include "regress/sim/scenarios.h"
 
 #define IDS  3u
@@ -23,7 +24,8 @@ static const char orphans[] = "SELECT id, k FROM c EXCEPT SELECT id, k FROM p";
 static void
 shape(struct fleet_conf *f)
 {
-	f->level = 0; /* the newest */
+	/* Where DETACH waits for a table's users, a late writer is rare. */
+	f->level = f->level ? CL_FEATURE_TABLE_USERS - 1 : 0;
 }
 
 static void

@@ -38,6 +38,9 @@ def arguments(ledger):
     add("--sessions", action="store_true", help="interleave two or three sessions")
     add("--fresh", type=int, metavar="SECONDS", help="run new seeds for so long")
     add("--statements", type=int, metavar="N", help="run new seeds for N statements")
+    add("--first", type=int, metavar="SEED",
+        default=random.SystemRandom().randrange(10 ** 9),
+        help="new seeds are those from here on that the ledger lacks")
     add("--split", type=int, default=1, metavar="N", help="cut tables into N shards")
     add("--shrink", type=int, default=1500, metavar="N",
         help="spend about N statements on shrinking a difference (default 1500)")
@@ -54,18 +57,20 @@ def shape(args):
             + " --sessions" * args.sessions + f" --split {args.split}")
 
 
-def seeds(args, ledger):
+def seeds(args, ledger, job):
     if args.fresh or args.statements:
         deadline = time.monotonic() + (args.fresh or float("inf"))
         counts = ledger.shapes.setdefault(shape(args), Counter())
         goal = counts["statements"] + (args.statements or float("inf"))
+        played = {seed for _, seed in ledger.played}
+        share = itertools.count(args.first + job, args.jobs)
         return itertools.takewhile(
             lambda _: time.monotonic() < deadline and counts["statements"] < goal,
-            itertools.count(random.SystemRandom().randrange(10 ** 9)))
+            (seed for seed in share if seed not in played))
     fixed = SESSION_SEEDS if args.sessions else SEEDS
     ranges = [[int(n) for n in text.split("-")] for text in args.seeds]
     return ([seed for r in ranges for seed in range(r[0], r[-1] + 1)]
-            or (fixed if FULL else fixed[:1]))
+            or (fixed if FULL else fixed[:1]))[job::args.jobs]
 
 
 def run_seed(seed, pair, ledger, args):
@@ -107,9 +112,12 @@ def run_job(args, job):
     ledger, results = Ledger(args.ledger), Counter()
     pair = (ConcurrentPair if args.sessions else Pair)(
         ports(), f"migrations_{job}", args.split)
-    scripts = (Path(args.replay).read_text("utf-8").strip().split("\n\n")
-               if args.replay else seeds(args, ledger))
-    for script in itertools.islice(scripts, job, None, args.jobs):
+    if args.replay:
+        text = Path(args.replay).read_text("utf-8")
+        scripts = text.strip().split("\n\n")[job::args.jobs]
+    else:
+        scripts = seeds(args, ledger, job)
+    for script in scripts:
         passed = (replay(script, pair, args) if args.replay
                   else run_seed(script, pair, ledger, args))
         results[passed] += 1

@@ -13,7 +13,8 @@ Function = namedtuple("Function", "name arguments result kind")
 # An index, constraint, policy or the like. `owner` is its table or domain.
 Part = namedtuple("Part", "kind name owner columns")
 
-# The argument is an OID below those of the script's objects.
+# The argument is an OID below those of the script's objects. At REPEATABLE READ, a
+# session sees two versions of a catalog row that it has changed after another session.
 FUNCTION = """create function public.objects(oid) returns json language plpgsql
 set enable_seqscan = off set enable_bitmapscan = off
 set plan_cache_mode = force_generic_plan as $$ begin return json_build_array(
@@ -23,9 +24,9 @@ array(select json_build_array(c.oid::regclass, relkind,
         from pg_attribute where attrelid = c.oid and attnum > 0 and not attisdropped
         order by attnum),
   (select min(inhparent::regclass::text) from pg_inherits where inhrelid = c.oid),
-  (select partstrat from pg_partitioned_table where partrelid = c.oid),
+  (select partstrat from pg_partitioned_table where partrelid = c.oid limit 1),
   (select atttypid::regtype from pg_partitioned_table, pg_attribute
-   where partrelid = c.oid and attrelid = c.oid and attnum = partattrs[0]))
+   where partrelid = c.oid and attrelid = c.oid and attnum = partattrs[0] limit 1))
   from pg_class c where oid > $1 and relkind in ('r', 'p', 'v', 'm', 'c', 'S')),
 array(select json_build_array(t.oid::regtype, typtype, typbasetype::regtype,
   array(select enumlabel from pg_enum where enumtypid = t.oid order by enumsortorder))
@@ -37,7 +38,7 @@ array(select json_build_array('index', indexrelid::regclass, indrelid::regclass,
   array(select quote_ident(attname) from pg_attribute where indisunique
         and attrelid = indrelid and attnum = any (indkey) order by attnum))
   from pg_index where indexrelid > $1
-    and (select relkind from pg_class where oid = indrelid) <> 't'
+    and (select relkind from pg_class where oid = indrelid limit 1) <> 't'
   union all select json_build_array(
     case contypid when 0 then 'constraint' else 'rule' end, quote_ident(conname),
     case contypid when 0 then conrelid::regclass::text else contypid::regtype::text end,

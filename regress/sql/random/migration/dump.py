@@ -54,9 +54,10 @@ def unequal(theirs, ours):
 
 
 def is_same_view(session, d):
-    """Whether PostgreSQL binds both texts to one tree, apart from column aliases."""
+    """Whether PostgreSQL binds both texts to one tree, apart from column aliases.
+    A view in a cycle of dependencies is dumped as a RULE."""
     found = [VIEW.fullmatch(text) for text in (d.theirs, d.ours)]
-    if not (d.sql.endswith("VIEW") and all(found)):
+    if not (d.sql.endswith(("VIEW", "RULE")) and all(found)):
         return False
     session.must("begin")
     answers = [session.run(f"""create or replace temporary view v as {view[2]};

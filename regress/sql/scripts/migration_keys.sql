@@ -43,3 +43,11 @@ create table wide_view as table plain;
 select attrelid::regclass, attname, format_type(atttypid, atttypmod) from pg_attribute
     where attrelid in ('wide'::regclass, 'wide_nested'::regclass, 'wide_grouped'::regclass, 'wide_view'::regclass)
     and attnum > 0 order by attrelid, attnum;
+
+-- OVERRIDING USER VALUE also sets aside a view's default.
+create table ticket (id int generated always as identity, n int);
+create view counter as table ticket;
+alter view counter alter id set default 70;
+insert into counter (n) overriding user value values (1) returning *;
+insert into counter overriding user value values (50, 2) returning *;
+insert into counter overriding user value select 50, 3 returning *;

@@ -479,11 +479,15 @@ bind_conflict(
 /* ---- the whole ---- */
 
 static struct err *
-bind_defaults(struct sql_bind *b, struct sql_change *ch)
+bind_defaults(
+    struct sql_bind *b, const struct sql_insert *s, struct sql_change *ch)
 {
 	ch->defaults = NEW_N(b->arena, struct expr *, ch->table->n_columns + 1);
 	for (uint32_t i = 0; i < ch->table->n_columns; i++)
-		if (sql_column_visible(&ch->table->columns[i]))
+		if (is_ignored(s, &ch->table->columns[i]))
+			TRY(sql_bind_default(
+			    b, ch->table, i, &ch->defaults[i]));
+		else if (sql_column_visible(&ch->table->columns[i]))
 			TRY(sql_target_default(b, ch, i, &ch->defaults[i]));
 	return NULL;
 }
@@ -499,7 +503,7 @@ sql_bind_merge_insert(
 	uint32_t n;
 	bool mapped = sql_change_maps_columns(ch);
 
-	TRY(bind_defaults(c->b, ch));
+	TRY(bind_defaults(c->b, w->insert, ch));
 	TRY(mapped ? view_columns(c->b, ch, w->insert, &cols, &n)
 		   : insert_columns(c->b, t, w->insert, &cols, &n));
 	TRY(count_matches(c->b, w->insert, cols, n, row->n,
@@ -533,7 +537,7 @@ bind_insert(
 	mapped = sql_change_maps_columns(ch);
 	if (!mapped)
 		TRY(sql_apply_types(b, ch->table, &s));
-	TRY(bind_defaults(b, ch));
+	TRY(bind_defaults(b, s, ch));
 	TRY(mapped ? view_columns(b, ch, s, &cols, &n_cols)
 		   : insert_columns(b, ch->table, s, &cols, &n_cols));
 	TRY(insert_source(b, ch, s, cols, n_cols));

@@ -22,8 +22,9 @@ vector_as_array(struct sql_bind *b, struct expr **e)
 
 /* PostgreSQL makes each such value one element. Every release has given a
  * result for them, so this is no error. */
-static void
-warn_of_domains(struct sql_bind *b, struct expr *const *args, uint32_t n)
+void
+sql_warn_of_array_domains(
+    struct sql_bind *b, struct expr *const *args, uint32_t n)
 {
 	const struct sql_env *env = b->env;
 	struct err *w;
@@ -56,7 +57,7 @@ sql_bind_array(struct sql_bind *b, const struct sql_expr *e, struct expr **args,
 	if (ex_type_is_vector(cast))
 		cast = 0;
 	if (nested && !cast)
-		warn_of_domains(b, args, n);
+		sql_warn_of_array_domains(b, args, n);
 	if (!cast && n == 0)
 		return err_at(
 		    err_hint(ERR(b->arena, ERRCODE_INDETERMINATE_DATATYPE,

@@ -536,7 +536,7 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 		sql_trace_expr(c->b, x, f->args[f->next]);
 	}
 	TRY(sql_derive_collation(c->b, f->e, f->args, f->n, &collation));
-	domain = sql_derive_domain(f->e, f->args, f->n);
+	domain = sql_derive_domain(c->b, f->e, f->args, f->n);
 	derives = has_collatable(f->args, f->n);
 	if (f->e->kind == SQL_E_ARRAY)
 		TRY(bind_array(c, f, out));

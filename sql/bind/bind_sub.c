@@ -189,6 +189,8 @@ bind_value(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 	column = sub->query->outs[0].expr;
 	type = column->type;
 	sub->kind = e->kind == SQL_E_SUBQUERY ? SQL_SUB_SCALAR : SQL_SUB_ARRAY;
+	if (sub->kind == SQL_SUB_ARRAY && ex_type_elem(type))
+		sql_warn_of_array_domains(b, &sub->query->outs[0].expr, 1);
 	if (sub->kind == SQL_SUB_ARRAY)
 		TRY(ex_array_type_of(b->arena,
 		    ex_type_elem(type) ? ex_type_elem(type) : type, &type));

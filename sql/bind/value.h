@@ -78,6 +78,9 @@ struct err *sql_expand_field_star(struct sql_ectx *c, const struct sql_expr *e,
 struct err *sql_bind_array(struct sql_bind *b, const struct sql_expr *e,
     struct expr **args, uint32_t n, uint32_t cast, int32_t typmod,
     struct expr **out);
+/* Warns if the arrays among these elements all have a domain over an array. */
+void sql_warn_of_array_domains(
+    struct sql_bind *b, struct expr *const *args, uint32_t n);
 /* The operands of a run of subscripts that ends in e: the container, then for
  * each subscript its lower bound (NULL without a colon) and its upper bound. */
 const struct sql_expr **sql_subscript_operands(

@@ -5,6 +5,7 @@
 #include "sql/bind/stored_fields.h"
 #include "sql/bind/user_type.h"
 #include "sql/print/print_int.h"
+#include "sql/routine/domains.h"
 #include "sql/routine/literal_input.h"
 
 const char *
@@ -191,12 +192,7 @@ typed_row(struct sql_printer *p, const struct sql_phrase *row, uint32_t type)
 uint32_t
 sql_print_array_below(const struct sql_printer *p, uint32_t domain)
 {
-	const struct cl_object *o;
-
-	while (!(domain & EX_USER_ARRAY) &&
-	       (o = sql_type_object(p->session->catalog, domain)))
-		domain = o->u.type.base.domain;
-	return domain & EX_USER_ARRAY ? domain : 0;
+	return sql_array_below(p->session->catalog, domain);
 }
 
 struct sql_phrase *

@@ -67,9 +67,8 @@ of_case(const struct sql_expr *e, struct expr *const *args, uint32_t n)
 	return e->u.cases.other ? args[n - 1]->domain : 0;
 }
 
-uint32_t
-sql_derive_domain(
-    const struct sql_expr *e, struct expr *const *args, uint32_t n)
+static uint32_t
+of_node(const struct sql_expr *e, struct expr *const *args, uint32_t n)
 {
 	switch (e->kind) {
 	case SQL_E_ARRAY:
@@ -100,6 +99,42 @@ sql_derive_domain(
 	default:
 		return 0;
 	}
+}
+
+uint32_t
+sql_array_below(const struct cl_catalog *c, uint32_t domain)
+{
+	const struct cl_object *o;
+
+	while (domain && !(domain & EX_USER_ARRAY) &&
+	       (o = sql_type_object(c, domain)))
+		domain = o->u.type.base.domain;
+	return domain & EX_USER_ARRAY ? domain : 0;
+}
+
+/* A domain that is not passed on gives way to its base type, which may be an
+ * array of another domain. */
+uint32_t
+sql_derive_domain(struct sql_bind *b, const struct sql_expr *e,
+    struct expr *const *args, uint32_t n)
+{
+	uint32_t domain = of_node(e, args, n);
+	struct expr **bases = NULL;
+
+	for (uint32_t i = 0; !domain && i < n; i++) {
+		uint32_t below =
+		    args[i] && args[i]->domain
+			? sql_array_below(b->env->catalog, args[i]->domain)
+			: 0;
+
+		if (!below || below == args[i]->domain)
+			continue;
+		if (!bases)
+			bases = arena_dup(b->arena, args, n * sizeof *bases);
+		bases[i] = arena_dup(b->arena, args[i], sizeof *args[i]);
+		bases[i]->domain = below;
+	}
+	return bases ? of_node(e, bases, n) : domain;
 }
 
 struct expr *

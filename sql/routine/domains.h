@@ -10,10 +10,12 @@
 
 /* The domain of field i of a record type, or 0. */
 uint32_t sql_field_domain(struct sql_bind *b, uint32_t type, uint32_t i);
+/* The array of a domain that a domain is built on, or 0. */
+uint32_t sql_array_below(const struct cl_catalog *c, uint32_t domain);
 /* The domain that node e passes on from its operands, before they are coerced;
  * or 0. */
-uint32_t sql_derive_domain(
-    const struct sql_expr *e, struct expr *const *args, uint32_t n);
+uint32_t sql_derive_domain(struct sql_bind *b, const struct sql_expr *e,
+    struct expr *const *args, uint32_t n);
 /* Returns a copy of e that has the domain or its array type, whichever fits the
  * type of e. Otherwise returns e. */
 struct expr *sql_with_domain(

@@ -51,3 +51,12 @@ alter view counter alter id set default 70;
 insert into counter (n) overriding user value values (1) returning *;
 insert into counter overriding user value values (50, 2) returning *;
 insert into counter overriding user value select 50, 3 returning *;
+
+-- A domain over an array of a domain passes the inner one on.
+create domain digit as int;
+create domain digits as digit[];
+create table pin (a digits, b digit[], constraint pin_long check (a || a > b));
+insert into pin values ('{1}', '{1}');
+select pg_typeof(a || a), pg_typeof(a[1]), pg_typeof(a[:1]), pg_typeof(coalesce(a, b)),
+    pg_typeof(coalesce(a, a)), pg_typeof(unnest(a)) from pin;
+select pg_get_constraintdef(oid) from pg_constraint where conname = 'pin_long';

@@ -446,6 +446,9 @@ enum cl_index_state { /* numbers are on disk */
 	CL_INDEX_FAILED = 3
 };
 
+/* A key that only casts a column, as from its domain to the base type, has both
+ * `column` and `expr_sql`. The cast matters once the column changes its type.
+ */
 struct cl_index_column {
 	uint32_t column;     /* its id; 0: an expression */
 	uint32_t type;       /* of the values */
@@ -461,6 +464,8 @@ struct cl_index_column {
 	/* Gateways evaluate it, and `expr` only reads their result
 	 * (sql/define/computed.h). */
 	bool computed;
+	/* COLLATE "default" overrides another collation; `collation` is 0. */
+	bool default_collation;
 	/* The ICU locale of a nondeterministic collation, or empty. Keys then
 	 * hold the value's equality key (expr/text/equality.h), from which the
 	 * value cannot be read back. */
@@ -472,6 +477,13 @@ struct cl_index_column {
 	 * unique or global index still hold the value itself. */
 	struct str order_locale;
 };
+
+/* Whether `collation` applies, instead of that of the column or expression. */
+static inline bool
+cl_index_column_collates(const struct cl_index_column *c)
+{
+	return c->collation || c->default_collation;
+}
 
 /* Whether the index holds a collation's key for the column's value. */
 static inline bool

@@ -560,7 +560,7 @@ index_column_sound(const struct cl_index_column *c)
 	bool computed = c->expr.len > 0;
 
 	return computed == (c->column == 0) &&
-	       computed == (c->expr_sql.len > 0);
+	       (!computed || c->expr_sql.len > 0);
 }
 
 /* It is ordered by something; what is computed has its text. */

@@ -249,6 +249,8 @@ static const struct field fields[] = {
     [219] = {CL_TABLE, TEXT, IN_OBJECT(u.table.pkey_alias), 0},
     [224] = {CL_SCHEMA, FLAG, IN_OBJECT(u.schema.unbound), 0},
     [228] = {CL_INDEX, FLAG, IN_OBJECT(u.index.precedes_pkey), 0},
+    [233] = {INDEX_COLUMN, FLAG,
+	offsetof(struct cl_index_column, default_collation), 0},
     [240] = {GROUP, NUMBER, offsetof(struct cl_slot_map, founder), 0},
     [241] = {GROUP, NUMBER, offsetof(struct cl_slot_map, continues), 0},
     [242] = {CL_PLACEMENT, TEXT, IN_OBJECT(u.placement.lost), 0},

@@ -238,6 +238,8 @@
 
 /* Stored SQL records the fields and the reg* constants that it uses. */
 #define CL_FEATURE_BOUND_DEFINITIONS 11u
+/* An index key records COLLATE "default", and a cast that changes no value. */
+#define CL_FEATURE_WRITTEN_KEYS 11u
 /* A scan's filter can tolerate exceeded limits (expr/lenient.h). */
 #define CL_FEATURE_LENIENT_LIMITS 11u
 /* Gateways report the users of relations, and schema changes wait for them. */

@@ -267,6 +267,8 @@ cl_index_level(const struct cl_index *x)
 	for (uint32_t i = 0; i < x->n_columns; i++) {
 		level = higher(level, cl_type_level(x->columns[i].type));
 		level = higher(level, cl_expr_level(x->columns[i].expr));
+		if (x->columns[i].column && x->columns[i].expr_sql.len)
+			level = higher(level, CL_FEATURE_WRITTEN_KEYS);
 	}
 	return level;
 }

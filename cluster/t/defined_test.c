@@ -26,6 +26,8 @@ static const struct cl_check checks[] = {
     {STR("c"), {.text = STR("v"), .timezone = STR("Z")}, .validated = true}};
 static const struct cl_index_column collated[] = {
     {.column = 1, .order_locale = STR("de")}};
+static const struct cl_index_column written[] = {
+    {.column = 1, .expr_sql = STR("a"), .default_collation = true}};
 static const struct cl_stored_sql formula = {.text = STR("b")};
 static const struct cl_column added[] = {{.id = 1,
 					     .name = STR("a"),
@@ -147,6 +149,12 @@ static const struct sample {
 	     .portable_values = true}},
 	"81 00 07 00 02 00 01 01 00 00 00 00 00 00 00 00  c301 00 026465  c401 "
 	"00  c501 00  00"},
+    {{.kind = CL_INDEX,
+	 .u.index = {.table = 7,
+	     .state = CL_INDEX_PUBLIC,
+	     .n_columns = 1,
+	     .columns = written}},
+	"81 00 07 00 02 00 01 01 00 00 0161 00 00 00 00 00  e901 00  00"},
     {{.kind = CL_COLLATION, .u.collation = {.name = STR("c"), .builtin = true}},
 	"81 00 00 0163 00 00 00 00  c701 00  00"},
     {{.kind = CL_TABLE,
@@ -212,6 +220,8 @@ level_of(const struct cl_object *o)
 	if ((o->kind == CL_SCHEMA && o->u.schema.unbound) ||
 	    (o->kind == CL_INDEX && o->u.index.precedes_pkey))
 		return CL_FEATURE_BOUND_DEFINITIONS;
+	if (o->kind == CL_INDEX && o->u.index.columns[0].default_collation)
+		return CL_FEATURE_WRITTEN_KEYS;
 	if (o->kind == CL_TABLE && o->u.table.unverified)
 		return CL_FEATURE_CONVERSION;
 	if (o->kind == CL_EXTENSION && o->u.extension.acls.len)

@@ -154,7 +154,8 @@ inspect_indexes(const struct cl_catalog *c, const struct cl_table *local,
 			const struct cl_index_column *k = &x->columns[i];
 
 			column->indexed |= k->column == id;
-			if (k->column == id && k->collation && is_identity)
+			if (k->column == id && cl_index_column_collates(k) &&
+			    is_identity)
 				collation = ex_collation_oid(k->collation);
 		}
 	}

@@ -195,6 +195,16 @@ check_searchable(struct indexing *x, const struct sql_index_elem *el,
 	    "name.");
 }
 
+static bool
+records_written_keys(const struct indexing *x)
+{
+	const struct cl_cluster *cluster =
+	    cl_catalog_cluster(x->b.env->catalog);
+
+	return cluster && cluster->level >= CL_FEATURE_WRITTEN_KEYS &&
+	       !is_search(x);
+}
+
 /* Decides whether the index holds equality keys. For an expression, out->locale
  * is that of its own collation so far. */
 static struct err *
@@ -206,9 +216,9 @@ bind_equality(struct indexing *x, bool written, struct cl_index_column *out)
 
 	if (col)
 		out->locale = sql_equality_locale(a, c, col->collation);
-	/* The number of the default collation would mean that none was written.
+	/* Where the default collation cannot be recorded, C has its equality.
 	 */
-	if (written && !out->collation && out->locale.len)
+	if (written && !cl_index_column_collates(out) && out->locale.len)
 		(void)ex_collation_find(STR("C"), &out->collation);
 	if (written)
 		out->locale = sql_equality_locale(a, c, out->collation);
@@ -219,7 +229,8 @@ bind_equality(struct indexing *x, bool written, struct cl_index_column *out)
 }
 
 /* COLLATE, the operator class and the order. `own` is the collation of the
- * column or expression. */
+ * column or expression, and out->default_collation tells so far whether that
+ * is another than the default. */
 static struct err *
 bind_options(struct indexing *x, const struct sql_index_elem *el, uint32_t own,
     struct cl_index_column *out)
@@ -231,6 +242,8 @@ bind_options(struct indexing *x, const struct sql_index_elem *el, uint32_t own,
 		collation = el->expr->u.collation;
 	TRY(sql_check_collation(
 	    a, x->b.env, collation, out->type, &out->collation));
+	out->default_collation &=
+	    collation && !out->collation && records_written_keys(x);
 	TRY(bind_equality(x, collation != NULL, out));
 	/* The values of an open table's column may be of any type. */
 	if (is_search(x))
@@ -300,12 +313,42 @@ is_call(const struct sql_expr *e)
 	return e->kind == SQL_E_CALL;
 }
 
+static bool
+is_name(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->type == EX_NAME;
+}
+
+/* The key records its collation apart from its text. */
+static struct sql_expr *
+without_collate(struct sql_expr *e)
+{
+	while (e->kind == SQL_E_COLLATE)
+		e = e->args[0];
+	return e;
+}
+
+/* Whether e casts the column to another type than its declared one. */
+static bool
+casts_column(struct indexing *x, struct sql_expr *e, const struct cl_column *c)
+{
+	bool differs = false;
+	struct sql_declared to;
+
+	for (; (e = without_collate(e))->kind == SQL_E_CAST; e = e->args[0])
+		differs |=
+		    !sql_type_find(x->b.arena, x->b.env, e->u.type, &to) &&
+		    (to.type != c->type || to.domain != c->domain ||
+			to.typmod != c->typmod);
+	return differs && e->kind == SQL_E_COLUMN;
+}
+
 static struct err *
 bind_column(struct indexing *x, const struct sql_index_elem *el,
     struct cl_index_column *out)
 {
 	const struct cl_column *col = NULL;
-	const struct sql_expr *tree;
 	struct expr *e = NULL;
 	uint32_t collation;
 
@@ -325,6 +368,10 @@ bind_column(struct indexing *x, const struct sql_index_elem *el,
 		out->column = col->id;
 		out->type = col->type;
 		collation = col->collation;
+		if (e && casts_column(x, el->expr, col) &&
+		    records_written_keys(x))
+			out->expr_sql = str_c(
+			    sql_deparse(x->b.arena, without_collate(el->expr)));
 	} else {
 		out->type = e->type;
 		collation = e->collation.id;
@@ -337,11 +384,14 @@ bind_column(struct indexing *x, const struct sql_index_elem *el,
 		TRY(encode(
 		    x, e, "index expression", &out->expr, &out->computed));
 		sql_literals_normalize(&x->b, el->expr);
-		/* The column records the collation. */
-		for (tree = el->expr; tree->kind == SQL_E_COLLATE;)
-			tree = tree->args[0];
-		out->expr_sql = str_c(sql_deparse(x->b.arena, tree));
+		out->expr_sql =
+		    str_c(sql_deparse(x->b.arena, without_collate(el->expr)));
 	}
+	/* In a database with the locale C, the binder does not track that a
+	 * name has the collation "C". */
+	out->default_collation =
+	    collation ||
+	    (e ? sql_expr_any(e, is_name, NULL) : out->type == EX_NAME);
 	TRY(bind_options(x, el, collation, out));
 	return check_dimensions(x, out->type, col ? col->typmod : e->typmod);
 }

@@ -149,7 +149,7 @@ define_locales(
 	     c++) {
 		const struct cl_column *of = cl_table_column_id(t, c->column);
 
-		if (of && !c->collation && !c->locale.len)
+		if (of && !cl_index_column_collates(c) && !c->locale.len)
 			c->locale = sql_equality_locale(
 			    ch->arena, ch->catalog, of->collation);
 	}
@@ -186,7 +186,8 @@ gw_index_follow_collations(
 		if (x->exclusion || (of && !c->order_locale.len))
 			c->order_locale = sql_index_order_locale(ch->arena,
 			    ch->catalog, t, x, c,
-			    c->collation || !of ? c->collation : of->collation);
+			    cl_index_column_collates(c) || !of ? c->collation
+							       : of->collation);
 	}
 	x->columns = columns;
 }

@@ -234,7 +234,9 @@ same_index(
 		       str_eq(c->expr, d->expr) && c->computed == d->computed &&
 		       (!c->computed ||
 			   same_text(x, i, c->expr_sql, own, d->expr_sql)) &&
+		       !c->expr_sql.len == !d->expr_sql.len &&
 		       c->collation == d->collation &&
+		       c->default_collation == d->default_collation &&
 		       str_eq(c->opclass, d->opclass);
 	}
 	return same;

@@ -1,5 +1,6 @@
 /* The requests of a table rewrite, and the table and indexes that they define.
  */
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
 #include "expr/text/collation.h"
@@ -309,13 +310,20 @@ index_statement(struct arena *a, const struct cl_table *t,
 
 		if (c->opclass.len)
 			el->opclass = arena_dup(a, &opclass, sizeof opclass);
-		if (c->column)
+		if (!c->expr_sql.len)
 			el->column = arena_cstr(
 			    a, cl_table_column_id(t, c->column)->name);
 		else
 			TRY(parse(a, c->expr_sql, &el->expr));
 	}
 	return x->where_sql.len ? parse(a, x->where_sql, &out->where) : NULL;
+}
+
+static void
+drop_collate(struct cl_index_column *key)
+{
+	key->collation = 0;
+	key->default_collation = false;
 }
 
 /* Binds the columns, expressions and predicate again, for the new types. */
@@ -345,12 +353,12 @@ rebind_index(struct arena *a, const struct sql_env *env,
 		columns[i].type = bound.columns[i].type;
 		columns[i].expr = bound.columns[i].expr;
 		if (!ex_type_is_collatable(columns[i].type))
-			columns[i].collation = 0;
-		if (!columns[i].collation)
+			drop_collate(&columns[i]);
+		if (!cl_index_column_collates(&columns[i]))
 			columns[i].locale = bound.columns[i].locale;
 		columns[i].order_locale =
-		    columns[i].collation || columns[i].opclass.len ||
-			    x->exclusion
+		    cl_index_column_collates(&columns[i]) ||
+			    columns[i].opclass.len || x->exclusion
 			? sql_index_order_locale(a, env->catalog, t, x,
 			      &columns[i], columns[i].collation)
 			: bound.columns[i].order_locale;
@@ -372,6 +380,16 @@ keys_of(struct cl_object *o)
 	return o->kind == CL_INDEX ? &o->u.index : &o->u.statistics.keys;
 }
 
+static uint32_t
+collation_of(const struct cl_column *c)
+{
+	uint32_t collation = c->collation;
+
+	if (!collation && c->type == EX_NAME)
+		(void)ex_collation_find(STR("C"), &collation);
+	return collation;
+}
+
 /* As in PostgreSQL, a COLLATE that only repeats the collation of the key's
  * column does not outlive that. */
 static void
@@ -384,15 +402,45 @@ drop_repeated_collations(
 	x->columns = keys;
 	for (uint32_t i = 0; i < r->bound->n_columns; i++) {
 		const struct cl_column *c = &r->bound->columns[i];
+		uint32_t own = collation_of(c);
 
-		if (c->collation == r->columns[i].collation)
+		if (own == collation_of(&r->columns[i]))
 			continue;
 		for (uint32_t k = 0; k < x->n_columns; k++)
-			if (keys[k].collation == c->collation &&
+			if (keys[k].collation == own &&
 			    (keys[k].column ? keys[k].column == c->id
 					    : sql_text_names(a,
 						  keys[k].expr_sql, c->name)))
-				keys[k].collation = 0;
+				drop_collate(&keys[k]);
+	}
+}
+
+/* Whether something relies on the index's keys being columns. */
+static bool
+serves_as_key(const struct cl_catalog *c, const struct cl_table *t,
+    const struct cl_index *x)
+{
+	const struct cl_foreign *f;
+
+	for (size_t at = 0; (f = cl_foreign_to_rows(c, t->id, &at));)
+		if (cl_foreign_key_in(c, f, t) == x->id)
+			return true;
+	return (x->constraint && !x->exclusion) ||
+	       t->replica_index == cl_index_oid(x);
+}
+
+static void
+keep_plain_columns(struct arena *a, struct cl_index *x)
+{
+	struct cl_index_column *keys =
+	    arena_dup(a, x->columns, x->n_columns * sizeof *keys);
+
+	x->columns = keys;
+	for (uint32_t k = 0; k < x->n_columns; k++) {
+		if (keys[k].column)
+			keys[k].expr_sql = STR_NONE;
+		if (x->constraint && !x->exclusion)
+			keys[k].default_collation = false;
 	}
 }
 
@@ -407,6 +455,9 @@ retype_keys(struct arena *a, const struct gw_rewrite *r,
 
 	if (!sql_written_for(a, r->env, SQL_RELEASE_10))
 		drop_repeated_collations(a, r, keys_of(o));
+	if (o->kind != CL_INDEX ||
+	    serves_as_key(r->env->catalog, r->bound, keys_of(o)))
+		keep_plain_columns(a, keys_of(o));
 	typed = cl_object_copy(a, o);
 	t = gw_rewrite_typed(a, r, t);
 	TRY(sql_definitions_retype(a, r->env, typed, r->bound, t));

@@ -109,9 +109,12 @@ find_unique(const struct gw_alter_run *x, const char *name)
 static bool
 sorts_by_default(const struct cl_table *t, const struct cl_index_column *c)
 {
+	uint32_t own = cl_table_column_id(t, c->column)->collation;
+
+	if (c->default_collation && !ex_collation_is_deterministic(own))
+		return false;
 	return !c->desc && !c->nulls_first && !c->opclass.len &&
-	       (!c->collation ||
-		   c->collation == cl_table_column_id(t, c->column)->collation);
+	       (!c->collation || c->collation == own);
 }
 
 /* Why it cannot stand behind a constraint; NULL: it can. */

@@ -57,7 +57,8 @@ put_key(const struct sql_print *p, struct buf *b, const struct cl_table *t,
 {
 	struct str text;
 
-	if (x->columns[i].column) {
+	if (!x->columns[i].expr_sql.len ||
+	    (x->columns[i].column && x->constraint && !x->exclusion)) {
 		put_column(b, t, x->columns[i].column);
 		return NULL;
 	}
@@ -107,7 +108,8 @@ put_key_options(const struct sql_print *p, struct buf *b,
 	const struct cl_index_column *k = &x->columns[i];
 	const struct cl_column *c = cl_table_column_id(t, k->column);
 
-	if (k->collation && (!c || c->collation != k->collation))
+	if (cl_index_column_collates(k) &&
+	    (!c || c->collation != k->collation || c->type == EX_NAME))
 		buf_printf(b, " COLLATE %s",
 		    sql_collation_name(b->arena, p->env, k->collation));
 	if (k->opclass.len)

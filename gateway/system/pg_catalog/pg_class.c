@@ -299,7 +299,8 @@ set_index_columns(struct gw_fill *f, const struct gw_pg_class *c)
 
 		attnums[i] = x.attnum;
 		collations[i] = gw_collation_oid(x.type,
-		    x.key && x.key->collation ? x.key->collation : collation);
+		    x.key && cl_index_column_collates(x.key) ? x.key->collation
+							     : collation);
 		if (classes_wanted && i < n_keys)
 			classes[i] = class_oid(c, i, x.type);
 		if (x.key)

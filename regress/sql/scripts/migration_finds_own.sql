@@ -19,6 +19,7 @@ alter domain digit validate constraint small;
 -- PostgreSQL makes an array of the domain.
 create domain list as int[];
 select array['{1}'::list, '{2}'::list];
+select array(select '{1}'::list);
 select array['{1}'::list, '{2}'::int[]];
 
 -- A pending check survives a change of the referenced table.
@@ -134,3 +135,14 @@ alter table once drop b;
 select count(*) from pg_indexes where tablename = 'once';
 drop function next_of cascade;
 reset skaidb.compatibility_level;
+
+-- PostgreSQL makes no key of an index on a cast. Such a key stays on the column.
+create domain code as int;
+create table coded (a code, b code);
+create unique index coded_a on coded ((a::int));
+create unique index coded_b on coded ((b::int));
+create table coded_use (a int references coded (a));
+alter table coded add unique using index coded_b;
+alter table coded alter a type bigint, alter b type bigint;
+select pg_get_indexdef('coded_a'::regclass, 1, false) a, pg_get_indexdef('coded_b'::regclass, 1, false) b;
+insert into coded_use values (1);

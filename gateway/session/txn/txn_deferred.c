@@ -70,11 +70,37 @@ run_unique_checks(struct gw_portal *p, uint32_t oid, bool *left)
 	return NULL;
 }
 
-/* Only the indexes of constraints serve pending checks, and DROP INDEX takes
- * those only with CASCADE. */
 static bool
-spares_checks(const struct sql_stmt *stmt)
+keeps_rows_and_keys(const struct sql_alter_table *at)
 {
+	for (uint32_t i = 0; i < at->n_cmds; i++)
+		switch (at->cmds[i].kind) {
+		case SQL_ALTER_OWNER:
+		case SQL_ALTER_SET_DEFAULT:
+		case SQL_ALTER_DROP_DEFAULT:
+		case SQL_ALTER_SET_LOGGED:
+		case SQL_ALTER_SET_UNLOGGED:
+		case SQL_ALTER_REPLICA_IDENTITY:
+		case SQL_ALTER_ENABLE_ROW_SECURITY:
+		case SQL_ALTER_DISABLE_ROW_SECURITY:
+		case SQL_ALTER_FORCE_ROW_SECURITY:
+		case SQL_ALTER_NO_FORCE_ROW_SECURITY:
+			break;
+		default:
+			return false;
+		}
+	return true;
+}
+
+/* Only the indexes of constraints serve pending checks, and DROP INDEX takes
+ * those only with CASCADE. The checks of a partitioned table are those of its
+ * partitions in PostgreSQL, which thus lets the table itself be altered. */
+static bool
+spares_checks(const struct sql_stmt *stmt, const struct cl_table *t)
+{
+	if (stmt->kind == SQL_STMT_ALTER_TABLE)
+		return t->partitioning.strategy &&
+		       keeps_rows_and_keys(&stmt->u.alter_table);
 	return stmt->kind == SQL_STMT_DROP &&
 	       stmt->u.drop.object == SQL_OBJ_INDEX && !stmt->u.drop.cascade;
 }
@@ -91,7 +117,7 @@ check_table(struct gw_portal *p, uint32_t id, const char *verb)
 		    "queries in this session",
 		    verb, STR_FMT(t->name));
 	if (t && sql_deferred_mark(p->session->deferred) &&
-	    !spares_checks(p->st->stmt))
+	    !spares_checks(p->st->stmt, t))
 		TRY(run_unique_checks(p, cl_table_oid(t), &pending));
 	if (!pending)
 		return NULL;

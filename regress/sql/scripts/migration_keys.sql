@@ -60,3 +60,16 @@ insert into pin values ('{1}', '{1}');
 select pg_typeof(a || a), pg_typeof(a[1]), pg_typeof(a[:1]), pg_typeof(coalesce(a, b)),
     pg_typeof(coalesce(a, a)), pg_typeof(unnest(a)) from pin;
 select pg_get_constraintdef(oid) from pg_constraint where conname = 'pin_long';
+
+-- A partitioned table can be altered while the check of a deleted key is pending.
+create table shelf (id int primary key) partition by list (id);
+create table shelf_rest partition of shelf default;
+create table book (shelf int references shelf initially deferred);
+insert into shelf values (1);
+insert into book values (1);
+begin;
+delete from shelf;
+alter table shelf enable row level security, force row level security, replica identity full;
+\set VERBOSITY sqlstate
+commit;
+table shelf;

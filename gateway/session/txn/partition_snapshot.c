@@ -245,12 +245,13 @@ struct place {
 struct places {
 	struct place *items;
 	uint32_t n;
+	uint32_t committed; /* see committed_size */
 };
 
-/* Whether the transaction itself has put t below the root. No other one can
- * take it away, but ROLLBACK TO may. */
-static bool
-is_own_addition(
+/* Returns t without the transaction's own changes, which ROLLBACK TO may undo.
+ * NULL if the transaction has put it below the root. */
+static const struct cl_table *
+as_committed(
     struct gw_portal *p, const struct cl_table *root, const struct cl_table *t)
 {
 	struct gw_worker *w = p->session->w;
@@ -258,12 +259,32 @@ is_own_addition(
 	const struct cl_object *was, *top;
 
 	if (!is_own(p, t->id))
-		return false;
+		return t;
 	committed = gw_view_now(w->view, w);
 	was = cl_relation_by_oid(committed, cl_table_oid(t));
 	top = cl_relation_by_oid(committed, cl_table_oid(root));
-	return !was || !top ||
-	       !cl_descends_from(committed, &was->u.table, &top->u.table);
+	return was && top &&
+		       cl_descends_from(committed, &was->u.table, &top->u.table)
+		   ? &was->u.table
+		   : NULL;
+}
+
+/* The size of the tree without the transaction's own changes. */
+static uint32_t
+committed_size(struct gw_portal *p, struct tree tree)
+{
+	struct gw_worker *w = p->session->w;
+	const struct cl_catalog *committed;
+	const struct cl_object *root;
+	uint32_t i = 0;
+
+	while (i < tree.n && !is_own(p, tree.tables[i]->id))
+		i++;
+	if (i == tree.n)
+		return tree.n;
+	committed = gw_view_now(w->view, w);
+	root = cl_relation_by_oid(committed, cl_table_oid(tree.tables[0]));
+	return root ? tree_of(p->arena, committed, &root->u.table).n : 0;
 }
 
 static struct places *
@@ -272,15 +293,18 @@ places_of(struct gw_portal *p, struct arena *a, struct tree tree)
 	struct places *all = NEW(a, struct places);
 
 	all->items = NEW_N(a, struct place, tree.n);
+	all->committed = committed_size(p, tree);
 	for (uint32_t i = 1; i < tree.n; i++) {
 		const struct cl_table *t = tree.tables[i];
+		const struct cl_table *was = as_committed(p, tree.tables[0], t);
 
-		if (is_own_addition(p, tree.tables[0], t))
+		if (!was)
 			continue;
 		all->items[all->n++] = (struct place){t->id, cl_table_oid(t),
-		    t->partitioning.parent, t->version,
-		    t->n_parents ? STR_NONE
-				 : arena_str(a, t->partitioning.bound->text),
+		    was->partitioning.parent, t->version,
+		    was->n_parents
+			? STR_NONE
+			: arena_str(a, was->partitioning.bound->text),
 		    gw_txn_hides_partition(
 			&p->env, p->arena, tree.tables[0], t)};
 	}
@@ -330,6 +354,7 @@ check_repeatable(struct gw_portal *p, const struct cl_table *t)
 	struct gw_snapshot *snap = p->run->snapshot;
 	uint32_t oid = cl_table_oid(t);
 	const struct places *first;
+	bool grown;
 
 	if (!snap->trees)
 		snap->trees = map_new(snap->arena);
@@ -337,9 +362,9 @@ check_repeatable(struct gw_portal *p, const struct cl_table *t)
 	if (!first)
 		map_put(snap->trees, MAP_KEY(&oid),
 		    places_of(p, snap->arena, tree));
+	grown = first && committed_size(p, tree) > first->committed;
 	for (uint32_t i = 0; first && i < first->n; i++)
-		if (!keeps_place(
-			p, t, &first->items[i], tree.n - 1 > first->n) &&
+		if (!keeps_place(p, t, &first->items[i], grown) &&
 		    !is_own(p, first->items[i].id))
 			return too_old(p->arena, t);
 	return NULL;

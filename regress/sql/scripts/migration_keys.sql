@@ -73,3 +73,33 @@ alter table shelf enable row level security, force row level security, replica i
 \set VERBOSITY sqlstate
 commit;
 table shelf;
+
+-- A block's own changes of the partitions do not make its snapshot too old.
+create table bin (id int, n int) partition by list (id);
+create table bin_1 partition of bin for values in (1);
+create table bin_2 partition of bin for values in (2);
+insert into bin values (1), (2);
+begin isolation level repeatable read;
+create table bin_3 partition of bin for values in (3);
+savepoint s;
+select count(*) from bin;
+alter table bin rename n to m;
+rollback to s;
+select count(*) from bin;
+commit;
+begin isolation level repeatable read;
+savepoint s;
+drop table bin_2;
+select count(*) from bin;
+alter table bin rename n to m;
+rollback to s;
+select count(*) from bin;
+commit;
+begin isolation level repeatable read;
+savepoint s;
+alter table bin detach partition bin_3;
+alter table bin attach partition bin_3 for values in (4);
+select count(*) from bin;
+rollback to s;
+select count(*) from bin;
+commit;

@@ -194,7 +194,7 @@ RULES = [
     Rule("cascade to a key column", "Not supported (user-types.md).",
          "(drop|alter) .* cascade", "", "0A000 cannot drop .* part of the primary key"),
     Rule("fields under a key", "Not supported (schema-changes.md).", "alter", "",
-         "0A000 cannot alter .* of (foreign key|index) .* uses its fields"),
+         "0A000 cannot alter .* of (foreign key|index|table) .* uses its fields"),
     Rule("stored row type of a view", "Not supported (views.md).",
          "create or replace view", "", "0A000 cannot add columns to view"),
     Rule("array of a domain over an array", "Not supported (user-types.md).",
@@ -222,12 +222,6 @@ RULES = [
          "alter table .* type ", "", MUTABLE, after=r"(index|exclude).*\)::text"),
     Rule("implied cast in an index", "As above.", TO_UNSTABLE_TEXT, "ok",
          "42P17 functions in index|42883", after=r"(index|exclude) .*( where |\(\()"),
-    Rule("REINDEX in an old snapshot", "The rows have changed since (isolation.md).",
-         "reindex", "ok|25001", "40001 could not serialize access due to concurrent",
-         after="^begin isolation level repeatable read"),
-    Rule("snapshot before a rewrite",
-         "PostgreSQL shows such a snapshot an empty table (isolation.md).",
-         "", "", "72000"),
     Rule("not supported", "The statement changes nothing (compatibility.md).",
          "", "ok", "0A000"),
 
@@ -342,8 +336,16 @@ RULES = [
          "alter table", "0A000 .* used by a publication", "ok"),
     Rule("bound outside a domain", "Rows are still tested (partitioning.md).",
          ".* for values ", OUTSIDE_DOMAIN + "|2202E", "ok"),
+]
 
-    # Waits for other sessions.
+# A lone session never waits, and its snapshot is never too old.
+SESSION_RULES = [
+    Rule("REINDEX in an old snapshot", "The rows have changed since (isolation.md).",
+         "reindex", "ok|25001", "40001 could not serialize access due to concurrent",
+         after="^begin isolation level repeatable read"),
+    Rule("snapshot before a rewrite",
+         "PostgreSQL shows such a snapshot an empty table (isolation.md).",
+         "", "", "72000"),
     Rule("two schema changes",
          "They exclude each other if their objects are related (schema-changes.md).",
          "create|alter|drop|truncate|refresh|reindex|grant|revoke|comment", "",
@@ -432,7 +434,8 @@ def accepted(d):
                       "chosen name", "copied key"):
         return None
     script = "\n".join(step.sql for step in d.steps)
-    return next((rule.name for rule in RULES if rule.what == d.what
+    rules = RULES + SESSION_RULES * any(step.session for step in d.steps)
+    return next((rule.name for rule in rules if rule.what == d.what
                  and re.match(rule.sql, d.sql) and re.match(rule.theirs, d.theirs)
                  and re.match(rule.ours, d.ours)
                  and re.search(rule.after, script, re.M)), None)

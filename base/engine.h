@@ -96,6 +96,12 @@ bool kv_failed(const struct kv *kv);
 #define ENGINE_LANE_POOL (UINT64_C(1) << 63)
 /* The same, but in threads of a low priority. */
 #define ENGINE_LANE_BACKGROUND (ENGINE_LANE_POOL + 1)
+/* For slow reads that writes wait for. They have no order, and threads of their
+ * own. */
+#define ENGINE_LANE_RESERVED (ENGINE_LANE_POOL + 2)
+/* The slow jobs that can run at once in a lane without order, and in all
+ * ordered lanes together. */
+#define ENGINE_SLOW_JOBS 32u
 
 struct engine_job {
 	struct list link;

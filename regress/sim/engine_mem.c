@@ -420,6 +420,15 @@ done_ev(void *arg)
 	job->done(job->arg, job->result);
 }
 
+/* Of the running job. A process runs one at a time. */
+static uint64_t spent_us;
+
+void
+engine_mem_spend(uint64_t us)
+{
+	spent_us += us;
+}
+
 static void
 run_ev(void *arg)
 {
@@ -430,13 +439,14 @@ run_ev(void *arg)
 	    LIST_ENTRY(l->jobs.next, struct engine_job, link);
 
 	ASSERT(e->magic == ENGINE_MAGIC);
+	spent_us = 0;
 	run_job(e, LIST_ENTRY(l->jobs.next, struct engine_job, link));
 	if (job->durable) {
 		mem_flush(&e->base, done_ev, l);
 		return;
 	}
-	timer_set(e->base.world, &l->timer, after(e, ENGINE_MEM_DONE, l->id),
-	    done_ev, l);
+	timer_set(e->base.world, &l->timer,
+	    after(e, ENGINE_MEM_DONE, l->id) + spent_us, done_ev, l);
 }
 
 static struct lane *
@@ -446,6 +456,8 @@ lane_of(struct engine_mem *e, uint64_t id)
 
 	if (id == ENGINE_LANE_BACKGROUND)
 		id = ENGINE_LANE_POOL;
+	if (id == ENGINE_LANE_RESERVED)
+		id = ENGINE_LANE_ANY;
 	if (id == ENGINE_LANE_ANY) {
 		l = e->spare_lane;
 		if (l)

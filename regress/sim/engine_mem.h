@@ -70,6 +70,8 @@ void engine_mem_forge(struct engine_mem_disk *disk, enum kv_file f,
     struct str key, struct str new_key, struct str stored);
 /* Removes a row's checksum, as if an earlier release had stored the row. */
 void engine_mem_strip(struct engine_mem_disk *disk, struct str key);
+/* In a job: delays its completion, and so its lane. */
+void engine_mem_spend(uint64_t us);
 /* A number that is the same for equal content of all files. */
 uint64_t engine_mem_digest(const struct engine_mem_disk *disk);
 

@@ -33,7 +33,8 @@ static bool
 counts_as_away(const struct engine_job *job)
 {
 	return !job->durable && job->lane != ENGINE_LANE_POOL &&
-	       job->lane != ENGINE_LANE_BACKGROUND;
+	       job->lane != ENGINE_LANE_BACKGROUND &&
+	       job->lane != ENGINE_LANE_RESERVED;
 }
 
 /* ---- back to the loop ---- */
@@ -415,6 +416,10 @@ wt_submit(struct engine *base, struct engine_job *job)
 	}
 	if (job->lane == ENGINE_LANE_BACKGROUND) {
 		st_wt_slow_submit(e->background, job);
+		return;
+	}
+	if (job->lane == ENGINE_LANE_RESERVED) {
+		st_wt_slow_submit(e->slow, job);
 		return;
 	}
 	e->away += counts_as_away(job);

@@ -255,7 +255,9 @@ try_open(struct st_wt *e, struct arena *a, const char *more)
 	    "eviction_dirty_target=%" PRIu64 ",eviction_dirty_trigger=%" PRIu64
 	    ",eviction=(threads_min=1,threads_max=2)%s",
 	    c->cache_bytes,
-	    ST_THREADS_MAX + 2 * ST_WT_SLOW_THREADS + (int)STRAND_THREADS_MAX +
+	    ST_THREADS_MAX +
+		(int)(ST_WT_SLOW_THREADS + ST_WT_BACKGROUND_THREADS +
+		      STRAND_THREADS_MAX) +
 		32,
 	    c->log_file_bytes, e->compressed ? ",compressor=snappy" : "",
 	    dirty_target(e->dirty_max), e->dirty_max, more);

@@ -22,7 +22,9 @@
 #include "storage/engine/prefill.h"
 #include "storage/engine/space.h"
 
-#define ST_WT_SLOW_THREADS 16
+/* For the ordered lanes, and for the three others that are no background. */
+#define ST_WT_SLOW_THREADS       (4 * ENGINE_SLOW_JOBS)
+#define ST_WT_BACKGROUND_THREADS 16u
 
 extern const char *const st_wt_uris[KV_FILES];
 

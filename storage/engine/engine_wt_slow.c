@@ -4,16 +4,23 @@
  * every later job of that lane until none is left here, which keeps the lane's
  * order. Threads are started when all others are busy.
  *
+ * The ordered lanes are one class of jobs, and so is each other lane. No class
+ * can take the threads of another. A few threads suffice for quick jobs, so a
+ * class gets more only in place of those that are held by long ones.
+ *
  * Background jobs have a second pool, because a thread without privileges
  * cannot raise its priority again. */
 #include <pthread.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "base/world_real.h"
 #include "storage/engine/engine_wt_int.h"
 
-/* Reads leave the other threads to the Raft groups. */
-#define UNORDERED_MAX (ST_WT_SLOW_THREADS / 2)
+/* The running jobs of a class that have begun within RECENT_US. */
+#define ORDERED_MAX   16u
+#define UNORDERED_MAX 8u
+#define RECENT_US     50000u
 /* On a busy processor, such a thread gets a sixth of an ordinary one's time. */
 #define BACKGROUND_NICE 8
 
@@ -22,6 +29,7 @@ struct runner {
 	void *thread;
 	pthread_cond_t wake;
 	struct engine_job *job; /* NULL: it is idle */
+	uint64_t since_us;
 };
 
 struct st_wt_slow {
@@ -34,6 +42,9 @@ struct st_wt_slow {
 	pthread_mutex_t lock; /* for all below */
 	struct list waiting;
 	struct runner runners[ST_WT_SLOW_THREADS];
+	unsigned n_started; /* the first runners have threads */
+	void *monitor;      /* a thread; NULL until a job has had to wait */
+	pthread_cond_t backlog;
 	bool stop;
 };
 
@@ -41,7 +52,7 @@ static bool
 is_ordered(uint64_t lane)
 {
 	return lane != ENGINE_LANE_ANY && lane != ENGINE_LANE_POOL &&
-	       lane != ENGINE_LANE_BACKGROUND;
+	       lane != ENGINE_LANE_BACKGROUND && lane != ENGINE_LANE_RESERVED;
 }
 
 static unsigned
@@ -49,25 +60,38 @@ count_running(const struct st_wt_slow *p, uint64_t lane)
 {
 	unsigned n = 0;
 
-	for (unsigned i = 0; i < ST_WT_SLOW_THREADS; i++)
+	for (unsigned i = 0; i < p->n_started; i++)
 		n += p->runners[i].job && p->runners[i].job->lane == lane;
 	return n;
 }
 
-/* Short jobs without order get at most as many threads as the engine has
- * workers. Slow ones are counted apart, or they could keep those waiting. */
 static bool
-may_start(const struct st_wt_slow *p, const struct engine_job *job)
+same_class(const struct engine_job *x, const struct engine_job *y)
 {
-	int alike = 0;
+	return is_ordered(x->lane) ? is_ordered(y->lane)
+				   : x->lane == y->lane && x->slow == y->slow;
+}
 
+/* The answer is the same for all jobs of an ordered lane, so none overtakes. */
+static bool
+may_start(
+    const struct st_wt_slow *p, const struct engine_job *job, uint64_t now_us)
+{
+	unsigned all = 0, recent = 0;
+
+	for (const struct runner *r = p->runners; r < p->runners + p->n_started;
+	     r++) {
+		if (!r->job || !same_class(job, r->job))
+			continue;
+		all++;
+		recent += p->background || now_us < r->since_us + RECENT_US;
+	}
+	if (all >= ENGINE_SLOW_JOBS)
+		return false;
 	if (is_ordered(job->lane))
-		return count_running(p, job->lane) == 0;
-	for (const struct runner *r = p->runners;
-	     r < p->runners + ST_WT_SLOW_THREADS; r++)
-		alike += r->job && r->job->lane == job->lane &&
-			 r->job->slow == job->slow;
-	return alike < (job->slow ? UNORDERED_MAX : p->store->conf.threads);
+		return recent < ORDERED_MAX && !count_running(p, job->lane);
+	return recent <
+	       (job->slow ? UNORDERED_MAX : (unsigned)p->store->conf.threads);
 }
 
 static void runner_main(void *arg);
@@ -76,7 +100,10 @@ static void runner_main(void *arg);
 static void
 assign(struct st_wt_slow *p)
 {
+	uint64_t now_us = world_mono_us(p->store->world);
 	struct runner *r = p->runners;
+	const struct runner *end =
+	    r + (p->background ? ST_WT_BACKGROUND_THREADS : ST_WT_SLOW_THREADS);
 
 	LIST_FOREACH_SAFE(at, &p->waiting)
 	{
@@ -84,18 +111,50 @@ assign(struct st_wt_slow *p)
 		    LIST_ENTRY(at, struct engine_job, link);
 
 		while (r->job)
-			if (++r == p->runners + ST_WT_SLOW_THREADS)
+			if (++r == end)
 				return;
-		if (!may_start(p, job))
+		if (!may_start(p, job, now_us))
 			continue;
 		list_del(at);
 		r->job = job;
-		if (r->thread)
+		r->since_us = now_us;
+		if (r->thread) {
 			pthread_cond_signal(&r->wake);
-		else
-			world_real_thread(
-			    "skaidb-engine", runner_main, r, &r->thread);
+			continue;
+		}
+		p->n_started++;
+		world_real_thread("skaidb-engine", runner_main, r, &r->thread);
 	}
+}
+
+/* No event tells that a running job has ceased to be recent. */
+static void
+monitor_main(void *arg)
+{
+	struct st_wt_slow *p = arg;
+
+	pthread_mutex_lock(&p->lock);
+	while (!p->stop) {
+		if (list_empty(&p->waiting)) {
+			pthread_cond_wait(&p->backlog, &p->lock);
+			continue;
+		}
+		pthread_mutex_unlock(&p->lock);
+		usleep(RECENT_US / 2);
+		pthread_mutex_lock(&p->lock);
+		assign(p);
+	}
+	pthread_mutex_unlock(&p->lock);
+}
+
+static void
+wake_monitor(struct st_wt_slow *p)
+{
+	if (p->monitor)
+		pthread_cond_signal(&p->backlog);
+	else
+		world_real_thread(
+		    "skaidb-engine", monitor_main, p, &p->monitor);
 }
 
 static void
@@ -160,6 +219,8 @@ st_wt_slow_submit(struct st_wt_slow *p, struct engine_job *job)
 	p->n_jobs++;
 	list_push(&p->waiting, &job->link);
 	assign(p);
+	if (!p->background && !list_empty(&p->waiting))
+		wake_monitor(p);
 	pthread_mutex_unlock(&p->lock);
 }
 
@@ -175,6 +236,7 @@ st_wt_slow_open(struct st_wt *e, struct arena *a, bool background,
 	p->background = background;
 	p->nice = getpriority(PRIO_PROCESS, 0) + BACKGROUND_NICE;
 	pthread_mutex_init(&p->lock, NULL);
+	pthread_cond_init(&p->backlog, NULL);
 	list_init(&p->waiting);
 	for (unsigned i = 0; i < ST_WT_SLOW_THREADS; i++) {
 		p->runners[i].pool = p;
@@ -190,6 +252,9 @@ st_wt_slow_close(struct st_wt_slow *p)
 	ASSERT(list_empty(&p->waiting));
 	p->stop = true;
 	pthread_mutex_unlock(&p->lock);
+	pthread_cond_signal(&p->backlog);
+	if (p->monitor)
+		world_real_join(p->monitor);
 	for (unsigned i = 0; i < ST_WT_SLOW_THREADS; i++) {
 		pthread_cond_signal(&p->runners[i].wake);
 		if (p->runners[i].thread)

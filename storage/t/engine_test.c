@@ -868,7 +868,42 @@ beside_blocked_jobs(struct rig *r)
 }
 
 static void
-background_jobs_give_way(void)
+pass_slow_job(struct rig *r, uint64_t lane)
+{
+	int nice;
+
+	CHECK(engine_run_slow(r->engine, lane, ENGINE_READ, nice_job, &nice) ==
+	      ENGINE_OK);
+}
+
+/* A job that found no thread would wait for ever. */
+static void
+beside_long_jobs(struct rig *r)
+{
+	struct engine_job jobs[2 * ENGINE_SLOW_JOBS];
+	int left = 0;
+
+	atomic_store(&released, false);
+	for (unsigned i = 0; i < 2 * ENGINE_SLOW_JOBS; i++) {
+		if (i == ENGINE_SLOW_JOBS - 1)
+			pass_slow_job(r, ENGINE_LANE_POOL);
+		jobs[left++] = (struct engine_job){.lane = ENGINE_LANE_POOL,
+		    .slow = true,
+		    .run = block_job,
+		    .done = blocked_done,
+		    .arg = &left};
+		engine_submit(r->engine, &jobs[i]);
+	}
+	pass_slow_job(r, ENGINE_LANE_RESERVED);
+	pass_slow_job(r, ENGINE_LANE_ANY);
+	pass_slow_job(r, 7);
+	atomic_store(&released, true);
+	while (left)
+		rig_sleep(r, 1000);
+}
+
+static void
+with_threads(void (*test)(struct rig *r))
 {
 	static const enum rig_kind threaded[] = {RIG_WT, RIG_WT_STRAND};
 
@@ -877,9 +912,21 @@ background_jobs_give_way(void)
 
 		rig_start(&r, threaded[i]);
 		rig_open(&r);
-		rig_run(&r, beside_blocked_jobs);
+		rig_run(&r, test);
 		rig_stop(&r);
 	}
+}
+
+static void
+background_jobs_give_way(void)
+{
+	with_threads(beside_blocked_jobs);
+}
+
+static void
+quick_jobs_pass_long_ones(void)
+{
+	with_threads(beside_long_jobs);
 }
 
 CU_MAIN("engine", {"put_get_delete", put_get_delete},
@@ -896,6 +943,7 @@ CU_MAIN("engine", {"put_get_delete", put_get_delete},
     {"light_jobs_do_not_overtake_their_lane",
 	light_jobs_do_not_overtake_their_lane},
     {"background_jobs_give_way", background_jobs_give_way},
+    {"quick_jobs_pass_long_ones", quick_jobs_pass_long_ones},
     {"an_idle_session_keeps_no_page", an_idle_session_keeps_no_page},
     {"conflicting_lanes_lose_no_update", conflicting_lanes_lose_no_update},
     {"a_crash_keeps_a_prefix_that_has_all_flushed",

@@ -172,6 +172,15 @@ sandbox_is_inside(void)
 	return inside;
 }
 
+void
+sandbox_short_step(uint32_t us)
+{
+	const struct itimerval limit = {.it_value = {0, us}};
+
+	if (role == CHILD)
+		(void)setitimer(ITIMER_PROF, &limit, NULL);
+}
+
 static struct str
 run(struct arena *a, sandbox_fn *fn, struct str request)
 {

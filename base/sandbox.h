@@ -33,6 +33,9 @@ void sandbox_step(void);
 bool sandbox_is_inside(void);
 /* Limits the arena that a child gives to the function. */
 void sandbox_limit(size_t bytes);
+/* Begins a step that may take only `us`, which is less than a second. The
+ * function must call sandbox_step before it returns. */
+void sandbox_short_step(uint32_t us);
 
 /* An error, or NULL, as a part of a reply. */
 void sandbox_put_error(struct buf *reply, const struct err *e);

@@ -244,6 +244,8 @@
 #define CL_FEATURE_LENIENT_LIMITS 11u
 /* Gateways report the users of relations, and schema changes wait for them. */
 #define CL_FEATURE_TABLE_USERS 11u
+/* Followers compute costly index entries before the append. */
+#define CL_FEATURE_PRECOMPUTE 11u
 /* Freeze and Adopt entries list their key ranges. */
 #define CL_FEATURE_LOGGED_RANGES 11u
 /* Row locks follow their rows to other nodes, and COMMIT verifies them. */

@@ -68,6 +68,7 @@
 #include "storage/txn/locklist.h"
 #include "storage/txn/lockmgr.h"
 #include "storage/txn/notify.h"
+#include "storage/txn/precompute.h"
 #include "storage/txn/prepare.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/reach.h"
@@ -744,6 +745,18 @@ serve_prepare(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_precompute(struct st_request *r, void *msg)
+{
+	uint32_t from;
+
+	TRY(member(r, &from));
+	TRY(st_precompute_serve(
+	    r->node, r->arena, msg, r->frame.catalog, r->deadline_us));
+	st_reply(r, CL_MSG_PONG, &(struct cl_pong){0});
+	return NULL;
+}
+
+static struct err *
 serve_resolve(struct st_request *r, void *msg)
 {
 	const struct cl_resolve *m = msg;
@@ -903,6 +916,7 @@ static const struct {
     {CL_MSG_BATCH, serve_batch},
     {CL_MSG_COMMIT, serve_commit},
     {CL_MSG_PREPARE, serve_prepare},
+    {CL_MSG_PRECOMPUTE, serve_precompute},
     {CL_MSG_RESOLVE, serve_resolve},
     {CL_MSG_RESOLVE_ALL, serve_resolve_all},
     {CL_MSG_OUTCOME_GET, serve_outcome},

@@ -670,6 +670,13 @@ static const struct sample {
 	&(const struct cl_values){{"n", 1}, {"d", 1},
 	    .groups = (struct cl_log_index[]){{2, 3}}, .n_groups = 1},
 	"016e 0164 01 0200 0300000000000000"},
+    {CL_MSG_PRECOMPUTE,
+	&(const struct cl_precompute){1, 2, 3, 4, 5, 6, 7, 8, 9,
+	    .parts = (struct cl_part_ref[]){{10}}, .n_parts = 1,
+	    .writes = (struct cl_write[]){{1, {"k", 1}, {"v", 1}}},
+	    .n_writes = 1},
+	"01000000 0200 03000000 0400000000000000 05000000 0600 07000000 "
+	"0800000000000000 09000000 01 0a000000 01 01 016b 0176"},
     {CL_MSG_LOG_END_GET, &(const struct cl_log_end_get){1, 2, 3},
 	"01000000 0200 03000000"},
     {CL_MSG_LOG_END, &(const struct cl_log_end){1, 2, 3, 4},

@@ -8,12 +8,14 @@
  *   allocate            allocates without bound
  *   spin                computes for n ms, and calls guard_poll meanwhile
  *   stall               computes for n ms without calling it
+ *   sleep               blocks for n ms
  *
  * With the prefix "node " the fault occurs only in a storage node. No fault
  * occurs while the file exists that SKAIDB_NO_FAULTS names. */
 #include "expr/scalar/fault.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -84,6 +86,8 @@ cause(struct arena *a, struct str what, int64_t n)
 			memset(NEW_N(a, char, PIECE_BYTES), 1, PIECE_BYTES);
 	else if (str_eq(what, STR("spin")) || str_eq(what, STR("stall")))
 		compute_for(n, str_eq(what, STR("spin")));
+	else if (str_eq(what, STR("sleep")))
+		(void)poll(NULL, 0, (int)n);
 	else
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "unknown fault \"%.*s\"", STR_FMT(what));

@@ -163,8 +163,8 @@ explain_unindexable(struct run *r, struct gw_proposal *p)
 	p->why = arena_printf(r->arena,
 	    "needs too much memory or time to add a row to index \"%.*s\"",
 	    STR_FMT(name));
-	p->fail_hint =
-	    "Shorten the value, or raise storage.request_memory_max.";
+	p->fail_hint = "Shorten the value, or raise storage.request_memory_max "
+		       "or statement_timeout.";
 }
 
 static void
@@ -335,6 +335,8 @@ is_lasting(const struct gw_proposal *p, const struct gw_event *ev)
 		return p->answer->n_rows && !mutate("resend_never_withdrawn");
 	if (p->op.stage || !gw_propose_false_cond(&p->msg).key.len)
 		return false;
+	if (ev->reason == CL_REFUSE_MEMORY)
+		return p->answer->failed && !mutate("costly_resend_lost");
 	if (ev->reason == CL_REFUSE_DROPPED)
 		return !mutate("dropped_resend_lost");
 	return ev->reason == CL_REFUSE_CATALOG && ev->stale &&
@@ -353,6 +355,11 @@ step_or_withdraw(
 
 		CODE_PROBE("withdrawn_after_drop", dropped);
 		p->answer = p->held;
+		if (p->held->reason == CL_REFUSE_MEMORY) {
+			p->sqlstate = ERRCODE_OUT_OF_MEMORY;
+			explain_unindexable(r, p);
+			return GW_END_FAILED;
+		}
 		if (p->held->reason == CL_REFUSE_LOCKED)
 			return GW_END_FAILED;
 		p->sqlstate = dropped ? ERRCODE_UNDEFINED_TABLE : NULL;

@@ -2,7 +2,6 @@
 """A built-in function crashes, at each place where nodes evaluate expressions.
 The claims need skaidb_fault() (expr/scalar/fault.c), which releases lack."""
 import contextlib
-import functools
 import os
 import re
 import signal
@@ -13,8 +12,9 @@ from pathlib import Path
 from unittest import mock
 from urllib.request import urlopen
 
-from lib import Cluster, free_ports, long_claim, main, program
+from lib import Cluster, free_ports, long_claim, main
 from claims import check, claim, equal, wait_for
+from fault_function import with_faults
 from restored import Restored
 
 TABLES = """create table t (k int primary key, bad int, v int);
@@ -41,17 +41,6 @@ LOOKUP = "select count(*) from t where {f} = 1"
 
 def having(sql, fault):
     return sql.format(f="skaidb_fault('%s', bad)" % fault)
-
-
-def with_faults(function):
-    @functools.wraps(function)
-    def run():
-        if b"skaidb_fault" in Path(program("skaidb")).read_bytes():
-            function()
-        else:
-            equal(os.environ.get("SKAIDB_VARIANT", "release"), "release")
-            print("   skipped: a release has no skaidb_fault()")
-    return run
 
 
 @contextlib.contextmanager

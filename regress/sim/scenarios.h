@@ -119,6 +119,7 @@ extern const struct scenario scenario_pushdown;
 extern const struct scenario scenario_exchange;
 extern const struct scenario scenario_shard_scans;
 extern const struct scenario scenario_poison;
+extern const struct scenario scenario_costly;
 extern const struct scenario scenario_reinsert;
 extern const struct scenario scenario_replace;
 extern const struct scenario scenario_resync, scenario_repair_transfers;

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "expr/series/chunk.h"
+#include "storage/rows/derive_cache.h"
 
 int64_t
 st_row_weight(struct str key, struct str value)
@@ -150,6 +151,30 @@ st_chunks_indexed(const struct cl_index *index, struct str row)
 }
 
 bool
+st_chunks_present(struct kv *kv, const struct map *pending, struct arena *a,
+    const struct cl_index *index, uint16_t slot, const struct cl_row *row)
+{
+	uint32_t ids[EX_INDEX_IDS_MAX], n = ex_large_index_ids(index, ids);
+	struct reader r = {kv, index->table, slot, .pending = pending};
+	struct ex_large v;
+	struct str bytes;
+
+	buf_init(&r.key, a);
+	if (!has_ends(&r, row, ids, n))
+		return false;
+	for (uint32_t i = 0; i < n; i++) {
+		struct cl_row_col col = column_of(row->value, ids[i]);
+
+		if (!ex_large_pointer(&col, &v))
+			continue;
+		for (uint32_t k = 1; k + 1 < ex_large_chunks(&v); k++)
+			if (!get_chunk(&r, row->key, &v, k, &bytes))
+				return false;
+	}
+	return true;
+}
+
+bool
 st_chunks_unchanged(const struct cl_index *index, struct str was, struct str is)
 {
 	uint32_t ids[EX_INDEX_IDS_MAX], n = ex_large_index_ids(index, ids);
@@ -180,6 +205,27 @@ filled(struct st_indexes *x, struct st_index *i, struct kv *kv, struct arena *a,
 	return e ? STR_NONE : row;
 }
 
+/* Returns true if *d has a precomputed result, for which the values were not
+ * assembled. Otherwise it has the filled row. */
+static bool
+find_version(struct st_indexes *x, struct st_index *i, struct kv *kv,
+    struct arena *a, const struct cl_row *row, struct st_derived *d)
+{
+	*d = (struct st_derived){
+	    .pk = str_skip(row->key, CL_KEY_PREFIX), .row = row->value};
+	if (x->precomputed && !i->broken && st_chunks_indexed(i->def, d->row)) {
+		if (!st_chunks_present(kv, NULL, a, i->def,
+			cl_key_slot_of(row->key),
+			&(struct cl_row){d->pk, d->row}))
+			d->row = STR_NONE;
+		else if (st_derive_cache_get(x->precomputed, a, i->def, d))
+			return true;
+	}
+	d->row = filled(x, i, kv, a, row->key, d->row);
+	d->done = !d->row.len;
+	return false;
+}
+
 static void
 change_in(struct st_indexes *x, uint32_t i, struct kv *kv, struct str key,
     struct str was, struct str is)
@@ -187,13 +233,18 @@ change_in(struct st_indexes *x, uint32_t i, struct kv *kv, struct str key,
 	struct arena *a = arena_new(x->arena, "large values");
 	struct st_index *list = x->list;
 	uint32_t n = x->n;
+	struct st_derived old, new;
+	bool has_old =
+	    find_version(x, &list[i], kv, a, &(struct cl_row){key, was}, &old);
+	bool has_new =
+	    find_version(x, &list[i], kv, a, &(struct cl_row){key, is}, &new);
 
-	was = filled(x, &list[i], kv, a, key, was);
-	is = filled(x, &list[i], kv, a, key, is);
 	x->list = &list[i];
 	x->n = 1;
-	if (was.len || is.len)
-		st_indexes_change(x, kv, key, was, is);
+	if (has_old || has_new)
+		st_index_change_derived(x, x->list, kv, key, &old, &new);
+	else if (old.row.len || new.row.len)
+		st_indexes_change(x, kv, key, old.row, new.row);
 	x->list = list;
 	x->n = n;
 	arena_free(a);

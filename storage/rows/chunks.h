@@ -28,6 +28,10 @@ struct err *st_chunks_for_index(struct kv *kv, struct arena *a,
 struct err *st_chunks_for_index_after(struct kv *kv, const struct map *pending,
     struct arena *a, const struct cl_index *index, uint16_t slot,
     const struct cl_row *row, struct str *out);
+/* Whether that would find all its chunks. The row must not be a view. */
+bool st_chunks_present(struct kv *kv, const struct map *pending,
+    struct arena *a, const struct cl_index *index, uint16_t slot,
+    const struct cl_row *row);
 /* Whether both rows exist, and store the same bytes or pointers in the columns
  * that the index reads. */
 bool st_chunks_unchanged(

@@ -1,5 +1,5 @@
-/* A request is the table, the index, and rows with their primary keys. The
- * reply has an error or a result for each of the first rows. */
+/* A request is its limits, the table, the index, and rows with their primary
+ * keys. The reply has an error or a result for each of the first rows. */
 #include "storage/rows/derive.h"
 
 #include "base/crash.h"
@@ -10,6 +10,8 @@
 #include "expr/pushdown/trial.h"
 
 #define REPLY_BYTES (4u << 20)
+
+enum limits { BRIEF, USUAL, STRETCHED };
 
 bool
 st_index_is_computed(const struct cl_index *x)
@@ -156,13 +158,17 @@ derive_rows(struct arena *a, struct str request, struct buf *reply)
 {
 	struct deriving x = {.arena = arena_new(a, "index row")};
 	struct cur c = cur_of(request);
+	bool brief = cur_u8(&c) == BRIEF;
 	struct err *e = open_index(a, &c, &x.index);
 
+	if (brief)
+		sandbox_short_step(ST_DERIVE_COSTLY_US);
 	if (e)
 		sandbox_put_error(reply, e);
 	while (!e && c.left && reply->len < REPLY_BYTES) {
 		arena_reset(x.arena);
-		sandbox_step();
+		if (!brief)
+			sandbox_step();
 		x.row = (struct st_derived){.pk = cur_lenstr(&c)};
 		x.row.row = cur_lenstr(&c);
 		x.row.error = e = guard_run(
@@ -170,6 +176,8 @@ derive_rows(struct arena *a, struct str request, struct buf *reply)
 		st_derived_put(
 		    reply, &x.row, ex_index_definition(x.index)->n_columns);
 	}
+	if (brief)
+		sandbox_step();
 	arena_free(x.arena);
 }
 
@@ -197,10 +205,9 @@ st_derive(struct arena *a, const struct cl_table *t, const struct cl_index *x,
 	    a, t, x, list, n, !x->inverted && x->state == CL_INDEX_PUBLIC);
 }
 
-void
-st_derive_as(struct arena *a, const struct cl_table *t,
-    const struct cl_index *x, struct st_derived *list, uint32_t n,
-    bool admitted)
+static void
+derive(struct arena *a, const struct cl_table *t, const struct cl_index *x,
+    struct st_derived *list, uint32_t n, enum limits limits)
 {
 	struct str reply = STR_NONE;
 	uint32_t sent = 0;
@@ -210,6 +217,7 @@ st_derive_as(struct arena *a, const struct cl_table *t,
 	if (list->done)
 		return;
 	buf_init(&request, arena_new(a, "sandbox request"));
+	buf_u8(&request, (uint8_t)limits);
 	put_object(
 	    &request, &(struct cl_object){CL_TABLE, t->id, .u.table = *t});
 	put_object(
@@ -221,12 +229,12 @@ st_derive_as(struct arena *a, const struct cl_table *t,
 		buf_lenstr(&request, list[i].row);
 		sent++;
 	}
-	list->error = call(a, admitted, buf_view(&request), &reply);
+	list->error = call(a, limits == STRETCHED, buf_view(&request), &reply);
 	arena_free(request.arena);
 	/* The time limit ends the sandbox without naming the row. */
-	if (sent > 1 && st_is_over_limit(list->error)) {
+	if (sent > 1 && limits != BRIEF && st_is_over_limit(list->error)) {
 		for (uint32_t i = 0; i < n; i++)
-			st_derive_as(a, t, x, &list[i], 1, admitted);
+			derive(a, t, x, &list[i], 1, limits);
 		return;
 	}
 	if (list->error) {
@@ -243,4 +251,19 @@ st_derive_as(struct arena *a, const struct cl_table *t,
 			return;
 		}
 	}
+}
+
+void
+st_derive_as(struct arena *a, const struct cl_table *t,
+    const struct cl_index *x, struct st_derived *list, uint32_t n,
+    bool admitted)
+{
+	derive(a, t, x, list, n, admitted ? STRETCHED : USUAL);
+}
+
+void
+st_derive_briefly(struct arena *a, const struct cl_table *t,
+    const struct cl_index *x, struct st_derived *list, uint32_t n)
+{
+	derive(a, t, x, list, n, BRIEF);
 }

@@ -39,6 +39,12 @@ void st_derive_as(struct arena *a, const struct cl_table *t,
     const struct cl_index *x, struct st_derived *list, uint32_t n,
     bool admitted);
 
+/* A batch of rows that takes this long is costly. */
+#define ST_DERIVE_COSTLY_US 100000u
+/* As st_derive, but all rows together get only that much processor time. */
+void st_derive_briefly(struct arena *a, const struct cl_table *t,
+    const struct cl_index *x, struct st_derived *list, uint32_t n);
+
 /* Reads one row's part of the sandbox's reply; false if it is malformed. */
 bool st_derived_get(struct arena *a, struct cur *c, struct st_derived *d);
 void st_derived_put(

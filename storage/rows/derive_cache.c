@@ -1,5 +1,6 @@
-/* The cache has two generations. When the newer one is full or old, it replaces
- * the older one. */
+/* Costly results have their own tier, so that a load of cheap rows does not
+ * evict them. A tier has two generations. When the newer one is full or old, it
+ * replaces the older one. */
 #include "storage/rows/derive_cache.h"
 
 #include <pthread.h>
@@ -9,18 +10,29 @@
 #include "base/map.h"
 #include "cluster/row.h"
 
-#define GENERATION_BYTES (16u << 20)
-#define GENERATION_US    60000000u
+/* Of a generation. */
+#define CHEAP_BYTES   (16u << 20)
+#define COSTLY_BYTES  (64u << 20)
+#define GENERATION_US 60000000u
+
+struct result {
+	struct str bytes;
+	uint64_t cost_us;
+};
 
 struct generation {
 	struct arena *arena; /* a root; NULL: it is empty */
-	struct map *results; /* of struct buf */
+	struct map *results; /* of struct result */
+};
+
+struct tier {
+	struct generation newer, older;
 };
 
 struct st_derive_cache {
 	atomic_bool has_results;
 	pthread_mutex_t lock; /* for all below */
-	struct generation newer, older;
+	struct tier cheap, costly;
 	uint64_t expires_us;
 };
 
@@ -40,12 +52,11 @@ key_of(const struct cl_index *x, const struct st_derived *d)
 }
 
 static void
-rotate(struct st_derive_cache *c)
+rotate(struct tier *t)
 {
-	arena_free(c->older.arena);
-	c->older = c->newer;
-	c->newer = (struct generation){.arena = NULL};
-	c->has_results = c->older.arena != NULL;
+	arena_free(t->older.arena);
+	t->older = t->newer;
+	t->newer = (struct generation){.arena = NULL};
 }
 
 static void
@@ -53,8 +64,10 @@ free_cache(void *arg)
 {
 	struct st_derive_cache *c = arg;
 
-	arena_free(c->older.arena);
-	arena_free(c->newer.arena);
+	arena_free(c->cheap.older.arena);
+	arena_free(c->cheap.newer.arena);
+	arena_free(c->costly.older.arena);
+	arena_free(c->costly.newer.arena);
 	pthread_mutex_destroy(&c->lock);
 }
 
@@ -68,17 +81,39 @@ st_derive_cache_new(struct arena *a)
 	return c;
 }
 
-static const struct buf *
-find(const struct generation *g, const struct key *key)
+static const struct result *
+find(const struct generation *x, const struct generation *y,
+    const struct key *key)
 {
-	return g->arena ? map_get(g->results, MAP_KEY(key)) : NULL;
+	const struct result *r =
+	    x->arena ? map_get(x->results, MAP_KEY(key)) : NULL;
+
+	return r || !y->arena ? r : map_get(y->results, MAP_KEY(key));
+}
+
+/* `r` may be in the older generation, so it is copied before a rotation. */
+static void
+insert(struct st_derive_cache *c, const struct key *key, struct result r)
+{
+	struct tier *t = r.cost_us ? &c->costly : &c->cheap;
+	struct generation *g = &t->newer;
+
+	if (!g->arena) {
+		g->arena = arena_new(NULL, "precomputed index entries");
+		g->results = map_new(g->arena);
+	}
+	r.bytes = arena_str(g->arena, r.bytes);
+	map_put(g->results, MAP_KEY(key), arena_dup(g->arena, &r, sizeof r));
+	c->has_results = true;
+	if (arena_bytes(g->arena) >= (r.cost_us ? COSTLY_BYTES : CHEAP_BYTES))
+		rotate(t);
 }
 
 bool
 st_derive_cache_get(struct st_derive_cache *c, struct arena *a,
     const struct cl_index *x, struct st_derived *d)
 {
-	const struct buf *found;
+	const struct result *found;
 	struct cur result;
 	struct key key;
 
@@ -86,36 +121,47 @@ st_derive_cache_get(struct st_derive_cache *c, struct arena *a,
 		return false;
 	key = key_of(x, d);
 	pthread_mutex_lock(&c->lock);
-	found = find(&c->newer, &key);
+	found = find(&c->costly.newer, &c->cheap.newer, &key);
 	if (!found)
-		found = find(&c->older, &key);
-	result = cur_of(found ? arena_str(a, buf_view(found)) : STR_NONE);
+		found = find(&c->costly.older, &c->cheap.older, &key);
+	result = cur_of(found ? arena_str(a, found->bytes) : STR_NONE);
 	pthread_mutex_unlock(&c->lock);
 	d->done = result.left && st_derived_get(a, &result, d);
 	return d->done;
 }
 
 void
-st_derive_cache_put(struct st_derive_cache *c, const struct cl_index *x,
-    const struct st_derived *d)
+st_derive_cache_put(struct st_derive_cache *c, struct arena *scratch,
+    const struct cl_index *x, const struct st_derived *d, uint64_t cost_us)
 {
-	struct generation *g = &c->newer;
 	struct key key = key_of(x, d);
-	struct buf *result;
+	struct buf bytes;
+
+	buf_init(&bytes, scratch);
+	st_derived_put(&bytes, d, x->n_columns);
+	pthread_mutex_lock(&c->lock);
+	insert(c, &key, (struct result){buf_view(&bytes), cost_us});
+	pthread_mutex_unlock(&c->lock);
+}
+
+bool
+st_derive_cache_renew(struct st_derive_cache *c, const struct cl_index *x,
+    const struct st_derived *d, uint64_t *cost_us)
+{
+	const struct result *found, *old = NULL;
+	struct key key = key_of(x, d);
+	bool has;
 
 	pthread_mutex_lock(&c->lock);
-	if (g->arena && arena_bytes(g->arena) >= GENERATION_BYTES)
-		rotate(c);
-	if (!g->arena) {
-		g->arena = arena_new(NULL, "precomputed index entries");
-		g->results = map_new(g->arena);
-	}
-	result = NEW(g->arena, struct buf);
-	buf_init(result, g->arena);
-	st_derived_put(result, d, x->n_columns);
-	map_put(g->results, MAP_KEY(&key), result);
-	c->has_results = true;
+	found = find(&c->costly.newer, &c->cheap.newer, &key);
+	if (!found)
+		found = old = find(&c->costly.older, &c->cheap.older, &key);
+	has = found != NULL;
+	*cost_us = has ? found->cost_us : 0;
+	if (old)
+		insert(c, &key, *old);
 	pthread_mutex_unlock(&c->lock);
+	return has;
 }
 
 void
@@ -123,7 +169,9 @@ st_derive_cache_expire(struct st_derive_cache *c, uint64_t now_us)
 {
 	pthread_mutex_lock(&c->lock);
 	if (now_us >= c->expires_us) {
-		rotate(c);
+		rotate(&c->cheap);
+		rotate(&c->costly);
+		c->has_results = c->cheap.older.arena || c->costly.older.arena;
 		c->expires_us = now_us + GENERATION_US;
 	}
 	pthread_mutex_unlock(&c->lock);

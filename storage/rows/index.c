@@ -386,11 +386,18 @@ static void
 find_old_terms(struct st_indexes *x, struct st_index *i, struct kv *kv,
     struct str key, struct st_derived *old)
 {
+	struct str row;
+
 	if (st_terms_were_waived(x, i, kv, key)) {
 		st_terms_waive(x->row, i->def, old);
 		return;
 	}
-	*old = input_of(key, old->row);
+	/* A row of st_index_change_derived may still have its pointers. */
+	if (st_chunks_for_index(kv, x->row, i->def, cl_key_slot_of(key),
+		&(struct cl_row){old->pk, old->row}, &row) ||
+	    !row.len)
+		return;
+	*old = input_of(key, row);
 	st_derive_as(x->row, i->table, i->def, old, 1, true);
 }
 
@@ -540,6 +547,45 @@ st_indexes_change(struct st_indexes *x, struct kv *kv, struct str key,
 		else
 			change_one(x, index, kv, key, was, is);
 	}
+}
+
+static void
+complete(struct st_indexes *x, struct st_index *i, struct st_derived *d)
+{
+	struct arena *a = i->batch->arena;
+	struct buf key;
+	bool has;
+
+	if (d->done || st_derive_cache_get(x->precomputed, a, i->def, d))
+		return;
+	if (i->computed) {
+		st_derive(a, i->table, i->def, d, 1);
+		return;
+	}
+	buf_init(&key, a);
+	d->error = ex_index_row_key(a, i->keys, d->pk, d->row, &key, &has);
+	d->key = !d->error && has ? buf_view(&key) : STR_NONE;
+}
+
+void
+st_index_change_derived(struct st_indexes *x, struct st_index *i, struct kv *kv,
+    struct str key, struct st_derived *old, struct st_derived *new)
+{
+	ASSERT(!i->broken && !i->looks_ahead);
+	/* The batch may have an earlier change of this row. */
+	if (i->batch)
+		finish_batch(x, i, kv);
+	if (!is_maintained(i, kv) ||
+	    (i->def->inverted && !st_terms_wanted(x, i, kv, key)))
+		return;
+	begin_batch(x, i, kv);
+	if (!i->faulted) {
+		complete(x, i, old);
+		complete(x, i, new);
+		finish_change(
+		    x, i, kv, &(struct change){key, x->replacing}, old, new);
+	}
+	finish_batch(x, i, kv);
 }
 
 void

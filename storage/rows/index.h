@@ -145,6 +145,11 @@ void st_indexes_open(struct st_indexes *x, struct arena *a,
  * failed here. The entries change with st_indexes_flush. */
 void st_indexes_change(struct st_indexes *x, struct kv *kv, struct str key,
     struct str was, struct str is);
+/* The same for one index, and for versions that may be done already. One that
+ * is done may have pointers, whose chunks must be there. */
+void st_index_change_derived(struct st_indexes *x, struct st_index *i,
+    struct kv *kv, struct str key, struct st_derived *old,
+    struct st_derived *new);
 void st_indexes_flush(struct st_indexes *x, struct kv *kv);
 /* Whether both rows exist, and agree in the columns that the index reads. */
 bool st_index_same_inputs(struct st_indexes *x, const struct st_index *i,

@@ -42,6 +42,23 @@ has_costly_call(const struct expr *e)
 	return e->node == EX_CALL && !is_linear(e);
 }
 
+static bool
+handles_bytes(const struct expr *e)
+{
+	for (uint32_t i = 0; i < e->n_args; i++)
+		if (handles_bytes(e->args[i]))
+			return true;
+	return val_has_bytes(e->type);
+}
+
+static enum st_index_cost
+cost_of_expr(const struct expr *e)
+{
+	if (ex_untrusted_calls(e))
+		return has_costly_call(e) ? ST_COST_ANY : ST_COST_BY_SIZE;
+	return handles_bytes(e) ? ST_COST_READING : ST_COST_NONE;
+}
+
 static enum st_index_cost
 higher(enum st_index_cost x, enum st_index_cost y)
 {
@@ -58,8 +75,8 @@ cost_of_tree(struct str tree)
 	if (!tree.len)
 		return cost;
 	a = guard_arena("index cost");
-	if (!ex_decode(a, tree, &e) && ex_untrusted_calls(e))
-		cost = has_costly_call(e) ? ST_COST_ANY : ST_COST_BY_SIZE;
+	if (!ex_decode(a, tree, &e))
+		cost = cost_of_expr(e);
 	arena_free(a);
 	return cost;
 }
@@ -72,6 +89,8 @@ st_index_cost(const struct cl_index *x)
 	if (x->state == CL_INDEX_FAILED ||
 	    !(x->inverted || ex_index_is_stored(x)))
 		return ST_COST_NONE;
+	if (str_eq(x->method, STR("hash")))
+		cost = higher(cost, ST_COST_READING);
 	for (uint32_t i = 0; i < x->n_columns; i++)
 		cost = higher(cost, cost_of_tree(x->columns[i].expr));
 	return higher(cost, cost_of_tree(x->where));

@@ -6,7 +6,8 @@
 #include "cluster/catalog.h"
 
 enum st_index_cost {
-	ST_COST_NONE,    /* the index is not computed (derive.h) */
+	ST_COST_NONE,    /* no row takes long */
+	ST_COST_READING, /* only the reading of chunks takes long */
 	ST_COST_BY_SIZE, /* only a long row takes long */
 	ST_COST_ANY      /* any row may take long */
 };

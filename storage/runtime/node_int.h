@@ -234,7 +234,8 @@ struct st_node {
 	struct st_exchanges *exchanges; /* exchange/store.h; NULL at first */
 	/* member/bootstrap.c; NULL unless the node may consent to a cluster */
 	struct st_bootstrap *bootstrap;
-	struct st_settings *settings; /* storage/settings.h; or NULL */
+	struct st_settings *settings;     /* storage/settings.h; or NULL */
+	struct st_precompute *precompute; /* txn/precompute_int.h; or NULL */
 };
 
 /* An arena that an engine thread may use while its owner waits: a root, since

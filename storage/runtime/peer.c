@@ -560,7 +560,7 @@ is_watched(enum cl_msg_kind kind)
 {
 	return kind == CL_MSG_CATALOG_GET || kind == CL_MSG_PREPARE ||
 	       kind == CL_MSG_RESOLVE || kind == CL_MSG_RESOLVE_ALL ||
-	       kind == CL_MSG_OUTCOME_GET;
+	       kind == CL_MSG_OUTCOME_GET || kind == CL_MSG_PRECOMPUTE;
 }
 
 static enum wake

@@ -1,260 +1,320 @@
 #include "storage/txn/precompute.h"
 
+#include <xxhash.h>
+
+#include "base/mutate.h"
+#include "cluster/chunk.h"
 #include "storage/raft/catalog.h"
-#include "storage/rows/chunks.h"
-#include "storage/rows/derive_cache.h"
-#include "storage/rows/history.h"
+#include "storage/raft/replicate.h"
+#include "storage/raft/sickness.h"
+#include "storage/rows/derive.h"
 #include "storage/rows/index_cost.h"
-#include "storage/rows/part_record.h"
+#include "storage/runtime/peer.h"
 #include "storage/state/key_runs.h"
+#include "storage/txn/precompute_int.h"
+#include "storage/txn/tablelocks.h"
 
-/* The rows that go to the sandbox together. */
-#define BATCH_ROWS  128u
-#define BATCH_BYTES (256u << 10)
+#define POLL_US (ST_DERIVE_COSTLY_US / 4)
+/* A follower may take twice the leader's time, and this much more. */
+#define SLACK_US 500000u
+#define CALL_US  300000000u
+/* A refusal has to reach the gateway, and be recorded, before the deadline. So
+ * this part of a write's time is kept back, up to RESERVE_MAX_US. */
+#define RESERVE_PART   10u
+#define RESERVE_MAX_US 1000000u
 
-struct job {
-	struct arena *arena; /* a root */
-	const struct cl_catalog *catalog;
-	struct st_derive_cache *cache;
-	uint16_t group;
-	const struct cl_propose *proposal; /* or NULL */
-	struct str *parts;                 /* their keys in KV_META */
-	uint32_t n_parts, cap_parts;
-	bool only_new;  /* the replaced rows are left to st_precompute_parts */
-	bool has_large; /* stored rows may have chunks */
-
-	struct kv *kv;
-	struct map *pending; /* struct cl_write by key */
-	struct map *tables; /* by id: a map with the keys of its changed rows */
-	uint32_t unindexable;
+struct follower {
+	struct task *task;
+	uint32_t member;
+	bool answered;
 };
 
-/* Rows of one index. */
-struct batch {
-	struct job *job;
-	struct st_indexes *indexes;
-	const struct st_index *index;
-	bool only_long;
+/* The precomputation of one entry. The request may stop waiting for the job and
+ * the calls, so each has a fiber with a reference. */
+struct task {
 	struct arena *arena;
-	struct st_derived rows[BATCH_ROWS];
-	bool is_new[BATCH_ROWS];
-	uint32_t n;
-	bool faulted;
+	uint32_t refs;
+	struct st_group *group;
+	struct st_ballot ballot;
+	struct cl_precompute m;
+	struct st_precompute_work own;
+	struct cond changed;
+	uint64_t give_up_us; /* unfinished writes are refused then */
+	bool done, asked;
+	struct follower followers[CL_COPIES_MAX + CL_WITNESSES_MAX];
+	uint32_t n_followers;
 };
 
-static uint32_t
-table_of(struct str key)
+static struct task *
+task_new(struct st_group *g, const struct st_txn *txn)
 {
-	struct cur c = cur_of(key);
+	struct arena *a = arena_new(g->node->arena, "precompute");
+	struct task *t = NEW(a, struct task);
 
-	return cur_be32(&c);
+	t->arena = a;
+	t->refs = 1;
+	t->group = g;
+	t->ballot = g->ballot;
+	t->m = (struct cl_precompute){.placement = g->gid.placement,
+	    .slot = g->gid.slot,
+	    .epoch = g->gid.epoch,
+	    .applied = g->applied,
+	    .txn_placement = txn->gid.placement,
+	    .txn_slot = txn->gid.slot,
+	    .txn_epoch = txn->gid.epoch,
+	    .txn_stamp = txn->stamp,
+	    .txn_member = txn->member};
+	t->own.node = g->node;
+	t->own.m = &t->m;
+	t->own.deadline_us = t->give_up_us = WORLD_FOREVER;
+	cond_init(&t->changed, g->node->world);
+	return t;
+}
+
+static void
+task_unref(struct task *t)
+{
+	ASSERT(t->refs > 0);
+	if (--t->refs == 0)
+		arena_free(t->arena);
+}
+
+static void
+start_fiber(struct task *t, void (*fn)(void *arg), void *arg)
+{
+	t->refs++;
+	st_background(t->own.node, "precompute", fn, arg);
+}
+
+static void
+end_fiber(struct task *t)
+{
+	struct st_node *n = t->own.node;
+
+	cond_signal(&t->changed);
+	task_unref(t);
+	st_background_end(n);
+}
+
+static uint64_t
+now_us(const struct task *t)
+{
+	return world_mono_us(t->own.node->world);
+}
+
+/* Waits a moment. Returns false if the entry can no longer be appended. */
+static bool
+await_change(struct task *t)
+{
+	return cond_wait(&t->changed, now_us(t) + POLL_US) != WAKE_CANCEL &&
+	       st_group_leads(t->group, &t->ballot) &&
+	       t->own.node->state <= ST_NODE_SERVING;
+}
+
+/* ---- the followers ---- */
+
+static bool
+is_healthy(const struct st_group *g, uint32_t member)
+{
+	return st_replicate_keeps_up(g, member) &&
+	       !(st_sickness_of(g->node, member) & CL_SICK_CAUSES);
+}
+
+/* After a failure, the follower computes when it applies the entry. */
+static void
+call_fiber(void *arg)
+{
+	struct follower *f = arg;
+	struct task *t = f->task;
+	struct st_reply_msg reply;
+
+	if (t->own.node->state <= ST_NODE_SERVING)
+		(void)st_member_call(t->own.node, t->arena, f->member,
+		    CL_MSG_PRECOMPUTE, &t->m, now_us(t) + CALL_US, &reply);
+	f->answered = true;
+	end_fiber(t);
+}
+
+/* Work that still queues here must not take the followers' permits. */
+static bool
+proves_costly(const struct task *t)
+{
+	uint64_t begun_us = t->own.begun_us, batch_us = t->own.batch_us;
+
+	if (t->done)
+		return t->own.cost_us && !t->own.unindexable;
+	return t->own.permitted && begun_us &&
+	       (t->own.cost_us || now_us(t) >= batch_us + ST_DERIVE_COSTLY_US ||
+		   now_us(t) >= begun_us + ST_PRECOMPUTE_LONG_US);
+}
+
+/* No write waits for a witness. Yields. */
+static void
+ask_followers(struct task *t)
+{
+	struct st_group *g = t->group;
+
+	t->asked = true;
+	if (cl_catalog_cluster(g->node->catalog.snap)->level <
+		CL_FEATURE_PRECOMPUTE ||
+	    t->m.n_parts > CL_WRITES_MAX ||
+	    cl_msg_size(CL_MSG_PRECOMPUTE, &t->m) > CL_BODY_MAX ||
+	    mutate("followers_not_asked"))
+		return;
+	for (const struct st_progress *p = g->peers; p < g->peers + g->n_peers;
+	     p++) {
+		struct follower *f = &t->followers[t->n_followers];
+
+		if (p->witness || !is_healthy(g, p->member))
+			continue;
+		*f = (struct follower){.task = t, .member = p->member};
+		t->n_followers++;
+		start_fiber(t, call_fiber, f);
+	}
+	/* Otherwise they would put off applying what the work depends on. */
+	(void)st_replicate_all(g, t->m.applied, now_us(t));
 }
 
 static bool
-changes_row(const struct cl_write *w)
+misses_answer(const struct task *t)
 {
-	return w->kind == CL_WRITE_PUT || w->kind == CL_WRITE_DELETE;
+	for (uint32_t i = 0; i < t->n_followers; i++)
+		if (!t->followers[i].answered &&
+		    is_healthy(t->group, t->followers[i].member))
+			return true;
+	return false;
 }
 
-/* ---- the job ---- */
-
-/* An inverted index tolerates an exceeded limit. Other faults are not cached,
- * because the apply may not meet them. */
+/* The wait leaves the write half of its remaining time. */
 static void
-finish_batch(struct batch *b)
+await_followers(struct task *t, uint64_t deadline_us)
 {
-	const struct cl_index *def = b->index->def;
+	uint64_t from_us = now_us(t);
+	uint64_t left_us = deadline_us > from_us ? deadline_us - from_us : 0;
+	uint64_t wait_us = t->own.begun_us ? from_us - t->own.begun_us : 0;
 
-	for (uint32_t i = 0; i < b->n && !b->faulted; i++) {
-		struct st_derived *d = &b->rows[i];
-		bool over;
+	/* The leader has had the result in its cache. */
+	if (wait_us < t->own.cost_us)
+		wait_us += 2 * t->own.cost_us;
+	wait_us += SLACK_US;
+	if (wait_us > left_us / 2 || mutate("slow_follower_awaited"))
+		wait_us = left_us / 2;
+	while (misses_answer(t) && now_us(t) < from_us + wait_us &&
+	       await_change(t))
+		continue;
+}
 
-		st_derive_as(
-		    b->arena, b->index->table, def, d, b->n - i, false);
-		/* Only a new row of a proposal can still be refused. */
-		if (st_is_over_limit(d->error) && !def->inverted &&
-		    !(b->is_new[i] && b->job->proposal)) {
-			*d = (struct st_derived){.pk = d->pk, .row = d->row};
-			st_derive(b->arena, b->index->table, def, d, 1);
-		}
-		over = st_is_over_limit(d->error);
-		b->faulted = d->error && !(over && def->inverted) &&
-			     st_is_fault(str_c(d->error->sqlstate));
-		if (!b->faulted)
-			st_derive_cache_put(b->job->cache, def, d);
-		else if (over && b->is_new[i])
-			b->job->unindexable = def->id;
+/* ---- the leader ---- */
+
+static void
+work_fiber(void *arg)
+{
+	struct task *t = arg;
+
+	if (!st_precompute_run(
+		&t->own, &st_precompute_of(t->own.node)->leading))
+		t->own.unindexable = t->own.index;
+	t->done = true;
+	end_fiber(t);
+}
+
+/* Returns the index for which the writes are too costly, or 0. */
+static uint32_t
+supervise(struct task *t, uint64_t deadline_us)
+{
+	start_fiber(t, work_fiber, t);
+	while (!t->done) {
+		if (now_us(t) >= t->give_up_us && t->own.index)
+			return t->own.index;
+		if (!await_change(t))
+			return 0;
+		if (!t->asked && proves_costly(t))
+			ask_followers(t);
 	}
-	b->n = 0;
-	arena_reset(b->arena);
+	if (t->n_followers && !t->own.unindexable)
+		await_followers(t, deadline_us);
+	return t->own.unindexable;
 }
 
-static void
-add_version(struct batch *b, struct str key, struct str row, bool is_new)
+/* As supervise, and drops the caller's reference. */
+static uint32_t
+run(struct task *t, uint64_t deadline_us)
 {
-	struct st_derived d = {.pk = str_skip(key, CL_KEY_PREFIX), .row = row};
+	uint32_t unindexable = supervise(t, deadline_us);
 
-	if (!row.len ||
-	    st_derive_cache_get(b->job->cache, b->arena, b->index->def, &d))
-		return;
-	b->is_new[b->n] = is_new;
-	b->rows[b->n++] = d;
+	t->own.abandoned = true;
+	task_unref(t);
+	return unindexable;
 }
 
-static struct str
-stored_row(const struct batch *b, struct str key)
-{
-	struct cl_row_head h;
-	struct str row;
+/* ---- refusals ---- */
 
-	if (!kv_get(b->job->kv, KV_ROWS, key, &row) || !cl_row_head(row, &h) ||
-	    h.flags & CL_ROW_TOMBSTONE)
-		return STR_NONE;
-	return arena_str(b->arena, row);
+/* Work that begins shortly before the deadline is not the cause of a timeout.
+ * And after a deadline that is only its transaction's, a part is sent again. */
+static uint64_t
+give_up_us(const struct st_prop *p)
+{
+	cl_stamp lifetime =
+	    CL_STAMP_OF_MS(p->node->conf.txn_abort_after_us / 1000);
+	uint64_t from_us = world_mono_us(p->node->world), reserve_us;
+
+	if (p->deadline_us < from_us + ST_PRECOMPUTE_LONG_US ||
+	    (p->txn.stamp && p->m->deadline >= p->txn.stamp + lifetime) ||
+	    mutate("precomputed_past_deadline"))
+		return WORLD_FOREVER;
+	reserve_us = (p->deadline_us - from_us) / RESERVE_PART;
+	return p->deadline_us -
+	       (reserve_us < RESERVE_MAX_US ? reserve_us : RESERVE_MAX_US);
 }
 
-/* Returns an empty row if a chunk is missing. */
-static struct str
-with_chunks(const struct batch *b, const struct map *pending, struct str key,
-    struct str row)
+/* The same for all attempts. A part has no operation id. */
+static uint64_t
+hash_operation(const struct st_prop *p)
 {
-	const struct cl_row in = {str_skip(key, CL_KEY_PREFIX), row};
-
-	return st_chunks_for_index_after(b->job->kv, pending, b->arena,
-		   b->index->def, cl_key_slot_of(key), &in, &row)
-		   ? STR_NONE
-		   : row;
+	return XXH3_64bits_withSeed(p->m->session.p, p->m->session.len,
+	    p->txn.stamp ? p->age : p->m->sequence);
 }
 
-/* The writes change the row with that key, or its chunks, or both. */
-static void
-add_change(struct batch *b, struct str key)
+static uint64_t
+hash_writes(const struct cl_propose *m)
 {
-	const struct job *j = b->job;
-	const struct cl_write *w = map_get(j->pending, key);
-	struct str was, is;
+	uint64_t hash = 0;
 
-	if (w && b->only_long && !j->has_large && !st_row_is_long(w->value))
-		return;
-	was = stored_row(b, key);
-	is = w ? w->value : was;
-	if ((b->only_long && !st_row_is_long(was) && !st_row_is_long(is)) ||
-	    (w && st_chunks_unchanged(b->index->def, was, is)))
-		return;
-	was = with_chunks(b, NULL, key, was);
-	is = with_chunks(b, j->pending, key, is);
-	arena_reset(b->indexes->row);
-	if (st_index_same_inputs(b->indexes, b->index, key, was, is))
-		return;
-	add_version(b, key, is, true);
-	if (!j->only_new)
-		add_version(b, key, was, false);
-}
-
-static void
-compute_index(struct job *j, struct st_indexes *x, const struct st_index *i,
-    const struct map *keys)
-{
-	enum st_index_cost cost = st_index_cost(i->def);
-	struct st_index_record r;
-	struct batch *b;
-	struct str key;
-	void *unused;
-
-	if (cost == ST_COST_NONE || i->broken)
-		return;
-	st_index_read(j->kv, j->arena, i->def->id, j->group, &r);
-	if (r.state == ST_INDEX_FAILED)
-		return;
-	b = NEW(j->arena, struct batch);
-	b->job = j;
-	b->indexes = x;
-	b->index = i;
-	b->only_long = cost == ST_COST_BY_SIZE;
-	b->arena = arena_new(j->arena, "index rows");
-	for (size_t at = 0;
-	     !b->faulted && map_next(keys, &at, &key, &unused);) {
-		add_change(b, key);
-		if (b->n + 2 > BATCH_ROWS ||
-		    arena_bytes(b->arena) >= BATCH_BYTES)
-			finish_batch(b);
+	for (const struct cl_write *w = m->writes; w < m->writes + m->n_writes;
+	     w++) {
+		hash = XXH3_64bits_withSeed(w->key.p, w->key.len, hash);
+		hash = XXH3_64bits_withSeed(w->value.p, w->value.len, hash);
 	}
-	finish_batch(b);
+	return hash;
+}
+
+/* A gateway hears only the reply to its latest attempt. If each attempt
+ * computed again, none might be answered in time. */
+static uint32_t
+earlier_refusal(const struct st_prop *p)
+{
+	const struct st_precompute *s = st_precompute_of(p->node);
+	uint64_t operation = hash_operation(p);
+
+	for (uint32_t i = 0; i < s->n_refusals && i < ST_PRECOMPUTE_REFUSALS;
+	     i++)
+		if (s->refusals[i].operation == operation &&
+		    s->refusals[i].writes == hash_writes(p->m))
+			return s->refusals[i].index;
+	return 0;
 }
 
 static void
-note_writes(struct job *j, const struct cl_write *writes, uint32_t n)
+note_refusal(const struct st_prop *p)
 {
-	struct buf owner;
+	struct st_precompute *s = st_precompute_of(p->node);
 
-	buf_init(&owner, j->arena);
-	for (uint32_t i = 0; i < n; i++) {
-		const struct cl_write *w = &writes[i];
-		struct str pk = str_skip(w->key, CL_KEY_PREFIX);
-		uint32_t table = table_of(w->key);
-		struct map *keys = map_get(j->tables, MAP_KEY(&table));
-
-		if (!changes_row(w))
-			continue;
-		if (!keys) {
-			keys = map_new(j->arena);
-			map_put(j->tables, MAP_KEY(&table), keys);
-		}
-		map_put(j->pending, w->key, arena_dup(j->arena, w, sizeof *w));
-		owner.len = 0;
-		buf_put(&owner, w->key.p, CL_KEY_PREFIX);
-		buf_str(&owner, cl_is_chunk(pk) ? cl_chunk_owner(pk) : pk);
-		map_put(keys, buf_view(&owner), keys);
-	}
+	s->refusals[s->n_refusals++ % ST_PRECOMPUTE_REFUSALS] =
+	    (struct st_precompute_refusal){
+		hash_operation(p), hash_writes(p->m), p->unindexable};
 }
 
-static void
-precompute_job(struct kv *kv, void *arg)
-{
-	struct job *j = arg;
-	struct str id, record;
-	void *keys;
-
-	j->kv = kv;
-	j->pending = map_new(j->arena);
-	j->tables = map_new(j->arena);
-	j->unindexable = 0;
-	if (j->proposal)
-		note_writes(j, j->proposal->writes, j->proposal->n_writes);
-	for (uint32_t i = 0; i < j->n_parts; i++) {
-		struct st_entry e;
-
-		if (st_part_record_read(kv, j->arena, j->parts[i], &record) &&
-		    !st_entry_decode(j->arena, record, &e))
-			note_writes(j, e.writes, e.n_writes);
-	}
-	for (size_t at = 0; map_next(j->tables, &at, &id, &keys);) {
-		struct st_indexes x;
-		uint32_t table;
-
-		memcpy(&table, id.p, sizeof table);
-		st_indexes_open(&x, j->arena, j->catalog, table, j->group);
-		for (uint32_t i = 0; i < x.n && !j->unindexable; i++)
-			compute_index(j, &x, &x.list[i], keys);
-	}
-}
-
-/* ---- on the loop ---- */
-
-static void
-run(struct st_group *g, struct job *j)
-{
-	struct st_node *n = g->node;
-
-	/* The sandbox has the limit. */
-	arena_limit(j->arena, 0);
-	j->catalog = st_catalog_pin(n, j->arena);
-	j->cache = n->precomputed;
-	j->group = g->gid.slot;
-	j->has_large = st_history_has_large(n->history);
-	engine_run_slow(
-	    n->engine, ENGINE_LANE_POOL, ENGINE_READ, precompute_job, j);
-}
+/* ---- proposals ---- */
 
 /* A long row that is replaced shows by the deletion of its chunks. */
 static bool
@@ -267,13 +327,13 @@ may_be_costly(
 	for (uint32_t i = 0; i < n; i++) {
 		const struct cl_write *w = &writes[i];
 
-		if (table != table_of(w->key)) {
-			table = table_of(w->key);
+		if (table != st_table_of_key(w->key)) {
+			table = st_table_of_key(w->key);
 			cost = st_table_index_cost(c, table);
 		}
-		if (cost != ST_COST_NONE && changes_row(w) &&
+		if (cost != ST_COST_NONE && st_write_changes_row(w) &&
 		    (cost == ST_COST_ANY || cl_key_is_chunk(w->key) ||
-			st_row_is_long(w->value)))
+			(cost == ST_COST_BY_SIZE && st_row_is_long(w->value))))
 			return true;
 	}
 	return false;
@@ -282,19 +342,28 @@ may_be_costly(
 void
 st_precompute_proposal(struct st_prop *p)
 {
-	struct st_scratch *s;
-	struct job j;
+	const struct cl_propose *m = p->m;
+	struct task *t;
 
 	if (p->unindexable ||
-	    !may_be_costly(p->node->catalog.snap, p->m->writes, p->m->n_writes))
+	    !may_be_costly(p->node->catalog.snap, m->writes, m->n_writes))
 		return;
-	s = st_scratch_new(p->node, "precompute");
-	j = (struct job){
-	    .arena = s->arena, .proposal = p->m, .only_new = p->txn.stamp != 0};
-	run(p->group, &j);
-	p->unindexable = j.unindexable;
-	st_scratch_free(s);
+	p->unindexable = earlier_refusal(p);
+	if (p->unindexable || !st_group_leads(p->group, &p->ballot))
+		return;
+	t = task_new(p->group, &p->txn);
+	t->m.writes = NEW_N(t->arena, struct cl_write, m->n_writes);
+	for (const struct cl_write *w = m->writes; w < m->writes + m->n_writes;
+	     w++)
+		t->m.writes[t->m.n_writes++] = (struct cl_write){w->kind,
+		    arena_str(t->arena, w->key), arena_str(t->arena, w->value)};
+	t->give_up_us = give_up_us(p);
+	p->unindexable = run(t, p->deadline_us);
+	if (p->unindexable && !mutate("refusal_forgotten"))
+		note_refusal(p);
 }
+
+/* ---- prepared parts ---- */
 
 /* The rows of a large part are not in memory, but its locks name its tables. */
 static bool
@@ -304,10 +373,15 @@ part_may_be_costly(const struct st_group *g, const struct st_part *p)
 
 	if (p->rows)
 		return may_be_costly(c, p->e.writes, p->e.n_writes);
-	for (uint32_t i = 0; i < p->locks.n_runs; i++)
-		if (st_table_index_cost(c, table_of(p->locks.runs[i].first)) !=
-		    ST_COST_NONE)
+	for (uint32_t i = 0; i < p->locks.n_runs; i++) {
+		const struct st_key_run *keys = &p->locks.runs[i];
+		enum st_index_cost cost =
+		    st_table_index_cost(c, st_table_of_key(keys->first));
+
+		if (cost == ST_COST_READING ? cl_key_is_chunk(keys->last)
+					    : cost != ST_COST_NONE)
 			return true;
+	}
 	return false;
 }
 
@@ -334,22 +408,21 @@ finish_parts(struct st_group *g, const struct st_txn *id)
 
 /* Lists the parts of the step, and marks them. */
 static void
-claim_parts(struct job *j, const struct st_group *g, const struct st_tx *x,
-    uint64_t upto)
+claim_parts(struct task *t, const struct st_tx *x, uint64_t upto)
 {
+	struct cl_precompute *m = &t->m;
+	uint32_t cap = 0;
+
 	LIST_FOREACH(at, &x->parts)
 	{
 		struct st_part *p = LIST_ENTRY(at, struct st_part, mate);
-		struct buf key;
 
 		if (upto && p->e.index > upto)
 			break;
 		p->precomputed = p->precomputing = true;
-		buf_init(&key, j->arena);
-		st_key_part(&key, g->gid, &x->id, p->e.part);
-		j->parts = arena_more(j->arena, j->parts, j->n_parts,
-		    &j->cap_parts, sizeof *j->parts);
-		j->parts[j->n_parts++] = buf_view(&key);
+		m->parts = arena_more(
+		    t->arena, m->parts, m->n_parts, &cap, sizeof *m->parts);
+		m->parts[m->n_parts++].number = p->e.part;
 	}
 }
 
@@ -357,9 +430,8 @@ enum st_precomputed
 st_precompute_parts(struct st_group *g, const struct st_tx *x, uint64_t upto)
 {
 	struct st_txn id = x->id;
-	struct st_scratch *s;
 	bool costly = false;
-	struct job j;
+	struct task *t;
 
 	LIST_FOREACH(at, &x->parts)
 	{
@@ -374,11 +446,9 @@ st_precompute_parts(struct st_group *g, const struct st_tx *x, uint64_t upto)
 	}
 	if (!costly)
 		return ST_PRECOMPUTED;
-	s = st_scratch_new(g->node, "precompute");
-	j = (struct job){.arena = s->arena};
-	claim_parts(&j, g, x, upto);
-	run(g, &j);
+	t = task_new(g, &id);
+	claim_parts(t, x, upto);
+	(void)run(t, WORLD_FOREVER);
 	finish_parts(g, &id);
-	st_scratch_free(s);
 	return ST_PRECOMPUTE_AGAIN;
 }

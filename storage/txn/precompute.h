@@ -1,7 +1,8 @@
 /* A Raft group applies its entries in order, so an entry whose rows are costly
- * to index would delay all later ones. The leader therefore computes such index
- * entries before it appends the entry, while only those rows are locked. The
- * apply finds the results in the node's cache (storage/rows/derive_cache.h). */
+ * to index would delay all later ones. The leader and its followers therefore
+ * compute such index entries before the append, while only those rows are
+ * locked. The apply finds the results in the node's cache
+ * (storage/rows/derive_cache.h). */
 #ifndef STORAGE_TXN_PRECOMPUTE_H
 #define STORAGE_TXN_PRECOMPUTE_H
 
@@ -9,7 +10,8 @@
 #include "storage/txn/propose_int.h"
 
 /* In a fiber, under the proposal's locks. Sets p->unindexable if a new row
- * exceeds a limit, and so would put an index out of use. */
+ * exceeds a limit, and so would put an index out of use, or if the work would
+ * outlast the deadline. */
 void st_precompute_proposal(struct st_prop *p);
 
 /* Whether st_precompute_parts has any work for the transaction. */
@@ -25,5 +27,9 @@ enum st_precomputed {
  * log index `upto` (0: all). A large value may span several parts. */
 enum st_precomputed st_precompute_parts(
     struct st_group *g, const struct st_tx *x, uint64_t upto);
+
+/* In a fiber, at a follower. It changes only the cache, and may do nothing. */
+struct err *st_precompute_serve(struct st_node *n, struct arena *a,
+    const struct cl_precompute *m, uint64_t catalog, uint64_t deadline_us);
 
 #endif

@@ -81,6 +81,13 @@ add_keys_from_above(const struct dropping *x, const struct cl_object *table,
 	}
 }
 
+static bool
+is_for_release_10(const struct dropping *x)
+{
+	return x->d->env &&
+	       sql_written_for(x->ch->own, x->d->env, SQL_RELEASE_10);
+}
+
 /* A partition loses a generated column with its parent, also if it has an
  * expression of its own that the cause of the drop would not reach. */
 static void
@@ -176,7 +183,7 @@ find_dependents(struct dropping *x, struct victim *v)
 	    !d->object->unnamed)
 		add_keys_from_above(x, d->object, &found);
 	if (d->part == CL_SUB_COLUMN && d->on && d->object->kind == CL_TABLE &&
-	    d->object->u.table.partitioning.strategy)
+	    d->object->u.table.partitioning.strategy && !is_for_release_10(x))
 		add_columns_below(x, d, &found);
 	spare(x, &env, d->part, &found);
 	v->next = found.items;
@@ -443,9 +450,7 @@ stays_in_parent(const struct dropping *x, const struct gw_dependency *d)
 {
 	const struct cl_table *t = &d->object->u.table;
 
-	if (d->object->kind != CL_TABLE ||
-	    (x->d->env &&
-		sql_written_for(x->ch->own, x->d->env, SQL_RELEASE_10)))
+	if (d->object->kind != CL_TABLE || is_for_release_10(x))
 		return false;
 	for (uint32_t i = 0; i < t->n_parents; i++) {
 		const struct cl_column *c = kept_above(x, t->parents[i], d);

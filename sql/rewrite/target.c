@@ -1,6 +1,7 @@
 #include "sql/rewrite/target.h"
 
 #include "sql/bind/check.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/view.h"
@@ -390,6 +391,18 @@ reaches(const struct sql_view_path *p, uint32_t k, uint32_t i, uint32_t index)
 	return i == index;
 }
 
+/* Whether the default of a view's column comes before that of the table. In
+ * PostgreSQL a domain's does, and DEFAULT NULL does not; 0.4.0 had the reverse.
+ */
+static bool
+hides_default(struct sql_bind *b, const struct cl_column *c,
+    const struct cl_column *below)
+{
+	if (sql_written_for(b->arena, b->env, SQL_RELEASE_10))
+		return c->default_sql.len > 0;
+	return sql_has_default(c) || (c->domain && !below->generated);
+}
+
 struct err *
 sql_target_default(struct sql_bind *b, const struct sql_change *ch,
     uint32_t index, struct expr **out)
@@ -402,13 +415,9 @@ sql_target_default(struct sql_bind *b, const struct sql_change *ch,
 		for (uint32_t i = 0; i < v->n_columns; i++) {
 			if (!reaches(p, k, i, index))
 				continue;
-			/* As in PostgreSQL, even a domain's default comes
-			 * before that of the table. */
 			TRY(sql_default_bind(b, &v->columns[i], out));
-			if (*out &&
-			    (sql_has_default(&v->columns[i]) ||
-				(v->columns[i].domain &&
-				    !ch->table->columns[index].generated)))
+			if (*out && hides_default(b, &v->columns[i],
+					&ch->table->columns[index]))
 				return sql_assign(
 				    b, ch->table, index, *out, out);
 		}

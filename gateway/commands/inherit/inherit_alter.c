@@ -9,6 +9,7 @@
 #include "gateway/schema/checks.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/check.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/stored.h"
 
 #define BAD_TABLE ERRCODE_INVALID_TABLE_DEFINITION
@@ -504,7 +505,8 @@ mark_origins(struct gw_edit *e)
 		e->columns[i].inherited |=
 		    e->columns[i].id >= m->was->next_column;
 	for (uint32_t i = 0; f->only && i < f->n_cmds; i++)
-		if (changed_parents(f, m, i))
+		if (changed_parents(f, m, i) &&
+		    !sql_written_for(e->a, &e->env, SQL_RELEASE_10))
 			keep_dropped(e, &f->cmds[i]);
 	gw_inherit_release(e->a, e->env.catalog, t);
 	e->cosmetic = true;

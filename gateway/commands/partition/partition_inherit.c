@@ -9,6 +9,7 @@
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/schema/checks.h"
 #include "gateway/txn/temp.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/text_object.h"
 #include "sql/define/definition.h"
 
@@ -232,6 +233,8 @@ same_index(
 
 		same = child_column(x, c->column) == d->column &&
 		       str_eq(c->expr, d->expr) && c->computed == d->computed &&
+		       (c->desc == d->desc || !sql_written_for(x->a, &x->p->env,
+						  SQL_RELEASE_10)) &&
 		       (!c->computed ||
 			   same_text(x, i, c->expr_sql, own, d->expr_sql)) &&
 		       !c->expr_sql.len == !d->expr_sql.len &&

@@ -23,14 +23,16 @@
 #include "gateway/worker/access.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/system.h"
+#include "sql/constraint/deferred.h"
 #include "sql/define/computed.h"
 #include "sql/partition/tree.h"
 
 struct reindexing {
 	struct gw_portal *p;
 	bool verbose, concurrently, verify;
-	bool rewrites; /* all remaining tables */
-	uint32_t only; /* the OID of the one index to replace; 0: all */
+	bool rewrites;  /* all remaining tables */
+	uint32_t only;  /* the OID of the one index to replace; 0: all */
+	uint32_t named; /* the OID of the index in REINDEX INDEX, or 0 */
 };
 
 static struct err *
@@ -116,6 +118,7 @@ rebuild(const struct reindexing *x, uint32_t table)
 		struct gw_rewrite *r = gw_rewrite_new(a, &env, t);
 
 		gw_rewrite_reindex(r);
+		r->reindexed = x->named;
 		e = gw_index_rewrite(p, r);
 	}
 	e = e ? err_copy(p->arena, e) : NULL;
@@ -240,6 +243,12 @@ needs_rewrite(const struct reindexing *x, const struct cl_table *t)
 	    t->outdated || gw_txn_info(x->p->session).snapshot ||
 	    (!in_block && gw_pending_active(s)))
 		return true;
+	/* Only a rewrite leaves out the entries of rows with deferred checks.
+	 */
+	if (sql_deferred_pending(x->p->arena, x->p->env.deferred,
+		cl_table_oid(t), &(struct sql_deferred_check){0}) &&
+	    !gw_pending_uses_rows(s, t->id))
+		return true;
 	for (size_t at = 0;
 	     (index = cl_index_each(x->p->env.catalog, t->id, &at));)
 		if (index->exclusion || sql_index_is_computed(index) ||
@@ -349,6 +358,7 @@ reindex_index(struct reindexing *x, const struct sql_name *name)
 	if (x->concurrently && found.index &&
 	    !found.table->partitioning.strategy)
 		x->only = cl_index_oid(found.index);
+	x->named = found.index ? cl_index_oid(found.index) : 0;
 	if (found.index && is_rebuilt(found.index))
 		TRY(rebuild_tree(x, found.table));
 	report(x, str_c(name->name));

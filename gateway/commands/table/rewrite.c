@@ -174,7 +174,7 @@ suits_snapshots(const struct running *x)
 
 	return gw_has_level(x->stmt, CL_FEATURE_TASKS) && !t->open &&
 	       !cl_id_is_temp(t->id) && !t->series.window_us &&
-	       !gw_pending_has_written(x->stmt, t->id);
+	       !x->r->open_checks && !gw_pending_has_written(x->stmt, t->id);
 }
 
 /* Nodes write no xmin, and compute values with the default settings. */
@@ -458,6 +458,7 @@ run(struct running *x)
 	TRY(change(x, decide_create));
 	if (!x->r->id)
 		return NULL;
+	TRY(gw_rewrite_find_checks(x->r));
 	TRY(copy(x));
 	x->task->info.phase = STR("swapping tables");
 	TRY(change(x, decide_swap));

@@ -54,6 +54,7 @@ struct slot_rows {
 
 struct gw_copier {
 	struct gw_task *task;
+	const struct gw_rewrite *rewrite;
 	struct gw_stmt *stmt;
 	struct arena *arena;
 	struct sql_source *source, *target;
@@ -128,6 +129,7 @@ gw_copier_new(struct gw_task *task, const struct gw_rewrite *r,
 	const struct cl_placement *p;
 
 	*c = (struct gw_copier){.task = task,
+	    .rewrite = r,
 	    .stmt = s,
 	    .arena = a,
 	    .source = source,
@@ -262,6 +264,10 @@ write_batch(struct gw_copier *c)
 			c->n_rows++;
 			TRY(gw_convert_entries(
 			    c->converter, c->batch, w->key, w->vals, &entries));
+			if (c->rewrite->open_checks)
+				TRY(gw_rewrite_defer(c->rewrite, c->batch,
+				    c->rows[i]->key, w->key, &entries,
+				    i ? ends[i - 1] : 0));
 		} else {
 			c->rows[i]->new_key = STR_NONE;
 			TRY(duplicate(c, w, c->rows[i]));

@@ -32,6 +32,7 @@ struct gw_rewrite {
 	uint32_t columns_cap, values_cap;
 	bool computes; /* some column is requested */
 	bool forced, reindexes, rebinds, loads;
+	uint32_t reindexed; /* the OID that REINDEX INDEX names, or 0 */
 	bool drops_key, cascade;
 	bool suspends; /* an index, by gw_index_suspend */
 	uint32_t keys_added;
@@ -53,6 +54,8 @@ struct gw_rewrite {
 	bool sampled;
 	const struct str *sample; /* of the new primary keys, sorted */
 	uint32_t n_sample;
+
+	struct map *open_checks; /* rewrite_deferred.c; NULL: there are none */
 };
 
 /* ---- rewrite_define.c ---- */
@@ -91,6 +94,17 @@ struct err *gw_rewrite_key(struct gw_change *ch, struct gw_rewrite *r,
  */
 struct err *gw_rewrite_shards(
     struct gw_change *ch, struct gw_rewrite *r, const struct cl_table *to);
+
+/* ---- rewrite_deferred.c ---- */
+
+/* Sets r->open_checks to the transaction's deferred checks of the table's rows.
+ */
+struct err *gw_rewrite_find_checks(struct gw_rewrite *r);
+/* Queues those of one row for its copy. Removes the entries that they will add
+ * from the row's, which begin at `first`. */
+struct err *gw_rewrite_defer(const struct gw_rewrite *r, struct arena *a,
+    struct str key, struct str new_key, struct sql_writes *entries,
+    uint32_t first);
 
 /* ---- rewrite_row.c ---- */
 

@@ -5,6 +5,7 @@
 #include "expr/cast_int.h"
 #include "expr/corrected.h"
 #include "expr/func_int.h"
+#include "expr/record/layout.h"
 #include "expr/record/record.h"
 #include "expr/scalar/oid.h"
 
@@ -156,16 +157,17 @@ inherited_fields(
 BODY(cast_record)
 {
 	struct arena *a = ctx->arena;
-	struct val *fields = ex_record_values(a, args[0], &n);
+	const struct val row = ex_record_present(a, args[0]);
+	struct val *fields = ex_record_values(a, row, &n);
 	struct ex_user_type t;
 
 	if (out->type == EX_RECORD) {
-		t.shape = ex_record_shape(a, args[0]);
+		t.shape = ex_record_shape(a, row);
 		return ex_record_make(a, EX_RECORD, &t.shape, fields, n, out);
 	}
 	TRY(ex_user_type_get(a, out->type, &t));
 	if (ex_row_type_inherits(args[0].type, out->type))
-		fields = inherited_fields(a, args[0], &t.shape, &n);
+		fields = inherited_fields(a, row, &t.shape, &n);
 	if (n != t.shape.n)
 		return err_detail(ERR(a, ERRCODE_CANNOT_COERCE,
 				      "cannot cast type record to %s", t.name),
@@ -178,7 +180,7 @@ BODY(cast_record)
 		    EX_ASSIGNMENT, &fields[i]));
 		TRY(ex_user_field_check(a, &t, i, fields[i]));
 	}
-	return ex_record_make(a, out->type, NULL, fields, n, out);
+	return ex_record_make_planned(a, out->type, NULL, fields, n, out);
 }
 
 BODY(bool_text)

@@ -67,6 +67,8 @@ struct ex_user_type {
 
 struct cl_type;
 
+struct ex_refit;
+
 struct ex_user_types {
 	/* Describes a type that is not an array; false if it does not exist.
 	 * *out is zero but for `nameless`. What it points to must last as long
@@ -103,6 +105,9 @@ struct ex_user_types {
 	/* Applies a user's cast function to json, if the type of *v has one.
 	 * May be NULL. */
 	struct err *(*to_json)(void *arg, struct arena *a, struct val *v);
+	/* Sets *out if the running expression may have outdated records
+	 * (record/layout.h). It is valid until the fiber waits. May be NULL. */
+	void (*to_present)(void *arg, bool for_keys, struct ex_refit *out);
 };
 
 /* Sets the hook of the calling fiber (of the thread, outside fibers); NULL

@@ -5,6 +5,7 @@
 #include "expr/func_int.h"
 #include "expr/input_error.h"
 #include "expr/json/json_int.h"
+#include "expr/record/layout.h"
 #include "expr/record/record.h"
 
 static struct err *field_value(const struct ex_ctx *ctx,
@@ -130,7 +131,7 @@ populate(const struct ex_ctx *ctx, const struct ex_user_type *t,
 	if (json_kind(object) != JSON_OBJECT)
 		return misapplied(ctx, "populate_composite",
 		    json_kind(object) == JSON_ARRAY ? "an array" : "a scalar");
-	TRY(ex_record_spread(a, *v, &t->shape, fields));
+	TRY(ex_record_spread(a, ex_record_present(a, *v), &t->shape, fields));
 	for (uint32_t i = 0; i < t->shape.n; i++) {
 		const struct ex_field *f = &t->shape.fields[i];
 		struct str part;
@@ -141,7 +142,8 @@ populate(const struct ex_ctx *ctx, const struct ex_user_type *t,
 		if (part.p || v->null)
 			TRY(ex_user_field_check(a, t, i, fields[i]));
 	}
-	return ex_record_make(a, v->type, &t->shape, fields, t->shape.n, v);
+	return ex_record_make_planned(
+	    a, v->type, &t->shape, fields, t->shape.n, v);
 }
 
 struct err *

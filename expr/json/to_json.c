@@ -5,6 +5,7 @@
 #include "expr/extension/extension.h"
 #include "expr/func_int.h"
 #include "expr/json/json_int.h"
+#include "expr/record/layout.h"
 #include "expr/record/record.h"
 #include "expr/user_type.h"
 
@@ -90,8 +91,9 @@ static struct err *
 put_record(
     const struct ex_ctx *ctx, struct buf *b, struct val v, struct str comma)
 {
-	struct ex_shape shape = ex_record_shape(ctx->arena, v);
-	struct ex_record r = ex_record_open(v);
+	const struct val row = ex_record_present(ctx->arena, v);
+	struct ex_shape shape = ex_record_shape(ctx->arena, row);
+	struct ex_record r = ex_record_open(row);
 
 	buf_u8(b, '{');
 	for (uint32_t i = 0; i < shape.n && ex_record_next(&r, &v); i++) {

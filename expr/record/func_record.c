@@ -1,5 +1,6 @@
 /* The functions behind record syntax, and comparison of records. */
 #include "expr/func_int.h"
+#include "expr/record/layout.h"
 #include "expr/record/record.h"
 
 /* ---- ROW(...), (x).field ---- */
@@ -25,7 +26,8 @@ BODY(get_field)
 	struct val v;
 
 	UNUSED(n);
-	if (args[1].u.i < 0 || args[1].u.i >= r.n)
+	if (args[1].u.i < 0 || args[1].u.i >= r.n ||
+	    ex_field_is_dropped(args[0].type, (uint32_t)args[1].u.i))
 		return NULL;
 	for (int64_t i = 0; i <= args[1].u.i; i++)
 		(void)ex_record_next(&r, &v);
@@ -49,7 +51,12 @@ BODY(set_field)
 
 	UNUSED(n);
 	TRY(ex_user_type_get(a, out->type, &t));
-	ASSERT(i < t.shape.n && t.shape.fields[i].type == args[2].type);
+	if (ex_record_is_outdated(out->type) || i >= t.shape.n ||
+	    t.shape.fields[i].type != args[2].type)
+		return ERR(a, ERRCODE_OBJECT_IN_USE,
+		    "the fields of type %s changed while a statement assigned "
+		    "to one",
+		    t.name);
 	fields = NEW_N(a, struct val, t.shape.n);
 	TRY(ex_record_spread(a, args[0], &t.shape, fields));
 	fields[i] = args[2];
@@ -73,17 +80,17 @@ each_field(struct val v, bool null)
 
 BODY(row_is_null)
 {
-	UNUSED(ctx);
 	UNUSED(n);
-	ex_set_bool(out, each_field(args[0], true));
+	ex_set_bool(
+	    out, each_field(ex_record_present(ctx->arena, args[0]), true));
 	return NULL;
 }
 
 BODY(row_is_not_null)
 {
-	UNUSED(ctx);
 	UNUSED(n);
-	ex_set_bool(out, each_field(args[0], false));
+	ex_set_bool(
+	    out, each_field(ex_record_present(ctx->arena, args[0]), false));
 	return NULL;
 }
 

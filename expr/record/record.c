@@ -116,9 +116,9 @@ ex_record_spread(struct arena *a, struct val v, const struct ex_shape *shape,
 	return NULL;
 }
 
-struct err *
-ex_record_make(struct arena *a, uint32_t type, const struct ex_shape *names,
-    const struct val *values, uint32_t n, struct val *out)
+static struct err *
+build(struct arena *a, uint32_t type, const struct ex_shape *names,
+    const struct val *values, uint32_t n, bool limited, struct val *out)
 {
 	bool named = names && type == EX_RECORD;
 	unsigned depth = 0;
@@ -130,7 +130,8 @@ ex_record_make(struct arena *a, uint32_t type, const struct ex_shape *names,
 	buf_u8(&b, 0);
 	buf_u8(&b, named);
 	buf_varint(&b, n);
-	for (uint32_t i = 0; i < n && ex_item_fits(b.len, 1); i++) {
+	for (uint32_t i = 0; i < n && (!limited || ex_item_fits(b.len, 1));
+	     i++) {
 		buf_varint(&b, values[i].type);
 		if (named)
 			buf_lenstr(&b, str_c(names->fields[i].name));
@@ -141,10 +142,28 @@ ex_record_make(struct arena *a, uint32_t type, const struct ex_shape *names,
 		if (ex_item_depth(values[i]) > depth)
 			depth = ex_item_depth(values[i]);
 	}
-	TRY(ex_item_room(a, b.len, depth + 1));
+	if (limited)
+		TRY(ex_item_room(a, b.len, depth + 1));
 	b.p[1] = (uint8_t)(depth + 1);
 	*out = val_str(type, buf_view(&b));
 	return NULL;
+}
+
+struct err *
+ex_record_make(struct arena *a, uint32_t type, const struct ex_shape *names,
+    const struct val *values, uint32_t n, struct val *out)
+{
+	return build(a, type, names, values, n, true, out);
+}
+
+struct val
+ex_record_rebuild(
+    struct arena *a, uint32_t type, const struct val *values, uint32_t n)
+{
+	struct val v;
+
+	(void)build(a, type, NULL, values, n, false, &v);
+	return v;
 }
 
 bool

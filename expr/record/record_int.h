@@ -14,5 +14,8 @@ struct err *ex_record_recv(
 void ex_record_send(struct buf *b, struct val v);
 
 bool ex_record_row_dec(struct arena *a, struct str bytes, struct val *v);
+/* As ex_record_make, from the fields of one valid record and NULLs. */
+struct val ex_record_rebuild(
+    struct arena *a, uint32_t type, const struct val *values, uint32_t n);
 
 #endif

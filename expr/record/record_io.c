@@ -1,5 +1,6 @@
 /* The text and binary forms of records. */
 #include "base/guard.h"
+#include "expr/record/layout.h"
 #include "expr/record/record_int.h"
 #include "expr/scalar/reg.h"
 #include "expr/type_impl.h"
@@ -24,7 +25,8 @@ finish(struct arena *a, const struct ex_user_type *t, const struct val *values,
 {
 	for (uint32_t i = 0; i < t->shape.n; i++)
 		TRY(ex_user_field_check(a, t, i, values[i]));
-	return ex_record_make(a, out->type, NULL, values, t->shape.n, out);
+	return ex_record_make_planned(
+	    a, out->type, NULL, values, t->shape.n, out);
 }
 
 /* ---- text ---- */
@@ -136,7 +138,7 @@ ex_record_in(struct arena *a, const struct ex_env *env, struct str text,
 void
 ex_record_out(struct buf *b, const struct ex_env *env, struct val v)
 {
-	struct ex_record r = ex_record_open(v);
+	struct ex_record r = ex_record_open(ex_record_present(b->arena, v));
 	struct val x;
 
 	buf_u8(b, '(');
@@ -192,7 +194,7 @@ ex_record_recv(
 void
 ex_record_send(struct buf *b, struct val v)
 {
-	struct ex_record r = ex_record_open(v);
+	struct ex_record r = ex_record_open(ex_record_present(b->arena, v));
 	struct val x;
 
 	buf_be32(b, r.n);

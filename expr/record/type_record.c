@@ -5,12 +5,13 @@
  * PostgreSQL raises an error. */
 #include "base/guard.h"
 #include "expr/expr_int.h"
+#include "expr/record/layout.h"
 #include "expr/record/record_int.h"
 #include "expr/scalar/lsn.h"
 #include "expr/type_impl.h"
 
 static int
-record_cmp(struct val x, struct val y)
+cmp_fields(struct val x, struct val y)
 {
 	struct ex_record p = ex_record_open(x), q = ex_record_open(y);
 	struct val u, v;
@@ -24,6 +25,20 @@ record_cmp(struct val x, struct val y)
 			return c;
 	}
 	return (p.n > q.n) - (p.n < q.n);
+}
+
+static int
+record_cmp(struct val x, struct val y)
+{
+	struct arena *a;
+	int c;
+
+	if (x.type == EX_RECORD || !ex_record_is_outdated(x.type))
+		return cmp_fields(x, y);
+	a = guard_arena("records");
+	c = cmp_fields(ex_record_present(a, x), ex_record_present(a, y));
+	arena_free(a);
+	return c;
 }
 
 enum purpose { FOR_ORDER, FOR_EQUALITY, FOR_IMAGE };
@@ -52,7 +67,8 @@ image_cmp(struct arena *a, struct val u, struct val v)
 static struct err *
 compare(struct arena *a, struct val x, struct val y, enum purpose why, int *out)
 {
-	struct ex_record p = ex_record_open(x), q = ex_record_open(y);
+	struct ex_record p = ex_record_open(ex_record_present(a, x));
+	struct ex_record q = ex_record_open(ex_record_present(a, y));
 	struct val u, v;
 
 	*out = 0;

@@ -15,6 +15,8 @@ struct gw_pl_call {
 	uint32_t returns;       /* resolved; 0: as declared */
 	uint32_t collation;     /* as in sql_callable */
 	const struct val *args; /* the input arguments only */
+	/* The layout of arguments and results (gateway/session/layout.h). */
+	const struct cl_catalog *layout;
 	/* The column definition list for a result of type record; or NULL. */
 	const struct ex_shape *columns;
 	const struct sql_trigger_data *trigger; /* or NULL */

@@ -9,6 +9,7 @@
 
 #include "gateway/plpgsql/call.h"
 #include "gateway/session/cursor.h"
+#include "gateway/session/layout.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/speculate.h"
 #include "sql/plpgsql/program.h"
@@ -101,6 +102,9 @@ struct pl_rows {
 	bool has_columns;
 	struct ex_shape shape;
 	const uint32_t *domains; /* from gw_pl_domains */
+	/* With `rest`: the layout of the rows, with a reference; or NULL. Other
+	 * rows have that of the frame. */
+	struct cl_catalog *layout;
 	struct pl_row *first, *last;
 	uint64_t n;         /* rows returned */
 	uint64_t processed; /* ROW_COUNT */
@@ -118,6 +122,14 @@ enum pl_flow { PL_FLOW_NEXT, PL_FLOW_EXIT, PL_FLOW_CONTINUE, PL_FLOW_RETURN };
 struct pl_running {
 	const char *text; /* NULL: nothing */
 	bool is_expression;
+};
+
+/* A variable with the fields that it had when it was assigned. */
+struct pl_former {
+	struct arena *arena; /* NULL: they are the same now */
+	struct cl_catalog *layout;
+	struct val value;
+	struct val named; /* as a `record`; NULL unless it has a row type */
 };
 
 struct pl_frame {
@@ -147,6 +159,11 @@ struct pl_frame {
 	struct arena *result_arena;
 	struct val result;
 	bool has_result;
+	/* See pl_layout.c. All but the first are NULL until a type changes. */
+	struct cl_catalog *layout; /* of the variables, with a reference */
+	struct arena *refitted;
+	struct pl_former *former; /* by pl_var.index */
+	struct err *unfit;        /* why a variable could not be converted */
 };
 
 /* ---- pl_cache.c ---- */
@@ -208,6 +225,34 @@ struct err *gw_pl_assign(struct pl_frame *f, struct arena *a,
 struct err *gw_pl_assign_row(struct pl_frame *f, struct arena *a,
     const struct pl_target *t, const struct ex_shape *shape,
     const uint32_t *domains, const struct val *vals);
+
+/* Sets the shape of a `record` variable to that of v, which is not NULL. */
+void gw_pl_reshape(struct pl_frame *f, struct arena *a, uint32_t i,
+    struct val v, const uint32_t *collations);
+
+/* ---- pl_layout.c ---- */
+
+void gw_pl_layout_begin(struct pl_frame *f);
+void gw_pl_layout_end(struct pl_frame *f);
+/* Gives the variables the present layout. */
+void gw_pl_follow_layout(struct pl_frame *f);
+/* Convert values to the layout of the frame, and a result to the caller's. */
+struct err *gw_pl_import(const struct pl_frame *f, struct arena *a,
+    const struct cl_catalog *from, struct val *v);
+struct err *gw_pl_import_row(const struct pl_frame *f, struct arena *a,
+    const struct cl_catalog *from, uint32_t n, struct val **vals);
+struct err *gw_pl_export(
+    const struct pl_frame *f, struct arena *a, struct val *v);
+/* Returns pl_former.named of variable i, or NULL. */
+const struct val *gw_pl_former_fields(const struct pl_frame *f, uint32_t i);
+/* Returns a copy in a new arena under `a`. */
+struct pl_former gw_pl_former_copy(struct arena *a, struct pl_former x);
+/* Takes over x, which may be zero. f->former must be set. */
+void gw_pl_set_former(struct pl_frame *f, uint32_t i, struct pl_former x);
+/* Follows an assignment to one field of variable i. If `by_former_name`, that
+ * has gone to was.named, and otherwise to the variable. */
+struct err *gw_pl_merge_former(struct pl_frame *f, struct arena *a, uint32_t i,
+    struct pl_former was, bool by_former_name);
 
 /* ---- pl_query.c ---- */
 

@@ -88,12 +88,14 @@ gw_pl_invoke(struct gw_session *s, struct arena *a, struct pl_instance *in,
 	f.scratch = arena_new(in->arena, "PL/pgSQL statement");
 	f.result_arena = a;
 	gw_pl_state(s)->innermost = &f;
+	gw_pl_layout_begin(&f);
 	e = run_body(&f);
 	gw_pl_state(s)->innermost = f.outer;
 	if (e)
 		e = err_copy(a, e);
 	else if (f.has_result)
 		*out = f.result;
+	gw_pl_layout_end(&f);
 	arena_free(f.scratch);
 	return e;
 }

@@ -108,6 +108,7 @@ open_portal(struct pl_frame *f, struct arena *a, struct gw_statement *st,
 	    : scroll == PL_SCROLL  ? GW_SCROLL_ALWAYS
 				   : GW_SCROLL_IF_SMALL);
 	gw_portal_bind(c, params, st->n_given);
+	gw_layout_of_params(c, f->layout, false);
 	/* The plan refers to the program's tree. */
 	f->in->refs++;
 	arena_cleanup(c->arena, gw_pl_unref_ev, f->in);

@@ -20,6 +20,8 @@ gw_pl_invalidate(struct pl_frame *f)
 	in->role = gw_session_info(s).role;
 	in->statement_role = gw_session_stmt(s)->as_role;
 	in->epoch++;
+	if (f->layout)
+		gw_pl_follow_layout(f);
 }
 
 void
@@ -70,7 +72,9 @@ note_types(struct pl_frame *f, const struct pl_sql *sql, struct pl_cached *c)
 		changed |= c->seen[i] != f->values[index].type ||
 			   b->typmod != slot->type.typmod ||
 			   b->domain != slot->type.domain ||
-			   b->shape != slot->shape;
+			   b->shape != slot->shape || b->former;
+		b->former = gw_pl_former_fields(f, index);
+		changed |= b->former != NULL;
 		c->seen[i] = f->values[index].type;
 		b->typmod = slot->type.typmod;
 		b->domain = slot->type.domain;
@@ -126,11 +130,18 @@ static struct err *
 revalidate(struct pl_frame *f, struct arena *a, const struct pl_sql *sql)
 {
 	struct pl_cached *c = &f->in->cached[sql->index];
-	struct gw_statement *st = gw_pl_statement(f, a, sql);
+	struct gw_statement *st;
+	uint64_t epoch;
 
-	c->epoch = 0;
-	TRY(gw_pl_in_sql(gw_statement_plan(f->session, st, a),
-	    (struct pl_running){sql->text, true}));
+	/* The plan and the variables must have the same layout. */
+	do {
+		epoch = f->in->epoch;
+		st = gw_pl_statement(f, a, sql);
+		c->epoch = 0;
+		TRY(gw_pl_in_sql(gw_statement_plan(f->session, st, a),
+		    (struct pl_running){sql->text, true}));
+		gw_pl_invalidate(f);
+	} while (epoch != f->in->epoch);
 	if (c->plan != st->plan) {
 		gw_plan_unref(c->plan);
 		c->plan = gw_plan_ref(st->plan);
@@ -162,6 +173,24 @@ by_query(struct pl_frame *f, struct arena *a, const struct pl_sql *sql,
 	return NULL;
 }
 
+static struct err *
+with_effects(struct pl_frame *f, const struct ex_ctx *ctx, const struct expr *x,
+    struct val *out)
+{
+	struct cl_catalog *before = cl_catalog_ref(f->layout);
+	struct gw_layout_scope scope = {.catalog = before};
+	struct err *e;
+
+	gw_layout_enter(f->session, &scope);
+	e = ex_eval(ctx, x, out);
+	gw_layout_leave(f->session);
+	gw_pl_invalidate(f);
+	if (!e)
+		e = gw_pl_import(f, ctx->arena, before, out);
+	cl_catalog_unref(before);
+	return e;
+}
+
 static inline struct err *
 directly(struct pl_frame *f, struct arena *a, const struct pl_cached *c,
     const struct expr *x, struct val *out)
@@ -170,11 +199,9 @@ directly(struct pl_frame *f, struct arena *a, const struct pl_cached *c,
 	    .env = gw_pl_settings(f),
 	    .row = f->values,
 	    .n_row = f->program->n_vars};
-	struct err *e = ex_eval(&ctx, x, out);
 
-	if (c->simple.has_effects)
-		gw_pl_invalidate(f);
-	return e;
+	return c->simple.has_effects ? with_effects(f, &ctx, x, out)
+				     : ex_eval(&ctx, x, out);
 }
 
 static inline struct err *
@@ -220,6 +247,7 @@ gw_pl_eval_into(struct pl_frame *f, struct arena *a, const struct pl_sql *sql,
 {
 	struct pl_cached *c = &f->in->cached[sql->index];
 	struct sql_declared to = f->slots[var->index].type;
+	uint32_t origin;
 	struct val v;
 
 	TRY(prepare(f, a, sql));
@@ -233,5 +261,12 @@ gw_pl_eval_into(struct pl_frame *f, struct arena *a, const struct pl_sql *sql,
 		return gw_pl_store(f, a, var, v);
 	}
 	TRY(gw_pl_eval(f, a, sql, 0, &v));
-	return gw_pl_set(f, a, var, v);
+	if (v.type != EX_RECORD || to.type != EX_RECORD || !c->direct ||
+	    c->simple.expr->node != EX_COLUMN)
+		return gw_pl_set(f, a, var, v);
+	/* The copy of a `record` variable has the same row type. */
+	origin = f->slots[c->simple.expr->u.col].origin;
+	TRY(gw_pl_set(f, a, var, v));
+	f->slots[var->index].origin = origin;
+	return NULL;
 }

@@ -232,6 +232,8 @@ gw_pl_tick(struct pl_frame *f)
 		return NULL;
 	arena_reset(f->scratch);
 	TRY(gw_stmt_breathe(gw_session_stmt(s), f->scratch));
+	if (f->layout != gw_txn_catalog(s))
+		gw_pl_invalidate(f);
 	TRY(gw_speculation_check(s, f->scratch));
 	return arena_check(f->scratch);
 }
@@ -248,6 +250,8 @@ gw_pl_run_one(struct pl_frame *f, const struct pl_stmt *s)
 		e = gw_pl_admit(f, s);
 	if (!e)
 		e = kinds[s->kind](f, f->scratch, s);
+	if (!e && f->unfit)
+		e = err_copy(f->scratch, f->unfit);
 	if (e && !gw_speculation_excuses(f->session))
 		return gw_pl_at(f, e, s);
 	if (e)

@@ -13,7 +13,7 @@
 struct loop {
 	const struct pl_stmt *stmt;
 	int64_t at, end, step; /* FOR over integers */
-	struct pl_rows rows;   /* FOR over a query */
+	struct pl_rows rows;   /* FOR over a query; FOREACH uses its layout */
 	struct pl_walk walk;   /* FOR over a cursor or a suspended query */
 	struct ex_array array; /* FOREACH */
 };
@@ -117,6 +117,7 @@ open_array(struct pl_frame *f, struct arena *a, struct loop *l)
 		    "FOREACH expression must yield an array, not type %s",
 		    ex_type_format(a, v.type, -1));
 	l->array = ex_array_open(val_copy(a, v));
+	l->rows.layout = cl_catalog_ref(f->layout);
 	if (s->slice > (uint32_t)l->array.dims.n)
 		return ERR(a, ERRCODE_ARRAY_SUBSCRIPT_ERROR,
 		    "slice dimension (%u) is out of the valid range 0..%d",
@@ -184,6 +185,8 @@ advance(struct pl_frame *f, struct arena *a, struct loop *l, bool *more)
 		return NULL;
 	case PL_FOR_CURSOR:
 		TRY(gw_cursor_next(l->walk.portal, a, &vals));
+		if (f->layout != gw_txn_catalog(f->session))
+			gw_pl_invalidate(f);
 		*more = vals != NULL;
 		if (!vals)
 			return NULL;
@@ -198,12 +201,17 @@ advance(struct pl_frame *f, struct arena *a, struct loop *l, bool *more)
 		if (!row)
 			return NULL;
 		l->rows.first = row->next;
-		return gw_pl_assign_row(f, a, s->targets, &l->rows.shape,
-		    l->rows.domains, row->vals);
+		vals = row->vals;
+		TRY(gw_pl_import_row(
+		    f, a, l->rows.layout, l->rows.shape.n, &vals));
+		return gw_pl_assign_row(
+		    f, a, s->targets, &l->rows.shape, l->rows.domains, vals);
 	case PL_FOREACH:
 		*more = ex_array_next(&l->array, &v);
 		if (*more && s->slice)
 			TRY(next_slice(a, l, &v));
+		if (*more)
+			TRY(gw_pl_import(f, a, l->rows.layout, &v));
 		return *more ? assign_element(f, a, s->targets, v) : NULL;
 	default:
 		*more = true;
@@ -338,6 +346,7 @@ gw_pl_loop(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	if (e)
 		e = err_copy(a, e);
 	gw_pl_walk_end(f, s, &l.walk);
+	cl_catalog_unref(l.rows.layout);
 	arena_free(own);
 	return e;
 }

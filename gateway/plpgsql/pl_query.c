@@ -171,6 +171,25 @@ gw_pl_read_on(struct pl_frame *f, struct arena *a, struct pl_rows *rows)
 	return e ? err_copy(a, e) : NULL;
 }
 
+/* Takes over the reference. A loop converts each row when it assigns it. */
+static struct err *
+take_layout(struct pl_frame *f, struct arena *a, struct pl_rows *rows,
+    struct cl_catalog *layout)
+{
+	struct err *e = NULL;
+
+	if (rows->rest) {
+		rows->layout = layout;
+		return NULL;
+	}
+	for (struct pl_row *row = rows->first; layout != f->layout && row && !e;
+	     row = row->next)
+		e = gw_pl_import_row(
+		    f, rows->arena, layout, rows->shape.n, &row->vals);
+	cl_catalog_unref(layout);
+	return e ? err_copy(a, e) : NULL;
+}
+
 struct err *
 gw_pl_run_statement(struct pl_frame *f, struct arena *a,
     struct gw_statement *st, struct val *params, struct pl_rows *rows)
@@ -179,6 +198,7 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 	struct gw_sink sink = {row_ev, rows, rows->n ? NULL : retract_ev};
 	const struct sql_prepared *pr;
 	struct gw_portal *p;
+	struct cl_catalog *layout = NULL;
 	uint64_t limit = rows->limit;
 	struct err *e;
 	bool pauses;
@@ -195,6 +215,7 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 	p = gw_portal_new(s, st);
 	p->params = params;
 	p->n_params = st->n_given;
+	gw_layout_of_params(p, f->layout, true);
 	if (pauses) {
 		limit = rows->batch;
 		sink.retract = NULL;
@@ -211,9 +232,11 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 		describe(rows, p);
 	if (!e && rows->rest && !p->done)
 		e = gw_pl_walk_adopt(f, a, p, rows->rest);
+	if (!e && gw_plan_layout(p->plan))
+		layout = cl_catalog_ref(p->plan->catalog);
 	gw_portal_free(p);
 	gw_pl_invalidate(f);
-	return e;
+	return e ? e : take_layout(f, a, rows, layout);
 }
 
 struct err *
@@ -266,8 +289,16 @@ gw_pl_dynamic_inputs(struct pl_frame *f, struct arena *a,
 		return ERR(a, ERRCODE_NULL_VALUE_NOT_ALLOWED,
 		    "query string argument of EXECUTE is null");
 	*text = arena_cstr(a, v.u.s);
-	for (uint32_t i = 0; i < s->args.n; i++)
-		TRY(using_value(f, a, s->args.items[i], &(*params)[i]));
+	for (uint32_t i = 0; i < s->args.n; i++) {
+		struct cl_catalog *before = cl_catalog_ref(f->layout);
+		struct err *e =
+		    using_value(f, a, s->args.items[i], &(*params)[i]);
+
+		for (uint32_t k = 0; !e && before != f->layout && k < i; k++)
+			e = gw_pl_import(f, a, before, &(*params)[k]);
+		cl_catalog_unref(before);
+		TRY(e);
+	}
 	return NULL;
 }
 
@@ -277,6 +308,7 @@ run_dynamic(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
     struct pl_rows *rows)
 {
 	struct pl_running running = {0};
+	struct cl_catalog *layout;
 	struct pl_rows empty;
 	struct sql_stmt *stmts;
 	struct err *e;
@@ -284,6 +316,7 @@ run_dynamic(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 
 	TRY(gw_pl_dynamic_inputs(f, a, s, &running.text, &rows->using));
 	empty = *rows;
+	layout = cl_catalog_ref(f->layout);
 	f->running = running;
 	e = gw_parse_dynamic(f->session, a, str_c(running.text), &stmts, &n);
 	for (size_t i = 0; !e && i < n; i++) {
@@ -295,9 +328,12 @@ run_dynamic(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 		*rows = empty;
 		rows->limit = i + 1 < n ? 0 : empty.limit;
 		rows->rest = i + 1 < n ? NULL : empty.rest;
-		e = gw_pl_run_statement(f, a, st, rows->using, rows);
+		e = gw_pl_import_row(f, a, layout, s->args.n, &rows->using);
+		if (!e)
+			e = gw_pl_run_statement(f, a, st, rows->using, rows);
 		gw_statement_unref(st);
 	}
+	cl_catalog_unref(layout);
 	f->running.text = NULL;
 	return gw_pl_in_sql(e, running);
 }

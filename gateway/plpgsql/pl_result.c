@@ -120,6 +120,7 @@ gw_pl_return(struct pl_frame *f, struct arena *a, const struct pl_sql *sql)
 		TRY(check_row(f, a, type, v));
 	if (!f->function->procedure && !f->call->for_event)
 		TRY(gw_pl_convert(f, a, type, &v));
+	TRY(gw_pl_export(f, a, &v));
 	if (f->function->returns_set)
 		return f->call->emit(f->call->arg, a, v);
 	f->result = val_copy(f->result_arena, v);
@@ -174,6 +175,7 @@ gw_pl_return_query(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 			TRY(ex_record_make(scratch, type.type, &shape,
 			    row->vals, shape.n, &v));
 		TRY(gw_pl_convert(f, scratch, f->function->returns, &v));
+		TRY(gw_pl_export(f, scratch, &v));
 		TRY(f->call->emit(f->call->arg, scratch, v));
 	}
 	f->row_count = rows.n;

@@ -11,6 +11,7 @@ struct pl_saved {
 	struct pl_frame frame;
 	struct pl_slot *slots;
 	struct val *values;
+	struct pl_former *former; /* or NULL */
 };
 
 /* Other bytes were lent to the variable, and outlive the frame. */
@@ -35,6 +36,11 @@ gw_pl_save(const struct pl_frame *f, struct arena *a)
 			saved->values[i] = val_copy(a, f->values[i]);
 		else
 			saved->slots[i].arena = NULL;
+	cl_catalog_keep(cl_catalog_ref(f->layout), a);
+	if (f->former)
+		saved->former = NEW_N(a, struct pl_former, n);
+	for (uint32_t i = 0; f->former && i < n; i++)
+		saved->former[i] = gw_pl_former_copy(a, f->former[i]);
 	return saved;
 }
 
@@ -45,6 +51,14 @@ gw_pl_restore(struct pl_frame *f, const struct pl_saved *saved)
 
 	for (uint32_t i = 0; i < f->program->n_vars; i++)
 		gw_pl_reset_variable(f, i, &saved->slots[i], saved->values[i]);
+	for (uint32_t i = 0; f->former && i < f->program->n_vars; i++)
+		gw_pl_set_former(f, i,
+		    saved->former
+			? gw_pl_former_copy(f->refitted, saved->former[i])
+			: (struct pl_former){0});
+	cl_catalog_unref(f->layout);
+	f->layout = cl_catalog_ref(was->layout);
+	gw_pl_follow_layout(f);
 	f->at = was->at;
 	f->flow = was->flow;
 	f->leaves = was->leaves;

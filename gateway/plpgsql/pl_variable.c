@@ -193,6 +193,8 @@ gw_pl_declare(struct pl_frame *f, struct arena *a, const struct pl_var *var)
 	TRY(refresh_type(f, a, var));
 	f->in->types_version += slot->shape != NULL;
 	slot->shape = NULL;
+	if (f->former)
+		gw_pl_set_former(f, var->index, (struct pl_former){0});
 	f->values[var->index] = val_null(slot->type.type);
 	return NULL;
 }
@@ -206,6 +208,8 @@ gw_pl_lend(
 	TRY(gw_pl_declare(f, a, var));
 	if (v.null && !type->domain)
 		return NULL;
+	if (f->call->layout != f->layout)
+		TRY(gw_pl_import(f, a, f->call->layout, &v));
 	if (v.type != type->type || v.type == EX_RECORD || type->domain)
 		return gw_pl_set(f, a, var, v);
 	f->values[var->index] = v;
@@ -293,6 +297,8 @@ gw_pl_store(
 		    "null value cannot be assigned to variable \"%s\" declared "
 		    "NOT NULL",
 		    var->name);
+	if (f->former)
+		gw_pl_set_former(f, var->index, (struct pl_former){0});
 	if (v.null || !val_has_bytes(v.type)) {
 		f->values[var->index] = v;
 		return NULL;
@@ -336,6 +342,19 @@ field_collations(struct pl_frame *f, struct arena *a, uint32_t type, uint32_t n)
 	return out;
 }
 
+void
+gw_pl_reshape(struct pl_frame *f, struct arena *a, uint32_t i, struct val v,
+    const uint32_t *collations)
+{
+	struct pl_slot *slot = &f->slots[i];
+	struct ex_shape shape = ex_record_shape(a, v);
+
+	shape.collations = slot->origin == EX_RECORD
+			       ? collations
+			       : field_collations(f, a, slot->origin, shape.n);
+	set_shape(f, slot, shape);
+}
+
 static struct err *
 set_collated(struct pl_frame *f, struct arena *a, const struct pl_var *var,
     struct val v, const uint32_t *collations)
@@ -350,15 +369,8 @@ set_collated(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 		    "cannot assign non-composite value to a record variable");
 	slot->origin = v.type;
 	TRY(sql_pl_convert(a, gw_pl_settings(f), v, slot->type, &v));
-	if (v.type == EX_RECORD && !v.null) {
-		struct ex_shape shape = ex_record_shape(a, v);
-
-		shape.collations =
-		    slot->origin == EX_RECORD
-			? collations
-			: field_collations(f, a, slot->origin, shape.n);
-		set_shape(f, slot, shape);
-	}
+	if (v.type == EX_RECORD && !v.null)
+		gw_pl_reshape(f, a, var->index, v, collations);
 	return gw_pl_store(f, a, var, v);
 }
 
@@ -500,8 +512,8 @@ replace(const struct assignment *s, const struct pl_step *step, struct val *old)
 	return NULL;
 }
 
-struct err *
-gw_pl_assign(struct pl_frame *f, struct arena *a, const struct pl_target *t,
+static struct err *
+assign(struct pl_frame *f, struct arena *a, const struct pl_target *t,
     struct val v)
 {
 	struct assignment s = {f, a, t, v};
@@ -515,6 +527,44 @@ gw_pl_assign(struct pl_frame *f, struct arena *a, const struct pl_target *t,
 	if (t->path)
 		f->slots[t->var->index].origin = origin;
 	return NULL;
+}
+
+static bool
+has_field(struct arena *a, struct val record, const char *name)
+{
+	const struct ex_shape shape = ex_record_shape(a, record);
+
+	for (uint32_t i = 0; i < shape.n; i++)
+		if (strcmp(shape.fields[i].name, name) == 0)
+			return true;
+	return false;
+}
+
+static struct err *
+assign_beside_former(struct pl_frame *f, struct arena *a,
+    const struct pl_target *t, struct val v)
+{
+	uint32_t i = t->var->index;
+	struct pl_former was = gw_pl_former_copy(a, f->former[i]);
+	bool lost = !has_field(a, f->values[i], t->path->field);
+	/* Without a path, the names come from the value. */
+	const struct pl_target bare = {.var = t->var};
+
+	TRY(lost ? replace(&(struct assignment){f, a, &bare, v}, t->path,
+		       &was.named)
+		 : assign(f, a, t, v));
+	return gw_pl_merge_former(f, a, i, was, lost);
+}
+
+struct err *
+gw_pl_assign(struct pl_frame *f, struct arena *a, const struct pl_target *t,
+    struct val v)
+{
+	if (f->former && t->path && t->path->field &&
+	    !f->values[t->var->index].null &&
+	    gw_pl_former_fields(f, t->var->index))
+		return assign_beside_former(f, a, t, v);
+	return assign(f, a, t, v);
 }
 
 /* `type` is that of the only target if it takes the whole row, else 0. */

@@ -4,6 +4,7 @@
 #include "gateway/routine/invocation.h"
 #include "gateway/routine/routine.h"
 #include "gateway/session/internal.h"
+#include "gateway/session/layout.h"
 #include "gateway/session/misprediction.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/speculate.h"
@@ -161,14 +162,17 @@ gw_routine_call(struct gw_session *s, struct gw_portal *p)
 	    .params = p->params,
 	    .n_params = p->n_params};
 	struct val result, *row, *fields;
+	struct gw_layout_scope scope = {p->plan->catalog, .portal = p};
 	uint32_t n = 0;
+	struct err *e;
 
-	(void)s;
 	/* The nested statements are retried one by one, never the call. */
 	p->spent = true;
-	TRY(ex_eval(&ctx, pr->call, &result));
-	if (!pr->returns_rows)
-		return NULL;
+	gw_layout_enter(s, &scope);
+	e = ex_eval(&ctx, pr->call, &result);
+	gw_layout_leave(s);
+	if (e || !pr->returns_rows)
+		return e;
 	fields = result.null ? NULL : ex_record_values(p->arena, result, &n);
 	if (n != pr->n_columns)
 		return ERR(p->arena, ERRCODE_INTERNAL_ERROR,

@@ -30,6 +30,8 @@ struct gw_invocation {
 	/* Of an event trigger, whose `args` are TG_EVENT and TG_TAG; else NULL.
 	 */
 	const struct gw_ddl_event *event;
+	/* Set by gw_invoke: the caller's layout, for arguments and results. */
+	const struct cl_catalog *layout;
 };
 
 /* Runs the routine with its role and settings. Unless it returns a set, *out is

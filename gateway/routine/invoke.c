@@ -5,9 +5,10 @@
 #include "expr/upgrade/former.h"
 #include "gateway/plpgsql/call.h"
 #include "gateway/routine/invocation.h"
-#include "gateway/session/cursor_fields.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/internal.h"
+#include "gateway/session/layout.h"
+#include "gateway/session/redefined.h"
 #include "gateway/settings/settings_identity.h"
 #include "gateway/settings/settings_info.h"
 #include "gateway/worker/view.h"
@@ -63,6 +64,7 @@ run_body(struct gw_invocation *in, struct arena *a, struct val *out)
 	const struct sql_callable *f = in->callable;
 	struct gw_pl_call call = {.routine = in->routine,
 	    .args = in->args,
+	    .layout = in->layout,
 	    .trigger = in->trigger,
 	    .for_event = in->event != NULL,
 	    .enter = enter_ev,
@@ -246,6 +248,7 @@ run_between_statements(
 	struct gw_stmt stmt = {0};
 	struct err *e;
 
+	in->layout = catalog;
 	gw_nested_idle_begin(s, &stmt, catalog);
 	e = run_activation(in, a, out);
 	gw_nested_idle_end(s);
@@ -295,43 +298,27 @@ run_newest(struct gw_invocation *in, struct arena *a, struct val *out)
 	return e;
 }
 
-/* The body knows the present fields of composite types, unlike its caller. */
-static __attribute__((noinline)) struct err *
-run_for_cursor(struct gw_invocation *in, struct arena *a, struct val *out)
-{
-	const struct gw_portal *cursor = gw_fields_cursor(in->session);
-	struct gw_invocation call = *in;
-	struct val *args;
-	uint32_t n = 0;
-
-	for (uint32_t i = 0; i < in->routine->n_args; i++)
-		n += cl_arg_is_input(&in->routine->args[i]);
-	if (!in->results || !in->results->rest) {
-		TRY(gw_fields_convert(cursor, a, in->args, n, &args));
-		call.args = args;
-	}
-	TRY(in->routine->language == CL_LANGUAGE_PLPGSQL
-		? run_newest(&call, a, out)
-		: run_activation(&call, a, out));
-	if (!in->results)
-		return gw_fields_check_result(cursor, a, *out);
-	for (const struct gw_set_item *i = in->results->first; i; i = i->next)
-		TRY(gw_fields_check_result(cursor, a, i->value));
-	return NULL;
-}
-
 struct err *
 gw_invoke(struct gw_invocation *in, struct arena *a, struct val *out)
 {
 	const struct gw_stmt *stmt = gw_session_stmt(in->session);
+	struct cl_catalog *present = NULL;
+	struct err *e;
 
 	TRY(gw_internal_check(in->session, a, in->routine));
 	if (!stmt)
 		return run_between_statements(in, a, out);
-	if (in->callable && gw_fields_cursor(in->session))
-		return run_for_cursor(in, a, out);
+	in->layout = gw_running_layout(in->session);
+	if (!in->layout && in->trigger)
+		in->layout = stmt->catalog;
+	if (!in->layout)
+		in->layout = present =
+		    cl_catalog_ref(gw_txn_catalog(in->session));
 	if (stmt->view && stmt->view->txn &&
 	    in->routine->language == CL_LANGUAGE_PLPGSQL)
-		return run_newest(in, a, out);
-	return run_activation(in, a, out);
+		e = run_newest(in, a, out);
+	else
+		e = run_activation(in, a, out);
+	cl_catalog_unref(present);
+	return e ? e : gw_redefined_adopt(in->session);
 }

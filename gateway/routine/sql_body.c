@@ -2,6 +2,7 @@
  * body, with their plans, for each combination of types that it is called with.
  */
 #include "gateway/routine/invocation.h"
+#include "gateway/session/layout.h"
 #include "gateway/settings/settings_checks.h"
 
 #define BODIES_MAX 256u
@@ -163,6 +164,8 @@ row_ev(void *arg, struct arena *a, const struct gw_plan *plan,
 	if (!r->wanted)
 		return NULL;
 	TRY(sql_body_result(a, r->in->callable, plan->prepared, vals, &v));
+	TRY(gw_layout_fit_result(
+	    r->in->session, a, gw_plan_layout(plan), r->in->layout, &v));
 	if (r->in->results)
 		return gw_results_add(r->in->results, a, v);
 	*r->out = val_copy(r->arena, v);
@@ -235,6 +238,7 @@ run_statement(struct running *r, struct gw_statement *st)
 	p->params = NEW_N(p->arena, struct val, p->n_params + 1);
 	for (uint32_t i = 0; i < p->n_params; i++)
 		p->params[i] = r->in->args[i];
+	gw_layout_of_params(p, r->in->layout, true);
 	/* A statement that writes runs to its end, however few rows matter. */
 	one_row = r->wanted && !pr->writes && !pr->utility &&
 		  (!r->in->results || r->in->callable->in_select_list);

@@ -30,8 +30,4 @@ void gw_cursor_remove(struct gw_portal *c, struct str name);
 struct err *gw_cursor_next(
     struct gw_portal *c, struct arena *a, struct val **vals);
 
-/* Call it when the session has changed the fields of stored values. It warns if
- * a cursor may still compute with the former ones. */
-void gw_cursors_warn_of_fields(struct gw_session *s, struct arena *a);
-
 #endif

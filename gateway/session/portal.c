@@ -10,10 +10,10 @@
 #include "gateway/schema/journal.h"
 #include "gateway/schema/rebind.h"
 #include "gateway/session/command_event.h"
-#include "gateway/session/cursor_fields.h"
 #include "gateway/session/descriptors.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/internal.h"
+#include "gateway/session/layout.h"
 #include "gateway/session/misprediction.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/restart.h"
@@ -489,6 +489,8 @@ open_once(struct gw_session *s, struct gw_portal *p)
 	TRY(register_columns(s, p));
 	pr = p->plan->prepared;
 	set_env(s, p);
+	if (p->run->params_layout)
+		TRY(gw_layout_fit_params(p));
 	TRY(fit_params(p));
 	if (s->nesting.routine)
 		TRY(gw_admit_statement(p));
@@ -513,8 +515,8 @@ open_once(struct gw_session *s, struct gw_portal *p)
 	/* Conditions keep the values that access to past rows was checked with.
 	 */
 	if (p->st->for_cursor || (p->pauses && !p->run->checked_settings))
-		pr = sql_with_pauses(
-		    p->arena, pr, p->for_loop, fetched_fraction(s, p));
+		pr = sql_with_pauses(p->arena, pr, p->st->for_cursor,
+		    p->for_loop, fetched_fraction(s, p));
 	return sql_open(p->arena, &p->env, pr, p->params, p->n_params,
 	    p->source, &p->run->cursor);
 }
@@ -595,9 +597,10 @@ own_next(
 {
 	TRY(backward ? gw_portal_backward(p, vals)
 		     : gw_portal_forward(p, row, vals));
-	return *vals && p->run->follows_fields
-		   ? gw_fields_convert(p, row, *vals, p->plan->n_columns, vals)
-		   : NULL;
+	if (!*vals || p->run->raw_rows ||
+	    !(p->run->follows_fields || p->session->nesting.routine))
+		return NULL;
+	return gw_layout_fit_row(p, row, vals);
 }
 
 static struct err *

@@ -1,6 +1,6 @@
 /* The rows of a portal: its position among them, and those that it stores for
  * moving backward or for outliving its transaction. */
-#include "gateway/session/cursor_fields.h"
+#include "gateway/session/layout.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/session/txn/txn_snapshot.h"
@@ -122,6 +122,18 @@ note_keys(struct gw_portal *p, const struct val *vals)
 	}
 }
 
+static struct err *
+compute_row(struct gw_portal *p, struct arena *row, struct val **vals)
+{
+	struct gw_layout_scope scope = {gw_plan_layout(p->plan), .portal = p};
+	struct err *e;
+
+	gw_layout_enter(p->session, &scope);
+	e = sql_next(p->run->cursor, row, vals);
+	gw_layout_leave(p->session);
+	return e;
+}
+
 /* Takes one more row from the statement; *vals is NULL at its end. */
 static struct err *
 take_row(struct gw_portal *p, struct arena *row, struct val **vals)
@@ -140,10 +152,8 @@ take_row(struct gw_portal *p, struct arena *row, struct val **vals)
 		    "Access to the rows was checked with the earlier "
 		    "parameters. Run the query again.");
 	p->run->stepping = true;
-	if (p->run->cursor && p->run->follows_fields)
-		e = gw_fields_next(p, row, vals);
-	else if (p->run->cursor)
-		e = sql_next(p->run->cursor, row, vals);
+	if (p->run->cursor)
+		e = compute_row(p, row, vals);
 	else if (p->rows && p->run->taken < p->rows->n)
 		*vals = p->rows->rows[p->run->taken];
 	p->run->stepping = false;

@@ -165,38 +165,6 @@ gw_session_current_of(void *arg, struct arena *a, const char *cursor,
 	    s, a, t, (cl_stamp)keys[pr->n_row_keys + which].u.i, key);
 }
 
-static bool
-returns_records(const struct sql_prepared *pr)
-{
-	for (uint32_t i = 0; i < pr->n_columns; i++)
-		if (ex_type_is_record(pr->columns[i].type) ||
-		    ex_type_is_record(ex_type_elem(pr->columns[i].type)))
-			return true;
-	return false;
-}
-
-void
-gw_cursors_warn_of_fields(struct gw_session *s, struct arena *a)
-{
-	struct str name;
-	void *value;
-
-	for (size_t at = 0; map_next(s->portals, &at, &name, &value);) {
-		const struct gw_portal *p = value;
-		struct err *w;
-
-		if (!name.len || !p->plan ||
-		    !returns_records(p->plan->prepared))
-			continue;
-		w = ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "open cursors keep the former fields of composite types in "
-		    "their expressions");
-		w->severity = ERR_WARNING;
-		gw_session_notice(s, w);
-		return;
-	}
-}
-
 /* ---- pg_cursors ---- */
 
 static struct err *

@@ -102,7 +102,10 @@ struct gw_portal_run {
 	 * (txn/txn_definitions.h); NULL until that is needed. */
 	struct cl_catalog *definitions;
 	bool describing, dumping;
-	bool follows_fields; /* cursor_fields.h */
+	/* See layout.h. The catalogs may be NULL. */
+	bool follows_fields, raw_rows;
+	const struct cl_catalog *params_layout, *key_layout;
+	uint64_t considered; /* the catalog version that redefined.c saw last */
 };
 
 struct gw_savepoint {
@@ -249,7 +252,7 @@ struct gw_session {
 	bool has_written; /* a statement that has ended (txn/txn_xid.h) */
 	struct gw_uses *relations;  /* that its transaction uses */
 	struct gw_doom_watch *doom; /* NULL before its first read set */
-	const struct gw_fields_step *fields_step; /* cursor_fields.c, or NULL */
+	const struct gw_layout_scope *layout; /* the innermost, or NULL */
 };
 
 /* ---- session_io.c ---- */

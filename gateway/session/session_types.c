@@ -3,8 +3,8 @@
 #include "base/guard.h"
 #include "cluster/hierarchy.h"
 #include "expr/upgrade/convert.h"
-#include "gateway/session/cursor_fields.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/layout.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/tid_handles.h"
@@ -29,13 +29,19 @@ static bool
 describe_ev(void *arg, struct arena *a, uint32_t oid, struct ex_user_type *out)
 {
 	const struct gw_types *t = arg;
-	const struct gw_portal *cursor = gw_fields_cursor(t->session);
 	struct gw_env env;
 
 	gw_identity_for_output(t->session, gw_names_env(t->session, &env));
-	if (cursor && gw_fields_moved(cursor, oid))
-		env.sql.catalog = cursor->plan->catalog;
+	if (gw_layout_is_kept(t->session, oid) &&
+	    env.sql.catalog == gw_txn_catalog(t->session))
+		env.sql.catalog = gw_running_layout(t->session);
 	return sql_user_type_describe(a, &env.sql, oid, out);
+}
+
+static void
+to_present_ev(void *arg, bool for_keys, struct ex_refit *out)
+{
+	gw_layout_to_present(((struct gw_types *)arg)->session, for_keys, out);
 }
 
 static struct err *
@@ -45,10 +51,16 @@ check_domain_ev(void *arg, struct arena *a, uint32_t domain, struct val v)
 	struct gw_env env;
 	/* The constraints may yield. */
 	struct cl_catalog *pinned = cl_catalog_ref(gw_txn_catalog(t->session));
-	struct err *e;
+	const struct ex_refit refit = {
+	    gw_running_layout(t->session), .to = pinned};
+	struct gw_layout_scope present = {0};
+	struct err *e = ex_refit(a, &refit, &v);
 
 	gw_env_now(t->session, &env);
-	e = sql_domains_check(t->domains, a, &env.sql, domain, v);
+	gw_layout_enter(t->session, &present);
+	if (!e)
+		e = sql_domains_check(t->domains, a, &env.sql, domain, v);
+	gw_layout_leave(t->session);
 	cl_catalog_unref(pinned);
 	return e;
 }
@@ -193,6 +205,7 @@ gw_types_new(struct gw_session *s)
 	    .has_cast = has_cast_ev,
 	    .cast = cast_ev,
 	    .to_json = to_json_ev,
+	    .to_present = to_present_ev,
 	    .level = level_ev,
 	    .value_level = value_level_ev,
 	    .arg = t};

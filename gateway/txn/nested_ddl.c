@@ -4,17 +4,7 @@
 #include "cluster/hierarchy.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
-
-static struct str
-without_version(struct arena *a, struct cl_object table)
-{
-	struct buf b;
-
-	table.u.table.version = 0;
-	buf_init(&b, a);
-	cl_object_encode(&b, &table);
-	return buf_view(&b);
-}
+#include "sql/exec/modify/adopt.h"
 
 /* Whether a plan from `then` enforces all that `now` asks of the table's rows.
  * A partition may have lost keys to a new sibling. */
@@ -22,17 +12,13 @@ static bool
 plan_suits(struct arena *a, const struct cl_catalog *then,
     const struct cl_catalog *now, uint32_t table, bool deletes)
 {
-	const struct cl_object *was = cl_find(then, CL_TABLE, table);
-	const struct cl_object *is = cl_find(now, CL_TABLE, table);
+	const struct cl_table *was = cl_catalog_table(then, table);
 	const struct cl_foreign *f;
-	const struct cl_index *x;
 
-	if (!was || !is || is->u.table.partitioning.parent ||
-	    !str_eq(without_version(a, *was), without_version(a, *is)))
+	if (!sql_table_is_unchanged(a, then, now, table) ||
+	    (was->partitioning.parent &&
+		was->version != cl_catalog_table(now, table)->version))
 		return false;
-	for (size_t at = 0; (x = cl_index_each(now, table, &at));)
-		if (!cl_catalog_index(then, x->id))
-			return false;
 	for (size_t at = 0; (f = cl_foreign_of(now, table, &at));)
 		if (!cl_find(then, CL_FOREIGN, f->id) ||
 		    !cl_catalog_table(then, f->parent))
@@ -68,10 +54,7 @@ gw_nested_ddl_adopt(const struct gw_overlay_source *os, struct arena *a,
 	if (n &&
 	    !plan_suits(a, os->env->catalog, gw_view_now(s->view, s->worker),
 		planned->index ? planned->index->table : planned->id, deletes))
-		return ERR(a, ERRCODE_OBJECT_IN_USE,
-		    "cannot change table \"%.*s\" because it is being used by "
-		    "active queries in this session",
-		    STR_FMT(planned->name));
+		return sql_changed_in_use(a, planned);
 	*t = newest;
 	return NULL;
 }

@@ -82,6 +82,8 @@ struct sql_variable {
 	int32_t typmod;
 	uint32_t domain;
 	const struct ex_shape *shape; /* of an assigned `record`; else NULL */
+	/* A `record` of the fields from before its type changed; or NULL. */
+	const struct val *former;
 };
 
 #endif

@@ -1,5 +1,6 @@
 #include "sql/bind/routine.h"
 
+#include "expr/record/record.h"
 #include "expr/text/collation.h"
 #include "sql/ast/ast_routine.h"
 #include "sql/bind/collate.h"
@@ -18,6 +19,18 @@ ambiguous(struct arena *a, const struct sql_expr *e)
 	    ERR(a, ERRCODE_AMBIGUOUS_COLUMN,
 		"column reference \"%s\" is ambiguous", buf_cstr(&name)),
 	    "It could refer to either a PL/pgSQL variable or a table column.");
+}
+
+static struct expr *
+former_field(struct arena *a, struct val record, const char *name)
+{
+	struct ex_record r = ex_record_open(record);
+	struct val v;
+
+	while (ex_record_next(&r, &v))
+		if (str_eq(r.name, str_c(name)))
+			return ex_const(a, val_copy(a, v));
+	return NULL;
 }
 
 struct err *
@@ -62,6 +75,8 @@ sql_bind_variable(struct sql_bind *b, const struct sql_expr *e, bool is_column,
 		const char *field = e->u.column.parts[used];
 
 		TRY(sql_field_named(b, x, field, e->position, &x));
+		if (!x && v->former)
+			x = former_field(b->arena, *v->former, field);
 		if (!x && !is_column)
 			return ERR(b->arena, ERRCODE_UNDEFINED_COLUMN,
 			    "record \"%s\" has no field \"%s\"", name, field);

@@ -14,6 +14,8 @@ struct sql_deferred {
 	struct buf log; /* of checks */
 	struct mode *modes;
 	uint32_t n_modes, cap_modes;
+	const struct cl_catalog **catalogs;
+	uint32_t n_catalogs, cap_catalogs;
 	bool running, restricted;
 };
 
@@ -50,6 +52,27 @@ sql_deferred_add(
 	buf_lenstr(&d->log, c->key);
 	e = arena_check(d->arena);
 	return e ? err_copy(a, e) : NULL;
+}
+
+uint32_t
+sql_deferred_keep_catalog(struct sql_deferred *d, const struct cl_catalog *c)
+{
+	if (!d->n_catalogs || d->catalogs[d->n_catalogs - 1] != c) {
+		d->catalogs = arena_more(d->arena, d->catalogs, d->n_catalogs,
+		    &d->cap_catalogs, sizeof c);
+		d->catalogs[d->n_catalogs++] = c;
+		cl_catalog_keep(
+		    cl_catalog_ref((struct cl_catalog *)(uintptr_t)c),
+		    d->arena);
+	}
+	return d->n_catalogs - 1;
+}
+
+const struct cl_catalog *
+sql_deferred_catalog(const struct sql_deferred *d, uint32_t number)
+{
+	ASSERT(number < d->n_catalogs);
+	return d->catalogs[number];
 }
 
 void

@@ -34,6 +34,11 @@ struct sql_deferred *sql_deferred_new(
 /* 54000 if the queue is full. */
 struct err *sql_deferred_add(struct sql_deferred *d, struct arena *a,
     const struct sql_deferred_check *c);
+/* Keeps a catalog for an event, and returns its number in the queue. */
+uint32_t sql_deferred_keep_catalog(
+    struct sql_deferred *d, const struct cl_catalog *c);
+const struct cl_catalog *sql_deferred_catalog(
+    const struct sql_deferred *d, uint32_t number);
 /* While the queue is restricted, adding a trigger event or a check of a foreign
  * key fails with 42501. */
 void sql_deferred_restrict(struct sql_deferred *d, bool restricted);

@@ -288,7 +288,7 @@ run_all(struct sql_deferred_reader *r, struct window *w, struct group *g,
 		}
 		TRY(run_window(w, g));
 		if (fires)
-			TRY(sql_trigger_resume(g->arena, g->env, &c));
+			TRY(sql_trigger_resume(g->arena, g->env, r->queue, &c));
 	}
 	return NULL;
 }

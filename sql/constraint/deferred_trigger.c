@@ -2,6 +2,7 @@
 
 #include "cluster/oid.h"
 #include "expr/extension/moddatetime/moddatetime.h"
+#include "expr/record/layout.h"
 #include "sql/constraint/author.h"
 
 static const struct {
@@ -94,9 +95,9 @@ sql_trigger_waits(const struct sql_env *env, const struct cl_trigger *t)
 				    t->initially_deferred);
 }
 
-/* The check's key is the trigger's id, its role, the event, and the bytes of
- * OLD and NEW, which are empty for NULL. Their system fields follow, if any are
- * read. */
+/* The check's key is the trigger's id, its role, the event, the layout and the
+ * bytes of OLD and NEW, which are empty for NULL. Their system fields follow,
+ * if any are read. */
 struct err *
 sql_trigger_defer(struct arena *a, const struct sql_env *env,
     const struct sql_trigger_data *data)
@@ -110,6 +111,7 @@ sql_trigger_defer(struct arena *a, const struct sql_env *env,
 	buf_le32(&b, data->trigger->id);
 	buf_le32(&b, sql_deferring_role(env, data->trigger));
 	buf_le32(&b, data->event);
+	buf_le32(&b, sql_deferred_keep_catalog(env->deferred, env->catalog));
 	buf_lenstr(&b, data->old_row.null ? STR("") : data->old_row.u.s);
 	buf_lenstr(&b, data->new_row.null ? STR("") : data->new_row.u.s);
 	if (data->system_fields) {
@@ -132,7 +134,7 @@ read_row(struct cur *in, struct val *row)
 
 struct err *
 sql_trigger_resume(struct arena *a, const struct sql_env *env,
-    const struct sql_deferred_check *c)
+    const struct sql_deferred *d, const struct sql_deferred_check *c)
 {
 	/* The function may add to the queue, which moves the key. */
 	struct str key = arena_str(a, c->key);
@@ -143,6 +145,7 @@ sql_trigger_resume(struct arena *a, const struct sql_env *env,
 	const struct cl_object *table =
 	    cl_relation_by_oid(env->catalog, c->table);
 	struct sql_trigger_data data;
+	struct ex_refit refit = {.to = env->catalog};
 	struct val result;
 
 	if (!trigger || !table)
@@ -150,8 +153,11 @@ sql_trigger_resume(struct arena *a, const struct sql_env *env,
 	data =
 	    sql_trigger_data_of(env->catalog, &table->u.table, cur_le32(&in));
 	data.trigger = &trigger->u.trigger;
+	refit.from = sql_deferred_catalog(d, cur_le32(&in));
 	read_row(&in, &data.old_row);
 	read_row(&in, &data.new_row);
+	TRY(ex_refit(a, &refit, &data.old_row));
+	TRY(ex_refit(a, &refit, &data.new_row));
 	if (in.left) {
 		data.system_fields = cur_le32(&in);
 		data.old_id = cur_lenstr(&in);

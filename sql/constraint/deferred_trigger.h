@@ -31,6 +31,6 @@ struct err *sql_trigger_defer(struct arena *a, const struct sql_env *env,
     const struct sql_trigger_data *data);
 /* Fires a queued SQL_CHECK_TRIGGER, unless the trigger has been dropped. */
 struct err *sql_trigger_resume(struct arena *a, const struct sql_env *env,
-    const struct sql_deferred_check *c);
+    const struct sql_deferred *d, const struct sql_deferred_check *c);
 
 #endif

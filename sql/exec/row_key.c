@@ -1,5 +1,6 @@
 #include "sql/exec/row_key.h"
 
+#include "expr/record/layout.h"
 #include "expr/scalar/tid.h"
 
 struct long_key {
@@ -18,9 +19,28 @@ put_long_key(void *arg)
 	return NULL;
 }
 
+static struct err *
+put_outdated_key(void *arg)
+{
+	const struct long_key *k = arg;
+	struct arena *a = guard_arena("key");
+	struct val v = *k->v;
+	struct err *e = ex_blank_dropped(a, &v);
+
+	if (e)
+		e = err_copy(k->to->arena, e);
+	else
+		ex_key_put(k->to, CL_TAG_NONE, k->order, v);
+	arena_free(a);
+	return e;
+}
+
 struct err *
 sql_key_put(struct buf *b, struct cl_key_order order, const struct val *v)
 {
+	if (ex_may_hold_records(v->type) && ex_keys_are_outdated())
+		return guard_run_ambient(b->arena, put_outdated_key,
+		    &(struct long_key){b, order, v});
 	if (sql_row_bytes(v, 1))
 		return guard_run_ambient(
 		    b->arena, put_long_key, &(struct long_key){b, order, v});

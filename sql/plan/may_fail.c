@@ -2,6 +2,7 @@
  * those that cannot for rows that the query as written would not reach. */
 #include "expr/property.h"
 #include "expr/pushdown/encodable.h"
+#include "expr/record/layout.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/fallible.h"
 #include "sql/plan/plan_int.h"
@@ -164,9 +165,20 @@ sql_wants_check(const struct sql_exec *x, const struct sql_conj *c)
 	       sql_may_test_twice(x, c->e);
 }
 
+static bool
+is_record_column(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_COLUMN && ex_may_hold_records(e->type);
+}
+
 bool
 sql_nodes_can_test(const struct sql_exec *x, const struct expr *e)
 {
+	/* Nodes would not notice a change of the fields during a pause. */
+	if (x->plan && x->plan->effects & SQL_READER_PAUSES &&
+	    sql_expr_any(e, is_record_column, NULL))
+		return false;
 	return ex_can_travel(e) &&
 	       (!ex_is_lenient(e) || sql_has_extended_programs(x));
 }

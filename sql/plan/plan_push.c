@@ -1,11 +1,13 @@
 /* Decides which joins, aggregates and top-k the nodes compute. */
 #include <math.h>
 
+#include "expr/record/layout.h"
 #include "sql/plan/append.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/plan_vector.h"
 #include "sql/plan/repartition.h"
 #include "sql/plan/union_groups.h"
+#include "sql/routine/effects.h"
 
 /* What one page of a GROUP program holds and reads, roughly. */
 #define PAGE_GROUPS     40000.0
@@ -16,12 +18,25 @@
 #define DUPLICATES_MIN    2.0
 #define DISTINCT_ROWS_MIN 500.0
 
+/* Nodes would not notice a change of the fields before a cursor's first fetch.
+ */
+static bool
+may_outlast_fields(const struct sql_exec *x, const struct sql_rel *r)
+{
+	for (uint32_t i = 0;
+	     x->plan->effects & SQL_STARTS_LATER && i < r->n_used; i++)
+		if (ex_may_hold_records(r->cols[r->used[i]].type))
+			return true;
+	return false;
+}
+
 bool
 sql_can_push(struct sql_exec *x, const struct sql_rel *r)
 {
 	return r->kind == SQL_REL_TABLE && !r->lock && !r->partitions &&
 	       !x->env->no_pushdown && x->src && x->src->ops->runs_programs &&
-	       x->src->ops->runs_programs(x->src, r->table);
+	       x->src->ops->runs_programs(x->src, r->table) &&
+	       !may_outlast_fields(x, r);
 }
 
 /* Selected rows keep their keys and versions, so they can be locked. */

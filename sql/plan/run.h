@@ -53,6 +53,9 @@ struct sql_exec {
 	uint8_t *traits;         /* traits.c; only in the outermost run */
 	struct sql_meter *meter; /* exec/meter.h; NULL without ANALYZE */
 	bool exchange_lost; /* so no further one is planned (repartition.h) */
+	/* The catalog of the plan, if the run has adopted another; else NULL.
+	 */
+	const struct cl_catalog *planned;
 };
 
 /* All that the planner can ask of the executor. A plan fits the values of its

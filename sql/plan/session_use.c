@@ -198,8 +198,8 @@ sql_parts_share_sequence(struct arena *a, const struct sql_plan *p)
 }
 
 const struct sql_prepared *
-sql_with_pauses(struct arena *a, const struct sql_prepared *pr, bool for_loop,
-    double fraction)
+sql_with_pauses(struct arena *a, const struct sql_prepared *pr, bool is_cursor,
+    bool for_loop, double fraction)
 {
 	struct sql_prepared *copy;
 
@@ -207,7 +207,8 @@ sql_with_pauses(struct arena *a, const struct sql_prepared *pr, bool for_loop,
 		return pr;
 	copy = arena_dup(a, pr, sizeof *pr);
 	copy->plan = arena_dup(a, pr->plan, sizeof *pr->plan);
-	copy->plan->effects |= SQL_READER_PAUSES;
+	copy->plan->effects |=
+	    SQL_READER_PAUSES | (is_cursor ? SQL_STARTS_LATER : 0);
 	copy->plan->unfetched = (float)(1 - fraction);
 	if (for_loop && !pr->calls_volatile)
 		copy->plan->effects |= SQL_READS_AHEAD;

@@ -24,7 +24,8 @@ bool sql_parts_share_sequence(struct arena *a, const struct sql_plan *p);
  * rows. It refers to pr. The reader is expected to fetch this fraction of them.
  */
 const struct sql_prepared *sql_with_pauses(struct arena *a,
-    const struct sql_prepared *pr, bool for_loop, double fraction);
+    const struct sql_prepared *pr, bool is_cursor, bool for_loop,
+    double fraction);
 /* Whether it matters when the FROM and WHERE clauses of q are computed. */
 bool sql_input_varies(const struct sql_plan *p, const struct sql_query *q);
 /* Whether q waits for row locks while it holds those of earlier fetches. */

@@ -17,7 +17,8 @@ enum sql_effect {
 	 */
 	SQL_OTHERS_SET_CONFIG = 16,
 	SQL_READER_PAUSES = 32, /* see sql_with_pauses */
-	SQL_READS_AHEAD = 64    /* its reader is expected to take all rows */
+	SQL_READS_AHEAD = 64,   /* its reader is expected to take all rows */
+	SQL_STARTS_LATER = 128  /* it pauses even before its first row */
 };
 
 #define SQL_ANY_EFFECT                                                         \

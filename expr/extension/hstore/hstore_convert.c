@@ -6,6 +6,7 @@
 #include "expr/extension/hstore/hstore.h"
 #include "expr/json/jsonb.h"
 #include "expr/json/to_json.h"
+#include "expr/record/layout.h"
 #include "expr/record/record.h"
 
 /* ---- from texts and arrays ---- */
@@ -178,7 +179,8 @@ open_record(struct arena *a, struct val v, struct ex_user_type *type,
 	else
 		type->shape = ex_record_shape(a, v);
 	*fields = NEW_N(a, struct val, type->shape.n + 1);
-	return ex_record_spread(a, v, &type->shape, *fields);
+	return ex_record_spread(
+	    a, ex_record_present(a, v), &type->shape, *fields);
 }
 
 BODY(of_record)
@@ -238,7 +240,7 @@ BODY(populate)
 		if (given || args[0].null)
 			TRY(ex_user_field_check(a, &type, i, fields[i]));
 	}
-	TRY(ex_record_make(
+	TRY(ex_record_make_planned(
 	    a, args[0].type, &type.shape, fields, type.shape.n, out));
 	return domain ? ex_domain_check(a, domain, *out) : NULL;
 }

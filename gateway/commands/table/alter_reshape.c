@@ -8,8 +8,7 @@
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/stale_index.h"
-#include "gateway/session/cursor.h"
-#include "gateway/session/cursor_fields.h"
+#include "gateway/session/layout.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/stored_fields.h"
 #include "sql/bind/user_type.h"
@@ -278,9 +277,7 @@ gw_reshape_run(struct gw_portal *p, struct gw_reshaping *r)
 	for (uint32_t i = 0; r && i < r->n_columns; i++)
 		if (r->columns[i].table)
 			TRY(rewrite_table(p, r, r->columns[i].table));
-	gw_cursors_follow_fields(p->session);
-	if (r)
-		gw_cursors_warn_of_fields(p->session, p->arena);
+	gw_layouts_follow(p->session);
 	return NULL;
 }
 
@@ -306,6 +303,8 @@ gw_drop_and_rebuild(struct gw_portal *p, struct gw_drop drop)
 
 	drop.stale = &stale;
 	TRY(gw_ddl_drop(&p->stmt, p->arena, &drop));
+	if (drop.cascade)
+		gw_layouts_follow(p->session);
 	return gw_stale_rebuild(p, &stale);
 }
 

@@ -39,7 +39,7 @@ alter type line_item alter attribute body type int;
 alter table note alter n type numeric(3, 1);
 select * from samples;
 
--- The expressions of a cursor keep their fields. PostgreSQL's have the new ones.
+-- A cursor and its expressions show a new field.
 begin;
 declare early cursor for select pairs, pairs::text from holder;
 alter type pair add attribute extra int;
@@ -107,15 +107,6 @@ create table summed_more (b int, g int generated always as (a + b) stored) inher
 alter table summed_more drop b cascade;
 alter table summed drop a cascade;
 select count(*) from summed;
-
--- A function cannot hand a cursor a value whose fields have moved.
-create type span as (lo int, hi int);
-create function same(s span) returns span language plpgsql as 'begin return s; end';
-begin;
-declare spans cursor for select (same((i, 9)::span)).lo from generate_series(1, 2) i;
-alter type span drop attribute lo;
-fetch spans;
-rollback;
 
 -- These succeed for a program of 0.4.0.
 create table once (a int, b int);

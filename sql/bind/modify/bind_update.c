@@ -1,5 +1,6 @@
 /* Binds UPDATE and DELETE. */
 #include "cluster/oid.h"
+#include "cluster/publication.h"
 #include "sql/bind/change.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
@@ -90,6 +91,10 @@ needed_columns(struct sql_bind *b, const struct sql_change *ch,
 
 	if (may_trigger_on_delete(b->env->catalog, t))
 		memset(used, true, t->n_columns);
+	/* A routine may add a foreign key that refers to the rows. */
+	for (uint32_t i = 0; b->calls_routines && i < t->n_columns; i++)
+		used[i] |= sql_column_visible(&t->columns[i]) &&
+			   cl_ids_have(t->pkey, t->n_pkey, t->columns[i].id);
 	mark_columns(condition, used);
 	mark_columns(ctid, used);
 	for (uint32_t i = 0; i < ch->n_returning; i++)

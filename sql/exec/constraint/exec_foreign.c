@@ -12,6 +12,7 @@
 #include "sql/constraint/foreign_locale.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/exec/constraint/ties_int.h"
+#include "sql/exec/modify/adopt.h"
 
 /* ---- a table's ---- */
 
@@ -178,8 +179,8 @@ sql_ties_open(
 	}
 	*out = ties = arena_dup(x->arena, &found, sizeof found);
 	/* The rows still have to be the versions that were read. */
-	if (x->plan && x->plan->keeps_references && !x->src->bit_by_bit &&
-	    t == x->plan->change->table)
+	if (x->plan && x->plan->keeps_references && !x->planned &&
+	    !x->src->bit_by_bit && t == x->plan->change->table)
 		return NULL;
 	ties->up = NEW_N(x->arena, struct sql_tie *, up + 1);
 	ties->down = NEW_N(x->arena, struct sql_tie *, down + 1);
@@ -191,6 +192,68 @@ sql_ties_open(
 	if (down)
 		TRY(open_all_down(x, ties, down));
 	ties->apart = x->src->bit_by_bit && only_others_act(x, t->id);
+	return NULL;
+}
+
+/* ---- a newer catalog ---- */
+
+/* A rewrite of either table gives a foreign key a new id. */
+static const struct cl_foreign *
+successor(const struct cl_catalog *c, const struct sql_foreign *k)
+{
+	const struct cl_object *child =
+	    cl_relation_by_oid(c, cl_table_oid(k->child));
+	const struct cl_foreign *f;
+
+	for (size_t at = 0; child && (f = cl_foreign_of(c, child->id, &at));)
+		if (oid_of(f) == oid_of(k->f))
+			return f;
+	return NULL;
+}
+
+static bool
+has_same_keys(const struct sql_foreign *x, const struct sql_foreign *y)
+{
+	for (uint32_t i = 0; i < x->f->n_columns; i++)
+		if (x->pair[i] != y->pair[i] ||
+		    x->parent->columns[x->ref_at[i]].type !=
+			y->parent->columns[y->ref_at[i]].type ||
+		    !str_eq(sql_foreign_locale(x, i), sql_foreign_locale(y, i)))
+			return false;
+	return true;
+}
+
+/* Once the actions have begun, children are in memory by their old definitions.
+ */
+bool
+sql_ties_suit(
+    const struct sql_exec *x, struct arena *a, const struct cl_catalog *now)
+{
+	if (!x->family)
+		return true;
+	for (const struct sql_tie *t = x->family->ties; t; t = t->next) {
+		const struct cl_foreign *f = successor(now, t->k);
+		struct sql_foreign *k;
+
+		if (f ? sql_foreign_open(a, x->env->ex, now, f, &k) ||
+			    !has_same_keys(t->k, k)
+		      : t->n || t->released)
+			return false;
+	}
+	return !x->family->n_rounds;
+}
+
+struct err *
+sql_ties_reopen(struct sql_exec *x)
+{
+	for (struct sql_tie *t = x->family ? x->family->ties : NULL; t;
+	     t = t->next) {
+		const struct cl_foreign *f = successor(x->env->catalog, t->k);
+
+		t->indexes = (struct sql_indexes){0};
+		if (f)
+			TRY(sql_foreign_open_in(x->arena, x->env, f, &t->k));
+	}
 	return NULL;
 }
 

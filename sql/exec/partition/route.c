@@ -5,6 +5,7 @@
 #include "sql/access/need.h"
 #include "sql/bind/check.h"
 #include "sql/exec/constraint/exec_check.h"
+#include "sql/exec/modify/adopt.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/partition/route_int.h"
 #include "sql/partition/cache.h"
@@ -50,6 +51,37 @@ load_target(struct sql_exec *x, const struct cl_table *t, struct target **out)
 	return (*out)->tree
 		   ? NULL
 		   : sql_part_cached(x->arena, x->env, t, &(*out)->tree);
+}
+
+bool
+sql_routing_suits(
+    const struct sql_exec *x, struct arena *a, const struct cl_catalog *now)
+{
+	void *target, *leaf;
+	struct str key;
+
+	for (size_t i = 0;
+	     x->routing && map_next(x->routing->targets, &i, &key, &target);)
+		for (size_t k = 0; map_next(
+			 ((struct target *)target)->leaves, &k, &key, &leaf);)
+			if (!sql_table_is_unchanged(a, x->env->catalog, now,
+				((struct sql_leaf *)leaf)->table->id))
+				return false;
+	return true;
+}
+
+void
+sql_routing_reload(struct sql_exec *x)
+{
+	struct str key;
+	void *value;
+
+	for (size_t at = 0;
+	     x->routing && map_next(x->routing->targets, &at, &key, &value);) {
+		struct target *target = value;
+
+		*target = (struct target){.leaves = target->leaves};
+	}
 }
 
 /* ---- the partition constraint ---- */
@@ -150,7 +182,15 @@ struct err *
 sql_leaf_of_key(struct sql_exec *x, const struct cl_table *root, struct str key,
     struct sql_leaf **out)
 {
-	return leaf_of(x, root, sql_routed_table(key), out);
+	uint32_t id = sql_routed_table(key);
+	const struct cl_table *read =
+	    x->planned ? cl_catalog_table(x->planned, id) : NULL;
+
+	/* The row was read by the definition that the plan has. */
+	if (read && !map_get(target_of(x, root)->leaves, MAP_KEY(&id)) &&
+	    !sql_table_is_unchanged(x->arena, x->planned, x->env->catalog, id))
+		return sql_changed_in_use(x->arena, read);
+	return leaf_of(x, root, id, out);
 }
 
 struct val *

@@ -1,0 +1,55 @@
+-- A statement follows the DDL that its own function runs.
+\pset format unaligned
+\set VERBOSITY terse
+create function run(command text) returns int language plpgsql as
+    'begin if command is not null then execute command; end if; return 7; end';
+
+-- A partition changes before its first row.
+create table sale (day int, n int) partition by list (day);
+create table sale_1 partition of sale for values in (1);
+create table sale_2 partition of sale for values in (2);
+create table sale_3 partition of sale for values in (3);
+create table amount (n int primary key);
+insert into sale values (1, run('create unique index on sale_1 (n)')), (1, 7);
+insert into sale values (1, run('alter table sale_1 add check (n < 7)'));
+insert into sale values (1, run('alter table sale_1 add foreign key (n) references amount'));
+insert into sale values (2, 1), (1, run('create unique index on sale_1 (n)')), (2, 2);
+insert into sale values (1, 7);
+insert into sale values (1, 1), (2, run('truncate sale_2')), (3, run('alter table sale_3 add primary key (n)'));
+create function negate() returns trigger language plpgsql as
+    $$begin raise info '% %', tg_when, new; new.n := -new.n; return new; end$$;
+insert into sale values (2, run('create trigger b before insert on sale_2 for each row execute function negate();'
+    'create trigger a after insert on sale_2 for each row execute function negate()'));
+update sale set day = 3, n = 1 + run('create index on sale_3 (day)') where day = 1 and n = 1;
+alter table sale alter n set default 2 + run('create index on sale_3 (n, day)');
+copy sale (day) from stdin;
+3
+\.
+select tableoid::regclass, * from sale order by day, n;
+\set VERBOSITY sqlstate
+insert into sale values (1, 2), (1, 3 + run('create index on sale_1 (day)'));
+\set VERBOSITY terse
+
+-- A referenced table is rewritten.
+create table owner (id int primary key, code int unique, n int);
+create table pet (id int references owner, code int references owner (code), n int);
+insert into owner select i, i, i from generate_series(1, 9) i;
+insert into pet values (1, 1, 1), (2, 2, run('alter table owner alter n type bigint')), (3, 3, 3);
+insert into pet values (10, 1, 1), (2, 2, run('alter table owner alter n type text'));
+insert into pet values (4, 4, 1), (2, 2, run('alter table owner alter n type text; delete from owner where id = 5')), (4, 5, 1);
+begin isolation level serializable;
+select count(*) from owner;
+update pet set code = 10, n = run('alter table owner alter n type text; insert into owner values (10, 10)') where id = 1;
+commit;
+select * from pet order by id;
+
+-- A foreign key to the deleted rows appears, or its table changes.
+create table tag (id int primary key, n int);
+insert into tag select i, i from generate_series(1, 5) i;
+delete from tag where case when n = 1 then run('create table label (id int references tag on delete cascade, n int);'
+    'insert into label values (2), (3), (4)') = 7 end;
+delete from tag where case when n = 2 then run('alter table label alter n type text') = 7 end;
+delete from tag where case when n = 3 then run('create unique index on label (id)') = 7 end;
+update tag set id = run('create table mark (id int references tag)') where id = 5;
+select * from tag left join label using (id) order by id;
+table label;

@@ -1,0 +1,116 @@
+-- The variables and loops of a routine follow a change of their type's fields.
+\pset format unaligned
+create type size as (w int, h int, d int);
+create table crate (k int primary key, s size);
+insert into crate select i, (i, i * 10, i * 100)::size from generate_series(1, 3) i;
+create function run(command text) returns int language plpgsql as 'begin execute command; return 1; end';
+begin;
+do $$
+declare
+    v size := (1, 2, 3);
+    many size[] := array[v, null];
+    named record := v;
+    copied record := named;
+    nested record;
+    whole crate;
+begin
+    select * into nested from crate where k = 1;
+    select * into whole from crate where k = 2;
+    alter type size drop attribute w;
+    raise info '% % % % % %', v, many, named, copied, nested, whole;
+    raise info '% % % % %', v.h, many[1].h, named.h, (nested.s).h, to_json(whole);
+    raise info 'still there: % %', v.w, named.w;
+    v.h := 20;
+    named.w := 7;
+    named.d := 30;
+    alter type size add attribute label text;
+    alter type size rename attribute d to depth;
+    raise info '% % % %', to_json(v), to_json(named), named.w, named.d;
+    insert into crate values (4, v), (5, many[1]);
+end $$;
+select * from crate order by k;
+rollback;
+
+-- A rollback brings a field back.
+do $$
+declare
+    v size := (1, 2, 3);
+    many size[] := array[v];
+    later size;
+begin
+    begin
+        alter type size drop attribute w, add attribute x text;
+        v.d := 30;
+        later := (5, 6, 'x');
+        raise exception 'undo';
+    exception when raise_exception then
+        raise info '% % %', v, many, later;
+    end;
+end $$;
+
+-- Loops, and a change by another routine.
+begin;
+do $$
+declare
+    r record;
+    v size;
+    n int;
+begin
+    for r in select k, s from crate order by k loop
+        n := run(case r.k when 1 then 'alter type size drop attribute w' else 'select' end);
+        raise info '% %', r, to_json(r.s);
+    end loop;
+    for r in select i, (i, random() * 0)::size s from generate_series(1, 12) i loop
+        if r.i = 1 then alter type size add attribute x int; end if;
+        if r.i in (2, 12) then raise info '%', r; end if;
+    end loop;
+    foreach v in array array(select s from crate order by k) loop
+        if n = 1 then alter type size drop attribute h; end if;
+        n := n + 1;
+        raise info '% %', v, v.d;
+    end loop;
+    execute 'alter type size drop attribute d; select $1::text as t' into r using v;
+    raise info '%', r;
+end $$;
+rollback;
+
+-- Arguments and results.
+create function narrowed(s size) returns size[] language plpgsql as $$
+begin alter type size drop attribute w; return array[s]; end $$;
+create function around(s size) returns table (n int, item size) language plpgsql as $$
+begin item := s; n := 1; return next; alter type size drop attribute w; n := 2; return next; end $$;
+create function in_sql(s size) returns text language sql as $$
+alter type size drop attribute w; select s::text || s.h $$;
+create procedure widen(inout s size) language plpgsql as $$
+begin alter type size drop attribute w, add attribute x int; s := '(7,8,9)'; end $$;
+begin; select narrowed((1, 2, 3)); rollback;
+begin; select (narrowed((1, 2, 3)))[1].h; rollback;
+begin; select *, (item).h from around((1, 2, 3)); rollback;
+begin; select in_sql((1, 2, 3)); rollback;
+begin; call widen((1, 2, 3)); rollback;
+begin;
+do $$ declare a size := (1, 2, 3); b size[]; begin b := a || narrowed(a); raise info '% %', a, b; end $$;
+rollback;
+
+-- The row type of a table, also if its primary key changes.
+create table note (a int, b int, c text);
+do $$
+declare
+    v note := (1, 2, 'c');
+begin
+    alter table note add primary key (b);
+    alter table note drop a, add d int;
+    insert into note values (v.*);
+    alter table note drop constraint note_pkey;
+    raise info '% %', v, v.c;
+end $$;
+table note;
+
+-- The rows of a deferred trigger.
+create function show() returns trigger language plpgsql as $$
+begin raise info '% % %', old, new, (new.s).h; return null; end $$;
+create constraint trigger show after update on crate initially deferred for each row execute function show();
+begin;
+update crate set s.h = 0 where k = 1;
+alter type size drop attribute w;
+commit;

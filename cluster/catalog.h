@@ -599,6 +599,8 @@ struct cl_foreign {
 	uint32_t n_set; /* columns that ON DELETE SET is about; 0: all */
 	const uint32_t *set;
 	bool validated; /* rows from before it have been looked at */
+	bool
+	    by_columns; /* their collations count, if `key` has stricter ones */
 	uint32_t index; /* made for it, and goes with it; 0: none */
 	bool deferrable, initially_deferred;
 	bool child_disabled, parent_disabled; /* DISABLE TRIGGER ALL */

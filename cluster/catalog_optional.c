@@ -247,6 +247,7 @@ static const struct field fields[] = {
     [217] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.unverified), 0},
     [218] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.outdated), 0},
     [219] = {CL_TABLE, TEXT, IN_OBJECT(u.table.pkey_alias), 0},
+    [222] = {CL_FOREIGN, FLAG, IN_OBJECT(u.foreign.by_columns), 0},
     [224] = {CL_SCHEMA, FLAG, IN_OBJECT(u.schema.unbound), 0},
     [228] = {CL_INDEX, FLAG, IN_OBJECT(u.index.precedes_pkey), 0},
     [233] = {INDEX_COLUMN, FLAG,

@@ -219,6 +219,8 @@
 #define CL_FEATURE_RESERVED_NAMES 11u
 /* The functions of extensions have privileges. */
 #define CL_FEATURE_EXTENSION_ACLS 11u
+/* cl_foreign.by_columns. */
+#define CL_FEATURE_LOOSE_FOREIGN_KEYS 11u
 /* A slot of net changes takes a fence. Earlier releases take any fence for that
  * of a journal. */
 #define CL_FEATURE_NET_SLOT_FENCES 11u

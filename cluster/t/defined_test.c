@@ -126,6 +126,15 @@ static const struct sample {
 	 .u.extension = {0, 5, 7, STR("x"),
 	     .acls = STR("\1\0\0\0\0\7\0\0\0f\2\1\0")}},
 	"81 05 07 0178  d701 00 0d 01 00000000 07000000 66 020100  00"},
+    {{.kind = CL_FOREIGN,
+	 .u.foreign = {.table = 7,
+	     .name = STR("f"),
+	     .parent = 7,
+	     .n_columns = 1,
+	     .columns = (const uint32_t[]){2},
+	     .refs = (const uint32_t[]){1},
+	     .by_columns = true}},
+	"81 07 0166 07 00 01 02 01 01 00 00 00 00 00  de01 00  00"},
     {{.kind = CL_INDEX,
 	 .u.index = {.table = 7,
 	     .state = CL_INDEX_PUBLIC,
@@ -226,6 +235,8 @@ level_of(const struct cl_object *o)
 		return CL_FEATURE_CONVERSION;
 	if (o->kind == CL_EXTENSION && o->u.extension.acls.len)
 		return CL_FEATURE_EXTENSION_ACLS;
+	if (o->kind == CL_FOREIGN && o->u.foreign.by_columns)
+		return CL_FEATURE_LOOSE_FOREIGN_KEYS;
 	if ((o->kind == CL_DATABASE && o->u.database.locale.provider) ||
 	    (o->kind == CL_COLLATION && o->u.collation.builtin) ||
 	    (o->kind == CL_TABLE && o->u.table.partitioning.icu_version) ||

@@ -52,6 +52,7 @@ struct gw_foreign_def {
 	uint32_t n_set;
 	bool not_valid;
 	bool deferrable, initially_deferred;
+	bool by_index; /* it must not get cl_foreign.by_columns */
 };
 
 /* The placement options. `nodes` excludes `replication` and `zones`. */

@@ -11,6 +11,7 @@
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 #include "sql/constraint/foreign.h"
+#include "sql/constraint/foreign_loose.h"
 #include "sql/constraint/foreign_route.h"
 
 /* The foreign keys that refer to rows of one table. */
@@ -30,6 +31,7 @@ struct gw_fence {
 	const struct ex_env *ex;
 	struct arena *arena;
 	struct gw_overlay_view view;
+	const struct gw_overlay *overlay; /* set with the first item */
 	struct cl_catalog *catalog;
 	struct map *tables;
 	const struct fenced_table *recent; /* the one looked up last, or NULL */
@@ -200,6 +202,7 @@ gw_fence_add(struct gw_fence *f, const struct gw_row_change *c, bool *fenced)
 		if (was_off(c, t->keys[i]->f))
 			continue;
 		add(f, t->keys[i], c->key);
+		f->overlay = c->table->owner;
 		*fenced = true;
 	}
 	return NULL;
@@ -273,6 +276,42 @@ check_elsewhere(const struct gw_fence *f, const struct sql_foreign *k,
 	return NULL;
 }
 
+/* The classes of which the write set adds a key, or requires one to stay. */
+static struct err *
+list_kept_classes(const struct gw_fence *f, const struct sql_foreign *k,
+    struct arena *a, struct map **kept)
+{
+	const struct gw_overlay *o = f->overlay;
+
+	*kept = map_new(a);
+	for (const struct gw_row_change *c = gw_overlay_newest(o); c;
+	     c = c->older) {
+		struct str name = c->key;
+
+		if (c->table->t->id != k->key->id ||
+		    gw_overlay_any(o, k->key->id, c->key) != c ||
+		    (c->idle
+			    ? c->cond != GW_IF_PRESENT && c->cond != GW_IF_STAMP
+			    : !c->value.len))
+			continue;
+		TRY(sql_foreign_class(a, k, &name));
+		map_put(*kept, name, *kept);
+	}
+	return NULL;
+}
+
+static struct err *
+check_class(const struct map *kept, const struct sql_foreign *k,
+    struct arena *a, const struct sql_row *child, bool *orphan)
+{
+	struct str name;
+
+	TRY(sql_foreign_of_child(a, k, child->vals, &name));
+	TRY(sql_foreign_class(a, k, &name));
+	*orphan = !map_get(kept, name);
+	return NULL;
+}
+
 /* Children that the write set leaves with one of the keys. */
 static struct err *
 others(const struct gw_fence *f, const struct sql_foreign *k, struct arena *a,
@@ -282,6 +321,7 @@ others(const struct gw_fence *f, const struct sql_foreign *k, struct arena *a,
 	struct arena *row_arena = arena_new(a, "row");
 	struct sql_children *c = NULL;
 	struct err *e = sql_children_open(k, src, a, req, &c);
+	struct map *kept = NULL;
 	bool more = true;
 
 	while (!e && more && !*found) {
@@ -291,6 +331,10 @@ others(const struct gw_fence *f, const struct sql_foreign *k, struct arena *a,
 		e = sql_children_next(c, row_arena, &row, &more);
 		if (!e && more)
 			e = refers(f, k, row_arena, &row, found);
+		if (!e && *found && k->loose && !kept)
+			e = list_kept_classes(f, k, a, &kept);
+		if (!e && *found && kept)
+			e = check_class(kept, k, row_arena, &row, found);
 		/* A key from before a rewrite has no current partitions. */
 		if (!e && *found && cl_catalog_table(f->catalog, k->child->id))
 			e = check_elsewhere(f, k, row_arena, &row, found);

@@ -10,6 +10,7 @@
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/foreign_locale.h"
+#include "sql/constraint/foreign_loose.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/constraint/unique.h"
 
@@ -114,7 +115,7 @@ any_child(struct group *g, const struct sql_foreign *k, const struct str *keys,
 		    .n_keys = sql_children_most(&keys[at], n - at),
 		    .fresh = true};
 
-		TRY(sql_children_any(k, g->src, g->arena, &req, found));
+		TRY(sql_children_orphaned(k, g->src, g->arena, &req, found));
 		at += req.n_keys;
 	}
 	return NULL;

@@ -13,6 +13,7 @@
 #include "expr/table.h"
 #include "sql/access/usage.h"
 #include "sql/constraint/foreign_locale.h"
+#include "sql/constraint/foreign_loose.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/constraint/position.h"
 #include "sql/constraint/vanished.h"
@@ -114,7 +115,7 @@ index_fits(const struct sql_foreign *k, const struct cl_index *x, uint32_t *ids)
 		uint32_t pair =
 		    pair_of(k->f->columns, k->f->n_columns, c->column);
 
-		ids[i] = str_eq(c->locale, sql_foreign_locale(k, pair))
+		ids[i] = str_eq(c->locale, sql_children_locale(k, pair))
 			     ? c->column
 			     : 0;
 	}
@@ -138,8 +139,9 @@ choose_order(struct arena *a, const struct cl_catalog *c, struct sql_foreign *k)
 			k->parent->columns[k->ref_at[i]].type) ==
 		    SQL_MANY_TO_ONE)
 			return;
-	if (!sql_foreign_has_locale(k) && sql_foreign_fits(k->f->columns, n,
-					      k->child->pkey, k->child->n_pkey))
+	if (!k->loose && !sql_foreign_has_locale(k) &&
+	    sql_foreign_fits(
+		k->f->columns, n, k->child->pkey, k->child->n_pkey))
 		by = k->child->pkey;
 	while (!by && (x = cl_index_each(c, k->child->id, &at))) {
 		if (!index_fits(k, x, ids) || ex_index_check_libraries(a, x))
@@ -176,6 +178,8 @@ sql_foreign_open(struct arena *a, const struct ex_env *ex,
 		    "foreign key \"%.*s\" does not match the current "
 		    "definitions of its tables",
 		    STR_FMT(f->name));
+	if (f->by_columns)
+		sql_foreign_choose_loose(a, c, k);
 	choose_order(a, c, k);
 	if (k->parent->partitioning.strategy) {
 		k->routes = NEW(a, struct sql_foreign_routes);
@@ -259,7 +263,7 @@ make_ranges(struct arena *a, struct sql_children *c,
 	uint32_t n = 0, kept = 0;
 
 	for (uint32_t i = 0; i < req->n_keys; i++) {
-		TRY(sql_foreign_values(a, c->k, req->keys[i], vals));
+		TRY(sql_foreign_class_values(a, c->k, req->keys[i], vals));
 		n += make_range(a, c->k, vals, &r[n]);
 	}
 	*any = n > 0;
@@ -332,8 +336,12 @@ sql_children_open(const struct sql_foreign *k, struct sql_source *src,
 	if (!any || k->child->partitioning.strategy)
 		return NULL;
 	c->wanted = map_new(a);
-	for (uint32_t i = 0; !k->order && i < req->n_keys; i++)
-		map_put(c->wanted, req->keys[i], c);
+	for (uint32_t i = 0; !k->order && i < req->n_keys; i++) {
+		struct str key = req->keys[i];
+
+		TRY(sql_foreign_class(a, k, &key));
+		map_put(c->wanted, key, c);
+	}
 	ask_columns(a, c, req->whole);
 	c->scratch = arena_new(a, "row");
 	c->what.counted = sql_count_scan(src, &c->what);
@@ -368,6 +376,7 @@ next_of_all(
 			return NULL;
 		spread(c->scratch, c, row);
 		TRY(sql_foreign_of_child(c->scratch, c->k, row->vals, &key));
+		TRY(sql_foreign_class(c->scratch, c->k, &key));
 	}
 	row->key = arena_str(a, row->key);
 	row->vals = sql_row_copy(a, row->vals, c->k->child->n_columns);
@@ -474,6 +483,9 @@ get_in_table(const struct sql_foreign *k, struct sql_source *src,
 		TRY(src->ops->get(src, a, &what, keys, n,
 		    NEW_N(a, struct sql_row, n + 1), found));
 	sql_count_found(src, what.table, found, n);
+	/* Checks and validations of children take any key of the class. */
+	if (k->loose && (what.lock.stays || !what.fresh))
+		TRY(sql_foreign_find_equal(k, src, a, &what, keys, n, found));
 	return NULL;
 }
 

@@ -28,6 +28,8 @@ struct sql_foreign {
 	 * unless the index can find a parent that is not equal in that sense.
 	 */
 	const struct str *equality;
+	/* The same, if the index can miss an equal parent (foreign_loose.h). */
+	const struct str *loose;
 };
 
 static inline bool

@@ -18,6 +18,14 @@ sql_foreign_locale(const struct sql_foreign *k, uint32_t pair)
 	return STR_NONE;
 }
 
+/* The same for finding children. */
+static inline struct str
+sql_children_locale(const struct sql_foreign *k, uint32_t pair)
+{
+	return k->loose && pair < k->f->n_columns ? k->loose[pair]
+						  : sql_foreign_locale(k, pair);
+}
+
 static inline bool
 sql_foreign_has_locale(const struct sql_foreign *k)
 {

@@ -206,6 +206,6 @@ bool
 sql_foreign_as_child(
     struct arena *a, const struct sql_foreign *k, uint32_t pair, struct val *v)
 {
-	return sql_foreign_locale(k, pair).len ||
+	return sql_children_locale(k, pair).len ||
 	       carry(k, a, k->child, k->at[pair], v);
 }

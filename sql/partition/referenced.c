@@ -8,6 +8,7 @@
 #include "sql/bind/compatibility.h"
 #include "sql/bind/text_object.h"
 #include "sql/constraint/foreign_locale.h"
+#include "sql/constraint/foreign_loose.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/partition/cache.h"
 #include "sql/partition/tree.h"
@@ -32,6 +33,27 @@ sql_foreign_choose_equality(
 	if (differs &&
 	    !sql_written_for(a, &(struct sql_env){.ex = k->ex}, SQL_RELEASE_10))
 		k->equality = own;
+}
+
+/* The equality key of another collation does not lead back to the value. */
+void
+sql_foreign_choose_loose(
+    struct arena *a, const struct cl_catalog *c, struct sql_foreign *k)
+{
+	struct str *own = NEW_N(a, struct str, k->f->n_columns);
+	bool looser = false;
+
+	for (uint32_t i = 0; i < k->f->n_columns; i++) {
+		struct str indexed = sql_foreign_locale(k, i);
+
+		own[i] = sql_equality_locale(
+		    a, c, k->parent->columns[k->ref_at[i]].collation);
+		if (indexed.len && !str_eq(indexed, own[i]))
+			return;
+		looser |= own[i].len && !indexed.len;
+	}
+	if (looser && !sql_foreign_is_open(k))
+		k->loose = own;
 }
 
 struct err *

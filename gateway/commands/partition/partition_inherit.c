@@ -425,7 +425,7 @@ inherit_foreign(struct pair *x, const struct cl_foreign *f)
 		    f->n_columns),
 		f->n_columns, f->full, f->on_delete, f->on_update,
 		names_of(x->a, x->parent, f->set, f->n_set), f->n_set, false,
-		f->deferrable, f->initially_deferred}};
+		f->deferrable, f->initially_deferred, !f->by_columns}};
 
 	if (!own)
 		TRY(gw_ddl_alter_table(&x->p->stmt, x->a, x->child->id,

@@ -4,6 +4,7 @@
 #include "cluster/oid.h"
 #include "expr/index.h"
 #include "expr/table.h"
+#include "expr/text/collation.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/kv/source.h"
 #include "gateway/schema/ddl_int.h"
@@ -105,6 +106,19 @@ has_own_equality(const struct making *x, const struct cl_index *i)
 			    x->ch->own, x->ch->catalog, c->collation)))
 			return true;
 	}
+	return false;
+}
+
+/* Such a key is stricter than its columns, or may become so when they change.
+ */
+static bool
+has_collate(const struct making *x)
+{
+	const struct cl_index *i = cl_catalog_index(x->ch->catalog, x->f->key);
+
+	for (uint32_t k = 0; i && k < i->n_columns; k++)
+		if (i->columns[k].collation)
+			return true;
 	return false;
 }
 
@@ -373,6 +387,33 @@ is_found(const struct making *x)
 	return false;
 }
 
+/* Gives the index the collations of the parent's columns, if children are
+ * compared by those. Returns whether any differs from the child's. */
+static bool
+collate_loosely(const struct making *x, struct cl_index_column *columns)
+{
+	const struct cl_catalog *c = x->ch->catalog;
+	bool differs = false;
+
+	for (uint32_t k = 0;
+	     x->f->by_columns && !x->t->open && k < x->f->n_columns; k++) {
+		const struct cl_column *own =
+		    cl_table_column_id(x->t, x->columns[k]);
+		const struct cl_column *above =
+		    cl_table_column_id(x->parent, x->refs[k]);
+		struct str locale =
+		    sql_equality_locale(x->ch->own, c, above->collation);
+
+		if (!locale.len || own->collation == above->collation ||
+		    !ex_type_is_collatable(own->type))
+			continue;
+		columns[k].collation = above->collation;
+		columns[k].locale = locale;
+		differs = true;
+	}
+	return differs;
+}
+
 static void
 make_index(struct making *x)
 {
@@ -382,7 +423,7 @@ make_index(struct making *x)
 	struct cl_index i = {
 	    .state = x->m->state, .columns = columns, .n_columns = n};
 
-	if (x->unindexed || is_found(x))
+	if (x->unindexed || (!collate_loosely(x, columns) && is_found(x)))
 		return;
 	for (uint32_t k = 0; k < n; k++) {
 		columns[k].column = x->columns[k];
@@ -526,6 +567,8 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 	TRY(check_privilege(&x));
 	TRY(check_generated(&x));
 	TRY(check_types(&x));
+	out->by_columns = !def->by_index && has_collate(&x) &&
+			  gw_has_level(ch->stmt, CL_FEATURE_LOOSE_FOREIGN_KEYS);
 	make_index(&x);
 	TRY(tell_parent(&x));
 	out->id = o.id = cl_ddl_ids_in(ch->ddl, t->id, 1);

@@ -3,6 +3,7 @@
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/table/table.h"
 #include "gateway/schema/ddl.h"
+#include "sql/bind/compatibility.h"
 
 static struct err *
 unsupported(
@@ -191,6 +192,7 @@ gw_foreign_read(struct gw_portal *p, const struct sql_constraint *c,
 	    .full = c->match == SQL_FK_FULL,
 	    .on_delete = actions[c->on_delete],
 	    .on_update = actions[c->on_update],
+	    .by_index = sql_written_for(a, &p->env, SQL_RELEASE_10),
 	    .set = names_of(a, c->delete_columns, c->n_delete_columns),
 	    .n_set = c->n_delete_columns,
 	    .deferrable = c->deferrable,

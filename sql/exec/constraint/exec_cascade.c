@@ -2,6 +2,7 @@
  * it, or lose it. */
 #include "base/map.h"
 #include "expr/table.h"
+#include "sql/constraint/foreign_loose.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/exec/modify/recheck.h"
@@ -218,7 +219,23 @@ gone_of(const struct page *p, const struct sql_gone *g, const struct val *child,
 	if (!p->moves)
 		return NULL;
 	TRY(sql_foreign_of_child(p->arena, g->tie->k, child, &key));
+	TRY(sql_foreign_class(p->arena, g->tie->k, &key));
 	*out = map_get(p->moves, key);
+	return NULL;
+}
+
+/* Of the keys of one class, the first takes the children. */
+static struct err *
+list_moves(
+    struct page *p, struct arena *a, const struct sql_gone *g, uint32_t n)
+{
+	p->moves = map_new(a);
+	while (n--) {
+		struct str key = g[n].key;
+
+		TRY(sql_foreign_class(a, g->tie->k, &key));
+		map_put(p->moves, key, (void *)(uintptr_t)&g[n]);
+	}
 	return NULL;
 }
 
@@ -362,12 +379,9 @@ act_on_all(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
 	bool more = true;
 
 	*again = false;
-	for (uint32_t i = 0; g->next && n > 1 && i < n; i++) {
-		if (!page.moves)
-			page.moves = map_new(a);
-		map_put(page.moves, g[i].key, (void *)(uintptr_t)&g[i]);
-	}
-	e = sql_children_open(g->tie->k, x->src, a, &req, &c);
+	e = g->next && n > 1 ? list_moves(&page, a, g, n) : NULL;
+	if (!e)
+		e = sql_children_open(g->tie->k, x->src, a, &req, &c);
 	while (!e && more) {
 		page_begin(&page);
 		e = page_fill(x, &page, g, c, &more);
@@ -411,13 +425,11 @@ act_at_once(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
     struct sql_triggers *ts, bool *again)
 {
 	struct arena *a = arena_new(x->work, "children");
-	struct page page = {.arena = a, .triggers = ts, .moves = map_new(a)};
+	struct page page = {.arena = a, .triggers = ts};
 	struct str *keys = sql_gone_keys(a, g, n);
 	struct sql_children_req req = {.whole = true, .fresh = true};
-	struct err *e = NULL;
+	struct err *e = list_moves(&page, a, g, n);
 
-	for (uint32_t i = 0; i < n; i++)
-		map_put(page.moves, g[i].key, (void *)(uintptr_t)&g[i]);
 	for (uint32_t at = 0; at < n && !e; at += req.n_keys) {
 		req.keys = &keys[at];
 		req.n_keys = sql_children_most(req.keys, n - at);

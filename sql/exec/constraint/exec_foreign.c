@@ -555,7 +555,7 @@ sql_ties_parents(const struct sql_ties *ties, struct arena *a,
 		for (uint32_t i = 0; i < n; i++) {
 			const struct sql_foreign *in = ties->up[k]->k;
 
-			if (in->equality ||
+			if (in->equality || in->loose ||
 			    !parent_of(a, ties->up[k], es[i], &key))
 				return false;
 			if (!key.len || str_eq(key, last))

@@ -7,6 +7,7 @@
  * (sql_lock_req.stays), and looks for children again once it has locked the
  * keys that go. */
 #include "cluster/oid.h"
+#include "sql/constraint/foreign_loose.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/trigger/fire.h"
@@ -136,7 +137,8 @@ find_left(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
 
 	*left = false;
 	if (!e && req.n_keys)
-		e = sql_children_any(k, x->src, a, &req, left);
+		e = (at_once ? sql_children_any : sql_children_orphaned)(
+		    k, x->src, a, &req, left);
 	if (!e && !*left && k->equality && req.n_keys < n)
 		e = sql_children_unequal(k, x->src, a, &all, left);
 	if (e)

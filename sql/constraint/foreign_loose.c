@@ -1,0 +1,113 @@
+#include "sql/constraint/foreign_loose.h"
+
+#include "base/map.h"
+#include "expr/text/equality.h"
+#include "sql/constraint/foreign_locale.h"
+
+struct err *
+sql_foreign_class_values(struct arena *a, const struct sql_foreign *k,
+    struct str key, struct val *vals)
+{
+	TRY(sql_foreign_values(a, k, key, vals));
+	for (uint32_t i = 0; k->loose && i < k->f->n_columns; i++)
+		if (!vals[i].null && !sql_foreign_locale(k, i).len)
+			TRY(ex_equality_key(a, k->loose[i], &vals[i]));
+	return NULL;
+}
+
+struct err *
+sql_foreign_class(struct arena *a, const struct sql_foreign *k, struct str *key)
+{
+	struct val *vals;
+	struct buf name;
+
+	if (!k->loose || !key->len)
+		return NULL;
+	vals = NEW_N(a, struct val, k->f->n_columns);
+	TRY(sql_foreign_class_values(a, k, *key, vals));
+	buf_init(&name, a);
+	for (uint32_t i = 0; i < k->f->n_columns; i++)
+		ex_key_put(&name, CL_TAG_NONE, CL_KEY_ASC, vals[i]);
+	*key = buf_view(&name);
+	return NULL;
+}
+
+/* Removes the classes that it finds from `missing`. */
+static struct err *
+scan_classes(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *scratch, const struct sql_get_req *what,
+    struct sql_scan *scan, struct map *missing)
+{
+	while (map_count(missing)) {
+		struct sql_row row, now;
+		struct str name;
+		bool more, there = false;
+
+		arena_reset(scratch);
+		TRY(src->ops->check(src, scratch));
+		TRY(src->ops->scan_next(scan, scratch, &row, &more));
+		if (!more)
+			break;
+		name = row.key;
+		TRY(sql_foreign_class(scratch, k, &name));
+		if (map_get(missing, name))
+			TRY(src->ops->get(
+			    src, scratch, what, &row.key, 1, &now, &there));
+		if (there)
+			map_del(missing, name);
+	}
+	return NULL;
+}
+
+struct err *
+sql_foreign_find_equal(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, const struct sql_get_req *what, const struct str *keys,
+    uint32_t n, bool *found)
+{
+	const struct sql_scan_req all = {
+	    .table = k->key, .fresh = what->fresh, .anywhere = what->anywhere};
+	struct str *names = arena_dup(a, keys, n * sizeof *keys);
+	struct map *missing = map_new(a);
+	struct sql_scan *scan;
+	struct err *e;
+
+	for (uint32_t i = 0; i < n; i++) {
+		if (found[i])
+			continue;
+		TRY(sql_foreign_class(a, k, &names[i]));
+		map_put(missing, names[i], missing);
+	}
+	if (!map_count(missing))
+		return NULL;
+	TRY(src->ops->scan_open(src, a, &all, &scan));
+	e = scan_classes(k, src, arena_new(a, "row"), what, scan, missing);
+	e = e ? err_copy(a, e) : NULL;
+	src->ops->scan_close(scan);
+	for (uint32_t i = 0; !e && i < n; i++)
+		found[i] = found[i] || !map_get(missing, names[i]);
+	return e;
+}
+
+/* Children come first, because only the search for other keys needs a scan. */
+struct err *
+sql_children_orphaned(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, const struct sql_children_req *req, bool *found)
+{
+	struct sql_children_req rest = *req;
+	struct str *keys;
+	bool *replaced;
+
+	TRY(sql_children_any(k, src, a, req, found));
+	if (!*found || !k->loose)
+		return NULL;
+	replaced = NEW_N(a, bool, req->n_keys);
+	TRY(sql_foreign_parents(
+	    k, src, a, req->keys, req->n_keys, true, replaced));
+	rest.keys = keys = NEW_N(a, struct str, req->n_keys);
+	rest.n_keys = 0;
+	for (uint32_t i = 0; i < req->n_keys; i++)
+		if (!replaced[i])
+			keys[rest.n_keys++] = req->keys[i];
+	*found = false;
+	return rest.n_keys ? sql_children_any(k, src, a, &rest, found) : NULL;
+}

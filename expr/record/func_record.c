@@ -51,17 +51,22 @@ BODY(set_field)
 
 	UNUSED(n);
 	TRY(ex_user_type_get(a, out->type, &t));
-	if (ex_record_is_outdated(out->type) || i >= t.shape.n ||
-	    t.shape.fields[i].type != args[2].type)
-		return ERR(a, ERRCODE_OBJECT_IN_USE,
-		    "the fields of type %s changed while a statement assigned "
-		    "to one",
-		    t.name);
+	if (ex_field_is_dropped(out->type, i)) {
+		*out = args[0];
+		return NULL;
+	}
+	for (uint32_t k = i; k-- > 0;)
+		i -= ex_field_is_dropped(out->type, k);
+	if (i >= t.shape.n || t.shape.fields[i].type != args[2].type)
+		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
+		    "attribute %u has wrong type", i + 1);
 	fields = NEW_N(a, struct val, t.shape.n);
-	TRY(ex_record_spread(a, args[0], &t.shape, fields));
+	TRY(ex_record_spread(
+	    a, ex_record_present(a, args[0]), &t.shape, fields));
 	fields[i] = args[2];
 	TRY(ex_user_field_check(a, &t, i, fields[i]));
-	return ex_record_make(a, out->type, NULL, fields, t.shape.n, out);
+	return ex_record_make_planned(
+	    a, out->type, NULL, fields, t.shape.n, out);
 }
 
 /* Whether each field is NULL (or each is not); a NULL record has only NULLs. */

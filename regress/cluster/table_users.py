@@ -751,6 +751,44 @@ def a_change_that_publishes_its_blocker_resolves_its_names_again():
 
 
 @claim
+def variables_follow_the_fields_that_a_rival_changes():
+    owner, user = fresh(), Session()
+    owner.cur.execute("""
+        create type size as (w int, h int, d int);
+        create function late(s size) returns size language plpgsql as $$
+        begin
+            insert into log values (s.h);
+            s.d := s.d + s.h;
+            return s;
+        end $$""")
+    owner.cur.execute("begin; alter table log add m int;"
+                      "alter type size drop attribute w")
+    done = user.blocked("select (late('(1,2,3)')).d", owner)
+    owner.cur.execute("commit")
+    equal((done.result(), user.run("select n from log")), ([(5,)], [(2,)]))
+
+
+@claim
+def a_rival_cannot_take_the_last_of_several_equal_parents():
+    first, second = fresh(), Session()
+    first.cur.execute("""
+        create collation any_case
+            (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+        create table word (n int primary key, w text collate any_case);
+        create unique index on word (w collate "C");
+        insert into word values (1, 'red'), (2, 'Red'), (3, 'blue'), (4, 'pink');
+        create table usage (w text references word (w));
+        insert into usage values ('RED')""")
+    for held, rival in (
+            ("delete from word where n = 1", "delete from word where n = 2"),
+            ("insert into usage values ('BLUE')", "delete from word where n = 3"),
+            ("delete from word where n = 4", "insert into usage values ('PINK')")):
+        first.cur.execute("begin;" + held)
+        done = second.blocked(rival, first)
+        equal((rival, first.run("commit"), done.result()), (rival, None, "23503"))
+
+
+@claim
 def overlapping_transactions_do_not_starve_a_change():
     owner, over = fresh(), threading.Event()
 

@@ -1,3 +1,4 @@
+-- skaidb: the expected output is from PostgreSQL 17, because 15 refuses two of the cases.
 -- The variables and loops of a routine follow a change of their type's fields.
 \pset format unaligned
 create type size as (w int, h int, d int);

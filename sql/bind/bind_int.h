@@ -126,6 +126,9 @@ struct sql_change {
 	bool key_set;            /* SET touches the primary key */
 	bool in_domains;    /* the given values have their domains already */
 	struct expr *where; /* DO UPDATE ... WHERE */
+	/* By column: whether SET names it. The actions of a MERGE share this.
+	 */
+	bool *assigned;
 	uint32_t n_returning;
 	struct sql_out *returning;
 	/* Where the base row, and that of DO UPDATE, has system columns of the

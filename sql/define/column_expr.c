@@ -1,5 +1,6 @@
 #include "sql/define/column_expr.h"
 
+#include "cluster/oid.h"
 #include "expr/fold.h"
 #include "expr/table.h"
 #include "sql/ast/columns.h"
@@ -159,6 +160,39 @@ sql_generated_reads(
 	return column->generated &&
 	       (sql_stored_expr(a, column->generated->text, &tree) ||
 		   sql_expr_find_column(a, tree, arena_cstr(a, name)));
+}
+
+static bool
+is_assigned_ev(const struct expr *e, void *arg)
+{
+	const bool *const *assigned = arg;
+
+	return e->node == EX_COLUMN && (*assigned)[e->u.col];
+}
+
+bool
+sql_is_regenerated(struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t, const struct cl_column *column,
+    const struct expr *bound, const bool *assigned)
+{
+	const uint32_t before =
+	    CL_TRIGGER_BEFORE | CL_TRIGGER_ROW | CL_TRIGGER_UPDATE;
+	const struct cl_trigger *trigger;
+
+	if (sql_expr_any(bound, is_assigned_ev, &assigned))
+		return true;
+	/* A trigger may change any input. Even a disabled one counts. */
+	for (size_t at = 0;
+	     (trigger = cl_trigger_each(c, cl_table_oid(t), &at));)
+		if ((trigger->type & before) == before)
+			return true;
+	/* An inlined function may have dropped an argument. */
+	for (uint32_t i = 0;
+	     column->generated->n_references && i < t->n_columns; i++)
+		if (assigned[i] &&
+		    sql_generated_reads(a, column, t->columns[i].name))
+			return true;
+	return false;
 }
 
 /* ---- a new type ---- */

@@ -14,6 +14,11 @@ struct err *sql_generated_define(struct arena *a, const struct sql_env *env,
 struct err *sql_generated_bind(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_column *column,
     struct expr **out);
+/* Whether an UPDATE computes the column again. `bound` is its expression, and
+ * `assigned` marks the columns that SET names, by position. */
+bool sql_is_regenerated(struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t, const struct cl_column *column,
+    const struct expr *bound, const bool *assigned);
 /* Whether a generated column's expression reads the column of that name. */
 bool sql_generated_reads(
     struct arena *a, const struct cl_column *column, struct str name);

@@ -42,28 +42,18 @@ is_assigned(const struct sql_triggers *ts, uint32_t index)
 }
 
 static bool
-is_assigned_ev(const struct expr *e, void *ts)
-{
-	return e->node == EX_COLUMN && is_assigned(ts, e->u.col);
-}
-
-/* A BEFORE ROW trigger may change any input of a generated column. An error in
- * its expression is reported when the column is computed. */
-static bool
 is_regenerated(struct sql_triggers *ts, const struct cl_column *c)
 {
-	const uint32_t before =
-	    CL_TRIGGER_BEFORE | CL_TRIGGER_ROW | CL_TRIGGER_UPDATE;
 	const struct sql_env *env = ts->x->env;
-	const struct cl_trigger *t;
+	struct arena *a = ts->x->arena;
+	bool *assigned = NEW_N(a, bool, ts->table->n_columns);
 	struct expr *e;
 
-	for (size_t at = 0;
-	     (t = cl_trigger_each(env->catalog, cl_table_oid(ts->table), &at));)
-		if ((t->type & before) == before)
-			return true;
-	return sql_generated_bind(ts->x->arena, env, ts->table, c, &e) ||
-	       sql_expr_any(e, is_assigned_ev, ts);
+	for (uint32_t i = 0; i < ts->table->n_columns; i++)
+		assigned[i] = is_assigned(ts, i);
+	/* An error in the expression is reported with the first row. */
+	return sql_generated_bind(a, env, ts->table, c, &e) ||
+	       sql_is_regenerated(a, env->catalog, ts->table, c, e, assigned);
 }
 
 static bool

@@ -63,6 +63,7 @@ bind_action(struct sql_bind *b, const struct sql_change *ch,
 	out->change->kind = SQL_STMT_MERGE;
 	out->change->table = ch->table;
 	out->change->views = ch->views;
+	out->change->assigned = ch->assigned;
 	if (w->condition) {
 		TRY(sql_bind_expr(&c, w->condition, &out->condition));
 		TRY(sql_coerce_bool(
@@ -193,6 +194,7 @@ sql_bind_merge(
 	scope.query = ch->query;
 	ch->joining = j;
 	j->repeats = true;
+	ch->assigned = NEW_N(b->arena, bool, ch->table->n_columns + 1);
 	TRY(bind_source(b, scope.query, s));
 	TRY(sql_bind_expr(&c, s->on, &j->match));
 	TRY(sql_coerce_bool(b, j->match, "JOIN/ON", &j->match));

@@ -183,12 +183,13 @@ set_column(struct setting *s, const struct sql_assign *a, uint32_t index,
 	if (is_itself(ch, a, &ch->set[k]))
 		ch->set[k].source = SQL_ASSIGN_ITSELF;
 	s->parts[k] = a->part != NULL;
+	ch->assigned[index] = true;
 	ch->n_set += k == ch->n_set;
 	ch->key_set = ch->key_set || cl_table_in_key(ch->table, col->id);
 	return NULL;
 }
 
-/* The executor computes generated columns. They are assigned here so that keys
+/* The executor computes generated columns. They are listed here so that keys
  * and foreign keys on them count as changed. */
 static void
 set_generated(struct arena *a, struct sql_change *ch)
@@ -267,6 +268,8 @@ sql_bind_set(
 
 	ch->set =
 	    NEW_N(c->b->arena, struct sql_set_col, 2 * set->n + t->n_columns);
+	if (!ch->assigned)
+		ch->assigned = NEW_N(c->b->arena, bool, t->n_columns + 1);
 	for (const struct sql_assign *a = set->items; a < set->items + set->n;
 	     a++) {
 		const struct cl_column *col;

@@ -142,6 +142,21 @@ move(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
 	    x, sql_declaring_table(x->env->catalog, k), k->child, a, e, keep);
 }
 
+static const bool *
+assigned_by(struct sql_exec *x, const struct sql_gone *g)
+{
+	const struct sql_foreign *k = g->tie->k;
+	bool **assigned = &g->tie->assigned[g->next != NULL];
+
+	if (*assigned)
+		return *assigned;
+	*assigned = NEW_N(x->arena, bool, k->child->n_columns);
+	for (uint32_t i = 0; i < k->f->n_columns; i++)
+		(*assigned)[k->at[i]] =
+		    is_set(k->f, k->f->columns[i], g->next != NULL);
+	return *assigned;
+}
+
 /* The child as it is to be; none when it goes with its parent. *keep is false
  * if a trigger skips it. */
 static struct err *
@@ -163,7 +178,7 @@ act(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
 	TRY(sql_fire_before_row(ts, a, e, keep));
 	if (!*keep)
 		return NULL;
-	TRY(sql_compute_generated(x, t, a, next));
+	TRY(sql_compute_generated(x, t, assigned_by(x, g), a, next));
 	if (!fires)
 		TRY(check_follows(x, a, g, next));
 	e->next_key = e->key;

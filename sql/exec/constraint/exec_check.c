@@ -5,6 +5,7 @@
 #include "expr/scalar/lsn.h"
 #include "expr/scalar/reg.h"
 #include "sql/bind/check.h"
+#include "sql/bind/compatibility.h"
 #include "sql/constraint/position.h"
 #include "sql/define/column_expr.h"
 #include "sql/define/computed.h"
@@ -13,13 +14,19 @@
 
 /* ---- rows that are written ---- */
 
+struct generation {
+	struct expr *value;   /* NULL: not bound yet */
+	const bool *assigned; /* of the UPDATE that `due` applies to */
+	bool due;
+};
+
 /* The bound checks of one table, for the run of a statement. */
 struct sql_table_checks {
 	const struct cl_table *table;
 	struct expr **conditions;
 	struct arena *scratch; /* reset for each row */
 	struct sql_table_checks *next;
-	struct expr **generated; /* by column; NULL: not bound yet */
+	struct generation *generated; /* by column; or NULL */
 };
 
 static struct err *
@@ -62,16 +69,50 @@ generate(struct ex_ctx ctx, const struct expr *e, struct val *out)
 	return ex_eval(&ctx, e, out);
 }
 
+/* Any UPDATE repairs a value that a raise of the feature level has outdated. */
+static bool
+regenerates_all(struct sql_exec *x, const struct cl_table *t)
+{
+	return (t->outdated | t->unverified) & CL_RESULT_GENERATED ||
+	       sql_written_for(x->arena, x->env, SQL_RELEASE_10);
+}
+
+struct err *
+sql_generation_of(struct sql_exec *x, const struct cl_table *t,
+    const bool *assigned, uint32_t column, struct expr **out)
+{
+	const struct cl_column *def = &t->columns[column];
+	struct sql_table_checks *c;
+	struct generation *g;
+
+	TRY(checks_of(x, t, &c));
+	if (!c->generated)
+		c->generated = NEW_N(x->arena, struct generation, t->n_columns);
+	g = &c->generated[column];
+	if (!g->value) {
+		TRY(sql_generated_bind(x->arena, x->env, t, def, out));
+		g->value = *out;
+	}
+	if (assigned && g->assigned != assigned) {
+		g->assigned = assigned;
+		g->due = sql_is_regenerated(x->arena, x->env->catalog, t, def,
+			     g->value, assigned) ||
+			 regenerates_all(x, t);
+	}
+	*out = !assigned || g->due ? g->value : NULL;
+	return NULL;
+}
+
 struct err *
 sql_compute_generated(struct sql_exec *x, const struct cl_table *t,
-    struct arena *a, struct val *vals)
+    const bool *assigned, struct arena *a, struct val *vals)
 {
 	/* Generated columns, checks and indexes see the values as stored. */
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		if (t->columns[i].type == EX_PG_LSN)
 			vals[i] = ex_plain_lsn(vals[i]);
 	for (uint32_t i = 0; i < t->n_columns; i++) {
-		struct sql_table_checks *c;
+		struct expr *value;
 		struct ex_ctx ctx;
 		struct val v;
 		struct err *e;
@@ -81,15 +122,11 @@ sql_compute_generated(struct sql_exec *x, const struct cl_table *t,
 			vals[i] = val_null(t->columns[i].type);
 		if (!t->columns[i].generated)
 			continue;
-		TRY(checks_of(x, t, &c));
-		if (!c->generated)
-			c->generated =
-			    NEW_N(x->arena, struct expr *, t->n_columns);
-		if (!c->generated[i])
-			TRY(sql_generated_bind(x->arena, x->env, t,
-			    &t->columns[i], &c->generated[i]));
+		TRY(sql_generation_of(x, t, assigned, i, &value));
+		if (!value)
+			continue;
 		ctx = sql_ctx(x, a, vals, t->n_columns);
-		e = generate(ctx, c->generated[i], &v);
+		e = generate(ctx, value, &v);
 		if (e)
 			return err_copy(x->arena, e);
 		vals[i] = v;

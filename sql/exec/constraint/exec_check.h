@@ -15,9 +15,14 @@ struct err *sql_check_domains(struct sql_exec *x, const struct sql_change *ch,
 /* *violated is the first check that the row fails; NULL if it passes all. */
 struct err *sql_check_conditions(struct sql_exec *x, const struct cl_table *t,
     const struct val *vals, const struct cl_check **violated);
-/* Computes the generated columns of a row from its other ones, in `a`. */
+/* *out is the expression of a generated column, or NULL if an UPDATE leaves the
+ * column alone. `assigned` is as in sql_change, and must stay unchanged while
+ * the statement runs. It is NULL for a new row. */
+struct err *sql_generation_of(struct sql_exec *x, const struct cl_table *t,
+    const bool *assigned, uint32_t column, struct expr **out);
+/* Evaluates those expressions for a row, in `a`. */
 struct err *sql_compute_generated(struct sql_exec *x, const struct cl_table *t,
-    struct arena *a, struct val *vals);
+    const bool *assigned, struct arena *a, struct val *vals);
 /* 42501 if the row fails a policy; `a` is for the moment. */
 struct err *sql_check_policies(struct sql_exec *x, const struct sql_change *ch,
     enum sql_checked_row which, struct arena *a, struct val *row);

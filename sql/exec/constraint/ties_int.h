@@ -28,6 +28,7 @@ struct sql_tie {
 	struct sql_indexes indexes; /* of the child */
 	uint32_t round;             /* the last with a key of its own */
 	struct sql_tie *next;
+	bool *assigned[2]; /* as in sql_change, ON DELETE and ON UPDATE */
 };
 
 /* A key that no row of the parent has any more. */

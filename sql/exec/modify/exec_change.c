@@ -288,6 +288,8 @@ sql_apply_set(const struct ex_ctx *ctx, const struct sql_change *ch,
 
 		if (s->source == SQL_ASSIGN_RECORD)
 			TRY(spread_source(ctx, s, set[i], &fields));
+		else if (v->old && ch->table->columns[s->index].generated)
+			continue; /* sql_compute_generated decides */
 		else if (s->source != SQL_ASSIGN_ITSELF)
 			TRY(ex_eval(
 			    s->source == SQL_ASSIGN_FIELD ? &fields : ctx,
@@ -310,7 +312,7 @@ sql_check_update(struct sql_exec *x, const struct sql_change *ch,
 
 	if (ch->table->partitioning.strategy)
 		return sql_route_update(x, ch, a, e);
-	TRY(sql_compute_generated(x, ch->table, a, e->next));
+	TRY(sql_compute_generated(x, ch->table, ch->assigned, a, e->next));
 	TRY(sql_check_domains(x, ch, e->old, e->next));
 	TRY(sql_check_policies(x, ch, SQL_CHECK_UPDATED, a, e->next));
 	TRY(sql_check_not_null(x, ch->table, e->next));

@@ -287,7 +287,7 @@ sql_check_insert(struct sql_exec *x, const struct sql_change *ch,
 	if (t->partitioning.strategy)
 		return sql_route_insert(x, ch, a, e);
 	fill_hidden(x, t, e->next);
-	TRY(sql_compute_generated(x, t, a, e->next));
+	TRY(sql_compute_generated(x, t, NULL, a, e->next));
 	TRY(sql_check_domains(x, ch, NULL, e->next));
 	TRY(sql_check_policies(x, ch, SQL_CHECK_INSERTED, a, e->next));
 	TRY(sql_check_not_null(x, t, e->next));

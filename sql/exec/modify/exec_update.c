@@ -10,8 +10,8 @@
 #include "sql/access/usage.h"
 #include "sql/bind/check.h"
 #include "sql/constraint/backfilled.h"
-#include "sql/define/column_expr.h"
 #include "sql/define/computed.h"
+#include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/plan/scan.h"
 
@@ -127,10 +127,10 @@ describe_sets(struct sending *s)
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		if (!t->columns[i].generated)
 			continue;
-		TRY(sql_generated_bind(
-		    x->arena, x->env, t, &t->columns[i], &e));
-		c->sets[c->n_sets++] =
-		    (struct ex_change_set){i, true, sql_fold(x, e)};
+		TRY(sql_generation_of(x, t, s->ch->assigned, i, &e));
+		if (e)
+			c->sets[c->n_sets++] =
+			    (struct ex_change_set){i, true, sql_fold(x, e)};
 	}
 	c->checks = NEW_N(x->arena, struct expr *, t->n_checks + 1);
 	for (; c->n_checks < t->n_checks; c->n_checks++) {

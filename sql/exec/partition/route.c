@@ -235,11 +235,18 @@ static struct err *
 prepare_update(
     struct sql_exec *x, const struct sql_change *ch, struct sql_leaf *l)
 {
+	bool *assigned = l->change.assigned;
 	struct sql_set_col *set;
 	uint32_t n = 0;
 
 	if (l->update == ch)
 		return NULL;
+	if (!l->update || l->update->assigned != ch->assigned) {
+		assigned = NEW_N(x->arena, bool, l->table->n_columns + 1);
+		for (uint32_t i = 0; i < l->root->n_columns; i++)
+			if (ch->assigned[i])
+				assigned[l->at[i]] = true;
+	}
 	l->update = ch;
 	set = NEW_N(x->arena, struct sql_set_col, ch->n_set + 1);
 	for (uint32_t i = 0; i < ch->n_set; i++)
@@ -252,6 +259,7 @@ prepare_update(
 	    .table = l->table,
 	    .n_set = n,
 	    .set = set,
+	    .assigned = assigned,
 	    .in_domains = !cl_is_hierarchy(l->root),
 	    .key_set = cl_table_has_key(l->table)};
 	return l->has_triggers ? sql_triggers_open(x, l->table,
@@ -316,14 +324,16 @@ route(struct sql_exec *x, const struct cl_table *t, const struct val *row,
 	return leaf_of(x, t, node->table->id, out);
 }
 
-/* Computes the generated columns of a row of l->root as l defines them. */
+/* Computes the generated columns of a row of l->root as l defines them.
+ * `stays`: it is an updated row of l. */
 static struct err *
 generate(struct sql_exec *x, const struct sql_leaf *l, struct arena *a,
-    struct val *row)
+    struct val *row, bool stays)
 {
 	struct val *own = sql_row_to_leaf(a, l, row);
 
-	TRY(sql_compute_generated(x, l->table, a, own));
+	TRY(sql_compute_generated(
+	    x, l->table, stays ? l->change.assigned : NULL, a, own));
 	sql_row_from_leaf(l, own, row);
 	return NULL;
 }
@@ -332,11 +342,11 @@ generate(struct sql_exec *x, const struct sql_leaf *l, struct arena *a,
 static struct err *
 check_policies(struct sql_exec *x, const struct sql_change *ch,
     const struct sql_leaf *l, struct arena *a, struct sql_edit *e,
-    enum sql_checked_row which)
+    enum sql_checked_row which, bool stays)
 {
 	if (!ch->row_checks)
 		return NULL;
-	TRY(generate(x, l, a, e->next));
+	TRY(generate(x, l, a, e->next, stays));
 	return sql_check_policies(x, ch, which, a, e->next);
 }
 
@@ -374,7 +384,7 @@ sql_route_insert(struct sql_exec *x, const struct sql_change *ch,
 	if (!l->admitted && x->env->may_route)
 		TRY(x->env->may_route(x->env, x->arena, l->root, l->table));
 	l->admitted = true;
-	TRY(check_policies(x, ch, l, a, e, SQL_CHECK_INSERTED));
+	TRY(check_policies(x, ch, l, a, e, SQL_CHECK_INSERTED, false));
 	TRY(check_row(x, l, a, e, false));
 	e->key = e->next_key;
 	return ch->conflict == SQL_DO_ERROR
@@ -413,7 +423,8 @@ update_member(struct sql_exec *x, const struct sql_change *ch,
 	struct sql_edit *own = e->member;
 
 	if (ch->row_checks) {
-		TRY(sql_compute_generated(x, l->table, a, own->next));
+		TRY(sql_compute_generated(
+		    x, l->table, l->change.assigned, a, own->next));
 		sql_row_from_leaf(l, own->next, e->next);
 		TRY(sql_check_policies(x, ch, SQL_CHECK_UPDATED, a, e->next));
 	}
@@ -435,7 +446,7 @@ sql_route_update(struct sql_exec *x, const struct sql_change *ch,
 		return update_member(x, ch, from, a, e);
 	TRY(sql_check_domains(x, ch, e->old, e->next));
 	TRY(route_again(x, from, e, &to));
-	TRY(check_policies(x, ch, to, a, e, SQL_CHECK_UPDATED));
+	TRY(check_policies(x, ch, to, a, e, SQL_CHECK_UPDATED, to == from));
 	TRY(check_row(x, to, a, e, to == from));
 	return sql_check_options(x, ch, a, e->next);
 }
@@ -501,8 +512,8 @@ fire_move(struct sql_exec *x, struct sql_leaf *from, struct arena *a,
 	TRY(fire(from, from->on_delete, a, e, NULL, keep));
 	if (!*keep)
 		return NULL;
-	if (sql_fires_before_row(to->on_insert))
-		TRY(generate(x, from, a, e->next));
+	if (!e->cascaded && sql_fires_before_row(to->on_insert))
+		TRY(generate(x, from, a, e->next, true));
 	TRY(fire_insert(x, to, a, e->next, &arrives));
 	if (!arrives)
 		e->next = NULL;
@@ -548,9 +559,6 @@ fire_member(struct sql_exec *x, const struct sql_change *ch, struct arena *a,
 	own->xmin = e->xmin;
 	own->revision = e->revision;
 	own->old = sql_row_to_leaf(a, l, e->old);
-	for (uint32_t i = 0; e->next && i < ch->n_set; i++)
-		if (is_only_generated_above(l, &ch->set[i]))
-			e->next[ch->set[i].index] = e->old[ch->set[i].index];
 	own->next = sql_row_to_leaf(a, l, e->next);
 	for (uint32_t i = 0; i < l->n_extra; i++) {
 		own->old[l->extra[i]] = e->extra[i];

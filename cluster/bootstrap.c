@@ -160,6 +160,8 @@ cl_catalog_bootstrap(
 
 	if (how->level >= CL_FEATURE_LOCALES)
 		locale = how->locale;
+	if (how->level >= CL_FEATURE_TURKIC_CASE)
+		locale.turkic = cl_locale_turkic(&locale);
 	create_cluster(d, how);
 	create_placements(d);
 	create_role(d, CL_ROLE_POSTGRES, STR("postgres"), how->verifier);

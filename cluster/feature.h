@@ -226,6 +226,8 @@
 #define CL_FEATURE_NET_SLOT_FENCES 11u
 /* New search indexes get the second revision of some analyzers. */
 #define CL_FEATURE_ANALYZER_REVISIONS 11u
+/* In new Turkic databases, citext and text search know the dotless i. */
+#define CL_FEATURE_TURKIC_CASE 11u
 /* Replicas compare the values of their rows, and store that they are corrupt.
  */
 #define CL_FEATURE_VALUE_CHECK 11u

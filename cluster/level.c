@@ -122,6 +122,14 @@ is_of_vectors(uint64_t id)
 	       (id >= 2163400 && id < 2163600);
 }
 
+/* The third variant of citext, with its members. */
+static bool
+is_of_turkic_citext(uint64_t id)
+{
+	return (id >= 2900300 && id < 2900310) ||
+	       (id >= 2020400 && id < 2020600);
+}
+
 bool
 cl_is_late_type(uint32_t type)
 {
@@ -137,6 +145,8 @@ cl_type_level(uint32_t type)
 
 	if (is_figure(type))
 		return CL_FEATURE_GEOMETRY;
+	if (is_of_turkic_citext(type))
+		return CL_FEATURE_TURKIC_CASE;
 	if (is_of_vectors(type))
 		return CL_FEATURE_VECTORS;
 	if (cl_is_extension_type(type) || cl_is_late_type(type) ||
@@ -180,6 +190,8 @@ cl_function_level(uint64_t id)
 		return CL_FEATURE_GEOMETRY;
 	if (is_listed(newer, sizeof newer / sizeof *newer, id))
 		return CL_FEATURE_NEWER_FUNCTIONS;
+	if (is_of_turkic_citext(id) || id >= CL_TURKIC_VARIANTS)
+		return CL_FEATURE_TURKIC_CASE;
 	if (is_of_vectors(id))
 		return CL_FEATURE_VECTORS;
 	/* The functions of SQL/JSON and of XML's INDENT, and system_user. */

@@ -30,6 +30,8 @@
 #define CL_LOCALE_FUNCTIONS_FROM 1063000u
 #define CL_LOCALE_FUNCTIONS_TO   1063199u
 #define CL_UTF8_VARIANTS         200000000u
+/* The ids from here on need CL_FEATURE_TURKIC_CASE (ex_turkic_variant). */
+#define CL_TURKIC_VARIANTS 300000000u
 
 /* The lowest feature level whose builds know the type with this OID. */
 uint32_t cl_type_level(uint32_t type);

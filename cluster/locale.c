@@ -44,6 +44,26 @@ cl_locale_case(const struct cl_locale *l)
 		   : STR_NONE;
 }
 
+static bool
+is_turkic(struct str name)
+{
+	size_t n = 0;
+
+	while (
+	    n < name.len && (name.p[n] | 32) >= 'a' && (name.p[n] | 32) <= 'z')
+		n++;
+	name.len = n;
+	return str_ieq(name, STR("tr")) || str_ieq(name, STR("az"));
+}
+
+/* As in PostgreSQL, text search follows LC_CTYPE under every provider. */
+uint32_t
+cl_locale_turkic(const struct cl_locale *l)
+{
+	return (is_turkic(cl_locale_case(l)) ? CL_TURKIC_CITEXT : 0) |
+	       (is_turkic(l->ctype) ? CL_TURKIC_SEARCH : 0);
+}
+
 enum cl_ctype
 cl_locale_ctype(const struct cl_locale *l)
 {
@@ -57,7 +77,8 @@ cl_locale_ctype(const struct cl_locale *l)
 bool
 cl_locale_same(const struct cl_locale *x, const struct cl_locale *y)
 {
-	return cl_locale_ctype(x) == cl_locale_ctype(y) &&
+	return x->turkic == y->turkic &&
+	       cl_locale_ctype(x) == cl_locale_ctype(y) &&
 	       str_eq(cl_locale_case(x), cl_locale_case(y)) &&
 	       str_eq(cl_locale_order(x), cl_locale_order(y));
 }

@@ -16,7 +16,12 @@ struct cl_locale {
 	struct str collate, ctype; /* LC_COLLATE and LC_CTYPE; empty: C */
 	struct str name;           /* of the providers ICU and builtin */
 	struct str version;        /* of the order; empty: it has none */
+	/* What takes I as the capital of the dotless i. A database from before
+	 * CL_FEATURE_TURKIC_CASE has 0, whatever its language. */
+	uint32_t turkic;
 };
+#define CL_TURKIC_CITEXT 1u
+#define CL_TURKIC_SEARCH 2u
 
 /* Which characters have case, and which are letters. */
 enum cl_ctype {
@@ -33,6 +38,8 @@ struct str cl_locale_order(const struct cl_locale *l);
 enum cl_ctype cl_locale_ctype(const struct cl_locale *l);
 /* The ICU locale that maps case, for CL_CTYPE_ICU; otherwise empty. */
 struct str cl_locale_case(const struct cl_locale *l);
+/* Returns `turkic` for a new database. */
+uint32_t cl_locale_turkic(const struct cl_locale *l);
 /* Whether two locales treat text alike, however they are spelled. */
 bool cl_locale_same(const struct cl_locale *x, const struct cl_locale *y);
 /* Whether it treats text as the locale C does. */

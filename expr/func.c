@@ -30,11 +30,13 @@ static uint16_t n_all, n_builtin;
 static uint16_t by_id[BUCKETS], by_name[BUCKETS]; /* index + 1; 0 ends */
 static uint16_t next_id[FUNCS_MAX], next_name[FUNCS_MAX];
 
-/* Only their ids find the variants. */
-#define VARIANTS_MAX 255
+/* Only their ids find the variants. A Turkic one follows that for C.UTF-8. */
+#define VARIANTS_MAX 384
+_Static_assert(
+    EX_TURKIC_VARIANTS == CL_TURKIC_VARIANTS, "levels go by these ids");
 _Static_assert(EX_UTF8_VARIANTS == CL_UTF8_VARIANTS, "levels go by these ids");
 static struct ex_func variants[VARIANTS_MAX];
-static uint8_t n_variants, variant_of[FUNCS_MAX]; /* index + 1; 0: none */
+static uint16_t n_variants, variant_of[FUNCS_MAX]; /* index + 1; 0: none */
 
 static uint32_t
 hash_id(uint32_t id)
@@ -52,15 +54,15 @@ hash_name(struct str s)
 	return (h ^ h >> 16) & (BUCKETS - 1);
 }
 
-static uint8_t
-add_variant(const struct ex_func *f)
+static uint16_t
+add_variant(const struct ex_func *f, uint32_t offset)
 {
 	struct ex_func *v;
 
 	ASSERT(n_variants < VARIANTS_MAX);
 	v = &variants[n_variants++];
 	*v = *f;
-	v->id += EX_UTF8_VARIANTS;
+	v->id += offset;
 	if (f->utf8)
 		v->fn = f->utf8;
 	else
@@ -79,7 +81,9 @@ index_one(const struct ex_func *f)
 	ASSERT(!f->fn != !f->set);
 	ASSERT(f->volatility != EX_VOLATILE || !(f->properties & EX_SAFE));
 	if (f->properties & (EX_BY_COLLATION | EX_BY_LOCALE))
-		variant_of[n_all] = add_variant(f);
+		variant_of[n_all] = add_variant(f, EX_UTF8_VARIANTS);
+	if (f->properties & EX_BY_LOCALE)
+		(void)add_variant(f, EX_TURKIC_VARIANTS);
 	all[n_all++] = f;
 	next_id[n_all - 1] = by_id[hi];
 	by_id[hi] = n_all;
@@ -122,13 +126,19 @@ ex_func_is_builtin(const struct ex_func *f)
 const struct ex_func *
 ex_func(uint32_t id)
 {
-	uint32_t plain = id >= EX_UTF8_VARIANTS ? id - EX_UTF8_VARIANTS : id;
+	uint32_t plain = id < EX_UTF8_VARIANTS     ? id
+			 : id < EX_TURKIC_VARIANTS ? id - EX_UTF8_VARIANTS
+						   : id - EX_TURKIC_VARIANTS;
 	uint32_t i = by_id[hash_id(plain)];
 
 	while (i && all[i - 1]->id != plain)
 		i = next_id[i - 1];
 	if (!i || id == plain)
 		return i ? all[i - 1] : NULL;
+	if (id >= EX_TURKIC_VARIANTS)
+		return all[i - 1]->properties & EX_BY_LOCALE
+			   ? &variants[variant_of[i - 1]]
+			   : NULL;
 	return variant_of[i - 1] ? &variants[variant_of[i - 1] - 1] : NULL;
 }
 
@@ -137,6 +147,14 @@ ex_utf8_variant(const struct ex_func *f)
 {
 	return f->properties & (EX_BY_COLLATION | EX_BY_LOCALE)
 		   ? ex_func(ex_plain_id(f) + EX_UTF8_VARIANTS)
+		   : f;
+}
+
+const struct ex_func *
+ex_turkic_variant(const struct ex_func *f)
+{
+	return f->properties & EX_BY_LOCALE
+		   ? ex_func(ex_plain_id(f) + EX_TURKIC_VARIANTS)
 		   : f;
 }
 

@@ -77,6 +77,16 @@ const struct ex_func *ex_func(uint32_t id);
  * there is none. */
 const struct ex_func *ex_utf8_variant(const struct ex_func *f);
 #define EX_UTF8_VARIANTS 200000000u /* is added to the id */
+/* A function with EX_BY_LOCALE also has a variant in which text search takes I
+ * as the capital of the dotless i. It counts as a variant for C.UTF-8 too. */
+const struct ex_func *ex_turkic_variant(const struct ex_func *f);
+#define EX_TURKIC_VARIANTS 300000000u
+
+static inline bool
+ex_is_turkic_variant(const struct ex_func *f)
+{
+	return !f->stored && f->id >= EX_TURKIC_VARIANTS;
+}
 
 static inline bool
 ex_is_utf8_variant(const struct ex_func *f)
@@ -88,6 +98,8 @@ ex_is_utf8_variant(const struct ex_func *f)
 static inline uint32_t
 ex_plain_id(const struct ex_func *f)
 {
+	if (ex_is_turkic_variant(f))
+		return f->id - EX_TURKIC_VARIANTS;
 	return ex_is_utf8_variant(f) ? f->id - EX_UTF8_VARIANTS : f->id;
 }
 

@@ -26,8 +26,9 @@ struct ex_extension {
 	uint32_t level;
 	/* An extension whose stored values depend on the locale has a variant,
 	 * with members of its own, for the databases that know the case of all
-	 * letters. Only the name of the plain one is shown. */
-	const struct ex_extension *utf8_variant, *variant_of;
+	 * letters, and one for CL_TURKIC_CITEXT. Only the name of the plain one
+	 * is shown. */
+	const struct ex_extension *utf8_variant, *turkic_variant, *variant_of;
 	const char *prerequisite; /* an extension that it needs, or NULL */
 	bool always; /* installed in every database, in pg_catalog */
 	/* Tables of functions, operators, casts and types (EX_AREA). Functions
@@ -65,6 +66,7 @@ struct ex_extension {
 #define EX_VECTOR              EX_EXTENSION_TYPE(20)
 #define EX_HALFVEC             EX_EXTENSION_TYPE(21)
 #define EX_SPARSEVEC           EX_EXTENSION_TYPE(22)
+#define EX_CITEXT_TURKIC       EX_EXTENSION_TYPE(30)
 #define EX_CITEXT_UTF8         EX_EXTENSION_TYPE(31)
 enum { EX_IO_IN = 2, EX_IO_OUT, EX_IO_RECV, EX_IO_SEND };
 
@@ -82,7 +84,8 @@ ex_is_extension_type(uint32_t oid)
 static inline bool
 ex_is_citext(uint32_t oid)
 {
-	return oid == EX_CITEXT || oid == EX_CITEXT_UTF8;
+	return oid == EX_CITEXT || oid == EX_CITEXT_UTF8 ||
+	       oid == EX_CITEXT_TURKIC;
 }
 
 /* The name in SQL and in the catalog. */

@@ -335,9 +335,10 @@ ex_ts_define_call(const struct ex_ctx *ctx, struct expr *call)
 	call->args = arena_dup(
 	    ctx->arena, call->args, call->n_args * sizeof(struct expr *));
 	call->args[0] = definition;
-	call->u.func = ex_is_utf8_variant(call->u.func)
-			   ? ex_utf8_variant(variant)
-			   : variant;
+	call->u.func =
+	    ex_is_turkic_variant(call->u.func) ? ex_turkic_variant(variant)
+	    : ex_is_utf8_variant(call->u.func) ? ex_utf8_variant(variant)
+					       : variant;
 	return call;
 }
 
@@ -384,10 +385,11 @@ ex_ts_config_read(struct arena *a, struct str definition, struct ts_config *out)
 }
 
 static bool
-recognizes(struct ts_rule r, struct str *word, bool utf8, struct buf *room)
+recognizes(struct ts_rule r, struct str *word, const struct ex_ctx *ctx,
+    struct buf *room)
 {
 	struct str lower =
-	    ex_ts_lexize((struct ts_dictionary){0}, *word, utf8, room);
+	    ex_ts_lexize((struct ts_dictionary){0}, *word, ctx, room);
 
 	if (!lower.len ||
 	    (r.stop_words &&
@@ -403,7 +405,8 @@ recognizes(struct ts_rule r, struct str *word, bool utf8, struct buf *room)
 }
 
 enum ts_verdict
-ex_ts_apply(struct str rules, struct str *word, bool utf8, struct buf room[2])
+ex_ts_apply(struct str rules, struct str *word, const struct ex_ctx *ctx,
+    struct buf room[2])
 {
 	enum ts_verdict verdict = TS_UNRECOGNIZED;
 	struct ts_rule r;
@@ -412,7 +415,7 @@ ex_ts_apply(struct str rules, struct str *word, bool utf8, struct buf room[2])
 	while (next_rule(&rules, &r)) {
 		guard_poll();
 		if (r.template != CL_TS_UNACCENT &&
-		    recognizes(r, word, utf8, &room[0]))
+		    recognizes(r, word, ctx, &room[0]))
 			return TS_RECOGNIZED;
 		/* A second pass would find no accents. */
 		if (r.template == CL_TS_UNACCENT && verdict != TS_FILTERED &&
@@ -437,7 +440,7 @@ ex_ts_look_up(const struct ex_ctx *ctx, struct val dictionary, struct str *word,
 	TRY(ex_room(ctx, word->len));
 	buf_init(&room[0], ctx->arena);
 	buf_init(&room[1], ctx->arena);
-	*out = ex_ts_apply(rule, word, ex_call_is_utf8(ctx), room);
+	*out = ex_ts_apply(rule, word, ctx, room);
 	/* A stem is in the thread's cache. */
 	if (*out == TS_RECOGNIZED)
 		*word = arena_str(ctx->arena, *word);

@@ -58,8 +58,8 @@ enum ts_verdict {
 };
 /* Passes *word through valid rules. A stop word becomes empty. The result may
  * point into `room`. */
-enum ts_verdict ex_ts_apply(
-    struct str rules, struct str *word, bool utf8, struct buf room[2]);
+enum ts_verdict ex_ts_apply(struct str rules, struct str *word,
+    const struct ex_ctx *ctx, struct buf room[2]);
 /* The same for one dictionary, given as for ex_ts_definition. */
 struct err *ex_ts_look_up(const struct ex_ctx *ctx, struct val dictionary,
     struct str *word, enum ts_verdict *out);

@@ -118,8 +118,8 @@ struct err *ex_ts_call_config(const struct ex_ctx *ctx, const struct val **args,
     uint32_t *n, struct ts_config *out);
 /* The lexeme of a word; empty for a stop word. It overwrites `room`. The result
  * is valid until the next call or yield. */
-struct str ex_ts_lexize(
-    struct ts_dictionary d, struct str word, bool utf8, struct buf *room);
+struct str ex_ts_lexize(struct ts_dictionary d, struct str word,
+    const struct ex_ctx *ctx, struct buf *room);
 
 /* Reads a text as tokens with their lexemes. */
 struct ts_reader {

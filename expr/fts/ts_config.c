@@ -184,13 +184,15 @@ ex_ts_notice(const struct ex_env *env, struct err *e)
 }
 
 struct str
-ex_ts_lexize(
-    struct ts_dictionary d, struct str word, bool utf8, struct buf *room)
+ex_ts_lexize(struct ts_dictionary d, struct str word, const struct ex_ctx *ctx,
+    struct buf *room)
 {
-	bool stop = false;
+	bool stop = false, utf8 = ex_call_is_utf8(ctx);
 
 	room->len = 0;
-	if (utf8 && !ex_is_ascii(word)) {
+	if (utf8 && ex_is_turkic_variant(ctx->call->u.func)) {
+		ex_utf8_map(room, word, ex_turkic_lower);
+	} else if (utf8 && !ex_is_ascii(word)) {
 		ex_utf8_map(room, word, ex_utf8_lower);
 	} else {
 		uint8_t *lower = buf_reserve(room, word.len + 1);
@@ -230,7 +232,7 @@ apply_rules(struct ts_reader *r)
 {
 	struct str word = r->token.text;
 	bool known = ex_ts_apply(r->config.rules[r->token.type], &word,
-			 r->parser.utf8, r->room) == TS_RECOGNIZED;
+			 r->effort.ctx, r->room) == TS_RECOGNIZED;
 
 	r->lexeme = known && word.len <= TS_LEXEME_MAX ? word : STR_NONE;
 	r->count += known;
@@ -258,8 +260,7 @@ ex_ts_read(struct ts_reader *r)
 	}
 	d = ex_ts_dictionary_for(&r->config, r->token.type);
 	r->lexeme =
-	    d.oid ? ex_ts_lexize(d, r->token.text, r->parser.utf8, r->room)
-		  : STR_NONE;
+	    d.oid ? ex_ts_lexize(d, r->token.text, ctx, r->room) : STR_NONE;
 	/* A lower-case letter may be longer. */
 	if (r->parser.utf8 && r->lexeme.len > TS_LEXEME_MAX)
 		r->lexeme = STR_NONE;

@@ -26,9 +26,9 @@
 static uint32_t
 first_character(uint32_t type)
 {
-	return type == EX_CITEXT_UTF8 ? 0x4e00
-	       : type == EX_CITEXT    ? 'z' + 1
-				      : KEY_END;
+	return type == EX_CITEXT_UTF8 || type == EX_CITEXT_TURKIC ? 0x4e00
+	       : type == EX_CITEXT                                ? 'z' + 1
+								  : KEY_END;
 }
 
 struct val
@@ -54,6 +54,8 @@ to_utf16(struct val v, uint16_t *out)
 		if (v.type == EX_CITEXT_UTF8 ||
 		    (v.type == EX_CITEXT && c < 0x80))
 			c = (UChar32)ex_utf8_lower((uint32_t)c);
+		else if (v.type == EX_CITEXT_TURKIC)
+			c = (UChar32)ex_turkic_lower((uint32_t)c);
 		U16_APPEND_UNSAFE(out, n, c);
 	}
 	return n;

@@ -90,6 +90,18 @@ ex_utf8_upper(uint32_t c)
 			: look_up(to_upper, COUNT(to_upper), c);
 }
 
+uint32_t
+ex_turkic_lower(uint32_t c)
+{
+	return c == 'I' ? 0x131 : ex_utf8_lower(c);
+}
+
+uint32_t
+ex_turkic_upper(uint32_t c)
+{
+	return c == 'i' ? 0x130 : ex_utf8_upper(c);
+}
+
 bool
 ex_is_ascii(struct str s)
 {
@@ -126,12 +138,13 @@ ex_utf8_map_next(struct str *s, uint32_t (*map)(uint32_t c), uint8_t out[4])
 void
 ex_utf8_map(struct buf *b, struct str s, uint32_t (*map)(uint32_t c))
 {
-	uint8_t *out = buf_reserve(b, s.len + s.len / 2 + 4);
+	bool turkic = map == ex_turkic_lower || map == ex_turkic_upper;
+	uint8_t *out = buf_reserve(b, s.len + s.len / (turkic ? 1 : 2) + 4);
 	size_t len = 0;
 
 	while (s.len) {
 		guard_poll();
-		if ((uint8_t)*s.p >= 0x80) {
+		if ((uint8_t)*s.p >= 0x80 || turkic) {
 			len += ex_utf8_map_next(&s, map, out + len);
 			continue;
 		}

@@ -21,10 +21,14 @@ enum ex_utf8_class {
 enum ex_utf8_class ex_utf8_class(uint32_t c);
 uint32_t ex_utf8_lower(uint32_t c);
 uint32_t ex_utf8_upper(uint32_t c);
+/* The same for Turkish and Azerbaijani, in which the dot of an i stays. */
+uint32_t ex_turkic_lower(uint32_t c);
+uint32_t ex_turkic_upper(uint32_t c);
+typedef uint32_t ex_case_fn(uint32_t c);
 
 bool ex_is_ascii(struct str s);
-/* Appends the text with each character mapped. It can grow by half. Malformed
- * bytes are copied. */
+/* Appends the text with each character mapped. It can grow by half, or double
+ * by the Turkic rules. Malformed bytes are copied. */
 void ex_utf8_map(struct buf *b, struct str s, uint32_t (*map)(uint32_t c));
 /* Removes the first character from *s, which is not empty, and writes its
  * mapping. Returns the number of bytes. */

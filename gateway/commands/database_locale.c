@@ -4,6 +4,7 @@
 #include "expr/text/tailoring.h"
 #include "gateway/commands/command.h"
 #include "gateway/schema/ddl_int.h"
+#include "sql/bind/compatibility.h"
 
 enum option {
 	LOCALE,
@@ -181,6 +182,11 @@ gw_database_locale(struct gw_portal *p, const struct sql_options *options,
 	if (out->provider != CL_PROVIDER_LIBC)
 		TRY(read_name(a, given, out));
 	TRY(ex_locale_actual_version(a, out, &out->version));
+	/* Copied keys rely on the rules of the template. */
+	if (empty ? gw_has_level(&p->stmt, CL_FEATURE_TURKIC_CASE) &&
+			!sql_written_for(a, &p->env, SQL_RELEASE_10)
+		  : from->turkic != 0)
+		out->turkic = cl_locale_turkic(out);
 	if (!empty && !cl_locale_same(out, from))
 		return incompatible(a, out, from);
 	if (out->version.len && (given[COLLATION_VERSION].len || !empty))

@@ -679,8 +679,11 @@ sql_apply_collation(struct sql_bind *b, struct expr **e)
 	if (ex_type_is_collatable(call->args[0]->type) &&
 	    (c.id || default_applies(b, call)))
 		TRY(apply_to_strings(b, c, e));
-	if (call->node == EX_CALL && call->u.func->properties & EX_BY_LOCALE &&
-	    sql_ctype(b->env, 0) != CL_CTYPE_ASCII)
+	if (call->node != EX_CALL || !(call->u.func->properties & EX_BY_LOCALE))
+		return NULL;
+	if (sql_locale(b->env)->turkic & CL_TURKIC_SEARCH)
+		call->u.func = ex_turkic_variant(call->u.func);
+	else if (sql_ctype(b->env, 0) != CL_CTYPE_ASCII)
 		call->u.func = ex_utf8_variant(call->u.func);
 	return NULL;
 }

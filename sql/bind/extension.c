@@ -25,6 +25,9 @@ sql_extension_variant(
 {
 	if (x && x->variant_of)
 		x = x->variant_of;
+	if (x && x->turkic_variant &&
+	    cl_database_locale(c, database)->turkic & CL_TURKIC_CITEXT)
+		return x->turkic_variant;
 	return x && x->utf8_variant &&
 		       cl_locale_ctype(cl_database_locale(c, database)) !=
 			   CL_CTYPE_ASCII

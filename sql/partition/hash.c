@@ -42,6 +42,7 @@ hash_value(struct arena *a, struct val v)
 		return ex_lookup3(v.u.s, SEED);
 	case EX_CITEXT:
 	case EX_CITEXT_UTF8:
+	case EX_CITEXT_TURKIC:
 		return ex_lookup3(ex_citext_fold(a, v), SEED);
 	case EX_TEXT:
 	case EX_VARCHAR:

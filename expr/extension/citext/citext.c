@@ -31,10 +31,12 @@ ex_citext_fold(struct arena *a, struct val v)
 {
 	struct buf b;
 
-	if (v.type != EX_CITEXT_UTF8 || ex_is_ascii(v.u.s))
+	if (v.type != EX_CITEXT_TURKIC &&
+	    (v.type != EX_CITEXT_UTF8 || ex_is_ascii(v.u.s)))
 		return fold_ascii(a, v.u.s);
 	buf_init(&b, a);
-	ex_utf8_map(&b, v.u.s, ex_utf8_lower);
+	ex_utf8_map(&b, v.u.s,
+	    v.type == EX_CITEXT_TURKIC ? ex_turkic_lower : ex_utf8_lower);
 	return buf_view(&b);
 }
 
@@ -119,14 +121,13 @@ utf8_in(struct arena *a, const struct ex_env *env, struct str text,
 }
 
 static int
-utf8_cmp(struct val left, struct val right)
+compare_folded(struct str x, struct str y, ex_case_fn *lower)
 {
-	struct str x = left.u.s, y = right.u.s;
 
 	while (x.len && y.len) {
 		uint8_t p[4], q[4];
-		size_t n = ex_utf8_map_next(&x, ex_utf8_lower, p),
-		       m = ex_utf8_map_next(&y, ex_utf8_lower, q);
+		size_t n = ex_utf8_map_next(&x, lower, p),
+		       m = ex_utf8_map_next(&y, lower, q);
 		int order = str_cmp(str_of(p, n), str_of(q, m));
 
 		if (order)
@@ -137,16 +138,12 @@ utf8_cmp(struct val left, struct val right)
 
 /* The folded text goes between the mark and the terminator of an empty key. */
 static void
-utf8_key_enc(
-    struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
+encode_folded(struct buf *b, enum cl_tag tag, struct cl_key_order o,
+    struct val v, ex_case_fn *lower)
 {
 	size_t body = b->len + 1;
 	uint8_t end[2], mask = o.desc ? 0xff : 0;
 
-	if (ex_is_ascii(v.u.s)) {
-		citext_key_enc(b, tag, o, v);
-		return;
-	}
 	cl_key_bytes(b, tag, o, STR_NONE);
 	ASSERT(b->len == body + sizeof end);
 	memcpy(end, b->p + body, sizeof end);
@@ -154,11 +151,27 @@ utf8_key_enc(
 	while (v.u.s.len) {
 		uint8_t *to = buf_reserve(b, 4);
 
-		b->len += ex_utf8_map_next(&v.u.s, ex_utf8_lower, to);
+		b->len += ex_utf8_map_next(&v.u.s, lower, to);
 	}
 	for (size_t i = body; i < b->len; i++)
 		b->p[i] ^= mask;
 	buf_put(b, end, sizeof end);
+}
+
+static int
+utf8_cmp(struct val left, struct val right)
+{
+	return compare_folded(left.u.s, right.u.s, ex_utf8_lower);
+}
+
+static void
+utf8_key_enc(
+    struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
+{
+	if (ex_is_ascii(v.u.s))
+		citext_key_enc(b, tag, o, v);
+	else
+		encode_folded(b, tag, o, v, ex_utf8_lower);
 }
 
 static bool
@@ -170,7 +183,41 @@ utf8_key_dec(
 		   ex_citext_fold(a, val_str(EX_CITEXT_UTF8, v->u.s)), v->u.s);
 }
 
-/* ---- both ---- */
+/* ---- with the case of Turkish and Azerbaijani ---- */
+
+static struct err *
+turkic_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
+{
+	TRY(citext_recv(a, bytes, typmod, out));
+	out->type = EX_CITEXT_TURKIC;
+	return NULL;
+}
+
+static struct err *
+turkic_in(struct arena *a, const struct ex_env *env, struct str text,
+    int32_t typmod, struct val *out)
+{
+	UNUSED(env);
+	return turkic_recv(a, text, typmod, out);
+}
+
+static int
+turkic_cmp(struct val left, struct val right)
+{
+	return compare_folded(left.u.s, right.u.s, ex_turkic_lower);
+}
+
+static void
+turkic_key_enc(
+    struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
+{
+	encode_folded(b, tag, o, v, ex_turkic_lower);
+}
+
+/* The same texts are in lower case under both rules. */
+#define turkic_key_dec utf8_key_dec
+
+/* ---- all variants ---- */
 
 BODY(as_text)
 {
@@ -206,7 +253,8 @@ BODY(larger)
 	return NULL;
 }
 
-extern const struct ex_extension ex_extension_citext, ex_extension_citext_utf8;
+extern const struct ex_extension ex_extension_citext, ex_extension_citext_utf8,
+    ex_extension_citext_turkic;
 
 #define CI          EX_CITEXT
 #define ID(n)       (2020000u + (n))
@@ -214,7 +262,8 @@ extern const struct ex_extension ex_extension_citext, ex_extension_citext_utf8;
 #define OWN(symbol) citext_##symbol
 #define MATCH       ex_funcs_citext_match
 #include "expr/extension/citext/citext_members.def"
-EX_EXTENSION(citext, .utf8_variant = &ex_extension_citext_utf8, MEMBERS);
+EX_EXTENSION(citext, .utf8_variant = &ex_extension_citext_utf8,
+    .turkic_variant = &ex_extension_citext_turkic, MEMBERS);
 #undef CI
 #undef ID
 #undef NAME
@@ -228,3 +277,16 @@ EX_EXTENSION(citext, .utf8_variant = &ex_extension_citext_utf8, MEMBERS);
 #define MATCH       ex_funcs_citext_utf8_match
 #include "expr/extension/citext/citext_members.def"
 EX_EXTENSION(citext_utf8, .variant_of = &ex_extension_citext, MEMBERS);
+#undef CI
+#undef ID
+#undef NAME
+#undef OWN
+#undef MATCH
+
+#define CI          EX_CITEXT_TURKIC
+#define ID(n)       (2020000u + EX_CITEXT_TURKIC_IDS + (n))
+#define NAME        "citext_turkic"
+#define OWN(symbol) turkic_##symbol
+#define MATCH       ex_funcs_citext_turkic_match
+#include "expr/extension/citext/citext_members.def"
+EX_EXTENSION(citext_turkic, .variant_of = &ex_extension_citext, MEMBERS);

@@ -2,6 +2,7 @@
  * text in a way that ignores case. */
 #include "expr/array/array.h"
 #include "expr/extension/citext/citext.h"
+#include "expr/text/utf8_ctype.h"
 
 enum text_function {
 	STRPOS = 868,
@@ -31,13 +32,24 @@ delegate(struct delegate *d, const struct ex_ctx *ctx, enum text_function id,
     const struct val *args, uint32_t n)
 {
 	*d = (struct delegate){ex_func(id), *ctx, .call = *ctx->call};
-	if (ctx->call->u.func->args[0] == EX_CITEXT_UTF8)
+	if (ctx->call->u.func->args[0] != EX_CITEXT)
 		d->f = ex_utf8_variant(d->f);
 	ASSERT(n <= d->f->n_args);
 	d->call.u.func = d->f;
 	d->ctx.call = &d->call;
 	for (uint32_t i = 0; i < d->f->n_args; i++)
 		d->args[i] = val_str(EX_TEXT, i < n ? args[i].u.s : STR(""));
+	if (ctx->call->u.func->args[0] == EX_CITEXT_TURKIC &&
+	    (id == ILIKE || id == NOT_ILIKE || id == UPPER))
+		for (uint32_t i = 0; i < n; i++) {
+			struct buf b;
+
+			/* The function's own mapping then changes nothing. */
+			buf_init(&b, ctx->arena);
+			ex_utf8_map(&b, args[i].u.s,
+			    id == UPPER ? ex_turkic_upper : ex_turkic_lower);
+			d->args[i].u.s = buf_view(&b);
+		}
 }
 
 static struct err *
@@ -227,6 +239,17 @@ static const struct ex_func utf8_funcs[] = {FUNCS};
 static const struct ex_op utf8_ops[] = {OPS};
 const struct ex_funcs ex_funcs_citext_utf8_match = {
     utf8_funcs, COUNT(utf8_funcs), .ops = utf8_ops, .n_ops = COUNT(utf8_ops)};
+#undef CI
+#undef IDS
+#undef PREFIX
+
+#define CI     EX_CITEXT_TURKIC
+#define IDS    EX_CITEXT_TURKIC_IDS
+#define PREFIX "citext_turkic."
+static const struct ex_func turkic_funcs[] = {FUNCS};
+static const struct ex_op turkic_ops[] = {OPS};
+const struct ex_funcs ex_funcs_citext_turkic_match = {turkic_funcs,
+    COUNT(turkic_funcs), .ops = turkic_ops, .n_ops = COUNT(turkic_ops)};
 
 bool
 ex_citext_is_match(const struct ex_func *f)

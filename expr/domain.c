@@ -1,8 +1,11 @@
 #include "expr/domain.h"
 
 #include "expr/func_int.h"
+#include "expr/input.h"
 
-#define FN_DOMAIN_CHECK 1440000u
+#define FN_DOMAIN_CHECK   1440000u
+#define FN_READ_INTERVALS 1440001u
+#define INTERVAL_ARRAY    1187u
 
 struct err *
 ex_domain_check(struct arena *a, uint32_t domain, struct val v)
@@ -47,7 +50,25 @@ BODY(domain_check)
 				  ctx->arena, (uint32_t)args[1].u.i, args[0]);
 }
 
+struct expr *
+ex_read_intervals(struct arena *a, struct expr *text, int32_t typmod)
+{
+	struct expr *args[] = {text, ex_const(a, val_int(EX_INT4, typmod))};
+
+	return ex_call(
+	    a, ex_func(FN_READ_INTERVALS), arena_dup(a, args, sizeof args), 2);
+}
+
+BODY(read_intervals)
+{
+	UNUSED(n);
+	return ex_in_assigned(ctx->arena, ctx->env ? ctx->env : &ex_env_default,
+	    out->type, (int32_t)args[1].u.i, args[0].u.s, out);
+}
+
 static const struct ex_func funcs[] = {
+    FN_STABLE(FN_READ_INTERVALS, "skaidb.read_intervals", read_intervals,
+	INTERVAL_ARRAY, EX_TEXT, EX_INT4),
     FN_NULLS(FN_DOMAIN_CHECK, "skaidb.domain_check", domain_check, EX_STABLE,
 	EX_ANYELEMENT, EX_ANYELEMENT, EX_OID),
 };

@@ -12,5 +12,8 @@ struct err *ex_domain_check(struct arena *a, uint32_t domain, struct val v);
 /* Wraps e, which has the base type, in that test. */
 struct expr *ex_domain_cast(struct arena *a, struct expr *e, uint32_t domain);
 bool ex_is_domain_cast(const struct expr *e);
+/* Reads a text as an array of a domain over an interval with this modifier. */
+struct expr *ex_read_intervals(
+    struct arena *a, struct expr *text, int32_t typmod);
 
 #endif

@@ -76,6 +76,8 @@ struct expr {
 		bool explicit_cast;
 	} u;
 	uint32_t n_args;
+	/* Only the binder uses this (sql/bind/simplified_type.h). */
+	uint32_t simplified;
 	struct expr **args;
 	/* The fields of an EX_RECORD (or of the elements of an array of them),
 	 * where the binder knows them; else NULL. */

@@ -61,8 +61,9 @@ struct ex_user_type {
 	const uint32_t *domains;
 	/* A range: its subtype. A domain: its base type. */
 	uint32_t base;
-	bool nameless;      /* set by the caller: `name` is not needed */
-	const void *detail; /* the hook's own data, such as an enum's labels */
+	int32_t base_typmod; /* of a range whose subtype is a domain */
+	bool nameless;       /* set by the caller: `name` is not needed */
+	const void *detail;  /* the hook's own data, such as an enum's labels */
 };
 
 struct cl_type;

@@ -1,5 +1,6 @@
 /* Expressions that stand alone, and rows that come without a statement. */
 #include "sql/access/need.h"
+#include "sql/bind/domain_input.h"
 #include "sql/bind/privilege.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/modify.h"
@@ -7,9 +8,9 @@
 #include "sql/routine/effects.h"
 #include "sql/trigger/fire.h"
 
-struct err *
-sql_eval_alone(struct arena *a, const struct sql_env *env,
-    const struct sql_expr *e, uint32_t type, int32_t typmod, struct val *out)
+static struct err *
+eval_as(struct arena *a, const struct sql_env *env, const struct sql_expr *e,
+    struct sql_declared to, struct val *out)
 {
 	struct sql_bind b = {.arena = a, .env = env};
 	struct sql_ectx c = {.b = &b,
@@ -19,14 +20,30 @@ sql_eval_alone(struct arena *a, const struct sql_env *env,
 	struct ex_ctx ctx = {.arena = a, .env = env->ex};
 	struct expr *x;
 
-	*out = val_null(type);
+	*out = val_null(to.type);
 	TRY(sql_bind_expr(&c, e, &x));
 	if (b.n_subs)
 		return err_at(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				  "cannot use subquery in DEFAULT expression"),
 		    e->position);
-	TRY(sql_coerce(&b, x, type, typmod, EX_ASSIGNMENT, &x));
+	sql_domain_input(&b, x, to.domain);
+	TRY(sql_coerce(&b, x, to.type, to.typmod, EX_ASSIGNMENT, &x));
 	return ex_eval(&ctx, x, out);
+}
+
+struct err *
+sql_eval_alone(struct arena *a, const struct sql_env *env,
+    const struct sql_expr *e, uint32_t type, int32_t typmod, struct val *out)
+{
+	return eval_as(a, env, e, (struct sql_declared){type, typmod, 0}, out);
+}
+
+struct err *
+sql_eval_argument(struct arena *a, const struct sql_env *env,
+    const struct sql_expr *e, const struct sql_prepared *p, uint32_t i,
+    struct val *out)
+{
+	return eval_as(a, env, e, sql_param_type(p, i), out);
 }
 
 struct err *

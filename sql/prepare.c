@@ -1,7 +1,9 @@
 /* Statements from tree to cursor: binding, result columns, running. */
 #include "sql/access/need.h"
+#include "sql/bind/domain_input.h"
 #include "sql/bind/match.h"
 #include "sql/bind/modify/carried.h"
+#include "sql/bind/simplified_type.h"
 #include "sql/bind/user_type.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/prediction.h"
@@ -236,7 +238,7 @@ static struct err *
 prepare_query(
     struct sql_bind *b, const struct sql_stmt *inner, struct sql_prepared *p)
 {
-	struct sql_prepared written = {0};
+	const int32_t *typmods = NULL;
 
 	TRY(bind_plan(b, inner, p->plan));
 	TRY(sql_params_settle(b));
@@ -246,9 +248,8 @@ prepare_query(
 	else if (p->plan->change && p->plan->change->n_returning)
 		note_collations(b->arena, p->plan->change->returning,
 		    p->plan->change->n_returning, p);
-	if (b->env->for_table && p->plan->query)
-		set_columns(b->arena, &written, p->plan->query->outs,
-		    p->plan->query->n_visible);
+	if (b->env->for_table && p->plan->query && !p->plan->explain)
+		typmods = sql_table_typmods(b, p->plan->query);
 	TRY(sql_check_xmin_order(b, p->plan));
 	TRY(sql_rewrite_queries(b));
 	sql_finish_changes(b, p->plan);
@@ -258,6 +259,7 @@ prepare_query(
 	p->params = NEW_N(b->arena, uint32_t, b->n_params + 1);
 	for (uint32_t i = 0; i < b->n_params; i++)
 		p->params[i] = b->params[i].type;
+	p->param_domains = sql_param_domains(b);
 	p->plan->n_params = b->n_params;
 	p->plan->nested = b->nest.found;
 	p->needs = b->needs;
@@ -268,9 +270,8 @@ prepare_query(
 	note_call_effects(b, p);
 	describe_plan(b->arena, p);
 	/* Rewriting can bring back a modifier that a cast has removed. */
-	for (uint32_t i = 0; i < written.n_columns && i < p->n_columns; i++)
-		if (written.columns[i].typmod < 0)
-			p->columns[i].typmod = -1;
+	for (uint32_t i = 0; typmods && i < p->n_columns; i++)
+		p->columns[i].typmod = typmods[i];
 	p->plan->points = sql_find_points(b->arena, p);
 	sql_note_kept_columns(b->env->catalog, p);
 	return NULL;

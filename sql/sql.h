@@ -74,6 +74,7 @@ struct sql_env {
 	struct sql_part_cache *partitions; /* partition/cache.h; may be NULL */
 	bool for_cursor;   /* a query gets sql_prepared.row_keys */
 	bool for_table;    /* its columns become those of a new table */
+	bool simplified;   /* and have the types of simplified_type.h */
 	size_t row_max;    /* row_size_max */
 	bool no_params;    /* a simple query: $1 does not exist */
 	size_t memory_max; /* of one statement's sorts and groups; 0: 256 MiB */
@@ -155,6 +156,8 @@ struct sql_prepared {
 	const char *tag;  /* "SELECT", "INSERT 0", "CREATE TABLE", ... */
 	uint32_t n_params;
 	uint32_t *params; /* type OIDs, inferred where the client gave none */
+	/* Set for those whose domain has a modifier; NULL if there are none. */
+	struct sql_declared *param_domains;
 	uint32_t n_columns;
 	struct sql_column_out
 	    *columns;         /* 0 columns and !returns_rows: NoData */
@@ -317,6 +320,19 @@ struct err *sql_delete_all(struct arena *a, const struct sql_env *env,
  * of SET or of a placement option) to a value of `type`. */
 struct err *sql_eval_alone(struct arena *a, const struct sql_env *env,
     const struct sql_expr *e, uint32_t type, int32_t typmod, struct val *out);
+/* The same for argument i of an EXECUTE of p. */
+struct err *sql_eval_argument(struct arena *a, const struct sql_env *env,
+    const struct sql_expr *e, const struct sql_prepared *p, uint32_t i,
+    struct val *out);
+
+static inline struct sql_declared
+sql_param_type(const struct sql_prepared *p, uint32_t i)
+{
+	return p->param_domains && p->param_domains[i].domain
+		   ? p->param_domains[i]
+		   : (struct sql_declared){p->params[i], -1, 0};
+}
+
 /* What BEGIN ATOMIC PARTITION pins its i-th column to, with the type that the
  * value has by itself; a string has none (EX_UNKNOWN). */
 struct err *sql_pin_value(struct arena *a, const struct sql_env *env,

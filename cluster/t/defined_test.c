@@ -176,10 +176,13 @@ static const struct sample {
 	"03 00 020207  c601 00 48  00"},
     {{.kind = CL_DATABASE,
 	 .u.database = {0, 10, STR("d"),
-	     .locale = {CL_PROVIDER_ICU, STR("a"), STR("b"), STR("c"),
-		 STR("1")}}},
+	     .locale = {CL_PROVIDER_ICU, STR("a"), STR("b"), STR("c"), STR("1"),
+		 0}}},
 	"81 0a 0164  be01 00 01  bf01 00 0161  c001 00 0162  c101 00 0163  "
 	"c201 00 0131  00"},
+    {{.kind = CL_DATABASE,
+	 .u.database = {0, 10, STR("d"), .locale.turkic = CL_TURKIC_SEARCH}},
+	"81 0a 0164  e201 00 02  00"},
     {{.kind = CL_SCHEMA,
 	 .u.schema = {0, 5, STR("s"), .owner = 10},
 	 .comment = STR("c"),
@@ -237,6 +240,8 @@ level_of(const struct cl_object *o)
 		return CL_FEATURE_EXTENSION_ACLS;
 	if (o->kind == CL_FOREIGN && o->u.foreign.by_columns)
 		return CL_FEATURE_LOOSE_FOREIGN_KEYS;
+	if (o->kind == CL_DATABASE && o->u.database.locale.turkic)
+		return CL_FEATURE_TURKIC_CASE;
 	if ((o->kind == CL_DATABASE && o->u.database.locale.provider) ||
 	    (o->kind == CL_COLLATION && o->u.collation.builtin) ||
 	    (o->kind == CL_TABLE && o->u.table.partitioning.icu_version) ||

@@ -3,6 +3,7 @@
 #include "expr/array/array.h"
 #include "expr/domain.h"
 #include "expr/func_int.h"
+#include "expr/input.h"
 #include "expr/input_error.h"
 #include "expr/json/json_int.h"
 #include "expr/record/layout.h"
@@ -163,7 +164,6 @@ static struct err *
 field_value(const struct ex_ctx *ctx, const struct ex_field *f, struct str json,
     struct val *v)
 {
-	const struct ex_type *type = ex_type(f->type);
 	enum json_kind kind = json_kind(json);
 
 	if (kind == JSON_NULL) {
@@ -175,11 +175,8 @@ field_value(const struct ex_ctx *ctx, const struct ex_field *f, struct str json,
 		return ex_json_container(ctx, f, json, v);
 	if (kind == JSON_STRING && f->type != EX_JSON && f->type != EX_JSONB)
 		TRY(ex_json_unquote(ctx->arena, json, &json));
-	TRY(ex_in(ctx->arena, ctx->env ? ctx->env : &ex_env_default, f->type,
-	    -1, json, v));
-	if (f->typmod < 0 || !type->apply_typmod)
-		return NULL;
-	return type->apply_typmod(ctx->arena, *v, f->typmod, false, v);
+	return ex_in_assigned(ctx->arena, ctx->env ? ctx->env : &ex_env_default,
+	    f->type, f->typmod, json, v);
 }
 
 /* The arguments of a call: (base, json, ...) or (json). */

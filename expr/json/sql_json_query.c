@@ -2,6 +2,7 @@
  * value of an SQL type. */
 #include "expr/domain.h"
 #include "expr/func_int.h"
+#include "expr/input.h"
 #include "expr/input_error.h"
 #include "expr/json/json_int.h"
 #include "expr/json/jsonb.h"
@@ -75,14 +76,10 @@ from_text(const struct ex_ctx *ctx, const struct ex_json_output *o,
     struct str text, struct val *out)
 {
 	const struct ex_field *f = &o->field;
-	const struct ex_type *t = ex_type(f->type);
 	struct ex_env env = *env_of(ctx);
 
 	env.no_compat = true; /* an index may store what ON ERROR gives */
-	TRY(ex_in(ctx->arena, &env, f->type,
-	    f->type == EX_INTERVAL ? f->typmod : -1, text, out));
-	if (f->typmod >= 0 && t->apply_typmod)
-		TRY(t->apply_typmod(ctx->arena, *out, f->typmod, false, out));
+	TRY(ex_in_assigned(ctx->arena, &env, f->type, f->typmod, text, out));
 	return check_domain(ctx, o, *out);
 }
 

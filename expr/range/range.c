@@ -4,6 +4,8 @@
 #include "base/guard.h"
 #include "expr/array/item.h"
 #include "expr/datetime/datetime.h"
+#include "expr/input.h"
+#include "expr/level.h"
 
 #define FORMAT          1
 #define LOWER_INCLUSIVE 1
@@ -101,16 +103,39 @@ ex_spans_begin(struct arena *a, uint32_t type, struct ex_spans *out)
 	    "type with OID %u does not exist", type);
 }
 
-struct err *
-ex_bound_check(struct arena *a, uint32_t type, struct val bound)
+static bool
+is_over_domain(struct arena *a, uint32_t type, struct ex_user_type *t)
+{
+	return ex_type_kind(type) != EX_KIND_BUILTIN &&
+	       ex_user_type(a,
+		   ex_is_multirange(type) ? ex_multirange_range(type) : type,
+		   t) &&
+	       t->domains;
+}
+
+int32_t
+ex_bound_typmod(struct arena *a, uint32_t type)
 {
 	struct ex_user_type t;
 
-	if (bound.null || ex_type_kind(type) == EX_KIND_BUILTIN ||
-	    !ex_user_type(a,
-		ex_is_multirange(type) ? ex_multirange_range(type) : type, &t))
+	return is_over_domain(a, type, &t) ? t.base_typmod : -1;
+}
+
+struct err *
+ex_bound_check(struct arena *a, uint32_t type, struct val *bound)
+{
+	struct val fitted = *bound;
+	struct ex_user_type t;
+	struct err *e;
+
+	if (bound->null || !is_over_domain(a, type, &t))
 		return NULL;
-	return ex_user_field_check(a, &t, 0, bound);
+	e = ex_assign_typmod(a, t.base_typmod, &fitted);
+	if (!e)
+		*bound = fitted;
+	else if (ex_values_have(CL_FEATURE_FITTED_BOUNDS))
+		return e;
+	return ex_user_field_check(a, &t, 0, *bound);
 }
 
 void

@@ -96,7 +96,9 @@ struct err *ex_range_in(struct arena *a, const struct ex_env *env,
 void ex_range_out(struct buf *b, const struct ex_env *env, struct val v);
 bool ex_range_row_dec(struct arena *a, struct str bytes, struct val *v);
 
-/* Tests a bound of a range or multirange type whose subtype is a domain. */
-struct err *ex_bound_check(struct arena *a, uint32_t type, struct val bound);
+/* For a range or multirange type whose subtype is a domain: returns the
+ * domain's modifier, or else -1; and fits a bound to the domain. */
+int32_t ex_bound_typmod(struct arena *a, uint32_t type);
+struct err *ex_bound_check(struct arena *a, uint32_t type, struct val *bound);
 
 #endif

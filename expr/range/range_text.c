@@ -4,6 +4,7 @@
 
 #include "base/guard.h"
 #include "expr/array/item.h"
+#include "expr/input.h"
 #include "expr/range/range.h"
 #include "expr/type_impl.h"
 
@@ -112,8 +113,11 @@ read_bound(const struct parser *p, struct str text, struct ex_bound *out)
 	out->v = val_null(p->spans.subtype);
 	if (!text.p)
 		return NULL;
-	TRY(ex_in(p->arena, p->env, p->spans.subtype, -1, text, &out->v));
-	return ex_bound_check(p->arena, p->spans.type, out->v);
+	TRY(ex_in(p->arena, p->env, p->spans.subtype,
+	    ex_input_typmod(
+		p->spans.subtype, ex_bound_typmod(p->arena, p->spans.type)),
+	    text, &out->v));
+	return ex_bound_check(p->arena, p->spans.type, &out->v);
 }
 
 static struct err *

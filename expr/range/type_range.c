@@ -35,8 +35,8 @@ recv_range(struct arena *a, struct str bytes, struct ex_spans *s)
 	TRY(recv_bound(a, &c, flags, &span.lower));
 	TRY(recv_bound(a, &c, flags >> 1, &span.upper));
 	TRY(ex_recv_end(a, &c));
-	TRY(ex_bound_check(a, s->type, span.lower.v));
-	TRY(ex_bound_check(a, s->type, span.upper.v));
+	TRY(ex_bound_check(a, s->type, &span.lower.v));
+	TRY(ex_bound_check(a, s->type, &span.upper.v));
 	return ex_spans_add_given(a, s, span);
 }
 

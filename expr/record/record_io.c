@@ -1,5 +1,6 @@
 /* The text and binary forms of records. */
 #include "base/guard.h"
+#include "expr/input.h"
 #include "expr/record/layout.h"
 #include "expr/record/record_int.h"
 #include "expr/scalar/reg.h"
@@ -80,16 +81,12 @@ static struct err *
 field_in(struct arena *a, const struct ex_env *env, const struct ex_field *f,
     struct str text, struct val *out)
 {
-	const struct ex_type *t = ex_type(f->type);
 	struct err *e;
 
 	READING++;
-	e = ex_in(a, env, f->type, f->type == EX_INTERVAL ? f->typmod : -1,
-	    text, out);
+	e = ex_in_assigned(a, env, f->type, f->typmod, text, out);
 	READING--;
-	if (e || f->typmod < 0 || !t->apply_typmod)
-		return e;
-	return t->apply_typmod(a, *out, f->typmod, false, out);
+	return e;
 }
 
 struct err *

@@ -66,9 +66,15 @@ citext_keys_are_folded_text(void)
 		    val_str(EX_CITEXT_UTF8, STR("A\u023a\u0416")));
 		ex_key_put(&text, CL_TAG_NONE, order,
 		    val_str(EX_TEXT, STR("a\u2c65\u0436")));
+		ex_key_put(&own, CL_TAG_NONE, order,
+		    val_str(EX_CITEXT_TURKIC, STR("AI\u0130i")));
+		ex_key_put(&text, CL_TAG_NONE, order,
+		    val_str(EX_TEXT, STR("a\u0131ii")));
 		CHECK(str_eq(buf_view(&own), buf_view(&text)));
 	}
 	CHECK(EX_CITEXT_UTF8 == 2900310);
+	CHECK(EX_CITEXT_TURKIC == 2900300);
+	CHECK(ex_turkic_variant(ex_func(3745))->id == 300003745);
 	calc_fini();
 }
 
@@ -112,6 +118,7 @@ order_keys_are_golden(void)
 		check_key(EX_TEXT, 1, repeats[i]);
 		check_key(EX_CITEXT, 0x7b, repeats[i]);
 		check_key(EX_CITEXT_UTF8, 0x4e00, repeats[i]);
+		check_key(EX_CITEXT_TURKIC, 0x4e00, repeats[i]);
 	}
 	ex_collations_fini();
 	calc_fini();

@@ -3,6 +3,7 @@
 #include "expr/domain.h"
 #include "expr/func_define.h"
 #include "expr/guarded.h"
+#include "expr/input.h"
 #include "expr/property.h"
 #include "expr/record/record.h"
 #include "expr/xml/request.h"
@@ -119,13 +120,9 @@ static struct err *
 convert(const struct ex_ctx *ctx, const struct ex_field *f, uint32_t domain,
     struct val *v)
 {
-	const struct ex_type *t = ex_type(f->type);
 	struct arena *a = ctx->arena;
 
-	TRY(ex_in(a, ctx->env, f->type, f->type == EX_INTERVAL ? f->typmod : -1,
-	    v->u.s, v));
-	if (f->typmod >= 0 && t->apply_typmod)
-		TRY(t->apply_typmod(a, *v, f->typmod, false, v));
+	TRY(ex_in_assigned(a, ctx->env, f->type, f->typmod, v->u.s, v));
 	return domain
 		   ? ex_eval(ctx, ex_domain_cast(a, ex_const(a, *v), domain), v)
 		   : NULL;

@@ -129,14 +129,27 @@ conditional(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	    "CASE statement is missing ELSE part.");
 }
 
+static bool
+is_literal(const struct pl_sql *sql)
+{
+	const struct sql_select *q = sql->stmt->u.select;
+
+	return sql->stmt->kind == SQL_STMT_SELECT && q->targets.n == 1 &&
+	       q->targets.items[0].expr->kind == SQL_E_STRING;
+}
+
 static struct err *
 assign(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 {
 	struct val v;
 
-	if (!s->targets->path)
+	if (!s->targets->path &&
+	    (f->slots[s->targets->var->index].type.type != EX_INTERVAL ||
+		!is_literal(s->sql)))
 		return gw_pl_eval_into(f, a, s->sql, s->targets->var);
 	TRY(gw_pl_eval(f, a, s->sql, 0, &v));
+	if (v.type == EX_TEXT && !v.null && is_literal(s->sql))
+		v.type = EX_UNKNOWN;
 	return gw_pl_assign(f, a, s->targets, v);
 }
 

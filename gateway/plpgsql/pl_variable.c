@@ -1,6 +1,7 @@
 /* Variables: their types, and assignment. */
 #include "cluster/catalog_kind.h"
 #include "expr/guarded.h"
+#include "expr/input.h"
 #include "expr/record/record.h"
 #include "gateway/plpgsql/frame.h"
 #include "sql/bind/collate.h"
@@ -396,12 +397,12 @@ struct assignment {
 	struct val value;
 };
 
-static struct err *replace(
-    const struct assignment *s, const struct pl_step *step, struct val *old);
+static struct err *replace(const struct assignment *s,
+    const struct pl_step *step, struct sql_declared to, struct val *old);
 
 static struct err *
-replace_element(
-    const struct assignment *s, const struct pl_step *step, struct val *old)
+replace_element(const struct assignment *s, const struct pl_step *step,
+    struct sql_declared to, struct val *old)
 {
 	struct val *bounds = NEW_N(s->a, struct val, step->bounds.n), part;
 	struct sql_env env = {0};
@@ -415,7 +416,9 @@ replace_element(
 	if (step->next)
 		TRY(sql_pl_subscript(
 		    s->a, &env, step, bounds, false, old, &part));
-	TRY(replace(s, step->next, &part));
+	if (!step->colons)
+		to.type = ex_type_elem(to.type);
+	TRY(replace(s, step->next, to, &part));
 	env.ex = gw_pl_settings(s->f);
 	env.catalog = gw_txn_catalog(s->f->session);
 	return sql_pl_subscript(s->a, &env, step, bounds, true, old, &part);
@@ -477,6 +480,7 @@ static struct err *
 replace_field(
     const struct assignment *s, const struct pl_step *step, struct val *old)
 {
+	struct sql_declared to;
 	struct arena *a = s->a;
 	struct ex_user_type row;
 	struct val *fields;
@@ -492,23 +496,31 @@ replace_field(
 		    step->field);
 	fields = NEW_N(a, struct val, row.shape.n);
 	TRY(ex_record_spread(a, *old, &row.shape, fields));
-	TRY(replace(s, step->next, &fields[i]));
-	TRY(sql_pl_convert(a, gw_pl_settings(s->f), fields[i],
-	    (struct sql_declared){row.shape.fields[i].type,
-		row.shape.fields[i].typmod, row.domains ? row.domains[i] : 0},
-	    &fields[i]));
+	to = (struct sql_declared){row.shape.fields[i].type,
+	    row.shape.fields[i].typmod, row.domains ? row.domains[i] : 0};
+	TRY(replace(s, step->next, to, &fields[i]));
+	TRY(sql_pl_convert(a, gw_pl_settings(s->f), fields[i], to, &fields[i]));
 	return ex_record_make(
 	    a, old->type, &row.shape, fields, row.shape.n, old);
 }
 
-/* Replaces the part of *old that the steps lead to. */
+/* Replaces the part of *old, whose type is `to`, that the steps lead to. */
 static struct err *
-replace(const struct assignment *s, const struct pl_step *step, struct val *old)
+replace(const struct assignment *s, const struct pl_step *step,
+    struct sql_declared to, struct val *old)
 {
 	if (step)
 		return step->field ? replace_field(s, step, old)
-				   : replace_element(s, step, old);
+				   : replace_element(s, step, to, old);
 	*old = s->value;
+	if (old->type != EX_UNKNOWN || old->null)
+		return NULL;
+	/* The fields of an interval decide what a literal means. */
+	old->type = EX_TEXT;
+	if (ex_input_typmod(to.type, to.typmod) >= 0 &&
+	    (to.type == EX_INTERVAL || to.domain & EX_USER_ARRAY))
+		return ex_in(s->a, gw_pl_settings(s->f), to.type, to.typmod,
+		    s->value.u.s, old);
 	return NULL;
 }
 
@@ -521,7 +533,7 @@ assign(struct pl_frame *f, struct arena *a, const struct pl_target *t,
 	const struct ex_shape *shape = f->slots[t->var->index].shape;
 	uint32_t origin = f->slots[t->var->index].origin;
 
-	TRY(replace(&s, t->path, &whole));
+	TRY(replace(&s, t->path, f->slots[t->var->index].type, &whole));
 	TRY(set_collated(
 	    f, a, t->var, whole, t->path && shape ? shape->collations : NULL));
 	if (t->path)
@@ -551,7 +563,7 @@ assign_beside_former(struct pl_frame *f, struct arena *a,
 	const struct pl_target bare = {.var = t->var};
 
 	TRY(lost ? replace(&(struct assignment){f, a, &bare, v}, t->path,
-		       &was.named)
+		       (struct sql_declared){.typmod = -1}, &was.named)
 		 : assign(f, a, t, v));
 	return gw_pl_merge_former(f, a, i, was, lost);
 }

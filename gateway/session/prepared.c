@@ -101,8 +101,8 @@ execute_params(
 	in->n_params = pr->n_params;
 	in->params = NEW_N(in->arena, struct val, pr->n_params + 1);
 	for (uint32_t i = 0; i < pr->n_params; i++)
-		TRY(sql_eval_alone(in->arena, &p->env, ex->args.items[i],
-		    pr->params[i], -1, &in->params[i]));
+		TRY(sql_eval_argument(in->arena, &p->env, ex->args.items[i], pr,
+		    i, &in->params[i]));
 	return NULL;
 }
 

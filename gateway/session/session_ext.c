@@ -1,6 +1,7 @@
 /* The extended protocol: Parse, Bind, Describe, Execute, Close, Flush, Sync.
  * After an error everything up to Sync is skipped. */
 #include "expr/guarded.h"
+#include "expr/input.h"
 #include "expr/xml/xml.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/function_call.h"
@@ -126,6 +127,7 @@ bind_param(
     struct gw_portal *p, uint32_t i, uint32_t type, const struct wire_bind *m)
 {
 	const struct wire_value *v = &m->params[i];
+	int32_t typmod = sql_param_type(p->plan->prepared, i).typmod;
 	struct err *e;
 
 	if (v->null) {
@@ -143,11 +145,14 @@ bind_param(
 		if (!e)
 			e = ex_xml_check_received(
 			    p->arena, &p->ex, p->params[i]);
+		if (!e && type == p->plan->prepared->params[i])
+			e = ex_assign_typmod(p->arena, typmod, &p->params[i]);
 	} else {
 		struct str text = v->bytes;
 
 		TRY(gw_session_decode(p->session, &text));
-		e = ex_in(p->arena, &p->ex, type, -1, text, &p->params[i]);
+		e = ex_in_assigned(
+		    p->arena, &p->ex, type, typmod, text, &p->params[i]);
 	}
 	/* What the value points to is in the message: it goes with it. */
 	if (!e)

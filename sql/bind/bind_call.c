@@ -5,6 +5,7 @@
 #include "sql/bind/bind_xml.h"
 #include "sql/bind/change.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/domain_input.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/match.h"
 #include "sql/bind/new_names.h"
@@ -122,6 +123,9 @@ sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
 		declared[i] = ex_func_arg(f, i);
 	TRY(ex_polymorphic_resolve(
 	    b->arena, declared, types_of(b, args, n), n, &ret));
+	if (n == 2 && declared[0] == declared[1] &&
+	    ex_type_is_polymorphic(ex_func_arg(f, 0)))
+		sql_domain_operands(b, args, n);
 	for (uint32_t i = 0; i < n; i++) {
 		if (args[i]->node == EX_SPREAD || f->id == FN_PG_TYPEOF)
 			continue;

@@ -5,8 +5,10 @@
 #include "expr/text/collation.h"
 #include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/domain_input.h"
 #include "sql/bind/equality.h"
 #include "sql/bind/operator.h"
+#include "sql/bind/stored.h"
 #include "sql/bind/value.h"
 #include "sql/routine/callee.h"
 
@@ -85,6 +87,8 @@ apply(struct sql_ectx *c, struct use *u, struct expr *left, struct expr *right,
 	r = sql_operator_find(c->b->arena, c->b->env, u->name, types, &op);
 	if (r)
 		return err_at(r, u->position);
+	if (left && !op.user)
+		sql_domain_operands(c->b, args, 2);
 	return call_operator(c, u, &op, args + !left, out);
 }
 
@@ -403,6 +407,9 @@ sql_bind_nullif(struct sql_ectx *c, const struct sql_expr *e,
 		    sql_node_of(b, EX_CASE, type, cases, 3, e->position));
 	}
 	(*out)->typmod = eq->args[0]->typmod;
+	if (args[0]->domain & EX_USER_ARRAY && type == args[0]->type &&
+	    sql_has_exact_domains(b->arena, b->env))
+		(*out)->domain = args[0]->domain;
 	return NULL;
 }
 

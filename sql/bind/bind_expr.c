@@ -11,6 +11,7 @@
 #include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/locale.h"
+#include "sql/bind/simplified_type.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/trace.h"
 #include "sql/bind/user_value.h"
@@ -271,9 +272,11 @@ static struct expr *
 without_typmod(struct sql_bind *b, struct expr *e)
 {
 	if (e->node == EX_TYPMOD)
-		return sql_node_of(b, EX_COALESCE, e->type, &e, 1, e->position);
-	e = arena_dup(b->arena, e, sizeof *e);
+		e = sql_node_of(b, EX_COALESCE, e->type, &e, 1, e->position);
+	else
+		e = arena_dup(b->arena, e, sizeof *e);
 	e->typmod = -1;
+	sql_set_simplified_typmod(e, -1);
 	return e;
 }
 

@@ -163,8 +163,9 @@ struct sql_plan {
 /* ---- the state of binding one statement ---- */
 
 struct sql_param {
-	uint32_t type;   /* 0: not known yet */
-	uint32_t domain; /* that the client declared it with, or 0 */
+	uint32_t type;            /* 0: not known yet */
+	uint32_t domain;          /* that the client declared it with, or 0 */
+	uint32_t inferred_domain; /* see domain_input.h; or 0 */
 };
 
 struct sql_bind {

@@ -2,6 +2,8 @@
 #include "expr/record/record.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/column_use.h"
+#include "sql/bind/domain_input.h"
+#include "sql/bind/simplified_type.h"
 #include "sql/bind/stored_fields.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/value.h"
@@ -166,6 +168,7 @@ sql_coerce_row(struct sql_bind *b, struct expr *e, uint32_t type,
 			    "Cannot cast type %s to %s in column %u.",
 			    ex_type_format(b->arena, x->type, -1),
 			    ex_type_format(b->arena, f->type, -1), i + 1);
+		sql_domain_input(b, x, t.domains ? t.domains[i] : 0);
 		TRY(sql_coerce(b, x, f->type, f->typmod, how, &fields[i]));
 	}
 	TRY(sql_make_record(b, type, fields, NULL, t.shape.n, position, out));
@@ -198,6 +201,11 @@ sql_field_at(struct sql_bind *b, struct expr *e, const struct ex_shape *shape,
 	struct expr *field;
 
 	sql_note_field(b->env, e->type, i, SQL_USE_FIELD);
+	if (is_constructor(e) && b->env->simplified) {
+		field = arena_dup(b->arena, e->args[i], sizeof *field);
+		sql_set_simplified_typmod(field, -1);
+		return field;
+	}
 	if (is_constructor(e))
 		return e->args[i];
 	declared = sql_field_column(b->env->catalog, e->type, i);

@@ -4,6 +4,7 @@
  * a loop, and consecutive unions become one operation with many branches. */
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/domain_input.h"
 #include "sql/bind/equality.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/value.h"
@@ -97,6 +98,7 @@ common_column(struct sql_bind *b, struct sql_query *q,
 
 	if (e)
 		return err_at(e, sql_leftmost(y));
+	sql_domain_operands(b, pair, 2);
 	o->name = sides[0]->outs[i].name;
 	o->position = sql_leftmost(x);
 	o->expr = ex_column(b->arena, i, type,

@@ -7,6 +7,7 @@
 #include "sql/ast/columns.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/canonical.h"
+#include "sql/bind/domain_input.h"
 #include "sql/bind/literal.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_cast.h"
@@ -204,6 +205,7 @@ sql_default_define(struct arena *a, const struct sql_env *env,
 		column->n_default_types = 0;
 		return NULL;
 	}
+	sql_domain_input(&b, bound, column->domain);
 	TRY(sql_coerce(
 	    &b, bound, column->type, column->typmod, EX_ASSIGNMENT, &bound));
 	sql_literals_normalize(&b, sequences->expr);

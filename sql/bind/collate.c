@@ -8,10 +8,12 @@
 #include "expr/text/collation.h"
 #include "sql/bind/equality.h"
 #include "sql/bind/locale.h"
+#include "sql/bind/stored.h"
 #include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
 #include "sql/routine/aggregate.h"
+#include "sql/routine/call.h"
 
 /* ---- derivation ---- */
 
@@ -217,6 +219,40 @@ sql_derive_collation(struct sql_bind *b, const struct sql_expr *e,
 	return NULL;
 }
 
+/* Returns false if the domain has the default collation, and so passes on that
+ * of its operand. A domain over name has C, whose id is 0 under the locale C.
+ */
+static bool
+imposes_collation(struct sql_bind *b, uint32_t domain, struct ex_collation *out)
+{
+	uint32_t type = sql_type_declared(b->env->catalog, domain).type;
+
+	*out = sql_type_collation(
+	    b->env, type, sql_declared_collation(b, domain, NULL));
+	return out->id || type == EX_NAME || type == EX_NAME_ARRAY;
+}
+
+struct ex_collation
+sql_cast_collation(
+    struct sql_bind *b, const struct expr *operand, uint32_t domain)
+{
+	struct ex_collation own;
+
+	return !operand->collation.is_explicit &&
+		       imposes_collation(b, domain, &own)
+		   ? own
+		   : operand->collation;
+}
+
+/* Only a COLLATE directly below a cast prevails over the domain's collation. */
+static bool
+casts_collate_clause(const struct sql_expr *e)
+{
+	while (e->kind == SQL_E_CAST)
+		e = e->args[0];
+	return e->kind == SQL_E_COLLATE;
+}
+
 /* A cast always has the collation of its domain. A call has it only if none of
  * its arguments can have one. */
 void
@@ -225,6 +261,16 @@ sql_domain_collation(struct sql_bind *b, const struct sql_expr *e,
     struct ex_collation *derived)
 {
 	struct ex_collation own = sql_declared_collation(b, domain, NULL);
+	struct ex_collation imposed;
+
+	if (e->kind == SQL_E_CAST && (!own.id || derived->is_explicit) &&
+	    args[0]->domain != domain && !casts_collate_clause(e) &&
+	    imposes_collation(b, domain, &imposed) &&
+	    (imposed.id != derived->id || derived->rival) &&
+	    sql_has_exact_domains(b->arena, b->env)) {
+		*derived = imposed;
+		return;
+	}
 
 	if (!own.id || derived->is_explicit ||
 	    (e->kind != SQL_E_CAST && e->kind != SQL_E_CALL))
@@ -250,7 +296,11 @@ sql_argument_collation(
 		const struct expr *arg = call->args[i];
 		struct ex_collation own = {0};
 
-		if (ex_is_domain_cast(arg)) {
+		if (ex_is_domain_cast(arg) &&
+		    sql_passes_domain_collations(
+			sql_callable_of(call)->routine)) {
+			cast = true;
+		} else if (ex_is_domain_cast(arg)) {
 			own = sql_declared_collation(b, arg->domain, NULL);
 			arg = arg->args[0];
 		}

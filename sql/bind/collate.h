@@ -36,6 +36,9 @@ struct err *sql_derive_collation(struct sql_bind *b, const struct sql_expr *e,
 void sql_domain_collation(struct sql_bind *b, const struct sql_expr *e,
     struct expr *const *args, uint32_t n, uint32_t domain,
     struct ex_collation *derived);
+/* The collation of `operand` after an implicit cast to the domain. */
+struct ex_collation sql_cast_collation(
+    struct sql_bind *b, const struct expr *operand, uint32_t domain);
 /* An argument that a call of a stored function casts to a domain passes that
  * domain's collation on to the result. */
 struct err *sql_argument_collation(

@@ -4,6 +4,7 @@
 #include "expr/text/collation.h"
 #include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/domain_input.h"
 #include "sql/bind/literal.h"
 #include "sql/bind/user_cast.h"
 #include "sql/routine/inline_set.h"
@@ -38,6 +39,11 @@ sql_param_ref(struct sql_bind *b, const struct sql_expr *e, struct expr **out)
 	*out = p->domain ? ex_domain_cast(b->arena, x, p->domain) : x;
 	if (p->domain && !x->collation.id)
 		(*out)->collation = sql_declared_collation(b, p->domain, NULL);
+	else if (p->domain &&
+		 sql_passes_domain_collations(b->env->body->callable->routine))
+		(*out)->collation = x->collation;
+	if (x->collation.id == SQL_CALL_BY_DEFAULT)
+		x->collation.id = (*out)->collation.id = 0;
 	return NULL;
 }
 
@@ -119,6 +125,7 @@ sql_common(struct sql_bind *b, struct expr **es, uint32_t n,
 	uint32_t *types = NEW_N(b->arena, uint32_t, n);
 	struct err *r;
 
+	sql_domain_operands(b, es, n);
 	*type = EX_TEXT;
 	for (uint32_t i = 0; i < n; i++)
 		types[i] = es[i]->type;

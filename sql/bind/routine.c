@@ -5,6 +5,7 @@
 #include "sql/ast/ast_routine.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/user_value.h"
+#include "sql/routine/call.h"
 #include "sql/routine/resolve.h"
 
 static struct err *
@@ -57,7 +58,9 @@ sql_bind_variable(struct sql_bind *b, const struct sql_expr *e, bool is_column,
 		(void)sql_check_collation(
 		    b->arena, b->env, v->collation, x->type, &x->collation.id);
 	else if (v->call_collation && ex_type_is_collatable(x->type))
-		x->collation.id = v->call_collation;
+		x->collation.id = v->call_collation == SQL_CALL_BY_DEFAULT
+				      ? 0
+				      : v->call_collation;
 	else if (v->domain)
 		x->collation = sql_declared_collation(b, v->domain, NULL);
 	if (used < e->u.column.n || e->u.column.star) {

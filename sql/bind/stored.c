@@ -10,6 +10,7 @@
 #include "expr/numeric/currency.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/column_use.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/stored_fields.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
@@ -172,6 +173,21 @@ sql_sees_catalogs_17(const struct sql_env *env)
 	return label_rank_ev(env->stored, EX_INT4, STR("postgres_version"),
 		   env->stored->recording && env->postgres_17 ? STR("17")
 							      : STR(""))
+		   .len > 0;
+}
+
+bool
+sql_has_exact_domains(struct arena *a, const struct sql_env *env)
+{
+	struct sql_stored_names *s = env->stored;
+	bool is_new;
+
+	if (!s)
+		return !sql_written_for(a, env, SQL_RELEASE_10);
+	is_new = s->recording && sql_stored_binds(s) &&
+		 !sql_written_for(a, s->session, SQL_RELEASE_10);
+	return label_rank_ev(s, EX_INT4, STR("exact_domains"),
+		   is_new ? STR("1") : STR(""))
 		   .len > 0;
 }
 

@@ -9,6 +9,7 @@
 #include "cluster/roles.h"
 #include "expr/domain.h"
 #include "expr/range/range.h"
+#include "sql/bind/domain_input.h"
 #include "sql/bind/statistics_name.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
@@ -430,6 +431,9 @@ sql_user_type_describe(struct arena *a, const struct sql_env *env, uint32_t oid,
 		describe_fields(a, o->u.type.fields, o->u.type.n_fields, out);
 	} else {
 		out->base = o->u.type.base.type;
+		out->base_typmod =
+		    sql_type_declared(env->catalog, o->u.type.base.domain)
+			.typmod;
 		if (o->u.type.form == CL_RANGE && o->u.type.base.domain)
 			out->domains = arena_dup(
 			    a, &o->u.type.base.domain, sizeof *out->domains);
@@ -443,8 +447,11 @@ struct err *
 sql_cast_declared(struct sql_bind *b, struct expr *e,
     const struct sql_declared *to, struct expr **out)
 {
-	struct err *r =
-	    sql_coerce(b, e, to->type, to->typmod, EX_EXPLICIT, out);
+	struct err *r;
+
+	sql_domain_input(b, e, to->domain);
+	TRY(sql_domain_from_text(b, &e, to->domain));
+	r = sql_coerce(b, e, to->type, to->typmod, EX_EXPLICIT, out);
 
 	if (r && to->domain && err_is(r, ERRCODE_CANNOT_COERCE) &&
 	    !sql_is_row(e))
@@ -485,7 +492,10 @@ construct(struct sql_bind *b, const struct sql_expr *call, uint32_t type,
 	bool multi = ex_type_kind(type) == EX_KIND_MULTIRANGE;
 	uint32_t each = multi ? ex_multirange_range(type)
 			      : ex_range_subtype(b->arena, type);
-	uint32_t n = call->n_args, domain;
+	uint32_t n = call->n_args;
+	uint32_t domain =
+	    sql_type_object(b->env->catalog, type)->u.type.base.domain;
+	int32_t typmod = sql_type_declared(b->env->catalog, domain).typmod;
 
 	if (!multi && n != 2 && n != 3)
 		return NULL;
@@ -493,10 +503,13 @@ construct(struct sql_bind *b, const struct sql_expr *call, uint32_t type,
 		if (!coerces(
 			args[i], multi || i < 2 ? each : EX_TEXT, EX_IMPLICIT))
 			return NULL;
+	if (multi || (typmod >= 0 && !sql_has_exact_domains(b->arena, b->env)))
+		typmod = -1;
+	for (uint32_t i = 0; typmod >= 0 && i < 2; i++)
+		sql_domain_input(b, args[i], domain);
 	for (uint32_t i = 0; i < n; i++)
-		TRY(sql_coerce(b, args[i], multi || i < 2 ? each : EX_TEXT, -1,
-		    EX_IMPLICIT, &args[i]));
-	domain = sql_type_object(b->env->catalog, type)->u.type.base.domain;
+		TRY(sql_coerce(b, args[i], multi || i < 2 ? each : EX_TEXT,
+		    i < 2 ? typmod : -1, EX_IMPLICIT, &args[i]));
 	for (uint32_t i = 0; domain && !multi && i < 2; i++)
 		args[i] = ex_domain_cast(b->arena, args[i], domain);
 	*out = sql_call_of(b, multi ? EX_FN_MAKE_MULTIRANGE : EX_FN_MAKE_RANGE,

@@ -7,6 +7,7 @@
 #include "sql/bind/bind_int.h"
 #include "sql/bind/canonical.h"
 #include "sql/bind/check.h"
+#include "sql/bind/domain_input.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_cast.h"
 #include "sql/constraint/author.h"
@@ -32,6 +33,7 @@ is_assignable(const struct sql_env *env, uint32_t from, uint32_t to)
 static struct err *
 assign(struct sql_bind *b, const struct cl_column *column, struct expr **e)
 {
+	sql_domain_input(b, *e, column->domain);
 	return sql_coerce(
 	    b, *e, column->type, column->typmod, EX_ASSIGNMENT, e);
 }

@@ -7,6 +7,7 @@
  * are 32-bit big-endian. */
 #include "sql/bind/check.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/domain_input.h"
 #include "sql/partition/tree.h"
 
 enum kind { VALUE, NULL_VALUE, MINVALUE, MAXVALUE }; /* numbers are on disk */
@@ -83,6 +84,7 @@ evaluate(struct defining *x, uint32_t column, const struct sql_expr *tree,
 				  ex_type_format(a, like->type, -1),
 				  sql_part_key_name(a, x->key, column)),
 		    sql_leftmost(e));
+	sql_domain_input(&x->b, e, like->domain);
 	TRY(sql_coerce(&x->b, e, like->type, like->typmod, EX_ASSIGNMENT, &e));
 	TRY(ex_eval(
 	    &(struct ex_ctx){.arena = a, .env = x->b.env->ex}, e, &out->value));

@@ -1,6 +1,7 @@
 /* Conversions of values that are assigned to variables. */
 #include "expr/domain.h"
 #include "expr/guarded.h"
+#include "expr/input.h"
 #include "expr/record/record.h"
 #include "sql/bind/value.h"
 #include "sql/plpgsql/program.h"
@@ -28,7 +29,11 @@ convert_scalar(struct arena *a, const struct ex_env *ex, struct val v,
 
 		buf_init(&text, a);
 		TRY(ex_output(&text, a, ex, v, false));
-		TRY(ex_in(a, ex, to.type, -1, buf_view(&text), &v));
+		TRY(ex_in(a, ex, to.type,
+		    to.domain & EX_USER_ARRAY
+			? ex_input_typmod(to.type, to.typmod)
+			: -1,
+		    buf_view(&text), &v));
 	}
 	TRY(ex_coerce(
 	    a, ex, ex_const(a, v), to.type, to.typmod, EX_ASSIGNMENT, &e));

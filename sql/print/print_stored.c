@@ -1,5 +1,6 @@
 /* The kinds of stored SQL: each is bound as it is for use, and then printed. */
 #include "sql/bind/check.h"
+#include "sql/bind/domain_input.h"
 #include "sql/bind/stored.h"
 #include "sql/print/print_int.h"
 #include "sql/print/print_invalid.h"
@@ -90,6 +91,7 @@ print_expression(
 		scope.query = NEW(p->arena, struct sql_query);
 	TRY(sql_stored_expr(p->arena, e->sql.text, &tree));
 	TRY(sql_bind_expr(&c, tree, &bound));
+	sql_domain_input(&p->bind, bound, e->target.domain);
 	if (e->of_policy)
 		sql_print_policy_scope(p, scope.query);
 	x = sql_print_expr(p, tree);

@@ -113,6 +113,17 @@ untyped_constant(struct sql_printer *p, const char *text)
 	return x;
 }
 
+/* The binder may have replaced the text (sql_domain_input). */
+static const char *
+literal_text(struct sql_printer *p, const struct sql_expr *e)
+{
+	const struct sql_traced_type *t = sql_traced_type(p->trace, e);
+
+	return t && t->bound->node == EX_CONST && t->bound->type == EX_UNKNOWN
+		   ? arena_cstr(p->arena, t->bound->u.con.u.s)
+		   : e->u.text;
+}
+
 struct sql_phrase *
 sql_print_constant(struct sql_printer *p, const struct sql_expr *e)
 {
@@ -130,7 +141,7 @@ sql_print_constant(struct sql_printer *p, const struct sql_expr *e)
 		return typed_constant(p, e->u.text, EX_BIT, -1);
 	default:
 		return untyped_constant(
-		    p, e->kind == SQL_E_STRING ? e->u.text : NULL);
+		    p, e->kind == SQL_E_STRING ? literal_text(p, e) : NULL);
 	}
 }
 

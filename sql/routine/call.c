@@ -4,6 +4,7 @@
 #include "sql/access/member.h"
 #include "sql/bind/check.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/domain_input.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
@@ -191,6 +192,9 @@ bind_default(struct sql_bind *b, const struct cl_stored_sql *s,
 	TRY(sql_stored_expr(b->arena, s->text, &tree));
 	b->env = sql_stored_env(b->arena, env, s);
 	e = sql_bind_expr(&c, tree, out);
+	if (!e)
+		sql_domain_input(
+		    b, *out, sql_type_declared(env->catalog, declared).domain);
 	if (!e && !ex_type_is_polymorphic(type) && type != EX_ANY)
 		e = sql_coerce(b, *out, type, -1, EX_ASSIGNMENT, out);
 	b->env = env;
@@ -271,6 +275,7 @@ coerce(struct sql_bind *b, uint32_t declared, struct expr **e)
 
 	if (to.type == EX_ANY)
 		return sql_settle_text(b, *e, e);
+	sql_domain_input(b, *e, to.domain);
 	if (!ex_type_passes_as((*e)->type, to.type))
 		TRY(sql_coerce(b, *e, to.type, to.typmod, EX_IMPLICIT, e));
 	if (to.domain && !tested)
@@ -281,7 +286,7 @@ coerce(struct sql_bind *b, uint32_t declared, struct expr **e)
 /* The value of argument k, of this type. */
 static struct err *
 argument(struct sql_bind *b, const struct passed *p, uint32_t k, uint32_t type,
-    bool packs, struct expr **out)
+    bool packs, bool collates, struct expr **out)
 {
 	struct expr **parts = NEW_N(b->arena, struct expr *, p->n);
 	struct sql_expr array = {.kind = SQL_E_ARRAY};
@@ -298,6 +303,12 @@ argument(struct sql_bind *b, const struct passed *p, uint32_t k, uint32_t type,
 			TRY(coerce(b, ex_type_elem(base), &parts[i]));
 		array.position = parts[0]->position;
 		TRY(sql_bind_array(b, &array, parts, n, base, -1, out));
+		if (collates) {
+			struct ex_collation c;
+
+			TRY(sql_common_collation(b, parts, n, &c));
+			*out = sql_with_collation(b, *out, c);
+		}
 	}
 	return coerce(b, type, out);
 }
@@ -315,6 +326,29 @@ result_shape(const struct sql_callable *f, const struct passed *p)
 	return NULL;
 }
 
+bool
+sql_passes_domain_collations(const struct cl_routine *r)
+{
+	return sql_aggregate_number(r, SQL_ROUTINE_DOMAIN_COLLATIONS);
+}
+
+/* Gives the inputs that coerce() has cast to a domain their collations. */
+static void
+collate_casts(struct sql_bind *b, const struct passed *p, struct expr **inputs,
+    uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		struct expr *e = inputs[i];
+		bool implicit = ex_is_domain_cast(e);
+
+		for (uint32_t k = 0; implicit && k < p->n; k++)
+			implicit = p->values[k] != e;
+		if (implicit)
+			inputs[i] = sql_with_collation(
+			    b, e, sql_cast_collation(b, e->args[0], e->domain));
+	}
+}
+
 struct err *
 sql_routine_call(struct sql_bind *b, const struct sql_match *m,
     struct expr **args, uint32_t n, int position, struct expr **out)
@@ -324,6 +358,7 @@ sql_routine_call(struct sql_bind *b, const struct sql_match *m,
 	struct expr **inputs = NEW_N(b->arena, struct expr *, r->n_args + 1);
 	struct ex_collation collation;
 	struct sql_callable *f;
+	bool collates = sql_passes_domain_collations(r);
 	struct passed p;
 
 	TRY(complete(b, m, args, n, &p));
@@ -339,10 +374,16 @@ sql_routine_call(struct sql_bind *b, const struct sql_match *m,
 				  : sql_type_declared(b->env->catalog, types[k])
 					.type,
 			    m->packs && r->args[k].mode == CL_ARG_VARIADIC,
-			    input ? &inputs[n_inputs++] : &ignored));
+			    collates, input ? &inputs[n_inputs++] : &ignored));
 	}
 	f = describe(b->arena, b->env, r, types);
+	if (collates)
+		collate_casts(b, &p, inputs, n_inputs);
 	TRY(sql_common_collation(b, inputs, n_inputs, &collation));
+	for (uint32_t i = 0; !collation.id && i < n_inputs; i++)
+		if (inputs[i]->domain && collates &&
+		    sql_declared_collation(b, inputs[i]->domain, NULL).id)
+			collation.id = SQL_CALL_BY_DEFAULT;
 	if (collation.id && !collation.rival &&
 	    !sql_aggregate_number(r, SQL_ROUTINE_OWN_COLLATIONS))
 		f->collation = collation.id;

@@ -6,6 +6,7 @@
 #include "expr/upgrade/compat.h"
 #include "sql/bind/check.h"
 #include "sql/bind/privilege.h"
+#include "sql/bind/simplified_type.h"
 #include "sql/bind/stored.h"
 #include "sql/rewrite/leakproof.h"
 #include "sql/routine/effects.h"
@@ -128,6 +129,17 @@ n_uses(const struct expr *body, uint32_t param)
 
 	sql_expr_any(body, count_use, &u);
 	return u.n;
+}
+
+/* PostgreSQL's own condition on the arguments. */
+static bool
+repeats_cheaply(
+    const struct sql_bind *b, const struct expr *call, const struct expr *body)
+{
+	for (uint32_t i = 0; i < call->n_args; i++)
+		if (!is_repeatable(b, call->args[i]) && n_uses(body, i + 1) > 1)
+			return false;
+	return true;
 }
 
 static bool
@@ -260,7 +272,8 @@ sql_inline(struct sql_bind *b, struct expr *call)
 	    .budget =
 		env->body && env->body->budget ? env->body->budget : &budget};
 	const struct sql_expr *tree;
-	struct expr *e;
+	struct expr *e, *inlined, *shown = call;
+	bool takes;
 
 	if (f->routine->returns_set || f->func.columns.n ||
 	    ex_type_is_record(f->result.type) || !may_inline(b, f) ||
@@ -275,11 +288,17 @@ sql_inline(struct sql_bind *b, struct expr *call)
 	e = bind_body(&inner, f, tree);
 	if (e && f->routine->strict)
 		e = make_strict(b, call, e);
-	if (!e || !takes_arguments(b, call, e) ||
-	    sql_expr_rewrite(b->arena, e, &how, &e))
+	takes = e && takes_arguments(b, call, e);
+	if (!e || (!takes && !env->simplified) ||
+	    sql_expr_rewrite(b->arena, e, &how, &inlined))
 		return call;
-	adopt(b, &inner);
-	return in_place_of(b, call, e);
+	if (takes) {
+		adopt(b, &inner);
+		shown = in_place_of(b, call, inlined);
+	}
+	if (env->simplified && repeats_cheaply(b, call, e))
+		sql_note_inlined_typmod(b, call, e, inlined, shown);
+	return shown;
 }
 
 /* ---- sets ---- */

@@ -35,6 +35,15 @@ refuse_ev(void *arg, struct arena *a, uint32_t domain, struct val v)
 	    "cannot inline a literal that contains a domain");
 }
 
+/* An earlier release may have stored a range whose bound is too long. */
+static uint32_t
+lenient_level_ev(void *arg)
+{
+	return ex_has_level(CL_FEATURE_FITTED_BOUNDS)
+		   ? CL_FEATURE_FITTED_BOUNDS - 1
+		   : ex_user_types()->level(arg);
+}
+
 static void
 begin(struct substitution *s, const struct sql_env *env, uint32_t type)
 {
@@ -52,8 +61,8 @@ begin(struct substitution *s, const struct sql_env *env, uint32_t type)
 	if (!s->session)
 		return;
 	s->hook = *s->session;
-	if (lowered)
-		s->hook.value_level = NULL;
+	if (stored)
+		s->hook.value_level = lenient_level_ev;
 	if (unchecked)
 		s->hook.check_domain = stored ? accept_ev : refuse_ev;
 	/* No guard may unwind past the hook, which is on the stack. */

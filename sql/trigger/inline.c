@@ -156,7 +156,8 @@ compile_assignment(struct inliner *in, const struct pl_stmt *s,
 	    !path->field || path->next)
 		return &interpret;
 	c = cl_table_column(t, str_c(path->field));
-	if (!c || !sql_column_visible(c) || c->domain)
+	if (!c || !sql_column_visible(c) || c->domain ||
+	    (c->type == EX_INTERVAL && c->typmod >= 0))
 		return &interpret;
 	step.column = (uint32_t)(c - t->columns);
 	step.expr = bind_to_row(in, s->sql);

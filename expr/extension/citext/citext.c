@@ -1,6 +1,7 @@
 /* The type citext with its comparisons, casts and aggregates. */
 #include "expr/extension/citext/citext.h"
 
+#include "cluster/feature.h"
 #include "expr/agg/agg_int.h"
 #include "expr/cast_int.h"
 #include "expr/inverted/opclass.h"
@@ -289,4 +290,5 @@ EX_EXTENSION(citext_utf8, .variant_of = &ex_extension_citext, MEMBERS);
 #define OWN(symbol) turkic_##symbol
 #define MATCH       ex_funcs_citext_turkic_match
 #include "expr/extension/citext/citext_members.def"
-EX_EXTENSION(citext_turkic, .variant_of = &ex_extension_citext, MEMBERS);
+EX_EXTENSION(citext_turkic, .level = CL_FEATURE_TURKIC_CASE,
+    .variant_of = &ex_extension_citext, MEMBERS);

@@ -4,6 +4,7 @@
 #include "expr/array/array.h"
 #include "expr/domain.h"
 #include "expr/extension/hstore/hstore.h"
+#include "expr/input.h"
 #include "expr/json/jsonb.h"
 #include "expr/json/to_json.h"
 #include "expr/record/layout.h"
@@ -205,16 +206,11 @@ static struct err *
 read_field(const struct ex_ctx *ctx, const struct ex_field *f, struct val text,
     struct val *out)
 {
-	const struct ex_type *t = ex_type(f->type);
-
 	*out = val_null(f->type);
 	if (text.null)
 		return NULL;
-	TRY(ex_in(ctx->arena, env_of(ctx), f->type,
-	    f->type == EX_INTERVAL ? f->typmod : -1, text.u.s, out));
-	return f->typmod >= 0 && t->apply_typmod
-		   ? t->apply_typmod(ctx->arena, *out, f->typmod, false, out)
-		   : NULL;
+	return ex_in_assigned(
+	    ctx->arena, env_of(ctx), f->type, f->typmod, text.u.s, out);
 }
 
 BODY(populate)

@@ -9,6 +9,7 @@
 #include "sql/bind/value.h"
 
 #include "base/map.h"
+#include "sql/bind/domain_input.h"
 #include "sql/bind/user_cast.h"
 
 static struct err *
@@ -76,6 +77,8 @@ read_default(
 				  ex_type_format(a, arg->type, -1),
 				  ex_type_format(a, bound->type, -1)),
 		    sql_expr_position(e));
+	sql_domain_input(
+	    &b, bound, sql_type_declared(p->env.catalog, arg->type).domain);
 	if (!ex_type_is_polymorphic(type) && type != EX_ANY)
 		TRY(sql_coerce(&b, bound, type, -1, EX_ASSIGNMENT, &bound));
 	*stored = sql_recorded(b.env, str_c(sql_deparse(a, e)));

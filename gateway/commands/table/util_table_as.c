@@ -13,22 +13,23 @@
 /* ---- the query ---- */
 
 static const struct sql_env *
-query_env(const struct gw_portal *p)
+query_env(const struct gw_portal *p, const struct sql_table_as *as)
 {
 	struct sql_env *env = arena_dup(p->arena, &p->env, sizeof *env);
 
 	env->for_table = !sql_written_for(p->arena, env, SQL_RELEASE_10);
+	env->simplified = env->for_table && !as->no_data && !as->materialized;
 	return env;
 }
 
 static struct err *
-bind_select(
-    struct gw_portal *p, const struct sql_stmt *query, struct gw_table_query *q)
+bind_select(struct gw_portal *p, const struct sql_table_as *as,
+    struct gw_table_query *q)
 {
 	const struct sql_prepared *outer = p->plan->prepared;
 	struct sql_prepared *prepared;
 
-	TRY(sql_prepare(p->arena, query_env(p), query, outer->params,
+	TRY(sql_prepare(p->arena, query_env(p, as), as->query, outer->params,
 	    outer->n_params, &prepared));
 	q->prepared = prepared;
 	q->params = p->params;
@@ -36,9 +37,10 @@ bind_select(
 }
 
 static struct err *
-bind_execute(
-    struct gw_portal *p, const struct sql_execute *ex, struct gw_table_query *q)
+bind_execute(struct gw_portal *p, const struct sql_table_as *as,
+    struct gw_table_query *q)
 {
+	const struct sql_execute *ex = &as->query->u.execute;
 	const struct gw_statement *st =
 	    map_get(gw_session_info(p->session).prepared, str_c(ex->name));
 	struct sql_prepared *prepared;
@@ -55,7 +57,7 @@ bind_execute(
 				    "AS OF SYSTEM TIME is not supported in "
 				    "this statement"),
 		    "To write old rows back, COPY them to a file first.");
-	TRY(sql_prepare(p->arena, query_env(p), st->stmt, st->given,
+	TRY(sql_prepare(p->arena, query_env(p, as), st->stmt, st->given,
 	    st->n_given, &prepared));
 	if (ex->args.n != prepared->n_params)
 		return err_detail(
@@ -67,8 +69,8 @@ bind_execute(
 		    ex->args.n);
 	params = NEW_N(p->arena, struct val, ex->args.n + 1);
 	for (uint32_t i = 0; i < ex->args.n; i++)
-		TRY(sql_eval_alone(p->arena, &p->env, ex->args.items[i],
-		    prepared->params[i], -1, &params[i]));
+		TRY(sql_eval_argument(p->arena, &p->env, ex->args.items[i],
+		    prepared, i, &params[i]));
 	*q = (struct gw_table_query){prepared, params};
 	return NULL;
 }
@@ -106,9 +108,9 @@ gw_table_query_bind(struct gw_portal *p, const struct sql_table_as *as,
 	bool outdated;
 
 	if (as->query->kind == SQL_STMT_EXECUTE)
-		TRY(bind_execute(p, &as->query->u.execute, out));
+		TRY(bind_execute(p, as, out));
 	else
-		TRY(bind_select(p, as->query, out));
+		TRY(bind_select(p, as, out));
 	TRY(gw_portal_use(p, p->env.catalog, out->prepared->needs, &outdated));
 	if (outdated)
 		return gw_propose_stale(&p->stmt, p->arena);

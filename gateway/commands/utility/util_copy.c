@@ -6,6 +6,7 @@
 #include "expr/datetime/func_bucket.h"
 #include "expr/domain.h"
 #include "expr/guarded.h"
+#include "expr/input.h"
 #include "expr/input_error.h"
 #include "expr/xml/xml.h"
 #include "gateway/commands/utility/copy_direct.h"
@@ -178,9 +179,10 @@ is_integer(struct str s)
 static struct err *
 text_value(struct copy_from *c, uint32_t type, struct val *out)
 {
-	/* With the modifier, input would cut what is too long. */
+	int32_t typmod = ex_input_typmod(type, c->column->typmod);
+
 	if (!sql_series_is_time(c->table, c->column) || !is_integer(c->text))
-		return ex_in(c->line, &c->p->ex, type, -1, c->text, out);
+		return ex_in(c->line, &c->p->ex, type, typmod, c->text, out);
 	TRY(ex_in(c->line, &c->p->ex, EX_INT8, -1, c->text, out));
 	out->type = type;
 	return ex_time_of_unix_ms(c->line, out->u.i, &out->u.i);

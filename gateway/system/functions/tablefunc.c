@@ -3,6 +3,7 @@
 #include "base/guard.h"
 #include "base/map.h"
 #include "expr/guarded.h"
+#include "expr/input.h"
 #include "expr/record/record.h"
 #include "expr/scalar/random.h"
 #include "gateway/system/functions/query_text.h"
@@ -83,13 +84,10 @@ static struct err *
 set_text(struct result *r, struct arena *a, uint32_t i, struct str text)
 {
 	const struct ex_field *f = &r->shape->fields[i];
-	const struct ex_type *type = ex_type(f->type);
 	struct val v = val_null(f->type);
 
 	if (text.p)
-		TRY(ex_in(a, r->env, f->type, -1, text, &v));
-	if (text.p && f->typmod >= 0 && type->apply_typmod)
-		TRY(type->apply_typmod(a, v, f->typmod, false, &v));
+		TRY(ex_in_assigned(a, r->env, f->type, f->typmod, text, &v));
 	r->rows[r->n - 1][i] = val_copy(r->arena, v);
 	return arena_check(r->arena);
 }

@@ -1,5 +1,6 @@
 /* Functions about a type that an argument names, and about its input. */
 #include "expr/domain.h"
+#include "expr/input.h"
 #include "expr/input_error.h"
 #include "expr/record/record.h"
 #include "expr/scalar/reg.h"
@@ -39,15 +40,9 @@ input_type(const struct ex_ctx *ctx, struct str name, struct sql_declared *out)
 static struct err *
 read_input(const struct ex_ctx *ctx, struct str text, struct sql_declared t)
 {
-	const struct ex_type *type = ex_type(t.type);
-	bool interval =
-	    t.type == EX_INTERVAL || ex_type_elem(t.type) == EX_INTERVAL;
 	struct val v;
 
-	TRY(ex_in(
-	    ctx->arena, ctx->env, t.type, interval ? t.typmod : -1, text, &v));
-	if (t.typmod >= 0 && type->apply_typmod)
-		TRY(type->apply_typmod(ctx->arena, v, t.typmod, false, &v));
+	TRY(ex_in_assigned(ctx->arena, ctx->env, t.type, t.typmod, text, &v));
 	return t.domain ? ex_domain_check(ctx->arena, t.domain, v) : NULL;
 }
 

@@ -1,8 +1,10 @@
 /* Assignment to a part of a column: SET a[1].x = 7, INSERT INTO t (a[1:2]). */
 #include "expr/record/record.h"
+#include "sql/bind/domain_input.h"
 #include "sql/bind/stored_fields.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/value.h"
+#include "sql/routine/domains.h"
 
 /* Each step takes C stack. No value nests as deep. */
 #define STEPS_MAX 32
@@ -19,6 +21,7 @@ struct part {
 	const char *name; /* of the column or the latest field */
 	bool subscripted;
 	struct expr *old;
+	uint32_t domain; /* of an element or slice, or 0 */
 };
 
 static struct err *assign(
@@ -31,6 +34,7 @@ coerce_value(struct assignment *s, struct part p, struct expr **out)
 	const char *want = ex_type_format(b->arena, p.old->type, -1);
 	const char *have = ex_type_format(b->arena, s->value->type, -1);
 
+	sql_domain_input(b, s->value, p.subscripted ? p.domain : p.old->domain);
 	if (s->value->type == EX_UNKNOWN ||
 	    sql_can_cast(b->env, s->value->type, p.old->type, EX_ASSIGNMENT))
 		return sql_coerce(b, s->value, p.old->type, p.old->typmod,
@@ -53,6 +57,7 @@ assign_subscripts(
 	struct sql_shared shared = {0};
 	struct sql_subscripts subs;
 	struct expr **operands, *inner;
+	uint32_t domain = sql_array_below(b->env->catalog, p.old->domain);
 	uint32_t n;
 	const struct sql_expr **written =
 	    sql_subscript_operands(b->arena, s->steps[left - 1], &n);
@@ -68,8 +73,11 @@ assign_subscripts(
 		for (uint32_t i = 0; i < subs.n; i++)
 			subs.args[i] = sql_share(b, &shared, subs.args[i]);
 	}
+	if (subs.type != p.old->type)
+		domain &= ~EX_USER_ARRAY;
 	TRY(assign(s, left - 1,
-	    (struct part){p.name, true, sql_subscript_get(b, p.old, &subs)},
+	    (struct part){
+		p.name, true, sql_subscript_get(b, p.old, &subs), domain},
 	    &inner));
 	*out = sql_with_shared(
 	    b, &shared, sql_subscript_set(b, p.old, &subs, inner));
@@ -117,7 +125,7 @@ assign_field(
 	args[0] = left > 1 ? sql_share(b, &shared, p.old) : p.old;
 	args[1] = ex_const(b->arena, val_int(EX_INT4, i));
 	TRY(assign(s, left - 1,
-	    (struct part){name, false, sql_field_at(b, args[0], shape, i)},
+	    (struct part){name, false, sql_field_at(b, args[0], shape, i), 0},
 	    &args[2]));
 	*out = sql_with_shared(b, &shared,
 	    sql_call_of(b, EX_FN_SET_FIELD, p.old->type, args, 3, s->position));
@@ -161,5 +169,5 @@ sql_assign_part(struct sql_ectx *c, const char *column, int position,
 		    position);
 	old = arena_dup(a, old, sizeof *old);
 	old->position = position;
-	return assign(&s, n, (struct part){column, false, old}, out);
+	return assign(&s, n, (struct part){column, false, old, 0}, out);
 }

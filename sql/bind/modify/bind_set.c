@@ -23,6 +23,8 @@ struct err *
 sql_set_part(struct sql_ectx *c, const struct cl_table *t, uint32_t index,
     const struct sql_assign *a, struct expr *old, struct expr **value)
 {
+	old = arena_dup(c->b->arena, old, sizeof *old);
+	old->domain = t->columns[index].domain;
 	TRY(sql_assign_part(
 	    c, a->column, a->position, a->part, old, *value, value));
 	return sql_assign(c->b, t, index, *value, value);

@@ -7,6 +7,7 @@
 #include "cluster/level.h"
 #include "expr/scalar/identity.h"
 #include "sql/bind/check.h"
+#include "sql/bind/domain_input.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/system_column.h"
@@ -163,6 +164,7 @@ sql_assign(struct sql_bind *b, const struct cl_table *t, uint32_t index,
 	if (t->open && !(col->flags & CL_COL_HIDDEN) &&
 	    (!t->series.window_us || col->type == EX_UNKNOWN))
 		return assign_open(b, t, col, e, out);
+	sql_domain_input(b, e, col->domain);
 	if (e->type == EX_UNKNOWN || e->type == col->type ||
 	    sql_can_cast(b->env, e->type, col->type, EX_ASSIGNMENT))
 		return sql_coerce(

@@ -23,15 +23,14 @@ struct generation {
 /* The bound checks of one table, for the run of a statement. */
 struct sql_table_checks {
 	const struct cl_table *table;
-	struct expr **conditions;
-	struct arena *scratch; /* reset for each row */
+	struct expr **conditions; /* NULL: not bound yet */
+	struct arena *scratch;    /* reset for each row */
 	struct sql_table_checks *next;
 	struct generation *generated; /* by column; or NULL */
 };
 
-static struct err *
-checks_of(
-    struct sql_exec *x, const struct cl_table *t, struct sql_table_checks **out)
+static struct sql_table_checks *
+state_of(struct sql_exec *x, const struct cl_table *t)
 {
 	struct sql_table_checks *c = x->checks;
 
@@ -39,16 +38,29 @@ checks_of(
 		c = c->next;
 	if (!c) {
 		c = NEW(x->arena, struct sql_table_checks);
-		*c = (struct sql_table_checks){t,
-		    NEW_N(x->arena, struct expr *, t->n_checks + 1),
-		    arena_new(x->arena, "checks"), .next = x->checks};
-		for (uint32_t i = 0; i < t->n_checks; i++)
-			TRY(sql_check_bind(x->arena, x->env, t, &t->checks[i],
-			    &c->conditions[i]));
+		*c = (struct sql_table_checks){t, .next = x->checks};
 		x->checks = c;
 	}
+	return c;
+}
+
+static struct err *
+checks_of(
+    struct sql_exec *x, const struct cl_table *t, struct sql_table_checks **out)
+{
+	struct sql_table_checks *c = *out = state_of(x, t);
+
+	if (!c->conditions) {
+		struct expr **all =
+		    NEW_N(x->arena, struct expr *, t->n_checks + 1);
+
+		for (uint32_t i = 0; i < t->n_checks; i++)
+			TRY(sql_check_bind(
+			    x->arena, x->env, t, &t->checks[i], &all[i]));
+		c->conditions = all;
+		c->scratch = arena_new(x->arena, "checks");
+	}
 	arena_reset(c->scratch);
-	*out = c;
 	return NULL;
 }
 
@@ -82,10 +94,9 @@ sql_generation_of(struct sql_exec *x, const struct cl_table *t,
     const bool *assigned, uint32_t column, struct expr **out)
 {
 	const struct cl_column *def = &t->columns[column];
-	struct sql_table_checks *c;
+	struct sql_table_checks *c = state_of(x, t);
 	struct generation *g;
 
-	TRY(checks_of(x, t, &c));
 	if (!c->generated)
 		c->generated = NEW_N(x->arena, struct generation, t->n_columns);
 	g = &c->generated[column];

@@ -1,0 +1,16 @@
+/* Input for a column, field or domain that has a type modifier. */
+#ifndef EXPR_INPUT_H
+#define EXPR_INPUT_H
+
+#include "expr/type.h"
+
+/* The modifier for ex_in. That of an interval decides what its text means. Any
+ * other is applied afterwards, because input would truncate a long value. */
+int32_t ex_input_typmod(uint32_t type, int32_t typmod);
+/* Applies a modifier, which may be -1, as an assignment does. */
+struct err *ex_assign_typmod(struct arena *a, int32_t typmod, struct val *v);
+/* ex_in with both steps. */
+struct err *ex_in_assigned(struct arena *a, const struct ex_env *env,
+    uint32_t type, int32_t typmod, struct str text, struct val *out);
+
+#endif

@@ -1,0 +1,39 @@
+-- skaidb: definitions and databases that were created for an earlier release keep their meaning
+\set VERBOSITY terse
+\pset format unaligned
+\pset tuples_only
+\set home :DBNAME
+create domain label as name;
+create domain plain as text;
+create domain days as interval day;
+create domain price as numeric(4, 1);
+create type prices as range (subtype = price);
+create type state as enum ('old');
+create table t (s state, g text generated always as (s) stored);
+insert into t values ('old');
+alter type state rename value 'old' to 'new';
+set skaidb.compatibility_level = 10;
+update t set g = default returning g;
+create table words (w text collate "de-x-icu", d days[] check (d <> '{3}')) partition by list (upper(w::label));
+create table capital partition of words for values in ('Ä');
+create function early(x plain) returns text immutable language sql as 'select upper(x)';
+create view wide as select '[,12345)'::prices;
+create table copied as select coalesce(null, 1::numeric(3));
+create database former_turkic template template0 locale 'tr_TR.UTF-8';
+reset skaidb.compatibility_level;
+alter table words rename w to word;
+create or replace function early(x plain) returns text immutable language sql as 'select upper(x)';
+insert into words values ('ä', '{3 days}') returning early(word);
+table wide;
+insert into copied values (12345.6) returning *;
+\c former_turkic
+create extension citext;
+create table t (k citext primary key);
+insert into t values ('I');
+\c :home
+create database former_turkic_copy template former_turkic;
+\c former_turkic_copy
+select k, to_tsvector('simple', k) from t where k = 'i';
+\c :home
+drop database former_turkic_copy;
+drop database former_turkic;

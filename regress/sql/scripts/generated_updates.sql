@@ -1,4 +1,4 @@
--- Which generated columns an UPDATE computes again
+-- skaidb and PostgreSQL 17: which generated columns an UPDATE computes again
 \set VERBOSITY terse
 \pset format unaligned
 set client_min_messages = warning;

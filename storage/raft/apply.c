@@ -223,6 +223,19 @@ apply_writes(struct job *j, struct st_books *b, const struct st_pass *p,
 	st_books_end_run(b);
 }
 
+/* Only the log says which tombstones are frozen, also for a table that the
+ * catalog lacks so far. Those of a dropped table pass to no other group. */
+static bool
+keeps_tombstone(struct job *j, struct kv *kv, struct str key)
+{
+	const bool left = has_left(j, key);
+
+	if (j->gone || (mutate("frozen_by_catalog") &&
+			   !cl_catalog_table(j->catalog, j->table)))
+		return false;
+	return left || st_handover_froze(kv, j->arena, j->catalog, j->gid, key);
+}
+
 static void
 apply_forget(struct job *j, struct st_books *b, const struct st_pass *p,
     const struct st_entry *e)
@@ -230,15 +243,11 @@ apply_forget(struct job *j, struct st_books *b, const struct st_pass *p,
 	for (uint32_t i = 0; i < e->n_forget && !kv_failed(b->kv); i++) {
 		const struct st_forget *f = &e->forget[i];
 		struct cl_row_head h;
-		struct st_gid owner;
 		struct str row;
 		struct buf k;
 
 		if ((p && !st_pass_takes(p, f->key, e->index)) ||
-		    (has_left(j, f->key) && !j->gone) ||
-		    (st_slice_group_of(j->catalog, f->key, &owner) &&
-			st_handover_froze(
-			    b->kv, j->arena, j->catalog, j->gid, f->key)))
+		    keeps_tombstone(j, b->kv, f->key))
 			continue;
 		buf_init(&k, j->arena);
 		st_key_tombstone(&k, j->gid, f->stamp, f->key);

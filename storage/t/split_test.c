@@ -2,6 +2,7 @@
  * a case releases them. */
 #include "storage/placement/split.h"
 
+#include "cluster/row.h"
 #include "regress/lib/cu.h"
 #include "storage/index/fill.h"
 #include "storage/placement/handover.h"
@@ -224,6 +225,106 @@ the_fence_stops_writes_and_reads_of_the_upper_half_only(void)
 	on_cluster(fenced_rows);
 }
 
+/* ---- catalogs that are behind the log, or ahead of it ---- */
+
+struct digest {
+	uint32_t table;
+	uint64_t sum;
+};
+
+static void
+digest_job(struct kv *kv, void *arg)
+{
+	struct digest *d = arg;
+
+	d->sum = st_count_sum(kv, d->table, CL_SPAN_ALL).digest;
+}
+
+static uint64_t
+digest_at(struct st_node *n, uint32_t table)
+{
+	struct digest d = {table, 0};
+
+	engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ, digest_job, &d);
+	return d.sum;
+}
+
+static void
+catalog_behind(struct rig *r)
+{
+	struct cl_write w = {.kind = CL_WRITE_DELETE};
+	struct st_entry e = {.kind = ST_ENTRY_PROPOSAL,
+	    .op = {.session = {7}, .sequence = 1, .outcome = CL_APPLIED},
+	    .writes = &w,
+	    .n_writes = 1};
+	struct st_forget tombstone;
+	struct st_pending *deletion;
+	struct scene x;
+	struct buf key;
+	uint32_t table;
+
+	begin_scene(&x);
+	table =
+	    cl_find(nr.node->catalog.snap, CL_COUNTER, 0)->u.counter.next_id;
+	buf_init(&key, r->arena);
+	cl_key_prefix(&key, table, 0xc000); /* in the upper half */
+	cl_key_int(&key, CL_TAG_NONE, CL_KEY_ASC, 1);
+	tombstone.key = w.key = buf_view(&key);
+	deletion = st_propose_begin(x.leader, &e);
+	tombstone.stamp = deletion->entry.stamp;
+	MUST(st_pending_wait(deletion) == ST_APPLIED);
+	want_split();
+	AWAIT(has_fence(x.leader));
+	e = (struct st_entry){
+	    .kind = ST_ENTRY_FORGET, .forget = &tombstone, .n_forget = 1};
+	MUST(st_propose_entry(x.leader, &e));
+	CHECK(digest_at(nr.node, table) ==
+	      cl_row_digest(w.key, CL_ROW_TOMBSTONE, tombstone.stamp));
+	MUST(nr_table(&nr, "u")->id == table);
+	release(&x.second);
+	release(&x.third);
+	end_scene(&x);
+}
+
+static void
+a_frozen_tombstone_stays_though_the_catalog_lacks_its_table(void)
+{
+	on_cluster(catalog_behind);
+}
+
+/* The third node applies the parent's writes of both halves only after it has
+ * a newer row from the child. */
+static void
+catalog_ahead(struct rig *r)
+{
+	struct st_group *g;
+	struct scene x;
+
+	(void)r;
+	fence(&x);
+	release(&x.second);
+	AWAIT(placement_at(nr.node)->n_slots == 2 &&
+	      placement_at(x.third.node)->n_slots == 2);
+	nr.groups = 2;
+	AWAIT(first_leads(child) &&
+	      NR_DO(&nr, .table = x.table, .id = x.upper, .v = "w",
+		  .epoch = child.epoch) == CL_APPLIED);
+	g = group_at(x.third.node, child);
+	AWAIT(st_group_complete(g) &&
+	      g->applied >= group_at(nr.node, child)->applied);
+	release(&x.third);
+	AWAIT(has_fence(group_at(x.third.node, parent)));
+	CHECK(digest_at(x.third.node, x.table->id) ==
+	      digest_at(nr.node, x.table->id));
+	end_scene(&x);
+}
+
+static void
+a_replica_that_lags_behind_the_arrival_gets_the_same_rows(void)
+{
+	on_cluster(catalog_ahead);
+}
+
 /* ---- starting the new group ---- */
 
 struct trial {
@@ -380,6 +481,10 @@ a_read_resumes_the_backfill_of_a_new_group(void)
 }
 
 CU_MAIN("split",
+    {"a_frozen_tombstone_stays_though_the_catalog_lacks_its_table",
+	a_frozen_tombstone_stays_though_the_catalog_lacks_its_table},
+    {"a_replica_that_lags_behind_the_arrival_gets_the_same_rows",
+	a_replica_that_lags_behind_the_arrival_gets_the_same_rows},
     {"a_read_resumes_the_backfill_of_a_new_group",
 	a_read_resumes_the_backfill_of_a_new_group},
     {"the_fence_stops_writes_and_reads_of_the_upper_half_only",

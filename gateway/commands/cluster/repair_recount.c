@@ -185,13 +185,16 @@ owns_some(
 	const struct cl_placement *p = cl_catalog_placement(c, at.placement);
 	struct cl_shard_walk walk = {
 	    .shards = cl_shards_of(c, w->table), .left = {w->start, w->end}};
-	uint32_t placement = CL_PLACEMENT_CATALOG;
+	uint32_t placement;
 	struct cl_span span, own;
 	struct cl_shard_run run;
 
-	if ((!cl_catalog_rows_of(c, w->table, &placement) &&
-		w->table >= CL_ID_FIRST) ||
-	    placement != at.placement)
+	/* The catalog does not list the tables of its own group. */
+	if (!cl_catalog_rows_of(c, w->table, &placement))
+		return w->table < CL_ID_FIRST &&
+		       at.placement == CL_PLACEMENT_CATALOG &&
+		       !mutate("catalog_rows_unrepaired");
+	if (placement != at.placement)
 		return false;
 	if (!cl_rows_are_ordered(c, w->table)) {
 		span = cl_range_span(w->range);

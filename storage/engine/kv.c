@@ -91,12 +91,19 @@ report(struct kv *kv, struct str key, struct str *row)
 		st_checksums_report(kv->checksums, key);
 }
 
+static inline bool
+is_slot_of(struct str stored_key, uint16_t slot)
+{
+	return slot & CL_SLOT_INTERLEAVED ||
+	       !cl_key_is_interleaved(stored_key) || mutate("slot_bit_ignored");
+}
+
 /* As st_checksum_verify, for a row that may have no checksum. */
 static inline bool
 verify(struct str stored_key, uint16_t *slot, struct str *row)
 {
-	return !st_has_checksum(*row) ||
-	       st_checksum_verify(stored_key, slot, row);
+	return st_has_checksum(*row) ? st_checksum_verify(stored_key, slot, row)
+				     : is_slot_of(stored_key, *slot);
 }
 
 void
@@ -299,10 +306,20 @@ kv_open(struct kv *kv, enum kv_file f)
 	return c;
 }
 
+/* Only damage stores an interleaved key with a slot. No lookup finds it, and a
+ * walk that resumed at it would go back to the other keys of its table. */
+static inline bool
+is_unreachable(struct str key)
+{
+	return cl_key_is_interleaved(key) &&
+	       cl_key_slot_of(key) != CL_SLOT_INTERLEAVED &&
+	       !mutate("unreachable_key_read");
+}
+
 /* Gives the key at which the cursor has arrived its slot back, and verifies a
- * row. */
+ * row. Returns false if only unreachable keys lie in the cursor's direction. */
 static bool
-restore(struct kv_cur *c, struct str *k, struct str *v)
+restore(struct kv_cur *c, bool forward, struct str *k, struct str *v)
 {
 	bool interleaved, sound = true;
 	uint16_t slot;
@@ -310,10 +327,15 @@ restore(struct kv_cur *c, struct str *k, struct str *v)
 	c->covered = false;
 	if (!c->has_slots)
 		return true;
+	while (is_unreachable(*k))
+		if (!(forward ? c->ops->next : c->ops->prev)(c, k, v))
+			return false;
 	interleaved = cl_key_is_interleaved(*k);
 	slot = interleaved ? take_slot(v) : 0;
 	if (c->file == KV_ROWS)
 		sound = verify(*k, &slot, v);
+	else if (!is_slot_of(*k, slot))
+		*v = STR_NONE;
 	if (interleaved) {
 		const uint8_t field[] = {
 		    (uint8_t)(k->p[SLOT_AT] | slot >> 8), (uint8_t)slot};
@@ -345,26 +367,27 @@ seek_key(struct kv_cur *c, struct str key)
 bool
 kv_seek(struct kv_cur *c, struct str key, struct str *k, struct str *v)
 {
-	return c->ops->seek(c, seek_key(c, key), k, v) && restore(c, k, v);
+	return c->ops->seek(c, seek_key(c, key), k, v) &&
+	       restore(c, true, k, v);
 }
 
 bool
 kv_seek_before(struct kv_cur *c, struct str key, struct str *k, struct str *v)
 {
 	return c->ops->seek_before(c, seek_key(c, key), k, v) &&
-	       restore(c, k, v);
+	       restore(c, false, k, v);
 }
 
 bool
 kv_next(struct kv_cur *c, struct str *k, struct str *v)
 {
-	return c->ops->next(c, k, v) && restore(c, k, v);
+	return c->ops->next(c, k, v) && restore(c, true, k, v);
 }
 
 bool
 kv_prev(struct kv_cur *c, struct str *k, struct str *v)
 {
-	return c->ops->prev(c, k, v) && restore(c, k, v);
+	return c->ops->prev(c, k, v) && restore(c, false, k, v);
 }
 
 void
@@ -439,4 +462,38 @@ kv_row_checksum(struct kv *kv, struct str key, struct str row)
 {
 	return st_checksum(row_key_as_stored(kv, key),
 	    cl_key_is_interleaved(key) ? cl_key_slot_of(key) : 0, row);
+}
+
+/* ---- records as they are stored ---- */
+
+struct kv_cur *
+kv_open_stored(struct kv *kv, enum kv_file f)
+{
+	struct kv_cur *c = kv_open(kv, f);
+
+	ASSERT(!kv->is_view);
+	c->has_slots = false;
+	return c;
+}
+
+void
+kv_del_stored(struct kv *kv, enum kv_file f, struct str key, struct str val)
+{
+	struct str now;
+
+	if (!kv->ops->get(kv, f, key, &now) || !str_eq(now, val))
+		return;
+	if (is_cacheable(f, key))
+		st_segments_write(&kv->cached, key, key);
+	kv->ops->del(kv, f, key);
+}
+
+bool
+kv_checksum_matches(struct str key, struct str val)
+{
+	uint16_t slot = cl_key_is_interleaved(key) ? take_slot(&val) : 0;
+	struct cur c = cur_of(val);
+	uint32_t sum = cur_le32(&c);
+
+	return cur_ok(&c) && sum == st_checksum(key, slot, str_of(c.p, c.left));
 }

@@ -93,6 +93,15 @@ void kv_put_corrupt(struct kv *kv, struct str key, struct str stored);
 /* The checksum with which the row would be stored. */
 uint32_t kv_row_checksum(struct kv *kv, struct str key, struct str row);
 
+/* These three take keys and values as the engine has them, so they also reach a
+ * record whose slot field is damaged. Other cursors pass over it. */
+struct kv_cur *kv_open_stored(struct kv *kv, enum kv_file f);
+/* Removes the record if it still has that value. */
+void kv_del_stored(
+    struct kv *kv, enum kv_file f, struct str key, struct str val);
+/* Whether the row has a checksum, and that is right for the key. */
+bool kv_checksum_matches(struct str key, struct str val);
+
 /* Declares that the job's result depends on a row that a cursor has returned.
  * If that is corrupt, a reading job gets ENGINE_CORRUPT. kv_get implies this.
  */

@@ -16,6 +16,7 @@
 #include "storage/raft/config.h"
 #include "storage/raft/link.h"
 #include "storage/raft/silenced.h"
+#include "storage/rows/counts.h"
 #include "storage/runtime/dropped.h"
 
 #define PAGE_BYTES    (2u << 20)
@@ -323,6 +324,9 @@ struct rows_job {
 	struct arena *arena;
 	struct piece *rows;
 	size_t n;
+	/* No checksum reveals a row whose key has left the table. A catalog
+	 * without it would count its object as dropped, and purge the data. */
+	int64_t missing;
 };
 
 static void
@@ -337,14 +341,19 @@ rows_job(struct kv *kv, void *arg)
 
 	j->rows = NULL;
 	j->n = 0;
+	j->missing =
+	    st_count_sum(kv, CL_TABLE_OBJECTS, (struct cl_span){0, 0}).rows;
 	buf_init(&prefix, j->arena);
 	cl_key_prefix(&prefix, CL_TABLE_OBJECTS, 0);
 	c = kv_open(kv, KV_ROWS);
 	more = kv_seek(c, buf_view(&prefix), &k, &v);
 	while (more && str_has_prefix(k, buf_view(&prefix))) {
 		struct piece *p = NEW(j->arena, struct piece);
+		struct cl_row_head h;
 
 		kv_need_row(kv, v);
+		j->missing -=
+		    cl_row_head(v, &h) && !(h.flags & CL_ROW_TOMBSTONE);
 		p->key = arena_str(j->arena, k);
 		p->value = arena_str(j->arena, v);
 		*tail = p;
@@ -360,6 +369,9 @@ objects_of_rows(struct arena *a, const struct rows_job *j, uint64_t version,
     const struct cl_object **objects, size_t *n)
 {
 	*n = 0;
+	if (j->missing > 0 && !mutate("catalog_rows_uncounted"))
+		return ERR(a, ERRCODE_DATA_CORRUPTED,
+		    "a row of the catalog is corrupt or missing");
 	for (const struct piece *p = j->rows; p; p = p->next) {
 		struct cl_object *o = NEW(a, struct cl_object);
 
@@ -388,11 +400,12 @@ st_catalog_rebuild(struct st_node *n, struct arena *a, struct st_group *g)
 	s = st_scratch_new(n, "catalog");
 	j = (struct rows_job){.arena = s->arena};
 	/* Without a catalog the node cannot ask for a snapshot. */
-	if (engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ, rows_job, &j) ==
-		ENGINE_CORRUPT &&
+	if ((engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ, rows_job,
+		 &j) == ENGINE_CORRUPT ||
+		j.missing > 0) &&
 	    n->engine->damage)
 		n->engine->damage->abandon(n->engine->damage,
-		    "a row of the catalog does not match its checksum");
+		    "a row of the catalog is corrupt or missing");
 	objects = NEW_N(s->arena, const struct cl_object *, j.n + 1);
 	e = objects_of_rows(s->arena, &j, g->catalog_version, objects, &count);
 	if (!e && g->catalog_version > cl_catalog_version(n->catalog.snap)) {

@@ -11,8 +11,8 @@
 #include "storage/raft/elect.h"
 #include "storage/raft/index_health.h"
 #include "storage/raft/link.h"
+#include "storage/repair/misplaced.h"
 #include "storage/repair/resync.h"
-#include "storage/rows/slice.h"
 #include "storage/runtime/peer.h"
 
 #define FORMAT  1u
@@ -185,7 +185,7 @@ take_report(struct st_node *n, struct str key)
 	struct st_gid gid;
 
 	if (!n->catalog.snap ||
-	    !st_slice_group_of(n->catalog.snap, key, &gid) ||
+	    !st_group_of_stored(n->catalog.snap, key, &gid) ||
 	    !st_catalog_is_member(n, gid))
 		return;
 	g = st_group_exactly(n, gid);
@@ -309,7 +309,7 @@ st_corrupt_has_row(const struct st_group *g)
 	struct st_gid owner;
 
 	return g->resync.last_resort &&
-	       st_slice_group_of(g->node->catalog.snap,
+	       st_group_of_stored(g->node->catalog.snap,
 		   buf_view(&g->resync.bad_key), &owner) &&
 	       st_gid_eq(owner, g->gid);
 }

@@ -158,7 +158,7 @@ count_entry(struct slice *s, struct str key, struct str value, struct str pk)
 
 /* Whether the entry's slot contradicts the rest of its key, or its table. */
 static bool
-is_misplaced(const struct slice *s, struct str key)
+has_wrong_slot(const struct slice *s, struct str key)
 {
 	struct cur rest = cur_of(str_skip(key, CL_KEY_PREFIX));
 
@@ -166,6 +166,28 @@ is_misplaced(const struct slice *s, struct str key)
 		return !cl_key_is_ordered(key);
 	return s->def->inverted && cur_u8(&rest) == ST_TERMS_SUMS &&
 	       (cur_be16(&rest) != cl_key_slot_of(key) || !cur_done(&rest));
+}
+
+/* Damage to a bucket's end can leave the sum of all buckets as it was. */
+static void
+check_bucket(struct slice *s, struct str key)
+{
+	struct st_check *x = s->check;
+	struct arena *a = s->indexes.row;
+	struct st_buckets b = st_terms_buckets(s->kv, a, s->def, NULL);
+	struct cl_key_range keys, own;
+
+	if (s->at.pass != PASS_COUNT || mutate("bucket_ends_unchecked") ||
+	    st_bucket_is_right(&b, str_skip(key, b.record_prefix.len), &keys))
+		return;
+	for (uint32_t i = 0; i < x->placement->n_slots; i++) {
+		const struct cl_extent e = {
+		    CL_SPAN_NONE, x->shards, (uint16_t)i};
+
+		x->wrong[i] |= x->wanted[i] &&
+			       st_extent_next(&e, a, keys.start, &own) &&
+			       str_cmp(own.start, keys.end) < 0;
+	}
 }
 
 /* A malformed entry of an ordered table is that of every group. */
@@ -178,9 +200,14 @@ check_entry(struct slice *s, struct str key, struct str value)
 	struct buf row_key;
 	int group;
 
-	if (is_misplaced(s, key))
+	if (has_wrong_slot(s, key))
 		memcpy(x->wrong, x->wanted, x->placement->n_slots);
-	if (s->def->inverted && st_terms_is_kind(key, ST_TERMS_SUMS))
+	if (x->shards && st_terms_is_bucket(s->def, key)) {
+		check_bucket(s, key);
+		return;
+	}
+	if (!x->shards && s->def->inverted &&
+	    st_terms_is_kind(key, ST_TERMS_SUMS))
 		return;
 	buf_init(&row_key, s->indexes.row);
 	cl_key_prefix(&row_key, x->table, cl_key_slot_of(key));

@@ -19,6 +19,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/repair/corrupt.h"
 #include "storage/repair/index_check.h"
+#include "storage/repair/misplaced.h"
 #include "storage/repair/values.h"
 #include "storage/repair/walk.h"
 #include "storage/rows/chunks.h"
@@ -39,8 +40,8 @@
 #define BACKGROUND_RATE (16u << 20)
 #define BACKGROUND_REST 20u
 
-/* The values are compared before the indexes are checked. */
-enum stage { STAGE_COUNTS, STAGE_INDEXES, STAGE_VALUES };
+/* They run in this order: misplaced records, counts, values, indexes. */
+enum stage { STAGE_COUNTS, STAGE_INDEXES, STAGE_VALUES, STAGE_MISPLACED };
 
 struct recount {
 	struct st_node *node;
@@ -517,7 +518,7 @@ find_next(struct recount *r, const struct cl_catalog *c)
 }
 
 static void
-step(struct recount *r)
+check_next(struct recount *r)
 {
 	struct st_scratch *s = st_scratch_new(r->node, "recount");
 	struct st_check x = {
@@ -545,6 +546,32 @@ step(struct recount *r)
 	st_scratch_free(s);
 }
 
+static enum stage
+first_stage(const struct st_node *n)
+{
+	return st_catalog_has_level(n, CL_FEATURE_VALUE_CHECK) &&
+		       !mutate("misplaced_records_kept")
+		   ? STAGE_MISPLACED
+		   : STAGE_COUNTS;
+}
+
+static void
+step(struct recount *r)
+{
+	if (r->stage != STAGE_MISPLACED) {
+		check_next(r);
+		return;
+	}
+	r->done = false;
+	r->postponed = !st_misplaced_step(r->node, &r->state);
+	if (r->postponed && r->background)
+		metric_inc(M_NODE_SCRUBS_SKIPPED);
+	if (r->postponed ? r->background : !r->state.len) {
+		r->stage = STAGE_COUNTS;
+		r->state.len = 0;
+	}
+}
+
 /* ---- pages ---- */
 
 static struct err *
@@ -554,7 +581,7 @@ get_position(struct recount *r, struct str position)
 	unsigned format = cur_u8(&c), stage = cur_u8(&c);
 	uint64_t id = cur_varint(&c);
 
-	if (!cur_ok(&c) || format != FORMAT || stage > STAGE_VALUES || !id ||
+	if (!cur_ok(&c) || format != FORMAT || stage > STAGE_MISPLACED || !id ||
 	    id >= CL_ID_TEMP)
 		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed position of a recount");
@@ -591,7 +618,8 @@ struct err *
 st_recount_page(struct st_task_page *p)
 {
 	struct st_node *n = p->node;
-	struct recount r = {n, p->arena, .id = CL_TABLE_OBJECTS};
+	struct recount r = {
+	    n, p->arena, .stage = first_stage(n), .id = CL_TABLE_OBJECTS};
 	uint64_t until_us = world_mono_us(n->world) + PAGE_US;
 	struct buf output;
 
@@ -674,7 +702,7 @@ plan(struct st_task_page *p)
 		return ST_UNIT_IDLE;
 	}
 	b->start_us = now + period;
-	b->recount.stage = STAGE_COUNTS;
+	b->recount.stage = first_stage(n);
 	b->recount.id = CL_TABLE_OBJECTS;
 	return ST_UNIT_PAGE;
 }

@@ -1,8 +1,9 @@
-/* The part of REPAIR CLUSTER that reads all data, in pages. A node compares the
- * rows of each table with their stored counts and checksums, and with those of
- * other replicas (values.h). Then it compares each local index with the rows.
- * It rebuilds wrong index entries itself. Wrong rows are reported, because only
- * the comparison of the replicas can fix them. */
+/* The part of REPAIR CLUSTER that reads all data, in pages. A node removes its
+ * misplaced records (misplaced.h). It compares the rows of each table with
+ * their stored counts and checksums, and with those of other replicas
+ * (values.h). Then it compares each local index with the rows. It rebuilds
+ * wrong index entries itself. Wrong rows are reported, because only the
+ * comparison of the replicas can fix them. */
 #ifndef STORAGE_REPAIR_RECOUNT_H
 #define STORAGE_REPAIR_RECOUNT_H
 

@@ -10,6 +10,7 @@
 #include "storage/repair/clear.h"
 #include "storage/repair/corrupt.h"
 #include "storage/repair/inventory.h"
+#include "storage/repair/misplaced.h"
 #include "storage/repair/page.h"
 #include "storage/repair/resync_int.h"
 #include "storage/repair/throttle.h"
@@ -254,6 +255,8 @@ clear(struct pull *p, struct str after, const struct cl_resync_page *page,
 		arena_free(catalogs);
 		st_scratch_free(s);
 	}
+	if (x.unknown)
+		st_misplaced_unblock(p->node);
 	return ok;
 }
 
@@ -334,6 +337,8 @@ inventory_for(struct pull *p, const struct st_pass *pass)
 	engine_run(p->node->engine, ENGINE_LANE_POOL, ENGINE_READ,
 	    st_inventory_job, x);
 	st_throttle(p->group, x->bytes / COMPARED_PER_FETCHED);
+	if (x->unknown)
+		st_misplaced_unblock(p->node);
 	return x->unknown ? NULL : x;
 }
 

@@ -40,8 +40,11 @@ st_scrub_judge(struct st_opinion *o, size_t n)
 	for (size_t i = 0; i < n; i++) {
 		size_t same = 0;
 
+		/* A wrong replica only breaks a tie. Its sums still count a row
+		 * that it has lost, unlike those of a copy of its rows. */
 		for (size_t j = 0; j < n; j++)
-			same += !o[j].wrong && o[j].sum == o[i].sum;
+			if (o[j].sum == o[i].sum)
+				same += o[j].wrong ? 1 : n;
 		if (o[i].wrong || same <= most)
 			continue;
 		most = same;

@@ -14,6 +14,7 @@
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
 #include "storage/repair/corrupt.h"
+#include "storage/repair/misplaced.h"
 #include "storage/repair/page.h"
 #include "storage/repair/resync.h"
 #include "storage/rows/history_copy.h"
@@ -452,6 +453,8 @@ give_rows(struct giving *x)
 	list_del(&s->link);
 	arena_adopt(x->arena, s->arena);
 	if (why) {
+		if (r.unknown)
+			st_misplaced_unblock(x->node);
 		refuse(out, why, 0);
 		return;
 	}

@@ -513,6 +513,19 @@ st_books_touch(
 	st_books_put(b, key, row);
 }
 
+/* Damage can put a row with an ordered key into a hashed table. Uncounting it
+ * would leave a negative bucket there, which no rebuild resets. The extent of a
+ * dropped or unknown ordered table has slots too, but its rows are in buckets.
+ */
+static bool
+is_ordered_by_damage(
+    const struct st_books *b, const struct st_delta *d, struct str key)
+{
+	return cl_key_is_ordered(key) && !st_span_is_empty(d->extent.slots) &&
+	       !d->n_counted && !st_count_has_buckets(b->kv, d->table) &&
+	       !mutate("hashed_table_gets_bucket");
+}
+
 void
 st_books_drop(struct st_books *b, struct str key)
 {
@@ -522,6 +535,10 @@ st_books_drop(struct st_books *b, struct str key)
 
 	ASSERT(!b->probe.cursor);
 	b->replacing = 0;
+	if (d && is_ordered_by_damage(b, d, key)) {
+		kv_del(b->kv, KV_ROWS, key);
+		return;
+	}
 	if (!d || !take_out(b, key, t, &was))
 		return;
 	store(b, d, key, STR_NONE, was, STR_NONE);

@@ -259,6 +259,28 @@ st_buckets_sum(
 	st_bucket_walk_close(&w);
 }
 
+static bool
+agrees(const struct st_buckets *b, const struct st_bucket *stored,
+    const struct st_bucket *real)
+{
+	return !stored->malformed && memcmp(real->sums, stored->sums,
+					 b->n_sums * sizeof *real->sums) == 0;
+}
+
+bool
+st_bucket_is_right(
+    const struct st_buckets *b, struct str end, struct cl_key_range *keys)
+{
+	struct st_bucket stored, real;
+
+	/* Without its last byte, an end lies in the section of its bucket. */
+	find(b, end_before(b, str_of(end.p, end.len - 1), record_key(b, end)),
+	    &stored);
+	*keys = stored.keys;
+	real = read_items(b, stored.keys, INT64_MAX, false);
+	return agrees(b, &stored, &real);
+}
+
 /* ---- cutting and joining ---- */
 
 static bool
@@ -331,6 +353,19 @@ is_light(const struct st_buckets *b, const struct st_bucket *x)
 	return weight_of(b, x->sums) <= b->weight_max / JOIN_FRACTION;
 }
 
+/* A wrong bucket can count no item and still have some. It must not grow into
+ * another shard, where a later cut would hide its error from the rebuild. */
+static bool
+is_empty(const struct st_buckets *b, const struct st_bucket *x)
+{
+	struct st_bucket none;
+
+	if (x->sums[0] || mutate("bucket_error_travels"))
+		return !x->sums[0];
+	none = read_items(b, x->keys, 0, false);
+	return str_eq(none.keys.end, x->keys.end) && agrees(b, x, &none);
+}
+
 /* Returns whether the bucket has taken in the next one. */
 static bool
 join_next(const struct st_buckets *b, struct st_bucket *x)
@@ -344,7 +379,7 @@ join_next(const struct st_buckets *b, struct st_bucket *x)
 	both.keys.start = x->keys.start;
 	add(b, both.sums, x->sums);
 	if (!is_light(b, &both) || kv_failed(b->kv) ||
-	    (both.sums[0] && !is_in_one_shard(b, both.keys)))
+	    (!is_in_one_shard(b, both.keys) && !is_empty(b, &both)))
 		return false;
 	kv_del(b->kv, b->kind->records, record_key(b, x->keys.end));
 	store(b, &both);
@@ -464,8 +499,7 @@ st_buckets_recount(const struct st_buckets *b, const struct cl_extent *e,
 			*from = own.start;
 		find(b, start_of(b, *from), &stored);
 		real = read_items(b, stored.keys, INT64_MAX, true);
-		if (stored.malformed || memcmp(real.sums, stored.sums,
-					    b->n_sums * sizeof *real.sums) != 0)
+		if (!agrees(b, &stored, &real))
 			store(b, &real);
 		*from = real.keys.end;
 		*budget -= SEEK_WEIGHT + weight_of(b, real.sums);

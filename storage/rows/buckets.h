@@ -71,6 +71,10 @@ void st_bucket_walk_close(struct st_bucket_walk *w);
  * the range. */
 void st_buckets_sum(
     const struct st_buckets *b, struct cl_key_range range, uint64_t *sums);
+/* Whether the bucket with that end, which is not empty, has the sums of its
+ * items. Sets *keys to its range. */
+bool st_bucket_is_right(
+    const struct st_buckets *b, struct str end, struct cl_key_range *keys);
 
 /* ---- writing ---- */
 

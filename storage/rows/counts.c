@@ -366,6 +366,18 @@ st_count_buckets(struct kv *kv, struct arena *a, uint32_t table,
 	    ST_ROW_SUMS, shards, ST_BUCKET_WEIGHT};
 }
 
+bool
+st_count_has_buckets(struct kv *kv, uint32_t table)
+{
+	uint8_t room[KEY_MAX];
+	struct str prefix = count_key(room, table, CL_SLOT_ORDERED), k, v;
+	struct kv_cur *c = kv_open(kv, KV_META);
+	bool found = kv_seek(c, prefix, &k, &v) && str_has_prefix(k, prefix);
+
+	kv_close(c);
+	return found;
+}
+
 struct st_count
 st_count_range(
     struct kv *kv, struct arena *a, uint32_t table, struct cl_key_range rows)

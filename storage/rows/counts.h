@@ -75,6 +75,7 @@ void st_count_store_shared(
 enum { ST_SUM_KEYS, ST_SUM_BYTES, ST_SUM_ROWS, ST_SUM_DIGEST, ST_ROW_SUMS };
 struct st_buckets st_count_buckets(struct kv *kv, struct arena *a,
     uint32_t table, const struct cl_shards *shards);
+bool st_count_has_buckets(struct kv *kv, uint32_t table);
 
 /* Exact. It reads rows of at most two buckets, and none for a shard whose
  * bounds are older than a few seconds. */

@@ -65,7 +65,7 @@ st_index_entry_is_in(const struct cl_extent *e, const struct cl_index *def,
 		       st_extent_is_ordered(e); /* its slot is corrupt */
 	if (st_index_entry_pk(def, key, value, &pk))
 		return cl_extent_has(e, CL_SLOT_ORDERED, pk);
-	return !def->inverted || !st_terms_is_kind(key, ST_TERMS_SUMS);
+	return !st_span_is_empty(e->slots) || !st_terms_is_bucket(def, key);
 }
 
 void

@@ -111,7 +111,9 @@ measure_entry(uint64_t *sums, struct str key, struct str value)
 {
 	struct cur c = cur_of(value);
 
-	if (!cl_key_is_ordered(key) || cur_u8(&c) != ST_INDEX_FORMAT)
+	/* A damaged key may lie among those of chunks, which have no bucket. */
+	if (!cl_key_is_ordered(key) || cur_u8(&c) != ST_INDEX_FORMAT ||
+	    str_has_prefix(str_skip(key, CL_KEY_PREFIX + 1), CL_CHUNKS_FROM))
 		return;
 	for (uint32_t i = 0; c.left && i < ST_BUCKET_SUMS; i++)
 		sums[i] += cur_varint(&c);
@@ -139,6 +141,15 @@ st_terms_buckets(struct kv *kv, struct arena *a, const struct cl_index *def,
 	    ordered_prefix(a, def->id, ST_TERMS_ROW),
 	    ordered_prefix(a, def->id, ST_TERMS_SUMS), 1 + def->n_columns,
 	    shards, ST_BUCKET_WEIGHT};
+}
+
+bool
+st_terms_is_bucket(const struct cl_index *def, struct str key)
+{
+	return ex_index_is_search(def) && cl_key_is_ordered(key) &&
+	       st_terms_is_kind(key, ST_TERMS_SUMS) &&
+	       key.len > CL_KEY_PREFIX + 1 &&
+	       str_cmp(str_skip(key, CL_KEY_PREFIX + 1), CL_CHUNKS_FROM) <= 0;
 }
 
 void

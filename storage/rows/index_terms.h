@@ -81,6 +81,8 @@ void st_terms_stored_sums(struct kv *kv, struct arena *a,
 
 struct st_buckets st_terms_buckets(struct kv *kv, struct arena *a,
     const struct cl_index *def, const struct cl_shards *shards);
+/* Whether a bucket of the index can have that key. */
+bool st_terms_is_bucket(const struct cl_index *def, struct str key);
 /* Adds the sums of a range of primary keys, at the cost of st_count_range. */
 void st_terms_sums_of(struct kv *kv, struct arena *a,
     const struct cl_index *def, struct cl_key_range rows,

@@ -1,5 +1,6 @@
 #include "storage/rows/slice.h"
 
+#include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/event_log.h"
 #include "cluster/key.h"
@@ -143,12 +144,15 @@ owns(struct st_slice *s, uint16_t slot, struct str pk)
 	return true;
 }
 
-/* Passes a row of another group, and all that are known to follow it. */
+/* Passes a row of another group, and all that are known to follow it. Damage
+ * can give a row of a hashed table the slot of ordered keys. */
 static bool
 skip_rows(struct st_slice *s, struct str *k, struct str *v)
 {
-	bool ordered =
-	    cl_key_is_ordered(*k) || st_extent_is_ordered(&s->extent);
+	bool ordered = cl_key_is_ordered(*k)
+			   ? st_span_is_empty(s->extent.slots) ||
+				 mutate("damaged_slot_ends_walk")
+			   : st_extent_is_ordered(&s->extent);
 	struct cl_key_range run;
 
 	if (!s->skips_left--) {

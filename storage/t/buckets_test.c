@@ -376,7 +376,41 @@ the_record_has_its_vector(void)
 	run(RIG_MEM, format);
 }
 
+/* The second shard has an empty bucket. That of the first has lost its count.
+ */
+static void
+wrong_bucket_job(struct kv *kv, void *arg)
+{
+	struct st_buckets b = buckets_of(kv);
+	const struct str end = shard_list[1].start;
+	struct cl_key_range keys;
+	struct buf record;
+
+	(void)write_key(&b, &(struct batch){.action = PUT}, 0);
+	buf_init(&record, b.arena);
+	buf_str(&record, b.record_prefix);
+	buf_str(&record, end);
+	kv_put(kv, KV_META, buf_view(&record), STR("\1\0\0\0\0"));
+	tidy_job(kv, arg);
+	CHECK(!st_bucket_is_right(&b, end, &keys) && str_eq(keys.end, end));
+}
+
+static void
+wrong_bucket(struct rig *r)
+{
+	(void)r;
+	draw_shards(2);
+	run_job(wrong_bucket_job, NULL);
+}
+
+static void
+a_wrong_bucket_stays_in_its_shard(void)
+{
+	run(RIG_MEM, wrong_bucket);
+}
+
 CU_MAIN("buckets",
+    {"a_wrong_bucket_stays_in_its_shard", a_wrong_bucket_stays_in_its_shard},
     {"any_range_has_the_count_of_its_rows",
 	any_range_has_the_count_of_its_rows},
     {"buckets_come_and_go_with_their_rows",

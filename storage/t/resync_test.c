@@ -197,6 +197,8 @@ too_many_pages_ahead_have_to_wait(void)
 static void
 the_minority_is_odd(void)
 {
+	struct st_opinion copied[] = {
+	    {.sum = 1, .wrong = true}, {.sum = 2}, {.sum = 1}};
 	struct st_opinion same[] = {O(1, 0), O(1, 0), O(1, 0)};
 	struct st_opinion one[] = {O(1, 0), O(2, 0), O(1, 0)};
 	struct st_opinion leader[] = {O(1, 0), O(2, 0), O(2, 0)};
@@ -207,6 +209,7 @@ the_minority_is_odd(void)
 	struct st_opinion three[] = {O(1, 0), O(2, 0), O(3, 0)};
 
 	CHECK(st_scrub_judge(same, 3) == 0);
+	CHECK(st_scrub_judge(copied, 3) == 2 && !copied[2].odd);
 	CHECK(st_scrub_judge(one, 3) == 1 && one[1].odd);
 	CHECK(st_scrub_judge(leader, 3) == 1 && leader[0].odd);
 	CHECK(st_scrub_judge(two, 2) == 1 && two[1].odd);

@@ -2,8 +2,13 @@
 #include "base/metrics.h"
 #include "expr/pushdown/conversion.h"
 #include "regress/lib/cu.h"
+#include "storage/engine/checksums.h"
+#include "storage/engine/kv.h"
 #include "storage/raft/catalog.h"
+#include "storage/repair/misplaced.h"
 #include "storage/repair/recount.h"
+#include "storage/rows/books.h"
+#include "storage/rows/slice.h"
 #include "storage/runtime/clock.h"
 #include "storage/t/node_rig.h"
 #include "storage/task/rewrite.h"
@@ -183,6 +188,30 @@ lose_entry(uint32_t index, uint8_t from)
 	     ENGINE_OK);
 }
 
+/* The sum of all buckets stays the same. */
+static void
+move_bucket_job(struct kv *kv, void *arg)
+{
+	struct buf key;
+	struct str sums;
+
+	buf_init(&key, kv_scratch(kv));
+	cl_key_prefix(&key, *(uint32_t *)arg, CL_SLOT_ORDERED);
+	buf_be16(&key, 0xffff);
+	MUST(kv_get(kv, KV_INDEX, buf_view(&key), &sums));
+	sums = arena_str(key.arena, sums);
+	kv_del(kv, KV_INDEX, buf_view(&key));
+	key.p[key.len - 1] = 1;
+	kv_put(kv, KV_INDEX, buf_view(&key), sums);
+}
+
+static void
+run_job(void (*job)(struct kv *kv, void *arg), void *arg)
+{
+	MUST(engine_run(nr.node->engine, ENGINE_LANE_ANY, ENGINE_WRITE, job,
+		 arg) == ENGINE_OK);
+}
+
 static void
 check_index(struct rig *r, bool inverted)
 {
@@ -207,6 +236,9 @@ check_index(struct rig *r, bool inverted)
 	check_rebuilt(r, false);
 	if (inverted && !nr.ordered) {
 		lose_entry(id, 0xff); /* the sums of a slot */
+		check_rebuilt(r, false);
+	} else if (inverted) {
+		run_job(move_bucket_job, &id);
 		check_rebuilt(r, false);
 	}
 	lose_row(3);
@@ -334,7 +366,180 @@ a_late_page_does_not_bring_back_a_removed_copy(void)
 	nr_run(&nr, 1, late_page);
 }
 
+/* ---- damaged keys ---- */
+
+struct forgery {
+	uint32_t at;
+	uint8_t mask;
+	struct str key; /* as it is stored */
+};
+
+/* Returns a copy of the table's first row as it is stored. */
+static struct cl_row
+first_row(struct kv *kv)
+{
+	struct kv_cur *c = kv_open_stored(kv, KV_ROWS);
+	struct cl_row row;
+
+	MUST(kv_seek(c, str_of(key_of(0).p, 4), &row.key, &row.value));
+	row.key = arena_str(nr.r.arena, row.key);
+	row.value = arena_str(nr.r.arena, row.value);
+	kv_close(c);
+	return row;
+}
+
+static void
+forge_job(struct kv *kv, void *arg)
+{
+	const struct cl_row row = first_row(kv);
+	struct forgery *f = arg;
+
+	((uint8_t *)(uintptr_t)row.key.p)[f->at] ^= f->mask;
+	kv->ops->put(kv, KV_ROWS, f->key = row.key, row.value);
+}
+
+static void
+read_all_job(struct kv *kv, void *arg)
+{
+	struct kv_cur *c = kv_open(kv, KV_ROWS);
+	struct str k, v;
+
+	(void)arg;
+	for (bool more = kv_seek(c, STR("\0"), &k, &v); more;)
+		more = kv_next(c, &k, &v);
+	kv_close(c);
+}
+
+static void
+expect_gone_job(struct kv *kv, void *arg)
+{
+	struct str v;
+
+	CHECK(!kv->ops->get(kv, KV_ROWS, ((struct forgery *)arg)->key, &v));
+}
+
+static bool
+has_corrupt_replica(void)
+{
+	const struct st_group *g;
+
+	for (size_t at = 0; (g = st_group_next(nr.node, &at));)
+		if (g->resync.last_resort)
+			return true;
+	return false;
+}
+
+/* No rebuild would remove these rows, so they must not cause one. */
+static void
+impossible_keys(struct rig *r)
+{
+	struct forgery list[] = {{0, .mask = 1}, {2, .mask = 0x41},
+	    {4, .mask = 0x80}, {4, .mask = 0x10}, {5, .mask = 0x10}};
+
+	(void)r;
+	begin(1);
+	for (size_t i = 0; i < sizeof list / sizeof *list; i++) {
+		run_job(forge_job, &list[i]);
+		run_job(read_all_job, NULL);
+		MUST(!has_corrupt_replica());
+		CHECK(!recount(false).wrong_rows);
+		run_job(expect_gone_job, &list[i]);
+	}
+	run_job(forge_job, list);
+	st_misplaced_unblock(nr.node);
+	run_job(expect_gone_job, list);
+	CHECK(has_corrupt_replica());
+}
+
+static void
+rows_with_impossible_keys_are_removed(void)
+{
+	run_in_placements(impossible_keys, 3);
+}
+
+/* Stores the row with another slot and without a checksum. Returns its key. */
+static struct str
+put_in_slot(struct kv *kv, struct cl_row row, uint16_t slot)
+{
+	struct buf key, value;
+
+	buf_init(&value, nr.r.arena);
+	buf_be16(&value, slot);
+	buf_str(&value, str_skip(row.value, sizeof slot + ST_CHECKSUM_BYTES));
+	kv->ops->put(kv, KV_ROWS, row.key, buf_view(&value));
+	buf_init(&key, nr.r.arena);
+	cl_key_prefix(&key, table->id, slot);
+	buf_str(&key, str_skip(row.key, CL_KEY_PREFIX));
+	return buf_view(&key);
+}
+
+static void
+wrong_slots_job(struct kv *kv, void *arg)
+{
+	const struct cl_row row = first_row(kv);
+	struct st_books b;
+	struct st_slice walk;
+	struct str key, k, v;
+
+	(void)arg;
+	(void)put_in_slot(kv, row, cl_key_slot_of(key_of(0)) & 0x7fff);
+	CHECK(kv_get(kv, KV_ROWS, key_of(0), &v) && !v.len);
+	key = put_in_slot(kv, row, CL_SLOT_ORDERED);
+	st_slice_open(&walk, kv, nr.r.arena, nr.node->catalog.snap,
+	    (struct st_gid){table->placement, 1, 1});
+	CHECK(st_slice_seek_rows(&walk, table->id, STR_NONE, &k, &v));
+	st_slice_close(&walk);
+	st_books_open(&b, kv, nr.r.arena, nr.node->catalog.snap,
+	    (struct st_gid){table->placement, 0, 1}, NULL);
+	st_books_drop(&b, key);
+	st_books_close(&b);
+	CHECK(!kv_get(kv, KV_ROWS, key_of(0), &v));
+	CHECK(!st_count_has_buckets(kv, table->id));
+}
+
+static void
+wrong_slots(struct rig *r)
+{
+	(void)r;
+	nr.groups = 2;
+	begin(20);
+	run_job(wrong_slots_job, NULL);
+}
+
+static void
+a_wrong_slot_needs_no_checksum(void)
+{
+	nr_run(&nr, SLOTS, wrong_slots);
+}
+
+static void
+lost_object(struct rig *r)
+{
+	struct buf b;
+	struct str key;
+
+	begin(1);
+	buf_init(&b, r->arena);
+	cl_object_key(&b, CL_TABLE, table->id);
+	key = buf_view(&b);
+	run_job(lose_row_job, &key);
+	nr_node_stop(&nr);
+	nr_node(&nr);
+	CHECK(nr.told.failed);
+}
+
+static void
+a_catalog_that_has_lost_a_row_is_not_loaded(void)
+{
+	nr_run(&nr, 1, lost_object);
+}
+
 CU_MAIN("task",
+    {"rows_with_impossible_keys_are_removed",
+	rows_with_impossible_keys_are_removed},
+    {"a_wrong_slot_needs_no_checksum", a_wrong_slot_needs_no_checksum},
+    {"a_catalog_that_has_lost_a_row_is_not_loaded",
+	a_catalog_that_has_lost_a_row_is_not_loaded},
     {"a_written_hashed_table_is_recounted_in_pages",
 	a_written_hashed_table_is_recounted_in_pages},
     {"missing_and_stray_entries_are_found_in_pages",

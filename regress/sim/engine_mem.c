@@ -846,16 +846,25 @@ engine_mem_stored(
 }
 
 void
+engine_mem_each_stored(const struct engine_mem_disk *d, enum kv_file f,
+    void (*fn)(void *arg, struct str key, struct str val), void *arg)
+{
+	for (const struct mem_node *n = d->files[f].head->next[0]; n;
+	     n = n->next[0])
+		fn(arg, n->key, n->val);
+}
+
+void
 engine_mem_forge(struct engine_mem_disk *d, enum kv_file f, struct str key,
     struct str new_key, struct str stored)
 {
 	struct mem_node *n = find_stored(d, f, key);
 	struct str val = mem_pool_str(&d->pool, stored);
 
-	ASSERT(n && new_key.len == key.len);
+	ASSERT(n && (!new_key.len || new_key.len == key.len));
 	mem_map_unlink(&d->files[f], n);
-	memcpy((char *)(uintptr_t)n->key.p + CL_KEY_PREFIX,
-	    new_key.p + CL_KEY_PREFIX, key.len - CL_KEY_PREFIX);
+	if (new_key.len)
+		memcpy((char *)(uintptr_t)n->key.p, new_key.p, new_key.len);
 	mem_pool_put(&d->pool, n->val.p, n->val.len);
 	n->val = val;
 	mem_map_link(&d->files[f], n);
@@ -880,7 +889,7 @@ engine_mem_strip(struct engine_mem_disk *d, struct str key)
 	buf_init(&b, d->arena);
 	buf_put(&b, stored.p, at);
 	buf_str(&b, str_skip(stored, at + ST_CHECKSUM_BYTES));
-	engine_mem_forge(d, KV_ROWS, key, key, buf_view(&b));
+	engine_mem_forge(d, KV_ROWS, key, STR_NONE, buf_view(&b));
 }
 
 void

@@ -65,7 +65,11 @@ void engine_mem_damage(
 /* The bytes that are stored for a key, with slot and checksum; or none. */
 struct str engine_mem_stored(
     const struct engine_mem_disk *disk, enum kv_file f, struct str key);
-/* Gives that record a key of the same length, and these bytes. */
+/* As engine_mem_each, but with the keys and values as they are stored. */
+void engine_mem_each_stored(const struct engine_mem_disk *disk, enum kv_file f,
+    void (*fn)(void *arg, struct str key, struct str val), void *arg);
+/* Gives a record these bytes and, unless it is empty, a new stored key of the
+ * same length. */
 void engine_mem_forge(struct engine_mem_disk *disk, enum kv_file f,
     struct str key, struct str new_key, struct str stored);
 /* Removes a row's checksum, as if an earlier release had stored the row. */

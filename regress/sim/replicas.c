@@ -712,6 +712,7 @@ take_record(void *arg, struct str key, struct str val)
 struct stored_index {
 	struct str prefix;
 	uint32_t n_groups;
+	bool ordered; /* the table */
 	struct cl_extent *extents;
 	struct entries *sums;
 };
@@ -728,9 +729,14 @@ take_stored(void *arg, struct str key, struct str val)
 		return false;
 	if (cl_key_is_ordered(key) && st_index_entry_pk(def, key, val, &pk))
 		first = last = cl_shards_group(x->extents->shards, pk);
-	for (uint32_t i = first; i <= last && i < x->n_groups; i++)
-		if (st_index_entry_is_in(&x->extents[i], def, key, val))
+	for (uint32_t i = first; i <= last && i < x->n_groups; i++) {
+		struct cl_extent e = x->extents[i];
+
+		if (x->ordered)
+			e.slots = CL_SPAN_NONE;
+		if (st_index_entry_is_in(&e, def, key, val))
 			take_entry(&x->sums[i], key, val);
+	}
 	return true;
 }
 
@@ -804,6 +810,7 @@ index_wrong(const struct fleet *f, struct view *v, struct arena *a,
 	if (def->ordered)
 		return why; /* an entry table has no local entries */
 	x = (struct stored_index){.n_groups = p->n_slots,
+	    .ordered = t->u.table.ordered,
 	    .extents = NEW_N(a, struct cl_extent, p->n_slots)};
 	for (uint32_t i = 0; i < p->n_slots; i++)
 		x.extents[i] = extent_of(v, p, i, def->table);

@@ -38,7 +38,7 @@ extern const struct scenario scenario_doubt;
 extern const struct scenario scenario_copies, scenario_addresses,
     scenario_bootstrap;
 extern const struct scenario scenario_damage, scenario_corruption;
-extern const struct scenario scenario_tied_values;
+extern const struct scenario scenario_tied_values, scenario_damaged_keys;
 extern const struct scenario scenario_last_resort;
 extern const struct scenario scenario_torn_log;
 extern const struct scenario scenario_sick_disk, scenario_sick_link;

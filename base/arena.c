@@ -214,7 +214,7 @@ try_block(size_t size)
 	struct block *b =
 	    size >= LARGE && memory_limits_mappings() ? map_block(size) : NULL;
 
-	if (!b && (b = malloc(size)))
+	if (!b && (b = memory_allocate(size)))
 		b->mapped = false;
 	return b;
 }

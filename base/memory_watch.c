@@ -90,6 +90,12 @@ memory_watch(void)
 	(void)has_room(0);
 }
 
+void
+memory_measure(void)
+{
+	(void)has_room(0);
+}
+
 bool
 memory_take(size_t bytes)
 {

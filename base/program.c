@@ -18,6 +18,7 @@
 #include "base/memory.h"
 #include "base/metrics.h"
 #include "base/sandbox.h"
+#include "base/sanitize.h"
 #include "base/stop_timeout.h"
 #include "base/stream.h"
 #include "base/supervisor.h"
@@ -30,9 +31,24 @@
  * own thread returns free pages to the system, also while the program is idle.
  * Large blocks are reused like all others, which spares page faults.
  */
-const char *malloc_conf =
-    "background_thread:true,max_background_threads:1,dirty_decay_ms:2000,"
-    "oversize_threshold:0";
+#define MALLOC_CONF                                                            \
+	"background_thread:true,max_background_threads:1,dirty_decay_ms:2000," \
+	"oversize_threshold:0"
+const char *malloc_conf = MALLOC_CONF;
+
+/* jemalloc usually keeps the addresses of free pages. Under a limit on them, a
+ * shortage would then never end. This runs before any library allocates. */
+#if !WITH_ASAN && !WITH_TSAN
+static void
+configure_malloc(void)
+{
+	if (memory_mapping_limit())
+		malloc_conf = MALLOC_CONF ",retain:false";
+}
+
+__attribute__((section(".preinit_array"),
+    used)) static void (*const before_libraries)(void) = configure_malloc;
+#endif
 
 static struct {
 	bool starting; /* hooks may be added */

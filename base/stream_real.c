@@ -346,7 +346,7 @@ allocate(size_t bytes)
 {
 	void *p = malloc(bytes);
 
-	return p ? p : memory_reserve_spend(malloc, bytes);
+	return p ? p : memory_reserve_spend(memory_allocate, bytes);
 }
 
 void

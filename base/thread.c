@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/crash.h"
+#include "base/memory.h"
 #include "base/world_real.h"
 
 struct thread {
@@ -40,7 +41,7 @@ world_real_thread(
 	/* Signals are for the loop that asked for them. */
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	if (pthread_create(&t->id, NULL, thread_main, t) != 0) {
+	if (memory_start_thread(&t->id, NULL, thread_main, t) != 0) {
 		fprintf(stderr, "could not start thread %s\n", name);
 		abort();
 	}

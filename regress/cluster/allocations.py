@@ -6,11 +6,12 @@ import io
 import os
 import random
 import resource
+from concurrent.futures import ThreadPoolExecutor, wait
 
 import psycopg2
 
 from lib import Cluster, main
-from claims import check, claim, equal
+from claims import check, claim, equal, wait_for
 
 MB = 1 << 20
 TEXT = random.Random(1).randbytes(12 * MB).hex()
@@ -111,6 +112,59 @@ def a_gateway_survives_failed_allocations():
 @claim
 def a_node_survives_failed_allocations():
     check("53200" in sweep("nodes", [100]), "no statement reached the limit")
+
+
+def write_rows(cursor, first, batches):
+    """Returns how many rows were acknowledged. A batch has 1 MB."""
+    rows = 0
+    for i in range(first, first + batches):
+        state = outcome(cursor, f"insert into t select g, '{TEXT[:1000]}' "
+                                f"from generate_series({i}000, {i}999) g")
+        check(state in ("ok", "53200"), state)
+        rows += 1000 * (state == "ok")
+    return rows
+
+
+@claim
+def the_engine_survives_a_cache_that_does_not_fit():
+    os.environ.update(SKAIDB_THREADS="1", SKAIDB_STORAGE_CACHE="1GB")
+    with Cluster(nodes=1, gateways=1, groups=1) as cluster, \
+            ThreadPoolExecutor() as pool:
+        node = cluster.nodes[0]
+        node.terminate()
+        node.prefix = ["prlimit", f"--as={64 << 30}:"]
+        node.start()
+        cluster.wait_works()
+        cursor = cluster.connect().cursor()
+        cursor.execute("create table t (k int primary key, s text);"
+                       "create table small as select 'abc' s")
+        rows = write_rows(cursor, 1, 2)
+        # Little is left even when the server has released its reserve.
+        limit(node, node.status_kb("VmSize") * 1024 - 216 * MB)
+        writer = pool.submit(write_rows, cluster.connect().cursor(), 10, 150)
+        states = set()
+
+        def exhaust():
+            check(node.alive(), cluster.log_lines("node-1.log")[-3:])
+            states.add(outcome(cursor, STATEMENTS["filter"]))
+            return writer.done()
+
+        wait_for(exhaust, 240, "the rows are written")
+        equal(states - {"ok"}, {"53200"})
+        rows += writer.result()
+        check(rows > 100000, "only", rows, "rows were written")
+        # Now the system grants nothing more for a while.
+        limit(node, 1)
+        writer = pool.submit(write_rows, cluster.connect().cursor(), 200, 20)
+        wait([writer], timeout=3)
+        check(node.alive(), cluster.log_lines("node-1.log")[-3:])
+        limit(node, resource.RLIM_INFINITY)
+        rows += writer.result()
+        equal(outcome(cursor, STATEMENTS["filter"]), "ok")
+        node.kill()
+        node.start()
+        cluster.wait_works()
+        equal(cluster.query("select count(s) from t"), [(rows,)])
 
 
 if __name__ == "__main__":

@@ -31,6 +31,8 @@
 /* Most entries of the Raft log are deleted before a page of this size is full,
  * and so never reach the file. WiredTiger lowers it for a small cache. */
 #define LOG_PAGE_MAX "32MB"
+/* WiredTiger's default, in percent of the cache. */
+#define EVICTION_TARGET 80u
 
 const char *const st_wt_uris[KV_FILES] = {
     [KV_ROWS] = "file:rows.wt",
@@ -181,8 +183,9 @@ resize(void *arg)
 
 	snprintf(config, sizeof config,
 	    "cache_size=%" PRIu64 ",eviction_dirty_target=%" PRIu64
-	    ",eviction_dirty_trigger=%" PRIu64,
-	    x->cache_bytes, dirty_target(x->dirty_max), x->dirty_max);
+	    ",eviction_dirty_trigger=%" PRIu64 ",eviction_target=%u",
+	    x->cache_bytes, dirty_target(x->dirty_max), x->dirty_max,
+	    EVICTION_TARGET);
 	pthread_mutex_lock(&dirty_lock);
 	x->result = e->conn->reconfigure(e->conn, config);
 	if (x->result == 0)
@@ -203,6 +206,18 @@ st_wt_resize(struct st_wt *e, uint64_t cache_bytes)
 		LOG(e->world, LOG_ERROR, "engine", "resize_failed",
 		    "error=\"%s\"", wiredtiger_strerror(x.result));
 	return x.result == 0;
+}
+
+/* The engine refuses a target beyond a cache that has just been made smaller.
+ */
+void
+st_wt_evict_to(struct st_wt *e, uint64_t bytes)
+{
+	char config[64];
+
+	snprintf(config, sizeof config, "eviction_target=%" PRIu64,
+	    bytes ? bytes : EVICTION_TARGET);
+	(void)e->conn->reconfigure(e->conn, config);
 }
 
 /* ---- opening and closing ---- */
@@ -261,8 +276,13 @@ try_open(struct st_wt *e, struct arena *a, const char *more)
 		32,
 	    c->log_file_bytes, e->compressed ? ",compressor=snappy" : "",
 	    dirty_target(e->dirty_max), e->dirty_max, more);
+	int r;
 
-	return wiredtiger_open(e->conf.dir, &e->handler, config, &e->conn);
+	st_wt_protect_allocations();
+	r = wiredtiger_open(e->conf.dir, &e->handler, config, &e->conn);
+	/* Only now is Snappy loaded. */
+	st_wt_protect_allocations();
+	return r;
 }
 
 static struct err *
@@ -499,6 +519,7 @@ st_wt_open(struct st_wt *e, struct arena *a)
 	e->checkpointer = st_wt_checkpointer_start(e);
 	st_space_start(e->space, &reclaimer);
 	st_wt_sampling_start(e);
+	e->relief = st_wt_relief_start(e);
 	e->prefill = st_prefill_start(e->world, e->conf.dir);
 	return NULL;
 }
@@ -508,6 +529,7 @@ st_wt_close(struct st_wt *e)
 {
 	int r;
 
+	st_wt_relief_stop(e->relief);
 	st_wt_sampling_stop(e);
 	st_wt_checkpointer_stop(e->checkpointer);
 	st_prefill_stop(e->prefill);

@@ -46,6 +46,7 @@ struct st_wt {
 	_Atomic uint64_t committed;
 	struct st_prefill *prefill;
 	struct st_wt_checkpointer *checkpointer;
+	struct st_wt_relief *relief;
 	WT_SESSION *sampler; /* of the loop, for statistics */
 	struct timer sample_timer;
 	struct st_wt_page_reads {
@@ -88,6 +89,9 @@ struct err *st_wt_open(struct st_wt *e, struct arena *a);
 void st_wt_close(struct st_wt *e);
 /* As engine_ops.resize. */
 bool st_wt_resize(struct st_wt *e, uint64_t cache_bytes);
+/* Any thread: has the engine evict pages until so many bytes are left. 0
+ * restores the usual target, as a resize does. */
+void st_wt_evict_to(struct st_wt *e, uint64_t bytes);
 /* Logs WiredTiger's error `r` and ends the process. */
 _Noreturn void st_wt_die(const struct st_wt *e, const char *what, int r);
 
@@ -95,6 +99,17 @@ _Noreturn void st_wt_die(const struct st_wt *e, const char *what, int r);
 
 struct st_wt_checkpointer *st_wt_checkpointer_start(struct st_wt *e);
 void st_wt_checkpointer_stop(struct st_wt_checkpointer *c);
+
+/* ---- engine_wt_memory.c ---- */
+
+/* Sets the engine's reserve aside, and redirects the allocations of WiredTiger
+ * and Snappy, as far as these are loaded. It may be called again. */
+void st_wt_protect_allocations(void);
+
+/* ---- engine_wt_relief.c ---- */
+
+struct st_wt_relief *st_wt_relief_start(struct st_wt *e);
+void st_wt_relief_stop(struct st_wt_relief *r);
 
 /* ---- engine_wt_stats.c ---- */
 

@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/crash.h"
@@ -24,6 +25,9 @@
 #define REPLY_MAX  (UINT64_C(1) << 30)
 #define POLL_NS    200000
 #define IDLE_MAX   8
+#define STEP_MS    (SANDBOX_STEP_SECONDS * UINT64_C(1000))
+#define BRIEF_MS   250u
+#define DUE_MS     20u
 /* A child that has handled a larger message is ended to release its memory. */
 #define REUSE_BYTES (4u << 20)
 
@@ -34,7 +38,7 @@
 #define MACHINE_PART    4u
 
 struct limits {
-	uint64_t bytes, seconds; /* 0: none */
+	uint64_t bytes, ms; /* 0: none */
 };
 
 struct header {
@@ -46,7 +50,8 @@ struct header {
 static enum { IN_PLACE, PARENT, CHILD } role;
 static atomic_size_t memory_max, stretched_max;
 static _Thread_local bool inside;
-static time_t step_seconds; /* in a child: the request's time limit */
+/* In a child: the request's time limit, and when it arrived. */
+static uint64_t step_ms, begun_ms;
 
 struct child {
 	pid_t pid; /* 0: there is none */
@@ -127,6 +132,37 @@ send_message(int socket, struct header h, struct str body)
 	return true;
 }
 
+/* The texts of an error that may be NULL. */
+#define OPTIONAL_TEXTS(e)                                                      \
+	{                                                                      \
+		&(e)->detail, &(e)->hint, &(e)->context, &(e)->schema,         \
+		    &(e)->table, &(e)->column, &(e)->datatype,                 \
+		    &(e)->constraint                                           \
+	}
+
+static void
+put_texts(struct buf *reply, const struct err *e)
+{
+	const char *const *texts[] = OPTIONAL_TEXTS(e);
+
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+		buf_u8(reply, *texts[i] != NULL);
+		if (*texts[i])
+			buf_lenstr(reply, str_c(*texts[i]));
+	}
+}
+
+static struct err *
+get_texts(struct cur *reply, struct err *e)
+{
+	const char **texts[] = OPTIONAL_TEXTS(e);
+
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+		if (cur_u8(reply))
+			*texts[i] = arena_cstr(e->arena, cur_lenstr(reply));
+	return cur_ok(reply) ? e : crash_error(e->arena, 0);
+}
+
 void
 sandbox_put_error(struct buf *reply, const struct err *e)
 {
@@ -136,6 +172,7 @@ sandbox_put_error(struct buf *reply, const struct err *e)
 	buf_u8(reply, e->reason);
 	buf_put(reply, e->sqlstate, sizeof e->sqlstate - 1);
 	buf_lenstr(reply, str_c(e->message));
+	put_texts(reply, e);
 }
 
 struct err *
@@ -151,19 +188,50 @@ sandbox_get_error(struct arena *a, struct cur *reply)
 	message = cur_lenstr(reply);
 	if (!cur_ok(reply) || memchr(state.p, 0, state.len))
 		return crash_error(a, 0);
-	return err_because(
-	    ERR(a, arena_cstr(a, state), "%.*s", STR_FMT(message)), reason);
+	return get_texts(reply,
+	    err_because(ERR(a, arena_cstr(a, state), "%.*s", STR_FMT(message)),
+		reason));
 }
 
 /* ---- the child ---- */
 
+/* 0 stops the timer. */
+static void
+set_timer(uint64_t ms)
+{
+	const struct itimerval limit = {
+	    .it_value = {(time_t)(ms / 1000), (suseconds_t)(ms % 1000 * 1000)}};
+
+	(void)setitimer(ITIMER_PROF, &limit, NULL);
+}
+
 void
 sandbox_step(void)
 {
-	const struct itimerval limit = {.it_value = {step_seconds, 0}};
+	if (step_ms)
+		set_timer(step_ms);
+}
 
-	if (step_seconds)
-		(void)setitimer(ITIMER_PROF, &limit, NULL);
+/* This clock is cheap enough to read for each row. */
+static uint64_t
+coarse_ms(void)
+{
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+bool
+sandbox_reply_is_due(void)
+{
+	return role == CHILD && coarse_ms() - begun_ms >= DUE_MS;
+}
+
+bool
+sandbox_is_child(void)
+{
+	return role == CHILD;
 }
 
 bool
@@ -237,11 +305,15 @@ serve(int socket)
 		if (!receive(socket, &h, sizeof h) ||
 		    !receive_body(socket, a, h.bytes, &request))
 			return;
-		step_seconds = (time_t)h.limits.seconds;
+		step_ms = h.limits.ms;
+		begun_ms = coarse_ms();
 		arena_limit(a, h.limits.bytes ? h.limits.bytes + h.bytes : 0);
 		reply =
 		    run(a, (sandbox_fn *)((uintptr_t)sandbox_main + h.function),
 			request);
+		/* The rest of the time must not run out in the next request. */
+		if (step_ms)
+			set_timer(0);
 	}
 }
 
@@ -360,11 +432,15 @@ call(struct arena *a, sandbox_fn *fn, struct limits limits, struct str request,
 		if (exchange(c, a, fn, limits, request, reply))
 			return NULL;
 		ended_by = end_child(c);
+		if (ended_by == SIGPROF && limits.ms == BRIEF_MS)
+			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "the expression takes too long to evaluate on a "
+			    "storage node");
 		if (ended_by == SIGPROF)
 			return ERR(a, ERRCODE_QUERY_CANCELED,
 			    "an expression took more than %d seconds for one "
 			    "row on a storage node",
-			    (int)limits.seconds);
+			    (int)(limits.ms / 1000));
 	}
 	return crash_error(a, ended_by);
 }
@@ -385,17 +461,24 @@ struct err *
 sandbox_call(
     struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
 {
-	struct limits limits = {memory_max, SANDBOX_STEP_SECONDS};
+	struct limits limits = {memory_max, STEP_MS};
 
 	return call_unguarded(a, fn, limits, request, reply);
+}
+
+struct err *
+sandbox_call_brief(
+    struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
+{
+	return call_unguarded(
+	    a, fn, (struct limits){memory_max, BRIEF_MS}, request, reply);
 }
 
 struct err *
 sandbox_call_stretched(
     struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
 {
-	struct limits limits = {
-	    stretched_max, (uint64_t)STRETCH * SANDBOX_STEP_SECONDS};
+	struct limits limits = {stretched_max, STRETCH * STEP_MS};
 
 	return call_unguarded(a, fn, limits, request, reply);
 }

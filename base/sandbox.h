@@ -22,6 +22,10 @@ struct err *sandbox_call(struct arena *a, sandbox_fn *fn, struct str request,
  * limits or a slower processor than the one that admitted it. */
 struct err *sandbox_call_stretched(struct arena *a, sandbox_fn *fn,
     struct str request, struct str *reply) MUST_USE;
+/* The same for work that another process can take over. It fails with 0A000
+ * after a fraction of a second. */
+struct err *sandbox_call_brief(struct arena *a, sandbox_fn *fn,
+    struct str request, struct str *reply) MUST_USE;
 /* For a long call into a library that cannot poll. The caller polls its guard
  * meanwhile, and the child is killed if the region is abandoned. The sandbox's
  * limits do not apply. Fails with 53200 if no child can be started. If the
@@ -30,7 +34,11 @@ struct err *sandbox_call_cancellable(struct arena *a, sandbox_fn *fn,
     struct str request, struct str *reply) MUST_USE;
 /* In the function: begins a step. */
 void sandbox_step(void);
+/* In a function that can reply in parts, as a cheaper way than steps: whether
+ * the request has taken some milliseconds. Always false in place. */
+bool sandbox_reply_is_due(void);
 bool sandbox_is_inside(void);
+bool sandbox_is_child(void);
 /* Limits the arena that a child gives to the function. */
 void sandbox_limit(size_t bytes);
 /* Begins a step that may take only `us`, which is less than a second. The

@@ -100,7 +100,7 @@
 #define CL_FEATURE_DEFINED_OBJECTS 9u
 /* Further fields of older objects, such as UNLOGGED of a sequence. */
 #define CL_FEATURE_OBJECT_DETAILS 9u
-/* Hints, skips, trial runs, and the newer filters and programs of scans. */
+/* Hints, skips, suspicion, and the newer filters and programs of scans. */
 #define CL_FEATURE_SCAN_OPTIONS 9u
 /* Shards merge, and a placement is spread only when it grows. */
 #define CL_FEATURE_SHARD_MERGES 9u
@@ -248,6 +248,8 @@
 #define CL_FEATURE_WRITTEN_KEYS 11u
 /* A scan's filter can tolerate exceeded limits (expr/lenient.h). */
 #define CL_FEATURE_LENIENT_LIMITS 11u
+/* A scan says whether it runs on several nodes at once. */
+#define CL_FEATURE_FAN_OUT 11u
 /* Gateways report the users of relations, and schema changes wait for them. */
 #define CL_FEATURE_TABLE_USERS 11u
 /* Followers compute costly index entries before the append. */

@@ -24,6 +24,9 @@
 /* No hint: each page is to have the row counts that EXPLAIN ANALYZE shows. From
  * CL_FEATURE_MONITORING on. */
 #define CL_HINT_COUNT_ROWS 64u
+/* No hint: other nodes run the same expressions at the same time, so a crash
+ * could cost the quorum. From CL_FEATURE_FAN_OUT on. */
+#define CL_HINT_FAN_OUT 128u
 
 /* A node reads so many index entries at once. Of more, it lists the keys. */
 #define CL_ENTRIES_MANY 1000u

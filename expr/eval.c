@@ -17,7 +17,7 @@
 #include "expr/guarded.h"
 #include "expr/lenient.h"
 #include "expr/property.h"
-#include "expr/pushdown/trial.h"
+#include "expr/pushdown/sandboxed.h"
 #include "expr/scalar/oid.h"
 
 #define STACK_LOCAL 1024 /* about ten frames */
@@ -740,11 +740,13 @@ evaluate(void *arg)
 struct err *
 ex_eval(const struct ex_ctx *ctx, const struct expr *e, struct val *out)
 {
+	struct err *error;
+
 	set_null(out, e->type);
 	if (is_leaf(e))
 		return operand(ctx, e, 0, out);
-	if (ex_trials)
-		TRY(ex_trial_run(ctx, e));
+	if (ex_sandbox && ex_sandbox_eval(ctx, e, out, &error))
+		return error;
 	return ex_guarded(
 	    ctx->arena, ctx->env, evaluate, &(struct evaluation){ctx, e, out});
 }

@@ -2,7 +2,7 @@
 
 #include "cluster/catalog.h"
 #include "cluster/msg.h"
-#include "expr/pushdown/trial.h"
+#include "expr/pushdown/trust.h"
 #include "expr/scalar/integer.h"
 #include "expr/scalar/tid.h"
 

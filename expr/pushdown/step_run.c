@@ -11,6 +11,7 @@
 #include "expr/pushdown/filter.h"
 #include "expr/pushdown/groups.h"
 #include "expr/pushdown/keymap.h"
+#include "expr/pushdown/sandboxed.h"
 #include "expr/pushdown/step.h"
 
 #define MOVES_PER_CALL 65536u
@@ -51,6 +52,7 @@ struct ex_step_run {
 	const struct ex_filter *cond, *filter;
 	enum { BUILDING, PROBING, EMITTING, ENDED } phase;
 	struct output out;
+	bool dry; /* a copy for a dry run, which changes nothing shared */
 
 	struct ex_keymap *map; /* NULL: nothing is hashed */
 	struct hashed_row **chains, *newest;
@@ -131,6 +133,10 @@ emit(struct ex_step_run *r)
 		TRY(ex_filter_test(r->filter, &r->ctx, &passes));
 	if (!passes)
 		return NULL;
+	if (r->dry) {
+		ex_sandbox_note_outputs(&r->ctx, p);
+		return NULL;
+	}
 	if (p->kind == EX_PROGRAM_GROUP)
 		return emit_to_group(r);
 	for (uint32_t i = 0; i < p->n_keys; i++)
@@ -362,9 +368,10 @@ probe(struct ex_step_run *r)
 	place(r, 0, h->vals);
 	if (r->cond)
 		TRY(ex_filter_test(r->cond, &r->ctx, &matches));
-	h->matched |= matches;
+	h->matched |= matches && !r->dry;
 	/* One match decides these joins, so the row leaves its chain. */
-	if (matches && (join == EX_SIDE_SEMI || join == EX_SIDE_ANTI))
+	if (matches && !r->dry &&
+	    (join == EX_SIDE_SEMI || join == EX_SIDE_ANTI))
 		*r->next = h->same_key;
 	else
 		r->next = &h->same_key;
@@ -485,6 +492,42 @@ move(struct ex_step_run *r)
 	return r->phase == PROBING ? probe(r) : emit_unmatched(r);
 }
 
+/* Whether the next move only passes a row on. */
+static bool
+streams(const struct ex_step_run *r)
+{
+	if (r->state.need || r->phase == ENDED || r->out.draining ||
+	    r->out.writer.records.len >= r->limits.block_bytes)
+		return false;
+	if (r->step->kind == EX_STEP_COPY || r->phase == PROBING)
+		return true;
+	return r->phase == EMITTING &&
+	       (r->step->kind == EX_STEP_COMBINE
+		       ? r->emitted < ex_groups_count(r->groups)
+		       : r->newest && keeps_unmatched(r->step));
+}
+
+static void
+dry_run(void *arg)
+{
+	const struct ex_step_run *real = arg;
+	struct arena *a = arena_new(real->arena, "dry run");
+	struct ex_step_run r = *real;
+
+	r.dry = true;
+	r.input_row = arena_new(a, "row");
+	r.ctx.row = r.row =
+	    arena_dup(a, r.row, (r.step->width + 1) * sizeof *r.row);
+	for (uint32_t i = 0;
+	     i < EX_PREFETCH_ROWS && r.phase == real->phase && streams(&r);
+	     i++) {
+		arena_reset(r.ctx.arena);
+		if (move(&r))
+			break;
+	}
+	arena_free(a);
+}
+
 static struct err *
 make_moves(void *arg)
 {
@@ -493,6 +536,8 @@ make_moves(void *arg)
 	r->state.need = EX_NEEDS_NOTHING;
 	for (uint32_t i = 0; i < MOVES_PER_CALL && !r->state.need; i++) {
 		guard_poll();
+		if (ex_sandbox_wants_prefetch() && streams(r))
+			ex_sandbox_prefetch(dry_run, r);
 		arena_reset(r->ctx.arena);
 		TRY(move(r));
 	}

@@ -136,10 +136,8 @@ note_loser(struct ex_top *t)
 }
 
 struct err *
-ex_top_admits(struct ex_top *t, const struct ex_ctx *ctx, bool *yes)
+ex_top_may_admit(struct ex_top *t, const struct ex_ctx *ctx, bool *yes)
 {
-	const struct ex_program *p = t->p;
-	size_t group = 0;
 	bool loses = false;
 
 	*yes = false;
@@ -147,8 +145,19 @@ ex_top_admits(struct ex_top *t, const struct ex_ctx *ctx, bool *yes)
 		TRY(text_follows_loser(t, ctx, &loses));
 	if (loses)
 		return NULL;
-	TRY(ex_program_eval(ctx, p->keys[0].e, &t->first));
-	if (loses_at_once(t) || follows_loser(t))
+	TRY(ex_program_eval(ctx, t->p->keys[0].e, &t->first));
+	*yes = !loses_at_once(t) && !follows_loser(t);
+	return NULL;
+}
+
+struct err *
+ex_top_admits(struct ex_top *t, const struct ex_ctx *ctx, bool *yes)
+{
+	const struct ex_program *p = t->p;
+	size_t group = 0;
+
+	TRY(ex_top_may_admit(t, ctx, yes));
+	if (!*yes)
 		return NULL;
 	t->order.len = 0;
 	for (uint32_t i = 0; i < p->n_keys; i++) {

@@ -24,5 +24,9 @@ const struct val *ex_top_last_key(const struct ex_top *t);
 void ex_top_finish(struct ex_top *t);
 /* The rows are in no order before ex_top_finish. */
 struct cl_row ex_top_row(const struct ex_top *t, uint32_t i);
+/* The first step of ex_top_admits, which judges by the first key alone. It has
+ * no effect on later rows. */
+struct err *ex_top_may_admit(
+    struct ex_top *t, const struct ex_ctx *ctx, bool *yes);
 
 #endif

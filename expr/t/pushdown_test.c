@@ -7,6 +7,7 @@
 #include "expr/pushdown/groups.h"
 #include "expr/pushdown/keymap.h"
 #include "expr/pushdown/reader.h"
+#include "expr/pushdown/sandboxed.h"
 #include "expr/pushdown/sides.h"
 #include "expr/pushdown/top.h"
 #include "expr/pushdown/vector.h"
@@ -604,7 +605,72 @@ tuples_are_numbered_by_their_key_forms(void)
 	}
 }
 
-CU_MAIN("pushdown",
+static struct expr *
+call_on(const char *name, uint32_t type, const char *second)
+{
+	struct expr **args = NEW_N(calc_arena(), struct expr *, 2), *e;
+
+	args[0] = column(0, type);
+	args[1] = second ? calc_arg(second) : NULL;
+	MUST(!calc_bind(name, args, second ? 2 : 1, &e));
+	return e;
+}
+
+static bool
+is_complex(const char *name, uint32_t type, const char *second)
+{
+	return ex_untrusted_calls(call_on(name, type, second)) &
+	       EX_COMPLEX_CALLS;
+}
+
+static void
+everyday_calls_are_simple(void)
+{
+	CHECK(!is_complex("*", EX_NUMERIC, "numeric:2"));
+	CHECK(!is_complex("+", EX_DATE, "interval:1 day"));
+	CHECK(!is_complex("~~*", EX_TEXT, "text:a_"));
+	CHECK(!is_complex("->>", EX_JSONB, "text:a"));
+	CHECK(!is_complex("@>", EX_JSONB, "jsonb:1"));
+	CHECK(is_complex("->>", EX_JSON, "text:a"));
+	CHECK(is_complex("~", EX_TEXT, "text:a"));
+	CHECK(is_complex("regexp_like", EX_TEXT, "text:a"));
+	CHECK(is_complex("substring", EX_TEXT, "text:a"));
+	CHECK(is_complex("md5", EX_TEXT, NULL));
+	CHECK(is_complex("sqrt", EX_NUMERIC, NULL));
+}
+
+/* The third row divides by zero. */
+static void
+divide_rows(void *arg)
+{
+	for (int i = -2; i < 3; i++) {
+		struct val row = {EX_FLOAT8, .u.d = i}, v;
+		struct ex_ctx ctx = context(&row, 1);
+		struct err *e = ex_eval(&ctx, arg, &v);
+
+		if (!ex_sandbox->dry)
+			CHECK(i ? !e && (int)v.u.d == 8 / i
+				: err_is(e, ERRCODE_DIVISION_BY_ZERO));
+	}
+}
+
+static void
+a_prefetch_keeps_values_and_errors(void)
+{
+	struct expr *args[] = {calc_arg("float8:8"), column(0, EX_FLOAT8)}, *e;
+
+	MUST(!calc_bind("/", args, 2, &e));
+	ex_sandbox = ex_sandbox_new(calc_arena(), EX_ALL_CALLS);
+	divide_rows(e);
+	CHECK(ex_sandbox_wants_prefetch());
+	ex_sandbox_prefetch(divide_rows, e);
+	divide_rows(e);
+	CHECK(!ex_sandbox_wants_prefetch() && !ex_sandbox->failure);
+	ex_sandbox = NULL;
+}
+
+CU_MAIN("pushdown", {"everyday calls are simple", everyday_calls_are_simple},
+    {"a prefetch keeps values and errors", a_prefetch_keeps_values_and_errors},
     {"sides and plain keys keep their bytes",
 	sides_and_plain_keys_keep_their_bytes},
     {"packed lists keep their bytes", packed_lists_keep_their_bytes},

@@ -11,6 +11,7 @@
 #include "cluster/key.h"
 #include "cluster/resume.h"
 #include "cluster/row.h"
+#include "cluster/scan_hints.h"
 #include "cluster/shape.h"
 #include "expr/inverted/request.h"
 #include "expr/pushdown/filter.h"
@@ -264,8 +265,8 @@ feed_as_of(struct feed *st)
 		st->msg.since = snap->created;
 }
 
-/* A node that was lost during a call may have died of it. Nodes give the next
- * pages trial runs (doc/internals/crash-containment.md). */
+/* A node that was lost during a call may have died of it. Nodes evaluate the
+ * next pages in the sandbox (doc/internals/crash-containment.md). */
 static void
 feed_suspect(struct feed *st)
 {
@@ -301,6 +302,22 @@ scan_inherits_suspicion(const struct sql_scan *sc)
 	       world_mono_us(stmt->worker->world) < stmt->ops->suspect_until_us;
 }
 
+/* Eager scans run beside those of other partitions. */
+static bool
+feed_fans_out(const struct feed *st)
+{
+	const struct sql_scan *sc = st->scan;
+
+	for (size_t i = 0; i < sc->n; i++) {
+		const struct feed *other = sc->feeds[i];
+		bool replaced = other->done && !other->resumed;
+
+		if (other->leader != st->leader && !replaced)
+			return true;
+	}
+	return sc->what->eager && st->others;
+}
+
 static void
 feed_ask(struct feed *st)
 {
@@ -330,6 +347,9 @@ feed_ask(struct feed *st)
 	}
 	++*sc->src->base.round_trips;
 	st->msg.suspect = sc->suspect && st->tried < SUSPECT_ROWS;
+	if ((sc->filter.len || sc->program.len) && feed_fans_out(st) &&
+	    gw_has_level(sc->src->stmt, CL_FEATURE_FAN_OUT))
+		st->msg.hints |= CL_HINT_FAN_OUT;
 	st->msg.unsent = sc->local_filter ? 0 : sc->what->unsent;
 	gw_feed_ask_counts(st);
 	feed_as_of(st);

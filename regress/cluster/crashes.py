@@ -31,6 +31,9 @@ SCANS = ("select k from t where {f} = 1",
          "select sum({f} + w) from t join u using (k)",
          "select site from s where {f} = 1",
          "select max({f}) from s group by site")
+STEP = ("set skaidb.repartition = always; select count(*) from t "
+        "join u on t.v = u.w and {f} + w = 1")
+REWRITE = "alter table t alter v type bigint using {f}"
 CHANGE = "update t set v = {f} where k = 7"
 INDEXES = ("create index i on t ({f})",
            "create unique index i on t (k, {f})",
@@ -44,10 +47,11 @@ def having(sql, fault):
 
 
 @contextlib.contextmanager
-def loaded(nodes=3, groups=4, options=()):
+def loaded(nodes=3, groups=4, options=(), sharding=None):
     """With one group, a request goes to one node, which the cluster can lose."""
     with mock.patch.dict(os.environ, SKAIDB_STORAGE_REQUEST_MEMORY_MAX="64MB"), \
-            Cluster(nodes, 1, groups=groups, options=options) as cluster:
+            Cluster(nodes, 1, groups=groups, options=options,
+                    sharding=sharding) as cluster:
         if groups == 1:
             cluster.wait_voters(nodes)
         cluster.query(TABLES)
@@ -129,25 +133,30 @@ def a_fatal_request_ends_one_node_and_no_gateway():
 
 @claim
 @with_faults
-def a_fatal_scan_of_all_leaders_ends_no_node_twice():
-    with loaded() as cluster, ThreadPoolExecutor() as pool:
+def a_fatal_scan_of_all_leaders_ends_no_node():
+    def has_several_leaders():
+        return len({cluster.leader("select * from t where k = %d" % k)
+                    for k in range(1, 13)}) > 1
+
+    with loaded(sharding="hash") as cluster:
         cluster.query("update t set bad = 1")
-        scan = pool.submit(cluster.refusal, having(SCANS[0], "node overrun"))
-        ended = []
+        for i, sql in enumerate(SCANS + (STEP, REWRITE)):
+            wait_for(has_several_leaders, 60, "the leaders are spread")
+            fails(cluster, having(sql, ("node kill", "node overrun")[i % 2]))
+            check(all(n.alive() for n in cluster.nodes), "a node has ended:", sql)
+            equal(cluster.query("select sum(v) from t"), [(40,)])
+            # The nodes forget what they suspect.
+            restart(cluster, cluster.nodes)
 
-        def supervise():
-            done = scan.done()
-            for node in cluster.nodes:
-                if not node.alive():
-                    ended.append(node.name)
-                    node.start()
-            return done
 
-        wait_for(supervise, 60, "the scan ends")
-        check(scan.result().pgcode in ("XX000", "57P03"), scan.result())
-        check(ended and len(ended) == len(set(ended)), "these ended:", ended)
-        cluster.wait_works()
-        equal(cluster.query("select sum(v) from t"), [(40,)])
+@claim
+@with_faults
+def a_slow_call_in_the_sandbox_is_left_to_the_gateway():
+    with loaded(sharding="hash") as cluster:
+        cluster.query("update t set bad = 3600000 * bad")
+        equal(cluster.query(having(SCANS[2], "node stall")), [(3600000,)])
+        fails(cluster, having("set statement_timeout = '2s';" + SCANS[0], "spin"),
+              "57014")
 
 
 @claim

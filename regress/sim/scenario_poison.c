@@ -146,6 +146,11 @@ do_harm(struct client *c)
 	else
 		for (int i = 0; i < 2; i++)
 			expect(c, "XX000", requests[kind]);
+	/* The function is suspected now, and the bad row joins a batch. */
+	if (kind < 3 && !run->fleet->conf.ordered)
+		expect(c, NULL,
+		    "SELECT k FROM t WHERE skaidb_fault('request', bad) = 0 "
+		    "ORDER BY k LIMIT 6");
 }
 
 static void
@@ -183,5 +188,41 @@ const struct scenario scenario_poison = {
     .shape = poison_shape,
     .setup = poison_setup,
     .work = poison_work,
+    .check = poison_check,
+};
+
+/* ---- a scan that meets a bad row at every leader ---- */
+
+static void
+scan_shape(struct fleet_conf *f)
+{
+	poison_shape(f);
+	f->slots = f->min_groups = 8;
+}
+
+static void
+scan_work(struct client *c)
+{
+	static const char *const scans[] = {
+	    "SELECT k FROM t WHERE skaidb_fault('request', k) = 1",
+	    "SELECT sum(skaidb_fault('request', k)) FROM t",
+	    "SELECT k FROM t ORDER BY skaidb_fault('request', k) LIMIT 1"};
+
+	if (c->index != 1)
+		poison_work(c);
+	else if (fleet_ready(run->fleet))
+		expect(c, "XX000", scans[(run->opts.seed + rounds++) % 3]);
+}
+
+const struct scenario scenario_poison_scan = {
+    .name = "poison_scan",
+    .claim = "a scan that crashes at every leader leaves the quorum",
+    .clients = 3,
+    .faults_not = CHAOS_ALL,
+    .think_us = 50000,
+    .replication = 3,
+    .shape = scan_shape,
+    .setup = poison_setup,
+    .work = scan_work,
     .check = poison_check,
 };

@@ -774,7 +774,7 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_chunked_build, &scenario_rare_faults, &scenario_slot_advance,
     &scenario_slot_fence, &scenario_lost_group, &scenario_lost_shards,
     &scenario_lost_handover, &scenario_lost_range, &scenario_failover_wide,
-    &scenario_costly, NULL};
+    &scenario_costly, &scenario_poison_scan, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

@@ -1,8 +1,8 @@
 /* Runs a step (expr/pushdown/step.h). The request's fiber fetches the inputs
  * and stores the blocks, and all computing happens in engine threads. */
 #include "base/mutate.h"
+#include "expr/pushdown/sandboxed.h"
 #include "expr/pushdown/step.h"
-#include "expr/pushdown/trial.h"
 #include "storage/exchange/exchange.h"
 #include "storage/exchange/store.h"
 #include "storage/runtime/peer.h"
@@ -30,7 +30,8 @@ struct running {
 	struct ex_step_state state;
 	struct cursor cursors[2];
 	uint64_t calls;
-	bool suspect, advanced;
+	struct ex_sandbox *sandbox; /* or NULL */
+	bool advanced;
 	struct err *error;
 	uint32_t bucket; /* of the present sorted run */
 	struct cl_exchange_ran out;
@@ -47,17 +48,14 @@ static void
 advance_job(struct kv *kv, void *arg)
 {
 	struct running *s = arg;
-	struct ex_trials trials = {.arena = s->arena};
 
 	(void)kv;
 	if (s->advanced)
 		return;
 	s->advanced = true;
-	ex_trials = s->suspect ? &trials : NULL;
+	ex_sandbox = s->sandbox;
 	s->error = ex_step_advance(s->run, &s->state);
-	if (trials.failure)
-		s->error = trials.failure;
-	ex_trials = NULL;
+	ex_sandbox = NULL;
 }
 
 static struct err *
@@ -146,7 +144,12 @@ prepare(struct running *s)
 
 	TRY(ex_step_decode(s->arena, m->step, &s->step));
 	s->calls = ex_step_untrusted_calls(s->arena, s->step);
-	s->suspect = s->calls & st_suspects(n);
+	s->sandbox = ex_sandbox_new(
+	    s->arena, st_sandboxed_calls(n, s->calls, false, true));
+	if (s->sandbox) {
+		s->sandbox->env = &s->env;
+		s->sandbox->brief = s->sandbox->calls != EX_ALL_CALLS;
+	}
 	s->env = ex_env_default;
 	s->env.breathe = check_open;
 	s->env.arg = s->x;

@@ -254,6 +254,20 @@ take_selected(void *arg)
 	return NULL;
 }
 
+static void
+queue_selected(struct walk *w)
+{
+	const struct st_segment *g = w->cache.segment;
+
+	while (w->taken < w->stop && !w->ended) {
+		uint32_t row = w->selected.rows[w->taken++];
+
+		st_scan_take(w->scan, w->kv, st_segment_key(g, row),
+		    st_segment_value(g, row));
+		w->ended = st_scan_slice_ends(w->slice, ++*w->looked);
+	}
+}
+
 /* Takes batch[from..done), and returns how far it has come. */
 static uint32_t
 take_by_vectors(struct walk *w, uint32_t from, uint32_t done)
@@ -276,6 +290,8 @@ take_by_vectors(struct walk *w, uint32_t from, uint32_t done)
 		counted = w->stop - first;
 		s->count += counted;
 		s->at.returned += counted;
+	} else if (s->queue) {
+		queue_selected(w);
 	} else if (s->reader && !s->join) {
 		/* One guard saves each evaluation its own. */
 		e = ex_guarded(s->row, s->env,
@@ -451,8 +467,7 @@ st_scan_walk_keys(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 			     : ST_SEGMENT_ROWS};
 
 	if (!st_view_below(kv)->cached.cache || !s->ranged || !s->table ||
-	    s->index || s->series || s->on_trial || m->skip ||
-	    s->as_of.unapplied ||
+	    s->index || s->series || m->skip || s->as_of.unapplied ||
 	    m->flags & (CL_SCAN_REVERSE | CL_SCAN_VERSIONS))
 		return st_scan_walk_cursor(kv, sl, looked);
 	w.cache = st_segment_walk_open(kv, sl, NULL);

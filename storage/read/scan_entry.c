@@ -3,7 +3,6 @@
 #include "base/mutate.h"
 #include "cluster/scan_hints.h"
 #include "expr/index_cover.h"
-#include "expr/pushdown/trial.h"
 #include "expr/text/order_key.h"
 
 #define UNWANTED UINT32_MAX
@@ -69,6 +68,14 @@ is_testable(const struct st_scan *s, const struct expr *e, unsigned depth)
 	return true;
 }
 
+/* Only rows are queued for the sandbox. */
+static bool
+suits_entries(const struct st_scan *s, const struct expr *e)
+{
+	return is_testable(s, e, 0) &&
+	       !(s->sandboxed && ex_untrusted_calls(e) & s->sandboxed);
+}
+
 /* Only trusted calls may overtake an earlier condition. */
 static const struct ex_filter *
 entry_filter(const struct st_scan *s)
@@ -77,15 +84,15 @@ entry_filter(const struct st_scan *s)
 	struct expr **args;
 	uint32_t n = 0;
 
-	if (!all || s->on_trial || s->check_types)
+	if (!all || s->check_types)
 		return NULL;
 	if (all->node != EX_AND)
-		return all->node != EX_CONST && is_testable(s, all, 0)
+		return all->node != EX_CONST && suits_entries(s, all)
 			   ? ex_filter_of_part(s->arena, all, s->filter)
 			   : NULL;
 	args = NEW_N(s->arena, struct expr *, all->n_args);
 	for (uint32_t i = 0; i < all->n_args; i++)
-		if (is_testable(s, all->args[i], 0) &&
+		if (suits_entries(s, all->args[i]) &&
 		    (n == i || !ex_untrusted_calls(all->args[i])))
 			args[n++] = all->args[i];
 	return n ? ex_filter_of_part(s->arena,

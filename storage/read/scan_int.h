@@ -3,9 +3,10 @@
  * scan_run.c and scan_walk.c (slices), scan_gaps.c (runs of tombstones),
  * scan_keys.c (an index' rows by primary key), scan_candidates.c (rows that
  * several indexes name), scan_list.c (the keys that these two collect),
- * scan_row.c (what becomes of a row), scan_program.c and scan_join.c
- * (pushed-down work), scan_versions.c (raw rows for backups), scan_segments.c
- * and scan_cached.c (the scan cache). */
+ * scan_row.c (what becomes of a row), scan_queue.c (rows that wait for the
+ * sandbox), scan_program.c and scan_join.c (pushed-down work), scan_versions.c
+ * (raw rows for backups), scan_segments.c and scan_cached.c (the scan cache).
+ */
 #ifndef STORAGE_READ_SCAN_INT_H
 #define STORAGE_READ_SCAN_INT_H
 
@@ -16,6 +17,7 @@
 #include "expr/pushdown/filter.h"
 #include "expr/pushdown/program.h"
 #include "expr/pushdown/reader.h"
+#include "expr/pushdown/sandboxed.h"
 #include "storage/raft/serving.h"
 #include "storage/rows/gaps.h"
 #include "storage/rows/index.h"
@@ -95,8 +97,10 @@ struct st_scan {
 	struct ex_sides *sides;
 	uint32_t width; /* of a row with the columns of all joins */
 	const struct ex_reader *reader; /* NULL: rows are not decoded */
-	uint64_t calls;      /* of filter and program: ex_untrusted_calls */
-	bool on_trial;       /* they have trial runs (expr/pushdown/trial.h) */
+	uint64_t calls; /* of filter and program: ex_untrusted_calls */
+	uint64_t program_calls;
+	uint64_t
+	    sandboxed; /* expressions with these calls run in the sandbox */
 	bool computed_index; /* `index` is one (rows/derive.h) */
 	bool check_types;    /* values may have other types than are expected */
 	bool entries_only;   /* it counts index entries, and reads no row */
@@ -112,9 +116,9 @@ struct st_scan {
 	uint64_t scanned_max;
 	struct st_scan_run *run;
 	struct st_scan_list *list;
-	struct st_scan_batch *batch; /* scan_trial.c; of one slice */
-	uint32_t batch_rows;         /* the size of the next one, less 1 */
-	uint32_t batch_left;         /* the slice goes on for these rows */
+	struct ex_sandbox *sandbox;  /* NULL unless `sandboxed` is set */
+	struct st_scan_queue *queue; /* likewise */
+	bool slow_rows;              /* the queue's last batch took long */
 	struct st_scan_versions *versions; /* NULL unless m->since is set */
 	struct st_scan_series *series;     /* NULL: no time-series table */
 	struct st_as_of as_of;
@@ -247,6 +251,11 @@ struct st_scan_found {
 /* Copies the row into `a`, in the form that a page has. */
 struct cl_row st_scan_page_row(
     const struct st_scan *s, struct arena *a, const struct st_scan_found *f);
+/* Fills s->vals, or sets s->mismatch. Errors live in s->row. */
+struct err *st_scan_decode(
+    struct st_scan *s, struct kv *kv, const struct st_scan_found *f);
+/* Tests s->vals against the filter, if any. */
+struct err *st_scan_test(struct st_scan *s, bool *passes);
 /* Takes in a row that has passed the filter. Errors live in s->row. */
 struct err *st_scan_accept(
     struct st_scan *s, struct kv *kv, const struct st_scan_found *f);
@@ -289,7 +298,10 @@ const struct ex_top *st_scan_program_top(const struct st_scan *s);
 /* Takes in the row that s->vals holds. Errors live in s->row. */
 struct err *st_scan_program_take(
     struct st_scan *s, struct kv *kv, const struct st_scan_found *f);
-/* The same after the join, if any. */
+/* The same as a dry run (expr/pushdown/sandboxed.h). */
+void st_scan_program_dry_run(
+    struct st_scan *s, struct kv *kv, const struct st_scan_found *f);
+/* Either of them after the join, if any. */
 struct err *st_scan_program_row(
     struct st_scan *s, const struct val *row, uint32_t n);
 struct err *st_scan_join_open(struct st_scan *s, const struct cl_catalog *c);
@@ -412,11 +424,27 @@ enum cl_refusal st_scan_check_shards(
  * Returns true when all are done. */
 bool st_scan_count_shards(struct kv *kv, struct st_scan_slice *sl);
 
-/* ---- scan_trial.c ---- */
+/* ---- scan_queue.c ---- */
 
-/* Before a scan that is on trial evaluates a row: sets ex_trials->cleared. */
-void st_scan_trial_row(
-    struct st_scan *s, struct kv *kv, const struct st_scan_found *f);
+void st_scan_queue_open(struct st_scan *s);
+/* Copies a live row. One that is `confirmed` only lacks st_scan_program_take.
+ */
+void st_scan_enqueue(struct st_scan *s, struct kv *kv,
+    const struct st_scan_found *f, bool confirmed);
+/* Takes in the queued rows, if any. It may empty s->row. */
+void st_scan_drain(struct st_scan *s);
+/* The same before rows of which only the first few may be wanted. */
+void st_scan_queue_restart(struct st_scan *s);
+/* After a slice: whether it has failed at a row that only the queue may have
+ * made it read. If so, the caller runs it again, and it takes rows one by one.
+ */
+bool st_scan_queue_overran(struct st_scan *s);
+
+static inline bool
+st_scan_is_dry(const struct st_scan *s)
+{
+	return s->sandbox && s->sandbox->dry;
+}
 
 /* ---- scan_gaps.c ---- */
 

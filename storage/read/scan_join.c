@@ -220,6 +220,7 @@ st_scan_join(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
 		TRY(find_matches(s, kv, buf_view(&prefix), &m));
 	if (!m.too_many)
 		return join_matches(s, &m);
-	st_scan_add(s, st_scan_page_row(s, s->job, f));
+	if (!st_scan_is_dry(s))
+		st_scan_add(s, st_scan_page_row(s, s->job, f));
 	return NULL;
 }

@@ -31,7 +31,8 @@ st_scan_nearest_open(const struct st_scan *s, const struct st_scan_terms *t)
 	if (!p || p->kind != EX_PROGRAM_TOP || p->n_group_keys ||
 	    p->ties == EX_TIES_DENSE || p->keys[0].e->type != EX_FLOAT8 ||
 	    p->keys[0].order.desc || p->keys[0].order.nulls_first ||
-	    t->request.kind != EX_TERM_CANDIDATES || s->on_trial || s->series ||
+	    t->request.kind != EX_TERM_CANDIDATES ||
+	    s->sandboxed == EX_ALL_CALLS || s->series ||
 	    !ex_code_metric(t->index, &metric))
 		return NULL;
 	return ex_code_query_new(s->arena, metric, t->request.query.term);
@@ -154,6 +155,30 @@ may_read(struct batch *b)
 	return false;
 }
 
+struct ahead {
+	struct batch *batch;
+	const struct st_candidate *list;
+	uint32_t n;
+};
+
+/* The copy of the scan takes the counts and errors. */
+static void
+dry_run(void *arg)
+{
+	const struct ahead *x = arg;
+	struct batch *b = x->batch;
+	struct st_scan copy = *b->slice->scan;
+	struct str row;
+	struct val v;
+
+	for (uint32_t i = 0; i < x->n && i < READS_A_CHECK &&
+			     x->list[i].low <= b->nearest.bound;
+	     i++)
+		if (kv_get(b->kv, KV_ROWS, x->list[i].key, &row))
+			(void)st_scan_first_key(
+			    &copy, b->kv, x->list[i].key, row, &v);
+}
+
 /* Measures the candidates of a list until the rest cannot be among the nearest.
  */
 static bool
@@ -171,6 +196,9 @@ measure(struct batch *b, const struct st_selection *from)
 			continue;
 		if (!may_read(b))
 			return false;
+		if (ex_sandbox_wants_prefetch())
+			ex_sandbox_prefetch(dry_run,
+			    &(struct ahead){b, from->list + i, from->n - i});
 		if (!kv_get(b->kv, KV_ROWS, c.key, &row) ||
 		    !st_scan_first_key(s, b->kv, c.key, row, &v))
 			continue;

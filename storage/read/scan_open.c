@@ -1,6 +1,6 @@
 /* Checks what a scan request asks for, and prepares it for many rows. */
+#include "cluster/scan_hints.h"
 #include "expr/pushdown/sides.h"
-#include "expr/pushdown/trial.h"
 #include "expr/series/layout.h"
 #include "storage/read/scan_entry.h"
 #include "storage/read/scan_series.h"
@@ -11,6 +11,8 @@
 #define PAGE_BYTES_MAX     (768u << 10) /* and one row: still one frame */
 #define PAGE_BYTES_FEW     (16u << 10)
 #define BYTES_PER_ROW_READ 16u
+/* As ST_SCAN_CALL_US, for a slice that holds up only a thread for slow jobs. */
+#define SANDBOXED_CALL_US 1000000u
 
 struct err *
 st_scan_malformed(struct arena *a, const char *what)
@@ -146,12 +148,10 @@ read_program(struct st_scan *s, const struct cl_catalog *c, uint32_t width)
 		TRY(read_sides(s));
 	for (uint32_t i = 0; i < n; i++) {
 		TRY(note_columns(s, all[i], width));
-		s->calls |= ex_untrusted_calls(all[i]);
+		s->program_calls |= ex_untrusted_calls(all[i]);
 	}
-	for (uint32_t i = 0; i < j->n_prefix; i++) {
+	for (uint32_t i = 0; i < j->n_prefix; i++)
 		TRY(note_columns(s, j->prefix[i], s->wanted.n));
-		s->calls |= ex_untrusted_calls(j->prefix[i]);
-	}
 	return j->table ? st_scan_join_open(s, c) : NULL;
 }
 
@@ -201,10 +201,10 @@ static struct err *
 check_time(void *arg, struct arena *a)
 {
 	struct st_scan *s = arg;
+	uint64_t limit_us = s->sandbox ? SANDBOXED_CALL_US : ST_SCAN_CALL_US;
 
-	/* A suspect expression must not be left to the gateway. */
-	if (s->on_trial ||
-	    world_mono_us(s->node->world) < s->slice_us + ST_SCAN_CALL_US ||
+	if ((s->sandbox && !s->sandbox->brief) ||
+	    world_mono_us(s->node->world) < s->slice_us + limit_us ||
 	    ++s->late_checks < 3)
 		return NULL;
 	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
@@ -282,9 +282,9 @@ st_scan_open(
 	}
 	if (s->program)
 		TRY(read_program(s, c, width));
-	s->calls |= ex_untrusted_calls(filter);
-	s->on_trial =
-	    s->calls && (m->suspect || s->calls & st_suspects(s->node));
+	s->calls = s->program_calls | ex_untrusted_calls(filter);
+	s->sandboxed = st_sandboxed_calls(
+	    s->node, s->calls, m->suspect, m->hints & CL_HINT_FAN_OUT);
 	prepare_decoding(s, width);
 	st_scan_series_open(s, filter);
 	return NULL;
@@ -298,6 +298,8 @@ st_scan_begin(struct st_scan *s, struct arena *job)
 	s->slice = arena_new(job, "slice");
 	s->run = NEW(job, struct st_scan_run);
 	st_scan_list_open(s);
+	if (s->sandboxed)
+		st_scan_queue_open(s);
 }
 
 struct st_scan *

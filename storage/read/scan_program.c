@@ -93,13 +93,19 @@ st_scan_program_row(struct st_scan *s, const struct val *row, uint32_t n)
 	struct ex_groups *g = s->sink->groups;
 	uint32_t before;
 
+	if (st_scan_is_dry(s)) {
+		ex_sandbox_note_outputs(&ctx, s->program);
+		return NULL;
+	}
 	s->joined++;
 	if (!g)
 		return add_computed(s, &ctx);
 	before = ex_groups_count(g);
-	/* Trials and runs of samples refer to the present row. */
-	TRY(s->on_trial || s->series ? ex_groups_add(g, &ctx)
-				     : ex_groups_queue(g, &ctx));
+	/* A batch calls functions directly. Runs of samples refer to the
+	 * present row. */
+	TRY(s->program_calls & s->sandboxed || s->series
+		? ex_groups_add(g, &ctx)
+		: ex_groups_queue(g, &ctx));
 	if (ex_groups_count(g) != before || s->scanned % 16 == 0)
 		s->full |= st_scan_program_is_full(s);
 	return NULL;
@@ -143,6 +149,14 @@ offer_top(struct st_scan *s, const struct st_scan_found *f)
 	    .n_row = s->wanted.n};
 	bool admitted;
 
+	if (st_scan_is_dry(s)) {
+		uint64_t guesses = s->sandbox->guesses;
+
+		TRY(ex_top_may_admit(s->sink->top, &ctx, &admitted));
+		if (admitted && guesses == s->sandbox->guesses)
+			ex_sandbox_note_outputs(&ctx, s->program);
+		return NULL;
+	}
 	TRY(ex_top_admits(s->sink->top, &ctx, &admitted));
 	if (!admitted)
 		return NULL;
@@ -169,6 +183,18 @@ join_sides(struct st_scan *s)
 	return NULL;
 }
 
+static inline struct err *
+run_program(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
+{
+	if (s->sink->top)
+		return offer_top(s, f);
+	if (s->sides)
+		return join_sides(s);
+	if (s->join)
+		return st_scan_join(s, kv, f);
+	return st_scan_program_row(s, s->vals, s->wanted.n);
+}
+
 struct err *
 st_scan_program_take(
     struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
@@ -179,13 +205,18 @@ st_scan_program_take(
 		st_scan_add(s, st_scan_page_row(s, s->job, f));
 		return NULL;
 	}
-	if (s->sink->top)
-		return offer_top(s, f);
-	if (s->sides)
-		return join_sides(s);
-	if (s->join)
-		return st_scan_join(s, kv, f);
-	return st_scan_program_row(s, s->vals, s->wanted.n);
+	return run_program(s, kv, f);
+}
+
+void
+st_scan_program_dry_run(
+    struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
+{
+	uint64_t scanned = s->scanned;
+
+	if (!s->program->n_plain || !ex_program_leaves_plain(s->program, f->pk))
+		(void)run_program(s, kv, f);
+	s->scanned = scanned;
 }
 
 static struct err *

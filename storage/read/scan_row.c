@@ -121,6 +121,12 @@ decode(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
 	return NULL;
 }
 
+struct err *
+st_scan_decode(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
+{
+	return decode(s, kv, f);
+}
+
 /* The key of a row that was found by an index is its key there, and behind that
  * how long the primary key at its end is. */
 struct cl_row
@@ -178,6 +184,10 @@ st_scan_confirm(
 	for (uint32_t i = 0; i < n && !s->err; i++) {
 		struct st_scan_found f = found_of(rows[i]);
 
+		if (s->program_calls & s->sandboxed) {
+			st_scan_enqueue(s, kv, &f, true);
+			continue;
+		}
 		arena_reset(s->row);
 		s->err = decode(s, kv, &f);
 		if (!s->err)
@@ -185,6 +195,7 @@ st_scan_confirm(
 		if (s->err)
 			s->err = err_copy(s->job, s->err);
 	}
+	st_scan_drain(s);
 }
 
 static struct err *
@@ -212,6 +223,18 @@ st_scan_accept(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
 	return NULL;
 }
 
+struct err *
+st_scan_test(struct st_scan *s, bool *passes)
+{
+	struct ex_ctx ctx = {.arena = s->row,
+	    .env = s->env,
+	    .row = s->vals,
+	    .n_row = s->wanted.n};
+
+	*passes = true;
+	return s->filter ? ex_filter_test(s->filter, &ctx, passes) : NULL;
+}
+
 static inline struct err *
 test_row(
     struct st_scan *s, struct kv *kv, const struct st_scan_found *f, bool *yes)
@@ -220,12 +243,7 @@ test_row(
 	if (s->reader)
 		TRY(decode(s, kv, f));
 	if (s->filter && !s->mismatch) {
-		struct ex_ctx ctx = {.arena = s->row,
-		    .env = s->env,
-		    .row = s->vals,
-		    .n_row = s->wanted.n};
-
-		TRY(ex_filter_test(s->filter, &ctx, yes));
+		TRY(st_scan_test(s, yes));
 		s->removed += !*yes;
 	}
 	*yes &= !s->mismatch;
@@ -292,11 +310,13 @@ take_row(struct st_scan *s, struct kv *kv, struct str key, struct str pk,
 	}
 	if (cl_is_chunk(pk) && !(s->m->flags & CL_SCAN_VERSIONS))
 		return;
+	if (s->queue) {
+		st_scan_enqueue(s, kv, &f, false);
+		return;
+	}
 	/* Reading its chunks ends the engine's view of the row. */
 	if (h.flags & CL_ROW_LARGE)
 		f.value = arena_str(s->row, value);
-	if (s->on_trial)
-		st_scan_trial_row(s, kv, &f);
 	e = take_live(s, kv, &f);
 	if (e)
 		s->err = err_copy(s->job, e);

@@ -15,7 +15,6 @@
 #include "base/fiber.h"
 #include "base/mutate.h"
 #include "expr/pushdown/groups.h"
-#include "expr/pushdown/trial.h"
 #include "expr/table.h"
 #include "storage/engine/checksums.h"
 #include "storage/engine/sizing.h"
@@ -91,7 +90,7 @@ lane_of(const struct st_scan *s)
 static bool
 is_slow(const struct st_scan *s)
 {
-	if (s->on_trial)
+	if (s->sandbox)
 		return true;
 	if (s->terms)
 		return s->pooled &&
@@ -105,15 +104,25 @@ static void
 slow_slice(struct kv *kv, void *arg)
 {
 	struct st_scan *s = ((struct st_scan_slice *)arg)->scan;
-	struct ex_trials trials = {.arena = s->job};
 
-	ex_trials = s->on_trial ? &trials : NULL;
+	ex_sandbox = s->sandbox;
 	st_scan_slice(kv, arg);
-	ex_trials = NULL;
-	s->batch = NULL;
-	s->batch_left = 0;
-	if (trials.failure)
-		s->err = trials.failure;
+	ex_sandbox = NULL;
+}
+
+static enum engine_result
+run_slow_slice(struct st_scan_slice *sl, bool background)
+{
+	struct st_scan *s = sl->scan;
+	uint64_t lane = background && s->sandbox ? ENGINE_LANE_BACKGROUND
+						 : ENGINE_LANE_POOL;
+	enum engine_result result;
+
+	do
+		result = engine_run_slow(
+		    s->node->engine, lane, ENGINE_READ, slow_slice, sl);
+	while (st_scan_queue_overran(s));
+	return result;
 }
 
 /* Some first slices keep their length. Without a snapshot, only the rows of one
@@ -166,15 +175,14 @@ run_slice(struct st_scan *s, uint64_t rows_max, bool probes)
 	sl.before = *s;
 	sl.slow = is_slow(s);
 	if (sl.slow)
-		result = engine_run_slow(
-		    n->engine, ENGINE_LANE_POOL, ENGINE_READ, slow_slice, &sl);
+		result = run_slow_slice(&sl, background);
 	else
 		result = engine_run(n->engine,
 		    background ? ENGINE_LANE_BACKGROUND : lane_of(s),
 		    ENGINE_READ, st_scan_slice, &sl);
 	if (result == ENGINE_CORRUPT)
 		s->err = st_checksum_error(s->job);
-	if (s->late_checks)
+	if (s->late_checks && !s->sandbox)
 		n->no_scans_until_us = world_mono_us(n->world) + OFF_LOOP_US;
 	if (s->long_run)
 		st_scan_record_gap(s);
@@ -597,8 +605,8 @@ static uint64_t
 rows_to_probe(const struct st_scan *s)
 {
 	if (s->node->conf.engine_threads < 2 || !s->as_of.stamp || !s->ranged ||
-	    s->n_candidates || s->series || s->entries_only || s->on_trial ||
-	    s->m->limit || s->scanned_max != UINT64_MAX ||
+	    s->n_candidates || s->series || s->entries_only || s->m->limit ||
+	    s->scanned_max != UINT64_MAX ||
 	    s->m->flags & (CL_SCAN_REVERSE | CL_SCAN_VERSIONS))
 		return 0;
 	if (reads_list(s))

@@ -353,6 +353,31 @@ bind_arguments(const struct taking *t, uint32_t from, uint32_t end)
 	return true;
 }
 
+struct ahead {
+	const struct taking *taking;
+	uint32_t from;
+};
+
+static void
+dry_run(void *arg)
+{
+	const struct ahead *x = arg;
+	const struct taking *t = x->taking;
+	const struct st_scan *s = t->scan;
+
+	for (uint32_t i = x->from;
+	     i < t->run.n && i < x->from + EX_PREFETCH_ROWS; i++) {
+		bool yes = true;
+
+		arena_reset(t->ctx.arena);
+		if (load(t, i) || (s->filter && !s->series->steady_filter &&
+				      ex_filter_test(s->filter, &t->ctx, &yes)))
+			return;
+		if (yes && s->program)
+			ex_sandbox_note_outputs(&t->ctx, s->program);
+	}
+}
+
 /* Counts or aggregates the samples of the run, until the page is full. */
 static struct err *
 take_samples(struct taking *t)
@@ -364,6 +389,8 @@ take_samples(struct taking *t)
 	uint32_t i, end = 0, removed = 0;
 
 	for (i = 0; i < t->run.n && !s->full; i++) {
+		if (s->sandbox && i && s->sandbox->missed)
+			ex_sandbox_prefetch(dry_run, &(struct ahead){t, i});
 		if (i % RESET_SAMPLES == 0)
 			arena_reset(t->ctx.arena);
 		TRY(load(t, i));
@@ -444,6 +471,9 @@ st_scan_series_take(
 		return false;
 	t.run = st_series_run(r->cur, range_end(s, r));
 	if (t.run.n < 2)
+		return false;
+	st_scan_drain(s);
+	if (s->queue && st_scan_page_ends(s))
 		return false;
 	arena_reset(s->row);
 	t.ctx = (struct ex_ctx){.arena = arena_new(s->row, "samples"),

@@ -121,6 +121,7 @@ st_skipper_wants(struct st_skipper *k, struct str key)
 
 	/* Each prefix has a key that is read, at which the slice can end. */
 	if (!st_skipper_passes(k, key)) {
+		st_scan_queue_restart(s);
 		arena_reset(s->row);
 		enter_prefix(k, rest);
 		s->at.returned = 0;

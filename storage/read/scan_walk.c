@@ -212,9 +212,7 @@ st_scan_slice_ends(const struct st_scan_slice *sl, uint64_t looked)
 
 	if (st_scan_page_ends(s) || looked >= sl->rows_max)
 		return true;
-	if (s->batch_left)
-		return false;
-	if (looked % 64 == 63 || s->batch)
+	if (looked % 64 == 63 || s->slow_rows)
 		return world_mono_us(s->node->world) >= sl->until_us;
 	/* The first rows tell whether their expressions are expensive.
 	 * Otherwise a few rows are read at one moment, however long the slice
@@ -295,6 +293,10 @@ walk_index(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 	struct st_scan *s = sl->scan;
 	uint64_t rows_max = sl->rows_max, until_us = sl->until_us;
 
+	/* take_back must not undo the rows of an earlier walk. */
+	st_scan_drain(s);
+	if (s->err || s->end || s->mismatch)
+		return false;
 	if (mutate("index_walked_in_pages"))
 		return st_scan_walk_cursor(kv, sl, looked);
 	if (s->pooled && s->entries_only && !s->at.begun) {
@@ -308,6 +310,7 @@ walk_index(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 
 		s->tentative = s->program != NULL;
 		done = st_scan_walk_cursor(kv, sl, &own);
+		st_scan_drain(s);
 		*looked += own;
 		if (done && s->tentative)
 			st_scan_confirm(s, kv, before.n_rows, before.bytes);
@@ -559,6 +562,7 @@ st_scan_slice(struct kv *kv, void *arg)
 		slice_ordered(kv, sl);
 	else if (!slice_counted(kv, sl))
 		slice_by_slot(kv, sl);
+	st_scan_drain(s);
 	if (s->program && !s->err)
 		st_scan_program_flush(s);
 	if (s->series)

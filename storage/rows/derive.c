@@ -7,7 +7,7 @@
 #include "base/mutate.h"
 #include "base/sandbox.h"
 #include "cluster/msg.h"
-#include "expr/pushdown/trial.h"
+#include "expr/pushdown/trust.h"
 
 #define REPLY_BYTES (4u << 20)
 

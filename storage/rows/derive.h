@@ -1,5 +1,5 @@
 /* Computes in the sandbox what rows have in a *computed* index: one that is
- * inverted, or calls an untrusted function (expr/pushdown/trial.h). A job that
+ * inverted, or calls an untrusted function (expr/pushdown/trust.h). A job that
  * does so must be submitted as slow (base/engine.h). */
 #ifndef STORAGE_ROWS_DERIVE_H
 #define STORAGE_ROWS_DERIVE_H

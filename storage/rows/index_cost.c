@@ -3,7 +3,7 @@
 #include "base/guard.h"
 #include "expr/func.h"
 #include "expr/large.h"
-#include "expr/pushdown/trial.h"
+#include "expr/pushdown/trust.h"
 #include "storage/rows/derive.h"
 
 #define LONG_BYTES (32u << 10)

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "expr/pushdown/trust.h"
 #include "storage/rows/culprit.h"
 
 #define SUSPECTED_US UINT64_C(600000000)
@@ -14,6 +15,16 @@ st_suspects(const struct st_node *n)
 	return n->suspects && world_mono_us(n->world) < n->suspects_until_us
 		   ? n->suspects
 		   : 0;
+}
+
+uint64_t
+st_sandboxed_calls(
+    const struct st_node *n, uint64_t calls, bool repeated, bool fans_out)
+{
+	if (calls && (repeated || calls & st_suspects(n)))
+		return EX_ALL_CALLS;
+	return fans_out && !mutate("fan_out_trusted") ? calls & EX_COMPLEX_CALLS
+						      : 0;
 }
 
 void
@@ -35,6 +46,6 @@ st_suspects_note(
 	    e->message);
 	if (mutate("crash_forgotten"))
 		return;
-	n->suspects = st_suspects(n) | calls;
+	n->suspects = st_suspects(n) | (calls & ~EX_COMPLEX_CALLS);
 	n->suspects_until_us = world_mono_us(n->world) + SUSPECTED_US;
 }

@@ -9,7 +9,7 @@
 #include "cluster/chunk.h"
 #include "expr/guarded.h"
 #include "expr/pushdown/import.h"
-#include "expr/pushdown/trial.h"
+#include "expr/pushdown/sandboxed.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/link.h"
 #include "storage/runtime/yield.h"
@@ -53,7 +53,7 @@ struct page {
 	struct ex_import import;
 	struct st_inserts inserts;
 	struct ex_env env;
-	bool suspect; /* expressions get trial runs */
+	bool suspect; /* expressions run in the sandbox */
 	uint64_t row_begun_us;
 
 	size_t batch_bytes;
@@ -257,8 +257,8 @@ import_rows(void *arg)
 		p->row_begun_us = 0;
 		TRY(ex_import_row(
 		    &p->import, p->scratch, row->key, row->value));
-		if (ex_trials && ex_trials->failure)
-			return ex_trials->failure;
+		if (ex_sandbox && ex_sandbox->failure)
+			return ex_sandbox->failure;
 		p->copied += !cl_is_chunk(row->key);
 	}
 	return NULL;
@@ -283,14 +283,13 @@ static void
 import_job(struct kv *kv, void *arg)
 {
 	struct page *p = arg;
-	struct ex_trials trials = {.arena = p->arena};
 
 	(void)kv;
 	if (p->error)
 		return;
-	ex_trials = p->suspect ? &trials : NULL;
+	ex_sandbox = ex_sandbox_new(p->arena, p->suspect ? EX_ALL_CALLS : 0);
 	p->error = ex_guarded(p->arena, &p->env, import_rows, p);
-	ex_trials = NULL;
+	ex_sandbox = NULL;
 }
 
 /* ---- in the request's fiber ---- */

@@ -11,9 +11,10 @@
 #include "expr/index.h"
 #include "expr/large.h"
 #include "expr/pushdown/conversion.h"
-#include "expr/pushdown/trial.h"
+#include "expr/pushdown/sandboxed.h"
 #include "expr/table.h"
 #include "storage/raft/catalog.h"
+#include "storage/runtime/suspects.h"
 #include "storage/runtime/yield.h"
 #include "storage/task/inserts.h"
 
@@ -40,7 +41,7 @@ struct copy {
 	struct arena *arena, *batch, *scratch; /* below a root */
 	struct ex_env env;
 	struct ex_converter converter;
-	bool suspect; /* expressions get trial runs */
+	struct ex_sandbox *sandbox; /* or NULL */
 	uint64_t row_begun_us;
 
 	const struct cl_row *source;
@@ -104,18 +105,48 @@ no_chunks(void *arg, struct str pk, struct str row)
 }
 
 static struct err *
+compute_row(
+    struct copy *c, struct cl_row stored, struct val **vals, struct cl_row *new)
+{
+	const struct ex_converter *v = &c->converter;
+	struct arena *a = c->scratch;
+	struct val *old = NEW_N(a, struct val, v->n_reads);
+
+	TRY(ex_table_read_stored(
+	    a, v->from, stored.key, stored.value, v->reads, v->n_reads, old));
+	TRY(ex_convert_values(v, a, old, vals));
+	TRY(ex_convert_check(v, a, *vals));
+	return ex_convert_encode(v, a, *vals, &new->key, &new->value);
+}
+
+static void
+dry_run(void *arg)
+{
+	struct copy *c = arg;
+
+	for (uint32_t i = c->next;
+	     i < c->n_rows && i < c->next + EX_PREFETCH_ROWS; i++) {
+		struct cl_row old = c->source[i], new;
+		struct val *vals;
+
+		if (cl_key_is_chunk(old.key))
+			continue;
+		arena_reset(c->scratch);
+		c->row_begun_us = 0;
+		old.key = str_skip(old.key, CL_KEY_PREFIX);
+		(void)compute_row(c, old, &vals, &new);
+	}
+}
+
+static struct err *
 convert_row(struct copy *c, struct row *row, struct str stored)
 {
 	const struct ex_converter *v = &c->converter;
 	struct arena *a = c->scratch;
-	struct val *old = NEW_N(a, struct val, v->n_reads), *vals;
+	struct val *vals;
 	struct cl_row new;
 
-	TRY(ex_table_read_stored(
-	    a, v->from, row->key, stored, v->reads, v->n_reads, old));
-	TRY(ex_convert_values(v, a, old, &vals));
-	TRY(ex_convert_check(v, a, vals));
-	TRY(ex_convert_encode(v, a, vals, &new.key, &new.value));
+	TRY(compute_row(c, (struct cl_row){row->key, stored}, &vals, &new));
 	if (new.value.len > ex_large_target(v->to) ||
 	    new.value.len > v->def->row_max)
 		TRY(ex_large_pack(
@@ -138,12 +169,14 @@ convert_rows(void *arg)
 
 		if (cl_key_is_chunk(old->key))
 			continue;
+		if (ex_sandbox_wants_prefetch())
+			ex_sandbox_prefetch(dry_run, c);
 		arena_reset(c->scratch);
 		c->row_begun_us = 0;
 		row->key = str_skip(old->key, CL_KEY_PREFIX);
 		row->declined = convert_row(c, row, old->value) != NULL;
-		if (ex_trials && ex_trials->failure)
-			return ex_trials->failure;
+		if (ex_sandbox && ex_sandbox->failure)
+			return ex_sandbox->failure;
 	}
 	return NULL;
 }
@@ -167,12 +200,11 @@ static void
 convert_job(struct kv *kv, void *arg)
 {
 	struct copy *c = arg;
-	struct ex_trials trials = {.arena = c->arena};
 
 	(void)kv;
-	ex_trials = c->suspect ? &trials : NULL;
+	ex_sandbox = c->sandbox;
 	c->error = ex_guarded(c->arena, &c->env, convert_rows, c);
-	ex_trials = NULL;
+	ex_sandbox = NULL;
 }
 
 /* ---- writing ---- */
@@ -231,8 +263,8 @@ write_entries(struct copy *c)
 
 /* ---- the page ---- */
 
-static bool
-calls_untrusted(const struct ex_converter *v)
+static uint64_t
+untrusted_calls(const struct ex_converter *v)
 {
 	uint64_t calls = 0;
 
@@ -243,7 +275,7 @@ calls_untrusted(const struct ex_converter *v)
 	for (uint32_t i = 0; i < v->n_indexes; i++)
 		calls |= ex_index_untrusted_calls(
 		    ex_index_definition(v->indexes[i]));
-	return calls != 0;
+	return calls;
 }
 
 /* Sets `empty` to a list without inserts. */
@@ -278,9 +310,9 @@ prepare(struct copy *c, struct st_inserts *empty)
 	    c->converter.adds_hidden_key)
 		return ERR(c->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed page of a table rewrite");
-	/* The first attempt may have ended its node. */
-	c->suspect =
-	    m->flags & CL_PAGE_REPEATED && calls_untrusted(&c->converter);
+	c->sandbox = ex_sandbox_new(c->arena,
+	    st_sandboxed_calls(c->node, untrusted_calls(&c->converter),
+		m->flags & CL_PAGE_REPEATED, true));
 	return NULL;
 }
 

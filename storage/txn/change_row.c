@@ -13,7 +13,7 @@
 #include "expr/guarded.h"
 #include "expr/index.h"
 #include "expr/pushdown/change.h"
-#include "expr/pushdown/trial.h"
+#include "expr/pushdown/sandboxed.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
 #include "storage/raft/lease.h"
@@ -140,7 +140,7 @@ struct evaluation {
 	struct str pk, old;
 	struct ex_changed to;
 	enum ex_change_result result;
-	struct ex_trials trials;
+	struct ex_sandbox *sandbox; /* of a trial run */
 };
 
 /* An updated row without a key in a local index would make that index fail. */
@@ -269,7 +269,7 @@ evaluate(struct changing *c, struct str old)
 	return v.result;
 }
 
-/* ---- the trial run (expr/pushdown/trial.h) ---- */
+/* ---- the trial run (expr/pushdown/sandboxed.h) ---- */
 
 static uint64_t
 untrusted_calls(const struct changing *c)
@@ -294,10 +294,10 @@ trial_job(struct kv *kv, void *arg)
 	struct evaluation *v = arg;
 
 	(void)kv;
-	ex_trials = &v->trials;
+	ex_sandbox = v->sandbox;
 	if (ex_guarded(v->ctx->arena, NULL, compute_row, v))
 		v->result = EX_CHANGE_DECLINED;
-	ex_trials = NULL;
+	ex_sandbox = NULL;
 }
 
 /* The job gets its own copy of the change, whose call sites allocate. */
@@ -312,7 +312,7 @@ run_trial(struct changing *c, uint64_t calls)
 	    .catalog = st_catalog_pin(n, s->arena),
 	    .pk = c->pk,
 	    .old = arena_str(s->arena, head ? head->write.value : c->stored),
-	    .trials = {.arena = s->arena}};
+	    .sandbox = ex_sandbox_new(s->arena, EX_ALL_CALLS)};
 	struct ex_change *copy;
 
 	v.table = cl_catalog_table(v.catalog, c->table);
@@ -322,8 +322,8 @@ run_trial(struct changing *c, uint64_t calls)
 		engine_run_slow(
 		    n->engine, ENGINE_LANE_POOL, ENGINE_READ, trial_job, &v);
 	}
-	c->crashed = crash_is_error(v.trials.failure);
-	st_suspects_note(n, v.trials.failure, c->table, calls);
+	c->crashed = crash_is_error(v.sandbox->failure);
+	st_suspects_note(n, v.sandbox->failure, c->table, calls);
 	st_scratch_free(s);
 }
 

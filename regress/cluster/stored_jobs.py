@@ -119,6 +119,43 @@ def a_backup_and_a_restore_continue_from_their_checkpoints() -> None:
 
 
 @claim
+def a_restore_that_translates_keys_continues_from_its_checkpoint() -> None:
+    def counted(request):
+        reply = slow(request)
+        sizes.append(len(reply[2]))
+        return reply
+
+    sizes: list[int] = []
+    with MockS3() as s3, ThreadPoolExecutor() as pool, \
+            Source(2, 2, groups=1, **s3.settings()) as c:
+        c.query("create extension pgcrypto; create type e as enum ('a', 'b');"
+                "create table named (); create role r;"
+                "create table t (k int, c regclass, e e, r regrole, v bytea,"
+                " primary key (k, c, e)); grant select on t to r")
+        c.query("insert into t select g, 'named', 'b', 'r', gen_random_bytes(1000)"
+                " from generate_series(1, 6000) g")
+        c.query("select skaidb.split('t', 12)")
+        expected = c.query(CONTENT % "t")
+        c.query("backup to %s", (s3.url("b"),))
+        c.query("drop table t, named; drop type e; drop role r;"
+                "create table named (); create type e as enum ('x', 'a', 'b')")
+        slow = SlowFiles(s3, "GET")
+        s3.fault = counted
+        pool.submit(at_victim, c, f"restore table t from '{s3.url('b')}'")
+        check(slow.halfway.wait(90), slow.files)
+        c.gateways[1].kill()
+        sizes.clear()
+        slow.released.set()
+        c.query("create table unrelated ()")
+        await_end(c, "completed")
+        equal(c.query(CONTENT % "t"), expected)
+        rest = sum(sizes)
+        sizes.clear()
+        c.query(f"restore table t from '{s3.url('b')}' as u")
+        check(rest < 0.9 * sum(sizes), "it has started again:", rest, sum(sizes))
+
+
+@claim
 def a_scheduled_backup_and_a_base_continue_from_their_checkpoints() -> None:
     with MockS3() as s3, Source(2, 2, groups=1, **s3.settings()) as c:
         fill(c, 12)
@@ -255,12 +292,15 @@ def a_gateway_without_the_key_leaves_a_backup_to_others() -> None:
 def a_restore_starts_over_or_is_undone() -> None:
     with MockS3() as s3, Source(1, 2, groups=1, **s3.settings()) as c:
         c.query("create table t (k regclass primary key, v int unique);"
-                "insert into t values ('pg_class', 1), ('pg_type', 2)")
+                "create table named ();"
+                "insert into t values ('pg_class', 1), ('named', 2)")
+        expected = c.query(CONTENT % "t")
         c.query("backup to %s", (s3.url("b"),))
         restore = f"restore table t from '{s3.url('b')}' as "
         kill_during(c, s3, restore + "u", "loading%")
+        c.query("drop table named; create table named ()")
         await_end(c, "completed")
-        equal(c.query(CONTENT % "u"), c.query(CONTENT % "t"))
+        equal(c.query(CONTENT % "u"), expected)
         with open(c.gateways[0].log) as log:
             check("must start again" in log.read(), "it has kept a translated key")
 

@@ -32,7 +32,7 @@ struct gw_restore_saved {
 	cl_stamp stamp;
 	uint32_t root;
 	uint32_t first_id, root_copy;
-	uint64_t digest;   /* of the plan and the pieces */
+	uint64_t digest;   /* of the plan, translations and pieces */
 	struct buf loaded; /* bit i: all rows of piece i are in the copy */
 	struct buf encoded;
 };
@@ -123,6 +123,8 @@ bool gw_restore_translates(uint32_t type);
 bool gw_restore_keeps(struct gw_restore *r, const struct cl_column *c);
 struct err *gw_restore_value(
     struct gw_restore *r, struct arena *a, struct val *v);
+/* Appends all that the translation of the rows depends on, besides the plan. */
+struct err *gw_restore_list_translations(struct gw_restore *r, struct buf *out);
 /* Translates an encoded expression, which may be empty. */
 struct err *gw_restore_expr(
     struct gw_restore *r, struct arena *a, struct str *encoded);

@@ -76,9 +76,10 @@ statement_for(const struct gw_restore *r)
 	return buf_view(&b);
 }
 
-/* An archive may have another base for the same time by now. */
-static uint64_t
-digest_of(const struct gw_restore *r)
+/* An archive may have another base for the same time by now. With another
+ * translation, a row or an index entry would be written under a second key. */
+static struct err *
+digest_of(struct gw_restore *r, uint64_t *out)
 {
 	const struct cl_piece *p;
 	struct buf b;
@@ -93,7 +94,9 @@ digest_of(const struct gw_restore *r)
 	}
 	for (uint32_t i = 0; (p = cl_cut_piece(gw_input_cut(r->input), i)); i++)
 		buf_le64(&b, p->checksum);
-	return XXH3_64bits(b.p, b.len);
+	TRY(gw_restore_list_translations(r, &b));
+	*out = XXH3_64bits(b.p, b.len);
+	return NULL;
 }
 
 static uint32_t
@@ -118,7 +121,7 @@ gw_restore_store(struct gw_restore *r)
 	s->root = r->root->id;
 	s->first_id = first_id(r);
 	s->root_copy = gw_restore_item(r, r->root)->id;
-	s->digest = digest_of(r);
+	TRY(digest_of(r, &s->digest));
 	s->loaded.len = 0;
 	t->database = p->env.database;
 	t->txn = p->stmt.view->txn;
@@ -170,17 +173,6 @@ gw_restore_start_over(struct gw_restore *r)
 	    "the restore must start again");
 }
 
-/* The catalog may translate such a key differently now, and the row would then
- * be written twice. Any other difference shows as a duplicate key. */
-static bool
-has_translated_key(struct gw_restore *r, const struct cl_table *t)
-{
-	for (uint32_t i = 0; i < t->n_pkey; i++)
-		if (!gw_restore_keeps(r, cl_table_column_id(t, t->pkey[i])))
-			return true;
-	return false;
-}
-
 static void
 find_created_roles(struct gw_restore *r)
 {
@@ -208,22 +200,18 @@ gw_restore_replan(struct gw_restore *r)
 	    .catalog =
 		cl_pending_view(gw_catalog_now(p->stmt.worker->catalog), 0)};
 	struct gw_restore_item *item;
+	uint64_t digest;
 	uint32_t shift;
 
 	cl_catalog_keep(trial.catalog, p->arena);
 	trial.ddl = cl_ddl_new(p->arena, trial.catalog);
 	TRY(gw_restore_plan(&trial, r));
 	shift = first_id(r) - r->saved.first_id;
-	for (uint32_t at = 0; (item = gw_restore_next(r, &at));) {
+	for (uint32_t at = 0; (item = gw_restore_next(r, &at));)
 		item->id -= shift;
-		if (item->def.kind == CL_TABLE &&
-		    has_translated_key(r, &item->def.u.table))
-			return gw_restore_start_over(r);
-	}
-	if (digest_of(r) != r->saved.digest)
-		return gw_restore_start_over(r);
 	find_created_roles(r);
-	return NULL;
+	TRY(digest_of(r, &digest));
+	return digest == r->saved.digest ? NULL : gw_restore_start_over(r);
 }
 
 /* ---- a repeated statement ---- */

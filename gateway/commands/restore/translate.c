@@ -232,6 +232,68 @@ gw_restore_value(struct gw_restore *r, struct arena *a, struct val *v)
 	return NULL;
 }
 
+/* ---- what a successor must translate alike ---- */
+
+/* Returns a bit for each kind of object that a value of the type can name,
+ * apart from the fields of user-defined types. */
+static uint64_t
+kinds_in(uint32_t type)
+{
+	enum cl_kind kind =
+	    named_kind(ex_type_elem(type) ? ex_type_elem(type) : type);
+
+	ASSERT(kind < 64);
+	if (kind == CL_TABLE || kind == CL_TYPE)
+		return UINT64_C(1) << CL_TABLE | UINT64_C(1) << CL_TYPE |
+		       UINT64_C(1) << CL_INDEX | UINT64_C(1) << CL_VIEW |
+		       UINT64_C(1) << CL_SEQUENCE;
+	return kind ? UINT64_C(1) << kind : 0;
+}
+
+static struct err *
+list_numbers(struct gw_restore *r, enum cl_kind kind, struct buf *out)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(r->source, kind, &at));) {
+		const struct gw_restore_item *item = gw_restore_item(r, o);
+
+		buf_le32(out, number_of(r, o, cl_object_oid));
+		if (kind == CL_TABLE)
+			buf_le32(out, number_of(r, o, type_id_of));
+		if (kind == CL_ROLE) /* for large objects */
+			buf_u8(out, item->copied || item->existing);
+		TRY(gw_stmt_breathe(&r->portal->stmt, r->arena));
+	}
+	return NULL;
+}
+
+/* The plan has every type that a copy's values contain. */
+struct err *
+gw_restore_list_translations(struct gw_restore *r, struct buf *out)
+{
+	uint64_t kinds = 0;
+
+	for (uint32_t i = 0; i < r->n_work; i++) {
+		const struct gw_restore_item *item = r->work[i];
+		const struct cl_type *t = &item->def.u.type;
+		uint32_t n;
+		const struct cl_column *c = cl_object_columns(&item->def, &n);
+
+		while (n--)
+			kinds |= kinds_in(c[n].type);
+		if (item->def.kind == CL_TYPE)
+			kinds |= kinds_in(t->base.type);
+		for (uint32_t k = 0; item->ranks && k < t->n_labels; k++)
+			buf_lenstr(out, *(const struct str *)map_get(
+					    item->ranks, t->labels[k].rank));
+	}
+	for (enum cl_kind kind = 0; kinds; kind++, kinds >>= 1)
+		if (kinds & 1)
+			TRY(list_numbers(r, kind, out));
+	return NULL;
+}
+
 /* ---- expressions ---- */
 
 /* ex_decode has limited the depth. */

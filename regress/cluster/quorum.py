@@ -186,6 +186,16 @@ def rows_that_are_older_than_their_constraints_are_reported():
         c.query("create table t (id int primary key, v int) with (nodes = %s)",
                 (",".join(alias[1:]),))
         c.query("insert into t values (1, 1), (2, null), (3, -1)")
+        c.query("create domain d int; create table u (k int primary key, v d)"
+                " with (nodes = %s)", (",".join(alias[1:]),))
+        c.query("insert into u table t")
+        c.query("create table heat (site text, ts timestamptz, deg float8)"
+                " with (series_key = 'site', nodes = %s)", (",".join(alias[1:]),))
+        samples = ("insert into heat select 'a', to_timestamp(g), %s"
+                   " from generate_series(1, 3000) g")
+        c.query(samples % "nullif(g % 1000, 0)")
+        c.query("insert into heat values ('a', to_timestamp(1000), 1),"
+                " ('a', to_timestamp(1), null)")
         node, folder = c.nodes[1], c.nodes[1].option("dir")
         node.terminate()
         shutil.copytree(folder, folder + ".then")
@@ -194,15 +204,51 @@ def rows_that_are_older_than_their_constraints_are_reported():
         wait_for(lambda: not sqlstate(c, "update t set v = 1"), 30, "t is back")
         wait_for(lambda: not sqlstate(
             c, "alter table t alter v set not null, add check (v > 0)"), 30, "the DDL")
+        c.query("update u set v = 1")
+        c.query(samples % "g")
+        c.query("alter table heat alter deg set not null")
+        c.query("alter domain d set not null")
+        c.query("alter domain d add check (value > 0)")
         node.kill()
         shutil.rmtree(folder)
         os.rename(folder + ".then", folder)
         steps = Procedure(c, 1, 2)
         steps.prepare()
         report = steps.confirm()
-        says(report, "violate NOT NULL: 1", "(id)=(2)")
-        remedy, = re.findall("then run: (.*)", report)
-        equal(c.refusal(remedy).pgcode, "23514")
+        says(report, "violate NOT NULL: 1", "(id)=(2)", "(k)=(2)",
+             "heat: rows that violate NOT NULL: 3", "(site, ts)=(a, 1970-01-01 00:50")
+        remedies = re.findall("then run: (.*)", report)
+        equal([c.refusal(sql).pgcode for sql in remedies], ["23514"] * 2)
+
+
+@claim
+def constraints_whose_drop_may_be_lost_are_checked() -> None:
+    with Cluster(nodes=3, gateways=1, groups=1) as c:
+        c.wait_voters(3)
+        c.query("""
+create domain d int not null constraint positive check (value > 0);
+create domain above d; create domain unused int check (value > 0);
+create type pair as (x int, y above);
+create table t (id int primary key, v int constraint small check (v < 9), a above,
+                p pair[]);
+create table empty (v unused check (v < 9))""")
+        c.query("""insert into t values (1, 1, 1, '{"(,1)", null}')""")
+        # A new field gets a NULL past the domain, as a lost DROP would.
+        c.query("create type late as (x int);"
+                "create table u (k int primary key, l late[]);"
+                "insert into u values (1, '{(1)}'), (2, '{null}'), (3, null)")
+        c.query("alter type late add attribute y above")
+        settle(c, 3)
+        steps = Procedure(c, 1)
+        steps.prepare()
+        report = steps.confirm()
+        says(report, ".u: rows that violate NOT NULL: 1", "(k)=(1)", "attention: 3.")
+        invalid = "select conname from pg_constraint where not convalidated order by 1"
+        equal(c.query(invalid), [("positive",), ("small",)])
+        remedies = re.findall("then run: (.*)", report)
+        for sql in remedies:
+            c.query(sql)
+        equal(c.query(invalid), [])
 
 
 @claim

@@ -265,7 +265,8 @@ st_rc_identifier(struct arena *a, struct str name)
 const char *
 st_rc_name(const struct st_recovery *r, uint32_t id)
 {
-	struct cl_object o = *cl_relation_by_id(r->catalog, id);
+	const struct cl_object *type = cl_find(r->catalog, CL_TYPE, id);
+	struct cl_object o = type ? *type : *cl_relation_by_id(r->catalog, id);
 	const struct cl_object *schema, *database;
 	struct str name = STR("?");
 	uint32_t parent = 0;

@@ -5,7 +5,6 @@
 #include <inttypes.h>
 
 #include "base/mutate.h"
-#include "cluster/loss.h"
 #include "cluster/system_column.h"
 #include "expr/exclusion/search.h"
 #include "expr/index.h"
@@ -13,8 +12,8 @@
 #include "storage/rows/chunks.h"
 
 /* A row that cannot be checked must not cost the operator all others. */
-static struct err *
-run(struct st_rc_walk *w, const char *subject)
+struct err *
+st_rc_run(struct st_rc_walk *w, const char *subject)
 {
 	TRY(st_rc_walk(w));
 	if (!w->problem.len)
@@ -25,8 +24,8 @@ run(struct st_rc_walk *w, const char *subject)
 	return NULL;
 }
 
-static void
-report_violations(struct st_rc_walk *w, const char *subject,
+void
+st_rc_report_violations(struct st_rc_walk *w, const char *subject,
     const char *problem, const char *remedy)
 {
 	if (!w->found.violations)
@@ -54,8 +53,8 @@ put_object(struct st_rc_walk *w, struct str no_key, struct str no_row)
 	return NULL;
 }
 
-static struct err *
-replace_object(struct st_rc_check *c, struct cl_object *o)
+struct err *
+st_rc_replace_object(struct st_rc_check *c, struct cl_object *o)
 {
 	return st_rc_walk(&(struct st_rc_walk){
 	    .check = c, .steps = {put_object}, .arg = o, .once = true});
@@ -98,8 +97,8 @@ has_chunks(struct st_rc_walk *w, struct str key, const struct ex_large *v)
 	return true;
 }
 
-static struct err *
-list_row(struct st_rc_walk *w, struct str key, struct str row)
+struct err *
+st_rc_list_row(struct st_rc_walk *w, struct str key, struct str row)
 {
 	const struct cl_table *t = w->table;
 	struct val pk[CL_KEY_COLUMNS_MAX];
@@ -149,7 +148,7 @@ visit_row(struct st_rc_walk *w, struct str key, struct str row)
 	}
 	if (cl_row_ok(&it) && out.len != row.len)
 		st_rc_put(w, key, required ? STR_NONE : buf_view(&out));
-	return torn ? list_row(w, key, buf_view(&out)) : NULL;
+	return torn ? st_rc_list_row(w, key, buf_view(&out)) : NULL;
 }
 
 static struct err *
@@ -160,94 +159,12 @@ check_rows(struct st_rc_check *c, const struct cl_table *t)
 	const char *subject = arena_printf(
 	    c->recovery->arena, "Table %s", st_rc_name(c->recovery, t->id));
 
-	TRY(run(&w, subject));
-	report_violations(&w, subject, "rows that have lost a large value",
+	TRY(st_rc_run(&w, subject));
+	st_rc_report_violations(&w, subject,
+	    "rows that have lost a large value",
 	    "The value is now NULL. If its column is NOT NULL, the row was "
 	    "removed.");
 	return NULL;
-}
-
-/* ---- NOT NULL and CHECK ---- */
-
-static bool
-is_required(const struct cl_table *t, const struct cl_column *c)
-{
-	return (c->flags & (CL_COL_NOT_NULL | CL_COL_DROPPED)) ==
-		   CL_COL_NOT_NULL &&
-	       !cl_table_in_key(t, c->id);
-}
-
-static bool
-is_null_in(struct str row, const struct cl_column *c)
-{
-	struct cl_row_cur it = cl_row_columns(row);
-	struct cl_row_col col;
-
-	while (cl_row_step(&it, &col) && col.id <= c->id)
-		if (col.id == c->id)
-			return col.tag == CL_TAG_NONE;
-	return !c->missing.len;
-}
-
-static struct err *
-find_null(struct st_rc_walk *w, struct str key, struct str row)
-{
-	const struct cl_table *t = w->table;
-
-	for (uint32_t i = 0; !cl_key_is_chunk(key) && i < t->n_columns; i++)
-		if (is_required(t, &t->columns[i]) &&
-		    is_null_in(row, &t->columns[i]))
-			return list_row(w, key, row);
-	return NULL;
-}
-
-/* Whether a shard of the table may have missed the validation of an object. */
-static bool
-may_predate(const struct st_rc_loss *l, const struct cl_object *o)
-{
-	return l->rows_of_lost || (l->slots_behind && l->since < o->stamp);
-}
-
-static void
-report_unchecked(struct st_rc_check *c, const struct cl_table *t,
-    const struct cl_check *check)
-{
-	const char *table = st_rc_name(c->recovery, t->id);
-	const char *name = st_rc_identifier(c->recovery->arena, check->name);
-
-	buf_printf(c->report,
-	    "  Check %s of %s may be newer than some rows.\n"
-	    "    Change or delete those that violate it, then run: "
-	    "ALTER TABLE %s VALIDATE CONSTRAINT %s;\n",
-	    name, table, table, name);
-	c->unmended++;
-}
-
-/* Only a gateway can bind a condition. A time series packs its samples. */
-static struct err *
-check_values(struct st_rc_check *c, struct cl_object o)
-{
-	struct st_recovery *r = c->recovery;
-	struct cl_table *t = &o.u.table;
-	const struct st_rc_loss loss = st_rc_loss_of(r, t->id);
-	struct st_rc_walk w = {.check = c, .table = t, .steps = {find_null}};
-	const char *subject =
-	    arena_printf(r->arena, "Table %s", st_rc_name(r, t->id));
-	bool stale = may_predate(&loss, &o), required = false;
-	uint32_t before;
-
-	for (uint32_t i = 0; i < t->n_columns; i++)
-		required |= is_required(t, &t->columns[i]);
-	if (required && !t->series.window_us && (stale || !r->catalog_exact))
-		TRY(run(&w, subject));
-	report_violations(&w, subject, "rows that violate NOT NULL",
-	    "Change or delete them by primary key.");
-	before = c->unmended;
-	for (uint32_t i = 0; stale && loss.rows && i < t->n_checks; i++)
-		if (t->checks[i].validated)
-			report_unchecked(c, t, &t->checks[i]);
-	cl_loss_distrust_checks(r->arena, t);
-	return c->unmended > before ? replace_object(c, &o) : NULL;
 }
 
 /* ---- entries of unique and global indexes ---- */
@@ -410,7 +327,7 @@ static struct err *
 list_owner(struct st_rc_walk *w, struct str key, struct str nothing)
 {
 	(void)nothing;
-	return list_row(w, key, st_rc_get(w, key));
+	return st_rc_list_row(w, key, st_rc_get(w, key));
 }
 
 static struct err *
@@ -436,21 +353,21 @@ check_index(struct st_rc_check *c, const struct cl_index *def)
 
 	TRY(ex_index_open(a, x.table, def, &x.index));
 	if (!mutate("recover_keeps_stale_entries"))
-		TRY(run(&stale, subject));
+		TRY(st_rc_run(&stale, subject));
 	/* An interrupted backfill starts again. */
 	if ((def->state == CL_INDEX_PUBLIC || def->entries_supplied) &&
 	    !mutate("recover_adds_no_entries"))
-		TRY(run(&missing, subject));
+		TRY(st_rc_run(&missing, subject));
 	if (stale.found.repaired || missing.found.repaired)
 		buf_printf(c->report,
 		    "  %s: repaired; entries added: %" PRIu64
 		    ", removed: %" PRIu64 "\n",
 		    subject, missing.found.repaired, stale.found.repaired);
 	if (def->exclusion && def->state == CL_INDEX_PUBLIC)
-		TRY(run(&conflicts, subject));
-	report_violations(
+		TRY(st_rc_run(&conflicts, subject));
+	st_rc_report_violations(
 	    &conflicts, subject, "conflicting rows", "Delete or change them.");
-	report_violations(&missing, subject, "duplicate rows",
+	st_rc_report_violations(&missing, subject, "duplicate rows",
 	    arena_printf(
 		a, "Delete or change them, then run: REINDEX INDEX %s;", name));
 	return NULL;
@@ -557,8 +474,9 @@ check_foreign(struct st_rc_check *c, const struct cl_object *o)
 	    "ALTER TABLE %s VALIDATE CONSTRAINT %s;",
 	    table, name);
 	if (match_columns(c->catalog, &x)) {
-		TRY(run(&w, subject));
-		report_violations(&w, subject, "rows without a parent", remedy);
+		TRY(st_rc_run(&w, subject));
+		st_rc_report_violations(
+		    &w, subject, "rows without a parent", remedy);
 	} else {
 		buf_printf(c->report,
 		    "  %s cannot be checked offline.\n    %s\n", subject,
@@ -566,7 +484,8 @@ check_foreign(struct st_rc_check *c, const struct cl_object *o)
 		c->unmended++;
 	}
 	not_valid.u.foreign.validated = false;
-	return c->unmended > before ? replace_object(c, &not_valid) : NULL;
+	return c->unmended > before ? st_rc_replace_object(c, &not_valid)
+				    : NULL;
 }
 
 struct err *
@@ -577,8 +496,7 @@ st_rc_check_constraints(struct st_rc_check *c)
 	for (size_t at = 0; (o = cl_each(c->catalog, CL_TABLE, &at));)
 		if (!mutate("recover_keeps_torn_values"))
 			TRY(check_rows(c, &o->u.table));
-	for (size_t at = 0; (o = cl_each(c->catalog, CL_TABLE, &at));)
-		TRY(check_values(c, *o));
+	TRY(st_rc_check_values(c));
 	for (size_t at = 0; (o = cl_each(c->catalog, CL_INDEX, &at));)
 		if (o->u.index.entries)
 			TRY(check_index(c, &o->u.index));

@@ -30,6 +30,7 @@ struct st_rc_walk {
 	void *arg;
 	bool once;    /* every node visits without a row, instead of the pass */
 	bool repairs; /* the first step writes, and so runs on all replicas */
+	bool samples; /* it visits a time series as series_cursor.h shows it */
 
 	/* Of all nodes, after the walk: */
 	struct st_rc_found {
@@ -79,6 +80,22 @@ struct err *st_rc_read(struct st_rc_walk *w, struct str key, struct str row,
 /* Counts a violation, and lists the first ones as "(a, b)=(1, 2)". */
 void st_rc_violation(struct st_rc_walk *w, const struct cl_table *t,
     const uint32_t *ids, const struct val *vals, uint32_t n);
+
+/* ---- check.c ---- */
+
+/* Runs the walk, and reports its problem. */
+struct err *st_rc_run(struct st_rc_walk *w, const char *subject);
+/* Counts a row as a violation, by its primary key. */
+struct err *st_rc_list_row(
+    struct st_rc_walk *w, struct str key, struct str row);
+void st_rc_report_violations(struct st_rc_walk *w, const char *subject,
+    const char *problem, const char *remedy);
+/* Changes the stored catalog, but not c->catalog. */
+struct err *st_rc_replace_object(struct st_rc_check *c, struct cl_object *o);
+
+/* ---- values.c ---- */
+
+struct err *st_rc_check_values(struct st_rc_check *c);
 
 /* ---- in this order ---- */
 

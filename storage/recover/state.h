@@ -125,7 +125,7 @@ struct err *st_rc_catalog_load(struct st_recovery *r);
  * transfers. */
 uint32_t st_rc_known_transfers(
     const struct st_recovery *r, const struct cl_placement *p);
-/* "database.schema.name", as SQL identifiers. */
+/* "database.schema.name" of a relation or type, as SQL identifiers. */
 const char *st_rc_name(const struct st_recovery *r, uint32_t id);
 const char *st_rc_identifier(struct arena *a, struct str name);
 

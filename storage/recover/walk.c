@@ -7,6 +7,7 @@
  * A round of the team ends the step, and the receivers then fetch their records
  * in the order of the senders. The records are deleted after the last round. */
 #include "base/mutate.h"
+#include "storage/read/series_cursor.h"
 #include "storage/recover/check.h"
 #include "storage/rows/slice.h"
 
@@ -137,7 +138,11 @@ static struct str
 read_rows(struct kv *kv, const struct pass *p)
 {
 	const struct str table = str_of(p->from.p, sizeof(uint32_t));
-	struct kv_cur *c = kv_open(kv, KV_ROWS);
+	struct st_series_view all = {.table = p->walk->table,
+	    .times = {INT64_MIN, INT64_MAX},
+	    .upto = UINT64_MAX};
+	struct kv_cur *c = p->walk->samples ? st_series_open(kv, p->arena, &all)
+					    : kv_open(kv, KV_ROWS);
 	struct buf rows;
 	struct str k, v;
 	bool more = kv_seek(c, buf_view(&p->from), &k, &v);
@@ -150,6 +155,9 @@ read_rows(struct kv *kv, const struct pass *p)
 		buf_lenstr(&rows, v);
 	}
 	kv_close(c);
+	if (all.corrupt && !p->walk->problem.len)
+		buf_printf(
+		    &p->walk->problem, "a chunk of samples is malformed");
 	return buf_view(&rows);
 }
 

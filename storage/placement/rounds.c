@@ -126,6 +126,22 @@ is_over(const struct st_rounds *r)
 	       r->node->catalog.slots_version != r->slots_version;
 }
 
+/* A group can be declared lost while the last round waits for other groups. Its
+ * founder may then lack what the old epoch has reported. */
+static bool
+has_new_epoch(const struct st_rounds *r)
+{
+	const struct cl_placement *then = r->placement;
+	const struct cl_placement *now =
+	    cl_catalog_placement(r->node->catalog.snap, then->id);
+
+	for (uint32_t i = 0; now && i < now->n_slots && i < then->n_slots; i++)
+		if ((!r->only || r->only[i]) &&
+		    now->slots[i].epoch != then->slots[i].epoch)
+			return true;
+	return false;
+}
+
 struct st_gid *
 st_rounds_gids(struct arena *a, uint32_t placement,
     const struct cl_slot_ref *slots, uint32_t n)
@@ -248,7 +264,9 @@ st_rounds_run(struct st_rounds *r)
 		}
 	}
 	ASSERT(r->failed || st_rounds_are_done(r));
-	return r->failed ? ST_ROUNDS_FAILED : ST_ROUNDS_DONE;
+	if (r->failed)
+		return ST_ROUNDS_FAILED;
+	return has_new_epoch(r) ? ST_ROUNDS_OVER : ST_ROUNDS_DONE;
 }
 
 struct driver {

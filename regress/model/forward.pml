@@ -27,7 +27,8 @@ byte row[KEYS] = { WANTED, OTHER, 0 };
 byte written[KEYS];		/* the version under each key */
 byte locked;			/* the statement's keys, as bits */
 byte clock;
-byte suspended;		/* records may be missing up to this time */
+byte mark[KEYS];		/* when a row last left without a record */
+byte replaced[KEYS];		/* the last delete or insert in the history */
 
 inline pick(k)
 {
@@ -65,7 +66,13 @@ active proctype transactions()
 		:: a == b
 		:: a != b -> depart(a, b); depart(b, a)
 		:: a != b -> table_record = clock
-		:: a != b -> suspended = clock
+		:: a != b ->
+		   mark[a] = (row[a] -> clock : mark[a]);
+		   mark[b] = (row[b] -> clock : mark[b])
+		fi;
+		if
+		:: a != b && (row[a] || row[b]) -> replaced[a] = clock; replaced[b] = clock
+		:: else
 		fi;
 		moved = row[a]; row[a] = row[b]; row[b] = moved;
 		written[a] = clock; written[b] = clock;
@@ -88,7 +95,7 @@ restart:
 follow:
 	locked = locked | 1 << key;
 	if
-	:: row[key] && written[key] == seen -> goto done
+	:: row[key] && replaced[key] <= seen -> goto done
 #ifdef OCCUPANT_TRUSTED
 	:: row[key] -> goto done
 #endif
@@ -103,10 +110,9 @@ follow:
 	atomic {
 		if
 		:: BUCKET(key).stamp <= since ->
-#ifndef SUSPENSION_IGNORED
-		   /* The key's history shows whether its row has stayed. */
+#ifndef MARK_IGNORED
 		   if
-		   :: suspended > since && row[key] != WANTED -> goto restart
+		   :: mark[key] > seen -> goto restart
 		   :: else
 		   fi;
 #endif

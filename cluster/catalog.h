@@ -123,7 +123,6 @@ struct cl_cluster {
 	int64_t last_loss; /* the timestamp of a declared loss (loss.h), or 0 */
 	struct str clock_steps; /* see storage/placement/clock_history.h */
 	int64_t lead_until_us;
-	int64_t unforwarded_until; /* see gateway/kv/forward.h */
 };
 
 #define CL_ALIAS_MAX     63u

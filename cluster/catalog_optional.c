@@ -260,7 +260,6 @@ static const struct field fields[] = {
     [244] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.losses), 0},
     [245] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.clock_steps), 0},
     [246] = {CL_CLUSTER, BIG, IN_OBJECT(u.cluster.lead_until_us), 0},
-    [247] = {CL_CLUSTER, BIG, IN_OBJECT(u.cluster.unforwarded_until), 0},
 };
 
 /* By feature level: the first tag that needs it. */

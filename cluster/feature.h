@@ -264,8 +264,9 @@
 #define CL_FEATURE_OMITTED_GROUPS 11u
 /* The catalog records large steps and leads of the cluster time. */
 #define CL_FEATURE_CLOCK_HISTORY 11u
-/* A primary key can change while its forwarding record cannot be written. */
-#define CL_FEATURE_UNFORWARDED_KEYS 11u
+/* Leaders report whether a key has kept its row, and a primary key can change
+ * without a forwarding record. */
+#define CL_FEATURE_OCCUPANTS 11u
 /* Nodes probe each other, and report their delay and their overload. */
 #define CL_FEATURE_PROGRESS 11u
 

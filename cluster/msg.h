@@ -257,6 +257,13 @@ cl_row_lock_excludes(enum cl_row_lock a, enum cl_row_lock b)
 	return (int)a + (int)b >= CL_ROW_UPDATE;
 }
 
+/* What a key has now, compared with an earlier time. */
+enum cl_occupant {
+	CL_OCCUPANT_UNKNOWN = 0, /* not requested, or the history is lost */
+	CL_OCCUPANT_SAME = 1,    /* there have been only updates */
+	CL_OCCUPANT_OTHER = 2    /* there has been a delete or an insert */
+};
+
 enum cl_lock_mode {
 	CL_LOCK_WAIT = 0,
 	/* Rows that are locked are as if they were not there. */

@@ -22,6 +22,7 @@ struct sql_row {
 	 * ex_program_get_row returns them. */
 	bool computed;
 	bool after_snapshot; /* a lock has returned a version newer than that */
+	enum cl_occupant occupant; /* of such a key, since the snapshot */
 };
 
 /* In a transaction block, get can lock the rows that it reads. Of two that are
@@ -85,6 +86,8 @@ struct sql_lock_req {
 	bool always; /* the lock is also wanted outside of transaction blocks */
 	bool relies; /* likewise, and the rows must be unchanged at COMMIT */
 	bool stays;  /* the rows must still exist at COMMIT */
+	/* The snapshot should precede a wait for one of several keys. */
+	bool early_snapshot;
 };
 
 struct sql_get_req {

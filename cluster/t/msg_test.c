@@ -202,6 +202,23 @@ pages_count_rows_and_locks_tell_their_wait(void)
 	    CL_MSG_LOCK, &(struct cl_lock){.waited_us = 9}, NULL});
 	GOLDEN(&b, "00 0000000000000000 00 00 0000000000000000 00000000 00 "
 		   "0900000000000000");
+	b = encoded(
+	    &(struct sample){CL_MSG_LOCK, &(struct cl_lock){.since = 7}, NULL});
+	GOLDEN(&b, "00 0000000000000000 00 00 0000000000000000 00000000 00 "
+		   "0000000000000000 0700000000000000");
+	b = encoded(&(struct sample){CL_MSG_READ,
+	    &(struct cl_read){
+		.since = &(struct cl_point_time){7}, .n_since = 1},
+	    NULL});
+	GOLDEN(&b, "00 00 0000000000000000 0000000000000000 0000000000000000 "
+		   "0000000000000000 01 0700000000000000");
+	b = encoded(&(struct sample){CL_MSG_ROWS,
+	    &(struct cl_rows){
+		.occupants = &(struct cl_occupancy){CL_OCCUPANT_OTHER},
+		.n_occupants = 1},
+	    NULL});
+	GOLDEN(&b, "00 00 00 0000000000000000 0000000000000000 00 "
+		   "0000000000000000 01 02");
 }
 
 static void

@@ -1,23 +1,17 @@
 #include "gateway/kv/forward.h"
 
 #include "base/mutate.h"
-#include "cluster/ddl.h"
 #include "cluster/pending.h"
 #include "cluster/row.h"
 #include "expr/outcome_row.h"
-#include "gateway/kv/propose.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/kv/source_large.h"
-#include "gateway/relay/relay.h"
+#include "gateway/lock/rowlocks.h"
 #include "gateway/worker/route.h"
 #include "gateway/worker/worker.h"
 
-/* The time for a commit without records. A suspension lasts for two or three
- * times as long, which covers the error of the gateway's cluster time. */
-#define COMMIT_US  UINT64_C(60000000)
-#define CATALOG_US UINT64_C(1000000)
 /* A statement restarts rather than read more of a row's history. */
 #define UPDATES_MAX 64u
 
@@ -125,7 +119,7 @@ check_repartitioned(
 	}
 }
 
-/* ---- without records ---- */
+/* ---- the history of a key ---- */
 
 /* Replaces *stamp by that of the key's version at that time. *kept is false if
  * the key had no row or had just passed to another row, or if the history is
@@ -193,106 +187,106 @@ trace_by_history(struct gw_stmt *s, struct arena *a, struct sql_row_trace *r)
 	return NULL;
 }
 
-static struct err *
-without_records(
-    struct gw_stmt *s, struct arena *a, struct sql_row_trace *rows, size_t n)
+/* What a row's own shard knows of it. */
+struct finding {
+	enum cl_occupant occupant;
+	bool marked; /* a row may have left its key without a record */
+};
+
+static bool
+has_history(const struct sql_row_trace *r)
 {
-	gw_stmt_progress(s);
-	for (struct sql_row_trace *r = rows; r < rows + n; r++)
-		if (may_have_moved(r))
-			TRY(trace_by_history(s, a, r));
+	return r->stamp && may_have_moved(r) && !r->table->series.window_us;
+}
+
+/* The rows are of one table. */
+static struct err *
+ask_leaders(struct gw_stmt *s, struct arena *a,
+    const struct sql_row_trace *rows, size_t n, struct finding *out)
+{
+	struct str *keys = NEW_N(a, struct str, 2 * n);
+	cl_stamp *since = NEW_N(a, cl_stamp, 2 * n);
+	struct sql_row *got = NEW_N(a, struct sql_row, 2 * n);
+	size_t k = 0;
+
+	for (const struct sql_row_trace *r = rows; r < rows + n; r++) {
+		if (!has_history(r))
+			continue;
+		since[k] = since[k + 1] = r->stamp;
+		if (r->occupied)
+			keys[k++] = r->key;
+		if (gw_forward_can_mark(r->key))
+			keys[k++] = gw_forward_mark(a, r->key);
+	}
+	TRY(gw_source_occupants(s, a, rows->table, keys, since, k, got));
+	for (size_t i = 0; i < n; i++) {
+		if (!has_history(&rows[i]))
+			continue;
+		if (rows[i].occupied)
+			out[i].occupant = got++->occupant;
+		if (gw_forward_can_mark(rows[i].key))
+			out[i].marked = got++->occupant != CL_OCCUPANT_SAME &&
+					!mutate("forward_mark_ignored");
+	}
 	return NULL;
 }
 
-static cl_stamp
-suspended_until(const struct gw_worker *w)
+/* The same below CL_FEATURE_OCCUPANTS, where only the newest version counts. */
+static struct err *
+find_newcomers(struct gw_stmt *s, struct arena *a,
+    const struct sql_row_trace *rows, size_t n, struct finding *out)
 {
-	return (cl_stamp)cl_catalog_cluster(gw_catalog_now(w->catalog))
-	    ->unforwarded_until;
+	struct str *keys = NEW_N(a, struct str, n),
+		   *now = NEW_N(a, struct str, n);
+	size_t *at = NEW_N(a, size_t, n), k = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		const struct sql_row_trace *r = &rows[i];
+
+		if (!r->occupied || !has_history(r))
+			continue;
+		if (s->locks &&
+		    gw_rowlocks_value(s->locks, r->table, r->key, now) &&
+		    !cl_row_is_newcomer(*now))
+			continue;
+		keys[k] = r->key;
+		at[k++] = i;
+	}
+	if (k)
+		TRY(gw_get_stored(s, a, rows->table, false, keys, k, now));
+	while (k-- > 0) {
+		struct cl_row_head head;
+
+		if (cl_row_is_newcomer(now[k]) && cl_row_head(now[k], &head) &&
+		    head.stamp > rows[at[k]].stamp)
+			out[at[k]].occupant = CL_OCCUPANT_OTHER;
+	}
+	return NULL;
 }
 
-/* Whether a commit since the statement's snapshot may have left no records. */
+/* ---- tracing ---- */
+
 static bool
-may_lack_records(struct gw_stmt *s, cl_stamp snapshot)
+needs_record(const struct sql_row_trace *r, const struct finding *f)
 {
-	struct gw_worker *w = s->worker;
-	uint64_t now_us = world_mono_us(w->world);
-
-	if (!w->relay || gw_level(w) < CL_FEATURE_UNFORWARDED_KEYS ||
-	    mutate("forward_suspension_ignored"))
-		return false;
-	if (!snapshot)
-		snapshot = cl_stamp_of_us(
-		    gw_peers_time_us(w->peers) - (now_us - s->begun_us));
-	return !gw_relay_await_catalog(w->relay, 0) ||
-	       snapshot < suspended_until(w);
+	return may_have_moved(r) && f->occupant != CL_OCCUPANT_SAME;
 }
 
-static void
-extend_suspension(struct gw_worker *w, struct arena *a, cl_stamp until)
+static struct err *
+trace_by_records(struct gw_stmt *s, struct arena *a, struct sql_row_trace *rows,
+    size_t n, const struct finding *found)
 {
-	struct cl_catalog *c = cl_catalog_ref(gw_catalog_now(w->catalog));
-	struct cl_object o = *cl_find(c, CL_CLUSTER, 0);
-	struct cl_ddl *d = cl_ddl_new(a, c);
-	struct gw_proposal p = {.err = NULL};
-	struct gw_stmt s = {.worker = w};
-	struct gw_ops ops;
-
-	cl_catalog_keep(c, a);
-	gw_ops_init(&ops, w);
-	gw_stmt_begin(&s, w, &ops, c, CATALOG_US);
-	o.u.cluster.unforwarded_until = (int64_t)until;
-	cl_ddl_replace(d, &o);
-	if (!cl_ddl_propose(d, &p.msg))
-		gw_propose_run(&s, a, &p, 1);
-	/* Another session may have been faster. */
-	(void)gw_catalog_confirm(w->catalog, s.end_us);
-}
-
-bool
-gw_forward_suspend(struct gw_stmt *s, struct arena *a)
-{
-	struct gw_worker *w = s->worker;
-	uint64_t end_us = world_mono_us(w->world) + COMMIT_US;
-	uint64_t needed_us = gw_peers_time_us(w->peers) + 2 * COMMIT_US;
-
-	if (!w->relay || gw_level(w) < CL_FEATURE_UNFORWARDED_KEYS ||
-	    !gw_relay_await_catalog(w->relay, 0))
-		return false;
-	if (suspended_until(w) < cl_stamp_of_us(needed_us))
-		extend_suspension(w, a, cl_stamp_of_us(needed_us + COMMIT_US));
-	if (suspended_until(w) < cl_stamp_of_us(needed_us))
-		return false;
-	gw_relay_announce_catalog(w->relay);
-	gw_stmt_end_by(s, end_us < s->end_us ? end_us : s->end_us);
-	return true;
-}
-
-/* ---- both ways ---- */
-
-struct err *
-gw_forward_trace(
-    struct sql_source *s, struct arena *a, struct sql_row_trace *rows, size_t n)
-{
-	struct gw_stmt *stmt = gw_source_of(s)->stmt;
-	cl_stamp snapshot = stmt->snapshot ? stmt->snapshot->kept.stamp : 0;
-	bool recorded = gw_has_level(stmt, CL_FEATURE_KEY_FORWARDING);
+	cl_stamp snapshot = s->snapshot ? s->snapshot->kept.stamp : 0;
 	struct str *keys = NEW_N(a, struct str, 2 * n + 1);
 	const struct sql_row *of_table = NULL;
 	const struct cl_table *t = NULL;
 	struct sql_row *got;
-	bool incomplete;
 	struct err *e;
 	size_t k = 0;
 
 	for (struct sql_row_trace *r = rows; r < rows + n; r++) {
-		if (!may_have_moved(r))
+		if (!needs_record(r, &found[r - rows]))
 			continue;
-		if (!recorded) {
-			if (!r->occupied && r->stamp)
-				r->fate = SQL_FATE_UNKNOWN;
-			continue;
-		}
 		if (t != r->table)
 			keys[k++] =
 			    gw_forward_key(a, GW_FORWARD_TABLE, r->table->id);
@@ -303,23 +297,56 @@ gw_forward_trace(
 	if (!k)
 		return NULL;
 	got = NEW_N(a, struct sql_row, k);
-	e = read_records(stmt, a, keys, k, got);
-	if (e)
-		return err_is(e, ERRCODE_CANNOT_CONNECT_NOW)
-			   ? without_records(stmt, a, rows, n)
-			   : e;
-	incomplete = may_lack_records(stmt, snapshot);
+	e = read_records(s, a, keys, k, got);
+	if (e && !err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
+		return e;
+	gw_stmt_progress(s);
 	t = NULL;
 	for (struct sql_row_trace *r = rows; r < rows + n; r++) {
-		if (!may_have_moved(r))
+		if (!needs_record(r, &found[r - rows]))
 			continue;
+		if (e) {
+			TRY(trace_by_history(s, a, r));
+			continue;
+		}
 		if (t != r->table)
 			of_table = got++;
 		t = r->table;
 		decide(r, r->stamp && r->stamp < snapshot ? snapshot : r->stamp,
 		    of_table, got++);
-		if (incomplete && r->fate == SQL_FATE_STAYED && r->stamp)
-			TRY(trace_by_history(stmt, a, r));
+	}
+	return NULL;
+}
+
+struct err *
+gw_forward_trace(
+    struct sql_source *s, struct arena *a, struct sql_row_trace *rows, size_t n)
+{
+	struct gw_stmt *stmt = gw_source_of(s)->stmt;
+	struct finding *found = NEW_N(a, struct finding, n + 1);
+
+	if (!gw_has_level(stmt, CL_FEATURE_KEY_FORWARDING)) {
+		for (struct sql_row_trace *r = rows; r < rows + n; r++)
+			if (may_have_moved(r) && !r->occupied && r->stamp)
+				r->fate = SQL_FATE_UNKNOWN;
+		return NULL;
+	}
+	for (size_t from = 0, to = 0; from < n; from = to) {
+		while (to < n && rows[to].table == rows[from].table)
+			to++;
+		TRY((gw_has_level(stmt, CL_FEATURE_OCCUPANTS) ? ask_leaders
+							      : find_newcomers)(
+		    stmt, a, rows + from, to - from, found + from));
+	}
+	TRY(trace_by_records(stmt, a, rows, n, found));
+	for (size_t i = 0; i < n; i++) {
+		if (rows[i].fate != SQL_FATE_STAYED ||
+		    found[i].occupant == CL_OCCUPANT_SAME)
+			continue;
+		if (found[i].marked)
+			rows[i].fate = SQL_FATE_UNKNOWN;
+		else if (found[i].occupant == CL_OCCUPANT_OTHER)
+			rows[i].fate = SQL_FATE_DELETED;
 	}
 	check_repartitioned(stmt, a, rows, n);
 	return NULL;

@@ -35,6 +35,12 @@ struct gw_forward gw_forward_decode(struct str row);
 /* The same for the bytes of the column. */
 struct gw_forward gw_forward_parse(struct str record);
 
+/* A commit without records deletes the *mark* of each key that a row has moved
+ * from. That is a chunk which never exists, so its tombstone stays in the row's
+ * shard for as long as a snapshot can need it. The longest keys have none. */
+bool gw_forward_can_mark(struct str key);
+struct str gw_forward_mark(struct arena *a, struct str key);
+
 /* sql_source_ops.trace at READ COMMITTED, for committed rows. */
 struct err *gw_forward_trace(struct sql_source *s, struct arena *a,
     struct sql_row_trace *rows, size_t n);
@@ -46,9 +52,5 @@ struct gw_stmt;
 struct err *gw_forward_same_row(struct gw_stmt *s, struct arena *a,
     const struct sql_row_trace *r, cl_stamp stamp, uint64_t updates_max,
     bool *same);
-/* Lets the statement commit without its records. It tells all gateways that an
- * absent record proves nothing before cl_cluster.unforwarded_until, and makes
- * the statement end by then. Returns false if the catalog does not answer. */
-bool gw_forward_suspend(struct gw_stmt *s, struct arena *a);
 
 #endif

@@ -1,5 +1,6 @@
 #include "gateway/kv/forward.h"
 
+#include "cluster/chunk.h"
 #include "cluster/row.h"
 #include "expr/outcome_row.h"
 
@@ -73,4 +74,20 @@ gw_forward_decode(struct str row)
 					col.id == GW_FORWARD_COLUMN
 				    ? col.v
 				    : STR(""));
+}
+
+bool
+gw_forward_can_mark(struct str key)
+{
+	return CL_KEY_PREFIX + CL_CHUNK_KEY_EXTRA + key.len <= CL_KEY_MAX;
+}
+
+struct str
+gw_forward_mark(struct arena *a, struct str key)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	cl_chunk_key(&b, key, 0, UINT32_MAX);
+	return buf_view(&b);
 }

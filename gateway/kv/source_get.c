@@ -57,6 +57,7 @@ struct get {
 	size_t n;
 	struct sql_row *rows;
 	bool *found;
+	const cl_stamp *since; /* by key, for a read of occupants; or NULL */
 
 	struct gw_rowlocks *locks; /* NULL: rows are only read */
 	bool tries;                /* to get all at once: it waits for nobody */
@@ -196,6 +197,15 @@ reader_for(const struct get *g, size_t n)
 	    g->arena, what->table, what->columns, what->n_columns, NULL);
 }
 
+static enum cl_occupant
+occupant_at(const struct cl_rows *in, uint32_t r)
+{
+	return r < in->n_occupants &&
+		       in->occupants[r].occupant <= CL_OCCUPANT_OTHER
+		   ? (enum cl_occupant)in->occupants[r].occupant
+		   : CL_OCCUPANT_UNKNOWN;
+}
+
 /* A node may answer only the first points, when rows are large. */
 static struct err *
 get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
@@ -224,6 +234,7 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 
 		TRY(gw_source_row(
 		    g->src, g->arena, &row, &g->rows[i], &g->found[i]));
+		g->rows[i].occupant = occupant_at(in, r);
 		if ((!r ||
 			b->msg.points[r].slot != b->msg.points[r - 1].slot) &&
 		    batch_group(g, b, r, &to))
@@ -478,6 +489,26 @@ batch_as_of(const struct get *g, struct cl_read *m)
 }
 
 static void
+batch_since(const struct get *g, struct batch *b)
+{
+	b->msg.n_since = b->msg.n_points;
+	b->msg.since = NEW_N(g->arena, struct cl_point_time, b->msg.n_since);
+	for (uint32_t i = 0; i < b->msg.n_since; i++)
+		b->msg.since[i].stamp = g->since[b->keys[i]];
+}
+
+/* Whether a statement at READ COMMITTED locks rows that it has not read. */
+static bool
+wants_occupants(const struct get *g)
+{
+	const struct gw_stmt *s = g->src->stmt;
+
+	return g->what->lock.wait == SQL_ROW_THERE && g->what->in_snapshot &&
+	       s->snapshot && !s->snapshot->lasting &&
+	       gw_has_level(s, CL_FEATURE_OCCUPANTS);
+}
+
+static void
 batch_send(struct get *g, struct batch *b)
 {
 	const struct gw_ops *ops = g->src->stmt->ops;
@@ -489,7 +520,11 @@ batch_send(struct get *g, struct batch *b)
 	b->sent_us = world_mono_us(g->src->stmt->worker->world);
 	if (!g->locks) {
 		batch_as_of(g, &b->msg);
-		b->msg.intent = gw_table_intent(g->src->stmt, &g->what->read);
+		if (g->since)
+			batch_since(g, b);
+		else
+			b->msg.intent =
+			    gw_table_intent(g->src->stmt, &g->what->read);
 		gw_source_call(
 		    g->src->stmt, b->peer, &b->call, CL_MSG_READ, &b->msg);
 		return;
@@ -505,6 +540,8 @@ batch_send(struct get *g, struct batch *b)
 	    .n_points = b->msg.n_points};
 	if (g->blocked_us && gw_has_level(g->src->stmt, CL_FEATURE_MONITORING))
 		b->lock.waited_us = b->sent_us - g->blocked_us;
+	if (wants_occupants(g))
+		b->lock.since = g->src->stmt->snapshot->kept.stamp;
 	if (g->what->lock.wait != SQL_ROW_PEEK)
 		gw_rowlocks_at(g->locks, b->member);
 	gw_call_begin(b->peer, &b->call, CL_MSG_LOCK, &b->lock);
@@ -708,6 +745,19 @@ sorted(const struct get *g, struct placed *order)
 	return s;
 }
 
+/* A guess costs no request. The snapshot must follow a wait for a table lock,
+ * whose holder may replace all rows. */
+static struct err *
+snapshot_before_wait(const struct get *g)
+{
+	struct gw_stmt *s = g->src->stmt;
+
+	return g->what->lock.early_snapshot && wants_occupants(g) &&
+		       s->snapshot->lazy && !g->src->barred
+		   ? gw_snapshot_choose(s, g->arena)
+		   : NULL;
+}
+
 /* Whoever waits for a row has those before it by key, and none behind it: so
  * there is no circle among statements that want the same rows. All are tried at
  * once; if somebody has one, it is found by halves. */
@@ -725,6 +775,7 @@ get_in_order(const struct get *all)
 			some = g.n - at;
 		TRY(get_part(&g, at, some, &held));
 		if (held) {
+			TRY(snapshot_before_wait(&g));
 			some /= 2;
 			continue;
 		}
@@ -889,6 +940,24 @@ must_compare(const struct get *g)
 		return false;
 	return g->what->in_snapshot ? g->locks != NULL
 				    : g->what->fresh && g->what->rewrites;
+}
+
+struct err *
+gw_source_occupants(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, const struct str *keys, const cl_stamp *since,
+    size_t n, struct sql_row *rows)
+{
+	const struct sql_get_req what = {.table = t, .columns = gw_stored_row};
+	struct get g = {gw_source_of(gw_source_new(a, s)), a, &what, keys, n,
+	    rows, NEW_N(a, bool, n + 1), since, .left = n};
+	enum cl_consistency consistency = s->consistency;
+	struct err *e;
+
+	gw_stmt_progress(s);
+	s->consistency = CL_QUORUM;
+	e = get_all(&g);
+	s->consistency = consistency;
+	return e;
 }
 
 struct err *

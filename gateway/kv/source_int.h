@@ -108,6 +108,12 @@ uint64_t gw_source_table_rows(struct sql_source *s, const struct cl_table *t);
 struct err *gw_source_write(
     struct sql_source *s, struct arena *a, struct sql_write *w, size_t n);
 
+/* Sets `occupant` of each row: what has happened to its key since that time.
+ * It needs CL_FEATURE_OCCUPANTS, and keys that can be stored. */
+struct err *gw_source_occupants(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, const struct str *keys, const cl_stamp *since,
+    size_t n, struct sql_row *rows);
+
 /* Whether the request is FOR KEY SHARE on a table without unique indexes. It
  * then relies only on the presence of the primary key. */
 bool gw_source_locks_only_key(

@@ -31,6 +31,8 @@ a_key_has_its_golden_bucket(void)
 	CHECK(origin == UINT64_C(0xc7984f3444b3bdc5));
 	CHECK(!ex_outcome_key(a, id, &key));
 	CHECK(str_eq(gw_forward_key(a, GW_FORWARD_ROW, origin), key));
+	CHECK(str_eq(gw_forward_mark(a, STR("old")),
+	    STR("\377old\0\0\0\0\0\0\0\0\377\377\377\377")));
 	arena_free(a);
 }
 

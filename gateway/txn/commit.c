@@ -319,10 +319,10 @@ derive_stored(
 	before = gw_overlay_mark(o);
 	ASSERT(before.view.root == c->view.root);
 	e = gw_overwrite_store(s, a, o);
-	if (!e && unforwarded)
-		e = gw_rekey_drop_records(a, o);
 	if (!e && entries)
 		e = gw_entry_writes_add(s, a, o);
+	if (!e && unforwarded)
+		e = gw_rekey_drop_records(s, a, o);
 	c->view = gw_overlay_now(o);
 	if (!e)
 		e = gw_chunking_run(s, a, &c->view);

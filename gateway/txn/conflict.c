@@ -6,8 +6,6 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/source.h"
-#include "gateway/kv/source_large.h"
-#include "gateway/lock/rowlocks.h"
 
 #define PEEK_BATCH 1024u
 
@@ -53,40 +51,6 @@ check_unchanged(struct sql_source *cluster, struct arena *a,
 	return NULL;
 }
 
-/* A transaction that deletes a row and inserts its key again leaves no
- * forwarding record, but flags the new row. The `n` rows are of one table. */
-static struct err *
-find_replaced(
-    struct gw_stmt *s, struct arena *a, struct sql_row_trace *rows, size_t n)
-{
-	struct str *keys = NEW_N(a, struct str, n),
-		   *now = NEW_N(a, struct str, n);
-	size_t *at = NEW_N(a, size_t, n), k = 0;
-
-	for (size_t i = 0; i < n; i++) {
-		struct sql_row_trace *r = &rows[i];
-
-		if (r->fate != SQL_FATE_STAYED || !r->occupied || !r->stamp)
-			continue;
-		if (s->locks &&
-		    gw_rowlocks_value(s->locks, r->table, r->key, now) &&
-		    !cl_row_is_newcomer(*now))
-			continue;
-		keys[k] = r->key;
-		at[k++] = i;
-	}
-	if (k && !rows->table->series.window_us)
-		TRY(gw_get_stored(s, a, rows->table, false, keys, k, now));
-	while (k-- > 0) {
-		struct cl_row_head head;
-
-		if (cl_row_is_newcomer(now[k]) && cl_row_head(now[k], &head) &&
-		    head.stamp > rows[at[k]].stamp)
-			rows[at[k]].fate = SQL_FATE_DELETED;
-	}
-	return NULL;
-}
-
 struct err *
 gw_conflict_trace(
     struct sql_source *s, struct arena *a, struct sql_row_trace *rows, size_t n)
@@ -104,11 +68,6 @@ gw_conflict_trace(
 	if (os->rules.repeatable)
 		return check_unchanged(os->cluster, a, others, k);
 	TRY(gw_forward_trace(s, a, others, k));
-	for (size_t from = 0, to = 0; from < k; from = to) {
-		while (to < k && others[to].table == others[from].table)
-			to++;
-		TRY(find_replaced(os->src.stmt, a, others + from, to - from));
-	}
 	while (k-- > 0)
 		rows[at[k]] = others[k];
 	return NULL;

@@ -15,8 +15,6 @@
 
 /* Beyond so many records and arrivals, one record stands for a whole table. */
 #define ENTRIES_MAX 512u
-/* A failure to connect to a node counts for so long. */
-#define FAILURE_US UINT64_C(60000000)
 
 static const struct gw_forward unknown = {.fate = SQL_FATE_UNKNOWN};
 
@@ -208,18 +206,24 @@ find_records(struct arena *a, struct gw_overlay_view v, size_t *end)
 	    v, ex_outcomes.id, gw_forward_key(a, GW_FORWARD_TABLE, 0));
 }
 
+/* A commit that needed such a group would end with an unknown outcome. A false
+ * alarm only makes waiting statements restart. */
 static bool
 lacks_quorum(const struct gw_stmt *s, struct str key)
 {
-	struct gw_stmt observer = {.worker = s->worker,
-	    .consistency = CL_QUORUM,
-	    .begun_us =
-		s->begun_us > FAILURE_US ? s->begun_us - FAILURE_US : 0};
+	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
 	struct gw_route to;
+	uint32_t lost = 0;
 
-	return gw_route_row(gw_catalog_now(s->worker->catalog), &ex_outcomes,
-		   key, &to) &&
-	       gw_stmt_away(&observer, &to, 0, UINT32_MAX);
+	if (!gw_route_row(c, &ex_outcomes, key, &to))
+		return false;
+	for (uint32_t i = 0; i < to.n; i++) {
+		struct gw_peer *p =
+		    gw_peers_member(s->worker->peers, c, to.members[i]);
+
+		lost += !p || gw_peer_lost(p, CL_MSG_READ);
+	}
+	return 2 * lost >= to.n;
 }
 
 bool
@@ -231,13 +235,54 @@ gw_rekey_is_cut_off(struct gw_stmt *s, struct arena *a, struct gw_overlay *o)
 		return false;
 	for (size_t end, i = find_records(a, v, &end); i < end; i++)
 		if (lacks_quorum(s, gw_overlay_at(v, i)->key))
-			return gw_forward_suspend(s, a);
+			return gw_has_level(s, CL_FEATURE_OCCUPANTS);
 	return false;
 }
 
-struct err *
-gw_rekey_drop_records(struct arena *a, struct gw_overlay *o)
+/* The first row that leaves a key is the committed one. */
+static bool
+needs_mark(const struct gw_overlay *o, const struct gw_row_change *c)
 {
+	const struct gw_departure *d =
+	    gw_overlay_departure(o, c->table->t->id, c->key, 0);
+
+	return d && d->fate != SQL_FATE_DELETED && !c->idle &&
+	       !c->table->t->series.window_us;
+}
+
+static struct err *
+put_marks(struct gw_stmt *s, struct arena *a, struct gw_overlay *o, bool *all)
+{
+	const struct gw_overlay_view v = gw_overlay_mark(o).view;
+	struct arena *scratch = arena_new(a, "mark");
+
+	*all = true;
+	for (size_t i = 0; *all && i < gw_overlay_size(v); i++) {
+		const struct gw_row_change *c = gw_overlay_at(v, i);
+
+		TRY(gw_stmt_breathe(s, a));
+		gw_overlay_paged_in(o, sizeof *c + c->key.len);
+		if (!needs_mark(o, c))
+			continue;
+		arena_reset(scratch);
+		*all = gw_forward_can_mark(c->key);
+		if (*all)
+			TRY(gw_overlay_put(
+			    o, &(struct gw_row_change){.table = c->table,
+				   .key = gw_forward_mark(scratch, c->key),
+				   .unfenced = true}));
+	}
+	return NULL;
+}
+
+struct err *
+gw_rekey_drop_records(struct gw_stmt *s, struct arena *a, struct gw_overlay *o)
+{
+	bool marked;
+
+	TRY(put_marks(s, a, o, &marked));
+	if (!marked)
+		return NULL;
 	for (size_t end, i = find_records(a, gw_overlay_now(o), &end); i < end;
 	     i++) {
 		const struct gw_row_change *c =

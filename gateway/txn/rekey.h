@@ -9,10 +9,13 @@
 struct err *gw_rekey_note(struct gw_overlay_source *os, struct arena *a,
     const struct sql_write *w, size_t n);
 
-/* For COMMIT: whether a group of the records has had no quorum for some
- * seconds, and the transaction may do without them. May yield. */
+/* For COMMIT: whether the gateway has lost its connections to the quorum of a
+ * record's group, and the transaction may do without records. */
 bool gw_rekey_is_cut_off(
     struct gw_stmt *s, struct arena *a, struct gw_overlay *o);
-struct err *gw_rekey_drop_records(struct arena *a, struct gw_overlay *o);
+/* Replaces the records by marks, unless a key is too long for one. May yield.
+ */
+struct err *gw_rekey_drop_records(
+    struct gw_stmt *s, struct arena *a, struct gw_overlay *o);
 
 #endif

@@ -11,6 +11,9 @@ from sessions import Later, connect, one  # noqa: E402
 A, B = connect(), connect()
 A.autocommit = B.autocommit = True
 BLOCKED = f"select pg_blocking_pids({one(B, 'select pg_backend_pid()')}) <> '{{}}'"
+# Before that, a statement may still be trying to get all its rows at once.
+WAITED = BLOCKED + (" and exists (select from pg_locks where not granted"
+                    " and waitstart < clock_timestamp() - interval '60 ms')")
 ROWS = "delete from rck; insert into rck values (1, 1, 0), (2, 2, 0)"
 SNAPSHOT = "begin isolation level repeatable read; select from rck"
 
@@ -137,6 +140,58 @@ def a_waiter_by_key_does_not_mix_a_new_row_with_an_old_function_result():
         run(A, ROWS)
         equal(behind("update rck set n = 5", sql % ""), [(7,)], sql)
     run(A, "drop function rck_tag")
+
+
+@claim
+def a_waiter_skips_a_row_that_was_deleted_and_inserted_again() -> None:
+    create("; create unique index on rck (tag) where n >= 0")
+    third = connect()
+    third.autocommit = True
+    delete, insert = "delete from rck where id = 2", "insert into rck values (2, 2, 0)"
+    update = "update rck set n = n + 1 where id = 2"
+    keys = "id in (1, 2)"
+    for unique in True, False:
+        for changes, wanted in (([delete, insert], [(1,)]),
+                                ([f"{delete}; {insert}", update], [(1,)]),
+                                ([update, update], [(1,), (2,)])):
+            for sql in ("update rck set n = 9 returning id",
+                        f"delete from rck where {keys} returning id",
+                        f"begin; update rck set n = 9 where {keys} returning id",
+                        f"begin; delete from rck where {keys} and"
+                        " n < (select sum(tag) from rck) and"
+                        " id in (1, (select max(id) from rck)) returning id",
+                        "begin; select id from rck order by id for key share"):
+                run(A, ROWS)
+                run(A, "begin; select from rck where id = 1 for update")
+                later = Later(B, sql)
+                wait_for(lambda: one(A, WAITED), 20, sql)
+                for change in changes:
+                    run(third, change)
+                run(A, "commit")
+                equal(sorted(result(later)), wanted, f"{sql} behind {changes}")
+                run(B, "commit")
+        if unique:
+            create()
+    third.close()
+
+
+@claim
+def a_locking_cursor_tells_many_updates_from_a_new_row() -> None:
+    create()
+    updates = "begin; update rck set n = n + 1; commit;" * 40
+    for rest in "id = 1 for update", "id = 1 for key share", "tag = 1 for key share":
+        begin = f"begin; declare c cursor for select id from rck where {rest}"
+        equal(after(begin, updates, "fetch c"), [(1,)], rest)
+        equal(after(begin, f"{ROWS}; {updates}", "fetch c"), [], rest)
+
+
+@claim
+def a_waiter_for_several_keys_follows_rows_that_exchange_them() -> None:
+    create()
+    sql = "begin; update rck set n = n + 1 where id in (1, 2, 3) returning tag, n"
+    for change in move((1, 9), (2, 1), (9, 2)), move((2, 3), (1, 2)), move((1, 3)):
+        run(A, ROWS)
+        equal(sorted(behind(change, sql)), [(1, 1), (2, 1)], change)
 
 
 @claim

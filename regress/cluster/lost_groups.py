@@ -71,6 +71,30 @@ def nodes_without_rows_block_neither_ddl_nor_their_removal():
 
 
 @long_claim
+def a_key_changes_as_soon_as_the_default_placement_loses_its_quorum() -> None:
+    with Cluster(5, 1, groups=1, sharding="range") as cluster:
+        cluster.wait_voters(5)
+        cluster.query("create table small (k int primary key)")
+        settled(cluster, 5)
+        (home,), = cluster.query("select nodes from skaidb.shards where name = 'small'")
+        lost = home[1:]
+        others = {f"skai{i}" for i in range(1, 6)} - set(lost)
+        cluster.query("create table t (k int primary key, v int) with (nodes = %s)",
+                      (",".join(others),))
+        cluster.query("create index on t (v); insert into t values (1, 1), (2, 2)")
+        session = cluster.connect().cursor()
+        # The block's snapshot connects the session's worker to all nodes.
+        session.execute("begin isolation level repeatable read;"
+                        "update t set k = 3 where k = 1; commit")
+        for node in [node_named(cluster, alias) for alias in lost]:
+            node.kill()
+        session.execute("update t set k = 4 where k = 2")
+        session.execute("begin; update t set k = k + 10; commit")
+        equal(cluster.query("table t order by v"), [(13, 1), (14, 2)])
+        equal(cluster.query("select count(*) from t"), [(2,)])
+
+
+@long_claim
 def only_the_lost_range_is_restored_while_the_rest_serves():
     large = ("update wide set v = (select string_agg(md5(i || '%s' || k), '') from "
              "generate_series(1, 40000) i) where k %% 20 = 10")

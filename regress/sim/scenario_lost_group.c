@@ -639,6 +639,21 @@ lost_amid_adoption(struct script *s)
 		script_member(s, 2), script_member(s, 3)));
 }
 
+/* No record tells of a deletion, even right after a commit without records. */
+static void
+cursor_skips_deleted_rows(struct script *s, struct script_session *x)
+{
+	insist(s, "INSERT INTO t VALUES (7, 7), (8, 8) ON CONFLICT DO NOTHING");
+	script_run(s, x,
+	    "BEGIN; DECLARE c CURSOR FOR SELECT count(*) FROM "
+	    "(SELECT FROM t FOR UPDATE) locked");
+	insist(s, "DELETE FROM t WHERE k > 6");
+	insist(s, "INSERT INTO t VALUES (7, 7) ON CONFLICT DO NOTHING");
+	insist(s, "UPDATE t SET v = v + 100");
+	script_expect(s, script_run(s, x, "FETCH c"), "2",
+	    "a cursor must lock only the rows that have stayed");
+}
+
 /* The waiting statement looks for its row only when the default placement is
  * back, and then finds no forwarding record. */
 static void
@@ -669,6 +684,7 @@ key_changes_without_record(struct script *s)
 	script_await(s, waiter);
 	expect_value(s, "SELECT sum(v) FROM t", "22",
 	    "an update must not miss a row whose key has changed");
+	cursor_skips_deleted_rows(s, waiter);
 }
 
 static void

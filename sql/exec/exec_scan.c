@@ -7,6 +7,7 @@
 #include "expr/table.h"
 #include "sql/access/usage.h"
 #include "sql/bind/modify/carried.h"
+#include "sql/constraint/vanished.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/batch/read_ahead.h"
 #include "sql/exec/build.h"
@@ -38,6 +39,7 @@ struct scan {
 	struct sql_row *rows;
 	bool *found;
 	uint32_t n_rows, at;
+	bool replaced; /* its keys may have other rows than in the snapshot */
 	struct sql_row cur;
 };
 
@@ -86,13 +88,28 @@ sql_scan_stored(const struct sql_node *n, struct arena *a)
 
 /* ---- points ---- */
 
+static bool
+reads_elsewhere(const struct sql_exec *x)
+{
+	return x->plan && (x->plan->nested.n_subs || x->plan->calls_routines);
+}
+
+static bool
+any_replaced(const struct scan *s)
+{
+	for (uint32_t i = 0; s->lock.strength && i < s->n_rows; i++)
+		if (!s->found[i] || s->rows[i].occupant == CL_OCCUPANT_OTHER)
+			return true;
+	return false;
+}
+
 static struct err *
 points_fetch(struct scan *s)
 {
 	struct sql_exec *x = s->node.x;
 	struct arena *a = s->node.scratch;
 	uint32_t left = s->access.n_keys - s->next, n = left;
-	const struct sql_get_req get = {
+	struct sql_get_req get = {
 	    .read = s->req.read, .lock = s->lock, .untouched = s->lock.relies};
 	const struct str *keys;
 
@@ -106,7 +123,9 @@ points_fetch(struct scan *s)
 	s->n_rows = n;
 	s->at = 0;
 	s->next += n;
+	get.lock.early_snapshot = !s->access.probe && !reads_elsewhere(x);
 	TRY(sql_read_ahead_get(x, a, &get, keys, n, s->rows, s->found));
+	s->replaced = any_replaced(s);
 	if (!s->access.probe)
 		sql_count_found(x->src, s->req.table, s->found, n);
 	return s->lock.strength && n > 1 && !s->access.probe
@@ -116,43 +135,47 @@ points_fetch(struct scan *s)
 
 static struct val *place(struct scan *s);
 
-/* Clears *same if the snapshot's row has left the key to another row. */
+/* Clears *same if the snapshot's row has left the key to another row. If it may
+ * match under its new key, the statement restarts. */
 static struct err *
 check_same_row(struct scan *s, cl_stamp then, bool *same)
 {
-	struct sql_source *src = s->node.x->src;
-	struct sql_row_trace t = {.table = s->req.table,
-	    .key = s->cur.key,
-	    .stamp = then,
-	    .occupied = true};
+	const struct sql_get_req get = {.table = s->req.table, .lock = s->lock};
+	struct sql_recheck r = {.key = s->cur.key, .stamp = then};
 
-	if (!src->ops->trace || s->access.n_keys > 1 || s->access.probe ||
-	    t.table->partitioning.strategy ||
-	    s->lock.strength == SQL_ROW_KEY_SHARE)
-		return NULL;
-	TRY(src->ops->trace(src, s->node.scratch, &t, 1));
-	*same = t.fate != SQL_FATE_DELETED;
-	return NULL;
+	TRY(sql_recheck_rows(s->node.x, s->node.scratch, &get, &r, 1));
+	*same = r.found && str_eq(r.key, s->cur.key);
+	return r.found && !*same && (s->access.n_keys > 1 || s->access.probe)
+		   ? sql_vanished_error(s->node.x->arena, true)
+		   : NULL;
 }
 
 /* A scan that locks its rows gets their newest versions, as if the statement
  * had begun after the wait. But subqueries and stable routines read the
- * snapshot. Beside those, a row counts only if it matched in the snapshot too.
- */
+ * snapshot, which also decides what becomes of a replaced row. Beside those, a
+ * row counts only if it matched in the snapshot too. */
+static bool
+needs_snapshot(const struct scan *s)
+{
+	if (!s->cur.after_snapshot || (s->cur.occupant == CL_OCCUPANT_SAME &&
+					  !s->residual && !s->req.filter))
+		return false;
+	return (s->replaced && s->cur.occupant != CL_OCCUPANT_UNKNOWN) ||
+	       (!s->lock.relies && reads_elsewhere(s->node.x));
+}
+
 static struct err *
 matched_in_snapshot(struct scan *s, bool *pass)
 {
-	const struct sql_get_req get = {.read = s->req.read};
+	struct sql_get_req get = {.read = s->req.read};
 	struct sql_row newest = s->cur, then = {.stamp = 0};
 	struct sql_node *n = &s->node;
 	struct ex_ctx ctx;
 
-	if (!n->x->plan ||
-	    (!n->x->plan->nested.n_subs && !n->x->plan->calls_routines))
-		return NULL;
+	get.fresh = false;
 	TRY(n->x->src->ops->get(
 	    n->x->src, n->scratch, &get, &newest.key, 1, &then, pass));
-	if (*pass)
+	if (*pass && newest.occupant != CL_OCCUPANT_SAME)
 		TRY(check_same_row(s, then.stamp, pass));
 	if (!*pass || !s->residual)
 		return NULL;
@@ -182,8 +205,7 @@ points_next(struct scan *s, bool *more)
 		s->cur = s->rows[i];
 		s->cur.computed = false;
 		*more = true;
-		if (s->lock.strength && !s->lock.relies &&
-		    s->cur.after_snapshot)
+		if (s->lock.strength && needs_snapshot(s))
 			TRY(matched_in_snapshot(s, more));
 		if (*more)
 			return NULL;

@@ -9,6 +9,7 @@
 #include "storage/raft/demand.h"
 #include "storage/raft/lost_rows.h"
 #include "storage/raft/ownership.h"
+#include "storage/read/occupant.h"
 #include "storage/read/scan_follower.h"
 #include "storage/read/snapshot.h"
 #include "storage/rows/books.h"
@@ -206,8 +207,29 @@ check_losses(const struct st_serving *on, const struct st_read_ask *ask)
 	return NULL;
 }
 
+static bool
+any_newer(const struct read_job *j, cl_stamp since)
+{
+	struct cl_row_head h;
+
+	for (uint32_t i = 0; since && i < j->n_rows; i++)
+		if (cl_row_head(j->rows[i].value, &h) && h.stamp > since)
+			return true;
+	return false;
+}
+
 struct err *
 st_read(const struct st_read_ask *ask, struct cl_rows *out)
+{
+	if (ask->m->n_since && ask->m->n_since != ask->m->n_points)
+		return ERR(ask->arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "malformed read: not one time for each key");
+	return st_read_since(ask, 0, out);
+}
+
+struct err *
+st_read_since(
+    const struct st_read_ask *ask, cl_stamp since, struct cl_rows *out)
 {
 	struct st_node *n = ask->node;
 	struct arena *a = ask->arena;
@@ -219,7 +241,7 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 	    .n = m->n_points,
 	    .deadline_us = ask->deadline_us,
 	    .ceiling = m->ceiling,
-	    .reads_parts = true};
+	    .reads_parts = !m->n_since};
 	struct st_scratch *s;
 	enum engine_result result;
 	struct read_job j;
@@ -256,6 +278,10 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 	result = engine_run(n->engine,
 	    on.unapplied ? ENGINE_LANE_POOL : ENGINE_LANE_ANY, ENGINE_READ,
 	    read_job, &j);
+	if (!on.unapplied && (m->n_since || any_newer(&j, since))) {
+		out->occupants = st_occupants(ask, j.n_rows, since);
+		out->n_occupants = j.n_rows;
+	}
 	if (!st_serving_end(&on))
 		out->reason = (uint8_t)on.why;
 	else if (any_dropped(n, m))

@@ -695,7 +695,7 @@ only_read(struct st_node *n, struct arena *a, const struct cl_lock *m,
 	    .n_points = m->n_points};
 	struct st_read_ask ask = {n, a, &read, catalog, deadline_us, NULL};
 
-	return st_read(&ask, out);
+	return st_read_since(&ask, m->since, out);
 }
 
 static struct st_granting
@@ -783,7 +783,10 @@ static struct err *
 look(struct st_node *n, struct arena *a, const struct cl_lock *m,
     uint64_t catalog, uint64_t deadline_us, bool *wanted, struct cl_rows *out)
 {
-	TRY(only_read(n, a, m, catalog, deadline_us, out));
+	struct cl_lock plain = *m;
+
+	plain.since = 0;
+	TRY(only_read(n, a, &plain, catalog, deadline_us, out));
 	for (uint32_t i = 0; i < m->n_points; i++)
 		wanted[i] = i >= out->n_rows || out->rows[i].value.len;
 	return NULL;
@@ -798,6 +801,8 @@ some_rows(struct st_node *n, struct arena *a, struct st_holder *h,
 	struct cl_row *rows = NEW_N(a, struct cl_row, m->n_points + 1);
 	struct cl_lock_grant *grants =
 	    NEW_N(a, struct cl_lock_grant, m->n_points + 1);
+	struct cl_occupancy *occupants =
+	    NEW_N(a, struct cl_occupancy, m->n_points + 1);
 	struct cl_lock some = *m;
 	uint32_t k = 0, n_rows = 0;
 
@@ -817,6 +822,8 @@ some_rows(struct st_node *n, struct arena *a, struct st_holder *h,
 			break;
 		if (wanted[i] && k < out->n_grants)
 			grants[i] = out->grants[k];
+		if (wanted[i] && k < out->n_occupants)
+			occupants[i] = out->occupants[k];
 		rows[i] = wanted[i]
 			      ? out->rows[k++]
 			      : (struct cl_row){m->points[i].key, STR_NONE};
@@ -825,6 +832,8 @@ some_rows(struct st_node *n, struct arena *a, struct st_holder *h,
 	out->n_rows = n_rows;
 	out->grants = grants;
 	out->n_grants = out->n_grants ? n_rows : 0;
+	out->occupants = occupants;
+	out->n_occupants = out->n_occupants ? n_rows : 0;
 	return NULL;
 }
 

@@ -71,6 +71,7 @@ memory_heap_set_aside(size_t bytes)
 	extent_hooks_t *hooks;
 	size_t size = sizeof(unsigned);
 	ssize_t at_once = 0;
+	const char *never = "disabled";
 	unsigned heap;
 
 	if (spare_heap || !mallctl ||
@@ -82,6 +83,9 @@ memory_heap_set_aside(size_t bytes)
 	hooks = &keeping;
 	if (mallctl("arenas.create", &heap, &size, &hooks, sizeof(void *)) != 0)
 		return;
+	/* With hooks, the fallback to sbrk recurses without end once the heap
+	 * has no room for its metadata. */
+	(void)control(heap, "dss", NULL, &never, sizeof never);
 	(void)control(heap, "dirty_decay_ms", NULL, &at_once, sizeof at_once);
 	free(allocate_in(heap, bytes, 0));
 	spare_heap = heap;

@@ -1,6 +1,7 @@
 /* Expressions as they come from the network: decoded, evaluated over a row,
  * folded, and encoded again. What is accepted has one form. */
 #include "base/err.h"
+#include "base/sandbox.h"
 #include "expr/expr.h"
 #include "expr/scalar/oid.h"
 
@@ -53,8 +54,11 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct expr *e, *again;
 	struct ex_ctx ctx = {
 	    .arena = a, .env = &ex_env_default, .row = row, .n_row = COLUMNS};
+	struct cur reply = cur_of(bytes);
 	struct buf b;
 
+	/* An evaluation in the sandbox may answer with an error. */
+	(void)sandbox_get_error(a, &reply);
 	if (size > 1u << 16 || ex_decode(a, bytes, &e)) {
 		arena_free(a);
 		return 0;

@@ -494,7 +494,10 @@ st_terms_stored_sums(struct kv *kv, struct arena *a, const struct st_index *i,
 	for (bool more = kv_seek(cur, buf_view(&prefix), &k, &v);
 	     more && cl_key_is_under(k, str_of(prefix.p, CL_KEY_PREFIX));
 	     more = kv_next(cur, &k, &v))
-		if (st_index_entry_is_in(e, i->def, k, v))
+		/* Any group removes sums that damage has given the ordered
+		 * slot. Their own group must therefore miss them. */
+		if (!cl_key_is_ordered(k) &&
+		    st_index_entry_is_in(e, i->def, k, v))
 			st_terms_sums_add(to, v, 1);
 	kv_close(cur);
 }

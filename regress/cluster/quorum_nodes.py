@@ -5,6 +5,7 @@ import re
 import shutil
 
 from lib import LONG, Cluster, main
+from backup_lib import sqlstate
 from claims import check, claim, equal, wait_for
 from quorum_lib import SharedProcedure
 
@@ -148,7 +149,7 @@ def the_checks_find_on_four_nodes_what_they_find_on_one():
         shutil.copytree(folder, folder + ".then")
         node.start()
         c.wait_works()
-        c.query("delete from t")
+        wait_for(lambda: not sqlstate(c, "delete from t"), 60, "t is back")
         # On either layout, some values return in a row of another node.
         c.query("insert into t select 200 * g, g, '[4,9)'"
                 " from generate_series(1, 60) g")

@@ -117,7 +117,7 @@ has_collate(const struct making *x)
 	const struct cl_index *i = cl_catalog_index(x->ch->catalog, x->f->key);
 
 	for (uint32_t k = 0; i && k < i->n_columns; k++)
-		if (i->columns[k].collation)
+		if (cl_index_column_collates(&i->columns[k]))
 			return true;
 	return false;
 }

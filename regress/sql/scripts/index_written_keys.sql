@@ -47,3 +47,10 @@ create unique index on label (b collate "C");
 alter table label alter a type text collate blind, alter b type text collate blind;
 insert into label (a) values ('x'), ('X') on conflict do nothing returning a;
 insert into label (b) values ('x'), ('X') on conflict do nothing returning b;
+
+-- A foreign key compares by the collation of the parent's column.
+create table term (a text collate blind);
+create unique index on term (a collate "default");
+create table term_use (a text references term (a));
+insert into term values ('x');
+insert into term_use values ('X') returning a;

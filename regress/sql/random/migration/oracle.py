@@ -75,6 +75,7 @@ ADJUSTMENTS = [
         end loop"""),
 ]
 
+SEMI_JOIN = re.compile(r'^(select .* where )((\w+|"[^"]*") in \(select [^()]*\))$')
 WHOLE_COPY = re.compile(r"copy (\S+) to stdout")
 STORED_COLUMNS = """select
     coalesce('(' || string_agg(quote_ident(attname), ', ' order by attnum) || ')', '')
@@ -136,8 +137,11 @@ def adjust(session, sql, first_oid):
 
 def as_documented(session, sql):
     """PostgreSQL's manual says that COPY omits generated columns, and COPY FROM relies
-    on that. Under row security, a bug makes COPY TO include them."""
+    on that. Under row security, a bug makes COPY TO include them.
+
+    Another bug: a join for IN removes the subquery's duplicates by their own collation,
+    and so repeats a row whose collation is looser. IS TRUE prevents the join."""
     found = WHOLE_COPY.match(sql)
     if not found:
-        return sql
+        return SEMI_JOIN.sub(r"\1(\2) is true", sql)
     return sql.replace(" to ", f" {session.value(STORED_COLUMNS % found[1])} to ")

@@ -266,6 +266,8 @@ clear_rows(struct kv *kv, struct st_clearing *x)
 	bool more;
 
 	st_books_open(&books, kv, x->arena, x->catalog, x->gid, NULL);
+	/* The walk decides. A damaged key among the chunks names no owner. */
+	books.takes_departed = true;
 	st_slice_open(&s, kv, x->arena, x->catalog, x->gid);
 	s.upto = x->upto;
 	s.skips_left = ST_SLICE_SKIPS;

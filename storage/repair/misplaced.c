@@ -50,6 +50,7 @@ st_group_of_stored(
     const struct cl_catalog *c, struct str key, struct st_gid *gid)
 {
 	const struct cl_placement *p = placement_of(c, id_of(key));
+	const struct cl_shards *shards = cl_shards_of(c, id_of(key));
 	uint32_t table;
 	uint16_t slot, group;
 	struct str pk;
@@ -62,7 +63,7 @@ st_group_of_stored(
 	if (!cl_rows_are_ordered(c, table))
 		group = cl_slot_group(p, slot);
 	else if (str_cmp(pk, ST_CHUNKS_END) < 0)
-		group = cl_shards_group(cl_shards_of(c, table), pk);
+		group = shards->list[st_stored_shard_at(shards, pk)].group;
 	else
 		return false;
 	if (group >= p->n_slots)

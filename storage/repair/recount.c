@@ -99,7 +99,7 @@ next_run(
 	const struct st_check *x = &s->check;
 
 	while (str_cmp(from, ST_CHUNKS_END) < 0) {
-		uint32_t at = cl_shard_at(x->shards, from);
+		uint32_t at = st_stored_shard_at(x->shards, from);
 		const struct cl_extent e = {CL_SPAN_NONE, x->shards,
 		    *group = x->shards->list[at].group};
 

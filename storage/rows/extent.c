@@ -64,8 +64,8 @@ is_among_chunks(struct str key)
 	return str_has_prefix(key, CL_CHUNKS_FROM);
 }
 
-static uint32_t
-shard_of(const struct cl_shards *m, struct str key)
+uint32_t
+st_stored_shard_at(const struct cl_shards *m, struct str key)
 {
 	return cl_shard_at(m, str_skip(key, is_among_chunks(key)));
 }
@@ -83,8 +83,8 @@ st_stored_range(struct arena *a, struct cl_key_range rows, bool chunks)
 struct cl_key_range
 st_stored_shard(struct arena *a, const struct cl_shards *m, struct str key)
 {
-	return st_stored_range(
-	    a, cl_shard_keys(m, shard_of(m, key)), is_among_chunks(key));
+	return st_stored_range(a, cl_shard_keys(m, st_stored_shard_at(m, key)),
+	    is_among_chunks(key));
 }
 
 bool
@@ -93,14 +93,14 @@ st_same_stored_shard(const struct cl_shards *m, struct str x, struct str y)
 	x = str_skip(x, CL_KEY_PREFIX);
 	y = str_skip(y, CL_KEY_PREFIX);
 	return is_among_chunks(x) == is_among_chunks(y) &&
-	       shard_of(m, x) == shard_of(m, y);
+	       st_stored_shard_at(m, x) == st_stored_shard_at(m, y);
 }
 
 bool
 st_extent_next(const struct cl_extent *e, struct arena *a, struct str from,
     struct cl_key_range *out)
 {
-	uint32_t at = shard_of(e->shards, from);
+	uint32_t at = st_stored_shard_at(e->shards, from);
 	bool chunks = is_among_chunks(from);
 
 	if (str_cmp(from, ST_CHUNKS_END) >= 0)

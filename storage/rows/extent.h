@@ -55,7 +55,9 @@ bool st_extent_next(const struct cl_extent *e, struct arena *a, struct str from,
 /* The stored range of some rows, or of their chunks. */
 struct cl_key_range st_stored_range(
     struct arena *a, struct cl_key_range rows, bool chunks);
-/* The stored range of the shard that has a key, or a beginning of one. */
+/* The number of the shard that has a key, or a beginning of one. */
+uint32_t st_stored_shard_at(const struct cl_shards *m, struct str key);
+/* The stored range of that shard. */
 struct cl_key_range st_stored_shard(
     struct arena *a, const struct cl_shards *m, struct str key);
 /* Whether two row keys of an ordered table are in one such range. */

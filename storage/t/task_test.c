@@ -237,6 +237,8 @@ check_index(struct rig *r, bool inverted)
 	if (inverted && !nr.ordered) {
 		lose_entry(id, 0xff); /* the sums of a slot */
 		check_rebuilt(r, false);
+		lose_entry(id, 0xff);
+		check_rebuilt(r, true);
 	} else if (inverted) {
 		run_job(move_bucket_job, &id);
 		check_rebuilt(r, false);

@@ -1,7 +1,8 @@
 # One non-recursive Makefile; each folder adds its fragment.  Libraries are
 # linked in layer order: an arrow of the include graph never points back.
 ACLOCAL_AMFLAGS = -I m4
-AM_CPPFLAGS = -D_GNU_SOURCE -include config.h -I$(top_builddir) \
+AM_CPPFLAGS = $(WIREDTIGER_CFLAGS) \
+    -D_GNU_SOURCE -include config.h -I$(top_builddir) \
     -I$(top_srcdir) -I$(builddir) $(XML_CFLAGS) $(SK_FORTIFY)
 # Errors name their source file: as it is called in the tree.
 AM_CFLAGS = $(SK_CFLAGS) $(SK_HARDEN) -fmacro-prefix-map=$(top_srcdir)/=
@@ -68,6 +69,6 @@ check-headers: $(BUILT_SOURCES)
 	grep -v ^build/ | \
 	xargs -P 2 -I HEADER sh -c 'echo "#include \"HEADER\"" | \
 	  $(CC) -I$(abs_top_builddir) $(AM_CPPFLAGS) $(CPPFLAGS) \
-	    $(JANSSON_CFLAGS) $(WIREDTIGER_CFLAGS) $(AM_CFLAGS) \
+	    $(JANSSON_CFLAGS) $(AM_CFLAGS) \
 	    -fsyntax-only -x c -'
 .PHONY: check-programs check-headers list-checks list-distributed

@@ -33,8 +33,7 @@ AC_CHECK_LIB([stemmer], [sb_stemmer_new], [AC_SUBST([STEMMER_LIBS], [-lstemmer])
   [AC_MSG_ERROR([libstemmer is required (Debian: libstemmer-dev)])])
 PKG_CHECK_MODULES([PCRE2], [libpcre2-8])
 PKG_CHECK_MODULES([INIH], [inih])
-PKG_CHECK_MODULES([WIREDTIGER], [wiredtiger], [],
-  [AC_MSG_ERROR([WiredTiger is missing (Debian: libwiredtiger-dev); see "Other systems" in doc/manual/install.md])])
+SK_WIREDTIGER
 PKG_CHECK_MODULES([LIBPQ], [libpq])
 AC_SEARCH_LIBS([pthread_create], [pthread])
 AC_SEARCH_LIBS([pow], [m])

@@ -15,6 +15,8 @@ AS_VAR_POPDEF([sk_var])
 
 AC_DEFUN([SK_WARNINGS], [
 SK_CFLAGS="-std=c11 -fno-common -fno-strict-aliasing"
+dnl Stored keys and hashes must be the same on all processors.
+SK_CFLAGS="$SK_CFLAGS -fsigned-char -ffp-contract=off"
 m4_foreach_w([sk_f], [-Wall -Wextra -Wshadow -Wconversion -Wno-sign-conversion
     -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition
     -Wpointer-arith -Wcast-qual -Wformat=2 -Wundef -Wvla -Walloca
@@ -84,3 +86,22 @@ LIBS=$sk_save
 PG_SERVER_CFLAGS="-isystem $sk_dir"
 AC_SUBST([PGQUERY_LIBS])
 AC_SUBST([PG_SERVER_CFLAGS])])
+
+dnl The programs must load the library whose header they were compiled with, so one
+dnl outside the linker's own directories gets a run path.
+AC_DEFUN([SK_WIREDTIGER], [
+PKG_CHECK_MODULES([WIREDTIGER], [wiredtiger], [],
+    [AC_MSG_ERROR([WiredTiger is missing (Debian: libwiredtiger-dev); see "Other systems" in doc/manual/install.md])])
+for sk_flag in $WIREDTIGER_LIBS; do
+    AS_CASE([$sk_flag], [-L/*],
+        [WIREDTIGER_LIBS="$WIREDTIGER_LIBS -Wl,-rpath,${sk_flag@%:@-L}"])
+done
+AC_MSG_CHECKING([the version of WiredTiger])
+sk_save=$CPPFLAGS
+CPPFLAGS="$WIREDTIGER_CFLAGS $CPPFLAGS"
+AC_COMPUTE_INT([sk_major], [WIREDTIGER_VERSION_MAJOR], [#include <wiredtiger.h>])
+AC_COMPUTE_INT([sk_minor], [WIREDTIGER_VERSION_MINOR], [#include <wiredtiger.h>])
+CPPFLAGS=$sk_save
+AC_MSG_RESULT([$sk_major.$sk_minor])
+AS_CASE([$sk_major.$sk_minor], [3.2|11.3], [],
+    [AC_MSG_ERROR([WiredTiger must be version 3.2 or 11.3; see doc/manual/storage-engine.md])])])

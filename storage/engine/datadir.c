@@ -16,6 +16,7 @@
 #include "storage/engine/files.h"
 #include "storage/engine/horizon.h"
 #include "storage/engine/space.h"
+#include "storage/engine/wt_private.h"
 
 #define KEY_HEX_MAX  4096
 #define RESTORE_FILE "RESTORING"
@@ -63,6 +64,15 @@ st_datadir_lock(struct arena *a, const char *dir, int *lock_fd)
 
 /* ---- VERSION ---- */
 
+struct format {
+	bool engine_11;  /* WiredTiger 11 has opened the files */
+	bool compressed; /* pages and log records may be */
+};
+
+static const char *const versions[2][2] = {
+    {"skaidb data format 3\n", "skaidb data format 4\n"},
+    {"skaidb data format 5, uncompressed\n", "skaidb data format 5\n"}};
+
 /* What may be there before VERSION is: a file system's own directory, and what
  * a start that came to nothing left. */
 static bool
@@ -101,48 +111,66 @@ check_ours(struct arena *a, const char *dir)
 	return e;
 }
 
+/* Leaves *f alone if the directory has no VERSION yet. */
+static struct err *
+read_format(struct arena *a, const char *dir, struct format *f)
+{
+	char text[128];
+	struct err *e;
+	ssize_t n;
+
+	TRY(st_file_read(
+	    a, arena_printf(a, "%s/VERSION", dir), text, sizeof text, &n));
+	if (n < 0)
+		return NULL;
+	for (int engine = 0; engine <= ST_WT_11; engine++)
+		for (int compressed = 0; compressed <= 1; compressed++)
+			if (strcmp(text, versions[engine][compressed]) == 0) {
+				*f = (struct format){engine, compressed};
+				return NULL;
+			}
+	e = ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	    "data directory \"%s\" has a format that this build does not read",
+	    dir);
+	if (!strcmp(text, versions[1][0]) || !strcmp(text, versions[1][1]))
+		err_hint(e, "It needs a build with WiredTiger 11.");
+	text[strcspn(text, "\r\n")] = 0;
+	return err_detail(e,
+	    "Its VERSION says \"%.60s\"; this build reads formats %s.", text,
+	    ST_WT_11 ? "3 to 5" : "3 and 4");
+}
+
+static struct err *
+write_format(struct arena *a, const char *dir, struct format f)
+{
+	return st_file_create(a, arena_printf(a, "%s/VERSION", dir),
+	    str_c(versions[f.engine_11][f.compressed]));
+}
+
 struct err *
 st_datadir_make(struct arena *a, const char *dir)
 {
+	struct format f;
+
 	if (mkdir(dir, 0700) != 0 && errno != EEXIST)
 		return st_file_error(a, "create directory", dir);
-	return check_ours(a, dir);
+	TRY(check_ours(a, dir));
+	return read_format(a, dir, &f);
 }
 
+/* A new directory gets the format *f. That of an existing one is read again,
+ * since it could change until the lock was taken. */
 static struct err *
-check_version(struct arena *a, const char *dir, const char *if_new)
-{
-	const char *path = arena_printf(a, "%s/VERSION", dir);
-	char text[128];
-	ssize_t n;
-
-	TRY(st_file_read(a, path, text, sizeof text, &n));
-	if (n < 0)
-		return st_file_create(a, path, str_c(if_new));
-	if (strcmp(text, ST_DATA_VERSION) != 0 &&
-	    strcmp(text, ST_DATA_VERSION_PLAIN) != 0) {
-		text[strcspn(text, "\r\n")] = 0;
-		return err_detail(
-		    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			"data directory \"%s\" has a format that this build "
-			"does not read",
-			dir),
-		    "Its VERSION says \"%.60s\"; this build reads formats 3 "
-		    "and 4.",
-		    text);
-	}
-	return NULL;
-}
-
-static struct err *
-open_dir(struct arena *a, const char *dir, const char *if_new, int *lock_fd)
+open_dir(struct arena *a, const char *dir, struct format *f, int *lock_fd)
 {
 	struct err *e;
 
 	*lock_fd = -1;
 	TRY(st_datadir_make(a, dir));
 	TRY(st_datadir_lock(a, dir, lock_fd));
-	e = check_version(a, dir, if_new);
+	e = read_format(a, dir, f);
+	if (!e && !st_file_exists(a, dir, "VERSION"))
+		e = write_format(a, dir, *f);
 	if (e) {
 		st_datadir_close(*lock_fd);
 		*lock_fd = -1;
@@ -153,15 +181,18 @@ open_dir(struct arena *a, const char *dir, const char *if_new, int *lock_fd)
 struct err *
 st_datadir_open(struct arena *a, const char *dir, int *lock_fd)
 {
-	return open_dir(a, dir, ST_DATA_VERSION, lock_fd);
+	struct format f = {ST_WT_11, true};
+
+	return open_dir(a, dir, &f, lock_fd);
 }
 
 struct err *
 st_datadir_choose_format(
     struct arena *a, const char *dir, const char *compression)
 {
-	bool on = strcmp(compression, "on") == 0, is_compressed;
-	struct err *e;
+	bool on = strcmp(compression, "on") == 0;
+	struct format f = {ST_WT_11, on};
+	struct err *e = NULL;
 	int lock_fd;
 
 	if (strcmp(compression, "auto") == 0)
@@ -172,12 +203,9 @@ st_datadir_choose_format(
 			"invalid value \"%s\" for storage.compression",
 			compression),
 		    "Valid values are auto, on and off.");
-	TRY(open_dir(
-	    a, dir, on ? ST_DATA_VERSION : ST_DATA_VERSION_PLAIN, &lock_fd));
-	e = st_datadir_is_compressed(a, dir, &is_compressed);
-	if (!e && on && !is_compressed)
-		e = st_file_create(a, arena_printf(a, "%s/VERSION", dir),
-		    STR(ST_DATA_VERSION));
+	TRY(open_dir(a, dir, &f, &lock_fd));
+	if (on && !f.compressed)
+		e = write_format(a, dir, (struct format){f.engine_11, true});
 	st_datadir_close(lock_fd);
 	return e;
 }
@@ -185,14 +213,32 @@ st_datadir_choose_format(
 struct err *
 st_datadir_is_compressed(struct arena *a, const char *dir, bool *out)
 {
-	char text[128];
-	ssize_t n;
+	struct format f = {.compressed = false};
+	struct err *e = read_format(a, dir, &f);
 
-	*out = false;
-	TRY(st_file_read(
-	    a, arena_printf(a, "%s/VERSION", dir), text, sizeof text, &n));
-	*out = n > 0 && strcmp(text, ST_DATA_VERSION) == 0;
-	return NULL;
+	*out = f.compressed;
+	return e;
+}
+
+struct err *
+st_datadir_record_engine(struct arena *a, const char *dir)
+{
+	struct format f = {.compressed = false};
+
+	TRY(read_format(a, dir, &f));
+	if (f.engine_11 || !ST_WT_11)
+		return NULL;
+	f.engine_11 = true;
+	return write_format(a, dir, f);
+}
+
+struct err *
+st_datadir_copy_format(struct arena *a, const char *dir, const char *to)
+{
+	struct format f = {.engine_11 = ST_WT_11};
+
+	TRY(read_format(a, dir, &f));
+	return write_format(a, to, f);
 }
 
 void

@@ -6,11 +6,6 @@
 #include "base/err.h"
 #include "base/str.h"
 
-/* Format 4 differs from 3 only in that pages and log records may be
- * compressed. */
-#define ST_DATA_VERSION       "skaidb data format 4\n"
-#define ST_DATA_VERSION_PLAIN "skaidb data format 3\n"
-
 /* clang-format off */
 #define ST_COMPRESSION_ITEM                                                    \
 	{"storage.compression", CONF_TEXT, "auto", 0, 0, "MODE",               \
@@ -25,7 +20,7 @@
 /* clang-format on */
 
 /* Creates the directory, 0700, unless it is there. One that has entries but is
- * no data directory is refused. */
+ * no data directory of a readable format is refused, and left unchanged. */
 struct err *st_datadir_make(struct arena *a, const char *dir);
 /* Creates the directory if missing (0700), takes the lock against a second
  * process, and checks or writes VERSION. *lock_fd stays open as long as the
@@ -40,6 +35,11 @@ struct err *st_datadir_choose_format(
     struct arena *a, const char *dir, const char *compression);
 struct err *st_datadir_is_compressed(
     struct arena *a, const char *dir, bool *out);
+/* Must precede the engine's first write: WiredTiger 3.2 would take the files of
+ * version 11 for damaged, and salvage them. */
+struct err *st_datadir_record_engine(struct arena *a, const char *dir);
+struct err *st_datadir_copy_format(
+    struct arena *a, const char *dir, const char *to);
 
 /* A restore keeps the file RESTORING in the directory until all data is on
  * disk, and a lock on that file while it runs. */

@@ -1,4 +1,4 @@
-/* base/engine.h on WiredTiger 3.2.1: how the real world opens its engine (pass
+/* base/engine.h on WiredTiger: how the real world opens its engine (pass
  * engine_wt_open to world_real_new).
  *
  * Four files hold everything.  Jobs run on engine threads, each with a session

@@ -16,14 +16,13 @@
 
 /* WT-10461 and WT-10584 (doc/internals/wiredtiger.md) */
 #ifndef __x86_64__
-#error "WiredTiger 3.2.1 can store keys out of order except on x86-64"
+#error "skaidb builds only for x86-64; see doc/manual/install.md"
 #endif
 
-/* It comes with the library, in a directory that the dynamic linker searches.
- */
-#define SNAPPY_EXTENSION "libwiredtiger_snappy.so"
-/* A shutdown waits so long for a compaction. */
-#define COMPACT_SECONDS "10"
+/* A shutdown waits for a compaction until its timeout. Version 11 would skip a
+ * file with less than 20 MB to gain. */
+#define COMPACT_OPTIONS                                                        \
+	(ST_WT_11 ? "timeout=10,free_space_target=1MB" : "timeout=10")
 /* Values up to these sizes stay in their pages. An overflow item costs further
  * copies when it is written, and a read when it is removed. */
 #define LOG_VALUE_MAX "4MB"
@@ -103,8 +102,8 @@ compact(void *arg)
 			finished = false;
 			break;
 		}
-		r = s->compact(s, st_wt_uris[f], "timeout=" COMPACT_SECONDS);
-		if (r != ETIMEDOUT && r != EBUSY)
+		r = s->compact(s, st_wt_uris[f], COMPACT_OPTIONS);
+		if (r != ETIMEDOUT && r != EBUSY && r != WT_ROLLBACK)
 			continue;
 		finished = false;
 		r = 0;
@@ -123,6 +122,29 @@ static uint64_t
 dirty_target(uint64_t dirty_max)
 {
 	return dirty_max / 4 * 3;
+}
+
+struct cache_options {
+	char text[256];
+};
+
+/* Version 11 has further limits for the changes within the changed pages. At
+ * their defaults it would roll back transactions of half the size. */
+static struct cache_options
+cache_options(uint64_t cache_bytes, uint64_t dirty_max)
+{
+	struct cache_options o;
+	int n = snprintf(o.text, sizeof o.text,
+	    "cache_size=%" PRIu64 ",eviction_dirty_target=%" PRIu64
+	    ",eviction_dirty_trigger=%" PRIu64 ",eviction_target=%u",
+	    cache_bytes, dirty_target(dirty_max), dirty_max, EVICTION_TARGET);
+
+	if (ST_WT_11)
+		snprintf(o.text + n, sizeof o.text - (size_t)n,
+		    ",eviction_updates_target=%" PRIu64
+		    ",eviction_updates_trigger=%" PRIu64,
+		    dirty_target(dirty_max), dirty_max);
+	return o;
 }
 
 /* Keeps st_wt.dirty_max and the engine's limits in step. */
@@ -179,15 +201,11 @@ resize(void *arg)
 {
 	struct resizing *x = arg;
 	struct st_wt *e = x->store;
-	char config[160];
+	struct cache_options cache =
+	    cache_options(x->cache_bytes, x->dirty_max);
 
-	snprintf(config, sizeof config,
-	    "cache_size=%" PRIu64 ",eviction_dirty_target=%" PRIu64
-	    ",eviction_dirty_trigger=%" PRIu64 ",eviction_target=%u",
-	    x->cache_bytes, dirty_target(x->dirty_max), x->dirty_max,
-	    EVICTION_TARGET);
 	pthread_mutex_lock(&dirty_lock);
-	x->result = e->conn->reconfigure(e->conn, config);
+	x->result = e->conn->reconfigure(e->conn, cache.text);
 	if (x->result == 0)
 		e->dirty_max = x->dirty_max;
 	pthread_mutex_unlock(&dirty_lock);
@@ -260,22 +278,21 @@ static int
 try_open(struct st_wt *e, struct arena *a, const char *more)
 {
 	const struct engine_config *c = &e->conf;
+	struct cache_options cache =
+	    cache_options(c->cache_bytes, e->dirty_max);
 	const char *config = arena_printf(a,
 	    "create,config_base=false,use_environment=false,"
-	    "cache_size=%" PRIu64 ",session_max=%d,"
-	    "extensions=[" SNAPPY_EXTENSION "],"
+	    "%s,%s,session_max=%d,"
 	    "log=(enabled=true,file_max=%" PRIu64 "%s),"
 	    "transaction_sync=(enabled=false),"
 	    "checkpoint=(wait=300),statistics=(fast),"
-	    "eviction_dirty_target=%" PRIu64 ",eviction_dirty_trigger=%" PRIu64
-	    ",eviction=(threads_min=1,threads_max=2)%s",
-	    c->cache_bytes,
+	    "eviction=(threads_min=1,threads_max=2)%s",
+	    cache.text, st_wt_extensions(a),
 	    ST_THREADS_MAX +
 		(int)(ST_WT_SLOW_THREADS + ST_WT_BACKGROUND_THREADS +
 		      STRAND_THREADS_MAX) +
 		32,
-	    c->log_file_bytes, e->compressed ? ",compressor=snappy" : "",
-	    dirty_target(e->dirty_max), e->dirty_max, more);
+	    c->log_file_bytes, e->compressed ? ",compressor=snappy" : "", more);
 	int r;
 
 	st_wt_protect_allocations();
@@ -460,6 +477,7 @@ open_files(struct st_wt *e, struct arena *a)
 	e->torn = last.torn;
 	if (last.torn)
 		st_horizon_note_torn(a, e->conf.dir);
+	TRY(st_datadir_record_engine(a, e->conf.dir));
 	r = try_open(e, a, "");
 	if (r == WT_TRY_SALVAGE)
 		TRY(open_by_salvage(e, a));
@@ -513,9 +531,10 @@ st_wt_open(struct st_wt *e, struct arena *a)
 		return err;
 	}
 	LOG(e->world, LOG_INFO, "engine", "opened",
-	    "cache_mb=%" PRIu64 " checkpoint_log_mb=%" PRIu64 " compression=%s",
+	    "cache_mb=%" PRIu64 " checkpoint_log_mb=%" PRIu64
+	    " compression=%s wiredtiger=%d.%d",
 	    e->conf.cache_bytes >> 20, e->conf.checkpoint_log_bytes >> 20,
-	    e->compressed ? "on" : "off");
+	    e->compressed ? "on" : "off", major, minor);
 	e->checkpointer = st_wt_checkpointer_start(e);
 	st_space_start(e->space, &reclaimer);
 	st_wt_sampling_start(e);

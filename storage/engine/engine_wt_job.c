@@ -7,12 +7,15 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "storage/engine/engine_wt_int.h"
+#include "storage/engine/wt_private.h"
 
 #define CONFLICT_US       60000000u
 #define CONFLICTS_AT_ONCE 10u /* retries without a pause */
 #define PAUSE_MAX_US      100000u
 /* What a deleted key counts as: the size of its value is not known. */
 #define DELETED_BYTES 64u
+/* The width of a cursor's flags depends on the library's version. */
+#define CLEAR_FLAG(c, flag) ((c)->flags ^= (c)->flags & (flag))
 
 struct wt_cur {
 	struct kv_cur cur;
@@ -67,7 +70,7 @@ set_key(WT_CURSOR *c, struct str key)
 	ASSERT(key.len > 0);
 	c->key.data = key.p;
 	c->key.size = key.len;
-	c->flags &= ~(uint32_t)WT_CURSTD_KEY_INT;
+	CLEAR_FLAG(c, WT_CURSTD_KEY_INT);
 	c->flags |= WT_CURSTD_KEY_EXT;
 }
 
@@ -76,7 +79,7 @@ set_value(WT_CURSOR *c, struct str val)
 {
 	c->value.data = val.p;
 	c->value.size = val.len;
-	c->flags &= ~(uint32_t)WT_CURSTD_VALUE_INT;
+	CLEAR_FLAG(c, WT_CURSTD_VALUE_INT);
 	c->flags |= WT_CURSTD_VALUE_EXT;
 }
 
@@ -116,7 +119,7 @@ insert_new(struct wt_kv *kv, WT_CURSOR *c)
 {
 	int r;
 
-	c->flags &= ~(uint32_t)WT_CURSTD_OVERWRITE;
+	CLEAR_FLAG(c, WT_CURSTD_OVERWRITE);
 	r = c->insert(c);
 	c->flags |= WT_CURSTD_OVERWRITE;
 	if (r == WT_DUPLICATE_KEY)
@@ -373,7 +376,8 @@ transact(struct wt_kv *kv, const struct engine_job *job)
 	}
 	r = s->commit_transaction(s, NULL);
 	if (r == WT_ROLLBACK) {
-		r = s->rollback_transaction(s, NULL);
+		/* Version 11 has already rolled back. */
+		r = ST_WT_11 ? 0 : s->rollback_transaction(s, NULL);
 		if (r != 0)
 			st_wt_die(kv->store, "rollback", r);
 		return false;

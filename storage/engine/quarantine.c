@@ -118,14 +118,11 @@ static struct err *
 set_aside(struct arena *a, const char *dir)
 {
 	const char *to = path_of(a, dir, ST_QUARANTINE_DIR);
-	bool compressed;
 
 	if (mkdir(to, 0700) != 0 && errno != EEXIST)
 		return st_file_error(a, "create directory", to);
 	TRY(st_file_sync_dir(a, to));
-	TRY(st_datadir_is_compressed(a, dir, &compressed));
-	TRY(st_file_create(a, path_of(a, to, "VERSION"),
-	    str_c(compressed ? ST_DATA_VERSION : ST_DATA_VERSION_PLAIN)));
+	TRY(st_datadir_copy_format(a, dir, to));
 	TRY(st_file_create(a, path_of(a, to, SET_ASIDE), STR("")));
 	TRY(clear(a, dir, to));
 	TRY(st_file_sync_dir(a, to));

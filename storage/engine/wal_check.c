@@ -1,6 +1,6 @@
 /* The check of WiredTiger's log before it is opened.
  *
- * Version 3.2.1 silently truncates its log at a damaged record or a missing
+ * WiredTiger silently truncates its log at a damaged record or a missing
  * file, acknowledged transactions included.  So the log files are read before
  * each open: all from the last checkpoint on must be there, and what looks like
  * the end of the log must be its end.
@@ -36,7 +36,13 @@
 #define RECORD_MAX      (1u << 30)
 #define PAGE            4096u /* the least that the system writes */
 
-#ifdef __x86_64__
+#if ST_WT_11
+uint32_t
+st_wal_crc32c(uint32_t crc, const void *p, size_t n)
+{
+	return wiredtiger_crc32c_with_seed_func()(crc, p, n);
+}
+#else
 /* The check reads all of the log since the last checkpoint at each start. */
 __attribute__((target("sse4.2"))) static uint32_t
 crc_of_words(uint32_t crc, const uint8_t *b, size_t n_words)
@@ -49,7 +55,6 @@ crc_of_words(uint32_t crc, const uint8_t *b, size_t n_words)
 	}
 	return crc;
 }
-#endif
 
 uint32_t
 st_wal_crc32c(uint32_t crc, const void *p, size_t n)
@@ -62,12 +67,10 @@ st_wal_crc32c(uint32_t crc, const void *p, size_t n)
 	size_t i = 0;
 
 	crc = ~crc;
-#ifdef __x86_64__
 	if (__builtin_cpu_supports("sse4.2")) {
 		crc = crc_of_words(crc, b, n / 8);
 		i = n / 8 * 8;
 	}
-#endif
 	for (; i < n; i++) {
 		crc ^= b[i];
 		crc = nibble[crc & 15] ^ (crc >> 4);
@@ -75,6 +78,7 @@ st_wal_crc32c(uint32_t crc, const void *p, size_t n)
 	}
 	return ~crc;
 }
+#endif
 
 struct log_file {
 	char *name;

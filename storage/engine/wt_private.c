@@ -1,14 +1,16 @@
 #include "storage/engine/wt_private.h"
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <wiredtiger.h>
+#include <unistd.h>
 
 #include "storage/engine/files.h"
 
-#define KNOWN_MAJOR 3
-#define KNOWN_MINOR 2
+#define KNOWN_MAJOR (ST_WT_11 ? 11 : 3)
+#define KNOWN_MINOR (ST_WT_11 ? 3 : 2)
+#define COMPRESSOR  "libwiredtiger_snappy.so"
 #define TURTLE_MAX  65536u
 
 struct err *
@@ -18,7 +20,28 @@ st_wt_check_version(struct arena *a, int major, int minor)
 		return NULL;
 	return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 			    "WiredTiger %d.%d is not supported", major, minor),
-	    "Build skaidb with WiredTiger %d.%d.", KNOWN_MAJOR, KNOWN_MINOR);
+	    "This build needs WiredTiger %d.%d.", KNOWN_MAJOR, KNOWN_MINOR);
+}
+
+/* The extension has the same name in all versions, and the dynamic linker may
+ * find Debian's, which fits only 3.2. So version 11 takes the one beside the
+ * library, or else must have it built in. */
+const char *
+st_wt_extensions(struct arena *a)
+{
+	const char *slash, *path;
+	Dl_info library;
+
+	if (!ST_WT_11)
+		return "extensions=[" COMPRESSOR "]";
+	if (!dladdr(wiredtiger_version(NULL, NULL, NULL), &library) ||
+	    !(slash = strrchr(library.dli_fname, '/')))
+		return "extensions=[]";
+	path = arena_printf(a, "%.*s/" COMPRESSOR,
+	    (int)(slash - library.dli_fname), library.dli_fname);
+	return access(path, F_OK) == 0
+		   ? arena_printf(a, "extensions=[\"%s\"]", path)
+		   : "extensions=[]";
 }
 
 /* ---- messages ---- */
@@ -31,6 +54,9 @@ symptom_of(int error, const char *message)
 	    {"read checksum error", "has a wrong checksum"},
 	    {"does not appear to be a WiredTiger file",
 		"has an invalid header"},
+	    {"is corrupted: calculated block checksum",
+		"has an invalid header"},
+	    {"is smaller than allocation size", "is cut off"},
 	    {"impossibly small block size", "has an invalid address"},
 	    {"contains a corrupted", "has invalid contents"},
 	    {"fatal read error", "has invalid contents"},

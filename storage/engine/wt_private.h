@@ -5,16 +5,24 @@
 #ifndef STORAGE_ENGINE_WT_PRIVATE_H
 #define STORAGE_ENGINE_WT_PRIVATE_H
 
+#include <wiredtiger.h>
+
 #include "base/buf.h"
 #include "base/err.h"
 #include "storage/engine/horizon.h"
 
-#define ST_WT_METADATA  "WiredTiger.wt"
-#define ST_WT_TURTLE    "WiredTiger.turtle" /* the metadata's own checkpoint */
-#define ST_WT_LOOKASIDE "WiredTigerLAS.wt"
+/* A build is for version 11.3, or else for 3.2. */
+#define ST_WT_11 (WIREDTIGER_VERSION_MAJOR == 11)
 
-/* 0A000 unless this interface knows that version of the library. */
+#define ST_WT_METADATA "WiredTiger.wt"
+#define ST_WT_TURTLE   "WiredTiger.turtle" /* the metadata's own checkpoint */
+/* Evicted versions that running jobs may still read. */
+#define ST_WT_LOOKASIDE (ST_WT_11 ? "WiredTigerHS.wt" : "WiredTigerLAS.wt")
+
+/* 0A000 unless this build is for that version of the library. */
 struct err *st_wt_check_version(struct arena *a, int major, int minor);
+/* The option of wiredtiger_open that loads the compressor. */
+const char *st_wt_extensions(struct arena *a);
 
 /* ---- messages ---- */
 

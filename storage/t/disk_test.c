@@ -702,7 +702,7 @@ a_directory_of_another_format_is_refused(void)
 	write_file("WiredTiger", "x", 1);
 	CHECK(st_datadir_open(arena, dir, &fd) != NULL);
 	unlink(in_dir("WiredTiger"));
-	write_file("VERSION", ST_DATA_VERSION, strlen(ST_DATA_VERSION));
+	write_file("VERSION", "skaidb data format 4\n", 21);
 	write_file("rows.wt", "x", 1);
 	e = st_wt_check_files(&(struct st_wt){.conf.dir = dir}, arena);
 	CHECK(e && err_is(e, ERRCODE_DATA_CORRUPTED));
@@ -809,7 +809,8 @@ an_unknown_wiredtiger_is_refused_without_claiming_damage(void)
 {
 	struct arena *a = arena_new(NULL, "test");
 
-	CHECK(!st_wt_check_version(a, 3, 2));
+	CHECK(!st_wt_check_version(a, 3, 2) == !ST_WT_11);
+	CHECK((st_wt_check_version(a, 11, 3) == NULL) == ST_WT_11);
 	CHECK(err_is(
 	    st_wt_check_version(a, 3, 1), ERRCODE_FEATURE_NOT_SUPPORTED));
 	CHECK(err_is(

@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "regress/lib/cu.h"
 #include "storage/engine/engine_wt_threads.h"
+#include "storage/engine/wt_private.h"
 #include "storage/t/rig.h"
 
 #define WRITERS     3u
@@ -29,18 +30,26 @@
 #define SNAPSHOT_KEYS   1500u
 #define ROUNDS_TO_COVER 60u
 
+#if ST_WT_11
+#define CHECKPOINTS      WT_STAT_CONN_CHECKPOINTS_TOTAL_SUCCEED
+#define LOOKASIDE_WRITES WT_STAT_CONN_CACHE_WRITE_HS
+#else
+#define CHECKPOINTS      WT_STAT_CONN_TXN_CHECKPOINT
+#define LOOKASIDE_WRITES WT_STAT_CONN_CACHE_WRITE_LOOKASIDE
+#endif
+
 static const struct {
 	const char *name;
 	int statistic;
 } events[] = {
     {"leaf splits", WT_STAT_CONN_CACHE_EVICTION_SPLIT_LEAF},
     {"dirty evictions", WT_STAT_CONN_CACHE_EVICTION_DIRTY},
-    {"checkpoints", WT_STAT_CONN_TXN_CHECKPOINT},
+    {"checkpoints", CHECKPOINTS},
     /* A short run may miss the rest. */
     {"root splits", WT_STAT_CONN_CACHE_EVICTION_DEEPEN},
     {"internal splits", WT_STAT_CONN_CACHE_EVICTION_SPLIT_INTERNAL},
     {"in-memory splits", WT_STAT_CONN_CACHE_INMEM_SPLIT},
-    {"lookaside writes", WT_STAT_CONN_CACHE_WRITE_LOOKASIDE},
+    {"lookaside writes", LOOKASIDE_WRITES},
 };
 #define EVENTS          (sizeof events / sizeof *events)
 #define EVENTS_REQUIRED 3u
@@ -329,15 +338,18 @@ compare_with_model(struct rig *r)
 static void
 verify_trees(void)
 {
+	struct arena *a = arena_new(NULL, "options");
 	WT_CONNECTION *conn;
 	WT_SESSION *s;
 
 	MUST(wiredtiger_open(dir, NULL,
-		 "readonly,extensions=[libwiredtiger_snappy.so]", &conn) == 0);
+		 arena_printf(a, "readonly,%s", st_wt_extensions(a)),
+		 &conn) == 0);
 	MUST(conn->open_session(conn, NULL, NULL, &s) == 0);
 	for (int f = 0; f < KV_FILES; f++)
 		MUST(s->verify(s, st_wt_uris[f], "strict") == 0);
 	MUST(conn->close(conn, NULL) == 0);
+	arena_free(a);
 }
 
 /* ---- rounds ---- */

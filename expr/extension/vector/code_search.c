@@ -4,7 +4,9 @@
  * scale, estimates the cosine between the two vectors. After a random rotation
  * its error is close to normal. The standard deviation is the code's error
  * times the sine of the angle, plus a little for rounding the query. */
+#ifdef __x86_64__
 #include <immintrin.h>
+#endif
 #include <math.h>
 
 #include "expr/extension/vector/code_int.h"
@@ -170,6 +172,7 @@ product_of_levels(const struct ex_code_query *q, const uint8_t *bytes)
 	return sum;
 }
 
+#ifdef __x86_64__
 #define LOAD(p) _mm256_loadu_si256((const void *)(p))
 
 EX_AVX2 static int32_t
@@ -184,6 +187,7 @@ product_of_levels_avx2(const struct ex_code_query *q, const uint8_t *bytes)
 	return sums[0] + sums[1] + sums[2] + sums[3] + sums[4] + sums[5] +
 	       sums[6] + sums[7];
 }
+#endif
 
 static double
 distance_at(const struct ex_code_query *q, double norm, double cosine)
@@ -218,7 +222,7 @@ ex_code_interval(const struct ex_code_query *q, struct str code)
 	}
 	if (!has_form(q, code, EX_CODE_AT_BYTES + q->n))
 		return any;
-	product = (ex_has_avx2 ? product_of_levels_avx2 : product_of_levels)(
+	product = EX_FASTEST(product_of_levels)(
 	    q, (const uint8_t *)code.p + EX_CODE_AT_BYTES);
 	cosine = (2.0 * product - 255.0 * q->sum) * (double)q->step *
 		 (double)ex_code_float_at(code, EX_CODE_AT_SCALE);
@@ -318,6 +322,7 @@ test_block(const struct ex_code_query *q, const struct block *b, float limit)
 	return test_sums(q, b, sums, limit);
 }
 
+#ifdef __x86_64__
 /* Looks up byte g of all rows at once. */
 EX_AVX2 EX_KERNEL __m256i
 look_up(const struct ex_code_query *q, const struct block *b, size_t g)
@@ -359,11 +364,11 @@ test_block_avx2(
 	    (void *)(sums + 16), _mm256_permute2x128_si256(low, high, 0x31));
 	return test_sums(q, b, sums, limit);
 }
+#endif
 
 uint32_t
 ex_code_block_test(
     const struct ex_code_query *q, const void *block, double limit)
 {
-	return (ex_has_avx2 ? test_block_avx2 : test_block)(
-	    q, block, (float)limit);
+	return EX_FASTEST(test_block)(q, block, (float)limit);
 }

@@ -10,12 +10,14 @@
 
 bool ex_has_avx2;
 
+#ifdef __x86_64__
 __attribute__((constructor)) static void
 detect_instructions(void)
 {
 	__builtin_cpu_init();
 	ex_has_avx2 = __builtin_cpu_supports("avx2");
 }
+#endif
 
 struct sums {
 	float main;

@@ -1,19 +1,14 @@
 /* Vector instructions for distances and codes.
  *
- * A kernel is written once over eight lanes, and compiled both for SSE2 and for
- * AVX2. Each lane does the same IEEE 754 operations in both, and no
- * multiplication is fused with an addition. So all machines get the same bits,
- * which replicas and indexes depend on. */
+ * A kernel is written once over eight lanes, and compiled for SSE2 and
+ * AVX2, or for arm64. Each lane does the same IEEE 754 operations in all, and
+ * no multiplication is fused with an addition. So all machines get the same
+ * bits, which replicas and indexes depend on. */
 #ifndef EXPR_EXTENSION_VECTOR_SIMD_H
 #define EXPR_EXTENSION_VECTOR_SIMD_H
 
 #include <stdbool.h>
 #include <stdint.h>
-
-/* gcc does not fuse operations under -std=c11, and lacks this pragma. */
-#ifdef __clang__
-#pragma STDC FP_CONTRACT OFF
-#endif
 
 #define EX_LANES 8u
 typedef float ex_floats __attribute__((vector_size(32)));
@@ -28,7 +23,14 @@ typedef uint16_t ex_shorts __attribute__((vector_size(16)));
 #define EX_KERNEL static inline /* inlining would make huge stack frames */
 #endif
 
-#define EX_AVX2 __attribute__((target("avx2")))
+/* EX_FASTEST chooses between a function and its variant with intrinsics. */
+#ifdef __x86_64__
+#define EX_AVX2              __attribute__((target("avx2")))
+#define EX_FASTEST(function) (ex_has_avx2 ? function##_avx2 : (function))
+#else
+#define EX_AVX2
+#define EX_FASTEST(function) (function)
+#endif
 
 /* The rows and the codes of the scan cache follow each other, but the processor
  * does not prefetch across pages. The address need not be valid. */

@@ -22,6 +22,7 @@ gw_session_guarded(struct gw_session *s, const struct cl_catalog *catalog,
     struct guard g, struct err *(*fn)(void *arg), void *arg)
 {
 	bool idle = !s->running && !s->stmt;
+	struct gw_portal *opening = s->nesting.portal;
 	struct gw_stmt binding = {0};
 	struct err *e;
 
@@ -29,6 +30,9 @@ gw_session_guarded(struct gw_session *s, const struct cl_catalog *catalog,
 		gw_stmt_begin(&binding, s->w, &s->ops, catalog,
 		    gw_settings_derived(s->settings)->statement_timeout_us);
 		s->stmt = &binding;
+		/* A portal may renew its plan before it runs. A routine that
+		 * the binder calls must not take `binding` for a part of it. */
+		s->nesting.portal = NULL;
 	}
 	g.check = g.last_resort ? NULL : gw_session_breathe;
 	g.check_arg = s;
@@ -37,6 +41,7 @@ gw_session_guarded(struct gw_session *s, const struct cl_catalog *catalog,
 		if (!e && gw_stmt_cancelled(&binding))
 			e = gw_stmt_check(&binding, g.arena);
 		s->stmt = NULL;
+		s->nesting.portal = opening;
 		fiber_uncancel(s->fiber);
 	}
 	return e;

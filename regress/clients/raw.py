@@ -153,6 +153,25 @@ def flush_brings_answers_without_sync():
 
 
 @claim
+def a_portal_that_is_planned_again_may_call_a_function_for_a_literal() -> None:
+    c, other = w.Conn(), w.Conn()
+    define = """create or replace function hand_same(x int) returns int immutable
+        language plpgsql as 'begin return %s; end';"""
+    equal(w.error(c.query(define % "x" + """
+        create domain hand_checked as int check (hand_same(value) > 0);
+        create type hand_row as (a hand_checked);
+        create table hand_l (r hand_row)""")), {})
+    for result, state in ("x", None), ("(select x from pg_class limit 1)", "0A000"):
+        c.send(w.parse("insert into hand_l values ('(1)')"), w.bind(), w.FLUSH)
+        equal(w.types(c.until("2E")), "12")
+        equal(w.error(other.query(define % result)), {})
+        c.send(w.execute(), w.SYNC)
+        equal(w.error(c.until_ready()).get("C"), state)
+    c.query("""drop table hand_l; drop type hand_row, hand_checked;
+        drop function hand_same""")
+
+
+@claim
 def after_an_error_messages_are_skipped_until_sync():
     c = w.Conn()
     c.send(w.parse("select nothing_there"), w.bind(), w.execute(),

@@ -144,14 +144,14 @@ object_then(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	return NULL;
 }
 
-/* A column that has taken another's name has other values in the snapshot. */
+/* A column that has taken another's name has other values in the snapshot.
+ * The present names are those of t: in stored SQL, what->table has the names
+ * from the time of the definition. */
 static struct err *
-check_columns(
-    struct arena *a, const struct sql_read *what, const struct cl_table *then)
+check_columns(struct arena *a, const struct sql_read *what,
+    const struct cl_table *t, const struct cl_table *then)
 {
-	const struct cl_table *t = what->table;
-
-	for (uint32_t i = 0; !t->index && i < what->n_columns; i++) {
+	for (uint32_t i = 0; !what->table->index && i < what->n_columns; i++) {
 		const struct cl_column *now =
 		    cl_table_column_id(t, what->columns[i]);
 		const struct cl_column *was =
@@ -176,7 +176,7 @@ check_names(const struct cl_catalog *then, struct arena *a,
 
 	if (was && was->id != t->id)
 		return too_old(a, t, "The table was replaced");
-	return was ? check_columns(a, what, &was->u.table) : NULL;
+	return was ? check_columns(a, what, t, &was->u.table) : NULL;
 }
 
 struct err *
@@ -217,7 +217,8 @@ gw_snapshot_check_table(
 			    first_id ? "The table was created"
 				     : "The table was truncated or rewritten");
 		if (snap->travels)
-			return check_columns(a, what, &then->u.table);
+			return check_columns(
+			    a, what, &o->u.table, &then->u.table);
 	}
 	names = snap->definitions ? snap->definitions : snap->catalog;
 	return names && change == OWN_NONE

@@ -103,3 +103,17 @@ select count(*) from bin;
 rollback to s;
 select count(*) from bin;
 commit;
+
+-- Nor do columns that have swapped their names since a view was created.
+create table swapped (a int, b int);
+create view swapped_a as select a from swapped;
+insert into swapped values (1, 2);
+alter table swapped rename a to c;
+alter table swapped rename b to a;
+begin isolation level repeatable read;
+table swapped_a;
+savepoint s;
+alter table swapped add d int;
+rollback to s;
+table swapped_a;
+commit;

@@ -227,9 +227,12 @@ sql_leaves_bind(struct sql_exec *x, const struct sql_leaves *all, uint32_t i,
 	r->cols = arena_dup(a, r->cols, (r->n_cols + 1) * sizeof *r->cols);
 	for (uint32_t k = 0; k < r->n_cols; k++) {
 		const struct cl_column *c;
+		struct err *e = sql_part_match(a, all->rel->partitions->table,
+		    r->cols[k].id, r->table, &c);
 
-		TRY(sql_part_match(a, all->rel->partitions->table,
-		    r->cols[k].id, r->table, &c));
+		/* The default of a new column may read the other columns. */
+		if (e && (c || r->cols[k].pos))
+			return e;
 		r->cols[k].id = c ? c->id : 0;
 	}
 	*conjs = (struct sql_conjs){0};

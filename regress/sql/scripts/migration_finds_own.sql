@@ -137,3 +137,12 @@ alter table coded add unique using index coded_b;
 alter table coded alter a type bigint, alter b type bigint;
 select pg_get_indexdef('coded_a'::regclass, 1, false) a, pg_get_indexdef('coded_b'::regclass, 1, false) b;
 insert into coded_use values (1);
+
+-- The default of a new column reads its own partitions. PostgreSQL can give XX000.
+create table bin (id int) partition by list (id);
+create table bin_1 partition of bin for values in (1);
+create table bin_2 partition of bin for values in (2);
+insert into bin values (1), (2);
+create function bins() returns bigint stable language sql as 'select count(id) from bin';
+alter table bin add total bigint default bins();
+select * from bin order by id;

@@ -140,7 +140,12 @@ def as_documented(session, sql):
     on that. Under row security, a bug makes COPY TO include them.
 
     Another bug: a join for IN removes the subquery's duplicates by their own collation,
-    and so repeats a row whose collation is looser. IS TRUE prevents the join."""
+    and so repeats a row whose collation is looser. IS TRUE prevents the join.
+
+    A prepared query sees a new relation earlier in the search path only once something
+    has invalidated its plan. In skaidb it does so at once."""
+    if sql.startswith("execute"):
+        session.must("discard plans")
     found = WHOLE_COPY.match(sql)
     if not found:
         return SEMI_JOIN.sub(r"\1(\2) is true", sql)

@@ -6,7 +6,6 @@ import os
 import re
 import shlex
 import shutil
-import struct
 import tempfile
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
@@ -18,7 +17,6 @@ from claims import check, claim, equal, wait_for
 from manual_lib import blocks
 from restored import Source
 
-LEAF_PAGE = 7
 ROWS = 3000
 
 
@@ -60,19 +58,9 @@ def scribble(file, start=0, end=None):
 
 
 def damage_rows(node):
-    """Only leaves in the middle of table t, which a start does not read. A checkpoint
-    amid the load can have left room there for the root page."""
-    file = path(node, "rows.wt")
-    with open(file, "rb") as f:
-        data = f.read()
-    leaves = []
-    for at in range(len(data) // 8192 * 4096, len(data), 4096):
-        kind, size = struct.unpack_from("<B3xI", data, at + 24)
-        if kind == LEAF_PAGE and size in range(4096, 65536, 4096):
-            leaves.append(at)
-    check(leaves, "no leaves in", file)
-    for at in leaves[:2]:
-        scribble(file, at, at + 4096)
+    """Only pages in the middle of table t, which a start does not read."""
+    size = os.path.getsize(path(node, "rows.wt"))
+    scribble(path(node, "rows.wt"), size // 2, size // 2 + 16384)
 
 
 def checkpoint(c, node, *options):

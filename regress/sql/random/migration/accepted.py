@@ -73,6 +73,8 @@ RULES = [
          after=r"array\["),
     Rule("array that is not needed", "PostgreSQL skips the key of a lone partition.",
          WRITE, "ok", "2202E", after=r"partition by .*array\["),
+    Rule("array that is not needed", "PostgreSQL leaves a predicate at its first NULL.",
+         WRITE, "ok", "2202E", after=r"index .* where .* and .*array\["),
     Rule("cast that is not needed", "The order of evaluation is undefined.",
          CASTS, OUTSIDE_DOMAIN, "ok"),
     Rule("cast that is not needed", "As above.", CASTS, "ok", OUTSIDE_DOMAIN),

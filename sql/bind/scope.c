@@ -409,6 +409,8 @@ whole_row(
 		fields[i] = row_field(b, f, i, type != EX_RECORD, position);
 		names[i] = it->cols[i].name;
 	}
+	if (!n && it->rel)
+		sql_need_column(it->rel->need, 0, CL_SELECT);
 	if (is_scalar_function(it->rel))
 		return bring_in(c, f->scope, fields[0], out);
 	TRY(sql_make_record(b, type, fields, names, n, position, &row));

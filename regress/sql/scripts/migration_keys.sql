@@ -117,3 +117,13 @@ alter table swapped add d int;
 rollback to s;
 table swapped_a;
 commit;
+
+-- A whole row needs SELECT even if it has no columns.
+begin;
+create role migration_sweeper;
+create table bare ();
+grant delete on bare to migration_sweeper;
+set local role migration_sweeper;
+delete from bare;
+delete from bare where bare::text = '()';
+rollback;

@@ -87,6 +87,11 @@ RULES = [
     Rule("call that is not needed", "PostgreSQL checks the body while it plans.",
          "select|update|delete|declare|create .* as select", "42P13 return type", "ok",
          after=r"returns setof(?s:.*)view .* from f\d\(\)"),
+    Rule("view that is not needed",
+         "PostgreSQL skips the privileges of a subquery that it removes"
+         " (privileges.md).",
+         "select .* where ", NO_ROWS, "42501 permission denied for table",
+         after=r"create view (?s:.*) owner to "),
     Rule("predicate that fails", "Such an index takes the row (indexes.md).",
          WRITE + "|alter table|refresh", r"2202E|22003 \w+ out of range", "ok",
          after="index on .* using (brin|gist|spgist) .* where "),

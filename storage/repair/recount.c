@@ -9,6 +9,7 @@
 #include "storage/repair/recount.h"
 
 #include "base/log.h"
+#include "base/map.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "base/probe.h"
@@ -200,6 +201,9 @@ struct hashed {
 	struct str key; /* to continue at; empty: the start */
 	/* By group: the rows that were read, less the maintained counts. */
 	struct st_count *balance;
+	/* The step's recent rows that no change list has shown yet: the stamp
+	 * of each, by primary key. */
+	struct map *recent;
 };
 
 static void
@@ -332,6 +336,41 @@ put_next_way(struct buf *state, enum way failed)
 		.way = failed == WAY_UNWRITTEN ? WAY_AS_OF : WAY_AT_ONCE});
 }
 
+/* The sums omit a row that was inserted after the mark, and so would miss a
+ * surplus one. Rows that are newer than the recount are left to the next. */
+static void
+note_if_recent(struct hashed *h, struct str key, struct str row)
+{
+	struct cl_row_head head;
+
+	if (h->way == WAY_AS_OF && cl_row_head(row, &head) &&
+	    head.stamp > h->mark && head.stamp - h->mark <= SETTLED_AGE)
+		map_put(h->recent, str_skip(key, CL_KEY_PREFIX),
+		    arena_dup(h->check->arena, &head.stamp, sizeof head.stamp));
+}
+
+static bool
+match_change(void *arg, uint16_t slot, struct str pk, cl_stamp stamp)
+{
+	const cl_stamp *stored = map_get(arg, pk);
+
+	(void)slot;
+	if (stored && *stored == stamp)
+		(void)map_del(arg, pk);
+	return map_count(arg) > 0;
+}
+
+/* Whether the step has met a recent row that no write accounts for. */
+static bool
+has_unlisted_row(const struct hashed *h)
+{
+	if (!map_count(h->recent) || mutate("recent_rows_trusted"))
+		return false;
+	st_history_changes(h->kv, h->check->arena, h->check->table, h->mark,
+	    match_change, h->recent);
+	return map_count(h->recent) > 0;
+}
+
 /* Advances h->key, which is empty at the table's end. */
 static void
 read_hashed(struct hashed *h)
@@ -347,6 +386,8 @@ read_hashed(struct hashed *h)
 		int group = st_check_group(x, k);
 
 		spent = st_check_spend(x, k, v) && h->way != WAY_AT_ONCE;
+		if (group >= 0)
+			note_if_recent(h, k, v);
 		if (group >= 0 && !count_version(h, &h->balance[group], k, v))
 			x->wrong[group] = true;
 		more = group < 0 ? st_check_skip(x, c, &k, &v)
@@ -365,7 +406,8 @@ hashed_job(struct kv *kv, void *arg)
 	struct st_check *x = &s->check;
 	uint32_t groups = x->placement->n_slots;
 	struct hashed h = {x, kv, arena_new(x->arena, "row"),
-	    .balance = NEW_N(x->arena, struct st_count, groups)};
+	    .balance = NEW_N(x->arena, struct st_count, groups),
+	    .recent = map_new(x->arena)};
 
 	s->next.len = 0;
 	st_check_begin(x, kv);
@@ -379,7 +421,8 @@ hashed_job(struct kv *kv, void *arg)
 	for (uint32_t i = 0; !h.key.len && i < groups; i++)
 		x->wrong[i] |=
 		    x->wanted[i] && counts_differ(&h.balance[i], &even);
-	if (h.way == WAY_AS_OF && memchr(x->wrong, true, groups)) {
+	if (h.way == WAY_AS_OF &&
+	    (memchr(x->wrong, true, groups) || has_unlisted_row(&h))) {
 		memset(x->wrong, false, groups);
 		put_next_way(&s->next, h.way);
 	} else if (h.key.len) {

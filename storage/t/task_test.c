@@ -129,6 +129,29 @@ hashed_rows(struct rig *r)
 }
 
 static void
+copy_row_job(struct kv *kv, void *arg)
+{
+	const struct str *keys = arg;
+	struct str row;
+
+	MUST(kv_get(kv, KV_ROWS, keys[0], &row));
+	kv_put(kv, KV_ROWS, keys[1], arena_str(kv_scratch(kv), row));
+}
+
+/* The row is newer than the timestamp of the sums. */
+static void
+recent_surplus_row(struct rig *r)
+{
+	begin(ROWS);
+	rig_sleep(r, 10000000);
+	put(3, "recent");
+	MUST(engine_run(nr.node->engine, ENGINE_LANE_ANY, ENGINE_WRITE,
+		 copy_row_job,
+		 (struct str[]){key_of(3), key_of(-1)}) == ENGINE_OK);
+	CHECK(recount(true).wrong_rows == 1);
+}
+
+static void
 run_in_placements(void (*fn)(struct rig *r), int kinds)
 {
 	for (int kind = 0; kind < kinds; kind++) {
@@ -144,6 +167,7 @@ static void
 a_written_hashed_table_is_recounted_in_pages(void)
 {
 	run_in_placements(hashed_rows, 2);
+	run_in_placements(recent_surplus_row, 2);
 }
 
 struct loss {

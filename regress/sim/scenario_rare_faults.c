@@ -679,6 +679,60 @@ adopted_during_rebuild(struct script *s)
 		    "%s: a replica differs after its snapshot", s->name);
 }
 
+/* ---- an index that has failed over another group's corrupt row ---- */
+
+static struct str
+index_record_key(const struct script *s)
+{
+	const struct cl_catalog *c =
+	    s->fleet->nodes[FOLLOWER].node->catalog.snap;
+	const struct cl_index *def =
+	    cl_index_each(c, script_table_id(c, "heir"), &(size_t){0});
+	struct buf key;
+
+	buf_init(&key, s->client->arena);
+	st_key_index(&key, def ? def->id : 0, 0);
+	return buf_view(&key);
+}
+
+static bool
+index_is_whole(const struct script *s)
+{
+	struct st_index_record r;
+
+	return st_index_record_get(
+		   engine_mem_stored(s->fleet->nodes[FOLLOWER].disk.disk,
+		       KV_META, index_record_key(s)),
+		   &r) &&
+	       r.state == ST_INDEX_WHOLE;
+}
+
+/* The forged state is that which a shard brings from a corrupt replica. */
+static void
+index_failure_is_inherited(struct script *s)
+{
+	struct buf failed;
+
+	create_table(s, "heir", 2);
+	script_run(s, NULL, "CREATE INDEX ON heir (v)");
+	script_lead_at(s, LEADER);
+	script_wait(s, index_is_whole, 5000);
+	script_wait(s, all_are_complete, 5000);
+	if (s->abandoned)
+		return;
+	buf_init(&failed, s->client->arena);
+	st_index_record_put(
+	    &failed, &(struct st_index_record){ST_INDEX_FAILED,
+			 .text = STR("XX001 a row is corrupt")});
+	engine_mem_forge(s->fleet->nodes[FOLLOWER].disk.disk, KV_META,
+	    index_record_key(s), STR_NONE, buf_view(&failed));
+	condemn(s, FOLLOWER);
+	script_wait(s, index_is_whole, 15000);
+	if (s->abandoned)
+		run_fail(
+		    s->client->run, "%s: the index is not rebuilt", s->name);
+}
+
 /* ---- the scenario ---- */
 
 static void
@@ -713,7 +767,8 @@ work(struct client *c)
 	    NAMED_SCRIPT(no_replica_is_sound),
 	    NAMED_SCRIPT(the_only_replica_loses_a_row),
 	    NAMED_SCRIPT(all_replicas_lose_a_row),
-	    NAMED_SCRIPT(a_later_table_lacks_a_row)};
+	    NAMED_SCRIPT(a_later_table_lacks_a_row),
+	    NAMED_SCRIPT(index_failure_is_inherited)};
 
 	for (size_t i = 0; i < sizeof scripts / sizeof *scripts; i++)
 		script_insist(c, scripts[i].name, scripts[i].play, ATTEMPTS);

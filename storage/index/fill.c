@@ -850,8 +850,6 @@ st_fill_again(struct st_group *g, uint32_t index)
 /* Between two attempts. It doubles, for a row that never fits. */
 #define RETRY_US 10000000u
 
-/* A row that exceeded a limit may be gone by now. It may also fit, because the
- * limits are stretched once the index is public (derive.h). */
 static void
 retry_index(struct st_node *n, struct arena *a, const struct cl_catalog *c,
     uint32_t index)
@@ -860,18 +858,15 @@ retry_index(struct st_node *n, struct arena *a, const struct cl_catalog *c,
 	const struct cl_table *t = def ? cl_catalog_table(c, def->table) : NULL;
 	const struct cl_placement *p =
 	    t ? cl_catalog_placement(c, t->placement) : NULL;
-	struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&index));
 	enum st_index_state *states;
 	struct str why;
 
-	if (!p || !s || world_mono_us(n->world) < s->retry_us)
+	if (!p)
 		return;
-	s->retry_pause_us =
-	    s->retry_pause_us ? 2 * s->retry_pause_us : RETRY_US;
-	s->retry_us = world_mono_us(n->world) + s->retry_pause_us;
 	states = NEW_N(a, enum st_index_state, p->n_slots + 1);
 	st_fill_states(n, a, index, states, p->n_slots, &why);
-	LOG(n->world, LOG_INFO, "index", "retried", "index=%u", index);
+	if (why.len)
+		LOG(n->world, LOG_INFO, "index", "retried", "index=%u", index);
 	for (uint32_t i = 0; i < p->n_slots; i++) {
 		struct st_group *g = st_group_find(n, p->id, (uint16_t)i);
 
@@ -881,14 +876,40 @@ retry_index(struct st_node *n, struct arena *a, const struct cl_catalog *c,
 	}
 }
 
-/* The list may be replaced meanwhile. The next pass finds what this one skips.
- */
+/* A row that exceeded a limit may be gone by now. It may also fit, because the
+ * limits are stretched once the index is public (derive.h). The list may be
+ * replaced meanwhile. The next pass finds what this one skips. */
 static void
 retry_indexes(struct st_node *n, struct arena *a, const struct cl_catalog *c)
 {
-	for (uint32_t i = 0; n->index_health && i < n->index_health->n; i++)
-		if (st_names_limit(n->index_health->list[i].failure))
-			retry_index(n, a, c, n->index_health->list[i].index);
+	for (uint32_t i = 0; n->index_health && i < n->index_health->n; i++) {
+		const struct st_unusable_index *x = &n->index_health->list[i];
+		struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&x->index));
+
+		if (!st_names_limit(x->failure) || !s ||
+		    world_mono_us(n->world) < s->retry_us)
+			continue;
+		s->retry_pause_us =
+		    s->retry_pause_us ? 2 * s->retry_pause_us : RETRY_US;
+		s->retry_us = world_mono_us(n->world) + s->retry_pause_us;
+		retry_index(n, a, c, x->index);
+	}
+}
+
+void
+st_fill_retry_failed(struct st_node *n, struct arena *a)
+{
+	uint32_t *failed, count = 0;
+
+	if (mutate("passed_failure_kept"))
+		return;
+	st_index_health_check(n);
+	failed = NEW_N(a, uint32_t, n->index_health->n + 1);
+	for (uint32_t i = 0; i < n->index_health->n; i++)
+		if (n->index_health->list[i].failure.len)
+			failed[count++] = n->index_health->list[i].index;
+	for (uint32_t i = 0; i < count && n->state == ST_NODE_SERVING; i++)
+		retry_index(n, a, st_catalog_pin(n, a), failed[i]);
 }
 
 /* ---- schema versions of new groups ---- */

@@ -35,6 +35,9 @@ void st_fill_states(struct st_node *n, struct arena *a, uint32_t index,
     enum st_index_state *states, uint32_t n_slots, struct str *text);
 /* Its entries in a slot are not those of the rows: makes them anew. */
 void st_fill_again(struct st_group *g, uint32_t index);
+/* Rebuilds the public indexes that have failed in any replica of this node.
+ * Yields. */
+void st_fill_retry_failed(struct st_node *n, struct arena *a);
 /* Resumes the backfill after a job of the group's lane has written the state
  * ST_INDEX_CLEAR. It does not yield. */
 void st_fill_note_cleared(struct st_group *g, uint32_t index);

@@ -735,13 +735,26 @@ adopt_catalog(struct st_group *g)
 	return !e;
 }
 
+/* A corrupt row may have made an index fail, and shards that left its group
+ * have taken that state to other groups. */
+static void
+retry_fiber(void *arg)
+{
+	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
+	struct arena *a = arena_new(n->arena, "failed indexes");
+
+	st_fill_retry_failed(n, a);
+	arena_free(a);
+	st_background_end(n);
+}
+
 /* All rows are there, and are those of one index. It is on disk before
  * anything is acknowledged. */
 static bool
 finish(struct pull *p, struct finish *f)
 {
 	struct st_group *g = p->group;
-	bool ok;
+	bool ok, repairs;
 
 	ASSERT(g->incomplete && g->resync.begun && !st_group_is_leader(g));
 	ASSERT(g->applied >= st_pass_index(&f->pass));
@@ -750,6 +763,7 @@ finish(struct pull *p, struct finish *f)
 	if (p->node->witness)
 		st_mirrored_doubt(p->node);
 	f->has_remains = g->resync.last_resort;
+	repairs = g->resync.damaged && !f->has_remains;
 	ok = st_pull_write(p, finish_job, f,
 		 f->pass.mode == ST_PASS_TRUSTED ? &f->catalog : NULL) &&
 	     f->ended;
@@ -770,6 +784,8 @@ finish(struct pull *p, struct finish *f)
 		    g->gid.placement, g->gid.slot, g->applied, g->resync.rows);
 	}
 	st_group_release(g);
+	if (ok && repairs && p->node->state == ST_NODE_SERVING)
+		st_background(p->node, "retry indexes", retry_fiber, p->node);
 	return ok;
 }
 

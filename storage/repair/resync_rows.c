@@ -117,8 +117,11 @@ put_rows(struct st_books *b, struct install *x, const struct cl_row *rows)
 		/* A table that is dropped here already is swept here. */
 		if (!ours)
 			continue;
-		/* The clearing has passed a row whose slot is corrupt. */
-		if (x->damaged && !x->inventory && slot != CL_SLOT_ORDERED)
+		/* The clearing has passed a row whose slot is corrupt. The page
+		 * may also have rows of a group that has split off here. */
+		if (x->damaged && !x->inventory && slot != CL_SLOT_ORDERED &&
+		    (st_books_owns(b, r->key) ||
+			mutate("split_off_rows_removed")))
 			kv_del(b->kv, KV_ROWS, r->key);
 		if (!st_is_remains(r->value)) {
 			st_books_put(b, r->key, r->value);

@@ -436,9 +436,45 @@ views(struct rig *r)
 }
 
 static void
+expect_row_job(struct kv *kv, void *arg)
+{
+	struct str row;
+
+	CHECK(kv_get(kv, KV_ROWS, *(const struct str *)arg, &row));
+}
+
+/* The catalog cannot change, so the leader's pages have both halves. */
+static void
+corrupt_after_the_start(struct rig *r)
+{
+	struct st_group *g, *catalog;
+	struct scene x;
+	struct str key;
+	uint16_t group;
+
+	(void)r;
+	fence(&x);
+	key = nr_key(&nr, x.table, x.upper, &group);
+	catalog = st_group_find(nr.node, CL_PLACEMENT_CATALOG, 0);
+	st_group_hold(catalog);
+	g = group_at(x.second.node, parent);
+	release(&x.second);
+	AWAIT(has_fence(g));
+	st_resync_damaged(g);
+	AWAIT(st_group_complete(g));
+	CHECK(placement_at(nr.node)->n_slots == 1);
+	engine_run(x.second.node->engine, ENGINE_LANE_ANY, ENGINE_READ,
+	    expect_row_job, &key);
+	st_group_release(catalog);
+	release(&x.third);
+	end_scene(&x);
+}
+
+static void
 a_resynchronization_leaves_alone_the_rows_of_a_started_group(void)
 {
 	on_cluster(views);
+	on_cluster(corrupt_after_the_start);
 }
 
 /* ---- indexes ---- */

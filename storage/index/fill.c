@@ -847,10 +847,28 @@ st_fill_again(struct st_group *g, uint32_t index)
 	st_scratch_free(scratch);
 }
 
+bool
+st_fill_is_in_transit(const struct st_node *n, uint32_t group, uint32_t table)
+{
+	const struct cl_table *t = cl_catalog_table(n->catalog.snap, table);
+	const struct cl_shards *m = cl_shards_of(n->catalog.snap, table);
+
+	if (!t || mutate("index_rebuilt_in_transit"))
+		return false;
+	for (const struct cl_shard *s = m->list; s < m->list + m->n; s++)
+		if (s->goes_to != s->group &&
+		    (s->group == group || s->goes_to == group))
+			return true;
+	return t->goes_to != 0;
+}
+
 /* Between two attempts. It doubles, for a row that never fits. */
 #define RETRY_US 10000000u
+/* The first wait for the end of a transfer. It doubles up to RETRY_US. */
+#define TRANSIT_US 200000u
 
-static void
+/* Returns false if it has left out a group whose rows are in transit. */
+static bool
 retry_index(struct st_node *n, struct arena *a, const struct cl_catalog *c,
     uint32_t index)
 {
@@ -859,21 +877,36 @@ retry_index(struct st_node *n, struct arena *a, const struct cl_catalog *c,
 	const struct cl_placement *p =
 	    t ? cl_catalog_placement(c, t->placement) : NULL;
 	enum st_index_state *states;
+	bool all = true;
 	struct str why;
 
 	if (!p)
-		return;
+		return true;
 	states = NEW_N(a, enum st_index_state, p->n_slots + 1);
-	st_fill_states(n, a, index, states, p->n_slots, &why);
+	st_fill_states(n, a, index, states, p->n_slots + 1, &why);
+	/* A group that is splitting off is rebuilt with its parent. */
+	if (p->splits_to && states[p->n_slots] == ST_INDEX_FAILED)
+		states[cl_next_split_parent(p)] = ST_INDEX_FAILED;
 	if (why.len)
 		LOG(n->world, LOG_INFO, "index", "retried", "index=%u", index);
 	for (uint32_t i = 0; i < p->n_slots; i++) {
-		struct st_group *g = st_group_find(n, p->id, (uint16_t)i);
+		struct st_gid gid = {p->id, (uint16_t)i, p->slots[i].epoch};
+		enum cl_refusal refusal;
+		struct st_group *g;
 
-		if (states[i] == ST_INDEX_FAILED && g && st_group_loaded(g) &&
-		    st_group_complete(g))
+		if (states[i] != ST_INDEX_FAILED ||
+		    !st_catalog_is_member(n, gid))
+			continue;
+		g = st_group_open(
+		    n, gid, 0, world_mono_us(n->world) + OPEN_US, &refusal);
+		if (st_fill_is_in_transit(n, i, t->id) ||
+		    st_extent_version(c, gid) !=
+			st_extent_version(n->catalog.snap, gid))
+			all = false;
+		else if (g && st_group_complete(g))
 			st_fill_again(g, index);
 	}
+	return all;
 }
 
 /* A row that exceeded a limit may be gone by now. It may also fit, because the
@@ -892,7 +925,7 @@ retry_indexes(struct st_node *n, struct arena *a, const struct cl_catalog *c)
 		s->retry_pause_us =
 		    s->retry_pause_us ? 2 * s->retry_pause_us : RETRY_US;
 		s->retry_us = world_mono_us(n->world) + s->retry_pause_us;
-		retry_index(n, a, c, x->index);
+		(void)retry_index(n, a, c, x->index);
 	}
 }
 
@@ -908,8 +941,12 @@ st_fill_retry_failed(struct st_node *n, struct arena *a)
 	for (uint32_t i = 0; i < n->index_health->n; i++)
 		if (n->index_health->list[i].failure.len)
 			failed[count++] = n->index_health->list[i].index;
-	for (uint32_t i = 0; i < count && n->state == ST_NODE_SERVING; i++)
-		retry_index(n, a, st_catalog_pin(n, a), failed[i]);
+	for (uint32_t i = 0; i < count; i++)
+		for (uint64_t pause_us = TRANSIT_US;
+		     pause_us < RETRY_US && n->state == ST_NODE_SERVING &&
+		     !retry_index(n, a, st_catalog_pin(n, a), failed[i]);
+		     pause_us *= 2)
+			st_rest_until(n, world_mono_us(n->world) + pause_us);
 }
 
 /* ---- schema versions of new groups ---- */

@@ -35,6 +35,10 @@ void st_fill_states(struct st_node *n, struct arena *a, uint32_t index,
     enum st_index_state *states, uint32_t n_slots, struct str *text);
 /* Its entries in a slot are not those of the rows: makes them anew. */
 void st_fill_again(struct st_group *g, uint32_t index);
+/* Whether rows of the table are passing to or from that group. The state of
+ * their indexes may have passed already, so a rebuild would miss them. */
+bool st_fill_is_in_transit(
+    const struct st_node *n, uint32_t group, uint32_t table);
 /* Rebuilds the public indexes that have failed in any replica of this node.
  * Yields. */
 void st_fill_retry_failed(struct st_node *n, struct arena *a);

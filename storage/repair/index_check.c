@@ -121,6 +121,12 @@ st_index_check_step(
 
 	buf_init(&next, x->arena);
 	done = st_entry_check_slice(x, def, buf_view(state), &next);
+	/* The background check finds such entries again in its next pass. */
+	for (uint32_t i = 0; i < x->placement->n_slots && !x->background; i++)
+		x->postponed |=
+		    x->wrong[i] && st_fill_is_in_transit(x->node, i, x->table);
+	if (x->postponed)
+		return false;
 	for (uint32_t i = 0; i < x->placement->n_slots; i++) {
 		enum st_suspicion verdict;
 		struct st_group *g;

@@ -1014,8 +1014,9 @@ lose_row_job(struct kv *kv, void *arg)
 	kv_del(kv, KV_ROWS, *(struct str *)arg);
 }
 
-/* Returns the number of groups whose entries were wrong. */
-static uint64_t
+/* Returns the number of groups whose entries were wrong, or -1 if the check has
+ * to wait. */
+static int64_t
 check_indexes(void)
 {
 	uint64_t before = metric_total(M_NODE_INDEX_MENDED);
@@ -1025,9 +1026,24 @@ check_indexes(void)
 		struct cl_task_page m = {.position = p.out.position};
 
 		p = (struct st_task_page){nr.node, nr.r.arena, .m = &m};
-		MUST(!st_recount_page(&p));
+		if (st_recount_page(&p))
+			return -1;
 	}
-	return metric_total(M_NODE_INDEX_MENDED) - before;
+	return (int64_t)(metric_total(M_NODE_INDEX_MENDED) - before);
+}
+
+/* A rebuild would miss the entries of the shard that is leaving. */
+static void
+check_during_transfer(void)
+{
+	struct st_group *g = st_group_find(nr.node, CL_PLACEMENT_CATALOG, 0);
+
+	begin_transfer();
+	st_group_hold(g);
+	CHECK(!cl_transfer_in_progress(placement()) || check_indexes() < 0);
+	st_group_release(g);
+	AWAIT(!cl_transfer_in_progress(placement()));
+	transfer_to(AWAY);
 }
 
 static void
@@ -1052,6 +1068,8 @@ checking(struct rig *r)
 
 		MUST(engine_run(nr.node->engine, ST_LANE_META, ENGINE_WRITE,
 			 lose_row_job, &key) == ENGINE_OK);
+		if (row == MOVES)
+			check_during_transfer();
 		CHECK(check_indexes() == 1);
 	}
 	end_scene();

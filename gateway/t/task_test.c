@@ -1,5 +1,6 @@
 /* The routing of a task's units while the catalog changes. */
 #include "cluster/resume.h"
+#include "gateway/commands/cluster/repair_recount.h"
 #include "gateway/t/bench_world.h"
 #include "gateway/task/phase_int.h"
 #include "regress/lib/cu.h"
@@ -77,5 +78,68 @@ a_begun_unit_follows_rows_to_another_group(void)
 	bench_run(3, NULL, moving_half);
 }
 
-CU_MAIN("task", {"a_begun_unit_follows_rows_to_another_group",
-		    a_begun_unit_follows_rows_to_another_group})
+/* One group on node 1 has an ordered table. `sent` is the number of the last
+ * transfer that took shards from that group. */
+static const struct cl_catalog *
+catalog_after(struct arena *a, uint32_t sent)
+{
+	struct cl_slot_map map = {
+	    .epoch = 1, .n = 1, .members = {1}, .sent = sent};
+	const struct cl_object placement = {.kind = CL_PLACEMENT,
+	    .id = 1,
+	    .u.placement = {.id = 1,
+		.kind = CL_PLACE_CLUSTER,
+		.ranged = true,
+		.n_slots = 1,
+		.slots = &map,
+		.adoptions.begun = sent}};
+	const struct cl_object table = {.kind = CL_TABLE,
+	    .id = CL_ID_FIRST,
+	    .u.table = {.id = CL_ID_FIRST,
+		.name = STR("t"),
+		.next_column = 1,
+		.placement = 1,
+		.ordered = true}};
+	struct cl_catalog *none = cl_catalog_new();
+	struct cl_catalog *c = cl_catalog_apply(
+	    none, 1, (const struct cl_object *[]){&placement, &table}, 2);
+
+	cl_catalog_unref(none);
+	cl_catalog_keep(c, a);
+	return c;
+}
+
+/* Compares the group, and returns whether its replica was named as wrong. */
+static bool
+compare_group(struct gw_recounts *r, struct arena *a, uint32_t sent)
+{
+	const struct cl_catalog *c = catalog_after(a, sent);
+	struct cl_group_at at = {.placement = 1, .epoch = 1};
+	struct cl_repair m = {.groups = &at, .n_groups = 1};
+
+	gw_recounts_list(r, a, c, &m);
+	gw_recounts_used(r, c, at);
+	return m.recounts[0].wrong;
+}
+
+static void
+wrong_rows_that_left_and_returned_are_repaired_again(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct gw_recounts *r = gw_recounts_new(a);
+
+	gw_recounts_note(r, 1, (struct cl_wrong_rows){.table = CL_ID_FIRST});
+	CHECK(compare_group(r, a, 0));
+	CHECK(!compare_group(r, a, 0));
+	gw_recounts_settle(r, catalog_after(a, 1));
+	CHECK(compare_group(r, a, 1));
+	gw_recounts_settle(r, catalog_after(a, 1));
+	CHECK(!compare_group(r, a, 3));
+	arena_free(a);
+}
+
+CU_MAIN("task",
+    {"wrong_rows_that_left_and_returned_are_repaired_again",
+	wrong_rows_that_left_and_returned_are_repaired_again},
+    {"a_begun_unit_follows_rows_to_another_group",
+	a_begun_unit_follows_rows_to_another_group})

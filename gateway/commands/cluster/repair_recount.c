@@ -29,6 +29,7 @@ struct finding {
 };
 
 struct node {
+	uint32_t member;
 	struct buf position;
 	bool done;
 	struct gw_kept history; /* that its recount needs, if any */
@@ -70,6 +71,36 @@ drop_ev(void *arg)
 	gw_hold_drop(arg);
 }
 
+static struct node *
+node_of(struct gw_recounts *r, uint32_t member)
+{
+	struct node *n = map_get(r->nodes, MAP_KEY(&member));
+
+	if (n)
+		return n;
+	n = NEW(r->arena, struct node);
+	n->member = member;
+	buf_init(&n->position, r->arena);
+	arena_cleanup(r->arena, drop_ev, &n->history);
+	map_put(r->nodes, MAP_KEY(&member), n);
+	return n;
+}
+
+void
+gw_recounts_note(struct gw_recounts *r, uint32_t member, struct cl_wrong_rows w)
+{
+	struct node *n = node_of(r, member);
+
+	if (is_known(n, &w))
+		return;
+	w.start = arena_str(r->arena, w.start);
+	w.end = arena_str(r->arena, w.end);
+	n->findings = arena_more(
+	    r->arena, n->findings, n->n, &n->cap, sizeof *n->findings);
+	n->findings[n->n++] =
+	    (struct finding){.rows = w, .compared = map_new(r->arena)};
+}
+
 static void
 keep_history(struct gw_recounts *r, struct node *n, cl_stamp from)
 {
@@ -109,18 +140,8 @@ accept(void *arg, struct arena *a, struct gw_unit *u,
 	found = msg;
 	for (uint32_t i = 0; i < found->n_tied; i++)
 		note_tie(r, found->tied[i]);
-	for (uint32_t i = 0; i < found->n_wrong; i++) {
-		struct cl_wrong_rows w = found->wrong[i];
-
-		if (is_known(n, &w))
-			continue;
-		w.start = arena_str(r->arena, w.start);
-		w.end = arena_str(r->arena, w.end);
-		n->findings = arena_more(
-		    r->arena, n->findings, n->n, &n->cap, sizeof *n->findings);
-		n->findings[n->n++] =
-		    (struct finding){.rows = w, .compared = map_new(r->arena)};
-	}
+	for (uint32_t i = 0; i < found->n_wrong; i++)
+		gw_recounts_note(r, n->member, found->wrong[i]);
 	n->position.len = 0;
 	buf_str(&n->position, page->position);
 	n->done = page->done;
@@ -161,12 +182,7 @@ gw_recounts_run(struct gw_recounts *r, struct gw_task *t, struct arena *a,
 		if ((n && n->done) || o->u.member.witness ||
 		    !map_get(verified, MAP_KEY(&o->id)))
 			continue;
-		if (!n) {
-			n = NEW(r->arena, struct node);
-			buf_init(&n->position, r->arena);
-			arena_cleanup(r->arena, drop_ev, &n->history);
-			map_put(r->nodes, MAP_KEY(&o->id), n);
-		}
+		n = node_of(r, o->id);
 		u = gw_phase_add_node(p, o->id);
 		u->tag = n;
 		u->position = buf_view(&n->position);

@@ -13,6 +13,9 @@ struct gw_recounts *gw_recounts_new(struct arena *a);
 /* Continues the recounts that have not ended, of the nodes in `verified`. */
 struct err *gw_recounts_run(struct gw_recounts *r, struct gw_task *t,
     struct arena *a, const struct map *verified);
+/* Records wrong rows that the recount of that node has found. */
+void gw_recounts_note(
+    struct gw_recounts *r, uint32_t member, struct cl_wrong_rows w);
 /* Lists in m->recounts what is known of the replicas of its one group. */
 void gw_recounts_list(const struct gw_recounts *r, struct arena *a,
     const struct cl_catalog *c, struct cl_repair *m);

@@ -199,6 +199,15 @@ bool gw_paced_resume(struct sql_scan *sc);
 /* Whether all waiting feeds have passed the row on top of the heap. */
 bool gw_paced_allows_top(const struct sql_scan *sc);
 
+/* ---- source_suspect.c ---- */
+
+/* Before a request, and after one has failed. */
+void gw_feed_ask_containment(struct feed *st);
+void gw_feed_suspect(struct feed *st);
+/* Carry a scan's suspicion over a restart of its statement. */
+void gw_scan_pass_on_suspicion(const struct sql_scan *sc);
+bool gw_scan_inherits_suspicion(const struct sql_scan *sc);
+
 /* ---- source_unsent.c ---- */
 
 /* Before a request: asks for its row counts, if EXPLAIN ANALYZE wants them. */

@@ -11,7 +11,6 @@
 #include "cluster/key.h"
 #include "cluster/resume.h"
 #include "cluster/row.h"
-#include "cluster/scan_hints.h"
 #include "cluster/shape.h"
 #include "expr/inverted/request.h"
 #include "expr/pushdown/filter.h"
@@ -33,9 +32,6 @@
 #define FEW_PAGE_GROWTH 8u
 /* Hundreds of eager ones may be open at once, so their pages stay small. */
 #define MERGED_PAGE_BYTES 32768u
-/* A feed stays suspect for as many rows as a lost page is likely to cover. */
-#define SUSPECT_ROWS       450000u
-#define SUSPECT_RESTART_US 1000000u
 
 /* ---- keys ---- */
 
@@ -265,59 +261,6 @@ feed_as_of(struct feed *st)
 		st->msg.since = snap->created;
 }
 
-/* A node that was lost during a call may have died of it. Nodes evaluate the
- * next pages in the sandbox (doc/internals/crash-containment.md). */
-static void
-feed_suspect(struct feed *st)
-{
-	struct sql_scan *sc = st->scan;
-	struct gw_stmt *stmt = sc->src->stmt;
-
-	if (st->call.result != GW_UNKNOWN || mutate("scan_retry_trusted") ||
-	    (!sc->filter.len && !sc->program.len))
-		return;
-	sc->suspect = gw_has_level(stmt, CL_FEATURE_SCAN_OPTIONS);
-	st->tried = 0;
-}
-
-/* A refusal may restart the statement, with a new scan. */
-static void
-scan_pass_on_suspicion(const struct sql_scan *sc)
-{
-	struct gw_stmt *stmt = sc->src->stmt;
-
-	if (!sc->suspect || !stmt->ops)
-		return;
-	stmt->ops->suspect_table = sc->what->table->id;
-	stmt->ops->suspect_until_us =
-	    world_mono_us(stmt->worker->world) + SUSPECT_RESTART_US;
-}
-
-static bool
-scan_inherits_suspicion(const struct sql_scan *sc)
-{
-	const struct gw_stmt *stmt = sc->src->stmt;
-
-	return stmt->ops && stmt->ops->suspect_table == sc->what->table->id &&
-	       world_mono_us(stmt->worker->world) < stmt->ops->suspect_until_us;
-}
-
-/* Eager scans run beside those of other partitions. */
-static bool
-feed_fans_out(const struct feed *st)
-{
-	const struct sql_scan *sc = st->scan;
-
-	for (size_t i = 0; i < sc->n; i++) {
-		const struct feed *other = sc->feeds[i];
-		bool replaced = other->done && !other->resumed;
-
-		if (other->leader != st->leader && !replaced)
-			return true;
-	}
-	return sc->what->eager && st->others;
-}
-
 static void
 feed_ask(struct feed *st)
 {
@@ -346,10 +289,7 @@ feed_ask(struct feed *st)
 		return;
 	}
 	++*sc->src->base.round_trips;
-	st->msg.suspect = sc->suspect && st->tried < SUSPECT_ROWS;
-	if ((sc->filter.len || sc->program.len) && feed_fans_out(st) &&
-	    gw_has_level(sc->src->stmt, CL_FEATURE_FAN_OUT))
-		st->msg.hints |= CL_HINT_FAN_OUT;
+	gw_feed_ask_containment(st);
 	st->msg.unsent = sc->local_filter ? 0 : sc->what->unsent;
 	gw_feed_ask_counts(st);
 	feed_as_of(st);
@@ -737,7 +677,7 @@ feed_refused(struct feed *st, enum cl_refusal reason)
 	struct sql_scan *sc = st->scan;
 
 	if (!gw_source_elsewhere(reason))
-		scan_pass_on_suspicion(sc);
+		gw_scan_pass_on_suspicion(sc);
 	if (reason == CL_REFUSE_DROPPED)
 		return gw_source_dropped(sc->src, sc->arena, sc->what->table);
 	if (reason == CL_REFUSE_TOO_OLD || reason == CL_REFUSE_UNCERTAIN)
@@ -778,7 +718,7 @@ feed_poll(struct feed *st)
 		st->call.why = "sent a reply of an unexpected type";
 	}
 	if (st->call.result != GW_OK) {
-		feed_suspect(st);
+		gw_feed_suspect(st);
 		feed_missed(st, st->call.why);
 		return NULL;
 	}
@@ -1045,7 +985,7 @@ scan_new(struct gw_source *src, struct arena *a, struct gw_raw_scan *raw,
 	cond_init(&sc->wake, src->stmt->worker->world);
 	gw_stmt_progress(src->stmt);
 	scan_prepare(sc);
-	sc->suspect = scan_inherits_suspicion(sc);
+	sc->suspect = gw_scan_inherits_suspicion(sc);
 	TRY(gw_source_there(src, a, what->table));
 	if (!p)
 		return gw_stmt_unreached(src->stmt, a,

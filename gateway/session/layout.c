@@ -148,8 +148,8 @@ gw_layout_fit_params(struct gw_portal *p)
 	return ex_refit_row(p->arena, &r, p->n_params, &p->params);
 }
 
-/* A routine binds its statements to the present fields, whoever changed them.
- */
+/* A routine binds its statements to the present fields, also after another
+ * session has changed them. */
 struct err *
 gw_layout_fit_row(const struct gw_portal *p, struct arena *a, struct val **vals)
 {

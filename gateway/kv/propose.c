@@ -163,8 +163,8 @@ explain_unindexable(struct run *r, struct gw_proposal *p)
 	p->why = arena_printf(r->arena,
 	    "needs too much memory or time to add a row to index \"%.*s\"",
 	    STR_FMT(name));
-	p->fail_hint = "Shorten the value, or raise storage.request_memory_max "
-		       "or statement_timeout.";
+	p->fail_hint =
+	    "Shorten the value, or raise storage.request_memory_max.";
 }
 
 static void

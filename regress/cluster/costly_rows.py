@@ -115,10 +115,8 @@ def a_refusal_after_a_retry_has_a_known_outcome() -> None:
         cluster.query("create table u (k int primary key, cost int)")
         cluster.query("create index on u (skaidb_fault('node allocate', %s))" % KEY)
         # A gateway sends a write again after 2 s.
-        for sql in ("insert into u values (1, 2500)",
-                    "set statement_timeout = '8s'; insert into t values (1, 9000)"):
-            error = cluster.refusal(sql)
-            equal(error and error.pgcode, "53200", "%s: %s" % (sql, error))
+        error = cluster.refusal("insert into u values (1, 2500)")
+        equal(error and error.pgcode, "53200", str(error))
         equal(cluster.query("select k from t union all select k from u"), [(0,)])
 
 

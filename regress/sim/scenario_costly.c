@@ -12,14 +12,7 @@
 #define DELAY_MAX_US (COST_US * 3 / 4)
 #define SLOW_FACTOR  5u
 
-enum round {
-	CHANGES,
-	FAILOVER,
-	SLOW_FOLLOWER,
-	OVER_LIMIT,
-	OVER_DEADLINE,
-	ROUNDS
-};
+enum round { CHANGES, FAILOVER, SLOW_FOLLOWER, OVER_LIMIT, ROUNDS };
 
 /* The hook has no argument, and a process makes one run at a time. */
 static struct state {
@@ -46,11 +39,9 @@ compute(struct arena *a, struct str what)
 		state.first = here;
 	if (!state.second && here != state.first)
 		state.second = here;
-	engine_mem_spend(
-	    state.round == OVER_DEADLINE ||
-		    (state.round == SLOW_FOLLOWER && here == state.second)
-		? SLOW_FACTOR * COST_US
-		: COST_US);
+	engine_mem_spend(state.round == SLOW_FOLLOWER && here == state.second
+			     ? SLOW_FACTOR * COST_US
+			     : COST_US);
 	return state.round == OVER_LIMIT
 		   ? ERR(a, ERRCODE_OUT_OF_MEMORY, "out of memory")
 		   : NULL;
@@ -105,13 +96,11 @@ write_costly(struct client *c)
 	if (state.round == SLOW_FOLLOWER)
 		state.excused_until_us =
 		    sim_now(c->run->sim) + (SLOW_FACTOR + 4) * COST_US;
-	timed(c, "",
-	    state.round == OVER_DEADLINE ? "SET statement_timeout = '12s'"
-					 : "SET statement_timeout = '30s'");
+	timed(c, "", "SET statement_timeout = '30s'");
 	us = timed(c, state.round >= OVER_LIMIT ? "53200" : "",
 	    arena_printf(c->arena, "INSERT INTO t VALUES (%u, 1)", key));
 	state.rows += state.round < OVER_LIMIT;
-	if (state.round != OVER_DEADLINE && us > 3 * COST_US)
+	if (us > 3 * COST_US)
 		run_fail(c->run, "a costly write took %" PRIu64 " us", us);
 	if (state.round == CHANGES) {
 		timed(c, "",

@@ -18,10 +18,6 @@
 /* A follower may take twice the leader's time, and this much more. */
 #define SLACK_US 500000u
 #define CALL_US  300000000u
-/* A refusal has to reach the gateway, and be recorded, before the deadline. So
- * this part of a write's time is kept back, up to RESERVE_MAX_US. */
-#define RESERVE_PART   10u
-#define RESERVE_MAX_US 1000000u
 
 struct follower {
 	struct task *task;
@@ -39,7 +35,6 @@ struct task {
 	struct cl_precompute m;
 	struct st_precompute_work own;
 	struct cond changed;
-	uint64_t give_up_us; /* unfinished writes are refused then */
 	bool done, asked;
 	struct follower followers[CL_COPIES_MAX + CL_WITNESSES_MAX];
 	uint32_t n_followers;
@@ -66,7 +61,7 @@ task_new(struct st_group *g, const struct st_txn *txn)
 	    .txn_member = txn->member};
 	t->own.node = g->node;
 	t->own.m = &t->m;
-	t->own.deadline_us = t->give_up_us = WORLD_FOREVER;
+	t->own.deadline_us = WORLD_FOREVER;
 	cond_init(&t->changed, g->node->world);
 	return t;
 }
@@ -224,8 +219,6 @@ supervise(struct task *t, uint64_t deadline_us)
 {
 	start_fiber(t, work_fiber, t);
 	while (!t->done) {
-		if (now_us(t) >= t->give_up_us && t->own.index)
-			return t->own.index;
 		if (!await_change(t))
 			return 0;
 		if (!t->asked && proves_costly(t))
@@ -248,24 +241,6 @@ run(struct task *t, uint64_t deadline_us)
 }
 
 /* ---- refusals ---- */
-
-/* Work that begins shortly before the deadline is not the cause of a timeout.
- * And after a deadline that is only its transaction's, a part is sent again. */
-static uint64_t
-give_up_us(const struct st_prop *p)
-{
-	cl_stamp lifetime =
-	    CL_STAMP_OF_MS(p->node->conf.txn_abort_after_us / 1000);
-	uint64_t from_us = world_mono_us(p->node->world), reserve_us;
-
-	if (p->deadline_us < from_us + ST_PRECOMPUTE_LONG_US ||
-	    (p->txn.stamp && p->m->deadline >= p->txn.stamp + lifetime) ||
-	    mutate("precomputed_past_deadline"))
-		return WORLD_FOREVER;
-	reserve_us = (p->deadline_us - from_us) / RESERVE_PART;
-	return p->deadline_us -
-	       (reserve_us < RESERVE_MAX_US ? reserve_us : RESERVE_MAX_US);
-}
 
 /* The same for all attempts. A part has no operation id. */
 static uint64_t
@@ -357,7 +332,6 @@ st_precompute_proposal(struct st_prop *p)
 	     w++)
 		t->m.writes[t->m.n_writes++] = (struct cl_write){w->kind,
 		    arena_str(t->arena, w->key), arena_str(t->arena, w->value)};
-	t->give_up_us = give_up_us(p);
 	p->unindexable = run(t, p->deadline_us);
 	if (p->unindexable && !mutate("refusal_forgotten"))
 		note_refusal(p);

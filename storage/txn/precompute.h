@@ -10,8 +10,7 @@
 #include "storage/txn/propose_int.h"
 
 /* In a fiber, under the proposal's locks. Sets p->unindexable if a new row
- * exceeds a limit, and so would put an index out of use, or if the work would
- * outlast the deadline. */
+ * exceeds a limit, and so would put an index out of use. */
 void st_precompute_proposal(struct st_prop *p);
 
 /* Whether st_precompute_parts has any work for the transaction. */

@@ -394,6 +394,20 @@ divide_ranges(struct st_scan *s, struct str start, struct sections *all)
 	return are_in_order(s, all, s->m->end);
 }
 
+/* The rows that a section can read in a page's time, at the pace so far. One
+ * that does not finish wastes the work of all later ones. */
+static double
+section_rows(const struct st_scan *s, const struct sections *all)
+{
+	uint64_t spent_us =
+	    world_mono_us(s->node->world) - (all->until_us - PAGE_US);
+	double in_time =
+	    (double)work_done(s) * PAGE_US / (double)(spent_us + 1);
+	double most = (double)page_rows(s);
+
+	return (in_time < most ? in_time : most) / 2;
+}
+
 /* Sets `after` of all sections but the first; false if the keys that are left
  * are too few, or cannot be divided. */
 static bool
@@ -420,7 +434,7 @@ place_sections(struct st_scan *s, struct str start, struct sections *all)
 	}
 	width = (x.last - x.now) / all->n;
 	for_rows = (double)(x.now - x.first) / (double)work_done(s) *
-		   (double)page_rows(s) / 2;
+		   section_rows(s, all);
 	if (for_rows < (double)width)
 		width = (uint64_t)for_rows;
 	if (!width || width < (x.now - x.first) / 4 ||
@@ -449,6 +463,8 @@ run_section(struct section *sec)
 {
 	struct sections *all = sec->all;
 	bool last = sec == &all->list[all->n - 1];
+	/* The work of later sections counts only if this one finishes. */
+	uint64_t until_us = all->until_us + (last ? 0 : PAGE_US);
 
 	/* The last one has no bound, so it may have to end with the others. */
 	do
@@ -456,7 +472,7 @@ run_section(struct section *sec)
 		    run_slice(sec->scan, all->rows_max / LONG_SHARE, false);
 	while (!sec->finished && !all->dropped &&
 	       !(last && all->running == 1 && !all->complete) &&
-	       may_go_on(sec->scan, all->rows_max, all->until_us));
+	       may_go_on(sec->scan, all->rows_max, until_us));
 	all->dropped |= sec == all->list && !sec->finished;
 	all->running--;
 	cond_broadcast(&all->ended);

@@ -1,6 +1,13 @@
 #include "base/engine.h"
 
+#include <stdatomic.h>
+
 #include "base/fiber.h"
+
+/* A wait for the disk makes the engine disk-bound for so many times as long. So
+ * it stays disk-bound while such waits take more than 1 % of the time. */
+#define DISK_WAIT_FACTOR  100u
+#define DISK_BOUND_MAX_US 5000000u
 
 /* A fiber that waits for the engine; lives on its stack, which stays because
  * the wait is deaf to cancel. */
@@ -65,6 +72,29 @@ bool
 engine_writable(const struct engine *e)
 {
 	return engine_room(e) == ENGINE_ROOM_OK;
+}
+
+bool
+engine_is_disk_bound(struct engine *e)
+{
+	uint64_t until = atomic_load(&e->disk_bound_until_us);
+
+	/* Jobs test for 0, and so need no clock. */
+	return until && (world_mono_us(e->world) < until ||
+			    !atomic_compare_exchange_strong(
+				&e->disk_bound_until_us, &until, 0));
+}
+
+/* Of two concurrent calls one may be lost, which does no harm. */
+void
+engine_note_disk_wait(struct engine *e, uint64_t us)
+{
+	uint64_t now = world_mono_us(e->world);
+	uint64_t until = atomic_load(&e->disk_bound_until_us);
+	uint64_t left = (until > now ? until - now : 0) + us * DISK_WAIT_FACTOR;
+
+	atomic_store(&e->disk_bound_until_us,
+	    now + (left < DISK_BOUND_MAX_US ? left : DISK_BOUND_MAX_US));
 }
 
 static void
@@ -157,6 +187,17 @@ engine_run_durable(struct engine *e, uint64_t lane,
 	    .lane = lane, .kind = ENGINE_WRITE, .durable = true};
 
 	return run_and_wait(e, &job, run, arg);
+}
+
+void
+engine_run_prefetch(
+    struct engine *e, void (*run)(struct kv *kv, void *arg), void *arg)
+{
+	struct engine_job job = {.lane = ENGINE_LANE_ANY,
+	    .kind = ENGINE_READ,
+	    .awaits_prefetches = true};
+
+	(void)run_and_wait(e, &job, run, arg);
 }
 
 void

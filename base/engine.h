@@ -52,7 +52,8 @@ struct engine_config {
 	/* How long a job is retried after conflicts before the process ends;
 	 * 0 = a minute. */
 	uint64_t conflict_us;
-	bool auto_rebuild; /* damaged files may be set aside */
+	bool auto_rebuild;       /* damaged files may be set aside */
+	uint32_t reader_threads; /* of each pool; 0 = it is never disk-bound */
 };
 
 struct kv;     /* one engine transaction; valid inside a job */
@@ -120,6 +121,8 @@ struct engine_job {
 	/* It may take any length of time, as users' expressions do. It delays
 	 * only the later jobs of its lane. */
 	bool slow;
+	bool awaits_prefetches;      /* see engine_run_prefetch */
+	_Atomic uint32_t unfinished; /* the engine's: its run and prefetches */
 	struct engine_checksums *checksums; /* set by engine_submit */
 	enum engine_result result;          /* the engine's */
 };
@@ -149,6 +152,7 @@ struct engine {
 	bool torn; /* opening has dropped an incomplete end of the log */
 	/* The mean time of the latest reads of pages from the disk, or 0. */
 	uint64_t page_read_us;
+	_Atomic uint64_t disk_bound_until_us; /* 0: it is not disk-bound */
 };
 
 struct err *engine_open(struct world *w, struct arena *a,
@@ -164,6 +168,11 @@ uint64_t engine_headroom(const struct engine *e);
 uint64_t engine_surplus(const struct engine *e);
 /* True with ENGINE_ROOM_OK. */
 bool engine_writable(const struct engine *e);
+/* Whether jobs have lately waited for the disk, so that prefetching pays
+ * (doc/internals/prefetch.md). */
+bool engine_is_disk_bound(struct engine *e);
+/* For an engine, on any thread: a read has waited that long for the disk. */
+void engine_note_disk_wait(struct engine *e, uint64_t us);
 
 /* In a fiber: submit and wait. Not cancellable (short by contract). */
 enum engine_result engine_run(struct engine *e, uint64_t lane,
@@ -177,6 +186,10 @@ enum engine_result engine_run_slow(struct engine *e, uint64_t lane,
 /* In a fiber: a writing job that is durable on return. */
 enum engine_result engine_run_durable(struct engine *e, uint64_t lane,
     void (*run)(struct kv *kv, void *arg), void *arg);
+/* In a fiber: runs a short reading job, and also waits for the pages that it
+ * has requested with kv_prefetch. */
+void engine_run_prefetch(
+    struct engine *e, void (*run)(struct kv *kv, void *arg), void *arg);
 /* In a fiber: the flush barrier. */
 void engine_sync(struct engine *e);
 

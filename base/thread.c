@@ -25,13 +25,14 @@ thread_main(void *arg)
 	return NULL;
 }
 
-void
-world_real_thread(
-    const char *name, void (*fn)(void *arg), void *arg, void **handle)
+static bool
+start(const char *name, void (*fn)(void *arg), void *arg, void **handle,
+    bool needed)
 {
 	struct arena *a = arena_new(NULL, "thread");
 	struct thread *t = NEW(a, struct thread);
 	sigset_t all, before;
+	int error;
 
 	*handle = t;
 	t->arena = a;
@@ -41,11 +42,29 @@ world_real_thread(
 	/* Signals are for the loop that asked for them. */
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	if (memory_start_thread(&t->id, NULL, thread_main, t) != 0) {
+	error = (needed ? memory_start_thread : pthread_create)(
+	    &t->id, NULL, thread_main, t);
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	if (error)
+		arena_free(a);
+	return !error;
+}
+
+void
+world_real_thread(
+    const char *name, void (*fn)(void *arg), void *arg, void **handle)
+{
+	if (!start(name, fn, arg, handle, true)) {
 		fprintf(stderr, "could not start thread %s\n", name);
 		abort();
 	}
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
+}
+
+bool
+world_real_try_thread(
+    const char *name, void (*fn)(void *arg), void *arg, void **handle)
+{
+	return start(name, fn, arg, handle, false);
 }
 
 void

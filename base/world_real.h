@@ -32,6 +32,9 @@ struct event_base *world_real_base(struct world *w);
 /* Starts a thread; the name shows in ps. Never fails (ends the process). */
 void world_real_thread(
     const char *name, void (*fn)(void *arg), void *arg, void **handle);
+/* The same, but it returns false if the system refuses the thread. */
+bool world_real_try_thread(
+    const char *name, void (*fn)(void *arg), void *arg, void **handle);
 void world_real_join(void *handle);
 
 #endif

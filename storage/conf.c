@@ -234,6 +234,7 @@ st_conf_without_shortcuts(struct st_conf *c)
 	c->scan_cache_bytes = 0;
 	c->inline_reads = c->inline_writes = c->parallel_commit = false;
 	c->busy_gap_us = 0;
+	c->reader_threads = 0;
 }
 
 void
@@ -263,6 +264,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->log_file_bytes = (uint64_t)conf_int(c, "storage.log_file");
 	out->checkpoint_log_bytes =
 	    (uint64_t)conf_int(c, "storage.checkpoint_log");
+	out->reader_threads = (uint32_t)conf_int(c, "storage.reader_threads");
 	out->disk_reserve = (uint64_t)conf_int(c, "storage.disk_reserve");
 	out->yield_divisor = st_default_yield_divisor(cpus_available(),
 	    (uint32_t)conf_int(c, "storage.nodes_per_machine"));

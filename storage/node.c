@@ -565,6 +565,7 @@ st_engine_config(const struct st_conf *conf)
 	    .checkpoint_log_bytes = conf->checkpoint_log_bytes,
 	    .disk_reserve = conf->disk_reserve,
 	    .threads = conf->engine_threads,
+	    .reader_threads = conf->reader_threads,
 	    .inline_reads = conf->inline_reads,
 	    .inline_writes = conf->inline_writes};
 }

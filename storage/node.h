@@ -61,6 +61,7 @@ struct st_conf {
 	uint64_t disk_reserve; /* 0 = computed */
 	int engine_threads;
 	uint32_t yield_divisor; /* beside clients, long work gets 1/this */
+	uint32_t reader_threads;
 	bool inline_reads;
 	bool inline_writes;
 	bool parallel_commit;

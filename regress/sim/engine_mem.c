@@ -8,7 +8,7 @@
 #include "cluster/key.h"
 #include "regress/sim/mem_map.h"
 #include "storage/engine/checksums.h"
-#include "storage/engine/kv.h"
+#include "storage/engine/prefetch.h"
 
 /* So small that a few hundred rows take several segments. */
 #define SCAN_CACHE_BYTES (384u << 10)
@@ -310,6 +310,14 @@ op_close(struct kv_cur *base)
 	mem_pool_put(pool, c, sizeof *c);
 }
 
+/* There is no cache to fill. */
+static void
+op_prefetch(struct kv *base, enum kv_file f, struct str key)
+{
+	ASSERT(key.len > 0 && key.len <= KV_PREFETCH_KEY_MAX);
+	(void)mem_map_find(&mem_kv(base)->disk->files[f], key);
+}
+
 static const struct kv_ops mem_ops = {
     .get = op_get,
     .put = op_put,
@@ -321,6 +329,7 @@ static const struct kv_ops mem_ops = {
     .next = op_next,
     .prev = op_prev,
     .close = op_close,
+    .prefetch = op_prefetch,
 };
 
 /* ---- jobs ---- */
@@ -330,6 +339,7 @@ attempt(struct mem_kv *kv, struct engine_mem *e, const struct engine_job *job)
 {
 	*kv = (struct mem_kv){
 	    .kv = {.ops = &mem_ops, .world = e->base.world}, .disk = e->disk};
+	kv->kv.engine = &e->base;
 	kv->kv.checksums = job->checksums;
 	kv->kv.range_hints = e->range_hints;
 	st_segments_begin(&kv->kv.cached, e->segments);
@@ -364,6 +374,12 @@ run_job(struct engine_mem *e, struct engine_job *job)
 	    h->space(h->arg) == ENGINE_MEM_FULL) {
 		job->result = ENGINE_FULL;
 		return;
+	}
+	if (!engine_is_disk_bound(&e->base) && h->disk_wait_us) {
+		uint64_t us = h->disk_wait_us(h->arg);
+
+		if (us)
+			engine_note_disk_wait(&e->base, us);
 	}
 	if (h->conflict && h->conflict(h->arg)) {
 		attempt(&kv, e, job);

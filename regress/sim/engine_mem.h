@@ -31,6 +31,8 @@ struct engine_mem_hooks {
 	 * and the flush never completes. */
 	bool (*io_error)(void *arg);
 	void (*died)(void *arg);
+	/* How long a job pretends to have waited for the disk; mostly 0. */
+	uint64_t (*disk_wait_us)(void *arg);
 };
 
 /* Lives in `a`. */

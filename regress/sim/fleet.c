@@ -54,6 +54,16 @@ conflict_ev(void *arg)
 	return rng_ppm(&d->rng, d->conflict_ppm);
 }
 
+/* Makes the node disk-bound for a second now and then. It draws from a copy of
+ * the generator, and so leaves the disk's other events as they are. */
+static uint64_t
+disk_wait_ev(void *arg)
+{
+	struct rng copy = ((struct fleet_node *)arg)->disk.rng;
+
+	return rng_ppm(&copy, 500) ? 10000 : 0;
+}
+
 static enum engine_mem_space
 space_ev(void *arg)
 {
@@ -96,6 +106,7 @@ open_engine(void *arg, struct world *w, struct arena *a,
 	    .space = space_ev,
 	    .io_error = io_error_ev,
 	    .died = died_ev,
+	    .disk_wait_us = disk_wait_ev,
 	};
 
 	(void)conf;

@@ -395,6 +395,20 @@ runs_inline(const struct engine_wt *e, const struct engine_job *job)
 	       (e->n_workers < SPARE_WORKERS || e->n_reads < INLINE_MAX);
 }
 
+/* While the engine is disk-bound, the loop runs no job, and reads leave the
+ * workers to the ordered lanes. Returns whether a reader has taken the job. */
+static bool
+divert_from_loop(struct engine_wt *e, struct engine_job *job)
+{
+	job->light = false;
+	if (job->kind != ENGINE_READ || job->slow || job->durable ||
+	    (job->lane != ENGINE_LANE_ANY && job->lane != ENGINE_LANE_POOL))
+		return false;
+	e->away += counts_as_away(job);
+	st_wt_readers_submit(e->store.readers, job);
+	return true;
+}
+
 static void
 wt_submit(struct engine *base, struct engine_job *job)
 {
@@ -407,6 +421,8 @@ wt_submit(struct engine *base, struct engine_job *job)
 	if (job->kind == ENGINE_WRITE &&
 	    st_space_now(e->store.space) == ENGINE_ROOM_NONE)
 		job->result = ENGINE_FULL;
+	if (engine_is_disk_bound(base) && divert_from_loop(e, job))
+		return;
 	if (runs_inline(e, job)) {
 		e->n_inline += job->light;
 		e->n_reads += job->kind == ENGINE_READ;
@@ -521,6 +537,8 @@ stop_threads(struct engine_wt *e)
 		st_wt_slow_close(e->slow);
 	if (e->background)
 		st_wt_slow_close(e->background);
+	if (e->store.readers)
+		st_wt_readers_close(e->store.readers);
 }
 
 static void
@@ -594,6 +612,9 @@ engine_wt_open(struct world *w, struct arena *a,
 	e->base.torn = e->store.torn;
 	e->store.segments = st_segments_new(e->arena, conf->scan_cache_bytes);
 	e->store.range_hints = st_range_hints_new(e->arena);
+	e->store.readers =
+	    st_wt_readers_open(&e->store, e->arena, hand_back_one, e);
+	e->store.engine = e->store.readers ? &e->base : NULL;
 	start_threads(e);
 	*out = &e->base;
 	return NULL;

@@ -290,7 +290,7 @@ try_open(struct st_wt *e, struct arena *a, const char *more)
 	    cache.text, st_wt_extensions(a),
 	    ST_THREADS_MAX +
 		(int)(ST_WT_SLOW_THREADS + ST_WT_BACKGROUND_THREADS +
-		      STRAND_THREADS_MAX) +
+		      STRAND_THREADS_MAX + 2 * c->reader_threads) +
 		32,
 	    c->log_file_bytes, e->compressed ? ",compressor=snappy" : "", more);
 	int r;

@@ -3,6 +3,7 @@
  *   engine_wt.c        the threads, and the way of jobs to them and back
  *   engine_wt_job.c    a job as a transaction, and the flush
  *   engine_wt_slow.c   the threads for slow jobs and background jobs
+ *   engine_wt_readers.c the threads that wait for the disk
  *   engine_wt_bulk.c   the bulk load of a restore
  *   engine_wt_damage.c recognizing damaged files, and giving them up
  *   engine_wt_stats.c  the metrics of the cache
@@ -47,7 +48,9 @@ struct st_wt {
 	struct st_prefill *prefill;
 	struct st_wt_checkpointer *checkpointer;
 	struct st_wt_relief *relief;
-	WT_SESSION *sampler; /* of the loop, for statistics */
+	struct st_wt_readers *readers; /* or NULL */
+	struct engine *engine;         /* NULL without readers */
+	WT_SESSION *sampler;           /* of the loop, for statistics */
 	struct timer sample_timer;
 	struct st_wt_page_reads {
 		uint64_t count, total_us, at_us; /* as of their last change */
@@ -77,7 +80,8 @@ struct wt_kv {
 	struct wt_cur *idle[KV_FILES];
 	struct wt_cur *used;
 	uint32_t n_used;
-	struct st_churn churn; /* of the present attempt */
+	struct st_churn churn;       /* of the present attempt */
+	struct engine_job *awaiting; /* the job, if it awaits its prefetches */
 };
 
 /* ---- engine_wt_files.c ---- */
@@ -147,6 +151,24 @@ struct st_wt_slow *st_wt_slow_open(struct st_wt *e, struct arena *a,
 bool st_wt_slow_wants(struct st_wt_slow *p, const struct engine_job *job);
 void st_wt_slow_submit(struct st_wt_slow *p, struct engine_job *job);
 void st_wt_slow_close(struct st_wt_slow *p);
+
+/* ---- engine_wt_readers.c ---- */
+
+/* The engine that learns of this thread's waits for the disk; or NULL. */
+extern _Thread_local struct engine *st_wt_timed_engine;
+/* Replaces pread in WiredTiger. */
+ssize_t st_wt_timed_pread(int fd, void *to, size_t bytes, off_t offset);
+
+/* Returns NULL if the engine is to have no readers. One of their threads calls
+ * done(arg, job). */
+struct st_wt_readers *st_wt_readers_open(struct st_wt *e, struct arena *a,
+    void (*done)(void *arg, struct engine_job *job), void *arg);
+/* For a reading job without order. */
+void st_wt_readers_submit(struct st_wt_readers *r, struct engine_job *job);
+/* As kv_ops.prefetch. */
+void st_wt_prefetch(struct kv *base, enum kv_file f, struct str key);
+/* All jobs have completed. Drops the remaining prefetches. */
+void st_wt_readers_close(struct st_wt_readers *r);
 
 /* ---- engine_wt_job.c ---- */
 

@@ -306,6 +306,7 @@ static const struct kv_ops wt_ops = {
     .next = op_next,
     .prev = op_prev,
     .close = op_close,
+    .prefetch = st_wt_prefetch,
 };
 
 /* ---- running a job ---- */
@@ -317,6 +318,7 @@ st_wt_session(struct st_wt *e, struct wt_kv *kv, struct arena *a)
 
 	kv->kv.ops = &wt_ops;
 	kv->kv.world = e->world;
+	kv->kv.engine = e->engine;
 	kv->store = e;
 	kv->arena = a;
 	r = e->conn->open_session(
@@ -401,7 +403,9 @@ attempt(struct wt_kv *kv, const struct engine_job *job)
 
 	kv->kv.range_hints = kv->store->range_hints;
 	st_segments_begin(&kv->kv.cached, kv->store->segments);
+	st_wt_timed_engine = kv->kv.engine;
 	done = transact(kv, job);
+	st_wt_timed_engine = NULL;
 	st_segments_end(&kv->kv.cached);
 	return done;
 }

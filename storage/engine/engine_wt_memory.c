@@ -3,7 +3,8 @@
  *
  * WiredTiger has no hook for its allocator. So this replaces entries in the
  * libraries' global offset tables, which covers all threads, and leaves the
- * allocations of other libraries free to fail. */
+ * allocations of other libraries free to fail. The same tables let
+ * engine_wt_readers.c time the reads of pages. */
 #include <dirent.h>
 #include <errno.h>
 #include <link.h>
@@ -131,6 +132,11 @@ replacement(const char *name)
 	    {"pthread_create", (function *)memory_start_thread},
 	};
 
+	if (strcmp(name, "pread") == 0 || strcmp(name, "pread64") == 0)
+		return (function *)st_wt_timed_pread;
+	/* A sanitizer's malloc does not return from a failure. */
+	if (WITH_ASAN || WITH_TSAN)
+		return NULL;
 	for (size_t i = 0; i < sizeof all / sizeof *all; i++)
 		if (strcmp(name, all[i].name) == 0)
 			return all[i].fn;
@@ -226,10 +232,8 @@ st_wt_protect_allocations(void)
 {
 	uint64_t share = memory_mapping_limit() / LIMIT_SHARE;
 
-	/* A sanitizer's malloc does not return from a failure. */
-	if (WITH_ASAN || WITH_TSAN)
-		return;
-	memory_heap_set_aside(
-	    share && share < RESERVE_MAX ? share : RESERVE_MAX);
+	if (!WITH_ASAN && !WITH_TSAN)
+		memory_heap_set_aside(
+		    share && share < RESERVE_MAX ? share : RESERVE_MAX);
 	(void)dl_iterate_phdr(visit_library, NULL);
 }

@@ -90,6 +90,11 @@ may_start(
 		return false;
 	if (is_ordered(job->lane))
 		return recent < ORDERED_MAX && !count_running(p, job->lane);
+	/* Such threads mostly sleep then. Slow jobs keep their share. */
+	if (p->background && !job->slow && p->store->engine &&
+	    recent < ST_WT_BACKGROUND_THREADS - UNORDERED_MAX &&
+	    engine_is_disk_bound(p->store->engine))
+		return true;
 	return recent <
 	       (job->slow ? UNORDERED_MAX : (unsigned)p->store->conf.threads);
 }

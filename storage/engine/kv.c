@@ -11,6 +11,7 @@
 #include "base/mutate.h"
 #include "cluster/key.h"
 #include "storage/engine/checksums.h"
+#include "storage/engine/prefetch.h"
 
 #define SLOT_AT    4u
 #define SLOT_BYTES 2u
@@ -52,6 +53,7 @@ emptied(struct kv *kv, struct buf *b)
 void
 kv_end(struct kv *kv)
 {
+	kv->walked = 0;
 	if (!kv->scratch)
 		return;
 	arena_free(kv->scratch);
@@ -303,6 +305,8 @@ kv_open(struct kv *kv, enum kv_file f)
 	c->file = f;
 	c->has_slots = has_slots(kv, f);
 	c->key = (struct buf){.len = 0};
+	c->steps = 0;
+	c->walk = NULL;
 	return c;
 }
 
@@ -367,6 +371,7 @@ seek_key(struct kv_cur *c, struct str key)
 bool
 kv_seek(struct kv_cur *c, struct str key, struct str *k, struct str *v)
 {
+	c->steps = 0;
 	return c->ops->seek(c, seek_key(c, key), k, v) &&
 	       restore(c, true, k, v);
 }
@@ -374,20 +379,29 @@ kv_seek(struct kv_cur *c, struct str key, struct str *k, struct str *v)
 bool
 kv_seek_before(struct kv_cur *c, struct str key, struct str *k, struct str *v)
 {
+	c->steps = 0;
 	return c->ops->seek_before(c, seek_key(c, key), k, v) &&
 	       restore(c, false, k, v);
+}
+
+static inline bool
+stepped(struct kv_cur *c, bool forward, struct str *k, struct str *v)
+{
+	if (c->has_slots && kv_is_disk_bound(c->kv))
+		kv_read_ahead(c, forward, *k, k->len + v->len);
+	return restore(c, forward, k, v);
 }
 
 bool
 kv_next(struct kv_cur *c, struct str *k, struct str *v)
 {
-	return c->ops->next(c, k, v) && restore(c, true, k, v);
+	return c->ops->next(c, k, v) && stepped(c, true, k, v);
 }
 
 bool
 kv_prev(struct kv_cur *c, struct str *k, struct str *v)
 {
-	return c->ops->prev(c, k, v) && restore(c, false, k, v);
+	return c->ops->prev(c, k, v) && stepped(c, false, k, v);
 }
 
 void

@@ -26,12 +26,19 @@ struct kv_ops {
 	bool (*next)(struct kv_cur *c, struct str *k, struct str *v);
 	bool (*prev)(struct kv_cur *c, struct str *k, struct str *v);
 	void (*close)(struct kv_cur *c);
+	/* Needed only if kv.engine is set. */
+	void (*prefetch)(struct kv *kv, enum kv_file f, struct str key);
 };
 
 /* Embedded at the start of an engine's own structs. */
 struct kv {
 	const struct kv_ops *ops;
-	struct world *world; /* a job may only read its clocks */
+	struct world *world;   /* a job may only read its clocks */
+	struct engine *engine; /* NULL: it does not prefetch */
+	/* The records that the job's walk has passed in earlier jobs, or is
+	 * sure to pass. A job may set it, so that its cursors read further
+	 * ahead. */
+	uint32_t walked;
 	bool aborted;
 	bool failed;
 	bool freed;   /* see kv_freed */
@@ -70,6 +77,9 @@ struct kv_cur {
 	bool covered;
 	struct str stored;
 	uint8_t tombstone[CL_ROW_HEADER];
+	/* For read-ahead: the steps since the last seek, and their keys. */
+	uint64_t steps;
+	struct kv_walk *walk; /* in kv.scratch; or NULL */
 };
 
 /* As kv_get, but a record that is stored with another slot counts as absent. */

@@ -13,6 +13,10 @@
 	{"storage.nodes_per_machine", CONF_INT, "1", 1, 4096, "N",             \
 	 "Number of nodes that share this machine. It divides the defaults "   \
 	 "of storage.cache and storage.threads, and the time for jobs."},                             \
+	{"storage.reader_threads", CONF_INT, "64", 0, 512, "N",                \
+	 "Maximum number of threads that prefetch pages while the node "       \
+	 "waits for its disk. As many again then serve reads. A value "        \
+	 "below storage.threads turns both off."},                             \
 	{"storage.stop_timeout", CONF_DURATION, "25s", 0, 3600ll * 1000000,    \
 	 "TIME",                                                               \
 	 "Time after SIGTERM at which a node that has not stopped exits with " \

@@ -7,6 +7,7 @@
 #include "cluster/chunk.h"
 #include "cluster/row.h"
 #include "cluster/shards.h"
+#include "storage/engine/prefetch.h"
 #include "storage/index/fill.h"
 #include "storage/placement/handover.h"
 #include "storage/raft/adopted.h"
@@ -203,9 +204,12 @@ apply_writes(struct job *j, struct st_books *b, const struct st_pass *p,
 	/* A run ends at the catalog's shard bounds. The bounds of a lagging log
 	 * may be gone, and another lane may be writing beyond them. */
 	st_books_begin_run(b, j->lags ? 0 : e->n_writes);
-	for (uint32_t i = 0; i < e->n_writes && !kv_failed(b->kv); i++) {
+	for (uint32_t i = 0, ahead = 0; i < e->n_writes && !kv_failed(b->kv);
+	     i++) {
 		const struct cl_write *w = &e->writes[i];
 
+		while (kv_look_ahead(b->kv, &ahead, i, e->n_writes))
+			kv_prefetch(b->kv, KV_ROWS, e->writes[ahead].key);
 		if ((p && !st_pass_takes(p, w->key, e->index)) ||
 		    skips_write(j, b->kv, w) ||
 		    (j->gone && is_superseded(b->kv, w->key, e->stamp)))
@@ -240,12 +244,15 @@ static void
 apply_forget(struct job *j, struct st_books *b, const struct st_pass *p,
     const struct st_entry *e)
 {
-	for (uint32_t i = 0; i < e->n_forget && !kv_failed(b->kv); i++) {
+	for (uint32_t i = 0, ahead = 0; i < e->n_forget && !kv_failed(b->kv);
+	     i++) {
 		const struct st_forget *f = &e->forget[i];
 		struct cl_row_head h;
 		struct str row;
 		struct buf k;
 
+		while (kv_look_ahead(b->kv, &ahead, i, e->n_forget))
+			kv_prefetch(b->kv, KV_ROWS, e->forget[ahead].key);
 		if ((p && !st_pass_takes(p, f->key, e->index)) ||
 		    keeps_tombstone(j, b->kv, f->key))
 			continue;
@@ -309,6 +316,13 @@ read_part(struct kv *kv, struct job *j, const struct step *s)
 }
 
 static void
+prefetch_first_row(struct kv *kv, const struct step *s)
+{
+	if (!s->record.len && s->e->n_writes)
+		kv_prefetch(kv, KV_ROWS, s->e->writes->key);
+}
+
+static void
 apply_rows(struct kv *kv, struct job *j)
 {
 	const struct st_pass *p = read_pass(kv, j);
@@ -331,11 +345,13 @@ apply_rows(struct kv *kv, struct job *j)
 		j->postings_extra /= 8;
 	b.budget = &j->postings;
 	b.precomputed = j->precomputed;
-	for (uint32_t i = 0; i < j->n_steps; i++) {
+	for (uint32_t i = 0, ahead = 0; i < j->n_steps; i++) {
 		const struct step *s = &j->steps[i];
 		const struct st_entry *e =
 		    s->record.len ? read_part(kv, j, s) : s->e;
 
+		while (kv_look_ahead(kv, &ahead, i, j->n_steps))
+			prefetch_first_row(kv, &j->steps[ahead]);
 		if (e->kind == ST_ENTRY_PROPOSAL)
 			apply_writes(j, &b, p, e);
 		else if (e->kind == ST_ENTRY_FORGET && !j->keeps)

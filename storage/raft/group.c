@@ -16,6 +16,7 @@
 #include "storage/raft/pace.h"
 #include "storage/raft/replicate.h"
 #include "storage/raft/riders.h"
+#include "storage/raft/warm.h"
 #include "storage/state/txns.h"
 
 #define RING_MIN        8u
@@ -527,11 +528,15 @@ apply_fiber(void *arg)
 
 	while (g->applied < may_apply(g) &&
 	       (g->applied < due || !st_pace_apply_later(g))) {
-		uint64_t applied;
+		uint64_t applied, warmed;
 		bool bulk;
 
 		due = may_apply(g);
-		applied = st_apply(g, due);
+		warmed = st_warm_entries(g, due);
+		/* The group may have been put on hold during that wait. */
+		if (warmed && may_apply(g) < warmed)
+			continue;
+		applied = st_apply(g, warmed ? warmed : due);
 		if (applied == g->applied)
 			break; /* the node stopped */
 		extend_timeline(g, applied);

@@ -5,6 +5,7 @@
 #include "cluster/row.h"
 #include "storage/engine/checksums.h"
 #include "storage/engine/kv.h"
+#include "storage/engine/prefetch.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
 #include "storage/raft/lost_rows.h"
@@ -80,6 +81,7 @@ read_job(struct kv *kv, void *arg)
 	struct read_job *j = arg;
 	struct kv *view = NULL;
 	size_t bytes = 0;
+	uint32_t ahead = 0;
 
 	kv->cached.serves_gets = j->n > 1;
 	j->n_rows = j->ascent = 0;
@@ -87,8 +89,11 @@ read_job(struct kv *kv, void *arg)
 	j->as_of.why = CL_REFUSE_NONE;
 	while (j->n_rows < j->n && !kv_failed(kv)) {
 		struct str key = j->points[j->n_rows].key, row;
-		bool live = read_live(kv, j, &view, key, &row);
+		bool live;
 
+		while (kv_look_ahead(kv, &ahead, j->n_rows, j->n))
+			kv_prefetch(kv, KV_ROWS, j->points[ahead].key);
+		live = read_live(kv, j, &view, key, &row);
 		bytes += key.len + 8 + (live ? row.len : 0);
 		if (j->n_rows && bytes > ROWS_BYTES)
 			break;

@@ -50,6 +50,7 @@ struct st_scan_list {
 	struct arena *arena; /* a root; NULL: there is no list */
 	struct str *keys;
 	uint32_t n, cap, max;
+	uint32_t prefetched; /* of the first keys */
 	uint32_t walk;
 	struct str done; /* the primary key before the first one */
 	bool partial;    /* it had room only for the lowest keys */
@@ -371,8 +372,10 @@ void st_scan_slice(struct kv *kv, void *arg);
 /* The keys of one walk, with a cursor on its next row. */
 struct st_scan_range {
 	struct kv_cur *cur;
-	uint32_t slot;     /* the number of the walk */
-	uint32_t among_at; /* forwards: all earlier ranges are passed */
+	uint32_t slot;        /* the number of the walk */
+	uint32_t among_at;    /* forwards: all earlier ranges are passed */
+	struct kv *below;     /* the engine's own transaction */
+	uint32_t among_ahead; /* for kv_look_ahead, in the scan's direction */
 	struct str lo;
 	struct str key, value;
 	bool live;

@@ -6,7 +6,7 @@
 #include <endian.h>
 
 #include "base/key_sort.h"
-#include "storage/read/scan_int.h"
+#include "storage/read/scan_prefetch.h"
 
 #define KEPT_MAX       8u
 #define KEPT_BYTES_MAX (32u << 20)
@@ -108,17 +108,24 @@ row_key(const struct st_scan *s, uint16_t slot, struct str pk, struct str entry)
 	return str_of(key, len);
 }
 
-static void
-take_listed_entry(
-    struct st_scan *s, struct kv *kv, struct str key, struct buf *value)
+static struct str
+listed_entry(struct str key)
 {
 	uint32_t len;
 
 	memcpy(&len, key.p + key.len, sizeof len);
+	return str_of(key.p + key.len + sizeof len, len);
+}
+
+static void
+take_listed_entry(
+    struct st_scan *s, struct kv *kv, struct str key, struct buf *value)
+{
+	struct str entry = listed_entry(key);
+
 	value->len = 0;
-	st_index_value_put(value, len - key.len);
-	st_scan_take(
-	    s, kv, str_of(key.p + key.len + sizeof len, len), buf_view(value));
+	st_index_value_put(value, entry.len - key.len);
+	st_scan_take(s, kv, entry, buf_view(value));
 }
 
 static int
@@ -181,6 +188,20 @@ sort_row_keys(struct arena *parent, struct str *keys, uint32_t n)
 	arena_free(a);
 }
 
+static void
+prefetch_rows(struct kv *kv, struct st_scan *s)
+{
+	struct st_scan_list *l = s->list;
+	uint32_t depth = st_scan_prefetch_depth(s);
+
+	for (; l->prefetched < depth && l->prefetched < l->n; l->prefetched++) {
+		struct str key = l->keys[l->prefetched];
+
+		if (!l->stamp || st_scan_entry_needs_row(s, listed_entry(key)))
+			kv_prefetch(kv, KV_ROWS, key);
+	}
+}
+
 bool
 st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,
     const struct ex_index *index, uint64_t *looked)
@@ -189,6 +210,7 @@ st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,
 	struct st_scan_list *l = s->list;
 	bool fresh = !l->sorted; /* of this transaction */
 	struct str key = STR_NONE, row;
+	struct kv *below = st_view_below(kv);
 	bool ends = false;
 	struct buf value;
 
@@ -201,6 +223,9 @@ st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,
 	while (l->n && !ends) {
 		key = *l->keys++;
 		l->n--;
+		l->prefetched -= l->prefetched > 0;
+		if (kv_is_disk_bound(below))
+			prefetch_rows(below, s);
 		if (str_eq(pk_of(key), l->done))
 			continue;
 		l->done = pk_of(key);
@@ -228,6 +253,7 @@ st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,
 static void
 pass_keys_up_to(struct st_scan_list *l, struct str pk)
 {
+	l->prefetched = 0;
 	for (uint32_t unknown = l->n; unknown;) {
 		uint32_t half = (unknown + 1) / 2;
 

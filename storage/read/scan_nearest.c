@@ -11,6 +11,7 @@
 #include "base/mutate.h"
 #include "expr/extension/vector/code.h"
 #include "expr/pushdown/top.h"
+#include "storage/engine/prefetch.h"
 #include "storage/read/scan_codes.h"
 #include "storage/read/scan_postings.h"
 
@@ -185,8 +186,9 @@ static bool
 measure(struct batch *b, const struct st_selection *from)
 {
 	struct st_scan *s = b->slice->scan;
+	struct kv *below = st_view_below(b->kv);
 
-	for (uint32_t i = 0;
+	for (uint32_t i = 0, next = 0;
 	     i < from->n && from->list[i].low <= b->nearest.bound; i++) {
 		struct st_candidate c = from->list[i];
 		struct str row;
@@ -196,6 +198,11 @@ measure(struct batch *b, const struct st_selection *from)
 			continue;
 		if (!may_read(b))
 			return false;
+		while (next < 2 * (i + s->program->limit) &&
+		       kv_look_ahead(below, &next, i, from->n))
+			if (from->list[next].low <= b->nearest.bound)
+				kv_prefetch(
+				    below, KV_ROWS, from->list[next].key);
 		if (ex_sandbox_wants_prefetch())
 			ex_sandbox_prefetch(dry_run,
 			    &(struct ahead){b, from->list + i, from->n - i});

@@ -10,6 +10,7 @@
 
 #include "base/mutate.h"
 #include "expr/pushdown/top.h"
+#include "storage/engine/prefetch.h"
 #include "storage/read/scan_postings.h"
 
 /* Lists with more entries are not made again for each slice. */
@@ -264,6 +265,13 @@ take_candidates(
 	return step == ST_POSTINGS_END;
 }
 
+/* Only the rows of a list are prefetched. */
+static bool
+wants_list(struct kv *kv, const struct st_postings *p)
+{
+	return p->listed > LISTED_OFTEN || kv_is_disk_bound(st_view_below(kv));
+}
+
 /* Makes a key list for several slices. Returns false if that is empty and the
  * walk is not done. */
 static bool
@@ -326,7 +334,7 @@ st_scan_by_terms(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 		done = false;
 	} else if (!usable) {
 		s->at.by_rows = true;
-	} else if (r.score || p.listed <= LISTED_OFTEN) {
+	} else if (r.score || !wants_list(kv, &p)) {
 		st_scan_restart_clock(sl);
 		if (sl->rows_max < p.listed)
 			sl->rows_max = p.listed;

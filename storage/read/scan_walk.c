@@ -6,6 +6,7 @@
 #include "cluster/chunk.h"
 #include "cluster/key.h"
 #include "storage/engine/kv.h"
+#include "storage/read/scan_prefetch.h"
 #include "storage/read/scan_skip.h"
 #include "storage/rows/remains.h"
 
@@ -109,6 +110,24 @@ range_at(const struct st_scan *s, struct st_scan_range *r, struct str key)
 	return r->among_at = cl_ranges_at(s->among, s->n_among, key);
 }
 
+/* Before a seek to range i: requests the first pages of the ranges after it. */
+static void
+prefetch_ranges(struct st_scan *s, struct st_scan_range *r, uint32_t i)
+{
+	bool reverse = s->m->flags & CL_SCAN_REVERSE;
+	uint32_t last = s->n_among - 1, at = reverse ? last - i : i;
+	uint32_t end = at + st_scan_prefetch_depth(s);
+
+	while (kv_look_ahead(
+	    r->below, &r->among_ahead, at, 1 + (end < last ? end : last))) {
+		i = reverse ? last - r->among_ahead : r->among_ahead;
+		if (!is_elsewhere(s, r, i))
+			kv_prefetch(r->below, file_of(s),
+			    range_key(s, r->slot,
+				reverse ? s->among[i].end : s->among[i].start));
+	}
+}
+
 /* On to the next key that is wanted: what lies between two ranges is not looked
  * at, and ranges without a key cost nothing. */
 static void
@@ -127,6 +146,9 @@ skip_unwanted(struct st_scan *s, struct st_scan_range *r)
 		while (!reverse && i < s->n_among && is_elsewhere(s, r, i))
 			i++;
 		r->live = reverse ? i > 0 : i < s->n_among;
+		if (r->live && s->listed && !s->series &&
+		    kv_is_disk_bound(r->below))
+			prefetch_ranges(s, r, i - reverse);
 		if (r->live && reverse)
 			r->live = kv_seek_before(r->cur,
 			    range_key(s, r->slot, s->among[i - 1].end), &r->key,
@@ -158,7 +180,8 @@ st_scan_range_open(struct kv *kv, struct st_scan_slice *sl,
 	    s->series ? st_scan_series_cursor(kv, sl) : kv_open(kv, file_of(s));
 	r->lo = arena_str(sl->arena, range_key(s, r->slot, s->m->start));
 	r->live = false;
-	r->among_at = 0;
+	r->below = st_view_below(kv);
+	r->among_at = r->among_ahead = 0;
 	/* Where all rows are gone the engine passes by each deleted key, those
 	 * of the slots behind it too, to find that there is none. */
 	if (!s->ranged && !st_scan_slot_rows(sl, kv, r->slot))
@@ -267,6 +290,8 @@ st_scan_walk_cursor(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 	struct st_scan *s = sl->scan;
 	struct st_scan_range r = {.slot = s->at.slot};
 	struct st_skipper *skipper = st_skipper_new(s, sl->arena);
+	bool fetches = s->index && !skipper;
+	uint32_t prefetched = 0; /* of the next entries */
 
 	st_scan_range_open(kv, sl, &r, s->at.begun ? &s->at.key : NULL, true);
 	while (r.live) {
@@ -274,6 +299,10 @@ st_scan_walk_cursor(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 			pass_prefix(s, skipper, &r);
 			continue;
 		}
+		if (prefetched)
+			prefetched--;
+		else if (fetches && kv_is_disk_bound(r.below))
+			prefetched = st_scan_prefetch_entries(sl, &r);
 		if (!s->series || !st_scan_series_take(sl, &r, looked))
 			st_scan_take(s, kv, r.key, r.value);
 		if (st_scan_slice_ends(sl, ++*looked) || !advance(s, &r)) {
@@ -550,6 +579,7 @@ st_scan_slice(struct kv *kv, void *arg)
 	arena_reset(sl->arena);
 	arena_reset(s->row);
 	kv->cached.serves_gets = !(s->m->flags & CL_SCAN_VERSIONS);
+	kv->walked = st_scan_walk_length(s);
 	kv = snapshot_view(kv, sl);
 	if (s->err)
 		return;

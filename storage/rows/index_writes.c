@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "cluster/key.h"
+#include "storage/engine/prefetch.h"
 #include "storage/rows/history.h"
 
 static uint64_t
@@ -75,9 +76,11 @@ st_index_writes_flush(struct st_index_writes *w, struct kv *kv)
 
 	buf_init(&scratch, w->arena);
 	st_index_writes_sort(w);
-	for (uint32_t i = 0; i < w->n && !kv_failed(kv); i++) {
+	for (uint32_t i = 0, ahead = 0; i < w->n && !kv_failed(kv); i++) {
 		const struct st_index_write *x = &w->list[i];
 
+		while (kv_look_ahead(kv, &ahead, i, w->n))
+			kv_prefetch(kv, KV_INDEX, w->list[ahead].key);
 		/* The keys lie in memory in the order of their rows. */
 		if (i + 1 < w->n)
 			__builtin_prefetch(x[1].key.p);

@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/chunk.h"
+#include "storage/engine/prefetch.h"
 #include "storage/rows/history.h"
 
 #define ANSWER_KEYS_MAX 64u
@@ -77,10 +78,14 @@ blind_job(struct kv *kv, void *arg)
 	struct str row;
 
 	b->n_large = 0;
-	for (uint32_t i = 0; i < b->n && b->n_large < ANSWER_KEYS_MAX; i++)
+	for (uint32_t i = 0, ahead = 0;
+	     i < b->n && b->n_large < ANSWER_KEYS_MAX; i++) {
+		while (kv_look_ahead(kv, &ahead, i, b->n))
+			kv_prefetch(kv, KV_ROWS, b->keys[ahead]);
 		if (kv_get(kv, KV_ROWS, b->keys[i], &row) &&
 		    cl_row_is_large(row))
 			b->large[b->n_large++].key = b->keys[i];
+	}
 }
 
 bool

@@ -17,6 +17,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
 #include "storage/raft/lease.h"
+#include "storage/raft/warm.h"
 #include "storage/rows/index_cost.h"
 #include "storage/runtime/suspects.h"
 #include "storage/txn/propose_int.h"
@@ -53,8 +54,9 @@ struct changing {
 	struct bucket *bucket;
 	struct str stored;  /* the applied row; current while ... */
 	uint64_t stored_at; /* ... bucket->appends + 1 is this */
-	bool crashed;       /* in its trial run */
-	uint64_t begun_us;  /* of the evaluation */
+	bool warmed;
+	bool crashed;      /* in its trial run */
+	uint64_t begun_us; /* of the evaluation */
 
 	struct list link; /* bucket.heads */
 	struct st_pending *pending;
@@ -382,6 +384,24 @@ await_as_head(struct changing *c, struct changing *previous)
 	list_del(&c->link);
 }
 
+/* Returns whether it has yielded. Reading the row has loaded its own page. */
+static bool
+warm_entries(struct changing *c)
+{
+	const struct cl_catalog *catalog = c->p.node->catalog.snap;
+	const struct cl_index *x;
+
+	if (c->warmed || !engine_is_disk_bound(c->p.node->engine))
+		return false;
+	c->warmed = true;
+	for (size_t at = 0; (x = cl_index_each(catalog, c->table, &at));)
+		if (c->change->deletes || !c->stored.len ||
+		    changes_index(
+			c->change, cl_catalog_table(catalog, c->table), x))
+			return st_warm_proposal(c->p.group, c->p.m);
+	return false;
+}
+
 /* Sets the answer, unless it had to wait and is to be called again. */
 static void
 try_change(struct changing *c)
@@ -399,6 +419,8 @@ try_change(struct changing *c)
 		answer_unlogged(c, result, head);
 		return;
 	}
+	if (result == EX_CHANGE_WRITES && warm_entries(c))
+		return;
 	c->pending = st_prop_append(p, result == EX_CHANGE_WRITES);
 	if (!c->pending)
 		return;

@@ -8,6 +8,7 @@
 #include "cluster/dropped.h"
 #include "cluster/event_log.h"
 #include "cluster/row.h"
+#include "storage/engine/prefetch.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
@@ -18,6 +19,7 @@
 #include "storage/raft/link.h"
 #include "storage/raft/lost_rows.h"
 #include "storage/raft/ownership.h"
+#include "storage/raft/warm.h"
 #include "storage/rows/probe.h"
 #include "storage/runtime/clock.h"
 #include "storage/txn/announce.h"
@@ -545,6 +547,7 @@ cond_job(struct kv *kv, void *arg)
 {
 	struct cond_read *r = arg;
 	struct st_probe probe;
+	uint32_t ahead = 0;
 
 	st_probe_open(&probe, kv, r->m->n_conds);
 	r->n_false = 0;
@@ -558,6 +561,10 @@ cond_job(struct kv *kv, void *arg)
 		r->holds[i] = true;
 		if (!needs_row(c))
 			continue;
+		while (kv_look_ahead(kv, &ahead, i, r->m->n_conds))
+			if (needs_row(&r->m->conds[ahead]))
+				kv_prefetch(
+				    kv, KV_ROWS, r->m->conds[ahead].key);
 		live = st_probe_get(&probe, c->key, &row) &&
 		       cl_row_head(row, &h) && !(h.flags & CL_ROW_TOMBSTONE);
 		r->holds[i] = holds(c, live, h.stamp);
@@ -645,6 +652,7 @@ bool
 st_prop_conditions(struct st_prop *p)
 {
 	/* This may take long, and leases and watches must hold afterwards. */
+	(void)st_warm_proposal(p->group, p->m);
 	st_precompute_proposal(p);
 	return conditions_hold(p) && !p->rows.doomed && st_tenure_locks_hold(p);
 }

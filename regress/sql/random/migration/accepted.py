@@ -19,7 +19,8 @@ MUTABLE = r"42P17 .* (marked IMMUTABLE|not immutable)"
 # An error whose cause is the statement, and not a fault or the state of the server.
 REFUSAL = r"0A|2[0-3B]|25001|3[4BF]|4[24]|5500[06]|55P04"
 BAD_CONSTANT = (r"23502 domain|23514 value for domain|22026 bit string|22001 value too"
-                r"|22003 (numeric field|\w+ out of range)")
+                r"|22003 (numeric field|\w+ out of range)|2202E"
+                r"|0A000 cannot convert (NaN|infinity)")
 OUTSIDE_DOMAIN = "23502 domain|23514 value for domain"
 # A query, perhaps of a view, or a condition that casts a constant to a domain.
 CASTS = r"select|with w|fetch|execute|.* (where|using|check|when) .*'::(\w+\.)?y\d"
@@ -85,7 +86,8 @@ RULES = [
          r".*(\bf\d\(.*, | ### )", "ok", "23514 value for domain",
          after=r"function \S+ (\w+\.)?y\d+, y .* return coalesce"),
     Rule("call that is not needed", "PostgreSQL checks the body while it plans.",
-         "select|update|delete|declare|create .* as select", "42P13 return type", "ok",
+         "select|update|delete|declare|with|refresh|(create|insert) .* select",
+         "42P13 return type", "ok",
          after=r"returns setof(?s:.*)view .* from f\d\(\)"),
     Rule("view that is not needed",
          "PostgreSQL skips the privileges of a subquery that it removes"
@@ -97,6 +99,10 @@ RULES = [
          after="index on .* using (brin|gist|spgist) .* where "),
     Rule("cascade beside a restriction", "The order of the deleted rows is undefined.",
          "delete|merge", "ok", "23503 update or delete", after=" on delete "),
+    Rule("restriction before a cascade", "NO ACTION is checked last (foreign-keys.md).",
+         WRITE, "23503 update or delete", "ok",
+         after=r"^(alter table \S+ add foreign key ).*( references \S+ )(?s:.*)"
+         r"\n\1.*\2.* on (delete|update) "),
 
     # PostgreSQL's bugs.
     Rule("COPY without a NOT NULL domain", "A bug: PostgreSQL stores the NULL.",
@@ -233,6 +239,10 @@ RULES = [
          "", "ok", "0A000"),
 
     # Only PostgreSQL refuses.
+    Rule("index key of a dead row", "Only the present rows count (indexes.md).",
+         "", ".*: only for dead rows$", "ok"),
+    Rule("owner without privileges", "A foreign key needs none (foreign-keys.md).",
+         "", "42501 .*: in a foreign key's query$", "ok"),
     Rule("collation of a former type", "The index loses it (indexes.md).",
          "alter table .* type ", "42804 collations are not supported", "ok"),
     Rule("unique key in another collation",

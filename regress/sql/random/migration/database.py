@@ -40,6 +40,7 @@ class Session(pgwire.Conn):
         super().__init__(port=port, database=database, timeout=PATIENCE)
         self.state = "I"
         self.unsupported = None  # the warning 0A000, until the caller resets it
+        self.context = ""  # of the last error
         self.pid = int(self.value("select pg_backend_pid()"))
 
     def start(self, statement, after=""):
@@ -71,6 +72,7 @@ class Session(pgwire.Conn):
                                  if kind == "N" and b"\0C0A000\0" in body),
                                 self.unsupported)
         if got.error:
+            self.context = pgwire.error(messages).get("W", "")
             return got._replace(tags=[], columns=[], rows=[], state=None)
         rows = got.rows + [[body] for kind, body in messages if kind == "d"]
         # Only built-in types have the same OID on both servers.

@@ -4,6 +4,11 @@ Later statements use these objects, so it would not do to accept a single answer
 """
 import re
 
+from servers import Answer
+
+from .database import Session
+from .kinds import failure
+
 BLOCK = """do $$ declare c record; begin %s;
     exception when unique_violation or duplicate_object or serialization_failure
         or lock_not_available or object_in_use then
@@ -111,6 +116,38 @@ SURPLUS_COLUMN = """select exists (select from pg_inherits
     join pg_attribute c on attrelid = inhrelid and attgenerated <> ''
     where not exists (select from pg_attribute
                       where attrelid = inhparent and attname = c.attname))"""
+
+BUILDS_INDEX = re.compile(r"create (?:unique )?index (?:\w+ )?on (\w+) "
+                          r"|alter table (\w+) add exclude ")
+# The copy hides the table. It has the rows of partitions, but not those of children.
+LIVE_COPY = """create temporary table {0} as select * from {0}
+    where tableoid = '{0}'::regclass or pg_partition_root(tableoid) is not null"""
+FOREIGN_KEY_QUERY = re.compile(r'SQL statement "(SELECT 1|DELETE|UPDATE) .* OPERATOR\(')
+
+
+def builds_on_live_rows(session: Session, sql: str) -> bool:
+    """Whether the statement creates an index, and can do so on a copy of its table."""
+    found = BUILDS_INDEX.match(sql)
+    if not found:
+        return False
+    in_block = session.state != "I"
+    session.must("savepoint live" if in_block else "begin")
+    got = session.run(f"{LIVE_COPY.format(found[1] or found[2])}; {sql}")
+    session.must("rollback to live; release live" if in_block else "rollback")
+    return not got.error
+
+
+def with_cause(session: Session, sql: str, got: Answer) -> Answer:
+    """Adds a cause that the message of an error does not show, so that accepted.py
+    need not accept the same error from other causes. The statement has been undone."""
+    code = failure(got)
+    if code == "42501" and FOREIGN_KEY_QUERY.match(session.context):
+        cause = "in a foreign key's query"
+    elif re.match("22|23502|23514", code) and builds_on_live_rows(session, sql):
+        cause = "only for dead rows"
+    else:
+        return got
+    return got._replace(error=(code, f"{got.error[1]}: {cause}", *got.error[2:]))
 
 
 def is_corrupted(session, sql, steps, first_oid):

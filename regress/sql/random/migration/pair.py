@@ -113,7 +113,7 @@ class Pair:
         sql = oracle.as_documented(postgres, step.sql)
         if self.in_block(step.session):
             if CONTROL.match(sql) and not sql.endswith(" s"):
-                return postgres.run(sql)
+                return oracle.with_cause(postgres, sql, postgres.run(sql))
             before, undo = "savepoint trial", UNDO
             # PostgreSQL cannot undo SET CONSTRAINTS once its savepoint is released.
             stays = CONTROL.match(sql) or sql.startswith("set constraints")
@@ -129,6 +129,7 @@ class Pair:
         got = postgres.finish()
         if got.error:
             postgres.must(undo)
+            got = oracle.with_cause(postgres, sql, got)
         if failure(got) == "25001" and before == "begin":
             return postgres.run(sql)
         return got._replace(tags=got.tags[:-1]) if after else got

@@ -35,6 +35,7 @@ PARENT_CHANGE = r"alter table \S+ (rename to|set schema|[a-z ]+ row level securi
 TO_UNSTABLE_TEXT = (r"alter table .* type (real|double precision|bytea|point|box"
                     r"|polygon|circle)\b")
 TO_CONTAINER = r"alter table .* type (money|\w+range|[\w \"(,)]+\[\]|(\w+\.)?y\d)"
+NOT_UPDATABLE = r"0A000 cannot .* of view|55000 cannot \w+( into)? view"
 TYPE_NAME = r'[ :]name\b(?!")'
 
 RULES = [
@@ -274,8 +275,12 @@ RULES = [
          r'0A000 .* because column "(i\d+|[^"]*_idx\d*)\.', "ok"),
     Rule("view column that only passes a column on",
          "The call of a function that returns its argument is updatable here.",
-         WRITE, r"0A000 cannot .* of view|55000 cannot \w+( into)? view", "ok",
+         WRITE, NOT_UPDATABLE, "ok",
          after=r"view .*f\d\([^(),]*\)+ as "),
+    Rule("view column that only passes a column on",
+         "So is the cast of a domain to its base type (views.md).",
+         WRITE, NOT_UPDATABLE, "ok",
+         after=r"domain \S+ as text\b(?s:.*)view .*\)::text\)* as "),
     Rule("collation of a name", "See is_collation_of_name.", "",
          '42P16 cannot change collation .*"C"|42P2[12]', "ok", after=TYPE_NAME),
     Rule("option of a partitioned table", "It has no effect (no-effect.md).",

@@ -505,18 +505,32 @@ members_in(
 	return NULL;
 }
 
+/* A join asks for one key at a time, which must not scan all functions. */
+static struct err *
+member_functions(
+    struct gw_fill *f, const struct cl_object *o, const struct ex_extension *x)
+{
+	const struct ex_func *func;
+	uint32_t key;
+
+	if ((gw_key_oid(f, "refobjid", &key) && key != o->id) ||
+	    (gw_key_oid(f, "objid", &key) && !ex_func(key)))
+		return NULL;
+	for (size_t i = 0; (func = ex_func_at(i)); i++)
+		if (sql_extension_of(func) == x)
+			TRY(member(f, o, GW_PG_PROC, func->id));
+	return NULL;
+}
+
 static struct err *
 of_extension(struct gw_fill *f, const struct ex_extension *x)
 {
 	const struct cl_object *o = sql_extension_installed(f->env, x);
 	const struct ex_cast *cast;
-	const struct ex_func *func;
 
 	if (!o)
 		return NULL;
-	for (size_t i = 0; (func = ex_func_at(i)); i++)
-		if (sql_extension_of(func) == x)
-			TRY(member(f, o, GW_PG_PROC, func->id));
+	TRY(member_functions(f, o, x));
 	for (size_t i = 0; i < x->n_areas; i++)
 		TRY(members_in(f, o, x->areas[i]));
 	for (size_t i = 0; i < x->n_aggs; i++)

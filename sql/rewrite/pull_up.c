@@ -592,9 +592,9 @@ drop_unused_outputs(struct sql_bind *b, const struct sql_rel *r)
 	struct sql_query *q = r->query;
 	bool dropped = false;
 
-	if (r->kind != SQL_REL_QUERY || is_shared(r) || !q->from ||
-	    q->distinct || q->returns_sets || sql_query_locks(q) ||
-	    b->nest.found.n_searches)
+	if (r->kind != SQL_REL_QUERY || is_shared(r) ||
+	    q->kind != SQL_SELECT_PLAIN || q->distinct || q->returns_sets ||
+	    sql_query_locks(q) || b->nest.found.n_searches)
 		return NULL;
 	for (uint32_t i = 0; i < r->n_cols; i++) {
 		uint32_t id = r->cols[i].id;
@@ -609,7 +609,7 @@ drop_unused_outputs(struct sql_bind *b, const struct sql_rel *r)
 	}
 	if (dropped && q->n_rels > 1)
 		TRY(remove_unused_joins(b, q));
-	return dropped ? close_gaps(b, q) : NULL;
+	return dropped && q->from ? close_gaps(b, q) : NULL;
 }
 
 /* The same, and also in the branches if the subquery is a UNION ALL. */

@@ -4,7 +4,9 @@
 #include "sql/bind/match.h"
 #include "sql/bind/modify/carried.h"
 #include "sql/bind/simplified_type.h"
+#include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
+#include "sql/bind/value.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/prediction.h"
 #include "sql/explain/explain.h"
@@ -234,10 +236,36 @@ note_collations(struct arena *a, const struct sql_out *outs, uint32_t n,
 		p->collations[i] = outs[i].expr->collation.id;
 }
 
+/* Whether the query's columns become those of a new table or view. */
+static bool
+defines_columns(const struct sql_bind *b)
+{
+	const struct sql_stored_names *s = b->env->stored;
+
+	return b->env->for_table ||
+	       (s && s->recording && !sql_mixes_domains(b));
+}
+
+/* Rewriting can bring back a domain or a modifier that a cast has removed.
+ * `written` has the columns from before it. */
+static void
+restore_types(struct sql_prepared *p, const struct sql_column_out *written,
+    const int32_t *typmods)
+{
+	for (uint32_t i = 0; i < p->n_columns; i++) {
+		if (typmods)
+			p->columns[i].typmod = typmods[i];
+		else if (p->columns[i].domain != written[i].domain)
+			p->columns[i].typmod = written[i].typmod;
+		p->columns[i].domain = written[i].domain;
+	}
+}
+
 static struct err *
 prepare_query(
     struct sql_bind *b, const struct sql_stmt *inner, struct sql_prepared *p)
 {
+	const struct sql_column_out *written = NULL;
 	const int32_t *typmods = NULL;
 
 	TRY(bind_plan(b, inner, p->plan));
@@ -248,8 +276,12 @@ prepare_query(
 	else if (p->plan->change && p->plan->change->n_returning)
 		note_collations(b->arena, p->plan->change->returning,
 		    p->plan->change->n_returning, p);
-	if (b->env->for_table && p->plan->query && !p->plan->explain)
-		typmods = sql_table_typmods(b, p->plan->query);
+	if (defines_columns(b) && p->plan->query && !p->plan->explain) {
+		describe_plan(b->arena, p);
+		written = p->columns;
+		if (b->env->for_table)
+			typmods = sql_table_typmods(b, p->plan->query);
+	}
 	TRY(sql_check_xmin_order(b, p->plan));
 	TRY(sql_rewrite_queries(b));
 	sql_finish_changes(b, p->plan);
@@ -269,9 +301,8 @@ prepare_query(
 	sql_note_triggers(b->arena, b->env, p);
 	note_call_effects(b, p);
 	describe_plan(b->arena, p);
-	/* Rewriting can bring back a modifier that a cast has removed. */
-	for (uint32_t i = 0; typmods && i < p->n_columns; i++)
-		p->columns[i].typmod = typmods[i];
+	if (written)
+		restore_types(p, written, typmods);
 	p->plan->points = sql_find_points(b->arena, p);
 	sql_note_kept_columns(b->env->catalog, p);
 	return NULL;

@@ -4,11 +4,13 @@
 
 #include "gateway/schema/ddl.h"
 
+struct sql_env;
+
 /* Creates the view, whose id is not looked at, or with `replace` gives one of
  * that name the new definition.  42P07 if the name is taken, 42P16 if the new
  * columns do not begin with the old ones. */
 struct err *gw_ddl_create_view(struct gw_stmt *s, struct arena *a,
-    const struct cl_view *view, bool replace);
+    const struct sql_env *env, const struct cl_view *view, bool replace);
 
 /* Creates the type, whose id is not looked at.  42710 if the name is taken. */
 struct err *gw_ddl_create_type(

@@ -8,6 +8,7 @@
 #include "sql/bind/equality.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/value.h"
+#include "sql/routine/domains.h"
 
 static const char *
 name_of(enum sql_select_kind kind)
@@ -105,7 +106,7 @@ common_column(struct sql_bind *b, struct sql_query *q,
 	    x->type == y->type ? sql_common_typmod(b, pair, 2) : -1);
 	o->expr->position = x->type == type ? o->position : sql_leftmost(y);
 	o->expr->shape = x->shape ? x->shape : y->shape;
-	o->expr->domain = x->domain == y->domain ? x->domain : 0;
+	o->expr->domain = sql_common_domain(b, x->domain, y->domain);
 	TRY(sql_union_collation(b, pair, 2,
 	    q->kind != SQL_SELECT_UNION || !q->setop->all, o->expr));
 	if ((q->kind == SQL_SELECT_UNION && q->setop->all) ||

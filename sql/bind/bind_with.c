@@ -134,7 +134,8 @@ check_types(struct sql_bind *b, const struct sql_bound_cte *cte)
 		struct err *e;
 
 		if (c->type == o->expr->type &&
-		    (stored || c->typmod == o->expr->typmod))
+		    (stored || c->typmod == o->expr->typmod ||
+			(c->domain && c->domain == o->expr->domain)))
 			continue;
 		e = ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
 		    "recursive query \"%s\" column %u has type %s in "

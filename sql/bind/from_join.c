@@ -4,6 +4,7 @@
 #include "sql/bind/column_use.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/value.h"
+#include "sql/routine/domains.h"
 
 /* A join whose two sides are bound. */
 struct joining {
@@ -87,7 +88,8 @@ merged_column(struct joining *j, struct expr *const given[2], struct expr **out)
 	TRY(sql_common_collation(j->b, pair, 2, &(*out)->collation));
 	(*out)->typmod = sql_common_typmod(j->b, pair, 2);
 	if (pair[0]->domain != pair[1]->domain && !sql_mixes_domains(j->b))
-		(*out)->domain = 0;
+		(*out)->domain =
+		    sql_common_domain(j->b, pair[0]->domain, pair[1]->domain);
 	return NULL;
 }
 

@@ -7,6 +7,7 @@
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
+#include "sql/routine/domains.h"
 
 /* ---- CREATE VIEW ---- */
 
@@ -47,7 +48,7 @@ sql_view_define(struct arena *a, const struct sql_env *env,
 		columns[i] = (struct cl_column){.id = i + 1,
 		    .name = str_c(i < cv->n_columns ? cv->columns[i] : c->name),
 		    .type = c->type,
-		    .typmod = c->typmod,
+		    .typmod = sql_derived_typmod(a, env, c),
 		    .domain = c->domain,
 		    .collation = query->collations ? query->collations[i] : 0};
 	}
@@ -182,6 +183,18 @@ sql_view_rows(
 	}
 	TRY(keep_types(b, v, out));
 	return add_barrier(b, v, out);
+}
+
+bool
+sql_view_drops_domain(
+    struct arena *a, const struct sql_env *env, uint32_t view, uint32_t i)
+{
+	const struct cl_object *o = cl_find(env->catalog, CL_VIEW, view);
+	struct sql_bind b = {.arena = a, .env = env};
+	struct sql_query *q;
+
+	return o && i < o->u.view.n_columns &&
+	       !bind_definition(&b, &o->u.view, &q) && !q->outs[i].expr->domain;
 }
 
 /* Another view sees only the columns that this one had when it was created. */

@@ -21,6 +21,11 @@ struct cl_view sql_matview_as_view(struct arena *a, const struct cl_table *t);
 struct err *sql_view_target_list(struct arena *a, const struct sql_env *env,
     const struct cl_view *v, struct str *out);
 
+/* Whether the view's query casts the stored domain of column i away. Releases
+ * before 0.5.0 stored it if the value came from a subquery or another view. */
+bool sql_view_drops_domain(
+    struct arena *a, const struct sql_env *env, uint32_t view, uint32_t i);
+
 /* The relation for a system view that is defined by SQL text. */
 struct err *sql_bind_system_view(
     struct sql_bind *b, const struct sql_virtual *v, struct sql_rel **out);

@@ -1,5 +1,7 @@
 #include "sql/routine/domains.h"
 
+#include "sql/bind/compatibility.h"
+#include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
 
 /* Polymorphic functions that return elements of their arguments. Bit i of
@@ -110,6 +112,25 @@ sql_array_below(const struct cl_catalog *c, uint32_t domain)
 	       (o = sql_type_object(c, domain)))
 		domain = o->u.type.base.domain;
 	return domain & EX_USER_ARRAY ? domain : 0;
+}
+
+uint32_t
+sql_common_domain(struct sql_bind *b, uint32_t x, uint32_t y)
+{
+	if (x == y)
+		return x;
+	x = sql_array_below(b->env->catalog, x);
+	y = sql_array_below(b->env->catalog, y);
+	return x && x == y && sql_has_exact_domains(b->arena, b->env) ? x : 0;
+}
+
+int32_t
+sql_derived_typmod(
+    struct arena *a, const struct sql_env *env, const struct sql_column_out *c)
+{
+	if (!c->domain || sql_written_for(a, env, SQL_RELEASE_10))
+		return c->typmod;
+	return sql_type_declared(env->catalog, c->domain).typmod;
 }
 
 /* A domain that is not passed on gives way to its base type, which may be an

@@ -12,6 +12,13 @@
 uint32_t sql_field_domain(struct sql_bind *b, uint32_t type, uint32_t i);
 /* The array of a domain that a domain is built on, or 0. */
 uint32_t sql_array_below(const struct cl_catalog *c, uint32_t domain);
+/* The domain of a column that unites values of two domains, or 0. */
+uint32_t sql_common_domain(struct sql_bind *b, uint32_t x, uint32_t y);
+/* The type modifier for a table's or view's column that is made from a query's.
+ * Writes enforce a domain's length or scale only through it, but an expression
+ * such as a call can have the domain without the modifier. */
+int32_t sql_derived_typmod(
+    struct arena *a, const struct sql_env *env, const struct sql_column_out *c);
 /* The domain that node e passes on from its operands, before they are coerced;
  * or 0. */
 uint32_t sql_derive_domain(struct sql_bind *b, const struct sql_expr *e,

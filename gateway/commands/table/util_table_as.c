@@ -9,6 +9,7 @@
 #include "gateway/session/trace_access.h"
 #include "gateway/session/txn/txn_snapshot.h"
 #include "sql/bind/compatibility.h"
+#include "sql/routine/domains.h"
 
 /* ---- the query ---- */
 
@@ -76,8 +77,9 @@ bind_execute(struct gw_portal *p, const struct sql_table_as *as,
 }
 
 static struct err *
-derive_columns(struct arena *a, const struct sql_table_as *as,
-    const struct sql_prepared *query, struct gw_table_def *def)
+derive_columns(struct arena *a, const struct sql_env *env,
+    const struct sql_table_as *as, const struct sql_prepared *query,
+    struct gw_table_def *def)
 {
 	struct cl_column *columns =
 	    NEW_N(a, struct cl_column, query->n_columns + 1);
@@ -92,7 +94,7 @@ derive_columns(struct arena *a, const struct sql_table_as *as,
 		columns[i] = (struct cl_column){.id = i + 1,
 		    .name = str_c(name),
 		    .type = c->type,
-		    .typmod = c->typmod,
+		    .typmod = sql_derived_typmod(a, env, c),
 		    .domain = c->domain,
 		    .collation = query->collations ? query->collations[i] : 0};
 	}
@@ -118,7 +120,7 @@ gw_table_query_bind(struct gw_portal *p, const struct sql_table_as *as,
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "%s cannot add columns to an open table",
 		    sql_tag(p->st->stmt));
-	TRY(derive_columns(p->arena, as, out->prepared, def));
+	TRY(derive_columns(p->arena, &p->env, as, out->prepared, def));
 	return gw_may_use_types(p, def->columns, def->n_columns);
 }
 

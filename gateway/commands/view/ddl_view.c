@@ -7,6 +7,7 @@
 #include "gateway/worker/access.h"
 #include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
+#include "sql/bind/view.h"
 
 struct err *
 gw_row_type_name_free(struct gw_change *ch, uint32_t schema, struct str name)
@@ -36,6 +37,7 @@ view_name_free(struct gw_change *ch, uint32_t schema, struct str name)
 struct create {
 	const struct cl_view *view;
 	bool replace;
+	const struct sql_env *env;
 };
 
 static const char *
@@ -56,8 +58,9 @@ check_same_column(struct arena *a, const struct cl_catalog *c,
 				    STR_FMT(old->name), STR_FMT(now->name)),
 		    "Use ALTER VIEW ... RENAME COLUMN ... to change name of "
 		    "view column instead.");
-	if (old->type != now->type || old->typmod != now->typmod ||
-	    old->domain != now->domain)
+	/* A view from before 0.5.0 may lack the modifier of its domain. */
+	if (old->type != now->type || old->domain != now->domain ||
+	    (!old->domain && old->typmod != now->typmod))
 		return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
 		    "cannot change data type of view column \"%.*s\" from %s "
 		    "to "
@@ -93,8 +96,24 @@ check_row_type_unused(struct gw_change *ch, const struct cl_view *v)
 }
 
 static struct err *
-replace_view(struct gw_change *ch, const struct cl_object *old,
-    const struct cl_view *now)
+check_same_columns(struct gw_change *ch, const struct sql_env *env,
+    const struct cl_view *old, const struct cl_view *now)
+{
+	for (uint32_t i = 0; i < old->n_columns; i++) {
+		const struct cl_column *was = &old->columns[i];
+		struct cl_column is = now->columns[i];
+
+		if (was->domain && !is.domain &&
+		    sql_view_drops_domain(ch->arena, env, old->id, i))
+			is.domain = was->domain;
+		TRY(check_same_column(ch->arena, ch->catalog, was, &is));
+	}
+	return NULL;
+}
+
+static struct err *
+replace_view(struct gw_change *ch, const struct sql_env *env,
+    const struct cl_object *old, const struct cl_view *now)
 {
 	struct cl_object o = *old;
 	struct cl_column *columns;
@@ -107,9 +126,7 @@ replace_view(struct gw_change *ch, const struct cl_object *old,
 	if (now->n_columns < o.u.view.n_columns)
 		return ERR(ch->arena, ERRCODE_INVALID_TABLE_DEFINITION,
 		    "cannot drop columns from view");
-	for (uint32_t i = 0; i < o.u.view.n_columns; i++)
-		TRY(check_same_column(ch->arena, ch->catalog,
-		    &o.u.view.columns[i], &now->columns[i]));
+	TRY(check_same_columns(ch, env, &o.u.view, now));
 	if (now->n_columns > o.u.view.n_columns)
 		TRY(check_row_type_unused(ch, &o.u.view));
 	columns =
@@ -141,7 +158,7 @@ decide_create(struct gw_change *ch, void *arg)
 	struct cl_object o = {.kind = CL_VIEW, .u.view = *v};
 
 	if (old && c->replace)
-		return replace_view(ch, old, v);
+		return replace_view(ch, c->env, old, v);
 	TRY(view_name_free(ch, v->schema, v->name));
 	o.id = o.u.view.id = cl_ddl_ids_in(ch->ddl, v->schema, 1);
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
@@ -152,9 +169,9 @@ decide_create(struct gw_change *ch, void *arg)
 
 struct err *
 gw_ddl_create_view(struct gw_stmt *s, struct arena *a,
-    const struct cl_view *view, bool replace)
+    const struct sql_env *env, const struct cl_view *view, bool replace)
 {
-	struct create c = {view, replace};
+	struct create c = {view, replace, env};
 
 	return gw_change_run(s, a, decide_create, &c);
 }

@@ -50,5 +50,5 @@ gw_util_view(struct gw_session *s, struct gw_portal *p)
 		    "relation \"%s\" already exists", cv->name.name);
 	TRY(gw_check_columns(p->arena, v->columns, v->n_columns));
 	TRY(gw_may_use_types(p, v->columns, v->n_columns));
-	return gw_ddl_create_view(&p->stmt, p->arena, v, cv->replace);
+	return gw_ddl_create_view(&p->stmt, p->arena, &p->env, v, cv->replace);
 }

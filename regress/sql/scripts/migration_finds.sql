@@ -418,3 +418,36 @@ create index unread_branch on unread (a) where true or b > 0;
 create index unread_other on unread (first_of(a, c));
 alter table unread drop column b;
 select indexname from pg_indexes where tablename = 'unread' order by 1;
+
+-- A computed column has the scale of its domain.
+create domain tenths_list as tenths[];
+create function same_tenths(x tenths) returns tenths immutable return x;
+create table gauge (a tenths, b tenths[], c tenths_list);
+create table gauge_copy as select same_tenths(a) as a, b || a as b from gauge;
+insert into gauge_copy values (1.26, '{1.26}') returning *;
+insert into gauge_copy values (1000, null);
+create table gauge_heir () inherits (gauge, gauge_copy);
+create view gauge_view as select a, b from gauge;
+create or replace view gauge_view as select same_tenths(a) as a, b || a as b from gauge;
+create table gauge_like (like gauge_view);
+insert into gauge_like values (1.26, '{1.26}') returning *;
+with recursive r as (select a from gauge_copy union select same_tenths(a) from r) table r;
+
+-- A cast removes the domain also from the column of a subquery or view.
+create table gauge_plain as select a::numeric from (select a from gauge) s;
+insert into gauge_plain values (1.26) returning a, pg_typeof(a);
+create view gauge_cast as select a::numeric from gauge_view;
+select atttypid::regtype from pg_attribute where attrelid = 'gauge_cast'::regclass;
+create or replace view gauge_view as select a::numeric(3, 1), b from gauge;
+
+-- A domain over an array, and its base type, have that type in common.
+insert into gauge values (1, '{1}', '{1}');
+create table gauge_union as select c from gauge union all select b from gauge;
+insert into gauge_union values ('{1.26}') returning c, pg_typeof(c);
+select pg_typeof(c) from gauge full join (select b as c from gauge) g using (c);
+
+-- A subquery without FROM does not compute its unused outputs either.
+create function no_quotient() returns numeric stable return (select 1 / (a - 1) from gauge);
+select b from (select no_quotient() as a, 1 as b) s;
+select count(*) from (select no_quotient() union all select no_quotient() + 1) s;
+select a from (select no_quotient() as a, 1 as b) s;

@@ -146,3 +146,18 @@ insert into bin values (1), (2);
 create function bins() returns bigint stable language sql as 'select count(id) from bin';
 alter table bin add total bigint default bins();
 select * from bin order by id;
+
+-- A view's column stays updatable without its domain, which the table still tests.
+create domain not_blank as text check (value <> '');
+create table caption (a not_blank);
+create view caption_text as select a::text from caption;
+insert into caption_text values ('x') returning *;
+update caption_text set a = '';
+
+-- A view of 0.4.0 has a domain that its query casts away, and can still be replaced.
+set skaidb.compatibility_level = 10;
+create view caption_old as select a::text from (select a from caption) s;
+reset skaidb.compatibility_level;
+select atttypid::regtype from pg_attribute where attrelid = 'caption_old'::regclass;
+create or replace view caption_old as select a::text from (select a from caption) s;
+select atttypid::regtype from pg_attribute where attrelid = 'caption_old'::regclass;

@@ -36,6 +36,8 @@ TO_UNSTABLE_TEXT = (r"alter table .* type (real|double precision|bytea|point|box
                     r"|polygon|circle)\b")
 TO_CONTAINER = r"alter table .* type (money|\w+range|[\w \"(,)]+\[\]|(\w+\.)?y\d)"
 NOT_UPDATABLE = r"0A000 cannot .* of view|55000 cannot \w+( into)? view"
+# A field or an element, which can be NULL whatever its domain.
+NULLABLE_PART = r"\(+[^()]*\)+(\.|\[1\])"
 TYPE_NAME = r'[ :]name\b(?!")'
 
 RULES = [
@@ -195,6 +197,11 @@ RULES = [
     Rule("value that is tested again", "It violates its domain (user-types.md).",
          "", "ok", "23514 value for domain", after="alter domain .* not valid"),
     Rule("value that is tested again", "As above.", r".*\bf\d\(", "ok", "23502 domain"),
+    Rule("value that is tested again", "As above, in a stored definition.",
+         "", "ok", "23502 domain",
+         after=rf"^(create|alter) .*(\bf\d|(always|expression) as )\({NULLABLE_PART}"),
+    Rule("value that is tested again", "As above, in an assignment.",
+         rf".*( set [^=]* =| using|\) select) {NULLABLE_PART}", "ok", "23502 domain"),
     Rule("default in a stored row type",
          "PostgreSQL refuses it too, except for a partitioned table.",
          "alter table .*add column", "ok", "0A000 .* uses its row type",

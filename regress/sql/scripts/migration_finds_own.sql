@@ -161,3 +161,10 @@ reset skaidb.compatibility_level;
 select atttypid::regtype from pg_attribute where attrelid = 'caption_old'::regclass;
 create or replace view caption_old as select a::text from (select a from caption) s;
 select atttypid::regtype from pg_attribute where attrelid = 'caption_old'::regclass;
+
+-- A new field must not leave stored values outside their domain, as it does in PostgreSQL.
+create type extent as (w int);
+create domain full_extent as extent check (value is not null);
+create table plot (e full_extent);
+insert into plot values ('(1)');
+alter type extent add attribute h int;

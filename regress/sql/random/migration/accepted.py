@@ -38,6 +38,8 @@ TO_CONTAINER = r"alter table .* type (money|\w+range|[\w \"(,)]+\[\]|(\w+\.)?y\d
 NOT_UPDATABLE = r"0A000 cannot .* of view|55000 cannot \w+( into)? view"
 # A field or an element, which can be NULL whatever its domain.
 NULLABLE_PART = r"\(+[^()]*\)+(\.|\[1\])"
+VIOLATED = "23514 check .* by some row|23505 could not create|23P01 could not create"
+ROW_TYPE_COLUMN = r'(create .*table .*[(,] ?|add column )(\w+|"[^"]*")(?<!like) t\d'
 TYPE_NAME = r'[ :]name\b(?!")'
 
 RULES = [
@@ -144,10 +146,16 @@ RULES = [
     Rule("constraint that a dropped field breaks",
          "PostgreSQL keeps the violating rows, so its dump does not restore.",
          r"alter (type|table) .*drop (attribute|column)|drop .* cascade", "ok",
-         "23514 check .* by some row|23505 could not create|23P01 could not create"),
+         VIOLATED),
     Rule("constraint that a dropped field breaks", "As above, for a domain's check.",
          r"alter (type|table) \S+ drop (attribute|column)", "ok",
-         "23514 value for domain", after=r"domain .*check .*\)'::"),
+         OUTSIDE_DOMAIN, after=r"domain \S+ as (\w+\.)?[ty]\d|domain .*check .*\)'::"),
+    Rule("constraint that a new field breaks", "As above (schema-changes.md).",
+         r"alter type \S+ add attribute", "ok", f"{VIOLATED}|{OUTSIDE_DOMAIN}"),
+    Rule("constraint that a new field breaks", "As above, for a stored row type.",
+         r"alter table \S+ add column (?!.* (default|unique|generated)\b)", "ok",
+         f"{VIOLATED}|23514 value for domain",
+         after=r"domain \S+ as t\d|" + ROW_TYPE_COLUMN),
     Rule("row constant that no longer fits", "A bug: PostgreSQL misreads its bytes.",
          "alter .* type ", "", "0A000 .* used by a row constant"),
     Rule("row constant that no longer fits", "As above, in the table's own index.",
@@ -257,6 +265,8 @@ RULES = [
          "Equal values are still in one partition (partitioning.md).",
          "create|alter table", "0A000 unique constraint on part", "ok",
          after="unique index .* collate "),
+    Rule("constant partition key", "PostgreSQL inlines the call (partitioning.md).",
+         r"create table .* partition by .*\bf\d\(", "42P17 cannot use constant", "ok"),
     Rule("new label",
          "A transaction can use an enum label that it has added (user-types.md).",
          "", "55P04", "ok"),
@@ -401,7 +411,7 @@ SESSION_RULES = [
          r"waits for a schema change.*; alter type \S+ (add|drop) attribute"),
     Rule("column of a stored row type", "As above.", WRITE, "",
          r"waits for a schema change.*; alter table \S+ drop column",
-         after=r'(create .*table .*[(,] ?|add column )(\w+|"[^"]*")(?<!like) t\d'),
+         after=ROW_TYPE_COLUMN),
     Rule("constraint of a domain",
          "It changes the tables that store the domain (schema-changes.md).",
          r"alter domain \S+ add", "", "waits for a holder of [^:]*Row"),

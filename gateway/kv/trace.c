@@ -4,14 +4,36 @@
 #include "base/world.h"
 #include "gateway/kv/propose.h"
 
+struct line {
+	/* Only compared, because the call may be gone. NULL once it is
+	 * described. */
+	const struct gw_call *call;
+	const char *request, *outcome;
+	const char *where; /* NULL: only the node is known */
+	uint32_t node;
+	bool ended;
+	uint64_t begun_us, ended_us;
+};
+
 struct gw_trace {
+	struct gw_call_observer observer;
 	struct arena *arena; /* of the lines */
 	struct world *world;
-	const char *lines[GW_TRACE_MAX];
+	const struct fiber *fiber;
+	struct str session;
+	uint16_t awaited; /* see gw_trace_await */
+	uint32_t sequence;
+	struct line lines[GW_TRACE_MAX];
 	uint32_t n;
 	uint64_t more;
 	enum gw_trace_limit limit;
 };
+
+static void
+stop_observing(void *trace)
+{
+	list_del(&((struct gw_trace *)trace)->observer.link);
+}
 
 struct gw_trace *
 gw_trace_new(struct arena *a, struct world *w)
@@ -20,11 +42,12 @@ gw_trace_new(struct arena *a, struct world *w)
 
 	t->arena = arena_new(a, "trace");
 	t->world = w;
+	arena_cleanup(a, stop_observing, t);
 	return t;
 }
 
 static const char *
-kind_text(uint16_t kind)
+kind_text(struct arena *a, uint16_t kind)
 {
 	switch (kind) {
 	case CL_MSG_PROPOSE:
@@ -66,8 +89,12 @@ kind_text(uint16_t kind)
 	case CL_MSG_COMMIT:
 	case CL_MSG_TXN_COMMIT:
 		return "commit by";
+	case CL_MSG_OBJECTS_LOCK:
+		return "ask the lock manager at";
+	case CL_MSG_RELAY_SEND:
+		return "notify gateways through";
 	default:
-		return "request to";
+		return arena_printf(a, "send %s to", cl_msg_name(kind));
 	}
 }
 
@@ -170,8 +197,10 @@ put_outcome(struct buf *b, const struct gw_span *s)
 	case GW_OK:
 		if (s->answer)
 			put_proposed(b, s->answer);
-		else
+		else if (s->n_slots)
 			put_answer(b, c);
+		else
+			buf_printf(b, "answered");
 		break;
 	case GW_NOT_SENT:
 		buf_printf(b, "not sent, %s", why);
@@ -185,31 +214,152 @@ put_outcome(struct buf *b, const struct gw_span *s)
 	}
 }
 
+/* Returns NULL if the request is only counted. */
+static struct line *
+add_line(struct gw_trace *t, const struct gw_call *c, uint32_t node,
+    uint64_t begun_us)
+{
+	if (t->n == GW_TRACE_MAX) {
+		t->more++;
+		return NULL;
+	}
+	t->lines[t->n] = (struct line){.call = c,
+	    .request = kind_text(t->arena, c->kind),
+	    .outcome = "no answer yet",
+	    .node = node,
+	    .begun_us = begun_us};
+	return &t->lines[t->n++];
+}
+
+static struct line *
+find_line(struct gw_trace *t, const struct gw_call *c)
+{
+	for (uint32_t i = t->n; i-- > 0;)
+		if (t->lines[i].call == c)
+			return &t->lines[i];
+	return NULL;
+}
+
+static void
+end_line(struct gw_trace *t, struct line *l, const struct gw_span *span)
+{
+	struct buf b;
+
+	buf_init(&b, t->arena);
+	put_outcome(&b, span);
+	l->outcome = buf_cstr(&b);
+	if (!l->ended)
+		l->ended_us = world_mono_us(t->world);
+	l->ended = true;
+}
+
+/* Whether another fiber sends the request on the statement's behalf. */
+static bool
+is_delegated(const struct gw_trace *t, const struct gw_call *c)
+{
+	const struct cl_objects_lock *locks = c->msg;
+	const struct cl_relay_send *letter = c->msg;
+	const struct cl_draw *draw = c->msg;
+	struct cur key;
+
+	switch (c->kind) {
+	case CL_MSG_OBJECTS_LOCK:
+		return str_eq(locks->session, t->session) &&
+		       (locks->n_wanted || locks->n_released);
+	case CL_MSG_RELAY_SEND:
+		return t->awaited && letter->kind == t->awaited;
+	case CL_MSG_DRAW:
+		key = cur_of(draw->key);
+		return t->awaited == CL_MSG_DRAW &&
+		       cur_be32(&key) == t->sequence;
+	default:
+		return false;
+	}
+}
+
+static void
+call_begun(struct gw_call_observer *o, const struct gw_call *c, uint32_t member)
+{
+	struct gw_trace *t = CONTAINER(o, struct gw_trace, observer);
+	struct line *earlier = find_line(t, c);
+
+	if (earlier)
+		earlier->call = NULL;
+	if (fiber_self() == t->fiber || is_delegated(t, c))
+		(void)add_line(t, c, member, world_mono_us(t->world));
+}
+
+static void
+call_ended(struct gw_call_observer *o, const struct gw_call *c)
+{
+	struct gw_trace *t = CONTAINER(o, struct gw_trace, observer);
+	struct line *l = find_line(t, c);
+
+	if (l)
+		end_line(t, l, &(struct gw_span){.call = c});
+}
+
+void
+gw_trace_start(struct gw_trace *t, struct gw_peers *ps, struct str session)
+{
+	t->observer.begun = call_begun;
+	t->observer.ended = call_ended;
+	t->fiber = fiber_self();
+	t->session = session;
+	gw_peers_observe(ps, &t->observer);
+}
+
+bool
+gw_trace_started(const struct gw_trace *t)
+{
+	return t && list_linked(&t->observer.link);
+}
+
+void
+gw_trace_await(struct gw_trace *t, uint16_t kind, uint32_t sequence)
+{
+	if (!t)
+		return;
+	t->awaited = kind;
+	t->sequence = sequence;
+}
+
+/* A request has no line yet if it found no node, or if a load's fiber sent it.
+ */
 void
 gw_trace_add(struct gw_trace *t, const struct gw_span *span)
 {
+	struct line *l;
 	struct buf b;
-	uint64_t us;
 
 	if (!t)
 		return;
 	ASSERT(span->call->state == GW_CALL_DONE);
-	if (t->n == GW_TRACE_MAX) {
-		t->more++;
+	l = span->call->on ? find_line(t, span->call) : NULL;
+	if (!l && t->more && gw_trace_started(t) && fiber_self() == t->fiber)
+		return; /* it has been counted */
+	if (!l && !(l = add_line(t, span->call, span->node, span->begun_us)))
 		return;
-	}
-	us = world_mono_us(t->world) - span->begun_us;
+	end_line(t, l, span);
 	buf_init(&b, t->arena);
-	buf_printf(&b, "trace: %s ", kind_text(span->call->kind));
-	if (t->limit == GW_TRACE_ALL)
-		put_where(&b, span);
-	else
-		buf_str(&b, STR("a node"));
-	buf_printf(&b, ": ");
-	put_outcome(&b, span);
-	buf_printf(&b, " in %llu.%llu ms", (unsigned long long)(us / 1000),
-	    (unsigned long long)(us % 1000 / 100));
-	t->lines[t->n++] = buf_cstr(&b);
+	put_where(&b, span);
+	l->where = buf_cstr(&b);
+	l->call = NULL;
+}
+
+static const char *
+line_text(const struct gw_trace *t, const struct line *l)
+{
+	unsigned long long us =
+	    (l->ended ? l->ended_us : world_mono_us(t->world)) - l->begun_us;
+	const char *where = l->where;
+
+	if (t->limit != GW_TRACE_ALL || (!where && !l->node))
+		where = "a node";
+	else if (!where)
+		where = arena_printf(t->arena, "node %u", l->node);
+	return arena_printf(t->arena, "trace: %s %s: %s in %llu.%llu ms",
+	    l->request, where, l->outcome, us / 1000, us % 1000 / 100);
 }
 
 void
@@ -234,15 +384,17 @@ gw_trace_tell(
 {
 	if (!t)
 		return;
+	stop_observing(t);
 	if (t->limit == GW_TRACE_NOTHING) {
-		t->lines[0] = "trace: not shown, because the statement uses "
-			      "rows that the current role cannot read";
-		t->n = 1;
+		say(arg, notice(t->arena,
+			     "trace: not shown, because the statement uses "
+			     "rows that the current role cannot read"));
+		t->n = 0;
 		t->more = 0;
 	}
-	t->limit = GW_TRACE_ALL;
 	for (uint32_t i = 0; i < t->n; i++)
-		say(arg, notice(t->arena, t->lines[i]));
+		say(arg, notice(t->arena, line_text(t, &t->lines[i])));
+	t->limit = GW_TRACE_ALL;
 	if (t->more)
 		say(arg, notice(t->arena,
 			     arena_printf(t->arena, "trace: ... and %llu more",

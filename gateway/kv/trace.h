@@ -22,6 +22,16 @@ struct gw_span {
 };
 
 struct gw_trace *gw_trace_new(struct arena *a, struct world *w);
+/* Until gw_trace_tell, records every request of the calling fiber, and those
+ * that take or release the table and advisory locks of `session`. */
+void gw_trace_start(
+    struct gw_trace *t, struct gw_peers *ps, struct str session);
+bool gw_trace_started(const struct gw_trace *t);
+/* The statement waits for requests that a background fiber sends for several
+ * sessions: CL_MSG_DRAW for `sequence`, or CL_MSG_NOTIFY. Kind 0 ends the wait.
+ * `t` may be NULL. */
+void gw_trace_await(struct gw_trace *t, uint16_t kind, uint32_t sequence);
+/* Adds the shard and the meaning of the reply to the line of a request. */
 void gw_trace_add(struct gw_trace *t, const struct gw_span *span);
 /* What the lines of the running statement leave out. */
 enum gw_trace_limit {

@@ -6,6 +6,7 @@
 #include "base/mutate.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
+#include "gateway/kv/trace.h"
 #include "gateway/worker/worker.h"
 
 #define SEQUENCES_MAGIC 0x73657173u
@@ -510,8 +511,10 @@ gw_sequence_draw(struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t want,
 	list_push(&q->waiting, &w.link);
 	q->n_waiting++;
 	start_drawing(q);
+	gw_trace_await(s->trace, CL_MSG_DRAW, id);
 	while (!w.done && wake == WAKE_EVENT)
 		wake = cond_wait(&w.wake, s->deadline_us);
+	gw_trace_await(s->trace, 0, 0);
 	q->n_waiting--;
 	if (!w.done)
 		return gave_up(q, &w, s, a);

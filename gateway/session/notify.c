@@ -1,5 +1,6 @@
 #include "gateway/session/notify.h"
 
+#include "gateway/kv/trace.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_nested.h"
@@ -311,6 +312,17 @@ gw_notify_cut(struct gw_session *s, uint32_t mark)
 
 /* ---- the end of a transaction ---- */
 
+static bool
+await_outbox(struct gw_session *s, uint64_t ticket, uint64_t deadline_us)
+{
+	bool sent;
+
+	gw_trace_await(s->trace, CL_MSG_NOTIFY, 0);
+	sent = gw_outbox_wait(s->notify->services->outbox, ticket, deadline_us);
+	gw_trace_await(s->trace, 0, 0);
+	return sent;
+}
+
 struct err *
 gw_notify_prepare(struct gw_session *s, struct arena *a)
 {
@@ -325,8 +337,8 @@ gw_notify_prepare(struct gw_session *s, struct arena *a)
 	/* A COMMIT of BEGIN ATOMIC can be repeated. */
 	gw_outbox_close(outbox, &y->commit);
 	y->seen = s->ops.seen;
-	if (gw_outbox_wait(outbox, gw_outbox_open(outbox, &y->commit),
-		s->stmt->deadline_us))
+	if (await_outbox(
+		s, gw_outbox_open(outbox, &y->commit), s->stmt->deadline_us))
 		return NULL;
 	gw_outbox_close(outbox, &y->commit);
 	return gw_relay_unreached(s->stmt, a);
@@ -429,7 +441,7 @@ await_delivery(struct gw_session *s, uint64_t ticket)
 
 	if (s->stmt && s->stmt->end_us < until)
 		until = s->stmt->end_us;
-	if (!gw_outbox_wait(s->notify->services->outbox, ticket, until))
+	if (!await_outbox(s, ticket, until))
 		gw_session_warn(s, s->msg_arena, ERRCODE_WARNING,
 		    "the transaction is committed, but its notifications are "
 		    "still queued at the gateway");

@@ -133,6 +133,7 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	const struct gw_derived *d = gw_settings_derived(s->settings);
 	uint32_t block_used = s->ops.block_used;
 	struct gw_command_event *event = p->stmt.event;
+	bool outermost = !s->running;
 
 	s->running = true;
 	/* Planning may have taken back the cancel that ends the session. */
@@ -176,7 +177,11 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	p->stmt.lock_timeout_us = d->lock_timeout_us;
 	if (d->trace && !s->trace)
 		s->trace = gw_trace_new(s->arena, s->world);
-	p->stmt.trace = d->trace ? s->trace : NULL;
+	if (d->trace && outermost)
+		gw_trace_start(s->trace, s->w->peers,
+		    str_of(s->ops.session, sizeof s->ops.session));
+	p->stmt.trace =
+	    d->trace || gw_trace_started(s->trace) ? s->trace : NULL;
 	gw_trace_authorize(p, p->plan->prepared->needs);
 	s->stmt = &p->stmt;
 	/* Where its rows come from has the locks and the deadline of an earlier

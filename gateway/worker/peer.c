@@ -70,6 +70,7 @@ gw_peers_new(struct world *w, const struct gw_peer_conf *conf)
 	ps->conf = *conf;
 	ps->conf.key = arena_str(a, conf->key);
 	ps->by_addr = map_new(a);
+	list_init(&ps->observers);
 	ps->id = (uint32_t)world_random_below(w, UINT32_MAX) + 1;
 	ps->router = (struct cl_router){.world = w,
 	    .arena = a,
@@ -415,6 +416,29 @@ call_bucket(struct gw_link *l, uint64_t request)
 	return &l->sent[request % GW_LINK_BUCKETS];
 }
 
+void
+gw_peers_observe(struct gw_peers *ps, struct gw_call_observer *o)
+{
+	list_push(&ps->observers, &o->link);
+}
+
+static void
+notify_observers(const struct gw_call *c)
+{
+	struct gw_peer *p = c->on->peer;
+
+	LIST_FOREACH(n, &p->all->observers)
+	{
+		struct gw_call_observer *o =
+		    LIST_ENTRY(n, struct gw_call_observer, link);
+
+		if (c->state == GW_CALL_DONE)
+			o->ended(o, c);
+		else
+			o->begun(o, c, gw_peer_member(p));
+	}
+}
+
 static void
 call_end(struct gw_call *c, enum gw_result r, const char *why)
 {
@@ -433,6 +457,7 @@ call_end(struct gw_call *c, enum gw_result r, const char *why)
 		metric_inc(M_GW_CALLS_UNKNOWN);
 	if (r == GW_NOT_SENT)
 		metric_inc(M_GW_CALLS_NOT_SENT);
+	notify_observers(c);
 	cond_broadcast(c->wake);
 }
 
@@ -474,6 +499,8 @@ gw_peers_forget_calls(struct gw_peers *ps)
 {
 	void *first;
 
+	while (list_pop(&ps->observers))
+		continue;
 	for (size_t at = 0; map_next(ps->by_addr, &at, NULL, &first);)
 		for (struct gw_peer *p = first; p; p = p->next)
 			for (unsigned lane = 0; lane < GW_LANES; lane++) {
@@ -562,6 +589,7 @@ gw_call_begin(
 	c->reply = NULL;
 	c->failure = NULL;
 	c->state = GW_CALL_NEW;
+	notify_observers(c);
 	if (l->state == GW_LINK_BACKOFF) {
 		call_end(c, GW_NOT_SENT, l->why);
 		return;

@@ -122,6 +122,16 @@ void gw_call_abandon(struct gw_call *c, const char *why);
  * freed in any order, although their cleanups abandon calls. */
 void gw_peers_forget_calls(struct gw_peers *ps);
 
+/* Sees every call of the worker begin and end, until its link is removed. The
+ * functions must not yield. */
+struct gw_call_observer {
+	struct list link;
+	void (*begun)(struct gw_call_observer *o, const struct gw_call *c,
+	    uint32_t member);
+	void (*ended)(struct gw_call_observer *o, const struct gw_call *c);
+};
+void gw_peers_observe(struct gw_peers *ps, struct gw_call_observer *o);
+
 struct gw_call_opts {
 	uint16_t kind;
 	const void *msg;

@@ -102,6 +102,7 @@ struct gw_peers {
 	const struct cl_catalog *newest; /* borrowed; NULL before the first */
 	struct cl_router router;
 	struct gw_clock latest; /* see gw_peers_latest */
+	struct list observers;  /* struct gw_call_observer */
 };
 
 /* Is this step of the graph above allowed? */

@@ -267,6 +267,10 @@
 /* Leaders report whether a key has kept its row, and a primary key can change
  * without a forwarding record. */
 #define CL_FEATURE_OCCUPANTS 11u
+/* LOCK_ALL may carry CL_LOCK_IF_ABSENT. */
+#define CL_FEATURE_PREDICTED_KEYS 11u
+/* A commit in several groups may carry CL_COND_WATCHED. */
+#define CL_FEATURE_WATCHED_PARTS 11u
 /* Nodes probe each other, and report their delay and their overload. */
 #define CL_FEATURE_PROGRESS 11u
 

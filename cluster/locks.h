@@ -162,4 +162,8 @@ cl_session_pid(const uint8_t *session)
 	return cur_be32(&c);
 }
 
+/* A flag beside a strength of LOCK_ALL: the leader refuses the request if the
+ * key has a row. From CL_FEATURE_PREDICTED_KEYS on. */
+#define CL_LOCK_IF_ABSENT 0x80u
+
 #endif

@@ -127,6 +127,8 @@ void ex_put_ident(struct buf *b, struct str s);
  * nextval() with a constant, perhaps with something done to it. 0: no such
  * thing, or not so simple. */
 uint32_t ex_draws(const struct expr *e);
+/* Whether a call draws for an identity column, which needs no privilege. */
+bool ex_draws_identity(const struct expr *e);
 
 /* Overload resolution by PostgreSQL's rules (exact, then implicit casts and
  * preferred types; unknown literals last). types may hold EX_UNKNOWN. On

@@ -18,13 +18,20 @@ enum ex_sequence_op {
 	EX_CURRVAL,
 	EX_LASTVAL, /* of no sequence in particular */
 	EX_SETVAL,
-	EX_RESERVE /* so many NEXTVALs of this statement follow: a hint */
+	EX_RESERVE, /* so many NEXTVALs of this statement follow: a hint */
+	/* Predicts the reserved value with the number `value`, from 0, and sets
+	 * is_called if it can. Clears `id` if NEXTVAL needs no request. */
+	EX_PREDICT,
+	/* Draws for the NEXTVALs that follow at once, unless that would wait
+	 * for a transaction. Returns the first value, and is_called if it has
+	 * them all. */
+	EX_PREFETCH
 };
 struct ex_sequence {
 	enum ex_sequence_op op;
 	uint32_t id;    /* the sequence's */
 	int64_t value;  /* SETVAL, RESERVE: in; the others: out */
-	bool is_called; /* SETVAL */
+	bool is_called; /* SETVAL; into PREDICT, PREFETCH: for an identity */
 };
 /* skaidb.placement_of(): where the row with this key lies. */
 struct ex_placement {

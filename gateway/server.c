@@ -18,6 +18,7 @@
 #include "gateway/commands/cluster/retentions.h"
 #include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/replication/keeper.h"
+#include "gateway/sequence/forecast.h"
 #include "gateway/server_http.h"
 #include "gateway/session/services.h"
 #include "gateway/session/session.h"
@@ -441,6 +442,7 @@ seat_start(struct gw_server *s, uint32_t i)
 	gw_stats_share(seat->worker->stats, s->writes);
 	seat->worker->index_reports = s->control->index_reports;
 	seat->worker->committed_keys = s->control->committed_keys;
+	seat->worker->forecasts = s->control->forecasts;
 	seat->worker->forward_cancel = forward_cancel;
 	seat->worker->forward_arg = seat;
 	seat->worker->settings = s->conf.settings;
@@ -526,6 +528,7 @@ gw_server_start(struct world *w, struct arena *a,
 	s->control->settings = conf->settings;
 	s->control->index_reports = gw_index_reports_new(w->arena);
 	s->control->committed_keys = gw_committed_keys_new(w->arena);
+	s->control->forecasts = gw_forecasts_new(w->arena);
 	s->probe = gw_probe_start(s->control, !s->conf.with_node);
 	s->writes = gw_write_counts_new(w->arena);
 	s->seats = NEW_N(w->arena, struct seat, s->conf.threads);

@@ -78,6 +78,12 @@ ex_draws(const struct expr *e)
 	return (uint32_t)e->args[0]->u.con.u.i;
 }
 
+bool
+ex_draws_identity(const struct expr *e)
+{
+	return e->u.func->fn == next_identity;
+}
+
 BODY(currval)
 {
 	struct ex_sequence s = {EX_CURRVAL, (uint32_t)args[0].u.i, 0, false};

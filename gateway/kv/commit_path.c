@@ -121,11 +121,19 @@ is_bulk_change(const struct gw_stmt *s, const struct gw_part *p)
 static bool
 may_watch(const struct gw_stmt *s, const struct gw_transact *c)
 {
+	size_t keys = 0;
+
 	/* These mutants break gateway-coordinated two-phase commit. */
 	if (mutate("children_read_first") || mutate("own_group_unlocked"))
 		return false;
-	return c->n_parts == 1 && c->first->n_writes <= WATCHED_MAX &&
-	       gw_has_level(s, CL_FEATURE_LOCKING_READS);
+	/* A participant's invalid token would release the row locks at the
+	 * coordinator, and the next path needs them. */
+	if (c->n_parts > 1 && (s->locks || s->atomic_locks ||
+				  !gw_has_level(s, CL_FEATURE_WATCHED_PARTS)))
+		return false;
+	for (uint32_t i = 0; i < c->n_first; i++)
+		keys += c->first[i].n_writes;
+	return keys <= WATCHED_MAX && gw_has_level(s, CL_FEATURE_LOCKING_READS);
 }
 
 bool

@@ -4,6 +4,7 @@
 #include "cluster/row.h"
 #include "expr/table.h"
 #include "gateway/analyze/analyze.h"
+#include "gateway/kv/early_rows.h"
 #include "gateway/kv/exchange.h"
 #include "gateway/kv/forward.h"
 #include "gateway/kv/propose.h"
@@ -404,6 +405,7 @@ static const struct sql_source_ops source_ops = {
     .changes = gw_scan_changes,
     .write = gw_source_write,
     .finish = gw_source_write, /* each call is applied by itself */
+    .ahead = gw_early_rows_announce,
     .hidden_key = source_hidden_key,
     .statistics = source_statistics,
     .check = source_check,

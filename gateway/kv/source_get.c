@@ -7,6 +7,7 @@
 #include "base/mutate.h"
 #include "expr/table.h"
 #include "gateway/kv/conflicts.h"
+#include "gateway/kv/early_rows.h"
 #include "gateway/kv/forward.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/retained.h"
@@ -671,6 +672,20 @@ take_retained(struct get *g)
 }
 
 static struct err *
+take_early(struct get *g)
+{
+	struct gw_row_in row = {
+	    &g->what->read, g->keys[0], .filter = g->what->filter};
+
+	if (!gw_early_rows_take(
+		g->src, g->what->table, row.key, g->as_of.snapshot, &row.value))
+		return NULL;
+	g->left = 0;
+	TRY(gw_source_columns_there(g->src, g->arena, &g->what->read));
+	return gw_source_row(g->src, g->arena, &row, g->rows, g->found);
+}
+
+static struct err *
 get_all(struct get *g)
 {
 	struct gw_lock_wait wait = {.kind = "row", .table = g->what->table->id};
@@ -680,6 +695,8 @@ get_all(struct get *g)
 	if (g->locks && !g->tries)
 		gw_lock_wait_begin(&wait, g->src->stmt);
 	e = g->src->retained && !g->locks ? take_retained(g) : NULL;
+	if (g->src->early && !e && !g->locks && g->n == 1 && g->left)
+		e = take_early(g);
 	while (g->left && !e) {
 		struct arena *round = arena_new(g->arena, "read");
 
@@ -987,6 +1004,8 @@ gw_source_get(struct sql_source *s, struct arena *a,
 		TRY(gw_table_yield_to_hold(src->stmt, a, what));
 	if (g.locks && what->lock.wait != SQL_ROW_PEEK)
 		TRY(gw_table_register_child(src->stmt, a, what->table->id));
+	if (src->early && !g.locks && n == 1)
+		TRY(gw_early_rows_fetch(src, a, &what->read));
 	if (!g.locks && n)
 		TRY(choose_snapshot(&g));
 	TRY(g.locks && n > 1 && waits ? get_in_order(&g) : get_all(&g));

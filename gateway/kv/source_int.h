@@ -25,6 +25,7 @@ struct gw_source {
 	/* The highest lock horizon in the replies to its lock requests;
 	 * UINT64_MAX if a reply had none (txn/held_rows.h). */
 	cl_stamp lock_horizon;
+	struct gw_early_rows *early; /* early_rows.h; usually NULL */
 };
 
 struct gw_source *gw_source_of(struct sql_source *s);

@@ -131,11 +131,11 @@ take_rows(const struct asking *k, const struct request *r)
 
 /* Waits for all calls, and returns whether each one brought all its rows. */
 static bool
-collect(const struct asking *k)
+collect(const struct asking *k, struct sql_overlap *overlap)
 {
 	struct gw_stmt *s = k->stmt;
 	uint64_t until = k->begun_us + s->worker->conf->answer_us;
-	bool complete = true;
+	bool complete = !overlap || overlap->run(overlap);
 
 	for (struct request *r = k->requests; r; r = r->next) {
 		(void)gw_call_wait(
@@ -192,8 +192,8 @@ send_read(const struct asking *k, struct request *r, struct gw_as_of as_of)
 }
 
 bool
-gw_points_read(
-    struct gw_stmt *s, struct arena *a, struct gw_point *points, uint32_t n)
+gw_points_read(struct gw_stmt *s, struct arena *a, struct gw_point *points,
+    uint32_t n, struct sql_overlap *overlap)
 {
 	struct asking k = {.stmt = s, .arena = a, .points = points, .n = n};
 	struct gw_as_of as_of = {0};
@@ -205,7 +205,7 @@ gw_points_read(
 		return false;
 	for (struct request *r = k.requests; r; r = r->next)
 		send_read(&k, r, as_of);
-	if (!collect(&k))
+	if (!collect(&k, overlap))
 		return false;
 	if (as_of.snapshot != CL_SNAPSHOT_NEW)
 		return true;
@@ -226,7 +226,9 @@ send_lock(const struct asking *k, struct request *r, uint32_t savepoint)
 
 	for (uint32_t i = 0; i < n; i++)
 		strengths[i] =
-		    (uint8_t)(k->points[r->at[i]].lock - SQL_ROW_KEY_SHARE);
+		    (uint8_t)((k->points[r->at[i]].lock - SQL_ROW_KEY_SHARE) |
+			      (k->points[r->at[i]].if_absent ? CL_LOCK_IF_ABSENT
+							     : 0));
 	r->lock = (struct cl_lock_all){
 	    .session = str_of(s->ops->session, sizeof s->ops->session),
 	    .age = gw_rowlocks_age(s->locks),
@@ -239,8 +241,8 @@ send_lock(const struct asking *k, struct request *r, uint32_t savepoint)
 }
 
 bool
-gw_points_lock(
-    struct gw_stmt *s, struct arena *a, struct gw_point *points, uint32_t n)
+gw_points_lock(struct gw_stmt *s, struct arena *a, struct gw_point *points,
+    uint32_t n, struct sql_overlap *overlap)
 {
 	struct asking k = {.stmt = s, .arena = a, .points = points, .n = n};
 	bool may_hold = false;
@@ -252,7 +254,7 @@ gw_points_lock(
 	savepoint = gw_rowlocks_savepoint(s->locks);
 	for (struct request *r = k.requests; r; r = r->next)
 		send_lock(&k, r, savepoint);
-	if (collect(&k))
+	if (collect(&k, overlap))
 		return true;
 	/* The caller is about to wait for the locks in their usual order. */
 	for (const struct request *r = k.requests; r; r = r->next)

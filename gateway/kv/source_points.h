@@ -5,7 +5,7 @@
 #define GATEWAY_KV_SOURCE_POINTS_H
 
 #include "gateway/worker/stmt.h"
-#include "sql/source.h"
+#include "sql/constraint/ahead.h"
 
 struct gw_point {
 	const struct cl_table *table;
@@ -13,16 +13,18 @@ struct gw_point {
 	enum sql_row_lock lock; /* for gw_points_lock */
 	struct str value; /* out: the stored row; empty if there is none */
 	uint64_t token;   /* out: of the lock */
+	bool if_absent;   /* the lock is refused if the key has a row */
 };
 
 /* Reads n > 0 rows from s->snapshot, or else the newest ones. Returns false on
- * any failure. Yields. */
-bool gw_points_read(
-    struct gw_stmt *s, struct arena *a, struct gw_point *points, uint32_t n);
+ * any failure. Yields. `overlap` may be NULL; it runs once the requests are
+ * sent, and its failure counts too. */
+bool gw_points_read(struct gw_stmt *s, struct arena *a, struct gw_point *points,
+    uint32_t n, struct sql_overlap *overlap);
 /* Takes n > 0 locks if all are free, and reads their rows. Returns false, with
  * none taken, otherwise. The caller records them with gw_rowlocks_have. Yields.
  */
-bool gw_points_lock(
-    struct gw_stmt *s, struct arena *a, struct gw_point *points, uint32_t n);
+bool gw_points_lock(struct gw_stmt *s, struct arena *a, struct gw_point *points,
+    uint32_t n, struct sql_overlap *overlap);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/staged.h"
+#include "gateway/kv/watch.h"
 #include "gateway/lock/awaited.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/worker/worker.h"
@@ -162,23 +163,7 @@ send_request(struct gw_stmt *s, struct arena *a, const struct gw_transact *what,
 		gw_rowlocks_released(s->locks, p.aim.asked);
 }
 
-/* ---- one group, with parent keys that go (storage/txn/watch.h) ---- */
-
-struct watching {
-	struct gw_errand errand;
-	struct cl_watch m;
-};
-
-static const void *
-watch_message_ev(struct gw_errand *e, const struct cl_propose *p,
-    const struct cl_catalog *now)
-{
-	struct cl_watch *m = &CONTAINER(e, struct watching, errand)->m;
-
-	(void)now;
-	m->epoch = p->epoch;
-	return m;
-}
+/* ---- parent keys that go (watch.h) ---- */
 
 static void
 end_violated(struct gw_transact *c)
@@ -189,37 +174,19 @@ end_violated(struct gw_transact *c)
 	c->err = NULL;
 }
 
-/* Gets a token for the parent keys, adds its preconditions to `part`, and
- * searches for children. Returns whether the part may be sent. */
+/* Gets tokens for the parent keys, adds their preconditions to *parts, and
+ * searches for children. Returns whether the parts may be sent. */
 static bool
 watch(struct gw_stmt *s, struct arena *a, struct gw_transact *c,
-    struct gw_part *part)
+    const struct gw_part **parts)
 {
 	struct gw_staged reader = {
 	    .stmt = s, .arena = a, .age = c->age ? c->age : gw_transact_age(s)};
-	const struct gw_part *keys = c->first;
-	struct watching x = {.errand = {.kind = CL_MSG_WATCH,
-				 .what = "transaction",
-				 .message = watch_message_ev,
-				 .stage = true},
-	    .m = {.placement = part->placement,
-		.slot = part->slot,
-		.keys = keys->writes,
-		.n_keys = keys->n_writes}};
-	struct gw_proposal p = {
-	    .msg = {.placement = part->placement, .slot = part->slot},
-	    .errand = &x.errand};
-	struct cl_cond *conds;
 	enum gw_staged_end end;
 
-	gw_propose_run(s, a, &p, 1);
-	if (p.outcome != GW_END_APPLIED)
+	*parts = gw_watch_parts(s, a, c, &reader.leased);
+	if (!*parts)
 		return false;
-	reader.leased = p.answer->leased;
-	conds = gw_part_add_conds(a, part, keys->n_writes);
-	for (uint32_t i = 0; i < keys->n_writes; i++)
-		conds[i] = (struct cl_cond){
-		    CL_COND_WATCHED, keys->writes[i].key, p.answer->stamp};
 	end = gw_staged_look(&reader, &c->look);
 	if (end == GW_STAGED_FALSE)
 		end_violated(c);
@@ -253,8 +220,7 @@ attempt(struct gw_stmt *s, struct arena *a, struct gw_transact *c,
 		ready = c->without_leased(c->arg, a, &what);
 		break;
 	case GW_PATH_WATCH:
-		ready = watch(s, a, c, &only);
-		what.parts = &only;
+		ready = watch(s, a, c, &what.parts);
 		break;
 	case GW_PATH_DIRECT:
 		break;

@@ -57,6 +57,7 @@ struct gw_transact {
 	/* By the caller, with `slice`: an attempt that has prepared the rows
 	 * which the first pass over the slices leaves out; or NULL. */
 	const struct gw_staged *begun;
+	struct gw_early_watch *watches; /* by the caller (watch.h), or NULL */
 };
 
 /* The age of a transaction that begins now. */

@@ -64,6 +64,7 @@ struct gw_rowlocks {
 	struct cl_point *watched;
 	uint32_t n_watched, cap_watched;
 	bool over;
+	bool tried_commit;         /* see gw_rowlocks_forget_tokens */
 	struct gw_renewal renewal; /* once it runs, it frees this */
 	unsigned turns;            /* renewals so far */
 	struct cond noted;         /* no fiber waits for these answers */
@@ -514,6 +515,14 @@ gw_rowlocks_forget_tokens(struct gw_rowlocks *l)
 			r->token = 0;
 	if (l && l->further)
 		cl_key_set_rollback(l->further, 0);
+	if (l)
+		l->tried_commit = true;
+}
+
+bool
+gw_rowlocks_tried_commit(const struct gw_rowlocks *l)
+{
+	return l->tried_commit;
 }
 
 enum sql_row_lock

@@ -76,6 +76,7 @@ bool gw_rowlocks_unbroken(
 /* A statement has tried to commit, which may have released its locks. What it
  * does next relies on later grants only. `l` may be NULL. */
 void gw_rowlocks_forget_tokens(struct gw_rowlocks *l);
+bool gw_rowlocks_tried_commit(const struct gw_rowlocks *l);
 enum sql_row_lock gw_rowlocks_has(
     const struct gw_rowlocks *l, uint32_t table, struct str key);
 /* As gw_rowlocks_has, but also for the locks of which only a token is kept. */

@@ -7,6 +7,7 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/trace.h"
+#include "gateway/sequence/forecast.h"
 #include "gateway/worker/worker.h"
 
 #define SEQUENCES_MAGIC 0x73657173u
@@ -497,6 +498,7 @@ gw_sequence_draw(struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t want,
 	struct seq *q = seq_of(all, id);
 	struct waiter w = {.arena = a, .want = want};
 	enum wake wake = WAKE_EVENT;
+	int64_t expected;
 
 	*out = (struct gw_draw){0, 0, 0};
 	TRY(gw_stmt_check(s, a));
@@ -510,11 +512,14 @@ gw_sequence_draw(struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t want,
 	cond_init(&w.wake, s->worker->world);
 	list_push(&q->waiting, &w.link);
 	q->n_waiting++;
+	expected = gw_forecast_begin(s->worker, id, want);
 	start_drawing(q);
 	gw_trace_await(s->trace, CL_MSG_DRAW, id);
 	while (!w.done && wake == WAKE_EVENT)
 		wake = cond_wait(&w.wake, s->deadline_us);
 	gw_trace_await(s->trace, 0, 0);
+	gw_forecast_end(
+	    s->worker, id, expected, w.done && !w.err ? &w.out : NULL);
 	q->n_waiting--;
 	if (!w.done)
 		return gave_up(q, &w, s, a);

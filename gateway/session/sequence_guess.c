@@ -26,9 +26,9 @@ gw_sequence_guess_for(struct gw_sequence_guesses *all, struct seq_state *st)
 	return &all->items[all->n++];
 }
 
-/* Computes from + steps * increment, unless that is outside the sequence. */
-static bool
-advance(const struct cl_sequence *q, int64_t from, uint64_t steps, int64_t *out)
+bool
+gw_sequence_advance(
+    const struct cl_sequence *q, int64_t from, uint64_t steps, int64_t *out)
 {
 	int64_t distance;
 
@@ -46,13 +46,13 @@ gw_sequence_guess(struct gw_sequence_guess *g, const struct cl_sequence *q,
 	if (!g->drawn && !g->taken) {
 		v->increment = q->increment;
 		if (!g->state->continues ||
-		    !advance(q, g->state->last, 1, &v->first))
+		    !gw_sequence_advance(q, g->state->last, 1, &v->first))
 			return false;
 	}
 	out->increment = q->increment;
 	if (v->increment != q->increment ||
-	    !advance(q, v->first, g->taken, &out->first) ||
-	    !advance(q, out->first, want - 1, &out->last))
+	    !gw_sequence_advance(q, v->first, g->taken, &out->first) ||
+	    !gw_sequence_advance(q, out->first, want - 1, &out->last))
 		return false;
 	g->taken += want;
 	if (!g->drawn)

@@ -23,6 +23,10 @@ struct seq_state {
 	/* The last transaction that drew a value, as transactions_ended + 1,
 	 * and the monotonic time of its first draw. */
 	uint64_t used_in, used_us;
+	/* By EX_PREFETCH in the statement `stmt`; none if the increment is 0.
+	 */
+	struct gw_draw prefetched;
+	int64_t predicted; /* by EX_PREDICT, for the first reserved value */
 };
 
 struct gw_sequence_guesses {
@@ -39,6 +43,10 @@ struct gw_session;
 /* Returns those of the running speculation, or NULL (speculate.c). */
 struct gw_sequence_guesses *gw_speculation_sequences(
     const struct gw_session *s);
+
+/* Computes from + steps * increment, unless that is outside the sequence. */
+bool gw_sequence_advance(
+    const struct cl_sequence *q, int64_t from, uint64_t steps, int64_t *out);
 
 /* Notes a draw for st, before st->last changes. */
 void gw_sequence_note_draw(struct seq_state *st, const struct gw_draw *d);

@@ -6,6 +6,8 @@
 #include "expr/func.h"
 #include "expr/scalar/identity.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/lock/uses.h"
+#include "gateway/sequence/forecast.h"
 #include "gateway/sequence/sequence.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/identity.h"
@@ -156,6 +158,7 @@ note_restart(struct seq_state *st)
 {
 	st->cached = st->last;
 	st->continues = false;
+	st->prefetched.increment = 0;
 }
 
 void
@@ -399,13 +402,25 @@ draw(struct gw_session *s, struct arena *a, struct seq_state *st,
 	} else if (cl_id_is_temp(q->id)) {
 		TRY(gw_sequence_temp_draw(s->stmt, a, q->id, &d));
 	} else if (!st->own) {
-		TRY(draw_shared(s, a, q->id, wanted(s, st, q), &d));
+		d = st->prefetched;
+		if (!d.increment || st->stmt != s->statements_run)
+			TRY(draw_shared(s, a, q->id, wanted(s, st, q), &d));
 		gw_sequence_note_draw(st, &d);
 	}
+	st->prefetched.increment = 0;
 	st->last = d.first;
 	st->cached = d.last;
 	st->increment = d.increment;
 	return NULL;
+}
+
+static void
+note_drawn(struct gw_session *s, struct seq_state *st)
+{
+	if (st->used_in > s->transactions_ended)
+		return;
+	st->used_in = s->transactions_ended + 1;
+	st->used_us = world_mono_us(s->world);
 }
 
 static struct err *
@@ -432,10 +447,7 @@ nextval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 	else
 		TRY(draw(s, a, st, &o->u.sequence, guess));
 	st->valid = st->continues = true;
-	if (st->used_in <= s->transactions_ended) {
-		st->used_in = s->transactions_ended + 1;
-		st->used_us = world_mono_us(s->world);
-	}
+	note_drawn(s, st);
 	st->reserved -= st->reserved > 0;
 	s->last_sequence = call->id;
 	call->value = st->last;
@@ -511,7 +523,74 @@ reserve(struct gw_session *s, const struct ex_sequence *call)
 
 	drop_ahead(s, st);
 	st->stmt = s->statements_run;
+	st->prefetched.increment = 0;
 	st->reserved = (uint64_t)call->value;
+}
+
+/* Returns the sequence if the next nextval would do nothing but ask its leader,
+ * and otherwise NULL. Does not yield. */
+static const struct cl_sequence *
+prefetchable(
+    struct gw_session *s, struct arena *a, const struct ex_sequence *call)
+{
+	const struct cl_object *o = find_by_oid(s, call->id);
+	const struct seq_state *st = state_of(s, call->id);
+	struct gw_seq_value value;
+	bool own;
+
+	if (!o || o->kind != CL_SEQUENCE || cl_id_is_temp(o->id) ||
+	    s->ops.guesses || s->w->conf->no_shortcuts ||
+	    st->last != st->cached ||
+	    !gw_has_level(s->stmt, CL_FEATURE_PREDICTED_KEYS) ||
+	    cl_find(gw_catalog_now(s->w->catalog), CL_HOLD, o->id) ||
+	    gw_gates_stop(s->relations, call->id, GW_TO_WRITE) ||
+	    check_writable(s, a, call->id, "nextval") ||
+	    may_use(s, a, o, call->is_called ? 0 : CL_USAGE | CL_UPDATE) ||
+	    gw_sequence_own_get(a, s->overlay, &o->u.sequence, &value, &own) ||
+	    own)
+		return NULL;
+	return &o->u.sequence;
+}
+
+static void
+predict(struct gw_session *s, struct arena *a, struct ex_sequence *call)
+{
+	const struct cl_sequence *q = prefetchable(s, a, call);
+	struct seq_state *st = state_of(s, call->id);
+
+	call->id = q ? call->id : 0;
+	call->is_called =
+	    q &&
+	    (call->value || gw_forecast_next(s->w, q->id, &st->predicted)) &&
+	    gw_sequence_advance(
+		q, st->predicted, (uint64_t)call->value, &call->value);
+}
+
+/* The caller holds predicted keys, which a transaction that has altered the
+ * sequence may need. So only nextval waits for that transaction. */
+static struct err *
+prefetch(struct gw_session *s, struct arena *a, struct ex_sequence *call)
+{
+	const struct cl_sequence *q = prefetchable(s, a, call);
+	struct seq_state *st = state_of(s, call->id);
+	uint64_t want, span;
+	struct gw_draw d;
+	struct err *e;
+
+	call->is_called = false;
+	if (!q)
+		return NULL;
+	want = wanted(s, st, q);
+	span = (want - 1) * (uint64_t)q->increment;
+	TRY(gw_session_use_sequence(s, a, call->id));
+	e = gw_sequence_draw(s->stmt, a, st->id, want, &d);
+	if (e)
+		return err_is(e, ERRCODE_LOCK_NOT_AVAILABLE) ? NULL : e;
+	note_drawn(s, st);
+	st->prefetched = d;
+	call->value = d.first;
+	call->is_called = (uint64_t)d.last - (uint64_t)d.first == span;
+	return NULL;
 }
 
 /* One that the statement was planned with may have another in its place by now,
@@ -542,6 +621,11 @@ gw_session_sequence(void *arg, struct arena *a, struct ex_sequence *call)
 		return lastval(s, a, call);
 	case EX_SETVAL:
 		return setval(s, a, call);
+	case EX_PREDICT:
+		predict(s, a, call);
+		return NULL;
+	case EX_PREFETCH:
+		return may_be_replaced(s, call->id, prefetch(s, a, call));
 	case EX_RESERVE:
 		reserve(s, call);
 		return NULL;

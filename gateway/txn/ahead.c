@@ -63,15 +63,45 @@ all_known(const struct gw_rowlocks *l, const struct sql_get_req *what,
 	return true;
 }
 
+/* Whether gw_source_get would compare the rows with the block's snapshot. */
+static bool
+is_compared(const struct gw_stmt *s, const struct sql_get_req *what)
+{
+	return s->snapshot && s->snapshot->lasting &&
+	       (what->in_snapshot || (what->fresh && what->rewrites));
+}
+
+/* Whether the locked rows are the snapshot's versions. An absent row may have
+ * been deleted since. */
+static bool
+all_in_snapshot(const struct gw_stmt *s, const struct sql_get_req *what,
+    const struct str *keys, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		struct cl_row_head head;
+		struct str value;
+
+		(void)gw_rowlocks_value(s->locks, what->table, keys[i], &value);
+		if (!value.len && !what->in_snapshot)
+			continue;
+		if (!s->snapshot || !cl_row_head(value, &head) ||
+		    head.stamp > s->snapshot->kept.stamp)
+			return false;
+	}
+	return true;
+}
+
 bool
 gw_ahead_knows(const struct gw_stmt *s, const struct sql_get_req *what,
     const struct str *keys, size_t n)
 {
-	/* A locked row may be newer than the block's snapshot. */
-	return !(s->snapshot && s->snapshot->lasting) &&
-	       !s->worker->conf->no_shortcuts &&
-	       all_known(s->locks, what, keys, n) &&
-	       !feeds_unique_values(s, what);
+	if (s->worker->conf->no_shortcuts ||
+	    !all_known(s->locks, what, keys, n) ||
+	    gw_rowlocks_tried_commit(s->locks) || feeds_unique_values(s, what))
+		return false;
+	/* gw_source_get handles rows that are newer than the snapshot. */
+	return !(is_compared(s, what) || s->alone) ||
+	       all_in_snapshot(s, what, keys, n);
 }
 
 struct err *
@@ -84,6 +114,14 @@ gw_ahead_get(struct sql_source *s, struct arena *a,
 
 	if (!gw_ahead_knows(src->stmt, what, keys, n))
 		return gw_source_get(s, a, what, keys, n, rows, found);
+	if (is_compared(src->stmt, what)) {
+		struct sql_read then = what->read;
+
+		/* The table may have been replaced since the snapshot. */
+		then.in_snapshot = true;
+		TRY(gw_snapshot_read(
+		    src->stmt, a, &then, NULL, &(struct gw_as_of){0}));
+	}
 	for (size_t i = 0; i < n; i++) {
 		struct gw_row_in in = {.what = &what->read,
 		    .key = keys[i],
@@ -125,7 +163,8 @@ struct wanting {
 	struct want *wants;
 	uint32_t n;
 	size_t bytes;
-	bool several; /* LOCK would take more than one request */
+	bool predicted; /* the keys of its writes are */
+	bool several;   /* LOCK would take more than one request */
 };
 
 static void
@@ -163,12 +202,12 @@ want_write(struct wanting *w, const struct sql_write *x)
 }
 
 static void
-want_parent(struct wanting *w, const struct sql_parent *p)
+want_key(struct wanting *w, const struct cl_table *t, struct str key,
+    enum sql_row_lock lock)
 {
-	if (!gw_overlay_get(w->overlay, p->table->id, p->key) &&
-	    !gw_rowlocks_has(w->stmt->locks, p->table->id, p->key))
-		add_want(w, (struct want){
-				p->table, p->key, SQL_ROW_KEY_SHARE, 0, false});
+	if (!gw_overlay_get(w->overlay, t->id, key) &&
+	    gw_rowlocks_has(w->stmt->locks, t->id, key) < lock)
+		add_want(w, (struct want){t, key, lock, 0, false});
 }
 
 /* ---- asking ---- */
@@ -191,14 +230,15 @@ take_row(struct gw_rowlocks *l, const struct want *x, const struct gw_point *p)
 }
 
 static void
-ask(const struct wanting *w, struct arena *a)
+ask(const struct wanting *w, struct arena *a, struct sql_overlap *overlap)
 {
 	struct gw_point *points = NEW_N(a, struct gw_point, w->n);
 
 	for (uint32_t i = 0; i < w->n; i++)
 		points[i] = (struct gw_point){w->wants[i].table,
-		    w->wants[i].key, w->wants[i].lock, STR_NONE, 0};
-	if (!gw_points_lock(w->stmt, a, points, w->n))
+		    w->wants[i].key, w->wants[i].lock, STR_NONE, 0,
+		    w->predicted && w->wants[i].lock > SQL_ROW_KEY_SHARE};
+	if (!gw_points_lock(w->stmt, a, points, w->n, overlap))
 		return;
 	for (uint32_t i = 0; i < w->n; i++)
 		take_row(w->stmt->locks, &w->wants[i], &points[i]);
@@ -209,9 +249,13 @@ gw_ahead_lock(struct gw_stmt *s, struct arena *a, const struct gw_overlay *o,
     const struct sql_ahead *next)
 {
 	size_t most = next->n_writes + next->n_parents;
-	struct wanting w = {.stmt = s, .arena = a, .overlay = o};
+	struct wanting w = {.stmt = s,
+	    .arena = a,
+	    .overlay = o,
+	    .predicted = next->confirm && !next->lookup};
+	struct sql_overlap *overlap = next->confirm;
 
-	if (!s->locks || most < 2 || most > KEYS_MAX ||
+	if (!s->locks || (most < 2 && !overlap) || most > KEYS_MAX ||
 	    !gw_rowlocks_keeps_values(s->locks))
 		return;
 	for (size_t i = 0; i < next->n_writes; i++)
@@ -222,11 +266,18 @@ gw_ahead_lock(struct gw_stmt *s, struct arena *a, const struct gw_overlay *o,
 			return;
 	w.wants = NEW_N(a, struct want, most);
 	for (uint32_t i = 0; i < next->n_parents; i++)
-		want_parent(&w, &next->parents[i]);
+		want_key(&w, next->parents[i].table, next->parents[i].key,
+		    SQL_ROW_KEY_SHARE);
 	for (size_t i = 0; i < next->n_writes; i++)
-		want_write(&w, &next->writes[i]);
-	if (!w.several || w.bytes > BYTES_MAX ||
+		if (next->lookup)
+			want_key(&w, next->writes[i].table, next->writes[i].key,
+			    next->lookup->lock.strength);
+		else
+			want_write(&w, &next->writes[i]);
+	if (!overlap && w.n && next->n_writes)
+		overlap = gw_new_parent_early_probe(s, a, o, next->writes);
+	if (!w.n || (!w.several && !overlap) || w.bytes > BYTES_MAX ||
 	    !gw_has_level(s, CL_FEATURE_LOCKING_READS))
 		return;
-	ask(&w, a);
+	ask(&w, a, overlap);
 }

@@ -8,7 +8,7 @@
 #include "gateway/worker/stmt.h"
 #include "sql/constraint/ahead.h"
 
-/* As gw_source_new, for a statement in a block. A locking `get` needs no
+/* As gw_source_new, for an atomic statement. A locking `get` needs no
  * request if the transaction has the locks and knows the rows. */
 struct sql_source *gw_ahead_source(struct arena *a, struct gw_stmt *s);
 /* Its `get`, and whether that would need no request. */

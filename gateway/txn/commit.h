@@ -41,6 +41,7 @@ struct gw_commit {
 	bool moved;
 	uint32_t entry_tables; /* `view` has the rows of those with lower ids */
 	uint64_t sent_seq; /* gw_commit_share leaves out the changes up to it */
+	struct gw_early_watch *watches; /* kv/watch.h; may be NULL */
 };
 
 /* Shares the write set out over the groups that the newest catalog names, in

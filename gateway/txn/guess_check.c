@@ -52,7 +52,7 @@ points_of(struct arena *a, struct gw_guess_row *const *rows, uint32_t n)
 
 	for (uint32_t i = 0; i < n; i++)
 		points[i] = (struct gw_point){rows[i]->table, rows[i]->key,
-		    rows[i]->use.lock, STR_NONE, 0};
+		    rows[i]->use.lock, STR_NONE, 0, false};
 	return points;
 }
 
@@ -64,7 +64,7 @@ gw_guess_fetch_rows(
 	struct gw_stmt s = stmt_for(g, g->fixed);
 
 	g->state.round_trips++;
-	if (!gw_points_read(&s, g->arena, points, n))
+	if (!gw_points_read(&s, g->arena, points, n, NULL))
 		return false;
 	for (uint32_t i = 0; i < n; i++) {
 		rows[i]->known = true;
@@ -357,7 +357,7 @@ take_locks(struct gw_guesses *g)
 	g->locked = points_of(g->arena, x.rows, x.n_rows);
 	g->n_locked = x.n_rows;
 	g->state.round_trips++;
-	if (!gw_points_lock(&s, g->arena, g->locked, g->n_locked))
+	if (!gw_points_lock(&s, g->arena, g->locked, g->n_locked, NULL))
 		return GW_GUESSES_FAILED;
 	return rows_hold(g, x.rows, g->locked, g->n_locked) ||
 		       mutate("guess_locked_unchecked")
@@ -382,7 +382,7 @@ read_again(struct gw_guesses *g, struct gw_stmt *s, const struct selection *x)
 		struct gw_point *now = points_of(g->arena, x->rows, x->n_rows);
 
 		g->state.round_trips++;
-		if (!gw_points_read(s, g->arena, now, x->n_rows))
+		if (!gw_points_read(s, g->arena, now, x->n_rows, NULL))
 			return GW_GUESSES_FAILED;
 		if (!rows_hold(g, x->rows, now, x->n_rows))
 			return GW_GUESSED_WRONG;

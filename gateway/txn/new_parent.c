@@ -4,6 +4,7 @@
 #include "expr/table.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/worker/worker.h"
+#include "sql/constraint/ahead.h"
 
 /* Whether the foreign key holds at all times, and its columns form the parent's
  * primary key and a proper prefix of the child's. */
@@ -50,10 +51,8 @@ is_new(const struct gw_overlay *o, struct arena *a,
 	       (c->cond == GW_IF_ABSENT || c->cond == GW_IF_STILL_ABSENT);
 }
 
-/* Returns how many columns of w's key are a new parent's, or 0. The
- * transaction's first row in the table is locked all the same, so that it waits
- * for table locks, and they wait for it. A speculative pass locks all its rows
- * in one round trip anyway. */
+/* Returns how many columns of w's key are a new parent's, or 0. A speculative
+ * pass locks all its rows in one round trip anyway. */
 static uint32_t
 parent_columns(const struct gw_stmt *s, struct arena *a,
     const struct gw_overlay *o, const struct sql_write *w)
@@ -62,8 +61,7 @@ parent_columns(const struct gw_stmt *s, struct arena *a,
 	const struct cl_foreign *f;
 
 	if (!s->locks || s->ops->guesses || w->kind != SQL_INSERT ||
-	    w->looked || w->upsert || !w->whole || t->index || t->open ||
-	    !gw_rowlocks_writes_table(s->locks, t->id))
+	    w->looked || w->upsert || !w->whole || t->index || t->open)
 		return 0;
 	for (size_t at = 0; (f = cl_foreign_of(s->catalog, t->id, &at));)
 		if (gw_overlay_table(o, f->parent) &&
@@ -100,6 +98,58 @@ has_rows(struct sql_source *cluster, struct arena *a, const struct cl_table *t,
 	return e;
 }
 
+static uint32_t *
+sibling_slot(struct gw_worker *w, uint32_t table)
+{
+	return &w->sibling_tables[table % (sizeof w->sibling_tables /
+					      sizeof *w->sibling_tables)];
+}
+
+struct early_probe {
+	struct sql_overlap overlap;
+	struct gw_stmt stmt;
+	struct arena *arena;
+	const struct cl_table *table;
+	struct str prefix;
+	uint32_t n_columns;
+};
+
+/* After a failure, the second child searches again. */
+static bool
+run_early_probe(struct sql_overlap *o)
+{
+	struct early_probe *p = CONTAINER(o, struct early_probe, overlap);
+	struct gw_stmt *s = &p->stmt;
+	bool found;
+
+	s->lock_timeout_us = 1;
+	s->snapshot = NULL;
+	if (!has_rows(gw_source_new(p->arena, s), p->arena, p->table, p->prefix,
+		p->n_columns, &found))
+		gw_rowlocks_note_prefix(s->locks, p->table->id, p->prefix,
+		    found ? GW_PREFIX_USED : GW_PREFIX_EMPTY);
+	return true;
+}
+
+struct sql_overlap *
+gw_new_parent_early_probe(const struct gw_stmt *s, struct arena *a,
+    const struct gw_overlay *o, const struct sql_write *w)
+{
+	uint32_t id = w->table->id, *slot = sibling_slot(s->worker, id);
+	uint32_t n = *slot == id ? parent_columns(s, a, o, w) : 0;
+	struct early_probe *p;
+
+	if (!n)
+		return NULL;
+	p = NEW(a, struct early_probe);
+	*p = (struct early_probe){{run_early_probe}, *s, a, w->table,
+	    key_prefix(a, w->table, n, w), n};
+	if (gw_rowlocks_prefix(s->locks, id, p->prefix) != GW_PREFIX_UNKNOWN)
+		return NULL;
+	*slot = 0;
+	return &p->overlap;
+}
+
 /* A parent's first child is locked as usual, because it may be the only one. */
 struct err *
 gw_new_parent_probe(
@@ -114,9 +164,11 @@ gw_new_parent_probe(
 	if (!n || s->worker->conf->no_shortcuts)
 		return NULL;
 	prefix = key_prefix(a, w->table, n, w);
-	if (gw_rowlocks_prefix(s->locks, id, prefix) != GW_PREFIX_UNKNOWN ||
-	    !gw_overlay_count(gw_overlay_now(os->overlay), id, prefix,
+	if (!gw_overlay_count(gw_overlay_now(os->overlay), id, prefix,
 		cl_key_after_prefix(a, prefix)))
+		return NULL;
+	*sibling_slot(s->worker, id) = id;
+	if (gw_rowlocks_prefix(s->locks, id, prefix) != GW_PREFIX_UNKNOWN)
 		return NULL;
 	TRY(has_rows(os->cluster, a, w->table, prefix, n, &found));
 	gw_rowlocks_note_prefix(
@@ -130,6 +182,9 @@ gw_is_below_new_parent(const struct gw_stmt *s, struct arena *a,
 {
 	uint32_t n = parent_columns(s, a, o, w);
 
-	return n && gw_rowlocks_prefix(s->locks, w->table->id,
-			key_prefix(a, w->table, n, w)) == GW_PREFIX_EMPTY;
+	/* The transaction's first row in the table is locked all the same, so
+	 * that it waits for table locks, and they wait for it. */
+	return n && gw_rowlocks_writes_table(s->locks, w->table->id) &&
+	       gw_rowlocks_prefix(s->locks, w->table->id,
+		   key_prefix(a, w->table, n, w)) == GW_PREFIX_EMPTY;
 }

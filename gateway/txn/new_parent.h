@@ -15,4 +15,9 @@ struct err *gw_new_parent_probe(
 bool gw_is_below_new_parent(const struct gw_stmt *s, struct arena *a,
     const struct gw_overlay *o, const struct sql_write *w);
 
+/* Returns the same search as work to overlap with w's lock request, if w is a
+ * new parent's first child and more are likely. Otherwise returns NULL. */
+struct sql_overlap *gw_new_parent_early_probe(const struct gw_stmt *s,
+    struct arena *a, const struct gw_overlay *o, const struct sql_write *w);
+
 #endif

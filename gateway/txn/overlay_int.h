@@ -24,6 +24,7 @@ struct gw_overlay_source {
 	bool assumes, has_assumed;
 	bool relied;      /* on the version of a row that it has locked */
 	uint64_t follows; /* gw_overlay_follows when the statement began */
+	struct gw_early_watch *watches; /* for its own commit; may be NULL */
 };
 
 static inline bool

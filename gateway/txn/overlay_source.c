@@ -12,6 +12,7 @@
 #include "expr/pushdown/program.h"
 #include "gateway/kv/change_row.h"
 #include "gateway/kv/commit_path.h"
+#include "gateway/kv/early_rows.h"
 #include "gateway/kv/retained.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_network.h"
@@ -905,6 +906,15 @@ overlay_ahead(
 
 	if (os->src.stmt->worker->conf->no_shortcuts)
 		return;
+	for (uint32_t i = 0; i < next->n_reads; i++)
+		if (gw_overlay_any(os->overlay, next->reads[i].table->id,
+			next->reads[i].key))
+			return;
+	if (next->lookup && gw_overlay_get(os->overlay, next->writes->table->id,
+				next->writes->key))
+		return;
+	if (!os->src.stmt->ops->guesses && !os->rules.pins)
+		gw_early_rows_announce(os->cluster, a, next);
 	os->assumes = may_assume(os, next);
 	os->has_assumed |= os->assumes;
 	if (os->rules.applied == GW_AT_COMMIT && !os->src.stmt->ops->guesses)
@@ -1067,9 +1077,9 @@ gw_overlay_source_new(struct arena *a, struct gw_stmt *s, struct gw_overlay *o,
 	struct gw_overlay_source *os = NEW(a, struct gw_overlay_source);
 	struct gw_large_seen *seen = NEW(a, struct gw_large_seen);
 
-	if (rules->applied != GW_AT_COMMIT)
+	if (rules->applied == GW_BATCH_BY_BATCH)
 		os->cluster = gw_source_new(a, s);
-	else if (s->ops->guesses)
+	else if (rules->applied == GW_AT_COMMIT && s->ops->guesses)
 		os->cluster = gw_guess_source(a, s);
 	else
 		os->cluster = gw_ahead_source(a, s);

@@ -8,6 +8,7 @@
 #include "expr/large.h"
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/source_large.h"
+#include "gateway/kv/watch.h"
 #include "gateway/kv/xmin.h"
 #include "gateway/lock/registration.h"
 #include "gateway/lock/rowlocks.h"
@@ -980,6 +981,8 @@ apply(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 	do {
 		e = gw_commit_parts(os->src.stmt, own, os->env,
 		    gw_overlay_now(os->overlay), &c);
+		c.watches = os->watches;
+		os->watches = NULL;
 		if (!e)
 			e = gw_commit_statement(os->src.stmt, own, &c, &lost);
 	} while (!e && c.moved);
@@ -1150,6 +1153,8 @@ write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n,
 		return NULL;
 	if (last)
 		return apply(os, a, w, n);
+	if (!os->src.stmt->locks && !s->bit_by_bit)
+		gw_watch_early(os->src.stmt, os->src.arena, w, n, &os->watches);
 	os->wrote = os->wrote || n;
 	return NULL;
 }

@@ -109,6 +109,9 @@ struct gw_worker {
 	uint64_t options_generation, stored_hash, stored_changes;
 	struct gw_worker_uses *uses; /* lock/uses.c; NULL at first */
 	struct gw_committed_keys *committed_keys; /* txn/doomed.h */
+	struct gw_forecasts *forecasts;           /* sequence/forecast.h */
+	/* Tables whose last new parent got several rows (txn/new_parent.c). */
+	uint32_t sibling_tables[64];
 };
 
 /* `conf` must outlive the worker. Starts following the catalog. */

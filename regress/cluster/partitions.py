@@ -343,11 +343,12 @@ def a_lock_on_the_parent_covers_its_partitions():
 
 
 def traced(cur, sql):
-    """Returns the kinds of the statement's requests, apart from refused ones."""
+    """Returns the kinds of the statement's requests, without refusals and statistics."""
     cur.connection.notices = deque()
     cur.execute("set skaidb.trace = on")
     cur.execute(sql)
-    return [line.split()[2] for line in cur.connection.notices if "refused" not in line]
+    return [line.split()[2] for line in cur.connection.notices
+            if "refused" not in line and "trace: send " not in line]
 
 
 @claim

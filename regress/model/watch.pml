@@ -13,6 +13,9 @@
 
 #define CHILDREN 2
 #define TERMS    3
+#ifndef PREPARED
+#define PREPARED 0 /* 1: the delete is a part of a two-phase commit */
+#endif
 
 bit parent = 1;
 byte children;
@@ -25,6 +28,8 @@ byte queued;   /* children that wait for the key lock, or have it */
 byte shared;   /* children that have it */
 byte appended; /* their entries that are not applied yet */
 bit exclusive;
+
+bit prepared; /* in the log */
 
 inline relies()
 {
@@ -110,10 +115,17 @@ again:
 	};
 	atomic {
 		if
-		:: begun == term && holds -> parent = 0
+		:: begun == term && holds -> parent = PREPARED; prepared = PREPARED
 		:: else
 		fi;
-		exclusive = 0
+		exclusive = prepared
+	};
+	atomic {
+		if
+		:: prepared -> parent = 0
+		:: true
+		fi;
+		prepared = 0; exclusive = 0
 	};
 	if
 	:: parent && serial < 2 -> goto again
@@ -131,7 +143,12 @@ active proctype elections()
 		:: appended -> appended--
 		:: !appended -> break
 		od;
-		serial = 0; mark = 0; queued = 0; shared = 0; exclusive = 0
+		serial = 0; mark = 0; queued = 0; shared = 0;
+#ifdef PART_UNLOCKED
+		exclusive = 0
+#else
+		exclusive = prepared
+#endif
 	}
 	od
 }

@@ -104,9 +104,18 @@ draw(struct client *c, enum which w, const char *sql)
 }
 
 static void
-insert(struct client *c, unsigned n)
+note_row(struct client *c, uint64_t key)
 {
 	struct sequences *s = sequences_of(c->run);
+
+	s->rows = arena_more(sim_arena(c->run->sim), s->rows, s->n_rows,
+	    &s->cap_rows, sizeof *s->rows);
+	s->rows[s->n_rows++] = key;
+}
+
+static void
+insert(struct client *c, unsigned n)
+{
 	struct sim_pg_result r;
 	uint64_t started, value;
 
@@ -125,9 +134,7 @@ insert(struct client *c, unsigned n)
 	for (uint32_t i = 0; i < r.n_rows; i++) {
 		if (!given(c, SERIAL, sim_pg_value(&r, i, 0), &value))
 			return;
-		s->rows = arena_more(sim_arena(c->run->sim), s->rows, s->n_rows,
-		    &s->cap_rows, sizeof *s->rows);
-		s->rows[s->n_rows++] = value;
+		note_row(c, value);
 	}
 }
 
@@ -242,4 +249,86 @@ const struct scenario scenario_sequence = {
     .setup = sequence_setup,
     .work = sequence_work,
     .check = sequence_check,
+};
+
+/* ---- keys that are locked while their values are drawn ---- */
+
+/* Leaves the block open if it returns true. */
+static bool
+begin_and_insert(struct client *c, uint64_t *key)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	note_floors(c);
+	if (client_query(c, &r, &started, "BEGIN ISOLATION LEVEL %s",
+		rng_below(&c->rng, 2) ? "SERIALIZABLE" : "READ COMMITTED") &&
+	    client_went_well(c, &r) &&
+	    client_in_block(c, c->connects, &r,
+		"INSERT INTO q (v) VALUES (1) RETURNING id")) {
+		client_expect_fair(c, &r);
+		if (r.status == SIM_PG_OK)
+			return given(c, SERIAL, sim_pg_value(&r, 0, 0), key);
+	}
+	client_leave(c);
+	return false;
+}
+
+/* One client draws rarely and elsewhere, so most predictions are right. */
+static void
+predicted_work(struct client *c)
+{
+	struct sim_pg_result r;
+	uint64_t key;
+
+	c->by_gateway = c->index == 1 ? 2 : 1;
+	if (begin_and_insert(c, &key) &&
+	    client_in_block(c, c->connects, &r, "COMMIT") &&
+	    client_went_well(c, &r))
+		note_row(c, key);
+	if (c->index == 1)
+		client_sleep(c, SECOND);
+}
+
+/* A session that has drawn the predicted value can insert it while the
+ * predicting transaction is open. */
+static void
+predicted_check(struct client *c)
+{
+	struct sim_pg_result r;
+	uint64_t started, key, taken;
+	struct client other;
+
+	client_leave(c);
+	other = *c;
+	c->by_gateway = 1;
+	other.by_gateway = 2;
+	for (int i = 0; i < 50; i++)
+		draw(c, SERIAL, "SELECT nextval('q_id_seq')");
+	if (rows_are_there(c) &&
+	    client_insist(&other, &r, "SELECT nextval('q_id_seq')") &&
+	    str_number(sim_pg_value(&r, 0, 0), &taken) &&
+	    begin_and_insert(c, &key) &&
+	    client_query(&other, &r, &started,
+		"SET lock_timeout = '1s'; INSERT INTO q VALUES (%" PRIu64 ")",
+		taken) &&
+	    strcmp(r.sqlstate, ERRCODE_LOCK_NOT_AVAILABLE) == 0)
+		run_fail(c->run,
+		    "the predicted key %" PRIu64 " is still locked", taken);
+	client_leave(&other);
+	client_leave(c);
+}
+
+const struct scenario scenario_predicted_keys = {
+    .name = "predicted_keys",
+    .claim = "a wrong prediction of a serial key changes no value and leaves "
+	     "no lock",
+    .clients = 4,
+    .gateways = 2,
+    .faults_not = CHAOS_APART,
+    .think_us = 30000,
+    .setup = sequence_setup,
+    .work = predicted_work,
+    .check = predicted_check,
+    .upgrades = true,
 };

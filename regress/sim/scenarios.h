@@ -78,6 +78,7 @@ extern const struct scenario scenario_witness_crash;
 extern const struct scenario scenario_notify;
 extern const struct scenario scenario_definitions;
 extern const struct scenario scenario_sequence;
+extern const struct scenario scenario_predicted_keys;
 extern const struct scenario scenario_family, scenario_key_lease;
 extern const struct scenario scenario_deferred;
 extern const struct scenario scenario_finalize;

@@ -11,6 +11,12 @@ struct sql_parent {
 	struct str key;
 };
 
+/* Work that runs while requests are in flight. It may yield, but must not wait
+ * for another transaction. False means that the requests had the wrong keys. */
+struct sql_overlap {
+	bool (*run)(struct sql_overlap *o);
+};
+
 struct sql_ahead {
 	const struct sql_write *writes; /* of the next `write` or `finish` */
 	size_t n_writes;
@@ -21,6 +27,16 @@ struct sql_ahead {
 	 * a new hint. So the source may report the parents as found, and leave
 	 * the check to its commit. */
 	bool retries;
+	/* If set, the keys of the writes are predicted, and this confirms them.
+	 * The source runs it at most once, and only beside its own requests. */
+	struct sql_overlap *confirm;
+	/* With `confirm`: ON CONFLICT looks up the only write's key in this
+	 * way. */
+	const struct sql_get_req *lookup;
+	/* Instead of all the above: rows that a query reads from its snapshot.
+	 */
+	const struct sql_parent *reads;
+	uint32_t n_reads;
 };
 
 #endif

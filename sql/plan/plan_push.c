@@ -5,6 +5,7 @@
 #include "sql/plan/append.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/plan_vector.h"
+#include "sql/plan/point.h"
 #include "sql/plan/repartition.h"
 #include "sql/plan/union_groups.h"
 #include "sql/routine/effects.h"
@@ -181,6 +182,7 @@ plan_join(struct sql_exec *x, const struct sql_query *q,
 	/* A join at the gateway can stop early. */
 	bool stops = (q->limit || q->demand) && !q->grouped && !q->n_sort;
 
+	sql_announce_points(x);
 	sql_begin_from(x, q, &c.planning, &c.part);
 	TRY(sql_best_path(&c.planning, &c.part, &c.path));
 	c.planning.sent = sql_columns_sent(&c.planning, &c.part, c.path);

@@ -2,6 +2,7 @@
 
 #include "expr/scalar/integer.h"
 #include "expr/table.h"
+#include "sql/constraint/ahead.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/scan.h"
@@ -257,4 +258,42 @@ sql_plan_point(struct sql_exec *x, const struct sql_query *q, struct val *flat,
 		    &(struct sql_bounds){p->items->table, key, .n_keys = 1}));
 	*out = sql_point_scan_plan(x, q, key, flat);
 	return NULL;
+}
+
+static bool
+is_inner(const struct sql_join_node *j)
+{
+	return j->kind == SQL_FROM_REL ||
+	       (j->kind == SQL_FROM_INNER && is_inner(j->left) &&
+		   is_inner(j->right));
+}
+
+bool
+sql_is_point_join(const struct sql_exec *x)
+{
+	const struct sql_points *p = x->plan ? x->plan->points : NULL;
+
+	return p && p->n > 1 && p->complete && !x->plan->change && !x->parent &&
+	       !x->trial && !x->env->disabled && is_inner(p->query->from);
+}
+
+void
+sql_announce_points(struct sql_exec *x)
+{
+	const struct sql_points *p = x->plan->points;
+	struct sql_parent reads[RELS_MAX];
+	struct ex_ctx ctx;
+
+	if (!sql_is_point_join(x) || !x->src || !x->src->ops->ahead)
+		return;
+	ctx = sql_ctx(x, x->arena, NULL, 0);
+	for (uint32_t i = 0; i < p->n; i++) {
+		reads[i].table = p->items[i].table;
+		if (p->query->rels[i]->lock ||
+		    cl_id_is_temp(reads[i].table->id) ||
+		    !sql_point_key(&ctx, &p->items[i], &reads[i].key))
+			return;
+	}
+	x->src->ops->ahead(x->src, x->arena,
+	    &(struct sql_ahead){.reads = reads, .n_reads = p->n});
 }

@@ -41,4 +41,10 @@ bool sql_point_key(
 struct err *sql_plan_point(struct sql_exec *x, const struct sql_query *q,
     struct val *flat, struct sql_plan_node **out);
 
+/* Whether the statement is an inner join that names one row of each table. Its
+ * plan does not depend on the sizes of the tables. */
+bool sql_is_point_join(const struct sql_exec *x);
+/* Lets the source read the rows of such a join together. */
+void sql_announce_points(struct sql_exec *x);
+
 #endif

@@ -8,6 +8,7 @@
 #include "sql/partition/tree.h"
 #include "sql/plan/conceal.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/point.h"
 
 #define ROWS_UNKNOWN     1000.0 /* the source has no row counts */
 #define DISTINCT_DEFAULT 200.0
@@ -71,7 +72,7 @@ sql_table_rows(struct sql_exec *x, const struct cl_table *t)
 	double rows = 0;
 	size_t at = 0;
 
-	if (!x->src || !x->src->ops->table_rows)
+	if (!x->src || !x->src->ops->table_rows || sql_is_point_join(x))
 		return ROWS_UNKNOWN;
 	if (cl_is_hierarchy(t))
 		return hierarchy_rows(x, t);

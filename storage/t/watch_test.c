@@ -175,6 +175,11 @@ lock_all_body(struct rig *r)
 	struct node_rig *nr = start(r);
 	struct cl_rows out;
 
+	/* With CL_LOCK_IF_ABSENT; only the first key has a row. */
+	CHECK(!lock_all(nr, 'd', STR("\x83\3"), &out));
+	CHECK(out.reason == CL_REFUSE_LOCKED && !st_rowlocks_count(nr->node));
+	CHECK(!lock_all(nr, 'e', STR("\0\x83"), &out) && !out.reason);
+	CHECK(st_rowlocks_committed(nr->node, (uint8_t[16]){'e'}, 'e'));
 	CHECK(!lock_all(nr, 'a', STR("\0\3"), &out) && !out.reason);
 	CHECK(
 	    out.n_rows == 2 && out.rows[0].value.len && !out.rows[1].value.len);

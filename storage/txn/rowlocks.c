@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/feature.h"
 #include "cluster/key.h"
+#include "cluster/locks.h"
 #include "storage/raft/serving.h"
 #include "storage/read/read.h"
 #include "storage/txn/deadlock.h"
@@ -986,7 +987,19 @@ st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
 static enum cl_row_lock
 strength_at(const struct cl_lock_all *m, uint32_t i)
 {
-	return (enum cl_row_lock)(uint8_t)m->strengths.p[i];
+	return (enum cl_row_lock)(
+	    (uint8_t)m->strengths.p[i] & ~CL_LOCK_IF_ABSENT);
+}
+
+/* Turns the reply into a refusal if it has a row that must be absent. */
+static void
+refuse_present(const struct cl_lock_all *m, struct cl_rows *out)
+{
+	for (uint32_t i = 0; !out->reason && i < m->n_points; i++)
+		if ((uint8_t)m->strengths.p[i] & CL_LOCK_IF_ABSENT &&
+		    (i >= out->n_rows || out->rows[i].value.len) &&
+		    !mutate("predicted_row_locked"))
+			*out = (struct cl_rows){.reason = CL_REFUSE_LOCKED};
 }
 
 static bool
@@ -1035,26 +1048,36 @@ st_lock_all_serve(struct st_node *n, struct arena *a,
 	struct err *e = NULL;
 	struct st_holder *h;
 	struct st_granting granting;
+	char *strengths = NEW_N(a, char, m->n_points + 1);
 	uint32_t n_held = 0;
 	bool escalates;
 
 	memset(out, 0, sizeof *out);
 	if (m->session.len != 16 || !m->age || m->strengths.len != m->n_points)
 		return malformed(a);
-	for (uint32_t i = 0; i < m->n_points; i++)
+	for (uint32_t i = 0; i < m->n_points; i++) {
 		if (strength_at(m, i) > CL_ROW_UPDATE)
 			return malformed(a);
+		strengths[i] = (char)strength_at(m, i);
+	}
 	TRY(check_leading(n, a, &all, catalog, deadline_us, out));
+	/* SKIP LOCKED would notice even a brief lock on another session's row.
+	 */
+	if (!out->reason &&
+	    !str_eq(m->strengths, str_of(strengths, m->n_points))) {
+		TRY(only_read(n, a, &all, catalog, deadline_us, out));
+		refuse_present(m, out);
+	}
 	if (out->reason)
 		return NULL;
-	out->reason = CL_REFUSE_LOCKED;
+	*out = (struct cl_rows){.reason = CL_REFUSE_LOCKED};
 	h = st_holder_enter(n, (const uint8_t *)m->session.p, m->age);
 	if (!h)
 		return NULL;
 	end_reservation(n, h);
 	escalates = must_escalate(n, h, &all);
 	granting = granting_of(n, a, h, &all);
-	granting.strengths = m->strengths.p;
+	granting.strengths = strengths;
 	if (all_free(n, h, m) && !st_drain_refuses_locks(n, h, NULL, &all)) {
 		for (uint32_t at = 0; at < m->n_points;)
 			held[n_held++] = take_alike(
@@ -1062,6 +1085,8 @@ st_lock_all_serve(struct st_node *n, struct arena *a,
 		if (!settle_rows(&granting, a, deadline_us))
 			e = only_read(n, a, &all, catalog, deadline_us, out);
 	}
+	if (!e)
+		refuse_present(m, out);
 	/* A key range would not do for FOR UPDATE, which may be among them. */
 	if (!e && !out->reason && escalates &&
 	    !st_has_hash_room(n, m->n_points))

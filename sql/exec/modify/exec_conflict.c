@@ -128,17 +128,27 @@ sets_key(const struct sql_batch *b)
 	return false;
 }
 
-static struct err *
-find_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t n)
+struct sql_get_req
+sql_conflict_lookup(const struct sql_batch *b)
 {
-	struct sql_edit **met = NEW_N(b->arena, struct sql_edit *, n + 1);
 	struct sql_get_req locking = to_update;
-	uint32_t k = 0;
 
+	if (b->ch->conflict != SQL_DO_UPDATE)
+		return to_see;
 	if (sets_key(b))
 		locking.lock.strength = SQL_ROW_UPDATE;
 	/* No write would wait for a row that WHERE or a trigger rejects. */
 	locking.lock.always = b->where || sql_fires_before_row(b->on_update);
+	return locking;
+}
+
+static struct err *
+find_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t n)
+{
+	struct sql_edit **met = NEW_N(b->arena, struct sql_edit *, n + 1);
+	struct sql_get_req locking = sql_conflict_lookup(b);
+	uint32_t k = 0;
+
 	if (b->ch->conflict == SQL_DO_UPDATE)
 		return sql_find_met(b->x, b->table, b->arena, es, n, &locking);
 	TRY(sql_find_met(b->x, b->table, b->arena, es, n, &to_see));

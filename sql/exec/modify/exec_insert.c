@@ -401,7 +401,7 @@ reserve(struct sql_batch *b, uint32_t column)
 
 /* Rows keep their order, and so do the values they get. */
 static struct err *
-add_waiting(struct sql_batch *b)
+add_waiting(struct sql_batch *b, bool last)
 {
 	struct ex_ctx ctx = sql_ctx(b->x, b->late_arena, NULL, 0);
 	uint32_t n = b->n_waiting;
@@ -409,6 +409,8 @@ add_waiting(struct sql_batch *b)
 	for (uint32_t i = 0; n && i < b->table->n_columns; i++)
 		if (b->late[i])
 			TRY(reserve(b, i));
+	if (last)
+		TRY(sql_draw_ahead(b));
 	b->adding_waiting = true;
 	for (uint32_t r = 0; r < n; r++) {
 		struct val *vals = b->waiting[r];
@@ -453,7 +455,7 @@ wait_row(struct sql_batch *b, const struct val *vals)
 		b->x->batched = true;
 		return NULL;
 	}
-	return add_waiting(b);
+	return add_waiting(b, false);
 }
 
 struct err *
@@ -467,7 +469,7 @@ struct err *
 sql_batch_write(struct sql_batch *b)
 {
 	if (b->late)
-		TRY(add_waiting(b));
+		TRY(add_waiting(b, false));
 	return write_batch(b, false);
 }
 
@@ -481,7 +483,7 @@ sql_batch_go_stepwise(struct sql_batch *b)
 	b->keys = map_new(b->arena);
 	b->x->src->stepwise = true;
 	b->x->batched = false;
-	return b->late && !b->adding_waiting ? add_waiting(b) : NULL;
+	return b->late && !b->adding_waiting ? add_waiting(b, false) : NULL;
 }
 
 struct err *
@@ -489,7 +491,7 @@ sql_batch_flush(struct sql_batch *b)
 {
 	TRY(sql_batch_begin(b));
 	if (b->late)
-		TRY(add_waiting(b));
+		TRY(add_waiting(b, true));
 	TRY(write_batch(b, sql_change_ends_writes(b->x)));
 	TRY(sql_fire_after_statement(b->on_update));
 	return sql_fire_after_statement(b->on_insert);

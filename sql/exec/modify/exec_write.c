@@ -472,6 +472,30 @@ sql_ties_of(
 	return NULL;
 }
 
+bool
+sql_foresee_writes(struct sql_exec *x, const struct cl_table *t,
+    struct arena *a, struct sql_edit *const *es, uint32_t n, bool last,
+    struct sql_ahead *out)
+{
+	struct writing wr = {.x = x, .table = t, .arena = a};
+	struct sql_changed *c;
+
+	if (changed_of(x, t, &c) || c->computed)
+		return false;
+	wr.unique = c->unique;
+	wr.ties = c->ties;
+	for (; wr.edit < n; wr.edit++)
+		if (add_edit(&wr, es[wr.edit],
+			&(struct sql_unique_row){.key = es[wr.edit]->key}))
+			return false;
+	gather(&wr);
+	out->writes = wr.all.w;
+	out->n_writes = wr.all.n;
+	if (last && wr.ties)
+		(void)sql_ties_parents(wr.ties, a, es, n, out);
+	return true;
+}
+
 static struct err *
 note_done(struct writing *wr, struct sql_edit *const *es, uint32_t n)
 {

@@ -63,6 +63,22 @@ struct err *sql_any_written(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct sql_edit *const *es, uint32_t n, bool fresh,
     bool *out);
 
+struct sql_ahead;
+/* Fills in the writes that these new rows would cause, and with `last` their
+ * parents. Returns false if those cannot be computed without side effects. */
+bool sql_foresee_writes(struct sql_exec *x, const struct cl_table *t,
+    struct arena *a, struct sql_edit *const *es, uint32_t n, bool last,
+    struct sql_ahead *out);
+
+/* ---- exec_conflict.c ---- */
+/* Returns how ON CONFLICT first looks up the keys of the batch. */
+struct sql_get_req sql_conflict_lookup(const struct sql_batch *b);
+
+/* ---- draw_ahead.c ---- */
+/* May draw the reserved sequence values of the waiting rows, which must get
+ * their defaults next. Fails only as nextval would. */
+struct err *sql_draw_ahead(struct sql_batch *b);
+
 /* ---- exec_change.c, exec_insert.c ---- */
 /* Finds the triggers of a batch. Call it before sql_batch_defaults. */
 struct err *sql_batch_triggers(struct sql_batch *b);

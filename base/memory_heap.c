@@ -63,6 +63,16 @@ memory_heap_purge(void)
 		(void)control(heap, "purge", NULL, NULL, 0);
 }
 
+void
+memory_heap_drop_thread_cache(void)
+{
+	bool enabled = false;
+
+	if (mallctl)
+		(void)mallctl("thread.tcache.enabled", NULL, NULL, &enabled,
+		    sizeof enabled);
+}
+
 /* The block is never touched, and its heap has no means to unmap it. */
 void
 memory_heap_set_aside(size_t bytes)
@@ -105,6 +115,11 @@ memory_heap_borrow(size_t bytes, size_t alignment)
 
 void
 memory_heap_purge(void)
+{
+}
+
+void
+memory_heap_drop_thread_cache(void)
 {
 }
 

@@ -10,6 +10,8 @@
 void *memory_heap_borrow(size_t bytes, size_t alignment);
 /* Returns free pages to the system. */
 void memory_heap_purge(void);
+/* The calling thread keeps no freed blocks for itself from now on. */
+void memory_heap_drop_thread_cache(void);
 
 /* Sets address space aside, once, that only memory_heap_draw uses. A block
  * returns there when it is freed. */

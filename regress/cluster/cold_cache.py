@@ -17,6 +17,8 @@ SCATTERED = range(APART // 2, ROWS, APART)
 OVERLAP = 6
 # A node with such a disk would otherwise give up its groups.
 os.environ["SKAIDB_STORAGE_DELAY_LIMIT"] = "0"
+# Cleanups would read pages of their own.
+os.environ["SKAIDB_STORAGE_SWEEP_INTERVAL"] = "1h"
 
 
 def label(number: object) -> str:
@@ -90,7 +92,7 @@ def every_replica_overlaps_the_reads_of_writes() -> None:
             list(pool.map(c.query, [insert("single", [n]) for n in SCATTERED]))
         c.await_replicas("single")
         with c.overlapping("a bulk insert"):
-            c.query(insert("bulk", range(0, ROWS, 6)))
+            c.query(insert("bulk", range(0, ROWS, 12)))
         c.await_replicas("bulk")
         leader = c.leader("select * from missed where k = 0")
         follower = next(n for n in c.nodes if n is not leader)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
+#include "base/memory_heap.h"
 #include "base/metrics.h"
 #include "base/world_real.h"
 #include "storage/engine/engine_wt_int.h"
@@ -171,6 +172,8 @@ reader_main(void *arg)
 	struct wt_kv kv = {.session = NULL};
 	struct request q = {.job = NULL};
 
+	/* Each of the many threads would hoard blocks of every page size. */
+	memory_heap_drop_thread_cache();
 	pthread_mutex_lock(&r->lock);
 	p->starting--;
 	while (take(p, &q)) {

@@ -71,11 +71,12 @@ def the_trace_has_the_requests_of_background_fibers() -> None:
 
 @claim
 def an_insert_locks_once_and_while_it_draws() -> None:
-    with session("""
+    schema = """
         create table maker (id int primary key);
         create table toy (id int generated always as identity primary key,
                           maker int references maker, code float8 unique);
-        insert into maker values (1)""") as cur:
+        insert into maker values (1)"""
+    with session(schema) as cur:
         for level in LEVELS:
             for rows in "(1, random())", "(1, random()), (1, random())":
                 insert = f"insert into toy (maker, code) values {rows} returning id"
@@ -85,13 +86,15 @@ def an_insert_locks_once_and_while_it_draws() -> None:
 
 @claim
 def a_trigger_locks_while_it_draws() -> None:
-    with session("""
+    schema = """
         create table page (id int primary key, n int);
         create table edit (id bigserial primary key, was int);
         create function log_edit() returns trigger language plpgsql as
             $$ begin insert into edit (was) values (old.n); return null; end $$;
-        create trigger log after update on page for each row execute function log_edit();
-        insert into page values (1, 0)""") as cur:
+        create trigger log after update on page
+            for each row execute function log_edit();
+        insert into page values (1, 0)"""
+    with session(schema) as cur:
         sends(cur, "update page set n = {n} where id = 1", LOCK, LOCK, DRAW, COMMIT)
 
 
@@ -144,9 +147,10 @@ def a_wrong_prediction_changes_no_value_error_or_wait() -> None:
 
 @claim
 def a_row_is_locked_once() -> None:
-    with session("""
+    schema = """
         create table task (id int primary key, n int);
-        insert into task values (1, 0), (2, 0)""") as cur:
+        insert into task values (1, 0), (2, 0)"""
+    with session(schema) as cur:
         first = "select id from task order by id limit 1 for update skip locked"
         pop = f"update task set n = n + 1 where id = ({first})"
         for sql in pop, *(f"begin isolation level {x}; {pop}; commit" for x in LEVELS):
@@ -155,10 +159,11 @@ def a_row_is_locked_once() -> None:
 
 @claim
 def a_locked_row_that_is_newer_than_the_snapshot_is_a_conflict() -> None:
-    with session("""
+    schema = """
         create table seat (id int primary key, n int);
         create table guest (seat int references seat);
-        insert into seat values (1, 0)""") as cur:
+        insert into seat values (1, 0)"""
+    with session(schema) as cur:
         cur.execute("begin isolation level repeatable read; select from guest")
         cluster.query("update seat set n = 1")
         cur.execute("insert into guest values (1)")
@@ -167,10 +172,11 @@ def a_locked_row_that_is_newer_than_the_snapshot_is_a_conflict() -> None:
 
 @claim
 def a_join_reads_known_keys_together() -> None:
-    with session("""
+    schema = """
         create table shop (s int primary key, x int);
         create table till (s int, t int, y int, primary key (s, t));
-        insert into shop values (1, 10); insert into till values (1, 2, 20)""") as cur:
+        insert into shop values (1, 10); insert into till values (1, 2, 20)"""
+    with session(schema) as cur:
         join = "select x, y from shop join till using (s) where s = 1 and t = %d"
         for key, rows in (2, [(10, 20)]), (3, []):
             sends(cur, join % key, READ)
@@ -181,10 +187,11 @@ def a_join_reads_known_keys_together() -> None:
 
 @claim
 def the_search_for_orphans_accompanies_the_first_child() -> None:
-    with session("""
+    schema = """
         create table cart (id int primary key);
         create table item (cart int references cart, n int, primary key (cart, n))
-        """) as cur:
+        """
+    with session(schema) as cur:
         one = "begin; insert into cart values (1); insert into item values (1, 1)"
         cur.execute(one + "; insert into item values (1, 2); rollback")
         equal(trace(cur, one).count("scan at"), 1)

@@ -343,7 +343,7 @@ def a_lock_on_the_parent_covers_its_partitions():
 
 
 def traced(cur, sql):
-    """Returns the kinds of the statement's requests, without refusals and statistics."""
+    """Returns the kinds of the requests, without refusals and statistics."""
     cur.connection.notices = deque()
     cur.execute("set skaidb.trace = on")
     cur.execute(sql)

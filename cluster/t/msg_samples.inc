@@ -762,12 +762,14 @@ static const struct sample {
 	"0c00000000000000 0d000000 0e000000 0167 0170 0164"},
     {CL_MSG_RECOUNTED,
 	&(const struct cl_recounted){
-	    (struct cl_wrong_rows[]){{1, 2, {"a", 1}, {"b", 1}}}, 1, NULL, 0},
+	    (struct cl_wrong_rows[]){{1, 2, {"a", 1}, {"b", 1}}}, 1, NULL, 0, 0},
 	"01 01000000 0200 0161 0162"},
     {CL_MSG_RECOUNTED,
 	&(const struct cl_recounted){
-	    NULL, 0, (struct cl_wrong_rows[]){{1, 0, {"a", 1}, {"", 0}}}, 1},
+	    NULL, 0, (struct cl_wrong_rows[]){{1, 0, {"a", 1}, {"", 0}}}, 1, 0},
 	"00 01 01000000 0000 0161 00"},
+    {CL_MSG_RECOUNTED, &(const struct cl_recounted){.misplaced = 2},
+	"00 00 0200000000000000"},
     {CL_MSG_BACKFILL_GET, &(const struct cl_backfill_get){7}, "07000000"},
     {CL_MSG_BACKFILL, &(const struct cl_backfill){1, 2},
 	"0100000000000000 0200000000000000"},

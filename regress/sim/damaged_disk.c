@@ -34,6 +34,18 @@ op_discard(struct engine_damage *e, struct arena *a)
 }
 
 static struct err *
+op_save_row(
+    struct engine_damage *e, struct arena *a, struct str key, struct str value)
+{
+	const struct fleet_node *n = disk_of(e)->node;
+
+	(void)a;
+	sim_trace(n->fleet->sim, sim_host_name(n->host),
+	    "saved a misplaced row of %zu bytes", key.len + value.len);
+	return NULL;
+}
+
+static struct err *
 op_check(struct engine_damage *e, struct arena *a, struct st_page_position *at)
 {
 	if (at->offset && disk_of(e)->bad_page)
@@ -108,6 +120,7 @@ damaged_disk_boot(struct fleet_node *n)
 	d->engine = (struct engine_damage){.record = op_record,
 	    .is_set_aside = d->runs_predecessor,
 	    .discard = op_discard,
+	    .save_row = op_save_row,
 	    .check = op_check,
 	    .obstacle = op_obstacle,
 	    .abandon = op_abandon};

@@ -26,6 +26,10 @@ struct engine_damage {
 	    struct engine_damage *d, struct arena *a, struct str membership);
 	/* Deletes the predecessor's files, unless a process is using them. */
 	struct err *(*discard)(struct engine_damage *d, struct arena *a);
+	/* Saves a stored row durably, outside the engine's files. Repeating
+	 * the call makes no second copy. */
+	struct err *(*save_row)(struct engine_damage *d, struct arena *a,
+	    struct str key, struct str value);
 	/* Verifies the next few megabytes on disk. XX001 describes damage,
 	 * which does not stop the engine. */
 	struct err *(*check)(struct engine_damage *d, struct arena *a,

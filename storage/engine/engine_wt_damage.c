@@ -223,6 +223,19 @@ op_discard(struct engine_damage *d, struct arena *a)
 }
 
 static struct err *
+op_save_row(
+    struct engine_damage *d, struct arena *a, struct str key, struct str value)
+{
+	struct st_wt *e = store_of(d);
+	struct err *err;
+
+	pthread_mutex_lock(&e->quarantine);
+	err = st_quarantine_row(a, e->conf.dir, key, value);
+	pthread_mutex_unlock(&e->quarantine);
+	return err;
+}
+
+static struct err *
 op_check(struct engine_damage *d, struct arena *a, struct st_page_position *at)
 {
 	const struct st_wt *e = store_of(d);
@@ -258,6 +271,7 @@ st_wt_damage_init(struct st_wt *e)
 	pthread_mutex_init(&e->quarantine, NULL);
 	e->damage = (struct engine_damage){.record = op_record,
 	    .discard = op_discard,
+	    .save_row = op_save_row,
 	    .check = op_check,
 	    .obstacle = op_obstacle,
 	    .abandon = op_abandon};

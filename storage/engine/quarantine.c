@@ -4,10 +4,13 @@
 #include <errno.h>
 #include <fnmatch.h>
 #include <ftw.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/buf.h"
+#include "expr/text/lookup3.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/files.h"
 #include "storage/engine/horizon.h"
@@ -202,4 +205,28 @@ st_quarantine_discard(struct arena *a, const char *dir)
 	if (unlink(record) != 0 && errno != ENOENT)
 		return st_file_error(a, "remove", record);
 	return st_file_sync_dir(a, record);
+}
+
+/* ---- single rows ---- */
+
+/* The name is a hash of the content, so a retry after a crash finds its file.
+ */
+struct err *
+st_quarantine_row(
+    struct arena *a, const char *dir, struct str key, struct str value)
+{
+	const char *to = path_of(a, dir, "misplaced");
+	struct buf content;
+
+	buf_init(&content, a);
+	buf_be32(&content, (uint32_t)key.len);
+	buf_str(&content, key);
+	buf_str(&content, value);
+	if (mkdir(to, 0700) != 0 && errno != EEXIST)
+		return st_file_error(a, "create directory", to);
+	TRY(st_file_sync_dir(a, to));
+	return st_file_create(a,
+	    arena_printf(
+		a, "%s/%016" PRIx64, to, ex_lookup3(buf_view(&content), 0)),
+	    buf_view(&content));
 }

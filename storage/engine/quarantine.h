@@ -36,5 +36,10 @@ struct err *st_quarantine_discard(struct arena *a, const char *dir);
 /* Replaces the engine's hint for damaged files that it does not set aside, in
  * the whole process. Call it with a static string before opening an engine. */
 void st_wt_set_damage_hint(const char *hint);
+/* Writes a row to a file of the subdirectory "misplaced", which only the
+ * administrator empties. The file has the key's length (32 bits, big-endian),
+ * the key and the value. */
+struct err *st_quarantine_row(
+    struct arena *a, const char *dir, struct str key, struct str value);
 
 #endif

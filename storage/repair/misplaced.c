@@ -7,6 +7,7 @@
 #include "base/mutate.h"
 #include "base/probe.h"
 #include "cluster/shard_walk.h"
+#include "storage/engine/damage.h"
 #include "storage/engine/kv.h"
 #include "storage/member/join.h"
 #include "storage/raft/catalog.h"
@@ -188,6 +189,42 @@ confirm(struct st_node *n, struct search *s)
 	return true;
 }
 
+struct saving {
+	struct engine_damage *damage;
+	const struct search *search;
+	struct err *error;
+};
+
+static void
+save_job(void *arg)
+{
+	struct saving *j = arg;
+	const struct search *s = j->search;
+
+	for (uint32_t i = 0; i < s->n && !j->error; i++)
+		j->error = j->damage->save_row(j->damage, s->arena,
+		    s->suspects[i].key, s->suspects[i].value);
+}
+
+/* Index entries can be derived again, and an engine in memory has no files. */
+static bool
+save(struct st_node *n, const struct search *s)
+{
+	struct saving *j;
+
+	if (s->file != KV_ROWS || !n->engine->damage ||
+	    mutate("misplaced_row_unsaved"))
+		return true;
+	j = NEW(s->arena, struct saving);
+	*j = (struct saving){n->engine->damage, s, NULL};
+	fiber_compute(n->world, save_job, j);
+	if (j->error)
+		LOG(n->world, LOG_ERROR, "scrub", "misplaced",
+		    "id=%u: could not save a row with a damaged key: %s",
+		    id_of(s->suspects->key), j->error->message);
+	return !j->error;
+}
+
 /* A new table may have taken the id and written the key by now. */
 static void
 remove_job(struct kv *kv, void *arg)
@@ -238,19 +275,19 @@ remove_some(struct st_node *n, struct search *s, bool blames)
 	CODE_PROBE("misplaced_row_blocks_snapshot", blames);
 	for (uint32_t i = 0; blames && i < s->n; i++)
 		blame_origin(n, s, s->suspects[i]);
-	if (engine_run(n->engine, ST_LANE_META, ENGINE_WRITE, remove_job, s) !=
-	    ENGINE_OK)
+	if (!save(n, s) || engine_run(n->engine, ST_LANE_META, ENGINE_WRITE,
+			       remove_job, s) != ENGINE_OK)
 		return false;
 	metric_inc(M_NODE_SCRUB_DIFFERENCES);
-	LOG(n->world, LOG_ERROR, "scrub", "misplaced",
-	    "id=%u count=%u: removed %s with damaged keys",
+	LOG(n->world, LOG_ERROR, "scrub", "misplaced", "id=%u count=%u: %s",
 	    id_of(s->suspects->key), s->n,
-	    s->file == KV_ROWS ? "rows" : "index entries");
+	    s->file == KV_ROWS ? "moved rows with damaged keys to misplaced/"
+			       : "removed index entries with damaged keys");
 	return true;
 }
 
 bool
-st_misplaced_step(struct st_node *n, struct buf *position)
+st_misplaced_step(struct st_node *n, struct buf *position, uint64_t *saved)
 {
 	struct st_scratch *scratch = st_scratch_new(n, "misplaced");
 	struct cur at = cur_of(buf_view(position));
@@ -264,6 +301,8 @@ st_misplaced_step(struct st_node *n, struct buf *position)
 	ok = remove_some(n, &s, false);
 	if (ok)
 		position->len = 0;
+	if (ok && s.file == KV_ROWS)
+		*saved += s.n;
 	if (ok && (s.next.len || s.file == KV_ROWS)) {
 		buf_u8(position, (uint8_t)(s.next.len ? s.file : KV_INDEX));
 		buf_str(position, s.next);

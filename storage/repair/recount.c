@@ -606,7 +606,8 @@ step(struct recount *r)
 		return;
 	}
 	r->done = false;
-	r->postponed = !st_misplaced_step(r->node, &r->state);
+	r->postponed =
+	    !st_misplaced_step(r->node, &r->state, &r->found.misplaced);
 	if (r->postponed && r->background)
 		metric_inc(M_NODE_SCRUBS_SKIPPED);
 	if (r->postponed ? r->background : !r->state.len) {

@@ -1,9 +1,11 @@
 /* The membership record, and the page check on real files. */
 #include <fcntl.h>
+#include <glob.h>
 #include <unistd.h>
 
 #include "regress/lib/cu.h"
 #include "storage/engine/damage.h"
+#include "storage/engine/files.h"
 #include "storage/engine/wt_private.h"
 #include "storage/t/rig.h"
 
@@ -137,7 +139,41 @@ one_wrong_bit_is_found_and_the_engine_goes_on(void)
 	rig_stop(&r);
 }
 
+static void
+a_saved_row_has_a_fixed_form_and_stays(void)
+{
+	struct engine_damage *d;
+	char bytes[16];
+	struct rig r;
+	glob_t files;
+	ssize_t n;
+
+	rig_start(&r, RIG_WT);
+	rig_open(&r);
+	d = r.engine->damage;
+	for (int i = 0; i < 2; i++)
+		CHECK(!d->save_row(d, r.arena, STR("ab"), STR("c")));
+	CHECK(!d->save_row(d, r.arena, STR("ab"), STR("d")));
+	CHECK(!d->discard(d, r.arena));
+	rig_close(&r);
+	rig_open(&r);
+	MUST(!glob(arena_printf(r.arena, "%s/misplaced/*", r.conf.dir), 0, NULL,
+	    &files));
+	CHECK(files.gl_pathc == 2);
+	for (size_t i = 0; i < files.gl_pathc; i++) {
+		MUST(!st_file_read(
+		    r.arena, files.gl_pathv[i], bytes, sizeof bytes, &n));
+		CHECK(n == 7 && memcmp(bytes, "\0\0\0\2ab", 6) == 0 &&
+		      (bytes[6] == 'c' || bytes[6] == 'd'));
+	}
+	globfree(&files);
+	rig_close(&r);
+	rig_stop(&r);
+}
+
 CU_MAIN("damage",
+    {"a_saved_row_has_a_fixed_form_and_stays",
+	a_saved_row_has_a_fixed_form_and_stays},
     {"the_record_has_a_fixed_form_and_a_checksum",
 	the_record_has_a_fixed_form_and_a_checksum},
     {"a_fourth_rebuild_waits_for_a_day", a_fourth_rebuild_waits_for_a_day},

@@ -3,6 +3,7 @@
 #include "expr/pushdown/conversion.h"
 #include "regress/lib/cu.h"
 #include "storage/engine/checksums.h"
+#include "storage/engine/damage.h"
 #include "storage/engine/kv.h"
 #include "storage/raft/catalog.h"
 #include "storage/repair/misplaced.h"
@@ -49,7 +50,7 @@ key_of(int64_t id)
 /* ---- recounts ---- */
 
 struct outcome {
-	uint64_t wrong_rows, wrong_indexes;
+	uint64_t wrong_rows, wrong_indexes, misplaced;
 	uint64_t read, largest_page; /* in rows and entries */
 	bool needed_history;
 };
@@ -77,6 +78,7 @@ recount(bool with_writes)
 		MUST(!cl_msg_decode(
 		    nr.r.arena, CL_MSG_RECOUNTED, p.out.output, &found));
 		o.wrong_rows += ((struct cl_recounted *)found)->n_wrong;
+		o.misplaced += ((struct cl_recounted *)found)->misplaced;
 		o.needed_history |= p.out.exact_from != 0;
 		o.read += p.out.rows;
 		if (p.out.rows > o.largest_page)
@@ -477,9 +479,52 @@ impossible_keys(struct rig *r)
 	CHECK(has_corrupt_replica());
 }
 
+static struct cl_row saved;
+static bool disk_is_full;
+
+static struct err *
+save_row(
+    struct engine_damage *d, struct arena *a, struct str key, struct str value)
+{
+	(void)d;
+	if (disk_is_full)
+		return ERR(a, ERRCODE_DISK_FULL, "no space");
+	saved = (struct cl_row){
+	    arena_str(nr.r.arena, key), arena_str(nr.r.arena, value)};
+	return NULL;
+}
+
+static void
+expect_saved_job(struct kv *kv, void *arg)
+{
+	CHECK(str_eq(saved.key, ((struct forgery *)arg)->key));
+	CHECK(str_eq(saved.value, first_row(kv).value));
+	expect_gone_job(kv, arg);
+}
+
+static void
+saved_before_removal(struct rig *r)
+{
+	struct engine_damage files = {.save_row = save_row};
+	struct forgery f = {0, .mask = 1};
+	struct buf position;
+
+	begin(1);
+	buf_init(&position, r->arena);
+	run_job(forge_job, &f);
+	nr.node->engine->damage = &files;
+	disk_is_full = true;
+	CHECK(!st_misplaced_step(nr.node, &position, &(uint64_t){0}));
+	disk_is_full = false;
+	CHECK(recount(false).misplaced == 1);
+	nr.node->engine->damage = NULL;
+	run_job(expect_saved_job, &f);
+}
+
 static void
 rows_with_impossible_keys_are_removed(void)
 {
+	run_in_placements(saved_before_removal, 1);
 	run_in_placements(impossible_keys, 3);
 }
 

@@ -32,6 +32,7 @@ struct node {
 	uint32_t member;
 	struct buf position;
 	bool done;
+	uint32_t misplaced;     /* rows that it has moved to files */
 	struct gw_kept history; /* that its recount needs, if any */
 	struct finding *findings;
 	uint32_t n, cap;
@@ -145,6 +146,7 @@ accept(void *arg, struct arena *a, struct gw_unit *u,
 	n->position.len = 0;
 	buf_str(&n->position, page->position);
 	n->done = page->done;
+	n->misplaced += (uint32_t)found->misplaced;
 	arena_free(scratch);
 	keep_history(r, n, page->exact_from);
 	return NULL;
@@ -347,6 +349,26 @@ gw_recounts_used(
 	}
 }
 
+static uint32_t
+warn_of_misplaced(const struct gw_recounts *r, struct gw_session *s)
+{
+	uint32_t total = 0;
+	void *v;
+
+	for (size_t at = 0; map_next(r->nodes, &at, NULL, &v);) {
+		const struct node *n = v;
+
+		total += n->misplaced;
+		if (n->misplaced)
+			gw_session_warn(s, r->arena, ERRCODE_DATA_CORRUPTED,
+			    "node %u had rows whose damaged keys fit no table, "
+			    "and has moved %u to \"misplaced\" in its data "
+			    "directory",
+			    n->member, n->misplaced);
+	}
+	return total;
+}
+
 uint32_t
 gw_recounts_warn(const struct gw_recounts *r, struct gw_session *s,
     const struct cl_catalog *c)
@@ -376,5 +398,5 @@ gw_recounts_warn(const struct gw_recounts *r, struct gw_session *s,
 		    "both values stay until it is written again",
 		    buf_cstr(&row));
 	}
-	return r->n_tied;
+	return r->n_tied + warn_of_misplaced(r, s);
 }

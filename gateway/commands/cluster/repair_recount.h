@@ -25,7 +25,7 @@ void gw_recounts_used(
 /* Forgets the wrong rows of ordered tables that stayed in their groups until
  * those were compared. `c` is at least as new as the leaders' catalogs were. */
 void gw_recounts_settle(struct gw_recounts *r, const struct cl_catalog *c);
-/* Warns of the rows whose values are tied, and returns their number. */
+/* Warns of the rows that are tied or misplaced, and returns their number. */
 uint32_t gw_recounts_warn(const struct gw_recounts *r, struct gw_session *s,
     const struct cl_catalog *c);
 

@@ -443,12 +443,13 @@ gw_util_repair(struct gw_session *s, struct gw_portal *p)
 	r.task = gw_task_begin(r.stmt, p->arena, CL_TASK_REPAIR);
 	e = run(&r);
 	gw_task_end(r.task);
-	if (gw_stmt_cancelled(r.stmt) || now_us(&r) >= r.stmt->end_us)
-		TRY(gw_stmt_check(r.stmt, p->arena));
-	TRY(e);
+	/* A later run would not find the misplaced rows again. */
 	if (r.recounts)
 		r.different += gw_recounts_warn(
 		    r.recounts, s, gw_repair_catalog(r.stmt, p->arena));
+	if (gw_stmt_cancelled(r.stmt) || now_us(&r) >= r.stmt->end_us)
+		TRY(gw_stmt_check(r.stmt, p->arena));
+	TRY(e);
 	p->rows = gw_rows_new(p->arena, N_COLUMNS);
 	v = gw_rows_add(p->rows);
 	v[0] = val_int(EX_INT8, r.n_groups);

@@ -53,3 +53,55 @@ delete from tag where case when n = 3 then run('create unique index on label (id
 update tag set id = run('create table mark (id int references tag)') where id = 5;
 select * from tag left join label using (id) order by id;
 table label;
+
+-- During a cascade, a table changes that the cascade has yet to reach.
+create table shop (id int primary key);
+create table shelf (id int primary key references shop on delete cascade on update cascade, command text);
+create table box (pad int, id int references shelf on delete set null on update cascade, n int);
+create table sign (id int references shop on delete cascade on update cascade, n int);
+create function obey() returns trigger language plpgsql as 'begin perform run(old.command); return coalesce(new, old); end';
+create trigger obey before update or delete on shelf for each row execute function obey();
+insert into shop select generate_series(1, 8);
+insert into shelf values (1, 'create unique index on sign (n); create index on box (id, n)'),
+    (2, 'alter table sign alter n type bigint; alter table box drop pad, alter n type bigint'),
+    (3, 'alter table box add check (id < 10)'),
+    (4, 'create trigger b before update on box for each row execute function negate()'),
+    (5, 'create table lamp (id int references shelf on delete cascade); insert into lamp values (8)'),
+    (6, 'create index on shelf (command)'), (7, 'truncate sign'), (8, null);
+insert into box select 0, id, id from shop;
+insert into sign select id, id from shop;
+delete from shop where id = 1;
+insert into sign values (8, 1);
+update shop set id = 9 where id = 2;
+update shop set id = 30 where id = 3;
+delete from shop where id = 4;
+delete from shop where id = 5;
+\set VERBOSITY sqlstate
+delete from shop where id = 6;
+select * from sign order by n;
+delete from shop where id = 7;
+select * from box order by n;
+table sign;
+
+-- A statement that runs a function is atomic, whatever the setting.
+set skaidb.statement_atomicity = off;
+insert into sale values (1, 20), (2, run('create index on sale_2 (day, n)'));
+update sale set day = 3, n = 30 + run('create index on sale_3 (n)') where day = 1 and n = 20;
+select * from sale where n > 19;
+reset skaidb.statement_atomicity;
+
+-- A cascade moves children into a partition that its trigger has created.
+create table stall (id int references shelf on update cascade on delete cascade) partition by list (id);
+create table stall_8 partition of stall for values in (8);
+insert into stall values (8);
+drop table lamp, box;
+update shelf set command = 'create table if not exists stall_0 partition of stall for values in (0)' where id = 8;
+update shop set id = 0 where id = 8;
+select tableoid::regclass, * from stall;
+update shelf set command = 'create table if not exists late (id int references shelf); insert into late values (6)' where id = 0;
+alter table shelf disable trigger obey;
+update shelf set command = null where id = 6;
+alter table shelf enable trigger obey;
+delete from shop where id in (0, 6);
+delete from shop where id = 0;
+select * from stall full join late using (id);

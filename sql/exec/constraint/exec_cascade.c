@@ -465,6 +465,7 @@ sql_cascade(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 	struct sql_triggers *ts;
 	bool again = true;
 
+	g->tie->acted = true;
 	TRY(may_act(x->arena, g->tie->k, g->next != NULL));
 	TRY(sql_triggers_of_action(x, g->tie->k, g->next != NULL, &ts));
 	TRY(sql_fire_before_statement(ts));

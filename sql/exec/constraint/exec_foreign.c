@@ -223,7 +223,7 @@ has_same_keys(const struct sql_foreign *x, const struct sql_foreign *y)
 	return true;
 }
 
-/* Once the actions have begun, children are in memory by their old definitions.
+/* Once an action has begun, its children are in memory by their old definition.
  */
 bool
 sql_ties_suit(
@@ -239,8 +239,11 @@ sql_ties_suit(
 			    !has_same_keys(t->k, k)
 		      : t->n || t->released)
 			return false;
+		if (t->acted && !sql_table_is_unchanged(
+				    a, x->env->catalog, now, t->k->child->id))
+			return false;
 	}
-	return !x->family->n_rounds;
+	return true;
 }
 
 struct err *

@@ -19,6 +19,7 @@ struct sql_tie {
 	struct sql_foreign *k;
 	bool waits;    /* its checks are deferred */
 	bool released; /* a key of its parent has gone */
+	bool acted;    /* an action on its children has begun */
 	struct sql_need *needs;
 	uint32_t n, cap;
 	struct map *needed;

@@ -158,6 +158,12 @@ struct err *sql_part_tableoid(struct sql_bind *b, struct sql_query *q,
 struct err *sql_part_constraint(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, struct expr **out);
 
+/* ---- identity.c ---- */
+
+/* The identity column of an ancestor that column c of t shares, or NULL. */
+const struct cl_column *sql_part_identity(const struct sql_bind *b,
+    const struct cl_table *t, const struct cl_column *c);
+
 /* ---- prune.c ---- */
 
 /* Returns which children may have rows that satisfy all n conditions.

@@ -1,5 +1,6 @@
 /* AFTER triggers: their queue and their transition tables. Both are row stores,
  * which spill to disk. WHEN is tested when an event is queued. */
+#include "sql/bind/compatibility.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/exec/meter.h"
@@ -119,17 +120,15 @@ sql_fire_after_row(struct sql_triggers *ts, const struct sql_edit *edit)
 	return sql_queue_after_row(ts, edit);
 }
 
-/* PostgreSQL drops a half for which the statement has no transition table. The
- * row stays an update then, so that triggers miss no change. */
+/* As in PostgreSQL, the row counts as deleted and inserted, even if the
+ * statement has no transition table for one of those. */
 struct err *
 sql_fire_after_move(struct sql_triggers *update, struct sql_triggers *del,
     struct sql_triggers *insert, const struct sql_edit *edit)
 {
-	bool sees_update =
-	    update && (update->event->old_rows || update->event->new_rows);
-
-	if (sees_update &&
-	    !(del && del->event->old_rows && insert && insert->event->new_rows))
+	if (update && (update->event->old_rows || update->event->new_rows) &&
+	    sql_written_for(
+		update->x->firing->scratch, update->x->env, SQL_RELEASE_10))
 		return sql_fire_after_row(update, edit);
 	TRY(sql_fire_after_row(del, &(struct sql_edit){.old = edit->old}));
 	return sql_fire_after_row(

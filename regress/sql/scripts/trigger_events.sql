@@ -30,3 +30,9 @@ merge into stock using generate_series(1, 4) g on id = g
     when matched then delete
     when not matched then insert values (g, 1);
 update stock set site = 1 where id = 1;
+-- Without an action for DELETE or INSERT, that half of the move is in no transition table.
+merge into stock using (select) s on id < 3 when matched then update set site = 2;
+merge into stock using (values (1), (5)) s(g) on id = g
+    when matched then update set site = 1 when not matched then insert values (g, 1);
+merge into stock using (values (1), (5)) s(g) on id = g
+    when matched and id = 1 then update set site = 2 when matched then delete;

@@ -5,6 +5,7 @@
 #include "sql/bind/routine.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system_column.h"
+#include "sql/partition/tree.h"
 #include "sql/rewrite/row_check.h"
 #include "sql/rewrite/stored_target.h"
 #include "sql/rewrite/target.h"
@@ -166,10 +167,12 @@ check_always(struct sql_bind *b, const struct cl_column *col,
 
 /* OVERRIDING USER VALUE: what is given is computed and left aside. */
 static bool
-is_ignored(const struct sql_insert *s, const struct cl_column *col)
+is_ignored(const struct sql_bind *b, const struct sql_insert *s,
+    const struct cl_table *t, const struct cl_column *col)
 {
-	return col && col->flags & IS_IDENTITY &&
-	       s->overriding == SQL_OVERRIDING_USER;
+	return col && s->overriding == SQL_OVERRIDING_USER &&
+	       (col->flags & IS_IDENTITY ||
+		   (b->env->postgres_17 && sql_part_identity(b, t, col)));
 }
 
 /* A value on its way into a column; e NULL: DEFAULT. */
@@ -230,7 +233,7 @@ insert_row(struct sql_ectx *c, struct sql_change *ch,
 		TRY(sql_bind_expr(c, row->items[i], &out[i]));
 	}
 	for (uint32_t i = 0; i < row->n; i++)
-		if (is_ignored(s, cols[i].col))
+		if (is_ignored(c->b, s, ch->table, cols[i].col))
 			out[i] = NULL;
 	for (uint32_t i = 0; i < row->n; i++)
 		TRY(cols[i].part
@@ -342,7 +345,7 @@ insert_query(struct sql_bind *b, struct sql_change *ch,
 		if (ch->values[i]->node == EX_COLUMN &&
 		    o->expr->node == EX_COLUMN)
 			ch->values[i]->domain = o->expr->domain;
-		if (is_ignored(s, cols[i].col))
+		if (is_ignored(b, s, ch->table, cols[i].col))
 			ch->targets[i] = UINT32_MAX;
 	}
 	return NULL;
@@ -484,7 +487,7 @@ bind_defaults(
 {
 	ch->defaults = NEW_N(b->arena, struct expr *, ch->table->n_columns + 1);
 	for (uint32_t i = 0; i < ch->table->n_columns; i++)
-		if (is_ignored(s, &ch->table->columns[i]))
+		if (is_ignored(b, s, ch->table, &ch->table->columns[i]))
 			TRY(sql_bind_default(
 			    b, ch->table, i, &ch->defaults[i]));
 		else if (sql_column_visible(&ch->table->columns[i]))

@@ -13,6 +13,7 @@
 #include "sql/bind/system_column.h"
 #include "sql/bind/user_cast.h"
 #include "sql/define/column_expr.h"
+#include "sql/partition/tree.h"
 #include "sql/rewrite/target.h"
 
 struct err *
@@ -181,8 +182,12 @@ struct err *
 sql_bind_default(struct sql_bind *b, const struct cl_table *t, uint32_t index,
     struct expr **out)
 {
-	TRY(sql_default_bind(b, &t->columns[index], out));
-	if (*out && t->columns[index].flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
+	const struct cl_column *c = sql_part_identity(b, t, &t->columns[index]);
+
+	if (!c)
+		c = &t->columns[index];
+	TRY(sql_default_bind(b, c, out));
+	if (*out && c->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
 		ex_draw_for_identity(b->arena, *out);
 	return *out ? sql_assign(b, t, index, *out, out) : NULL;
 }

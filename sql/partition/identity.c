@@ -1,0 +1,52 @@
+/* A partition shares its parent's identity, as in PostgreSQL 17. Nothing is
+ * stored for that, so ATTACH, DETACH and changes of the identity apply at once.
+ * Earlier releases let a partition fill the column itself, which still works.
+ */
+#include "cluster/catalog_link.h"
+#include "cluster/oid.h"
+#include "sql/bind/check.h"
+#include "sql/bind/compatibility.h"
+#include "sql/partition/tree.h"
+
+/* Such a trigger may expect NULL, and supply the value. */
+static bool
+has_insert_trigger(
+    struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+{
+	const uint32_t type =
+	    CL_TRIGGER_BEFORE | CL_TRIGGER_INSERT | CL_TRIGGER_ROW;
+	const struct cl_object *o;
+	uint32_t n;
+	const struct cl_table **all = sql_part_tables(a, c, t, &n);
+
+	for (uint32_t i = 0; i < n; i++)
+		for (size_t at = 0; (o = cl_linked(c, CL_LINK_TRIGGERS,
+					 cl_table_oid(all[i]), &at));)
+			if ((o->u.trigger.type & type) == type)
+				return true;
+	return false;
+}
+
+const struct cl_column *
+sql_part_identity(const struct sql_bind *b, const struct cl_table *t,
+    const struct cl_column *c)
+{
+	const struct sql_env *env = b->env;
+	const struct cl_column *shared = NULL;
+	const struct cl_table *above = t;
+
+	if (!t->partitioning.parent || !(c->flags & CL_COL_NOT_NULL) ||
+	    c->generated || sql_has_default(c))
+		return NULL;
+	while (!shared && (above = sql_part_parent(env->catalog, above))) {
+		const struct cl_column *own = cl_table_column(above, c->name);
+
+		if (own && own->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
+			shared = own;
+	}
+	if (!shared || sql_written_for(b->arena, env, SQL_RELEASE_10) ||
+	    (!env->postgres_17 &&
+		has_insert_trigger(b->arena, env->catalog, t)))
+		return NULL;
+	return shared;
+}

@@ -316,6 +316,8 @@ struct cl_column {
 	struct str options;
 	struct str acl; /* cluster/acl.h; empty: no column privileges */
 	bool inherited; /* only its inheritance parents declare it */
+	/* For type name: collation 0 means the default, and not "C". */
+	bool default_collation;
 };
 
 #define CL_COLUMNS_MAX     1600
@@ -652,6 +654,7 @@ struct cl_type {
 	uint32_t n_checks;     /* of a domain, by name */
 	const struct cl_check *checks;
 	struct str acl; /* cluster/acl.h; empty: the default privileges */
+	bool exact;     /* a domain with the rules of CL_FEATURE_EXACT_TYPES */
 };
 
 #define CL_ROUTINE_ARGS_MAX 100u

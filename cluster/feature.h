@@ -228,8 +228,9 @@
 #define CL_FEATURE_ANALYZER_REVISIONS 11u
 /* In new Turkic databases, citext and text search know the dotless i. */
 #define CL_FEATURE_TURKIC_CASE 11u
-/* A range refuses a bound that exceeds the modifier of its subtype's domain. */
-#define CL_FEATURE_FITTED_BOUNDS 11u
+/* New domains, routines and definitions follow PostgreSQL's rules for type
+ * modifiers and collations (doc/internals/level-raise.md). */
+#define CL_FEATURE_EXACT_TYPES 11u
 /* Replicas compare the values of their rows, and store that they are corrupt.
  */
 #define CL_FEATURE_VALUE_CHECK 11u

@@ -61,6 +61,7 @@ struct ex_collation {
 	uint32_t of_field; /* a language's collation inside a record */
 	int position;      /* of COLLATE, or of the rival */
 	bool is_explicit;
+	bool is_default; /* as cl_column.default_collation */
 };
 
 struct expr {

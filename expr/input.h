@@ -13,4 +13,17 @@ struct err *ex_assign_typmod(struct arena *a, int32_t typmod, struct val *v);
 struct err *ex_in_assigned(struct arena *a, const struct ex_env *env,
     uint32_t type, int32_t typmod, struct str text, struct val *out);
 
+/* Whether the running routine, or else the session, keeps the rules from before
+ * CL_FEATURE_EXACT_TYPES. Indexes may hold that routine's results. Nodes cannot
+ * tell, so no immutable built-in may depend on this. `env` may be NULL. */
+bool ex_has_former_rules(const struct ex_env *env);
+
+/* Which intervals a caller reads without their modifier under those rules. */
+enum ex_former_input { EX_FORMER_ARRAYS, EX_FORMER_ALL };
+/* ex_in_assigned for a field of a row. */
+struct ex_field;
+struct err *ex_in_field(struct arena *a, const struct ex_env *env,
+    const struct ex_field *f, enum ex_former_input former, struct str text,
+    struct val *out);
+
 #endif

@@ -62,6 +62,9 @@ struct ex_env {
 	bool quote_all;         /* quote_all_identifiers */
 	bool no_compat; /* numbers ignore the compatibility level (level.h) */
 	enum ex_null_word null_word;
+	/* Overrides the session in ex_has_former_rules. May be NULL. */
+	bool (*former_rules)(const void *rules_arg);
+	const void *rules_arg;
 	/* lc_monetary (numeric/currency.h); NULL for the C locale. */
 	const struct ex_currency *currency;
 	int64_t now_us; /* transaction start, since 2000-01-01 UTC */

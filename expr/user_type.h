@@ -61,7 +61,7 @@ struct ex_user_type {
 	const uint32_t *domains;
 	/* A range: its subtype. A domain: its base type. */
 	uint32_t base;
-	int32_t base_typmod; /* of a range whose subtype is a domain */
+	int32_t base_typmod; /* of a range over an exact domain */
 	bool nameless;       /* set by the caller: `name` is not needed */
 	const void *detail;  /* the hook's own data, such as an enum's labels */
 };
@@ -109,6 +109,8 @@ struct ex_user_types {
 	/* Sets *out if the running expression may have outdated records
 	 * (record/layout.h). It is valid until the fiber waits. May be NULL. */
 	void (*to_present)(void *arg, bool for_keys, struct ex_refit *out);
+	/* For ex_has_former_rules (input.h). May be NULL. */
+	bool (*former_rules)(void *arg);
 };
 
 /* Sets the hook of the calling fiber (of the thread, outside fibers); NULL

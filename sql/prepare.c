@@ -1,6 +1,7 @@
 /* Statements from tree to cursor: binding, result columns, running. */
 #include "sql/access/need.h"
 #include "sql/bind/domain_input.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/match.h"
 #include "sql/bind/modify/carried.h"
 #include "sql/bind/simplified_type.h"
@@ -233,7 +234,8 @@ note_collations(struct arena *a, const struct sql_out *outs, uint32_t n,
 {
 	p->collations = NEW_N(a, uint32_t, n + 1);
 	for (uint32_t i = 0; i < n; i++)
-		p->collations[i] = outs[i].expr->collation.id;
+		p->collations[i] = sql_collation_pack(
+		    outs[i].expr->type, outs[i].expr->collation);
 }
 
 /* Whether the query's columns become those of a new table or view. */

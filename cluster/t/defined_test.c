@@ -20,6 +20,11 @@ static const struct cl_column declared[] = {{.id = 1,
     .collation = 5,
     .n_default_types = 1,
     .default_types = type_name}};
+static const struct cl_column named[] = {{.id = 1,
+    .name = STR("a"),
+    .type = 19,
+    .typmod = -1,
+    .default_collation = true}};
 static const struct cl_label labels[] = {
     {STR("x"), STR("\x01"), 0}, {STR("y"), STR("\x01\x80"), 0}};
 static const struct cl_check checks[] = {
@@ -70,6 +75,15 @@ static const struct sample {
 	     .base = {.type = 23, .typmod = -1, .flags = CL_COL_NOT_NULL},
 	     .n_checks = 1, .checks = checks}},
 	"01 07 0a 0164 06 00 00 17 00 01 00 00 00 00" CHECKS},
+    {{.kind = CL_TYPE,
+	 .u.type = {0, 7, 10, STR("d"), CL_DOMAIN,
+	     .base = {.type = 19, .typmod = -1, .default_collation = true},
+	     .exact = true}},
+	"81 07 0a 0164 06 00 00 13 00 00 00 00 00 00 00  ea01 00  eb01 00  00"},
+    {{.kind = CL_TYPE,
+	 .u.type = {0, 7, 10, STR("c"), CL_COMPOSITE, .n_fields = 1,
+	     .fields = named}},
+	"81 07 0a 0163 02 01 01 0161 13 00 00 00  00 00 00  ec01 00  00"},
     {{.kind = CL_TABLE,
 	 .u.table = {.name = STR("t"),
 	     .n_columns = 1,
@@ -234,6 +248,10 @@ level_of(const struct cl_object *o)
 		return CL_FEATURE_BOUND_DEFINITIONS;
 	if (o->kind == CL_INDEX && o->u.index.columns[0].default_collation)
 		return CL_FEATURE_WRITTEN_KEYS;
+	if (o->kind == CL_TYPE &&
+	    (o->u.type.exact ||
+		(o->u.type.n_fields && o->u.type.fields->default_collation)))
+		return CL_FEATURE_EXACT_TYPES;
 	if (o->kind == CL_TABLE && o->u.table.unverified)
 		return CL_FEATURE_CONVERSION;
 	if (o->kind == CL_EXTENSION && o->u.extension.acls.len)

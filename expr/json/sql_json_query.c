@@ -79,7 +79,7 @@ from_text(const struct ex_ctx *ctx, const struct ex_json_output *o,
 	struct ex_env env = *env_of(ctx);
 
 	env.no_compat = true; /* an index may store what ON ERROR gives */
-	TRY(ex_in_assigned(ctx->arena, &env, f->type, f->typmod, text, out));
+	TRY(ex_in_field(ctx->arena, &env, f, EX_FORMER_ARRAYS, text, out));
 	return check_domain(ctx, o, *out);
 }
 

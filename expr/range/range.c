@@ -5,7 +5,6 @@
 #include "expr/array/item.h"
 #include "expr/datetime/datetime.h"
 #include "expr/input.h"
-#include "expr/level.h"
 
 #define FORMAT          1
 #define LOWER_INCLUSIVE 1
@@ -124,17 +123,11 @@ ex_bound_typmod(struct arena *a, uint32_t type)
 struct err *
 ex_bound_check(struct arena *a, uint32_t type, struct val *bound)
 {
-	struct val fitted = *bound;
 	struct ex_user_type t;
-	struct err *e;
 
 	if (bound->null || !is_over_domain(a, type, &t))
 		return NULL;
-	e = ex_assign_typmod(a, t.base_typmod, &fitted);
-	if (!e)
-		*bound = fitted;
-	else if (ex_values_have(CL_FEATURE_FITTED_BOUNDS))
-		return e;
+	TRY(ex_assign_typmod(a, t.base_typmod, bound));
 	return ex_user_field_check(a, &t, 0, *bound);
 }
 

@@ -84,7 +84,7 @@ field_in(struct arena *a, const struct ex_env *env, const struct ex_field *f,
 	struct err *e;
 
 	READING++;
-	e = ex_in_assigned(a, env, f->type, f->typmod, text, out);
+	e = ex_in_field(a, env, f, EX_FORMER_ARRAYS, text, out);
 	READING--;
 	return e;
 }

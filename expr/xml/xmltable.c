@@ -122,7 +122,7 @@ convert(const struct ex_ctx *ctx, const struct ex_field *f, uint32_t domain,
 {
 	struct arena *a = ctx->arena;
 
-	TRY(ex_in_assigned(a, ctx->env, f->type, f->typmod, v->u.s, v));
+	TRY(ex_in_field(a, ctx->env, f, EX_FORMER_ARRAYS, v->u.s, v));
 	return domain
 		   ? ex_eval(ctx, ex_domain_cast(a, ex_const(a, *v), domain), v)
 		   : NULL;

@@ -4,6 +4,8 @@
 #include "gateway/routine/as_owner.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/compatibility.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/system.h"
 #include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
@@ -137,6 +139,8 @@ gw_declare_column(
 	column->domain = declared.domain;
 	domain = sql_type_object(p->env.catalog, declared.domain);
 	column->collation = domain ? domain->u.type.base.collation : 0;
+	column->default_collation =
+	    domain && domain->u.type.base.default_collation;
 	return gw_may_use_types(p, column, 1);
 }
 
@@ -150,6 +154,9 @@ gw_declare_collation(
 	    p->arena, &p->env, name, column->type, &column->collation));
 	if (!name)
 		return NULL;
+	column->default_collation = !column->collation &&
+				    sql_is_name_type(column->type) &&
+				    sql_creates_exact_types(p->arena, &p->env);
 	if (ex_collation_orders_bytes(column->collation) &&
 	    cl_catalog_cluster(p->env.catalog)->level <
 		CL_FEATURE_OPTIONAL_FIELDS)

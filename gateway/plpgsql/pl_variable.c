@@ -5,6 +5,7 @@
 #include "expr/record/record.h"
 #include "gateway/plpgsql/frame.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/user_type.h"
 
 /* How many of the latest shapes of records are searched for an equal one. */
@@ -97,9 +98,9 @@ type_of_relation(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 	if (var->kind == PL_TYPE_ROW)
 		return NULL;
 	TRY(ex_user_type_get(a, oid, &row));
-	f->slots[var->index].collation = sql_declared_collation(
-	    &(struct sql_bind){.env = &env.sql}, oid, var->column)
-					     .id;
+	f->slots[var->index].collation = sql_collation_pack(
+	    EX_NAME, sql_declared_collation(&(struct sql_bind){.env = &env.sql},
+			 oid, var->column));
 	for (uint32_t i = 0; i < row.shape.n; i++) {
 		const struct ex_field *c = &row.shape.fields[i];
 
@@ -339,7 +340,7 @@ field_collations(struct pl_frame *f, struct arena *a, uint32_t type, uint32_t n)
 
 	for (uint32_t i = 0, k = 0; i < n_columns && k < n; i++)
 		if (sql_column_visible(&columns[i]))
-			out[k++] = columns[i].collation;
+			out[k++] = sql_column_packed_collation(&columns[i]);
 	return out;
 }
 
@@ -518,7 +519,8 @@ replace(const struct assignment *s, const struct pl_step *step,
 	/* The fields of an interval decide what a literal means. */
 	old->type = EX_TEXT;
 	if (ex_input_typmod(to.type, to.typmod) >= 0 &&
-	    (to.type == EX_INTERVAL || to.domain & EX_USER_ARRAY))
+	    (to.type == EX_INTERVAL || to.domain & EX_USER_ARRAY) &&
+	    !ex_has_former_rules(NULL))
 		return ex_in(s->a, gw_pl_settings(s->f), to.type, to.typmod,
 		    s->value.u.s, old);
 	return NULL;

@@ -5,6 +5,7 @@
 #include "expr/upgrade/former.h"
 #include "gateway/plpgsql/call.h"
 #include "gateway/routine/invocation.h"
+#include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/internal.h"
 #include "gateway/session/layout.h"
@@ -146,17 +147,46 @@ struct routine_run {
 	const struct cl_routine *routine;
 };
 
+static const struct cl_routine *
+routine_of(const struct gw_activation *act)
+{
+	return act->owner ? ((const struct routine_run *)act)->routine : NULL;
+}
+
+const struct cl_routine *
+gw_routine_running(const struct gw_session *s)
+{
+	const struct gw_activation *act = gw_nested_routine(s);
+
+	while (act && !act->owner)
+		act = act->outer;
+	return act ? routine_of(act) : NULL;
+}
+
+bool
+gw_routine_keeps_results(const struct gw_session *s)
+{
+	for (const struct gw_activation *act = gw_nested_routine(s); act;
+	     act = act->outer) {
+		const struct cl_routine *r = routine_of(act);
+
+		if (r && r->volatility == CL_IMMUTABLE &&
+		    !sql_routine_is_exact(r))
+			return true;
+	}
+	return false;
+}
+
 /* Whether an immutable function is running, and neither it nor a routine that
  * it has called sets the compatibility level. */
 static bool
 serves_immutable(const struct gw_activation *act)
 {
 	for (; act; act = act->outer) {
-		const struct cl_routine *r;
+		const struct cl_routine *r = routine_of(act);
 
-		if (!act->owner)
+		if (!r)
 			continue;
-		r = ((const struct routine_run *)act)->routine;
 		if (ex_routine_level(r))
 			return false;
 		if (r->volatility == CL_IMMUTABLE)

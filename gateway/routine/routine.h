@@ -15,6 +15,12 @@ extern const struct ex_routines gw_applied_routines;
 struct err *gw_routine_trigger(void *arg, struct arena *a,
     const struct sql_trigger_data *data, struct val *out);
 
+/* The innermost stored routine that is running, or NULL. */
+const struct cl_routine *gw_routine_running(const struct gw_session *s);
+/* Whether one of the running routines is immutable and not exact, so that an
+ * index may hold what an earlier release has computed with it. */
+bool gw_routine_keeps_results(const struct gw_session *s);
+
 /* The CALL statement. */
 gw_command gw_routine_call;
 

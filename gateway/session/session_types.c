@@ -3,6 +3,7 @@
 #include "base/guard.h"
 #include "cluster/hierarchy.h"
 #include "expr/upgrade/convert.h"
+#include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/layout.h"
 #include "gateway/session/nested.h"
@@ -13,6 +14,7 @@
 #include "sql/bind/user_cast.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
+#include "sql/routine/call.h"
 
 /* How long the catalog's leader is waited for when a label is unknown. */
 #define NEWS_US 3000000u
@@ -135,6 +137,18 @@ value_level_ev(void *arg)
 }
 
 static bool
+former_rules_ev(void *arg)
+{
+	const struct gw_session *s = ((struct gw_types *)arg)->session;
+	const struct cl_routine *r = gw_routine_running(s);
+	uint32_t wanted =
+	    s->settings ? gw_settings_derived(s->settings)->compat_level : 0;
+
+	return r ? !sql_routine_is_exact(r)
+		 : wanted && wanted < CL_FEATURE_EXACT_TYPES;
+}
+
+static bool
 has_cast_ev(void *arg, uint32_t from, uint32_t to)
 {
 	struct gw_session *s = ((struct gw_types *)arg)->session;
@@ -180,7 +194,8 @@ to_json_ev(void *arg, struct arena *a, struct val *v)
 	struct guard_frame *guard;
 	struct err *e;
 
-	if (!k || k->method != 'f' || t->in_json_cast)
+	if (!k || k->method != 'f' || t->in_json_cast ||
+	    gw_routine_keeps_results(t->session))
 		return NULL;
 	guard = guard_suspend();
 	t->in_json_cast = true;
@@ -208,6 +223,7 @@ gw_types_new(struct gw_session *s)
 	    .to_present = to_present_ev,
 	    .level = level_ev,
 	    .value_level = value_level_ev,
+	    .former_rules = former_rules_ev,
 	    .arg = t};
 	t->session = s;
 	t->domains = sql_domains_new(s->arena);

@@ -17,6 +17,7 @@ from definitions import convert_definitions
 from lib import Cluster
 from replication_lib import Database
 from restored import Restored
+from results import keep_results
 from steps import (FULL, HERE, NEW_LEVEL, answers_as_recorded, clock_set_back, pack,
                    psql, recording, recover_recorded, release_of,
                    restart_with_current_build, roll_under_load, unpacked)
@@ -214,6 +215,13 @@ def stored_definitions_of_level_n_are_converted(old):
         convert_definitions(cluster, folder)
 
 
+def indexes_of_level_n_keep_their_results(old: Release) -> None:
+    with release_of(old.level):
+        cluster = Cluster(2, 1, groups=1)
+    with cluster, tempfile.TemporaryDirectory() as folder:
+        keep_results(cluster, folder)
+
+
 def tables_of_level_n_are_converted_and_split_under_load(old):
     with release_of(old.level):
         cluster = Cluster(4, 2, groups=4)
@@ -303,4 +311,5 @@ def tests(old):
         add(tables_of_level_n_are_converted_and_split_under_load)
     if FULL and old.level == 10:
         add(stored_definitions_of_level_n_are_converted)
+        add(indexes_of_level_n_keep_their_results)
     return found

@@ -5,6 +5,7 @@
 #include "expr/text/collation.h"
 #include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/domain_input.h"
 #include "sql/bind/equality.h"
 #include "sql/bind/operator.h"
@@ -408,7 +409,7 @@ sql_bind_nullif(struct sql_ectx *c, const struct sql_expr *e,
 	}
 	(*out)->typmod = eq->args[0]->typmod;
 	if (args[0]->domain & EX_USER_ARRAY && type == args[0]->type &&
-	    sql_has_exact_domains(b->arena, b->env))
+	    sql_domain_is_exact(b->env->catalog, args[0]->domain))
 		(*out)->domain = args[0]->domain;
 	return NULL;
 }
@@ -541,7 +542,7 @@ sql_bind_between(struct sql_ectx *c, const struct sql_expr *e,
 
 /* An item's collation must not decide how the other items are compared. */
 static bool
-compare_alike(struct expr *const *args, uint32_t n)
+compare_alike(struct sql_bind *b, struct expr *const *args, uint32_t n)
 {
 	for (uint32_t i = 1; i < n; i++)
 		if ((args[i]->type != args[0]->type &&
@@ -549,7 +550,8 @@ compare_alike(struct expr *const *args, uint32_t n)
 		    (args[i]->collation.id != args[0]->collation.id &&
 			(args[i]->collation.is_explicit ||
 			    !ex_collation_is_deterministic(
-				args[i]->collation.id))))
+				args[i]->collation.id)) &&
+			sql_has_exact_types(b->arena, b->env)))
 			return false;
 	return true;
 }
@@ -606,7 +608,7 @@ sql_bind_in(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	struct expr **parts = NEW_N(b->arena, struct expr *, n);
 	uint32_t n_list = 1, n_each = 0, first;
 	struct sql_shared shared = {0};
-	bool alike = compare_alike(args, n);
+	bool alike = compare_alike(b, args, n);
 
 	list[0] = repeated(b, &shared, args[0]);
 	alike = alike && !sql_expr_volatile(list[0]) &&

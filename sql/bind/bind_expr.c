@@ -6,6 +6,8 @@
 #include "cluster/feature.h"
 #include "cluster/level.h"
 #include "expr/corrected.h"
+#include "expr/domain.h"
+#include "expr/record/record.h"
 #include "expr/set.h"
 #include "expr/text/collation.h"
 #include "sql/bind/breathe.h"
@@ -514,6 +516,27 @@ has_collatable(struct expr *const *args, uint32_t n)
 	return false;
 }
 
+/* Completes the collation of e, if that is a name. `derives` tells whether it
+ * has collatable arguments. A field or a function's result may have a declared
+ * collation. */
+static struct ex_collation
+name_collation(struct sql_bind *b, const struct expr *e, bool derives,
+    struct ex_collation c)
+{
+	c.is_default = false;
+	if (!sql_is_name_type(e->type) || c.id)
+		return c;
+	if (derives || c.is_explicit)
+		c.is_default = !e->collation.id &&
+			       sql_names_keep_default(b->arena, b->env);
+	else if (e->node == EX_CALL && e->u.func->id == EX_FN_FIELD)
+		c.is_default = e->collation.is_default;
+	else if (!ex_is_domain_cast(e))
+		c.is_default =
+		    sql_declared_collation(b, e->domain, NULL).is_default;
+	return derives ? c : sql_type_collation(b->env, e->type, c);
+}
+
 /* Binds the newest frame's arguments up to one that needs its own frame; when
  * there is none, the node itself: *out, which is NULL otherwise. */
 static struct err *
@@ -538,6 +561,7 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 			: bind_leaf(c, x, &f->args[f->next]));
 		sql_trace_expr(c->b, x, f->args[f->next]);
 	}
+	sql_collate_name_literals(c->b, f->e, f->operands, f->args, f->n);
 	TRY(sql_derive_collation(c->b, f->e, f->args, f->n, &collation));
 	domain = sql_derive_domain(c->b, f->e, f->args, f->n);
 	derives = has_collatable(f->args, f->n);
@@ -551,10 +575,9 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 		    c->b, f->e, f->args, f->n, (*out)->domain, &collation);
 	if (derives || !c->b->places_rows)
 		TRY(sql_argument_collation(c->b, *out, &collation));
-	if (!derives)
-		collation =
-		    sql_type_collation(c->b->env, (*out)->type, collation);
-	if (collation.id || collation.is_explicit || collation.of_field)
+	collation = name_collation(c->b, *out, derives, collation);
+	if (collation.id || collation.is_explicit || collation.is_default ||
+	    collation.of_field)
 		*out = sql_with_collation(c->b, *out, collation);
 	*out = sql_with_domain(c->b, *out, domain);
 	TRY(check_level(c->b, f->e, *out));

@@ -3,6 +3,7 @@
 #include "sql/bind/collate.h"
 #include "sql/bind/column_use.h"
 #include "sql/bind/domain_input.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/simplified_type.h"
 #include "sql/bind/stored_fields.h"
 #include "sql/bind/user_cast.h"
@@ -45,7 +46,8 @@ sql_make_record(struct sql_bind *b, uint32_t type, struct expr *const *args,
 	    names && type == EX_RECORD ? EX_FN_NAMED_ROW : EX_FN_ROW, type,
 	    args, n, position);
 	for (uint32_t i = 0; i < n; i++)
-		collations[i] = args[i]->collation.id;
+		collations[i] =
+		    sql_collation_pack(args[i]->type, args[i]->collation);
 	if (type == EX_RECORD)
 		sql_note_field_collations(b, *out);
 	if (!names && type != EX_RECORD)
@@ -213,10 +215,9 @@ sql_field_at(struct sql_bind *b, struct expr *e, const struct ex_shape *shape,
 	    b, EX_FN_FIELD, shape->fields[i].type, args, 2, e->position);
 	field->typmod = shape->fields[i].typmod;
 	field->domain = sql_field_domain(b, e->type, i);
-	field->collation =
-	    (struct ex_collation){.id = declared ? declared->collation : 0};
+	field->collation = sql_column_collation(declared);
 	if (e->type == EX_RECORD && shape->collations)
-		field->collation.id = shape->collations[i];
+		field->collation = sql_collation_unpack(shape->collations[i]);
 	return field;
 }
 

@@ -55,7 +55,8 @@ sql_domain_table(struct arena *a, const struct cl_column *base)
 	    .type = base->type,
 	    .typmod = base->typmod,
 	    .domain = base->domain,
-	    .collation = base->collation};
+	    .collation = base->collation,
+	    .default_collation = base->default_collation && base->domain};
 	/* In PostgreSQL, VALUE lacks the domain's own COLLATE, so that a check
 	 * can match a pattern. Released checks keep a built-in collation. */
 	if (cl_collation_id(base->collation) && !base->domain)

@@ -6,6 +6,7 @@
 #include "expr/op.h"
 #include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/equality.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/stored.h"
@@ -30,7 +31,7 @@ of_column(const struct cl_column *columns, uint32_t n, const char *name)
 	for (uint32_t i = 0; i < n; i++)
 		if (!(columns[i].flags & CL_COL_DROPPED) &&
 		    str_eq(columns[i].name, str_c(name)))
-			return columns[i].collation;
+			return sql_column_packed_collation(&columns[i]);
 	return EX_COLLATION_DEFAULT;
 }
 
@@ -47,7 +48,7 @@ sql_declared_collation(
 	if (!o)
 		return c;
 	if (!field)
-		c.id = o->u.type.base.collation;
+		c.id = sql_column_packed_collation(&o->u.type.base);
 	else if (o->kind == CL_TABLE)
 		c.id =
 		    of_column(o->u.table.columns, o->u.table.n_columns, field);
@@ -55,7 +56,7 @@ sql_declared_collation(
 		c.id = of_column(o->u.view.columns, o->u.view.n_columns, field);
 	else
 		c.id = of_column(o->u.type.fields, o->u.type.n_fields, field);
-	return c;
+	return sql_collation_unpack(c.id);
 }
 
 static struct err *
@@ -169,7 +170,8 @@ sql_with_collation(struct sql_bind *b, struct expr *e, struct ex_collation c)
 	else
 		return e;
 	if (has->id == c.id && has->rival == c.rival &&
-	    has->of_field == c.of_field && has->is_explicit == c.is_explicit)
+	    has->of_field == c.of_field && has->is_default == c.is_default &&
+	    has->is_explicit == c.is_explicit)
 		return e;
 	e = arena_dup(b->arena, e, sizeof *e);
 	e->collation = c;
@@ -219,6 +221,51 @@ sql_derive_collation(struct sql_bind *b, const struct sql_expr *e,
 	return NULL;
 }
 
+/* Whether the untyped operands of e take the type of the others. */
+static bool
+unifies_operands(const struct sql_expr *e)
+{
+	switch (e->kind) {
+	case SQL_E_OP:
+	case SQL_E_ANY:
+	case SQL_E_ALL:
+		return !e->u.op.name[strspn(e->u.op.name, "<=>")];
+	case SQL_E_CASE:
+		return !e->u.cases.operand;
+	case SQL_E_BETWEEN:
+	case SQL_E_BETWEEN_SYMMETRIC:
+	case SQL_E_COALESCE:
+	case SQL_E_GREATEST:
+	case SQL_E_LEAST:
+	case SQL_E_NULLIF:
+	case SQL_E_ARRAY:
+		return true;
+	default:
+		return false;
+	}
+}
+
+/* A computed name does not count, because a query must still match the indexes
+ * that earlier releases have built on such an expression. */
+void
+sql_collate_name_literals(struct sql_bind *b, const struct sql_expr *e,
+    const struct sql_expr *const *operands, struct expr **args, uint32_t n)
+{
+	bool found = false;
+
+	for (uint32_t i = 0; i < n; i++)
+		found |=
+		    args[i] && args[i]->collation.is_default &&
+		    sql_is_name_type(args[i]->type) &&
+		    (!operands[i]->n_args || operands[i]->kind == SQL_E_FIELD);
+	if (!found || !unifies_operands(e))
+		return;
+	for (uint32_t i = 0; i < n; i++)
+		if (args[i]->type == EX_UNKNOWN)
+			args[i]->collation = sql_type_collation(
+			    b->env, EX_NAME, args[i]->collation);
+}
+
 /* Returns false if the domain has the default collation, and so passes on that
  * of its operand. A domain over name has C, whose id is 0 under the locale C.
  */
@@ -229,7 +276,7 @@ imposes_collation(struct sql_bind *b, uint32_t domain, struct ex_collation *out)
 
 	*out = sql_type_collation(
 	    b->env, type, sql_declared_collation(b, domain, NULL));
-	return out->id || type == EX_NAME || type == EX_NAME_ARRAY;
+	return out->id || (sql_is_name_type(type) && !out->is_default);
 }
 
 struct ex_collation
@@ -267,7 +314,7 @@ sql_domain_collation(struct sql_bind *b, const struct sql_expr *e,
 	    args[0]->domain != domain && !casts_collate_clause(e) &&
 	    imposes_collation(b, domain, &imposed) &&
 	    (imposed.id != derived->id || derived->rival) &&
-	    sql_has_exact_domains(b->arena, b->env)) {
+	    sql_domain_is_exact(b->env->catalog, domain)) {
 		*derived = imposed;
 		return;
 	}
@@ -297,11 +344,12 @@ sql_argument_collation(
 		struct ex_collation own = {0};
 
 		if (ex_is_domain_cast(arg) &&
-		    sql_passes_domain_collations(
-			sql_callable_of(call)->routine)) {
+		    sql_routine_is_exact(sql_callable_of(call)->routine)) {
 			cast = true;
 		} else if (ex_is_domain_cast(arg)) {
-			own = sql_declared_collation(b, arg->domain, NULL);
+			if (sql_domain_is_exact(b->env->catalog, arg->domain))
+				own = sql_declared_collation(
+				    b, arg->domain, NULL);
 			arg = arg->args[0];
 		}
 		cast |= own.id != 0;

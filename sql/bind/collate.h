@@ -36,6 +36,10 @@ struct err *sql_derive_collation(struct sql_bind *b, const struct sql_expr *e,
 void sql_domain_collation(struct sql_bind *b, const struct sql_expr *e,
     struct expr *const *args, uint32_t n, uint32_t domain,
     struct ex_collation *derived);
+/* An untyped operand of e that becomes a name has the collation "C", which
+ * prevails over the default one of the name beside it. */
+void sql_collate_name_literals(struct sql_bind *b, const struct sql_expr *e,
+    const struct sql_expr *const *operands, struct expr **args, uint32_t n);
 /* The collation of `operand` after an implicit cast to the domain. */
 struct ex_collation sql_cast_collation(
     struct sql_bind *b, const struct expr *operand, uint32_t domain);

@@ -1,5 +1,8 @@
 #include "sql/bind/compatibility.h"
 
+#include "cluster/feature.h"
+#include "sql/bind/user_type.h"
+
 bool
 sql_compatibility_includes(const char *value, enum sql_release release)
 {
@@ -18,4 +21,29 @@ sql_written_for(
 	return !env->stored && ex && ex->setting &&
 	       !ex->setting(ex->arg, a, &s) &&
 	       sql_compatibility_includes(s.value, release);
+}
+
+bool
+sql_creates_exact_types(struct arena *a, const struct sql_env *env)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(env->catalog);
+
+	return (!cluster || cluster->level >= CL_FEATURE_EXACT_TYPES) &&
+	       !sql_written_for(a, env, SQL_RELEASE_10);
+}
+
+bool
+sql_domain_is_exact(const struct cl_catalog *c, uint32_t domain)
+{
+	const struct cl_object *o = sql_type_object(c, domain);
+
+	return o && o->kind == CL_TYPE && o->u.type.exact;
+}
+
+int32_t
+sql_exact_typmod(const struct cl_catalog *c, uint32_t domain)
+{
+	return sql_domain_is_exact(c, domain)
+		   ? sql_type_declared(c, domain).typmod
+		   : -1;
 }

@@ -25,4 +25,12 @@ bool sql_compatibility_includes(const char *value, enum sql_release release);
 bool sql_written_for(
     struct arena *a, const struct sql_env *env, enum sql_release release);
 
+/* Whether the session's new objects get the rules of CL_FEATURE_EXACT_TYPES. */
+bool sql_creates_exact_types(struct arena *a, const struct sql_env *env);
+/* Whether a domain, or an array of it, has them. The rules belong to the
+ * domain, so that an index and a query agree however old their texts are. */
+bool sql_domain_is_exact(const struct cl_catalog *c, uint32_t domain);
+/* The domain's modifier if it is exact; otherwise -1. */
+int32_t sql_exact_typmod(const struct cl_catalog *c, uint32_t domain);
+
 #endif

@@ -3,8 +3,8 @@
 #include "expr/domain.h"
 #include "expr/guarded.h"
 #include "expr/input.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/literal.h"
-#include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
 #include "sql/routine/domains.h"
 
@@ -23,8 +23,7 @@ restate(struct sql_bind *b, struct expr *literal, struct sql_declared to)
 	    ex_type(to.type)->cmp(plain, exact) == 0)
 		return;
 	buf_init(&text, a);
-	if (!sql_has_exact_domains(a, b->env) ||
-	    ex_output(&text, a, &ex_env_default, exact, false))
+	if (ex_output(&text, a, &ex_env_default, exact, false))
 		return;
 	if (b->literals)
 		sql_literal_note(b, literal, ex_const(a, exact));
@@ -38,7 +37,8 @@ prepare(struct sql_bind *b, struct expr *e, uint32_t domain, bool assigned)
 {
 	struct sql_declared to;
 
-	if (!domain || e->type != EX_UNKNOWN)
+	if (!domain || e->type != EX_UNKNOWN ||
+	    !sql_domain_is_exact(b->env->catalog, domain))
 		return;
 	to = sql_type_declared(b->env->catalog, domain);
 	if ((assigned ? ex_input_typmod(to.type, to.typmod) : to.typmod) < 0)
@@ -86,7 +86,7 @@ sql_domain_from_text(struct sql_bind *b, struct expr **e, uint32_t domain)
 		return NULL;
 	to = sql_type_declared(b->env->catalog, domain);
 	if (ex_input_typmod(to.type, to.typmod) < 0 ||
-	    !sql_has_exact_domains(b->arena, b->env))
+	    !sql_domain_is_exact(b->env->catalog, domain))
 		return NULL;
 	TRY(sql_coerce(b, *e, EX_TEXT, -1, EX_EXPLICIT, e));
 	*e = ex_read_intervals(b->arena, *e, to.typmod);
@@ -107,7 +107,8 @@ sql_param_domains(struct sql_bind *b)
 		t = sql_type_declared(b->env->catalog,
 		    p->domain ? p->domain : p->inferred_domain);
 		if (t.typmod < 0 || t.type != p->type || b->env->body ||
-		    !sql_has_exact_domains(b->arena, b->env))
+		    !sql_domain_is_exact(b->env->catalog, t.domain) ||
+		    ex_has_former_rules(NULL))
 			continue;
 		if (!all)
 			all = NEW_N(b->arena, struct sql_declared, b->n_params);

@@ -4,6 +4,7 @@
 #include "sql/bind/column_use.h"
 #include "sql/bind/from_sample.h"
 #include "sql/bind/large_object.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/stored_fields.h"
@@ -22,7 +23,7 @@ column_of(struct sql_bind *b, const struct cl_column *c)
 	    .type = c->type == EX_UNKNOWN ? EX_TEXT : c->type,
 	    .typmod = c->typmod,
 	    .domain = c->domain,
-	    .collation = {.id = c->collation},
+	    .collation = sql_column_collation(c),
 	    .id = c->id,
 	    /* What nobody wrote compares with anything, too. */
 	    .mixed = c->flags & CL_COL_MIXED || c->type == EX_UNKNOWN,

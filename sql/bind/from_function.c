@@ -5,6 +5,7 @@
 #include "sql/bind/bind_xml.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/compatibility.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/stored_fields.h"
 #include "sql/routine/domains.h"
 #include "sql/routine/inline_set.h"
@@ -197,13 +198,16 @@ add_columns(struct sql_bind *b, struct sql_rel *r, uint32_t *cap,
 		    sql_field_column(b->env->catalog, e->type, i);
 		struct ex_collation collation =
 		    domain ? sql_declared_collation(b, domain, NULL)
-			   : (struct ex_collation){
-				 .id = declared ? declared->collation : 0};
+			   : sql_column_collation(declared);
 
 		if (defs.n && defs.items[i].collation)
 			(void)sql_check_collation(b->arena, b->env,
 			    defs.items[i].collation, field->type,
 			    &collation.id);
+		if (defs.n && defs.items[i].collation &&
+		    sql_is_name_type(field->type))
+			collation.is_default =
+			    sql_names_keep_default(b->arena, b->env);
 		add_column(b, r, cap,
 		    (struct sql_rel_col){.name = field->name,
 			.type = field->type,

@@ -3,6 +3,8 @@
 #include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
 #include "expr/text/locale.h"
+#include "sql/bind/compatibility.h"
+#include "sql/bind/stored.h"
 #include "sql/bind/text_object.h"
 
 const struct cl_locale *
@@ -58,14 +60,68 @@ sql_order_is_outdated(
 }
 
 /* Where the default is C too, the binder need not know. */
+bool
+sql_is_name_type(uint32_t type)
+{
+	return type == EX_NAME || type == EX_NAME_ARRAY;
+}
+
 struct ex_collation
 sql_type_collation(
     const struct sql_env *env, uint32_t type, struct ex_collation derived)
 {
-	if ((type == EX_NAME || type == EX_NAME_ARRAY) && !derived.id &&
+	if (sql_is_name_type(type) && !derived.id && !derived.is_default &&
 	    !derived.is_explicit && !cl_locale_is_c(sql_locale(env)))
 		(void)ex_collation_find(STR("C"), &derived.id);
 	return derived;
+}
+
+uint32_t
+sql_collation_pack(uint32_t type, struct ex_collation c)
+{
+	return !c.id && c.is_default && sql_is_name_type(type)
+		   ? SQL_FORCED_DEFAULT
+		   : c.id;
+}
+
+struct ex_collation
+sql_collation_unpack(uint32_t number)
+{
+	return number == SQL_FORCED_DEFAULT
+		   ? (struct ex_collation){.is_default = true}
+		   : (struct ex_collation){.id = number};
+}
+
+uint32_t
+sql_column_packed_collation(const struct cl_column *c)
+{
+	if (!c)
+		return EX_COLLATION_DEFAULT;
+	return c->default_collation ? SQL_FORCED_DEFAULT : c->collation;
+}
+
+struct ex_collation
+sql_column_collation(const struct cl_column *c)
+{
+	return sql_collation_unpack(sql_column_packed_collation(c));
+}
+
+void
+sql_column_collate_like(struct arena *a, const struct sql_env *env,
+    const struct sql_prepared *query, uint32_t i, struct cl_column *c)
+{
+	struct ex_collation derived =
+	    sql_collation_unpack(query->collations ? query->collations[i] : 0);
+
+	c->collation = derived.id;
+	c->default_collation =
+	    derived.is_default && sql_creates_exact_types(a, env);
+}
+
+bool
+sql_names_keep_default(struct arena *a, const struct sql_env *env)
+{
+	return !cl_locale_is_c(sql_locale(env)) && sql_has_exact_types(a, env);
 }
 
 struct str

@@ -23,6 +23,26 @@ bool sql_order_is_outdated(
 struct ex_collation sql_type_collation(
     const struct sql_env *env, uint32_t type, struct ex_collation derived);
 
+/* Where only a number is kept: the default collation, in place of that of a
+ * domain or of type name. It is never stored. */
+#define SQL_FORCED_DEFAULT UINT32_MAX
+
+/* Whether it is name or name[]. */
+bool sql_is_name_type(uint32_t type);
+
+/* Convert to and from such a number. */
+uint32_t sql_collation_pack(uint32_t type, struct ex_collation c);
+struct ex_collation sql_collation_unpack(uint32_t number);
+/* These two accept NULL. */
+struct ex_collation sql_column_collation(const struct cl_column *c);
+uint32_t sql_column_packed_collation(const struct cl_column *c);
+/* Gives a new column the collation of output i of its query. */
+void sql_column_collate_like(struct arena *a, const struct sql_env *env,
+    const struct sql_prepared *query, uint32_t i, struct cl_column *c);
+/* Whether a name that has derived the default collation keeps it. Under the
+ * locale C the binder does not tell that collation from "C". */
+bool sql_names_keep_default(struct arena *a, const struct sql_env *env);
+
 /* Returns cl_index_column.order_locale for a column of index x, whose values
  * have this collation. */
 struct str sql_index_order_locale(struct arena *a, const struct cl_catalog *c,

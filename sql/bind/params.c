@@ -6,6 +6,7 @@
 #include "sql/bind/collate.h"
 #include "sql/bind/domain_input.h"
 #include "sql/bind/literal.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/user_cast.h"
 #include "sql/routine/inline_set.h"
 #include "sql/routine/literal_input.h"
@@ -40,10 +41,11 @@ sql_param_ref(struct sql_bind *b, const struct sql_expr *e, struct expr **out)
 	if (p->domain && !x->collation.id)
 		(*out)->collation = sql_declared_collation(b, p->domain, NULL);
 	else if (p->domain &&
-		 sql_passes_domain_collations(b->env->body->callable->routine))
+		 sql_routine_is_exact(b->env->body->callable->routine))
 		(*out)->collation = x->collation;
-	if (x->collation.id == SQL_CALL_BY_DEFAULT)
-		x->collation.id = (*out)->collation.id = 0;
+	if (x->collation.id == SQL_FORCED_DEFAULT)
+		x->collation = (*out)->collation =
+		    sql_collation_unpack(SQL_FORCED_DEFAULT);
 	return NULL;
 }
 

@@ -4,8 +4,8 @@
 #include "expr/text/collation.h"
 #include "sql/ast/ast_routine.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/user_value.h"
-#include "sql/routine/call.h"
 #include "sql/routine/resolve.h"
 
 static struct err *
@@ -58,11 +58,16 @@ sql_bind_variable(struct sql_bind *b, const struct sql_expr *e, bool is_column,
 		(void)sql_check_collation(
 		    b->arena, b->env, v->collation, x->type, &x->collation.id);
 	else if (v->call_collation && ex_type_is_collatable(x->type))
-		x->collation.id = v->call_collation == SQL_CALL_BY_DEFAULT
-				      ? 0
-				      : v->call_collation;
+		x->collation = sql_collation_unpack(v->call_collation);
 	else if (v->domain)
 		x->collation = sql_declared_collation(b, v->domain, NULL);
+	if (v->collation && sql_is_name_type(x->type))
+		x->collation.is_default =
+		    sql_names_keep_default(b->arena, b->env);
+	if (b->env->body && sql_is_name_type(x->type) &&
+	    sql_names_keep_default(b->arena, b->env))
+		x->collation =
+		    sql_type_collation(b->env, x->type, x->collation);
 	if (used < e->u.column.n || e->u.column.star) {
 		if (!ex_type_is_record(x->type))
 			return NULL;

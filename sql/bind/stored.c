@@ -7,6 +7,7 @@
 #include "cluster/feature.h"
 #include "cluster/msg.h"
 #include "cluster/oid.h"
+#include "expr/input.h"
 #include "expr/numeric/currency.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/column_use.h"
@@ -14,6 +15,7 @@
 #include "sql/bind/stored_fields.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
+#include "sql/routine/call.h"
 #include "sql/routine/callee.h"
 #include "sql/routine/resolve.h"
 
@@ -176,18 +178,30 @@ sql_sees_catalogs_17(const struct sql_env *env)
 		   .len > 0;
 }
 
+#define EXACT_TYPES STR("exact_types")
+
 bool
-sql_has_exact_domains(struct arena *a, const struct sql_env *env)
+sql_notes_exact_types(const struct cl_stored_sql *sql)
+{
+	struct sql_stored_names s = {
+	    .references = sql->references, .n = sql->n_references};
+
+	return label_rank_ev(&s, EX_INT4, EXACT_TYPES, STR("")).len > 0;
+}
+
+bool
+sql_has_exact_types(struct arena *a, const struct sql_env *env)
 {
 	struct sql_stored_names *s = env->stored;
 	bool is_new;
 
+	if (env->body)
+		return sql_routine_is_exact(env->body->callable->routine);
 	if (!s)
-		return !sql_written_for(a, env, SQL_RELEASE_10);
-	is_new = s->recording && sql_stored_binds(s) &&
-		 !sql_written_for(a, s->session, SQL_RELEASE_10);
-	return label_rank_ev(s, EX_INT4, STR("exact_domains"),
-		   is_new ? STR("1") : STR(""))
+		return !ex_has_former_rules(NULL);
+	is_new = s->recording && sql_creates_exact_types(a, s->session);
+	return label_rank_ev(
+		   s, EX_INT4, EXACT_TYPES, is_new ? STR("1") : STR(""))
 		   .len > 0;
 }
 

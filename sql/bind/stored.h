@@ -39,10 +39,12 @@ struct err *sql_stored_need_level(
  * the version under which it was written. Ask only about a relation whose
  * columns differ, because this takes a note. */
 bool sql_sees_catalogs_17(const struct sql_env *env);
-/* Whether the text follows the rules for domains that level 11 has corrected.
- * Rows, partitions and keys rely on older stored text keeping its meaning. Ask
- * only where the rules differ, because this takes a note. */
-bool sql_has_exact_domains(struct arena *a, const struct sql_env *env);
+/* Whether the text follows the rules of CL_FEATURE_EXACT_TYPES. Rows,
+ * partitions and keys rely on older definitions and routines keeping their
+ * meaning. Ask only where the rules differ, because this takes a note. */
+bool sql_has_exact_types(struct arena *a, const struct sql_env *env);
+/* Whether a definition has that note. */
+bool sql_notes_exact_types(const struct cl_stored_sql *sql);
 
 /* Parses a stored expression.  XX001 if it is none. */
 struct err *sql_stored_expr(

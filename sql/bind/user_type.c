@@ -9,6 +9,7 @@
 #include "cluster/roles.h"
 #include "expr/domain.h"
 #include "expr/range/range.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/domain_input.h"
 #include "sql/bind/statistics_name.h"
 #include "sql/bind/stored.h"
@@ -432,8 +433,7 @@ sql_user_type_describe(struct arena *a, const struct sql_env *env, uint32_t oid,
 	} else {
 		out->base = o->u.type.base.type;
 		out->base_typmod =
-		    sql_type_declared(env->catalog, o->u.type.base.domain)
-			.typmod;
+		    sql_exact_typmod(env->catalog, o->u.type.base.domain);
 		if (o->u.type.form == CL_RANGE && o->u.type.base.domain)
 			out->domains = arena_dup(
 			    a, &o->u.type.base.domain, sizeof *out->domains);
@@ -495,7 +495,7 @@ construct(struct sql_bind *b, const struct sql_expr *call, uint32_t type,
 	uint32_t n = call->n_args;
 	uint32_t domain =
 	    sql_type_object(b->env->catalog, type)->u.type.base.domain;
-	int32_t typmod = sql_type_declared(b->env->catalog, domain).typmod;
+	int32_t typmod = multi ? -1 : sql_exact_typmod(b->env->catalog, domain);
 
 	if (!multi && n != 2 && n != 3)
 		return NULL;
@@ -503,8 +503,6 @@ construct(struct sql_bind *b, const struct sql_expr *call, uint32_t type,
 		if (!coerces(
 			args[i], multi || i < 2 ? each : EX_TEXT, EX_IMPLICIT))
 			return NULL;
-	if (multi || (typmod >= 0 && !sql_has_exact_domains(b->arena, b->env)))
-		typmod = -1;
 	for (uint32_t i = 0; typmod >= 0 && i < 2; i++)
 		sql_domain_input(b, args[i], domain);
 	for (uint32_t i = 0; i < n; i++)

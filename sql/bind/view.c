@@ -4,6 +4,7 @@
 #include "sql/bind/bind_int.h"
 #include "sql/bind/column_use.h"
 #include "sql/bind/large_object.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
@@ -49,8 +50,8 @@ sql_view_define(struct arena *a, const struct sql_env *env,
 		    .name = str_c(i < cv->n_columns ? cv->columns[i] : c->name),
 		    .type = c->type,
 		    .typmod = sql_derived_typmod(a, env, c),
-		    .domain = c->domain,
-		    .collation = query->collations ? query->collations[i] : 0};
+		    .domain = c->domain};
+		sql_column_collate_like(a, env, query, i, &columns[i]);
 	}
 	out->columns = columns;
 	out->n_columns = query->n_columns;

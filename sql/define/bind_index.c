@@ -390,8 +390,8 @@ bind_column(struct indexing *x, const struct sql_index_elem *el,
 	/* In a database with the locale C, the binder does not track that a
 	 * name has the collation "C". */
 	out->default_collation =
-	    collation ||
-	    (e ? sql_expr_any(e, is_name, NULL) : out->type == EX_NAME);
+	    collation || (e ? sql_expr_any(e, is_name, NULL)
+			    : out->type == EX_NAME && !col->default_collation);
 	TRY(bind_options(x, el, collation, out));
 	return check_dimensions(x, out->type, col ? col->typmod : e->typmod);
 }

@@ -188,6 +188,35 @@ bind_element(struct sql_ectx *c, const struct cl_table *t,
 	return NULL;
 }
 
+/* A name may have the default collation in only one table of a tree, because
+ * earlier releases took it for "C". The key's own table decides. */
+static const struct cl_table *
+collated_like(
+    struct arena *a, const struct cl_table *layout, const struct cl_table *t)
+{
+	struct cl_column *columns = NULL;
+	struct cl_table *copy;
+
+	for (uint32_t i = 0; layout != t && i < layout->n_columns; i++) {
+		const struct cl_column *c = &layout->columns[i];
+		const struct cl_column *own = sql_is_name_type(c->type)
+						  ? cl_table_column(t, c->name)
+						  : NULL;
+
+		if (!own || own->default_collation == c->default_collation)
+			continue;
+		if (!columns)
+			columns = arena_dup(a, layout->columns,
+			    layout->n_columns * sizeof *columns);
+		columns[i].default_collation = own->default_collation;
+	}
+	if (!columns)
+		return layout;
+	copy = arena_dup(a, layout, sizeof *copy);
+	copy->columns = columns;
+	return copy;
+}
+
 struct err *
 sql_part_key_bind(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_table *layout,
@@ -204,7 +233,8 @@ sql_part_key_bind(struct arena *a, const struct sql_env *env,
 	b.env = sql_stored_env(
 	    a, arena_dup(a, &plain, sizeof plain), t->partitioning.key);
 	TRY(sql_stored_expr(a, t->partitioning.key->text, &row));
-	TRY(sql_query_of_table(&b, layout, NULL, &scope.query));
+	TRY(sql_query_of_table(
+	    &b, collated_like(a, layout, t), NULL, &scope.query));
 	*out = (struct sql_part_key){(char)t->partitioning.strategy,
 	    row->n_args, (const struct sql_expr *const *)row->args,
 	    NEW_N(a, struct expr *, row->n_args),

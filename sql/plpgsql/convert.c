@@ -30,7 +30,7 @@ convert_scalar(struct arena *a, const struct ex_env *ex, struct val v,
 		buf_init(&text, a);
 		TRY(ex_output(&text, a, ex, v, false));
 		TRY(ex_in(a, ex, to.type,
-		    to.domain & EX_USER_ARRAY
+		    to.domain & EX_USER_ARRAY && !ex_has_former_rules(ex)
 			? ex_input_typmod(to.type, to.typmod)
 			: -1,
 		    buf_view(&text), &v));

@@ -5,6 +5,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/domain_input.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
@@ -327,9 +328,9 @@ result_shape(const struct sql_callable *f, const struct passed *p)
 }
 
 bool
-sql_passes_domain_collations(const struct cl_routine *r)
+sql_routine_is_exact(const struct cl_routine *r)
 {
-	return sql_aggregate_number(r, SQL_ROUTINE_DOMAIN_COLLATIONS);
+	return sql_aggregate_number(r, SQL_ROUTINE_EXACT);
 }
 
 /* Gives the inputs that coerce() has cast to a domain their collations. */
@@ -349,6 +350,32 @@ collate_casts(struct sql_bind *b, const struct passed *p, struct expr **inputs,
 	}
 }
 
+/* The collation that its names give a call whose arguments have no other, or 0.
+ * An untyped literal has "C". An SQL body assumes that for a plain name anyway,
+ * and could not be inlined under it. */
+static uint32_t
+collation_of_names(const struct sql_bind *b, const struct cl_routine *r,
+    const struct passed *p, const uint32_t *types)
+{
+	uint32_t found = 0;
+
+	for (uint32_t i = 0; i < p->n; i++) {
+		struct sql_declared to =
+		    sql_type_declared(b->env->catalog, types[p->at[i]]);
+		struct ex_collation own = sql_type_collation(
+		    b->env, to.type, (struct ex_collation){0});
+
+		if (!own.id)
+			continue;
+		if (p->values[i]->type == EX_UNKNOWN)
+			return to.domain || r->language != CL_LANGUAGE_SQL
+				   ? own.id
+				   : 0;
+		found = SQL_FORCED_DEFAULT;
+	}
+	return found;
+}
+
 struct err *
 sql_routine_call(struct sql_bind *b, const struct sql_match *m,
     struct expr **args, uint32_t n, int position, struct expr **out)
@@ -358,12 +385,14 @@ sql_routine_call(struct sql_bind *b, const struct sql_match *m,
 	struct expr **inputs = NEW_N(b->arena, struct expr *, r->n_args + 1);
 	struct ex_collation collation;
 	struct sql_callable *f;
-	bool collates = sql_passes_domain_collations(r);
+	bool collates = sql_routine_is_exact(r);
+	uint32_t of_names;
 	struct passed p;
 
 	TRY(complete(b, m, args, n, &p));
 	for (uint32_t k = 0; k <= r->n_args; k++)
 		TRY(resolve_type(b->arena, &p, &types[k]));
+	of_names = collates ? collation_of_names(b, r, &p, types) : 0;
 	for (uint32_t k = 0; k < r->n_args; k++) {
 		struct expr *ignored;
 		bool input = cl_arg_is_input(&r->args[k]);
@@ -383,7 +412,9 @@ sql_routine_call(struct sql_bind *b, const struct sql_match *m,
 	for (uint32_t i = 0; !collation.id && i < n_inputs; i++)
 		if (inputs[i]->domain && collates &&
 		    sql_declared_collation(b, inputs[i]->domain, NULL).id)
-			collation.id = SQL_CALL_BY_DEFAULT;
+			collation.id = SQL_FORCED_DEFAULT;
+	if (!collation.id)
+		collation.id = of_names;
 	if (collation.id && !collation.rival &&
 	    !sql_aggregate_number(r, SQL_ROUTINE_OWN_COLLATIONS))
 		f->collation = collation.id;

@@ -15,9 +15,6 @@ struct sql_call_results {
 	    struct val *out);
 };
 
-/* As the collation of a call: the default, in place of that of a domain. */
-#define SQL_CALL_BY_DEFAULT UINT32_MAX
-
 /* A routine as one call sees it, with polymorphic types resolved. It lives in
  * the arena of the prepared statement. */
 struct sql_callable {
@@ -85,8 +82,8 @@ struct err *sql_body_check(
 
 /* ---- indirect calls ---- */
 
-/* Whether r has SQL_ROUTINE_DOMAIN_COLLATIONS. */
-bool sql_passes_domain_collations(const struct cl_routine *r);
+/* Whether r has SQL_ROUTINE_EXACT. */
+bool sql_routine_is_exact(const struct cl_routine *r);
 /* Whether writing a row of t may run a routine through a default, a generated
  * column, a CHECK constraint, a domain or the WHEN clause of a trigger. */
 bool sql_table_calls_routines(

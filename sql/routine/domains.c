@@ -121,7 +121,7 @@ sql_common_domain(struct sql_bind *b, uint32_t x, uint32_t y)
 		return x;
 	x = sql_array_below(b->env->catalog, x);
 	y = sql_array_below(b->env->catalog, y);
-	return x && x == y && sql_has_exact_domains(b->arena, b->env) ? x : 0;
+	return x && x == y && sql_has_exact_types(b->arena, b->env) ? x : 0;
 }
 
 int32_t
@@ -149,6 +149,10 @@ sql_derive_domain(struct sql_bind *b, const struct sql_expr *e,
 			: 0;
 
 		if (!below || below == args[i]->domain)
+			continue;
+		/* A printed definition needs the types that a restore finds. */
+		if (!sql_domain_is_exact(b->env->catalog, args[i]->domain) &&
+		    !(b->env->stored && b->env->stored->trace))
 			continue;
 		if (!bases)
 			bases = arena_dup(b->arena, args, n * sizeof *bases);

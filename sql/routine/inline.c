@@ -5,6 +5,8 @@
 #include "expr/set.h"
 #include "expr/upgrade/compat.h"
 #include "sql/bind/check.h"
+#include "sql/bind/collate.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/simplified_type.h"
 #include "sql/bind/stored.h"
@@ -317,9 +319,10 @@ sql_inlined_argument(struct sql_bind *b, uint32_t n)
 	const struct sql_body *body = b->env->body;
 	struct expr *arg = body->call->args[n - 1];
 
-	if (sql_expr_has(arg, EX_COLUMN))
-		return sql_capture(b, body->lateral, arg);
-	return in_place_of(b, arg, arg);
+	arg = sql_expr_has(arg, EX_COLUMN) ? sql_capture(b, body->lateral, arg)
+					   : in_place_of(b, arg, arg);
+	return sql_with_collation(
+	    b, arg, sql_collation_unpack(body->callable->collation));
 }
 
 /* A call tests domains and, if it is strict, NULLs. A subquery does neither. */
@@ -331,8 +334,8 @@ may_inline_set(struct sql_bind *b, const struct expr *call)
 	uint32_t n = 0;
 
 	if (!r->returns_set || r->volatility == CL_VOLATILE || r->strict ||
-	    f->collation || f->result.domain || b->effects & SQL_SETS_CONFIG ||
-	    b->query_depth > SET_DEPTH_MAX ||
+	    sql_collation_unpack(f->collation).id || f->result.domain ||
+	    b->effects & SQL_SETS_CONFIG || b->query_depth > SET_DEPTH_MAX ||
 	    b->nest.n_queries > SET_QUERIES_MAX)
 		return false;
 	for (uint32_t k = 0; k < r->n_args; k++) {

@@ -35,15 +35,6 @@ refuse_ev(void *arg, struct arena *a, uint32_t domain, struct val v)
 	    "cannot inline a literal that contains a domain");
 }
 
-/* An earlier release may have stored a range whose bound is too long. */
-static uint32_t
-lenient_level_ev(void *arg)
-{
-	return ex_has_level(CL_FEATURE_FITTED_BOUNDS)
-		   ? CL_FEATURE_FITTED_BOUNDS - 1
-		   : ex_user_types()->level(arg);
-}
-
 static void
 begin(struct substitution *s, const struct sql_env *env, uint32_t type)
 {
@@ -61,8 +52,8 @@ begin(struct substitution *s, const struct sql_env *env, uint32_t type)
 	if (!s->session)
 		return;
 	s->hook = *s->session;
-	if (stored)
-		s->hook.value_level = lenient_level_ev;
+	if (lowered)
+		s->hook.value_level = NULL;
 	if (unchecked)
 		s->hook.check_domain = stored ? accept_ev : refuse_ev;
 	/* No guard may unwind past the hook, which is on the stack. */
@@ -80,13 +71,31 @@ end(struct substitution *s, struct err *e)
 	return e;
 }
 
-/* A stored literal stays valid whatever xmloption is now. */
-static const struct ex_env *
-settings_for(const struct sql_env *env, uint32_t type)
+static bool
+former_rules_ev(const void *arg)
 {
-	return ex_is_xml_type(type) && env->stored && !env->stored->recording
-		   ? &ex_env_default
-		   : env->ex;
+	const struct sql_bind *b = arg;
+
+	return !sql_has_exact_types(b->arena, b->env);
+}
+
+/* A stored literal stays valid whatever xmloption is now. The fields of a row
+ * follow the rules of the text that contains it, and not the caller's. */
+static const struct ex_env *
+settings_for(const struct sql_bind *b, uint32_t type)
+{
+	const struct sql_env *env = b->env;
+	struct ex_env *own;
+
+	if (ex_is_xml_type(type) && env->stored && !env->stored->recording)
+		return &ex_env_default;
+	if ((!env->stored && !env->body) ||
+	    ex_type_kind(type) == EX_KIND_BUILTIN)
+		return env->ex;
+	own = arena_dup(b->arena, env->ex, sizeof *own);
+	own->former_rules = former_rules_ev;
+	own->rules_arg = b;
+	return own;
 }
 
 struct err *
@@ -96,7 +105,7 @@ sql_literal_coerce(const struct sql_bind *b, struct expr *e, uint32_t type,
 	struct substitution s = {0};
 
 	begin(&s, b->env, type);
-	return end(&s, ex_coerce(b->arena, settings_for(b->env, type), e, type,
+	return end(&s, ex_coerce(b->arena, settings_for(b, type), e, type,
 			   typmod, c, out));
 }
 
@@ -107,6 +116,6 @@ sql_literal_read(const struct sql_bind *b, uint32_t type, int32_t typmod,
 	struct substitution s = {0};
 
 	begin(&s, b->env, type);
-	return end(&s, ex_in(b->arena, settings_for(b->env, type), type, typmod,
-			   text, out));
+	return end(&s,
+	    ex_in(b->arena, settings_for(b, type), type, typmod, text, out));
 }

@@ -14,10 +14,10 @@
  * their types, and not that of the call. Routines of earlier releases lack it,
  * because indexes and partitions may hold their results. */
 #define SQL_ROUTINE_OWN_COLLATIONS "own_collations"
-/* In the options of a routine whose arguments of domains, and variadic ones,
- * take part in the collation of the call. Indexes may hold the results of one
- * from before level 11. */
-#define SQL_ROUTINE_DOMAIN_COLLATIONS "domain_collations"
+/* In the options of a routine with the rules of CL_FEATURE_EXACT_TYPES. Among
+ * them, variadic arguments and those of domains take part in the collation of
+ * the call. A replacement keeps the rules, as indexes may hold its results. */
+#define SQL_ROUTINE_EXACT "exact_types"
 
 /* As cl_routine_each, with the session's routines whose home the schema is.
  * `at` starts as zeros. */

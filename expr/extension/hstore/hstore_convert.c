@@ -209,8 +209,8 @@ read_field(const struct ex_ctx *ctx, const struct ex_field *f, struct val text,
 	*out = val_null(f->type);
 	if (text.null)
 		return NULL;
-	return ex_in_assigned(
-	    ctx->arena, env_of(ctx), f->type, f->typmod, text.u.s, out);
+	return ex_in_field(
+	    ctx->arena, env_of(ctx), f, EX_FORMER_ARRAYS, text.u.s, out);
 }
 
 BODY(populate)

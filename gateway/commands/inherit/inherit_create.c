@@ -129,6 +129,7 @@ merge_inherited(struct merging *m, const struct cl_column *from)
 	    .flags = from->flags & CL_COL_NOT_NULL,
 	    .domain = from->domain,
 	    .collation = from->collation,
+	    .default_collation = from->default_collation,
 	    .storage = from->storage,
 	    .compression = from->compression,
 	    .inherited = true};

@@ -138,20 +138,6 @@ has_own_collations(struct gw_portal *p, const struct cl_object *old)
 	       !sql_written_for(p->arena, &p->env, SQL_RELEASE_10);
 }
 
-static bool
-has_domain_collations(struct gw_portal *p, const struct cl_object *old,
-    const struct cl_routine *f)
-{
-	if (old)
-		return sql_passes_domain_collations(&old->u.routine);
-	for (uint32_t i = 0; i < f->n_args; i++)
-		if (ex_type_kind(f->args[i].type) == EX_KIND_DOMAIN ||
-		    f->args[i].mode == CL_ARG_VARIADIC ||
-		    ex_type_is_polymorphic(f->args[i].type))
-			return has_own_collations(p, NULL);
-	return false;
-}
-
 static struct err *
 decide_store(struct gw_change *ch, void *arg)
 {
@@ -174,9 +160,10 @@ decide_store(struct gw_change *ch, void *arg)
 	if (f->standard_body && has_own_collations(x->p, old))
 		f->options = cl_options_set(ch->arena, f->options,
 		    STR(SQL_ROUTINE_OWN_COLLATIONS), STR("1"));
-	if (has_domain_collations(x->p, old, f))
-		f->options = cl_options_set(ch->arena, f->options,
-		    STR(SQL_ROUTINE_DOMAIN_COLLATIONS), STR("1"));
+	if (old ? sql_routine_is_exact(&old->u.routine)
+		: sql_creates_exact_types(ch->own, &env))
+		f->options = cl_options_set(
+		    ch->arena, f->options, STR(SQL_ROUTINE_EXACT), STR("1"));
 	o.id = f->id = old ? old->id : cl_ddl_ids_in(ch->ddl, f->schema, 1);
 	if (old)
 		TRY(gw_upgrade_guard_clause(

@@ -112,7 +112,9 @@ keeps_values(struct gw_alter_run *x, const struct retyping *r,
 
 	if (from->flags & CL_COL_MIXED || !is_plain_using(x, using, to) ||
 	    (to->domain && to->domain != from->domain) ||
-	    to->collation != from->collation || !type_widens(from, to))
+	    to->collation != from->collation ||
+	    to->default_collation != from->default_collation ||
+	    !type_widens(from, to))
 		return false;
 	return (from->type == to->type && from->typmod == to->typmod) ||
 	       !is_index_input(x, from->id);

@@ -385,7 +385,7 @@ collation_of(const struct cl_column *c)
 {
 	uint32_t collation = c->collation;
 
-	if (!collation && c->type == EX_NAME)
+	if (!collation && !c->default_collation && c->type == EX_NAME)
 		(void)ex_collation_find(STR("C"), &collation);
 	return collation;
 }

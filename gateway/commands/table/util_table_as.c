@@ -9,6 +9,7 @@
 #include "gateway/session/trace_access.h"
 #include "gateway/session/txn/txn_snapshot.h"
 #include "sql/bind/compatibility.h"
+#include "sql/bind/locale.h"
 #include "sql/routine/domains.h"
 
 /* ---- the query ---- */
@@ -95,8 +96,8 @@ derive_columns(struct arena *a, const struct sql_env *env,
 		    .name = str_c(name),
 		    .type = c->type,
 		    .typmod = sql_derived_typmod(a, env, c),
-		    .domain = c->domain,
-		    .collation = query->collations ? query->collations[i] : 0};
+		    .domain = c->domain};
+		sql_column_collate_like(a, env, query, i, &columns[i]);
 	}
 	def->columns = columns;
 	def->n_columns = query->n_columns;

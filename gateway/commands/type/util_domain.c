@@ -14,6 +14,7 @@
 #include "gateway/schema/pending.h"
 #include "gateway/txn/temp.h"
 #include "sql/bind/check.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/stored_fields.h"
 #include "sql/bind/user_type.h"
 
@@ -119,6 +120,7 @@ define_base(
 			return ERR(p->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 			    "domains can be nested at most %d levels deep",
 			    DEPTH_MAX);
+	t->exact = sql_creates_exact_types(p->arena, &p->env);
 	return gw_declare_collation(p, ct->collation, &t->base);
 }
 

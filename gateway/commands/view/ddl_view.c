@@ -5,6 +5,7 @@
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/stored.h"
 #include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/view.h"
@@ -47,9 +48,10 @@ type_of(struct arena *a, const struct cl_column *c)
 			 : ex_type_format(a, c->type, c->typmod);
 }
 
+/* `corrected`: the same query may now derive another collation from a name. */
 static struct err *
 check_same_column(struct arena *a, const struct cl_catalog *c,
-    const struct cl_column *old, const struct cl_column *now)
+    const struct cl_column *old, const struct cl_column *now, bool corrected)
 {
 	if (!str_eq(old->name, now->name))
 		return err_hint(ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
@@ -66,7 +68,7 @@ check_same_column(struct arena *a, const struct cl_catalog *c,
 		    "to "
 		    "%s",
 		    STR_FMT(old->name), type_of(a, old), type_of(a, now));
-	if (old->collation != now->collation)
+	if (old->collation != now->collation && !corrected)
 		return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
 		    "cannot change collation of view column \"%.*s\" from "
 		    "\"%s\" to \"%s\"",
@@ -106,7 +108,9 @@ check_same_columns(struct gw_change *ch, const struct sql_env *env,
 		if (was->domain && !is.domain &&
 		    sql_view_drops_domain(ch->arena, env, old->id, i))
 			is.domain = was->domain;
-		TRY(check_same_column(ch->arena, ch->catalog, was, &is));
+		TRY(check_same_column(ch->arena, ch->catalog, was, &is,
+		    sql_notes_exact_types(&now->definition) !=
+			sql_notes_exact_types(&old->definition)));
 	}
 	return NULL;
 }

@@ -87,7 +87,7 @@ set_text(struct result *r, struct arena *a, uint32_t i, struct str text)
 	struct val v = val_null(f->type);
 
 	if (text.p)
-		TRY(ex_in_assigned(a, r->env, f->type, f->typmod, text, &v));
+		TRY(ex_in_field(a, r->env, f, EX_FORMER_ALL, text, &v));
 	r->rows[r->n - 1][i] = val_copy(r->arena, v);
 	return arena_check(r->arena);
 }

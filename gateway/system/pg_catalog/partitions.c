@@ -1,6 +1,7 @@
 /* pg_inherits, pg_partitioned_table and the functions on partition trees. */
 #include "gateway/system/pg_catalog/partitions.h"
 
+#include "sql/bind/locale.h"
 #include "sql/constraint/opclass.h"
 #include "sql/partition/tree.h"
 
@@ -166,7 +167,8 @@ emit_partitioned(struct gw_fill *f, const struct gw_pg_class *c)
 		attnums[i] =
 		    gw_attnum(t, sql_part_key_written_column(&level->key, i));
 		classes[i] = class ? class->oid : 0;
-		collations[i] = gw_collation_oid(e->type, e->collation.id);
+		collations[i] = gw_collation_oid(
+		    e->type, sql_collation_pack(e->type, e->collation));
 		if (!attnums[i])
 			gw_set_tree(f, "partexprs", "PARTITION", t->id, 0);
 	}

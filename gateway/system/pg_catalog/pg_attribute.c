@@ -8,6 +8,7 @@
 #include "gateway/system/dump.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/pg_stats.h"
+#include "sql/bind/locale.h"
 #include "sql/rewrite/value_types.h"
 
 /* ---- pg_attribute ---- */
@@ -86,7 +87,8 @@ emit_attribute(struct gw_fill *f, const struct cl_table *t, uint32_t oid,
 	gw_set_bool(
 	    f, "attislocal", !parents || (t->n_parents && !c->inherited));
 	gw_set_int(f, "attinhcount", parents);
-	gw_set_int(f, "attcollation", gw_collation_oid(c->type, c->collation));
+	gw_set_int(f, "attcollation",
+	    gw_collation_oid(c->type, sql_column_packed_collation(c)));
 	if (!dropped)
 		TRY(gw_set_acl(f, "attacl", c->acl));
 	gw_set_options(f, "attoptions", c->options);
@@ -147,7 +149,7 @@ emit_index_columns(struct gw_fill *f, const struct gw_pg_class *index)
 		if (x.column) {
 			c.typmod = x.column->typmod;
 			c.domain = x.column->domain;
-			c.collation = x.column->collation;
+			c.collation = sql_column_packed_collation(x.column);
 		}
 		if (x.key) {
 			c.options = x.key->opclass_options;

@@ -10,6 +10,7 @@
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/partitions.h"
 #include "gateway/system/skaidb/index_status.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/view.h"
@@ -295,7 +296,7 @@ set_index_columns(struct gw_fill *f, const struct gw_pg_class *c)
 
 	for (uint32_t i = 0; i < n; i++) {
 		struct gw_index_column x = gw_index_column(c, i);
-		uint32_t collation = x.column ? x.column->collation : 0;
+		uint32_t collation = sql_column_packed_collation(x.column);
 
 		attnums[i] = x.attnum;
 		collations[i] = gw_collation_oid(x.type,

@@ -6,6 +6,7 @@
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/typmod_io.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/standard_domain.h"
 #include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
@@ -152,7 +153,7 @@ describe_defined(const struct cl_type *t, struct type_row *r)
 	r->kind = t->form == CL_ENUM ? 'e' : t->form == CL_RANGE ? 'r' : 'd';
 	if (t->form == CL_DOMAIN) {
 		r->like = t->base.type;
-		r->collation = t->base.collation;
+		r->collation = sql_column_packed_collation(&t->base);
 		r->domain = t;
 	}
 	r->category = ex_type(r->like)->category;

@@ -8,6 +8,7 @@
 #include "expr/text/collation.h"
 #include "expr/xml/xml.h"
 #include "gateway/system/pg_catalog/class.h"
+#include "sql/bind/locale.h"
 
 /* The forms of array, enum, range and other types are listed under the
  * pseudo-type that stands for them all. */
@@ -89,7 +90,7 @@ gw_collation_oid(uint32_t type, uint32_t collation)
 		return 0;
 	if (!collation && (type == EX_NAME || type == EX_NAME_ARRAY))
 		(void)ex_collation_find(STR("C"), &collation);
-	return ex_collation_oid(collation);
+	return ex_collation_oid(sql_collation_unpack(collation).id);
 }
 
 /* ---- functions ---- */

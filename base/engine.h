@@ -78,8 +78,9 @@ bool kv_seek_before(
     struct kv_cur *c, struct str key, struct str *k, struct str *v);
 bool kv_next(struct kv_cur *c, struct str *k, struct str *v);
 bool kv_prev(struct kv_cur *c, struct str *k, struct str *v);
-/* As kv_put, but without a search: `key` is the one that the cursor is at, and
- * neither argument is a view into the cursor. The cursor stays there. */
+/* As kv_put on KV_ROWS, but without a search: `key` is the one that the cursor
+ * is at, and neither argument is a view into the cursor. The cursor stays
+ * there. */
 void kv_replace(struct kv_cur *c, struct str key, struct str val);
 void kv_close(struct kv_cur *c);
 /* The job's changes are dropped; done gets ENGINE_ABORT. */
@@ -153,6 +154,8 @@ struct engine {
 	/* The mean time of the latest reads of pages from the disk, or 0. */
 	uint64_t page_read_us;
 	_Atomic uint64_t disk_bound_until_us; /* 0: it is not disk-bound */
+	/* storage/engine/change_buffer.h; or NULL */
+	struct st_change_buffer *change_buffer;
 };
 
 struct err *engine_open(struct world *w, struct arena *a,

@@ -238,6 +238,8 @@
 #define CL_FEATURE_ROW_CHECKSUMS 11u
 /* A node whose log was torn compares it with others before it votes. */
 #define CL_FEATURE_TORN_LOGS 11u
+/* A node may store new index entries in its change buffer. */
+#define CL_FEATURE_CHANGE_BUFFER 11u
 /* The catalog lists the tasks that another gateway can continue. */
 #define CL_FEATURE_STORED_TASKS 11u
 /* A new node learns the earlier steps of the cluster time from a peer. */

@@ -202,6 +202,7 @@ st_conf_defaults(struct st_conf *c)
 	    .select_locks_max = 1000000,
 	    .part_small = 32u << 10,
 	    .resolve_bytes = 1u << 20,
+	    .buffered_batch = 256,
 	    .busy_gap_us = 20000,
 	    .contention_us = 2000000,
 	    .held_entries = 8192,
@@ -232,6 +233,7 @@ void
 st_conf_without_shortcuts(struct st_conf *c)
 {
 	c->scan_cache_bytes = 0;
+	c->buffered_batch = 0;
 	c->inline_reads = c->inline_writes = c->parallel_commit = false;
 	c->busy_gap_us = 0;
 	c->reader_threads = 0;

@@ -66,6 +66,9 @@ struct st_conf {
 	bool inline_writes;
 	bool parallel_commit;
 	bool auto_rebuild; /* after damage: member/successor.h */
+	/* The fewest entries of a job that may use the change buffer; 0: off.
+	 */
+	uint32_t buffered_batch;
 
 	_Atomic uint64_t
 	    statement_timeout_us; /* upper bound of a request's work */

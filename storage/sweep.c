@@ -15,6 +15,7 @@
 #include "storage/raft/elect.h"
 #include "storage/raft/index_health.h"
 #include "storage/raft/log.h"
+#include "storage/raft/merger.h"
 #include "storage/raft/ownership.h"
 #include "storage/raft/sickness.h"
 #include "storage/raft/time_sync.h"
@@ -530,6 +531,8 @@ st_sweep(struct st_node *n)
 	st_lockmgr_sweep(n);
 	st_expire(n, a);
 	st_fill_sweep(n, a);
+	st_merger_configure(n);
+	st_merger_wake(n);
 	st_index_health_check(n);
 	st_derive_cache_expire(n->precomputed, world_mono_us(n->world));
 	st_scan_unapplied_expire(n);

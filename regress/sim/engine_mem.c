@@ -54,6 +54,8 @@ struct mem_kv {
 	struct undo *last;
 	struct mem_cur *cursors;
 	uint32_t n_cursors;
+	const struct engine_mem_hooks *hooks;
+	uint64_t bytes_read;
 };
 
 /* Jobs of one lane, one after the other; a lane without order has one job. */
@@ -233,7 +235,7 @@ op_open(struct kv *base, enum kv_file f)
 	struct mem_kv *kv = mem_kv(base);
 	struct mem_cur *c = mem_pool_get(&kv->disk->pool, sizeof *c);
 
-	ASSERT(kv->n_cursors < KV_CURSORS_MAX);
+	ASSERT(kv->n_cursors < KV_ENGINE_CURSORS_MAX);
 	*c = (struct mem_cur){
 	    .cur.ops = base->ops, .kv = kv, .file = f, .next = kv->cursors};
 	kv->cursors = c;
@@ -318,6 +320,16 @@ op_prefetch(struct kv *base, enum kv_file f, struct str key)
 	(void)mem_map_find(&mem_kv(base)->disk->files[f], key);
 }
 
+static uint64_t
+op_bytes_read(struct kv *base)
+{
+	struct mem_kv *kv = mem_kv(base);
+
+	if (kv->hooks->read_bytes)
+		kv->bytes_read += kv->hooks->read_bytes(kv->hooks->arg);
+	return kv->bytes_read;
+}
+
 static const struct kv_ops mem_ops = {
     .get = op_get,
     .put = op_put,
@@ -330,6 +342,7 @@ static const struct kv_ops mem_ops = {
     .prev = op_prev,
     .close = op_close,
     .prefetch = op_prefetch,
+    .bytes_read = op_bytes_read,
 };
 
 /* ---- jobs ---- */
@@ -343,6 +356,9 @@ attempt(struct mem_kv *kv, struct engine_mem *e, const struct engine_job *job)
 	kv->kv.checksums = job->checksums;
 	kv->kv.range_hints = e->range_hints;
 	st_segments_begin(&kv->kv.cached, e->segments);
+	kv->hooks = &e->hooks;
+	st_change_buffer_begin(&kv->kv, e->base.change_buffer,
+	    st_change_buffer_epoch(e->base.change_buffer));
 	job->run(&kv->kv, job->arg);
 	while (kv->cursors)
 		op_close(&kv->cursors->cur);
@@ -383,9 +399,11 @@ run_job(struct engine_mem *e, struct engine_job *job)
 	}
 	if (h->conflict && h->conflict(h->arg)) {
 		attempt(&kv, e, job);
+		st_change_buffer_end(&kv.kv, false);
 		take_back(e->disk, kv.last);
 	}
 	attempt(&kv, e, job);
+	st_change_buffer_end(&kv.kv, !kv.kv.aborted);
 	ASSERT(job->kind == ENGINE_WRITE || !kv.last);
 	job->result = kv_result(&kv.kv, job->kind);
 	if (kv.kv.aborted) {
@@ -649,6 +667,7 @@ engine_mem_open(struct world *w, struct arena *a, struct engine_mem_disk *disk,
 		e->hooks = *hooks;
 	e->segments = st_segments_new(own, SCAN_CACHE_BYTES);
 	e->range_hints = st_range_hints_new(own);
+	e->base.change_buffer = st_change_buffer_new(own);
 	e->lanes = map_new(own);
 	list_init(&e->waiting);
 	list_init(&e->flushing);
@@ -792,6 +811,55 @@ as_read(struct ranges *x, struct str key, struct str row, uint8_t *tombstone)
 	return read;
 }
 
+/* A walk through a file, with the change buffer if it is KV_INDEX. */
+struct records {
+	const struct mem_node *stored, *buffered;
+};
+
+static struct records
+records_from(const struct engine_mem_disk *d, struct arena *a, enum kv_file f,
+    struct str from)
+{
+	struct records r = {mem_map_from(&d->files[f], from), NULL};
+	struct buf key;
+
+	if (f != KV_INDEX)
+		return r;
+	buf_init(&key, a);
+	buf_str(&key, ST_BUFFERED_PREFIX);
+	buf_str(&key, from);
+	r.buffered = mem_map_from(&d->files[KV_META], buf_view(&key));
+	return r;
+}
+
+static bool
+next_record(struct records *r, struct str *key, struct str *val)
+{
+	while (r->buffered &&
+	       str_has_prefix(r->buffered->key, ST_BUFFERED_PREFIX)) {
+		const struct mem_node *n = r->buffered;
+		int order;
+
+		*key = str_skip(n->key, ST_BUFFERED_PREFIX.len);
+		order = r->stored ? str_cmp(*key, r->stored->key) : -1;
+		if (order > 0)
+			break;
+		r->buffered = n->next[0];
+		if (!n->val.len)
+			continue;
+		if (!order)
+			r->stored = r->stored->next[0];
+		*val = str_skip(n->val, 1);
+		return true;
+	}
+	if (!r->stored)
+		return false;
+	*key = r->stored->key;
+	*val = r->stored->val;
+	r->stored = r->stored->next[0];
+	return true;
+}
+
 void
 engine_mem_each(const struct engine_mem_disk *d, enum kv_file f,
     struct str from, bool (*fn)(void *arg, struct str key, struct str val),
@@ -799,13 +867,14 @@ engine_mem_each(const struct engine_mem_disk *d, enum kv_file f,
 {
 	struct arena *a = arena_new(NULL, "keys");
 	struct ranges ranges = {a, .disk = d};
-	const struct mem_node *n;
+	struct str stored, val;
+	struct records r;
 	struct buf key;
 
 	buf_init(&key, a);
-	n = mem_map_from(&d->files[f], with_slot(&key, f, from, NULL));
-	for (; n; n = n->next[0]) {
-		struct str val = n->val, k = with_slot(&key, f, n->key, &val);
+	r = records_from(d, a, f, with_slot(&key, f, from, NULL));
+	while (next_record(&r, &stored, &val)) {
+		struct str k = with_slot(&key, f, stored, &val);
 		uint8_t tombstone[CL_ROW_HEADER];
 
 		if (f == KV_ROWS && st_has_checksum(val))

@@ -33,6 +33,8 @@ struct engine_mem_hooks {
 	void (*died)(void *arg);
 	/* How long a job pretends to have waited for the disk; mostly 0. */
 	uint64_t (*disk_wait_us)(void *arg);
+	/* The bytes that a job has read from the disk since it last asked. */
+	uint64_t (*read_bytes)(void *arg);
 };
 
 /* Lives in `a`. */

@@ -94,6 +94,14 @@ died_ev(void *arg)
 	sim_kill(n->host);
 }
 
+static uint64_t
+read_bytes_ev(void *arg)
+{
+	struct fleet_disk *d = &((struct fleet_node *)arg)->disk;
+
+	return rng_ppm(&d->rng, 800000) ? 1u << 20 : 0;
+}
+
 static struct err *
 open_engine(void *arg, struct world *w, struct arena *a,
     const struct engine_config *conf, struct engine **out)
@@ -107,6 +115,7 @@ open_engine(void *arg, struct world *w, struct arena *a,
 	    .io_error = io_error_ev,
 	    .died = died_ev,
 	    .disk_wait_us = disk_wait_ev,
+	    .read_bytes = n->fleet->conf.cold_indexes ? read_bytes_ev : NULL,
 	};
 
 	(void)conf;
@@ -335,6 +344,10 @@ boot_node(void *arg, struct world *w)
 		c.contention_us = 0;
 	}
 	c.forwarding = !n->fleet->conf.no_forwarding;
+	if (n->fleet->conf.cold_indexes) {
+		c.buffered_batch = 1;
+		c.cache_bytes = 16u << 10;
+	}
 	if (n->fleet->conf.no_shortcuts)
 		st_conf_without_shortcuts(&c);
 	c.min_groups = n->fleet->conf.min_groups;

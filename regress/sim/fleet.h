@@ -47,6 +47,7 @@ struct fleet_conf {
 	bool damage;        /* nodes have a damaged_disk.h */
 	bool no_forwarding; /* a cut link stays cut: there are no detours */
 	bool no_shortcuts;  /* the option shortcuts is off */
+	bool cold_indexes;  /* most new entries go to the change buffer */
 	uint32_t row_locks_max; /* 0: the default */
 	uint32_t staged;        /* bits: gateways that send them in stages */
 	uint64_t txn_abort_after_us; /* 0 = as usual */

@@ -422,6 +422,27 @@ check(struct client *c)
 	look(c);
 }
 
+static void
+shape_buffered(struct fleet_conf *f)
+{
+	f->level = 0;
+	f->cold_indexes = true;
+}
+
+const struct scenario scenario_change_buffer = {
+    .name = "change_buffer",
+    .claim = "an index is right while its entries are buffered and merged",
+    .clients = 8,
+    .faults = CHAOS_NODE_KILL,
+    .faults_not = CHAOS_APART | CHAOS_HOUR,
+    .think_us = 15000,
+    .log_retention = 4096,
+    .shape = shape_buffered,
+    .setup = setup,
+    .work = work,
+    .check = check,
+};
+
 const struct scenario scenario_index = {
     .name = "index",
     .claim = "an index has what its table has, whenever it is read",

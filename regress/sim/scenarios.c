@@ -769,13 +769,13 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_reindex, &scenario_exclusion, &scenario_statistics,
     &scenario_counters, &scenario_witness_crash, &scenario_backfill,
     &scenario_entry_tables, &scenario_index_pages, &scenario_own_duplicate,
-    &scenario_bulk, &scenario_sorted_build, &scenario_load,
-    &scenario_load_takeover, &scenario_reindex_writers, &scenario_users,
-    &scenario_riders, &scenario_amcheck, &scenario_tasks, &scenario_nearest,
-    &scenario_chunked_build, &scenario_rare_faults, &scenario_slot_advance,
-    &scenario_slot_fence, &scenario_lost_group, &scenario_lost_shards,
-    &scenario_lost_handover, &scenario_lost_range, &scenario_failover_wide,
-    &scenario_costly, &scenario_poison_scan, NULL};
+    &scenario_bulk, &scenario_sorted_build, &scenario_change_buffer,
+    &scenario_load, &scenario_load_takeover, &scenario_reindex_writers,
+    &scenario_users, &scenario_riders, &scenario_amcheck, &scenario_tasks,
+    &scenario_nearest, &scenario_chunked_build, &scenario_rare_faults,
+    &scenario_slot_advance, &scenario_slot_fence, &scenario_lost_group,
+    &scenario_lost_shards, &scenario_lost_handover, &scenario_lost_range,
+    &scenario_failover_wide, &scenario_costly, &scenario_poison_scan, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

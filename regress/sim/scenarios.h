@@ -71,6 +71,7 @@ extern const struct scenario scenario_amcheck;
 extern const struct scenario scenario_tasks;
 extern const struct scenario scenario_index_pages;
 extern const struct scenario scenario_bulk, scenario_sorted_build;
+extern const struct scenario scenario_change_buffer;
 extern const struct scenario scenario_chunked_build;
 extern const struct scenario scenario_load;
 extern const struct scenario scenario_load_takeover;

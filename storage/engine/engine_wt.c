@@ -615,6 +615,8 @@ engine_wt_open(struct world *w, struct arena *a,
 	e->store.readers =
 	    st_wt_readers_open(&e->store, e->arena, hand_back_one, e);
 	e->store.engine = e->store.readers ? &e->base : NULL;
+	e->store.change_buffer = st_change_buffer_new(e->arena);
+	e->base.change_buffer = e->store.change_buffer;
 	start_threads(e);
 	*out = &e->base;
 	return NULL;

@@ -56,8 +56,9 @@ struct st_wt {
 		uint64_t count, total_us, at_us; /* as of their last change */
 		uint64_t *mean_us;               /* of struct engine, or NULL */
 	} page_reads;
-	struct st_segments *segments;       /* or NULL */
-	struct st_range_hints *range_hints; /* NULL during a bulk load */
+	struct st_segments *segments;           /* or NULL */
+	struct st_range_hints *range_hints;     /* NULL during a bulk load */
+	struct st_change_buffer *change_buffer; /* likewise */
 	/* Has KV_ROWS and KV_INDEX to itself; usually NULL. */
 	struct st_wt_bulk *bulk;
 
@@ -77,6 +78,8 @@ struct wt_kv {
 	WT_CURSOR *reader[KV_FILES];
 	bool has_read[KV_FILES];
 	WT_CURSOR *writer[KV_FILES];
+	WT_CURSOR *statistics; /* of the session; NULL until it is needed */
+	uint64_t bytes_read;
 	struct wt_cur *idle[KV_FILES];
 	struct wt_cur *used;
 	uint32_t n_used;

@@ -171,7 +171,7 @@ op_open(struct kv *base, enum kv_file f)
 	struct wt_kv *kv = wt_kv(base);
 	struct wt_cur *c = kv->idle[f];
 
-	ASSERT(kv->n_used < KV_CURSORS_MAX);
+	ASSERT(kv->n_used < KV_ENGINE_CURSORS_MAX);
 	if (c) {
 		kv->idle[f] = c->next;
 	} else {
@@ -295,6 +295,29 @@ op_del_range(struct kv *base, enum kv_file f, struct str from, struct str to)
 	op_close(&first->cur);
 }
 
+static uint64_t
+op_bytes_read(struct kv *base)
+{
+	struct wt_kv *kv = wt_kv(base);
+	const char *name, *text;
+	int64_t bytes = 0;
+	WT_CURSOR *c;
+	int r = 0;
+
+	if (!kv->statistics)
+		r = kv->session->open_cursor(kv->session, "statistics:session",
+		    NULL, NULL, &kv->statistics);
+	if (r != 0)
+		st_wt_die(kv->store, "open statistics", r);
+	c = kv->statistics;
+	c->set_key(c, WT_STAT_SESSION_BYTES_READ);
+	if (c->search(c) == 0 && c->get_value(c, &name, &text, &bytes) == 0)
+		kv->bytes_read += (uint64_t)bytes;
+	/* This sets the session's statistics back to zero. */
+	(void)c->reset(c);
+	return kv->bytes_read;
+}
+
 static const struct kv_ops wt_ops = {
     .get = op_get,
     .put = op_put,
@@ -307,6 +330,7 @@ static const struct kv_ops wt_ops = {
     .prev = op_prev,
     .close = op_close,
     .prefetch = st_wt_prefetch,
+    .bytes_read = op_bytes_read,
 };
 
 /* ---- running a job ---- */
@@ -356,6 +380,7 @@ static bool
 transact(struct wt_kv *kv, const struct engine_job *job)
 {
 	WT_SESSION *s = kv->session;
+	uint64_t epoch = st_change_buffer_epoch(kv->store->change_buffer);
 	int r = s->begin_transaction(s, NULL);
 
 	if (r != 0)
@@ -365,6 +390,7 @@ transact(struct wt_kv *kv, const struct engine_job *job)
 	kv->kv.checksums = job->checksums;
 	kv->kv.dropped = kv->kv.pruned = 0;
 	kv->churn = (struct st_churn){.written = 0};
+	st_change_buffer_begin(&kv->kv, kv->store->change_buffer, epoch);
 	job->run(&kv->kv, job->arg);
 	close_cursors(kv);
 	kv_end(&kv->kv);
@@ -406,6 +432,7 @@ attempt(struct wt_kv *kv, const struct engine_job *job)
 	st_wt_timed_engine = kv->kv.engine;
 	done = transact(kv, job);
 	st_wt_timed_engine = NULL;
+	st_change_buffer_end(&kv->kv, done && !kv->kv.aborted);
 	st_segments_end(&kv->kv.cached);
 	return done;
 }
@@ -431,11 +458,13 @@ st_wt_run(struct wt_kv *kv, struct engine_job *job)
 	uint64_t limit =
 	    e->conf.conflict_us ? e->conf.conflict_us : CONFLICT_US;
 	uint64_t paused = 0;
-	unsigned pause = 1000;
+	unsigned pause = 1000, tries;
 
 	metric_inc(M_ENGINE_JOBS);
-	for (unsigned tries = 1; !attempt(kv, job); tries++) {
+	for (tries = 1; !attempt(kv, job); tries++) {
 		metric_inc(M_ENGINE_RETRIES);
+		if (tries == 1)
+			st_change_buffer_note_retry(e->change_buffer, 1);
 		if (tries <= CONFLICTS_AT_ONCE)
 			continue;
 		if (paused >= limit)
@@ -446,6 +475,8 @@ st_wt_run(struct wt_kv *kv, struct engine_job *job)
 		if (pause < PAUSE_MAX_US)
 			pause += pause / 8;
 	}
+	if (tries > 1)
+		st_change_buffer_note_retry(e->change_buffer, -1);
 	job->result = kv_result(&kv->kv, job->kind);
 }
 

@@ -22,6 +22,13 @@ has_slots(const struct kv *kv, enum kv_file f)
 	return (f == KV_ROWS || f == KV_INDEX) && !kv->is_view;
 }
 
+static inline const struct kv_ops *
+ops_of(const struct kv *kv, enum kv_file f)
+{
+	return f == KV_INDEX && kv->buffered.visible ? &st_buffered_index_ops
+						     : kv->ops;
+}
+
 /* Whether the scan cache may have a copy of what is stored under the key. */
 static bool
 is_cacheable(enum kv_file f, struct str key)
@@ -171,8 +178,8 @@ kv_get(struct kv *kv, enum kv_file f, struct str key, struct str *val)
 	if (f == KV_ROWS && !kv->is_view)
 		return get_row(kv, key, val);
 	if (!has_slots(kv, f) || !cl_key_is_interleaved(key))
-		return kv->ops->get(kv, f, key, val);
-	if (!kv->ops->get(kv, f, stored_key(kv, &kv->key, key), val))
+		return ops_of(kv, f)->get(kv, f, key, val);
+	if (!ops_of(kv, f)->get(kv, f, stored_key(kv, &kv->key, key), val))
 		return false;
 	(void)take_slot(val);
 	return true;
@@ -183,7 +190,7 @@ kv_get_exact(struct kv *kv, enum kv_file f, struct str key, struct str *val)
 {
 	if (!has_slots(kv, f) || !cl_key_is_interleaved(key))
 		return kv_get(kv, f, key, val);
-	if (!kv->ops->get(kv, f, stored_key(kv, &kv->key, key), val) ||
+	if (!ops_of(kv, f)->get(kv, f, stored_key(kv, &kv->key, key), val) ||
 	    take_slot(val) != cl_key_slot_of(key))
 		return false;
 	return f != KV_ROWS || kv_get(kv, f, key, val);
@@ -233,7 +240,7 @@ store(struct kv *kv, enum kv_file f, struct str key, struct str val)
 		buf_str(b, val);
 		val = buf_view(b);
 	}
-	kv->ops->put(kv, f, key, val);
+	ops_of(kv, f)->put(kv, f, key, val);
 }
 
 /* No range may cover a row that has just been stored. */
@@ -260,6 +267,7 @@ kv_put_new(struct kv *kv, enum kv_file f, struct str key, struct str val)
 {
 	bool is_new;
 
+	ASSERT(f != KV_INDEX);
 	kv->only_new = true;
 	store(kv, f, key, val);
 	is_new = kv->only_new;
@@ -277,7 +285,7 @@ kv_del(struct kv *kv, enum kv_file f, struct str key)
 		key = stored_key(kv, &kv->key, key);
 	if (is_cacheable(f, key))
 		st_segments_write(&kv->cached, key, key);
-	kv->ops->del(kv, f, key);
+	ops_of(kv, f)->del(kv, f, key);
 }
 
 void
@@ -291,7 +299,7 @@ kv_del_range(struct kv *kv, enum kv_file f, struct str from, struct str to)
 	if (f == KV_ROWS || f == KV_INDEX)
 		st_segments_write(&kv->cached, from, to);
 	if (str_cmp(from, to) < 0)
-		kv->ops->del_range(kv, f, from, to);
+		ops_of(kv, f)->del_range(kv, f, from, to);
 }
 
 struct kv_cur *
@@ -300,9 +308,10 @@ kv_open(struct kv *kv, enum kv_file f)
 	struct kv_cur *c;
 
 	ASSERT(f < KV_FILES);
-	c = kv->ops->open(kv, f);
+	c = ops_of(kv, f)->open(kv, f);
 	c->kv = kv;
 	c->file = f;
+	kv->buffered.walks += f == KV_INDEX;
 	c->has_slots = has_slots(kv, f);
 	c->key = (struct buf){.len = 0};
 	c->steps = 0;
@@ -407,6 +416,7 @@ kv_prev(struct kv_cur *c, struct str *k, struct str *v)
 void
 kv_replace(struct kv_cur *c, struct str key, struct str val)
 {
+	ASSERT(c->file != KV_INDEX);
 	c->kv->at_key = c;
 	store(c->kv, c->file, key, val);
 	c->kv->at_key = NULL;
@@ -416,6 +426,8 @@ kv_replace(struct kv_cur *c, struct str key, struct str val)
 void
 kv_close(struct kv_cur *c)
 {
+	if (c->file == KV_INDEX)
+		c->kv->buffered.walks--;
 	c->ops->close(c);
 }
 
@@ -495,11 +507,11 @@ kv_del_stored(struct kv *kv, enum kv_file f, struct str key, struct str val)
 {
 	struct str now;
 
-	if (!kv->ops->get(kv, f, key, &now) || !str_eq(now, val))
+	if (!ops_of(kv, f)->get(kv, f, key, &now) || !str_eq(now, val))
 		return;
 	if (is_cacheable(f, key))
 		st_segments_write(&kv->cached, key, key);
-	kv->ops->del(kv, f, key);
+	ops_of(kv, f)->del(kv, f, key);
 }
 
 bool

@@ -7,8 +7,12 @@
 #include "base/buf.h"
 #include "base/engine.h"
 #include "cluster/row.h"
+#include "storage/engine/change_buffer.h"
 #include "storage/engine/range_tombstones.h"
 #include "storage/engine/segments.h"
+
+/* A cursor on KV_INDEX may need a second one for the change buffer. */
+#define KV_ENGINE_CURSORS_MAX (2 * KV_CURSORS_MAX + 1)
 
 struct kv_ops {
 	bool (*get)(
@@ -28,6 +32,8 @@ struct kv_ops {
 	void (*close)(struct kv_cur *c);
 	/* Needed only if kv.engine is set. */
 	void (*prefetch)(struct kv *kv, enum kv_file f, struct str key);
+	/* Grows by what the job reads from files. Not of a view. */
+	uint64_t (*bytes_read)(struct kv *kv);
 };
 
 /* Embedded at the start of an engine's own structs. */
@@ -65,6 +71,7 @@ struct kv {
 	struct st_range_hints *range_hints; /* NULL: there are no ranges */
 	struct st_range_cache *range_cache; /* in `scratch`; or NULL */
 	uint8_t tombstone[CL_ROW_HEADER];   /* of kv_get's covered row */
+	struct st_buffer_job buffered;      /* not of a view */
 };
 
 struct kv_cur {
@@ -87,7 +94,7 @@ bool kv_get_exact(
     struct kv *kv, enum kv_file f, struct str key, struct str *val);
 
 /* As kv_put, but returns false and writes nothing if the key is stored. That
- * takes one search, where kv_get and kv_put take two. */
+ * takes one search, where kv_get and kv_put take two. Not for KV_INDEX. */
 bool kv_put_new(struct kv *kv, enum kv_file f, struct str key, struct str val);
 
 /* Copies the row that a range with this stamp covers to `row`. Returns false if

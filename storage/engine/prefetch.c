@@ -7,15 +7,15 @@
 
 #include "cluster/key.h"
 
-/* The bytes of records between two requests: somewhat less than a page. */
-#define STRIDE_BYTES (12u << 10)
-#define SAMPLE_BYTES (2 * STRIDE_BYTES)
+/* The bytes of records between two requests: no more than a page. */
+#define STRIDE_BYTES (6u << 10)
+#define SAMPLE_BYTES (4 * STRIDE_BYTES)
 /* A job may end after its first slow read, so the first sample is short. */
 #define FIRST_SAMPLE_STEPS 32u
-#define SAMPLE_REQUESTS    8u
+#define SAMPLE_REQUESTS    16u
 /* A walk reads ahead by half of what it has passed, within these strides. */
-#define DISTANCE_MIN 3u
-#define DISTANCE_MAX 32u
+#define DISTANCE_MIN 6u
+#define DISTANCE_MAX 64u
 /* A number includes so many unchanged bytes, to which it can carry. */
 #define CARRY_BYTES 3u
 
@@ -131,7 +131,7 @@ extrapolate(struct kv_cur *c, bool forward, struct str key, uint64_t distance)
 		if (__builtin_add_overflow(at, stride, &at))
 			return;
 		key_at(&x, at, &w->frontier);
-		c->ops->prefetch(c->kv, c->file, view_of(&w->frontier));
+		c->kv->ops->prefetch(c->kv, c->file, view_of(&w->frontier));
 	}
 }
 

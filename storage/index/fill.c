@@ -10,6 +10,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/index_health.h"
+#include "storage/raft/merger.h"
 #include "storage/raft/pace.h"
 #include "storage/rows/derive.h"
 #include "storage/rows/history.h"
@@ -617,6 +618,7 @@ st_fill_page(struct st_task_page *p)
 		slice_step(t);
 	else
 		round_step(t);
+	st_merger_wake(t->node);
 	return t->error;
 }
 

@@ -15,6 +15,7 @@
 #include "storage/raft/config.h"
 #include "storage/raft/index_health.h"
 #include "storage/raft/journal.h"
+#include "storage/raft/merger.h"
 #include "storage/rows/books.h"
 #include "storage/rows/extent.h"
 #include "storage/rows/part_record.h"
@@ -905,6 +906,7 @@ st_apply(struct st_group *g, uint64_t upto)
 		g->applied_stamp = r.stamp;
 		g->floor = r.floor;
 		g->catalog_version = r.catalog_version;
+		st_merger_wake(g->node);
 		metric_add(M_NODE_APPLIED, j.n_entries);
 		metric_add(M_NODE_TOMBSTONES_DROPPED, j.dropped);
 	}

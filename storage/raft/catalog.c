@@ -15,6 +15,7 @@
 #include "storage/placement/retire.h"
 #include "storage/raft/config.h"
 #include "storage/raft/link.h"
+#include "storage/raft/merger.h"
 #include "storage/raft/silenced.h"
 #include "storage/rows/counts.h"
 #include "storage/runtime/dropped.h"
@@ -160,6 +161,7 @@ set(struct st_node *n, struct cl_catalog *c)
 	if (n->engine && n->engine->checksums &&
 	    st_catalog_has_level(n, CL_FEATURE_ROW_CHECKSUMS))
 		st_checksums_enable(n->engine->checksums);
+	st_merger_configure(n);
 	slots = newest_of(c, CL_PLACEMENT);
 	members = newest_of(c, CL_MEMBER);
 	n->catalog.burst_until_us = 0;

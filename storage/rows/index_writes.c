@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "cluster/key.h"
+#include "storage/engine/change_buffer.h"
 #include "storage/engine/prefetch.h"
 #include "storage/rows/history.h"
 
@@ -69,9 +70,16 @@ st_index_writes_sort(struct st_index_writes *w)
 		qsort(w->list, w->n, sizeof *w->list, by_key);
 }
 
+static bool
+is_put(const struct st_index_write *x)
+{
+	return x->value.len && !x->removed;
+}
+
 void
 st_index_writes_flush(struct st_index_writes *w, struct kv *kv)
 {
+	struct st_entry_batch batch = st_entry_batch_begin(kv, w->n);
 	struct buf scratch;
 
 	buf_init(&scratch, w->arena);
@@ -79,18 +87,21 @@ st_index_writes_flush(struct st_index_writes *w, struct kv *kv)
 	for (uint32_t i = 0, ahead = 0; i < w->n && !kv_failed(kv); i++) {
 		const struct st_index_write *x = &w->list[i];
 
-		while (kv_look_ahead(kv, &ahead, i, w->n))
-			kv_prefetch(kv, KV_INDEX, w->list[ahead].key);
+		st_entry_batch_step(&batch);
+		while (!batch.measures && kv_look_ahead(kv, &ahead, i, w->n))
+			if (!kv->buffered.diverts || !is_put(&w->list[ahead]))
+				kv_prefetch(kv, KV_INDEX, w->list[ahead].key);
 		/* The keys lie in memory in the order of their rows. */
 		if (i + 1 < w->n)
 			__builtin_prefetch(x[1].key.p);
 		if (x->removed)
 			st_history_put_entry(
 			    kv, &scratch, x->key, x->value, x->removed);
-		if (x->value.len && !x->removed)
+		if (is_put(x))
 			kv_put(kv, KV_INDEX, x->key, x->value);
 		else
 			kv_del(kv, KV_INDEX, x->key);
 	}
+	st_entry_batch_end(&batch);
 	w->n = 0;
 }

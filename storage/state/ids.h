@@ -21,6 +21,7 @@
  *     p; s                       -> previous and next cluster (survivor.h)
  *     h                          -> the horizon of dropped tables (dropped.c)
  *     w                          -> its log was torn (raft/torn.h)
+ *     i ...                      -> buffered index entries (change_buffer.h)
  *     P group                    -> ballot voted for, or acknowledged
  *     G group                    -> state of the group: applied, stamp, floor
  *     M group                    -> its members, once they were changed

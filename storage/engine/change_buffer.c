@@ -1,0 +1,384 @@
+/* Decides which jobs use the change buffer, and merges it. A *pass* of the
+ * merge goes once through all its keys. */
+#include "storage/engine/change_buffer.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "base/metrics.h"
+#include "base/mutate.h"
+#include "base/probe.h"
+#include "storage/engine/prefetch.h"
+
+#define LOWER_GUARD STR("i\0")
+#define UPPER_GUARD STR("i\2")
+
+/* Buffering an entry costs about as much as reading and writing so many bytes
+ * of a page. A batch turns to the buffer when it has read EXCESS_MAX more. */
+#define ENTRY_COST    512u
+#define EXCESS_MAX    (32u << 10)
+#define WATCH_ENTRIES 8u
+
+#define MERGE_LANE (UINT64_MAX - 7)
+/* A merge keeps each page that it changes in the cache until it commits. */
+#define MERGE_RECORDS 256u
+#define STOP_DISTANCE 64u
+
+/* An odd epoch means that entries may be buffered. */
+enum { EPOCH_UNKNOWN, EPOCH_FOUND_USED, EPOCH_FOUND_EMPTY };
+
+struct st_change_buffer {
+	_Atomic uint64_t epoch;
+	_Atomic uint32_t batch_min;
+	_Atomic uint64_t limit;
+	_Atomic uint64_t added, merged; /* bytes; merged <= added */
+	_Atomic int retrying;
+
+	pthread_mutex_t lock; /* for these two, and to advance a known epoch */
+	uint32_t writers;
+	bool undisturbed; /* no writer has run since the pass began */
+
+	/* The loop owns the rest. */
+	struct arena *arena;
+	bool claimed;
+	bool has_stops;
+	struct buf
+	    position; /* the last key of the pass; empty between passes */
+	uint64_t pass_records;
+	uint64_t added_before_pass;
+};
+
+struct st_change_buffer *
+st_change_buffer_new(struct arena *a)
+{
+	struct st_change_buffer *b = NEW(a, struct st_change_buffer);
+
+	pthread_mutex_init(&b->lock, NULL);
+	b->arena = a;
+	buf_init(&b->position, a);
+	return b;
+}
+
+void
+st_change_buffer_configure(
+    struct st_change_buffer *b, uint32_t entries, uint64_t bytes)
+{
+	atomic_store(&b->limit, bytes);
+	atomic_store(&b->batch_min, entries);
+}
+
+uint64_t
+st_change_buffer_added(const struct st_change_buffer *b)
+{
+	return atomic_load(&b->added);
+}
+
+static uint64_t
+size_of(const struct st_change_buffer *b)
+{
+	uint64_t merged = atomic_load(&b->merged);
+
+	return atomic_load(&b->added) - merged;
+}
+
+bool
+st_change_buffer_is_full(const struct st_change_buffer *b)
+{
+	return size_of(b) >= atomic_load(&b->limit);
+}
+
+bool
+st_change_buffer_is_used(const struct st_change_buffer *b)
+{
+	return atomic_load(&b->epoch) % 2 || b->has_stops;
+}
+
+/* ---- jobs ---- */
+
+uint64_t
+st_change_buffer_epoch(const struct st_change_buffer *b)
+{
+	return b ? atomic_load(&b->epoch) : EPOCH_FOUND_EMPTY;
+}
+
+static bool
+has_record(struct kv *kv, struct str prefix)
+{
+	struct kv_cur *c = kv_open(kv, KV_META);
+	struct str k, v;
+	bool found = kv_seek(c, prefix, &k, &v) && str_has_prefix(k, prefix);
+
+	kv_close(c);
+	return found;
+}
+
+/* Nothing changes the buffer while the epoch is unknown. */
+static void
+discover(struct kv *kv, struct st_change_buffer *b)
+{
+	bool used =
+	    has_record(kv, ST_BUFFERED_PREFIX) && !mutate("buffer_forgotten");
+	uint64_t unknown = EPOCH_UNKNOWN;
+
+	CODE_PROBE("buffer_recovered", used);
+	if (!kv_failed(kv))
+		atomic_compare_exchange_strong(&b->epoch, &unknown,
+		    used ? EPOCH_FOUND_USED : EPOCH_FOUND_EMPTY);
+}
+
+/* The epoch is odd from before a writer's commit until after that of the merge.
+ * So a snapshot that is taken within one even epoch has no buffered entry. */
+void
+st_change_buffer_begin(
+    struct kv *kv, struct st_change_buffer *b, uint64_t epoch)
+{
+	if (epoch == EPOCH_UNKNOWN)
+		discover(kv, b);
+	kv->buffered = (struct st_buffer_job){.buffer = b,
+	    .visible = epoch % 2 || epoch != st_change_buffer_epoch(b)};
+}
+
+static void
+join(struct kv *kv)
+{
+	struct st_change_buffer *b = kv->buffered.buffer;
+
+	pthread_mutex_lock(&b->lock);
+	ASSERT(atomic_load(&b->epoch) != EPOCH_UNKNOWN);
+	atomic_fetch_or(&b->epoch, 1);
+	b->writers++;
+	b->undisturbed &= mutate("buffer_hidden_early");
+	pthread_mutex_unlock(&b->lock);
+	kv->buffered.joined = kv->buffered.visible = true;
+	if (has_record(kv, LOWER_GUARD))
+		return;
+	kv_put(kv, KV_META, LOWER_GUARD, STR_NONE);
+	kv_put(kv, KV_META, UPPER_GUARD, STR_NONE);
+}
+
+void
+st_change_buffer_end(struct kv *kv, bool committed)
+{
+	struct st_change_buffer *b = kv->buffered.buffer;
+
+	if (!kv->buffered.joined)
+		return;
+	if (committed)
+		atomic_fetch_add(&b->added, kv->buffered.added);
+	pthread_mutex_lock(&b->lock);
+	b->writers--;
+	pthread_mutex_unlock(&b->lock);
+}
+
+void
+st_change_buffer_note_retry(struct st_change_buffer *b, int jobs)
+{
+	if (b)
+		atomic_fetch_add(&b->retrying, jobs);
+}
+
+/* ---- batches of entries ---- */
+
+/* A cursor that was opened while the buffer was invisible would miss them. */
+struct st_entry_batch
+st_entry_batch_begin(struct kv *kv, uint32_t n)
+{
+	const struct st_buffer_job *j = &kv->buffered;
+	uint32_t least = j->buffer ? atomic_load(&j->buffer->batch_min) : 0;
+
+	if (!least || n < least || (j->walks && !j->visible))
+		return (struct st_entry_batch){.kv = kv};
+	return (struct st_entry_batch){.kv = kv,
+	    .eligible = true,
+	    .measures = true,
+	    .read = kv->ops->bytes_read(kv)};
+}
+
+static bool
+misses_cache(struct st_entry_batch *x)
+{
+	const uint64_t allowed = (uint64_t)WATCH_ENTRIES * ENTRY_COST;
+	uint64_t before = x->read;
+
+	x->read = x->kv->ops->bytes_read(x->kv);
+	x->excess += x->read - before;
+	x->excess -= x->excess < allowed ? x->excess : allowed;
+	return x->excess > EXCESS_MAX;
+}
+
+void
+st_entry_batch_step(struct st_entry_batch *x)
+{
+	struct st_buffer_job *j = &x->kv->buffered;
+
+	if (!x->eligible || x->written++ % WATCH_ENTRIES || kv_failed(x->kv))
+		return;
+	x->measures = x->measures && !misses_cache(x);
+	j->diverts = !x->measures && size_of(j->buffer) + j->added <
+					 2 * atomic_load(&j->buffer->limit);
+	if (j->diverts && !j->joined)
+		join(x->kv);
+}
+
+void
+st_entry_batch_end(struct st_entry_batch *x)
+{
+	x->kv->buffered.diverts = false;
+}
+
+/* ---- merging ---- */
+
+struct merge {
+	struct arena *arena; /* a root */
+	struct str after;
+	uint64_t passed; /* records of the pass before this job */
+	/* The job's results. */
+	struct buf last;
+	uint32_t records, entries;
+	uint64_t bytes;
+	bool ended;
+};
+
+/* The index's content stays the same, so this bypasses kv.c and the scan cache.
+ */
+static void
+merge_record(struct kv *kv, struct merge *m, struct str key, struct str value)
+{
+	m->last.len = 0;
+	buf_str(&m->last, key);
+	key = buf_view(&m->last);
+	if (value.len) {
+		kv->ops->put(kv, KV_INDEX,
+		    str_skip(key, ST_BUFFERED_PREFIX.len), str_skip(value, 1));
+		m->entries++;
+		m->bytes += key.len + value.len;
+	}
+	if ((m->passed + ++m->records) % STOP_DISTANCE)
+		kv_del(kv, KV_META, key);
+	else
+		kv_put(kv, KV_META, key, STR_NONE);
+}
+
+static void
+prefetch_pages(struct kv *kv, struct kv_cur *c, struct str from)
+{
+	struct str k, v;
+	bool more = kv_seek(c, from, &k, &v);
+
+	for (uint32_t i = 0; i <= MERGE_RECORDS && more &&
+			     str_has_prefix(k, ST_BUFFERED_PREFIX);
+	     i++, more = kv_next(c, &k, &v))
+		if (v.len)
+			kv_prefetch(
+			    kv, KV_INDEX, str_skip(k, ST_BUFFERED_PREFIX.len));
+}
+
+/* After a conflict of its own it counts as retrying too, and does nothing. */
+static void
+merge_job(struct kv *kv, void *arg)
+{
+	const struct st_change_buffer *b = kv->buffered.buffer;
+	struct kv_cur *c = kv_open(kv, KV_META);
+	struct merge *m = arg;
+	struct str k, v;
+	bool more;
+
+	m->bytes = m->records = m->entries = 0;
+	if (kv_is_disk_bound(kv))
+		prefetch_pages(kv, c, m->after);
+	more = kv_seek(c, m->after, &k, &v);
+	if (more && str_eq(k, m->after))
+		more = kv_next(c, &k, &v);
+	for (;; more = kv_next(c, &k, &v)) {
+		m->ended = !more || !str_has_prefix(k, ST_BUFFERED_PREFIX);
+		if (m->ended || m->records == MERGE_RECORDS ||
+		    atomic_load(&b->retrying))
+			return;
+		merge_record(kv, m, k, v);
+	}
+}
+
+static void
+begin_pass(struct st_change_buffer *b)
+{
+	pthread_mutex_lock(&b->lock);
+	b->undisturbed = !b->writers;
+	pthread_mutex_unlock(&b->lock);
+	b->added_before_pass = atomic_load(&b->added);
+	b->pass_records = 0;
+	buf_str(&b->position, ST_BUFFERED_PREFIX);
+}
+
+/* All entries from before the pass are gone, including those that other jobs
+ * have deleted. Each further pass thins the stops out. */
+static void
+end_pass(struct st_change_buffer *b)
+{
+	if (atomic_load(&b->merged) < b->added_before_pass)
+		atomic_store(&b->merged, b->added_before_pass);
+	b->has_stops = b->pass_records >= STOP_DISTANCE;
+	b->position.len = 0;
+	pthread_mutex_lock(&b->lock);
+	if (b->undisturbed && atomic_load(&b->epoch) % 2)
+		atomic_fetch_add(&b->epoch, 1);
+	pthread_mutex_unlock(&b->lock);
+}
+
+/* The entries of an earlier process were never counted as added. */
+static void
+advance(struct st_change_buffer *b, const struct merge *m)
+{
+	uint64_t size = size_of(b);
+
+	atomic_fetch_add(&b->merged, m->bytes < size ? m->bytes : size);
+	metric_add(M_ENGINE_ENTRIES_MERGED, m->entries);
+	b->pass_records += m->records;
+	b->position.len = 0;
+	buf_str(&b->position, buf_view(&m->last));
+}
+
+static void
+free_root_ev(void *arg)
+{
+	arena_free(arg);
+}
+
+bool
+st_change_buffer_merge(struct engine *e)
+{
+	struct st_change_buffer *b = e->change_buffer;
+	struct arena *owner = arena_new(b->arena, "merge");
+	struct merge m = {.arena = arena_new(NULL, "merge")};
+	bool ok;
+
+	ASSERT(b->claimed);
+	arena_cleanup(owner, free_root_ev, m.arena);
+	if (!b->position.len)
+		begin_pass(b);
+	m.after = buf_view(&b->position);
+	m.passed = b->pass_records;
+	buf_init(&m.last, m.arena);
+	ok = engine_run_slow(e, MERGE_LANE, ENGINE_WRITE, merge_job, &m) ==
+	     ENGINE_OK;
+	if (ok && m.records)
+		advance(b, &m);
+	if (ok && m.ended)
+		end_pass(b);
+	arena_free(owner);
+	return ok && m.records == MERGE_RECORDS;
+}
+
+bool
+st_change_buffer_claim(struct st_change_buffer *b)
+{
+	bool was_free = !b->claimed;
+
+	b->claimed = true;
+	return was_free;
+}
+
+void
+st_change_buffer_release(struct st_change_buffer *b)
+{
+	b->claimed = false;
+}

@@ -1,0 +1,58 @@
+#include "storage/raft/merger.h"
+
+#include "storage/engine/change_buffer.h"
+#include "storage/raft/catalog.h"
+
+/* Every bulk job changes all pages of the buffer, so it must fit the cache. */
+#define CACHE_SHARE 8u
+#define BYTES_MAX   (UINT64_C(256) << 20)
+/* A load is taken to have ended after this long without new entries. */
+#define IDLE_US 1000000u
+#define POLL_US 10000u
+
+void
+st_merger_configure(struct st_node *n)
+{
+	uint64_t bytes = n->conf.cache_bytes / CACHE_SHARE;
+
+	if (n->engine && n->engine->change_buffer &&
+	    st_catalog_has_level(n, CL_FEATURE_CHANGE_BUFFER))
+		st_change_buffer_configure(n->engine->change_buffer,
+		    n->conf.buffered_batch,
+		    bytes < BYTES_MAX ? bytes : BYTES_MAX);
+}
+
+/* During a load the buffer stays nearly full, so that as many entries as
+ * possible share a page. */
+static void
+merger(void *arg)
+{
+	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
+	struct st_change_buffer *b = n->engine->change_buffer;
+	uint64_t added = 0, idle_us = 0;
+
+	while (n->state == ST_NODE_SERVING && st_change_buffer_is_used(b)) {
+		uint64_t now = world_mono_us(n->world);
+
+		if (added != st_change_buffer_added(b)) {
+			added = st_change_buffer_added(b);
+			idle_us = now + IDLE_US;
+		}
+		if ((now < idle_us && !st_change_buffer_is_full(b)) ||
+		    engine_room(n->engine) >= ENGINE_ROOM_TIGHT ||
+		    !st_change_buffer_merge(n->engine))
+			st_rest_until(n, world_mono_us(n->world) + POLL_US);
+	}
+	st_change_buffer_release(b);
+	st_background_end(n);
+}
+
+void
+st_merger_wake(struct st_node *n)
+{
+	struct st_change_buffer *b = n->engine->change_buffer;
+
+	if (b && st_change_buffer_is_used(b) && n->state == ST_NODE_SERVING &&
+	    st_change_buffer_claim(b))
+		st_background(n, "merger", merger, n);
+}

@@ -17,6 +17,10 @@
 /* As gw_staged.bytes, for a deadline that is well beyond IDLE_US. */
 #define DEADLINE_BYTES (20u << 20)
 
+/* The order in which keys have arrived is judged by a sample of them. */
+#define SAMPLE_KEYS       32u
+#define SAMPLE_STRIDE_MIN 32u
+
 /* What the parts of one table were made for. */
 struct sent_table {
 	const struct gw_overlay_table *table;
@@ -219,6 +223,27 @@ measure_ev(void *arg, const struct gw_row_change *c)
 	return m->bytes < m->most;
 }
 
+/* Whether the keys of these ranks have arrived in no order. Most later ones
+ * will then fall between them, and the nodes would check and write the same
+ * pages twice. So the commit sends all of them, in one pass. */
+static bool
+is_scattered(struct gw_overlay_view v, size_t first, size_t end)
+{
+	size_t stride = (end - first) / SAMPLE_KEYS;
+	unsigned descents = 0;
+	uint64_t previous = 0;
+
+	if (stride < SAMPLE_STRIDE_MIN)
+		return false;
+	for (size_t at = first; at < end; at += stride) {
+		uint64_t seq = gw_overlay_at(v, at)->seq;
+
+		descents += seq < previous;
+		previous = seq;
+	}
+	return descents > SAMPLE_KEYS / 4;
+}
+
 /* Gives the sender the parts of the ranks from `first` on, with copies of the
  * rows. Returns false if they have no route. */
 static bool
@@ -294,7 +319,8 @@ gw_stream_feed(struct gw_stmt *s, const struct sql_env *env,
 	 * version once more. Few rows are not worth a look. */
 	if (first + 1 >= end ||
 	    (end - first) * gw_change_bytes(gw_overlay_at(c.view, end - 1)) <
-		slice)
+		slice ||
+	    is_scattered(c.view, first, end))
 		return;
 	gw_overlay_walk(c.view, first, end - 1, measure_ev, &m);
 	/* With more than a slice, the commit is sure to be a large one. */

@@ -27,6 +27,9 @@
  * copies when it is written, and a read when it is removed. */
 #define LOG_VALUE_MAX "4MB"
 #define ROW_VALUE_MAX "128KB"
+/* The defaults of these limits would shrink with the pages. */
+#define ENTRY_VALUE_MAX "8KB"
+#define KEY_MAX         "1536"
 /* Most entries of the Raft log are deleted before a page of this size is full,
  * and so never reach the file. WiredTiger lowers it for a small cache. */
 #define LOG_PAGE_MAX "32MB"
@@ -361,6 +364,24 @@ static const char *const tuning[][2] = {
     {"os_cache_dirty_max", "8MB"},
 };
 
+/* The options of single files. An existing page takes a new size when it is
+ * next written. doc/internals/wiredtiger.md has the measurements. */
+static const struct {
+	enum kv_file file;
+	const char *name, *value;
+} file_tuning[] = {
+    {KV_ROWS, "leaf_value_max", ROW_VALUE_MAX},
+    /* Below 16 kB, this limit applies before compression. A new page has 6 kB,
+     * which mostly compress into one block. */
+    {KV_INDEX, "leaf_page_max", "8KB"},
+    {KV_INDEX, "split_pct", "75"},
+    {KV_INDEX, "leaf_key_max", KEY_MAX},
+    {KV_INDEX, "leaf_value_max", ENTRY_VALUE_MAX},
+    {KV_LOG, "leaf_value_max", LOG_VALUE_MAX},
+    {KV_LOG, "memory_page_max", LOG_PAGE_MAX},
+    {KV_HISTORY, "leaf_value_max", ROW_VALUE_MAX},
+};
+
 /* Replaces the value of an option that `config` has, as ",name=value". */
 static const char *
 with_option(
@@ -382,12 +403,10 @@ tuned(
 {
 	for (size_t i = 0; i < sizeof tuning / sizeof *tuning; i++)
 		config = with_option(a, config, tuning[i][0], tuning[i][1]);
-	if (f != KV_INDEX && f != KV_META)
-		config = with_option(a, config, "leaf_value_max",
-		    f == KV_LOG ? LOG_VALUE_MAX : ROW_VALUE_MAX);
-	if (f == KV_LOG)
-		config =
-		    with_option(a, config, "memory_page_max", LOG_PAGE_MAX);
+	for (size_t i = 0; i < sizeof file_tuning / sizeof *file_tuning; i++)
+		if (file_tuning[i].file == f)
+			config = with_option(a, config, file_tuning[i].name,
+			    file_tuning[i].value);
 	return e->compressed
 		   ? with_option(a, config, "block_compressor", "snappy")
 		   : config;

@@ -219,6 +219,21 @@ coro_stack_touched(char *low, size_t size)
 
 /* ---- switching ---- */
 
+#if CORO_BUILTIN_JUMPS
+/* The jump must not be in a function that saves a context. */
+__attribute__((noinline)) _Noreturn static void
+jump(coro_context to)
+{
+	__builtin_longjmp(to, 1);
+}
+
+#define SAVE(context)   __builtin_setjmp(context)
+#define RESUME(context) jump(context)
+#else
+#define SAVE(context)   _setjmp(context)
+#define RESUME(context) _longjmp(context, 1)
+#endif
+
 /* Handed to a first entry, which makecontext can't give a pointer. */
 static _Thread_local struct coro *starting;
 
@@ -266,7 +281,7 @@ entry(void)
 
 /* Its frame is left for good by setcontext, so it must not have red zones that
  * nobody would clear. */
-__attribute__((no_sanitize_address)) _Noreturn static void
+__attribute__((no_sanitize_address, noinline)) _Noreturn static void
 begin(struct coro *c)
 {
 	ucontext_t u;
@@ -287,10 +302,10 @@ coro_enter(struct coro *c)
 {
 	ASSERT(!c->done);
 	tell_leaving(&c->from_fake, c->low, c->size);
-	if (_setjmp(c->back) == 0) {
+	if (SAVE(c->back) == 0) {
 		tell_entering(c);
 		if (c->begun)
-			_longjmp(c->at, 1);
+			RESUME(c->at);
 		begin(c);
 	}
 	tell_arrived(c->from_fake, NULL, NULL);
@@ -300,9 +315,9 @@ void
 coro_leave(struct coro *c)
 {
 	tell_leaving(&c->fake, c->from_low, c->from_size);
-	if (_setjmp(c->at) == 0) {
+	if (SAVE(c->at) == 0) {
 		tell_going_back(c);
-		_longjmp(c->back, 1);
+		RESUME(c->back);
 	}
 	tell_arrived(c->fake, &c->from_low, &c->from_size);
 }

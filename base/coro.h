@@ -8,10 +8,22 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/sanitize.h"
+
+/* GCC's own jumps keep five words and call no library. Sanitizers cannot follow
+ * them. */
+#if defined(__x86_64__) && !defined(__clang__) && !WITH_ASAN && !WITH_TSAN
+#define CORO_BUILTIN_JUMPS 1
+typedef void *coro_context[5];
+#else
+#define CORO_BUILTIN_JUMPS 0
+typedef jmp_buf coro_context;
+#endif
+
 struct coro {
-	jmp_buf at;   /* where it stopped */
-	jmp_buf back; /* who entered it */
-	char *low;    /* lowest usable byte; the guard page is below */
+	coro_context at;   /* where it stopped */
+	coro_context back; /* who entered it */
+	char *low;         /* lowest usable byte; the guard page is below */
 	size_t size;
 	void (*fn)(void *arg);
 	void *arg;

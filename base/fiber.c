@@ -58,16 +58,16 @@ fiber_spawn(struct world *w, const char *name, size_t stack,
 {
 	struct sched *s = w->sched;
 	int k = size_class(stack);
-	struct list *l = list_pop(&s->pool[k]);
-	struct fiber *f;
+	struct fiber *f = s->pool[k];
 
 	/* The new fiber may use the caller's stack. */
 	(void)guard_suspend();
-	if (l) {
-		f = LIST_ENTRY(l, struct fiber, all);
+	if (f) {
+		s->pool[k] = f->next_pooled;
 		s->pool_count[k]--;
 	} else {
 		f = map_fiber(stack);
+		list_push(&s->fibers, &f->all);
 	}
 	f->magic = FIBER_MAGIC;
 	f->sched = s;
@@ -79,7 +79,6 @@ fiber_spawn(struct world *w, const char *name, size_t stack,
 	f->guards = (struct guard_state){0};
 	f->cancelled = f->deaf = f->admitted = false;
 	coro_set(&f->coro, fn, arg);
-	list_push(&s->fibers, &f->all);
 	s->fiber_count++;
 	metric_move(M_FIBERS, 1);
 	f->state = FIBER_READY;
@@ -96,16 +95,17 @@ retire(struct fiber *f)
 
 	ASSERT(!f->timer.heap_at && !list_linked(&f->link));
 	f->magic = 0;
-	list_del(&f->all);
 	s->fiber_count--;
 	metric_move(M_FIBERS, -1);
 	/* A stack is looked at after its 1st, 2nd, 4th, 8th, ... use. */
 	if ((f->uses & (f->uses - 1)) == 0)
 		note_high(f);
 	if (s->pool_count[k] < STACK_POOL_BYTES / f->size) {
-		list_push(&s->pool[k], &f->all);
+		f->next_pooled = s->pool[k];
+		s->pool[k] = f;
 		s->pool_count[k]++;
 	} else {
+		list_del(&f->all);
 		unmap_fiber(f);
 	}
 }
@@ -120,8 +120,7 @@ fiber_unmap_all(struct sched *s)
 	while ((l = list_pop(&s->fibers)))
 		unmap_fiber(LIST_ENTRY(l, struct fiber, all));
 	for (int k = 0; k < STACK_SIZES; k++) {
-		while ((l = list_pop(&s->pool[k])))
-			unmap_fiber(LIST_ENTRY(l, struct fiber, all));
+		s->pool[k] = NULL;
 		s->pool_count[k] = 0;
 	}
 }

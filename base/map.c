@@ -11,8 +11,10 @@
  * bytes of deleted entries are used again, so that a map with a bounded number
  * of keys has bounded memory however long it lives. */
 
-#define FIRST_CAP   8
-#define KEY_CLASSES 48
+#define FIRST_CAP    8
+#define KEY_CLASSES  48
+#define SHORT_KEY    8u
+#define GOLDEN_RATIO UINT64_C(0x9e3779b97f4a7c15)
 
 struct entry {
 	struct str key;
@@ -81,6 +83,30 @@ map_new(struct arena *a)
 	return m;
 }
 
+/* Most keys are ids. For those of one length up to SHORT_KEY, each step here
+ * can be inverted, so equal hashes mean equal keys. */
+static inline uint64_t
+hash_of(struct str key)
+{
+	uint64_t h = key.len;
+
+	if (key.len > SHORT_KEY)
+		return XXH3_64bits(key.p, key.len);
+	if (key.len >= sizeof(uint32_t)) {
+		uint32_t head, tail;
+
+		memcpy(&head, key.p, sizeof head);
+		memcpy(&tail, key.p + key.len - sizeof tail, sizeof tail);
+		h += (uint64_t)head << 32 | tail;
+	} else {
+		for (size_t i = 0; i < key.len; i++)
+			h = h << 8 | (uint8_t)key.p[i];
+	}
+	h *= GOLDEN_RATIO;
+	h = (h ^ h >> 32) * GOLDEN_RATIO;
+	return h ^ h >> 32;
+}
+
 static struct entry *
 find(const struct map *m, struct str key, uint64_t hash)
 {
@@ -91,7 +117,8 @@ find(const struct map *m, struct str key, uint64_t hash)
 	for (size_t i = hash & mask; m->index[i]; i = (i + 1) & mask) {
 		struct entry *e = &m->entries[m->index[i] - 1];
 
-		if (e->value && e->hash == hash && str_eq(e->key, key))
+		if (e->value && e->hash == hash && e->key.len == key.len &&
+		    (key.len <= SHORT_KEY || str_eq(e->key, key)))
 			return e;
 	}
 	return NULL;
@@ -139,7 +166,7 @@ make_room(struct map *m)
 void *
 map_get(const struct map *m, struct str key)
 {
-	struct entry *e = find(m, key, XXH3_64bits(key.p, key.len));
+	struct entry *e = find(m, key, hash_of(key));
 
 	return e ? e->value : NULL;
 }
@@ -147,7 +174,7 @@ map_get(const struct map *m, struct str key)
 void
 map_put(struct map *m, struct str key, void *value)
 {
-	uint64_t hash = XXH3_64bits(key.p, key.len);
+	uint64_t hash = hash_of(key);
 	struct entry *e = find(m, key, hash);
 
 	ASSERT(value);
@@ -165,7 +192,7 @@ map_put(struct map *m, struct str key, void *value)
 void *
 map_del(struct map *m, struct str key)
 {
-	struct entry *e = find(m, key, XXH3_64bits(key.p, key.len));
+	struct entry *e = find(m, key, hash_of(key));
 	void *value;
 
 	if (!e)

@@ -10,18 +10,18 @@
 /* ---- the heap of timers ---- */
 
 static void
-heap_put(struct sched *s, size_t at, struct timer *t)
+heap_put(struct sched *s, size_t at, struct heap_entry t)
 {
 	s->heap[at] = t;
-	t->heap_at = at;
+	t.timer->heap_at = at;
 }
 
 static void
 heap_up(struct sched *s, size_t at)
 {
-	struct timer *t = s->heap[at];
+	struct heap_entry t = s->heap[at];
 
-	while (at > 1 && s->heap[at / 2]->when_us > t->when_us) {
+	while (at > 1 && s->heap[at / 2].when_us > t.when_us) {
 		heap_put(s, at, s->heap[at / 2]);
 		at /= 2;
 	}
@@ -31,7 +31,7 @@ heap_up(struct sched *s, size_t at)
 static void
 heap_down(struct sched *s, size_t at)
 {
-	struct timer *t = s->heap[at];
+	struct heap_entry t = s->heap[at];
 
 	for (;;) {
 		size_t kid = at * 2;
@@ -39,9 +39,9 @@ heap_down(struct sched *s, size_t at)
 		if (kid > s->timers)
 			break;
 		if (kid < s->timers &&
-		    s->heap[kid + 1]->when_us < s->heap[kid]->when_us)
+		    s->heap[kid + 1].when_us < s->heap[kid].when_us)
 			kid++;
-		if (s->heap[kid]->when_us >= t->when_us)
+		if (s->heap[kid].when_us >= t.when_us)
 			break;
 		heap_put(s, at, s->heap[kid]);
 		at = kid;
@@ -59,7 +59,7 @@ heap_add(struct sched *s, struct timer *t)
 		    s->heap_cap * sizeof *s->heap, cap * sizeof *s->heap);
 		s->heap_cap = cap;
 	}
-	heap_put(s, ++s->timers, t);
+	heap_put(s, ++s->timers, (struct heap_entry){t->when_us, t});
 	heap_up(s, s->timers);
 }
 
@@ -67,31 +67,36 @@ static void
 heap_del(struct sched *s, struct timer *t)
 {
 	size_t at = t->heap_at;
-	struct timer *last = s->heap[s->timers--];
+	struct heap_entry last = s->heap[s->timers--];
 
-	ASSERT(s->heap[at] == t);
+	ASSERT(s->heap[at].timer == t);
 	t->heap_at = 0;
-	if (last == t)
+	if (last.timer == t)
 		return;
-	heap_put(s, at, last);
-	heap_up(s, at);
-	heap_down(s, last->heap_at);
+	s->heap[at] = last;
+	if (at > 1 && s->heap[at / 2].when_us > last.when_us)
+		heap_up(s, at);
+	else
+		heap_down(s, at);
 }
 
 /* ---- what the world is asked for ---- */
 
 static void
-arm(struct sched *s, uint64_t when_us)
+arm_at(struct sched *s, uint64_t when_us, uint64_t now_us)
 {
-	uint64_t due_us;
+	uint64_t due_us = when_us > now_us ? when_us : now_us;
 
-	if (s->running || when_us >= s->armed_us)
-		return;
-	due_us = world_mono_us(s->world);
-	due_us = when_us > due_us ? when_us : due_us;
 	s->due_us = due_us < s->due_us ? due_us : s->due_us;
 	s->armed_us = when_us;
 	s->world->ops->arm(s->world, when_us);
+}
+
+static void
+arm(struct sched *s, uint64_t when_us)
+{
+	if (!s->running && when_us < s->armed_us)
+		arm_at(s, when_us, world_mono_us(s->world));
 }
 
 void
@@ -181,8 +186,6 @@ sched_new(struct world *w)
 	list_init(&s->background);
 	list_init(&s->unadmitted);
 	list_init(&s->fibers);
-	for (int i = 0; i < STACK_SIZES; i++)
-		list_init(&s->pool[i]);
 	s->armed_us = s->due_us = WORLD_FOREVER;
 	/* So that freeing the world's arena is enough. */
 	arena_cleanup(a, destroy_ev, s);
@@ -204,16 +207,12 @@ sched_destroy(struct sched *s)
 }
 
 static size_t
-run_timers(struct sched *s, size_t budget)
+run_timers(struct sched *s, uint64_t now_us, size_t budget)
 {
-	uint64_t now_us;
 	size_t n = 0;
 
-	if (s->timers == 0)
-		return 0;
-	now_us = world_mono_us(s->world);
-	while (s->timers > 0 && s->heap[1]->when_us <= now_us && n < budget) {
-		struct timer *t = s->heap[1];
+	while (s->timers > 0 && s->heap[1].when_us <= now_us && n < budget) {
+		struct timer *t = s->heap[1].timer;
 
 		heap_del(s, t);
 		t->fn(t->arg);
@@ -263,15 +262,12 @@ overdue(const struct sched *s, uint64_t now_us)
 		   : 0;
 }
 
-/* Books the time away at the start or end of a turn; returns the present. */
-static uint64_t
-note_away(struct sched *s)
+/* Books the time away at the start or end of a turn. */
+static void
+note_away(struct sched *s, uint64_t now_us)
 {
-	uint64_t now_us = world_mono_us(s->world);
-
 	s->away_us += overdue(s, now_us);
 	s->due_us = now_us;
-	return now_us;
 }
 
 /* It includes what is not booked yet, so that it never goes back. */
@@ -283,40 +279,57 @@ world_watch_us(struct world *w)
 	return now_us - w->sched->away_us - overdue(w->sched, now_us);
 }
 
+/* Reads the clock only after it has run something. Returns the present. */
+static uint64_t
+run_foreground(struct sched *s)
+{
+	uint64_t now_us = s->begun_us;
+	size_t left = RUN_BUDGET;
+
+	if (!list_empty(&s->unadmitted)) {
+		priority_run_admitted(s);
+		now_us = world_mono_us(s->world);
+	}
+	do {
+		size_t before = left;
+
+		left -= run_timers(s, now_us, left);
+		left -= run_posts(s, left);
+		left -= run_fibers(s, left);
+		if (left == before)
+			break;
+		now_us = world_mono_us(s->world);
+	} while (left > 0 && now_us < s->begun_us + RUN_TIME_US);
+	return now_us;
+}
+
 void
 sched_run(struct sched *s)
 {
-	size_t left = RUN_BUDGET;
-	uint64_t want_us;
+	uint64_t now_us, want_us;
 
 	ASSERT(s->magic == SCHED_MAGIC && !s->running && !fiber_self());
-	s->begun_us = note_away(s);
+	s->begun_us = world_mono_us(s->world);
+	note_away(s, s->begun_us);
 	s->running = true;
 	s->armed_us = WORLD_FOREVER;
-	priority_run_admitted(s);
-	while (left > 0) {
-		size_t before = left;
-
-		left -= run_timers(s, left);
-		left -= run_posts(s, left);
-		left -= run_fibers(s, left);
-		if (left == before ||
-		    world_mono_us(s->world) >= s->begun_us + RUN_TIME_US)
-			break;
-	}
-	s->behind = !list_empty(&s->ready) &&
-		    world_mono_us(s->world) >= s->begun_us + BEHIND_US;
-	/* The messages of the foreground do not wait for the background. */
-	if (!list_empty(&s->background))
+	now_us = run_foreground(s);
+	s->behind = !list_empty(&s->ready) && now_us >= s->begun_us + BEHIND_US;
+	if (!list_empty(&s->background)) {
+		/* The messages of the foreground do not wait for the
+		 * background. */
 		(void)run_posts(s, RUN_BUDGET);
-	priority_run_background(s);
+		priority_run_background(s);
+		now_us = world_mono_us(s->world);
+	}
 	s->running = false;
-	(void)note_away(s);
+	note_away(s, now_us);
 	s->due_us = WORLD_FOREVER;
 	want_us = priority_next_turn_us(s);
 	if (s->post_count > 0 || !list_empty(&s->ready))
 		want_us = 0;
-	else if (s->timers > 0 && s->heap[1]->when_us < want_us)
-		want_us = s->heap[1]->when_us ? s->heap[1]->when_us : 1;
-	arm(s, want_us);
+	else if (s->timers > 0 && s->heap[1].when_us < want_us)
+		want_us = s->heap[1].when_us ? s->heap[1].when_us : 1;
+	if (want_us < s->armed_us)
+		arm_at(s, want_us, now_us);
 }

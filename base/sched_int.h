@@ -34,8 +34,9 @@ struct fiber {
 	const char *name;
 	char *low; /* its mapping */
 	size_t size;
-	uint64_t uses;    /* of this stack */
-	struct list all;  /* on sched.fibers, or in the pool */
+	uint64_t uses;   /* of this stack */
+	struct list all; /* on sched.fibers, also while it is in the pool */
+	struct fiber *next_pooled;
 	struct list link; /* on a list of ready fibers, or on cond.waiters */
 	struct timer timer;
 	enum wake wake;
@@ -57,11 +58,18 @@ struct post {
 	void *arg;
 };
 
+/* The time is repeated here because timers lie on many stacks, and comparing
+ * them there would miss the cache for each. */
+struct heap_entry {
+	uint64_t when_us;
+	struct timer *timer;
+};
+
 struct sched {
 	uint32_t magic;
 	struct world *world;
 	struct arena *arena;
-	struct timer **heap; /* heap[1] is the next due */
+	struct heap_entry *heap; /* heap[1] is the next due */
 	size_t timers;
 	size_t heap_cap;
 	struct post *posts; /* ring */
@@ -75,7 +83,9 @@ struct sched {
 	struct list fibers;
 	size_t fiber_count;
 	bool ended;
-	struct list pool[STACK_SIZES];
+	/* The stack that was used last comes first, because it may be cached.
+	 */
+	struct fiber *pool[STACK_SIZES];
 	size_t pool_count[STACK_SIZES];
 	uint64_t begun_us; /* of the last turn */
 	uint64_t armed_us; /* what the world was asked for */

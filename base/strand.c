@@ -64,18 +64,16 @@ begin_turn(struct strand_thread *t)
 	return begins;
 }
 
-static void
+/* Not inlined, so that profiles show the serial work. */
+__attribute__((noinline)) static void
 run_turn(struct strand *s)
 {
-	uint64_t start_us = clock_mono_us();
-
 	entered = s;
 	real_calls_run(&s->calls);
 	strand_net_deliver(s);
 	s->wanted_us = WORLD_FOREVER;
 	sched_run(s->world.sched);
 	entered = NULL;
-	metric_time(M_LOOP_TURN, clock_mono_us() - start_us);
 }
 
 static void
@@ -125,10 +123,10 @@ threads_with_orders(struct strand *s, const struct strand_thread *except)
 
 /* Returns whether this thread has to visit again. */
 static bool
-end_turn(struct strand_thread *t)
+end_turn(struct strand_thread *t, uint64_t now_us)
 {
 	struct strand *s = t->strand;
-	uint64_t now_us = clock_mono_us(), alarm_us;
+	uint64_t alarm_us;
 	uint32_t wake;
 	bool again;
 
@@ -184,8 +182,12 @@ visit_ev(void *arg)
 	pthread_mutex_unlock(&s->lock);
 	strand_net_publish_events(t);
 	if (begin_turn(t)) {
+		uint64_t start_us = clock_mono_us(), end_us;
+
 		run_turn(s);
-		again = end_turn(t);
+		end_us = clock_mono_us();
+		again = end_turn(t, end_us);
+		metric_time(M_LOOP_TURN, end_us - start_us);
 	}
 	/* The sends are posts too, so everything below follows them. */
 	strand_net_carry_out(t);

@@ -133,7 +133,7 @@ static void
 tick_ev(evutil_socket_t fd, short what, void *arg)
 {
 	struct real_world *r = TAKE(struct real_world, arg, REAL_WORLD_MAGIC);
-	uint64_t start_us = clock_mono_us();
+	uint64_t start_us = r->in_strand ? 0 : clock_mono_us();
 
 	(void)fd, (void)what;
 	r->ticking = true;
@@ -202,15 +202,14 @@ run_batch(void *arg)
 	real_calls_run(&r->batch);
 }
 
+/* The event is edge-triggered, and each write is an edge. So the counter, which
+ * has 64 bits, is never read. */
 static void
 call_ev(evutil_socket_t fd, short what, void *arg)
 {
 	struct real_world *r = TAKE(struct real_world, arg, REAL_WORLD_MAGIC);
-	uint64_t n;
 
-	(void)what;
-	if (read(fd, &n, sizeof n) != sizeof n)
-		return;
+	(void)fd, (void)what;
 	world_post(&r->w, run_batch, r);
 }
 
@@ -270,6 +269,9 @@ base_new(void)
 	ASSERT(conf);
 	/* One thread per loop: no locks. */
 	event_config_set_flag(conf, EVENT_BASE_FLAG_NOLOCK);
+	/* EVENT_NOEPOLL would take edge-triggered events away. */
+	event_config_set_flag(conf, EVENT_BASE_FLAG_IGNORE_ENV);
+	event_config_require_features(conf, EV_FEATURE_ET);
 	base = event_base_new_with_config(conf);
 	event_config_free(conf);
 	ASSERT(base);
@@ -277,9 +279,9 @@ base_new(void)
 }
 
 static struct event *
-watch(struct real_world *r, int fd, event_callback_fn fn)
+watch(struct real_world *r, int fd, short what, event_callback_fn fn)
 {
-	struct event *ev = event_new(r->base, fd, EV_READ | EV_PERSIST, fn, r);
+	struct event *ev = event_new(r->base, fd, what | EV_PERSIST, fn, r);
 
 	ASSERT(ev && event_add(ev, NULL) == 0);
 	return ev;
@@ -308,8 +310,8 @@ world_real_new(const char *name,
 	    timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
 	r->alarm_us = WORLD_FOREVER;
 	ASSERT(r->tick && r->call_fd >= 0 && r->alarm_fd >= 0);
-	r->call_ev = watch(r, r->call_fd, call_ev);
-	r->alarm_ev = watch(r, r->alarm_fd, alarm_ev);
+	r->call_ev = watch(r, r->call_fd, EV_READ | EV_ET, call_ev);
+	r->alarm_ev = watch(r, r->alarm_fd, EV_READ, alarm_ev);
 	ASSERT(pthread_mutex_init(&r->lock, NULL) == 0);
 	r->call_arena = arena_new(NULL, "calls");
 	list_init(&r->lookups.running);

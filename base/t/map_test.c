@@ -126,7 +126,28 @@ churn_has_bounded_memory(void)
 	arena_free(a);
 }
 
+/* Short keys are compared by their length and hash alone. */
+static void
+each_byte_of_a_short_key_counts(void)
+{
+	struct arena *a = arena_new(NULL, "t");
+	struct map *m = map_new(a);
+	uint8_t key[10] = {0};
+	size_t n = 0;
+
+	for (size_t len = 0; len <= sizeof key; len++, n++) {
+		map_put(m, str_of(key, len), one);
+		for (size_t at = 0; at < len; at++)
+			for (; ++key[at]; n++)
+				map_put(m, str_of(key, len), two);
+		CHECK(map_get(m, str_of(key, len)) == one);
+	}
+	CHECK(map_count(m) == n);
+	arena_free(a);
+}
+
 CU_MAIN("map",
+    {"each_byte_of_a_short_key_counts", each_byte_of_a_short_key_counts},
     {"iteration_is_in_order_of_insertion", iteration_is_in_order_of_insertion},
     {"random_changes_agree_with_a_model", random_changes_agree_with_a_model},
     {"churn_has_bounded_memory", churn_has_bounded_memory})

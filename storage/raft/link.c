@@ -505,7 +505,7 @@ st_group_heard(const struct st_group *g)
 	struct st_node *n = g->node;
 	uint32_t hear = 0;
 
-	for (uint32_t i = 0; i < g->n_members; i++)
+	for (uint32_t i = 0; i < g->n_members && hear * 2 <= g->n_members; i++)
 		hear += g->members[i] == n->id.member ||
 			overdue_us(st_link_get(n, g->members[i])) < SILENT_US;
 	return hear * 2 > g->n_members;

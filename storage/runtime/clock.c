@@ -308,9 +308,15 @@ votes(const struct st_node *n)
 }
 
 static int64_t
-offset_us(const struct st_node *n)
+offset_us(const struct st_node *n, struct cl_instant at)
 {
-	return (int64_t)(st_wall_us(n) - world_mono_us(n->world));
+	return cl_time_cluster(&n->clock.time, at) - at.mono_us;
+}
+
+static uint64_t
+wall_ms_at(const struct st_node *n, struct cl_instant at)
+{
+	return (uint64_t)cl_time_cluster(&n->clock.time, at) / 1000;
 }
 
 void
@@ -325,16 +331,22 @@ st_clock_hear(struct st_link *l, struct cl_clock_read read)
 }
 
 /* Most requests ask this, so its usual cost must not grow with the nodes. */
-bool
-st_clock_is_wrong(const struct st_node *n)
+static bool
+is_wrong_at(const struct st_node *n, struct cl_instant at)
 {
 	struct cl_clock_votes v;
 
 	if (n->clock.undisputed &&
-	    llabs(offset_us(n) - n->clock.undisputed_offset_us) < DRIFT_US)
+	    llabs(offset_us(n, at) - n->clock.undisputed_offset_us) < DRIFT_US)
 		return false;
 	v = votes(n);
 	return cl_clock_outvoted(&v) && !mutate("clock_unwatched");
+}
+
+bool
+st_clock_is_wrong(const struct st_node *n)
+{
+	return is_wrong_at(n, st_instant(n));
 }
 
 bool
@@ -433,7 +445,7 @@ st_clock_watch(struct st_node *n)
 	bool wrong;
 
 	n->clock.undisputed = !v.behind && !v.ahead;
-	n->clock.undisputed_offset_us = offset_us(n);
+	n->clock.undisputed_offset_us = offset_us(n, st_instant(n));
 	wrong = st_clock_is_wrong(n);
 	report_time(n, wrong);
 	if (wrong == n->clock.wrong)
@@ -467,16 +479,18 @@ st_tick_within(const struct st_node *n, uint64_t from_us, uint64_t pause_us)
 void
 st_clock_observe(struct st_node *n, cl_stamp s)
 {
-	uint64_t now = world_mono_us(n->world);
+	struct cl_instant at;
 
+	if (s <= n->clock.c.last || !n->clock.time.settled)
+		return;
+	at = st_instant(n);
 	/* A timestamp that only a wrong clock accepts would outlast its
 	 * correction. */
-	if (s <= n->clock.c.last || !n->clock.time.settled ||
-	    st_clock_is_wrong(n) ||
-	    cl_clock_observe(&n->clock.c, s, st_wall_ms(n)) ||
-	    now < n->clock.warn_after_us)
+	if (is_wrong_at(n, at) ||
+	    cl_clock_observe(&n->clock.c, s, wall_ms_at(n, at)) ||
+	    (uint64_t)at.mono_us < n->clock.warn_after_us)
 		return;
-	n->clock.warn_after_us = now + WARN_EVERY_US;
+	n->clock.warn_after_us = (uint64_t)at.mono_us + WARN_EVERY_US;
 	LOG(n->world, LOG_WARN, "clock", "stamp_ahead",
 	    "stamp_ms=%" PRIu64 " wall_ms=%" PRIu64, CL_STAMP_MS(s),
 	    st_wall_ms(n));

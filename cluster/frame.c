@@ -1,31 +1,57 @@
+#include <endian.h>
 #include <xxhash.h>
 
 #include "cluster/msg.h"
 
+static inline uint8_t *
+put_le(uint8_t *to, uint64_t v, size_t n)
+{
+	uint64_t little = htole64(v);
+
+	memcpy(to, &little, n);
+	return to + n;
+}
+
+void
+cl_frame_write_header(uint8_t *frame, const struct cl_frame *f)
+{
+	uint8_t *to = put_le(frame, 0, 4); /* the length, when it is known */
+
+	to = put_le(to, f->kind, 2);
+	to = put_le(to, CL_FORMAT, 1);
+	to = put_le(to, f->flags, 1);
+	to = put_le(to, f->request, 8);
+	to = put_le(to, f->catalog, 8);
+	to = put_le(to, f->slots, 8);
+	to = put_le(to, f->stamp, 8);
+	ASSERT(to == frame + CL_FRAME_HEADER && !(f->flags & ~CL_FLAGS));
+}
+
+void
+cl_frame_seal(uint8_t *frame, size_t len)
+{
+	size_t covered = len - CL_FRAME_TRAILER;
+
+	ASSERT(
+	    len >= CL_FRAME_HEADER + CL_FRAME_TRAILER && len <= NET_FRAME_MAX);
+	put_le(frame, len, 4);
+	put_le(frame + covered, XXH3_64bits(frame, covered), CL_FRAME_TRAILER);
+}
+
 void
 cl_frame_begin(struct buf *b, const struct cl_frame *f)
 {
-	ASSERT(!b->len && !(f->flags & ~CL_FLAGS));
-	buf_le32(b, 0); /* the length, when it is known */
-	buf_le16(b, f->kind);
-	buf_u8(b, CL_FORMAT);
-	buf_u8(b, f->flags);
-	buf_le64(b, f->request);
-	buf_le64(b, f->catalog);
-	buf_le64(b, f->slots);
-	buf_le64(b, f->stamp);
-	ASSERT(b->len == CL_FRAME_HEADER);
+	ASSERT(!b->len);
+	cl_frame_write_header(buf_reserve(b, CL_FRAME_HEADER), f);
+	b->len = CL_FRAME_HEADER;
 }
 
 void
 cl_frame_end(struct buf *b)
 {
-	size_t n = b->len + CL_FRAME_TRAILER;
-
-	ASSERT(b->len >= CL_FRAME_HEADER && n <= NET_FRAME_MAX);
-	for (unsigned i = 0; i < 4; i++)
-		b->p[i] = (uint8_t)(n >> 8 * i);
-	buf_le64(b, XXH3_64bits(b->p, b->len));
+	buf_reserve(b, CL_FRAME_TRAILER);
+	b->len += CL_FRAME_TRAILER;
+	cl_frame_seal(b->p, b->len);
 }
 
 struct err *

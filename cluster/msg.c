@@ -1,6 +1,7 @@
 /* Messages from their table: msg.def becomes constant arrays of field
- * descriptors here, and one encoder, decoder, measurer and printer walk them.
- * Lists can be long, so each record also gets its own compiled loops.
+ * descriptors here, which the decoder and the printer walk. Lists can be long,
+ * so each record also gets its own compiled loops. A node encodes in its turns,
+ * so each message gets a compiled encoder.
  * Adding a message is adding an entry to the table. */
 #include "cluster/msg.h"
 
@@ -35,10 +36,8 @@ struct layout {
 	size_t size; /* of the struct */
 	size_t n;
 	const struct field *fields;
-	/* For n records; NULL in a message. `put` needs room for `measure`
-	 * bytes. `get` returns the number of records that it has read whole. */
-	size_t (*measure)(const void *first, uint32_t n);
-	void (*put)(uint8_t *to, const void *first, uint32_t n);
+	/* For n records; NULL in a message. Returns the number of records that
+	 * it has read whole. */
 	uint32_t (*get)(struct cur *from, void *first, uint32_t n);
 };
 
@@ -71,13 +70,18 @@ put_int(uint8_t *to, uint64_t v, size_t n)
 }
 
 static inline uint8_t *
+put_varint(uint8_t *to, size_t v)
+{
+	for (; v >= 0x80; v >>= 7)
+		*to++ = (uint8_t)(v | 0x80);
+	*to++ = (uint8_t)v;
+	return to;
+}
+
+static inline uint8_t *
 put_bytes(uint8_t *to, struct str s)
 {
-	size_t len = s.len;
-
-	for (; len >= 0x80; len >>= 7)
-		*to++ = (uint8_t)(len | 0x80);
-	*to++ = (uint8_t)len;
+	to = put_varint(to, s.len);
 	if (s.len)
 		memcpy(to, s.p, s.len);
 	return to + s.len;
@@ -108,11 +112,13 @@ put_bytes(uint8_t *to, struct str s)
 #define INT(f, type)  to = put_int(to, r->f, sizeof(type));
 #define BYTES(f, max) to = put_bytes(to, r->f);
 #define RECORD(name, ...)                                                      \
-	static void put_all_##name(uint8_t *to, const void *first, uint32_t n) \
+	static uint8_t *put_all_##name(                                        \
+	    uint8_t *to, const void *first, uint32_t n)                        \
 	{                                                                      \
 		for (const struct cl_##name *r = first; n--; r++) {            \
 			__VA_ARGS__                                            \
 		}                                                              \
+		return to;                                                     \
 	}
 #include "cluster/msg.def"
 #undef INT
@@ -143,6 +149,79 @@ put_bytes(uint8_t *to, struct str s)
 #undef BYTES
 #undef RECORD
 #undef MSG
+
+/* ---- the encoders ---- */
+
+static inline size_t
+count_size(const void *first, uint32_t n, uint32_t max)
+{
+	ASSERT(n <= max && (first || !n));
+	return varint_size(n);
+}
+
+/* Optional zeros at the end are not sent, so `sent` stops before them. */
+#define RECORD(name, ...)
+#define ADD(bytes, needed)                                                     \
+	size += (bytes);                                                       \
+	sent = (needed) ? size : sent;
+#define ADD_LIST(f, rec, max, needed)                                          \
+	size += count_size(m->f, m->n_##f, (max));                             \
+	ADD(measure_##rec(m->f, m->n_##f), needed)
+#define INT(f, type)          ADD(sizeof m->f, true)
+#define OPT(f)                ADD(sizeof m->f, m->f)
+#define BYTES(f, max)         ADD(bytes_size(m->f, (max)), true)
+#define LIST(f, rec, max)     ADD_LIST(f, rec, max, true)
+#define OPT_LIST(f, rec, max) ADD_LIST(f, rec, max, m->n_##f)
+#define MSG(num, NAME, name, ...)                                              \
+	static size_t size_of_##name(const void *msg)                          \
+	{                                                                      \
+		const struct cl_##name *m = msg;                               \
+		size_t size = 0, sent = 0;                                     \
+		__VA_ARGS__                                                    \
+		return sent;                                                   \
+	}
+#include "cluster/msg.def"
+#undef INT
+#undef OPT
+#undef BYTES
+#undef LIST
+#undef OPT_LIST
+#undef MSG
+
+#define INT(f, type)  to = put_int(to, m->f, sizeof(type));
+#define OPT(f)        to = to < end ? put_int(to, m->f, sizeof m->f) : to;
+#define BYTES(f, max) to = put_bytes(to, m->f);
+#define LIST(f, rec, max)                                                      \
+	to = put_all_##rec(put_varint(to, m->n_##f), m->f, m->n_##f);
+#define OPT_LIST(f, rec, max)                                                  \
+	if (to < end) {                                                        \
+		LIST(f, rec, max)                                              \
+	}
+#define MSG(num, NAME, name, ...)                                              \
+	static bool encode_##name(                                             \
+	    uint8_t *to, const uint8_t *end, const void *msg)                  \
+	{                                                                      \
+		const struct cl_##name *m = msg;                               \
+		__VA_ARGS__                                                    \
+		return to == end;                                              \
+	}
+#include "cluster/msg.def"
+#undef INT
+#undef OPT
+#undef BYTES
+#undef LIST
+#undef OPT_LIST
+#undef MSG
+
+static const struct encoder {
+	size_t (*size)(const void *msg);
+	bool (*encode)(uint8_t *to, const uint8_t *end, const void *msg);
+} encoders[] = {
+#define MSG(num, NAME, name, ...) [num] = {size_of_##name, encode_##name},
+#include "cluster/msg.def"
+};
+#undef RECORD
+#undef MSG
 #undef U8
 #undef U16
 #undef U32
@@ -151,14 +230,13 @@ put_bytes(uint8_t *to, struct str s)
 /* ---- the table ---- */
 
 /* `self` gives the field macros the struct that they are in. */
-#define LAYOUT(tag, text, measure, put, get, ...)                              \
+#define LAYOUT(tag, text, get, ...)                                            \
 	static const struct layout *layout_##tag(void)                         \
 	{                                                                      \
 		typedef struct cl_##tag self;                                  \
 		static const struct field fields[] = {__VA_ARGS__};            \
 		static const struct layout layout = {text, sizeof(self),       \
-		    sizeof fields / sizeof fields[0], fields, measure, put,    \
-		    get};                                                      \
+		    sizeof fields / sizeof fields[0], fields, get};            \
 		return &layout;                                                \
 	}
 #define FIELD(kind, f) {kind, #f, offsetof(self, f), 0, 0, NULL, false},
@@ -172,13 +250,10 @@ put_bytes(uint8_t *to, struct str s)
 #define ANY_LIST(f, rec, max, optional)                                        \
 	{FIELD_LIST, #f, offsetof(self, f), offsetof(self, n_##f), (max),      \
 	    layout_##rec, optional},
-#define LIST(f, rec, max)     ANY_LIST(f, rec, max, false)
-#define OPT_LIST(f, rec, max) ANY_LIST(f, rec, max, true)
-#define RECORD(name, ...)                                                      \
-	LAYOUT(name, #name, measure_##name, put_all_##name, get_all_##name,    \
-	    __VA_ARGS__)
-#define MSG(num, NAME, name, ...)                                              \
-	LAYOUT(name, #NAME, NULL, NULL, NULL, __VA_ARGS__)
+#define LIST(f, rec, max)         ANY_LIST(f, rec, max, false)
+#define OPT_LIST(f, rec, max)     ANY_LIST(f, rec, max, true)
+#define RECORD(name, ...)         LAYOUT(name, #name, get_all_##name, __VA_ARGS__)
+#define MSG(num, NAME, name, ...) LAYOUT(name, #NAME, NULL, __VA_ARGS__)
 #include "cluster/msg.def"
 #undef RECORD
 #undef MSG
@@ -286,52 +361,27 @@ fields_sent(const struct layout *l, const void *msg)
 
 /* ---- encode ---- */
 
-static void
-encode(struct buf *b, const struct layout *l, const void *msg)
+static const struct encoder *
+encoder_of(enum cl_msg_kind kind)
 {
-	for (size_t i = 0, sent = fields_sent(l, msg); i < sent; i++) {
-		const struct field *f = &l->fields[i];
-		const struct layout *r;
-		const char *first;
-		size_t size;
-		uint32_t n;
+	ASSERT((size_t)kind < sizeof encoders / sizeof *encoders &&
+	       encoders[kind].size);
+	return &encoders[kind];
+}
 
-		switch (f->kind) {
-		case FIELD_U8:
-			buf_u8(b, (uint8_t)get_int(f, msg));
-			break;
-		case FIELD_U16:
-			buf_le16(b, (uint16_t)get_int(f, msg));
-			break;
-		case FIELD_U32:
-			buf_le32(b, (uint32_t)get_int(f, msg));
-			break;
-		case FIELD_U64:
-		case FIELD_OPT:
-			buf_le64(b, get_int(f, msg));
-			break;
-		case FIELD_BYTES:
-			buf_lenstr(b, get_bytes(f, msg));
-			break;
-		case FIELD_LIST:
-			first = get_list(f, msg, &n);
-			r = f->record();
-			buf_varint(b, n);
-			size = r->measure(first, n);
-			r->put(buf_reserve(b, size), first, n);
-			b->len += size;
-			break;
-		}
-	}
+void
+cl_msg_write(uint8_t *to, size_t size, enum cl_msg_kind kind, const void *msg)
+{
+	ASSERT(encoder_of(kind)->encode(to, to + size, msg));
 }
 
 void
 cl_msg_encode(struct buf *b, enum cl_msg_kind kind, const void *msg)
 {
-	const struct layout *l = layout_of(kind);
+	size_t size = cl_msg_size(kind, msg);
 
-	ASSERT(l && msg);
-	encode(b, l, msg);
+	cl_msg_write(buf_reserve(b, size), size, kind, msg);
+	b->len += size;
 }
 
 /* ---- size ---- */
@@ -367,42 +417,11 @@ size_min(const struct layout *l)
 	return n;
 }
 
-static size_t
-size_of(const struct layout *l, const void *msg)
-{
-	size_t size = 0;
-
-	for (size_t i = 0, sent = fields_sent(l, msg); i < sent; i++) {
-		const struct field *f = &l->fields[i];
-		const struct layout *r;
-		const char *first;
-		struct str s;
-		uint32_t n;
-
-		switch (f->kind) {
-		case FIELD_BYTES:
-			s = get_bytes(f, msg);
-			size += varint_size(s.len) + s.len;
-			break;
-		case FIELD_LIST:
-			first = get_list(f, msg, &n);
-			r = f->record();
-			size += varint_size(n) + r->measure(first, n);
-			break;
-		default:
-			size += fixed_size(f->kind);
-		}
-	}
-	return size;
-}
-
 size_t
 cl_msg_size(enum cl_msg_kind kind, const void *msg)
 {
-	const struct layout *l = layout_of(kind);
-
-	ASSERT(l && msg);
-	return size_of(l, msg);
+	ASSERT(msg);
+	return encoder_of(kind)->size(msg);
 }
 
 /* ---- decode ---- */

@@ -325,6 +325,9 @@ struct err *cl_frame_read(
 #define CL_BODY_MAX (NET_FRAME_MAX - CL_FRAME_HEADER - CL_FRAME_TRAILER)
 void cl_frame_begin(struct buf *b, const struct cl_frame *f);
 void cl_frame_end(struct buf *b);
+/* The same two steps in memory that has the length of the whole frame. */
+void cl_frame_write_header(uint8_t *frame, const struct cl_frame *f);
+void cl_frame_seal(uint8_t *frame, size_t len);
 
 /* ---- structs from the table ---- */
 #define U8(f)         uint8_t f;
@@ -369,6 +372,9 @@ enum cl_msg_kind {
 /* Encodes the struct of that kind (struct cl_propose for CL_MSG_PROPOSE...) as
  * a body. Asserts the limits: the caller keeps within them. */
 void cl_msg_encode(struct buf *b, enum cl_msg_kind kind, const void *msg);
+/* The same into memory of exactly cl_msg_size bytes. */
+void cl_msg_write(
+    uint8_t *to, size_t size, enum cl_msg_kind kind, const void *msg);
 /* Decodes into a new struct in `a`; byte fields are views into `body`. Unknown
  * kinds, excess and trailing bytes are errors (08P01). */
 struct err *cl_msg_decode(

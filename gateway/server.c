@@ -4,7 +4,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/cpus.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/stream.h"
@@ -515,7 +514,7 @@ gw_server_start(struct world *w, struct arena *a,
 	s->conf = *conf;
 	if (!conf->threads)
 		s->conf.threads =
-		    gw_threads_automatic(cpus_available(), conf->worker.seeds);
+		    gw_threads_automatic(gw_this_machine(), conf->worker.seeds);
 	TRY(gw_proxies_parse(
 	    w->arena, conf->proxy_from, &s->conf.worker.proxies));
 	if (conf->settings)

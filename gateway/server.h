@@ -47,7 +47,9 @@ struct gw_server_conf {
 	    {"threads", CONF_INT, "0", 0, 64, "N",                             \
 		"Number of worker threads that serve client connections. "     \
 		"0: one for each processor, or for every second one if a "     \
-		"storage node is reached on this machine; at most 8."},        \
+		"storage node is reached on this machine; at most 32. "        \
+		"Above 8, the limits on processor time, memory and open "      \
+		"files must allow them."},                                     \
 	    GW_AUTH_ITEMS,                                                     \
 	    {"session_memory_max", CONF_BYTES, "512MB", 1 << 20, 1ll << 40,    \
 		"SIZE",                                                        \

@@ -3,9 +3,36 @@
  * once only make the batches smaller. */
 #include "gateway/worker/threads.h"
 
+#include <sys/resource.h>
+
+#include "base/cgroup.h"
+#include "base/cpus.h"
+#include "base/memory.h"
 #include "base/str.h"
 
-#define AUTOMATIC_MAX 8u
+/* Up to this number, only the processors count. */
+#define UNCONDITIONAL_MAX 8u
+/* A worker takes two of each node's storage.connections_max, whose default has
+ * room for about 60 gateways of this size. */
+#define AUTOMATIC_MAX 32u
+/* A worker has its own catalog, statistics and connections to nodes. Their
+ * sizes are unknown at the start, so these amounts leave most to the sessions
+ * even in a large cluster. */
+#define WORKER_BYTES (UINT64_C(2) << 30)
+#define WORKER_FILES 1024u
+
+struct gw_machine
+gw_this_machine(void)
+{
+	struct rlimit files;
+
+	return (struct gw_machine){.cpus = cpus_available(),
+	    .cpu_quota = cpus_quota(""),
+	    .memory_bytes =
+		least_limit(memory_limit(""), memory_mapping_limit()),
+	    .files =
+		getrlimit(RLIMIT_NOFILE, &files) == 0 ? files.rlim_cur : 0};
+}
 
 static bool
 has_local_node(const char *seeds)
@@ -21,12 +48,23 @@ has_local_node(const char *seeds)
 	return false;
 }
 
-uint32_t
-gw_threads_automatic(uint32_t cpus, const char *seeds)
+/* Returns how many of n workers can each have `need` of a limited resource. */
+static uint32_t
+afford(uint32_t n, uint64_t limit, uint64_t need)
 {
-	uint32_t n = has_local_node(seeds) ? cpus / 2 : cpus;
+	return limit && limit / need < n ? (uint32_t)(limit / need) : n;
+}
 
-	if (n > AUTOMATIC_MAX)
-		return AUTOMATIC_MAX;
-	return n ? n : 1;
+uint32_t
+gw_threads_automatic(struct gw_machine m, const char *seeds)
+{
+	uint32_t sharers = has_local_node(seeds) ? 2 : 1;
+	uint32_t n = afford(AUTOMATIC_MAX, m.cpus, sharers);
+
+	if (n <= UNCONDITIONAL_MAX)
+		return n ? n : 1;
+	n = afford(n, m.cpu_quota, sharers);
+	n = afford(n, m.memory_bytes, WORKER_BYTES * sharers);
+	n = afford(n, m.files, WORKER_FILES);
+	return n > UNCONDITIONAL_MAX ? n : UNCONDITIONAL_MAX;
 }

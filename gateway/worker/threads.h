@@ -4,7 +4,14 @@
 
 #include <stdint.h>
 
+/* What the process may use. A limit of 0 means that none is known. */
+struct gw_machine {
+	uint32_t cpus;
+	uint64_t cpu_quota, memory_bytes, files;
+};
+
+struct gw_machine gw_this_machine(void);
 /* `seeds` are the addresses of nodes, separated by commas. */
-uint32_t gw_threads_automatic(uint32_t cpus, const char *seeds);
+uint32_t gw_threads_automatic(struct gw_machine m, const char *seeds);
 
 #endif

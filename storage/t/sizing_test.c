@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/cpus.h"
 #include "base/memory.h"
 #include "regress/lib/cu.h"
 #include "storage/engine/sizing.h"
@@ -75,6 +76,12 @@ the_least_limit_of_cgroup_v2_counts(void)
 	CHECK(memory_limit(root) == 2 * GB);
 	put("cg/a.slice/b/memory.high", "1073741824\n");
 	CHECK(memory_limit(root) == GB);
+	put("cg/a.slice/b/cpu.max", "max 100000\n");
+	CHECK(cpus_quota(root) == 0);
+	put("cg/a.slice/cpu.max", "1250000 100000\n");
+	CHECK(cpus_quota(root) == 13);
+	put("cg/a.slice/b/cpu.max", "1000 50000\n");
+	CHECK(cpus_quota(root) == 1);
 	/* A container with a cgroup namespace. */
 	put("proc/self/cgroup", "0::/\n");
 	put("cg/memory.max", "3221225472\n");
@@ -95,6 +102,11 @@ the_limit_of_cgroup_v1_counts(void)
 	CHECK(memory_limit(root) == 8 * GB);
 	put("mem/box/7/memory.limit_in_bytes", "2147483648\n");
 	CHECK(memory_limit(root) == 2 * GB);
+	put("cpu/other/cpu.cfs_period_us", "100000\n");
+	put("cpu/other/cpu.cfs_quota_us", "-1\n");
+	CHECK(cpus_quota(root) == 0);
+	put("cpu/other/cpu.cfs_quota_us", "1200000\n");
+	CHECK(cpus_quota(root) == 12);
 	/* A container that has only its own cgroup mounted. */
 	put("proc/self/mountinfo",
 	    "40 36 0:36 /box/7 /own ro - cgroup cgroup rw,memory\n");

@@ -154,7 +154,8 @@ real_net_close(struct net_conn *c)
 
 /* ---- frames in ---- */
 
-size_t
+/* The length of the next frame; 0 when there are not yet 4 bytes of it. */
+static size_t
 real_frame_length(struct evbuffer *in)
 {
 	uint8_t head[4];
@@ -347,22 +348,6 @@ real_net_send(struct net_conn *c, struct str frame)
 	}
 	if (real_net_backlog(c) > NET_BACKLOG_HIGH)
 		c->over = true;
-}
-
-void
-real_net_send_all(struct net_conn *c, struct evbuffer *frames)
-{
-	size_t n = evbuffer_get_length(frames);
-
-	ASSERT(c->magic == CONN_MAGIC && c->state != CONN_DEAD);
-	if (c->state == CONN_CONNECTING) {
-		ASSERT(
-		    evbuffer_remove(frames, buf_reserve(&c->early, n), n) >= 0);
-		c->early.len += n;
-	} else {
-		ASSERT(evbuffer_add_buffer(c->sock.out, frames) == 0);
-		post_flush(c);
-	}
 }
 
 void

@@ -216,8 +216,6 @@ const char *net_tls_refused(struct world *w, const char *peer, bool accepted,
 /* Frames handed over before other sockets get their turn. */
 #define REAL_FRAMES_PER_TURN 256
 
-/* The length of the next frame; 0 when there are not yet 4 bytes of it. */
-size_t real_frame_length(struct evbuffer *in);
 /* How a listener secures its connections. */
 struct net_security {
 	enum tls_mode mode;
@@ -227,8 +225,6 @@ struct net_security real_net_security(const char *addr);
 /* A connection for an accepted descriptor. The caller adopts or closes it. */
 struct net_conn *real_net_accept(
     struct world *w, int fd, struct net_security security);
-/* Sends and removes whole frames, without counting them in the metrics. */
-void real_net_send_all(struct net_conn *c, struct evbuffer *frames);
 /* Calls flushed(owner) whenever the backlog may have shrunk. */
 void real_net_on_flush(struct net_conn *c, void (*flushed)(void *owner));
 

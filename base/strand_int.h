@@ -6,6 +6,7 @@
 
 #include <pthread.h>
 
+#include "base/net_codec.h"
 #include "base/real_int.h"
 #include "base/strand.h"
 
@@ -90,6 +91,11 @@ void strand_net_collect(struct strand *s);
 void strand_net_deliver(struct strand *s);
 /* At the end of a turn, with the lock. */
 void strand_net_publish_orders(struct strand *s);
+/* In a turn, for net_codec.h. */
+void *strand_net_decode(struct net_conn *c, net_decoder *decode);
+uint8_t *strand_net_reserve(struct net_conn *c, size_t len);
+void strand_net_seal_later(
+    struct net_conn *c, const uint8_t *frame, net_sealer *seal);
 /* When all threads have ended. */
 void strand_net_free(struct strand *s);
 

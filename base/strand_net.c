@@ -7,18 +7,20 @@
  *   thread: received --> arrived --> delivering: turn
  *   turn:   staged   --> ordered --> taken:      thread
  *
+ * Frames pass through these stages by pointer. The thread copies, decodes and
+ * seals them (net_codec.h), so that the turns need not.
+ *
  * The thread frees the proxy when it takes the order to close. */
-#include <event2/buffer.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/metrics.h"
 #include "base/strand_int.h"
 
 #define PROXY_MAGIC 0x50525859u
-/* The thread stops reading above so many bytes that the owner has not seen. */
-#define UNREAD_MAX (256u << 10)
+/* The thread stops reading when the frames that the owner has not seen take
+ * this much memory. */
+#define UNREAD_MAX (512u << 10)
 
 enum {
 	EVENT_ACCEPTED = 1,
@@ -28,11 +30,26 @@ enum {
 };
 enum { ORDER_CONNECT = 1, ORDER_ACCEPT = 2, ORDER_CLOSE = 4 };
 
+/* A frame on its way. Each incoming one has its own arena. Those that one turn
+ * sends on a connection share an arena, which belongs to the last of them. */
+struct packet {
+	struct packet *next;
+	struct arena *arena; /* a root, or NULL */
+	size_t len;
+	union {
+		net_sealer *seal; /* outgoing; may be NULL */
+		net_decoder
+		    *decoder; /* incoming: has made `decoded`, or NULL */
+	};
+	void *decoded;
+	uint8_t bytes[];
+};
+
 /* Events or orders at one stage, with whole frames. */
 struct parcel {
 	struct list link;
 	unsigned flags;
-	struct evbuffer *frames;
+	struct packet *first, *last;
 };
 
 struct strand_listener {
@@ -50,7 +67,7 @@ struct proxy {
 	struct strand_thread *thread;
 	const char *peer;
 	struct strand_listener *listener; /* NULL if it connects */
-	char why[128];                    /* constant from EVENT_CLOSED on */
+	net_decoder *_Atomic decoder; /* that the owner used last, or NULL */
 	atomic_size_t unsent, unread;
 	atomic_bool over;      /* the owner waits for `drained` */
 	atomic_bool throttled; /* by UNREAD_MAX */
@@ -61,12 +78,15 @@ struct proxy {
 	struct parcel delivering, staged;
 	const struct net_events *ev;
 	void *owner;
+	struct packet
+	    *offered; /* in a `frame` event, until the owner takes it */
 	bool paused, dead;
 	/* The thread's. */
 	struct parcel received, taken;
 	int fd; /* until ORDER_ACCEPT, or -1 */
 	struct net_conn *real;
 	size_t in_real; /* the part of `unsent` that the real connection has */
+	char why[128];  /* constant from EVENT_CLOSED on */
 };
 
 #define PARCELS(p)                                                             \
@@ -93,10 +113,39 @@ enqueue(struct list *queue, struct parcel *x, unsigned flags)
 }
 
 static void
+append(struct parcel *to, struct packet *first, struct packet *last)
+{
+	*(to->first ? &to->last->next : &to->first) = first;
+	to->last = last;
+}
+
+static struct packet *
+add_packet(struct parcel *to, struct arena *a, size_t len)
+{
+	struct packet *k = arena_alloc_raw(a, sizeof *k + len);
+
+	*k = (struct packet){.arena = a, .len = len};
+	append(to, k, k);
+	return k;
+}
+
+static struct packet *
+pop_packet(struct parcel *from)
+{
+	struct packet *k = from->first;
+
+	if (k)
+		from->first = k->next;
+	return k;
+}
+
+static void
 pass_on(struct parcel *from, struct list *queue, struct parcel *to)
 {
-	ASSERT(evbuffer_add_buffer(to->frames, from->frames) == 0);
+	if (from->first)
+		append(to, from->first, from->last);
 	enqueue(queue, to, from->flags);
+	from->first = NULL;
 	from->flags = 0;
 }
 
@@ -109,15 +158,10 @@ proxy_new(struct strand *s, bool accepted)
 {
 	struct arena *a = arena_new(NULL, "connection");
 	struct proxy *p = NEW(a, struct proxy);
-	struct parcel *parcels[] = PARCELS(p);
 
 	p->magic = PROXY_MAGIC;
 	p->arena = a;
 	p->fd = -1;
-	for (size_t i = 0; i < sizeof parcels / sizeof(struct parcel *); i++) {
-		parcels[i]->frames = evbuffer_new();
-		ASSERT(parcels[i]->frames);
-	}
 	pthread_mutex_lock(&s->lock);
 	p->thread = &s->threads[++s->n_made[accepted] % s->n_threads];
 	list_push(&s->conns, &p->link);
@@ -137,7 +181,8 @@ proxy_free(struct proxy *p)
 	pthread_mutex_unlock(&s->lock);
 	list_del(&p->received.link);
 	for (size_t i = 0; i < sizeof parcels / sizeof(struct parcel *); i++)
-		evbuffer_free(parcels[i]->frames);
+		for (struct packet *k; (k = pop_packet(parcels[i]));)
+			arena_free(k->arena);
 	if (p->fd >= 0)
 		close(p->fd);
 	p->magic = 0;
@@ -170,9 +215,14 @@ static void
 frame_ev(void *arg, struct str frame)
 {
 	struct proxy *p = arg;
+	struct packet *k =
+	    add_packet(&p->received, arena_new(NULL, "frame"), frame.len);
 
-	ASSERT(evbuffer_add(p->received.frames, frame.p, frame.len) == 0);
-	p->unread += frame.len;
+	memcpy(k->bytes, frame.p, frame.len);
+	k->decoder = p->decoder;
+	if (k->decoder)
+		k->decoded = k->decoder(k->arena, str_of(k->bytes, k->len));
+	p->unread += arena_bytes(k->arena);
 	report(p, 0);
 }
 
@@ -218,19 +268,27 @@ open_real(struct proxy *p)
 }
 
 static void
+send_packet(struct proxy *p, struct packet *k)
+{
+	if (k->seal)
+		k->seal(k->bytes, k->len);
+	p->in_real += k->len;
+	real_net_send(p->real, str_of(k->bytes, k->len));
+}
+
+static void
 carry_out(struct proxy *p)
 {
 	unsigned orders = p->taken.flags;
-	size_t n = evbuffer_get_length(p->taken.frames);
 
 	p->taken.flags = 0;
 	if (orders & (ORDER_CONNECT | ORDER_ACCEPT))
 		open_real(p);
-	if (p->real && n > 0) {
-		p->in_real += n;
-		real_net_send_all(p->real, p->taken.frames);
+	for (struct packet *k; (k = pop_packet(&p->taken));) {
+		if (p->real)
+			send_packet(p, k);
+		arena_free(k->arena);
 	}
-	evbuffer_drain(p->taken.frames, n);
 	if (orders & ORDER_CLOSE) {
 		if (p->real)
 			real_net_close(p->real);
@@ -358,24 +416,41 @@ offer(struct proxy *p)
 		die(p);
 }
 
+static void
+deliver_packet(struct proxy *p, struct packet *k)
+{
+	p->unread -= arena_bytes(k->arena);
+	p->offered = k;
+	p->ev->frame(p->owner, str_of(k->bytes, k->len));
+	if (!p->offered)
+		return;
+	p->offered = NULL;
+	p->decoder = NULL;
+	arena_free(k->arena);
+}
+
+void *
+strand_net_decode(struct net_conn *c, net_decoder *decode)
+{
+	struct proxy *p = proxy_of(c);
+	struct packet *k = p->offered;
+
+	ASSERT(k);
+	p->offered = NULL;
+	if (k->decoder == decode)
+		return k->decoded;
+	p->decoder = decode;
+	return decode(k->arena, str_of(k->bytes, k->len));
+}
+
 /* Returns false if frames are left for the next turn. */
 static bool
 deliver_frames(struct proxy *p)
 {
-	struct evbuffer *in = p->delivering.frames;
-	size_t len;
-
-	for (int n = 0; !p->dead && !p->paused && (len = real_frame_length(in));
-	     n++) {
-		const char *frame;
-
+	for (int n = 0; !p->dead && !p->paused && p->delivering.first; n++) {
 		if (n == REAL_FRAMES_PER_TURN)
 			return false;
-		frame = (char *)evbuffer_pullup(in, (ev_ssize_t)len);
-		ASSERT(frame);
-		p->ev->frame(p->owner, str_of(frame, len));
-		evbuffer_drain(in, len);
-		p->unread -= len;
+		deliver_packet(p, pop_packet(&p->delivering));
 	}
 	if (!p->dead && p->throttled && p->unread <= UNREAD_MAX / 2)
 		order(p, 0);
@@ -482,18 +557,36 @@ op_adopt(struct net_conn *c, const struct net_events *ev, void *owner)
 		order(p, ORDER_ACCEPT);
 }
 
+uint8_t *
+strand_net_reserve(struct net_conn *c, size_t len)
+{
+	struct proxy *p = proxy_of(c);
+	struct packet *before = p->staged.first ? p->staged.last : NULL;
+	struct packet *k = add_packet(&p->staged,
+	    before ? before->arena : arena_new(NULL, "frames"), len);
+
+	if (before)
+		before->arena = NULL;
+	if (atomic_fetch_add(&p->unsent, len) + len > NET_BACKLOG_HIGH)
+		p->over = true;
+	order(p, 0);
+	return k->bytes;
+}
+
+void
+strand_net_seal_later(
+    struct net_conn *c, const uint8_t *frame, net_sealer *seal)
+{
+	struct parcel *staged = &proxy_of(c)->staged;
+
+	ASSERT(staged->first && staged->last->bytes == frame);
+	staged->last->seal = seal;
+}
+
 static void
 op_send(struct net_conn *c, struct str frame)
 {
-	struct proxy *p = proxy_of(c);
-
-	metric_inc(M_NET_FRAMES_OUT);
-	metric_add(M_NET_BYTES_OUT, frame.len);
-	ASSERT(evbuffer_add(p->staged.frames, frame.p, frame.len) == 0);
-	if (atomic_fetch_add(&p->unsent, frame.len) + frame.len >
-	    NET_BACKLOG_HIGH)
-		p->over = true;
-	order(p, 0);
+	memcpy(strand_net_reserve(c, frame.len), frame.p, frame.len);
 }
 
 static size_t

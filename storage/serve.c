@@ -949,26 +949,31 @@ comes_too_early(const struct st_node *n, uint16_t kind)
 	       kind != CL_MSG_CONSENT_GET;
 }
 
+st_handler *
+st_handler_of(uint16_t kind)
+{
+	for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++)
+		if (requests[i].kind == kind)
+			return requests[i].serve;
+	return NULL;
+}
+
 static struct err *
 dispatch(struct st_request *r)
 {
-	void *msg;
-
 	if (r->node->conf.offer)
 		return st_offer_serve(r);
 	if (comes_too_early(r->node, r->frame.kind))
 		return ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
 		    "this node is not yet part of a cluster");
 	TRY(st_sickness_admit(r));
-	for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++) {
-		if (requests[i].kind != r->frame.kind)
-			continue;
+	if (!r->handler)
+		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "message of kind %u is no request", r->frame.kind);
+	if (!r->msg)
 		TRY(cl_msg_decode(
-		    r->arena, r->frame.kind, r->frame.body, &msg));
-		return st_yield_serve(r, msg, requests[i].serve);
-	}
-	return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
-	    "message of kind %u is no request", r->frame.kind);
+		    r->arena, r->frame.kind, r->frame.body, &r->msg));
+	return st_yield_serve(r, r->msg, r->handler);
 }
 
 /* A request that is malformed costs its sender the connection: what else it

@@ -9,8 +9,7 @@
 
 #include "base/buf.h"
 #include "base/fiber.h"
-#include "base/net.h"
-#include "base/world_real.h"
+#include "base/strand_int.h"
 #include "regress/lib/cu.h"
 
 #define THREADS 4u
@@ -41,7 +40,7 @@ static struct game {
 	struct player players[PAIRS];
 	unsigned n_playing;
 	atomic_uint in_turn;
-	uint32_t n_calls;
+	uint32_t n_calls, n_decoded_in_turns;
 	struct timer limit;
 	uint32_t steps; /* when `limit` was set */
 } game;
@@ -54,13 +53,59 @@ check_alone(void)
 	game.in_turn--;
 }
 
+/* strand_is_entered reads the state, which is the lock's outside a turn. */
+static bool
+is_in_turn(void)
+{
+	struct strand *s = strand_of(game.world);
+	bool entered;
+
+	pthread_mutex_lock(&s->lock);
+	entered = strand_is_entered(s);
+	pthread_mutex_unlock(&s->lock);
+	return entered;
+}
+
+static void
+seal(uint8_t *frame, size_t len)
+{
+	ASSERT(!is_in_turn());
+	frame[0] = (uint8_t)len;
+}
+
 static void
 send_number(struct net_conn *c, uint32_t number)
 {
-	uint8_t frame[NET_FRAME_MIN] = {NET_FRAME_MIN};
+	uint8_t *frame = net_reserve(game.world, c, game.arena, NET_FRAME_MIN);
 
+	memset(frame, 0, NET_FRAME_MIN);
 	memcpy(frame + 4, &number, sizeof number);
-	net_send(game.world, c, str_of(frame, sizeof frame));
+	net_send_reserved(game.world, c, frame, NET_FRAME_MIN, seal);
+}
+
+struct decoded {
+	struct arena *arena;
+	uint32_t number;
+	bool in_turn;
+};
+
+static void *
+decode(struct arena *a, struct str frame)
+{
+	struct decoded *d = NEW(a, struct decoded);
+
+	*d = (struct decoded){.arena = a, .in_turn = is_in_turn()};
+	memcpy(&d->number, frame.p + 4, sizeof d->number);
+	return d;
+}
+
+static void *
+decode_inverted(struct arena *a, struct str frame)
+{
+	struct decoded *d = decode(a, frame);
+
+	d->number = ~d->number;
+	return d;
 }
 
 static void
@@ -119,8 +164,13 @@ static void
 echoed_ev(void *arg, struct str frame)
 {
 	struct player *p = arg;
+	bool inverts = p->echo >= ROUNDS / 2;
+	struct decoded *d = net_decode(
+	    game.world, p->conn, frame, inverts ? decode_inverted : decode);
 
-	memcpy(&p->echo, frame.p + 4, sizeof p->echo);
+	ASSERT((inverts ? ~d->number : d->number) == ++p->echo);
+	game.n_decoded_in_turns += d->in_turn;
+	arena_free(d->arena);
 	cond_signal(&p->echoed);
 }
 
@@ -198,6 +248,8 @@ turns_use_all_threads_and_never_overlap(void)
 	}
 	for (unsigned i = 0; i < THREADS; i++)
 		CHECK(!game.deferred[i].waits);
+	/* Only the first frame for each of the two decoders. */
+	CHECK(game.n_decoded_in_turns == 2 * PAIRS);
 	CHECK(threads == (1u << THREADS) - 1);
 	world_real_free(game.world);
 }

@@ -7,6 +7,7 @@
 #include "cluster/handshake.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/forward.h"
+#include "storage/runtime/frames.h"
 #include "storage/runtime/introduction.h"
 #include "storage/runtime/life.h"
 
@@ -119,34 +120,6 @@ give_up(struct st_conn *c, const char *why)
 /* ---- frames out ---- */
 
 static struct str
-frame_at(struct st_node *n, struct arena *a, cl_stamp stamp, uint64_t request,
-    uint8_t flags, enum cl_msg_kind kind, const void *msg)
-{
-	struct cl_frame f = {.kind = (uint16_t)kind,
-	    .flags = flags,
-	    .request = request,
-	    .catalog = cl_catalog_version(n->catalog.snap),
-	    .slots = n->catalog.slots_version,
-	    .stamp = stamp};
-	struct buf b;
-
-	buf_init(&b, a);
-	buf_reserve(
-	    &b, CL_FRAME_HEADER + CL_FRAME_TRAILER + cl_msg_size(kind, msg));
-	cl_frame_begin(&b, &f);
-	cl_msg_encode(&b, kind, msg);
-	cl_frame_end(&b);
-	return buf_view(&b);
-}
-
-struct str
-st_frame(struct st_node *n, struct arena *a, uint64_t request, uint8_t flags,
-    enum cl_msg_kind kind, const void *msg)
-{
-	return frame_at(n, a, st_now(n), request, flags, kind, msg);
-}
-
-static struct str
 cut(const char *s, size_t max)
 {
 	struct str v = str_c(s);
@@ -174,9 +147,8 @@ send_fail(struct st_conn *c, uint64_t request, const struct err *e)
 
 	fail_of(e, &f);
 	if (c->net)
-		net_send(c->node->world, c->net,
-		    st_frame(
-			c->node, a, request, CL_FLAG_REPLY, CL_MSG_FAIL, &f));
+		st_send(c->node, c->net, a, request, CL_FLAG_REPLY, CL_MSG_FAIL,
+		    &f);
 	arena_free(a);
 }
 
@@ -202,19 +174,17 @@ st_reply(struct st_request *r, enum cl_msg_kind kind, const void *msg)
 	struct st_conn *c = r->conn;
 	bool busy = r->node->overloaded && c->role == CL_PEER_GATEWAY &&
 		    c->level >= CL_FEATURE_PROGRESS;
-	struct str frame;
+	struct cl_frame head = {.kind = (uint16_t)kind,
+	    .flags = CL_FLAG_REPLY | (busy ? CL_FLAG_BUSY : 0),
+	    .request = r->frame.request};
 
 	if (!c->net) {
 		metric_inc(M_NODE_DROPPED);
 		return;
 	}
-	frame = frame_at(r->node, r->arena,
-	    c->role == CL_PEER_GATEWAY ? stamp_for_gateway(c, kind)
-				       : st_now(r->node),
-	    r->frame.request, CL_FLAG_REPLY | (busy ? CL_FLAG_BUSY : 0), kind,
-	    msg);
-	ASSERT(frame.len <= NET_FRAME_MAX);
-	net_send(r->node->world, c->net, frame);
+	head.stamp = c->role == CL_PEER_GATEWAY ? stamp_for_gateway(c, kind)
+						: st_now(r->node);
+	st_send_stamped(r->node, c->net, r->arena, head, msg);
 	if (net_backlog(r->node->world, c->net) > BACKLOG_MAX)
 		pause_for(c, PAUSE_BACKLOG, true);
 }
@@ -338,8 +308,7 @@ on_hello(struct st_conn *c, struct arena *a, const struct cl_frame *f)
 	    .proof = str_of(proof, CL_PROOF),
 	    .life = str_of(n->life, ST_LIFE)};
 	move(c, CONN_WELCOMED);
-	net_send(n->world, c->net,
-	    st_frame(n, a, f->request, CL_FLAG_REPLY, CL_MSG_WELCOME, &w));
+	st_send(n, c->net, a, f->request, CL_FLAG_REPLY, CL_MSG_WELCOME, &w);
 	return NULL;
 }
 
@@ -382,8 +351,7 @@ on_prove(struct st_conn *c, struct arena *a, const struct cl_frame *f)
 		st_life_met(n, c->id, c->incarnation, life);
 	}
 	open_conn(c);
-	net_send(n->world, c->net,
-	    st_frame(n, a, f->request, CL_FLAG_REPLY, CL_MSG_READY, &ready));
+	st_send(n, c->net, a, f->request, CL_FLAG_REPLY, CL_MSG_READY, &ready);
 	return NULL;
 }
 
@@ -402,8 +370,8 @@ on_introduce(struct st_conn *c, struct arena *a, const struct cl_frame *f)
 	own.tentative = e != NULL;
 	if (!e)
 		open_conn(c);
-	net_send(n->world, c->net,
-	    st_frame(n, a, f->request, CL_FLAG_REPLY, CL_MSG_INTRODUCE, &own));
+	st_send(
+	    n, c->net, a, f->request, CL_FLAG_REPLY, CL_MSG_INTRODUCE, &own);
 	return e;
 }
 
@@ -460,18 +428,15 @@ request_fiber(void *arg)
 		cond_broadcast(&n->idle);
 }
 
+/* The request has its frame and its handler, in a root arena. */
 static void
-start_request(struct st_conn *c, const struct cl_frame *f)
+start_request(struct st_conn *c, struct st_request *r)
 {
 	struct st_node *n = c->node;
-	struct arena *a = arena_new(c->arena, "request");
-	struct st_request *r = NEW(a, struct st_request);
 
+	arena_adopt(c->arena, r->arena);
 	r->conn = c;
 	r->node = n;
-	r->arena = a;
-	r->frame = *f;
-	r->frame.body = arena_str(a, f->body);
 	r->deadline_us = world_mono_us(n->world) + n->conf.statement_timeout_us;
 	c->n_requests++;
 	n->n_requests++;
@@ -484,38 +449,80 @@ start_request(struct st_conn *c, const struct cl_frame *f)
 void
 st_request_unpack(struct st_request *r, const struct cl_request *one)
 {
-	struct cl_frame f = r->frame;
+	struct arena *a = arena_new(NULL, "request");
+	struct st_request *inner = NEW(a, struct st_request);
 
-	f.request = one->id;
-	f.kind = one->kind;
-	f.body = one->body;
-	start_request(r->conn, &f);
+	inner->arena = a;
+	inner->frame = r->frame;
+	inner->frame.request = one->id;
+	inner->frame.kind = one->kind;
+	inner->frame.body = arena_str(a, one->body);
+	inner->handler = st_handler_of(one->kind);
+	start_request(r->conn, inner);
 }
 
-static void
-take_frame(struct st_conn *c, struct str bytes)
+/* Returns false if it has closed the connection because of `e`. */
+static bool
+admit_frame(struct st_conn *c, const struct cl_frame *f, const struct err *e)
 {
-	struct arena *a = arena_new(c->arena, "frame");
-	struct cl_frame f;
-	struct err *e = cl_frame_read(a, bytes, &f);
-
-	if (!e && c->state == CONN_OPEN)
-		e = check_gateway_level(c, a);
 	if (e) {
 		metric_inc(M_NET_REFUSED);
 		send_fail(c, 0, e);
 		give_up(c, e->message);
-		return; /* the arena goes with the connection */
+		return false;
 	}
-	arena_free(a);
-	st_clock_observe(c->node, f.stamp);
+	st_clock_observe(c->node, f->stamp);
 	c->heard_us = world_watch_us(c->node->world);
-	if (c->state != CONN_OPEN)
+	return true;
+}
+
+static void
+take_greeting(struct st_conn *c, struct str bytes)
+{
+	struct arena *a = arena_new(c->node->arena, "frame");
+	struct cl_frame f;
+
+	if (admit_frame(c, &f, cl_frame_read(a, bytes, &f)))
 		handshake(c, &f);
-	else if (f.flags & CL_FLAG_REPLY)
+	arena_free(a);
+}
+
+struct arrival {
+	struct err *malformed;
+	struct st_request request;
+};
+
+/* A net_decoder. A message can take much more memory than its bytes, so this is
+ * only for callers that have authenticated. */
+static void *
+decode_request(struct arena *a, struct str bytes)
+{
+	struct arrival *in = NEW(a, struct arrival);
+	struct st_request *r = &in->request;
+
+	r->arena = a;
+	in->malformed = st_frame_decode(a, bytes, &r->frame, &r->msg);
+	r->handler = st_handler_of(r->frame.kind);
+	return in;
+}
+
+static void
+take_request(struct st_conn *c, struct str bytes)
+{
+	struct arrival *in =
+	    net_decode(c->node->world, c->net, bytes, decode_request);
+	struct st_request *r = &in->request;
+
+	if (!admit_frame(c, &r->frame,
+		in->malformed ? in->malformed
+			      : check_gateway_level(c, r->arena))) {
+		arena_free(r->arena);
+	} else if (r->frame.flags & CL_FLAG_REPLY) {
 		give_up(c, "received a reply without a request");
-	else
-		start_request(c, &f);
+		arena_free(r->arena);
+	} else {
+		start_request(c, r);
+	}
 }
 
 static void
@@ -525,8 +532,10 @@ frame_ev(void *owner, struct str bytes)
 
 	if (c->forward)
 		st_forward_frame(c->forward, bytes);
+	else if (c->state == CONN_OPEN)
+		take_request(c, bytes);
 	else
-		take_frame(c, bytes);
+		take_greeting(c, bytes);
 }
 
 static void
@@ -603,7 +612,7 @@ st_conn_accept_callback(
 	if (!c)
 		return;
 	c->offered_to = member;
-	take_frame(c, frame);
+	take_greeting(c, frame);
 }
 
 bool

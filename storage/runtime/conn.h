@@ -16,6 +16,9 @@
 #include "storage/runtime/node_int.h"
 
 struct st_conn;
+struct st_request;
+
+typedef struct err *st_handler(struct st_request *r, void *msg);
 
 /* One request in its fiber. */
 struct st_request {
@@ -26,6 +29,8 @@ struct st_request {
 	uint64_t deadline_us;
 	const struct st_reader *as; /* of READ_WITHIN, or NULL */
 	const uint8_t *session;     /* of READ_AS, or NULL */
+	st_handler *handler;        /* NULL if the frame is no request */
+	void *msg;                  /* NULL until the body is decoded */
 };
 
 void st_conn_accept_ev(void *owner, struct net_conn *c);
@@ -69,9 +74,7 @@ struct err *st_conn_forward(
 
 /* serve.c: runs the request and answers it. */
 void st_serve(struct st_request *r);
-
-/* The bytes of a whole frame around a message, in `a`. */
-struct str st_frame(struct st_node *n, struct arena *a, uint64_t request,
-    uint8_t flags, enum cl_msg_kind kind, const void *msg);
+/* serve.c, on any thread: the handler of a kind of request, or NULL. */
+st_handler *st_handler_of(uint16_t kind);
 
 #endif

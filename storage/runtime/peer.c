@@ -9,6 +9,7 @@
 #include "storage/runtime/callback.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/conn.h"
+#include "storage/runtime/frames.h"
 #include "storage/runtime/introduction.h"
 #include "storage/runtime/life.h"
 
@@ -132,8 +133,7 @@ static void
 send(struct peer *p, struct arena *a, uint64_t request, enum cl_msg_kind kind,
     const void *msg)
 {
-	net_send(p->node->world, p->net,
-	    st_frame(p->node, a, request, 0, kind, msg));
+	st_send(p->node, p->net, a, request, 0, kind, msg);
 }
 
 static void
@@ -258,9 +258,30 @@ handshake(struct peer *p, struct arena *a, const struct cl_frame *f)
 	    "frame of kind %u in the handshake", f->kind);
 }
 
-static void
-on_answer(struct peer *p, const struct cl_frame *f)
+struct answer {
+	struct arena *arena;
+	struct err *malformed;
+	struct cl_frame frame;
+	void *msg;
+};
+
+/* A net_decoder. */
+static void *
+decode_answer(struct arena *a, struct str bytes)
 {
+	struct answer *in = NEW(a, struct answer);
+
+	in->arena = a;
+	in->malformed = st_frame_decode(a, bytes, &in->frame, &in->msg);
+	return in;
+}
+
+/* Gives the answer's arena to its caller, or frees it. */
+static void
+on_answer(struct peer *p, const struct answer *in)
+{
+	const struct cl_frame *f = &in->frame;
+
 	LIST_FOREACH(at, &p->calls)
 	{
 		struct call *c = LIST_ENTRY(at, struct call, link);
@@ -272,8 +293,11 @@ on_answer(struct peer *p, const struct cl_frame *f)
 		c->out->catalog = f->catalog;
 		c->out->stamp = f->stamp;
 		c->out->incarnation = p->incarnation;
-		c->err = cl_msg_decode(c->arena, f->kind,
-		    arena_str(c->arena, f->body), &c->out->msg);
+		c->out->msg = in->msg;
+		arena_adopt(c->arena, in->arena);
+		if (!in->msg)
+			c->err = cl_msg_decode(
+			    c->arena, f->kind, f->body, &c->out->msg);
 		if (!c->err && f->kind == CL_MSG_FAIL)
 			c->err = err_of_fail(c->arena, c->out->msg);
 		c->answered = true;
@@ -281,22 +305,26 @@ on_answer(struct peer *p, const struct cl_frame *f)
 		return;
 	}
 	/* Its caller gave up: late answers are dropped. */
+	arena_free(in->arena);
 }
 
 static void
 take_frame(struct peer *p, struct str bytes)
 {
-	struct arena *a = arena_new(p->node->arena, "frame");
-	struct cl_frame f;
-	struct err *e = cl_frame_read(a, bytes, &f);
+	struct answer *in =
+	    net_decode(p->node->world, p->net, bytes, decode_answer);
+	struct arena *a = in->arena;
+	struct err *e = in->malformed;
 
 	p->heard_us = world_mono_us(p->node->world);
 	if (!e)
-		st_clock_observe(p->node, f.stamp);
-	if (!e && p->state != PEER_OPEN)
-		e = handshake(p, a, &f);
-	else if (!e)
-		on_answer(p, &f);
+		st_clock_observe(p->node, in->frame.stamp);
+	if (!e && p->state == PEER_OPEN) {
+		on_answer(p, in);
+		return;
+	}
+	if (!e)
+		e = handshake(p, a, &in->frame);
 	if (e) {
 		LOG(p->node->world, st_refusal_log_level(e), "peer", "refused",
 		    "addr=%s why=\"%s\"", p->addr, e->message);

@@ -4,6 +4,7 @@
 #include "cluster/handshake.h"
 #include "regress/lib/cu.h"
 #include "storage/runtime/conn.h"
+#include "storage/runtime/frames.h"
 #include "storage/t/node_rig.h"
 
 #define SLOTS 8
@@ -79,8 +80,7 @@ send_msg(struct caller *c, enum cl_msg_kind kind, const void *msg)
 	if (!c->net)
 		return;
 	c->kind = 0;
-	net_send(
-	    nr.r.world, c->net, st_frame(nr.node, nr.r.arena, 1, 0, kind, msg));
+	st_send(nr.node, c->net, nr.r.arena, 1, 0, kind, msg);
 	/* In these tests, each FAIL ends its connection. */
 	for (int i = 0;
 	     i < 3000 && !c->closed && (!c->kind || c->kind == CL_MSG_FAIL);
@@ -112,6 +112,25 @@ handshake(struct caller *c)
 	cl_proof(nr.conf.key, 'c', c->nonce, c->node_nonce, proof);
 	send_msg(c, CL_MSG_PROVE, &p);
 	CHECK(c->kind == CL_MSG_READY);
+}
+
+static void
+send_short_ping(bool with_checksum, const char *error)
+{
+	struct caller c;
+	struct buf b;
+
+	handshake(&c);
+	send_msg(&c, CL_MSG_PING, &(struct cl_ping){1});
+	MUST(c.kind == CL_MSG_PONG);
+	buf_init(&b, nr.r.arena);
+	cl_frame_begin(&b, &(struct cl_frame){.kind = CL_MSG_PING});
+	cl_frame_end(&b);
+	b.p[b.len - 1] ^= !with_checksum;
+	net_send(nr.r.world, c.net, buf_view(&b));
+	for (int i = 0; i < 30000 && !c.closed; i++)
+		rig_sleep(&nr.r, 1000);
+	CHECK(c.closed && strstr(c.text, error));
 }
 
 static void
@@ -161,6 +180,8 @@ bad_callers(struct rig *r)
 	handshake(&c);
 	send_msg(&c, CL_MSG_READY, &ready);
 	CHECK(c.closed);
+	send_short_ping(false, "wrong checksum");
+	send_short_ping(true, "malformed PING");
 	/* The node serves on. */
 	handshake(&c);
 	send_msg(&c, CL_MSG_PING, &ping);

@@ -103,6 +103,15 @@ gw_validate_rows(struct gw_stmt *s, struct arena *a, const struct sql_env *env,
 }
 
 struct err *
+gw_column_has_nulls(
+    struct arena *a, const struct cl_table *t, const struct cl_column *c)
+{
+	return ERR(a, ERRCODE_NOT_NULL_VIOLATION,
+	    "column \"%.*s\" of relation \"%.*s\" contains null values",
+	    STR_FMT(c->name), STR_FMT(t->name));
+}
+
+struct err *
 gw_index_duplicate(
     struct arena *a, const struct cl_index *x, const struct val *vals)
 {

@@ -30,6 +30,9 @@ struct sql_validation;
 /* sql_validate_rows over the committed rows, whatever the role may read. */
 struct err *gw_validate_rows(struct gw_stmt *s, struct arena *a,
     const struct sql_env *env, const struct sql_validation *v, bool *violated);
+/* 23502 for a NULL in a column that has just become NOT NULL. */
+struct err *gw_column_has_nulls(
+    struct arena *a, const struct cl_table *t, const struct cl_column *c);
 /* 23505 for the values of an entry that a new index would have twice. */
 struct err *gw_index_duplicate(
     struct arena *a, const struct cl_index *x, const struct val *vals);

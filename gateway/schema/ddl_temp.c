@@ -30,10 +30,7 @@ check_not_null(const struct build *b, const struct gw_temp_row *row)
 		TRY(ex_table_read(
 		    b->row, b->table, row->key, row->value, &c->id, 1, &v));
 		if (v.null)
-			return ERR(b->row, ERRCODE_NOT_NULL_VIOLATION,
-			    "column \"%.*s\" of relation \"%.*s\" contains "
-			    "null values",
-			    STR_FMT(c->name), STR_FMT(b->table->name));
+			return gw_column_has_nulls(b->row, b->table, c);
 	}
 	return NULL;
 }

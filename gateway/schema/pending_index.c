@@ -52,6 +52,23 @@ check_key_ev(void *arg, const struct gw_row_change *c)
 	f->err = ex_index_row_key(f->row, f->keys, c->key, row, &key, &in);
 }
 
+/* A primary key that is an index makes its columns NOT NULL, and relies on the
+ * build of its entries to test the existing rows. */
+static struct err *
+check_not_null(const struct filling *f, const struct val *row)
+{
+	const struct cl_table *t = f->table;
+
+	for (uint32_t i = 0; i < f->index->n_columns; i++) {
+		const struct cl_column *c =
+		    cl_table_column_id(t, f->index->columns[i].column);
+
+		if (c && c->flags & CL_COL_NOT_NULL && row[c - t->columns].null)
+			return gw_column_has_nulls(f->row, t, c);
+	}
+	return NULL;
+}
+
 static struct err *
 add_entry(struct filling *f, const struct sql_row *row)
 {
@@ -60,6 +77,7 @@ add_entry(struct filling *f, const struct sql_row *row)
 	struct buf key, value;
 	bool in;
 
+	TRY(check_not_null(f, row->stored));
 	buf_init(&key, f->row);
 	TRY(ex_index_key(f->row, f->keys, row->stored, row->key, &key, &in));
 	TRY(ex_index_entry(f->row, f->keys, row->stored, row->key, &entry));

@@ -451,3 +451,17 @@ create function no_quotient() returns numeric stable return (select 1 / (a - 1) 
 select b from (select no_quotient() as a, 1 as b) s;
 select count(*) from (select no_quotient() union all select no_quotient() + 1) s;
 select a from (select no_quotient() as a, 1 as b) s;
+
+-- A deferrable primary key tests the rows for NULLs, also after its block has written some.
+create table late_key (a int, b int);
+insert into late_key values (1, null);
+begin;
+insert into late_key values (null, 2);
+savepoint s;
+alter table late_key add primary key (a) deferrable;
+rollback to s;
+alter table late_key add primary key (b) deferrable;
+rollback to s;
+update late_key set b = 1 where a = 1;
+alter table late_key add primary key (b) deferrable;
+commit;

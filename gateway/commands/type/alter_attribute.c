@@ -88,7 +88,8 @@ apply(struct changing *x, const struct sql_alter_cmd *cmd, bool *skipped)
 	return NULL;
 }
 
-/* Whether a value of the type has a value of type `inner` inside. */
+/* Whether a value of the type has a value of type `inner` inside. A mention in
+ * a default, check or query does not count. */
 static bool
 contains(struct arena *a, const struct cl_catalog *catalog,
     const struct cl_object *type, const struct cl_object *inner)
@@ -97,7 +98,7 @@ contains(struct arena *a, const struct cl_catalog *catalog,
 	const struct gw_dependency *d;
 
 	while ((d = gw_depend_next(w)))
-		if (d->type && gw_depend_follow(w, d->object) &&
+		if (d->type && !d->in_sql && gw_depend_follow(w, d->object) &&
 		    d->object->id == type->id)
 			return true;
 	return inner->id == type->id;

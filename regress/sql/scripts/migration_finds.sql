@@ -465,3 +465,10 @@ rollback to s;
 update late_key set b = 1 where a = 1;
 alter table late_key add primary key (b) deferrable;
 commit;
+
+-- A type that a table only mentions is no member of its rows.
+create type sleeve as (a int);
+create table mentions (a text default '(1)'::sleeve::text check (a <> '(2)'::sleeve::text));
+alter type sleeve add attribute m mentions;
+insert into mentions default values returning *;
+alter table mentions add s sleeve[];

@@ -178,6 +178,7 @@ def a_join_reads_known_keys_together() -> None:
         insert into shop values (1, 10); insert into till values (1, 2, 20)"""
     with session(schema) as cur:
         join = "select x, y from shop join till using (s) where s = 1 and t = %d"
+        check("send COUNTS_GET to" not in trace(cur, join % 2))
         for key, rows in (2, [(10, 20)]), (3, []):
             sends(cur, join % key, READ)
             equal(cur.fetchall(), rows)

@@ -26,7 +26,8 @@ statistics_of(struct sql_exec *x, const struct cl_table *t)
 {
 	/* The statistics of an inheritance parent describe its own rows. */
 	const struct sql_statistics *s =
-	    t && !cl_is_hierarchy(t) && x->src && x->src->ops->statistics
+	    t && !cl_is_hierarchy(t) && x->src && x->src->ops->statistics &&
+		    !sql_is_point_join(x)
 		? x->src->ops->statistics(x->src, t)
 		: NULL;
 

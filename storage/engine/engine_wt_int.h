@@ -159,6 +159,8 @@ void st_wt_slow_close(struct st_wt_slow *p);
 
 /* The engine that learns of this thread's waits for the disk; or NULL. */
 extern _Thread_local struct engine *st_wt_timed_engine;
+/* Set by each read from a file in this thread. */
+extern _Thread_local bool st_wt_has_missed;
 /* Replaces pread in WiredTiger. */
 ssize_t st_wt_timed_pread(int fd, void *to, size_t bytes, off_t offset);
 

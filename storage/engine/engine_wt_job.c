@@ -94,6 +94,37 @@ get_value(WT_CURSOR *c, struct str *val)
 
 /* ---- inside a job ---- */
 
+/* Whether one of the thread's last few lookups has missed the cache. */
+static bool
+expects_miss(void)
+{
+	enum { LOOKUPS = 16 };
+	static _Thread_local unsigned left;
+
+	if (st_wt_has_missed)
+		left = LOOKUPS;
+	else if (left)
+		left--;
+	st_wt_has_missed = false;
+	return left > 0;
+}
+
+/* A nearly full cache evicts a page when its first user leaves it, and the
+ * write would read it again. The page stays if it has had two users at once. */
+static int
+search_and_keep(struct wt_kv *kv, enum kv_file f, struct str key)
+{
+	WT_CURSOR *first = kv->writer[f], *second = kv->reader[f];
+	int r, order;
+
+	set_key(first, key);
+	r = first->search_near(first, &order);
+	if (r == 0 || r == WT_NOTFOUND)
+		r = second->search(second);
+	(void)fine(kv, "reset", first->reset(first));
+	return r;
+}
+
 static bool
 op_get(struct kv *base, enum kv_file f, struct str key, struct str *val)
 {
@@ -105,7 +136,8 @@ op_get(struct kv *base, enum kv_file f, struct str key, struct str *val)
 		return false;
 	kv->has_read[f] = true;
 	set_key(c, key);
-	r = c->search(c);
+	r = base->precedes_write && expects_miss() ? search_and_keep(kv, f, key)
+						   : c->search(c);
 	if (r == WT_NOTFOUND || !fine(kv, "search", r))
 		return false;
 	get_value(c, val);
@@ -386,7 +418,7 @@ transact(struct wt_kv *kv, const struct engine_job *job)
 	if (r != 0)
 		st_wt_die(kv->store, "begin", r);
 	kv->kv.failed = kv->kv.aborted = kv->kv.freed = false;
-	kv->kv.corrupt = kv->kv.inspects = false;
+	kv->kv.corrupt = kv->kv.inspects = kv->kv.precedes_write = false;
 	kv->kv.checksums = job->checksums;
 	kv->kv.dropped = kv->kv.pruned = 0;
 	kv->churn = (struct st_churn){.written = 0};

@@ -55,6 +55,7 @@ struct st_wt_readers {
 /* ---- noticing slow reads ---- */
 
 _Thread_local struct engine *st_wt_timed_engine;
+_Thread_local bool st_wt_has_missed;
 
 static long
 sleeps_of_thread(void)
@@ -74,6 +75,7 @@ st_wt_timed_pread(int fd, void *to, size_t bytes, off_t offset)
 	uint64_t us = e ? world_mono_us(e->world) : 0;
 	ssize_t n = pread(fd, to, bytes, offset);
 
+	st_wt_has_missed = true;
 	if (!e || n < 0)
 		return n;
 	us = world_mono_us(e->world) - us;

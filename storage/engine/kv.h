@@ -54,6 +54,8 @@ struct kv {
 	struct engine_checksums *checksums; /* of the job; or NULL */
 	/* It lies over another one, and gets keys with their slots. */
 	bool is_view;
+	/* A job sets this if the rows that it gets are about to be written. */
+	bool precedes_write;
 	/* During a put: a cursor that is at its key, or NULL. */
 	struct kv_cur *at_key;
 	/* During a put: a stored key is to stay, and the engine clears this

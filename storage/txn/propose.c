@@ -549,6 +549,7 @@ cond_job(struct kv *kv, void *arg)
 	struct st_probe probe;
 	uint32_t ahead = 0;
 
+	kv->precedes_write = true;
 	st_probe_open(&probe, kv, r->m->n_conds);
 	r->n_false = 0;
 	for (uint32_t i = 0; i < r->m->n_conds && !kv_failed(kv); i++) {

@@ -345,7 +345,9 @@ boot_node(void *arg, struct world *w)
 	}
 	c.forwarding = !n->fleet->conf.no_forwarding;
 	if (n->fleet->conf.cold_indexes) {
-		c.buffered_batch = 1;
+		/* The others buffer by the rules for small writes. */
+		if (n->index % 2)
+			c.buffered_batch = 1;
 		c.cache_bytes = 16u << 10;
 	}
 	if (n->fleet->conf.no_shortcuts)

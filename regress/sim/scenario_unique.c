@@ -482,6 +482,26 @@ check(struct client *c)
 	check_index(c);
 }
 
+static void
+shape_cold(struct fleet_conf *f)
+{
+	f->level = 0;
+	f->cold_indexes = true;
+}
+
+const struct scenario scenario_unique_cold = {
+    .name = "unique_cold",
+    .claim = "a unique value is there once while its local entry is buffered",
+    .clients = 7,
+    .faults_not = CHAOS_APART,
+    .think_us = 20000,
+    .shape = shape_cold,
+    .setup = setup,
+    .work = work,
+    .check = check,
+    .apart = true,
+};
+
 const struct scenario scenario_unique = {
     .name = "unique",
     .claim = "a unique value is there once, whoever makes the index and when",

@@ -8,6 +8,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "base/probe.h"
+#include "storage/engine/cold_indexes.h"
 #include "storage/engine/prefetch.h"
 
 #define LOWER_GUARD STR("i\0")
@@ -18,6 +19,10 @@
 #define ENTRY_COST    512u
 #define EXCESS_MAX    (32u << 10)
 #define WATCH_ENTRIES 8u
+
+/* Small writes visit each page of the buffer rarely. It stays in the cache only
+ * if they keep to this fraction of the limit. */
+#define SMALL_FRACTION 4u
 
 #define MERGE_LANE (UINT64_MAX - 7)
 /* A merge keeps each page that it changes in the cache until it commits. */
@@ -33,6 +38,8 @@ struct st_change_buffer {
 	_Atomic uint64_t limit;
 	_Atomic uint64_t added, merged; /* bytes; merged <= added */
 	_Atomic int retrying;
+	_Atomic uint64_t bulk_until; /* `added` after the last bulk job */
+	struct st_cold_indexes *cold;
 
 	pthread_mutex_t lock; /* for these two, and to advance a known epoch */
 	uint32_t writers;
@@ -55,6 +62,7 @@ st_change_buffer_new(struct arena *a)
 
 	pthread_mutex_init(&b->lock, NULL);
 	b->arena = a;
+	b->cold = st_cold_indexes_new(a);
 	buf_init(&b->position, a);
 	return b;
 }
@@ -81,10 +89,18 @@ size_of(const struct st_change_buffer *b)
 	return atomic_load(&b->added) - merged;
 }
 
+static uint64_t
+present_limit(const struct st_change_buffer *b)
+{
+	bool has_bulk = atomic_load(&b->bulk_until) > atomic_load(&b->merged);
+
+	return atomic_load(&b->limit) / (has_bulk ? 1 : SMALL_FRACTION);
+}
+
 bool
 st_change_buffer_is_full(const struct st_change_buffer *b)
 {
-	return size_of(b) >= atomic_load(&b->limit);
+	return size_of(b) >= present_limit(b);
 }
 
 bool
@@ -165,6 +181,8 @@ st_change_buffer_end(struct kv *kv, bool committed)
 		return;
 	if (committed)
 		atomic_fetch_add(&b->added, kv->buffered.added);
+	if (committed && kv->buffered.is_bulk)
+		atomic_store(&b->bulk_until, atomic_load(&b->added));
 	pthread_mutex_lock(&b->lock);
 	b->writers--;
 	pthread_mutex_unlock(&b->lock);
@@ -216,6 +234,7 @@ st_entry_batch_step(struct st_entry_batch *x)
 	x->measures = x->measures && !misses_cache(x);
 	j->diverts = !x->measures && size_of(j->buffer) + j->added <
 					 2 * atomic_load(&j->buffer->limit);
+	j->is_bulk |= j->diverts;
 	if (j->diverts && !j->joined)
 		join(x->kv);
 }
@@ -224,6 +243,54 @@ void
 st_entry_batch_end(struct st_entry_batch *x)
 {
 	x->kv->buffered.diverts = false;
+}
+
+/* ---- entries of small writes ---- */
+
+static bool
+is_enabled(const struct st_buffer_job *j)
+{
+	return j->buffer && atomic_load(&j->buffer->batch_min);
+}
+
+static bool
+takes(const struct kv *kv, struct str entry)
+{
+	const struct st_buffer_job *j = &kv->buffered;
+
+	return is_enabled(j) && st_cold_indexes_have(j->buffer->cold, entry) &&
+	       (!j->walks || j->visible || mutate("buffered_behind_cursor")) &&
+	       size_of(j->buffer) + j->added < 2 * present_limit(j->buffer);
+}
+
+void
+st_change_buffer_route(struct kv *kv, struct str entry, bool removal)
+{
+	struct st_buffer_job *j = &kv->buffered;
+
+	if (!is_enabled(j))
+		return;
+	/* Otherwise the page was prefetched, and the entry counted then. */
+	if (!kv_is_disk_bound(kv))
+		(void)st_cold_indexes_note(j->buffer->cold, kv, entry, removal);
+	j->diverts = !removal && !kv_failed(kv) && takes(kv, entry);
+	CODE_PROBE("small_write_buffered", j->diverts);
+	if (j->diverts && !j->joined)
+		join(kv);
+}
+
+void
+st_change_buffer_prefetch(struct kv *kv, struct str entry, bool removal)
+{
+	struct st_buffer_job *j = &kv->buffered;
+
+	if (!entry.len)
+		return;
+	if (is_enabled(j) && !j->has_waited)
+		j->has_waited =
+		    st_cold_indexes_note(j->buffer->cold, kv, entry, removal);
+	if (removal || !takes(kv, entry))
+		kv_prefetch(kv, KV_INDEX, entry);
 }
 
 /* ---- merging ---- */

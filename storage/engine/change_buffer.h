@@ -1,6 +1,6 @@
 /* The change buffer of KV_INDEX (doc/internals/change-buffer.md).
  *
- * A bulk job whose new index entries miss the cache stores them side by side in
+ * A job whose new index entries miss the cache stores them side by side in
  * KV_META instead. Later jobs merge them into KV_INDEX in key order, so the
  * entries of many jobs share the reading and writing of a page.
  *
@@ -26,11 +26,13 @@
 /* The state of one attempt of a job, in struct kv. All zero: no buffer. */
 struct st_buffer_job {
 	struct st_change_buffer *buffer;
-	bool visible;   /* its snapshot may have buffered entries */
-	bool joined;    /* it counts as a writer of the buffer */
-	bool diverts;   /* its puts go to the buffer */
-	uint32_t walks; /* its open cursors on KV_INDEX */
-	uint64_t added; /* bytes */
+	bool visible;        /* its snapshot may have buffered entries */
+	bool joined;         /* it counts as a writer of the buffer */
+	bool diverts;        /* its puts go to the buffer */
+	bool is_bulk : 1;    /* it has buffered a large batch */
+	bool has_waited : 1; /* for the page of a sample */
+	uint32_t walks;      /* its open cursors on KV_INDEX */
+	uint64_t added;      /* bytes */
 	/* Of buffered_index.c, in the job's scratch arena. */
 	uint64_t writes;
 	struct buf key, value, found;
@@ -70,10 +72,18 @@ struct st_entry_batch st_entry_batch_begin(struct kv *kv, uint32_t n);
 void st_entry_batch_step(struct st_entry_batch *x);
 void st_entry_batch_end(struct st_entry_batch *x);
 
+/* A batch that is too small to measure calls this before each write. Its new
+ * entries go to the buffer if their index is cold (cold_indexes.h). */
+void st_change_buffer_route(struct kv *kv, struct str entry, bool removal);
+/* Requests the entry's page if a later small batch will need it. A job waits
+ * for at most one page, as a sample. */
+void st_change_buffer_prefetch(struct kv *kv, struct str entry, bool removal);
+
 /* ---- on the loop ---- */
 
-/* Batches of at least `entries` may use the buffer; with 0, as at first, none.
- * It is full at `bytes`, and takes nothing beyond twice as many. */
+/* Batches of at least `entries` measure their own reads. With 0, as at first,
+ * nothing is buffered. The buffer is full at `bytes`, or sooner if only smaller
+ * batches fill it, and takes nothing beyond twice as many. */
 void st_change_buffer_configure(
     struct st_change_buffer *b, uint32_t entries, uint64_t bytes);
 /* Whether it may have entries or stops. */

@@ -80,8 +80,8 @@ prefetch_entries(struct kv *kv, struct st_indexes *x, const struct cl_write *w,
 		is = entry_key(x, i, w->key, w->value);
 		if (str_eq(was, is))
 			continue;
-		kv_prefetch(kv, KV_INDEX, was);
-		kv_prefetch(kv, KV_INDEX, is);
+		st_change_buffer_prefetch(kv, was, true);
+		st_change_buffer_prefetch(kv, is, false);
 		if (was.len)
 			prefetch_history(kv, x->row, i->def->id);
 	}

@@ -87,7 +87,10 @@ st_index_writes_flush(struct st_index_writes *w, struct kv *kv)
 	for (uint32_t i = 0, ahead = 0; i < w->n && !kv_failed(kv); i++) {
 		const struct st_index_write *x = &w->list[i];
 
-		st_entry_batch_step(&batch);
+		if (batch.eligible)
+			st_entry_batch_step(&batch);
+		else
+			st_change_buffer_route(kv, x->key, !is_put(x));
 		while (!batch.measures && kv_look_ahead(kv, &ahead, i, w->n))
 			if (!kv->buffered.diverts || !is_put(&w->list[ahead]))
 				kv_prefetch(kv, KV_INDEX, w->list[ahead].key);

@@ -1,23 +1,30 @@
 #include "cluster/handshake.h"
 
 #include <openssl/crypto.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
+
+#include "base/memory.h"
 
 void
 cl_proof(struct str key, char side, const uint8_t caller_nonce[CL_NONCE],
     const uint8_t listener_nonce[CL_NONCE], uint8_t out[CL_PROOF])
 {
 	uint8_t text[1 + 2 * CL_NONCE];
-	unsigned len = 0;
+	unsigned len = 0, tries = 0;
 
 	ASSERT(key.len > 0 && key.len <= 1u << 20);
 	text[0] = (uint8_t)side;
 	memcpy(text + 1, caller_nonce, CL_NONCE);
 	memcpy(text + 1 + CL_NONCE, listener_nonce, CL_NONCE);
-	if (!HMAC(EVP_sha256(), key.p, (int)key.len, text, sizeof text, out,
-		&len))
-		UNREACHABLE();
+	/* It fails only for lack of memory. */
+	while (!HMAC(
+	    EVP_sha256(), key.p, (int)key.len, text, sizeof text, out, &len)) {
+		ERR_clear_error();
+		if (!memory_await(&tries))
+			UNREACHABLE();
+	}
 	ASSERT(len == CL_PROOF);
 }
 

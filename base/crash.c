@@ -43,28 +43,60 @@ crash_is_error(const struct err *e)
 	return err_has_reason(e, ERR_REASON_CRASH);
 }
 
+#ifdef __x86_64__
+#define CODE_POINTER(context) ((uintptr_t)(context)->uc_mcontext.gregs[REG_RIP])
+#define STACK_POINTER(context)                                                 \
+	((uintptr_t)(context)->uc_mcontext.gregs[REG_RSP])
+
+static bool
+is_read(const ucontext_t *context)
+{
+	enum { WRITE = 2, FETCH = 16 };
+
+	return !(context->uc_mcontext.gregs[REG_ERR] & (WRITE | FETCH));
+}
+#else
+#define CODE_POINTER(context)  ((uintptr_t)(context)->uc_mcontext.pc)
+#define STACK_POINTER(context) ((uintptr_t)(context)->uc_mcontext.sp)
+
+/* Not every arm64 system reports the kind of a fault, so this decodes the
+ * instruction. One that is not listed counts as a write. */
+static bool
+is_read(const ucontext_t *context)
+{
+	static const struct {
+		uint32_t mask, bits;
+		bool read;
+	} kinds[] = {
+	    {0x3b200c00, 0x38200000, false}, /* atomic update */
+	    {0x2a400000, 0x28400000, true},  /* load of a register or a pair */
+	    {0x3ec00000, 0x38800000, true},  /* load that extends the sign */
+	    {0xbe400000, 0x0c400000, true},  /* load of vectors */
+	    {0xde000000, 0x84000000, true},  /* SVE load */
+	};
+	uint32_t instruction = *(const uint32_t *)CODE_POINTER(context);
+
+	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+		if ((instruction & kinds[i].mask) == kinds[i].bits)
+			return kinds[i].read;
+	return false;
+}
+#endif
+
 /* A read, a null pointer and a stack overflow are harmless. Any other write may
  * have run over other data before it met an unmapped page, and a jump to such a
  * page or a fault in the allocator shows that one has. */
 static bool
 is_harmless_access(uintptr_t address, const ucontext_t *context)
 {
-#ifdef __x86_64__
-	enum { WRITE = 2, FETCH = 16 };
-	const greg_t *registers = context->uc_mcontext.gregs;
 	Dl_info code;
 
-	if (!dladdr((void *)registers[REG_RIP], &code) ||
+	if (address == CODE_POINTER(context) ||
+	    !dladdr((void *)CODE_POINTER(context), &code) ||
 	    strstr(code.dli_fname, "libjemalloc"))
 		return false;
-	if (!(registers[REG_ERR] & (WRITE | FETCH)) ||
-	    address + STACK_REACH - (uintptr_t)registers[REG_RSP] <
-		2 * STACK_REACH)
-		return true;
-#else
-	(void)context;
-#endif
-	return address < NULL_REACH;
+	return is_read(context) || address < NULL_REACH ||
+	       address + STACK_REACH - STACK_POINTER(context) < 2 * STACK_REACH;
 }
 
 static bool

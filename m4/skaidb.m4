@@ -34,8 +34,10 @@ AC_SUBST([SK_CFLAGS])])
 AC_DEFUN([SK_HARDENING], [
 SK_HARDEN= SK_HARDEN_LD=
 m4_foreach_w([sk_f], [-fstack-protector-strong -fstack-clash-protection
-    -fcf-protection -fPIE], [SK_FLAG([SK_HARDEN], sk_f)
+    -fcf-protection -mbranch-protection=standard -fPIE], [SK_FLAG([SK_HARDEN], sk_f)
 ])
+dnl A fiber's stack has a guard of one page, and gcc expects 64 kB on arm64.
+SK_FLAG([SK_HARDEN], [--param=stack-clash-protection-guard-size=12])
 SK_HARDEN_LD="-pie -Wl,-z,relro,-z,now"
 SK_FORTIFY="-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2"
 AC_SUBST([SK_HARDEN]) AC_SUBST([SK_HARDEN_LD])])
@@ -104,4 +106,11 @@ AC_COMPUTE_INT([sk_minor], [WIREDTIGER_VERSION_MINOR], [#include <wiredtiger.h>]
 CPPFLAGS=$sk_save
 AC_MSG_RESULT([$sk_major.$sk_minor])
 AS_CASE([$sk_major.$sk_minor], [3.2|11.3], [],
-    [AC_MSG_ERROR([WiredTiger must be version 3.2 or 11.3; see doc/manual/storage-engine.md])])])
+    [AC_MSG_ERROR([WiredTiger must be version 3.2 or 11.3; see doc/manual/storage-engine.md])])
+dnl Version 3.2 lacks WT-10461 and WT-10584 (doc/internals/wiredtiger.md).
+AC_COMPILE_IFELSE([AC_LANG_SOURCE([[
+#if !defined(__x86_64__) && !(defined(__AARCH64EL__) && $sk_major == 11)
+#error unsupported processor
+#endif
+]])], [],
+    [AC_MSG_ERROR([skaidb needs x86-64, or arm64 with WiredTiger 11.3; see "Other systems" in doc/manual/install.md])])])

@@ -14,11 +14,6 @@
 #include "storage/engine/sizing.h"
 #include "storage/engine/wt_private.h"
 
-/* WT-10461 and WT-10584 (doc/internals/wiredtiger.md) */
-#ifndef __x86_64__
-#error "skaidb builds only for x86-64; see doc/manual/install.md"
-#endif
-
 /* A shutdown waits for a compaction until its timeout. Version 11 would skip a
  * file with less than 20 MB to gain. */
 #define COMPACT_OPTIONS                                                        \

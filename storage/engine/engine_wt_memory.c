@@ -23,6 +23,12 @@
 #define RESERVE_MAX (56u << 20)
 #define LIMIT_SHARE 32u
 
+#ifdef __x86_64__
+#define RELOCATION(kind) R_X86_64_##kind
+#else
+#define RELOCATION(kind) R_AARCH64_##kind
+#endif
+
 /* ---- the replacements ---- */
 
 /* Returns NULL only after the deadline, upon which the node exits. */
@@ -191,7 +197,8 @@ redirect(const struct library *l, int tag, int size_tag)
 		uint64_t type = ELF64_R_TYPE(r->r_info);
 		function *fn;
 
-		if (type != R_X86_64_JUMP_SLOT && type != R_X86_64_GLOB_DAT)
+		if (type != RELOCATION(JUMP_SLOT) &&
+		    type != RELOCATION(GLOB_DAT))
 			continue;
 		fn = replacement(
 		    names + symbols[ELF64_R_SYM(r->r_info)].st_name);

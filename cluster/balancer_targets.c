@@ -218,6 +218,18 @@ heaviest(const struct homes *x, bool by_load)
 	return best;
 }
 
+/* Transactions write the newest or the hot rows of such a table together with
+ * rows of other tables, also if none did during the survey. */
+static bool
+commits_with_others(const struct plan *p, const struct plan_shard *s)
+{
+	uint32_t id = s->table->def->id;
+
+	return !s->fact.load_cut.len &&
+	       (cl_foreign_of(p->catalog, id, &(size_t){0}) ||
+		   cl_foreign_to(p->catalog, id, &(size_t){0}));
+}
+
 /* Both rules move at most two thirds of the difference between two groups. The
  * reverse move is then far from worthwhile. */
 static bool
@@ -225,7 +237,8 @@ evens_load(const struct homes *x, const struct plan_shard *s, uint64_t gap)
 {
 	if (s->table->n == 1 &&
 	    (!cl_shard_is_narrow(&s->fact) ||
-		s->fact.load <= x->plan->in->busy_load / CL_IDLE_DIVISOR * 2))
+		s->fact.load <= x->plan->in->busy_load / CL_IDLE_DIVISOR * 2 ||
+		commits_with_others(x->plan, s)))
 		return false;
 	return s->fact.load && s->fact.load * 3 <= gap * 2;
 }

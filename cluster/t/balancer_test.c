@@ -463,6 +463,24 @@ the_ends_of_ascending_tables_stay_together(void)
 }
 
 static void
+foreign_keys_keep_small_ascending_tables_together(void)
+{
+	static const uint32_t column[] = {1};
+	const uint32_t key = CL_ID_FIRST + TABLES;
+
+	start(3, 0);
+	for (uint32_t t = 0; t < 4; t++)
+		create((struct table){4, .tail_load = t < 2 ? 2 * BUSY : BUSY});
+	put((struct cl_object){CL_FOREIGN, key,
+	    .u.foreign = {key, CL_ID_FIRST + 1, .parent = CL_ID_FIRST,
+		.n_columns = 1, .columns = column, .refs = column,
+		.name = STR("f")}});
+	settle();
+	for (uint32_t t = 0; t < 4; t++)
+		CHECK((shards(t)->list->group == 0) == (t < 2));
+}
+
+static void
 an_ascending_load_spreads_with_few_copies(void)
 {
 	const struct cl_hold hold = {.id = CL_ID_FIRST,
@@ -832,6 +850,7 @@ CU_MAIN("balancer", CASE(bytes_follow_growth_and_the_nodes),
     CASE(lost_shards_stay_and_their_marks_have_a_stored_form),
     CASE(a_single_tenant_is_spread_too),
     CASE(the_ends_of_ascending_tables_stay_together),
+    CASE(foreign_keys_keep_small_ascending_tables_together),
     CASE(an_ascending_load_spreads_with_few_copies),
     CASE(pins_zones_and_dead_nodes_are_honoured),
     CASE(similar_shards_of_similar_tables_differ),

@@ -4,7 +4,7 @@
  * WiredTiger has no hook for its allocator. So this replaces entries in the
  * libraries' global offset tables, which covers all threads, and leaves the
  * allocations of other libraries free to fail. The same tables let
- * engine_wt_readers.c time the reads of pages, and unsnappy.c decode them. */
+ * engine_wt_readers.c time the reads of pages. */
 #include <dirent.h>
 #include <errno.h>
 #include <link.h>
@@ -18,7 +18,6 @@
 #include "base/memory_heap.h"
 #include "base/sanitize.h"
 #include "storage/engine/engine_wt_int.h"
-#include "storage/engine/unsnappy.h"
 
 #define RESERVE_MAX (56u << 20)
 #define LIMIT_SHARE 32u
@@ -135,7 +134,6 @@ replacement(const char *name)
 	    {"posix_memalign", (function *)patient_memalign},
 	    {"_Znwm", (function *)patient_new},
 	    {"_Znam", (function *)patient_new},
-	    {"snappy_uncompress", (function *)st_unsnappy},
 	    {"opendir", (function *)patient_opendir},
 	    {"pthread_create", (function *)memory_start_thread},
 	};

@@ -10,6 +10,16 @@
  * coordinator group (storage/txn/push.h). */
 #define CL_PART_PUSHABLE 0x80000000u
 
+/* In the node of a transaction's id: a gateway has chosen the id. */
+#define CL_TXN_OF_GATEWAY 0x80000000u
+
+/* A larger commit record would lose more by its second write than it gains. */
+#define CL_PARALLEL_BYTES (32u << 10)
+
+/* In `failed` of the reply to a parallel PREPARE that succeeded: the outcome
+ * may be delayed, and the participant will ask for it if a request waits. */
+#define CL_PREPARED_PATIENT 1u
+
 enum cl_attempt_actor {
 	CL_ACTOR_LEADER, /* of the only group */
 	CL_ACTOR_PARTICIPANT,

@@ -261,6 +261,8 @@
 #define CL_FEATURE_LOGGED_RANGES 11u
 /* Row locks follow their rows to other nodes, and COMMIT verifies them. */
 #define CL_FEATURE_LOCK_TRANSFER 11u
+/* Gateways report parallel commits to leaders, and may send their Prepares. */
+#define CL_FEATURE_KNOWN_COMMITS 11u
 /* A Raft group without a quorum can be replaced by a new epoch. */
 #define CL_FEATURE_LOST_GROUPS 11u
 /* Backups omit only the unreachable groups of a table. */

@@ -124,6 +124,8 @@ cl_intent_unpack(uint64_t packed)
 /* In `unsettled` of the answer to LOCK, from level 9 on: the request
  * has waited for a table lock. */
 #define CL_ROWS_AFTER_BARRIER 2u
+/* Otherwise, from CL_FEATURE_KNOWN_COMMITS on: it has waited for a row. */
+#define CL_ROWS_AFTER_WAIT 4u
 
 enum cl_lock_state {
 	CL_LOCKS_OK = 0,        /* renewed, and the wanted lock is granted */

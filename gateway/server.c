@@ -112,6 +112,8 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 	out->worker.fast.key_leases = conf_bool(c, "fast_path.key_leases");
 	out->worker.speculates = conf_bool(c, "fast_path.speculation");
 	out->worker.fast.batches = conf_bool(c, "fast_path.batches");
+	out->worker.prepare_latency_us =
+	    (uint64_t)conf_int(c, "fast_path.prepare_latency");
 	if (!conf_bool(c, "shortcuts"))
 		gw_conf_without_shortcuts(&out->worker);
 }

@@ -81,6 +81,11 @@ struct gw_server_conf {
 	    {"fast_path.message", CONF_BOOL, "on", 0, 0, NULL,                 \
 		"A small transaction commits with one request to a leader. "   \
 		"Turn off only for diagnosis."},                               \
+	    {"fast_path.prepare_latency", CONF_DURATION, "500us", 0,           \
+		3600ll * 1000000, "TIME",                                      \
+		"Round-trip time to a node from which the gateway sends a "    \
+		"commit to all its Raft groups itself. That saves a round "    \
+		"trip and costs a request. 0 means always, and 1h never."},    \
 	    {"fast_path.watch", CONF_BOOL, "on", 0, 0, NULL,                   \
 		"A deletion of parent rows in one Raft group avoids "          \
 		"two-phase commit. Turn off only for diagnosis."},             \

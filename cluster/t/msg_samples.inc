@@ -386,7 +386,8 @@ static const struct cl_lock lock_msg = {.session = {"0123456789abcdef", 16},
     .savepoint = 3,
     .points = points,
     .n_points = 1};
-static const struct cl_unlock unlock_msg = {{"0123456789abcdef", 16}, 2, 3};
+static const struct cl_unlock unlock_msg = {
+    .session = {"0123456789abcdef", 16}, .age = 2, .savepoint = 3};
 static const struct cl_waits_get waits_get_msg = {{"0123456789abcdef", 16}, 0};
 static const struct cl_waits waits_msg = {{"0123456789abcdef", 16}, 3, 0};
 

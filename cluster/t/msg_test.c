@@ -222,6 +222,33 @@ pages_count_rows_and_locks_tell_their_wait(void)
 }
 
 static void
+gateways_report_and_drive_commits(void)
+{
+	struct cl_commit_notice commit = {1, 2, 3, 4, 5, 6, 7, 8, 0, 9, 1};
+	struct buf b = encoded(&(struct sample){CL_MSG_UNLOCK,
+	    &(struct cl_unlock){.commits = &commit, .n_commits = 1}, NULL});
+
+	GOLDEN(&b, "00 0000000000000000 00000000 01 01000000 0200 03000000 "
+		   "04000000 0500 06000000 0700000000000000 08000000 "
+		   "0000000000000000 0900000000000000 01");
+	b = encoded(&(struct sample){CL_MSG_READ,
+	    &(struct cl_read){.commits = &commit, .n_commits = 1}, NULL});
+	GOLDEN(&b, "00 00 0000000000000000 0000000000000000 0000000000000000 "
+		   "0000000000000000 00 01 01000000 0200 03000000 "
+		   "04000000 0500 06000000 0700000000000000 08000000 "
+		   "0000000000000000 0900000000000000 01");
+	b = encoded(&(struct sample){CL_MSG_COMMIT,
+	    &(struct cl_commit){.txn_stamp = 7, .txn_member = 8}, NULL});
+	GOLDEN(&b, "00 0000000000000000 00000000 0000000000000000 "
+		   "0000000000000000 0000000000000000 00 00 00 "
+		   "0000000000000000 0700000000000000 0800000000000000");
+	b = encoded(&(struct sample){
+	    CL_MSG_PROPOSED, &(struct cl_proposed){.txn_stamp = 7}, NULL});
+	GOLDEN(&b, "00 00 00000000 0000000000000000 0000000000000000 00000000 "
+		   "00 0000000000000000 0000000000000000 0700000000000000");
+}
+
+static void
 optional_fields_end_at_the_last_that_is_set(void)
 {
 	struct cl_read m = {.consistency = 1, .snapshot = 7};
@@ -325,6 +352,7 @@ CU_MAIN("msg", {"messages_have_their_vectors", messages_have_their_vectors},
     {"what_is_malformed_is_named", what_is_malformed_is_named},
     {"an_optional_list_is_sent_unless_it_is_empty",
 	an_optional_list_is_sent_unless_it_is_empty},
+    {"gateways_report_and_drive_commits", gateways_report_and_drive_commits},
     {"pages_count_rows_and_locks_tell_their_wait",
 	pages_count_rows_and_locks_tell_their_wait},
     {"optional_fields_end_at_the_last_that_is_set",

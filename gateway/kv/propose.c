@@ -434,7 +434,7 @@ proposal_number(struct run *r, struct gw_proposal *p)
 		metric_inc(M_GW_RESENDS);
 	if (p->op.stage)
 		return;
-	if (p->op.sends == 1 && !p->msg.sequence)
+	if (!p->msg.sequence)
 		proposal_ids(r, p);
 	if (p->op.sends > 1 && mutate("resend_as_new_op")) {
 		p->msg.sequence = ++r->stmt->ops->sequence;
@@ -663,8 +663,8 @@ proposal_stale_error(struct run *r, struct gw_proposal *p)
 	    "the table was dropped while the statement ran");
 }
 
-static struct err *
-proposal_lost(struct run *r, struct gw_proposal *p)
+struct err *
+gw_propose_lost(struct arena *a, const struct gw_proposal *p)
 {
 	const char *state = p->unknown_sqlstate
 				? p->unknown_sqlstate
@@ -672,7 +672,7 @@ proposal_lost(struct run *r, struct gw_proposal *p)
 
 	metric_inc(M_GW_OUTCOMES_UNKNOWN);
 	return err_hint(
-	    err_detail(ERR(r->arena, state, "the outcome of the %s is unknown",
+	    err_detail(ERR(a, state, "the outcome of the %s is unknown",
 			   p->errand ? p->errand->what : "statement"),
 		"%s was sent but not confirmed. On the last attempt, node %u "
 		"%s.",
@@ -693,7 +693,7 @@ proposal_end(struct run *r, struct gw_proposal *p)
 		p->err = proposal_stale_error(r, p);
 		break;
 	case GW_END_LOST:
-		p->err = proposal_lost(r, p);
+		p->err = gw_propose_lost(r->arena, p);
 		break;
 	case GW_END_APPLIED:
 	case GW_END_FALSE:
@@ -754,7 +754,7 @@ gw_propose_run(
 	for (size_t i = 0; i < n; i++) {
 		ps[i].msg.sequence = 0;
 		ps[i].msg.answered = answered;
-		ps[i].op = (struct gw_op){
+		ps[i].op = (struct gw_op){.sends = ps[i].in_doubt,
 		    .stage = ps[i].errand && ps[i].errand->stage};
 		ps[i].aim = (struct gw_aim){0};
 		ps[i].answer = ps[i].held = NULL;

@@ -99,6 +99,10 @@ struct gw_proposal {
 			  * last send, or NULL */
 	struct err *err; /* with the others */
 
+	/* By the caller: it asks for the outcome of an earlier request to
+	 * msg.epoch, which counts as a send without an answer. */
+	bool in_doubt;
+
 	/* While it runs. */
 	struct gw_op op;
 	struct gw_aim aim; /* at which member of the group */
@@ -128,6 +132,8 @@ void gw_propose_run(
 const struct cl_proposed *gw_proposal_held(const struct gw_proposal *p);
 /* Returns a precondition that is never true, on a key of the proposal. */
 struct cl_cond gw_propose_false_cond(const struct cl_propose *m);
+/* Returns the error for an unknown outcome. */
+struct err *gw_propose_lost(struct arena *a, const struct gw_proposal *p);
 /* Marks the statement as stale, and returns the error that says so. */
 struct err *gw_propose_stale(struct gw_stmt *s, struct arena *a);
 

@@ -9,6 +9,7 @@
 #include "gateway/kv/conflicts.h"
 #include "gateway/kv/early_rows.h"
 #include "gateway/kv/forward.h"
+#include "gateway/kv/parallel.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/retained.h"
 #include "gateway/kv/snapshot.h"
@@ -391,8 +392,13 @@ get_answer(struct get *g, struct batch *b)
 
 	get_trace(g, b);
 	/* The table lock may end between a refusal and the next request. */
-	if (g->locks && r == GW_OK && b->call.reply_kind == CL_MSG_ROWS)
+	if (g->locks && r == GW_OK && b->call.reply_kind == CL_MSG_ROWS) {
 		g->src->barred |= in->unsettled == CL_ROWS_AFTER_BARRIER;
+		if (in->unsettled == CL_ROWS_AFTER_WAIT)
+			g->src->stmt->ops->contended =
+			    (struct gw_contended){b->lock.age,
+				b->msg.points->placement, b->msg.points->slot};
+	}
 	if (r == GW_FAILED)
 		return gw_source_failure(g->arena, b->call.failure);
 	if (r == GW_OK && b->call.reply_kind != CL_MSG_ROWS) {
@@ -521,6 +527,7 @@ batch_send(struct get *g, struct batch *b)
 	b->sent_us = world_mono_us(g->src->stmt->worker->world);
 	if (!g->locks) {
 		batch_as_of(g, &b->msg);
+		gw_parallel_report(g->src->stmt->ops, g->arena, &b->msg);
 		if (g->since)
 			batch_since(g, b);
 		else

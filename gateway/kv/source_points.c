@@ -3,6 +3,7 @@
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "expr/table.h"
+#include "gateway/kv/parallel.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/kv/trace.h"
@@ -188,6 +189,7 @@ send_read(const struct asking *k, struct request *r, struct gw_as_of as_of)
 		m->strict = one.strict;
 		m->ceiling = one.ceiling;
 	}
+	gw_parallel_report(k->stmt->ops, k->arena, m);
 	gw_source_call(k->stmt, r->peer, &r->call, CL_MSG_READ, m);
 }
 

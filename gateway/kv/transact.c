@@ -1,6 +1,7 @@
 #include "gateway/kv/transact.h"
 
 #include "gateway/kv/commit_path.h"
+#include "gateway/kv/parallel.h"
 #include "gateway/kv/staged.h"
 #include "gateway/kv/watch.h"
 #include "gateway/lock/awaited.h"
@@ -19,6 +20,15 @@ gw_transact_age(const struct gw_stmt *s)
 	/* Of the same age as another, each would give way to the other. */
 	return gw_clock_now(gw_peers_clock(w->peers), world_mono_us(w->world)) +
 	       world_random_below(w->world, 1u << 16);
+}
+
+void
+gw_transact_end_attempt(struct gw_transact *c)
+{
+	CL_ATTEMPT_MOVE(
+	    &c->attempt, c->outcome == GW_END_APPLIED ? CL_ATTEMPT_COMMITTED
+			 : c->outcome == GW_END_LOST  ? CL_ATTEMPT_UNKNOWN
+						      : CL_ATTEMPT_FAILED);
 }
 
 /* ---- one request ---- */
@@ -150,14 +160,13 @@ send_request(struct gw_stmt *s, struct arena *a, const struct gw_transact *what,
 	}
 	CL_ATTEMPT_MOVE(&c->attempt, CL_ATTEMPT_COMMITTING);
 	gw_propose_run(s, a, &p, 1);
-	CL_ATTEMPT_MOVE(
-	    &c->attempt, p.outcome == GW_END_APPLIED ? CL_ATTEMPT_COMMITTED
-			 : p.outcome == GW_END_LOST  ? CL_ATTEMPT_UNKNOWN
-						     : CL_ATTEMPT_FAILED);
 	c->outcome = p.outcome;
+	gw_transact_end_attempt(c);
 	c->answer = p.answer;
 	c->err = p.err;
 	c->held = gw_proposal_held(&p);
+	if (what->n_parts > 1 && p.outcome == GW_END_APPLIED)
+		gw_parallel_committed(s, c, &x.m, &p);
 	if (unlocks && p.errand && p.outcome == GW_END_APPLIED &&
 	    p.answer->failed == CL_COMMIT_UNLOCKED)
 		gw_rowlocks_released(s->locks, p.aim.asked);
@@ -228,7 +237,8 @@ attempt(struct gw_stmt *s, struct arena *a, struct gw_transact *c,
 		gw_staged_run(s, a, c);
 		return;
 	}
-	if (ready && gw_commit_in_one_request(s, &what))
+	if (ready && gw_commit_in_one_request(s, &what) &&
+	    !gw_parallel_drive(s, a, &what, c))
 		send_request(s, a, &what, c);
 }
 

@@ -62,6 +62,8 @@ struct gw_transact {
 
 /* The age of a transaction that begins now. */
 cl_stamp gw_transact_age(const struct gw_stmt *s);
+/* Moves a committing attempt to the state that c->outcome implies. */
+void gw_transact_end_attempt(struct gw_transact *c);
 /* In a fiber: carries it out to its end, as a new operation. After a cancel,
  * sends that left are still followed for a short while. */
 void gw_transact_run(struct gw_stmt *s, struct arena *a, struct gw_transact *c);

@@ -63,6 +63,8 @@ struct gw_rowlocks {
 	struct gw_object_locks *objects; /* NULL: the transaction has none */
 	struct cl_point *watched;
 	uint32_t n_watched, cap_watched;
+	struct cl_commit_notice *commits;
+	uint32_t n_commits;
 	bool over;
 	bool tried_commit;         /* see gw_rowlocks_forget_tokens */
 	struct gw_renewal renewal; /* once it runs, it frees this */
@@ -300,6 +302,8 @@ renew(void *arg, struct arena *scratch)
 		repeat_barriers(l);
 	if (!l->over)
 		return next;
+	end.commits = l->commits;
+	end.n_commits = l->n_commits;
 	tell_holders(l, CL_MSG_UNLOCK, &end, GIVE_UP_US);
 	return GW_RENEW_END;
 }
@@ -341,6 +345,24 @@ gw_rowlocks_released(struct gw_rowlocks *l, uint32_t member)
 	for (uint32_t i = 0; i < l->n; i++)
 		if (l->members[i] == member)
 			l->members[i] = l->members[--l->n];
+}
+
+void
+gw_rowlocks_report(
+    struct gw_rowlocks *l, const struct cl_commit_notice *commits, uint32_t n)
+{
+	l->commits = arena_dup(l->arena, commits, n * sizeof *commits);
+	l->n_commits = n;
+}
+
+bool
+gw_rowlocks_unlocks_at(const struct gw_rowlocks *l, uint32_t member)
+{
+	for (uint32_t i = 0; i < l->n; i++)
+		if (l->members[i] == member)
+			return !l->renewal.running && !l->had_barrier &&
+			       !l->objects;
+	return false;
 }
 
 bool

@@ -59,6 +59,11 @@ cl_stamp gw_rowlocks_age(const struct gw_rowlocks *l);
 void gw_rowlocks_at(struct gw_rowlocks *l, uint32_t member);
 /* The member has committed the transaction and released its locks. */
 void gw_rowlocks_released(struct gw_rowlocks *l, uint32_t member);
+/* Copies the notices of its commit, for the final UNLOCK. */
+void gw_rowlocks_report(
+    struct gw_rowlocks *l, const struct cl_commit_notice *commits, uint32_t n);
+/* Whether that UNLOCK goes to the member right after the commit. */
+bool gw_rowlocks_unlocks_at(const struct gw_rowlocks *l, uint32_t member);
 /* Returns whether the transaction may have locks at any node. */
 bool gw_rowlocks_any(const struct gw_rowlocks *l);
 /* Records a row's lock by primary key, with the row that the node returned

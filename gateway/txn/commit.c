@@ -244,27 +244,34 @@ part_of(const struct sharing *sh, const struct gw_group *g,
  * transaction stay locked while that has no majority: so one with most copies.
  * And it locks its keys before the others prepare theirs: if that is where the
  * parents are, whoever looks for children behind a lock on a parent never waits
- * for one that waits for the same lock. */
+ * for one that waits for the same lock. A contended row outranks the parents,
+ * because the coordinator's keys are the first to be unlocked. */
 static uint32_t
-fitness(const struct cl_catalog *c, const struct gw_commit_part *p)
+fitness(const struct gw_stmt *s, const struct gw_commit_part *p)
 {
+	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
+	const struct gw_contended *row = &s->ops->contended;
+	bool contended = row->age && row->age == gw_commit_age(s) &&
+			 row->placement == p->msg.placement &&
+			 row->slot == p->msg.slot &&
+			 !mutate("contention_ignored");
 	const struct cl_placement *at =
 	    cl_catalog_placement(c, p->msg.placement);
 	uint32_t members[CL_COPIES_MAX];
 
-	return (at ? cl_slot_to(&at->slots[p->msg.slot], members) : 0) * 2 +
-	       p->relies;
+	return (at ? cl_slot_to(&at->slots[p->msg.slot], members) : 0) * 4 +
+	       contended * 2u + p->relies;
 }
 
 /* The first part's group decides. */
 static void
-choose_coordinator(struct gw_commit *c, const struct cl_catalog *now)
+choose_coordinator(struct gw_commit *c, const struct gw_stmt *s)
 {
 	struct gw_commit_part part;
 	size_t i = 0;
 
 	for (size_t k = 1; k < c->n; k++)
-		if (fitness(now, &c->parts[k]) > fitness(now, &c->parts[i]))
+		if (fitness(s, &c->parts[k]) > fitness(s, &c->parts[i]))
 			i = k;
 	part = c->parts[i];
 	memmove(&c->parts[1], &c->parts[0], i * sizeof part);
@@ -290,7 +297,7 @@ gw_commit_share(struct gw_stmt *s, struct arena *a, size_t first, size_t end,
 		    &sh, sh.by.groups[c->n], c->fence, &c->parts[c->n]));
 		gw_exclusion_conditions(a, c->rows, &c->parts[c->n]);
 	}
-	choose_coordinator(c, gw_catalog_now(s->worker->catalog));
+	choose_coordinator(c, s);
 	return NULL;
 }
 
@@ -667,7 +674,7 @@ without_leased(void *commit, struct arena *a, struct gw_transact *out)
 
 	if (!gw_key_leases_apply(c->stmt, a, c, rest))
 		return false;
-	choose_coordinator(rest, gw_catalog_now(c->stmt->worker->catalog));
+	choose_coordinator(rest, c->stmt);
 	*out = gw_commit_transact(c->stmt, a, rest, NULL);
 	return true;
 }

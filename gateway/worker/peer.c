@@ -579,7 +579,10 @@ void
 gw_call_begin(
     struct gw_peer *p, struct gw_call *c, uint16_t kind, const void *msg)
 {
-	struct gw_link *l = &p->links[lane_of(kind)];
+	/* The parts of a parallel commit are small. */
+	bool small = kind == CL_MSG_PREPARE &&
+		     ((const struct cl_prepare *)msg)->parallel;
+	struct gw_link *l = &p->links[small ? GW_LANE_SHORT : lane_of(kind)];
 
 	ASSERT(c->state == GW_CALL_NEW || c->state == GW_CALL_DONE);
 	ASSERT(c->arena && c->wake);

@@ -27,6 +27,17 @@ struct gw_ops {
 	cl_stamp age;      /* of the last block: each has another one */
 	/* At or above all that it has read or written; its commits go above. */
 	cl_stamp seen;
+	/* Its last parallel commit, and a bit for each of its groups that no
+	 * read has told of it (kv/parallel.h). */
+	struct cl_commit_notice last_commit;
+	uint64_t unreported;
+	/* The group in which the transaction of that age last waited for a row.
+	 */
+	struct gw_contended {
+		cl_stamp age;
+		uint32_t placement;
+		uint16_t slot;
+	} contended;
 	bool changed_catalog; /* in the present transaction */
 	/* The transaction's xmin, 0 until it is needed, and whether the rows
 	 * that it writes record it (gateway/kv/xmin.h). */

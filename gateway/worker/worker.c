@@ -41,6 +41,7 @@ gw_conf_defaults(struct gw_conf *c)
 	    .transact_bytes = CL_BODY_MAX,
 	    .staged_bytes = 4u << 20,
 	    .fast = {true, true, true, true, true, true},
+	    .prepare_latency_us = 500,
 	    .speculates = true,
 	    .read_points = 512,
 	    .draws_max = 10000,

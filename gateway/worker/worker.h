@@ -36,6 +36,8 @@ struct gw_conf {
 	struct gw_fast_paths {
 		bool at_leader, message, watch, batches, validation, key_leases;
 	} fast;
+	uint64_t prepare_latency_us; /* kv/parallel.c */
+
 	bool speculates;   /* session/speculate.h */
 	bool no_shortcuts; /* gw_conf_without_shortcuts */
 };
@@ -58,6 +60,12 @@ struct gw_worker {
 	void (*stop_analyzer)(struct gw_analyzer *z);
 	struct gw_snapshots *snapshots; /* kv/holds.c; NULL before the first */
 	struct gw_key_leases *key_leases; /* txn/key_leases.c; may be NULL */
+	/* kv/parallel.c; both counts are of consecutive commits. */
+	struct gw_parallel_commits {
+		uint32_t successes, slow;
+		uint64_t suspects; /* a bit for each coordinator group */
+		cl_stamp last_id;
+	} parallel;
 	struct gw_auth *auth;
 	/* sql/partition/cache.h; NULL before the first statement. */
 	struct sql_part_cache *partitions;

@@ -880,6 +880,7 @@ set_shape(struct run *r, struct fleet_conf *fc)
 	fc->transactions = false;
 	fc->two_rounds = r->opts.seed % 5 == 0 || mutates_second_round();
 	fc->patient = r->opts.seed % 3 == 0;
+	fc->driven = r->opts.seed % 7 >= 4 && !fc->two_rounds;
 	fc->staged = 0;
 	fc->row_locks_max = 0;
 	fc->no_shortcuts = r->opts.seed % 41 == 0;

@@ -467,6 +467,7 @@ boot_gateway(void *arg, struct world *w)
 	gw_conf_defaults(c);
 	if (g->fleet->conf.no_shortcuts)
 		gw_conf_without_shortcuts(c);
+	c->prepare_latency_us = g->fleet->conf.driven ? 0 : UINT32_MAX;
 	c->seeds = g->fleet->seeds;
 	c->page_bytes = g->fleet->conf.page_bytes;
 	c->peer.key = str_of(cluster_key, sizeof cluster_key);

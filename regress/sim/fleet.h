@@ -44,6 +44,7 @@ struct fleet_conf {
 	bool transactions;  /* there are some over several groups */
 	bool two_rounds;    /* storage.parallel_commit is off */
 	bool patient;       /* riders wait for carriers at any load */
+	bool driven;        /* gateways always send the Prepares */
 	bool damage;        /* nodes have a damaged_disk.h */
 	bool no_forwarding; /* a cut link stays cut: there are no detours */
 	bool no_shortcuts;  /* the option shortcuts is off */

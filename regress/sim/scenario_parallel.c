@@ -632,11 +632,12 @@ no_carrier_comes(struct script *s)
 /* Reads the participant's row. The rider in the group of `key` has to leave
  * well before its timer, or the script counts as abandoned. */
 static void
-read_past_rider(struct script *s, struct script_session *x, uint32_t key)
+read_past_rider(struct script *s, struct script_session *x, uint32_t key,
+    const char *locking)
 {
 	script_send(s, x,
-	    arena_printf(s->client->arena, "SELECT v FROM wide WHERE k = %u",
-		layout_of(s)->other));
+	    arena_printf(s->client->arena, "SELECT v FROM wide WHERE k = %u %s",
+		layout_of(s)->other, locking));
 	client_sleep(s->client, 10 * MS);
 	s->abandoned |= has_rider(s, key);
 	script_expect(s, script_await(s, x), "1",
@@ -646,9 +647,12 @@ read_past_rider(struct script *s, struct script_session *x, uint32_t key)
 static void
 reader_needs_decide(struct script *s)
 {
-	struct script_session *x = commit_until(s, decide_waits);
+	struct script_session *x = script_session(s);
 
-	read_past_rider(s, x, layout_of(s)->own);
+	/* The writer's own read would report the commit, and not wait. */
+	script_run(s, x, "SELECT v FROM wide WHERE k = 0");
+	(void)commit_until(s, decide_waits);
+	read_past_rider(s, x, layout_of(s)->own, "");
 }
 
 static void
@@ -656,7 +660,8 @@ reader_needs_resolve(struct script *s)
 {
 	struct script_session *x = commit_until(s, resolve_waits);
 
-	read_past_rider(s, x, layout_of(s)->other);
+	/* A plain read by key takes the row from the part. */
+	read_past_rider(s, x, layout_of(s)->other, "FOR SHARE");
 }
 
 static void
@@ -721,6 +726,387 @@ const struct scenario scenario_riders = {
     .shape = riders_shape,
     .setup = setup,
     .work = riders_work,
+    .check = check,
+};
+
+/* ---- sequential round trips, in virtual time ---- */
+
+#define TRIP_US     (40u * MS)
+#define HOT_COMMITS 12u
+
+/* Opens the connections, and teaches the gateway the leaders. */
+static const struct layout *
+warm_up(struct script *s, struct script_session *x)
+{
+	const struct layout *l = choose_keys(s);
+
+	script_run(s, x, add_sql(s, 0));
+	script_wait(s, is_resolved, 1000);
+	return l;
+}
+
+/* Returns `count` blocks that each change `key`, and then the other row. */
+static const char *
+blocks_sql(const struct script *s, uint32_t key, unsigned count)
+{
+	struct buf sql;
+
+	buf_init(&sql, s->client->arena);
+	while (count--)
+		buf_printf(&sql,
+		    "BEGIN; UPDATE wide SET v = v + 1 WHERE k = %u; "
+		    "UPDATE wide SET v = v + 1 WHERE k = %u; COMMIT; ",
+		    key, layout_of(s)->other);
+	return buf_cstr(&sql);
+}
+
+/* Leaves out the client's own trip. The rounding absorbs the flushes, and a
+ * repetition of the script an unusually slow one. */
+static void
+expect_trips(struct script *s, uint64_t begun_us, unsigned repeats,
+    unsigned most, const char *work)
+{
+	uint64_t us =
+	    (world_mono_us(s->client->world) - begun_us - TRIP_US) / repeats;
+	unsigned tenths = (unsigned)(us * 10 / TRIP_US);
+
+	sim_trace(s->client->run->sim, "script", "%s takes %u.%u trips", work,
+	    tenths / 10, tenths % 10);
+	s->abandoned |= tenths >= most * 10 + 5;
+	script_wait(s, is_resolved, 1000);
+}
+
+static void
+count_trips(struct script *s)
+{
+	struct script_session *x = script_session(s), *y = script_session(s);
+	const struct layout *l = warm_up(s, x);
+	unsigned commit = s->fleet->conf.driven ? 2 : 3;
+	uint64_t begun;
+
+	script_run(s, y, blocks_sql(s, l->neighbor, 1));
+	sim_net_conf(s->client->run->sim,
+	    &(struct sim_net_conf){
+		.latency_us = TRIP_US / 2, .latency_min_us = TRIP_US / 2});
+	client_sleep(s->client, 500 * MS);
+	for (unsigned i = 0; i < 2; i++) {
+		begun = world_mono_us(s->client->world);
+		script_run(s, x,
+		    arena_printf(s->client->arena,
+			"%s SELECT v FROM wide WHERE k = %u",
+			blocks_sql(s, l->own, 1), i ? l->own : l->other));
+		expect_trips(s, begun, 1, 2 + commit + 1,
+		    "a block of two updates, with a read after it");
+	}
+	begun = world_mono_us(s->client->world);
+	script_send(s, y, blocks_sql(s, l->neighbor, HOT_COMMITS));
+	script_run(s, x, blocks_sql(s, l->own, HOT_COMMITS));
+	script_await(s, y);
+	expect_trips(s, begun, 2 * HOT_COMMITS, 3, "a commit of a hot row");
+}
+
+/* ---- known commits ---- */
+
+/* The Decide is held back, so an answer can only come from the parts. */
+static void
+expect_at_once(struct script *s, struct script_session *x, const char *value)
+{
+	client_sleep(s->client, 30 * MS);
+	s->abandoned |= !all_prepared(s);
+	if (!s->abandoned && x->busy) {
+		run_fail(s->client->run, "%s: a request waits for the Decide",
+		    s->name);
+		s->held.when = NULL;
+	}
+	script_expect(s, script_await(s, x), value,
+	    "a known commit must read as if it were applied");
+}
+
+/* By its own clock, the anchor would choose a timestamp below the commit. */
+static void
+anchor_knows_commit(struct script *s)
+{
+	struct script_session *writer = begin(s, brings_decide);
+	const struct layout *l = layout_of(s);
+
+	script_await(s, writer);
+	sim_clock_skew(s->fleet->nodes[l->coordinator].host, -300 * MS);
+	script_send(s, writer,
+	    arena_printf(s->client->arena,
+		"SELECT v FROM wide WHERE k = (SELECT v - 1 + %u FROM wide "
+		"WHERE k = %u)",
+		l->other, l->own));
+	expect_at_once(s, writer, "1");
+}
+
+static void
+snapshot_between_prepares(struct script *s)
+{
+	struct script_session *writer = begin(s, is_prepare);
+	struct script_session *reader = script_session(s);
+
+	script_wait(s, has_record, 100);
+	script_run(s, reader,
+	    "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT v FROM one");
+	client_sleep(s->client, 10 * MS);
+	s->held.when = brings_decide;
+	script_await(s, writer);
+	script_send(s, reader,
+	    arena_printf(s->client->arena, "SELECT v FROM wide WHERE k = %u",
+		layout_of(s)->own));
+	expect_at_once(s, reader, "0");
+}
+
+/* Commits `sql`, and returns a session that has waited for the other row. */
+static struct script_session *
+commit_before_waiter(struct script *s, const char *sql)
+{
+	struct script_session *writer = script_session(s);
+	struct script_session *waiter = script_session(s);
+
+	script_run(s, writer, "BEGIN");
+	script_run(s, writer, sql);
+	script_run(s, waiter, "BEGIN");
+	script_send(s, waiter,
+	    arena_printf(s->client->arena,
+		"UPDATE wide SET v = v + 2 WHERE k IN (-1, %u) RETURNING v",
+		layout_of(s)->other));
+	client_sleep(s->client, 30 * MS);
+	s->held.when = brings_decide;
+	script_run(s, writer, "COMMIT");
+	return waiter;
+}
+
+static void
+waiter_outlives_coordinator(struct script *s)
+{
+	const struct layout *l = choose_keys(s);
+	struct script_session *waiter = commit_before_waiter(s, add_sql(s, 1));
+
+	expect_at_once(s, waiter, "3");
+	crash(s, l->coordinator, 3000);
+	script_run(s, waiter, "COMMIT");
+	expect_sum(
+	    s, NULL, "4", "a recovery must write the version that was read");
+}
+
+static void
+waiter_meets_another_row(struct script *s)
+{
+	const struct layout *l = choose_keys(s);
+	const char *sql = arena_printf(s->client->arena,
+	    "%s; DELETE FROM wide WHERE k = %u; INSERT INTO wide VALUES (%u, "
+	    "1)",
+	    add_sql(s, 1), l->other, l->other);
+	struct script_session *waiter = commit_before_waiter(s, sql);
+
+	client_sleep(s->client, 30 * MS);
+	s->held.when = NULL;
+	script_expect(s, script_await(s, waiter), "no row",
+	    "an UPDATE must skip a row that was deleted");
+}
+
+static void
+count_and_play(struct client *c, const struct named_script *all, size_t n)
+{
+	const struct named_script *pick = &all[c->run->opts.seed % n];
+
+	find_groups(c);
+	script_insist(c, "count_trips", count_trips, ROUNDS);
+	script_insist(c, pick->name, pick->play, 2 * ROUNDS);
+	while (c->run->phase == RUN_WORK)
+		client_sleep(c, 1000 * MS);
+}
+
+static void
+leased_shape(struct fleet_conf *f)
+{
+	shape(f);
+	f->beat_us = 100 * MS;
+	f->leader_lease_us = 1000 * MS;
+}
+
+static void
+known_work(struct client *c)
+{
+	static const struct named_script scripts[] = {
+	    NAMED_SCRIPT(anchor_knows_commit),
+	    NAMED_SCRIPT(snapshot_between_prepares),
+	    NAMED_SCRIPT(waiter_outlives_coordinator),
+	    NAMED_SCRIPT(waiter_meets_another_row)};
+
+	count_and_play(c, scripts, sizeof scripts / sizeof *scripts);
+}
+
+const struct scenario scenario_known = {
+    .name = "known",
+    .claim = "reads by key and row locks do not wait for Decide and Resolve",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = MS,
+    .shape = leased_shape,
+    .setup = setup,
+    .work = known_work,
+    .check = check,
+};
+
+/* ---- commits that the gateway drives ---- */
+
+static bool
+is_gateways_prepare(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->second_gateway && f->kind == CL_MSG_PREPARE;
+}
+
+static bool
+is_gateways_record(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->second_gateway && f->kind == CL_MSG_COMMIT;
+}
+
+static bool
+is_gateways_report(const struct script *s, const struct script_frame *f)
+{
+	return f->kind == CL_MSG_UNLOCK && has_record(s);
+}
+
+static bool
+is_participants_answer(const struct script *s, const struct script_frame *f)
+{
+	return f->second_gateway && f->kind == CL_MSG_PROPOSED &&
+	       f->from != layout_of(s)->coordinator;
+}
+
+static struct script_session *
+drive_until(struct script *s,
+    bool (*held)(const struct script *s, const struct script_frame *f),
+    bool (*met)(const struct script *s))
+{
+	struct script_session *writer = script_session(s);
+
+	(void)warm_up(s, writer);
+	script_run(s, writer, "SET statement_timeout = '5s'");
+	s->held.when = held;
+	script_send(s, writer, add_sql(s, 1));
+	script_wait(s, met, 100);
+	client_sleep(s->client, 20 * MS);
+	return writer;
+}
+
+static void
+report_is_lost(struct script *s)
+{
+	struct script_session *reader = script_at_first_gateway(s);
+
+	script_await(s, drive_until(s, is_gateways_report, all_prepared));
+	s->abandoned |= !all_prepared(s);
+	fleet_crash_gateway(&s->fleet->gateways[1], false, 1000 * MS);
+	expect_sum(s, reader, "2", "an acknowledged commit must be recovered");
+}
+
+static void
+gateway_dies_halfway(struct script *s)
+{
+	struct script_session *reader = script_at_first_gateway(s);
+
+	(void)drive_until(s, is_gateways_prepare, has_record);
+	fleet_crash_gateway(&s->fleet->gateways[1], false, 1000 * MS);
+	expect_sum(s, reader, "0", "a commit that lacks a part must abort");
+}
+
+/* A reader ends the attempt while one of its requests is held back. */
+static void
+overtake(struct script *s, struct script_session *writer)
+{
+	expect_sum(s, script_at_first_gateway(s), "0",
+	    "a commit that lacks a part must abort");
+	s->held.when = NULL;
+	script_await(s, writer);
+	expect_sum(s, NULL, "2", "the next attempt must commit");
+}
+
+static void
+record_follows_abort(struct script *s)
+{
+	overtake(s, drive_until(s, is_gateways_record, has_part));
+}
+
+static void
+prepare_follows_veto(struct script *s)
+{
+	overtake(s, drive_until(s, is_gateways_prepare, has_record));
+}
+
+/* The gateway gives up an attempt that a recovery has committed. */
+static void
+give_up_after(struct script *s, uint64_t ms, int32_t drift_ppm)
+{
+	struct script_session *reader = script_at_first_gateway(s);
+	struct script_session *writer =
+	    drive_until(s, is_participants_answer, all_prepared);
+
+	sim_clock_drift(s->fleet->gateways[1].host, drift_ppm);
+	expect_sum(s, reader, "2", "a prepared commit must be recovered");
+	client_sleep(s->client, ms / 2 * MS);
+	/* A round brings the gateway the cluster's time. */
+	script_send(s, script_session(s), "SELECT pg_export_snapshot()");
+	client_sleep(s->client, ms / 2 * MS);
+	s->held.when = NULL;
+	while (writer->busy)
+		client_sleep(s->client, MS);
+	if (!s->abandoned && writer->result.status == SIM_PG_ERROR)
+		run_fail(s->client->run, "%s: a commit is reported as failed",
+		    s->name);
+	client_sleep(s->client, 2000 * MS);
+	expect_sum(s, NULL, "2", "a recovered commit must not be repeated");
+}
+
+static void
+abort_follows_recovery(struct script *s)
+{
+	give_up_after(s, 2500, 0);
+}
+
+/* The gateway's clock is so slow that it gives up after the deadline. */
+static void
+decision_is_forgotten(struct script *s)
+{
+	give_up_after(s, 21000, -900000);
+}
+
+static void
+driven_shape(struct fleet_conf *f)
+{
+	leased_shape(f);
+	f->driven = true;
+	f->decision_age_us = 1000 * MS;
+}
+
+static void
+driven_work(struct client *c)
+{
+	static const struct named_script scripts[] = {
+	    NAMED_SCRIPT(decision_is_forgotten), NAMED_SCRIPT(report_is_lost),
+	    NAMED_SCRIPT(gateway_dies_halfway),
+	    NAMED_SCRIPT(record_follows_abort),
+	    NAMED_SCRIPT(prepare_follows_veto),
+	    NAMED_SCRIPT(abort_follows_recovery)};
+
+	count_and_play(c, scripts, sizeof scripts / sizeof *scripts);
+}
+
+const struct scenario scenario_driven = {
+    .name = "driven",
+    .claim = "a commit whose Prepares the gateway sends takes two round trips, "
+	     "and survives that gateway",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = MS,
+    .shape = driven_shape,
+    .setup = setup,
+    .work = driven_work,
     .check = check,
 };
 

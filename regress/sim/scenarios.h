@@ -58,6 +58,7 @@ extern const struct scenario scenario_online;
 extern const struct scenario scenario_forward;
 extern const struct scenario scenario_acknowledged;
 extern const struct scenario scenario_rare_races, scenario_rare_faults;
+extern const struct scenario scenario_known, scenario_driven;
 extern const struct scenario scenario_parallel, scenario_riders,
     scenario_parallel_witness;
 extern const struct scenario scenario_concurrently, scenario_reindex;

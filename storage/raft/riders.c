@@ -123,7 +123,7 @@ st_riders_add(struct st_group *g, struct st_part *first, cl_stamp committed,
 	}
 	g->riders.with_frame = true;
 	flush_within(g, g->n_members > 1 ? RETRY_US : 0);
-	st_replicate_want_frame(g, decides);
+	st_replicate_want_frame(g, decides || first->awaited);
 }
 
 void

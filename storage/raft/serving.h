@@ -46,6 +46,11 @@ struct st_serving {
 	bool estimates;   /* by the caller: it ignores them */
 	struct st_unapplied *unapplied; /* or NULL */
 	struct map *listed;             /* the parts in it */
+
+	/* For known commits (txn/known.h). */
+	bool locks_rows;            /* by the caller: it reads for a row lock */
+	struct st_known_row *known; /* by point; or NULL */
+	cl_stamp anchor_floor;      /* the least stamp for CL_SNAPSHOT_NEW */
 };
 
 /* In a fiber: true when all of them may be read here. */

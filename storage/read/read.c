@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/locks.h"
 #include "cluster/row.h"
 #include "storage/engine/checksums.h"
 #include "storage/engine/kv.h"
@@ -14,6 +15,7 @@
 #include "storage/read/scan_follower.h"
 #include "storage/read/snapshot.h"
 #include "storage/rows/books.h"
+#include "storage/txn/known.h"
 #include "storage/txn/settle.h"
 
 #define ROWS_BYTES (NET_FRAME_MAX - CL_VALUE_MAX - (64u << 10))
@@ -27,6 +29,7 @@ struct read_job {
 	struct cl_row *rows;
 	uint32_t n_rows;
 	struct st_as_of as_of;
+	struct st_known_row *known; /* by point; or NULL */
 	struct st_probe probe;
 	uint32_t ascent; /* of the first keys; 0 once it has ended */
 };
@@ -61,6 +64,11 @@ read_live(struct kv *kv, struct read_job *j, struct kv **view, struct str key,
 {
 	struct cl_row_head h;
 
+	if (j->known && st_known_is_newest(kv, key, &j->known[j->n_rows])) {
+		*row = j->known[j->n_rows].value;
+		j->ascent = 0;
+		return row->len > 0;
+	}
 	if (!j->as_of.unapplied &&
 	    (!read_stored(kv, j, key, row) || !cl_row_head(*row, &h)))
 		return false;
@@ -223,19 +231,33 @@ any_newer(const struct read_job *j, cl_stamp since)
 	return false;
 }
 
+/* The history lacks the versions of known commits. */
+static void
+add_occupants(const struct st_read_ask *ask, const struct read_job *j,
+    cl_stamp since, struct cl_rows *out)
+{
+	out->occupants = st_occupants(ask, j->n_rows, since);
+	out->n_occupants = j->n_rows;
+	for (uint32_t i = 0; j->known && i < j->n_rows; i++)
+		if (j->known[i].committed > since && j->known[i].displaces)
+			out->occupants[i].occupant = CL_OCCUPANT_OTHER;
+}
+
 struct err *
 st_read(const struct st_read_ask *ask, struct cl_rows *out)
 {
 	if (ask->m->n_since && ask->m->n_since != ask->m->n_points)
 		return ERR(ask->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed read: not one time for each key");
-	return st_read_since(ask, 0, out);
+	st_known_take(ask->node, ask->m->commits, ask->m->n_commits);
+	return st_read_since(ask, NULL, out);
 }
 
 struct err *
-st_read_since(
-    const struct st_read_ask *ask, cl_stamp since, struct cl_rows *out)
+st_read_since(const struct st_read_ask *ask, const struct cl_lock *lock,
+    struct cl_rows *out)
 {
+	cl_stamp since = lock ? lock->since : 0;
 	struct st_node *n = ask->node;
 	struct arena *a = ask->arena;
 	const struct cl_read *m = ask->m;
@@ -246,6 +268,7 @@ st_read_since(
 	    .n = m->n_points,
 	    .deadline_us = ask->deadline_us,
 	    .ceiling = m->ceiling,
+	    .locks_rows = lock != NULL,
 	    .reads_parts = !m->n_since};
 	struct st_scratch *s;
 	enum engine_result result;
@@ -278,15 +301,16 @@ st_read_since(
 	    st_snapshot_begin(&on, m->snapshot, m->strict, &out->unsettled);
 	if (m->snapshot == CL_SNAPSHOT_NEW)
 		out->snapshot = j.as_of.stamp;
+	j.known = on.known;
+	if (lock && on.known)
+		out->unsettled = CL_ROWS_AFTER_WAIT;
 	j.rows = NEW_N(s->arena, struct cl_row, m->n_points + 1);
 	n->short_work_us = world_mono_us(n->world);
 	result = engine_run(n->engine,
 	    on.unapplied ? ENGINE_LANE_POOL : ENGINE_LANE_ANY, ENGINE_READ,
 	    read_job, &j);
-	if (!on.unapplied && (m->n_since || any_newer(&j, since))) {
-		out->occupants = st_occupants(ask, j.n_rows, since);
-		out->n_occupants = j.n_rows;
-	}
+	if (!on.unapplied && (m->n_since || any_newer(&j, since)))
+		add_occupants(ask, &j, since, out);
 	if (!st_serving_end(&on))
 		out->reason = (uint8_t)on.why;
 	else if (any_dropped(n, m))

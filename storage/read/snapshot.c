@@ -304,7 +304,8 @@ st_snapshot_begin(const struct st_serving *on, uint64_t snapshot, bool strict,
 	    .unapplied = on->unapplied};
 
 	if (snapshot == CL_SNAPSHOT_NEW) {
-		at.stamp = choose_stamp(on->groups[0]);
+		at.stamp =
+		    cl_stamp_max(choose_stamp(on->groups[0]), on->anchor_floor);
 		*unsettled = has_unsettled_part(on->groups[0]);
 	} else if (strict) {
 		at.uncertain = state_at_begin(on).committed;

@@ -467,7 +467,8 @@ must_die(struct st_locks *l, struct st_lock_req *req)
 			    same_txn(x->req, w->req))
 				continue;
 			w->blocked |= conflict(x, w);
-			older |= x->req->age && x->req->age <= req->age;
+			older |= x->req->age && x->req->age <= req->age &&
+				 !x->req->committed;
 		}
 		waits |= w->blocked;
 	}
@@ -579,6 +580,25 @@ find_prepared(struct st_locks *l, struct str key,
 			return x->req;
 	}
 	return NULL;
+}
+
+bool
+st_locks_awaited(struct st_locks *l, struct str key)
+{
+	struct st_lock_want want = {.key = key};
+
+	if (list_empty(&l->waiting))
+		return false;
+	want.hash = XXH3_64bits(key.p, key.len);
+	LIST_FOREACH(at, bucket_of(l, want.hash))
+	{
+		const struct st_lock_want *x =
+		    LIST_ENTRY(at, struct st_lock_want, link);
+
+		if (x->req->n_blocked && same_key(x, &want))
+			return true;
+	}
+	return false;
 }
 
 struct st_lock_req *

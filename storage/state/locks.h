@@ -85,6 +85,9 @@ struct st_lock_req {
 	 */
 	void (*list)(struct st_lock_req *req);
 	void *owner;
+	/* Of a prepared part: its commit timestamp, once that is known. Such a
+	 * transaction waits for nothing, so any other may wait for it. */
+	cl_stamp committed;
 };
 
 struct st_locks {
@@ -136,6 +139,8 @@ enum st_locked st_locks_acquire_aged(
  * by runs. */
 void st_locks_hand_over(
     struct st_locks *l, struct st_lock_req *from, struct st_lock_req *to);
+/* Whether a request that is not granted wants the key. */
+bool st_locks_awaited(struct st_locks *l, struct str key);
 /* Whose prepared write is on the key; NULL: none. */
 struct st_lock_req *st_locks_prepared(struct st_locks *l, struct str key);
 /* The same among the requests for which `matters` returns true. */

@@ -37,6 +37,10 @@ struct st_part {
 		cl_stamp committed, deadline; /* committed 0: none */
 	} rider;
 	bool patient;
+	bool
+	    awaited; /* a session has locked one of its rows since the commit */
+	/* Of a commit record: until then, its gateway is expected to report. */
+	uint64_t driven_until_us;
 	bool in_log; /* its record may be a reference to its entry */
 };
 

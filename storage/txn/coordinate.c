@@ -21,8 +21,8 @@
 #define PREPARE_US   6000000u
 #define AGAIN_US     4000u /* the pause after the first try, at most */
 #define AGAIN_MAX_US 200000u
-/* A larger own part would lose more by its second write than it gains. */
-#define PARALLEL_BYTES (32u << 10)
+/* An earlier recovery could veto a Prepare that is only slow. */
+#define DRIVEN_US 500000u
 
 /* What one group beside the own one is asked to prepare. */
 struct part {
@@ -142,6 +142,11 @@ take_message(struct commit *c)
 	}
 	if (conds != m->n_conds || writes != m->n_writes)
 		return malformed(c->arena, "more than its parts");
+	if (m->txn_stamp &&
+	    (!c->n || !m->age || m->txn_member > UINT32_MAX ||
+		!(m->txn_member & CL_TXN_OF_GATEWAY) ||
+		conds != m->parts->conds || writes != m->parts->writes))
+		return malformed(c->arena, "invalid commit record");
 	/* st_propose checks a lone part. */
 	if (c->n)
 		TRY(st_prop_message(c->arena, &c->own));
@@ -382,7 +387,7 @@ suits_parallel(const struct commit *c)
 		bytes += c->own.conds[i].key.len;
 	for (uint32_t i = 0; i < c->own.n_writes; i++)
 		bytes += c->own.writes[i].key.len + c->own.writes[i].value.len;
-	return bytes <= PARALLEL_BYTES;
+	return bytes <= CL_PARALLEL_BYTES;
 }
 
 /* A false one is reported by conclude(), after those of the participants. */
@@ -401,7 +406,7 @@ all_patient(const struct commit *c)
 	for (uint32_t i = 0; i < c->n; i++) {
 		const struct cl_proposed *a = c->parts[i].r.msg;
 
-		if (a->failed != ST_PREPARED_PATIENT)
+		if (a->failed != CL_PREPARED_PATIENT)
 			return false;
 	}
 	return true;
@@ -416,8 +421,8 @@ acknowledge(struct commit *c, cl_stamp recorded)
 	follow_parts(c);
 	out->outcome = CL_APPLIED;
 	out->stamp = c->own.after > recorded ? c->own.after : recorded;
-	metric_inc(M_NODE_TXN_COMMITTED);
-	metric_inc(M_NODE_TXN_PARALLEL);
+	if (st_catalog_has_level(c->node, CL_FEATURE_KNOWN_COMMITS))
+		out->txn_stamp = c->o.txn.stamp;
 	st_parallel_finish(c->o.p.group, &c->o.txn, out->stamp, all_patient(c));
 }
 
@@ -435,6 +440,7 @@ commit_parallel(struct commit *c)
 	/* These fibers run after the append, and before the log's. So Prepares
 	 * at this node share the record's flush and frames. */
 	start_prepares(c, true);
+	CL_ATTEMPT_MOVE(&c->o.p.attempt, CL_ATTEMPT_RECORDED);
 	record = st_operation_record(&c->o, recorded);
 	st_txns_commit_record(c->o.p.group->txns, &c->o.txn)->patient = true;
 	c->o.p.out->index = record->entry.index;
@@ -499,6 +505,65 @@ try_once(struct commit *c)
 	/* After an unknown outcome, the next attempt needs the row locks. */
 	st_prop_unlock(
 	    &c->o.p, out->outcome == CL_APPLIED || out->outcome == CL_FALSE);
+}
+
+/* ---- a commit that its gateway drives ---- */
+
+/* The gateway may acknowledge the commit as soon as it has this answer. So only
+ * its own request or a veto can abort the record. */
+static void
+record_locked(struct commit *c)
+{
+	struct st_prop *p = &c->o.p;
+	struct st_pending *pending;
+	struct st_part *record;
+	enum cl_refusal why;
+
+	if (!st_prop_conditions(p)) {
+		st_prop_false(p);
+		return;
+	}
+	why = suits_parallel(c) ? st_operation_stamp(&c->o, &p->out->stamp)
+				: CL_REFUSE_BUSY;
+	if (!why && st_txns_commit_record(p->group->txns, &c->o.txn))
+		why = CL_REFUSE_BUSY;
+	if (why) {
+		refuse(c, why);
+		return;
+	}
+	CL_ATTEMPT_MOVE(&p->attempt, CL_ATTEMPT_PREPARING);
+	pending = st_operation_record(&c->o, p->out->stamp);
+	p->out->index = pending->entry.index;
+	st_txns_commit_record(p->group->txns, &c->o.txn)->patient = true;
+	if (st_pending_wait(pending) != ST_APPLIED) {
+		st_prop_unknown(p);
+		return;
+	}
+	CL_ATTEMPT_MOVE(&p->attempt, CL_ATTEMPT_PREPARED);
+	p->out->outcome = CL_APPLIED;
+	record = st_txns_commit_record(p->group->txns, &c->o.txn);
+	if (record)
+		record->driven_until_us =
+		    world_mono_us(c->node->world) + DRIVEN_US;
+}
+
+/* The session keeps its row locks, because the attempt may still fail. */
+static void
+record_for_gateway(struct commit *c)
+{
+	struct st_prop *p = &c->o.p;
+
+	p->attempt.actor = CL_ACTOR_PARTICIPANT;
+	c->o.txn = (struct st_txn){
+	    p->group->gid, c->m->txn_stamp, (uint32_t)c->m->txn_member};
+	c->o.deadline = c->m->deadline;
+	if (!st_operation_begin(&c->o))
+		return;
+	metric_inc(M_NODE_TXNS);
+	if (st_prop_lock_or_refuse(p))
+		record_locked(c);
+	st_prop_unlock(p, false);
+	st_operation_end(&c->o);
 }
 
 /* ---- one operation ---- */
@@ -588,9 +653,12 @@ st_commit(struct st_node *n, struct arena *a, const struct cl_commit *m,
 	if (!st_prop_in_time(&c->o.p) || !st_prop_open(&c->o.p, catalog))
 		return NULL;
 	st_demand_note_part(c->o.p.group, c->own.writes, c->own.n_writes);
-	run(c);
+	if (m->txn_stamp)
+		record_for_gateway(c);
+	else
+		run(c);
 	metric_time(M_NODE_PROPOSE_TIME, world_mono_us(n->world) - from);
-	if (out->outcome == CL_APPLIED &&
+	if (out->outcome == CL_APPLIED && !m->txn_stamp &&
 	    !st_holder_find(n, (const uint8_t *)m->session.p) &&
 	    st_rowlocks_committed(n, (const uint8_t *)m->session.p, m->age))
 		out->failed = CL_COMMIT_UNLOCKED;

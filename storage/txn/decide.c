@@ -8,6 +8,8 @@
 #include "storage/runtime/clock.h"
 #include "storage/state/txns.h"
 #include "storage/txn/drivers.h"
+#include "storage/txn/known.h"
+#include "storage/txn/operation.h"
 #include "storage/txn/parallel.h"
 #include "storage/txn/precompute.h"
 #include "storage/txn/propose.h"
@@ -43,9 +45,11 @@ wait_decided(struct st_group *g, const struct st_ballot *b, uint64_t index)
 	return st_group_leads(g, b);
 }
 
-bool
-st_decide_abort(struct st_group *g, const struct st_ballot *b,
-    const struct st_txn *txn, cl_stamp deadline)
+/* As st_decide_abort. A gateway's commit record can arrive during the wait for
+ * a timestamp; with `spares_record` it then returns true without a decision. */
+static bool
+log_abort(struct st_group *g, const struct st_ballot *b,
+    const struct st_txn *txn, cl_stamp deadline, bool spares_record)
 {
 	struct st_entry e = {.kind = ST_ENTRY_DECIDE,
 	    .txn = *txn,
@@ -59,12 +63,21 @@ st_decide_abort(struct st_group *g, const struct st_ballot *b,
 		d = decision_of(g, txn);
 		if (d)
 			return wait_decided(g, b, d->index);
+		if (spares_record && st_txns_commit_record(g->txns, txn))
+			return true;
 		if (!st_propose_stamp(g, 0, &e.stamp))
 			return false;
 	}
 	ASSERT(!decision_of(g, txn));
 	metric_inc(M_NODE_TXN_ABORTED);
 	return st_pending_wait(st_group_append(g, &e)) == ST_APPLIED;
+}
+
+bool
+st_decide_abort(struct st_group *g, const struct st_ballot *b,
+    const struct st_txn *txn, cl_stamp deadline)
+{
+	return log_abort(g, b, txn, deadline, false);
 }
 
 /* May the coordinator still decide it? Only in the ballot in which it was
@@ -79,6 +92,9 @@ may_commit(const struct st_group *g, const struct cl_outcome_get *m)
 				    ? st_txns_find(g->txns, &txn)
 				    : NULL;
 
+	/* Its commit record is waiting for locks. */
+	if (txn.member & CL_TXN_OF_GATEWAY)
+		return st_operation_drives(g, &txn);
 	return st_ballot_cmp(&begun, &g->ballot) == 0 &&
 	       st_now(g->node) <= st_txns_deadline(x, m->deadline);
 }
@@ -122,9 +138,15 @@ answer(struct st_group *g, const struct cl_outcome_get *m, uint64_t until,
 			out->committed = d->committed;
 			return;
 		}
+		/* Readers need no more, and RESOLVE_ALL follows the Decide. */
+		record = st_txns_commit_record(g->txns, &txn);
+		if (d && record && record->locks.committed) {
+			out->outcome = CL_UNDECIDED;
+			out->committed = record->locks.committed;
+			return;
+		}
 		/* It may be acknowledged, so only its participants can tell. */
-		if (!d && st_txns_commit_record(g->txns, &txn) &&
-		    !mutate("commit_record_aborted")) {
+		if (!d && record && !mutate("commit_record_aborted")) {
 			st_parallel_recover(g, &txn);
 			out->outcome = CL_UNDECIDED;
 			return;
@@ -143,7 +165,8 @@ answer(struct st_group *g, const struct cl_outcome_get *m, uint64_t until,
 			return;
 		}
 		if (!(d ? cond_wait(&g->changed, until) == WAKE_EVENT
-			: st_decide_abort(g, &ballot, &txn, m->deadline))) {
+			: log_abort(g, &ballot, &txn, m->deadline,
+			      !mutate("commit_record_aborted")))) {
 			out->reason = CL_REFUSE_BUSY;
 			return;
 		}
@@ -220,13 +243,15 @@ next_resolve(const struct st_group *g, const struct cl_resolve *m,
 	return true;
 }
 
-/* The readers of a large transaction need only its outcome. */
+/* Readers need only the outcome. */
 static void
 tell_readers(struct st_group *g, const struct cl_resolve *m)
 {
 	struct st_txn txn = ST_MSG_TXN(m);
 	struct st_tx *x = st_txns_find(g->txns, &txn);
 
+	if (m->outcome == CL_COMMIT)
+		st_known_note(g, &txn, m->committed);
 	if (!x || list_empty(&x->parts) ||
 	    !st_part_is_pushable(
 		LIST_ENTRY(x->parts.next, struct st_part, mate)))

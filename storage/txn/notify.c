@@ -4,6 +4,7 @@
 #include "storage/raft/link.h"
 #include "storage/raft/riders.h"
 #include "storage/runtime/peer.h"
+#include "storage/txn/known.h"
 #include "storage/txn/precompute.h"
 #include "storage/txn/reach.h"
 #include "storage/txn/settle.h"
@@ -52,6 +53,7 @@ take_notice(struct st_node *n, const struct cl_commit_notice *c)
 	st_riders_add(g, LIST_ENTRY(x->parts.next, struct st_part, mate),
 	    c->committed, st_txns_deadline(x, c->deadline),
 	    (c->patient || st_riders_busy(g)) && !st_riders_contended(g));
+	st_known_note(g, &x->id, c->committed);
 	return true;
 }
 

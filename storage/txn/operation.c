@@ -331,7 +331,6 @@ st_operation_record(struct st_operation *o, cl_stamp stamp)
 	    .n_participants = o->n_participants,
 	    .op = result_of(o, CL_APPLIED)};
 
-	CL_ATTEMPT_MOVE(&o->p.attempt, CL_ATTEMPT_RECORDED);
 	return st_prepare_append(&o->p, &e);
 }
 

@@ -5,6 +5,7 @@
 #include "storage/raft/riders.h"
 #include "storage/state/txns.h"
 #include "storage/txn/decide.h"
+#include "storage/txn/known.h"
 #include "storage/txn/operation.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/reach.h"
@@ -117,6 +118,8 @@ st_parallel_finish(struct st_group *g, const struct st_txn *txn,
 {
 	struct st_part *record = st_txns_commit_record(g->txns, txn);
 
+	metric_inc(M_NODE_TXN_COMMITTED);
+	metric_inc(M_NODE_TXN_PARALLEL);
 	if (!record || g->state != ST_GROUP_LEADING ||
 	    g->node->state > ST_NODE_SERVING)
 		return;
@@ -129,6 +132,25 @@ st_parallel_finish(struct st_group *g, const struct st_txn *txn,
 			   !st_riders_contended(g) && !g->closed_until_us;
 	g->riders.decided = st_settle_tell;
 	st_riders_add(g, record, committed, 0, record->patient);
+	st_known_note(g, txn, committed);
+	for (uint32_t i = 0; i < record->e.n_participants; i++)
+		st_known_note(
+		    st_group_exactly(g->node, record->e.participants[i]), txn,
+		    committed);
+}
+
+void
+st_parallel_reported(struct st_group *g, const struct st_txn *txn,
+    cl_stamp committed, bool patient)
+{
+	struct st_part *record = st_txns_commit_record(g->txns, txn);
+
+	if (!record || record->rider.committed || committed < record->e.stamp ||
+	    !(txn->member & CL_TXN_OF_GATEWAY) ||
+	    st_txns_find(g->txns, txn)->decision)
+		return;
+	record->driven_until_us = 0;
+	st_parallel_finish(g, txn, committed, patient);
 }
 
 /* ---- recovery ---- */
@@ -207,6 +229,7 @@ st_parallel_recover(struct st_group *g, const struct st_txn *txn)
 
 	if (record->recovering || g->node->state > ST_NODE_SERVING ||
 	    !st_txns_is_applied(g->txns, e->index) ||
+	    world_mono_us(g->node->world) < record->driven_until_us ||
 	    (st_operation_drives(g, txn) &&
 		!mutate("recovered_beside_coordinator")))
 		return;

@@ -13,6 +13,9 @@
  */
 void st_parallel_finish(struct st_group *g, const struct st_txn *txn,
     cl_stamp committed, bool patient);
+/* The same for a commit that its gateway reports, perhaps repeatedly. */
+void st_parallel_reported(struct st_group *g, const struct st_txn *txn,
+    cl_stamp committed, bool patient);
 /* At the leader, for an undecided commit record: asks the participants and logs
  * the outcome in the background. Does nothing while the coordinator or an
  * earlier call is at work. */

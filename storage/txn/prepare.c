@@ -165,7 +165,7 @@ offer_patience(struct prepare *x)
 	    st_riders_contended(g))
 		return;
 	part->patient = true;
-	x->p.out->failed = ST_PREPARED_PATIENT;
+	x->p.out->failed = CL_PREPARED_PATIENT;
 }
 
 static void

@@ -5,10 +5,6 @@
 
 #include "storage/txn/propose_int.h"
 
-/* In `failed` of the reply to a parallel PREPARE that succeeded: the outcome
- * may be delayed, and the participant will ask for it if a request waits. */
-#define ST_PREPARED_PATIENT 1u
-
 /* No more than one entry holds (CL_PART_MAX). */
 struct err *st_part_check(struct arena *a, const struct cl_prepare *m);
 

@@ -5,12 +5,14 @@
 #include "cluster/feature.h"
 #include "cluster/key.h"
 #include "cluster/locks.h"
+#include "storage/raft/catalog.h"
 #include "storage/raft/serving.h"
 #include "storage/read/read.h"
 #include "storage/txn/deadlock.h"
 #include "storage/txn/drain.h"
 #include "storage/txn/drivers.h"
 #include "storage/txn/key_leases.h"
+#include "storage/txn/known.h"
 #include "storage/txn/lock_transfer.h"
 #include "storage/txn/lockmgr.h"
 #include "storage/txn/settle.h"
@@ -651,7 +653,7 @@ let_finish(struct st_granting *x, struct arena *a, uint64_t until_us)
 		 * that is queued behind it is not. */
 		if (!g || !st_group_loaded(g) || !g->locks.n_wants ||
 		    (st_locks_prepared(&g->locks, p->key) &&
-			list_empty(&g->locks.waiting)))
+			!st_locks_awaited(&g->locks, p->key)))
 			continue;
 		cond_init(&granted, n->world);
 		want = NEW(a, struct st_lock_want);
@@ -696,7 +698,7 @@ only_read(struct st_node *n, struct arena *a, const struct cl_lock *m,
 	    .n_points = m->n_points};
 	struct st_read_ask ask = {n, a, &read, catalog, deadline_us, NULL};
 
-	return st_read_since(&ask, m->since, out);
+	return st_read_since(&ask, m, out);
 }
 
 static struct st_granting
@@ -743,6 +745,7 @@ lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
 {
 	struct st_granting granting = granting_of(n, a, h, m);
 	bool escalates = must_escalate(n, h, m);
+	uint64_t earlier_wait = h->waits_since_us;
 	struct st_held *x;
 	struct err *e = NULL;
 
@@ -764,6 +767,9 @@ lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
 			let_go(n, h, x);
 		else if (escalates && !x->over)
 			escalate(n, h, x, m, out);
+		if (h->waits_since_us != earlier_wait &&
+		    st_catalog_has_level(n, CL_FEATURE_KNOWN_COMMITS))
+			out->unsettled = CL_ROWS_AFTER_WAIT;
 		give_tokens(&granting, h, out);
 	}
 	if (e || out->reason)
@@ -1124,6 +1130,7 @@ st_unlock_serve(struct st_node *n, const struct cl_unlock *m)
 		? st_holder_find(n, (const uint8_t *)m->session.p)
 		: NULL;
 
+	st_known_take(n, m->commits, m->n_commits);
 	st_lock_transfer_unlock(n, m);
 	if (!h || h->by.age != m->age)
 		return;

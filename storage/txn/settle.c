@@ -8,6 +8,7 @@
 #include "storage/runtime/dropped.h"
 #include "storage/state/txns.h"
 #include "storage/txn/decide.h"
+#include "storage/txn/known.h"
 #include "storage/txn/notify.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/push.h"
@@ -110,6 +111,8 @@ ask_fiber(void *arg)
 		resolve(q, (uint8_t)outcome);
 	}
 	g = st_group_find(n, q->gid.placement, q->gid.slot);
+	if (outcome == CL_UNDECIDED)
+		st_known_note(g, &q->txn, q->committed);
 	if (g && g->txns)
 		st_txns_asking(g->txns, &q->txn, false);
 	arena_free(q->arena);
@@ -351,7 +354,7 @@ st_settle_for_write(struct st_node *n, const struct cl_propose *m)
 struct look {
 	struct st_serving *on;
 	const struct cl_point *points;
-	uint32_t n_points;
+	uint32_t n_points, point;
 	const struct st_key_range *ranges;
 	/* What is in the way. */
 	struct st_group *group;
@@ -369,6 +372,9 @@ obstructs(void *arg, const struct st_lock_req *req)
 
 	if ((on->as && st_txn_eq(&req->txn, &on->as->txn)) ||
 	    (on->prepared_upto && st_txns_prepared_at(x) > on->prepared_upto))
+		return false;
+	if (l->points &&
+	    st_known_passes(on, l->point, l->points[l->point].key, req->owner))
 		return false;
 	l->part = req->owner;
 	l->obstacle = st_push_judge(on, l->group, x, l->part);
@@ -397,6 +403,7 @@ is_obstructed(struct look *l)
 
 	for (uint32_t i = 0; i < l->n_points; i++) {
 		l->group = on->groups[i];
+		l->point = i;
 		if (l->group->txns && st_locks_prepared_if(&l->group->locks,
 					  l->points[i].key, obstructs, l))
 			return true;
@@ -449,7 +456,8 @@ wait_until_free(struct look *l)
 		pushes = true;
 		/* Wait-die, as for locks: both might look at what the other
 		 * has prepared. */
-		if (on->as && l->part->e.age <= on->as->age) {
+		if (on->as && l->part->e.age <= on->as->age &&
+		    !l->part->locks.committed) {
 			on->why = CL_REFUSE_OLDER;
 			return false;
 		}
@@ -483,9 +491,20 @@ st_settle_points(
     struct st_serving *on, const struct cl_point *points, uint32_t n)
 {
 	struct look l = {.on = on, .points = points, .n_points = n};
+	const struct st_group *hurried = NULL;
 
-	return !st_settle_needed(on) || mutate("read_past_prepared") ||
-	       wait_until_free(&l);
+	if (!st_settle_needed(on) || mutate("read_past_prepared"))
+		return true;
+	if (!wait_until_free(&l))
+		return false;
+	/* The session's commit will need the keys. */
+	for (uint32_t i = 0; on->locks_rows && on->known && i < n; i++) {
+		if (!on->known[i].committed || on->groups[i] == hurried)
+			continue;
+		st_settle_hurry(on->groups[i]);
+		hurried = on->groups[i];
+	}
+	return true;
 }
 
 bool

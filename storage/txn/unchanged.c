@@ -199,6 +199,8 @@ prepared_are_harmless(struct check *c, struct st_group *g)
 	{
 		const struct st_part *p = LIST_ENTRY(at, struct st_part, link);
 
+		if (p->locks.committed && p->locks.committed <= c->reads->since)
+			continue;
 		if (!p->rows || !is_harmless_entry(c, &p->e)) {
 			st_riders_note_contention(g);
 			return false;

@@ -365,6 +365,9 @@ static const struct {
 	enum kv_file file;
 	const char *name, *value;
 } file_tuning[] = {
+    /* A new page has at most 16 kB, and may grow to twice that. */
+    {KV_ROWS, "split_pct", "50"},
+    {KV_ROWS, "leaf_key_max", KEY_MAX},
     {KV_ROWS, "leaf_value_max", ROW_VALUE_MAX},
     /* Below 16 kB, this limit applies before compression. A new page has 6 kB,
      * which mostly compress into one block. */

@@ -14,6 +14,8 @@
 #define ABORT_US     2000000u /* for telling that it is given up */
 #define ABORT_ONE_US 500000u
 #define PIECE_ROWS   4096u /* of one entry */
+/* A node keeps all pages that an entry changes in its cache at once. */
+#define SCATTERED_ROWS 1024u
 /* Attempts that made progress may run past the statement's first deadline. */
 #define LONG_TRIES_MAX 8u
 
@@ -238,11 +240,14 @@ next_row(
 }
 
 static size_t
-take_piece(struct rest *r, struct arena *a, size_t most, struct cl_prepare *m)
+take_piece(const struct gw_staged *t, struct rest *r, struct arena *a,
+    struct cl_prepare *m)
 {
+	size_t most = t->stmt->worker->conf->proposal_bytes;
+	uint32_t rows_max = t->scattered ? SCATTERED_ROWS : PIECE_ROWS;
 	const struct gw_part *p = &r->parts[r->at];
 	uint32_t left = p->n_conds - r->cond + p->n_writes - r->write;
-	uint32_t room = left < PIECE_ROWS ? left : PIECE_ROWS;
+	uint32_t room = left < rows_max ? left : rows_max;
 	const struct cl_cond *c;
 	const struct cl_write *w;
 	size_t bytes = 0;
@@ -346,7 +351,6 @@ struct wave {
 static struct err *
 add_piece(struct gw_staged *t, struct rest *r, struct wave *w)
 {
-	const struct gw_conf *conf = t->stmt->worker->conf;
 	const struct gw_part *part = &r->parts[r->at];
 	struct piece *x = NEW(w->arena, struct piece);
 	struct gw_proposal *p;
@@ -357,7 +361,7 @@ add_piece(struct gw_staged *t, struct rest *r, struct wave *w)
 	    .message = prepare_message_ev,
 	    .stage = true};
 	name_piece(t, part, &x->m);
-	w->bytes += take_piece(r, w->arena, conf->proposal_bytes, &x->m);
+	w->bytes += take_piece(t, r, w->arena, &x->m);
 	w->ps = arena_more(w->arena, w->ps, w->n, &w->cap, sizeof *w->ps);
 	p = &w->ps[w->n++];
 	*p = (struct gw_proposal){.errand = &x->errand};
@@ -728,6 +732,7 @@ prepare_all(struct gw_staged *t, const struct gw_transact *c)
 		    c->slice ? c->slice(c->arg, first, &slice, &more) : NULL;
 		if (t->err)
 			return GW_STAGED_FAILED;
+		t->scattered = slice.scattered;
 		if (first) {
 			t->pushable = c->slice &&
 				      gw_has_level(t->stmt, CL_FEATURE_PUSHING);

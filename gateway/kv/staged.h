@@ -44,6 +44,7 @@ struct gw_staged {
 	uint32_t n_groups, cap_groups;
 	uint32_t n_parts;   /* numbers that are used */
 	bool pushable;      /* until it is sealed (storage/txn/push.h) */
+	bool scattered;     /* as of the present slice */
 	cl_stamp span;      /* from the opening to the first deadline */
 	cl_stamp stamp;     /* of the entry of a part of the last wave */
 	cl_stamp newest;    /* of all its parts */

@@ -42,6 +42,7 @@ struct gw_transact {
 	/* It waits for only one row. At a second, which could deadlock, it ends
 	 * as GW_END_FALSE with `waits` above 1. */
 	bool waits_once;
+	bool scattered; /* of a slice: each row may have a page of its own */
 	uint32_t waits;
 	/* What an unknown outcome is called: NULL = a statement's. */
 	const char *unknown_sqlstate;

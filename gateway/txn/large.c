@@ -144,10 +144,11 @@ load_slice(void *arg, bool first, struct gw_transact *out, bool *more)
 	TRY(gw_commit_share(l->stmt, l->slice, l->at, x.end, c));
 	gw_overlay_paged_in(l->overlay,
 	    x.bytes + (x.end - l->at) * sizeof(struct gw_row_change));
-	l->at = x.end;
 	if (x.last_write)
 		add_mark(l, x.last_write);
 	*out = gw_commit_transact(l->stmt, l->slice, c, NULL);
+	out->scattered = gw_keys_are_scattered(c->view, l->at, x.end);
+	l->at = x.end;
 	*more = l->at < gw_overlay_size(c->view);
 	return NULL;
 }

@@ -223,11 +223,8 @@ measure_ev(void *arg, const struct gw_row_change *c)
 	return m->bytes < m->most;
 }
 
-/* Whether the keys of these ranks have arrived in no order. Most later ones
- * will then fall between them, and the nodes would check and write the same
- * pages twice. So the commit sends all of them, in one pass. */
-static bool
-is_scattered(struct gw_overlay_view v, size_t first, size_t end)
+bool
+gw_keys_are_scattered(struct gw_overlay_view v, size_t first, size_t end)
 {
 	size_t stride = (end - first) / SAMPLE_KEYS;
 	unsigned descents = 0;
@@ -316,11 +313,13 @@ gw_stream_feed(struct gw_stmt *s, const struct sql_env *env,
 		       : gw_overlay_rank(c.view, table, STR_NONE);
 	end = gw_overlay_rank(c.view, table + 1, STR_NONE);
 	/* The last row is left for the commit, which then checks the table's
-	 * version once more. Few rows are not worth a look. */
+	 * version once more. Few rows are not worth a look. Later keys would
+	 * fall between scattered ones, so the nodes would write the same pages
+	 * twice. */
 	if (first + 1 >= end ||
 	    (end - first) * gw_change_bytes(gw_overlay_at(c.view, end - 1)) <
 		slice ||
-	    is_scattered(c.view, first, end))
+	    gw_keys_are_scattered(c.view, first, end))
 		return;
 	gw_overlay_walk(c.view, first, end - 1, measure_ev, &m);
 	/* With more than a slice, the commit is sure to be a large one. */

@@ -13,6 +13,8 @@
 
 struct gw_stream;
 
+/* Whether the ranks in [first, end) are many, and were written in no order. */
+bool gw_keys_are_scattered(struct gw_overlay_view v, size_t first, size_t end);
 /* After inserts into that table: hands its newest rows to the stream, if they
  * fill a slice and the previous ones have been sent. It does not yield. */
 void gw_stream_feed(struct gw_stmt *s, const struct sql_env *env,

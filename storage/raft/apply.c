@@ -43,6 +43,8 @@
 #define POSTINGS_RETRIED (1u << 14)
 #define LIGHT_WRITES     64u
 #define LIGHT_BYTES      (32u << 10)
+/* For a part whose rows are not in memory. */
+#define ASSUMED_ROW_BYTES 512u
 /* A transaction whose deadline passed so long ago is stuck. */
 #define STUCK_AFTER CL_STAMP_OF_MS(30000)
 
@@ -567,7 +569,9 @@ add_writes(struct job *j, const struct st_entry *e, const struct st_effect *f)
 		w->n_writes = r->n_writes;
 		j->bytes +=
 		    r->bytes + cl_chunk_deletions(r->writes, r->n_writes);
-		j->n_changes += r->n_writes;
+		j->n_changes += r->record.len
+				    ? (uint32_t)(r->bytes / ASSUMED_ROW_BYTES)
+				    : r->n_writes;
 		add_step(j, w, r->record);
 	}
 	j->n_changes += f->n_ops;

@@ -25,6 +25,8 @@
  * the cache is many times their size. */
 #define LONE_STEP_FACTOR 4u
 #define CACHE_PER_STEP   128u
+/* The pages that a step changes must fit the cache together. */
+#define CACHE_PER_SMALL_STEP 64u
 
 static const struct st_decision *
 decision_of(const struct st_group *g, const struct st_txn *txn)
@@ -202,12 +204,13 @@ step_bytes(const struct st_group *g, const struct st_tx *x, bool commit)
 {
 	const struct st_conf *conf = &g->node->conf;
 	size_t lone = (size_t)conf->resolve_bytes * LONE_STEP_FACTOR;
+	size_t fits = conf->cache_bytes / CACHE_PER_SMALL_STEP;
 
 	if (!commit)
 		return (size_t)conf->resolve_bytes * ABORT_STEP_FACTOR;
 	if (x->newest == g->last && conf->cache_bytes / CACHE_PER_STEP >= lone)
 		return lone;
-	return conf->resolve_bytes;
+	return fits < conf->resolve_bytes ? fits : conf->resolve_bytes;
 }
 
 /* The next entry for it, or none when each part has one. One entry is one go of

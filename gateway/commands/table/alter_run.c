@@ -2,6 +2,7 @@
  * rewrite. */
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/table/alter.h"
+#include "gateway/commands/table/ddl_alter.h"
 #include "gateway/routine/event.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending.h"
@@ -40,6 +41,27 @@ gw_alter_atomic(struct gw_alter_run *x)
 				       : gw_pending_begin(&x->p->stmt, x->a);
 }
 
+/* The rewrite's transaction still holds the writers, and a failure undoes it.
+ */
+static struct err *
+validate_postponed(struct gw_alter_run *x, const struct gw_rewrite *r)
+{
+	const struct cl_table *t = x->t;
+
+	for (uint32_t i = 0; i < t->n_checks; i++) {
+		struct gw_alter_check check = {
+		    .table = t->id, .check = t->checks[i], .env = &x->p->env};
+		struct gw_alteration step = {&gw_alter_validate_check, &check};
+
+		if (!gw_rewrite_postpones(r, &t->checks[i]))
+			continue;
+		TRY(gw_check_row_constants(x->p, CL_TABLE, t->id));
+		TRY(gw_ddl_alter_table(&x->p->stmt, x->a, t->id, &step, 1));
+		TRY(gw_alter_refresh(x, t->id));
+	}
+	return NULL;
+}
+
 struct err *
 gw_alter_flush(struct gw_alter_run *x)
 {
@@ -54,6 +76,7 @@ gw_alter_flush(struct gw_alter_run *x)
 		x->rewrite_reasons = 0;
 		TRY(gw_rewrite_run(&x->p->stmt, rewrite, &id));
 		TRY(gw_alter_refresh(x, id));
+		TRY(validate_postponed(x, rewrite));
 	}
 	if (rewrite && gw_rewrite_left_stale(rewrite)) {
 		rewrite = gw_rewrite_new(x->a, &x->p->env, x->t);

@@ -36,6 +36,22 @@ replace(struct gw_altering *x, struct str old, const struct cl_check *c)
 }
 
 static struct err *
+violation(struct arena *a, const struct cl_catalog *c, const struct cl_table *t,
+    struct str name)
+{
+	struct err *e = ERR(a, ERRCODE_CHECK_VIOLATION,
+	    "check constraint \"%.*s\" of relation \"%.*s\" is violated by "
+	    "some row",
+	    STR_FMT(name), STR_FMT(t->name));
+	const struct cl_object *schema = cl_find(c, CL_SCHEMA, t->schema);
+
+	e->schema = schema ? arena_cstr(a, schema->u.schema.name) : NULL;
+	e->table = arena_cstr(a, t->name);
+	e->constraint = arena_cstr(a, name);
+	return e;
+}
+
+static struct err *
 validate_rows(struct gw_stmt *s, struct arena *a, void *arg)
 {
 	const struct gw_alter_check *x = arg;
@@ -62,12 +78,8 @@ validate_rows(struct gw_stmt *s, struct arena *a, void *arg)
 	TRY(gw_validate_rows(s, a, &env, &v, &violated));
 	if (!violated)
 		return NULL;
-	return ERR(a, ERRCODE_CHECK_VIOLATION,
-	    "check constraint \"%.*s\" of relation \"%.*s\" is violated by "
-	    "some "
-	    "row",
-	    STR_FMT(x->added.wanted.len ? x->added.wanted : x->check.name),
-	    STR_FMT(v.table->name));
+	return violation(a, now, v.table,
+	    x->added.wanted.len ? x->added.wanted : x->check.name);
 }
 
 /* ---- ADD ---- */

@@ -60,6 +60,9 @@ void gw_rewrite_reindex(struct gw_rewrite *r);
 void gw_rewrite_rebind(struct gw_rewrite *r);
 /* Whether a rewrite that has changed types needs such a one to follow it. */
 bool gw_rewrite_left_stale(const struct gw_rewrite *r);
+/* Whether the caller must validate this check after the run, because it has the
+ * whole row, whose type gets its new fields only with the swap. */
+bool gw_rewrite_postpones(const struct gw_rewrite *r, const struct cl_check *c);
 
 /* Makes the statement's DDL a transaction, and rewrites the table in it.  It
  * rebuilds the indexes, and enforces NOT NULL, domains, checks, unique indexes

@@ -232,8 +232,8 @@ gw_rewrite_keeps_keys(const struct gw_rewrite *r, const struct cl_table *to)
 	return from->n_pkey == to->n_pkey;
 }
 
-static bool
-changes_types(const struct gw_rewrite *r)
+bool
+gw_rewrite_changes_types(const struct gw_rewrite *r)
 {
 	for (uint32_t i = 0; i < r->bound->n_columns; i++)
 		if (r->columns[i].type != r->bound->columns[i].type)
@@ -247,7 +247,7 @@ gw_rewrite_typed(
 {
 	struct cl_table *typed = arena_dup(a, t, sizeof *t);
 
-	if (!changes_types(r))
+	if (!gw_rewrite_changes_types(r))
 		typed->row_type = cl_table_row_type(r->bound);
 	return typed;
 }
@@ -522,7 +522,7 @@ create_index(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
 		      r->reindexes && x->unique);
 
 	/* The row type has its new fields only after the swap. */
-	if (sql_definition_is_invalid(e) && changes_types(r) &&
+	if (sql_definition_is_invalid(e) && gw_rewrite_changes_types(r) &&
 	    !x->nulls_not_distinct && gw_index_has_whole_row(ch->own, x)) {
 		gw_index_suspend(ch->arena, t, x);
 		r->suspends = true;

@@ -66,6 +66,8 @@ struct gw_rewrite_value gw_rewrite_value_of(
 /* Whether each row has the same primary key in the new table. */
 bool gw_rewrite_keeps_keys(
     const struct gw_rewrite *r, const struct cl_table *to);
+/* Whether an existing column gets another type. */
+bool gw_rewrite_changes_types(const struct gw_rewrite *r);
 /* Returns the new table for binding its indexes. Functions of the whole row
  * need the old row type, which fits unless column types change. */
 const struct cl_table *gw_rewrite_typed(

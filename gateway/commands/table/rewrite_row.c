@@ -3,7 +3,10 @@
 #include "expr/index.h"
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/table/rewrite_int.h"
+#include "sql/ast/columns.h"
 #include "sql/bind/check.h"
+#include "sql/bind/compatibility.h"
+#include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
 
 struct gw_converter {
@@ -34,19 +37,32 @@ plan_columns(struct gw_converter *c, struct arena *a)
 	}
 }
 
+/* Old rows may violate a check that is NOT VALID. As in PostgreSQL, one that
+ * reads a changed column only in the whole row is not tested either. */
 static bool
-names_requested(struct arena *a, const struct gw_rewrite *r, struct str text)
+needs_test(const struct gw_rewrite *r, const struct cl_check *c)
 {
-	for (uint32_t i = 0; i < r->table.n_columns; i++)
+	for (uint32_t i = 0; c->validated && i < r->table.n_columns; i++)
 		if (r->values[i].requested &&
-		    sql_text_names(a, text, r->columns[i].name))
+		    sql_text_names(
+			r->arena, c->condition.text, r->columns[i].name))
 			return true;
 	return false;
 }
 
-/* A check that is NOT VALID must still bind, but old rows may violate it. As in
- * PostgreSQL, one that reads a changed column only in the whole row is not
- * tested. */
+/* A program of 0.4.0 may leave a row constant that no longer binds. */
+bool
+gw_rewrite_postpones(const struct gw_rewrite *r, const struct cl_check *c)
+{
+	const struct sql_expr *e;
+
+	return gw_rewrite_changes_types(r) && needs_test(r, c) &&
+	       !sql_written_for(r->arena, r->env, SQL_RELEASE_10) &&
+	       !sql_stored_expr(r->arena, c->condition.text, &e) &&
+	       sql_expr_has_star(r->arena, e);
+}
+
+/* A check that the copy does not test must still bind. */
 static struct err *
 plan_checks(struct gw_converter *c, struct arena *a, const struct cl_table *t)
 {
@@ -64,8 +80,8 @@ plan_checks(struct gw_converter *c, struct arena *a, const struct cl_table *t)
 			e->position = 0;
 			return e;
 		}
-		if (t->checks[i].validated &&
-		    names_requested(a, c->r, t->checks[i].condition.text))
+		if (needs_test(c->r, &t->checks[i]) &&
+		    !gw_rewrite_postpones(c->r, &t->checks[i]))
 			c->def.checks[i] = condition;
 	}
 	return NULL;

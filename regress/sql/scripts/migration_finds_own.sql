@@ -168,3 +168,25 @@ create domain full_extent as extent check (value is not null);
 create table plot (e full_extent);
 insert into plot values ('(1)');
 alter type extent add attribute h int;
+
+-- A check's row constant is read as the new type. PostgreSQL would misread its bytes.
+create table barred (a int, b text);
+alter table barred add constraint allowed check (a = 0 or b is null or barred <> '(1,x)'::barred);
+insert into barred values (2, '5');
+alter table barred alter b type int using 5;
+begin;
+insert into barred values (3, 'x');
+savepoint s;
+alter table barred alter a type bigint using a - 2;
+rollback to s;
+alter table barred alter a type bigint, add primary key (a);
+commit;
+select *, pg_typeof(a), pg_typeof(b) from barred order by a;
+create temp table barred_temp (a int);
+alter table barred_temp add constraint allowed check (a = 0 or barred_temp <> '(1)'::barred_temp);
+insert into barred_temp values (2);
+alter table barred_temp alter a type bigint using 1;
+select a, pg_typeof(a) from barred_temp;
+alter table barred_temp alter a type bigint;
+alter table barred alter a type int using a - 2;
+select a, pg_typeof(a) from barred order by a;

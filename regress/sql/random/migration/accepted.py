@@ -65,6 +65,9 @@ RULES = [
          "Rows may take each other's keys (indexes.md). The result on PostgreSQL"
          " depends on the order of its rows.",
          MOVES_KEYS, "23505|23P01", "ok"),
+    Rule("uniqueness at the end of a statement", "As above, in the called procedure.",
+         "call", "23505", "ok",
+         after=rf"procedure (?P<p>\S+)\(\) .*{MOVES_KEYS}(?s:.*)\ncall (?P=p)\(\)\Z"),
     Rule("uniqueness row by row",
          "With a trigger, the result depends on the order of rows here too.",
          MOVES_KEYS, "ok", "23505|23P01", after="create trigger .* update"),

@@ -111,6 +111,11 @@ LACKS_CHECK = """select exists (select from pg_inherits
     join pg_constraint p on conrelid = inhparent and contype = 'c' and not connoinherit
     where not exists (select from pg_constraint
                       where conrelid = inhrelid and conname = p.conname))"""
+LACKS_FOREIGN_KEY = """select exists (select from pg_inherits
+    join pg_partitioned_table on partrelid = inhparent
+    join pg_constraint p on conrelid = inhparent and confrelid = to_regclass('%s')
+    where not exists (select from pg_constraint
+                      where conrelid = inhrelid and conparentid = p.oid))"""
 SURPLUS_COLUMN = """select exists (select from pg_inherits
     join pg_partitioned_table on partrelid = inhparent
     join pg_attribute c on attrelid = inhrelid and attgenerated <> ''
@@ -151,11 +156,14 @@ def with_cause(session: Session, sql: str, got: Answer) -> Answer:
 
 
 def is_corrupted(session, sql, steps, first_oid):
-    """Four bugs: after a field gets another type, PostgreSQL reads the old bytes of
+    """Five bugs: after a field gets another type, PostgreSQL reads the old bytes of
     stored row constants as that type. And they show the default of a new column, but
     only until the table is rewritten, as by VACUUM FULL. SET EXPRESSION on a child
     drops the inherited checks on that column. CASCADE takes a generated column from a
-    parent, but not from a partition that has another expression."""
+    parent, but not from a partition that has another expression. DETACH drops the
+    foreign keys to the detached table that another table's partitions inherit."""
+    if detached := re.search(r" detach partition (\S+)", sql):
+        return session.value(LACKS_FOREIGN_KEY % detached[1]) == "t"
     if (sql.endswith(" cascade") and any(" set expression " in s.sql for s in steps)
             and session.value(SURPLUS_COLUMN) == "t"):
         return True

@@ -190,3 +190,11 @@ select a, pg_typeof(a) from barred_temp;
 alter table barred_temp alter a type bigint;
 alter table barred alter a type int using a - 2;
 select a, pg_typeof(a) from barred order by a;
+
+-- A view's column may have conflicting collations, until something needs one.
+create table bilingual (a text collate "C", b text collate "POSIX");
+insert into bilingual values ('x', 'x');
+create view either as select a from bilingual union all select b from bilingual;
+select a from either order by a collate "C";
+select a from either order by a;
+select a from either where a < 'y';

@@ -262,6 +262,8 @@ RULES = [
          "", ".*: only for dead rows$", "ok"),
     Rule("owner without privileges", "A foreign key needs none (foreign-keys.md).",
          "", "42501 .*: in a foreign key's query$", "ok"),
+    Rule("view column with two collations", "Only its use fails (text.md).",
+         "create (or replace )?view .* union all ", "42P22 .* for view column", "ok"),
     Rule("collation of a former type", "The index loses it (indexes.md).",
          "alter table .* type ", "42804 collations are not supported", "ok"),
     Rule("unique key in another collation",

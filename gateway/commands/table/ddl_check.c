@@ -1,5 +1,6 @@
 /* The sub-commands of ALTER TABLE for CHECK constraints.  Like a foreign key, a
  * new check binds all writers before the stored rows are validated. */
+#include "cluster/hierarchy.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
@@ -84,6 +85,29 @@ validate_rows(struct gw_stmt *s, struct arena *a, void *arg)
 
 /* ---- ADD ---- */
 
+/* The descendants inherit the name, so none may have it for another check. */
+static struct str
+choose_name(const struct gw_altering *x, const struct gw_alter_check *add)
+{
+	struct arena *a = x->ch->own;
+	uint32_t n_tables, n = 0, cap = 0;
+	const struct cl_table **all =
+	    cl_descendants(a, x->ch->catalog, x->table, &n_tables);
+	struct cl_check *taken = NULL;
+
+	for (uint32_t i = 0; i < (add->check.no_inherit ? 1 : n_tables); i++)
+		for (uint32_t k = 0; k < all[i]->n_checks; k++) {
+			const struct cl_check *c = &all[i]->checks[k];
+
+			if (i && str_eq(c->condition.text,
+				     add->check.condition.text))
+				continue;
+			taken = arena_more(a, taken, n, &cap, sizeof *taken);
+			taken[n++] = *c;
+		}
+	return gw_checks_name(a, taken, n, x->table->name, add->column);
+}
+
 static struct err *
 begin_add(struct gw_altering *x, void *arg)
 {
@@ -94,8 +118,7 @@ begin_add(struct gw_altering *x, void *arg)
 
 	TRY(gw_check_same_names(x->ch, t));
 	if (!name.len)
-		name = gw_checks_name(
-		    x->ch->own, t->checks, t->n_checks, t->name, add->column);
+		name = choose_name(x, add);
 	TRY(gw_constraint_name_free(x->ch, t, name));
 	gw_name_note(x, &add->added, name);
 	add->check.name = add->added.begun;

@@ -472,3 +472,9 @@ create table mentions (a text default '(1)'::sleeve::text check (a <> '(2)'::sle
 alter type sleeve add attribute m mentions;
 insert into mentions default values returning *;
 alter table mentions add s sleeve[];
+
+-- The name that is chosen for a check is free in the table's descendants too.
+create table elder (a int);
+create table younger (constraint elder_a_check check (a > 0)) inherits (elder);
+alter table elder add check (a < 9), add check (a <> 5);
+select conrelid::regclass::text, conname from pg_constraint where conname ~ '^elder_' order by 1, 2;

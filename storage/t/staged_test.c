@@ -316,6 +316,8 @@ large(struct rig *r)
 
 	nr_node(&nr);
 	t = nr_table(&nr, "t");
+	/* A smaller cache would make the steps smaller. */
+	nr.node->conf.cache_bytes = 64u << 20;
 	memset(v, 'x', LARGE_BYTES);
 	x = open_at(t, 1);
 	for (uint32_t i = 0; i < LARGE_ROWS; i++)

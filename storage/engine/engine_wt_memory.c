@@ -239,7 +239,7 @@ st_wt_protect_allocations(void)
 {
 	uint64_t share = memory_mapping_limit() / LIMIT_SHARE;
 
-	if (!WITH_ASAN && !WITH_TSAN)
+	if (!(WITH_ASAN || WITH_TSAN))
 		memory_heap_set_aside(
 		    share && share < RESERVE_MAX ? share : RESERVE_MAX);
 	(void)dl_iterate_phdr(visit_library, NULL);

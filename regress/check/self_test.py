@@ -75,4 +75,19 @@ def no_server_outlives_its_test():
     check(not os.path.exists(f"/proc/{int(done.stdout)}"))
 
 
+@claim
+def a_test_of_low_priority_gets_its_limit_in_processor_time():
+    spin = ("import signal, time\n"
+            "signal.signal(15, lambda *_: exit(3 + (time.process_time() < 0.9)))\n"
+            "while True: pass")
+    one = ["taskset", "-c", str(min(os.sched_getaffinity(0)))]
+    runs = [subprocess.Popen(
+        [*one, sys.executable, HERE / "supervise.py", "1", "1", sys.executable, "-c",
+         code], stdout=subprocess.PIPE, text=True)
+        for code in (spin, spin, "import signal; signal.pause()")]
+    for test, status in zip(runs, (3, 3, 256 - 15)):
+        equal((test.communicate()[0], test.returncode),
+              ("FAIL not done after 1 s\n", status))
+
+
 main()

@@ -1,8 +1,12 @@
 """Runs a command, and then ends every process that it has left behind. As their
 reaper, this process also gets the processor time of servers that have detached.
 
+A command with a low priority can wait for a processor for as long as other tests run.
+So it may exceed SECONDS while it is runnable and has used less processor time.
+
 Usage: supervise.py SECONDS NICENESS COMMAND..."""
 import ctypes
+import glob
 import os
 import signal
 import sys
@@ -10,17 +14,34 @@ from pathlib import Path
 
 PR_SET_CHILD_SUBREAPER = 36
 GRACE_SECONDS = 30
+# The fields of a stat file after the command's name.
+STATE, PARENT, GROUP, TIMES = 0, 1, 2, slice(11, 15)
 
 
-def children() -> list[int]:
-    found = []
-    for path in Path("/proc").glob("[0-9]*/stat"):
+def stats(pattern: str, field: int, value: int) -> dict[int, list[str]]:
+    """The stat files below /proc that have that value, by process or thread id."""
+    found = {}
+    for name in glob.glob(f"/proc/{pattern}/stat"):
         try:
-            if int(path.read_text().rsplit(")", 1)[1].split()[1]) == os.getpid():
-                found.append(int(path.parent.name))
+            fields = Path(name).read_text().rsplit(")", 1)[1].split()
+            if int(fields[field]) == value:
+                found[int(Path(name).parent.name)] = fields
         except (OSError, IndexError):
             pass
     return found
+
+
+def children() -> list[int]:
+    return list(stats("[0-9]*", PARENT, os.getpid()))
+
+
+def starved(group: int, seconds: int) -> bool:
+    ticks = sum(int(time) for fields in stats("[0-9]*", GROUP, group).values()
+                for time in fields[TIMES])
+    # One pass can miss a process that is just starting or waking.
+    return ticks < seconds * os.sysconf("SC_CLK_TCK") and any(
+        fields[STATE] in "RD" for _ in range(10)
+        for fields in stats("[0-9]*/task/*", GROUP, group).values())
 
 
 def main(seconds: str, niceness: str, *command: str) -> int:
@@ -32,6 +53,9 @@ def main(seconds: str, niceness: str, *command: str) -> int:
 
     def stop(number: int, _: object) -> None:
         if number == signal.SIGALRM:
+            if int(niceness) and starved(test, int(seconds)):
+                signal.alarm(int(seconds) // 10 + 1)
+                return
             print(f"FAIL not done after {seconds} s", flush=True)
         os.killpg(test, signal.SIGTERM)
         signal.signal(signal.SIGALRM, lambda *_: os.killpg(test, signal.SIGKILL))

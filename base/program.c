@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -91,6 +92,17 @@ program_restart(void)
 	if (readlink("/proc/self/exe", path, sizeof path - 1) > 0)
 		execv(path, argv);
 	execv("/proc/self/exe", argv);
+}
+
+void
+program_allow_files(uint32_t n)
+{
+	struct rlimit files;
+
+	if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur >= n)
+		return;
+	files.rlim_cur = files.rlim_max < n ? files.rlim_max : n;
+	(void)setrlimit(RLIMIT_NOFILE, &files);
 }
 
 void

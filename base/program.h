@@ -30,6 +30,8 @@ struct program {
 /* Exit status: `status` after a stop, 1 when it could not start, 2 for wrong
  * settings. */
 noreturn void program_main(struct program *p, int argc, char **argv);
+/* Raises the limit on open files to n, or as far as the hard limit allows. */
+void program_allow_files(uint32_t n);
 /* To standard error. */
 void program_error(const struct program *p, const struct err *e);
 

@@ -132,8 +132,9 @@ const struct conf_item st_conf_items[] = {
     {"storage.requests_max", CONF_INT, "1024", 1, 65536, "N",
 	"Maximum number of concurrent requests on one connection from a "
 	"gateway or node. Further requests wait."},
-    {"storage.connections_max", CONF_INT, "4096", 1, 65536, "N",
-	"Maximum number of connections from gateways and other nodes."},
+    {"storage.connections_max", CONF_INT, "1024", 1, 65536, "N",
+	"Maximum number of connections from gateways and other nodes. Threads "
+	"of gateways beyond the eighth may have three times as many besides."},
     {"storage.leader_lease", CONF_DURATION, "600ms", 0, 60000000, "TIME",
 	"How long a shard's leader may answer reads on its own after it "
 	"last heard from a quorum. Failover takes at least this long. 0: a "
@@ -207,7 +208,7 @@ st_conf_defaults(struct st_conf *c)
 	    .contention_us = 2000000,
 	    .held_entries = 8192,
 	    .requests_max = 1024,
-	    .connections_max = 4096,
+	    .connections_max = 1024,
 	    .drain_us = 10000000u,
 	    .leader_lease_us = 600000u,
 	    .beat_us = 100000u,

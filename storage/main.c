@@ -19,6 +19,10 @@
 #include "storage/settings.h"
 #include "storage/status.h"
 
+/* The usual soft limit of 1,024 is below what storage.connections_max admits.
+ */
+#define OPEN_FILES 65536
+
 struct storage {
 	struct program program;
 	struct st_node *node;
@@ -92,6 +96,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	struct http_conf http;
 	struct st_conf sc;
 
+	program_allow_files(OPEN_FILES);
 	TRY(st_verify_option(a, c));
 	st_settings_load(c, conf_text(c, "dir"));
 	st_conf_read(c, &sc);

@@ -56,7 +56,7 @@ gw_peers_via(const struct gw_peers *ps, struct str addr)
 }
 
 struct gw_peers *
-gw_peers_new(struct world *w, const struct gw_peer_conf *conf)
+gw_peers_new(struct world *w, const struct gw_peer_conf *conf, uint32_t thread)
 {
 	struct arena *a = arena_new(w->arena, "peers");
 	struct gw_peers *ps = NEW(a, struct gw_peers);
@@ -72,6 +72,7 @@ gw_peers_new(struct world *w, const struct gw_peer_conf *conf)
 	ps->by_addr = map_new(a);
 	list_init(&ps->observers);
 	ps->id = (uint32_t)world_random_below(w, UINT32_MAX) + 1;
+	ps->thread = thread;
 	ps->router = (struct cl_router){.world = w,
 	    .arena = a,
 	    .key = ps->conf.key,

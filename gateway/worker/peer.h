@@ -43,7 +43,8 @@ struct gw_peer;
 struct gw_peers;
 
 /* The peers of one worker, in the world's arena. */
-struct gw_peers *gw_peers_new(struct world *w, const struct gw_peer_conf *conf);
+struct gw_peers *gw_peers_new(
+    struct world *w, const struct gw_peer_conf *conf, uint32_t thread);
 /* Closes all links; requests end, peers stay. */
 void gw_peers_close(struct gw_peers *ps);
 /* The peer at an address, made if new; it connects when first used. `member`

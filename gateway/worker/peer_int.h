@@ -94,6 +94,7 @@ struct gw_peers {
 	struct gw_clock clock; /* of the middle one of the peers */
 	struct timer ask;      /* those who say nothing */
 	uint32_t id;           /* of this gateway worker, random */
+	uint32_t thread;       /* its number in the gateway, from 1 */
 	uint8_t cluster[16];
 	bool cluster_known; /* see gw_peer_conf.pin */
 	uint64_t catalog;

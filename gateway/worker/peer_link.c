@@ -326,7 +326,7 @@ link_greet(struct gw_link *l)
 	struct gw_peers *all = l->peer->all;
 	struct cl_hello h = {.role = CL_PEER_GATEWAY,
 	    .id = all->id,
-	    .incarnation = 1,
+	    .incarnation = all->thread,
 	    .format_min = CL_FORMAT,
 	    .format_max = CL_FORMAT,
 	    .level = CL_FEATURE_LEVEL};

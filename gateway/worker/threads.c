@@ -12,8 +12,7 @@
 
 /* Up to this number, only the processors count. */
 #define UNCONDITIONAL_MAX 8u
-/* A worker takes two of each node's storage.connections_max, whose default has
- * room for about 60 gateways of this size. */
+/* Nodes admit as many gateways of this size as of that one. */
 #define AUTOMATIC_MAX 32u
 /* A worker has its own catalog, statistics and connections to nodes. Their
  * sizes are unknown at the start, so these amounts leave most to the sessions

@@ -85,7 +85,7 @@ gw_worker_new(
 	list_init(&k->handshakes);
 	k->auth = conf->auth ? conf->auth : gw_auth_new(w->arena);
 	secret_make(k);
-	k->peers = gw_peers_new(w, &conf->peer);
+	k->peers = gw_peers_new(w, &conf->peer, index + 1);
 	k->leaders = gw_leaders_new(w->arena);
 	gw_leaders_measure(k->leaders, k->peers);
 	k->catalog = gw_catalog_start(k, conf->seeds);

@@ -15,6 +15,10 @@
 #define HELLO_MAX_US 10000000u /* from accept to the end of the handshake */
 /* Unsent answers above which no more requests are read. */
 #define BACKLOG_MAX (16u << 20)
+/* Installations have sized storage.connections_max for gateways with this many
+ * threads. Further threads, up to 32 by default, get their own allowance. */
+#define COUNTED_THREADS 8u
+#define EXTRA_FACTOR    3u
 
 enum conn_state { CONN_GREETED, CONN_WELCOMED, CONN_OPEN, CONN_CLOSED };
 
@@ -36,7 +40,9 @@ struct st_conn {
 	uint32_t level;       /* the feature level of the caller's build */
 	uint32_t incarnation; /* of a member */
 	uint8_t life[ST_LIFE];
-	bool introduces; /* introduction.h */
+	bool of_extra_thread; /* beyond COUNTED_THREADS */
+	bool uncounted;       /* is among n_uncounted_conns */
+	bool introduces;      /* introduction.h */
 	uint8_t caller_nonce[CL_NONCE];
 	uint8_t own_nonce[CL_NONCE];
 	uint32_t n_requests;
@@ -94,6 +100,7 @@ end(struct st_conn *c)
 	timer_clear(n->world, &c->timer);
 	c->net = NULL;
 	n->n_conns--;
+	n->n_uncounted_conns -= c->uncounted;
 	metric_set(M_NODE_CONNECTIONS, n->n_conns);
 	free_if_over(c);
 }
@@ -285,6 +292,8 @@ on_hello(struct st_conn *c, struct arena *a, const struct cl_frame *f)
 	c->role = h->role;
 	c->id = h->id;
 	c->level = h->level;
+	c->of_extra_thread =
+	    h->role == CL_PEER_GATEWAY && h->incarnation > COUNTED_THREADS;
 	TRY(check_gateway_level(c, a));
 	if (c->role == CL_PEER_MEMBER) {
 		c->introduces = st_introduces(n, h->id, h->level);
@@ -351,6 +360,10 @@ on_prove(struct st_conn *c, struct arena *a, const struct cl_frame *f)
 		st_life_met(n, c->id, c->incarnation, life);
 	}
 	open_conn(c);
+	c->uncounted =
+	    c->of_extra_thread &&
+	    n->n_uncounted_conns < EXTRA_FACTOR * n->conf.connections_max;
+	n->n_uncounted_conns += c->uncounted;
 	st_send(n, c->net, a, f->request, CL_FLAG_REPLY, CL_MSG_READY, &ready);
 	return NULL;
 }
@@ -588,7 +601,7 @@ accept_conn(struct st_node *n, struct net_conn *net)
 	n->n_conns++;
 	metric_set(M_NODE_CONNECTIONS, n->n_conns);
 	net_adopt(n->world, net, &events, c);
-	if (n->n_conns > n->conf.connections_max) {
+	if (n->n_conns - n->n_uncounted_conns > n->conf.connections_max) {
 		give_up(c, "too many connections");
 		return NULL;
 	}

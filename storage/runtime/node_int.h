@@ -157,7 +157,7 @@ struct st_node {
 
 	struct list listeners;
 	struct list conns;
-	uint32_t n_conns;
+	uint32_t n_conns, n_uncounted_conns;
 	size_t n_requests;  /* fibers that serve one */
 	size_t n_fibers;    /* background ones */
 	struct cond idle;   /* one of the two fell to 0 */

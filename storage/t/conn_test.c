@@ -100,18 +100,25 @@ hello_of(struct caller *c)
 }
 
 static void
-handshake(struct caller *c)
+handshake_as(struct caller *c, uint32_t thread)
 {
 	struct cl_hello h = hello_of(c);
 	uint8_t proof[32];
 	struct cl_prove p = {str_of(proof, 32)};
 
+	h.incarnation = thread;
 	call_in(c);
 	send_msg(c, CL_MSG_HELLO, &h);
 	CHECK(c->kind == CL_MSG_WELCOME);
 	cl_proof(nr.conf.key, 'c', c->nonce, c->node_nonce, proof);
 	send_msg(c, CL_MSG_PROVE, &p);
 	CHECK(c->kind == CL_MSG_READY);
+}
+
+static void
+handshake(struct caller *c)
+{
+	handshake_as(c, 1);
 }
 
 static void
@@ -198,5 +205,43 @@ who_misbehaves_loses_only_its_connection(void)
 	nr_stop(&nr);
 }
 
-CU_MAIN("conn", {"who_misbehaves_loses_only_its_connection",
-		    who_misbehaves_loses_only_its_connection})
+static void
+fill_the_limit(struct rig *r)
+{
+	struct caller callers[33], *last = &callers[32];
+	struct cl_hello h = hello_of(last);
+
+	nr_node(&nr);
+	MUST(nr.node->n_conns == 0);
+	nr.node->conf.connections_max = 8;
+	/* The second round has only threads beyond the eighth. */
+	for (uint32_t highest = 32; highest <= 64; highest += 32) {
+		for (uint32_t i = 0; i < 32; i++)
+			handshake_as(&callers[i], highest - i);
+		call_in(last);
+		send_msg(last, CL_MSG_HELLO, &h);
+		CHECK(last->closed);
+		for (uint32_t i = 0; i < 32; i++) {
+			MUST(!callers[i].closed);
+			net_close(r->world, callers[i].net);
+		}
+		while (nr.node->n_conns)
+			rig_sleep(r, 1000);
+		CHECK(nr.node->n_uncounted_conns == 0);
+	}
+	nr_node_stop(&nr);
+}
+
+static void
+a_limit_for_eight_threads_admits_32(void)
+{
+	nr_start(&nr, RIG_WT, SLOTS);
+	rig_run(&nr.r, fill_the_limit);
+	nr_stop(&nr);
+}
+
+CU_MAIN("conn",
+    {"a_limit_for_eight_threads_admits_32",
+	a_limit_for_eight_threads_admits_32},
+    {"who_misbehaves_loses_only_its_connection",
+	who_misbehaves_loses_only_its_connection})

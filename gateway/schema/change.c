@@ -20,7 +20,7 @@
 #define PAUSES  4 /* before tries that follow a lost race */
 
 /* What one try has come to. */
-enum result { DONE, LOST_RACE, DECIDE_AGAIN };
+enum result { DONE, LOST_RACE, DECIDE_AGAIN, NOT_PROPOSABLE };
 
 static void
 apply_temp(struct gw_change *ch)
@@ -96,8 +96,10 @@ carry_out(struct gw_change *ch, struct gw_change_locks *own, bool losing,
 	if (!ch->apart)
 		cl_ddl_in_turn(ch->ddl);
 	e = cl_ddl_propose(ch->ddl, &m);
-	if (e)
+	if (e) {
+		*result = NOT_PROPOSABLE;
 		return err_copy(ch->arena, e);
+	}
 	if (only_temp) {
 		apply_temp(ch);
 		return NULL;
@@ -243,6 +245,12 @@ run(struct gw_stmt *s, struct arena *a, struct gw_change_locks *own,
 		was_valid |= result == DONE && !e;
 		if (result == DONE && !e && !ch.nothing)
 			e = carry_out(&ch, own, tries > PAUSES, &result);
+		/* The feature level, for one, may have risen since. */
+		if (result == NOT_PROPOSABLE && !confirmed) {
+			confirmed = true;
+			if (is_behind(s, version))
+				e = NULL;
+		}
 		if (result == DONE && !e && !ch.nothing)
 			gw_journal_change(&ch, ch.base);
 		arena_free(ch.own);

@@ -317,8 +317,9 @@ def lower_and_raise_the_level():
         cluster.query("create table at_level_1_%s (id int primary key)" % old)
         equal(error("alter table at_level_1_%s set (replication = 1)" % old),
               "55000")
+    # The other gateway may not have heard of the raise yet.
     cluster.query("alter cluster set feature level 2")
-    cluster.query("alter cluster set (auto_join = off)")
+    cluster.query("alter cluster set (auto_join = off)", gateway=1)
     e = cluster.refusal("alter cluster set feature level 1")
     check(e.pgcode == "55000" and "auto_join" in e.diag.message_primary, e)
     cluster.query("alter cluster set (auto_join = on)")

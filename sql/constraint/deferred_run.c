@@ -115,7 +115,12 @@ any_child(struct group *g, const struct sql_foreign *k, const struct str *keys,
 		    .n_keys = sql_children_most(&keys[at], n - at),
 		    .fresh = true};
 
-		TRY(sql_children_orphaned(k, g->src, g->arena, &req, found));
+		if (k->matching && !k->matching->by_value)
+			TRY(sql_children_matching(
+			    k, g->src, g->arena, req.keys, &req, found));
+		else
+			TRY(sql_children_orphaned(
+			    k, g->src, g->arena, &req, found));
 		at += req.n_keys;
 	}
 	return NULL;

@@ -178,8 +178,14 @@ sql_foreign_open(struct arena *a, const struct ex_env *ex,
 		    "foreign key \"%.*s\" does not match the current "
 		    "definitions of its tables",
 		    STR_FMT(f->name));
-	if (f->by_columns)
+	if (f->by_columns && sql_foreign_is_collated(k)) {
+		struct sql_foreign *matching;
+
 		sql_foreign_choose_loose(a, c, k);
+		k->matching = matching = sql_foreign_matching(a, c, k);
+		if (matching)
+			choose_order(a, c, matching);
+	}
 	choose_order(a, c, k);
 	if (k->parent->partitioning.strategy) {
 		k->routes = NEW(a, struct sql_foreign_routes);
@@ -256,15 +262,15 @@ by_start(const void *x, const void *y)
 /* False: no child can refer to any of the keys. */
 static struct err *
 make_ranges(struct arena *a, struct sql_children *c,
-    const struct sql_children_req *req, bool *any)
+    const struct sql_foreign *by, const struct sql_children_req *req, bool *any)
 {
 	struct cl_key_range *r = NEW_N(a, struct cl_key_range, req->n_keys);
 	struct val vals[CL_KEY_COLUMNS_MAX];
 	uint32_t n = 0, kept = 0;
 
 	for (uint32_t i = 0; i < req->n_keys; i++) {
-		TRY(sql_foreign_class_values(a, c->k, req->keys[i], vals));
-		n += make_range(a, c->k, vals, &r[n]);
+		TRY(sql_foreign_class_values(a, by, req->keys[i], vals));
+		n += make_range(a, by, vals, &r[n]);
 	}
 	*any = n > 0;
 	if (!n)
@@ -319,18 +325,22 @@ sql_children_open(const struct sql_foreign *k, struct sql_source *src,
     struct sql_children **out)
 {
 	struct sql_children *c = NEW(a, struct sql_children);
+	/* An index by the child's own collation finds a superset. */
+	const struct sql_foreign *by =
+	    !k->order && k->matching && !k->matching->by_value ? k->matching
+							       : k;
 	bool any = true;
 
 	*out = c;
 	c->k = k;
 	c->src = src;
 	c->what = (struct sql_scan_req){.table = k->child,
-	    .index = k->index,
+	    .index = by->index,
 	    .fresh = req->fresh,
 	    .rewrites = req->whole,
 	    .anywhere = true};
-	if (k->order)
-		TRY(make_ranges(a, c, req, &any));
+	if (by->order)
+		TRY(make_ranges(a, c, by, req, &any));
 	/* Each partition has a foreign key of its own, and the parent no rows.
 	 */
 	if (!any || k->child->partitioning.strategy)

@@ -30,6 +30,10 @@ struct sql_foreign {
 	const struct str *equality;
 	/* The same, if the index can miss an equal parent (foreign_loose.h). */
 	const struct str *loose;
+	/* The form in which actions and restrictions search for children, if
+	 * they compare otherwise (foreign_loose.h). It finds no parents. */
+	const struct sql_foreign *matching;
+	bool by_value; /* such a form whose keys hold no equality keys */
 };
 
 static inline bool
@@ -72,6 +76,9 @@ struct err *sql_foreign_of_parent(struct arena *a, const struct sql_foreign *k,
  * is k->at or k->ref_at. */
 struct err *sql_foreign_spelling(struct arena *a, const struct sql_foreign *k,
     const struct val *row, const uint32_t *at, struct buf *out);
+/* The key of a parent's values, which are by pair. */
+struct err *sql_foreign_of_values(struct arena *a, const struct sql_foreign *k,
+    const struct val *vals, struct str *out);
 /* Back to values, by pair, of the parent's types. */
 struct err *sql_foreign_values(struct arena *a, const struct sql_foreign *k,
     struct str key, struct val *vals);

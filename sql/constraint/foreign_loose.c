@@ -1,6 +1,7 @@
 #include "sql/constraint/foreign_loose.h"
 
 #include "base/map.h"
+#include "expr/text/collation.h"
 #include "expr/text/equality.h"
 #include "sql/constraint/foreign_locale.h"
 
@@ -89,25 +90,55 @@ sql_foreign_find_equal(const struct sql_foreign *k, struct sql_source *src,
 }
 
 /* Children come first, because only the search for other keys needs a scan. */
-struct err *
-sql_children_orphaned(const struct sql_foreign *k, struct sql_source *src,
-    struct arena *a, const struct sql_children_req *req, bool *found)
+static struct err *
+any_unreplaced(const struct sql_foreign *k, const struct sql_foreign *by,
+    struct sql_source *src, struct arena *a, const struct str *parents,
+    const struct sql_children_req *req, bool *found)
 {
 	struct sql_children_req rest = *req;
 	struct str *keys;
 	bool *replaced;
 
-	TRY(sql_children_any(k, src, a, req, found));
-	if (!*found || !k->loose)
+	TRY(sql_children_any(by, src, a, req, found));
+	if (!*found || !by->loose)
 		return NULL;
 	replaced = NEW_N(a, bool, req->n_keys);
 	TRY(sql_foreign_parents(
-	    k, src, a, req->keys, req->n_keys, true, replaced));
+	    k, src, a, parents, req->n_keys, true, replaced));
 	rest.keys = keys = NEW_N(a, struct str, req->n_keys);
 	rest.n_keys = 0;
 	for (uint32_t i = 0; i < req->n_keys; i++)
 		if (!replaced[i])
 			keys[rest.n_keys++] = req->keys[i];
 	*found = false;
-	return rest.n_keys ? sql_children_any(k, src, a, &rest, found) : NULL;
+	return rest.n_keys ? sql_children_any(by, src, a, &rest, found) : NULL;
+}
+
+struct err *
+sql_children_orphaned(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, const struct sql_children_req *req, bool *found)
+{
+	return any_unreplaced(k, k, src, a, req->keys, req, found);
+}
+
+/* ---- matching children ---- */
+
+bool
+sql_foreign_is_collated(const struct sql_foreign *k)
+{
+	for (uint32_t i = 0; i < k->f->n_columns; i++)
+		if (!ex_collation_is_deterministic(
+			k->child->columns[k->at[i]].collation) ||
+		    !ex_collation_is_deterministic(
+			k->parent->columns[k->ref_at[i]].collation))
+			return true;
+	return sql_foreign_has_locale(k);
+}
+
+struct err *
+sql_children_matching(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, const struct str *keys,
+    const struct sql_children_req *sought, bool *found)
+{
+	return any_unreplaced(k, k->matching, src, a, keys, sought, found);
 }

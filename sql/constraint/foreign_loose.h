@@ -1,13 +1,24 @@
 /* Foreign keys whose parent has a nondeterministic collation, under an index
  * that compares bytes. Keys that are equal by the collation form a *class*. A
  * child needs any key of its class, and is a child of each one, as in
- * PostgreSQL. */
+ * PostgreSQL.
+ *
+ * When a key goes, PostgreSQL 17 searches for children by the parent column's
+ * collation if that is nondeterministic, and otherwise by the child column's.
+ * These *matching* children can include orphans and the children of other
+ * keys. Actions and restrictions apply to them. COMMIT only prevents new
+ * orphans, and so does not. */
 #ifndef SQL_CONSTRAINT_FOREIGN_LOOSE_H
 #define SQL_CONSTRAINT_FOREIGN_LOOSE_H
 
 #include "sql/constraint/foreign.h"
 
-/* Sets k->loose. It is in partition/referenced.c. */
+/* Whether a column or the index has a nondeterministic collation. */
+bool sql_foreign_is_collated(const struct sql_foreign *k);
+/* Returns k->matching without its choice of an index, or NULL. */
+struct sql_foreign *sql_foreign_matching(
+    struct arena *a, const struct cl_catalog *c, const struct sql_foreign *k);
+/* Sets k->loose. Both are in partition/referenced.c. */
 void sql_foreign_choose_loose(
     struct arena *a, const struct cl_catalog *c, struct sql_foreign *k);
 
@@ -28,5 +39,10 @@ struct err *sql_foreign_find_equal(const struct sql_foreign *k,
 struct err *sql_children_orphaned(const struct sql_foreign *k,
     struct sql_source *src, struct arena *a, const struct sql_children_req *req,
     bool *found);
+/* Whether a key that no parent has any more has a matching child. `sought` has
+ * the same keys in the form of k->matching. */
+struct err *sql_children_matching(const struct sql_foreign *k,
+    struct sql_source *src, struct arena *a, const struct str *keys,
+    const struct sql_children_req *sought, bool *found);
 
 #endif

@@ -130,7 +130,7 @@ parent_type(const struct sql_foreign *k, uint32_t pair)
 	return k->parent->open ? 0 : k->parent->columns[k->ref_at[pair]].type;
 }
 
-/* `at`: where a row has the columns, by pair. */
+/* `at`: where a row has the columns, by pair; NULL if it has only those. */
 static struct err *
 key_of(struct arena *a, const struct sql_foreign *k, const struct val *row,
     const uint32_t *at, struct str *out)
@@ -142,7 +142,7 @@ key_of(struct arena *a, const struct sql_foreign *k, const struct val *row,
 	for (uint32_t i = 0; i < k->key->n_pkey; i++) {
 		uint32_t p = k->pair[i];
 
-		vals[i] = row[at[p]];
+		vals[i] = row[at ? at[p] : p];
 		if (vals[i].null ||
 		    !carry(k, a, k->parent, k->ref_at[p], &vals[i]))
 			return NULL;
@@ -168,6 +168,13 @@ sql_foreign_of_parent(struct arena *a, const struct sql_foreign *k,
     const struct val *row, struct str *out)
 {
 	return key_of(a, k, row, k->ref_at, out);
+}
+
+struct err *
+sql_foreign_of_values(struct arena *a, const struct sql_foreign *k,
+    const struct val *vals, struct str *out)
+{
+	return key_of(a, k, vals, NULL, out);
 }
 
 struct err *

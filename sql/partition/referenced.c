@@ -3,8 +3,10 @@
 #include "base/map.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "expr/extension/extension.h"
 #include "expr/index_libraries.h"
 #include "expr/table.h"
+#include "expr/text/collation.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/text_object.h"
 #include "sql/constraint/foreign_locale.h"
@@ -30,8 +32,11 @@ sql_foreign_choose_equality(
 		    a, c, k->parent->columns[k->ref_at[i]].collation);
 		differs |= indexed.len && !str_eq(indexed, own[i]);
 	}
-	if (differs &&
-	    !sql_written_for(a, &(struct sql_env){.ex = k->ex}, SQL_RELEASE_10))
+	if (!differs)
+		return;
+	if (sql_written_for(a, &(struct sql_env){.ex = k->ex}, SQL_RELEASE_10))
+		k->matching = NULL;
+	else
 		k->equality = own;
 }
 
@@ -54,6 +59,33 @@ sql_foreign_choose_loose(
 	}
 	if (looser && !sql_foreign_is_open(k))
 		k->loose = own;
+}
+
+struct sql_foreign *
+sql_foreign_matching(
+    struct arena *a, const struct cl_catalog *c, const struct sql_foreign *k)
+{
+	struct str *locales = NEW_N(a, struct str, k->f->n_columns);
+	struct sql_foreign form = *k;
+	bool differs = false;
+
+	form.loose = locales;
+	for (uint32_t i = 0; i < k->f->n_columns; i++) {
+		const struct cl_column *above =
+		    &k->parent->columns[k->ref_at[i]];
+		struct str indexed = sql_foreign_locale(k, i);
+
+		locales[i] = sql_equality_locale(a, c, above->collation);
+		if (!locales[i].len && ex_type_is_collatable(above->type) &&
+		    !ex_is_citext(above->type))
+			locales[i] = sql_equality_locale(
+			    a, c, k->child->columns[k->at[i]].collation);
+		differs |= !str_eq(locales[i], sql_children_locale(k, i));
+		form.by_value |= indexed.len && !str_eq(indexed, locales[i]);
+	}
+	return differs && !sql_foreign_is_open(k)
+		   ? arena_dup(a, &form, sizeof form)
+		   : NULL;
 }
 
 struct err *

@@ -373,6 +373,19 @@ key_finds(const struct cl_foreign *f, const struct cl_table *t)
 	return sql_foreign_fits(f->columns, f->n_columns, t->pkey, t->n_pkey);
 }
 
+/* Whether the index compares a column's bytes, but actions its collation. */
+static bool
+is_too_strict(const struct making *x, const struct cl_index *i)
+{
+	for (uint32_t k = 0; x->f->by_columns && k < x->f->n_columns; k++)
+		if (!i->columns[k].locale.len &&
+		    !ex_collation_is_deterministic(
+			cl_table_column_id(x->t, i->columns[k].column)
+			    ->collation))
+			return true;
+	return false;
+}
+
 static bool
 is_found(const struct making *x)
 {
@@ -382,7 +395,7 @@ is_found(const struct making *x)
 	if (key_finds(x->f, x->t))
 		return true;
 	while ((i = cl_index_each(x->ch->catalog, x->t->id, &at)))
-		if (finds(x->f, i) && stays(x, i))
+		if (finds(x->f, i) && stays(x, i) && !is_too_strict(x, i))
 			return true;
 	return false;
 }
@@ -395,8 +408,9 @@ collate_loosely(const struct making *x, struct cl_index_column *columns)
 	const struct cl_catalog *c = x->ch->catalog;
 	bool differs = false;
 
-	for (uint32_t k = 0;
-	     x->f->by_columns && !x->t->open && k < x->f->n_columns; k++) {
+	if (!x->f->by_columns || x->t->open || !has_collate(x))
+		return false;
+	for (uint32_t k = 0; k < x->f->n_columns; k++) {
 		const struct cl_column *own =
 		    cl_table_column_id(x->t, x->columns[k]);
 		const struct cl_column *above =
@@ -499,6 +513,17 @@ check_tables(struct making *x)
 	return NULL;
 }
 
+/* Such columns may get other collations later. */
+static bool
+has_strings(const struct making *x)
+{
+	for (uint32_t k = 0; k < x->f->n_columns; k++)
+		if (ex_type_is_collatable(
+			cl_table_column_id(x->parent, x->refs[k])->type))
+			return true;
+	return false;
+}
+
 /* From its new version on, writers of the parent know of the foreign key. */
 static struct err *
 tell_parent(struct making *x)
@@ -567,7 +592,7 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 	TRY(check_privilege(&x));
 	TRY(check_generated(&x));
 	TRY(check_types(&x));
-	out->by_columns = !def->by_index && has_collate(&x) &&
+	out->by_columns = !def->by_index && has_strings(&x) &&
 			  gw_has_level(ch->stmt, CL_FEATURE_LOOSE_FOREIGN_KEYS);
 	make_index(&x);
 	TRY(tell_parent(&x));

@@ -223,6 +223,20 @@ page_begin(struct page *p)
 	p->n = p->n_parents = p->cap_parents = 0;
 }
 
+static const struct sql_foreign *
+searched_as(const struct sql_foreign *k)
+{
+	return k->matching ? k->matching : k;
+}
+
+static struct err *
+class_of_child(struct arena *a, const struct sql_foreign *k,
+    const struct val *child, struct str *out)
+{
+	TRY(sql_foreign_of_child(a, searched_as(k), child, out));
+	return sql_foreign_class(a, searched_as(k), out);
+}
+
 /* Which of the keys the child refers to; NULL: none. */
 static struct err *
 gone_of(const struct page *p, const struct sql_gone *g, const struct val *child,
@@ -233,22 +247,21 @@ gone_of(const struct page *p, const struct sql_gone *g, const struct val *child,
 	*out = g;
 	if (!p->moves)
 		return NULL;
-	TRY(sql_foreign_of_child(p->arena, g->tie->k, child, &key));
-	TRY(sql_foreign_class(p->arena, g->tie->k, &key));
+	TRY(class_of_child(p->arena, g->tie->k, child, &key));
 	*out = map_get(p->moves, key);
 	return NULL;
 }
 
 /* Of the keys of one class, the first takes the children. */
 static struct err *
-list_moves(
-    struct page *p, struct arena *a, const struct sql_gone *g, uint32_t n)
+list_moves(struct page *p, struct arena *a, const struct sql_gone *g,
+    const struct str *keys, uint32_t n)
 {
 	p->moves = map_new(a);
 	while (n--) {
-		struct str key = g[n].key;
+		struct str key = keys[n];
 
-		TRY(sql_foreign_class(a, g->tie->k, &key));
+		TRY(sql_foreign_class(a, searched_as(g->tie->k), &key));
 		map_put(p->moves, key, (void *)(uintptr_t)&g[n]);
 	}
 	return NULL;
@@ -264,11 +277,11 @@ lock_child(struct sql_exec *x, struct arena *a, const struct sql_foreign *k,
 	    .lock.strength = SQL_ROW_NO_KEY_UPDATE};
 	struct str was, is;
 
-	TRY(sql_foreign_of_child(a, k, e->old, &was));
+	TRY(class_of_child(a, k, e->old, &was));
 	TRY(sql_recheck_edits(x, k->child, a, &e, 1, &how));
 	if (!e->old)
 		return NULL;
-	TRY(sql_foreign_of_child(a, k, e->old, &is));
+	TRY(class_of_child(a, k, e->old, &is));
 	if (!str_eq(was, is))
 		e->old = NULL;
 	return NULL;
@@ -382,10 +395,8 @@ act_on_all(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
     struct sql_triggers *ts, bool *again)
 {
 	struct arena *a = arena_new(x->arena, "children");
-	struct sql_children_req req = {.keys = sql_gone_keys(a, g, n),
-	    .n_keys = n,
-	    .whole = true,
-	    .fresh = true};
+	struct sql_children_req req = {
+	    .n_keys = n, .whole = true, .fresh = true};
 	struct page page = {.arena = arena_new(a, "page"),
 	    .max = sql_fires_stepwise(ts) ? 1 : SQL_WRITE_BATCH,
 	    .triggers = ts};
@@ -394,9 +405,12 @@ act_on_all(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
 	bool more = true;
 
 	*again = false;
-	e = g->next && n > 1 ? list_moves(&page, a, g, n) : NULL;
+	e = sql_gone_sought(a, g, n, &req.keys);
+	if (!e && g->next && n > 1)
+		e = list_moves(&page, a, g, req.keys, n);
 	if (!e)
-		e = sql_children_open(g->tie->k, x->src, a, &req, &c);
+		e = sql_children_open(
+		    searched_as(g->tie->k), x->src, a, &req, &c);
 	while (!e && more) {
 		page_begin(&page);
 		e = page_fill(x, &page, g, c, &more);
@@ -419,7 +433,8 @@ gather(struct sql_exec *x, struct page *p, const struct sql_gone *g,
     const struct sql_children_req *req)
 {
 	struct sql_children *c = NULL;
-	struct err *e = sql_children_open(g->tie->k, x->src, p->arena, req, &c);
+	struct err *e = sql_children_open(
+	    searched_as(g->tie->k), x->src, p->arena, req, &c);
 	bool more = true;
 
 	while (!e && more) {
@@ -441,10 +456,12 @@ act_at_once(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
 {
 	struct arena *a = arena_new(x->work, "children");
 	struct page page = {.arena = a, .triggers = ts};
-	struct str *keys = sql_gone_keys(a, g, n);
+	const struct str *keys;
 	struct sql_children_req req = {.whole = true, .fresh = true};
-	struct err *e = list_moves(&page, a, g, n);
+	struct err *e = sql_gone_sought(a, g, n, &keys);
 
+	if (!e)
+		e = list_moves(&page, a, g, keys, n);
 	for (uint32_t at = 0; at < n && !e; at += req.n_keys) {
 		req.keys = &keys[at];
 		req.n_keys = sql_children_most(req.keys, n - at);
@@ -635,6 +652,9 @@ tie_ahead(struct sql_exec *x, struct sql_tie *t, struct sql_edit *const *es,
 	const struct sql_ties *below;
 	struct err *e = NULL;
 
+	/* The parents' keys could find children that do not match. */
+	if (searched_as(t->k)->by_value)
+		return NULL;
 	TRY(sql_ties_of(x, t->k->child, &below));
 	if (below && !sql_ties_up_only(below))
 		page.max = AHEAD_PARENTS;

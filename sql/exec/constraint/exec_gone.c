@@ -79,6 +79,19 @@ sql_gone_keys(struct arena *a, const struct sql_gone *g, uint32_t n)
 	return keys;
 }
 
+struct err *
+sql_gone_sought(struct arena *a, const struct sql_gone *g, uint32_t n,
+    const struct str **out)
+{
+	const struct sql_foreign *by = g->tie->k->matching;
+	struct str *keys = sql_gone_keys(a, g, n);
+
+	*out = keys;
+	for (uint32_t i = 0; by && by->by_value && i < n; i++)
+		TRY(sql_foreign_of_values(a, by, g[i].was, &keys[i]));
+	return NULL;
+}
+
 /* ---- a step gets its rounds ---- */
 
 /* A row of the step. */

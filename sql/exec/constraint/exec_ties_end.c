@@ -123,6 +123,34 @@ still_gone(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
 	return NULL;
 }
 
+static enum cl_action
+action_of(const struct sql_gone *g)
+{
+	return g->next ? g->tie->k->f->on_update : g->tie->k->f->on_delete;
+}
+
+/* A child that has followed its parent to another spelling still matches the
+ * old key, so a cascade is not checked in this way. */
+static struct err *
+find_matching(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
+    uint32_t n, bool at_once, bool *left)
+{
+	const struct sql_foreign *k = g->tie->k;
+	struct sql_gone *checked = NEW_N(a, struct sql_gone, n);
+	struct sql_children_req req = {.fresh = true};
+
+	for (uint32_t i = 0; i < n; i++)
+		if (action_of(&g[i]) != CL_CASCADE &&
+		    action_of(&g[i]) != CL_SET_NULL)
+			checked[req.n_keys++] = g[i];
+	if (!req.n_keys)
+		return NULL;
+	TRY(sql_gone_sought(a, checked, req.n_keys, &req.keys));
+	return at_once ? sql_children_any(k->matching, x->src, a, &req, left)
+		       : sql_children_matching(k, x->src, a,
+			     sql_gone_keys(a, checked, req.n_keys), &req, left);
+}
+
 /* Has one of the keys, which are of one foreign key, children? */
 static struct err *
 find_left(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
@@ -141,6 +169,8 @@ find_left(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
 		    k, x->src, a, &req, left);
 	if (!e && !*left && k->equality && req.n_keys < n)
 		e = sql_children_unequal(k, x->src, a, &all, left);
+	if (!e && !*left && k->matching)
+		e = find_matching(x, a, g, n, at_once, left);
 	if (e)
 		e = err_copy(x->arena, e);
 	arena_free(a);
@@ -231,18 +261,20 @@ action_ev(void *arg)
 static struct err *
 follow(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 {
-	const struct cl_foreign *k = g->tie->k->f;
-	enum cl_action what = g->next ? k->on_update : k->on_delete;
-	bool triggered = sql_has_triggers(x, g->tie->k->child);
+	const struct sql_foreign *k = g->tie->k;
+	enum cl_action what = action_of(g);
+	bool may_miss = sql_has_triggers(x, k->child) ||
+			(k->matching && k->matching->by_value);
 	bool left;
 
 	if (what == CL_NO_ACTION && g->tie->waits)
 		return defer_keys(x, g, n);
 	TRY(check_new_children(x, g, n));
 	/* A default may be the very key that goes, and a trigger may skip or
-	 * undo an action. */
+	 * undo an action. COMMIT would also refuse an orphan that is equal only
+	 * by the index. */
 	for (uint32_t i = 0; i < n; i++)
-		if (what == CL_NO_ACTION || what == CL_SET_DEFAULT || triggered)
+		if (what == CL_NO_ACTION || what == CL_SET_DEFAULT || may_miss)
 			note_left(x, &g[i]);
 	switch (what) {
 	case CL_NO_ACTION:

@@ -139,6 +139,9 @@ void sql_gone_place(struct sql_exec *x, const struct cl_table *t,
 struct err *sql_gone_take(struct sql_exec *x, struct sql_alike *out);
 struct str *sql_gone_keys(
     struct arena *a, const struct sql_gone *g, uint32_t n);
+/* The same keys in the form of sql_foreign.matching, if there is one. */
+struct err *sql_gone_sought(struct arena *a, const struct sql_gone *g,
+    uint32_t n, const struct str **out);
 
 /* ---- trigger/queue.c ---- */
 /* Puts the AFTER events of a step's rows in the order of the list, and updates

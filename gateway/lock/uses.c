@@ -70,7 +70,9 @@ struct gw_uses {
 	 * may pass; or 0. */
 	uint64_t stopped_at, admitted_at;
 	uint32_t kept_out_by; /* the owner of that gate if it lasts, or 0 */
-	bool passes_lasting;  /* for the rest of the statement */
+	/* Renewals of that gate in a row whose owner waits for the session. */
+	unsigned cycles_seen;
+	bool passes_lasting; /* for the rest of the statement */
 	const struct cl_lock_info *wait;
 	uint64_t waits_since_us;
 };
@@ -501,6 +503,8 @@ stops(const struct gate *g, struct gw_uses *u, uint32_t oid, unsigned to)
 
 	if (!wanted || g->letter.pid == pid_of(u))
 		return false;
+	if (g->lasting && wanted & to & GW_TO_WRITE_VIEW)
+		return true;
 	if (g->lasting)
 		return wanted & to && !u->passes_lasting &&
 		       (to == GW_TO_INSERT_UNLOCKED || is_newcomer(u, oid));
@@ -627,14 +631,14 @@ passes_at(const struct gw_stmt *s)
 
 static struct err *
 wait_at_gate(struct gw_stmt *s, struct arena *a, const struct gate *g,
-    uint64_t timeout_at_us)
+    bool passes, uint64_t timeout_at_us)
 {
 	struct gw_worker *w = s->worker;
 	uint64_t now = world_mono_us(w->world), until = now + RECHECK_US;
 
 	gw_stmt_progress(s);
 	TRY(gw_stmt_check(s, a));
-	if (now >= timeout_at_us && !g->lasting)
+	if (now >= timeout_at_us && !passes)
 		return gw_lock_timeout_error(a);
 	until = until < timeout_at_us ? until : timeout_at_us;
 	until = until < s->end_us ? until : s->end_us;
@@ -652,25 +656,30 @@ gw_gates_await(struct gw_uses *u, struct gw_stmt *s, struct arena *a,
 	struct gw_lock_wait logged = {.kind = "relation", .table = oid};
 	uint64_t timeout_at_us = gw_lock_timeout_at(s), pass_us = passes_at(s);
 	uint8_t owner[4];
-	const struct cl_lock_info wait = {
-	    .mode = to & GW_TO_WRITE ? CL_ROW_EXCLUSIVE : CL_ACCESS_SHARE,
-	    .id = oid,
-	    .blockers = str_of(owner, sizeof owner)};
+	uint8_t mode = to & GW_TO_WRITE ? CL_ROW_EXCLUSIVE : CL_ACCESS_SHARE;
+	struct cl_lock_info wait = {
+	    .id = oid, .blockers = str_of(owner, sizeof owner)};
 	const struct gate *g;
 	struct err *e = NULL;
 
 	gw_lock_wait_begin(&logged, s);
 	gw_uses_show_wait(u, &wait);
 	while (!e && (g = gate_before(u, oid, to))) {
+		bool passes = g->lasting && !(to & GW_TO_WRITE_VIEW);
+
 		for (unsigned i = 0; i < sizeof owner; i++)
 			owner[i] = (uint8_t)(g->letter.pid >> (24 - 8 * i));
+		wait.mode = g->lasting && !passes ? GW_VIEW_WAIT_MODE : mode;
 		u->stopped_at = g->letter.gate;
 		u->kept_out_by = g->lasting ? g->letter.pid : 0;
-		e = wait_at_gate(s, a, g, g->lasting ? pass_us : timeout_at_us);
+		e = wait_at_gate(
+		    s, a, g, passes, passes ? pass_us : timeout_at_us);
+		if (!e && !passes && u->cycles_seen > 1)
+			e = gw_deadlock_error(a);
 		if (world_mono_us(u->worker->world) >= pass_us)
 			u->passes_lasting = u->timed_out = true;
 	}
-	u->stopped_at = u->kept_out_by = 0;
+	u->stopped_at = u->kept_out_by = u->cycles_seen = 0;
 	gw_uses_show_wait(u, NULL);
 	gw_lock_wait_end(&logged, !e);
 	return e;
@@ -695,6 +704,10 @@ admit(struct gw_uses *u, const struct cl_users_get *m, bool awaited)
 {
 	bool listed = u->stopped_at && lists_pid(m->admitted, pid_of(u));
 
+	/* An owner that polls for users resolves its cycles itself. */
+	if (u->kept_out_by && u->kept_out_by == m->pid)
+		u->cycles_seen =
+		    listed && u->stopped_at == m->gate ? u->cycles_seen + 1 : 0;
 	if (u->kept_out_by && u->kept_out_by == m->pid && (listed || awaited))
 		u->passes_lasting = true;
 	else if (listed && u->stopped_at == m->gate)

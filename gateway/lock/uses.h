@@ -61,9 +61,16 @@ enum gw_intent {
 	GW_TO_READ_THEN_WRITE = 8,
 	GW_TO_READ_LAZILY = 16, /* by a cursor that cannot read ahead */
 	GW_TO_INSERT_UNLOCKED = 32,
-	GW_TO_LOAD = 64,      /* with GW_TO_WRITE */
-	GW_TO_LOCK_ROWS = 128 /* with GW_TO_WRITE, if it does no more */
+	GW_TO_LOAD = 64,       /* with GW_TO_WRITE */
+	GW_TO_LOCK_ROWS = 128, /* with GW_TO_WRITE, if it does no more */
+	/* With GW_TO_WRITE. No node knows of a view's change, so such a
+	   statement never passes a lasting gate. */
+	GW_TO_WRITE_VIEW = 256
 };
+
+/* That wait has a mode of its own in lists of locks, by which the waits-for
+ * graph tells it from the waits that a gate's owner can end. */
+#define GW_VIEW_WAIT_MODE CL_ROW_SHARE_MODE
 
 /* Those of one session. */
 struct gw_uses;
@@ -135,7 +142,8 @@ bool gw_gates_keep(const struct gw_uses *u, uint32_t oid, unsigned to);
 /* Returns whether an INSERT without a key has to look for a table lock. */
 bool gw_gates_show_lock(const struct gw_stmt *s, const struct cl_table *t);
 /* Waits until gw_gates_stop is false. Fails with 55P03 or 57014, but passes a
- * lasting gate instead of timing out there. */
+ * lasting gate instead of timing out there. GW_TO_WRITE_VIEW does time out, and
+ * gets 40P01 if the gate's owner waits for it. */
 struct err *gw_gates_await(struct gw_uses *u, struct gw_stmt *s,
     struct arena *a, uint32_t oid, unsigned to);
 

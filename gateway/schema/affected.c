@@ -187,6 +187,17 @@ keeps_names(const struct cl_object *from, const struct cl_object *to)
 	return old_schema == new_schema && str_eq(was, is);
 }
 
+/* Whether a write through the view could go to other rows after the change. The
+ * same text can name other tables at another time. */
+static bool
+redirects_writes(const struct cl_object *was, const struct cl_object *is)
+{
+	return !is || !keeps_names(was, is) ||
+	       !str_eq(
+		   was->u.view.definition.text, is->u.view.definition.text) ||
+	       was->u.view.definition.now_us != is->u.view.definition.now_us;
+}
+
 void
 gw_affected_readers(struct gw_user_wait *w, const struct cl_catalog *from,
     const struct cl_catalog *to, uint32_t id)
@@ -212,6 +223,8 @@ gw_affected_readers(struct gw_user_wait *w, const struct cl_catalog *from,
 		add_readers(w, from, &was->u.table, GW_IN_SNAPSHOT);
 	if (!is || !keeps_names(was, is))
 		gw_users_add(w, cl_object_oid(was), GW_ALL_USERS);
+	else if (was->kind == CL_VIEW && redirects_writes(was, is))
+		gw_users_add(w, cl_object_oid(was), GW_WRITERS);
 }
 
 void
@@ -233,7 +246,10 @@ gw_affected_newcomers(struct gw_user_wait *w, const struct cl_catalog *from,
 	const struct cl_object *was =
 				   cl_find(from, CL_TABLE, x ? x->table : id),
 			       *is;
+	const struct cl_object *view = cl_find(from, CL_VIEW, id);
 
+	if (view && redirects_writes(view, cl_find(to, CL_VIEW, id)))
+		gw_users_add(w, cl_object_oid(view), GW_TO_WRITE_VIEW);
 	if (!was || was->unnamed || was->u.table.query ||
 	    (x && cl_catalog_index(to, id)))
 		return;

@@ -1,6 +1,7 @@
 #include "gateway/schema/wait_graph.h"
 
 #include "cluster/locks.h"
+#include "gateway/lock/uses.h"
 #include "gateway/system/skaidb/lock_list.h"
 
 #define ASK_US 500000u
@@ -55,6 +56,8 @@ gw_wait_graph_fetch(struct gw_worker *w, struct arena *a)
 	for (uint32_t i = 0; i < all.n; i++)
 		if (i < at_nodes || all.items[i].mode == CL_SCHEMA_CHANGE)
 			add_wait(g, &all.items[i], i >= at_nodes);
+		else if (all.items[i].mode == GW_VIEW_WAIT_MODE)
+			add_wait(g, &all.items[i], false);
 	return g;
 }
 

@@ -10,7 +10,8 @@
 struct gw_wait_graph;
 
 /* Asks the nodes and the workers. The graph lives in `a`. It may lack edges,
- * and its edges are not of one moment. It omits the waits at gates. */
+ * and its edges are not of one moment. It omits the waits at gates, except
+ * those with GW_VIEW_WAIT_MODE. */
 struct gw_wait_graph *gw_wait_graph_fetch(struct gw_worker *w, struct arena *a);
 
 enum gw_wait_search {

@@ -233,6 +233,14 @@ await_gate(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
 	return e;
 }
 
+static bool
+awaits_views(const struct gw_session *s)
+{
+	uint32_t level = gw_settings_derived(s->settings)->compat_level;
+
+	return !level || level >= CL_FEATURE_TABLE_USERS;
+}
+
 /* Returns at a moment when no gate stops any of the needs. */
 static struct err *
 pass_gates(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
@@ -240,12 +248,13 @@ pass_gates(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
 {
 	for (const struct sql_need *n = needs;
 	     n && gw_gates_any(s->relations);) {
+		unsigned to = intent_of(n, of_statement);
 		uint32_t oid = oid_of_need(c, n);
 
-		if (gw_gates_stop(
-			s->relations, oid, intent_of(n, of_statement))) {
-			TRY(await_gate(
-			    s, a, c, oid, intent_of(n, of_statement)));
+		if (n->kind == CL_VIEW && need_writes(n) && awaits_views(s))
+			to |= GW_TO_WRITE_VIEW;
+		if (gw_gates_stop(s->relations, oid, to)) {
+			TRY(await_gate(s, a, c, oid, to));
 			n = needs;
 		} else {
 			n = n->next;

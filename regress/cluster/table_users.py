@@ -789,6 +789,33 @@ def a_rival_cannot_take_the_last_of_several_equal_parents():
 
 
 @claim
+def a_write_through_a_view_waits_for_its_replacement() -> None:
+    """A write that passed would be missing from the copy."""
+    for change, first in (
+            ("drop view seen; create", "select"),
+            ("drop view seen; create", "begin; table seen"),
+            ("alter view seen rename to former; create", "begin"),
+            ("create or replace", "begin; table seen")):
+        owner, writer = fresh(), Session()
+        owner.cur.execute(f"begin; {change} view seen as select n id from log;"
+                          "insert into log select id from other")
+        equal(writer.run("set local lock_timeout = 10; delete from seen"), "55P03")
+        writer.cur.execute(first)
+        done = writer.blocked("insert into seen values (2)", owner)
+        equal((owner.run("commit"), done.result(), writer.run("commit")), (None,) * 3)
+        equal(owner.run("table seen order by id"), [(1,), (2,)])
+    writer.cur.execute("begin; delete from seen")
+    done = owner.blocked("begin; create or replace view seen as select 1 id", writer)
+    equal((writer.run("commit"), done.result()), (None, None))
+    equal(writer.run("set local skaidb.compatibility_level = 10; delete from seen"),
+          None)
+    done = writer.blocked("begin; update other set v = 1; delete from seen", owner)
+    equal((owner.run("update other set v = 2"), done.result()), (None, "40P01"))
+    done = writer.blocked("rollback; delete from seen", owner)
+    equal((owner.run("rollback"), done.result()), (None, None))
+
+
+@claim
 def overlapping_transactions_do_not_starve_a_change():
     owner, over = fresh(), threading.Event()
 

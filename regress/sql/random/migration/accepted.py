@@ -105,6 +105,11 @@ RULES = [
          " (privileges.md).",
          "select .* where ", NO_ROWS, "42501 permission denied for table",
          after=r"create view (?s:.*) owner to "),
+    Rule("view that is not needed", "As above, where it scans no partition.",
+         r"(update|delete) .* where .*\(select ", NO_ROWS,
+         "42501 permission denied for table",
+         after=r"partition by(?s:.*)create view (?P<v>\S+) (?s:.*)"
+         r"\(select .*from (?P=v)\b.*\Z"),
     Rule("predicate that fails", "Such an index takes the row (indexes.md).",
          WRITE + "|alter table|refresh", r"2202E|22003 \w+ out of range", "ok",
          after="index on .* using (brin|gist|spgist) .* where "),
@@ -265,8 +270,11 @@ RULES = [
          "", ".*: only for dead rows$", "ok"),
     Rule("owner without privileges", "A foreign key needs none (foreign-keys.md).",
          "", "42501 .*: in a foreign key's query$", "ok"),
-    Rule("view column with two collations", "Only its use fails (text.md).",
-         "create (or replace )?view .* union all ", "42P22 .* for view column", "ok"),
+    Rule("column with two collations", "It gets the first, with a warning (text.md).",
+         "create ", "42P22 (.* for view column|no collation was derived)", "ok"),
+    Rule("schema of a multirange", "It has moved with its range type (user-types.md).",
+         r"create type \S+ as range", '42710 type "[^"]*multirange"', "ok",
+         after=r"create type (\S+) as range(?s:.*)\nalter type \1 set schema"),
     Rule("collation of a former type", "The index loses it (indexes.md).",
          "alter table .* type ", "42804 collations are not supported", "ok"),
     Rule("unique key in another collation",
@@ -387,6 +395,9 @@ RULES = [
 
 # A lone session never waits, and its snapshot is never too old.
 SESSION_RULES = [
+    Rule("statement that starts again",
+         "PostgreSQL has given the same answer after the wait (concurrent.py).",
+         "", "", "", "later arrival"),
     Rule("REINDEX in an old snapshot", "The rows have changed since (isolation.md).",
          "reindex", "ok|25001", "40001 could not serialize access due to concurrent",
          after="^begin isolation level repeatable read"),
@@ -435,6 +446,12 @@ SESSION_RULES = [
          PARENT_CHANGE, "", "waits for a holder of [^:]*Exclusive[^:]* hierarchy"),
     Rule("children of a changed parent", "As above.", WRITE, "",
          "waits for a schema change[^:]* hierarchy.*; " + PARENT_CHANGE),
+    Rule("sibling of a written partition",
+         "The parent's change has locked it. In PostgreSQL too, unless the writer has"
+         " had to lock the parent to load its partition's bounds.",
+         "lock ", "ok",
+         r"waits for a holder of AccessExclusiveLock in a hierarchy: .*alter table ",
+         after=r"partition of(?s:.*)\nbegin(?s:.*)\n(insert|copy|update|merge) "),
     Rule("index on a PL/pgSQL function",
          "Its rewrite waits for snapshots (schema-changes.md).",
          r"commit|create .*index .*\bf\d\(", "",
@@ -484,7 +501,7 @@ def accepted(d):
                      and len({re.sub(x.pattern, "", text) for text in d[2:4]}) == 1),
                     None)
     if d.what not in ("error", "warning", "spelling", "user-defined type",
-                      "chosen name", "copied key"):
+                      "chosen name", "copied key", "later arrival"):
         return None
     script = "\n".join(step.sql for step in d.steps)
     rules = RULES + SESSION_RULES * any(step.session for step in d.steps)

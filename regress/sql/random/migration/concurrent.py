@@ -9,10 +9,15 @@
    last queries must still run, and their blocks then end. They commit if the statement
    has changed something and has not read past them, and else roll back. The answers
    must then be equal.
+4. Outside a block, skaidb restarts a change that has waited for a row. If the answers
+   differ, PostgreSQL undoes the statement and runs it again, as if the network had
+   delayed it. The answers must then be equal, and the script goes on.
 """
 import re
 
-from .kinds import compare, failure, is_query
+from servers import Answer
+
+from .kinds import Difference, compare, failure, is_query
 from .pair import OUTSIDE_BLOCKS, Diverged, Pair, Step
 
 LOCK_TIMEOUT = "set lock_timeout = 1"
@@ -22,6 +27,7 @@ CAUSE = """select case when w.relation = 3 then 'a schema change' else
     'a holder of ' || coalesce(string_agg(distinct h.mode, ', '), 'nothing') end
     from (%s) w left join pg_locks h on h.granted and h.relation = w.relation
     and h.pid = any (pg_blocking_pids({0})) group by w.relation""" % AWAITED
+RESTARTS = re.compile(r"update|delete|merge|with changed|insert .* select ")
 TARGET = re.compile(r"\bt\d+")
 LINKED = """select from pg_constraint, pg_class t
     where contype = 'f' and t.oid in (conrelid, confrelid) and relname = '%s'"""
@@ -113,15 +119,36 @@ class ConcurrentPair(Pair):
             self.waiting, self.early = step, None
             postgres, skaidb = self.both(step.session)
             postgres.must("set lock_timeout = 0")
-            postgres.start(step.sql)
+            self.tentative = postgres.state == "I" and RESTARTS.match(step.sql)
+            if self.tentative:
+                postgres.start(f"begin; {step.sql}; set constraints all immediate")
+            else:
+                postgres.start(step.sql)
             skaidb.start(step.sql)
         return False
 
+    def conclude(self, step: Step, theirs: Answer, ours: Answer) -> Answer:
+        """Ends the block around PostgreSQL's statement, and returns its answer."""
+        postgres = self.postgres.sessions[step.session]
+        theirs = theirs._replace(tags=theirs.tags[1:-1])
+        difference = compare(step.sql, theirs, ours)
+        if self.early or not difference or difference.what != "rows":
+            postgres.must("commit")
+            return theirs
+        postgres.must(f"rollback; {LOCK_TIMEOUT}")
+        later = postgres.run(step.sql)
+        if compare(step.sql, later, ours):
+            return theirs
+        self.note(Difference("later arrival", step.sql, "", ""))
+        return later
+
     def collect(self):
         """The answers of the statement that has waited. An error ends its block."""
-        session, self.waiting = self.waiting.session, None
+        step, session, self.waiting = self.waiting, self.waiting.session, None
         postgres, skaidb = self.both(session)
         theirs, ours = postgres.finish(), self.early or skaidb.finish()
+        if self.tentative:
+            theirs = self.conclude(step, theirs, ours)
         undone = "E" in (postgres.state, skaidb.state)
         if undone:
             self.end_block(session, "rollback")

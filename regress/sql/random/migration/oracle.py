@@ -121,6 +121,12 @@ SURPLUS_COLUMN = """select exists (select from pg_inherits
     join pg_attribute c on attrelid = inhrelid and attgenerated <> ''
     where not exists (select from pg_attribute
                       where attrelid = inhparent and attname = c.attname))"""
+MISCOLLATED_CASCADE = """select exists (select from pg_constraint
+    cross join unnest(conkey, confkey) k (own, ref)
+    join pg_attribute c on (c.attrelid, c.attnum) = (conrelid, own)
+    join pg_attribute p on (p.attrelid, p.attnum) = (confrelid, ref)
+    join pg_collation l on l.oid = p.attcollation
+    where confupdtype = 'c' and not collisdeterministic and c.attcollation <> l.oid)"""
 
 BUILDS_INDEX = re.compile(r"create (?:unique )?index (?:\w+ )?on (\w+) "
                           r"|alter table (\w+) add exclude ")
@@ -156,12 +162,16 @@ def with_cause(session: Session, sql: str, got: Answer) -> Answer:
 
 
 def is_corrupted(session, sql, steps, first_oid):
-    """Five bugs: after a field gets another type, PostgreSQL reads the old bytes of
+    """Six bugs: after a field gets another type, PostgreSQL reads the old bytes of
     stored row constants as that type. And they show the default of a new column, but
     only until the table is rewritten, as by VACUUM FULL. SET EXPRESSION on a child
     drops the inherited checks on that column. CASCADE takes a generated column from a
     parent, but not from a partition that has another expression. DETACH drops the
-    foreign keys to the detached table that another table's partitions inherit."""
+    foreign keys to the detached table that another table's partitions inherit. ON
+    UPDATE CASCADE ignores a parent's nondeterministic collation, and leaves orphans."""
+    if (re.search(" on update cascade|^alter table .* type ", sql)
+            and session.value(MISCOLLATED_CASCADE) == "t"):
+        return True
     if detached := re.search(r" detach partition (\S+)", sql):
         return session.value(LACKS_FOREIGN_KEY % detached[1]) == "t"
     if (sql.endswith(" cascade") and any(" set expression " in s.sql for s in steps)

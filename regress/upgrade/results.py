@@ -19,6 +19,8 @@ SCHEMA = """create extension hstore;
     create cast (mood as json) with function shout;
     create function same(bytes) returns text immutable language plpgsql
         as 'begin return $1; end';
+    create function kept(text) returns text immutable language plpgsql
+        as 'begin return $1; end';
     create function up(name) returns text immutable language sql as 'select upper($1)';
     create function helper(text) returns text stable language plpgsql
         as 'declare d days[] := $1; begin return d; end'"""
@@ -41,6 +43,17 @@ BODIES = ["language plpgsql as $$declare d interval day; begin d := '3';"
     for form in ("language sql as $$select (%s)::text$$", "return (%s)::text",
                  "language plpgsql as $$begin return (%s)::text; end$$")]
 KEYS = DIRECT + [f"f{i}(w, n)" for i in range(len(BODIES))]
+# Predicates of partial indexes, and the rows of LISTS that meet them in PostgreSQL.
+LISTS = """create table lists (k int, w varchar, n varchar, f varchar collate folded,
+        t term default '(3,{3 days})');
+    insert into lists values (1, 'a', 'a', 'x'), (2, 'a', 'A', 'x'),
+        (3, 'a', 'x', 'A'), (4, 'B', 'x', 'x'), (5, 'b', 'x', 'x')"""
+PREDICATES = {"w in (n, f)": [1, 3], "w in ('b', f)": [3, 5],
+              "w in ('b', 'c', n collate folded)": [1, 2, 5],
+              "w not in (n collate folded, f)": [4, 5],
+              """w not in ('b', n collate "C")""": [2, 3, 4],
+              "upper(coalesce(kept(w)::name, 'x')) = 'B'": [4, 5],
+              "t = '(3,{3 days})'::term": [1, 2, 3, 4, 5]}
 PER_TABLE = 6
 TABLES = [f"t{i}" for i in range((len(KEYS) - 1) // PER_TABLE + 1)]
 
@@ -73,9 +86,20 @@ def check_indexes(c: Cluster, values: list[str], first: str = "") -> None:
     link.close()
 
 
+def check_predicates(c: Cluster) -> None:
+    for predicate, rows in PREDICATES.items():
+        query = f"select k from lists where k > 0 and {predicate} order by k"
+        plan = str(c.query(f"set local enable_seqscan = off; explain {query}"))
+        check("lists_k_idx" in plan, (predicate, plan))
+        equal([k for k, in c.query(f"set local enable_seqscan = off; {query}")], rows)
+
+
 def keep_results(c: Cluster, folder: str) -> None:
     """The cluster runs 0.4.0, and has no tables yet."""
     c.query(SCHEMA)
+    c.query(LISTS)
+    for predicate in PREDICATES:
+        c.query(f"create index on lists (k) where {predicate}")
     define_functions(c)
     for t in TABLES:
         c.query(f"create table {t} (k int primary key, w text default 'ä',"
@@ -92,6 +116,7 @@ def keep_results(c: Cluster, folder: str) -> None:
         wait_for(c.works, 60, "the cluster serves")
         check_indexes(c, values)
     c.raise_level()
+    check_predicates(c)
     check_indexes(c, values)
     define_functions(c)
     check_indexes(c, values)

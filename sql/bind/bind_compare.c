@@ -540,20 +540,44 @@ sql_bind_between(struct sql_ectx *c, const struct sql_expr *e,
 
 /* ---- IN ---- */
 
+/* Whether one list of all items means the same as their separate comparisons.
+ * Indexes of earlier releases hold that form. */
+static bool
+has_one_equality(struct sql_bind *b, struct expr *const *args, uint32_t n)
+{
+	struct ex_collation all, own;
+
+	if (sql_common_collation(b, args, n, &all) || all.rival)
+		return false;
+	for (uint32_t i = 1; i < n; i++)
+		if (sql_common_collation(
+			b, (struct expr *[]){args[0], args[i]}, 2, &own) ||
+		    own.rival ||
+		    (own.id != all.id &&
+			!(ex_collation_is_deterministic(own.id) &&
+			    ex_collation_is_deterministic(all.id))))
+			return false;
+	return true;
+}
+
 /* An item's collation must not decide how the other items are compared. */
 static bool
 compare_alike(struct sql_bind *b, struct expr *const *args, uint32_t n)
 {
-	for (uint32_t i = 1; i < n; i++)
-		if ((args[i]->type != args[0]->type &&
-			args[i]->type != EX_UNKNOWN) ||
-		    (args[i]->collation.id != args[0]->collation.id &&
-			(args[i]->collation.is_explicit ||
-			    !ex_collation_is_deterministic(
-				args[i]->collation.id)) &&
-			sql_has_exact_types(b->arena, b->env)))
+	bool lends = false;
+
+	for (uint32_t i = 1; i < n; i++) {
+		struct ex_collation c = args[i]->collation;
+
+		if (args[i]->type != args[0]->type &&
+		    args[i]->type != EX_UNKNOWN)
 			return false;
-	return true;
+		lends |=
+		    c.id != args[0]->collation.id &&
+		    (c.is_explicit || !ex_collation_is_deterministic(c.id));
+	}
+	return !lends || has_one_equality(b, args, n) ||
+	       !sql_has_exact_types(b->arena, b->env);
 }
 
 /* Binds x IN (items...) as one EX_IN, if the items have a common type with x

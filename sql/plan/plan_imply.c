@@ -3,6 +3,7 @@
  * that what it compares is not NULL, or bounds it more narrowly; a column that
  * has one of some constants makes the rest constant; each arm of an OR implies
  * it. */
+#include "expr/text/equality.h"
 #include "expr/user_type.h"
 #include "sql/plan/plan_int.h"
 
@@ -148,6 +149,51 @@ is_true_of(struct sql_exec *x, const struct expr *have, const struct expr *want)
 	return true;
 }
 
+/* ---- lists under a nondeterministic collation ---- */
+
+static bool
+is_listed(const struct expr *item, const struct expr *list)
+{
+	for (uint32_t i = 1; i < list->n_args; i++)
+		if (ex_equal(item, list->args[i]))
+			return true;
+	return false;
+}
+
+/* Strings with equal bytes have equal keys. In an index from before 0.5.0, all
+ * items of an IN list are compared by keys if one is, so it has every row for
+ * which a query's same list is true. */
+static bool
+is_within_keys(
+    struct sql_exec *x, const struct expr *have, const struct expr *want)
+{
+	const char *op =
+	    have->node == EX_CALL ? sql_op_name(have->u.func) : NULL;
+	const struct expr *key = want->node == EX_IN ? want->args[0] : NULL;
+	bool has_keys;
+
+	if (!key || key->node != EX_CALL ||
+	    key->u.func != ex_func(EX_FN_EQUALITY_KEY) ||
+	    key->args[1]->node != EX_CONST || key->args[1]->u.con.null ||
+	    have->n_args > CASES_MAX ||
+	    (have->node != EX_IN && (!op || strcmp(op, "=") != 0)))
+		return false;
+	has_keys = ex_equal(have->args[0], key);
+	for (uint32_t i = 0; i < have->n_args; i++) {
+		struct expr *e = have->args[i];
+
+		if (e->type != EX_TEXT && e->type != EX_VARCHAR &&
+		    e->type != EX_BPCHAR && e->type != EX_NAME)
+			return false;
+		if (!has_keys)
+			e = sql_fold(x, ex_equality_key_of(x->arena, e,
+					    key->args[1]->u.con.u.s));
+		if (i ? !is_listed(e, want) : !ex_equal(e, key))
+			return false;
+	}
+	return true;
+}
+
 static bool
 implies(struct sql_exec *x, const struct expr *have, const struct expr *want,
     unsigned depth)
@@ -155,7 +201,7 @@ implies(struct sql_exec *x, const struct expr *have, const struct expr *want,
 	bool all = have->node == EX_OR && have->n_args <= CASES_MAX;
 
 	if (ex_equal(have, want) || is_narrower(have, want) ||
-	    is_true_of(x, have, want) ||
+	    is_true_of(x, have, want) || is_within_keys(x, have, want) ||
 	    (want->node == EX_IS_NOT_NULL && is_strict_in(have, want->args[0])))
 		return true;
 	if (depth++ == DEPTH_MAX)

@@ -6,6 +6,7 @@
 #include "sql/bind/modify/carried.h"
 #include "sql/bind/simplified_type.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
 #include "sql/exec/modify/modify.h"
@@ -238,6 +239,26 @@ note_collations(struct arena *a, const struct sql_out *outs, uint32_t n,
 		    outs[i].expr->type, outs[i].expr->collation);
 }
 
+/* PostgreSQL refuses such a column, but every release has created it. */
+static void
+warn_of_conflicts(struct sql_bind *b, const struct sql_query *q)
+{
+	for (uint32_t i = 0; b->env->notice && i < q->n_visible; i++) {
+		struct ex_collation c = q->outs[i].expr->collation;
+		struct err *w;
+
+		if (!c.rival)
+			continue;
+		w = ERR(b->arena, ERRCODE_INDETERMINATE_COLLATION,
+		    "column \"%s\" has conflicting collations, and gets \"%s\"",
+		    q->outs[i].name,
+		    sql_collation_label(b->arena, b->env->catalog, c.id));
+		w->severity = ERR_WARNING;
+		b->env->notice(b->env->notice_arg,
+		    err_hint(w, "Choose one with a COLLATE clause."));
+	}
+}
+
 /* Whether the query's columns become those of a new table or view. */
 static bool
 defines_columns(const struct sql_bind *b)
@@ -281,8 +302,10 @@ prepare_query(
 	if (defines_columns(b) && p->plan->query && !p->plan->explain) {
 		describe_plan(b->arena, p);
 		written = p->columns;
-		if (b->env->for_table)
+		if (b->env->for_table) {
 			typmods = sql_table_typmods(b, p->plan->query);
+			warn_of_conflicts(b, p->plan->query);
+		}
 	}
 	TRY(sql_check_xmin_order(b, p->plan));
 	TRY(sql_rewrite_queries(b));

@@ -15,6 +15,7 @@
 #include "expr/text/utf8_ctype.h"
 
 #define KEY_END        '\1' /* between the sort key and the text */
+#define NAME_MARK      64 /* zeros before a key that replaces a name in a record */
 #define QUICK_TEXT     1024 /* bytes whose key takes too little time to poll */
 #define SHORT_SORT_KEY 4096
 #define CHARACTER_MAX  3 /* bytes that stand for one of a sort key */
@@ -225,8 +226,12 @@ json_of_key(const struct ex_ctx *ctx, struct val *v)
 
 /* ---- keys of arrays and records ---- */
 
-static struct err *convert(
-    const struct ex_ctx *ctx, const struct val *collation, struct val *v);
+/* What becomes of a value of type name. In a record, its key is marked by a
+ * length that no name has, so that the record can be read back. */
+enum names { NAMES_AS_TEXT, NAMES_KEPT, NAMES_MARKED };
+
+static struct err *convert(const struct ex_ctx *ctx,
+    const struct val *collation, enum names how, struct val *v);
 
 static uint32_t
 element_or_self(uint32_t type)
@@ -234,10 +239,23 @@ element_or_self(uint32_t type)
 	return ex_type_elem(type) ? ex_type_elem(type) : type;
 }
 
-/* A field of type name has the collation C. */
 static struct err *
-convert_record(
-    const struct ex_ctx *ctx, const struct val *collation, struct val *v)
+convert_name(const struct ex_ctx *ctx, const struct val *collation,
+    enum names how, struct val *v)
+{
+	if (!collation && v->u.s.len > NAME_MARK)
+		v->u.s = ex_order_key_text(v->u.s);
+	if (how == NAMES_KEPT || !collation)
+		return NULL;
+	TRY(make_key(ctx, *collation, v));
+	v->u.s = str_c(arena_printf(
+	    ctx->arena, "%0*d%.*s", NAME_MARK, 0, STR_FMT(v->u.s)));
+	return NULL;
+}
+
+static struct err *
+convert_record(const struct ex_ctx *ctx, const struct val *collation,
+    enum names how, struct val *v)
 {
 	struct ex_shape names = {0};
 	uint32_t n;
@@ -247,9 +265,9 @@ convert_record(
 	for (uint32_t i = 0; i < n; i++) {
 		uint32_t type = element_or_self(fields[i].type);
 
-		if (ex_order_key_suits(type) || type == EX_JSONB ||
+		if (ex_type_is_collatable(type) || type == EX_JSONB ||
 		    ex_type_is_record(type))
-			TRY(convert(ctx, collation, &fields[i]));
+			TRY(convert(ctx, collation, how, &fields[i]));
 	}
 	if (named)
 		names = ex_record_shape(ctx->arena, *v);
@@ -260,7 +278,8 @@ convert_record(
 /* Makes a key with a collation, and takes one apart without. Values have a
  * limited depth. */
 static struct err *
-convert(const struct ex_ctx *ctx, const struct val *collation, struct val *v)
+convert(const struct ex_ctx *ctx, const struct val *collation, enum names how,
+    struct val *v)
 {
 	struct ex_array_builder b;
 	struct ex_array array;
@@ -270,7 +289,10 @@ convert(const struct ex_ctx *ctx, const struct val *collation, struct val *v)
 	if (v->null)
 		return NULL;
 	if (ex_type_is_record(v->type))
-		return convert_record(ctx, collation, v);
+		return convert_record(
+		    ctx, collation, how == NAMES_MARKED ? how : NAMES_KEPT, v);
+	if (v->type == EX_NAME && how != NAMES_AS_TEXT)
+		return convert_name(ctx, collation, how, v);
 	if (v->type == EX_JSONB)
 		return collation ? make_json_key(ctx, *collation, v)
 				 : json_of_key(ctx, v);
@@ -283,7 +305,7 @@ convert(const struct ex_ctx *ctx, const struct val *collation, struct val *v)
 	array = ex_array_open(*v);
 	ex_array_begin(&b, ctx->arena, array.elem);
 	while (ex_array_next(&array, &element)) {
-		TRY(convert(ctx, collation, &element));
+		TRY(convert(ctx, collation, how, &element));
 		TRY(ex_array_add(&b, element));
 	}
 	return ex_array_finish(&b, ctx->arena, &array.dims, v);
@@ -329,7 +351,15 @@ BODY(key_or_value)
 	if (!ex_type_is_record(type) && type != EX_JSONB)
 		TRY(ex_check_collatable(ctx->arena, args[0].type));
 	*out = args[0];
-	return convert(ctx, n > 1 ? &args[1] : NULL, out);
+	return convert(ctx, n > 1 ? &args[1] : NULL, NAMES_AS_TEXT, out);
+}
+
+BODY(key_with_names)
+{
+	if (!ex_type_is_record(element_or_self(args[0].type)))
+		return key_or_value(ctx, args, n, out);
+	*out = args[0];
+	return convert(ctx, &args[1], NAMES_MARKED, out);
 }
 
 BODY(order_key)
@@ -358,6 +388,8 @@ static const struct ex_func funcs[] = {
 	key_or_value, ANY, ANY, EX_INT4),
     FN_STABLE(EX_FN_WITH_LOCALE(EX_FN_COLLATION_KEY), "skaidb_collation_key",
 	key_or_value, ANY, ANY, EX_TEXT),
+    FN_STABLE(EX_FN_KEY_WITH_NAMES, "skaidb.key_with_names", key_with_names,
+	ANY, ANY, EX_TEXT),
     FN_STABLE(EX_FN_COLLATION_VALUE, "skaidb_collation_value", key_or_value,
 	ANY, ANY),
 };

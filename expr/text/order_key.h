@@ -21,6 +21,8 @@
  * locale) and (key). */
 #define EX_FN_COLLATION_KEY   1420210u
 #define EX_FN_COLLATION_VALUE 1420211u
+/* (record, locale), for gateways too. It includes the fields of type name. */
+#define EX_FN_KEY_WITH_NAMES 2080015u
 
 /* Returns the expression for the key of e. */
 struct expr *ex_order_key_of(

@@ -3,6 +3,7 @@
 #include "expr/guarded.h"
 #include "expr/input.h"
 #include "expr/record/record.h"
+#include "expr/text/collation.h"
 #include "gateway/plpgsql/frame.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/locale.h"
@@ -146,6 +147,44 @@ set_type(struct pl_frame *f, struct pl_slot *slot, struct sql_declared type)
 	slot->type = type;
 }
 
+static bool
+has_collatable_input(const struct pl_function *fn, const struct cl_catalog *c)
+{
+	for (uint32_t i = 0; i < fn->n_args; i++)
+		if (fn->args[i].in &&
+		    ex_type_is_collatable(
+			sql_type_declared(c, fn->args[i].type).type))
+			return true;
+	return false;
+}
+
+/* A variable has the collation of the call, even if that is the default. In a
+ * call without one, it has that of its type. */
+static void
+choose_collation(struct pl_frame *f, struct arena *a, const struct pl_var *var,
+    struct sql_declared type)
+{
+	uint32_t *collation = &f->slots[var->index].collation;
+	struct ex_collation own;
+	struct gw_env *env;
+
+	if ((!type.domain && !sql_is_name_type(type.type)) ||
+	    !ex_type_is_collatable(type.type) ||
+	    var->kind == PL_TYPE_VARIABLE || ex_has_former_rules(NULL))
+		return;
+	env = NEW(a, struct gw_env);
+	gw_env_now(f->session, env);
+	if (var->kind == PL_TYPE_COLUMN)
+		own = sql_collation_unpack(*collation);
+	else if (has_collatable_input(f->function, env->sql.catalog))
+		own = sql_collation_unpack(SQL_FORCED_DEFAULT);
+	else
+		own = sql_declared_collation(
+		    &(struct sql_bind){.env = &env->sql}, type.domain, NULL);
+	*collation = sql_collation_pack(
+	    EX_NAME, sql_type_collation(&env->sql, type.type, own));
+}
+
 static struct err *
 find_type(struct pl_frame *f, struct arena *a, const struct pl_var *var)
 {
@@ -170,6 +209,7 @@ find_type(struct pl_frame *f, struct arena *a, const struct pl_var *var)
 		TRY(sql_check_collation(
 		    a, &env->sql, var->collation, type.type, &(uint32_t){0}));
 	}
+	choose_collation(f, a, var, type);
 	set_type(f, &f->slots[var->index], type);
 	return NULL;
 }

@@ -7,6 +7,7 @@
 #include "sql/bind/stored.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/value.h"
+#include "sql/routine/domains.h"
 
 /* Slices of vectors, and arrays made of them, are no vectors. */
 static struct err *
@@ -86,6 +87,8 @@ sql_bind_array(struct sql_bind *b, const struct sql_expr *e, struct expr **args,
 			    each, &args[i], 1, args[i]->position);
 	*out = sql_call_of(b, EX_FN_ARRAY, type, args, n, e->position);
 	(*out)->typmod = sql_common_typmod(b, args, n);
+	if (!cast)
+		(*out)->domain = sql_shared_array(args, n);
 	return NULL;
 }
 

@@ -226,7 +226,8 @@ bind_case(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		args[m - 1] = results[0];
 	*out = sql_node_of(b, EX_CASE, type, args, m, e->position);
 	(*out)->typmod = sql_common_typmod(c->b, results, k);
-	*out = sql_with_shared(b, &shared, *out);
+	*out = sql_with_domain(
+	    b, sql_with_shared(b, &shared, *out), sql_shared_array(results, k));
 	return refuse_sets(c, *out, "CASE");
 }
 
@@ -251,6 +252,7 @@ bind_choice(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		    e->position);
 	*out = sql_node_of(c->b, node, type, args, n, e->position);
 	(*out)->typmod = sql_common_typmod(c->b, args, n);
+	(*out)->domain = sql_shared_array(args, n);
 	return node == EX_COALESCE ? refuse_sets(c, *out, what)
 				   : sql_apply_collation(c->b, out);
 }

@@ -73,14 +73,21 @@ cast_branch(
 	}
 	for (uint32_t i = 0; i < q->n_outs; i++) {
 		uint32_t type = q->outs[i].expr->type;
+		uint32_t array = sql_shared_array(&q->outs[i].expr, 1);
+		bool converts =
+		    array && array != sql_array_below(b->env->catalog,
+					  (*branch)->outs[i].expr->domain);
 
-		if ((*branch)->outs[i].expr->type == type)
+		if ((*branch)->outs[i].expr->type == type && !converts)
 			continue;
 		if (!wrapped)
 			TRY(sql_wrap_query(b, branch));
 		wrapped = true;
 		TRY(sql_coerce(b, (*branch)->outs[i].expr, type, -1,
 		    EX_IMPLICIT, &(*branch)->outs[i].expr));
+		if (converts)
+			TRY(sql_to_domain_array(
+			    b, array, &(*branch)->outs[i].expr));
 	}
 	return NULL;
 }
@@ -107,6 +114,8 @@ common_column(struct sql_bind *b, struct sql_query *q,
 	o->expr->position = x->type == type ? o->position : sql_leftmost(y);
 	o->expr->shape = x->shape ? x->shape : y->shape;
 	o->expr->domain = sql_common_domain(b, x->domain, y->domain);
+	if (!o->expr->domain)
+		o->expr->domain = sql_leading_array(b, pair, 2, type);
 	TRY(sql_union_collation(b, pair, 2,
 	    q->kind != SQL_SELECT_UNION || !q->setop->all, o->expr));
 	if ((q->kind == SQL_SELECT_UNION && q->setop->all) ||

@@ -6,6 +6,7 @@
 #include "expr/op.h"
 #include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
+#include "sql/access/need.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/equality.h"
 #include "sql/bind/locale.h"
@@ -91,23 +92,43 @@ order_of(struct sql_bind *b, uint32_t collation)
 	    b->arena, b->env->catalog, b->env->database, collation);
 }
 
+/* In place of a field's collation, these tell how the names in a record are
+ * ordered where the default is a language's order. They combine by bitwise OR,
+ * and are never stored. */
+#define NAMES_BY_BYTES   0xfffffff1u
+#define NAMES_BY_DEFAULT 0xfffffff2u
+#define NAMES_MIXED      (NAMES_BY_BYTES | NAMES_BY_DEFAULT)
+
+static bool
+forbids_order(uint32_t of_field)
+{
+	return of_field && of_field < NAMES_BY_BYTES;
+}
+
 /* Of two collations of fields, the one that restricts a record more. */
 static uint32_t
 stricter(uint32_t x, uint32_t y)
 {
-	return !x || ex_collation_class(y) > ex_collation_class(x) ? y : x;
+	if (!forbids_order(y))
+		return forbids_order(x) ? x : x | y;
+	return !forbids_order(x) ||
+		       ex_collation_class(y) > ex_collation_class(x)
+		   ? y
+		   : x;
 }
 
 /* A field's collation if it restricts its record, or else 0. A record's key
- * orders fields of type name by bytes, and the others by the default. */
+ * orders all names alike, and the other fields by the default. */
 static uint32_t
-restricting(struct sql_bind *b, uint32_t type, uint32_t collation)
+restricting(struct sql_bind *b, uint32_t type, struct ex_collation c)
 {
-	if (!collation || !ex_collation_orders_bytes(collation))
-		return collation;
-	return type != EX_NAME && type != EX_NAME_ARRAY && order_of(b, 0).len
-		   ? collation
-		   : 0;
+	if (c.id && !ex_collation_orders_bytes(c.id))
+		return c.id;
+	if ((!c.id && !sql_is_name_type(type)) || !order_of(b, 0).len)
+		return 0;
+	if (!sql_is_name_type(type))
+		return c.id;
+	return !c.id && c.is_default ? NAMES_BY_DEFAULT : NAMES_BY_BYTES;
 }
 
 /* An explicit collation prevails, and an implicit one over the default. */
@@ -231,7 +252,6 @@ unifies_operands(const struct sql_expr *e)
 	case SQL_E_ALL:
 		return !e->u.op.name[strspn(e->u.op.name, "<=>")];
 	case SQL_E_CASE:
-		return !e->u.cases.operand;
 	case SQL_E_BETWEEN:
 	case SQL_E_BETWEEN_SYMMETRIC:
 	case SQL_E_COALESCE:
@@ -245,23 +265,90 @@ unifies_operands(const struct sql_expr *e)
 	}
 }
 
-/* A computed name does not count, because a query must still match the indexes
- * that earlier releases have built on such an expression. */
+static bool
+is_name_constant(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_CONST && sql_is_name_type(e->type);
+}
+
+/* An expression that gateways compute is stored only as its text. */
+static bool
+tree_has_name(struct arena *a, struct str tree, struct str sql, bool computed)
+{
+	struct expr *e;
+
+	if (computed)
+		return strstr(arena_cstr(a, sql), "::name") != NULL;
+	return tree.len && !ex_decode(a, tree, &e) &&
+	       sql_expr_any(e, is_name_constant, NULL);
+}
+
+static bool
+is_former_index_on_name(struct sql_bind *b, const struct cl_index *x)
+{
+	if (sql_notes_exact_types(&(struct cl_stored_sql){
+		.references = x->references, .n_references = x->n_references}))
+		return false;
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		if (tree_has_name(b->arena, x->columns[i].expr,
+			x->columns[i].expr_sql, x->columns[i].computed))
+			return true;
+	return tree_has_name(
+	    b->arena, x->where, x->where_sql, x->where_computed);
+}
+
+/* A statement must still match the indexes that earlier releases have built on
+ * a literal beside a computed name. Stored text cannot depend on indexes. */
+static bool
+may_match_former_index(struct sql_bind *b)
+{
+	const struct cl_index *x;
+
+	if (b->env->stored || b->env->body)
+		return false;
+	for (const struct sql_need *n = b->needs; n; n = n->next)
+		for (size_t at = 0;
+		     n->kind == CL_TABLE && !n->system &&
+		     (x = cl_index_each(b->env->catalog, n->id, &at));)
+			if (is_former_index_on_name(b, x))
+				return true;
+	return false;
+}
+
+/* Of CASE, only the results get a common type. */
+static bool
+is_unified(const struct sql_expr *e, uint32_t i, uint32_t n)
+{
+	return e->kind != SQL_E_CASE || i + 1 == n ||
+	       (i && (i - e->u.cases.operand) % 2);
+}
+
+/* The first operand that has a type gives it to the literals. ELSE is first. */
 void
 sql_collate_name_literals(struct sql_bind *b, const struct sql_expr *e,
     const struct sql_expr *const *operands, struct expr **args, uint32_t n)
 {
+	uint32_t first = 0;
 	bool found = false;
 
 	for (uint32_t i = 0; i < n; i++)
-		found |=
-		    args[i] && args[i]->collation.is_default &&
-		    sql_is_name_type(args[i]->type) &&
-		    (!operands[i]->n_args || operands[i]->kind == SQL_E_FIELD);
+		found |= args[i] && args[i]->collation.is_default;
 	if (!found || !unifies_operands(e))
 		return;
+	while (first + 1 < n &&
+	       (args[first]->type == EX_UNKNOWN || !is_unified(e, first, n)))
+		first++;
+	if (e->kind == SQL_E_CASE && e->u.cases.other &&
+	    args[n - 1]->type != EX_UNKNOWN)
+		first = n - 1;
+	if (!sql_is_name_type(args[first]->type) ||
+	    !args[first]->collation.is_default ||
+	    (operands[first]->n_args && operands[first]->kind != SQL_E_FIELD &&
+		may_match_former_index(b)))
+		return;
 	for (uint32_t i = 0; i < n; i++)
-		if (args[i]->type == EX_UNKNOWN)
+		if (args[i]->type == EX_UNKNOWN && is_unified(e, i, n))
 			args[i]->collation = sql_type_collation(
 			    b->env, EX_NAME, args[i]->collation);
 }
@@ -407,8 +494,10 @@ sql_field_collation(struct sql_bind *b, const struct expr *e)
 	struct field_search s = {.b = b};
 	uint32_t found = e->collation.of_field;
 
-	if (found || !holds_records(e->type))
+	if (forbids_order(found) || !holds_records(e->type))
 		return found;
+	if (ex_type_kind(e->type) != EX_KIND_BUILTIN)
+		found = 0;
 	s.seen = map_new(b->arena);
 	search_type(&s, e->type);
 	while (s.n_types) {
@@ -420,8 +509,9 @@ sql_field_collation(struct sql_bind *b, const struct expr *e)
 		for (uint32_t i = 0; i < n; i++) {
 			if (!sql_column_visible(&fields[i]))
 				continue;
-			found = stricter(found, restricting(b, fields[i].type,
-						    fields[i].collation));
+			found = stricter(
+			    found, restricting(b, fields[i].type,
+				       sql_column_collation(&fields[i])));
 			search_type(&s, fields[i].type);
 		}
 	}
@@ -436,8 +526,23 @@ sql_note_field_collations(struct sql_bind *b, struct expr *row)
 
 		row->collation.of_field = stricter(row->collation.of_field,
 		    stricter(sql_field_collation(b, field),
-			restricting(b, field->type, field->collation.id)));
+			restricting(b, field->type, field->collation)));
 	}
+}
+
+/* Every release has ordered such records, so this is no error. */
+static void
+warn_of_mixed_names(struct sql_bind *b)
+{
+	struct err *w = ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "ordering records whose names have different collations is not "
+	    "supported");
+
+	w->severity = ERR_WARNING;
+	if (b->env->notice)
+		b->env->notice(b->env->notice_arg,
+		    err_detail(w,
+			"All fields of type name are ordered by their bytes."));
 }
 
 /* The order of a record would ignore the collation of a field. */
@@ -446,7 +551,9 @@ check_record_order(struct sql_bind *b, const struct expr *e)
 {
 	uint32_t id = sql_field_collation(b, e);
 
-	if (!id)
+	if (id == NAMES_MIXED)
+		warn_of_mixed_names(b);
+	if (!forbids_order(id))
 		return NULL;
 	return err_hint(
 	    err_at(ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
@@ -498,9 +605,31 @@ keys_travel(const struct sql_bind *b, uint32_t type)
 	       type != EX_NAME && type != EX_NAME_ARRAY;
 }
 
+/* The collation for key_of, under which these values are compared. */
+static uint32_t
+key_collation(
+    struct sql_bind *b, struct expr *const *es, uint32_t n, uint32_t derived)
+{
+	uint32_t of_field = 0;
+
+	for (uint32_t i = 0; i < n; i++)
+		if (es[i] && holds_records(es[i]->type))
+			of_field =
+			    stricter(of_field, sql_field_collation(b, es[i]));
+	return of_field == NAMES_BY_DEFAULT ? of_field : derived;
+}
+
 static struct expr *
 key_of(struct sql_bind *b, struct expr *e, uint32_t collation)
 {
+	if (collation == NAMES_BY_DEFAULT) {
+		struct expr *args[2] = {e,
+		    ex_const(b->arena,
+			val_str(EX_TEXT, arena_str(b->arena, order_of(b, 0))))};
+
+		return sql_call_of(
+		    b, EX_FN_KEY_WITH_NAMES, e->type, args, 2, e->position);
+	}
 	return keys_travel(b, e->type)
 		   ? ex_order_key_of(b->arena, e, order_of(b, collation))
 		   : with_number(b, EX_FN_COLLATION_KEY, e->type, e, collation);
@@ -547,7 +676,7 @@ sql_collated_key(struct sql_bind *b, const struct sql_order *o, struct expr **e)
 	/* A key is longer than a name may be. */
 	if ((*e)->type == EX_NAME)
 		TRY(sql_coerce(b, *e, EX_TEXT, -1, EX_IMPLICIT, e));
-	*e = key_of(b, *e, c.id);
+	*e = key_of(b, *e, key_collation(b, e, 1, c.id));
 	return NULL;
 }
 
@@ -591,6 +720,7 @@ order_by_keys(struct sql_bind *b, struct ex_collation c, struct expr **e)
 	TRY(sql_collation_determined(b, c, "string comparison"));
 	if (!needs_keys(b, (*e)->args[0]->type, c.id))
 		return NULL;
+	c.id = key_collation(b, (*e)->args, (*e)->n_args, c.id);
 	for (uint32_t i = 0; i < (*e)->n_args; i++)
 		(*e)->args[i] = key_of(b, (*e)->args[i], c.id);
 	if ((*e)->type == (*e)->args[0]->type)
@@ -818,6 +948,7 @@ sql_collate_aggregate(
 		    strcmp(call->agg->name, "mode") == 0)
 			return sql_unsupported_at(b->arena, call->position,
 			    "nondeterministic collations in mode()");
+		c.id = key_collation(b, pair, 2, c.id);
 		call->args[i] = key_of(b, pair[0], c.id);
 		if (hypothetical)
 			call->direct[i] = key_of(b, pair[1], c.id);

@@ -90,6 +90,8 @@ merged_column(struct joining *j, struct expr *const given[2], struct expr **out)
 	if (pair[0]->domain != pair[1]->domain && !sql_mixes_domains(j->b))
 		(*out)->domain =
 		    sql_common_domain(j->b, pair[0]->domain, pair[1]->domain);
+	else if (given[0]->domain != given[1]->domain)
+		*out = sql_with_domain(j->b, *out, sql_shared_array(pair, 2));
 	return NULL;
 }
 

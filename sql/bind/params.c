@@ -8,6 +8,7 @@
 #include "sql/bind/literal.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/user_cast.h"
+#include "sql/routine/domains.h"
 #include "sql/routine/inline_set.h"
 #include "sql/routine/literal_input.h"
 #include "sql/routine/resolve.h"
@@ -124,7 +125,7 @@ struct err *
 sql_common(struct sql_bind *b, struct expr **es, uint32_t n,
     const char *context, uint32_t *type)
 {
-	uint32_t *types = NEW_N(b->arena, uint32_t, n);
+	uint32_t *types = NEW_N(b->arena, uint32_t, n), array;
 	struct err *r;
 
 	sql_domain_operands(b, es, n);
@@ -144,9 +145,12 @@ sql_common(struct sql_bind *b, struct expr **es, uint32_t n,
 		}
 		return r;
 	}
+	array = sql_leading_array(b, es, n, *type);
 	for (uint32_t i = 0; i < n; i++) {
 		TRY(sql_bind_breathe(b, i));
 		TRY(sql_coerce(b, es[i], *type, -1, EX_IMPLICIT, &es[i]));
+		if (array)
+			TRY(sql_to_domain_array(b, array, &es[i]));
 	}
 	return NULL;
 }

@@ -3,6 +3,7 @@
 #include "cluster/oid.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/column_use.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/large_object.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/privilege.h"
@@ -30,11 +31,14 @@ sql_view_define(struct arena *a, const struct sql_env *env,
 	const struct sql_create_view *cv = stmt->u.create_view;
 	const struct sql_stmt select = {
 	    .kind = SQL_STMT_SELECT, .u.select = cv->query};
-	struct sql_env *recording = sql_recording_env(a, env);
+	struct sql_env *session = arena_dup(a, env, sizeof *env), *recording;
 	struct sql_prepared *query;
 	struct cl_column *columns;
 
 	TRY(check_no_writes(a, cv->query));
+	/* LIKE and the row type apply the modifiers of a view's columns. */
+	session->for_table = !sql_written_for(a, env, SQL_RELEASE_10);
+	recording = sql_recording_env(a, session);
 	TRY(sql_prepare(a, recording, &select, NULL, 0, &query));
 	if (cv->n_columns > query->n_columns)
 		return ERR(a, ERRCODE_SYNTAX_ERROR,
@@ -196,6 +200,25 @@ sql_view_drops_domain(
 
 	return o && i < o->u.view.n_columns &&
 	       !bind_definition(&b, &o->u.view, &q) && !q->outs[i].expr->domain;
+}
+
+int32_t
+sql_view_former_typmod(struct arena *a, const struct sql_env *env,
+    const struct cl_view *v, uint32_t i)
+{
+	struct sql_stmt *stmts, select = {.kind = SQL_STMT_SELECT};
+	struct sql_prepared *query;
+	size_t n;
+
+	if (sql_parse(a, v->definition.text, &stmts, &n) || n != 1 ||
+	    stmts[0].kind != SQL_STMT_CREATE_VIEW)
+		return v->columns[i].typmod;
+	select.u.select = stmts[0].u.create_view->query;
+	if (sql_prepare(a, sql_stored_env(a, env, &v->definition), &select,
+		NULL, 0, &query) ||
+	    i >= query->n_columns)
+		return v->columns[i].typmod;
+	return query->columns[i].typmod;
 }
 
 /* Another view sees only the columns that this one had when it was created. */

@@ -26,6 +26,11 @@ struct err *sql_view_target_list(struct arena *a, const struct sql_env *env,
 bool sql_view_drops_domain(
     struct arena *a, const struct sql_env *env, uint32_t view, uint32_t i);
 
+/* The modifier that releases before 0.5.0 would give column i. There it
+ * outlasted a cast to the plain type. */
+int32_t sql_view_former_typmod(struct arena *a, const struct sql_env *env,
+    const struct cl_view *v, uint32_t i);
+
 /* The relation for a system view that is defined by SQL text. */
 struct err *sql_bind_system_view(
     struct sql_bind *b, const struct sql_virtual *v, struct sql_rel **out);

@@ -82,8 +82,17 @@ struct placing {
 
 static struct err *place_column(struct expr *e, void *arg, struct expr **out);
 
-/* Replaces a computed column by its expression. Only a statement that calls a
- * stored function can contain that. */
+static bool
+has_domain_array(const struct cl_table *t)
+{
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (t->columns[i].domain && ex_type_elem(t->columns[i].type))
+			return true;
+	return false;
+}
+
+/* Replaces a computed column by its expression. A statement can contain that
+ * if it calls a stored function, or converts an array to that of a domain. */
 static struct err *
 place_computed(struct placing *p, uint32_t id, struct expr **out)
 {
@@ -95,7 +104,7 @@ place_computed(struct placing *p, uint32_t id, struct expr **out)
 
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		ids[i] = t->columns[i].id;
-	if (p->x->plan->calls_routines &&
+	if ((p->x->plan->calls_routines || has_domain_array(t)) &&
 	    !cl_table_distrusts(t, CL_RESULT_INDEXES))
 		TRY(sql_computed_bind(p->arena, p->x->env, t, id, &e));
 	if (e)

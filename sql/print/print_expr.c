@@ -257,6 +257,8 @@ test(struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
 static struct sql_phrase *
 branch(struct sql_printer *p, struct sql_phrase *x, struct sql_traced_type of)
 {
+	if (x->untyped && of.domain & EX_USER_ARRAY)
+		return sql_print_cast(p, x, of);
 	return of.domain ? x : sql_print_coerced(p, x, of.type);
 }
 
@@ -294,9 +296,8 @@ cases(struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
 	}
 	sql_phrase_break(p, x, 0);
 	sql_phrase_add(p, x, "ELSE %p",
-	    e->u.cases.other ? branch(p, args[i], type)
-			     : sql_print_settled(
-				   p, sql_print_constant(p, &null), type.type));
+	    branch(p, e->u.cases.other ? args[i] : sql_print_constant(p, &null),
+		type));
 	sql_phrase_indent(p, x, -4);
 	sql_phrase_break(p, x, 0);
 	sql_phrase_add(p, x, "END");

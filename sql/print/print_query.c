@@ -116,12 +116,24 @@ sql_print_with(
 
 /* ---- result columns and references to them ---- */
 
-static uint32_t
-result_type(const struct printing *g, uint32_t i)
+static const struct expr *
+result_column(const struct printing *g, uint32_t i)
 {
 	const struct sql_query *q = g->wanted.setop ? g->wanted.setop : g->q;
 
-	return i < q->n_visible ? q->outs[i].expr->type : 0;
+	return i < q->n_visible ? q->outs[i].expr : NULL;
+}
+
+/* A literal of the base type's array could decide the type of its column. */
+static struct sql_phrase *
+settled_for(
+    struct sql_printer *p, struct sql_phrase *x, const struct expr *column)
+{
+	if (x->untyped && column && column->domain & EX_USER_ARRAY)
+		return sql_print_cast(p, x,
+		    (struct sql_traced_type){
+			column->type, -1, column->domain, NULL});
+	return sql_print_settled(p, x, column ? column->type : 0);
 }
 
 static void
@@ -133,8 +145,8 @@ print_targets(struct printing *g)
 		sql_print_expanded(g->p, t->items[i].expr,
 		    sql_print_expr(g->p, t->items[i].expr), &g->targets);
 	for (uint32_t i = 0; i < g->targets.n; i++)
-		g->targets.items[i] = sql_print_settled(
-		    g->p, g->targets.items[i], result_type(g, i));
+		g->targets.items[i] =
+		    settled_for(g->p, g->targets.items[i], result_column(g, i));
 }
 
 static void
@@ -324,8 +336,8 @@ add_values(struct printing *g)
 		sql_phrase_add(p, g->out, r ? ", (" : "(");
 		for (uint32_t i = 0; i < values.n && i < g->q->n_visible; i++)
 			sql_phrase_add(p, g->out, i ? ",%p" : "%p",
-			    sql_print_settled(
-				p, values.items[i], g->q->outs[i].expr->type));
+			    settled_for(
+				p, values.items[i], g->q->outs[i].expr));
 		sql_phrase_add(p, g->out, ")");
 	}
 }

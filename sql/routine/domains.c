@@ -1,5 +1,6 @@
 #include "sql/routine/domains.h"
 
+#include "expr/domain.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
@@ -122,6 +123,47 @@ sql_common_domain(struct sql_bind *b, uint32_t x, uint32_t y)
 	x = sql_array_below(b->env->catalog, x);
 	y = sql_array_below(b->env->catalog, y);
 	return x && x == y && sql_has_exact_types(b->arena, b->env) ? x : 0;
+}
+
+uint32_t
+sql_leading_array(
+    struct sql_bind *b, struct expr *const *es, uint32_t n, uint32_t type)
+{
+	const struct cl_catalog *c = b->env->catalog;
+	uint32_t i = 0, array;
+
+	while (i < n && es[i]->type != type)
+		i++;
+	if (i == n || !es[i]->domain || of_all(es, n))
+		return 0;
+	array = sql_array_below(c, es[i]->domain);
+	return array && sql_domain_is_exact(c, array) ? array : 0;
+}
+
+/* A constant is tested only when it is stored, because nodes could not evaluate
+ * a condition or an index key with the test. */
+struct err *
+sql_to_domain_array(struct sql_bind *b, uint32_t domain, struct expr **e)
+{
+	struct sql_declared to = sql_type_declared(b->env->catalog, domain);
+	struct ex_collation collation = (*e)->collation;
+	bool is_given = (*e)->node == EX_CONST || (*e)->node == EX_PARAM;
+
+	if (sql_array_below(b->env->catalog, (*e)->domain) != domain) {
+		TRY(sql_coerce(b, *e, to.type, to.typmod, EX_IMPLICIT, e));
+		if (!is_given)
+			*e = ex_domain_cast(b->arena, *e, domain);
+	}
+	*e = arena_dup(b->arena, *e, sizeof **e);
+	(*e)->domain = domain;
+	(*e)->collation = collation;
+	return NULL;
+}
+
+uint32_t
+sql_shared_array(struct expr *const *es, uint32_t n)
+{
+	return n && es[0]->domain & EX_USER_ARRAY ? of_all(es, n) : 0;
 }
 
 int32_t

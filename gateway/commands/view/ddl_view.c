@@ -108,6 +108,10 @@ check_same_columns(struct gw_change *ch, const struct sql_env *env,
 		if (was->domain && !is.domain &&
 		    sql_view_drops_domain(ch->arena, env, old->id, i))
 			is.domain = was->domain;
+		if (is.typmod != was->typmod && is.type == was->type &&
+		    sql_view_former_typmod(ch->arena, env, old, i) ==
+			sql_view_former_typmod(ch->arena, env, now, i))
+			is.typmod = was->typmod;
 		TRY(check_same_column(ch->arena, ch->catalog, was, &is,
 		    sql_notes_exact_types(&now->definition) !=
 			sql_notes_exact_types(&old->definition)));

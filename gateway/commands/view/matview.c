@@ -61,6 +61,7 @@ gw_matview_define(struct gw_portal *p, struct gw_table_def *def)
 	    .kind = SQL_STMT_CREATE_VIEW, .u.create_view = &cv};
 	struct cl_object *o = NEW(p->arena, struct cl_object);
 	const struct sql_with *with = cv.query->with;
+	struct sql_env *quiet = arena_dup(p->arena, &p->env, sizeof *quiet);
 
 	if (ct->unlogged)
 		return unsupported(p, "cannot be unlogged");
@@ -74,7 +75,9 @@ gw_matview_define(struct gw_portal *p, struct gw_table_def *def)
 	as_view.text = str_c(arena_printf(
 	    p->arena, "CREATE VIEW v AS%.*s", STR_FMT(query_text(stmt->text))));
 	o->kind = CL_VIEW;
-	TRY(sql_view_define(p->arena, &p->env, &as_view, &o->u.view));
+	/* The query is also bound for the table, which gives its warnings. */
+	quiet->notice = NULL;
+	TRY(sql_view_define(p->arena, quiet, &as_view, &o->u.view));
 	if (gw_needs_temporary(p->arena, p->env.catalog, o))
 		return unsupported(p, "must not use temporary tables or views");
 	def->query = &o->u.view.definition;

@@ -198,3 +198,40 @@ create view either as select a from bilingual union all select b from bilingual;
 select a from either order by a collate "C";
 select a from either order by a;
 select a from either where a < 'y';
+create table first_wins as select a || b as ab from bilingual;
+create materialized view first_kept as select a || b as ab from bilingual;
+
+-- A view can be replaced wherever 0.4.0 derived the same scale.
+create table priced (price numeric(4, 1));
+set skaidb.compatibility_level = 10;
+create view unscaled as select price::numeric from priced;
+reset skaidb.compatibility_level;
+select '(1.26)'::unscaled;
+create or replace view unscaled as select price::numeric from priced;
+select '(1.26)'::unscaled;
+create or replace view unscaled as select price from priced;
+create or replace view unscaled as select price + 1 as price from priced;
+
+-- An orphan that equals a key only by its index is not deleted with it. PostgreSQL deletes the key alone.
+create table word (w text);
+create unique index on word (w collate no_case);
+insert into word values ('a');
+create table mention as select 'A' as w;
+alter table mention add foreign key (w) references word (w) on delete cascade not valid;
+delete from word;
+
+-- A child in another spelling follows its parent. PostgreSQL leaves it as an orphan.
+create table term (w text collate no_case unique);
+create table use (w text references term (w) on update cascade);
+insert into term values ('a');
+insert into use values ('A');
+update term set w = 'b';
+table use;
+
+-- A record cannot order its names in two ways.
+\set home :DBNAME
+create database mixed_names template template0 locale_provider icu icu_locale 'de' locale 'C';
+\c mixed_names
+select x from unnest('{ä,b}'::text[]) x order by row(x::name, 'x'::name);
+\c :home
+drop database mixed_names;

@@ -60,5 +60,26 @@ do $$declare r record; s t; e t.d%type := 'ä'; o name collate "default" := 'ä'
     select * into s from t where x = 'ä';
     raise info '%', (select upper(i) || upper(j) || upper(k) || upper(l) || upper(m) from (select r.c, r.d, s.d, e, o) q(i, j, k, l, m));
 end$$;
+
+-- A variable has the collation of the call, or else that of its type.
+create function local(int, out o name, out r text) language plpgsql as $$declare n name := 'ä'; l label := n; w word := n; e t.c%type := n; begin
+    o := n; r := upper(n) || upper(l) || upper(w) || upper(e) || upper(o);
+end$$;
+create domain bytes as text collate "C";
+create function local(text) returns text language plpgsql as $$declare n name := 'ä'; l label := n; b bytes := n; e t.c%type := n; begin
+    return upper(n) || upper(l) || upper(b) || upper(e) || (select upper(m) from (select n m) s);
+end$$;
+select local(1), local('x'), local('x' collate "C");
+
+-- A literal that becomes a name has "C".
+select x::name < 'c', upper(coalesce(x::name, 'x')), upper(coalesce(x, d, 'x')), upper(nullif(x::name, '')), least(x::name, 'c'),
+    upper(case x when '' then 'x' else d end), upper(case when x > '' then d when x = '' then 'x' else x end) from t order by x;
+
+-- Records order their names by the fields' collations.
+create type entry as (d name collate "default", a name[] collate "default");
+select array_agg(x order by row(d, 1)), array_agg(x order by row(c, 1)), array_agg(x order by row(row(x::name), x)),
+    array_agg(x order by ('', a)::entry), max(array[(c, a)::entry]) from t;
+select e, e < '(c,)'::entry, greatest(e, '(c,)') from (select (c, a)::entry e from t) s order by e;
+select s from (select d, x from t) s order by s;
 \c :home
 drop database name_collation;

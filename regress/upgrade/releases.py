@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 from pathlib import Path
 
-from claims import equal, wait_for
+from claims import check, equal, wait_for
 from conversion import upgrade_and_convert
 from definitions import convert_definitions
 from lib import Cluster
@@ -222,6 +222,35 @@ def indexes_of_level_n_keep_their_results(old: Release) -> None:
         keep_results(cluster, folder)
 
 
+def repetitive_file_sizes(level: int | None, upgrade: bool = False) -> list[int]:
+    """The bytes of rows and of an index, in files that this release has created."""
+    with release_of(level) if level else contextlib.nullcontext():
+        cluster = Cluster(1, 1, groups=1)
+    with cluster:
+        node = cluster.nodes[0]
+        if upgrade:
+            for process in node, *cluster.gateways:
+                restart_with_current_build(process)
+            cluster.wait_works()
+        cluster.query("create table t (k int primary key, v text);"
+                      "create index on t (v)")
+        # Small transactions, because uncommitted rows cut pages at random places.
+        for k in range(0, 8000, 40):
+            cluster.query("insert into t select g, repeat('x', 500)"
+                          f" from generate_series({k}, {k + 39}) g")
+        node.terminate()
+        return [Path(node.option("dir"), name).stat().st_size
+                for name in ("rows.wt", "index.wt")]
+
+
+def repetitive_files_of_level_n_do_not_grow(old: Release) -> None:
+    rows, index = repetitive_file_sizes(old.level)
+    sizes = repetitive_file_sizes(old.level, upgrade=True)
+    check(sizes[0] < 1.25 * rows and sizes[1] < 1.25 * index, sizes, rows, index)
+    sizes = repetitive_file_sizes(None)
+    check(sizes[0] < 2 * rows and sizes[1] < 1.25 * index, "new:", sizes, rows, index)
+
+
 def tables_of_level_n_are_converted_and_split_under_load(old):
     with release_of(old.level):
         cluster = Cluster(4, 2, groups=4)
@@ -312,4 +341,5 @@ def tests(old):
     if FULL and old.level == 10:
         add(stored_definitions_of_level_n_are_converted)
         add(indexes_of_level_n_keep_their_results)
+        add(repetitive_files_of_level_n_do_not_grow)
     return found

@@ -25,9 +25,12 @@
 #define SMALL_FRACTION 4u
 
 #define MERGE_LANE (UINT64_MAX - 7)
-/* A merge keeps each page that it changes in the cache until it commits. */
-#define MERGE_RECORDS 256u
-#define STOP_DISTANCE 64u
+/* A merge keeps each page that it changes in the cache until it commits. So
+ * the pages of one job should take no more than the buffer does. */
+#define MERGE_RECORDS_MIN 64u
+#define MERGE_RECORDS_MAX 256u
+#define PAGE_BYTES        (32u << 10)
+#define STOP_DISTANCE     64u
 
 /* An odd epoch means that entries may be buffered. */
 enum { EPOCH_UNKNOWN, EPOCH_FOUND_USED, EPOCH_FOUND_EMPTY };
@@ -299,6 +302,7 @@ struct merge {
 	struct arena *arena; /* a root */
 	struct str after;
 	uint64_t passed; /* records of the pass before this job */
+	uint32_t records_max;
 	/* The job's results. */
 	struct buf last;
 	uint32_t records, entries;
@@ -327,12 +331,12 @@ merge_record(struct kv *kv, struct merge *m, struct str key, struct str value)
 }
 
 static void
-prefetch_pages(struct kv *kv, struct kv_cur *c, struct str from)
+prefetch_pages(struct kv *kv, struct kv_cur *c, const struct merge *m)
 {
 	struct str k, v;
-	bool more = kv_seek(c, from, &k, &v);
+	bool more = kv_seek(c, m->after, &k, &v);
 
-	for (uint32_t i = 0; i <= MERGE_RECORDS && more &&
+	for (uint32_t i = 0; i <= m->records_max && more &&
 			     str_has_prefix(k, ST_BUFFERED_PREFIX);
 	     i++, more = kv_next(c, &k, &v))
 		if (v.len)
@@ -352,13 +356,13 @@ merge_job(struct kv *kv, void *arg)
 
 	m->bytes = m->records = m->entries = 0;
 	if (kv_is_disk_bound(kv))
-		prefetch_pages(kv, c, m->after);
+		prefetch_pages(kv, c, m);
 	more = kv_seek(c, m->after, &k, &v);
 	if (more && str_eq(k, m->after))
 		more = kv_next(c, &k, &v);
 	for (;; more = kv_next(c, &k, &v)) {
 		m->ended = !more || !str_has_prefix(k, ST_BUFFERED_PREFIX);
-		if (m->ended || m->records == MERGE_RECORDS ||
+		if (m->ended || m->records == m->records_max ||
 		    atomic_load(&b->retrying))
 			return;
 		merge_record(kv, m, k, v);
@@ -404,6 +408,16 @@ advance(struct st_change_buffer *b, const struct merge *m)
 	buf_str(&b->position, buf_view(&m->last));
 }
 
+static uint32_t
+records_of_job(const struct st_change_buffer *b)
+{
+	uint64_t pages = atomic_load(&b->limit) / PAGE_BYTES;
+
+	if (pages < MERGE_RECORDS_MIN)
+		return MERGE_RECORDS_MIN;
+	return pages < MERGE_RECORDS_MAX ? (uint32_t)pages : MERGE_RECORDS_MAX;
+}
+
 static void
 free_root_ev(void *arg)
 {
@@ -423,6 +437,7 @@ st_change_buffer_merge(struct engine *e)
 	if (!b->position.len)
 		begin_pass(b);
 	m.after = buf_view(&b->position);
+	m.records_max = records_of_job(b);
 	m.passed = b->pass_records;
 	buf_init(&m.last, m.arena);
 	ok = engine_run_slow(e, MERGE_LANE, ENGINE_WRITE, merge_job, &m) ==
@@ -432,7 +447,7 @@ st_change_buffer_merge(struct engine *e)
 	if (ok && m.ended)
 		end_pass(b);
 	arena_free(owner);
-	return ok && m.records == MERGE_RECORDS;
+	return ok && m.records == m.records_max;
 }
 
 bool

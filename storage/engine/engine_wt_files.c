@@ -22,9 +22,6 @@
  * copies when it is written, and a read when it is removed. */
 #define LOG_VALUE_MAX "4MB"
 #define ROW_VALUE_MAX "128KB"
-/* The defaults of these limits would shrink with the pages. */
-#define ENTRY_VALUE_MAX "8KB"
-#define KEY_MAX         "1536"
 /* Most entries of the Raft log are deleted before a page of this size is full,
  * and so never reach the file. WiredTiger lowers it for a small cache. */
 #define LOG_PAGE_MAX "32MB"
@@ -359,22 +356,12 @@ static const char *const tuning[][2] = {
     {"os_cache_dirty_max", "8MB"},
 };
 
-/* The options of single files. An existing page takes a new size when it is
- * next written. doc/internals/wiredtiger.md has the measurements. */
+/* The options of single files. */
 static const struct {
 	enum kv_file file;
 	const char *name, *value;
 } file_tuning[] = {
-    /* A new page has at most 16 kB, and may grow to twice that. */
-    {KV_ROWS, "split_pct", "50"},
-    {KV_ROWS, "leaf_key_max", KEY_MAX},
     {KV_ROWS, "leaf_value_max", ROW_VALUE_MAX},
-    /* Below 16 kB, this limit applies before compression. A new page has 6 kB,
-     * which mostly compress into one block. */
-    {KV_INDEX, "leaf_page_max", "8KB"},
-    {KV_INDEX, "split_pct", "75"},
-    {KV_INDEX, "leaf_key_max", KEY_MAX},
-    {KV_INDEX, "leaf_value_max", ENTRY_VALUE_MAX},
     {KV_LOG, "leaf_value_max", LOG_VALUE_MAX},
     {KV_LOG, "memory_page_max", LOG_PAGE_MAX},
     {KV_HISTORY, "leaf_value_max", ROW_VALUE_MAX},
@@ -434,20 +421,33 @@ tune_file(const struct st_wt *e, struct arena *a, WT_CURSOR *metadata,
 	return metadata->update(metadata);
 }
 
+/* A file keeps these options for life. A page takes at least one block, so
+ * smaller pages would make a well compressed file grow after an upgrade.
+ *
+ * A new page of rows has at most 16 kB, and may grow to twice that. The limit
+ * on keys would shrink with it. doc/internals/wiredtiger.md has the
+ * measurements. */
+static const char *
+fixed_options(struct arena *a, enum kv_file f)
+{
+	return arena_printf(a,
+	    "key_format=u,value_format=u,checksum=on,leaf_page_max=16KB%s",
+	    f == KV_ROWS ? ",split_pct=50,leaf_key_max=1536" : "");
+}
+
 /* Creates the files that are missing, and gives the others today's options.
  * Those take effect when the engine is opened again, which *changed asks for.
  */
 static struct err *
 prepare_files(struct st_wt *e, struct arena *a, bool *changed)
 {
-	const char *options =
-	    "key_format=u,value_format=u,checksum=on,leaf_page_max=16KB";
 	WT_CURSOR *metadata = NULL;
 	WT_SESSION *s;
 	int r = e->conn->open_session(e->conn, NULL, NULL, &s);
 
 	for (int f = 0; r == 0 && f < KV_FILES; f++)
-		r = s->create(s, st_wt_uris[f], tuned(e, a, f, options));
+		r = s->create(
+		    s, st_wt_uris[f], tuned(e, a, f, fixed_options(a, f)));
 	/* So that the files' existence does not hang on the log alone. It also
 	 * leaves nothing for a concurrent checkpoint to note in the metadata.
 	 */

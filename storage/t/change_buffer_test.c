@@ -253,9 +253,12 @@ run_model(enum rig_kind kind)
 
 	rig_start(&r, kind);
 	r.hooks = (struct engine_mem_hooks){&random, .delay_us = delay_ev};
-	for (uint32_t i = 0; i < WRITERS; i++)
-		writers[i] = (struct writer){
-		    &r, i + 1, .committed.random = draw(&random)};
+	memset(writers, 0, sizeof writers);
+	for (uint32_t i = 0; i < WRITERS; i++) {
+		writers[i].rig = &r;
+		writers[i].index = i + 1;
+		writers[i].committed.random = draw(&random);
+	}
 	for (unsigned i = 0; i < RESTARTS; i++) {
 		rig_open(&r);
 		rig_run(&r, write_and_merge);

@@ -1,7 +1,8 @@
 /* The page verifier's view of a WiredTiger file. The input has the block to
  * resume at (1), a mask for a valid checkpoint and one for the header of a page
  * (each with a varint length), and the list of used ranges. It is also read as
- * the text of the file's metadata. */
+ * the text of the file's metadata, and as the root page of an opening. */
+#include <endian.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -10,6 +11,7 @@
 #include "storage/engine/wt_private.h"
 
 #define BLOCKS      4u /* after the file's header; the first has the ranges */
+#define CELLS_AT    20u
 #define SIZE_AT     28u
 #define CHECKSUM_AT 32u
 #define LONG_BIAS   8256u /* of a packed integer with a length */
@@ -77,6 +79,29 @@ verify(struct arena *a, int fd, const char *metadata, uint64_t from)
 		ASSERT(!c.offset || c.offset > from);
 }
 
+/* The root's only child is unreadable. */
+static void
+open_damaged(struct arena *a, struct str root)
+{
+	uint8_t *block = arena_alloc(a, ST_BLOCK_UNIT);
+	const uint8_t magic[] = {0x41, 0xd8, 1},
+		      cells_and_type[] = {2, 0, 0, 0, 6};
+	uint32_t checksum;
+
+	memcpy(block, magic, sizeof magic);
+	(void)st_wt_preload_filter(0, block, ST_BLOCK_UNIT, 0, ST_BLOCK_UNIT);
+	for (size_t i = 0; i < root.len && i < ST_BLOCK_UNIT; i++)
+		block[i] = (uint8_t)root.p[i];
+	memcpy(block + CELLS_AT, cells_and_type, sizeof cells_and_type);
+	memset(block + CHECKSUM_AT, 0, 2 * sizeof checksum);
+	checksum = htole32(wiredtiger_crc32c_func()(block, ST_BLOCK_PREFIX));
+	memcpy(block + CHECKSUM_AT, &checksum, sizeof checksum);
+	(void)st_wt_preload_filter(
+	    0, block, ST_BLOCK_UNIT, (off_t)2 * ST_BLOCK_UNIT, ST_BLOCK_UNIT);
+	if (st_wt_preload_filter(0, block, ST_BLOCK_UNIT, ST_BLOCK_UNIT, 0))
+		ASSERT(st_wt_block_is_intact(block, ST_BLOCK_UNIT));
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -93,6 +118,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		    a, fd, i, i == BLOCKS - 1 ? page_mask : STR_NONE, STR_NONE);
 	verify(a, fd, metadata_of(a, checksum, checkpoint_mask), from);
 	verify(a, fd, arena_cstr(a, str_of(data, size)), 0);
+	open_damaged(a, str_of(data, size));
 	close(fd);
 	arena_free(a);
 	return 0;

@@ -13,6 +13,7 @@
 #include "base/world_real.h"
 #include "storage/engine/engine_wt_int.h"
 #include "storage/engine/prefetch.h"
+#include "storage/engine/wt_private.h"
 
 #define REQUESTS_MAX 2048u
 /* Each woken thread wakes more if work is left. Few are woken at once, since
@@ -75,6 +76,8 @@ st_wt_timed_pread(int fd, void *to, size_t bytes, off_t offset)
 	uint64_t us = e ? world_mono_us(e->world) : 0;
 	ssize_t n = pread(fd, to, bytes, offset);
 
+	if (ST_WT_11)
+		n = st_wt_preload_filter(fd, to, bytes, offset, n);
 	st_wt_has_missed = true;
 	if (!e || n < 0)
 		return n;

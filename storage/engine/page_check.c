@@ -22,10 +22,9 @@
 
 /* The layout of a block. */
 #define SIZE_AT        28u
-#define CHECKSUM_AT    32u
+#define FLAGS_AT       36u
 #define HEADER_BYTES   40u
-#define WHOLE_CHECKSUM 1u /* a flag; without it the checksum covers ... */
-#define PREFIX_BYTES   64u
+#define WHOLE_CHECKSUM 1u /* a flag; without it, only of the prefix */
 
 #define CHECKPOINT_FORMAT 1u
 #define RANGE_LIST_MAGIC  71002u
@@ -50,9 +49,8 @@ damaged(const struct reader *r, uint64_t offset, const char *how)
 	    r->name, offset, how);
 }
 
-/* WiredTiger's variable-length encoding of an unsigned integer. */
-static uint64_t
-unpack(struct cur *c)
+uint64_t
+st_wt_unpack(struct cur *c)
 {
 	const uint64_t one_byte = 1u << 6, two_bytes = 1u << 13;
 	uint8_t first = cur_u8(c);
@@ -98,32 +96,41 @@ fill(struct reader *r, uint64_t offset, size_t size)
 	return r->filled < size ? damaged(r, offset, "is cut off") : NULL;
 }
 
+bool
+st_wt_block_is_intact(uint8_t *block, size_t size)
+{
+	uint8_t saved[sizeof(uint32_t)] = {0};
+	struct cur stored = cur_of(str_of(saved, sizeof saved));
+	uint32_t computed;
+
+	memcpy(saved, block + ST_BLOCK_CHECKSUM_AT, sizeof saved);
+	memset(block + ST_BLOCK_CHECKSUM_AT, 0, sizeof saved);
+	computed = wiredtiger_crc32c_func()(
+	    block, block[FLAGS_AT] & WHOLE_CHECKSUM ? size : ST_BLOCK_PREFIX);
+	memcpy(block + ST_BLOCK_CHECKSUM_AT, saved, sizeof saved);
+	return computed == cur_le32(&stored);
+}
+
 /* *block is valid until the next call. */
 static struct err *
 read_block(struct reader *r, uint64_t offset, struct str *block)
 {
-	uint32_t size, stored, computed;
-	uint8_t saved[sizeof stored], flags, *p;
+	uint32_t size;
 	struct cur c;
+	uint8_t *p;
 
 	TRY(fill(r, offset, ST_BLOCK_UNIT));
-	c = cur_of(str_of(
-	    r->window + (offset - r->start) + SIZE_AT, HEADER_BYTES - SIZE_AT));
+	c = cur_of(
+	    str_of(r->window + (offset - r->start) + SIZE_AT, sizeof size));
 	size = cur_le32(&c);
-	stored = cur_le32(&c);
-	flags = cur_u8(&c);
 	if (!size || size % ST_BLOCK_UNIT || size > BLOCK_MAX)
 		return damaged(r, offset, "has an invalid header");
 	TRY(fill(r, offset, size));
 	p = r->window + (offset - r->start);
-	memcpy(saved, p + CHECKSUM_AT, sizeof saved);
-	memset(p + CHECKSUM_AT, 0, sizeof saved);
-	computed = wiredtiger_crc32c_func()(
-	    p, flags & WHOLE_CHECKSUM ? size : PREFIX_BYTES);
-	memcpy(p + CHECKSUM_AT, saved, sizeof saved);
 	*block = str_of(p, size);
-	return computed == stored ? NULL
-				  : damaged(r, offset, "has a wrong checksum");
+	return st_wt_block_is_intact(p, size)
+		   ? NULL
+		   : damaged(r, offset, "has a wrong checksum");
 }
 
 /* Empty if the file has no checkpoint yet. */
@@ -161,8 +168,8 @@ read_checkpoint(struct reader *r, struct str checkpoint, struct str *ranges)
 	if (cur_u8(&c) != CHECKPOINT_FORMAT)
 		return unknown_format(r);
 	for (int i = 0; i < NAMED_BLOCKS; i++) {
-		uint64_t offset = (unpack(&c) + 1) * ST_BLOCK_UNIT;
-		uint64_t units = unpack(&c), checksum = unpack(&c);
+		uint64_t offset = (st_wt_unpack(&c) + 1) * ST_BLOCK_UNIT;
+		uint64_t units = st_wt_unpack(&c), checksum = st_wt_unpack(&c);
 		struct str block = STR_NONE;
 		struct cur header;
 
@@ -171,7 +178,7 @@ read_checkpoint(struct reader *r, struct str checkpoint, struct str *ranges)
 		if (!units)
 			continue;
 		TRY(read_block(r, offset, &block));
-		header = cur_of(str_skip(block, CHECKSUM_AT));
+		header = cur_of(str_skip(block, ST_BLOCK_CHECKSUM_AT));
 		if (cur_le32(&header) != checksum)
 			return damaged(r, offset, "has a wrong checksum");
 		if (i == USED_RANGES)
@@ -202,10 +209,10 @@ check_ranges(struct reader *r, struct str ranges, uint64_t *position)
 	struct cur c = cur_of(ranges);
 	uint64_t start;
 
-	if (unpack(&c) != RANGE_LIST_MAGIC || unpack(&c) != 0)
+	if (st_wt_unpack(&c) != RANGE_LIST_MAGIC || st_wt_unpack(&c) != 0)
 		return unknown_format(r);
-	while ((start = unpack(&c)) != 0) {
-		uint64_t end = start + unpack(&c);
+	while ((start = st_wt_unpack(&c)) != 0) {
+		uint64_t end = start + st_wt_unpack(&c);
 		struct str block = STR_NONE;
 
 		if (end <= from)

@@ -61,8 +61,16 @@ uint32_t st_wal_newest(int dir_fd);
 
 /* ---- pages (page_check.c) ---- */
 
-#define ST_BLOCK_UNIT       4096u
-#define ST_PAGE_CHECK_BYTES (16u << 20)
+#define ST_BLOCK_UNIT        4096u
+#define ST_BLOCK_CHECKSUM_AT 32u
+#define ST_BLOCK_PREFIX      64u /* bytes that are never compressed */
+#define ST_PAGE_CHECK_BYTES  (16u << 20)
+
+/* Reads an unsigned integer in WiredTiger's variable-length encoding. */
+uint64_t st_wt_unpack(struct cur *c);
+/* Whether a block of whole units matches its own checksum. It is changed only
+ * during the call. */
+bool st_wt_block_is_intact(uint8_t *block, size_t size);
 
 struct st_page_check {
 	const char *dir, *name;
@@ -75,5 +83,12 @@ struct st_page_check {
 /* Checks the next few megabytes. XX001 proves damage only if the checkpoint is
  * still the newest one afterwards, because a later one reuses blocks. */
 struct err *st_page_check(struct arena *a, struct st_page_check *c);
+
+/* ---- opening a damaged file (preload.c) ---- */
+
+/* Takes the arguments and the result of each pread of version 11, and returns
+ * the result that the engine is to get. */
+ssize_t st_wt_preload_filter(
+    int fd, void *to, size_t bytes, off_t offset, ssize_t got);
 
 #endif

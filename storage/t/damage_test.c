@@ -139,6 +139,74 @@ one_wrong_bit_is_found_and_the_engine_goes_on(void)
 	rig_stop(&r);
 }
 
+static size_t key_bytes;
+
+/* Long keys with a common prefix make a root page that is compressed. */
+static void
+rows_job(struct kv *kv, void *arg)
+{
+	static uint8_t key[3000], value[VALUE_BYTES];
+
+	(void)arg;
+	for (uint8_t i = 0; i < 4; i++) {
+		key[key_bytes - 1] = i;
+		kv_put(kv, KV_LOG, str_of(key, key_bytes),
+		    str_of(value, sizeof value));
+	}
+}
+
+static void
+write_rows(struct rig *r)
+{
+	engine_run(r->engine, 1, ENGINE_WRITE, rows_job, NULL);
+}
+
+/* In turns: a wrong bit, the previous page, as after a lost write, and zeros.
+ */
+static void
+damage_leaves(int fd)
+{
+	static uint8_t block[ST_BLOCK_UNIT], other[ST_BLOCK_UNIT];
+	const uint8_t type_at = 24, leaf = 7;
+	unsigned n = 0;
+
+	for (off_t at = ST_BLOCK_UNIT; pread(fd, block, sizeof block, at) > 0;
+	     at += ST_BLOCK_UNIT) {
+		if (block[type_at] != leaf)
+			continue;
+		if (n++ % 3 == 0) {
+			memcpy(other, block, sizeof block);
+			flip(fd, at + 100);
+			continue;
+		}
+		MUST(pwrite(fd, other, sizeof other, at) > 0);
+		memset(other, 0, sizeof other);
+	}
+	CHECK(n >= 3);
+}
+
+static void
+a_file_opens_although_its_leaves_are_damaged(void)
+{
+	for (key_bytes = 3; key_bytes <= 3000; key_bytes *= 1000) {
+		struct rig r;
+		int fd;
+
+		rig_start(&r, RIG_WT);
+		rig_open(&r);
+		rig_run(&r, write_rows);
+		rig_close(&r);
+		fd = open(arena_printf(r.arena, "%s/log.wt", r.dir), O_RDWR);
+		damage_leaves(fd);
+		close(fd);
+		rig_open(&r);
+		CHECK(strstr(check_from(&r, (struct st_page_position){0, 0}),
+			  "\"log.wt\" is damaged") != NULL);
+		rig_close(&r);
+		rig_stop(&r);
+	}
+}
+
 static void
 a_saved_row_has_a_fixed_form_and_stays(void)
 {
@@ -172,6 +240,8 @@ a_saved_row_has_a_fixed_form_and_stays(void)
 }
 
 CU_MAIN("damage",
+    {"a_file_opens_although_its_leaves_are_damaged",
+	a_file_opens_although_its_leaves_are_damaged},
     {"a_saved_row_has_a_fixed_form_and_stays",
 	a_saved_row_has_a_fixed_form_and_stays},
     {"the_record_has_a_fixed_form_and_a_checksum",

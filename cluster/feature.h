@@ -272,7 +272,7 @@
 /* Leaders report whether a key has kept its row, and a primary key can change
  * without a forwarding record. */
 #define CL_FEATURE_OCCUPANTS 11u
-/* LOCK_ALL may carry CL_LOCK_IF_ABSENT. */
+/* LOCK_ALL may carry CL_LOCK_IF_ABSENT, and a commit an attached draw. */
 #define CL_FEATURE_PREDICTED_KEYS 11u
 /* A commit in several groups may carry CL_COND_WATCHED. */
 #define CL_FEATURE_WATCHED_PARTS 11u

@@ -234,7 +234,8 @@ enum cl_refusal {
 	/* The versions that the snapshot needs are gone. */
 	CL_REFUSE_TOO_OLD = 18,
 	/* The rows are marked as lost (loss.h). */
-	CL_REFUSE_LOST = 24
+	CL_REFUSE_LOST = 24,
+	CL_REFUSE_MISPREDICTED = 25 /* by an attached draw */
 };
 
 /* What a lock on a row is good for, as in PostgreSQL (its manual, "Row-Level

@@ -148,13 +148,28 @@ serve_catalog(struct st_request *r, void *msg)
 	return NULL;
 }
 
+static void
+reply_with_draw(struct st_request *r, struct cl_proposed *out,
+    const struct cl_proposed *draw)
+{
+	if (draw->drawn) {
+		out->drawn = draw->drawn;
+		out->first_drawn = draw->first_drawn;
+		out->logged = draw->logged;
+	}
+	st_reply(r, CL_MSG_PROPOSED, out);
+}
+
 static struct err *
 serve_propose(struct st_request *r, void *msg)
 {
-	struct cl_proposed out;
+	const struct cl_propose *m = msg;
+	struct cl_proposed draw, out;
 
-	TRY(st_propose(r->node, r->arena, msg, r->frame.catalog, &out));
-	st_reply(r, CL_MSG_PROPOSED, &out);
+	TRY(st_draw_attached(r, m->n_draws ? m->draws : NULL, &draw));
+	if (!draw.outcome)
+		TRY(st_propose(r->node, r->arena, m, r->frame.catalog, &out));
+	reply_with_draw(r, draw.outcome ? &draw : &out, &draw);
 	return NULL;
 }
 
@@ -610,10 +625,13 @@ serve_repair(struct st_request *r, void *msg)
 static struct err *
 serve_commit(struct st_request *r, void *msg)
 {
-	struct cl_proposed out;
+	const struct cl_commit *m = msg;
+	struct cl_proposed draw, out;
 
-	TRY(st_commit(r->node, r->arena, msg, r->frame.catalog, &out));
-	st_reply(r, CL_MSG_PROPOSED, &out);
+	TRY(st_draw_attached(r, m->n_draws ? m->draws : NULL, &draw));
+	if (!draw.outcome)
+		TRY(st_commit(r->node, r->arena, m, r->frame.catalog, &out));
+	reply_with_draw(r, draw.outcome ? &draw : &out, &draw);
 	return NULL;
 }
 
@@ -737,10 +755,14 @@ serve_lock_list(struct st_request *r, void *msg)
 static struct err *
 serve_prepare(struct st_request *r, void *msg)
 {
-	struct cl_proposed out;
+	const struct cl_prepare *m = msg;
+	struct cl_proposed draw, out;
 
-	TRY(st_prepare_serve(r->node, r->arena, msg, r->frame.catalog, &out));
-	st_reply(r, CL_MSG_PROPOSED, &out);
+	TRY(st_draw_attached(r, m->n_draws ? m->draws : NULL, &draw));
+	if (!draw.outcome)
+		TRY(st_prepare_serve(
+		    r->node, r->arena, m, r->frame.catalog, &out));
+	reply_with_draw(r, draw.outcome ? &draw : &out, &draw);
 	return NULL;
 }
 

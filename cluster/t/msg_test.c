@@ -249,6 +249,38 @@ gateways_report_and_drive_commits(void)
 }
 
 static void
+commits_carry_draws(void)
+{
+	struct cl_attached_draw draw = {STR("d"), 7};
+	struct buf b = encoded(&(struct sample){CL_MSG_PROPOSE,
+	    &(struct cl_propose){.draws = &draw, .n_draws = 1}, NULL});
+
+	GOLDEN(&b, "00000000 0000 00000000 00 0000000000000000 00000000 "
+		   "0000000000000000 0000000000000000 00 00 "
+		   "0000000000000000 01 0164 0700000000000000");
+	b = encoded(&(struct sample){CL_MSG_COMMIT,
+	    &(struct cl_commit){.draws = &draw, .n_draws = 1, .predicted = 1},
+	    NULL});
+	GOLDEN(&b, "00 0000000000000000 00000000 0000000000000000 "
+		   "0000000000000000 0000000000000000 00 00 00 "
+		   "0000000000000000 0000000000000000 0000000000000000 "
+		   "01 0164 0700000000000000 0100000000000000");
+	b = encoded(&(struct sample){CL_MSG_PREPARE,
+	    &(struct cl_prepare){.draws = &draw, .n_draws = 1, .predicted = 1},
+	    NULL});
+	GOLDEN(&b, "00000000 0000 00000000 00000000 0000 00000000 "
+		   "0000000000000000 00000000 00000000 0000000000000000 "
+		   "0000000000000000 00000000 00000000 0000000000000000 "
+		   "00 00 0000000000000000 0000000000000000 "
+		   "01 0164 0700000000000000 0100000000000000");
+	b = encoded(&(struct sample){CL_MSG_PROPOSED,
+	    &(struct cl_proposed){.drawn = 2, .first_drawn = 7}, NULL});
+	GOLDEN(&b, "00 00 00000000 0000000000000000 0000000000000000 00000000 "
+		   "00 0000000000000000 0000000000000000 0000000000000000 "
+		   "0200000000000000 0700000000000000");
+}
+
+static void
 optional_fields_end_at_the_last_that_is_set(void)
 {
 	struct cl_read m = {.consistency = 1, .snapshot = 7};
@@ -353,6 +385,7 @@ CU_MAIN("msg", {"messages_have_their_vectors", messages_have_their_vectors},
     {"an_optional_list_is_sent_unless_it_is_empty",
 	an_optional_list_is_sent_unless_it_is_empty},
     {"gateways_report_and_drive_commits", gateways_report_and_drive_commits},
+    {"commits_carry_draws", commits_carry_draws},
     {"pages_count_rows_and_locks_tell_their_wait",
 	pages_count_rows_and_locks_tell_their_wait},
     {"optional_fields_end_at_the_last_that_is_set",

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "base/probe.h"
+#include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/trace.h"
@@ -144,6 +145,10 @@ struct drive {
 	struct cond answered;
 	struct gw_errand errand;
 	struct cl_txn_commit abort;
+	/* With assumed sequence values: their draw, and the part that has it.
+	 */
+	struct cl_attached_draw *draw;
+	uint32_t carrier;
 };
 
 /* Returns the leader of the part's group. With a replica unreachable it returns
@@ -169,19 +174,63 @@ pays(const struct gw_stmt *s, const struct gw_transact *what)
 	struct gw_worker *w = s->worker;
 	const struct gw_peer *coordinator;
 	struct gw_route to;
+	/* One part is driven only for its draw. That takes further entries, so
+	 * commits that are slow from overload must not bring it about. */
+	bool several = what->n_parts > 1;
 
-	if (what->n_parts < 2 || what->n_parts > GROUPS_MAX ||
-	    (w->conf->prepare_latency_us &&
+	if ((!several && !s->ops->assumed) || what->n_parts > GROUPS_MAX ||
+	    (several && w->conf->prepare_latency_us &&
 		w->parallel.successes < SUCCESSES) ||
 	    w->parallel.suspects & bit_of(what->parts->slot) ||
 	    !gw_has_level(s, CL_FEATURE_KNOWN_COMMITS))
 		return false;
 	coordinator = find_leader(w, what->parts, &to);
 	return coordinator &&
-	       (w->parallel.slow >= SLOW_RUN ||
+	       ((several && w->parallel.slow >= SLOW_RUN) ||
 		   gw_latency_us(gw_peer_latency(coordinator)) >=
 		       w->conf->prepare_latency_us) &&
 	       gw_commit_size(what).largest <= CL_PARALLEL_BYTES;
+}
+
+/* Chooses a part whose leader also leads the sequence. Without one, it adds an
+ * empty part in the sequence's group, because a recovery must learn whether the
+ * draw has succeeded. Concurrent draws share a request more cheaply. */
+static bool
+choose_carrier(struct drive *d, struct gw_assumed_draw *assumed)
+{
+	struct gw_worker *w = d->stmt->worker;
+	struct gw_draw_site at;
+	struct gw_part *parts;
+	struct gw_route to;
+
+	if (!assumed->locate(assumed, &at))
+		return false;
+	for (; d->carrier < d->n; d->carrier++) {
+		if (!find_leader(w, &d->parts[d->carrier], &to))
+			return false;
+		if (gw_leaders_find(w->leaders, &to) == at.node)
+			return true;
+	}
+	if (!at.alone || d->n == GROUPS_MAX)
+		return false;
+	parts = NEW_N(d->arena, struct gw_part, d->n + 1);
+	memcpy(parts, d->parts, d->n * sizeof *parts);
+	parts[d->n++] =
+	    (struct gw_part){.placement = at.placement, .slot = at.slot};
+	d->parts = parts;
+	return true;
+}
+
+static bool
+carries_draw(const struct drive *d, uint32_t i)
+{
+	return d->draw && i == d->carrier;
+}
+
+static bool
+has_predicted_keys(const struct drive *d, uint32_t i)
+{
+	return d->draw && i != d->carrier && d->parts[i].n_writes;
 }
 
 /* Returns false unless the groups share a placement, and the coordinator would
@@ -242,6 +291,9 @@ make_record(struct drive *d, cl_stamp age, uint64_t left_us)
 	m->n_conds = m->parts->conds = d->parts->n_conds;
 	m->writes = d->parts->writes;
 	m->n_writes = m->parts->writes = d->parts->n_writes;
+	m->draws = d->draw;
+	m->n_draws = carries_draw(d, 0);
+	m->predicted = has_predicted_keys(d, 0);
 	choose_id(d);
 }
 
@@ -268,6 +320,9 @@ prepare_of(const struct drive *d, uint32_t i)
 	    .writes = p->writes,
 	    .n_writes = p->n_writes,
 	    .parallel = 1,
+	    .draws = d->draw,
+	    .n_draws = carries_draw(d, i),
+	    .predicted = has_predicted_keys(d, i),
 	    .routed = gw_catalog_version(d->stmt->worker->catalog)};
 }
 
@@ -507,6 +562,7 @@ gw_parallel_drive(struct gw_stmt *s, struct arena *a,
     const struct gw_transact *what, struct gw_transact *c)
 {
 	uint64_t wait_us = s->worker->conf->answer_us, left_us;
+	struct gw_assumed_draw *assumed = s->ops->assumed;
 	uint32_t prepared;
 	struct drive *d;
 	bool ended = true;
@@ -519,8 +575,11 @@ gw_parallel_drive(struct gw_stmt *s, struct arena *a,
 	    .parts = what->parts,
 	    .n = what->n_parts,
 	    .sent_us = world_mono_us(s->worker->world)};
-	if (s->deadline_us < d->sent_us + TIME_MIN_US || !route(d))
+	if (s->deadline_us < d->sent_us + TIME_MIN_US ||
+	    (assumed && !choose_carrier(d, assumed)) || !route(d))
 		return false;
+	if (assumed)
+		d->draw = assumed->attach(assumed);
 	left_us = s->deadline_us - d->sent_us;
 	if (wait_us > left_us / 2)
 		wait_us = left_us / 2;
@@ -528,6 +587,10 @@ gw_parallel_drive(struct gw_stmt *s, struct arena *a,
 	CL_ATTEMPT_MOVE(&c->attempt, CL_ATTEMPT_COMMITTING);
 	send_parts(d);
 	prepared = await_parts(d, d->sent_us + wait_us);
+	if (assumed)
+		assumed->answered(assumed, d->requests[d->carrier].answer);
+	if (assumed && prepared < d->n)
+		assumed->suspend(assumed);
 	if (prepared == d->n)
 		acknowledge(d, c);
 	else

@@ -10,7 +10,8 @@
 
 /* Drives the commit of the parts of `what` if that pays, and sets c's outcome.
  * Returns false if the coordinator is to commit them. No earlier attempt can
- * then be applied, and the state is CL_ATTEMPT_NEW. */
+ * then be applied, and the state is CL_ATTEMPT_NEW. With assumed sequence
+ * values it drives only if a part can carry their draw. */
 bool gw_parallel_drive(struct gw_stmt *s, struct arena *a,
     const struct gw_transact *what, struct gw_transact *c);
 /* The coordinator has answered the request `m` of several parts as applied. */

@@ -6,6 +6,7 @@
 #include "cluster/dropped.h"
 #include "cluster/entry_table.h"
 #include "cluster/loss.h"
+#include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/trace.h"
 #include "gateway/worker/worker.h"
@@ -343,6 +344,26 @@ is_lasting(const struct gw_proposal *p, const struct gw_event *ev)
 	       !mutate("stale_resend_kept");
 }
 
+/* Only the first attempt carries a draw. A later one could commit values that
+ * belong to another session, unless the first answer has confirmed them. */
+static enum gw_action
+detach_draw(struct run *r, struct gw_proposal *p, enum gw_action act)
+{
+	static const struct cl_proposed unconfirmed = {
+	    .outcome = CL_REFUSED, .reason = CL_REFUSE_MISPREDICTED};
+	struct gw_ops *ops = r->stmt->ops;
+
+	p->msg.n_draws = 0;
+	ops->assumed->answered(ops->assumed, p->answer);
+	if (!ops->assumed || act != GW_DO_PAUSE || mutate("assumed_resent"))
+		return act;
+	if (p->op.refused == p->op.sends)
+		return GW_END_FAILED;
+	withdraw(r, p);
+	p->held = &unconfirmed;
+	return act;
+}
+
 /* A withdrawn operation ends as if its first attempt had been refused. */
 static enum gw_action
 step_or_withdraw(
@@ -350,6 +371,8 @@ step_or_withdraw(
 {
 	enum gw_action act = gw_propose_step(&p->op, ev);
 
+	if (p->msg.n_draws && p->doing == GW_DO_SEND)
+		act = detach_draw(r, p, act);
 	if (act == GW_END_FALSE && p->held) {
 		bool dropped = p->held->reason == CL_REFUSE_DROPPED;
 
@@ -360,7 +383,8 @@ step_or_withdraw(
 			explain_unindexable(r, p);
 			return GW_END_FAILED;
 		}
-		if (p->held->reason == CL_REFUSE_LOCKED)
+		if (p->held->reason == CL_REFUSE_LOCKED ||
+		    p->held->reason == CL_REFUSE_MISPREDICTED)
 			return GW_END_FAILED;
 		p->sqlstate = dropped ? ERRCODE_UNDEFINED_TABLE : NULL;
 		return GW_END_STALE;

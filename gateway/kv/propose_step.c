@@ -39,6 +39,7 @@ step_refused(struct gw_op *op, const struct gw_event *ev)
 	case CL_REFUSE_CORRUPT:
 	case CL_REFUSE_MEMORY:
 	case CL_REFUSE_LOST:
+	case CL_REFUSE_MISPREDICTED:
 	case CL_REFUSE_LOCKED: /* gw_proposal_held */
 		return step_end(op, GW_END_FAILED);
 	case CL_REFUSE_DROPPED:
@@ -148,6 +149,8 @@ gw_refusal_text(enum cl_refusal r)
 		return "no longer has this table";
 	case CL_REFUSE_LOST:
 		return "has shards of the relation that were declared lost";
+	case CL_REFUSE_MISPREDICTED:
+		return "did not draw the predicted sequence values";
 	case CL_REFUSE_INDEX:
 		return "has not finished building the index";
 	case CL_REFUSE_LOCKED:

@@ -6,6 +6,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "expr/table.h"
+#include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/conflicts.h"
 #include "gateway/kv/early_rows.h"
 #include "gateway/kv/forward.h"
@@ -1007,6 +1008,8 @@ gw_source_get(struct sql_source *s, struct arena *a,
 			return get_possible(&g);
 	gw_stmt_progress(src->stmt);
 	g.locks = locks_of(src->stmt, what);
+	if (g.locks)
+		TRY(gw_confirm_assumed(src->stmt->ops, a));
 	if (g.locks && n && (waits || what->lock.wait == SQL_ROW_SKIP))
 		TRY(gw_table_yield_to_hold(src->stmt, a, what));
 	if (g.locks && what->lock.wait != SQL_ROW_PEEK)

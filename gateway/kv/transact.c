@@ -1,5 +1,7 @@
 #include "gateway/kv/transact.h"
 
+#include "base/probe.h"
+#include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/parallel.h"
 #include "gateway/kv/staged.h"
@@ -51,6 +53,8 @@ message_ev(struct gw_errand *e, const struct cl_propose *p,
 	m->deadline = p->deadline;
 	m->answered = p->answered;
 	m->after = p->after;
+	m->draws = p->draws;
+	m->n_draws = p->n_draws;
 	for (uint32_t i = 0; i < m->n_parts; i++) {
 		struct cl_part_head *h = &m->parts[i];
 
@@ -135,7 +139,8 @@ make_message(struct arena *a, const struct gw_transact *c, struct cl_commit *m)
 }
 
 /* Sends the parts of `what`, and sets c's outcome. PROPOSE names one group.
- * COMMIT can name several, and also releases the session's row locks. */
+ * COMMIT can name several, and also releases the session's row locks. Either
+ * carries the draw of any assumed values. */
 static void
 send_request(struct gw_stmt *s, struct arena *a, const struct gw_transact *what,
     struct gw_transact *c)
@@ -158,6 +163,10 @@ send_request(struct gw_stmt *s, struct arena *a, const struct gw_transact *what,
 		p.msg.n_conds = x.m.n_conds;
 		p.msg.n_writes = 0;
 	}
+	if (s->ops->assumed) {
+		p.msg.draws = s->ops->assumed->attach(s->ops->assumed);
+		p.msg.n_draws = 1;
+	}
 	CL_ATTEMPT_MOVE(&c->attempt, CL_ATTEMPT_COMMITTING);
 	gw_propose_run(s, a, &p, 1);
 	c->outcome = p.outcome;
@@ -170,6 +179,60 @@ send_request(struct gw_stmt *s, struct arena *a, const struct gw_transact *what,
 	if (unlocks && p.errand && p.outcome == GW_END_APPLIED &&
 	    p.answer->failed == CL_COMMIT_UNLOCKED)
 		gw_rowlocks_released(s->locks, p.aim.asked);
+}
+
+/* ---- assumed sequence values (assumed_draw.h) ---- */
+
+/* Nothing has been applied. Returns true with the values confirmed and the
+ * state CL_ATTEMPT_NEW, and otherwise makes the commit fail. */
+static bool
+confirm_values(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
+{
+	if (c->attempt.state != CL_ATTEMPT_NEW)
+		CL_ATTEMPT_MOVE(&c->attempt, CL_ATTEMPT_NEW);
+	c->answer = c->held = NULL;
+	/* An attempt that has used up the time knows the cause. */
+	if (!c->err || !gw_stmt_check(s, a))
+		c->err = gw_confirm_assumed(s->ops, a);
+	if (!c->err)
+		return true;
+	CL_ATTEMPT_MOVE(&c->attempt, CL_ATTEMPT_FAILED);
+	c->outcome = GW_END_FAILED;
+	return false;
+}
+
+static bool
+is_led_by(struct gw_worker *w, const struct gw_part *p, uint32_t node)
+{
+	struct gw_route to;
+
+	return gw_route_slot(
+		   gw_catalog_now(w->catalog), p->placement, p->slot, &to) &&
+	       gw_leaders_find(w->leaders, &to) == node;
+}
+
+/* Makes an attempt that carries the draw, if possible. Returns whether c has
+ * its outcome. Otherwise the values are confirmed, and nothing was applied. */
+static bool
+send_with_draw(struct gw_stmt *s, struct arena *a,
+    const struct gw_transact *what, struct gw_transact *c)
+{
+	struct gw_assumed_draw *d = s->ops->assumed;
+	struct gw_draw_site at;
+
+	if (!gw_parallel_drive(s, a, what, c) && d->locate(d, &at) &&
+	    is_led_by(s->worker, what->parts, at.node))
+		send_request(s, a, what, c);
+	d->answered(d, NULL);
+	/* A commit proves the values, even if the draw's answer was lost. */
+	if (c->attempt.state == CL_ATTEMPT_COMMITTED) {
+		CODE_PROBE("draw_proved_by_commit", s->ops->assumed != NULL);
+		s->ops->assumed = NULL;
+	}
+	if (!s->ops->assumed)
+		return c->attempt.state != CL_ATTEMPT_NEW;
+	return c->attempt.state == CL_ATTEMPT_UNKNOWN ||
+	       !confirm_values(s, a, c);
 }
 
 /* ---- parent keys that go (watch.h) ---- */
@@ -234,11 +297,14 @@ attempt(struct gw_stmt *s, struct arena *a, struct gw_transact *c,
 	case GW_PATH_DIRECT:
 		break;
 	default:
-		gw_staged_run(s, a, c);
+		if (confirm_values(s, a, c))
+			gw_staged_run(s, a, c);
 		return;
 	}
-	if (ready && gw_commit_in_one_request(s, &what) &&
-	    !gw_parallel_drive(s, a, &what, c))
+	if (!ready || !gw_commit_in_one_request(s, &what) ||
+	    (s->ops->assumed && send_with_draw(s, a, &what, c)))
+		return;
+	if (!gw_parallel_drive(s, a, &what, c))
 		send_request(s, a, &what, c);
 }
 

@@ -1,5 +1,6 @@
 /* Control flow: blocks, exception handlers and conditionals. */
 #include "gateway/plpgsql/frame.h"
+#include "gateway/session/assumption.h"
 #include "gateway/session/misprediction.h"
 
 #define CASE_NOT_FOUND "20000"
@@ -43,7 +44,8 @@ find_handler(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 	if (e->severity != ERR_ERROR || gw_speculating(f->session) ||
 	    gw_is_mispredicted(f->session) ||
 	    gw_session_info(f->session).disconnected ||
-	    gw_stmt_breathe(gw_session_stmt(f->session), a))
+	    gw_stmt_breathe(gw_session_stmt(f->session), a) ||
+	    gw_assumption_settle(f->session, a))
 		return NULL;
 	for (const struct pl_branch *h = s->branches; h; h = h->next)
 		for (uint32_t i = 0; i < h->n_conditions; i++)

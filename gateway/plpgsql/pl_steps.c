@@ -1,6 +1,7 @@
 /* Presents loops and runs of statements to the session as steps, which it may
  * run speculatively (gateway/session/speculate.h). */
 #include "gateway/plpgsql/frame.h"
+#include "gateway/session/assumption.h"
 
 /* Statements of one run. */
 #define RUN_MAX 256u
@@ -105,6 +106,7 @@ gw_pl_admit(struct pl_frame *f, const struct pl_stmt *s)
 	default:
 		return NULL;
 	}
+	TRY(gw_assumption_settle(f->session, f->scratch));
 	return gw_speculation_refuse(f->session, f->scratch);
 }
 

@@ -9,6 +9,10 @@
  * miss suspends predictions until so many more draws would have been hits. */
 #define MISS_PENALTY 8u
 #define PENALTY_MAX  32u
+/* A forecast is unreliable after a miss, or a draw with BUSY_DRAWS others in
+ * flight, until so many draws in a row have been hits. */
+#define RELIABLE_RUN 32u
+#define BUSY_DRAWS   3u
 
 /* The arithmetic is unsigned, because it may wrap around. */
 struct forecast {
@@ -17,6 +21,7 @@ struct forecast {
 	uint64_t increment; /* 0 until a draw has succeeded */
 	uint64_t next;      /* after the draws in flight */
 	uint32_t in_flight;
+	uint32_t suspended; /* hits that are missing for RELIABLE_RUN */
 };
 
 struct gw_forecasts {
@@ -65,6 +70,32 @@ gw_forecast_next(struct gw_worker *w, uint32_t sequence, int64_t *out)
 	return f.increment && !f.penalty;
 }
 
+bool
+gw_forecast_reliable(struct gw_worker *w, uint32_t sequence, int64_t *out)
+{
+	struct forecast f = *lock_forecast(w, sequence);
+
+	pthread_mutex_unlock(&w->forecasts->lock);
+	*out = (int64_t)f.next;
+	return f.increment && !f.suspended;
+}
+
+void
+gw_forecast_suspend(struct gw_worker *w, uint32_t sequence)
+{
+	lock_forecast(w, sequence)->suspended = RELIABLE_RUN;
+	pthread_mutex_unlock(&w->forecasts->lock);
+}
+
+bool
+gw_forecast_is_idle(struct gw_worker *w, uint32_t sequence)
+{
+	bool idle = !lock_forecast(w, sequence)->in_flight;
+
+	pthread_mutex_unlock(&w->forecasts->lock);
+	return idle;
+}
+
 int64_t
 gw_forecast_begin(struct gw_worker *w, uint32_t sequence, uint64_t want)
 {
@@ -72,7 +103,8 @@ gw_forecast_begin(struct gw_worker *w, uint32_t sequence, uint64_t want)
 	int64_t expected = (int64_t)f->next;
 
 	f->next += want * f->increment;
-	f->in_flight++;
+	if (f->in_flight++ >= BUSY_DRAWS)
+		f->suspended = RELIABLE_RUN;
 	pthread_mutex_unlock(&w->forecasts->lock);
 	return expected;
 }
@@ -90,6 +122,10 @@ gw_forecast_end(struct gw_worker *w, uint32_t sequence, int64_t expected,
 		f->penalty -= f->penalty > 0;
 	else if (f->increment && f->penalty < PENALTY_MAX)
 		f->penalty += MISS_PENALTY;
+	if (hit && f->in_flight < BUSY_DRAWS)
+		f->suspended -= f->suspended > 0;
+	else if (f->increment)
+		f->suspended = RELIABLE_RUN;
 	/* With draws in flight, two workers may only have overtaken each other.
 	 */
 	if (got && !hit && !f->in_flight) {

@@ -1,6 +1,6 @@
 /* Predicts the next value of a sequence from the draws of all workers of this
- * gateway. A prediction only chooses keys to lock early. It is never a result
- * of nextval (doc/internals/leader-evaluation.md). */
+ * gateway. A prediction counts only if a draw confirms it
+ * (doc/internals/leader-evaluation.md). */
 #ifndef GATEWAY_SEQUENCE_FORECAST_H
 #define GATEWAY_SEQUENCE_FORECAST_H
 
@@ -11,6 +11,15 @@ struct gw_forecasts *gw_forecasts_new(struct arena *a);
 
 /* Returns false if the value is unknown, or recent predictions were wrong. */
 bool gw_forecast_next(struct gw_worker *w, uint32_t sequence, int64_t *out);
+
+/* The same for a statement that has to restart if the value is wrong. It also
+ * returns false for a sequence that is so busy that its draws share requests.
+ */
+bool gw_forecast_reliable(struct gw_worker *w, uint32_t sequence, int64_t *out);
+/* Makes gw_forecast_reliable return false for the next draws. */
+void gw_forecast_suspend(struct gw_worker *w, uint32_t sequence);
+/* Whether no draw is in flight. */
+bool gw_forecast_is_idle(struct gw_worker *w, uint32_t sequence);
 
 /* These surround a draw. The first returns the value that it should get, and
  * the second takes NULL after a failure. */

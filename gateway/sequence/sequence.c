@@ -490,6 +490,15 @@ sequences_of(struct gw_worker *w)
 	return all;
 }
 
+bool
+gw_sequence_has_queue(const struct gw_worker *w, uint32_t id)
+{
+	const struct seq *q =
+	    w->sequences ? map_get(w->sequences->map, MAP_KEY(&id)) : NULL;
+
+	return q && !list_empty(&q->waiting);
+}
+
 struct err *
 gw_sequence_draw(struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t want,
     struct gw_draw *out)

@@ -7,6 +7,7 @@
 
 struct sending {
 	struct gw_errand errand;
+	uint64_t want;
 	struct cl_draw m;
 };
 
@@ -44,24 +45,45 @@ is_worth_retry(const struct gw_proposal *p)
 		   p->answer->reason == CL_REFUSE_BUSY);
 }
 
+struct err *
+gw_sequence_request(struct gw_stmt *s, struct arena *a,
+    const struct cl_sequence *q, struct cl_draw *m, struct gw_route *to)
+{
+	struct gw_seq_row row;
+	struct buf key;
+
+	TRY(gw_sequence_row(a, q, &row));
+	if (!gw_route_row(
+		gw_catalog_now(s->worker->catalog), &row.table, row.key, to))
+		return gw_stmt_unreached(
+		    s, a, "The catalog assigns no shard to a row.");
+	buf_init(&key, a);
+	ex_table_row_key(&key, &row.table, to->key_slot, row.key);
+	*m = (struct cl_draw){.placement = to->placement,
+	    .slot = to->slot,
+	    .epoch = to->epoch,
+	    .key = buf_view(&key),
+	    .increment = (uint64_t)q->increment,
+	    .min = (uint64_t)q->min,
+	    .max = (uint64_t)q->max,
+	    .first = (uint64_t)q->first,
+	    .cycle = q->cycle};
+	return NULL;
+}
+
 /* The request is a stage: it has no operation id, and a lost one leaves a gap
  * at most. */
 static struct err *
-ask_once(struct gw_stmt *s, struct arena *a, const struct gw_seq_row *row,
+ask_once(struct gw_stmt *s, struct arena *a, const struct cl_sequence *q,
     struct sending *x, struct gw_proposal *p)
 {
 	struct cl_write *write = NEW(a, struct cl_write);
 	struct gw_route to;
-	struct buf key;
 
 	*p = (struct gw_proposal){.errand = &x->errand};
-	if (!gw_route_row(
-		gw_catalog_now(s->worker->catalog), &row->table, row->key, &to))
-		return gw_stmt_unreached(
-		    s, a, "The catalog assigns no shard to a row.");
-	buf_init(&key, a);
-	ex_table_row_key(&key, &row->table, to.key_slot, row->key);
-	x->m.key = write->key = buf_view(&key);
+	TRY(gw_sequence_request(s, a, q, &x->m, &to));
+	x->m.want = x->want;
+	write->key = x->m.key;
 	p->msg = (struct cl_propose){.placement = to.placement,
 	    .slot = to.slot,
 	    .writes = write,
@@ -78,21 +100,14 @@ gw_sequence_ask(struct gw_stmt *s, struct arena *a, const struct cl_sequence *q,
 				.what = "request for sequence values",
 				.message = message_ev,
 				.stage = true},
-	    .m = {.want = want,
-		.increment = (uint64_t)q->increment,
-		.min = (uint64_t)q->min,
-		.max = (uint64_t)q->max,
-		.first = (uint64_t)q->first,
-		.cycle = q->cycle}};
+	    .want = want};
 	struct gw_proposal p;
-	struct gw_seq_row row;
 	bool stale = s->stale;
 	unsigned tries = 0;
 	struct err *e;
 
 	*out = NULL;
-	TRY(gw_sequence_row(a, q, &row));
-	while ((e = ask_once(s, a, &row, &x, &p)) && is_worth_retry(&p)) {
+	while ((e = ask_once(s, a, q, &x, &p)) && is_worth_retry(&p)) {
 		s->stale = stale;
 		/* A draw is shared. Each of its sessions waits by itself, so
 		 * that deadlock detection and lock_timeout apply. */

@@ -1,7 +1,9 @@
 #include "gateway/session/misprediction.h"
 
 #include "base/mutate.h"
+#include "expr/property.h"
 #include "gateway/lock/objlocks.h"
+#include "gateway/session/assumption.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/restart.h"
@@ -153,6 +155,7 @@ admit(struct gw_session *s, struct arena *a, unsigned effects,
 		return NULL;
 	/* A speculative pass may have taken the wrong branch. */
 	TRY(gw_speculation_refuse(s, a));
+	TRY(gw_assumption_settle(s, a));
 	s->nesting.mispredicted = depth;
 	return unforeseen(s, a);
 }
@@ -181,6 +184,8 @@ gw_admit_builtin(void *session, struct arena *a, unsigned properties)
 	struct gw_session *s = gw_session_of(session);
 
 	TRY(gw_speculation_admit(s, a, properties));
+	if (!(properties & (EX_NO_EFFECT | EX_DRAWS)))
+		TRY(gw_assumption_settle(s, a));
 	return admit(s, a, sql_builtin_effects(properties), NULL);
 }
 

@@ -5,6 +5,7 @@
  * place, takes over the statement's writes and locks, and commits when the
  * statement ends. */
 #include "gateway/kv/snapshot.h"
+#include "gateway/session/assumption.h"
 #include "gateway/session/services.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/speculate.h"
@@ -417,6 +418,7 @@ gw_nested_enter(struct gw_session *s, struct arena *a)
 				    "a function cannot run SQL statements in a "
 				    "query with AS OF SYSTEM TIME"),
 		    "Use BEGIN AS OF SYSTEM TIME.");
+	TRY(gw_assumption_settle(s, a));
 	TRY(gw_nested_block(s, a));
 	return act && act->reads_as ? gw_snapshot_seal(&act->reads_as->stmt, a)
 				    : NULL;

@@ -1,5 +1,6 @@
 /* The rows of a portal: its position among them, and those that it stores for
  * moving backward or for outliving its transaction. */
+#include "gateway/kv/assumed_draw.h"
 #include "gateway/session/layout.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_nested.h"
@@ -131,6 +132,8 @@ compute_row(struct gw_portal *p, struct arena *row, struct val **vals)
 	gw_layout_enter(p->session, &scope);
 	e = sql_next(p->run->cursor, row, vals);
 	gw_layout_leave(p->session);
+	if (!e && (e = gw_confirm_assumed(&p->session->ops, p->arena)))
+		*vals = NULL;
 	return e;
 }
 

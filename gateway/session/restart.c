@@ -4,6 +4,7 @@
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/uses.h"
+#include "gateway/session/assumption.h"
 #include "gateway/session/descriptors.h"
 #include "gateway/session/misprediction.h"
 #include "gateway/session/txn/txn_nested.h"
@@ -25,6 +26,8 @@ struct restart {
 	size_t out_len;
 	bool untold, resumed;
 	uint64_t calls, portals;
+	struct gw_assumption assumption;
+	bool assumed_wrongly; /* the last attempt has */
 };
 
 static void
@@ -118,6 +121,12 @@ gw_restart_is_free(const struct gw_portal *p)
 	const struct gw_portal *at = p->run->owns_inner ? p->inner : p;
 
 	return can_retract(p) && !at->plan->prepared->calls_volatile;
+}
+
+bool
+gw_restart_has_nothing_to_retract(const struct gw_portal *p)
+{
+	return !p->run->sent && can_retract(p);
 }
 
 /* A statement restarts at most once for this reason. */
@@ -219,6 +228,8 @@ decide(struct gw_portal *p, struct restart *r, struct err *e)
 	uint32_t gated = gw_uses_take_gated(s->relations);
 
 	gw_pending_view(s->pending)->blocker = 0;
+	if (r->assumed_wrongly)
+		return NULL;
 	/* Another attempt would get the same answers. */
 	if (s->ops.guesses)
 		return e;
@@ -314,20 +325,27 @@ gw_restart_run(
 	    .resumed = p->run->opened,
 	    .calls = s->nesting.calls,
 	    .portals = s->portals_made};
+	struct err *e;
 
+	/* For the calling statement, if there is one. */
+	TRY(gw_assumption_settle(s, p->arena));
+	gw_assumption_enter(s, &r.assumption);
 	p->run->flushes = s->flushes;
 	for (;; r.tries++) {
-		struct err *e = attempt(p, arg, more);
-
+		e = attempt(p, arg, more);
+		r.assumed_wrongly = gw_assumption_end_attempt(p, &e);
 		r.doer = p->run->owns_inner ? p->inner : p;
 		if (!e && s->nesting.promoted && !p->run->outer && p->done)
 			e = commit_promoted(p, &r);
 		if (!e)
-			return NULL;
+			break;
 		gw_txn_cut(s, &r.mark);
-		TRY(decide(p, &r, e));
+		if ((e = decide(p, &r, e)))
+			break;
 		rewind_portal(s, p, &r);
 	}
+	gw_assumption_leave(s);
+	return e;
 }
 
 struct err *

@@ -13,6 +13,8 @@ struct err *gw_restart_run(
     struct gw_portal *p, gw_run_fn *attempt, const void *arg, bool *more);
 /* Whether the running portal can restart now without any trace. */
 bool gw_restart_is_free(const struct gw_portal *p);
+/* Whether the running portal can restart, and has produced no row. */
+bool gw_restart_has_nothing_to_retract(const struct gw_portal *p);
 /* Whether the running portal would restart after a misprediction now. */
 bool gw_restart_can_drop_predictions(const struct gw_portal *p);
 /* Returns NULL if a utility that failed with `e` is to resolve its names again,

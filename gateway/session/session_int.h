@@ -203,7 +203,9 @@ struct gw_session {
 	struct gw_nesting nesting;
 	struct map *sequences;  /* id -> what this session was given of it */
 	uint32_t last_sequence; /* lastval()'s; 0: none yet */
-	struct gw_ops ops;      /* operation ids */
+	/* Of the innermost running statement, or NULL (assumption.h). */
+	struct gw_assumption *assumption;
+	struct gw_ops ops; /* operation ids */
 	/* The current role. identity.c recomputes these for each statement. */
 	uint32_t role;
 	struct str user;

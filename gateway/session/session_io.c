@@ -2,6 +2,7 @@
 #include "base/memory.h"
 #include "base/metrics.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/assumption.h"
 #include "gateway/session/counting.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
@@ -279,7 +280,8 @@ gw_session_notice(void *session, struct err *e)
 	bool wanted = e->severity == ERR_INFO || least == ERR_NOTICE ||
 		      (least == ERR_WARNING && e->severity == ERR_WARNING);
 
-	if (wanted && !gw_speculation_refuse(s, s->msg_arena))
+	if (wanted && !gw_speculation_refuse(s, s->msg_arena) &&
+	    gw_assumption_allows_notice(s))
 		gw_session_error(s, e);
 }
 

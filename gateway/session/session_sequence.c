@@ -5,11 +5,13 @@
 #include "cluster/pending.h"
 #include "expr/func.h"
 #include "expr/scalar/identity.h"
+#include "gateway/kv/assumed_draw.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/uses.h"
 #include "gateway/sequence/forecast.h"
 #include "gateway/sequence/sequence.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/assumption.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/login.h"
 #include "gateway/session/sequence_guess.h"
@@ -388,8 +390,9 @@ gw_session_register_sequence(
 /* `guess` is set during speculation. */
 static struct err *
 draw(struct gw_session *s, struct arena *a, struct seq_state *st,
-    const struct cl_sequence *q, struct gw_sequence_guess *guess)
+    const struct cl_object *o, struct gw_sequence_guess *guess)
 {
+	const struct cl_sequence *q = &o->u.sequence;
 	uint64_t reserved = st->stmt == s->statements_run ? st->reserved : 0;
 	struct gw_draw d;
 
@@ -403,7 +406,8 @@ draw(struct gw_session *s, struct arena *a, struct seq_state *st,
 		TRY(gw_sequence_temp_draw(s->stmt, a, q->id, &d));
 	} else if (!st->own) {
 		d = st->prefetched;
-		if (!d.increment || st->stmt != s->statements_run)
+		if ((!d.increment || st->stmt != s->statements_run) &&
+		    !gw_assumption_values(s, st, o, wanted(s, st, q), &d))
 			TRY(draw_shared(s, a, q->id, wanted(s, st, q), &d));
 		gw_sequence_note_draw(st, &d);
 	}
@@ -431,6 +435,8 @@ nextval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 	const struct cl_object *o;
 	struct seq_state *st;
 
+	if (!gw_assumption_covers(s, call->id))
+		TRY(gw_confirm_assumed(&s->ops, a));
 	TRY(check_writable(s, a, call->id, "nextval"));
 	TRY(gw_session_use_sequence(s, a, call->id));
 	TRY(definition(s, a, call->id,
@@ -445,7 +451,10 @@ nextval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 		st->last =
 		    (int64_t)((uint64_t)st->last + (uint64_t)st->increment);
 	else
-		TRY(draw(s, a, st, &o->u.sequence, guess));
+		TRY(draw(s, a, st, o, guess));
+	/* A restart would skip a value that was not assumed. */
+	if (!s->ops.assumed)
+		TRY(gw_assumption_settle(s, a));
 	st->valid = st->continues = true;
 	note_drawn(s, st);
 	st->reserved -= st->reserved > 0;
@@ -540,7 +549,7 @@ prefetchable(
 
 	if (!o || o->kind != CL_SEQUENCE || cl_id_is_temp(o->id) ||
 	    s->ops.guesses || s->w->conf->no_shortcuts ||
-	    st->last != st->cached ||
+	    st->last != st->cached || gw_assumption_has_drawn(s) ||
 	    !gw_has_level(s->stmt, CL_FEATURE_PREDICTED_KEYS) ||
 	    cl_find(gw_catalog_now(s->w->catalog), CL_HOLD, o->id) ||
 	    gw_gates_stop(s->relations, call->id, GW_TO_WRITE) ||
@@ -627,6 +636,7 @@ gw_session_sequence(void *arg, struct arena *a, struct ex_sequence *call)
 	case EX_PREFETCH:
 		return may_be_replaced(s, call->id, prefetch(s, a, call));
 	case EX_RESERVE:
+		TRY(gw_confirm_assumed(&s->ops, a));
 		reserve(s, call);
 		return NULL;
 	}

@@ -1,6 +1,7 @@
 #include "gateway/txn/ahead.h"
 
 #include "cluster/row.h"
+#include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/kv/source_points.h"
@@ -255,6 +256,10 @@ gw_ahead_lock(struct gw_stmt *s, struct arena *a, const struct gw_overlay *o,
 	    .predicted = next->confirm && !next->lookup};
 	struct sql_overlap *overlap = next->confirm;
 
+	if (!overlap && s->ops->assumed) {
+		overlap = &s->ops->assumed->beside_locks;
+		w.predicted = true;
+	}
 	if (!s->locks || (most < 2 && !overlap) || most > KEYS_MAX ||
 	    !gw_rowlocks_keeps_values(s->locks))
 		return;

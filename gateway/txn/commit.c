@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/entry_table.h"
 #include "expr/table.h"
+#include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/xmin.h"
@@ -358,8 +359,10 @@ gw_commit_parts(struct gw_stmt *s, struct arena *parent,
 	TRY(derive_stored(s, a, unforwarded, out));
 	out->large = gw_commit_in_slices(
 	    s, gw_overlay_view_bytes(out->view), gw_overlay_size(out->view));
-	if (out->large)
+	if (out->large) {
+		TRY(gw_confirm_assumed(s->ops, a));
 		return gw_large_begin(s, a, out);
+	}
 	/* What was only relied on needs no commit. */
 	return gw_overlay_view_bytes(v)
 		   ? gw_commit_share(s, a, 0, SIZE_MAX, out)

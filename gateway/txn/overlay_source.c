@@ -4,6 +4,7 @@
 #include "cluster/row.h"
 #include "cluster/skip.h"
 #include "expr/inverted/terms.h"
+#include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/exchange.h"
 #include "gateway/kv/source_large.h"
 #include "gateway/kv/xmin.h"
@@ -921,11 +922,35 @@ overlay_ahead(
 		gw_ahead_lock(os->src.stmt, a, os->overlay, next);
 }
 
+/* Only a statement that commits by itself, and claims no keys before that, can
+ * leave the draw of assumed sequence values to its commit. */
+static struct err *
+confirm_for_writes(const struct gw_overlay_source *os, struct arena *a,
+    const struct sql_write *w, size_t n)
+{
+	const struct gw_stmt *s = os->src.stmt;
+	bool later = s->ops->assumed && os->rules.applied == GW_AT_ITS_END &&
+		     !os->src.base.bit_by_bit && !s->locks;
+
+	for (size_t i = 0; later && i < n; i++)
+		later = !gw_adds_exclusion(&w[i]);
+	return later ? NULL : gw_confirm_assumed(s->ops, a);
+}
+
+static struct err *
+overlay_write(
+    struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
+{
+	TRY(confirm_for_writes(gw_overlay_source_of(s), a, w, n));
+	return gw_overlay_write(s, a, w, n);
+}
+
 static struct err *
 overlay_finish(
     struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 {
 	gw_overlay_source_of(s)->assumes = false;
+	TRY(confirm_for_writes(gw_overlay_source_of(s), a, w, n));
 	return gw_overlay_finish(s, a, w, n);
 }
 
@@ -1045,7 +1070,7 @@ static const struct sql_source_ops overlay_ops = {
     .scan_close = overlay_scan_close,
     .scan_count = overlay_scan_count,
     .changes = overlay_changes,
-    .write = gw_overlay_write,
+    .write = overlay_write,
     .finish = overlay_finish,
     .ahead = overlay_ahead,
     .hidden_key = overlay_hidden_key,

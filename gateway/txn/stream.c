@@ -300,7 +300,7 @@ gw_stream_feed(struct gw_stmt *s, const struct sql_env *env,
 	const struct sent_table *before = sent_table(st, table);
 	struct gw_commit c;
 
-	if (!own || !may_stream(s, own->t) ||
+	if (!own || s->ops->assumed || !may_stream(s, own->t) ||
 	    (st &&
 		(!st->sender || !is_wanted(st->sender) || st->sender->n_parts)))
 		return;

@@ -78,6 +78,8 @@ struct gw_ops {
 	uint32_t resumed_task, resumed_term;
 	/* Of the running ALTER TABLE (schema/validation.h); usually NULL. */
 	struct gw_validation *validation;
+	/* Unconfirmed sequence values (kv/assumed_draw.h); usually NULL. */
+	struct gw_assumed_draw *assumed;
 };
 #define GW_HIDDEN_BLOCK 1000u
 

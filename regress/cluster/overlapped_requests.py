@@ -15,6 +15,7 @@ import psycopg2
 cluster: Any = None
 DRAW = "ask for the sequence at"
 LOCK, READ, COMMIT = "lock at", "read from", "commit by"
+PROPOSE = "propose to"
 LEVELS = ("read committed", "repeatable read", "serializable")
 
 
@@ -105,7 +106,7 @@ def an_upsert_finds_its_conflict_while_it_draws() -> None:
     ) as cur:
         sql = """insert into word (w) values ('a')
                  on conflict (w) do update set n = word.n + 1"""
-        sends(cur, sql, READ, DRAW, READ, "propose to")
+        sends(cur, sql, READ, DRAW, READ, PROPOSE)
         sends(cur, f"begin; {sql}; commit", LOCK, DRAW, LOCK, COMMIT)
         cur.execute("select id, n = currval('word_id_seq') from word")
         equal(cur.fetchall(), [(1, True)])
@@ -143,6 +144,135 @@ def a_wrong_prediction_changes_no_value_error_or_wait() -> None:
             other.execute(rival + "; commit" if hold else "rollback")
             equal((waiter.end(), waiter.rows), (None, [(5000 if hold else key,)]))
             cur.execute("commit")
+
+
+def value_of(cur: Any, sql: str) -> Any:
+    cur.execute(sql)
+    return cur.fetchone()[0]
+
+
+@claim
+def an_insert_draws_with_its_first_request() -> None:
+    schema = """
+        create table plain (id serial primary key, n int);
+        create table logged (id int generated always as identity, n int);
+        create table stamped (id serial primary key, n int);
+        create function stamp() returns trigger language plpgsql as
+            $$ begin new.n := new.id; return new; end $$;
+        create trigger stamp before insert on stamped
+            for each row execute function stamp();
+        create table parted (id serial primary key, n int) partition by range (id);
+        create table parted_rest partition of parted default;
+        create table guarded (id serial primary key, n int);
+        alter table guarded enable row level security;
+        create policy positive on guarded using (id > 0);
+        create role clerk;
+        grant all on all tables in schema public to clerk;
+        grant all on all sequences in schema public to clerk;
+        prepare add as insert into plain (n) values ($1)"""
+    with session(schema) as cur:
+        cur.execute("set role clerk")
+        for sql in (
+            "execute add (1)",
+            "insert into logged default values",
+            "insert into plain values (default, random())",
+            "insert into plain values (nextval('plain_id_seq'))",
+        ):
+            sends(cur, sql, PROPOSE)
+        for table in "plain", "stamped", "parted", "guarded":
+            insert = f"insert into {table} (n) values (1), (2) returning id"
+            for begin, end, *requests in (
+                ("", "", PROPOSE),
+                ("begin;", "; commit", LOCK, DRAW, COMMIT),
+            ):
+                if table == "guarded":  # its policy hides the trace
+                    cur.execute(f"select nextval('{table}_id_seq');" * 40)
+                else:
+                    sends(cur, begin + insert + end, *requests)
+                taken = cluster.query(f"select nextval('{table}_id_seq')", gateway=1)
+                last = taken[0][0] + 2
+                cur.execute(begin + insert)
+                equal(cur.fetchall(), [(last - 1,), (last,)])
+                equal(value_of(cur, f"{end}; select lastval()"), last)
+            rows = 4 if table == "guarded" else last - 2
+            equal(value_of(cur, f"select count(*) from {table}"), rows)
+        equal(value_of(cur, "select bool_and(n = id) from stamped"), True)
+
+
+@claim
+def a_restart_for_other_values_is_not_observable() -> None:
+    schema = """
+        create sequence side;
+        create table note (id serial primary key, how text, x float8,
+                           check (how <> 'check' or id % 1000 = 1));
+        create function act() returns trigger language plpgsql as $$ begin
+            if new.how = 'notice' then raise notice 'key %', new.id;
+            elsif new.how = 'stop word' then new.x := numnode(to_tsquery(
+                'english', left('the', new.id)));
+            elsif new.how = 'error' then raise 'key %', new.id;
+            elsif new.how = 'skip' then return null;
+            elsif new.how = 'draw' then new.x := nextval('side');
+            end if;
+            return new; end $$;
+        create trigger act before insert on note
+            for each row execute function act()"""
+    insert = "insert into note (how, x) values ('%s', %s) returning x"
+    with session(schema) as cur:
+        first_random = value_of(cur, "select setseed(0); select random()")
+        cases = [
+            ("check", "1", [(1,)], 0),
+            ("random", "random()", [(first_random,)], 0),
+            ("notice", "1", [(1,)], 1),
+            ("stop word", "1", [(0,)], 1),
+            ("skip", "1", [], 0),
+            ("draw", "0", [(1,)], 0),
+            ("earlier draw", "nextval('side')", [(2,)], 0),
+            ("error", "1", None, 0),
+        ]
+        for i, (how, x, rows, n_notices) in enumerate(cases, 1):
+            sends(cur, insert % ("", 0), PROPOSE)
+            key = value_of(cur, f"select setval('note_id_seq', {i}000), setseed(0)") + 1
+            cur.connection.notices.clear()
+            try:
+                cur.execute(insert % (how, x))
+                equal(cur.fetchall(), rows, how)
+            except psycopg2.Error as e:
+                equal((rows, e.diag.message_primary), (None, f"key {key}"))
+            notices = [n for n in cur.connection.notices if "trace: " not in n]
+            equal(len(notices), n_notices, how)
+            check(how != "notice" or f"key {key}" in notices[0])
+            cur.execute("select currval('note_id_seq'), nextval('note_id_seq')")
+            equal(cur.fetchall(), [(key, key + 1)], how)
+
+
+@claim
+def a_draw_with_the_commit_keeps_errors_and_waits() -> None:
+    insert = "insert into stub default values returning id"
+    with session("create table stub (id smallserial primary key)") as cur, session(
+        gateway=1
+    ) as other:
+
+        def predicted() -> int:
+            sends(cur, insert, PROPOSE)
+            return cur.fetchone()[0] + 1
+
+        key = predicted()
+        other.execute(f"insert into stub values ({key})")
+        equal(code_of(cur, insert), "23505")
+        equal(value_of(cur, insert), key + 1)
+
+        for hold in "", "alter sequence stub_id_seq restart 5000":
+            key = predicted()
+            other.execute("begin;" + (hold or f"insert into stub values ({key})"))
+            waiter = Later(cur.connection, insert)
+            check(waiter.waits(), "the INSERT does not wait")
+            other.execute("commit" if hold else "rollback")
+            equal((waiter.end(), waiter.rows), (None, [(5000 if hold else key,)]))
+
+        key = predicted()
+        other.execute("select setval('stub_id_seq', 32767)")
+        equal(code_of(cur, insert), "2200H")
+        equal(value_of(cur, "select lastval()"), key - 1)
 
 
 @claim

@@ -24,6 +24,7 @@ struct sequences {
 	/* Keys of rows whose INSERT was acknowledged. */
 	uint64_t *rows;
 	uint32_t n_rows, cap_rows;
+	uint64_t inserts; /* numbers the statements of assumed_values */
 };
 
 static struct sequences *
@@ -330,5 +331,73 @@ const struct scenario scenario_predicted_keys = {
     .setup = sequence_setup,
     .work = predicted_work,
     .check = predicted_check,
+    .upgrades = true,
+};
+
+/* ---- values that are drawn with the commit ---- */
+
+static void
+insert_values(struct client *c)
+{
+	uint64_t v = ++sequences_of(c->run)->inserts, started, key;
+	struct sim_pg_result r;
+
+	note_floors(c);
+	if (!client_query(c, &r, &started,
+		"INSERT INTO q (v) VALUES (%" PRIu64 ")%s RETURNING id", v,
+		rng_below(&c->rng, 4) ? "" : ", (NULL), (NULL)"))
+		return;
+	client_expect_fair(c, &r);
+	for (uint32_t i = 0; r.status == SIM_PG_OK && i < r.n_rows; i++)
+		if (given(c, SERIAL, sim_pg_value(&r, i, 0), &key))
+			note_row(c, key);
+}
+
+/* One client draws rarely and elsewhere, so most predictions are right. */
+static void
+assumed_work(struct client *c)
+{
+	c->by_gateway = c->index == 1 ? 2 : 1;
+	if (c->index == 1)
+		client_sleep(c, rng_below(&c->rng, 6 * SECOND));
+	if (c->index == 1 && rng_below(&c->rng, 2))
+		draw(c, SERIAL, "SELECT nextval('q_id_seq')");
+	else
+		insert_values(c);
+}
+
+/* The key of a row that was not acknowledged must be unique too. */
+static void
+assumed_check(struct client *c)
+{
+	struct sequences *s = sequences_of(c->run);
+	struct sim_pg_result r;
+	uint64_t key;
+
+	if (!rows_are_there(c) || !client_insist(c, &r, "SELECT id FROM q"))
+		return;
+	for (uint32_t i = 0; i < s->n_rows; i++)
+		map_del(s->given[SERIAL], MAP_KEY(&s->rows[i]));
+	s->floors[c->index][SERIAL] = 0;
+	for (uint32_t i = 0; i < r.n_rows; i++)
+		(void)given(c, SERIAL, sim_pg_value(&r, i, 0), &key);
+	draw(c, SERIAL, "SELECT nextval('q_id_seq')");
+	if (client_insist(
+		c, &r, "SELECT v FROM q GROUP BY v HAVING count(v) > 1") &&
+	    r.n_rows)
+		run_fail(c->run, "an INSERT was applied twice");
+}
+
+const struct scenario scenario_assumed_values = {
+    .name = "assumed_values",
+    .claim = "an INSERT commits predicted values only if it has drawn them, "
+	     "and only once",
+    .clients = 3,
+    .gateways = 2,
+    .faults_not = CHAOS_APART,
+    .think_us = 30000,
+    .setup = sequence_setup,
+    .work = assumed_work,
+    .check = assumed_check,
     .upgrades = true,
 };

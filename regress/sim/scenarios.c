@@ -775,7 +775,8 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_chunked_build, &scenario_rare_faults, &scenario_slot_advance,
     &scenario_slot_fence, &scenario_lost_group, &scenario_lost_shards,
     &scenario_lost_handover, &scenario_lost_range, &scenario_failover_wide,
-    &scenario_costly, &scenario_poison_scan, &scenario_unique_cold, NULL};
+    &scenario_costly, &scenario_poison_scan, &scenario_unique_cold,
+    &scenario_assumed_values, &scenario_attached_draw, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

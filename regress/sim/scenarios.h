@@ -82,6 +82,7 @@ extern const struct scenario scenario_notify;
 extern const struct scenario scenario_definitions;
 extern const struct scenario scenario_sequence;
 extern const struct scenario scenario_predicted_keys;
+extern const struct scenario scenario_assumed_values, scenario_attached_draw;
 extern const struct scenario scenario_family, scenario_key_lease;
 extern const struct scenario scenario_deferred;
 extern const struct scenario scenario_finalize;

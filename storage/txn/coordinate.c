@@ -554,6 +554,7 @@ record_for_gateway(struct commit *c)
 	struct st_prop *p = &c->o.p;
 
 	p->attempt.actor = CL_ACTOR_PARTICIPANT;
+	p->predicted = c->m->predicted != 0;
 	c->o.txn = (struct st_txn){
 	    p->group->gid, c->m->txn_stamp, (uint32_t)c->m->txn_member};
 	c->o.deadline = c->m->deadline;

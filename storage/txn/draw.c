@@ -12,6 +12,7 @@
 #include "expr/table.h"
 #include "storage/raft/lease.h"
 #include "storage/runtime/clock.h"
+#include "storage/runtime/conn.h"
 #include "storage/txn/full.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/propose_int.h"
@@ -506,4 +507,35 @@ st_draw(struct st_node *n, struct arena *a, const struct cl_draw *m,
 	    !st_group_confirm(p->group, &p->ballot, deadline_us))
 		st_prop_refuse(p, CL_REFUSE_LEADER);
 	return e;
+}
+
+/* This node has stamped the reservation, so it stamps the request's entry above
+ * it. */
+struct err *
+st_draw_attached(struct st_request *r, const struct cl_attached_draw *m,
+    struct cl_proposed *out)
+{
+	const struct cl_draw *draw;
+	struct cl_proposed got;
+	void *decoded;
+
+	memset(out, 0, sizeof *out);
+	if (!m)
+		return NULL;
+	TRY(cl_msg_decode(r->arena, CL_MSG_DRAW, m->request, &decoded));
+	draw = decoded;
+	TRY(st_draw(
+	    r->node, r->arena, draw, r->frame.catalog, r->deadline_us, &got));
+	if (draw->want && got.outcome == CL_APPLIED) {
+		out->drawn = got.index;
+		out->first_drawn = got.stamp;
+		out->logged = got.logged;
+	}
+	if (!out->drawn || out->drawn != draw->want ||
+	    (out->first_drawn != m->first &&
+		!mutate("attached_draw_ignored"))) {
+		out->outcome = CL_REFUSED;
+		out->reason = CL_REFUSE_MISPREDICTED;
+	}
+	return NULL;
 }

@@ -313,6 +313,7 @@ st_prepare_serve(struct st_node *n, struct arena *a, const struct cl_prepare *m,
 	    .catalog = mutate("part_before_return") ? 0 : m->routed,
 	    .age = m->age,
 	    .txn = x.txn,
+	    .predicted = m->predicted != 0,
 	    .attempt.actor = CL_ACTOR_PARTICIPANT};
 	if (!m->age || !m->txn_stamp || m->placement == CL_PLACEMENT_CATALOG)
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,

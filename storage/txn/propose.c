@@ -391,6 +391,8 @@ pass_rows(struct st_prop *p)
 
 	if (wait > SESSION_WAIT_US)
 		wait = SESSION_WAIT_US;
+	if (p->predicted)
+		wait = 0;
 	memset(&p->rows, 0, sizeof p->rows);
 	memcpy(p->rows.by.session, p->m->session.p, sizeof p->rows.by.session);
 	p->rows.by.age = p->age;
@@ -399,6 +401,10 @@ pass_rows(struct st_prop *p)
 		p->rows.doomed = !st_tenure_locks_hold(p);
 		return p->rows.doomed ? ST_LOCKS_GRANTED : ST_LOCKS_HELD;
 	}
+	/* SKIP LOCKED must not miss a row because of a wrong prediction. Later
+	 * row locks wait for the key locks, as on a node that had none. */
+	if (p->predicted)
+		st_rowlocks_leave(p->node, &p->rows, false);
 	return st_tenure_admit_write(p) ? ST_LOCKS_GRANTED : ST_LOCKS_BUSY;
 }
 

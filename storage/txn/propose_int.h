@@ -31,6 +31,7 @@ struct st_prop {
 	bool corrupt; /* it has needed a row that fails its checksum */
 	uint32_t unindexable; /* the index whose limits a row exceeds; or 0 */
 	struct cl_attempt attempt;
+	bool predicted; /* its keys may turn out to be those of other rows */
 };
 
 /* Is the message well-formed? */

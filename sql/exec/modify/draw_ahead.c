@@ -7,6 +7,8 @@
 #include "sql/constraint/exclusion.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/exec/modify/modify.h"
+#include "sql/exec/prediction.h"
+#include "sql/rewrite/target.h"
 #include "sql/trigger/fire.h"
 
 /* With more rows, computing their keys twice costs as much as a round trip. */
@@ -93,15 +95,14 @@ find_draw(struct trial *t)
 /* A predicted parent would be a row that the statement has no reason to lock.
  */
 static bool
-predicts_parent(const struct trial *t)
+predicts_parent(
+    const struct cl_catalog *c, const struct cl_table *table, uint32_t column)
 {
-	const struct cl_table *table = t->batch->table;
 	const struct cl_foreign *f;
 
-	for (size_t at = 0;
-	     (f = cl_foreign_of(t->batch->x->env->catalog, table->id, &at));)
+	for (size_t at = 0; (f = cl_foreign_of(c, table->id, &at));)
 		for (uint32_t i = 0; i < f->n_columns; i++)
-			if (f->columns[i] == table->columns[t->column].id)
+			if (f->columns[i] == table->columns[column].id)
 				return true;
 	return false;
 }
@@ -187,7 +188,8 @@ sql_draw_ahead(struct sql_batch *b)
 	struct sql_get_req lookup;
 
 	if (!suits_batch(b) || !find_draw(&t) ||
-	    (upsert ? t.predicts : predicts_parent(&t)))
+	    (upsert ? t.predicts
+		    : predicts_parent(b->x->env->catalog, b->table, t.column)))
 		return NULL;
 	for (uint32_t i = 0; i < b->n_waiting; i++)
 		if (!(rows[i] = trial_row(&t, i)))
@@ -203,4 +205,24 @@ sql_draw_ahead(struct sql_batch *b)
 	}
 	b->x->src->ops->ahead(b->x->src, b->late_arena, &next);
 	return t.err;
+}
+
+/* The second run needs as many values as the first, which a query does not
+ * ensure. A leader may commit an upsert without a write set. */
+bool
+sql_may_assume_draw(const struct cl_catalog *c, const struct sql_prepared *pr)
+{
+	const struct sql_change *ch = pr->plan ? pr->plan->change : NULL;
+
+	if (!ch || pr->plan->writing_ctes || sql_change_is_instead(ch) ||
+	    ch->conflict != SQL_DO_ERROR || !ch->query ||
+	    ch->query->kind != SQL_SELECT_VALUES || ch->query->outs ||
+	    ch->query->n_rows > ROWS_MAX || ch->table->open ||
+	    ch->table->series.window_us || cl_id_is_temp(ch->table->id))
+		return false;
+	for (uint32_t i = 0; i < ch->table->n_columns; i++)
+		if (ch->defaults[i] && ex_draws(ch->defaults[i]) &&
+		    predicts_parent(c, ch->table, i))
+			return false;
+	return true;
 }

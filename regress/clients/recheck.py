@@ -2,6 +2,11 @@
 """What a statement does with rows that another transaction has changed or moved."""
 import os
 import sys
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
+from typing import Any, Callable
+
+from psycopg2.errors import DeadlockDetected
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
                                 "..", "lib"))
@@ -404,6 +409,42 @@ def a_row_that_a_trigger_skipped_stays_locked():
         equal(result(Later(B, "select id from rck order by id for update skip locked")),
               wanted, where)
         run(A, "rollback")
+
+
+UPSERT = ("insert into rck values ({}, 1, 0) on conflict (tag)"
+          " do update set n = rck.n + 1 returning tag")
+RACERS, RACES = 6, 10
+
+
+def race(step: Callable[[Any, int], None]) -> None:
+    """Calls step(connection, unused key) in several sessions at once."""
+    def racer(number: int) -> None:
+        with closing(connect()) as c:
+            c.autocommit = True
+            for i in range(RACES):
+                step(c, (number + 1) * RACES + i)
+
+    create("; create unique index on rck (tag)")
+    run(A, ROWS)
+    with ThreadPoolExecutor(RACERS) as pool:
+        list(pool.map(racer, range(RACERS)))
+
+
+@claim
+def racing_upserts_spare_a_row_that_has_lost_their_value() -> None:
+    def step(c: Any, key: int) -> None:
+        with suppress(DeadlockDetected):
+            equal(one(c, UPSERT.format(key)), 1)
+            run(c, "update rck set tag = -id where tag = 1")
+
+    race(step)
+
+
+@claim
+def racing_upserts_inside_and_outside_blocks_do_not_deadlock() -> None:
+    forms = UPSERT, f"begin; {UPSERT}; commit"
+    race(lambda c, key: run(c, forms[key % 2].format(key)))
+    equal(one(A, "select n from rck where id = 1"), RACERS * RACES)
 
 
 main()

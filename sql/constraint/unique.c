@@ -290,6 +290,22 @@ sql_unique_owners(const struct sql_unique *u, struct sql_source *src,
 	return NULL;
 }
 
+bool
+sql_unique_collide(const struct sql_unique *u, struct arena *a,
+    const struct sql_arbiters *on, const struct sql_unique_row *x,
+    const struct sql_unique_row *y)
+{
+	struct ex_entry of_x, of_y;
+
+	for (uint32_t i = 0; i < u->n; i++)
+		if (sql_is_arbiter(on, u->entries[i]->index) &&
+		    !entry_of(u, i, a, x, &of_x) && of_x.in &&
+		    !entry_of(u, i, a, y, &of_y) && of_y.in &&
+		    str_eq(of_x.key, of_y.key))
+			return true;
+	return false;
+}
+
 /* Another row may have the value that a row should have an entry for. */
 static bool
 may_be_others(const struct sql_unique *u, uint32_t i)

@@ -113,6 +113,11 @@ struct err *sql_unique_owners(const struct sql_unique *u,
     struct sql_source *src, struct arena *a, const struct sql_arbiters *on,
     const struct sql_unique_row *rows, uint32_t n,
     const struct sql_get_req *how, struct str *owners);
+/* Whether the rows have the same value in one of these indexes. A value that
+ * cannot be computed equals none. */
+bool sql_unique_collide(const struct sql_unique *u, struct arena *a,
+    const struct sql_arbiters *on, const struct sql_unique_row *x,
+    const struct sql_unique_row *y);
 
 /* 23505 for an entry that another row has: table and values as in the write. */
 struct err *sql_unique_error(struct arena *a, const struct sql_env *env,

@@ -62,14 +62,29 @@ static const struct sql_get_req to_stay = {.lock.strength = SQL_ROW_KEY_SHARE,
     .lock.wait = SQL_ROW_PEEK,
     .lock.always = true};
 
-struct err *
-sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+/* A statement outside a block keeps the lock of a row that it has waited for.
+ * It must not then wait for the entry, which a block locks before the row. A
+ * batch does, or it could lose a race for each of its new values. */
+static struct sql_get_req
+entry_lookup(
+    const struct sql_exec *x, uint32_t n, const struct sql_get_req *how)
+{
+	struct sql_get_req lookup = *how;
+
+	if (n == 1 && !x->src->locks_rows && !how->lock.always)
+		lookup.lock.strength = SQL_ROW_FREE;
+	return lookup;
+}
+
+static struct err *
+look_up(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     struct sql_edit **es, uint32_t n, const struct sql_get_req *how)
 {
 	const struct sql_arbiters *on = es[0]->on;
 	struct sql_unique_row *rows = NEW_N(a, struct sql_unique_row, n);
 	struct sql_edit **met = NEW_N(a, struct sql_edit *, n + 1);
 	struct str *owners = NEW_N(a, struct str, n + 1);
+	struct sql_get_req entries = entry_lookup(x, n, how);
 	const struct sql_unique *u;
 	uint32_t k = 0;
 
@@ -91,7 +106,7 @@ sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		rows[i] = (struct sql_unique_row){
 		    .vals = es[i]->old ? NULL : es[i]->given,
 		    .key = es[i]->key};
-	TRY(sql_unique_owners(u, x->src, a, on, rows, n, how, owners));
+	TRY(sql_unique_owners(u, x->src, a, on, rows, n, &entries, owners));
 	for (uint32_t i = 0; i < n; i++) {
 		if (!owners[i].len)
 			continue;
@@ -103,6 +118,57 @@ sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 			met[k++] = es[i];
 	}
 	return sql_read_edits(x, t, a, met, k, how);
+}
+
+static bool
+has_lost_value(
+    const struct sql_unique *u, struct arena *a, const struct sql_edit *e)
+{
+	return e->old &&
+	       !sql_unique_collide(u, a, e->on,
+		   &(struct sql_unique_row){.vals = e->old, .key = e->key},
+		   &(struct sql_unique_row){
+		       .vals = e->given, .key = e->given_key});
+}
+
+/* An entry and its row are read one after the other, and the commit checks only
+ * the row. So DO UPDATE looks again if the row has another value by then. If
+ * that finds the same version of the row, the entry does belong to it. */
+struct err *
+sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct sql_edit **es, uint32_t n, const struct sql_get_req *how)
+{
+	const struct sql_unique *u;
+
+	TRY(look_up(x, t, a, es, n, how));
+	if (!es[0]->upsert || es[0]->on->pkey || es[0]->on->all ||
+	    t->partitioning.strategy)
+		return NULL;
+	TRY(sql_unique_of(x, t, &u));
+	for (int tries = 0; n; tries++) {
+		struct sql_edit **again = NEW_N(a, struct sql_edit *, n);
+		struct sql_edit *before;
+		uint32_t k = 0;
+
+		for (uint32_t i = 0; i < n; i++)
+			if (has_lost_value(u, a, es[i]))
+				again[k++] = es[i];
+		if (!k)
+			break;
+		if (tries == SQL_RETRY_MAX)
+			return sql_lost_race(x->arena);
+		before = NEW_N(a, struct sql_edit, k);
+		for (uint32_t i = 0; i < k; i++)
+			before[i] = *again[i];
+		TRY(look_up(x, t, a, again, k, how));
+		es = again;
+		n = 0;
+		for (uint32_t i = 0; i < k; i++)
+			if (es[i]->stamp != before[i].stamp ||
+			    !str_eq(es[i]->key, before[i].key))
+				es[n++] = es[i];
+	}
+	return NULL;
 }
 
 /* Whether SET names a column that a foreign key could refer to. The row is

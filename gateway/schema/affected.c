@@ -248,7 +248,8 @@ gw_affected_newcomers(struct gw_user_wait *w, const struct cl_catalog *from,
 			       *is;
 	const struct cl_object *view = cl_find(from, CL_VIEW, id);
 
-	if (view && redirects_writes(view, cl_find(to, CL_VIEW, id)))
+	if (view && redirects_writes(view, cl_find(to, CL_VIEW, id)) &&
+	    !mutate("view_writer_passes"))
 		gw_users_add(w, cl_object_oid(view), GW_TO_WRITE_VIEW);
 	if (!was || was->unnamed || was->u.table.query ||
 	    (x && cl_catalog_index(to, id)))

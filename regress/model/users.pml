@@ -48,6 +48,20 @@ active [WORKERS] proctype locker() {
 	fi;
 	atomic { uses[_pid] = false; locks[_pid] = false }
 }
+#elif VIEW
+/* The change replaces a view. No hold stops a write to the view's old table. */
+active [WORKERS] proctype writer() {
+	atomic {
+		!closed[_pid] && (!needs_change[_pid] || has_change[_pid]) &&
+#ifdef VIEW_WRITER_PASSES
+		    (!lasting[_pid] || was_idle);
+#else
+		    !lasting[_pid];
+#endif
+		uses[_pid] = true
+	};
+	atomic { assert(!held && has_change[_pid] == changed); uses[_pid] = false }
+}
 #else
 active [WORKERS] proctype session() {
 	bool plan, may_write;
@@ -169,7 +183,9 @@ active proctype change() {
 
 	if
 	:: truncates = true
+#if !VIEW
 	:: skip
+#endif
 	fi;
 	exclude();
 #ifndef NO_LASTING_GATE

@@ -192,6 +192,28 @@ overlapping_readers(struct script *s)
 	script_run(s, owner, "ALTER TABLE one RENAME w TO v");
 }
 
+/* The owner is idle after its copy, which would let a reader pass. */
+static void
+writer_of_replaced_view(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *writer = script_session(s);
+
+	script_run(s, owner,
+	    "DROP TABLE IF EXISTS old, new CASCADE; CREATE TABLE old (k int); "
+	    "CREATE VIEW seen AS TABLE old");
+	script_run(s, owner,
+	    "BEGIN; CREATE TABLE new (k int); "
+	    "CREATE OR REPLACE VIEW seen AS TABLE new; "
+	    "INSERT INTO new TABLE old");
+	script_send(s, writer, "INSERT INTO seen VALUES (1)");
+	client_sleep(s->client, 7000 * MS);
+	script_run(s, owner, "COMMIT");
+	script_await(s, writer);
+	script_expect(s, script_run(s, owner, "SELECT count(*) FROM seen"), "1",
+	    "the row goes to the view's new table");
+}
+
 /* ---- row locks beside a new foreign key ---- */
 
 #define LOCK_ROW(k) "BEGIN; SELECT FROM one WHERE k = " #k " FOR UPDATE"
@@ -274,7 +296,8 @@ work(struct client *c)
 	    NAMED_SCRIPT(writer_at_gate), NAMED_SCRIPT(abandoned_gate),
 	    NAMED_SCRIPT(overlapping_readers), NAMED_SCRIPT(lockers_beside_key),
 	    NAMED_SCRIPT(written_lock_before_key),
-	    NAMED_SCRIPT(locker_before_rewrite)};
+	    NAMED_SCRIPT(locker_before_rewrite),
+	    NAMED_SCRIPT(writer_of_replaced_view)};
 
 	for (size_t i = 0; i < sizeof all / sizeof *all; i++)
 		script_insist(c, all[i].name, all[i].play, 1);

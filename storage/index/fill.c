@@ -5,6 +5,7 @@
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
 #include "cluster/key.h"
+#include "expr/extension/vector/code.h"
 #include "storage/index/fill_slice.h"
 #include "storage/index/old_entries.h"
 #include "storage/raft/catalog.h"
@@ -275,6 +276,15 @@ note_end(struct st_group *g, const struct st_fill_slice *s)
 	cond_broadcast(&n->fill.done);
 }
 
+static void
+size_slices(struct st_seen *seen, uint64_t last_us)
+{
+	if (last_us > LONG_SLICE_US)
+		seen->slice_rows = seen->slice_rows / 4 + 1;
+	else if ((seen->slice_rows *= 2) > SLICE_ROWS)
+		seen->slice_rows = SLICE_ROWS;
+}
+
 static enum engine_result
 run_computed(struct st_group *g, uint64_t lane, struct st_fill_slice *s,
     struct st_seen *seen)
@@ -284,17 +294,15 @@ run_computed(struct st_group *g, uint64_t lane, struct st_fill_slice *s,
 
 	/* The sandbox has the limit. This arena holds a large row twice. */
 	arena_limit(s->arena, 0);
-	if (s->part)
+	if (s->part && !(s->round->inverted && s->part->rows))
 		return engine_run_slow(
 		    n->engine, lane, ENGINE_WRITE, st_fill_slice_job, s);
 	s->known = map_new(s->arena);
 	s->rows_max = seen->slice_rows;
 	engine_run_slow(n->engine, ENGINE_LANE_POOL, ENGINE_READ,
 	    st_fill_look_ahead_job, s);
-	if (world_mono_us(n->world) - begun_us > LONG_SLICE_US)
-		seen->slice_rows = s->rows_max / 4 + 1;
-	else if ((seen->slice_rows *= 2) > SLICE_ROWS)
-		seen->slice_rows = SLICE_ROWS;
+	if (!s->part)
+		size_slices(seen, world_mono_us(n->world) - begun_us);
 	if (!st_gid_eq(g->gid, s->gid) || !st_catalog_is_member(n, s->gid) ||
 	    !may_fill(g, s->index))
 		return ENGINE_ABORT;
@@ -303,13 +311,20 @@ run_computed(struct st_group *g, uint64_t lane, struct st_fill_slice *s,
 	    n->engine, lane, ENGINE_WRITE, st_fill_slice_job, s);
 }
 
-/* The postings of a term follow the order of the rows anyway. A costly
- * expression takes longer than its entries, and keeps its slices short. */
+/* The codes of vectors follow the order of the rows anyway. A costly expression
+ * takes longer than its entries, and keeps its slices short. */
 static bool
-is_sortable(const struct cl_index *def, const struct st_seen *seen)
+is_sortable(const struct step *t)
 {
-	return !def->inverted && !seen->unsortable &&
-	       (!st_index_is_computed(def) || seen->slice_rows == SLICE_ROWS);
+	const struct cl_index *def = t->def;
+	enum ex_vec_metric metric;
+
+	if (t->seen->unsortable ||
+	    (st_index_is_computed(def) && t->seen->slice_rows < SLICE_ROWS))
+		return false;
+	return !def->inverted ||
+	       (!ex_code_metric(def, &metric) &&
+		   ex_inverted_is_current(t->page->arena, def));
 }
 
 /* No snapshot below the index's catalog row uses the index. */
@@ -353,7 +368,7 @@ run_slice(struct step *t, struct st_group *g, struct st_fill_part *part)
 	    .since = history_start(n, def->id, seen),
 	    .round = seen->round,
 	    .part = part,
-	    .sorts = is_sortable(def, seen),
+	    .sorts = is_sortable(t),
 	    .rows_max = SLICE_ROWS,
 	    .bytes_max = n->conf.resync_page};
 	uint64_t lane = mutate("index_fill_out_of_lane")
@@ -541,8 +556,7 @@ slice_step(struct step *t)
 	struct st_group *g =
 	    open_slot(t->node, t->placement, t->slot, t->def->id);
 
-	if (g && one_slice(t, g, NULL) == ST_INDEX_FILL &&
-	    is_sortable(t->def, t->seen))
+	if (g && one_slice(t, g, NULL) == ST_INDEX_FILL && is_sortable(t))
 		join_round(t);
 }
 

@@ -5,6 +5,7 @@
 #include "cluster/row.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/history.h"
+#include "storage/rows/index_terms.h"
 #include "storage/rows/slice.h"
 
 /* Removes some entries, in the order of their keys. */
@@ -92,8 +93,25 @@ fill_some(struct kv *kv, struct st_fill_slice *s, struct st_indexes *x,
 	st_slice_close(&rows);
 }
 
+static void
+put_sorted(struct kv *kv, struct st_indexes *x, struct st_index *i,
+    const struct st_sorted_entry *e, struct buf *value)
+{
+	if (e->kind == ST_SORTED_ENTRY) {
+		value->len = 0;
+		st_index_value_put(value, e->columns);
+		kv_put(kv, KV_INDEX, e->key, buf_view(value));
+	} else if (e->kind == ST_SORTED_POSTING) {
+		kv_put(kv, KV_INDEX, e->key, e->value);
+	} else if (e->value.len) {
+		st_terms_count_row(x, i, kv,
+		    st_sorted_row_key(x->arena, i->def->table, e), e->value);
+	}
+}
+
 /* The entries of a row that may have changed since it was read are derived
- * again. Its writer has added none if it has left the key as it was. */
+ * again. Its writer has added none if it has left the key as it was. Such a row
+ * stays suspect for the whole round, so its postings can wait for its end. */
 static bool
 fill_sorted(struct kv *kv, struct st_fill_slice *s, struct st_indexes *x,
     struct st_index *i, const struct cl_extent *owned)
@@ -104,23 +122,25 @@ fill_sorted(struct kv *kv, struct st_fill_slice *s, struct st_indexes *x,
 	struct buf value;
 
 	buf_init(&value, s->arena);
-	for (; s->rows < p->n && !kv_failed(kv); s->rows++) {
-		const struct st_sorted_entry *e = &p->entries[s->rows];
-		bool known = e->columns != ST_ENTRY_UNKNOWN;
+	s->rows = p->rows;
+	for (uint32_t k = 0; k < p->n && !kv_failed(kv); k++) {
+		const struct st_sorted_entry *e = &p->entries[k];
 		struct str key, row,
-		    pk = str_skip(
-			e->key, CL_KEY_PREFIX + (known ? e->columns : 0));
+		    pk = str_skip(e->key, CL_KEY_PREFIX + e->columns);
 
 		if (owned && !cl_extent_has(owned, cl_key_slot_of(e->key), pk))
 			continue;
-		if (known && !doubted &&
+		if (e->kind != ST_SORTED_UNKNOWN && !doubted &&
 		    (!st_written_has(p->written, s->table, pk) ||
 			mutate("index_sorted_unchecked"))) {
-			value.len = 0;
-			st_index_value_put(&value, e->columns);
-			kv_put(kv, KV_INDEX, e->key, buf_view(&value));
+			if (!i->looks_ahead)
+				put_sorted(kv, x, i, e, &value);
 			continue;
 		}
+		if (e->kind == ST_SORTED_POSTING ||
+		    (e->kind == ST_SORTED_ROW_END &&
+			mutate("sorted_row_incomplete")))
+			continue;
 		arena_reset(a);
 		key = st_sorted_row_key(a, s->table, e);
 		if (kv_get(kv, KV_ROWS, key, &row) &&
@@ -211,7 +231,10 @@ st_fill_look_ahead_job(struct kv *kv, void *arg)
 			continue;
 		x.list[i].known = s.known;
 		x.list[i].looks_ahead = true;
-		fill_some(kv, &s, &x, &x.list[i]);
+		if (s.part)
+			fill_part(kv, &s, &x, &x.list[i]);
+		else
+			fill_some(kv, &s, &x, &x.list[i]);
 		st_indexes_flush(&x, kv);
 	}
 }

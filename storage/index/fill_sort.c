@@ -1,5 +1,5 @@
 /* A record of the sort has the entry's key without its prefix, after a byte
- * that is 0 for an unknown entry. Its value is a struct origin. */
+ * for its kind. Its value is a struct origin, and then the entry's value. */
 #include "storage/index/fill_sort.h"
 
 #include <endian.h>
@@ -7,6 +7,7 @@
 #include "cluster/row.h"
 #include "storage/raft/catalog.h"
 #include "storage/rows/chunks.h"
+#include "storage/rows/index_terms.h"
 #include "storage/rows/slice.h"
 
 #define TOKEN_BYTES 8u
@@ -14,9 +15,12 @@
 #define WINDOW_PARTS 4u
 /* What an unknown entry counts as: its row has a large value. */
 #define UNKNOWN_BYTES (64u << 10)
+/* The end of a row counts as the row, which may have to be derived again, and
+ * as at least this share of a window. */
+#define WINDOW_ROW_ENDS 500u
 
 struct origin {
-	uint32_t columns;
+	uint32_t bytes; /* of the columns; of the row for its end */
 	uint16_t part, slot;
 };
 
@@ -39,6 +43,7 @@ st_fill_sort_new(struct st_node *n, const struct cl_index *def)
 	s->arena = a;
 	s->sorting = st_sorting_new(n, a, def->table);
 	s->index = def->id;
+	s->inverted = def->inverted;
 	s->token = str_of(token, TOKEN_BYTES);
 	buf_init(&s->at, a);
 	return s;
@@ -84,10 +89,7 @@ st_sorted_row_key(
 
 	buf_init(&key, a);
 	cl_key_prefix(&key, table, cl_key_slot_of(e->key));
-	buf_str(
-	    &key, str_skip(e->key,
-		      CL_KEY_PREFIX +
-			  (e->columns == ST_ENTRY_UNKNOWN ? 0 : e->columns)));
+	buf_str(&key, str_skip(e->key, CL_KEY_PREFIX + e->columns));
 	return buf_view(&key);
 }
 
@@ -112,7 +114,7 @@ struct page {
 
 	struct st_indexes indexes;
 	struct st_index *index;
-	struct buf record;
+	struct buf record, value;
 	struct waiting *waiting;
 	struct st_derived *derived;
 	uint32_t n_waiting;
@@ -122,18 +124,57 @@ struct page {
 	bool stopped;  /* out: the next row has no valid key */
 };
 
+struct record {
+	enum st_sorted_kind kind;
+	uint32_t bytes;
+	struct str head, rest; /* of the key */
+	struct str value;
+};
+
 static void
-add_record(struct page *p, const struct waiting *from, struct str key,
-    uint32_t columns)
+add_record(struct page *p, const struct waiting *from, struct record r)
 {
 	const struct origin o = {
-	    columns, (uint16_t)(from->part - p->sort->parts), from->slot};
+	    r.bytes, (uint16_t)(from->part - p->sort->parts), from->slot};
+	size_t key_bytes = 1 + r.head.len + r.rest.len;
 
 	p->record.len = 0;
-	buf_u8(&p->record, columns != ST_ENTRY_UNKNOWN);
-	buf_str(&p->record, key);
-	st_sorting_add(
-	    p->sort->sorting, buf_view(&p->record), str_of(&o, sizeof o));
+	buf_u8(&p->record, (uint8_t)r.kind);
+	buf_str(&p->record, r.head);
+	buf_str(&p->record, r.rest);
+	buf_put(&p->record, &o, sizeof o);
+	buf_str(&p->record, r.value);
+	st_sorting_add(p->sort->sorting, str_of(p->record.p, key_bytes),
+	    str_skip(buf_view(&p->record), key_bytes));
+}
+
+static void
+add_plain(
+    struct page *p, const struct waiting *from, struct str key, struct str pk)
+{
+	add_record(p, from,
+	    (struct record){
+		ST_SORTED_ENTRY, (uint32_t)(key.len - pk.len), .head = key});
+}
+
+static void
+add_postings(
+    struct page *p, const struct waiting *from, const struct st_derived *d)
+{
+	const struct cl_index *def = p->index->def;
+	struct record end = {
+	    ST_SORTED_ROW_END, (uint32_t)d->row.len, .head = d->pk};
+
+	for (uint32_t i = 0; i < d->postings.n; i++) {
+		const struct ex_posting *x = &d->postings.list[i];
+
+		add_record(p, from,
+		    (struct record){ST_SORTED_POSTING, (uint32_t)x->key.len,
+			x->key, d->pk, st_terms_posting_value(&p->value, x)});
+	}
+	if (d->postings.in && ex_index_is_search(def))
+		end.value = st_terms_row_value(&p->value, def, &d->postings);
+	add_record(p, from, end);
 }
 
 /* Returns false if the row has no valid key. */
@@ -151,7 +192,8 @@ add_row(
 	if (h.flags & CL_ROW_TOMBSTONE)
 		return true;
 	if (st_chunks_indexed(p->index->def, row)) {
-		add_record(p, &from, pk, ST_ENTRY_UNKNOWN);
+		add_record(
+		    p, &from, (struct record){ST_SORTED_UNKNOWN, .head = pk});
 		return true;
 	}
 	if (p->index->computed) {
@@ -165,8 +207,7 @@ add_row(
 	if (st_index_entry(&p->indexes, p->index, key, row, &entry, &value))
 		return false;
 	if (entry.len)
-		add_record(p, &from, str_skip(entry, CL_KEY_PREFIX),
-		    (uint32_t)(entry.len - key.len));
+		add_plain(p, &from, str_skip(entry, CL_KEY_PREFIX), pk);
 	return true;
 }
 
@@ -186,14 +227,16 @@ derive_waiting(struct page *p)
 
 		st_derive(p->arena, p->index->table, p->index->def, d,
 		    p->n_waiting - i);
+		st_terms_waive(p->arena, p->index->def, d);
 		if (d->error) {
 			move_to(p, i ? d[-1].pk : buf_view(&p->sort->at));
 			p->stopped = true;
 			return;
 		}
-		if (d->key.len)
-			add_record(p, &p->waiting[i], d->key,
-			    (uint32_t)(d->key.len - d->pk.len));
+		if (p->sort->inverted)
+			add_postings(p, &p->waiting[i], d);
+		else if (d->key.len)
+			add_plain(p, &p->waiting[i], d->key, d->pk);
 	}
 }
 
@@ -351,7 +394,11 @@ st_fill_sort_read(struct st_node *n, struct st_fill_sort *s, uint32_t rows)
 	    .rows_max = rows,
 	    .bytes_max = n->conf.resync_page};
 
+	/* The sandbox limits the postings of a row. */
+	if (s->inverted)
+		arena_limit(p.arena, 0);
 	buf_init(&p.record, p.arena);
+	buf_init(&p.value, p.arena);
 	buf_init(&p.at, p.arena);
 	for (uint32_t i = 0; i < s->n; i++)
 		s->parts[i].read = 0;
@@ -377,8 +424,10 @@ struct window {
 };
 
 static struct st_fill_part *
-add_entry(struct window *w, struct str record, const struct origin *o)
+add_entry(struct window *w, struct str record, const struct origin *o,
+    struct str value)
 {
+	enum st_sorted_kind kind = (uint8_t)record.p[0];
 	struct st_fill_part *part = &w->sort->parts[o->part];
 	struct str rest = str_skip(record, 1);
 	uint8_t *key = arena_alloc_raw(w->arena, CL_KEY_PREFIX + rest.len);
@@ -390,9 +439,25 @@ add_entry(struct window *w, struct str record, const struct origin *o)
 	memcpy(key + CL_KEY_PREFIX, rest.p, rest.len);
 	part->entries = arena_more(w->arena, part->entries, part->n, &part->cap,
 	    sizeof *part->entries);
-	part->entries[part->n++] = (struct st_sorted_entry){
-	    str_of(key, CL_KEY_PREFIX + rest.len), o->columns};
+	part->entries[part->n++] =
+	    (struct st_sorted_entry){str_of(key, CL_KEY_PREFIX + rest.len),
+		value.len ? arena_str(w->arena, value) : STR_NONE,
+		kind == ST_SORTED_ROW_END ? 0 : o->bytes, kind};
+	part->rows += kind != ST_SORTED_POSTING;
 	return part;
+}
+
+/* One large value can have as many postings as several windows. */
+static size_t
+weight(const struct window *w, struct str record, const struct origin *o)
+{
+	size_t least = w->bytes_max / WINDOW_ROW_ENDS;
+
+	if (record.p[0] == ST_SORTED_UNKNOWN)
+		return w->sort->inverted ? w->bytes_max : UNKNOWN_BYTES;
+	if (record.p[0] == ST_SORTED_ROW_END)
+		return o->bytes > least ? o->bytes : least;
+	return record.len;
 }
 
 static void
@@ -410,9 +475,9 @@ window_job(struct kv *kv, void *arg)
 		if (w->ended)
 			return;
 		memcpy(&o, value.p, sizeof o);
-		bytes +=
-		    o.columns == ST_ENTRY_UNKNOWN ? UNKNOWN_BYTES : record.len;
-		if (add_entry(w, record, &o)->n == w->rows_max)
+		bytes += weight(w, record, &o);
+		value = str_skip(value, sizeof o);
+		if (add_entry(w, record, &o, value)->n == w->rows_max)
 			return;
 	}
 }
@@ -425,7 +490,7 @@ st_fill_sort_window(
 
 	for (uint32_t i = 0; i < s->n; i++) {
 		s->parts[i].entries = NULL;
-		s->parts[i].n = s->parts[i].cap = 0;
+		s->parts[i].n = s->parts[i].cap = s->parts[i].rows = 0;
 	}
 	engine_run_slow(
 	    n->engine, ENGINE_LANE_POOL, ENGINE_READ, window_job, &w);

@@ -9,12 +9,19 @@
 #include "storage/index/sorting.h"
 #include "storage/rows/index.h"
 
-/* In place of `columns`: the key has no columns, and the entry is unknown. */
-#define ST_ENTRY_UNKNOWN UINT32_MAX
+/* A round returns the kinds in this order. All but postings stand for a row. */
+enum st_sorted_kind {
+	ST_SORTED_UNKNOWN, /* a row with a large value, which is read again */
+	ST_SORTED_ENTRY,
+	ST_SORTED_POSTING,
+	ST_SORTED_ROW_END /* all postings of the row have come */
+};
 
 struct st_sorted_entry {
 	struct str key;
-	uint32_t columns; /* their length */
+	struct str value; /* of a posting, or of a row's 0xfe entry if any */
+	uint32_t columns; /* the bytes between the prefix and the primary key */
+	enum st_sorted_kind kind;
 };
 
 /* A group's share of a round. */
@@ -33,12 +40,14 @@ struct st_fill_part {
 	uint32_t read;                   /* rows of the last page */
 	struct st_sorted_entry *entries; /* of the last window */
 	uint32_t n, cap;
+	uint32_t rows; /* that they stand for */
 };
 
 struct st_fill_sort {
 	struct arena *arena;
 	struct st_sorting *sorting;
 	uint32_t index;
+	bool inverted;
 	struct str token;
 	struct st_fill_part *parts;
 	uint32_t n, cap;

@@ -39,8 +39,8 @@ slot_key(struct buf *b, const struct cl_index *def, struct str row_key,
 	return buf_view(b);
 }
 
-static struct str
-posting_value(struct buf *b, const struct ex_posting *p)
+struct str
+st_terms_posting_value(struct buf *b, const struct ex_posting *p)
 {
 	b->len = 0;
 	buf_u8(b, ST_INDEX_FORMAT);
@@ -63,8 +63,8 @@ sums_value(
 	return buf_view(b);
 }
 
-static struct str
-row_value(
+struct str
+st_terms_row_value(
     struct buf *b, const struct cl_index *def, const struct ex_postings *p)
 {
 	struct st_terms_sums s = {{1}};
@@ -263,7 +263,7 @@ queue(struct change *c, const struct ex_posting *p, bool put)
 {
 	st_index_writes_add(&c->i->writes, c->x->arena,
 	    entry_key(&c->entry, c->i->def, c->key, p->key),
-	    put ? posting_value(&c->value, p) : STR_NONE);
+	    put ? st_terms_posting_value(&c->value, p) : STR_NONE);
 }
 
 static void
@@ -290,11 +290,10 @@ queue_difference(struct change *c, const struct ex_postings *old,
 }
 
 static void
-update_sums(struct change *c, const struct ex_postings *new)
+update_sums(struct change *c, struct str value)
 {
 	const struct cl_index *def = c->i->def;
 	struct str key = row_entry_key(&c->entry, def, c->key), old;
-	struct str value = new->in ? row_value(&c->value, def, new) : STR_NONE;
 	struct st_terms_sums sums = {{0}};
 
 	if (!kv_get_exact(c->kv, KV_INDEX, key, &old) ||
@@ -380,7 +379,7 @@ st_terms_wanted(
 	buf_init(&value, x->row);
 	st_index_writes_add(&i->writes, x->arena,
 	    slot_key(&entry, i->def, key, ST_TERMS_UNRELIABLE),
-	    posting_value(&value, &(struct ex_posting){.count = 0}));
+	    st_terms_posting_value(&value, &(struct ex_posting){.count = 0}));
 	return false;
 }
 
@@ -397,7 +396,21 @@ st_terms_change(struct st_indexes *x, struct st_index *i, struct kv *kv,
 		return;
 	queue_difference(&c, old, new);
 	if (ex_index_is_search(i->def))
-		update_sums(&c, new);
+		update_sums(&c, new->in
+				    ? st_terms_row_value(&c.value, i->def, new)
+				    : STR_NONE);
+}
+
+void
+st_terms_count_row(struct st_indexes *x, struct st_index *i, struct kv *kv,
+    struct str key, struct str value)
+{
+	struct change c = {.x = x, .i = i, .kv = kv, .key = key};
+
+	arena_reset(x->row);
+	buf_init(&c.entry, x->row);
+	buf_init(&c.value, x->row);
+	update_sums(&c, value);
 }
 
 /* ---- the check ---- */
@@ -433,11 +446,11 @@ check_row(struct check *c, struct str key, struct str row)
 		return false;
 	for (uint32_t i = 0; i < p.n; i++)
 		if (!is_stored(c, entry_key(&k, def, key, p.list[i].key),
-			posting_value(&v, &p.list[i])))
+			st_terms_posting_value(&v, &p.list[i])))
 			return false;
 	if (!p.in || !ex_index_is_search(def))
 		return true;
-	st_terms_sums_add(&c->sums, row_value(&v, def, &p), 1);
+	st_terms_sums_add(&c->sums, st_terms_row_value(&v, def, &p), 1);
 	return is_stored(c, row_entry_key(&k, def, key), buf_view(&v));
 }
 

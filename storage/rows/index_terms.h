@@ -60,6 +60,14 @@ bool st_terms_wanted(
 void st_terms_change(struct st_indexes *x, struct st_index *i, struct kv *kv,
     struct str key, const struct ex_postings *old,
     const struct ex_postings *new);
+/* For a sorted backfill, which stores a row's entries separately: the value of
+ * a posting, and that of a 0xfe entry. Both overwrite `b`. */
+struct str st_terms_posting_value(struct buf *b, const struct ex_posting *p);
+struct str st_terms_row_value(
+    struct buf *b, const struct cl_index *def, const struct ex_postings *p);
+/* Stores the 0xfe entry of the row with that key, and corrects the sums. */
+void st_terms_count_row(struct st_indexes *x, struct st_index *i, struct kv *kv,
+    struct str key, struct str value);
 /* As st_index_right, for an index that is complete in the slice's group. */
 bool st_terms_right(
     struct kv *kv, const struct st_index *i, struct st_slice *rows);

@@ -230,6 +230,78 @@ entries_follow_random_changes_and_crashes(void)
 	}
 }
 
+static struct str
+entry_key(int64_t id, struct str rest, bool with_pk)
+{
+	uint16_t slot;
+	struct str row = nr_key(&nr, table(), id, &slot);
+	struct buf b;
+
+	buf_init(&b, nr.r.arena);
+	cl_key_prefix(&b, index_id, slot);
+	buf_str(&b, rest);
+	if (with_pk)
+		buf_str(&b, str_skip(row, CL_KEY_PREFIX));
+	else
+		buf_be16(&b, slot);
+	return buf_view(&b);
+}
+
+static void
+has_posting_job(struct kv *kv, void *arg)
+{
+	bool *found = arg;
+	struct str v;
+
+	found[0] =
+	    kv_get(kv, KV_INDEX, entry_key(IDS - 1, STR("\0a\0"), true), &v);
+	found[1] =
+	    kv_get(kv, KV_INDEX, entry_key(IDS - 1, STR("\0f\0"), true), &v);
+}
+
+/* Only a sorted round stores some postings of a row long before the others. */
+static void
+sorted_round(struct rig *r)
+{
+	bool found[2] = {false, false};
+
+	begin();
+	for (int id = 0; id < IDS; id++)
+		put(id, "a b c d e f ");
+	nr.node->conf.resync_page = 64;
+	make_index("");
+	for (int i = 0; !found[0]; i++) {
+		MUST(i < 100000);
+		rig_sleep(r, 100);
+		engine_run(nr.node->engine, ST_LANE_META, ENGINE_READ,
+		    has_posting_job, found);
+	}
+	change_rows(20);
+	put(IDS - 1, "b f f f f e ");
+	CHECK(!found[1]);
+	CHECK(nr_index_built(&nr, index_id) == CL_INDEX_PUBLIC);
+	check_answers(true);
+	CHECK(entries_are_right());
+}
+
+static uint64_t
+brief_jobs(void *arg, enum engine_mem_step step, uint64_t lane)
+{
+	(void)arg;
+	(void)step;
+	return lane == ENGINE_LANE_POOL ? 1000 : 10;
+}
+
+static void
+rows_change_between_their_sorted_postings(void)
+{
+	srand(1);
+	nr_start(&nr, RIG_MEM, SLOTS);
+	nr.r.hooks.delay_us = brief_jobs;
+	rig_run(&nr.r, sorted_round);
+	nr_stop(&nr);
+}
+
 static void
 other_libraries(struct rig *r)
 {
@@ -248,36 +320,19 @@ a_node_with_other_libraries_reads_the_rows(void)
 	nr_run(&nr, SLOTS, other_libraries);
 }
 
-static struct str
-entry_key(struct str rest, bool with_pk)
-{
-	uint16_t slot;
-	struct str row = nr_key(&nr, table(), 1, &slot);
-	struct buf b;
-
-	buf_init(&b, nr.r.arena);
-	cl_key_prefix(&b, index_id, slot);
-	buf_str(&b, rest);
-	if (with_pk)
-		buf_str(&b, str_skip(row, CL_KEY_PREFIX));
-	else
-		buf_be16(&b, slot);
-	return buf_view(&b);
-}
-
 static void
 golden_job(struct kv *kv, void *arg)
 {
 	struct str v;
 
 	(void)arg;
-	CHECK(kv_get(kv, KV_INDEX, entry_key(STR("\0ab\0"), true), &v) &&
+	CHECK(kv_get(kv, KV_INDEX, entry_key(1, STR("\0ab\0"), true), &v) &&
 	      str_eq(v, STR("\1\2\3")));
-	CHECK(kv_get(kv, KV_INDEX, entry_key(STR("\376"), true), &v) &&
+	CHECK(kv_get(kv, KV_INDEX, entry_key(1, STR("\376"), true), &v) &&
 	      str_eq(v, STR("\1\1\3")));
-	CHECK(kv_get(kv, KV_INDEX, entry_key(STR("\377"), false), &v) &&
+	CHECK(kv_get(kv, KV_INDEX, entry_key(1, STR("\377"), false), &v) &&
 	      str_eq(v, STR("\1\1\3")));
-	kv_put(kv, KV_INDEX, entry_key(STR("\377"), false), STR("\1\1\4"));
+	kv_put(kv, KV_INDEX, entry_key(1, STR("\377"), false), STR("\1\1\4"));
 }
 
 static void
@@ -301,6 +356,8 @@ entries_keep_their_format_and_wrong_sums_are_found(void)
 }
 
 CU_MAIN("inverted",
+    {"rows_change_between_their_sorted_postings",
+	rows_change_between_their_sorted_postings},
     {"entries_follow_random_changes_and_crashes",
 	entries_follow_random_changes_and_crashes},
     {"a_node_with_other_libraries_reads_the_rows",

@@ -14,6 +14,9 @@ struct spill {
 	size_t disk;     /* as much more is on disk; beyond, memory again */
 };
 
+/* The free bytes of the directory's file system; 0 if they are unknown. */
+uint64_t spill_available(const char *dir);
+
 /* n bytes, whole pages, that have their space on disk; NULL when there is none,
  * or the directory cannot be written to. */
 void *spill_map(const char *dir, size_t n);

@@ -253,6 +253,8 @@
 #define CL_FEATURE_LENIENT_LIMITS 11u
 /* A scan says whether it runs on several nodes at once. */
 #define CL_FEATURE_FAN_OUT 11u
+/* Nodes answer CL_PAGE_CACHE. */
+#define CL_FEATURE_CACHE_PAGE 11u
 /* Gateways report the users of relations, and schema changes wait for them. */
 #define CL_FEATURE_TABLE_USERS 11u
 /* Followers compute costly index entries before the append. */

@@ -11,7 +11,9 @@ enum cl_page_kind {
 	CL_PAGE_LIMITS = 5,
 	/* Does no work. Its `rows` are the requests of clients that the node
 	 * got while it waited for CL_LISTEN_US. */
-	CL_PAGE_LISTEN = 8
+	CL_PAGE_LISTEN = 8,
+	/* Does no work. Its `rows` are the bytes of the node's cache. */
+	CL_PAGE_CACHE = 9
 };
 
 #define CL_LISTEN_US 20000u

@@ -18,6 +18,14 @@ listen_page(struct st_task_page *p)
 	return NULL;
 }
 
+static struct err *
+cache_page(struct st_task_page *p)
+{
+	p->out.rows = p->node->conf.cache_bytes;
+	p->out.done = true;
+	return NULL;
+}
+
 static const struct st_page_kind kinds[] = {
     {CL_PAGE_RECOUNT, st_recount_page, NULL},
     {CL_PAGE_BACKUP, st_backup_page, NULL},
@@ -25,6 +33,7 @@ static const struct st_page_kind kinds[] = {
     {CL_PAGE_LIMITS, st_limits_page, NULL},
     {CL_PAGE_REWRITE, st_rewrite_page, NULL},
     {CL_PAGE_LISTEN, listen_page, NULL},
+    {CL_PAGE_CACHE, cache_page, NULL},
     {ST_LOCAL_BACKFILL, st_fill_page, &st_fill_units},
     {ST_ENTRY_BACKFILL, st_unique_page, &st_unique_units},
     {ST_FILE_CHECK, st_pages_page, &st_pages_units},

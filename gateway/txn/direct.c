@@ -1,3 +1,6 @@
+/* Rows above all keys of earlier batches are sent at once. The others are
+ * *held* in a sort, and sent when no earlier batch is in flight. So of the rows
+ * with one key, the first of the input is the one that is applied. */
 #include "gateway/txn/direct.h"
 
 #include <stdlib.h>
@@ -6,6 +9,7 @@
 #include "expr/large.h"
 #include "expr/table.h"
 #include "gateway/kv/batch.h"
+#include "gateway/kv/load_sort.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/kv/xmin.h"
 #include "gateway/txn/overlay_source.h"
@@ -19,6 +23,20 @@
 /* Moves are considered stuck if no shard arrives for so long. */
 #define STUCK_US 60000000u
 #define POLL_US  500000u
+/* So small a share of the rows costs little without a sort. Sending them early
+ * finds a duplicate in ordered input soon. */
+#define FEW_HELD 256u
+
+/* The tag of a held row. */
+struct origin {
+	const struct cl_table *table;
+	uint64_t position; /* in the input */
+};
+
+struct row {
+	struct origin from;
+	struct str pk, value;
+};
 
 /* Sends one batch at a time, in a fiber and a session of its own. */
 struct sender {
@@ -26,10 +44,10 @@ struct sender {
 	struct fiber *fiber; /* NULL while it is idle */
 	struct gw_ops ops;
 	struct gw_stmt stmt;
-	struct arena *arena;        /* of the batch, and of `err` */
-	struct gw_batch_row *rows;  /* by key */
-	struct gw_batch_row *given; /* in the order of the input */
-	size_t n;
+	struct arena *arena; /* of the batch, and of `err` */
+	struct row *given;
+	struct gw_batch_row *rows; /* the same, once they are sent */
+	uint32_t n, cap;
 	struct err *err;
 };
 
@@ -41,7 +59,13 @@ struct direct {
 	struct sender senders[SENDERS];
 	uint32_t next; /* the sender with the oldest batch */
 	struct cond sent;
-	bool failed; /* an error of a batch has been reported */
+	bool failed; /* an error of a batch or of the sort has been reported */
+	struct gw_load_sort *held;
+	uint64_t position,
+	    round_position; /* now, and when the sort was empty */
+	uint32_t batches;
+	struct arena *duplicate_arena;
+	struct row duplicate; /* the first one so far, if it has a table */
 	/* The latest transfer that has arrived, and since when batches have met
 	 * travelling shards without a later one. 0: they have met none. */
 	uint32_t arrival;
@@ -129,9 +153,10 @@ sender_fiber(void *arg)
 /* ---- errors ---- */
 
 static struct err *
-duplicate(const struct direct *d, struct arena *a, const struct gw_batch_row *r)
+duplicate(const struct direct *d, struct arena *a)
 {
-	const struct cl_table *t = r->table;
+	const struct row *r = &d->duplicate;
+	const struct cl_table *t = r->from.table;
 	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns);
 	struct val *vals = NEW_N(a, struct val, t->n_columns);
 
@@ -154,29 +179,23 @@ failure(struct direct *d, struct arena *a, const struct err *e)
 	    d->stmt, a, "A shard's leader did not confirm the loaded rows.");
 }
 
-static int
-by_key(const void *left, const void *right)
+static bool
+follows_duplicate(const struct direct *d, const struct row *r)
 {
-	const struct gw_batch_row *x = left, *y = right;
-
-	if (x->table != y->table)
-		return x->table->id < y->table->id ? -1 : 1;
-	return str_cmp(x->pk, y->pk);
+	return d->duplicate.from.table &&
+	       r->from.position > d->duplicate.from.position;
 }
 
-/* Takes the sender's applied row with r's key, if that is still there. */
-static bool
-take_applied(struct sender *x, const struct gw_batch_row *r)
+static void
+note_duplicate(struct direct *d, const struct row *r)
 {
-	struct gw_batch_row *found =
-	    x->n ? bsearch(r, x->rows, x->n, sizeof *r, by_key) : NULL;
+	struct arena *a = d->duplicate_arena;
 
-	while (found && found > x->rows && by_key(found - 1, r) == 0)
-		found--;
-	if (!found || found->state != GW_ROW_APPLIED)
-		return false;
-	found->state = GW_ROW_FALSE;
-	return true;
+	if (follows_duplicate(d, r))
+		return;
+	arena_reset(a);
+	d->duplicate =
+	    (struct row){r->from, arena_str(a, r->pk), arena_str(a, r->value)};
 }
 
 static struct err *
@@ -191,54 +210,27 @@ await_idle(struct direct *d, struct arena *a, const struct sender *x)
 	return x->err ? failure(d, a, x->err) : NULL;
 }
 
-/* Reports the duplicate that comes first in the input. Any of the rows with one
- * key may have been applied, so the first of them takes that for its own. */
-static struct err *
-first_duplicate(struct direct *d, struct arena *a)
-{
-	for (uint32_t i = 0; i < SENDERS; i++)
-		TRY(await_idle(d, a, &d->senders[i]));
-	for (uint32_t i = 0; i < SENDERS; i++) {
-		const struct sender *x = &d->senders[(d->next + i) % SENDERS];
-
-		for (size_t at = 0; at < x->n; at++) {
-			const struct gw_batch_row *r = &x->given[at];
-			uint32_t k = 0;
-
-			while (k < SENDERS && !take_applied(&d->senders[k], r))
-				k++;
-			if (k == SENDERS)
-				return err_copy(a, duplicate(d, x->arena, r));
-		}
-	}
-	UNREACHABLE();
-}
-
-/* Waits until the sender is idle, and returns the error of its batch. All older
- * batches must have been collected. */
+/* Waits until the sender is idle, and empties it. */
 static struct err *
 collect(struct direct *d, struct arena *a, struct sender *x)
 {
 	struct gw_stmt *s = d->stmt;
-	struct err *e = await_idle(d, a, x);
 	size_t first = 0;
 
-	for (size_t i = 0; !e && i < x->n; i++)
-		if (x->rows[i].state != GW_ROW_APPLIED)
-			e = first_duplicate(d, a);
-	d->failed = e != NULL;
-	if (e)
-		return e;
+	TRY(await_idle(d, a, x));
 	s->ops->seen = cl_stamp_max(s->ops->seen, x->ops.seen);
 	for (size_t i = 0; i < x->n; i++) {
 		const struct gw_batch_row *r = &x->rows[i];
 
+		if (r->state != GW_ROW_APPLIED)
+			note_duplicate(d, &x->given[i]);
 		if (i + 1 < x->n && r[1].table == r->table)
 			continue;
 		gw_stats_wrote(s->worker->stats, r->table->id, i + 1 - first);
 		first = i + 1;
 	}
-	x->n = 0;
+	x->n = x->cap = 0;
+	x->given = NULL;
 	arena_reset(x->arena);
 	return NULL;
 }
@@ -253,32 +245,137 @@ collect_all(struct direct *d, struct arena *a)
 
 /* ---- batches ---- */
 
-/* Nodes check and insert sorted keys with one cursor. They would accept a key
- * twice in one proposal, so only one row of each key stays pending. */
-static void
-sort_rows(struct sender *x)
+static int
+by_key(const void *left, const void *right)
 {
-	struct gw_batch_row *rows = x->given = x->rows;
-	size_t i = 1;
+	const struct row *x = left, *y = right;
+	int order;
 
-	while (i < x->n && by_key(&rows[i - 1], &rows[i]) < 0)
-		i++;
-	if (i >= x->n)
-		return;
-	x->given = arena_dup(x->arena, rows, x->n * sizeof *rows);
-	qsort(rows, x->n, sizeof *rows, by_key);
-	for (i = 1; i < x->n; i++)
-		if (by_key(&rows[i - 1], &rows[i]) == 0)
-			rows[i].state = GW_ROW_FALSE;
+	if (x->from.table != y->from.table)
+		return x->from.table->id < y->from.table->id ? -1 : 1;
+	order = str_cmp(x->pk, y->pk);
+	return order ? order
+		     : (x->from.position > y->from.position) -
+			   (x->from.position < y->from.position);
 }
 
-/* Adds w to the sender's batch, or to `large` if it may need chunks. */
+static bool
+same_key(const struct row *x, const struct row *y)
+{
+	return x->from.table == y->from.table && str_eq(x->pk, y->pk);
+}
+
+static void
+add_row(struct sender *x, const struct row *r)
+{
+	x->given =
+	    arena_more(x->arena, x->given, x->n, &x->cap, sizeof *x->given);
+	x->given[x->n++] = (struct row){
+	    r->from, arena_str(x->arena, r->pk), arena_str(x->arena, r->value)};
+}
+
+/* Nodes check and insert sorted keys with one cursor. They would accept a key
+ * twice in one proposal, so only one row of each key is pending. */
+static void
+send_batch(struct direct *d)
+{
+	struct sender *x = &d->senders[d->next];
+	uint32_t i = 1;
+
+	if (!x->n)
+		return;
+	while (i < x->n && by_key(&x->given[i - 1], &x->given[i]) < 0)
+		i++;
+	if (i < x->n)
+		qsort(x->given, x->n, sizeof *x->given, by_key);
+	x->rows = arena_alloc_raw(x->arena, x->n * sizeof *x->rows);
+	for (i = 0; i < x->n; i++) {
+		const struct row *r = &x->given[i];
+
+		x->rows[i] = (struct gw_batch_row){.table = r->from.table,
+		    .pk = r->pk,
+		    .value = r->value,
+		    .cond = CL_COND_ABSENT,
+		    .state = i && same_key(r - 1, r) ? GW_ROW_FALSE
+						     : GW_ROW_PENDING};
+		if (i + 1 == x->n || r[1].from.table != r->from.table)
+			gw_load_sort_pass(d->held, r->from.table->id, r->pk);
+	}
+	x->fiber = fiber_spawn(d->stmt->worker->world, "direct load",
+	    FIBER_STACK_GATEWAY, sender_fiber, x);
+	d->next = (d->next + 1) % SENDERS;
+	fiber_yield(d->stmt->worker->world);
+}
+
+/* Ends a round of the sort. A key is never in two batches. */
+static struct err *
+send_held(struct direct *d, struct arena *a)
+{
+	const struct gw_conf *conf = d->stmt->worker->conf;
+	size_t most =
+	    d->env->batch_bytes ? d->env->batch_bytes : conf->insert_batch;
+	struct row r;
+
+	TRY(collect_all(d, a));
+	d->round_position = d->position;
+	for (;;) {
+		struct sender *x = &d->senders[d->next];
+
+		TRY(gw_load_sort_next(d->held, &r.pk, &r.value, &r.from));
+		if (!r.pk.p)
+			break;
+		if (x->n && same_key(&x->given[x->n - 1], &r)) {
+			note_duplicate(d, &r);
+			continue;
+		}
+		if (x->n && arena_bytes(x->arena) >= most / SENDERS) {
+			send_batch(d);
+			x = &d->senders[d->next];
+			TRY(collect(d, a, x));
+		}
+		if (!follows_duplicate(d, &r))
+			add_row(x, &r);
+	}
+	send_batch(d);
+	return NULL;
+}
+
+static bool
+ends_round(const struct direct *d)
+{
+	uint64_t held = gw_load_sort_count(d->held);
+
+	return gw_load_sort_is_full(d->held) ||
+	       (held && d->batches % GW_ROUND_BATCHES == 0 &&
+		   held * FEW_HELD <= d->position - d->round_position);
+}
+
+/* Writes all rows so far, and reports the first duplicate of the input. */
+static struct err *
+complete(struct direct *d, struct arena *a)
+{
+	TRY(send_held(d, a));
+	TRY(collect_all(d, a));
+	return d->duplicate.from.table ? duplicate(d, a) : NULL;
+}
+
+/* After such an error the senders and the sort are in no defined state. */
+static struct err *
+fatal(struct direct *d, struct err *e)
+{
+	d->failed |= e != NULL;
+	return e;
+}
+
+/* Adds w to the sender's batch, to the sort, or to `large` if it may need
+ * chunks. */
 static struct err *
 add_write(struct sender *x, struct arena *scratch, const struct sql_write *w,
     struct sql_writes *large)
 {
 	struct direct *d = x->load;
 	const struct gw_stmt *s = d->stmt;
+	const struct origin from = {w->table, d->position++};
 	struct str value;
 
 	ASSERT(w->kind == SQL_INSERT);
@@ -296,10 +393,10 @@ add_write(struct sender *x, struct arena *scratch, const struct sql_write *w,
 	sql_count_write(&d->base, w->key.len + value.len);
 	value = gw_xmin_for_write(s, scratch, w, value);
 	value = gw_xmin_for_commit(s, scratch, w->table, w->key, value);
-	x->rows[x->n++] = (struct gw_batch_row){.table = w->table,
-	    .pk = arena_str(x->arena, w->key),
-	    .value = arena_str(x->arena, value),
-	    .cond = CL_COND_ABSENT};
+	if (gw_load_sort_is_behind(d->held, w->table->id, w->key))
+		return fatal(d, gw_load_sort_add(d->held, w->table->id, w->key,
+				    value, &from));
+	add_row(x, &(struct row){from, w->key, value});
 	return NULL;
 }
 
@@ -328,26 +425,27 @@ write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 	struct sender *x = &d->senders[d->next];
 	struct sql_writes large = {.items = NULL};
 	struct arena *scratch;
+	struct err *e = NULL;
 
-	TRY(collect(d, a, x));
-	x->rows = arena_alloc_raw(x->arena, (n + 1) * sizeof *x->rows);
+	TRY(fatal(d, collect(d, a, x)));
+	if (d->duplicate.from.table)
+		return fatal(d, complete(d, a));
+	x->cap = (uint32_t)n + 1;
+	x->given = arena_alloc_raw(x->arena, x->cap * sizeof *x->given);
 	scratch = arena_new(x->arena, "row");
-	for (size_t i = 0; i < n; i++) {
-		struct err *e = add_write(x, scratch, &w[i], &large);
-
-		if (e) {
-			x->n = 0;
-			return err_copy(a, e);
-		}
-		w[i].result = SQL_WRITE_DONE;
+	for (size_t i = 0; i < n && !e; i++) {
 		arena_reset(scratch);
+		e = add_write(x, scratch, &w[i], &large);
+		w[i].result = SQL_WRITE_DONE;
 	}
-	sort_rows(x);
-	x->fiber = fiber_spawn(d->stmt->worker->world, "direct load",
-	    FIBER_STACK_GATEWAY, sender_fiber, x);
-	d->next = (d->next + 1) % SENDERS;
-	fiber_yield(d->stmt->worker->world);
-	return large.n ? write_large(d, a, &large) : NULL;
+	/* The rows before an error may have a duplicate, which comes first. */
+	send_batch(d);
+	if (e)
+		return err_copy(a, e);
+	if (large.n)
+		TRY(write_large(d, a, &large));
+	d->batches++;
+	return ends_round(d) ? fatal(d, send_held(d, a)) : NULL;
 }
 
 static struct err *
@@ -355,7 +453,7 @@ finish(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 {
 	if (n)
 		TRY(write_rows(s, a, w, n));
-	return collect_all(direct_of(s), a);
+	return fatal(direct_of(s), complete(direct_of(s), a));
 }
 
 /* ---- the source ---- */
@@ -396,6 +494,8 @@ gw_direct_source(struct arena *a, struct gw_stmt *s, const struct sql_env *env)
 	    a, s, gw_overlay_new(a, &w->conf->spill), &rules, env);
 	d->stmt = s;
 	d->env = env;
+	d->held = gw_load_sort_new(a, s, sizeof(struct origin));
+	d->duplicate_arena = arena_new(a, "duplicate");
 	cond_init(&d->sent, w->world);
 	for (struct sender *x = d->senders; x < d->senders + SENDERS; x++) {
 		x->load = d;
@@ -407,11 +507,24 @@ gw_direct_source(struct arena *a, struct gw_stmt *s, const struct sql_env *env)
 	return &d->base;
 }
 
+/* A lost client, a lack of resources or a cancel must not wait for held rows.
+ */
+static bool
+ends_at_once(const struct err *e)
+{
+	struct str code = str_c(e->sqlstate);
+
+	return str_has_prefix(code, STR("08")) ||
+	       str_has_prefix(code, STR("53")) ||
+	       str_has_prefix(code, STR("57"));
+}
+
 struct err *
 gw_direct_close(struct sql_source *src, struct arena *a, struct err *e)
 {
 	struct direct *d = direct_of(src);
-	struct err *earlier = e && !d->failed ? collect_all(d, a) : NULL;
+	struct err *earlier =
+	    e && !d->failed && !ends_at_once(e) ? complete(d, a) : NULL;
 
 	for (uint32_t i = 0; i < SENDERS; i++)
 		if (d->senders[i].fiber)

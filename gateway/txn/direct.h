@@ -1,6 +1,6 @@
 /* The table source of a direct load (doc/internals/large-writes.md).
  *
- * It commits inserted rows and their index entries as they come, in
+ * It commits inserted rows and their index entries in key order, in
  * single-group proposals. That is atomic only because no other session can see
  * the table, and because the caller drops the table after any error. */
 #ifndef GATEWAY_TXN_DIRECT_H

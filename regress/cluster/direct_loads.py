@@ -343,6 +343,7 @@ def a_truncated_table_reports_the_same_error_as_without_a_direct_load():
                 [line(FIRST + 9, 1), line(2, 3), line(3, 3)],
                 [line(2, 3), line(3, 3), line(FIRST, 1)],
                 [line(FIRST, 1), *more, "x\n"],
+                [line(9), line(5), line(9, 1), line(5, 2), *more, *more],
                 [line(1), line(FIRST, 2), *more, line(1, 3)]):
         pieces = [*batches(), *end]
         equal(error(-1, pieces), error(0, pieces))

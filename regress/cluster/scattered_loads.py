@@ -1,14 +1,21 @@
 #!/usr/bin/python3
 """Bulk writes with scattered keys read each page only a few times
 (doc/internals/change-buffer.md)."""
+import io
 import os
+import random
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from pathlib import Path
+from unittest import mock
 from urllib.request import ProxyHandler, build_opener
 
-from lib import Cluster, free_ports, main
+from lib import Cluster, Process, free_ports, main
 from claims import check, claim, equal, wait_for
 
 MB = 1 << 20
+ROWS = 50_000
 os.environ["SKAIDB_STORAGE_CACHE"] = "32MB"
 os.environ["SKAIDB_STORAGE_SCRUB_INTERVAL"] = "0"
 
@@ -17,6 +24,10 @@ def insert(rows: int, after: int, key: str = "md5(g::text)") -> str:
     """A row has 600 bytes, and its entry 110."""
     return (f"insert into t select {key}, md5(g || 'a') || md5(g || 'b'), "
             f"repeat('x', 480) from generate_series({after + 1}, {after + rows}) g")
+
+
+def bytes_read(node: Process) -> int:
+    return int(Path(f"/proc/{node.pid}/io").read_text().split()[1])
 
 
 class Loaded(Cluster):
@@ -48,9 +59,6 @@ class Loaded(Cluster):
         wait_for(lambda: self.metric("buffered_entries_merged") >= entries, 120,
                  "the entries are merged", pause=0.2)
 
-    def bytes_read(self) -> int:
-        return int(Path(f"/proc/{self.node.pid}/io").read_text().split()[1])
-
     def file_bytes(self, name: str) -> int:
         return Path(self.node.option("dir"), name).stat().st_size
 
@@ -78,13 +86,97 @@ def buffered_entries_are_read_deleted_and_recovered() -> None:
 def a_load_passes_twice_over_the_rows_and_once_over_the_index() -> None:
     with Loaded(150_000) as c:
         least = 2 * c.file_bytes("rows.wt") + c.file_bytes("index.wt")
-        before = c.bytes_read()
+        before = bytes_read(c.node)
         c.query(insert(20_000, 150_000))
         c.query("select from t order by k desc limit 100 for update")
         c.await_merged(15_000)
-        read = c.bytes_read() - before
+        read = bytes_read(c.node) - before
         check(read < 1.5 * least, f"it has read {read // MB} MB, not {least // MB}")
         c.check_index(170_000)
+
+
+class Tiny(Cluster):
+    """One node with the smallest cache. Its gateway's first rounds take 16 MB."""
+
+    def __init__(self, **settings: str) -> None:
+        with mock.patch.dict(os.environ, {"SKAIDB_STORAGE_CACHE": "16MB",
+                                          "SKAIDB_INSERT_BATCH": "1MB", **settings}):
+            super().__init__(nodes=1, gateways=1, groups=1)
+        self.cur = self.connect().cursor()
+        self.cur.execute("create extension amcheck")
+
+    def load(self, rows: int) -> None:
+        """A direct load. A row has 800 bytes, and only its number is in order."""
+        draw = random.Random(1).randbytes
+        self.cur.execute("begin; truncate t")
+        self.cur.copy_expert("copy t from stdin", io.StringIO("".join(
+            f"{n}\t{draw(8).hex()}\t{draw(8).hex()}\t{draw(380).hex()}\n"
+            for n in range(rows))))
+        self.cur.execute("commit")
+
+    @contextmanager
+    def reading_at_most(self, rows: int, row_bytes: int) -> Iterator[None]:
+        before = bytes_read(self.nodes[0])
+        yield
+        each = (bytes_read(self.nodes[0]) - before) // rows
+        check(each <= row_bytes, f"the node has read {each} bytes for each row")
+
+
+@claim
+def a_direct_load_sorts_across_its_batches() -> None:
+    with Tiny() as c:
+        c.query("create table t (n int, k text primary key, u text unique, body text)")
+        with c.reading_at_most(ROWS, 2500):
+            c.load(ROWS)
+        equal(c.query("select count(*), sum(n) from t"), [(ROWS, sum(range(ROWS)))])
+        c.query("select bt_index_check('t_u_key', true)")
+
+
+@claim
+def loads_and_rewrites_need_no_temporary_space() -> None:
+    with Tiny(SKAIDB_TEMP_FILE_LIMIT="0", SKAIDB_SESSION_MEMORY_MAX="8MB",
+              SKAIDB_INSERT_BATCH="256kB") as c:
+        c.query("create table t (n int, k text primary key, u text, body text unique)")
+        c.load(6000)
+        c.query("begin; delete from t where n = 0; alter table t alter n type bigint;"
+                "commit")
+        equal(c.query("select count(*) from t"), [(5999,)])
+        c.query("select bt_index_check('t_body_key', true)")
+
+
+@claim
+def a_rewrite_sorts_scattered_keys_and_catches_up() -> None:
+    with Tiny() as c, ThreadPoolExecutor() as pool:
+        c.query("create table t (n int primary key, k text, u text unique, body text)")
+        c.load(ROWS)
+        c.query("update t set k = 'twice' where n in (1, 2)")
+        with c.reading_at_most(ROWS, 7500):
+            rewrite = pool.submit(c.cur.execute, "alter table t drop constraint t_pkey,"
+                                  " add primary key (k)")
+            wait_for(lambda: c.query("select from skaidb.jobs where phase ="
+                                     " 'copying rows at the gateway'"), 60, "it copies")
+            c.query("update t set k = n, u = n where n in (1, 3);"
+                    "delete from t where n = 0")
+            rewrite.result()
+        equal(c.query("select count(*), sum(n) from t"), [(ROWS - 1, sum(range(ROWS)))])
+        equal(c.query("select n from t where k in ('1', 'twice', '3') order by n"),
+              [(1,), (2,), (3,)])
+        c.query("select bt_index_check('t_u_key', true)")
+
+
+@claim
+def the_build_of_an_inverted_index_reads_its_postings_once() -> None:
+    """A long key makes 40 MB of postings from 2 MB of rows."""
+    rows, terms = 4000, 20
+    with Tiny() as c:
+        c.query("create table t (k text primary key, tags int[]);"
+                "insert into t select string_agg(left(md5(g || ' ' || i), 25), ''),"
+                " array_agg(hashint4(g * 100 + i))"
+                f" from generate_series(1, {rows}) g, generate_series(1, {terms}) i"
+                " group by g")
+        with c.reading_at_most(rows * terms, 1100):
+            c.query("create index on t using gin (tags)")
+        equal(c.query("repair cluster")[0][1:3], (0, 0))
 
 
 main()

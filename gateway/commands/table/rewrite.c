@@ -243,6 +243,10 @@ copy(struct running *x)
 		def.conversion = buf_view(&conversion);
 	else if (!x->online || !gw_rewrite_keeps_keys(x->r, def.to))
 		return copy_at_gateway(x, c);
+	def.sorts = def.conversion.len &&
+		    gw_rewrite_scatters(x->task, x->r, gw_copier_converter(c));
+	if (def.sorts && !x->online)
+		return copy_at_gateway(x, c);
 	def.arena = arena_new(a, "copy at nodes");
 	e = copy_at_nodes(x, c, &def);
 	if (e)

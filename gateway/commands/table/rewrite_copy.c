@@ -3,20 +3,21 @@
  *
  * No other session sees the new table, so rows and index entries are written
  * directly, in batches of single-group proposals.  The condition that a key is
- * absent finds duplicates.  Rows are first collected in a window and sorted by
- * slot and new key: that halves the work of the nodes' B-trees.
+ * absent finds duplicates.  The rows are sorted by slot and new key, and their
+ * entries separately.  A *window* has the outcomes of the rows until both sorts
+ * are empty.
  *
  * If an old row does not lead to the key of its copy, rewrite_nodes.c cannot
  * catch up.  The online pass then logs the key and timestamp of each old row in
  * key order, and the catch-up merges that log with a scan of the keys.  It
  * first removes the copy of each row that differs and only then copies the
  * current rows, so that a duplicate which it finds is a real one. */
-#include <stdlib.h>
-
+#include "base/arena_evict.h"
 #include "base/mutate.h"
 #include "cluster/row.h"
 #include "expr/table.h"
 #include "gateway/commands/table/rewrite_int.h"
+#include "gateway/kv/load_sort.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/task/pause.h"
@@ -27,10 +28,10 @@
 
 /* After so many rows that cannot be copied the statement will most likely
  * fail, and the online pass stops. */
-#define FAILURES_MAX   1000u
-#define LOOKUP_ROWS    GW_REWRITE_LOOKUP
-#define SORT_ROWS_MAX  500000u /* sorted without yielding */
-#define WINDOW_BATCHES 16u     /* a window's size, in insert_batch */
+#define FAILURES_MAX     1000u
+#define LOOKUP_ROWS      GW_REWRITE_LOOKUP
+#define SORTED_VALUE_MAX (64u << 10)
+#define RESIDENT_ROWS    131072u /* of a window on disk */
 
 /* A record of the log. */
 struct copied {
@@ -42,14 +43,15 @@ struct copied {
 /* A row of the window. */
 struct converted {
 	struct copied record;
-	struct str value;
 	struct converted *next; /* in the order of the scan */
-	struct converted *next_in_slot;
 };
 
-struct slot_rows {
-	struct converted *first;
-	uint32_t n;
+/* The tag of a sorted row or entry. */
+struct origin {
+	struct copied *row;
+	const struct cl_table *table;
+	/* The value of a large row stays in the window, to save copies. */
+	const struct str *large;
 };
 
 struct gw_copier {
@@ -70,16 +72,19 @@ struct gw_copier {
 
 	uint32_t *columns; /* the ids of all columns of `to` */
 
-	struct arena *window; /* on disk beyond the gateway's spill threshold */
+	struct arena *window;
+	struct spill room; /* of the window */
 	struct converted *first, **end;
-	struct slot_rows *slots;
+	size_t large_bytes;
+	uint32_t visits; /* of its rows */
+	struct gw_load_sort *new_rows, *entries;
 	uint32_t n_slots;
 
 	struct arena *batch;
 	struct sql_write *writes;
-	struct copied **rows; /* by write, when rows are inserted */
+	struct copied **rows; /* the owner of each insertion */
 	uint32_t n_writes, writes_cap, rows_cap;
-	size_t batch_bytes; /* of the stored values of its rows */
+	size_t batch_bytes; /* of its large rows */
 
 	struct sql_temp *temp;
 	struct sql_store *log;
@@ -101,10 +106,11 @@ static void
 reset_window(struct gw_copier *c)
 {
 	arena_reset(c->window);
-	arena_spill(c->window, &c->stmt->worker->conf->spill);
+	c->room = gw_load_sort_room(c->stmt);
+	arena_spill(c->window, &c->room);
+	c->large_bytes = 0;
 	c->first = NULL;
 	c->end = &c->first;
-	c->slots = NEW_N(c->window, struct slot_rows, c->n_slots);
 }
 
 /* It applies each call by itself, and takes large values. */
@@ -136,6 +142,8 @@ gw_copier_new(struct gw_task *task, const struct gw_rewrite *r,
 	    .target = gw_temp_source(a, s, batch_source(s, a, env), env),
 	    .to = cl_catalog_table(env->catalog, r->id),
 	    .window = arena_new(a, "rewritten rows"),
+	    .new_rows = gw_load_sort_new(a, s, sizeof(struct origin)),
+	    .entries = gw_load_sort_new(a, s, sizeof(struct origin)),
 	    .batch = arena_new(a, "batch"),
 	    .temp = sql_temp_new(a, env)};
 	p = cl_catalog_placement(env->catalog, c->to->placement);
@@ -251,88 +259,124 @@ duplicate(struct gw_copier *c, const struct sql_write *w, struct copied *row)
 /* Only a row that is in the new table gets entries, so that each entry can be
  * found again from its row. */
 static struct err *
+add_entries(struct gw_copier *c, const struct sql_write *w, struct copied *row,
+    struct sql_writes *entries, struct buf *packed)
+{
+	entries->n = 0;
+	TRY(gw_convert_entries(
+	    c->converter, c->batch, w->key, w->vals, entries));
+	if (c->rewrite->open_checks)
+		TRY(gw_rewrite_defer(
+		    c->rewrite, c->batch, row->key, w->key, entries));
+	for (uint32_t i = 0; i < entries->n; i++) {
+		const struct sql_write *e = &entries->items[i];
+
+		packed->len = 0;
+		sql_row_pack(packed, e->vals, e->table->n_columns);
+		TRY(gw_load_sort_add(c->entries, e->table->id, e->key,
+		    buf_view(packed), &(struct origin){row, e->table, NULL}));
+	}
+	return NULL;
+}
+
+/* A batch has either rows or entries. */
+static struct err *
 write_batch(struct gw_copier *c)
 {
 	struct sql_writes entries = {.items = NULL};
-	uint32_t *ends = NEW_N(c->batch, uint32_t, c->n_writes + 1), k = 0;
+	struct buf packed;
 
+	buf_init(&packed, c->batch);
 	TRY(write_target(c, c->writes, c->n_writes));
-	for (uint32_t i = 0; i < c->n_writes; ends[i++] = entries.n) {
+	for (uint32_t i = 0; i < c->n_writes; i++) {
 		const struct sql_write *w = &c->writes[i];
 
-		if (w->result == SQL_WRITE_DONE) {
-			c->n_rows++;
-			TRY(gw_convert_entries(
-			    c->converter, c->batch, w->key, w->vals, &entries));
-			if (c->rewrite->open_checks)
-				TRY(gw_rewrite_defer(c->rewrite, c->batch,
-				    c->rows[i]->key, w->key, &entries,
-				    i ? ends[i - 1] : 0));
-		} else {
-			c->rows[i]->new_key = STR_NONE;
+		if (w->result != SQL_WRITE_DONE) {
+			if (w->table == c->to)
+				c->rows[i]->new_key = STR_NONE;
 			TRY(duplicate(c, w, c->rows[i]));
+		} else if (w->table == c->to) {
+			c->n_rows++;
+			TRY(add_entries(c, w, c->rows[i], &entries, &packed));
 		}
 	}
-	TRY(write_target(c, entries.items, entries.n));
-	for (uint32_t i = 0; i < c->n_writes; i++)
-		for (; k < ends[i]; k++)
-			if (entries.items[k].result != SQL_WRITE_DONE)
-				TRY(duplicate(
-				    c, &entries.items[k], c->rows[i]));
 	reset_batch(c);
 	TRY(yield(c));
 	return arena_check(c->batch);
 }
 
 static struct err *
-add_insertion(struct gw_copier *c, struct converted *row)
+add_insertion(struct gw_copier *c, const struct origin *o, struct str key,
+    struct str value)
 {
-	struct val *vals = NEW_N(c->batch, struct val, c->to->n_columns);
+	const struct cl_table *t = o->table;
+	struct val *vals = NEW_N(c->batch, struct val, t->n_columns);
 	uint32_t n = c->n_writes++;
 
+	key = arena_str(c->batch, key);
+	value = o->large ? *o->large : arena_str(c->batch, value);
+	c->batch_bytes += o->large ? value.len : 0;
 	c->rows = arena_more(
 	    c->batch, c->rows, n, &c->rows_cap, sizeof(struct copied *));
 	c->writes = arena_more(
 	    c->batch, c->writes, n, &c->writes_cap, sizeof *c->writes);
-	c->rows[n] = &row->record;
-	c->writes[n] = (struct sql_write){.kind = SQL_INSERT,
-	    .table = c->to,
-	    .key = row->record.new_key,
-	    .vals = vals};
-	TRY(ex_table_read_stored(c->batch, c->to, row->record.new_key,
-	    row->value, c->columns, c->to->n_columns, vals));
-	c->batch_bytes += row->value.len;
-	return arena_bytes(c->batch) + c->batch_bytes >=
-		       c->stmt->worker->conf->insert_batch
-		   ? write_batch(c)
-		   : NULL;
+	c->rows[n] = o->row;
+	c->writes[n] = (struct sql_write){
+	    .kind = SQL_INSERT, .table = t, .key = key, .vals = vals};
+	if (t == c->to)
+		return ex_table_read_stored(
+		    c->batch, t, key, value, c->columns, t->n_columns, vals);
+	return sql_row_unpack(value, vals, t->n_columns)
+		   ? NULL
+		   : sql_temp_corrupt(c->temp);
 }
 
-/* ---- the window ---- */
+/* ---- the sorts and the window ---- */
 
-static int
-by_new_key(const void *left, const void *right)
+/* Writes the next batch of a sort. */
+static struct err *
+write_sorted(struct gw_copier *c, struct gw_load_sort *sort)
 {
-	const struct converted *const *x = left, *const *y = right;
+	do {
+		struct str key, value;
+		struct origin o;
 
-	return str_cmp((*x)->record.new_key, (*y)->record.new_key);
+		TRY(gw_load_sort_next(sort, &key, &value, &o));
+		if (!key.p)
+			break;
+		TRY(add_insertion(c, &o, key, value));
+	} while (arena_bytes(c->batch) + c->batch_bytes <
+		 c->stmt->worker->conf->insert_batch);
+	TRY(write_batch(c));
+	return gw_stmt_breathe(c->stmt, c->batch);
 }
 
 static struct err *
-write_slot(struct gw_copier *c, const struct slot_rows *slot)
+write_entries(struct gw_copier *c)
 {
-	struct converted **rows = NEW_N(c->window, struct converted *, slot->n);
-	uint32_t n = slot->n;
+	while (gw_load_sort_count(c->entries))
+		TRY(write_sorted(c, c->entries));
+	return NULL;
+}
 
-	for (struct converted *row = slot->first; row; row = row->next_in_slot)
-		rows[--n] = row;
-	for (n = 1; n < slot->n && by_new_key(&rows[n - 1], &rows[n]) <= 0; n++)
-		;
-	if (n < slot->n)
-		qsort(rows, slot->n, sizeof(struct converted *), by_new_key);
-	for (uint32_t i = 0; i < slot->n; i++)
-		TRY(add_insertion(c, rows[i]));
-	return gw_stmt_breathe(c->stmt, c->batch);
+static struct err *
+write_rows(struct gw_copier *c)
+{
+	while (gw_load_sort_count(c->new_rows)) {
+		TRY(write_sorted(c, c->new_rows));
+		if (gw_load_sort_lacks_room(c->entries))
+			TRY(write_entries(c));
+	}
+	return NULL;
+}
+
+static struct err *
+visit_row(struct gw_copier *c)
+{
+	if (++c->visits % RESIDENT_ROWS == 0)
+		arena_evict(c->window);
+	return c->visits % LOOKUP_ROWS ? NULL
+				       : gw_stmt_breathe(c->stmt, c->arena);
 }
 
 struct err *
@@ -340,17 +384,17 @@ gw_copy_flush(struct gw_copier *c)
 {
 	struct buf record;
 
-	for (uint32_t i = 0; i < c->n_slots; i++)
-		if (c->slots[i].n)
-			TRY(write_slot(c, &c->slots[i]));
-	TRY(write_batch(c));
-	buf_init(&record, c->batch);
-	for (struct converted *row = c->first; row; row = row->next)
+	TRY(write_rows(c));
+	TRY(write_entries(c));
+	buf_init(&record, c->window);
+	for (struct converted *row = c->first; row; row = row->next) {
 		if (c->online)
 			TRY(log_row(c, &record, &row->record));
 		else if (c->missing && !row->record.stamp)
 			c->missing(c->missing_arg, row->record.key,
 			    row->record.new_key);
+		TRY(visit_row(c));
+	}
 	reset_window(c);
 	return NULL;
 }
@@ -361,7 +405,7 @@ add_row(struct gw_copier *c, const struct sql_row *old)
 	struct converted *row = NEW(c->window, struct converted);
 	struct str key = STR_NONE, value = STR_NONE;
 	struct err *e = gw_convert_row(c->converter, old, &key, &value);
-	struct slot_rows *slot;
+	struct origin o = {&row->record, c->to, NULL};
 
 	*c->end = row;
 	c->end = &row->next;
@@ -370,14 +414,16 @@ add_row(struct gw_copier *c, const struct sql_row *old)
 		return tolerates(c) ? NULL : e;
 	row->record.stamp = old->stamp;
 	row->record.new_key = arena_str(c->window, key);
-	row->value = arena_str(c->window, value);
-	slot = &c->slots[c->n_slots > 1 && !c->to->ordered
-			     ? ex_table_slot(c->to, c->n_slots, key)
-			     : 0];
-	row->next_in_slot = slot->first;
-	slot->first = row;
-	slot->n++;
-	return NULL;
+	if (value.len > SORTED_VALUE_MAX) {
+		value = arena_str(c->window, value);
+		o.large = arena_dup(c->window, &value, sizeof value);
+		c->large_bytes += value.len;
+	}
+	return gw_load_sort_add(c->new_rows,
+	    c->n_slots > 1 && !c->to->ordered
+		? ex_table_slot(c->to, c->n_slots, key)
+		: 0,
+	    key, o.large ? STR_NONE : value, &o);
 }
 
 /* A window that cannot spill stays small. */
@@ -385,19 +431,28 @@ static bool
 is_full(const struct gw_copier *c)
 {
 	const struct gw_conf *conf = c->stmt->worker->conf;
-	size_t memory = arena_bytes(c->window);
+	size_t memory =
+	    conf->spill.memory ? conf->spill.memory / 2 : conf->insert_batch;
 
-	return c->slots[0].n >= SORT_ROWS_MAX ||
-	       memory >= conf->spill.memory + conf->insert_batch ||
-	       memory + arena_spilled(c->window) >=
-		   WINDOW_BATCHES * conf->insert_batch;
+	return arena_bytes(c->window) >= memory ||
+	       c->large_bytes >= GW_ROUND_BATCHES * conf->insert_batch;
 }
 
+/* Scattered entries of ordered rows wait for several rounds of those. */
 struct err *
 gw_copy_row(struct gw_copier *c, const struct sql_row *old)
 {
 	TRY(add_row(c, old));
-	return is_full(c) ? gw_copy_flush(c) : yield(c);
+	TRY(visit_row(c));
+	if (is_full(c))
+		return gw_copy_flush(c);
+	if (!gw_load_sort_is_full(c->new_rows))
+		return yield(c);
+	TRY(write_rows(c));
+	return !gw_load_sort_count(c->entries) ||
+		       gw_load_sort_is_full(c->entries)
+		   ? gw_copy_flush(c)
+		   : NULL;
 }
 
 /* ---- a whole pass ---- */

@@ -72,11 +72,11 @@ replaces(const struct gw_rewrite *r, uint32_t index, uint32_t constraint)
  * the table, the first one may have run. */
 struct err *
 gw_rewrite_defer(const struct gw_rewrite *r, struct arena *a, struct str key,
-    struct str new_key, struct sql_writes *entries, uint32_t first)
+    struct str new_key, struct sql_writes *entries)
 {
 	for (const struct open_check *c = map_get(r->open_checks, key); c;
 	     c = c->next) {
-		for (uint32_t i = entries->n; i-- > first;)
+		for (uint32_t i = entries->n; i-- > 0;)
 			if (replaces(r, entries->items[i].table->index->id,
 				c->constraint))
 				entries->items[i] =

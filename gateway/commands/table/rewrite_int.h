@@ -96,6 +96,10 @@ struct err *gw_rewrite_key(struct gw_change *ch, struct gw_rewrite *r,
  */
 struct err *gw_rewrite_shards(
     struct gw_change *ch, struct gw_rewrite *r, const struct cl_table *to);
+struct gw_everyone;
+/* Returns false unless all nodes have sent a reply of that kind. Yields. */
+bool gw_rewrite_ask_all(struct gw_stmt *s, struct arena *a,
+    struct gw_everyone *all, uint16_t kind, const void *msg, uint16_t reply);
 
 /* ---- rewrite_deferred.c ---- */
 
@@ -103,10 +107,9 @@ struct err *gw_rewrite_shards(
  */
 struct err *gw_rewrite_find_checks(struct gw_rewrite *r);
 /* Queues those of one row for its copy. Removes the entries that they will add
- * from the row's, which begin at `first`. */
+ * from the row's. */
 struct err *gw_rewrite_defer(const struct gw_rewrite *r, struct arena *a,
-    struct str key, struct str new_key, struct sql_writes *entries,
-    uint32_t first);
+    struct str key, struct str new_key, struct sql_writes *entries);
 
 /* ---- rewrite_row.c ---- */
 
@@ -133,6 +136,13 @@ struct err *gw_convert_entries(const struct gw_converter *c, struct arena *a,
  * Without `w` it is for an unknown primary key. */
 struct err *gw_converter_duplicate(
     const struct gw_converter *c, struct arena *a, const struct sql_write *w);
+
+/* ---- rewrite_scatter.c ---- */
+
+/* Whether the gateway should copy the rows although the nodes could, in order
+ * to sort them. It yields, and the answer after any failure is no. */
+bool gw_rewrite_scatters(struct gw_task *task, const struct gw_rewrite *r,
+    struct gw_converter *converter);
 
 /* ---- rewrite_copy.c ---- */
 
@@ -178,6 +188,7 @@ struct gw_node_copy_def {
 	 * rows, which must then keep their keys. */
 	struct str conversion;
 	bool online; /* the old table has writers */
+	bool sorts;  /* the gateway copies the first snapshot in any case */
 };
 
 struct gw_node_copy;

@@ -349,7 +349,7 @@ gw_node_copy_run(struct gw_task *task, struct gw_copier *copier,
 	reset_missing(c, def->online);
 	TRY(mutate("rewrite_holds_late") ? take_snapshot(c, &c->snapshot)
 					 : take_first_snapshot(c));
-	TRY(c->at_gateway ? copy_keys(c) : copy_pages(c, def));
+	TRY(c->at_gateway || def->sorts ? copy_keys(c) : copy_pages(c, def));
 	c->pass_us = now_us(c) - c->pass_us;
 	return check_presumed(c, def->to);
 }

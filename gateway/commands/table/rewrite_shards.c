@@ -159,12 +159,11 @@ add_list(struct gw_change *ch, const struct gw_rewrite *sample,
 
 /* ---- from hashed to ordered ---- */
 
-/* Returns false unless all nodes have sent a reply of that kind. */
-static bool
-ask_all(struct gw_change *ch, struct gw_everyone *all, uint16_t kind,
-    const void *msg, uint16_t reply)
+bool
+gw_rewrite_ask_all(struct gw_stmt *s, struct arena *a, struct gw_everyone *all,
+    uint16_t kind, const void *msg, uint16_t reply)
 {
-	gw_everyone_ask(all, ch->stmt->worker, ch->own, kind, msg);
+	gw_everyone_ask(all, s->worker, a, kind, msg);
 	while (gw_everyone_wait(all, all->begun_us + ANSWER_US))
 		continue;
 	gw_everyone_end(all);
@@ -189,7 +188,8 @@ is_worth_spreading(
 	struct cur in;
 
 	if (p->slots->n >= cl_placement_nodes(ch->catalog, p) ||
-	    !ask_all(ch, &all, CL_MSG_COUNTS_GET, &get_counts, CL_MSG_COUNTS))
+	    !gw_rewrite_ask_all(ch->stmt, ch->own, &all, CL_MSG_COUNTS_GET,
+		&get_counts, CL_MSG_COUNTS))
 		return false;
 	for (uint32_t i = 0; i < all.n; i++) {
 		const struct cl_counts *counts =
@@ -197,8 +197,8 @@ is_worth_spreading(
 
 		bytes += counts->n_tables ? counts->tables->bytes : 0;
 	}
-	if (!ask_all(
-		ch, &all, CL_MSG_TASK_PAGE, &get_limits, CL_MSG_TASK_PAGED))
+	if (!gw_rewrite_ask_all(ch->stmt, ch->own, &all, CL_MSG_TASK_PAGE,
+		&get_limits, CL_MSG_TASK_PAGED))
 		return false;
 	limits = gw_everyone_reply(&all, 0, CL_MSG_TASK_PAGED);
 	in = cur_of(limits->output);

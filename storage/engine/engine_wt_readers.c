@@ -5,6 +5,7 @@
  * of a cached key never queues behind prefetches. Only a pool's own threads
  * start further ones, because a new thread inherits its parent's priority. */
 #include <sys/resource.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/memory.h"
@@ -23,11 +24,17 @@
 #define SLOW_READ_US 50u
 /* Stacks of 8 MB then take a 32nd of a limited address space. */
 #define MAPPING_PER_READER (512u << 20)
+/* A search that takes this long in a cached page has stepped over many keys.
+ * One exact search then follows for every WALK_SHARE_US of its time. */
+#define WALK_US       40u
+#define WALK_SHARE_US 4u
+#define EXACT_MAX     65536u
 
 struct request {
 	struct engine_job *job; /* that awaits it; or NULL */
 	enum kv_file file;
 	uint32_t len;
+	bool exact; /* see load_page */
 	char key[KV_PREFETCH_KEY_MAX];
 };
 
@@ -50,6 +57,7 @@ struct st_wt_readers {
 	struct list jobs;
 	struct request *ring;
 	size_t first;
+	uint64_t exact[KV_FILES]; /* how many further requests are */
 	bool stop;
 };
 
@@ -140,6 +148,8 @@ take(struct pool *p, struct request *out)
 	p->queued--;
 	if (p == &r->loaders) {
 		*out = r->ring[r->first++ % REQUESTS_MAX];
+		out->exact = r->exact[out->file] > 0;
+		r->exact[out->file] -= out->exact;
 	} else {
 		out->job = LIST_ENTRY(r->jobs.next, struct engine_job, link);
 		list_del(&out->job->link);
@@ -148,24 +158,62 @@ take(struct pool *p, struct request *out)
 	return true;
 }
 
+static uint64_t
+thread_cpu_us(void)
+{
+	struct timespec t = {0};
+
+	(void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+	return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
+}
+
+static void
+note_search(struct st_wt_readers *r, enum kv_file f, uint64_t cpu_us)
+{
+	if (cpu_us < WALK_US)
+		return;
+	pthread_mutex_lock(&r->lock);
+	if (r->exact[f] < EXACT_MAX)
+		r->exact[f] += cpu_us / WALK_SHARE_US;
+	pthread_mutex_unlock(&r->lock);
+}
+
+/* Returns whether the cursor has stayed at a key. */
+static bool
+visit(struct wt_kv *kv, WT_CURSOR *c, const struct request *q)
+{
+	const WT_ITEM key = {.data = q->key, .size = q->len};
+	int r, order;
+
+	c->set_key(c, &key);
+	r = q->exact ? c->search(c) : c->search_near(c, &order);
+	if (r != 0 && r != WT_NOTFOUND && r != WT_ROLLBACK)
+		st_wt_die(kv->store, "prefetch", r);
+	return r == 0;
+}
+
 /* A nearly full cache evicts a page as soon as its first user leaves it. So a
- * second cursor visits the page while the first one is still there. */
+ * second cursor visits the page while the first one is still there.
+ *
+ * Only search_near stays in the page of an absent key. But it steps over all
+ * deleted and uncommitted neighbors, such as those of the requesting job, which
+ * would take quadratic time. The second search measures that work alone. */
 static void
 load_page(struct wt_kv *kv, const struct request *q)
 {
-	WT_CURSOR *cursors[] = {kv->reader[q->file], kv->writer[q->file]};
-	const WT_ITEM key = {.data = q->key, .size = q->len};
-	int r = 0, order;
+	WT_CURSOR *first = kv->reader[q->file], *second = kv->writer[q->file];
 
 	st_wt_timed_engine = kv->kv.engine;
-	for (int i = 0; i < 2 && r == 0; i++) {
-		cursors[i]->set_key(cursors[i], &key);
-		r = cursors[i]->search_near(cursors[i], &order);
+	if (visit(kv, first, q) || !q->exact) {
+		uint64_t begun_us = thread_cpu_us();
+
+		(void)visit(kv, second, q);
+		if (!q->exact)
+			note_search(kv->store->readers, q->file,
+			    thread_cpu_us() - begun_us);
 	}
-	if (r != 0 && r != WT_NOTFOUND && r != WT_ROLLBACK)
-		st_wt_die(kv->store, "prefetch", r);
-	for (int i = 0; i < 2; i++)
-		(void)cursors[i]->reset(cursors[i]);
+	(void)first->reset(first);
+	(void)second->reset(second);
 }
 
 static void

@@ -1,6 +1,7 @@
 /* Prefetching in WiredTiger, on a disk whose reads the test can hold back. */
 #include <endian.h>
 #include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/metrics.h"
@@ -267,7 +268,69 @@ the_queue_is_bounded(void)
 	with_cold_cache(overflow);
 }
 
+static void
+delete_job(struct kv *kv, void *arg)
+{
+	const struct keys *k = arg;
+	uint8_t room[KEY_BYTES];
+
+	for (uint32_t i = 0; i < k->n; i++)
+		kv_del(kv, KV_INDEX, nth(k, room, i));
+}
+
+static atomic_bool uncommitted;
+
+/* Commits when the test clears the flag. */
+static void
+lingering_job(struct kv *kv, void *arg)
+{
+	const struct keys *k = arg;
+	uint8_t room[KEY_BYTES];
+
+	for (uint32_t i = 0; i < k->n; i++)
+		kv_put(kv, KV_INDEX, nth(k, room, i), STR("x"));
+	for (uncommitted = !kv_failed(kv); uncommitted;)
+		usleep(10000);
+}
+
+/* Returns the processor time. */
+static clock_t
+prefetch_many(struct rig *r)
+{
+	clock_t begun = clock();
+
+	engine_run_prefetch(
+	    r->engine, request_job, &(struct keys){1, 2000, .step = 5});
+	return clock() - begun;
+}
+
+static void
+prefetch_invisible(struct rig *r)
+{
+	struct keys most = {1, RECORDS - 1, .step = 1,
+	    .job = {.lane = 1, .kind = ENGINE_WRITE}};
+	clock_t stored;
+
+	become_disk_bound(r);
+	stored = prefetch_many(r);
+	engine_run(r->engine, 1, ENGINE_WRITE, delete_job, &most);
+	start(r, lingering_job, &most);
+	AWAIT(r, uncommitted);
+	r->engine->disk_bound_until_us = WORLD_FOREVER;
+	CHECK(prefetch_many(r) < 50 * stored);
+	uncommitted = false;
+	AWAIT(r, most.done);
+}
+
+static void
+few_requests_step_over_invisible_keys(void)
+{
+	with_cold_cache(prefetch_invisible);
+}
+
 CU_MAIN("prefetch",
+    {"few_requests_step_over_invisible_keys",
+	few_requests_step_over_invisible_keys},
     {"only_waits_cause_prefetching", only_waits_cause_prefetching},
     {"misses_overlap_and_stall_no_cached_key",
 	misses_overlap_and_stall_no_cached_key},

@@ -114,6 +114,10 @@ const struct conf_item st_conf_items[] = {
 	"Apply small writes on the network thread while the storage threads "
 	"are idle. Turn it off if the data is much larger than the cache "
 	"and the disk is slow."},
+    {"storage.unique_fold_percent", CONF_INT, "25", -1, 10000, NULL,
+	"Store a unique index once instead of twice if it exceeds this "
+	"percentage of storage.cache, and one Raft group has its whole "
+	"table. -1: never."},
     {"storage.parallel_commit", CONF_BOOL, "on", 0, 0, NULL,
 	"Acknowledge a transaction over several shards after one round of "
 	"consensus instead of two. It writes some rows twice. If the "
@@ -204,6 +208,7 @@ st_conf_defaults(struct st_conf *c)
 	    .part_small = 32u << 10,
 	    .resolve_bytes = 1u << 20,
 	    .buffered_batch = 256,
+	    .fold_percent = 25,
 	    .busy_gap_us = 20000,
 	    .contention_us = 2000000,
 	    .held_entries = 8192,
@@ -235,6 +240,7 @@ st_conf_without_shortcuts(struct st_conf *c)
 {
 	c->scan_cache_bytes = 0;
 	c->buffered_batch = 0;
+	c->fold_percent = -1;
 	c->inline_reads = c->inline_writes = c->parallel_commit = false;
 	c->busy_gap_us = 0;
 	c->reader_threads = 0;
@@ -273,6 +279,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	    (uint32_t)conf_int(c, "storage.nodes_per_machine"));
 	out->inline_reads = conf_bool(c, "storage.inline_reads");
 	out->inline_writes = conf_bool(c, "storage.inline_writes");
+	out->fold_percent = (int32_t)conf_int(c, "storage.unique_fold_percent");
 	out->parallel_commit = conf_bool(c, "storage.parallel_commit");
 	if (!conf_bool(c, "shortcuts"))
 		st_conf_without_shortcuts(out);

@@ -69,6 +69,7 @@ struct st_conf {
 	/* The fewest entries of a job that may use the change buffer; 0: off.
 	 */
 	uint32_t buffered_batch;
+	int32_t fold_percent; /* index/folding.h; -1: off */
 
 	_Atomic uint64_t
 	    statement_timeout_us; /* upper bound of a request's work */

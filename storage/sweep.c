@@ -6,6 +6,7 @@
 #include "cluster/key.h"
 #include "cluster/publication.h"
 #include "storage/index/fill.h"
+#include "storage/index/folding.h"
 #include "storage/member/witness.h"
 #include "storage/placement/clock_history.h"
 #include "storage/placement/move.h"
@@ -534,6 +535,7 @@ st_sweep(struct st_node *n)
 	st_merger_configure(n);
 	st_merger_wake(n);
 	st_index_health_check(n);
+	st_folding_sweep(n);
 	st_derive_cache_expire(n->precomputed, world_mono_us(n->world));
 	st_scan_unapplied_expire(n);
 	st_purge(n, a);

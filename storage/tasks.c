@@ -1,6 +1,7 @@
 #include "storage/tasks.h"
 
 #include "storage/index/fill.h"
+#include "storage/index/folding.h"
 #include "storage/index/unique.h"
 #include "storage/repair/pages.h"
 #include "storage/repair/recount.h"
@@ -38,6 +39,7 @@ static const struct st_page_kind kinds[] = {
     {ST_ENTRY_BACKFILL, st_unique_page, &st_unique_units},
     {ST_FILE_CHECK, st_pages_page, &st_pages_units},
     {ST_ROW_CHECK, st_recount_scrub_page, &st_recount_units},
+    {ST_INDEX_FOLDING, st_folding_page, &st_folding_units},
 };
 #define KINDS_END (kinds + sizeof kinds / sizeof *kinds)
 

@@ -179,4 +179,45 @@ def the_build_of_an_inverted_index_reads_its_postings_once() -> None:
         equal(c.query("repair cluster")[0][1:3], (0, 0))
 
 
+def await_event(c: Cluster, event: str, times: int,
+                sql: str = "select from t limit 1") -> None:
+    def is_logged() -> bool:
+        c.query(sql)
+        lines = c.log_lines("node-1.log")
+        return sum(f" event={event} " in line for line in lines) >= times
+
+    wait_for(is_logged, 120, f"the index is {event}", pause=0.2)
+
+
+@claim
+def a_large_unique_index_is_stored_once() -> None:
+    with Loaded(10_000) as c:
+        c.query("drop index labels; create unique index labels on t (label)")
+        c.node.terminate()
+        c.node.start("--storage-unique-fold-percent=1")
+        c.wait_works()
+        await_event(c, "folded", 1)
+        c.query(insert(8_000, 10_000))
+        c.query("update t set label = md5(label) where k < '1'")
+        c.node.kill()
+        c.node.start("--storage-unique-fold-percent=1")
+        c.wait_works()
+        c.check_index(18_000)
+        c.query("repair cluster")
+        # A scan that passes many deleted values brings the second copy back.
+        first = c.query("select label from t order by label offset 3000 limit 1")
+        c.query("delete from t where label < %s", first[0])
+        equal(c.query("select min(label) from t"), first)
+        await_event(c, "unfolded", 1)
+        c.check_index(15_000)
+        # So do many long scans that need no rows.
+        c.node.terminate()
+        c.node.start("--storage-unique-fold-percent=1")
+        c.wait_works()
+        await_event(c, "folded", 2)
+        await_event(c, "unfolded", 2, "set enable_seqscan = off;"
+                    + "select count(*) from t where label > '8';" * 10)
+        c.quiet_logs()
+
+
 main()

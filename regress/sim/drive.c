@@ -895,6 +895,7 @@ set_shape(struct run *r, struct fleet_conf *fc)
 	set_groups(r, fc);
 	set_history(r, fc);
 	set_sharding(r, fc);
+	fc->folds = r->opts.seed % RUN_ORDERED_SEEDS >= RUN_ORDERED_SEEDS / 2;
 	if (r->opts.scenario->shape)
 		r->opts.scenario->shape(fc);
 	if (r->opts.scenario->passes_users && !fc->level &&

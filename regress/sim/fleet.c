@@ -350,6 +350,7 @@ boot_node(void *arg, struct world *w)
 			c.buffered_batch = 1;
 		c.cache_bytes = 16u << 10;
 	}
+	c.fold_percent = n->fleet->conf.folds ? 0 : -1;
 	if (n->fleet->conf.no_shortcuts)
 		st_conf_without_shortcuts(&c);
 	c.min_groups = n->fleet->conf.min_groups;

@@ -31,6 +31,7 @@ struct fleet_conf {
 	uint32_t split_rate;     /* 0 = the default */
 	uint64_t shard_bytes;    /* 0 = ordered shards do not split for size */
 	bool shuffle_shards;     /* they split, merge and move at random */
+	bool folds;              /* unique indexes of any size are folded */
 	uint32_t replication;
 	uint64_t leader_lease_us; /* 0 = none */
 	uint64_t beat_us;

@@ -13,6 +13,7 @@
 #include "expr/table.h"
 #include "regress/sim/stored_buckets.h"
 #include "regress/sim/stored_chunks.h"
+#include "regress/sim/stored_entries.h"
 #include "storage/node.h"
 #include "storage/raft/group.h"
 #include "storage/rows/index_terms.h"
@@ -754,7 +755,7 @@ entries_by_group(const struct fleet_node *n, struct arena *a,
 	for (uint32_t i = 0; i < x.n_groups; i++)
 		x.sums[i] =
 		    (struct entries){.arena = a, .keys = keys, .index = index};
-	engine_mem_each(n->disk.disk, KV_INDEX, x.prefix, take_stored, &x);
+	stored_entries_each(n->disk.disk, a, index, take_stored, &x);
 	return x.sums;
 }
 

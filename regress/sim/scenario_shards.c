@@ -248,6 +248,151 @@ const struct scenario scenario_shards_ddl = {
     .check = check_after_ddl,
 };
 
+/* ---- a folded index ----
+ * The tags of `f` move in runs, so they leave runs of tombstones. Some gateways
+ * commit each row and each entry row as a part of its own. */
+
+static void
+setup_folded(struct client *c)
+{
+	struct sim_pg_result r;
+
+	if (client_insist(c, &r,
+		"CREATE TABLE IF NOT EXISTS f (k int PRIMARY KEY, tag int "
+		"UNIQUE, v int)"))
+		client_insist(c, &r,
+		    "INSERT INTO f SELECT i, i, i FROM generate_series(1, %u) "
+		    "i ON CONFLICT DO NOTHING",
+		    ACCOUNTS);
+}
+
+/* A tag is NULL, or congruent to its key. */
+static void
+change_tags(struct client *c)
+{
+	unsigned from = any_account(c);
+	unsigned to = from + (rng_below(&c->rng, 4) ? 1 : ACCOUNTS / 2);
+	const char *tag = arena_printf(
+	    c->arena, "k + %u", ACCOUNTS * (unsigned)rng_below(&c->rng, 4));
+	const char *const statements[] = {
+	    arena_printf(c->arena,
+		"UPDATE f SET tag = %s WHERE k BETWEEN %u AND %u", tag, from,
+		to),
+	    arena_printf(
+		c->arena, "UPDATE f SET tag = NULL WHERE k = %u", from),
+	    arena_printf(
+		c->arena, "DELETE FROM f WHERE k BETWEEN %u AND %u", from, to),
+	    arena_printf(c->arena,
+		"INSERT INTO f SELECT k, %s, k FROM generate_series(1, %u) k "
+		"ON CONFLICT DO NOTHING",
+		tag, ACCOUNTS)};
+
+	c->run->acked +=
+	    scenario_command(c, statements[rng_below(&c->rng, 5) % 4]);
+}
+
+enum { QUERIES = 6 };
+
+static const char *
+tag_query(struct arena *a, unsigned how, const char *tag, unsigned from)
+{
+	if (how < 2)
+		return arena_printf(a,
+		    "SELECT tag FROM f ORDER BY %s %s LIMIT %u", tag,
+		    how ? "DESC" : "ASC", from);
+	if (how == 2)
+		return arena_printf(a,
+		    "SELECT v FROM f WHERE %s < %u ORDER BY %s DESC LIMIT 9",
+		    tag, from, tag);
+	if (how == 3)
+		return arena_printf(a,
+		    "SELECT count(*) FROM f WHERE %s BETWEEN %u AND %u", tag,
+		    from, from + ACCOUNTS);
+	if (how == 4)
+		return arena_printf(a,
+		    "SELECT sum(v) FROM f WHERE %s IN (1, %u, %u)", tag, from,
+		    from + ACCOUNTS);
+	return arena_printf(
+	    a, "SELECT sum(v) FROM f WHERE %s = %u OR k = 2", tag, from);
+}
+
+/* Both queries have one snapshot, which may be old. Only one can use the index.
+ */
+static void
+compare_tags(struct client *c, unsigned how)
+{
+	unsigned from = 1 + (unsigned)rng_below(&c->rng, 4 * ACCOUNTS);
+
+	expect(c,
+	    arena_printf(c->arena,
+		"SELECT (ARRAY(%s) = CASE WHEN pg_sleep(0.%u) IS NOT NULL THEN "
+		"ARRAY(%s) END)::int",
+		tag_query(c->arena, how, "abs(tag)", from), from % 3 ? 0u : 3u,
+		tag_query(c->arena, how, "tag", from)),
+	    1);
+}
+
+static const char *const folded_tables[] = {"f"};
+
+static void
+work_folded(struct client *c)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (c->index > 3) {
+		change_tags(c);
+	} else if (c->index != 1) {
+		compare_tags(c, (unsigned)rng_below(&c->rng, QUERIES));
+	} else {
+		client_sleep(c, rng_exp(&c->rng, 3 * SECOND));
+		if (remove_lost(c) || c->run->phase != RUN_WORK)
+			return;
+		if (!rng_below(&c->rng, 5))
+			leave_and_return(c, folded_tables, 1);
+		else
+			for (int parts = 3;
+			     parts > 0 && c->run->phase == RUN_WORK; parts -= 2)
+				(void)client_query(c, &r, &started,
+				    "SELECT skaidb.split('f', %d)", parts);
+	}
+}
+
+static void
+check_folded(struct client *c)
+{
+	if (!replace_ends(c))
+		return;
+	for (unsigned how = 0; how < QUERIES; how++)
+		compare_tags(c, how);
+}
+
+static void
+shape_folded(struct fleet_conf *f)
+{
+	shape_return(f);
+	f->shuffle_shards = false;
+	f->shard_bytes = 0;
+	f->folds = true;
+	f->staged = 1;
+	f->cold_indexes = f->sweep_interval_us % 4 == 0;
+	f->sweep_interval_us /= 4;
+}
+
+const struct scenario scenario_folded = {
+    .name = "folded",
+    .claim =
+	"a unique index agrees with its rows while it is folded and unfolded",
+    .clients = 5,
+    .faults_not = CHAOS_APART,
+    .think_us = 150000,
+    .replication = 3,
+    .shape = shape_folded,
+    .setup = setup_folded,
+    .work = work_folded,
+    .check = check_folded,
+};
+
 /* ---- a raise of the feature level ---- */
 
 /* The number of the transfer in progress, or 0. */

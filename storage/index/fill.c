@@ -7,6 +7,7 @@
 #include "cluster/key.h"
 #include "expr/extension/vector/code.h"
 #include "storage/index/fill_slice.h"
+#include "storage/index/folding.h"
 #include "storage/index/old_entries.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
@@ -14,6 +15,7 @@
 #include "storage/raft/merger.h"
 #include "storage/raft/pace.h"
 #include "storage/rows/derive.h"
+#include "storage/rows/folded.h"
 #include "storage/rows/history.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/clock.h"
@@ -792,6 +794,7 @@ survey(struct st_node *n)
 			    o->u.index.state == CL_INDEX_BUILDING);
 	if (map_count(n->fill.seen) > cl_kind_count(c, CL_INDEX))
 		forget_dropped(n);
+	st_folding_survey(n, since);
 }
 
 const struct st_resident_def st_fill_units = {"fill", survey, plan};
@@ -812,8 +815,11 @@ again_job(struct kv *kv, void *arg)
 {
 	struct again *x = arg;
 	const struct st_index_record r = {.state = ST_INDEX_CLEAR};
+	const struct cl_index *def = cl_catalog_index(x->catalog, x->index);
 	struct st_index_record was;
 
+	if (def)
+		st_fold_abandon(kv, x->arena, x->catalog, def, x->slot);
 	/* A failed index has kept no history of its entries. */
 	st_index_read(kv, x->arena, x->index, x->slot, &was);
 	if (was.state == ST_INDEX_FAILED)

@@ -4,6 +4,7 @@
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "storage/rows/chunks.h"
+#include "storage/rows/folded.h"
 #include "storage/rows/history.h"
 #include "storage/rows/index_terms.h"
 #include "storage/rows/slice.h"
@@ -95,12 +96,16 @@ fill_some(struct kv *kv, struct st_fill_slice *s, struct st_indexes *x,
 
 static void
 put_sorted(struct kv *kv, struct st_indexes *x, struct st_index *i,
-    const struct st_sorted_entry *e, struct buf *value)
+    const struct st_sorted_entry *e, struct buf *value, bool folded)
 {
 	if (e->kind == ST_SORTED_ENTRY) {
 		value->len = 0;
 		st_index_value_put(value, e->columns);
-		kv_put(kv, KV_INDEX, e->key, buf_view(value));
+		if (folded)
+			st_index_writes_add(
+			    &i->writes, x->arena, e->key, buf_view(value));
+		else
+			kv_put(kv, KV_INDEX, e->key, buf_view(value));
 	} else if (e->kind == ST_SORTED_POSTING) {
 		kv_put(kv, KV_INDEX, e->key, e->value);
 	} else if (e->value.len) {
@@ -118,6 +123,7 @@ fill_sorted(struct kv *kv, struct st_fill_slice *s, struct st_indexes *x,
 {
 	const struct st_fill_part *p = s->part;
 	bool doubted = st_fill_part_is_doubted(p, s->catalog, s->table);
+	bool folded = st_is_folded(kv, s->arena, i->def);
 	struct arena *a = arena_new(s->arena, "written row");
 	struct buf value;
 
@@ -134,7 +140,7 @@ fill_sorted(struct kv *kv, struct st_fill_slice *s, struct st_indexes *x,
 		    (!st_written_has(p->written, s->table, pk) ||
 			mutate("index_sorted_unchecked"))) {
 			if (!i->looks_ahead)
-				put_sorted(kv, x, i, e, &value);
+				put_sorted(kv, x, i, e, &value, folded);
 			continue;
 		}
 		if (e->kind == ST_SORTED_POSTING ||

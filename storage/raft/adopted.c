@@ -6,6 +6,7 @@
 #include "cluster/transfer.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
+#include "storage/rows/folded.h"
 #include "storage/rows/index.h"
 
 #define OPEN_US 1000000u
@@ -182,6 +183,7 @@ struct index_job {
 	struct arena *arena; /* a root */
 	struct sources sources;
 	bool frozen; /* false: the job only reads */
+	bool awaits_unfolding;
 	bool filled;
 };
 
@@ -237,7 +239,10 @@ index_job(struct kv *kv, void *arg)
 	j->filled = !s->table || merge_indexes(kv, j, s->table->id);
 	while (!s->table && j->filled &&
 	       (list = cl_transfer_next(s->catalog, s->target, s->group, &at)))
-		j->filled = merge_indexes(kv, j, list->id);
+		j->filled =
+		    merge_indexes(kv, j, list->id) &&
+		    !(j->awaits_unfolding &&
+			st_fold_involves(kv, j->arena, s->catalog, list->id));
 }
 
 static bool
@@ -263,6 +268,9 @@ check(struct st_group *g, bool frozen)
 	struct index_job j = {.arena = s->arena, .frozen = frozen};
 	uint32_t number = 0;
 
+	/* Groups that shared a folded index would write by turns. But a node
+	 * without room to unfold it must still be able to shed shards. */
+	j.awaits_unfolding = !frozen && engine_writable(n->engine);
 	if (sources_open(&j.sources, st_catalog_pin(n, s->arena), g)) {
 		bool complete = open_sources(n, j.sources);
 

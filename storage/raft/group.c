@@ -988,3 +988,30 @@ st_groups_close(struct st_node *n)
 		st_pace_stop(g);
 	}
 }
+
+static void
+no_work(struct kv *kv, void *arg)
+{
+	(void)kv;
+	(void)arg;
+}
+
+/* Rows are written in the lanes of their groups. A table that is changing its
+ * placement has writers in two. */
+void
+st_groups_await_writers(struct st_node *n, struct arena *a)
+{
+	uint64_t *lanes = NEW_N(a, uint64_t, map_count(n->groups) + 1);
+	size_t count = 0, at = 0;
+	struct st_group *g;
+
+	while ((g = st_group_next(n, &at))) {
+		const struct cl_placement *p =
+		    cl_catalog_placement(n->catalog.snap, g->gid.placement);
+
+		if (p && p->ranged)
+			lanes[count++] = st_group_lane(g->gid);
+	}
+	for (size_t i = 0; i < count; i++)
+		engine_run(n->engine, lanes[i], ENGINE_READ, no_work, NULL);
+}

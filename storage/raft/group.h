@@ -296,6 +296,8 @@ struct st_group *st_group_make(struct st_node *n, struct st_gid gid);
 void st_group_renew(struct st_node *n, struct st_gid gid);
 /* All that are known, loaded or not, one by one; *at from 0. */
 struct st_group *st_group_next(const struct st_node *n, size_t *at);
+/* In a fiber: waits for the jobs in the lanes of all ranged placements. */
+void st_groups_await_writers(struct st_node *n, struct arena *a);
 void st_group_move(struct st_group *g, enum st_group_state to);
 /* A number that is another one when something was written to the table since it
  * was asked last, or may be, or when another member leads. */

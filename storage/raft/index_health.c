@@ -2,6 +2,7 @@
 
 #include "expr/index_libraries.h"
 #include "storage/raft/catalog.h"
+#include "storage/rows/folded.h"
 #include "storage/rows/index_terms.h"
 
 /* These bound the node's status. */
@@ -18,6 +19,7 @@ struct job {
 	const struct cl_catalog *catalog;
 	struct finding *list; /* by index */
 	uint32_t n, cap;
+	bool has_folds;
 };
 
 /* Whether a node with other libraries has written rows without postings. */
@@ -107,6 +109,8 @@ check_job(struct kv *kv, void *arg)
 	     more = kv_next(c, &k, &v))
 		if (k.len == first.len && st_index_record_get(v, &r))
 			check_record(kv, j, cur_of(str_skip(k, 1)), r);
+		else
+			j->has_folds |= st_is_fold_key(k);
 	kv_close(c);
 }
 
@@ -127,8 +131,8 @@ publish(struct st_node *n, const struct job *j, uint64_t checked_us)
 	struct arena *a = arena_new(n->arena, "index health");
 	struct st_index_health *h = NEW(a, struct st_index_health);
 
-	*h = (struct st_index_health){
-	    a, checked_us, NEW_N(a, struct st_unusable_index, j->n + 1), 0};
+	*h = (struct st_index_health){a, checked_us,
+	    NEW_N(a, struct st_unusable_index, j->n + 1), 0, j->has_folds};
 	for (uint32_t i = 0; i < j->n && h->n < LISTED_MAX; i++) {
 		const struct finding *f = &j->list[i];
 

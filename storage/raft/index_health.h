@@ -17,6 +17,7 @@ struct st_index_health {
 	uint64_t checked_us;
 	struct st_unusable_index *list;
 	uint32_t n;
+	bool has_folds; /* some index is folded (rows/folded.h) */
 };
 
 /* In a fiber: reads the records of all indexes, and sets n->index_health. */

@@ -10,6 +10,7 @@
 #include "cluster/scan_hints.h"
 #include "expr/series/layout.h"
 #include "storage/index/fill.h"
+#include "storage/index/folding.h"
 #include "storage/placement/past_drops.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
@@ -185,6 +186,9 @@ run_page(struct st_scan *s, uint64_t deadline_us, bool *finished)
 						      : st_scan_run(s);
 		metric_add(M_NODE_ROWS_SCANNED, s->scanned);
 	} while (s->unready && st_fill_wait(s->node, until));
+	st_folding_note_fillers(s->node, s->filler_index, s->fillers);
+	if (s->index && (s->entries_only || s->entries))
+		st_folding_note_walk(s->node, s->index, s->scanned);
 	if (s->astray)
 		LOG(s->node->world, LOG_ERROR, "index", "astray",
 		    "index=%u table=%u entries=%" PRIu64, s->index->id,

@@ -13,6 +13,7 @@
 #include "cluster/scan_hints.h"
 #include "expr/inverted/inverted.h"
 #include "storage/read/scan_postings.h"
+#include "storage/rows/folded.h"
 
 #define KEY_BYTES_MAX (16u << 20)
 #define KEYS_FREE     16u /* however few rows the slot has */
@@ -87,6 +88,11 @@ collect_range(struct st_scan *s, struct kv_cur *c, struct str first,
 		    (r->end.len &&
 			str_cmp(str_skip(rest, first.len), r->end) >= 0))
 			break;
+		if (r->index && st_scan_pass_filler(s, key, value)) {
+			if (++k->seen > k->seen_max)
+				return false;
+			continue;
+		}
 		if ((r->index && !st_scan_columns(s, key, value, &columns)) ||
 		    !offer(s, k, cl_key_slot_of(key), str_skip(rest, columns)))
 			return false;
@@ -233,7 +239,9 @@ collect(struct st_scan_slice *sl, struct kv *kv, struct keys *k)
 				ok = collect_terms(sl, kv, &r[i++], k);
 			continue;
 		}
-		c = kv_open(kv, index ? KV_INDEX : KV_ROWS);
+		c = index ? st_index_cursor(
+				kv, cl_catalog_index(s->catalog, index))
+			  : kv_open(kv, KV_ROWS);
 		ok = collect_index(s, c, &r[i], end - i, k);
 		kv_close(c);
 	}

@@ -143,34 +143,6 @@ survey_job(struct kv *kv, void *arg)
 	v->over = true;
 }
 
-static void
-no_work(struct kv *kv, void *arg)
-{
-	(void)kv;
-	(void)arg;
-}
-
-/* Rows are written in the lanes of their groups. A table that is changing its
- * placement has writers in two. */
-static void
-await_writers(const struct st_scan *s)
-{
-	struct st_node *n = s->node;
-	uint64_t *lanes = NEW_N(s->arena, uint64_t, map_count(n->groups) + 1);
-	size_t count = 0, at = 0;
-	struct st_group *g;
-
-	while ((g = st_group_next(n, &at))) {
-		const struct cl_placement *p =
-		    cl_catalog_placement(n->catalog.snap, g->gid.placement);
-
-		if (p && p->ranged)
-			lanes[count++] = st_group_lane(g->gid);
-	}
-	for (size_t i = 0; i < count; i++)
-		engine_run(n->engine, lanes[i], ENGINE_READ, no_work, NULL);
-}
-
 void
 st_scan_record_gap(struct st_scan *s)
 {
@@ -185,7 +157,7 @@ st_scan_record_gap(struct st_scan *s)
 	s->run->records++;
 	if (!watch)
 		return;
-	await_writers(s);
+	st_groups_await_writers(n, s->arena);
 	do {
 		v.from = v.to;
 		engine_run(

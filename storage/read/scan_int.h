@@ -166,7 +166,13 @@ struct st_scan {
 		struct st_kept_entries **list;
 		uint32_t n, cap;
 	} pins;
+
+	/* The fillers that the page has passed, and the index of the last. */
+	uint32_t fillers, filler_index;
 };
+
+/* Returns whether a record of an index is a filler (rows/folded.h). */
+bool st_scan_pass_filler(struct st_scan *s, struct str key, struct str value);
 
 /* Checks m->slots, and sets ranged, n_walks and asked. */
 struct err *st_scan_read_slots(struct st_scan *s);

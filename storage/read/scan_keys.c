@@ -53,8 +53,14 @@ gather(struct st_scan *s, struct st_scan_range *r, struct lowest *l)
 		size_t columns;
 		int use;
 
-		if (l->steps > l->steps_max ||
-		    !st_scan_columns(s, r->key, r->value, &columns))
+		if (l->steps > l->steps_max)
+			return false;
+		if (st_scan_pass_filler(s, r->key, r->value)) {
+			l->steps++;
+			st_scan_range_next(s, r);
+			continue;
+		}
+		if (!st_scan_columns(s, r->key, r->value, &columns))
 			return false;
 		value = str_of(r->key.p + CL_KEY_PREFIX, columns);
 		pk = str_skip(r->key, CL_KEY_PREFIX + columns);

@@ -8,6 +8,7 @@
 #include "expr/table.h"
 #include "storage/read/scan_entry.h"
 #include "storage/rows/chunks.h"
+#include "storage/rows/folded.h"
 
 #define IN_PLACE_MAX 128u
 /* A scan may run on the event loop. The gateway evaluates larger values. */
@@ -425,10 +426,28 @@ owns_entry(struct st_scan *s, struct str key, struct str value)
 		   mutate("entries_of_other_shards"));
 }
 
+bool
+st_scan_pass_filler(struct st_scan *s, struct str key, struct str value)
+{
+	struct cur id = cur_of(key);
+
+	if (!st_entry_is_filler(value))
+		return false;
+	s->fillers++;
+	s->filler_index = cur_be32(&id);
+	return true;
+}
+
 void
 st_scan_take(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 {
 	s->scanned++;
+	if (value.len == 1 && s->index) {
+		if (!st_scan_pass_filler(s, key, value))
+			s->err = malformed(s, "an index entry");
+		s->passed++;
+		return;
+	}
 	if (!st_scan_asks_for(s, cl_key_slot_of(key)) ||
 	    (s->n_owned && s->index && !owns_entry(s, key, value))) {
 		uint32_t most = cl_hints_passes(s->m->hints);

@@ -8,6 +8,7 @@
 #include "storage/engine/kv.h"
 #include "storage/read/scan_prefetch.h"
 #include "storage/read/scan_skip.h"
+#include "storage/rows/folded.h"
 #include "storage/rows/remains.h"
 
 #define EXPENSIVE_US 50000u
@@ -16,10 +17,12 @@
 
 /* ---- the slots' ranges ---- */
 
+/* The file that has most of the scan's keys. */
 static enum kv_file
-file_of(const struct st_scan *s)
+file_of(const struct st_scan *s, struct kv *kv)
 {
-	return s->index ? KV_INDEX : KV_ROWS;
+	return s->index && !st_is_folded(kv, s->row, s->index) ? KV_INDEX
+							       : KV_ROWS;
 }
 
 static struct str
@@ -122,7 +125,7 @@ prefetch_ranges(struct st_scan *s, struct st_scan_range *r, uint32_t i)
 	    r->below, &r->among_ahead, at, 1 + (end < last ? end : last))) {
 		i = reverse ? last - r->among_ahead : r->among_ahead;
 		if (!is_elsewhere(s, r, i))
-			kv_prefetch(r->below, file_of(s),
+			kv_prefetch(r->below, file_of(s, r->below),
 			    range_key(s, r->slot,
 				reverse ? s->among[i].end : s->among[i].start));
 	}
@@ -176,8 +179,9 @@ st_scan_range_open(struct kv *kv, struct st_scan_slice *sl,
 	struct st_scan *s = sl->scan;
 	struct str first;
 
-	r->cur =
-	    s->series ? st_scan_series_cursor(kv, sl) : kv_open(kv, file_of(s));
+	r->cur = s->series  ? st_scan_series_cursor(kv, sl)
+		 : s->index ? st_index_cursor(kv, s->index)
+			    : kv_open(kv, KV_ROWS);
 	r->lo = arena_str(sl->arena, range_key(s, r->slot, s->m->start));
 	r->live = false;
 	r->below = st_view_below(kv);

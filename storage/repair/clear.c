@@ -5,6 +5,7 @@
 #include "storage/engine/kv.h"
 #include "storage/rows/books.h"
 #include "storage/rows/chunks.h"
+#include "storage/rows/folded.h"
 #include "storage/rows/history_copy.h"
 #include "storage/rows/remains.h"
 #include "storage/rows/slice.h"
@@ -34,8 +35,10 @@ st_clear_books(struct kv *kv, struct arena *a, const struct cl_catalog *c,
 		while (!mutate("index_resync_kept") &&
 		       (def = cl_index_each(c, table, &i))) {
 			st_index_forget(kv, a, def->id, gid.slot, span);
-			if (damaged)
+			if (damaged) {
 				st_index_note_strays(kv, a, c, def->id);
+				st_fold_abandon(kv, a, c, def, gid.slot);
+			}
 			if (def->state != CL_INDEX_FAILED)
 				st_index_write(
 				    kv, a, def->id, gid.slot, &whole);

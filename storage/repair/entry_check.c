@@ -22,6 +22,7 @@
 #include "storage/engine/kv.h"
 #include "storage/repair/index_check.h"
 #include "storage/rows/chunks.h"
+#include "storage/rows/folded.h"
 #include "storage/rows/index_terms.h"
 
 #define BINS 4096u
@@ -87,8 +88,9 @@ is_stored(struct slice *s, struct str key, struct str value)
 {
 	struct str stored;
 
-	return kv_get_exact(s->kv, KV_INDEX, key, &stored) &&
-	       str_eq(stored, value);
+	return kv_get_exact(s->kv, KV_INDEX, key, &stored)
+		   ? str_eq(stored, value)
+		   : st_fold_implies(s->kv, s->indexes.row, s->def, key, value);
 }
 
 static void
@@ -200,6 +202,8 @@ check_entry(struct slice *s, struct str key, struct str value)
 	struct buf row_key;
 	int group;
 
+	if (!s->def->inverted && st_entry_is_filler(value))
+		return;
 	if (has_wrong_slot(s, key))
 		memcpy(x->wrong, x->wanted, x->placement->n_slots);
 	if (x->shards && st_terms_is_bucket(s->def, key)) {
@@ -235,7 +239,8 @@ walk(struct slice *s)
 	bool rows = s->at.pass == PASS_ROWS || s->at.pass == PASS_MISSING;
 	bool spent = false, more;
 	uint32_t id = rows ? x->table : s->def->id;
-	struct kv_cur *c = kv_open(s->kv, rows ? KV_ROWS : KV_INDEX);
+	struct kv_cur *c =
+	    rows ? kv_open(s->kv, KV_ROWS) : st_index_cursor(s->kv, s->def);
 	struct str k, v;
 
 	more = kv_seek(

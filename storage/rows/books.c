@@ -5,6 +5,7 @@
 #include "cluster/system_column.h"
 #include "storage/engine/kv.h"
 #include "storage/rows/chunks.h"
+#include "storage/rows/folded.h"
 #include "storage/rows/slice.h"
 
 /* After so many ascending new keys, one seek replaces the lookups of the rest.
@@ -128,6 +129,23 @@ tally_of(struct st_books *b, struct st_delta *d, uint16_t slot)
 	return t;
 }
 
+static void
+open_folds(struct st_books *b, struct st_delta *d)
+{
+	const struct cl_index *def = cl_catalog_index(b->catalog, d->table);
+
+	for (uint32_t i = 0; i < d->indexes.n; i++)
+		st_fold_lock(
+		    b->kv, b->arena, b->catalog, d->indexes.list[i].def);
+	if (!def || !st_index_may_fold(def))
+		return;
+	d->entry_rows = st_entry_rows_open(b->kv, b->arena, def);
+	d->entry_rows->next = b->entry_rows;
+	b->entry_rows = d->entry_rows;
+	if (d->entry_rows->folded)
+		st_fold_lock(b->kv, b->arena, b->catalog, def);
+}
+
 static struct st_delta *
 table_delta(struct st_books *b, uint32_t table)
 {
@@ -154,6 +172,7 @@ table_delta(struct st_books *b, uint32_t table)
 	st_indexes_open(&d->indexes, b->arena, b->catalog, table, b->gid.slot);
 	d->indexes.budget = b->budget;
 	d->indexes.precomputed = b->precomputed;
+	open_folds(b, d);
 	return d;
 }
 
@@ -272,6 +291,11 @@ take_out(
 			    : !kv_get(b->kv, KV_ROWS, key, &old))
 		return false;
 	if (!cl_row_head(old, &h)) {
+		struct st_entry_rows *r =
+		    table_delta(b, t->count.table)->entry_rows;
+
+		if (r)
+			st_entry_rows_note(r, key, old, true);
 		note_strays(b, t->count.table);
 		/* A snapshot must not take the new version for the first. */
 		if (b->replacing && !old.len)
@@ -336,6 +360,18 @@ make_room(struct st_books *b, struct st_delta *d, struct st_tally *t,
 	buf_str(&run->last, key);
 }
 
+/* `was` and `is` are empty unless they are live. */
+static void
+change_entries(struct st_books *b, struct st_delta *d, struct str key,
+    struct str was, struct str is)
+{
+	if (d->entry_rows && was.len)
+		st_entry_rows_note(d->entry_rows, key, was, true);
+	if (d->entry_rows && is.len)
+		st_entry_rows_note(d->entry_rows, key, is, false);
+	st_chunks_change_row(&d->indexes, b->kv, key, was, is);
+}
+
 /* Keeps the indexes right while a row or a chunk is stored, or is removed if
  * `value` is empty. `was` and `is` are empty unless they are live. */
 static void
@@ -346,7 +382,7 @@ store(struct st_books *b, struct st_delta *d, struct str key, struct str value,
 
 	d->indexes.replacing = b->replacing;
 	if (!chunk)
-		st_chunks_change_row(&d->indexes, b->kv, key, was, is);
+		change_entries(b, d, key, was, is);
 	else if (was.len && !is.len)
 		st_chunks_change_chunk(&d->indexes, b->kv, key, false);
 	if (b->probe.cursor)
@@ -372,7 +408,7 @@ store_new(
 		return false;
 	d->ascent.n = 0;
 	d->indexes.replacing = b->replacing;
-	st_chunks_change_row(&d->indexes, b->kv, key, STR_NONE, row);
+	change_entries(b, d, key, STR_NONE, row);
 	return true;
 }
 
@@ -393,7 +429,7 @@ delete_by_range(
 	uncount(t, key, row, &h);
 	d->ascent.n = 0;
 	d->indexes.replacing = b->replacing;
-	st_chunks_change_row(&d->indexes, b->kv, key, row, STR_NONE);
+	change_entries(b, d, key, row, STR_NONE);
 	return true;
 }
 
@@ -609,7 +645,7 @@ void
 st_books_close(struct st_books *b)
 {
 	for (struct st_delta *d = b->deltas; d != b->deltas + b->n; d++) {
-		st_indexes_flush(&d->indexes, b->kv);
+		st_indexes_flush_with(&d->indexes, b->kv, b->entry_rows);
 		if (b->history)
 			st_history_end(b->history, b->kv, d->table, &d->changes,
 			    b->gid.slot, b->index);
@@ -617,4 +653,8 @@ st_books_close(struct st_books *b)
 		if (d->n_counted)
 			write_buckets(b, d);
 	}
+	/* The job may have written entry rows without rows of their table. */
+	for (struct st_entry_rows *r = b->entry_rows; r; r = r->next)
+		st_fold_flush(b->kv, b->arena, r->index,
+		    &(struct st_index_writes){.n = 0}, r, true);
 }

@@ -35,6 +35,7 @@ struct st_ascent {
 struct st_delta {
 	uint32_t table;
 	struct st_indexes indexes;
+	struct st_entry_rows *entry_rows; /* if these are its rows; or NULL */
 	struct st_ascent ascent;
 	struct st_changes changes;
 	struct st_tombstones tombstones;
@@ -65,6 +66,7 @@ struct st_books {
 	struct st_gaps *gaps; /* the node's */
 	struct st_delta *deltas;
 	uint32_t n, cap;
+	struct st_entry_rows *entry_rows; /* the list of those of `deltas` */
 	struct cl_span span;
 	struct st_history *history; /* NULL: the node is not serving yet */
 	uint64_t index;             /* as for st_history_end */

@@ -11,6 +11,7 @@
 #include "storage/rows/chunks.h"
 #include "storage/rows/culprit.h"
 #include "storage/rows/derive_cache.h"
+#include "storage/rows/folded.h"
 #include "storage/rows/index_terms.h"
 #include "storage/rows/slice.h"
 
@@ -588,15 +589,36 @@ st_index_change_derived(struct st_indexes *x, struct st_index *i, struct kv *kv,
 	finish_batch(x, i, kv);
 }
 
+static void
+flush_all(struct st_indexes *x, struct kv *kv, struct st_entry_rows *rows,
+    bool of_changes)
+{
+	for (uint32_t k = 0; k < x->n; k++) {
+		struct st_index *i = &x->list[k];
+
+		if (i->batch)
+			finish_batch(x, i, kv);
+		if (i->looks_ahead)
+			continue;
+		if (st_index_may_fold(i->def))
+			st_fold_flush(kv, x->arena, i->def->id, &i->writes,
+			    rows, of_changes);
+		else
+			st_index_writes_flush(&i->writes, kv);
+	}
+}
+
 void
 st_indexes_flush(struct st_indexes *x, struct kv *kv)
 {
-	for (uint32_t i = 0; i < x->n; i++) {
-		if (x->list[i].batch)
-			finish_batch(x, &x->list[i], kv);
-		if (!x->list[i].looks_ahead)
-			st_index_writes_flush(&x->list[i].writes, kv);
-	}
+	flush_all(x, kv, NULL, false);
+}
+
+void
+st_indexes_flush_with(
+    struct st_indexes *x, struct kv *kv, struct st_entry_rows *rows)
+{
+	flush_all(x, kv, rows, true);
 }
 
 /* A bulk load sorts its entries itself. */
@@ -655,17 +677,25 @@ plain_entry(struct st_indexes *x, const struct st_index *i, struct str key,
 	       !entry_of(x, i, key, row, out);
 }
 
+static bool
+has_entry(struct st_indexes *x, const struct st_index *i, struct kv *kv,
+    struct entry entry)
+{
+	struct str value = entry_value(x, entry.columns), stored;
+
+	return kv_get(kv, KV_INDEX, entry.key, &stored)
+		   ? str_eq(stored, value)
+		   : st_fold_implies(kv, x->row, i->def, entry.key, value);
+}
+
 bool
 st_index_has_row(struct st_indexes *x, const struct st_index *i, struct kv *kv,
     struct str key, struct str row)
 {
 	struct entry entry;
-	struct str v;
 
 	return plain_entry(x, i, key, row, &entry) &&
-	       (!entry.key.len ||
-		   (kv_get(kv, KV_INDEX, entry.key, &v) &&
-		       str_eq(v, entry_value(x, entry.columns))));
+	       (!entry.key.len || has_entry(x, i, kv, entry));
 }
 
 /* Whether a stored row leads to this entry of the only index in `x`. */
@@ -702,9 +732,7 @@ static void
 look_at_row(struct look *l, struct str key, struct str value)
 {
 	struct entry entry;
-	struct str v;
 	struct cl_row_head h;
-	size_t found;
 
 	if (l->missing || !cl_row_head(value, &h) ||
 	    (h.flags & CL_ROW_TOMBSTONE))
@@ -718,9 +746,7 @@ look_at_row(struct look *l, struct str key, struct str value)
 	if (!entry.key.len)
 		return;
 	l->entries++;
-	l->missing |= !kv_get(l->kv, KV_INDEX, entry.key, &v) ||
-		      !st_index_value_get(entry.key, v, &found) ||
-		      found != entry.columns;
+	l->missing |= !has_entry(&l->indexes, l->i, l->kv, entry);
 }
 
 static void
@@ -743,7 +769,7 @@ static uint64_t
 count_entries(struct kv *kv, struct arena *a, const struct cl_index *def,
     const struct cl_extent *e)
 {
-	struct kv_cur *c = kv_open(kv, KV_INDEX);
+	struct kv_cur *c = st_index_cursor(kv, def);
 	struct buf prefix;
 	struct str k, v;
 	uint64_t n = 0;
@@ -753,7 +779,8 @@ count_entries(struct kv *kv, struct arena *a, const struct cl_index *def,
 	for (bool more = kv_seek(c, buf_view(&prefix), &k, &v);
 	     more && cl_key_is_under(k, buf_view(&prefix));
 	     more = kv_next(c, &k, &v))
-		n += st_index_entry_is_in(e, def, k, v);
+		n += !st_entry_is_filler(v) &&
+		     st_index_entry_is_in(e, def, k, v);
 	kv_close(c);
 	return n;
 }
@@ -833,10 +860,12 @@ static bool
 clear_entries(struct kv *kv, struct arena *a, const struct cl_index *def,
     const struct cl_extent *e, struct st_indexes *kept, struct str *at)
 {
-	struct kv_cur *c = kv_open(kv, KV_INDEX);
+	struct kv_cur *c = st_index_cursor(kv, def);
 	uint32_t visited = 0, skipped = 0;
 	bool has_buckets =
 	    ex_index_is_search(def) && st_span_is_empty(e->slots);
+	bool folded = st_is_folded(kv, a, def);
+	struct st_index_writes removed = {.n = 0};
 	struct str prefix, k, v;
 	struct buf from;
 	bool more;
@@ -855,11 +884,14 @@ clear_entries(struct kv *kv, struct arena *a, const struct cl_index *def,
 			continue;
 		}
 		visited++;
-		if (kept && has_its_row(kept, kv, k, v))
+		if ((folded && st_entry_is_filler(v)) ||
+		    (kept && has_its_row(kept, kv, k, v)))
 			continue;
 		if (has_buckets)
 			st_terms_remove(
 			    kv, a, def, e->shards, &(struct cl_row){k, v});
+		else if (folded)
+			st_index_writes_add(&removed, a, k, STR_NONE);
 		else
 			kv_del(kv, KV_INDEX, arena_str(a, k));
 	}
@@ -867,6 +899,7 @@ clear_entries(struct kv *kv, struct arena *a, const struct cl_index *def,
 	if (more)
 		*at = arena_str(a, str_skip(k, CL_KEY_PREFIX));
 	kv_close(c);
+	st_fold_flush(kv, a, def->id, &removed, NULL, false);
 	if (!more && has_buckets)
 		st_terms_recount(kv, a, def, e);
 	return more;

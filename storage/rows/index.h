@@ -151,6 +151,10 @@ void st_index_change_derived(struct st_indexes *x, struct st_index *i,
     struct kv *kv, struct str key, struct st_derived *old,
     struct st_derived *new);
 void st_indexes_flush(struct st_indexes *x, struct kv *kv);
+/* The same after st_indexes_change, with the job's entry rows (folded.h). */
+struct st_entry_rows;
+void st_indexes_flush_with(
+    struct st_indexes *x, struct kv *kv, struct st_entry_rows *rows);
 /* Whether both rows exist, and agree in the columns that the index reads. */
 bool st_index_same_inputs(struct st_indexes *x, const struct st_index *i,
     struct str key, struct str was, struct str is);

@@ -4,6 +4,7 @@
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
+#include "storage/rows/folded.h"
 #include "storage/rows/history_int.h"
 #include "storage/rows/unapplied.h"
 
@@ -262,6 +263,20 @@ first_entry(struct view_cur *c, struct str *k, struct str *v)
 	return found;
 }
 
+/* Only a seek tells which index the cursor is for. */
+static void
+enter_index(struct view_cur *c, uint32_t index)
+{
+	struct kv *kv = c->view->below;
+	struct kv_cur *folded = st_fold_cursor(kv, index);
+
+	if (folded || c->index) {
+		kv_close(c->below);
+		c->below = folded ? folded : kv_open(kv, KV_INDEX);
+	}
+	make_heads(c, index);
+}
+
 /* A key that is the index's id alone lies behind the previous index. */
 static bool
 seek_entry(struct view_cur *c, struct str key, struct str *k, struct str *v)
@@ -282,7 +297,7 @@ seek_entry(struct view_cur *c, struct str key, struct str *k, struct str *v)
 	else
 		buf_be32(&c->last, index + c->reverse);
 	if (index != c->index)
-		make_heads(c, index);
+		enter_index(c, index);
 	for (uint32_t i = 0; i < c->n_heads; i++)
 		place_head(c, &c->heads[i], buf_view(&c->last), false);
 	c->live = (c->reverse ? kv_seek_before : kv_seek)(

@@ -44,6 +44,7 @@
  *     u row key                  -> a corrupt row, uncounted (remains.h)
  *     n OID (4)                  -> its cumulative counters (tallies.h)
  *     X index (4) slot (2)       -> how far the index is filled in (index.h)
+ *     X index (4) 0xffff f       -> how far it is folded (folded.h)
  *     U index (4) slot (2)       -> position of the unique backfill (unique.c)
  *   KV_HISTORY as in rows/history.h
  *   KV_INDEX as in cluster/README.md: local indexes (index.h)

@@ -45,6 +45,7 @@ enum st_resident_kind {
 	ST_ENTRY_BACKFILL,                     /* storage/index/unique.h */
 	ST_FILE_CHECK,                         /* storage/repair/pages.h */
 	ST_ROW_CHECK,                          /* storage/repair/recount.h */
+	ST_INDEX_FOLDING,                      /* storage/index/folding.h */
 	ST_RESIDENT_END
 };
 

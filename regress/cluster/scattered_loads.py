@@ -204,6 +204,14 @@ def a_large_unique_index_is_stored_once() -> None:
         c.wait_works()
         c.check_index(18_000)
         c.query("repair cluster")
+        backup = (c.node.option("dir") + "-backup",)
+        c.query("backup to %s", backup)
+        c.query("restore table t from %s as restored", backup)
+        equal(c.query("set enable_seqscan = off; "
+                      "select count(*) from restored where label > ''"), [(18_000,)])
+        equal(c.refusal("insert into restored select 'new', min(label) from t").pgcode,
+              "23505")
+        c.query("drop table restored")
         # A scan that passes many deleted values brings the second copy back.
         first = c.query("select label from t order by label offset 3000 limit 1")
         c.query("delete from t where label < %s", first[0])

@@ -105,7 +105,7 @@ is_answer(const struct script *s, const struct script_frame *f)
 	return f->second_gateway && f->kind == CL_MSG_PROPOSED;
 }
 
-/* Holds the frames until the gateway has given up the connection. */
+/* Holds the frames until the gateway has closed the connection. */
 static void
 insert_without(struct script *s, struct script_session *x,
     bool (*held)(const struct script *s, const struct script_frame *f))

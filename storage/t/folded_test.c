@@ -256,7 +256,7 @@ next_place(const struct job *j, uint32_t from, bool forward)
 	return from;
 }
 
-/* Now and then it seeks anew, as a scan does that resumes after a key. */
+/* The cursor sometimes seeks again, like a scan that resumes after a key. */
 static bool
 walk_agrees(struct job *j, struct kv_cur *c, uint32_t place, bool forward)
 {

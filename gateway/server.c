@@ -110,6 +110,8 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 	out->worker.fast.watch = conf_bool(c, "fast_path.watch");
 	out->worker.fast.validation = conf_bool(c, "fast_path.validation");
 	out->worker.fast.key_leases = conf_bool(c, "fast_path.key_leases");
+	out->worker.fast.attached_draw =
+	    conf_bool(c, "fast_path.attached_draw");
 	out->worker.speculates = conf_bool(c, "fast_path.speculation");
 	out->worker.fast.batches = conf_bool(c, "fast_path.batches");
 	out->worker.prepare_latency_us =

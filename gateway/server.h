@@ -98,6 +98,10 @@ struct gw_server_conf {
 	    {"fast_path.key_leases", CONF_BOOL, "on", 0, 0, NULL,              \
 		"A commit leaves out shards in which it only needs parent "    \
 		"rows that are leased. Turn off only for diagnosis."},         \
+	    {"fast_path.attached_draw", CONF_BOOL, "off", 0, 0, NULL,          \
+		"An INSERT outside a block draws from its sequence with its "  \
+		"commit, which saves a round trip. If the node then does not " \
+		"answer, the error is 40003 and currval fails."},              \
 	    {"fast_path.block_scope", CONF_BOOL, "on", 0, 0, NULL,             \
 		"Has no effect."},                                             \
 	    {"fast_path.speculation", CONF_BOOL, "on", 0, 0, NULL,             \

@@ -923,13 +923,15 @@ overlay_ahead(
 }
 
 /* Only a statement that commits by itself, and claims no keys before that, can
- * leave the draw of assumed sequence values to its commit. */
+ * leave the draw of assumed sequence values to its commit. That needs the
+ * operator's consent, because a lost answer then leaves the values unknown. */
 static struct err *
 confirm_for_writes(const struct gw_overlay_source *os, struct arena *a,
     const struct sql_write *w, size_t n)
 {
 	const struct gw_stmt *s = os->src.stmt;
-	bool later = s->ops->assumed && os->rules.applied == GW_AT_ITS_END &&
+	bool later = s->ops->assumed && s->worker->conf->fast.attached_draw &&
+		     os->rules.applied == GW_AT_ITS_END &&
 		     !os->src.base.bit_by_bit && !s->locks;
 
 	for (size_t i = 0; later && i < n; i++)

@@ -40,7 +40,7 @@ gw_conf_defaults(struct gw_conf *c)
 	    .proposal_bytes = 1u << 20,
 	    .transact_bytes = CL_BODY_MAX,
 	    .staged_bytes = 4u << 20,
-	    .fast = {true, true, true, true, true, true},
+	    .fast = {true, true, true, true, true, true, false},
 	    .prepare_latency_us = 500,
 	    .speculates = true,
 	    .read_points = 512,

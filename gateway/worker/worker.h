@@ -35,6 +35,7 @@ struct gw_conf {
 	/* The fast paths of a commit that are enabled (kv/commit_path.h). */
 	struct gw_fast_paths {
 		bool at_leader, message, watch, batches, validation, key_leases;
+		bool attached_draw; /* kv/assumed_draw.h */
 	} fast;
 	uint64_t prepare_latency_us; /* kv/parallel.c */
 

@@ -4,7 +4,9 @@ order of sending, so a draw that follows its row's lock has overlapped with it."
 
 import collections
 import contextlib
+import os
 from typing import Any, Iterator
+from unittest.mock import patch
 
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
@@ -22,7 +24,8 @@ LEVELS = ("read committed", "repeatable read", "serializable")
 def before() -> None:
     global cluster
     if cluster is None:
-        cluster = Cluster(nodes=1, gateways=2, groups=1)
+        with patch.dict(os.environ, SKAIDB_FAST_PATH_ATTACHED_DRAW="on"):
+            cluster = Cluster(nodes=1, gateways=2, groups=1)
         cluster.wait_works()
 
 
@@ -273,6 +276,22 @@ def a_draw_with_the_commit_keeps_errors_and_waits() -> None:
         other.execute("select setval('stub_id_seq', 32767)")
         equal(code_of(cur, insert), "2200H")
         equal(value_of(cur, "select lastval()"), key - 1)
+
+
+@claim
+def by_default_a_silent_node_leaves_the_outcome_of_an_insert_known() -> None:
+    insert = "insert into stub default values returning id"
+    with patch.dict(os.environ, SKAIDB_STORAGE_STATEMENT_TIMEOUT_SECS="3"):
+        plain = Cluster(nodes=1, gateways=1, groups=1)
+    with plain:
+        plain.wait_works()
+        with contextlib.closing(plain.connect()) as c:
+            cur = c.cursor()
+            cur.execute("create table stub (id serial primary key)")
+            last = [value_of(cur, insert) for _ in range(40)][-1]
+            plain.nodes[0].pause()
+            equal(code_of(cur, insert), "57P03")
+            equal(value_of(cur, "select lastval()"), last)
 
 
 @claim

@@ -466,6 +466,7 @@ boot_gateway(void *arg, struct world *w)
 	struct err *e;
 
 	gw_conf_defaults(c);
+	c->fast.attached_draw = true;
 	if (g->fleet->conf.no_shortcuts)
 		gw_conf_without_shortcuts(c);
 	c->prepare_latency_us = g->fleet->conf.driven ? 0 : UINT32_MAX;

@@ -53,6 +53,7 @@ struct engine_config {
 	 * 0 = a minute. */
 	uint64_t conflict_us;
 	bool auto_rebuild;       /* damaged files may be set aside */
+	bool full_pages;         /* a new file of rows favours space */
 	uint32_t reader_threads; /* of each pool; 0 = it is never disk-bound */
 };
 

@@ -163,6 +163,7 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	out->bootstrap_user = conf_text(c, "bootstrap_user");
 	out->checkpoint_log_bytes = 0; /* follows the cache */
 	out->reader_threads = (uint32_t)conf_int(c, "storage.reader_threads");
+	out->full_pages = conf_bool(c, "storage.full_pages");
 	out->disk_reserve = (uint64_t)conf_int(c, "storage.disk_reserve");
 	if (!conf_bool(c, "shortcuts"))
 		st_conf_without_shortcuts(out);

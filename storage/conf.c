@@ -274,6 +274,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->checkpoint_log_bytes =
 	    (uint64_t)conf_int(c, "storage.checkpoint_log");
 	out->reader_threads = (uint32_t)conf_int(c, "storage.reader_threads");
+	out->full_pages = conf_bool(c, "storage.full_pages");
 	out->disk_reserve = (uint64_t)conf_int(c, "storage.disk_reserve");
 	out->yield_divisor = st_default_yield_divisor(cpus_available(),
 	    (uint32_t)conf_int(c, "storage.nodes_per_machine"));

@@ -566,6 +566,7 @@ st_engine_config(const struct st_conf *conf)
 	    .disk_reserve = conf->disk_reserve,
 	    .threads = conf->engine_threads,
 	    .reader_threads = conf->reader_threads,
+	    .full_pages = conf->full_pages,
 	    .inline_reads = conf->inline_reads,
 	    .inline_writes = conf->inline_writes};
 }

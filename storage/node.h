@@ -64,6 +64,7 @@ struct st_conf {
 	uint32_t reader_threads;
 	bool inline_reads;
 	bool inline_writes;
+	bool full_pages;
 	bool parallel_commit;
 	bool auto_rebuild; /* after damage: member/successor.h */
 	/* The fewest entries of a job that may use the change buffer; 0: off.

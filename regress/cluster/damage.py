@@ -144,6 +144,8 @@ def repair_finds_a_page_and_the_node_keeps_its_name_and_pins():
              "is rebuilt from the other replicas")
         wait_rebuilt(c, "two", old_id)
         check(node.alive(), "the process has ended")
+        with open(node.option("dir") + "/WiredTiger.wt", "rb") as metadata:
+            check(b"split_pct=50" not in metadata.read(), "the pages are small")
         check(metric(port, "last_rebuild_timestamp_seconds") > 0, "no metric")
         says(str(c.refusal("alter cluster remove node 'two'")), "pinned")
         equal(c.query("repair cluster")[0][1:3], (0, 0))

@@ -6,10 +6,12 @@ import io
 import os
 import random
 import re
+import tempfile
 from unittest import mock
 
-from lib import Cluster, Workload, main
+from lib import Cluster, Process, Workload, main
 from claims import check, claim, equal, wait_for
+from restored import Restored, Source
 
 MB = 1 << 20
 cluster = None
@@ -109,6 +111,26 @@ def repetitive_rows_are_compressed():
     size = megabytes(node, "rows.wt")
     node.start()
     check(2 < size < 20, size, "MB")
+
+
+@claim
+def restored_rows_take_no_more_space_than_in_full_pages():
+    def after_a_stop(node):
+        node.terminate()
+        return megabytes(node, "rows.wt")
+
+    sizes = {}
+    with tempfile.TemporaryDirectory() as folder:
+        for full in "on", "off":
+            with Source(0, groups=1, storage_full_pages=full,
+                        backup_directory=folder) as server:
+                server.query("create table t as select g, repeat('x', 500)"
+                             " from generate_series(1, 20000) g")
+                server.query("backup to %s", (f"{folder}/{full}",))
+                sizes[full] = after_a_stop(Process(server.dir + "/gateway-1.pid"))
+        with Restored(folder + "/off") as copy:
+            sizes["restored"] = after_a_stop(copy.process)
+    check(sizes["restored"] < 1.1 * sizes["on"] < 0.85 * sizes["off"], sizes)
 
 
 main(before)

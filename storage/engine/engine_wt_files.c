@@ -424,15 +424,17 @@ tune_file(const struct st_wt *e, struct arena *a, WT_CURSOR *metadata,
 /* A file keeps these options for life. A page takes at least one block, so
  * smaller pages would make a well compressed file grow after an upgrade.
  *
- * A new page of rows has at most 16 kB, and may grow to twice that. The limit
- * on keys would shrink with it. doc/internals/wiredtiger.md has the
+ * A new page has at most 28 kB, or if it is small 16 kB, and may grow to 32 kB.
+ * The limit on keys would shrink with it. doc/internals/wiredtiger.md has the
  * measurements. */
 static const char *
-fixed_options(struct arena *a, enum kv_file f)
+fixed_options(const struct st_wt *e, struct arena *a, enum kv_file f)
 {
+	bool small = f == KV_ROWS && !e->conf.full_pages;
+
 	return arena_printf(a,
 	    "key_format=u,value_format=u,checksum=on,leaf_page_max=16KB%s",
-	    f == KV_ROWS ? ",split_pct=50,leaf_key_max=1536" : "");
+	    small ? ",split_pct=50,leaf_key_max=1536" : "");
 }
 
 /* Creates the files that are missing, and gives the others today's options.
@@ -447,7 +449,7 @@ prepare_files(struct st_wt *e, struct arena *a, bool *changed)
 
 	for (int f = 0; r == 0 && f < KV_FILES; f++)
 		r = s->create(
-		    s, st_wt_uris[f], tuned(e, a, f, fixed_options(a, f)));
+		    s, st_wt_uris[f], tuned(e, a, f, fixed_options(e, a, f)));
 	/* So that the files' existence does not hang on the log alone. It also
 	 * leaves nothing for a concurrent checkpoint to note in the metadata.
 	 */
@@ -484,6 +486,8 @@ open_files(struct st_wt *e, struct arena *a)
 	int r;
 
 	atomic_store(&e->alarm, false);
+	/* The rebuilt rows must fit wherever the damaged ones did. */
+	e->conf.full_pages |= st_quarantine_pending(a, e->conf.dir);
 	TRY(st_quarantine_move(a, e->conf.dir));
 	TRY(st_wt_check_files(e, a));
 	TRY(st_datadir_is_compressed(a, e->conf.dir, &e->compressed));

@@ -17,6 +17,9 @@
 	 "Maximum number of threads that prefetch pages while the node "       \
 	 "waits for its disk. As many again then serve reads. A value "        \
 	 "below storage.threads turns both off."},                             \
+	{"storage.full_pages", CONF_BOOL, "off", 0, 0, NULL,                   \
+	 "A new data directory stores rows in pages of 28kB, not 16kB. Very "  \
+	 "repetitive rows then take less space, but a cache miss reads more."},\
 	{"storage.stop_timeout", CONF_DURATION, "25s", 0, 3600ll * 1000000,    \
 	 "TIME",                                                               \
 	 "Time after SIGTERM at which a node that has not stopped exits with " \

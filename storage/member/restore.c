@@ -727,7 +727,7 @@ struct err *
 st_restore_rows(struct world *w, struct arena *a, const struct st_conf *conf,
     const struct st_restore_input *in, st_bulk_opener *open_bulk)
 {
-	const struct engine_config ec = st_engine_config(conf);
+	struct engine_config ec = st_engine_config(conf);
 	struct restore *r = new_restore(w, a, conf, in);
 	const char *time = cl_backup_time(a, in->stamp);
 	struct err *e;
@@ -735,6 +735,8 @@ st_restore_rows(struct world *w, struct arena *a, const struct st_conf *conf,
 	LOG(w, LOG_INFO, "restore", r->loaded.len ? "continued" : "begun",
 	    "time=\"%s\" source_cluster=%s", time,
 	    cl_cluster_id_text(a, in->cluster));
+	/* The rows must fit wherever their original did. */
+	ec.full_pages = true;
 	TRY(open_bulk ? open_bulk(w, a, &ec, &r->engine, &r->load)
 		      : engine_open(w, a, &ec, &r->engine));
 	r->bulk = r->load.unordered_rows;

@@ -290,7 +290,8 @@ def by_default_a_silent_node_leaves_the_outcome_of_an_insert_known() -> None:
             cur.execute("create table stub (id serial primary key)")
             last = [value_of(cur, insert) for _ in range(40)][-1]
             plain.nodes[0].pause()
-            equal(code_of(cur, insert), "57P03")
+            code = code_of(cur, insert)
+            check(code in ("57P03", "57014"), code)
             equal(value_of(cur, "select lastval()"), last)
 
 

@@ -5,6 +5,7 @@ import os
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from unittest.mock import patch
 
 from lib import Cluster, Process, main
 from claims import check, claim, equal, wait_for
@@ -102,6 +103,16 @@ def every_replica_overlaps_the_reads_of_writes() -> None:
         with c.overlapping("a catch-up", follower):
             follower.resume()
         c.same_copies(["single", "bulk", "missed"], times=1)
+
+
+@claim
+def a_cache_with_room_takes_pages_instead_of_buffering_entries() -> None:
+    with patch.dict(os.environ, SKAIDB_STORAGE_CACHE="1GB"), ColdCluster(1, "t") as c:
+        for n in SCATTERED[:10]:
+            c.query(insert("t", [n]))
+        with c.overlapping("inserts"), ThreadPoolExecutor(len(SCATTERED)) as pool:
+            list(pool.map(c.query, [insert("t", [n]) for n in SCATTERED[10:]]))
+            check(c.disks[c.nodes[0]][PEAK] > 1, "a later merge reads the pages")
 
 
 @claim

@@ -52,6 +52,7 @@ struct st_wt {
 	struct engine *engine;         /* NULL without readers */
 	WT_SESSION *sampler;           /* of the loop, for statistics */
 	struct timer sample_timer;
+	_Atomic bool cache_has_room; /* as of the last sample */
 	struct st_wt_page_reads {
 		uint64_t count, total_us, at_us; /* as of their last change */
 		uint64_t *mean_us;               /* of struct engine, or NULL */

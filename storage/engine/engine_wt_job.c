@@ -343,7 +343,8 @@ op_bytes_read(struct kv *base)
 		st_wt_die(kv->store, "open statistics", r);
 	c = kv->statistics;
 	c->set_key(c, WT_STAT_SESSION_BYTES_READ);
-	if (c->search(c) == 0 && c->get_value(c, &name, &text, &bytes) == 0)
+	if (!atomic_load(&kv->store->cache_has_room) && c->search(c) == 0 &&
+	    c->get_value(c, &name, &text, &bytes) == 0)
 		kv->bytes_read += (uint64_t)bytes;
 	/* This sets the session's statistics back to zero. */
 	(void)c->reset(c);

@@ -6,6 +6,8 @@
 #include "storage/engine/engine_wt_int.h"
 
 #define SAMPLE_US 1000000u
+/* What a node may read between two samples. */
+#define READ_MARGIN (64 << 20)
 
 static const struct {
 	int key;
@@ -61,6 +63,9 @@ sample_ev(void *arg)
 	struct st_wt *e = arg;
 
 	copy_statistics(e->sampler);
+	atomic_store(&e->cache_has_room,
+	    metric_total(M_ENGINE_CACHE_USED) + READ_MARGIN <
+		metric_total(M_ENGINE_CACHE_SIZE) / 2);
 	if (e->page_reads.mean_us)
 		time_page_reads(&e->page_reads, world_mono_us(e->world));
 	resources_sample();

@@ -68,17 +68,26 @@ link_name(const struct update *u, struct str name)
 }
 
 static void
+link_inner_name(const struct update *u, uint32_t schema, struct str name)
+{
+	link_name(u, name);
+	if (name.len)
+		link_from(u, CL_LINK_INNER_NAME,
+		    cl_name_hash(CL_TABLE, schema, name));
+}
+
+static void
 link_names(const struct update *u, const struct cl_object *o, struct str name)
 {
 	/* Members are numbered separately, and a link has one object per id. */
 	if (o->kind != CL_MEMBER)
 		link_name(u, name);
 	if (o->kind == CL_TABLE) {
-		link_name(u, o->u.table.pkey_name);
+		link_inner_name(u, o->u.table.schema, o->u.table.pkey_name);
 		for (uint32_t i = 0; i < o->u.table.n_checks; i++)
 			link_name(u, o->u.table.checks[i].name);
 	} else if (o->kind == CL_TYPE) {
-		link_name(u, o->u.type.multirange);
+		link_inner_name(u, o->u.type.schema, o->u.type.multirange);
 		for (uint32_t i = 0; i < o->u.type.n_checks; i++)
 			link_name(u, o->u.type.checks[i].name);
 	}
@@ -170,6 +179,10 @@ link_table(const struct update *u, const struct cl_object *o)
 		link_from(u, CL_LINK_MOVING_TABLES, 0);
 	if (t->series.window_us)
 		link_from(u, CL_LINK_SERIES_TABLES, 0);
+	if (!t->ordered)
+		link_from(u, CL_LINK_HASHED_TABLES, 0);
+	if (t->unverified)
+		link_from(u, CL_LINK_UNVERIFIED_TABLES, 0);
 }
 
 static void
@@ -284,6 +297,8 @@ cl_links_update(struct cl_catalog *c, struct tree_item *item, bool add)
 		link_foreign(&u, &o->u.foreign);
 	else if (o->kind == CL_TYPE && o->u.type.form == CL_DOMAIN)
 		link_from(&u, CL_LINK_DOMAINS, 0);
+	else if (o->kind == CL_SCHEMA && o->u.schema.unbound)
+		link_from(&u, CL_LINK_UNBOUND_SCHEMAS, 0);
 	else if (o->kind == CL_SEQUENCE)
 		link_if_set(&u, CL_LINK_SEQUENCES, o->u.sequence.table);
 	else if (o->kind == CL_TRIGGER)
@@ -328,6 +343,42 @@ const struct cl_object *
 cl_each_with_name(const struct cl_catalog *c, struct str name, size_t *at)
 {
 	return cl_linked(c, CL_LINK_ANY_NAME, any_name_hash(name), at);
+}
+
+const struct cl_object *
+cl_each_with_inner_name(
+    const struct cl_catalog *c, uint32_t schema, struct str name, size_t *at)
+{
+	return cl_linked(
+	    c, CL_LINK_INNER_NAME, cl_name_hash(CL_TABLE, schema, name), at);
+}
+
+/* A foreign key or trigger does not store its schema, so no link leads to it
+ * from there. This walks the shorter list: by name, or by schema. */
+void
+cl_visit_constraint_name(const struct cl_catalog *c, uint32_t schema,
+    struct str name, void (*fn)(void *arg, const struct cl_object *o),
+    void *arg)
+{
+	const struct cl_object *o, *named;
+	size_t at = 0;
+
+	if (cl_linked_count(c, CL_LINK_ANY_NAME, any_name_hash(name)) <=
+	    cl_linked_count(c, CL_LINK_CHILDREN, schema)) {
+		while ((o = cl_each_with_name(c, name, &at)))
+			fn(arg, o);
+		return;
+	}
+	while ((o = cl_linked(c, CL_LINK_CHILDREN, schema, &at))) {
+		if (o->kind != CL_TABLE)
+			continue;
+		fn(arg, o);
+		if ((named = cl_find_name(c, CL_FOREIGN, o->id, name)))
+			fn(arg, named);
+		if ((named = cl_find_name(
+			 c, CL_TRIGGER, cl_object_oid(o), name)))
+			fn(arg, named);
+	}
 }
 
 const struct cl_object *

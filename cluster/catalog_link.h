@@ -46,6 +46,11 @@ enum cl_link {
 	CL_LINK_DEPENDENTS,   /* a number or a hash; use cl_next_dependent */
 	CL_LINK_ENTRY_TABLES, /* the indexed table's id */
 
+	CL_LINK_INNER_NAME,        /* a hash; use cl_each_with_inner_name */
+	CL_LINK_HASHED_TABLES,     /* 0 */
+	CL_LINK_UNBOUND_SCHEMAS,   /* 0 */
+	CL_LINK_UNVERIFIED_TABLES, /* 0 */
+
 	CL_LINKS
 };
 
@@ -72,8 +77,18 @@ const struct cl_object *cl_each_of_roles(
 /* Lists candidates for a name, of any kind and in any schema or database: the
  * objects with that name, and those whose primary key, CHECK constraint or
  * multirange type has it. Hashes collide, so the caller compares the name.
- * Unnamed objects are left out. */
+ * Unnamed objects are left out. Tenants' schemas repeat their names, so a
+ * caller that knows the schema uses one of the next two functions. */
 const struct cl_object *cl_each_with_name(
     const struct cl_catalog *c, struct str name, size_t *at);
+/* Lists candidates for the table of a schema whose primary key has the name,
+ * and for the type whose multirange type has it. */
+const struct cl_object *cl_each_with_inner_name(
+    const struct cl_catalog *c, uint32_t schema, struct str name, size_t *at);
+/* Calls fn with candidates for a constraint of a schema's tables: foreign keys,
+ * triggers and the tables themselves. The caller compares schema and name. */
+void cl_visit_constraint_name(const struct cl_catalog *c, uint32_t schema,
+    struct str name, void (*fn)(void *arg, const struct cl_object *o),
+    void *arg);
 
 #endif

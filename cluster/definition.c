@@ -1,6 +1,7 @@
 #include "cluster/definition.h"
 
 #include "cluster/catalog_kind.h"
+#include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 
 struct list {
@@ -178,8 +179,9 @@ cl_definitions_are_bound(const struct cl_catalog *c, const struct cl_object *o)
 	    (cluster->converting_from &&
 		cluster->converting_from < CL_FEATURE_BOUND_DEFINITIONS))
 		return false;
-	for (size_t at = 0; (o = cl_each(c, CL_SCHEMA, &at));)
-		if (o->u.schema.unbound && o->u.schema.database == database)
+	for (size_t at = 0;
+	     (o = cl_linked(c, CL_LINK_UNBOUND_SCHEMAS, 0, &at));)
+		if (o->u.schema.database == database)
 			return false;
 	return true;
 }

@@ -49,7 +49,7 @@ table_of_key(const struct cl_catalog *c, uint32_t schema, struct str name)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each_with_name(c, name, &at)))
+	while ((o = cl_each_with_inner_name(c, schema, name, &at)))
 		if (o->kind == CL_TABLE && o->u.table.schema == schema &&
 		    cl_table_has_key(&o->u.table) &&
 		    str_eq(o->u.table.pkey_name, name))

@@ -94,7 +94,8 @@ other_relation(const struct cl_catalog *c, uint32_t schema, struct str name)
 
 	if (o && o->u.type.form == CL_COMPOSITE)
 		return o->id;
-	for (size_t at = 0; (o = cl_each_with_name(c, name, &at));)
+	for (size_t at = 0;
+	     (o = cl_each_with_inner_name(c, schema, name, &at));)
 		if (o->kind == CL_TABLE && o->u.table.schema == schema &&
 		    str_eq(o->u.table.pkey_name, name) &&
 		    cl_table_has_key(&o->u.table))

@@ -95,7 +95,7 @@ sql_type_in_schema(const struct cl_catalog *c, uint32_t schema, struct str name)
 	o = cl_find_relation(c, schema, name);
 	if (o && (o->kind == CL_TABLE || o->kind == CL_VIEW))
 		return sql_type_oid(o);
-	while ((o = cl_each_with_name(c, name, &at)))
+	while ((o = cl_each_with_inner_name(c, schema, name, &at)))
 		if (o->kind == CL_TYPE && o->u.type.schema == schema &&
 		    o->u.type.form == CL_RANGE &&
 		    str_eq(o->u.type.multirange, name))

@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
+#include "cluster/catalog_link.h"
 #include "cluster/ddl.h"
 #include "cluster/loss.h"
 #include "storage/index/build.h"
@@ -236,29 +237,53 @@ may_create(const struct cl_catalog *c, const struct cl_index *x)
 	       cl_index_wants_entry_table(c, x, false);
 }
 
+/* Returns the next id above `after` that may be that of a table on more than
+ * local_index_nodes nodes, or 0. An ordered table without a list has one shard.
+ */
+static uint32_t
+next_wide_table(const struct cl_catalog *c, uint32_t after)
+{
+	const struct cl_object *o =
+	    cl_each(c, cl_local_index_nodes(c) ? CL_SHARDS : CL_TABLE,
+		&(size_t){after + 1});
+	const struct cl_object *hashed =
+	    cl_linked(c, CL_LINK_HASHED_TABLES, 0, &(size_t){after + 1});
+
+	if (hashed && (!o || hashed->id < o->id))
+		o = hashed;
+	return o ? o->id : 0;
+}
+
+static void
+create(struct cl_ddl *d, const struct cl_catalog *c, const struct cl_index *x)
+{
+	struct cl_object made = cl_entry_table_new(c, x, cl_ddl_ids(d, 1));
+
+	cl_ddl_require(d, CL_TABLE, x->table);
+	cl_ddl_create(d, &made);
+}
+
 static bool
 create_missing(struct st_node *n, struct arena *a)
 {
 	struct cl_catalog *c = st_catalog_pin(n, a);
 	struct cl_ddl *d = cl_ddl_new(a, c);
 	const struct cl_object *o;
+	const struct cl_index *x;
 	uint32_t building = 0;
 	bool some = false;
 
 	for (size_t at = 0; (o = cl_each(c, CL_ENTRY_TABLE, &at));)
 		building += o->u.entry_table.state == CL_ENTRIES_BUILDING;
-	for (size_t at = 0;
-	     building < BUILDS_MAX && (o = cl_each(c, CL_INDEX, &at));) {
-		struct cl_object made;
-
-		if (!may_create(c, &o->u.index))
-			continue;
-		made = cl_entry_table_new(c, &o->u.index, cl_ddl_ids(d, 1));
-		cl_ddl_require(d, CL_TABLE, o->u.index.table);
-		cl_ddl_create(d, &made);
-		building++;
-		some = true;
-	}
+	for (uint32_t t = 0;
+	     building < BUILDS_MAX && (t = next_wide_table(c, t));)
+		for (size_t at = 0;
+		     building < BUILDS_MAX && (x = cl_index_each(c, t, &at));)
+			if (may_create(c, x)) {
+				create(d, c, x);
+				building++;
+				some = true;
+			}
 	if (some)
 		(void)st_propose_ddl(n, a, d);
 	return some;

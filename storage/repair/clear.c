@@ -150,10 +150,10 @@ static bool
 clear_entries(struct kv *kv, struct st_clearing *x)
 {
 	const struct cl_object *o;
-	size_t at = 0;
+	size_t at = x->next.id;
 
 	while ((o = cl_each(x->catalog, CL_INDEX, &at))) {
-		if (o->id < x->next.id || !needs_index_pass(kv, x, &o->u.index))
+		if (!needs_index_pass(kv, x, &o->u.index))
 			continue;
 		move_to_id(&x->next, o->id);
 		if (!clear_index(kv, x, &o->u.index))

@@ -44,7 +44,7 @@ is_key_name(const struct cl_catalog *c, uint32_t schema, struct str name)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each_with_name(c, name, &at)))
+	while ((o = cl_each_with_inner_name(c, schema, name, &at)))
 		if (o->kind == CL_TABLE && o->u.table.schema == schema &&
 		    str_eq(o->u.table.pkey_name, name))
 			return true;
@@ -65,19 +65,32 @@ gw_taken_error(struct gw_change *ch, struct str name)
 	    "relation \"%.*s\" already exists", STR_FMT(name));
 }
 
+struct foreign_name {
+	const struct cl_catalog *catalog;
+	uint32_t schema;
+	struct str name;
+	bool found;
+};
+
+static void
+match_foreign_name(void *arg, const struct cl_object *o)
+{
+	struct foreign_name *x = arg;
+	const struct cl_table *t;
+
+	if (o->kind == CL_FOREIGN && str_eq(o->u.foreign.name, x->name) &&
+	    (t = cl_catalog_table(x->catalog, o->u.foreign.table)))
+		x->found |= t->schema == x->schema;
+}
+
 static bool
 is_foreign_key_name(
     const struct cl_catalog *c, uint32_t schema, struct str name)
 {
-	const struct cl_object *o;
-	const struct cl_table *t;
+	struct foreign_name x = {c, schema, name, false};
 
-	for (size_t at = 0; (o = cl_each_with_name(c, name, &at));)
-		if (o->kind == CL_FOREIGN && str_eq(o->u.foreign.name, name) &&
-		    (t = cl_catalog_table(c, o->u.foreign.table)) &&
-		    t->schema == schema)
-			return true;
-	return false;
+	cl_visit_constraint_name(c, schema, name, match_foreign_name, &x);
+	return x.found;
 }
 
 struct str

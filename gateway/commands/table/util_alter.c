@@ -155,8 +155,8 @@ no_index(struct gw_alter_run *x, struct str name)
 {
 	const struct cl_object *o;
 
-	for (size_t at = 0;
-	     (o = cl_each_with_name(x->p->env.catalog, name, &at));)
+	for (size_t at = 0; (o = cl_each_with_inner_name(
+				 x->p->env.catalog, x->t->schema, name, &at));)
 		if (o->kind == CL_TABLE && o->u.table.schema == x->t->schema &&
 		    cl_table_has_key(&o->u.table) &&
 		    str_eq(o->u.table.pkey_name, name))

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "cluster/catalog_kind.h"
+#include "cluster/catalog_link.h"
 #include "cluster/roles.h"
 #include "expr/func.h"
 #include "expr/name_settings.h"
@@ -57,8 +58,8 @@ next_unverified(const struct cl_catalog *c, size_t *at)
 {
 	const struct cl_object *o;
 
-	while ((o = cl_each(c, CL_TABLE, at)))
-		if (o->u.table.unverified && !o->unnamed)
+	while ((o = cl_linked(c, CL_LINK_UNVERIFIED_TABLES, 0, at)))
+		if (!o->unnamed)
 			return &o->u.table;
 	return NULL;
 }
@@ -68,8 +69,8 @@ next_unbound(const struct cl_catalog *c, size_t *at)
 {
 	const struct cl_object *o;
 
-	while ((o = cl_each(c, CL_SCHEMA, at)))
-		if (o->u.schema.unbound && !o->unnamed)
+	while ((o = cl_linked(c, CL_LINK_UNBOUND_SCHEMAS, 0, at)))
+		if (!o->unnamed)
 			return &o->u.schema;
 	return NULL;
 }

@@ -12,6 +12,7 @@
 struct search {
 	struct arena *arena;
 	const struct cl_catalog *catalog;
+	uint32_t schema;
 	struct str name;
 	uint32_t *oids; /* of the deferrable ones, of all names so far */
 	uint32_t n, cap;
@@ -51,8 +52,9 @@ note_tree(struct search *x, uint32_t table, uint32_t oid, bool deferrable)
 }
 
 static void
-search_object(struct search *x, uint32_t schema, const struct cl_object *o)
+search_object(void *arg, const struct cl_object *o)
 {
+	struct search *x = arg;
 	const struct cl_object *table = o;
 	const struct cl_table *t;
 
@@ -61,7 +63,7 @@ search_object(struct search *x, uint32_t schema, const struct cl_object *o)
 	if (o->kind == CL_TRIGGER && o->u.trigger.constraint)
 		table = cl_relation_by_oid(x->catalog, o->u.trigger.relation);
 	if (!table || table->kind != CL_TABLE || table->unnamed ||
-	    table->u.table.schema != schema)
+	    table->u.table.schema != x->schema)
 		return;
 	t = &table->u.table;
 	if (o->kind == CL_FOREIGN && str_eq(o->u.foreign.name, x->name))
@@ -80,8 +82,8 @@ search_schema(struct search *x, uint32_t schema)
 {
 	const struct cl_object *o;
 
-	for (size_t at = 0; (o = cl_each_with_name(x->catalog, x->name, &at));)
-		search_object(x, schema, o);
+	x->schema = schema;
+	cl_visit_constraint_name(x->catalog, schema, x->name, search_object, x);
 	o = cl_find_relation(x->catalog, schema, x->name);
 	if (o && o->kind == CL_INDEX && o->u.index.constraint)
 		note_tree(x, o->u.index.table, cl_object_oid(o),

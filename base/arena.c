@@ -8,6 +8,7 @@
 
 #include "base/arena_evict.h"
 #include "base/arena_room.h"
+#include "base/arena_sized.h"
 #include "base/err.h"
 #include "base/guard_int.h"
 #include "base/memory.h"
@@ -420,10 +421,10 @@ start(struct arena *a)
 	a->end = (char *)a->first + a->first->size;
 }
 
-struct arena *
-arena_new(struct arena *parent, const char *name)
+static struct arena *
+root_new(const char *name, size_t first_block)
 {
-	struct block *b = block_new(CHUNK_MIN);
+	struct block *b = block_new(first_block);
 	struct arena *a = (struct arena *)(void *)(b + 1);
 
 	memset(a, 0, sizeof *a);
@@ -432,9 +433,26 @@ arena_new(struct arena *parent, const char *name)
 	a->first = b;
 	start(a);
 	account(a, b->size, 0);
+	return a;
+}
+
+struct arena *
+arena_new(struct arena *parent, const char *name)
+{
+	struct arena *a = root_new(name, CHUNK_MIN);
+
 	if (parent)
 		arena_adopt(parent, a);
 	return a;
+}
+
+struct arena *
+arena_new_sized(const char *name, size_t n)
+{
+	size_t size =
+	    sizeof(struct block) + round_up(sizeof(struct arena)) + round_up(n);
+
+	return root_new(name, size < LARGE ? size : LARGE);
 }
 
 void
@@ -519,6 +537,12 @@ size_t
 arena_bytes(const struct arena *a)
 {
 	return a->bytes;
+}
+
+size_t
+arena_used(const struct arena *a)
+{
+	return a->bytes + a->spilled - (size_t)(a->end - a->at);
 }
 
 void

@@ -2,6 +2,8 @@
  * merge, so the height is logarithmic in the number of insertions. */
 #include "base/tree.h"
 
+#include <stdatomic.h>
+
 #include "base/arena.h"
 #include "base/err.h"
 
@@ -15,7 +17,7 @@ union slot {
 
 struct tree {
 	struct arena *arena;
-	size_t refs;
+	_Atomic size_t refs;
 	size_t count;    /* of the items in this subtree */
 	uint64_t newest; /* none of them has a higher version */
 	uint32_t n;      /* between calls, from 1 to WIDTH - 1 */
@@ -56,36 +58,58 @@ node_new(bool leaf, uint64_t newest)
 	struct tree *t = NEW(a, struct tree);
 
 	t->arena = a;
-	t->refs = 1;
+	atomic_init(&t->refs, 1);
 	t->leaf = leaf;
 	t->newest = newest;
 	return t;
 }
 
 static void
+ref(_Atomic size_t *refs)
+{
+	atomic_fetch_add_explicit(refs, 1, memory_order_relaxed);
+}
+
+/* Returns whether that was the last reference. */
+static bool
+unref(_Atomic size_t *refs)
+{
+	size_t before =
+	    atomic_fetch_sub_explicit(refs, 1, memory_order_acq_rel);
+
+	ASSERT(before);
+	return before == 1;
+}
+
+static void
 item_unref(struct tree_item *item)
 {
-	ASSERT(item->refs);
-	if (!--item->refs)
+	if (unref(&item->refs))
 		item->release(item);
+}
+
+/* Atomic operations would wait for their cache misses one after the other. */
+static void
+prefetch_slots(const struct tree *t)
+{
+	for (uint32_t i = 0; i < t->n; i++)
+		__builtin_prefetch(t->slots[i].child, 1);
 }
 
 struct tree *
 tree_copy(struct tree *t)
 {
 	if (t)
-		t->refs++;
+		ref(&t->refs);
 	return t;
 }
 
 void
 tree_free(struct tree *t)
 {
-	if (!t)
+	if (!t || !unref(&t->refs))
 		return;
-	ASSERT(t->refs);
-	if (--t->refs)
-		return;
+	prefetch_slots(t);
 	for (uint32_t i = 0; i < t->n; i++)
 		if (t->leaf)
 			item_unref(t->slots[i].item);
@@ -100,20 +124,20 @@ make_private(struct tree **at)
 {
 	struct tree *shared = *at, *t;
 
-	if (shared->refs == 1)
+	if (atomic_load_explicit(&shared->refs, memory_order_acquire) == 1)
 		return shared;
+	prefetch_slots(shared);
 	t = node_new(shared->leaf, shared->newest);
 	t->count = shared->count;
 	t->n = shared->n;
 	for (uint32_t i = 0; i < t->n; i++) {
 		t->keys[i] = shared->keys[i];
 		t->slots[i] = shared->slots[i];
-		if (t->leaf)
-			t->slots[i].item->refs++;
-		else
-			t->slots[i].child->refs++;
+		ref(t->leaf ? &t->slots[i].item->refs
+			    : &t->slots[i].child->refs);
 	}
-	shared->refs--;
+	/* Other threads may have dropped their references since the test. */
+	tree_free(shared);
 	return *at = t;
 }
 
@@ -138,17 +162,19 @@ remove_slot(struct tree *t, uint32_t i)
 	memmove(t->slots + i, t->slots + i + 1, (t->n - i) * sizeof *t->slots);
 }
 
+/* `key` has filled the child. Ascending keys leave full nodes behind. */
 static void
-split_child(struct tree *parent, uint32_t at)
+split_child(struct tree *parent, uint32_t at, uint64_t key)
 {
 	struct tree *left = parent->slots[at].child;
 	struct tree *right = node_new(left->leaf, left->newest);
+	uint32_t kept = key == last_key(left) ? WIDTH - 1 : WIDTH / 2;
 
-	for (uint32_t i = WIDTH / 2; i < WIDTH; i++) {
+	for (uint32_t i = kept; i < WIDTH; i++) {
 		insert_slot(right, right->n, left->keys[i], left->slots[i]);
 		right->count += left->leaf ? 1 : left->slots[i].child->count;
 	}
-	left->n = WIDTH / 2;
+	left->n = kept;
 	left->count -= right->count;
 	parent->keys[at] = last_key(left);
 	insert_slot(parent, at + 1, last_key(right), (union slot){right});
@@ -168,7 +194,7 @@ put(struct tree *t, uint64_t key, struct tree_item *item)
 			t->keys[--i] = key;
 		added = put(make_private(&t->slots[i].child), key, item);
 		if (t->slots[i].child->n == WIDTH)
-			split_child(t, i);
+			split_child(t, i, key);
 	} else if (added) {
 		insert_slot(t, i, key, (union slot){.item = item});
 	} else {
@@ -186,14 +212,14 @@ tree_put(struct tree **t, uint64_t key, struct tree_item *item)
 
 	if (!*t)
 		*t = node_new(true, 0);
-	item->refs++;
+	ref(&item->refs);
 	(void)put(make_private(t), key, item);
 	if ((*t)->n < WIDTH)
 		return;
 	root = node_new(false, (*t)->newest);
 	root->count = (*t)->count;
 	insert_slot(root, 0, last_key(*t), (union slot){*t});
-	split_child(root, 0);
+	split_child(root, 0, key);
 	*t = root;
 }
 

@@ -1,8 +1,8 @@
 /* A persistent ordered map from 64-bit keys to shared items: a copy-on-write
  * B+tree. A copy takes constant time, and a change copies one path at most.
  *
- * NULL is the empty tree. Any thread may read a tree; the references of trees
- * that share nodes belong to one thread. */
+ * NULL is the empty tree. Copies may belong to different threads. Any thread
+ * may read or copy a tree while its owner does not change it. */
 #ifndef BASE_TREE_H
 #define BASE_TREE_H
 
@@ -13,10 +13,11 @@ struct tree;
 
 /* The first member of a value. */
 struct tree_item {
-	size_t refs;
+	_Atomic size_t refs;
 	uint64_t
 	    version; /* for tree_next; constant while a tree has the item */
-	void (*release)(struct tree_item *item); /* when no tree has it */
+	/* Is called on the thread of the last tree that had the item. */
+	void (*release)(struct tree_item *item);
 };
 
 struct tree *tree_copy(struct tree *t);

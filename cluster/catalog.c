@@ -1,23 +1,23 @@
 /* Snapshots of the catalog, and the changes between them. A snapshot is a set
- * of persistent trees, so a new one costs only what it changes. */
+ * of persistent trees, so a new one costs only what it changes. Threads may
+ * share the trees and their objects, which therefore never change. */
 #include "cluster/catalog.h"
 
 #include <stdlib.h>
 
+#include "base/arena_sized.h"
+#include "cluster/catalog_build.h"
 #include "cluster/catalog_int.h"
 #include "cluster/msg.h"
 
 #define CATALOG_MAGIC 0x43544c47u
-/* Deletions are remembered up to this number, or that of the live objects. A
- * process that is further behind fetches a whole snapshot. */
+/* A snapshot remembers as many deletions as it has live objects, within these
+ * bounds. A process that is further behind fetches a whole snapshot. */
 #define DELETED_MIN 1024u
-
-/* The entries of one cl_catalog_apply share an arena, so that a whole catalog
- * is one arena and not thousands. */
-struct cl_catalog_batch {
-	struct arena *arena;
-	size_t entries; /* that some tree still has */
-};
+#define DELETED_MAX 32768u
+/* Most objects fit in one block of this size, where they are measured exactly.
+ */
+#define SCRATCH_BYTES 16384u
 
 /* ---- lifetime ---- */
 
@@ -97,28 +97,7 @@ cl_catalog_count(const struct cl_catalog *c)
 static void
 entry_release(struct tree_item *item)
 {
-	struct cl_catalog_batch *b = ((struct cl_catalog_entry *)item)->batch;
-
-	if (!--b->entries)
-		arena_free(b->arena);
-}
-
-/* A copy is the decoding of the encoding: it shares no byte. */
-static struct cl_catalog_entry *
-entry_new(struct cl_catalog_batch *b, const struct cl_object *o)
-{
-	struct cl_catalog_entry *e = NEW(b->arena, struct cl_catalog_entry);
-	struct cl_object_change change;
-	struct err *err;
-
-	cl_change_of(b->arena, o, &change);
-	err = cl_change_object(b->arena, &change, &e->o);
-	ASSERT(!err && (unsigned)o->kind <= CL_KIND_MAX);
-	e->item =
-	    (struct tree_item){.version = o->version, .release = entry_release};
-	e->batch = b;
-	b->entries++;
-	return e;
+	arena_free(((struct cl_catalog_entry *)item)->arena);
 }
 
 /* The definition in the object if it has entry rows, or NULL. */
@@ -134,46 +113,99 @@ with_entries(struct cl_object *o)
 		   : NULL;
 }
 
-/* An index's table must be in its final state already. */
-static void
-put(struct cl_catalog *c, struct cl_catalog_batch *b, const struct cl_object *o)
+/* Makes an entry in `a` that shares no byte with the change. */
+static struct err *
+entry_decode(const struct cl_catalog *c, struct arena *a,
+    struct cl_object_change change, struct cl_catalog_entry **out)
 {
-	struct cl_catalog_entry *e = entry_new(b, o);
-	struct tree_item *old = tree_get(c->live[o->kind], o->id);
-	uint64_t key = cl_pair_key(o->kind, o->id);
-	struct cl_index *x = with_entries(&e->o);
+	struct cl_catalog_entry *e = NEW(a, struct cl_catalog_entry);
 	const struct cl_object *t;
+	struct cl_index *x;
+
+	*out = e;
+	if (change.body.len)
+		change.body = arena_str(a, change.body);
+	TRY(cl_change_object(a, &change, &e->o));
+	if ((unsigned)e->o.kind > CL_KIND_MAX)
+		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+		    "malformed catalog change of object %u", change.id);
+	x = e->o.deleted ? NULL : with_entries(&e->o);
+	if (x && (t = cl_find(c, CL_TABLE, x->table)))
+		x->entries = cl_index_entries(a, &t->u.table, x);
+	e->item.version = change.version;
+	e->item.release = entry_release;
+	e->arena = a;
+	return NULL;
+}
+
+static void
+put_entry(struct cl_catalog *c, struct cl_catalog_entry *e)
+{
+	struct tree **live = &c->live[e->o.kind];
+	struct tree_item *old = tree_get(*live, e->o.id);
+	uint64_t key = cl_pair_key(e->o.kind, e->o.id);
 
 	if (old)
 		cl_links_update(c, old, false);
 	if (e->o.deleted) {
 		tree_put(&c->deleted, key, &e->item);
-		tree_remove(&c->live[e->o.kind], e->o.id);
+		tree_remove(live, e->o.id);
 		return;
 	}
-	if (x && (t = cl_find(c, CL_TABLE, x->table)))
-		x->entries = cl_index_entries(b->arena, &t->u.table, x);
-	tree_put(&c->live[e->o.kind], e->o.id, &e->item);
+	tree_put(live, e->o.id, &e->item);
 	tree_remove(&c->deleted, key);
 	cl_links_update(c, &e->item, true);
 }
 
+static void put_object(
+    struct cl_catalog *c, struct arena *scratch, const struct cl_object *o);
+
 /* The entries of a unique index point into its table, so they change with it.
  */
 static void
-put_table(struct cl_catalog *c, struct cl_catalog_batch *b,
-    const struct cl_object *table)
+renew_entries(struct cl_catalog *c, struct arena *scratch, uint32_t table)
 {
 	const struct cl_object *o;
 
-	put(c, b, table);
-	for (size_t at = 0;
-	     (o = cl_linked(c, CL_LINK_INDEXES, table->id, &at));)
+	for (size_t at = 0; (o = cl_linked(c, CL_LINK_INDEXES, table, &at));)
 		if (cl_index_has_entries(&o->u.index))
-			put(c, b, o);
+			put_object(c, scratch, o);
 	for (size_t at = 0;
-	     (o = cl_linked(c, CL_LINK_ENTRY_TABLES, table->id, &at));)
-		put(c, b, o);
+	     (o = cl_linked(c, CL_LINK_ENTRY_TABLES, table, &at));)
+		put_object(c, scratch, o);
+}
+
+/* The first decoding checks and measures the object. It then gets an arena of
+ * that size, so that no object keeps the memory of a replaced one. */
+static struct err *
+put(struct cl_catalog *c, struct arena *scratch, struct cl_object_change change)
+{
+	size_t before = arena_used(scratch);
+	struct cl_catalog_entry *e;
+	struct arena *own;
+	struct err *err;
+
+	TRY(entry_decode(c, scratch, change, &e));
+	own = arena_new_sized("catalog object", arena_used(scratch) - before);
+	err = entry_decode(c, own, change, &e);
+	ASSERT(!err);
+	arena_reset(scratch);
+	put_entry(c, e);
+	if (change.kind == CL_TABLE)
+		renew_entries(c, scratch, change.id);
+	return NULL;
+}
+
+static void
+put_object(
+    struct cl_catalog *c, struct arena *scratch, const struct cl_object *o)
+{
+	struct cl_object_change change;
+	struct err *err;
+
+	cl_change_of(scratch, o, &change);
+	err = put(c, scratch, change);
+	ASSERT(!err);
 }
 
 static int
@@ -193,7 +225,8 @@ forget_deleted(struct cl_catalog *c)
 	const struct tree_item *item;
 	uint64_t *versions;
 
-	if (n <= DELETED_MIN || n <= cl_catalog_count(c) / 2)
+	if (n <= DELETED_MIN ||
+	    (n <= DELETED_MAX && n <= cl_catalog_count(c) / 2))
 		return;
 	versions = NEW_N(c->arena, uint64_t, n);
 	for (uint64_t key = 0; (item = tree_next(c->deleted, &key, 0)); key++)
@@ -207,33 +240,71 @@ forget_deleted(struct cl_catalog *c)
 }
 
 struct cl_catalog *
-cl_catalog_apply(const struct cl_catalog *base, uint64_t version,
-    const struct cl_object *const *objects, size_t n)
+cl_catalog_derive(const struct cl_catalog *base, uint64_t version)
 {
 	struct cl_catalog *c = cl_catalog_new();
-	struct cl_catalog_batch *b;
-	struct arena *a;
 
+	c->version = c->floor = version;
+	if (!base)
+		return c;
 	ASSERT(version >= base->version);
-	c->version = version;
-	c->floor = base->version ? base->floor : version;
+	if (base->version)
+		c->floor = base->floor;
 	for (unsigned k = 0; k <= CL_KIND_MAX; k++)
 		c->live[k] = tree_copy(base->live[k]);
 	for (unsigned l = 0; l < CL_LINKS; l++)
 		c->links[l] = tree_copy(base->links[l]);
 	c->deleted = tree_copy(base->deleted);
-	if (!n)
-		return c;
-	a = arena_new(NULL, "catalog objects");
-	b = NEW(a, struct cl_catalog_batch);
-	b->arena = a;
+	return c;
+}
+
+static struct arena *
+scratch_new(const struct cl_catalog *c)
+{
+	ASSERT(c->magic == CATALOG_MAGIC && c->refs == 1);
+	return arena_new_sized("catalog scratch", SCRATCH_BYTES);
+}
+
+/* Tables go first, so that an index is not decoded again for its table. */
+void
+cl_catalog_add(
+    struct cl_catalog *c, const struct cl_object *const *objects, size_t n)
+{
+	struct arena *scratch = scratch_new(c);
+
 	for (size_t i = 0; i < n; i++)
 		if (objects[i]->kind == CL_TABLE)
-			put_table(c, b, objects[i]);
+			put_object(c, scratch, objects[i]);
 	for (size_t i = 0; i < n; i++)
 		if (objects[i]->kind != CL_TABLE)
-			put(c, b, objects[i]);
+			put_object(c, scratch, objects[i]);
+	arena_free(scratch);
 	forget_deleted(c);
+}
+
+struct err *
+cl_catalog_add_changes(struct cl_catalog *c, struct arena *a,
+    const struct cl_object_change *changes, size_t n)
+{
+	struct arena *scratch = scratch_new(c);
+	struct err *e = NULL;
+
+	for (size_t i = 0; !e && i < n; i++)
+		e = put(c, scratch, changes[i]);
+	e = e ? err_copy(a, e) : NULL;
+	arena_free(scratch);
+	forget_deleted(c);
+	return e;
+}
+
+struct cl_catalog *
+cl_catalog_apply(const struct cl_catalog *base, uint64_t version,
+    const struct cl_object *const *objects, size_t n)
+{
+	struct cl_catalog *c = cl_catalog_derive(base, version);
+
+	if (n)
+		cl_catalog_add(c, objects, n);
 	return c;
 }
 

@@ -7,7 +7,7 @@
 
 struct cl_catalog_entry {
 	struct tree_item item;
-	struct cl_catalog_batch *batch;
+	struct arena *arena; /* has this entry alone */
 	struct cl_object o;
 };
 

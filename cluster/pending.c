@@ -9,6 +9,8 @@
 
 #define FORMAT 1u
 
+#define RENEWAL_MIN_VERSIONS 64u
+
 enum {
 	CREATED = 1,
 	DROPPED = 2,
@@ -415,6 +417,23 @@ derive_changes(struct deriving *d, const struct cl_derived *from)
 	}
 }
 
+/* A view has its own copy of whatever changed since it was last derived from
+ * the stored catalog. The view without a transaction lasts as long as
+ * transactions overlap, so it starts over at intervals that cost about one hold
+ * a version. */
+static bool
+is_renewal_due(
+    const struct cl_derived *from, const struct cl_catalog *c, uint32_t txn)
+{
+	uint64_t interval = RENEWAL_MIN_VERSIONS;
+
+	while (interval < cl_kind_count(c, CL_HOLD))
+		interval *= 2;
+	return !txn && !from->txn &&
+	       cl_catalog_version(from->stored) / interval !=
+		   cl_catalog_version(c) / interval;
+}
+
 struct cl_catalog *
 cl_pending_view_from(
     const struct cl_derived *from, struct cl_catalog *c, uint32_t txn)
@@ -425,7 +444,7 @@ cl_pending_view_from(
 	const struct cl_object *o;
 	struct cl_catalog *view;
 
-	if (from->view &&
+	if (from->view && !is_renewal_due(from, c, txn) &&
 	    cl_catalog_version(from->stored) >= cl_catalog_floor(c)) {
 		d.base = from->view;
 		derive_changes(&d, from);

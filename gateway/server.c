@@ -27,6 +27,7 @@
 #include "gateway/system/skaidb/index_status.h"
 #include "gateway/txn/doomed.h"
 #include "gateway/worker/catalog_pace.h"
+#include "gateway/worker/catalog_share.h"
 #include "gateway/worker/options.h"
 #include "gateway/worker/pin_file.h"
 #include "gateway/worker/stats.h"
@@ -70,6 +71,7 @@ struct gw_server {
 	struct gw_archiver *archiver;   /* runs on `control`; or NULL */
 	struct gw_scheduler *scheduler; /* runs on `control`; or NULL */
 	struct gw_write_counts *writes; /* shared by the workers */
+	struct gw_share *catalog;       /* of the workers and `control` */
 	struct seat *seats;
 	uint32_t next; /* whose turn it is */
 	struct stream_listener *listeners[LISTENERS_MAX];
@@ -442,6 +444,7 @@ seat_start(struct gw_server *s, uint32_t i)
 	seat->world = world_real_new(name, NULL);
 	seat->worker =
 	    gw_worker_new(seat->world, &s->conf.worker, i, s->conf.threads);
+	gw_catalog_use_share(seat->worker->catalog, s->catalog);
 	gw_stats_share(seat->worker->stats, s->writes);
 	seat->worker->index_reports = s->control->index_reports;
 	seat->worker->committed_keys = s->control->committed_keys;
@@ -526,7 +529,9 @@ gw_server_start(struct world *w, struct arena *a,
 		    w->arena, conf->settings, &schedule));
 	if (*conf->archive)
 		TRY(filestore_open(w->arena, conf->archive, true, &archive));
+	s->catalog = gw_share_new(w->arena, world_real_call);
 	s->control = gw_worker_new(w, &s->conf.worker, 0, 1);
+	gw_catalog_use_share(s->control->catalog, s->catalog);
 	gw_catalog_pace_polls(s->control->catalog);
 	s->control->settings = conf->settings;
 	s->control->index_reports = gw_index_reports_new(w->arena);

@@ -1,6 +1,7 @@
 #include "base/tree.h"
 
 #include "base/arena.h"
+#include "base/world_real.h"
 #include "regress/lib/cu.h"
 
 #define KEYS   5000u /* enough for three levels */
@@ -12,7 +13,7 @@ struct copy {
 	uint64_t versions[KEYS];
 };
 
-static size_t live_items;
+static _Atomic size_t live_items;
 
 static void
 release(struct tree_item *item)
@@ -106,5 +107,42 @@ a_change_copies_one_leaf(void)
 	CHECK(live_items == 0);
 }
 
+static void
+churn(void *arg)
+{
+	struct copy *c = arg;
+
+	for (uint64_t round = 2; round < 20000; round++) {
+		struct tree *before = tree_copy(c->tree);
+
+		change(c, round * 977 % KEYS, round % 3 ? round : 0);
+		tree_free(before);
+	}
+}
+
+static void
+threads_change_their_own_copies(void)
+{
+	static struct copy copies[COPIES];
+	void *threads[COPIES];
+
+	for (uint64_t key = 0; key < KEYS; key++)
+		change(&copies[0], key, 1);
+	for (unsigned i = 1; i < COPIES; i++) {
+		copies[i] = copies[0];
+		copies[i].tree = tree_copy(copies[0].tree);
+	}
+	for (unsigned i = 0; i < COPIES; i++)
+		world_real_thread("churn", churn, &copies[i], &threads[i]);
+	for (unsigned i = 0; i < COPIES; i++)
+		world_real_join(threads[i]);
+	for (unsigned i = 0; i < COPIES; i++) {
+		verify(&copies[i], 0);
+		tree_free(copies[i].tree);
+	}
+	CHECK(live_items == 0);
+}
+
 CU_MAIN("tree", {"copies_change_independently", copies_change_independently},
+    {"threads_change_their_own_copies", threads_change_their_own_copies},
     {"a_change_copies_one_leaf", a_change_copies_one_leaf})

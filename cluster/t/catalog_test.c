@@ -2,6 +2,9 @@
 
 #include <stdio.h>
 
+#include "cluster/catalog_build.h"
+#include "cluster/catalog_link.h"
+#include "cluster/msg.h"
 #include "cluster/t/vec.h"
 
 static struct cl_object
@@ -596,6 +599,75 @@ dropped_and_hidden_columns_have_no_name(void)
 	CHECK(!cl_table_column_id(&t, 4));
 }
 
+static void
+a_snapshot_is_built_in_steps(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct cl_catalog *base = then(cl_catalog_new(), database(10, "a", 1));
+	struct cl_catalog *c = cl_catalog_derive(base, 3);
+	struct cl_object objects[] = {
+	    deleted(CL_DATABASE, 10, 2), database(20, "a", 3)};
+	struct cl_object_change change;
+
+	for (size_t i = 0; i < 2; i++, arena_reset(a)) {
+		cl_change_of(a, &objects[i], &change);
+		CHECK(!cl_catalog_add_changes(c, a, &change, 1));
+	}
+	CHECK(cl_find_name(c, CL_DATABASE, 0, STR("a"))->id == 20);
+	CHECK(cl_find_name(base, CL_DATABASE, 0, STR("a"))->id == 10);
+	CHECK(cl_catalog_floor(c) == 1 && !cl_find(c, CL_DATABASE, 10));
+	change = (struct cl_object_change){.kind = 200, .deleted = 1};
+	CHECK(err_is(cl_catalog_add_changes(c, a, &change, 1),
+	    ERRCODE_PROTOCOL_VIOLATION));
+	change = (struct cl_object_change){.kind = CL_TABLE, .body = STR("\1")};
+	CHECK(err_is(
+	    cl_catalog_add_changes(c, a, &change, 1), ERRCODE_DATA_CORRUPTED));
+	cl_catalog_unref(base);
+	cl_catalog_unref(c);
+	arena_free(a);
+}
+
+/* The schema gets the next two ids for a table and its foreign key. */
+static struct cl_catalog *
+with_tenant(struct cl_catalog *c, uint32_t schema)
+{
+	static const struct cl_column column = {1, {"id", 2}, 23, .typmod = -1};
+	static const uint32_t key[] = {1};
+	struct cl_object t = {.kind = CL_TABLE, .id = schema + 1, .version = 1};
+	struct cl_object f = {.kind = CL_FOREIGN, .id = t.id + 1, .version = 1};
+
+	t.u.table = (struct cl_table){t.id, .schema = schema, .name = STR("t"),
+	    .pkey_name = STR("t_pkey"), .n_columns = 1, .columns = &column,
+	    .n_pkey = 1, .pkey = key, .next_column = 2};
+	f.u.foreign = (struct cl_foreign){f.id, t.id, STR("t_fkey"), t.id,
+	    .n_columns = 1, .columns = key, .refs = key};
+	return then(then(c, t), f);
+}
+
+static void
+add_id(void *sum, const struct cl_object *o)
+{
+	*(uint32_t *)sum += o->id;
+}
+
+static void
+names_in_a_schema_skip_other_schemas(void)
+{
+	struct cl_catalog *c = cl_catalog_new();
+	const uint32_t schema = 20500;
+	uint32_t sum = 0;
+	size_t at = 0;
+
+	for (uint32_t id = 20000; id < 21000; id += 10)
+		c = with_tenant(c, id);
+	CHECK(cl_each_with_inner_name(c, schema, STR("t_pkey"), &at) ==
+	      cl_find(c, CL_TABLE, schema + 1));
+	CHECK(!cl_each_with_inner_name(c, schema, STR("t_pkey"), &at));
+	cl_visit_constraint_name(c, schema, STR("t_fkey"), add_id, &sum);
+	CHECK(sum == (schema + 1) + (schema + 2));
+	cl_catalog_unref(c);
+}
+
 CU_MAIN("catalog",
     {"an_empty_catalog_has_nothing", an_empty_catalog_has_nothing},
     {"objects_are_found_by_id_and_name", objects_are_found_by_id_and_name},
@@ -606,6 +678,9 @@ CU_MAIN("catalog",
     {"the_last_of_a_kind_and_id_counts", the_last_of_a_kind_and_id_counts},
     {"changes_name_what_is_newer_deletions_included",
 	changes_name_what_is_newer_deletions_included},
+    {"a_snapshot_is_built_in_steps", a_snapshot_is_built_in_steps},
+    {"names_in_a_schema_skip_other_schemas",
+	names_in_a_schema_skip_other_schemas},
     {"forgotten_deletions_raise_the_floor",
 	forgotten_deletions_raise_the_floor},
     {"random_changes_agree_with_a_model", random_changes_agree_with_a_model},

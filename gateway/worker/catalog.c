@@ -2,7 +2,9 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "cluster/catalog_build.h"
 #include "gateway/worker/catalog_pace.h"
+#include "gateway/worker/catalog_share.h"
 #include "gateway/worker/options.h"
 #include "gateway/worker/pin.h"
 #include "gateway/worker/retry.h"
@@ -26,6 +28,10 @@ struct gw_catalog {
 	struct gw_peers *peers;
 	struct gw_worker *worker;
 	struct cl_catalog *now;
+	struct cl_catalog *next; /* being built under a claim, or NULL */
+	struct gw_share *share;
+	struct gw_sharer sharer;
+	bool released; /* the claim that it waits for has ended */
 	struct str *seeds;
 	size_t n_seeds;
 	struct cond changed; /* a new snapshot, or refresh or stop was asked */
@@ -38,15 +44,6 @@ struct gw_catalog {
 	uint64_t heard_us;
 	bool heard;
 	struct gw_peer *source;
-};
-
-/* One fetch: the pages of one version. */
-struct fetch {
-	struct arena *arena;
-	uint64_t version;
-	bool full;
-	const struct cl_object **objects;
-	uint32_t n, cap;
 };
 
 struct cl_catalog *
@@ -156,36 +153,52 @@ source_next(struct gw_catalog *c)
 /* ---- fetching ---- */
 
 static void
-fetch_add(struct fetch *f, const struct cl_object *o)
+discard_next(struct gw_catalog *c)
 {
-	f->objects =
-	    arena_more(f->arena, f->objects, f->n, &f->cap, sizeof *f->objects);
-	f->objects[f->n++] = o;
+	cl_catalog_unref(c->next);
+	c->next = NULL;
 }
 
+/* A page of another version than the earlier ones starts the fetch again. */
 static struct err *
-fetch_object(struct fetch *f, const struct cl_object_change *change)
+fetch_page(
+    struct gw_catalog *c, struct arena *a, const struct cl_catalog_page *page)
 {
-	struct cl_object *o = NEW(f->arena, struct cl_object);
-
-	TRY(cl_change_object(f->arena, change, o));
-	fetch_add(f, o);
-	return NULL;
+	if (c->next && page->version != cl_catalog_version(c->next))
+		discard_next(c);
+	if (!c->next)
+		c->next = cl_catalog_derive(
+		    page->full ? NULL : c->now, page->version);
+	return cl_catalog_add_changes(
+	    c->next, a, page->objects, page->n_objects);
 }
 
-/* Takes one page in. A page of another version than the ones before starts
- * the fetch anew with it. */
-static struct err *
-fetch_page(struct fetch *f, const struct cl_catalog_page *page)
+static void
+released_ev(void *arg)
 {
-	if (page->version != f->version) {
-		f->n = 0;
-		f->version = page->version;
-		f->full = page->full;
-	}
-	for (uint32_t i = 0; i < page->n_objects; i++)
-		TRY(fetch_object(f, &page->objects[i]));
-	return NULL;
+	struct gw_catalog *c = TAKE(struct gw_catalog, arg, CATALOG_MAGIC);
+
+	c->released = true;
+	cond_broadcast(&c->changed);
+}
+
+/* Returns whether this worker is to build the snapshot that begins with the
+ * page. If another one is building, it waits for the result and returns false.
+ */
+static bool
+fetch_claim(struct gw_catalog *c, const struct cl_catalog_page *first)
+{
+	enum gw_claim claim;
+
+	if (c->stop)
+		return false;
+	c->released = false;
+	claim = gw_share_claim(
+	    c->share, &c->sharer, gw_catalog_version(c), first->more);
+	while (claim == GW_CLAIM_BUSY && !c->released && !c->stop &&
+	       cond_wait(&c->changed, WORLD_FOREVER) == WAKE_EVENT)
+		;
+	return claim == GW_CLAIM_GRANTED;
 }
 
 /* Waits for the answer to a poll; NULL when there is none, or something else
@@ -210,23 +223,31 @@ poll_wait(struct gw_catalog *c, struct gw_call *call, bool begun,
 	return call->reply;
 }
 
+/* Sets *ok if the node has answered. c->next is then complete, or NULL if this
+ * worker has nothing to publish. `a` holds one page at a time. */
 static struct err *
-fetch_run(struct gw_catalog *c, struct gw_peer *p, struct fetch *f, bool *ok)
+fetch_run(struct gw_catalog *c, struct gw_peer *p, struct arena *a, bool *ok)
 {
 	struct cl_catalog_get get = {.since = gw_catalog_version(c),
 	    .wait_us = catalog_behind(c) ? POLL_NEWS_US : POLL_US};
 	const struct cl_catalog_page *page;
 
 	*ok = false;
-	for (;;) {
-		struct gw_call call = {.arena = f->arena, .wake = &c->changed};
+	for (;; arena_reset(a)) {
+		struct gw_call call = {.arena = a, .wake = &c->changed};
 
 		gw_call_begin(p, &call, CL_MSG_CATALOG_GET, &get);
 		page = poll_wait(c, &call, get.version != 0,
 		    world_mono_us(c->world) + get.wait_us + POLL_GRACE_US);
 		if (!page)
 			return NULL;
-		TRY(fetch_page(f, page));
+		/* A node that is behind reports an older version. */
+		if (page->version <= get.since ||
+		    (!get.version && !fetch_claim(c, page))) {
+			discard_next(c);
+			break;
+		}
+		TRY(fetch_page(c, a, page));
 		if (!page->more)
 			break;
 		if (!page->n_objects)
@@ -253,37 +274,36 @@ has_nodes(const struct cl_catalog *c)
 	return false;
 }
 
-static void
-catalog_install(struct gw_catalog *c, const struct fetch *f)
+/* A witness among the seeds may answer when no other node does, and a witness
+ * that was removed shows a cluster without members. */
+static bool
+is_acceptable(const struct gw_catalog *c, const struct cl_catalog *next)
 {
-	struct cl_catalog *empty = NULL;
-	struct cl_catalog *next;
+	return !gw_catalog_version(c) ||
+	       cl_catalog_is_mirror(next) == cl_catalog_is_mirror(c->now) ||
+	       has_nodes(next);
+}
 
-	/* A node that is behind says an older version: nothing new. */
-	if (f->version <= gw_catalog_version(c))
+/* Installs the gateway's newest snapshot, whichever worker has built it. */
+static void
+catalog_install(struct gw_catalog *c)
+{
+	struct cl_catalog *next =
+	    gw_share_take(c->share, gw_catalog_version(c));
+	uint64_t version;
+
+	if (!next)
 		return;
-	if (f->full)
-		empty = cl_catalog_new();
-	next = cl_catalog_apply(
-	    empty ? empty : c->now, f->version, f->objects, f->n);
-	if (empty)
-		cl_catalog_unref(empty);
-	/* A witness among the seeds, when nobody else was there; or one that
-	 * was removed, and shows a cluster without members. */
-	if (gw_catalog_version(c) &&
-	    cl_catalog_is_mirror(next) != cl_catalog_is_mirror(c->now) &&
-	    !has_nodes(next)) {
-		cl_catalog_unref(next);
-		return;
-	}
+	version = cl_catalog_version(next);
 	cl_catalog_unref(c->now);
 	c->now = next;
+	if (version > c->wanted)
+		c->wanted = version;
 	gw_options_follow(c->worker, c->now);
 	gw_peers_set_catalog(c->peers, c->now);
-	metric_peak(M_GW_CATALOG_VERSION, f->version);
-	LOG(c->world, LOG_TRACE, "catalog", "installed",
-	    "version=%llu objects=%u full=%d", (unsigned long long)f->version,
-	    f->n, f->full);
+	metric_peak(M_GW_CATALOG_VERSION, version);
+	LOG(c->world, LOG_TRACE, "catalog", "installed", "version=%llu",
+	    (unsigned long long)version);
 	gw_leaders_trim(c->worker->leaders, c->now);
 	cond_broadcast(&c->changed);
 }
@@ -292,23 +312,24 @@ static bool
 catalog_poll(struct gw_catalog *c)
 {
 	struct arena *a = arena_new(c->world->arena, "catalog fetch");
-	struct fetch f = {.arena = a};
 	struct err *e = NULL;
 	bool ok = false;
 
 	c->source = source_next(c);
 	if (c->source)
-		e = fetch_run(c, c->source, &f, &ok);
+		e = fetch_run(c, c->source, a, &ok);
 	if (e)
 		LOG(c->world, LOG_ERROR, "catalog", "unreadable",
 		    "addr=%s why=\"%s\"", gw_peer_addr(c->source), e->message);
-	ok = ok && !e;
+	arena_free(a);
+	gw_share_release(c->share, &c->sharer,
+	    ok && c->next && is_acceptable(c, c->next) ? c->next : NULL);
+	discard_next(c);
 	if (ok) {
 		c->heard = true;
 		c->heard_us = world_mono_us(c->world);
-		catalog_install(c, &f);
+		catalog_install(c);
 	}
-	arena_free(a);
 	return ok;
 }
 
@@ -394,6 +415,7 @@ catalog_cleanup(void *arg)
 {
 	struct gw_catalog *c = arg;
 
+	discard_next(c);
 	cl_catalog_unref(c->now);
 	c->now = NULL;
 }
@@ -409,6 +431,9 @@ gw_catalog_start(struct gw_worker *worker, const char *seeds)
 	c->peers = worker->peers;
 	c->worker = worker;
 	c->now = cl_catalog_new();
+	c->share = gw_share_new(w->arena, world_post);
+	c->sharer =
+	    (struct gw_sharer){.world = w, .released = released_ev, .arg = c};
 	arena_cleanup(w->arena, catalog_cleanup, c);
 	cond_init(&c->changed, w);
 	seeds_read(c, seeds);
@@ -417,6 +442,13 @@ gw_catalog_start(struct gw_worker *worker, const char *seeds)
 	gw_peers_on_catalog(c->peers, catalog_seen, c);
 	(void)fiber_spawn(w, "catalog", FIBER_STACK_GATEWAY, catalog_fiber, c);
 	return c;
+}
+
+void
+gw_catalog_use_share(struct gw_catalog *c, struct gw_share *s)
+{
+	ASSERT(!c->source);
+	c->share = s;
 }
 
 void
@@ -429,6 +461,7 @@ void
 gw_catalog_stop(struct gw_catalog *c)
 {
 	c->stop = true;
+	gw_share_release(c->share, &c->sharer, NULL);
 	cond_broadcast(&c->changed);
 }
 

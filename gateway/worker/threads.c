@@ -14,7 +14,7 @@
 #define UNCONDITIONAL_MAX 8u
 /* Nodes admit as many gateways of this size as of that one. */
 #define AUTOMATIC_MAX 32u
-/* A worker has its own catalog, statistics and connections to nodes. Their
+/* A worker has its own plans, statistics and connections to nodes. Their
  * sizes are unknown at the start, so these amounts leave most to the sessions
  * even in a large cluster. */
 #define WORKER_BYTES (UINT64_C(2) << 30)

@@ -35,6 +35,13 @@ CLIENTS = [
       "update item set stock = stock - 1 where id in (table s)"] * 4,
     "drop index if exists by_tags; create index by_tags on item using gin (tags)",
     "analyze item",
+    # Any thread builds the next catalog, and the others derive snapshots from it.
+    *["create schema s{n}; create table s{n}.t (id serial primary key, u int unique);"
+      "insert into s{n}.t (u) values (1); alter table s{n}.t add v text"] * 2,
+    "create view v{n} as select id from item; select count(*) from v{n} where id < 9;"
+    "drop view v{n}",
+    "create temp table x{n} (id int primary key); insert into x{n} values (1)",
+    "select count(*) from information_schema.columns where table_name = 't'",
 ]
 
 

@@ -8,6 +8,7 @@
 #include "cluster/msg.h"
 #include "gateway/commands/cluster/adopter.h"
 #include "gateway/session/session.h"
+#include "gateway/worker/catalog_share.h"
 #include "gateway/worker/worker.h"
 #include "regress/sim/damaged_disk.h"
 #include "regress/sim/invariants.h"
@@ -458,6 +459,20 @@ client_ev(void *owner, struct stream *s)
 	gw_session_serve(g->worker, s, NULL);
 }
 
+/* Each has links of its own, so any of them may build the next snapshot. */
+static void
+start_siblings(struct fleet_gateway *g)
+{
+	struct world *w = g->worker->world;
+	struct gw_share *share = gw_share_new(w->arena, world_post);
+
+	gw_catalog_use_share(g->worker->catalog, share);
+	for (size_t i = 0; i < sizeof g->siblings / sizeof *g->siblings; i++) {
+		g->siblings[i] = gw_worker_new(w, g->worker->conf, 0, 1);
+		gw_catalog_use_share(g->siblings[i]->catalog, share);
+	}
+}
+
 static void
 boot_gateway(void *arg, struct world *w)
 {
@@ -482,6 +497,8 @@ boot_gateway(void *arg, struct world *w)
 			c->staged_bytes = g->index % 2 ? 64 : 256;
 	}
 	g->worker = gw_worker_new(w, c, 0, 1);
+	if (g->fleet->conf.shares_catalog)
+		start_siblings(g);
 	gw_adopter_start(g->worker);
 	e = sim_tunnel_listen(w, w->arena, g->addr, client_ev, g);
 	ASSERT(!e);
@@ -499,6 +516,11 @@ gateway_gone(void *arg)
 	if (g->worker)
 		gw_peers_forget_calls(g->worker->peers);
 	g->worker = NULL;
+	for (size_t i = 0; i < sizeof g->siblings / sizeof *g->siblings; i++) {
+		if (g->siblings[i])
+			gw_peers_forget_calls(g->siblings[i]->peers);
+		g->siblings[i] = NULL;
+	}
 	boot_later(g->fleet, g->host, 0, &g->down_us);
 }
 

@@ -41,15 +41,16 @@ struct fleet_conf {
 	uint64_t history_retention_us;
 	uint64_t history_grace_us; /* 0 = as usual */
 	uint64_t sweep_interval_us;
-	bool witness;       /* the first node is one, and joins the others */
-	bool transactions;  /* there are some over several groups */
-	bool two_rounds;    /* storage.parallel_commit is off */
-	bool patient;       /* riders wait for carriers at any load */
-	bool driven;        /* gateways always send the Prepares */
-	bool damage;        /* nodes have a damaged_disk.h */
-	bool no_forwarding; /* a cut link stays cut: there are no detours */
-	bool no_shortcuts;  /* the option shortcuts is off */
-	bool cold_indexes;  /* most new entries go to the change buffer */
+	bool witness;        /* the first node is one, and joins the others */
+	bool transactions;   /* there are some over several groups */
+	bool two_rounds;     /* storage.parallel_commit is off */
+	bool patient;        /* riders wait for carriers at any load */
+	bool driven;         /* gateways always send the Prepares */
+	bool damage;         /* nodes have a damaged_disk.h */
+	bool no_forwarding;  /* a cut link stays cut: there are no detours */
+	bool no_shortcuts;   /* the option shortcuts is off */
+	bool cold_indexes;   /* most new entries go to the change buffer */
+	bool shares_catalog; /* gateways have workers without sessions too */
 	uint32_t row_locks_max; /* 0: the default */
 	uint32_t staged;        /* bits: gateways that send them in stages */
 	uint64_t txn_abort_after_us; /* 0 = as usual */
@@ -99,6 +100,7 @@ struct fleet_gateway {
 	const char *addr;
 	struct sim_host *host;
 	struct gw_worker *worker;
+	struct gw_worker *siblings[2]; /* with conf.shares_catalog */
 	uint64_t down_us;
 };
 

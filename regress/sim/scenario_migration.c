@@ -384,3 +384,23 @@ const struct scenario scenario_migration = {
     .check = check,
     .apart = true,
 };
+
+static void
+share_catalog(struct fleet_conf *f)
+{
+	f->shares_catalog = true;
+}
+
+const struct scenario scenario_shared_catalog = {
+    .name = "shared_catalog",
+    .claim = "migrations stay atomic when any worker may build the catalog",
+    .clients = 6,
+    .faults_not = CHAOS_APART,
+    .think_us = 60000,
+    .shape = share_catalog,
+    .upgrades = true,
+    .setup = setup,
+    .work = work,
+    .check = check,
+    .apart = true,
+};

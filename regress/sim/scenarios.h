@@ -54,6 +54,7 @@ extern const struct scenario scenario_subscription, scenario_subscription_move,
     scenario_subscription_freeze;
 extern const struct scenario scenario_migration;
 extern const struct scenario scenario_large_migration;
+extern const struct scenario scenario_shared_catalog;
 extern const struct scenario scenario_online;
 extern const struct scenario scenario_forward;
 extern const struct scenario scenario_acknowledged;

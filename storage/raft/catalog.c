@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
+#include "cluster/catalog_build.h"
 #include "cluster/key.h"
 #include "storage/engine/checksums.h"
 #include "storage/engine/damage.h"
@@ -325,7 +326,6 @@ struct piece {
 struct rows_job {
 	struct arena *arena;
 	struct piece *rows;
-	size_t n;
 	/* No checksum reveals a row whose key has left the table. A catalog
 	 * without it would count its object as dropped, and purge the data. */
 	int64_t missing;
@@ -342,7 +342,6 @@ rows_job(struct kv *kv, void *arg)
 	bool more;
 
 	j->rows = NULL;
-	j->n = 0;
 	j->missing =
 	    st_count_sum(kv, CL_TABLE_OBJECTS, (struct cl_span){0, 0}).rows;
 	buf_init(&prefix, j->arena);
@@ -360,29 +359,28 @@ rows_job(struct kv *kv, void *arg)
 		p->value = arena_str(j->arena, v);
 		*tail = p;
 		tail = &p->next;
-		j->n++;
 		more = kv_next(c, &k, &v);
 	}
 	kv_close(c);
 }
 
 static struct err *
-objects_of_rows(struct arena *a, const struct rows_job *j, uint64_t version,
-    const struct cl_object **objects, size_t *n)
+add_rows(struct cl_catalog *c, struct arena *a, const struct rows_job *j)
 {
-	*n = 0;
+	struct arena *row = arena_new(a, "catalog row");
+	struct cl_object o;
+
 	if (j->missing > 0 && !mutate("catalog_rows_uncounted"))
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
 		    "a row of the catalog is corrupt or missing");
 	for (const struct piece *p = j->rows; p; p = p->next) {
-		struct cl_object *o = NEW(a, struct cl_object);
-
-		TRY(cl_object_row_read(a, p->key, p->value, o));
+		arena_reset(row);
+		TRY(cl_object_row_read(row, p->key, p->value, &o));
 		/* Only the newest change's number is kept on disk; who has an
 		 * older snapshot gets a whole one. */
-		o->version = version;
-		if (!o->deleted)
-			objects[(*n)++] = o;
+		o.version = cl_catalog_version(c);
+		if (!o.deleted)
+			cl_catalog_add(c, &(const struct cl_object *){&o}, 1);
 	}
 	return NULL;
 }
@@ -392,10 +390,8 @@ st_catalog_rebuild(struct st_node *n, struct arena *a, struct st_group *g)
 {
 	struct st_scratch *s;
 	struct rows_job j;
-	const struct cl_object **objects;
-	struct cl_catalog *none;
+	struct cl_catalog *c;
 	struct err *e;
-	size_t count;
 
 	if (g->catalog_version <= cl_catalog_version(n->catalog.snap))
 		return NULL;
@@ -408,14 +404,11 @@ st_catalog_rebuild(struct st_node *n, struct arena *a, struct st_group *g)
 	    n->engine->damage)
 		n->engine->damage->abandon(n->engine->damage,
 		    "a row of the catalog is corrupt or missing");
-	objects = NEW_N(s->arena, const struct cl_object *, j.n + 1);
-	e = objects_of_rows(s->arena, &j, g->catalog_version, objects, &count);
-	if (!e && g->catalog_version > cl_catalog_version(n->catalog.snap)) {
-		none = cl_catalog_new();
-		set(n,
-		    cl_catalog_apply(none, g->catalog_version, objects, count));
-		cl_catalog_unref(none);
-	}
+	c = cl_catalog_derive(NULL, g->catalog_version);
+	cl_catalog_keep(c, s->arena);
+	e = add_rows(c, s->arena, &j);
+	if (!e && g->catalog_version > cl_catalog_version(n->catalog.snap))
+		set(n, cl_catalog_ref(c));
 	e = e ? err_copy(a, e) : NULL;
 	st_scratch_free(s);
 	return e;
@@ -482,23 +475,19 @@ struct err *
 st_catalog_adopt(struct st_node *n, struct arena *a, uint64_t version,
     bool full, const struct cl_object_change *changes, size_t n_changes)
 {
-	const struct cl_object **objects =
-	    NEW_N(a, const struct cl_object *, n_changes + 1);
-	struct cl_catalog *base;
+	struct cl_catalog *c;
+	struct err *e;
 
-	for (size_t i = 0; i < n_changes; i++) {
-		struct cl_object *o = NEW(a, struct cl_object);
-
-		TRY(cl_change_object(a, &changes[i], o));
-		objects[i] = o;
-	}
 	/* By another way this node knows more already. */
 	if (version <= cl_catalog_version(n->catalog.snap))
 		return NULL;
-	base = full ? cl_catalog_new() : cl_catalog_ref(n->catalog.snap);
-	set(n, cl_catalog_apply(base, version, objects, n_changes));
-	cl_catalog_unref(base);
-	return NULL;
+	c = cl_catalog_derive(full ? NULL : n->catalog.snap, version);
+	e = cl_catalog_add_changes(c, a, changes, n_changes);
+	if (e)
+		cl_catalog_unref(c);
+	else
+		set(n, c);
+	return e;
 }
 
 /* Returns false if the page is full. A page is one frame, whatever it holds. */

@@ -1,6 +1,7 @@
 #include "gateway/server.h"
 
 #include <errno.h>
+#include <malloc.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -41,6 +42,11 @@
 #define LINGER_POLL_US  10000u
 #define LAST_SEGMENT_US 5000000u /* how long a stop waits for the archiver */
 #define CHAIN_BYTES     (64u << 20)
+/* Free memory returns to the system once this many sessions have ended without
+ * successors, if they are at least this part of all. */
+#define TRIM_SESSIONS 16u
+#define TRIM_PART     8u
+#define TRIM_POLL_US  2000000u
 
 /* RUNNING -> ANNOUNCING -> DRAINING -> CANCELLING -> ENDING -> STOPPED. Without
  * a request to stop, the server stays in DRAINING or returns to RUNNING. */
@@ -79,6 +85,8 @@ struct gw_server {
 	struct http_server *http; /* NULL without http_listen */
 	uint32_t next_http;       /* the seat of the next HTTP request */
 	struct timer linger;      /* while the last HTTP replies are sent */
+	uint64_t peak_sessions; /* since the last trim; 0: `trim` is not set */
+	struct timer trim;
 	enum server_state state;
 	bool stopping; /* the process is to end once it is drained */
 	struct timer timer;
@@ -122,6 +130,38 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 		gw_conf_without_shortcuts(&out->worker);
 }
 
+/* ---- the memory of closed connections ----
+ * The C library returns only the free end of a heap by itself, so one younger
+ * allocation keeps the memory of all older sessions. A trim goes by the peak:
+ * connections that replace others reuse their memory, and cause none. */
+
+static void watch_sessions(struct gw_server *s, uint64_t n);
+
+static void
+trim_ev(void *arg)
+{
+	struct gw_server *s = TAKE(struct gw_server, arg, SERVER_MAGIC);
+	uint64_t n = metric_total(M_GW_SESSIONS), peak = s->peak_sessions;
+
+	if (peak >= n + TRIM_SESSIONS && peak - n >= peak / TRIM_PART) {
+		(void)malloc_trim(0);
+		peak = n;
+	}
+	s->peak_sessions = 0;
+	watch_sessions(s, peak > n ? peak : n);
+}
+
+static void
+watch_sessions(struct gw_server *s, uint64_t n)
+{
+	if (n < TRIM_SESSIONS || n <= s->peak_sessions)
+		return;
+	if (!s->peak_sessions)
+		timer_set(s->world, &s->trim,
+		    world_mono_us(s->world) + TRIM_POLL_US, trim_ev, s);
+	s->peak_sessions = n;
+}
+
 /* ---- what crosses threads: each in a root arena that its receiver frees ----
  */
 
@@ -152,6 +192,7 @@ accepted_ev(void *owner, int fd)
 	*h = (struct handed){a, &s->seats[s->next], fd};
 	s->next = (s->next + 1) % s->conf.threads;
 	world_real_call(h->seat->world, handed_ev, h);
+	watch_sessions(s, metric_total(M_GW_SESSIONS));
 }
 
 struct cancel_note {
@@ -271,6 +312,7 @@ server_end(struct gw_server *s)
 	s->state = SERVER_ENDING;
 	timer_clear(s->world, &s->timer);
 	timer_clear(s->world, &s->linger);
+	timer_clear(s->world, &s->trim);
 	if (s->http)
 		http_stop_handlers(s->http);
 	seats_call(s, seat_end_ev);

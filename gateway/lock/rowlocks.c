@@ -48,6 +48,8 @@ struct gw_rowlocks {
 	uint32_t asked;     /* the last one before nodes were asked for rows */
 	struct map *rows;   /* struct row, by table and key */
 	struct buf *name;   /* scratch for its keys */
+	/* The changes of `rows` under savepoints, newest first. */
+	struct change *changes;
 	/* The first tokens of the rows that are not in `rows`; or NULL. */
 	struct cl_key_set *further;
 	uint32_t further_locks; /* a bit for each enum sql_row_lock in it */
@@ -99,6 +101,14 @@ struct row {
 	struct str value;
 	uint64_t token; /* of the first grant; 0: none */
 	bool regranted; /* a later grant had another token */
+};
+
+/* A row has got an entry, or a stronger lock. */
+struct change {
+	struct change *older;
+	uint32_t savepoint;
+	uint32_t highest; /* among it and the older ones (gw_rowlocks_apart) */
+	struct str name;  /* in gw_rowlocks.rows */
 };
 
 static uint64_t renew(void *arg, struct arena *scratch);
@@ -463,6 +473,26 @@ gw_rowlocks_keeps_values(const struct gw_rowlocks *l)
 	return !l->had_barrier && l->value_bytes < VALUES_BYTES;
 }
 
+static void
+push_change(struct gw_rowlocks *l, struct change *c)
+{
+	c->older = l->changes;
+	c->highest = c->older && c->older->highest > c->savepoint
+			 ? c->older->highest
+			 : c->savepoint;
+	l->changes = c;
+}
+
+static void
+note_change(struct gw_rowlocks *l, struct str name)
+{
+	struct change *c = NEW(l->arena, struct change);
+
+	c->savepoint = l->savepoint;
+	c->name = arena_str(l->arena, name);
+	push_change(l, c);
+}
+
 void
 gw_rowlocks_have(struct gw_rowlocks *l, const struct cl_table *t,
     struct str key, enum sql_row_lock lock, struct str value, uint64_t token)
@@ -484,6 +514,8 @@ gw_rowlocks_have(struct gw_rowlocks *l, const struct cl_table *t,
 		*r = (struct row){
 		    .lock = lock, .savepoint = l->savepoint, .weaker = weaker};
 		map_put(l->rows, row_name(l, t->id, key), r);
+		if (l->savepoint)
+			note_change(l, buf_view(l->name));
 	}
 	if (lock == r->lock && !r->token)
 		r->token = token;
@@ -947,6 +979,40 @@ forget_tables(struct gw_rowlocks *l, uint32_t savepoint)
 			append_table(l, l->tables[i]);
 }
 
+static void
+forget_row(struct gw_rowlocks *l, struct str name, uint32_t savepoint)
+{
+	struct row *r = map_get(l->rows, name);
+
+	while (r && r->weaker && r->savepoint >= savepoint)
+		*r = *r->weaker;
+	if (r && r->savepoint >= savepoint)
+		map_del(l->rows, name);
+}
+
+/* Takes no time for the rows that were locked before the savepoint. */
+static void
+forget_rows(struct gw_rowlocks *l, uint32_t savepoint)
+{
+	struct change *c, *kept = NULL;
+
+	if (!savepoint)
+		l->rows = map_new(l->arena);
+	while ((c = l->changes) && c->highest >= savepoint) {
+		l->changes = c->older;
+		if (c->savepoint >= savepoint) {
+			forget_row(l, c->name, savepoint);
+		} else {
+			c->older = kept;
+			kept = c;
+		}
+	}
+	while ((c = kept)) {
+		kept = c->older;
+		push_change(l, c);
+	}
+}
+
 /* ---- savepoints ---- */
 
 uint32_t
@@ -977,9 +1043,6 @@ gw_rowlocks_back(struct gw_rowlocks *l, uint32_t savepoint)
 	    .session = str_of(l->session, sizeof l->session),
 	    .age = l->age,
 	    .savepoint = savepoint};
-	struct str name;
-	void *value;
-	size_t at = 0;
 
 	for (unsigned i = 0; i < GW_PREFIXES; i++)
 		l->prefixes[i].state = GW_PREFIX_UNKNOWN;
@@ -987,14 +1050,7 @@ gw_rowlocks_back(struct gw_rowlocks *l, uint32_t savepoint)
 	gw_objects_rollback(l->objects, savepoint);
 	if (l->asked < savepoint)
 		return;
-	while (map_next(l->rows, &at, &name, &value)) {
-		struct row *r = value;
-
-		while (r->weaker && r->savepoint >= savepoint)
-			*r = *r->weaker;
-		if (r->savepoint >= savepoint)
-			map_del(l->rows, name);
-	}
+	forget_rows(l, savepoint);
 	if (l->further)
 		cl_key_set_rollback(l->further, savepoint);
 	l->asked = savepoint - 1;

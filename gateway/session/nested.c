@@ -15,8 +15,7 @@
 
 /* A nested statement needs this much stack for itself. */
 #define STACK_RESERVE (FIBER_STACK_GATEWAY / 2)
-/* Each level may hold a subtransaction (GW_SAVEPOINTS_MAX). */
-#define DEPTH_MAX 900u
+#define DEPTH_MAX     900u
 /* Notices of a query that has run for longer are not held back. */
 #define HOLD_NOTICES_US 1000000u
 

@@ -12,7 +12,6 @@ gw_session_deallocate_all(struct gw_session *s)
 	while (map_next(s->statements, &at, &name, &value)) {
 		map_del(s->statements, name);
 		gw_statement_unref(value);
-		at = 0;
 	}
 }
 
@@ -64,9 +63,6 @@ prepare(struct gw_session *s, struct gw_portal *p)
 	if (map_get(s->statements, name))
 		return ERR(p->arena, ERRCODE_DUPLICATE_PREPARED_STATEMENT,
 		    "prepared statement \"%s\" already exists", ps->name);
-	if (map_count(s->statements) >= GW_STATEMENTS_MAX)
-		return ERR(p->arena, ERRCODE_OUT_OF_MEMORY,
-		    "too many prepared statements in one session");
 	st = gw_statement_new(s);
 	st->by_sql = true;
 	st->prepared_us = (int64_t)world_wall_us(s->world);
@@ -75,6 +71,8 @@ prepare(struct gw_session *s, struct gw_portal *p)
 		e = gw_util_reparse(p, st);
 	if (!e)
 		e = gw_statement_plan(s, st, p->arena);
+	if (!e)
+		e = arena_check(p->arena);
 	if (e) {
 		e = err_copy(p->arena, e);
 		gw_statement_unref(st);

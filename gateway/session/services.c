@@ -1,5 +1,6 @@
 #include "gateway/session/services.h"
 
+#include "base/log.h"
 #include "cluster/oid.h"
 #include "gateway/analyze/analyze.h"
 #include "gateway/lock/registration.h"
@@ -14,8 +15,9 @@
 #include "sql/access/need.h"
 
 /* A CancelRequest needs no login, so few are relayed at a time, and briefly. */
-#define CANCELS_MAX 16u
-#define CANCEL_US   3000000u
+#define RELAYING_MAX 16u
+#define CANCELS_MAX  4096u
+#define CANCEL_US    3000000u
 
 static void
 letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
@@ -73,40 +75,60 @@ roster_ev(void *arg)
 }
 
 struct cancel {
+	struct list link;
 	struct arena *arena;
-	struct gw_services *services;
 	struct cl_signal signal;
+	uint64_t deadline_us; /* later it might hit another statement */
 };
 
 static void
 cancel_fiber(void *arg)
 {
-	struct cancel *c = arg;
-	struct gw_services *v = c->services;
-	struct gw_letter letter = {.kind = CL_MSG_SIGNAL,
-	    .msg = &c->signal,
-	    .deadline_us = world_mono_us(v->w->world) + CANCEL_US};
+	struct gw_services *v = arg;
+	struct list *first;
 
-	(void)gw_relay_send(v->relay, c->arena, &letter);
-	v->n_cancels--;
-	arena_free(c->arena);
+	while ((first = list_pop(&v->cancels))) {
+		struct cancel *c = LIST_ENTRY(first, struct cancel, link);
+		struct gw_letter letter = {.kind = CL_MSG_SIGNAL,
+		    .msg = &c->signal,
+		    .deadline_us = c->deadline_us};
+
+		if (!v->w->stopping &&
+		    world_mono_us(v->w->world) < c->deadline_us)
+			(void)gw_relay_send(v->relay, c->arena, &letter);
+		v->n_cancels--;
+		arena_free(c->arena);
+	}
+	v->n_relaying--;
 }
 
 /* A load balancer can send a CancelRequest to any gateway. */
 static void
 cancel_elsewhere(struct gw_services *v, uint32_t pid, uint32_t secret)
 {
+	struct world *w = v->w->world;
 	struct arena *a;
 	struct cancel *c;
 
-	if (v->n_cancels == CANCELS_MAX || !gw_relay_possible(v->relay))
+	if (!gw_relay_possible(v->relay))
 		return;
-	a = arena_new(v->w->world->arena, "cancel request");
+	if (v->n_cancels == CANCELS_MAX) {
+		LOG(w, LOG_WARN, "session", "cancel_dropped",
+		    "pid=%u why=\"%u requests wait for other gateways\"", pid,
+		    CANCELS_MAX);
+		return;
+	}
+	a = arena_new(w->arena, "cancel request");
 	c = NEW(a, struct cancel);
-	*c = (struct cancel){a, v, {GW_SIGNAL_REQUEST, pid, secret}};
+	*c = (struct cancel){.arena = a,
+	    .signal = {GW_SIGNAL_REQUEST, pid, secret},
+	    .deadline_us = world_mono_us(w) + CANCEL_US};
+	list_push(&v->cancels, &c->link);
 	v->n_cancels++;
-	(void)fiber_spawn(
-	    v->w->world, "cancel", FIBER_STACK_GATEWAY, cancel_fiber, c);
+	if (v->n_relaying == RELAYING_MAX)
+		return;
+	v->n_relaying++;
+	(void)fiber_spawn(w, "cancel", FIBER_STACK_GATEWAY, cancel_fiber, v);
 }
 
 static void
@@ -129,6 +151,7 @@ gw_services_of(struct gw_worker *w)
 	w->cancel_elsewhere = cancel_elsewhere;
 	v->w = w;
 	list_init(&v->sessions);
+	list_init(&v->cancels);
 	v->statements = gw_statement_stats_new(w->world);
 	v->counters = gw_counters_start(w);
 	v->relay = w->relay = gw_relay_start(

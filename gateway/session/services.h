@@ -16,7 +16,9 @@ struct gw_services {
 	struct list sessions; /* struct gw_activity, oldest first */
 	uint64_t n_started;   /* sessions so far */
 	uint64_t xid_tick;    /* of the last transaction number */
-	uint32_t n_cancels;   /* CancelRequests that are being relayed */
+	uint32_t n_cancels;  /* CancelRequests that wait or are being relayed */
+	uint32_t n_relaying; /* fibers that relay them */
+	struct list cancels; /* those that wait, oldest first */
 };
 
 struct gw_services *gw_services_of(struct gw_worker *w);

@@ -50,7 +50,6 @@ session_new(struct gw_worker *w, struct stream *stream)
 	s->sequences = map_new(a);
 	gw_session_uses_open(s);
 	list_init(&s->savepoints);
-	list_init(&s->free_savepoints);
 	gw_ops_init(&s->ops, w);
 	gw_analyze_attach(w, a, &s->ops);
 	s->ops.notice = gw_session_notice;

@@ -46,9 +46,6 @@ check_name_free(struct gw_session *s, struct str name)
 		return ERR(s->msg_arena, ERRCODE_DUPLICATE_PREPARED_STATEMENT,
 		    "prepared statement \"%.*s\" already exists",
 		    STR_FMT(name));
-	if (map_count(s->statements) >= GW_STATEMENTS_MAX)
-		return ERR(s->msg_arena, ERRCODE_OUT_OF_MEMORY,
-		    "too many prepared statements in one session");
 	return NULL;
 }
 
@@ -107,6 +104,8 @@ do_parse(struct gw_session *s, struct str body)
 	}
 	st = gw_statement_new(s);
 	e = parse_into(s, st, &m);
+	if (!e && m.name.len)
+		e = arena_check(s->msg_arena);
 	if (e) {
 		e = err_copy(s->msg_arena, e);
 		gw_statement_unref(st);

@@ -19,10 +19,8 @@
 
 /* What output is gathered before it goes to the stream. */
 #define GW_OUT_CHUNK (32u * 1024)
-/* Named statements and portals a session may keep. */
-#define GW_STATEMENTS_MAX 10000u
-#define GW_PORTALS_MAX    1000u
-#define GW_SAVEPOINTS_MAX 1000u
+/* The named portals of a session. Some statements visit all of them. */
+#define GW_PORTALS_MAX 1000u
 
 /*  IDLE --BEGIN--> BLOCK --error--> FAILED
  *   ^----COMMIT, ROLLBACK----'         |
@@ -110,6 +108,7 @@ struct gw_portal_run {
 
 struct gw_savepoint {
 	struct list link;
+	struct arena *arena; /* its own */
 	char name[64];
 	bool stays;             /* gw_session.txn_stays, when it was set */
 	bool read_only;         /* the transaction, then */
@@ -241,7 +240,6 @@ struct gw_session {
 		GW_TXN_NAMED_PART /* and a first part of it is committed */
 	} txn_named;
 	struct list savepoints;
-	struct list free_savepoints;
 	uint32_t n_savepoints;
 
 	bool skip_to_sync;

@@ -44,6 +44,7 @@ struct gw_recounts {
 	struct gw_worker *worker;
 	struct cl_wrong_rows tied[TIES_MAX];
 	uint32_t n_tied;
+	bool more_tied;
 };
 
 struct gw_recounts *
@@ -122,6 +123,7 @@ note_tie(struct gw_recounts *r, struct cl_wrong_rows row)
 		if (r->tied[i].table == row.table &&
 		    str_eq(r->tied[i].start, row.start))
 			return;
+	r->more_tied |= r->n_tied == TIES_MAX;
 	if (r->n_tied < TIES_MAX)
 		r->tied[r->n_tied++] = (struct cl_wrong_rows){
 		    row.table, .start = arena_str(r->arena, row.start)};
@@ -398,5 +400,10 @@ gw_recounts_warn(const struct gw_recounts *r, struct gw_session *s,
 		    "both values stay until it is written again",
 		    buf_cstr(&row));
 	}
+	if (r->more_tied)
+		gw_session_warn(s, r->arena, ERRCODE_DATA_CORRUPTED,
+		    "replicas disagree on more than these %u rows; write them "
+		    "again, and repeat REPAIR CLUSTER to list the others",
+		    TIES_MAX);
 	return r->n_tied + warn_of_misplaced(r, s);
 }

@@ -678,6 +678,8 @@ gw_txn_definition(struct gw_session *s, struct gw_portal *p)
 
 /* ---- savepoints ---- */
 
+#define FREE_SAVEPOINTS 16u /* that a session at its memory limit may have */
+
 static void
 warn_what_stays(struct gw_session *s, struct gw_portal *p)
 {
@@ -696,7 +698,7 @@ drop_savepoints_from(struct gw_session *s, struct list *from)
 		struct list *next = from->next;
 
 		list_del(from);
-		list_push(&s->free_savepoints, from);
+		arena_free(LIST_ENTRY(from, struct gw_savepoint, link)->arena);
 		s->n_savepoints--;
 		from = next;
 	}
@@ -732,14 +734,14 @@ static struct err *
 savepoint(struct gw_session *s, struct arena *a, const char *name)
 {
 	struct gw_savepoint *sp;
-	struct list *n;
+	struct arena *own;
 
-	if (s->n_savepoints >= GW_SAVEPOINTS_MAX)
-		return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-		    "too many savepoints in one transaction");
-	n = list_pop(&s->free_savepoints);
-	sp = n ? LIST_ENTRY(n, struct gw_savepoint, link)
-	       : NEW(s->arena, struct gw_savepoint);
+	/* A driver may wrap the statement that releases memory in one. */
+	if (s->n_savepoints >= FREE_SAVEPOINTS)
+		TRY(arena_check(a));
+	own = arena_new(s->arena, "savepoint");
+	sp = NEW(own, struct gw_savepoint);
+	sp->arena = own;
 	/* The grammar cuts identifiers to 63 bytes. */
 	snprintf(sp->name, sizeof sp->name, "%s", name);
 	sp->stays = s->txn_stays;

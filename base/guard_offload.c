@@ -26,7 +26,7 @@ run(void *arg)
 
 /* Returns false without a ticker, or if the system has no thread to spare. */
 static bool
-start(struct call *c)
+start(void *(*fn)(void *arg), void *arg)
 {
 	pthread_attr_t attr;
 	pthread_t thread;
@@ -36,7 +36,7 @@ start(struct call *c)
 		return false;
 	(void)pthread_attr_setdetachstate(&attr, PTHREAD_CREATE_DETACHED);
 	(void)pthread_attr_setstacksize(&attr, STACK_BYTES);
-	started = pthread_create(&thread, &attr, run, c) == 0;
+	started = pthread_create(&thread, &attr, fn, arg) == 0;
 	(void)pthread_attr_destroy(&attr);
 	return started;
 }
@@ -54,7 +54,7 @@ guard_offload(struct arena *a, void (*fn)(void *arg), void *arg)
 	struct call c = {.fn = fn, .arg = arg};
 	struct guard_frame *outer;
 
-	if (!g || !g->check || !start(&c)) {
+	if (!g || !g->check || !start(run, &c)) {
 		fn(arg);
 		return;
 	}
@@ -64,4 +64,35 @@ guard_offload(struct arena *a, void (*fn)(void *arg), void *arg)
 		(void)g->check(g->check_arg, a);
 	}
 	guard_resume(outer);
+}
+
+struct err *
+guard_check_ambient(struct arena *a)
+{
+	const struct guard *g = guard_state.ambient;
+	struct guard_frame *outer = guard_suspend();
+	struct err *e = g && g->check ? g->check(g->check_arg, a) : NULL;
+
+	guard_resume(outer);
+	return e;
+}
+
+void
+guard_detach(void *(*fn)(void *arg), void *arg)
+{
+	if (!start(fn, arg))
+		(void)fn(arg);
+}
+
+bool
+guard_may_pause(void)
+{
+	return guard_has_check() && atomic_load(&guard_ticks);
+}
+
+void
+guard_pause(void)
+{
+	pause_briefly();
+	guard_poll();
 }

@@ -10,5 +10,15 @@
  * runs to its end. Meanwhile the fiber's ambient check yields; its errors, in
  * `a`, are left for the statement's next check to find again. */
 void guard_offload(struct arena *a, void (*fn)(void *arg), void *arg);
+/* Runs the fiber's ambient check, if it has one. Can yield. */
+struct err *guard_check_ambient(struct arena *a) MUST_USE;
+
+/* For a call of any length, whose result the caller awaits with guard_pause. It
+ * continues if the region is abandoned, so `arg` must outlive the region. */
+void guard_detach(void *(*fn)(void *arg), void *arg);
+/* Whether a poll can yield or abandon the region. */
+bool guard_may_pause(void);
+/* Blocks the thread for a fraction of a millisecond, and then polls. */
+void guard_pause(void);
 
 #endif

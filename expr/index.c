@@ -1,7 +1,7 @@
 #include "expr/index.h"
 
 #include "base/arena_room.h"
-#include "base/guard.h"
+#include "base/guard_offload.h"
 #include "base/not_zeroed.h"
 #include "cluster/entry_table.h"
 #include "cluster/msg.h"
@@ -376,6 +376,9 @@ put_key(struct arena *a, const struct ex_index *x, const struct val *vals,
 		if (added > SORT_KEYS_MAX - sort_keys)
 			return too_long(a, x, columns[i].u.s.len);
 		sort_keys += added;
+		/* A batch of such keys can take minutes. */
+		if (added && ex_has_more_marks(columns[i].u.s, EX_USUAL_MARKS))
+			TRY(guard_check_ambient(a));
 	}
 	buf_str(out, pk);
 	size = out->len - before - sort_keys;

@@ -9,11 +9,12 @@
 #include <unicode/uset.h>
 #include <unicode/ustring.h>
 
-#include "base/guard.h"
+#include "base/guard_offload.h"
+#include "base/sandbox.h"
 #include "cluster/catalog.h"
 #include "expr/extension/citext/citext.h"
+#include "expr/text/compiled_rules.h"
 #include "expr/text/regexp_int.h"
-#include "expr/text/tailoring.h"
 #include "expr/text/text_int.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
@@ -22,6 +23,7 @@
 #define LONG_TEXT    2048  /* UTF-16 units whose sort key may take long */
 #define CASE_PIECE   16384 /* units whose case is mapped at a time */
 #define CASE_SEAM    2048
+#define FIRST_MARK   0x300
 
 /* The positions in these four lists are stored: only append. */
 static const char *const fixed_names[] = {
@@ -309,9 +311,8 @@ open_collator(uint32_t collation, struct str locale, UErrorCode *status)
 		return NULL;
 	}
 	(void)snprintf(text, sizeof text, "%.*s", STR_FMT(name));
-	icu = ucol_open(text, status);
-	if (U_SUCCESS(*status) && name.len < locale.len)
-		icu = ex_tailor(icu, ex_tailored_rules(locale), status);
+	icu = name.len < locale.len ? ex_rules_open(locale, status)
+				    : ucol_open(text, status);
 	if (U_FAILURE(*status))
 		return NULL;
 	c = &cache[next_victim++ % CACHE_MAX];
@@ -325,7 +326,7 @@ open_collator(uint32_t collation, struct str locale, UErrorCode *status)
 }
 
 static struct err *
-collator_of(const struct ex_ctx *ctx, struct val v, UCollator **out)
+collator_of(const struct ex_ctx *ctx, struct val v, struct collator **out)
 {
 	struct collator *c = cached_collator(v);
 	UErrorCode status = U_ZERO_ERROR;
@@ -338,7 +339,7 @@ collator_of(const struct ex_ctx *ctx, struct val v, UCollator **out)
 				      : open_collator((uint32_t)v.u.i,
 					    str_c(locale), &status);
 	}
-	*out = c ? c->icu : NULL;
+	*out = c;
 	if (c)
 		return NULL;
 	if (v.type == EX_TEXT)
@@ -364,21 +365,83 @@ collator_for(struct str locale)
 	return c ? c : open_collator(0, locale, &(UErrorCode){U_ZERO_ERROR});
 }
 
+static bool
+lacks_rules(struct str locale)
+{
+	return ex_tailored_locale(locale).len < locale.len &&
+	       !cached_collator(val_str(EX_TEXT, locale)) &&
+	       !ex_rules_are_compiled(locale);
+}
+
+void
+ex_await_collator(struct val collation)
+{
+	if (collation.type == EX_TEXT && lacks_rules(collation.u.s))
+		ex_rules_await(collation.u.s);
+}
+
+struct key_call {
+	const UCollator *icu;
+	const UChar *text;
+	uint8_t *key;
+	int32_t len, size;
+};
+
+static void
+call_icu(void *arg)
+{
+	struct key_call *k = arg;
+
+	k->size = ucol_getSortKey(k->icu, k->text, k->len, k->key, k->size);
+}
+
+static void
+close_collator(void *collator)
+{
+	ucol_close(collator);
+}
+
+/* The cache may close its collators during a yield, but not this one. */
+static UCollator *
+own_collator(struct arena *a, const UCollator *shared, UErrorCode *status)
+{
+	UCollator *icu = ucol_clone(shared, status);
+
+	if (icu)
+		arena_cleanup(a, close_collator, icu);
+	return icu;
+}
+
+/* With `offload` this can yield, so the collator must be the caller's own. */
+static size_t
+sort_key(struct arena *offload, struct key_call k)
+{
+	if (offload)
+		guard_offload(offload, call_icu, &k);
+	else
+		call_icu(&k);
+	return (size_t)k.size;
+}
+
 size_t
-ex_sort_key_into(struct str locale, const uint16_t *text, int32_t len,
-    uint8_t *key, size_t size)
+ex_sort_key_into(struct arena *offload, struct str locale, const uint16_t *text,
+    int32_t len, uint8_t *key, size_t size)
 {
 	struct collator *c = collator_for(locale);
+	const UCollator *own = c && offload ? own_collator(offload, c->icu,
+						  &(UErrorCode){U_ZERO_ERROR})
+					    : NULL;
 
-	return c ? (size_t)ucol_getSortKey(
-		       c->icu, text, len, key, (int32_t)size)
+	return c ? sort_key(own ? offload : NULL,
+		       (struct key_call){
+			   own ? own : c->icu, text, key, len, (int32_t)size})
 		 : 0;
 }
 
 int
 ex_collated_compare(struct str locale, struct str x, struct str y)
 {
-	struct collator *c = collator_for(locale);
+	struct collator *c = lacks_rules(locale) ? NULL : collator_for(locale);
 
 	return c ? (int)ucol_strcollUTF8(c->icu, x.p, (int32_t)x.len, y.p,
 		       (int32_t)y.len, &(UErrorCode){U_ZERO_ERROR})
@@ -460,11 +523,11 @@ ex_locale_version(struct arena *a, struct str locale, struct str *out)
 {
 	char text[U_MAX_VERSION_STRING_LENGTH];
 	UVersionInfo version;
-	UCollator *collator;
+	struct collator *c;
 
 	TRY(collator_of(
-	    &(struct ex_ctx){.arena = a}, val_str(EX_TEXT, locale), &collator));
-	ucol_getVersion(collator, version);
+	    &(struct ex_ctx){.arena = a}, val_str(EX_TEXT, locale), &c));
+	ucol_getVersion(c->icu, version);
 	u_versionToString(version, text);
 	*out = arena_str(a, str_c(text));
 	return NULL;
@@ -484,50 +547,58 @@ next_unit(UCharIterator *it)
 	return ((struct polled_text *)it)->next(it);
 }
 
-/* Some languages' collators reorder marks, in quadratic time and without
- * reading further. */
-static struct err *
-check_marks(struct arena *a, struct ex_utf16 text)
+static bool
+is_mark(UChar32 c)
 {
-	for (int32_t i = 0, marks = 0; i < text.len;) {
-		UChar32 c;
-
-		guard_poll();
-		U16_NEXT(text.p, i, text.len, c);
-		marks = u_getIntPropertyValue(
-			    c, UCHAR_LEAD_CANONICAL_COMBINING_CLASS)
-			    ? marks + 1
-			    : 0;
-		if (marks > LONG_TEXT)
-			return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-			    "cannot collate a character with more than %d "
-			    "combining marks",
-			    LONG_TEXT);
-	}
-	return NULL;
+	return c >= FIRST_MARK &&
+	       u_getIntPropertyValue(c, UCHAR_LEAD_CANONICAL_COMBINING_CLASS);
 }
 
-static void
-close_collator(void *collator)
+/* Counts the marks around a position, but no more than `most`. */
+static int32_t
+marks_around(struct str s, int32_t at, int32_t most)
 {
-	ucol_close(collator);
+	const uint8_t *p = (const uint8_t *)s.p;
+	int32_t n = 0;
+	UChar32 c;
+
+	U8_SET_CP_START(p, 0, at);
+	for (int32_t i = at; n < most && i < (int32_t)s.len; n++) {
+		U8_NEXT(p, i, (int32_t)s.len, c);
+		if (!is_mark(c))
+			break;
+	}
+	for (int32_t i = at; n && n < most && i > 0; n++) {
+		U8_PREV(p, 0, i, c);
+		if (!is_mark(c))
+			break;
+	}
+	return n;
+}
+
+/* A mark has at least two bytes, so no such run fits between two probes. */
+bool
+ex_has_more_marks(struct str s, int32_t n)
+{
+	for (size_t at = 2 * (size_t)n; at < s.len; at += 2 * (size_t)n) {
+		if ((uint8_t)s.p[at] < 0x80)
+			continue;
+		if (marks_around(s, (int32_t)at, n + 1) > n)
+			return true;
+		guard_poll();
+	}
+	return false;
 }
 
 /* This yields, so it needs a collator of its own. ICU would begin again for
  * each part of the key, so the key is asked for whole. */
 static struct err *
-long_key(const struct ex_ctx *ctx, UCollator *shared, struct ex_utf16 text,
-    struct buf *key)
+long_key(const struct ex_ctx *ctx, const UCollator *collator,
+    struct ex_utf16 text, struct buf *key)
 {
 	UErrorCode status = U_ZERO_ERROR;
-	UCollator *collator = ucol_clone(shared, &status);
 	size_t room = (size_t)text.len;
 
-	TRY(icu_error(ctx, status));
-	arena_cleanup(ctx->arena, close_collator, collator);
-	if (ucol_getAttribute(collator, UCOL_NORMALIZATION_MODE, &status) ==
-	    UCOL_ON)
-		TRY(check_marks(ctx->arena, text));
 	do {
 		uint32_t state[2] = {0};
 		struct polled_text t;
@@ -545,28 +616,87 @@ long_key(const struct ex_ctx *ctx, UCollator *shared, struct ex_utf16 text,
 	return icu_error(ctx, status);
 }
 
-/* ICU's key, without its final zero. */
+/* ICU's key without its final zero, in one piece. Returns false if ICU fails.
+ */
+static bool
+whole_key(struct arena *offload, const UCollator *icu, struct ex_utf16 text,
+    struct buf *key)
+{
+	size_t n = 2 * (size_t)text.len + 8;
+
+	while (n > key->cap) {
+		buf_reserve(key, n);
+		n = sort_key(offload, (struct key_call){icu, text.p, key->p,
+					  text.len, (int32_t)key->cap});
+	}
+	key->len = n ? n - 1 : 0;
+	return n != 0;
+}
+
+/* The request has a locale and a text. An empty reply means a failure. */
+static void
+serve_key(struct arena *a, struct str request, struct buf *reply)
+{
+	struct cur in = cur_of(request);
+	struct str locale = cur_lenstr(&in);
+	struct ex_utf16 text = ex_utf16_of(a, cur_lenstr(&in));
+	const struct collator *c = collator_for(locale);
+
+	if (c && whole_key(NULL, c->icu, text, reply))
+		reply->len++;
+}
+
+/* ICU matches and reorders the marks of one character in quadratic time, and
+ * without reading further, so long_key could not poll. */
+static struct err *
+sandboxed_key(const struct ex_ctx *ctx, const struct collator *c, struct str s,
+    struct buf *key)
+{
+	struct buf request;
+	struct str reply;
+
+	if (ucol_getAttribute(c->icu, UCOL_NORMALIZATION_MODE,
+		&(UErrorCode){U_ZERO_ERROR}) == UCOL_ON)
+		return ERR(ctx->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+		    "cannot collate a character with more than %d combining "
+		    "marks",
+		    LONG_TEXT);
+	buf_init(&request, ctx->arena);
+	buf_lenstr(&request, str_of(c->locale, c->len));
+	buf_lenstr(&request, s);
+	TRY(sandbox_call_cancellable(
+	    ctx->arena, serve_key, buf_view(&request), &reply));
+	if (!reply.len)
+		return icu_error(ctx, U_INTERNAL_PROGRAM_ERROR);
+	buf_put(key, reply.p, reply.len - 1);
+	return NULL;
+}
+
 static struct err *
 icu_key(const struct ex_ctx *ctx, struct val collation, struct str s,
     struct buf *key)
 {
 	struct ex_utf16 text = ex_utf16_of(ctx->arena, s);
-	int32_t n = 2 * text.len + 8;
-	UCollator *collator;
+	bool costly = ex_has_more_marks(s, EX_USUAL_MARKS);
+	bool unbounded = costly && ex_has_more_marks(s, LONG_TEXT);
+	UErrorCode status = U_ZERO_ERROR;
+	const UCollator *icu;
+	struct collator *c;
 
 	buf_init(key, ctx->arena);
-	TRY(collator_of(ctx, collation, &collator));
+	ex_await_collator(collation);
+	TRY(collator_of(ctx, collation, &c));
+	if (unbounded)
+		return sandboxed_key(ctx, c, s, key);
+	icu = costly || text.len > LONG_TEXT
+		  ? own_collator(ctx->arena, c->icu, &status)
+		  : c->icu;
+	TRY(icu_error(ctx, status));
 	if (text.len > LONG_TEXT)
-		return long_key(ctx, collator, text, key);
-	while ((size_t)n > key->cap) {
-		buf_reserve(key, (size_t)n);
-		n = ucol_getSortKey(
-		    collator, text.p, text.len, key->p, (int32_t)key->cap);
-	}
-	if (!n)
+		return long_key(ctx, icu, text, key);
+	if (!whole_key(costly ? ctx->arena : NULL, icu, text, key))
 		return icu_error(ctx, U_INTERNAL_PROGRAM_ERROR);
-	key->len = (size_t)n - 1;
-	return NULL;
+	return costly ? guard_check_ambient(ctx->arena) : NULL;
 }
 
 struct err *

@@ -69,12 +69,20 @@ struct err *ex_locale_version(
 /* ICU's sort key for a string. `collation` is a built-in number or a locale. */
 struct err *ex_sort_key(const struct ex_ctx *ctx, struct val collation,
     struct val v, struct buf *key);
-/* The same for UTF-16, without yielding. Returns the size that the key needs
- * with a final zero, or 0 for a bad locale. */
-size_t ex_sort_key_into(struct str locale, const uint16_t *text, int32_t len,
-    uint8_t *key, size_t size);
+/* The same for UTF-16. Returns the size that the key needs with a final zero,
+ * or 0 for a bad locale. It yields only with an `offload` arena, as
+ * guard_offload does. */
+size_t ex_sort_key_into(struct arena *offload, struct str locale,
+    const uint16_t *text, int32_t len, uint8_t *key, size_t size);
+/* Polls until such calls need not compile the collation's rules. */
+void ex_await_collator(struct val collation);
+/* Unicode's stream-safe format has no more combining marks in a row. */
+#define EX_USUAL_MARKS 30
+/* Whether the bytes have more than n combining marks in a row, in UTF-8. The
+ * time of a sort key grows with the square of such a run. Polls. */
+bool ex_has_more_marks(struct str s, int32_t n);
 /* Compares two short texts, without their bytes as the last resort. Returns 0
- * for a bad locale too. */
+ * for a bad locale too, and for rules that are not compiled yet. */
 int ex_collated_compare(struct str locale, struct str x, struct str y);
 /* Returns as much of a prefix as has the same weights whatever follows it. */
 struct str ex_stable_prefix(struct str locale, struct str prefix);

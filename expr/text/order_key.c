@@ -66,12 +66,14 @@ bool
 ex_index_order_key(
     struct arena *a, struct str locale, struct val v, struct val *out)
 {
-	static _Thread_local uint16_t text[CL_KEY_MAX];
+	static _Thread_local uint16_t shared_text[CL_KEY_MAX];
 	static _Thread_local uint8_t short_sort_key[SHORT_SORT_KEY],
 	    short_key[CHARACTER_MAX * SHORT_SORT_KEY + CL_KEY_MAX];
 	uint8_t *sort_key = short_sort_key, *key = short_key;
 	uint32_t first = first_character(v.type);
-	size_t n, len = 0;
+	size_t room = SHORT_SORT_KEY, n, len = 0;
+	uint16_t *text = shared_text;
+	struct arena *offload = NULL;
 	int32_t units;
 
 	*out = v;
@@ -79,15 +81,26 @@ ex_index_order_key(
 		return true;
 	if (v.u.s.len >= CL_KEY_MAX)
 		return false;
+	/* Other fibers use the thread's buffers during an offloaded call. */
+	if (ex_has_more_marks(v.u.s, EX_USUAL_MARKS)) {
+		offload = a;
+		text = arena_alloc_raw(a, v.u.s.len * sizeof *text);
+	}
 	units = to_utf16(v, text);
-	n = ex_sort_key_into(locale, text, units, sort_key, SHORT_SORT_KEY);
+	if (offload) {
+		room = 2 * v.u.s.len;
+		sort_key = arena_alloc_raw(a, room);
+	}
+	n = ex_sort_key_into(offload, locale, text, units, sort_key, room);
 	if (!n || n > CL_SCAN_KEY_MAX)
 		return false;
-	if (n > SHORT_SORT_KEY) {
+	if (n > room) {
 		sort_key = arena_alloc_raw(a, n);
-		key = arena_alloc_raw(a, CHARACTER_MAX * n + v.u.s.len);
-		(void)ex_sort_key_into(locale, text, units, sort_key, n);
+		(void)ex_sort_key_into(
+		    offload, locale, text, units, sort_key, n);
 	}
+	if (n > SHORT_SORT_KEY)
+		key = arena_alloc_raw(a, CHARACTER_MAX * n + v.u.s.len);
 	for (size_t i = 0; i + 1 < n; i++)
 		U8_APPEND_UNSAFE(key, len, sort_key[i] + first);
 	key[len++] = KEY_END;
@@ -134,6 +147,7 @@ make_key(const struct ex_ctx *ctx, struct val collation, struct val *v)
 	struct val compared = *v;
 	struct buf key, b;
 
+	ex_await_collator(collation);
 	if (collation.type == EX_TEXT && v->u.s.len <= QUICK_TEXT &&
 	    ex_index_order_key(ctx->arena, collation.u.s, *v, &compared)) {
 		v->u.s = arena_str(ctx->arena, compared.u.s);

@@ -1,8 +1,11 @@
 #include "expr/text/tailoring.h"
 
+#include <stdio.h>
 #include <unicode/uchar.h>
 #include <unicode/unorm2.h>
 #include <unicode/ustring.h>
+
+#include "expr/text/collation.h"
 
 #define SEPARATOR '\n'
 /* The rules of Chinese, Japanese and Korean are longer. */
@@ -143,13 +146,25 @@ is_quick(const UChar *rules, int32_t len)
 
 /* As in PostgreSQL 17, the keywords of the locale no longer apply. */
 UCollator *
-ex_tailor(UCollator *base, struct str rules, UErrorCode *status)
+ex_tailor(struct str tailored, UErrorCode *status)
 {
 	static _Thread_local UChar all[BASE_UNITS_MAX + EX_RULES_MAX + 1];
+	struct str name = ex_tailored_locale(tailored);
+	struct str rules = ex_tailored_rules(tailored);
+	char text[EX_LOCALE_MAX + 1];
 	int32_t n_base, n = 0;
-	const UChar *own = ucol_getRules(base, &n_base);
-	bool fits = n_base <= BASE_UNITS_MAX && rules.len <= EX_RULES_MAX;
+	const UChar *own;
+	UCollator *base;
+	bool fits;
 
+	if (name.len > EX_LOCALE_MAX)
+		*status = U_ILLEGAL_ARGUMENT_ERROR;
+	(void)snprintf(text, sizeof text, "%.*s", STR_FMT(name));
+	base = ucol_open(text, status);
+	if (U_FAILURE(*status))
+		return NULL;
+	own = ucol_getRules(base, &n_base);
+	fits = n_base <= BASE_UNITS_MAX && rules.len <= EX_RULES_MAX;
 	if (fits) {
 		u_memcpy(all, own, n_base);
 		u_strFromUTF8(all + n_base, EX_RULES_MAX + 1, &n, rules.p,

@@ -18,10 +18,10 @@ struct err *ex_tailored(
 struct str ex_tailored_locale(struct str tailored);
 struct str ex_tailored_rules(struct str tailored); /* empty: none */
 
-/* Closes `base`, and returns a collator with its rules and these. It refuses
- * with U_UNSUPPORTED_ERROR what could keep ICU busy for long, because ICU
- * cannot be interrupted. */
-UCollator *ex_tailor(UCollator *base, struct str rules, UErrorCode *status);
+/* Compiles a tailored locale. ICU cannot be interrupted, so the costliest kinds
+ * of rules fail with U_UNSUPPORTED_ERROR. Others can still take minutes; see
+ * compiled_rules.h. */
+UCollator *ex_tailor(struct str tailored, UErrorCode *status);
 /* The error for that status. */
 struct err *ex_rules_unsupported(struct arena *a);
 

@@ -1,7 +1,7 @@
 #include "gateway/commands/database_locale.h"
 
+#include "expr/text/compiled_rules.h"
 #include "expr/text/locale.h"
-#include "expr/text/tailoring.h"
 #include "gateway/commands/command.h"
 #include "gateway/schema/ddl_int.h"
 #include "sql/bind/compatibility.h"
@@ -181,6 +181,9 @@ gw_database_locale(struct gw_portal *p, const struct sql_options *options,
 		out->name = STR_NONE;
 	if (out->provider != CL_PROVIDER_LIBC)
 		TRY(read_name(a, given, out));
+	TRY(ex_rules_admit(a, out->name,
+	    given[ICU_RULES].len &&
+		!sql_written_for(a, &p->env, SQL_RELEASE_10)));
 	TRY(ex_locale_actual_version(a, out, &out->version));
 	/* Copied keys rely on the rules of the template. */
 	if (empty ? gw_has_level(&p->stmt, CL_FEATURE_TURKIC_CASE) &&

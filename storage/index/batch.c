@@ -15,6 +15,7 @@
 #include "storage/rows/chunks.h"
 #include "storage/rows/derive.h"
 #include "storage/rows/index.h"
+#include "storage/rows/index_cost.h"
 #include "storage/rows/slice.h"
 #include "storage/rows/written.h"
 #include "storage/runtime/peer.h"
@@ -121,6 +122,8 @@ add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
 	TRY(ex_index_row_entry(
 	    r->row, r->index, k.pk, arena_str(r->row, row), &e));
 	r->bytes += row.len / 8; /* bounds the work on wide rows */
+	if (st_index_is_collated(c->def))
+		r->bytes += st_collation_cost(c->catalog, key, row);
 	if (!e.in)
 		return c->def->exclusion || c->def->ordered
 			   ? NULL
@@ -379,7 +382,7 @@ st_claims_read(struct st_claims *c)
 {
 	ASSERT(c->rows_max && c->rows_max <= ST_CLAIMS_MAX);
 	c->list = NEW_N(c->arena, struct st_claim, c->rows_max);
-	if (st_index_is_computed(c->def))
+	if (st_index_is_slow(c->def))
 		return engine_run_slow(c->node->engine, ENGINE_LANE_POOL,
 			   ENGINE_READ, read_job, c) == ENGINE_OK;
 	return engine_run(c->node->engine, ENGINE_LANE_POOL, ENGINE_READ,

@@ -6,6 +6,7 @@
 #include "storage/rows/chunks.h"
 #include "storage/rows/folded.h"
 #include "storage/rows/history.h"
+#include "storage/rows/index_cost.h"
 #include "storage/rows/index_terms.h"
 #include "storage/rows/slice.h"
 
@@ -81,6 +82,8 @@ fill_some(struct kv *kv, struct st_fill_slice *s, struct st_indexes *x,
 		}
 		s->rows++;
 		s->bytes += k.len + v.len;
+		if (i->collated)
+			s->bytes += st_collation_cost(s->catalog, k, v);
 		last.len = 0;
 		buf_str(&last, k);
 		more = st_slice_next(&rows, &k, &v);

@@ -7,6 +7,7 @@
 #include "cluster/row.h"
 #include "storage/raft/catalog.h"
 #include "storage/rows/chunks.h"
+#include "storage/rows/index_cost.h"
 #include "storage/rows/index_terms.h"
 #include "storage/rows/slice.h"
 
@@ -279,6 +280,8 @@ read_rows(struct kv *kv, struct page *p)
 		rows += part != NULL;
 		skipped += part == NULL;
 		bytes += part ? k.len + v.len : 0;
+		if (part && p->index->collated)
+			bytes += st_collation_cost(p->catalog, k, v);
 		move_to(p, str_skip(k, CL_KEY_PREFIX));
 	}
 	if (s.paused.len)

@@ -18,6 +18,7 @@
 #include "storage/raft/merger.h"
 #include "storage/rows/books.h"
 #include "storage/rows/extent.h"
+#include "storage/rows/index_cost.h"
 #include "storage/rows/part_record.h"
 #include "storage/rows/slice.h"
 #include "storage/rows/written.h"
@@ -736,7 +737,7 @@ has_computed_index(const struct cl_catalog *c, uint32_t table)
 	size_t at = 0;
 
 	while ((x = cl_index_each(c, table, &at)))
-		if (st_index_is_computed(x))
+		if (st_index_is_slow(x))
 			return true;
 	return false;
 }

@@ -10,6 +10,7 @@
 #include "storage/rows/chunks.h"
 #include "storage/rows/history_int.h"
 #include "storage/rows/index.h"
+#include "storage/rows/index_cost.h"
 
 /* Warmed pages must still be cached at the apply. That limits the writes. */
 #define CACHE_PER_WRITE (512u << 10)
@@ -63,6 +64,7 @@ entry_key(struct st_indexes *x, const struct st_index *i, struct str key,
 
 	if (i->computed || !cl_row_head(row, &h) ||
 	    h.flags & CL_ROW_TOMBSTONE || st_chunks_indexed(i->def, row) ||
+	    (i->collated && st_collation_cost(x->catalog, key, row)) ||
 	    st_index_entry(x, i, key, row, &entry, &value))
 		return STR_NONE;
 	return entry;

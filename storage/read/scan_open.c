@@ -4,6 +4,7 @@
 #include "expr/series/layout.h"
 #include "storage/read/scan_entry.h"
 #include "storage/read/scan_series.h"
+#include "storage/rows/index_cost.h"
 #include "storage/runtime/suspects.h"
 
 #define PAGE_BYTES_DEFAULT (256u << 10)
@@ -261,7 +262,7 @@ st_scan_open(
 			     : UINT64_MAX;
 	TRY(read_columns(s, width, why));
 	s->whole_rows = wants_all(s);
-	s->computed_index = s->index && st_index_is_computed(s->index);
+	s->computed_index = s->index && st_index_is_slow(s->index);
 	s->entries_only =
 	    s->ranged && s->index && !m->filter.len &&
 	    (m->flags & (CL_SCAN_COUNT | CL_SCAN_DIGEST)) == CL_SCAN_COUNT;

@@ -5,6 +5,7 @@
 #include "expr/inverted/inverted.h"
 #include "storage/raft/catalog.h"
 #include "storage/read/scan_postings.h"
+#include "storage/rows/index_cost.h"
 #include "storage/rows/unapplied.h"
 #include "storage/state/txns.h"
 
@@ -137,7 +138,7 @@ derive(struct st_node *n, struct job j, struct st_kept_entries *k)
 
 	j.arena = arena_new(memory->arena, "entries");
 	k->deriving = true;
-	(st_index_is_computed(j.index) ? engine_run_slow : engine_run)(
+	(st_index_is_slow(j.index) ? engine_run_slow : engine_run)(
 	    n->engine, ENGINE_LANE_POOL, ENGINE_READ, derive_job, &j);
 	k->deriving = false;
 	cond_broadcast(&c->derived);

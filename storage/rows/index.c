@@ -12,6 +12,7 @@
 #include "storage/rows/culprit.h"
 #include "storage/rows/derive_cache.h"
 #include "storage/rows/folded.h"
+#include "storage/rows/index_cost.h"
 #include "storage/rows/index_terms.h"
 #include "storage/rows/slice.h"
 
@@ -180,8 +181,10 @@ static void
 open_one(struct st_indexes *x, const struct cl_table *t,
     const struct cl_index *def, struct st_index *out)
 {
-	*out = (struct st_index){
-	    .def = def, .table = t, .computed = st_index_is_computed(def)};
+	*out = (struct st_index){.def = def,
+	    .table = t,
+	    .computed = st_index_is_computed(def),
+	    .collated = st_index_is_collated(def)};
 	out->broken = ex_index_open(x->arena, t, def, &out->keys);
 	if (!out->broken && !def->inverted)
 		out->broken = ex_index_check_libraries(x->arena, def);
@@ -244,15 +247,16 @@ entry_of(struct st_indexes *x, const struct st_index *i, struct str key,
     struct str value, struct entry *out)
 {
 	struct str pk = str_skip(key, CL_KEY_PREFIX);
+	struct st_derived d = input_of(key, value);
 	struct buf b;
 	bool has;
 
 	*out = (struct entry){.columns = 0};
 	if (i->broken || !value.len)
 		return i->broken;
-	if (i->computed) {
-		struct st_derived d = input_of(key, value);
-
+	if (i->collated && st_collation_cost(x->catalog, key, value))
+		(void)st_derive_cache_get(x->precomputed, x->row, i->def, &d);
+	if (i->computed || d.done) {
 		st_derive(x->row, i->table, i->def, &d, 1);
 		*out = derived_entry(x, i, key, &d);
 		return d.error;
@@ -491,6 +495,8 @@ batch_row(const struct st_indexes *x, const struct st_index *i, struct str key,
 	struct st_derived input = input_of(key, row);
 	const struct st_derived *d;
 
+	if (i->collated)
+		(void)st_collation_cost(x->catalog, key, row); /* notes it */
 	if (input.done || st_derive_cache_get(x->precomputed, i->batch->arena,
 			      i->def, &input)) {
 		/* find_old_terms needs the row. */

@@ -104,7 +104,8 @@ struct st_index {
 
 	/* Of a computed index (derive.h). */
 	bool computed;
-	bool faulted; /* it has failed by a fault, and is not maintained */
+	bool faulted;  /* it has failed by a fault, and is not maintained */
+	bool collated; /* index_cost.h; for other indexes too */
 	struct st_index_batch *batch; /* changes that wait for the sandbox */
 	/* Results by row key, or NULL. With `looks_ahead` the job only adds to
 	 * them, and writes nothing. */

@@ -1,14 +1,23 @@
 #include "storage/rows/index_cost.h"
 
 #include "base/guard.h"
+#include "cluster/key.h"
+#include "cluster/msg.h"
 #include "expr/func.h"
 #include "expr/large.h"
 #include "expr/pushdown/trust.h"
+#include "expr/text/collation.h"
 #include "storage/rows/derive.h"
 
 #define LONG_BYTES (32u << 10)
 /* LZ4 expands its input at most this many times. */
 #define EXPANSION_MAX 256u
+/* Costly text of n bytes takes as long as n * n / SQUARE_DIVISOR other ones. */
+#define SQUARE_DIVISOR 8u
+#define TABLE_CLASSES  4093u
+
+/* By table id. Tables that share an entry are only precomputed needlessly. */
+static atomic_bool had_costly_text[TABLE_CLASSES];
 
 /* Whether the time and the result of a call are proportional to its input. The
  * list needs only the functions that are common in indexes. */
@@ -122,4 +131,118 @@ st_row_is_long(struct str row)
 		if (col.tag == CL_TAG_LARGE && ex_large_get(col.v, &v))
 			size += v.size;
 	return size >= LONG_BYTES;
+}
+
+/* ---- collated text ---- */
+
+bool
+st_index_is_collated(const struct cl_index *x)
+{
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		if (x->columns[i].order_locale.len || x->columns[i].locale.len)
+			return x->state != CL_INDEX_FAILED;
+	return false;
+}
+
+bool
+st_table_is_collated(const struct cl_catalog *c, uint32_t table)
+{
+	const struct cl_index *x;
+
+	for (size_t at = 0; (x = cl_index_each(c, table, &at));)
+		if (st_index_is_collated(x))
+			return true;
+	return false;
+}
+
+static bool
+is_collated_input(const struct cl_catalog *c, uint32_t table, uint32_t column)
+{
+	const struct cl_index *x;
+
+	for (size_t at = 0; (x = cl_index_each(c, table, &at));) {
+		if (!st_index_is_collated(x))
+			continue;
+		for (uint32_t i = 0; i < x->n_columns; i++)
+			if (x->columns[i].column == column)
+				return true;
+		for (uint32_t i = 0; i < x->n_inputs; i++)
+			if (x->inputs[i] == column)
+				return true;
+	}
+	return false;
+}
+
+static size_t
+cost_of_length(size_t bytes)
+{
+	bytes = bytes < CL_KEY_MAX ? bytes : CL_KEY_MAX;
+	return bytes * bytes / SQUARE_DIVISOR;
+}
+
+static size_t
+cost_of_text(struct str text)
+{
+	return ex_has_more_marks(text, EX_USUAL_MARKS)
+		   ? cost_of_length(text.len)
+		   : 0;
+}
+
+/* A longer value than a key is precomputed for its size, or is no whole key. A
+ * value in chunks is not at hand, and counts as costly. */
+static size_t
+cost_of_large(struct cl_row_col col)
+{
+	struct ex_large v;
+	struct arena *a;
+	size_t cost;
+
+	if (!ex_large_get(col.v, &v) || v.size >= LONG_BYTES)
+		return 0;
+	if (v.chunk)
+		return v.size < CL_KEY_MAX ? cost_of_length(v.size) : 0;
+	a = guard_arena("collation cost");
+	cost = ex_large_expand(a, &col) ? 0 : cost_of_text(col.v);
+	arena_free(a);
+	return cost;
+}
+
+size_t
+st_collation_cost(const struct cl_catalog *c, struct str key, struct str row)
+{
+	struct cl_row_cur it;
+	struct cl_row_col col;
+	bool has_columns = row.len && cl_row_open(row, &it);
+	uint32_t table;
+	uint16_t slot;
+	struct str pk;
+	size_t cost;
+
+	if (!cl_key_split(key, &table, &slot, &pk))
+		return 0;
+	cost = cost_of_text(pk);
+	while (has_columns && cl_row_next(&it, &col)) {
+		bool large = col.tag == CL_TAG_LARGE;
+
+		if ((large || cost_of_text(col.v)) &&
+		    is_collated_input(c, table, col.id))
+			cost +=
+			    large ? cost_of_large(col) : cost_of_text(col.v);
+	}
+	if (cost)
+		had_costly_text[table % TABLE_CLASSES] = true;
+	return cost;
+}
+
+bool
+st_table_had_costly_text(uint32_t table)
+{
+	return had_costly_text[table % TABLE_CLASSES];
+}
+
+bool
+st_index_is_slow(const struct cl_index *x)
+{
+	return st_index_is_computed(x) ||
+	       (st_table_had_costly_text(x->table) && st_index_is_collated(x));
 }

@@ -19,4 +19,19 @@ enum st_index_cost st_table_index_cost(
 /* Whether a stored row, which may be empty, is long once it is expanded. */
 bool st_row_is_long(struct str row);
 
+/* Whether the index stores ICU's sort keys, and whether one of the table does.
+ * Such an index is cheap, except for text with long runs of combining marks. */
+bool st_index_is_collated(const struct cl_index *x);
+bool st_table_is_collated(const struct cl_catalog *c, uint32_t table);
+/* Returns 0 unless the collated indexes of a stored row may have such text.
+ * Otherwise returns how many bytes of ordinary rows take as long to index. The
+ * row may be empty, and `key` is that of KV_ROWS. */
+size_t st_collation_cost(
+    const struct cl_catalog *c, struct str key, struct str row);
+/* Whether st_collation_cost has found such a row in the table since the process
+ * started. Any write may then replace one. */
+bool st_table_had_costly_text(uint32_t table);
+/* Whether a job that makes the index's keys should be submitted as slow. */
+bool st_index_is_slow(const struct cl_index *x);
+
 #endif

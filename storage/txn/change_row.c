@@ -185,6 +185,8 @@ is_costly_to_index(const struct evaluation *v)
 			continue;
 		cost = st_index_cost(x);
 		if (cost == ST_COST_ANY ||
+		    (st_index_is_collated(x) &&
+			st_table_had_costly_text(x->table)) ||
 		    (cost == ST_COST_BY_SIZE && st_row_is_long(v->to.row)))
 			return true;
 	}

@@ -298,6 +298,7 @@ may_be_costly(
 {
 	enum st_index_cost cost = ST_COST_NONE;
 	uint32_t table = 0;
+	bool collated = false;
 
 	for (uint32_t i = 0; i < n; i++) {
 		const struct cl_write *w = &writes[i];
@@ -305,7 +306,13 @@ may_be_costly(
 		if (table != st_table_of_key(w->key)) {
 			table = st_table_of_key(w->key);
 			cost = st_table_index_cost(c, table);
+			collated = st_table_is_collated(c, table);
 		}
+		if (collated && st_write_changes_row(w) &&
+		    !cl_key_is_chunk(w->key) &&
+		    (st_table_had_costly_text(table) ||
+			st_collation_cost(c, w->key, w->value)))
+			return true;
 		if (cost != ST_COST_NONE && st_write_changes_row(w) &&
 		    (cost == ST_COST_ANY || cl_key_is_chunk(w->key) ||
 			(cost == ST_COST_BY_SIZE && st_row_is_long(w->value))))
@@ -349,9 +356,11 @@ part_may_be_costly(const struct st_group *g, const struct st_part *p)
 		return may_be_costly(c, p->e.writes, p->e.n_writes);
 	for (uint32_t i = 0; i < p->locks.n_runs; i++) {
 		const struct st_key_run *keys = &p->locks.runs[i];
-		enum st_index_cost cost =
-		    st_table_index_cost(c, st_table_of_key(keys->first));
+		uint32_t table = st_table_of_key(keys->first);
+		enum st_index_cost cost = st_table_index_cost(c, table);
 
+		if (st_table_had_costly_text(table))
+			return true;
 		if (cost == ST_COST_READING ? cl_key_is_chunk(keys->last)
 					    : cost != ST_COST_NONE)
 			return true;

@@ -177,6 +177,20 @@ filled_size(const struct cl_index *def, struct str row)
 	return ex_large_filled_size(row, ids, ex_large_index_ids(def, ids));
 }
 
+static bool
+has_costly_text(const struct batch *b, struct str key, struct str row)
+{
+	return b->index->collated &&
+	       st_collation_cost(b->job->catalog, key, row);
+}
+
+static bool
+may_take_long(const struct batch *b, struct str key, struct str row)
+{
+	return !b->only_long || st_row_is_long(row) ||
+	       has_costly_text(b, key, row);
+}
+
 /* `row` is a result of cache_form. */
 static void
 add_version(struct batch *b, struct str key, struct str row, bool is_new)
@@ -186,7 +200,8 @@ add_version(struct batch *b, struct str key, struct str row, bool is_new)
 	struct job *j = b->job;
 	uint64_t cost_us;
 
-	if (!row.len || (!b->index->computed && !cl_row_is_large(row)))
+	if (!row.len || (!b->index->computed && !cl_row_is_large(row) &&
+			    !has_costly_text(b, key, row)))
 		return;
 	/* A follower's cache may lack it all the same. */
 	if (st_derive_cache_renew(j->cache, def, &d, &cost_us)) {
@@ -215,11 +230,12 @@ add_change(struct batch *b, struct str key)
 	const struct cl_write *w = map_get(j->pending, key);
 	struct str was, is;
 
-	if (w && b->only_long && !j->has_large && !st_row_is_long(w->value))
+	if (w && !j->has_large && !may_take_long(b, key, w->value) &&
+	    !st_table_had_costly_text(b->index->def->table))
 		return;
 	was = stored_row(b, key);
 	is = w ? w->value : was;
-	if ((b->only_long && !st_row_is_long(was) && !st_row_is_long(is)) ||
+	if ((!may_take_long(b, key, was) && !may_take_long(b, key, is)) ||
 	    (w && st_chunks_unchanged(b->index->def, was, is)))
 		return;
 	was = cache_form(b, NULL, key, was);
@@ -244,7 +260,7 @@ compute_index(struct job *j, struct st_indexes *x, const struct st_index *i,
 	struct str key;
 	void *unused;
 
-	if (cost == ST_COST_NONE || i->broken)
+	if ((cost == ST_COST_NONE && !i->collated) || i->broken)
 		return;
 	st_index_read(j->kv, j->arena, i->def->id, x->slot, &r);
 	if (r.state == ST_INDEX_FAILED)

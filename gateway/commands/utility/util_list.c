@@ -157,8 +157,8 @@ replication_of(struct listing *p, const struct cl_placement *pl)
 }
 
 static void
-table_row(struct listing *p, const struct cl_table *t,
-    const struct gw_table_count *counts, uint32_t n)
+table_row(
+    struct listing *p, const struct cl_table *t, struct gw_table_count count)
 {
 	const struct cl_placement *pl =
 	    cl_catalog_placement(p->env->catalog, t->placement);
@@ -180,12 +180,8 @@ table_row(struct listing *p, const struct cl_table *t,
 	v[4] = pin_names(p, wanted);
 	v[5] = column_names(p, t, t->pkey, t->n_distribute);
 	v[6] = number(pl->n_slots ? cl_slot_to(&pl->slots[0], members) : 0);
-	v[7] = v[8] = number(0);
-	for (uint32_t i = 0; i < n; i++)
-		if (counts[i].table == t->id) {
-			v[7] = number(counts[i].rows);
-			v[8] = number(counts[i].bytes);
-		}
+	v[7] = number(count.rows);
+	v[8] = number(count.bytes);
 	v[9] = val_bool(
 	    t->goes_to || (cl_placement_moves_tables(pl) && !pl->finalized));
 	v[10] = val_str(EX_TEXT, str_c(sql_table_kind(t)));
@@ -211,7 +207,8 @@ list_tables(struct listing *p)
 		if (gw_schema_is_local(p->env, o->u.table.schema) &&
 		    o->u.table.placement != CL_PLACEMENT_NOWHERE &&
 		    !cl_id_is_temp(o->id))
-			table_row(p, &o->u.table, counts, n);
+			table_row(
+			    p, &o->u.table, gw_counts_find(counts, n, o->id));
 	return NULL;
 }
 

@@ -1,5 +1,7 @@
 #include "gateway/system/skaidb/counts.h"
 
+#include <stdlib.h>
+
 #include "base/map.h"
 #include "expr/outcome_row.h"
 #include "gateway/system/skaidb/facts.h"
@@ -99,12 +101,12 @@ fetch_rest(struct gw_stmt *s, struct arena *a, uint32_t member,
 	    gw_peers_member(s->worker->peers, s->catalog, member);
 	struct cl_counts page = *all;
 	struct cl_counts_get get = {0};
+	uint32_t cap = all->n_tables;
 	struct gw_call_opts call = {
 	    CL_MSG_COUNTS_GET, &get, CL_MSG_COUNTS, deadline_us, a};
 
 	while (page.n_tables == CL_OBJECTS_MAX &&
 	       gw_has_level(s, CL_FEATURE_COUNTERS)) {
-		struct cl_table_count *both;
 		const char *why;
 		void *reply;
 
@@ -112,14 +114,35 @@ fetch_rest(struct gw_stmt *s, struct arena *a, uint32_t member,
 		if (!peer || gw_call(peer, &call, &reply, &why) != GW_OK)
 			return false;
 		page = *(struct cl_counts *)reply;
-		both = NEW_N(
-		    a, struct cl_table_count, all->n_tables + page.n_tables);
-		memcpy(both, all->tables, all->n_tables * sizeof *both);
-		all->tables = both;
+		if (all->n_tables + page.n_tables > cap) {
+			struct cl_table_count *more =
+			    NEW_N(a, struct cl_table_count, cap *= 2);
+
+			all->tables = memcpy(
+			    more, all->tables, all->n_tables * sizeof *more);
+		}
 		for (uint32_t i = 0; i < page.n_tables; i++)
-			both[all->n_tables++] = page.tables[i];
+			all->tables[all->n_tables++] = page.tables[i];
 	}
 	return true;
+}
+
+static int
+by_table(const void *x, const void *y)
+{
+	const struct gw_table_count *a = x, *b = y;
+
+	return (a->table > b->table) - (a->table < b->table);
+}
+
+struct gw_table_count
+gw_counts_find(const struct gw_table_count *counts, uint32_t n, uint32_t table)
+{
+	const struct gw_table_count none = {.table = table};
+	const struct gw_table_count *found =
+	    n ? bsearch(&none, counts, n, sizeof none, by_table) : NULL;
+
+	return found ? *found : none;
 }
 
 static struct err *
@@ -155,6 +178,8 @@ ask(struct gw_stmt *s, struct arena *a, uint32_t table, uint64_t deadline_us,
 			add(&sums, &reply->tables[k]);
 	}
 	count_once(s, &sums, heard, n_heard);
+	if (sums.n)
+		qsort(sums.items, sums.n, sizeof *sums.items, by_table);
 	*counts = sums.items;
 	*n = sums.n;
 	return NULL;

@@ -24,6 +24,10 @@ struct err *gw_counts_by(struct gw_stmt *s, struct arena *a,
 struct err *gw_counts_for(struct gw_stmt *s, struct arena *a, uint32_t table,
     struct gw_table_count **counts, uint32_t *n, uint32_t *missing);
 
+/* Looks a table up in such a result. One that it lacks has no rows. */
+struct gw_table_count gw_counts_find(
+    const struct gw_table_count *counts, uint32_t n, uint32_t table);
+
 /* What one copy has when the copies that these members hold of a table
  * have `sum` together: exact where all copies are equal and all were heard. */
 uint64_t gw_counts_once(struct cl_owners owners, const uint32_t *heard,

@@ -145,12 +145,10 @@ count_slots(struct val *v, struct arena *a, const struct known *k,
 static void
 count_rows(struct val *v, const struct known *k, uint32_t table)
 {
-	v[ROWS] = v[BYTES] = gw_virtual_number(0);
-	for (uint32_t i = 0; i < k->n_counts; i++)
-		if (k->counts[i].table == table) {
-			v[ROWS] = gw_virtual_number(k->counts[i].rows);
-			v[BYTES] = gw_virtual_number(k->counts[i].bytes);
-		}
+	struct gw_table_count c = gw_counts_find(k->counts, k->n_counts, table);
+
+	v[ROWS] = gw_virtual_number(c.rows);
+	v[BYTES] = gw_virtual_number(c.bytes);
 }
 
 static void

@@ -271,6 +271,10 @@
 #define CL_FEATURE_LOST_GROUPS 11u
 /* Backups omit only the unreachable groups of a table. */
 #define CL_FEATURE_OMITTED_GROUPS 11u
+/* Leaders tell the archiver which tables have changed. */
+#define CL_FEATURE_CHANGED_TABLES 11u
+/* Nodes answer CL_PAGE_BATCH. */
+#define CL_FEATURE_PAGE_BATCHES 11u
 /* The catalog records large steps and leads of the cluster time. */
 #define CL_FEATURE_CLOCK_HISTORY 11u
 /* Leaders report whether a key has kept its row, and a primary key can change

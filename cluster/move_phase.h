@@ -12,4 +12,7 @@ bool cl_catalog_moves_tables(const struct cl_catalog *c);
 /* Whether it moves, apart from the trips of its carriers. */
 bool cl_placement_moves_tables(const struct cl_placement *p);
 
+/* The most tables in each list of a node's status. */
+#define CL_STATUS_TABLES_MAX 1000u
+
 #endif

@@ -13,7 +13,10 @@ enum cl_page_kind {
 	 * got while it waited for CL_LISTEN_US. */
 	CL_PAGE_LISTEN = 8,
 	/* Does no work. Its `rows` are the bytes of the node's cache. */
-	CL_PAGE_CACHE = 9
+	CL_PAGE_CACHE = 9,
+	/* Runs the TASK_PAGE messages in its input, each with a varint length.
+	 * Its output has the TASK_PAGED of the first ones, in the same form. */
+	CL_PAGE_BATCH = 10
 };
 
 #define CL_LISTEN_US 20000u

@@ -26,8 +26,31 @@ hex(char *out, const uint8_t *p, size_t n)
 	out[2 * n] = '\0';
 }
 
+/* A node's list of all tables, or of the moving ones (storage/status.c). */
 static json_t *
-member_json(const struct gw_server *s, const struct cl_object *o)
+node_tables_json(const struct cl_catalog *c, bool moving)
+{
+	json_t *list = json_array();
+	const struct cl_object *o;
+
+	for (size_t at = 0; json_array_size(list) < CL_STATUS_TABLES_MAX &&
+			    (o = cl_each(c, CL_TABLE, &at));) {
+		const struct cl_table *t = &o->u.table;
+		const char *phase = moving ? cl_table_move_phase(c, t) : NULL;
+
+		if (!moving || phase)
+			json_array_append_new(list,
+			    json_pack("{sIsIsosIss*}", "id", (json_int_t)t->id,
+				"database", (json_int_t)t->database, "name",
+				text(t->name), "placement",
+				(json_int_t)t->placement, "phase", phase));
+	}
+	return list;
+}
+
+/* The probe asks for no tables, so the gateway's catalog supplies them. */
+static json_t *
+member_json(const struct gw_server *s, const struct cl_object *o, json_t *lists)
 {
 	const struct gw_member_fact *f =
 	    gw_probe_member(gw_server_probe(s), o->id);
@@ -46,8 +69,10 @@ member_json(const struct gw_server *s, const struct cl_object *o)
 		json_object_set_new(m, "why", text(str_c(f->why)));
 	if (f && f->json.len)
 		own = json_loadb(f->json.p, f->json.len, 0, NULL);
-	if (own)
+	if (own) {
+		(void)json_object_update_existing(own, lists);
 		json_object_set_new(m, "node", own);
+	}
 	return m;
 }
 
@@ -55,11 +80,15 @@ static json_t *
 members_json(const struct gw_server *s, const struct cl_catalog *c)
 {
 	json_t *list = json_array();
+	json_t *lists =
+	    json_pack("{soso}", "tables", node_tables_json(c, false),
+		"transitions", node_tables_json(c, true));
 	const struct cl_object *o;
 	size_t at = 0;
 
 	while ((o = cl_each(c, CL_MEMBER, &at)))
-		json_array_append_new(list, member_json(s, o));
+		json_array_append_new(list, member_json(s, o, lists));
+	json_decref(lists);
 	return list;
 }
 

@@ -498,6 +498,8 @@ init_node(struct st_node *n)
 	n->analyses = st_analyses_new(n->arena);
 	n->precomputed = st_derive_cache_new(n->arena);
 	n->history = st_history_new(n->arena);
+	n->changed = st_changed_new(n->arena);
+	n->index_checks.noted.arena = n->arena;
 	list_init(&n->listeners);
 	list_init(&n->conns);
 	list_init(&n->peers);

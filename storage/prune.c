@@ -1,5 +1,6 @@
 #include "storage/prune.h"
 
+#include "base/mutate.h"
 #include "storage/raft/apply.h"
 #include "storage/rows/history.h"
 #include "storage/rows/range_delete.h"
@@ -12,6 +13,18 @@
 
 /* The sweeper has other work too. */
 #define PRUNE_US 2000000u
+/* The ids that take their turn in one sweep, whether or not they are due. */
+#define TURNS 128u
+/* A job may leave history that is this much older than its cut. */
+#define ROUNDING CL_STAMP_OF_MS(5000)
+
+struct st_pruner {
+	uint32_t next_turn, next_due; /* the ids at which pruning goes on */
+	/* The newest stamp at the start, until the history from before it,
+	 * which n->changed does not know, has been pruned; then 0. */
+	cl_stamp inherited;
+	bool hurries; /* the turns are at that history, and have no limit */
+};
 
 /* ---- the start ---- */
 
@@ -21,6 +34,7 @@ struct start {
 	bool complete;
 	cl_stamp newest;
 	bool has_rows;
+	bool has_pass; /* a Raft snapshot was being installed */
 };
 
 static void
@@ -30,22 +44,25 @@ note_stamp(struct start *s, cl_stamp stamp)
 		s->newest = stamp;
 }
 
-/* Whether this is a replica of tables that does not await its first rows. */
-static bool
-may_have_rows(struct kv *kv, struct arena *a, struct str group_key)
+/* A replica of tables may have rows, unless it awaits its first ones. */
+static void
+note_replica(struct kv *kv, struct start *s, struct str group_key)
 {
 	struct cur c = cur_of(str_skip(group_key, 1));
 	struct st_pass pass;
 	struct st_gid gid;
 	struct buf key;
 	struct str v;
+	bool has_pass;
 
 	if (!st_gid_get(&c, &gid) || gid.placement == CL_PLACEMENT_CATALOG)
-		return false;
-	buf_init(&key, a);
+		return;
+	buf_init(&key, s->arena);
 	st_key_pass(&key, gid);
-	return !kv_get(kv, KV_META, buf_view(&key), &v) ||
-	       !st_pass_get(v, &pass) || pass.n || pass.mode == ST_PASS_TRUSTED;
+	has_pass = kv_get(kv, KV_META, buf_view(&key), &v);
+	s->has_pass |= has_pass;
+	s->has_rows |= !has_pass || !st_pass_get(v, &pass) || pass.n ||
+		       pass.mode == ST_PASS_TRUSTED;
 }
 
 static void
@@ -59,7 +76,7 @@ read_applied(struct kv *kv, struct start *s)
 	     more = kv_next(c, &k, &v)) {
 		if (st_group_record_get(v, &r))
 			note_stamp(s, r.stamp);
-		s->has_rows = s->has_rows || may_have_rows(kv, s->arena, k);
+		note_replica(kv, s, k);
 	}
 	kv_close(c);
 }
@@ -101,7 +118,7 @@ st_prune_start(struct st_node *n, struct arena *a)
 {
 	struct st_scratch *scratch = st_scratch_new(n, "history");
 	struct start s = {
-	    arena_new(scratch->arena, "entries"), n->history, false, 0, false};
+	    arena_new(scratch->arena, "entries"), .history = n->history};
 	enum engine_result r;
 	bool keeps_dropped;
 
@@ -112,6 +129,9 @@ st_prune_start(struct st_node *n, struct arena *a)
 	if (r != ENGINE_OK)
 		return ERR(
 		    a, ERRCODE_DISK_FULL, "the data directory's disk is full");
+	st_changed_start(n->changed, s.newest, s.has_pass);
+	n->pruner = NEW(n->arena, struct st_pruner);
+	n->pruner->inherited = s.newest;
 	if (s.newest > n->newest_write)
 		n->newest_write = s.newest;
 	st_holds_load(n, a);
@@ -201,23 +221,113 @@ st_prune_prepare(struct st_node *n, struct arena *a)
 	st_holds_poll(n);
 }
 
+static bool
+has_time(const struct st_node *n, uint64_t until_us)
+{
+	return n->state == ST_NODE_SERVING &&
+	       world_mono_us(n->world) < until_us;
+}
+
+/* Runs one job. Returns false if it has failed. */
+static bool
+prune_some(struct st_node *n, uint32_t id, struct pruning *p)
+{
+	struct st_scratch *s = st_scratch_new(n, "prune");
+	enum engine_result r;
+
+	*p =
+	    (struct pruning){.arena = s->arena, .id = id, .cut = cut_of(n, id)};
+	r = engine_run(n->engine, ST_LANE_META, ENGINE_WRITE, prune_job, p);
+	st_scratch_free(s);
+	return r == ENGINE_OK;
+}
+
+/* Returns false if work is left. */
+static bool
+prune_id(struct st_node *n, uint32_t id, uint64_t until_us)
+{
+	struct pruning p = {.more = true};
+
+	while (p.more)
+		if (!has_time(n, until_us) || !prune_some(n, id, &p))
+			return false;
+	return true;
+}
+
+/* The history of a local index changes with its table. */
+static bool
+prune_table(struct st_node *n, uint32_t table, uint64_t until_us)
+{
+	const struct cl_index *x;
+
+	for (size_t at = 0; (x = cl_index_each(n->catalog.snap, table, &at));)
+		if (!prune_id(n, x->id, until_us))
+			return false;
+	return prune_id(n, table, until_us);
+}
+
+static void
+prune_due(struct st_node *n, cl_stamp before, uint64_t until_us)
+{
+	struct st_id_set due = {.arena = arena_new(n->arena, "due tables")};
+	uint32_t first;
+
+	/* These have a cut of their own. */
+	st_id_set_add(&due, CL_TABLE_OBJECTS);
+	st_id_set_add(&due, CL_TABLE_NAMES);
+	if (!mutate("due_tables_unpruned"))
+		st_changed_due(n->changed, before, &due);
+	st_id_set_sort(&due);
+	first = st_id_set_position(&due, n->pruner->next_due);
+	for (uint32_t i = 0; i < due.n; i++) {
+		uint32_t id = due.ids[(first + i) % due.n];
+		bool dropped = is_dropped(n, id);
+
+		/* A table that takes the whole time must not starve others. */
+		n->pruner->next_due = id + 1;
+		if (!prune_table(n, id, until_us))
+			break;
+		st_changed_pruned(n->changed, id, before, dropped);
+	}
+	arena_free(due.arena);
+}
+
+/* All ids take turns, for the history of which n->changed does not know. */
+static void
+prune_in_turn(struct st_node *n, cl_stamp before, uint64_t until_us)
+{
+	struct st_pruner *x = n->pruner;
+	bool needs_room = engine_room(n->engine) != ENGINE_ROOM_OK;
+	uint32_t turns = 0;
+	struct pruning p;
+
+	if (x->inherited && x->inherited < before && !x->hurries) {
+		x->hurries = true;
+		x->next_turn = 0;
+	}
+	do {
+		if (!prune_some(n, x->next_turn, &p)) {
+			x->next_turn = 0;
+			return;
+		}
+		x->next_turn = p.next;
+		turns += !p.more;
+	} while (p.next && has_time(n, until_us) &&
+		 (turns < TURNS || x->hurries || needs_room));
+	if (!p.next && x->hurries) {
+		x->hurries = false;
+		x->inherited = 0;
+	}
+}
+
 void
 st_prune(struct st_node *n)
 {
-	uint64_t until = world_mono_us(n->world) + PRUNE_US;
-	uint32_t id = n->prune_next;
+	uint64_t now = world_mono_us(n->world);
+	cl_stamp cut = st_holds_cut(n);
+	cl_stamp before = cut > ROUNDING ? cut - ROUNDING : 0;
 
-	do {
-		struct st_scratch *s = st_scratch_new(n, "prune");
-		struct pruning p = {
-		    .arena = s->arena, .id = id, .cut = cut_of(n, id)};
-		enum engine_result r = engine_run(
-		    n->engine, ST_LANE_META, ENGINE_WRITE, prune_job, &p);
-
-		st_scratch_free(s);
-		id = r == ENGINE_OK ? p.next : 0;
-	} while (id && n->state == ST_NODE_SERVING &&
-		 world_mono_us(n->world) < until);
-	n->prune_next = id;
+	prune_in_turn(n, before, now + PRUNE_US / 2);
+	prune_due(n, before, now + PRUNE_US);
 	prune_ranges(n);
 }

@@ -33,6 +33,7 @@
 #include "storage/raft/sickness.h"
 #include "storage/raft/time_sync.h"
 #include "storage/raft/torn.h"
+#include "storage/read/changed_tables.h"
 #include "storage/read/links.h"
 #include "storage/read/read.h"
 #include "storage/read/sample.h"
@@ -55,6 +56,7 @@
 #include "storage/runtime/yield.h"
 #include "storage/serve_read.h"
 #include "storage/settings.h"
+#include "storage/status.h"
 #include "storage/task/page.h"
 #include "storage/tasks.h"
 #include "storage/txn/change_row.h"
@@ -250,12 +252,12 @@ serve_counts(struct st_request *r, void *msg)
 static struct err *
 serve_status(struct st_request *r, void *msg)
 {
+	const struct cl_status_get *m = msg;
 	struct cl_status out;
 	struct buf b;
 
-	(void)msg;
 	buf_init(&b, r->arena);
-	st_node_status(r->node, &b);
+	(m->brief ? st_status_brief : st_node_status)(r->node, &b);
 	out.json = buf_view(&b);
 	st_reply(r, CL_MSG_STATUS, &out);
 	return NULL;
@@ -906,6 +908,7 @@ static const struct {
     {CL_MSG_EXPIRY_GET, serve_expiry},
     {CL_MSG_STEPS_GET, st_time_serve_steps},
     {CL_MSG_FOLLOWER_SCAN, st_serve_follower_scan},
+    {CL_MSG_CHANGED_GET, st_changed_tables_serve},
     {CL_MSG_PAST_DROPS_GET, serve_past_drops},
     {CL_MSG_DIGEST_GET, serve_digest_get},
     {CL_MSG_VALUES_GET, serve_values_get},

@@ -18,8 +18,6 @@
 #include "storage/runtime/node_int.h"
 #include "storage/status.h"
 
-#define TABLES_SHOWN 1000u
-
 static const char *const states[] = {
     "starting", "serving", "draining", "stopped", "failed"};
 
@@ -195,7 +193,7 @@ tables(const struct st_node *n, bool moving)
 
 	if (moving && !cl_catalog_moves_tables(n->catalog.snap))
 		return list;
-	while (json_array_size(list) < TABLES_SHOWN &&
+	while (json_array_size(list) < CL_STATUS_TABLES_MAX &&
 	       (o = cl_each(n->catalog.snap, CL_TABLE, &at))) {
 		const struct cl_table *t = &o->u.table;
 		const char *phase =
@@ -281,7 +279,8 @@ problem(const struct st_node *n, struct arena *a)
 }
 
 static void
-put_status(struct st_node *n, bool with_reasons, struct buf *out)
+put_status(
+    struct st_node *n, bool with_reasons, bool with_tables, struct buf *out)
 {
 	json_t *j = json_object();
 	size_t len;
@@ -297,8 +296,10 @@ put_status(struct st_node *n, bool with_reasons, struct buf *out)
 	json_object_set_new(j, "catalog",
 	    json_integer((json_int_t)cl_catalog_version(n->catalog.snap)));
 	json_object_set_new(j, "members", members(n, out->arena));
-	json_object_set_new(j, "tables", tables(n, false));
-	json_object_set_new(j, "transitions", tables(n, true));
+	json_object_set_new(
+	    j, "tables", with_tables ? tables(n, false) : json_array());
+	json_object_set_new(
+	    j, "transitions", with_tables ? tables(n, true) : json_array());
 	json_object_set_new(j, "unusable_indexes",
 	    unusable_indexes(n->index_health, with_reasons));
 	json_object_set_new(j, "groups", groups(n));
@@ -331,11 +332,17 @@ st_status_authorize(void *node, struct arena *a, const struct http_login *login)
 void
 st_node_status(struct st_node *n, struct buf *out)
 {
-	put_status(n, true, out);
+	put_status(n, true, true, out);
+}
+
+void
+st_status_brief(struct st_node *n, struct buf *out)
+{
+	put_status(n, true, false, out);
 }
 
 void
 st_status_page(void *node, struct buf *out)
 {
-	put_status(node, false, out);
+	put_status(node, false, true, out);
 }

@@ -520,7 +520,9 @@ void
 st_sweep(struct st_node *n)
 {
 	struct arena *a = arena_new(n->arena, "sweep");
+	struct st_id_set written = {.arena = a};
 
+	st_changed_read(n->changed, &n->swept, &written);
 	st_time_inherit(n, a);
 	st_clock_sweep(n);
 	st_clock_history_sweep(n, a);
@@ -534,11 +536,11 @@ st_sweep(struct st_node *n)
 	st_fill_sweep(n, a);
 	st_merger_configure(n);
 	st_merger_wake(n);
-	st_index_health_check(n);
+	st_index_health_sweep(n, &written);
 	st_folding_sweep(n);
 	st_derive_cache_expire(n->precomputed, world_mono_us(n->world));
 	st_scan_unapplied_expire(n);
-	st_purge(n, a);
+	st_purge(n, a, &written);
 	st_prune(n);
 	st_shed_sweep(n, a);
 	st_rebucket(n);

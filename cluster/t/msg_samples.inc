@@ -168,7 +168,7 @@ static const struct cl_counts_get counts_after = {.after = 16384};
 static const struct cl_counts_get counts_planned = {.for_planner = 1};
 static const struct cl_counts counts_uncached = {.uncached = 100};
 static const struct cl_counts counts = {.tables = tables, .n_tables = 1};
-static const struct cl_status_get status_get = {.unused = 0};
+static const struct cl_status_get status_get = {.brief = 0};
 static const struct cl_status status = {.json = {"{}", 2}};
 static const struct cl_vote vote = {.placement = 1,
     .slot = 2,
@@ -707,6 +707,18 @@ static const struct sample {
 	&(const struct cl_follower_scan){
 	    {"r", 1}, {"s", 1}, 1, (struct cl_log_index[]){{2, 3}}, 1},
 	"0172 0173 01 01 0200 0300000000000000"},
+    {CL_MSG_CHANGED_GET,
+	&(const struct cl_changed_get){.placement = 1,
+	    .slots = (struct cl_slot_ref[]){{2, 3}},
+	    .n_slots = 1,
+	    .since = 4,
+	    .until = 5},
+	"01000000 01 0200 03000000 0400000000000000 0500000000000000"},
+    {CL_MSG_CHANGED,
+	&(const struct cl_changed){.complete = 1,
+	    .tables = (struct cl_changed_table[]){{2}},
+	    .n_tables = 1},
+	"00 00 01 01 02000000"},
     {CL_MSG_PAST_DROPS_GET, &(const struct cl_past_drops_get){1},
 	"0100000000000000"},
     {CL_MSG_PAST_DROPS,

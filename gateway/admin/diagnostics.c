@@ -47,7 +47,7 @@ put_nodes(struct gw_admin_call *c)
 	struct gw_member_fact *facts;
 	uint32_t n;
 
-	gw_facts_members(c->host->worker, c->arena,
+	gw_facts_members_in_full(c->host->worker, c->arena,
 	    world_mono_us(c->host->world) + NODES_WAIT_US, &facts, &n);
 	buf_str(&c->out, STR("\"nodes\":["));
 	for (uint32_t i = 0; i < n; i++)

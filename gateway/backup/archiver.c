@@ -49,7 +49,8 @@ struct gw_archiver {
 	bool locks_unshared; /* it was replaced although it had the lock */
 	struct cl_catalog *catalog; /* a cache; may be NULL */
 	cl_stamp catalog_at;
-	cl_stamp span; /* of the longest segment to try */
+	uint64_t compared; /* as in the gw_copy that read `catalog` */
+	cl_stamp span;     /* of the longest segment to try */
 	cl_stamp keep_from;
 	struct cl_unfinished unfinished; /* a base of its predecessor */
 	cl_stamp base_at;    /* of the base that it is writing; 0: none */
@@ -148,14 +149,15 @@ close_files(void *arg)
 /* ---- one pass ---- */
 
 static void
-remember_catalog(struct gw_archiver *ar, struct cl_catalog *c, cl_stamp at)
+remember_catalog(struct gw_archiver *ar, const struct gw_copy *copy)
 {
-	if (c)
-		cl_catalog_ref(c);
+	if (copy->catalog)
+		cl_catalog_ref(copy->catalog);
 	if (ar->catalog)
 		cl_catalog_unref(ar->catalog);
-	ar->catalog = c;
-	ar->catalog_at = at;
+	ar->catalog = copy->catalog;
+	ar->catalog_at = copy->until;
+	ar->compared = copy->compared;
 }
 
 /* The alert ignores 0, so an archiver that fails before it has a time shows 1.
@@ -342,12 +344,14 @@ write_segment(struct gw_archiver *ar, struct arena *a, struct gw_copy *copy)
 		struct gw_copy start = {.until = copy->since};
 
 		TRY(gw_copy_plan(ar->job, a, NULL, &start));
-		remember_catalog(ar, start.catalog, start.until);
+		remember_catalog(ar, &start);
 	}
+	copy->compared = ar->compared;
+	copy->lagging = cl_archive_omitted(ar->archive);
 	TRY(gw_copy_plan(ar->job, a, ar->catalog, copy));
 	allow_partial(ar, a, copy);
 	TRY(gw_segment_write(ar->job, a, ar->archive, copy, &ar->needs_base));
-	remember_catalog(ar, copy->catalog, copy->until);
+	remember_catalog(ar, copy);
 	if (copy->omitted.n)
 		gw_job_log_error(ar->job, "tables_omitted",
 		    ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
@@ -503,7 +507,7 @@ write_base(struct gw_archiver *ar, struct arena *a)
 		TRY(gw_copy_plan(ar->job, a, NULL, &copy));
 		allow_partial(ar, a, &copy);
 		TRY(gw_base_write(ar->job, a, &to, &copy));
-		remember_catalog(ar, copy.catalog, copy.until);
+		remember_catalog(ar, &copy);
 	}
 	if (ar->needs_base && copy.omitted.n)
 		ar->recover_us = world_mono_us(ar->world) + RECOVERY_US;
@@ -742,7 +746,7 @@ static void
 archiver_cleanup(void *arg)
 {
 	close_files(arg);
-	remember_catalog(arg, NULL, 0);
+	remember_catalog(arg, &(struct gw_copy){.until = 0});
 }
 
 struct gw_archiver *

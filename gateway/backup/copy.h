@@ -16,6 +16,10 @@ struct gw_copy {
 	cl_stamp since, until;
 	bool changes; /* this and the range: as in gw_raw_request */
 	struct str start, end;
+	/* For gw_copy_plan with `since`: tables to list in any case; and what
+	 * the plan that ended at `since` has left in `compared`, or 0. */
+	const struct cl_omissions *lagging;
+	uint64_t compared;
 	/* Set by gw_copy_plan. */
 	struct gw_raw_table *tables;
 	uint32_t n_tables;
@@ -48,9 +52,9 @@ struct gw_catalog_versions {
 /* Reads the catalog's own rows or versions into `a`. Replaces c->tables. */
 struct err *gw_copy_catalog(struct gw_job *j, struct arena *a,
     struct gw_copy *c, struct gw_catalog_versions *out);
-/* Reads the catalog, and lists every table that exists as of `until` or at any
- * time since `since`. `before` is the catalog as of `since`, or NULL if that is
- * 0. The results live as long as `a`. */
+/* Reads the catalog, and lists every table that exists as of `until`, or with
+ * `since` those that may have versions in the interval. `before` is the catalog
+ * as of `since`, or NULL if that is 0. The results live as long as `a`. */
 struct err *gw_copy_plan(struct gw_job *j, struct arena *a,
     struct cl_catalog *before, struct gw_copy *c);
 /* Lets a planned copy omit tables, if the feature level allows it. */

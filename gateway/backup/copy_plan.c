@@ -7,7 +7,9 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/catalog_link.h"
 #include "cluster/row.h"
+#include "gateway/backup/changed.h"
 #include "gateway/worker/worker.h"
 
 /* Memory for the versions of one interval. */
@@ -68,45 +70,182 @@ by_stamp(const void *x, const void *y)
 	return a->stamp < b->stamp ? -1 : a->stamp > b->stamp;
 }
 
-/* Index entries get the name of their table. */
+/* ---- the list ---- */
+
+static const enum cl_kind kinds_with_rows[] = {CL_TABLE, CL_SEQUENCE, CL_INDEX};
+#define KINDS (sizeof kinds_with_rows / sizeof *kinds_with_rows)
+
+struct listing {
+	struct gw_copy *copy;
+	struct arena *arena;
+	struct map *tables; /* struct gw_raw_table by id */
+};
+
+/* Lists the id if copy->catalog has rows under it. One that is listed already
+ * gets its later placement. Index entries get the name of their table. */
 static void
-add_name(struct arena *a, struct gw_copy *c, uint32_t id)
+add_id(struct listing *l, uint32_t id)
 {
-	const struct cl_table *t = cl_catalog_table(c->catalog, id);
+	const struct cl_catalog *c = l->copy->catalog;
+	struct gw_raw_table now, *listed = map_get(l->tables, MAP_KEY(&id));
+	const struct cl_table *t;
 
-	if (t && t->index)
-		t = cl_catalog_table(c->catalog, t->index->table);
-	if (t)
-		map_put(c->names, MAP_KEY(&id), arena_cstr(a, t->name));
-}
-
-/* A table that is listed already gets its later placement. */
-static void
-add_tables(struct map *tables, struct arena *a, struct gw_copy *c)
-{
-	struct arena *scratch = arena_new(a, "tables");
-	uint32_t n;
-	const struct gw_raw_table *now = gw_raw_tables(scratch, c->catalog, &n);
-
-	for (uint32_t i = 0; i < n; i++) {
-		struct gw_raw_table *t = map_get(tables, MAP_KEY(&now[i].id));
-
-		if (!t) {
-			t = NEW(a, struct gw_raw_table);
-			map_put(tables, MAP_KEY(&now[i].id), t);
-			add_name(a, c, now[i].id);
-		}
-		*t = now[i];
+	if (!gw_raw_table_of(c, id, &now))
+		return;
+	if (listed) {
+		*listed = now;
+		return;
 	}
-	arena_free(scratch);
+	map_put(l->tables, MAP_KEY(&id), arena_dup(l->arena, &now, sizeof now));
+	t = cl_catalog_table(c, id);
+	if (t && t->index)
+		t = cl_catalog_table(c, t->index->table);
+	if (t)
+		map_put(l->copy->names, MAP_KEY(&id),
+		    arena_cstr(l->arena, t->name));
 }
 
-/* Applies the versions in the order of their stamps, and lists the tables of
- * each state. States below `exact_from` are unknown, and are skipped. */
+/* The entry rows of an index move and go with its table. */
+static void
+add_object(struct listing *l, const struct cl_object *o)
+{
+	const struct cl_index *x;
+
+	for (size_t i = 0; i < KINDS; i++)
+		if (o->kind == kinds_with_rows[i])
+			add_id(l, o->id);
+	for (size_t at = 0; o->kind == CL_TABLE &&
+			    (x = cl_index_each(l->copy->catalog, o->id, &at));)
+		add_id(l, x->id);
+}
+
+/* Lists the tables of copy->catalog, except those that `but` has, if given. */
+static void
+add_all(struct listing *l, const struct cl_catalog *but)
+{
+	uint32_t id = CL_TABLE_NAMES, placement;
+
+	while (cl_catalog_rows_next(l->copy->catalog, &id, &placement))
+		if (!but || !cl_catalog_rows_of(but, id, &placement))
+			add_id(l, id);
+}
+
+static void
+add_linked(struct listing *l, const struct cl_catalog *c, enum cl_link link,
+    uint32_t key)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_linked(c, link, key, &at));)
+		add_object(l, o);
+}
+
+static void
+add_placement(struct listing *l, const struct cl_catalog *c, uint32_t placement)
+{
+	const struct cl_object *o;
+
+	add_linked(l, c, CL_LINK_PLACED_TABLES, placement);
+	if (placement != CL_PLACEMENT_DEFAULT)
+		return;
+	add_id(l, CL_TABLE_OUTCOMES);
+	for (size_t at = 0; (o = cl_each(c, CL_SEQUENCE, &at));)
+		add_id(l, o->id);
+}
+
+/* Returns a version of `c` after which the id's object has changed, or 0. */
+static uint64_t
+before_change(const struct cl_catalog *c, uint32_t id)
+{
+	for (size_t i = 0; i < KINDS; i++) {
+		const struct cl_object *o = cl_catalog_next_change(
+		    c, kinds_with_rows[i], 0, &(size_t){id});
+
+		if (o && o->id == id)
+			return o->version - 1;
+	}
+	return 0;
+}
+
+/* The leaders answer only for the tables of the worker's catalog `now`. Those
+ * that it lacks, because they were dropped after the interval, are found among
+ * its changes after copy->compared. This keeps that true for the next plan. */
+static void
+advance_comparison(struct listing *l, const struct cl_catalog *now)
+{
+	struct gw_copy *c = l->copy;
+	uint32_t placement;
+	void *v;
+
+	c->compared = cl_catalog_version(now);
+	for (size_t at = 0; map_next(l->tables, &at, NULL, &v);) {
+		uint32_t id = ((const struct gw_raw_table *)v)->id;
+
+		if (cl_catalog_rows_of(c->catalog, id, &placement) &&
+		    !cl_catalog_rows_of(now, id, &placement) &&
+		    before_change(now, id) < c->compared)
+			c->compared = before_change(now, id);
+	}
+}
+
+/* Adds the tables that gw_changed does not rule out. */
+static void
+add_changed(struct listing *l, const struct gw_changed *found)
+{
+	const struct cl_catalog *now = found->catalog;
+	const struct cl_omissions *lagging = l->copy->lagging;
+	uint64_t from = l->copy->compared;
+	const struct cl_object *o;
+
+	for (uint32_t i = 0; i < found->n_tables; i++)
+		add_id(l, found->tables[i]);
+	for (uint32_t i = 0; i < found->n_placements; i++)
+		add_placement(l, now, found->placements[i]);
+	add_linked(l, now, CL_LINK_MOVING_TABLES, 0);
+	for (uint32_t i = 0; lagging && i < lagging->n; i++)
+		if (lagging->items[i].until == CL_OMISSION_OPEN)
+			add_id(l, lagging->items[i].id);
+	if (!from || from < cl_catalog_floor(now) || from > found->asked) {
+		add_all(l, now);
+		from = found->asked;
+	}
+	for (size_t i = 0; i < KINDS; i++)
+		for (size_t at = 0; (o = cl_catalog_next_change(
+					 now, kinds_with_rows[i], from, &at));)
+			add_object(l, o);
+	advance_comparison(l, now);
+}
+
+static int
+by_id(const void *x, const void *y)
+{
+	const struct gw_raw_table *a = x, *b = y;
+
+	return (a->id > b->id) - (a->id < b->id);
+}
+
+static void
+finish_list(struct listing *l)
+{
+	struct gw_copy *c = l->copy;
+	void *t;
+
+	c->n_tables = 0;
+	c->tables = NEW_N(l->arena, struct gw_raw_table, map_count(l->tables));
+	for (size_t at = 0; map_next(l->tables, &at, NULL, &t);)
+		c->tables[c->n_tables++] = *(struct gw_raw_table *)t;
+	qsort(c->tables, c->n_tables, sizeof *c->tables, by_id);
+}
+
+/* ---- the plan ---- */
+
+/* Applies the versions in the order of their stamps, and lists the tables that
+ * they change. States below `exact_from` are unknown, and are skipped. */
 static struct err *
 replay(struct gw_job *j, struct arena *a, const struct versions *v,
-    struct gw_copy *c, struct map *tables)
+    struct listing *l)
 {
+	struct gw_copy *c = l->copy;
 	cl_stamp exact_from = c->since ? c->exact_from : c->until;
 	struct arena *holder = NULL;
 
@@ -116,8 +255,9 @@ replay(struct gw_job *j, struct arena *a, const struct versions *v,
 
 		if (stamp < exact_from)
 			stamp = exact_from;
+		/* A table that is dropped here keeps its last placement. */
 		for (end = first; end < v->n && v->items[end]->stamp <= stamp;)
-			end++;
+			add_object(l, v->items[end++]);
 		c->catalog = cl_catalog_apply(
 		    c->catalog, stamp, v->items + first, end - first);
 		arena_free(holder);
@@ -129,7 +269,8 @@ replay(struct gw_job *j, struct arena *a, const struct versions *v,
 					      "snapshot too old"),
 			    "The cluster's feature level was below %u.",
 			    CL_RELEASED_LEVEL(CL_FEATURE_SNAPSHOTS));
-		add_tables(tables, a, c);
+		for (uint32_t i = first; i < end; i++)
+			add_object(l, v->items[i]);
 		TRY(gw_stmt_breathe(j->stmt, a));
 	}
 	return NULL;
@@ -165,18 +306,22 @@ gw_copy_catalog(struct gw_job *j, struct arena *a, struct gw_copy *c,
 static struct err *
 plan(struct gw_job *j, struct arena *a, struct versions *v, struct gw_copy *c)
 {
-	struct map *tables = map_new(v->arena);
-	struct str key;
-	size_t at = 0;
-	void *t;
+	struct listing l = {c, a, map_new(v->arena)};
+	const struct gw_changed *found = NULL;
 
 	TRY(read_versions(j, a, v, c));
-	add_tables(tables, a, c);
-	TRY(replay(j, a, v, c, tables));
-	c->n_tables = 0;
-	c->tables = NEW_N(a, struct gw_raw_table, map_count(tables));
-	while (map_next(tables, &at, &key, &t))
-		c->tables[c->n_tables++] = *(struct gw_raw_table *)t;
+	add_id(&l, CL_TABLE_OBJECTS);
+	add_id(&l, CL_TABLE_NAMES);
+	TRY(replay(j, a, v, &l));
+	if (c->since)
+		found = gw_changed_find(j, v->arena, c->since, c->until);
+	if (found) {
+		add_changed(&l, found);
+	} else {
+		add_all(&l, NULL);
+		c->compared = 0;
+	}
+	finish_list(&l);
 	if (c->since && mutate("archive_skips_dropped"))
 		c->tables = gw_raw_tables(a, c->catalog, &c->n_tables);
 	if (!c->since && mutate("backup_current_catalog"))

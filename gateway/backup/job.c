@@ -311,6 +311,20 @@ gw_job_sort_groups(const struct gw_job *j, struct gw_raw_table t,
 	cl_group_set_subtract(others, missing);
 }
 
+bool
+gw_job_lacks_quorum(const struct gw_job *j, uint32_t placement)
+{
+	struct gw_stmt s = observer(j);
+	struct str key;
+
+	for (size_t at = 0;
+	     j->gaps && j->gaps->catalog &&
+	     map_next(j->gaps->groups, &at, &key, &(void *){NULL});)
+		if (str_has_prefix(key, MAP_KEY(&placement)))
+			return true;
+	return lacks_quorum(&s, placement);
+}
+
 static bool
 may_go_without(const struct gw_job *j, uint32_t placement)
 {

@@ -85,6 +85,8 @@ struct err *gw_job_reach_quorum(struct gw_job *j, struct arena *a);
  * to `others`. Does not yield. */
 void gw_job_sort_groups(const struct gw_job *j, struct gw_raw_table t,
     struct cl_group_set *missing, struct cl_group_set *others);
+/* Whether some group of the placement would count as missing there. */
+bool gw_job_lacks_quorum(const struct gw_job *j, uint32_t placement);
 
 /* Runs fn through filestore_offload. While the store stalls, the job does not
  * report `writing`, so that another gateway takes over. */

@@ -247,12 +247,14 @@ unit_failed(void *arg, struct gw_unit *u, struct err *e)
 static void
 describe_unit(struct run *r, struct gw_unit *u, struct gw_raw_table *t)
 {
+	bool has_files = map_get(r->how.large, MAP_KEY(&t->id)) != NULL &&
+			 t->placement != CL_PLACEMENT_CATALOG;
 	struct buf input;
 
 	buf_init(&input, r->arena);
 	buf_le64(&input, cl_backup_inherits(r->how.backup, t->id));
-	buf_u8(&input, map_get(r->how.large, MAP_KEY(&t->id)) != NULL &&
-			   t->placement != CL_PLACEMENT_CATALOG);
+	buf_u8(&input, has_files);
+	u->batched = !has_files;
 	u->tag = t;
 	u->skipped = gw_copy_skipped(r->arena, r->copy, t->id);
 	u->input = buf_view(&input);

@@ -25,20 +25,29 @@ struct gw_raw_scan {
 	struct gw_raw_page state; /* without rows */
 };
 
+bool
+gw_raw_table_of(const struct cl_catalog *c, uint32_t id, struct gw_raw_table *t)
+{
+	*t = (struct gw_raw_table){id, CL_PLACEMENT_CATALOG};
+	/* An entry table can be rebuilt. */
+	return id == CL_TABLE_OBJECTS || id == CL_TABLE_NAMES ||
+	       (cl_catalog_rows_of(c, id, &t->placement) &&
+		   !cl_id_is_temp(id) && !cl_find(c, CL_ENTRY_TABLE, id));
+}
+
 struct gw_raw_table *
 gw_raw_tables(struct arena *a, const struct cl_catalog *c, uint32_t *n)
 {
 	struct gw_raw_table *all =
-	    NEW_N(a, struct gw_raw_table, cl_catalog_count(c) + 3);
-	struct gw_raw_table t = {.id = CL_TABLE_NAMES};
+	    NEW_N(a, struct gw_raw_table, cl_catalog_count(c) + 4);
+	uint32_t id = CL_TABLE_NAMES, placement;
 
 	all[0] = (struct gw_raw_table){CL_TABLE_OBJECTS, CL_PLACEMENT_CATALOG};
 	all[1] = (struct gw_raw_table){CL_TABLE_NAMES, CL_PLACEMENT_CATALOG};
 	*n = 2;
-	while (cl_catalog_rows_next(c, &t.id, &t.placement) &&
-	       !cl_id_is_temp(t.id))
-		if (!cl_find(c, CL_ENTRY_TABLE, t.id)) /* it can be rebuilt */
-			all[(*n)++] = t;
+	while (cl_catalog_rows_next(c, &id, &placement))
+		if (gw_raw_table_of(c, id, &all[*n]))
+			++*n;
 	return all;
 }
 

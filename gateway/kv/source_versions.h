@@ -16,6 +16,9 @@ struct gw_raw_table {
 	uint32_t placement;
 };
 
+/* Returns false if the catalog has no such rows under that id. */
+bool gw_raw_table_of(
+    const struct cl_catalog *c, uint32_t id, struct gw_raw_table *t);
 /* Returns all such ids of a catalog in rising order, allocated in `a`. The
  * first two are the catalog's own tables. */
 struct gw_raw_table *gw_raw_tables(

@@ -11,6 +11,8 @@
 #define DOUBLINGS_MAX   10u
 #define PATIENCE_MAX_US UINT64_C(900000000)
 #define TICK_US         UINT64_C(250000)
+#define BATCH_UNITS     64u
+#define BATCH_ANSWER_US UINT64_C(2000000)
 
 struct node {
 	struct list queue;
@@ -21,7 +23,8 @@ struct node {
 struct attempt {
 	struct list link;
 	struct arena *arena;
-	struct unit *unit;
+	struct unit *unit; /* NULL: it is for `batch` */
+	struct list batch; /* of units, in the order of their pages */
 	struct node *node;
 	struct gw_call call;
 	uint64_t until_us;
@@ -175,12 +178,13 @@ take_failure(struct gw_phase *p, struct unit *u, const struct gw_call *call)
 /* ---- replies ---- */
 
 static struct err *
-take_page(struct gw_phase *p, struct attempt *x, const struct cl_task_paged *in)
+take_page(struct gw_phase *p, struct attempt *x, struct unit *u,
+    const struct cl_task_paged *in)
 {
 	struct cl_task_info *info = &p->task->info;
-	struct unit *u = x->unit;
 	struct cl_task_paged page = *in;
 
+	u->shown.batched = false;
 	(void)gw_unit_heard(p, u, &page);
 	if (p->def->admits &&
 	    !p->def->admits(p->def->arg, x->arena, &u->shown, &page)) {
@@ -218,7 +222,40 @@ take_reply(struct gw_phase *p, struct attempt *x)
 	else
 		page = *(const struct cl_task_paged *)x->call.reply;
 	return page.reason ? take_refusal(p, x->unit, &page)
-			   : take_page(p, x, &page);
+			   : take_page(p, x, x->unit, &page);
+}
+
+/* A batch has no failures of its own. If it has brought no page, its units go
+ * on one by one, and meet the reason there. */
+static struct err *
+take_batch(struct gw_phase *p, struct attempt *x)
+{
+	const struct cl_task_paged *in = x->call.reply;
+	bool answered =
+	    x->call.result == GW_OK && x->call.reply_kind == CL_MSG_TASK_PAGED;
+	struct cur pages = cur_of(answered ? in->output : STR_NONE);
+	bool any = false;
+	void *page;
+
+	while (pages.left && !list_empty(&x->batch) &&
+	       !cl_msg_decode(
+		   x->arena, CL_MSG_TASK_PAGED, cur_lenstr(&pages), &page) &&
+	       !((const struct cl_task_paged *)page)->reason) {
+		any = true;
+		TRY(take_page(p, x,
+		    LIST_ENTRY(list_pop(&x->batch), struct unit, link), page));
+	}
+	while (!list_empty(&x->batch)) {
+		struct unit *u = LIST_ENTRY(x->batch.prev, struct unit, link);
+
+		list_del(&u->link);
+		u->shown.batched = any;
+		if (!mutate("batch_rest_dropped"))
+			list_push(x->node->queue.next, &u->link);
+		else
+			p->task->info.units_done++;
+	}
+	return NULL;
 }
 
 static void
@@ -249,15 +286,19 @@ take_replies(struct gw_phase *p)
 		    x->call.state != GW_CALL_DONE && now_us(p) >= x->until_us;
 		struct err *e;
 
-		if (late) {
+		if (late)
 			gw_call_abandon(&x->call, "it does not answer");
+		if (late && x->unit) {
 			x->unit->timeouts += x->unit->timeouts < DOUBLINGS_MAX;
 			x->unit->failures = 0;
 		}
 		if (x->call.state != GW_CALL_DONE)
 			continue;
-		e = late && p->def->gives_up ? give_up(p, x->unit)
-					     : take_reply(p, x);
+		if (!x->unit)
+			e = take_batch(p, x);
+		else
+			e = late && p->def->gives_up ? give_up(p, x->unit)
+						     : take_reply(p, x);
 		end_attempt(x);
 		TRY(e);
 	}
@@ -290,6 +331,55 @@ abandon_ev(void *arg)
 	gw_call_abandon(arg, "the task has ended");
 }
 
+/* The catalog may have changed while a unit was in the queue. Returns NULL if
+ * the first one has therefore to be routed again. */
+static struct unit *
+take_first(struct gw_phase *p, struct node *node)
+{
+	struct unit *u = LIST_ENTRY(list_pop(&node->queue), struct unit, link);
+
+	if (gw_unit_route(p, u) == UNIT_ROUTED &&
+	    u->shown.member == node->member)
+		return u;
+	list_push(&p->fresh, &u->link);
+	return NULL;
+}
+
+static bool
+next_is_batched(const struct node *node)
+{
+	return !list_empty(&node->queue) &&
+	       LIST_ENTRY(node->queue.next, struct unit, link)->shown.batched;
+}
+
+/* Moves `u` and the units that follow it in the queue to x->batch. */
+static const struct cl_task_page *
+batch_request(struct gw_phase *p, struct attempt *x, struct unit *u)
+{
+	struct cl_task_page *m = NEW(x->arena, struct cl_task_page);
+	struct buf input, page;
+
+	buf_init(&input, x->arena);
+	buf_init(&page, x->arena);
+	for (uint32_t n = 1; u; n++) {
+		page.len = 0;
+		cl_msg_encode(
+		    &page, CL_MSG_TASK_PAGE, page_request(p, x->arena, u));
+		buf_lenstr(&input, buf_view(&page));
+		list_push(&x->batch, &u->link);
+		u = n < BATCH_UNITS && input.len < CL_EXPR_MAX / 4 &&
+			    next_is_batched(x->node)
+			? take_first(p, x->node)
+			: NULL;
+	}
+	*m = (struct cl_task_page){.task = p->task->info.id,
+	    .attempt = ++p->task->attempts,
+	    .kind = CL_PAGE_BATCH,
+	    .flags = p->def->urgent ? CL_PAGE_URGENT : 0,
+	    .input = buf_view(&input)};
+	return m;
+}
+
 static void
 send_page(struct gw_phase *p, struct node *node, struct unit *u)
 {
@@ -297,20 +387,25 @@ send_page(struct gw_phase *p, struct node *node, struct unit *u)
 	struct arena *a = arena_new(p->arena, "page");
 	struct attempt *x = NEW(a, struct attempt);
 	uint64_t answer_us = def->answer_us ? def->answer_us : ANSWER_US;
+	bool batches = u->shown.batched && next_is_batched(node) &&
+		       gw_has_level(p->task->stmt, CL_FEATURE_PAGE_BATCHES);
 	uint16_t kind = CL_MSG_TASK_PAGE;
 	const void *msg;
 
+	if (batches && answer_us > BATCH_ANSWER_US)
+		answer_us = BATCH_ANSWER_US;
 	*x = (struct attempt){.arena = a,
-	    .unit = u,
+	    .unit = batches ? NULL : u,
 	    .node = node,
 	    .call = {.arena = a, .wake = &p->wake},
 	    .until_us = u->kind == UNIT_NODE
 			    ? WORLD_FOREVER
 			    : now_us(p) + (answer_us << u->timeouts)};
+	list_init(&x->batch);
 	if (def->request)
 		kind = def->request(def->arg, a, &u->shown, &msg);
 	else
-		msg = page_request(p, a, u);
+		msg = batches ? batch_request(p, x, u) : page_request(p, a, u);
 	list_push(&p->attempts, &x->link);
 	node->in_flight++;
 	arena_cleanup(a, abandon_ev, &x->call);
@@ -373,21 +468,16 @@ route(struct gw_phase *p, struct unit *u)
 	    p, u, false, "the catalog no longer has its node or group");
 }
 
-/* The catalog may have changed while a unit was in the queue. */
 static void
 fill_node(struct gw_phase *p, struct node *node)
 {
 	uint32_t most = p->def->per_node ? p->def->per_node : PER_NODE;
 
 	while (node->in_flight < most && !list_empty(&node->queue)) {
-		struct unit *u =
-		    LIST_ENTRY(list_pop(&node->queue), struct unit, link);
+		struct unit *u = take_first(p, node);
 
-		if (gw_unit_route(p, u) == UNIT_ROUTED &&
-		    u->shown.member == node->member)
+		if (u)
 			send_page(p, node, u);
-		else
-			list_push(&p->fresh, &u->link);
 	}
 }
 
@@ -440,10 +530,11 @@ gw_phase_save(const struct gw_phase *p, struct buf *out)
 		n += save_units(&((struct node *)node)->queue, out);
 	LIST_FOREACH(at, &p->attempts)
 	{
-		if (!mutate("task_saved_without_attempts"))
-			gw_unit_save(
-			    LIST_ENTRY(at, struct attempt, link)->unit, out);
-		n++;
+		const struct attempt *x = LIST_ENTRY(at, struct attempt, link);
+
+		if (x->unit && !mutate("task_saved_without_attempts"))
+			gw_unit_save(x->unit, out);
+		n += x->unit ? 1 : save_units(&x->batch, out);
 	}
 	ASSERT(n == p->task->info.units - p->task->info.units_done);
 }

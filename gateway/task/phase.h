@@ -19,13 +19,16 @@ struct gw_phase;
 
 #define GW_PAGE_UNANSWERED ERRCODE_CONNECTION_FAILURE
 
-/* The caller sets the first four fields, and may change them in `accept`. A
+/* The caller sets the first five fields, and may change them in `accept`. A
  * unit of rows that is divided passes them on to its parts. */
 struct gw_unit {
 	void *tag;
 	struct str input;    /* for its pages; at most CL_EXPR_MAX bytes */
 	struct str position; /* empty: the start. Not for a unit of rows. */
 	const struct cl_group_set *skipped; /* as in struct gw_raw_request */
+	/* Its first page is probably short, has no effects, and may therefore
+	 * share a request with those of other units. */
+	bool batched;
 
 	uint32_t table;          /* of a unit of rows */
 	uint32_t member;         /* the node that was asked last */

@@ -373,6 +373,7 @@ lane_of(uint16_t kind)
 	case CL_MSG_RELAY_POLL:
 	case CL_MSG_RELAY_SEND:
 	case CL_MSG_COUNTS_GET:
+	case CL_MSG_CHANGED_GET:
 	case CL_MSG_LINKS_GET:
 	case CL_MSG_INDEX_CHECK:
 	case CL_MSG_TASK_PAGE:

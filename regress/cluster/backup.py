@@ -311,6 +311,37 @@ def a_stop_completes_the_archive_with_the_rows_of_a_dropped_table():
 
 
 @claim
+def the_archive_does_not_scan_idle_tables():
+    def requests():
+        with urlopen("http://127.0.0.1:%d/metrics" % http) as page:
+            return int(page.read().partition(
+                b"\nskaidb_gateway_requests_total ")[2].split()[0])
+
+    def cheapest_segment():
+        costs = []
+        for _ in range(5):
+            before = requests()
+            cluster.query("insert into busy default values")
+            wait_archived(cluster, now(cluster))
+            costs.append(requests() - before)
+        return min(costs)
+
+    http = free_ports(1)
+    with archived(0, http_listen="127.0.0.1:%d" % http) as cluster:
+        cluster.query("create table busy (id serial primary key)")
+        cluster.query("".join(
+            "create table idle%d (id serial primary key, name text unique);" % i
+            for i in range(60)))
+        cost = cheapest_segment()
+        check(cost < 180, "%d requests beside 180 idle relations" % cost)
+        cluster.query("insert into idle7 (name) values ('late')")
+        wait_archived(cluster, now(cluster))
+    with Restored(cluster.archive) as server:
+        equal(server.query("table idle7"), [(1, "late")])
+        equal(server.query("select count(*) from busy"), [(5,)])
+
+
+@claim
 def a_standby_and_a_restarted_gateway_continue_the_chain():
     with archived(3, 2) as cluster:
         wait_for(lambda: states(cluster) == ["archiving", "standby"], 60,

@@ -69,6 +69,8 @@ def status_lists_tables_and_transitions():
     doc = json.loads(get("/status")[1])
     check("tables" in doc and "transitions" in doc, sorted(doc))
     check("works" in json.dumps(doc["tables"]), doc["tables"])
+    nodes = [m["node"] for m in doc["members"] if "node" in m]
+    check(nodes and all("works" in json.dumps(n["tables"]) for n in nodes), nodes)
 
 
 @claim

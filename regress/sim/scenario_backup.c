@@ -16,6 +16,8 @@
 #include "regress/sim/accounts.h"
 #include "regress/sim/backup_job.h"
 #include "regress/sim/scenarios.h"
+#include "storage/raft/group.h"
+#include "storage/rows/history.h"
 
 #define SECOND       1000000ull
 #define MARGIN_US    ACCOUNTS_MARGIN_US
@@ -28,6 +30,8 @@
 #define BRIEF_MAX    64u /* tables d0, d1, ... */
 #define BRIEF_ROWS   5u
 #define COLUMNS_MAX  5u
+#define QUIET_TABLES 8u /* q0, q1, ... */
+#define PAIRS_MAX    512u
 
 /* A table that is dropped soon. Wall times; 0 = not yet. */
 struct brief {
@@ -40,6 +44,10 @@ struct state {
 	struct gw_archiver *archiver; /* NULL while its gateway is down */
 	struct brief briefs[BRIEF_MAX];
 	uint32_t n_briefs;
+	/* When the rows with that key in two quiet tables were acknowledged. */
+	uint64_t pairs_us[PAIRS_MAX];
+	uint32_t n_pairs;
+	bool quiet;                /* the scenario has such tables */
 	struct filestore *backups; /* has a folder for each */
 	uint32_t n_backups;
 	const char *last_backup; /* the path of the last whole one */
@@ -67,6 +75,7 @@ struct content {
 	int64_t t[ACCOUNTS], v, u[2];
 	uint32_t parents[FAMILIES], children[FAMILIES];
 	uint32_t brief_rows[BRIEF_MAX];
+	uint32_t pair_rows[PAIRS_MAX];
 };
 
 static struct err *
@@ -104,6 +113,8 @@ take_values(struct content *x, const char *table, const struct val *vals)
 		x->children[(uint64_t)vals[1].u.i % FAMILIES]++;
 	} else if (table[0] == 'd' && str_u64(str_c(table + 1), &i)) {
 		x->brief_rows[i % BRIEF_MAX]++;
+	} else if (table[0] == 'q') {
+		x->pair_rows[(uint64_t)vals[0].u.i % PAIRS_MAX]++;
 	}
 }
 
@@ -193,6 +204,12 @@ check_content(const struct content *x, uint64_t from_us, uint64_t to_us)
 			run_fail(x->run, "%s has %u rows of table d%u", x->name,
 			    x->brief_rows[i], i);
 	}
+	for (uint32_t i = 0; i < s->n_pairs; i++)
+		if (x->pair_rows[i] != 2 &&
+		    (x->pair_rows[i] ||
+			(s->pairs_us[i] && s->pairs_us[i] < from_us)))
+			run_fail(x->run, "%s has %u rows of pair %u", x->name,
+			    x->pair_rows[i], i);
 }
 
 static void
@@ -397,6 +414,11 @@ setup(struct client *c)
 	s->conf.interval_us = SECOND / 2 + rng_exp(&c->rng, 2 * SECOND);
 	s->conf.chain_bytes = 1024u << rng_below(&c->rng, 10);
 	s->conf.pack_window = 2;
+	if (s->quiet) {
+		/* A new base would bring back what a segment has missed. */
+		s->conf.interval_us /= 10;
+		s->conf.chain_bytes = UINT64_MAX;
+	}
 	f->gateway_started = started_ev;
 	f->gateway_ended = ended_ev;
 	f->gateway_arg = s;
@@ -596,5 +618,142 @@ const struct scenario scenario_backup_merge = {
     .shape = shape_merging,
     .setup = setup_merging,
     .work = work_merging,
+    .check = check,
+};
+
+/* ---- tables that seldom change ---- */
+
+/* Each segment scans the busy tables anyway. Only a table with a single write
+ * shows whether the archiver learns of every change. */
+static void
+setup_quiet(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct sim_pg_result r;
+
+	state_of(c->run)->quiet = true;
+	for (uint32_t i = 0; i < QUIET_TABLES; i++) {
+		const char *option =
+		    i % 2   ? arena_printf(c->arena, "replication = %u",
+				  f->conf.replication)
+		    : i % 4 ? "sharding = 'hash'"
+			    : "fillfactor = 100";
+
+		if (!client_insist(c, &r,
+			"CREATE TABLE IF NOT EXISTS q%u (k int PRIMARY KEY) "
+			"WITH (%s)",
+			i, option))
+			return;
+	}
+	setup(c);
+	if (f->conf.merge_after_us)
+		merge_setup(c);
+}
+
+/* The archiver asks only leaders, and seldom one that has just installed a Raft
+ * snapshot. So this compares every node's record with its history. */
+static void
+check_record(struct client *c, struct st_node *n)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(n->catalog.snap, CL_TABLE, &at));) {
+		cl_stamp newest = st_history_newest(n->history, o->id);
+		struct st_id_set set = {.arena = c->arena};
+		bool noted = false;
+
+		if (!newest || !st_changed_since(n->changed, newest - 1, &set))
+			continue;
+		/* Several ids may share that figure. */
+		for (uint32_t i = 0; i < set.n; i++)
+			noted |=
+			    st_history_newest(n->history, set.ids[i]) == newest;
+		if (!noted)
+			run_fail(c->run, "node %u has not noted a write of %u",
+			    n->id.member, o->id);
+	}
+}
+
+static void
+write_pair(struct client *c)
+{
+	struct state *s = state_of(c->run);
+	unsigned first = (unsigned)rng_below(&c->rng, QUIET_TABLES);
+	unsigned step = 1 + (unsigned)rng_below(&c->rng, QUIET_TABLES - 1);
+	unsigned k = s->n_pairs;
+
+	if (k == PAIRS_MAX)
+		return;
+	s->n_pairs++;
+	if (attempt(c, arena_printf(c->arena,
+			   "INSERT INTO q%u VALUES (%u); INSERT INTO q%u "
+			   "VALUES (%u)",
+			   first, k, (first + step) % QUIET_TABLES, k)))
+		s->pairs_us[k] = sim_wall_us(c->run->sim);
+	client_sleep(c, rng_exp(&c->rng, SECOND / 2));
+}
+
+static void
+raise_level(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct sim_pg_result r;
+	uint64_t started;
+
+	client_sleep(c, rng_exp(&c->rng, 5 * SECOND));
+	for (uint32_t i = 0; !f->upgraded && i < f->conf.nodes; i++)
+		fleet_crash_node(&f->nodes[i], false, SECOND / 10);
+	f->upgraded = true;
+	(void)client_query(c, &r, &started,
+	    "ALTER CLUSTER SET FEATURE LEVEL %d", CL_FEATURE_LEVEL);
+}
+
+static void
+work_quietly(struct client *c)
+{
+	static const char *const what[] = {"CLUSTER", "TABLE q1", "TABLE q2"};
+	static const char *const tables[] = {"q0", "q2", "q4"};
+	const struct fleet_conf *f = &c->run->fleet->conf;
+	const struct fleet_node *n =
+	    &c->run->fleet->nodes[rng_below(&c->rng, f->nodes)];
+
+	if (n->ready && n->node)
+		check_record(c, n->node);
+	if (c->index == 1)
+		use_brief_table(c);
+	else if (c->index != 2)
+		write_pair(c);
+	else if (f->level)
+		raise_level(c);
+	else if (f->merge_after_us)
+		grow_and_shrink(c);
+	else if (rng_below(&c->rng, 2))
+		move_somewhere(c, what, 3);
+	else
+		leave_and_return(c, tables, 3);
+}
+
+static void
+shape_quiet(struct fleet_conf *f)
+{
+	accounts_shape(f);
+	f->history_retention_us = RETENTION_US;
+	if (f->history_grace_us % 4 == 0)
+		merge_shape(f);
+	else if (f->history_grace_us % 4 == 1)
+		f->level = CL_LEVEL_10;
+}
+
+const struct scenario scenario_quiet_tables = {
+    .name = "quiet_tables",
+    .claim = "the archive misses no change of a table that seldom changes",
+    .clients = 4,
+    .faults = CHAOS_SKEW,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .think_us = 80000,
+    .holds_us = HOLD_US,
+    .shape = shape_quiet,
+    .setup = setup_quiet,
+    .work = work_quietly,
     .check = check,
 };

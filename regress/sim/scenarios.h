@@ -107,7 +107,7 @@ extern const struct scenario scenario_merge_rules;
 extern const struct scenario scenario_many_shards;
 extern const struct scenario scenario_bank_merge;
 extern const struct scenario scenario_snapshot_merge;
-extern const struct scenario scenario_backup_merge;
+extern const struct scenario scenario_backup_merge, scenario_quiet_tables;
 extern const struct scenario scenario_self_repair;
 extern const struct scenario scenario_self_repair_move;
 extern const struct scenario scenario_pages;

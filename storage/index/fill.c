@@ -1,5 +1,7 @@
 #include "storage/index/fill.h"
 
+#include <xxhash.h>
+
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
@@ -725,6 +727,7 @@ end_pass(const struct step *t)
 		    s->slots[i] == SLOT_DONE ||
 		    !st_catalog_is_member(n,
 			(struct st_gid){p->id, (uint16_t)i, p->slots[i].epoch});
+	st_index_health_note(n, t->def->id);
 	if (s->whole) {
 		st_index_health_recheck(n, t->def->id);
 		return ST_UNIT_ENDED;
@@ -839,6 +842,7 @@ resume(struct st_group *g, uint32_t index, bool awaited)
 		s->slots[g->gid.slot] = SLOT_ROWS;
 		s->whole = false;
 	}
+	st_index_health_note(g->node, index);
 	(void)st_resident_add(g->node, ST_LOCAL_BACKFILL, index, awaited);
 }
 
@@ -973,7 +977,8 @@ st_fill_retry_failed(struct st_node *n, struct arena *a)
 
 /* ---- schema versions of new groups ---- */
 
-static void
+/* Returns false if it has to be tried again. */
+static bool
 announce(struct st_group *g, const struct cl_index *def)
 {
 	struct st_entry e = {.kind = ST_ENTRY_SCHEMA,
@@ -984,12 +989,13 @@ announce(struct st_group *g, const struct cl_index *def)
 	ASSERT(def->state == CL_INDEX_PUBLIC);
 	if (g->node->state != ST_NODE_SERVING || g->state != ST_GROUP_LEADING ||
 	    st_group_schema(g, e.table) >= e.version)
-		return;
+		return true;
 	e.stamp = st_clock_next(g->node, g->last_stamp, &why);
 	if (e.stamp)
 		st_pending_unref(st_group_append(g, &e));
 	else if (why != CL_CLOCK_SKEW)
 		st_clock_wait(g->node);
+	return e.stamp != 0;
 }
 
 void
@@ -998,40 +1004,75 @@ st_fill_demand(struct st_group *g, const struct cl_index *def)
 	if (def->state != CL_INDEX_PUBLIC || mutate("backfill_not_demanded"))
 		return;
 	resume(g, def->id, true);
-	announce(g, def);
+	(void)announce(g, def);
 }
 
-static void
-announce_index(
-    struct st_node *n, const struct cl_placement *p, const struct cl_index *def)
+/* Whether the group's log may lack the schema versions of its tables. */
+static bool
+has_inherited(const struct st_group *g, const struct cl_placement *p)
 {
-	for (uint32_t i = 1; i < p->n_slots; i++) {
+	return g && p && p->ranged && g->gid.slot && g->gid.slot < p->n_slots &&
+	       (g->gid.epoch >= CL_EPOCH_CONTINUED ||
+		   p->slots[g->gid.slot].received);
+}
+
+/* Returns false if it has to be tried again. */
+static bool
+announce_index(
+    struct st_node *n, const struct cl_catalog *c, const struct cl_index *def)
+{
+	const struct cl_table *t = cl_catalog_table(c, def->table);
+	const struct cl_placement *p =
+	    t ? cl_catalog_placement(c, t->placement) : NULL;
+	bool done = true;
+
+	for (uint32_t i = 1; p && i < p->n_slots; i++) {
 		struct st_group *g = st_group_find(n, p->id, (uint16_t)i);
 
-		if (g &&
-		    (g->gid.epoch >= CL_EPOCH_CONTINUED ||
-			p->slots[i].received) &&
-		    !owns_nothing(g, def))
-			announce(g, def);
+		if (has_inherited(g, p) && !owns_nothing(g, def))
+			done &= announce(g, def);
 	}
+	return done;
+}
+
+/* A hash of the terms in which this node leads such groups, and of their
+ * placements' versions. It is 0 without any. */
+static uint64_t
+hash_leads(const struct st_node *n, const struct cl_catalog *c)
+{
+	const struct st_group *g;
+	uint64_t sum = 0;
+
+	for (size_t at = 0; (g = st_group_next(n, &at));) {
+		const struct cl_object *o =
+		    cl_find(c, CL_PLACEMENT, g->gid.placement);
+		const uint64_t lead[] = {g->gid.placement, g->gid.slot,
+		    g->ballot.round, o ? o->version : 0};
+
+		if (o && g->state == ST_GROUP_LEADING &&
+		    has_inherited(g, &o->u.placement))
+			sum += XXH3_64bits(lead, sizeof lead);
+	}
+	return sum;
 }
 
 void
 st_fill_sweep(struct st_node *n, struct arena *a)
 {
 	const struct cl_catalog *c = st_catalog_pin(n, a);
+	uint64_t leads = hash_leads(n, c);
+	uint64_t since =
+	    leads == n->fill.announced_leads ? n->fill.announced_version : 0;
 	const struct cl_object *o;
+	bool done = true;
 	size_t at = 0;
 
-	while ((o = cl_linked(c, CL_LINK_ADDED_INDEXES, 0, &at)) &&
-	       n->state == ST_NODE_SERVING) {
-		const struct cl_table *t =
-		    cl_catalog_table(c, o->u.index.table);
-		const struct cl_placement *p =
-		    t ? cl_catalog_placement(c, t->placement) : NULL;
-
-		if (p && p->ranged && o->u.index.state == CL_INDEX_PUBLIC)
-			announce_index(n, p, &o->u.index);
-	}
+	while (leads && n->state == ST_NODE_SERVING &&
+	       (o = cl_catalog_next_change(c, CL_INDEX, since, &at)))
+		if (!o->deleted && o->u.index.version &&
+		    o->u.index.state == CL_INDEX_PUBLIC)
+			done &= announce_index(n, c, &o->u.index);
+	n->fill.announced_leads = leads;
+	n->fill.announced_version = done ? cl_catalog_version(c) : since;
 	retry_indexes(n, a, c);
 }

@@ -138,6 +138,7 @@ st_folding_page(struct st_task_page *p)
 	    !run_job(n, s, ENGINE_WRITE))
 		return ERR(p->arena, ERRCODE_DISK_FULL,
 		    "could not write index entries");
+	st_index_health_note(n, s->def->id);
 	if (s->action == BEGIN)
 		st_groups_await_writers(n, p->arena);
 	unit_of(p->unit)->stalled = s->stalled;
@@ -257,17 +258,16 @@ reconsider(struct st_node *n, const struct cl_index *def)
 void
 st_folding_sweep(struct st_node *n)
 {
-	const struct cl_catalog *c = n->catalog.snap;
-	uint64_t turns = cl_kind_count(c, CL_INDEX) / INDEXES_PER_SWEEP + 1;
-	uint64_t turn =
-	    world_mono_us(n->world) / (n->conf.sweep_interval_us + 1);
-	const struct cl_object *o;
+	for (uint32_t i = 0; i < INDEXES_PER_SWEEP && may_have_work(n); i++) {
+		const struct cl_object *o =
+		    cl_each(n->catalog.snap, CL_INDEX, &n->folding_next);
 
-	if (!may_have_work(n))
-		return;
-	for (size_t at = 0; (o = cl_each(c, CL_INDEX, &at));)
-		if (turn++ % turns == 0)
-			reconsider(n, &o->u.index);
+		if (!o) {
+			n->folding_next = 0;
+			return;
+		}
+		reconsider(n, &o->u.index);
+	}
 }
 
 void

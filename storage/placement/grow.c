@@ -1,5 +1,7 @@
 #include "storage/placement/grow.h"
 
+#include <xxhash.h>
+
 #include "base/log.h"
 #include "cluster/ddl.h"
 #include "storage/placement/busiest.h"
@@ -29,6 +31,8 @@
 #define HALF_SHARE 5u
 /* A placement is idle below storage.split_rate divided by this. */
 #define IDLE_DIVISOR 10.0
+/* So many relations add a second to st_size_walk_pause_us. */
+#define RELATIONS_PER_SECOND 5000u
 
 /* ---- at the leader of the catalog ---- */
 
@@ -54,10 +58,18 @@ st_grow_serve(
 
 /* ---- at the leaders of groups ---- */
 
+/* Of one placement. */
+struct watch {
+	uint64_t hot_since_us; /* 0: it is not hot */
+	uint64_t mean_bytes;
+	uint64_t state; /* as of state_of, when that was measured */
+	uint64_t rest_until_us;
+};
+
 struct grower {
 	struct st_node *node;
 	struct arena *arena;
-	struct map *hot_since; /* by placement: a time in microseconds */
+	struct map *watches; /* by placement */
 	uint64_t looked_us;
 	uint32_t looks;
 };
@@ -90,6 +102,18 @@ led_group(struct st_node *n, const struct cl_placement *p, uint32_t group)
 	struct st_group *g = st_group_find(n, p->id, (uint16_t)group);
 
 	return g && g->state == ST_GROUP_LEADING ? g : NULL;
+}
+
+static struct watch *
+watch_of(struct grower *x, const struct cl_placement *p)
+{
+	struct watch *w = map_get(x->watches, MAP_KEY(&p->id));
+
+	if (!w) {
+		w = NEW(x->arena, struct watch);
+		map_put(x->watches, MAP_KEY(&p->id), w);
+	}
+	return w;
 }
 
 /* Sums and resets the load of the groups that this node leads. */
@@ -134,7 +158,7 @@ groups_for_load(struct grower *x, const struct cl_placement *p, uint32_t spread,
 	struct st_node *n = x->node;
 	struct st_load load = take_load(n, p, now - x->looked_us);
 	uint32_t groups = cl_groups_for_nodes(p->slots[0].n);
-	uint64_t *since = map_get(x->hot_since, MAP_KEY(&p->id));
+	uint64_t *since = &watch_of(x, p)->hot_since_us;
 
 	if (groups < spread)
 		groups = spread;
@@ -142,13 +166,8 @@ groups_for_load(struct grower *x, const struct cl_placement *p, uint32_t spread,
 	    !is_shareable(
 		&load, n->conf.split_rate * (now - x->looked_us) / 1000000) ||
 	    !st_links_all_alive(n)) {
-		if (since)
-			*since = 0;
+		*since = 0;
 		return 0;
-	}
-	if (!since) {
-		since = NEW(x->arena, uint64_t);
-		map_put(x->hot_since, MAP_KEY(&p->id), since);
 	}
 	if (!*since)
 		*since = now;
@@ -227,6 +246,51 @@ mean_bytes(
 	return led ? bytes / led : 0;
 }
 
+uint64_t
+st_size_walk_pause_us(const struct cl_catalog *c)
+{
+	size_t relations = cl_kind_count(c, CL_TABLE) +
+			   cl_kind_count(c, CL_INDEX) +
+			   cl_kind_count(c, CL_SEQUENCE);
+
+	return relations / RELATIONS_PER_SECOND * UINT64_C(1000000);
+}
+
+/* A hash that changes whenever mean_bytes may. */
+static uint64_t
+state_of(
+    struct st_node *n, const struct cl_catalog *c, const struct cl_placement *p)
+{
+	uint64_t hash = cl_catalog_version(c);
+
+	for (uint32_t i = 0; i < p->n_slots; i++) {
+		const struct st_group *g = led_group(n, p, i);
+		const uint64_t led[] = {hash, g ? g->applied : 0};
+
+		hash = XXH3_64bits(led, sizeof led);
+	}
+	return hash;
+}
+
+/* An idle placement is not measured. */
+static uint64_t
+recent_mean_bytes(
+    struct grower *x, const struct cl_catalog *c, const struct cl_placement *p)
+{
+	struct st_node *n = x->node;
+	struct watch *w = watch_of(x, p);
+	uint64_t state = state_of(n, c, p), now = world_mono_us(n->world);
+
+	if (state == w->state)
+		return w->mean_bytes;
+	/* An old figure might repeat a split that has been made. */
+	if (now < w->rest_until_us)
+		return 0;
+	w->state = state;
+	w->rest_until_us = now + st_size_walk_pause_us(c);
+	return w->mean_bytes = mean_bytes(n, c, p);
+}
+
 /* Whether sizes are compared with that limit in this look. */
 static bool
 is_due(const struct grower *x, uint64_t limit)
@@ -236,7 +300,7 @@ is_due(const struct grower *x, uint64_t limit)
 
 /* The groups that the placement's size calls for, or 0. */
 static uint32_t
-groups_for_size(const struct grower *x, const struct cl_catalog *c,
+groups_for_size(struct grower *x, const struct cl_catalog *c,
     const struct cl_placement *p, uint32_t spread)
 {
 	const struct st_conf *conf = &x->node->conf;
@@ -244,7 +308,7 @@ groups_for_size(const struct grower *x, const struct cl_catalog *c,
 	    spread > cl_hash_groups(p) && is_due(x, conf->spread_bytes);
 	bool may_double = is_due(x, conf->split_bytes);
 	uint64_t mean =
-	    may_spread || may_double ? mean_bytes(x->node, c, p) : 0;
+	    may_spread || may_double ? recent_mean_bytes(x, c, p) : 0;
 	uint32_t groups = 1;
 
 	if (may_spread && mean * cl_hash_groups(p) >= conf->spread_bytes)
@@ -301,7 +365,7 @@ grow_fiber(void *arg)
 	    .arena = arena_new(n->arena, "grower"),
 	    .looked_us = world_mono_us(n->world)};
 
-	x.hot_since = map_new(x.arena);
+	x.watches = map_new(x.arena);
 	while (n->state <= ST_NODE_SERVING) {
 		st_rest_until(n, world_mono_us(n->world) + LOOK_US);
 		if (n->state == ST_NODE_SERVING)

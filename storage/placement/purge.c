@@ -19,6 +19,8 @@
 #define SLICE_ROWS  4000u
 #define SLICE_BYTES (4u << 20)
 #define PURGE_EVERY 4u /* sweeps */
+/* The ids of each kind that take their turn in one purge. */
+#define TURNS 256u
 
 /* What is kept under ids of one kind of thing, in one file. */
 struct leavings {
@@ -35,8 +37,11 @@ struct purge {
 	const struct cl_catalog *catalog;
 	struct st_kept kept; /* of the tables that this catalog lacks */
 	const struct leavings *what;
+	const struct st_id_set *only; /* sorted; NULL: all ids */
+	uint32_t turns; /* it ends after passing so many ids; 0: no limit */
 	struct str from;
 	struct str next; /* where to go on */
+	uint32_t next_id, passed;
 	bool done;
 	uint32_t removed;
 	size_t bytes;
@@ -92,6 +97,16 @@ static const struct leavings leavings[] = {
     {KV_META, ST_SKIPPED_RECORD, table_dropped, 0, 0},
     {KV_META, ST_UNCOUNTED_RECORD, table_dropped, 0, 0},
     {KV_META, ST_TALLY_RECORD, tally_dropped, 0, 0},
+};
+
+#define KINDS (sizeof leavings / sizeof *leavings)
+
+struct st_purger {
+	uint64_t version; /* of the catalog, by which rows were purged */
+	uint32_t skipped; /* sweeps since */
+	bool lost_track;  /* any id may have been dropped */
+	struct st_id_set suspects; /* ids that may have something to purge */
+	uint32_t next_turn[KINDS];
 };
 
 /* Whether it stays as long as a dropped table is kept. */
@@ -185,6 +200,18 @@ remove_some(struct kv *kv, struct purge *p, struct kv_cur *c, uint32_t id,
 		    kv, KV_META, id_prefix(p->arena, what->mark, id), STR("1"));
 }
 
+/* Returns the first id from `id` on that the purge is for, or UINT32_MAX. */
+static uint32_t
+first_wanted(const struct purge *p, uint32_t id)
+{
+	uint32_t at;
+
+	if (!p->only)
+		return id;
+	at = st_id_set_position(p->only, id);
+	return at < p->only->n ? p->only->ids[at] : UINT32_MAX;
+}
+
 /* One slice: skips what exists, and removes some of the first thing that does
  * not. */
 static void
@@ -193,23 +220,26 @@ purge_job(struct kv *kv, void *arg)
 	struct purge *p = arg;
 	const struct leavings *what = p->what;
 	struct kv_cur *c = kv_open(kv, what->file);
+	uint32_t id = 0, most = p->turns ? p->turns : SLICE_IDS;
 	struct str k, v;
-	uint32_t id = 0;
 
 	p->removed = 0;
 	p->bytes = 0;
 	p->next = p->from;
-	for (uint32_t skipped = 0; skipped < SLICE_IDS; skipped++) {
+	for (p->passed = 0; p->passed < most; p->passed++) {
 		p->done = !kv_seek(c, p->next, &k, &v) ||
-			  !id_of(what, k, &id) || id == UINT32_MAX;
+			  !id_of(what, k, &id) ||
+			  first_wanted(p, id) == UINT32_MAX;
 		if (p->done)
 			return;
-		if (what->is_dropped(p->catalog, id) &&
+		if (first_wanted(p, id) == id &&
+		    what->is_dropped(p->catalog, id) &&
 		    !(is_of_rows(what) && st_kept_has(p->kept, id))) {
 			remove_some(kv, p, c, id, k, v);
 			return;
 		}
-		p->next = id_prefix(p->arena, what->letter, id + 1);
+		p->next_id = first_wanted(p, id + 1);
+		p->next = id_prefix(p->arena, what->letter, p->next_id);
 	}
 }
 
@@ -244,18 +274,22 @@ tombstones_job(struct kv *kv, void *arg)
 		p->next = arena_str(p->arena, k);
 }
 
-/* Runs slices until one is the last. Returns whether they removed anything. */
+/* Runs slices from the id *at on. Sets *at to 0 after the last one, and
+ * otherwise to the id whose turn is next. Returns whether they removed
+ * anything.
+ */
 static bool
 run_slices(struct st_node *n, void (*job)(struct kv *, void *),
-    const struct purge *like)
+    struct purge like, uint32_t *at)
 {
 	struct arena *a = arena_new(n->arena, "purge");
-	struct str from = id_prefix(a, like->what->letter, 0);
+	struct str from = id_prefix(a, like.what->letter, *at);
 	bool done = false, any = false;
 
-	while (!done && n->state == ST_NODE_SERVING) {
+	*at = 0;
+	while (!done && !*at && n->state == ST_NODE_SERVING) {
 		struct st_scratch *s = st_scratch_new(n, "purge");
-		struct purge p = *like;
+		struct purge p = like;
 
 		p.arena = s->arena;
 		p.from = from;
@@ -268,6 +302,8 @@ run_slices(struct st_node *n, void (*job)(struct kv *, void *),
 		any |= p.removed > 0;
 		if (!done)
 			from = arena_str(a, p.next);
+		if (!done && like.turns && !(like.turns -= p.passed))
+			*at = p.next_id;
 		st_scratch_free(s);
 	}
 	arena_free(a);
@@ -275,20 +311,44 @@ run_slices(struct st_node *n, void (*job)(struct kv *, void *),
 }
 
 static void
-purge_kind(struct st_node *n, struct purge like, const struct leavings *what)
+purge_tombstones(struct st_node *n, struct purge like)
 {
 	static const struct leavings tombstones = {
 	    .file = KV_META, .letter = 'T'};
 	static const struct leavings lists = {
 	    .file = KV_META, .letter = ST_TOMBSTONE_LIST};
 
-	like.what = what;
-	if (!run_slices(n, purge_job, &like) || what->file != KV_ROWS)
-		return;
 	like.what = &tombstones;
-	(void)run_slices(n, tombstones_job, &like);
+	(void)run_slices(n, tombstones_job, like, &(uint32_t){0});
 	like.what = &lists;
-	(void)run_slices(n, tombstones_job, &like);
+	(void)run_slices(n, tombstones_job, like, &(uint32_t){0});
+}
+
+/* The turns find what no event points to, such as a dropped table's tally. In a
+ * small catalog they cover every id. */
+static void
+purge_kind(struct st_node *n, struct purge like, size_t kind,
+    const struct st_id_set *suspects)
+{
+	uint32_t *turn = &n->purger->next_turn[kind], first = 0;
+	struct purge p = like;
+	bool any;
+
+	p.what = &leavings[kind];
+	if (suspects) {
+		p.turns = TURNS;
+		first = *turn;
+	}
+	*turn = first;
+	any = run_slices(n, purge_job, p, turn);
+	if (suspects && suspects->n && (first || *turn) &&
+	    !mutate("suspects_unpurged")) {
+		p.turns = 0;
+		p.only = suspects;
+		any |= run_slices(n, purge_job, p, &(uint32_t){*suspects->ids});
+	}
+	if (any && p.what->file == KV_ROWS)
+		purge_tombstones(n, like);
 }
 
 /* Promises go, too. The mark keeps a process that starts with an older catalog
@@ -299,12 +359,39 @@ purge_groups(struct st_node *n, struct purge like)
 	struct leavings what = {
 	    .file = KV_LOG, .is_dropped = cl_placement_gone, .mark = 'Z'};
 
-	purge_kind(n, like, &what);
+	like.what = &what;
+	(void)run_slices(n, purge_job, like, &(uint32_t){0});
 	what.file = KV_META;
 	for (const char *letter = ST_GROUP_RECORDS; *letter; letter++) {
 		what.letter = *letter;
-		purge_kind(n, like, &what);
+		(void)run_slices(n, purge_job, like, &(uint32_t){0});
 	}
+}
+
+/* Returns the suspects, sorted. A change of an index may also end a backfill.
+ */
+static struct st_id_set
+take_suspects(struct st_purger *x, struct arena *a, const struct purge *like)
+{
+	static const enum cl_kind kinds[] = {
+	    CL_TABLE, CL_SEQUENCE, CL_INDEX, CL_ENTRY_TABLE};
+	const struct cl_catalog *c = like->catalog;
+	struct st_id_set all = {.arena = a};
+	const struct cl_object *o;
+
+	st_id_set_add_all(&all, &x->suspects);
+	x->suspects.n = 0;
+	for (uint32_t i = 0; i < like->kept.n; i++)
+		st_id_set_add(&all, like->kept.ids[i]);
+	x->lost_track |= !x->version || x->version < cl_catalog_floor(c);
+	for (size_t i = 0; x->version && i < sizeof kinds / sizeof *kinds; i++)
+		for (size_t at = 0; (o = cl_catalog_next_change(
+					 c, kinds[i], x->version, &at));)
+			if (o->deleted || o->kind != CL_TABLE)
+				st_id_set_add(&all, o->id);
+	x->version = cl_catalog_version(c);
+	st_id_set_sort(&all);
+	return all;
 }
 
 static void
@@ -312,25 +399,47 @@ purge_dropped(struct st_node *n, struct arena *a, const struct cl_catalog *c)
 {
 	struct purge like = {.catalog = c, .kept = st_dropped_kept(n, a)};
 	bool covered = st_dropped_covers(n, cl_catalog_version(c));
+	struct st_purger *x = n->purger;
+	struct st_id_set suspects = take_suspects(x, a, &like);
 
 	if (st_retire_groups(n))
 		purge_groups(n, like);
-	for (size_t i = 0; i < sizeof leavings / sizeof *leavings; i++)
+	for (size_t i = 0; i < KINDS; i++)
 		if (covered || !is_of_rows(&leavings[i]))
-			purge_kind(n, like, &leavings[i]);
+			purge_kind(
+			    n, like, i, x->lost_track ? NULL : &suspects);
+	x->lost_track =
+	    (x->lost_track && !covered) || !engine_writable(n->engine);
+	for (uint32_t i = 0; i < suspects.n; i++) {
+		uint32_t id = suspects.ids[i];
+
+		if (!table_dropped(c, id))
+			continue;
+		if (!covered || st_kept_has(like.kept, id))
+			st_id_set_add(&x->suspects, id);
+		else if (!cl_catalog_index(c, id))
+			st_changed_make_due(n->changed, id);
+	}
 }
 
 /* After a change, and now and then: a member that is behind, or a part that was
- * prepared before the table went, may still bring rows of it. To look costs one
- * step for each thing that is there. */
+ * prepared before the table went, may still bring rows of it. */
 void
-st_purge(struct st_node *n, struct arena *a)
+st_purge(struct st_node *n, struct arena *a, const struct st_id_set *written)
 {
 	const struct cl_catalog *c = st_catalog_pin(n, a);
 	uint64_t version = cl_catalog_version(c);
 	bool has_room = engine_writable(n->engine);
+	struct st_purger *x = n->purger;
 	bool released;
 
+	if (!x) {
+		x = n->purger = NEW(n->arena, struct st_purger);
+		x->suspects.arena = n->arena;
+	}
+	for (uint32_t i = 0; i < written->n; i++)
+		if (table_dropped(c, written->ids[i]))
+			st_id_set_add(&x->suspects, written->ids[i]);
 	/* A full disk must not have to wait for the catalog's nodes. */
 	if (!st_past_drops_learn(n, version) && !has_room)
 		st_dropped_give_up(n, ST_DROPS_ALL);
@@ -339,10 +448,10 @@ st_purge(struct st_node *n, struct arena *a)
 		   ? st_holds_keep_dropped(n)
 		   : UINT64_MAX);
 	st_dropped_store(n);
-	if (!released && n->purge_version == version &&
-	    ++n->purge_skipped < PURGE_EVERY && has_room)
+	if (!released && x->version == version && ++x->skipped < PURGE_EVERY &&
+	    has_room)
 		return;
-	n->purge_version = version;
-	n->purge_skipped = 0;
+	x->skipped = 0;
+	x->lost_track |= !has_room;
 	purge_dropped(n, a, c);
 }

@@ -5,7 +5,9 @@
 
 #include "storage/runtime/node_int.h"
 
-/* In the sweeper's fiber, once a sweep; works in short engine jobs. */
-void st_purge(struct st_node *n, struct arena *a);
+/* In the sweeper's fiber, once a sweep; works in short engine jobs. `written`
+ * has the tables that were written since the last call. */
+void st_purge(
+    struct st_node *n, struct arena *a, const struct st_id_set *written);
 
 #endif

@@ -5,6 +5,7 @@
 #include "base/mutate.h"
 #include "cluster/balancer.h"
 #include "cluster/transfer.h"
+#include "storage/placement/grow.h"
 #include "storage/placement/rounds.h"
 #include "storage/placement/shard_stats.h"
 #include "storage/raft/catalog.h"
@@ -298,11 +299,12 @@ interval_us(const struct driver *x)
 			return x->version == cl_catalog_version(c) ? LOOK_US
 								   : 0;
 	}
-	if (!x->survey || n->balancer.wanted ||
-	    x->members_version != n->catalog.members_version ||
+	if (!x->survey || x->members_version != n->catalog.members_version ||
 	    has_changed(c, CL_PLACEMENT, x->version) ||
 	    mutate("idle_shards_surveyed"))
 		return period;
+	if (n->balancer.wanted && period + st_size_walk_pause_us(c) < us)
+		us = period + st_size_walk_pause_us(c);
 	if (has_lists && n->conf.merge_after_us &&
 	    n->conf.merge_after_us / 2 < us)
 		us = n->conf.merge_after_us / 2;

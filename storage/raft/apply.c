@@ -104,6 +104,7 @@ struct job {
 	const struct cl_catalog *catalog; /* pinned; says which indexes */
 	struct st_gaps *gaps;
 	struct st_written *written;
+	struct st_changed *changed;
 	struct st_analyses *analyses;
 	struct st_derive_cache *precomputed;
 	struct st_history *history;
@@ -349,6 +350,7 @@ apply_rows(struct kv *kv, struct job *j)
 		j->postings_extra /= 8;
 	b.budget = &j->postings;
 	b.precomputed = j->precomputed;
+	b.changed = j->changed;
 	for (uint32_t i = 0, ahead = 0; i < j->n_steps; i++) {
 		const struct step *s = &j->steps[i];
 		const struct st_entry *e =
@@ -812,6 +814,7 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 		j->catalog = st_catalog_pin(n, j->arena);
 		j->history = n->history;
 		j->written = n->fill.written;
+		j->changed = n->changed;
 		/* On a full disk a deletion has to free space. */
 		j->history_index =
 		    st_keeps_history(n) ? g->applied + j->n_entries : 0;

@@ -8,6 +8,8 @@
 /* These bound the node's status. */
 #define LISTED_MAX    1000u
 #define FAILURE_BYTES 256u
+/* The indexes that take their turn in one sweep. */
+#define TURNS 256u
 
 struct finding {
 	struct st_unusable_index what;
@@ -17,9 +19,10 @@ struct finding {
 struct job {
 	struct arena *arena; /* a root */
 	const struct cl_catalog *catalog;
-	struct finding *list; /* by index */
+	struct st_id_set indexes; /* to be checked; sorted */
+	struct finding *list;     /* by index */
 	uint32_t n, cap;
-	bool has_folds;
+	struct st_id_set folded;
 };
 
 /* Whether a node with other libraries has written rows without postings. */
@@ -98,19 +101,27 @@ check_job(struct kv *kv, void *arg)
 	struct kv_cur *c = kv_open(kv, KV_META);
 	struct job *j = arg;
 	struct st_index_record r;
+	struct str k = STR_NONE, v = STR_NONE;
 	struct buf first;
-	struct str k, v;
+	bool more = true;
 
-	j->n = 0;
+	j->n = j->folded.n = 0;
 	buf_init(&first, j->arena);
-	st_key_index(&first, 0, 0);
-	for (bool more = kv_seek(c, buf_view(&first), &k, &v);
-	     more && str_has_prefix(k, str_of(first.p, 1));
-	     more = kv_next(c, &k, &v))
-		if (k.len == first.len && st_index_record_get(v, &r))
-			check_record(kv, j, cur_of(str_skip(k, 1)), r);
-		else
-			j->has_folds |= st_is_fold_key(k);
+	for (uint32_t i = 0; more && i < j->indexes.n; i++) {
+		struct str prefix;
+
+		first.len = 0;
+		st_key_index(&first, j->indexes.ids[i], 0);
+		prefix = str_of(first.p, first.len - sizeof(uint16_t));
+		if (str_cmp(k, prefix) < 0)
+			more = kv_seek(c, prefix, &k, &v);
+		for (; more && str_has_prefix(k, prefix);
+		     more = kv_next(c, &k, &v))
+			if (k.len == first.len && st_index_record_get(v, &r))
+				check_record(kv, j, cur_of(str_skip(k, 1)), r);
+			else if (st_is_fold_key(k))
+				st_id_set_add(&j->folded, j->indexes.ids[i]);
+	}
 	kv_close(c);
 }
 
@@ -125,14 +136,25 @@ matters(struct st_node *n, const struct finding *f)
 	       (f->what.failure.len || (g && g->state == ST_GROUP_LEADING));
 }
 
+/* Adds the indexes that the next check must include. */
 static void
-publish(struct st_node *n, const struct job *j, uint64_t checked_us)
+watch(const struct st_node *n, const struct job *j, struct st_id_set *out)
+{
+	st_id_set_add_all(out, &j->folded);
+	for (uint32_t i = 0; i < j->n; i++)
+		if (st_catalog_is_member(n, j->list[i].gid))
+			st_id_set_add(out, j->list[i].what.index);
+}
+
+static void
+publish(struct st_node *n, const struct job *j)
 {
 	struct arena *a = arena_new(n->arena, "index health");
 	struct st_index_health *h = NEW(a, struct st_index_health);
 
-	*h = (struct st_index_health){a, checked_us,
-	    NEW_N(a, struct st_unusable_index, j->n + 1), 0, j->has_folds};
+	*h = (struct st_index_health){a, {.arena = a},
+	    NEW_N(a, struct st_unusable_index, j->n + 1), 0, j->folded.n > 0};
+	watch(n, j, &h->watched);
 	for (uint32_t i = 0; i < j->n && h->n < LISTED_MAX; i++) {
 		const struct finding *f = &j->list[i];
 
@@ -147,22 +169,58 @@ publish(struct st_node *n, const struct job *j, uint64_t checked_us)
 	if (n->index_health)
 		arena_free(n->index_health->arena);
 	n->index_health = h;
+	n->index_checks.published++;
+}
+
+/* Checks the noted and the watched indexes, or with `all` every index. Returns
+ * false if another check has ended first, whose findings it must not replace.
+ */
+static bool
+try_check(struct st_node *n, bool all)
+{
+	struct st_scratch *s = st_scratch_new(n, "index health");
+	struct job j = {s->arena, st_catalog_pin(n, s->arena),
+	    .indexes.arena = s->arena, .folded.arena = s->arena};
+	uint64_t published = n->index_checks.published;
+	const struct cl_object *o;
+	bool current;
+
+	st_id_set_add_all(&j.indexes, &n->index_checks.noted);
+	n->index_checks.noted.n = 0;
+	if (n->index_health)
+		st_id_set_add_all(&j.indexes, &n->index_health->watched);
+	for (size_t at = 0; all && (o = cl_each(j.catalog, CL_INDEX, &at));)
+		st_id_set_add(&j.indexes, o->id);
+	st_id_set_sort(&j.indexes);
+	if (j.indexes.n)
+		engine_run(
+		    n->engine, ENGINE_LANE_POOL, ENGINE_READ, check_job, &j);
+	current = published == n->index_checks.published;
+	if (current)
+		publish(n, &j);
+	else
+		watch(n, &j, &n->index_checks.noted);
+	st_scratch_free(s);
+	return current;
+}
+
+static void
+check(struct st_node *n, bool all)
+{
+	while (!try_check(n, all))
+		all = false;
 }
 
 void
 st_index_health_check(struct st_node *n)
 {
-	struct st_scratch *s = st_scratch_new(n, "index health");
-	struct job j = {s->arena, .catalog = st_catalog_pin(n, s->arena)};
-	uint64_t begun_us = world_mono_us(n->world);
+	check(n, true);
+}
 
-	if (cl_kind_count(j.catalog, CL_INDEX))
-		engine_run(
-		    n->engine, ENGINE_LANE_POOL, ENGINE_READ, check_job, &j);
-	/* A check that began later may have ended first. */
-	if (!n->index_health || n->index_health->checked_us <= begun_us)
-		publish(n, &j, begun_us);
-	st_scratch_free(s);
+void
+st_index_health_note(struct st_node *n, uint32_t index)
+{
+	st_id_set_add(&n->index_checks.noted, index);
 }
 
 void
@@ -174,5 +232,40 @@ st_index_health_recheck(struct st_node *n, uint32_t index)
 	for (uint32_t i = 0; h && i < h->n; i++)
 		listed |= h->list[i].index == index;
 	if (listed)
-		st_index_health_check(n);
+		check(n, false);
+}
+
+static void
+note_turns(struct st_node *n, const struct cl_catalog *c)
+{
+	for (uint32_t i = 0; i < TURNS; i++) {
+		const struct cl_object *o =
+		    cl_each(c, CL_INDEX, &n->index_checks.next);
+
+		if (!o) {
+			n->index_checks.next = 0;
+			return;
+		}
+		st_index_health_note(n, o->id);
+	}
+}
+
+/* At the start every index counts as changed. */
+void
+st_index_health_sweep(struct st_node *n, const struct st_id_set *written)
+{
+	const struct cl_catalog *c = n->catalog.snap;
+	const struct cl_object *o;
+	const struct cl_index *x;
+
+	for (size_t at = 0; (o = cl_catalog_next_change(
+				 c, CL_INDEX, n->index_checks.version, &at));)
+		st_index_health_note(n, o->id);
+	n->index_checks.version = cl_catalog_version(c);
+	for (uint32_t i = 0; i < written->n; i++)
+		for (size_t at = 0;
+		     (x = cl_index_each(c, written->ids[i], &at));)
+			st_index_health_note(n, x->id);
+	note_turns(n, c);
+	check(n, false);
 }

@@ -14,7 +14,7 @@ struct st_unusable_index {
 
 struct st_index_health {
 	struct arena *arena;
-	uint64_t checked_us;
+	struct st_id_set watched; /* indexes that each check includes */
 	struct st_unusable_index *list;
 	uint32_t n;
 	bool has_folds; /* some index is folded (rows/folded.h) */
@@ -22,7 +22,12 @@ struct st_index_health {
 
 /* In a fiber: reads the records of all indexes, and sets n->index_health. */
 void st_index_health_check(struct st_node *n);
-/* In a fiber: the same, but only if that index is listed. */
+/* In a fiber: updates it for that index, if the index is listed. */
 void st_index_health_recheck(struct st_node *n, uint32_t index);
+/* In the sweeper: updates it for the indexes that have changed or been noted,
+ * those of the `written` tables, and a few others in turn. */
+void st_index_health_sweep(struct st_node *n, const struct st_id_set *written);
+/* Has the next check include an index whose records have changed. */
+void st_index_health_note(struct st_node *n, uint32_t index);
 
 #endif

@@ -163,6 +163,29 @@ clear_entries(struct kv *kv, struct st_clearing *x)
 	return false;
 }
 
+/* Returns the first id from `id` on that follows `letter` in a key of the file,
+ * or UINT32_MAX. */
+static uint32_t
+first_stored(struct kv *kv, struct arena *a, enum kv_file file,
+    struct str letter, uint32_t id)
+{
+	struct kv_cur *c = kv_open(kv, file);
+	struct str k, v;
+	struct buf from;
+
+	buf_init(&from, a);
+	buf_str(&from, letter);
+	buf_be32(&from, id);
+	id = UINT32_MAX;
+	if (kv_seek(c, buf_view(&from), &k, &v) && str_has_prefix(k, letter)) {
+		struct cur rest = cur_of(str_skip(k, letter.len));
+
+		id = cur_be32(&rest);
+	}
+	kv_close(c);
+	return id;
+}
+
 /* Removing a corrupt row would not take out what was counted for it, and the
  * row may have been another group's when a scrub found it. Returns
  * false when no bucket is left. */
@@ -170,8 +193,8 @@ static bool
 recount_buckets(struct kv *kv, struct st_clearing *x)
 {
 	int64_t budget = ST_BUCKET_WEIGHT;
-	uint32_t table;
-	size_t at = 0;
+	size_t at = st_slice_after(x->gid, x->next.id ? x->next.id - 1 : 0);
+	uint32_t table, with_rows = 0, with_counts = 0;
 
 	while (!mutate("buckets_not_recounted") &&
 	       st_slice_each(x->catalog, x->gid, &at, &table)) {
@@ -180,6 +203,16 @@ recount_buckets(struct kv *kv, struct st_clearing *x)
 
 		if (table < x->next.id || !st_span_is_empty(e.slots) ||
 		    st_extent_is_empty(&e))
+			continue;
+		/* A seek beyond the last row passes all rows that other jobs
+		 * are adding, so a new replica must not seek for each table. */
+		if (with_rows < table)
+			with_rows = first_stored(
+			    kv, x->arena, KV_ROWS, STR_NONE, table);
+		if (with_counts < table)
+			with_counts = first_stored(
+			    kv, x->arena, KV_META, STR("C"), table);
+		if (with_rows != table && with_counts != table)
 			continue;
 		b = st_count_buckets(kv, x->arena, table, NULL);
 		move_to_id(&x->next, table);

@@ -53,6 +53,8 @@ note_incomplete(struct st_group *g, bool incomplete)
 	if (!g->resync.away)
 		count_incomplete(g->node, incomplete);
 	g->incomplete = incomplete;
+	if (!incomplete)
+		st_changed_installed(g->node->changed, g->applied_stamp);
 }
 
 /* Does the catalog give the group to others? */

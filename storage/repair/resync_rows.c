@@ -35,6 +35,7 @@ struct install {
 	const struct cl_catalog *catalog;
 	struct st_history *history;
 	struct st_gaps *gaps;
+	struct st_changed *changed;
 	const struct cl_resync_page *page;
 	const struct st_inventory *inventory; /* NULL: the old rows are gone */
 	struct str after, upto;
@@ -145,6 +146,7 @@ write_page(struct kv *kv, struct install *x)
 	st_books_open(&b, kv, x->arena, x->catalog, x->gid, x->gaps);
 	st_books_history(&b, x->history, 0);
 	b.history_follows = x->history_follows;
+	b.changed = mutate("installed_rows_unnoted") ? NULL : x->changed;
 	x->corrupt = STR_NONE;
 	rows = restore_rows(&b, x);
 	if (x->inventory &&
@@ -409,6 +411,7 @@ st_pull_page(struct pull *p, struct st_scratch *s, const struct st_pass *pass)
 	struct install x = {.arena = s->arena,
 	    .history = g->node->history,
 	    .gaps = g->node->gaps,
+	    .changed = g->node->changed,
 	    .gid = g->gid,
 	    .inventory = own,
 	    .damaged = g->resync.damaged,

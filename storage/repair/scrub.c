@@ -92,7 +92,7 @@ digest_job(struct kv *kv, void *arg)
 	struct buf key;
 	struct str v;
 	uint32_t table;
-	size_t at = 0;
+	size_t at = st_slice_after(j->gid, j->after);
 
 	j->n = 0;
 	j->incomplete = st_scrub_is_incomplete(kv, j->arena, j->gid);
@@ -433,8 +433,8 @@ rebuild_odd(struct scrub *s, const struct st_opinion *o, uint32_t odd)
 static uint32_t
 end_of_round(const struct scrub *s, const struct cl_catalog *c)
 {
+	size_t at = st_slice_after(s->group->gid, s->after);
 	uint32_t table, n = 0;
-	size_t at = 0;
 
 	if (!st_catalog_has_level(s->node, CL_FEATURE_VALUE_CHECK))
 		return UINT32_MAX;

@@ -146,14 +146,18 @@ open_folds(struct st_books *b, struct st_delta *d)
 		st_fold_lock(b->kv, b->arena, b->catalog, def);
 }
 
+/* A Raft snapshot or a restore writes thousands of small tables in one job, in
+ * the order of their ids. So the search starts with the last one. */
 static struct st_delta *
 table_delta(struct st_books *b, uint32_t table)
 {
 	struct st_delta *d;
 
-	for (uint32_t i = 0; i < b->n; i++)
+	for (uint32_t i = b->n; table <= b->highest_table && i-- > 0;)
 		if (b->deltas[i].table == table)
 			return &b->deltas[i];
+	if (table > b->highest_table)
+		b->highest_table = table;
 	if (b->n == b->cap) {
 		uint32_t cap = b->cap ? b->cap * 2 : 4;
 
@@ -649,6 +653,9 @@ st_books_close(struct st_books *b)
 		if (b->history)
 			st_history_end(b->history, b->kv, d->table, &d->changes,
 			    b->gid.slot, b->index);
+		if (b->changed && d->changes.newest)
+			st_changed_note(
+			    b->changed, d->table, d->changes.newest);
 		write_tallies(b, d);
 		if (d->n_counted)
 			write_buckets(b, d);

@@ -7,6 +7,7 @@
 
 #include "base/engine.h"
 #include "cluster/shape.h"
+#include "storage/rows/changed.h"
 #include "storage/rows/counts.h"
 #include "storage/rows/gaps.h"
 #include "storage/rows/history_pack.h"
@@ -65,7 +66,7 @@ struct st_books {
 	struct st_gid gid;
 	struct st_gaps *gaps; /* the node's */
 	struct st_delta *deltas;
-	uint32_t n, cap;
+	uint32_t n, cap, highest_table;
 	struct st_entry_rows *entry_rows; /* the list of those of `deltas` */
 	struct cl_span span;
 	struct st_history *history; /* NULL: the node is not serving yet */
@@ -73,6 +74,7 @@ struct st_books {
 	cl_stamp replacing; /* the stamp being written, if history is kept */
 	struct st_postings_budget *budget; /* may be set after st_books_open */
 	struct st_derive_cache *precomputed; /* likewise */
+	struct st_changed *changed;          /* likewise */
 	/* Likewise: rows may be missing or uncounted, so no bucket is cut. */
 	bool restores;
 	bool history_follows; /* likewise; as in st_changes */

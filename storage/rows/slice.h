@@ -27,6 +27,14 @@ bool st_slice_group_of(
 /* The tables of a group that the catalog has, one by one; *at from 0. */
 bool st_slice_each(
     const struct cl_catalog *c, struct st_gid gid, size_t *at, uint32_t *table);
+/* A value for *at that passes over most tables up to that id, and no other. */
+static inline size_t
+st_slice_after(struct st_gid gid, uint64_t table)
+{
+	if (gid.placement == CL_PLACEMENT_CATALOG)
+		return 0;
+	return table < UINT32_MAX ? table : UINT32_MAX - 1;
+}
 
 /* Rows of other groups that one job passes at most. */
 #define ST_SLICE_SKIPS 20000u

@@ -11,6 +11,7 @@
 #include "cluster/msg.h"
 #include "cluster/timekeeper.h"
 #include "storage/node.h"
+#include "storage/rows/changed.h"
 #include "storage/runtime/audience.h"
 #include "storage/state/ids.h"
 #include "storage/state/timeline.h"
@@ -98,6 +99,8 @@ struct st_fill {
 	    *written; /* rows/written.h; NULL until it is needed */
 	/* Of the catalog and its slots, at the last survey. */
 	uint64_t surveyed_version, slots_version;
+	/* Of the catalog and the groups led here, at the last st_fill_sweep. */
+	uint64_t announced_version, announced_leads;
 };
 
 /* Up to when a witness has everything: mirrored.c. */
@@ -200,17 +203,25 @@ struct st_node {
 	struct st_dropped *dropped; /* tables that are kept; may be NULL */
 	cl_stamp newest_write;      /* at or above all writes in its logs */
 	cl_stamp served; /* the highest snapshot above a group's last stamp */
-	uint32_t prune_next;              /* the id at which pruning goes on */
-	struct st_scan_lists *scan_lists; /* NULL until a scan keeps one */
+	struct st_changed *changed;           /* rows/changed.h */
+	struct st_changed_reader swept;       /* the sweeper's position in it */
+	struct st_pruner *pruner;             /* prune.c */
+	struct st_scan_lists *scan_lists;     /* NULL until a scan keeps one */
 	struct st_part_entries *part_entries; /* scan_unapplied.c; or NULL */
 	uint64_t suspects, suspects_until_us; /* runtime/suspects.h */
 	uint64_t next_request;
-	uint64_t purge_version; /* of the catalog, by which rows were purged */
-	uint32_t purge_skipped; /* sweeps since */
+	struct st_purger *purger; /* placement/purge.c; NULL at first */
 	struct err *failure;
 	struct st_derive_cache *precomputed;  /* rows/derive_cache.h */
 	struct st_index_health *index_health; /* raft/index_health.h; or NULL */
-	struct st_key_samples *key_samples;   /* raft/key_samples.h; or NULL */
+	struct {
+		struct st_id_set noted; /* for the next one */
+		uint64_t published;     /* their number so far */
+		uint64_t version;       /* of the catalog at the last sweep */
+		size_t next;            /* the index whose turn it is */
+	} index_checks;
+	size_t folding_next;                /* the same for index/folding.c */
+	struct st_key_samples *key_samples; /* raft/key_samples.h; or NULL */
 	/* Since the balancer's last survey (placement/shard_driver.h): */
 	struct {
 		bool wanted;  /* a node has asked for another */

@@ -366,7 +366,7 @@ purging(void)
 	run_job(list_job, &list);
 	CHECK(records(KV_META, STR("Q")) == 4);
 	nr_propose(&nr, d);
-	st_purge(nr.node, nr.r.arena);
+	st_purge(nr.node, nr.r.arena, &(struct st_id_set){.n = 0});
 	CHECK(records(KV_META, STR("Q")) == 2);
 	CHECK(records(KV_META, STR("T")) == KEYS);
 }

@@ -57,11 +57,10 @@ gw_facts_answered(const struct gw_asked *s, const struct gw_question *q)
 	return s->call.result == GW_OK && s->call.reply_kind == q->expect;
 }
 
-void
-gw_facts_members(struct gw_worker *w, struct arena *a, uint64_t deadline_us,
-    struct gw_member_fact **out, uint32_t *n)
+static void
+ask_status(struct gw_worker *w, struct arena *a, uint64_t deadline_us,
+    struct cl_status_get get, struct gw_member_fact **out, uint32_t *n)
 {
-	struct cl_status_get get = {.unused = 0};
 	struct gw_question q = {
 	    CL_MSG_STATUS_GET, CL_MSG_STATUS, &get, deadline_us};
 	struct gw_asked *all = gw_facts_ask(w, a, &q, n);
@@ -79,6 +78,20 @@ gw_facts_members(struct gw_worker *w, struct arena *a, uint64_t deadline_us,
 			f->why =
 			    all[i].call.why ? all[i].call.why : "no answer";
 	}
+}
+
+void
+gw_facts_members(struct gw_worker *w, struct arena *a, uint64_t deadline_us,
+    struct gw_member_fact **out, uint32_t *n)
+{
+	ask_status(w, a, deadline_us, (struct cl_status_get){true}, out, n);
+}
+
+void
+gw_facts_members_in_full(struct gw_worker *w, struct arena *a,
+    uint64_t deadline_us, struct gw_member_fact **out, uint32_t *n)
+{
+	ask_status(w, a, deadline_us, (struct cl_status_get){false}, out, n);
 }
 
 uint64_t
@@ -272,7 +285,7 @@ struct gw_probe {
 	struct gw_member_fact *facts;
 	uint32_t n;
 	struct map *counted; /* by member; NULL: nothing is summed up */
-	struct buf surveyed; /* for gw_health_survey */
+	struct gw_counted_tables surveyed;
 };
 
 /* Counters only rise: one that fell began anew, with its node. */
@@ -446,7 +459,7 @@ gw_probe_start(struct gw_worker *w, bool sums)
 	p->magic = PROBE_MAGIC;
 	p->worker = w;
 	p->counted = sums ? map_new(w->world->arena) : NULL;
-	buf_init(&p->surveyed, w->world->arena);
+	buf_init(&p->surveyed.groups, w->world->arena);
 	cond_init(&p->wake, w->world);
 	(void)fiber_spawn(
 	    w->world, "probe", FIBER_STACK_GATEWAY, probe_fiber, p);

@@ -31,6 +31,9 @@ struct gw_member_fact {
  * ids. Who does not answer by then is not up. */
 void gw_facts_members(struct gw_worker *w, struct arena *a,
     uint64_t deadline_us, struct gw_member_fact **out, uint32_t *n);
+/* The same with each node's lists of tables, which are otherwise empty. */
+void gw_facts_members_in_full(struct gw_worker *w, struct arena *a,
+    uint64_t deadline_us, struct gw_member_fact **out, uint32_t *n);
 
 /* How long a statement waits for what members say: a second at most, and no
  * longer than it may take. */

@@ -9,6 +9,8 @@
 #include "gateway/system/skaidb/survey.h"
 
 #define SURVEY_US 1000000u
+/* For each table: the time until a schema change causes another count. */
+#define REST_US 500u
 
 struct health {
 	const struct gw_member_fact *facts;
@@ -89,7 +91,6 @@ gw_health_measure(
 	metric_set(M_CLUSTER_NO_QUORUM, h.no_quorum);
 	metric_set(M_CLUSTER_SINGLE, h.single);
 	metric_set(M_CLUSTER_MOVING, h.moving);
-	metric_set(M_GW_OUTDATED_INDEXES, outdated_indexes(c));
 }
 
 static void
@@ -135,11 +136,13 @@ count_tables(const struct cl_catalog *c, struct cl_survival *survival)
 	metric_set(M_CLUSTER_SURVIVE_NOTHING,
 	    tables[CL_SURVIVES_NOTHING] + tables[CL_UNAVAILABLE]);
 	metric_set(M_CLUSTER_DEGRADED, degraded);
+	metric_set(M_GW_OUTDATED_INDEXES, outdated_indexes(c));
 }
 
 /* There may be very many tables, so they are counted only after a change. */
 static void
-measure_tables(struct arena *a, const struct cl_survey *s, struct buf *counted)
+measure_tables(struct arena *a, const struct cl_survey *s,
+    struct gw_counted_tables *counted, uint64_t now_us)
 {
 	const struct cl_catalog *c = cl_survey_catalog(s);
 	struct cl_survival *survival = cl_survival_new(a, s);
@@ -147,20 +150,23 @@ measure_tables(struct arena *a, const struct cl_survey *s, struct buf *counted)
 	struct buf state;
 
 	buf_init(&state, a);
-	buf_varint(&state, cl_catalog_version(c));
 	for (size_t at = 0; (o = cl_each(c, CL_PLACEMENT, &at));)
 		buf_str(&state,
 		    str_of(cl_groups_survive(survival, &o->u.placement),
 			o->u.placement.n_slots * sizeof(enum cl_survives)));
-	if (str_eq(buf_view(&state), buf_view(counted)))
+	if (str_eq(buf_view(&state), buf_view(&counted->groups)) &&
+	    (counted->version == cl_catalog_version(c) ||
+		now_us < counted->rest_until_us))
 		return;
-	counted->len = 0;
-	buf_str(counted, buf_view(&state));
+	counted->groups.len = 0;
+	buf_str(&counted->groups, buf_view(&state));
+	counted->version = cl_catalog_version(c);
+	counted->rest_until_us = now_us + REST_US * cl_kind_count(c, CL_TABLE);
 	count_tables(c, survival);
 }
 
 void
-gw_health_survey(struct gw_worker *w, struct buf *counted)
+gw_health_survey(struct gw_worker *w, struct gw_counted_tables *counted)
 {
 	struct arena *a = arena_new(w->world->arena, "survey");
 	struct cl_catalog *c = cl_catalog_ref(gw_catalog_now(w->catalog));
@@ -174,7 +180,7 @@ gw_health_survey(struct gw_worker *w, struct buf *counted)
 			(all_up ? SURVEY_US : GW_SURVEY_SHORT_US));
 
 		measure_nodes(a, s);
-		measure_tables(a, s, counted);
+		measure_tables(a, s, counted, world_mono_us(w->world));
 	}
 	arena_free(a);
 }

@@ -10,9 +10,10 @@ import signal
 import struct
 import subprocess
 import tempfile
+from unittest.mock import patch
 
 from lib import HERE, LONG, TOP, Cluster, Workload, Writer, main
-from claims import Failed, check, claim, wait_for
+from claims import Failed, check, claim, equal, wait_for
 
 PAGE = 4096
 # struct note of unflushed.c, and what its len is after a flush.
@@ -125,8 +126,9 @@ def before():
     cluster.wait_works()
 
 
-def lose_power_under_load(c):
+def lose_power_under_load(c, prepare=lambda c: None):
     load = Workload(c, others=[LongRows] * 4)
+    prepare(c)
     for i in range(40 if LONG else 3):
         load.wait_more(300)
         lose_power(c)
@@ -150,6 +152,26 @@ def the_single_group_of_the_default_shape_survives_power_loss():
     with cluster_on_disks(groups=1) as c:
         c.wait_works()
         lose_power_under_load(c)
+
+
+def add_folded_index(c):
+    def has_folded(node):
+        return any(" event=folded " in x for x in c.log_lines(node.name + ".log"))
+
+    c.query("create unique index once on load ((s * 100 + w))")
+    wait_for(lambda: all(map(has_folded, c.nodes)), 120, "each node folds the index")
+
+
+@claim
+def a_unique_index_that_is_stored_once_survives_power_loss():
+    with patch.dict(os.environ, SKAIDB_STORAGE_UNIQUE_FOLD_PERCENT="0"), \
+            cluster_on_disks(groups=1, sharding="range") as c:
+        c.wait_works()
+        lose_power_under_load(c, add_folded_index)
+        c.query("create extension amcheck; select bt_index_check('once', true)")
+        values = "select s * 100 + w from load"
+        equal(c.query(f"set enable_seqscan = off; {values} order by 1"),
+              sorted(c.query(values)))
 
 
 def program_with_mutations():

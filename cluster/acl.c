@@ -52,6 +52,14 @@ has_entries(struct str stored)
 	       (stored.len - HEADER_BYTES) / ENTRY_BYTES <= CL_ACL_ENTRIES_MAX;
 }
 
+uint32_t
+cl_acl_length(struct str stored)
+{
+	return has_entries(stored)
+		   ? (uint32_t)((stored.len - HEADER_BYTES) / ENTRY_BYTES)
+		   : 0;
+}
+
 bool
 cl_acl_entry(struct str stored, uint32_t i, struct cl_grant *out)
 {
@@ -193,13 +201,20 @@ cl_acl_replace_role(
     struct arena *a, struct cl_acl *acl, uint32_t from, uint32_t to)
 {
 	struct cl_acl out = {0};
+	bool has_granted = false;
 
+	for (uint32_t i = 0; i < acl->n; i++)
+		has_granted |= acl->items[i].grantor == to;
 	for (uint32_t i = 0; i < acl->n; i++) {
 		struct cl_grant g = acl->items[i];
 
 		g.grantee = g.grantee == from ? to : g.grantee;
 		g.grantor = g.grantor == from ? to : g.grantor;
-		cl_acl_add(a, &out, g);
+		/* No other entry can have become equal to an earlier one. */
+		if (g.grantee == to || (g.grantor == to && has_granted))
+			cl_acl_add(a, &out, g);
+		else if (g.rights)
+			append(a, &out, g);
 	}
 	*acl = out;
 }
@@ -287,7 +302,10 @@ cl_acl_grantor(const struct cl_acl_context *x, const struct cl_acl *acl,
 		uint32_t other = i ? acl->items[i - 1].grantee : x->owner;
 		uint32_t options;
 
-		if (other == CL_PUBLIC || !cl_acl_applies(x, role, other))
+		if (other == CL_PUBLIC ||
+		    (i && !(CL_OPTIONS_OF(acl->items[i - 1].rights) &
+			      privileges)) ||
+		    !cl_acl_applies(x, role, other))
 			continue;
 		options = own_options(x, acl, other) & privileges;
 		if (__builtin_popcount(options) >
@@ -385,18 +403,22 @@ struct err *
 cl_acl_grant(struct arena *a, const struct cl_acl_context *x,
     struct cl_acl *acl, struct cl_grant g)
 {
+	const struct cl_cluster *cluster = cl_catalog_cluster(x->catalog);
+	uint32_t most = cluster && cluster->level >= CL_FEATURE_MANY_GRANTS
+			    ? CL_ACL_ENTRIES_MAX
+			    : CL_ACL_ENTRIES_OLD_MAX;
+
 	ASSERT(g.grantee != CL_PUBLIC || !CL_OPTIONS_OF(g.rights));
 	if (CL_OPTIONS_OF(g.rights) && g.grantor != x->owner &&
 	    is_circular(a, x, acl, g))
 		return ERR(a, ERRCODE_INVALID_GRANT_OPERATION,
 		    "grant options cannot be granted back to your own grantor");
 	cl_acl_add(a, acl, g);
-	if (acl->n <= CL_ACL_ENTRIES_MAX)
+	if (acl->n <= most)
 		return NULL;
 	return err_hint(
 	    ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-		"an access control list can have at most %u entries",
-		CL_ACL_ENTRIES_MAX),
+		"an access control list can have at most %u entries", most),
 	    "Grant the privileges to one role, and make the others its "
 	    "members.");
 }

@@ -35,8 +35,9 @@
 #define CL_OPTIONS_OF(rights)       ((uint32_t)(rights) >> 16)
 #define CL_ALL_RIGHTS               (CL_PRIVILEGES | CL_GRANT_OPTION(CL_PRIVILEGES))
 
-#define CL_PUBLIC          0u /* as a grantee */
-#define CL_ACL_ENTRIES_MAX 4096u
+#define CL_PUBLIC              0u /* as a grantee */
+#define CL_ACL_ENTRIES_MAX     32768u
+#define CL_ACL_ENTRIES_OLD_MAX 4096u /* before CL_FEATURE_MANY_GRANTS */
 
 /* What an ACL belongs to. The letters are on disk, and are acldefault's. */
 enum cl_acl_kind {
@@ -85,6 +86,8 @@ cl_acl_is_default(struct str stored)
 }
 
 bool cl_acl_valid(struct str stored);
+/* The number of entries; 0 if the header or the length is malformed. */
+uint32_t cl_acl_length(struct str stored);
 /* Reads entry i. Returns false after the last one, and if the header or the
  * length is malformed, so that a damaged ACL grants nothing. */
 bool cl_acl_entry(struct str stored, uint32_t i, struct cl_grant *out);
@@ -133,7 +136,7 @@ uint32_t cl_acl_rights(
 struct cl_grant cl_acl_grantor(const struct cl_acl_context *x,
     const struct cl_acl *acl, uint32_t role, uint32_t privileges);
 /* GRANT. 0LP01 for a grant option that goes back to its source,
- * 54000 beyond CL_ACL_ENTRIES_MAX. */
+ * 54000 beyond the entries that the cluster's level allows. */
 struct err *cl_acl_grant(struct arena *a, const struct cl_acl_context *x,
     struct cl_acl *acl, struct cl_grant g);
 /* REVOKE. If other entries rest on a grant option that the grantee loses,

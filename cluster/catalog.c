@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/arena_sized.h"
+#include "cluster/acl_index.h"
 #include "cluster/catalog_build.h"
 #include "cluster/catalog_int.h"
 #include "cluster/msg.h"
@@ -132,6 +133,8 @@ entry_decode(const struct cl_catalog *c, struct arena *a,
 	x = e->o.deleted ? NULL : with_entries(&e->o);
 	if (x && (t = cl_find(c, CL_TABLE, x->table)))
 		x->entries = cl_index_entries(a, &t->u.table, x);
+	if (!e->o.deleted)
+		e->acls = cl_acl_indexes_new(a, &e->o);
 	e->item.version = change.version;
 	e->item.release = entry_release;
 	e->arena = a;
@@ -254,6 +257,7 @@ cl_catalog_derive(const struct cl_catalog *base, uint64_t version)
 		c->live[k] = tree_copy(base->live[k]);
 	for (unsigned l = 0; l < CL_LINKS; l++)
 		c->links[l] = tree_copy(base->links[l]);
+	memcpy(c->stamps, base->stamps, sizeof c->stamps);
 	c->deleted = tree_copy(base->deleted);
 	return c;
 }

@@ -171,7 +171,7 @@ struct cl_membership {
 	enum cl_inherit inherit;
 };
 
-#define CL_MEMBERSHIPS_MAX 10000u /* direct ones of one role */
+#define CL_MEMBERSHIPS_MAX 32768u /* direct ones of one role */
 
 struct cl_role {
 	uint32_t id;

@@ -9,6 +9,7 @@ struct cl_catalog_entry {
 	struct tree_item item;
 	struct arena *arena; /* has this entry alone */
 	struct cl_object o;
+	const struct cl_acl_index *acls; /* acl_index.h */
 };
 
 /* Every tree holds struct cl_catalog_entry. An object is in `live` or in
@@ -22,6 +23,7 @@ struct cl_catalog {
 	struct tree *live[CL_KIND_MAX + 1]; /* by id */
 	struct tree *deleted;               /* by kind and id */
 	struct tree *links[CL_LINKS];       /* by key and id */
+	uint64_t stamps[CL_KIND_MAX + 1];   /* catalog_stamp.h */
 };
 
 static inline uint64_t
@@ -38,6 +40,9 @@ cl_item_object(const struct tree_item *item)
 
 /* Adds or removes the links of an entry, in a snapshot that is being made. */
 void cl_links_update(struct cl_catalog *c, struct tree_item *item, bool add);
+/* The part of that which renews the stamps. */
+void cl_stamps_update(
+    struct cl_catalog *c, const struct cl_object *o, bool add);
 /* The key of CL_LINK_NAME. The overloads of a routine share one. */
 uint32_t cl_name_hash(enum cl_kind kind, uint32_t parent, struct str name);
 

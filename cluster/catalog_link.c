@@ -280,6 +280,7 @@ cl_links_update(struct cl_catalog *c, struct tree_item *item, bool add)
 		link_if_set(&u, CL_LINK_CHILDREN, parent);
 		link_names(&u, o, name);
 	}
+	cl_stamps_update(c, o, add);
 	link_collations(&u, o);
 	link_roles(&u, o);
 	cl_each_need(o, link_need, &u);
@@ -343,6 +344,12 @@ const struct cl_object *
 cl_each_with_name(const struct cl_catalog *c, struct str name, size_t *at)
 {
 	return cl_linked(c, CL_LINK_ANY_NAME, any_name_hash(name), at);
+}
+
+size_t
+cl_count_with_name(const struct cl_catalog *c, struct str name)
+{
+	return cl_linked_count(c, CL_LINK_ANY_NAME, any_name_hash(name));
 }
 
 const struct cl_object *

@@ -32,6 +32,8 @@ enum cl_link {
 	CL_LINK_PARTITIONS,     /* the partitioned table's OID */
 	CL_LINK_INHERITORS,     /* the OID of an inheritance parent */
 
+	CL_LINK_PARTITIONS_STAMP, /* use cl_partitions_stamp */
+
 	/* Holds, by the keys of cluster/pending.h. */
 	CL_LINK_HOLDS,
 	CL_LINK_HELD_NAMES,
@@ -81,6 +83,7 @@ const struct cl_object *cl_each_of_roles(
  * caller that knows the schema uses one of the next two functions. */
 const struct cl_object *cl_each_with_name(
     const struct cl_catalog *c, struct str name, size_t *at);
+size_t cl_count_with_name(const struct cl_catalog *c, struct str name);
 /* Lists candidates for the table of a schema whose primary key has the name,
  * and for the type whose multirange type has it. */
 const struct cl_object *cl_each_with_inner_name(

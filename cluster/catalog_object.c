@@ -6,6 +6,7 @@
 #include "cluster/level.h"
 #include "cluster/msg.h"
 #include "cluster/oid.h"
+#include "cluster/roles.h"
 #include "cluster/row.h"
 
 /* Row columns of both system tables. */
@@ -215,6 +216,20 @@ level_of_parts(const struct cl_object *o)
 	return o->kind == CL_TYPE ? cl_user_type_level(&o->u.type) : 1;
 }
 
+static bool
+has_many_grants(const struct cl_object *o)
+{
+	uint32_t n;
+	const struct cl_column *columns = cl_object_columns(o, &n);
+
+	for (uint32_t i = 0; i < n; i++)
+		if (cl_acl_length(columns[i].acl) > CL_ACL_ENTRIES_OLD_MAX)
+			return true;
+	return o->kind == CL_ROLE
+		   ? o->u.role.n_member_of > CL_MEMBERSHIPS_OLD_MAX
+		   : cl_acl_length(cl_object_acl(o)) > CL_ACL_ENTRIES_OLD_MAX;
+}
+
 uint32_t
 cl_object_level(const struct cl_object *o)
 {
@@ -223,6 +238,7 @@ cl_object_level(const struct cl_object *o)
 	const uint32_t needs[] = {k ? k->level : 1,
 	    k ? k->format_levels[format_of(k, o)] : 1, cl_optional_level(o),
 	    level_of_parts(o),
+	    k && has_many_grants(o) ? CL_FEATURE_MANY_GRANTS : 1,
 	    o->kind == CL_TABLE && o->u.table.unmirrored ? CL_FEATURE_WITNESSES
 							 : 1};
 	uint32_t level = 1;

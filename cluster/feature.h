@@ -255,6 +255,9 @@
 #define CL_FEATURE_LENIENT_LIMITS 11u
 /* A scan says whether it runs on several nodes at once. */
 #define CL_FEATURE_FAN_OUT 11u
+/* An ACL may have more than 4,096 entries, and a role more than 10,000 direct
+ * memberships. */
+#define CL_FEATURE_MANY_GRANTS 11u
 /* Nodes answer CL_PAGE_CACHE. */
 #define CL_FEATURE_CACHE_PAGE 11u
 /* Gateways report the users of relations, and schema changes wait for them. */

@@ -1,5 +1,6 @@
 #include "cluster/privilege.h"
 
+#include "cluster/acl_index.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/extension_acl.h"
 #include "cluster/roles.h"
@@ -33,7 +34,8 @@ cl_securable_of(const struct cl_catalog *c, const struct cl_object *o,
 		return false;
 	*out = (struct cl_securable){
 	    {c, cl_object_database(c, o), cl_object_stored_owner(o)}, kind,
-	    cl_object_noun(o), cl_object_label(o), .stored = cl_object_acl(o)};
+	    cl_object_noun(o), cl_object_label(o), .stored = cl_object_acl(o),
+	    .object_kind = o->kind, .object_id = o->id};
 	if (kind == CL_ACL_RELATION)
 		out->columns = cl_object_columns(o, &out->n_columns);
 	else if (o->kind == CL_DATABASE)
@@ -94,11 +96,15 @@ cl_securable_acl(struct arena *a, const struct cl_securable *s)
 /* ---- checks ---- */
 
 static uint32_t
-stored_rights(const struct cl_acl_context *x, struct str stored, uint32_t role)
+stored_rights(const struct cl_securable *s, struct str stored, uint32_t role)
 {
+	const struct cl_acl_index *index = cl_acl_index_of(s, stored);
+	const struct cl_acl_context *x = &s->context;
 	uint32_t rights = 0;
 	struct cl_grant g;
 
+	if (index)
+		return cl_acl_index_rights(index, x, role);
 	for (uint32_t i = 0; cl_acl_entry(stored, i, &g); i++)
 		if (g.rights & ~rights && cl_acl_applies(x, role, g.grantee))
 			rights |= g.rights;
@@ -136,7 +142,7 @@ cl_securable_rights(const struct cl_securable *s, uint32_t role)
 	if (cl_acl_is_default(s->stored))
 		acl.n = default_entries(s, items);
 	return cl_acl_rights(x, &acl, role) |
-	       stored_rights(x, s->stored, role) | predefined_rights(s, role);
+	       stored_rights(s, s->stored, role) | predefined_rights(s, role);
 }
 
 static bool
@@ -149,7 +155,7 @@ uint32_t
 cl_column_rights(
     const struct cl_securable *s, const struct cl_column *col, uint32_t role)
 {
-	return is_live(col) ? stored_rights(&s->context, col->acl, role) : 0;
+	return is_live(col) ? stored_rights(s, col->acl, role) : 0;
 }
 
 uint32_t

@@ -19,6 +19,9 @@ struct cl_securable {
 	struct str stored;
 	const struct cl_column *columns; /* of a table or view */
 	uint32_t n_columns;
+	/* Where long ACLs have their indexes (acl_index.h); 0: nowhere. */
+	enum cl_kind object_kind;
+	uint32_t object_id;
 };
 
 /* Returns false for other kinds of objects. */

@@ -1,6 +1,7 @@
 #include "cluster/roles.h"
 
 #include "base/map.h"
+#include "cluster/role_set.h"
 
 /* From 1970 to 2000, where SQL timestamps start. */
 #define TIMESTAMP_EPOCH_US INT64_C(946684800000000)
@@ -91,21 +92,43 @@ cl_role_expired(const struct cl_role *r, int64_t unix_us)
 
 /* ---- membership ---- */
 
+uint32_t
+cl_memberships_max(const struct cl_catalog *c)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+
+	return cluster && cluster->level >= CL_FEATURE_MANY_GRANTS
+		   ? CL_MEMBERSHIPS_MAX
+		   : CL_MEMBERSHIPS_OLD_MAX;
+}
+
 const struct cl_membership *
 cl_role_membership(const struct cl_role *member, uint32_t role)
 {
-	for (uint32_t i = 0; i < member->n_member_of; i++)
-		if (member->member_of[i].role == role)
-			return &member->member_of[i];
-	return NULL;
+	uint32_t low = 0, high = member->n_member_of;
+
+	while (low < high) {
+		uint32_t middle = low + (high - low) / 2;
+
+		if (member->member_of[middle].role < role)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low < member->n_member_of && member->member_of[low].role == role
+		   ? &member->member_of[low]
+		   : NULL;
 }
 
 bool
 cl_role_holds_admin(const struct cl_role *member, uint32_t role)
 {
-	for (uint32_t i = 0; i < member->n_member_of; i++)
-		if (member->member_of[i].role == role &&
-		    member->member_of[i].admin)
+	const struct cl_membership *m = cl_role_membership(member, role);
+
+	for (; m && m < member->member_of + member->n_member_of &&
+	       m->role == role;
+	     m++)
+		if (m->admin)
 			return true;
 	return false;
 }
@@ -120,14 +143,6 @@ cl_membership_grantor(const struct cl_catalog *c, const struct cl_role *member,
 		       !(m->admin && grantor->id == member->id)
 		   ? m->grantor
 		   : CL_ROLE_POSTGRES;
-}
-
-static bool
-links(const struct cl_role *member, const struct cl_membership *m,
-    enum cl_role_links by)
-{
-	return by == CL_INHERITED_ROLES ? cl_membership_inherits(member, m)
-					: by == CL_ALL_ROLES || !m->no_set;
 }
 
 /* A breadth-first search. */
@@ -149,7 +164,7 @@ cl_role_closure(struct arena *a, const struct cl_catalog *c, uint32_t member,
 		for (uint32_t i = 0; r && i < r->n_member_of; i++) {
 			uint32_t id = r->member_of[i].role;
 
-			if (!links(r, &r->member_of[i], by) ||
+			if (!cl_membership_links(r, &r->member_of[i], by) ||
 			    map_get(seen, MAP_KEY(&id)) ||
 			    !cl_catalog_role(c, id))
 				continue;
@@ -165,22 +180,10 @@ static bool
 reaches(const struct cl_catalog *c, uint32_t member, uint32_t role,
     enum cl_role_links by)
 {
-	const struct cl_role *r = cl_catalog_role(c, member);
-	const uint32_t *all;
-	struct arena *a;
-	bool found = false;
-	uint32_t n;
+	struct cl_role_set all;
 
-	if (!r || member == role)
-		return r;
-	if (!r->n_member_of)
-		return false;
-	a = arena_new(NULL, "role membership");
-	all = cl_role_closure(a, c, member, by, &n);
-	for (uint32_t i = 0; i < n && !found; i++)
-		found = all[i] == role;
-	arena_free(a);
-	return found;
+	cl_role_set_of(c, member, by, &all);
+	return cl_role_set_has(&all, role);
 }
 
 bool
@@ -259,22 +262,12 @@ cl_role_may_become(const struct cl_catalog *c, uint32_t database,
 bool
 cl_role_is_admin(const struct cl_catalog *c, uint32_t member, uint32_t role)
 {
-	const uint32_t *all;
-	struct arena *a;
-	bool found = false;
-	uint32_t n;
+	struct cl_role_set all;
 
 	if (cl_role_is_superuser(c, member))
 		return true;
-	a = arena_new(NULL, "role membership");
-	all = cl_role_closure(a, c, member, CL_ALL_ROLES, &n);
-	for (uint32_t i = 0; i < n && !found; i++) {
-		const struct cl_role *r = cl_catalog_role(c, all[i]);
-
-		found = r && cl_role_holds_admin(r, role);
-	}
-	arena_free(a);
-	return found;
+	cl_role_set_administered(c, member, &all);
+	return cl_role_set_has(&all, role);
 }
 
 bool

@@ -105,6 +105,18 @@ enum cl_role_links { CL_ALL_ROLES, CL_INHERITED_ROLES, CL_SETTABLE_ROLES };
 const uint32_t *cl_role_closure(struct arena *a, const struct cl_catalog *c,
     uint32_t member, enum cl_role_links by, uint32_t *n);
 
+static inline bool
+cl_membership_links(const struct cl_role *member, const struct cl_membership *m,
+    enum cl_role_links by)
+{
+	return by == CL_INHERITED_ROLES ? cl_membership_inherits(member, m)
+					: by == CL_ALL_ROLES || !m->no_set;
+}
+
+/* How many direct memberships a role may have at the cluster's level. */
+#define CL_MEMBERSHIPS_OLD_MAX 10000u /* before CL_FEATURE_MANY_GRANTS */
+uint32_t cl_memberships_max(const struct cl_catalog *c);
+
 /* The CONNECTION LIMIT; -1 if there is none. */
 static inline int32_t
 cl_role_connection_limit(const struct cl_role *r)

@@ -9,6 +9,7 @@
 #include "base/metrics.h"
 #include "base/stream.h"
 #include "base/world_real.h"
+#include "cluster/role_set.h"
 #include "expr/datetime/datetime.h"
 #include "expr/text/are.h"
 #include "expr/text/collation.h"
@@ -469,11 +470,12 @@ seat_thread(void *arg)
 	struct seat *seat = arg;
 
 	world_real_run(seat->world);
-	/* What expr keeps per thread. */
+	/* The caches of the thread. */
 	ex_regex_fini();
 	ex_are_fini();
 	ex_collations_fini();
 	dt_zones_fini();
+	cl_role_sets_fini();
 }
 
 static void

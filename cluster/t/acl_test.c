@@ -2,6 +2,8 @@
  */
 #include "cluster/privilege.h"
 
+#include "cluster/acl_index.h"
+#include "cluster/roles.h"
 #include "cluster/t/vec.h"
 
 #define OWNER 20000u
@@ -129,7 +131,7 @@ a_long_chain_of_grants_is_revoked_and_the_size_is_limited(void)
 	CHECK(err_is(cl_acl_revoke(a, &x, &acl, chain.items[0], false),
 	    ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST));
 	CHECK(!cl_acl_revoke(a, &x, &chain, chain.items[0], true) && !chain.n);
-	for (uint32_t i = 1; i <= CL_ACL_ENTRIES_MAX; i++)
+	for (uint32_t i = 1; i <= CL_ACL_ENTRIES_OLD_MAX; i++)
 		CHECK(!cl_acl_grant(a, &x, &chain,
 		    (struct cl_grant){OWNER + i, OWNER, CL_SELECT}));
 	CHECK(cl_acl_valid(cl_acl_encode(a, &chain)));
@@ -139,7 +141,46 @@ a_long_chain_of_grants_is_revoked_and_the_size_is_limited(void)
 	arena_free(a);
 }
 
+/* Releases before level 11 take such a list for a damaged one. */
+static void
+a_long_list_needs_level_11_and_is_indexed(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct cl_grant *items = NEW_N(a, struct cl_grant, CL_ACL_ENTRIES_MAX);
+	struct cl_acl acl = {items, CL_ACL_ENTRIES_MAX, CL_ACL_ENTRIES_MAX};
+	struct cl_object schema = {.kind = CL_SCHEMA,
+	    .id = DB + 1,
+	    .u.schema = {DB + 1, DB, STR("s"), BO}};
+	const struct cl_object *o = &schema;
+	struct cl_securable indexed, plain;
+	struct cl_catalog *c;
+
+	for (uint32_t i = 0; i < acl.n; i++)
+		items[i] = (struct cl_grant){2 * OWNER + i, BO, CL_USAGE};
+	items[7] = (struct cl_grant){CL_ROLE_DATABASE_OWNER, BO, CL_CREATE};
+	items[9].grantee = ANN;
+	schema.u.schema.acl = cl_acl_encode(a, &acl);
+	CHECK(cl_object_level(o) == CL_FEATURE_MANY_GRANTS);
+	c = cl_catalog_apply(catalog(a), 2, &o, 1);
+	cl_catalog_keep(c, a);
+	CHECK(cl_securable_of(c, cl_find(c, CL_SCHEMA, o->id), &indexed));
+	CHECK(cl_securable_of(c, o, &plain));
+	CHECK(cl_acl_index_of(&indexed, indexed.stored) != NULL);
+	CHECK(!cl_acl_index_of(&plain, plain.stored));
+	CHECK(cl_securable_rights(&indexed, ANN) == CL_USAGE);
+	CHECK(cl_securable_rights(&indexed, OWNER) == CL_CREATE);
+	CHECK(!cl_securable_rights(&indexed, CL_PUBLIC));
+	CHECK(cl_securable_rights(&indexed, BO) ==
+	      cl_securable_rights(&plain, BO));
+	acl.n = CL_ACL_ENTRIES_OLD_MAX;
+	schema.u.schema.acl = cl_acl_encode(a, &acl);
+	CHECK(cl_object_level(o) < CL_FEATURE_MANY_GRANTS);
+	arena_free(a);
+}
+
 CU_MAIN("acl",
+    {"a_long_list_needs_level_11_and_is_indexed",
+	a_long_list_needs_level_11_and_is_indexed},
     {"the_stored_forms_do_not_change", the_stored_forms_do_not_change},
     {"the_owner_s_entry_implies_maintain_unless_it_is_marked",
 	the_owner_s_entry_implies_maintain_unless_it_is_marked},

@@ -1,5 +1,5 @@
 /* The stored form of what feature level 4 adds, and role membership. */
-#include "cluster/roles.h"
+#include "cluster/role_set.h"
 #include "cluster/t/vec.h"
 
 static const struct cl_membership two[] = {
@@ -161,6 +161,7 @@ membership_is_transitive(void)
 	CHECK(!cl_role_is_member(c, LAST, CL_ID_FIRST));
 	CHECK(!cl_role_is_member(c, LAST, LAST + 2));
 	CHECK(!cl_role_has_privileges_of(c, LAST + 2, LAST + 2));
+	cl_role_sets_fini();
 	cl_catalog_unref(c);
 	cl_catalog_unref(none);
 }

@@ -291,10 +291,10 @@ gw_roles_add_member(struct gw_roles *x, uint32_t role,
 		note_repeated(x, &g, how->grantor);
 		return NULL;
 	}
-	if (!entry && m->n_member_of == CL_MEMBERSHIPS_MAX)
+	if (!entry && m->n_member_of >= cl_memberships_max(x->ch->catalog))
 		return ERR(x->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "a role can be a direct member of at most %u roles",
-		    CL_MEMBERSHIPS_MAX);
+		    cl_memberships_max(x->ch->catalog));
 	if (!entry) {
 		entry = &g.items[g.n++];
 		*entry = (struct cl_membership){.role = role};

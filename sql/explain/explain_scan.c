@@ -8,6 +8,7 @@
 #include "sql/explain/explain_plan.h"
 #include "sql/plan/plan_tid.h"
 #include "sql/plan/scan.h"
+#include "sql/rewrite/leakproof.h"
 
 /* Returns the kind of scan, and sets *index if its title names one. */
 static const char *
@@ -148,6 +149,16 @@ explain_skip(struct sql_node *n, const struct sql_scan_spec *s)
 	sql_node_prop(n, "Skip Scan", buf_cstr(&b));
 }
 
+static struct expr *
+index_condition(struct sql_exec *x, const struct sql_reach *r)
+{
+	struct expr **all = NEW_N(x->arena, struct expr *, r->n_index_cond);
+
+	for (uint32_t i = 0; i < r->n_index_cond; i++)
+		all[i] = sql_unguarded(r->index_cond[i]);
+	return sql_join_and(x, all, r->n_index_cond);
+}
+
 void
 sql_explain_scan(struct sql_node *n, const struct sql_scan_spec *s)
 {
@@ -162,10 +173,8 @@ sql_explain_scan(struct sql_node *n, const struct sql_scan_spec *s)
 	set_title(n, s);
 	if (s->access.n_index_cond)
 		sql_node_prop(n, "Index Cond",
-		    sql_expr_text(x->arena, q,
-			sql_join_and(
-			    x, s->access.index_cond, s->access.n_index_cond),
-			false));
+		    sql_expr_text(
+			x->arena, q, index_condition(x, &s->access), false));
 	if (s->filter)
 		sql_node_prop(
 		    n, "Filter", sql_expr_text(x->arena, q, s->filter, false));

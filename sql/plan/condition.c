@@ -108,6 +108,29 @@ sql_conjs_add(struct sql_exec *x, struct sql_conjs *to, struct sql_conj c)
 	to->items[to->n++] = c;
 }
 
+static void split(struct sql_exec *x, const struct sql_query *q, struct expr *e,
+    unsigned depth, struct sql_conjs *out);
+
+/* Gives each conjunct of the guarded condition its own guard, with the values
+ * that it would have without one. */
+static void
+split_guard(struct sql_exec *x, const struct sql_query *q,
+    const struct expr *guard, unsigned depth, struct sql_conjs *out)
+{
+	uint32_t first = out->n;
+
+	split(
+	    x, q, sql_simplify_condition(x, q, guard->args[1]), depth + 1, out);
+	for (struct sql_conj *c = out->items + first; c < out->items + out->n;
+	     c++) {
+		struct expr *args[2] = {guard->args[0], c->e};
+
+		c->e = arena_dup(x->arena, guard, sizeof *guard);
+		c->e->args = arena_dup(x->arena, args, sizeof args);
+		c->rels = sql_rels_of(q, c->e);
+	}
+}
+
 static void
 split(struct sql_exec *x, const struct sql_query *q, struct expr *e,
     unsigned depth, struct sql_conjs *out)
@@ -117,6 +140,10 @@ split(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 	if (e->node == EX_AND && depth < REASONING_DEPTH_MAX * 8) {
 		for (uint32_t i = 0; i < e->n_args; i++)
 			split(x, q, e->args[i], depth + 1, out);
+		return;
+	}
+	if (sql_is_guard(e) && depth < REASONING_DEPTH_MAX) {
+		split_guard(x, q, e, depth, out);
 		return;
 	}
 	e = sql_compute_early(x, q, e);

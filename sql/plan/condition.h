@@ -3,6 +3,7 @@
 #define SQL_PLAN_CONDITION_H
 
 #include "sql/plan/tree.h"
+#include "sql/rewrite/leakproof.h"
 #include "sql/rewrite/operands.h"
 
 /* Returns the relations of q that e reads, as bits by their index. */
@@ -26,6 +27,7 @@ uint32_t sql_pinned_values(const struct sql_conjs *conjs, const struct expr *e);
 static inline bool
 sql_is_hint(const struct expr *e)
 {
+	e = sql_unguarded(e);
 	return e->node == EX_OR && e->position == SQL_HINT_POSITION;
 }
 

@@ -8,6 +8,7 @@
 #include "sql/bind/match.h"
 #include "sql/plan/append.h"
 #include "sql/plan/estimate.h"
+#include "sql/plan/fallible.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/join_facts.h"
 #include "sql/plan/methods.h"
@@ -48,6 +49,10 @@ struct search {
 struct candidate {
 	enum { NONE, BY_KEY, BY_SORT, BY_DISTANCE, BY_SUBQUERY } method;
 	const struct sql_path *rel;
+	/* BY_SORT: the relation as it is sorted, and the conditions that it
+	 * lacks, which follow the sort. */
+	const struct sql_path *sorted;
+	struct expr *late;
 	enum sql_fanout fanout;
 	/* The order, as the goal names it and over the relation alone. */
 	struct sql_term *terms, *local;
@@ -370,14 +375,20 @@ first_stage(const struct search *s, const struct candidate *c)
 	    .n_terms = c->n,
 	    .first = hard_limit(s, c),
 	    .n_inputs = 1};
-	double rows = is_join(s) ? STAGE_MARGIN * rows_read(c)
-				 : rows_read(c) + STAGE_LOCKED_ROWS;
-	bool staged =
-	    !g.first && sql_rel_network(s->p.x, c->rel->rel).one_snapshot &&
-	    rows <= STAGE_ROWS_MAX && STAGE_MARGIN * rows <= c->rel->rows;
+	double read = fmax(1, c->share * c->sorted->rows);
+	double rows =
+	    is_join(s) ? STAGE_MARGIN * read : read + STAGE_LOCKED_ROWS;
+	bool staged;
 
-	for (uint32_t i = 0; i < c->rel->filter.n; i++)
-		staged &= !sql_expr_volatile(c->rel->filter.items[i].e);
+	if (c->late)
+		rows = fmax(read,
+		    fmin(STAGE_MARGIN * read,
+			fmin(STAGE_ROWS_MAX, c->sorted->rows / STAGE_MARGIN)));
+	staged =
+	    !g.first && sql_rel_network(s->p.x, c->rel->rel).one_snapshot &&
+	    rows <= STAGE_ROWS_MAX && STAGE_MARGIN * rows <= c->sorted->rows;
+	for (uint32_t i = 0; i < c->sorted->filter.n; i++)
+		staged &= !sql_expr_volatile(c->sorted->filter.items[i].e);
 	if (staged) {
 		g.first = (uint64_t)rows;
 		g.ties = EX_TIES_LAST;
@@ -385,23 +396,57 @@ first_stage(const struct search *s, const struct candidate *c)
 	return g;
 }
 
-static void
+/* The nodes use a vector index only if they can test all conditions. So those
+ * that a policy keeps at the gateway follow the sort, as a join would. The
+ * distance is then computed for hidden rows too, and must not fail. */
+static struct err *
+postpone_policy(const struct search *s, struct candidate *c)
+{
+	struct sql_exec *x = s->p.x;
+	struct sql_conjs late = {0};
+	struct sql_path *early;
+
+	if (c->rel->rel->kind != SQL_REL_TABLE ||
+	    !sql_is_secured_vector_goal(s->goal, c->rel->rel))
+		return NULL;
+	early = arena_dup(x->arena, c->rel, sizeof *early);
+	early->filter = (struct sql_conjs){0};
+	for (uint32_t i = 0; i < c->rel->filter.n; i++) {
+		struct sql_conj conj = c->rel->filter.items[i];
+		/* A condition may rely on an earlier one not to fail. */
+		bool stays = !sql_nodes_can_test(x, conj.e) ||
+			     (late.n && !sql_is_leakproof(conj.e));
+
+		sql_conjs_add(x, stays ? &late : &early->filter, conj);
+	}
+	c->late = sql_conjs_expr(x, &late);
+	if (!c->late)
+		return NULL;
+	c->sorted = early;
+	c->fanout = SQL_FANOUT_ANY;
+	return sql_price_rel(&s->p, early);
+}
+
+static struct err *
 try_sort(const struct search *s, struct candidate c, struct candidate *best)
 {
 	struct sql_goal stage;
 
 	c.method = BY_SORT;
+	c.sorted = c.rel;
+	TRY(postpone_policy(s, &c));
 	add_safe_terms(s, &c, c.fanout != SQL_FANOUT_ANY);
 	/* Row locks may reject rows, as joins do. */
-	if (!(is_join(s) || s->p.q->n_locked) || !c.n || !is_useful(s, c.n) ||
-	    s->goal->exact)
-		return;
+	if (!(is_join(s) || s->p.q->n_locked || c.late) || !c.n ||
+	    !is_useful(s, c.n) || s->goal->exact)
+		return NULL;
 	price_reader(s, &c);
 	stage = first_stage(s, &c);
-	c.cost += sql_plain_cost(&s->p, &stage, c.rel);
+	c.cost += sql_plain_cost(&s->p, &stage, c.sorted);
 	if (joined_share(s, &c) <= 1 / SHARE_MARGIN &&
-	    (is_join(s) || stage.first))
+	    ((is_join(s) && !c.late) || stage.first))
 		offer(s, &c, best);
+	return NULL;
 }
 
 /* The rows of a sort: the relation's part of the base row, then the terms. */
@@ -468,11 +513,11 @@ build_sort(const struct search *s, const struct candidate *c,
 	struct sql_plan_node *n, *all;
 	bool pushed;
 
-	TRY(sql_build_from(&s->p, &s->part, c->rel, none, &n));
+	TRY(sql_build_from(&s->p, &s->part, c->sorted, none, &n));
 	pushed = sql_push_first_rows(n, s->p.q, &stage);
 	n = sorted(s, c, &l, n);
 	if (pushed && stage.ties) {
-		TRY(sql_build_from(&s->p, &s->part, c->rel, none, &all));
+		TRY(sql_build_from(&s->p, &s->part, c->sorted, none, &all));
 		n = sql_limit_plan(s->p.x, n, 0, stage.first, l.keys, c->n);
 		n = SQL_PLAN(n->x, STAGED, .left = n,
 		    .right = sorted(s, c, &l, all), .keys = l.keys,
@@ -480,6 +525,9 @@ build_sort(const struct search *s, const struct candidate *c,
 	}
 	*out = SQL_PLAN(n->x, SCATTER, .left = n, .width = l.n,
 	    .flat = s->p.flat, .u.scatter.positions = l.positions);
+	if (c->late)
+		*out =
+		    sql_filter_plan(n->x, s->p.q, *out, c->late, s->p.q->width);
 	return NULL;
 }
 
@@ -648,6 +696,7 @@ may_drive(const struct search *s, uint32_t i)
 		if (e && (r->kind == SQL_REL_QUERY ||
 			     (g->n_terms && (is_join(s) || s->p.q->n_locked)) ||
 			     sql_may_be_nearest(g) ||
+			     sql_is_secured_vector_goal(g, r) ||
 			     sql_may_be_keyed(s->p.x, s->p.q, r, e)))
 			return true;
 	}
@@ -678,7 +727,7 @@ price_driver(const struct search *s, uint32_t i, struct candidate *best)
 	if (!c.rel)
 		return NULL;
 	if (r->kind != SQL_REL_TABLE || !r->table->open)
-		try_sort(s, c, best);
+		TRY(try_sort(s, c, best));
 	if (r->kind == SQL_REL_TABLE) {
 		if (!scan_has_chosen(s, r))
 			try_keys(s, c, best);

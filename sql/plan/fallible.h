@@ -32,7 +32,7 @@ bool sql_nodes_can_test(const struct sql_exec *x, const struct expr *e);
 
 /* ---- join_terms.c ---- */
 /* Whether an index has computed e for every row of the path, so that it cannot
- * fail. Under a policy such an expression bounds no scan. */
+ * fail. */
 bool sql_is_indexed(
     struct sql_exec *x, const struct sql_path *path, const struct expr *e);
 

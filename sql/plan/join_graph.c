@@ -233,16 +233,17 @@ take_own(struct sql_exec *x, struct sql_operand *o, struct sql_conjs *from)
 static struct sql_conjs
 secured(const struct sql_planning *p, const struct sql_part *part)
 {
-	struct expr *security =
-	    sql_fold_condition(p->x, part->tree->rel->security);
 	struct sql_conjs all = {0};
+	struct expr *security;
 
-	sql_split_and(p->x, p->q, security, &all);
+	add_conditions(p, part->tree->rel->security, &all);
+	for (uint32_t i = 0; i < all.n; i++)
+		all.items[i].of_policy = true;
+	/* In this form it has the results of its subqueries. */
+	security = sql_conjs_expr(p->x, &all);
 	for (uint32_t i = 0; i < part->conjs.n; i++) {
 		struct sql_conj c = part->conjs.items[i];
 
-		if (sql_is_hint(c.e) && !sql_is_leakproof(c.e))
-			continue;
 		c.e = sql_guard(p->x->arena, security, c.e);
 		if (ex_is_lenient(part->conjs.items[i].e))
 			c.e = ex_lenient(p->x->arena, c.e);

@@ -216,7 +216,7 @@ sql_is_indexed(
 	const struct cl_index *index;
 	size_t at = 0;
 
-	if (!r || r->kind != SQL_REL_TABLE || r->table->open || r->security ||
+	if (!r || r->kind != SQL_REL_TABLE || r->table->open ||
 	    sql_column_id(r, e))
 		return false;
 	while ((index = cl_index_each(x->env->catalog, r->table->id, &at)))

@@ -2,6 +2,7 @@
 
 #include "expr/geometry/shape.h"
 #include "expr/inverted/classes.h"
+#include "expr/lenient.h"
 #include "sql/plan/join_terms.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
@@ -73,7 +74,8 @@ sql_rings_cost(struct sql_exec *x, const struct sql_path *table,
 		return HUGE_VAL;
 	/* Several rings may test the same row. */
 	for (uint32_t i = 0; i < table->filter.n; i++)
-		if (sql_expr_volatile(table->filter.items[i].e))
+		if (!table->filter.items[i].of_policy &&
+		    sql_expr_volatile(sql_unguarded(table->filter.items[i].e)))
 			return HUGE_VAL;
 	return 2 * sql_round_trip_cost(x, t) +
 	       SQL_COST_POINT * sql_table_rows(x, t) *
@@ -176,18 +178,21 @@ add_limit(
     const struct sql_rings *r, double radius, bool within, struct sql_conjs *to)
 {
 	struct sql_exec *x = r->planning.x;
-	struct expr **args = NEW_N(x->arena, struct expr *, 3);
+	struct expr **args = NEW_N(x->arena, struct expr *, 3), *test;
 
 	args[0] = r->distance;
 	args[1] = ex_const(x->arena, val_double(EX_FLOAT8, radius));
 	/* EXPLAIN shows ?, since the sample may have rows that are hidden. */
 	args[1]->position = -1;
 	args[2] = ex_call(x->arena, ex_func(FN_FLOAT8_LE), args, 2);
-	sql_conjs_add(x, to,
-	    (struct sql_conj){.rels = r->table->rels,
-		.e = within ? args[2]
-			    : ex_op(x->arena, EX_IS_NOT_TRUE, EX_BOOL, &args[2],
-				  1)});
+	test = within ? args[2]
+		      : ex_op(x->arena, EX_IS_NOT_TRUE, EX_BOOL, &args[2], 1);
+	/* The distance of a hidden row may overflow. For a visible row the sort
+	 * raises that error. */
+	if (r->table->rel->security)
+		test = ex_lenient(x->arena, test);
+	sql_conjs_add(
+	    x, to, (struct sql_conj){.rels = r->table->rels, .e = test});
 }
 
 struct err *

@@ -35,6 +35,7 @@ struct sql_conj {
 	struct expr *e;
 	uint64_t rels; /* which relations of the query it looks at */
 	bool taken;
+	bool of_policy; /* how often it is tested does not matter */
 };
 struct sql_conjs {
 	struct sql_conj *items;

@@ -325,6 +325,11 @@ sql_choose_path(struct sql_choice *c, bool wants_rows)
 {
 	struct sql_exec *x = c->pkey->x;
 
+	/* The sample has hidden rows. Under rel->security, trials allow for
+	 * that.
+	 */
+	if (c->guarded && !c->rel->security)
+		c->profile.trials = 0;
 	c->net = sql_network_of(x, c->rel->table);
 	c->test_costs = NEW_N(x->arena, double, c->n + 1);
 	for (uint32_t i = 0; i < c->n; i++)

@@ -6,6 +6,7 @@
 #include "expr/text/equality.h"
 #include "expr/user_type.h"
 #include "sql/plan/plan_int.h"
+#include "sql/rewrite/leakproof.h"
 
 /* Of nested ANDs and ORs, and of the arms or values that must all be proved. */
 #define DEPTH_MAX 3u
@@ -226,7 +227,7 @@ sql_implied(struct sql_exec *x, const struct expr *want,
 	bool all = want->node == EX_AND;
 
 	for (uint32_t i = 0; i < n; i++)
-		if (implies(x, conjs[i].e, want, 0))
+		if (implies(x, sql_unguarded(conjs[i].e), want, 0))
 			return true;
 	for (uint32_t i = 0; all && i < want->n_args; i++)
 		all = !sql_check_stack(x->arena, 0) &&

@@ -364,6 +364,35 @@ consider(struct sql_key *k, struct sql_choice *c)
 		c->sorted = k;
 }
 
+static void
+remove_guards(struct arena *a, struct sql_choice *c)
+{
+	for (uint32_t i = 0; i < c->n; i++) {
+		if (!sql_is_guard(c->conjs[i].e))
+			continue;
+		if (!c->guarded)
+			c->guarded = NEW_N(a, struct expr *, c->n);
+		c->guarded[i] = c->conjs[i].e;
+		c->conjs[i].e = sql_unguarded(c->conjs[i].e);
+	}
+}
+
+/* A guarded condition remains a filter. The index conditions get their guards
+ * back too, because a probe tests them on the rows that it finds. */
+static void
+restore_guards(const struct sql_choice *c, struct sql_reach *out)
+{
+	for (uint32_t i = 0; c->guarded && i < c->n; i++) {
+		if (!c->guarded[i])
+			continue;
+		for (uint32_t k = 0; k < out->n_index_cond; k++)
+			if (out->index_cond[k] == c->conjs[i].e)
+				out->index_cond[k] = c->guarded[i];
+		c->conjs[i].e = c->guarded[i];
+		c->conjs[i].taken = false;
+	}
+}
+
 void
 sql_choose_key(struct sql_exec *x, struct sql_choice *c)
 {
@@ -371,6 +400,7 @@ sql_choose_key(struct sql_exec *x, struct sql_choice *c)
 	const struct cl_index *index;
 	size_t at = 0;
 
+	remove_guards(x->arena, c);
 	c->pkey = sql_key_of_table(x, c->rel);
 	consider(c->pkey, c);
 	by_tid = sql_tid_key(x, c->rel, c->conjs, c->n, c->lookup);
@@ -571,6 +601,7 @@ sql_plan_access(struct sql_exec *x, const struct sql_query *q,
 		describe(x, &c, &out->estimate);
 	key = c.chosen ? c.chosen->key : c.best;
 	TRY(guarded(x, make_keys, (struct keying){&c, key, out}));
+	restore_guards(&c, out);
 	if (r->security)
 		sql_narrow_to_sample(conjs, n, out);
 	if (out->probe)

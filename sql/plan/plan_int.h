@@ -103,6 +103,9 @@ struct sql_choice {
 	const struct sql_rel *rel;
 	struct sql_conj *conjs;
 	uint32_t n;
+	/* For each condition that sql_choose_key has taken a guard from, its
+	 * guarded form. NULL if there is none. */
+	struct expr **guarded;
 	const struct sql_lookup *lookup; /* for estimates only; may be NULL */
 	double wanted;    /* rows after which the reader stops; 0: all */
 	double omitted;   /* the first of these, for OFFSET */
@@ -123,7 +126,9 @@ struct sql_choice {
 	struct sql_access_path *paths, *last_path, *chosen;
 	double matches; /* rows that satisfy all conditions */
 };
-/* Notes the conditions against each key. It needs no estimates. */
+/* Notes the conditions against each key. It needs no estimates. It removes
+ * their guards (rewrite/leakproof.h), so c->conjs must not be tested after it.
+ */
 void sql_choose_key(struct sql_exec *x, struct sql_choice *c);
 struct sql_key *sql_key_of_table(struct sql_exec *x, const struct sql_rel *r);
 /* Returns the key of a partial index that is not among c->keys, if it has all

@@ -178,6 +178,7 @@ is_simple_goal(const struct planning *p)
 
 	return q->n_rels == 1 && q->rels[0]->kind == SQL_REL_TABLE &&
 	       !sql_may_be_nearest(&p->goal) && !q->windows &&
+	       !sql_is_secured_vector_goal(&p->goal, q->rels[0]) &&
 	       !p->goal.n_groups && !(p->demand.rows > 0);
 }
 

@@ -27,7 +27,7 @@ sql_plan_target(
 
 	TRY(sql_plan_point(x, q, flat, out));
 	if (!*out && q->where)
-		sql_split_and(x, q, sql_fold(x, q->where), &conjs);
+		sql_split_and(x, q, sql_fold_condition(x, q->where), &conjs);
 	if (!*out)
 		TRY(sql_scan_plan(x, q, q->rels[0], &conjs, flat, out));
 	/* A row that a policy hides must not be locked. */

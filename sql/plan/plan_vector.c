@@ -46,6 +46,12 @@ sql_distance_never_fails(struct sql_exec *x, struct expr *e)
 	       dimensions_of(e->args[0]) == dimensions_of(e->args[1]);
 }
 
+bool
+sql_is_secured_vector_goal(const struct sql_goal *g, const struct sql_rel *r)
+{
+	return r->security && g->n_terms && ex_vec_is_distance(g->terms[0].e);
+}
+
 /* ---- the index ---- */
 
 /* Returns the width of the confidence intervals. It grows as the extreme of

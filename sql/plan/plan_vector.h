@@ -27,4 +27,10 @@ void sql_keep_vectors_at_nodes(const struct sql_query *q,
     struct sql_plan_node **node, uint32_t *width, struct expr ***es,
     uint32_t n);
 
+/* Whether the goal first orders by a vector distance, and a policy applies to
+ * the table. */
+struct sql_goal;
+bool sql_is_secured_vector_goal(
+    const struct sql_goal *g, const struct sql_rel *r);
+
 #endif

@@ -77,9 +77,11 @@ guard_one(struct arena *a, struct expr *security, struct expr *e)
 {
 	struct expr *args[2] = {security, e};
 
-	return sql_is_leakproof(e) ? e
-				   : ex_op(a, EX_CASE, EX_BOOL,
-					 arena_dup(a, args, sizeof args), 2);
+	if (sql_is_leakproof(e))
+		return e;
+	e = ex_op(a, EX_CASE, EX_BOOL, arena_dup(a, args, sizeof args), 2);
+	e->position = SQL_GUARD_POSITION;
+	return e;
 }
 
 struct expr *

@@ -4,6 +4,7 @@
 #include "expr/op.h"
 #include "expr/scalar/integer.h"
 #include "expr/text/order_key.h"
+#include "sql/partition/child_set.h"
 #include "sql/partition/tree.h"
 
 #define DEPTH_MAX 16 /* of AND and OR */
@@ -194,59 +195,99 @@ compare_end(const struct sql_part_datum *end, struct val v)
 	return end->infinite ? end->infinite : sql_part_compare(end->order, v);
 }
 
-/* The atom is about the first key column. */
+/* Whether a range lies wholly above the values that an atom on the first key
+ * column admits. */
 static bool
-may_match(const struct sql_part_bound *b, const struct atom *t)
+lies_above(const struct sql_part_bound *b, const struct atom *t)
 {
-	int low, high;
+	int low = compare_end(b->from, t->value);
 
-	if (b->strategy == 'l') {
-		for (uint32_t i = 0; i < b->n; i++)
-			if (!b->from[i].order.null &&
-			    holds(t->op,
-				sql_part_compare(b->from[i].order, t->value)))
-				return true;
-		return false;
-	}
-	if (b->strategy != 'r' || strcmp(t->op, "<>") == 0)
-		return true;
-	if (t->value.null)
-		return false;
-	low = compare_end(b->from, t->value);
-	high = compare_end(b->to, t->value);
-	if (t->op[0] == '<')
-		return holds(t->op, low);
-	/* The upper end excludes its first value only if it has no other. */
-	if (high == 0 && (b->n == 1 || strcmp(t->op, ">") == 0))
-		return false;
-	return high >= 0 && (t->op[0] == '>' || low <= 0);
+	return t->op[0] == '<' ? !holds(t->op, low)
+			       : t->op[0] == '=' && low > 0;
 }
 
-static bool *
-new_set(const struct pruning *p)
+/* The opposite of lying wholly below them. The upper end excludes its first
+ * value only if it has no other. */
+static bool
+reaches_up(const struct sql_part_bound *b, const struct atom *t)
 {
-	/* The extra entry stands for "no partition". */
-	return NEW_N(p->arena, bool, p->node->n_children + 1);
+	int high = compare_end(b->to, t->value);
+
+	return t->op[0] == '<' || high > 0 ||
+	       (high == 0 && b->n > 1 && strcmp(t->op, ">") != 0);
+}
+
+/* Returns the first range that passes a test which all later ones pass too. */
+static uint32_t
+first_range(const struct sql_part_node *node, const struct atom *t,
+    bool (*test)(const struct sql_part_bound *, const struct atom *))
+{
+	uint32_t low = 0, high = node->n_bounded;
+
+	while (low < high) {
+		uint32_t middle = low + (high - low) / 2;
+
+		if (test(&node->children[middle]->bound, t))
+			high = middle;
+		else
+			low = middle + 1;
+	}
+	return low;
+}
+
+/* The values that match are those at one or both ends of the sorted list. */
+static void
+add_listed(
+    const struct pruning *p, const struct atom *t, struct sql_child_set *s)
+{
+	const struct sql_part_value *v = p->node->values;
+	uint32_t first = 0, end = p->node->n_values;
+
+	end -= end && v[end - 1].order.null;
+	for (; first < end &&
+	       holds(t->op, sql_part_compare(v[first].order, t->value));
+	     first++)
+		sql_child_set_add(s, v[first].child, v[first].child + 1);
+	for (; end > first &&
+	       holds(t->op, sql_part_compare(v[end - 1].order, t->value));
+	     end--)
+		sql_child_set_add(s, v[end - 1].child, v[end - 1].child + 1);
 }
 
 static void
-add_matches(const struct pruning *p, const struct atom *t, bool *set)
+add_matches(
+    const struct pruning *p, const struct atom *t, struct sql_child_set *s)
 {
 	const struct sql_part_node *node = p->node;
+	char strategy = node->key.strategy;
 
 	if (node->key.n == 1 && t->op[0] == '=') {
-		set[sql_part_find(p->arena, node, &t->value)] = true;
+		uint32_t found = sql_part_find(p->arena, node, &t->value);
+
+		sql_child_set_add(s, found, found + 1);
 		return;
 	}
-	for (uint32_t i = 0; i < node->n_children; i++)
-		set[i] |= t->column || may_match(&node->children[i]->bound, t);
+	if (strategy == 'l')
+		add_listed(p, t, s);
+	else if (t->column || strategy != 'r' || strcmp(t->op, "<>") == 0)
+		sql_child_set_add(s, 0, node->n_bounded);
+	else if (!t->value.null)
+		sql_child_set_add(s, first_range(node, t, reaches_up),
+		    first_range(node, t, lies_above));
+	sql_child_set_add(s, node->n_bounded, node->n_children);
 }
 
-static bool *
+static struct sql_child_set *
+new_set(const struct pruning *p)
+{
+	return sql_child_set_new(p->arena, p->node->n_children);
+}
+
+static struct sql_child_set *
 matches_of_list(const struct pruning *p, const struct expr *e)
 {
 	struct atom t = {.op = "="};
-	bool *set = new_set(p);
+	struct sql_child_set *set = new_set(p);
 
 	if (!is_key(p, e->args[0], &t.column))
 		return NULL;
@@ -292,15 +333,15 @@ by_order_keys(const struct pruning *p, const struct expr *e)
 	return keyed;
 }
 
-static bool *matches_of_all(
+static struct sql_child_set *matches_of_all(
     const struct pruning *p, struct expr *const *es, uint32_t n, int depth);
 
 /* NULL stands for all partitions. */
-static bool *
+static struct sql_child_set *
 matches_of(const struct pruning *p, const struct expr *e, int depth)
 {
 	struct atom t;
-	bool *set;
+	struct sql_child_set *set;
 
 	if (e->node == EX_AND && depth < DEPTH_MAX)
 		return matches_of_all(p, e->args, e->n_args, depth + 1);
@@ -317,12 +358,12 @@ matches_of(const struct pruning *p, const struct expr *e, int depth)
 	if (e->node != EX_OR || depth == DEPTH_MAX)
 		return NULL;
 	for (uint32_t i = 0; i < e->n_args; i++) {
-		const bool *arm = matches_of(p, e->args[i], depth + 1);
+		const struct sql_child_set *arm =
+		    matches_of(p, e->args[i], depth + 1);
 
 		if (!arm)
 			return NULL;
-		for (uint32_t k = 0; k < p->node->n_children; k++)
-			set[k] |= arm[k];
+		sql_child_set_unite(set, arm);
 	}
 	return set;
 }
@@ -352,14 +393,15 @@ is_covered(
 	}
 }
 
-static bool *
+static struct sql_child_set *
 matches_of_all(
     const struct pruning *p, struct expr *const *es, uint32_t n, int depth)
 {
 	const struct sql_part_node *node = p->node;
 	struct val *point = NEW_N(p->arena, struct val, node->key.n);
 	uint64_t known = 0;
-	bool *set = new_set(p);
+	struct sql_child_set *set = new_set(p);
+	uint32_t first = 0, end = node->n_children;
 	struct atom t, low = {0}, high = {0};
 
 	for (uint32_t i = 0; i < n; i++) {
@@ -373,18 +415,21 @@ matches_of_all(
 		point[t.column] = t.value;
 		known |= UINT64_C(1) << t.column;
 	}
-	if (known + 1 == UINT64_C(1) << node->key.n)
-		set[sql_part_find(p->arena, node, point)] = true;
-	else
-		memset(set, true, node->n_children);
+	if (known + 1 == UINT64_C(1) << node->key.n) {
+		first = sql_part_find(p->arena, node, point);
+		end = first + 1;
+	}
+	/* Without a default partition there is nothing to exclude. */
 	if (node->key.strategy == 'r' && node->key.n == 1 &&
+	    node->n_bounded < node->n_children && end > node->n_bounded &&
 	    is_covered(p, &low, &high))
-		set[node->n_bounded] = false;
+		end = node->n_bounded;
+	sql_child_set_add(set, first, end);
 	for (uint32_t i = 0; i < n; i++) {
-		const bool *one = matches_of(p, es[i], depth);
+		struct sql_child_set *one = matches_of(p, es[i], depth);
 
-		for (uint32_t k = 0; one && k < node->n_children; k++)
-			set[k] &= one[k];
+		if (one)
+			set = sql_child_set_intersection(set, one);
 	}
 	return set;
 }
@@ -416,15 +461,21 @@ pruning_of(struct arena *a, const struct sql_part_node *node,
 	return p;
 }
 
-const bool *
+uint32_t *
 sql_part_prune(struct arena *a, const struct ex_env *env,
     const struct sql_part_node *node, struct expr *const *columns,
-    struct expr *const *conditions, uint32_t n)
+    struct expr *const *conditions, uint32_t n, uint32_t *n_found)
 {
 	struct pruning p = pruning_of(a, node, columns);
+	struct sql_child_set *all;
 
 	p.env = env;
-	return matches_of_all(&p, conditions, n, 0);
+	if (!cl_is_hierarchy(node->table))
+		return sql_child_set_list(
+		    matches_of_all(&p, conditions, n, 0), n_found);
+	all = new_set(&p);
+	sql_child_set_add(all, 0, node->n_children);
+	return sql_child_set_list(all, n_found);
 }
 
 /* ---- dividing a list among the partitions ---- */
@@ -481,13 +532,16 @@ divide_arms(const struct division *d)
 	uint32_t n = d->pruning.node->n_children;
 
 	for (uint32_t i = 0; i < d->whole->n_args; i++) {
-		const bool *set = matches_of(&d->pruning, d->whole->args[i], 1);
+		struct sql_child_set *set =
+		    matches_of(&d->pruning, d->whole->args[i], 1);
+		uint32_t count = n;
+		const uint32_t *children =
+		    set ? sql_child_set_list(set, &count) : NULL;
 
-		if (!set || !memchr(set, false, n))
+		if (count == n)
 			return false;
-		for (uint32_t k = 0; k < n; k++)
-			if (set[k])
-				give(d, k, i);
+		for (uint32_t k = 0; k < count; k++)
+			give(d, children[k], i);
 	}
 	/* An OR needs two arms. A further one changes nothing. */
 	for (uint32_t k = 0; k < n; k++)

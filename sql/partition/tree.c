@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "cluster/msg.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "cluster/system_column.h"
@@ -146,8 +147,8 @@ index_children(struct arena *a, struct sql_part_node *node)
 		    by_value);
 }
 
-static struct err *
-bind_key_as_author(struct arena *a, const struct sql_env *env,
+struct err *
+sql_part_node_bind(struct arena *a, const struct sql_env *env,
     struct sql_part_node *node, const struct cl_table *layout)
 {
 	struct sql_part_key *key = &node->key;
@@ -179,14 +180,14 @@ fill_level(struct arena *a, const struct sql_env *env,
 {
 	uint32_t oid = cl_table_oid(node->table), cap = 0;
 	const struct cl_table *t;
-	size_t at = 0;
+	size_t at = only ? only->id : 0;
 
-	TRY(bind_key_as_author(a, env, node, layout));
+	TRY(sql_part_node_bind(a, env, node, layout));
 	while ((t = cl_partition_each(env->catalog, oid, &at))) {
 		struct sql_part_node *child;
 
 		if (only && t->id != only->id)
-			continue;
+			break;
 		child = NEW(a, struct sql_part_node);
 		child->table = t;
 		TRY(sql_part_bound_decode(
@@ -226,6 +227,11 @@ fill_tree(struct arena *a, const struct sql_env *env,
 		node->has_triggers |=
 		    child->has_triggers || cl_trigger_each(env->catalog,
 					       cl_table_oid(child->table), &at);
+		node->scope |=
+		    child->scope | cl_scope_of(child->table->placement);
+		node->is_referenced |=
+		    child->is_referenced ||
+		    cl_foreign_to(env->catalog, child->table->id, &(size_t){0});
 	}
 	return NULL;
 }
@@ -309,13 +315,46 @@ find_in_ranges(const struct sql_part_node *node, const struct val *key)
 	return node->n_bounded;
 }
 
+/* Returns the first child whose modulus and remainder are not below these. */
+static uint32_t
+seek_hash(const struct sql_part_node *node, uint32_t modulus, uint32_t rest)
+{
+	uint32_t low = 0, high = node->n_bounded;
+
+	while (low < high) {
+		uint32_t middle = low + (high - low) / 2;
+		const struct sql_part_bound *b = &node->children[middle]->bound;
+
+		if (b->modulus < modulus ||
+		    (b->modulus == modulus && b->remainder < rest))
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+static uint32_t
+find_by_hash(const struct sql_part_node *node, uint64_t hash)
+{
+	for (uint32_t i = 0; i < node->n_bounded;) {
+		uint32_t modulus = node->children[i]->bound.modulus;
+		uint32_t rest = (uint32_t)(hash % modulus);
+
+		i = seek_hash(node, modulus, rest);
+		if (i < node->n_bounded &&
+		    node->children[i]->bound.modulus == modulus &&
+		    node->children[i]->bound.remainder == rest)
+			return i;
+		i = seek_hash(node, modulus, modulus);
+	}
+	return node->n_bounded;
+}
+
 uint32_t
 sql_part_find(
     struct arena *a, const struct sql_part_node *node, const struct val *key)
 {
-	uint32_t i = 0;
-	uint64_t hash;
-
 	/* A new row goes to the parent itself. */
 	if (node->key.strategy == CL_BY_INHERITANCE)
 		return 0;
@@ -324,11 +363,7 @@ sql_part_find(
 		return find_in_list(node, key[0]);
 	if (node->key.strategy == 'r')
 		return find_in_ranges(node, key);
-	hash = sql_part_hash(a, key, node->key.n);
-	while (i < node->n_bounded && hash % node->children[i]->bound.modulus !=
-					  node->children[i]->bound.remainder)
-		i++;
-	return i;
+	return find_by_hash(node, sql_part_hash(a, key, node->key.n));
 }
 
 struct err *

@@ -54,7 +54,10 @@ struct sql_part_node {
 	uint32_t n_children, n_bounded;
 	struct sql_part_value *values; /* sorted, with NULL last */
 	uint32_t n_values;
-	bool has_triggers; /* a table below it has; set by sql_part_load */
+	/* sql_part_load sets these three for the tables below it. */
+	bool has_triggers;
+	bool is_referenced; /* by a foreign key that names such a table */
+	uint64_t scope;     /* their placements, as a cl_scope */
 	struct sql_part_call *tableoid; /* of a root, once it is bound */
 };
 
@@ -120,6 +123,9 @@ const struct cl_table **sql_part_tables(struct arena *a,
 struct err *sql_part_load_level(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_table *layout,
     const struct cl_table *only, struct sql_part_node **out);
+/* Binds the key of node->table over `layout`, as a tree has it. */
+struct err *sql_part_node_bind(struct arena *a, const struct sql_env *env,
+    struct sql_part_node *node, const struct cl_table *layout);
 /* A copy of an inheritance parent that stands for it and its descendants. */
 const struct cl_table *sql_hierarchy_of(
     struct arena *a, const struct cl_table *t);
@@ -166,13 +172,14 @@ const struct cl_column *sql_part_identity(const struct sql_bind *b,
 
 /* ---- prune.c ---- */
 
-/* Returns which children may have rows that satisfy all n conditions.
+/* Lists the *n_found children that may have rows which satisfy all n
+ * conditions, by ascending index.
  * `columns` gives the expression for each column of the layout as the
  * conditions have it, or NULL. `env` has the time zone; NULL if it may change.
  */
-const bool *sql_part_prune(struct arena *a, const struct ex_env *env,
+uint32_t *sql_part_prune(struct arena *a, const struct ex_env *env,
     const struct sql_part_node *node, struct expr *const *columns,
-    struct expr *const *conditions, uint32_t n);
+    struct expr *const *conditions, uint32_t n, uint32_t *n_found);
 /* Returns key.orders[i] over `columns`; NULL if they lack one that it reads. */
 struct expr *sql_part_key_over(struct arena *a,
     const struct sql_part_node *node, struct expr *const *columns, uint32_t i);

@@ -40,22 +40,18 @@ remaining(const struct search *s, const struct sql_part_node *node,
 	struct sql_exec *x = s->x;
 	bool prunes = !(x->env->disabled & SQL_METHOD_PARTITION_PRUNING) &&
 		      !x->plan->generic && !sql_calls_are_unknown(x);
-	const bool *wanted =
-	    cl_is_hierarchy(node->table)
-		? NULL
-		: sql_part_prune(x->arena,
-		      x->plan->settings_vary ? NULL : x->env->ex, node,
-		      s->columns, conditions, prunes ? s->out->conjs.n : 0);
-	uint32_t *list = NULL, cap = 0;
+	uint32_t each = prunes ? s->out->conjs.n : 0, n_found, *list;
+	struct expr **bare = NEW_N(x->arena, struct expr *, each + 1);
 
+	for (uint32_t i = 0; i < each; i++)
+		bare[i] = sql_unguarded(conditions[i]);
+	list =
+	    sql_part_prune(x->arena, x->plan->settings_vary ? NULL : x->env->ex,
+		node, s->columns, bare, each, &n_found);
 	*n = 0;
-	for (uint32_t i = 0; i < node->n_children; i++) {
-		if ((wanted && !wanted[i]) ||
-		    is_hidden(x, node->table, node->children[i]->table))
-			continue;
-		list = arena_more(x->arena, list, *n, &cap, sizeof *list);
-		list[(*n)++] = i;
-	}
+	for (uint32_t i = 0; i < n_found; i++)
+		if (!is_hidden(x, node->table, node->children[list[i]]->table))
+			list[(*n)++] = list[i];
 	return list;
 }
 

@@ -5,6 +5,8 @@
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "sql/bind/change.h"
+#include "sql/partition/cache.h"
+#include "sql/partition/tree.h"
 #include "sql/trigger/trigger_int.h"
 
 /* A table that the statement may change. */
@@ -66,12 +68,45 @@ reach_members(struct search *s, const struct reached r)
 		reach(s, all[i], r.event, false);
 }
 
+static void visit(struct search *s, const struct reached r);
+
+/* Partitions without triggers or foreign keys of their own add nothing to their
+ * parent, except that a row may move, which deletes it from one of them. */
+static void
+visit_partitions(struct search *s, const struct reached r)
+{
+	const struct cl_catalog *c = s->env->catalog;
+	bool moves = r.event == CL_TRIGGER_UPDATE;
+	const struct sql_part_node *tree;
+	const struct cl_table *part;
+	size_t at = 0;
+
+	if (!r.table->partitioning.parent &&
+	    !sql_part_cached(
+		s->arena, s->env, cl_catalog_table(c, r.table->id), &tree) &&
+	    tree->n_children && !tree->has_triggers && !tree->is_referenced) {
+		if (moves)
+			follow_keys(s, (struct reached){
+					   r.table, CL_TRIGGER_DELETE, false});
+		return;
+	}
+	while (!s->runs_sql &&
+	       (part = cl_partition_each(c, cl_table_oid(r.table), &at))) {
+		visit(s, (struct reached){part, r.event, false});
+		if (moves) {
+			visit(s,
+			    (struct reached){part, CL_TRIGGER_DELETE, false});
+			visit(s,
+			    (struct reached){part, CL_TRIGGER_INSERT, false});
+		}
+	}
+}
+
 static void
 visit(struct search *s, const struct reached r)
 {
 	const struct cl_catalog *c = s->env->catalog;
 	uint32_t oid = cl_table_oid(r.table);
-	const struct cl_table *part;
 	const struct cl_trigger *t;
 
 	for (size_t at = 0; (t = cl_trigger_each(c, oid, &at));) {
@@ -85,14 +120,8 @@ visit(struct search *s, const struct reached r)
 		follow_keys(s, r);
 	if (cl_is_hierarchy(r.table))
 		reach_members(s, r);
-	for (size_t at = 0; (part = cl_partition_each(c, oid, &at));) {
-		reach(s, part, r.event, false);
-		/* A row may move to another partition. */
-		if (r.event == CL_TRIGGER_UPDATE) {
-			reach(s, part, CL_TRIGGER_DELETE, false);
-			reach(s, part, CL_TRIGGER_INSERT, false);
-		}
-	}
+	else if (r.table->partitioning.strategy)
+		visit_partitions(s, r);
 }
 
 /* Returns false if the database has no triggers to look for. */

@@ -2,6 +2,8 @@
  * those that hold its snapshot's rows (doc/internals/partitioning.md). */
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/catalog_link.h"
+#include "cluster/catalog_stamp.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "gateway/kv/snapshot_catalog.h"
@@ -78,6 +80,54 @@ is_own(struct gw_portal *p, uint32_t table)
 	return holder_of(p, table) && !other_holder_of(p, table);
 }
 
+/* Whether `holds` may have a hold on t or on a table below it in the
+ * statement's catalog. It goes through the holds or the partitions, whichever
+ * are fewer. */
+static bool
+is_held_in(struct gw_portal *p, const struct cl_catalog *holds,
+    const struct cl_table *t)
+{
+	const struct cl_catalog *c = p->env.catalog;
+	const struct cl_object *o;
+	struct tree tree;
+
+	if (!cl_pending_any(holds))
+		return false;
+	if (cl_kind_count(holds, CL_HOLD) <
+	    cl_linked_count(c, CL_LINK_PARTITIONS, cl_table_oid(t))) {
+		for (size_t at = 0; (o = cl_each(holds, CL_HOLD, &at));)
+			if ((o = cl_find(c, CL_TABLE, o->id)) &&
+			    cl_descends_from(c, &o->u.table, t))
+				return true;
+		return false;
+	}
+	tree = tree_of(p->arena, c, t);
+	for (uint32_t i = 0; i < tree.n; i++)
+		if (cl_find(holds, CL_HOLD, tree.tables[i]->id))
+			return true;
+	return false;
+}
+
+static bool
+has_holds(struct gw_portal *p, const struct cl_table *t)
+{
+	return is_held_in(p, gw_catalog_now(p->session->w->catalog), t);
+}
+
+/* A quick test of whether the other catalog has the same tree as the
+ * statement's, and no transaction is changing that. */
+static bool
+is_untouched(struct gw_portal *p, const struct cl_catalog *other,
+    const struct cl_table *t)
+{
+	return t->partitioning.strategy &&
+	       cl_catalog_table(other, t->id) == t &&
+	       cl_partitions_stamp(other, t->id) ==
+		   cl_partitions_stamp(p->env.catalog, t->id) &&
+	       !has_holds(p, t) && !is_held_in(p, p->env.catalog, t) &&
+	       !is_held_in(p, other, t);
+}
+
 /* ---- a plan that is older than its snapshot ---- */
 
 /* One request will do if the catalog's leader answers, as a lease suggests. */
@@ -136,6 +186,8 @@ has_same_partitions(struct gw_portal *p, const struct cl_table *t)
 
 	if (!top)
 		return false;
+	if (is_untouched(p, now, t))
+		return true;
 	was = tree_of(p->arena, p->env.catalog, t);
 	is = tree_of(p->arena, now, top);
 	if (was.n != is.n)
@@ -149,20 +201,6 @@ has_same_partitions(struct gw_portal *p, const struct cl_table *t)
 		    meets_commit(p, is.tables[i]))
 			return false;
 	return true;
-}
-
-static bool
-has_holds(struct gw_portal *p, const struct cl_table *t)
-{
-	struct tree tree;
-
-	if (!cl_pending_any(gw_catalog_now(p->session->w->catalog)))
-		return false;
-	tree = tree_of(p->arena, p->env.catalog, t);
-	for (uint32_t i = 0; i < tree.n; i++)
-		if (holder_of(p, tree.tables[i]->id))
-			return true;
-	return false;
 }
 
 /* A statement that restarts at no cost may rely on the catalog lease. A child
@@ -246,6 +284,10 @@ struct places {
 	struct place *items;
 	uint32_t n;
 	uint32_t committed; /* see committed_size */
+	/* If no transaction held the tree, the items are listed only once it
+	 * has changed. Until then this is the catalog of the first read. */
+	const struct cl_catalog *unlisted;
+	uint32_t root; /* its id there */
 };
 
 /* Returns t without the transaction's own changes, which ROLLBACK TO may undo.
@@ -287,6 +329,16 @@ committed_size(struct gw_portal *p, struct tree tree)
 	return root ? tree_of(p->arena, committed, &root->u.table).n : 0;
 }
 
+static struct place
+place_of(struct arena *a, const struct cl_table *t, const struct cl_table *was)
+{
+	return (struct place){t->id, cl_table_oid(t), was->partitioning.parent,
+	    t->version,
+	    was->n_parents ? STR_NONE
+			   : arena_str(a, was->partitioning.bound->text),
+	    false};
+}
+
 static struct places *
 places_of(struct gw_portal *p, struct arena *a, struct tree tree)
 {
@@ -300,15 +352,40 @@ places_of(struct gw_portal *p, struct arena *a, struct tree tree)
 
 		if (!was)
 			continue;
-		all->items[all->n++] = (struct place){t->id, cl_table_oid(t),
-		    was->partitioning.parent, t->version,
-		    was->n_parents
-			? STR_NONE
-			: arena_str(a, was->partitioning.bound->text),
-		    gw_txn_hides_partition(
-			&p->env, p->arena, tree.tables[0], t)};
+		all->items[all->n] = place_of(a, t, was);
+		all->items[all->n++].hidden = gw_txn_hides_partition(
+		    &p->env, p->arena, tree.tables[0], t);
 	}
 	return all;
+}
+
+static struct places *
+first_places(struct gw_portal *p, struct arena *a, const struct cl_table *t)
+{
+	const struct cl_catalog *c = p->env.catalog;
+	struct places *all;
+
+	if (!is_untouched(p, c, t))
+		return places_of(p, a, tree_of(p->arena, c, t));
+	all = NEW(a, struct places);
+	all->unlisted = c;
+	all->root = t->id;
+	cl_catalog_keep(cl_catalog_ref((struct cl_catalog *)(uintptr_t)c), a);
+	return all;
+}
+
+static void
+list_places(struct arena *a, struct places *all)
+{
+	struct tree tree = tree_of(
+	    a, all->unlisted, cl_catalog_table(all->unlisted, all->root));
+
+	all->items = NEW_N(a, struct place, tree.n);
+	all->committed = tree.n;
+	for (uint32_t i = 1; i < tree.n; i++)
+		all->items[all->n++] =
+		    place_of(a, tree.tables[i], tree.tables[i]);
+	all->unlisted = NULL;
 }
 
 static bool
@@ -350,20 +427,26 @@ keeps_place(struct gw_portal *p, const struct cl_table *root,
 static struct err *
 check_repeatable(struct gw_portal *p, const struct cl_table *t)
 {
-	struct tree tree = tree_of(p->arena, p->env.catalog, t);
 	struct gw_snapshot *snap = p->run->snapshot;
 	uint32_t oid = cl_table_oid(t);
-	const struct places *first;
+	struct places *first;
 	bool grown;
 
 	if (!snap->trees)
 		snap->trees = map_new(snap->arena);
 	first = map_get(snap->trees, MAP_KEY(&oid));
-	if (!first)
+	if (!first) {
 		map_put(snap->trees, MAP_KEY(&oid),
-		    places_of(p, snap->arena, tree));
-	grown = first && committed_size(p, tree) > first->committed;
-	for (uint32_t i = 0; first && i < first->n; i++)
+		    first_places(p, snap->arena, t));
+		return NULL;
+	}
+	if (first->unlisted && is_untouched(p, first->unlisted, t))
+		return NULL;
+	if (first->unlisted)
+		list_places(snap->arena, first);
+	grown = committed_size(p, tree_of(p->arena, p->env.catalog, t)) >
+		first->committed;
+	for (uint32_t i = 0; i < first->n; i++)
 		if (!keeps_place(p, t, &first->items[i], grown) &&
 		    !is_own(p, first->items[i].id))
 			return too_old(p->arena, t);

@@ -10,6 +10,8 @@
 #include "gateway/txn/reads_schema.h"
 #include "sql/access/need.h"
 #include "sql/constraint/vanished.h"
+#include "sql/partition/cache.h"
+#include "sql/partition/tree.h"
 #include "sql/plan/point.h"
 
 /* Other utilities check constraints or copy tables, which takes the newest
@@ -134,11 +136,15 @@ static cl_scope
 scope_of_table(const struct gw_portal *p, const struct cl_table *t)
 {
 	cl_scope scope = cl_scope_of(CL_PLACEMENT_CATALOG);
+	const struct sql_part_node *tree;
 	const struct cl_table **all;
 	uint32_t n;
 
 	if (!t->partitioning.strategy && !t->was_inherited)
 		return cl_scope_of(t->placement);
+	if (t->partitioning.strategy &&
+	    !sql_part_cached(p->arena, &p->env, t, &tree))
+		return scope | cl_scope_of(t->placement) | tree->scope;
 	all = cl_descendants(p->arena, p->env.catalog, t, &n);
 	for (uint32_t i = 0; i < n; i++)
 		scope |= cl_scope_of(all[i]->placement);

@@ -31,9 +31,13 @@ struct sql_virtual {
 	const char *query; /* a view in SQL text; `fill` is not called */
 	uint64_t keys;     /* columns that `fill` can look up, as bits */
 	uint32_t rows;     /* typical number; 0: unknown */
-	/* Columns with few values. One constant for such a column is passed as
-	 * a key if the query gives no other key. */
+	/* Columns with few values. A few constants for such a column are passed
+	 * as keys if the query gives no other key. */
 	uint64_t coarse_keys;
+	uint64_t schema_keys; /* columns with the name or OID of the schema */
+	/* The pg_*_is_visible function for the OID in column 0; or 0. */
+	uint32_t visibility;
+	bool of_roles; /* its rows grow with the roles, not with the schemas */
 	const char *secret; /* a column that only superusers may read */
 };
 
@@ -52,6 +56,12 @@ struct sql_virtual_key {
 /* Returns n > 0 if the query needs only the rows that have one of n keys. Keys
  * may repeat, be NULL, or be of different columns. */
 uint32_t sql_virtual_keys(
+    const struct sql_virtual_rows *rows, const struct sql_virtual_key **keys);
+/* The same for the schemas that the needed rows are in. Both restrictions hold,
+ * and `fill` may use either. SQL_VIRTUAL_PATH in place of a column stands for
+ * the schemas of the search path. */
+#define SQL_VIRTUAL_PATH UINT32_MAX
+uint32_t sql_virtual_schemas(
     const struct sql_virtual_rows *rows, const struct sql_virtual_key **keys);
 
 #endif

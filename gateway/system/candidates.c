@@ -62,6 +62,16 @@ sorted(struct gw_candidates list)
 	return list;
 }
 
+static void
+add_schema(
+    struct gw_fill *f, struct gw_candidates *list, const struct cl_object *o)
+{
+	if (o && o->kind == CL_SCHEMA && !o->unnamed &&
+	    o->u.schema.database == f->env->database &&
+	    !sql_schema_is_hidden(o))
+		add_linked(f, list, CL_LINK_CHILDREN, o->id);
+}
+
 struct gw_candidates
 gw_in_database(struct gw_fill *f)
 {
@@ -69,11 +79,25 @@ gw_in_database(struct gw_fill *f)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((
-	    o = cl_linked(f->catalog, CL_LINK_CHILDREN, f->env->database, &at)))
-		if (o->kind == CL_SCHEMA && !sql_schema_is_hidden(o))
-			add_linked(f, &list, CL_LINK_CHILDREN, o->id);
+	for (uint32_t i = 0; i < f->n_schemas; i++)
+		if (!i || f->schemas[i] != f->schemas[i - 1])
+			add_schema(f, &list,
+			    cl_find(f->catalog, CL_SCHEMA, f->schemas[i]));
+	while (!f->schemas && (o = cl_linked(f->catalog, CL_LINK_CHILDREN,
+				   f->env->database, &at)))
+		add_schema(f, &list, o);
 	return sorted(list);
+}
+
+struct gw_candidates
+gw_of_kind(struct gw_fill *f, enum cl_kind kind)
+{
+	struct gw_candidates list = {0};
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(f->catalog, kind, &at));)
+		add(f, &list, o);
+	return list;
 }
 
 struct gw_candidates
@@ -146,12 +170,10 @@ gw_tables_with_constraint(struct gw_fill *f, struct str name)
 }
 
 struct gw_candidates
-gw_tables_around(struct gw_fill *f, struct str name)
+gw_tables_around(struct gw_fill *f, struct gw_candidates list)
 {
-	struct gw_candidates list = {0};
 	const struct cl_foreign *k;
 
-	add_named(f, &list, name);
 	for (uint32_t i = 0, n = list.n; i < n; i++)
 		for (size_t at = 0;
 		     (k = cl_foreign_to(f->catalog, list.items[i]->id, &at));)

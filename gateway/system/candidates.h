@@ -13,8 +13,11 @@ struct gw_candidates {
 	uint32_t n, cap;
 };
 
-/* The relations, types and routines of the current database. */
+/* The relations, types and routines of the current database, in the schemas
+ * that the query needs. */
 struct gw_candidates gw_in_database(struct gw_fill *f);
+/* All objects of a kind, in any database. */
+struct gw_candidates gw_of_kind(struct gw_fill *f, enum cl_kind kind);
 /* The objects that have this name or OID, or a part with it, such as a primary
  * key, a CHECK constraint or an array type. */
 struct gw_candidates gw_with_name(struct gw_fill *f, struct str name);
@@ -26,9 +29,9 @@ struct gw_candidates gw_candidates(struct gw_fill *f);
  */
 struct gw_candidates gw_tables_with_constraint(
     struct gw_fill *f, struct str name);
-/* The tables that have this name, and those whose foreign keys refer to them.
- */
-struct gw_candidates gw_tables_around(struct gw_fill *f, struct str name);
+/* Adds the tables whose foreign keys refer to those of the list. */
+struct gw_candidates gw_tables_around(
+    struct gw_fill *f, struct gw_candidates list);
 
 /* Returns the next candidate of a kind, or NULL; *at starts at 0. */
 const struct cl_object *gw_next_candidate(

@@ -1,4 +1,7 @@
 /* Makes the rows of a system relation. */
+#include <stdlib.h>
+
+#include "cluster/catalog_link.h"
 #include "expr/array/array.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/session/context.h"
@@ -8,6 +11,7 @@
 #include "sql/access/need.h"
 
 #define ROWS_PER_BREATH 256u
+#define NAMED_FEW       16u /* objects; a scan has a higher fixed cost */
 
 /* ---- columns ---- */
 
@@ -230,12 +234,80 @@ blank_row(struct arena *a, const struct gw_system *s)
 	return row;
 }
 
+/* ---- schemas ---- */
+
+static int
+by_id(const void *left, const void *right)
+{
+	uint32_t x = *(const uint32_t *)left, y = *(const uint32_t *)right;
+
+	return (x > y) - (x < y);
+}
+
+bool
+gw_wants_schema(const struct gw_fill *f, uint32_t schema)
+{
+	return !f->schemas ||
+	       bsearch(&schema, f->schemas, f->n_schemas, sizeof schema, by_id);
+}
+
+/* Sets f->schemas. The present search path counts beside that of the snapshot,
+ * because only some pg_*_is_visible functions read the snapshot. */
+static void
+find_schemas(struct gw_fill *f, const struct sql_env *present)
+{
+	const struct sql_schemas paths[] = {
+	    sql_schemas_for(f->env, NULL), sql_schemas_for(present, NULL)};
+	const struct sql_virtual_key *keys;
+	uint32_t n = sql_virtual_schemas(f->out, &keys), *ids;
+	bool on_path = false;
+
+	if (!n)
+		return;
+	ids = NEW_N(f->arena, uint32_t, n + paths[0].n + paths[1].n);
+	for (const struct sql_virtual_key *k = keys; k < keys + n; k++) {
+		on_path |= k->column == SQL_VIRTUAL_PATH;
+		if (!k->value.null)
+			ids[f->n_schemas++] =
+			    val_has_bytes(k->value.type)
+				? sql_schema_id(f->catalog, f->env->database,
+				      k->value.u.s)
+				: (uint32_t)k->value.u.i;
+	}
+	for (uint32_t i = 0; on_path && i < 2; i++)
+		for (uint32_t k = 0; k < paths[i].n; k++)
+			ids[f->n_schemas++] = sql_schema_at(&paths[i], k);
+	qsort(ids, f->n_schemas, sizeof *ids, by_id);
+	f->schemas = ids;
+}
+
+/* Whether the schemas have fewer objects than have the n keys, as they do if
+ * each of many tenants has a table of that name. */
+static bool
+schemas_beat_keys(const struct gw_fill *f, uint32_t n)
+{
+	size_t named = 0, inside = 0;
+
+	if (!f->schemas)
+		return false;
+	for (const struct sql_virtual_key *k = f->keys; k < f->keys + n; k++)
+		if (!k->value.null && val_has_bytes(k->value.type))
+			named += cl_count_with_name(f->catalog, k->value.u.s);
+	for (uint32_t i = 0; i < f->n_schemas; i++)
+		inside += cl_linked_count(
+		    f->catalog, CL_LINK_CHILDREN, f->schemas[i]);
+	return inside + NAMED_FEW < named;
+}
+
+/* ---- lookups ---- */
+
 static struct err *
-fill_keys(struct gw_fill *f)
+fill_keys(struct gw_fill *f, const struct sql_env *present)
 {
 	uint32_t n = sql_virtual_keys(f->out, &f->keys);
 
-	if (!n)
+	find_schemas(f, present);
+	if (!n || schemas_beat_keys(f, n))
 		return f->system->def->fill(f);
 	for (f->key = f->keys; f->key < f->keys + n; f->key++) {
 		bool skip = f->key->value.null;
@@ -270,6 +342,7 @@ is_read_in_snapshot(const struct gw_system *s)
 static struct err *
 fill_rows(struct gw_fill *f)
 {
+	const struct sql_env *present = f->env;
 	struct gw_env *room;
 	bool begun = false;
 	struct err *e;
@@ -277,12 +350,12 @@ fill_rows(struct gw_fill *f)
 	if (is_read_in_snapshot(f->system))
 		TRY(gw_describing_begin(f->session, f->arena, &begun));
 	if (!begun)
-		return fill_keys(f);
+		return fill_keys(f, present);
 	room = NEW(f->arena, struct gw_env);
 	gw_names_env(f->session, room)->role = f->env->role;
 	f->env = &room->sql;
 	f->catalog = f->env->catalog;
-	e = fill_keys(f);
+	e = fill_keys(f, present);
 	gw_describing_end(f->session);
 	return e;
 }

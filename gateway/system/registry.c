@@ -58,7 +58,7 @@ add_column(struct gw_system *s, const char *p)
 	c->name = memcpy(names + name_bytes, p, len);
 	name_bytes += len + 1;
 	p += len + strspn(p + len, " ");
-	len = strcspn(p, "[!*+, ");
+	len = strcspn(p, "[!*+@, ");
 	c->type = type_named(str_of(p, len));
 	for (p += len; *p && *p != ','; p++) {
 		if (*p == '[')
@@ -66,6 +66,7 @@ add_column(struct gw_system *s, const char *p)
 		s->not_null |= *p == '!' ? bit : 0;
 		s->table.keys |= *p == '*' ? bit : 0;
 		s->table.coarse_keys |= *p == '+' ? bit : 0;
+		s->table.schema_keys |= *p == '@' ? bit : 0;
 	}
 	ASSERT(c->type);
 	return p + strspn(p, ", ");
@@ -95,6 +96,8 @@ add_relation(const struct gw_relation *def)
 	    .restricted = def->restricted,
 	    .secret = def->secret,
 	    .query = def->query,
+	    .visibility = def->visibility,
+	    .of_roles = def->of_roles,
 	    .rows = def->fill ? def->rows : 1};
 	if (strcmp(s->table.schema, "pg_catalog") == 0)
 		s->schema = SQL_SCHEMA_CATALOG;
@@ -130,6 +133,7 @@ derive_form_17(struct gw_system *old)
 	s->table.columns = &columns[n_columns];
 	s->table.n_columns = 0;
 	s->not_null = s->table.keys = s->table.coarse_keys = 0;
+	s->table.schema_keys = 0;
 	for (i = 0; i < old->table.n_columns; i++) {
 		const struct gw_column_change *c = gw_column_change(
 		    old->table.name, old->table.columns[i].name);

@@ -31,7 +31,8 @@ struct gw_relation {
 	/* "name type, ...", with the names of pg_type and [] for arrays. After
 	 * the type, ! means NOT NULL and * marks a key: an OID, integer or name
 	 * that `fill` can look up (gw_key_oid, gw_key_name). + marks a coarse
-	 * key (sql/virtual.h). */
+	 * key (sql/virtual.h). @ marks the name or OID of the schema that has
+	 * the object from which the row is made (gw_wants_schema). */
 	const char *columns;
 	/* Emits the rows; it may wait. NULL: there are none, or `query` has
 	 * them. */
@@ -39,7 +40,9 @@ struct gw_relation {
 	const char *query; /* of a view in SQL text */
 	uint32_t row_type; /* OIDs in pg_type; 0: sql/bind/system_row.h */
 	uint32_t array_type;
-	uint32_t rows;   /* typical number, for the planner; 0: 1,000 */
+	uint32_t rows;       /* typical number, for the planner; 0: 1,000 */
+	uint32_t visibility; /* this and the next: sql/virtual.h */
+	bool of_roles;
 	bool is_table;   /* pg_class shows a table instead of a view */
 	bool shared;     /* the same in all databases */
 	bool restricted; /* only superusers may read it */
@@ -106,6 +109,9 @@ struct gw_fill {
 	struct arena *arena;   /* lasts as long as the rows; for errors, too */
 	struct arena *scratch; /* gw_emit resets it */
 	const struct sql_virtual_key *key; /* being looked up; NULL: a scan */
+	/* The only schemas whose rows the query needs, sorted; NULL: all. */
+	const uint32_t *schemas;
+	uint32_t n_schemas;
 	/* The rest belongs to fill.c. */
 	const struct gw_system *system;
 	struct sql_virtual_rows *out;
@@ -125,6 +131,8 @@ struct err *gw_system_fill(const struct sql_virtual *t,
  * the rows that have another value. */
 bool gw_key_oid(const struct gw_fill *f, const char *column, uint32_t *oid);
 bool gw_key_name(const struct gw_fill *f, const char *column, struct str *name);
+/* Whether the query may need rows about the objects of this schema. */
+bool gw_wants_schema(const struct gw_fill *f, uint32_t schema);
 /* Whether the query reads the column. Ask before computing a costly value. */
 bool gw_wants(struct gw_fill *f, const char *column);
 

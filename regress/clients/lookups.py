@@ -39,7 +39,7 @@ KEYS = {
     "pg_class": "oid relname", "pg_namespace": "oid nspname", "pg_type": "oid typname",
     "pg_attribute": "attrelid", "pg_attrdef": "oid adrelid", "pg_enum": "enumtypid",
     "pg_index": "indexrelid indrelid", "pg_inherits": "inhrelid inhparent",
-    "pg_constraint": "oid conname conrelid confrelid", "pg_trigger": "tgrelid",
+    "pg_constraint": "oid conname conrelid confrelid conindid", "pg_trigger": "tgrelid",
     "pg_policy": "polrelid", "pg_description": "objoid", "pg_rewrite": "oid ev_class",
     "pg_depend": "objid refobjid", "pg_indexes": "tablename",
     "pg_statio_all_tables": "relid relname", "pg_sequences": "sequencename",

@@ -56,8 +56,16 @@ uint32_t
 sql_virtual_keys(
     const struct sql_virtual_rows *r, const struct sql_virtual_key **keys)
 {
-	*keys = r->by.keys;
-	return r->by.unknown ? 0 : r->by.n;
+	*keys = r->by.keys.items;
+	return r->by.keys.unknown ? 0 : r->by.keys.n;
+}
+
+uint32_t
+sql_virtual_schemas(
+    const struct sql_virtual_rows *r, const struct sql_virtual_key **keys)
+{
+	*keys = r->by.schemas.items;
+	return r->by.schemas.unknown ? 0 : r->by.schemas.n;
 }
 
 struct err *
@@ -117,15 +125,18 @@ virtual_next(struct sql_node *n, struct val **row)
 
 static const char *
 key_columns(struct arena *a, const struct sql_virtual *t,
-    const struct sql_virtual_lookup *by)
+    const struct sql_virtual_keys *by)
 {
 	const char *names = NULL;
 	uint64_t listed = 0;
 
 	for (uint32_t i = 0; i < by->n; i++) {
-		uint32_t column = by->keys[i].column;
-		const char *name = t->columns[column].name;
+		uint32_t column = by->items[i].column;
+		const char *name = column == SQL_VIRTUAL_PATH
+				       ? "search_path"
+				       : t->columns[column].name;
 
+		column %= 64;
 		if (!(listed >> column & 1))
 			names = names ? arena_printf(a, "%s, %s", names, name)
 				      : name;
@@ -152,11 +163,14 @@ sql_virtual_node(struct sql_exec *x, const struct sql_rel *r,
 	s->rows.arena = x->work;
 	s->rows.rel = r;
 	s->rows.by = sql_virtual_lookup(x, r, conjs);
-	if (s->rows.by.n)
-		sql_node_prop(
-		    &s->node, "Lookup", key_columns(x->arena, t, &s->rows.by));
+	if (s->rows.by.keys.n)
+		sql_node_prop(&s->node, "Lookup",
+		    key_columns(x->arena, t, &s->rows.by.keys));
 	else
-		s->rows.by = sql_virtual_coarse_lookup(x, r, conjs);
+		s->rows.by.keys = sql_virtual_coarse_lookup(x, r, conjs);
+	if (s->rows.by.schemas.n && sql_virtual_schema_count(x->env) > 1)
+		sql_node_prop(&s->node, "Schemas",
+		    key_columns(x->arena, t, &s->rows.by.schemas));
 	*out = &s->node;
 	return NULL;
 }

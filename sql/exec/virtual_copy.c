@@ -117,20 +117,24 @@ read_rows(struct sql_exec *run, const struct sql_plan_node *plan,
 }
 
 /* A table is copied when it has to compute all its rows a second time, or after
- * many lookups. The cost of a copy grows with the number of tables. */
+ * many lookups or reads of a few schemas. The cost of a copy grows with the
+ * number of tables. */
 static struct err *
 count_read(struct sql_exec *x, const struct sql_plan_node *plan,
     struct equality by, struct copy *c)
 {
 	const struct sql_rel *r = plan->u.rel.rel;
+	struct sql_virtual_lookup lookup;
 	struct sql_exec *run;
 	struct err *e;
 
-	if (c->made || c->too_large || ++c->reads < 2 ||
-	    (by.value &&
+	if (c->made || c->too_large || ++c->reads < 2)
+		return NULL;
+	lookup = sql_virtual_lookup(x, r, &plan->u.rel.conjs);
+	if ((by.value && lookup.keys.n &&
 		c->reads <=
-		    LOOKUPS_MIN + cl_kind_count(x->env->catalog, CL_TABLE) &&
-		sql_virtual_lookup(x, r, &plan->u.rel.conjs).n))
+		    LOOKUPS_MIN + cl_kind_count(x->env->catalog, CL_TABLE)) ||
+	    c->reads * sql_virtual_schema_share(x->env, &lookup.schemas) < 1)
 		return NULL;
 	sql_join_table_init(&c->rows,
 	    arena_new(sql_home(x, NULL)->work, "table copy"), r->n_used);
@@ -193,7 +197,7 @@ sql_build_virtual(
 
 	if (x->parent && !x->explain && !r->lock &&
 	    !(x->env->disabled & SQL_METHOD_MATERIAL) &&
-	    (by.value || !sql_virtual_lookup(x, r, conjs).n)) {
+	    (by.value || !sql_virtual_lookup(x, r, conjs).keys.n)) {
 		c = copy_of(x, r, by.column);
 		TRY(count_read(x, plan, by, c));
 	}

@@ -202,7 +202,7 @@ sql_price_rel(const struct sql_planning *p, struct sql_path *path)
 		break;
 	case SQL_REL_VIRTUAL:
 		by = sql_virtual_lookup(p->x, r, &left);
-		path->rows = sql_virtual_estimate(r, &by);
+		path->rows = sql_virtual_estimate(p->x->env, r, &by);
 		break;
 	case SQL_REL_FUNCTION:
 		for (uint32_t i = 0; i < r->n_calls; i++)

@@ -7,6 +7,7 @@
 #include "sql/plan/join_graph.h"
 #include "sql/plan/join_terms.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/virtual_key.h"
 #include "sql/rewrite/join_removal.h"
 
 #define SEL_OTHER      0.3
@@ -67,6 +68,10 @@ domain_size(struct sql_exec *x, const struct sql_query *q, const struct expr *e,
 	if (e->node != EX_COLUMN || !sql_query_column(q, e->u.col, &r, &col) ||
 	    col == &r->mark)
 		return 0;
+	if (r->virtual && col - r->cols < 64 &&
+	    r->virtual->schema_keys >> (col - r->cols) & 1 &&
+	    sql_virtual_schema_count(x->env) > 1)
+		return sql_virtual_schema_count(x->env);
 	q = r->kind == SQL_REL_CTE && !r->with->change ? r->with->query
 						       : r->query;
 	return q ? output_domain(x, q, col->id, depth) : 0;

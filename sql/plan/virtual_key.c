@@ -6,13 +6,15 @@
 #include "expr/op.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/timing.h"
+#include "sql/routine/effects.h"
 
-#define ROWS_UNKNOWN 1000.0
-#define ROWS_PER_KEY 2.0
-/* With more values, one pass over the table is cheaper than a lookup each. */
-#define VALUES_MAX  256u
-#define PATTERN_MAX 1024u /* bytes */
-#define DEPTH_MAX   16u   /* of AND and OR */
+/* With more values, one pass over the table is cheaper than a lookup each. The
+ * limit rises with the schemas, up to what a join looks up at once. */
+#define VALUES_MAX      256u
+#define VALUES_MANY_MAX 1024u
+#define COARSE_MAX      4u
+#define PATTERN_MAX     1024u /* bytes */
+#define DEPTH_MAX       16u   /* of AND and OR */
 
 /* Keys are OIDs, integers or names. Casts within a family keep equality. */
 static bool
@@ -45,6 +47,35 @@ without_casts(const struct expr *e)
 	return e;
 }
 
+/* Each add function returns false if its condition may hold for a row without
+ * one of the keys that it added. */
+struct search {
+	struct sql_exec *x;
+	const struct sql_rel *rel;
+	uint64_t columns;    /* that count as keys */
+	uint32_t visibility; /* as in sql_virtual */
+	uint32_t most;
+	struct sql_virtual_keys by;
+};
+
+static struct search
+search_of(struct sql_exec *x, const struct sql_rel *r, uint64_t columns)
+{
+	return (struct search){x, r, columns,
+	    .most = (uint32_t)fmax(VALUES_MAX,
+		fmin(VALUES_MANY_MAX, sql_virtual_schema_count(x->env)))};
+}
+
+/* Returns a search like s that has found nothing yet. */
+static struct search
+restarted(const struct search *s)
+{
+	struct search copy = *s;
+
+	copy.by = (struct sql_virtual_keys){0};
+	return copy;
+}
+
 /* Whether e is one of these columns of r, and which. */
 static bool
 is_among(const struct sql_rel *r, uint64_t keys, const struct expr *e,
@@ -60,9 +91,9 @@ is_among(const struct sql_rel *r, uint64_t keys, const struct expr *e,
 }
 
 static bool
-is_key(const struct sql_rel *r, const struct expr *e, uint32_t *column)
+is_key(const struct search *s, const struct expr *e, uint32_t *column)
 {
-	return is_among(r, r->virtual->keys, e, column);
+	return is_among(s->rel, s->columns, e, column);
 }
 
 static bool
@@ -80,26 +111,25 @@ is_equality(const struct expr *e)
 	return op && strcmp(op->name, "=") == 0;
 }
 
-/* Each add function returns false if its condition may hold for a row without
- * one of the keys that it added. */
-struct search {
-	struct arena *arena;
-	const struct sql_rel *rel;
-	struct sql_virtual_lookup by;
-};
+static bool
+fits(uint32_t column_type, uint32_t type)
+{
+	return is_text(column_type)     ? is_text(type)
+	       : column_type == EX_CHAR ? type == EX_CHAR
+					: is_number(type);
+}
 
 static bool
 add_key(struct search *s, uint32_t column, struct val v)
 {
-	struct sql_virtual_lookup *by = &s->by;
+	struct sql_virtual_keys *by = &s->by;
 
-	if (by->n == VALUES_MAX ||
-	    !(is_text(s->rel->cols[column].type) ? is_text(v.type)
-						 : is_number(v.type)))
+	if (by->n == s->most || (column != SQL_VIRTUAL_PATH &&
+				    !fits(s->rel->cols[column].type, v.type)))
 		return false;
-	by->keys =
-	    arena_more(s->arena, by->keys, by->n, &by->cap, sizeof *by->keys);
-	by->keys[by->n++] = (struct sql_virtual_key){column, v};
+	by->items = arena_more(
+	    s->x->arena, by->items, by->n, &by->cap, sizeof *by->items);
+	by->items[by->n++] = (struct sql_virtual_key){column, v};
 	return true;
 }
 
@@ -182,7 +212,7 @@ add_regex(struct search *s, uint32_t column, struct str pattern)
 	group = take(&pattern, '(');
 	do {
 		if (!add_key(s, column,
-			take_literal(s->arena, &pattern, "\\^$.|?*+()[]{}")))
+			take_literal(s->x->arena, &pattern, "\\^$.|?*+()[]{}")))
 			return false;
 	} while (group && take(&pattern, '|'));
 	return str_eq(pattern, str_c(group ? ")$" : "$"));
@@ -204,7 +234,8 @@ add_matches(struct search *s, uint32_t column, const struct expr *e)
 	if (strcmp(op->name, "~") == 0)
 		return add_regex(s, column, pattern);
 	return strcmp(op->name, "~~") == 0 &&
-	       add_key(s, column, take_literal(s->arena, &pattern, "\\%_")) &&
+	       add_key(
+		   s, column, take_literal(s->x->arena, &pattern, "\\%_")) &&
 	       !pattern.len;
 }
 
@@ -213,28 +244,36 @@ add_matches(struct search *s, uint32_t column, const struct expr *e)
 static bool add_condition(
     struct search *s, const struct expr *e, unsigned depth);
 
-/* Replaces the keys of `best` by those of e, if that has fewer. */
+/* Replaces the keys of `best` by those of e, if these find fewer rows. */
 static void
 consider(struct search *best, const struct expr *e, unsigned depth)
 {
-	struct search s = {.arena = best->arena, .rel = best->rel};
+	const struct sql_virtual *t = best->rel->virtual;
+	struct search s = restarted(best);
+	double gain = 1;
 
 	if (!add_condition(&s, e, depth) || !s.by.n)
 		return;
-	if (!best->by.n || s.by.n < best->by.n ||
-	    (s.by.n == best->by.n && s.by.keys->column < best->by.keys->column))
+	if (best->by.n && s.columns == t->keys)
+		gain = sql_virtual_key_rows(s.x->env, t, &best->by) -
+		       sql_virtual_key_rows(s.x->env, t, &s.by);
+	else if (best->by.n)
+		gain = (double)best->by.n - s.by.n;
+	if (gain > 0 ||
+	    (gain >= 0 && s.by.items->column < best->by.items->column))
 		*best = s;
 }
 
 static bool
 add_conjunction(struct search *s, const struct expr *e, unsigned depth)
 {
-	struct search best = {.arena = s->arena, .rel = s->rel};
+	struct search best = restarted(s);
 
 	for (uint32_t i = 0; i < e->n_args; i++)
 		consider(&best, e->args[i], depth + 1);
 	for (uint32_t i = 0; i < best.by.n; i++)
-		if (!add_key(s, best.by.keys[i].column, best.by.keys[i].value))
+		if (!add_key(
+			s, best.by.items[i].column, best.by.items[i].value))
 			return false;
 	s->by.unknown |= best.by.unknown;
 	return best.by.n > 0;
@@ -249,7 +288,7 @@ add_condition(struct search *s, const struct expr *e, unsigned depth)
 		return false;
 	switch (e->node) {
 	case EX_CONST: /* no row has a NULL key */
-		column = (uint32_t)__builtin_ctzll(s->rel->virtual->keys);
+		column = (uint32_t)__builtin_ctzll(s->columns);
 		return sql_is_never_true(e) &&
 		       add_key(s, column, val_null(s->rel->cols[column].type));
 	case EX_AND:
@@ -260,14 +299,17 @@ add_condition(struct search *s, const struct expr *e, unsigned depth)
 				return false;
 		return true;
 	case EX_IN:
-		return is_key(s->rel, e->args[0], &column) &&
+		return is_key(s, e->args[0], &column) &&
 		       add_values(s, column, e->args + 1, e->n_args - 1);
 	case EX_ANY_OF:
-		return is_key(s->rel, e->args[0], &column) &&
+		return is_key(s, e->args[0], &column) &&
 		       add_elements(s, column, e);
 	case EX_CALL:
+		if (s->visibility && e->u.func->id == s->visibility)
+			return is_among(s->rel, 1, e->args[0], &column) &&
+			       add_key(s, SQL_VIRTUAL_PATH, val_null(EX_OID));
 		for (uint32_t i = 0; e->n_args == 2 && i < 2; i++)
-			if (is_key(s->rel, e->args[i], &column))
+			if (is_key(s, e->args[i], &column))
 				return is_equality(e)
 					   ? add_values(
 						 s, column, e->args + !i, 1)
@@ -279,42 +321,43 @@ add_condition(struct search *s, const struct expr *e, unsigned depth)
 	}
 }
 
-struct sql_virtual_lookup
-sql_virtual_lookup(
-    struct sql_exec *x, const struct sql_rel *r, const struct sql_conjs *conjs)
+static struct sql_virtual_keys
+best_keys(struct search best, const struct sql_conjs *conjs)
 {
-	struct search best = {.arena = x->arena, .rel = r};
-
-	for (uint32_t i = 0; r->virtual->keys && i < conjs->n; i++)
+	for (uint32_t i = 0; best.columns && i < conjs->n; i++)
 		consider(&best, conjs->items[i].e, 0);
 	return best.by;
 }
 
 struct sql_virtual_lookup
+sql_virtual_lookup(
+    struct sql_exec *x, const struct sql_rel *r, const struct sql_conjs *conjs)
+{
+	struct search schemas = search_of(x, r, r->virtual->schema_keys);
+
+	/* The search path may change while the rows are tested. */
+	if (!(x->plan->effects & (SQL_SETS_CONFIG | SQL_OTHERS_SET_CONFIG)))
+		schemas.visibility = r->virtual->visibility;
+	return (struct sql_virtual_lookup){
+	    best_keys(search_of(x, r, r->virtual->keys), conjs),
+	    best_keys(schemas, conjs)};
+}
+
+struct sql_virtual_keys
 sql_virtual_coarse_lookup(
     struct sql_exec *x, const struct sql_rel *r, const struct sql_conjs *conjs)
 {
-	struct search s = {.arena = x->arena, .rel = r};
-	uint64_t keys = r->virtual->coarse_keys;
-	uint32_t column;
+	struct search s = search_of(x, r, r->virtual->coarse_keys);
 
-	for (uint32_t i = 0; keys && i < conjs->n; i++) {
-		const struct expr *e = conjs->items[i].e;
-
-		for (uint32_t k = 0; is_equality(e) && k < 2; k++)
-			if (is_among(r, keys, e->args[k], &column) &&
-			    e->args[!k]->node == EX_CONST &&
-			    add_key(&s, column, e->args[!k]->u.con))
-				return s.by;
-	}
-	return s.by;
+	s.most = COARSE_MAX;
+	return best_keys(s, conjs);
 }
 
 static struct expr *
-implied(
-    struct arena *a, const struct sql_rel *r, struct expr *e, unsigned depth)
+implied(const struct search *of, struct expr *e, unsigned depth)
 {
-	struct search s = {.arena = a, .rel = r};
+	struct search s = restarted(of);
+	struct arena *a = s.x->arena;
 	struct expr **args;
 	uint32_t n = 0;
 
@@ -322,7 +365,7 @@ implied(
 		return add_condition(&s, e, depth) ? e : NULL;
 	args = NEW_N(a, struct expr *, e->n_args);
 	for (uint32_t i = 0; i < e->n_args; i++) {
-		args[n] = implied(a, r, e->args[i], depth + 1);
+		args[n] = implied(of, e->args[i], depth + 1);
 		if (args[n])
 			n++;
 		else if (e->node == EX_OR)
@@ -336,19 +379,12 @@ sql_virtual_derive(struct sql_exec *x, const struct sql_query *q,
     const struct sql_rel *r, const struct sql_conjs *joined,
     struct sql_conjs *own)
 {
-	for (uint32_t i = 0; r->virtual->keys && i < joined->n; i++) {
+	const struct search s = search_of(x, r, r->virtual->keys);
+
+	for (uint32_t i = 0; s.columns && i < joined->n; i++) {
 		struct expr *e = joined->items[i].e;
 
-		if (e->node == EX_OR && (e = implied(x->arena, r, e, 0)))
+		if (e->node == EX_OR && (e = implied(&s, e, 0)))
 			sql_split_and(x, q, e, own);
 	}
-}
-
-double
-sql_virtual_estimate(
-    const struct sql_rel *r, const struct sql_virtual_lookup *by)
-{
-	double all = r->virtual->rows ? r->virtual->rows : ROWS_UNKNOWN;
-
-	return by->n ? fmin(all, by->n * ROWS_PER_KEY) : all;
 }

@@ -60,7 +60,9 @@ walk_classes(const struct walk *w, const char *key)
 	else if (gw_key_name(f, "constraint_name", &name))
 		list = gw_tables_with_constraint(f, name);
 	else if (gw_key_name(f, "table_name", &name))
-		list = gw_tables_around(f, name);
+		list = gw_tables_around(f, gw_with_name(f, name));
+	else if (f->schemas && w->all && !key)
+		list = gw_tables_around(f, gw_in_database(f));
 	else
 		list = gw_in_database(f);
 	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
@@ -69,7 +71,8 @@ walk_classes(const struct walk *w, const char *key)
 		     (o = gw_next_candidate(&list, kinds[i], &at));)
 			TRY(visit_object(w, o));
 	for (size_t i = 0; (s = gw_system_at(i)); i++)
-		if (s->schema && gw_system_as(s, f->env->postgres_17) &&
+		if (s->schema && gw_wants_schema(f, s->schema) &&
+		    gw_system_as(s, f->env->postgres_17) &&
 		    (!f->key || str_eq(name, str_c(s->def->name))))
 			TRY(visit(
 			    w, gw_class_of(f->arena, f->env, s->def->oid)));
@@ -98,12 +101,27 @@ gw_each_table_with(
 	return walk_classes(&(struct walk){f, "r", fn, false, privileges}, key);
 }
 
+/* Lists all domains, or those of the only schema that the query needs. */
+static const struct cl_object *
+next_domain(const struct gw_fill *f, size_t *at)
+{
+	const struct cl_object *first = NULL, *o;
+
+	if (f->n_schemas != 1)
+		return cl_linked(f->catalog, CL_LINK_DOMAINS, 0, at);
+	while (!first &&
+	       (o = cl_linked(f->catalog, CL_LINK_CHILDREN, *f->schemas, at)))
+		if (o->kind == CL_TYPE && o->u.type.form == CL_DOMAIN)
+			first = o;
+	return first;
+}
+
 const struct cl_object *
 gw_each_domain(struct gw_fill *f, size_t *at)
 {
 	const struct cl_object *o;
 
-	while ((o = cl_linked(f->catalog, CL_LINK_DOMAINS, 0, at))) {
+	while ((o = next_domain(f, at))) {
 		const struct cl_object *schema =
 		    cl_find(f->catalog, CL_SCHEMA, o->u.type.schema);
 

@@ -6,9 +6,10 @@
 #include "gateway/system/objects.h"
 
 /* Parts of gw_relation. */
-#define INFORMATION "information_schema"
-#define NAMED(x)    x "_catalog name, " x "_schema name, " x "_name name, "
-#define TABLE_KEY   "table_catalog name, table_schema name, table_name name*, "
+#define INFORMATION  "information_schema"
+#define NAMED(x)     x "_catalog name, " x "_schema name, " x "_name name, "
+#define TABLE_KEY    "table_catalog name, table_schema name@, table_name name*, "
+#define IN_SCHEMA(x) x "_catalog name, " x "_schema name@, " x "_name name, "
 #define TYPE_LENGTHS                                                           \
 	"character_maximum_length int4, character_octet_length int4, "
 #define TYPE_NUMBERS                                                           \
@@ -20,7 +21,8 @@ typedef struct err *gw_class_fn(struct gw_fill *f, const struct gw_class *c);
 /* Calls fn for the relations whose relkind is in `kinds`: tables, views,
  * sequences or composite types. `key` is the key column that has their name, or
  * NULL. A view of constraints may have two other keys: constraint_name, and a
- * table_name that is the referenced table for a foreign key. */
+ * table_name and table_schema that are the referenced table's for a foreign
+ * key. */
 struct err *gw_each_relation(
     struct gw_fill *f, const char *kinds, const char *key, gw_class_fn *fn);
 /* The same for those on which the session's role has a privilege. */

@@ -414,7 +414,7 @@ static const struct gw_relation relations[] = {
     {.oid = 13320,
 	.schema = INFORMATION,
 	.name = "domains",
-	.columns = NAMED("domain") "data_type varchar, " TYPE_LENGTHS NAMED(
+	.columns = IN_SCHEMA("domain") "data_type varchar, " TYPE_LENGTHS NAMED(
 	    "character_set") NAMED("collation") TYPE_NUMBERS
 	"domain_default varchar, " NAMED("udt")
 	    NAMED("scope") "maximum_cardinality int4, dtd_identifier name",

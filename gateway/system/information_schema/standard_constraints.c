@@ -347,7 +347,7 @@ fill_domain_constraints(struct gw_fill *f)
 }
 
 #define CONSTRAINT_KEY                                                         \
-	"constraint_catalog name, constraint_schema name, constraint_name "    \
+	"constraint_catalog name, constraint_schema name@, constraint_name "   \
 	"name*, "
 
 static const struct gw_relation relations[] = {
@@ -397,8 +397,8 @@ static const struct gw_relation relations[] = {
     {.oid = 13310,
 	.schema = INFORMATION,
 	.name = "domain_constraints",
-	.columns = NAMED("constraint")
-	    NAMED("domain") "is_deferrable varchar, initially_deferred varchar",
+	.columns = IN_SCHEMA("constraint") IN_SCHEMA(
+	    "domain") "is_deferrable varchar, initially_deferred varchar",
 	.fill = fill_domain_constraints,
 	.rows = 10},
 };

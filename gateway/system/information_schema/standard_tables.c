@@ -166,14 +166,14 @@ static const struct gw_relation relations[] = {
 	.schema = INFORMATION,
 	.name = "view_table_usage",
 	.columns =
-	    "view_catalog name, view_schema name, view_name name*, " NAMED(
+	    "view_catalog name, view_schema name@, view_name name*, " NAMED(
 		"table"),
 	.fill = fill_view_tables},
     {.oid = 13468,
 	.schema = INFORMATION,
 	.name = "view_column_usage",
 	.columns =
-	    "view_catalog name, view_schema name, view_name name*, " NAMED(
+	    "view_catalog name, view_schema name@, view_name name*, " NAMED(
 		"table") "column_name name",
 	.fill = fill_view_columns},
     {.oid = 13382,

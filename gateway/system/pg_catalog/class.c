@@ -205,7 +205,8 @@ gw_each_class(struct gw_fill *f, const char *key, gw_class_visit *visit)
 	TRY(gw_each_class_in(f, &list, visit));
 	for (size_t i = 0; (s = gw_system_at(i)); i++)
 		if ((s = gw_system_as(s, f->env->postgres_17)) &&
-		    system_class(s, &c) && (!named || str_eq(name, c.name)))
+		    system_class(s, &c) && gw_wants_schema(f, c.schema) &&
+		    (!named || str_eq(name, c.name)))
 			TRY(visit(f, &c));
 	return NULL;
 }

@@ -27,6 +27,10 @@ enum {
 #define GW_PLPGSQL_EXTENSION 13559u
 #define GW_PLPGSQL_LANGUAGE  13563u
 
+#define GW_FN_TABLE_IS_VISIBLE    2079u
+#define GW_FN_TYPE_IS_VISIBLE     2080u
+#define GW_FN_FUNCTION_IS_VISIBLE 2081u
+
 /* ---- class.c ---- */
 
 struct gw_pg_class {

@@ -72,7 +72,7 @@ static const struct gw_relation relations[] = {
     {.oid = 12043,
 	.name = "pg_indexes",
 	.columns =
-	    "schemaname name, tablename name*, indexname name, tablespace "
+	    "schemaname name@, tablename name*, indexname name, tablespace "
 	    "name, indexdef text",
 	.fill = fill_indexes,
 	.rows = 2000},

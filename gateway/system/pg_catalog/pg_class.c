@@ -447,7 +447,8 @@ fill_rewrite(struct gw_fill *f)
 
 static const struct gw_relation relations[] = {
     {GW_TABLE(1259, "pg_class", 83, 273), .fill = fill_class, .rows = 2000,
-	.columns = "oid oid!*, relname name!*, relnamespace oid!, "
+	.visibility = GW_FN_TABLE_IS_VISIBLE,
+	.columns = "oid oid!*, relname name!*, relnamespace oid!@, "
 		   "reltype oid!, reloftype oid!, relowner oid!, relam oid!, "
 		   "relfilenode oid!, reltablespace oid!, relpages int4!, "
 		   "reltuples float4!, relallvisible int4!, "

@@ -268,6 +268,19 @@ fill_of_table(struct gw_fill *f, uint32_t oid, bool own)
 	return emit_attached(f, c.object);
 }
 
+/* The constraint that an index enforces, and the foreign keys that may use it.
+ */
+static struct err *
+fill_of_index(struct gw_fill *f, uint32_t oid)
+{
+	struct gw_pg_class c;
+
+	if (!gw_class_by_oid(f->env, oid, &c) || c.kind != 'i')
+		return NULL;
+	TRY(emit_key(f, &c));
+	return emit_linked(f, CL_LINK_FOREIGN_TO, c.table->id);
+}
+
 static struct err *
 fill_constraint(struct gw_fill *f)
 {
@@ -275,8 +288,11 @@ fill_constraint(struct gw_fill *f)
 	uint32_t oid;
 	bool own = gw_key_oid(f, "conrelid", &oid);
 	bool by_table = own || gw_key_oid(f, "confrelid", &oid);
-	bool all = by_table || !f->key;
+	bool by_index = !by_table && gw_key_oid(f, "conindid", &oid);
+	bool all = by_table || by_index || !f->key;
 
+	if (by_index && oid)
+		return fill_of_index(f, oid);
 	if (by_table && oid)
 		return fill_of_table(f, oid, own);
 	list = all ? gw_in_database(f) : gw_candidates(f);
@@ -301,10 +317,10 @@ fill_constraint(struct gw_fill *f)
 static const struct gw_relation relations[] = {
     {GW_TABLE(2606, "pg_constraint", 10003, 10002), .fill = fill_constraint,
 	.rows = 1500,
-	.columns = "oid oid!*, conname name!*, connamespace oid!, "
+	.columns = "oid oid!*, conname name!*, connamespace oid!@, "
 		   "contype char!, condeferrable bool!, condeferred bool!, "
 		   "convalidated bool!, conrelid oid!*, contypid oid!, "
-		   "conindid oid!, conparentid oid!, confrelid oid!*, "
+		   "conindid oid!*, conparentid oid!, confrelid oid!*, "
 		   "confupdtype char!, confdeltype char!, "
 		   "confmatchtype char!, conislocal bool!, "
 		   "coninhcount int4!, connoinherit bool!, conkey int2[], "

@@ -127,6 +127,7 @@ emit_aggregate(struct gw_fill *f, const struct ex_agg *g)
 static struct err *
 fill_proc(struct gw_fill *f)
 {
+	struct gw_candidates list = {0};
 	const struct ex_func *func;
 	const struct ex_agg *g;
 	const struct cl_object *o;
@@ -144,7 +145,11 @@ fill_proc(struct gw_fill *f)
 		TRY(emit_function(f, func));
 	for (size_t i = 0; (g = ex_agg_at(i)); i++)
 		TRY(emit_aggregate(f, g));
-	for (size_t at = 0; (o = gw_each_stored_routine(f->env, &at));)
+	if (f->schemas)
+		list = gw_in_database(f);
+	for (size_t at = 0;
+	     (o = f->schemas ? gw_next_candidate(&list, CL_ROUTINE, &at)
+			     : gw_each_stored_routine(f->env, &at));)
 		TRY(gw_emit_stored_routine(f, &o->u.routine));
 	return NULL;
 }
@@ -328,7 +333,8 @@ fill_language(struct gw_fill *f)
 
 static const struct gw_relation relations[] = {
     {GW_TABLE(1255, "pg_proc", 81, 272), .fill = fill_proc, .rows = 2500,
-	.columns = "oid oid!*, proname name!, pronamespace oid!, "
+	.visibility = GW_FN_FUNCTION_IS_VISIBLE,
+	.columns = "oid oid!*, proname name!, pronamespace oid!@, "
 		   "proowner oid!, prolang oid!, procost float4!, "
 		   "prorows float4!, provariadic oid!, prosupport regproc!, "
 		   "prokind char!, prosecdef bool!, proleakproof bool!, "

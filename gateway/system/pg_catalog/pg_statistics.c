@@ -162,7 +162,7 @@ fill_index_counts(struct gw_fill *f)
 }
 
 static const char table_columns[] =
-    "relid oid*, schemaname name, relname name*, "
+    "relid oid*, schemaname name@, relname name*, "
     "seq_scan int8, seq_tup_read int8, idx_scan int8, "
     "idx_tup_fetch int8, n_tup_ins int8, n_tup_upd int8, "
     "n_tup_del int8, n_tup_hot_upd int8, n_live_tup int8, "
@@ -173,26 +173,26 @@ static const char table_columns[] =
     "autovacuum_count int8, analyze_count int8, "
     "autoanalyze_count int8";
 static const char xact_columns[] =
-    "relid oid*, schemaname name, relname name*, "
+    "relid oid*, schemaname name@, relname name*, "
     "seq_scan int8, seq_tup_read int8, idx_scan int8, "
     "idx_tup_fetch int8, n_tup_ins int8, n_tup_upd int8, "
     "n_tup_del int8, n_tup_hot_upd int8";
 static const char table_io_columns[] =
-    "relid oid*, schemaname name, relname name*, "
+    "relid oid*, schemaname name@, relname name*, "
     "heap_blks_read int8, heap_blks_hit int8, "
     "idx_blks_read int8, idx_blks_hit int8, "
     "toast_blks_read int8, toast_blks_hit int8, "
     "tidx_blks_read int8, tidx_blks_hit int8";
 static const char index_columns[] =
-    "relid oid, indexrelid oid*, schemaname name, "
+    "relid oid, indexrelid oid*, schemaname name@, "
     "relname name, indexrelname name, idx_scan int8, "
     "idx_tup_read int8, idx_tup_fetch int8";
 static const char index_io_columns[] =
-    "relid oid, indexrelid oid*, schemaname name, "
+    "relid oid, indexrelid oid*, schemaname name@, "
     "relname name, indexrelname name, idx_blks_read int8, "
     "idx_blks_hit int8";
 static const char sequence_io_columns[] =
-    "relid oid*, schemaname name, relname name*, "
+    "relid oid*, schemaname name@, relname name*, "
     "blks_read int8, blks_hit int8";
 
 #define VIEW(oid_, name_, fill_, columns_)                                     \

@@ -45,15 +45,29 @@ set_domain(struct gw_fill *f, const struct cl_type *t)
 	    sql_default_shown(f->scratch, f->env, base->default_sql));
 }
 
+static bool
+is_wanted(const struct gw_fill *f, const struct type_row *r)
+{
+	struct str text;
+	uint32_t oid;
+
+	if (gw_key_name(f, "typname", &text))
+		return str_eq(text, r->name);
+	if (gw_key_oid(f, "typelem", &oid))
+		return oid == r->element;
+	return gw_wants_schema(f, r->schema);
+}
+
 static struct err *
 emit_type(struct gw_fill *f, const struct type_row *r)
 {
-	struct gw_type_form form = gw_type_form(r->like);
-	const struct ex_type *t = ex_type(r->oid);
-	struct str name;
+	const struct ex_type *t;
+	struct gw_type_form form;
 
-	if (gw_key_name(f, "typname", &name) && !str_eq(name, r->name))
+	if (!is_wanted(f, r))
 		return NULL;
+	t = ex_type(r->oid);
+	form = gw_type_form(r->like);
 	gw_set_int(f, "oid", r->oid);
 	gw_set_str(f, "typname", r->name);
 	gw_set_int(f, "typnamespace", r->schema);
@@ -188,6 +202,23 @@ emit_object(struct gw_fill *f, const struct cl_object *o)
 	return emit_with_array(f, &r);
 }
 
+/* Tables and views define only composite types and their arrays. */
+static struct gw_candidates
+defining_objects(struct gw_fill *f)
+{
+	struct str kind;
+	uint32_t element;
+
+	if (gw_key_name(f, "typtype", &kind))
+		return f->schemas || str_eq(kind, STR("c")) ||
+			       str_eq(kind, STR("b"))
+			   ? gw_in_database(f)
+			   : gw_of_kind(f, CL_TYPE);
+	return gw_key_oid(f, "typelem", &element) && !element
+		   ? gw_in_database(f)
+		   : gw_candidates(f);
+}
+
 static struct err *
 fill_type(struct gw_fill *f)
 {
@@ -213,7 +244,7 @@ fill_type(struct gw_fill *f)
 		return NULL;
 	for (size_t i = 0; (o = sql_standard_domain_at(i)); i++)
 		TRY(emit_object(f, o));
-	list = gw_candidates(f);
+	list = defining_objects(f);
 	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
 		for (size_t at = 0;
 		     (o = gw_next_candidate(&list, kinds[i], &at));)
@@ -363,28 +394,43 @@ emit_builtin_range(struct gw_fill *f, const struct ex_type *t)
 }
 
 static struct err *
+emit_defined_range(struct gw_fill *f, const struct cl_object *o)
+{
+	gw_set_int(f, "rngsubdiff", o->u.type.subtype_diff);
+	return emit_range(f, sql_type_oid(o), &o->u.type.base);
+}
+
+static struct err *
 fill_range(struct gw_fill *f)
 {
 	const struct cl_object *o;
 	const struct ex_type *t;
+	uint32_t oid;
 
+	if (gw_key_oid(f, "rngtypid", &oid)) {
+		o = sql_type_object(f->catalog, oid);
+		if (o && is_shown(f, o, CL_RANGE))
+			return emit_defined_range(f, o);
+		t = ex_type_kind(oid) == EX_KIND_BUILTIN ? ex_type(oid) : NULL;
+		return t && t->tag == CL_TAG_RANGE ? emit_builtin_range(f, t)
+						   : NULL;
+	}
 	for (size_t i = 0; (t = ex_type_at(i)); i++)
 		if (t->tag == CL_TAG_RANGE)
 			TRY(emit_builtin_range(f, t));
-	for (size_t at = 0; (o = next_type(f, CL_RANGE, &at));) {
-		gw_set_int(f, "rngsubdiff", o->u.type.subtype_diff);
-		TRY(emit_range(f, sql_type_oid(o), &o->u.type.base));
-	}
+	for (size_t at = 0; (o = next_type(f, CL_RANGE, &at));)
+		TRY(emit_defined_range(f, o));
 	return NULL;
 }
 
 static const struct gw_relation relations[] = {
     {GW_TABLE(1247, "pg_type", 71, 210), .fill = fill_type, .rows = 2000,
-	.columns = "oid oid!*, typname name!*, typnamespace oid!, "
+	.visibility = GW_FN_TYPE_IS_VISIBLE,
+	.columns = "oid oid!*, typname name!*, typnamespace oid!@, "
 		   "typowner oid!, typlen int2!, typbyval bool!, "
-		   "typtype char!, typcategory char!, typispreferred bool!, "
+		   "typtype char!+, typcategory char!, typispreferred bool!, "
 		   "typisdefined bool!, typdelim char!, typrelid oid!, "
-		   "typsubscript regproc!, typelem oid!, typarray oid!, "
+		   "typsubscript regproc!, typelem oid!*, typarray oid!, "
 		   "typinput regproc!, typoutput regproc!, "
 		   "typreceive regproc!, typsend regproc!, "
 		   "typmodin regproc!, typmodout regproc!, "
@@ -397,7 +443,7 @@ static const struct gw_relation relations[] = {
 	.columns = "oid oid!, enumtypid oid!*, enumsortorder float4!, "
 		   "enumlabel name!"},
     {GW_TABLE(3541, "pg_range", 10101, 10100), .fill = fill_range, .rows = 8,
-	.columns = "rngtypid oid!, rngsubtype oid!, rngmultitypid oid!, "
+	.columns = "rngtypid oid!*, rngsubtype oid!, rngmultitypid oid!, "
 		   "rngcollation oid!, rngsubopc oid!, "
 		   "rngcanonical regproc!, rngsubdiff regproc!"},
 };

@@ -29,12 +29,25 @@ is_hidden(const struct gw_fill *f, uint32_t role)
 	return true;
 }
 
+/* Lists the role that the key names, or else all roles; *at starts at 0. */
+static const struct cl_object *
+next_role(const struct gw_fill *f, size_t *at)
+{
+	if (!f->key)
+		return cl_role_each(f->catalog, at);
+	if ((*at)++)
+		return NULL;
+	return val_has_bytes(f->key->value.type)
+		   ? cl_find_name(f->catalog, CL_ROLE, 0, f->key->value.u.s)
+		   : cl_find(f->catalog, CL_ROLE, (uint32_t)f->key->value.u.i);
+}
+
 static struct err *
 emit_roles(struct gw_fill *f, bool with_passwords)
 {
 	const struct cl_object *o;
 
-	for (size_t at = 0; (o = cl_role_each(f->catalog, &at));) {
+	for (size_t at = 0; (o = next_role(f, &at));) {
 		const struct cl_role *r = &o->u.role;
 
 		if (o->unnamed || is_hidden(f, o->id))
@@ -99,7 +112,10 @@ fill_members(struct gw_fill *f)
 	uint32_t oid = FIRST_MEMBERSHIP_OID;
 	const struct cl_object *o;
 
-	for (size_t at = 0; (o = cl_role_each(f->catalog, &at));)
+	/* The rows can be numbered only by a scan. */
+	for (size_t at = 0;
+	     (o = gw_wants(f, "oid") ? cl_role_each(f->catalog, &at)
+				     : next_role(f, &at));)
 		for (uint32_t i = 0; i < o->u.role.n_member_of; i++) {
 			const struct cl_membership *m = &o->u.role.member_of[i];
 
@@ -125,7 +141,7 @@ emit_users(struct gw_fill *f, bool with_passwords)
 {
 	const struct cl_object *o;
 
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_ROLE, &at));) {
+	for (size_t at = 0; (o = next_role(f, &at));) {
 		const struct cl_role *r = &o->u.role;
 
 		if (!r->login || o->unnamed)
@@ -162,39 +178,43 @@ fill_shadow(struct gw_fill *f)
 
 static const struct gw_relation relations[] = {
     {GW_TABLE(1260, "pg_authid", 2842, 10057), .fill = fill_authid, .rows = 16,
-	.shared = true, .restricted = true,
-	.columns = "oid oid!, rolname name!, rolsuper bool!, "
+	.shared = true, .restricted = true, .of_roles = true,
+	.columns = "oid oid!*, rolname name!*, rolsuper bool!, "
 		   "rolinherit bool!, rolcreaterole bool!, "
 		   "rolcreatedb bool!, rolcanlogin bool!, "
 		   "rolreplication bool!, rolbypassrls bool!, "
 		   "rolconnlimit int4!, rolpassword text, "
 		   "rolvaliduntil timestamptz"},
     {GW_TABLE(1261, "pg_auth_members", 2843, 10058), .fill = fill_members,
-	.rows = 8, .shared = true,
-	.columns = "roleid oid!, member oid!, grantor oid!, "
+	.rows = 8, .shared = true, .of_roles = true,
+	.columns = "roleid oid!, member oid!*, grantor oid!, "
 		   "admin_option bool!"},
     {.oid = 12000,
 	.name = "pg_roles",
-	.columns = "rolname name, rolsuper bool, rolinherit bool, rolcreaterole"
-		   " bool, rolcreatedb bool, rolcanlogin bool, rolreplication "
-		   "bool, rolconnlimit int4, rolpassword text, rolvaliduntil "
-		   "timestamptz, rolbypassrls bool, rolconfig text[], oid oid",
+	.columns =
+	    "rolname name*, rolsuper bool, rolinherit bool, rolcreaterole"
+	    " bool, rolcreatedb bool, rolcanlogin bool, rolreplication "
+	    "bool, rolconnlimit int4, rolpassword text, rolvaliduntil "
+	    "timestamptz, rolbypassrls bool, rolconfig text[], oid oid*",
+	.of_roles = true,
 	.fill = fill_roles,
 	.rows = 8},
     {.oid = 12014,
 	.name = "pg_user",
 	.columns =
-	    "usename name, usesysid oid, usecreatedb bool, usesuper bool,"
+	    "usename name*, usesysid oid*, usecreatedb bool, usesuper bool,"
 	    " userepl bool, usebypassrls bool, passwd text, valuntil "
 	    "timestamptz, useconfig text[]",
+	.of_roles = true,
 	.fill = fill_user,
 	.rows = 8},
     {.oid = 12005,
 	.name = "pg_shadow",
 	.columns =
-	    "usename name, usesysid oid, usecreatedb bool, usesuper bool,"
+	    "usename name*, usesysid oid*, usecreatedb bool, usesuper bool,"
 	    " userepl bool, usebypassrls bool, passwd text, valuntil "
 	    "timestamptz, useconfig text[]",
+	.of_roles = true,
 	.fill = fill_shadow,
 	.secret = "passwd",
 	.rows = 8,

@@ -141,7 +141,7 @@ fill_sequences(struct gw_fill *f)
 static const struct gw_relation relations[] = {
     {.oid = 12048,
 	.name = "pg_sequences",
-	.columns = "schemaname name, sequencename name*, sequenceowner name, "
+	.columns = "schemaname name@, sequencename name*, sequenceowner name, "
 		   "data_type regtype, start_value int8, min_value int8, "
 		   "max_value int8, increment_by int8, cycle bool, cache_size "
 		   "int8, last_value int8",
@@ -149,11 +149,12 @@ static const struct gw_relation relations[] = {
     {.oid = 13386,
 	.schema = INFORMATION,
 	.name = "sequences",
-	.columns = "sequence_catalog name, sequence_schema name, sequence_name "
-		   "name*, data_type varchar, numeric_precision int4, "
-		   "numeric_precision_radix int4, numeric_scale int4, "
-		   "start_value varchar, minimum_value varchar, maximum_value "
-		   "varchar, increment varchar, cycle_option varchar",
+	.columns =
+	    "sequence_catalog name, sequence_schema name@, sequence_name "
+	    "name*, data_type varchar, numeric_precision int4, "
+	    "numeric_precision_radix int4, numeric_scale int4, "
+	    "start_value varchar, minimum_value varchar, maximum_value "
+	    "varchar, increment varchar, cycle_option varchar",
 	.fill = fill_sequences},
 };
 GW_RELATIONS(sequences);

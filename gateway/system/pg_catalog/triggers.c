@@ -212,7 +212,7 @@ each_trigger(struct gw_fill *f, trigger_fn *fn)
 	struct gw_candidates list;
 	const struct cl_object *o;
 
-	if (!f->key) {
+	if (!f->key && !f->schemas) {
 		for (size_t at = 0; (o = cl_each(f->catalog, CL_TRIGGER, &at));)
 			TRY(visit_trigger(f, o, fn));
 		return NULL;
@@ -367,7 +367,7 @@ fill_columns(struct gw_fill *f)
 }
 
 #define EVENT_OBJECT                                                           \
-	"event_object_catalog name, event_object_schema name, "                \
+	"event_object_catalog name, event_object_schema name@, "               \
 	"event_object_table name*, "
 
 static const struct gw_relation relations[] = {
@@ -384,12 +384,13 @@ static const struct gw_relation relations[] = {
 	.schema = INFORMATION,
 	.name = "triggered_update_columns",
 	.fill = fill_columns,
-	.columns = NAMED("trigger") EVENT_OBJECT "event_object_column name"},
+	.columns =
+	    IN_SCHEMA("trigger") EVENT_OBJECT "event_object_column name"},
     {.oid = 13440,
 	.schema = INFORMATION,
 	.name = "triggers",
 	.fill = fill_events,
-	.columns = NAMED(
+	.columns = IN_SCHEMA(
 	    "trigger") "event_manipulation varchar, " EVENT_OBJECT
 		       "action_order int4, action_condition varchar, "
 		       "action_statement varchar, action_orientation varchar, "

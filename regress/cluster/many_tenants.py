@@ -45,7 +45,8 @@ INTROSPECTION = [
     and relnamespace <> 11""",
     """select attname, format_type(atttypid, atttypmod), collname from pg_attribute a
     left join pg_attrdef on attrelid = adrelid and attnum = adnum
-    left join pg_collation co on attcollation = co.oid join pg_type t on atttypid = t.oid
+    left join pg_collation co on attcollation = co.oid
+    join pg_type t on atttypid = t.oid
     join pg_class c on attrelid = c.oid join pg_namespace n on relnamespace = n.oid
     where relname = 'users' and nspname not in ('pg_catalog', 'pg_toast')
     and pg_table_is_visible(c.oid)""",
@@ -78,6 +79,7 @@ INTROSPECTION = [
     join pg_namespace n on n.oid = typnamespace where nspname = any ('{t7}'::name[])""",
     "select oid from pg_type where typname = 'mood' and pg_type_is_visible(oid)",
     "select * from pg_indexes where schemaname = 't7' and tablename = 'users'",
+    "select from pg_type where typelem = 0 and oid in (23, 25)",
     "select * from pg_tables where schemaname = 't7'",
     """select relname, rolname from pg_class join pg_roles r on r.oid = relowner
     where relnamespace = 't7'::regnamespace""",
@@ -151,7 +153,8 @@ def no_change_of_a_role_or_a_long_acl_is_missed():
         admin.execute("rollback")
     app.execute("prepare mine as table own; execute mine; set role t7; reset role")
     admin.execute("revoke t7 from app")
-    equal([sqlstate(app, sql) for sql in ("execute mine", "set role t7", "table shared")],
+    equal([sqlstate(app, sql)
+           for sql in ("execute mine", "set role t7", "table shared")],
           ["42501", "42501", None])
     equal(rows("""select rolname, (select count(*) from pg_auth_members
         where member = r.oid) from pg_roles r where rolname = 'app' or oid = 3373
@@ -199,7 +202,8 @@ def a_cached_tree_follows_changes_at_every_level():
     admin.execute("alter table child add foreign key (a, b) references low "
                   "on delete cascade")
     equal(sqlstate(admin, "delete from top"), "P0099")
-    admin.execute("revoke all on function half from public; insert into calc values (2)")
+    admin.execute("revoke all on function half from public")
+    admin.execute("insert into calc values (2)")
     equal(sqlstate(session(), "set role guest; insert into calc values (2)"), "42501")
 
 
@@ -211,7 +215,8 @@ def pruning_keeps_just_the_partitions_that_may_match():
                   "create table l (k int) partition by list (k);"
                   "create table h (k int) partition by hash (k);" + "".join(
                       [f"create table {name} partition of r for values "
-                       f"from ({v.start}) to ({v.stop});" for name, v in ranges.items()] +
+                       f"from ({v.start}) to ({v.stop});"
+                       for name, v in ranges.items()] +
                       [f"create table {name} partition of l for values in "
                        f"({str(list(v))[1:-1]});" for name, v in lists.items()] +
                       [f"create table h{m}_{r} partition of h for values with "
@@ -257,7 +262,8 @@ def a_schema_finds_the_rows_of_a_scan():
                 equal(sorted(rows(f"{select} where {column} = '{value}'", c)),
                       sorted(row for row in everything if row[0] == value), relation)
     for relation, test in (("pg_class", "pg_table_is_visible(oid)"),
-                           ("pg_class", "pg_table_is_visible(oid) and relname = 'posts'"),
+                           ("pg_class",
+                            "pg_table_is_visible(oid) and relname = 'posts'"),
                            ("pg_type", "pg_type_is_visible(oid)"),
                            ("pg_proc", "pg_function_is_visible(oid)"),
                            ("pg_type", "typtype in ('r', 'e', 'd')"),

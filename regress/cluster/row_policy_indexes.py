@@ -130,7 +130,8 @@ def conditions_use_their_indexes():
         check(rows(admin, expected), test, "finds nothing")
         lost += lost_index(index, f"select id from doc where {test}")
         lost += lost_index(index, f"delete from doc where {test}")
-        check_rows(f"select id from doc where {CARELESS} and ({test})", expected, policy)
+        check_rows(f"select id from doc where {CARELESS} and ({test})",
+                   expected, policy)
         user.execute("begin")
         check_rows(f"update doc set owner = 0 where {CARELESS} and ({test}) "
                    "returning id", expected, policy)

@@ -6,6 +6,7 @@
 #include "cluster/ddl.h"
 #include "cluster/loss.h"
 #include "storage/index/build.h"
+#include "storage/placement/grow.h"
 #include "storage/placement/rounds.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
@@ -289,13 +290,19 @@ create_missing(struct st_node *n, struct arena *a)
 	return some;
 }
 
-/* Returns whether there was anything to do. */
+/* Returns whether there was anything to do. The search for missing entry tables
+ * visits every index, so after one in vain it rests until *search_us. */
 static bool
-one_pass(struct st_node *n)
+one_pass(struct st_node *n, uint64_t *search_us)
 {
 	struct arena *a = arena_new(n->arena, "entry tables");
-	bool busy = create_missing(n, a), more = true;
+	bool busy =
+	    world_mono_us(n->world) < *search_us || create_missing(n, a);
+	bool more = true;
 
+	if (!busy)
+		*search_us =
+		    world_mono_us(n->world) + st_walk_pause_us(n->catalog.snap);
 	arena_free(a);
 	for (size_t at = 0; more && st_leads_catalog(n);) {
 		struct turn x = {
@@ -326,6 +333,7 @@ drive(void *arg)
 {
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
 	uint64_t idle = 0; /* a catalog version with nothing to do */
+	uint64_t search_us = 0;
 
 	while (n->state <= ST_NODE_SERVING) {
 		uint64_t version = cl_catalog_version(n->catalog.snap);
@@ -333,7 +341,7 @@ drive(void *arg)
 		if (!may_have_work(n->catalog.snap))
 			idle = version;
 		if (idle != version && st_leads_catalog(n)) {
-			idle = one_pass(n) ? 0 : version;
+			idle = one_pass(n, &search_us) ? 0 : version;
 			fiber_sleep(
 			    n->world, world_mono_us(n->world) + PAUSE_US);
 		}

@@ -31,7 +31,7 @@
 #define HALF_SHARE 5u
 /* A placement is idle below storage.split_rate divided by this. */
 #define IDLE_DIVISOR 10.0
-/* So many relations add a second to st_size_walk_pause_us. */
+/* So many relations add a second to st_walk_pause_us. */
 #define RELATIONS_PER_SECOND 5000u
 
 /* ---- at the leader of the catalog ---- */
@@ -247,7 +247,7 @@ mean_bytes(
 }
 
 uint64_t
-st_size_walk_pause_us(const struct cl_catalog *c)
+st_walk_pause_us(const struct cl_catalog *c)
 {
 	size_t relations = cl_kind_count(c, CL_TABLE) +
 			   cl_kind_count(c, CL_INDEX) +
@@ -287,7 +287,7 @@ recent_mean_bytes(
 	if (now < w->rest_until_us)
 		return 0;
 	w->state = state;
-	w->rest_until_us = now + st_size_walk_pause_us(c);
+	w->rest_until_us = now + st_walk_pause_us(c);
 	return w->mean_bytes = mean_bytes(n, c, p);
 }
 

@@ -14,10 +14,9 @@ uint64_t st_replica_bytes(
 /* The same without those of ordered tables. */
 uint64_t st_replica_hashed_bytes(
     struct st_node *n, const struct cl_catalog *c, struct st_gid gid);
-/* Returns the least time between two periodic walks over the sizes of all
- * tables. It grows with the catalog, so their share of the processor does not.
- */
-uint64_t st_size_walk_pause_us(const struct cl_catalog *c);
+/* Returns the least time between two periodic walks over all relations. It
+ * grows with the catalog, so that their share of the processor does not. */
+uint64_t st_walk_pause_us(const struct cl_catalog *c);
 
 /* SPLIT_WANTED. Only the catalog leader acts on it. */
 void st_grow_serve(

@@ -162,9 +162,9 @@ merge_fiber(void *arg)
 		uint64_t after_us = n->conf.merge_after_us;
 		uint64_t now = world_mono_us(n->world);
 		bool asks =
-		    after_us && now - asked_us >=
-				    (after_us < ASK_US ? after_us : ASK_US) +
-					st_size_walk_pause_us(n->catalog.snap);
+		    after_us &&
+		    now - asked_us >= (after_us < ASK_US ? after_us : ASK_US) +
+					  st_walk_pause_us(n->catalog.snap);
 
 		if (asks)
 			asked_us = now;

@@ -1,5 +1,7 @@
 #include "storage/placement/shard_driver.h"
 
+#include <xxhash.h>
+
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
@@ -39,6 +41,11 @@ struct driver {
 	bool written;  /* rows, since the last shuffle */
 	bool carrying; /* a step was taken or in progress at the last look */
 	uint64_t retry_us, resume_us;
+	/* There may be a list for each table, so a look reads them only after a
+	 * change. */
+	uint64_t listed_version;
+	bool has_dropped_lists, has_split_to_plan;
+	uint64_t stepless_state; /* as of state_of; no step was possible then */
 };
 
 uint64_t
@@ -279,36 +286,49 @@ has_changed(const struct cl_catalog *c, enum cl_kind kind, uint64_t since)
 	return cl_catalog_next_change(c, kind, since, &at) != NULL;
 }
 
-/* The time from one survey to the next. The nodes ask for a survey when they
- * have worked, so an idle cluster needs one only for its merges. */
-static uint64_t
-interval_us(const struct driver *x)
+static void
+read_lists(struct driver *x, const struct cl_catalog *c)
 {
-	const struct st_node *n = x->node;
-	const struct cl_catalog *c = n->catalog.snap;
-	uint64_t period = st_survey_period_us(&n->conf), us = IDLE_US;
-	bool waits = x->unfinished, has_lists = cl_kind_count(c, CL_SHARDS) > 0;
 	const struct cl_object *o;
 
+	if (x->listed_version == cl_catalog_version(c))
+		return;
+	x->listed_version = cl_catalog_version(c);
+	x->has_dropped_lists = x->has_split_to_plan = false;
 	for (size_t at = 0; (o = cl_each(c, CL_SHARDS, &at));) {
 		const struct cl_shards *m = &o->u.shards;
 
 		if (!cl_catalog_table(c, o->id))
-			waits = true;
+			x->has_dropped_lists = true;
 		else if (m->parts && (!m->is_cut || !cl_shards_travel(m)))
-			return x->version == cl_catalog_version(c) ? LOOK_US
-								   : 0;
+			x->has_split_to_plan = true;
 	}
+}
+
+/* The time from one survey to the next. The nodes ask for a survey when they
+ * have worked, so an idle cluster needs one only for its merges. */
+static uint64_t
+interval_us(struct driver *x)
+{
+	const struct st_node *n = x->node;
+	const struct cl_catalog *c = n->catalog.snap;
+	uint64_t period = st_survey_period_us(&n->conf), us = IDLE_US;
+	bool has_lists = cl_kind_count(c, CL_SHARDS) > 0;
+
+	read_lists(x, c);
+	if (x->has_split_to_plan)
+		return x->version == cl_catalog_version(c) ? LOOK_US : 0;
 	if (!x->survey || x->members_version != n->catalog.members_version ||
 	    has_changed(c, CL_PLACEMENT, x->version) ||
 	    mutate("idle_shards_surveyed"))
 		return period;
-	if (n->balancer.wanted && period + st_size_walk_pause_us(c) < us)
-		us = period + st_size_walk_pause_us(c);
+	if (n->balancer.wanted && period + st_walk_pause_us(c) < us)
+		us = period + st_walk_pause_us(c);
 	if (has_lists && n->conf.merge_after_us &&
 	    n->conf.merge_after_us / 2 < us)
 		us = n->conf.merge_after_us / 2;
-	if (waits && period << x->backoff < us)
+	if ((x->unfinished || x->has_dropped_lists) &&
+	    period << x->backoff < us)
 		us = period << x->backoff;
 	return us > period ? us : period;
 }
@@ -353,7 +373,8 @@ has_waited(const struct driver *x, uint64_t *timer, uint64_t us)
 	return true;
 }
 
-static void
+/* Returns false if there is nothing to do or to wait for. */
+static bool
 step(struct driver *x, uint32_t id)
 {
 	struct st_node *n = x->node;
@@ -362,6 +383,7 @@ step(struct driver *x, uint32_t id)
 	struct cl_object o = *cl_ddl_find(d, CL_PLACEMENT, id);
 	struct cl_placement *p = &o.u.placement;
 	bool changes = cl_carriers_step(a, d, id, down_nodes(n, a));
+	bool busy = changes || p->paused;
 
 	x->carrying |= changes || cl_only_carriers_move(p);
 	if (changes && cl_last_transfer_failed(p))
@@ -375,6 +397,20 @@ step(struct driver *x, uint32_t id)
 	if (changes)
 		(void)st_propose_ddl(n, a, d);
 	arena_free(a);
+	return busy;
+}
+
+/* A hash of all that a step depends on. */
+static uint64_t
+state_of(struct st_node *n)
+{
+	struct arena *a = arena_new(n->arena, "down nodes");
+	struct cl_down down = down_nodes(n, a);
+	uint64_t hash =
+	    XXH3_64bits(down.members, down.n * sizeof *down.members);
+
+	arena_free(a);
+	return hash + cl_catalog_version(n->catalog.snap);
 }
 
 static void
@@ -382,14 +418,20 @@ look(struct driver *x)
 {
 	struct st_node *n = x->node;
 	const struct cl_object *o;
+	bool busy = false;
+	uint64_t state;
 
 	if (is_plan_due(x))
 		plan(x);
+	state = state_of(n);
+	if (state == x->stepless_state)
+		return;
 	x->carrying = false;
 	for (size_t at = 0; st_leads_catalog(n) &&
 			    (o = cl_each(n->catalog.snap, CL_PLACEMENT, &at));)
 		if (o->u.placement.n_slotless)
-			step(x, o->id);
+			busy |= step(x, o->id);
+	x->stepless_state = busy || !st_leads_catalog(n) ? 0 : state;
 }
 
 static void

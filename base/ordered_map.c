@@ -36,6 +36,39 @@ split(struct ordered_item *rest, struct ordered_item *root)
 	*left = *right = NULL;
 }
 
+void
+ordered_link(struct ordered_item **map, struct ordered_item *item)
+{
+	item->priority = XXH3_64bits(item->key.p, item->key.len);
+	while (*map && (*map)->priority > item->priority)
+		map = str_cmp(item->key, (*map)->key) < 0 ? &(*map)->left
+							  : &(*map)->right;
+	split(*map, item);
+	*map = item;
+}
+
+void
+ordered_unlink(struct ordered_item **map, struct ordered_item *item)
+{
+	struct ordered_item *left = item->left, *right = item->right;
+
+	while (*map != item)
+		map = str_cmp(item->key, (*map)->key) < 0 ? &(*map)->left
+							  : &(*map)->right;
+	while (left && right) {
+		if (left->priority > right->priority) {
+			*map = left;
+			map = &left->right;
+			left = *map;
+		} else {
+			*map = right;
+			map = &right->left;
+			right = *map;
+		}
+	}
+	*map = left ? left : right;
+}
+
 struct ordered_item *
 ordered_put(struct ordered_item **map, struct arena *a, struct str key)
 {
@@ -45,10 +78,6 @@ ordered_put(struct ordered_item **map, struct arena *a, struct str key)
 		return item;
 	item = NEW(a, struct ordered_item);
 	item->key = arena_str(a, key);
-	item->priority = XXH3_64bits(key.p, key.len);
-	while (*map && (*map)->priority > item->priority)
-		map = str_cmp(key, (*map)->key) < 0 ? &(*map)->left
-						    : &(*map)->right;
-	split(*map, item);
-	return *map = item;
+	ordered_link(map, item);
+	return item;
 }

@@ -18,4 +18,8 @@ struct ordered_item *ordered_put(
 /* Returns the first item at or above the key, or NULL. */
 struct ordered_item *ordered_from(struct ordered_item *map, struct str key);
 
+/* For items that the caller allocates, with keys that the map does not have. */
+void ordered_link(struct ordered_item **map, struct ordered_item *item);
+void ordered_unlink(struct ordered_item **map, struct ordered_item *item);
+
 #endif

@@ -240,6 +240,8 @@
 #define CL_FEATURE_TORN_LOGS 11u
 /* A node may store new index entries in its change buffer. */
 #define CL_FEATURE_CHANGE_BUFFER 11u
+/* The history of a row has milestones and deltas. */
+#define CL_FEATURE_HISTORY_CHAINS 11u
 /* A node may omit the local index entries that its entry rows imply. */
 #define CL_FEATURE_FOLDED_INDEXES 11u
 /* The catalog lists the tasks that another gateway can continue. */

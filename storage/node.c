@@ -3,7 +3,6 @@
 #include "storage/raft/time_sync.h"
 #include "storage/raft/torn.h"
 #include "storage/repair/founding.h"
-#include "storage/rows/gaps.h"
 #include "storage/rows/history.h"
 #include "storage/runtime/node_int.h"
 
@@ -494,7 +493,6 @@ init_node(struct st_node *n)
 
 	list_init(&n->scratches);
 	n->lives = st_lives_new(n->arena);
-	n->gaps = st_gaps_new(n->arena);
 	n->analyses = st_analyses_new(n->arena);
 	n->precomputed = st_derive_cache_new(n->arena);
 	n->history = st_history_new(n->arena);

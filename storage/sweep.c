@@ -5,6 +5,7 @@
 #include "cluster/feature.h"
 #include "cluster/key.h"
 #include "cluster/publication.h"
+#include "storage/index/entry_runs.h"
 #include "storage/index/fill.h"
 #include "storage/index/folding.h"
 #include "storage/member/witness.h"
@@ -542,6 +543,7 @@ st_sweep(struct st_node *n)
 	st_scan_unapplied_expire(n);
 	st_purge(n, a, &written);
 	st_prune(n);
+	st_entry_runs_sweep(n);
 	st_shed_sweep(n, a);
 	st_rebucket(n);
 	st_log_trim_all(n);

@@ -8,6 +8,7 @@
 #include "storage/engine/membership.h"
 #include "storage/rows/counts.h"
 #include "storage/rows/derive.h"
+#include "storage/rows/history_delta.h"
 #include "storage/rows/history_pack.h"
 #include "storage/rows/history_walk.h"
 #include "storage/rows/tombstones.h"
@@ -142,6 +143,26 @@ read_as_history(struct str bytes, enum st_history_kind kind)
 	arena_free(a);
 }
 
+/* The delta has a length before it, and the rest is the later version. */
+static void
+read_as_delta(struct str bytes)
+{
+	struct arena *a = arena_new(NULL, "fuzz");
+	struct cur c = cur_of(bytes);
+	struct str first = cur_lenstr(&c), later = cur_bytes(&c, c.left);
+	struct cl_row_head h;
+	struct buf delta, old;
+
+	buf_init(&delta, a);
+	buf_init(&old, a);
+	(void)st_delta_apply(&old, first, later);
+	ASSERT(old.len <= bytes.len);
+	if (cl_row_head(first, &h) && st_delta_make(&delta, first, later))
+		ASSERT(st_delta_apply(&old, buf_view(&delta), later) &&
+		       str_eq(buf_view(&old), first));
+	arena_free(a);
+}
+
 static void
 read_as_locks(struct str bytes)
 {
@@ -214,6 +235,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	read_as_derived(record);
 	read_as_pack(record);
+	read_as_delta(record);
 	read_as_passed(record);
 	read_as_history(record, ST_HISTORY_PACK);
 	read_as_history(record, ST_HISTORY_CHANGES);

@@ -83,6 +83,7 @@ struct engine_mem {
 	struct engine_mem_disk *disk;
 	struct engine_mem_hooks hooks;
 	struct st_segments *segments;
+	struct st_gaps *gaps;
 	struct st_range_hints *range_hints;
 	struct map *lanes;
 	struct lane *spare_lane;
@@ -356,6 +357,7 @@ attempt(struct mem_kv *kv, struct engine_mem *e, const struct engine_job *job)
 	kv->kv.checksums = job->checksums;
 	kv->kv.range_hints = e->range_hints;
 	st_segments_begin(&kv->kv.cached, e->segments);
+	st_gaps_begin(&kv->kv.gaps, e->gaps, job->kind == ENGINE_READ);
 	kv->hooks = &e->hooks;
 	st_change_buffer_begin(&kv->kv, e->base.change_buffer,
 	    st_change_buffer_epoch(e->base.change_buffer));
@@ -364,6 +366,7 @@ attempt(struct mem_kv *kv, struct engine_mem *e, const struct engine_job *job)
 		op_close(&kv->cursors->cur);
 	kv_end(&kv->kv);
 	st_segments_end(&kv->kv.cached);
+	st_gaps_end(&kv->kv.gaps);
 }
 
 static void
@@ -666,6 +669,7 @@ engine_mem_open(struct world *w, struct arena *a, struct engine_mem_disk *disk,
 	if (hooks)
 		e->hooks = *hooks;
 	e->segments = st_segments_new(own, SCAN_CACHE_BYTES);
+	e->gaps = st_gaps_new(own, SCAN_CACHE_BYTES);
 	e->range_hints = st_range_hints_new(own);
 	e->base.change_buffer = st_change_buffer_new(own);
 	e->lanes = map_new(own);

@@ -570,8 +570,7 @@ drop_row_job(struct kv *kv, void *arg)
 	const struct st_group *g = script_group(s, VICTIM, "later");
 	struct st_books b;
 
-	st_books_open(
-	    &b, kv, s->client->arena, g->node->catalog.snap, g->gid, NULL);
+	st_books_open(&b, kv, s->client->arena, g->node->catalog.snap, g->gid);
 	st_books_drop(&b, first_key(s, VICTIM, "later"));
 	st_books_close(&b);
 }

@@ -265,13 +265,14 @@ rows_leave_early(struct script *s)
 
 /* ---- deleted rows ---- */
 
-/* The reader meets tombstones of its own time in a gap (storage/rows/gaps.h)
+/* The reader meets tombstones of its own time in a gap (storage/engine/gaps.h)
  * that also has later ones. */
 static void
 gap_of_later_deletes(struct script *s)
 {
 	static const char scan[] =
 	    "SELECT k FROM one WHERE k > 1 ORDER BY k LIMIT 1";
+	static const char count[] = "SELECT count(v) FROM one";
 	struct script_session *reader = script_session(s);
 	struct script_session *writer = script_session(s);
 
@@ -279,6 +280,7 @@ gap_of_later_deletes(struct script *s)
 	    "INSERT INTO one SELECT generate_series(2, 400), 0 "
 	    "ON CONFLICT DO NOTHING");
 	script_run(s, writer, "DELETE FROM one WHERE k BETWEEN 2 AND 40");
+	script_run(s, writer, "DELETE FROM one WHERE k = 400");
 	script_run(s, reader, BEGIN_BLOCK);
 	script_expect(s, script_run(s, reader, scan), "41",
 	    "the next row has not been deleted yet");
@@ -287,10 +289,18 @@ gap_of_later_deletes(struct script *s)
 		script_run(s, writer,
 		    arena_printf(s->client->arena,
 			"DELETE FROM one WHERE k BETWEEN 2 AND %d", last));
-	script_expect(s, script_run(s, writer, scan), "no row",
-	    "the rows have been deleted");
+	/* Recent tombstones would get gaps of their own. The first scan may
+	 * only start a watch. */
+	client_sleep(s->client, 450 * MS);
+	for (int i = 0; i < 2; i++)
+		script_expect(s, script_run(s, writer, scan), "no row",
+		    "the rows have been deleted");
 	script_expect(s, script_run(s, reader, scan), "41",
 	    "a block must find rows that were deleted after its snapshot");
+	for (int i = 0; i < 3; i++)
+		script_run(s, writer, count);
+	script_expect(s, script_run(s, reader, count), "360",
+	    "a cache that was filled through a gap must not serve the block");
 }
 
 static bool
@@ -545,6 +555,37 @@ block_outlives_move(struct script *s)
 	expect_kept(s, reader, "SELECT k FROM moved WHERE v = 0", "1");
 }
 
+/* The old replica merges the index's removed entries. The new one gets the old
+ * versions as deltas, and derives those entries from them. */
+static void
+wide_row_outlives_move(struct script *s)
+{
+	static const char by_key[] =
+	    "SELECT v + length(w) FROM moved WHERE k = 1";
+	static const char by_index[] = "SELECT k FROM moved WHERE v = 0";
+	struct script_session *reader = script_session(s);
+	struct script_session *writer = script_session(s);
+
+	create_moved(s);
+	script_run(s, writer, "ALTER TABLE moved ADD w text");
+	script_run(s, writer, "UPDATE moved SET w = repeat('w', 600)");
+	script_run(s, reader, "SET enable_seqscan = off");
+	script_run(s, reader, BEGIN_BLOCK "; " READ("one"));
+	for (int i = 0; i < 150; i++) {
+		script_run(s, writer, "UPDATE moved SET v = v + 1 WHERE k = 1");
+		client_sleep(s->client, i < 10 ? 2000 * MS : 40 * MS);
+	}
+	client_sleep(s->client, 3000 * MS);
+	for (int moved = 0; moved < 2; moved++) {
+		if (moved) {
+			move_to_fast(s);
+			script_wait(s, has_moved, 20000);
+		}
+		expect_kept(s, reader, by_key, "600");
+		expect_kept(s, reader, by_index, "1");
+	}
+}
+
 static void
 block_outlives_partition(struct script *s)
 {
@@ -714,7 +755,8 @@ static const struct named_script history_scripts[] = {
     NAMED_SCRIPT(block_outlives_partition), NAMED_SCRIPT(block_after_idle_time),
     NAMED_SCRIPT(block_outlives_move), NAMED_SCRIPT(pruned_before_move),
     NAMED_SCRIPT(dropped_while_prepared), NAMED_SCRIPT(kept_table_is_copied),
-    NAMED_SCRIPT(purged_table_is_refused)};
+    NAMED_SCRIPT(purged_table_is_refused),
+    NAMED_SCRIPT(wide_row_outlives_move)};
 
 static void
 work(struct client *c)

@@ -601,6 +601,15 @@ new_engine(struct world *w, const struct engine_config *conf)
 	return e;
 }
 
+/* The memory for gaps (gaps.h) is a sixteenth of the cache, up to 64 MB. */
+static uint64_t
+gap_bytes(const struct engine_config *conf)
+{
+	const uint64_t most = 64u << 20;
+
+	return conf->cache_bytes / 16 < most ? conf->cache_bytes / 16 : most;
+}
+
 struct err *
 engine_wt_open(struct world *w, struct arena *a,
     const struct engine_config *conf, struct engine **out)
@@ -611,6 +620,7 @@ engine_wt_open(struct world *w, struct arena *a,
 	TRY(st_wt_open(&e->store, a));
 	e->base.torn = e->store.torn;
 	e->store.segments = st_segments_new(e->arena, conf->scan_cache_bytes);
+	e->store.gaps = st_gaps_new(e->arena, gap_bytes(conf));
 	e->store.range_hints = st_range_hints_new(e->arena);
 	e->store.readers =
 	    st_wt_readers_open(&e->store, e->arena, hand_back_one, e);

@@ -462,11 +462,13 @@ attempt(struct wt_kv *kv, const struct engine_job *job)
 
 	kv->kv.range_hints = kv->store->range_hints;
 	st_segments_begin(&kv->kv.cached, kv->store->segments);
+	st_gaps_begin(&kv->kv.gaps, kv->store->gaps, job->kind == ENGINE_READ);
 	st_wt_timed_engine = kv->kv.engine;
 	done = transact(kv, job);
 	st_wt_timed_engine = NULL;
 	st_change_buffer_end(&kv->kv, done && !kv->kv.aborted);
 	st_segments_end(&kv->kv.cached);
+	st_gaps_end(&kv->kv.gaps);
 	return done;
 }
 

@@ -228,6 +228,8 @@ store(struct kv *kv, enum kv_file f, struct str key, struct str val)
 	ASSERT(f < KV_FILES && key.len > 0);
 	if (is_cacheable(f, key))
 		st_segments_write(&kv->cached, key, key);
+	if (f == KV_ROWS && interleaved)
+		st_gaps_write(&kv->gaps, key);
 	if (interleaved || sums) {
 		struct buf *b = emptied(kv, &kv->value);
 
@@ -314,7 +316,7 @@ kv_open(struct kv *kv, enum kv_file f)
 	kv->buffered.walks += f == KV_INDEX;
 	c->has_slots = has_slots(kv, f);
 	c->key = (struct buf){.len = 0};
-	c->steps = 0;
+	c->steps = c->moves = 0;
 	c->walk = NULL;
 	return c;
 }
@@ -381,6 +383,7 @@ bool
 kv_seek(struct kv_cur *c, struct str key, struct str *k, struct str *v)
 {
 	c->steps = 0;
+	c->moves += 2;
 	return c->ops->seek(c, seek_key(c, key), k, v) &&
 	       restore(c, true, k, v);
 }
@@ -389,6 +392,7 @@ bool
 kv_seek_before(struct kv_cur *c, struct str key, struct str *k, struct str *v)
 {
 	c->steps = 0;
+	c->moves += 2;
 	return c->ops->seek_before(c, seek_key(c, key), k, v) &&
 	       restore(c, false, k, v);
 }
@@ -396,6 +400,7 @@ kv_seek_before(struct kv_cur *c, struct str key, struct str *k, struct str *v)
 static inline bool
 stepped(struct kv_cur *c, bool forward, struct str *k, struct str *v)
 {
+	c->moves++;
 	if (c->has_slots && kv_is_disk_bound(c->kv))
 		kv_read_ahead(c, forward, *k, k->len + v->len);
 	return restore(c, forward, k, v);
@@ -477,8 +482,10 @@ kv_put_corrupt(struct kv *kv, struct str key, struct str stored)
 	struct buf *b = emptied(kv, &kv->value);
 
 	st_segments_write(&kv->cached, key, key);
-	if (cl_key_is_interleaved(key))
+	if (cl_key_is_interleaved(key)) {
+		st_gaps_write(&kv->gaps, key);
 		buf_be16(b, cl_key_slot_of(key));
+	}
 	buf_str(b, stored);
 	kv->ops->put(kv, KV_ROWS, row_key_as_stored(kv, key), buf_view(b));
 }

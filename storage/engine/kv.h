@@ -8,6 +8,7 @@
 #include "base/engine.h"
 #include "cluster/row.h"
 #include "storage/engine/change_buffer.h"
+#include "storage/engine/gaps.h"
 #include "storage/engine/range_tombstones.h"
 #include "storage/engine/segments.h"
 
@@ -70,6 +71,7 @@ struct kv {
 	struct arena *scratch;
 	struct buf key, value;
 	struct st_segment_job cached;       /* not of a view */
+	struct st_gap_job gaps;             /* likewise */
 	struct st_range_hints *range_hints; /* NULL: there are no ranges */
 	struct st_range_cache *range_cache; /* in `scratch`; or NULL */
 	uint8_t tombstone[CL_ROW_HEADER];   /* of kv_get's covered row */
@@ -86,6 +88,7 @@ struct kv_cur {
 	bool covered;
 	struct str stored;
 	uint8_t tombstone[CL_ROW_HEADER];
+	uint64_t moves; /* a step adds 1, and a seek 2 */
 	/* For read-ahead: the steps since the last seek, and their keys. */
 	uint64_t steps;
 	struct kv_walk *walk; /* in kv.scratch; or NULL */

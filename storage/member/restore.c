@@ -58,7 +58,6 @@ struct restore {
 	struct cl_extent extent;
 	bool is_here; /* this node has a replica of that group */
 	struct st_restored_catalog made;
-	struct st_gaps *gaps;
 	struct map *omitted; /* ids whose rows are left out; may be NULL */
 	struct lane lanes[LANES];
 	struct cond done;
@@ -90,7 +89,7 @@ books_of(struct kv *kv, const struct restore *r, struct arena *a,
 	if (b)
 		return b;
 	b = NEW(a, struct st_books);
-	st_books_open(b, kv, a, r->made.catalog, gid, r->gaps);
+	st_books_open(b, kv, a, r->made.catalog, gid);
 	b->restores = true;
 	map_put(open, MAP_KEY(&id), b);
 	return b;
@@ -446,7 +445,7 @@ outcomes_job(struct kv *kv, void *arg)
 {
 	const struct records *j = arg;
 
-	st_restore_outcomes(kv, j->arena, &j->restore->made, j->restore->gaps);
+	st_restore_outcomes(kv, j->arena, &j->restore->made);
 }
 
 /* The clock's bound, where to find the catalog, and the identity that makes the
@@ -639,8 +638,8 @@ write_rows(struct restore *r, const struct st_restore_input *in)
 	}
 	if (in->finish) {
 		TRY(end_bulk(r));
-		TRY(in->finish(in->arg,
-		    &(struct st_restored){r->engine, made->catalog, r->gaps}));
+		TRY(in->finish(
+		    in->arg, &(struct st_restored){r->engine, made->catalog}));
 	}
 	return write_records(r, node_job, NULL, NULL);
 }
@@ -668,7 +667,6 @@ new_restore(struct world *w, struct arena *a, const struct st_conf *conf,
 	    .n_pieces = in->n_pieces,
 	    .stamp = in->stamp};
 	buf_init(&r->last, a);
-	r->gaps = st_gaps_new(a);
 	r->report_us = world_mono_us(w) + PROGRESS_US;
 	r->checkpoints = in->checkpoints;
 	if (r->checkpoints) {

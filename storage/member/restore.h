@@ -31,7 +31,6 @@ struct err *st_restore_bulk(struct world *w, struct arena *a,
 struct st_restored {
 	struct engine *engine;
 	const struct cl_catalog *catalog;
-	struct st_gaps *gaps;
 };
 
 struct st_restore_input {

@@ -28,8 +28,8 @@ row_key(struct arena *a, const struct cl_catalog *c, const uint8_t id[16])
 }
 
 void
-st_restore_outcomes(struct kv *kv, struct arena *a,
-    const struct st_restored_catalog *made, struct st_gaps *gaps)
+st_restore_outcomes(
+    struct kv *kv, struct arena *a, const struct st_restored_catalog *made)
 {
 	const struct cl_catalog *c = made->catalog;
 	const struct cl_object *o;
@@ -54,7 +54,7 @@ st_restore_outcomes(struct kv *kv, struct arena *a,
 		buf_init(&row, a);
 		ASSERT(!ex_outcome_row(a, txn.outcome, val_bool(false), &row));
 		cl_row_set_stamp(row.p, made->stamp);
-		st_books_open(&books, kv, a, c, gid, gaps);
+		st_books_open(&books, kv, a, c, gid);
 		st_books_put(&books, key, buf_view(&row));
 		st_books_close(&books);
 	}

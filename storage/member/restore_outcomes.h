@@ -4,11 +4,10 @@
 
 #include "base/engine.h"
 #include "storage/member/restore_catalog.h"
-#include "storage/rows/gaps.h"
 
 /* In a job, after all rows: records each transaction that has a pending record
  * and no outcome row as aborted. */
-void st_restore_outcomes(struct kv *kv, struct arena *a,
-    const struct st_restored_catalog *made, struct st_gaps *gaps);
+void st_restore_outcomes(
+    struct kv *kv, struct arena *a, const struct st_restored_catalog *made);
 
 #endif

@@ -102,7 +102,6 @@ struct job {
 	struct arena *arena; /* a root: the job's while it runs */
 	struct st_gid gid;
 	const struct cl_catalog *catalog; /* pinned; says which indexes */
-	struct st_gaps *gaps;
 	struct st_written *written;
 	struct st_changed *changed;
 	struct st_analyses *analyses;
@@ -334,7 +333,7 @@ apply_rows(struct kv *kv, struct job *j)
 	struct st_books b;
 
 	j->extent = st_extent_of(j->catalog, j->gid, j->table);
-	st_books_open(&b, kv, j->arena, j->catalog, j->gid, j->gaps);
+	st_books_open(&b, kv, j->arena, j->catalog, j->gid);
 	j->lags = st_lags_behind_transfer(j->catalog, j->gid, &j->owned);
 	j->overtaken =
 	    j->lags && !j->incomplete
@@ -801,7 +800,6 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 
 	/* A committed entry is applied whatever memory it takes. */
 	arena_limit(j->arena, 0);
-	j->gaps = n->gaps;
 	j->analyses = n->analyses;
 	j->precomputed = n->precomputed;
 	j->postings_cached = n->conf.cache_bytes / CACHE_A_POSTING;

@@ -25,7 +25,7 @@ step(struct kv *kv, const struct walk *w, struct cl_row_head *h,
 {
 	const struct cl_read *m = w->ask->m;
 	const cl_stamp since = w->since ? w->since : m->since[w->at].stamp;
-	struct str key = m->points[w->at].key, row;
+	struct str key = m->points[w->at].key, row = STR_NONE;
 	struct cur id = cur_of(key);
 
 	*answer = CL_OCCUPANT_UNKNOWN;
@@ -33,12 +33,13 @@ step(struct kv *kv, const struct walk *w, struct cl_row_head *h,
 	    w->reached <=
 		st_history_horizon(w->ask->node->history, kv, cur_be32(&id)))
 		return true;
-	if (w->reached ? !st_history_before(kv, w->arena, key, w->reached, &row)
-		       : !kv_get(kv, KV_ROWS, key, &row)) {
+	if (w->reached
+		? !st_history_head_before(kv, w->arena, key, w->reached, h)
+		: !kv_get(kv, KV_ROWS, key, &row)) {
 		*answer = w->reached ? CL_OCCUPANT_OTHER : CL_OCCUPANT_SAME;
 		return true;
 	}
-	if (!cl_row_head(row, h) || (w->reached && h->stamp >= w->reached))
+	if (w->reached ? h->stamp >= w->reached : !cl_row_head(row, h))
 		return true;
 	if (h->stamp > since ? h->flags & (CL_ROW_TOMBSTONE | CL_ROW_NEWCOMER)
 			     : w->reached && h->flags & CL_ROW_TOMBSTONE)

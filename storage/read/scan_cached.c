@@ -476,7 +476,6 @@ st_scan_walk_keys(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 		struct str end = st_segment_walk_find(&w.cache);
 
 		if (w.cache.segment) {
-			s->tombstones = 0;
 			s->cached = true;
 			take_segment(&w);
 			st_segment_release(w.cache.segment);

@@ -1,6 +1,6 @@
 /* The inside of scans: scan.c (pages), scan_open.c (what a request asks for),
  * scan_slots.c (its groups and slots), scan_shards.c (its key ranges),
- * scan_run.c and scan_walk.c (slices), scan_gaps.c (runs of tombstones),
+ * scan_run.c and scan_walk.c (slices),
  * scan_keys.c (an index' rows by primary key), scan_candidates.c (rows that
  * several indexes name), scan_list.c (the keys that these two collect),
  * scan_row.c (what becomes of a row), scan_queue.c (rows that wait for the
@@ -18,8 +18,8 @@
 #include "expr/pushdown/program.h"
 #include "expr/pushdown/reader.h"
 #include "expr/pushdown/sandboxed.h"
+#include "storage/engine/gap_walk.h"
 #include "storage/raft/serving.h"
-#include "storage/rows/gaps.h"
 #include "storage/rows/index.h"
 #include "storage/rows/view.h"
 #include "storage/runtime/node_int.h"
@@ -37,12 +37,6 @@ struct st_scan_wanted {
 	uint32_t n;
 	uint64_t bits[CL_COLUMN_LAST / 64 + 1]; /* ids to return */
 	uint32_t last_id;                       /* the highest of these */
-};
-
-/* The run of tombstones in which a scan stands. */
-struct st_scan_run {
-	struct st_gap_key from; /* one of its first keys */
-	unsigned records;       /* gaps that this page has recorded */
 };
 
 /* Row keys that are still to be read. */
@@ -115,7 +109,6 @@ struct st_scan {
 	uint32_t bytes_max;
 	/* A page with rows ends once it has read so many. */
 	uint64_t scanned_max;
-	struct st_scan_run *run;
 	struct st_scan_list *list;
 	struct ex_sandbox *sandbox;  /* NULL unless `sandboxed` is set */
 	struct st_scan_queue *queue; /* likewise */
@@ -127,7 +120,7 @@ struct st_scan {
 	 * and then the keys of its index, to check entries against rows. */
 	bool differs;
 	const struct ex_index *index_keys;
-	uint64_t gaps_version; /* before the current slice */
+	cl_stamp slice_stamp; /* the node's time before the current slice */
 
 	/* Of the page; a slice that is run again starts from `at` and the
 	 * counts that it found. */
@@ -140,10 +133,8 @@ struct st_scan {
 	uint64_t passed;  /* the part that is deleted or of other shards */
 	/* For CL_HINT_COUNT_ROWS; as the fields of struct cl_page. */
 	uint64_t removed, taken, joined;
-	uint64_t astray;     /* entries of an index without a row */
-	uint32_t tombstones; /* since the last live row */
-	bool pooled;         /* its slices run in the engine's threads */
-	bool long_run;       /* the slice ended for st_scan_record_gap */
+	uint64_t astray; /* entries of an index without a row */
+	bool pooled;     /* its slices run in the engine's threads */
 	bool end, full;
 	bool mismatch; /* a value is not of the type the filter expects */
 	bool unready;  /* the index is not filled in here */
@@ -455,7 +446,7 @@ st_scan_is_dry(const struct st_scan *s)
 	return s->sandbox && s->sandbox->dry;
 }
 
-/* ---- scan_gaps.c ---- */
+/* ---- tombstones ---- */
 
 static inline bool
 st_scan_is_tombstone(struct str row)
@@ -463,16 +454,9 @@ st_scan_is_tombstone(struct str row)
 	return row.len >= CL_ROW_HEADER && row.p[1] & CL_ROW_TOMBSTONE;
 }
 
-enum st_scan_passed {
-	ST_SCAN_STEP,  /* the caller moves the cursor as usual */
-	ST_SCAN_MOVED, /* it was moved past a gap; its bounds are not checked */
-	ST_SCAN_PAUSE  /* the slice is to end at this key */
-};
-/* Counts the interleaved tombstone at which the cursor stands. */
-enum st_scan_passed st_scan_pass_tombstone(
-    struct st_scan *s, struct st_scan_range *r);
-/* In a fiber, after a slice that ended with long_run. */
-void st_scan_record_gap(struct st_scan *s);
+/* Prepares a walk for a cursor of `kv` on the scan's table. */
+struct st_gap_walk st_scan_gap_walk(
+    const struct st_scan *s, struct kv *kv, struct kv_cur *c);
 
 /* ---- scan_list.c ---- */
 

@@ -297,7 +297,6 @@ st_scan_begin(struct st_scan *s, struct arena *job)
 	s->job = job;
 	s->row = arena_new(job, "row");
 	s->slice = arena_new(job, "slice");
-	s->run = NEW(job, struct st_scan_run);
 	st_scan_list_open(s);
 	if (s->sandboxed)
 		st_scan_queue_open(s);

@@ -171,7 +171,7 @@ run_slice(struct st_scan *s, uint64_t rows_max, bool probes)
 		sl.length_us = background ? brief_slice_us(s) : BRIEF_LOOP_US;
 	s->slice_us = now_us;
 	s->late_checks = 0;
-	s->gaps_version = st_gaps_version(n->gaps);
+	s->slice_stamp = st_now(n);
 	sl.before = *s;
 	sl.slow = is_slow(s);
 	if (sl.slow)
@@ -184,8 +184,6 @@ run_slice(struct st_scan *s, uint64_t rows_max, bool probes)
 		s->err = st_checksum_error(s->job);
 	if (s->late_checks && !s->sandbox)
 		n->no_scans_until_us = world_mono_us(n->world) + OFF_LOOP_US;
-	if (s->long_run)
-		st_scan_record_gap(s);
 	return sl.finished || s->end;
 }
 

@@ -5,8 +5,6 @@
 #include "cluster/shards.h"
 
 #define FILL_STEPS (8 * ST_SEGMENT_ROWS)
-/* A longer run of tombstones is left to the cursor, which records gaps. */
-#define FILL_TOMBSTONES 64u
 
 static enum kv_file
 file_of(const struct st_segment_walk *w)
@@ -27,6 +25,18 @@ would_fill(const struct st_segment_walk *w)
 	       world_mono_us(s->node->world) < w->slice->until_us;
 }
 
+static bool
+step(
+    struct st_gap_walk *gaps, bool from_tombstone, struct str *k, struct str *v)
+{
+	enum st_gap_step step = from_tombstone
+				    ? st_gap_walk_pass(gaps, gaps->stored, k, v)
+				    : ST_GAP_STEP;
+
+	return step == ST_GAP_MOVED ||
+	       (step != ST_GAP_ENDED && kv_next(gaps->stored, k, v));
+}
+
 /* Reads the newest rows from g->start on, and lowers g->end if they do not all
  * fit. Returns false if the range is not to be cached. */
 static bool
@@ -36,10 +46,11 @@ read_rows(struct st_segment_walk *w, uint32_t rows_max, struct st_segment *g)
 	struct kv *kv = st_view_below(w->kv);
 	struct kv_cur *c = kv_open(kv, file_of(w));
 	uint32_t *offsets = NEW_N(s->row, uint32_t, 2 * rows_max + 1);
-	uint32_t steps = 0, tombstones = 0;
+	struct st_gap_walk gaps = st_scan_gap_walk(s, kv, c);
+	uint32_t steps = 0;
 	struct buf from, bytes;
 	struct cl_row_head h = {.stamp = 0};
-	bool sound = true, is_rows = file_of(w) == KV_ROWS;
+	bool sound = true, deleted = false, is_rows = file_of(w) == KV_ROWS;
 	struct str k, v;
 
 	buf_init(&from, s->row);
@@ -49,27 +60,29 @@ read_rows(struct st_segment_walk *w, uint32_t rows_max, struct st_segment *g)
 	for (bool more = kv_seek(c, buf_view(&from), &k, &v);
 	     more && sound && st_scan_same_walk(s, k, buf_view(&from)) &&
 	     str_cmp(str_skip(k, CL_KEY_PREFIX), g->end) < 0;
-	     more = kv_next(c, &k, &v)) {
+	     more = step(&gaps, deleted, &k, &v)) {
 		if (g->n == rows_max || bytes.len >= ST_SEGMENT_BYTES ||
-		    ++steps > FILL_STEPS || tombstones == FILL_TOMBSTONES) {
+		    ++steps > FILL_STEPS) {
 			g->end = arena_str(s->row, str_skip(k, CL_KEY_PREFIX));
 			break;
 		}
-		tombstones =
-		    is_rows && st_scan_is_tombstone(v) ? tombstones + 1 : 0;
+		deleted = is_rows && st_scan_is_tombstone(v);
 		if (!st_scan_asks_for(s, cl_key_slot_of(k)))
 			continue;
 		sound = !is_rows || cl_row_head(v, &h);
 		g->newest = h.stamp > g->newest ? h.stamp : g->newest;
 		g->has_large |= h.flags & CL_ROW_LARGE;
-		if (tombstones)
+		if (deleted)
 			continue;
 		buf_str(&bytes, k);
 		offsets[2 * g->n + 1] = (uint32_t)bytes.len;
 		buf_str(&bytes, v);
 		offsets[2 * ++g->n] = (uint32_t)bytes.len;
 	}
+	st_gap_walk_end(&gaps);
 	kv_close(c);
+	if (!mutate("segment_omits_gap_stamp"))
+		g->newest = cl_stamp_max(g->newest, gaps.skipped);
 	g->bytes = buf_cstr(&bytes);
 	g->offsets = offsets;
 	return sound && g->n && !kv_failed(kv);

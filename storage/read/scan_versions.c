@@ -31,8 +31,9 @@
 struct st_scan_versions {
 	cl_stamp horizon; /* as of the present slice */
 	cl_stamp exact_from;
-	uint64_t changes; /* in the last pass over the change lists */
-	bool too_old;     /* a key's version as of the snapshot is gone */
+	uint64_t changes;   /* in the last pass over the change lists */
+	struct buf version; /* the old one that is being read */
+	bool too_old;       /* a key's version as of the snapshot is gone */
 };
 
 /* ---- the request ---- */
@@ -145,6 +146,21 @@ add_version(struct st_scan *s, struct str key, struct str value, uint32_t rows,
 	st_scan_add(s, (struct cl_row){key, arena_str(s->job, value)});
 }
 
+/* Replaces *value by the version before it, and frees the later ones. */
+static bool
+step_back(struct st_scan *s, struct kv *kv, struct str key, struct str *value)
+{
+	struct buf *kept = &s->versions->version;
+	bool found;
+
+	arena_reset(s->row);
+	found = st_history_previous(kv, s->row, key, value);
+	kept->len = 0;
+	buf_str(kept, *value);
+	*value = buf_view(kept);
+	return found;
+}
+
 void
 st_scan_take_versions(
     struct st_scan *s, struct kv *kv, struct str key, struct str value)
@@ -181,8 +197,7 @@ st_scan_take_versions(
 			return;
 		}
 		later = h.stamp;
-		arena_reset(s->row);
-	} while (!s->err && st_history_before(kv, s->row, key, later, &value));
+	} while (!s->err && step_back(s, kv, key, &value));
 }
 
 /* ---- the keys of a walk ---- */
@@ -349,6 +364,7 @@ st_scan_versions_run(struct st_scan *s)
 	uint64_t until_us = world_mono_us(s->node->world) + PAGE_US;
 
 	s->versions = NEW(s->job, struct st_scan_versions);
+	buf_init(&s->versions->version, s->job);
 	/* All versions up to the snapshot have been applied. */
 	if (st_history_newest(s->node->history, s->m->table) <= s->m->since)
 		return true;

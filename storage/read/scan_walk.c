@@ -216,7 +216,6 @@ pass_prefix(struct st_scan *s, const struct st_skipper *skipper,
 {
 	struct str bound;
 
-	s->tombstones = 0;
 	for (unsigned i = 0; i < SKIP_STEPS; i++) {
 		st_scan_range_next(s, r);
 		if (!r->live || !st_skipper_passes(skipper, r->key))
@@ -268,24 +267,33 @@ take_back(struct st_scan *s, const struct st_scan *before)
 	s->cap_rows = cap;
 }
 
+struct st_gap_walk
+st_scan_gap_walk(const struct st_scan *s, struct kv *kv, struct kv_cur *c)
+{
+	return (struct st_gap_walk){.stored = st_view_cursor_below(c),
+	    .reverse = s->m->flags & CL_SCAN_REVERSE,
+	    .snapshot = kv->is_view ? s->as_of.stamp : 0,
+	    .newest = st_history_newest(s->node->history, s->m->table),
+	    .now = s->slice_stamp};
+}
+
 /* Moves on from a key that is done. Returns false if the slice ends there. */
 static inline bool
-advance(struct st_scan *s, struct st_scan_range *r)
+advance(struct st_scan *s, struct st_scan_range *r, struct st_gap_walk *gaps)
 {
-	enum st_scan_passed passed = ST_SCAN_STEP;
+	enum st_gap_step step =
+	    gaps->stored && st_scan_is_tombstone(r->value)
+		? st_gap_walk_pass(gaps, r->cur, &r->key, &r->value)
+		: ST_GAP_STEP;
 
-	if (s->ranged && !s->index && !s->series &&
-	    st_scan_is_tombstone(r->value))
-		passed = st_scan_pass_tombstone(s, r);
-	else
-		s->tombstones = 0;
-	if (passed == ST_SCAN_STEP) {
+	if (step == ST_GAP_STEP) {
 		st_scan_range_next(s, r);
-	} else if (passed == ST_SCAN_MOVED) {
+	} else if (step != ST_GAP_RETRY) {
+		r->live = step == ST_GAP_MOVED;
 		check_bounds(s, r);
 		skip_unwanted(s, r);
 	}
-	return passed != ST_SCAN_PAUSE;
+	return step != ST_GAP_RETRY;
 }
 
 bool
@@ -296,8 +304,12 @@ st_scan_walk_cursor(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 	struct st_skipper *skipper = st_skipper_new(s, sl->arena);
 	bool fetches = s->index && !skipper;
 	uint32_t prefetched = 0; /* of the next entries */
+	struct st_gap_walk gaps = {.stored = NULL};
 
 	st_scan_range_open(kv, sl, &r, s->at.begun ? &s->at.key : NULL, true);
+	/* Unapplied rows may lie in a gap. */
+	if (s->ranged && !s->index && !s->series && !s->as_of.unapplied)
+		gaps = st_scan_gap_walk(s, kv, r.cur);
 	while (r.live) {
 		if (skipper && !st_skipper_wants(skipper, r.key)) {
 			pass_prefix(s, skipper, &r);
@@ -309,11 +321,13 @@ st_scan_walk_cursor(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 			prefetched = st_scan_prefetch_entries(sl, &r);
 		if (!s->series || !st_scan_series_take(sl, &r, looked))
 			st_scan_take(s, kv, r.key, r.value);
-		if (st_scan_slice_ends(sl, ++*looked) || !advance(s, &r)) {
+		if (st_scan_slice_ends(sl, ++*looked) ||
+		    !advance(s, &r, &gaps)) {
 			st_scan_stand_at(s, r.slot, r.key);
 			break;
 		}
 	}
+	st_gap_walk_end(&gaps);
 	kv_close(r.cur);
 	return !r.live;
 }

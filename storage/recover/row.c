@@ -40,8 +40,7 @@ st_rc_put(struct st_rc_walk *w, struct str key, struct str row)
 
 	if (!st_rc_is_here(w, key) || !st_slice_group_of(c->catalog, key, &gid))
 		return;
-	st_books_open(
-	    &books, w->kv, w->arena, c->catalog, gid, c->target->gaps);
+	st_books_open(&books, w->kv, w->arena, c->catalog, gid);
 	if (row.len) {
 		void *copy = arena_dup(w->arena, row.p, row.len);
 

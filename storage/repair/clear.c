@@ -301,7 +301,7 @@ clear_rows(struct kv *kv, struct st_clearing *x)
 	struct str k, v;
 	bool more;
 
-	st_books_open(&books, kv, x->arena, x->catalog, x->gid, NULL);
+	st_books_open(&books, kv, x->arena, x->catalog, x->gid);
 	/* The walk decides. A damaged key among the chunks names no owner. */
 	books.takes_departed = true;
 	st_slice_open(&s, kv, x->arena, x->catalog, x->gid);

@@ -235,7 +235,7 @@ count_version(
 	       head.stamp > h->mark) {
 		cl_stamp later = head.stamp;
 
-		if (!st_history_before(h->kv, h->row, key, later, &row))
+		if (!st_history_previous(h->kv, h->row, key, &row))
 			return true;
 		if (cl_row_head(row, &head) && head.stamp >= later)
 			return false;

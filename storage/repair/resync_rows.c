@@ -34,7 +34,6 @@ struct install {
 	struct st_gid gid;
 	const struct cl_catalog *catalog;
 	struct st_history *history;
-	struct st_gaps *gaps;
 	struct st_changed *changed;
 	const struct cl_resync_page *page;
 	const struct st_inventory *inventory; /* NULL: the old rows are gone */
@@ -103,7 +102,6 @@ static void
 put_rows(struct st_books *b, struct install *x, const struct cl_row *rows)
 {
 	uint32_t table, last = 0;
-	struct cl_row_head h;
 	uint16_t slot;
 	struct str rest;
 	bool ours = false;
@@ -130,9 +128,6 @@ put_rows(struct st_books *b, struct install *x, const struct cl_row *rows)
 			st_remains_put(b, r->key, r->value);
 			x->corrupt = r->key;
 		}
-		/* The row may have been live since the gap was recorded. */
-		if (cl_row_head(r->value, &h) && (h.flags & CL_ROW_TOMBSTONE))
-			st_gaps_insert(x->gaps, r->key);
 	}
 }
 
@@ -143,7 +138,7 @@ write_page(struct kv *kv, struct install *x)
 	const struct cl_row *rows;
 	struct st_books b;
 
-	st_books_open(&b, kv, x->arena, x->catalog, x->gid, x->gaps);
+	st_books_open(&b, kv, x->arena, x->catalog, x->gid);
 	st_books_history(&b, x->history, 0);
 	b.history_follows = x->history_follows;
 	b.changed = mutate("installed_rows_unnoted") ? NULL : x->changed;
@@ -410,7 +405,6 @@ st_pull_page(struct pull *p, struct st_scratch *s, const struct st_pass *pass)
 	    pass->mode == ST_PASS_FULL ? NULL : inventory_for(p, pass);
 	struct install x = {.arena = s->arena,
 	    .history = g->node->history,
-	    .gaps = g->node->gaps,
 	    .changed = g->node->changed,
 	    .gid = g->gid,
 	    .inventory = own,

@@ -6,6 +6,8 @@
 #include "storage/engine/kv.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/folded.h"
+#include "storage/rows/history_chain.h"
+#include "storage/rows/history_delta.h"
 #include "storage/rows/slice.h"
 
 /* After so many ascending new keys, one seek replaces the lookups of the rest.
@@ -61,13 +63,12 @@ st_books_refile(struct kv *kv, struct arena *a, const struct cl_catalog *c,
 
 void
 st_books_open(struct st_books *b, struct kv *kv, struct arena *a,
-    const struct cl_catalog *c, struct st_gid gid, struct st_gaps *gaps)
+    const struct cl_catalog *c, struct st_gid gid)
 {
 	*b = (struct st_books){.kv = kv,
 	    .arena = a,
 	    .catalog = c,
 	    .gid = gid,
-	    .gaps = gaps,
 	    .span = st_slice_span(c, gid)};
 	st_range_delete_init(&b->range, a, &b->probe, b->span);
 }
@@ -79,6 +80,8 @@ st_books_history(struct st_books *b, struct st_history *h, uint64_t index)
 	b->index = index;
 	buf_init(&b->scratch, b->arena);
 	buf_init(&b->covered, b->arena);
+	buf_init(&b->delta, b->arena);
+	b->chains = st_chain_allowed(b->catalog, b->gid.placement);
 }
 
 static bool
@@ -280,13 +283,32 @@ note_strays(struct st_books *b, uint32_t table)
 		st_index_note_strays(b->kv, b->arena, b->catalog, def->id);
 }
 
-/* Takes the old row, live or tombstone, out of the books; is there one? *live
- * is it as long as no other row is read, empty for a tombstone. */
-static bool
-take_out(
-    struct st_books *b, struct str key, struct st_tally *t, struct str *live)
+/* Keeps the version that `next` replaces. */
+static void
+keep_version(struct st_books *b, struct st_tally *t, const struct cl_row *old,
+    struct str next)
 {
-	struct cl_row_head h;
+	if (b->chains &&
+	    !st_chain_mark(b->history, b->kv, &b->scratch, old, b->replacing) &&
+	    st_delta_make(&b->delta, old->value, next))
+		st_history_put_row(b->kv, &b->scratch, old->key,
+		    buf_view(&b->delta), b->replacing);
+	else if (b->packs)
+		st_history_pack_add(
+		    &t->versions, b->kv, &b->scratch, old, b->replacing);
+	else
+		st_history_put_row(
+		    b->kv, &b->scratch, old->key, old->value, b->replacing);
+}
+
+/* Takes the old row, live or tombstone, out of the books; is there one? *live
+ * is it as long as no other row is read, empty for a tombstone. `next` is
+ * the row that replaces it, or empty. */
+static bool
+take_out(struct st_books *b, struct str key, struct str next,
+    struct st_tally *t, struct str *live)
+{
+	struct cl_row_head h, later;
 	struct str old;
 	struct buf k;
 
@@ -307,11 +329,11 @@ take_out(
 			    b->kv, &b->scratch, key, old, b->replacing);
 		return true;
 	}
-	if (b->replacing > h.stamp && b->packs)
-		st_history_pack_add(&t->versions, b->kv, &b->scratch,
-		    &(struct cl_row){key, old}, b->replacing);
-	else if (b->replacing > h.stamp)
-		st_history_put_row(b->kv, &b->scratch, key, old, b->replacing);
+	if (b->replacing > h.stamp)
+		keep_version(b, t, &(struct cl_row){key, old}, next);
+	else if (cl_row_head(next, &later) && later.stamp == h.stamp &&
+		 !str_eq(old, next))
+		st_chain_detach(b->kv, &(struct cl_row){key, old});
 	uncount(t, key, old, &h);
 	if (h.flags & CL_ROW_TOMBSTONE) {
 		keep_covered(b, key, h.stamp);
@@ -340,13 +362,13 @@ next_stored(struct st_books *b, struct str key)
  * its table and slots, so none lies between the last and the next of a run. */
 static void
 make_room(struct st_books *b, struct st_delta *d, struct st_tally *t,
-    struct str key, struct str *live)
+    struct str key, struct str next, struct str *live)
 {
 	struct st_ascent *run = &d->ascent;
 
 	if (b->probe.cursor) {
 		run->n = 0;
-		(void)take_out(b, key, t, live);
+		(void)take_out(b, key, next, t, live);
 		return;
 	}
 	if (cl_key_cmp(key, buf_view(&run->last)) <= 0)
@@ -356,7 +378,7 @@ make_room(struct st_books *b, struct st_delta *d, struct st_tally *t,
 	*live = STR_NONE;
 	if (run->n >= ASCENT_MIN && cl_key_cmp(key, run->next) < 0)
 		run->n = ASCENT_MIN + 1;
-	else if (take_out(b, key, t, live) || run->n >= ASCENT_MIN)
+	else if (take_out(b, key, next, t, live) || run->n >= ASCENT_MIN)
 		run->n = 0;
 	else
 		run->n++;
@@ -456,11 +478,9 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 		st_range_delete_end(&b->range);
 	if (dead ? !delete_by_range(b, d, t, key)
 		 : !store_new(b, d, key, value)) {
-		make_room(b, d, t, key, &was);
+		make_room(b, d, t, key, value, &was);
 		store(b, d, key, value, was, dead ? STR_NONE : value);
 	}
-	if (!dead && !was.len)
-		st_gaps_insert(b->gaps, key);
 	count_row(t, key, value, &h);
 	end_change(b, d, t, key);
 	if (!dead)
@@ -579,7 +599,7 @@ st_books_drop(struct st_books *b, struct str key)
 		kv_del(b->kv, KV_ROWS, key);
 		return;
 	}
-	if (!d || !take_out(b, key, t, &was))
+	if (!d || !take_out(b, key, STR_NONE, t, &was))
 		return;
 	store(b, d, key, STR_NONE, was, STR_NONE);
 	end_change(b, d, t, key);

@@ -9,7 +9,6 @@
 #include "cluster/shape.h"
 #include "storage/rows/changed.h"
 #include "storage/rows/counts.h"
-#include "storage/rows/gaps.h"
 #include "storage/rows/history_pack.h"
 #include "storage/rows/index.h"
 #include "storage/rows/probe.h"
@@ -64,7 +63,6 @@ struct st_books {
 	struct arena *arena;
 	const struct cl_catalog *catalog;
 	struct st_gid gid;
-	struct st_gaps *gaps; /* the node's */
 	struct st_delta *deltas;
 	uint32_t n, cap, highest_table;
 	struct st_entry_rows *entry_rows; /* the list of those of `deltas` */
@@ -80,7 +78,8 @@ struct st_books {
 	bool history_follows; /* likewise; as in st_changes */
 	/* Likewise: the caller decides which ordered keys the group writes. */
 	bool takes_departed;
-	struct buf scratch, covered;
+	bool chains; /* it writes milestones and deltas */
+	struct buf scratch, covered, delta;
 	struct st_probe probe; /* has a cursor within a long run */
 	struct st_range_delete range;
 	bool packs; /* the run shares records of history and tombstones */
@@ -90,7 +89,7 @@ struct st_books {
 /* The catalog says which indexes there are: the node's newest when the job was
  * handed in. */
 void st_books_open(struct st_books *b, struct kv *kv, struct arena *a,
-    const struct cl_catalog *c, struct st_gid gid, struct st_gaps *gaps);
+    const struct cl_catalog *c, struct st_gid gid);
 /* Before the first write: the node's history is to know of the writes. With an
  * `index` of 0 it keeps no old versions (st_history_end). */
 void st_books_history(struct st_books *b, struct st_history *h, uint64_t index);
@@ -106,7 +105,7 @@ bool st_books_owns(struct st_books *b, struct str key);
 void st_books_put(struct st_books *b, struct str key, struct str value);
 /* As st_books_put for a live row with a new key, but the caller stores the row
  * itself, and the index entries go to `entries`. Only for a restore: it keeps
- * no history and reports to no gap. */
+ * no history. */
 void st_books_count(
     struct st_books *b, struct str key, struct str value, struct kv *entries);
 /* Takes over a stored row that the counters of a hashed table do not include.

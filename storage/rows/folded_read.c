@@ -3,6 +3,7 @@
 
 #include "base/mutate.h"
 #include "base/probe.h"
+#include "storage/engine/gap_walk.h"
 #include "storage/engine/kv.h"
 #include "storage/rows/index.h"
 
@@ -91,7 +92,8 @@ struct side {
 	struct kv_cur *cursor; /* NULL until it is needed */
 	struct cl_row at;
 	bool live;
-	bool taken; /* the next step passes `at` */
+	bool deleted; /* `at` stands for an interleaved tombstone */
+	bool taken;   /* the next step passes `at` */
 };
 
 struct cursor {
@@ -102,8 +104,9 @@ struct cursor {
 	/* `stored` is to begin at fold.first, once `implied` has got there. */
 	bool postponed;
 	bool has_exceptions;
-	struct buf room; /* of `implied` */
-	struct buf key;  /* of a filler; base.key is the one that was sought */
+	struct st_gap_walk gaps; /* of `implied` */
+	struct buf room;         /* likewise */
+	struct buf key; /* of a filler; base.key is the one that was sought */
 };
 
 static struct cursor *
@@ -130,8 +133,11 @@ implied_arrives(struct cursor *c, bool found)
 	struct side *s = &c->implied;
 
 	s->live = found && is_below_bound(s->at.key, c->fold.bound);
-	if (s->live && !derive(&c->fold, &s->at, &c->room, &s->at))
+	s->deleted = false;
+	if (s->live && !derive(&c->fold, &s->at, &c->room, &s->at)) {
 		s->at.value = ST_ENTRY_NEGATIVE;
+		s->deleted = cl_key_is_interleaved(s->at.key);
+	}
 }
 
 static void
@@ -190,13 +196,28 @@ seek_stored(struct cursor *c, struct str key)
 	stored_arrives(c, beyond && seek_side(c, &c->stored, c->forward, key));
 }
 
+/* A tombstone hides no stored entry, since its key has no owner. */
+static bool
+pass_tombstone(struct cursor *c)
+{
+	struct side *s = &c->implied;
+	enum st_gap_step step;
+
+	c->gaps.stored = s->cursor;
+	step = st_gap_walk_pass(&c->gaps, s->cursor, &s->at.key, &s->at.value);
+	return step == ST_GAP_MOVED ||
+	       (step != ST_GAP_ENDED && step_side(c, s));
+}
+
 static inline void
 advance(struct cursor *c)
 {
 	struct side *s = &c->stored;
 
 	if (c->implied.taken)
-		implied_arrives(c, step_side(c, &c->implied));
+		implied_arrives(c, c->implied.deleted
+				       ? pass_tombstone(c)
+				       : step_side(c, &c->implied));
 	if (s->taken)
 		stored_arrives(c,
 		    (c->forward || cl_key_cmp(s->at.key, c->fold.first) > 0) &&
@@ -267,6 +288,8 @@ seek(struct cursor *c, bool forward, struct str key)
 		buf_str(b, str_skip(key, CL_KEY_PREFIX));
 	else if (str_cmp(key, c->fold.bound) > 0)
 		buf_str(b, ABOVE_ALL);
+	st_gap_walk_end(&c->gaps);
+	c->gaps.reverse = !forward;
 	c->forward = forward;
 	seek_implied(c, buf_view(b));
 	seek_stored(c, buf_view(b));
@@ -320,6 +343,7 @@ op_close(struct kv_cur *base)
 {
 	struct cursor *c = cursor_of(base);
 
+	st_gap_walk_end(&c->gaps);
 	if (c->stored.cursor)
 		kv_close(c->stored.cursor);
 	if (c->implied.cursor)
@@ -346,6 +370,7 @@ st_fold_cursor(struct kv *kv, uint32_t index)
 	/* It belongs to no file, so kv.c passes its records on as they are. */
 	c->base = (struct kv_cur){.ops = &ops, .kv = kv, .file = KV_FILES};
 	c->fold = f;
+	c->gaps.newest = c->gaps.now = UINT64_MAX;
 	c->has_exceptions = !str_eq(f.first, f.bound);
 	CODE_PROBE("fold_exceptions_read", c->has_exceptions);
 	buf_init(&c->base.key, a);

@@ -21,6 +21,7 @@ struct st_history {
 	cl_stamp horizon; /* of all ids; it changes only at the start */
 	_Atomic cl_stamp newest[NEWEST_SLOTS];
 	_Atomic bool large;
+	_Atomic uint64_t *scattered; /* index and epoch; readers set it too */
 };
 
 /* ---- keys ---- */
@@ -134,7 +135,10 @@ st_history_entries_horizon(
 struct st_history *
 st_history_new(struct arena *a)
 {
-	return NEW(a, struct st_history);
+	struct st_history *h = NEW(a, struct st_history);
+
+	h->scattered = arena_alloc(a, sizeof *h->scattered);
+	return h;
 }
 
 void
@@ -164,7 +168,30 @@ st_history_has_large(const struct st_history *h)
 	return atomic_load(&h->large);
 }
 
+void
+st_history_note_scattered(
+    const struct st_history *h, uint32_t index, uint32_t epoch)
+{
+	atomic_store(h->scattered, (uint64_t)index << 32 | epoch);
+}
+
+uint32_t
+st_history_take_scattered(struct st_history *h, uint32_t *epoch)
+{
+	uint64_t noted = atomic_exchange(h->scattered, 0);
+
+	*epoch = (uint32_t)noted;
+	return (uint32_t)(noted >> 32);
+}
+
 /* ---- checksums ---- */
+
+void
+st_history_corrupt(struct kv *kv, struct str key)
+{
+	if (!kv->inspects)
+		st_checksums_report(kv->checksums, key);
+}
 
 void
 st_history_seal(const struct kv *kv, struct buf *b, struct str key,
@@ -188,8 +215,8 @@ st_history_unseal(struct kv *kv, struct str key, struct str *row)
 	    !st_checksum_verify(str_skip(key, CL_KEY_PREFIX), &slot, row) &&
 	    !mutate("old_versions_unchecked"))
 		*row = STR_NONE;
-	if (!row->len && !kv->inspects)
-		st_checksums_report(kv->checksums, key);
+	if (!row->len)
+		st_history_corrupt(kv, key);
 	return row->len > 0;
 }
 
@@ -228,40 +255,51 @@ st_history_put_row(struct kv *kv, struct buf *scratch, struct str key,
 	    str_skip(buf_view(scratch), len));
 }
 
-static struct str
-entry_record_key(struct buf *b, struct str key, cl_stamp stamp)
+static struct cl_row
+entry_record(struct buf *b, struct str key, struct str value, cl_stamp stamp)
 {
+	size_t len;
+
 	st_history_head(
 	    b, id_of(key), st_history_epoch(stamp), ST_HISTORY_ENTRY);
 	buf_be16(b, cl_key_is_interleaved(key) ? CL_SLOT_INTERLEAVED
 					       : cl_key_slot_of(key));
 	buf_str(b, str_skip(key, CL_KEY_PREFIX));
-	return buf_view(b);
+	len = b->len;
+	buf_be16(b, cl_key_slot_of(key));
+	buf_be64(b, stamp);
+	buf_str(b, value);
+	return (struct cl_row){str_of(b->p, len), str_skip(buf_view(b), len)};
 }
 
 void
 st_history_put_entry(struct kv *kv, struct buf *scratch, struct str key,
     struct str value, cl_stamp stamp)
 {
-	size_t len = entry_record_key(scratch, key, stamp).len;
+	struct cl_row r = entry_record(scratch, key, value, stamp);
 
-	buf_be16(scratch, cl_key_slot_of(key));
-	buf_be64(scratch, stamp);
-	buf_str(scratch, value);
-	kv_put(kv, KV_HISTORY, str_of(scratch->p, len),
-	    str_skip(buf_view(scratch), len));
+	kv_put(kv, KV_HISTORY, r.key, r.value);
+}
+
+void
+st_history_put_later(struct kv *kv, struct str key, struct str value)
+{
+	struct str old;
+
+	if (!kv_get(kv, KV_HISTORY, key, &old) ||
+	    stamp_at(old, sizeof(uint16_t)) <
+		stamp_at(value, sizeof(uint16_t)) ||
+	    mutate("earlier_removal_kept"))
+		kv_put(kv, KV_HISTORY, key, value);
 }
 
 void
 st_history_merge_entry(struct kv *kv, struct buf *scratch, struct str key,
     struct str value, cl_stamp stamp)
 {
-	struct str old;
+	struct cl_row r = entry_record(scratch, key, value, stamp);
 
-	if (!kv_get(
-		kv, KV_HISTORY, entry_record_key(scratch, key, stamp), &old) ||
-	    stamp_at(old, sizeof(uint16_t)) < stamp)
-		st_history_put_entry(kv, scratch, key, value, stamp);
+	st_history_put_later(kv, r.key, r.value);
 }
 
 void
@@ -330,21 +368,6 @@ st_history_find(struct kv_cur *c, struct buf *scratch, struct str key,
 	return true;
 }
 
-bool
-st_history_before(struct kv *kv, struct arena *a, struct str key,
-    cl_stamp stamp, struct str *row)
-{
-	struct kv_cur *c = kv_open(kv, KV_HISTORY);
-	struct buf b;
-	bool found;
-
-	buf_init(&b, a);
-	found = st_history_find(c, &b, key, stamp - 1, stamp, row);
-	*row = found ? arena_str(a, *row) : STR_NONE;
-	kv_close(c);
-	return found;
-}
-
 uint32_t
 st_history_next_epoch(
     struct kv_cur *c, struct buf *scratch, uint32_t id, uint32_t epoch)
@@ -356,6 +379,29 @@ st_history_next_epoch(
 	    id_of(k) != id)
 		return UINT32_MAX;
 	return id_of(str_skip(k, ID_BYTES));
+}
+
+/* A unique index also has the records of its entry rows in each epoch. */
+uint32_t
+st_history_next_run(struct kv_cur *c, struct buf *scratch, uint32_t index,
+    uint32_t epoch, uint32_t end)
+{
+	struct str k, v;
+
+	while (epoch < end) {
+		uint8_t kind;
+
+		st_history_head(scratch, index, epoch, ST_HISTORY_ENTRY);
+		if (!kv_seek(c, buf_view(scratch), &k, &v) ||
+		    k.len < ST_HISTORY_HEAD || id_of(k) != index)
+			return UINT32_MAX;
+		epoch = id_of(str_skip(k, ID_BYTES));
+		kind = (uint8_t)k.p[ST_HISTORY_HEAD - 1];
+		if (kind == ST_HISTORY_ENTRY)
+			break;
+		epoch += kind > ST_HISTORY_ENTRY && epoch < UINT32_MAX;
+	}
+	return epoch;
 }
 
 /* Returns false if `each` has. */

@@ -13,6 +13,9 @@
  *   id 4 | 0 4 | 'H'
  *        -> stamp 8 [| stamp 8]
  *
+ * 'R' may hold a delta (history_delta.h), and milestones (history_chain.h) lead
+ * to these records. 'I' may have moved to a later epoch (history_merge.h).
+ *
  * 'C' is a change list, with the rows that one job wrote. 'H' is the horizon of
  * that id, or of all ids if it is 0. A unique index has both local entries and
  * entry rows under its id; a second stamp is the lower horizon of those rows.
@@ -30,6 +33,7 @@
 /* What a node has of its history in memory. */
 struct st_history;
 struct cl_catalog;
+struct cl_row_head;
 
 struct st_history *st_history_new(struct arena *a);
 /* In a job, at the start: no stored row is above `newest`. Unless `complete`, a
@@ -43,6 +47,10 @@ cl_stamp st_history_newest(const struct st_history *h, uint32_t table);
 /* Whether the node has ever stored a large value, by the jobs that have ended.
  */
 bool st_history_has_large(const struct st_history *h);
+
+/* Returns the index whose removed entries a view has lately found in too many
+ * runs, and the view's epoch; or 0. The next call does not return it again. */
+uint32_t st_history_take_scattered(struct st_history *h, uint32_t *epoch);
 
 /* ---- writing, in a job ---- */
 
@@ -84,9 +92,15 @@ cl_stamp st_history_entries_horizon(
     const struct st_history *h, struct kv *kv, uint32_t index);
 /* Finds the version that preceded the row's version `stamp`, which must be
  * above the horizon. Returns false if there was none. *row is in `a`, and may
- * be a tombstone. */
+ * be a tombstone. It is empty if the version cannot be read. */
 bool st_history_before(struct kv *kv, struct arena *a, struct str key,
     cl_stamp stamp, struct str *row);
+/* The same, but faster for a caller that has the later version in *version. */
+bool st_history_previous(
+    struct kv *kv, struct arena *a, struct str key, struct str *version);
+/* The same for only the header. A corrupt version has the stamp UINT64_MAX. */
+bool st_history_head_before(struct kv *kv, struct arena *a, struct str key,
+    cl_stamp stamp, struct cl_row_head *h);
 /* Calls `each` for every version of the table above `since`, which must not be
  * below the horizon, in no order, until `each` returns false. `pk` is valid
  * only during the call. */

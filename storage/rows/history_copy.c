@@ -5,6 +5,8 @@
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
 #include "storage/rows/chunks.h"
+#include "storage/rows/history_chain.h"
+#include "storage/rows/history_delta.h"
 #include "storage/rows/history_pack.h"
 #include "storage/rows/view.h"
 
@@ -18,6 +20,8 @@
 #define IMPORTED (UINT64_C(1) << 63)
 /* Added to a walk's cost for an entry that needs the sandbox or chunks. */
 #define SLOW_ENTRY_COST (64u << 10)
+/* The same for finding the version that a delta stands for. */
+#define DELTA_COST (4u << 10)
 
 static uint32_t
 table_of(struct str key)
@@ -154,7 +158,7 @@ st_history_page_is_valid(const struct cl_history_page *page, cl_stamp upto)
 
 		if (v->key.len < CL_KEY_PREFIX || v->stamp > upto ||
 		    (v->row.len &&
-			(!cl_row_head(v->row, &h) || h.stamp >= v->stamp)))
+			(!st_version_head(v->row, &h) || h.stamp >= v->stamp)))
 			return false;
 	}
 	return !page->next.len ||
@@ -197,6 +201,7 @@ import_run(struct st_history *h, struct kv *kv,
 {
 	uint32_t table = table_of(v->key), epoch = st_history_epoch(v->stamp);
 	bool has_table = st_slice_has(r->catalog, r->gid, table);
+	bool chains = st_chain_allowed(r->catalog, r->gid.placement);
 	struct cl_extent extent = st_extent_of(r->catalog, r->gid, table);
 	struct st_history_pack pack = {.shards = extent.shards};
 	struct st_changes changes = {.newest = 0};
@@ -208,6 +213,7 @@ import_run(struct st_history *h, struct kv *kv,
 	for (; n < max && table_of(v->key) == table &&
 	       st_history_epoch(v->stamp) == epoch;
 	     n++, v++) {
+		const struct cl_row old = {v->key, v->row};
 		uint16_t slot = cl_key_slot_of(v->key);
 
 		if (n && slot != cl_key_slot_of(v[-1].key))
@@ -215,9 +221,14 @@ import_run(struct st_history *h, struct kv *kv,
 		if (!has_table || !st_extent_has(&extent, v->key) ||
 		    kv_failed(kv))
 			continue;
-		if (v->row.len)
-			st_history_pack_add(&pack, kv, &scratch,
-			    &(struct cl_row){v->key, v->row}, v->stamp);
+		if (chains)
+			(void)st_chain_mark(h, kv, &scratch, &old, v->stamp);
+		if (st_is_delta(v->row))
+			st_history_put_row(
+			    kv, &scratch, v->key, v->row, v->stamp);
+		else if (v->row.len)
+			st_history_pack_add(
+			    &pack, kv, &scratch, &old, v->stamp);
 		else if (!mutate("change_lists_not_copied"))
 			st_history_note(&changes, v->key, v->stamp);
 		if (cl_row_is_large(v->row))
@@ -317,22 +328,33 @@ static void
 derive_entry(struct deriving *d, const struct cl_old_version *v)
 {
 	const struct cl_index *def = d->index->def;
-	struct str row, entry = STR_NONE, value = STR_NONE;
+	struct str row = v->row, entry = STR_NONE, value = STR_NONE;
 	struct cl_row_head h;
 	struct err *e;
 
-	if (cl_key_is_chunk(v->key) || !cl_row_head(v->row, &h) ||
-	    (h.flags & CL_ROW_TOMBSTONE))
+	if (cl_key_is_chunk(v->key) || !st_version_head(v->row, &h) ||
+	    (h.flags & CL_ROW_TOMBSTONE) ||
+	    (st_is_delta(row) && mutate("delta_not_derived")))
 		return;
-	d->walk.cost += d->index->computed || st_chunks_indexed(def, v->row)
-			    ? SLOW_ENTRY_COST
-			    : v->row.len;
 	arena_reset(d->indexes.row);
+	if (st_is_delta(row)) {
+		d->walk.cost += DELTA_COST;
+		(void)st_history_before(
+		    d->kv, d->indexes.row, v->key, v->stamp, &row);
+	}
+	if (!row.len) {
+		st_history_lacks_entries(
+		    d->kv, d->indexes.catalog, def->id, v->stamp);
+		return;
+	}
+	d->walk.cost += d->index->computed || st_chunks_indexed(def, row)
+			    ? SLOW_ENTRY_COST
+			    : row.len;
 	d->at.stamp = v->stamp - 1;
 	d->at.why = CL_REFUSE_NONE;
 	e = st_chunks_for_index(d->view, d->indexes.row, def,
 	    cl_key_slot_of(v->key),
-	    &(struct cl_row){str_skip(v->key, CL_KEY_PREFIX), v->row}, &row);
+	    &(struct cl_row){str_skip(v->key, CL_KEY_PREFIX), row}, &row);
 	if (!e)
 		e = st_index_entry(
 		    &d->indexes, d->index, v->key, row, &entry, &value);

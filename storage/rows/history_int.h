@@ -8,6 +8,7 @@ enum st_history_kind {
 	ST_HISTORY_CHANGES = 'C',
 	ST_HISTORY_HORIZON = 'H',
 	ST_HISTORY_ENTRY = 'I',
+	ST_HISTORY_MILESTONE = 'M',
 	ST_HISTORY_PACK = 'P',
 	ST_HISTORY_ROW = 'R'
 };
@@ -34,9 +35,17 @@ void st_history_head(
  * UINT32_MAX if there is none. */
 uint32_t st_history_next_epoch(
     struct kv_cur *c, struct buf *scratch, uint32_t id, uint32_t epoch);
+/* Returns the first epoch from `epoch` on in which the index has removed
+ * entries. Returns at least `end` if there is none before that. */
+uint32_t st_history_next_run(struct kv_cur *c, struct buf *scratch,
+    uint32_t index, uint32_t epoch, uint32_t end);
+/* For st_history_take_scattered. */
+void st_history_note_scattered(
+    const struct st_history *h, uint32_t index, uint32_t epoch);
 /* Finds the row's oldest record with a stamp in (after, upto], in the period of
  * `upto`, or else the packed or covered one of `upto`. *row is good until the
- * cursor moves or `scratch` changes. It is empty if the version is corrupt. */
+ * cursor moves or `scratch` changes. It may be a delta, and is empty if the
+ * version is corrupt. */
 bool st_history_find(struct kv_cur *c, struct buf *scratch, struct str key,
     cl_stamp after, cl_stamp upto, struct str *row);
 /* Appends an old version in its stored form, which is that of a row
@@ -46,6 +55,10 @@ void st_history_seal(const struct kv *kv, struct buf *b, struct str key,
 /* Strips the checksum. If the version is corrupt, it reports the key, empties
  * *row and returns false. */
 bool st_history_unseal(struct kv *kv, struct str key, struct str *row);
+/* Reports that an old version of the row is corrupt. */
+void st_history_corrupt(struct kv *kv, struct str key);
+/* Stores a record 'I', unless the one with its key has a later stamp. */
+void st_history_put_later(struct kv *kv, struct str key, struct str value);
 /* As st_history_put_entry, but it keeps a later removal of the entry. */
 void st_history_merge_entry(struct kv *kv, struct buf *scratch, struct str key,
     struct str value, cl_stamp stamp);

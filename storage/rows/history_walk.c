@@ -142,6 +142,7 @@ open_record(struct st_history_walk *w)
 	case ST_HISTORY_HORIZON:
 		w->items = cur_of(STR_NONE);
 		return true;
+	case ST_HISTORY_MILESTONE: /* each node derives its own */
 	case ST_HISTORY_ENTRY: /* a unique index has both entries and rows */
 		break;
 	}

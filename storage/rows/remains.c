@@ -74,7 +74,6 @@ st_remains_put(struct st_books *b, struct str key, struct str remains)
 	ASSERT(st_is_remains(remains));
 	st_books_drop(b, key);
 	kv_put_corrupt(b->kv, key, remains);
-	st_gaps_insert(b->gaps, key);
 	st_note_uncounted(b->kv, key);
 	st_indexes_open(
 	    &x, b->arena, b->catalog, cur_be32(&table), b->gid.slot);

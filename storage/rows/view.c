@@ -1,10 +1,12 @@
 #include "storage/rows/view.h"
 
+#include "base/heap.h"
 #include "base/mutate.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
 #include "storage/rows/folded.h"
+#include "storage/rows/history_chain.h"
 #include "storage/rows/history_int.h"
 #include "storage/rows/unapplied.h"
 
@@ -14,6 +16,8 @@
 /* Entries that were removed before the view's stamp are skipped, but only so
  * many in one step. The caller rejects the others by their rows. */
 #define SKIPS_MAX 64u
+/* Merging leaves fewer runs of removed entries than this. */
+#define RUNS_MAX 40u
 
 struct view {
 	struct kv base;
@@ -21,16 +25,16 @@ struct view {
 	struct arena *arena;
 	struct st_as_of *at;
 	uint32_t table;
-	struct kv_cur *history; /* NULL until it is needed */
+	struct st_chain chain; /* without a cursor until it is needed */
 	struct buf scratch, row;
 	uint32_t horizon_of; /* the id whose horizon was read last */
 	cl_stamp horizon;
 };
 
-/* The next removed entry of one epoch. */
+/* The next removed entry of one run. */
 struct head {
 	uint32_t epoch;
-	bool live;
+	bool reverse;
 	struct buf key, value;
 };
 
@@ -45,6 +49,8 @@ struct view_cur {
 	uint32_t index;
 	struct head *heads;
 	uint32_t n_heads, cap_heads;
+	struct heap next; /* the heads that have an entry */
+	bool placed;      /* none has passed an entry beyond `last` */
 	bool live, reverse;
 	struct str key, value; /* of `below`, if it is live */
 	struct buf last;       /* the key that was returned last */
@@ -68,9 +74,9 @@ cursor_of(struct kv_cur *c)
 static struct kv_cur *
 history_of(struct view *v)
 {
-	if (!v->history)
-		v->history = kv_open(v->below, KV_HISTORY);
-	return v->history;
+	if (!v->chain.cursor)
+		st_chain_open(&v->chain, v->below, v->arena);
+	return v->chain.cursor;
 }
 
 static cl_stamp
@@ -99,36 +105,23 @@ done(struct view *v, bool result)
 
 /* ---- rows ---- */
 
-/* Each step goes back to the row's oldest change of one period. An old version
- * is copied to `room`. */
+/* An old version is copied to `room`. */
 static struct str
 version_at(struct view *v, struct str key, struct str row, cl_stamp stamp,
     struct buf *room)
 {
-	struct st_as_of *at = v->at;
+	struct cl_row version = {key, row};
 	struct cur id = cur_of(key);
 	struct cl_row_head h;
-	cl_stamp above = UINT64_MAX, horizon;
 
 	if (!cl_row_head(row, &h) || h.stamp <= stamp ||
 	    mutate("view_of_newest"))
 		return row;
-	horizon = horizon_of(v, cur_be32(&id));
-	while (!at->why) {
-		if (h.stamp <= horizon || h.stamp >= above) {
-			at->why = CL_REFUSE_TOO_OLD;
-			break;
-		}
-		above = h.stamp;
-		if (!st_history_find(
-			history_of(v), &v->scratch, key, stamp, h.stamp, &row))
-			break;
-		if (!cl_row_head(row, &h) || h.stamp <= stamp) {
-			set_bytes(room, row);
-			return buf_view(room);
-		}
-	}
-	return str_of(tombstone, sizeof tombstone);
+	(void)history_of(v);
+	if (!v->at->why && !st_chain_version_at(&v->chain, &version, stamp,
+			       horizon_of(v, cur_be32(&id)), room))
+		v->at->why = CL_REFUSE_TOO_OLD;
+	return v->at->why ? str_of(tombstone, sizeof tombstone) : version.value;
 }
 
 /* A row is certain if it is the same at both ends of the uncertain interval. */
@@ -168,8 +161,8 @@ history_step(struct view_cur *c, struct str *k, struct str *v)
 }
 
 /* Places the head at the first entry from `key` on or, in reverse, before it.
- * With `after` that key itself is passed. */
-static void
+ * With `after` that key itself is passed. Returns false if there is none. */
+static bool
 place_head(struct view_cur *c, struct head *h, struct str key, bool after)
 {
 	struct view *v = c->view;
@@ -177,6 +170,7 @@ place_head(struct view_cur *c, struct head *h, struct str key, bool after)
 	struct cur id = cur_of(key), value;
 	struct str k, val;
 	uint16_t slot;
+	bool live;
 
 	st_history_head(b, c->index, h->epoch, ST_HISTORY_ENTRY);
 	if (cur_be32(&id) > c->index) {
@@ -189,27 +183,55 @@ place_head(struct view_cur *c, struct head *h, struct str key, bool after)
 	}
 	if (after && !c->reverse)
 		buf_u8(b, 0);
-	h->live = (c->reverse ? kv_seek_before : kv_seek)(
+	live = (c->reverse ? kv_seek_before : kv_seek)(
 	    history_of(v), buf_view(b), &k, &val);
 	for (unsigned skips = 0;; skips++) {
-		h->live = h->live && val.len >= ENTRY_HEAD &&
-			  k.len >= ST_HISTORY_HEAD + sizeof slot &&
-			  memcmp(k.p, b->p, ST_HISTORY_HEAD) == 0;
-		if (!h->live)
-			return;
+		if (!live || val.len < ENTRY_HEAD ||
+		    k.len < ST_HISTORY_HEAD + sizeof slot ||
+		    memcmp(k.p, b->p, ST_HISTORY_HEAD) != 0)
+			return false;
 		value = cur_of(val);
 		slot = cur_be16(&value);
 		if (cur_be64(&value) > v->at->stamp || skips == SKIPS_MAX)
 			break;
-		h->live = history_step(c, &k, &val);
+		live = history_step(c, &k, &val);
 	}
 	h->key.len = 0;
 	cl_key_prefix(&h->key, c->index, slot);
 	buf_str(&h->key, str_skip(k, ST_HISTORY_HEAD + sizeof slot));
 	set_bytes(&h->value, str_skip(val, ENTRY_HEAD));
+	h->reverse = c->reverse;
+	return true;
 }
 
-/* One head for each epoch from the view's stamp on. */
+static bool
+head_precedes(const void *left, const void *right)
+{
+	const struct head *a = left, *b = right;
+	int order = cl_key_cmp(buf_view(&a->key), buf_view(&b->key));
+
+	return a->reverse ? order > 0 : order < 0;
+}
+
+/* Moves the heads that lie before c->last or, with `after`, at it. The others
+ * need no search, so a scan pays once for a run that it does not read. */
+static void
+advance_heads(struct view_cur *c, bool after)
+{
+	struct str last = buf_view(&c->last);
+	struct head *h;
+
+	while ((h = heap_top(&c->next))) {
+		int order = cl_key_cmp(buf_view(&h->key), last);
+
+		if (c->reverse ? order < 0 : order > 0 || (!order && !after))
+			break;
+		heap_replace_top(&c->next,
+		    place_head(c, h, last, after) ? h : NULL, head_precedes);
+	}
+}
+
+/* One head for each run from the view's stamp on. */
 static void
 make_heads(struct view_cur *c, uint32_t index)
 {
@@ -217,6 +239,7 @@ make_heads(struct view_cur *c, uint32_t index)
 
 	c->index = index;
 	c->n_heads = 0;
+	c->placed = false;
 	if (horizon_of(v, v->table) > v->at->stamp ||
 	    st_history_entries_horizon(v->at->history, v->below, index) >
 		v->at->stamp)
@@ -224,8 +247,8 @@ make_heads(struct view_cur *c, uint32_t index)
 	if (v->at->why || mutate("removed_entries_unseen"))
 		return;
 	for (uint32_t epoch = st_history_epoch(v->at->stamp);
-	     (epoch = st_history_next_epoch(
-		  history_of(v), &v->scratch, index, epoch)) != UINT32_MAX;
+	     (epoch = st_history_next_run(history_of(v), &v->scratch, index,
+		  epoch, UINT32_MAX)) != UINT32_MAX;
 	     epoch++) {
 		struct head *h;
 
@@ -236,27 +259,26 @@ make_heads(struct view_cur *c, uint32_t index)
 		buf_init(&h->key, v->arena);
 		buf_init(&h->value, v->arena);
 	}
+	if (c->n_heads > c->next.cap)
+		heap_init(&c->next, v->arena, c->n_heads);
+	if (c->n_heads > RUNS_MAX)
+		st_history_note_scattered(
+		    v->at->history, index, c->heads->epoch);
 }
 
 /* Returns the first of the current entry and the heads. */
 static bool
 first_entry(struct view_cur *c, struct str *k, struct str *v)
 {
-	bool found = c->live;
+	const struct head *h = heap_top(&c->next);
+	bool found = c->live || h;
+	int order = c->live && h ? cl_key_cmp(buf_view(&h->key), c->key) : 0;
 
 	*k = c->key;
 	*v = c->value;
-	for (const struct head *h = c->heads; h != c->heads + c->n_heads; h++) {
-		int order;
-
-		if (!h->live)
-			continue;
-		order = found ? cl_key_cmp(buf_view(&h->key), *k) : 0;
-		if (found && (c->reverse ? order <= 0 : order >= 0))
-			continue;
+	if (h && (!c->live || (c->reverse ? order > 0 : order < 0))) {
 		*k = buf_view(&h->key);
 		*v = buf_view(&h->value);
-		found = true;
 	}
 	if (found)
 		set_bytes(&c->last, *k);
@@ -277,12 +299,26 @@ enter_index(struct view_cur *c, uint32_t index)
 	make_heads(c, index);
 }
 
+/* Whether a seek to the key only goes on in the cursor's direction. */
+static bool
+goes_on(const struct view_cur *c, struct str key)
+{
+	struct str last = buf_view(&c->last);
+
+	if (!c->placed || key.len < CL_KEY_PREFIX || last.len < CL_KEY_PREFIX ||
+	    !cl_key_is_under(key, str_of(last.p, CL_KEY_PREFIX)))
+		return false;
+	return (cl_key_cmp(key, last) > 0) != c->reverse ||
+	       mutate("heads_stay_on_seek_back");
+}
+
 /* A key that is the index's id alone lies behind the previous index. */
 static bool
 seek_entry(struct view_cur *c, struct str key, struct str *k, struct str *v)
 {
 	struct cur id = cur_of(key);
 	uint32_t index = cur_be32(&id) - (c->reverse && key.len <= ID_BYTES);
+	bool onward = goes_on(c, key);
 
 	if (key.len < ID_BYTES) {
 		uint8_t padded[ID_BYTES] = {0};
@@ -298,8 +334,15 @@ seek_entry(struct view_cur *c, struct str key, struct str *k, struct str *v)
 		buf_be32(&c->last, index + c->reverse);
 	if (index != c->index)
 		enter_index(c, index);
-	for (uint32_t i = 0; i < c->n_heads; i++)
-		place_head(c, &c->heads[i], buf_view(&c->last), false);
+	if (onward && c->placed) {
+		advance_heads(c, false);
+	} else {
+		c->next.n = 0;
+		for (struct head *h = c->heads; h != c->heads + c->n_heads; h++)
+			if (place_head(c, h, buf_view(&c->last), false))
+				heap_push(&c->next, h, head_precedes);
+	}
+	c->placed = true;
 	c->live = (c->reverse ? kv_seek_before : kv_seek)(
 	    c->below, key, &c->key, &c->value);
 	return first_entry(c, k, v);
@@ -313,9 +356,7 @@ next_entry(struct view_cur *c, struct str *k, struct str *v)
 	if (c->live && cl_key_cmp(c->key, last) == 0)
 		c->live = (c->reverse ? kv_prev : kv_next)(
 		    c->below, &c->key, &c->value);
-	for (struct head *h = c->heads; h != c->heads + c->n_heads; h++)
-		if (h->live && cl_key_cmp(buf_view(&h->key), last) == 0)
-			place_head(c, h, last, true);
+	advance_heads(c, true);
 	return first_entry(c, k, v);
 }
 
@@ -348,6 +389,7 @@ static bool
 seek(struct view_cur *c, bool reverse, struct str key, struct str *k,
     struct str *v)
 {
+	c->placed &= reverse == c->reverse;
 	c->reverse = reverse;
 	if (c->file == KV_INDEX)
 		return done(c->view, seek_entry(c, key, k, v));
@@ -409,6 +451,12 @@ st_view_below(struct kv *kv)
 {
 	kv = st_unapplied_below(kv);
 	return kv->ops == &view_ops ? view_of(kv)->below : kv;
+}
+
+struct kv_cur *
+st_view_cursor_below(struct kv_cur *c)
+{
+	return c->ops == &view_ops ? cursor_of(c)->below : c;
 }
 
 bool

@@ -30,5 +30,7 @@ struct kv *st_history_view(
     struct kv *kv, struct arena *a, struct st_as_of *at, uint32_t table);
 /* Returns the transaction below a view; kv itself if it is none. */
 struct kv *st_view_below(struct kv *kv);
+/* The same for a cursor on KV_ROWS, if the view has no unapplied rows. */
+struct kv_cur *st_view_cursor_below(struct kv_cur *c);
 
 #endif

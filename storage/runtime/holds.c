@@ -382,6 +382,22 @@ st_holds_placed(struct st_node *n)
 	return lowest_here(n, false);
 }
 
+cl_stamp
+st_holds_of_sessions(struct st_node *n)
+{
+	const struct st_holds *all = holds_of(n);
+	cl_stamp least = UINT64_MAX;
+
+	LIST_FOREACH(at, &all->all)
+	{
+		const struct hold *h = LIST_ENTRY(at, struct hold, link);
+
+		if (h->m.stamp && h->m.id != RESTART_ID && !h->m.keeps_dropped)
+			least = cl_stamp_min(least, h->m.stamp);
+	}
+	return least;
+}
+
 struct knowledge {
 	struct cl_lowest_hold least;
 	cl_stamp at; /* later holds may be missing; UINT64_MAX: none is */

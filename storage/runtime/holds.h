@@ -35,6 +35,8 @@ cl_stamp st_holds_cut(struct st_node *n);
 cl_stamp st_holds_of_catalog(struct st_node *n);
 /* The lowest known hold, which st_holds_cut ignores on a full disk. */
 cl_stamp st_holds_lowest(struct st_node *n);
+/* The oldest snapshot of a session that a gateway holds here; or UINT64_MAX. */
+cl_stamp st_holds_of_sessions(struct st_node *n);
 /* Whether this node exchanges history and holds with others. A witness serves
  * no snapshots, and does not. */
 bool st_shares_history(const struct st_node *n);

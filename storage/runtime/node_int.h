@@ -196,9 +196,9 @@ struct st_node {
 	/* When it last read by key, applied a small write or read a few rows.
 	 * Long scans give way to such work (read/scan_run.c). */
 	uint64_t short_work_us;
-	uint32_t running_pages; /* of scans */
-	struct st_gaps *gaps;   /* key ranges without live rows (rows/gaps.h) */
-	struct st_history *history; /* rows/history.h */
+	uint32_t running_pages;               /* of scans */
+	struct st_entry_merges *entry_merges; /* index/entry_runs.c; or NULL */
+	struct st_history *history;           /* rows/history.h */
 	struct st_holds *holds;     /* runtime/holds.h; NULL before the first */
 	struct st_dropped *dropped; /* tables that are kept; may be NULL */
 	cl_stamp newest_write;      /* at or above all writes in its logs */

@@ -104,8 +104,7 @@ part_job(struct kv *kv, void *arg)
 	uint32_t step = *(uint32_t *)arg, n = 1 + below(200), k = below(KEYS);
 	struct st_books b;
 
-	st_books_open(
-	    &b, kv, nr.r.arena, nr.node->catalog.snap, gid, nr.node->gaps);
+	st_books_open(&b, kv, nr.r.arena, nr.node->catalog.snap, gid);
 	st_books_history(&b, nr.node->history, ++entries);
 	st_books_begin_run(&b, n);
 	for (; n > 0; n--, k = (k + below(below(30) ? 4 : KEYS)) % KEYS) {

@@ -107,7 +107,7 @@ call_job(struct kv *kv, void *arg)
 	kv->inspects = true;
 	read_model(&j);
 	st_books_open(&j.books, kv, j.arena, catalog,
-	    (struct st_gid){CL_PLACEMENT_DEFAULT, 0, 1}, nr.node->gaps);
+	    (struct st_gid){CL_PLACEMENT_DEFAULT, 0, 1});
 	st_books_history(&j.books, nr.node->history, j.stamp);
 	c->fn(&j);
 	st_books_close(&j.books);

@@ -6,6 +6,7 @@
 #include "cluster/row.h"
 #include "regress/lib/cu.h"
 #include "storage/engine/kv.h"
+#include "storage/rows/history_merge.h"
 #include "storage/rows/view.h"
 #include "storage/t/rig.h"
 
@@ -285,6 +286,127 @@ a_pruned_state_is_refused_and_never_wrong(void)
 	run(pruned_job);
 }
 
+/* One cursor seeks back and forth, and finds the entries of each value. */
+static void
+check_seeks(struct kv *kv, uint32_t step)
+{
+	struct st_as_of at = {history, stamps[step], 0, 0, NULL};
+	struct kv_cur *c =
+	    kv_open(st_history_view(kv, arena, &at, TABLE), KV_INDEX);
+
+	for (uint32_t i = 0; i < 2 * VALUES; i++) {
+		uint8_t value = (uint8_t)(1 + below(VALUES - 1));
+		bool reverse = i >= VALUES && below(4);
+		uint32_t missing = 0;
+		struct str k, v;
+
+		for (uint8_t key = 0; key < KEYS; key++)
+			missing += model[step][key] == value;
+		for (bool more = (reverse ? kv_seek_before : kv_seek)(
+			 c, entry_key(value, reverse ? KEYS : 0), &k, &v);
+		     more && k.p[CL_KEY_PREFIX] == value;
+		     more = (reverse ? kv_prev : kv_next)(c, &k, &v))
+			missing -=
+			    model[step][(uint8_t)k.p[CL_KEY_PREFIX + 1]] ==
+			    value;
+		CHECK(!missing && !at.why);
+	}
+	kv_close(c);
+}
+
+static void
+merge_blocks(struct kv *kv, uint32_t from, uint32_t now)
+{
+	struct st_entry_merge m = {
+	    .arena = arena, .index = INDEX, .first = from};
+
+	for (; (m.end = st_merge_block_end(m.first, now)); m.first = m.end)
+		do {
+			(void)st_merge_entries(kv, &m);
+			m.from = m.next;
+		} while (m.from.len);
+}
+
+/* Returns the runs, and adds their records to *records. */
+static uint32_t
+count_runs(struct kv *kv, uint32_t *records)
+{
+	struct kv_cur *c = kv_open(kv, KV_HISTORY);
+	uint32_t runs = 0;
+	struct str k, v;
+	struct buf b;
+
+	buf_init(&b, arena);
+	for (uint32_t e = 0; (e = st_history_next_run(
+				  c, &b, INDEX, e, UINT32_MAX)) != UINT32_MAX;
+	     e++, runs++) {
+		st_history_head(&b, INDEX, e, ST_HISTORY_ENTRY);
+		for (bool more = kv_seek(c, buf_view(&b), &k, &v);
+		     more && str_has_prefix(k, buf_view(&b));
+		     more = kv_next(c, &k, &v))
+			++*records;
+	}
+	kv_close(c);
+	return runs;
+}
+
+static void
+merged_job(struct kv *kv)
+{
+	uint32_t last;
+
+	write_steps(kv);
+	last = st_history_epoch(stamps[STEPS - 1]);
+	for (uint32_t now = 0; now < 2 * last; now += 1 + below(last / 2)) {
+		merge_blocks(kv, below(last), now);
+		for (uint32_t i = below(8); i < STEPS; i += 8) {
+			CHECK(step_matches(kv, i));
+			check_seeks(kv, i);
+		}
+	}
+	while (st_history_prune(kv, arena, INDEX, stamps[STEPS / 2]))
+		continue;
+	for (uint32_t i = 0; i < STEPS; i++)
+		CHECK(step_matches(kv, i) || i < STEPS / 2);
+}
+
+static void
+merged_entries_show_the_same_states(void)
+{
+	run(merged_job);
+}
+
+/* An hour, in which the entry rows of a unique index change too. */
+static void
+runs_job(struct kv *kv)
+{
+	const uint32_t first = 1000 + below(5000), epochs = 1800;
+	uint32_t records = 0;
+	struct buf scratch;
+
+	buf_init(&scratch, arena);
+	for (uint32_t e = 0; e < epochs; e++) {
+		struct str key =
+		    entry_key((uint8_t)(e / 100), (uint8_t)(e % 100));
+
+		st_history_put_entry(
+		    kv, &scratch, key, STR("e"), (first + e) * EPOCH);
+		st_history_put_entry(kv, &scratch,
+		    entry_key((uint8_t)(e / 100), (uint8_t)(100 + e % 100)),
+		    STR("e"), (first + e) * EPOCH);
+		st_history_put_row(
+		    kv, &scratch, key, row_of(1, 1), (first + e) * EPOCH);
+	}
+	merge_blocks(kv, first, first + epochs);
+	CHECK(count_runs(kv, &records) < 25 && records == 2 * epochs);
+}
+
+static void
+an_hour_leaves_few_runs(void)
+{
+	run(runs_job);
+}
+
 static void
 strict_job(struct kv *kv)
 {
@@ -318,5 +440,8 @@ CU_MAIN("history", {"records_have_their_vectors", records_have_their_vectors},
     {"a_view_shows_every_past_state", a_view_shows_every_past_state},
     {"a_pruned_state_is_refused_and_never_wrong",
 	a_pruned_state_is_refused_and_never_wrong},
+    {"merged_entries_show_the_same_states",
+	merged_entries_show_the_same_states},
+    {"an_hour_leaves_few_runs", an_hour_leaves_few_runs},
     {"a_strict_view_refuses_a_later_version",
 	a_strict_view_refuses_a_later_version})

@@ -113,8 +113,7 @@ part_job(struct kv *kv, void *arg)
 	const struct part *p = arg;
 	struct st_books b;
 
-	st_books_open(
-	    &b, kv, nr.r.arena, nr.node->catalog.snap, gid, nr.node->gaps);
+	st_books_open(&b, kv, nr.r.arena, nr.node->catalog.snap, gid);
 	b.range.span = p->span; /* as if the group had split */
 	st_books_history(&b, nr.node->history, ++entries);
 	st_books_begin_run(&b, KEYS);

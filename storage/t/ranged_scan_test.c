@@ -10,7 +10,6 @@
 #include "expr/func.h"
 #include "expr/pushdown/program.h"
 #include "regress/lib/cu.h"
-#include "storage/rows/gaps.h"
 #include "storage/t/node_rig.h"
 
 #define SLOTS   16
@@ -397,34 +396,27 @@ a_gap_hides_no_row(void)
 	on_filled(random_changes);
 }
 
-static bool
-finds(struct st_gaps *g, uint64_t version, const char *pk)
+/* Every 100th row stays, and each round replaces one of them. */
+static void
+queue_with_random_keys(void)
 {
-	struct st_gap_key end;
+	struct nr_scan s = scan_of(0), back = scan_of(BACK);
 
-	return st_gaps_find(g, version, 0, 7, str_c(pk), false, &end);
+	for (int64_t id = 0; id < ROWS; id += 100)
+		delete_from(id + 1, id + 100);
+	for (int64_t id = 0; id < ROWS; id += 100) {
+		put(id + 1 + id * 7 % 97, 0);
+		delete_from(id, id + 1);
+		rig_sleep(&nr.r, 100000);
+		check_scan(id % 200 ? &s : &back);
+	}
+	CHECK(check_scan(&s) < ROWS / 8 && check_scan(&back) < ROWS / 8);
 }
 
 static void
-a_gap_counts_inserts_from_its_watch_on(void)
+scans_skip_deleted_rows_between_live_ones(void)
 {
-	struct arena *a = arena_new(NULL, "test");
-	struct st_gaps *g = st_gaps_new(a);
-	struct st_gap_key from, to;
-	struct st_gap *watch;
-
-	st_gap_key_set(&from, STR("b"));
-	st_gap_key_set(&to, STR("x"));
-	watch = st_gaps_watch(g, 7, &from, false);
-	MUST(watch != NULL);
-	CHECK(!st_gaps_watch(g, 7, &from, true) && !finds(g, 1, "c"));
-	st_gaps_insert(g, STR("\0\0\0\7\x80\0m"));
-	st_gaps_insert(g, STR("\0\0\0\6\x80\0c"));
-	st_gaps_publish(g, watch, &to, 0);
-	CHECK(st_gaps_version(g) == 1 && !finds(g, 0, "c"));
-	CHECK(finds(g, 1, "c") && finds(g, 1, "n"));
-	CHECK(!finds(g, 1, "b") && !finds(g, 1, "m") && !finds(g, 1, "x"));
-	arena_free(a);
+	on_filled(queue_with_random_keys);
 }
 
 /* ---- sections ---- */
@@ -743,8 +735,8 @@ CU_MAIN("ranged_scan",
 	the_ends_take_one_key_and_the_count_none},
     {"later_scans_skip_deleted_rows", later_scans_skip_deleted_rows},
     {"a_gap_hides_no_row", a_gap_hides_no_row},
-    {"a_gap_counts_inserts_from_its_watch_on",
-	a_gap_counts_inserts_from_its_watch_on},
+    {"scans_skip_deleted_rows_between_live_ones",
+	scans_skip_deleted_rows_between_live_ones},
     {"cached_scans_agree_with_the_cursor", cached_scans_agree_with_the_cursor},
     {"sections_of_a_long_scan_add_up", sections_of_a_long_scan_add_up},
     {"a_row_that_moves_in_the_index_is_met_once",

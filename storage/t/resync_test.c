@@ -273,7 +273,7 @@ write_job(struct kv *kv, void *arg)
 	struct batch *x = arg;
 	struct st_books b;
 
-	st_books_open(&b, kv, x->arena, x->catalog, gid, st_gaps_new(x->arena));
+	st_books_open(&b, kv, x->arena, x->catalog, gid);
 	for (int i = 0; i < OPS; i++) {
 		const struct op *o = &x->ops[i];
 		struct str key = key_of(x->arena, o->key);

@@ -210,8 +210,7 @@ write_job(struct kv *kv, void *arg)
 	const struct part *p = arg;
 	struct st_books b;
 
-	st_books_open(
-	    &b, kv, nr.r.arena, catalog, gid_of(p->group), nr.node->gaps);
+	st_books_open(&b, kv, nr.r.arena, catalog, gid_of(p->group));
 	st_books_history(&b, nr.node->history, ++stamp);
 	st_books_begin_run(&b, KEYS);
 	for (uint32_t k = p->from; k < p->to && k < 2 * KEYS; k++) {
@@ -441,7 +440,7 @@ large_row_job(struct kv *kv, void *arg)
 	ex_large_sign(&v, STR("fox"));
 	buf_init(&pointer, nr.r.arena);
 	ex_large_put(&pointer, &v);
-	st_books_open(&b, kv, nr.r.arena, catalog, gid_of(0), nr.node->gaps);
+	st_books_open(&b, kv, nr.r.arena, catalog, gid_of(0));
 	st_books_put(&b, keys[0],
 	    one_column(CL_ROW_LARGE, 2, CL_TAG_LARGE, buf_view(&pointer)));
 	st_books_put(&b, keys[1], one_column(0, 1, CL_TAG_BYTEA, STR("fox")));
@@ -499,7 +498,7 @@ compare_job(struct kv *kv, void *arg)
 	MUST(st_inventory_fits(&m, &page) && st_inventory_note(x, &m, &page));
 	CHECK(!page.n_rows &&
 	      str_eq(page.done ? ST_PASS_END : page.upto, x->upto));
-	st_books_open(&b, kv, nr.r.arena, catalog, x->gid, nr.node->gaps);
+	st_books_open(&b, kv, nr.r.arena, catalog, x->gid);
 	CHECK(st_inventory_install(x, &b, &page, x->after, x->upto));
 	st_books_close(&b);
 }
@@ -649,7 +648,7 @@ newer_table_job(struct kv *kv, void *arg)
 	buf_init(&key, nr.r.arena);
 	cl_key_prefix(&key, table->id + 1000, CL_SLOT_ORDERED);
 	buf_str(&key, str_skip(keys[0], CL_KEY_PREFIX));
-	st_books_open(&b, kv, nr.r.arena, catalog, gid_of(1), nr.node->gaps);
+	st_books_open(&b, kv, nr.r.arena, catalog, gid_of(1));
 	CHECK(st_books_owns(&b, buf_view(&key)));
 	CHECK(!st_books_owns(&b, keys[0]));
 }

@@ -561,7 +561,7 @@ wrong_slots_job(struct kv *kv, void *arg)
 	CHECK(st_slice_seek_rows(&walk, table->id, STR_NONE, &k, &v));
 	st_slice_close(&walk);
 	st_books_open(&b, kv, nr.r.arena, nr.node->catalog.snap,
-	    (struct st_gid){table->placement, 0, 1}, NULL);
+	    (struct st_gid){table->placement, 0, 1});
 	st_books_drop(&b, key);
 	st_books_close(&b);
 	CHECK(!kv_get(kv, KV_ROWS, key_of(0), &v));

@@ -458,6 +458,7 @@ put_schema(struct job *j, struct st_gid gid, const struct st_schema *s)
 static void
 collect_schema(struct st_group *g, struct job *j, const struct st_entry *e)
 {
+	uint32_t tables[ST_SCHEMAS_SWEPT];
 	struct buf key;
 
 	/* What has left does not come back, whoever wanted to close it once
@@ -465,11 +466,9 @@ collect_schema(struct st_group *g, struct job *j, const struct st_entry *e)
 	if (st_group_left(g, e->table))
 		return;
 	put_schema(j, g->gid, &(struct st_schema){e->table, e->version});
-	for (uint32_t i = 0; i < g->n_schemas; i++) {
-		if (!st_group_schema_is_over(g, i, e))
-			continue;
+	for (uint32_t n = st_group_obsolete_schemas(g, e, tables); n--;) {
 		buf_init(&key, j->arena);
-		st_key_schema(&key, g->gid, g->schemas[i].table);
+		st_key_schema(&key, g->gid, tables[n]);
 		*add_op(j) =
 		    (struct st_meta_op){.key = buf_view(&key), .del = true};
 	}

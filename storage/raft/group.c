@@ -700,9 +700,6 @@ st_group_complete(const struct st_group *g)
 
 /* ---- schema versions ---- */
 
-/* Schema versions that one schema entry examines for tables that are gone. */
-#define SCHEMAS_SWEPT 8u
-
 /* The position of the first version whose table id is not below `table`. */
 static uint32_t
 schema_position(const struct st_group *g, uint32_t table)
@@ -761,25 +758,32 @@ is_dropped_before(const struct st_group *g, uint32_t table, uint32_t by)
 
 /* Each entry examines a few versions, chosen by its index, so that its cost
  * does not depend on the number of tables. */
-bool
-st_group_schema_is_over(
-    const struct st_group *g, uint32_t at, const struct st_entry *by)
+uint32_t
+st_group_obsolete_schemas(const struct st_group *g, const struct st_entry *by,
+    uint32_t tables[ST_SCHEMAS_SWEPT])
 {
-	uint32_t from = (uint32_t)(by->index * SCHEMAS_SWEPT % g->n_schemas);
+	uint32_t n = 0;
 
-	return (at >= from ? at : at + g->n_schemas) - from < SCHEMAS_SWEPT &&
-	       is_dropped_before(g, g->schemas[at].table, by->table);
+	for (uint32_t i = 0; i < ST_SCHEMAS_SWEPT && i < g->n_schemas; i++) {
+		uint64_t at = (by->index * ST_SCHEMAS_SWEPT + i) % g->n_schemas;
+
+		if (is_dropped_before(g, g->schemas[at].table, by->table))
+			tables[n++] = g->schemas[at].table;
+	}
+	return n;
 }
 
 void
 st_group_forget_schemas(struct st_group *g, const struct st_entry *by)
 {
-	uint32_t kept = 0;
+	uint32_t tables[ST_SCHEMAS_SWEPT];
 
-	for (uint32_t i = 0; i < g->n_schemas; i++)
-		if (!st_group_schema_is_over(g, i, by))
-			g->schemas[kept++] = g->schemas[i];
-	g->n_schemas = kept;
+	for (uint32_t n = st_group_obsolete_schemas(g, by, tables); n--;) {
+		uint32_t at = schema_position(g, tables[n]);
+
+		memmove(g->schemas + at, g->schemas + at + 1,
+		    (--g->n_schemas - at) * sizeof *g->schemas);
+	}
 }
 
 uint32_t

@@ -380,11 +380,12 @@ bool st_group_allows(const struct st_group *g, const struct st_entry *e);
 bool st_group_left(const struct st_group *g, uint32_t table);
 /* The slots that it owns, by the catalog and the applied entries. */
 struct cl_span st_group_span(const struct st_group *g);
-/* Whether the schema entry `by` removes g->schemas[at]: the version of an older
- * table that is gone, such as TRUNCATE leaves behind. The newest version stays
- * (campaign.c, knows_tables). */
-bool st_group_schema_is_over(
-    const struct st_group *g, uint32_t at, const struct st_entry *by);
+/* Lists the tables whose versions the schema entry `by` removes, and returns
+ * their number: older tables that are gone, such as TRUNCATE leaves behind. The
+ * newest version stays (campaign.c, knows_tables). */
+#define ST_SCHEMAS_SWEPT 8u
+uint32_t st_group_obsolete_schemas(const struct st_group *g,
+    const struct st_entry *by, uint32_t tables[ST_SCHEMAS_SWEPT]);
 void st_group_forget_schemas(struct st_group *g, const struct st_entry *by);
 /* Takes a version as it is stored, so it may belong to g->owned. */
 void st_group_set_schema(struct st_group *g, uint32_t table, uint32_t version);

@@ -422,7 +422,7 @@ start(struct arena *a)
 }
 
 static struct arena *
-root_new(const char *name, size_t first_block)
+create(struct arena *parent, const char *name, size_t first_block)
 {
 	struct block *b = block_new(first_block);
 	struct arena *a = (struct arena *)(void *)(b + 1);
@@ -433,26 +433,30 @@ root_new(const char *name, size_t first_block)
 	a->first = b;
 	start(a);
 	account(a, b->size, 0);
-	return a;
-}
-
-struct arena *
-arena_new(struct arena *parent, const char *name)
-{
-	struct arena *a = root_new(name, CHUNK_MIN);
-
 	if (parent)
 		arena_adopt(parent, a);
 	return a;
 }
 
 struct arena *
-arena_new_sized(const char *name, size_t n)
+arena_new(struct arena *parent, const char *name)
 {
-	size_t size =
-	    sizeof(struct block) + round_up(sizeof(struct arena)) + round_up(n);
+	return create(parent, name, CHUNK_MIN);
+}
 
-	return root_new(name, size < LARGE ? size : LARGE);
+static size_t
+block_size_for(size_t n)
+{
+	size_t size = sizeof(struct block) + round_up(n);
+
+	return size < LARGE ? size : LARGE;
+}
+
+struct arena *
+arena_new_sized(struct arena *parent, const char *name, size_t n)
+{
+	return create(parent, name,
+	    block_size_for(round_up(sizeof(struct arena)) + round_up(n)));
 }
 
 void
@@ -611,6 +615,47 @@ arena_cleanup(struct arena *a, void (*fn)(void *arg), void *arg)
 	c->arg = arg;
 	c->next = a->cleanups;
 	a->cleanups = c;
+}
+
+/* ---- detached pieces ---- */
+
+void
+arena_reserve(struct arena *a, size_t n)
+{
+	size_t room = block_size_for(n) - sizeof(struct block);
+
+	a->at = own_block(a, room);
+	a->end = a->at + room;
+}
+
+struct arena_detached *
+arena_detach(struct arena *a)
+{
+	struct block *blocks = a->blocks;
+
+	ASSERT(a->magic == ARENA_MAGIC && blocks);
+	ASSERT(!a->child && !a->cleanups && !a->spill);
+	account(a, 0, a->bytes - a->first->size);
+	start(a);
+	return (struct arena_detached *)blocks;
+}
+
+void *
+arena_detached_new(size_t n, struct arena_detached **out)
+{
+	struct block *b = block_new(sizeof *b + round_up(n));
+
+	*out = (struct arena_detached *)b;
+	return memset(b + 1, 0, n);
+}
+
+void
+arena_detached_free(struct arena_detached *d)
+{
+	for (struct block *b = (struct block *)d, *next; b; b = next) {
+		next = b->next;
+		block_free(b);
+	}
 }
 
 /* ---- pieces ---- */

@@ -140,23 +140,24 @@ index_add(struct map *m, size_t place)
 static void
 make_room(struct map *m)
 {
-	struct entry *from = m->entries;
 	size_t n = 0;
 
 	if (m->used < m->cap)
 		return;
 	if (m->live * 2 >= m->cap) {
-		m->cap = m->cap ? m->cap * 2 : FIRST_CAP;
-		ASSERT(m->cap <= UINT32_MAX / 2);
-		m->entries =
-		    arena_alloc_raw(m->arena, m->cap * sizeof *m->entries);
-		m->index =
-		    arena_alloc_raw(m->arena, 2 * m->cap * sizeof *m->index);
+		size_t cap = m->cap ? m->cap * 2 : FIRST_CAP;
+
+		ASSERT(cap <= UINT32_MAX / 2);
+		m->entries = arena_grow(m->arena, m->entries,
+		    m->cap * sizeof *m->entries, cap * sizeof *m->entries);
+		m->index = arena_grow(m->arena, m->index,
+		    2 * m->cap * sizeof *m->index, 2 * cap * sizeof *m->index);
+		m->cap = cap;
 	}
 	memset(m->index, 0, 2 * m->cap * sizeof *m->index);
 	for (size_t i = 0; i < m->used; i++)
-		if (from[i].value) {
-			m->entries[n] = from[i];
+		if (m->entries[i].value) {
+			m->entries[n] = m->entries[i];
 			index_add(m, n++);
 		}
 	ASSERT(n == m->live);

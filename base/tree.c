@@ -5,10 +5,12 @@
 #include <stdatomic.h>
 
 #include "base/arena.h"
+#include "base/arena_sized.h"
 #include "base/err.h"
 
-/* A node and its arena fit in the arena's first block. */
-#define WIDTH 48u
+/* A node then takes 512 bytes. Copying it touches each of its children, so
+ * wider nodes make changes slower. */
+#define WIDTH 27u
 
 union slot {
 	struct tree *child;
@@ -16,7 +18,7 @@ union slot {
 };
 
 struct tree {
-	struct arena *arena;
+	struct arena_detached *memory;
 	_Atomic size_t refs;
 	size_t count;    /* of the items in this subtree */
 	uint64_t newest; /* none of them has a higher version */
@@ -54,10 +56,10 @@ last_key(const struct tree *t)
 static struct tree *
 node_new(bool leaf, uint64_t newest)
 {
-	struct arena *a = arena_new(NULL, "tree");
-	struct tree *t = NEW(a, struct tree);
+	struct arena_detached *memory;
+	struct tree *t = arena_detached_new(sizeof *t, &memory);
 
-	t->arena = a;
+	t->memory = memory;
 	atomic_init(&t->refs, 1);
 	t->leaf = leaf;
 	t->newest = newest;
@@ -115,7 +117,7 @@ tree_free(struct tree *t)
 			item_unref(t->slots[i].item);
 		else
 			tree_free(t->slots[i].child);
-	arena_free(t->arena);
+	arena_detached_free(t->memory);
 }
 
 /* Makes *at a node that no other tree reaches. Its parent must be one. */

@@ -95,10 +95,16 @@ cl_catalog_count(const struct cl_catalog *c)
 
 /* ---- apply ---- */
 
+struct builder {
+	struct cl_catalog *catalog;
+	struct arena *scratch; /* is reset after each object */
+	struct arena *entries; /* each entry is detached from it */
+};
+
 static void
 entry_release(struct tree_item *item)
 {
-	arena_free(((struct cl_catalog_entry *)item)->arena);
+	arena_detached_free(((struct cl_catalog_entry *)item)->memory);
 }
 
 /* The definition in the object if it has entry rows, or NULL. */
@@ -137,7 +143,6 @@ entry_decode(const struct cl_catalog *c, struct arena *a,
 		e->acls = cl_acl_indexes_new(a, &e->o);
 	e->item.version = change.version;
 	e->item.release = entry_release;
-	e->arena = a;
 	return NULL;
 }
 
@@ -160,54 +165,53 @@ put_entry(struct cl_catalog *c, struct cl_catalog_entry *e)
 	cl_links_update(c, &e->item, true);
 }
 
-static void put_object(
-    struct cl_catalog *c, struct arena *scratch, const struct cl_object *o);
+static void put_object(struct builder *b, const struct cl_object *o);
 
 /* The entries of a unique index point into its table, so they change with it.
  */
 static void
-renew_entries(struct cl_catalog *c, struct arena *scratch, uint32_t table)
+renew_entries(struct builder *b, uint32_t table)
 {
+	const struct cl_catalog *c = b->catalog;
 	const struct cl_object *o;
 
 	for (size_t at = 0; (o = cl_linked(c, CL_LINK_INDEXES, table, &at));)
 		if (cl_index_has_entries(&o->u.index))
-			put_object(c, scratch, o);
+			put_object(b, o);
 	for (size_t at = 0;
 	     (o = cl_linked(c, CL_LINK_ENTRY_TABLES, table, &at));)
-		put_object(c, scratch, o);
+		put_object(b, o);
 }
 
-/* The first decoding checks and measures the object. It then gets an arena of
+/* The first decoding checks and measures the object. It then gets a block of
  * that size, so that no object keeps the memory of a replaced one. */
 static struct err *
-put(struct cl_catalog *c, struct arena *scratch, struct cl_object_change change)
+put(struct builder *b, struct cl_object_change change)
 {
-	size_t before = arena_used(scratch);
+	size_t before = arena_used(b->scratch);
 	struct cl_catalog_entry *e;
-	struct arena *own;
 	struct err *err;
 
-	TRY(entry_decode(c, scratch, change, &e));
-	own = arena_new_sized("catalog object", arena_used(scratch) - before);
-	err = entry_decode(c, own, change, &e);
+	TRY(entry_decode(b->catalog, b->scratch, change, &e));
+	arena_reserve(b->entries, arena_used(b->scratch) - before);
+	err = entry_decode(b->catalog, b->entries, change, &e);
 	ASSERT(!err);
-	arena_reset(scratch);
-	put_entry(c, e);
+	e->memory = arena_detach(b->entries);
+	arena_reset(b->scratch);
+	put_entry(b->catalog, e);
 	if (change.kind == CL_TABLE)
-		renew_entries(c, scratch, change.id);
+		renew_entries(b, change.id);
 	return NULL;
 }
 
 static void
-put_object(
-    struct cl_catalog *c, struct arena *scratch, const struct cl_object *o)
+put_object(struct builder *b, const struct cl_object *o)
 {
 	struct cl_object_change change;
 	struct err *err;
 
-	cl_change_of(scratch, o, &change);
-	err = put(c, scratch, change);
+	cl_change_of(b->scratch, o, &change);
+	err = put(b, change);
 	ASSERT(!err);
 }
 
@@ -262,11 +266,21 @@ cl_catalog_derive(const struct cl_catalog *base, uint64_t version)
 	return c;
 }
 
-static struct arena *
-scratch_new(const struct cl_catalog *c)
+static struct builder
+builder_begin(struct cl_catalog *c)
 {
 	ASSERT(c->magic == CATALOG_MAGIC && c->refs == 1);
-	return arena_new_sized("catalog scratch", SCRATCH_BYTES);
+	return (struct builder){c,
+	    arena_new_sized(NULL, "catalog scratch", SCRATCH_BYTES),
+	    arena_new(NULL, "catalog objects")};
+}
+
+static void
+builder_end(struct builder *b)
+{
+	arena_free(b->scratch);
+	arena_free(b->entries);
+	forget_deleted(b->catalog);
 }
 
 /* Tables go first, so that an index is not decoded again for its table. */
@@ -274,30 +288,28 @@ void
 cl_catalog_add(
     struct cl_catalog *c, const struct cl_object *const *objects, size_t n)
 {
-	struct arena *scratch = scratch_new(c);
+	struct builder b = builder_begin(c);
 
 	for (size_t i = 0; i < n; i++)
 		if (objects[i]->kind == CL_TABLE)
-			put_object(c, scratch, objects[i]);
+			put_object(&b, objects[i]);
 	for (size_t i = 0; i < n; i++)
 		if (objects[i]->kind != CL_TABLE)
-			put_object(c, scratch, objects[i]);
-	arena_free(scratch);
-	forget_deleted(c);
+			put_object(&b, objects[i]);
+	builder_end(&b);
 }
 
 struct err *
 cl_catalog_add_changes(struct cl_catalog *c, struct arena *a,
     const struct cl_object_change *changes, size_t n)
 {
-	struct arena *scratch = scratch_new(c);
+	struct builder b = builder_begin(c);
 	struct err *e = NULL;
 
 	for (size_t i = 0; !e && i < n; i++)
-		e = put(c, scratch, changes[i]);
+		e = put(&b, changes[i]);
 	e = e ? err_copy(a, e) : NULL;
-	arena_free(scratch);
-	forget_deleted(c);
+	builder_end(&b);
 	return e;
 }
 

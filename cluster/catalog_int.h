@@ -7,7 +7,7 @@
 
 struct cl_catalog_entry {
 	struct tree_item item;
-	struct arena *arena; /* has this entry alone */
+	struct arena_detached *memory; /* of this entry alone */
 	struct cl_object o;
 	const struct cl_acl_index *acls; /* acl_index.h */
 };

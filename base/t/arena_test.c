@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/arena_sized.h"
 #include "base/err.h"
 #include "base/metrics.h"
 #include "base/sanitize.h"
@@ -283,6 +284,27 @@ the_system_has_a_large_one_back(void)
 }
 #endif
 
+static void
+detached_pieces_outlive_their_arena(void)
+{
+	struct arena *a = arena_new_sized(NULL, "t", 100);
+	size_t empty = arena_bytes(a);
+	struct arena_detached *d;
+	char *small, *beyond;
+
+	CHECK(empty < 300);
+	arena_reserve(a, 6);
+	small = arena_strdup(a, "small");
+	beyond = memset(arena_alloc(a, 20000), 'x', 19999);
+	CHECK(arena_used(a) > 20000);
+	d = arena_detach(a);
+	CHECK(arena_bytes(a) == empty);
+	memset(arena_alloc(a, 100), 'y', 100);
+	arena_free(a);
+	CHECK(strcmp(small, "small") == 0 && strlen(beyond) == 19999);
+	arena_detached_free(d);
+}
+
 CU_MAIN("arena",
 #if !WITH_ASAN && !WITH_TSAN
     {"the_system_has_a_large_one_back", the_system_has_a_large_one_back},
@@ -298,6 +320,8 @@ CU_MAIN("arena",
     {"siblings_can_be_freed_in_any_order", siblings_can_be_freed_in_any_order},
     {"a_limit_is_an_error_that_names_the_arena",
 	a_limit_is_an_error_that_names_the_arena},
+    {"detached_pieces_outlive_their_arena",
+	detached_pieces_outlive_their_arena},
     {"texts_are_copied", texts_are_copied},
     {"reset_leaves_a_usable_arena", reset_leaves_a_usable_arena},
     {"what_grows_large_goes_to_disk", what_grows_large_goes_to_disk})

@@ -212,6 +212,31 @@ an_advanced_view_equals_a_new_one(void)
 }
 
 static void
+a_long_lived_view_shares_the_stored_objects(void)
+{
+	struct arena *a = vec_arena();
+	struct cl_catalog *c = cl_catalog_new();
+	struct cl_derived last = {0};
+	uint32_t copies = 0;
+
+	cl_catalog_keep(c, a);
+	for (uint32_t id = 20; id < 1000; id++) {
+		struct cl_object o = table(id, "t", 1);
+
+		o.version = id;
+		c = cl_catalog_apply(c, id, &(const struct cl_object *){&o}, 1);
+		cl_catalog_keep(c, a);
+		last = (struct cl_derived){
+		    cl_pending_view_from(&last, c, 0), c, 0};
+		cl_catalog_keep(last.view, a);
+	}
+	for (uint32_t id = 20; id < 1000; id++)
+		copies += cl_find(last.view, CL_TABLE, id) !=
+			  cl_find(c, CL_TABLE, id);
+	CHECK(copies < 100);
+}
+
+static void
 read_task(struct str bytes)
 {
 	const struct cl_object o = {
@@ -242,6 +267,8 @@ a_stored_task_keeps_its_format(void)
 CU_MAIN("pending",
     {"a_stored_task_keeps_its_format", a_stored_task_keeps_its_format},
     {"an_advanced_view_equals_a_new_one", an_advanced_view_equals_a_new_one},
+    {"a_long_lived_view_shares_the_stored_objects",
+	a_long_lived_view_shares_the_stored_objects},
     {"records_have_their_vectors", records_have_their_vectors},
     {"a_damaged_hold_is_refused_or_encodes_the_same",
 	a_damaged_hold_is_refused_or_encodes_the_same},

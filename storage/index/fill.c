@@ -2,6 +2,7 @@
 
 #include <xxhash.h>
 
+#include "base/arena_sized.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
@@ -40,8 +41,8 @@ enum slot_state {
 
 /* What is known of an index here: which slots need not be looked at. */
 struct st_seen {
-	struct arena *arena;
-	uint8_t *slots; /* enum slot_state */
+	struct arena_detached *memory; /* small, since every index has one */
+	uint8_t *slots;                /* enum slot_state */
 	uint32_t n_slots;
 	bool whole; /* all slots that this member had at ... */
 	uint64_t slots_version;
@@ -59,10 +60,23 @@ struct st_seen {
 	uint32_t next_slot;
 };
 
+/* Their rounds end with the node's arena. */
+static void
+free_all_seen(void *map)
+{
+	struct str key;
+	size_t at = 0;
+	void *v;
+
+	while (map_next(map, &at, &key, &v))
+		arena_detached_free(((struct st_seen *)v)->memory);
+}
+
 void
 st_fill_init(struct st_node *n)
 {
 	n->fill.seen = map_new(n->arena);
+	arena_cleanup(n->arena, free_all_seen, n->fill.seen);
 	cond_init(&n->fill.done, n->world);
 }
 
@@ -165,7 +179,7 @@ free_seen(struct st_seen *s)
 {
 	end_round(s);
 	if (s)
-		arena_free(s->arena);
+		arena_detached_free(s->memory);
 }
 
 static struct st_seen *
@@ -173,17 +187,18 @@ seen_of(struct st_node *n, uint32_t index, uint32_t n_slots)
 {
 	struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&index));
 	struct st_fill_sort *round = s ? s->round : NULL;
-	struct arena *a;
+	size_t size =
+	    sizeof *s + (n_slots + 1) * (sizeof *s->derived + sizeof *s->slots);
+	struct arena_detached *memory;
 
 	if (s && s->n_slots == n_slots)
 		return s;
 	if (s)
-		arena_free(s->arena);
-	a = arena_new(n->arena, "seen");
-	s = NEW(a, struct st_seen);
-	s->arena = a;
-	s->slots = NEW_N(a, uint8_t, n_slots + 1);
-	s->derived = NEW_N(a, bool, n_slots + 1);
+		arena_detached_free(s->memory);
+	s = arena_detached_new(size, &memory);
+	s->memory = memory;
+	s->derived = (bool *)(s + 1);
+	s->slots = (uint8_t *)(s->derived + n_slots + 1);
 	s->round = round;
 	s->n_slots = n_slots;
 	s->since = n->newest_write;

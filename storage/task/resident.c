@@ -1,5 +1,7 @@
 #include "storage/task/resident.h"
 
+#include "base/arena_sized.h"
+
 struct unit {
 	struct st_resident public;
 	struct list link; /* in a list of its queue, except during its turn */
@@ -13,7 +15,8 @@ struct unit {
 struct queue {
 	struct st_node *node;
 	const struct st_page_kind *kind;
-	struct map *units; /* by id */
+	struct arena *arena; /* of `units`; it is reset when they have ended */
+	struct map *units;   /* by id */
 	/* Units that are ready for a turn, by whether they are awaited. */
 	struct list ready[2];
 	struct list idle, delayed;
@@ -163,6 +166,10 @@ end_turn(struct queue *q, struct unit *u, enum st_unit_plan plan)
 		map_del(q->units, MAP_KEY(&u->public.id));
 		arena_free(u->public.arena);
 	}
+	if (!map_count(q->units)) {
+		arena_reset(q->arena);
+		q->units = map_new(q->arena);
+	}
 }
 
 static void
@@ -204,9 +211,10 @@ st_residents_init(struct st_node *n, const struct st_page_kind *kind)
 	q = queue_of(n, (enum st_resident_kind)kind->number);
 	*q = (struct queue){.node = n,
 	    .kind = kind,
-	    .units = map_new(n->arena),
+	    .arena = arena_new(n->arena, "resident units"),
 	    .due_us = WORLD_FOREVER,
 	    .woken = true};
+	q->units = map_new(q->arena);
 	list_init(&q->ready[false]);
 	list_init(&q->ready[true]);
 	list_init(&q->idle);
@@ -246,7 +254,9 @@ st_resident_add(
 	    !u || u->idle || (list_linked(&u->link) && u->awaited != awaited);
 
 	if (!u) {
-		struct arena *a = arena_new(n->arena, "resident unit");
+		/* A node that starts has a unit for each index. */
+		struct arena *a =
+		    arena_new_sized(n->arena, "resident unit", sizeof *u);
 
 		u = NEW(a, struct unit);
 		u->public = (struct st_resident){.id = id, .arena = a};

@@ -924,8 +924,8 @@ struct cl_object {
 		struct cl_shards shards;
 		struct cl_entry_table entry_table;
 	} u;
-	struct str comment; /* COMMENT ON; empty: none */
-	struct str type_comments[CL_DERIVED_TYPES];
+	struct str comment;              /* COMMENT ON; empty: none */
+	const struct str *type_comments; /* by enum cl_derived_type, or NULL */
 	bool unnamed; /* it has no name row, and no lookup by name finds it */
 };
 

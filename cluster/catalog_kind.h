@@ -48,6 +48,11 @@ void *cl_object_field(struct cl_object *o, size_t at);
 
 /* Its name as SQL writes it, also while the object is unnamed. */
 struct str cl_object_label(const struct cl_object *o);
+/* Few objects have comments on their derived types, so the list is separate.
+ * The setter makes a new one in `a`. */
+struct str cl_type_comment(const struct cl_object *o, enum cl_derived_type d);
+void cl_set_type_comment(struct arena *a, struct cl_object *o,
+    enum cl_derived_type d, struct str text);
 /* As cl_kind_name, but it knows materialized views. */
 const char *cl_object_noun(const struct cl_object *o);
 uint32_t cl_object_parent_id(const struct cl_object *o);

@@ -65,6 +65,23 @@ cl_object_label(const struct cl_object *o)
 	return GET(struct str, o, name_at);
 }
 
+struct str
+cl_type_comment(const struct cl_object *o, enum cl_derived_type d)
+{
+	return o->type_comments ? o->type_comments[d] : STR_NONE;
+}
+
+void
+cl_set_type_comment(struct arena *a, struct cl_object *o,
+    enum cl_derived_type d, struct str text)
+{
+	struct str *list = NEW_N(a, struct str, CL_DERIVED_TYPES);
+
+	for (enum cl_derived_type i = 0; i < CL_DERIVED_TYPES; i++)
+		list[i] = i == d ? text : cl_type_comment(o, i);
+	o->type_comments = list;
+}
+
 bool
 cl_object_name(const struct cl_object *o, uint32_t *parent, struct str *name)
 {
@@ -275,7 +292,7 @@ object_decode(struct arena *a, enum cl_kind kind, uint32_t id, struct str bytes,
 
 	r.format = first & ~FORMAT_OPTIONAL;
 	o->comment = STR_NONE;
-	memset(o->type_comments, 0, sizeof o->type_comments);
+	o->type_comments = NULL;
 	o->unnamed = false;
 	memset(&o->u, 0, sizeof o->u);
 	o->kind = kind;

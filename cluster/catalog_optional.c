@@ -5,6 +5,7 @@
 #include <stddef.h>
 
 #include "cluster/catalog_codec.h"
+#include "cluster/catalog_kind.h"
 #include "cluster/feature.h"
 #include "cluster/key.h"
 #include "cluster/shape.h"
@@ -29,7 +30,8 @@ enum form {
 	IDS,    /* const uint32_t *, with a count at `count_at` */
 	NAMES,  /* const struct cl_reference *, with a count at `count_at` */
 	ROLES,  /* const struct cl_membership *, with a count at `count_at` */
-	SQL     /* const struct cl_stored_sql * */
+	SQL,    /* const struct cl_stored_sql * */
+	TYPE_COMMENT /* of the enum cl_derived_type in `count_at` */
 };
 
 struct field {
@@ -171,11 +173,10 @@ static const struct field fields[] = {
     [114] = {CL_TYPE, NUMBER, IN_OBJECT(u.type.subtype_diff), 0},
     [115] = {CL_INDEX, NUMBER, IN_OBJECT(u.index.copy_of), 0},
     [120] = {CL_TRIGGER, TEXT, IN_OBJECT(u.trigger.constraint_comment), 0},
-    [121] = {ANY_OBJECT, TEXT, IN_OBJECT(type_comments[CL_ARRAY_TYPE]), 0},
-    [122] = {ANY_OBJECT, TEXT, IN_OBJECT(type_comments[CL_ROW_TYPE]), 0},
-    [123] = {ANY_OBJECT, TEXT, IN_OBJECT(type_comments[CL_MULTIRANGE_TYPE]), 0},
-    [124] = {ANY_OBJECT, TEXT,
-	IN_OBJECT(type_comments[CL_MULTIRANGE_ARRAY_TYPE]), 0},
+    [121] = {ANY_OBJECT, TYPE_COMMENT, 0, CL_ARRAY_TYPE},
+    [122] = {ANY_OBJECT, TYPE_COMMENT, 0, CL_ROW_TYPE},
+    [123] = {ANY_OBJECT, TYPE_COMMENT, 0, CL_MULTIRANGE_TYPE},
+    [124] = {ANY_OBJECT, TYPE_COMMENT, 0, CL_MULTIRANGE_ARRAY_TYPE},
     [125] = {CL_PLACEMENT, TEXT, IN_OBJECT(u.placement.zones), 0},
     [126] = {CL_PLACEMENT, TEXT, IN_OBJECT(u.placement.leader_zone), 0},
     [127] = {FORMER, TEXT, offsetof(struct cl_placement, zones), 0},
@@ -345,6 +346,8 @@ is_set(const struct field *f, struct holders h, uint32_t element)
 		return *(const uint32_t *)member(h, element, f->count_at);
 	case SQL:
 		return *(const struct cl_stored_sql *const *)p;
+	case TYPE_COMMENT:
+		return cl_type_comment(p, f->count_at).len;
 	default:
 		return ((const struct str *)p)->len;
 	}
@@ -454,6 +457,8 @@ put_value(struct buf *b, const struct field *f, struct holders h, uint32_t i)
 		    *(const uint32_t *)member(h, i, f->count_at));
 	} else if (f->form == SQL) {
 		cl_stored_put(b, *(const struct cl_stored_sql *const *)p);
+	} else if (f->form == TYPE_COMMENT) {
+		buf_lenstr(b, cl_type_comment(p, f->count_at));
 	} else if (f->form != FLAG) {
 		buf_lenstr(b, *(const struct str *)p);
 	}
@@ -510,6 +515,9 @@ read_value(
 
 		cl_stored_read(r, s);
 		*(const struct cl_stored_sql **)p = s;
+	} else if (f->form == TYPE_COMMENT) {
+		cl_set_type_comment(
+		    r->arena, p, f->count_at, cur_lenstr(&r->c));
 	} else {
 		struct str s = cur_lenstr(&r->c);
 

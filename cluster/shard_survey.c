@@ -69,7 +69,8 @@ cl_shard_survey_add(struct cl_shard_survey *s, uint32_t member,
 		f->rows = x->rows < FIGURE_MAX ? x->rows : FIGURE_MAX;
 		f->bytes = x->bytes < FIGURE_MAX ? x->bytes : FIGURE_MAX;
 		f->busy = x->flags & CL_SHARD_BUSY;
-		f->load_cut = x->load_cut;
+		f->load_cut = x->load_cut.len ? arena_str(s->arena, x->load_cut)
+					      : STR_NONE;
 	}
 	if (reply->next <= request->from)
 		return false;

@@ -48,8 +48,8 @@ struct cl_shard_survey;
 uint64_t cl_shard_id(uint32_t table, struct cl_key_range keys);
 
 struct cl_shard_survey *cl_shard_survey_new(struct arena *a);
-/* Adds a node's reply to *request; the reply must outlive the survey. Returns
- * true if another page follows, and then advances *request to it. */
+/* Adds a node's reply to *request. Returns true if another page follows, and
+ * then advances *request to it. */
 bool cl_shard_survey_add(struct cl_shard_survey *s, uint32_t member,
     const struct cl_shard_stats *reply, struct cl_shard_stats_get *request);
 /* Never NULL. */

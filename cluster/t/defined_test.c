@@ -116,7 +116,8 @@ static const struct sample {
     {{.kind = CL_TYPE,
 	 .u.type = {0, 7, 10, STR("r"), CL_RANGE,
 	     .base = {.type = 23, .typmod = -1}, .multirange = STR("m")},
-	 .type_comments = {STR("a"), STR("b"), STR("c"), STR("d")}},
+	 .type_comments =
+	     (const struct str[]){{"a", 1}, {"b", 1}, {"c", 1}, {"d", 1}}},
 	"81 07 0a 0172 04 00 00 17 00 00 00 00 00 00 016d"
 	"79 00 0161  7a 00 0162  7b 00 0163  7c 00 0164  00"},
     {{.kind = CL_TRIGGER,
@@ -270,7 +271,7 @@ level_of(const struct cl_object *o)
 	    (o->kind == CL_TRIGGER && o->u.trigger.extension) ||
 	    (o->kind == CL_EXTENSION && o->u.extension.prerequisite) ||
 	    (o->kind == CL_INDEX && o->u.index.columns[0].statistics) ||
-	    o->type_comments[CL_ARRAY_TYPE].len ||
+	    o->type_comments ||
 	    (o->kind == CL_EXTENSION && o->u.extension.owner) ||
 	    (o->kind == CL_TYPE && o->u.type.subtype_diff))
 		return CL_LEVEL_9;

@@ -471,7 +471,7 @@ apply_comment(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 			o->u.index.constraint_comment = e->text;
 		break;
 	case GW_TARGET_TYPE:
-		o->type_comments[e->target.derived] = e->text;
+		cl_set_type_comment(ch->own, o, e->target.derived, e->text);
 		break;
 	case GW_TARGET_KEY:
 		t->pkey_comment = e->text;

@@ -100,19 +100,21 @@ survey_node(struct driver *x, uint32_t member)
 {
 	struct cl_shard_stats_get m = {.balancer = 1};
 	struct st_node *n = x->node;
+	struct arena *a = arena_new(n->arena, "shard page");
 	const struct cl_shard_stats *page;
+	uint32_t first_kept;
 
 	do {
-		page =
-		    member == n->id.member
-			? st_shard_stats(n, x->survey_arena, &m, 0, 0)
-			: call(n, x->survey_arena, member,
-			      CL_MSG_SHARD_STATS_GET, &m, CL_MSG_SHARD_STATS);
-		if (!page)
-			return 0;
-		x->written |= page->written;
-	} while (cl_shard_survey_add(x->survey, member, page, &m));
-	return page->first_kept;
+		arena_reset(a);
+		page = member == n->id.member
+			   ? st_shard_stats(n, a, &m, 0, 0)
+			   : call(n, a, member, CL_MSG_SHARD_STATS_GET, &m,
+				 CL_MSG_SHARD_STATS);
+		x->written |= page && page->written;
+	} while (page && cl_shard_survey_add(x->survey, member, page, &m));
+	first_kept = page ? page->first_kept : 0;
+	arena_free(a);
+	return first_kept;
 }
 
 /* Replaces x->survey. Returns the lowest id of a dropped table whose list some

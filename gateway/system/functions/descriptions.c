@@ -48,7 +48,7 @@ of_type(const struct sql_env *env, uint32_t oid)
 
 	for (enum cl_derived_type d = 0; o && d < CL_DERIVED_TYPES; d++)
 		if (sql_derived_type(o, d) == oid)
-			return o->type_comments[d];
+			return cl_type_comment(o, d);
 	return o && o->kind == CL_TYPE && sql_type_oid(o) == oid ? o->comment
 								 : STR_NONE;
 }

@@ -37,7 +37,7 @@ emit_derived_types(struct gw_fill *f, const struct cl_object *o)
 {
 	for (enum cl_derived_type d = 0; d < CL_DERIVED_TYPES; d++)
 		TRY(emit_comment(f, GW_PG_TYPE, sql_derived_type(o, d), 0,
-		    o->type_comments[d]));
+		    cl_type_comment(o, d)));
 	return NULL;
 }
 

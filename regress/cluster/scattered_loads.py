@@ -179,6 +179,19 @@ def the_build_of_an_inverted_index_reads_its_postings_once() -> None:
         equal(c.query("repair cluster")[0][1:3], (0, 0))
 
 
+@claim
+def a_write_may_change_more_pages_than_the_cache_holds() -> None:
+    insert = ("insert into t select hashint8extended(g, 0), repeat(md5(g::text), 3),"
+              " array[g % 97, 100 + g % 1013] from generate_series({}, {}) g")
+    with Tiny(SKAIDB_INSERT_BATCH="8MB") as c:
+        c.query("create table t (k bigint primary key, u text unique, tags int[])")
+        c.query(insert.format(1, 70_000))
+        c.query("create index on t using gin (tags)")
+        c.query(insert.format(70_001, 74_000))
+        equal(c.query("select count(*) from t"), [(74_000,)])
+        c.query("select bt_index_check('t_u_key', true)")
+
+
 def await_event(c: Cluster, event: str, times: int,
                 sql: str = "select from t limit 1") -> None:
     def is_logged() -> bool:

@@ -480,10 +480,22 @@ give_up(struct st_wt *e, unsigned tries)
 {
 	LOG(NULL, LOG_ERROR, "engine", "panic",
 	    "what=conflict tries=%u error=\"the storage engine keeps rolling "
-	    "back a transaction; raise storage.cache and start the node "
-	    "again\" dir=%s",
+	    "back a transaction; start the node again\" dir=%s",
 	    tries, e->conf.dir);
 	_exit(ENGINE_WT_EXIT);
+}
+
+/* A transaction pins the pages that it changes. If those fill the cache, the
+ * engine rolls it back, however often it is tried. So a retry may exceed the
+ * cache, by no more than the pages of one job. */
+static void
+allow_exceeding_cache(struct wt_kv *kv, bool allowed)
+{
+	int r = kv->session->reconfigure(kv->session,
+	    allowed ? "ignore_cache_size=true" : "ignore_cache_size=false");
+
+	if (r != 0)
+		st_wt_die(kv->store, "reconfigure", r);
 }
 
 void
@@ -498,8 +510,10 @@ st_wt_run(struct wt_kv *kv, struct engine_job *job)
 	metric_inc(M_ENGINE_JOBS);
 	for (tries = 1; !attempt(kv, job); tries++) {
 		metric_inc(M_ENGINE_RETRIES);
-		if (tries == 1)
+		if (tries == 1) {
 			st_change_buffer_note_retry(e->change_buffer, 1);
+			allow_exceeding_cache(kv, true);
+		}
 		if (tries <= CONFLICTS_AT_ONCE)
 			continue;
 		if (paused >= limit)
@@ -510,8 +524,10 @@ st_wt_run(struct wt_kv *kv, struct engine_job *job)
 		if (pause < PAUSE_MAX_US)
 			pause += pause / 8;
 	}
-	if (tries > 1)
+	if (tries > 1) {
+		allow_exceeding_cache(kv, false);
 		st_change_buffer_note_retry(e->change_buffer, -1);
+	}
 	job->result = kv_result(&kv->kv, job->kind);
 }
 

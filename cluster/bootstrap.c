@@ -112,7 +112,7 @@ create_template(struct arena *a, struct cl_ddl *d, const struct cl_catalog *c,
 
 	if (cl_find_name(c, CL_DATABASE, 0, name))
 		return;
-	/* The fixed ids may have been used by then, and no id is used twice. */
+	/* The fixed ids may have been used by then, and are never reused. */
 	if (cluster && cluster->u.cluster.level >= CL_FEATURE_TEMPLATES) {
 		o.id = cl_ddl_ids(d, 2);
 		public = o.id + 1;
@@ -181,7 +181,7 @@ cl_catalog_bootstrap(
 	    !str_eq(how->user, STR("template1")))
 		create_templates(d, none, how->level, locale);
 	counter.u.counter =
-	    (struct cl_counter){next, 2, CL_PLACEMENT_DEFAULT + 1, 0, 0};
+	    (struct cl_counter){next, 2, CL_PLACEMENT_DEFAULT + 1, .lap = 0};
 	cl_ddl_create(d, &counter);
 	e = cl_ddl_propose(d, p);
 	ASSERT(!e);

@@ -8,9 +8,9 @@
  *
  * so a DDL is one entry of puts, deletes and conditions, and of two concurrent
  * ones on a name or an object one wins (DESIGN 7).  The catalog's version is
- * the index of the entry that last changed it.  Ids are never reused: the
- * object {CL_COUNTER, 0} holds the next one and is written, with a stamp
- * condition, by every DDL that takes ids.
+ * the index of the entry that last changed it.  The object {CL_COUNTER, 0}
+ * holds the next id (object_ids.h) and is written, with a stamp condition, by
+ * every DDL that takes ids.
  *
  * A struct cl_catalog is an immutable snapshot; whoever holds one refs it. */
 #ifndef CLUSTER_CATALOG_H
@@ -18,6 +18,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "cluster/catalog_ids.h"
 #include "cluster/catalog_placement.h"
 #include "cluster/catalog_replication.h"
 #include "cluster/catalog_shards.h"
@@ -96,11 +97,12 @@ enum cl_kind { /* numbers are on disk */
 };
 
 struct cl_counter {
-	uint32_t next_id;
+	uint32_t next_id; /* of lap 0, and the next fence */
 	uint32_t next_member;
 	uint32_t next_placement;
-	int64_t last_event; /* cluster/event_log.h; 0: there was none */
-	uint64_t notified;  /* a completed serial (storage/relay.c), or 0 */
+	int64_t last_event;     /* cluster/event_log.h; 0: there was none */
+	uint64_t notified;      /* a completed serial (storage/relay.c), or 0 */
+	uint32_t lap, lap_next; /* a later lap, and its lowest unassigned id */
 };
 
 struct cl_cluster {
@@ -123,6 +125,7 @@ struct cl_cluster {
 	int64_t last_loss; /* the timestamp of a declared loss (loss.h), or 0 */
 	struct str clock_steps; /* see storage/placement/clock_history.h */
 	int64_t lead_until_us;
+	struct cl_id_reuse reuse;
 };
 
 #define CL_ALIAS_MAX     63u
@@ -148,8 +151,7 @@ struct cl_member {
 	bool no_room;
 };
 
-/* May it have copies that a majority rests on, and vote, for the time to come?
- */
+/* Whether it may have voting replicas from now on. */
 static inline bool
 cl_member_stays(const struct cl_member *m)
 {
@@ -571,7 +573,8 @@ struct cl_entry_table {
 	uint32_t index;
 	enum cl_entries_state state;
 	uint32_t placement; /* in which the build began */
-	uint32_t fence;     /* an id that its creation or retirement took */
+	uint32_t fence;     /* that its creation or retirement took */
+	uint32_t birth;     /* the fence of its creation; 0: that is its id */
 	cl_stamp since;     /* it is complete in snapshots from this one on */
 };
 
@@ -1004,10 +1007,9 @@ bool cl_member_named(struct str alias);
  * (alias); database for schema; schema for table). */
 const struct cl_object *cl_find_name(const struct cl_catalog *c,
     enum cl_kind kind, uint32_t parent, struct str name);
-/* What holds a name of a schema: a table, view, sequence or index. */
+/* The table, view, sequence or index with a name in a schema, or an id. */
 const struct cl_object *cl_find_relation(
     const struct cl_catalog *c, uint32_t schema, struct str name);
-/* The same by id. */
 const struct cl_object *cl_relation_by_id(
     const struct cl_catalog *c, uint32_t id);
 /* The id in the OID of a table's row type. */

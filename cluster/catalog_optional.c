@@ -8,6 +8,7 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/feature.h"
 #include "cluster/key.h"
+#include "cluster/object_ids.h"
 #include "cluster/shape.h"
 
 /* The structure that holds a field, if it is not the object of one kind. */
@@ -264,6 +265,18 @@ static const struct field fields[] = {
     [244] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.losses), 0},
     [245] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.clock_steps), 0},
     [246] = {CL_CLUSTER, BIG, IN_OBJECT(u.cluster.lead_until_us), 0},
+    [252] = {CL_COUNTER, NUMBER, IN_OBJECT(u.counter.lap), 0},
+    [253] = {CL_COUNTER, NUMBER, IN_OBJECT(u.counter.lap_next), 0},
+    [254] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.reuse.lap), 0},
+    [255] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.reuse.state), 0},
+    [256] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.reuse.due), 0},
+    [257] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.reuse.fence), 0},
+    [258] = {CL_CLUSTER, BIG, IN_OBJECT(u.cluster.reuse.horizon), 0},
+    [259] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.reuse.newest.ranges), 0},
+    [260] = {CL_CLUSTER, BIG, IN_OBJECT(u.cluster.reuse.newest.since), 0},
+    [261] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.reuse.previous.ranges), 0},
+    [262] = {CL_CLUSTER, BIG, IN_OBJECT(u.cluster.reuse.previous.since), 0},
+    [263] = {CL_SUBSCRIPTION, NUMBER, IN_OBJECT(u.subscription.lap), 0},
 };
 
 /* By feature level: the first tag that needs it. */
@@ -549,6 +562,9 @@ cl_optional_read(struct reader *r, struct cl_object *o)
 		last = position;
 	}
 	if (!last ||
-	    (o->kind == CL_PLACEMENT && !cl_groups_are_valid(&o->u.placement)))
+	    (o->kind == CL_PLACEMENT &&
+		!cl_groups_are_valid(&o->u.placement)) ||
+	    (o->kind == CL_CLUSTER &&
+		!cl_id_reuse_is_valid(&o->u.cluster.reuse)))
 		r->c.bad = true;
 }

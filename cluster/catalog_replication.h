@@ -64,6 +64,7 @@ struct cl_subscription {
 	uint32_t last_serial;
 	uint32_t n_tables;
 	const struct cl_subscribed *tables; /* by serial */
+	uint32_t lap; /* of its id; part of the key of its progress */
 };
 
 /* A logical replication slot. Names are unique within the cluster. */

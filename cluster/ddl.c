@@ -4,12 +4,18 @@
 #include "base/mutate.h"
 #include "base/utf8.h"
 #include "cluster/adoption.h"
+#include "cluster/catalog_kind.h"
+#include "cluster/catalog_link.h"
 #include "cluster/event_log.h"
+#include "cluster/marks.h"
+#include "cluster/object_ids.h"
 #include "cluster/roles.h"
 #include "cluster/row.h"
 #include "cluster/shape.h"
 
 #define WRITE_BYTES 32u /* the framing of a write and of its condition */
+/* More than a table and all its sequences take. */
+#define STAND_INS_MAX (2 * CL_COLUMNS_MAX)
 
 struct cl_ddl {
 	struct arena *arena;
@@ -19,11 +25,13 @@ struct cl_ddl {
 	struct map *objects;   /* object key -> struct cl_object, as written */
 	struct map *temp_keys; /* of temporary objects and their names */
 	struct cl_catalog *outcome; /* cached until the next write, or NULL */
-	uint32_t *next_temp;
+	struct cl_id_range *temp_ids;
 	size_t bytes;
 	struct cl_counter counter;
-	bool counted;          /* the counter is among the writes */
-	const char *exhausted; /* what there are no more ids of */
+	bool counted; /* the counter is among the writes */
+	bool lacks_object_ids;
+	uint32_t stand_ins[2]; /* the last shared and temporary ones, or 0 */
+	const char *exhausted; /* what other ids there are no more of */
 	struct str predefined; /* a predefined role that it tried to change */
 };
 
@@ -459,10 +467,10 @@ cl_ddl_out_of_turn(struct cl_ddl *d)
 }
 
 static uint32_t
-take_ids(struct cl_ddl *d, uint32_t *next, uint32_t n, const char *what)
+take(struct cl_ddl *d, uint32_t *next, uint32_t end, uint32_t n,
+    const char *what)
 {
 	uint32_t first = *next;
-	uint32_t end = next == d->next_temp ? CL_ID_TEMP_END : CL_ID_TEMP;
 
 	if (first > end || n > end - first) {
 		d->exhausted = what;
@@ -472,37 +480,107 @@ take_ids(struct cl_ddl *d, uint32_t *next, uint32_t n, const char *what)
 	return first;
 }
 
+static bool
+is_in_use(struct cl_ddl *d, uint32_t id)
+{
+	size_t at = 0, row_at = 0;
+
+	CL_EACH_KIND (kind)
+		if (cl_ddl_find(d, kind, id))
+			return true;
+	return cl_linked(d->catalog, CL_LINK_OID, id, &at) ||
+	       cl_linked(d->catalog, CL_LINK_ROW_TYPE, id, &row_at);
+}
+
+/* Returns n ids that no object has, for a change that is going to fail. */
+static uint32_t
+stand_ins(struct cl_ddl *d, bool temporary, uint32_t n)
+{
+	uint32_t *last = &d->stand_ins[temporary];
+
+	if (n > STAND_INS_MAX)
+		return 0;
+	if (!*last)
+		*last = temporary ? CL_SCHEMA_TEMP : CL_ID_FIRST;
+	for (uint32_t found = 0; found < n;)
+		found = is_in_use(d, ++*last) ? 0 : found + 1;
+	return *last - n + 1;
+}
+
 uint32_t
 cl_ddl_ids(struct cl_ddl *d, uint32_t n)
 {
-	return take_ids(d, &counter(d)->next_id, n, "object");
+	struct cl_counter *k = counter(d);
+	uint32_t first =
+	    n ? cl_ids_take(k, cl_id_reuse_of(d->catalog), n) : k->next_id;
+
+	d->lacks_object_ids |= !first;
+	return first ? first : stand_ins(d, false, n);
+}
+
+uint32_t
+cl_ddl_lap(struct cl_ddl *d)
+{
+	return counter(d)->lap;
+}
+
+uint32_t
+cl_ddl_skip_ids(struct cl_ddl *d, uint32_t n)
+{
+	return cl_ids_skip(counter(d), cl_id_reuse_of(d->catalog), n);
+}
+
+/* Groups store a fence among their schema versions. */
+uint32_t
+cl_ddl_fences(struct cl_ddl *d, uint32_t n)
+{
+	return take(d, &counter(d)->next_id, CL_SCHEMA_DROPPED, n, "fence");
 }
 
 void
-cl_ddl_allow_temp(struct cl_ddl *d, uint32_t *next)
+cl_ddl_take_as(struct cl_ddl *d, const struct cl_counter *to)
 {
-	d->next_temp = next;
+	const struct cl_counter *from =
+	    &cl_find(d->catalog, CL_COUNTER, 0)->u.counter;
+	struct cl_counter *k = counter(d);
+
+	ASSERT(to->next_member == from->next_member);
+	ASSERT(k->lap == from->lap && k->lap_next == from->lap_next);
+	k->next_id = to->next_id;
+	k->lap = to->lap;
+	k->lap_next = to->lap_next;
+	k->next_placement = to->next_placement;
+}
+
+void
+cl_ddl_allow_temp(struct cl_ddl *d, struct cl_id_range *free)
+{
+	d->temp_ids = free;
 }
 
 uint32_t
 cl_ddl_ids_in(struct cl_ddl *d, uint32_t parent, uint32_t n)
 {
+	uint32_t first;
+
 	if (!cl_id_is_temp(parent))
 		return cl_ddl_ids(d, n);
-	ASSERT(d->next_temp);
-	return take_ids(d, d->next_temp, n, "temporary object");
+	ASSERT(d->temp_ids);
+	first = take(
+	    d, &d->temp_ids->first, d->temp_ids->end, n, "temporary object");
+	return first ? first : stand_ins(d, true, n);
 }
 
 uint32_t
 cl_ddl_member_id(struct cl_ddl *d)
 {
-	return take_ids(d, &counter(d)->next_member, 1, "member");
+	return take(d, &counter(d)->next_member, CL_ID_TEMP, 1, "member");
 }
 
 uint32_t
 cl_ddl_placement_ids(struct cl_ddl *d, uint32_t n)
 {
-	return take_ids(d, &counter(d)->next_placement, n, "placement");
+	return take(d, &counter(d)->next_placement, CL_ID_TEMP, n, "placement");
 }
 
 /* ---- the event log ---- */
@@ -673,13 +751,53 @@ check_level(struct cl_ddl *d)
 
 	while (cluster && map_next(d->objects, &at, &key, &v)) {
 		const struct cl_object *o = v;
-		/* cl_ddl_log has checked the level for the counter. */
+		/* cl_ddl_log has checked the level for the counter, and a lap
+		 * needs the cluster's. */
 		uint32_t need = o->kind == CL_COUNTER ? 1 : cl_object_level(o);
 
 		if (need > 1 && !map_get(d->temp_keys, key))
 			TRY(cl_ddl_need(d, need));
 	}
 	return NULL;
+}
+
+/* Groups give the higher versions other meanings (marks.h). */
+static struct err *
+check_versions(struct cl_ddl *d)
+{
+	struct str key;
+	void *v;
+
+	for (size_t at = 0; map_next(d->objects, &at, &key, &v);) {
+		const struct cl_object *o = v;
+
+		if (o->kind == CL_TABLE &&
+		    o->u.table.version >= CL_SCHEMA_DROPPED)
+			return err_hint(
+			    ERR(d->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+				"table \"%.*s\" has had too many schema "
+				"changes",
+				STR_FMT(o->u.table.name)),
+			    "Copy its rows into a new table.");
+	}
+	return NULL;
+}
+
+static struct err *
+no_ids_error(struct arena *a, const struct cl_catalog *c)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+	struct err *e = ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+	    "the cluster has no object ids left");
+
+	if (cluster && cluster->level < CL_FEATURE_ID_REUSE)
+		return err_hint(e,
+		    "From feature level %u on, the ids of dropped objects are "
+		    "reused. Use ALTER CLUSTER SET FEATURE LEVEL.",
+		    CL_FEATURE_ID_REUSE);
+	return err_hint(e,
+	    "The ids of dropped objects are being prepared for reuse. Retry "
+	    "later. The log of the catalog leader says what it waits for.");
 }
 
 struct err *
@@ -689,6 +807,8 @@ cl_ddl_propose(struct cl_ddl *d, struct cl_propose *p)
 	size_t at = 0;
 	void *v;
 
+	if (d->lacks_object_ids)
+		return no_ids_error(d->arena, d->catalog);
 	if (d->exhausted)
 		return ERR(d->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "the cluster has no %s ids left", d->exhausted);
@@ -696,6 +816,7 @@ cl_ddl_propose(struct cl_ddl *d, struct cl_propose *p)
 		return ERR(d->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "changing the predefined role \"%.*s\" is not supported",
 		    STR_FMT(d->predefined));
+	TRY(check_versions(d));
 	TRY(check_level(d));
 	put_counter(d);
 	p->placement = CL_PLACEMENT_CATALOG;

@@ -24,12 +24,21 @@ struct cl_ddl;
 struct cl_ddl *cl_ddl_new(struct arena *a, struct cl_catalog *c);
 /* The first of n new ids in a row: of databases, schemas, tables, roles; of
  * members; of placements. n 0 only touches the counter: what moves a thing into
- * a container does this (see cl_ddl_drop). 0 when used up, which
- * cl_ddl_propose reports. */
+ * a container does this (see cl_ddl_drop). When they are used up, it returns
+ * stand-ins with which the caller can go on, and cl_ddl_propose fails. */
 uint32_t cl_ddl_ids(struct cl_ddl *d, uint32_t n);
-/* Lets the change include temporary objects, whose ids are taken from *next.
+/* The lap of the ids that were taken last (object_ids.h). */
+uint32_t cl_ddl_lap(struct cl_ddl *d);
+/* Takes at most n ids of one lap for no object, and returns their number. */
+uint32_t cl_ddl_skip_ids(struct cl_ddl *d, uint32_t n);
+/* Returns the first of n new fences. */
+uint32_t cl_ddl_fences(struct cl_ddl *d, uint32_t n);
+/* Takes the ids, fences and placement ids that have led to this counter in
+ * another change of the same snapshot. This change must have taken none. */
+void cl_ddl_take_as(struct cl_ddl *d, const struct cl_counter *to);
+/* Lets the change include temporary objects, whose ids are taken from *free.
  * They are left out of the proposal: the caller applies them by itself. */
-void cl_ddl_allow_temp(struct cl_ddl *d, uint32_t *next);
+void cl_ddl_allow_temp(struct cl_ddl *d, struct cl_id_range *free);
 /* As cl_ddl_ids, for what is created in a schema or for a table: temporary ids
  * if `parent` is temporary. */
 uint32_t cl_ddl_ids_in(struct cl_ddl *d, uint32_t parent, uint32_t n);

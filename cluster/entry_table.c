@@ -114,8 +114,12 @@ cl_entry_table_newest(
 	uint32_t newest = 0;
 	size_t at = 0;
 
-	while ((e = cl_entry_table_each(c, table, &at)) && e->def.id < below)
-		newest = e->def.id;
+	while ((e = cl_entry_table_each(c, table, &at))) {
+		uint32_t birth = cl_entry_table_birth(e);
+
+		if (birth < below && birth > newest)
+			newest = birth;
+	}
 	return newest;
 }
 
@@ -317,13 +321,18 @@ cl_entry_table_new(
 
 /* ---- the stored form ---- */
 
+/* Added to the state. No optional field can follow the index's own. */
+#define HAS_BIRTH 8u
+
 void
 cl_entry_table_put(struct buf *b, const struct cl_object *o)
 {
 	const struct cl_entry_table *e = &o->u.entry_table;
 
 	buf_varint(b, e->index);
-	buf_varint(b, e->state);
+	buf_varint(b, e->state | (e->birth ? HAS_BIRTH : 0));
+	if (e->birth)
+		buf_varint(b, e->birth);
 	buf_varint(b, e->placement);
 	buf_varint(b, e->fence);
 	buf_le64(b, e->since);
@@ -340,6 +349,11 @@ cl_entry_table_read(struct reader *r, struct cl_object *o)
 
 	e->index = read_u32(r);
 	state = read_u32(r);
+	if (state & HAS_BIRTH) {
+		e->birth = read_u32(r);
+		r->c.bad |= !e->birth;
+		state -= HAS_BIRTH;
+	}
 	e->placement = read_u32(r);
 	e->fence = read_u32(r);
 	e->since = cur_le64(&r->c);

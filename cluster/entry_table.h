@@ -40,14 +40,21 @@ bool cl_builds_entry_table(const struct cl_catalog *c, uint32_t table);
 
 /* ---- what a writer knows ----
  * The argument of CL_COND_SCHEMA has the table's version in its lower half. The
- * upper half is the id of the newest entry table that the writer maintains, or
- * the fence of the table's journal (journal.h) if that is newer. */
+ * upper half is the birth of the newest entry table that the writer maintains,
+ * or the fence of the table's journal (journal.h) if that is newer. */
 
-/* The newest of the table's entry tables with an id below `below`, or 0. */
+/* The fence that its creation took. */
+static inline uint32_t
+cl_entry_table_birth(const struct cl_entry_table *e)
+{
+	return e->birth ? e->birth : e->def.id;
+}
+
+/* The highest birth below `below` among the table's entry tables, or 0. */
 uint32_t cl_entry_table_newest(
     const struct cl_catalog *c, uint32_t table, uint32_t below);
 
-/* That upper half, for a writer that knows the ids below `below`. */
+/* That upper half, for a writer that knows the fences below `below`. */
 uint32_t cl_schema_duties(
     const struct cl_catalog *c, uint32_t table, uint32_t below);
 

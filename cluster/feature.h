@@ -244,6 +244,8 @@
 #define CL_FEATURE_HISTORY_CHAINS 11u
 /* A node may omit the local index entries that its entry rows imply. */
 #define CL_FEATURE_FOLDED_INDEXES 11u
+/* The ids of dropped objects are reused. */
+#define CL_FEATURE_ID_REUSE 11u
 /* The catalog lists the tasks that another gateway can continue. */
 #define CL_FEATURE_STORED_TASKS 11u
 /* A new node learns the earlier steps of the cluster time from a peer. */

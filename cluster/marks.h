@@ -17,7 +17,7 @@
 /* Only in the catalog's group: odd while sessions may hold leased locks that
  * are not logged. */
 #define CL_TABLE_LOCKS 4u
-/* An object id. The group's leaders need a catalog that has assigned it. */
+/* A fence (object_ids.h). The group's leaders need a catalog that has it. */
 #define CL_TABLE_ENTRY_FENCE 9u
 
 /* Versions that no table reaches: see dropped.h and enum st_table_state. */

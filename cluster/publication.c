@@ -175,12 +175,19 @@ cl_subscription_runs(
 }
 
 void
-cl_progress_id(uint32_t subscription, uint8_t id[16])
+cl_progress_id(
+    const struct cl_catalog *c, uint32_t subscription, uint8_t id[16])
 {
+	/* The row of a former owner of the id may not have expired yet. */
+	const struct cl_object *o = cl_find(c, CL_SUBSCRIPTION, subscription);
+	uint32_t lap = o ? o->u.subscription.lap : 0;
+
 	memset(id, 0, 16);
 	id[0] = PROGRESS_MARK;
-	for (int i = 0; i < 4; i++)
+	for (int i = 0; i < 4; i++) {
 		id[1 + i] = (uint8_t)(subscription >> (24 - 8 * i));
+		id[5 + i] = (uint8_t)(lap >> (24 - 8 * i));
+	}
 }
 
 uint32_t

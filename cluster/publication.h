@@ -70,7 +70,8 @@ bool cl_subscription_runs(
 
 /* A subscription's progress is a row of CL_TABLE_OUTCOMES. Its id sorts after
  * those of all transactions. */
-void cl_progress_id(uint32_t subscription, uint8_t id[16]);
+void cl_progress_id(
+    const struct cl_catalog *c, uint32_t subscription, uint8_t id[16]);
 /* The subscription that such an id belongs to; 0 for any other id. */
 uint32_t cl_progress_owner(const uint8_t id[16]);
 

@@ -1,3 +1,4 @@
+#include "storage/id_reuse.h"
 #include "storage/placement/census.h"
 #include "storage/prune.h"
 #include "storage/raft/time_sync.h"
@@ -466,6 +467,7 @@ start_fiber(void *arg)
 		st_grow_start(n);
 		st_merge_start(n);
 		st_retire_start(n);
+		st_id_reuse_start(n);
 		st_epochs_start(n);
 		st_census_start(n);
 		st_balance_start(n);

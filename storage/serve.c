@@ -4,6 +4,7 @@
 #include "storage/detour.h"
 #include "storage/exchange/exchange.h"
 #include "storage/facts.h"
+#include "storage/id_reuse.h"
 #include "storage/index/build.h"
 #include "storage/index/entry_tables.h"
 #include "storage/index/progress.h"
@@ -930,6 +931,7 @@ static const struct {
     {CL_MSG_COMMITTED_GET, serve_committed},
     {CL_MSG_INDEX_BUILD, serve_index_build},
     {CL_MSG_ENTRY_FENCE, serve_entry_fence},
+    {CL_MSG_LAP_CHECK, st_lap_check_serve},
     {CL_MSG_MOVE, serve_move},
     {CL_MSG_LEAVE, serve_leave},
     {CL_MSG_SPLIT, serve_split},
@@ -992,6 +994,7 @@ dispatch(struct st_request *r)
 		return ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
 		    "this node is not yet part of a cluster");
 	TRY(st_sickness_admit(r));
+	TRY(st_id_reuse_admit(r));
 	if (!r->handler)
 		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "message of kind %u is no request", r->frame.kind);

@@ -1,9 +1,11 @@
 #include "storage/sweep.h"
 
 #include "base/log.h"
+#include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/feature.h"
 #include "cluster/key.h"
+#include "cluster/object_ids.h"
 #include "cluster/publication.h"
 #include "storage/index/entry_runs.h"
 #include "storage/index/fill.h"
@@ -542,6 +544,7 @@ st_sweep(struct st_node *n)
 	st_derive_cache_expire(n->precomputed, world_mono_us(n->world));
 	st_scan_unapplied_expire(n);
 	st_purge(n, a, &written);
+	metric_set(M_NODE_OBJECT_IDS_LEFT, cl_ids_left(n->catalog.snap));
 	st_prune(n);
 	st_entry_runs_sweep(n);
 	st_shed_sweep(n, a);

@@ -682,6 +682,9 @@ static const struct sample {
 	"01000000 0200 03000000"},
     {CL_MSG_LOG_END, &(const struct cl_log_end){1, 2, 3, 4},
 	"0100000000000000 0200000000000000 03000000 04000000"},
+    {CL_MSG_LAP_CHECK, &(const struct cl_lap_check){7, 2}, "07000000 02"},
+    {CL_MSG_LAP_CHECKED, &(const struct cl_lap_checked){4, 9},
+	"04 0900000000000000"},
     {CL_MSG_DIGESTS, &digests,
 	"00 0100000000000000 01 01 "
 	"00400000 0500000000000000 0807060504030201"},

@@ -20,7 +20,7 @@ static const struct sample {
 	struct cl_object o;
 	const char *hex;
 } samples[] = {
-    {{.kind = CL_COUNTER, .id = 0, .u.counter = {16384, 2, 3, 0, 0}},
+    {{.kind = CL_COUNTER, .id = 0, .u.counter = {16384, 2, 3, .lap = 0}},
 	"01 808001 02 03"},
     {{.kind = CL_CLUSTER,
 	 .id = 0,

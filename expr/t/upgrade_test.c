@@ -36,7 +36,7 @@ catalog_of_level_10(struct arena *a)
 	    .u.cluster = {
 		.slots = 256, .replication = 1, .level = CL_LEVEL_10}};
 	all[TABLES + 1] = (struct cl_object){.kind = CL_COUNTER,
-	    .u.counter = {CL_ID_FIRST + TABLES, 2, 2, 0, 0}};
+	    .u.counter = {CL_ID_FIRST + TABLES, 2, 2, .lap = 0}};
 	for (uint32_t i = 0; i < TABLES + 2; i++)
 		list[i] = &all[i];
 	c = cl_catalog_apply(empty, 1, list, TABLES + 2);

@@ -61,4 +61,13 @@ void gw_analyze_announce(struct gw_worker *w);
 /* To be called when a transaction has ended and released its locks. */
 void gw_analyze_end(struct gw_worker *w, struct gw_ops *ops, bool committed);
 
+/* ---- before ids are reused (cluster/object_ids.h) ---- */
+
+/* Forgets the worker's statistics of the ids that this lap or a later one
+ * lists. */
+void gw_analyze_forget_listed(
+    struct gw_worker *w, const struct cl_catalog *c, uint32_t lap);
+/* Forgets the session's statistics of these temporary ids. */
+void gw_analyze_forget_own(struct gw_ops *ops, struct cl_id_range ids);
+
 #endif

@@ -1,4 +1,5 @@
 /* A worker's cache of statistics, which evicts the least recently used. */
+#include "cluster/object_ids.h"
 #include "gateway/analyze/analyze_int.h"
 
 #define ENTRIES_MAX 8192u
@@ -88,6 +89,25 @@ gw_cache_init(struct gw_analyzer *z)
 		list_init(&z->chains[i]);
 	list_init(&z->by_use);
 	arena_cleanup(z->arena, free_ev, z);
+}
+
+void
+gw_analyze_forget_listed(
+    struct gw_worker *w, const struct cl_catalog *c, uint32_t lap)
+{
+	struct gw_analyzer *z = w->analyzer;
+
+	if (!z)
+		return;
+	LIST_FOREACH(l, &z->by_use)
+	{
+		struct gw_cached *e = LIST_ENTRY(l, struct gw_cached, use);
+
+		if (!cl_id_is_listed_since(c, lap, e->table))
+			continue;
+		empty(z, e);
+		e->current = false;
+	}
 }
 
 static struct gw_cached *

@@ -245,6 +245,17 @@ gw_analyze(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 }
 
 void
+gw_analyze_forget_own(struct gw_ops *ops, struct cl_id_range ids)
+{
+	struct gw_own_statistics *own = ops->statistics;
+
+	for (uint32_t i = own->n_kept; i--;)
+		if (own->kept[i].head.table >= ids.first &&
+		    own->kept[i].head.table < ids.end)
+			forget(own, &own->kept[i]);
+}
+
+void
 gw_analyze_end(struct gw_worker *w, struct gw_ops *ops, bool committed)
 {
 	struct gw_own_statistics *own = ops->statistics;

@@ -9,6 +9,7 @@
 #include "base/mutate.h"
 #include "cluster/backup/reader.h"
 #include "cluster/loss.h"
+#include "cluster/object_ids.h"
 #include "gateway/backup/base.h"
 #include "gateway/backup/segment.h"
 #include "gateway/kv/expiry.h"
@@ -337,6 +338,15 @@ allow_partial(struct gw_archiver *ar, struct arena *a, struct gw_copy *copy)
 		gw_copy_allow_partial(ar->job, a, copy);
 }
 
+/* Whether the base may have the former owners of that lap's ids. */
+static bool
+base_precedes(
+    const struct gw_archiver *ar, const struct cl_catalog *c, uint32_t lap)
+{
+	return cl_archive_state(ar->archive).from < cl_ids_lap_since(c, lap) &&
+	       !mutate("chain_spans_reused_ids");
+}
+
 static struct err *
 write_segment(struct gw_archiver *ar, struct arena *a, struct gw_copy *copy)
 {
@@ -349,6 +359,11 @@ write_segment(struct gw_archiver *ar, struct arena *a, struct gw_copy *copy)
 	copy->compared = ar->compared;
 	copy->lagging = cl_archive_omitted(ar->archive);
 	TRY(gw_copy_plan(ar->job, a, ar->catalog, copy));
+	/* A restore would put the base's rows into the new tables. */
+	if (base_precedes(ar, copy->catalog, cl_ids_lap(copy->catalog)))
+		return err_detail(
+		    ERR(a, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old"),
+		    "Object ids of the base backup are being reused.");
 	allow_partial(ar, a, copy);
 	TRY(gw_segment_write(ar->job, a, ar->archive, copy, &ar->needs_base));
 	remember_catalog(ar, copy);
@@ -457,9 +472,12 @@ chain_is_too_old(const struct gw_archiver *ar)
 static bool
 wants_base(const struct gw_archiver *ar)
 {
+	const struct cl_catalog *c = ar->catalog;
+
 	if (ar->needs_base && world_mono_us(ar->world) >= ar->recover_us)
 		return true;
-	return (chain_is_too_long(ar) || chain_is_too_old(ar)) &&
+	return (chain_is_too_long(ar) || chain_is_too_old(ar) ||
+		   (c && base_precedes(ar, c, cl_ids_cleared_lap(c)))) &&
 	       gw_segment_needs_from(ar->archive) ==
 		   cl_archive_state(ar->archive).until;
 }

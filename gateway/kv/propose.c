@@ -6,6 +6,7 @@
 #include "cluster/dropped.h"
 #include "cluster/entry_table.h"
 #include "cluster/loss.h"
+#include "cluster/object_ids.h"
 #include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/trace.h"
@@ -466,6 +467,19 @@ proposal_number(struct run *r, struct gw_proposal *p)
 	}
 }
 
+/* The worker has cancelled such a statement (session/id_reuse.h). A further
+ * attempt would carry the worker's catalog version, which nodes accept. */
+static bool
+may_name_reused_id(const struct run *r)
+{
+	const struct cl_catalog *now = gw_catalog_now(r->stmt->worker->catalog);
+
+	return (r->cancelled || gw_stmt_cancelled(r->stmt)) &&
+	       r->stmt->catalog &&
+	       cl_catalog_version(r->stmt->catalog) <
+		   (uint64_t)cl_id_reuse_of(now)->horizon;
+}
+
 static void
 proposal_send(struct run *r, struct gw_proposal *p)
 {
@@ -493,6 +507,8 @@ proposal_send(struct run *r, struct gw_proposal *p)
 	if (!p->peer || !msg)
 		call_none(p->call, kind_of(p),
 		    "the catalog assigns no node to the shard");
+	else if (may_name_reused_id(r))
+		call_none(p->call, kind_of(p), "object ids have been reused");
 	else if (others && gw_peer_lost(p->peer, kind_of(p)))
 		call_none(p->call, kind_of(p), peer_why(r, p->peer));
 	else

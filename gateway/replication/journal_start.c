@@ -14,6 +14,7 @@
  * A new slot that reads row versions takes steps 2 to 4 with `net_fence`,
  * against the transactions that those do not describe. */
 #include "base/mutate.h"
+#include "cluster/object_ids.h"
 #include "cluster/pending.h"
 #include "cluster/publication.h"
 #include "gateway/kv/snapshot.h"
@@ -67,7 +68,7 @@ decide(struct gw_change *ch, void *arg)
 	if (x->fences)
 		slot->fence = proven_fence(ch->catalog, slot->database);
 	if (x->fences && !slot->fence)
-		slot->fence = cl_ddl_ids(ch->ddl, 1);
+		slot->fence = cl_ddl_fences(ch->ddl, 1);
 	slot->journal_from = x->from;
 	if (x->from && slot->unfinished) {
 		slot->position = x->from;
@@ -94,7 +95,8 @@ has_old_ddl(const struct cl_catalog *c, const struct cl_object *slot)
 	for (size_t at = 0; (o = cl_each(c, CL_PENDING, &at));)
 		if (cl_pending_read(o, &p) &&
 		    p.database == slot->u.slot.database &&
-		    (o->id < slot->id || !slot->u.slot.unfinished))
+		    (!cl_id_precedes(c, slot->id, o->id) ||
+			!slot->u.slot.unfinished))
 			return true;
 	return false;
 }
@@ -231,14 +233,15 @@ decide_net_fence(struct gw_change *ch, void *arg)
 	if (ch->nothing)
 		return NULL;
 	o = *old;
-	o.u.slot.net_fence = cl_ddl_ids(ch->ddl, 1);
+	o.u.slot.net_fence = cl_ddl_fences(ch->ddl, 1);
 	cl_ddl_replace(ch->ddl, &o);
 	return NULL;
 }
 
 /* No leader fences the new table of a rewrite or direct load. Such a
  * transaction checks the fence in the catalog change that seals or publishes
- * it, so only one that was sealed before the fence can still commit. */
+ * it, so only one that was sealed before the fence can still commit. A reused
+ * id is below all later fences, which only makes the slot wait for more. */
 static bool
 has_sealed_ddl(
     const struct cl_catalog *c, const struct cl_replication_slot *slot)

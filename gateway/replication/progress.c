@@ -102,7 +102,7 @@ read_row(const struct gw_stmt *s, struct arena *a, uint32_t subscription,
 
 	*out = (struct stored){.bytes = STR("")};
 	own.snapshot = NULL;
-	cl_progress_id(subscription, out->id);
+	cl_progress_id(gw_worker_catalog(s->worker), subscription, out->id);
 	TRY(ex_outcome_key(a, out->id, &out->key));
 	TRY(gw_get_stored(&own, a, &ex_outcomes, false, &out->key, 1, &row));
 	if (!cl_row_head(row, &head))

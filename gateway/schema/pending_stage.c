@@ -50,18 +50,6 @@ gw_pending_takes(struct gw_change *ch, const struct gw_claims *claims)
 
 /* ---- what takes effect at once ---- */
 
-static void
-take_ids(struct staging *x, const struct cl_counter *to)
-{
-	const struct cl_counter *from =
-	    &cl_find(x->ch->stored, CL_COUNTER, 0)->u.counter;
-
-	ASSERT(to->next_member == from->next_member);
-	(void)cl_ddl_ids(x->ddl, to->next_id - from->next_id);
-	(void)cl_ddl_placement_ids(
-	    x->ddl, to->next_placement - from->next_placement);
-}
-
 /* Ids, placements and shard lists are not transactional. A placement that goes
  * with a dropped table goes when that is published. */
 static void
@@ -86,7 +74,7 @@ pass_through(struct staging *x)
 		if (gw_is_transactional(o->kind) || o->deleted)
 			continue;
 		if (o->kind == CL_COUNTER)
-			take_ids(x, &o->u.counter);
+			cl_ddl_take_as(x->ddl, &o->u.counter);
 		else if (cl_find(x->ch->stored, o->kind, o->id))
 			cl_ddl_replace(x->ddl, o);
 		else

@@ -194,6 +194,22 @@ gw_activity_ending(const struct gw_session *s)
 	return s->activity ? s->activity->ending : NULL;
 }
 
+bool
+gw_activity_is_active(const struct gw_session *s)
+{
+	return s->activity && s->activity->active;
+}
+
+struct gw_session *
+gw_activity_next(struct gw_services *v, const struct gw_session *s)
+{
+	struct list *next = s ? s->activity->link.next : v->sessions.next;
+
+	return next == &v->sessions
+		   ? NULL
+		   : LIST_ENTRY(next, struct gw_activity, link)->session;
+}
+
 uint64_t
 gw_activity_xid(struct gw_session *s, bool assign)
 {

@@ -46,6 +46,11 @@ void gw_activity_terminate(struct gw_session *s, const char *sqlstate,
     const char *message, const char *detail);
 /* That error, or NULL. */
 struct err *gw_activity_ending(const struct gw_session *s);
+/* Whether the session is between a query's first message and ReadyForQuery. */
+bool gw_activity_is_active(const struct gw_session *s);
+/* Returns the worker's session after `s`, or with NULL its first one. */
+struct gw_session *gw_activity_next(
+    struct gw_services *v, const struct gw_session *s);
 
 /* The transaction's id below CL_FEATURE_SYSTEM_COLUMNS: unique in the cluster,
  * and rising with cluster time. It is given out at the first call with

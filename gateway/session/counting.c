@@ -80,12 +80,13 @@ gw_counting_time(
 		n[active ? CL_N_ACTIVE_US : CL_N_IDLE_IN_TXN_US] += us;
 }
 
-static void
-prune_temp(struct counting *c)
+void
+gw_counting_prune(struct gw_session *s)
 {
+	struct counting *c = counting_of(s);
 	struct gw_tally_set all = c->temp;
 
-	if (!all.arena || map_count(all.map) < 2 * c->temp_kept + TEMP_SLACK)
+	if (!all.arena)
 		return;
 	c->temp = (struct gw_tally_set){0};
 	gw_tally_set_move(
@@ -127,7 +128,9 @@ gw_counting_transaction(struct gw_session *s, bool committed)
 	c->usage.database.n[committed ? CL_N_COMMITS : CL_N_ROLLBACKS]++;
 	c->rolled_back = !committed;
 	pass_on(c);
-	prune_temp(c);
+	if (c->temp.arena &&
+	    map_count(c->temp.map) >= 2 * c->temp_kept + TEMP_SLACK)
+		gw_counting_prune(s);
 	gw_counting_forget(s);
 }
 

@@ -15,6 +15,8 @@ void gw_counting_time(
 /* Passes the counts of an ended transaction to the worker. */
 void gw_counting_transaction(struct gw_session *s, bool committed);
 void gw_counting_error(struct gw_session *s, const struct err *e);
+/* Forgets the counts of dropped temporary objects. */
+void gw_counting_prune(struct gw_session *s);
 /* The client has ended the session in an orderly way. */
 void gw_counting_goodbye(struct gw_session *s);
 void gw_counting_end(struct gw_session *s);

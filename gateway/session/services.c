@@ -8,6 +8,7 @@
 #include "gateway/relay/marker.h"
 #include "gateway/replication/journal.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/id_reuse.h"
 #include "gateway/session/session_int.h"
 #include "gateway/stats/counters.h"
 #include "gateway/stats/statement_stats.h"
@@ -152,6 +153,8 @@ gw_services_of(struct gw_worker *w)
 	v->w = w;
 	list_init(&v->sessions);
 	list_init(&v->cancels);
+	w->follow_ids = gw_ids_follow;
+	gw_ids_follow(v, gw_catalog_now(w->catalog));
 	v->statements = gw_statement_stats_new(w->world);
 	v->counters = gw_counters_start(w);
 	v->relay = w->relay = gw_relay_start(

@@ -19,6 +19,8 @@ struct gw_services {
 	uint32_t n_cancels;  /* CancelRequests that wait or are being relayed */
 	uint32_t n_relaying; /* fibers that relay them */
 	struct list cancels; /* those that wait, oldest first */
+	/* The newest laps that it has seen listed, and cleared (id_reuse.h). */
+	uint32_t listed_lap, cleared_lap;
 };
 
 struct gw_services *gw_services_of(struct gw_worker *w);

@@ -2,6 +2,7 @@
 #include "gateway/lock/uses.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/counting.h"
+#include "gateway/session/id_reuse.h"
 #include "gateway/session/internal.h"
 #include "gateway/session/login.h"
 #include "gateway/session/notify.h"
@@ -311,8 +312,10 @@ turn(struct gw_session *s, bool *idle)
 		gw_counting_goodbye(s);
 		return false;
 	}
-	if (*idle)
+	if (*idle) {
 		gw_settings_follow(s);
+		gw_ids_renew_temporary(s);
+	}
 	dispatch(s, type, body);
 	if (gw_activity_ending(s))
 		return false;

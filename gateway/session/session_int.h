@@ -249,6 +249,9 @@ struct gw_session {
 	struct gw_statement *unnamed;
 	struct gw_portal *unnamed_portal;
 	uint64_t transactions_ended; /* blocks, and statements outside them */
+	/* transactions_ended + 1 when ids were last listed for reuse, if it was
+	 * busy then; otherwise 0 (id_reuse.c). */
+	uint64_t busy_at_listing;
 	bool has_written; /* a statement that has ended (txn/txn_xid.h) */
 	struct gw_uses *relations;  /* that its transaction uses */
 	struct gw_doom_watch *doom; /* NULL before its first read set */

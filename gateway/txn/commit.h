@@ -39,7 +39,7 @@ struct gw_commit {
 	 * has moved to other groups or a row has other chunks. The caller must
 	 * rebuild the parts. */
 	bool moved;
-	uint32_t entry_tables; /* `view` has the rows of those with lower ids */
+	uint32_t entry_tables; /* `view` has the rows of those born before */
 	uint64_t sent_seq; /* gw_commit_share leaves out the changes up to it */
 	struct gw_early_watch *watches; /* kv/watch.h; may be NULL */
 };

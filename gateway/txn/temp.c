@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/definition.h"
+#include "cluster/id_census.h"
 #include "cluster/oid.h"
 #include "expr/upgrade/compat.h"
 #include "expr/upgrade/convert.h"
@@ -17,6 +18,7 @@
 #define TABLE_WEIGHT 4096u
 /* Below this weight of writes, the overlay is not compacted. */
 #define COMPACT_MIN (1u << 20)
+#define ALL_IDS     ((struct cl_id_range){CL_SCHEMA_TEMP + 1, CL_ID_TEMP_END})
 
 /* The state of a sequence before the change that made `states[state]`. */
 struct saved_value {
@@ -34,7 +36,8 @@ struct gw_temp {
 	uint32_t n_states, states_cap;
 	struct gw_temp_mark committed;
 	uint64_t version;
-	uint32_t next_id;
+	struct cl_id_range free_ids;
+	uint32_t ids_due; /* they are renewed when only so many are left */
 	/* FORMER_LEVEL: the tables were in use at EX_FORMER_VALUES. */
 	enum { NO_LEVEL, FORMER_LEVEL, PRESENT_LEVEL } values_of;
 	bool unreported; /* the client has not been told of their conversion */
@@ -54,6 +57,13 @@ struct gw_temp {
 	struct gw_temp_fields fields;
 };
 
+static void
+set_free_ids(struct gw_temp *t, struct cl_id_range ids)
+{
+	t->free_ids = ids;
+	t->ids_due = (ids.end - ids.first) / 2;
+}
+
 struct gw_temp *
 gw_temp_new(struct gw_worker *w, struct arena *a)
 {
@@ -62,7 +72,7 @@ gw_temp_new(struct gw_worker *w, struct arena *a)
 
 	t->worker = w;
 	t->arena = own;
-	t->next_id = CL_SCHEMA_TEMP + 1;
+	set_free_ids(t, ALL_IDS);
 	return t;
 }
 
@@ -249,10 +259,10 @@ gw_temp_fields(struct gw_temp *t)
 	return &t->fields;
 }
 
-uint32_t *
+struct cl_id_range *
 gw_temp_ids(struct gw_temp *t)
 {
-	return &t->next_id;
+	return &t->free_ids;
 }
 
 static void
@@ -452,8 +462,8 @@ copy_row_ev(void *arg, const struct gw_row_change *c)
 }
 
 /* Copies the live rows into a new overlay.  Open cursors keep the old one; so
- * does the session if there is no memory for the copy. */
-static void
+ * does the session if there is no memory for the copy, and it returns false. */
+static bool
 compact_rows(struct gw_temp *t)
 {
 	struct gw_overlay *old = t->rows;
@@ -471,6 +481,7 @@ compact_rows(struct gw_temp *t)
 		t->written = written;
 	}
 	t->kept = t->written;
+	return !x.failed;
 }
 
 /* ---- sequence values ---- */
@@ -560,10 +571,82 @@ gw_temp_end(struct gw_temp *t, bool committed)
 	keep_last_state(t);
 	if (t->written > COMPACT_MIN + 3 * t->kept ||
 	    (t->dropped && many_rows_dropped(t)))
-		compact_rows(t);
+		(void)compact_rows(t);
 	if (t->dropped && map_count(t->values))
 		forget_dropped_sequences(t);
 	t->dropped = false;
 	t->committed.transaction++;
 	t->committed = gw_temp_mark(t);
+}
+
+/* ---- reusing ids ---- */
+
+static struct cl_id_range
+longest_free_range(const struct gw_temp *t)
+{
+	/* The census is not charged to the session's memory. */
+	struct arena *a = arena_new(t->worker->world->arena, "temporary ids");
+	struct cl_id_census *s = cl_id_census_new(a, ALL_IDS, STR_NONE);
+	struct cl_id_range free = t->free_ids;
+
+	while (t->rows && cl_id_census_step(s, definitions(t)))
+		continue;
+	(void)cl_id_ranges_next(
+	    cl_id_census_result(s, 1, UINT32_MAX), 0, &free);
+	arena_free(a);
+	return free;
+}
+
+/* The overlay keeps the rows of dropped tables until it is compacted. */
+bool
+gw_temp_renew_ids(struct gw_temp *t)
+{
+	if (t->free_ids.end - t->free_ids.first > t->ids_due ||
+	    (t->rows && !compact_rows(t)))
+		return false;
+	set_free_ids(t, longest_free_range(t));
+	t->committed = gw_temp_mark(t);
+	return true;
+}
+
+struct listed {
+	const struct cl_catalog *catalog;
+	uint32_t lap;
+	bool needed;
+};
+
+static void
+check_need_ev(void *arg, const struct cl_need *need)
+{
+	struct listed *x = arg;
+
+	x->needed |= cl_id_is_listed_since(
+	    x->catalog, x->lap, *need->number & CL_TYPE_ID_MASK);
+}
+
+/* A rollback may return to any of the states. */
+bool
+gw_temp_forget_listed(
+    struct gw_temp *t, const struct cl_catalog *c, uint32_t lap)
+{
+	struct listed x = {c, lap, false};
+	const struct cl_object *o;
+	struct str key;
+	void *oid;
+
+	for (uint32_t i = 0; i < t->n_states; i++)
+		CL_EACH_KIND (kind)
+			for (size_t at = 0;
+			     (o = cl_each(t->states[i], kind, &at));)
+				cl_each_need(o, check_need_ev, &x);
+	if (x.needed)
+		return false;
+	for (size_t at = 0; t->oids && map_next(t->oids, &at, &key, &oid);) {
+		uint32_t id;
+
+		memcpy(&id, key.p, sizeof id);
+		if (cl_id_is_listed_since(c, lap, id))
+			(void)map_del(t->oids, key);
+	}
+	return true;
 }

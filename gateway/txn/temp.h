@@ -29,8 +29,16 @@ uint64_t gw_temp_version(const struct gw_temp *t);
 const struct cl_table *gw_temp_each_unreported(struct gw_temp *t, size_t *at);
 /* Creates the schema pg_temp unless it exists. */
 void gw_temp_open_schema(struct gw_temp *t, uint32_t database);
-/* The id counter, for cl_ddl_allow_temp.  No id is used twice. */
-uint32_t *gw_temp_ids(struct gw_temp *t);
+/* The free ids, for cl_ddl_allow_temp. */
+struct cl_id_range *gw_temp_ids(struct gw_temp *t);
+/* Between transactions: once half of the free ids are used, replaces them by
+ * a range that no object has. Returns true if so. The caller must then forget
+ * what it keeps under these ids. */
+bool gw_temp_renew_ids(struct gw_temp *t);
+/* Forgets the shared ids that this lap or a later one lists for reuse. Returns
+ * false if a temporary object still needs one of them. */
+bool gw_temp_forget_listed(
+    struct gw_temp *t, const struct cl_catalog *c, uint32_t lap);
 /* Creates, replaces or deletes objects, which are copied. */
 void gw_temp_apply(
     struct gw_temp *t, const struct cl_object *const *objects, size_t n);

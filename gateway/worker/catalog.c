@@ -300,6 +300,8 @@ catalog_install(struct gw_catalog *c)
 	if (version > c->wanted)
 		c->wanted = version;
 	gw_options_follow(c->worker, c->now);
+	if (c->worker->follow_ids)
+		c->worker->follow_ids(c->worker->services, c->now);
 	gw_peers_set_catalog(c->peers, c->now);
 	metric_peak(M_GW_CATALOG_VERSION, version);
 	LOG(c->world, LOG_TRACE, "catalog", "installed", "version=%llu",

@@ -92,6 +92,8 @@ struct gw_worker {
 	/* Takes a cancel request for a pid that no session here has. */
 	void (*cancel_elsewhere)(
 	    struct gw_services *s, uint32_t pid, uint32_t secret);
+	/* Gets each new catalog before any session does. */
+	void (*follow_ids)(struct gw_services *s, const struct cl_catalog *c);
 	uint16_t number;     /* unique in the cluster; the high bits of pids */
 	uint64_t started_us; /* wall clock */
 

@@ -391,6 +391,8 @@ boot_node(void *arg, struct world *w)
 		c.resync_rate = n->fleet->conf.resync_rate;
 	if (n->fleet->conf.move_rate)
 		c.move_rate = n->fleet->conf.move_rate;
+	if (n->fleet->conf.retry_window_us)
+		c.retry_window_us = n->fleet->conf.retry_window_us;
 	c.observer = n->observer;
 	c.witness = n->fleet->conf.witness && n->index == 0;
 	/* So few that a witness gets there. */
@@ -485,6 +487,10 @@ boot_gateway(void *arg, struct world *w)
 	if (g->fleet->conf.no_shortcuts)
 		gw_conf_without_shortcuts(c);
 	c->prepare_latency_us = g->fleet->conf.driven ? 0 : UINT32_MAX;
+	/* Nodes refuse a deadline beyond half of the window. */
+	if (g->fleet->conf.retry_window_us)
+		c->statement_timeout_us =
+		    g->fleet->conf.retry_window_us * 2 / 5;
 	c->seeds = g->fleet->seeds;
 	c->page_bytes = g->fleet->conf.page_bytes;
 	c->peer.key = str_of(cluster_key, sizeof cluster_key);

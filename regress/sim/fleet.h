@@ -59,6 +59,7 @@ struct fleet_conf {
 	uint64_t torn_log_wait_us;   /* 0 = no crash tears a log */
 	uint64_t resync_rate;        /* 0 = as usual */
 	uint64_t move_rate;          /* 0 = as usual */
+	uint64_t retry_window_us;    /* 0 = as usual */
 };
 
 /* Of one node's disk; times are virtual. */

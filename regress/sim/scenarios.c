@@ -401,6 +401,7 @@ struct ddl_row {
 };
 
 struct ddl {
+	bool skips_ids;      /* so it may have to wait for more */
 	uint64_t generation; /* of the last CREATE */
 	bool stands;         /* it was done, and no DROP was sent since */
 	uint64_t
@@ -444,7 +445,10 @@ ddl_until(struct client *c, const char *sql, const char *as_good)
 			if (r.status == SIM_PG_OK ||
 			    strcmp(r.sqlstate, as_good) == 0)
 				return true;
-			client_expect_fair(c, &r);
+			if (!ddl_of(c->run)->skips_ids ||
+			    strcmp(r.sqlstate,
+				ERRCODE_PROGRAM_LIMIT_EXCEEDED) != 0)
+				client_expect_fair(c, &r);
 		}
 		client_sleep(c, 50000);
 	} while (c->run->phase == RUN_WORK || c->run->phase == RUN_CHECK);
@@ -659,6 +663,70 @@ static const struct scenario ddl = {
     .check = ddl_check,
 };
 
+/* The rest suffices until the next lap is ready, unless a skip is repeated. */
+#define SKIP_MOST_IDS                                                          \
+	"SELECT skaidb.skip_ids('object', "                                    \
+	"greatest(skaidb.skip_ids('object', 0) - 2000, 0))"
+
+/* The first lap reuses the ids of these tables. */
+static void
+id_reuse_setup(struct client *c)
+{
+	struct sim_pg_result r;
+
+	ddl_of(c->run)->skips_ids = true;
+	for (unsigned i = 0; i < 4; i++)
+		(void)client_insist(c, &r,
+		    "DROP TABLE IF EXISTS d; "
+		    "CREATE TABLE d (k bigint PRIMARY KEY, v bigint, g "
+		    "bigint); "
+		    "INSERT INTO d VALUES (0, 0, 0); DROP TABLE d");
+	(void)client_insist(c, &r, SKIP_MOST_IDS);
+}
+
+static void
+id_reuse_work(struct client *c)
+{
+	ddl_work(c);
+	if (c->index != 1 || !ddl_of(c->run)->stands)
+		return;
+	(void)ddl_until(
+	    c, "CREATE INDEX d_g ON d (g)", ERRCODE_DUPLICATE_TABLE);
+	if (!rng_below(&c->rng, 4))
+		(void)ddl_until(c, SKIP_MOST_IDS, "");
+}
+
+/* Once the faults have ended, a further lap must become ready. */
+static void
+id_reuse_check(struct client *c)
+{
+	if (ddl_until(c, "SELECT skaidb.skip_ids('object', 1000000000)", "") &&
+	    ddl_make_anew(c))
+		ddl_check(c);
+}
+
+static void
+id_reuse_shape(struct fleet_conf *f)
+{
+	f->level = 0;                     /* the newest */
+	f->retry_window_us = 22 * SECOND; /* a node needs over 20 s */
+	f->sweep_interval_us = SECOND / 2;
+	f->witness = f->nodes >= 4 && f->page_bytes >= 32u << 10;
+}
+
+/* A node that has lost its disk would have to be removed. */
+static const struct scenario id_reuse = {
+    .name = "id_reuse",
+    .claim = "a table with a reused id has its own rows, and no others",
+    .clients = 4,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .think_us = 80000,
+    .shape = id_reuse_shape,
+    .setup = id_reuse_setup,
+    .work = id_reuse_work,
+    .check = id_reuse_check,
+};
+
 static void
 drop_shape(struct fleet_conf *f)
 {
@@ -727,19 +795,19 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_predicted_keys, &scenario_stale_sequence, &scenario_change,
     &scenario_notify, &scenario_definitions, &scenario_migration,
     &scenario_large_migration, &scenario_online, &scenario_late,
-    &scenario_shared_catalog, &scenario_stale, &scenario_index,
-    &scenario_atomic, &scenario_bank, &scenario_bank_takeover, &scenario_block,
-    &scenario_family, &scenario_deferred, &scenario_routines,
-    &scenario_speculation, &scenario_partitions, &scenario_referenced,
-    &scenario_swap, &scenario_swap_locked, &scenario_swap_one,
-    &scenario_swap_prepared, &drop, &scenario_drop_missed, &scenario_cut_off,
-    &scenario_reuse, &scenario_outbox, &scenario_xmin, &scenario_pages,
-    &scenario_pushdown, &scenario_exchange, &scenario_shard_scans,
-    &scenario_serial, &scenario_skew, &scenario_key_lease, &scenario_staged,
-    &scenario_staged_takeover, &scenario_unique, &scenario_truncate,
-    &scenario_feed, &scenario_feed_move, &scenario_feed_merge,
-    &scenario_feed_overwrite, &scenario_feed_upgrade, &scenario_slot_seal,
-    &scenario_subscription, &scenario_subscription_move,
+    &scenario_shared_catalog, &id_reuse, &scenario_id_reuse_rules,
+    &scenario_stale, &scenario_index, &scenario_atomic, &scenario_bank,
+    &scenario_bank_takeover, &scenario_block, &scenario_family,
+    &scenario_deferred, &scenario_routines, &scenario_speculation,
+    &scenario_partitions, &scenario_referenced, &scenario_swap,
+    &scenario_swap_locked, &scenario_swap_one, &scenario_swap_prepared, &drop,
+    &scenario_drop_missed, &scenario_cut_off, &scenario_reuse, &scenario_outbox,
+    &scenario_xmin, &scenario_pages, &scenario_pushdown, &scenario_exchange,
+    &scenario_shard_scans, &scenario_serial, &scenario_skew,
+    &scenario_key_lease, &scenario_staged, &scenario_staged_takeover,
+    &scenario_unique, &scenario_truncate, &scenario_feed, &scenario_feed_move,
+    &scenario_feed_merge, &scenario_feed_overwrite, &scenario_feed_upgrade,
+    &scenario_slot_seal, &scenario_subscription, &scenario_subscription_move,
     &scenario_subscription_freeze, &scenario_rewrite, &scenario_move,
     &scenario_bank_move, &scenario_bank_wide, &scenario_bank_witness,
     &scenario_bank_witness_move, &scenario_atomic_move, &scenario_retire,

@@ -110,6 +110,7 @@ extern const struct scenario scenario_snapshot_merge;
 extern const struct scenario scenario_backup_merge, scenario_quiet_tables;
 extern const struct scenario scenario_self_repair;
 extern const struct scenario scenario_self_repair_move;
+extern const struct scenario scenario_id_reuse_rules;
 extern const struct scenario scenario_pages;
 extern const struct scenario scenario_partitions;
 extern const struct scenario scenario_referenced;

@@ -10,10 +10,12 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 from pathlib import Path
+from unittest import mock
 
 from claims import check, equal, wait_for
 from conversion import upgrade_and_convert
 from definitions import convert_definitions
+from ids_lib import ALL, SETTINGS, await_lap, oid, skip
 from lib import Cluster
 from replication_lib import Database
 from restored import Restored
@@ -148,14 +150,42 @@ def check_restored(old, directory, source, stage, *options):
         equal(server.query("select max(n) from stage"), [(stage,)], source)
 
 
-def upgrade_recorded(old, nodes):
+def reuse_ids(old: Release, cluster: Cluster) -> None:
+    """The ids end before the level is raised."""
+    # The recorded archive holds history until an archiver continues it.
+    cluster.stop()
+    cluster.settings["SKAIDB_ARCHIVE"] = os.path.join(cluster.dir, "archive")
+    cluster.start()
+    cluster.query("create table former as select 1 as n")
+    former = oid(cluster, "former")
+    cluster.query("drop table former")
+    equal(skip(cluster, ALL), 0)
+    check("FEATURE LEVEL" in cluster.refusal("truncate stage").diag.message_hint)
+    cluster.raise_level()
+    for name, database in cluster.query(
+            "select slot_name, database from pg_replication_slots"):
+        with contextlib.closing(Database([cluster.port], database)) as db:
+            db(f"select pg_drop_replication_slot('{name}')")
+    await_lap(cluster)
+    for i in range(20):
+        cluster.query(f"create table later_{i} (n int primary key)")
+        equal(cluster.query(f"insert into later_{i} values (1); table later_{i}"),
+              [(1,)])
+    check(oid(cluster, "later_0") <= former, "no id has been reused")
+    for i in range(20):
+        cluster.query(f"drop table later_{i}")
+    equal(cluster.query("repair cluster")[0][2], 0, "replicas that differ")
+    answers_as_recorded(cluster, *old.restorable)
+
+
+def upgrade_recorded(old, nodes, then_check=check_upgraded):
     with unpacked(old.recorded[nodes]) as directory:
         # A slot expires, so a release with slots is upgraded an hour after its end.
         then = datetime.fromisoformat(Path(directory, "time").read_text())
         age = int(time.time() - then.timestamp()) - 3600
         with clock_set_back(age) if old.scripts("live") else contextlib.nullcontext():
             with Cluster(nodes, 1, dir=directory) as cluster:
-                check_upgraded(old, cluster)
+                then_check(old, cluster)
 
 
 def three_recorded_nodes_of_level_n_are_upgraded(old):
@@ -164,6 +194,11 @@ def three_recorded_nodes_of_level_n_are_upgraded(old):
 
 def a_recorded_embedded_server_of_level_n_is_upgraded(old):
     upgrade_recorded(old, 0)
+
+
+def recorded_nodes_of_level_n_reuse_their_ids(old: Release) -> None:
+    with mock.patch.dict(os.environ, SETTINGS):
+        upgrade_recorded(old, 3, reuse_ids)
 
 
 def survivors_of_level_n_are_recovered(old):
@@ -339,6 +374,7 @@ def tests(old):
     if FULL and old.level == 9:
         add(tables_of_level_n_are_converted_and_split_under_load)
     if FULL and old.level == 10:
+        add(recorded_nodes_of_level_n_reuse_their_ids, programs=None)
         add(stored_definitions_of_level_n_are_converted)
         add(indexes_of_level_n_keep_their_results)
         add(repetitive_files_of_level_n_do_not_grow)

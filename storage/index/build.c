@@ -192,8 +192,8 @@ st_build_serve(struct st_node *n, struct arena *a, const void *msg,
 
 struct build {
 	uint32_t index;
-	uint32_t ids;       /* the catalog's next id when this turn began */
-	struct str failure; /* a row has no key */
+	const struct cl_catalog *catalog; /* when this turn began */
+	struct str failure;               /* a row has no key */
 };
 
 static uint32_t
@@ -215,6 +215,15 @@ next_building(const struct cl_catalog *c, uint32_t after)
 	return next_in_state(c, after, CL_INDEX_BUILDING);
 }
 
+static bool
+has_new_index(const struct build *b, const struct cl_catalog *c)
+{
+	for (uint32_t id = 0; (id = next_building(c, id));)
+		if (!cl_catalog_index(b->catalog, id))
+			return true;
+	return false;
+}
+
 /* The turn also ends when a new index appears, which may be built at once. */
 static bool
 is_building(const struct st_rounds *r)
@@ -223,8 +232,7 @@ is_building(const struct st_rounds *r)
 	const struct cl_catalog *c = r->node->catalog.snap;
 	const struct cl_index *def = cl_catalog_index(c, b->index);
 
-	return def && def->state == CL_INDEX_BUILDING &&
-	       !next_building(c, b->ids - 1);
+	return def && def->state == CL_INDEX_BUILDING && !has_new_index(b, c);
 }
 
 static const struct cl_progress *
@@ -280,8 +288,7 @@ build_index(struct st_node *n, uint32_t id)
 	const struct cl_catalog *c = st_catalog_pin(n, a);
 	const struct cl_index *def = cl_catalog_index(c, id);
 	const struct cl_table *t = cl_catalog_table(c, def->table);
-	struct build b = {
-	    .index = id, .ids = cl_find(c, CL_COUNTER, 0)->u.counter.next_id};
+	struct build b = {.index = id, .catalog = c};
 	struct st_rounds r = {.node = n,
 	    .arena = a,
 	    .placement = t ? cl_catalog_placement(c, t->placement) : NULL,

@@ -21,8 +21,8 @@
 /* ---- at the leaders of the groups ---- */
 
 /* The fence never goes down, so it is read after the wait for the clock. */
-static struct st_pending *
-append_fence(struct st_group *g, const struct cl_entry_fence *m)
+struct st_pending *
+st_entry_fence_append(struct st_group *g, uint32_t fence, cl_stamp above)
 {
 	struct st_entry e = {
 	    .kind = ST_ENTRY_SCHEMA, .table = CL_TABLE_ENTRY_FENCE};
@@ -30,11 +30,11 @@ append_fence(struct st_group *g, const struct cl_entry_fence *m)
 	while (!e.stamp)
 		if (!g || g->state != ST_GROUP_LEADING ||
 		    g->node->state > ST_NODE_SERVING ||
-		    !st_propose_stamp(g, m->above, &e.stamp))
+		    !st_propose_stamp(g, above, &e.stamp))
 			return NULL;
 	e.version = st_group_schema(g, e.table);
-	if (e.version < m->id)
-		e.version = m->id;
+	if (e.version < fence)
+		e.version = fence;
 	return st_group_append(g, &e);
 }
 
@@ -51,13 +51,15 @@ st_entry_fence_serve(struct st_node *n, struct arena *a, const void *msg,
 	st_rounds_unknown(a, m->slots, m->n_slots, out);
 	if (m->placement == CL_PLACEMENT_CATALOG ||
 	    !st_catalog_wait(n, catalog, deadline_us) ||
-	    !st_catalog_has_id(n, m->id) || !engine_writable(n->engine))
+	    !cl_catalog_has_fence(n->catalog.snap, m->id) ||
+	    !engine_writable(n->engine))
 		return;
 	st_groups_lead(n, gids, m->n_slots, catalog, deadline_us, who);
 	for (uint32_t i = 0; i < m->n_slots; i++) {
 		out->slots[i].leader = who[i].leader;
 		if (!who[i].why)
-			all[i] = append_fence(st_group_exactly(n, gids[i]), m);
+			all[i] = st_entry_fence_append(
+			    st_group_exactly(n, gids[i]), m->id, m->above);
 		if (all[i] && all[i]->entry.stamp > out->stamp)
 			out->stamp = all[i]->entry.stamp;
 	}
@@ -171,7 +173,7 @@ change(const struct turn *x, enum cl_entries_state state)
 	if (state == CL_ENTRIES_READY && !mutate("entry_table_read_early"))
 		o.u.entry_table.since = x->above;
 	if (state == CL_ENTRIES_RETIRING)
-		o.u.entry_table.fence = cl_ddl_ids(d, 1);
+		o.u.entry_table.fence = cl_ddl_fences(d, 1);
 	if (state)
 		cl_ddl_replace(d, &o);
 	else
@@ -260,6 +262,10 @@ create(struct cl_ddl *d, const struct cl_catalog *c, const struct cl_index *x)
 {
 	struct cl_object made = cl_entry_table_new(c, x, cl_ddl_ids(d, 1));
 
+	/* A reused id is no fence. */
+	if (cl_ddl_lap(d))
+		made.u.entry_table.birth = made.u.entry_table.fence =
+		    cl_ddl_fences(d, 1);
 	cl_ddl_require(d, CL_TABLE, x->table);
 	cl_ddl_create(d, &made);
 }
@@ -280,7 +286,7 @@ create_missing(struct st_node *n, struct arena *a)
 	     building < BUILDS_MAX && (t = next_wide_table(c, t));)
 		for (size_t at = 0;
 		     building < BUILDS_MAX && (x = cl_index_each(c, t, &at));)
-			if (may_create(c, x)) {
+			if (may_create(c, x) && cl_ids_left(c) >= BUILDS_MAX) {
 				create(d, c, x);
 				building++;
 				some = true;

@@ -8,6 +8,10 @@
 
 void st_entry_tables_start(struct st_node *n);
 
+/* Appends at least this fence, with a stamp above `above`. Returns NULL unless
+ * this node leads `g`, which may be NULL. */
+struct st_pending *st_entry_fence_append(
+    struct st_group *g, uint32_t fence, cl_stamp above);
 /* ENTRY_FENCE: logs the fence in the groups that this node leads. */
 void st_entry_fence_serve(struct st_node *n, struct arena *a, const void *msg,
     uint64_t catalog, uint64_t deadline_us, struct cl_progress *out);

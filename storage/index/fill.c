@@ -810,7 +810,9 @@ survey(struct st_node *n)
 		else if (!is_complete(n, o->id))
 			(void)st_resident_add(n, ST_LOCAL_BACKFILL, o->id,
 			    o->u.index.state == CL_INDEX_BUILDING);
-	if (map_count(n->fill.seen) > cl_kind_count(c, CL_INDEX))
+	/* Below the floor, the catalog does not list deletions. */
+	if (since < cl_catalog_floor(c) ||
+	    map_count(n->fill.seen) > cl_kind_count(c, CL_INDEX))
 		forget_dropped(n);
 	st_folding_survey(n, since);
 }

@@ -310,7 +310,9 @@ may_begin(const struct st_claims *c, struct st_group *g, struct walk *w)
 	if (w->clear)
 		return true;
 	if (c->def->ordered
-		? st_group_applied_schema(g, CL_TABLE_ENTRY_FENCE) < c->def->id
+		? st_group_applied_schema(g, CL_TABLE_ENTRY_FENCE) <
+		      cl_entry_table_birth(
+			  cl_entry_table_find(c->catalog, c->def->id))
 		: st_group_applied_schema(g, c->table->id) < c->def->version)
 		return false;
 	if (!w->fence) {

@@ -429,7 +429,9 @@ st_rebuild_catalog(struct st_node *n, struct arena *a)
 	cluster = *cl_find(n->catalog.snap, CL_CLUSTER, 0);
 	memcpy(cluster.u.cluster.id, n->id.cluster, sizeof n->id.cluster);
 	cl_ddl_replace(d, &cluster);
-	(void)cl_ddl_ids(d, IDS_SKIPPED);
+	/* The first call stops at the end of a lap. */
+	(void)cl_ddl_skip_ids(d, IDS_SKIPPED - cl_ddl_skip_ids(d, IDS_SKIPPED));
+	(void)cl_ddl_fences(d, IDS_SKIPPED);
 	(void)cl_ddl_placement_ids(d, IDS_SKIPPED);
 	replace_members(n, d);
 	replace_placements(n, a, d);

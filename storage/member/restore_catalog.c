@@ -144,6 +144,7 @@ replace_id(struct st_restored_catalog *r)
 	else
 		world_random(r->world, r->cluster, sizeof r->cluster);
 	memcpy(cluster.u.cluster.id, r->cluster, sizeof r->cluster);
+	cluster.u.cluster.reuse.horizon = 0; /* catalog versions start again */
 	replace(r, cluster);
 	r->catalog = apply(r, r->catalog);
 }

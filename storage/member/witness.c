@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/adoption.h"
+#include "cluster/object_ids.h"
 #include "storage/member/mirrored.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
@@ -351,13 +352,12 @@ static bool
 is_in_catalog(const struct st_group *g, const struct st_entry *e)
 {
 	const struct cl_catalog *c = g->node->catalog.snap;
-	const struct cl_object *counter = cl_find(c, CL_COUNTER, 0);
 	const struct cl_table *t;
 
 	/* The catalog's replica would wait for itself. */
 	if (g->gid.placement == CL_PLACEMENT_CATALOG)
 		return true;
-	if (!st_witness_has_catalog(g->node) || !counter)
+	if (!st_witness_has_catalog(g->node) || !cl_find(c, CL_COUNTER, 0))
 		return false;
 	if (e->kind == ST_ENTRY_ADOPT || st_entry_is_freeze(e)) {
 		const struct cl_placement *p =
@@ -380,7 +380,7 @@ is_in_catalog(const struct st_group *g, const struct st_entry *e)
 		return true;
 	t = cl_catalog_table(c, e->table);
 	if (!t)
-		return e->table < counter->u.counter.next_id; /* dropped */
+		return cl_id_is_assigned(c, e->table); /* dropped */
 	return st_table_state_of(e->version) == ST_TABLE_OWNED
 		   ? e->version <= t->version
 		   : leaves(g, t);

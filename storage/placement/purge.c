@@ -3,15 +3,19 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/entry_table.h"
+#include "cluster/object_ids.h"
 #include "cluster/tally.h"
 #include "storage/engine/kv.h"
+#include "storage/engine/range_tombstones.h"
 #include "storage/placement/past_drops.h"
 #include "storage/placement/retire.h"
 #include "storage/raft/catalog.h"
 #include "storage/rows/books.h"
+#include "storage/rows/history.h"
 #include "storage/rows/remains.h"
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
+#include "storage/runtime/record.h"
 #include "storage/runtime/tallies.h"
 #include "storage/state/skipped.h"
 
@@ -21,6 +25,9 @@
 #define PURGE_EVERY 4u /* sweeps */
 /* The ids of each kind that take their turn in one purge. */
 #define TURNS 256u
+/* In KV_META. Its value: format, catalog version (8). */
+#define REQUIRED_KEY    STR("e")
+#define REQUIRED_FORMAT 1u
 
 /* What is kept under ids of one kind of thing, in one file. */
 struct leavings {
@@ -51,9 +58,7 @@ struct purge {
 static bool
 was_made(const struct cl_catalog *c, uint32_t id)
 {
-	const struct cl_object *counter = cl_find(c, CL_COUNTER, 0);
-
-	return counter && id >= CL_ID_FIRST && id < counter->u.counter.next_id;
+	return id >= CL_ID_FIRST && cl_id_is_assigned(c, id);
 }
 
 static bool
@@ -422,6 +427,110 @@ purge_dropped(struct st_node *n, struct arena *a, const struct cl_catalog *c)
 	}
 }
 
+/* ---- before ids are reused ---- */
+
+struct search {
+	struct arena *arena; /* a root */
+	struct str ranges;
+	const struct leavings *what;
+	uint32_t flags; /* that its keys have beside the id */
+	uint32_t found; /* a listed id with keys, or 0 */
+};
+
+/* Returns the first id from `id` on that has keys, or 0. */
+static uint32_t
+next_stored(struct kv *kv, const struct search *s, uint32_t id)
+{
+	struct kv_cur *c;
+	struct str k, v;
+
+	if (s->what->file == KV_HISTORY)
+		return st_history_next_id(kv, id);
+	c = kv_open(kv, s->what->file);
+	if (!kv_seek(c, id_prefix(s->arena, s->what->letter, id | s->flags), &k,
+		&v) ||
+	    !id_of(s->what, k, &id))
+		id = s->flags;
+	kv_close(c);
+	return id - s->flags;
+}
+
+static void
+search_job(struct kv *kv, void *arg)
+{
+	struct search *s = arg;
+	uint32_t id = CL_ID_FIRST;
+	struct cl_id_range r;
+
+	s->found = 0;
+	while (id && !s->found && cl_id_ranges_next(s->ranges, id, &r)) {
+		id = next_stored(kv, s, r.first);
+		s->found = id < r.end ? id : 0;
+	}
+}
+
+static bool
+has_keys(struct st_node *n, struct str ranges, const struct leavings *what,
+    uint32_t flags)
+{
+	struct st_scratch *scratch = st_scratch_new(n, "leavings");
+	struct search s = {scratch->arena, ranges, what, flags, 0};
+	bool found = engine_run(n->engine, ST_LANE_META, ENGINE_READ,
+			 search_job, &s) != ENGINE_OK ||
+		     s.found;
+
+	/* Otherwise the id might have to wait for its turn. */
+	if (s.found && what->file == KV_HISTORY)
+		st_changed_make_due(n->changed, s.found);
+	else if (s.found && n->purger)
+		n->purger->lost_track = true;
+	st_scratch_free(scratch);
+	return found;
+}
+
+bool
+st_purge_has_left(struct st_node *n, struct str ranges)
+{
+	/* prune.c removes these. */
+	static const struct leavings history = {.file = KV_HISTORY};
+	static const struct leavings deletions = {
+	    .file = KV_META, .letter = ST_RANGE_RECORD};
+
+	for (size_t i = 0; i < sizeof leavings / sizeof *leavings; i++)
+		if (has_keys(n, ranges, &leavings[i], 0) ||
+		    (leavings[i].letter == ST_TALLY_RECORD &&
+			has_keys(n, ranges, &leavings[i], CL_TALLY_KEY)))
+			return true;
+	return has_keys(n, ranges, &history, 0) ||
+	       has_keys(n, ranges, &deletions, 0);
+}
+
+bool
+st_purge_require_catalog(struct st_node *n, struct arena *a)
+{
+	struct buf value;
+
+	buf_init(&value, a);
+	buf_u8(&value, REQUIRED_FORMAT);
+	buf_le64(&value, cl_catalog_version(n->catalog.snap));
+	return st_record_put(n, REQUIRED_KEY, buf_view(&value)) == ENGINE_OK;
+}
+
+/* After a restart, the catalog may come from a replica that is far behind. */
+static bool
+is_too_old(struct st_node *n, struct arena *a, uint64_t version)
+{
+	struct str value;
+	struct cur c;
+
+	if (n->catalog.followed || !st_record_get(n, REQUIRED_KEY, a, &value))
+		return false;
+	c = cur_of(value);
+	return cur_u8(&c) != REQUIRED_FORMAT || version < cur_le64(&c);
+}
+
+/* ---- the sweep ---- */
+
 /* After a change, and now and then: a member that is behind, or a part that was
  * prepared before the table went, may still bring rows of it. */
 void
@@ -440,6 +549,8 @@ st_purge(struct st_node *n, struct arena *a, const struct st_id_set *written)
 	for (uint32_t i = 0; i < written->n; i++)
 		if (table_dropped(c, written->ids[i]))
 			st_id_set_add(&x->suspects, written->ids[i]);
+	if (is_too_old(n, a, version))
+		return;
 	/* A full disk must not have to wait for the catalog's nodes. */
 	if (!st_past_drops_learn(n, version) && !has_room)
 		st_dropped_give_up(n, ST_DROPS_ALL);

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/object_ids.h"
 #include "storage/member/witness.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
@@ -332,12 +333,9 @@ start_term(struct st_group *g, cl_stamp read_bound)
 static bool
 knows_tables(const struct st_group *g)
 {
-	const struct cl_object *counter =
-	    cl_find(g->node->catalog.snap, CL_COUNTER, 0);
-	uint32_t next = counter ? counter->u.counter.next_id : 0;
-
 	for (uint32_t i = 0; i < g->n_schemas; i++)
-		if (g->schemas[i].table >= next)
+		if (!cl_id_is_assigned(
+			g->node->catalog.snap, g->schemas[i].table))
 			return false;
 	return true;
 }

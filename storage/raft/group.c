@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/object_ids.h"
 #include "storage/member/witness.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
@@ -685,6 +686,7 @@ st_group_reset(struct st_group *g, const struct st_group_record *r)
 	g->ring = NULL;
 	g->ring_size = 0;
 	g->owned = (struct st_owned){0};
+	g->fenced = (struct st_fenced){0};
 	g->schemas = NULL;
 	g->n_schemas = g->cap_schemas = 0;
 	g->results = NULL;
@@ -747,12 +749,11 @@ static bool
 is_dropped_before(const struct st_group *g, uint32_t table, uint32_t by)
 {
 	const struct cl_catalog *c = g->node->catalog.snap;
-	const struct cl_object *counter = cl_find(c, CL_COUNTER, 0);
 	uint32_t placement;
 
 	/* One that this node has yet to hear of is not there either. */
-	return counter && table >= CL_ID_FIRST && table < by &&
-	       table < counter->u.counter.next_id &&
+	return table >= CL_ID_FIRST && cl_id_precedes(c, table, by) &&
+	       cl_id_is_assigned(c, table) &&
 	       !cl_catalog_rows_of(c, table, &placement);
 }
 
@@ -784,6 +785,19 @@ st_group_forget_schemas(struct st_group *g, const struct st_entry *by)
 		memmove(g->schemas + at, g->schemas + at + 1,
 		    (--g->n_schemas - at) * sizeof *g->schemas);
 	}
+}
+
+void
+st_group_forget_ids(struct st_group *g, struct str ranges)
+{
+	uint32_t kept = 0;
+
+	if (!st_group_loaded(g))
+		return;
+	for (uint32_t i = 0; i < g->n_schemas; i++)
+		if (!cl_id_ranges_have(ranges, g->schemas[i].table))
+			g->schemas[kept++] = g->schemas[i];
+	g->n_schemas = kept;
 }
 
 uint32_t

@@ -283,6 +283,12 @@ struct st_group {
 	uint64_t arrival_version;
 	struct st_timeline timeline; /* of this leader's term */
 	struct st_riders riders;
+	/* When this replica was first found to have applied the fence of a lap,
+	 * and its applied index then (id_reuse.c). A snapshot clears it. */
+	struct st_fenced {
+		uint32_t fence;
+		uint64_t index, seen_us;
+	} fenced;
 };
 
 uint64_t st_group_lane(struct st_gid gid);
@@ -387,6 +393,8 @@ struct cl_span st_group_span(const struct st_group *g);
 uint32_t st_group_obsolete_schemas(const struct st_group *g,
     const struct st_entry *by, uint32_t tables[ST_SCHEMAS_SWEPT]);
 void st_group_forget_schemas(struct st_group *g, const struct st_entry *by);
+/* Removes the versions of the ids in this list (object_ids.h) from memory. */
+void st_group_forget_ids(struct st_group *g, struct str ranges);
 /* Takes a version as it is stored, so it may belong to g->owned. */
 void st_group_set_schema(struct st_group *g, uint32_t table, uint32_t version);
 

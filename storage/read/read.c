@@ -3,6 +3,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/locks.h"
+#include "cluster/object_ids.h"
 #include "cluster/row.h"
 #include "storage/engine/checksums.h"
 #include "storage/engine/kv.h"
@@ -184,15 +185,13 @@ refusal_of_left(const struct st_serving *on, const struct cl_read *m)
 		   : CL_REFUSE_EPOCH;
 }
 
-/* A table that the catalog had and has no more: its rows are being swept. Ids
- * are never reused, so one below the counter that is missing was dropped. */
+/* A table that the catalog had and has no more: its rows are being swept. */
 static bool
 any_dropped(struct st_node *n, const struct cl_read *m)
 {
-	const struct cl_object *o = cl_find(n->catalog.snap, CL_COUNTER, 0);
 	uint32_t last = UINT32_MAX;
 
-	for (uint32_t i = 0; o && i < m->n_points; i++) {
+	for (uint32_t i = 0; i < m->n_points; i++) {
 		uint32_t table, placement;
 		uint16_t slot;
 		struct str rest;
@@ -202,7 +201,7 @@ any_dropped(struct st_node *n, const struct cl_read *m)
 		    table == last)
 			continue;
 		last = table;
-		if (table < o->u.counter.next_id &&
+		if (cl_id_is_assigned(n->catalog.snap, table) &&
 		    !cl_catalog_rows_of(n->catalog.snap, table, &placement))
 			return true;
 	}

@@ -7,6 +7,7 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/key.h"
+#include "cluster/object_ids.h"
 #include "cluster/scan_hints.h"
 #include "expr/series/layout.h"
 #include "storage/index/fill.h"
@@ -65,7 +66,6 @@ static enum cl_refusal
 find_table(struct st_scan *s, uint64_t catalog, uint64_t deadline_us)
 {
 	const struct cl_catalog *c;
-	const struct cl_object *counter;
 
 	if (is_raw(s)) {
 		st_catalog_wait(s->node, catalog, deadline_us);
@@ -85,10 +85,8 @@ find_table(struct st_scan *s, uint64_t catalog, uint64_t deadline_us)
 	if (s->table)
 		return s->table->placement == s->m->placement ? CL_REFUSE_NONE
 							      : CL_REFUSE_EPOCH;
-	counter = cl_find(c, CL_COUNTER, 0);
-	return counter && s->m->table < counter->u.counter.next_id
-		   ? CL_REFUSE_DROPPED
-		   : CL_REFUSE_CATALOG;
+	return cl_id_is_assigned(c, s->m->table) ? CL_REFUSE_DROPPED
+						 : CL_REFUSE_CATALOG;
 }
 
 /* The index as this node knows it. Which state it is in there is not asked: its

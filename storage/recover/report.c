@@ -4,6 +4,7 @@
 #include <xxhash.h>
 
 #include "cluster/identity.h"
+#include "cluster/object_ids.h"
 #include "cluster/zones.h"
 #include "expr/shard_bound.h"
 #include "storage/recover/state.h"
@@ -53,7 +54,6 @@ put_nodes(const struct st_recovery *r, struct buf *out)
 static void
 put_catalog(const struct st_recovery *r, struct buf *out)
 {
-	uint32_t next = cl_find(r->catalog, CL_COUNTER, 0)->u.counter.next_id;
 	int64_t rows = 0;
 	struct str key;
 	void *any;
@@ -71,7 +71,7 @@ put_catalog(const struct st_recovery *r, struct buf *out)
 		uint32_t table;
 
 		memcpy(&table, key.p, sizeof table);
-		if (table >= next)
+		if (!cl_id_is_assigned(r->catalog, table))
 			rows += st_rc_loss_of(r, table).rows;
 	}
 	if (rows)

@@ -6,6 +6,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "base/probe.h"
+#include "cluster/object_ids.h"
 #include "cluster/shard_walk.h"
 #include "storage/engine/damage.h"
 #include "storage/engine/kv.h"
@@ -25,15 +26,6 @@ id_of(struct str key)
 	struct cur c = cur_of(key);
 
 	return cur_be32(&c);
-}
-
-static uint32_t
-first_unused_id(const struct cl_catalog *c)
-{
-	const struct cl_object *counter = cl_find(c, CL_COUNTER, 0);
-
-	ASSERT(counter);
-	return counter->u.counter.next_id;
 }
 
 static const struct cl_placement *
@@ -117,7 +109,7 @@ possible_keys(const struct search *s, uint32_t id)
 		known = st_slice_owner(c, id, &placement) == ST_OWNER_KNOWN;
 	if (known)
 		p = placement_of(c, s->file == KV_ROWS ? id : index->table);
-	else if (id < CL_ID_FIRST || id >= first_unused_id(c))
+	else if (id < CL_ID_FIRST || !cl_id_is_assigned(c, id))
 		keys.end = keys.start;
 	if (!p || !p->n_slots)
 		return keys;
@@ -311,11 +303,13 @@ st_misplaced_step(struct st_node *n, struct buf *position, uint64_t *saved)
 	return ok;
 }
 
-/* The snapshot is retried, so one step is enough. */
+/* The snapshot is retried, so one finding is enough. Tables may lie between the
+ * unassigned ids. */
 void
 st_misplaced_unblock(struct st_node *n)
 {
 	struct search s = {.file = KV_ROWS};
+	struct cl_id_range unassigned = {.first = CL_ID_TEMP};
 	struct st_scratch *scratch;
 
 	if (!st_catalog_has_level(n, CL_FEATURE_VALUE_CHECK) ||
@@ -323,7 +317,10 @@ st_misplaced_unblock(struct st_node *n)
 		return;
 	scratch = st_scratch_new(n, "misplaced");
 	s.arena = scratch->arena;
-	s.from = bound(&s, first_unused_id(n->catalog.snap), 0, STR_NONE);
-	(void)remove_some(n, &s, !mutate("missing_row_copied"));
+	(void)cl_ids_next_unassigned(n->catalog.snap, 0, &unassigned);
+	s.from = bound(&s, unassigned.first, 0, STR_NONE);
+	while (remove_some(n, &s, !mutate("missing_row_copied")) && !s.n &&
+	       s.next.len && n->state == ST_NODE_SERVING)
+		s.from = s.next;
 	st_scratch_free(scratch);
 }

@@ -5,13 +5,12 @@
 #include "cluster/event_log.h"
 #include "cluster/key.h"
 #include "cluster/locks.h"
+#include "cluster/object_ids.h"
 #include "cluster/shards.h"
 
 enum st_owner
 st_slice_owner(const struct cl_catalog *c, uint32_t table, uint32_t *placement)
 {
-	const struct cl_object *counter = cl_find(c, CL_COUNTER, 0);
-
 	*placement = CL_PLACEMENT_CATALOG;
 	if (table == CL_TABLE_OBJECTS || table == CL_TABLE_NAMES ||
 	    table == CL_TABLE_LOCK_LOG || table == CL_TABLE_EVENTS)
@@ -19,8 +18,7 @@ st_slice_owner(const struct cl_catalog *c, uint32_t table, uint32_t *placement)
 	if (cl_catalog_rows_of(c, table, placement))
 		return ST_OWNER_KNOWN;
 	*placement = CL_PLACEMENT_CATALOG;
-	return counter && table < counter->u.counter.next_id ? ST_OWNER_GONE
-							     : ST_OWNER_UNKNOWN;
+	return cl_id_is_assigned(c, table) ? ST_OWNER_GONE : ST_OWNER_UNKNOWN;
 }
 
 bool

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "cluster/object_ids.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/holds.h"
 #include "storage/runtime/record.h"
@@ -339,12 +340,24 @@ note_kind(struct st_node *n, const struct cl_catalog *before,
 		note_if_dropped(n, before, after, o->id);
 }
 
-static uint32_t
-next_id(const struct cl_catalog *c)
+/* A node applies the rows of a table that it has never heard of. */
+static void
+note_unseen(struct st_node *n, const struct cl_catalog *before,
+    const struct cl_catalog *after)
 {
-	const struct cl_object *counter = cl_find(c, CL_COUNTER, 0);
+	struct cl_counter k = cl_find(before, CL_COUNTER, 0)->u.counter;
+	uint32_t id;
 
-	return counter ? counter->u.counter.next_id : 0;
+	/* The lap may not have been ready before. */
+	if (cl_ids_lap(after) != k.lap)
+		n->dropped->drop_version = cl_catalog_version(after);
+	while ((id = cl_ids_take(&k, cl_id_reuse_of(before), 1)) &&
+	       cl_id_is_assigned(after, id))
+		if (!cl_relation_by_id(after, id) &&
+		    !note(n, after,
+			(struct record){
+			    .table = id, .placement = ANY_PLACEMENT}))
+			break;
 }
 
 void
@@ -352,10 +365,10 @@ st_dropped_note(struct st_node *n, const struct cl_catalog *before,
     const struct cl_catalog *after)
 {
 	struct st_dropped *d = state_of(n);
-	uint32_t end = next_id(after);
 
 	/* An earlier process may have seen the drop, and begun to purge. */
-	if (n->witness || !next_id(before) || !n->catalog.followed) {
+	if (n->witness || !cl_find(before, CL_COUNTER, 0) ||
+	    !n->catalog.followed) {
 		d->drop_version = cl_catalog_version(after);
 		return;
 	}
@@ -364,13 +377,7 @@ st_dropped_note(struct st_node *n, const struct cl_catalog *before,
 	note_kind(n, before, after, CL_TABLE);
 	note_kind(n, before, after, CL_INDEX);
 	note_kind(n, before, after, CL_SEQUENCE);
-	/* A node applies the rows of a table that it has never heard of. */
-	for (uint32_t id = next_id(before); id < end; id++)
-		if (!cl_relation_by_id(after, id) &&
-		    !note(n, after,
-			(struct record){
-			    .table = id, .placement = ANY_PLACEMENT}))
-			break;
+	note_unseen(n, before, after);
 }
 
 void

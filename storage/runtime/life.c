@@ -158,7 +158,7 @@ keep_fiber(void *arg)
 
 /* ---- meeting ---- */
 
-/* Ids are never used again. */
+/* The ids of members are never used again. */
 bool
 st_life_removed(const struct st_node *n, uint32_t member)
 {

@@ -20,6 +20,7 @@
  *     c [kind (1) id (4)]        -> the saved catalog (saved_catalog.h)
  *     p; s                       -> previous and next cluster (survivor.h)
  *     h                          -> the horizon of dropped tables (dropped.c)
+ *     e                          -> the oldest catalog to purge by (purge.c)
  *     w                          -> its log was torn (raft/torn.h)
  *     i ...                      -> buffered index entries (change_buffer.h)
  *     P group                    -> ballot voted for, or acknowledged

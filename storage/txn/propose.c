@@ -7,6 +7,7 @@
 #include "cluster/ddl.h"
 #include "cluster/dropped.h"
 #include "cluster/event_log.h"
+#include "cluster/object_ids.h"
 #include "cluster/row.h"
 #include "storage/engine/prefetch.h"
 #include "storage/raft/adopted.h"
@@ -123,7 +124,6 @@ static enum cl_refusal
 check_table(const struct st_prop *p, uint32_t table)
 {
 	const struct cl_catalog *c = p->node->catalog.snap;
-	const struct cl_object *counter;
 	uint32_t placement;
 
 	if (p->m->placement == CL_PLACEMENT_CATALOG)
@@ -144,10 +144,8 @@ check_table(const struct st_prop *p, uint32_t table)
 		return placement == p->m->placement ? CL_REFUSE_NONE
 						    : CL_REFUSE_CATALOG;
 	}
-	counter = cl_find(c, CL_COUNTER, 0);
-	return counter && table < counter->u.counter.next_id
-		   ? CL_REFUSE_DROPPED
-		   : CL_REFUSE_CATALOG;
+	return cl_id_is_assigned(c, table) ? CL_REFUSE_DROPPED
+					   : CL_REFUSE_CATALOG;
 }
 
 /* The slots that the group may write, by its newest entry. */
@@ -263,7 +261,8 @@ schema_table(const struct cl_cond *c)
 static bool
 misses_entry_table(const struct st_prop *p, const struct cl_cond *c)
 {
-	if (!st_catalog_has_id(p->node, cl_schema_entry_table(c)) ||
+	if (!cl_catalog_has_fence(
+		p->node->catalog.snap, cl_schema_entry_table(c)) ||
 	    st_entry_fence_is_ahead(p->group))
 		return true;
 	if (!cl_schema_lacks_entry_table(p->node->catalog.snap, c))

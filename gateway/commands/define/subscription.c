@@ -198,6 +198,7 @@ decide_create(struct gw_change *ch, void *arg)
 	if (c->published)
 		merge_tables(ch->own, c, &o.u.subscription);
 	o.id = cl_ddl_ids(ch->ddl, 1);
+	o.u.subscription.lap = cl_ddl_lap(ch->ddl);
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
 	cl_ddl_create(ch->ddl, &o);
 	/* Its progress is stored there. */

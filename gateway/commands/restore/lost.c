@@ -5,6 +5,7 @@
 #include "cluster/entry_table.h"
 #include "cluster/hierarchy.h"
 #include "cluster/loss.h"
+#include "cluster/object_ids.h"
 #include "cluster/oid.h"
 #include "expr/series/layout.h"
 #include "gateway/commands/index/index.h"
@@ -54,6 +55,9 @@ check_source(const struct repair *x, const struct cl_object *o)
 	if (!cl_find(r->source, o->kind, o->id) ||
 	    cl_find(r->source, o->kind, o->id)->unnamed)
 		why = "It was created, truncated or rewritten later.";
+	else if (cl_id_is_listed_since(
+		     x->catalog, cl_ids_lap(r->source) + 1, o->id))
+		why = "Its id may have belonged to another relation then.";
 	else if (cl_rows_are_lost(r->source, o->id) ||
 		 cl_omissions_find(cl_cut_omitted(gw_input_cut(r->input)),
 		     o->id, gw_input_source(r->input)->stamp))

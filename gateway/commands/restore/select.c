@@ -369,9 +369,6 @@ assign_ids(struct gw_restore *r, struct gw_change *ch)
 	qsort(r->work, r->n_work, sizeof(struct gw_restore_item *), by_oid);
 	for (uint32_t at = 0; (item = gw_restore_next(r, &at));) {
 		item->id = cl_ddl_ids(ch->ddl, ids_of(&item->def));
-		if (!item->id)
-			return ERR(r->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-			    "the cluster has no object ids left");
 		if (!item->requested)
 			gw_restore_report(r, false,
 			    "also restored %s, which the table needs",

@@ -1,8 +1,9 @@
 /* TRUNCATE outside of transaction blocks: each table goes on under a new id,
  * and so do its indexes; the names, and what refers to them, follow.  Rows,
- * entries and messages name what they belong to by id, and ids are never used
- * again: so whoever is still at work on the old rows cannot touch the new
- * table, and the nodes sweep those rows as they do those of a dropped one. */
+ * entries and messages name what they belong to by id, and no id is reused
+ * while they exist: so whoever is still at work on the old rows cannot touch
+ * the new table, and the nodes sweep those rows as they do those of a dropped
+ * one. */
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
@@ -236,12 +237,8 @@ check_journal(struct gw_change *ch, const struct cl_table *t)
 static void
 set_populated(struct gw_change *ch, uint32_t id, bool populated)
 {
-	const struct cl_object *made = cl_ddl_find(ch->ddl, CL_TABLE, id);
-	struct cl_object o;
+	struct cl_object o = *cl_ddl_find(ch->ddl, CL_TABLE, id);
 
-	if (!made)
-		return; /* the ids are used up, which the proposal reports */
-	o = *made;
 	o.u.table.unpopulated = !populated;
 	cl_ddl_replace(ch->ddl, &o);
 }

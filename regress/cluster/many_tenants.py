@@ -268,6 +268,8 @@ def a_schema_finds_the_rows_of_a_scan():
                            ("pg_proc", "pg_function_is_visible(oid)"),
                            ("pg_type", "typtype in ('r', 'e', 'd')"),
                            ("pg_type", "typelem in (0, 23, 'mood'::regtype, 83)"),
+                           ("pg_type", "typelem in ('pg_roles'::regtype, "
+                            "'information_schema.cardinal_number'::regtype)"),
                            ("pg_range", "rngtypid in (23, 3904)")):
         select = f"select r::text from {relation} r where "
         equal(sorted(rows(select + test, c)),

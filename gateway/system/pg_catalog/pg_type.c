@@ -214,9 +214,12 @@ defining_objects(struct gw_fill *f)
 			       str_eq(kind, STR("b"))
 			   ? gw_in_database(f)
 			   : gw_of_kind(f, CL_TYPE);
-	return gw_key_oid(f, "typelem", &element) && !element
-		   ? gw_in_database(f)
-		   : gw_candidates(f);
+	if (!gw_key_oid(f, "typelem", &element))
+		return gw_candidates(f);
+	/* fill_type lists the built-in types by itself. */
+	if (sql_builtin_type_object(element))
+		return (struct gw_candidates){0};
+	return element ? gw_with_oid(f, element) : gw_in_database(f);
 }
 
 static struct err *

@@ -152,7 +152,9 @@ insert(struct st_gaps *g, const struct st_gap *gap, uint64_t recorded)
 	} else if (list_empty(&g->spare)) {
 		remove_entry(g, LIST_ENTRY(g->used.next, struct entry, link));
 	}
-	e = LIST_ENTRY(list_pop(&g->spare), struct entry, link);
+	ASSERT(!list_empty(&g->spare));
+	e = LIST_ENTRY(g->spare.next, struct entry, link);
+	list_del(&e->link);
 	e->gap = *gap;
 	e->recorded = recorded;
 	e->item.key = st_gap_key_view(&e->gap.high);

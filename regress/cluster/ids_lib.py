@@ -5,8 +5,8 @@ from claims import wait_for
 ALL = 1 << 32
 # With these, a lap becomes ready in about half a minute.
 SETTINGS = {
-    "SKAIDB_STORAGE_RETRY_WINDOW": "22s",
-    "SKAIDB_STORAGE_STATEMENT_TIMEOUT_SECS": "10",
+    "SKAIDB_STORAGE_RETRY_WINDOW": "18s",
+    "SKAIDB_STORAGE_STATEMENT_TIMEOUT_SECS": "8",
     "SKAIDB_STORAGE_HISTORY_RETENTION": "1s",
     "SKAIDB_STORAGE_SWEEP_INTERVAL": "500ms",
 }

@@ -1071,13 +1071,16 @@ st_propose_own(struct st_node *n, struct arena *a, struct cl_propose *m)
 {
 	/* A new operation has a session of its own: nothing to answer for. */
 	uint8_t *id = arena_alloc(a, 16);
+	/* st_prop_deadline refuses a later deadline. */
+	uint64_t most_ms = n->conf.retry_window_us / 2000;
+	uint64_t ms = most_ms < OWN_DEADLINE ? most_ms : OWN_DEADLINE;
 
 	world_random(n->world, id, 16);
 	m->session = str_of(id, 16);
 	m->sequence = 1;
 	m->send = 1;
 	m->answered = 0;
-	m->deadline = st_now(n) + CL_STAMP_OF_MS(OWN_DEADLINE);
+	m->deadline = st_now(n) + CL_STAMP_OF_MS(ms);
 }
 
 bool

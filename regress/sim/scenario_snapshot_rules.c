@@ -755,8 +755,7 @@ static const struct named_script history_scripts[] = {
     NAMED_SCRIPT(block_outlives_partition), NAMED_SCRIPT(block_after_idle_time),
     NAMED_SCRIPT(block_outlives_move), NAMED_SCRIPT(pruned_before_move),
     NAMED_SCRIPT(dropped_while_prepared), NAMED_SCRIPT(kept_table_is_copied),
-    NAMED_SCRIPT(purged_table_is_refused),
-    NAMED_SCRIPT(wide_row_outlives_move)};
+    NAMED_SCRIPT(purged_table_is_refused)};
 
 static void
 work(struct client *c)
@@ -817,5 +816,28 @@ const struct scenario scenario_history_rules = {
     .shape = history_shape,
     .setup = script_setup,
     .work = history_work,
+    .check = check,
+};
+
+/* With this script, history_rules would outlast the time that a run allows. */
+static void
+delta_work(struct client *c)
+{
+	static const struct named_script one =
+	    NAMED_SCRIPT(wide_row_outlives_move);
+
+	script_play_all(c, &one, 1);
+}
+
+const struct scenario scenario_history_deltas = {
+    .name = "history_deltas",
+    .claim = "deltas and merged runs of removed entries outlast a move",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = MS,
+    .holds_us = 60000 * MS,
+    .shape = history_shape,
+    .setup = script_setup,
+    .work = delta_work,
     .check = check,
 };

@@ -148,7 +148,7 @@ extern const struct scenario scenario_snapshot_clocks;
 extern const struct scenario scenario_snapshot_move;
 extern const struct scenario scenario_snapshot_rules;
 extern const struct scenario scenario_local_snapshots;
-extern const struct scenario scenario_history_rules;
+extern const struct scenario scenario_history_rules, scenario_history_deltas;
 extern const struct scenario scenario_lost_group, scenario_lost_shards;
 extern const struct scenario scenario_lost_handover, scenario_lost_range;
 extern const struct scenario scenario_lost_table, scenario_slot_rules;

@@ -136,8 +136,10 @@ census(struct kv *kv, uint8_t kind, size_t *bytes)
 	*bytes = 0;
 	for (bool more = kv_seek(c, id, &k, &v); more && str_has_prefix(k, id);
 	     more = kv_next(c, &k, &v)) {
-		n += k.p[ST_HISTORY_HEAD - 1] == kind;
-		*bytes += k.p[ST_HISTORY_HEAD - 1] == kind ? v.len : 0;
+		bool matches = (uint8_t)k.p[ST_HISTORY_HEAD - 1] == kind;
+
+		n += matches;
+		*bytes += matches ? v.len : 0;
 	}
 	kv_close(c);
 	return n;

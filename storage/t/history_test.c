@@ -304,7 +304,7 @@ check_seeks(struct kv *kv, uint32_t step)
 			missing += model[step][key] == value;
 		for (bool more = (reverse ? kv_seek_before : kv_seek)(
 			 c, entry_key(value, reverse ? KEYS : 0), &k, &v);
-		     more && k.p[CL_KEY_PREFIX] == value;
+		     more && (uint8_t)k.p[CL_KEY_PREFIX] == value;
 		     more = (reverse ? kv_prev : kv_next)(c, &k, &v))
 			missing -=
 			    model[step][(uint8_t)k.p[CL_KEY_PREFIX + 1]] ==

@@ -208,8 +208,9 @@ st_gaps_begin(struct st_gap_job *j, struct st_gaps *all, bool reads_only)
 void
 st_gaps_end(struct st_gap_job *j)
 {
-	if (!list_linked(&j->link))
+	if (!j->has_written)
 		return;
+	j->has_written = false;
 	pthread_mutex_lock(&j->all->lock);
 	list_del(&j->link);
 	settle(j->all);
@@ -235,10 +236,11 @@ st_gaps_write(struct st_gap_job *j, struct str key)
 	struct st_gaps *g = j->all;
 	struct watch *w = g ? watch_of(g, key.p) : NULL;
 
-	if (!g || (list_linked(&j->link) && !w->since))
+	if (!g || (j->has_written && !w->since))
 		return;
 	pthread_mutex_lock(&g->lock);
-	if (!list_linked(&j->link)) {
+	if (!j->has_written) {
+		j->has_written = true;
 		j->first_write = g->clock;
 		list_push(&g->writers, &j->link);
 		g->last_writer = tick(g);

@@ -46,10 +46,11 @@ struct st_gap {
 struct st_gap_job {
 	struct st_gaps *all; /* NULL: there are no gaps */
 	bool reads_only;
+	bool has_written; /* a row; only the job's own thread uses this */
 	uint64_t begun;
 	uint64_t settled;     /* the jobs that reported up to then had ended */
 	uint64_t first_write; /* its own reports are later */
-	struct list link;     /* once it has written a row */
+	struct list link;     /* among the writers, under the lock */
 };
 
 /* ---- for engines ---- */

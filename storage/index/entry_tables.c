@@ -297,7 +297,8 @@ create_missing(struct st_node *n, struct arena *a)
 }
 
 /* Returns whether there was anything to do. The search for missing entry tables
- * visits every index, so after one in vain it rests until *search_us. */
+ * visits every index, so after one without a result it pauses until *search_us.
+ */
 static bool
 one_pass(struct st_node *n, uint64_t *search_us)
 {

@@ -7,7 +7,7 @@
  * above every stored version of which it does not know.
  *
  * A job notes a write before it commits, so the record may name a table too
- * early or in vain, but never too late. Any thread may call these functions,
+ * early or needlessly, but never too late. Any thread may call these functions,
  * which add to `out` without sorting it. */
 #ifndef STORAGE_ROWS_CHANGED_H
 #define STORAGE_ROWS_CHANGED_H

@@ -8,6 +8,7 @@
 #include "storage/index/unique_int.h"
 #include "storage/runtime/clock.h"
 #include "storage/txn/coordinate.h"
+#include "storage/txn/propose.h"
 
 #define DEADLINE_MS 10000u
 
@@ -159,7 +160,7 @@ ask(struct asking *x, struct cl_proposed *out)
 	x->m.session = str_of(c->session, 16);
 	x->m.sequence = x->m.answered = ++*c->sequence;
 	x->m.send = 1;
-	x->m.deadline = st_now(n) + CL_STAMP_OF_MS(DEADLINE_MS);
+	x->m.deadline = st_propose_deadline(n, DEADLINE_MS);
 	if (st_commit(n, c->arena, &x->m, cl_catalog_version(c->catalog), out))
 		return CL_REFUSED;
 	return (enum cl_outcome)out->outcome;

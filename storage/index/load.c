@@ -8,6 +8,7 @@
 #include "base/mutate.h"
 #include "storage/index/unique_int.h"
 #include "storage/runtime/clock.h"
+#include "storage/txn/propose.h"
 #include "storage/txn/reach.h"
 #include "storage/txn/rowlocks.h"
 
@@ -57,7 +58,7 @@ proposal_of(struct st_claims *c, const struct run *r)
 	    .epoch = c->placement->slots[r->slot].epoch,
 	    .session = str_of(c->session, 16),
 	    .send = 1,
-	    .deadline = st_now(c->node) + CL_STAMP_OF_MS(DEADLINE_MS),
+	    .deadline = st_propose_deadline(c->node, DEADLINE_MS),
 	    .conds = NEW_N(c->arena, struct cl_cond, r->n + 1),
 	    .writes = NEW_N(c->arena, struct cl_write, r->n)};
 	struct buf id;

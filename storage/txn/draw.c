@@ -210,7 +210,7 @@ append_row(struct drawing *d, struct ex_seq_state s)
 	enum cl_refusal why = CL_REFUSE_NONE;
 
 	encode_row(d, s);
-	d->as.deadline = st_now(p->node) + CL_STAMP_OF_MS(ENTRY_MS);
+	d->as.deadline = st_propose_deadline(p->node, ENTRY_MS);
 	while (!e.stamp && !why) {
 		why = st_prop_owns(p);
 		if (!why && engine_room(p->node->engine) == ENGINE_ROOM_NONE)

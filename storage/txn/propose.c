@@ -314,6 +314,14 @@ st_prop_deadline(const struct st_prop *p, cl_stamp now)
 	return p->m->deadline < now ? CL_REFUSE_DEADLINE : CL_REFUSE_NONE;
 }
 
+cl_stamp
+st_propose_deadline(const struct st_node *n, uint64_t ms)
+{
+	uint64_t most_ms = n->conf.retry_window_us / 2000;
+
+	return st_now(n) + CL_STAMP_OF_MS(ms < most_ms ? ms : most_ms);
+}
+
 enum cl_refusal
 st_prop_owns(const struct st_prop *p)
 {
@@ -1071,16 +1079,13 @@ st_propose_own(struct st_node *n, struct arena *a, struct cl_propose *m)
 {
 	/* A new operation has a session of its own: nothing to answer for. */
 	uint8_t *id = arena_alloc(a, 16);
-	/* st_prop_deadline refuses a later deadline. */
-	uint64_t most_ms = n->conf.retry_window_us / 2000;
-	uint64_t ms = most_ms < OWN_DEADLINE ? most_ms : OWN_DEADLINE;
 
 	world_random(n->world, id, 16);
 	m->session = str_of(id, 16);
 	m->sequence = 1;
 	m->send = 1;
 	m->answered = 0;
-	m->deadline = st_now(n) + CL_STAMP_OF_MS(ms);
+	m->deadline = st_propose_deadline(n, OWN_DEADLINE);
 }
 
 bool

@@ -12,6 +12,9 @@
 struct err *st_propose(struct st_node *n, struct arena *a,
     const struct cl_propose *m, uint64_t catalog, struct cl_proposed *out);
 
+/* The deadline for an operation of this node's own: in `ms`, or earlier if a
+ * leader would refuse that for its retry window. */
+cl_stamp st_propose_deadline(const struct st_node *n, uint64_t ms);
 /* Fills in operation id, send and deadline of a proposal of this node's own. */
 void st_propose_own(struct st_node *n, struct arena *a, struct cl_propose *m);
 

@@ -1,7 +1,7 @@
 /* TRUNCATE outside of transaction blocks: each table goes on under a new id,
  * and so do its indexes; the names, and what refers to them, follow.  Rows,
  * entries and messages name what they belong to by id, and no id is reused
- * while they exist: so whoever is still at work on the old rows cannot touch
+ * while they exist: so a statement that still uses the old rows cannot touch
  * the new table, and the nodes sweep those rows as they do those of a dropped
  * one. */
 #include "base/mutate.h"

@@ -10,7 +10,7 @@
 #include "expr/index.h"
 #include "gateway/kv/committed.h"
 #include "gateway/kv/snapshot.h"
-#include "gateway/worker/worker.h"
+#include "gateway/worker/retry.h"
 
 #define ATTEMPTS_MAX 5u
 
@@ -54,18 +54,52 @@ stores_part(const struct cl_placement *p, uint32_t member)
 	return false;
 }
 
-static struct err *
-verdict(struct check *c, const struct asked *n)
+static void
+ask(struct check *c, struct asked *n, const struct cl_index_check *request)
 {
-	const struct cl_index_checked *out = n->call.reply;
-	struct arena *a = c->read.arena;
+	struct gw_stmt *s = &c->read.stmt;
 
-	if (n->call.result != GW_OK ||
-	    n->call.reply_kind != CL_MSG_INDEX_CHECKED)
-		return gw_stmt_unreached(&c->read.stmt, a,
+	gw_call_begin(
+	    gw_peers_member(s->worker->peers, s->catalog, n->member->id),
+	    &n->call, CL_MSG_INDEX_CHECK, request);
+}
+
+/* A node answers after it has read all its rows, so only the end of the
+ * statement limits the wait. A failed request is repeated, because a node that
+ * has restarted serves before each of this gateway's connections is back. */
+static struct err *
+await_reply(
+    struct check *c, struct asked *n, const struct cl_index_check *request)
+{
+	struct gw_stmt *s = &c->read.stmt;
+	struct arena *a = c->read.arena;
+	uint64_t failed_us = 0;
+
+	for (unsigned tries = 1;; tries++) {
+		gw_call_wait(&n->call, gw_stmt_cancelled(s) ? 0 : s->end_us);
+		if (n->call.result == GW_OK &&
+		    n->call.reply_kind == CL_MSG_INDEX_CHECKED)
+			return NULL;
+		if (tries == 1) {
+			failed_us = world_mono_us(s->worker->world);
+			gw_stmt_progress(s);
+		}
+		TRY(gw_retry_briefly(s, a, tries, failed_us,
 		    arena_printf(a,
 			"Node \"%.*s\" has not checked its entries.",
-			STR_FMT(n->member->alias)));
+			STR_FMT(n->member->alias))));
+		ask(c, n, request);
+	}
+}
+
+static struct err *
+verdict(struct check *c, struct asked *n, const struct cl_index_check *request)
+{
+	const struct cl_index_checked *out;
+	struct arena *a = c->read.arena;
+
+	TRY(await_reply(c, n, request));
+	out = n->call.reply;
 	if (out->wrong)
 		return err_hint(
 		    err_detail(damaged(c, a),
@@ -76,8 +110,6 @@ verdict(struct check *c, const struct asked *n)
 	return out->changed ? unable(c, "Its shards are changing.") : NULL;
 }
 
-/* A node answers after it has read all its rows, so only the end of the
- * statement limits the wait. */
 static struct err *
 check_nodes(struct check *c)
 {
@@ -101,15 +133,10 @@ check_nodes(struct check *c)
 		    &o->u.member, {.arena = c->read.arena, .wake = &wake}};
 	}
 	for (uint32_t i = 0; i < n; i++)
-		gw_call_begin(gw_peers_member(s->worker->peers, s->catalog,
-				  nodes[i].member->id),
-		    &nodes[i].call, CL_MSG_INDEX_CHECK, &request);
+		ask(c, &nodes[i], &request);
 	for (uint32_t i = 0; i < n; i++) {
-		struct err *e;
+		struct err *e = verdict(c, &nodes[i], &request);
 
-		gw_call_wait(
-		    &nodes[i].call, gw_stmt_cancelled(s) ? 0 : s->end_us);
-		e = verdict(c, &nodes[i]);
 		if (!first || err_is(e, ERRCODE_INDEX_CORRUPTED))
 			first = e;
 	}

@@ -58,16 +58,16 @@ sql_virtual_key_rows(const struct sql_env *env, const struct sql_virtual *t,
 
 	for (uint32_t i = 0; i < keys->n; i++) {
 		const struct sql_virtual_key *k = &keys->items[i];
+		bool known = !k->value.null && !keys->sampled;
 
 		/* 0 refers to no object, as in most rows. */
-		if (k->column && !k->value.null &&
-		    !val_has_bytes(k->value.type) && !k->value.u.i &&
-		    t->schema_keys)
+		if (k->column && known && !val_has_bytes(k->value.type) &&
+		    !k->value.u.i && t->schema_keys)
 			objects += all_rows(env, t);
 		else if (schemas <= 1 || !(t->keys >> k->column & 1) ||
 			 t->columns[k->column].type != EX_NAME)
 			objects++;
-		else if (k->value.null) /* not known yet */
+		else if (!known)
 			objects += schemas;
 		else
 			objects += fmax(1, (double)cl_count_with_name(

@@ -145,6 +145,7 @@ add_values(
 			unknown ? val_null(es[i]->type) : es[i]->u.con))
 			return false;
 		s->by.unknown |= unknown;
+		s->by.sampled |= es[i]->position < 0;
 	}
 	return true;
 }
@@ -276,6 +277,7 @@ add_conjunction(struct search *s, const struct expr *e, unsigned depth)
 			s, best.by.items[i].column, best.by.items[i].value))
 			return false;
 	s->by.unknown |= best.by.unknown;
+	s->by.sampled |= best.by.sampled;
 	return best.by.n > 0;
 }
 

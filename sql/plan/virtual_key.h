@@ -9,6 +9,7 @@ struct sql_virtual_keys {
 	struct sql_virtual_key *items;
 	uint32_t n, cap; /* n is 0 if no condition serves */
 	bool unknown;    /* a value is a parameter: the plan is only priced */
+	bool sampled;    /* a value only stands for one (sql_sample) */
 };
 
 struct sql_virtual_lookup {

@@ -185,7 +185,8 @@ def recover_recorded(archive, scripts, refill, loses_rows=True, loses_shards=Tru
                 steps.prepare()
                 report = steps.confirm()[0] if survivors[1:] else steps.confirm()
                 unchecked = re.findall(
-                    r" of (\w+)\S* cannot be checked offline.\n.* run: (.*)", report)
+                    r" of (\w+)\S* (?:cannot be checked offline|may not have applied "
+                    r"to all rows).\n.* run: (.*)", report)
                 check(f"need your attention: {len(unchecked)}." in report, report)
                 for database, validation in unchecked:
                     Database([cluster.port], database)(validation)

@@ -292,6 +292,39 @@ tree_next(const struct tree *t, uint64_t *key, uint64_t version)
 	return NULL;
 }
 
+static bool
+has_node(const struct tree *t, const struct tree *node)
+{
+	while (t && t != node) {
+		uint32_t i = position(t, last_key(node));
+
+		t = t->leaf || i == t->n ? NULL : t->slots[i].child;
+	}
+	return t != NULL;
+}
+
+struct tree_item *
+tree_next_unshared(
+    const struct tree *t, const struct tree *other, uint64_t *key)
+{
+	if (!t || has_node(other, t))
+		return NULL;
+	for (uint32_t i = position(t, *key); i < t->n; i++) {
+		struct tree_item *item;
+
+		if (!t->leaf) {
+			item =
+			    tree_next_unshared(t->slots[i].child, other, key);
+			if (item)
+				return item;
+		} else if (t->slots[i].item != tree_get(other, t->keys[i])) {
+			*key = t->keys[i];
+			return t->slots[i].item;
+		}
+	}
+	return NULL;
+}
+
 size_t
 tree_count(const struct tree *t)
 {

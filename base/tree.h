@@ -33,6 +33,10 @@ struct tree_item *tree_get(const struct tree *t, uint64_t key);
  * *key to its key. Subtrees with only older items are not visited. */
 struct tree_item *tree_next(
     const struct tree *t, uint64_t *key, uint64_t version);
+/* Returns the first item from *key on that `other` does not have under the same
+ * key, and sets *key to its key. Subtrees that both share are not visited. */
+struct tree_item *tree_next_unshared(
+    const struct tree *t, const struct tree *other, uint64_t *key);
 size_t tree_count(const struct tree *t);
 size_t tree_count_below(const struct tree *t, uint64_t key);
 

@@ -60,6 +60,21 @@ verify(const struct copy *c, uint64_t since)
 }
 
 static void
+verify_unshared(const struct tree *t, const struct tree *other)
+{
+	uint64_t next = 0;
+
+	for (uint64_t key = 0; key < KEYS; key++) {
+		const struct tree_item *item = tree_get(t, key);
+
+		if (item && item != tree_get(other, key))
+			MUST(tree_next_unshared(t, other, &next) == item &&
+			     next++ == key);
+	}
+	CHECK(!tree_next_unshared(t, other, &next));
+}
+
+static void
 copies_change_independently(void)
 {
 	static struct copy copies[COPIES];
@@ -77,8 +92,11 @@ copies_change_independently(void)
 		tree_free(old);
 		for (unsigned n = rand_r(&seed) % (KEYS + KEYS / 4); n; n--)
 			change(to, (key += step) % KEYS, removes ? 0 : round);
-		for (unsigned i = 0; i < COPIES; i++)
+		for (unsigned i = 0; i < COPIES; i++) {
 			verify(&copies[i], rand_r(&seed) % (round + 1));
+			verify_unshared(copies[i].tree, to->tree);
+			verify_unshared(to->tree, copies[i].tree);
+		}
 	}
 	for (unsigned i = 0; i < COPIES; i++)
 		tree_free(copies[i].tree);

@@ -4,6 +4,7 @@
 
 #include "cluster/catalog_build.h"
 #include "cluster/catalog_link.h"
+#include "cluster/catalog_rebase.h"
 #include "cluster/msg.h"
 #include "cluster/t/vec.h"
 
@@ -668,7 +669,77 @@ names_in_a_schema_skip_other_schemas(void)
 	cl_catalog_unref(c);
 }
 
+/* Applies change number `n` to a table or its unique index. */
+static struct cl_catalog *
+changed(struct cl_catalog *c, uint32_t n, uint64_t version, unsigned seed)
+{
+	uint32_t id;
+	struct cl_object o;
+
+	seed += n;
+	id = 100 + 2 * (rand_r(&seed) % 40);
+	o = rand_r(&seed) % 2 ? keyed(id, 1, n, version)
+			      : unique(id + 1, id, "i", version);
+	if (rand_r(&seed) % 5 == 0)
+		o = deleted(o.kind, o.id, version);
+	o.stamp = n;
+	/* An index goes before its table. */
+	if (o.deleted)
+		c = then(c, deleted(CL_INDEX, id + 1, version));
+	return o.kind == CL_TABLE || cl_find(c, CL_TABLE, id) ? then(c, o) : c;
+}
+
+static void
+check_rebased(const struct cl_catalog *out, const struct cl_catalog *c,
+    const struct cl_catalog *base)
+{
+	for (uint32_t id = 100; id < 180; id++) {
+		enum cl_kind kind = id % 2 ? CL_INDEX : CL_TABLE;
+		const struct cl_object *o = cl_find(out, kind, id),
+				       *wanted = cl_find(c, kind, id);
+
+		MUST(!o == !wanted);
+		if (!o)
+			continue;
+		CHECK(o->stamp == wanted->stamp);
+		if (kind == CL_INDEX)
+			CHECK(entries_of(out, id)->version ==
+			      cl_catalog_table(c, id - 1)->version);
+		if (kind == CL_TABLE && cl_catalog_has_same(base, o))
+			CHECK(o == cl_find(base, kind, id));
+	}
+}
+
+/* Two snapshots get the same changes, and each is ahead in turn. */
+static void
+a_rebased_snapshot_is_equal_and_shares_its_objects(void)
+{
+	struct cl_catalog *c = cl_catalog_derive(NULL, 2), *out;
+	struct cl_catalog *base = cl_catalog_new();
+	unsigned seed = (unsigned)cu_seed(), steps = seed;
+
+	for (uint32_t own = 0, other = 0; own < 600;) {
+		for (uint32_t to = own + rand_r(&steps) % 30; own < to;)
+			c = changed(c, ++own, 2, seed);
+		for (uint32_t to = own + rand_r(&steps) % 30; other + 15 < to;)
+			base = changed(base, ++other, 1, seed);
+		out = cl_catalog_rebase(c, base, 80);
+		check_rebased(out, c, base);
+		cl_catalog_unref(c);
+		c = out;
+	}
+	out = cl_catalog_new();
+	cl_catalog_unref(base);
+	base = cl_catalog_rebase(c, out, 1);
+	CHECK(base == c);
+	cl_catalog_unref(base);
+	cl_catalog_unref(out);
+	cl_catalog_unref(c);
+}
+
 CU_MAIN("catalog",
+    {"a_rebased_snapshot_is_equal_and_shares_its_objects",
+	a_rebased_snapshot_is_equal_and_shares_its_objects},
     {"an_empty_catalog_has_nothing", an_empty_catalog_has_nothing},
     {"objects_are_found_by_id_and_name", objects_are_found_by_id_and_name},
     {"a_rename_leaves_no_old_name", a_rename_leaves_no_old_name},

@@ -44,14 +44,6 @@ struct gw_copy {
 typedef struct err *gw_copy_fn(
     void *arg, struct arena *a, const struct gw_raw_page *page);
 
-/* Catalog objects in the order of their stamps; deleted ones are included. */
-struct gw_catalog_versions {
-	const struct cl_object **items;
-	uint32_t n;
-};
-/* Reads the catalog's own rows or versions into `a`. Replaces c->tables. */
-struct err *gw_copy_catalog(struct gw_job *j, struct arena *a,
-    struct gw_copy *c, struct gw_catalog_versions *out);
 /* Reads the catalog, and lists every table that exists as of `until`, or with
  * `since` those that may have versions in the interval. `before` is the catalog
  * as of `since`, or NULL if that is 0. The results live as long as `a`. */

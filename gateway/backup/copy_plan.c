@@ -8,67 +8,9 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
-#include "cluster/row.h"
 #include "gateway/backup/changed.h"
+#include "gateway/backup/copy_catalog.h"
 #include "gateway/worker/worker.h"
-
-/* Memory for the versions of one interval. */
-#define VERSIONS_BYTES_MAX (256u << 20)
-
-struct versions {
-	struct arena *arena;
-	bool bounded;
-	const struct cl_object **items;
-	uint32_t n, cap;
-};
-
-static struct err *
-decode(struct arena *a, const struct cl_row *row, struct cl_object *o)
-{
-	struct cl_row_head head;
-
-	if (!cl_row_head(row->value, &head) ||
-	    !cl_object_key_read(row->key, &o->kind, &o->id))
-		return ERR(a, ERRCODE_DATA_CORRUPTED,
-		    "a row of the catalog is malformed");
-	if (head.flags & CL_ROW_TOMBSTONE)
-		o->deleted = true;
-	else
-		TRY(cl_object_row_read(
-		    a, row->key, arena_str(a, row->value), o));
-	o->stamp = o->version = head.stamp;
-	return NULL;
-}
-
-static struct err *
-collect(void *arg, struct arena *a, const struct gw_raw_page *page)
-{
-	struct versions *v = arg;
-
-	for (uint32_t i = 0; i < page->n_rows; i++) {
-		struct cl_object *o = NEW(v->arena, struct cl_object);
-		struct err *e = decode(v->arena, &page->rows[i], o);
-
-		if (e)
-			return err_copy(a, e);
-		v->items = arena_more(v->arena, v->items, v->n, &v->cap,
-		    sizeof(const struct cl_object *));
-		v->items[v->n++] = o;
-	}
-	if (v->bounded && arena_bytes(v->arena) > VERSIONS_BYTES_MAX)
-		return ERR(a, GW_COPY_TOO_MANY,
-		    "the catalog has too many changes for one archive segment");
-	return NULL;
-}
-
-static int
-by_stamp(const void *x, const void *y)
-{
-	const struct cl_object *a = *(const struct cl_object *const *)x;
-	const struct cl_object *b = *(const struct cl_object *const *)y;
-
-	return a->stamp < b->stamp ? -1 : a->stamp > b->stamp;
-}
 
 /* ---- the list ---- */
 
@@ -239,22 +181,32 @@ finish_list(struct listing *l)
 
 /* ---- the plan ---- */
 
+static struct err *
+check_level(struct arena *a, const struct cl_catalog *c)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+
+	if (cluster && cluster->level >= CL_FEATURE_SNAPSHOTS)
+		return NULL;
+	return err_detail(ERR(a, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old"),
+	    "The cluster's feature level was below %u.",
+	    CL_RELEASED_LEVEL(CL_FEATURE_SNAPSHOTS));
+}
+
 /* Applies the versions in the order of their stamps, and lists the tables that
  * they change. States below `exact_from` are unknown, and are skipped. */
 static struct err *
-replay(struct gw_job *j, struct arena *a, const struct versions *v,
+replay(struct gw_job *j, struct arena *a, const struct gw_catalog_versions *v,
     struct listing *l)
 {
 	struct gw_copy *c = l->copy;
-	cl_stamp exact_from = c->since ? c->exact_from : c->until;
 	struct arena *holder = NULL;
 
 	for (uint32_t first = 0, end; first < v->n; first = end) {
 		cl_stamp stamp = v->items[first]->stamp;
-		const struct cl_cluster *cluster;
 
-		if (stamp < exact_from)
-			stamp = exact_from;
+		if (stamp < c->exact_from)
+			stamp = c->exact_from;
 		/* A table that is dropped here keeps its last placement. */
 		for (end = first; end < v->n && v->items[end]->stamp <= stamp;)
 			add_object(l, v->items[end++]);
@@ -263,12 +215,7 @@ replay(struct gw_job *j, struct arena *a, const struct versions *v,
 		arena_free(holder);
 		holder = arena_new(a, "catalog");
 		cl_catalog_keep(c->catalog, holder);
-		cluster = cl_catalog_cluster(c->catalog);
-		if (!cluster || cluster->level < CL_FEATURE_SNAPSHOTS)
-			return err_detail(ERR(a, ERRCODE_SNAPSHOT_TOO_OLD,
-					      "snapshot too old"),
-			    "The cluster's feature level was below %u.",
-			    CL_RELEASED_LEVEL(CL_FEATURE_SNAPSHOTS));
+		TRY(check_level(a, c->catalog));
 		for (uint32_t i = first; i < end; i++)
 			add_object(l, v->items[i]);
 		TRY(gw_stmt_breathe(j->stmt, a));
@@ -276,45 +223,36 @@ replay(struct gw_job *j, struct arena *a, const struct versions *v,
 	return NULL;
 }
 
+/* Brings c->catalog to c->until. */
 static struct err *
-read_versions(
-    struct gw_job *j, struct arena *a, struct versions *v, struct gw_copy *c)
+read_catalog(struct gw_job *j, struct arena *scratch, struct listing *l)
 {
-	c->tables = NEW(a, struct gw_raw_table);
-	*c->tables =
-	    (struct gw_raw_table){CL_TABLE_OBJECTS, CL_PLACEMENT_CATALOG};
-	c->n_tables = 1;
-	c->names = map_new(a);
-	TRY(gw_copy_rows(j, a, c, collect, v));
-	if (v->n)
-		qsort(
-		    v->items, v->n, sizeof(const struct cl_object *), by_stamp);
+	struct gw_copy *c = l->copy;
+	struct gw_catalog_versions v;
+
+	if (!c->since) {
+		TRY(gw_copy_catalog(j, l->arena, c));
+		return check_level(l->arena, c->catalog);
+	}
+	TRY(gw_copy_catalog_versions(j, l->arena, c, scratch, &v));
+	TRY(replay(j, l->arena, &v, l));
+	c->catalog = gw_copy_share_catalog(j, c->catalog);
+	cl_catalog_keep(c->catalog, l->arena);
 	return NULL;
 }
 
-struct err *
-gw_copy_catalog(struct gw_job *j, struct arena *a, struct gw_copy *c,
-    struct gw_catalog_versions *out)
-{
-	struct versions v = {.arena = a, .bounded = c->since != 0};
-	struct err *e = read_versions(j, a, &v, c);
-
-	*out = (struct gw_catalog_versions){v.items, v.n};
-	return e;
-}
-
 static struct err *
-plan(struct gw_job *j, struct arena *a, struct versions *v, struct gw_copy *c)
+plan(
+    struct gw_job *j, struct arena *a, struct arena *scratch, struct gw_copy *c)
 {
-	struct listing l = {c, a, map_new(v->arena)};
+	struct listing l = {c, a, map_new(scratch)};
 	const struct gw_changed *found = NULL;
 
-	TRY(read_versions(j, a, v, c));
+	TRY(read_catalog(j, scratch, &l));
 	add_id(&l, CL_TABLE_OBJECTS);
 	add_id(&l, CL_TABLE_NAMES);
-	TRY(replay(j, a, v, &l));
 	if (c->since)
-		found = gw_changed_find(j, v->arena, c->since, c->until);
+		found = gw_changed_find(j, scratch, c->since, c->until);
 	if (found) {
 		add_changed(&l, found);
 	} else {
@@ -334,15 +272,14 @@ struct err *
 gw_copy_plan(struct gw_job *j, struct arena *a, struct cl_catalog *before,
     struct gw_copy *c)
 {
-	struct versions v = {.arena = arena_new(a, "catalog versions"),
-	    .bounded = c->since != 0};
+	struct arena *scratch = arena_new(a, "catalog versions");
 	struct err *e;
 
 	ASSERT(!before == !c->since);
 	c->before = before;
 	c->catalog = before ? cl_catalog_ref(before) : cl_catalog_new();
 	cl_catalog_keep(c->catalog, a);
-	e = plan(j, a, &v, c);
-	arena_free(v.arena);
+	e = plan(j, a, scratch, c);
+	arena_free(scratch);
 	return e;
 }

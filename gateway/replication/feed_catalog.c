@@ -8,6 +8,7 @@
 #include "cluster/pending.h"
 #include "cluster/row.h"
 #include "expr/outcome_row.h"
+#include "gateway/backup/copy_catalog.h"
 #include "gateway/replication/feed_int.h"
 
 struct commit {
@@ -61,15 +62,14 @@ read_catalog(struct planner *x)
 	struct gw_job *job = p->feed->f.job;
 
 	if (p->feed->catalog) {
-		set_catalog(x, cl_catalog_ref(p->feed->catalog));
+		set_catalog(x, gw_copy_share_catalog(job, p->feed->catalog));
 	} else {
-		TRY(merged(p, &start,
-		    gw_copy_catalog(job, p->arena, &start, &x->versions)));
-		set_catalog(x, cl_catalog_new());
-		apply(x, x->versions.items, x->versions.n, start.until);
+		TRY(merged(p, &start, gw_copy_catalog(job, p->arena, &start)));
+		set_catalog(x, cl_catalog_ref(start.catalog));
 	}
 	return merged(p, &changes,
-	    gw_copy_catalog(job, p->arena, &changes, &x->versions));
+	    gw_copy_catalog_versions(
+		job, p->arena, &changes, p->arena, &x->versions));
 }
 
 static struct err *

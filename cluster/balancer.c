@@ -113,14 +113,11 @@ has_changed(const struct plan *p, const struct plan_table *t)
 	return is_default(m) && cl_find(p->catalog, CL_SHARDS, t->def->id);
 }
 
-static bool
-write_table(const struct plan *p, const struct plan_table *t, struct cl_ddl *d)
+static void
+write_table(struct arena *a, const struct plan_table *t, struct cl_ddl *d)
 {
-	struct cl_shard *list;
+	struct cl_shard *list = NEW_N(a, struct cl_shard, t->n);
 
-	if (t->frozen || !has_changed(p, t) || cl_ddl_bytes(d) > CL_LISTS_BYTES)
-		return false;
-	list = NEW_N(p->arena, struct cl_shard, t->n);
 	for (uint32_t i = 0; i < t->n; i++)
 		list[i] = t->shards[i].is;
 	put_list(d, t->def,
@@ -128,7 +125,6 @@ write_table(const struct plan *p, const struct plan_table *t, struct cl_ddl *d)
 		.list = list,
 		.parts = t->parts,
 		.is_cut = t->is_cut});
-	return true;
 }
 
 /* ---- the number of home groups ---- */
@@ -406,35 +402,97 @@ plan_shards(struct plan *p, enum homes homes)
 			cl_plan_finish_request(p, t);
 }
 
-enum cl_balance_result
-cl_balance(struct arena *a, const struct cl_balancing *b, struct cl_ddl *d,
-    uint32_t placement)
-{
-	struct cl_object o = *cl_ddl_find(d, CL_PLACEMENT, placement);
-	struct plan p = {.arena = a,
-	    .in = b,
-	    .catalog = cl_ddl_outcome(d),
-	    .placement = o.u.placement};
-	bool all_up = count_nodes(&p), changed;
-	enum homes homes;
+struct cl_balance {
+	struct plan plan;
+	bool homes_changed;
+	const struct plan_table **changed; /* the tables with new lists */
+	uint32_t n_changed, cap_changed;
+};
 
-	read_tables(&p);
-	if (!p.n_tables || !p.nodes)
-		return CL_BALANCED;
-	if (cl_transfer_in_progress(&p.placement) || p.placement.paused)
+const struct cl_balance *
+cl_balance_decide(struct arena *a, const struct cl_balancing *b,
+    const struct cl_catalog *c, uint32_t placement)
+{
+	struct cl_balance *x = NEW(a, struct cl_balance);
+	struct plan *p = &x->plan;
+	enum homes homes;
+	bool all_up;
+
+	*p = (struct plan){.arena = a,
+	    .in = b,
+	    .catalog = c,
+	    .placement = *cl_catalog_placement(c, placement)};
+	all_up = count_nodes(p);
+	read_tables(p);
+	if (!p->n_tables || !p->nodes) {
+		p->waits = false;
+		return x;
+	}
+	if (cl_transfer_in_progress(&p->placement) || p->placement.paused) {
+		p->waits = true;
+		return x;
+	}
+	list_homes(p);
+	cl_plan_families(p);
+	homes = plan_homes(p, all_up);
+	x->homes_changed = homes == HOMES_CHANGED;
+	plan_shards(p, homes);
+	for (struct plan_table *t = p->tables; t < p->tables + p->n_tables; t++)
+		if (!t->frozen && has_changed(p, t)) {
+			x->changed = arena_more(a, x->changed, x->n_changed,
+			    &x->cap_changed, sizeof(struct plan_table *));
+			x->changed[x->n_changed++] = t;
+		}
+	return x;
+}
+
+/* Whether the groups, their nodes or the bounds of any shard have changed. */
+static bool
+is_outdated(const struct plan *p, const struct cl_catalog *now)
+{
+	static const enum cl_kind kinds[] = {
+	    CL_CLUSTER, CL_MEMBER, CL_PLACEMENT, CL_SHARDS};
+	uint64_t since = cl_catalog_version(p->catalog);
+
+	if (since == cl_catalog_version(now))
+		return false;
+	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+		if (cl_catalog_next_change(now, kinds[i], since, &(size_t){0}))
+			return true;
+	return since < cl_catalog_floor(now);
+}
+
+enum cl_balance_result
+cl_balance_write(struct arena *a, const struct cl_balance *x, struct cl_ddl *d)
+{
+	const struct plan *p = &x->plan;
+	const struct cl_catalog *now = cl_ddl_outcome(d);
+	bool changed = x->homes_changed, waits = p->waits;
+
+	if (!changed && !x->n_changed)
+		return waits ? CL_BALANCE_WAITS : CL_BALANCED;
+	if (is_outdated(p, now))
 		return CL_BALANCE_WAITS;
-	list_homes(&p);
-	cl_plan_families(&p);
-	homes = plan_homes(&p, all_up);
-	changed = homes == HOMES_CHANGED;
-	if (changed) {
-		o.u.placement = p.placement;
+	if (x->homes_changed) {
+		struct cl_object o =
+		    *cl_ddl_find(d, CL_PLACEMENT, p->placement.id);
+
+		o.u.placement = p->placement;
 		cl_carriers_put(a, d, &o);
 	}
-	plan_shards(&p, homes);
-	for (uint32_t i = 0; i < p.n_tables; i++)
-		changed |= write_table(&p, &p.tables[i], d);
-	return changed   ? CL_BALANCE_CHANGED
-	       : p.waits ? CL_BALANCE_WAITS
-			 : CL_BALANCED;
+	for (uint32_t i = 0; i < x->n_changed; i++) {
+		const struct plan_table *t = x->changed[i];
+
+		/* Snapshots share the definitions that have not changed. */
+		if (cl_catalog_table(now, t->def->id) != t->def ||
+		    cl_ddl_bytes(d) > CL_LISTS_BYTES) {
+			waits = true;
+			continue;
+		}
+		write_table(a, t, d);
+		changed = true;
+	}
+	return changed ? CL_BALANCE_CHANGED
+	       : waits ? CL_BALANCE_WAITS
+		       : CL_BALANCED;
 }

@@ -38,9 +38,17 @@ enum cl_balance_result {
 	CL_BALANCE_WAITS, /* for a node, a move or another survey */
 	CL_BALANCE_CHANGED
 };
-/* Adds the decisions for a placement to the empty change `d`. */
-enum cl_balance_result cl_balance(struct arena *a, const struct cl_balancing *b,
-    struct cl_ddl *d, uint32_t placement);
+struct cl_balance;
+/* Makes the decisions for a placement. That visits each of its tables, and may
+ * run on any thread that has `a` and the survey to itself. The result lives in
+ * `a`, and points into the catalog. */
+const struct cl_balance *cl_balance_decide(struct arena *a,
+    const struct cl_balancing *b, const struct cl_catalog *c,
+    uint32_t placement);
+/* Adds them to the empty change `d`, whose catalog may be newer. It leaves out
+ * those that a change since then may have outdated. */
+enum cl_balance_result cl_balance_write(
+    struct arena *a, const struct cl_balance *x, struct cl_ddl *d);
 
 /* Asks the balancer to cut an ordered table into `parts` equal shards. It
  * resets cl_shards.parts when they have reached their groups. */

@@ -263,16 +263,22 @@ survey_table(struct arena *a, uint32_t t, const struct totals *x)
 	}
 }
 
-static bool
-plan(struct arena *a, struct cl_ddl *d)
+static const struct cl_balance *
+decisions(struct arena *a)
 {
 	struct totals x = totals();
 
 	rig.how.survey = cl_shard_survey_new(a);
 	for (uint32_t t = 0; t < rig.n_tables; t++)
 		survey_table(a, t, &x);
-	return cl_balance(a, &rig.how, d, CL_PLACEMENT_DEFAULT) ==
-	       CL_BALANCE_CHANGED;
+	return cl_balance_decide(
+	    a, &rig.how, rig.catalog, CL_PLACEMENT_DEFAULT);
+}
+
+static bool
+plan(struct arena *a, struct cl_ddl *d)
+{
+	return cl_balance_write(a, decisions(a), d) == CL_BALANCE_CHANGED;
 }
 
 static bool
@@ -836,7 +842,45 @@ lost_shards_stay_and_their_marks_have_a_stored_form(void)
 	{                                                                      \
 #name, name                                                    \
 	}
-CU_MAIN("balancer", CASE(bytes_follow_growth_and_the_nodes),
+/* Writes the decisions to a catalog in which that object has changed since. */
+static enum cl_balance_result
+write_after(const struct cl_balance *x, enum cl_kind kind, uint32_t id)
+{
+	struct cl_object o = *cl_find(rig.catalog, kind, id);
+	struct arena *a = arena_new(NULL, "later");
+	enum cl_balance_result result;
+	struct cl_catalog *later;
+
+	o.version = 2;
+	later = cl_catalog_apply(
+	    rig.catalog, 2, &(const struct cl_object *){&o}, 1);
+	cl_catalog_keep(later, a);
+	result = cl_balance_write(a, x, cl_ddl_new(a, later));
+	arena_free(a);
+	return result;
+}
+
+static void
+a_plan_outlasts_only_unrelated_changes(void)
+{
+	struct arena *a = arena_new(NULL, "plan");
+	const struct cl_balance *x;
+
+	start(3, 0);
+	rig.how.group_bytes = 0;
+	create((struct table){.rows = 3 * SHARD / ROW_BYTES});
+	create((struct table){.rows = 1});
+	x = decisions(a);
+	CHECK(write_after(x, CL_TABLE, CL_ID_FIRST + 1) == CL_BALANCE_CHANGED);
+	CHECK(write_after(x, CL_TABLE, CL_ID_FIRST) == CL_BALANCE_WAITS);
+	CHECK(write_after(x, CL_MEMBER, 1) == CL_BALANCE_WAITS);
+	CHECK(write_after(x, CL_PLACEMENT, CL_PLACEMENT_DEFAULT) ==
+	      CL_BALANCE_WAITS);
+	arena_free(a);
+}
+
+CU_MAIN("balancer", CASE(a_plan_outlasts_only_unrelated_changes),
+    CASE(bytes_follow_growth_and_the_nodes),
     CASE(three_nodes_keep_one_group_until_it_is_large),
     CASE(small_tables_leave_only_an_overfull_group),
     CASE(load_is_spread_where_a_cut_divides_it),

@@ -32,7 +32,7 @@
 
 struct driver {
 	struct st_node *node;
-	struct arena *survey_arena;
+	struct st_scratch *memory;      /* of the survey */
 	struct cl_shard_survey *survey; /* NULL before the first */
 	uint64_t surveyed_us;
 	uint64_t version, members_version; /* of the catalog at that time */
@@ -111,28 +111,25 @@ survey_node(struct driver *x, uint32_t member)
 			   : call(n, a, member, CL_MSG_SHARD_STATS_GET, &m,
 				 CL_MSG_SHARD_STATS);
 		x->written |= page && page->written;
+		if (page && page->next)
+			fiber_yield(n->world);
 	} while (page && cl_shard_survey_add(x->survey, member, page, &m));
 	first_kept = page ? page->first_kept : 0;
 	arena_free(a);
 	return first_kept;
 }
 
-/* Replaces x->survey. Returns the lowest id of a dropped table whose list some
+/* Fills x->survey. Returns the lowest id of a dropped table whose list some
  * node may still need. */
 static uint32_t
 survey(struct driver *x, const struct cl_catalog *c)
 {
 	struct st_node *n = x->node;
-	struct arena *older_arena = x->survey_arena;
-	const struct cl_shard_survey *older = x->survey;
-	uint64_t now = world_mono_us(n->world);
 	uint32_t first_kept = UINT32_MAX;
 	const struct cl_object *o;
 
 	metric_inc(M_NODE_SHARD_SURVEYS);
 	n->balancer.wanted = false;
-	x->survey_arena = arena_new(n->arena, "shard survey");
-	x->survey = cl_shard_survey_new(x->survey_arena);
 	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));) {
 		uint32_t kept = o->u.member.witness || o->u.member.dead
 				    ? UINT32_MAX
@@ -141,10 +138,6 @@ survey(struct driver *x, const struct cl_catalog *c)
 		if (kept < first_kept)
 			first_kept = kept;
 	}
-	if (older)
-		cl_shard_survey_continue(x->survey, older, now - x->surveyed_us,
-		    n->conf.split_rate * 60ull / CL_IDLE_DIVISOR);
-	arena_free(older_arena);
 	return first_kept;
 }
 
@@ -169,8 +162,8 @@ fetch_cuts(struct driver *x, uint32_t table, struct cl_key_range keys,
 			offsets[m.n_offsets].bytes =
 			    f->cuts[done + m.n_offsets].offset;
 		reply = f->member == n->id.member
-			    ? st_shard_cuts(n, x->survey_arena, &m)
-			    : call(n, x->survey_arena, f->member,
+			    ? st_shard_cuts(n, x->memory->arena, &m)
+			    : call(n, x->memory->arena, f->member,
 				  CL_MSG_SHARD_CUTS_GET, &m, CL_MSG_SHARD_CUTS);
 		if (!reply || reply->n_keys != m.n_offsets)
 			return false;
@@ -180,21 +173,73 @@ fetch_cuts(struct driver *x, uint32_t table, struct cl_key_range keys,
 	return true;
 }
 
-static void
-find_cuts(
-    struct driver *x, const struct cl_balancing *b, const struct cl_catalog *c)
+/* Work that visits every table runs in a job, so that it cannot delay Raft. The
+ * job has the survey to itself, and reads nothing from the engine. */
+static bool
+run_aside(struct st_node *n, void (*job)(struct kv *kv, void *arg), void *arg)
 {
-	for (uint32_t id = 0; cl_ordered_next(c, &id);) {
-		const struct cl_shards *m = cl_shards_of(c, id);
+	return n->state == ST_NODE_SERVING &&
+	       engine_run_slow(n->engine, ENGINE_LANE_POOL, ENGINE_READ, job,
+		   arg) == ENGINE_OK;
+}
 
-		cl_balance_cuts(x->survey_arena, b, c, id);
+struct review {
+	struct arena *arena; /* of the survey */
+	const struct cl_balancing *balancing;
+	const struct cl_catalog *catalog;
+	const struct cl_shard_survey *older; /* or NULL */
+	uint64_t elapsed_us;
+	uint32_t *to_cut; /* tables */
+	uint32_t n, cap;
+};
+
+static bool
+wants_cuts(struct cl_shard_survey *s, const struct cl_catalog *c, uint32_t id)
+{
+	const struct cl_shards *m = cl_shards_of(c, id);
+
+	for (uint32_t i = 0; i < m->n; i++)
+		if (cl_shard_fact(s, id, cl_shard_keys(m, i))->n_cuts)
+			return true;
+	return false;
+}
+
+static void
+review_job(struct kv *kv, void *arg)
+{
+	struct review *r = arg;
+	const struct cl_balancing *b = r->balancing;
+
+	(void)kv;
+	if (r->older)
+		cl_shard_survey_continue(b->survey, r->older, r->elapsed_us,
+		    b->busy_load / CL_IDLE_DIVISOR);
+	r->n = 0;
+	for (uint32_t id = 0; cl_ordered_next(r->catalog, &id);) {
+		cl_balance_cuts(r->arena, b, r->catalog, id);
+		if (!wants_cuts(b->survey, r->catalog, id))
+			continue;
+		r->to_cut = arena_more(
+		    r->arena, r->to_cut, r->n, &r->cap, sizeof *r->to_cut);
+		r->to_cut[r->n++] = id;
+	}
+}
+
+static void
+find_cuts(struct driver *x, struct review *r)
+{
+	x->unfinished |= !run_aside(x->node, review_job, r);
+	for (const uint32_t *id = r->to_cut; id && id < r->to_cut + r->n;
+	     id++) {
+		const struct cl_shards *m = cl_shards_of(r->catalog, *id);
+
 		for (uint32_t i = 0; i < m->n; i++) {
 			struct cl_key_range keys = cl_shard_keys(m, i);
 			struct cl_shard_fact *f =
-			    cl_shard_fact(x->survey, id, keys);
+			    cl_shard_fact(x->survey, *id, keys);
 
 			if (f->n_cuts &&
-			    !(f->has_cuts = fetch_cuts(x, id, keys, f))) {
+			    !(f->has_cuts = fetch_cuts(x, *id, keys, f))) {
 				x->unfinished = true;
 				break;
 			}
@@ -225,16 +270,39 @@ drop_lists(struct driver *x, struct arena *a, struct cl_catalog *surveyed,
 		(void)st_propose_ddl(x->node, a, d);
 }
 
+struct decision {
+	struct arena *arena; /* a root */
+	const struct cl_balancing *balancing;
+	const struct cl_catalog *catalog;
+	uint32_t placement;
+	const struct cl_balance *made;
+};
+
+static void
+decide_job(struct kv *kv, void *arg)
+{
+	struct decision *j = arg;
+
+	(void)kv;
+	j->made =
+	    cl_balance_decide(j->arena, j->balancing, j->catalog, j->placement);
+}
+
 static void
 plan_placement(struct driver *x, struct cl_balancing *b, uint32_t id)
 {
 	struct st_node *n = x->node;
-	struct arena *a = arena_new(n->arena, "shard plan");
-	struct cl_ddl *d = cl_ddl_new(a, st_catalog_pin(n, a));
-	enum cl_balance_result result;
+	struct st_scratch *s = st_scratch_new(n, "shard plan");
+	struct arena *a = s->arena;
+	struct decision j = {a, b, st_catalog_pin(n, a), id, NULL};
+	enum cl_balance_result result = CL_BALANCE_WAITS;
+	struct cl_ddl *d = NULL;
 
 	b->down = down_nodes(n, a);
-	result = cl_balance(a, b, d, id);
+	if (run_aside(n, decide_job, &j) && st_leads_catalog(n)) {
+		d = cl_ddl_new(a, st_catalog_pin(n, a));
+		result = cl_balance_write(a, j.made, d);
+	}
 	x->unfinished |= result != CL_BALANCED;
 	if (result == CL_BALANCE_CHANGED) {
 		x->backoff = 0;
@@ -242,7 +310,7 @@ plan_placement(struct driver *x, struct cl_balancing *b, uint32_t id)
 			LOG(n->world, LOG_INFO, "balance", "shards",
 			    "placement=%u", id);
 	}
-	arena_free(a);
+	st_scratch_free(s);
 }
 
 static void
@@ -258,19 +326,28 @@ plan(struct driver *x)
 	    .merge_after_us = n->conf.merge_after_us,
 	    .now = st_now(n),
 	    .shuffles = n->conf.shuffle_shards};
+	struct st_scratch *older = x->memory;
+	struct review r = {.balancing = &b,
+	    .catalog = c,
+	    .older = x->survey,
+	    .elapsed_us = world_mono_us(n->world) - x->surveyed_us};
 	const struct cl_object *o;
 
 	x->version = cl_catalog_version(c);
 	x->members_version = n->catalog.members_version;
 	x->backoff += x->backoff < BACKOFF_MAX;
 	x->unfinished = false;
+	x->memory = st_scratch_new(n, "shard survey");
+	r.arena = x->memory->arena;
+	b.survey = x->survey = cl_shard_survey_new(r.arena);
 	drop_lists(x, a, c, survey(x, c));
-	b.survey = x->survey;
 	if (b.shuffles && x->written && !x->carrying) {
 		b.shuffle_seed = world_random_u64(n->world) | 1;
 		x->written = false;
 	}
-	find_cuts(x, &b, c);
+	find_cuts(x, &r);
+	if (older)
+		st_scratch_free(older);
 	for (size_t at = 0; st_leads_catalog(n) &&
 			    (o = cl_each(n->catalog.snap, CL_PLACEMENT, &at));)
 		if (o->u.placement.ranged &&
@@ -437,6 +514,14 @@ look(struct driver *x)
 }
 
 static void
+forget(struct driver *x)
+{
+	if (x->memory)
+		st_scratch_free(x->memory);
+	*x = (struct driver){.node = x->node};
+}
+
+static void
 driver_fiber(void *arg)
 {
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
@@ -451,8 +536,7 @@ driver_fiber(void *arg)
 		    cluster->level >= CL_FEATURE_ORDERED_SHARDS) {
 			look(&x);
 		} else {
-			arena_free(x.survey_arena);
-			x = (struct driver){.node = n};
+			forget(&x);
 		}
 		now = world_mono_us(n->world);
 		if (version == cl_catalog_version(n->catalog.snap) &&
@@ -460,7 +544,7 @@ driver_fiber(void *arg)
 			(void)cond_wait(&n->wakeup,
 			    x.retry_us > now ? x.retry_us : now + LOOK_US);
 	}
-	arena_free(x.survey_arena);
+	forget(&x);
 	st_background_end(n);
 }
 

@@ -15,6 +15,8 @@
 /* In each period; fewer say too little about where the load lies. */
 #define SAMPLES_MIN 8u
 #define JOB_SHARDS  32u
+/* A page ends after so many tables, also if this node measures none of them. */
+#define PAGE_TABLES 2048u
 
 static uint64_t
 applied_as_leader(const struct st_node *n)
@@ -304,11 +306,13 @@ st_shard_stats(struct st_node *n, struct arena *a,
 	x.sample = samples;
 	x.samples_end = samples + count;
 	out->first_kept = first_kept_list(n, x.catalog);
-	while (
-	    !out->next && (t = m->balancer ? cl_ordered_next(x.catalog, &id)
-					   : cl_sharded_next(x.catalog, &id)))
-		out->next =
-		    list_table(&x, t, id == first ? (uint32_t)m->from : 0);
+	for (uint32_t i = 0;
+	     !out->next && (t = cl_sharded_next(x.catalog, &id)); i++)
+		if (i == PAGE_TABLES)
+			out->next = (uint64_t)id << 32;
+		else if (t->ordered || !m->balancer)
+			out->next = list_table(
+			    &x, t, id == first ? (uint32_t)m->from : 0);
 	measure(&x, out);
 	return out;
 }

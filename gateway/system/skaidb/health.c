@@ -10,7 +10,8 @@
 
 #define SURVEY_US 1000000u
 /* For each table: the time until a schema change causes another count. */
-#define REST_US 500u
+#define REST_US         500u
+#define TABLES_PER_TURN 1024u
 
 struct health {
 	const struct gw_member_fact *facts;
@@ -119,9 +120,10 @@ measure_nodes(struct arena *a, const struct cl_survey *s)
 }
 
 static void
-count_tables(const struct cl_catalog *c, struct cl_survival *survival)
+count_tables(
+    struct world *w, const struct cl_catalog *c, struct cl_survival *survival)
 {
-	int64_t tables[CL_SURVIVES_ZONE + 1] = {0}, degraded = 0;
+	int64_t tables[CL_SURVIVES_ZONE + 1] = {0}, degraded = 0, n = 0;
 	const struct cl_object *o;
 
 	for (size_t at = 0; (o = cl_each(c, CL_TABLE, &at));) {
@@ -130,6 +132,8 @@ count_tables(const struct cl_catalog *c, struct cl_survival *survival)
 
 		tables[t.actual]++;
 		degraded += t.actual < t.intended;
+		if (++n % TABLES_PER_TURN == 0)
+			fiber_yield(w);
 	}
 	metric_set(M_CLUSTER_SURVIVE_ZONE, tables[CL_SURVIVES_ZONE]);
 	metric_set(M_CLUSTER_SURVIVE_NODE, tables[CL_SURVIVES_NODE]);
@@ -141,9 +145,10 @@ count_tables(const struct cl_catalog *c, struct cl_survival *survival)
 
 /* There may be very many tables, so they are counted only after a change. */
 static void
-measure_tables(struct arena *a, const struct cl_survey *s,
-    struct gw_counted_tables *counted, uint64_t now_us)
+measure_tables(struct world *w, struct arena *a, const struct cl_survey *s,
+    struct gw_counted_tables *counted)
 {
+	uint64_t now_us = world_mono_us(w);
 	const struct cl_catalog *c = cl_survey_catalog(s);
 	struct cl_survival *survival = cl_survival_new(a, s);
 	const struct cl_object *o;
@@ -162,7 +167,7 @@ measure_tables(struct arena *a, const struct cl_survey *s,
 	buf_str(&counted->groups, buf_view(&state));
 	counted->version = cl_catalog_version(c);
 	counted->rest_until_us = now_us + REST_US * cl_kind_count(c, CL_TABLE);
-	count_tables(c, survival);
+	count_tables(w, c, survival);
 }
 
 void
@@ -180,7 +185,7 @@ gw_health_survey(struct gw_worker *w, struct gw_counted_tables *counted)
 			(all_up ? SURVEY_US : GW_SURVEY_SHORT_US));
 
 		measure_nodes(a, s);
-		measure_tables(a, s, counted, world_mono_us(w->world));
+		measure_tables(w->world, a, s, counted);
 	}
 	arena_free(a);
 }

@@ -54,10 +54,41 @@ any_name_hash(struct str name)
 	    name.p, name.len ? strnlen(name.p, name.len) : 0);
 }
 
-uint32_t
-cl_placing_key(uint32_t database, struct str column)
+/* The key has one half of the column's type, below a hash of the rest. Tables
+ * that agree on the type thus share both of their keys. `names` is the sum of
+ * the hashes of all distribution columns, so their order does not matter. */
+static uint32_t
+placing_key(uint32_t database, uint32_t names, struct str column, uint32_t type,
+    unsigned half)
 {
-	return any_name_hash(column) + database;
+	uint64_t seed = cl_pair_key(database, names + half);
+
+	return (uint32_t)XXH3_64bits_withSeed(column.p, column.len, seed)
+		   << 16 |
+	       (type >> 16 * half & UINT16_MAX);
+}
+
+static void
+link_placing_columns(const struct update *u, const struct cl_table *t)
+{
+	uint32_t n = cl_table_placing(t), names = 0;
+
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_column *c = cl_table_column_id(t, t->pkey[i]);
+
+		if (!c)
+			return;
+		names += any_name_hash(c->name);
+	}
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_column *c = cl_table_column_id(t, t->pkey[i]);
+
+		for (unsigned half = 0; half < 2 && !(c->flags & CL_COL_MIXED);
+		     half++)
+			link_from(u, CL_LINK_PLACING_COLUMN,
+			    placing_key(
+				t->database, names, c->name, c->type, half));
+	}
 }
 
 static void
@@ -160,14 +191,7 @@ link_table(const struct update *u, const struct cl_object *o)
 {
 	const struct cl_table *t = &o->u.table;
 
-	for (uint32_t i = 0;
-	     i < t->n_pkey && (!t->n_distribute || i < t->n_distribute); i++) {
-		const struct cl_column *c = cl_table_column_id(t, t->pkey[i]);
-
-		if (c)
-			link_from(u, CL_LINK_PLACING_COLUMN,
-			    cl_placing_key(t->database, c->name));
-	}
+	link_placing_columns(u, t);
 	link_if_set(u, CL_LINK_ROW_TYPE, t->row_type);
 	if (!o->unnamed)
 		link_if_set(u, CL_LINK_PARTITIONS, t->partitioning.parent);
@@ -338,6 +362,70 @@ cl_link_next_key(const struct cl_catalog *c, enum cl_link link, uint32_t *key)
 		return false;
 	*key = (uint32_t)(next >> 32);
 	return true;
+}
+
+/* Returns the type of the column if t is distributed by just these columns, and
+ * has one type in it; else 0. */
+static uint32_t
+placing_type_in(const struct cl_table *t, const struct str *columns, uint32_t n,
+    struct str column)
+{
+	uint32_t type = 0;
+
+	if (cl_table_placing(t) != n)
+		return 0;
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_column *c = cl_table_column_id(t, t->pkey[i]);
+		uint32_t k = 0;
+
+		while (k < n && !str_eq(columns[k], c->name))
+			k++;
+		if (k == n)
+			return 0;
+		if (str_eq(c->name, column) && !(c->flags & CL_COL_MIXED))
+			type = c->type;
+	}
+	return type;
+}
+
+/* Two types differ in one of their halves, so one table for each key is enough.
+ * Hashes collide, so that table must have the key for the column in question.
+ */
+uint32_t
+cl_placing_type(const struct cl_catalog *c, uint32_t database,
+    const struct str *columns, uint32_t n, struct str column)
+{
+	const enum cl_link link = CL_LINK_PLACING_COLUMN;
+	uint32_t names = 0, agreed = 0;
+
+	for (uint32_t i = 0; i < n; i++)
+		names += any_name_hash(columns[i]);
+	for (unsigned half = 0; half < 2; half++) {
+		const uint32_t first =
+		    placing_key(database, names, column, 0, half);
+		uint32_t key = first;
+
+		do {
+			const struct cl_object *o;
+
+			for (size_t at = 0;
+			     (o = cl_linked(c, link, key, &at));) {
+				uint32_t type = placing_type_in(
+				    &o->u.table, columns, n, column);
+
+				if (!type || o->u.table.database != database ||
+				    key != (first | (type >> 16 * half &
+							UINT16_MAX)))
+					continue;
+				if (agreed && type != agreed)
+					return 0;
+				agreed = type;
+				break;
+			}
+		} while (cl_link_next_key(c, link, &key) &&
+			 key - first <= UINT16_MAX);
+	}
+	return agreed;
 }
 
 const struct cl_object *

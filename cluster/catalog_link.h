@@ -18,7 +18,7 @@ enum cl_link {
 	CL_LINK_ROLE,            /* use cl_each_of_roles */
 	CL_LINK_DOMAINS,         /* 0 */
 	CL_LINK_LIBRARY_INDEXES, /* 0; those with term_libraries */
-	CL_LINK_PLACING_COLUMN,  /* cl_placing_key */
+	CL_LINK_PLACING_COLUMN,  /* use cl_placing_type */
 	CL_LINK_COLLATION, /* that of a column, unless it is the default */
 
 	CL_LINK_INDEXES,        /* the table's id */
@@ -63,8 +63,10 @@ const struct cl_object *cl_linked(
 size_t cl_linked_count(
     const struct cl_catalog *c, enum cl_link link, uint32_t key);
 
-/* A hash that leads to the tables that are distributed by such a column. */
-uint32_t cl_placing_key(uint32_t database, struct str column);
+/* Returns the type of `column` in the database's tables that are distributed by
+ * just these n columns. 0: there is no such table, or their types differ. */
+uint32_t cl_placing_type(const struct cl_catalog *c, uint32_t database,
+    const struct str *columns, uint32_t n, struct str column);
 
 /* Raises *key to the next key that leads to an object. False: there is none. */
 bool cl_link_next_key(

@@ -114,6 +114,40 @@ def the_partition_may_be_a_parameter():
 
 
 @claim
+def a_parameter_has_the_type_on_which_the_tables_agree():
+    c = w.Conn()
+
+    def types(*columns):
+        pins = ", ".join(f"{name} = ${i + 1}" for i, name in enumerate(columns))
+        c.send(w.parse(f"begin atomic partition ({pins})", ""),
+               w.describe("S", ""), w.SYNC)
+        told, = [b for t, b in c.until_ready() if t == "t"]
+        return struct.unpack(f"!h{len(columns)}I", told)[1:]
+
+    def run(sql):
+        got = c.query(sql)
+        equal(w.error(got), {}, sql)
+        return w.rows(got)
+
+    run("""drop schema if exists pins cascade; create schema pins;
+        set search_path = pins; create type x as enum (); create type y as enum ();
+        create table one (pa int primary key); create table two (pa int primary key);
+        create table pair (pa int8, pb date, primary key (pa, pb));
+        create table turned (pa int8, pb date, primary key (pb, pa));
+        create table user1 (pc x primary key); create table user2 (pc x primary key)""")
+    x = int(run("select 'x'::regtype::oid")[0][0])
+    equal([types("pa"), types("pb"), types("pb", "pa"), types("pa", "pc"), types("pc")],
+          [(23,), (25,), (1082, 20), (25, 25), (x,)])
+    run("""create table three (pa int2 primary key);
+        create table odd (pa int8, pb uuid, primary key (pa, pb));
+        create table user3 (pc y primary key)""")
+    equal([types("pa"), types("pa", "pb"), types("pc")], [(25,), (20, 25), (25,)])
+    run("drop table one, two, odd; alter table user3 rename pc to pd")
+    equal([types("pa"), types("pa", "pb"), types("pc")], [(21,), (20, 1082), (x,)])
+    run("drop schema pins cascade")
+
+
+@claim
 def a_pipeline_stops_at_an_error_and_keeps_what_came_before():
     c = fresh("atom_c")
     c.send(once(insert("atom_c", 1)), once(insert("atom_c", 1)),

@@ -2,8 +2,9 @@
 """A row policy costs a query none of its indexes, and hidden rows stay hidden."""
 import itertools
 
-from lib import Cluster, main
+from lib import Cluster, free_ports, main
 from claims import check, claim, equal
+from scanned import rows_read
 
 ROWS = 4000
 # Even ids are visible. The odd rows have values that make careless conditions fail.
@@ -177,6 +178,50 @@ def a_search_goes_on_if_the_nearest_rows_are_hidden():
     user.execute("select from pg_class limit 1")
     check_rows(f"select id from doc {order}",
                f"select id from doc where id >= {ROWS - 2}", "the last rows")
+
+
+@claim
+def a_search_reads_few_rows_if_nearly_all_are_hidden():
+    http = free_ports()
+    with Cluster(1, 1, options=("--http-port", str(http)), groups=1) as own:
+        owner, tenant = own.connect().cursor(), own.connect().cursor()
+        # Each distance occurs seven times, so the rings end within ties.
+        owner.execute("""create extension vector; create role tenant;
+            create table far (id int primary key, owner int, v vector(2));
+            insert into far select i, i % 100, case when i < 19900 then
+                array[i / 7, 0]::vector end from generate_series(0, 19999) i;
+            create index on far using hnsw (v vector_l2_ops);
+            create index on far (owner);
+            create table member (owner int); insert into member values (7);
+            create function may_see(o int) returns bool stable language plpgsql
+                as 'begin return o = 7; end';
+            create function peek(o int) returns bool cost 0.001 language plpgsql
+                as 'begin assert o = 7; return true; end';
+            alter table far enable row level security;
+            grant select on far, member to tenant;
+            create policy own on far using (false)""")
+        owner.execute("analyze far, member")
+        tenant.execute("set role tenant; set hnsw.ef_search = 1000")
+        search = "select id from far %s order by v <-> '[-1,0]', id limit %d"
+
+        def search_under(policy, where, limit, expected):
+            owner.execute(f"alter policy own on far using ({policy})")
+            equal([i for i, in rows(tenant, search % (where, limit))],
+                  list(expected), policy)
+            return rows_read(http + 1, tenant, search % (where, limit))
+
+        for policy, most in (
+                ("may_see(owner)", 10000),
+                ("owner in (select owner from member)", 1000),
+                ("owner = any (array(select owner from member))", 1000),
+                ("exists (select from member m where m.owner = far.owner)", 1000)):
+            for where in "", "where peek(owner)":
+                read = search_under(policy, where, 8, range(7, 800, 100))
+                check(read < most, policy, where, read)
+        # These rows lie in all rings, and the last one has no distance.
+        search_under("may_see(id % 3980 - 3)", "", 8,
+                     [10, 3990, 7970, 11950, 15930, 19910])
+        search_under("may_see(id % 3 + 7)", "", 100, range(0, 300, 3))
 
 
 @claim

@@ -190,8 +190,10 @@ rings_next(struct sql_node *n, struct val **row)
 	*row = NULL;
 	while (r->ring) {
 		TRY(sql_pull(r->ring, row));
-		if (*row)
+		if (*row) {
+			r->at.last = (*row)[r->plan->sort->keys->out];
 			break;
+		}
 		r->at.rows += r->ring->rows;
 		keep_ring(n);
 		TRY(open_ring(r));

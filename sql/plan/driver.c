@@ -53,6 +53,7 @@ struct candidate {
 	 * lacks, which follow the sort. */
 	const struct sql_path *sorted;
 	struct expr *late;
+	bool ranked; /* the stages are ranked rings (nearest.h) */
 	enum sql_fanout fanout;
 	/* The order, as the goal names it and over the relation alone. */
 	struct sql_term *terms, *local;
@@ -378,19 +379,21 @@ first_stage(const struct search *s, const struct candidate *c)
 	double read = fmax(1, c->share * c->sorted->rows);
 	double rows =
 	    is_join(s) ? STAGE_MARGIN * read : read + STAGE_LOCKED_ROWS;
+	double most =
+	    c->ranked ? sql_ranked_rows_max(c->sorted) : STAGE_ROWS_MAX;
 	bool staged;
 
 	if (c->late)
 		rows = fmax(read,
 		    fmin(STAGE_MARGIN * read,
 			fmin(STAGE_ROWS_MAX, c->sorted->rows / STAGE_MARGIN)));
-	staged =
-	    !g.first && sql_rel_network(s->p.x, c->rel->rel).one_snapshot &&
-	    rows <= STAGE_ROWS_MAX && STAGE_MARGIN * rows <= c->sorted->rows;
+	staged = !g.first &&
+		 sql_rel_network(s->p.x, c->rel->rel).one_snapshot &&
+		 rows <= most && STAGE_MARGIN * rows <= c->sorted->rows;
 	for (uint32_t i = 0; i < c->sorted->filter.n; i++)
 		staged &= !sql_expr_volatile(c->sorted->filter.items[i].e);
 	if (staged) {
-		g.first = (uint64_t)rows;
+		g.first = (uint64_t)fmin(rows, EX_PROGRAM_LIMIT_MAX);
 		g.ties = EX_TIES_LAST;
 	}
 	return g;
@@ -440,6 +443,8 @@ try_sort(const struct search *s, struct candidate c, struct candidate *best)
 	if (!(is_join(s) || s->p.q->n_locked || c.late) || !c.n ||
 	    !is_useful(s, c.n) || s->goal->exact)
 		return NULL;
+	c.ranked = c.late && !c.local->desc && !c.local->nulls_first &&
+		   sql_has_vector_index(s->p.x, c.sorted, c.local->e);
 	price_reader(s, &c);
 	stage = first_stage(s, &c);
 	c.cost += sql_plain_cost(&s->p, &stage, c.sorted);
@@ -504,25 +509,44 @@ sorted(const struct search *s, const struct candidate *c,
 }
 
 static struct err *
-build_sort(const struct search *s, const struct candidate *c,
-    struct sql_plan_node **out)
+build_stages(const struct search *s, const struct candidate *c,
+    const struct layout *l, struct sql_plan_node **out)
 {
 	struct sql_goal stage = first_stage(s, c);
-	struct layout l = lay_out(s->p.x, c);
 	struct sql_driver none = {0};
 	struct sql_plan_node *n, *all;
 	bool pushed;
 
+	if (c->ranked) {
+		*out = sql_rings_plan(&(struct sql_rings){.planning = s->p,
+		    .table = c->sorted,
+		    .goal = stage,
+		    .sort = sorted(s, c, l, NULL),
+		    .ranked = stage.first});
+		return NULL;
+	}
 	TRY(sql_build_from(&s->p, &s->part, c->sorted, none, &n));
 	pushed = sql_push_first_rows(n, s->p.q, &stage);
-	n = sorted(s, c, &l, n);
+	n = sorted(s, c, l, n);
 	if (pushed && stage.ties) {
 		TRY(sql_build_from(&s->p, &s->part, c->sorted, none, &all));
-		n = sql_limit_plan(s->p.x, n, 0, stage.first, l.keys, c->n);
+		n = sql_limit_plan(s->p.x, n, 0, stage.first, l->keys, c->n);
 		n = SQL_PLAN(n->x, STAGED, .left = n,
-		    .right = sorted(s, c, &l, all), .keys = l.keys,
+		    .right = sorted(s, c, l, all), .keys = l->keys,
 		    .n_keys = c->n, .u.limit.count = stage.first);
 	}
+	*out = n;
+	return NULL;
+}
+
+static struct err *
+build_sort(const struct search *s, const struct candidate *c,
+    struct sql_plan_node **out)
+{
+	struct layout l = lay_out(s->p.x, c);
+	struct sql_plan_node *n;
+
+	TRY(build_stages(s, c, &l, &n));
 	*out = SQL_PLAN(n->x, SCATTER, .left = n, .width = l.n,
 	    .flat = s->p.flat, .u.scatter.positions = l.positions);
 	if (c->late)

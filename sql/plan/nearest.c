@@ -6,6 +6,7 @@
 #include "sql/plan/join_terms.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/plan_vector.h"
 
 #define FN_FLOAT8_LE 296u
 /* The distance from a constant beyond this could overflow for ordinary rows. */
@@ -19,6 +20,11 @@
 #define RINGS_MAX  24u
 /* After this share of the table, one scan reads the rest. */
 #define SHARE_MAX 0.1
+/* Beyond this share, a node scans its rows instead of using a vector index. */
+#define RANKED_SHARE_MAX 0.125
+/* A row that such an index selects costs as much as so many of a full read. */
+#define RANKED_ROW_COST 4.0
+#define RANKED_GROWTH   4.0
 
 /* Returns the rows to aim for, so that chance rarely leaves too few. */
 static double
@@ -82,6 +88,20 @@ sql_rings_cost(struct sql_exec *x, const struct sql_path *table,
 		   fmin(1, with_margin(wanted) / fmax(1, table->rows));
 }
 
+/* A node takes its keys in batches, so a ring of the largest size L takes
+ * a = ln(N / L) reads for each row. The node also reads the rows of all earlier
+ * rings again. This solves a r + r r / 2L = N / RANKED_ROW_COST for r. */
+double
+sql_ranked_rows_max(const struct sql_path *table)
+{
+	double rings = table->rows / EX_PROGRAM_LIMIT_MAX;
+	double a = log(fmax(M_E, rings));
+
+	return fmin(RANKED_SHARE_MAX * table->rows,
+	    EX_PROGRAM_LIMIT_MAX *
+		(sqrt(a * a + 2 * rings / RANKED_ROW_COST) - a));
+}
+
 /* ---- radii ---- */
 
 static double
@@ -137,7 +157,9 @@ sql_rings_plan(const struct sql_rings *how)
 	const struct expr *e;
 	struct val from;
 
-	r->distance = sql_fold(x, r->goal.terms[0].e);
+	r->distance = sql_fold_top_key(x, r->goal.terms[0].e);
+	if (r->ranked)
+		return SQL_PLAN(x, RINGS, .u.rings = r);
 	r->first_radius = RADIUS_MIN;
 	r->farthest = HUGE_VAL;
 	e = ex_distance_operand(r->distance, &from);
@@ -188,41 +210,105 @@ add_limit(
 	test = within ? args[2]
 		      : ex_op(x->arena, EX_IS_NOT_TRUE, EX_BOOL, &args[2], 1);
 	/* The distance of a hidden row may overflow. For a visible row the sort
-	 * raises that error. */
-	if (r->table->rel->security)
+	 * raises that error. That of ranked rings cannot fail. */
+	if (r->table->rel->security && !r->ranked)
 		test = ex_lenient(x->arena, test);
 	sql_conjs_add(
 	    x, to, (struct sql_conj){.rels = r->table->rels, .e = test});
+}
+
+static struct sql_path
+whole_table(const struct sql_rings *r)
+{
+	struct sql_path ring = *r->table;
+
+	ring.filter = (struct sql_conjs){0};
+	for (uint32_t i = 0; i < r->table->filter.n; i++)
+		sql_conjs_add(
+		    r->planning.x, &ring.filter, r->table->filter.items[i]);
+	return ring;
+}
+
+/* Sets *out to the sorted rows of the path, and *scan to the scan below. */
+static struct err *
+plan_ring(const struct sql_rings *r, const struct sql_path *ring,
+    struct sql_plan_node **scan, struct sql_plan_node **out)
+{
+	const struct sql_planning *p = &r->planning;
+	struct sql_query *unordered =
+	    sql_sorted_query(p, ring->rel, NULL, 0, 0);
+
+	unordered->limit = NULL;
+	TRY(sql_goal_scan(p, ring, unordered, scan));
+	*out = sql_plan_new(p->x, r->sort);
+	(*out)->left = sql_plan_new(p->x, r->sort->left);
+	(*out)->left->left = *scan;
+	return NULL;
+}
+
+/* Returns 0 if the next ring should have all remaining rows. */
+static uint64_t
+next_size(const struct sql_rings *r, const struct sql_ring_position *at)
+{
+	double rows = (double)at->rows;
+	double size = at->rings ? fmin((RANKED_GROWTH - 1) * rows,
+				      sql_ranked_rows_max(r->table) - rows)
+				: (double)r->ranked;
+
+	return size < RANKED_SHARE_MAX * rows
+		   ? 0
+		   : (uint64_t)fmin(size, EX_PROGRAM_LIMIT_MAX);
+}
+
+/* A ring also has all rows that are as far as its last one, so the next ring
+ * can start above that distance. NULL sorts last. */
+static struct err *
+next_ranked_ring(const struct sql_rings *r, struct sql_ring_position *at,
+    struct sql_plan_node **out)
+{
+	const struct sql_goal first = {.terms = r->goal.terms,
+	    .n_terms = 1,
+	    .first = next_size(r, at),
+	    .ties = EX_TIES_LAST};
+	struct sql_plan_node *scan;
+	struct sql_path ring;
+
+	if (at->rings && (at->rows < at->full || at->last.null))
+		return NULL;
+	ring = whole_table(r);
+	if (at->rings++)
+		add_limit(r, at->last.u.d, false, &ring.filter);
+	TRY(plan_ring(r, &ring, &scan, out));
+	at->full = UINT64_MAX;
+	if (sql_push_first_rows(scan, r->planning.q, &first)) {
+		at->full = at->rows + first.first;
+		*out = sql_limit_plan(
+		    r->planning.x, *out, 0, first.first, r->sort->keys, 1);
+	}
+	return NULL;
 }
 
 struct err *
 sql_next_ring(const struct sql_rings *r, struct sql_ring_position *at,
     struct sql_plan_node **out)
 {
-	const struct sql_planning *p = &r->planning;
-	struct sql_path ring = *r->table;
-	struct sql_plan_node *select;
-	struct sql_query *unordered;
+	struct sql_plan_node *scan;
+	struct sql_path ring;
 
 	*out = NULL;
+	if (r->ranked)
+		return next_ranked_ring(r, at, out);
 	/* A ring omits the rows beyond the goal's first, so none may follow. */
 	if (isinf(at->radius) || (r->goal.first && at->rows >= r->goal.first))
 		return NULL;
-	ring.filter = (struct sql_conjs){0};
-	for (uint32_t i = 0; i < r->table->filter.n; i++)
-		sql_conjs_add(p->x, &ring.filter, r->table->filter.items[i]);
+	ring = whole_table(r);
 	if (at->rings)
 		add_limit(r, at->radius, false, &ring.filter);
 	at->radius = next_radius(r, at);
 	at->rings++;
 	if (!isinf(at->radius))
 		add_limit(r, at->radius, true, &ring.filter);
-	unordered = sql_sorted_query(p, ring.rel, NULL, 0, 0);
-	unordered->limit = NULL;
-	select = sql_plan_new(p->x, r->sort->left);
-	TRY(sql_goal_scan(p, &ring, unordered, &select->left));
-	sql_push_first_rows(select->left, p->q, &r->goal);
-	*out = sql_plan_new(p->x, r->sort);
-	(*out)->left = select;
+	TRY(plan_ring(r, &ring, &scan, out));
+	sql_push_first_rows(scan, r->planning.q, &r->goal);
 	return NULL;
 }

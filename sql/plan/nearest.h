@@ -1,9 +1,12 @@
-/* Nearest-neighbour order: ORDER BY the distance between an indexed shape and a
- * constant (doc/internals/ordering.md).
+/* Nearest-neighbour order: ORDER BY the distance between an indexed shape or
+ * vector and a constant (doc/internals/ordering.md).
  *
  * The table is read in *rings* of growing distance, each by an ordinary scan
  * and sort. The rings partition the rows of one snapshot, and the last ring has
- * no outer limit, so their radii affect only the speed. */
+ * no outer limit, so their radii affect only the speed.
+ *
+ * A vector index finds the nearest rows, and not those within a radius. So a
+ * *ranked* ring has a number of rows, and its last one gives the radius. */
 #ifndef SQL_PLAN_NEAREST_H
 #define SQL_PLAN_NEAREST_H
 
@@ -15,6 +18,7 @@ struct sql_rings {
 	struct sql_goal goal; /* over the table alone */
 	/* A sort above a select list, which each ring copies above its scan. */
 	const struct sql_plan_node *sort;
+	uint64_t ranked; /* the rows of the first ring; 0: it has a radius */
 	/* Set by sql_rings_plan: */
 	struct expr *distance;
 	double first_radius;
@@ -26,6 +30,11 @@ struct sql_ring_position {
 	uint32_t rings;
 	double radius; /* of the last one; infinite if no other follows */
 	uint64_t rows; /* in these rings; the executor counts them */
+	/* Ranked rings use these two instead of the radius. */
+	struct val
+	    last; /* the distance of the last row; the executor sets it */
+	uint64_t
+	    full; /* `rows` if the last ring is full, so that more may follow */
 };
 
 /* A quick test of whether the first term may be such a distance. */
@@ -34,6 +43,9 @@ bool sql_may_be_nearest(const struct sql_goal *g);
  * term. It is infinite if rings cannot supply that order. */
 double sql_rings_cost(struct sql_exec *x, const struct sql_path *table,
     const struct sql_term *term, double wanted);
+/* Returns how many of the table's rows are cheaper to find by ranked rings than
+ * by reading all of them. */
+double sql_ranked_rows_max(const struct sql_path *table);
 struct sql_plan_node *sql_rings_plan(const struct sql_rings *how);
 /* Plans the ring after *at, and advances *at. Sets *out to NULL at the end. */
 struct err *sql_next_ring(const struct sql_rings *r,

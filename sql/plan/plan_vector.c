@@ -107,6 +107,17 @@ index_for(
 	return index;
 }
 
+bool
+sql_has_vector_index(
+    struct sql_exec *x, const struct sql_path *table, struct expr *e)
+{
+	const struct expr *call = sql_fold(x, e);
+
+	return ex_vec_is_distance(call) &&
+	       !sql_expr_any(call->args[fixed_side(call)], is_column, NULL) &&
+	       index_for(x, table, call);
+}
+
 static void
 add_conjuncts(struct sql_exec *x, struct sql_conjs *to, struct expr *e)
 {
@@ -121,7 +132,6 @@ sql_will_use_vector_index(struct sql_exec *x, const struct sql_choice *c)
 {
 	const struct sql_query *q = c->query;
 	struct sql_path table = {.rel = (struct sql_rel *)(uintptr_t)c->rel};
-	struct expr *call, *from;
 
 	if (!c->wants_order || c->needs_order || !(c->wanted > 0) ||
 	    c->wanted > SQL_TOP_MAX || !q->n_sort ||
@@ -130,18 +140,12 @@ sql_will_use_vector_index(struct sql_exec *x, const struct sql_choice *c)
 	    q->returns_sets || q->n_locked || sql_has_volatile_output(q) ||
 	    !sql_can_run(x, c->rel, EX_PROGRAM_TOP))
 		return false;
-	call = sql_fold(x, q->outs[q->sort->out].expr);
-	if (!ex_vec_is_distance(call))
-		return false;
-	from = call->args[fixed_side(call)];
-	if (sql_expr_any(from, is_column, NULL))
-		return false;
 	for (uint32_t i = 0; i < c->n; i++) {
 		if (!sql_nodes_can_test(x, sql_with_zone(x, c->conjs[i].e)))
 			return false;
 		add_conjuncts(x, &table.filter, c->conjs[i].e);
 	}
-	return index_for(x, &table, call) != NULL;
+	return sql_has_vector_index(x, &table, q->outs[q->sort->out].expr);
 }
 
 void

@@ -6,10 +6,14 @@
 #include "sql/plan/scan.h"
 
 struct sql_choice;
+struct sql_path;
 
 /* Whether a scan of the choice's table by its primary key would get a TOP
  * program that a vector index serves. */
 bool sql_will_use_vector_index(struct sql_exec *x, const struct sql_choice *c);
+/* Whether an index serves e, a distance from one vector, for these rows. */
+bool sql_has_vector_index(
+    struct sql_exec *x, const struct sql_path *table, struct expr *e);
 /* Call this when a scan gets a program, which is over the base row. If that
  * keeps the rows nearest to a constant, an index lets the nodes skip the
  * others.

@@ -1,6 +1,7 @@
 #include "gateway/txn/reads_schema.h"
 
 #include "base/mutate.h"
+#include "cluster/catalog_stamp.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
@@ -77,6 +78,16 @@ has_replaced_column(const struct cl_table *was, const struct cl_table *t)
 	return false;
 }
 
+/* A quick test of whether both catalogs have the same partitions of t. */
+static bool
+has_same_tree(const struct cl_catalog *then, const struct cl_catalog *now,
+    const struct cl_table *t)
+{
+	return t->partitioning.strategy && cl_catalog_table(then, t->id) == t &&
+	       cl_partitions_stamp(then, t->id) ==
+		   cl_partitions_stamp(now, t->id);
+}
+
 /* No read has covered the rows of such a table. */
 static bool
 has_new_descendant(const struct gw_stmt *s, struct arena *a,
@@ -86,6 +97,8 @@ has_new_descendant(const struct gw_stmt *s, struct arena *a,
 	const struct cl_table *root = cl_catalog_table(then, t->id), **all;
 	uint32_t n;
 
+	if (has_same_tree(then, now, t))
+		return false;
 	all = cl_descendants(a, now, t, &n);
 	for (uint32_t i = 1; i < n; i++) {
 		const struct cl_table *was = cl_catalog_table(then, all[i]->id);
@@ -245,6 +258,8 @@ tree_has_grown(struct arena *a, const struct cl_catalog *then,
 			return true;
 		t = &o->u.table;
 	}
+	if (has_same_tree(then, now, t))
+		return false;
 	all = sql_part_tables(a, now, t, &n);
 	for (uint32_t i = 0; i < n; i++) {
 		const struct cl_partitioning *p = &all[i]->partitioning;

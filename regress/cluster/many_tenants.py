@@ -208,6 +208,37 @@ def a_cached_tree_follows_changes_at_every_level():
 
 
 @claim
+def a_write_notices_the_one_partition_that_differs():
+    admin.execute("""create table alike (k int primary key, v int)
+            partition by list (k); create table seen (what text);
+        create function note() returns trigger language plpgsql
+            as 'begin insert into seen values (tg_table_name); return null; end';
+        create function version() returns trigger language plpgsql
+            as 'begin new.v := old.xmin::text::int8 % 1000; return new; end';
+        create table below (k int)""" + "".join(
+        f";create table alike{k} partition of alike for values in ({k})"
+        for k in range(4)) + ";insert into alike select generate_series(0, 3), 0")
+    admin.execute("create trigger g after update on alike for each row "
+                  "execute function note()")
+    for k in range(4):
+        admin.execute(f"alter table alike{k} disable trigger g")
+    admin.execute("update alike set v = 1")
+    admin.execute("alter table alike2 enable trigger g")
+    admin.execute("update alike set v = 2")
+    equal(rows("delete from seen returning what"), [("alike2",)])
+    admin.execute("create trigger h before update on alike1 for each row "
+                  "execute function version()")
+    expected = rows("select xmin::text::int8 % 1000 from alike1")
+    equal(rows("update alike set v = -1 where k = 1 returning v"), expected)
+    admin.execute("""insert into below values (3); create trigger g after delete
+        on below for each row execute function note(); delete from alike where k = 9""")
+    admin.execute("alter table below add foreign key (k) references alike3 "
+                  "on delete cascade")
+    admin.execute("delete from alike where k = 3")
+    equal(rows("table seen"), [("below",)])
+
+
+@claim
 def pruning_keeps_just_the_partitions_that_may_match():
     ranges = {f"r{low}": range(low, high) for low, high in ((0, 2), (2, 3), (5, 8))}
     lists = {"l0": (0, 6), "l1": (1, 2), "l4": (4,)}

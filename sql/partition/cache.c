@@ -3,6 +3,7 @@
 #include "cluster/catalog_stamp.h"
 #include "expr/extension/extension.h"
 #include "expr/property.h"
+#include "sql/partition/representatives.h"
 #include "sql/partition/tree.h"
 
 #define ENTRIES   256u
@@ -28,6 +29,8 @@ struct entry {
 	struct basis basis;
 	const struct sql_part_node *tree;
 	bool binds_below; /* a key below the root's cannot be shared */
+	const struct cl_table **representatives; /* NULL until a write asks */
+	uint32_t n_representatives;
 	size_t bytes;
 };
 
@@ -198,7 +201,7 @@ bind_keys(struct arena *a, const struct sql_env *env,
 
 static struct err *
 load(struct arena *a, const struct sql_env *env, const struct basis *basis,
-    const struct sql_part_node **out)
+    struct entry **out)
 {
 	struct arena *own = arena_new(NULL, "partition tree");
 	struct entry *e = NEW(own, struct entry);
@@ -215,7 +218,7 @@ load(struct arena *a, const struct sql_env *env, const struct basis *basis,
 	e->binds_below = has_private_key_below(e->tree);
 	e->bytes = arena_bytes(own);
 	insert(env->partitions, e);
-	*out = e->tree;
+	*out = e;
 	return NULL;
 }
 
@@ -231,12 +234,40 @@ sql_part_cached(struct arena *a, const struct sql_env *env,
 		return sql_part_load(a, env, t, out);
 	basis = basis_of(env, t);
 	e = find(env->partitions, &basis, cl_catalog_version(env->catalog));
-	if (!e)
-		return load(a, env, &basis, out);
+	if (!e) {
+		TRY(load(a, env, &basis, &e));
+		*out = e->tree;
+		return NULL;
+	}
 	e->refs++;
 	arena_cleanup(a, release, e);
 	root = (struct sql_part_node *)(uintptr_t)e->tree;
 	TRY(bind_keys(a, env, t, e->binds_below, &root));
 	*out = root;
 	return NULL;
+}
+
+/* It loads only whole trees. A foreign key's action may reach every table of a
+ * tree, and their subtrees would evict all other entries. */
+const struct cl_table *const *
+sql_part_representatives(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, uint32_t *n)
+{
+	const struct cl_catalog *c = env->catalog;
+	const struct cl_table *stored = cl_catalog_table(c, t->id);
+	struct basis basis;
+	struct entry *e;
+
+	if (!env->partitions || !stored || !stored->partitioning.strategy)
+		return cl_descendants(a, c, t, n);
+	basis = basis_of(env, stored);
+	e = find(env->partitions, &basis, cl_catalog_version(c));
+	if (!e && (stored->partitioning.parent || load(a, env, &basis, &e)))
+		return sql_part_find_representatives(a, c, stored, n);
+	if (!e->representatives)
+		e->representatives = sql_part_find_representatives(
+		    e->arena, c, stored, &e->n_representatives);
+	*n = e->n_representatives;
+	return arena_dup(
+	    a, e->representatives, *n * sizeof *e->representatives);
 }

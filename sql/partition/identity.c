@@ -6,22 +6,25 @@
 #include "cluster/oid.h"
 #include "sql/bind/check.h"
 #include "sql/bind/compatibility.h"
+#include "sql/partition/cache.h"
 #include "sql/partition/tree.h"
 
 /* Such a trigger may expect NULL, and supply the value. */
 static bool
 has_insert_trigger(
-    struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+    struct arena *a, const struct sql_env *env, const struct cl_table *t)
 {
 	const uint32_t type =
 	    CL_TRIGGER_BEFORE | CL_TRIGGER_INSERT | CL_TRIGGER_ROW;
 	const struct cl_object *o;
 	uint32_t n;
-	const struct cl_table **all = sql_part_tables(a, c, t, &n);
+	const struct cl_table *const *all =
+	    sql_part_representatives(a, env, t, &n);
 
 	for (uint32_t i = 0; i < n; i++)
-		for (size_t at = 0; (o = cl_linked(c, CL_LINK_TRIGGERS,
-					 cl_table_oid(all[i]), &at));)
+		for (size_t at = 0;
+		     (o = cl_linked(env->catalog, CL_LINK_TRIGGERS,
+			  cl_table_oid(all[i]), &at));)
 			if ((o->u.trigger.type & type) == type)
 				return true;
 	return false;
@@ -45,8 +48,7 @@ sql_part_identity(const struct sql_bind *b, const struct cl_table *t,
 			shared = own;
 	}
 	if (!shared || sql_written_for(b->arena, env, SQL_RELEASE_10) ||
-	    (!env->postgres_17 &&
-		has_insert_trigger(b->arena, env->catalog, t)))
+	    (!env->postgres_17 && has_insert_trigger(b->arena, env, t)))
 		return NULL;
 	return shared;
 }

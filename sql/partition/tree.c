@@ -229,9 +229,6 @@ fill_tree(struct arena *a, const struct sql_env *env,
 					       cl_table_oid(child->table), &at);
 		node->scope |=
 		    child->scope | cl_scope_of(child->table->placement);
-		node->is_referenced |=
-		    child->is_referenced ||
-		    cl_foreign_to(env->catalog, child->table->id, &(size_t){0});
 	}
 	return NULL;
 }

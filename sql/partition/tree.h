@@ -54,10 +54,9 @@ struct sql_part_node {
 	uint32_t n_children, n_bounded;
 	struct sql_part_value *values; /* sorted, with NULL last */
 	uint32_t n_values;
-	/* sql_part_load sets these three for the tables below it. */
+	/* sql_part_load sets these two for the tables below it. */
 	bool has_triggers;
-	bool is_referenced; /* by a foreign key that names such a table */
-	uint64_t scope;     /* their placements, as a cl_scope */
+	uint64_t scope;                 /* their placements, as a cl_scope */
 	struct sql_part_call *tableoid; /* of a root, once it is bound */
 };
 

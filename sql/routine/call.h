@@ -89,9 +89,10 @@ bool sql_routine_is_exact(const struct cl_routine *r);
 bool sql_table_calls_routines(
     const struct cl_catalog *c, const struct cl_table *t);
 bool sql_when_calls_routines(const struct cl_trigger *t);
-/* Lists t and the tables that a write to it may change as well. */
+/* Lists t and the tables that a write to it may change as well. Of
+ * partitions it may list only the representatives. */
 const struct cl_table **sql_tables_affected(struct arena *a,
-    const struct cl_catalog *c, const struct cl_table *t, uint32_t *n);
+    const struct sql_env *env, const struct cl_table *t, uint32_t *n);
 /* Whether checking a value of this declared type may run a routine. */
 bool sql_type_calls_routines(const struct cl_catalog *c, uint32_t type);
 

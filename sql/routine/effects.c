@@ -13,6 +13,7 @@
 #include "expr/property.h"
 #include "sql/access/need.h"
 #include "sql/parse/lex.h"
+#include "sql/partition/cache.h"
 #include "sql/partition/tree.h"
 #include "sql/routine/call.h"
 
@@ -144,13 +145,13 @@ reach_own_triggers(struct search *s, uint32_t oid, bool before_only)
 static void
 reach_triggers(struct search *s, const struct cl_object *o, bool before_only)
 {
-	const struct cl_table **tables;
+	const struct cl_table *const *tables;
 	uint32_t n;
 
 	reach_own_triggers(s, cl_object_oid(o), before_only);
 	if (o->kind != CL_TABLE)
 		return;
-	tables = cl_descendants(s->arena, s->env->catalog, &o->u.table, &n);
+	tables = sql_part_representatives(s->arena, s->env, &o->u.table, &n);
 	for (uint32_t i = 1; i < n; i++)
 		reach_own_triggers(s, cl_table_oid(tables[i]), before_only);
 }
@@ -477,8 +478,7 @@ sql_routine_effects(
 		const struct cl_table *t = written_table(env->catalog, n);
 		uint32_t count = 0;
 		const struct cl_table **all =
-		    t ? sql_tables_affected(s.arena, env->catalog, t, &count)
-		      : NULL;
+		    t ? sql_tables_affected(s.arena, env, t, &count) : NULL;
 
 		for (uint32_t i = 0; i < count; i++)
 			reach_row_routines(&s, all[i]);

@@ -6,6 +6,7 @@
 #include "cluster/oid.h"
 #include "sql/access/need.h"
 #include "sql/bind/user_type.h"
+#include "sql/partition/cache.h"
 #include "sql/partition/tree.h"
 #include "sql/routine/computed_column.h"
 #include "sql/routine/resolve.h"
@@ -126,36 +127,48 @@ changes_child(enum cl_action action)
 /* An update may move a row to any other partition of its tree. */
 static void
 add_affected(
-    struct written *w, const struct cl_catalog *c, const struct cl_table *t)
+    struct written *w, const struct sql_env *env, const struct cl_table *t)
 {
+	const struct cl_catalog *c = env->catalog;
+	const struct cl_table *child, *parent = sql_part_parent(c, t);
 	const struct cl_foreign *k;
-	const struct cl_table *part;
 
 	for (size_t at = 0; (k = cl_foreign_to(c, t->id, &at));)
 		if (changes_child(k->on_delete) || changes_child(k->on_update))
 			add_written(w, cl_catalog_table(c, k->table));
-	add_written(w, sql_part_parent(c, t));
-	for (size_t at = 0; (part = cl_child_each(c, t, &at));)
-		add_written(w, part);
+	if (parent) {
+		add_written(w, parent);
+	} else if (t->partitioning.key) {
+		uint32_t n;
+		const struct cl_table *const *all =
+		    sql_part_representatives(w->arena, env, t, &n);
+
+		for (uint32_t i = 1; i < n; i++)
+			add_written(w, all[i]);
+	} else {
+		for (size_t at = 0; (child = cl_child_each(c, t, &at));)
+			add_written(w, child);
+	}
 }
 
 const struct cl_table **
-sql_tables_affected(struct arena *a, const struct cl_catalog *c,
+sql_tables_affected(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, uint32_t *n)
 {
 	struct written w = {.arena = a, .seen = map_new(a)};
 
 	add_written(&w, t);
 	for (uint32_t i = 0; i < w.n; i++)
-		add_affected(&w, c, w.tables[i]);
+		add_affected(&w, env, w.tables[i]);
 	*n = w.n;
 	return w.tables;
 }
 
 /* Whether writing the table may run a routine, also by a foreign key action. */
 static bool
-write_calls(struct arena *a, const struct cl_catalog *c, uint32_t table)
+write_calls(struct arena *a, const struct sql_env *env, uint32_t table)
 {
+	const struct cl_catalog *c = env->catalog;
 	const struct cl_table *t = cl_catalog_table(c, table);
 	const struct cl_table **all;
 	struct arena *own;
@@ -166,7 +179,7 @@ write_calls(struct arena *a, const struct cl_catalog *c, uint32_t table)
 	    !(t && cl_has_inheritors(c, t)))
 		return t && sql_table_calls_routines(c, t);
 	own = arena_new(a, "written tables");
-	all = sql_tables_affected(own, c, t, &n);
+	all = sql_tables_affected(own, env, t, &n);
 	for (uint32_t i = 0; i < n && !calls; i++)
 		calls = sql_table_calls_routines(c, all[i]);
 	arena_free(own);
@@ -182,7 +195,7 @@ sql_calls_indirectly(const struct sql_bind *b)
 		return false;
 	for (const struct sql_need *n = b->needs; n; n = n->next)
 		if (n->kind == CL_TABLE && n->privileges & ~CL_SELECT &&
-		    write_calls(b->arena, c, n->id))
+		    write_calls(b->arena, b->env, n->id))
 			return true;
 	return any_domain_calls(c, b->env->database);
 }

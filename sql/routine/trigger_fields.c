@@ -4,9 +4,10 @@
 #include <strings.h>
 
 #include "cluster/catalog_kind.h"
-#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "sql/parse/lex.h"
+#include "sql/partition/cache.h"
+#include "sql/sql.h"
 
 /* This runs for each statement, so it looks only at the text after dots. A
  * false match costs nothing but time. */
@@ -81,18 +82,19 @@ sql_trigger_needs_xid(const struct cl_catalog *c, const struct cl_trigger *t)
 
 /* Tests the UPDATE and DELETE triggers of t and of the tables below it. */
 static bool
-any_trigger(struct arena *a, const struct cl_catalog *c,
+any_trigger(struct arena *a, const struct sql_env *env,
     const struct cl_table *t,
     bool (*test)(const struct cl_catalog *, const struct cl_trigger *))
 {
-	const struct cl_table **all = &t;
+	const struct cl_catalog *c = env->catalog;
+	const struct cl_table *const *all = &t;
 	const struct cl_trigger *g;
 	uint32_t n = 1;
 
 	if (!cl_kind_count(c, CL_TRIGGER))
 		return false;
 	if (t->partitioning.strategy)
-		all = cl_descendants(a, c, t, &n);
+		all = sql_part_representatives(a, env, t, &n);
 	for (uint32_t i = 0; i < n; i++)
 		for (size_t at = 0;
 		     (g = cl_trigger_each(c, cl_table_oid(all[i]), &at));)
@@ -104,14 +106,14 @@ any_trigger(struct arena *a, const struct cl_catalog *c,
 
 bool
 sql_triggers_need_xmin(
-    struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+    struct arena *a, const struct sql_env *env, const struct cl_table *t)
 {
-	return any_trigger(a, c, t, reads_version);
+	return any_trigger(a, env, t, reads_version);
 }
 
 bool
 sql_triggers_need_xid(
-    struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+    struct arena *a, const struct sql_env *env, const struct cl_table *t)
 {
-	return any_trigger(a, c, t, sql_trigger_needs_xid);
+	return any_trigger(a, env, t, sql_trigger_needs_xid);
 }

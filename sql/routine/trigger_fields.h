@@ -5,6 +5,8 @@
 
 #include "cluster/system_column.h"
 
+struct sql_env;
+
 #define SQL_SYSTEM_FIELD(id) (1u << ((id)-CL_COLUMN_CTID))
 /* These fields are computed from a row id. */
 #define SQL_VERSION_FIELDS                                                     \
@@ -16,12 +18,12 @@ uint32_t sql_trigger_fields(
     const struct cl_catalog *c, const struct cl_trigger *t);
 /* Whether a trigger of t, or of a table below it, may read OLD's version. */
 bool sql_triggers_need_xmin(
-    struct arena *a, const struct cl_catalog *c, const struct cl_table *t);
+    struct arena *a, const struct sql_env *env, const struct cl_table *t);
 /* Whether the trigger may compare a row's xmin with the transaction's id. */
 bool sql_trigger_needs_xid(
     const struct cl_catalog *c, const struct cl_trigger *t);
 /* Whether a trigger of t, or of a table below it, may do so with OLD. */
 bool sql_triggers_need_xid(
-    struct arena *a, const struct cl_catalog *c, const struct cl_table *t);
+    struct arena *a, const struct sql_env *env, const struct cl_table *t);
 
 #endif

@@ -6,7 +6,6 @@
 #include "cluster/oid.h"
 #include "sql/bind/change.h"
 #include "sql/partition/cache.h"
-#include "sql/partition/tree.h"
 #include "sql/trigger/trigger_int.h"
 
 /* A table that the statement may change. */
@@ -68,42 +67,8 @@ reach_members(struct search *s, const struct reached r)
 		reach(s, all[i], r.event, false);
 }
 
-static void visit(struct search *s, const struct reached r);
-
-/* Partitions without triggers or foreign keys of their own add nothing to their
- * parent, except that a row may move, which deletes it from one of them. */
 static void
-visit_partitions(struct search *s, const struct reached r)
-{
-	const struct cl_catalog *c = s->env->catalog;
-	bool moves = r.event == CL_TRIGGER_UPDATE;
-	const struct sql_part_node *tree;
-	const struct cl_table *part;
-	size_t at = 0;
-
-	if (!r.table->partitioning.parent &&
-	    !sql_part_cached(
-		s->arena, s->env, cl_catalog_table(c, r.table->id), &tree) &&
-	    tree->n_children && !tree->has_triggers && !tree->is_referenced) {
-		if (moves)
-			follow_keys(s, (struct reached){
-					   r.table, CL_TRIGGER_DELETE, false});
-		return;
-	}
-	while (!s->runs_sql &&
-	       (part = cl_partition_each(c, cl_table_oid(r.table), &at))) {
-		visit(s, (struct reached){part, r.event, false});
-		if (moves) {
-			visit(s,
-			    (struct reached){part, CL_TRIGGER_DELETE, false});
-			visit(s,
-			    (struct reached){part, CL_TRIGGER_INSERT, false});
-		}
-	}
-}
-
-static void
-visit(struct search *s, const struct reached r)
+visit_table(struct search *s, const struct reached r)
 {
 	const struct cl_catalog *c = s->env->catalog;
 	uint32_t oid = cl_table_oid(r.table);
@@ -118,6 +83,31 @@ visit(struct search *s, const struct reached r)
 	}
 	if (r.event & (CL_TRIGGER_UPDATE | CL_TRIGGER_DELETE))
 		follow_keys(s, r);
+}
+
+/* A row that moves is deleted from one partition and inserted into another. */
+static void
+visit_partitions(struct search *s, const struct reached r)
+{
+	uint32_t n;
+	const struct cl_table *const *all =
+	    sql_part_representatives(s->arena, s->env, r.table, &n);
+
+	for (uint32_t i = 1; i < n && !s->runs_sql; i++) {
+		visit_table(s, (struct reached){all[i], r.event, false});
+		if (r.event != CL_TRIGGER_UPDATE)
+			continue;
+		visit_table(
+		    s, (struct reached){all[i], CL_TRIGGER_DELETE, false});
+		visit_table(
+		    s, (struct reached){all[i], CL_TRIGGER_INSERT, false});
+	}
+}
+
+static void
+visit(struct search *s, const struct reached r)
+{
+	visit_table(s, r);
 	if (cl_is_hierarchy(r.table))
 		reach_members(s, r);
 	else if (r.table->partitioning.strategy)

@@ -10,6 +10,7 @@
 #include "sql/exec/meter.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/modify/system_values.h"
+#include "sql/partition/cache.h"
 #include "sql/partition/tree.h"
 #include "sql/routine/effects.h"
 #include "sql/trigger/trigger_int.h"
@@ -204,7 +205,8 @@ partitions_fire_stepwise(
 	const struct cl_catalog *c = x->env->catalog;
 	const struct cl_trigger *trigger;
 	uint32_t n;
-	const struct cl_table **all = cl_descendants(x->arena, c, t, &n);
+	const struct cl_table *const *all =
+	    sql_part_representatives(x->arena, x->env, t, &n);
 
 	for (uint32_t i = !cl_is_hierarchy(t); i < n; i++)
 		for (size_t at = 0;
@@ -226,7 +228,7 @@ sql_triggers_open(struct sql_exec *x, const struct cl_table *t, uint32_t event,
 	*out = NULL;
 	/* The triggers of a partition are armed after its rows are read. */
 	if (t->partitioning.strategy && x->plan->nested.system_columns &&
-	    sql_triggers_need_xid(x->arena, x->env->catalog, t))
+	    sql_triggers_need_xid(x->arena, x->env, t))
 		TRY(sql_system_assign_xid(x));
 	if (t->partitioning.strategy && x->plan->triggers_run_sql &&
 	    partitions_fire_stepwise(x, t, event)) {

@@ -70,7 +70,7 @@ ctid_for_triggers(struct sql_bind *b, const struct sql_change *ch)
 	struct sql_need *need = r->need;
 	const struct expr *ctid;
 
-	if (!sql_triggers_need_xmin(b->arena, b->env->catalog, ch->table))
+	if (!sql_triggers_need_xmin(b->arena, b->env, ch->table))
 		return NULL;
 	/* What a trigger reads does not require the SELECT privilege. */
 	r->need = NULL;

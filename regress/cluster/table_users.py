@@ -78,11 +78,18 @@ def a_change_that_fails_leaves_its_writers_alone():
             "add unique (v), add check (held(v) >= 0)")):
         holder.cur.execute("begin; select pg_advisory_xact_lock(1)")
         done = owner.blocked("alter table t " + change, holder)
-        writer.cur.execute("begin; insert into t values (%s, %s, 1)", (-n, -n))
+        insert = f"begin; insert into t values ({-n}, {-n}, 1)"
+        # SET NOT NULL stops writers until the statement ends.
+        waiting = "not null" in change and writer.blocked(insert, owner)
+        if not waiting:
+            writer.cur.execute(insert)
         holder.cur.execute("commit")
         if "type" in change:  # A writer might still correct the row.
             cluster.query("select pg_cancel_backend(%s)", (owner.pid,))
-        check(done.result() in ("22012", "57014"), change, done.result())
+        check(done.result() in ("22012", "type" in change and "57014"), change,
+              done.result())
+        if waiting:
+            equal(waiting.result(), None)
         equal((change, writer.run("update t set v = 3000 where id = 3000; commit")),
               (change, None))
     equal(writer.run(COUNT), [(3005,)])
@@ -571,6 +578,17 @@ def no_inherit_locks_the_child_first():
     result = owner.blocked("alter table heir no inherit log", by=user)
     equal((user.run("alter table log rename n to m; commit"), result.result()),
           (None, None))
+
+
+@claim
+def no_inherit_does_not_keep_the_child_from_a_migration_of_the_parent():
+    for change in "set default 1", "drop default":  # The second only takes a lock.
+        owner = fresh()
+        owner.run("create table heir () inherits (log)")
+        user = Session("begin; alter table only log alter n " + change)
+        result = owner.blocked("alter table heir no inherit log", by=user)
+        equal((user.run("alter table log rename to diary; rollback"), result.result()),
+              (None, None))
 
 
 @claim

@@ -2,6 +2,7 @@
 #include "cluster/oid.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/target.h"
+#include "gateway/schema/await_change.h"
 #include "gateway/worker/access.h"
 
 #define WRONG_TYPE ERRCODE_WRONG_OBJECT_TYPE
@@ -261,6 +262,10 @@ gw_alter_no_inherit(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	const struct cl_table *parent;
 
 	TRY(find_parent(x, cmd, &parent));
+	/* A transaction that is changing the parent may need the child next,
+	 * also where it would not in PostgreSQL: to rename the parent. */
+	if (!cl_id_is_temp(x->t->id))
+		TRY(gw_await_table(&x->p->stmt, x->a, parent));
 	/* PostgreSQL's order of locks, so that only its deadlocks occur. */
 	TRY(gw_alter_atomic(x));
 	TRY(gw_alter_edit(x, cmd, remove_parent, &parent));

@@ -2,19 +2,16 @@
  * groups that it leads, and in its memory. */
 #include "base/metrics.h"
 #include "cluster/key.h"
+#include "cluster/report_limits.h"
 #include "storage/facts.h"
 #include "storage/raft/group.h"
 #include "storage/state/txns.h"
 #include "storage/txn/rowlocks_int.h"
 
-/* Of one group, and of all blocks: beyond, some are left out. A page has room
- * for at least two of these. */
-#define GROUP_MAX   1000u
-#define GROUP_BYTES (1u << 20)
 /* What was given up before has no parts any more, but by accident. */
 #define ABORTED_MS 60000u
-/* Decisions looked at in one group: one that is older, and not settled, is left
- * out; M_NODE_UNSETTLED counts it. */
+/* Beyond so many decisions of a group, the search goes on only for unsettled
+ * ones. An older abort shows by its parts, if it has any left. */
 #define LOOK_MAX 100000u
 /* Others have their turn after so long. */
 #define TURN_US 1000u
@@ -201,14 +198,14 @@ add_decisions(struct txns *t, const struct st_group *g, bool all, uint32_t most)
 	uint32_t looked = 0;
 
 	for (struct list *at = decisions->prev;
-	     at != decisions && t->out->n_txns < most && looked < LOOK_MAX;
+	     at != decisions && t->out->n_txns < most;
 	     at = at->prev, looked++) {
 		const struct st_decision *d =
 		    LIST_ENTRY(at, struct st_decision, link);
 		bool is_new = d->stamp + CL_STAMP_OF_MS(ABORTED_MS) > now;
 		bool open = d->outcome == CL_COMMIT && !d->settled;
 
-		if (!all && !is_new && !unsettled)
+		if (!all && !unsettled && (!is_new || looked >= LOOK_MAX))
 			return;
 		unsettled -= open;
 		/* What everybody has written is over, be it noted or not. */
@@ -230,7 +227,7 @@ add_blocks(struct txns *t, const struct st_node *n)
 			    LIST_ENTRY(at, struct st_holder, link);
 			struct cl_txn_info *b;
 
-			if (t->out->n_txns == GROUP_MAX)
+			if (t->out->n_txns == CL_REPORT_ENTRIES)
 				return;
 			if (h->over)
 				continue;
@@ -264,9 +261,9 @@ st_facts_txns(struct st_node *n, struct arena *a,
 	*out = (struct cl_txns){.more = 0};
 	if (!from->placement && !from->slot && !from->all)
 		add_blocks(&t, n);
-	for (; g && out->n_txns + GROUP_MAX <= CL_OBJECTS_MAX;
+	for (; g && out->n_txns + CL_REPORT_ENTRIES <= CL_OBJECTS_MAX;
 	     g = next_group(&w, g)) {
-		uint32_t most = out->n_txns + GROUP_MAX;
+		uint32_t most = out->n_txns + CL_REPORT_ENTRIES;
 
 		if (!g->txns)
 			continue;
@@ -288,15 +285,15 @@ struct locks {
 	uint32_t cap;
 	size_t bytes;
 	struct str prefix;             /* of the table's keys */
-	struct st_locked_key *scratch; /* GROUP_MAX */
+	struct st_locked_key *scratch; /* CL_REPORT_ENTRIES */
 };
 
 static void
 add_locks(struct locks *x, struct st_locks *l)
 {
 	struct cl_locks *out = x->out;
-	size_t most = x->bytes + GROUP_BYTES;
-	uint32_t n = st_locks_list(l, x->prefix, x->scratch, GROUP_MAX);
+	size_t most = x->bytes + CL_REPORT_KEY_BYTES;
+	uint32_t n = st_locks_list(l, x->prefix, x->scratch, CL_REPORT_ENTRIES);
 
 	for (uint32_t i = 0; i < n && x->bytes < most; i++) {
 		const struct st_locked_key *k = &x->scratch[i];
@@ -331,13 +328,13 @@ st_facts_locks(struct st_node *n, struct arena *a,
 	buf_init(&prefix, a);
 	buf_be32(&prefix, from->table);
 	x.prefix = buf_view(&prefix);
-	x.scratch = NEW_N(a, struct st_locked_key, GROUP_MAX);
+	x.scratch = NEW_N(a, struct st_locked_key, CL_REPORT_ENTRIES);
 	if (!from->slot)
 		add_locks(&x, &n->rowlocks->locks);
 	for (g = st_facts_led(n, placement, from->slot);
 	     g && g->gid.placement == placement; g = next_group(&w, g)) {
-		if (out->n_locks + GROUP_MAX > CL_OBJECTS_MAX ||
-		    x.bytes >= 2 * GROUP_BYTES) {
+		if (out->n_locks + CL_REPORT_ENTRIES > CL_OBJECTS_MAX ||
+		    x.bytes >= 2 * CL_REPORT_KEY_BYTES) {
 			out->more = 1;
 			out->next_slot = g->gid.slot;
 			return;

@@ -4,70 +4,91 @@
 #include "expr/func_define.h"
 #include "expr/search/search_row.h"
 
-/* Later occurrences are not marked. */
-#define MARKS_MAX (1u << 20)
-#define KINDS     64u
+#define KINDS 64u
 
 /* ---- marks ---- */
 
-static void
-add_mark(struct ex_matching *m, struct ex_marks *marks, uint32_t leaf,
-    const struct ex_occurrence *o)
+/* A query can ask for an occurrence many times. With one flag for each, the
+ * limit on occurrences also bounds the marks. */
+struct marking {
+	struct ex_matching m;
+	bool **marked; /* by leaf and occurrence */
+};
+
+static struct err *
+mark_phrase(struct marking *x, uint32_t at)
 {
-	if (marks->n == MARKS_MAX)
-		return;
-	marks->list = arena_more(m->ctx->arena, marks->list, marks->n,
-	    &marks->cap, sizeof *marks->list);
-	marks->list[marks->n++] =
-	    (struct ex_mark){o->start, o->end, leaf % KINDS};
+	const struct ex_search_node *n = &x->m.matcher->query->nodes[at];
+	const struct ex_occurrences *first = &x->m.occurrences[n[1].operand];
+
+	for (uint32_t i = 0;; i++) {
+		bool found;
+
+		TRY(ex_matching_phrase(&x->m, at, &i, &found));
+		if (!found)
+			return NULL;
+		for (uint32_t k = 1; k <= n->count; k++) {
+			const struct ex_occurrences *o =
+			    &x->m.occurrences[n[k].operand];
+			const struct ex_occurrence *word = ex_occurrence_at(
+			    o, first->list[i].position + n[k].count);
+
+			x->marked[n[k].operand][word - o->list] = true;
+		}
+	}
 }
 
 static struct err *
-mark_phrase(struct ex_matching *m, uint32_t at, struct ex_marks *marks)
+mark_nodes(struct marking *x)
 {
-	const struct ex_search_node *n = &m->matcher->query->nodes[at];
-	const struct ex_occurrences *first = &m->occurrences[n[1].operand];
+	const struct ex_search *s = x->m.matcher->query;
 
-	for (uint32_t i = 0; marks->n < MARKS_MAX; i++) {
-		bool found;
-
-		guard_poll();
-		TRY(ex_matching_phrase(m, at, &i, &found));
-		if (!found)
-			break;
-		for (uint32_t k = 1; k <= n->count; k++)
-			add_mark(m, marks, n[k].operand,
-			    ex_occurrence_at(&m->occurrences[n[k].operand],
-				first->list[i].position + n[k].count));
-	}
-	return NULL;
-}
-
-struct err *
-ex_marks_add(const struct ex_ctx *ctx, const struct ex_matcher *matcher,
-    uint32_t field, struct val text, struct ex_marks *marks)
-{
-	const struct ex_search *s = matcher->query;
-	struct ex_matching m = ex_matching_begin(ctx, matcher, true);
-
-	TRY(ex_matching_read(&m, field, text));
 	for (uint32_t at = 0; at < s->n_nodes;) {
 		const struct ex_search_node *n = &s->nodes[at];
 		bool wanted = n->occur != EX_SEARCH_MUST_NOT;
 
 		guard_poll();
 		if (wanted && n->op == EX_SEARCH_PHRASE)
-			TRY(mark_phrase(&m, at, marks));
-		if (wanted && n->op == EX_SEARCH_LEAF) {
-			const struct ex_occurrences *o =
-			    &m.occurrences[n->operand];
-
-			for (uint32_t i = 0; i < o->n && marks->n < MARKS_MAX;
-			     i++)
-				add_mark(&m, marks, n->operand, &o->list[i]);
-		}
+			TRY(mark_phrase(x, at));
+		if (wanted && n->op == EX_SEARCH_LEAF)
+			memset(x->marked[n->operand], true,
+			    x->m.occurrences[n->operand].n);
 		at = wanted && n->op == EX_SEARCH_GROUP ? at + 1 : n->end;
 	}
+	return NULL;
+}
+
+static void
+add_marks(struct arena *a, const struct marking *x, uint32_t leaf,
+    struct ex_marks *marks)
+{
+	const struct ex_occurrences *o = &x->m.occurrences[leaf];
+
+	for (uint32_t i = 0; i < o->n; i++) {
+		guard_poll();
+		if (!x->marked[leaf][i])
+			continue;
+		marks->list = arena_more(
+		    a, marks->list, marks->n, &marks->cap, sizeof *marks->list);
+		marks->list[marks->n++] = (struct ex_mark){
+		    o->list[i].start, o->list[i].end, leaf % KINDS};
+	}
+}
+
+struct err *
+ex_marks_add(const struct ex_ctx *ctx, const struct ex_matcher *matcher,
+    uint32_t field, struct val text, struct ex_marks *marks)
+{
+	uint32_t n_leaves = matcher->query->n_leaves;
+	struct marking x = {ex_matching_begin(ctx, matcher, true),
+	    NEW_N(ctx->arena, bool *, n_leaves + 1)};
+
+	TRY(ex_matching_read(&x.m, field, text));
+	for (uint32_t i = 0; i < n_leaves; i++)
+		x.marked[i] = NEW_N(ctx->arena, bool, x.m.occurrences[i].n + 1);
+	TRY(mark_nodes(&x));
+	for (uint32_t i = 0; i < n_leaves; i++)
+		add_marks(ctx->arena, &x, i, marks);
 	return NULL;
 }
 

@@ -12,6 +12,7 @@
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_locks.h"
 #include "gateway/stats/row_counts.h"
+#include "gateway/worker/shortened.h"
 #include "sql/bind/compatibility.h"
 #include "sql/parse/normalize.h"
 
@@ -660,6 +661,7 @@ gw_activity_list_copies(
 	struct cl_copies_get get = {0};
 	struct gw_letter letter = {.kind = CL_MSG_COPIES_GET, .msg = &get};
 	const struct cl_relay_sent *sent, *again;
+	bool shortened = false;
 	uint32_t cap = 0;
 
 	*out = (struct cl_copies){.n_items = 0};
@@ -680,12 +682,16 @@ gw_activity_list_copies(
 		}
 		TRY(cl_msg_decode(a, CL_MSG_COPIES, answer->body, &msg));
 		some = msg;
+		shortened |= some->n_items == CL_OBJECTS_MAX;
 		for (uint32_t k = 0; k < some->n_items; k++) {
 			out->items = arena_more(a, out->items, out->n_items,
 			    &cap, sizeof *out->items);
 			out->items[out->n_items++] = some->items[k];
 		}
 	}
+	if (shortened)
+		gw_warn_shortened(gw_session_stmt(s), a, "COPY statements",
+		    "gateway thread", CL_OBJECTS_MAX);
 	return NULL;
 }
 

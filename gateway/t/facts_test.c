@@ -1,8 +1,10 @@
 #include "gateway/system/skaidb/facts.h"
 
+#include "cluster/report_limits.h"
 #include "expr/func.h"
 #include "gateway/system/skaidb/virtual.h"
 #include "gateway/t/bench_world.h"
+#include "gateway/task/task.h"
 #include "regress/lib/cu.h"
 #include "sql/sql.h"
 
@@ -217,7 +219,69 @@ a_transaction_is_one_row_whoever_knows_of_it(void)
 	bench_copies(3, 3, NULL, txns_body);
 }
 
+/* ---- shortened reports ---- */
+
+static void
+check_txns_warn(struct bench *b, const char *query, uint32_t n, int warnings)
+{
+	b->warnings = 0;
+	b->store.nodes[0]->n_txns = (uint16_t)n;
+	(void)first_row(b, query);
+	CHECK(b->warnings == warnings);
+}
+
+static void
+shortened_txns_body(struct bench *b)
+{
+	const uint32_t most = CL_REPORT_ENTRIES;
+	struct cl_txn_info *all = NEW_N(b->arena, struct cl_txn_info, 2 * most);
+	const char *open = "SELECT count(*) FROM skaidb.transactions";
+
+	/* One block too few, and then a full group. */
+	for (uint32_t i = 0; i < most - 1; i++)
+		all[i] =
+		    (struct cl_txn_info){.state = CL_TXN_OPEN, .age = i + 1};
+	for (uint32_t i = most - 1; i < 2 * most; i++)
+		all[i] = (struct cl_txn_info){
+		    .txn_stamp = i, IN(1), .state = CL_TXN_PREPARED};
+	bench_split_table(b);
+	bench_stmt(b, 5000000);
+	b->store.nodes[0]->txns = all;
+	check_txns_warn(b, open, 2 * most - 2, 0);
+	check_txns_warn(b, open, 2 * most - 1, 1);
+	check_txns_warn(b, "SELECT count(*) FROM __txnlog__", 2 * most - 1, 1);
+	all[most - 1] = all[0];
+	check_txns_warn(b, open, most, 1);
+}
+
+static void
+shortened_jobs_body(struct bench *b)
+{
+	struct arena *a = arena_new(b->arena, "jobs");
+	struct cl_tasks all;
+	uint32_t n = 0;
+
+	do {
+		(void)gw_task_begin(&b->stmt, a, CL_TASK_BACKUP);
+		MUST(!gw_tasks_ask(&b->stmt, a, 0, &all));
+		MUST(all.n_items == ++n);
+	} while (!b->warnings);
+	(void)gw_task_begin(&b->stmt, a, CL_TASK_BACKUP);
+	MUST(!gw_tasks_ask(&b->stmt, a, 0, &all));
+	CHECK(all.n_items == n && b->warnings == 2);
+	CHECK(b->warning->severity == ERR_WARNING);
+	arena_free(a);
+}
+
+static void
+a_shortened_report_has_a_warning(void)
+{
+	bench_copies(3, 3, NULL, shortened_txns_body);
+	bench_copies(3, 3, NULL, shortened_jobs_body);
+}
+
 CU_MAIN("facts",
+    {"a_shortened_report_has_a_warning", a_shortened_report_has_a_warning},
     {"all_members_tell_what_they_know", all_members_tell_what_they_know},
     {"a_deaf_member_is_known_by_what_others_say",
 	a_deaf_member_is_known_by_what_others_say},

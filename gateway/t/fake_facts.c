@@ -1,4 +1,5 @@
 /* What a fake node says about itself, its groups and transactions. */
+#include "cluster/report_limits.h"
 #include "gateway/t/fake_node.h"
 
 static void *
@@ -64,9 +65,11 @@ txns(const struct fake_node *n, struct arena *a, const struct cl_txns_get *m)
 
 	if (m->slot >= n->n_txns)
 		return out;
-	out->txns = arena_dup(a, &n->txns[m->slot], sizeof *n->txns);
-	out->n_txns = 1;
-	out->next_slot = (uint16_t)(m->slot + 1);
+	/* A short list tests paging. A long one must keep its groups whole. */
+	out->n_txns = n->n_txns < CL_REPORT_ENTRIES ? 1 : n->n_txns;
+	out->txns =
+	    arena_dup(a, &n->txns[m->slot], out->n_txns * sizeof *n->txns);
+	out->next_slot = (uint16_t)(m->slot + out->n_txns);
 	out->more = out->next_slot < n->n_txns;
 	return out;
 }

@@ -3,6 +3,7 @@
 #include "base/conf.h"
 #include "cluster/locks.h"
 #include "gateway/relay/relay.h"
+#include "gateway/worker/shortened.h"
 
 /* Ids are above those of the catalog, which name builds without a statement,
  * and short enough for a double. */
@@ -102,37 +103,48 @@ gw_tasks_serve(
 		cl_msg_encode(answer, CL_MSG_TASKS, &out);
 }
 
-static struct err *
-add_answer(struct arena *a, const struct cl_relay_answer *answer,
-    struct cl_tasks *out, uint32_t *cap)
+struct listing {
+	struct cl_tasks all;
+	uint32_t cap;
+	bool shortened;
+};
+
+static void
+add_tasks(struct arena *a, struct cl_tasks in, struct listing *out)
 {
-	const struct cl_tasks *in;
+	struct cl_tasks *all = &out->all;
+
+	out->shortened |= in.n_items >= LISTED_MAX;
+	for (uint32_t i = 0; i < in.n_items; i++) {
+		all->items = arena_more(
+		    a, all->items, all->n_items, &out->cap, sizeof *all->items);
+		all->items[all->n_items++] = in.items[i];
+	}
+}
+
+static struct err *
+add_answer(
+    struct arena *a, const struct cl_relay_answer *answer, struct listing *out)
+{
 	void *msg;
 
 	TRY(cl_msg_decode(a, CL_MSG_TASKS, answer->body, &msg));
-	in = msg;
-	for (uint32_t i = 0; i < in->n_items; i++) {
-		out->items = arena_more(
-		    a, out->items, out->n_items, cap, sizeof *out->items);
-		out->items[out->n_items++] = in->items[i];
-	}
+	add_tasks(a, *(const struct cl_tasks *)msg, out);
 	return NULL;
 }
 
-struct err *
-gw_tasks_ask(
-    struct gw_stmt *s, struct arena *a, uint64_t cancel, struct cl_tasks *out)
+static struct err *
+ask_workers(
+    struct gw_stmt *s, struct arena *a, uint64_t cancel, struct listing *out)
 {
 	struct gw_relay *relay = s->worker->relay;
 	const struct cl_tasks_get get = {cancel};
 	struct gw_letter letter = {0, CL_MSG_TASKS_GET, &get, s->deadline_us};
 	const struct cl_relay_sent *all;
-	uint32_t cap = 0;
 
-	*out = (struct cl_tasks){.n_items = 0};
 	if (!relay || !gw_has_level(s, CL_FEATURE_TASKS) ||
 	    !gw_relay_possible(relay)) {
-		*out = serve_here(s->worker, a, cancel);
+		add_tasks(a, serve_here(s->worker, a, cancel), out);
 		return NULL;
 	}
 	if (!(all = gw_relay_send(relay, a, &letter)))
@@ -141,15 +153,28 @@ gw_tasks_ask(
 		const struct cl_relay_sent *one;
 
 		if (!all->answers[i].omitted) {
-			TRY(add_answer(a, &all->answers[i], out, &cap));
+			TRY(add_answer(a, &all->answers[i], out));
 			continue;
 		}
 		letter.to = all->answers[i].id;
 		if (!(one = gw_relay_send(relay, a, &letter)))
 			return gw_relay_unreached(s, a);
 		if (one->n_answers && !one->answers[0].omitted)
-			TRY(add_answer(a, &one->answers[0], out, &cap));
+			TRY(add_answer(a, &one->answers[0], out));
 	}
+	return NULL;
+}
+
+struct err *
+gw_tasks_ask(
+    struct gw_stmt *s, struct arena *a, uint64_t cancel, struct cl_tasks *out)
+{
+	struct listing listing = {.cap = 0};
+
+	TRY(ask_workers(s, a, cancel, &listing));
+	if (listing.shortened && !cancel)
+		gw_warn_shortened(s, a, "jobs", "gateway thread", LISTED_MAX);
+	*out = listing.all;
 	return NULL;
 }
 

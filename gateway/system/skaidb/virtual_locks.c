@@ -4,11 +4,13 @@
 #include <string.h>
 
 #include "cluster/privilege.h"
+#include "cluster/report_limits.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/system/skaidb/facts.h"
 #include "gateway/system/skaidb/pages.h"
 #include "gateway/system/skaidb/virtual_int.h"
 #include "gateway/worker/access.h"
+#include "gateway/worker/shortened.h"
 #include "sql/access/need.h"
 #include "sql/constraint/foreign.h"
 #include "sql/parse/lex.h"
@@ -34,6 +36,7 @@ struct locks {
 	struct arena *arena;
 	struct cl_key_lock *items;
 	uint32_t n, cap;
+	bool shortened;
 };
 
 static bool
@@ -42,13 +45,18 @@ take(void *arg, uint32_t member, const void *answer, void *next)
 	const struct cl_locks *page = answer;
 	struct cl_locks_get *from = next;
 	struct locks *l = arg;
+	size_t bytes = 0;
 
 	(void)member;
 	for (uint32_t i = 0; i < page->n_locks; i++) {
 		l->items = arena_more(
 		    l->arena, l->items, l->n, &l->cap, sizeof *l->items);
 		l->items[l->n++] = page->locks[i];
+		bytes += page->locks[i].key.len;
 	}
+	/* A page does not say which of its groups has a key. */
+	l->shortened |=
+	    page->n_locks >= CL_REPORT_ENTRIES || bytes >= CL_REPORT_KEY_BYTES;
 	from->slot = page->next_slot;
 	return page->more;
 }
@@ -117,6 +125,9 @@ fill(const struct sql_virtual *t, const struct sql_env *env,
 	first.table = k->key->id;
 	gw_pages_ask(stmt->worker, a, gw_facts_deadline(stmt), &what);
 	TRY(gw_stmt_check(stmt, a));
+	if (locks.shortened)
+		gw_warn_shortened(stmt, a, "locked keys", "Raft group or node",
+		    CL_REPORT_ENTRIES);
 	merge(&locks);
 	for (uint32_t i = 0; i < locks.n; i++) {
 		const struct cl_key_lock *l = &locks.items[i];

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "cluster/report_limits.h"
 #include "gateway/kv/forward.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/system/skaidb/facts.h"
@@ -10,12 +11,22 @@
 #include "gateway/system/skaidb/pages.h"
 #include "gateway/system/skaidb/virtual_int.h"
 #include "gateway/worker/access.h"
+#include "gateway/worker/shortened.h"
 
 struct txns {
 	struct arena *arena;
 	struct cl_txn_info *items;
 	uint32_t n, cap;
+	bool shortened;
 };
+
+/* Blocks belong to no group. */
+static bool
+same_source(const struct cl_txn_info *a, const struct cl_txn_info *b)
+{
+	return !a->txn_stamp == !b->txn_stamp && a->placement == b->placement &&
+	       a->slot == b->slot;
+}
 
 static bool
 take(void *arg, uint32_t member, const void *answer, void *next)
@@ -29,6 +40,10 @@ take(void *arg, uint32_t member, const void *answer, void *next)
 		t->items = arena_more(
 		    t->arena, t->items, t->n, &t->cap, sizeof *t->items);
 		t->items[t->n++] = page->txns[i];
+		/* The entries of a source are adjacent, and in one page. */
+		if (i + 1 >= CL_REPORT_ENTRIES)
+			t->shortened |= same_source(&page->txns[i],
+			    &page->txns[i + 1 - CL_REPORT_ENTRIES]);
 	}
 	from->placement = page->next_placement;
 	from->slot = page->next_slot;
@@ -88,6 +103,16 @@ ask(struct gw_stmt *stmt, struct arena *a, bool all, struct txns *out)
 	TRY(gw_stmt_check(stmt, a));
 	if (out->n)
 		qsort(out->items, out->n, sizeof *out->items, by_name);
+	return NULL;
+}
+
+static struct err *
+ask_for_view(struct gw_stmt *stmt, struct arena *a, bool all, struct txns *out)
+{
+	TRY(ask(stmt, a, all, out));
+	if (out->shortened)
+		gw_warn_shortened(stmt, a, "transactions", "Raft group or node",
+		    CL_REPORT_ENTRIES);
 	return NULL;
 }
 
@@ -278,7 +303,7 @@ fill_open(const struct sql_virtual *t, const struct sql_env *env,
 
 	(void)t;
 	(void)env;
-	TRY(ask(stmt, a, false, &facts));
+	TRY(ask_for_view(stmt, a, false, &facts));
 	all = NEW_N(a, struct txn, facts.n + 1);
 	for (uint32_t i = 0; i < facts.n;) {
 		i = sum_up(&facts, i, &all[n]);
@@ -351,7 +376,7 @@ fill_log(const struct sql_virtual *t, const struct sql_env *env,
 	struct txns facts;
 
 	TRY(gw_may_look(stmt, a, t->name));
-	TRY(ask(stmt, a, true, &facts));
+	TRY(ask_for_view(stmt, a, true, &facts));
 	for (uint32_t i = 0; i < facts.n; i++) {
 		const struct cl_txn_info *f = &facts.items[i];
 		struct val *v;

@@ -63,6 +63,9 @@ select id, highlight(body) from note where search('power "moving parts" -wear ru
 select id, highlight(body, 24, '[', ']'), highlight(title) from note where match_phrase(body, 'disk wear') order by id;
 select highlight(body, 3), highlight(body, null) from note where match(body, 'naïve');
 select highlight(body, 0) from note where match(body, 'naïve');
+create table repeated as select repeat('x ', 1100000) || 'y x' as body;
+select highlight(body, 3) from repeated where match(body, 'x y');
+drop table repeated;
 -- Parameters, joins, subqueries and views.
 prepare top (text, int) as select id, highlight(body, $2) from note where match(body, $1) order by score() desc limit 1;
 execute top('disk', 12);

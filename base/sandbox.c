@@ -243,8 +243,7 @@ sandbox_is_inside(void)
 void
 sandbox_short_step(uint32_t us)
 {
-	const struct itimerval limit = {
-	    .it_value = {us / 1000000, us % 1000000}};
+	const struct itimerval limit = {.it_value = {0, us}};
 
 	if (role == CHILD)
 		(void)setitimer(ITIMER_PROF, &limit, NULL);
@@ -525,26 +524,18 @@ call_polling(struct child *c, struct arena *a, sandbox_fn *fn,
     struct str request, struct str *reply)
 {
 	const struct limits none = {0, 0};
-	int error, ended_by = 0;
+	int error;
 
 	if (c->pid && exchange(c, a, fn, none, request, reply))
 		return NULL;
-	if (c->pid)
-		ended_by = end_child(c);
-	if (ended_by != SIGPROF) {
-		error = start_child(c, false);
-		if (error)
-			return ERR(a, ERRCODE_OUT_OF_MEMORY,
-			    "could not start a sandbox process: %s",
-			    strerror(error));
-		if (exchange(c, a, fn, none, request, reply))
-			return NULL;
-		ended_by = end_child(c);
-	}
-	return ended_by == SIGPROF
-		   ? ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-			 "a library call exceeded its limit of processor time")
-		   : crash_error(a, ended_by);
+	discard_child(c);
+	error = start_child(c, false);
+	if (error)
+		return ERR(a, ERRCODE_OUT_OF_MEMORY,
+		    "could not start a sandbox process: %s", strerror(error));
+	return exchange(c, a, fn, none, request, reply)
+		   ? NULL
+		   : crash_error(a, end_child(c));
 }
 
 struct err *

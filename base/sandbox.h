@@ -41,9 +41,8 @@ bool sandbox_is_inside(void);
 bool sandbox_is_child(void);
 /* Limits the arena that a child gives to the function. */
 void sandbox_limit(size_t bytes);
-/* Begins a step that may take only `us`. The function must call sandbox_step
- * before it returns. In a cancellable call it passes 0 instead, and the call
- * fails with 54000 at the limit. */
+/* Begins a step that may take only `us`, which is less than a second. The
+ * function must call sandbox_step before it returns. */
 void sandbox_short_step(uint32_t us);
 
 /* An error, or NULL, as a part of a reply. */

@@ -11,6 +11,7 @@
 #include "expr/property.h"
 #include "expr/table.h"
 #include "expr/text/collation.h"
+#include "expr/text/compiled_rules.h"
 #include "expr/text/equality.h"
 
 _Static_assert(EX_INDEX_KEY_MAX + 64 <= CL_KEY_MAX, "a key travels");
@@ -370,9 +371,13 @@ put_key(struct arena *a, const struct ex_index *x, const struct val *vals,
 	for (uint32_t i = 0; i < x->index->n_columns &&
 			     out->len - before - sort_keys < ARENA_ROOM_MIN;
 	     i++) {
-		size_t added =
-		    put_column(out, x->table, x->index, i, columns[i]);
+		struct str locale = x->index->columns[i].order_locale;
+		size_t added;
 
+		/* put_column would wait too, but cannot return a cancel. */
+		if (locale.len)
+			TRY(ex_rules_await(a, locale));
+		added = put_column(out, x->table, x->index, i, columns[i]);
 		if (added > SORT_KEYS_MAX - sort_keys)
 			return too_long(a, x, columns[i].u.s.len);
 		sort_keys += added;

@@ -4,6 +4,7 @@
 #include "expr/extension/citext/citext.h"
 #include "expr/t/calc.h"
 #include "expr/text/collation.h"
+#include "expr/text/compiled_rules.h"
 #include "expr/text/text_int.h"
 #include "expr/text/utf8_ctype.h"
 #include "regress/lib/cu.h"
@@ -180,10 +181,35 @@ prefixes_and_comparisons_agree_with_keys(void)
 	calc_fini();
 }
 
+/* Catalogs hold the version that ICU gives the compiled rules. */
+static void
+a_version_needs_no_compiled_rules(void)
+{
+	static const char *const tailored[] = {
+	    "und\n&a < z", "sv\n&b < v <<< V", "th\n[strength 2]"};
+
+	for (size_t i = 0; i < sizeof tailored / sizeof *tailored; i++) {
+		struct str locale = str_c(tailored[i]), version;
+		UCollator *icu = ex_tailor(locale, &(UErrorCode){U_ZERO_ERROR});
+		char text[U_MAX_VERSION_STRING_LENGTH];
+		UVersionInfo compiled;
+
+		MUST(icu && !ex_locale_version(calc_arena(), locale, &version));
+		ucol_getVersion(icu, compiled);
+		ucol_close(icu);
+		u_versionToString(compiled, text);
+		CHECK(str_eq(version, str_c(text)));
+		CHECK(ex_rules_are_pending(locale));
+	}
+	ex_collations_fini();
+	calc_fini();
+}
+
 CU_MAIN("locale", {"the_tables_never_change", the_tables_never_change},
     {"malformed_bytes_are_copied", malformed_bytes_are_copied},
     {"variants_have_fixed_ids", variants_have_fixed_ids},
     {"citext_keys_are_folded_text", citext_keys_are_folded_text},
+    {"a_version_needs_no_compiled_rules", a_version_needs_no_compiled_rules},
     {"order_keys_are_golden", order_keys_are_golden},
     {"prefixes_and_comparisons_agree_with_keys",
 	prefixes_and_comparisons_agree_with_keys})

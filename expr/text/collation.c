@@ -24,6 +24,9 @@
 #define CASE_PIECE   16384 /* units whose case is mapped at a time */
 #define CASE_SEAM    2048
 #define FIRST_MARK   0x300
+#define SCAN_MARKS   512 /* in a row, which take ICU some milliseconds */
+/* A tailored locale whose rules are empty. */
+#define EMPTY_TAILORING STR("und\n")
 
 /* The positions in these four lists are stored: only append. */
 static const char *const fixed_names[] = {
@@ -331,7 +334,6 @@ collator_of(const struct ex_ctx *ctx, struct val v, struct collator **out)
 	struct collator *c = cached_collator(v);
 	UErrorCode status = U_ZERO_ERROR;
 	char locale[LOCALE_SIZE];
-	struct str rules = STR_NONE;
 
 	if (!c) {
 		TRY(locale_arg(ctx, v, locale));
@@ -342,18 +344,11 @@ collator_of(const struct ex_ctx *ctx, struct val v, struct collator **out)
 	*out = c;
 	if (c)
 		return NULL;
-	if (v.type == EX_TEXT)
-		rules = ex_tailored_rules(v.u.s);
-	if (!rules.len)
-		return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "could not open collator for locale \"%s\": %s", locale,
-		    u_errorName(status));
-	return status == U_UNSUPPORTED_ERROR
-		   ? ex_rules_unsupported(ctx->arena)
-		   : ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
-			 "could not open collator for locale \"%s\" with rules "
-			 "\"%.*s\": %s",
-			 locale, STR_FMT(rules), u_errorName(status));
+	if (v.type == EX_TEXT && ex_tailored_rules(v.u.s).len)
+		return ex_rules_error(ctx->arena, v.u.s, status);
+	return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+	    "could not open collator for locale \"%s\": %s", locale,
+	    u_errorName(status));
 }
 
 /* Returns NULL for a bad locale. */
@@ -370,14 +365,24 @@ lacks_rules(struct str locale)
 {
 	return ex_tailored_locale(locale).len < locale.len &&
 	       !cached_collator(val_str(EX_TEXT, locale)) &&
-	       !ex_rules_are_compiled(locale);
+	       ex_rules_are_pending(locale);
 }
 
+/* Outside guards the caller cannot fail, so the wait outlasts a cancel. */
 void
 ex_await_collator(struct val collation)
 {
-	if (collation.type == EX_TEXT && lacks_rules(collation.u.s))
-		ex_rules_await(collation.u.s);
+	struct arena *errors;
+	struct err *e;
+
+	if (collation.type != EX_TEXT || !lacks_rules(collation.u.s))
+		return;
+	errors = guard_arena("await rules");
+	while ((e = ex_rules_await(errors, collation.u.s))) {
+		guard_fail(e);
+		arena_reset(errors);
+	}
+	arena_free(errors);
 }
 
 struct key_call {
@@ -412,14 +417,21 @@ own_collator(struct arena *a, const UCollator *shared, UErrorCode *status)
 	return icu;
 }
 
-/* With `offload` this can yield, so the collator must be the caller's own. */
+/* With `offload` this can yield, so the collator must be the caller's own. It
+ * then abandons the guard of an interrupted statement, since a loop over such
+ * keys may have no check of its own. */
 static size_t
 sort_key(struct arena *offload, struct key_call k)
 {
-	if (offload)
-		guard_offload(offload, call_icu, &k);
-	else
+	struct err *e;
+
+	if (!offload) {
 		call_icu(&k);
+		return (size_t)k.size;
+	}
+	guard_offload(offload, call_icu, &k);
+	if ((e = guard_check_ambient(offload)))
+		guard_fail(e);
 	return (size_t)k.size;
 }
 
@@ -518,15 +530,20 @@ ex_icu_version(void)
 	return version[0];
 }
 
+/* ICU gives all collators from rules the same version, so this function need
+ * not compile them. */
 struct err *
 ex_locale_version(struct arena *a, struct str locale, struct str *out)
 {
+	const struct ex_ctx ctx = {.arena = a};
 	char text[U_MAX_VERSION_STRING_LENGTH];
 	UVersionInfo version;
 	struct collator *c;
 
 	TRY(collator_of(
-	    &(struct ex_ctx){.arena = a}, val_str(EX_TEXT, locale), &c));
+	    &ctx, val_str(EX_TEXT, ex_tailored_locale(locale)), &c));
+	if (ex_tailored_rules(locale).len)
+		TRY(collator_of(&ctx, val_str(EX_TEXT, EMPTY_TAILORING), &c));
 	ucol_getVersion(c->icu, version);
 	u_versionToString(version, text);
 	*out = arena_str(a, str_c(text));
@@ -655,12 +672,6 @@ sandboxed_key(const struct ex_ctx *ctx, const struct collator *c, struct str s,
 	struct buf request;
 	struct str reply;
 
-	if (ucol_getAttribute(c->icu, UCOL_NORMALIZATION_MODE,
-		&(UErrorCode){U_ZERO_ERROR}) == UCOL_ON)
-		return ERR(ctx->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-		    "cannot collate a character with more than %d combining "
-		    "marks",
-		    LONG_TEXT);
 	buf_init(&request, ctx->arena);
 	buf_lenstr(&request, str_of(c->locale, c->len));
 	buf_lenstr(&request, s);
@@ -672,6 +683,14 @@ sandboxed_key(const struct ex_ctx *ctx, const struct collator *c, struct str s,
 	return NULL;
 }
 
+/* A node's scan has a check, but no way to yield during an offloaded call. */
+static bool
+would_block_scan(struct str s)
+{
+	return !guard_state.ambient && guard_may_pause() &&
+	       ex_has_more_marks(s, SCAN_MARKS);
+}
+
 static struct err *
 icu_key(const struct ex_ctx *ctx, struct val collation, struct str s,
     struct buf *key)
@@ -679,6 +698,7 @@ icu_key(const struct ex_ctx *ctx, struct val collation, struct str s,
 	struct ex_utf16 text = ex_utf16_of(ctx->arena, s);
 	bool costly = ex_has_more_marks(s, EX_USUAL_MARKS);
 	bool unbounded = costly && ex_has_more_marks(s, LONG_TEXT);
+	bool sandboxed = unbounded || (costly && would_block_scan(s));
 	UErrorCode status = U_ZERO_ERROR;
 	const UCollator *icu;
 	struct collator *c;
@@ -686,7 +706,13 @@ icu_key(const struct ex_ctx *ctx, struct val collation, struct str s,
 	buf_init(key, ctx->arena);
 	ex_await_collator(collation);
 	TRY(collator_of(ctx, collation, &c));
-	if (unbounded)
+	if (unbounded && ucol_getAttribute(c->icu, UCOL_NORMALIZATION_MODE,
+			     &status) == UCOL_ON)
+		return ERR(ctx->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+		    "cannot collate a character with more than %d combining "
+		    "marks",
+		    LONG_TEXT);
+	if (sandboxed)
 		return sandboxed_key(ctx, c, s, key);
 	icu = costly || text.len > LONG_TEXT
 		  ? own_collator(ctx->arena, c->icu, &status)

@@ -8,7 +8,6 @@
 
 #define ENTRIES      128u
 #define DETACHED_MAX 8u
-#define COMPILE_MS   2000u /* of processor time, for new rules */
 
 struct entry {
 	size_t len; /* 0: the entry is free */
@@ -102,17 +101,33 @@ ex_rules_open(struct str tailored, UErrorCode *status)
 	return icu;
 }
 
+struct err *
+ex_rules_error(struct arena *a, struct str tailored, UErrorCode status)
+{
+	struct str name = ex_tailored_locale(tailored);
+	struct str rules = ex_tailored_rules(tailored);
+
+	if (status == U_UNSUPPORTED_ERROR)
+		return ex_rules_unsupported(a);
+	return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+	    "could not open collator for locale \"%.*s\" with rules "
+	    "\"%.*s\": %s",
+	    STR_FMT(name), STR_FMT(rules), u_errorName(status));
+}
+
 bool
-ex_rules_are_compiled(struct str tailored)
+ex_rules_are_pending(struct str locale)
 {
 	const struct entry *e;
-	bool done;
+	bool pending;
 
+	if (!ex_tailored_rules(locale).len || !fits(locale))
+		return false;
 	pthread_mutex_lock(&lock);
-	e = find(tailored);
-	done = e && !e->compiling;
+	e = find(locale);
+	pending = !e || e->compiling;
 	pthread_mutex_unlock(&lock);
-	return done;
+	return pending;
 }
 
 /* Does nothing if the rules have an entry, or if too many threads compile. */
@@ -132,67 +147,83 @@ start_compiling(struct str tailored)
 		guard_detach(compile, e);
 }
 
-void
-ex_rules_await(struct str tailored)
+static struct err *
+await(void *arg)
 {
-	if (!fits(tailored) || !guard_may_pause())
-		return;
-	while (!ex_rules_are_compiled(tailored)) {
-		start_compiling(tailored);
+	const struct str *locale = arg;
+
+	while (guard_may_pause() && ex_rules_are_pending(*locale)) {
+		start_compiling(*locale);
 		guard_pause();
 	}
-}
-
-/* ---- definitions ---- */
-
-struct admission {
-	struct arena *arena;
-	struct str locale;
-	bool limited;
-};
-
-/* The sandbox is the only place where ICU can be stopped. */
-static void
-try_compiling(struct arena *a, struct str tailored, struct buf *reply)
-{
-	UCollator *icu;
-
-	(void)a;
-	(void)reply;
-	sandbox_short_step(COMPILE_MS * 1000);
-	icu = ex_tailor(tailored, &(UErrorCode){U_ZERO_ERROR});
-	sandbox_short_step(0);
-	if (icu)
-		ucol_close(icu);
-}
-
-static struct err *
-admit(void *arg)
-{
-	const struct admission *x = arg;
-	struct err *e = x->limited
-			    ? sandbox_call_cancellable(x->arena, try_compiling,
-				  x->locale, &(struct str){0})
-			    : NULL;
-
-	if (e && err_is(e, ERRCODE_PROGRAM_LIMIT_EXCEEDED))
-		return err_hint(
-		    err_detail(ERR(x->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-				   "these collation rules are too complex"),
-			"Compiling them takes more than %u ms.", COMPILE_MS),
-		    "Use fewer strings of several characters.");
-	if (e && err_has_reason(e, ERR_REASON_CRASH))
-		return e;
-	/* A server that cannot start a sandbox accepts the rules untimed. */
-	ex_rules_await(x->locale);
 	return NULL;
 }
 
 struct err *
-ex_rules_admit(struct arena *a, struct str locale, bool limited)
+ex_rules_await(struct arena *a, struct str locale)
 {
-	return ex_tailored_rules(locale).len
-		   ? guard_run_ambient(
-			 a, admit, &(struct admission){a, locale, limited})
+	return ex_rules_are_pending(locale)
+		   ? guard_run_ambient(a, await, &locale)
 		   : NULL;
+}
+
+/* ---- definitions ---- */
+
+struct trial {
+	struct arena *arena;
+	struct str locale, reply;
+};
+
+static void
+try_compiling(struct arena *a, struct str tailored, struct buf *reply)
+{
+	UErrorCode status = U_ZERO_ERROR;
+	UCollator *icu = ex_tailor(tailored, &status);
+
+	if (icu)
+		ucol_close(icu);
+	sandbox_put_error(reply,
+	    U_FAILURE(status) ? ex_rules_error(a, tailored, status) : NULL);
+}
+
+/* The sandbox is the only place where a cancel stops ICU. */
+static struct err *
+run_trial(void *arg)
+{
+	struct trial *t = arg;
+
+	return sandbox_call_cancellable(
+	    t->arena, try_compiling, t->locale, &t->reply);
+}
+
+static struct err *
+check_in_process(struct arena *a, struct str tailored)
+{
+	UErrorCode status = U_ZERO_ERROR;
+	UCollator *icu;
+
+	TRY(ex_rules_await(a, tailored));
+	icu = ex_rules_open(tailored, &status);
+	if (icu)
+		ucol_close(icu);
+	return U_FAILURE(status) ? ex_rules_error(a, tailored, status) : NULL;
+}
+
+struct err *
+ex_rules_check(struct arena *a, struct str locale)
+{
+	struct trial t = {.arena = a, .locale = locale};
+	struct cur reply;
+	struct err *e;
+
+	if (!ex_tailored_rules(locale).len)
+		return NULL;
+	if (!ex_rules_are_pending(locale))
+		return check_in_process(a, locale);
+	e = guard_run_ambient(a, run_trial, &t);
+	/* A server that cannot start a sandbox still accepts rules. */
+	if (e && err_is(e, ERRCODE_OUT_OF_MEMORY))
+		return check_in_process(a, locale);
+	reply = cur_of(t.reply);
+	return e ? e : sandbox_get_error(a, &reply);
 }

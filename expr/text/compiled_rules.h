@@ -1,9 +1,9 @@
 /* The collators of tailored locales (tailoring.h), which a process compiles
  * once for all its threads.
  *
- * Code that can poll awaits the compilation, which then runs in a thread of its
- * own. Other code, such as the apply of a Raft entry, blocks for it. That code
- * sees only rules from the catalog, whose cost their definition has bounded. */
+ * ICU can take minutes for that, and cannot be interrupted. So a statement
+ * awaits the compilation, which runs in a thread of its own. A node compiles in
+ * a slow job before it applies a write (storage/rows/index_cost.h). */
 #ifndef EXPR_TEXT_COMPILED_RULES_H
 #define EXPR_TEXT_COMPILED_RULES_H
 
@@ -12,11 +12,15 @@
 /* Returns a collator that the caller closes. It never yields, and blocks the
  * thread unless the rules are compiled. */
 UCollator *ex_rules_open(struct str tailored, UErrorCode *status);
-bool ex_rules_are_compiled(struct str tailored);
-/* Polls until the rules are compiled. Does nothing if a poll has no effect. */
-void ex_rules_await(struct str tailored);
-/* For a definition: awaits the locale's rules, if it has any. If `limited`, it
- * fails with 0A000 for rules that take too long. Can yield. */
-struct err *ex_rules_admit(struct arena *a, struct str locale, bool limited);
+/* The error for its failure. */
+struct err *ex_rules_error(
+    struct arena *a, struct str tailored, UErrorCode status);
+/* Whether the locale has rules for which ex_rules_open would block. */
+bool ex_rules_are_pending(struct str locale);
+/* Yields until they are compiled, or fails when the statement is interrupted.
+ * Outside statements and guards with a check, it does nothing. */
+struct err *ex_rules_await(struct arena *a, struct str locale);
+/* For a definition: fails if the locale has invalid rules. Can yield. */
+struct err *ex_rules_check(struct arena *a, struct str locale);
 
 #endif

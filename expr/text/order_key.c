@@ -81,6 +81,7 @@ ex_index_order_key(
 		return true;
 	if (v.u.s.len >= CL_KEY_MAX)
 		return false;
+	ex_await_collator(val_str(EX_TEXT, locale));
 	/* Other fibers use the thread's buffers during an offloaded call. */
 	if (ex_has_more_marks(v.u.s, EX_USUAL_MARKS)) {
 		offload = a;
@@ -122,6 +123,7 @@ ex_order_key_range(struct arena *a, struct str locale, struct str prefix,
 	struct buf b;
 	size_t last;
 
+	ex_await_collator(val_str(EX_TEXT, locale));
 	prefix = ex_stable_prefix(locale, prefix);
 	if (!ex_index_order_key(a, locale, val_str(EX_TEXT, prefix), &key))
 		return false;
@@ -147,7 +149,6 @@ make_key(const struct ex_ctx *ctx, struct val collation, struct val *v)
 	struct val compared = *v;
 	struct buf key, b;
 
-	ex_await_collator(collation);
 	if (collation.type == EX_TEXT && v->u.s.len <= QUICK_TEXT &&
 	    ex_index_order_key(ctx->arena, collation.u.s, *v, &compared)) {
 		v->u.s = arena_str(ctx->arena, compared.u.s);

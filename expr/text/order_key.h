@@ -34,9 +34,9 @@ struct expr *ex_order_key_operand(const struct expr *e, struct str *locale);
 /* Whether an index can hold the keys of this type. */
 bool ex_order_key_suits(uint32_t type);
 /* Makes the key of such a value. It is valid until the next call or yield. Only
- * a long text takes memory from `a`, and only one with many combining marks can
- * yield. Returns false if the value is too long for an index, or if ICU rejects
- * the locale. */
+ * a long text takes memory from `a`. It yields only for many combining marks,
+ * or to await rules. Returns false if the value is too long for an index, or if
+ * ICU rejects the locale. */
 bool ex_index_order_key(
     struct arena *a, struct str locale, struct val v, struct val *out);
 /* Finds bytes between which lie the keys of all texts with this prefix. `to` is

@@ -181,10 +181,9 @@ gw_database_locale(struct gw_portal *p, const struct sql_options *options,
 		out->name = STR_NONE;
 	if (out->provider != CL_PROVIDER_LIBC)
 		TRY(read_name(a, given, out));
-	TRY(ex_rules_admit(a, out->name,
-	    given[ICU_RULES].len &&
-		!sql_written_for(a, &p->env, SQL_RELEASE_10)));
 	TRY(ex_locale_actual_version(a, out, &out->version));
+	if (!str_eq(out->name, from->name))
+		TRY(ex_rules_check(a, out->name));
 	/* Copied keys rely on the rules of the template. */
 	if (empty ? gw_has_level(&p->stmt, CL_FEATURE_TURKIC_CASE) &&
 			!sql_written_for(a, &p->env, SQL_RELEASE_10)

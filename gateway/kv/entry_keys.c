@@ -340,6 +340,9 @@ read_next(struct gw_entry_keys *k, struct gw_index_key *out)
 		if (k->unable || k->ended)
 			break;
 		k->read++;
+		/* decode makes a sort key, which can take long. */
+		if (k->plain)
+			TRY(gw_stmt_check(k->src->stmt, k->arena));
 		TRY(decode(k, &entry, out));
 		if (!k->widened || gw_scan_wants(k->what, out->order))
 			break;

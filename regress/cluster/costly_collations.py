@@ -9,6 +9,7 @@ from claims import check, claim, equal, wait_for
 # Each of these marks can begin a contraction, so ICU searches all the others.
 MARKS = r"repeat(U&'\0F71', %d)"
 ROWS = "insert into note select g, g || %s from generate_series(1, %%d) g"
+DEFINE = "create collation %s (provider = icu, locale = 'und', rules = '%s')"
 TABLES = """create extension amcheck; create table other (n int);
     create table note (id int primary key, title text collate "en-x-icu")"""
 
@@ -89,16 +90,105 @@ def costly_text_delays_no_other_write():
 
 
 @claim
-def costly_rules_delay_no_other_write():
-    define = "create collation %s (provider = icu, locale = 'und', rules = '%s')"
+def a_timeout_ends_a_list_of_costly_keys():
+    """Each statement has a hundred keys to make."""
+    marks = MARKS % 2000
+    values = "select %s || g from generate_series(1, 100) g" % marks
     with one_thread(1) as cluster:
-        equal(beside_writes(cluster, define % ("odd", rules(240))), "0A000")
-        older = "set skaidb.compatibility_level = 10; set statement_timeout = '2s';"
-        equal(beside_writes(cluster, older + define % ("odd", rules(240))), "57014")
-        cluster.query(define % ("early", "&a < z"))
-        cluster.query("insert into note values (1, 'b'), (2, 'z')")
-        equal(cluster.query("select id from note order by title collate early"),
-              [(2,), (1,)])
+        cluster.query("""create index on note (title);
+            create index on note (title desc);
+            insert into note select g, g from generate_series(1, 5000) g;
+            analyze note""")
+        begun = time.monotonic()
+        cluster.query("select from note where title = " + marks)
+        one_key = time.monotonic() - begun
+        for sql in ("select from note where title in (%s)" % values,
+                    "select from note where title = any(array(%s))" % values,
+                    "select from note where title in (%s)" %
+                    ", ".join("%s || %d" % (marks, i) for i in range(100)),
+                    """select (select id from note where title = v collate "en-x-icu")
+                        from (%s) s (v)""" % values):
+            begun = time.monotonic()
+            error = cluster.refusal("set statement_timeout = '100ms';" + sql)
+            seconds = time.monotonic() - begun
+            equal(error and error.pgcode, "57014")
+            check(seconds < 1 + 25 * one_key, sql[:60], "took", seconds, "s")
+
+
+@claim
+def a_node_orders_costly_text():
+    """It computes these keys in the sandbox, or leaves them to the gateway."""
+    with one_thread(1) as cluster:
+        cluster.query("""insert into note select n, repeat(U&'\\0F71', n)
+            from unnest(array[514, 513, 1500, 512]) n""")
+        equal(cluster.query("select id from note order by title limit 3"),
+              [(512,), (513,), (514,)])
+        equal(cluster.query("select id from note where title > " + MARKS % 514),
+              [(1500,)])
+
+
+def restart(cluster):
+    """New processes have compiled no rules."""
+    for process in cluster.gateways + cluster.nodes:
+        process.terminate()
+    cluster.nodes[0].start()
+    cluster.gateways[0].start("--threads=1")
+    cluster.wait_works()
+
+
+def computes_in_sandbox(cluster):
+    return "R" in cluster.gateways[0].children().values()
+
+
+@claim
+def rules_have_no_time_limit():
+    with one_thread(1) as cluster:
+        equal(beside_writes(cluster, "set statement_timeout = '300ms';" +
+                            DEFINE % ("odd", rules(240))), "57014")
+        wait_for(lambda: not computes_in_sandbox(cluster), 30, "the cancel stops ICU")
+        equal(beside_writes(cluster, DEFINE % ("odd", rules(150))), None)
+        equal(cluster.refusal(DEFINE % ("bad", rules(3) + "<")).pgcode, "22023")
+
+
+@claim
+def the_first_use_of_rules_delays_no_other_write():
+    with one_thread(1) as cluster:
+        cluster.query(DEFINE % ("odd", rules(70) + "&a < z"))
+        cluster.query("""
+            create table ruled (id int primary key, title text collate odd);
+            insert into ruled values (1, 'b'), (2, 'z')""")
+        equal(beside_writes(cluster, "create index plain on ruled (title)"), None)
+        equal(beside_writes(cluster, "set statement_timeout = '200ms';"
+                            "insert into ruled values (3, 'x')"), "57014")
+        restart(cluster)
+        equal(beside_writes(cluster, "update ruled set title = 'c' where id = 1"), None)
+        restart(cluster)
+        for sql in ("select from ruled where title like 'z%'",
+                    "create index computed on ruled (lower(title))",
+                    "insert into ruled values (3, 'a')"):
+            equal(beside_writes(cluster, sql), None)
+        equal(cluster.query("select id from ruled order by title"), [(3,), (2,), (1,)])
+
+
+@claim
+def a_session_can_end_while_its_keys_are_computed():
+    """The work runs in another thread, in the sandbox, and in a detached thread."""
+    def sessions(column):
+        return cluster.query("""select %s from pg_stat_activity
+            where application_name = 'costly'""" % column)
+
+    with one_thread(1) as cluster, ThreadPoolExecutor(1) as pool:
+        cluster.query("create index on note (title);" + DEFINE % ("odd", rules(70)))
+        for sql in (ROWS % (MARKS % 2000) % 100000,
+                    """select %s collate "en-x-icu" < 'a'""" % (MARKS % 1000000),
+                    "select 'a' < 'b' collate odd, pg_sleep(600)"):
+            ended = pool.submit(cluster.refusal, "set application_name = costly;" + sql)
+            wait_for(lambda: sessions("pg_terminate_backend(pid)"), 60, "it runs")
+            check(ended.result(120), sql[:60], "has succeeded")
+            wait_for(lambda: not sessions("pid"), 60, "the session ends")
+        wait_for(lambda: not computes_in_sandbox(cluster), 30, "ICU stops")
+        equal(cluster.query("select count(*), 'a' < 'b' collate odd from note"),
+              [(0, True)])
 
 
 main()

@@ -3,6 +3,7 @@
  * the nodes count the entries of competing keys. */
 #include <math.h>
 
+#include "base/guard.h"
 #include "cluster/scan_hints.h"
 #include "expr/index_cover.h"
 #include "expr/inverted/inverted.h"
@@ -345,6 +346,20 @@ sql_choose_path(struct sql_choice *c, bool wants_rows)
 
 /* ---- counting at the nodes ---- */
 
+struct ranging {
+	struct sql_key *key;
+	struct sql_ranges *out;
+};
+
+static struct err *
+list_ranges(void *arg)
+{
+	const struct ranging *r = arg;
+
+	sql_key_ranges(r->key, r->out);
+	return NULL;
+}
+
 /* Counts the entries in the key's ranges, up to about `enough`. */
 static struct err *
 count_key(struct sql_choice *c, struct sql_key *k, double enough)
@@ -359,7 +374,9 @@ count_key(struct sql_choice *c, struct sql_key *k, double enough)
 	uint64_t count = 0;
 
 	k->size.counted = true;
-	sql_key_ranges(k, &r);
+	/* Only a guard lets a cancel end a list of costly sort keys. */
+	TRY(guard_run(&(struct guard){.arena = x->arena}, list_ranges,
+	    &(struct ranging){k, &r}));
 	sql_ranges_merge(&r);
 	if (!r.n || !sql_ranges_fit(r.items, r.n))
 		return NULL;

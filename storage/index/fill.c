@@ -20,6 +20,7 @@
 #include "storage/rows/derive.h"
 #include "storage/rows/folded.h"
 #include "storage/rows/history.h"
+#include "storage/rows/index_cost.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/yield.h"
@@ -409,6 +410,15 @@ run_slice(struct step *t, struct st_group *g, struct st_fill_part *part)
 			      : note_uncommitted(t, r == ENGINE_FULL);
 }
 
+static void
+compile_rules_job(struct kv *kv, void *arg)
+{
+	const struct step *t = arg;
+
+	(void)kv;
+	st_index_compile_rules(t->def);
+}
+
 /* Returns the group's state afterwards, or ST_INDEX_NONE if nothing was done.
  */
 static enum st_index_state
@@ -419,6 +429,14 @@ one_slice(struct step *t, struct st_group *g, struct st_fill_part *part)
 	struct st_node *n = g->node;
 	struct st_gid gid = g->gid;
 
+	/* The slice would compile them in the group's lane. */
+	if (!st_index_is_computed(def) && st_index_lacks_rules(def)) {
+		if (part)
+			part->left = true;
+		engine_run_slow(n->engine, ENGINE_LANE_POOL, ENGINE_READ,
+		    compile_rules_job, t);
+		return ST_INDEX_NONE;
+	}
 	if (seen->derived[gid.slot] ||
 	    history_start(n, def->id, seen) == seen->since)
 		return run_slice(t, g, part);

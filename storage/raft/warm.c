@@ -64,7 +64,8 @@ entry_key(struct st_indexes *x, const struct st_index *i, struct str key,
 
 	if (i->computed || !cl_row_head(row, &h) ||
 	    h.flags & CL_ROW_TOMBSTONE || st_chunks_indexed(i->def, row) ||
-	    (i->collated && st_collation_cost(x->catalog, key, row)) ||
+	    (i->collated && (st_index_lacks_rules(i->def) ||
+				st_collation_cost(x->catalog, key, row))) ||
 	    st_index_entry(x, i, key, row, &entry, &value))
 		return STR_NONE;
 	return entry;

@@ -8,6 +8,7 @@
 #include "base/sandbox.h"
 #include "cluster/msg.h"
 #include "expr/pushdown/trust.h"
+#include "storage/rows/index_cost.h"
 
 #define REPLY_BYTES (4u << 20)
 
@@ -161,6 +162,11 @@ derive_rows(struct arena *a, struct str request, struct buf *reply)
 	bool brief = cur_u8(&c) == BRIEF;
 	struct err *e = open_index(a, &c, &x.index);
 
+	/* The limits are for rows, so no timer runs during the compilation. */
+	if (!e && st_index_lacks_rules(ex_index_definition(x.index))) {
+		sandbox_short_step(0);
+		st_index_compile_rules(ex_index_definition(x.index));
+	}
 	if (brief)
 		sandbox_short_step(ST_DERIVE_COSTLY_US);
 	if (e)

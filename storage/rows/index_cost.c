@@ -7,6 +7,7 @@
 #include "expr/large.h"
 #include "expr/pushdown/trust.h"
 #include "expr/text/collation.h"
+#include "expr/text/compiled_rules.h"
 #include "storage/rows/derive.h"
 
 #define LONG_BYTES (32u << 10)
@@ -90,6 +91,22 @@ cost_of_tree(struct str tree)
 	return cost;
 }
 
+/* A column has at most one of the two. */
+static struct str
+locale_of(const struct cl_index_column *c)
+{
+	return c->order_locale.len ? c->order_locale : c->locale;
+}
+
+static bool
+has_rules(const struct cl_index *x)
+{
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		if (ex_tailored_rules(locale_of(&x->columns[i])).len)
+			return true;
+	return false;
+}
+
 enum st_index_cost
 st_index_cost(const struct cl_index *x)
 {
@@ -98,6 +115,10 @@ st_index_cost(const struct cl_index *x)
 	if (x->state == CL_INDEX_FAILED ||
 	    !(x->inverted || ex_index_is_stored(x)))
 		return ST_COST_NONE;
+	/* Each sandbox compiles the rules for itself. */
+	if (has_rules(x) &&
+	    (st_index_lacks_rules(x) || st_index_is_computed(x)))
+		return ST_COST_ANY;
 	if (str_eq(x->method, STR("hash")))
 		cost = higher(cost, ST_COST_READING);
 	for (uint32_t i = 0; i < x->n_columns; i++)
@@ -241,8 +262,32 @@ st_table_had_costly_text(uint32_t table)
 }
 
 bool
+st_index_lacks_rules(const struct cl_index *x)
+{
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		if (ex_rules_are_pending(locale_of(&x->columns[i])))
+			return x->state != CL_INDEX_FAILED;
+	return false;
+}
+
+void
+st_index_compile_rules(const struct cl_index *x)
+{
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		struct str locale = locale_of(&x->columns[i]);
+		UCollator *icu =
+		    ex_rules_are_pending(locale)
+			? ex_rules_open(locale, &(UErrorCode){U_ZERO_ERROR})
+			: NULL;
+
+		if (icu)
+			ucol_close(icu);
+	}
+}
+
+bool
 st_index_is_slow(const struct cl_index *x)
 {
-	return st_index_is_computed(x) ||
+	return st_index_is_computed(x) || st_index_lacks_rules(x) ||
 	       (st_table_had_costly_text(x->table) && st_index_is_collated(x));
 }

@@ -31,6 +31,11 @@ size_t st_collation_cost(
 /* Whether st_collation_cost has found such a row in the table since the process
  * started. Any write may then replace one. */
 bool st_table_had_costly_text(uint32_t table);
+/* Whether a collation of the index has rules that this process has yet to
+ * compile. Until then, any row may take long. */
+bool st_index_lacks_rules(const struct cl_index *x);
+/* Compiles them, which can block the thread for minutes. */
+void st_index_compile_rules(const struct cl_index *x);
 /* Whether a job that makes the index's keys should be submitted as slow. */
 bool st_index_is_slow(const struct cl_index *x);
 

@@ -250,6 +250,24 @@ add_change(struct batch *b, struct str key)
 		add_version(b, key, was, false);
 }
 
+/* The apply makes such an index's keys itself, and needs only the rules. */
+static void
+compile_rules(const struct batch *b)
+{
+	struct st_precompute_work *w = b->job->work;
+	uint64_t us;
+
+	if (!w->permitted) {
+		b->job->needs_permit = true;
+		return;
+	}
+	begin_batch(b);
+	st_index_compile_rules(b->index->def);
+	us = world_mono_us(b->job->world) - w->batch_us;
+	if (us >= ST_DERIVE_COSTLY_US)
+		note_cost(w, us);
+}
+
 static void
 compute_index(struct job *j, struct st_indexes *x, const struct st_index *i,
     const struct map *keys)
@@ -271,6 +289,8 @@ compute_index(struct job *j, struct st_indexes *x, const struct st_index *i,
 	b->index = i;
 	b->only_long = cost != ST_COST_ANY;
 	b->arena = arena_new(j->arena, "index rows");
+	if (!i->computed && st_index_lacks_rules(i->def))
+		compile_rules(b);
 	for (size_t at = 0; goes_on(b) && !j->work->abandoned &&
 			    map_next(keys, &at, &key, &unused);) {
 		add_change(b, key);

@@ -4,7 +4,6 @@
 #include "expr/text/locale.h"
 #include "gateway/commands/define/text_object.h"
 #include "gateway/worker/worker.h"
-#include "sql/bind/compatibility.h"
 
 enum attribute {
 	FROM,
@@ -203,10 +202,9 @@ create(struct gw_portal *p, const struct sql_define *d)
 	if (c->builtin || given[RULES])
 		TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_LOCALES,
 		    "a collation with rules or the provider builtin"));
-	TRY(ex_rules_admit(p->arena, c->locale,
-	    given[RULES] &&
-		!sql_written_for(p->arena, &p->env, SQL_RELEASE_10)));
 	TRY(sql_collation_version(p->arena, c, &c->version));
+	if (given[RULES])
+		TRY(ex_rules_check(p->arena, c->locale));
 	if (given[RULES_VERSION])
 		TRY(gw_attribute_text(
 		    p->arena, given[RULES_VERSION], &c->version));

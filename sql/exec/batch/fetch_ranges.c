@@ -5,6 +5,7 @@
  * even where ranges overlap, as those of "the previous row" do. */
 #include <stdlib.h>
 
+#include "base/guard.h"
 #include "cluster/key.h"
 #include "sql/exec/batch/batch_int.h"
 #include "sql/exec/batch/lookahead.h"
@@ -193,6 +194,20 @@ note_ranges(
 	}
 }
 
+struct reaching {
+	struct sql_key *key;
+	struct sql_reach *out;
+};
+
+static struct err *
+make_keys(void *arg)
+{
+	const struct reaching *r = arg;
+
+	sql_key_reach(r->key, r->out);
+	return NULL;
+}
+
 static struct err *
 reach_request(struct reading *g, struct sql_request *r, struct sql_ranges *out)
 {
@@ -208,7 +223,9 @@ reach_request(struct reading *g, struct sql_request *r, struct sql_ranges *out)
 	r->state = SQL_REQUEST_REFUSED;
 	if (!has_rows(g, k.where))
 		return NULL;
-	sql_key_reach(&k, &reach);
+	/* Only a guard lets a cancel end a list of costly sort keys. */
+	TRY(guard_run(&(struct guard){.arena = g->run->arena}, make_keys,
+	    &(struct reaching){&k, &reach}));
 	if (reach.points != g->reach.points ||
 	    (g->sorted &&
 		(!sql_key_order(&k, reach.n_pinned, &g->f->query, &reverse) ||

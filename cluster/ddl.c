@@ -17,6 +17,9 @@
 /* More than a table and all its sequences take. */
 #define STAND_INS_MAX (2 * CL_COLUMNS_MAX)
 
+/* No change raises a counter by so much that it would wrap from here. */
+#define COUNTER_END 0xff000000u
+
 struct cl_ddl {
 	struct arena *arena;
 	const struct cl_catalog *catalog;
@@ -761,16 +764,42 @@ check_level(struct cl_ddl *d)
 	return NULL;
 }
 
-/* Groups give the higher versions other meanings (marks.h). */
+/* Returns the name of a counter of the object that has reached its end, or
+ * NULL. */
+static const char *
+spent_counter(const struct cl_object *o)
+{
+	const struct cl_placement *p = &o->u.placement;
+
+	if (o->kind == CL_SUBSCRIPTION)
+		return o->u.subscription.last_serial >= COUNTER_END
+			   ? "serials for its tables"
+			   : NULL;
+	if (o->kind != CL_PLACEMENT)
+		return NULL;
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		if (p->slots[i].epoch >= COUNTER_END)
+			return "epochs for a group";
+	return p->adoptions.begun >= COUNTER_END ? "transfer numbers" : NULL;
+}
+
+/* Groups give the higher schema versions other meanings (marks.h). */
 static struct err *
-check_versions(struct cl_ddl *d)
+check_counters(struct cl_ddl *d)
 {
 	struct str key;
 	void *v;
 
 	for (size_t at = 0; map_next(d->objects, &at, &key, &v);) {
 		const struct cl_object *o = v;
+		const char *spent = spent_counter(o);
 
+		if (spent)
+			return ERR(d->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+			    "%s %u has no %s left",
+			    o->kind == CL_PLACEMENT ? "placement"
+						    : "subscription",
+			    o->id, spent);
 		if (o->kind == CL_TABLE &&
 		    o->u.table.version >= CL_SCHEMA_DROPPED)
 			return err_hint(
@@ -816,7 +845,7 @@ cl_ddl_propose(struct cl_ddl *d, struct cl_propose *p)
 		return ERR(d->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "changing the predefined role \"%.*s\" is not supported",
 		    STR_FMT(d->predefined));
-	TRY(check_versions(d));
+	TRY(check_counters(d));
 	TRY(check_level(d));
 	put_counter(d);
 	p->placement = CL_PLACEMENT_CATALOG;

@@ -264,6 +264,14 @@ become(struct st_node *n, struct arena *a)
 				"already",
 				c->dir),
 			    "Start without --init.");
+		/* With a lower number, it would pass for an outdated copy. */
+		if (n->id.incarnation == UINT32_MAX)
+			return err_hint(
+			    ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+				"the node in \"%s\" has been started "
+				"too many times",
+				c->dir),
+			    "Replace it by a node with an empty directory.");
 		/* A refused copy stores no incarnation, or repeated starts
 		 * would carry it past the original's. */
 		n->id.incarnation++;

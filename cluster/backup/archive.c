@@ -342,6 +342,14 @@ reserve_base(struct cl_archive *ar, struct arena *a)
 		(void)filestore_abort_uploads(
 		    ar->store, a, cl_base_folder(a, h->last_base));
 	do {
+		/* No reader accepts a higher number. */
+		if (h->last_base >= INT32_MAX)
+			return err_hint(
+			    ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+				"archive \"%s\" has no numbers left "
+				"for base backups",
+				filestore_path(ar->store)),
+			    "Begin a new archive in another directory.");
 		h->last_base++;
 		TRY(list_base(ar->store, a, h->last_base, &next));
 	} while (next.standalone);

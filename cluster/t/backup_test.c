@@ -5,6 +5,7 @@
 #include "cluster/backup/backup_set.h"
 #include "cluster/backup/excerpt.h"
 #include "cluster/backup/export.h"
+#include "cluster/backup/format_int.h"
 #include "cluster/backup/progress.h"
 #include "cluster/backup/reader.h"
 #include "cluster/catalog.h"
@@ -635,6 +636,26 @@ a_late_removal_misses_the_next_attempt(void)
 	cl_archive_free(ar);
 }
 
+static void
+an_archive_stays_readable_after_its_last_base(void)
+{
+	struct cl_archive *ar;
+	struct cl_head head;
+
+	begin();
+	cl_archive_free(claimed_by(1));
+	OK(cl_head_read(store, a, &head));
+	head.last_base = INT32_MAX - 1;
+	OK(filestore_replace(store, a, CL_HEAD_NAME, cl_head_encode(a, &head)));
+	ar = claimed_by(2);
+	OK(add_base(ar, 10));
+	CHECK(says(add_base(ar, 20), "54000", "no numbers left"));
+	OK(add_segment(ar, 20, 0));
+	CHECK_STR(periods(), "10-20 ");
+	OK(verify());
+	cl_archive_free(ar);
+}
+
 /* A successor may begin a base between the pruner's swap and its listing. */
 static void
 pruning_spares_the_base_of_a_successor(void)
@@ -1111,6 +1132,8 @@ format_1_stays_readable(void)
 
 CU_MAIN("backup",
     {"a_backup_of_many_blocks_reads_back", a_backup_of_many_blocks_reads_back},
+    {"an_archive_stays_readable_after_its_last_base",
+	an_archive_stays_readable_after_its_last_base},
     {"sorted_streams_are_merged", sorted_streams_are_merged},
     {"interleaved_sequences_get_a_stream_each",
 	interleaved_sequences_get_a_stream_each},

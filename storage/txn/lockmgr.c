@@ -7,6 +7,7 @@
 #include "storage/txn/deadlock.h"
 #include "storage/txn/lock_log.h"
 #include "storage/txn/locklist.h"
+#include "storage/txn/mark.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/rowlocks_int.h"
 
@@ -545,7 +546,7 @@ flip_mark(struct st_group *g)
 {
 	struct st_entry e = {.kind = ST_ENTRY_SCHEMA,
 	    .table = CL_TABLE_LOCKS,
-	    .version = mark_of(g) + 1};
+	    .version = st_mark_next(mark_of(g))};
 
 	return st_propose_entry(g, &e);
 }

@@ -8,6 +8,7 @@
 #include "cluster/marks.h"
 #include "storage/raft/adopted.h"
 #include "storage/txn/escalated.h"
+#include "storage/txn/mark.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/rowlocks_int.h"
 
@@ -198,7 +199,7 @@ log_revocation(struct st_group *g, uint64_t deadline_us)
 		if (!e.stamp)
 			continue;
 		st_tenure_set_lost(t, st_tenure_token(g));
-		e.version = st_group_schema(g, e.table) + 1;
+		e.version = st_mark_next(st_group_schema(g, e.table));
 		st_pending_unref(st_group_append(g, &e));
 		t->revoked = false;
 		t->revoked_at = g->last;

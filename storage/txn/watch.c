@@ -26,6 +26,7 @@ st_watches_new(struct arena *a)
 	struct st_watches *w = NEW(a, struct st_watches);
 
 	w->arena = a;
+	w->serial = UINT32_MAX; /* so every test sees the tokens wrap */
 	return w;
 }
 

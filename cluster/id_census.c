@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/loss.h"
 #include "cluster/needs.h"
+#include "cluster/options.h"
 
 #define STEP_OBJECTS 256u
 #define WORD_BITS    64u
@@ -96,6 +97,22 @@ exclude_acls(struct cl_id_census *s, struct str acls)
 	}
 }
 
+/* A database keeps the settings of a dropped role, named "ROLE_ID:name". */
+static void
+exclude_settings(struct cl_id_census *s, struct str list)
+{
+	struct str name, value;
+
+	while (cl_options_next(&list, &name, &value)) {
+		const char *colon = memchr(name.p, ':', name.len);
+		uint64_t role;
+
+		if (colon &&
+		    str_u64(str_of(name.p, (size_t)(colon - name.p)), &role))
+			exclude_number(s, (uint32_t)role);
+	}
+}
+
 /* Only these ids are in a placement. Its other numbers are no ids. */
 static void
 exclude_placement(struct cl_id_census *s, const struct cl_placement *p)
@@ -134,6 +151,8 @@ exclude_object(
 	cl_each_need(o, exclude_need, s);
 	if (o->kind == CL_ROLE)
 		exclude_acls(s, o->u.role.default_acl);
+	if (o->kind == CL_DATABASE)
+		exclude_settings(s, o->u.database.settings);
 	if (o->kind == CL_EXTENSION)
 		exclude_acls(s, o->u.extension.acls);
 }

@@ -3,7 +3,8 @@
  * Objects may keep the ids of dropped ones, such as the grantor of a membership
  * or a subscribed table. So the census does not rely on a list of fields. Like
  * a conservative garbage collector, it takes every varint in an object's
- * encoding for an id. A mistake only keeps an id from being reused. */
+ * encoding for an id. A mistake only keeps an id from being reused. An id that
+ * is stored in another form needs its own rule in id_census.c. */
 #ifndef CLUSTER_ID_CENSUS_H
 #define CLUSTER_ID_CENSUS_H
 

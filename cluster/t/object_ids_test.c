@@ -160,6 +160,43 @@ schema_versions_end_before_the_marks(void)
 	CHECK(err_is(cl_ddl_propose(d, &m), ERRCODE_PROGRAM_LIMIT_EXCEEDED));
 }
 
+static bool
+is_refused(struct cl_object o)
+{
+	struct cl_ddl *d = cl_ddl_new(
+	    arena(), catalog((struct cl_counter){0}, (struct cl_id_reuse){0}));
+	struct cl_propose m;
+	struct err *e;
+
+	cl_ddl_create(d, &o);
+	e = cl_ddl_propose(d, &m);
+	CHECK(!e || err_is(e, ERRCODE_PROGRAM_LIMIT_EXCEEDED));
+	return e != NULL;
+}
+
+static void
+transfers_epochs_and_serials_end_before_they_wrap(void)
+{
+	const uint32_t end = 0xff000000;
+
+	for (uint32_t n = end - 1; n <= end; n++) {
+		struct cl_slot_map slot = {n, 1, .members = {1}};
+		struct cl_object p = {.kind = CL_PLACEMENT,
+		    .id = 1,
+		    .u.placement = {
+			1, CL_PLACE_CLUSTER, .n_slots = 1, .slots = &slot}};
+		const struct cl_object s = {.kind = CL_SUBSCRIPTION,
+		    .id = A,
+		    .u.subscription = {.name = STR("s"), .last_serial = n}};
+
+		CHECK(is_refused(p) == (n == end));
+		slot.epoch = 1;
+		p.u.placement.adoptions.begun = n;
+		CHECK(is_refused(p) == (n == end));
+		CHECK(is_refused(s) == (n == end));
+	}
+}
+
 static struct str
 census(const struct cl_catalog *c, struct str only, uint32_t ranges_max,
     uint32_t ids_max)
@@ -201,6 +238,21 @@ the_census_keeps_every_id_that_is_mentioned(void)
 	    RANGES(A + 101, A + 200, A + 231, A + 232)));
 	CHECK(str_eq(census(c, RANGES(A + 90, A + 110), 9, 999),
 	    RANGES(A + 90, A + 100, A + 101, A + 110)));
+}
+
+static void
+the_census_keeps_a_dropped_role_with_settings(void)
+{
+	const struct cl_object database = {.kind = CL_DATABASE,
+	    .id = CL_DB_POSTGRES,
+	    .u.database = {CL_DB_POSTGRES, .name = STR("d"),
+		.settings = STR("work_mem=1\0"
+				"17400:work_mem=2\0")}};
+	struct cl_catalog *c = with(
+	    catalog((struct cl_counter){0}, (struct cl_id_reuse){0}), database);
+
+	CHECK(str_eq(
+	    census(c, STR_NONE, 9, 999), RANGES(A, 17400, 17401, A + 500)));
 }
 
 static void
@@ -268,4 +320,8 @@ CU_MAIN("object_ids",
 	schema_versions_end_before_the_marks},
     {"the_census_keeps_every_id_that_is_mentioned",
 	the_census_keeps_every_id_that_is_mentioned},
+    {"the_census_keeps_a_dropped_role_with_settings",
+	the_census_keeps_a_dropped_role_with_settings},
+    {"transfers_epochs_and_serials_end_before_they_wrap",
+	transfers_epochs_and_serials_end_before_they_wrap},
     {"laps_match_their_vectors", laps_match_their_vectors})

@@ -56,6 +56,25 @@ busy_with(const struct gw_session *s)
 		   : 0;
 }
 
+/* A held cursor's rows name their types by id, and its snapshot would keep the
+ * lap waiting. */
+static bool
+has_old_cursor(const struct gw_session *s, const struct cl_catalog *c)
+{
+	struct str name;
+	void *v;
+
+	for (size_t at = 0; map_next(s->portals, &at, &name, &v);) {
+		const struct gw_portal *p = v;
+
+		if (p->run->hold && p->plan &&
+		    cl_id_reuse_of(p->plan->catalog)->lap <
+			cl_ids_cleared_lap(c))
+			return true;
+	}
+	return false;
+}
+
 /* Returns why the session has to end, or NULL. */
 static const char *
 forget_shared(struct gw_session *s, const struct reused *x)
@@ -68,6 +87,9 @@ forget_shared(struct gw_session *s, const struct reused *x)
 	    (s->identity && (is_reused(x, gw_identity_login_role(s)) ||
 				is_reused(x, gw_identity_session_role(s)))))
 		return "Its role or database has been dropped.";
+	if (has_old_cursor(s, x->catalog))
+		return "One of its cursors was declared before these ids were "
+		       "listed.";
 	if (!gw_temp_forget_listed(s->temp, x->catalog, x->lap))
 		return "One of its temporary objects depends on an object that "
 		       "has been dropped, truncated or rewritten.";

@@ -1,7 +1,9 @@
 #!/usr/bin/python3
-"""The reuse of object ids and temporary ids (doc/internals/ids.md)."""
+"""The reuse of ids and OIDs (doc/internals/ids.md)."""
 import contextlib
 import os
+import re
+import shutil
 import tempfile
 
 import psycopg2
@@ -10,6 +12,7 @@ from ids_lib import (ALL, SETTINGS, await_lap, leave_the_first_ids, oid, return_
                      skip)
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
+from replication_lib import of_cluster
 from restored import Restored, Source
 from waiting import fails, rows, run
 
@@ -60,6 +63,23 @@ def only_a_superuser_skips_ids():
         equal(sqlstate(s, "select skaidb.skip_ids('object', 1)"), "42501")
 
 
+@claim
+def large_objects_and_checks_reuse_their_oids():
+    with Cluster(0, 1) as c:
+        c.query("create sequence probe")
+        first = c.query("select lo_create(0)")[0][0]
+        # The hidden schema has the next id, and then comes its sequence.
+        c.query("select setval(%s::regclass, %s)", (oid(c, "probe") + 2, ALL - 2))
+        equal(c.query("select lo_create(0)"), [(ALL - 1,)])
+        check(first < c.query("select lo_create(0)")[0][0] < first + 10, "no wrap")
+        c.query("create table t (k int constraint a check (k > 0) check (k < 9))")
+        checks = "select oid from pg_constraint where contype = 'c' order by 1"
+        before = c.query(checks)
+        c.query("alter table t drop constraint a")
+        c.query("alter table t add constraint b check (k > 1)")
+        equal(c.query(checks), before)
+
+
 FORMER = """
     create table t (k int primary key, v text unique, w int);
     create index on t (w);
@@ -86,10 +106,14 @@ def archived(c):
     return now
 
 
-def create_at(c, first_id):
+def run_each(c, script):
     """Outside a block, the statements take no id for their transaction."""
-    for statement in FORMER.split(";"):
+    for statement in script.split(";"):
         c.query(statement)
+
+
+def create_at(c, first_id):
+    run_each(c, FORMER)
     equal(oid(c, "t"), first_id or oid(c, "t"))
     return oid(c, "t")
 
@@ -141,6 +165,138 @@ def a_reused_id_has_nothing_of_its_former_owner():
             equal(server.query("truncate kept; table m"), [(7,)])
         with Restored(archive, "--until=" + before) as server:
             equal(server.query("select count(*) from t"), [(100,)])
+
+
+def next_lap_from(c, first):
+    skip(c, ALL)
+    await_lap(c)
+    return_to(c, first)
+
+
+OWNERS = """
+    create table t (k int primary key, v text);
+    create role {role};
+    create type mood as enum ({labels});
+    create type pair as ({fields});
+    create table moods (m mood);
+    alter table t owner to {role};
+    create role {role}_tuned login"""
+OWNER_IDS = """
+    select 't'::regclass::oid, relowner, 'mood'::regtype::oid, 'pair'::regtype::oid
+    from pg_class where relname = 't'"""
+
+
+@claim
+def backups_cursors_and_settings_tell_the_owners_of_an_id_apart():
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
+        c = stack.enter_context(source(1))
+        old, new = (os.path.join(folder, name) for name in ("old", "new"))
+        leave_the_first_ids(c)
+        run_each(c, OWNERS.format(role="former", labels="'sad', 'glad'",
+                                  fields="a int, b text"))
+        ids = c.query(OWNER_IDS)
+        c.query("alter role former_tuned in database postgres set work_mem = '77MB'")
+        c.query("insert into t values (1, 'old'), (2, 'old');"
+                "insert into moods values ('sad')")
+        c.query("backup to %s", (old,))
+        cursor = stack.enter_context(contextlib.closing(c.connect()))
+        run(cursor, "declare c cursor with hold for select (1, 'b')::pair")
+        run_each(c, "drop table t, moods; drop type mood, pair;"
+                 "drop role former, former_tuned")
+
+        next_lap_from(c, ids[0][0])
+        run_each(c, OWNERS.format(role="stranger", labels="'dull', 'sad', 'glad'",
+                                  fields="a point"))
+        equal(c.query(OWNER_IDS), ids)
+        c.query("insert into t values (2, 'new')")
+
+        equal(c.query("select setconfig from pg_db_role_setting, pg_roles r "
+                      "where r.oid = setrole"), [])
+        check(sqlstate(cursor, "fetch c"), "the cursor shows its row as the new type")
+        c.query("restore table t from %s as t_old", (old,))
+        equal(c.query("select tableowner from pg_tables where tablename = 't_old'"),
+              [("former",)])
+        c.query("restore table moods from %s as moods_old", (old,))
+        equal(c.query("table moods_old"), [("sad",)])
+        c.query("backup to %s incremental from %s", (new, old))
+        c.query("restore table t from %s as t_new", (new,))
+        equal(c.query("table t_new"), [(2, "new")])
+
+
+@claim
+def a_subscription_follows_its_publisher_into_the_next_lap():
+    with source(1) as c, contextlib.closing(of_cluster(c)) as publisher, \
+            contextlib.closing(publisher.fresh("replica")) as replica:
+        def arrives(table, expected):
+            wait_for(lambda: replica("table " + table) == expected, 120, "it arrives")
+
+        tables = ("create table former (k int primary key, v text)",
+                  "create table later (v text, k int primary key)")
+        replica(*tables)
+        publisher("create table kept (k int primary key)")
+        replica("create table kept (k int primary key)")
+        leave_the_first_ids(c)
+        publisher(tables[0], "create publication p for all tables")
+        first = oid(c, "former")
+        replica("create subscription s connection '%s' publication p"
+                % publisher.conninfo())
+        publisher("insert into former values (1, 'old')")
+        arrives("former", [(1, "old")])
+        publisher("drop table former", "insert into kept values (1)")
+
+        next_lap_from(c, first)
+        publisher(tables[1])
+        equal(oid(c, "later"), first)
+        replica("alter subscription s refresh publication")
+        publisher("insert into later values ('new', 2)", "insert into kept values (2)")
+        arrives("kept order by 1", [(1,), (2,)])
+        arrives("later", [("new", 2)])
+        equal(replica("table former"), [(1, "old")])
+
+
+@claim
+def an_outdated_survivor_adds_no_rows_of_a_former_owner():
+    with source(2) as c:
+        def recovered(*options):
+            status, said = c.nodes[0].run(*options, seconds=120, replace={
+                "--dir": data, "--recover": data + ".lost," + outdated})
+            equal(status, 0, said)
+            return said
+
+        data, other = (node.option("dir") for node in c.nodes)
+        outdated = other + ".outdated"
+        c.query("alter cluster set (replication = 2)")
+        witness = c.new_node(3, "--join=" + c.nodes[0].option("listen"), "--witness")
+        witness.settings = c.nodes[1].settings = SETTINGS
+        witness.start()
+        try:
+            leave_the_first_ids(c)
+            c.query("create table t (k int primary key, v text)")
+            first = oid(c, "t")
+            c.query("insert into t select k, 'old' from generate_series(1, 50) k")
+            c.wait_replicas(2)
+            c.rows("t", "all")
+            c.nodes[1].terminate()
+            shutil.copytree(other, outdated)
+            c.nodes[1].start()
+            c.wait_works()
+            c.query("drop table t")
+            next_lap_from(c, first)
+            equal(len(c.members()), 3)
+        finally:
+            witness.kill()
+        c.query("create table t (k int primary key, v text)")
+        equal(oid(c, "t"), first)
+        c.query("insert into t values (2, 'new')")
+        c.rows("t", "all")
+        for process in c.nodes + c.gateways:
+            process.kill()
+        os.rename(data, data + ".lost")
+        recovered("--confirm", re.search(r"--confirm (\w+)", recovered())[1])
+        c.nodes[0].start()
+        c.gateways[0].start()
+        c.wait_works()
+        equal(c.query("table t"), [(2, "new")])
 
 
 main()

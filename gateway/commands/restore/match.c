@@ -1,4 +1,5 @@
 /* Finds the cluster's object that stands for one of the backup. */
+#include "cluster/object_ids.h"
 #include "cluster/roles.h"
 #include "gateway/commands/restore/plan.h"
 #include "sql/bind/user_type.h"
@@ -54,6 +55,14 @@ find_by_types(struct gw_restore *r, const struct cl_object *o, uint32_t parent)
 	return cl_find_name(r->target, CL_OPERATOR, parent, op.signature);
 }
 
+/* Whether no other object can have got the id since the backup. */
+static bool
+keeps_meaning(const struct gw_restore *r, uint32_t id)
+{
+	return r->same_cluster &&
+	       !cl_id_is_listed_since(r->target, cl_ids_lap(r->source) + 1, id);
+}
+
 static const struct cl_object *
 find_existing(struct gw_restore *r, const struct cl_object *o)
 {
@@ -64,7 +73,8 @@ find_existing(struct gw_restore *r, const struct cl_object *o)
 	if (!cl_find(r->source, o->kind, o->id))
 		return o; /* a built-in domain */
 	/* A role or node that was renamed is still the same. */
-	if ((o->kind == CL_ROLE || o->kind == CL_MEMBER) && r->same_cluster &&
+	if ((o->kind == CL_ROLE ? keeps_meaning(r, o->id)
+				: o->kind == CL_MEMBER && r->same_cluster) &&
 	    (found = cl_find(r->target, o->kind, o->id)))
 		return found;
 	if (!parent)
@@ -89,8 +99,9 @@ find_existing(struct gw_restore *r, const struct cl_object *o)
 static bool
 is_original(const struct gw_restore *r, const struct gw_restore_item *item)
 {
-	return r->same_cluster &&
-	       cl_object_oid(&item->def) == cl_object_oid(item->existing);
+	uint32_t oid = cl_object_oid(&item->def);
+
+	return oid == cl_object_oid(item->existing) && keeps_meaning(r, oid);
 }
 
 /* The owner of an object can make the copy's users run its code, and can drop

@@ -225,10 +225,12 @@ def a_large_unique_index_is_stored_once() -> None:
         equal(c.refusal("insert into restored select 'new', min(label) from t").pgcode,
               "23505")
         c.query("drop table restored")
-        # A scan that passes many deleted values brings the second copy back.
-        first = c.query("select label from t order by label offset 3000 limit 1")
-        c.query("delete from t where label < %s", first[0])
-        equal(c.query("select min(label) from t"), first)
+        # A scan that passes many deleted values brings the second copy back, if
+        # their runs are too short to be remembered as gaps.
+        labels = c.query("select label from t order by label limit 3150")
+        c.query("delete from t where label = any (%s)",
+                ([label for n, (label,) in enumerate(labels) if n % 21],))
+        equal(c.query("select label from t order by label limit 150"), labels[::21])
         await_event(c, "unfolded", 1)
         c.check_index(15_000)
         # So do many long scans that need no rows.

@@ -33,6 +33,7 @@ constant(const struct ex_ctx *ctx, const struct expr *e, struct val v)
  * work at each level of a recursion. */
 struct failed_call {
 	struct ex_stored_func stored;
+	const struct ex_func *original;
 	const struct err *error;
 };
 
@@ -48,6 +49,14 @@ fail_again(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 	return err_copy(ctx->arena, f->error);
 }
 
+const struct ex_func *
+ex_unfolded_func(const struct ex_func *f)
+{
+	return f->fn == fail_again
+		   ? ((const struct failed_call *)(const void *)f)->original
+		   : f;
+}
+
 static struct expr *
 failed(const struct ex_ctx *ctx, struct expr *e, const struct err *error)
 {
@@ -56,7 +65,8 @@ failed(const struct ex_ctx *ctx, struct expr *e, const struct err *error)
 	if (e->node != EX_CALL || !e->u.func->stored)
 		return e;
 	f = NEW(ctx->arena, struct failed_call);
-	*f = (struct failed_call){*ex_stored_func(e->u.func), error};
+	*f = (struct failed_call){
+	    *ex_stored_func(e->u.func), ex_unfolded_func(e->u.func), error};
 	f->stored.func.fn = fail_again;
 	f->stored.func.early = false;
 	e = arena_dup(ctx->arena, e, sizeof *e);

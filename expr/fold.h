@@ -10,5 +10,9 @@ bool ex_may_read_settings(const struct ex_func *f);
 /* Whether e is immutable, if a function that casts an argument to text, as in
  * `text || integer`, counts as that cast. ex_fold replaces such calls. */
 bool ex_folds_to_immutable(const struct expr *e);
+/* A stored routine's call that has failed in folding gets a function that only
+ * repeats the error. For that one, this returns the routine's; otherwise `f`.
+ */
+const struct ex_func *ex_unfolded_func(const struct ex_func *f);
 
 #endif

@@ -3,6 +3,7 @@
 #ifndef SQL_ROUTINE_CALL_H
 #define SQL_ROUTINE_CALL_H
 
+#include "expr/fold.h"
 #include "expr/func.h"
 #include "expr/routines.h"
 #include "sql/sql.h"
@@ -40,7 +41,7 @@ struct sql_callable {
 static inline const struct sql_callable *
 sql_callable_of(const struct expr *call)
 {
-	return (const struct sql_callable *)(const void *)call->u.func;
+	return (const void *)ex_unfolded_func(call->u.func);
 }
 
 /* Describes a routine without polymorphic arguments, such as a trigger

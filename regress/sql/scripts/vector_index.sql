@@ -81,6 +81,9 @@ CREATE TABLE part1 PARTITION OF part FOR VALUES WITH (MODULUS 2, REMAINDER 1);
 INSERT INTO part SELECT n, embedding(n) FROM generate_series(1, 100) n;
 EXPLAIN (COSTS OFF) SELECT id FROM part ORDER BY v <-> '[1,2,3,4,5,6,7,8,9,0,1,2]' LIMIT 3;
 SELECT id FROM part ORDER BY v <-> embedding(42) LIMIT 1;
+-- A call with constant arguments that fails during planning fails the statement.
+CREATE FUNCTION broken(n int) RETURNS vector LANGUAGE sql IMMUTABLE RETURN ARRAY(SELECT 1 / n + i * n FROM generate_series(1, 12) i)::vector;
+SELECT id FROM part0 ORDER BY v <-> broken(0) LIMIT 1;
 CREATE TEMP TABLE scratch AS TABLE part;
 CREATE INDEX ON scratch USING hnsw (v vector_l2_ops);
 SELECT id FROM scratch ORDER BY v <-> embedding(42) LIMIT 1;

@@ -227,13 +227,29 @@ limit_address_space(size_t room)
 	MUST(setrlimit(RLIMIT_AS, &r) == 0);
 }
 
+/* qemu-user ignores the limit. */
+static bool
+can_limit_address_space(void)
+{
+	struct rlimit before, limited;
+
+	MUST(getrlimit(RLIMIT_AS, &before) == 0);
+	limit_address_space(150u << 20);
+	MUST(getrlimit(RLIMIT_AS, &limited) == 0);
+	MUST(setrlimit(RLIMIT_AS, &before) == 0);
+	return limited.rlim_cur != before.rlim_cur;
+}
+
 static void
 an_unguarded_allocation_fails_at_the_next_check(void)
 {
-	struct arena *a = arena_new(NULL, "large"),
-		     *b = arena_new(NULL, "small");
 	struct rlimit before;
+	struct arena *a, *b;
 
+	if (!can_limit_address_space())
+		return;
+	a = arena_new(NULL, "large");
+	b = arena_new(NULL, "small");
 	arena_limit(a, 1u << 30);
 	arena_limit(b, 1u << 30);
 	memory_reserve_start();

@@ -28,7 +28,7 @@ exhaust(size_t size)
 static void
 it_serves_and_refills_without_the_system(void)
 {
-	struct rlimit before;
+	struct rlimit before, now;
 	size_t small, large;
 	void *probe;
 
@@ -39,6 +39,9 @@ it_serves_and_refills_without_the_system(void)
 	free(probe);
 	MUST(getrlimit(RLIMIT_AS, &before) == 0);
 	MUST(setrlimit(RLIMIT_AS, &(struct rlimit){1, before.rlim_max}) == 0);
+	MUST(getrlimit(RLIMIT_AS, &now) == 0);
+	if (now.rlim_cur != 1)
+		return; /* qemu-user ignores this limit */
 	small = exhaust(4096);
 	large = exhaust(1u << 20);
 	MUST(setrlimit(RLIMIT_AS, &before) == 0);

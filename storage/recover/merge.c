@@ -4,7 +4,6 @@
 
 #include "base/mutate.h"
 #include "cluster/chunk.h"
-#include "cluster/object_ids.h"
 #include "cluster/row.h"
 #include "storage/recover/state.h"
 #include "storage/rows/slice.h"
@@ -314,18 +313,6 @@ merge_writes(struct st_rc_merge *m, const struct st_rc_replica *authority,
 	}
 }
 
-/* An outdated survivor may have missed the clearing of the table's id. */
-static bool
-is_of_former_owner(const struct cl_catalog *c, uint32_t table, cl_stamp stamp)
-{
-	const struct cl_id_reuse *r = cl_id_reuse_of(c);
-
-	return (stamp < (cl_stamp)r->previous.since &&
-		   cl_id_ranges_have(r->previous.ranges, table)) ||
-	       (stamp < (cl_stamp)r->newest.since && r->state == CL_LAP_READY &&
-		   cl_id_ranges_have(r->newest.ranges, table));
-}
-
 struct err *
 st_rc_merge_next(struct st_rc_merge *m, struct str *key, struct str *value)
 {
@@ -352,7 +339,7 @@ st_rc_merge_next(struct st_rc_merge *m, struct str *key, struct str *value)
 		if (key->len >= CL_KEY_PREFIX && cl_row_head(*value, &h) &&
 		    !(h.flags & CL_ROW_TOMBSTONE) &&
 		    cl_catalog_rows_of(r->catalog, s.table, &placement) &&
-		    !is_of_former_owner(r->catalog, s.table, newest)) {
+		    !st_rc_is_of_former_owner(r, s.table, newest)) {
 			/* A page of a resync can be ahead of every log. */
 			cl_row_set_stamp(m->value.p,
 			    newest < r->newest ? newest : r->newest);

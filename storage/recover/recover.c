@@ -65,6 +65,7 @@ st_recovery_open(struct world *w, struct arena *a, const struct st_conf *conf,
 	TRY(open_survivors(r, str_c(survivors)));
 	TRY(st_rc_replicas_load(r));
 	TRY(st_rc_catalog_load(r));
+	TRY(st_rc_check_laps(r));
 	TRY(st_rc_coverage_load(r));
 	return st_rc_outcomes_settle(r);
 }

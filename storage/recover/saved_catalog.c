@@ -27,6 +27,14 @@ st_saved_head_get(struct str bytes)
 	return format == FORMAT && cur_done(&c) ? version : 0;
 }
 
+void
+st_saved_key_put(struct buf *b, enum cl_kind kind, uint32_t id)
+{
+	buf_str(b, ST_SAVED_HEAD);
+	buf_u8(b, (uint8_t)kind);
+	buf_be32(b, id);
+}
+
 struct position {
 	unsigned kind;
 	size_t id;
@@ -43,9 +51,7 @@ static void
 save_object(struct kv *kv, struct saving *s, const struct cl_object *o)
 {
 	s->key.len = s->value.len = 0;
-	buf_str(&s->key, ST_SAVED_HEAD);
-	buf_u8(&s->key, (uint8_t)o->kind);
-	buf_be32(&s->key, o->id);
+	st_saved_key_put(&s->key, o->kind, o->id);
 	if (o->deleted) {
 		kv_del(kv, KV_META, buf_view(&s->key));
 		return;

@@ -17,6 +17,7 @@
 
 void st_saved_catalog_start(struct st_node *n);
 
+void st_saved_key_put(struct buf *b, enum cl_kind kind, uint32_t id);
 void st_saved_head_put(struct buf *b, uint64_t version);
 /* Returns the version, or 0 if the record is absent or malformed. */
 uint64_t st_saved_head_get(struct str bytes);

@@ -129,6 +129,14 @@ uint32_t st_rc_known_transfers(
 const char *st_rc_name(const struct st_recovery *r, uint32_t id);
 const char *st_rc_identifier(struct arena *a, struct str name);
 
+/* ---- laps.c ---- */
+
+/* Once the catalog is chosen: refuses a survivor whose ids it cannot judge. */
+struct err *st_rc_check_laps(struct st_recovery *r);
+/* Whether a row with this stamp is older than the reuse of its table's id. */
+bool st_rc_is_of_former_owner(
+    const struct st_recovery *r, uint32_t table, cl_stamp stamp);
+
 /* ---- coverage.c ---- */
 
 bool st_rc_has_quorum(const struct st_recovery *r, const struct st_rc_group *g);

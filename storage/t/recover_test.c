@@ -467,6 +467,64 @@ saved_head(struct rig *r)
 	CHECK(!st_saved_head_get(STR("\2\2\1\0\0\0\0\0\0")));
 }
 
+static struct cl_object
+cluster_in(uint32_t lap, enum cl_lap_state state)
+{
+	return (struct cl_object){CL_CLUSTER, .version = 1,
+	    .u.cluster = {.slots = 64,
+		.replication = 1,
+		.level = CL_FEATURE_LEVEL,
+		.reuse = {lap, state}}};
+}
+
+static void
+save_cluster(struct rig *r, uint32_t survivor, struct cl_object o)
+{
+	struct buf key, row;
+
+	buf_init(&key, r->arena);
+	buf_init(&row, r->arena);
+	st_saved_key_put(&key, CL_CLUSTER, 0);
+	cl_object_row(&row, &o);
+	add_log(r, survivor, participant, "1", 1, NULL);
+	engine_mem_add(
+	    disks[survivor], KV_META, buf_view(&key), buf_view(&row));
+}
+
+/* The recovered catalog is in lap 5, so it lists the ids of laps 4 and 5. */
+static void
+laps(struct rig *r)
+{
+	static const struct {
+		uint32_t lap;
+		enum cl_lap_state state;
+		const char *refusal;
+	} cases[] = {{0, CL_LAP_READY, "older"}, {2, CL_LAP_READY, "older"},
+	    {3, CL_LAP_CLEARING, "older"}, {3, CL_LAP_CLEARED, NULL},
+	    {5, CL_LAP_READY, NULL}, {6, CL_LAP_CLEARING, NULL},
+	    {6, CL_LAP_CLEARED, "newer"}};
+	const struct cl_object newest = cluster_in(5, CL_LAP_READY);
+	const struct cl_object *objects = &newest;
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct st_recovery *x;
+		struct cl_catalog *c;
+		struct err *e;
+
+		save_cluster(r, 0, newest);
+		save_cluster(r, 1, cluster_in(cases[i].lap, cases[i].state));
+		x = open_with(r, 0);
+		x->catalog = c = cl_catalog_apply(x->catalog, 1, &objects, 1);
+		x->survivors[1].name = "second";
+		e = st_rc_check_laps(x);
+		CHECK(cases[i].refusal
+			  ? e && strstr(e->message, cases[i].refusal)
+			  : !e);
+		cl_catalog_unref(c);
+		st_recovery_close(x);
+	}
+}
+
 static void
 on_rig(void (*body)(struct rig *r))
 {
@@ -525,7 +583,15 @@ a_marked_replica_is_passed_over_or_reported(void)
 	on_rig(marked_replica);
 }
 
+static void
+a_survivor_of_another_lap_is_refused(void)
+{
+	on_rig(laps);
+}
+
 CU_MAIN("recover",
+    {"a_survivor_of_another_lap_is_refused",
+	a_survivor_of_another_lap_is_refused},
     {"a_marked_replica_is_passed_over_or_reported",
 	a_marked_replica_is_passed_over_or_reported},
     {"a_sound_row_replaces_a_corrupt_one", a_sound_row_replaces_a_corrupt_one},

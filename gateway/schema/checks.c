@@ -31,16 +31,21 @@ gw_checks_remove(
 
 /* Returns `wish` unless it is 0 or taken; else the lowest free number. */
 static uint32_t
-free_number(const struct cl_check *list, uint32_t n, uint32_t wish)
+free_number(
+    struct arena *a, const struct cl_check *list, uint32_t n, uint32_t wish)
 {
-	for (uint32_t next = 1;; wish = next++) {
-		uint32_t i = 0;
+	bool *taken = NEW_N(a, bool, n + 2);
+	uint32_t lowest = 1;
 
-		while (i < n && list[i].number != wish)
-			i++;
-		if (wish && i == n)
-			return wish;
+	for (uint32_t i = 0; i < n; i++) {
+		if (list[i].number == wish)
+			wish = 0;
+		if (list[i].number <= n)
+			taken[list[i].number] = true;
 	}
+	while (taken[lowest])
+		lowest++;
+	return wish ? wish : lowest;
 }
 
 void
@@ -51,7 +56,7 @@ gw_checks_put(struct arena *a, const struct cl_check **list, uint32_t *n,
 	uint32_t at = 0, number;
 
 	gw_checks_remove(a, list, n, check->name);
-	number = free_number(*list, *n, check->number);
+	number = free_number(a, *list, *n, check->number);
 	all = NEW_N(a, struct cl_check, *n + 1);
 	while (at < *n && str_cmp((*list)[at].name, check->name) < 0)
 		at++;

@@ -80,6 +80,18 @@ def large_objects_and_checks_reuse_their_oids():
         equal(c.query(checks), before)
 
 
+@claim
+def each_of_thousands_of_checks_has_its_own_oid():
+    with Cluster(0, 1) as c:
+        checks = ", ".join(f"constraint c{i} check (k <> {i})" for i in range(2100))
+        c.query(f"create table t (k int, {checks})")
+        c.query("create table u (k int primary key constraint c1 check (k <> 1))")
+        equal(c.query("""
+            select count(distinct oid) from pg_constraint
+            where pg_get_constraintdef(oid) = format('CHECK ((k <> %s))',
+                                                     substr(conname, 2))"""), [(2101,)])
+
+
 FORMER = """
     create table t (k int primary key, v text unique, w int);
     create index on t (w);
@@ -254,49 +266,79 @@ def a_subscription_follows_its_publisher_into_the_next_lap():
         equal(replica("table former"), [(1, "old")])
 
 
-@claim
-def an_outdated_survivor_adds_no_rows_of_a_former_owner():
-    with source(2) as c:
-        def recovered(*options):
-            status, said = c.nodes[0].run(*options, seconds=120, replace={
-                "--dir": data, "--recover": data + ".lost," + outdated})
-            equal(status, 0, said)
-            return said
+def recover(c, survivors, into, *options):
+    """Returns the status and the output of the plan, or else of the recovery."""
+    def run_with(*more):
+        return c.nodes[0].run(*options, *more, seconds=120,
+                              replace={"--dir": into, "--recover": survivors})
 
-        data, other = (node.option("dir") for node in c.nodes)
-        outdated = other + ".outdated"
-        c.query("alter cluster set (replication = 2)")
-        witness = c.new_node(3, "--join=" + c.nodes[0].option("listen"), "--witness")
-        witness.settings = c.nodes[1].settings = SETTINGS
-        witness.start()
-        try:
-            leave_the_first_ids(c)
-            c.query("create table t (k int primary key, v text)")
-            first = oid(c, "t")
-            c.query("insert into t select k, 'old' from generate_series(1, 50) k")
-            c.wait_replicas(2)
-            c.rows("t", "all")
-            c.nodes[1].terminate()
-            shutil.copytree(other, outdated)
-            c.nodes[1].start()
-            c.wait_works()
-            c.query("drop table t")
-            next_lap_from(c, first)
-            equal(len(c.members()), 3)
-        finally:
-            witness.kill()
+    status, said = run_with()
+    if status:
+        return status, said
+    return run_with("--confirm", re.search(r"--confirm (\w+)", said)[1])
+
+
+def lose_after_laps(c, laps):
+    """Leaves the table t with one new row on the first node. Returns that node's
+    directory, and an older one in which t's id has 50 other rows."""
+    data, other = (node.option("dir") for node in c.nodes)
+    c.query("alter cluster set (replication = 2)")
+    witness = c.new_node(3, "--join=" + c.nodes[0].option("listen"), "--witness")
+    witness.settings = c.nodes[1].settings = SETTINGS
+    witness.start()
+    try:
+        leave_the_first_ids(c)
+        c.query("create table t (k int primary key, v text)")
+        first = oid(c, "t")
+        c.query("insert into t select k, 'old' from generate_series(1, 50) k")
+        c.wait_replicas(2)
+        c.rows("t", "all")
+        c.nodes[1].terminate()
+        shutil.copytree(other, other + ".outdated")
+        c.nodes[1].start()
+        c.wait_works()
+        c.query("drop table t")
+        next_lap_from(c, first)
         c.query("create table t (k int primary key, v text)")
         equal(oid(c, "t"), first)
         c.query("insert into t values (2, 'new')")
-        c.rows("t", "all")
-        for process in c.nodes + c.gateways:
-            process.kill()
-        os.rename(data, data + ".lost")
-        recovered("--confirm", re.search(r"--confirm (\w+)", recovered())[1])
-        c.nodes[0].start()
-        c.gateways[0].start()
-        c.wait_works()
-        equal(c.query("table t"), [(2, "new")])
+        for _ in range(laps - 1):
+            skip(c, ALL)
+            await_lap(c)
+        equal(len(c.members()), 3)
+    finally:
+        witness.kill()
+    c.rows("t", "all")
+    for process in c.nodes + c.gateways:
+        process.kill()
+    os.rename(data, data + ".lost")
+    return data + ".lost", other + ".outdated"
+
+
+def recovers_the_new_row(c, survivors):
+    status, said = recover(c, survivors, c.nodes[0].option("dir"))
+    equal(status, 0, said)
+    c.nodes[0].start()
+    c.gateways[0].start()
+    c.wait_works()
+    equal(c.query("table t"), [(2, "new")])
+
+
+@claim
+def an_outdated_survivor_adds_no_rows_of_a_former_owner():
+    with source(2) as c:
+        recovers_the_new_row(c, ",".join(lose_after_laps(c, 1)))
+
+
+@claim
+def a_survivor_from_before_the_listed_laps_is_refused():
+    with source(2) as c:
+        current, outdated = lose_after_laps(c, 3)
+        status, said = recover(c, f"{current},{outdated}", c.nodes[0].option("dir"))
+        check(status and f'"{outdated}" is so much older' in said, said)
+        status, said = recover(c, outdated, outdated + ".fork", "--fork")
+        equal(status, 0, said)
+        recovers_the_new_row(c, current)
 
 
 main()

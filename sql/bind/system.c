@@ -214,26 +214,44 @@ sql_note_origin(
 
 /* ---- OIDs ---- */
 
-/* Parts are numbered owner * PARTS_MAX + number, modulo an odd range. */
-#define PARTS_MAX  2048u
-#define PART_FIRST 0x10000000u
-#define PART_RANGE 1879048183u
+/* Parts are numbered owner * per_owner + number, modulo an odd range. */
+#define PARTS_MAX 2048u
+
+struct part_range {
+	uint32_t first, size; /* of the OIDs */
+	uint32_t lowest, per_owner;
+};
+
+/* Some clients read OIDs as signed, so only CHECK constraints that do not fit
+ * into the first range get one above INT32_MAX. */
+static const struct part_range parts = {0x10000000u, 1879048183u, 0, PARTS_MAX};
+static const struct part_range further_checks = {
+    0x80000000u, 2147483629u, PARTS_MAX, 1u << 16};
+
+static uint32_t
+oid_in(const struct part_range *r, uint32_t owner, uint32_t number)
+{
+	const uint64_t n = (uint64_t)owner * r->per_owner + number - r->lowest;
+
+	return r->first + (uint32_t)(n % r->size);
+}
 
 uint32_t
 sql_part_oid(uint32_t owner, uint32_t number)
 {
-	return PART_FIRST +
-	       (uint32_t)(((uint64_t)owner * PARTS_MAX + number) % PART_RANGE);
+	return oid_in(&parts, owner, number);
 }
 
 bool
 sql_part_each(uint32_t oid, uint32_t *at, uint32_t *owner, uint32_t *number)
 {
-	uint64_t n = (uint64_t)(*at)++ * PART_RANGE + (oid - PART_FIRST);
+	const struct part_range *r =
+	    oid < further_checks.first ? &parts : &further_checks;
+	const uint64_t n = (uint64_t)(*at)++ * r->size + (oid - r->first);
 
-	*owner = (uint32_t)(n / PARTS_MAX);
-	*number = (uint32_t)(n % PARTS_MAX);
-	return oid - PART_FIRST < PART_RANGE && *owner < CL_ID_TEMP_END;
+	*owner = (uint32_t)(n / r->per_owner);
+	*number = (uint32_t)(n % r->per_owner) + r->lowest;
+	return oid - r->first < r->size && *owner < CL_ID_TEMP_END;
 }
 
 uint32_t
@@ -300,8 +318,10 @@ sql_check_oid(const struct cl_object *owner, uint32_t i)
 {
 	uint32_t n, number = checks_of(owner, &n)[i].number;
 
-	return sql_part_oid(
-	    cl_object_oid(owner), number ? number : PARTS_MAX - 1 - i);
+	if (!number)
+		number = i < PARTS_MAX - 1 ? PARTS_MAX - 1 - i : i + 1;
+	return oid_in(number < PARTS_MAX ? &parts : &further_checks,
+	    cl_object_oid(owner), number);
 }
 
 const struct cl_check *

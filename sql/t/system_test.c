@@ -50,7 +50,27 @@ an_added_label_leaves_the_others_their_oids(void)
 	CHECK(sql_label_oid(&after, 1) > sql_label_oid(&after, 2));
 }
 
+static void
+many_checks_take_no_oid_of_the_next_table(void)
+{
+	static struct cl_check checks[5000];
+	const uint32_t n = sizeof checks / sizeof *checks;
+	const struct cl_object t = {CL_TABLE, 20000,
+	    .u.table = {.id = 20000, .n_checks = n, .checks = checks}};
+
+	for (uint32_t i = 0; i < n; i++)
+		checks[i].number = i + 1;
+	for (uint32_t i = 0; i < n; i++) {
+		uint32_t at = 0, owner, number;
+
+		MUST(sql_part_each(sql_check_oid(&t, i), &at, &owner, &number));
+		CHECK(owner == t.id && number == i + 1);
+	}
+}
+
 CU_MAIN("system",
+    {"many_checks_take_no_oid_of_the_next_table",
+	many_checks_take_no_oid_of_the_next_table},
     {"parts_map_back_to_their_owners", parts_map_back_to_their_owners},
     {"keys_map_back_to_their_tables", keys_map_back_to_their_tables},
     {"an_added_label_leaves_the_others_their_oids",

@@ -157,7 +157,31 @@ consume(struct client *c)
 	return !r.n_rows;
 }
 
-/* A new slot has every commit that begins after its creation. */
+/* A new slot has every commit that begins after its creation, also if the
+ * consumer's slot has passed that commit and the journal has been purged. */
+static void
+probe_slot(struct client *c, uint64_t id)
+{
+	uint64_t connection = c->connects;
+	struct sim_pg_result r;
+
+	if (!succeeds(c, &r,
+		arena_printf(c->arena,
+		    "INSERT INTO ledger VALUES (%" PRIu64 ", 0, 0)", id)))
+		return;
+	if (!rng_below(&c->rng, 3))
+		client_sleep(c, 3 * SECOND);
+	if (c->connects == connection &&
+	    succeeds(c, &r,
+		arena_printf(c->arena,
+		    "SELECT 1 FROM pg_logical_slot_get_changes('p%" PRIu64
+		    "', NULL, NULL) WHERE data LIKE '%%:%" PRIu64 " rows%%'",
+		    id, id)) &&
+	    r.n_rows != 1)
+		run_fail(c->run, "a new slot has %u rows for a later insert",
+		    r.n_rows);
+}
+
 static void
 probe(struct client *c)
 {
@@ -168,26 +192,8 @@ probe(struct client *c)
 		arena_printf(c->arena,
 		    "SELECT pg_create_logical_replication_slot('p%" PRIu64
 		    "', 'test_decoding', true)",
-		    id))) {
-		uint64_t connection = c->connects;
-
-		if (succeeds(c, &r,
-			arena_printf(c->arena,
-			    "INSERT INTO ledger VALUES (%" PRIu64 ", 0, 0)",
-			    id)) &&
-		    c->connects == connection &&
-		    succeeds(c, &r,
-			arena_printf(c->arena,
-			    "SELECT 1 FROM "
-			    "pg_logical_slot_get_changes('p%" PRIu64
-			    "', NULL, NULL) "
-			    "WHERE data LIKE '%%:%" PRIu64 " rows%%'",
-			    id, id)) &&
-		    r.n_rows != 1)
-			run_fail(c->run,
-			    "a new slot has %u rows for a later insert",
-			    r.n_rows);
-	}
+		    id)))
+		probe_slot(c, id);
 	client_leave(c);
 	client_sleep(c, rng_exp(&c->rng, 2 * SECOND));
 }

@@ -17,7 +17,7 @@ EXTRA_PROGRAMS =
 nodist_man_MANS =
 BUILT_SOURCES =
 CLEANFILES =
-EXTRA_DIST = CONTRIBUTING.md COPYING NEWS README.md .ci/run \
+EXTRA_DIST = CONTRIBUTING.md COPYING NEWS README.md SECURITY.md .ci/run \
     .clang-format .clang-tidy .dockerignore \
     .flake8 .shellcheckrc debian/changelog debian/control debian/copyright \
     debian/rules debian/skaidb.docs debian/skaidb.postinst debian/skaidb.postrm \

@@ -32,6 +32,8 @@
 #define CLOSED_LOOK_US 2000u
 /* How long a corrupt leader waits for its followers to store its log. */
 #define RELAY_US 1000000u
+/* For the vote to reach the candidate, and its first entry the voter. */
+#define AFTER_VOTE_US 150000u
 
 /* ---- ballots ---- */
 
@@ -558,6 +560,17 @@ voter_of(struct st_group *g, const struct st_ballot *ask)
 	    .granting = is_bound(g, ask)};
 }
 
+/* A voter that began its own campaign at once would depose the candidate, and
+ * with slow flushes the replicas could go on deposing each other. */
+static void
+leave_time_to_candidate(struct st_group *g)
+{
+	const uint64_t until = world_mono_us(g->node->world) + AFTER_VOTE_US;
+
+	if (g->again_us < until && !mutate("voter_campaigns_at_once"))
+		g->again_us = until;
+}
+
 static void
 vote(struct st_group *g, const struct st_vote_asked *ask, struct cl_voted *out)
 {
@@ -573,8 +586,11 @@ vote(struct st_group *g, const struct st_vote_asked *ask, struct cl_voted *out)
 		out->granted = 1;
 		st_group_promise(g, &ask->ballot);
 	}
-	if (out->granted)
+	if (out->granted) {
+		leave_time_to_candidate(g);
 		st_log_promised(g);
+		leave_time_to_candidate(g);
+	}
 	/* A yes stands only while nothing higher was promised meanwhile. */
 	if (st_ballot_cmp(&g->promise, &ask->ballot) != 0)
 		out->granted = 0;

@@ -225,11 +225,18 @@ st_group_may_stand(struct st_group *g)
 	       bound_until(g) <= world_mono_us(g->node->world);
 }
 
-static uint64_t
-random_pause(struct st_node *n)
+/* A vote for another candidate may have set a longer pause in the meantime. */
+static void
+campaign_and_pause(struct st_group *g)
 {
-	return world_mono_us(n->world) + AGAIN_US / 2 +
-	       world_random_below(n->world, AGAIN_US);
+	struct world *w = g->node->world;
+	uint64_t until;
+
+	st_group_campaign(g);
+	until =
+	    world_mono_us(w) + AGAIN_US / 2 + world_random_below(w, AGAIN_US);
+	if (g->again_us < until)
+		g->again_us = until;
 }
 
 /* Waits, or campaigns; true when it is worth another look. */
@@ -244,8 +251,7 @@ stand(struct st_group *g, uint64_t asked_us, uint64_t until)
 	if (at <= now && !majority_alive(g))
 		at = now + ALIVE_CHECK_US;
 	if (at <= now) {
-		st_group_campaign(g);
-		g->again_us = random_pause(n);
+		campaign_and_pause(g);
 		return true;
 	}
 	if (at > until)
@@ -382,8 +388,7 @@ stand_in_fiber(void *arg)
 
 	if (should_stand_in(g)) {
 		CODE_PROBE("longer_log_stands", true);
-		st_group_campaign(g);
-		g->again_us = random_pause(g->node);
+		campaign_and_pause(g);
 	}
 	st_background_end(g->node);
 }
@@ -418,8 +423,7 @@ relay_fiber(void *arg)
 	struct st_group *g = TAKE(struct st_group, arg, ST_GROUP_MAGIC);
 
 	if (should_relay(g)) {
-		st_group_campaign(g);
-		g->again_us = random_pause(g->node);
+		campaign_and_pause(g);
 	}
 	st_background_end(g->node);
 }

@@ -555,7 +555,8 @@ conf_is_secret(const char *name)
 	struct str all = str_c(name), end = STR("password");
 	static const char *const s3[] = {"s3.endpoint", "s3.region",
 	    "s3.ca_file", "s3.access_key_id", "s3.secret_access_key",
-	    "s3.session_token"};
+	    "s3.session_token", "s3.role_arn", "s3.sts_endpoint",
+	    "s3.kms_key_id"};
 
 	for (size_t i = 0; i < sizeof s3 / sizeof *s3; i++)
 		if (strcmp(name, s3[i]) == 0)

@@ -11,7 +11,7 @@
 #include "base/log.h"
 #include "base/utf8.h"
 
-#define CHECKERS_MAX 4
+#define CHECKERS_MAX 8
 #define REFUSAL_MAX  512
 
 struct option {

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/conf_online.h"
 #include "base/filestore_crypt.h"
 #include "base/filestore_s3.h"
 
@@ -37,65 +38,6 @@ read_keys(struct arena *a, struct filestore_keys *keys)
 	return e;
 }
 
-/* An error must not show the value. */
-static struct err *
-take_word(struct arena *a, const struct conf *c, const char *name,
-    const char *forbidden, const char **out)
-{
-	*out = conf_text(c, name);
-	if (!**out)
-		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
-		    "s3.endpoint requires %s", name);
-	return filestore_s3_is_word(*out, forbidden)
-		   ? NULL
-		   : ERR(a, ERRCODE_CONFIG_FILE_ERROR,
-			 "%s contains an invalid character", name);
-}
-
-static struct err *
-read_credentials(struct arena *a, const struct conf *c, struct s3_conf *s3)
-{
-	const char *problem;
-
-	if (*s3->credentials_file) {
-		problem = filestore_s3_load_credentials(a, s3);
-		return problem ? ERR(a, ERRCODE_CONFIG_FILE_ERROR,
-				     "could not read s3.credentials_file: %s",
-				     problem)
-			       : NULL;
-	}
-	TRY(take_word(a, c, "s3.access_key_id", ",", &s3->key_id));
-	TRY(take_word(a, c, "s3.secret_access_key", "", &s3->secret));
-	return *s3->token ? take_word(a, c, "s3.session_token", "", &s3->token)
-			  : NULL;
-}
-
-static struct err *
-read_s3(struct arena *a, const struct conf *c, struct s3_conf *s3)
-{
-	*s3 = (struct s3_conf){.endpoint = conf_text(c, "s3.endpoint"),
-	    .ca_file = conf_text(c, "s3.ca_file"),
-	    .token = conf_text(c, "s3.session_token"),
-	    .credentials_file = conf_text(c, "s3.credentials_file"),
-	    .path_style = conf_bool(c, "s3.path_style"),
-	    .part_size = (size_t)conf_int(c, "s3.part_size"),
-	    .timeout_us = (uint64_t)conf_int(c, "s3.timeout"),
-	    .retry_us = (uint64_t)conf_int(c, "s3.retry_time"),
-	    .retries = (unsigned)conf_int(c, "s3.retries")};
-	if (!*s3->endpoint)
-		return NULL;
-	if (!filestore_s3_host(s3->endpoint).len)
-		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
-		    "s3.endpoint must be https://host[:port] or "
-		    "http://host[:port]");
-	TRY(take_word(a, c, "s3.region", ":/,", &s3->region));
-	TRY(read_credentials(a, c, s3));
-	if (*s3->ca_file && access(s3->ca_file, R_OK) != 0)
-		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
-		    "could not read s3.ca_file: %s", strerror(errno));
-	return filestore_s3_init(a);
-}
-
 struct err *
 filestore_setup(struct arena *a, const struct conf *c)
 {
@@ -106,7 +48,24 @@ filestore_setup(struct arena *a, const struct conf *c)
 	if (*process.key_file)
 		TRY(read_keys(a, &keys));
 	explicit_bzero(&keys, sizeof keys);
-	return read_s3(a, c, &process.s3);
+	return filestore_s3_setup(a, c, &process.s3);
+}
+
+struct err *
+filestore_check_option(
+    struct arena *a, const struct conf *c, struct conf_candidate *x)
+{
+	(void)a;
+	(void)c;
+	if (filestore_s3_reloads(x->name))
+		x->needs_restart = false;
+	return NULL;
+}
+
+struct err *
+filestore_reload(struct arena *a, const struct conf *c)
+{
+	return filestore_s3_reload(a, c, &process.s3);
 }
 
 static void

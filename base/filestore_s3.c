@@ -3,10 +3,18 @@
 #include "base/filestore_s3.h"
 
 #include <errno.h>
+#include <stdatomic.h>
+
+#include "base/clock.h"
+#include "base/log.h"
 
 #define PAGES_MAX         10000u
 #define LISTING_BYTES_MAX (256u << 20)
 #define DELETE_BATCH      1000u
+#define NO_BULK_US        3600000000u
+
+/* Until then, the process removes files one by one. */
+static _Atomic uint64_t no_bulk_until_us;
 
 static const char *
 folder_prefix(const struct s3_store *s, struct arena *a, const char *folder)
@@ -194,18 +202,19 @@ s3_remove(struct filestore *store, const char *name)
 	return code;
 }
 
-static int
-remove_batch(
+/* Returns whether one request has removed all the files. */
+static bool
+remove_in_bulk(
     struct s3_store *s, const char *prefix, const char **names, uint32_t n)
 {
 	struct s3_request r = {.method = "POST",
 	    .query = "delete=",
 	    .root = "DeleteResult",
-	    .lengthy = true};
+	    .lengthy = true,
+	    .quiet = true};
 	struct arena *a = arena_new(NULL, "S3 request");
-	const char *refusal;
 	struct buf b;
-	int code;
+	bool removed;
 
 	buf_init(&b, a);
 	buf_str(&b, STR("<Delete><Quiet>true</Quiet>"));
@@ -217,11 +226,50 @@ remove_batch(
 	}
 	buf_str(&b, STR("</Delete>"));
 	r.body = buf_view(&b);
-	code = filestore_s3_send(s, a, &r);
-	refusal = filestore_s3_field(&r.document, "Error/Code");
-	if (!code && *refusal)
-		code = filestore_s3_refused(s, r.status, refusal);
+	removed = !filestore_s3_send(s, a, &r) &&
+		  !*filestore_s3_field(&r.document, "Error/Code");
 	arena_free(a);
+	return removed;
+}
+
+static int
+remove_singly(
+    struct s3_store *s, const char *folder, const char **names, uint32_t n)
+{
+	struct arena *a = arena_new(NULL, "S3 request");
+	int code = 0;
+
+	for (uint32_t i = 0; !code && i < n; i++) {
+		struct s3_request r = {.method = "DELETE"};
+
+		arena_reset(a);
+		r.name = arena_printf(a, "%s/%s", folder, names[i]);
+		code = filestore_s3_send(s, a, &r);
+		if (code == ENOENT)
+			code = 0;
+	}
+	arena_free(a);
+	return code;
+}
+
+/* Servers without bulk deletion answer in many ways, some of which look like
+ * other failures. So after any failure, the single requests decide. */
+static int
+remove_batch(struct s3_store *s, struct arena *a, const char *folder,
+    const char **names, uint32_t n)
+{
+	bool tries_bulk = clock_mono_us() >= atomic_load(&no_bulk_until_us);
+	int code;
+
+	if (tries_bulk &&
+	    remove_in_bulk(s, folder_prefix(s, a, folder), names, n))
+		return 0;
+	code = remove_singly(s, folder, names, n);
+	if (!code && tries_bulk) {
+		atomic_store(&no_bulk_until_us, clock_mono_us() + NO_BULK_US);
+		LOG(NULL, LOG_INFO, "s3", "no_bulk_delete", "hint=\"%s\"",
+		    "files are removed one by one for an hour");
+	}
 	return code;
 }
 
@@ -236,8 +284,7 @@ s3_remove_folder(struct filestore *store, struct arena *a, const char *folder)
 	if (!code)
 		code = s3_list(store, folder, &names);
 	for (uint32_t i = 0; !code && i < names.n; i += DELETE_BATCH)
-		code = remove_batch(s, folder_prefix(s, a, folder),
-		    names.list + i,
+		code = remove_batch(s, a, folder, names.list + i,
 		    names.n - i < DELETE_BATCH ? names.n - i : DELETE_BATCH);
 	/* Servers that have real directories go on listing an empty one. */
 	if (!code)
@@ -283,8 +330,7 @@ static void
 close_ev(void *arg)
 {
 	filestore_s3_forget(arg, NULL);
-	filestore_s3_disconnect(arg);
-	arena_free(s3_of(arg)->credentials);
+	filestore_s3_disconnect(&s3_of(arg)->connections);
 }
 
 struct err *
@@ -310,8 +356,7 @@ filestore_s3_open(struct arena *a, const struct s3_conf *conf,
 		    ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 			"could not open \"%s\": no S3 server is configured",
 			address),
-		    "Set s3.endpoint, s3.access_key_id and "
-		    "s3.secret_access_key.");
+		    "Set s3.endpoint and the credentials for it.");
 	s->scheme = arena_cstr(
 	    a, str_of(conf->endpoint, (size_t)(host.p - conf->endpoint)));
 	s->host = conf->path_style
@@ -321,7 +366,6 @@ filestore_s3_open(struct arena *a, const struct s3_conf *conf,
 	s->store =
 	    (struct filestore){.ops = &ops, .path = arena_strdup(a, address)};
 	s->conf = conf;
-	s->signer = *conf;
 	s->marker = filestore_unique_draft(a, "writer");
 	arena_cleanup(a, close_ev, s);
 	*out = &s->store;

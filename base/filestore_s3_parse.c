@@ -10,6 +10,7 @@
 #define PREFIX_MAX       800u /* a key has at most 1,024 bytes */
 #define ELEMENT_PATH_MAX 200u
 #define FIELD_BYTES_MAX  16384u
+#define CODE_MAX         48u
 #define FIELDS_MAX       100000u
 
 /* ---- XML ---- */
@@ -245,4 +246,36 @@ filestore_s3_escape(struct arena *a, const char *text, bool path)
 		else
 			buf_printf(&b, "%%%02X", (uint8_t)*text);
 	return buf_cstr(&b);
+}
+
+/* ---- credentials ---- */
+
+bool
+filestore_s3_is_word(const char *text, const char *forbidden)
+{
+	for (const char *p = text; *p; p++)
+		if (*p <= ' ' || *p > '~' || strchr(forbidden, *p))
+			return false;
+	return true;
+}
+
+bool
+filestore_s3_are_valid(const struct s3_credentials *c)
+{
+	return *c->key_id && *c->secret &&
+	       filestore_s3_is_word(c->key_id, ",") &&
+	       filestore_s3_is_word(c->secret, "") &&
+	       filestore_s3_is_word(c->token, "");
+}
+
+const char *
+filestore_s3_shown_code(const char *code, const char *const *secrets)
+{
+	size_t n = strspn(code, ALPHANUMERIC ".");
+	bool shown = n && n <= CODE_MAX && !code[n];
+
+	for (; shown && *secrets; secrets++)
+		shown = !**secrets ||
+			(!strstr(code, *secrets) && !strstr(*secrets, code));
+	return shown ? code : "no error code";
 }

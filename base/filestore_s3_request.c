@@ -1,9 +1,7 @@
-/* One request to S3 through libcurl: timeouts, retries and errors.
+/* One request to S3: its headers, the checks of its reply, retries and errors.
  *
  * Servers quote credentials in their messages, and libcurl quotes the endpoint.
  * So errors are made only from status numbers and error codes. */
-#include <ctype.h>
-#include <curl/curl.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <openssl/evp.h>
@@ -13,44 +11,25 @@
 #include "base/filestore_s3.h"
 
 #define DOCUMENT_MAX     (8u << 20)
-#define CODE_MAX         48u
 #define ETAG_MAX         200u
-#define PROGRESS_BYTES   65536
 #define LENGTHY_FACTOR   10u
 #define POLL_MS          50
 #define BACKOFF_US       100000u
 #define BACKOFF_MAX_US   10000000u
 #define CLEANUP_PAUSE_US 5000000u
-/* After an interrupt: the time for each request, and for all together. */
-#define GRACE_US       1000000u
-#define GRACE_TOTAL_US 5000000u
-
-enum outcome { DONE, REFUSED, MALFORMED, BROKEN, TIMED_OUT, INTERRUPTED };
 
 struct transfer {
 	struct s3_store *store;
 	struct s3_request *request;
 	struct arena *arena;
-	CURL *easy;
+	bool was_denied; /* in an earlier attempt */
+
+	/* Of the last attempt. */
+	struct s3_signer signer;
+	const struct s3_sts_failure *no_credentials;
+	struct s3_exchange exchange;
 	const char *md5; /* of the body, as an ETag */
-	CURLcode result;
 };
-
-struct err *
-filestore_s3_init(struct arena *a)
-{
-	return curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK
-		   ? NULL
-		   : ERR(a, ERRCODE_IO_ERROR, "could not initialize libcurl");
-}
-
-void
-filestore_s3_disconnect(struct s3_store *s)
-{
-	if (s->connections)
-		curl_multi_cleanup(s->connections);
-	s->connections = NULL;
-}
 
 /* ---- the request ---- */
 
@@ -77,36 +56,27 @@ add_md5(struct transfer *t, struct s3_headers *h)
 	    t->arena, "\"%s\"", filestore_s3_hex(t->arena, sum, sizeof sum));
 }
 
-/* libcurl only reads the list, so it can live in the arena. */
-static struct curl_slist *
-make_headers(struct transfer *t, const char *path)
+static void
+add_headers(struct transfer *t, const char *path, struct s3_headers *h)
 {
 	const struct s3_request *r = t->request;
-	struct s3_headers h = {0};
-	struct curl_slist *lines;
 
-	add_md5(t, &h);
+	add_md5(t, h);
 	if (has_body(r))
-		filestore_s3_header(&h, "content-type",
+		filestore_s3_header(h, "content-type",
 		    r->root && r->body.len ? "application/xml"
 					   : "application/octet-stream");
-	filestore_s3_header(&h, "host", t->store->host);
+	filestore_s3_header(h, "host", t->store->host);
 	if (r->condition && *r->condition)
-		filestore_s3_header(&h, "if-match", r->condition);
+		filestore_s3_header(h, "if-match", r->condition);
 	else if (r->condition)
-		filestore_s3_header(&h, "if-none-match", "*");
+		filestore_s3_header(h, "if-none-match", "*");
 	if (r->len)
-		filestore_s3_header(&h, "range",
+		filestore_s3_header(h, "range",
 		    arena_printf(t->arena, "bytes=%" PRIu64 "-%" PRIu64,
 			r->offset, r->offset + r->len - 1));
-	filestore_s3_sign(t->arena, &t->store->signer, r, path, &h);
-	lines = NEW_N(t->arena, struct curl_slist, h.n);
-	for (uint32_t i = 0; i < h.n; i++) {
-		lines[i].data = arena_printf(
-		    t->arena, "%s: %s", h.list[i].name, h.list[i].value);
-		lines[i].next = i + 1 < h.n ? &lines[i + 1] : NULL;
-	}
-	return lines;
+	filestore_s3_sign(
+	    t->arena, t->store->conf->region, &t->signer, r, path, h);
 }
 
 static const char *
@@ -122,109 +92,26 @@ make_path(const struct transfer *t)
 	    true);
 }
 
-static size_t
-receive_ev(char *bytes, size_t size, size_t n, void *arg)
-{
-	struct s3_request *r = arg;
-
-	if (r->reply.len + size * n > r->len + DOCUMENT_MAX)
-		return 0;
-	buf_put(&r->reply, bytes, size * n);
-	return size * n;
-}
-
-/* Requests go only to the endpoint: through no proxy of the environment, and
- * without following redirects. */
-static bool
-configure(struct transfer *t)
+static void
+prepare(struct transfer *t)
 {
 	const struct s3_conf *conf = t->store->conf;
-	const struct s3_request *r = t->request;
+	struct s3_request *r = t->request;
 	const char *path = make_path(t);
-	const char *url = arena_printf(t->arena, "%s%s%s%s%s", t->store->scheme,
-	    t->store->host, path, r->query ? "?" : "",
-	    r->query ? r->query : "");
-	struct curl_slist *headers = make_headers(t, path);
-	CURL *c = t->easy;
 
-	if (*conf->ca_file &&
-	    (curl_easy_setopt(c, CURLOPT_CAINFO, conf->ca_file) ||
-		curl_easy_setopt(c, CURLOPT_CAPATH, NULL)))
-		return false;
-	if (has_body(r) && (curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE_LARGE,
-				(curl_off_t)r->body.len) ||
-			       curl_easy_setopt(c, CURLOPT_POSTFIELDS,
-				   r->body.len ? r->body.p : "")))
-		return false;
-	return !curl_easy_setopt(c, CURLOPT_URL, url) &&
-	       !curl_easy_setopt(c, CURLOPT_PATH_AS_IS, 1L) &&
-	       !curl_easy_setopt(c, CURLOPT_PROXY, "") &&
-	       !curl_easy_setopt(c, CURLOPT_CUSTOMREQUEST, r->method) &&
-	       !curl_easy_setopt(c, CURLOPT_USERAGENT, "skaidb") &&
-	       !curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L) &&
-	       !curl_easy_setopt(
-		   c, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) &&
-	       !curl_easy_setopt(c, CURLOPT_HTTPHEADER, headers) &&
-	       !curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, receive_ev) &&
-	       !curl_easy_setopt(c, CURLOPT_WRITEDATA, t->request);
+	t->exchange = (struct s3_exchange){.method = r->method,
+	    .url = arena_printf(t->arena, "%s%s%s%s%s", t->store->scheme,
+		t->store->host, path, r->query ? "?" : "",
+		r->query ? r->query : ""),
+	    .ca_file = conf->ca_file,
+	    .body = has_body(r) ? &r->body : NULL,
+	    .timeout_us = conf->timeout_us * (r->lengthy ? LENGTHY_FACTOR : 1),
+	    .reply_max = r->len + DOCUMENT_MAX,
+	    .reply = &r->reply};
+	add_headers(t, path, &t->exchange.headers);
 }
 
 /* ---- one attempt ---- */
-
-static bool
-grace_is_over(uint64_t start_us)
-{
-	uint64_t since = filestore_interrupted_us(), now = clock_mono_us();
-
-	return since &&
-	       (now > start_us + GRACE_US || now > since + GRACE_TOTAL_US);
-}
-
-static enum outcome
-await_reply(struct transfer *t)
-{
-	uint64_t limit_us = t->store->conf->timeout_us *
-			    (t->request->lengthy ? LENGTHY_FACTOR : 1);
-	uint64_t start_us = clock_mono_us(), progress_us = start_us;
-	CURLM *multi = t->store->connections;
-	curl_off_t counted = 0, moved = 0;
-	int n;
-
-	while (!grace_is_over(start_us)) {
-		const CURLMsg *done;
-
-		if (curl_multi_perform(multi, &n) != CURLM_OK)
-			return BROKEN;
-		done = curl_multi_info_read(multi, &n);
-		if (done) {
-			t->result = done->data.result;
-			return t->result == CURLE_WRITE_ERROR ? MALFORMED
-			       : t->result                    ? BROKEN
-							      : DONE;
-		}
-		(void)curl_easy_getinfo(
-		    t->easy, CURLINFO_SIZE_UPLOAD_T, &moved);
-		moved += (curl_off_t)t->request->reply.len;
-		if (moved - counted >= PROGRESS_BYTES) {
-			counted = moved;
-			progress_us = clock_mono_us();
-		} else if (clock_mono_us() - progress_us > limit_us) {
-			return TIMED_OUT;
-		}
-		(void)curl_multi_poll(multi, NULL, 0, POLL_MS, NULL);
-	}
-	return INTERRUPTED;
-}
-
-static const char *
-header(const struct transfer *t, const char *name)
-{
-	struct curl_header *h;
-
-	return curl_easy_header(t->easy, name, 0, CURLH_HEADER, -1, &h)
-		   ? ""
-		   : arena_strdup(t->arena, h->value);
-}
 
 /* The ETag goes back to the server in a header. */
 static bool
@@ -232,12 +119,11 @@ take_etag(const struct transfer *t)
 {
 	struct s3_request *r = t->request;
 
-	r->etag = header(t, "ETag");
+	r->etag = t->exchange.etag;
 	r->etag_differs =
 	    *t->md5 && strlen(r->etag) == strlen(t->md5) &&
 	    strspn(r->etag, "\"0123456789abcdef") == strlen(t->md5) &&
-	    strcmp(r->etag, t->md5) != 0 &&
-	    !*header(t, "x-amz-server-side-encryption");
+	    strcmp(r->etag, t->md5) != 0;
 	for (const char *p = r->etag; *p; p++)
 		if (*p < ' ' || *p > '~')
 			return false;
@@ -253,59 +139,86 @@ is_requested_range(const struct transfer *t)
 	r->size = r->reply.len;
 	if (r->status != 206)
 		return r->status == 200 && !r->offset && r->size <= r->len;
-	return filestore_s3_range(
-		   header(t, "Content-Range"), &first, &end, &r->size) &&
+	return filestore_s3_range(t->exchange.range, &first, &end, &r->size) &&
 	       first == r->offset && end - first == r->reply.len &&
 	       (r->reply.len == r->len ||
 		   (r->reply.len < r->len && end == r->size));
 }
 
-static enum outcome
+static enum s3_outcome
 check_reply(struct transfer *t)
 {
 	struct s3_request *r = t->request;
 
-	(void)curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &r->status);
+	r->status = t->exchange.status;
+	r->encrypted = *t->exchange.encryption ||
+		       (r->creates && *t->signer.access.encryption);
 	if (!take_etag(t))
-		return MALFORMED;
+		return S3_MALFORMED;
 	/* An empty object has no range. */
 	if (r->status == 416 && r->len && !r->offset) {
 		r->size = r->reply.len = 0;
-		return DONE;
+		return S3_DONE;
 	}
 	if (r->root || r->status / 100 != 2)
 		(void)filestore_s3_xml(
 		    t->arena, buf_view(&r->reply), &r->document);
 	/* A request can fail after the server has sent the status 200. */
 	if (r->status / 100 != 2 || strcmp(r->document.root, "Error") == 0)
-		return REFUSED;
+		return S3_REFUSED;
 	if (r->root && strcmp(r->document.root, r->root) != 0)
-		return MALFORMED;
-	return !r->len || is_requested_range(t) ? DONE : MALFORMED;
+		return S3_MALFORMED;
+	return !r->len || is_requested_range(t) ? S3_DONE : S3_MALFORMED;
 }
 
-static enum outcome
+static bool
+means_expired(const char *code)
+{
+	return strcmp(code, "ExpiredToken") == 0 ||
+	       strcmp(code, "TokenRefreshRequired") == 0;
+}
+
+/* Some servers answer so to credentials that have expired or been revoked. */
+static bool
+means_denied(long status, const char *code)
+{
+	return status == 401 || status == 403 ||
+	       strcmp(code, "InvalidToken") == 0;
+}
+
+/* If new credentials are denied too, the cause is a missing permission. */
+static void
+note_refusal(struct transfer *t)
+{
+	const char *code = filestore_s3_field(&t->request->document, "Code");
+	bool denied = means_denied(t->request->status, code);
+
+	if (means_expired(code) || (denied && !t->was_denied))
+		filestore_s3_distrust(&t->signer, means_expired(code));
+	t->was_denied |= denied;
+}
+
+static enum s3_outcome
 attempt(struct transfer *t)
 {
 	struct s3_request *r = t->request;
 	struct s3_store *s = t->store;
-	enum outcome outcome;
+	enum s3_outcome outcome;
 
 	r->status = 0;
 	r->reply.len = 0;
 	r->document = (struct s3_document){.root = ""};
-	t->result = CURLE_FAILED_INIT;
-	filestore_s3_renew(s);
-	if (!s->connections)
-		s->connections = curl_multi_init();
-	curl_easy_cleanup(t->easy);
-	t->easy = curl_easy_init();
-	if (!s->connections || !t->easy || !configure(t) ||
-	    curl_multi_add_handle(s->connections, t->easy) != CURLM_OK)
-		return BROKEN;
-	outcome = await_reply(t);
-	(void)curl_multi_remove_handle(s->connections, t->easy);
-	return outcome == DONE ? check_reply(t) : outcome;
+	t->no_credentials = filestore_s3_signer(t->arena, s->conf, &t->signer);
+	if (t->no_credentials)
+		return S3_NO_CREDENTIALS;
+	prepare(t);
+	outcome =
+	    filestore_s3_exchange(&s->connections, t->arena, &t->exchange);
+	if (outcome == S3_DONE)
+		outcome = check_reply(t);
+	if (outcome == S3_REFUSED)
+		note_refusal(t);
+	return outcome;
 }
 
 /* ---- failures ---- */
@@ -317,28 +230,25 @@ means_full(long status, const char *code)
 	       strstr(code, "StorageFull");
 }
 
+/* Whether only time can end the failure. An outage of the token service counts
+ * once there is work to lose, so that a wrong address is reported soon. */
 static bool
-may_renew(const struct transfer *t)
-{
-	return *t->store->conf->credentials_file;
-}
-
-/* Whether the server works, and only time can end its refusal. */
-static bool
-asks_for_patience(const struct transfer *t, enum outcome outcome)
+asks_for_patience(const struct transfer *t, enum s3_outcome outcome)
 {
 	const char *code = filestore_s3_field(&t->request->document, "Code");
 	long status = t->request->status;
 
-	if (outcome != REFUSED || means_full(status, code))
+	if (outcome == S3_NO_CREDENTIALS)
+		return t->no_credentials->is_outage && t->store->has_worked;
+	if (outcome != S3_REFUSED || means_full(status, code))
 		return false;
 	return status == 429 || status == 503 ||
-	       strcmp(code, "SlowDown") == 0 ||
-	       (may_renew(t) && strcmp(code, "ExpiredToken") == 0);
+	       strcmp(code, "SlowDown") == 0 || strstr(code, "Throttling") ||
+	       (means_expired(code) && filestore_s3_may_renew(&t->signer));
 }
 
 static bool
-is_temporary(const struct transfer *t, enum outcome outcome)
+is_temporary(const struct transfer *t, enum s3_outcome outcome)
 {
 	static const char *const codes[] = {"RequestTimeout", "BadDigest",
 	    "IncompleteBody", "XAmzContentSHA256Mismatch", "InternalError",
@@ -346,17 +256,16 @@ is_temporary(const struct transfer *t, enum outcome outcome)
 	const char *code = filestore_s3_field(&t->request->document, "Code");
 	long status = t->request->status;
 
-	if (outcome != REFUSED)
-		return outcome != DONE &&
-		       t->result != CURLE_PEER_FAILED_VERIFICATION &&
-		       t->result != CURLE_SSL_CACERT_BADFILE;
+	if (outcome != S3_REFUSED)
+		return outcome != S3_DONE && outcome != S3_UNTRUSTED;
 	for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
 		if (strcmp(code, codes[i]) == 0)
 			return true;
 	/* The request may have raced with a renewal of the credentials. */
 	return !means_full(status, code) &&
 	       (status == 408 || asks_for_patience(t, outcome) ||
-		   (status == 403 && may_renew(t)) ||
+		   (means_denied(status, code) &&
+		       filestore_s3_may_renew(&t->signer)) ||
 		   (status >= 500 && status != 501));
 }
 
@@ -367,20 +276,12 @@ filestore_s3_malformed(void)
 	    ERRCODE_IO_ERROR, NULL, "the S3 server sent an invalid reply");
 }
 
-static bool
-may_show(const struct s3_conf *conf, const char *code)
+static int
+refused(const struct transfer *t, long status, const char *code)
 {
-	for (const char *p = code; *p; p++)
-		if (!isalnum((uint8_t)*p))
-			return false;
-	return *code && strlen(code) <= CODE_MAX &&
-	       !strstr(code, conf->key_id) && !strstr(code, conf->secret) &&
-	       !(*conf->token && strstr(code, conf->token));
-}
-
-int
-filestore_s3_refused(const struct s3_store *s, long status, const char *code)
-{
+	const struct s3_credentials *keys = &t->signer.credentials;
+	const char *const secrets[] = {
+	    keys->key_id, keys->secret, keys->token, NULL};
 	const char *sqlstate = ERRCODE_IO_ERROR, *what = "refused the request",
 		   *hint = NULL;
 
@@ -391,52 +292,66 @@ filestore_s3_refused(const struct s3_store *s, long status, const char *code)
 		   strcmp(code, "AccessDenied") == 0) {
 		sqlstate = ERRCODE_INSUFFICIENT_PRIVILEGE;
 		what = "denied access";
-		hint = "Check the credentials, s3.region, the bucket's policy "
-		       "and this machine's clock.";
+		hint = t->request->creates
+			   ? "Check the credentials, s3.region, this machine's "
+			     "clock, and whether the bucket's policy demands "
+			     "s3.server_side_encryption or s3.kms_key_id."
+			   : "Check the credentials, s3.region, the bucket's "
+			     "policy and this machine's clock.";
+	} else if (str_has_prefix(str_c(code), STR("KMS"))) {
+		hint = "Check s3.kms_key_id, and the state and policy of that "
+		       "key.";
 	} else if (strcmp(code, "NoSuchBucket") == 0) {
 		what = "has no such bucket";
 	} else if (strcmp(code, "EntityTooSmall") == 0) {
 		hint = "Increase s3.part_size.";
-	} else if (strcmp(code, "ExpiredToken") == 0) {
+	} else if (means_expired(code) &&
+		   t->signer.access.source != S3_FROM_WEB_IDENTITY) {
 		hint = "Keep current credentials in s3.credentials_file.";
 	} else if (status / 100 == 3 || strstr(code, "Authorization")) {
 		hint = "Check s3.endpoint, s3.region and s3.path_style.";
 	} else if (status >= 500) {
 		what = "failed";
 	}
+	if (!hint && t->request->creates && *t->signer.access.encryption &&
+	    (status == 400 || status == 501))
+		hint =
+		    "Check that the server supports s3.server_side_encryption.";
 	return filestore_fail(sqlstate, hint, "the S3 server %s (HTTP %ld, %s)",
-	    what, status, may_show(&s->signer, code) ? code : "no error code");
+	    what, status, filestore_s3_shown_code(code, secrets));
 }
 
 static int
-describe(const struct transfer *t, enum outcome outcome)
+describe(const struct transfer *t, enum s3_outcome outcome)
 {
 	const char *code = filestore_s3_field(&t->request->document, "Code");
 	long status = t->request->status;
 
 	switch (outcome) {
-	case DONE:
+	case S3_DONE:
 		return 0;
-	case REFUSED:
+	case S3_REFUSED:
 		/* A 404 without this code may come from a proxy. */
 		if (status == 404 && strcmp(code, "NoSuchKey") == 0)
 			return ENOENT;
-		return status == 412
-			   ? FILESTORE_MISMATCH
-			   : filestore_s3_refused(t->store, status, code);
-	case MALFORMED:
+		return status == 412 ? FILESTORE_MISMATCH
+				     : refused(t, status, code);
+	case S3_NO_CREDENTIALS:
+		return filestore_fail(t->no_credentials->sqlstate,
+		    t->no_credentials->hint, "%s", t->no_credentials->text);
+	case S3_MALFORMED:
 		return filestore_s3_malformed();
-	case BROKEN:
+	case S3_BROKEN:
+	case S3_UNTRUSTED:
 		return filestore_fail(ERRCODE_IO_ERROR,
-		    is_temporary(t, outcome)
-			? "Check s3.endpoint and the network."
-			: "Check s3.endpoint and s3.ca_file.",
+		    outcome == S3_BROKEN ? "Check s3.endpoint and the network."
+					 : "Check s3.endpoint and s3.ca_file.",
 		    "the connection to the S3 server failed: %s",
-		    curl_easy_strerror(t->result));
-	case TIMED_OUT:
+		    t->exchange.why);
+	case S3_TIMED_OUT:
 		return filestore_fail(ERRCODE_IO_ERROR, NULL,
 		    "the S3 server made no progress within s3.timeout");
-	case INTERRUPTED:
+	case S3_INTERRUPTED:
 		break;
 	}
 	return filestore_fail(ERRCODE_QUERY_CANCELED, NULL,
@@ -460,20 +375,20 @@ back_off(unsigned retry)
 
 /* Throttled attempts do not use up s3.retries, so a connection that breaks late
  * in a period of throttling is still retried. */
-static enum outcome
+static enum s3_outcome
 attempt_with_retries(struct transfer *t)
 {
 	const struct s3_conf *conf = t->store->conf;
 	uint64_t patient_us = clock_mono_us() + conf->retry_us;
-	enum outcome outcome = attempt(t);
+	enum s3_outcome outcome = attempt(t);
 
 	for (unsigned i = 0, failures = 0;
-	     outcome != INTERRUPTED && is_temporary(t, outcome); i++) {
+	     outcome != S3_INTERRUPTED && is_temporary(t, outcome); i++) {
 		if (asks_for_patience(t, outcome)
 			? i >= conf->retries && clock_mono_us() >= patient_us
 			: failures++ >= conf->retries)
 			break;
-		outcome = back_off(i) ? attempt(t) : INTERRUPTED;
+		outcome = back_off(i) ? attempt(t) : S3_INTERRUPTED;
 	}
 	return outcome;
 }
@@ -485,7 +400,7 @@ filestore_s3_send(struct s3_store *s, struct arena *a, struct s3_request *r)
 {
 	struct transfer t = {.store = s, .request = r, .arena = a};
 	bool hurried = r->cleanup && s->failing;
-	enum outcome outcome;
+	enum s3_outcome outcome;
 
 	if (hurried && clock_mono_us() < s->no_cleanup_until_us)
 		return r->quiet ? EIO
@@ -493,9 +408,9 @@ filestore_s3_send(struct s3_store *s, struct arena *a, struct s3_request *r)
 				      "the S3 server is unavailable");
 	buf_init(&r->reply, a);
 	outcome = hurried ? attempt(&t) : attempt_with_retries(&t);
-	curl_easy_cleanup(t.easy);
+	s->has_worked |= outcome == S3_DONE;
 	s->failing = is_temporary(&t, outcome);
 	s->no_cleanup_until_us =
 	    r->cleanup ? clock_mono_us() + CLEANUP_PAUSE_US : 0;
-	return r->quiet && outcome != DONE ? EIO : describe(&t, outcome);
+	return r->quiet && outcome != S3_DONE ? EIO : describe(&t, outcome);
 }

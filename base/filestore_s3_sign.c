@@ -31,12 +31,11 @@ hash(struct arena *a, struct str bytes)
 }
 
 static const char *
-signature(struct arena *a, const struct s3_conf *conf, const char *day,
-    const char *text)
+signature(struct arena *a, const char *secret, const char *region,
+    const char *day, const char *text)
 {
-	const char *const steps[] = {
-	    day, conf->region, "s3", "aws4_request", text};
-	struct str key = str_c(arena_printf(a, "AWS4%s", conf->secret));
+	const char *const steps[] = {day, region, "s3", "aws4_request", text};
+	struct str key = str_c(arena_printf(a, "AWS4%s", secret));
 	uint8_t sum[SHA256_DIGEST_LENGTH];
 
 	for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
@@ -47,18 +46,25 @@ signature(struct arena *a, const struct s3_conf *conf, const char *day,
 	return filestore_s3_hex(a, sum, sizeof sum);
 }
 
-void
-filestore_s3_header(struct s3_headers *h, const char *name, const char *value)
+/* Servers refuse these headers in reads and in the parts of an upload. */
+static void
+add_encryption(const struct s3_access *access, struct s3_headers *h)
 {
-	ASSERT(h->n < S3_HEADERS_MAX);
-	h->list[h->n].name = name;
-	h->list[h->n++].value = value;
+	if (*access->encryption)
+		filestore_s3_header(
+		    h, "x-amz-server-side-encryption", access->encryption);
+	if (*access->kms_key_id)
+		filestore_s3_header(h,
+		    "x-amz-server-side-encryption-aws-kms-key-id",
+		    access->kms_key_id);
 }
 
 void
-filestore_s3_sign(struct arena *a, const struct s3_conf *conf,
-    const struct s3_request *r, const char *path, struct s3_headers *h)
+filestore_s3_sign(struct arena *a, const char *region,
+    const struct s3_signer *signer, const struct s3_request *r,
+    const char *path, struct s3_headers *h)
 {
+	const struct s3_credentials *keys = &signer->credentials;
 	time_t seconds = (time_t)(clock_wall_us() / 1000000);
 	const char *payload = hash(a, r->body), *day, *scope, *text;
 	struct buf canonical, names;
@@ -69,8 +75,10 @@ filestore_s3_sign(struct arena *a, const struct s3_conf *conf,
 	       strftime(now, sizeof now, "%Y%m%dT%H%M%SZ", &tm));
 	filestore_s3_header(h, "x-amz-content-sha256", payload);
 	filestore_s3_header(h, "x-amz-date", arena_strdup(a, now));
-	if (*conf->token)
-		filestore_s3_header(h, "x-amz-security-token", conf->token);
+	if (*keys->token)
+		filestore_s3_header(h, "x-amz-security-token", keys->token);
+	if (r->creates)
+		add_encryption(&signer->access, h);
 
 	buf_init(&canonical, a);
 	buf_init(&names, a);
@@ -85,12 +93,12 @@ filestore_s3_sign(struct arena *a, const struct s3_conf *conf,
 	buf_printf(&canonical, "\n%s\n%s", buf_cstr(&names), payload);
 
 	day = arena_printf(a, "%.8s", now);
-	scope = arena_printf(a, "%s/%s/s3/aws4_request", day, conf->region);
+	scope = arena_printf(a, "%s/%s/s3/aws4_request", day, region);
 	text = arena_printf(a, ALGORITHM "\n%s\n%s\n%s", now, scope,
 	    hash(a, buf_view(&canonical)));
 	filestore_s3_header(h, "authorization",
 	    arena_printf(a,
 		ALGORITHM " Credential=%s/%s, SignedHeaders=%s, Signature=%s",
-		conf->key_id, scope, buf_cstr(&names),
-		signature(a, conf, day, text)));
+		keys->key_id, scope, buf_cstr(&names),
+		signature(a, keys->secret, region, day, text)));
 }

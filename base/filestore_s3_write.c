@@ -18,6 +18,7 @@ struct upload {
 	struct s3_store *store;
 	const char *name;
 	const char *id; /* NULL until the first part is sent */
+	bool encrypted; /* by the server, so that ETags need not be MD5 sums */
 	uint32_t parts;
 	uint64_t offset; /* of `part` in the file */
 	struct buf part;
@@ -112,6 +113,7 @@ begin_parts(struct upload *u)
 	struct s3_request r = {.method = "POST",
 	    .name = u->name,
 	    .query = "uploads=",
+	    .creates = true,
 	    .root = "InitiateMultipartUploadResult"};
 	int code = filestore_s3_send(u->store, u->arena, &r);
 	const char *id = filestore_s3_field(&r.document, "UploadId");
@@ -119,6 +121,7 @@ begin_parts(struct upload *u)
 	if (code || !*id)
 		return code ? code : filestore_s3_malformed();
 	u->id = id;
+	u->encrypted = r.encrypted;
 	return 0;
 }
 
@@ -136,7 +139,8 @@ send_part(struct upload *u)
 	r.query = arena_printf(
 	    a, "partNumber=%u&%s", u->parts + 1, upload_query(a, u->id));
 	code = filestore_s3_send(u->store, a, &r);
-	if (!code && (!*r.etag || r.etag_differs))
+	if (!code &&
+	    (!*r.etag || (r.etag_differs && !r.encrypted && !u->encrypted)))
 		code = not_stored();
 	if (!code) {
 		buf_printf(&u->completion, "<Part><PartNumber>%u</PartNumber>",
@@ -183,6 +187,7 @@ finish(struct upload *u)
 	struct s3_request r = {.method = "PUT",
 	    .name = u->name,
 	    .condition = S3_IF_MISSING,
+	    .creates = !u->id,
 	    .body = end};
 	int code = u->id ? send_part(u) : 0;
 
@@ -228,6 +233,7 @@ test_conditions(struct s3_store *s, struct arena *a)
 	    S3_IF_MISSING, "\"00000000000000000000000000000000\""};
 	struct s3_request r = {.method = "PUT",
 	    .name = filestore_unique_draft(a, "test"),
+	    .creates = true,
 	    .body = STR("test")};
 	int code = publish(s, a, &r, 0, r.body);
 
@@ -257,6 +263,7 @@ filestore_s3_replace(struct filestore *store, struct arena *a, const char *name,
 	struct s3_request r = {.method = "PUT",
 	    .name = name,
 	    .condition = expected ? S3_IF_MISSING : NULL,
+	    .creates = true,
 	    .body = bytes};
 	int code = expected && !s->conditions_work ? test_conditions(s, a) : 0;
 	const char *etag = "";

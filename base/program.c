@@ -195,6 +195,19 @@ reload_file(struct world *w, struct arena *a)
 }
 
 static void
+reload_file_stores(struct world *w, struct arena *a)
+{
+	const struct err *e = filestore_reload(a, reload.conf);
+
+	if (!e)
+		return;
+	metric_inc(M_RELOADS_FAILED);
+	LOG(w, LOG_ERROR, "s3", "reload_failed",
+	    "why=\"%s\" hint=\"the previous S3 options stay in use\"",
+	    e->message);
+}
+
+static void
 reload_ev(void *world)
 {
 	struct arena *a = arena_new(NULL, "reload");
@@ -203,6 +216,7 @@ reload_ev(void *world)
 	atomic_store(&reload.requested, false);
 	LOG(world, LOG_INFO, "main", "reload", "%s", "");
 	reload_file(world, a);
+	reload_file_stores(world, a);
 	e = tls_process_reload(a);
 	if (e) {
 		/* A quote would end the value. */
@@ -268,8 +282,10 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	crash_catch();
 	guard_ticker_start();
 	TRY(tls_process_setup(a, c, has_item(p, "tls.clients")));
-	if (has_item(p, "s3.endpoint"))
+	if (has_item(p, "s3.endpoint")) {
 		TRY(filestore_setup(a, c));
+		conf_add_checker(c, filestore_check_option);
+	}
 	reload.starting = true;
 	TRY(p->start(p, a, c));
 	reload.starting = false;

@@ -1,5 +1,5 @@
-/* What a file store parses: S3 replies and addresses, key files, and encrypted
- * files. Each parser gets every input. */
+/* What a file store parses: replies of S3 and its token service, addresses, key
+ * files, and encrypted files. Each parser gets every input. */
 #include "base/filestore_crypt.h"
 #include "base/filestore_s3.h"
 #include "regress/lib/filestore_memory.h"
@@ -9,19 +9,34 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void
+check_credentials(const struct s3_credentials *c)
+{
+	ASSERT(*c->key_id && *c->secret && !strpbrk(c->key_id, ", \r\n") &&
+	       !strpbrk(c->token, " \r\n"));
+}
+
+static void
 parse_texts(struct arena *a, struct str input)
 {
 	const char *text = arena_cstr(a, input), *bucket, *prefix;
 	struct filestore_names names = {.arena = a};
 	struct filestore_keys keys;
 	struct s3_document page;
-	struct s3_conf conf;
+	struct s3_credentials credentials;
+	struct s3_grant grant;
 	uint64_t first, end, size;
 
 	if (filestore_s3_xml(a, input, &page) &&
 	    filestore_s3_names(&page, "p/", &names))
 		for (uint32_t i = 0; i < names.n; i++)
 			ASSERT(*names.list[i] && !strchr(names.list[i], '/'));
+	if (filestore_s3_parse_grant(&page, 1700000000, &grant)) {
+		check_credentials(&grant.credentials);
+		ASSERT(grant.lasts_us && grant.lasts_us <= 86400000000u);
+	}
+	ASSERT(!strpbrk(
+	    filestore_s3_shown_code(text, (const char *const[]){"key", NULL}),
+	    "\"\r\n"));
 	if (filestore_s3_range(text, &first, &end, &size))
 		ASSERT(first < end && end <= size);
 	if (filestore_s3_address(a, text, &bucket, &prefix))
@@ -29,10 +44,8 @@ parse_texts(struct arena *a, struct str input)
 	if (filestore_s3_host(text).len)
 		ASSERT(!strpbrk(text, "@?# "));
 	ASSERT(!strpbrk(filestore_s3_escape(a, text, false), "/&=?#+ \r\n"));
-	if (filestore_s3_parse_credentials(a, input, &conf))
-		ASSERT(*conf.key_id && *conf.secret &&
-		       !strpbrk(conf.key_id, ", \r\n") &&
-		       !strpbrk(conf.token, " \r\n"));
+	if (filestore_s3_parse_credentials(a, input, &credentials))
+		check_credentials(&credentials);
 	if (!filestore_keys_parse(a, input, &keys))
 		ASSERT(keys.n > 0 && keys.n <= FILESTORE_KEYS_MAX);
 }

@@ -4,19 +4,25 @@ import contextlib
 import itertools
 import os
 import re
+import signal
 import subprocess
 import tempfile
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from unittest.mock import patch
+from urllib.parse import unquote
 from urllib.request import Request, urlopen
 
 from lib import TOP, free_ports, main, program
 from claims import check, claim, equal, wait_for
 from restored import Restored, Source
-from s3_lib import KEY_ID, REGION, SECRET, MockS3, RealS3, element, error, real_s3_claim
+from s3_lib import (BUCKET, KEY_ID, KMS_KEY, REGION, ROLE, SECRET, SSE, MockS3, MockSTS,
+                    RealS3, element, error, real_s3_claim)
 
 scratch = tempfile.TemporaryDirectory(prefix="skaidb-objects.")
 ODD = "a b+c&d=é%41<?#"
+TOKEN = scratch.name + "/token"
 SUM = "select count(*), sum(hashtext(id || v)) from t"
 
 
@@ -41,7 +47,7 @@ def loaded(s3, rows=4000, nodes=0, **more):
 
 
 def no_secrets(s3, *texts):
-    for secret in KEY_ID, SECRET, REGION, "127.0.0.1:%d" % s3.port:
+    for secret in KEY_ID, SECRET, REGION, ROLE, "HIDDEN", "127.0.0.1:%d" % s3.port:
         check(secret not in str(texts), secret, "appears in", texts)
 
 
@@ -449,6 +455,263 @@ def an_archive_continues_across_changes_of_key():
                backup_key_file=key_file("new", "2"))
         restores(s3, archive, cluster.query(SUM), backup_key_file=both,
                  backup_allow_unencrypted="on")
+
+
+def once(s3, applies, action):
+    """Calls action() before the next such request, and checks that one again."""
+    def fault(r):
+        s3.fault = None
+        action()
+        return r.refusal(unquote(r.path.partition("?")[0]), BUCKET) or s3.serve(r)
+
+    when(s3, applies, fault)
+
+
+def logged(cluster, *words):
+    return [line for name in os.listdir(cluster.dir) if name.endswith(".log")
+            for line in cluster.log_lines(name) if all(w in line for w in words)]
+
+
+@claim
+def a_web_identity_outlasts_its_token_and_credentials():
+    def expire():
+        sts.rotate()
+        sts.expire()
+
+    with MockS3() as s3, MockSTS(s3, TOKEN) as sts, patch.dict(
+            os.environ, AWS_ROLE_ARN=ROLE, AWS_WEB_IDENTITY_TOKEN_FILE=TOKEN,
+            AWS_ROLE_SESSION_NAME="pod@1", AWS_ENDPOINT_URL_STS=sts.endpoint()):
+        no_keys = {"s3_access_key_id": None, "s3_secret_access_key": None}
+        with loaded(s3, **no_keys) as cluster:
+            equal(back_up(cluster, s3.url("a")), "ok")
+            equal([form["RoleSessionName"] for form in sts.requests], ["pod@1"])
+            # Some servers forget credentials, instead of calling them expired.
+            for name, applies, action in [("b", is_part, expire),
+                                          ("c", is_completion, expire),
+                                          ("d", is_part, s3.secrets.clear)]:
+                sts.requests.clear()
+                once(s3, applies, action)
+                equal((back_up(cluster, s3.url(name)), len(sts.requests)), ("ok", 1))
+            once(s3, lambda r: "rows-" in r.key, expire)
+            restores(s3, s3.url("b"), cluster.query(SUM), **no_keys)
+        sts.requests.clear()
+        s3.secrets[KEY_ID] = SECRET
+        verify(s3, s3.url("c"))
+        equal(sts.requests, [], "keys come before the variables")
+
+
+@claim
+def an_archive_renews_credentials_and_outlasts_the_token_service():
+    def fails_twice(fault):
+        before = len(sts.requests)
+        sts.fault = fault
+        sts.expire()
+        cluster.query("update t set id = id + 1")
+        wait_for(lambda: len(sts.requests) >= before + 2, 60, "two attempts")
+        sts.fault = None
+        archived_time(cluster)
+
+    with MockS3() as s3, MockSTS(s3, TOKEN) as sts:
+        sts.seconds = 2
+        with loaded(s3, 1, archive=s3.url("a"), archive_interval="100ms",
+                    **sts.identity(s3_retries="0", s3_timeout="2s")) as cluster:
+            wait_for(lambda: len(sts.requests) >= 3, 60, "renewals without a refusal")
+            archived_time(cluster)
+            sts.seconds = 3600
+            fails_twice(lambda r: None)
+            fails_twice(lambda r: sts.refusal(400, "ExpiredTokenException"))
+            fails_twice(sts.hang)
+            check(logged(cluster, "renewal_failed", "did not answer"))
+            restores(s3, s3.url("a"), cluster.query(SUM), **sts.identity())
+
+
+@claim
+def a_faulty_token_service_gives_clear_errors():
+    def refusal(status, code):
+        return lambda r: sts.refusal(status, code)
+
+    def granting(**changes):
+        return lambda r: sts.serve(r, **changes)
+
+    with MockS3() as s3, MockSTS(s3, TOKEN) as sts, \
+            loaded(s3, 1, **sts.identity(s3_retries="0")) as cluster:
+        for fault, *expected in [
+                (refusal(403, "AccessDenied"), "42501", "AccessDenied", "trust policy"),
+                (refusal(400, sts.token[:40]), "42501", "no error code"),
+                (refusal(400, "Throttling"), "58030", "Throttling"),
+                (lambda r: (502, {}, "<html>"), "58030", "HTTP 502"),
+                (lambda r: (307, {"Location": sts.endpoint()}, ""), "HTTP 307"),
+                (lambda r: None, "58030", "connection to the token service failed"),
+                (lambda r: (200, {}, " " * 70000 + sts.serve(r)[2]), "invalid reply"),
+                (granting(SessionToken="a\nb: c"), "invalid reply"),
+                (granting(Expiration="2001-01-01T00:00:00Z"), "invalid reply")]:
+            sts.fault = fault
+            result = back_up(cluster, s3.url("b"))
+            says(result, *expected)
+            no_secrets(sts, result, logged(cluster))
+        sts.fault = None
+        os.remove(TOKEN)
+        says(back_up(cluster, s3.url("b")), "could not read the web identity token")
+        equal(s3.requests, [])
+        sts.rotate()
+        equal(back_up(cluster, s3.url("b")), "ok")
+
+
+@claim
+def a_hanging_token_service_holds_up_nothing_else():
+    def deny_once(r):
+        s3.fault = None
+        return error(403, "AccessDenied")
+
+    subprocess.run([TOP + "/contrib/make-certificates", scratch.name, "sts",
+                    "127.0.0.1"], check=True, capture_output=True)
+    with MockS3() as s3, MockSTS(s3, TOKEN, scratch.name + "/sts") as sts, loaded(
+            s3, 1, threads="1", s3_timeout="1h", s3_ca_file=scratch.name + "/ca.crt",
+            **sts.identity()) as cluster:
+        verify(s3, s3.url("a"), "certificate", **sts.identity(s3_retries=0))
+        sts.fault = sts.hang
+        slow = ThreadPoolExecutor().submit(back_up, cluster, s3.url("slow"))
+        wait_for(lambda: sts.requests, 30, "the request for credentials")
+        sts.fault = None
+        equal(back_up(cluster, s3.url("a")), "ok")
+        cluster.query("select pg_cancel_backend(pid) from pg_stat_activity "
+                      "where query like 'backup%slow%'")
+        says(slow.result(30), "57014", "user request")
+        # Credentials that are still valid outlast a failed renewal.
+        sts.requests.clear()
+        sts.fault, s3.fault = sts.hang, deny_once
+        equal((back_up(cluster, s3.url("b")), len(sts.requests)), ("ok", 1))
+
+
+def configure(cluster, path, **options):
+    """Rewrites the file of all processes, and waits until they have read it."""
+    processes = cluster.nodes + cluster.gateways
+    Path(path).write_text("[s3]\n" + "".join("%s = %s\n" % x for x in options.items()))
+    # A process logs a reload before it does it, so the second proves the first.
+    for _ in range(2):
+        before = len(logged(cluster, "area=main event=reload"))
+        for process in processes:
+            process.signal(signal.SIGHUP)
+        wait_for(lambda: len(logged(cluster, "area=main event=reload"))
+                 == before + len(processes), 30, "the reloads")
+
+
+def reloadable(path):
+    """Settings that leave the credentials to a new file."""
+    Path(path).write_text("[s3]\naccess_key_id = %s\nsecret_access_key = %s\n" % (
+        KEY_ID, SECRET))
+    return {"config": path, "s3_access_key_id": None, "s3_secret_access_key": None}
+
+
+@claim
+def a_reload_changes_all_kinds_of_credentials():
+    def change(secrets, **options):
+        configure(cluster, path, **options)
+        s3.secrets = secrets
+
+    def works(name):
+        equal(back_up(cluster, s3.url(name)), "ok")
+        check(any("/rows-0" not in k for k in s3.keys(name + "/rows-")), "by a node")
+        cluster.query("update t set v = md5(v) where id = 1")
+        archived_time(cluster)
+
+    path, file = scratch.name + "/reloaded.conf", scratch.name + "/reloaded.keys"
+    Path(file).write_text("aws_access_key_id=HIDDEN3\naws_secret_access_key=HIDDEN4")
+    with MockS3() as s3, MockSTS(s3, TOKEN) as sts, loaded(
+            s3, 12000, 3, archive=s3.url("archive"), archive_interval="200ms",
+            s3_part_size="5MB", **reloadable(path)) as cluster:
+        cluster.wait_voters(3)
+        cluster.wait_replicas(3)
+        archived_time(cluster)
+        # The old key is revoked while a request with its signature is in flight.
+        once(s3, is_by_node, lambda: change(
+            {"HIDDEN1": "HIDDEN2"}, access_key_id="HIDDEN1",
+            secret_access_key="HIDDEN2"))
+        works("keys")
+        configure(cluster, path, access_key_id="HIDDEN5")
+        check(logged(cluster, "reload_failed", "requires s3.secret_access_key"))
+        works("kept")
+        identity = {"web_identity_token_file": TOKEN, "role_arn": ROLE,
+                    "sts_endpoint": sts.endpoint()}
+        configure(cluster, path, **identity)
+        del s3.secrets["HIDDEN1"]
+        works("identity")
+        shown = cluster.query("table skaidb.settings"), cluster.query(
+            "table pg_settings"), cluster.query("table pg_file_settings")
+        no_secrets(sts, shown, logged(cluster))
+        sts.requests.clear()
+        configure(cluster, path, **identity)
+        archived_time(cluster)
+        equal(sts.requests, [], "an unchanged identity keeps its credentials")
+        s3.secrets["HIDDEN3"] = "HIDDEN4"
+        change({"HIDDEN3": "HIDDEN4"}, credentials_file=file)
+        works("file")
+        equal(logged(cluster, "restart_needed"), [])
+        equal(logged(cluster, "through_gateway"), [])
+
+
+@claim
+def a_bucket_may_demand_encryption():
+    def by_default(r):
+        status, headers, body = s3.serve(r)
+        return status, {**headers, **({SSE: "aws:kms"} if r.creates() else {})}, body
+
+    def demand(headers, **options):
+        configure(cluster, path, access_key_id=KEY_ID, secret_access_key=SECRET,
+                  **options)
+        s3.demands = headers
+
+    path, key = scratch.name + "/encrypted.conf", "arn:aws:kms:r:4711:key/HIDDEN"
+    kms = {SSE: "aws:kms", KMS_KEY: key}
+    with MockS3() as s3:
+        s3.salt = b"encrypted"
+        with loaded(s3, **reloadable(path)) as cluster:
+            s3.fault = by_default
+            equal(back_up(cluster, s3.url("default")), "ok")
+            s3.fault, s3.demands = None, kms
+            says(back_up(cluster, s3.url("b")), "42501", "s3.server_side_encryption")
+            demand({SSE: "AES256"}, server_side_encryption="AES256")
+            equal(back_up(cluster, s3.url("aes")), "ok")
+            demand(kms, kms_key_id=key)
+            when(s3, is_part, lambda r: error(400, "KMS.DisabledException"))
+            says(back_up(cluster, s3.url("b")), "KMS.DisabledException", "kms_key_id")
+            refusals = [error(400, "KMS.ThrottlingException")] * 2
+            when(s3, lambda r: refusals and is_part(r), lambda r: refusals.pop())
+            equal((back_up(cluster, s3.url("b")), refusals), ("ok", []))
+            restores(s3, s3.url("b"), cluster.query(SUM), s3_kms_key_id=key)
+        with loaded(s3, archive=s3.url("a"), archive_interval="100ms",
+                    s3_kms_key_id=key) as cluster:
+            archived_time(cluster)
+            restores(s3, s3.url("a"), cluster.query(SUM))
+
+
+@claim
+def old_files_go_without_bulk_delete():
+    def serve(r):
+        if "delete" in r.query:
+            return refusal
+        if r.command == "DELETE" and r.key not in s3.objects and not r.query:
+            return error(404, "NoSuchKey")
+        return s3.serve(r)
+
+    def has_dropped_two_bases():
+        cluster.query("update t set v = (select string_agg(md5(random()::text), '') "
+                      "from generate_series(1, 200))")
+        bases = {k.split("/")[1] for k in s3.keys("a/base-")}
+        return bases and min(bases) > "base-000002"
+
+    for refusal in [error(501, "NotImplemented"), (405, {}, "<html>"), (200, {}, ""),
+                    (200, {}, element("DeleteResult", element("Error", Code="No")))]:
+        with MockS3(page=1000) as s3:
+            s3.fault = serve
+            with loaded(s3, 1, archive=s3.url("a"), archive_interval="100ms",
+                        archive_retention="1s", s3_retries="0") as cluster:
+                wait_for(has_dropped_two_bases, 90, "old bases are removed")
+                equal(sum("delete" in query for _, _, query in s3.requests), 1)
+                equal(len(logged(cluster, "event=no_bulk_delete")), 1)
+                archived_time(cluster)
+                rows = cluster.query(SUM)
+            restores(s3, s3.url("a"), rows)
 
 
 def check_contract(s3):

@@ -1,5 +1,5 @@
 """Two S3 servers on loopback that check signatures: a mock with faults, and
-SeaweedFS.
+SeaweedFS. MockSTS is a token service for the mock.
 
     with MockS3() as s3, Source(0, **s3.settings()) as cluster:
         cluster.query("backup to %s", (s3.url("b"),))
@@ -31,6 +31,13 @@ from claims import CannotRun, check, claim, wait_for
 
 BUCKET, REGION = "backups", "test-region-7"
 KEY_ID, SECRET = "TESTKEYID4711", "test/secret+0815:x"
+ROLE = "arn:aws:iam::4711:role/back+up"
+SSE = "x-amz-server-side-encryption"
+KMS_KEY = SSE + "-aws-kms-key-id"
+
+# The servers of a test must not learn of the developer's own account.
+for variable in [name for name in os.environ if name.startswith("AWS_")]:
+    del os.environ[variable]
 
 
 def real_s3_claim(function):
@@ -48,12 +55,12 @@ def sha256(data):
 
 
 @functools.lru_cache(64)
-def etag(data):
+def etag(data, salt=b""):
     """Cached, because every read of a range needs that of the whole object."""
-    return '"%s"' % hashlib.md5(data).hexdigest()
+    return '"%s"' % hashlib.md5(salt + data).hexdigest()
 
 
-def authorization(method, path, query, headers, body):
+def authorization(method, path, query, headers, body, key_id=KEY_ID, secret=SECRET):
     """Signature Version 4."""
     names = sorted(headers)
     request = "\n".join([
@@ -63,24 +70,27 @@ def authorization(method, path, query, headers, body):
     date = headers["x-amz-date"]
     scope = "%s/%s/s3/aws4_request" % (date[:8], REGION)
     text = "\n".join(["AWS4-HMAC-SHA256", date, scope, sha256(request.encode())])
-    key = b"AWS4" + SECRET.encode()
+    key = b"AWS4" + secret.encode()
     for step in scope.split("/") + [text]:
         key = hmac.digest(key, step.encode(), "sha256")
     return "AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s" % (
-        KEY_ID, scope, ";".join(names), key.hex())
+        key_id, scope, ";".join(names), key.hex())
 
 
 class Server:
     scheme = "http"
 
+    def endpoint(self):
+        return "%s://127.0.0.1:%d" % (self.scheme, self.port)
+
     def url(self, prefix):
         return "s3://%s/%s" % (BUCKET, prefix)
 
     def settings(self, **more):
-        """Keyword arguments for restored.Source."""
-        return {"s3_endpoint": "%s://127.0.0.1:%d" % (self.scheme, self.port),
-                "s3_region": REGION, "s3_access_key_id": KEY_ID,
-                "s3_secret_access_key": SECRET, **more}
+        """Keyword arguments for restored.Source. None removes a setting."""
+        settings = {"s3_endpoint": self.endpoint(), "s3_region": REGION,
+                    "s3_access_key_id": KEY_ID, "s3_secret_access_key": SECRET, **more}
+        return {name: value for name, value in settings.items() if value is not None}
 
     def flags(self, **more):
         return ["--%s=%s" % (name.replace("_", "-"), value)
@@ -124,14 +134,32 @@ class Request(BaseHTTPRequestHandler):
     def log_message(self, *args):
         pass
 
+    def creates(self):
+        """Whether the request begins an object."""
+        return (self.command == "PUT" and not self.query
+                or self.command == "POST" and "uploads" in self.query)
+
     def refusal(self, path, bucket):
         given = self.headers["Authorization"]
         signed = {n: self.headers[n]
                   for n in re.search("SignedHeaders=([^,]*)", given)[1].split(";")}
-        if (given != authorization(self.command, path, self.query, signed, self.body)
+        mock, key_id = self.server.mock, re.search("Credential=([^/]*)", given)[1]
+        if key_id not in mock.secrets:
+            return error(403, "InvalidAccessKeyId")
+        token = mock.tokens.get(key_id, mock.token)
+        if (given != authorization(self.command, path, self.query, signed, self.body,
+                                   key_id, mock.secrets[key_id])
+                or any(n.startswith("x-amz-") and n not in signed for n in self.headers)
                 or signed.get("x-amz-content-sha256") != sha256(self.body)
-                or signed.get("x-amz-security-token") != self.server.mock.token):
+                or signed.get("x-amz-security-token") != token):
             return error(403, "SignatureDoesNotMatch")
+        if key_id in mock.expired:
+            return error(400, "ExpiredToken")
+        self.encryption = {n: signed[n] for n in signed if n.startswith(SSE)}
+        if not self.creates() and self.encryption:
+            return error(400, "InvalidArgument")
+        if self.creates() and mock.demands not in (None, self.encryption):
+            return error(403, "AccessDenied")
         md5 = base64.b64encode(hashlib.md5(self.body).digest()).decode()
         if self.headers.get("Content-MD5", md5) != md5:
             return error(400, "BadDigest")
@@ -147,7 +175,9 @@ class Request(BaseHTTPRequestHandler):
         if self.headers["Host"].startswith(BUCKET + "."):
             bucket, self.key = BUCKET, path[1:]
         mock.requests.append((self.command, self.key, self.query))
-        reply = self.refusal(path, bucket) or (mock.fault or mock.serve)(self)
+        self.answer(self.refusal(path, bucket) or (mock.fault or mock.serve)(self))
+
+    def answer(self, reply):
         if not reply:
             self.close_connection = True
             return
@@ -162,22 +192,32 @@ class Request(BaseHTTPRequestHandler):
     do_PUT = do_POST = do_DELETE = do_GET
 
 
+class TokenRequest(Request):
+    """Has `form`."""
+
+    def do_POST(self):
+        mock = self.server.mock
+        body = self.rfile.read(int(self.headers["Content-Length"]))
+        self.form = dict(parse_qsl(body.decode()))
+        mock.requests.append(self.form)
+        self.answer((mock.fault or mock.serve)(self))
+
+
 class Listener(ThreadingHTTPServer):
     def handle_error(self, *args):
         if not isinstance(sys.exc_info()[1], OSError):
             super().handle_error(*args)
 
 
-class MockS3(Server):
-    """Keeps `objects` by key. If `fault` is set, fault(request) takes the place
-    of serve(request): it returns (status, headers, body), or None to hang up."""
+class Mock(Server):
+    """If `fault` is set, fault(request) takes the place of serve(request): it
+    returns (status, headers, body), or None to hang up."""
 
-    def __init__(self, page=5, certificate=None, token=None):
-        self.objects, self.uploads, self.requests = {}, {}, []
-        self.page, self.token, self.fault = page, token, None
+    def __init__(self, handler, certificate):
+        self.requests, self.fault = [], None
         self.lock = threading.Lock()
         self.port = free_ports()
-        self.listener = Listener(("127.0.0.1", self.port), Request)
+        self.listener = Listener(("127.0.0.1", self.port), handler)
         self.listener.mock = self
         if certificate:
             tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -195,6 +235,66 @@ class MockS3(Server):
     def hang(r):
         """A fault: says nothing until the client hangs up."""
         r.rfile.read(1)
+
+
+class MockSTS(Mock):
+    """Gives credentials for `s3` to the holder of the token in the file `path`.
+    They claim to last for `seconds`, and end only by expire()."""
+
+    def __init__(self, s3, path, certificate=None):
+        self.s3, self.path, self.seconds = s3, path, 3600
+        self.rotate()
+        super().__init__(TokenRequest, certificate)
+
+    def rotate(self):
+        self.token = "eyJHIDDEN." + os.urandom(600).hex() + "+&="
+        Path(self.path + ".new").write_text(self.token + "\n")
+        os.replace(self.path + ".new", self.path)
+
+    def expire(self):
+        self.s3.expired.update(list(self.s3.tokens))
+
+    def identity(self, **more):
+        """The settings for Server.settings."""
+        return {"s3_access_key_id": None, "s3_secret_access_key": None,
+                "s3_web_identity_token_file": self.path, "s3_role_arn": ROLE,
+                "s3_sts_endpoint": self.endpoint(), **more}
+
+    def refusal(self, status, code):
+        return status, {}, element("ErrorResponse", element(
+            "Error", Code=code, Message=self.token + " " + ROLE))
+
+    def serve(self, r, **changes):
+        if (r.path, r.form["Action"], r.form["Version"], r.headers["Content-Type"]) != (
+                "/", "AssumeRoleWithWebIdentity", "2011-06-15",
+                "application/x-www-form-urlencoded"):
+            return self.refusal(400, "InvalidAction")
+        if r.form["WebIdentityToken"] != self.token:
+            return self.refusal(400, "ExpiredTokenException")
+        if r.form["RoleArn"] != ROLE:
+            return self.refusal(403, "AccessDenied")
+        key_id, secret, token = ("HIDDEN" + os.urandom(n).hex() for n in (7, 17, 500))
+        self.s3.secrets[key_id], self.s3.tokens[key_id] = secret, token
+        end = time.strftime("%FT%TZ", time.gmtime(time.time() + self.seconds))
+        fields = {"AccessKeyId": key_id, "SecretAccessKey": secret,
+                  "SessionToken": token, "Expiration": end, **changes}
+        return 200, {}, element("AssumeRoleWithWebIdentityResponse", element(
+            "AssumeRoleWithWebIdentityResult", element("Credentials", **fields)))
+
+
+class MockS3(Mock):
+    """Keeps `objects` by key, and `secrets` and session `tokens` by key id. Unless
+    `demands` is None, new objects need exactly those headers for encryption. With
+    a `salt`, ETags are not MD5 sums."""
+
+    def __init__(self, page=5, certificate=None, token=None):
+        self.objects, self.uploads = {}, {}
+        self.secrets, self.tokens, self.expired = {KEY_ID: SECRET}, {}, set()
+        self.page, self.token, self.demands, self.salt = page, token, None, b""
+        super().__init__(Request, certificate)
+
+    def etag(self, data):
+        return etag(data, self.salt)
 
     def keys(self, prefix=""):
         return [k for k in sorted(self.objects) if k.startswith(prefix)]
@@ -217,23 +317,23 @@ class MockS3(Server):
         if old is None and match:
             return error(404, "NoSuchKey")
         if old is not None and (r.headers["If-None-Match"]
-                                or match not in (None, etag(old))):
+                                or match not in (None, self.etag(old))):
             return error(412, "PreconditionFailed")
         self.objects[r.key] = data
         self.uploads.pop(r.query.get("uploadId"), None)
-        return 200, {"ETag": etag(data)}, answer
+        return 200, {"ETag": self.etag(data)}, answer
 
     def get(self, r):
         data = self.objects.get(r.key)
         if data is None:
             return error(404, "NoSuchKey")
         if not r.headers["Range"]:
-            return 200, {"ETag": etag(data)}, data
+            return 200, {"ETag": self.etag(data)}, data
         first, last = map(int, re.findall(r"\d+", r.headers["Range"]))
         part = data[first:last + 1]
         if not part:
             return error(416, "InvalidRange")
-        return 206, {"ETag": etag(data), "Content-Range": "bytes %d-%d/%d" % (
+        return 206, {"ETag": self.etag(data), "Content-Range": "bytes %d-%d/%d" % (
             first, first + len(part) - 1, len(data))}, part
 
     def serve_upload(self, r):
@@ -245,8 +345,8 @@ class MockS3(Server):
         if key != r.key:
             return error(404, "NoSuchUpload")
         if r.command == "PUT":
-            parts[r.query["partNumber"], etag(r.body)] = r.body
-            return 200, {"ETag": etag(r.body)}, ""
+            parts[r.query["partNumber"], self.etag(r.body)] = r.body
+            return 200, {"ETag": self.etag(r.body)}, ""
         if r.command == "DELETE":
             del self.uploads[r.query["uploadId"]]
             return 204, {}, ""

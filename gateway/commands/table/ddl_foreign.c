@@ -92,21 +92,32 @@ no_key(const struct making *x)
 	    STR_FMT(x->parent->name));
 }
 
-/* A foreign key compares as its index does, which may not be as the columns do.
- */
-static bool
-has_own_equality(const struct making *x, const struct cl_index *i)
+/* How the equality of an index relates to that of its columns, best first. */
+enum fit {
+	FIT_SAME,
+	FIT_OTHER,   /* the foreign key makes up for the difference */
+	FIT_CROSSED, /* it cannot find the parents that the index misses */
+};
+
+static enum fit
+fit_of(const struct making *x, const struct cl_index *i)
 {
+	bool misses = false, adds = false;
+
 	for (uint32_t k = 0; k < i->n_columns; k++) {
 		const struct cl_column *c =
 		    cl_table_column_id(x->parent, i->columns[k].column);
+		struct str own = sql_equality_locale(
+		    x->ch->own, x->ch->catalog, c->collation);
 
-		if (!str_eq(i->columns[k].locale,
-			sql_equality_locale(
-			    x->ch->own, x->ch->catalog, c->collation)))
-			return true;
+		if (str_eq(i->columns[k].locale, own))
+			continue;
+		misses |= own.len > 0;
+		adds |= i->columns[k].locale.len > 0;
 	}
-	return false;
+	if (misses && adds && !x->def->by_index)
+		return FIT_CROSSED;
+	return misses || adds ? FIT_OTHER : FIT_SAME;
 }
 
 /* Such a key is stricter than its columns, or may become so when they change.
@@ -126,8 +137,8 @@ static bool
 is_better(const struct making *x, const struct cl_index *i,
     const struct cl_index *other)
 {
-	if (has_own_equality(x, i) != has_own_equality(x, other))
-		return has_own_equality(x, other);
+	if (fit_of(x, i) != fit_of(x, other))
+		return fit_of(x, i) < fit_of(x, other);
 	return cl_index_oid(i) < cl_index_oid(other);
 }
 
@@ -142,7 +153,8 @@ find_key(struct making *x)
 
 	for (size_t at = 0; (i = cl_index_each(x->ch->catalog, p->id, &at));) {
 		if (!is_key(i, x) || !stays(x, i) ||
-		    (primary && (!i->precedes_pkey || has_own_equality(x, i))))
+		    (primary &&
+			(!i->precedes_pkey || fit_of(x, i) != FIT_SAME)))
 			continue;
 		deferrable |= i->deferrable;
 		if (!i->deferrable && (!oldest || is_better(x, i, oldest)))

@@ -100,3 +100,14 @@ delete from account where name collate "C" = 'ann';
 \set VERBOSITY sqlstate
 delete from account where site = 1;
 alter table account detach partition account_2;
+
+-- An index with another nondeterministic collation would miss this parent.
+create collation any_accent (provider = icu, locale = 'und-u-ks-level1-kc', deterministic = false);
+create table shade (name text collate any_case);
+create unique index on shade (name collate any_accent);
+create unique index on shade (name collate "C");
+create table paint (shade text collate any_case references shade (name));
+insert into shade values ('rose');
+insert into paint values ('ROSE');
+insert into paint values ('rosé');
+delete from shade;

@@ -252,6 +252,7 @@ static const struct field fields[] = {
     [222] = {CL_FOREIGN, FLAG, IN_OBJECT(u.foreign.by_columns), 0},
     [224] = {CL_SCHEMA, FLAG, IN_OBJECT(u.schema.unbound), 0},
     [226] = {CL_DATABASE, NUMBER, IN_OBJECT(u.database.locale.turkic), 0},
+    [227] = {CL_DATABASE, FLAG, IN_OBJECT(u.database.locale.libc_order), 0},
     [228] = {CL_INDEX, FLAG, IN_OBJECT(u.index.precedes_pkey), 0},
     [233] = {INDEX_COLUMN, FLAG,
 	offsetof(struct cl_index_column, default_collation), 0},

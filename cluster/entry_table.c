@@ -3,6 +3,7 @@
 #include "cluster/catalog_codec.h"
 #include "cluster/catalog_link.h"
 #include "cluster/journal.h"
+#include "cluster/loss.h"
 #include "cluster/shards.h"
 
 /* Adjacent shards tend to have one owner, so a search for different ones jumps.
@@ -40,6 +41,17 @@ cl_entry_table_of(const struct cl_catalog *c, const struct cl_index *x)
 		if (o->u.entry_table.index == x->id)
 			return &o->u.entry_table;
 	return NULL;
+}
+
+const struct cl_entry_table *
+cl_ready_entry_table(const struct cl_catalog *c, const struct cl_index *x)
+{
+	const struct cl_entry_table *e = cl_entry_table_of(c, x);
+
+	return e && e->state == CL_ENTRIES_READY && e->def.entries &&
+		       !cl_rows_are_lost(c, e->def.id)
+		   ? e
+		   : NULL;
 }
 
 bool
@@ -236,19 +248,28 @@ cl_index_entries_in_order(const struct cl_table *t, const struct cl_index *x)
 	return true;
 }
 
+bool
+cl_index_names_owners(const struct cl_index *x)
+{
+	return x->entries && x->unique && !x->deferrable;
+}
+
 /* Keys that depend on a library are left out: a gateway with another version of
  * it could no longer write the table. So under a language's order an entry
- * table has plain values, and serves only lookups of those. A primary key or a
- * probe may serve them already. */
+ * table has plain values, and serves only lookups of those. A primary key may
+ * serve them already, or with `own_entries` the index's own entry rows. */
 static bool
-suits_entry_table(const struct cl_table *t, const struct cl_index *x)
+suits_entry_table(
+    const struct cl_table *t, const struct cl_index *x, bool own_entries)
 {
+	uint32_t collated = cl_index_collated_width(x);
+
 	if (x->state != CL_INDEX_PUBLIC || x->copy_of || x->exclusion ||
-	    t->partitioning.strategy || t->series.window_us)
+	    t->partitioning.strategy || t->series.window_us ||
+	    (x->term_libraries.len && !x->portable_values))
 		return false;
-	if (x->term_libraries.len &&
-	    (!x->portable_values || follows_rows(t, x, true) ||
-		(x->entries && cl_index_collated_width(x) == x->n_columns)))
+	if (collated && (follows_rows(t, x, true) ||
+			    (own_entries && collated == x->n_columns)))
 		return false;
 	return (!x->method.len || str_eq(x->method, STR("hash"))) &&
 	       !cl_index_follows_rows(t, x) && !cl_index_entries_in_order(t, x);
@@ -290,8 +311,22 @@ cl_index_wants_entry_table(
 		nodes -= nodes / 3;
 	return p && p->ranged &&
 	       cl_catalog_cluster(c)->level >= CL_FEATURE_ENTRY_TABLES &&
-	       suits_entry_table(t, x) && (!nodes || !is_seldom_read(c, x)) &&
+	       suits_entry_table(t, x, x->entries) &&
+	       (!nodes || !is_seldom_read(c, x)) &&
 	       cl_table_is_wider(c, t, nodes);
+}
+
+bool
+cl_outdated_index_wants_entry_table(
+    const struct cl_catalog *c, const struct cl_index *x)
+{
+	const struct cl_table *t = cl_catalog_table(c, x->table);
+	const struct cl_placement *p =
+	    t ? cl_catalog_placement(c, t->placement) : NULL;
+
+	return p && p->ranged &&
+	       cl_catalog_cluster(c)->level >= CL_FEATURE_OUTDATED_LOOKUPS &&
+	       suits_entry_table(t, x, cl_index_names_owners(x));
 }
 
 struct cl_object

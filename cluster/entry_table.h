@@ -106,6 +106,15 @@ bool cl_index_entries_in_order(
  */
 bool cl_index_wants_entry_table(
     const struct cl_catalog *c, const struct cl_index *x, bool has);
+/* Whether a unique index's own entry rows give the row of each value. */
+bool cl_index_names_owners(const struct cl_index *x);
+/* Whether an index whose order came from another ICU needs an entry table for
+ * lookups, however few nodes its table has. */
+bool cl_outdated_index_wants_entry_table(
+    const struct cl_catalog *c, const struct cl_index *x);
+/* Returns its entry table if readers may use that; otherwise NULL. */
+const struct cl_entry_table *cl_ready_entry_table(
+    const struct cl_catalog *c, const struct cl_index *x);
 /* A new object that is being built. */
 struct cl_object cl_entry_table_new(
     const struct cl_catalog *c, const struct cl_index *x, uint32_t id);

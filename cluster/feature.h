@@ -228,6 +228,10 @@
 #define CL_FEATURE_ANALYZER_REVISIONS 11u
 /* In new Turkic databases, citext and text search know the dotless i. */
 #define CL_FEATURE_TURKIC_CASE 11u
+/* In new databases, en_US and similar locales have the C library's order. */
+#define CL_FEATURE_LIBC_ORDER 11u
+/* An index whose order came from another ICU gets an entry table. */
+#define CL_FEATURE_OUTDATED_LOOKUPS 11u
 /* New domains, routines and definitions follow PostgreSQL's rules for type
  * modifiers and collations (doc/internals/level-raise.md). */
 #define CL_FEATURE_EXACT_TYPES 11u

@@ -21,13 +21,51 @@ cl_locale_language(struct str name)
 	return is_c(name) ? STR_NONE : name;
 }
 
+/* The C library has no rules of its own for these languages, except in Canada.
+ * Keys depend on this choice. EXPLAIN shows the name. */
+struct str
+cl_language_order(const struct cl_locale *l, struct str name)
+{
+	static const char orders[][sizeof "en_US\n"] = {
+	    "en_US\n", "de_DE\n", "fr_FR\n", "it_IT\n", "nl_NL\n", "pt_BR\n"};
+
+	name = cl_locale_language(name);
+	if (!l->libc_order || name.len < sizeof "en_" ||
+	    str_eq(str_skip(name, 2), STR("_CA")))
+		return name;
+	for (size_t i = 0; i < sizeof orders / sizeof *orders; i++)
+		if (memcmp(name.p, orders[i], sizeof "en_" - 1) == 0)
+			return str_of(orders[i], sizeof *orders - 1);
+	return name;
+}
+
 struct str
 cl_locale_order(const struct cl_locale *l)
 {
 	return l->provider == CL_PROVIDER_ICU ? l->name
 	       : l->provider == CL_PROVIDER_LIBC
-		   ? cl_locale_language(l->collate)
+		   ? cl_language_order(l, l->collate)
 		   : STR_NONE;
+}
+
+bool
+cl_order_is_built_in(struct str order)
+{
+	return order.len &&
+	       memchr(order.p, '\n', order.len) == order.p + order.len - 1;
+}
+
+bool
+cl_order_uses_icu(struct str order)
+{
+	return order.len && !cl_order_is_built_in(order);
+}
+
+static struct str
+order_in_icu(struct cl_locale l)
+{
+	l.libc_order = false;
+	return cl_locale_order(&l);
 }
 
 /* In the C library, only Turkish and Azerbaijani have case rules of their own.
@@ -80,7 +118,7 @@ cl_locale_same(const struct cl_locale *x, const struct cl_locale *y)
 	return x->turkic == y->turkic &&
 	       cl_locale_ctype(x) == cl_locale_ctype(y) &&
 	       str_eq(cl_locale_case(x), cl_locale_case(y)) &&
-	       str_eq(cl_locale_order(x), cl_locale_order(y));
+	       str_eq(order_in_icu(*x), order_in_icu(*y));
 }
 
 bool

@@ -62,6 +62,8 @@ struct ex_collation {
 	int position;      /* of COLLATE, or of the rival */
 	bool is_explicit;
 	bool is_default; /* as cl_column.default_collation */
+	/* How the names in a record are ordered (text/order_key.h), or NULL. */
+	const char *names;
 };
 
 struct expr {

@@ -15,7 +15,8 @@
 #include "expr/text/equality.h"
 
 _Static_assert(EX_INDEX_KEY_MAX + 64 <= CL_KEY_MAX, "a key travels");
-/* Unicode's longest expansion, repeated in a citext, stays below this. */
+/* Unicode's longest expansion, repeated in a citext, stays below this in ICU's
+ * orders. In the built-in order 2,500 of them do, and any text. */
 #define SORT_KEYS_MAX (CL_SCAN_KEY_MAX - 3 * CL_KEY_MAX)
 
 /* What the index looks at, by `ids`: first the inputs of its trees, in the

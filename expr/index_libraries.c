@@ -1,5 +1,6 @@
 #include "expr/index_libraries.h"
 
+#include <stdio.h>
 #include <unicode/uversion.h>
 
 #include "expr/fts/stem.h"
@@ -10,6 +11,7 @@
 #include "expr/text/regexp_int.h"
 
 #define ALL_LIBRARIES (EX_LIBRARY_ICU | EX_LIBRARY_STEMMER)
+#define ICU_FORMAT    "icu-%d"
 
 /* Word boundaries and case mappings change only with ICU's major version. */
 struct str
@@ -21,7 +23,7 @@ ex_library_versions(struct arena *a, unsigned libraries)
 	u_getVersion(icu);
 	buf_init(&text, a);
 	if (libraries & EX_LIBRARY_ICU)
-		buf_printf(&text, "icu-%u", icu[0]);
+		buf_printf(&text, ICU_FORMAT, icu[0]);
 	if (libraries & EX_LIBRARY_STEMMER)
 		buf_printf(
 		    &text, "%s%s", text.len ? " " : "", ex_stem_version());
@@ -53,11 +55,21 @@ of_function(const struct ex_func *f)
 	return 0;
 }
 
+static bool
+is_built_in_order_key(const struct expr *e)
+{
+	struct str locale;
+
+	return ex_order_key_operand(e, &locale) && cl_order_is_built_in(locale);
+}
+
 /* ex_decode has limited the depth. */
 static unsigned
 of_tree(const struct expr *e)
 {
-	unsigned libraries = e->node == EX_CALL ? of_function(e->u.func) : 0;
+	unsigned libraries = e->node == EX_CALL && !is_built_in_order_key(e)
+				 ? of_function(e->u.func)
+				 : 0;
 
 	for (uint32_t i = 0; i < e->n_args; i++)
 		libraries |= of_tree(e->args[i]);
@@ -96,7 +108,7 @@ ex_index_libraries(struct arena *a, const struct cl_index *x)
 	unsigned libraries = of_values(a, x);
 
 	for (uint32_t i = 0; i < x->n_columns; i++)
-		if (x->columns[i].order_locale.len)
+		if (cl_order_uses_icu(x->columns[i].order_locale))
 			libraries |= EX_LIBRARY_ICU;
 	return ex_library_versions(a, libraries);
 }
@@ -133,4 +145,16 @@ struct err *
 ex_index_check_entries(struct arena *a, const struct cl_index *x)
 {
 	return x->portable_values ? NULL : ex_index_check_libraries(a, x);
+}
+
+/* With portable values, ICU is the only library that the index records. */
+bool
+ex_index_order_is_outdated(const struct cl_index *x)
+{
+	char own[sizeof ICU_FORMAT + 10];
+
+	if (!x->portable_values)
+		return false;
+	(void)snprintf(own, sizeof own, ICU_FORMAT, ex_icu_version());
+	return !str_eq(x->term_libraries, str_c(own));
 }

@@ -19,5 +19,9 @@ struct err *ex_index_check_libraries(struct arena *a, const struct cl_index *x);
 /* The same for the entries of a unique or global index, which do not depend on
  * the order of a deterministic collation. */
 struct err *ex_index_check_entries(struct arena *a, const struct cl_index *x);
+/* Whether only the order of the index came from another ICU. Its local entries
+ * are then of no use, but its entry rows are, because they hold plain values.
+ */
+bool ex_index_order_is_outdated(const struct cl_index *x);
 
 #endif

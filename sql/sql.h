@@ -35,6 +35,9 @@ struct sql_waits {
 struct sql_env {
 	const struct cl_catalog *catalog;
 	uint32_t database;
+	/* The database whose locale applies instead, while a definition of one
+	 * of its relations is bound; or 0. */
+	uint32_t locale_of;
 	const uint32_t *path; /* schema ids, in order of search */
 	uint32_t n_path;
 	uint32_t role;         /* whose privileges count; 0: a superuser's */

@@ -209,7 +209,8 @@ check_conf(struct arena *a, const struct st_node *n)
 	if (c->postgres_version != 15 && c->postgres_version != 17)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "postgres_version must be 15 or 17");
-	TRY(ex_locale_read(a, str_c(c->locale), &(struct cl_locale){0}));
+	TRY(ex_locale_read(
+	    a, str_c(c->locale), c->level, &(struct cl_locale){0}));
 	if (!c->replication || c->replication > CL_COPIES_MAX)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "replication must be between 1 and %d", CL_COPIES_MAX);

@@ -198,6 +198,9 @@ static const struct sample {
     {{.kind = CL_DATABASE,
 	 .u.database = {0, 10, STR("d"), .locale.turkic = CL_TURKIC_SEARCH}},
 	"81 0a 0164  e201 00 02  00"},
+    {{.kind = CL_DATABASE,
+	 .u.database = {0, 10, STR("d"), .locale.libc_order = true}},
+	"81 0a 0164  e301 00  00"},
     {{.kind = CL_SCHEMA,
 	 .u.schema = {0, 5, STR("s"), .owner = 10},
 	 .comment = STR("c"),
@@ -261,6 +264,8 @@ level_of(const struct cl_object *o)
 		return CL_FEATURE_LOOSE_FOREIGN_KEYS;
 	if (o->kind == CL_DATABASE && o->u.database.locale.turkic)
 		return CL_FEATURE_TURKIC_CASE;
+	if (o->kind == CL_DATABASE && o->u.database.locale.libc_order)
+		return CL_FEATURE_LIBC_ORDER;
 	if ((o->kind == CL_DATABASE && o->u.database.locale.provider) ||
 	    (o->kind == CL_COLLATION && o->u.collation.builtin) ||
 	    (o->kind == CL_TABLE && o->u.table.partitioning.icu_version) ||

@@ -5,9 +5,12 @@
 #include "expr/t/calc.h"
 #include "expr/text/collation.h"
 #include "expr/text/compiled_rules.h"
+#include "expr/text/libc_order.h"
 #include "expr/text/text_int.h"
 #include "expr/text/utf8_ctype.h"
 #include "regress/lib/cu.h"
+
+#define BUILT_IN "en_US\n"
 
 static size_t
 utf8_length(uint32_t c)
@@ -82,7 +85,7 @@ citext_keys_are_folded_text(void)
 /* An index makes its keys in one way, and a query those of long texts in
  * another. */
 static void
-check_key(uint32_t type, uint32_t first, size_t repeats)
+check_key(struct str locale, uint32_t type, uint32_t first, size_t repeats)
 {
 	struct arena *a = calc_arena();
 	struct ex_ctx ctx = {.arena = a, .env = &ex_env_default};
@@ -94,18 +97,17 @@ check_key(uint32_t type, uint32_t first, size_t repeats)
 	for (size_t i = 0; i < repeats; i++)
 		buf_str(&text, STR("\u00c9tude a"));
 	v = val_str(type, buf_view(&text));
-	MUST(!ex_sort_key(&ctx, val_str(EX_TEXT, STR("en")),
+	MUST(!ex_sort_key(&ctx, val_str(EX_TEXT, locale),
 	    ex_is_citext(type) ? val_str(EX_TEXT, ex_citext_fold(a, v)) : v,
 	    &sort_key));
 	for (size_t i = 0; i < sort_key.len; i++)
 		ex_char_put(&want, sort_key.p[i] + first);
 	buf_u8(&want, 1);
 	buf_str(&want, v.u.s);
-	MUST(!ex_eval(
-	    &ctx, ex_order_key_of(a, ex_const(a, v), STR("en")), &key));
+	MUST(!ex_eval(&ctx, ex_order_key_of(a, ex_const(a, v), locale), &key));
 	CHECK(str_eq(key.u.s, buf_view(&want)));
 	CHECK(str_eq(ex_order_key_text(key.u.s), v.u.s));
-	CHECK(ex_index_order_key(a, STR("en"), v, &key)
+	CHECK(ex_index_order_key(a, locale, v, &key)
 		  ? str_eq(key.u.s, buf_view(&want))
 		  : v.u.s.len >= CL_KEY_MAX);
 }
@@ -115,13 +117,52 @@ order_keys_are_golden(void)
 {
 	static const size_t repeats[] = {0, 1, 200, 300, 400, 1000, 2000};
 
-	for (size_t i = 0; i < sizeof repeats / sizeof *repeats; i++) {
-		check_key(EX_TEXT, 1, repeats[i]);
-		check_key(EX_CITEXT, 0x7b, repeats[i]);
-		check_key(EX_CITEXT_UTF8, 0x4e00, repeats[i]);
-		check_key(EX_CITEXT_TURKIC, 0x4e00, repeats[i]);
+	for (size_t i = 0; i < 2 * sizeof repeats / sizeof *repeats; i++) {
+		struct str locale = i % 2 ? STR(BUILT_IN) : STR("en");
+
+		check_key(locale, EX_TEXT, 1, repeats[i / 2]);
+		check_key(locale, EX_CITEXT, 0x7b, repeats[i / 2]);
+		check_key(locale, EX_CITEXT_UTF8, 0x4e00, repeats[i / 2]);
+		check_key(locale, EX_CITEXT_TURKIC, 0x4e00, repeats[i / 2]);
 	}
 	ex_collations_fini();
+	calc_fini();
+}
+
+static struct str
+built_in_key(struct arena *a, struct str text)
+{
+	size_t n = ex_libc_sort_key(text, NULL, NULL, 0);
+	uint8_t *key = arena_alloc(a, n);
+
+	CHECK(ex_libc_sort_key(text, NULL, key, n) == n);
+	CHECK(!memchr(key, 0, n));
+	return str_of(key, n);
+}
+
+/* Each character follows an l, with which some form a contraction. */
+static void
+the_built_in_order_never_changes(void)
+{
+	struct arena *a = arena_new(calc_arena(), "key");
+	uint32_t sum = 0;
+
+	CHECK(str_eq(built_in_key(a, STR("O'Ne\u00efl 2")),
+	    STR("\x29\x27\x15\x1d\x23\x05\x01\x2f\x3d\x03"
+		"\x01\x37\x37\x06\x01\x4c\x0c\x50\x06\x4c")));
+	for (uint32_t c = 1; c < 0x30000; c++) {
+		struct buf text;
+		struct str key;
+
+		arena_reset(a);
+		buf_init(&text, a);
+		buf_u8(&text, 'l');
+		ex_char_put(&text, c);
+		key = built_in_key(a, buf_view(&text));
+		for (size_t i = 0; i < key.len; i++)
+			sum = sum * 31 + (uint8_t)key.p[i];
+	}
+	CHECK(sum == 1268993066u);
 	calc_fini();
 }
 
@@ -131,7 +172,7 @@ static const char *const pieces[] = {"", "a", "A", "c", "h", "l", "\u00b7", "-",
     "\u00ad", "\u4e00", "\uffff"};
 #define N_PIECES (sizeof pieces / sizeof *pieces)
 static const char *const locales[] = {"und", "cs", "da", "th", "fr-CA",
-    "en-u-kn", "de-u-ka-shifted", "und\n&z < ah < c"};
+    "en-u-kn", "de-u-ka-shifted", "und\n&z < ah < c", BUILT_IN};
 
 static struct str
 three_pieces(struct arena *a, size_t i)
@@ -210,6 +251,7 @@ CU_MAIN("locale", {"the_tables_never_change", the_tables_never_change},
     {"variants_have_fixed_ids", variants_have_fixed_ids},
     {"citext_keys_are_folded_text", citext_keys_are_folded_text},
     {"a_version_needs_no_compiled_rules", a_version_needs_no_compiled_rules},
+    {"the_built_in_order_never_changes", the_built_in_order_never_changes},
     {"order_keys_are_golden", order_keys_are_golden},
     {"prefixes_and_comparisons_agree_with_keys",
 	prefixes_and_comparisons_agree_with_keys})

@@ -14,6 +14,7 @@
 #include "cluster/catalog.h"
 #include "expr/extension/citext/citext.h"
 #include "expr/text/compiled_rules.h"
+#include "expr/text/libc_order.h"
 #include "expr/text/regexp_int.h"
 #include "expr/text/text_int.h"
 
@@ -363,7 +364,7 @@ collator_for(struct str locale)
 static bool
 lacks_rules(struct str locale)
 {
-	return ex_tailored_locale(locale).len < locale.len &&
+	return ex_tailored_rules(locale).len &&
 	       !cached_collator(val_str(EX_TEXT, locale)) &&
 	       ex_rules_are_pending(locale);
 }
@@ -453,8 +454,11 @@ ex_sort_key_into(struct arena *offload, struct str locale, const uint16_t *text,
 int
 ex_collated_compare(struct str locale, struct str x, struct str y)
 {
-	struct collator *c = lacks_rules(locale) ? NULL : collator_for(locale);
+	struct collator *c;
 
+	if (cl_order_is_built_in(locale))
+		return ex_libc_compare_letters(x, y);
+	c = lacks_rules(locale) ? NULL : collator_for(locale);
 	return c ? (int)ucol_strcollUTF8(c->icu, x.p, (int32_t)x.len, y.p,
 		       (int32_t)y.len, &(UErrorCode){U_ZERO_ERROR})
 		 : 0;
@@ -491,8 +495,8 @@ find_continued(const UCollator *icu)
 
 /* A character is a safe end if no mark can be reordered with it, no contraction
  * continues it, and it is not part of a number that is weighed as a whole. */
-struct str
-ex_stable_prefix(struct str locale, struct str prefix)
+static struct str
+icu_stable_prefix(struct str locale, struct str prefix)
 {
 	UErrorCode status = U_ZERO_ERROR;
 	const UNormalizer2 *nfd = unorm2_getNFDInstance(&status);
@@ -520,6 +524,13 @@ ex_stable_prefix(struct str locale, struct str prefix)
 	return STR("");
 }
 
+struct str
+ex_stable_prefix(struct str locale, struct str prefix)
+{
+	return cl_order_is_built_in(locale) ? ex_libc_stable_prefix(prefix)
+					    : icu_stable_prefix(locale, prefix);
+}
+
 int
 ex_icu_version(void)
 {
@@ -540,6 +551,10 @@ ex_locale_version(struct arena *a, struct str locale, struct str *out)
 	UVersionInfo version;
 	struct collator *c;
 
+	if (cl_order_is_built_in(locale)) {
+		*out = STR(EX_LIBC_ORDER_VERSION);
+		return NULL;
+	}
 	TRY(collator_of(
 	    &ctx, val_str(EX_TEXT, ex_tailored_locale(locale)), &c));
 	if (ex_tailored_rules(locale).len)
@@ -725,6 +740,21 @@ icu_key(const struct ex_ctx *ctx, struct val collation, struct str s,
 	return costly ? guard_check_ambient(ctx->arena) : NULL;
 }
 
+static struct err *
+built_in_key(const struct ex_ctx *ctx, struct str s, struct buf *key)
+{
+	size_t n = 2 * s.len + 8;
+
+	buf_init(key, ctx->arena);
+	while (n > key->cap) {
+		TRY(ex_room(ctx, n));
+		buf_reserve(key, n);
+		n = ex_libc_sort_key(s, NULL, key->p, key->cap);
+	}
+	key->len = n;
+	return NULL;
+}
+
 struct err *
 ex_sort_key(const struct ex_ctx *ctx, struct val collation, struct val v,
     struct buf *key)
@@ -732,7 +762,9 @@ ex_sort_key(const struct ex_ctx *ctx, struct val collation, struct val v,
 	struct str s = ex_without_padding(v).u.s;
 
 	TRY(ex_room(ctx, s.len * 4));
-	TRY(icu_key(ctx, collation, s, key));
+	TRY(collation.type == EX_TEXT && cl_order_is_built_in(collation.u.s)
+		? built_in_key(ctx, s, key)
+		: icu_key(ctx, collation, s, key));
 	return ex_room(ctx, key->len * 2);
 }
 

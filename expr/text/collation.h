@@ -1,7 +1,8 @@
 /* Collations. The default one follows the locale of the database, which the
  * functions here do not know: they describe it as C (see sql/bind/locale.h).
- * Those of languages come from ICU. The built-in ones are deterministic: texts
- * are equal only if their bytes are. For the others see equality.h.
+ * Languages come from ICU, or from libc_order.h. The built-in ones are
+ * deterministic: texts are equal only if their bytes are. For the others see
+ * equality.h.
  *
  * A built-in collation's number spells its name, so it needs no catalog and
  * means the same in every version. Catalogs store it (golden values in
@@ -60,16 +61,16 @@ bool ex_type_is_collatable(uint32_t type);
 struct err *ex_check_collatable(struct arena *a, uint32_t type);
 
 /* Wherever a function takes an ICU locale, that may have rules (tailoring.h).
- */
+ * For ordering, it may also name the built-in order (cluster/locale.h). */
 
 /* Returns the version of the rules for an ICU locale; 22023 for a bad locale.
  */
 struct err *ex_locale_version(
     struct arena *a, struct str locale, struct str *out);
-/* ICU's sort key for a string. `collation` is a built-in number or a locale. */
+/* The sort key of a string. `collation` is a built-in number or a locale. */
 struct err *ex_sort_key(const struct ex_ctx *ctx, struct val collation,
     struct val v, struct buf *key);
-/* The same for UTF-16. Returns the size that the key needs with a final zero,
+/* ICU's, for UTF-16. Returns the size that the key needs with a final zero,
  * or 0 for a bad locale. It yields only with an `offload` arena, as
  * guard_offload does. */
 size_t ex_sort_key_into(struct arena *offload, struct str locale,
@@ -82,7 +83,8 @@ void ex_await_collator(struct val collation);
  * time of a sort key grows with the square of such a run. Polls. */
 bool ex_has_more_marks(struct str s, int32_t n);
 /* Compares two short texts, without their bytes as the last resort. Returns 0
- * for a bad locale too, and for rules that are not compiled yet. */
+ * for a bad locale too, for rules that are not compiled yet, and in the
+ * built-in order for all texts with the same letters. */
 int ex_collated_compare(struct str locale, struct str x, struct str y);
 /* Returns as much of a prefix as has the same weights whatever follows it. */
 struct str ex_stable_prefix(struct str locale, struct str prefix);

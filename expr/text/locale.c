@@ -1,5 +1,6 @@
 #include "expr/text/locale.h"
 
+#include "cluster/feature.h"
 #include "expr/text/collation.h"
 
 static bool
@@ -58,7 +59,8 @@ ex_locale_actual_version(
 }
 
 struct err *
-ex_locale_read(struct arena *a, struct str text, struct cl_locale *out)
+ex_locale_read(
+    struct arena *a, struct str text, uint32_t level, struct cl_locale *out)
 {
 	const struct str suffix = STR("-x-icu");
 	uint32_t number;
@@ -76,5 +78,6 @@ ex_locale_read(struct arena *a, struct str text, struct cl_locale *out)
 		    "Use a name such as C.UTF-8, en_US.UTF-8 or de-x-icu.");
 	if (str_eq(text, STR("C")))
 		*out = (struct cl_locale){0};
+	out->libc_order = level >= CL_FEATURE_LIBC_ORDER;
 	return ex_locale_actual_version(a, out, &out->version);
 }

@@ -1,5 +1,6 @@
 /* Validates the locales of databases (cluster/locale.h). Names in the style of
- * the C library get their order from ICU, so no host needs them installed. */
+ * the C library get their order from libc_order.h or from ICU, so no host needs
+ * them installed. */
 #ifndef EXPR_TEXT_LOCALE_H
 #define EXPR_TEXT_LOCALE_H
 
@@ -17,8 +18,8 @@ struct err *ex_locale_check_builtin(struct arena *a, struct str *name);
 struct err *ex_locale_actual_version(
     struct arena *a, const struct cl_locale *l, struct str *out);
 /* Reads the locale of a new cluster: a name of the C library, or an ICU locale
- * with the suffix -x-icu. */
+ * with the suffix -x-icu. `level` is the cluster's feature level. */
 struct err *ex_locale_read(
-    struct arena *a, struct str text, struct cl_locale *out);
+    struct arena *a, struct str text, uint32_t level, struct cl_locale *out);
 
 #endif

@@ -4,6 +4,7 @@
 #include <unicode/utf8.h>
 
 #include "base/guard.h"
+#include "cluster/locale.h"
 #include "cluster/msg.h"
 #include "expr/array/array.h"
 #include "expr/extension/citext/citext.h"
@@ -11,6 +12,7 @@
 #include "expr/json/jsonb.h"
 #include "expr/record/record.h"
 #include "expr/text/collation.h"
+#include "expr/text/libc_order.h"
 #include "expr/text/text_int.h"
 #include "expr/text/utf8_ctype.h"
 
@@ -41,46 +43,55 @@ ex_without_padding(struct val v)
 	return v;
 }
 
+static uint32_t
+ascii_lower(uint32_t c)
+{
+	return c < 0x80 ? ex_utf8_lower(c) : c;
+}
+
+typedef uint32_t fold_fn(uint32_t c);
+
+/* How a type maps characters before it compares them; NULL if it does not. */
+static fold_fn *
+fold_of(uint32_t type)
+{
+	return type == EX_CITEXT_UTF8     ? ex_utf8_lower
+	       : type == EX_CITEXT_TURKIC ? ex_turkic_lower
+	       : type == EX_CITEXT        ? ascii_lower
+					  : NULL;
+}
+
 /* Converts the text as its type compares it. Returns the number of units. */
 static int32_t
 to_utf16(struct val v, uint16_t *out)
 {
 	const uint8_t *p = (const uint8_t *)v.u.s.p;
 	int32_t len = (int32_t)ex_without_padding(v).u.s.len, n = 0;
+	fold_fn *fold = fold_of(v.type);
 
 	for (int32_t i = 0; i < len;) {
 		UChar32 c;
 
 		U8_NEXT_OR_FFFD(p, i, len, c);
-		if (v.type == EX_CITEXT_UTF8 ||
-		    (v.type == EX_CITEXT && c < 0x80))
-			c = (UChar32)ex_utf8_lower((uint32_t)c);
-		else if (v.type == EX_CITEXT_TURKIC)
-			c = (UChar32)ex_turkic_lower((uint32_t)c);
+		if (fold)
+			c = (UChar32)fold((uint32_t)c);
 		U16_APPEND_UNSAFE(out, n, c);
 	}
 	return n;
 }
 
-bool
-ex_index_order_key(
-    struct arena *a, struct str locale, struct val v, struct val *out)
+/* These two make the sort key of a text that an index can hold. *key has room
+ * for SHORT_SORT_KEY bytes, and they replace it if they need more. They return
+ * the key's length plus 1, or 0 if there is none. */
+static size_t
+icu_sort_key(struct arena *a, struct str locale, struct val v, uint8_t **key)
 {
 	static _Thread_local uint16_t shared_text[CL_KEY_MAX];
-	static _Thread_local uint8_t short_sort_key[SHORT_SORT_KEY],
-	    short_key[CHARACTER_MAX * SHORT_SORT_KEY + CL_KEY_MAX];
-	uint8_t *sort_key = short_sort_key, *key = short_key;
-	uint32_t first = first_character(v.type);
-	size_t room = SHORT_SORT_KEY, n, len = 0;
+	size_t room = SHORT_SORT_KEY, n;
 	uint16_t *text = shared_text;
 	struct arena *offload = NULL;
 	int32_t units;
 
-	*out = v;
-	if (v.null)
-		return true;
-	if (v.u.s.len >= CL_KEY_MAX)
-		return false;
 	ex_await_collator(val_str(EX_TEXT, locale));
 	/* Other fibers use the thread's buffers during an offloaded call. */
 	if (ex_has_more_marks(v.u.s, EX_USUAL_MARKS)) {
@@ -90,16 +101,52 @@ ex_index_order_key(
 	units = to_utf16(v, text);
 	if (offload) {
 		room = 2 * v.u.s.len;
-		sort_key = arena_alloc_raw(a, room);
+		*key = arena_alloc_raw(a, room);
 	}
-	n = ex_sort_key_into(offload, locale, text, units, sort_key, room);
-	if (!n || n > CL_SCAN_KEY_MAX)
-		return false;
+	n = ex_sort_key_into(offload, locale, text, units, *key, room);
+	if (n > CL_SCAN_KEY_MAX)
+		return 0;
 	if (n > room) {
-		sort_key = arena_alloc_raw(a, n);
-		(void)ex_sort_key_into(
-		    offload, locale, text, units, sort_key, n);
+		*key = arena_alloc_raw(a, n);
+		(void)ex_sort_key_into(offload, locale, text, units, *key, n);
 	}
+	return n;
+}
+
+static size_t
+built_in_sort_key(struct arena *a, struct val v, uint8_t **key)
+{
+	struct str text = ex_without_padding(v).u.s;
+	size_t n =
+	    ex_libc_sort_key(text, fold_of(v.type), *key, SHORT_SORT_KEY);
+
+	if (n > SHORT_SORT_KEY) {
+		*key = arena_alloc_raw(a, n);
+		(void)ex_libc_sort_key(text, fold_of(v.type), *key, n);
+	}
+	return n + 1;
+}
+
+bool
+ex_index_order_key(
+    struct arena *a, struct str locale, struct val v, struct val *out)
+{
+	static _Thread_local uint8_t short_sort_key[SHORT_SORT_KEY],
+	    short_key[CHARACTER_MAX * SHORT_SORT_KEY + CL_KEY_MAX];
+	uint8_t *sort_key = short_sort_key, *key = short_key;
+	uint32_t first = first_character(v.type);
+	size_t n, len = 0;
+
+	*out = v;
+	if (v.null)
+		return true;
+	if (v.u.s.len >= CL_KEY_MAX)
+		return false;
+	n = cl_order_is_built_in(locale)
+		? built_in_sort_key(a, v, &sort_key)
+		: icu_sort_key(a, locale, v, &sort_key);
+	if (!n)
+		return false;
 	if (n > SHORT_SORT_KEY)
 		key = arena_alloc_raw(a, CHARACTER_MAX * n + v.u.s.len);
 	for (size_t i = 0; i + 1 < n; i++)
@@ -241,12 +288,29 @@ json_of_key(const struct ex_ctx *ctx, struct val *v)
 
 /* ---- keys of arrays and records ---- */
 
-/* What becomes of a value of type name. In a record, its key is marked by a
- * length that no name has, so that the record can be read back. */
-enum names { NAMES_AS_TEXT, NAMES_KEPT, NAMES_MARKED };
-
 static struct err *convert(const struct ex_ctx *ctx,
-    const struct val *collation, enum names how, struct val *v);
+    const struct val *collation, struct str layout, struct val *v);
+
+static bool
+starts_with(struct str layout, char c)
+{
+	return layout.len && layout.p[0] == c;
+}
+
+struct str
+ex_layout_next(struct str *layout)
+{
+	struct str item = str_of(layout->p, 0);
+	int depth = 0;
+
+	while (item.len < layout->len && (!item.len || depth > 0)) {
+		depth += (item.p[item.len] == EX_LAYOUT_OPEN) -
+			 (item.p[item.len] == EX_LAYOUT_CLOSE);
+		item.len++;
+	}
+	*layout = str_skip(*layout, item.len);
+	return item;
+}
 
 static uint32_t
 element_or_self(uint32_t type)
@@ -254,13 +318,15 @@ element_or_self(uint32_t type)
 	return ex_type_elem(type) ? ex_type_elem(type) : type;
 }
 
+/* The key of a name in a record is marked by a length that no name has, so that
+ * the record can be read back. */
 static struct err *
 convert_name(const struct ex_ctx *ctx, const struct val *collation,
-    enum names how, struct val *v)
+    struct str layout, struct val *v)
 {
 	if (!collation && v->u.s.len > NAME_MARK)
 		v->u.s = ex_order_key_text(v->u.s);
-	if (how == NAMES_KEPT || !collation)
+	if (!starts_with(layout, EX_LAYOUT_LOCALE) || !collation)
 		return NULL;
 	TRY(make_key(ctx, *collation, v));
 	v->u.s = str_c(arena_printf(
@@ -268,10 +334,14 @@ convert_name(const struct ex_ctx *ctx, const struct val *collation,
 	return NULL;
 }
 
+/* A layout that is no list applies to all fields. */
 static struct err *
 convert_record(const struct ex_ctx *ctx, const struct val *collation,
-    enum names how, struct val *v)
+    struct str layout, struct val *v)
 {
+	static const char bytes = EX_LAYOUT_BYTES;
+	bool listed = starts_with(layout, EX_LAYOUT_OPEN);
+	struct str rest = listed ? str_skip(layout, 1) : layout;
 	struct ex_shape names = {0};
 	uint32_t n;
 	struct val *fields = ex_record_values(ctx->arena, *v, &n);
@@ -279,10 +349,13 @@ convert_record(const struct ex_ctx *ctx, const struct val *collation,
 
 	for (uint32_t i = 0; i < n; i++) {
 		uint32_t type = element_or_self(fields[i].type);
+		struct str own = listed ? ex_layout_next(&rest) : layout;
 
+		if (!own.len)
+			own = str_of(&bytes, 1);
 		if (ex_type_is_collatable(type) || type == EX_JSONB ||
 		    ex_type_is_record(type))
-			TRY(convert(ctx, collation, how, &fields[i]));
+			TRY(convert(ctx, collation, own, &fields[i]));
 	}
 	if (named)
 		names = ex_record_shape(ctx->arena, *v);
@@ -291,10 +364,10 @@ convert_record(const struct ex_ctx *ctx, const struct val *collation,
 }
 
 /* Makes a key with a collation, and takes one apart without. Values have a
- * limited depth. */
+ * limited depth. Outside a record there is no layout, and a name is a text. */
 static struct err *
-convert(const struct ex_ctx *ctx, const struct val *collation, enum names how,
-    struct val *v)
+convert(const struct ex_ctx *ctx, const struct val *collation,
+    struct str layout, struct val *v)
 {
 	struct ex_array_builder b;
 	struct ex_array array;
@@ -304,10 +377,9 @@ convert(const struct ex_ctx *ctx, const struct val *collation, enum names how,
 	if (v->null)
 		return NULL;
 	if (ex_type_is_record(v->type))
-		return convert_record(
-		    ctx, collation, how == NAMES_MARKED ? how : NAMES_KEPT, v);
-	if (v->type == EX_NAME && how != NAMES_AS_TEXT)
-		return convert_name(ctx, collation, how, v);
+		return convert_record(ctx, collation, layout, v);
+	if (v->type == EX_NAME && layout.len)
+		return convert_name(ctx, collation, layout, v);
 	if (v->type == EX_JSONB)
 		return collation ? make_json_key(ctx, *collation, v)
 				 : json_of_key(ctx, v);
@@ -320,13 +392,19 @@ convert(const struct ex_ctx *ctx, const struct val *collation, enum names how,
 	array = ex_array_open(*v);
 	ex_array_begin(&b, ctx->arena, array.elem);
 	while (ex_array_next(&array, &element)) {
-		TRY(convert(ctx, collation, how, &element));
+		TRY(convert(ctx, collation, layout, &element));
 		TRY(ex_array_add(&b, element));
 	}
 	return ex_array_finish(&b, ctx->arena, &array.dims, v);
 }
 
 /* ---- expressions ---- */
+
+static int
+icu_version_for(struct str locale)
+{
+	return cl_order_is_built_in(locale) ? 0 : ex_icu_version();
+}
 
 struct expr *
 ex_order_key_of(struct arena *a, struct expr *e, struct str locale)
@@ -335,7 +413,7 @@ ex_order_key_of(struct arena *a, struct expr *e, struct str locale)
 
 	args[0] = e;
 	args[1] = ex_const(a, val_str(EX_TEXT, arena_str(a, locale)));
-	args[2] = ex_const(a, val_int(EX_INT4, ex_icu_version()));
+	args[2] = ex_const(a, val_int(EX_INT4, icu_version_for(locale)));
 	key = ex_call(a, ex_func(EX_FN_ORDER_KEY), args, 3);
 	key->type = e->type;
 	key->position = e->position;
@@ -353,7 +431,8 @@ ex_order_key_operand(const struct expr *e, struct str *locale)
 {
 	if (e->node != EX_CALL || e->u.func->id != EX_FN_ORDER_KEY ||
 	    e->u.func->stored || !is_value(e->args[1]) ||
-	    !is_value(e->args[2]) || e->args[2]->u.con.u.i != ex_icu_version())
+	    !is_value(e->args[2]) ||
+	    e->args[2]->u.con.u.i != icu_version_for(e->args[1]->u.con.u.s))
 		return NULL;
 	*locale = e->args[1]->u.con.u.s;
 	return e->args[0];
@@ -366,7 +445,7 @@ BODY(key_or_value)
 	if (!ex_type_is_record(type) && type != EX_JSONB)
 		TRY(ex_check_collatable(ctx->arena, args[0].type));
 	*out = args[0];
-	return convert(ctx, n > 1 ? &args[1] : NULL, NAMES_AS_TEXT, out);
+	return convert(ctx, n > 1 ? &args[1] : NULL, STR_NONE, out);
 }
 
 BODY(key_with_names)
@@ -374,12 +453,12 @@ BODY(key_with_names)
 	if (!ex_type_is_record(element_or_self(args[0].type)))
 		return key_or_value(ctx, args, n, out);
 	*out = args[0];
-	return convert(ctx, &args[1], NAMES_MARKED, out);
+	return convert(ctx, &args[1], args[2].u.s, out);
 }
 
 BODY(order_key)
 {
-	if (args[2].u.i != ex_icu_version())
+	if (args[2].u.i != icu_version_for(args[1].u.s))
 		return err_hint(ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 				    "a collated comparison needs ICU %d, and "
 				    "this server has "
@@ -404,7 +483,7 @@ static const struct ex_func funcs[] = {
     FN_STABLE(EX_FN_WITH_LOCALE(EX_FN_COLLATION_KEY), "skaidb_collation_key",
 	key_or_value, ANY, ANY, EX_TEXT),
     FN_STABLE(EX_FN_KEY_WITH_NAMES, "skaidb.key_with_names", key_with_names,
-	ANY, ANY, EX_TEXT),
+	ANY, ANY, EX_TEXT, EX_TEXT),
     FN_STABLE(EX_FN_COLLATION_VALUE, "skaidb_collation_value", key_or_value,
 	ANY, ANY),
 };

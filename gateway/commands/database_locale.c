@@ -163,6 +163,14 @@ incompatible(
 	    what);
 }
 
+/* Whether an empty database gets the rules that came with this feature. */
+static bool
+takes_rules(struct gw_portal *p, uint32_t feature)
+{
+	return gw_has_level(&p->stmt, feature) &&
+	       !sql_written_for(p->arena, &p->env, SQL_RELEASE_10);
+}
+
 struct err *
 gw_database_locale(struct gw_portal *p, const struct sql_options *options,
     const struct cl_locale *from, bool empty, struct cl_locale *out)
@@ -181,14 +189,14 @@ gw_database_locale(struct gw_portal *p, const struct sql_options *options,
 		out->name = STR_NONE;
 	if (out->provider != CL_PROVIDER_LIBC)
 		TRY(read_name(a, given, out));
+	/* Copied keys rely on the order and the case rules of the template. */
+	out->libc_order =
+	    empty ? takes_rules(p, CL_FEATURE_LIBC_ORDER) : from->libc_order;
+	if (empty ? takes_rules(p, CL_FEATURE_TURKIC_CASE) : from->turkic != 0)
+		out->turkic = cl_locale_turkic(out);
 	TRY(ex_locale_actual_version(a, out, &out->version));
 	if (!str_eq(out->name, from->name))
 		TRY(ex_rules_check(a, out->name));
-	/* Copied keys rely on the rules of the template. */
-	if (empty ? gw_has_level(&p->stmt, CL_FEATURE_TURKIC_CASE) &&
-			!sql_written_for(a, &p->env, SQL_RELEASE_10)
-		  : from->turkic != 0)
-		out->turkic = cl_locale_turkic(out);
 	if (!empty && !cl_locale_same(out, from))
 		return incompatible(a, out, from);
 	if (out->version.len && (given[COLLATION_VERSION].len || !empty))

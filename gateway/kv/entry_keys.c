@@ -4,10 +4,11 @@
 
 #include "cluster/entry_table.h"
 #include "cluster/key.h"
-#include "cluster/loss.h"
 #include "cluster/scan_hints.h"
 #include "cluster/shard_walk.h"
 #include "expr/index.h"
+#include "expr/index_libraries.h"
+#include "expr/table.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/worker.h"
 
@@ -26,17 +27,6 @@ gw_scan_wants(const struct sql_scan_req *what, struct str key)
 }
 
 /* ---- choosing ---- */
-
-static const struct cl_entry_table *
-ready_table(const struct cl_catalog *c, const struct cl_index *x)
-{
-	const struct cl_entry_table *e = cl_entry_table_of(c, x);
-
-	return e && e->state == CL_ENTRIES_READY && e->def.entries &&
-		       !cl_rows_are_lost(c, e->def.id)
-		   ? e
-		   : NULL;
-}
 
 /* Unique and global indexes have no entry rows for NULLs, which sort last. NOT
  * NULL may be newer than a block's snapshot. */
@@ -104,6 +94,33 @@ least_requests(const struct cl_catalog *c, const struct cl_table *entries,
 			      : 1);
 }
 
+/* Whether the owners of an outdated index's values can be looked up. */
+static bool
+has_owners(const struct cl_catalog *c, const struct sql_scan_req *what)
+{
+	const struct cl_index *x = cl_catalog_index(c, what->index->id);
+
+	return x && x->state == CL_INDEX_PUBLIC &&
+	       cl_index_names_owners(what->index) &&
+	       !cl_find(c, CL_HOLD, what->table->id);
+}
+
+bool
+gw_names_outdated_index(
+    const struct gw_source *src, const struct sql_scan_req *what)
+{
+	for (uint32_t i = 0; i < what->n_candidates; i++) {
+		uint32_t id = what->candidates[i].index;
+		const struct cl_index *x =
+		    cl_catalog_index(src->stmt->catalog, id);
+
+		/* An index that has since been dropped may have been one. */
+		if (id && (!x || ex_index_order_is_outdated(x)))
+			return true;
+	}
+	return false;
+}
+
 /* The local entries cost a request for each node, or for each place that is
  * named. */
 bool
@@ -117,7 +134,9 @@ gw_entry_keys_suit(const struct gw_source *src, const struct sql_scan_req *what)
 
 	if (!what->index || s->consistency == CL_ONE)
 		return false;
-	e = ready_table(c, what->index);
+	e = cl_ready_entry_table(c, what->index);
+	if (ex_index_order_is_outdated(what->index))
+		return (e || has_owners(c, what)) && !cl_catalog_is_mirror(c);
 	entries = e ? e->def.entries : what->index->entries;
 	if (!entries || !entries->ordered)
 		return false;
@@ -206,7 +225,8 @@ by_first_string(const void *x, const void *y)
 }
 
 static bool
-ranges_to_plain(struct gw_entry_keys *k)
+convert_ranges(struct gw_entry_keys *k,
+    bool (*convert)(const struct gw_entry_keys *k, struct cl_key_range *r))
 {
 	struct sql_scan_req *r = &k->req;
 	uint32_t n = r->n_among ? r->n_among : 1;
@@ -216,7 +236,7 @@ ranges_to_plain(struct gw_entry_keys *k)
 	for (uint32_t i = 0; i < n; i++) {
 		to[i] =
 		    r->n_among ? cl_range_intersection(r->among[i], all) : all;
-		if (!to_plain(k, &to[i]))
+		if (!convert(k, &to[i]))
 			return false;
 	}
 	qsort(to, n, sizeof *to, by_first_string);
@@ -228,6 +248,58 @@ ranges_to_plain(struct gw_entry_keys *k)
 	return true;
 }
 
+/* ---- owners in a unique index with an outdated order ----
+ * The key of an entry row has the plain values too, but all ascending, and
+ * possibly in another sequence. It is also the row's place. */
+
+/* Returns false unless the range is that of one value without NULLs. */
+static bool
+to_entry_key(const struct gw_entry_keys *k, struct cl_key_range *r)
+{
+	const struct cl_index *x = k->what->index;
+	struct val vals[CL_INDEX_COLUMNS_MAX], key[CL_INDEX_COLUMNS_MAX];
+	struct buf b;
+	struct cur c;
+
+	if (!to_plain(k, r) ||
+	    !str_eq(r->end, cl_key_after_prefix(k->arena, r->start)))
+		return false;
+	c = cur_of(r->start);
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		const struct cl_index_column *col = &x->columns[i];
+
+		if (!ex_key_get(&c,
+			(struct cl_key_order){col->desc, col->nulls_first},
+			k->arena, col->type, &vals[i]) ||
+		    vals[i].null)
+			return false;
+	}
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		key[i] = vals[x->entries->pkey[i] - 1];
+	buf_init(&b, k->arena);
+	ex_table_key_prefix(&b, x->entries, key, x->n_columns);
+	*r = (struct cl_key_range){
+	    buf_view(&b), cl_key_after_prefix(k->arena, buf_view(&b))};
+	return true;
+}
+
+static bool
+ranges_to_entry_keys(struct gw_entry_keys *k)
+{
+	struct sql_scan_req *r = &k->req;
+	struct str *places;
+
+	if (!convert_ranges(k, to_entry_key))
+		return false;
+	if (r->n_among > RANGES_FEW)
+		return true;
+	r->n_places = r->n_among ? r->n_among : 1;
+	r->places = places = NEW_N(k->arena, struct str, r->n_places);
+	for (uint32_t i = 0; i < r->n_places; i++)
+		places[i] = r->n_among ? r->among[i].start : r->start;
+	return true;
+}
+
 /* ---- reading ---- */
 
 void
@@ -235,7 +307,7 @@ gw_entry_keys_init(struct gw_entry_keys *k, struct gw_source *src,
     struct arena *a, const struct sql_scan_req *what)
 {
 	struct cl_catalog *c = gw_catalog_now(src->stmt->worker->catalog);
-	const struct cl_entry_table *e = ready_table(c, what->index);
+	const struct cl_entry_table *e = cl_ready_entry_table(c, what->index);
 
 	cl_catalog_keep(cl_catalog_ref(c), a);
 	*k = (struct gw_entry_keys){src, a, what,
@@ -251,13 +323,17 @@ gw_entry_keys_init(struct gw_entry_keys *k, struct gw_source *src,
 		.eager = what->eager},
 	    .since = e ? e->since : 0,
 	    .plain = e && cl_index_collated_width(what->index)};
-	k->unable = k->plain && !ranges_to_plain(k);
+	k->unable = k->plain && !convert_ranges(k, to_plain);
 	if (e)
 		return;
 	k->owner = k->req.table->n_columns;
 	k->req.columns = &k->owner;
 	k->req.n_columns = 1;
-	widen_ranges(k);
+	k->unordered = ex_index_order_is_outdated(what->index);
+	if (k->unordered)
+		k->unable = !ranges_to_entry_keys(k);
+	else
+		widen_ranges(k);
 }
 
 /* If the table or the index is gone too, the local scan will report that. */
@@ -303,6 +379,10 @@ decode(struct gw_entry_keys *k, const struct sql_row *entry,
 	struct str rest = entry->key;
 	struct buf b;
 
+	if (k->unordered && !entry->vals->null) {
+		out->order = out->pk = entry->vals->u.s;
+		return NULL;
+	}
 	out->order = entry->key;
 	buf_init(&b, k->arena);
 	if ((k->plain && !ex_index_convert_key(&b, k->what->table,

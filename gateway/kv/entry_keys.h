@@ -22,7 +22,10 @@ struct gw_entry_keys {
 	bool widened;   /* `req` may find keys that are not wanted */
 	/* The index is in a language's order, and `req` has plain values. */
 	bool plain;
-	/* With several such ranges, all keys are read at once and sorted. */
+	/* The index is unique and has an outdated order. Its entry rows then
+	 * yield only candidates: primary keys, in any order. */
+	bool unordered;
+	/* With several plain ranges, all keys are read at once and sorted. */
 	struct gw_index_key *sorted;
 	uint32_t n_sorted, returned;
 	uint64_t read;
@@ -33,6 +36,10 @@ struct gw_entry_keys {
 /* Whether entry rows hold all keys of the request, and are probably cheaper
  * than the local entries. Does not yield or allocate. */
 bool gw_entry_keys_suit(
+    const struct gw_source *src, const struct sql_scan_req *what);
+/* Whether the request's candidates come from an index with an outdated order.
+ * The nodes would not find the rows by those ranges, and must not get them. */
+bool gw_names_outdated_index(
     const struct gw_source *src, const struct sql_scan_req *what);
 /* Sets k->req, right after gw_entry_keys_suit. */
 void gw_entry_keys_init(struct gw_entry_keys *k, struct gw_source *src,

@@ -420,8 +420,11 @@ suits(const struct gw_source *src, const struct sql_scan_req *what)
 		return false;
 	if (!has_snapshot(src, what))
 		return what->anywhere && gw_entry_keys_suit(src, what);
-	if (what->index || what->ordered)
+	if (what->index)
 		return gw_entry_keys_suit(src, what);
+	if (what->ordered &&
+	    (what->reverse || !gw_names_outdated_index(src, what)))
+		return false;
 	for (uint32_t at = 0; at < what->n_candidates;) {
 		struct sql_scan_req one = next_candidates(src, NULL, what, &at);
 

@@ -3,6 +3,7 @@
  * keeps nothing between pages, so a feed survives a restarted node; when slots
  * have moved or are led by others, or the node is away, what a feed had left is
  * shared out anew. */
+#include "gateway/kv/entry_keys.h"
 #include "gateway/kv/scan_int.h"
 
 #include "base/fiber.h"
@@ -923,7 +924,7 @@ scan_prepare(struct sql_scan *sc)
 		sc->filter = buf_view(&b);
 		sc->local_filter = sc->filter.len > CL_EXPR_MAX / 2;
 	}
-	if (plans && !what->index)
+	if (plans && !what->index && !gw_names_outdated_index(sc->src, what))
 		sc->n_candidates = what->n_candidates;
 	if (what->terms && !what->reverse && !what->index) {
 		buf_init(&b, sc->arena);

@@ -2,10 +2,12 @@
 """Indexes whose keys depend on ICU, after that library has changed."""
 import os
 import subprocess
+from contextlib import closing
 from pathlib import Path
 from unittest import mock
+from urllib.request import ProxyHandler, build_opener
 
-from lib import Cluster, main
+from lib import Cluster, free_ports, main, wait_for
 from claims import check, claim, equal
 
 TABLE = """create table t (k int primary key, name text collate "und-x-icu", v int);
@@ -102,6 +104,123 @@ def an_index_with_an_outdated_order_hides_no_row():
         cluster.query("reindex table o")
         equal(outdated(cluster), [])
         equal(cluster.query(PAGE), [("b",), ("C",)])
+
+
+ACCOUNTS = """create table account (id int primary key, email text unique,
+        token text, team int, nick varchar(20), hits int default 0);
+    create index by_token on account (token);
+    create unique index by_nick on account (team, lower(nick) desc);
+    insert into account select g, g || '@example.org', md5((g / 2)::text), g % 7,
+        'N ' || g from generate_series(2, 3001) g;
+    create table login (email text references account (email));
+    insert into login values ('9@example.org')"""
+LOOKUPS = {
+    "email = '70@example.org'": [70],
+    "email in ('8@example.org', 'none', '900@example.org') and id > 8": [900],
+    "team = 1 and lower(nick) = 'n 8'": [8],
+    "token = md5('40')": [80, 81],
+    "token in (md5('1'), md5('9'), 'none')": [2, 3, 18, 19],
+    "token = 'none'": [],
+}
+
+
+def ids_where(condition):
+    return f"select id from account where {condition} order by id + 0"
+
+
+def scanned(cluster):
+    """The nodes' HTTP ports follow that of the gateway or of the single server."""
+    first, total = int(cluster.options[-1]), 0
+    for port in range(first + bool(cluster.nodes), first + len(cluster.nodes) + 1):
+        url = f"http://127.0.0.1:{port}/metrics"
+        with build_opener(ProxyHandler({})).open(url, timeout=60) as page:
+            rest = page.read().split(b"\nskaidb_node_rows_scanned_total ")[1]
+            total += int(rest.split()[0])
+    return total
+
+
+def english():
+    return "--locale", "en_US.UTF-8", "--http-port", str(free_ports())
+
+
+def check_lookups(cluster):
+    for condition, ids in LOOKUPS.items():
+        sql = ids_where(condition)
+        equal([k for k, in cluster.query(sql)], ids, sql)
+        wait_for(lambda: "Seq Scan" not in str(cluster.query("explain " + sql)),
+                 60, sql)
+    cluster.query("analyze account")
+    before = scanned(cluster)
+    for condition, ids in LOOKUPS.items():
+        equal([k for k, in cluster.query(ids_where(condition))], ids, condition)
+        equal(cluster.query("select count(*) from account where " + condition),
+              [(len(ids),)])
+        equal(cluster.query("update account set hits = hits + 1 where " + condition),
+              len(ids))
+    check(scanned(cluster) - before < 3000, "a lookup has read the table")
+
+
+def check_changes(cluster):
+    equal(cluster.refusal("insert into account values (0, '9@example.org')").pgcode,
+          "23505")
+    equal(cluster.refusal("insert into login values ('none')").pgcode, "23503")
+    equal(cluster.refusal("delete from account where id = 9").pgcode, "23503")
+    for end in "rollback", "commit":
+        with closing(cluster.connect()) as connection:
+            session = connection.cursor()
+            session.execute("""begin; insert into account values (1, 'new', md5('50'));
+                update account set token = 'moved', email = null where id = 100""")
+            for condition, ids in (("token = md5('50')", [1, 101]),
+                                   ("token = 'moved'", [100]),
+                                   ("email = 'new'", [1]), ("email is null", [100]),
+                                   ("email = '100@example.org'", [])):
+                session.execute(ids_where(condition))
+                equal([k for k, in session], ids, condition)
+            session.execute(end)
+    equal(cluster.query(ids_where("token = md5('50')")), [(1,), (101,)])
+    # So many rows are found by a scan of the table.
+    cluster.query("update account set token = 'many' where id > 2000")
+    equal(cluster.query("select count(*), min(id) from account where token = 'many'"),
+          [(1001, 2001)])
+
+
+@claim
+def equality_uses_indexes_with_an_outdated_order():
+    for nodes, sharding in (0, "range"), (3, "hash"):
+        with Cluster(nodes, 1, level=10, sharding=sharding,
+                     options=english()) as cluster:
+            cluster.query(ACCOUNTS)
+            cluster.stop()
+            cluster.settings = {}
+            with other_icu(cluster):
+                cluster.start()
+            equal(outdated(cluster), ["account_email_key", "by_nick", "by_token"])
+            plan = cluster.query("explain " + ids_where("email = 'x'"))
+            check("account_email_key" in str(plan), plan)
+            cluster.raise_level()
+            check_lookups(cluster)
+            check_changes(cluster)
+            cluster.query("reindex database postgres")
+            equal(outdated(cluster), [])
+            check_lookups(cluster)
+
+
+@claim
+def the_built_in_order_does_not_depend_on_icu():
+    with Cluster(0, 1, options=english()) as cluster:
+        cluster.query(ACCOUNTS)
+        cluster.query("create index on account (id) where token > 'f'")
+        cluster.query(PARTITIONED.replace('collate "und-x-icu"', ""))
+        cluster.stop()
+        with other_icu(cluster):
+            cluster.start()
+        equal(outdated(cluster), [])
+        check_lookups(cluster)
+        check_changes(cluster)
+        cluster.query("insert into r values ('-x')")
+        equal(cluster.query("select w from r3 order by w"), [("-x",), ("Z",)])
+        page = "explain select * from account where token > 'a' order by token limit 3"
+        check("by_token" in str(cluster.query(page)), "the order is not used")
 
 
 PARTITIONED = """create table r (w text collate "und-x-icu" primary key)

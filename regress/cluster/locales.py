@@ -1,11 +1,13 @@
 #!/usr/bin/python3
 """The locale of a new cluster, feature levels, restores, and converting a database."""
 import os
+import random
 import subprocess
 
 from lib import Cluster, main
-from claims import claim, equal
+from claims import check, claim, equal
 from manual_lib import Psql, blocks
+from replication_lib import Database, Postgres, compiled_locale, of_cluster
 
 LOCALES = "select distinct datcollate, datctype from pg_database"
 BEHAVIOUR = "select lower('É'), 'a' < 'B'"
@@ -81,6 +83,110 @@ def a_table_from_the_locale_c_is_restored_unless_it_depends_on_case():
         refusal = cluster.refusal(
             f"restore table shop.public.u from '{folder}' as public.u")
         equal(refusal.pgcode, "42804")
+
+
+SYLLABLES = ["a", "an", "de", "la", "o", "mc", "san", "st", "é", "ü", "ñ", "ß",
+             "æ", "ø", "ł", "ç", "и", "й", "ω", "中"]
+# By kind of text: its words, and what stands between them.
+KINDS = {
+    "names": (SYLLABLES, ["", "", " ", "-", "'", "’", ". ", ", "]),
+    "addresses": (SYLLABLES[:9] + ["1", "2", "10", "½"],
+                  ["", " ", ", ", "-", "/", " #", "@", "."]),
+    "paths": (["a", "b", "ab", "usr", "v1", "1", "0"],
+              ["", "/", "/.", ".", "-", "_", "~", "\\"]),
+    "identifiers": (["a", "id", "s", "user", "1", "2"],
+                    ["", "", "_", "__", "$", ":", "-", "."]),
+}
+
+
+def random_texts(seed, words, joints):
+    """Few words make many texts that differ only in case or punctuation."""
+    dice = random.Random(seed)
+
+    def part():
+        spell = dice.choice([str.lower, str.lower, str.capitalize, str.upper])
+        return spell(dice.choice(words)) + dice.choice(joints)
+
+    return {"".join(part() for _ in range(dice.randint(1, 4))) for _ in range(10000)}
+
+
+@claim
+def a_new_database_orders_text_as_the_c_library_does():
+    with (compiled_locale("en_US") as locale, Postgres(locale=locale) as postgres,
+          Cluster(0, 1, options=("--locale", locale)) as cluster):
+        ours = of_cluster(cluster).fresh("shop")
+        for seed, (kind, parts) in enumerate(KINDS.items()):
+            texts = sorted(random_texts(seed, *parts))
+            for server in postgres, ours:
+                server(f"create table {kind} (w text)", f"create index on {kind} (w)")
+                server.link.cursor().execute(
+                    f"insert into {kind} select unnest(%s)", (texts,))
+            for query in ("order by w", "where w > 'de l' order by w desc limit 500",
+                          "where w >= 'a-1' and w < 'an' order by w",
+                          "where w like 'a l%' or w like 'a/%' order by w",
+                          "order by w || '' limit 100"):
+                sql = f"select w from {kind} {query}"
+                want, got = postgres(sql), ours(sql)
+                equal([(x, y) for x, y in zip(got, want) if x != y][:4], [], sql)
+                equal(len(got), len(want), sql)
+
+
+TOWNS = """create table town (w text primary key check (w < 'Newark' or w > 'O'));
+    create table zone (w text primary key) partition by range (w);
+    create table early partition of zone for values from (minvalue) to ('Newark');
+    create table late partition of zone default;
+    create table year (y int, w text) partition by range (y);
+    insert into town values ('New York'), ('Sanaa'), ('San Jose');
+    insert into zone table town"""
+FORMER, PRESENT = [("San Jose",), ("Sanaa",)], [("Sanaa",), ("San Jose",)]
+
+
+def check_order(database, want):
+    for collate in "", 'collate "en_US"', 'collate "de_DE.utf8"':
+        sql = f"select w from town where w {collate} > 'S' order by w {collate}"
+        equal(database(sql), want)
+
+
+@claim
+def a_database_from_level_10_keeps_its_order():
+    with Cluster(0, 1, level=10, options=("--locale", "en_US.UTF-8")) as cluster:
+        admin = of_cluster(cluster)
+        admin.fresh("old")(TOWNS)
+        folder = os.path.join(cluster.dir, "backup")
+        admin(f"backup to '{folder}'")
+        admin.close()
+        cluster.stop()
+        cluster.settings = {}
+        cluster.start()
+        cluster.raise_level()
+        admin("create database copy template old",
+              f"restore database old from '{folder}' as restored")
+        for name in "old", "copy", "restored":
+            database = Database(admin.ports, name)
+            check_order(database, FORMER)
+            place = "select tableoid::regclass::text from zone where w = 'New York'"
+            equal(database(place), [("early",)])
+            page = "explain select w from town where w > 'S' order by w limit 1"
+            check("Sort" not in str(database("set enable_sort = off", page)), name)
+
+        new = admin.fresh("new")
+        new(f"restore table old.public.town from '{folder}' as public.town",
+            f"restore table old.public.year from '{folder}' as public.year")
+        check_order(new, PRESENT)
+        equal(new.state("insert into town values ('Sanaa')"), "23505")
+        sql = f"restore table old.public.zone from '{folder}' as public.zone"
+        equal(new.state(sql), "42804")
+        # The bounds and checks of a table follow its own database.
+        new("insert into old.town values ('New Ulm')",
+            "insert into old.zone values ('New Ulm')")
+        equal(new("select w from old.early order by w"), [("New Ulm",), ("New York",)])
+        equal(new("select w from old.zone where w > 'Newark' and w < 'O' order by w"),
+              [("New Ulm",), ("New York",)])
+
+        admin("set skaidb.compatibility_level = 10")
+        former = admin.fresh("former")
+        former(TOWNS)
+        check_order(former, FORMER)
 
 
 main()

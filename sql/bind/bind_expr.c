@@ -578,6 +578,10 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 	if (derives || !c->b->places_rows)
 		TRY(sql_argument_collation(c->b, *out, &collation));
 	collation = name_collation(c->b, *out, derives, collation);
+	/* These may return a record with another layout than their operand. */
+	if (f->e->kind == SQL_E_FIELD ||
+	    ((*out)->node == EX_CALL && (*out)->u.func->stored))
+		collation.names = NULL;
 	if (collation.id || collation.is_explicit || collation.is_default ||
 	    collation.of_field)
 		*out = sql_with_collation(c->b, *out, collation);

@@ -128,8 +128,9 @@ sql_check_bind(struct arena *a, const struct sql_env *env,
 	TRY(sql_stored_expr(a, check->condition.text, &tree));
 	env = sql_author_env(a, env, author);
 	entered = sql_author_enter(a, env->ex, author);
-	e = bind_condition(
-	    a, sql_stored_env(a, env, &check->condition), t, tree, out);
+	e = bind_condition(a,
+	    sql_relation_env(a, env, t->schema, &check->condition), t, tree,
+	    out);
 	sql_author_leave(env->ex, entered);
 	if (e)
 		e->position = 0;

@@ -84,17 +84,17 @@ no_conflict(struct sql_bind *b, struct ex_collation c)
 	    "one or both expressions.");
 }
 
-/* The ICU locale of a collation's order; empty for byte order. */
+/* The name of a collation's order; empty for byte order. */
 static struct str
 order_of(struct sql_bind *b, uint32_t collation)
 {
-	return sql_order_locale(
-	    b->arena, b->env->catalog, b->env->database, collation);
+	return sql_order_locale(b->arena, b->env, collation);
 }
 
 /* In place of a field's collation, these tell how the names in a record are
  * ordered where the default is a language's order. They combine by bitwise OR,
- * and are never stored. */
+ * and are never stored. With NAMES_MIXED, ex_collation.names has the record's
+ * layout if that is known. */
 #define NAMES_BY_BYTES   0xfffffff1u
 #define NAMES_BY_DEFAULT 0xfffffff2u
 #define NAMES_MIXED      (NAMES_BY_BYTES | NAMES_BY_DEFAULT)
@@ -118,7 +118,7 @@ stricter(uint32_t x, uint32_t y)
 }
 
 /* A field's collation if it restricts its record, or else 0. A record's key
- * orders all names alike, and the other fields by the default. */
+ * orders all fields but names by the default. */
 static uint32_t
 restricting(struct sql_bind *b, uint32_t type, struct ex_collation c)
 {
@@ -131,13 +131,32 @@ restricting(struct sql_bind *b, uint32_t type, struct ex_collation c)
 	return !c.id && c.is_default ? NAMES_BY_DEFAULT : NAMES_BY_BYTES;
 }
 
+static bool
+same_layout(const char *x, const char *y)
+{
+	return x == y || (x && y && strcmp(x, y) == 0);
+}
+
+/* Combines what is known of the fields of two records of one type. */
+static void
+merge_fields(struct ex_collation *into, struct ex_collation c)
+{
+	if (!c.of_field)
+		return;
+	if (!into->of_field)
+		into->names = c.names;
+	else if (!same_layout(into->names, c.names))
+		into->names = NULL;
+	into->of_field = stricter(into->of_field, c.of_field);
+}
+
 /* An explicit collation prevails, and an implicit one over the default. */
 static struct err *
 merge(struct sql_bind *b, struct ex_collation *into, struct ex_collation c)
 {
-	if (c.of_field)
-		into->of_field = stricter(into->of_field, c.of_field);
+	merge_fields(into, c);
 	c.of_field = into->of_field;
+	c.names = into->names;
 	if (into->is_explicit) {
 		if (c.is_explicit && c.id != into->id)
 			return mismatch(
@@ -183,14 +202,17 @@ sql_with_collation(struct sql_bind *b, struct expr *e, struct ex_collation c)
 {
 	const struct ex_collation *has = &e->collation;
 
-	if (ex_type_is_collatable(e->type))
+	if (ex_type_is_collatable(e->type)) {
 		c.of_field = 0;
-	else if (c.of_field &&
-		 (e->type == EX_RECORD || ex_type_elem(e->type) == EX_RECORD))
-		c = (struct ex_collation){.of_field = c.of_field};
-	else
+		c.names = NULL;
+	} else if (c.of_field && (e->type == EX_RECORD ||
+				     ex_type_elem(e->type) == EX_RECORD)) {
+		c = (struct ex_collation){
+		    .of_field = c.of_field, .names = c.names};
+	} else {
 		return e;
-	if (has->id == c.id && has->rival == c.rival &&
+	}
+	if (has->id == c.id && has->rival == c.rival && has->names == c.names &&
 	    has->of_field == c.of_field && has->is_default == c.is_default &&
 	    has->is_explicit == c.is_explicit)
 		return e;
@@ -518,9 +540,49 @@ sql_field_collation(struct sql_bind *b, const struct expr *e)
 	return found;
 }
 
+/* Types can nest so that their layout has an exponential length. */
+#define LAYOUT_MAX       (64u << 10)
+#define LAYOUT_DEPTH_MAX 64
+
+/* Appends the layout of a field or record. Returns false if it is unknown. */
+static bool
+put_layout(struct sql_bind *b, const struct expr *e, int depth, struct buf *out)
+{
+	uint32_t names = stricter(
+	    sql_field_collation(b, e), restricting(b, e->type, e->collation));
+	const struct cl_column *fields;
+	uint32_t n;
+
+	if (names != NAMES_MIXED) {
+		buf_u8(out, names == NAMES_BY_DEFAULT ? EX_LAYOUT_LOCALE
+			    : names == NAMES_BY_BYTES ? EX_LAYOUT_BYTES
+						      : EX_LAYOUT_OTHER);
+		return true;
+	}
+	if (out->len > LAYOUT_MAX || depth > LAYOUT_DEPTH_MAX)
+		return false;
+	n = fields_of(sql_type_object(b->env->catalog, e->type), &fields);
+	if (!n) {
+		buf_str(out, str_c(e->collation.names));
+		return e->collation.names != NULL;
+	}
+	buf_u8(out, EX_LAYOUT_OPEN);
+	for (const struct cl_column *c = fields; c < fields + n; c++)
+		if (sql_column_visible(c) &&
+		    !put_layout(b,
+			&(struct expr){.type = c->type,
+			    .collation = sql_column_collation(c)},
+			depth + 1, out))
+			return false;
+	buf_u8(out, EX_LAYOUT_CLOSE);
+	return true;
+}
+
 void
 sql_note_field_collations(struct sql_bind *b, struct expr *row)
 {
+	struct buf layout;
+
 	for (uint32_t i = 0; i < row->n_args; i++) {
 		const struct expr *field = row->args[i];
 
@@ -528,15 +590,24 @@ sql_note_field_collations(struct sql_bind *b, struct expr *row)
 		    stricter(sql_field_collation(b, field),
 			restricting(b, field->type, field->collation)));
 	}
+	if (row->collation.of_field != NAMES_MIXED)
+		return;
+	buf_init(&layout, b->arena);
+	buf_u8(&layout, EX_LAYOUT_OPEN);
+	for (uint32_t i = 0; i < row->n_args; i++)
+		if (!put_layout(b, row->args[i], 1, &layout))
+			return;
+	buf_u8(&layout, EX_LAYOUT_CLOSE);
+	row->collation.names = buf_cstr(&layout);
 }
 
 /* Every release has ordered such records, so this is no error. */
 static void
-warn_of_mixed_names(struct sql_bind *b)
+warn_of_undetermined_names(struct sql_bind *b)
 {
-	struct err *w = ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "ordering records whose names have different collations is not "
-	    "supported");
+	struct err *w = ERR(b->arena, ERRCODE_INDETERMINATE_COLLATION,
+	    "could not determine which collation to use for a field of a "
+	    "record");
 
 	w->severity = ERR_WARNING;
 	if (b->env->notice)
@@ -551,8 +622,6 @@ check_record_order(struct sql_bind *b, const struct expr *e)
 {
 	uint32_t id = sql_field_collation(b, e);
 
-	if (id == NAMES_MIXED)
-		warn_of_mixed_names(b);
 	if (!forbids_order(id))
 		return NULL;
 	return err_hint(
@@ -576,7 +645,9 @@ with_number(struct sql_bind *b, uint32_t func, uint32_t type, struct expr *e,
 	struct str locale;
 
 	if (collation && !cl_collation_id(collation) &&
-	    !ex_collation_is_recent(collation))
+	    !ex_collation_is_recent(collation) &&
+	    !(func == EX_FN_COLLATION_KEY &&
+		cl_order_is_built_in(order_of(b, collation))))
 		return sql_call_of(b, func, type, args, 2, e->position);
 	if (func == EX_FN_COLLATION_KEY) {
 		locale = order_of(b, collation);
@@ -584,7 +655,7 @@ with_number(struct sql_bind *b, uint32_t func, uint32_t type, struct expr *e,
 		struct cl_collation c =
 		    sql_collation(b->arena, b->env->catalog, collation);
 
-		locale = sql_collation_locale(&c, true);
+		locale = sql_collation_case(&c);
 	} else {
 		locale = cl_locale_case(sql_locale(b->env));
 	}
@@ -605,34 +676,51 @@ keys_travel(const struct sql_bind *b, uint32_t type)
 	       type != EX_NAME && type != EX_NAME_ARRAY;
 }
 
-/* The collation for key_of, under which these values are compared. */
-static uint32_t
+/* The collation for key_of, under which these values are compared. It has a
+ * layout only if some of their names are in the default order. */
+static struct ex_collation
 key_collation(
     struct sql_bind *b, struct expr *const *es, uint32_t n, uint32_t derived)
 {
-	uint32_t of_field = 0;
+	struct ex_collation all = {.id = derived};
 
-	for (uint32_t i = 0; i < n; i++)
-		if (es[i] && holds_records(es[i]->type))
-			of_field =
-			    stricter(of_field, sql_field_collation(b, es[i]));
-	return of_field == NAMES_BY_DEFAULT ? of_field : derived;
+	for (uint32_t i = 0; i < n; i++) {
+		struct ex_collation own = {0};
+		struct buf layout;
+
+		if (!es[i] || !holds_records(es[i]->type))
+			continue;
+		own.of_field = sql_field_collation(b, es[i]);
+		buf_init(&layout, b->arena);
+		if (own.of_field > NAMES_BY_BYTES &&
+		    put_layout(b, es[i], 0, &layout))
+			own.names = buf_cstr(&layout);
+		merge_fields(&all, own);
+	}
+	if (all.of_field == NAMES_MIXED && !all.names)
+		warn_of_undetermined_names(b);
+	return all;
 }
 
 static struct expr *
-key_of(struct sql_bind *b, struct expr *e, uint32_t collation)
+text_constant(struct sql_bind *b, struct str s)
 {
-	if (collation == NAMES_BY_DEFAULT) {
-		struct expr *args[2] = {e,
-		    ex_const(b->arena,
-			val_str(EX_TEXT, arena_str(b->arena, order_of(b, 0))))};
+	return ex_const(b->arena, val_str(EX_TEXT, arena_str(b->arena, s)));
+}
+
+static struct expr *
+key_of(struct sql_bind *b, struct expr *e, struct ex_collation c)
+{
+	if (c.names) {
+		struct expr *args[3] = {e, text_constant(b, order_of(b, 0)),
+		    text_constant(b, str_c(c.names))};
 
 		return sql_call_of(
-		    b, EX_FN_KEY_WITH_NAMES, e->type, args, 2, e->position);
+		    b, EX_FN_KEY_WITH_NAMES, e->type, args, 3, e->position);
 	}
 	return keys_travel(b, e->type)
-		   ? ex_order_key_of(b->arena, e, order_of(b, collation))
-		   : with_number(b, EX_FN_COLLATION_KEY, e->type, e, collation);
+		   ? ex_order_key_of(b->arena, e, order_of(b, c.id))
+		   : with_number(b, EX_FN_COLLATION_KEY, e->type, e, c.id);
 }
 
 struct expr *
@@ -720,9 +808,9 @@ order_by_keys(struct sql_bind *b, struct ex_collation c, struct expr **e)
 	TRY(sql_collation_determined(b, c, "string comparison"));
 	if (!needs_keys(b, (*e)->args[0]->type, c.id))
 		return NULL;
-	c.id = key_collation(b, (*e)->args, (*e)->n_args, c.id);
+	c = key_collation(b, (*e)->args, (*e)->n_args, c.id);
 	for (uint32_t i = 0; i < (*e)->n_args; i++)
-		(*e)->args[i] = key_of(b, (*e)->args[i], c.id);
+		(*e)->args[i] = key_of(b, (*e)->args[i], c);
 	if ((*e)->type == (*e)->args[0]->type)
 		*e = sql_collated_value(b, *e);
 	return NULL;
@@ -948,10 +1036,10 @@ sql_collate_aggregate(
 		    strcmp(call->agg->name, "mode") == 0)
 			return sql_unsupported_at(b->arena, call->position,
 			    "nondeterministic collations in mode()");
-		c.id = key_collation(b, pair, 2, c.id);
-		call->args[i] = key_of(b, pair[0], c.id);
+		c = key_collation(b, pair, 2, c.id);
+		call->args[i] = key_of(b, pair[0], c);
 		if (hypothetical)
-			call->direct[i] = key_of(b, pair[1], c.id);
+			call->direct[i] = key_of(b, pair[1], c);
 		*keyed = !hypothetical;
 	}
 	return NULL;

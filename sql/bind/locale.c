@@ -10,21 +10,21 @@
 const struct cl_locale *
 sql_locale(const struct sql_env *env)
 {
-	return cl_database_locale(env->catalog, env->database);
+	return cl_database_locale(
+	    env->catalog, env->locale_of ? env->locale_of : env->database);
 }
 
 struct str
-sql_order_locale(struct arena *a, const struct cl_catalog *c, uint32_t database,
-    uint32_t collation)
+sql_order_locale(struct arena *a, const struct sql_env *env, uint32_t collation)
 {
 	struct cl_collation def;
 
 	if (!collation)
-		return cl_locale_order(cl_database_locale(c, database));
+		return cl_locale_order(sql_locale(env));
 	if (ex_collation_orders_bytes(collation))
 		return STR_NONE;
-	def = sql_collation(a, c, collation);
-	return sql_collation_locale(&def, false);
+	def = sql_collation(a, env->catalog, collation);
+	return sql_collation_order(sql_locale(env), &def);
 }
 
 enum cl_ctype
@@ -50,11 +50,10 @@ sql_order_is_outdated(
 	struct str recorded =
 	    collation ? sql_collation(a, env->catalog, collation).version
 		      : sql_locale(env)->version;
-	struct str order =
-	    sql_order_locale(a, env->catalog, env->database, collation);
+	struct str order = sql_order_locale(a, env, collation);
 	struct str actual;
 
-	return recorded.len && order.len &&
+	return recorded.len && cl_order_uses_icu(order) &&
 	       (ex_locale_version(a, order, &actual) ||
 		   !str_eq(recorded, actual));
 }
@@ -129,6 +128,7 @@ sql_index_order_locale(struct arena *a, const struct cl_catalog *c,
     const struct cl_table *t, const struct cl_index *x,
     const struct cl_index_column *column, uint32_t collation)
 {
+	const struct sql_env env = {.catalog = c, .database = t->database};
 	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 
 	if (!cluster || cluster->level < CL_FEATURE_LOCALES || t->open ||
@@ -137,7 +137,7 @@ sql_index_order_locale(struct arena *a, const struct cl_catalog *c,
 	    !ex_collation_is_deterministic(collation) ||
 	    strstr(arena_cstr(a, column->opclass), "_pattern_ops"))
 		return STR_NONE;
-	return arena_str(a, sql_order_locale(a, c, t->database, collation));
+	return arena_str(a, sql_order_locale(a, &env, collation));
 }
 
 struct err *

@@ -8,10 +8,10 @@
 
 const struct cl_locale *sql_locale(const struct sql_env *env);
 
-/* Returns the ICU locale by which a collation orders text; empty for byte
+/* Returns the name of a collation's order (cluster/locale.h); empty for byte
  * order. It lives in `a` or in the catalog. */
-struct str sql_order_locale(struct arena *a, const struct cl_catalog *c,
-    uint32_t database, uint32_t collation);
+struct str sql_order_locale(
+    struct arena *a, const struct sql_env *env, uint32_t collation);
 enum cl_ctype sql_ctype(const struct sql_env *env, uint32_t collation);
 /* Whether the order may have changed since the collation's version was
  * recorded. */

@@ -133,6 +133,17 @@ sql_stored_env(
 	return copy;
 }
 
+struct sql_env *
+sql_relation_env(struct arena *a, const struct sql_env *env, uint32_t schema,
+    const struct cl_stored_sql *s)
+{
+	const struct cl_object *o = cl_find(env->catalog, CL_SCHEMA, schema);
+	struct sql_env *copy = sql_stored_env(a, env, s);
+
+	copy->locale_of = o ? o->u.schema.database : 0;
+	return copy;
+}
+
 struct cl_stored_sql
 sql_recorded(const struct sql_env *env, struct str text)
 {

@@ -310,23 +310,29 @@ sql_stored_collation_name(
 }
 
 struct str
-sql_collation_locale(const struct cl_collation *c, bool ctype)
+sql_collation_case(const struct cl_collation *c)
 {
-	struct str locale =
-	    c->icu ? c->locale
-		   : cl_locale_language(ctype ? c->ctype : c->locale);
+	struct str locale = c->icu ? c->locale : cl_locale_language(c->ctype);
 
 	return locale.len ? locale : STR("und");
 }
 
+struct str
+sql_collation_order(const struct cl_locale *l, const struct cl_collation *c)
+{
+	struct str order = c->icu ? c->locale : cl_language_order(l, c->locale);
+
+	return order.len ? order : STR("und");
+}
+
 struct err *
-sql_collation_version(
-    struct arena *a, const struct cl_collation *c, struct str *out)
+sql_collation_version(struct arena *a, const struct cl_locale *l,
+    const struct cl_collation *c, struct str *out)
 {
 	*out = STR_NONE;
 	return class_of(c) < EX_COLLATE_LANGUAGE
 		   ? NULL
-		   : ex_locale_version(a, sql_collation_locale(c, false), out);
+		   : ex_locale_version(a, sql_collation_order(l, c), out);
 }
 
 struct str
@@ -337,6 +343,7 @@ sql_equality_locale(
 
 	if (ex_collation_is_deterministic(number))
 		return STR_NONE;
+	/* Only ICU has such collations, so no database matters. */
 	def = sql_collation(a, c, number);
-	return arena_str(a, sql_collation_locale(&def, false));
+	return arena_str(a, sql_collation_order(&(struct cl_locale){0}, &def));
 }

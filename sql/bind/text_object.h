@@ -42,12 +42,14 @@ const char *sql_collation_name(
 /* The same for a name in the stored SQL that `stored` binds. */
 const char *sql_stored_collation_name(
     struct arena *a, const struct sql_env *stored, const struct sql_name *name);
-/* The ICU locale by which a collation orders text, or with `ctype` maps case.
- */
-struct str sql_collation_locale(const struct cl_collation *c, bool ctype);
-/* The version of this process's rules for it; empty if it orders bytes. */
-struct err *sql_collation_version(
-    struct arena *a, const struct cl_collation *c, struct str *out);
+/* The ICU locale by which a language's collation maps case. */
+struct str sql_collation_case(const struct cl_collation *c);
+/* The name of its order, in a database with locale l. */
+struct str sql_collation_order(
+    const struct cl_locale *l, const struct cl_collation *c);
+/* The version of this process's rules for that; empty if it orders bytes. */
+struct err *sql_collation_version(struct arena *a, const struct cl_locale *l,
+    const struct cl_collation *c, struct str *out);
 /* The locale of a nondeterministic collation, in `a`; empty for any other. */
 struct str sql_equality_locale(
     struct arena *a, const struct cl_catalog *c, uint32_t number);

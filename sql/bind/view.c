@@ -112,7 +112,8 @@ static struct err *
 bind_definition(
     struct sql_bind *b, const struct cl_view *v, struct sql_query **out)
 {
-	struct sql_env *own = sql_stored_env(b->arena, b->env, &v->definition);
+	struct sql_env *own =
+	    sql_relation_env(b->arena, b->env, v->schema, &v->definition);
 	const struct sql_ctes *ctes = b->ctes;
 	const struct sql_env *env = b->env;
 	uint32_t definer = b->definer;

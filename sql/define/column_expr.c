@@ -130,7 +130,7 @@ bind_stored(struct sql_bind *b, const struct cl_table *t,
 	const struct sql_expr *tree;
 
 	TRY(sql_stored_expr(b->arena, s->text, &tree));
-	b->env = sql_stored_env(b->arena, b->env, s);
+	b->env = sql_relation_env(b->arena, b->env, t->schema, s);
 	return bind_over_row(b, t, tree, GENERATION, out);
 }
 

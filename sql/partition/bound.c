@@ -40,12 +40,15 @@ static struct err *
 set_order(struct arena *a, const struct sql_env *env,
     const struct sql_part_key *key, uint32_t column, struct sql_part_datum *d)
 {
-	struct sql_bind b = {.arena = a, .env = env};
+	struct sql_env own;
+	struct sql_bind b = {.arena = a, .env = &own};
 	struct expr *e;
 
 	d->order = d->value;
 	if (key->orders[column] == key->values[column])
 		return NULL;
+	own = *env;
+	own.locale_of = key->locale_of;
 	e = ex_const(a, d->value);
 	e->collation = key->values[column]->collation;
 	TRY(sql_collated_key(&b, NULL, &e));

@@ -74,7 +74,7 @@ basis_of(const struct sql_env *env, const struct cl_table *t)
 	const struct cl_catalog *c = env->catalog;
 	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 
-	return (struct basis){t, cl_database_locale(c, env->database),
+	return (struct basis){t, cl_database_locale(c, t->database),
 	    cl_kind_stamp(c, CL_COLLATION), cl_partitions_stamp(c, t->id),
 	    cluster ? cluster->level : 0};
 }
@@ -86,6 +86,7 @@ same_basis(const struct basis *x, const struct basis *y)
 	       x->collations == y->collations && x->level == y->level &&
 	       (x->locale == y->locale ||
 		   (cl_locale_same(x->locale, y->locale) &&
+		       x->locale->libc_order == y->locale->libc_order &&
 		       str_eq(x->locale->version, y->locale->version)));
 }
 

@@ -172,7 +172,9 @@ bind_element(struct sql_ectx *c, const struct cl_table *t,
 	if (key->strategy == 'r' ||
 	    sql_needs_equality_key(c->b, key->values[i]))
 		TRY(sql_collated_key(c->b, NULL, &key->orders[i]));
-	if (key->orders[i] != key->values[i]) {
+	if (key->orders[i] != key->values[i] &&
+	    !cl_order_is_built_in(sql_order_locale(
+		c->b->arena, c->b->env, key->values[i]->collation.id))) {
 		uint32_t recorded = t->partitioning.icu_version;
 
 		key->other_icu =
@@ -230,8 +232,8 @@ sql_part_key_bind(struct arena *a, const struct sql_env *env,
 	const struct sql_expr *row;
 
 	plain.stored = NULL;
-	b.env = sql_stored_env(
-	    a, arena_dup(a, &plain, sizeof plain), t->partitioning.key);
+	b.env = sql_relation_env(a, arena_dup(a, &plain, sizeof plain),
+	    t->schema, t->partitioning.key);
 	TRY(sql_stored_expr(a, t->partitioning.key->text, &row));
 	TRY(sql_query_of_table(
 	    &b, collated_like(a, layout, t), NULL, &scope.query));
@@ -239,7 +241,7 @@ sql_part_key_bind(struct arena *a, const struct sql_env *env,
 	    row->n_args, (const struct sql_expr *const *)row->args,
 	    NEW_N(a, struct expr *, row->n_args),
 	    NEW_N(a, struct expr *, row->n_args),
-	    NEW_N(a, uint32_t, row->n_args), false, false};
+	    NEW_N(a, uint32_t, row->n_args), false, false, b.env->locale_of};
 	out->outdated = cl_table_distrusts(t, CL_RESULT_PARTITIONS);
 	for (uint32_t i = 0; i < out->n; i++)
 		TRY(bind_element(&c, t, layout, out, i));

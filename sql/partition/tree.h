@@ -22,6 +22,7 @@ struct sql_part_key {
 	bool outdated;
 	/* ICU itself has changed, so no row can be assigned to a partition. */
 	bool other_icu;
+	uint32_t locale_of; /* as in sql_env; bounds need the same order */
 };
 
 struct sql_part_datum {

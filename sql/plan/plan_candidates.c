@@ -1,7 +1,8 @@
 /* Paths on which the nodes first collect candidate rows from keys, and then
  * read these in primary-key order: unions, intersections, and keys whose first
  * column is skipped. Candidates are a hint, so all conditions remain filters.
- */
+ * For an index with an outdated order, the source collects them from entry
+ * rows, or else ignores them. */
 #include <math.h>
 
 #include "cluster/scan_hints.h"
@@ -163,6 +164,10 @@ sql_list_candidates(struct sql_choice *c)
 			list_union(c, &c->conjs[i]);
 	if (hints)
 		list_intersections(c);
+	if (c->outdated && c->net.one_snapshot) {
+		sql_key_size(c, c->outdated);
+		add_parts(c, &c->outdated, 1, 0);
+	}
 	for (uint32_t i = 0; i < c->n_keys; i++) {
 		struct sql_key *k = c->keys[i];
 

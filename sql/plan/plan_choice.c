@@ -510,7 +510,8 @@ sql_choice_is_open(const struct sql_choice *c)
 		return false;
 	sql_key_prefix(c->pkey, &ranges);
 	if (has_disabled_method(c->pkey->x) || ranges > SQL_PLACES_MAX ||
-	    (c->n && c->n_inverted) || (c->sorted && c->sorted->index))
+	    c->outdated || (c->n && c->n_inverted) ||
+	    (c->sorted && c->sorted->index))
 		return true;
 	for (uint32_t i = 0; i < c->n_keys; i++) {
 		const struct sql_key *k = c->keys[i];

@@ -6,6 +6,7 @@
 #include <math.h>
 
 #include "base/guard.h"
+#include "cluster/entry_table.h"
 #include "cluster/scan_hints.h"
 #include "expr/index.h"
 #include "expr/index_libraries.h"
@@ -218,9 +219,10 @@ has_rows_wanted(struct sql_key *k, struct sql_conj *conjs, uint32_t n)
 	return true;
 }
 
-/* NULL: the index cannot answer the query, or not all of it. */
+/* NULL: the index cannot answer the query, or not all of it. The caller checks
+ * its libraries. */
 static struct sql_key *
-key_of_index(struct sql_exec *x, const struct sql_rel *r,
+make_index_key(struct sql_exec *x, const struct sql_rel *r,
     const struct cl_index *index, struct sql_conj *conjs, uint32_t n)
 {
 	struct sql_key *k;
@@ -230,8 +232,6 @@ key_of_index(struct sql_exec *x, const struct sql_rel *r,
 		return NULL;
 	if (index->state != CL_INDEX_PUBLIC ||
 	    !(ex_index_is_stored(index) || index->inverted))
-		return NULL;
-	if (!index->inverted && ex_index_check_libraries(x->arena, index))
 		return NULL;
 	k = key_new(x, r, index, index->n_columns);
 	if (!has_rows_wanted(k, conjs, n))
@@ -258,6 +258,49 @@ key_of_index(struct sql_exec *x, const struct sql_rel *r,
 	if (!index->entries && !k->t->open && k->n_all <= CL_KEY_COLUMNS_MAX)
 		k->n = k->n_all;
 	return k;
+}
+
+static struct sql_key *
+key_of_index(struct sql_exec *x, const struct sql_rel *r,
+    const struct cl_index *index, struct sql_conj *conjs, uint32_t n)
+{
+	return index->inverted || !ex_index_check_libraries(x->arena, index)
+		   ? make_index_key(x, r, index, conjs, n)
+		   : NULL;
+}
+
+/* ---- indexes with an outdated order ---- */
+
+/* Whether the index has entry rows in which the key's values can be found. */
+static bool
+has_plain_entries(const struct sql_key *k)
+{
+	bool listed = cl_ready_entry_table(k->x->env->catalog, k->index);
+	uint32_t n =
+	    listed ? cl_index_collated_width(k->index) : k->index->n_columns;
+
+	if (k->empty || !(listed || cl_index_names_owners(k->index)))
+		return false;
+	for (uint32_t i = 0; i < n; i++)
+		if (!k->cols[i].has_eq || (!listed && k->cols[i].eq[0].null))
+			return false;
+	return true;
+}
+
+/* The source reads the whole table if a lookup finds many entries. A join must
+ * not risk that for each of its batches. */
+static void
+consider_outdated(
+    struct sql_exec *x, const struct cl_index *index, struct sql_choice *c)
+{
+	struct sql_key *k =
+	    c->lookup ? NULL : make_index_key(x, c->rel, index, c->conjs, c->n);
+
+	for (uint32_t i = 0; k && i < c->n; i++)
+		sql_key_note(k, &c->conjs[i]);
+	if (k && has_plain_entries(k) &&
+	    (!c->outdated || sql_key_rank(k) > sql_key_rank(c->outdated)))
+		c->outdated = k;
 }
 
 /* ---- order ---- */
@@ -422,6 +465,8 @@ sql_choose_key(struct sql_exec *x, struct sql_choice *c)
 			    arena_more(x->arena, c->inverted, c->n_inverted,
 				&c->inverted_cap, sizeof(struct sql_key *));
 			c->inverted[c->n_inverted++] = k;
+		} else if (ex_index_order_is_outdated(index)) {
+			consider_outdated(x, index, c);
 		}
 	}
 }

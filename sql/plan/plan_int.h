@@ -116,6 +116,9 @@ struct sql_choice {
 	uint32_t n_keys, keys_cap;
 	struct sql_key **inverted; /* the inverted indexes that have the rows */
 	uint32_t n_inverted, inverted_cap;
+	/* The best index with an outdated order that can name candidates, or
+	 * NULL. It is not among `keys`. */
+	struct sql_key *outdated;
 	struct sql_key *pkey, *best;
 	struct sql_key *sorted; /* the best in the query's order; or NULL */
 	/* For and from sql_choose_path. */

@@ -104,7 +104,8 @@ static struct err *
 bind_condition(struct sql_bind *b, const struct sql_secured *s,
     const struct cl_stored_sql *sql, struct expr **out)
 {
-	struct sql_env *own = sql_stored_env(b->arena, s->env, sql);
+	struct sql_env *own =
+	    sql_relation_env(b->arena, s->env, s->table->schema, sql);
 	const struct sql_ctes *ctes = b->ctes;
 	const struct sql_env *env = b->env;
 	uint32_t definer = b->definer;

@@ -119,7 +119,8 @@ sql_when_bind(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_stored_sql *when,
     struct expr **out)
 {
-	struct sql_bind b = {.arena = a, .env = sql_stored_env(a, env, when)};
+	struct sql_bind b = {
+	    .arena = a, .env = sql_relation_env(a, env, t->schema, when)};
 	const struct sql_expr *tree;
 	struct sql_query *q;
 	struct err *e;

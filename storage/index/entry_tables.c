@@ -5,6 +5,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/ddl.h"
 #include "cluster/loss.h"
+#include "expr/index_libraries.h"
 #include "storage/index/build.h"
 #include "storage/placement/grow.h"
 #include "storage/placement/rounds.h"
@@ -196,6 +197,15 @@ build(struct turn *x)
 		change(x, CL_ENTRIES_READY);
 }
 
+static bool
+wants_entry_table(
+    const struct cl_catalog *c, const struct cl_index *x, bool has)
+{
+	return cl_index_wants_entry_table(c, x, has) ||
+	       (ex_index_order_is_outdated(x) &&
+		   cl_outdated_index_wants_entry_table(c, x));
+}
+
 /* Returns whether there was anything to do. Only an entry table that was ready
  * can have readers, so all others are dropped at once. */
 static bool
@@ -205,7 +215,7 @@ take_turn(struct turn *x, const struct cl_catalog *c)
 	const struct cl_placement *p =
 	    t ? cl_catalog_placement(c, t->placement) : NULL;
 	const struct cl_index *index = cl_catalog_index(c, x->e->index);
-	bool wanted = index && cl_index_wants_entry_table(c, index, true) &&
+	bool wanted = index && wants_entry_table(c, index, true) &&
 		      !cl_rows_are_lost(c, x->object->id);
 	enum cl_entries_state state = x->e->state;
 
@@ -236,8 +246,7 @@ may_create(const struct cl_catalog *c, const struct cl_index *x)
 
 	return t && !t->unnamed && !t->u.table.goes_to &&
 	       !cl_find(c, CL_HOLD, t->id) && !cl_entry_table_of(c, x) &&
-	       !cl_rows_are_lost(c, t->id) &&
-	       cl_index_wants_entry_table(c, x, false);
+	       !cl_rows_are_lost(c, t->id) && wants_entry_table(c, x, false);
 }
 
 /* Returns the next id above `after` that may be that of a table on more than
@@ -270,6 +279,19 @@ create(struct cl_ddl *d, const struct cl_catalog *c, const struct cl_index *x)
 	cl_ddl_create(d, &made);
 }
 
+/* Returns whether it has added an entry table to the change. */
+static bool
+create_if_missing(
+    struct cl_ddl *d, const struct cl_catalog *c, const struct cl_index *x)
+{
+	if (!may_create(c, x) || cl_ids_left(c) < BUILDS_MAX)
+		return false;
+	create(d, c, x);
+	return true;
+}
+
+/* The outdated indexes have a turn of their own, since any table may have one.
+ */
 static bool
 create_missing(struct st_node *n, struct arena *a)
 {
@@ -277,23 +299,25 @@ create_missing(struct st_node *n, struct arena *a)
 	struct cl_ddl *d = cl_ddl_new(a, c);
 	const struct cl_object *o;
 	const struct cl_index *x;
-	uint32_t building = 0;
-	bool some = false;
+	uint32_t building = 0, before;
 
 	for (size_t at = 0; (o = cl_each(c, CL_ENTRY_TABLE, &at));)
 		building += o->u.entry_table.state == CL_ENTRIES_BUILDING;
+	before = building;
+	for (size_t at = 0;
+	     building < BUILDS_MAX &&
+	     (o = cl_linked(c, CL_LINK_LIBRARY_INDEXES, 0, &at));)
+		if (ex_index_order_is_outdated(&o->u.index))
+			building += create_if_missing(d, c, &o->u.index);
 	for (uint32_t t = 0;
 	     building < BUILDS_MAX && (t = next_wide_table(c, t));)
 		for (size_t at = 0;
 		     building < BUILDS_MAX && (x = cl_index_each(c, t, &at));)
-			if (may_create(c, x) && cl_ids_left(c) >= BUILDS_MAX) {
-				create(d, c, x);
-				building++;
-				some = true;
-			}
-	if (some)
+			if (!ex_index_order_is_outdated(x))
+				building += create_if_missing(d, c, x);
+	if (building > before)
 		(void)st_propose_ddl(n, a, d);
-	return some;
+	return building > before;
 }
 
 /* Returns whether there was anything to do. The search for missing entry tables
@@ -335,17 +359,33 @@ may_have_work(const struct cl_catalog *c)
 		   cl_kind_count(c, CL_MEMBER) > cl_local_index_nodes(c));
 }
 
+/* Whether an index that has changed since `version` has an outdated order. */
+static bool
+has_new_outdated(const struct cl_catalog *c, uint64_t version)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0;
+	     (o = cl_catalog_next_change(c, CL_INDEX, version, &at));)
+		if (ex_index_order_is_outdated(&o->u.index))
+			return true;
+	return false;
+}
+
 static void
 drive(void *arg)
 {
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
 	uint64_t idle = 0; /* a catalog version with nothing to do */
-	uint64_t search_us = 0;
+	uint64_t search_us = 0, seen = 0;
+	bool outdated = false;
 
 	while (n->state <= ST_NODE_SERVING) {
 		uint64_t version = cl_catalog_version(n->catalog.snap);
 
-		if (!may_have_work(n->catalog.snap))
+		outdated = outdated || has_new_outdated(n->catalog.snap, seen);
+		seen = version;
+		if (!outdated && !may_have_work(n->catalog.snap))
 			idle = version;
 		if (idle != version && st_leads_catalog(n)) {
 			idle = one_pass(n, &search_us) ? 0 : version;

@@ -192,7 +192,7 @@ write_first_catalog(struct st_node *n, struct arena *a)
 	struct cl_propose m = {.placement = 0};
 	struct cl_proposed out;
 
-	TRY(ex_locale_read(a, str_c(n->conf.locale), &how.locale));
+	TRY(ex_locale_read(a, str_c(n->conf.locale), how.level, &how.locale));
 	memcpy(how.cluster, n->id.cluster, sizeof how.cluster);
 	cl_catalog_bootstrap(a, &how, &m);
 	TRY(propose(n, a, &m, &out));

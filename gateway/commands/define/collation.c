@@ -4,6 +4,7 @@
 #include "expr/text/locale.h"
 #include "gateway/commands/define/text_object.h"
 #include "gateway/worker/worker.h"
+#include "sql/bind/locale.h"
 
 enum attribute {
 	FROM,
@@ -202,7 +203,8 @@ create(struct gw_portal *p, const struct sql_define *d)
 	if (c->builtin || given[RULES])
 		TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_LOCALES,
 		    "a collation with rules or the provider builtin"));
-	TRY(sql_collation_version(p->arena, c, &c->version));
+	TRY(sql_collation_version(
+	    p->arena, sql_locale(&p->env), c, &c->version));
 	if (given[RULES])
 		TRY(ex_rules_check(p->arena, c->locale));
 	if (given[RULES_VERSION])
@@ -214,8 +216,8 @@ create(struct gw_portal *p, const struct sql_define *d)
 static struct err *
 set_version(struct gw_portal *p, struct cl_object *o)
 {
-	return sql_collation_version(
-	    p->arena, &o->u.collation, &o->u.collation.version);
+	return sql_collation_version(p->arena, sql_locale(&p->env),
+	    &o->u.collation, &o->u.collation.version);
 }
 
 /* Indexes record ICU's version themselves, so this cannot hide a mismatch. */
@@ -230,7 +232,8 @@ refresh_version(struct gw_portal *p, const struct sql_define *d)
 	    p->arena, &p->env, CL_COLLATION, &d->objects->name, &oid));
 	if ((o = cl_find(p->env.catalog, CL_COLLATION, oid))) {
 		was = o->u.collation.version;
-		TRY(sql_collation_version(p->arena, &o->u.collation, &is));
+		TRY(sql_collation_version(
+		    p->arena, sql_locale(&p->env), &o->u.collation, &is));
 		TRY(gw_text_object_alter(p, set_version));
 	}
 	if (str_eq(was, is))

@@ -8,6 +8,9 @@
 #include "gateway/commands/restore/plan.h"
 #include "gateway/schema/depend.h"
 #include "gateway/system/functions/definitions.h"
+#include "sql/bind/locale.h"
+#include "sql/bind/text_object.h"
+#include "sql/partition/tree.h"
 #include "sql/print/print_object.h"
 
 struct walk {
@@ -403,6 +406,37 @@ may_depend_on_case(const struct cl_object *o)
 	       t->partitioning.parent;
 }
 
+/* Whether the partition bounds of an object, if it has any, would have another
+ * order in the database `into`. Its indexes record their own order. */
+static bool
+changes_bounds(struct gw_restore *r, const struct cl_object *o,
+    const struct cl_object *into)
+{
+	const struct sql_env env = {.catalog = r->source,
+	    .database = r->database->id,
+	    .ex = r->portal->env.ex};
+	const struct cl_locale *now = &into->u.database.locale;
+	const struct cl_table *t = &o->u.table;
+	struct sql_part_key key;
+
+	if (o->kind != CL_TABLE || t->partitioning.strategy != 'r' ||
+	    now->libc_order == sql_locale(&env)->libc_order)
+		return false;
+	if (sql_part_key_bind(r->arena, &env, t, t, &key))
+		return true;
+	for (uint32_t i = 0; i < key.n; i++) {
+		uint32_t id = key.values[i]->collation.id;
+		struct cl_collation c = sql_collation(r->arena, r->source, id);
+
+		if (key.orders[i] != key.values[i] &&
+		    !str_eq(sql_order_locale(r->arena, &env, id),
+			id ? sql_collation_order(now, &c)
+			   : cl_locale_order(now)))
+			return true;
+	}
+	return false;
+}
+
 /* The keys, partitions and stored expressions of a table follow its database's
  * locale. */
 static struct err *
@@ -415,14 +449,16 @@ check_locale(struct gw_restore *r)
 		   : gw_restore_item(r, r->database)->existing;
 	const struct cl_locale *then = &r->database->u.database.locale;
 	const struct gw_restore_item *item;
-	bool fits;
+	bool same, fits;
 
-	if (!into || cl_locale_same(&into->u.database.locale, then))
+	if (!into)
 		return NULL;
-	fits = str_eq(
-	    cl_locale_order(&into->u.database.locale), cl_locale_order(then));
+	same = cl_locale_same(&into->u.database.locale, then);
+	fits = same || str_eq(cl_locale_order(&into->u.database.locale),
+			   cl_locale_order(then));
 	for (uint32_t at = 0; fits && (item = gw_restore_next(r, &at));)
-		fits = !may_depend_on_case(&item->def);
+		fits = (same || !may_depend_on_case(&item->def)) &&
+		       !changes_bounds(r, &item->def, into);
 	if (fits)
 		return NULL;
 	return err_hint(ERR(r->arena, ERRCODE_DATATYPE_MISMATCH,

@@ -6,6 +6,7 @@
 #include "expr/text/locale.h"
 #include "gateway/system/objects.h"
 #include "sql/access/need.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/text_object.h"
 #include "sql/parse/pgparse.h"
 #include "sql/rewrite/target.h"
@@ -300,7 +301,8 @@ BODY(collation_version)
 	TRY(gw_caller_of(ctx, &call));
 	c = sql_collation(ctx->arena, call.catalog,
 	    sql_collation_number(call.catalog, (uint32_t)args[0].u.i));
-	TRY(sql_collation_version(ctx->arena, &c, &out->u.s));
+	TRY(sql_collation_version(
+	    ctx->arena, sql_locale(&call.env), &c, &out->u.s));
 	out->null = !out->u.s.len;
 	return NULL;
 }

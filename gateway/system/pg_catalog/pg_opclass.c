@@ -8,6 +8,7 @@
 #include "expr/text/tailoring.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/text_object.h"
 #include "sql/define/bind_opclass.h"
 
@@ -117,7 +118,8 @@ emit_collation(struct gw_fill *f, struct map *seen, uint32_t number)
 		gw_set_str(f, "collctype", c.ctype);
 	}
 	if (!cl_collation_id(number) && gw_wants(f, "collversion"))
-		TRY(sql_collation_version(f->arena, &c, &c.version));
+		TRY(sql_collation_version(
+		    f->arena, sql_locale(f->env), &c, &c.version));
 	if (c.version.len)
 		gw_set_str(f, "collversion", c.version);
 	return gw_emit(f);

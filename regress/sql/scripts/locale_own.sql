@@ -56,7 +56,7 @@ explain (costs off) select * from part where w < 'Ä';
 select * from locale_own.person;
 drop database locale_own;
 -- After a change of the order, a row may lie outside the bounds of its partition.
-create database locale_own locale 'en_US.UTF-8' collation_version 'old';
+create database locale_own locale 'sv_SE.UTF-8' collation_version 'old';
 \! psql -X -d locale_own -c '' 2>&1 | sed 's/provides [0-9.]*/provides X/'
 \! PGOPTIONS='-c client_min_messages=error' psql -X -Atq -d locale_own -c "create table part (w text) partition by range (w); create table part_1 partition of part for values from (minvalue) to ('b'); create table part_2 partition of part default" -c "explain select * from part where w = 'a'" 2>/dev/null | grep -c 'on part_'
 set client_min_messages = warning;

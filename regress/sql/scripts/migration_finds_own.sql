@@ -228,10 +228,10 @@ insert into use values ('A');
 update term set w = 'b';
 table use;
 
--- A record cannot order its names in two ways.
+-- The collations of a field conflict, where PostgreSQL gives 42P22.
 \set home :DBNAME
 create database mixed_names template template0 locale_provider icu icu_locale 'de' locale 'C';
 \c mixed_names
-select x from unnest('{ä,b}'::text[]) x order by row(x::name, 'x'::name);
+select r from (select row(x::name) r from unnest('{ä}'::text[]) x union all select row('b'::name)) s order by r;
 \c :home
 drop database mixed_names;

@@ -81,5 +81,15 @@ select array_agg(x order by row(d, 1)), array_agg(x order by row(c, 1)), array_a
     array_agg(x order by ('', a)::entry), max(array[(c, a)::entry]) from t;
 select e, e < '(c,)'::entry, greatest(e, '(c,)') from (select (c, a)::entry e from t) s order by e;
 select s from (select d, x from t) s order by s;
+-- One record can have names of both kinds.
+create type nest as (gone int, e entry, p pair[], c name);
+alter type nest drop attribute gone;
+create table both_kinds as select c, d from unnest('{ä,b,B}'::text[]) c, unnest('{ä,b,B}'::text[]) d;
+alter table both_kinds alter c type name, alter d type name collate "default";
+select array_agg(c || d collate "C" order by row(c, d)), array_agg(c || d collate "C" order by row(1, d, c)),
+    array_agg(c || d collate "C" order by row(row(d), row(c, d))), array_agg(c || d collate "C" order by (c, d)::pair),
+    array_agg(c || d collate "C" order by (null, array[(c, d)::pair], '')::nest), max(array[(c, d)::pair]) from both_kinds;
+select b, b < '(b,b)'::both_kinds, least(b, '(b,b)') from both_kinds b order by b desc;
+select r from (select row(d, c) r from both_kinds where c < 'c' union all select row(d, c) from both_kinds where c > 'c') s order by r;
 \c :home
 drop database name_collation;

@@ -1,7 +1,7 @@
 /* /healthz, /readyz, /metrics and /status. */
 #include "base/http_int.h"
 
-#include "base/log.h"
+#include "base/log_queue.h"
 #include "base/metrics.h"
 #include "base/resources.h"
 
@@ -66,6 +66,23 @@ readiness_ev(struct http_exchange *x, struct arena *a, void *arg)
 }
 
 static void
+log_failed_login(const struct http_server *s, struct arena *a, const char *peer,
+    const struct err *e)
+{
+	struct buf source, fields;
+
+	buf_init(&source, a);
+	buf_str(&source, STR(" kind=logins"));
+	log_put_host(&source, peer);
+	if (!log_enabled(LOG_WARN) || !log_admit(buf_view(&source), 0))
+		return;
+	buf_init(&fields, a);
+	buf_printf(&fields, " peer=%s sqlstate=%s", peer, e->sqlstate);
+	log_queue(s->world, LOG_WARN, "http", "login_failed", buf_view(&source),
+	    &fields);
+}
+
+static void
 report_after_login(struct http_exchange *x, struct arena *a, void *arg)
 {
 	const struct http_request *r = http_request_of(x);
@@ -80,8 +97,7 @@ report_after_login(struct http_exchange *x, struct arena *a, void *arg)
 		return;
 	}
 	if (r->authorization.p)
-		LOG(s->world, LOG_WARN, "http", "login_failed",
-		    "peer=%s sqlstate=%s", r->peer, e->sqlstate);
+		log_failed_login(s, a, r->peer, e);
 	http_fail(x, http_status_of(e), e);
 }
 

@@ -69,6 +69,14 @@ log_set_sink(void (*fn)(void *arg, const char *line, size_t len), void *arg)
 	pthread_mutex_unlock(&lock);
 }
 
+/* It takes no lock, which a blocked writer may hold. Only tests set a sink,
+ * before they start threads. */
+bool
+log_has_sink(void)
+{
+	return sink != NULL;
+}
+
 void
 log_set_rate(unsigned lines_per_second)
 {
@@ -165,15 +173,26 @@ put_time(struct line *l, uint64_t wall_us)
 	struct tm tm;
 
 	gmtime_r(&secs, &tm);
-	put(l, "t=%04d-%02d-%02dT%02d:%02d:%02d.%06uZ", tm.tm_year + 1900,
+	put(l, "%04d-%02d-%02dT%02d:%02d:%02d.%06uZ", tm.tm_year + 1900,
 	    tm.tm_mon + 1, tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec,
 	    (unsigned)(wall_us % 1000000));
+}
+
+void
+log_put_time(struct buf *fields, const char *key, uint64_t wall_us)
+{
+	char text[48];
+	struct line l = {.text = text, .cap = sizeof text};
+
+	put_time(&l, wall_us);
+	buf_printf(fields, " %s=%.*s", key, (int)l.len, text);
 }
 
 static void
 put_head(struct line *l, const struct world *w, uint64_t wall_us,
     enum log_level level, const char *area, const char *event)
 {
+	put(l, "t=");
 	put_time(l, wall_us);
 	put(l, " level=%s area=%s event=%s", names[level], area, event);
 	if (w && w->name)
@@ -193,36 +212,34 @@ finish(struct line *l)
 }
 
 static void
-write_line(const struct line *l)
+write_line(struct str line)
 {
-	size_t at = 0;
-
 	if (sink) {
-		sink(sink_arg, l->text, l->len);
+		sink(sink_arg, line.p, line.len);
 		return;
 	}
-	while (at < l->len) {
-		ssize_t n = write(STDERR_FILENO, l->text + at, l->len - at);
+	while (line.len) {
+		ssize_t n = write(STDERR_FILENO, line.p, line.len);
 
 		if (n <= 0)
 			return; /* nobody to tell */
-		at += (size_t)n;
+		line = str_skip(line, (size_t)n);
 	}
 }
 
 static void
-emit(const struct line *l)
+emit(struct str line)
 {
 	struct buf json;
 
 	if (!as_json) {
-		write_line(l);
+		write_line(line);
 		return;
 	}
 	buf_init(&json, arena_new(NULL, "log line"));
-	log_put_json(&json, str_of(l->text, l->len - 1));
+	log_put_json(&json, str_of(line.p, line.len - 1));
 	buf_u8(&json, '\n');
-	write_line(&(struct line){.text = (char *)json.p, .len = json.len});
+	write_line(buf_view(&json));
 	arena_free(json.arena);
 }
 
@@ -294,8 +311,30 @@ log_at(struct world *w, enum log_level level, const char *area,
 		put_fields(&l, fmt, ap);
 		va_end(ap);
 		finish(&l);
-		emit(&l);
+		emit(str_of(l.text, l.len));
 	}
+	pthread_mutex_unlock(&lock);
+}
+
+struct str
+log_format(struct world *w, enum log_level level, const char *area,
+    const char *event, const struct buf *fields)
+{
+	struct line l = {.cap = LINE_MAX_BYTES + fields->len};
+
+	l.text = arena_alloc_raw(fields->arena, l.cap);
+	put_head(
+	    &l, w, w ? world_wall_us(w) : clock_wall_us(), level, area, event);
+	put(&l, "%.*s", STR_FMT(buf_view(fields)));
+	finish(&l);
+	return str_of(l.text, l.len);
+}
+
+void
+log_write(struct str line)
+{
+	pthread_mutex_lock(&lock);
+	emit(line);
 	pthread_mutex_unlock(&lock);
 }
 
@@ -303,16 +342,7 @@ void
 log_always(struct world *w, const char *area, const char *event,
     const struct buf *fields)
 {
-	struct line l = {.cap = LINE_MAX_BYTES + fields->len};
-
-	l.text = arena_alloc_raw(fields->arena, l.cap);
-	put_head(&l, w, w ? world_wall_us(w) : clock_wall_us(), LOG_INFO, area,
-	    event);
-	put(&l, "%.*s", STR_FMT(buf_view(fields)));
-	finish(&l);
-	pthread_mutex_lock(&lock);
-	emit(&l);
-	pthread_mutex_unlock(&lock);
+	log_write(log_format(w, LOG_INFO, area, event, fields));
 }
 
 size_t
@@ -354,9 +384,15 @@ log_put_text(struct buf *fields, const char *key, struct str text, size_t max)
 	for (end = fields->len + max; text.len;) {
 		size_t before = fields->len;
 		char escaped[LOG_ESCAPED_MAX];
+		uint8_t c = (uint8_t)text.p[0];
 
-		text = str_skip(text, log_escape(text, escaped));
-		buf_str(fields, str_c(escaped));
+		if (c >= ' ' && c < 0x7f && c != '"' && c != '\\') {
+			buf_u8(fields, c);
+			text = str_skip(text, 1);
+		} else {
+			text = str_skip(text, log_escape(text, escaped));
+			buf_str(fields, str_c(escaped));
+		}
 		if (fields->len > end) {
 			fields->len = before;
 			buf_str(fields, STR("..."));

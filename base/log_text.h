@@ -3,7 +3,7 @@
 #define BASE_LOG_TEXT_H
 
 #include "base/buf.h"
-#include "base/world.h"
+#include "base/log.h"
 
 /* Appends ` key="text"`. Quotes, backslashes and control characters are
  * escaped as in JSON, and bytes that are not UTF-8 become U+FFFD. A text whose
@@ -11,6 +11,8 @@
  */
 void log_put_text(
     struct buf *fields, const char *key, struct str text, size_t max);
+/* Appends ` key=time`, in the form of the field "t". */
+void log_put_time(struct buf *fields, const char *key, uint64_t wall_us);
 
 /* Writes the escaped form of the text's first character as a C string, and
  * returns the character's length in the text. */
@@ -27,5 +29,12 @@ void log_put_json(struct buf *out, struct str line);
  * the operator has asked for each such line. Each field starts with a space. */
 void log_always(struct world *w, const char *area, const char *event,
     const struct buf *fields);
+
+/* For log_queue.c. The first returns such a line in the arena of `fields`, and
+ * the second writes it, which can block. */
+struct str log_format(struct world *w, enum log_level level, const char *area,
+    const char *event, const struct buf *fields);
+void log_write(struct str line);
+bool log_has_sink(void);
 
 #endif

@@ -15,6 +15,7 @@
 #include "base/filestore_conf.h"
 #include "base/guard_int.h"
 #include "base/log.h"
+#include "base/log_queue.h"
 #include "base/log_text.h"
 #include "base/memory.h"
 #include "base/metrics.h"
@@ -343,6 +344,7 @@ program_main(struct program *p, int argc, char **argv)
 		reload.conf = c;
 		status = run(p, a, c);
 	}
+	log_queue_flush();
 	/* After a failed start threads may still run: no exit handlers. */
 	(void)fflush(NULL);
 	_exit(status);

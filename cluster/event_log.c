@@ -1,6 +1,9 @@
-/* The stored form of events. */
+/* The stored form of events, and their lines in the server log. */
 #include "cluster/event_log.h"
 
+#include <inttypes.h>
+
+#include "base/log_queue.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
 
@@ -114,4 +117,64 @@ cl_stamp
 cl_event_floor(cl_stamp earlier)
 {
 	return cl_stamp_of_us(cl_stamp_us(earlier) + 2) - 1;
+}
+
+/* The source is the role that logged in, so a flood of its events displaces no
+ * others if the reader of the log falls far behind. */
+static void
+to_log(struct world *w, int64_t number, const struct cl_logged_event *e,
+    uint64_t before_us)
+{
+	static const char *const keys[] = {"command", "objects", "statement",
+	    "login", "user", "database", "client", "application"};
+	const struct str *const texts[] = TEXTS(e);
+	struct buf source, fields;
+
+	if (!log_enabled(LOG_WARN))
+		return;
+	buf_init(&source, arena_new(NULL, "log line"));
+	buf_str(&source, STR(" kind=events"));
+	log_put_text(&source, "login", e->user, CL_EVENT_TEXT_MAX);
+	buf_init(&fields, source.arena);
+	if (number) {
+		buf_printf(&fields, " id=%" PRId64, number);
+		log_put_time(&fields, "restore_to", before_us);
+	}
+	buf_printf(
+	    &fields, " category=%s", cl_event_category_name(e->category));
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+		if (texts[i]->len)
+			log_put_text(&fields, keys[i], *texts[i],
+			    texts[i]->len * LOG_ESCAPED_MAX);
+	if (e->pid)
+		buf_printf(&fields, " pid=%u", e->pid);
+	log_queue(w, LOG_INFO, "events", number ? "recorded" : "uncommitted",
+	    buf_view(&source), &fields);
+	arena_free(source.arena);
+}
+
+void
+cl_event_to_log(struct world *w, const struct cl_logged_event *e)
+{
+	to_log(w, 0, e, 0);
+}
+
+void
+cl_event_row_to_log(struct world *w, struct str key, struct str row)
+{
+	struct cl_logged_event e;
+	struct cl_key_head head;
+	cl_stamp written;
+	int64_t number;
+	uint32_t table;
+	uint16_t slot;
+	struct cur c;
+
+	if (!cl_key_split(key, &table, &slot, &key) || table != CL_TABLE_EVENTS)
+		return;
+	c = cur_of(key);
+	if (cl_key_read_head(&c, CL_KEY_ASC, &head) && !head.null &&
+	    cl_key_read_int(&c, CL_KEY_ASC, &number) &&
+	    cl_event_row_read(row, &e, &written))
+		to_log(w, number, &e, cl_event_before_us(&e, written));
 }

@@ -9,6 +9,7 @@
 #include "cluster/stamp.h"
 
 struct cl_ddl;
+struct world;
 
 /* Its key is the event's number, from 1. */
 #define CL_TABLE_EVENTS 8u
@@ -55,6 +56,12 @@ uint64_t cl_event_before_us(const struct cl_logged_event *e, cl_stamp written);
 /* Returns the floor of the event's timestamp at which cl_event_before_us is
  * still at or after `earlier`. */
 cl_stamp cl_event_floor(cl_stamp earlier);
+
+/* Writes an event that is not committed yet to the server log. It never waits.
+ */
+void cl_event_to_log(struct world *w, const struct cl_logged_event *e);
+/* Does the same for a committed write, if its key is that of an event. */
+void cl_event_row_to_log(struct world *w, struct str key, struct str row);
 
 /* Adds an event to a catalog change, which then takes its turn, and returns the
  * event's number. Returns 0 below CL_FEATURE_EVENT_LOG. */

@@ -284,6 +284,8 @@
 #define CL_FEATURE_OMITTED_GROUPS 11u
 /* Leaders tell the archiver which tables have changed. */
 #define CL_FEATURE_CHANGED_TABLES 11u
+/* Nodes store the cluster's main figures for each minute of a day. */
+#define CL_FEATURE_METRICS_HISTORY 11u
 /* Nodes answer CL_PAGE_BATCH. */
 #define CL_FEATURE_PAGE_BATCHES 11u
 /* The catalog records large steps and leads of the cluster time. */

@@ -30,6 +30,7 @@
 #define CL_PART_MAX      (CL_VALUE_MAX - (64u << 10))
 #define CL_TEXT_MAX      8192u
 #define CL_NAME_MAX      255u
+#define CL_MINUTES_KEPT  1440u
 #define CL_EXPR_MAX      (1u << 20)
 #define CL_LIFE          16u /* bytes of a process' random id */
 #define CL_LINEAGE_MAX   64u

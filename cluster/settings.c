@@ -37,6 +37,7 @@ const struct conf_rule cl_option_rules[] = {
     ONLINE("log_connections"),
     ONLINE("log_lock_waits"),
     ONLINE("log_min_duration_statement"),
+    ONLINE("log_min_error_statement"),
     ONLINE("log_statement"),
     ONLINE("net_change_slots"),
     ONLINE("privilege_cache_timeout"),

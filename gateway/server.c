@@ -26,7 +26,9 @@
 #include "gateway/session/session_proxy.h"
 #include "gateway/session/statement_log.h"
 #include "gateway/stats/counters.h"
+#include "gateway/stats/history.h"
 #include "gateway/system/skaidb/index_status.h"
+#include "gateway/task/ended.h"
 #include "gateway/txn/doomed.h"
 #include "gateway/worker/catalog_pace.h"
 #include "gateway/worker/catalog_share.h"
@@ -493,6 +495,7 @@ seat_start(struct gw_server *s, uint32_t i)
 	seat->worker->index_reports = s->control->index_reports;
 	seat->worker->committed_keys = s->control->committed_keys;
 	seat->worker->forecasts = s->control->forecasts;
+	seat->worker->ended_tasks = s->control->ended_tasks;
 	seat->worker->forward_cancel = forward_cancel;
 	seat->worker->forward_arg = seat;
 	seat->worker->settings = s->conf.settings;
@@ -581,7 +584,9 @@ gw_server_start(struct world *w, struct arena *a,
 	s->control->index_reports = gw_index_reports_new(w->arena);
 	s->control->committed_keys = gw_committed_keys_new(w->arena);
 	s->control->forecasts = gw_forecasts_new(w->arena);
+	s->control->ended_tasks = gw_ended_new(w->arena);
 	s->probe = gw_probe_start(s->control, !s->conf.with_node);
+	gw_history_start(s->control, s->probe);
 	s->writes = gw_write_counts_new(w->arena);
 	s->seats = NEW_N(w->arena, struct seat, s->conf.threads);
 	look_at_directory(s);

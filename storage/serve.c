@@ -53,6 +53,7 @@
 #include "storage/runtime/clock.h"
 #include "storage/runtime/conn.h"
 #include "storage/runtime/holds.h"
+#include "storage/runtime/minutes.h"
 #include "storage/runtime/tallies.h"
 #include "storage/runtime/yield.h"
 #include "storage/serve_read.h"
@@ -888,6 +889,8 @@ static const struct {
     {CL_MSG_ANALYSES_GET, st_analyses_get},
     {CL_MSG_ANALYSIS_PUT, st_analyses_put},
     {CL_MSG_COUNTERS_PUT, st_tallies_put},
+    {CL_MSG_MINUTES_ADD, st_minutes_add},
+    {CL_MSG_MINUTES_GET, st_minutes_get},
     {CL_MSG_PING, serve_ping},
     {CL_MSG_JOIN, serve_join},
     {CL_MSG_ADDRESSES_GET, st_addresses_serve},

@@ -776,6 +776,32 @@ static const struct sample {
 	"01 0100000000000000 02 03000000 04000000 05000000 06000000 07000000 "
 	"0800000000000000 0900000000000000 0a00000000000000 0b00000000000000 "
 	"0c00000000000000 0d000000 0e000000 0167 0170 0164"},
+    {CL_MSG_ENDED_TASKS_GET, &(const struct cl_ended_tasks_get){0}, "00"},
+    {CL_MSG_ENDED_TASKS,
+	&(const struct cl_ended_tasks){
+	    (struct cl_ended_task[]){{1, 2, 3, 4, 5, 6, 7, 8, 9, {"g", 1},
+		{"d", 1}, {"s", 1}, {"m", 1}}},
+	    1},
+	"01 0100000000000000 02 03000000 04000000 05000000 0600000000000000 "
+	"0700000000000000 0800000000000000 0900000000000000 0167 0164 0173 "
+	"016d"},
+    {CL_MSG_FAILURES_GET, &(const struct cl_failures_get){0}, "00"},
+    {CL_MSG_FAILURES,
+	&(const struct cl_failures){
+	    (struct cl_failure[]){
+		{1, 2, 3, 4, 5, {"s", 1}, {"t", 1}, {"m", 1}}},
+	    1},
+	"01 01000000 02000000 0300000000000000 0400000000000000 "
+	"0500000000000000 0173 0174 016d"},
+    {CL_MSG_MINUTES_ADD, &(const struct cl_minutes_add){.gateway = 1},
+	"0100000000000000 00"},
+    {CL_MSG_MINUTES_GET, &(const struct cl_minutes_get){1}, "01000000"},
+    {CL_MSG_MINUTES,
+	&(const struct cl_minutes){
+	    (struct cl_minute[]){{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}}, 1},
+	"01 01000000 02000000 03000000 0400000000000000 0500000000000000 "
+	"0600000000000000 07000000 0800000000000000 0900000000000000 "
+	"0a00000000000000"},
     {CL_MSG_RECOUNTED,
 	&(const struct cl_recounted){
 	    (struct cl_wrong_rows[]){{1, 2, {"a", 1}, {"b", 1}}}, 1, NULL, 0, 0},

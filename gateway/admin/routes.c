@@ -1,6 +1,7 @@
 /* The table of routes, and the steps that all API requests share. */
 #include "gateway/admin/call.h"
 
+#include "base/log_queue.h"
 #include "gateway/session/session.h"
 #include "gateway/ui/ui.h"
 #include "gateway/worker/access.h"
@@ -119,6 +120,27 @@ read_arguments(struct gw_admin_call *c, const struct route *route)
 	return gw_admin_read_body(c->arena, r->body, route->arguments, &c->in);
 }
 
+/* A route can refuse a role without a statement, which a session would log. */
+static void
+log_refusal(const struct gw_admin_call *c, const struct route *route)
+{
+	const struct http_request *r = http_request_of(c->exchange);
+	struct buf source, fields;
+
+	buf_init(&source, c->arena);
+	buf_str(&source, STR(" kind=requests"));
+	log_put_text(&source, "user", c->login.user, CL_NAME_MAX);
+	if (!log_enabled(LOG_WARN) || !log_admit(buf_view(&source), 0))
+		return;
+	buf_init(&fields, c->arena);
+	log_put_text(&fields, "user", c->login.user, CL_NAME_MAX);
+	log_put_text(&fields, "client", str_c(r->peer), CL_NAME_MAX);
+	buf_printf(&fields, " path=%s sqlstate=%s", route->path,
+	    ERRCODE_INSUFFICIENT_PRIVILEGE);
+	log_queue(c->host->world, LOG_WARN, "http", "access_refused",
+	    buf_view(&source), &fields);
+}
+
 static struct err *
 serve(struct gw_admin_call *c, const struct route *route)
 {
@@ -134,7 +156,11 @@ serve(struct gw_admin_call *c, const struct route *route)
 		c->status = 0;
 		return e;
 	}
-	return invalid ? invalid : route->run(c);
+	e = invalid ? invalid : route->run(c);
+	if (err_is(e, ERRCODE_INSUFFICIENT_PRIVILEGE) &&
+	    route->run != gw_admin_query)
+		log_refusal(c, route);
+	return e;
 }
 
 static void

@@ -488,6 +488,7 @@ run_base(struct gw_job *j, struct arena *a, struct gw_base_target *to,
 		b->stored->partial = copy->omitted.n > 0;
 		e = end_task(b, own, e);
 	}
+	gw_task_end(b->task, e);
 	*to = b->to;
 	if (e)
 		e = err_copy(a, e);

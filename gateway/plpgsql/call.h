@@ -46,5 +46,8 @@ struct err *gw_pl_call(struct gw_session *s, struct arena *a,
 struct err *gw_pl_check(
     struct gw_session *s, struct arena *a, const struct cl_routine *routine);
 gw_command gw_pl_do;
+/* Whether RAISE or ASSERT has made the error, so that a routine may have chosen
+ * its texts. */
+bool gw_pl_has_raised(const struct err *e);
 
 #endif

@@ -1,6 +1,7 @@
 /* Control flow: blocks, exception handlers and conditionals. */
 #include "gateway/plpgsql/frame.h"
 #include "gateway/session/assumption.h"
+#include "gateway/session/failure_log.h"
 #include "gateway/session/misprediction.h"
 
 #define CASE_NOT_FOUND "20000"
@@ -94,7 +95,10 @@ guarded(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	/* Without the rollback the error must end the whole statement. */
 	f->broken |= ending != NULL;
 	handler = f->broken ? NULL : find_handler(f, a, s, e);
-	return handler ? handle(f, s, handler, e) : e;
+	if (!handler)
+		return e;
+	gw_log_handled(f->session, e);
+	return handle(f, s, handler, e);
 }
 
 static struct err *

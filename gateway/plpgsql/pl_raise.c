@@ -115,6 +115,12 @@ raise_again(struct pl_frame *f, struct arena *a)
 	return err_copy(a, f->handled);
 }
 
+bool
+gw_pl_has_raised(const struct err *e)
+{
+	return e->file && strcmp(e->file, __FILE__) == 0;
+}
+
 static const char *const level_names[] = {[PL_DEBUG] = "debug",
     [PL_LOG] = "log",
     [PL_INFO] = "info",

@@ -99,6 +99,47 @@ gw_relay_unreached(struct gw_stmt *s, struct arena *a)
 	    "not answer.");
 }
 
+static struct err *
+take_answer(struct arena *a, const struct cl_relay_answer *answer,
+    uint16_t kind, void (*take)(void *arg, void *msg), void *arg)
+{
+	void *msg;
+
+	TRY(cl_msg_decode(a, kind, answer->body, &msg));
+	take(arg, msg);
+	return NULL;
+}
+
+/* The relay omits the answers that do not fit its reply, so their workers are
+ * asked again one by one. */
+struct err *
+gw_relay_gather(struct gw_stmt *s, struct arena *a, struct gw_letter letter,
+    uint16_t answer_kind, void (*take)(void *arg, void *msg), void *arg)
+{
+	struct gw_relay *r = s->worker->relay;
+	const struct cl_relay_sent *all;
+
+	letter.deadline_us = s->deadline_us;
+	if (!(all = gw_relay_send(r, a, &letter)))
+		return gw_relay_unreached(s, a);
+	for (uint32_t i = 0; i < all->n_answers; i++) {
+		const struct cl_relay_answer *answer = &all->answers[i];
+
+		if (answer->omitted) {
+			const struct cl_relay_sent *one;
+
+			letter.to = answer->id;
+			if (!(one = gw_relay_send(r, a, &letter)))
+				return gw_relay_unreached(s, a);
+			if (!one->n_answers || one->answers[0].omitted)
+				continue;
+			answer = &one->answers[0];
+		}
+		TRY(take_answer(a, answer, answer_kind, take, arg));
+	}
+	return NULL;
+}
+
 /* ---- receiving ---- */
 
 /* Returns the serial up to which all letters were handled. The relay sends the

@@ -63,6 +63,11 @@ struct gw_letter {
  * or after a cancel, when some addressees may have received the letter. */
 const struct cl_relay_sent *gw_relay_send(
     struct gw_relay *r, struct arena *a, const struct gw_letter *letter);
+/* Sends a letter to all workers, and calls `take` with each answer, decoded in
+ * `a` as a message of that kind. */
+struct err *gw_relay_gather(struct gw_stmt *s, struct arena *a,
+    struct gw_letter letter, uint16_t answer_kind,
+    void (*take)(void *arg, void *msg), void *arg);
 /* Makes one attempt to send it to the workers of a witness's gateways. */
 const struct cl_relay_sent *gw_relay_send_to_witness(struct gw_relay *r,
     struct arena *a, uint32_t member, const struct gw_letter *letter);

@@ -9,6 +9,7 @@
 
 #define OBJECTS_MAX 512u /* bytes */
 #define NAME_BYTES  128u
+#define HEAD_BYTES  40u /* an event's numbers and lengths */
 /* With the keys of CL_EVENTS_KEPT events, this fits one log entry. */
 #define LIST_BYTES_MAX (2u << 20)
 #define ELLIPSIS       "..."
@@ -16,6 +17,7 @@
 struct gw_queued_event {
 	struct cl_logged_event event;
 	uint32_t mark;
+	size_t bytes; /* the most that the list needs up to this event */
 };
 
 /* Returns valid UTF-8 of at most `max` bytes, in `a`. */
@@ -207,11 +209,35 @@ extend(struct gw_change *ch, struct cl_logged_event *e)
 		    shortened(ch->stmt->pending->undo_arena, all, OBJECTS_MAX);
 }
 
+/* Returns an upper bound of its size in the list, also after `extend`. */
+static size_t
+bytes_of(const struct cl_logged_event *e)
+{
+	return HEAD_BYTES + OBJECTS_MAX + e->command.len + e->statement.len +
+	       e->user.len + e->role.len + e->database.len + e->client.len +
+	       e->application.len;
+}
+
+/* The commit may shorten or omit the events of a long list, and the nodes then
+ * cannot log them. So the gateway logs each such event in advance. */
+static void
+log_if_long(struct world *w, const struct gw_pending *p)
+{
+	uint32_t last = p->n_events - 1;
+	bool was_long = last && p->events[last - 1].bytes > LIST_BYTES_MAX;
+
+	if (p->events[last].bytes > LIST_BYTES_MAX)
+		for (uint32_t i = was_long ? last : 0; i <= last; i++)
+			cl_event_to_log(w, &p->events[i].event);
+}
+
 void
 gw_event_queue(struct gw_change *ch, uint32_t mark)
 {
 	struct gw_pending *p = ch->stmt->pending;
 	const struct gw_command_event *x = ch->stmt->event;
+	struct cl_logged_event e;
+	size_t bytes;
 
 	if (x && x->queued && x->place < p->n_events && !ch->apart &&
 	    !ch->unlogged)
@@ -221,9 +247,12 @@ gw_event_queue(struct gw_change *ch, uint32_t mark)
 	p->events = arena_more(p->undo_arena, p->events, p->n_events,
 	    &p->events_cap, sizeof *p->events);
 	ch->stmt->event->place = p->n_events;
-	p->events[p->n_events++] = (struct gw_queued_event){
-	    complete(ch, ch->stmt->event->what, p->undo_arena), mark};
+	e = complete(ch, ch->stmt->event->what, p->undo_arena);
+	bytes = p->n_events ? p->events[p->n_events - 1].bytes : 0;
+	p->events[p->n_events++] =
+	    (struct gw_queued_event){e, mark, bytes + bytes_of(&e)};
 	ch->stmt->event->queued = true;
+	log_if_long(ch->stmt->worker->world, p);
 }
 
 void

@@ -143,7 +143,7 @@ gw_validation_end(struct gw_stmt *s, struct err *e)
 	if (!v || !v->task)
 		return e;
 	e = gw_stored_end(v->stored, v->arena, e);
-	gw_task_end(v->task);
+	gw_task_end(v->task, e);
 	if (v->stored->stored) {
 		/* The session would report that nothing was applied. */
 		gw_pending_abort(s->pending);

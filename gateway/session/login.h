@@ -37,6 +37,7 @@ struct gw_login {
 	 * and whether the running query has raised that (statement_log.h). */
 	uint8_t visited_log_class;
 	bool log_class_rose;
+	bool fatal_logged; /* failure_log.c has the error that ends it */
 };
 
 /* ---- session_auth.c ---- */

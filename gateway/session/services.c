@@ -11,7 +11,9 @@
 #include "gateway/session/id_reuse.h"
 #include "gateway/session/session_int.h"
 #include "gateway/stats/counters.h"
+#include "gateway/stats/failures.h"
 #include "gateway/stats/statement_stats.h"
+#include "gateway/task/ended.h"
 #include "gateway/task/task.h"
 #include "sql/access/need.h"
 
@@ -55,6 +57,10 @@ letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
 		gw_analyze_receive(v->w, msg);
 	else if (kind == CL_MSG_TASKS_GET)
 		gw_tasks_serve(v->w, msg, answer);
+	else if (kind == CL_MSG_ENDED_TASKS_GET)
+		gw_ended_serve(v->w, answer);
+	else if (kind == CL_MSG_FAILURES_GET)
+		gw_failures_serve(v->failures, answer);
 	else if (kind == CL_MSG_SIGNAL)
 		gw_activity_serve_signal(v, msg);
 }
@@ -156,6 +162,7 @@ gw_services_of(struct gw_worker *w)
 	w->follow_ids = gw_ids_follow;
 	gw_ids_follow(v, gw_catalog_now(w->catalog));
 	v->statements = gw_statement_stats_new(w->world);
+	v->failures = gw_failures_new(w->world);
 	v->counters = gw_counters_start(w);
 	v->relay = w->relay = gw_relay_start(
 	    w, &(struct gw_relay_events){letter_ev, missed_ev, roster_ev, v});

@@ -12,6 +12,7 @@ struct gw_services {
 	struct gw_inbox *inbox;
 	struct gw_outbox *outbox;
 	struct gw_statement_stats *statements;
+	struct gw_failures *failures;
 	struct gw_counters *counters;
 	struct list sessions; /* struct gw_activity, oldest first */
 	uint64_t n_started;   /* sessions so far */

@@ -2,6 +2,7 @@
 #include "gateway/lock/uses.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/counting.h"
+#include "gateway/session/failure_log.h"
 #include "gateway/session/id_reuse.h"
 #include "gateway/session/internal.h"
 #include "gateway/session/login.h"
@@ -65,6 +66,7 @@ goodbye(struct gw_session *s, const char *sqlstate, const char *message)
 	struct err *e = ERR(s->msg_arena, sqlstate, "%s", message);
 
 	e->severity = ERR_FATAL;
+	gw_log_fatal(s, e);
 	gw_session_error(s, e);
 	gw_session_flush(s);
 }
@@ -342,6 +344,7 @@ static void
 session_close(struct gw_session *s)
 {
 	if (gw_activity_ending(s)) {
+		gw_log_fatal(s, gw_activity_ending(s));
 		/* Without waiting for a client that does not read. */
 		fiber_cancel(s->fiber);
 		gw_session_error(s, gw_activity_ending(s));

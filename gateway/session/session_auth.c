@@ -1,7 +1,6 @@
 /* From the first packet of a connection to its first ReadyForQuery. */
 #include "base/cidr.h"
-#include "base/log.h"
-#include "base/log_text.h"
+#include "base/log_queue.h"
 #include "base/metrics.h"
 #include "base/tls.h"
 #include "gateway/replication/slot.h"
@@ -390,18 +389,38 @@ log_success(const struct gw_session *s)
 	log_always(s->world, "auth", "login", &b);
 }
 
+/* A client can claim any name, so all unknown ones share its host's quota. */
+static struct str
+failure_source(const struct gw_session *s)
+{
+	const struct gw_login *l = s->login;
+	struct buf b;
+
+	buf_init(&b, l->arena);
+	buf_str(&b, STR(" kind=logins"));
+	log_put_host(&b, stream_peer(s->stream));
+	if (l->user.len &&
+	    cl_find_name(gw_catalog_now(s->w->catalog), CL_ROLE, 0, l->user))
+		log_put_text(&b, "user", l->user, LOGGED_MAX);
+	return buf_view(&b);
+}
+
 static void
 log_failure(const struct gw_session *s, const struct err *e)
 {
 	const struct gw_login *l = s->login;
-	struct buf b = client_fields(s);
+	const struct str source = failure_source(s);
 	const char *why =
 	    l->reason ? arena_printf(l->arena, "%s: %s", e->message, l->reason)
 		      : e->message;
+	struct buf client = client_fields(s), b;
 
+	buf_init(&b, l->arena);
+	buf_printf(&b, " sqlstate=%s%s", e->sqlstate, buf_cstr(&client));
 	log_put_text(&b, "reason", str_c(why), LOGGED_MAX);
-	LOG(s->world, LOG_WARN, "auth", "login_failed", "sqlstate=%s%s",
-	    e->sqlstate, buf_cstr(&b));
+	if (log_enabled(LOG_WARN) && log_admit(source, b.len))
+		log_queue(
+		    s->world, LOG_WARN, "auth", "login_failed", source, &b);
 }
 
 static void

@@ -4,12 +4,38 @@
 #include "expr/input.h"
 #include "expr/xml/xml.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/failure_log.h"
 #include "gateway/session/function_call.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_uses.h"
 #include "gateway/session/statement_log.h"
 #include "gateway/session/timing.h"
 #include "wire/oversize.h"
+
+#define IMPLICIT_COMMIT STR("COMMIT /* implicit */")
+
+/* What a message is about, in case it fails. */
+struct subject {
+	struct str text;         /* of a Parse message */
+	struct gw_statement *st; /* with a reference; or NULL */
+};
+
+static void
+hold_subject(struct subject *about, struct gw_statement *st)
+{
+	about->st = st;
+	st->refs++;
+}
+
+static void
+log_failure(
+    struct gw_session *s, const struct subject *about, const struct err *e)
+{
+	const struct sql_stmt *stmt = about->st ? about->st->stmt : NULL;
+
+	gw_log_failure(s, gw_timing_clip(stmt ? stmt->text : about->text),
+	    stmt != NULL, e);
+}
 
 static struct err *
 no_statement(struct gw_session *s, struct str name)
@@ -87,7 +113,7 @@ parse_into(
 }
 
 static struct err *
-do_parse(struct gw_session *s, struct str body)
+do_parse(struct gw_session *s, struct str body, struct subject *about)
 {
 	struct gw_statement *st;
 	struct wire_parse m;
@@ -97,6 +123,7 @@ do_parse(struct gw_session *s, struct str body)
 	TRY(gw_session_decode(s, &m.name));
 	TRY(gw_session_decode(s, &m.query));
 	gw_activity_query(s, m.query);
+	about->text = m.query;
 	TRY(check_name_free(s, m.name));
 	if (!m.name.len) {
 		gw_statement_unref(s->unnamed);
@@ -107,9 +134,8 @@ do_parse(struct gw_session *s, struct str body)
 	if (!e && m.name.len)
 		e = arena_check(s->msg_arena);
 	if (e) {
-		e = err_copy(s->msg_arena, e);
-		gw_statement_unref(st);
-		return e;
+		about->st = st;
+		return err_copy(s->msg_arena, e);
 	}
 	if (m.name.len) {
 		st->prepared_us = (int64_t)world_wall_us(s->world);
@@ -218,7 +244,7 @@ bind_into(struct gw_session *s, struct gw_portal *p, const struct wire_bind *m)
 }
 
 static struct err *
-do_bind(struct gw_session *s, struct str body)
+do_bind(struct gw_session *s, struct str body, struct subject *about)
 {
 	struct gw_statement *st;
 	struct gw_portal *p;
@@ -229,6 +255,7 @@ do_bind(struct gw_session *s, struct str body)
 	TRY(gw_session_decode(s, &m.statement));
 	TRY(gw_session_decode(s, &m.portal));
 	TRY(find_statement(s, m.statement, &st));
+	hold_subject(about, st);
 	if (st->stmt)
 		TRY(gw_txn_allow(s, s->msg_arena, st->stmt));
 	TRY(gw_statement_plan_for_client(s, st, s->msg_arena));
@@ -254,7 +281,7 @@ do_bind(struct gw_session *s, struct str body)
 }
 
 static struct err *
-do_describe(struct gw_session *s, struct str body)
+do_describe(struct gw_session *s, struct str body, struct subject *about)
 {
 	struct wire_target t;
 	struct gw_statement *st;
@@ -264,12 +291,14 @@ do_describe(struct gw_session *s, struct str body)
 	TRY(gw_session_decode(s, &t.name));
 	if (t.kind == 'P') {
 		TRY(find_portal(s, t.name, &p));
+		hold_subject(about, p->st);
 		if (p->st->stmt)
 			TRY(gw_txn_allow(s, s->msg_arena, p->st->stmt));
 		return gw_session_describe_rows(
 		    s, p->plan, p->run->formats, p->run->n_formats);
 	}
 	TRY(find_statement(s, t.name, &st));
+	hold_subject(about, st);
 	if (st->stmt)
 		TRY(gw_txn_allow(s, s->msg_arena, st->stmt));
 	TRY(gw_statement_plan_for_client(s, st, s->msg_arena));
@@ -294,7 +323,7 @@ run_again(struct gw_session *s, struct gw_portal *p, struct str name)
 }
 
 static struct err *
-do_execute(struct gw_session *s, struct str body)
+do_execute(struct gw_session *s, struct str body, struct subject *about)
 {
 	struct wire_execute m;
 	struct gw_timing t;
@@ -305,6 +334,7 @@ do_execute(struct gw_session *s, struct str body)
 	TRY(wire_execute_read(s->msg_arena, body, &m));
 	TRY(gw_session_decode(s, &m.portal));
 	TRY(find_portal(s, m.portal, &p));
+	hold_subject(about, p->st);
 	if (!p->st->stmt) {
 		wire_empty_query(&s->out);
 		return NULL;
@@ -362,7 +392,9 @@ commit_pipeline(struct gw_session *s)
 	struct gw_timing t = gw_timing_start(s);
 	struct err *e = gw_timing_implicit_end(&t, s, NULL);
 
-	gw_timing_log(&t, s, STR("COMMIT /* implicit */"), e);
+	gw_timing_log(&t, s, IMPLICIT_COMMIT, e);
+	if (e)
+		gw_log_failure(s, IMPLICIT_COMMIT, true, e);
 	return e;
 }
 
@@ -413,7 +445,7 @@ call_function(
 }
 
 static struct err *
-do_function_call(struct gw_session *s, struct str body)
+do_function_call(struct gw_session *s, struct str body, struct subject *about)
 {
 	struct gw_statement *st;
 	struct wire_parse query;
@@ -423,17 +455,16 @@ do_function_call(struct gw_session *s, struct str body)
 
 	TRY(wire_function_call_read(s->msg_arena, body, &function, &m));
 	TRY(gw_function_call_query(s, s->msg_arena, function, &query));
-	st = gw_statement_new(s);
+	about->st = st = gw_statement_new(s);
 	e = parse_into(s, st, &query);
 	e = e ? err_copy(s->msg_arena, e) : call_function(s, st, &m);
-	gw_statement_unref(st);
 	if (!e && !gw_activity_ending(s))
 		do_sync(s);
 	return e;
 }
 
 static struct err *
-step(struct gw_session *s, uint8_t type, struct str body)
+step(struct gw_session *s, uint8_t type, struct str body, struct subject *about)
 {
 	if ((type & WIRE_OVERSIZE) && s->in.no_memory)
 		return err_detail(
@@ -441,19 +472,19 @@ step(struct gw_session *s, uint8_t type, struct str body)
 		    "The server has no room for a message of this size.");
 	switch (type) {
 	case WIRE_PARSE:
-		return do_parse(s, body);
+		return do_parse(s, body, about);
 	case WIRE_BIND:
-		return do_bind(s, body);
+		return do_bind(s, body, about);
 	case WIRE_DESCRIBE:
-		return do_describe(s, body);
+		return do_describe(s, body, about);
 	case WIRE_EXECUTE:
-		return do_execute(s, body);
+		return do_execute(s, body, about);
 	case WIRE_CLOSE:
 		return do_close(s, body);
 	case WIRE_FLUSH:
 		return NULL;
 	case WIRE_FUNCTION_CALL:
-		return do_function_call(s, body);
+		return do_function_call(s, body, about);
 	case WIRE_FUNCTION_CALL | WIRE_OVERSIZE:
 		return err_detail(
 		    ERR(s->msg_arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
@@ -480,6 +511,7 @@ step(struct gw_session *s, uint8_t type, struct str body)
 void
 gw_session_extended(struct gw_session *s, uint8_t type, struct str body)
 {
+	struct subject about = {.st = NULL};
 	struct err *e;
 
 	if (type == WIRE_SYNC) {
@@ -488,7 +520,10 @@ gw_session_extended(struct gw_session *s, uint8_t type, struct str body)
 	}
 	if (s->skip_to_sync)
 		return;
-	e = step(s, type, body);
+	e = step(s, type, body, &about);
+	if (e)
+		log_failure(s, &about, e);
+	gw_statement_unref(about.st);
 	if (!e || gw_activity_ending(s))
 		return;
 	e = gw_txn_implicit_end(s, e);

@@ -1,5 +1,6 @@
 /* Simple queries: a string of statements, each run to its end. */
 #include "gateway/session/activity.h"
+#include "gateway/session/failure_log.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/statement_log.h"
 #include "gateway/session/timing.h"
@@ -83,6 +84,7 @@ run_all(struct gw_session *s, struct gw_timing *t, struct arena *trees,
 	if (!e && n == 0)
 		wire_empty_query(&s->out);
 	if (!e) {
+		t->parsed = true;
 		gw_log_query(s, text, stmts, n);
 		text = lasting(trees, text, stmts, n);
 		gw_activity_lend_query(s, text);
@@ -99,6 +101,7 @@ gw_session_query(struct gw_session *s, struct str body)
 	struct gw_timing t = gw_timing_start(s);
 	struct str text, logged = STR_NONE;
 	struct err *e = wire_query_read(s->msg_arena, body, &text);
+	bool failed;
 
 	/* A simple query ends the unnamed portal and statement. */
 	gw_portal_free(s->unnamed_portal);
@@ -112,9 +115,14 @@ gw_session_query(struct gw_session *s, struct str body)
 		logged = arena_str(trees, gw_timing_clip(text));
 		e = run_all(s, &t, trees, text);
 	}
+	failed = e != NULL;
+	if (failed)
+		gw_log_failure(s, logged, t.parsed, e);
 	/* Also of what Execute did before, without Sync. */
 	if (!gw_activity_ending(s))
 		e = gw_timing_implicit_end(&t, s, e);
+	if (e && !failed)
+		gw_log_failure(s, logged, t.parsed, e);
 	gw_activity_lend_query(s, STR_NONE);
 	gw_timing_log(&t, s, logged, e);
 	arena_free(trees);

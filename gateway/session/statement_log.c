@@ -10,6 +10,7 @@
 #include "gateway/schema/ddl_settings.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/log_cipher.h"
 #include "gateway/session/login.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/speculate.h"
@@ -118,11 +119,18 @@ executes_sensitive(const struct gw_session *s, struct arena *a, struct str text)
 	return false;
 }
 
+bool
+gw_log_is_sensitive(
+    const struct gw_session *s, struct arena *a, struct str text)
+{
+	return sql_is_sensitive(text) || executes_sensitive(s, a, text);
+}
+
 static enum sql_text_kind
 kind_of_valid(const struct gw_session *s, struct arena *a, struct str text)
 {
-	return executes_sensitive(s, a, text) ? SQL_TEXT_SENSITIVE
-					      : SQL_TEXT_VALID;
+	return gw_log_is_sensitive(s, a, text) ? SQL_TEXT_SENSITIVE
+					       : SQL_TEXT_VERBATIM;
 }
 
 void
@@ -199,6 +207,90 @@ log_parts(struct gw_session *s, struct str text, enum sql_text_kind kind)
 		fiber_yield(s->world);
 	}
 	arena_free(a);
+}
+
+static bool
+masks_constants(struct str text, enum sql_text_kind kind)
+{
+	struct sql_lexer lexer = {.text = text};
+	enum sql_token_kind t;
+
+	if (kind != SQL_TEXT_DYNAMIC)
+		return kind == SQL_TEXT_SENSITIVE;
+	if (text.len > TEXT_MAX || sql_is_sensitive(text))
+		return true;
+	while ((t = sql_lex_next(&lexer).kind))
+		if (t == SQL_TOK_STRING || t == SQL_TOK_LITERAL ||
+		    t == SQL_TOK_NUMBER)
+			return true;
+	return false;
+}
+
+/* Logs a text of which the preceding line has hidden something. Otherwise a
+ * client could hide any constant by adding a sensitive word. It can yield. */
+static void
+log_encrypted(struct gw_session *s, const char *event, struct str text)
+{
+	for (unsigned n = 1; text.len; n++) {
+		struct str part = utf8_clip(text, GW_LOG_PLAIN_MAX);
+		struct buf fields = begin_line(s);
+		uint8_t salt[CL_NONCE];
+
+		ASSERT(part.len);
+		world_random(s->world, salt, sizeof salt);
+		buf_printf(&fields, " part=%u text=\"%.*s\"", n,
+		    STR_FMT(gw_log_encrypt(
+			fields.arena, gw_worker_secret(s->w), salt, part)));
+		end_line(s, event, &fields);
+		text = str_skip(text, part.len);
+		if (text.len)
+			fiber_yield(s->world);
+	}
+}
+
+/* The grammar makes these strings passwords, and they can have no other effect.
+ * So not even the encrypted text has them. */
+static void
+put_without_password(struct buf *out, const struct sql_stmt *stmt)
+{
+	struct sql_lexer lexer = {.text = stmt->text};
+	bool in_password = false;
+	struct sql_token t;
+	size_t copied = 0;
+
+	while ((stmt->kind == SQL_STMT_CREATE_ROLE ||
+		   stmt->kind == SQL_STMT_ALTER_ROLE) &&
+	       (t = sql_lex_next(&lexer)).kind) {
+		if (t.kind != SQL_TOK_STRING && t.kind != SQL_TOK_LITERAL) {
+			in_password =
+			    sql_token_is_word(lexer.text, t, "password");
+		} else if (in_password) {
+			buf_put(out, lexer.text.p + copied, t.start - copied);
+			buf_str(out, STR(SQL_SECRET));
+			copied = t.end;
+		}
+	}
+	buf_str(out, str_skip(lexer.text, copied));
+}
+
+/* Completes the line of a statement. `text` consists of `stmts`. */
+static void
+log_rest(struct gw_session *s, struct str text, enum sql_text_kind kind,
+    bool cut, const struct sql_stmt *stmts, size_t n)
+{
+	struct buf whole;
+
+	if (cut)
+		log_parts(s, text, kind);
+	if (!masks_constants(text, kind))
+		return;
+	buf_init(&whole, arena_new(NULL, "masked statements"));
+	for (size_t i = 0; i < n; i++) {
+		buf_str(&whole, i ? STR("; ") : STR(""));
+		put_without_password(&whole, &stmts[i]);
+	}
+	log_encrypted(s, "encrypted_statement", buf_view(&whole));
+	arena_free(whole.arena);
 }
 
 /* Appends the fields of a statement. Returns whether some text was left out. */
@@ -310,8 +402,7 @@ gw_log_query(struct gw_session *s, struct str text,
 			       : kind_of_valid(s, fields.arena, text);
 	cut = put_command(&fields, &stmts[i], text, kind);
 	end_line(s, "statement", &fields);
-	if (cut)
-		log_parts(s, text, kind);
+	log_rest(s, text, kind, cut, stmts, n);
 }
 
 /* The text may come from constants that were masked in any earlier statement,
@@ -319,7 +410,7 @@ gw_log_query(struct gw_session *s, struct str text,
  * constants may be a secret. */
 static struct err *
 log_dynamic(struct gw_session *s, struct arena *a, const struct sql_stmt *stmt,
-    struct str text)
+    struct str text, const struct sql_stmt *all, size_t n)
 {
 	const enum sql_text_kind kind =
 	    logs_secrets(s) ? SQL_TEXT_VERBATIM : SQL_TEXT_DYNAMIC;
@@ -330,8 +421,7 @@ log_dynamic(struct gw_session *s, struct arena *a, const struct sql_stmt *stmt,
 	fields = begin_line(s);
 	cut = put_command(&fields, stmt, text, kind);
 	end_line(s, "dynamic_statement", &fields);
-	if (cut)
-		log_parts(s, text, kind);
+	log_rest(s, text, kind, cut, all, n);
 	return NULL;
 }
 
@@ -342,7 +432,8 @@ gw_parse_dynamic(struct gw_session *s, struct arena *a, struct str text,
 	TRY(gw_session_parse(s, a, text, stmts, n));
 	for (size_t i = 0; i < *n; i++)
 		if (is_logged(s, &(*stmts)[i]))
-			return log_dynamic(s, a, &(*stmts)[i], text);
+			return log_dynamic(
+			    s, a, &(*stmts)[i], text, *stmts, *n);
 	return NULL;
 }
 
@@ -357,7 +448,7 @@ gw_log_inner_body(struct gw_portal *p)
 	    (stmt->kind != SQL_STMT_DO &&
 		stmt->kind != SQL_STMT_CREATE_FUNCTION))
 		return NULL;
-	return log_dynamic(s, p->arena, stmt, stmt->text);
+	return log_dynamic(s, p->arena, stmt, stmt->text, stmt, 1);
 }
 
 static void
@@ -375,27 +466,25 @@ put_literal(struct buf *list, struct str value, size_t max)
 }
 
 /* One sensitive value makes all of them sensitive: it may be the name of a
- * setting, or a statement for format(). */
-static void
-put_parameters(struct buf *fields, struct gw_portal *p)
+ * setting, or a statement for format(). Returns the list if it is hidden, in
+ * `a`. */
+static struct str
+put_parameters(struct buf *fields, struct arena *a, struct gw_portal *p)
 {
 	struct gw_session *s = p->session;
 	long max = strtol(
 	    gw_setting_get(s->settings, "log_parameter_max_length"), NULL, 10);
-	struct arena *a = fields->arena;
 	struct buf list, value;
 	struct gw_env env;
 	bool masks = !logs_secrets(s), sensitive;
 
 	if (!p->n_params || !max)
-		return;
-	sensitive = masks && (sql_is_sensitive(p->st->stmt->text) ||
-				 executes_sensitive(s, a, p->st->stmt->text));
+		return STR_NONE;
+	sensitive = masks && gw_log_is_sensitive(s, a, p->st->stmt->text);
 	buf_init(&list, a);
 	buf_init(&value, a);
 	(void)gw_env_now(s, &env);
-	for (uint32_t i = 0;
-	     i < p->n_params && !sensitive && list.len <= TEXT_MAX; i++) {
+	for (uint32_t i = 0; i < p->n_params && list.len <= TEXT_MAX; i++) {
 		buf_printf(&list, "%s$%u = ", i ? ", " : "", i + 1);
 		if (p->params[i].null) {
 			buf_str(&list, STR("NULL"));
@@ -403,12 +492,14 @@ put_parameters(struct buf *fields, struct gw_portal *p)
 		}
 		value.len = 0;
 		ex_out(&value, &env.ex, p->params[i]);
-		sensitive = masks && sql_is_sensitive(buf_view(&value));
+		sensitive =
+		    sensitive || (masks && sql_is_sensitive(buf_view(&value)));
 		put_literal(&list, buf_view(&value),
 		    max < 0 || max > TEXT_MAX ? TEXT_MAX : (size_t)max);
 	}
 	log_put_text(fields, "parameters",
 	    sensitive ? STR(SQL_SECRET) : buf_view(&list), TEXT_MAX);
+	return sensitive ? buf_view(&list) : STR_NONE;
 }
 
 void
@@ -418,6 +509,8 @@ gw_log_execute(struct gw_portal *p)
 	const struct sql_stmt *stmt = p->st->stmt;
 	enum sql_text_kind kind;
 	struct buf fields;
+	struct str hidden;
+	struct arena *a;
 	bool cut;
 
 	/* Parse or Bind may have made the visit. */
@@ -429,10 +522,14 @@ gw_log_execute(struct gw_portal *p)
 	kind = logs_secrets(s) ? SQL_TEXT_VERBATIM
 			       : kind_of_valid(s, fields.arena, stmt->text);
 	cut = put_command(&fields, stmt, stmt->text, kind);
-	put_parameters(&fields, p);
+	a = arena_new(NULL, "logged parameters");
+	hidden = put_parameters(&fields, a, p);
 	end_line(s, p->run->opened ? "fetch" : "statement", &fields);
-	if (cut && !p->run->opened)
-		log_parts(s, stmt->text, kind);
+	if (!p->run->opened) {
+		log_rest(s, stmt->text, kind, cut, stmt, 1);
+		log_encrypted(s, "encrypted_parameters", hidden);
+	}
+	arena_free(a);
 }
 
 static enum gw_log_class
@@ -482,13 +579,21 @@ static size_t
 rank_of(const char *level)
 {
 	static const char *const levels[] = {
-	    "debug", "info", "notice", "warning", "error", "log"};
+	    "debug", "info", "notice", "warning", "error", "log", "fatal"};
 	size_t i = 0;
 
 	while (i < sizeof levels / sizeof *levels &&
 	       !str_has_prefix(str_c(level), str_c(levels[i])))
 		i++;
 	return i;
+}
+
+bool
+gw_log_admits(
+    const struct gw_session *s, const char *parameter, const char *level)
+{
+	return rank_of(level) >=
+	       rank_of(gw_setting_get(s->settings, parameter));
 }
 
 static void
@@ -506,8 +611,7 @@ gw_log_raise(struct gw_session *s, const char *level, const struct err *e)
 	struct str text = gw_activity_lent_query(s);
 	struct buf fields;
 
-	if (rank_of(level) <
-		rank_of(gw_setting_get(s->settings, "log_min_messages")) ||
+	if (!gw_log_admits(s, "log_min_messages", level) ||
 	    gw_speculation_refuse(s, s->msg_arena))
 		return;
 	fields = begin_line(s);

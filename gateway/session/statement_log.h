@@ -23,6 +23,10 @@ struct sql_stmt;
 		"Statements that are logged before they run: none, ddl, mod "  \
 		"or all. A superuser can override it for a session, role or "  \
 		"database."},                                                  \
+	    {"log_min_error_statement", CONF_TEXT, "error", 0, 0, "LEVEL",     \
+		"Least severe error that is logged with its statement: "       \
+		"error, fatal, or panic for none. A superuser can override "   \
+		"it for a session, role or database."},                        \
 	{                                                                      \
 		"log_lock_waits", CONF_TEXT, "off", 0, 0, "on|off",            \
 		    "Log lock waits that last longer than deadlock_timeout "   \
@@ -40,6 +44,13 @@ void gw_log_put_session(struct buf *fields, const struct gw_session *s);
  */
 void gw_log_put_statement(struct buf *fields, const struct gw_session *s,
     struct str text, const struct err *e);
+
+/* Whether a valid text may have a secret. It takes time for each byte. */
+bool gw_log_is_sensitive(
+    const struct gw_session *s, struct arena *a, struct str text);
+/* Whether the parameter, such as log_min_messages, admits that level. */
+bool gw_log_admits(
+    const struct gw_session *s, const char *parameter, const char *level);
 
 /* log_statement for a simple query, which has been parsed into `stmts`. */
 void gw_log_query(struct gw_session *s, struct str text,

@@ -528,9 +528,10 @@ const struct setting gw_setting_table[] = {
 	INT32_MAX, NULL, NULL,
 	"Sets the running time from which a statement is logged; 0 logs all "
 	"statements and -1 none."},
-    RESERVED_ENUM("log_min_error_statement", "error", LOG_LEVELS),
+    ENUM("log_min_error_statement", "error", SETTING_SUPERUSER, LOG_LEVELS,
+	"Sets the least severe error that is logged with its statement."),
     ENUM("log_min_messages", "warning", SETTING_SUPERUSER, LOG_LEVELS,
-	"Sets the least severe level of RAISE that is logged."),
+	"Sets the least severe level of errors and RAISE that is logged."),
     {"log_parameter_max_length", SETTING_INT, "-1", SETTING_SUPERUSER, -1,
 	1073741823, NULL, NULL,
 	"Sets the bytes of each bound parameter that log_statement logs; 0 "

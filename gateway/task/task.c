@@ -3,6 +3,7 @@
 #include "base/conf.h"
 #include "cluster/locks.h"
 #include "gateway/relay/relay.h"
+#include "gateway/task/ended.h"
 #include "gateway/worker/shortened.h"
 
 /* Ids are above those of the catalog, which name builds without a statement,
@@ -25,7 +26,7 @@ tasks_of(struct gw_worker *w)
 static void
 end_ev(void *arg)
 {
-	gw_task_end(arg);
+	list_del(&((struct gw_task *)arg)->link);
 }
 
 struct gw_task *
@@ -50,8 +51,9 @@ gw_task_begin(struct gw_stmt *s, struct arena *a, enum cl_task_kind kind)
 }
 
 void
-gw_task_end(struct gw_task *t)
+gw_task_end(struct gw_task *t, const struct err *e)
 {
+	gw_ended_add(t->stmt->worker, &t->info, e);
 	list_del(&t->link);
 }
 
@@ -104,33 +106,25 @@ gw_tasks_serve(
 }
 
 struct listing {
+	struct arena *arena;
 	struct cl_tasks all;
 	uint32_t cap;
 	bool shortened;
 };
 
 static void
-add_tasks(struct arena *a, struct cl_tasks in, struct listing *out)
+add_tasks(void *arg, void *msg)
 {
+	const struct cl_tasks *in = msg;
+	struct listing *out = arg;
 	struct cl_tasks *all = &out->all;
 
-	out->shortened |= in.n_items >= LISTED_MAX;
-	for (uint32_t i = 0; i < in.n_items; i++) {
-		all->items = arena_more(
-		    a, all->items, all->n_items, &out->cap, sizeof *all->items);
-		all->items[all->n_items++] = in.items[i];
+	out->shortened |= in->n_items >= LISTED_MAX;
+	for (uint32_t i = 0; i < in->n_items; i++) {
+		all->items = arena_more(out->arena, all->items, all->n_items,
+		    &out->cap, sizeof *all->items);
+		all->items[all->n_items++] = in->items[i];
 	}
-}
-
-static struct err *
-add_answer(
-    struct arena *a, const struct cl_relay_answer *answer, struct listing *out)
-{
-	void *msg;
-
-	TRY(cl_msg_decode(a, CL_MSG_TASKS, answer->body, &msg));
-	add_tasks(a, *(const struct cl_tasks *)msg, out);
-	return NULL;
 }
 
 static struct err *
@@ -139,29 +133,15 @@ ask_workers(
 {
 	struct gw_relay *relay = s->worker->relay;
 	const struct cl_tasks_get get = {cancel};
-	struct gw_letter letter = {0, CL_MSG_TASKS_GET, &get, s->deadline_us};
-	const struct cl_relay_sent *all;
+	struct cl_tasks own;
 
-	if (!relay || !gw_has_level(s, CL_FEATURE_TASKS) ||
-	    !gw_relay_possible(relay)) {
-		add_tasks(a, serve_here(s->worker, a, cancel), out);
-		return NULL;
-	}
-	if (!(all = gw_relay_send(relay, a, &letter)))
-		return gw_relay_unreached(s, a);
-	for (uint32_t i = 0; i < all->n_answers; i++) {
-		const struct cl_relay_sent *one;
-
-		if (!all->answers[i].omitted) {
-			TRY(add_answer(a, &all->answers[i], out));
-			continue;
-		}
-		letter.to = all->answers[i].id;
-		if (!(one = gw_relay_send(relay, a, &letter)))
-			return gw_relay_unreached(s, a);
-		if (one->n_answers && !one->answers[0].omitted)
-			TRY(add_answer(a, &one->answers[0], out));
-	}
+	if (relay && gw_has_level(s, CL_FEATURE_TASKS) &&
+	    gw_relay_possible(relay))
+		return gw_relay_gather(s, a,
+		    (struct gw_letter){.kind = CL_MSG_TASKS_GET, .msg = &get},
+		    CL_MSG_TASKS, add_tasks, out);
+	own = serve_here(s->worker, a, cancel);
+	add_tasks(out, &own);
 	return NULL;
 }
 
@@ -169,7 +149,7 @@ struct err *
 gw_tasks_ask(
     struct gw_stmt *s, struct arena *a, uint64_t cancel, struct cl_tasks *out)
 {
-	struct listing listing = {.cap = 0};
+	struct listing listing = {.arena = a};
 
 	TRY(ask_workers(s, a, cancel, &listing));
 	if (listing.shortened && !cancel)

@@ -3,7 +3,7 @@
  *
  *   t = gw_task_begin(stmt, a, CL_TASK_REWRITE);
  *   ... any number of phases (phase.h), or work at the gateway ...
- *   gw_task_end(t);
+ *   gw_task_end(t, e);
  *
  * This file lists the running tasks, and cancels them. */
 #ifndef GATEWAY_TASK_TASK_H
@@ -28,7 +28,8 @@ struct gw_task {
  * A cancel has the effect of pg_cancel_backend: gw_stmt_check fails. */
 struct gw_task *gw_task_begin(
     struct gw_stmt *s, struct arena *a, enum cl_task_kind kind);
-void gw_task_end(struct gw_task *t);
+/* Records the task as ended (ended.h), with its error or NULL. */
+void gw_task_end(struct gw_task *t, const struct err *e);
 /* Copies as many whole characters as a text of cl_task_info may have. */
 struct str gw_task_clipped(struct arena *a, struct str text);
 

@@ -116,6 +116,7 @@ struct gw_worker {
 	struct gw_index_reports *index_reports;
 	struct gw_rounds *rounds; /* kv/snapshot_round.c; NULL at first */
 	struct list *tasks;       /* task/task.c; NULL at first */
+	struct gw_ended_tasks *ended_tasks; /* task/ended.h; may be NULL */
 	/* worker/options.c */
 	uint64_t options_generation, stored_hash, stored_changes;
 	struct gw_worker_uses *uses; /* lock/uses.c; NULL at first */

@@ -170,6 +170,7 @@ expand(struct arena *a, struct str text)
 static void
 check_shown(struct arena *a, struct str text)
 {
+	struct err *e = ERR(a, ERRCODE_SYNTAX_ERROR, "%.*s", STR_FMT(text));
 	struct buf normal;
 
 	buf_init(&normal, a);
@@ -178,6 +179,10 @@ check_shown(struct arena *a, struct str text)
 	for (int kind = SQL_TEXT_VALID; kind <= SQL_TEXT_MESSAGE; kind++)
 		sql_redact(&normal, text, (enum sql_text_kind)kind, 100);
 	sql_outline(&normal, text);
+	e->detail = e->hint = e->context = e->message;
+	for (int sensitive = 0; sensitive < 2; sensitive++)
+		(void)sql_redact_error(
+		    a, e, str_of(text.p, text.len / 2 % 1024), sensitive);
 }
 
 static void

@@ -2,6 +2,7 @@
 
 #include <strings.h>
 
+#include "base/utf8.h"
 #include "sql/ast/ast_routine.h"
 #include "sql/parse/lex.h"
 #include "sql/parse/normalize.h"
@@ -467,4 +468,108 @@ sql_redact(
 					     : kind == SQL_TEXT_DYNAMIC);
 	if (shown.len < text.len && !masked)
 		buf_str(out, STR(" " SQL_SECRET));
+}
+
+/* ---- errors ---- */
+
+static bool
+is_public(const struct err *e, struct str statement, struct str name)
+{
+	const char *const objects[] = {
+	    e->schema, e->table, e->column, e->datatype, e->constraint};
+
+	for (size_t i = 0; i < sizeof objects / sizeof *objects; i++)
+		if (objects[i] && str_eq(name, str_c(objects[i])))
+			return true;
+	for (size_t i = 0; name.len && i + name.len <= statement.len; i++)
+		if ((statement.p[i] | 0x20) == (name.p[0] | 0x20) &&
+		    strncasecmp(statement.p + i, name.p, name.len) == 0)
+			return true;
+	return false;
+}
+
+/* Returns the length of the part that quotes nothing but the error's objects
+ * and pieces of the statement. A value follows a colon or stands in quotes. It
+ * may contain quotes itself, so nothing after it is safe. */
+static size_t
+before_value(const struct err *e, struct str statement, struct str text)
+{
+	for (size_t at = 0; at < text.len; at++) {
+		struct str rest = str_skip(text, at + 1);
+		const char *end;
+
+		if (text.p[at] == ':') {
+			if (str_has_prefix(rest, STR(" \"")) && rest.len > 3 &&
+			    rest.p[rest.len - 1] == '"')
+				rest = between(rest, 2, rest.len - 1);
+			else if (rest.len)
+				rest = str_skip(rest, 1);
+			return is_public(e, statement, rest) ? text.len
+							     : at + 1;
+		}
+		if (!is_one_of(text.p[at], "\"'"))
+			continue;
+		end = memchr(rest.p, text.p[at], rest.len);
+		if (!end || !is_public(e, statement,
+				head(rest, (size_t)(end - rest.p))))
+			return at && text.p[at - 1] == ' ' ? at - 1 : at;
+		at = (size_t)(end - text.p);
+	}
+	return text.len;
+}
+
+static struct str
+clipped(const char *text)
+{
+	return text
+		   ? utf8_clip(str_of(text, strnlen(text, SQL_ERROR_SHOWN + 4)),
+			 SQL_ERROR_SHOWN)
+		   : STR("");
+}
+
+/* Keeps the first `safe` bytes, unless a secret seems to begin earlier. */
+static struct str
+shown_part(struct arena *a, struct str text, size_t safe)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	sql_redact(&b, text, SQL_TEXT_MESSAGE, SQL_ERROR_SHOWN);
+	if (safe < text.len && safe < b.len) {
+		b.len = safe;
+		buf_str(&b, STR(" " SQL_SECRET));
+	}
+	return buf_view(&b);
+}
+
+/* Details of the classes 22, 23 and 44 show values or whole rows. */
+struct sql_shown_error
+sql_redact_error(
+    struct arena *a, const struct err *e, struct str statement, bool sensitive)
+{
+	const struct str message = clipped(e->message);
+	const struct str state = head(str_c(e->sqlstate), 2);
+	struct str context = clipped(e->context), text;
+	/* The statement that failed may be one that a routine has computed. */
+	const bool quotes_values = sensitive || str_eq(state, STR("22")) ||
+				   err_is(e, ERRCODE_SYNTAX_ERROR) ||
+				   sql_is_sensitive(context);
+	struct sql_shown_error out = {STR(""), STR(""), STR(""), STR("")};
+	const char *line_end = memchr(context.p, '\n', context.len);
+
+	/* The outer lines of the context quote statements. */
+	if (line_end)
+		context.len = (size_t)(line_end - context.p);
+	out.context =
+	    shown_part(a, context, before_value(e, statement, context));
+	out.message = shown_part(a, message,
+	    quotes_values ? before_value(e, statement, message) : message.len);
+	if (quotes_values || str_eq(state, STR("23")) ||
+	    str_eq(state, STR("44")))
+		return out;
+	text = clipped(e->detail);
+	out.detail = shown_part(a, text, text.len);
+	text = clipped(e->hint);
+	out.hint = shown_part(a, text, text.len);
+	return out;
 }

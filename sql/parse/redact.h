@@ -11,6 +11,7 @@
 #define SQL_PARSE_REDACT_H
 
 #include "base/buf.h"
+#include "base/err.h"
 
 #define SQL_SECRET "<redacted>"
 /* A longer text is sensitive, so that the search takes bounded time. */
@@ -38,5 +39,16 @@ enum sql_text_kind {
  * be cut anywhere after that, so the caller has to shorten it. */
 void sql_redact(
     struct buf *out, struct str text, enum sql_text_kind kind, size_t max);
+
+/* The texts of an error without secrets. Each may be empty. */
+struct sql_shown_error {
+	struct str message, detail, hint, context;
+};
+/* An error can quote a constant, a parameter or a row. `statement` is its
+ * statement after sql_redact, and `sensitive` says that the statement may have
+ * a secret. Only the first SQL_ERROR_SHOWN bytes of each text count. */
+#define SQL_ERROR_SHOWN 1024u
+struct sql_shown_error sql_redact_error(
+    struct arena *a, const struct err *e, struct str statement, bool sensitive);
 
 #endif

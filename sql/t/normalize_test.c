@@ -201,6 +201,39 @@ logs_get_no_secrets(void)
 	arena_free(a);
 }
 
+static void
+an_error_quotes_only_what_its_statement_shows(void)
+{
+	static const char *const cases[][2] = {
+	    {"relation \"users\" does not exist", NULL},
+	    {"violates constraint \"own\"", NULL},
+	    {"invalid input: \"ten\"", NULL},
+	    {"division by zero", NULL},
+	    {"invalid input: \"x\"", "invalid input: " X},
+	    {"invalid input: \"ten\" x \"ten\"", "invalid input: " X},
+	    {"out of range: 1-2", "out of range: " X},
+	    {"near \"x\" in \"users\"", "near " X},
+	    {"near \"\"x", "near " X},
+	    {"near 'x", "near " X},
+	    {"near \"users\" pwd=x", "near \"users\" pwd " X},
+	};
+	struct arena *a = arena_new(NULL, "t");
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct err *e = ERR(a, "22000", "%s", cases[i][0]);
+		struct sql_shown_error shown;
+
+		e->constraint = "own";
+		e->detail = e->hint = "x";
+		shown = sql_redact_error(
+		    a, e, STR("select 'ten' from Users"), false);
+		CHECK_STR(arena_cstr(a, shown.message),
+		    cases[i][1] ? cases[i][1] : cases[i][0]);
+		CHECK(!shown.detail.len && !shown.hint.len);
+	}
+	arena_free(a);
+}
+
 /* An unbounded look past each word would take minutes. */
 static void
 nested_comments_end_the_search(void)
@@ -248,6 +281,8 @@ an_outline_has_no_values(void)
 
 CU_MAIN("normalize", {"an_outline_has_no_values", an_outline_has_no_values},
     {"nested_comments_end_the_search", nested_comments_end_the_search},
+    {"an_error_quotes_only_what_its_statement_shows",
+	an_error_quotes_only_what_its_statement_shows},
     {"logs_get_no_secrets", logs_get_no_secrets},
     {"constants_become_parameters", constants_become_parameters},
     {"the_id_depends_on_the_tokens", the_id_depends_on_the_tokens},

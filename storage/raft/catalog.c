@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/catalog_build.h"
+#include "cluster/event_log.h"
 #include "cluster/key.h"
 #include "storage/engine/checksums.h"
 #include "storage/engine/damage.h"
@@ -445,6 +446,17 @@ apply_entry(struct st_node *n, struct arena *a, const struct st_entry *e)
 	return NULL;
 }
 
+/* Every replica logs them, so that the loss of a gateway or a leader loses no
+ * line. */
+static void
+log_events(struct st_node *n, const struct st_entry *e)
+{
+	for (uint32_t i = 0; i < e->n_writes; i++)
+		if (e->writes[i].kind == CL_WRITE_PUT)
+			cl_event_row_to_log(
+			    n->world, e->writes[i].key, e->writes[i].value);
+}
+
 void
 st_catalog_applied(struct st_node *n, struct st_group *g, uint64_t upto)
 {
@@ -454,9 +466,10 @@ st_catalog_applied(struct st_node *n, struct st_group *g, uint64_t upto)
 		const struct st_entry *e = &st_group_pending(g, i)->entry;
 		struct err *err;
 
-		if (e->kind != ST_ENTRY_PROPOSAL ||
-		    e->op.outcome != CL_APPLIED ||
-		    e->index <= cl_catalog_version(n->catalog.snap))
+		if (e->kind != ST_ENTRY_PROPOSAL || e->op.outcome != CL_APPLIED)
+			continue;
+		log_events(n, e);
+		if (e->index <= cl_catalog_version(n->catalog.snap))
 			continue;
 		err = apply_entry(n, a, e);
 		/* Proposals to the catalog are checked before they are

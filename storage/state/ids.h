@@ -44,6 +44,7 @@
  *     k table (4) group          -> the replica skipped writes (skipped.h)
  *     u row key                  -> a corrupt row, uncounted (remains.h)
  *     n OID (4)                  -> its cumulative counters (tallies.h)
+ *     y minute of the day (2)    -> the cluster's figures (minutes.h)
  *     X index (4) slot (2)       -> how far the index is filled in (index.h)
  *     X index (4) 0xffff f       -> how far it is folded (folded.h)
  *     U index (4) slot (2)       -> position of the unique backfill (unique.c)

@@ -8,6 +8,7 @@
 #include "storage/raft/apply.h"
 #include "storage/raft/link.h"
 #include "storage/runtime/clock.h"
+#include "storage/runtime/minutes.h"
 #include "storage/t/node_rig.h"
 
 #define SLOTS 2
@@ -423,6 +424,32 @@ a_crash_leaves_rows_and_the_applied_index_together(void)
 	CHECK(rows > SEEDS);
 }
 
+static void
+a_minute_counts_each_gateway_once(void)
+{
+	static const char golden[] =
+	    "\x01\x41\x01"
+	    "\x09\0\0\0\x02\0\0\0\x04\0\0\0\x06\0\0\0\0\0\0\0"
+	    "\x08\0\0\0\0\0\0\0\x0a\0\0\0\0\0\0\0\x06\0\0\0"
+	    "\x07\0\0\0\0\0\0\0\x08\0\0\0\0\0\0\0\x09\0\0\0\0\0\0\0"
+	    "\x01\0\0\0\0\0\0\0\x02\0\0\0\0\0\0\0";
+	struct cl_minute m = {9, 1, 2, 3, 4, 5, 6, 7, 8, 9};
+	struct arena *a = arena_new(NULL, "t");
+	struct buf one, two, next;
+
+	buf_init(&one, a);
+	buf_init(&two, a);
+	buf_init(&next, a);
+	CHECK(st_minute_merge(&one, STR("\x01\xff"), 1, &m));
+	CHECK(!st_minute_merge(&two, buf_view(&one), 1, &m));
+	CHECK(st_minute_merge(&two, buf_view(&one), 2, &m));
+	CHECK(str_eq(buf_view(&two), str_of(golden, sizeof golden - 1)));
+	m.number += CL_MINUTES_KEPT;
+	CHECK(st_minute_merge(&next, buf_view(&two), 1, &m));
+	CHECK(next.len == one.len);
+	arena_free(a);
+}
+
 CU_MAIN("rules",
     {"a_deadline_that_passes_in_the_queue_is_noticed",
 	a_deadline_that_passes_in_the_queue_is_noticed},
@@ -432,6 +459,7 @@ CU_MAIN("rules",
 	what_was_reported_false_is_never_applied},
     {"no_stamp_is_issued_again_after_a_crash",
 	no_stamp_is_issued_again_after_a_crash},
+    {"a_minute_counts_each_gateway_once", a_minute_counts_each_gateway_once},
     {"a_stamp_is_above_all_of_its_group", a_stamp_is_above_all_of_its_group},
     {"a_clock_that_most_members_contradict_stamps_nothing",
 	a_clock_that_most_members_contradict_stamps_nothing},

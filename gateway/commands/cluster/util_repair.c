@@ -442,7 +442,7 @@ gw_util_repair(struct gw_session *s, struct gw_portal *p)
 		r.recounts = gw_recounts_new(p->arena);
 	r.task = gw_task_begin(r.stmt, p->arena, CL_TASK_REPAIR);
 	e = run(&r);
-	gw_task_end(r.task);
+	gw_task_end(r.task, e);
 	/* A later run would not find the misplaced rows again. */
 	if (r.recounts)
 		r.different += gw_recounts_warn(

@@ -436,11 +436,11 @@ await_outcome(struct gw_task *task, struct arena *a, uint32_t id)
 		const struct cl_index *x =
 		    cl_catalog_index(gw_catalog_now(c), id);
 
+		describe(task, a, gw_catalog_now(c), x);
 		if (x && x->state == CL_INDEX_PUBLIC)
 			return NULL;
 		if (x && x->state == CL_INDEX_FAILED)
 			return failure_error(a, x);
-		describe(task, a, gw_catalog_now(c), x);
 		/* The first wait may end before its own change is seen. */
 		TRY(gw_stmt_check(s, a));
 		if (!x && gw_catalog_confirm(c, s->deadline_us) &&
@@ -480,7 +480,7 @@ gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
 	task->info.index = id;
 	task->info.phase = STR("building index");
 	e = await_outcome(task, a, id);
-	gw_task_end(task);
+	gw_task_end(task, e);
 	return e;
 }
 

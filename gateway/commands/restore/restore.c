@@ -420,7 +420,7 @@ gw_util_restore(struct gw_session *s, struct gw_portal *p)
 	r.task = gw_task_begin(&p->stmt, p->arena, CL_TASK_RESTORE);
 	/* The client gets the result only after the commit. */
 	e = run_task(&r, tree);
-	gw_task_end(r.task);
+	gw_task_end(r.task, e);
 	TRY(e);
 	p->rows = gw_rows_new(p->arena, N_COLUMNS);
 	v = gw_rows_add(p->rows);

@@ -500,7 +500,7 @@ gw_rewrite_run(struct gw_stmt *s, struct gw_rewrite *r, uint32_t *id)
 	s->as_role = 0;
 	s->consistency = CL_QUORUM;
 	e = run(&x);
-	gw_task_end(x.task);
+	gw_task_end(x.task, e);
 	/* Only the undoing of the transaction, by another gateway that has
 	 * taken this one for dead, can drop either table. */
 	if (x.created && s->stale && err_is(e, ERRCODE_UNDEFINED_TABLE))

@@ -1,6 +1,6 @@
-/* skaidb.jobs, skaidb.cancel_job(), and the progress views that have rows. A
- * job is a task (gateway/task/task.h), or an index build without a statement.
- */
+/* skaidb.jobs, skaidb.finished_jobs, skaidb.cancel_job(), and the progress
+ * views that have rows. A job is a task (gateway/task/task.h), or an index
+ * build without a statement. */
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "cluster/entry_table.h"
@@ -10,6 +10,7 @@
 #include "gateway/session/identity.h"
 #include "gateway/system/caller.h"
 #include "gateway/system/skaidb/facts.h"
+#include "gateway/task/ended.h"
 #include "gateway/task/stored.h"
 
 /* How long the list waits for the worker's catalog to catch up. */
@@ -261,6 +262,46 @@ fill_jobs(struct gw_fill *f)
 }
 
 static struct err *
+emit_finished(struct gw_fill *f, const struct cl_ended_task *x)
+{
+	const struct cl_object *database =
+	    cl_find(f->catalog, CL_DATABASE, x->database);
+	const struct cl_object *o = cl_relation_by_oid(f->catalog, x->relation);
+
+	gw_set_int(f, "id", (int64_t)x->id);
+	if (x->kind < sizeof kinds / sizeof *kinds)
+		gw_set_text(f, "kind", kinds[x->kind]);
+	if (database)
+		gw_set_str(f, "datname", database->u.database.name);
+	if (o)
+		gw_set_str(f, "relname", cl_object_label(o));
+	set_text(f, "detail", x->detail);
+	gw_set_int(f, "rows_done", (int64_t)x->rows);
+	gw_set_int(f, "bytes_done", (int64_t)x->bytes);
+	gw_set_int(f, "started", gw_timestamp_of(x->started));
+	gw_set_int(f, "finished", gw_timestamp_of(x->ended));
+	set_text(f, "sqlstate", x->sqlstate);
+	set_text(f, "error", x->message);
+	set_text(f, "gateway", x->gateway);
+	return gw_emit(f);
+}
+
+static struct err *
+fill_finished(struct gw_fill *f)
+{
+	struct cl_ended_tasks all;
+
+	TRY(gw_need_level(gw_session_worker(f->session), f->arena,
+	    CL_FEATURE_RELAY, "skaidb.finished_jobs"));
+	TRY(gw_ended_collect(gw_session_stmt(f->session), f->arena, &all));
+	for (uint32_t i = 0; i < all.n_items; i++)
+		if (may_see(f->session,
+			&(struct cl_task_info){.role = all.items[i].role}))
+			TRY(emit_finished(f, &all.items[i]));
+	return NULL;
+}
+
+static struct err *
 fill_indexes(struct gw_fill *f)
 {
 	return fill_kind(f, CL_TASK_INDEX, index_details);
@@ -312,6 +353,15 @@ static const struct gw_relation relations[] = {
 		   "progress float8, rows_done int8, rows_total int8, "
 		   "bytes_done int8, retries int8, started timestamptz, "
 		   "gateway text"},
+    {.oid = 14783,
+	.schema = "skaidb",
+	.name = "finished_jobs",
+	.fill = fill_finished,
+	.rows = 50,
+	.columns = "id int8, kind text, datname name, relname name, "
+		   "detail text, rows_done int8, bytes_done int8, "
+		   "started timestamptz, finished timestamptz, sqlstate text, "
+		   "error text, gateway text"},
 };
 GW_RELATIONS(progress);
 

@@ -5,7 +5,7 @@ import { button, h, update } from './dom.js';
 import { NONE, bytes, count, duration, plural } from './format.js';
 import { blockersOf, lockWaits, rootBlockers } from './locks.js';
 import { poll } from './poll.js';
-import { badge, empty, figures, loaded, note, notice, panel, statement, table } from './widgets.js';
+import { badge, empty, figures, loaded, moment, note, notice, panel, statement, table } from './widgets.js';
 
 /** @typedef {import('./api.js').Row} Row */
 /** @typedef {import('./poll.js').Latest<Row[]>} Part */
@@ -20,6 +20,11 @@ const SESSIONS = `SELECT pid, usename, datname, application_name, host(client_ad
 const RELATION_NAMES = `SELECT oid, regexp_replace(oid::regclass::text, '^public[.]', '') AS name
   FROM pg_class WHERE oid = ANY ($1::oid[])`;
 const JOBS = 'SELECT *, extract(epoch FROM now() - started) AS age FROM skaidb.jobs ORDER BY started';
+// The latest of each kind come first, so that index builds do not hide a backup.
+const FINISHED_JOBS = `SELECT *, extract(epoch FROM finished - started) AS took, to_json(finished) #>> '{}' AS ended
+  FROM (SELECT * FROM skaidb.finished_jobs
+    ORDER BY row_number() OVER (PARTITION BY kind ORDER BY finished DESC), finished DESC LIMIT 50) j
+  ORDER BY finished DESC`;
 const TRANSACTIONS = 'SELECT * FROM skaidb.transactions ORDER BY age_ms DESC LIMIT 100';
 
 /**
@@ -62,7 +67,8 @@ async function load(signal) {
   const sessions = await select(SESSIONS, signal);
   const jobs = await part(select(JOBS, signal));
   const waits = await part(loadWaits(signal));
-  return { sessions, jobs, waits, transactions: await part(select(TRANSACTIONS, signal)) };
+  const finished = await part(select(FINISHED_JOBS, signal));
+  return { sessions, jobs, finished, waits, transactions: await part(select(TRANSACTIONS, signal)) };
 }
 
 /**
@@ -160,6 +166,19 @@ function jobList(jobs, sessions) {
   ], jobs, { key: (job) => job.id });
 }
 
+/** @param {Row[]} jobs */
+function finishedList(jobs) {
+  if (jobs.length === 0) return empty('No job has ended since the gateways started.');
+  return table('Finished jobs', [
+    { title: 'Job', look: 'wrap', cell: (job) => [h('b', {}, job.kind), note(job.detail)] },
+    { title: 'Table', cell: (job) => [job.relname ?? NONE, note(job.datname && `in ${job.datname}`)] },
+    { title: 'Result', look: 'wrap', cell: (job) => (job.sqlstate
+      ? [badge('bad', `failed with ${job.sqlstate}`), note(job.error)] : badge('good', 'completed')) },
+    { title: 'Took', look: 'number', cell: (job) => duration(number(job.took)) },
+    { title: 'Ended', cell: (job) => moment(job.ended ?? null) },
+  ], jobs, { look: 'tall' });
+}
+
 /** @param {Row} session */
 function stateBadge({ state, wait_event_type: waiting }) {
   if (!state) return badge('plain', 'hidden');
@@ -198,8 +217,8 @@ function transactionList(transactions) {
   ], transactions, { look: 'tall' });
 }
 
-/** @param {{sessions: Row[], jobs: Part, waits: Part, transactions: Part}} activity */
-function show({ sessions, jobs, waits, transactions }) {
+/** @param {{sessions: Row[], jobs: Part, finished: Part, waits: Part, transactions: Part}} activity */
+function show({ sessions, jobs, finished, waits, transactions }) {
   const open = sessions.filter((s) => s.transaction_age);
   const idle = open.filter((s) => s.state !== 'active');
   const longestWait = waits.value?.[0];
@@ -219,6 +238,7 @@ function show({ sessions, jobs, waits, transactions }) {
       sessionList(sessions)),
     panel('Transactions', 'Those that hold row locks or are committing, oldest first',
       loaded(transactions, transactionList)),
+    panel('Finished jobs', 'Latest first', loaded(finished, finishedList)),
   ];
 }
 

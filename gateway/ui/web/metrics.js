@@ -1,11 +1,12 @@
-// The Metrics tab: charts of this gateway's /metrics.
+// The Metrics tab: charts of this gateway's /metrics, and of the cluster's last day.
 import { request } from './api.js';
 import { chart } from './chart.js';
+import { dayCharts, loadDay } from './day.js';
 import { h, update } from './dom.js';
 import { duration, short } from './format.js';
 import { poll } from './poll.js';
 import { labelValues, parse, quantile, rate, sum } from './prometheus.js';
-import { loaded } from './widgets.js';
+import { empty, loaded } from './widgets.js';
 
 /** @typedef {import('./prometheus.js').Scrape} Scrape */
 /** @typedef {{time: number, values: Map<string, Map<string, number | null>>}} Moment by chart and series */
@@ -18,6 +19,7 @@ const CONNECTS = 'skaidb_gateway_sessions_total';
 const KINDS = ['select', 'insert', 'update', 'delete', 'copy', 'commit', 'ddl', 'other'];
 const PERCENTILES = [50, 95, 99];
 const PERIOD_MS = 2000;
+const DAY_PERIOD_MS = 10000;
 const LONGEST_STEP_MS = 10000;
 const WINDOW_MS = { least: 60000, most: 600000 };
 
@@ -87,6 +89,8 @@ export function metricsTab() {
   let moments = [];
   /** @type {Scrape | undefined} */
   let previous;
+  const period = h('select', { name: 'period' }, h('option', { value: 'live' }, 'This gateway, 10 minutes'),
+    h('option', { value: 'day' }, 'The cluster, 24 hours'));
   const percentile = h('select', {}, PERCENTILES.map((p) => h('option', { selected: p === 95 }, `p${p}`)));
 
   /** @param {AbortSignal} signal */
@@ -107,17 +111,37 @@ export function metricsTab() {
   return (root, signal) => {
     const problem = h('div', { class: 'stack' });
     const grid = h('div', { class: 'charts' });
+    const remark = h('span', { class: 'note' });
+    const byKind = h('label', { class: 'inline end' }, 'Percentile by kind', percentile);
+    let choice = new AbortController();
+    /** @type {import('./poll.js').Latest<import('./api.js').Row[]> | undefined} */
+    let day;
     const draw = () => {
       const width = Math.round(grid.querySelector('svg')?.getBoundingClientRect().width ?? 0) || 480;
-      update(problem, loaded(scrapes, () => null));
-      update(grid, scrapes.value && charts(scrapes.value, percentile.value, width));
+      if (day) {
+        update(problem, loaded(day, (rows) => rows.length === 0 && empty('No minute has been recorded yet.')));
+        update(grid, day.value?.length ? dayCharts(day.value, width) : null);
+      } else {
+        update(problem, loaded(scrapes, () => null));
+        update(grid, scrapes.value && charts(scrapes.value, percentile.value, width));
+      }
     };
     const scrapes = poll(signal, PERIOD_MS, scrape, draw);
+    const start = () => {
+      choice.abort();
+      choice = new AbortController();
+      day = period.value === 'day'
+        ? poll(AbortSignal.any([signal, choice.signal]), DAY_PERIOD_MS, loadDay, draw) : undefined;
+      percentile.disabled = day !== undefined;
+      update(remark, day ? 'One point for each minute, as the nodes have stored it.'
+        : 'Sampled every 2 seconds while this tab is open.');
+      draw();
+    };
+    period.onchange = start;
     percentile.onchange = draw;
     addEventListener('resize', draw, { signal });
-    root.append(h('div', { class: 'toolbar' },
-      h('span', { class: 'note' }, 'Sampled every 2 seconds while this tab is open; the last 10 minutes are kept.'),
-      h('label', { class: 'inline end' }, 'Percentile by kind', percentile)), problem, grid);
-    draw();
+    root.append(h('div', { class: 'toolbar' }, h('label', { class: 'inline' }, 'Period', period), remark, byKind),
+      problem, grid);
+    start();
   };
 }

@@ -1,10 +1,10 @@
-// The Statements tab: what takes the time by pg_stat_statements, and its plans.
-import { select } from './api.js';
+// The Statements tab: what takes the time by pg_stat_statements, its plans, and what fails.
+import { number, select } from './api.js';
 import { button, h, update } from './dom.js';
 import { count, duration, short } from './format.js';
 import { hasPlan, showPlan } from './plan.js';
 import { poll } from './poll.js';
-import { empty, loaded, note, panel, share, statement, table } from './widgets.js';
+import { badge, empty, loaded, moment, note, panel, share, statement, table } from './widgets.js';
 
 /** @typedef {{key: string, database: string, calls: number, ms: number, rows: number}} Counters */
 /** @typedef {Counters & {query: string}} Statement */
@@ -16,6 +16,11 @@ const COUNTERS = `SELECT dbid || ' ' || queryid AS key, datname, sum(calls) AS c
   FROM pg_stat_statements(false) s JOIN pg_database d ON d.oid = s.dbid WHERE queryid IS NOT NULL GROUP BY 1, 2`;
 const TEXTS = `SELECT dbid || ' ' || queryid AS key, query FROM pg_stat_statements
   WHERE dbid || ' ' || queryid = ANY (string_to_array($1, ','))`;
+// Each role's latest failures come first, so that one role's flood does not fill the list.
+const FAILURES = `SELECT rolname, datname, statement, sqlstate, message, calls, to_json(last_time) #>> '{}' AS last
+  FROM (SELECT * FROM skaidb.failed_statements
+    ORDER BY row_number() OVER (PARTITION BY rolname ORDER BY last_time DESC), last_time DESC LIMIT 50) f
+  ORDER BY last_time DESC`;
 // What monitors send, including this page.
 const MONITORING = new RegExp('\\bFROM (skaidb\\.|pg_(stat_|locks|class|database))'
   + '|^(SHOW CLUSTER|BEGIN READ ONLY|SET statement_timeout|EXPLAIN \\(GENERIC_PLAN)', 'i');
@@ -106,6 +111,21 @@ function statementList(ranking, explain) {
   ], statements.slice(0, MOST_SHOWN), { key: (s) => s.key });
 }
 
+/** @param {import('./api.js').Row[]} failures */
+function failureList(failures) {
+  if (failures.length === 0) return empty('No statement has failed.');
+  return table('Failing statements', [
+    {
+      title: 'Statement', look: 'statement',
+      cell: (f) => [statement(f.statement), note(f.datname && `in ${f.datname}`)],
+    },
+    { title: 'Error', look: 'wrap', cell: (f) => [badge('bad', f.sqlstate ?? ''), note(f.message)] },
+    { title: 'Role', cell: (f) => f.rolname },
+    { title: 'Failures', look: 'number', cell: (f) => count(number(f.calls)) },
+    { title: 'Latest', cell: (f) => moment(f.last ?? null) },
+  ], failures, { look: 'tall' });
+}
+
 /** @type {import('./main.js').Tab} */
 export function statementsTab({ signal: signedIn }) {
   const period = h('select', { name: 'period' },
@@ -116,6 +136,10 @@ export function statementsTab({ signal: signedIn }) {
   return (root, signal) => {
     const plan = h('div', { class: 'stack' });
     const list = h('div');
+    const failing = h('div');
+    const drawFailures = () => update(failing, panel('Failing statements', 'Latest first, since the gateways started',
+      loaded(failures, failureList)));
+    const failures = poll(signal, 5000, (s) => select(FAILURES, s), drawFailures);
     let choice = new AbortController();
     const start = () => {
       choice.abort();
@@ -130,7 +154,8 @@ export function statementsTab({ signal: signedIn }) {
     period.onchange = monitors.onchange = start;
     root.append(plan, h('div', { class: 'toolbar' },
       h('label', { class: 'inline' }, 'Period', period),
-      h('label', { class: 'inline' }, 'Queries of monitors', monitors)), list);
+      h('label', { class: 'inline' }, 'Queries of monitors', monitors)), list, failing);
+    drawFailures();
     start();
   };
 }

@@ -81,6 +81,12 @@ def program(name):
                         name.replace("skaidb-", ""), name)
 
 
+def without_texts(line):
+    """A line of the log without the statement and messages of a client."""
+    return re.sub(r' (statement|message|detail|hint|context|objects)="(\\.|[^"\\])*"',
+                  "", line)
+
+
 class Process:
     """A program that runs, or ran, under a pid file; or with a command line
     here, that is to be started (by way of another one, prefix)."""
@@ -343,12 +349,13 @@ class Cluster:
 
     def quiet_logs(self, *expected):
         """No program has logged an error, or said anything that is not a line
-        of the log, but for lines with one of these words."""
+        of the log, but for lines with one of these words. The errors of statements
+        have the level warn, and may quote any text."""
         for name in sorted(os.listdir(self.dir)):
             if not name.endswith(".log"):
                 continue
             bad = [x for x in self.log_lines(name)
-                   if (" level=" not in x or " level=error " in x)
+                   if (" level=" not in x or " level=error " in without_texts(x))
                    and not any(w in x for w in expected)]
             check(not bad, name, "has", len(bad), "such lines:", bad[:5])
 

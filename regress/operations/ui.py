@@ -308,6 +308,31 @@ h{le="+Inf"} ${c}\\nn ${c}`, time, ['h', 'n']);
 
 
 @claim
+def failures_finished_jobs_and_the_last_day_are_shown():
+    cluster.query('create table "%s twice" as select 1 as n from generate_series(1, 2)'
+                  % MARKUP)
+    cluster.query('create index plain on "%s twice" (n)' % MARKUP)
+    for _ in range(3):
+        cluster.refusal('create unique index strict on "%s twice" (n)' % MARKUP)
+    tab("Statements")
+    page.sees("[aria-label='Failing statements'] tr", MARKUP, "23505", "postgres",
+              "\t3\t")
+    tab("Activity")
+    page.sees("[aria-label='Finished jobs'] tr", "plain", MARKUP, "completed")
+    page.sees("[aria-label='Finished jobs'] tr", "strict", "failed with 23505")
+    page.driver.get(page.origin + "ui/#console")
+    stored = "select from skaidb.metrics_history where errors > 0"
+    wait_for(lambda: cluster.query(stored), 150, "the minute is stored", pause=1)
+    tab("Metrics")
+    Select(page.find("[name=period]")).select_by_value("day")
+    page.sees(".chart", "Nodes down", "peak")
+    page.sees(".chart", "Disk space in use", "fullest node", "B")
+    check(page.find(".chart .line").get_attribute("d"), "the chart has no point")
+    Select(page.find("[name=period]")).select_by_value("live")
+    page.sees(".chart", "Latency by kind")
+
+
+@claim
 def an_action_runs_only_after_a_confirmation_that_names_its_target():
     tab("Admin")
     page.sees("[aria-label=Settings] tr", "http_listen")

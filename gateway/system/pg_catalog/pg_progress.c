@@ -353,7 +353,7 @@ static const struct gw_relation relations[] = {
 		   "progress float8, rows_done int8, rows_total int8, "
 		   "bytes_done int8, retries int8, started timestamptz, "
 		   "gateway text"},
-    {.oid = 14783,
+    {.oid = 14787,
 	.schema = "skaidb",
 	.name = "finished_jobs",
 	.fill = fill_finished,

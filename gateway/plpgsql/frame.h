@@ -134,6 +134,7 @@ struct pl_former {
 
 struct pl_frame {
 	struct gw_session *session;
+	const struct gw_activation *activation; /* may be NULL */
 	const struct gw_pl_call *call;
 	struct pl_instance *in;
 	const struct pl_function *function; /* these four are those of `in` */

@@ -11,6 +11,7 @@ gw_pl_frame_init(struct pl_frame *f, struct gw_session *s,
     struct pl_instance *in, const struct gw_pl_call *call)
 {
 	*f = (struct pl_frame){.session = s,
+	    .activation = gw_nested_routine(s),
 	    .call = call,
 	    .in = in,
 	    .function = &in->function,

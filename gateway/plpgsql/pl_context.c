@@ -147,6 +147,20 @@ gw_pl_in_sql(struct err *e, struct pl_running sql)
 	return gw_pl_context(e, sql_line(e->arena, sql));
 }
 
+/* Adds the SQL functions between a frame and the next outer one. */
+static void
+put_sql_callers(struct buf *b, const struct pl_frame *f)
+{
+	const struct gw_activation *end =
+	    f->outer ? f->outer->activation : NULL;
+
+	for (const struct gw_activation *act = f->activation; act && act != end;
+	     act = act->outer)
+		if (act->sql_statement)
+			buf_printf(b, "\nSQL function \"%.*s\" statement %zu",
+			    STR_FMT(act->sql_function), act->sql_statement);
+}
+
 const char *
 gw_pl_stack(const struct pl_frame *f, struct arena *a, const char *innermost)
 {
@@ -154,7 +168,7 @@ gw_pl_stack(const struct pl_frame *f, struct arena *a, const char *innermost)
 
 	buf_init(&b, a);
 	buf_str(&b, str_c(innermost ? innermost : statement_line(f, a, f->at)));
-	while ((f = f->outer)) {
+	for (put_sql_callers(&b, f); (f = f->outer); put_sql_callers(&b, f)) {
 		if (f->running.text)
 			buf_printf(&b, "\n%s", sql_line(a, f->running));
 		buf_printf(&b, "\n%s", statement_line(f, a, f->at));

@@ -223,6 +223,10 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 		/* The loop may assign the variables. */
 		gw_portal_bind(p, params, st->n_given);
 	}
+	/* PostgreSQL fetches a loop's rows from a cursor, so the context of an
+	 * error has the query only while it is planned. */
+	if (rows->loop)
+		f->running.text = NULL;
 	/* A statement that writes runs to its end, however few rows matter. */
 	e = gw_portal_run_nested(
 	    s, p, pr->writes || pr->utility ? 0 : limit, &sink);
@@ -237,6 +241,15 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 	gw_portal_free(p);
 	gw_pl_invalidate(f);
 	return e ? e : take_layout(f, a, rows, layout);
+}
+
+static struct err *
+end_running(struct pl_frame *f, struct err *e)
+{
+	if (f->running.text)
+		e = gw_pl_in_sql(e, f->running);
+	f->running.text = NULL;
+	return e;
 }
 
 struct err *
@@ -254,8 +267,7 @@ gw_pl_run_static(struct pl_frame *f, struct arena *a, const struct pl_sql *sql,
 	f->running = running;
 	e = gw_pl_run_statement(
 	    f, a, gw_pl_statement(f, a, sql), gw_pl_params(f, a, sql), rows);
-	f->running.text = NULL;
-	return gw_pl_in_sql(e, running);
+	return end_running(f, e);
 }
 
 /* A `record` variable passes as the composite type that it was assigned, so
@@ -334,8 +346,7 @@ run_dynamic(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 		gw_statement_unref(st);
 	}
 	cl_catalog_unref(layout);
-	f->running.text = NULL;
-	return gw_pl_in_sql(e, running);
+	return end_running(f, e);
 }
 
 struct err *

@@ -295,6 +295,8 @@ resume(struct running *r)
 		    "it reads were rolled back",
 		    STR_FMT(r->in->routine->name));
 	r->wanted = true;
+	gw_activation_at(
+	    p->session, r->in->routine->name, body_of_portal(p)->n);
 	e = gw_portal_run_nested(p->session, p, 1, &sink);
 	if (e)
 		e = in_function(err_copy(r->arena, e), r->in->routine,
@@ -327,6 +329,7 @@ gw_sql_body_run(
 		e = in_function(check_empty(in, a), f->routine, 0);
 	for (size_t i = 0; i < b->n && !e; i++) {
 		r.wanted = i + 1 == b->n;
+		gw_activation_at(in->session, f->routine->name, i + 1);
 		e = in_function(
 		    run_statement(&r, b->statements[i]), f->routine, i + 1);
 	}

@@ -81,6 +81,13 @@ gw_activation_end(struct gw_session *s, struct gw_activation *act)
 	}
 }
 
+void
+gw_activation_at(struct gw_session *s, struct str function, size_t statement)
+{
+	s->nesting.routine->sql_function = function;
+	s->nesting.routine->sql_statement = statement;
+}
+
 /* A cursor may outlive the calling statement. */
 const struct gw_portal *
 gw_nested_reads_as(const struct gw_session *s, const struct gw_portal *p)

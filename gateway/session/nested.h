@@ -22,12 +22,19 @@ struct gw_activation {
 	uint32_t depth, trigger_depth;
 	bool may_commit;
 	int fixed_settings; /* open brackets of gw_fix_settings */
+	/* For the call stack: an SQL function, and its running statement
+	 * from 1. */
+	struct str sql_function;
+	size_t sql_statement;
 };
 
 /* Brackets a run. After an error (54001), gw_activation_end is not due. */
 struct err *gw_activation_begin(
     struct gw_session *s, struct arena *a, struct gw_activation *act);
 void gw_activation_end(struct gw_session *s, struct gw_activation *act);
+/* Notes which statement the innermost routine, an SQL function, is at. */
+void gw_activation_at(
+    struct gw_session *s, struct str function, size_t statement);
 
 /* Must precede a routine's first nested statement or subtransaction. Outside a
  * block it begins one, which ends with the client's statement. Can yield. */

@@ -18,6 +18,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "cluster/catalog_extension.h"
 #include "cluster/catalog_ids.h"
 #include "cluster/catalog_placement.h"
 #include "cluster/catalog_replication.h"
@@ -214,17 +215,6 @@ struct cl_schema {
 	uint32_t owner; /* 0: the owner of the database */
 	bool unbound;   /* its definitions await conversion (definition.h) */
 	struct str acl; /* cluster/acl.h; empty: the default privileges */
-};
-
-/* An installed extension. Names are unique within a database. */
-struct cl_extension {
-	uint32_t id;
-	uint32_t database;
-	uint32_t schema;
-	struct str name;
-	uint32_t owner;        /* 0: the owner of the database */
-	uint32_t prerequisite; /* an extension that it needs, or 0 */
-	struct str acls;       /* cluster/extension_acl.h */
 };
 
 /* An object of kind CL_PENDING or CL_HOLD. Only gateways interpret the body. */
@@ -930,6 +920,7 @@ struct cl_object {
 	struct str comment;              /* COMMENT ON; empty: none */
 	const struct str *type_comments; /* by enum cl_derived_type, or NULL */
 	bool unnamed; /* it has no name row, and no lookup by name finds it */
+	uint32_t extension; /* that it is a member of, or 0 */
 };
 
 /* Encoding of the object alone (format byte first; golden vectors). Unknown

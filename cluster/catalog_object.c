@@ -294,6 +294,7 @@ object_decode(struct arena *a, enum cl_kind kind, uint32_t id, struct str bytes,
 	o->comment = STR_NONE;
 	o->type_comments = NULL;
 	o->unnamed = false;
+	o->extension = 0;
 	memset(&o->u, 0, sizeof o->u);
 	o->kind = kind;
 	o->id = id;

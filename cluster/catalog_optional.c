@@ -278,6 +278,15 @@ static const struct field fields[] = {
     [261] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.reuse.previous.ranges), 0},
     [262] = {CL_CLUSTER, BIG, IN_OBJECT(u.cluster.reuse.previous.since), 0},
     [263] = {CL_SUBSCRIPTION, NUMBER, IN_OBJECT(u.subscription.lap), 0},
+    [280] = {ANY_OBJECT, NUMBER, IN_OBJECT(extension), 0},
+    [281] = {CL_EXTENSION, TEXT, IN_OBJECT(u.extension.version), 0},
+    [282] = {CL_EXTENSION, FLAG, IN_OBJECT(u.extension.relocatable), 0},
+    [283] = {CL_EXTENSION, IDS, IN_OBJECT(u.extension.required),
+	IN_OBJECT(u.extension.n_required)},
+    [284] = {CL_EXTENSION, IDS, IN_OBJECT(u.extension.unmovable),
+	IN_OBJECT(u.extension.n_unmovable)},
+    [285] = {CL_EXTENSION, TEXT, IN_OBJECT(u.extension.config), 0},
+    [286] = {CL_EXTENSION, TEXT, IN_OBJECT(u.extension.initial_acls), 0},
 };
 
 /* By feature level: the first tag that needs it. */

@@ -266,6 +266,8 @@
 /* An ACL may have more than 4,096 entries, and a role more than 10,000 direct
  * memberships. */
 #define CL_FEATURE_MANY_GRANTS 11u
+/* An extension may come from files, and have catalog objects as members. */
+#define CL_FEATURE_SQL_EXTENSIONS 11u
 /* Nodes answer CL_PAGE_CACHE. */
 #define CL_FEATURE_CACHE_PAGE 11u
 /* Gateways report the users of relations, and schema changes wait for them. */

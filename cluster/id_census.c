@@ -153,8 +153,10 @@ exclude_object(
 		exclude_acls(s, o->u.role.default_acl);
 	if (o->kind == CL_DATABASE)
 		exclude_settings(s, o->u.database.settings);
-	if (o->kind == CL_EXTENSION)
+	if (o->kind == CL_EXTENSION) {
 		exclude_acls(s, o->u.extension.acls);
+		exclude_acls(s, o->u.extension.initial_acls);
+	}
 }
 
 bool

@@ -288,6 +288,17 @@ of_ts_config(struct walk *w, const struct cl_ts_config *c)
 		need(w, CL_TS_DICTIONARY, &c->mappings[i].dictionary, 0);
 }
 
+/* Its schema may be pg_catalog. */
+static void
+of_extension(struct walk *w, const struct cl_extension *x)
+{
+	need(w, CL_DATABASE, &x->database, CL_NEED_OWNED);
+	need(w, CL_SCHEMA, &x->schema, CL_NEED_OPTIONAL);
+	need(w, CL_EXTENSION, &x->prerequisite, 0);
+	for (uint32_t i = 0; i < x->n_required; i++)
+		need(w, CL_EXTENSION, &x->required[i], 0);
+}
+
 static void
 of_published_table(struct walk *w, const struct cl_publication_entry *e)
 {
@@ -321,6 +332,9 @@ cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 {
 	struct walk w = {.visit = visit, .arg = arg, .of = o};
 
+	if (!o->unnamed)
+		need(&w, CL_EXTENSION, &o->extension,
+		    CL_NEED_OWNED | CL_NEED_MEMBER);
 	switch (o->kind) {
 	case CL_SCHEMA:
 		if (!cl_id_is_temp(o->id))
@@ -349,10 +363,8 @@ cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 	case CL_TYPE:
 		of_type(&w, &o->u.type);
 		break;
-	case CL_EXTENSION: /* its schema may be pg_catalog */
-		need(&w, CL_DATABASE, &o->u.extension.database, CL_NEED_OWNED);
-		need(&w, CL_SCHEMA, &o->u.extension.schema, CL_NEED_OPTIONAL);
-		need(&w, CL_EXTENSION, &o->u.extension.prerequisite, 0);
+	case CL_EXTENSION:
+		of_extension(&w, &o->u.extension);
 		break;
 	case CL_ROUTINE:
 		of_routine(&w, &o->u.routine);

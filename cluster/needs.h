@@ -18,6 +18,7 @@ enum cl_subobject {
 #define CL_NEED_OID   (1u << 1) /* the number is the OID of any relation */
 /* It is needed only if it exists and has that kind. */
 #define CL_NEED_OPTIONAL (1u << 2)
+#define CL_NEED_MEMBER   (1u << 3) /* of its extension, which owns it */
 
 struct cl_need {
 	enum cl_subobject part;

@@ -115,6 +115,7 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 	gw_conf_defaults(&out->worker);
 	gw_conf_read_online(c, &out->worker);
 	out->worker.presplits = conf_bool(c, "presplit_tables");
+	out->worker.extension_path = conf_text(c, "extension_path");
 	out->worker.spill.dir = conf_text(c, "temp_directory");
 	if (!*out->worker.spill.dir)
 		out->worker.spill.dir = NULL;

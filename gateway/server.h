@@ -63,6 +63,13 @@ struct gw_server_conf {
 	    {"temp_file_limit", CONF_BYTES, "64GB", 0, 1ll << 50, "SIZE",      \
 		"Maximum size of the temporary files of one statement, and "   \
 		"of those that hold one transaction's uncommitted writes."},   \
+	    {"extension_path", CONF_TEXT,                                      \
+		"/usr/share/skaidb/extension,"                                 \
+		"/usr/share/postgresql/17/extension,"                          \
+		"/usr/share/postgresql/15/extension",                          \
+		0, 0, "DIRS",                                                  \
+		"Directories with the control and script files of extensions " \
+		"written in SQL, separated by commas; empty: none."},          \
 	    {"insert_batch", CONF_BYTES, "8MB", 1 << 16, 1 << 28, "SIZE",      \
 		"Amount of row data that COPY and INSERT buffer before they "  \
 		"write it as one batch."},                                     \

@@ -141,6 +141,16 @@ static const struct sample {
 	 .u.extension = {0, 5, 7, STR("x"),
 	     .acls = STR("\1\0\0\0\0\7\0\0\0f\2\1\0")}},
 	"81 05 07 0178  d701 00 0d 01 00000000 07000000 66 020100  00"},
+    {{.kind = CL_EXTENSION,
+	 .u.extension = {0, 5, 7, STR("x"), .version = STR("1"),
+	     .relocatable = true, .n_required = 2, .n_unmovable = 1,
+	     .required = (const uint32_t[]){22, 23},
+	     .unmovable = (const uint32_t[]){23}, .config = STR("9=c\0"),
+	     .initial_acls = STR("\1\11\0\0\0\2\0\0\0c\2\1\0")}},
+	"81 05 07 0178  9902 00 0131  9a02 00  9b02 00 02 16 17  9c02 00 01 17"
+	"9d02 00 04 393d6300  9e02 00 0d 01 09000000 02000000 63 020100  00"},
+    {{.kind = CL_SCHEMA, .u.schema = {0, 5, STR("s")}, .extension = 22},
+	"81 05 0173  9802 00 16  00"},
     {{.kind = CL_FOREIGN,
 	 .u.foreign = {.table = 7,
 	     .name = STR("f"),
@@ -258,6 +268,9 @@ level_of(const struct cl_object *o)
 		return CL_FEATURE_EXACT_TYPES;
 	if (o->kind == CL_TABLE && o->u.table.unverified)
 		return CL_FEATURE_CONVERSION;
+	if (o->extension ||
+	    (o->kind == CL_EXTENSION && o->u.extension.version.len))
+		return CL_FEATURE_SQL_EXTENSIONS;
 	if (o->kind == CL_EXTENSION && o->u.extension.acls.len)
 		return CL_FEATURE_EXTENSION_ACLS;
 	if (o->kind == CL_FOREIGN && o->u.foreign.by_columns)

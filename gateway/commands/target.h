@@ -46,6 +46,10 @@ struct err *gw_check_schema_name(struct arena *a, const char *name);
 
 /* ---- util_comment.c, util_schema.c, util_object.c ---- */
 gw_command gw_util_comment;
+/* Finds the catalog object that a COMMENT ON names, and requires its ownership.
+ */
+struct err *gw_comment_target(
+    struct gw_portal *p, const struct sql_stmt *comment, struct gw_target *t);
 gw_command gw_util_create_schema;
 /* ALTER DATABASE ... WITH. */
 struct err *gw_alter_database(

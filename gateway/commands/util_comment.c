@@ -1,5 +1,7 @@
 /* COMMENT ON. */
 #include "gateway/commands/access/role_commands.h"
+#include "gateway/commands/define/define.h"
+#include "gateway/commands/routine/routine.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/checks.h"
 #include "gateway/worker/access.h"
@@ -150,6 +152,28 @@ find(struct gw_portal *p, const struct sql_comment *c, struct gw_target *t)
 			   ? may_comment_role(p, &t->object->u.role)
 			   : gw_target_must_own(p, t);
 	}
+}
+
+/* The lookups read their statement from the portal, so they get a copy of it.
+ */
+struct err *
+gw_comment_target(
+    struct gw_portal *p, const struct sql_stmt *comment, struct gw_target *t)
+{
+	struct gw_statement st = *p->st;
+	struct gw_portal reading = *p;
+
+	st.stmt = comment;
+	reading.st = &st;
+	*t = (struct gw_target){.part = GW_TARGET_WHOLE};
+	if (comment->kind == SQL_STMT_COMMENT)
+		return find(&reading, &comment->u.comment, t);
+	if (comment->kind == SQL_STMT_DEFINE)
+		return gw_define_find(&reading, &t->object);
+	ASSERT(comment->kind == SQL_STMT_ALTER_FUNCTION);
+	TRY(gw_routine_find(&reading, comment->u.routine->signatures,
+	    comment->u.routine->word, &t->object));
+	return gw_target_must_own(p, t);
 }
 
 struct err *

@@ -181,7 +181,8 @@ add_command(struct report *r, const char *tag, const struct gw_address *x)
 	struct val row[COMMAND_COLUMNS] = {val_int(EX_OID, x->catalog),
 	    val_int(EX_OID, x->oid), val_int(EX_INT4, x->attnum), text(tag),
 	    text(x->type), gw_text_or_null(gw_address_schema(x)),
-	    text(x->identity), val_bool(false), val_null(GW_DDL_COMMAND_TYPE)};
+	    text(x->identity), val_bool(r->p->stmt.ops->extension != 0),
+	    val_null(GW_DDL_COMMAND_TYPE)};
 
 	row[0].null = row[1].null = row[2].null = !x->oid;
 	add_row(r, row);

@@ -8,6 +8,7 @@
 #include "gateway/schema/drop_fence.h"
 #include "gateway/schema/event_log.h"
 #include "gateway/schema/journal.h"
+#include "gateway/schema/membership.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/schema/published.h"
 #include "gateway/schema/rebind.h"
@@ -221,8 +222,10 @@ run(struct gw_stmt *s, struct arena *a, struct gw_change_locks *own,
 
 		begin_try(&ch);
 		e = decide(&ch, arg);
-		if (!e && !ch.nothing)
+		if (!e && !ch.nothing) {
+			gw_membership_adopt(&ch);
 			e = gw_published_check(&ch, ch.base);
+		}
 		if (e && ch.waited) {
 			arena_free(ch.own);
 			TRY(gw_stmt_check(s, a));

@@ -2,6 +2,7 @@
 #include "cluster/oid.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
+#include "gateway/schema/membership.h"
 #include "gateway/schema/pending.h"
 
 /* ---- dropping ---- */
@@ -134,7 +135,8 @@ decide_schema(struct gw_change *ch, void *arg)
 		ch->catalog, CL_SCHEMA, c->def.database, c->def.name)) {
 		ch->nothing = c->def.if_not_exists;
 		if (ch->nothing)
-			return NULL;
+			return gw_membership_may_skip(ch->stmt, ch->arena,
+			    CL_SCHEMA, c->def.database, c->def.name);
 		return ERR(ch->arena, ERRCODE_DUPLICATE_SCHEMA,
 		    "schema \"%.*s\" already exists", STR_FMT(c->def.name));
 	}

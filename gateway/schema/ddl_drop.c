@@ -8,6 +8,7 @@
 #include "gateway/schema/depend.h"
 #include "gateway/schema/depend_drop.h"
 #include "gateway/schema/journal.h"
+#include "gateway/schema/membership.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/stale_index.h"
 #include "sql/bind/compatibility.h"
@@ -224,6 +225,36 @@ visit(struct dropping *x, const struct gw_dependency *d, struct victim *caller)
 	return v;
 }
 
+/* Returns the extension without which the object cannot be dropped, or NULL. A
+ * script may drop the members of its own extension. */
+static const struct cl_object *
+extension_of(const struct dropping *x, const struct cl_object *o)
+{
+	const uint32_t id = cl_object_extension(o);
+
+	return id && id != gw_script_extension(x->ch->stmt)
+		   ? cl_find(x->ch->catalog, CL_EXTENSION, id)
+		   : NULL;
+}
+
+/* A drop that reaches a member takes the whole extension, which then needs
+ * CASCADE. */
+static struct victim *
+follow(struct dropping *x, const struct gw_dependency *d, struct victim *caller)
+{
+	const struct cl_object *extension =
+	    d->part == CL_SUB_WHOLE ? extension_of(x, d->object) : NULL;
+
+	if (!extension || find_victim(x, extension->id, CL_SUB_WHOLE, 0))
+		return visit(x, d, caller);
+	return visit(x,
+	    &(struct gw_dependency){.object = extension,
+		.on = d->on,
+		.type = d->type,
+		.on_column = d->on_column},
+	    caller);
+}
+
 /* A depth-first search without recursion: chains of views have no bound. */
 static void
 collect(struct dropping *x, const struct cl_object *named,
@@ -238,7 +269,7 @@ collect(struct dropping *x, const struct cl_object *named,
 
 		if (v->left) {
 			v->left--;
-			deeper = visit(x, v->next++, v);
+			deeper = follow(x, v->next++, v);
 			v = deeper ? deeper : v;
 			continue;
 		}
@@ -675,6 +706,15 @@ release_spared(const struct dropping *x)
 static struct err *
 remove_all(const struct dropping *x)
 {
+	const struct victim *scripted =
+	    find_victim(x, gw_script_extension(x->ch->stmt), CL_SUB_WHOLE, 0);
+
+	if (scripted)
+		return ERR(x->ch->arena,
+		    ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "cannot drop extension \"%.*s\" because it is being "
+		    "modified",
+		    STR_FMT(cl_object_label(scripted->cause.object)));
 	for (uint32_t i = 0; i < x->n; i++) {
 		const struct gw_dependency *d = &x->victims[i]->cause;
 
@@ -718,6 +758,25 @@ check_identity(struct gw_change *ch, const struct cl_sequence *q)
 	    STR_FMT(t->name));
 }
 
+/* A statement may name a member only together with its extension. */
+static struct err *
+check_member(const struct dropping *x, const struct cl_object *o,
+    const struct cl_object *const *named, uint32_t n)
+{
+	const struct cl_object *extension = extension_of(x, o);
+
+	for (uint32_t i = 0; extension && i < n; i++)
+		if (named[i]->id == extension->id)
+			return NULL;
+	if (!extension)
+		return NULL;
+	return err_hint(
+	    ERR(x->ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
+		"cannot drop %s because %s requires it", describe_object(x, o),
+		describe_object(x, extension)),
+	    "You can drop %s instead.", describe_object(x, extension));
+}
+
 struct err *
 gw_drop_objects(struct gw_change *ch, const struct gw_drop *d)
 {
@@ -729,10 +788,12 @@ gw_drop_objects(struct gw_change *ch, const struct gw_drop *d)
 		const struct cl_object *o =
 		    cl_find(ch->catalog, d->kind, d->ids[i]);
 
-		if (o && o->kind == CL_SEQUENCE)
+		if (!o)
+			continue;
+		TRY(check_member(&x, o, NULL, 0));
+		if (o->kind == CL_SEQUENCE)
 			TRY(check_identity(ch, &o->u.sequence));
-		if (o)
-			collect(&x, o, CL_SUB_WHOLE, 0);
+		collect(&x, o, CL_SUB_WHOLE, 0);
 	}
 	TRY(report(&x));
 	return remove_all(&x);
@@ -744,8 +805,10 @@ gw_drop_listed(struct gw_change *ch, const struct gw_drop *how,
 {
 	struct dropping x = {.ch = ch, .d = how, .seen = map_new(ch->own)};
 
-	for (uint32_t i = 0; i < how->n; i++)
+	for (uint32_t i = 0; i < how->n; i++) {
+		TRY(check_member(&x, objects[i], objects, how->n));
 		collect(&x, objects[i], CL_SUB_WHOLE, 0);
+	}
 	TRY(report(&x));
 	return remove_all(&x);
 }

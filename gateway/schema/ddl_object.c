@@ -3,6 +3,7 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "cluster/catalog_text.h"
+#include "cluster/extension_member.h"
 #include "cluster/oid.h"
 #include "cluster/privilege.h"
 #include "cluster/roles.h"
@@ -77,6 +78,7 @@ check_name(struct gw_change *ch, const struct cl_object *o, struct str name)
 	return ERR(ch->arena,
 	    o->kind == CL_SCHEMA     ? ERRCODE_DUPLICATE_SCHEMA
 	    : o->kind == CL_DATABASE ? ERRCODE_DUPLICATE_DATABASE
+	    : o->kind == CL_ROUTINE  ? ERRCODE_DUPLICATE_FUNCTION
 				     : ERRCODE_DUPLICATE_OBJECT,
 	    "%s \"%.*s\" already exists", cl_kind_name(o->kind), STR_FMT(name));
 }
@@ -251,11 +253,6 @@ apply_schema(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 	if (!schema || !cl_object_name(o, &from, &name))
 		return dropped(ch, schema ? cl_kind_name(o->kind) : "schema");
 	to = &schema->u.schema;
-	if (o->kind == CL_EXTENSION) {
-		o->u.extension.schema = to->id;
-		cl_ddl_require(ch->ddl, CL_SCHEMA, to->id);
-		return sql_extension_fits(ch->arena, ch->catalog, name, to->id);
-	}
 	ch->nothing = from == to->id;
 	if (ch->nothing)
 		return NULL;
@@ -274,12 +271,86 @@ apply_schema(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 	return move_linked(ch, CL_LINK_SEQUENCES, o->id, to);
 }
 
+static struct err *
+not_relocatable(struct gw_change *ch, const struct cl_extension *x)
+{
+	return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "extension \"%.*s\" does not support SET SCHEMA", STR_FMT(x->name));
+}
+
+static struct err *
+check_relocatable(struct gw_change *ch, const struct cl_extension *x)
+{
+	const struct cl_object *o;
+
+	if (!cl_extension_is_built_in(x) && !x->relocatable)
+		return not_relocatable(ch, x);
+	for (size_t at = 0;
+	     (o = cl_linked(ch->catalog, CL_LINK_DEPENDENTS, x->id, &at));)
+		for (uint32_t i = 0;
+		     o->kind == CL_EXTENSION && i < o->u.extension.n_unmovable;
+		     i++)
+			if (o->u.extension.unmovable[i] == x->id)
+				return err_detail(not_relocatable(ch, x),
+				    "Extension \"%.*s\" lists it in "
+				    "no_relocate.",
+				    STR_FMT(o->u.extension.name));
+	return NULL;
+}
+
+/* A sequence that a column owns moves with its table. */
+static struct err *
+move_member(struct gw_change *ch, const struct cl_extension *x,
+    const struct cl_object *member, const struct edit *e)
+{
+	struct cl_object o = *member;
+
+	if (o.kind == CL_SCHEMA && o.id == e->id)
+		return ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "cannot move extension \"%.*s\" into schema \"%.*s\" "
+		    "because "
+		    "the extension contains the schema",
+		    STR_FMT(x->name), STR_FMT(o.u.schema.name));
+	if (cl_kinds[o.kind].parent != CL_SCHEMA ||
+	    (o.kind == CL_SEQUENCE && o.u.sequence.table))
+		return NULL;
+	if (cl_object_parent_id(&o) != x->schema)
+		return err_detail(not_relocatable(ch, x),
+		    "Its %s \"%.*s\" is in another schema.", cl_object_noun(&o),
+		    STR_FMT(cl_object_label(&o)));
+	TRY(apply_schema(ch, &o, e));
+	TRY(sql_member_name_free(ch->arena, ch->catalog, &o));
+	cl_ddl_replace(ch->ddl, &o);
+	return NULL;
+}
+
+static struct err *
+move_extension(struct gw_change *ch, struct cl_object *o, const struct edit *e)
+{
+	struct cl_extension *x = &o->u.extension;
+	const struct cl_object *member;
+
+	if (!cl_find(ch->catalog, CL_SCHEMA, e->id))
+		return dropped(ch, "schema");
+	ch->nothing = x->schema == e->id;
+	if (ch->nothing)
+		return NULL;
+	TRY(check_relocatable(ch, x));
+	for (size_t at = 0;
+	     (member = cl_extension_next_member(ch->catalog, o, &at));)
+		TRY(move_member(ch, x, member, e));
+	x->schema = e->id;
+	cl_ddl_require(ch->ddl, CL_SCHEMA, e->id);
+	return sql_extension_fits(ch->arena, ch->catalog, x->name, e->id);
+}
+
 struct err *
 gw_ddl_set_schema(struct gw_stmt *s, struct arena *a, const struct cl_object *o,
     uint32_t schema)
 {
-	struct edit e = {
-	    .target.object = o, .apply = apply_schema, .id = schema};
+	struct edit e = {.target.object = o,
+	    .apply = o->kind == CL_EXTENSION ? move_extension : apply_schema,
+	    .id = schema};
 
 	return gw_change_run(s, a, decide, &e);
 }

@@ -122,6 +122,7 @@ successor(const struct gw_renumbering *m, const struct cl_object *old)
 
 	o.id = old->id;
 	o.unnamed = old->unnamed;
+	o.extension = old->extension;
 	return o;
 }
 

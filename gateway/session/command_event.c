@@ -90,16 +90,28 @@ needs_own_entry(const struct sql_stmt *stmt)
 		   stmt->u.alter_cluster.action == SQL_CLUSTER_ADD_NODE);
 }
 
+/* The elements of CREATE SCHEMA belong to its event. So does the DDL in an
+ * extension's script, which would otherwise fill the log. */
+static struct gw_command_event *
+event_of(struct gw_session *s, struct gw_portal *p)
+{
+	const struct gw_portal *outer = s->nesting.portal;
+
+	if (outer && outer != p && outer->stmt.event)
+		return outer->stmt.event;
+	if (s->ops.extension && category_of(p->st->stmt) == CL_EVENT_DDL)
+		while (outer && (outer = outer->run->outer))
+			if (outer->st->stmt->kind == SQL_STMT_EXTENSION)
+				return outer->stmt.event;
+	return describe(s, p);
+}
+
 struct err *
 gw_utility_with_event(struct gw_session *s, struct gw_portal *p)
 {
-	const struct gw_portal *outer = s->nesting.portal;
 	struct err *e;
 
-	/* The elements of CREATE SCHEMA belong to its event. */
-	p->stmt.event = outer && outer != p && outer->stmt.event
-			    ? outer->stmt.event
-			    : describe(s, p);
+	p->stmt.event = event_of(s, p);
 	e = gw_utility(s, p);
 	if (!e && needs_own_entry(p->st->stmt) && !p->stmt.event->number) {
 		const struct err *lost = gw_event_write(&p->stmt, p->arena);

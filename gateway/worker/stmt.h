@@ -46,6 +46,8 @@ struct gw_ops {
 	uint64_t last_xmin; /* that the session has chosen */
 	/* Records DDL for event triggers (schema/journal.h); usually NULL. */
 	struct gw_journal *journal;
+	/* The extension whose script is running (schema/membership.h), or 0. */
+	uint32_t extension;
 	/* Of the statement that runs outside of blocks, once it needs them. */
 	struct gw_rowlocks *locks;
 	/* Of the statements that run speculatively (txn/guess.h), or NULL. */

@@ -19,10 +19,11 @@ struct gw_conf {
 	uint64_t answer_us; /* how long a send may stay without an answer before
 			     * the next one; doubles */
 	size_t row_size_max;
-	bool presplits;        /* schema/presplit.h */
-	struct gw_auth *auth;  /* of all workers; NULL: the defaults */
-	size_t session_memory; /* cap of a session's arena */
-	struct spill spill;    /* of the writes of a transaction */
+	bool presplits;             /* schema/presplit.h */
+	struct gw_auth *auth;       /* of all workers; NULL: the defaults */
+	size_t session_memory;      /* cap of a session's arena */
+	struct spill spill;         /* of the writes of a transaction */
+	const char *extension_path; /* directories; may be NULL */
 	const struct gw_proxies *proxies; /* may be NULL */
 	size_t page_bytes;                /* of one scan page of one node */
 	size_t insert_batch;              /* rows that COPY and INSERT gather */

@@ -96,7 +96,8 @@ def privileges_on_extensions_survive_a_dump_and_a_copy():
     server = ["-h127.0.0.1", "-p%d" % cluster.gateways[0].port(), "-Upostgres"]
     for database in "locked", "loaded":
         cluster.query("create database " + database)
-    for name, in cluster.query("select name from pg_available_extensions"):
+    for name, in cluster.query("""select name from pg_available_extension_versions
+            where trusted"""):
         cluster.query(f'use locked; create extension if not exists "{name}" cascade')
     cluster.query("""use locked;
         revoke all on all functions in schema public from public;

@@ -17,7 +17,8 @@ SCHEMA = [
     "create type mood as enum ('sad', 'glad')",
     "create type pair as (a int, b text)",
     "create domain positive as int check (value > 0)",
-    "do $$ declare x text; begin for x in select name from pg_available_extensions "
+    "do $$ declare x text; begin for x in select name "
+    "from pg_available_extension_versions where trusted "
     "loop execute format('create extension if not exists %I cascade', x); "
     "end loop; end $$",
 ]

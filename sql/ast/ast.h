@@ -60,7 +60,7 @@ enum sql_stmt_kind {
 	SQL_STMT_NOTIFY,
 	SQL_STMT_CHECKPOINT,
 	SQL_STMT_REINDEX,
-	SQL_STMT_EXTENSION, /* CREATE, and ALTER ... UPDATE */
+	SQL_STMT_EXTENSION, /* CREATE, and ALTER ... UPDATE, ADD or DROP */
 	SQL_STMT_DO,
 	SQL_STMT_CALL,
 	SQL_STMT_CREATE_FUNCTION,
@@ -276,6 +276,9 @@ struct sql_extension {
 	bool update; /* ALTER EXTENSION ... UPDATE */
 	bool if_not_exists;
 	struct sql_options options;
+	/* The object of ADD or DROP, as a COMMENT ON it; otherwise NULL. */
+	const struct sql_stmt *member;
+	bool add;
 };
 
 struct sql_notify {

@@ -185,8 +185,9 @@ sql_tag(const struct sql_stmt *s)
 			return "CLUSTER";
 		return s->u.vacuum.analyze_only ? "ANALYZE" : "VACUUM";
 	case SQL_STMT_EXTENSION:
-		return s->u.extension.update ? "ALTER EXTENSION"
-					     : "CREATE EXTENSION";
+		return s->u.extension.update || s->u.extension.member
+			   ? "ALTER EXTENSION"
+			   : "CREATE EXTENSION";
 	case SQL_STMT_CREATE_FUNCTION:
 	case SQL_STMT_DROP_FUNCTION:
 	case SQL_STMT_ALTER_FUNCTION:

@@ -264,6 +264,31 @@ extension(struct conv *c, const Node *n, struct sql_extension *s)
 	s->options = options(c, s->update ? alter->options : create->options);
 }
 
+static void convert_stmt(struct conv *c, const Node *n, struct sql_stmt *s);
+
+/* COMMENT ON names objects of all kinds in the same way. */
+static void
+extension_member(struct conv *c, const AlterExtensionContentsStmt *q,
+    struct sql_extension *s)
+{
+	const CommentStmt remark = {
+	    .type = T_CommentStmt, .objtype = q->objtype, .object = q->object};
+	struct sql_stmt *member = NEW(c->arena, struct sql_stmt);
+
+	s->name = dup(c, q->extname);
+	s->add = q->action > 0;
+	s->member = member;
+	if (object_kind(q->objtype)->object == SQL_OBJ_OTHER &&
+	    !is_routine(q->objtype) && !define_of(c, &remark))
+		refuse(c, -1,
+		    feature_of(c,
+			s->add ? "ALTER EXTENSION ... ADD"
+			       : "ALTER EXTENSION ... DROP",
+			q->objtype));
+	else
+		convert_stmt(c, (const Node *)&remark, member);
+}
+
 static void
 alter_role_set(
     struct conv *c, const AlterRoleSetStmt *q, struct sql_alter_set *s)
@@ -281,7 +306,6 @@ static const struct {
 	const char *feature;
 } unsupported[] = {
     {T_AlterTypeStmt, "ALTER TYPE ... SET (...)"},
-    {T_AlterExtensionContentsStmt, "ALTER EXTENSION ... ADD or DROP"},
     {T_CreatePLangStmt, "CREATE LANGUAGE"},
     {T_CreateConversionStmt, "CREATE CONVERSION"},
     {T_CreateOpClassStmt, "CREATE OPERATOR CLASS"},
@@ -428,6 +452,11 @@ convert_alter(struct conv *c, const Node *n, struct sql_stmt *s)
 	case T_AlterDatabaseRefreshCollStmt:
 		s->kind = SQL_STMT_ALTER_OBJECT;
 		alter_object(c, n, &s->u.alter_object);
+		return true;
+	case T_AlterExtensionContentsStmt:
+		s->kind = SQL_STMT_EXTENSION;
+		extension_member(
+		    c, (const AlterExtensionContentsStmt *)n, &s->u.extension);
 		return true;
 	case T_AlterSeqStmt:
 		s->kind = SQL_STMT_ALTER_SEQUENCE;

@@ -6,6 +6,7 @@
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/journal.h"
+#include "gateway/schema/membership.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/member_conflict.h"
@@ -292,6 +293,7 @@ decide_create(struct gw_change *ch, void *arg)
 	if (shell) {
 		TRY(gw_target_must_own(
 		    d->p, &(struct gw_target){.object = shell}));
+		TRY(gw_membership_may_replace(ch, shell));
 		o = *shell;
 	}
 	o.u.op = d->op;

@@ -3,6 +3,7 @@
 #include "expr/fts/config.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
+#include "gateway/schema/membership.h"
 
 struct err *
 gw_attribute_text(
@@ -120,6 +121,8 @@ gw_text_object_create(struct gw_portal *p, struct cl_object *o)
 	    &p->stmt, p->arena, decide_create, &(struct change){p, o, NULL});
 	if (!e || !d->if_exists || !err_is(e, ERRCODE_DUPLICATE_OBJECT))
 		return e;
+	TRY(gw_membership_may_skip(&p->stmt, p->arena, o->kind,
+	    cl_object_parent_id(o), cl_object_label(o)));
 	gw_util_notice(p, ERRCODE_DUPLICATE_OBJECT, "%s, skipping", e->message);
 	return NULL;
 }

@@ -2,6 +2,7 @@
  * of cluster/catalog.h that holds an id, an OID or a value is handled here,
  * except for roles (roles.c), placements and partition bounds (create.c). */
 #include "cluster/definition.h"
+#include "cluster/extension_member.h"
 #include "cluster/needs.h"
 #include "cluster/options.h"
 #include "cluster/publication.h"
@@ -241,6 +242,42 @@ define_ts_config(struct gw_restore *r, struct cl_ts_config *c)
 }
 
 static void
+define_extension_ids(struct gw_restore *r, const uint32_t *ids, uint32_t n)
+{
+	for (; n; n--, ids++)
+		*GW_MUTABLE(uint32_t, ids) =
+		    gw_restore_id(r, CL_EXTENSION, *ids);
+}
+
+static void
+define_extension(struct gw_restore *r, struct arena *a, struct cl_extension *x)
+{
+	struct cl_initial_acl entry;
+	struct buf config, acls;
+	struct str condition;
+	uint32_t oid;
+
+	x->schema = gw_restore_id(r, CL_SCHEMA, x->schema);
+	define_extension_ids(r, &x->prerequisite, 1);
+	define_extension_ids(r, x->required, x->n_required);
+	define_extension_ids(r, x->unmovable, x->n_unmovable);
+	buf_init(&config, a);
+	while (cl_config_next(&x->config, &oid, &condition))
+		if ((oid = copy_id(r, cl_relation_by_oid(r->source, oid))))
+			cl_config_append(&config, oid, condition);
+	x->config = buf_view(&config);
+	buf_init(&acls, a);
+	for (size_t at = 0;
+	     cl_initial_acl_next(x->initial_acls, &at, &entry);) {
+		entry.oid =
+		    copy_id(r, cl_initial_acl_object(r->source, &entry));
+		if (entry.oid)
+			cl_initial_acl_append(&acls, &entry);
+	}
+	x->initial_acls = buf_view(&acls);
+}
+
+static void
 define_entry(struct gw_restore *r, struct arena *a, enum cl_kind kind,
     struct cl_publication_entry *e)
 {
@@ -287,10 +324,7 @@ define_by_kind(struct gw_restore *r, struct arena *a, struct cl_object *o)
 		    gw_restore_id(r, CL_ROUTINE, o->u.type.subtype_diff);
 		break;
 	case CL_EXTENSION:
-		o->u.extension.schema =
-		    gw_restore_id(r, CL_SCHEMA, o->u.extension.schema);
-		o->u.extension.prerequisite =
-		    gw_restore_id(r, CL_EXTENSION, o->u.extension.prerequisite);
+		define_extension(r, a, &o->u.extension);
 		break;
 	case CL_ROUTINE:
 		define_routine(r, a, &o->u.routine);
@@ -357,6 +391,7 @@ gw_restore_define(struct gw_restore *r, struct arena *a,
 	TRY(cl_object_decode(a, item->def.kind, item->id, buf_view(&b), out));
 	if (cl_kinds[out->kind].parent_at)
 		CL_FIELD(uint32_t, out, parent_at) = parent_of(r, item);
+	out->extension = gw_restore_id(r, CL_EXTENSION, out->extension);
 	if (cl_kinds[out->kind].oid_at)
 		CL_FIELD(uint32_t, out, oid_at) = 0;
 	for (columns = cl_object_columns(out, &n); n; n--)

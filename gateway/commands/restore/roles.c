@@ -4,6 +4,7 @@
  * restoring superuser would make its views and SECURITY DEFINER functions run
  * with that user's privileges. */
 #include "cluster/extension_acl.h"
+#include "cluster/extension_member.h"
 #include "cluster/options.h"
 #include "gateway/commands/restore/plan.h"
 
@@ -118,6 +119,7 @@ static void
 translate_extension(
     struct gw_restore *r, struct gw_change *ch, struct cl_extension *x)
 {
+	struct cl_initial_acl entry;
 	struct buf acls;
 	uint32_t id;
 
@@ -129,6 +131,13 @@ translate_extension(
 		cl_extension_put_acl(&acls, id, translate_acl(r, ch, s.stored));
 	}
 	x->acls = buf_view(&acls);
+	buf_init(&acls, ch->own);
+	for (size_t at = 0;
+	     cl_initial_acl_next(x->initial_acls, &at, &entry);) {
+		entry.acl = translate_acl(r, ch, entry.acl);
+		cl_initial_acl_append(&acls, &entry);
+	}
+	x->initial_acls = buf_view(&acls);
 }
 
 void

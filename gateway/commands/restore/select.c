@@ -249,6 +249,9 @@ target_of(const struct walk *w, const struct cl_need *need)
 {
 	if (need->kind == CL_SCHEMA && w->item->requested && w->r->schema)
 		return NULL;
+	/* A part of an extension is restored as an ordinary object. */
+	if (need->flags & CL_NEED_MEMBER && w->r->root->kind == CL_TABLE)
+		return NULL;
 	/* Like a reg* value in a row, a constant may name a missing object. */
 	if (need->reference && need->reference->kind == CL_CONSTANT)
 		return NULL;
@@ -376,6 +379,13 @@ assign_ids(struct gw_restore *r, struct gw_change *ch)
 			gw_restore_report(r, false,
 			    "also restored %s, which the table needs",
 			    gw_restore_describe(r, &item->def));
+		if (item->def.extension && r->root->kind == CL_TABLE) {
+			gw_restore_report(r, true,
+			    "%s was a member of an extension, and its copy is "
+			    "not",
+			    gw_restore_describe(r, &item->def));
+			item->def.extension = 0;
+		}
 	}
 	return NULL;
 }

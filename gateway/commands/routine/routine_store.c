@@ -6,6 +6,7 @@
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
+#include "gateway/schema/membership.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/member_conflict.h"
@@ -150,7 +151,9 @@ decide_store(struct gw_change *ch, void *arg)
 
 	if (old) {
 		TRY(may_replace(ch, x, &old->u.routine));
+		TRY(gw_membership_may_replace(ch, old));
 		o.comment = old->comment;
+		o.extension = old->extension;
 		f->owner = old->u.routine.owner;
 		f->acl = old->u.routine.acl;
 	} else if (!sql_prefers_user_objects(&env)) {

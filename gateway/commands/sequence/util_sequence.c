@@ -3,6 +3,7 @@
 #include "cluster/feature.h"
 #include "gateway/commands/create.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/schema/membership.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/users.h"
 #include "gateway/sequence/sequence.h"
@@ -77,9 +78,12 @@ create(struct gw_session *s, struct gw_portal *p)
 		q.column = owner.column;
 		TRY(gw_ddl_create_sequence(&p->stmt, p->arena, &def, &created));
 	}
-	if (!created)
-		gw_util_notice(p, ERRCODE_DUPLICATE_TABLE,
-		    "relation \"%s\" already exists, skipping", cs->name.name);
+	if (created)
+		return NULL;
+	TRY(gw_membership_may_skip(
+	    &p->stmt, p->arena, CL_SEQUENCE, q.schema, q.name));
+	gw_util_notice(p, ERRCODE_DUPLICATE_TABLE,
+	    "relation \"%s\" already exists, skipping", cs->name.name);
 	return NULL;
 }
 

@@ -13,6 +13,7 @@
 #include "gateway/commands/table/series_options.h"
 #include "gateway/commands/view/matview.h"
 #include "gateway/schema/checks.h"
+#include "gateway/schema/membership.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/sharding.h"
 #include "gateway/system/skaidb/virtual.h"
@@ -1177,8 +1178,11 @@ gw_util_table(struct gw_session *s, struct gw_portal *p)
 	if (!ct->if_not_exists || !cl_find_relation(p->env.catalog, m.t->schema,
 				      str_c(ct->table.name)))
 		TRY(create(&m, &created));
-	if (!created)
-		gw_util_notice(p, ERRCODE_DUPLICATE_TABLE,
-		    "relation \"%s\" already exists, skipping", ct->table.name);
+	if (created)
+		return NULL;
+	TRY(gw_membership_may_skip(
+	    &p->stmt, m.a, CL_TABLE, m.t->schema, str_c(ct->table.name)));
+	gw_util_notice(p, ERRCODE_DUPLICATE_TABLE,
+	    "relation \"%s\" already exists, skipping", ct->table.name);
 	return NULL;
 }

@@ -4,6 +4,7 @@
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
+#include "gateway/schema/membership.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/text_object.h"
@@ -131,6 +132,7 @@ replace_view(struct gw_change *ch, const struct sql_env *env,
 		    "\"%.*s\" is not a view", STR_FMT(now->name));
 	TRY(gw_must_own(
 	    ch->stmt, ch->arena, o.u.view.owner, "view", now->name));
+	TRY(gw_membership_may_replace(ch, old));
 	if (now->n_columns < o.u.view.n_columns)
 		return ERR(ch->arena, ERRCODE_INVALID_TABLE_DEFINITION,
 		    "cannot drop columns from view");

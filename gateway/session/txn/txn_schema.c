@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/pending.h"
+#include "expr/extension/extension.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_uses.h"
@@ -34,6 +35,8 @@ gw_txn_needs_block(const struct sql_stmt *stmt)
 	case SQL_STMT_DEFINE: /* it may rebuild indexes */
 		return stmt->u.define->kind == SQL_DEF_TS_CONFIG ||
 		       stmt->u.define->kind == SQL_DEF_TS_DICTIONARY;
+	case SQL_STMT_EXTENSION: /* it may run scripts */
+		return !ex_extension_named(str_c(stmt->u.extension.name));
 	case SQL_STMT_REFRESH:
 	case SQL_STMT_ALTER_TYPE:
 	case SQL_STMT_ALTER_SEQUENCE:

@@ -24,9 +24,6 @@ static const struct gw_relation relations[] = {
 		   "srvoptions text[]"},
     {GW_TABLE(3118, "pg_foreign_table", 10082, 10081),
 	.columns = "ftrelid oid!, ftserver oid!, ftoptions text[]"},
-    {GW_TABLE(3394, "pg_init_privs", 10090, 10089),
-	.columns = "objoid oid!, classoid oid!, objsubid int4!, "
-		   "privtype char!, initprivs aclitem[]!"},
     {GW_TABLE(6243, "pg_parameter_acl", 10097, 10096), .shared = true,
 	.columns = "oid oid!, parname text!, paracl aclitem[]"},
     {GW_TABLE(6000, "pg_replication_origin", 10086, 10085), .shared = true,

@@ -188,6 +188,8 @@ on_read_columns(struct listing *l, struct address x, const struct cl_need *need,
 static char
 dependency_type(const struct cl_object *o, const struct cl_need *need)
 {
+	if (need->flags & CL_NEED_MEMBER)
+		return EXTENSION;
 	if (!(need->flags & CL_NEED_OWNED))
 		return NORMAL;
 	if (o->kind == CL_SEQUENCE && o->u.sequence.identity)
@@ -205,6 +207,13 @@ of_need(void *arg, const struct cl_need *need)
 
 	if (!on || on->kind == CL_DATABASE || !x.oid || !is_wanted(l->f, x))
 		return;
+	if (need->flags & CL_NEED_MEMBER && l->env.postgres_17)
+		for (enum cl_derived_type d = 0; d < CL_DERIVED_TYPES; d++)
+			if (sql_derived_type(l->o, d))
+				add(l,
+				    object(
+					GW_PG_TYPE, sql_derived_type(l->o, d)),
+				    address_of(on, 0), EXTENSION);
 	if (need->reference && cl_reference_is_fields(need->reference) &&
 	    on_used_columns(l, x, need, on))
 		return;

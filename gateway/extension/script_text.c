@@ -1,0 +1,136 @@
+#include "gateway/extension/script_text.h"
+
+#include "base/buf.h"
+#include "expr/func.h"
+#include "sql/parse/lex.h"
+
+#define QUOTING_CHARACTERS "\"$'\\"
+
+struct str
+gw_script_without_echo(struct arena *a, struct str text)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	while (text.len) {
+		const char *end = memchr(text.p, '\n', text.len);
+		size_t len = end ? (size_t)(end - text.p) : text.len;
+
+		if (!str_has_prefix(text, STR("\\echo")))
+			buf_put(&b, text.p, len);
+		buf_u8(&b, '\n');
+		text = str_skip(text, len + 1);
+	}
+	return buf_view(&b);
+}
+
+/* ---- code in C ---- */
+
+static bool
+names_c(struct str sql, struct sql_token t)
+{
+	struct str name = str_of(sql.p + t.start, t.end - t.start);
+
+	if (t.kind == SQL_TOK_QUOTED || t.kind == SQL_TOK_STRING)
+		name = str_of(name.p + 1, name.len - 2);
+	return str_ieq(name, STR("c")) || str_ieq(name, STR("internal"));
+}
+
+/* `t` is the first token of a statement. */
+static bool
+creates_routine(struct sql_lexer ahead, struct sql_token t)
+{
+	if (!sql_token_is_word(ahead.text, t, "create"))
+		return false;
+	t = sql_lex_next(&ahead);
+	if (sql_token_is_word(ahead.text, t, "or")) {
+		(void)sql_lex_next(&ahead);
+		t = sql_lex_next(&ahead);
+	}
+	return sql_token_is_word(ahead.text, t, "function") ||
+	       sql_token_is_word(ahead.text, t, "procedure");
+}
+
+bool
+gw_script_needs_c(struct str sql)
+{
+	struct sql_lexer x = {.text = sql};
+	bool first = true, routine = false;
+	struct sql_token t;
+	int depth = 0;
+
+	while ((t = sql_lex_next(&x)).kind != SQL_TOK_END) {
+		struct sql_lexer ahead = x;
+
+		if (first && sql_token_is_word(sql, t, "load"))
+			return true;
+		if (first) {
+			routine = creates_routine(x, t);
+			depth = 0;
+		}
+		depth += sql_token_is_char(sql, t, '(') -
+			 sql_token_is_char(sql, t, ')');
+		/* In a standard body, "language" may be a column. */
+		routine &= !sql_token_is_word(sql, t, "atomic") || depth;
+		if (routine && !depth &&
+		    sql_token_is_word(sql, t, "language") &&
+		    names_c(sql, sql_lex_next(&ahead)))
+			return true;
+		first = sql_token_is_char(sql, t, ';');
+	}
+	return false;
+}
+
+/* ---- placeholders ---- */
+
+static struct err *
+put_value(struct buf *b, const struct gw_placeholder *p)
+{
+	if (!p->noun) {
+		buf_str(b, p->value);
+		return NULL;
+	}
+	for (size_t i = 0; i < p->value.len; i++)
+		if (strchr(QUOTING_CHARACTERS, p->value.p[i]))
+			return ERR(b->arena,
+			    ERRCODE_INVALID_TEXT_REPRESENTATION,
+			    "invalid character in extension %s: must not "
+			    "contain any of \"%s\"",
+			    p->noun, QUOTING_CHARACTERS);
+	ex_put_ident(b, p->value);
+	return NULL;
+}
+
+static const struct gw_placeholder *
+placeholder_at(struct str text, const struct gw_placeholder *list, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		if (text.p[0] == list[i].word[0] &&
+		    str_has_prefix(text, str_c(list[i].word)))
+			return &list[i];
+	return NULL;
+}
+
+struct err *
+gw_script_expand(struct arena *a, struct str text,
+    const struct gw_placeholder *list, uint32_t n, struct str *out)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	while (text.len) {
+		const struct gw_placeholder *p = placeholder_at(text, list, n);
+
+		if (p)
+			TRY(put_value(&b, p));
+		else
+			buf_u8(&b, (uint8_t)text.p[0]);
+		if (b.len > 2 * (size_t)GW_SCRIPT_BYTES_MAX)
+			return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+			    "the extension script is too long after its "
+			    "placeholders are replaced");
+		text = str_skip(text, p ? strlen(p->word) : 1);
+	}
+	*out = buf_view(&b);
+	return NULL;
+}

@@ -139,7 +139,7 @@ struct sock {
 void sock_open(struct sock *s, struct world *w, int fd);
 /* Starts a handshake, which ends with `secured`; until then nothing is sent or
  * read.  `host` is what the peer's certificate must name; NULL accepts.  The
- * caller sets the deadline. */
+ * caller sets the deadline.  The bytes in `in` begin the handshake. */
 void sock_start_tls(
     struct sock *s, struct tls_context *ctx, const char *host, size_t budget);
 /* Closes the descriptor; what is buffered stays readable. */

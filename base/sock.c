@@ -494,7 +494,7 @@ sock_start_tls(
     struct sock *s, struct tls_context *ctx, const char *host, size_t budget)
 {
 	ASSERT(!s->ssl && s->secured && s->input == SOCK_OK);
-	ASSERT(sock_unsent(s) == 0 && evbuffer_get_length(s->in) == 0);
+	ASSERT(sock_unsent(s) == 0);
 	detach(s);
 	timer_clear(s->world, &s->later);
 	s->handshaking = true;
@@ -503,6 +503,8 @@ sock_start_tls(
 	/* One system call for a record's header and body, or many records. */
 	SSL_set_read_ahead(s->ssl, 1);
 	ASSERT(SSL_set_fd(s->ssl, s->fd) == 1);
+	if (evbuffer_get_length(s->in) > 0)
+		tls_replay(s->ssl, s->in);
 	BIO_set_callback_arg(SSL_get_rbio(s->ssl), (char *)s);
 	BIO_set_callback_ex(SSL_get_rbio(s->ssl), within_budget);
 	attach(s,

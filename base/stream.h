@@ -59,7 +59,11 @@ void stream_set_peer(struct stream *s, const char *peer, const char *own);
  * send at most *budget bytes, and *budget is reduced by what it sent. */
 enum stream_status stream_start_tls(struct stream *s, struct tls_context *ctx,
     size_t *budget, uint64_t deadline_us);
-/* The same for the side that has connected to `host`. */
+/* The same for a peer that has begun its handshake without an invitation: the
+ * buffered input is the start of that handshake. */
+enum stream_status stream_accept_tls(struct stream *s, struct tls_context *ctx,
+    size_t *budget, uint64_t deadline_us);
+/* As stream_start_tls, for the side that has connected to `host`. */
 enum stream_status stream_connect_tls(struct stream *s, struct tls_context *ctx,
     const char *host, uint64_t deadline_us);
 /* NULL unless the stream is encrypted; valid until stream_close. */

@@ -230,15 +230,11 @@ shake_hands(struct stream *s, struct tls_context *ctx, const char *host,
 	if (s->ops != &real_ops)
 		return tls_failed(s, STREAM_ERROR, "the stream has no socket");
 	sock = &real_of(s)->sock;
-	/* It would pass for data that had been encrypted. */
-	if (evbuffer_get_length(s->in) > 0)
-		return tls_failed(s, STREAM_ERROR,
-		    "received unencrypted data after SSL request");
 	sock_reading(sock, false);
 	push(s);
 	while (r == STREAM_OK && !s->eof && sock_unsent(sock) > 0)
 		r = stream_status_of(cond_wait(&s->writable, deadline_us));
-	if (r == STREAM_OK && !s->eof)
+	if (r == STREAM_OK && !s->eof && sock->input == SOCK_OK)
 		sock_start_tls(sock, ctx, host, *budget);
 	while (r == STREAM_OK && sock->handshaking)
 		r = stream_status_of(cond_wait(&s->readable, deadline_us));
@@ -254,8 +250,26 @@ shake_hands(struct stream *s, struct tls_context *ctx, const char *host,
 	return STREAM_OK;
 }
 
+/* After a request for TLS, the peer must wait for the answer. */
+static enum stream_status
+shake_hands_after_request(struct stream *s, struct tls_context *ctx,
+    const char *host, size_t *budget, uint64_t deadline_us)
+{
+	if (evbuffer_get_length(s->in) > 0)
+		return tls_failed(s, STREAM_ERROR,
+		    "received unencrypted data after SSL request");
+	return shake_hands(s, ctx, host, budget, deadline_us);
+}
+
 enum stream_status
 stream_start_tls(struct stream *s, struct tls_context *ctx, size_t *budget,
+    uint64_t deadline_us)
+{
+	return shake_hands_after_request(s, ctx, NULL, budget, deadline_us);
+}
+
+enum stream_status
+stream_accept_tls(struct stream *s, struct tls_context *ctx, size_t *budget,
     uint64_t deadline_us)
 {
 	return shake_hands(s, ctx, NULL, budget, deadline_us);
@@ -267,7 +281,7 @@ stream_connect_tls(struct stream *s, struct tls_context *ctx, const char *host,
 {
 	size_t budget = SERVER_HANDSHAKE_BYTES;
 
-	return shake_hands(s, ctx, host, &budget, deadline_us);
+	return shake_hands_after_request(s, ctx, host, &budget, deadline_us);
 }
 
 /* ---- birth ---- */

@@ -254,6 +254,8 @@ load(struct arena *a, const struct tls_files *f, SSL_CTX **out)
 	struct err *e;
 
 	ASSERT(given(f->cert) == given(f->key) && (given(f->ca) || !f->mutual));
+	if (f->protocol)
+		tls_use_protocol(c, f->protocol);
 	ERR_clear_error();
 	e = given(f->cert) ? load_certificate(a, c, f->cert) : NULL;
 	if (!e && given(f->key))

@@ -13,11 +13,17 @@ struct tls_context;
 
 enum tls_mode { TLS_OFF, TLS_OPTIONAL, TLS_REQUIRED };
 
+/* The name of PostgreSQL's protocol in ALPN. */
+#define TLS_POSTGRESQL "postgresql"
+/* The first byte of a handshake. */
+#define TLS_FIRST_BYTE 0x16
+
 /* An established TLS connection. */
 struct tls_info {
 	const char *version; /* "TLSv1.3" */
 	const char *cipher;
 	int bits;
+	bool protocol_agreed; /* both ends have named tls_files.protocol */
 	/* The peer's verified certificate; all NULL if it presented none.
 	 * peer_cn is also NULL unless the subject has exactly one common name
 	 * without a zero byte. */
@@ -103,7 +109,8 @@ struct tls_files {
 	const char *key;
 	const char *ca; /* with it, peers are asked for a certificate */
 	const char *crl;
-	bool mutual; /* a peer without a certificate is refused */
+	bool mutual;          /* a peer without a certificate is refused */
+	const char *protocol; /* for ALPN; NULL for none */
 };
 
 /* The context lives until `a` is freed, and the paths must live as long. */

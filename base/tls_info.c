@@ -86,7 +86,11 @@ tls_describe(struct arena *a, SSL *ssl)
 {
 	struct tls_info *info = NEW(a, struct tls_info);
 	X509 *peer = SSL_get0_peer_certificate(ssl);
+	const unsigned char *protocol;
+	unsigned protocol_len;
 
+	SSL_get0_alpn_selected(ssl, &protocol, &protocol_len);
+	info->protocol_agreed = protocol_len > 0;
 	info->version = SSL_get_version(ssl);
 	info->cipher = SSL_get_cipher_name(ssl);
 	info->bits = SSL_get_cipher_bits(ssl, NULL);

@@ -8,10 +8,16 @@
 
 #define TLS_RELOAD_MAX 3
 
+struct evbuffer;
+
 /* A connection with the context's current files.  `host` is the name or IP
  * address that the peer's certificate must carry; NULL on the accepting
  * side. */
 SSL *tls_ssl_new(struct tls_context *ctx, const char *host);
+/* Offers this protocol by ALPN, or selects it. The name is not copied. */
+void tls_use_protocol(SSL_CTX *c, const char *protocol);
+/* Empties `received`, and lets the handshake read it before the socket. */
+void tls_replay(SSL *ssl, struct evbuffer *received);
 /* After the handshake. */
 const struct tls_info *tls_describe(struct arena *a, SSL *ssl);
 /* OpenSSL's error code in words; a static string. */

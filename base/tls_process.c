@@ -142,7 +142,9 @@ tls_process_setup(struct arena *a, const struct conf *c, bool serves_clients)
 	if (p.clients_mode != TLS_OFF) {
 		f.ca = conf_text(c, "tls.client_ca_file");
 		p.client_ca = *f.ca != '\0';
+		f.protocol = TLS_POSTGRESQL;
 		TRY(make(a, "tls.clients", &f, &p.clients));
+		f.protocol = NULL;
 	}
 	if (p.cluster_mode != TLS_OFF) {
 		f.ca = conf_text(c, "tls.ca_file");

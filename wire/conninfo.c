@@ -21,13 +21,14 @@ enum key {
 	TARGET_SESSION_ATTRS,
 	CHANNEL_BINDING,
 	GSSENCMODE,
+	SSLNEGOTIATION,
 	KEYS
 };
 
 static const char keys[] =
     "host,hostaddr,port,user,password,dbname,options,application_name,sslmode,"
     "sslrootcert,sslcert,sslkey,sslcrl,connect_timeout,target_session_attrs,"
-    "channel_binding,gssencmode";
+    "channel_binding,gssencmode,sslnegotiation";
 static const char ignored[] =
     "client_encoding,fallback_application_name,keepalives,keepalives_count,"
     "keepalives_idle,keepalives_interval,replication,sslcompression,sslsni,"
@@ -315,7 +316,7 @@ choose(struct parser *p, enum key key, const char *choices, int *out)
 static struct err *
 read_modes(struct parser *p, struct wire_conninfo *out)
 {
-	int ssl = WIRE_SSL_PREFER, target = 0, unused = 0;
+	int ssl = WIRE_SSL_PREFER, target = 0, direct = 0, unused = 0;
 	uint64_t seconds = 0;
 
 	TRY(choose(p, SSLMODE,
@@ -324,6 +325,10 @@ read_modes(struct parser *p, struct wire_conninfo *out)
 	    p, TARGET_SESSION_ATTRS, "any, read-write, primary", &target));
 	TRY(choose(p, CHANNEL_BINDING, "disable, prefer", &unused));
 	TRY(choose(p, GSSENCMODE, "disable, prefer", &unused));
+	TRY(choose(p, SSLNEGOTIATION, "postgres, direct", &direct));
+	if (direct && ssl < WIRE_SSL_REQUIRE)
+		return malformed(p, "sslnegotiation=direct needs the sslmode "
+				    "require, verify-ca or verify-full");
 	if (p->values[CONNECT_TIMEOUT] &&
 	    (!str_u64(str_c(p->values[CONNECT_TIMEOUT]), &seconds) ||
 		seconds > INT32_MAX))
@@ -334,6 +339,7 @@ read_modes(struct parser *p, struct wire_conninfo *out)
 		return malformed(
 		    p, "sslcert and sslkey must be given together");
 	out->sslmode = (enum wire_sslmode)ssl;
+	out->direct_tls = direct > 0;
 	out->wants_primary = target > 0;
 	out->connect_timeout_s = (uint32_t)seconds;
 	return NULL;

@@ -31,6 +31,7 @@ struct wire_conninfo {
 	const char *user, *password, *dbname, *options, *application_name;
 	const char *sslrootcert, *sslcert, *sslkey, *sslcrl;
 	enum wire_sslmode sslmode;
+	bool direct_tls;            /* by sslnegotiation */
 	uint32_t connect_timeout_s; /* 0: the caller's default */
 	bool wants_primary;         /* by target_session_attrs */
 };

@@ -221,28 +221,34 @@ static struct err *
 secure(struct gw_client *l, struct arena *a, const struct wire_conninfo *c,
     const struct wire_host *host, uint64_t deadline_us)
 {
-	const struct tls_files files = {
-	    c->sslcert, c->sslkey, c->sslrootcert, c->sslcrl, false};
+	const struct tls_files files = {c->sslcert, c->sslkey, c->sslrootcert,
+	    c->sslcrl, false, c->direct_tls ? TLS_POSTGRESQL : NULL};
 	struct tls_context *ctx;
-	char answer;
+	char answer = 'S';
 
-	buf_be32(&l->out, 8);
-	buf_be32(&l->out, WIRE_SSL_REQUEST);
-	gw_client_send(l);
-	if (stream_read(l->stream, &answer, 1, deadline_us) != STREAM_OK)
-		return failure(
-		    a, "the server did not answer the request for TLS");
+	if (!c->direct_tls) {
+		buf_be32(&l->out, 8);
+		buf_be32(&l->out, WIRE_SSL_REQUEST);
+		gw_client_send(l);
+		if (stream_read(l->stream, &answer, 1, deadline_us) !=
+		    STREAM_OK)
+			return failure(
+			    a, "the server did not answer the request for TLS");
+	}
 	if (answer == 'N' && c->sslmode < WIRE_SSL_REQUIRE)
 		return NULL;
 	if (answer != 'S')
 		return failure(a, "the server does not support TLS");
 	TRY(tls_context_outgoing(
 	    a, &files, c->sslmode == WIRE_SSL_VERIFY_FULL, &ctx));
-	return stream_connect_tls(l->stream, ctx, host->name, deadline_us) ==
-		       STREAM_OK
-		   ? NULL
-		   : failure(a, arena_printf(a, "TLS failed: %s",
-				    stream_tls_error(l->stream)));
+	if (stream_connect_tls(l->stream, ctx, host->name, deadline_us) !=
+	    STREAM_OK)
+		return failure(a, arena_printf(a, "TLS failed: %s",
+				      stream_tls_error(l->stream)));
+	if (c->direct_tls && !stream_tls(l->stream)->protocol_agreed)
+		return failure(a,
+		    "the server did not select PostgreSQL's protocol by ALPN");
+	return NULL;
 }
 
 static struct err *

@@ -153,6 +153,16 @@ read_proxy_header(struct gw_session *s)
 				  : STREAM_DEADLINE);
 }
 
+/* The client could not read the error, so only the log gets it. */
+static struct err *
+tls_failed(struct gw_session *s, const char *reason)
+{
+	s->broken = true;
+	s->login->reason = reason;
+	return ERR(s->login->arena, ERRCODE_PROTOCOL_VIOLATION,
+	    "could not accept SSL connection");
+}
+
 static struct err *
 start_tls(struct gw_session *s)
 {
@@ -161,12 +171,32 @@ start_tls(struct gw_session *s)
 	stream_write(s->stream, STR("S"));
 	l->encrypted = stream_start_tls(s->stream, tls_process()->clients,
 			   &l->bytes_left, l->deadline_us) == STREAM_OK;
-	if (l->encrypted)
+	return l->encrypted ? NULL : tls_failed(s, stream_tls_error(s->stream));
+}
+
+/* For sslnegotiation=direct. No valid startup packet is long enough to begin
+ * with the byte that begins a TLS handshake. */
+static struct err *
+accept_direct_tls(struct gw_session *s)
+{
+	struct gw_login *l = s->login;
+	struct str data;
+
+	TRY(interrupted(s, stream_peek(s->stream, 1, l->deadline_us, &data)));
+	if (data.p[0] != TLS_FIRST_BYTE || !over_tcp(s))
 		return NULL;
-	s->broken = true;
-	l->reason = stream_tls_error(s->stream);
-	return ERR(l->arena, ERRCODE_PROTOCOL_VIOLATION,
-	    "could not accept SSL connection");
+	if (!tls_process()->clients)
+		return tls_failed(s, "tls.clients is off");
+	l->encrypted = stream_accept_tls(s->stream, tls_process()->clients,
+			   &l->bytes_left, l->deadline_us) == STREAM_OK;
+	if (!l->encrypted)
+		return tls_failed(s, stream_tls_error(s->stream));
+	/* Otherwise the client may have meant another service that has the
+	 * same certificate. */
+	if (!stream_tls(s->stream)->protocol_agreed)
+		return tls_failed(s, "a direct SSL connection must name the "
+				     "protocol \"" TLS_POSTGRESQL "\" by ALPN");
+	return NULL;
 }
 
 static struct err *
@@ -268,6 +298,7 @@ static struct err *
 handshake(struct gw_session *s, struct wire_startup *p)
 {
 	TRY(read_proxy_header(s));
+	TRY(accept_direct_tls(s));
 	TRY(first_packet(s, p));
 	return p->protocol == WIRE_CANCEL_REQUEST ? NULL : authenticate(s, p);
 }

@@ -22,6 +22,7 @@ SK_OPTIONS
 PKG_CHECK_MODULES([LIBEVENT], [libevent libevent_openssl libevent_pthreads])
 PKG_CHECK_MODULES([OPENSSL], [openssl])
 PKG_CHECK_MODULES([S3], [libcurl >= 7.88 expat])
+PKG_CHECK_MODULES([LDAP], [ldap >= 2.5 lber])
 PKG_CHECK_MODULES([XCRYPT], [libxcrypt])
 PKG_CHECK_MODULES([XML], [libxml-2.0])
 PKG_CHECK_MODULES([JANSSON], [jansson])

@@ -73,6 +73,7 @@ struct http_request {
 
 struct http_login {
 	struct str user, password;
+	const struct http_request *request;
 };
 
 /* The callbacks run on the server's loop. */

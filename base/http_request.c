@@ -68,6 +68,7 @@ http_login_of(
 	    !memchr(pair.p, 0, pair.len)) {
 		out->user = cut(&pair, ':');
 		out->password = pair;
+		out->request = r;
 		if (pair.p && out->user.len && str_utf8(out->user, NULL))
 			return NULL;
 	}

@@ -10,6 +10,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#include "base/blocking.h"
 #include "base/clock.h"
 #include "base/fiber.h"
 #include "base/metrics.h"
@@ -383,6 +384,7 @@ real_free(struct world *w)
 void
 world_real_free(struct world *w)
 {
+	blocking_forget(w);
 	if (world_is_strand(w))
 		strand_free(w);
 	else

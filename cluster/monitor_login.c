@@ -18,34 +18,40 @@ compare(void *arg)
 }
 
 struct err *
+cl_monitor_admit(struct arena *a, const struct cl_catalog *c, struct str user)
+{
+	const struct cl_object *o = cl_find_name(c, CL_ROLE, 0, user);
+
+	if (!o || !o->u.role.login)
+		return ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
+		    "role \"%.*s\" is not permitted to log in", STR_FMT(user));
+	if (!cl_role_may_monitor(c, o->id))
+		return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+		    "must be superuser or have privileges of pg_monitor to "
+		    "read /status and /metrics");
+	return NULL;
+}
+
+struct err *
 cl_monitor_login(struct world *w, struct arena *a, const struct cl_catalog *c,
     struct str user, struct str password)
 {
 	struct check check = {.password = password};
-	bool may_log_in = false, may_monitor = false;
 	const struct cl_object *o;
+	struct err *refusal;
 
 	if (!c || !cl_catalog_cluster(c))
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 		    "cannot check the password before the cluster's catalog "
 		    "has been received");
 	o = cl_find_name(c, CL_ROLE, 0, user);
-	if (o && !cl_role_expired(&o->u.role, (int64_t)world_wall_us(w))) {
+	if (o && !cl_role_expired(&o->u.role, (int64_t)world_wall_us(w)))
 		check.verifier = arena_str(a, o->u.role.verifier);
-		may_log_in = o->u.role.login;
-		may_monitor = cl_role_may_monitor(c, o->id);
-	}
+	refusal = cl_monitor_admit(a, c, user);
 	fiber_compute(w, compare, &check);
 	if (!check.matches)
 		return ERR(a, ERRCODE_INVALID_PASSWORD,
 		    "password authentication failed for user \"%.*s\"",
 		    STR_FMT(user));
-	if (!may_log_in)
-		return ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
-		    "role \"%.*s\" is not permitted to log in", STR_FMT(user));
-	if (!may_monitor)
-		return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
-		    "must be superuser or have privileges of pg_monitor to "
-		    "read /status and /metrics");
-	return NULL;
+	return refusal;
 }

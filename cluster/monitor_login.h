@@ -10,5 +10,8 @@
  * in a fiber, and does not use the catalog after it has begun to wait. */
 struct err *cl_monitor_login(struct world *w, struct arena *a,
     const struct cl_catalog *c, struct str user, struct str password);
+/* Checks only LOGIN and the privileges, for a client that has authenticated. */
+struct err *cl_monitor_admit(
+    struct arena *a, const struct cl_catalog *c, struct str user);
 
 #endif

@@ -1,8 +1,8 @@
 #include "gateway/server_http.h"
 
 #include "base/world_real.h"
-#include "cluster/monitor_login.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/monitoring.h"
 #include "gateway/server.h"
 
 static bool
@@ -20,10 +20,7 @@ page_status(void *arg, struct buf *out)
 static struct err *
 page_authorize(void *arg, struct arena *a, const struct http_login *login)
 {
-	const struct gw_worker *w = gw_server_control(arg);
-
-	return cl_monitor_login(
-	    w->world, a, gw_worker_catalog(w), login->user, login->password);
+	return gw_admin_monitoring_login(gw_server_control(arg), a, login);
 }
 
 static void

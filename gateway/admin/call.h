@@ -5,6 +5,8 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/client.h"
 
+struct cl_catalog;
+
 struct gw_admin_call {
 	const struct gw_admin_host *host;
 	struct http_exchange *exchange;
@@ -34,6 +36,9 @@ struct err *gw_admin_objects(struct gw_admin_call *c, struct buf *b,
     const char *sql, const struct str *param);
 /* Whether the role is a superuser or has the privileges of this one. */
 bool gw_admin_has_role(const struct gw_admin_call *c, uint32_t role);
+/* The database of a request that names none. */
+struct str gw_admin_default_database(
+    struct arena *a, const struct cl_catalog *catalog, struct str user);
 
 /* The routes. Each appends members to c->out. After an error of a streaming
  * reply, c->out must be ready for further members. */

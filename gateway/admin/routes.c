@@ -52,24 +52,23 @@ may_connect(struct arena *a, const struct cl_catalog *catalog,
 	       !gw_may_connect(a, catalog, role->id, &database->u.database);
 }
 
-static struct str
-default_database(struct gw_admin_call *c)
+struct str
+gw_admin_default_database(
+    struct arena *a, const struct cl_catalog *catalog, struct str user)
 {
-	const struct cl_catalog *catalog = gw_worker_catalog(c->host->worker);
-	const struct cl_object *role =
-	    cl_find_name(catalog, CL_ROLE, 0, c->login.user);
-	const struct str preferred[] = {c->login.user, STR("postgres")};
+	const struct cl_object *role = cl_find_name(catalog, CL_ROLE, 0, user);
+	const struct str preferred[] = {user, STR("postgres")};
 	const struct cl_object *o;
 	size_t at = 0;
 
 	for (size_t i = 0; role && i < 2; i++)
-		if (may_connect(c->arena, catalog, role,
+		if (may_connect(a, catalog, role,
 			cl_find_name(catalog, CL_DATABASE, 0, preferred[i])))
 			return preferred[i];
 	while (role && (o = cl_each(catalog, CL_DATABASE, &at)))
 		if (!o->u.database.is_template &&
-		    may_connect(c->arena, catalog, role, o))
-			return arena_str(c->arena, o->u.database.name);
+		    may_connect(a, catalog, role, o))
+			return arena_str(a, o->u.database.name);
 	return STR("postgres");
 }
 
@@ -91,7 +90,10 @@ log_in(struct gw_admin_call *c, const struct route *route)
 	}
 	if (!c->in.db.len)
 		c->in.db = STR_NONE;
-	c->database = c->in.db.p ? c->in.db : default_database(c);
+	c->database =
+	    c->in.db.p ? c->in.db
+		       : gw_admin_default_database(c->arena,
+			     gw_worker_catalog(c->host->worker), c->login.user);
 	c->client = (struct gw_admin_client){.worker = c->host->worker,
 	    .arena = c->arena,
 	    .exchange = c->exchange,

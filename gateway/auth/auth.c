@@ -307,6 +307,8 @@ gw_auth_open(struct world *w, struct arena *a, const struct conf *c,
 	to->trust_local = conf_bool(c, "trust_local");
 	read_online(c, to);
 	to->sockets_max = sockets_max();
+	to->http_connections_max =
+	    (uint32_t)conf_int(c, "http_connections_max");
 	if (to->reserved >= to->connections_max)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "superuser_reserved_connections (%u) must be less than "

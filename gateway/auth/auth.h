@@ -20,6 +20,7 @@ struct gw_auth_conf {
 	uint32_t handshakes_max; /* connections that have not logged in yet */
 	uint32_t
 	    sockets_max; /* above which handshakes make room for each other */
+	uint32_t http_connections_max;
 };
 
 /* With the default settings, and no files. It lives as long as `a`. */

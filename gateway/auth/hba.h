@@ -4,6 +4,7 @@
 #define GATEWAY_AUTH_HBA_H
 
 #include "base/cidr.h"
+#include "gateway/auth/ldap_options.h"
 #include "gateway/auth/names.h"
 
 enum gw_hba_type {
@@ -30,7 +31,8 @@ enum gw_hba_method {
 	GW_HBA_MD5, /* runs SCRAM */
 	GW_HBA_PASSWORD,
 	GW_HBA_CERT,
-	GW_HBA_PEER
+	GW_HBA_PEER,
+	GW_HBA_LDAP
 };
 
 enum gw_hba_clientcert {
@@ -49,8 +51,9 @@ struct gw_hba_rule {
 	bool ipv4; /* the network is written in IPv4 notation */
 	enum gw_hba_method method;
 	enum gw_hba_clientcert clientcert;
-	bool by_dn;     /* clientname=DN */
-	struct str map; /* empty: names must be equal */
+	bool by_dn;           /* clientname=DN */
+	struct str map;       /* empty: names must be equal */
+	struct gw_ldap *ldap; /* only with GW_HBA_LDAP */
 };
 
 struct gw_hba {

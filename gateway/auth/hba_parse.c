@@ -7,17 +7,18 @@
 static const char *const types[] = {
     "local", "host", "hostssl", "hostnossl", "hostgssenc", "hostnogssenc"};
 static const char *const hosts[] = {"all", "samehost", "samenet", "localhost"};
-static const char *const methods[] = {
-    "reject", "trust", "scram-sha-256", "md5", "password", "cert", "peer"};
+static const char *const methods[] = {"reject", "trust", "scram-sha-256", "md5",
+    "password", "cert", "peer", "ldap"};
 /* PostgreSQL's other methods. */
 static const char *const unsupported[] = {
-    "ident", "gss", "sspi", "pam", "bsd", "ldap", "radius"};
+    "ident", "gss", "sspi", "pam", "bsd", "radius"};
 
 struct parser {
 	struct arena *arena;
 	const struct gw_line *line;
 	uint32_t at; /* the next field */
 	struct gw_hba_rule *rule;
+	bool quotes_nothing; /* the error has no text of the line */
 };
 
 const char *
@@ -188,6 +189,8 @@ parse_method(struct parser *p)
 		    "connections");
 	if (r->method == GW_HBA_CERT)
 		r->clientcert = GW_HBA_VERIFY_FULL;
+	if (r->method == GW_HBA_LDAP)
+		r->ldap = gw_ldap_new(p->arena);
 	return NULL;
 }
 
@@ -221,6 +224,21 @@ set_certificate_option(struct parser *p, struct str name, struct str value)
 }
 
 static struct err *
+set_ldap_option(struct parser *p, struct str name, struct str value)
+{
+	struct err *e =
+	    p->rule->ldap
+		? gw_ldap_set(p->arena, p->rule->ldap, name, value)
+		: INVALID(p,
+		      "authentication option \"%.*s\" is only valid for "
+		      "authentication methods ldap",
+		      STR_FMT(name));
+
+	p->quotes_nothing = e != NULL;
+	return e;
+}
+
+static struct err *
 parse_option(struct parser *p, struct str text)
 {
 	struct gw_hba_rule *r = p->rule;
@@ -235,6 +253,8 @@ parse_option(struct parser *p, struct str text)
 	value = str_skip(text, name.len + 1);
 	if (str_eq(name, STR("clientcert")) || str_eq(name, STR("clientname")))
 		return set_certificate_option(p, name, value);
+	if (gw_ldap_is_option(name))
+		return set_ldap_option(p, name, value);
 	if (!str_eq(name, STR("map")))
 		return INVALID(p,
 		    "unrecognized authentication option name: \"%.*s\"",
@@ -271,7 +291,31 @@ parse_rule(struct parser *p)
 		for (uint32_t i = 0; i < f->n; i++)
 			TRY(parse_option(p, f->tokens[i].text));
 	}
-	return NULL;
+	p->quotes_nothing = true;
+	return r->ldap ? gw_ldap_complete(p->arena, r->ldap) : NULL;
+}
+
+/* A password that lacks its quotes falls into pieces, which an error would
+ * copy to the log. */
+static const char *
+without_password(const struct parser *p, const char *error)
+{
+	const struct gw_line *l = p->line;
+
+	if (!error || p->quotes_nothing)
+		return error;
+	for (uint32_t i = 0; i < l->n && (l->error || i <= p->at); i++)
+		for (uint32_t j = 0; j < l->fields[i].n; j++)
+			if (strcasestr(arena_cstr(p->arena,
+					   l->fields[i].tokens[j].text),
+				"ldapbindp"))
+				return "invalid entry at or after "
+				       "\"ldapbindpasswd\" (not shown, because "
+				       "it "
+				       "may be part of the password): check "
+				       "the "
+				       "option names and the quotes";
+	return error;
 }
 
 void
@@ -280,10 +324,12 @@ gw_hba_parse(struct arena *a, const struct gw_lines *lines, struct gw_hba *out)
 	*out =
 	    (struct gw_hba){NEW_N(a, struct gw_hba_rule, lines->n), lines->n};
 	for (uint32_t i = 0; i < lines->n; i++) {
-		struct parser p = {a, &lines->items[i], 0, &out->rules[i]};
+		struct parser p = {
+		    a, &lines->items[i], 0, &out->rules[i], false};
 		struct err *e = p.line->error ? NULL : parse_rule(&p);
 
 		p.rule->line = p.line->number;
-		p.rule->error = e ? e->message : p.line->error;
+		p.rule->error =
+		    without_password(&p, e ? e->message : p.line->error);
 	}
 }

@@ -30,7 +30,8 @@ struct gw_login {
 
 	/* How the client has authenticated. */
 	uint32_t role;           /* 0: not yet */
-	struct gw_hba_rule rule; /* without its lists of names */
+	struct gw_hba_rule rule; /* without its lists of names and `ldap` */
+	struct str directory;    /* the rule's LDAP options, as one text */
 	const char *system_user; /* method:identity; NULL under trust */
 	struct gw_occupant occupant;
 	/* The highest log_statement of the other databases that it has used,

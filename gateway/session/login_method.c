@@ -4,8 +4,10 @@
 #include "base/tls.h"
 #include "cluster/password.h"
 #include "cluster/roles.h"
+#include "gateway/auth/ldap_login.h"
 #include "gateway/session/context.h"
 #include "gateway/session/login.h"
+#include "gateway/session/login_rule.h"
 #include "wire/scram.h"
 
 #define REFUSED(a, ...)                                                        \
@@ -22,15 +24,34 @@ find_role(const struct gw_session *s, struct str name)
 
 /* ---- rules ---- */
 
+struct member {
+	const struct gw_worker *worker;
+	struct str name;
+};
+
 static bool
 in_role(void *arg, struct str name)
 {
-	const struct gw_session *s = arg;
-	const struct cl_role *user = find_role(s, s->login->user);
-	const struct cl_role *group = find_role(s, name);
+	const struct member *m = arg;
+	const struct cl_catalog *c = gw_worker_catalog(m->worker);
+	const struct cl_object *user = cl_find_name(c, CL_ROLE, 0, m->name);
+	const struct cl_object *group = cl_find_name(c, CL_ROLE, 0, name);
 
-	return user && group &&
-	       cl_role_reaches(gw_worker_catalog(s->w), user->id, group->id);
+	return user && group && cl_role_reaches(c, user->id, group->id);
+}
+
+const struct gw_hba_rule *
+gw_login_match(const struct gw_worker *w, struct arena *a,
+    const struct gw_rules *rules, const struct gw_login_client *c)
+{
+	struct gw_hba_client client = {.encrypted = c->encrypted,
+	    .unix_socket = str_has_prefix(str_c(c->peer), STR("unix")),
+	    .database = c->database,
+	    .user = {c->user, in_role, &(struct member){w, c->user}}};
+
+	return cidr_of_endpoint(c->peer, &client.address) || client.unix_socket
+		   ? gw_hba_match(a, &rules->hba, &client)
+		   : NULL;
 }
 
 /* The client's address as messages show it. */
@@ -61,24 +82,20 @@ find_rule(struct gw_session *s, struct arena *a, const struct gw_rules *rules,
     struct str database, struct gw_hba_rule *out)
 {
 	struct gw_login *l = s->login;
-	struct gw_hba_client client = {.encrypted = l->encrypted,
-	    .database = database,
-	    .user = {l->user, in_role, s}};
-	const struct gw_hba_rule *r = NULL;
-	bool has_ip = cidr_of_endpoint(stream_peer(s->stream), &client.address);
+	struct gw_login_client client = {
+	    stream_peer(s->stream), l->encrypted, l->user, database};
+	const struct gw_hba_rule *r =
+	    rules ? gw_login_match(s->w, a, rules, &client) : NULL;
 
 	*out = (struct gw_hba_rule){
 	    .method = gw_login_trusted(s) ? GW_HBA_TRUST : GW_HBA_SCRAM};
-	client.unix_socket =
-	    str_has_prefix(str_c(stream_peer(s->stream)), STR("unix"));
-	if (rules && (has_ip || client.unix_socket))
-		r = gw_hba_match(a, &rules->hba, &client);
 	if (r)
 		*out = (struct gw_hba_rule){.line = r->line,
 		    .method = r->method,
 		    .clientcert = r->clientcert,
 		    .by_dn = r->by_dn,
-		    .map = arena_str(a, r->map)};
+		    .map = arena_str(a, r->map),
+		    .ldap = r->ldap};
 	if (rules && (!r || r->method == GW_HBA_REJECT))
 		return REFUSED(a,
 		    "%s for host \"%s\", user \"%.*s\", database \"%.*s\", %s",
@@ -88,7 +105,7 @@ find_rule(struct gw_session *s, struct arena *a, const struct gw_rules *rules,
 		    l->encrypted ? "SSL encryption" : "no encryption");
 	/* An HTTP request always presents a password, and never a certificate.
 	 */
-	if (l->http)
+	if (l->http && out->method != GW_HBA_LDAP)
 		out->method = GW_HBA_PASSWORD;
 	return NULL;
 }
@@ -113,13 +130,28 @@ covers(const struct gw_hba_rule *had, const struct gw_hba_rule *next)
 	       (uses_password(next->method) && uses_password(had->method));
 }
 
+/* Equal for rules that admit the same users, and empty without LDAP. */
+static struct str
+directory_of(struct arena *a, const struct gw_hba_rule *r)
+{
+	struct str options[GW_LDAP_SHOWN_MAX];
+	uint32_t n = r->ldap ? gw_ldap_show(a, r->ldap, options) : 0;
+	struct buf b;
+
+	buf_init(&b, a);
+	for (uint32_t i = 0; i < n; i++)
+		buf_lenstr(&b, options[i]);
+	return buf_view(&b);
+}
+
 struct err *
 gw_login_recheck(struct gw_session *s, struct arena *a, struct str database)
 {
 	struct gw_hba_rule next;
 
 	TRY(find_rule(s, a, gw_auth_rules(s->login->auth, a), database, &next));
-	if (covers(&s->login->rule, &next))
+	if (covers(&s->login->rule, &next) &&
+	    (!next.ldap || str_eq(directory_of(a, &next), s->login->directory)))
 		return NULL;
 	return err_hint(
 	    REFUSED(a,
@@ -196,19 +228,27 @@ compare(void *arg)
 }
 
 static struct err *
-cleartext(struct gw_session *s, struct str verifier, bool *ok)
+read_cleartext(struct gw_session *s, struct str *password)
 {
-	struct comparison c = {.verifier = verifier};
 	struct str body;
 	struct cur in;
 
 	wire_auth_cleartext(&s->out);
 	TRY(gw_login_read(s, &body));
 	in = cur_of(body);
-	c.password = cur_cstr(&in);
+	*password = cur_cstr(&in);
 	if (!cur_done(&in))
 		return ERR(s->login->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "invalid password packet size");
+	return NULL;
+}
+
+static struct err *
+cleartext(struct gw_session *s, struct str verifier, bool *ok)
+{
+	struct comparison c = {.verifier = verifier};
+
+	TRY(read_cleartext(s, &c.password));
 	fiber_compute(s->world, compare, &c);
 	*ok = c.ok;
 	return NULL;
@@ -265,7 +305,8 @@ check_name(struct gw_session *s, const struct gw_rules *rules, const char *name)
 
 	note_identity(s, str_c(name));
 	if (gw_ident_allows(&rules->ident, l->arena, l->rule.map, str_c(name),
-		&(struct gw_auth_user){l->user, in_role, s}))
+		&(struct gw_auth_user){
+		    l->user, in_role, &(struct member){s->w, l->user}}))
 		return NULL;
 	if (l->rule.map.len)
 		return failed(s, arena_printf(l->arena,
@@ -332,6 +373,26 @@ check_peer(struct gw_session *s, const struct gw_rules *rules)
 			: failed(s, "the client's system user has no name");
 }
 
+/* The role's own password and its expiry do not count. */
+static struct err *
+check_directory(struct gw_session *s)
+{
+	struct gw_login *l = s->login;
+	struct gw_ldap_login login = {.options = l->rule.ldap,
+	    .client = l->http ? GW_LDAP_ADMIN_API : GW_LDAP_SQL,
+	    .user = l->user,
+	    .deadline_us = l->deadline_us};
+	struct err *e;
+
+	l->directory = arena_str(s->arena, directory_of(l->arena, &l->rule));
+	TRY(read_cleartext(s, &login.password));
+	e = gw_ldap_log_in(l->auth, s->world, l->arena, &login);
+	l->reason = login.reason;
+	if (!e)
+		note_identity(s, str_c(login.identity));
+	return e;
+}
+
 static struct err *
 run_method(struct gw_session *s, const struct gw_rules *rules)
 {
@@ -344,6 +405,8 @@ run_method(struct gw_session *s, const struct gw_rules *rules)
 		TRY(check_password(s));
 		note_identity(s, s->login->user);
 	}
+	if (r->method == GW_HBA_LDAP)
+		TRY(check_directory(s));
 	if (r->method == GW_HBA_PEER)
 		TRY(check_peer(s, rules));
 	return r->clientcert == GW_HBA_VERIFY_FULL ? check_subject(s, rules)
@@ -368,6 +431,7 @@ gw_login_authenticate(struct gw_session *s)
 		TRY(find_rule(s, l->arena, rules, s->database_name, &l->rule));
 		l->rule.map = arena_str(s->arena, l->rule.map);
 		TRY(run_method(s, rules));
+		l->rule.ldap = NULL;
 	}
 	wire_auth_ok(&s->out);
 	role = find_role(s, l->user);

@@ -141,8 +141,32 @@ static const char *const errors[][2] = {
     {"host all all db.example trust",
 	"host name \"db.example\" is not supported"},
     {"host all all all TRUST", "invalid authentication method \"TRUST\""},
-    {"host all all all ldap",
-	"invalid authentication method \"ldap\": not supported"},
+    {"host all all all pam",
+	"invalid authentication method \"pam\": not supported"},
+    {"local all all ldap", "authentication method \"ldap\" requires argument"},
+    {"local all all ldap ldapprefix=",
+	"authentication method \"ldap\" requires argument \"ldapserver\""},
+    {"local all all md5 ldapserver=h",
+	"authentication option \"ldapserver\" is only valid"},
+    {"local all all ldap map=m", "authentication option \"map\" is only valid"},
+    {"local all all ldap ldapsuffix=s ldapbinddn=d", "cannot use ldapbinddn"},
+    {"local all all ldap ldapurl=ldap://h/o=x?uid?sub?(a=b)",
+	"cannot use ldapsearchattribute together"},
+    {"local all all ldap ldapurl=http://h", "could not parse LDAP URL"},
+    {"local all all ldap ldapurl=ldapi://h/o=x", "unsupported LDAP scheme"},
+    {"local all all ldap ldapurl=ldap://h/o=x?uid?sub?(a=b)?!e",
+	"critical extensions"},
+    {"local all all ldap ldapurl=ldaps://h/o=x ldaptls=1",
+	"cannot use ldaptls"},
+    {"local all all ldap ldaptls=true", "invalid value for ldaptls"},
+    {"local all all ldap ldapbasedn= ldapport=65536", "invalid LDAP port"},
+    {"local all all ldap ldapbasedn= ldapserver=ldap://h",
+	"invalid LDAP server"},
+    {"local all all ldap ldapbasedn= ldapserver=\"a,b\"",
+	"invalid LDAP server"},
+    {"local all all ldap ldapbasedn= ldapserver=\"a b c d e f g h i j k l m n "
+     "o p q\"",
+	"more than 16"},
     {"host all all all peer", "peer authentication is only supported on local"},
     {"host all all all cert",
 	"cert authentication is only supported on hostssl"},
@@ -183,6 +207,89 @@ a_bad_line_has_its_own_error(void)
 		    errors[i][1]);
 		arena_free(a);
 	}
+}
+
+static const struct gw_hba_rule *
+rule_of(struct arena *a, const char *prefix, const char *rest)
+{
+	struct gw_lines lines =
+	    lines_of(a, arena_printf(a, "%s%s", prefix, rest));
+	struct gw_hba hba;
+
+	gw_hba_parse(a, &lines, &hba);
+	MUST(hba.n == 1);
+	return hba.rules;
+}
+
+static const struct gw_ldap *
+ldap_of(struct arena *a, const char *options)
+{
+	const struct gw_hba_rule *r =
+	    rule_of(a, "local all all ldap ", options);
+
+	MUST(!r->error);
+	return r->ldap;
+}
+
+static void
+errors_never_quote_the_ldap_password(void)
+{
+	static const char *const bad[] = {"ldap ldapbindpasswd=open sesame",
+	    "ldap ldapbindpasswd=open,sesame=1", "ldap ldapbindpasswd sesame",
+	    "ldap ldapbindpasswd:sesame", "ldapbindpasswd=sesame",
+	    "ldap ldapbindpasswd=open @sesame", "md5 ldapbindpasswd=sesame",
+	    "ldap ldapbindpasswd=\"sesame",
+	    "ldap ldapurl=ldap://u:sesame@h/o=x"};
+	struct arena *a = arena_new(NULL, "test");
+
+	for (size_t i = 0; i < COUNT(bad); i++) {
+		const char *error = rule_of(a, "local all all ", bad[i])->error;
+
+		CHECK(error && !strstr(error, "sesame"));
+	}
+	CHECK(
+	    !strstr(rule_of(a, "", "ldapbindpasswd=sesame")->error, "sesame"));
+	arena_free(a);
+}
+
+static void
+ldap_servers_get_their_ports(void)
+{
+	static const char *const want[] = {
+	    "a:636", "b:7", "[::1]:636", "[::2]:636", "[::3]:8"};
+	struct arena *a = arena_new(NULL, "test");
+	const struct gw_ldap *l =
+	    ldap_of(a, "ldapscheme=ldaps ldapprefix= "
+		       "ldapserver=\" a  b:7 ::1 [::2] [::3]:8\"");
+
+	MUST(l->servers.n == COUNT(want));
+	for (size_t i = 0; i < COUNT(want); i++)
+		CHECK_STR(l->servers.addresses[i], want[i]);
+	CHECK_STR(ldap_of(a, "ldapurl=ldap://[::1]/o=x")->servers.addresses[0],
+	    "[::1]:389");
+	CHECK(ldap_of(a, "ldapurl=ldap:///dc=x")->servers.n == 0);
+	arena_free(a);
+}
+
+static void
+a_name_stays_text_for_ldap(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	const struct gw_ldap *dn =
+	    ldap_of(a, "ldapserver=h ldapprefix=cn= ldapsuffix=\",o=x\"");
+	const struct gw_ldap *domain =
+	    ldap_of(a, "ldapserver=h ldapsuffix=@example.com");
+	const struct gw_ldap *search = ldap_of(
+	    a, "ldapbasedn=o=x ldapsearchfilter=(|(a=$username)(b=$username))");
+
+	CHECK_STR(gw_ldap_bind_name(a, dn, STR(" a b,ou=y+\\\"<>;#\n ")),
+	    "cn=\\20a b\\2Cou\\3Dy\\2B\\5C\\22\\3C\\3E\\3B\\23\\0A\\20,o=x");
+	CHECK_STR(gw_ldap_bind_name(a, domain, STR("a+b")), "a+b@example.com");
+	CHECK_STR(gw_ldap_filter(a, search, STR("*)(\\$username")),
+	    "(|(a=\\2A\\29\\28\\5C$username)(b=\\2A\\29\\28\\5C$username))");
+	CHECK_STR(gw_ldap_filter(a, ldap_of(a, "ldapbasedn=o=x"), STR("a*")),
+	    "(uid=a\\2A)");
+	arena_free(a);
 }
 
 static void
@@ -265,6 +372,10 @@ maps_translate_names(void)
 CU_MAIN("gateway/hba",
     {"the_first_matching_rule_is_found", the_first_matching_rule_is_found},
     {"a_bad_line_has_its_own_error", a_bad_line_has_its_own_error},
+    {"errors_never_quote_the_ldap_password",
+	errors_never_quote_the_ldap_password},
+    {"ldap_servers_get_their_ports", ldap_servers_get_their_ports},
+    {"a_name_stays_text_for_ldap", a_name_stays_text_for_ldap},
     {"trust_of_loopback_is_noticed", trust_of_loopback_is_noticed},
     {"maps_name_several_roles", maps_name_several_roles},
     {"maps_translate_names", maps_translate_names})

@@ -33,6 +33,16 @@ try_rule(struct arena *a, struct gw_hba_rule *r)
 	ASSERT(r->databases.n && r->users.n && r->network.bits <= 128);
 	ASSERT(r->type == GW_HBA_HOSTSSL || r->clientcert == GW_HBA_NO_CERT);
 	(void)gw_hba_trusts_loopback(r);
+	ASSERT((r->method == GW_HBA_LDAP) == (r->ldap != NULL));
+	if (r->ldap) {
+		struct str shown[GW_LDAP_SHOWN_MAX];
+
+		ASSERT(r->ldap->servers.n || r->ldap->values[GW_LDAP_BASE_DN]);
+		for (uint32_t n = gw_ldap_show(a, r->ldap, shown); n; n--)
+			ASSERT(str_utf8(shown[n - 1], NULL));
+		(void)gw_ldap_filter(a, r->ldap, STR("a*"));
+		(void)gw_ldap_bind_name(a, r->ldap, STR("a,"));
+	}
 	/* These would ask the system for its interfaces. */
 	if (r->hosts == GW_HBA_SAMEHOST || r->hosts == GW_HBA_SAMENET)
 		return;

@@ -47,7 +47,8 @@ set_address(struct gw_fill *f, const struct gw_hba_rule *r)
 static void
 set_options(struct gw_fill *f, const struct gw_hba_rule *r)
 {
-	struct str *options = NEW_N(f->scratch, struct str, 3);
+	struct str *options =
+	    NEW_N(f->scratch, struct str, 3 + GW_LDAP_SHOWN_MAX);
 	uint32_t n = 0;
 
 	if (r->map.len)
@@ -59,6 +60,8 @@ set_options(struct gw_fill *f, const struct gw_hba_rule *r)
 				   : STR("clientcert=verify-full");
 	if (r->by_dn)
 		options[n++] = STR("clientname=DN");
+	if (r->ldap)
+		n += gw_ldap_show(f->scratch, r->ldap, options + n);
 	if (n)
 		gw_set_strs(f, "options", options, n);
 }

@@ -619,13 +619,37 @@ arena_cleanup(struct arena *a, void (*fn)(void *arg), void *arg)
 
 /* ---- detached pieces ---- */
 
-void
-arena_reserve(struct arena *a, size_t n)
+void *
+arena_loose_new(size_t n)
 {
-	size_t room = block_size_for(n) - sizeof(struct block);
+	void *p = memory_allocate(round_up(n));
 
-	a->at = own_block(a, room);
+	if (!p) {
+		guard_allocation_failed(n);
+		p = memory_reserve_spend(memory_allocate, round_up(n));
+	}
+	if (!p)
+		out_of_memory(n);
+	return memset(p, 0, n);
+}
+
+void
+arena_loose_free(void *p)
+{
+	free(p);
+}
+
+void *
+arena_reserve(struct arena *a, size_t head, size_t n)
+{
+	size_t room = n < LARGE ? n : LARGE;
+	char *p;
+
+	admit(a, round_up(head) + room);
+	p = arena_loose_new(round_up(head) + room);
+	a->at = p + round_up(head);
 	a->end = a->at + room;
+	return p;
 }
 
 struct arena_detached *
@@ -633,20 +657,11 @@ arena_detach(struct arena *a)
 {
 	struct block *blocks = a->blocks;
 
-	ASSERT(a->magic == ARENA_MAGIC && blocks);
+	ASSERT(a->magic == ARENA_MAGIC);
 	ASSERT(!a->child && !a->cleanups && !a->spill);
 	account(a, 0, a->bytes - a->first->size);
 	start(a);
 	return (struct arena_detached *)blocks;
-}
-
-void *
-arena_detached_new(size_t n, struct arena_detached **out)
-{
-	struct block *b = block_new(sizeof *b + round_up(n));
-
-	*out = (struct arena_detached *)b;
-	return memset(b + 1, 0, n);
 }
 
 void

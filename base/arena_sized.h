@@ -14,14 +14,18 @@ struct arena *arena_new_sized(struct arena *parent, const char *name, size_t n);
 /* As arena_bytes, without the room that is left in the current chunk. */
 size_t arena_used(const struct arena *a);
 
-/* Starts a block with room for `n` bytes, for pieces that will be detached. */
-void arena_reserve(struct arena *a, size_t n);
-/* Takes the pieces that were allocated since arena_reserve out of the arena,
- * and resets it. They stay valid until any thread calls arena_detached_free.
- * The arena must have no children, cleanups or spill. */
+/* Zeroed memory that belongs to no arena and has no header. Any thread may free
+ * it. */
+void *arena_loose_new(size_t n);
+void arena_loose_free(void *p);
+
+/* Returns loose memory of `head` bytes. The arena cuts its next pieces, of up
+ * to `n` bytes, from the same allocation. */
+void *arena_reserve(struct arena *a, size_t head, size_t n);
+/* Resets the arena, and returns the blocks of the pieces that have not fitted
+ * into the reserved room, or NULL. Any thread may free them. The arena must
+ * have no children, cleanups or spill. */
 struct arena_detached *arena_detach(struct arena *a);
-/* Returns one zeroed piece that is detached from the start. */
-void *arena_detached_new(size_t n, struct arena_detached **out);
 void arena_detached_free(struct arena_detached *d);
 
 #endif

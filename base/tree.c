@@ -1,5 +1,6 @@
-/* Nodes split when they are full and disappear when they are empty. They never
- * merge, so the height is logarithmic in the number of insertions. */
+/* A full node passes slots to its left neighbour or else splits, and an empty
+ * one disappears. Nodes never merge, so the height is logarithmic in the number
+ * of insertions. */
 #include "base/tree.h"
 
 #include <stdatomic.h>
@@ -10,7 +11,7 @@
 
 /* A node then takes 512 bytes. Copying it touches each of its children, so
  * wider nodes make changes slower. */
-#define WIDTH 27u
+#define WIDTH 30u
 
 union slot {
 	struct tree *child;
@@ -18,7 +19,6 @@ union slot {
 };
 
 struct tree {
-	struct arena_detached *memory;
 	_Atomic size_t refs;
 	size_t count;    /* of the items in this subtree */
 	uint64_t newest; /* none of them has a higher version */
@@ -56,10 +56,8 @@ last_key(const struct tree *t)
 static struct tree *
 node_new(bool leaf, uint64_t newest)
 {
-	struct arena_detached *memory;
-	struct tree *t = arena_detached_new(sizeof *t, &memory);
+	struct tree *t = arena_loose_new(sizeof *t);
 
-	t->memory = memory;
 	atomic_init(&t->refs, 1);
 	t->leaf = leaf;
 	t->newest = newest;
@@ -117,7 +115,7 @@ tree_free(struct tree *t)
 			item_unref(t->slots[i].item);
 		else
 			tree_free(t->slots[i].child);
-	arena_detached_free(t->memory);
+	arena_loose_free(t);
 }
 
 /* Makes *at a node that no other tree reaches. Its parent must be one. */
@@ -164,25 +162,45 @@ remove_slot(struct tree *t, uint32_t i)
 	memmove(t->slots + i, t->slots + i + 1, (t->n - i) * sizeof *t->slots);
 }
 
-/* `key` has filled the child. Ascending keys leave full nodes behind. */
+/* Moves the slots from `first` to before `end` to the end of `to`. */
 static void
-split_child(struct tree *parent, uint32_t at, uint64_t key)
+move_slots(struct tree *from, uint32_t first, uint32_t end, struct tree *to)
 {
-	struct tree *left = parent->slots[at].child;
-	struct tree *right = node_new(left->leaf, left->newest);
-	uint32_t kept = key == last_key(left) ? WIDTH - 1 : WIDTH / 2;
+	for (; first < end; end--) {
+		size_t count = to->leaf ? 1 : from->slots[first].child->count;
 
-	for (uint32_t i = kept; i < WIDTH; i++) {
-		insert_slot(right, right->n, left->keys[i], left->slots[i]);
-		right->count += left->leaf ? 1 : left->slots[i].child->count;
+		insert_slot(to, to->n, from->keys[first], from->slots[first]);
+		remove_slot(from, first);
+		to->count += count;
+		from->count -= count;
 	}
-	left->n = kept;
-	left->count -= right->count;
-	parent->keys[at] = last_key(left);
-	insert_slot(parent, at + 1, last_key(right), (union slot){right});
+	if (from->newest > to->newest)
+		to->newest = from->newest;
 }
 
-/* Returns whether the key is new. The caller splits `t` if it becomes full. */
+/* `key` has filled the child. Ascending keys leave full nodes behind, also in
+ * the middle of the tree, where the next overflow fills the left half. */
+static void
+relieve_child(struct tree *parent, uint32_t at, uint64_t key)
+{
+	struct tree *full = parent->slots[at].child, *other;
+	uint32_t room = at ? WIDTH - 1 - parent->slots[at - 1].child->n : 0;
+
+	/* A few slots are not worth a copy of the neighbour. */
+	if (room >= WIDTH / 8) {
+		other = make_private(&parent->slots[at - 1].child);
+		move_slots(full, 0, room, other);
+		parent->keys[at - 1] = last_key(other);
+		return;
+	}
+	other = node_new(full->leaf, 0);
+	move_slots(
+	    full, key == last_key(full) ? WIDTH - 1 : WIDTH / 2, WIDTH, other);
+	parent->keys[at] = last_key(full);
+	insert_slot(parent, at + 1, last_key(other), (union slot){other});
+}
+
+/* Returns whether the key is new. The caller relieves a full `t`. */
 static bool
 put(struct tree *t, uint64_t key, struct tree_item *item)
 {
@@ -196,7 +214,7 @@ put(struct tree *t, uint64_t key, struct tree_item *item)
 			t->keys[--i] = key;
 		added = put(make_private(&t->slots[i].child), key, item);
 		if (t->slots[i].child->n == WIDTH)
-			split_child(t, i, key);
+			relieve_child(t, i, key);
 	} else if (added) {
 		insert_slot(t, i, key, (union slot){.item = item});
 	} else {
@@ -221,7 +239,7 @@ tree_put(struct tree **t, uint64_t key, struct tree_item *item)
 	root = node_new(false, (*t)->newest);
 	root->count = (*t)->count;
 	insert_slot(root, 0, last_key(*t), (union slot){*t});
-	split_child(root, 0, key);
+	relieve_child(root, 0, key);
 	*t = root;
 }
 

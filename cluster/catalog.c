@@ -105,6 +105,7 @@ static void
 entry_release(struct tree_item *item)
 {
 	arena_detached_free(((struct cl_catalog_entry *)item)->memory);
+	arena_loose_free(item);
 }
 
 /* The definition in the object if it has entry rows, or NULL. */
@@ -120,18 +121,14 @@ with_entries(struct cl_object *o)
 		   : NULL;
 }
 
-/* Makes an entry in `a` that shares no byte with the change. */
+/* Fills a zeroed entry, which points into `a` and into the change's body. */
 static struct err *
 entry_decode(const struct cl_catalog *c, struct arena *a,
-    struct cl_object_change change, struct cl_catalog_entry **out)
+    struct cl_object_change change, struct cl_catalog_entry *e)
 {
-	struct cl_catalog_entry *e = NEW(a, struct cl_catalog_entry);
 	const struct cl_object *t;
 	struct cl_index *x;
 
-	*out = e;
-	if (change.body.len)
-		change.body = arena_str(a, change.body);
 	TRY(cl_change_object(a, &change, &e->o));
 	if ((unsigned)e->o.kind > CL_KIND_MAX)
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
@@ -189,12 +186,15 @@ static struct err *
 put(struct builder *b, struct cl_object_change change)
 {
 	size_t before = arena_used(b->scratch);
-	struct cl_catalog_entry *e;
+	struct cl_catalog_entry trial = {0}, *e;
 	struct err *err;
 
-	TRY(entry_decode(b->catalog, b->scratch, change, &e));
-	arena_reserve(b->entries, arena_used(b->scratch) - before);
-	err = entry_decode(b->catalog, b->entries, change, &e);
+	TRY(entry_decode(b->catalog, b->scratch, change, &trial));
+	e = arena_reserve(b->entries, sizeof *e + change.body.len,
+	    arena_used(b->scratch) - before);
+	if (change.body.len)
+		change.body.p = memcpy(e + 1, change.body.p, change.body.len);
+	err = entry_decode(b->catalog, b->entries, change, e);
 	ASSERT(!err);
 	e->memory = arena_detach(b->entries);
 	arena_reset(b->scratch);

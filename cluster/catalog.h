@@ -12,7 +12,9 @@
  * holds the next id (object_ids.h) and is written, with a stamp condition, by
  * every DDL that takes ids.
  *
- * A struct cl_catalog is an immutable snapshot; whoever holds one refs it. */
+ * A struct cl_catalog is an immutable snapshot; whoever holds one refs it.
+ * Each process has every object in memory, so tables and columns have their
+ * fields in an order that leaves no padding. */
 #ifndef CLUSTER_CATALOG_H
 #define CLUSTER_CATALOG_H
 
@@ -287,10 +289,10 @@ struct cl_column {
 	uint32_t type; /* PostgreSQL type OID; text for CL_COL_MIXED */
 	int32_t typmod;
 	uint32_t flags;
-	struct str default_sql; /* empty: none */
 	/* The OID of the domain, or array of a domain, that it was declared
 	 * with; `type` and `typmod` are then those of the base type. Or 0. */
 	uint32_t domain;
+	struct str default_sql;   /* empty: none */
 	uint32_t collation;       /* expr/text/collation.h; 0: the default */
 	uint32_t n_default_types; /* types and labels that the default names */
 	const struct cl_reference *default_types;
@@ -300,14 +302,12 @@ struct cl_column {
 	/* GENERATED ALWAYS AS (...) STORED, in the form of a CHECK condition;
 	 * NULL for an ordinary column. */
 	const struct cl_stored_sql *generated;
-	struct str comment;
+	struct str comment, options;
+	struct str acl;      /* cluster/acl.h; empty: no column privileges */
 	uint32_t statistics; /* SET STATISTICS plus 1; 0: the default */
-	/* The next two are kept for the catalog views only. */
-	uint32_t storage;     /* 'p', 'e', 'm' or 'x'; 0: that of the type */
-	uint32_t compression; /* 'p' or 'l'; 0: the default */
-	struct str options;
-	struct str acl; /* cluster/acl.h; empty: no column privileges */
-	bool inherited; /* only its inheritance parents declare it */
+	uint8_t storage;     /* 'p', 'e', 'm' or 'x'; 0: that of the type */
+	uint8_t compression; /* 'p' or 'l'; 0: the default */
+	bool inherited;      /* only its inheritance parents declare it */
 	/* For type name: collation 0 means the default, and not "C". */
 	bool default_collation;
 };
@@ -352,20 +352,21 @@ struct cl_table {
 	uint32_t owner;
 	struct str name;
 	bool open;
-	bool ordered;     /* cut by ranges of its key, not by hash (shards.h) */
-	uint32_t version; /* schema version: raised by ALTER, not by
-			   * registering columns */
+	bool ordered;    /* cut by ranges of its key, not by hash (shards.h) */
+	bool unmirrored; /* no witness has its rows */
+	bool was_inherited; /* it has, or once had, an inheritance child */
+	uint32_t version;   /* schema version: raised by ALTER, not by
+			     * registering columns */
 	uint32_t placement;
 	uint32_t goes_to;     /* the placement it passes to; 0: it stays */
 	struct str pkey_name; /* constraint name, "t_pkey" */
-	uint32_t n_columns;
+	uint32_t n_columns, n_pkey;
 	const struct cl_column *columns; /* by id */
-	uint32_t n_pkey;
-	const uint32_t *pkey;  /* column ids */
-	uint32_t n_distribute; /* leading pkey columns; 0 = all */
+	const uint32_t *pkey;            /* column ids */
+	uint32_t n_distribute;           /* leading pkey columns; 0 = all */
 	uint32_t next_column;
-	bool unmirrored; /* no witness has its rows */
 	enum cl_on_commit on_commit;
+	uint32_t oid; /* 0: its id (cluster/oid.h) */
 	/* The id in the OID of its row type, where TRUNCATE had to preserve
 	 * that; 0: the table's own id. */
 	uint32_t row_type;
@@ -374,23 +375,20 @@ struct cl_table {
 	/* Not stored. NULL: an object of the catalog; otherwise the unique
 	 * index whose entries are its rows (cl_index.entries). */
 	const struct cl_index *index;
-	uint32_t oid; /* 0: its id (cluster/oid.h) */
 	struct str pkey_comment, pkey_index_comment;
 	/* Kept for the catalog views only. */
-	uint32_t n_pkey_include; /* PRIMARY KEY ... INCLUDE: column ids */
-	const uint32_t *pkey_include;
 	struct str options, pkey_options; /* storage parameters */
-	uint32_t replica_identity;        /* 'n', 'f' or 'i'; 0: the default */
+	const uint32_t *pkey_include; /* PRIMARY KEY ... INCLUDE: column ids */
+	uint32_t n_pkey_include;
+	uint32_t replica_identity; /* 'n', 'f' or 'i'; 0: the default */
 	uint32_t replica_index, cluster_index; /* OIDs; 0: none */
-	bool unlogged;
 	struct str acl; /* cluster/acl.h; empty: the default privileges */
 	struct cl_series series;
 	struct cl_partitioning partitioning;
-	bool row_security, force_row_security;
 	/* The query of a materialized view; NULL for any other table. */
 	const struct cl_stored_sql *query;
-	bool unpopulated;   /* WITH NO DATA */
-	bool was_inherited; /* it has, or once had, an inheritance child */
+	bool unpopulated; /* WITH NO DATA */
+	bool unlogged, row_security, force_row_security;
 	uint32_t n_parents; /* INHERITS: their OIDs (cluster/hierarchy.h) */
 	const uint32_t *parents;
 	/* The id of the table whose rows a rewrite has carried over as they
@@ -399,9 +397,9 @@ struct cl_table {
 	/* CL_RESULT_*: what a higher feature level may have changed, and what
 	 * it is known to have changed. */
 	uint32_t unverified, outdated;
+	uint32_t losses; /* how often it has returned from a loss (loss.h) */
 	/* The primary key's name before a raise of the level changed it. */
 	struct str pkey_alias;
-	uint32_t losses; /* how often it has returned from a loss (loss.h) */
 };
 
 /* Whether queries must not rely on these results. */
@@ -449,22 +447,22 @@ struct cl_index_column {
 	struct str expr;     /* ... and as ex_encode has it, over `inputs` */
 	bool desc;
 	bool nulls_first;
-	struct str opclass;  /* empty: the default of the type */
-	uint32_t collation;  /* as written with COLLATE; 0: none */
-	struct str analyzer; /* of a search index */
-	uint32_t boost;      /* of a search index, in thousandths */
-	struct str excludes; /* the operator of an exclusion constraint */
 	/* Gateways evaluate it, and `expr` only reads their result
 	 * (sql/define/computed.h). */
 	bool computed;
 	/* COLLATE "default" overrides another collation; `collation` is 0. */
 	bool default_collation;
+	uint32_t collation;  /* as written with COLLATE; 0: none */
+	struct str opclass;  /* empty: the default of the type */
+	struct str analyzer; /* of a search index */
+	uint32_t boost;      /* of a search index, in thousandths */
+	uint32_t statistics; /* SET STATISTICS plus 1; 0: the default */
+	struct str excludes; /* the operator of an exclusion constraint */
 	/* The ICU locale of a nondeterministic collation, or empty. Keys then
 	 * hold the value's equality key (expr/text/equality.h), from which the
 	 * value cannot be read back. */
 	struct str locale;
 	struct str opclass_options; /* cluster/options.h */
-	uint32_t statistics;        /* SET STATISTICS plus 1; 0: the default */
 	/* The ICU locale of a deterministic collation, or empty. Keys then hold
 	 * the value's order key (expr/text/order_key.h). The entries of a
 	 * unique or global index still hold the value itself. */
@@ -884,6 +882,8 @@ struct cl_object {
 	uint64_t version; /* catalog version that wrote it */
 	cl_stamp stamp;   /* of its row: for conditions */
 	bool deleted;
+	bool unnamed; /* it has no name row, and no lookup by name finds it */
+	uint32_t extension; /* that it is a member of, or 0 */
 	union {
 		struct cl_counter counter;
 		struct cl_cluster cluster;
@@ -919,8 +919,6 @@ struct cl_object {
 	} u;
 	struct str comment;              /* COMMENT ON; empty: none */
 	const struct str *type_comments; /* by enum cl_derived_type, or NULL */
-	bool unnamed; /* it has no name row, and no lookup by name finds it */
-	uint32_t extension; /* that it is a member of, or 0 */
 };
 
 /* Encoding of the object alone (format byte first; golden vectors). Unknown

@@ -5,9 +5,13 @@
 #include "base/tree.h"
 #include "cluster/catalog_link.h"
 
+/* Its allocation also has the encoding, and the lists that the object points
+ * to.
+ */
 struct cl_catalog_entry {
 	struct tree_item item;
-	struct arena_detached *memory; /* of this entry alone */
+	struct arena_detached
+	    *memory; /* for lists that are too long for that */
 	struct cl_object o;
 	const struct cl_acl_index *acls; /* acl_index.h */
 };

@@ -24,6 +24,7 @@ enum {
 
 enum form {
 	FLAG,   /* bool; the entry has no value */
+	LETTER, /* uint8_t, encoded as a NUMBER */
 	NUMBER, /* uint32_t */
 	BIG,    /* int64_t */
 	TEXT,   /* struct str */
@@ -52,8 +53,8 @@ static const struct field fields[] = {
     [4] = {COLUMN, SQL, IN_COLUMN(generated), 0},
     [5] = {COLUMN, TEXT, IN_COLUMN(comment), 0},
     [6] = {COLUMN, NUMBER, IN_COLUMN(statistics), 0},
-    [7] = {COLUMN, NUMBER, IN_COLUMN(storage), 0},
-    [8] = {COLUMN, NUMBER, IN_COLUMN(compression), 0},
+    [7] = {COLUMN, LETTER, IN_COLUMN(storage), 0},
+    [8] = {COLUMN, LETTER, IN_COLUMN(compression), 0},
     [9] = {COLUMN, TEXT, IN_COLUMN(options), 0},
     [10] = {CHECK, TEXT, offsetof(struct cl_check, comment), 0},
     [11] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.oid), 0},
@@ -359,6 +360,8 @@ is_set(const struct field *f, struct holders h, uint32_t element)
 	switch (f->form) {
 	case FLAG:
 		return *(const bool *)p;
+	case LETTER:
+		return *(const uint8_t *)p;
 	case NUMBER:
 		return *(const uint32_t *)p;
 	case BIG:
@@ -462,7 +465,9 @@ put_value(struct buf *b, const struct field *f, struct holders h, uint32_t i)
 {
 	const void *p = member(h, i, f->at);
 
-	if (f->form == NUMBER) {
+	if (f->form == LETTER) {
+		buf_varint(b, *(const uint8_t *)p);
+	} else if (f->form == NUMBER) {
 		buf_varint(b, *(const uint32_t *)p);
 	} else if (f->form == BIG) {
 		put_i64(b, *(const int64_t *)p);
@@ -515,6 +520,8 @@ read_value(
 
 	if (f->form == FLAG) {
 		*(bool *)p = true;
+	} else if (f->form == LETTER) {
+		*(uint8_t *)p = (uint8_t)read_flags(r, UINT8_MAX);
 	} else if (f->form == NUMBER) {
 		*(uint32_t *)p = read_u32(r);
 	} else if (f->form == BIG) {

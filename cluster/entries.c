@@ -30,21 +30,21 @@ choose_key(struct arena *a, const struct cl_table *t, const struct cl_index *x,
     struct cl_table *out)
 {
 	uint32_t *key = NEW_N(a, uint32_t, x->n_columns + 1);
-	bool *taken = NEW_N(a, bool, x->n_columns + 1);
 	uint32_t n = cl_table_placing(t), k = 0;
 
 	for (uint32_t i = 0; i < n; i++)
 		if (place_of(x, t->pkey[i]) == x->n_columns)
 			n = 0;
-	for (uint32_t i = 0; i < n; i++) {
-		uint32_t at = place_of(x, t->pkey[i]);
+	for (uint32_t i = 0; i < n; i++)
+		key[k++] = place_of(x, t->pkey[i]) + 1;
+	for (uint32_t id = 1; id <= x->n_columns; id++) {
+		uint32_t at = 0;
 
-		key[k++] = at + 1;
-		taken[at] = true;
+		while (at < n && key[at] != id)
+			at++;
+		if (at == n)
+			key[k++] = id;
 	}
-	for (uint32_t i = 0; i < x->n_columns; i++)
-		if (!taken[i])
-			key[k++] = i + 1;
 	/* Rows of one value have an entry each, together. */
 	if (x->global) {
 		key[k++] = x->n_columns + 1;

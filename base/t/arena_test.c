@@ -290,10 +290,10 @@ detached_pieces_outlive_their_arena(void)
 	struct arena *a = arena_new_sized(NULL, "t", 100);
 	size_t empty = arena_bytes(a);
 	struct arena_detached *d;
-	char *small, *beyond;
+	char *head, *small, *beyond;
 
 	CHECK(empty < 300);
-	arena_reserve(a, 6);
+	head = memcpy(arena_reserve(a, 5, 16), "head", 4);
 	small = arena_strdup(a, "small");
 	beyond = memset(arena_alloc(a, 20000), 'x', 19999);
 	CHECK(arena_used(a) > 20000);
@@ -302,7 +302,9 @@ detached_pieces_outlive_their_arena(void)
 	memset(arena_alloc(a, 100), 'y', 100);
 	arena_free(a);
 	CHECK(strcmp(small, "small") == 0 && strlen(beyond) == 19999);
+	CHECK(strcmp(head, "head") == 0);
 	arena_detached_free(d);
+	arena_loose_free(head);
 }
 
 CU_MAIN("arena",

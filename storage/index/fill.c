@@ -40,10 +40,10 @@ enum slot_state {
 	SLOT_DONE  /* backfilled, or failed */
 };
 
-/* What is known of an index here: which slots need not be looked at. */
+/* What is known of an index here: which slots need not be looked at. It has no
+ * arena, since every index has one. */
 struct st_seen {
-	struct arena_detached *memory; /* small, since every index has one */
-	uint8_t *slots;                /* enum slot_state */
+	uint8_t *slots; /* enum slot_state */
 	uint32_t n_slots;
 	bool whole; /* all slots that this member had at ... */
 	uint64_t slots_version;
@@ -70,7 +70,7 @@ free_all_seen(void *map)
 	void *v;
 
 	while (map_next(map, &at, &key, &v))
-		arena_detached_free(((struct st_seen *)v)->memory);
+		arena_loose_free(v);
 }
 
 void
@@ -179,8 +179,7 @@ static void
 free_seen(struct st_seen *s)
 {
 	end_round(s);
-	if (s)
-		arena_detached_free(s->memory);
+	arena_loose_free(s);
 }
 
 static struct st_seen *
@@ -190,14 +189,11 @@ seen_of(struct st_node *n, uint32_t index, uint32_t n_slots)
 	struct st_fill_sort *round = s ? s->round : NULL;
 	size_t size =
 	    sizeof *s + (n_slots + 1) * (sizeof *s->derived + sizeof *s->slots);
-	struct arena_detached *memory;
 
 	if (s && s->n_slots == n_slots)
 		return s;
-	if (s)
-		arena_detached_free(s->memory);
-	s = arena_detached_new(size, &memory);
-	s->memory = memory;
+	arena_loose_free(s);
+	s = arena_loose_new(size);
 	s->derived = (bool *)(s + 1);
 	s->slots = (uint8_t *)(s->derived + n_slots + 1);
 	s->round = round;

@@ -4,6 +4,7 @@
 #include "expr/input.h"
 #include "expr/xml/xml.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/cut_names.h"
 #include "gateway/session/failure_log.h"
 #include "gateway/session/function_call.h"
 #include "gateway/session/session_int.h"
@@ -95,6 +96,7 @@ parse_into(
 	size_t n;
 
 	TRY(gw_session_parse(s, st->arena, m->query, &stmts, &n));
+	TRY(gw_report_cut_names(s, m->query));
 	if (n > 1)
 		return ERR(s->msg_arena, ERRCODE_SYNTAX_ERROR,
 		    "cannot insert multiple commands into a prepared "

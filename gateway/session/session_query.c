@@ -1,5 +1,6 @@
 /* Simple queries: a string of statements, each run to its end. */
 #include "gateway/session/activity.h"
+#include "gateway/session/cut_names.h"
 #include "gateway/session/failure_log.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/statement_log.h"
@@ -81,6 +82,8 @@ run_all(struct gw_session *s, struct gw_timing *t, struct arena *trees,
 	if (taken)
 		return e;
 	e = gw_session_parse(s, trees, text, &stmts, &n);
+	if (!e)
+		e = gw_report_cut_names(s, text);
 	if (!e && n == 0)
 		wire_empty_query(&s->out);
 	if (!e) {

@@ -86,6 +86,21 @@ def a_long_search_path_is_searched_to_its_end():
 
 
 @claim
+def a_name_is_not_cut_without_a_notice():
+    def notices(sql):
+        return [body for kind, body in connect().query(sql) if kind == "N"]
+
+    for name, whole, cut in (("X" * 64, "x" * 64, "x" * 63),
+                             ('"%s"' % ('é"' * 22).replace('"', '""'), 'é"' * 22,
+                              'é"' * 21), ("é" * 32, "é" * 32, "é" * 31)):
+        sent, = notices(f"select 1 as {name}")
+        check(b"C42622\0" in sent and
+              f'"{whole}" will be truncated to "{cut}"'.encode() in sent, sent)
+    equal(notices('select 1 as "%s", \'%s\'' % ('""' * 63, "x" * 64)), [])
+    equal(len(notices("select " + ",".join(["1 as " + "x" * 64] * 150))), 100)
+
+
+@claim
 def a_burst_of_cancel_requests_reaches_another_gateway():
     sessions = [connect() for _ in range(100)]
     for c in sessions:

@@ -225,6 +225,39 @@ def a_search_reads_few_rows_if_nearly_all_are_hidden():
 
 
 @claim
+def dynamic_and_volatile_policies_leave_reads_by_key_short():
+    http = free_ports()
+    with Cluster(1, 1, options=("--http-port", str(http)), groups=1) as own:
+        owner, tenant = own.connect().cursor(), own.connect().cursor()
+        owner.execute("""create role tenant; create table t (id int primary key, o int);
+            insert into t select i, i % 2 from generate_series(1, 3001) i;
+            create function dynamic() returns int stable language plpgsql
+                as $$ declare o int; begin execute 'select 0' into o; return o; end $$;
+            create function changing() returns int language plpgsql
+                as 'begin return 0; end';
+            create function setting() returns int stable language plpgsql as $$
+                begin execute 'select set_config(''app.id'', ''8'', true)';
+                return 0; end $$;
+            alter table t enable row level security; grant select on t to tenant;
+            create policy own on t using (false)""")
+        tenant.execute("set role tenant; set app.id = 100")
+        by_key = "select id from t where id = current_setting('app.id')::int"
+        for function, sql, expected in (
+                ("dynamic", by_key, (100,)), ("changing", by_key, (100,)),
+                ("dynamic", "select max(id) from t", (3000,)),
+                ("changing", "select min(id), max(id) from t", (2, 3000))):
+            owner.execute(f"alter policy own on t using (o = {function}())")
+            tenant.execute("select from pg_class limit 1")
+            read = rows_read(http + 1, tenant, sql)
+            equal(tenant.fetchall(), [expected], function)
+            check(read < 1000, function, sql, read)
+        # The condition follows a parameter that a stable function does set.
+        owner.execute("alter policy own on t using (o = setting())")
+        tenant.execute("select from pg_class limit 1")
+        equal(rows(tenant, by_key), [(8,)])
+
+
+@claim
 def an_expression_key_prunes_partitions():
     admin.execute("""create table split (k int, owner int) partition by list (abs(k));
         create table one partition of split for values in (1);

@@ -58,6 +58,23 @@ is_stable(struct expr *const *es, uint32_t n)
 	return true;
 }
 
+static bool
+reads_one_table(const struct sql_query *q)
+{
+	return q->n_rels == 1 && q->rels[0]->kind == SQL_REL_TABLE;
+}
+
+/* A row policy is tested on the rows that are read, whatever it calls. */
+static bool
+has_volatile_input(const struct sql_query *q)
+{
+	struct sql_query own = *q;
+
+	if (reads_one_table(q) && q->from->kind == SQL_FROM_REL)
+		own.from = NULL;
+	return sql_input_is_volatile(&own);
+}
+
 /* Whether duplicates of rows cannot change the result. *n_extremes is the
  * number of calls of min and max. */
 static bool
@@ -74,13 +91,7 @@ is_eligible(const struct sql_query *q, uint32_t *n_extremes)
 			return false;
 		*n_extremes += ex_agg_extreme(c->agg) != 0;
 	}
-	return is_stable(q->groups, q->n_groups) && !sql_input_is_volatile(q);
-}
-
-static bool
-reads_one_table(const struct sql_query *q)
-{
-	return q->n_rels == 1 && q->rels[0]->kind == SQL_REL_TABLE;
+	return is_stable(q->groups, q->n_groups) && !has_volatile_input(q);
 }
 
 /* The first row of each group in the order of a call of min or max. */

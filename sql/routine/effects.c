@@ -26,6 +26,7 @@ struct search {
 	struct map *seen;
 	bool any_schema; /* a routine may have a search path of its own */
 	bool any_volatile;
+	bool in_stable; /* the text is that of a routine that is not volatile */
 	bool callees_reached, domains_reached;
 	/* The text is expected only to compute. If it `acts` instead, the
 	 * search ends. */
@@ -276,16 +277,19 @@ is_opaque(const struct word *w)
 	       (w->first && is_one_of(w->name, verbs));
 }
 
+/* A stable routine rarely sets a parameter in code that its text does not show,
+ * and that prediction would cost the caller's conditions their indexes. */
 static unsigned
-word_effects(struct arena *a, const struct word *w)
+word_effects(const struct search *s, const struct word *w)
 {
+	struct arena *a = s->arena;
 	static const char *const writes[] = {
 	    "insert", "update", "delete", "merge", "truncate", NULL};
 	static const char *const sets[] = {"set", "reset", NULL};
 	const unsigned properties = ex_properties_named(str_c(w->name));
 
 	if (is_opaque(w) || (properties & EX_RUNS_QUERY) == EX_RUNS_QUERY)
-		return SQL_ANY_EFFECT;
+		return SQL_ANY_EFFECT & ~(s->in_stable ? SQL_SETS_CONFIG : 0);
 	if (properties & EX_SETS_CONFIG ||
 	    (w->first && is_one_of(w->name, sets)))
 		return may_set_path(a, w) ? SQL_ANY_EFFECT : SQL_SETS_CONFIG;
@@ -353,7 +357,7 @@ visit_text(struct search *s, struct str text)
 			continue;
 		}
 		w.name = sql_token_name(s->arena, text, w.token);
-		s->effects |= word_effects(s->arena, &w);
+		s->effects |= word_effects(s, &w);
 		s->notifies |= sql_token_is_word(text, w.before, "raise") &&
 			       is_one_of(w.name, levels);
 		s->acts = s->only_computes && word_acts(s, &w, begun);
@@ -413,7 +417,9 @@ visit(struct search *s, const struct cl_object *o)
 	if (o->kind == CL_ROUTINE) {
 		s->any_volatile |= o->u.routine.volatility == CL_VOLATILE;
 		reach_stored(s, &o->u.routine.body, true);
+		s->in_stable = o->u.routine.volatility != CL_VOLATILE;
 		visit_text(s, o->u.routine.body.text);
+		s->in_stable = false;
 		return;
 	}
 	if (o->kind == CL_VIEW) {

@@ -14,12 +14,24 @@
 /* Scans that are open at once. Small tables then cost no round trip each. */
 #define SCANS_MAX 8u
 
+char *
+gw_copy_table_name(struct arena *a, const struct cl_catalog *c, uint32_t id)
+{
+	const struct cl_table *t = c ? cl_catalog_table(c, id) : NULL;
+
+	if (t && t->index)
+		t = cl_catalog_table(c, t->index->table);
+	return t ? arena_cstr(a, t->name) : NULL;
+}
+
 /* A scan cannot name a table that has been dropped or truncated. */
 static struct err *
 name_table(const struct gw_copy *c, uint32_t id, struct err *e)
 {
 	const char *name = e ? map_get(c->names, MAP_KEY(&id)) : NULL;
 
+	if (e && !name)
+		name = gw_copy_table_name(e->arena, c->catalog, id);
 	if (!name || !err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
 		return e;
 	name = arena_printf(e->arena, "table \"%s\"", name);
@@ -42,8 +54,8 @@ gw_copy_allow_partial(struct gw_job *j, struct arena *a, struct gw_copy *c)
 		      gw_has_level(j->stmt, CL_FEATURE_OMITTED_GROUPS);
 }
 
-static struct cl_group_set *
-find_skipped(const struct gw_copy *c, uint32_t id)
+struct cl_group_set *
+gw_copy_find_skipped(const struct gw_copy *c, uint32_t id)
 {
 	return c->skipped ? map_get(c->skipped, MAP_KEY(&id)) : NULL;
 }
@@ -51,7 +63,7 @@ find_skipped(const struct gw_copy *c, uint32_t id)
 struct cl_group_set *
 gw_copy_skipped(struct arena *a, struct gw_copy *c, uint32_t id)
 {
-	struct cl_group_set *groups = find_skipped(c, id);
+	struct cl_group_set *groups = gw_copy_find_skipped(c, id);
 
 	if (groups)
 		return groups;
@@ -178,7 +190,7 @@ omit(struct arena *a, struct gw_copy *c, struct gw_raw_table t,
 	if (c->by_group) {
 		struct cl_group_set added = *groups;
 
-		cl_group_set_subtract(&added, find_skipped(c, t.id));
+		cl_group_set_subtract(&added, gw_copy_find_skipped(c, t.id));
 		o.groups = *groups;
 		o.keys = fingerprint_keys(
 		    a, cl_catalog_placement(c->catalog, t.placement), &added);
@@ -195,8 +207,9 @@ omit_unreachable(struct arena *a, struct gw_copy *c, struct gw_raw_table t,
 {
 	struct cl_group_set missing;
 
-	if (!may_omit(c, t) || !gw_reach_misses(c->reach, t,
-				   find_skipped(c, t.id), when, &missing))
+	if (!may_omit(c, t) ||
+	    !gw_reach_misses(
+		c->reach, t, gw_copy_find_skipped(c, t.id), when, &missing))
 		return false;
 	omit(a, c, t, &missing);
 	return true;
@@ -270,7 +283,7 @@ open_scan(struct gw_job *j, struct arena *a, struct gw_copy *c,
 	if (omit_unreachable(a, c, table, GW_PROBE_NEVER) && !c->by_group)
 		return NULL;
 	for (;;) {
-		req.skipped = find_skipped(c, table.id);
+		req.skipped = gw_copy_find_skipped(c, table.id);
 		e = gw_raw_open(j->stmt, a, &req, out);
 		if (!e)
 			return NULL;

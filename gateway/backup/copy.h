@@ -23,8 +23,9 @@ struct gw_copy {
 	/* Set by gw_copy_plan. */
 	struct gw_raw_table *tables;
 	uint32_t n_tables;
-	struct map *names;          /* of tables, for errors: C strings by id */
-	struct cl_catalog *catalog; /* as of `until` */
+	/* For errors, with `since`: C strings by id, also of dropped tables. */
+	struct map *names;
+	struct cl_catalog *catalog;      /* as of `until` */
 	const struct cl_catalog *before; /* as of `since`, or NULL */
 
 	cl_stamp exact_from; /* as in gw_raw_page, over all scans so far */
@@ -49,6 +50,9 @@ typedef struct err *gw_copy_fn(
  * as of `since`, or NULL if that is 0. The results live as long as `a`. */
 struct err *gw_copy_plan(struct gw_job *j, struct arena *a,
     struct cl_catalog *before, struct gw_copy *c);
+/* The name of the table that has, or has an index with, that id; or NULL. */
+char *gw_copy_table_name(
+    struct arena *a, const struct cl_catalog *c, uint32_t id);
 /* Lets a planned copy omit tables, if the feature level allows it. */
 void gw_copy_allow_partial(
     struct gw_job *j, struct arena *a, struct gw_copy *c);
@@ -56,6 +60,8 @@ void gw_copy_allow_partial(
  * may add some. The set lives in `a`, which must outlast the scans. */
 struct cl_group_set *gw_copy_skipped(
     struct arena *a, struct gw_copy *c, uint32_t id);
+/* The same without allocation: NULL if there is no such set yet. */
+struct cl_group_set *gw_copy_find_skipped(const struct gw_copy *c, uint32_t id);
 /* Omits what is unreachable of the table. Returns true if that leaves nothing
  * to scan. May yield. */
 bool gw_copy_skips(struct arena *a, struct gw_copy *c, struct gw_raw_table t);

@@ -19,7 +19,7 @@ static const enum cl_kind kinds_with_rows[] = {CL_TABLE, CL_SEQUENCE, CL_INDEX};
 
 struct listing {
 	struct gw_copy *copy;
-	struct arena *arena;
+	struct arena *arena, *scratch;
 	struct map *tables; /* struct gw_raw_table by id */
 };
 
@@ -30,7 +30,7 @@ add_id(struct listing *l, uint32_t id)
 {
 	const struct cl_catalog *c = l->copy->catalog;
 	struct gw_raw_table now, *listed = map_get(l->tables, MAP_KEY(&id));
-	const struct cl_table *t;
+	char *name;
 
 	if (!gw_raw_table_of(c, id, &now))
 		return;
@@ -38,13 +38,10 @@ add_id(struct listing *l, uint32_t id)
 		*listed = now;
 		return;
 	}
-	map_put(l->tables, MAP_KEY(&id), arena_dup(l->arena, &now, sizeof now));
-	t = cl_catalog_table(c, id);
-	if (t && t->index)
-		t = cl_catalog_table(c, t->index->table);
-	if (t)
-		map_put(l->copy->names, MAP_KEY(&id),
-		    arena_cstr(l->arena, t->name));
+	map_put(
+	    l->tables, MAP_KEY(&id), arena_dup(l->scratch, &now, sizeof now));
+	if (l->copy->since && (name = gw_copy_table_name(l->arena, c, id)))
+		map_put(l->copy->names, MAP_KEY(&id), name);
 }
 
 /* The entry rows of an index move and go with its table. */
@@ -245,7 +242,7 @@ static struct err *
 plan(
     struct gw_job *j, struct arena *a, struct arena *scratch, struct gw_copy *c)
 {
-	struct listing l = {c, a, map_new(scratch)};
+	struct listing l = {c, a, scratch, map_new(scratch)};
 	const struct gw_changed *found = NULL;
 
 	TRY(read_catalog(j, scratch, &l));

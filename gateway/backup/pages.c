@@ -26,6 +26,8 @@ struct run {
 	struct buf args;    /* see storage/task/backup.h */
 	struct map *nodes;  /* by member */
 	struct map *failed; /* the ids of the tables that are omitted whole */
+	struct buf input;
+	struct str last_input; /* most units share it */
 
 	/* For the work beside the loop. */
 	struct buf rows; /* that were returned, and are yet to be written */
@@ -249,15 +251,21 @@ describe_unit(struct run *r, struct gw_unit *u, struct gw_raw_table *t)
 {
 	bool has_files = map_get(r->how.large, MAP_KEY(&t->id)) != NULL &&
 			 t->placement != CL_PLACEMENT_CATALOG;
-	struct buf input;
 
-	buf_init(&input, r->arena);
-	buf_le64(&input, cl_backup_inherits(r->how.backup, t->id));
-	buf_u8(&input, has_files);
+	r->input.len = 0;
+	buf_le64(&r->input, cl_backup_inherits(r->how.backup, t->id));
+	buf_u8(&r->input, has_files);
 	u->batched = !has_files;
 	u->tag = t;
-	u->skipped = gw_copy_skipped(r->arena, r->copy, t->id);
-	u->input = buf_view(&input);
+	if (!str_eq(r->last_input, buf_view(&r->input)))
+		r->last_input = arena_str(r->arena, buf_view(&r->input));
+	u->input = r->last_input;
+}
+
+static const struct cl_group_set *
+skipped_groups(void *arg, uint32_t table)
+{
+	return gw_copy_find_skipped(((struct run *)arg)->copy, table);
 }
 
 static struct err *
@@ -342,11 +350,13 @@ gw_backup_pages_run(
 		.arg = r,
 		.admits = admits,
 		.accept = check_page,
+		.skipped = skipped_groups,
 		.tick = tick,
 		.failed = unit_failed},
 	    .nodes = map_new(a),
 	    .failed = map_new(a)};
 	buf_init(&r->args, a);
+	buf_init(&r->input, a);
 	buf_init(&r->rows, a);
 	buf_init(&r->positions, a);
 	if (map_count(how->large))

@@ -87,7 +87,7 @@ retry(struct gw_phase *p, struct unit *u, bool at_once, const char *why)
 	p->task->info.retries++;
 	if (!u->failures++)
 		u->give_up_us = now_us(p) + patience_us(p);
-	if (at_once || cl_group_set_has(u->shown.skipped, u->group)) {
+	if (at_once || gw_unit_skips(p, u, u->group)) {
 		list_push(&p->fresh, &u->link);
 		return NULL;
 	}

@@ -19,13 +19,12 @@ struct gw_phase;
 
 #define GW_PAGE_UNANSWERED ERRCODE_CONNECTION_FAILURE
 
-/* The caller sets the first five fields, and may change them in `accept`. A
+/* The caller sets the first four fields, and may change them in `accept`. A
  * unit of rows that is divided passes them on to its parts. */
 struct gw_unit {
 	void *tag;
 	struct str input;    /* for its pages; at most CL_EXPR_MAX bytes */
 	struct str position; /* empty: the start. Not for a unit of rows. */
-	const struct cl_group_set *skipped; /* as in struct gw_raw_request */
 	/* Its first page is probably short, has no effects, and may therefore
 	 * share a request with those of other units. */
 	bool batched;
@@ -69,6 +68,9 @@ struct gw_phase_def {
 	 * purged. Returns NULL to go on without that unit. If the function is
 	 * NULL, the phase ends with `e`. */
 	struct err *(*failed)(void *arg, struct gw_unit *u, struct err *e);
+	/* Returns the groups that are not asked for the rows of that table, or
+	 * NULL. May be NULL. */
+	const struct cl_group_set *(*skipped)(void *arg, uint32_t table);
 	/* Called several times a second, also while no page arrives. It may
 	 * yield. An error ends the phase. May be NULL. */
 	struct err *(*tick)(void *arg, struct arena *a);

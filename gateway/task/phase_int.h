@@ -50,6 +50,8 @@ enum unit_route {
 	UNIT_UNKNOWN /* the catalog lacks its node or group */
 };
 
+bool gw_unit_skips(
+    const struct gw_phase *p, const struct unit *u, uint16_t group);
 /* Chooses the node to ask. Rows that this node does not serve become new units.
  * Does not yield. */
 enum unit_route gw_unit_route(struct gw_phase *p, struct unit *u);

@@ -182,14 +182,22 @@ halve_ranges(
 		}
 }
 
+bool
+gw_unit_skips(const struct gw_phase *p, const struct unit *u, uint16_t group)
+{
+	return p->def->skipped &&
+	       cl_group_set_has(
+		   p->def->skipped(p->def->arg, u->shown.table), group);
+}
+
 static void
-drop_skipped_ranges(struct unit *u, const struct cl_placement *place)
+drop_skipped_ranges(
+    const struct gw_phase *p, struct unit *u, const struct cl_placement *place)
 {
 	uint32_t kept = 0;
 
 	for (uint32_t i = 0; i < u->n_ranges; i++)
-		if (!cl_group_set_has(
-			u->shown.skipped, group_of_range(place, u->ranges[i])))
+		if (!gw_unit_skips(p, u, group_of_range(place, u->ranges[i])))
 			u->ranges[kept++] = u->ranges[i];
 	/* A unit without ranges would be saved as an ordered one. */
 	u->n_ranges = kept ? kept : 1;
@@ -314,10 +322,10 @@ route_rows(struct gw_phase *p, struct unit *u)
 		keep_first_shard(p, u, u->shown.position.len > 0);
 	} else {
 		halve_ranges(p, u, place);
-		drop_skipped_ranges(u, place);
+		drop_skipped_ranges(p, u, place);
 		u->group = group_of_range(place, u->ranges[0]);
 	}
-	if (is_passed(p, u) || cl_group_set_has(u->shown.skipped, u->group))
+	if (is_passed(p, u) || gw_unit_skips(p, u, u->group))
 		return UNIT_EMPTY;
 	if (route_group(p, u) != UNIT_ROUTED)
 		return UNIT_UNKNOWN;

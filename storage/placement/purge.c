@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/entry_table.h"
 #include "cluster/object_ids.h"
+#include "cluster/row.h"
 #include "cluster/tally.h"
 #include "storage/engine/kv.h"
 #include "storage/engine/range_tombstones.h"
@@ -50,6 +51,7 @@ struct purge {
 	struct str next; /* where to go on */
 	uint32_t next_id, passed;
 	bool done;
+	bool had_tombstones; /* among the removed rows */
 	uint32_t removed;
 	size_t bytes;
 };
@@ -179,6 +181,7 @@ remove_some(struct kv *kv, struct purge *p, struct kv_cur *c, uint32_t id,
 	const struct leavings *what = p->what;
 	struct str first = arena_str(p->arena, k);
 	struct str end = id_prefix(p->arena, what->letter, id + 1);
+	struct cl_row_head head;
 	bool more;
 
 	/* No row goes that a statement or a backup may read. */
@@ -187,6 +190,9 @@ remove_some(struct kv *kv, struct purge *p, struct kv_cur *c, uint32_t id,
 	do {
 		if (what->letter == 'T' || what->letter == ST_TOMBSTONE_LIST)
 			keep_tombstones(kv, p, k, v);
+		if (what->file == KV_ROWS &&
+		    (!cl_row_head(v, &head) || head.flags & CL_ROW_TOMBSTONE))
+			p->had_tombstones = true;
 		p->removed++;
 		p->bytes += k.len + v.len;
 		more = kv_next(c, &k, &v) && str_cmp(k, end) < 0;
@@ -281,8 +287,7 @@ tombstones_job(struct kv *kv, void *arg)
 
 /* Runs slices from the id *at on. Sets *at to 0 after the last one, and
  * otherwise to the id whose turn is next. Returns whether they removed
- * anything.
- */
+ * tombstones. */
 static bool
 run_slices(struct st_node *n, void (*job)(struct kv *, void *),
     struct purge like, uint32_t *at)
@@ -304,7 +309,7 @@ run_slices(struct st_node *n, void (*job)(struct kv *, void *),
 			   &p) != ENGINE_OK ||
 		       p.done;
 		metric_add(M_NODE_PURGED, p.removed);
-		any |= p.removed > 0;
+		any |= p.had_tombstones;
 		if (!done)
 			from = arena_str(a, p.next);
 		if (!done && like.turns && !(like.turns -= p.passed))
@@ -352,7 +357,7 @@ purge_kind(struct st_node *n, struct purge like, size_t kind,
 		p.only = suspects;
 		any |= run_slices(n, purge_job, p, &(uint32_t){*suspects->ids});
 	}
-	if (any && p.what->file == KV_ROWS)
+	if (any)
 		purge_tombstones(n, like);
 }
 

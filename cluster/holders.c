@@ -1,5 +1,6 @@
 #include "cluster/holders.h"
 
+#include "cluster/catalog_link.h"
 #include "cluster/entry_table.h"
 #include "cluster/key.h"
 #include "cluster/shards.h"
@@ -68,16 +69,37 @@ cl_holders_of_dropped(const struct cl_catalog *before,
 		cl_holders_of_rows(now, p, table, held);
 }
 
+static bool
+has_all_hash_groups(const struct cl_placement *p, const bool *held)
+{
+	for (uint32_t i = 0; i < cl_hash_groups(p); i++)
+		if (!held[cl_group_at(p, (uint16_t)i)])
+			return false;
+	return held[0];
+}
+
+/* Rows without a shard list are in groups with hash slots, so the walk over the
+ * tables can end early. In the default placement it need not begin, because the
+ * outcomes of transactions are in all of those groups. */
 bool *
 cl_holders_in(
     struct arena *a, const struct cl_catalog *c, const struct cl_placement *p)
 {
 	bool *held = NEW_N(a, bool, p->n_slots + 1);
+	const struct cl_object *o;
 	uint32_t placement;
 
-	for (uint32_t id = 0; cl_catalog_rows_next(c, &id, &placement);)
-		if (placement == p->id)
-			cl_holders_of_rows(c, p, id, held);
+	for (size_t at = 0; (o = cl_each(c, CL_SHARDS, &at));)
+		if (cl_catalog_rows_of(c, o->id, &placement) &&
+		    placement == p->id)
+			cl_holders_of_rows(c, p, o->id, held);
+	if (p->id == CL_PLACEMENT_DEFAULT)
+		cl_holders_of_rows(c, p, CL_TABLE_OUTCOMES, held);
+	for (size_t at = 0;
+	     !has_all_hash_groups(p, held) &&
+	     (o = cl_linked(c, CL_LINK_PLACED_TABLES, p->id, &at));)
+		if (o->u.table.placement == p->id)
+			cl_holders_of_table(c, p, o->id, held);
 	return held;
 }
 

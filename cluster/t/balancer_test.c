@@ -1,6 +1,7 @@
 /* Runs the balancer against a model of the nodes, in which transfers and moves
  * end at once. A key is a row's number, and the load is even over some rows. */
 #include "cluster/balancer.h"
+#include "cluster/holders.h"
 #include "cluster/key.h"
 #include "cluster/loss.h"
 #include "cluster/pending.h"
@@ -308,6 +309,20 @@ carry_out(struct arena *a, struct cl_ddl *d)
 	return true;
 }
 
+/* cl_holders_in agrees with a walk over all ids. */
+static void
+check_holders(struct arena *a)
+{
+	const struct cl_placement *p = placement();
+	bool *held = NEW_N(a, bool, p->n_slots + 1);
+	uint32_t of;
+
+	for (uint32_t id = 0; cl_catalog_rows_next(rig.catalog, &id, &of);)
+		if (of == p->id)
+			cl_holders_of_rows(rig.catalog, p, id, held);
+	CHECK(memcmp(held, cl_holders_in(a, rig.catalog, p), p->n_slots) == 0);
+}
+
 static bool
 change(bool (*decide)(struct arena *a, struct cl_ddl *d))
 {
@@ -317,6 +332,7 @@ change(bool (*decide)(struct arena *a, struct cl_ddl *d))
 
 	if (changes)
 		set_catalog(cl_catalog_ref(cl_ddl_outcome(d)));
+	check_holders(a);
 	arena_free(a);
 	return changes;
 }

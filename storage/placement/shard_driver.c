@@ -21,8 +21,10 @@
 /* A shard grows by less than this in a second. */
 #define GROWTH_BYTES  (64u << 20)
 #define PERIOD_MAX_US 10000000u
-/* The longest time between the surveys of an idle cluster. */
-#define IDLE_US 600000000u
+/* The time between the surveys of an idle cluster, and in a large catalog that
+ * time as a multiple of st_walk_pause_us. */
+#define IDLE_US     600000000u
+#define IDLE_PAUSES 60u
 /* While a plan waits, the period doubles up to so many times. */
 #define BACKOFF_MAX 4u
 /* After a cancelled transfer, which has delayed statements for nothing. */
@@ -394,6 +396,8 @@ interval_us(struct driver *x)
 	uint64_t period = st_survey_period_us(&n->conf), us = IDLE_US;
 	bool has_lists = cl_kind_count(c, CL_SHARDS) > 0;
 
+	if (us < IDLE_PAUSES * st_walk_pause_us(c))
+		us = IDLE_PAUSES * st_walk_pause_us(c);
 	read_lists(x, c);
 	if (x->has_split_to_plan)
 		return x->version == cl_catalog_version(c) ? LOOK_US : 0;

@@ -44,6 +44,8 @@
 #define POSTINGS_RETRIED (1u << 14)
 #define LIGHT_WRITES     64u
 #define LIGHT_BYTES      (32u << 10)
+/* See any_has_computed_index. */
+#define SEARCHED_INDEXES 1000u
 /* For a part whose rows are not in memory. */
 #define ASSUMED_ROW_BYTES 512u
 /* A transaction whose deadline passed so long ago is stuck. */
@@ -742,14 +744,18 @@ has_computed_index(const struct cl_catalog *c, uint32_t table)
 	return false;
 }
 
+/* This runs on the loop, so it assumes one rather than search a large catalog.
+ */
 static bool
 any_has_computed_index(const struct job *j)
 {
-	uint32_t table;
-	size_t at = 0;
+	const struct cl_object *o;
 
-	while (st_slice_each(j->catalog, j->gid, &at, &table))
-		if (has_computed_index(j->catalog, table))
+	if (cl_kind_count(j->catalog, CL_INDEX) > SEARCHED_INDEXES)
+		return true;
+	for (size_t at = 0; (o = cl_each(j->catalog, CL_INDEX, &at));)
+		if (st_index_is_slow(&o->u.index) &&
+		    st_slice_has(j->catalog, j->gid, o->u.index.table))
 			return true;
 	return false;
 }

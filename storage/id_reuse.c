@@ -315,9 +315,10 @@ all_agree(struct driver *x, uint64_t *token)
 	static const char *const reasons[ST_LAP_OBSTACLES] = {
 	    [ST_LAP_UNREACHED] = "the node is unreachable; start or remove it",
 	    [ST_LAP_CATALOG] = "the node's catalog is behind",
-	    [ST_LAP_HISTORY] = "the retry window or the history retention has "
-			       "not passed, or an older snapshot, backup or "
-			       "archive holds history",
+	    [ST_LAP_HISTORY] =
+		"storage.retry_window or the history retention has "
+		"not passed, or an older snapshot, backup or "
+		"archive holds history",
 	    [ST_LAP_GROUP] = "a replica of the node has not caught up",
 	    [ST_LAP_DATA] = "the node has not purged all dropped tables",
 	    [ST_LAP_DISK] = "the node's disk is full"};

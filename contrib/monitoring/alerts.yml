@@ -342,3 +342,10 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "More than 30 logins a minute fail on gateway {{ $labels.instance }}."
+
+      - alert: SkaidbObjectIdsLow
+        expr: skaidb_node_object_ids_left > 0 and skaidb_node_object_ids_left < 10000000
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} sees fewer than ten million object ids left."

@@ -536,6 +536,19 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'skaidb_node_object_ids_left{job="skaidb-storage",instance="bad"}', values: '9000000x40'}
+      - {series: 'skaidb_node_object_ids_left{job="skaidb-storage",instance="good"}', values: '60000000x40'}
+      - {series: 'skaidb_node_object_ids_left{job="skaidb-gateway",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbObjectIdsLow
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "Node bad sees fewer than ten million object ids left."
+
+  - interval: 1m
+    input_series:
       - {series: 'skaidb_node_prepared_oldest_seconds{job="skaidb-storage",instance="bad"}', values: '61x40'}
       - {series: 'skaidb_node_prepared_oldest_seconds{job="skaidb-storage",instance="good"}', values: '2x40'}
     alert_rule_test:

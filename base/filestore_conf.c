@@ -2,52 +2,22 @@
 #include "base/filestore_conf.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <unistd.h>
 
 #include "base/conf_online.h"
-#include "base/filestore_crypt.h"
+#include "base/filestore_keys.h"
 #include "base/filestore_s3.h"
 
-#define KEY_FILE_MAX 4096u
-
 static struct {
-	const char *key_file;
-	bool allow_unencrypted;
 	struct s3_conf s3;
 	struct filestore *simulated;
-} process = {.key_file = "", .s3.endpoint = ""};
-
-static struct err *
-read_keys(struct arena *a, struct filestore_keys *keys)
-{
-	int fd = open(process.key_file, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	char text[KEY_FILE_MAX + 1], reason[128];
-	ssize_t n = fd < 0 ? -1 : read(fd, text, sizeof text);
-	int code = n < 0 ? errno : n > (ssize_t)KEY_FILE_MAX ? EFBIG : 0;
-	struct err *e;
-
-	if (fd >= 0)
-		close(fd);
-	e = code ? ERR(a, ERRCODE_CONFIG_FILE_ERROR,
-		       "could not read backup.key_file: %s",
-		       strerror_r(code, reason, sizeof reason))
-		 : filestore_keys_parse(a, str_of(text, (size_t)n), keys);
-	explicit_bzero(text, sizeof text);
-	keys->allow_unencrypted = process.allow_unencrypted;
-	return e;
-}
+} process = {.s3.endpoint = ""};
 
 struct err *
 filestore_setup(struct arena *a, const struct conf *c)
 {
-	struct filestore_keys keys;
-
-	process.key_file = conf_text(c, "backup.key_file");
-	process.allow_unencrypted = conf_bool(c, "backup.allow_unencrypted");
-	if (*process.key_file)
-		TRY(read_keys(a, &keys));
-	explicit_bzero(&keys, sizeof keys);
+	TRY(filestore_keys_setup(a, conf_text(c, "backup.key_file"),
+	    conf_bool(c, "backup.allow_unencrypted")));
 	return filestore_s3_setup(a, c, &process.s3);
 }
 
@@ -66,12 +36,6 @@ struct err *
 filestore_reload(struct arena *a, const struct conf *c)
 {
 	return filestore_s3_reload(a, c, &process.s3);
-}
-
-static void
-erase_keys_ev(void *arg)
-{
-	explicit_bzero(arg, sizeof(struct filestore_keys));
 }
 
 void
@@ -94,16 +58,12 @@ struct err *
 filestore_open(
     struct arena *a, const char *path, bool create, struct filestore **out)
 {
-	struct filestore_keys *keys = NULL;
+	struct filestore_keys *keys;
 
 	*out = NULL;
 	if (process.simulated)
 		return open_simulated(a, path, out);
-	if (*process.key_file) {
-		keys = NEW(a, struct filestore_keys);
-		arena_cleanup(a, erase_keys_ev, keys);
-		TRY(read_keys(a, keys));
-	}
+	TRY(filestore_keys_read(a, &keys));
 	TRY(filestore_is_remote(path)
 		? filestore_s3_open(a, &process.s3, path, out)
 		: filestore_dir_open(a, path, create, out));

@@ -25,7 +25,8 @@
 struct encrypted {
 	struct filestore store;
 	struct filestore *inner;
-	const struct filestore_keys *keys;
+	const struct filestore_keys *_Atomic own;
+	const struct filestore_keys *_Atomic const *keys; /* usually &own */
 };
 
 struct writer {
@@ -153,7 +154,7 @@ transform(EVP_CIPHER_CTX *cipher, bool encrypt, uint64_t chunk, uint8_t *p,
 static struct writer *
 writer_new(const struct encrypted *x, struct arena *a, const char *name)
 {
-	const struct filestore_key *key = &x->keys->list[0];
+	const struct filestore_key *key = &(*x->keys)->list[0];
 	struct writer *w = NEW(a, struct writer);
 	uint8_t salt[SALT];
 
@@ -333,7 +334,7 @@ crypt_size(struct filestore *s, const char *name, uint64_t *size)
 		code = x->inner->ops->read(
 		    x->inner, name, 0, header, HEADER, &got);
 	if (!code)
-		code = find_key(x->keys, str_of(header, got), &key);
+		code = find_key(*x->keys, str_of(header, got), &key);
 	if (code || !key)
 		return code;
 	if (*size < HEADER || (*size - HEADER) % SEALED < TAG)
@@ -374,7 +375,7 @@ read_range(struct encrypted *x, struct buf *b, const char *name,
 	const struct filestore_key *key = NULL;
 
 	if (!code)
-		code = find_key(x->keys, buf_view(b), &key);
+		code = find_key(*x->keys, buf_view(b), &key);
 	if (!code && first) {
 		b->len = key ? HEADER : 0;
 		code = read_inner(x, name,
@@ -422,7 +423,7 @@ stored_form(const struct encrypted *x, struct arena *a, const char *name,
 						       : code;
 	buf_init(&b, a);
 	buf_str(&b, *stored);
-	code = find_key(x->keys, *stored, &key);
+	code = find_key(*x->keys, *stored, &key);
 	if (!code && key)
 		code = unseal(key, name, 0, UINT64_MAX, &b);
 	return code || str_eq(buf_view(&b), expected) ? code
@@ -477,7 +478,8 @@ crypt_sub(struct filestore *s, struct arena *a, const char *folder, bool create,
     struct filestore **out)
 {
 	TRY(filestore_sub(encrypted_of(s)->inner, a, folder, create, out));
-	*out = filestore_encrypted(a, *out, encrypted_of(s)->keys);
+	*out = filestore_encrypted(a, *out, encrypted_of(s)->own);
+	encrypted_of(*out)->keys = encrypted_of(s)->keys;
 	return NULL;
 }
 
@@ -507,8 +509,17 @@ filestore_encrypted(
 
 	ASSERT(keys->n > 0);
 	*x = (struct encrypted){
-	    {.ops = &ops, .path = inner->path, .decrypts = true}, inner, keys};
+	    {.ops = &ops, .path = inner->path, .decrypts = true}, inner, keys,
+	    &x->own};
 	return &x->store;
+}
+
+void
+filestore_share_keys(
+    struct filestore *s, const struct filestore_keys *_Atomic const *keys)
+{
+	if (s->decrypts)
+		encrypted_of(s)->keys = keys;
 }
 
 uint64_t
@@ -518,7 +529,7 @@ filestore_key_id(struct filestore *s)
 
 	if (!s->decrypts)
 		return 0;
-	id = cur_of(str_of(encrypted_of(s)->keys->list[0].id, KEY_ID));
+	id = cur_of(str_of((*encrypted_of(s)->keys)->list[0].id, KEY_ID));
 	return cur_be64(&id);
 }
 

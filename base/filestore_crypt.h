@@ -25,6 +25,10 @@ struct err *filestore_keys_parse(
 /* `inner` and `keys` must last as long as `a`. Real world only. */
 struct filestore *filestore_encrypted(struct arena *a, struct filestore *inner,
     const struct filestore_keys *keys);
+/* From now on an encrypted store, and the folders opened from it later, take
+ * their keys from *keys, which another thread may replace but never free. */
+void filestore_share_keys(
+    struct filestore *s, const struct filestore_keys *_Atomic const *keys);
 /* The public id of the key that encrypts new files; 0 if there is none. */
 uint64_t filestore_key_id(struct filestore *s);
 bool filestore_is_encrypted(const struct filestore *s);

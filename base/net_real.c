@@ -8,6 +8,7 @@
 #include "base/metrics.h"
 #include "base/real_int.h"
 #include "base/tls.h"
+#include "base/tls_trust.h"
 
 /*      CONNECTING ------> OPEN
  *           |               |
@@ -26,6 +27,11 @@
 #define HANDSHAKE_BYTES  65536u
 /* Pause before looking again at an opening that is too short to tell. */
 #define PEEK_AGAIN_US 10000u
+/* How often a TLS connection looks whether the TLS files have changed. */
+#define TRUST_CHECK_US 1000000u
+/* The time that its owner gets to replace a connection to a peer that is no
+ * longer trusted, and to receive the outstanding replies. */
+#define REPLACE_US 10000000u
 
 enum conn_state { CONN_CONNECTING, CONN_OPEN, CONN_DEAD };
 
@@ -48,13 +54,16 @@ struct net_conn {
 	bool heard; /* the peer's first bytes were a frame */
 	enum tls_mode tls_mode;
 	struct tls_context *tls;
+	struct tls_peer *tls_peer; /* once it is open with TLS */
+	uint64_t tls_generation; /* of the files that have accepted the peer */
+	uint64_t distrusted_us;  /* since when they do not; 0: they do */
 	/* connecting */
 	struct lookup *lookup;
 	struct addrs found;
 	int next_addr;
 	int fd; /* being connected or peeked at, or -1 */
 	struct event *connect_ev;
-	struct timer limit;
+	struct timer limit; /* once it is open, for check_trust_ev */
 	const char *why;
 };
 
@@ -356,6 +365,41 @@ real_net_on_flush(struct net_conn *c, void (*flushed)(void *owner))
 	c->flushed = flushed;
 }
 
+/* ---- changed TLS files ---- */
+
+static void check_trust_ev(void *arg);
+
+/* The checks of all connections share one wakeup of the loop. */
+static void
+check_trust_later(struct net_conn *c)
+{
+	uint64_t period = world_mono_us(c->world) / TRUST_CHECK_US;
+
+	timer_set(c->world, &c->limit, (period + 1) * TRUST_CHECK_US,
+	    check_trust_ev, c);
+}
+
+static void
+check_trust_ev(void *arg)
+{
+	struct net_conn *c = TAKE(struct net_conn, arg, CONN_MAGIC);
+	uint64_t generation = tls_generation(), now = world_mono_us(c->world);
+	const char *why = NULL;
+
+	if (generation != c->tls_generation)
+		why = tls_peer_check(c->tls_peer, c->tls);
+	if (!why) {
+		c->tls_generation = generation;
+		c->distrusted_us = 0;
+	} else if (!c->distrusted_us) {
+		c->distrusted_us = now;
+	}
+	if (why && (c->accepted || now - c->distrusted_us >= REPLACE_US))
+		refused(c, NET_PEER_UNTRUSTED, why);
+	else
+		check_trust_later(c);
+}
+
 /* ---- birth ---- */
 
 static struct net_conn *
@@ -369,6 +413,7 @@ conn_new(struct world *w)
 	c->arena = a;
 	c->fd = -1;
 	c->peer = "";
+	c->tls_generation = tls_generation();
 	buf_init(&c->early, a);
 	arena_cleanup(a, release, c);
 	return c;
@@ -398,6 +443,10 @@ opened(struct net_conn *c)
 {
 	stop_connecting(c);
 	c->state = CONN_OPEN;
+	if (c->sock.ssl) {
+		c->tls_peer = tls_peer_new(c->arena, c->sock.ssl);
+		check_trust_later(c);
+	}
 	if (c->early.len > 0) {
 		evbuffer_add(c->sock.out, c->early.p, c->early.len);
 		post_flush(c);

@@ -13,6 +13,7 @@
 #include "base/conf_online.h"
 #include "base/crash.h"
 #include "base/filestore_conf.h"
+#include "base/filestore_keys.h"
 #include "base/guard_int.h"
 #include "base/log.h"
 #include "base/log_queue.h"
@@ -182,6 +183,21 @@ program_on_reload(void (*fn)(void *arg), void *arg)
 	reload.hooks[reload.n++].arg = arg;
 }
 
+void
+program_reload_failed(const char *area, const struct err *e, const char *hint)
+{
+	struct arena *a = arena_new(NULL, "reload");
+	char *why = arena_strdup(a, e->message);
+
+	/* A quote would end the value. */
+	for (char *q = strchr(why, '"'); q; q = strchr(q, '"'))
+		*q = '\'';
+	metric_inc(M_RELOADS_FAILED);
+	LOG(atomic_load(&reload.world), LOG_ERROR, area, "reload_failed",
+	    "why=\"%s\" hint=\"%s\"", why, hint);
+	arena_free(a);
+}
+
 static void
 reload_file(struct world *w, struct arena *a)
 {
@@ -219,17 +235,13 @@ reload_ev(void *world)
 	reload_file(world, a);
 	reload_file_stores(world, a);
 	e = tls_process_reload(a);
-	if (e) {
-		/* A quote would end the value. */
-		char *why = arena_strdup(a, e->message);
-
-		for (char *q = strchr(why, '"'); q; q = strchr(q, '"'))
-			*q = '\'';
-		metric_inc(M_RELOADS_FAILED);
-		LOG(world, LOG_ERROR, "tls", "reload_failed",
-		    "why=\"%s\" hint=\"the previous TLS files stay in use\"",
-		    why);
-	}
+	if (e)
+		program_reload_failed(
+		    "tls", e, "the previous TLS files stay in use");
+	e = filestore_reload_keys(a);
+	if (e)
+		program_reload_failed(
+		    "backup", e, "the previous backup keys stay in use");
 	arena_free(a);
 	for (int i = 0; i < reload.n; i++)
 		reload.hooks[i].fn(reload.hooks[i].arg);

@@ -39,6 +39,9 @@ void program_error(const struct program *p, const struct err *e);
  * configuration file and the TLS files were reloaded.  Call this while the
  * program starts.  Outside program_main it does nothing. */
 void program_on_reload(void (*fn)(void *arg), void *arg);
+/* Logs and counts the failure of a part of a reload. */
+void program_reload_failed(
+    const char *area, const struct err *e, const char *hint);
 /* From any thread: reloads soon, as SIGHUP does. */
 void program_request_reload(void);
 

@@ -423,38 +423,6 @@ tls_context_ca_expiry(struct tls_context *ctx)
 	return first;
 }
 
-static int
-verify_own(SSL *ssl, int purpose)
-{
-	X509_STORE *store = SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl));
-	X509_STORE_CTX *check = X509_STORE_CTX_new();
-	STACK_OF(X509) *chain = NULL;
-	int result = X509_V_OK;
-
-	SSL_get0_chain_certs(ssl, &chain);
-	ASSERT(check && X509_STORE_CTX_init(
-			    check, store, SSL_get_certificate(ssl), chain));
-	X509_STORE_CTX_set_purpose(check, purpose);
-	if (X509_verify_cert(check) != 1)
-		result = X509_STORE_CTX_get_error(check);
-	X509_STORE_CTX_free(check);
-	return result;
-}
-
-const char *
-tls_context_self_check(struct tls_context *ctx)
-{
-	SSL *ssl = tls_ssl_new(ctx, NULL);
-	int result = verify_own(ssl, X509_PURPOSE_SSL_SERVER);
-
-	if (result == X509_V_OK)
-		result = verify_own(ssl, X509_PURPOSE_SSL_CLIENT);
-	SSL_free(ssl);
-	ERR_clear_error();
-	return result == X509_V_OK ? NULL
-				   : X509_verify_cert_error_string(result);
-}
-
 /* evhttp reports no failed handshakes, so OpenSSL is asked for them. */
 static void
 count_failure(const SSL *ssl, int where, int result)

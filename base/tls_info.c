@@ -22,9 +22,8 @@ common_name(struct arena *a, const X509_NAME *name)
 	return text;
 }
 
-/* Control characters are escaped in both forms. */
-static const char *
-name_text(struct arena *a, const X509_NAME *name, bool rfc2253)
+const char *
+tls_name_text(struct arena *a, const X509_NAME *name, bool rfc2253)
 {
 	const unsigned long flags = ASN1_STRFLGS_ESC_CTRL |
 				    ASN1_STRFLGS_UTF8_CONVERT |
@@ -100,11 +99,11 @@ tls_describe(struct arena *a, SSL *ssl)
 		const X509_NAME *subject = X509_get_subject_name(peer);
 
 		info->peer_cn = common_name(a, subject);
-		info->peer_dn = name_text(a, subject, false);
-		info->peer_dn_rfc2253 = name_text(a, subject, true);
+		info->peer_dn = tls_name_text(a, subject, false);
+		info->peer_dn_rfc2253 = tls_name_text(a, subject, true);
 		info->peer_serial = serial_text(a, peer);
 		info->issuer_dn =
-		    name_text(a, X509_get_issuer_name(peer), false);
+		    tls_name_text(a, X509_get_issuer_name(peer), false);
 	}
 	ERR_clear_error();
 	return info;

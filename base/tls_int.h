@@ -20,6 +20,9 @@ void tls_use_protocol(SSL_CTX *c, const char *protocol);
 void tls_replay(SSL *ssl, struct evbuffer *received);
 /* After the handshake. */
 const struct tls_info *tls_describe(struct arena *a, SSL *ssl);
+/* In one of the two forms of struct tls_info, with control characters
+ * escaped. */
+const char *tls_name_text(struct arena *a, const X509_NAME *name, bool rfc2253);
 /* OpenSSL's error code in words; a static string. */
 const char *tls_error_text(unsigned long code);
 /* Reloads all of the n contexts, or none. */

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/real_int.h"
+#include "base/tls_trust.h"
 
 #define DAY_SECS       86400
 #define WARN_DAYS_LEFT 14
@@ -76,11 +77,14 @@ report(const char *event)
 		    "tls.key_file, then send SIGHUP\"",
 		    (long long)days);
 	why = process.cluster ? tls_context_self_check(process.cluster) : NULL;
+	if (process.cluster)
+		tls_trust_loaded(process.cluster, !why);
 	if (why)
 		LOG(NULL, LOG_WARN, "tls", "certificate_not_trusted",
 		    "why=\"%s\" hint=\"peers will refuse tls.cert_file unless "
 		    "an authority in their tls.ca_file signed it for both "
-		    "server and client use\"",
+		    "server and client use; until tls.ca_file here accepts it, "
+		    "open connections are not checked again\"",
 		    why);
 }
 

@@ -50,7 +50,7 @@ send_hello(struct cl_dial *d, struct net_conn *c)
 	    .level = CL_FEATURE_LEVEL,
 	    .nonce = str_of(d->nonce, CL_NONCE)};
 
-	world_random(d->router->world, d->nonce, CL_NONCE);
+	cl_keyring_nonce(d->router->keyring, d->router->world, d->nonce);
 	cl_dial_send(d, c, CL_MSG_HELLO, &h);
 }
 
@@ -99,11 +99,13 @@ take_welcome(struct cl_dial *d, struct arena *a, struct net_conn *c,
 	const uint8_t *nonce = (const uint8_t *)w->nonce.p;
 	uint8_t proof[CL_PROOF];
 
-	if (w->nonce.len != CL_NONCE ||
-	    !cl_proof_ok(d->router->key, 's', d->nonce, nonce, w->proof))
+	if (w->nonce.len == CL_NONCE)
+		d->key = cl_keyring_recognize(
+		    d->router->keyring, d->nonce, nonce, w->proof);
+	if (!d->key)
 		return ERR(a, ERRCODE_CONNECTION_FAILURE,
 		    "the forwarding node does not know the cluster key");
-	cl_proof(d->router->key, 'c', d->nonce, nonce, proof);
+	cl_proof(d->key->bytes, 'c', d->nonce, nonce, proof);
 	d->state = CL_DIAL_PROVING;
 	cl_dial_send(d, c, CL_MSG_PROVE,
 	    &(struct cl_prove){.proof = str_of(proof, CL_PROOF)});

@@ -10,14 +10,14 @@
 #define CLUSTER_DETOUR_H
 
 #include "cluster/catalog.h"
-#include "cluster/handshake.h"
+#include "cluster/keyring.h"
 #include "cluster/msg.h"
 
 /* What the routes of one node or gateway worker share. It outlives them. */
 struct cl_router {
 	struct world *world;
 	struct arena *arena;
-	struct str key;
+	struct cl_keyring *keyring;
 	const uint8_t *cluster; /* its id, 16 bytes */
 	void *owner;
 	/* The newest catalog, or NULL. */
@@ -61,6 +61,7 @@ struct cl_dial {
 	enum cl_msg_kind kind; /* of `request` */
 	const void *request;   /* NULL: FORWARD to the target */
 	uint8_t nonce[CL_NONCE];
+	const struct cl_cluster_key *key; /* of its handshake, or NULL */
 };
 
 /* Returns the address to connect to, in `a`. `target` outlives the dial. */

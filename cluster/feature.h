@@ -268,6 +268,8 @@
 #define CL_FEATURE_MANY_GRANTS 11u
 /* An extension may come from files, and have catalog objects as members. */
 #define CL_FEATURE_SQL_EXTENSIONS 11u
+/* Nodes and gateways answer SECRETS_GET. */
+#define CL_FEATURE_SECRETS 11u
 /* Nodes answer CL_PAGE_CACHE. */
 #define CL_FEATURE_CACHE_PAGE 11u
 /* Gateways report the users of relations, and schema changes wait for them. */

@@ -60,19 +60,45 @@ decode(struct buf *out, struct str text)
 	return true;
 }
 
-struct err *
-cl_cluster_key_parse(
-    struct arena *a, const char *path, struct str text, struct str *key)
+static bool
+parse_key(struct arena *a, struct str text, struct str *key)
 {
 	struct buf b;
 
-	*key = STR_NONE;
 	buf_init(&b, a);
 	if (!decode(&b, text) || b.len < CL_KEY_MIN)
+		return false;
+	*key = buf_view(&b);
+	return true;
+}
+
+struct err *
+cl_cluster_key_parse(
+    struct arena *a, const char *path, struct str text, struct cl_key_file *out)
+{
+	struct str word = STR(CL_KEY_PREVIOUS), first = text;
+	const char *at =
+	    text.len ? memmem(text.p, text.len, word.p, word.len) : NULL;
+	struct cl_key_file file = {0};
+
+	*out = file;
+	if (at)
+		first.len = (size_t)(at - text.p);
+	if (!parse_key(a, first, &file.current))
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "the cluster key file \"%s\" must have at least %d "
-		    "hexadecimal digits and nothing else",
+		    "hexadecimal digits and nothing else%s",
+		    path, 2 * CL_KEY_MIN,
+		    at ? " before the word \"" CL_KEY_PREVIOUS "\"" : "");
+	if (at &&
+	    !parse_key(a, str_skip(text, first.len + word.len), &file.previous))
+		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		    "the cluster key file \"%s\" must have at least %d "
+		    "hexadecimal digits and nothing else after the word "
+		    "\"" CL_KEY_PREVIOUS "\"",
 		    path, 2 * CL_KEY_MIN);
-	*key = buf_view(&b);
+	if (str_eq(file.previous, file.current))
+		file.previous = STR_NONE;
+	*out = file;
 	return NULL;
 }

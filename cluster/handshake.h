@@ -19,9 +19,18 @@ bool cl_proof_ok(struct str key, char side,
     const uint8_t caller_nonce[CL_NONCE],
     const uint8_t listener_nonce[CL_NONCE], struct str proof);
 
-/* Reads a key: hexadecimal digits, with blanks and line ends between bytes.
- * `path` is where it came from, for the error. */
-struct err *cl_cluster_key_parse(
-    struct arena *a, const char *path, struct str text, struct str *key);
+/* In a key file, this word precedes the previous key. It is not hexadecimal, so
+ * a release that knows only one key refuses the file. */
+#define CL_KEY_PREVIOUS "previous"
+
+struct cl_key_file {
+	struct str current;
+	struct str previous; /* empty outside a rotation */
+};
+
+/* Reads a key file. A key is hexadecimal digits, with blanks and line ends
+ * between bytes. `path` is where the text came from, for the error. */
+struct err *cl_cluster_key_parse(struct arena *a, const char *path,
+    struct str text, struct cl_key_file *out);
 
 #endif

@@ -1,14 +1,17 @@
 #include "cluster/secrets.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
 #include "base/log.h"
+#include "base/program.h"
 #include "base/verifier.h"
 
 /* Room for a byte order mark, and for one byte too many. */
 #define LINE_MAX_BYTES (VERIFIER_PASSWORD_MAX + 4)
+#define KEY_FILE_MAX   4096
 
 static struct err *
 first_line(struct arena *a, const char *path, struct str *line)
@@ -104,4 +107,68 @@ cl_key_file_check(struct world *w, const char *path)
 	    "writable by other users, and the key gives full access to the "
 	    "cluster\" hint=\"Run chmod 0600 on the file.\"",
 	    path, st.st_mode & 0777u);
+}
+
+struct err *
+cl_key_file_read(struct arena *a, const char *path, struct cl_key_file *out)
+{
+	char text[KEY_FILE_MAX];
+	FILE *f = *path ? fopen(path, "re") : NULL;
+	size_t n;
+
+	if (!f)
+		return err_hint(
+		    ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+			"could not read the cluster key file \"%s\": %s", path,
+			*path ? strerror(errno) : "no file name is set"),
+		    "Copy the key file from the cluster's first node, and pass "
+		    "its path with --cluster-key-file.");
+	n = fread(text, 1, sizeof text, f);
+	(void)fclose(f);
+	return cl_cluster_key_parse(a, path, str_of(text, n), out);
+}
+
+struct key_source {
+	const char *path;
+	struct cl_keyring *keyring;
+};
+
+static void
+reload_keys_ev(void *arg)
+{
+	const struct key_source *s = arg;
+	const struct cl_cluster_keys *old = cl_keyring_keys(s->keyring), *keys;
+	struct arena *a = arena_new(NULL, "cluster key");
+	struct cl_key_file file;
+	struct err *e = cl_key_file_read(a, s->path, &file);
+
+	if (!e)
+		e = cl_keyring_rotate(s->keyring, a, s->path, file);
+	keys = cl_keyring_keys(s->keyring);
+	if (e) {
+		program_reload_failed(
+		    "auth", e, "the cluster keys have not changed");
+	} else if (keys != old) {
+		LOG(NULL, LOG_INFO, "auth", "cluster_key_reloaded",
+		    "current=%016" PRIx64 " previous=%s", keys->current->id,
+		    keys->previous
+			? arena_printf(a, "%016" PRIx64, keys->previous->id)
+			: "none");
+		cl_key_file_check(NULL, s->path);
+	}
+	arena_free(a);
+}
+
+void
+cl_key_file_use(struct arena *a, const char *path, struct cl_key_file file)
+{
+	struct key_source *s = NEW(a, struct key_source);
+	struct stat st;
+
+	*s = (struct key_source){
+	    path, cl_keyring_new(arena_new(NULL, "cluster keys"), file)};
+	cl_keyring_install(s->keyring);
+	/* A pipe can be read only once. */
+	if (stat(path, &st) == 0 && S_ISREG(st.st_mode))
+		program_on_reload(reload_keys_ev, s);
 }

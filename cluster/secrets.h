@@ -4,6 +4,7 @@
 
 #include "base/conf.h"
 #include "base/world.h"
+#include "cluster/keyring.h"
 
 /* Settings of the programs that can create a cluster. */
 #define CL_BOOTSTRAP_PASSWORD_ITEMS                                            \
@@ -29,5 +30,11 @@ struct err *cl_bootstrap_verifier(struct world *w, struct arena *a,
 
 /* Logs a warning if other users may read or write the cluster key file. */
 void cl_key_file_check(struct world *w, const char *path);
+struct err *cl_key_file_read(
+    struct arena *a, const char *path, struct cl_key_file *out);
+/* Gives the process a keyring with the file's keys, and reads the file again at
+ * each reload. Call it while the program starts; `a` lasts as long as that. */
+void cl_key_file_use(
+    struct arena *a, const char *path, struct cl_key_file file);
 
 #endif

@@ -1,12 +1,8 @@
 /* The program skaidb-gateway. */
-#include <errno.h>
-#include <stdio.h>
-
 #include "base/filestore_conf.h"
 #include "base/program.h"
 #include "base/tls.h"
 #include "base/world_real.h"
-#include "cluster/handshake.h"
 #include "cluster/secrets.h"
 #include "cluster/settings.h"
 #include "gateway/auth/auth.h"
@@ -15,15 +11,14 @@
 #include "gateway/worker/pin.h"
 #include "gateway/worker/pin_file.h"
 
-#define KEY_FILE_MAX 4096
-
 static const struct conf_item items[] = {
     {"seeds", CONF_TEXT, "127.0.0.1:7433", 0, 0, "ADDRS",
 	"Addresses (host:port) of storage nodes to contact first, separated by "
 	"commas. The gateway discovers the other nodes through them."},
     {"cluster.key_file", CONF_TEXT, "cluster.key", 0, 0, "FILE",
 	"File with the cluster's shared secret key, which the first node "
-	"created. The gateway uses it to authenticate to nodes."},
+	"created. The gateway uses it to authenticate to nodes. SIGHUP reloads "
+	"it."},
     {"cluster.id", CONF_TEXT, "", 0, 0, "ID",
 	"Id of the cluster to serve, 32 hexadecimal digits; nodes of other "
 	"clusters are refused. Empty: the cluster that most seeds belong to."},
@@ -44,25 +39,6 @@ struct gateway {
 	struct program program;
 	struct gw_server *server;
 };
-
-static struct err *
-key_load(struct arena *a, const char *path, struct str *key)
-{
-	char text[KEY_FILE_MAX];
-	FILE *f = *path ? fopen(path, "re") : NULL;
-	size_t n;
-
-	if (!f)
-		return err_hint(
-		    ERR(a, ERRCODE_CONFIG_FILE_ERROR,
-			"could not read the cluster key file \"%s\": %s", path,
-			*path ? strerror(errno) : "no file name is set"),
-		    "Copy the key file from the cluster's first node, and pass "
-		    "its path with --cluster-key-file.");
-	n = fread(text, 1, sizeof text, f);
-	(void)fclose(f);
-	return cl_cluster_key_parse(a, path, str_of(text, n), key);
-}
 
 static struct err *
 use_id_file(struct arena *a, const struct conf *c, struct gw_pin *pin)
@@ -95,7 +71,9 @@ static struct err *
 start(struct program *p, struct arena *a, const struct conf *c)
 {
 	struct gateway *g = (void *)p;
+	const char *key_file = conf_text(c, "cluster.key_file");
 	struct gw_server_conf sc;
+	struct cl_key_file keys;
 
 	gw_log_watch_options(c);
 	gw_server_conf_read(c, &sc);
@@ -103,10 +81,12 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	if (!*sc.worker.seeds)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "no storage nodes to contact: the setting seeds is empty");
-	TRY(key_load(a, conf_text(c, "cluster.key_file"), &sc.worker.peer.key));
+	TRY(cl_key_file_read(a, key_file, &keys));
+	cl_key_file_use(a, key_file, keys);
+	sc.worker.peer.key = keys.current;
 	TRY(pin_cluster(a, c, &sc.worker.peer.pin));
 	p->world = world_real_new("gateway", NULL);
-	cl_key_file_check(p->world, conf_text(c, "cluster.key_file"));
+	cl_key_file_check(p->world, key_file);
 	TRY(gw_auth_open(p->world, a, c, &sc.worker.auth));
 	return gw_server_start(p->world, a, &sc, &g->server);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/filestore_keys.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/stream.h"
@@ -575,8 +576,10 @@ gw_server_start(struct world *w, struct arena *a,
 	if (conf->settings)
 		TRY(gw_scheduler_configure(
 		    w->arena, conf->settings, &schedule));
-	if (*conf->archive)
+	if (*conf->archive) {
 		TRY(filestore_open(w->arena, conf->archive, true, &archive));
+		filestore_follow_reloads(archive);
+	}
 	s->catalog = gw_share_new(w->arena, world_real_call);
 	s->control = gw_worker_new(w, &s->conf.worker, 0, 1);
 	gw_catalog_use_share(s->control->catalog, s->catalog);

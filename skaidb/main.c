@@ -214,6 +214,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	const char *key_file = arena_printf(a, "%s/cluster.key", dir);
 	struct gw_server_conf gc;
 	struct st_conf sc;
+	struct cl_key_file keys;
 	uint8_t random[32];
 
 	TRY(st_verify_option(a, c));
@@ -234,7 +235,9 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	cl_key_file_check(p->world, key_file);
 	TRY(st_restore_option(a, c, &sc, NULL));
 	TRY(st_datadir_make(a, dir));
-	TRY(st_keyfile_load(a, key_file, true, random, &sc.key));
+	TRY(st_keyfile_load(a, key_file, true, random, &keys));
+	cl_key_file_use(a, key_file, keys);
+	sc.key = keys.current;
 	TRY(st_datadir_choose_format(a, dir, st_compression_mode(c, sc.level)));
 	gc.with_node = true;
 	gc.worker.seeds = socket;

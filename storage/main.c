@@ -72,15 +72,21 @@ load_key(struct world *w, struct arena *a, const struct conf *c,
     struct st_conf *sc, bool create)
 {
 	const char *path = conf_text(c, "cluster.key_file");
+	struct cl_key_file keys;
 	uint8_t random[32];
 
+	if (sc->key.len)
+		return NULL;
 	if (!path[0])
 		path = arena_printf(a, "%s/cluster.key", sc->dir);
 	if (sc->init)
 		TRY(st_datadir_make(a, sc->dir));
 	world_random(w, random, sizeof random);
 	cl_key_file_check(w, path);
-	return st_keyfile_load(a, path, create, random, &sc->key);
+	TRY(st_keyfile_load(a, path, create, random, &keys));
+	cl_key_file_use(a, path, keys);
+	sc->key = keys.current;
+	return NULL;
 }
 
 static struct err *

@@ -1,6 +1,7 @@
 /* The table of requests: what runs for each kind of message. */
 #include "base/log.h"
 #include "base/metrics.h"
+#include "cluster/secret_list.h"
 #include "storage/detour.h"
 #include "storage/exchange/exchange.h"
 #include "storage/facts.h"
@@ -54,6 +55,7 @@
 #include "storage/runtime/conn.h"
 #include "storage/runtime/holds.h"
 #include "storage/runtime/minutes.h"
+#include "storage/runtime/peer.h"
 #include "storage/runtime/tallies.h"
 #include "storage/runtime/yield.h"
 #include "storage/serve_read.h"
@@ -80,6 +82,18 @@
 #include "storage/txn/staged.h"
 #include "storage/txn/tablelocks.h"
 #include "storage/txn/watch.h"
+
+static struct err *
+serve_secrets(struct st_request *r, void *msg)
+{
+	struct cl_secret_list list;
+
+	(void)msg;
+	cl_secret_list_init(&list, r->arena, st_keyring(r->node), true);
+	st_conns_count_keys(r->node, &list);
+	st_reply(r, CL_MSG_SECRETS, &list.msg);
+	return NULL;
+}
 
 static struct err *
 serve_ping(struct st_request *r, void *msg)
@@ -878,6 +892,7 @@ static const struct {
     {CL_MSG_COUNTS_GET, serve_counts},
     {CL_MSG_STATUS_GET, serve_status},
     {CL_MSG_OPTIONS_GET, st_settings_serve},
+    {CL_MSG_SECRETS_GET, serve_secrets},
     {CL_MSG_MEMBER_GET, serve_member},
     {CL_MSG_GROUPS_GET, serve_groups},
     {CL_MSG_HEALTH_GET, serve_health},

@@ -3,6 +3,7 @@
  */
 #include "gateway/backup/scheduler.h"
 
+#include "base/filestore_keys.h"
 #include "base/metrics.h"
 #include "cluster/backup/backup_set.h"
 #include "cluster/loss.h"
@@ -446,7 +447,9 @@ gw_scheduler_configure(
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "backup.to must be outside the archive");
 	TRY(cron_parse(a, out->schedule, &out->times));
-	return filestore_open(a, to, true, &out->store);
+	TRY(filestore_open(a, to, true, &out->store));
+	filestore_follow_reloads(out->store);
+	return NULL;
 }
 
 struct gw_scheduler *

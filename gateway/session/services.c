@@ -15,6 +15,7 @@
 #include "gateway/stats/statement_stats.h"
 #include "gateway/task/ended.h"
 #include "gateway/task/task.h"
+#include "gateway/worker/secrets.h"
 #include "sql/access/need.h"
 
 /* A CancelRequest needs no login, so few are relayed at a time, and briefly. */
@@ -61,6 +62,8 @@ letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
 		gw_ended_serve(v->w, answer);
 	else if (kind == CL_MSG_FAILURES_GET)
 		gw_failures_serve(v->failures, answer);
+	else if (kind == CL_MSG_SECRETS_GET)
+		gw_secrets_serve(v->w, answer);
 	else if (kind == CL_MSG_SIGNAL)
 		gw_activity_serve_signal(v, msg);
 }

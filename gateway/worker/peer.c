@@ -68,14 +68,13 @@ gw_peers_new(struct world *w, const struct gw_peer_conf *conf, uint32_t thread)
 	ps->in = arena_new(a, "frame in");
 	ps->out = arena_new(a, "frame out");
 	ps->conf = *conf;
-	ps->conf.key = arena_str(a, conf->key);
 	ps->by_addr = map_new(a);
 	list_init(&ps->observers);
 	ps->id = (uint32_t)world_random_below(w, UINT32_MAX) + 1;
 	ps->thread = thread;
 	ps->router = (struct cl_router){.world = w,
 	    .arena = a,
-	    .key = ps->conf.key,
+	    .keyring = cl_keyring_or(a, conf->key),
 	    .cluster = ps->cluster,
 	    .owner = ps,
 	    .catalog = catalog_ev,
@@ -225,7 +224,7 @@ gw_peer_said(struct gw_peer *p, cl_stamp s)
 }
 
 static void
-ask_clocks_ev(void *arg)
+tick_ev(void *arg)
 {
 	struct gw_peers *ps = TAKE(struct gw_peers, arg, GW_PEERS_MAGIC);
 	uint64_t now = world_mono_us(ps->world);
@@ -234,13 +233,15 @@ ask_clocks_ev(void *arg)
 	void *v;
 
 	while (map_next(ps->by_addr, &at, &addr, &v))
-		for (struct gw_peer *p = v; p; p = p->next)
+		for (struct gw_peer *p = v; p; p = p->next) {
+			for (int i = 0; i < GW_LANES; i++)
+				gw_link_review(&p->links[i]);
 			if (p->expect &&
 			    (now - p->clock.since_us >= CLOCK_ASK_US ||
 				now - p->latency.noted_us >= CLOCK_ASK_US))
 				gw_link_ask(&p->links[GW_LANE_SHORT]);
-	timer_set(
-	    ps->world, &ps->ask, now + CLOCK_ASK_US / 2, ask_clocks_ev, ps);
+		}
+	timer_set(ps->world, &ps->ask, now + CLOCK_ASK_US / 2, tick_ev, ps);
 }
 
 /* The members of the catalog's group tell the time, be there anything else to
@@ -254,7 +255,7 @@ meet_clocks(struct gw_peers *ps, const struct cl_catalog *c)
 	for (uint32_t i = 0; p && i < p->slots[0].n; i++)
 		(void)gw_peers_member(ps, c, p->slots[0].members[i]);
 	if (!ps->catalog)
-		ask_clocks_ev(ps);
+		tick_ev(ps);
 }
 
 const struct gw_clock *
@@ -486,6 +487,22 @@ gw_call_end_all(struct gw_link *l, const char *why)
 	timer_clear(l->peer->all->world, &l->window_timer);
 }
 
+struct gw_call *
+gw_call_sent_up_to(const struct gw_link *l, uint64_t last)
+{
+	/* Each bucket is in the order of its requests. */
+	for (unsigned i = 0; i < GW_LINK_BUCKETS; i++) {
+		struct gw_call *c;
+
+		if (list_empty(&l->sent[i]))
+			continue;
+		c = LIST_ENTRY(l->sent[i].next, struct gw_call, link);
+		if (c->request <= last)
+			return c;
+	}
+	return NULL;
+}
+
 static void
 forget_calls(struct list *calls)
 {
@@ -558,7 +575,7 @@ gw_link_pump(struct gw_link *l)
 	struct gw_call *c;
 
 	while (l->state == GW_LINK_UP && l->n_waiting &&
-	       l->inflight < all->conf.inflight_max &&
+	       !l->former.awaits_pong && l->inflight < all->conf.inflight_max &&
 	       net_backlog(all->world, l->conn) < all->conf.backlog_max &&
 	       (c = next_call(l)))
 		call_send(l, c);

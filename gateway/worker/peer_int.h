@@ -4,8 +4,8 @@
 
 #include "base/list.h"
 #include "base/map.h"
+#include "cluster/credentials.h"
 #include "cluster/detour.h"
-#include "cluster/handshake.h"
 #include "gateway/worker/latency.h"
 #include "gateway/worker/peer.h"
 #include "gateway/worker/window.h"
@@ -34,6 +34,18 @@ enum gw_link_state {
 #define GW_LINK_MAGIC   0x6c6e6b31u
 #define GW_LINK_BUCKETS 64u
 
+/* The connection that a link had before it was renewed. It stays open for the
+ * replies to its requests. */
+struct gw_former {
+	struct net_conn *conn; /* NULL: there is none */
+	struct cl_credentials credentials;
+	/* Its last request is a PING. New requests wait for the PONG, so that
+	 * they do not overtake earlier ones. */
+	uint64_t last_request;
+	bool awaits_pong;
+	uint64_t heard_us; /* by world_watch_us */
+};
+
 struct gw_link {
 	uint32_t magic;
 	struct gw_peer *peer;
@@ -60,6 +72,12 @@ struct gw_link {
 	struct list held; /* waiting calls that the window has no room for */
 	struct timer window_timer;
 	char why[160];
+	struct cl_credentials credentials;
+	struct cl_renewal renewal;
+	/* A link that opens the next connection, and never has requests. */
+	struct gw_link *successor;
+	struct gw_link *renews; /* of such a link: the one that it serves */
+	struct gw_former former;
 };
 
 enum gw_lane { GW_LANE_SHORT, GW_LANE_BULK, GW_LANES };
@@ -130,11 +148,25 @@ void gw_link_pump(struct gw_link *l);
 void gw_link_watch(struct gw_link *l);
 void gw_link_send(
     struct gw_link *l, uint16_t kind, uint64_t request, const void *msg);
+void gw_link_frame_ev(void *owner, struct str frame);
+/* Gives a link that is up the open connection of its successor. Returns the
+ * one that it had, to which the caller gives other handlers. */
+struct net_conn *gw_link_take_connection(struct gw_link *l);
+
+/* peer_renewal.c. Call this regularly: it replaces the connection if its
+ * secrets have changed, without failing a request. */
+void gw_link_review(struct gw_link *l);
+/* The link's successor has completed its handshake. */
+void gw_link_renewed(struct gw_link *l);
+/* Closes the link's former and next connection. */
+void gw_link_end_renewal(struct gw_link *l);
 
 /* The reply to a sent request arrived. */
 void gw_call_answer(struct gw_link *l, const struct cl_frame *f);
 /* Ends all requests of a link: sent ones GW_UNKNOWN, waiting ones
  * GW_NOT_SENT. */
 void gw_call_end_all(struct gw_link *l, const char *why);
+/* Returns a sent request whose id is at most `last`, or NULL. */
+struct gw_call *gw_call_sent_up_to(const struct gw_link *l, uint64_t last);
 
 #endif

@@ -197,6 +197,7 @@ link_down(struct gw_link *l, enum gw_link_state to, const char *why)
 	link_move(l, to);
 	if (conn)
 		net_close(w, conn);
+	gw_link_end_renewal(l);
 	gw_call_end_all(l, l->why);
 }
 
@@ -262,6 +263,7 @@ gw_link_want(struct gw_link *l)
 	if (l->state != GW_LINK_IDLE)
 		return;
 	arena_reset(all->in);
+	l->credentials = cl_credentials_begin();
 	e = net_connect(all->world, all->in,
 	    cl_dial_begin(&l->dial, &all->router, all->in, l->peer->addr),
 	    &link_events, l, &l->conn);
@@ -333,7 +335,7 @@ link_greet(struct gw_link *l)
 
 	if (all->cluster_known)
 		h.cluster = str_of(all->cluster, sizeof all->cluster);
-	world_random(all->world, l->nonce, sizeof l->nonce);
+	cl_keyring_nonce(all->router.keyring, all->world, l->nonce);
 	h.nonce = str_of(l->nonce, sizeof l->nonce);
 	link_move(l, GW_LINK_GREETING);
 	link_expect(l, all->conf.greet_us);
@@ -373,8 +375,10 @@ welcome_refused(struct gw_link *l, const struct cl_welcome *m)
 		return "uses an incompatible version of the cluster protocol";
 	if (m->nonce.len != CL_NONCE)
 		return "sent a malformed handshake reply";
-	if (!cl_proof_ok(all->conf.key, 's', l->nonce,
-		(const uint8_t *)m->nonce.p, m->proof))
+	l->credentials.via_key = l->dial.key;
+	l->credentials.key = cl_keyring_recognize(all->router.keyring, l->nonce,
+	    (const uint8_t *)m->nonce.p, m->proof);
+	if (!l->credentials.key)
 		return "does not know the cluster key";
 	if (m->cluster.len != sizeof all->cluster || !m->id)
 		return "does not belong to a cluster yet";
@@ -412,8 +416,8 @@ link_welcome(struct gw_link *l, const struct cl_welcome *m)
 	memcpy(all->cluster, m->cluster.p, sizeof all->cluster);
 	all->cluster_known = true;
 	l->peer->member = m->id;
-	cl_proof(
-	    all->conf.key, 'c', l->nonce, (const uint8_t *)m->nonce.p, mine);
+	cl_proof(l->credentials.key->bytes, 'c', l->nonce,
+	    (const uint8_t *)m->nonce.p, mine);
 	prove.proof = str_of(mine, sizeof mine);
 	link_move(l, GW_LINK_PROVING);
 	link_expect(l, all->conf.greet_us);
@@ -434,9 +438,29 @@ link_up(struct gw_link *l)
 	gw_link_pump(l);
 }
 
+struct net_conn *
+gw_link_take_connection(struct gw_link *l)
+{
+	struct gw_link *next = l->successor;
+	struct net_conn *old = l->conn;
+
+	ASSERT(l->state == GW_LINK_UP && next->state == GW_LINK_PROVING);
+	l->conn = next->conn;
+	l->credentials = next->credentials;
+	net_adopt(l->peer->all->world, l->conn, &link_events, l);
+	next->conn = NULL;
+	next->failures = 0;
+	gw_link_close(next, "the connection has passed to its link");
+	return old;
+}
+
 static void
 link_ready(struct gw_link *l)
 {
+	if (l->renews) {
+		gw_link_renewed(l->renews);
+		return;
+	}
 	if (!l->failures) {
 		link_up(l);
 		return;
@@ -530,8 +554,8 @@ link_note(struct gw_link *l, const struct cl_frame *f)
 		all->on_catalog(all->on_catalog_arg, f->catalog);
 }
 
-static void
-link_frame_ev(void *owner, struct str frame)
+void
+gw_link_frame_ev(void *owner, struct str frame)
 {
 	struct gw_link *l = TAKE(struct gw_link, owner, GW_LINK_MAGIC);
 	struct gw_peers *all = l->peer->all;
@@ -581,7 +605,7 @@ link_drained_ev(void *owner)
 
 static const struct net_events link_events = {
     .opened = link_opened_ev,
-    .frame = link_frame_ev,
+    .frame = gw_link_frame_ev,
     .closed = link_closed_ev,
     .drained = link_drained_ev,
 };

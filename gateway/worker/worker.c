@@ -1,11 +1,9 @@
 #include "gateway/worker/worker.h"
 
-#include <stdio.h>
-
 #include "base/metrics.h"
 #include "base/stream.h"
-#include "cluster/handshake.h"
 #include "gateway/auth/auth.h"
+#include "gateway/worker/peer_renewal.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/view.h"
 
@@ -50,19 +48,6 @@ gw_conf_defaults(struct gw_conf *c)
 	gw_peer_conf_defaults(&c->peer);
 }
 
-/* Derived from the cluster key, which it does not give away. */
-static void
-secret_make(struct gw_worker *w)
-{
-	static const uint8_t label[CL_NONCE] = "skaidb gateway secret";
-	static const uint8_t none[CL_NONCE];
-	uint8_t proof[CL_PROOF];
-
-	cl_proof(w->conf->peer.key, 'm', label, none, proof);
-	for (int i = 0; i < 16; i++)
-		(void)snprintf(w->secret + 2 * i, 3, "%02x", proof[i]);
-}
-
 struct gw_worker *
 gw_worker_new(
     struct world *w, const struct gw_conf *conf, uint32_t index, uint32_t count)
@@ -84,7 +69,6 @@ gw_worker_new(
 	list_init(&k->unlocked_writers);
 	list_init(&k->handshakes);
 	k->auth = conf->auth ? conf->auth : gw_auth_new(w->arena);
-	secret_make(k);
 	k->peers = gw_peers_new(w, &conf->peer, index + 1);
 	k->leaders = gw_leaders_new(w->arena);
 	gw_leaders_measure(k->leaders, k->peers);
@@ -197,7 +181,8 @@ gw_worker_stopping(const struct gw_worker *w)
 struct str
 gw_worker_secret(const struct gw_worker *w)
 {
-	return str_c(w->secret);
+	return str_c(
+	    cl_keyring_keys(gw_peers_keyring(w->peers))->current->salt_secret);
 }
 
 /* The stored catalog may have only a part of a published transaction. */

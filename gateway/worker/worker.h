@@ -83,7 +83,6 @@ struct gw_worker {
 	uint32_t sessions;     /* connections being served */
 	bool draining;         /* sessions end between transactions */
 	bool stopping;         /* sessions end, also in a transaction */
-	char secret[33];       /* see gw_worker_secret */
 
 	/* Services that span gateways. The first session starts them, and sets
 	 * `stop_services` for gw_worker_stop. */

@@ -1,8 +1,9 @@
 /* The stored settings, as a node reads them from the catalog or from its file.
  * Whatever they are, each option stays in its range, and local ones are kept.
- */
+ * The input is also read as a cluster key file. */
 #include "base/conf_online.h"
 #include "base/log.h"
+#include "cluster/handshake.h"
 #include "cluster/node_options.h"
 #include "cluster/retention.h"
 
@@ -18,6 +19,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct arena *a = arena_new(NULL, "fuzz");
 	char *list = arena_cstr(a, str_of(data, size));
+	struct cl_key_file keys;
 	struct conf_state x;
 	struct conf *c;
 
@@ -39,6 +41,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	ASSERT(
 	    cl_retention_longest(cl_retention_trim(a, str_of(list, size), 1, 9),
 		"backup.keep", 2, 3, 1) >= 2);
+	if (!cl_cluster_key_parse(a, "f", str_of(data, size), &keys))
+		ASSERT(keys.current.len >= CL_KEY_MIN &&
+		       (!keys.previous.len || keys.previous.len >= CL_KEY_MIN));
 	arena_free(a);
 	return 0;
 }

@@ -25,7 +25,11 @@
 #define DOWN_MIN_US 100000u
 #define DOWN_MAX_US 3000000u
 
-static const char cluster_key[32] = "a key of thirty-two bytes, known";
+struct str
+fleet_cluster_key(void)
+{
+	return STR("a key of thirty-two bytes, known");
+}
 
 /* ---- disks ---- */
 
@@ -335,7 +339,7 @@ boot_node(void *arg, struct world *w)
 	c.exchange_dir = getenv("TMPDIR") ? getenv("TMPDIR") : "/tmp";
 	c.listen = n->addr;
 	c.zone = n->zone;
-	c.key = str_of(cluster_key, sizeof cluster_key);
+	c.key = fleet_cluster_key();
 	c.slots = n->fleet->conf.slots;
 	if (n->fleet->conf.level && !n->fleet->upgraded)
 		c.level = n->fleet->conf.level;
@@ -404,6 +408,8 @@ boot_node(void *arg, struct world *w)
 	e = st_node_start(w, w->arena, &c, &ev, &n->node);
 	if (e)
 		failed_ev(n, e);
+	else if (n->fleet->node_started)
+		n->fleet->node_started(n->fleet->node_arg, n);
 }
 
 struct boot {
@@ -493,7 +499,7 @@ boot_gateway(void *arg, struct world *w)
 		    g->fleet->conf.retry_window_us * 2 / 5;
 	c->seeds = g->fleet->seeds;
 	c->page_bytes = g->fleet->conf.page_bytes;
-	c->peer.key = str_of(cluster_key, sizeof cluster_key);
+	c->peer.key = fleet_cluster_key();
 	if (g->fleet->conf.staged >> g->index & 1) {
 		/* Whatever its size, and each row is a part of its own. */
 		c->transact_bytes = 0;

@@ -127,10 +127,15 @@ struct fleet {
 	uint32_t disks_lost;
 	bool rebuilds; /* the witness, and has yet to serve */
 	bool upgraded; /* nodes start at the newest level, not at conf.level */
+	/* Is called at each start of a node, in its process; may be NULL. */
+	void (*node_started)(void *arg, struct fleet_node *n);
+	void *node_arg;
 };
 
 /* Lives in the simulation's arena. */
 struct fleet *fleet_new(struct sim *s, const struct fleet_conf *conf);
+/* The key with which every process starts. */
+struct str fleet_cluster_key(void);
 /* Switches everything on: node 1 forms the cluster, the others join it. */
 void fleet_boot(struct fleet *f);
 /* The i-th machine outside the cluster. The caller gives it a disk and boots

@@ -85,6 +85,7 @@ extern const struct scenario scenario_sequence;
 extern const struct scenario scenario_predicted_keys;
 extern const struct scenario scenario_assumed_values, scenario_attached_draw;
 extern const struct scenario scenario_family, scenario_key_lease;
+extern const struct scenario scenario_key_rotation, scenario_key_haste;
 extern const struct scenario scenario_deferred;
 extern const struct scenario scenario_finalize;
 extern const struct scenario scenario_zones, scenario_zone_steps;

@@ -16,10 +16,11 @@ from claims import check, equal, wait_for
 from conversion import upgrade_and_convert
 from definitions import convert_definitions
 from ids_lib import ALL, SETTINGS, await_lap, oid, skip
-from lib import Cluster
+from lib import Cluster, Workload
 from replication_lib import Database
 from restored import Restored
 from results import keep_results
+from rotation_lib import await_unused_previous_key, new_key, read, set_keys, write
 from steps import (FULL, HERE, NEW_LEVEL, answers_as_recorded, clock_set_back, pack,
                    psql, recording, recover_recorded, release_of,
                    restart_with_current_build, roll_under_load, unpacked)
@@ -243,6 +244,47 @@ def a_rolling_upgrade_from_level_n_loses_nothing(old):
         check_upgraded(old, cluster)
 
 
+def a_change_of_the_cluster_key_waits_for_programs_of_level_n(old):
+    with release_of(old.level):
+        cluster = Cluster(3, 2, groups=4)
+    with cluster:
+        cluster.wait_voters(3)
+        cluster.wait_works()
+        path = cluster.nodes[0].option("cluster-key-file")
+        key, new = read(path).strip(), new_key()
+        upgraded = cluster.nodes[:2] + cluster.gateways[:1]
+        behind = cluster.nodes[2:] + cluster.gateways[1:]
+        for process in upgraded:
+            restart_with_current_build(process)
+            cluster.wait_works()
+        load = Workload(cluster, writers=2, timeout="60s", watchers=1)
+        set_keys(upgraded, new, key)
+        load.wait_more(100)
+        equal(cluster.refusal("table skaidb.secrets").pgcode, "55000")
+        status, said = behind[1].run()
+        check(status == 1 and "hexadecimal digits" in said, said)
+        load.only()
+
+        # The older programs connect again, and are connected to.
+        write(path, key)
+        for process in behind:
+            process.terminate()
+            process.start()
+            cluster.wait_works()
+        wait_for(lambda: {r[5] for r in cluster.query("show cluster")} == {"up"}, 60,
+                 "the older node is back")
+        write(path, new + " previous " + key)
+        for process in behind:
+            restart_with_current_build(process)
+            cluster.wait_works()
+        cluster.raise_level()
+        await_unused_previous_key(cluster)
+        set_keys(upgraded + behind, new)
+        load.wait_more(50)
+        load.stop()
+        load.verify_copies()
+
+
 def stored_definitions_of_level_n_are_converted(old):
     with release_of(old.level):
         cluster = Cluster(2, 1, groups=1)
@@ -375,6 +417,7 @@ def tests(old):
         add(tables_of_level_n_are_converted_and_split_under_load)
     if FULL and old.level == 10:
         add(recorded_nodes_of_level_n_reuse_their_ids, programs=None)
+        add(a_change_of_the_cluster_key_waits_for_programs_of_level_n)
         add(stored_definitions_of_level_n_are_converted)
         add(indexes_of_level_n_keep_their_results)
         add(repetitive_files_of_level_n_do_not_grow)

@@ -402,12 +402,12 @@ st_keyfile_store(struct arena *a, const char *path, struct str key)
 
 struct err *
 st_keyfile_load(struct arena *a, const char *path, bool create,
-    const uint8_t *random, struct str *key)
+    const uint8_t *random, struct cl_key_file *keys)
 {
 	char text[KEY_HEX_MAX];
 	ssize_t n;
 
-	*key = STR_NONE;
+	*keys = (struct cl_key_file){0};
 	TRY(st_file_read(a, path, text, sizeof text, &n));
 	if (n < 0 && create) {
 		TRY(st_keyfile_store(a, path, str_of(random, CL_KEY_MIN)));
@@ -419,5 +419,5 @@ st_keyfile_load(struct arena *a, const char *path, bool create,
 			"cluster key file \"%s\" does not exist", path),
 		    "Copy it from another node of the cluster, or create a new "
 		    "cluster with --init.");
-	return cl_cluster_key_parse(a, path, str_of(text, (size_t)n), key);
+	return cl_cluster_key_parse(a, path, str_of(text, (size_t)n), keys);
 }

@@ -67,11 +67,12 @@ void st_datadir_abandon_restore(struct arena *a, const char *dir, int marker);
 struct err *st_datadir_save_report(
     struct arena *a, const char *dir, struct str text);
 
+struct cl_key_file;
 struct err *st_keyfile_store(struct arena *a, const char *path, struct str key);
 /* Reads the cluster key: hexadecimal, 32 bytes or more. With `create` a missing
  * file is made with a random key and mode 0600; an existing one is never
  * changed. `random` are 32 bytes to make it from. */
 struct err *st_keyfile_load(struct arena *a, const char *path, bool create,
-    const uint8_t *random, struct str *key);
+    const uint8_t *random, struct cl_key_file *keys);
 
 #endif

@@ -15,6 +15,7 @@
 #include "storage/raft/sickness.h"
 #include "storage/raft/time_sync.h"
 #include "storage/runtime/clock.h"
+#include "storage/runtime/conn.h"
 #include "storage/runtime/generation.h"
 #include "storage/runtime/introduction.h"
 #include "storage/runtime/life.h"
@@ -601,6 +602,7 @@ links_fiber(void *arg)
 {
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
 	uint64_t measured = 0, looked = 0, timed = world_mono_us(n->world);
+	uint64_t keys = 0;
 
 	while (n->state < ST_NODE_DRAINING) {
 		uint64_t now = world_mono_us(n->world);
@@ -615,6 +617,8 @@ links_fiber(void *arg)
 				start_link(st_link_get(n, o->id));
 		st_time_sync(n);
 		st_life_look(n);
+		st_conns_close_revoked(n, &keys);
+		st_peers_review(n);
 		check_quiet(n);
 		(void)st_clock_watch(n);
 		st_delay_review(n);

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/world_real.h"
+#include "cluster/secrets.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/quarantine.h"
 #include "storage/engine/sizing.h"
@@ -52,6 +53,7 @@ check_survivors(struct command *x)
 	const char *key = conf_text(x->settings, "cluster.key_file");
 	const char *key_dir = x->conf.dir;
 	struct arena *a = x->arena;
+	struct cl_key_file keys;
 
 	while ((item = str_next_item(&list)).len) {
 		const char *name = arena_cstr(a, item);
@@ -66,9 +68,12 @@ check_survivors(struct command *x)
 		return err_hint(ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 				    "--recover needs the cluster key"),
 		    "Set cluster.key_file.");
-	return st_keyfile_load(a,
-	    *key ? key : arena_printf(a, "%s/cluster.key", key_dir), false,
-	    NULL, &x->conf.key);
+	if (!*key)
+		key = arena_printf(a, "%s/cluster.key", key_dir);
+	TRY(st_keyfile_load(a, key, false, NULL, &keys));
+	cl_key_file_use(a, key, keys);
+	x->conf.key = keys.current;
+	return NULL;
 }
 
 static void

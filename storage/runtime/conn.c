@@ -4,12 +4,14 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
-#include "cluster/handshake.h"
+#include "base/mutate.h"
+#include "cluster/secret_list.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/forward.h"
 #include "storage/runtime/frames.h"
 #include "storage/runtime/introduction.h"
 #include "storage/runtime/life.h"
+#include "storage/runtime/peer.h"
 
 #define CONN_MAGIC   0x5354434eu
 #define HELLO_MAX_US 10000000u /* from accept to the end of the handshake */
@@ -45,6 +47,7 @@ struct st_conn {
 	bool introduces;      /* introduction.h */
 	uint8_t caller_nonce[CL_NONCE];
 	uint8_t own_nonce[CL_NONCE];
+	const struct cl_cluster_key *key; /* NULL before the WELCOME */
 	uint32_t n_requests;
 	unsigned paused;
 	uint64_t heard_us; /* by world_watch_us */
@@ -306,7 +309,8 @@ on_hello(struct st_conn *c, struct arena *a, const struct cl_frame *f)
 		memcpy(c->life, h->life.p, ST_LIFE);
 	memcpy(c->caller_nonce, h->nonce.p, CL_NONCE);
 	world_random(n->world, c->own_nonce, CL_NONCE);
-	cl_proof(n->conf.key, 's', c->caller_nonce, c->own_nonce, proof);
+	c->key = cl_keyring_choose(st_keyring(n), c->caller_nonce);
+	cl_proof(c->key->bytes, 's', c->caller_nonce, c->own_nonce, proof);
 	w = (struct cl_welcome){
 	    .cluster = str_of(n->id.cluster, sizeof n->id.cluster),
 	    .id = n->id.member,
@@ -324,8 +328,9 @@ on_hello(struct st_conn *c, struct arena *a, const struct cl_frame *f)
 static struct err *
 check_proof(const struct st_conn *c, struct arena *a, struct str proof)
 {
-	if (cl_proof_ok(
-		c->node->conf.key, 'c', c->caller_nonce, c->own_nonce, proof))
+	if (cl_keyring_has(st_keyring(c->node), c->key) &&
+	    cl_proof_ok(
+		c->key->bytes, 'c', c->caller_nonce, c->own_nonce, proof))
 		return NULL;
 	return err_hint(
 	    ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
@@ -726,6 +731,36 @@ st_conns_close_gateways(struct st_node *n)
 
 		if (c->role == CL_PEER_GATEWAY)
 			drop(c);
+	}
+}
+
+void
+st_conns_close_revoked(struct st_node *n, uint64_t *generation)
+{
+	const struct cl_keyring *keyring = st_keyring(n);
+	uint64_t now = cl_keyring_keys(keyring)->generation;
+
+	if (*generation == now || mutate("removed_key_stays_connected"))
+		return;
+	*generation = now;
+	LIST_FOREACH_SAFE(at, &n->conns)
+	{
+		struct st_conn *c = LIST_ENTRY(at, struct st_conn, link);
+
+		if (c->state == CONN_OPEN && !cl_keyring_has(keyring, c->key))
+			give_up(c, "its cluster key was removed");
+	}
+}
+
+void
+st_conns_count_keys(const struct st_node *n, struct cl_secret_list *list)
+{
+	LIST_FOREACH(at, &n->conns)
+	{
+		const struct st_conn *c = LIST_ENTRY(at, struct st_conn, link);
+
+		if (c->state == CONN_OPEN)
+			cl_secret_list_count(list, c->key);
 	}
 }
 

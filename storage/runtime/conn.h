@@ -67,6 +67,12 @@ void st_conns_close_before(
 /* For a failed handshake. One with a node that starts or stops is routine. */
 enum log_level st_refusal_log_level(const struct err *e);
 void st_conns_close_gateways(struct st_node *n);
+/* Closes the connections whose cluster key was removed. *generation is the
+ * keyring's at the last call, or 0. */
+void st_conns_close_revoked(struct st_node *n, uint64_t *generation);
+/* Counts each open connection under its cluster key. */
+struct cl_secret_list;
+void st_conns_count_keys(const struct st_node *n, struct cl_secret_list *list);
 /* Turns the request's connection into a detour to `addr`, and replies. For
  * `calls_back` and `unreachable` see forward.h. */
 struct err *st_conn_forward(

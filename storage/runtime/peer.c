@@ -2,8 +2,8 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
+#include "cluster/credentials.h"
 #include "cluster/detour.h"
-#include "cluster/handshake.h"
 #include "storage/raft/link.h"
 #include "storage/raft/silenced.h"
 #include "storage/runtime/callback.h"
@@ -17,6 +17,7 @@
 #define WATCH_US   250000u
 /* A detour takes more round trips to open than a heartbeat waits for. */
 #define DETOUR_US 2000000u
+#define RENEW_US  5000000u
 
 /*   CONNECTING -> GREETING -> PROVING -> OPEN
  *        |            |          |        |
@@ -77,6 +78,13 @@ struct peer {
 	struct batch *batch; /* that is being gathered, or NULL */
 	uint8_t own_nonce[CL_NONCE];
 	uint8_t nonce[CL_NONCE];
+	struct cl_credentials credentials;
+	/* To renew its connection, a peer opens its twin, and the two then
+	 * exchange their roles. */
+	struct cl_renewal renewal;
+	struct peer *twin;  /* NULL before the first renewal */
+	bool standby;       /* it takes no new calls */
+	bool renewing;      /* a fiber is opening this standby */
 	char why_text[256]; /* it closed */
 	char why_code[6];
 };
@@ -154,7 +162,7 @@ greet(struct peer *p)
 		h.life = str_of(n->life, ST_LIFE);
 	if (n->id.known)
 		h.cluster = str_of(n->id.cluster, sizeof n->id.cluster);
-	world_random(n->world, p->own_nonce, CL_NONCE);
+	cl_keyring_nonce(st_keyring(n), n->world, p->own_nonce);
 	h.nonce = str_of(p->own_nonce, CL_NONCE);
 	p->state = PEER_GREETING;
 	send(p, a, 0, CL_MSG_HELLO, &h);
@@ -206,11 +214,14 @@ on_welcome(struct peer *p, struct arena *a, const struct cl_welcome *w)
 	memcpy(p->cluster, w->cluster.p, sizeof p->cluster);
 	p->incarnation = w->incarnation;
 	memcpy(p->life, w->life.p, ST_LIFE);
-	if (!cl_proof_ok(n->conf.key, 's', p->own_nonce, p->nonce, w->proof))
+	p->credentials.via_key = p->dial.key;
+	p->credentials.key = cl_keyring_recognize(
+	    st_keyring(n), p->own_nonce, p->nonce, w->proof);
+	if (!p->credentials.key)
 		return ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
 		    "the other node does not know the cluster key");
 	TRY(st_twin_check(n, a, str_c(p->addr), w));
-	cl_proof(n->conf.key, 'c', p->own_nonce, p->nonce, proof);
+	cl_proof(p->credentials.key->bytes, 'c', p->own_nonce, p->nonce, proof);
 	prove.proof = str_of(proof, CL_PROOF);
 	p->state = PEER_PROVING;
 	if (p->introduces) {
@@ -417,7 +428,7 @@ router_of(struct st_node *n)
 		n->router = NEW(n->arena, struct cl_router);
 		*n->router = (struct cl_router){.world = n->world,
 		    .arena = n->arena,
-		    .key = n->conf.key,
+		    .keyring = cl_keyring_or(n->arena, n->conf.key),
 		    .cluster = n->id.cluster,
 		    .owner = n,
 		    .catalog = catalog_ev,
@@ -426,6 +437,12 @@ router_of(struct st_node *n)
 		    .calls_back = calls_back_ev};
 	}
 	return n->router;
+}
+
+struct cl_keyring *
+st_keyring(struct st_node *n)
+{
+	return router_of(n)->keyring;
 }
 
 uint32_t
@@ -437,17 +454,10 @@ st_peer_via(struct st_node *n, struct str addr)
 /* ---- connecting ---- */
 
 static struct peer *
-find_or_make(struct st_node *n, struct str addr, enum purpose purpose)
+peer_new(struct st_node *n, struct str addr, enum purpose purpose)
 {
-	struct peer *p;
+	struct peer *p = NEW(n->arena, struct peer);
 
-	LIST_FOREACH(at, &n->peers)
-	{
-		p = LIST_ENTRY(at, struct peer, link);
-		if (p->purpose == purpose && str_eq(str_c(p->addr), addr))
-			return p;
-	}
-	p = NEW(n->arena, struct peer);
 	p->magic = PEER_MAGIC;
 	p->node = n;
 	p->addr = arena_cstr(n->arena, addr);
@@ -456,6 +466,20 @@ find_or_make(struct st_node *n, struct str addr, enum purpose purpose)
 	list_init(&p->calls);
 	list_push(&n->peers, &p->link);
 	return p;
+}
+
+static struct peer *
+find_or_make(struct st_node *n, struct str addr, enum purpose purpose)
+{
+	LIST_FOREACH(at, &n->peers)
+	{
+		struct peer *p = LIST_ENTRY(at, struct peer, link);
+
+		if (p->purpose == purpose && !p->standby &&
+		    str_eq(str_c(p->addr), addr))
+			return p;
+	}
+	return peer_new(n, addr, purpose);
 }
 
 /* Another fiber may open the connection during the wait. */
@@ -474,7 +498,8 @@ take_callback(struct peer *p, struct arena *a, uint64_t deadline_us)
 	}
 	if (p->state == PEER_CLOSED) {
 		p->net = st_callback_take(n, str_c(p->addr), &events, p);
-		p->dial.state = CL_DIAL_THROUGH;
+		p->dial = (struct cl_dial){.state = CL_DIAL_THROUGH};
+		p->credentials = cl_credentials_begin();
 		greet(p);
 	}
 	return NULL;
@@ -491,9 +516,10 @@ connect_peer(struct peer *p, struct arena *a, uint64_t deadline_us)
 	if (p->state == PEER_CLOSED) {
 		const char *addr =
 		    cl_dial_begin(&p->dial, router_of(n), a, p->addr);
-		struct err *e =
-		    net_connect(n->world, a, addr, &events, p, &p->net);
+		struct err *e;
 
+		p->credentials = cl_credentials_begin();
+		e = net_connect(n->world, a, addr, &events, p, &p->net);
 		if (e) {
 			cl_route_failed(n->router, p->addr);
 			return e;
@@ -529,6 +555,66 @@ purpose_of(enum cl_msg_kind kind)
 		       kind == CL_MSG_CANVASS
 		   ? FOR_URGENT
 		   : FOR_REQUESTS;
+}
+
+/* ---- renewing connections ---- */
+
+/* The old connection stays in use unless the new one opens. */
+static void
+renew_fiber(void *arg)
+{
+	struct peer *next = TAKE(struct peer, arg, PEER_MAGIC), *p = next->twin;
+	struct st_node *n = p->node;
+	struct arena *a = arena_new(n->arena, "renewal");
+
+	if (n->state == ST_NODE_SERVING &&
+	    !connect_peer(next, a, world_mono_us(n->world) + RENEW_US) &&
+	    p->state == PEER_OPEN && p->member == next->member) {
+		next->renewal = p->renewal;
+		next->beat_us = p->beat_us;
+		next->standby = false;
+		p->standby = true;
+	}
+	next->renewing = false;
+	arena_free(a);
+	st_background_end(n);
+}
+
+static void
+renew_if_due(struct peer *p)
+{
+	struct st_node *n = p->node;
+
+	if ((p->twin && (p->twin->renewing || p->twin->state != PEER_CLOSED)) ||
+	    !cl_renewal_begin(&p->renewal, &p->credentials, st_keyring(n),
+		world_mono_us(n->world)))
+		return;
+	if (!p->twin) {
+		p->twin = peer_new(n, str_c(p->addr), p->purpose);
+		p->twin->twin = p;
+		p->twin->standby = true;
+	}
+	p->twin->renewing = true;
+	st_background(n, "renew connection", renew_fiber, p->twin);
+}
+
+void
+st_peers_review(struct st_node *n)
+{
+	LIST_FOREACH(at, &n->peers)
+	{
+		struct peer *p = LIST_ENTRY(at, struct peer, link);
+
+		if (p->state == PEER_CLOSED)
+			continue;
+		if (cl_credentials_revoked(&p->credentials, st_keyring(n)))
+			drop(p, "its cluster key was removed");
+		else if (p->standby && !p->renewing && list_empty(&p->calls))
+			drop(p, "the connection was replaced");
+		else if (!p->standby && p->state == PEER_OPEN &&
+			 p->purpose != FOR_VISITS)
+			renew_if_due(p);
+	}
 }
 
 /* ---- batches ---- */

@@ -38,6 +38,11 @@ struct err *st_peer_cluster(struct st_node *n, struct arena *a, struct str addr,
     uint64_t deadline_us, uint8_t cluster[16]);
 /* The node through which `addr` is reached (cluster/detour.h), or 0. */
 uint32_t st_peer_via(struct st_node *n, struct str addr);
+/* The cluster keys that the node uses. */
+struct cl_keyring *st_keyring(struct st_node *n);
+/* Call it regularly: it replaces the connections whose secrets have changed,
+ * without failing a call (cluster/credentials.h). */
+void st_peers_review(struct st_node *n);
 
 struct st_visit {
 	uint32_t member;                      /* that has answered */

@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cluster/handshake.h"
 #include "regress/lib/cu.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
@@ -740,16 +741,16 @@ static void
 the_cluster_key_is_made_once(void)
 {
 	const uint8_t random[32] = {1, 2, 3}, other[32] = {9};
-	struct str key, again;
+	struct cl_key_file key, again;
 	struct stat st;
 
 	begin();
 	CHECK(st_keyfile_load(arena, in_dir("k"), false, random, &key) != NULL);
 	CHECK(st_keyfile_load(arena, in_dir("k"), true, random, &key) == NULL);
-	CHECK(key.len == 32 && memcmp(key.p, random, 32) == 0);
+	CHECK(key.current.len == 32 && memcmp(key.current.p, random, 32) == 0);
 	CHECK(stat(in_dir("k"), &st) == 0 && (st.st_mode & 0777) == 0600);
 	CHECK(st_keyfile_load(arena, in_dir("k"), true, other, &again) == NULL);
-	CHECK(str_eq(key, again));
+	CHECK(str_eq(key.current, again.current));
 	write_file("short", "abcd", 4);
 	CHECK(st_keyfile_load(arena, in_dir("short"), false, other, &key) !=
 	      NULL);

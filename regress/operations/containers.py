@@ -6,10 +6,11 @@ import lzma
 import os
 import re
 import socket
-import urllib.request
 
 from container_engine import FILES, Container, Engine
-from hosts import own_network
+from control_plane import make_certificate
+from hosts import own_network, sh
+from kubelet import ZONE, Pod
 from lib import main
 from claims import Failed, check, claim, equal
 
@@ -265,74 +266,27 @@ def compose(scripts):
         yield c
 
 
-class Pod(Container):
-    def __init__(self, name, template, zone, config, secret, scripts):
-        spec = template["spec"]
-        self.spec, = spec["containers"]
-        fields = {"metadata.name": name.split(".")[0],
-                  "metadata.labels['topology.kubernetes.io/zone']": zone}
-        env = {}
-        for variable in self.spec["env"]:
-            source = variable.get("valueFrom", {})
-            if "fieldRef" in source:
-                value = fields[source["fieldRef"]["fieldPath"]]
-            elif source:
-                value = config[source["configMapKeyRef"]["key"]]
-            else:
-                value = re.sub(r"\$\((\w+)\)", lambda m: env[m[1]], variable["value"])
-            env[variable["name"]] = value
-        user = "%(runAsUser)d:%(runAsGroup)d" % spec["securityContext"]
-        sources = {"data": engine.volume()}
-        for volume in spec["volumes"]:
-            path = None
-            if "configMap" in volume:
-                path = engine.volume(scripts)
-            elif "secret" in volume:
-                path = engine.volume(secret)
-                for file in os.scandir(path):
-                    os.chown(file, 0, spec["securityContext"]["fsGroup"])
-                    os.chmod(file, volume["secret"]["defaultMode"])
-            sources[volume["name"]] = path
-        volumes = {mount["mountPath"]: sources[mount["name"]]
-                   for mount in self.spec["volumeMounts"]}
-        super().__init__(engine, name, env, volumes, self.spec["args"], user)
-
-    def passes(self, probe):
-        get = self.spec[probe]["httpGet"]
-        port, = (p["containerPort"] for p in self.spec["ports"]
-                 if p["name"] == get["port"])
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        try:
-            opener.open("http://%s:%d%s" % (self.address, port, get["path"]),
-                        timeout=3).close()
-            return True
-        except OSError:
-            return False
-
-    def ready(self):
-        return self.passes("readinessProbe")
-
-
 def kubernetes(scripts):
-    """The pods of the StatefulSet, and those of the Deployment."""
-    top, = load("kubernetes", "kustomization.yaml")
-    config = dict(x.split("=") for x in top["configMapGenerator"][0]["literals"])
-    secret = {"cluster.key": KEY, "password": PASSWORD}
-    for file in top["resources"]:
-        service, workload, budget = load("kubernetes", file)
-        spec, name = workload["spec"], workload["metadata"]["name"]
-        labels = spec["template"]["metadata"]["labels"]
-        equal([service["spec"]["selector"], spec["selector"]["matchLabels"],
-               budget["spec"]["selector"]["matchLabels"]], [labels] * 3)
-        name += "-%d"
-        if workload["kind"] == "StatefulSet":
-            # The engine publishes names and starts pods as these settings do.
-            equal((spec["serviceName"], spec["podManagementPolicy"],
-                   service["spec"]["publishNotReadyAddresses"]),
-                  (service["metadata"]["name"], "Parallel", True))
-            name += "." + spec["serviceName"]
-        yield [Pod(name % i, spec["template"], "abc"[i], config, secret, scripts)
-               for i in range(spec["replicas"])]
+    """The pods of the StatefulSet, and those of the gateways' Deployment."""
+    specs = {(x["kind"], x["metadata"]["name"]): x.get("spec") or x.get("data")
+             for x in load("kubernetes", "skaidb.yaml") if x}
+    names = ["skaidb-node-%d.skaidb-node" % i for i in range(3)]
+    tls = engine.volume()
+    make_certificate(tls, "tls", *names)
+    files = {("configMap", "skaidb"): specs["ConfigMap", "skaidb"],
+             ("configMap", "skaidb-initdb"): scripts,
+             ("secret", "skaidb"): {"cluster.key": KEY, "password": PASSWORD},
+             ("secret", "skaidb-tls"): {name: sh("cat", os.path.join(tls, name))
+                                        for name in ("tls.crt", "tls.key", "ca.crt")}}
+
+    def pod(workload, name, zone=""):
+        made = Pod(engine, name, {"name": name.split(".")[0], "labels": {ZONE: zone}},
+                   specs[workload]["template"]["spec"], files, {})
+        if zone:
+            made.volumes[engine.image.volume] = engine.volume()
+        return made
+    return ([pod(("StatefulSet", "skaidb-node"), *pair) for pair in zip(names, "abc")],
+            [pod(("Deployment", "skaidb-gateway"), "gateway-%d" % i) for i in range(2)])
 
 
 def wait_ready(*containers):

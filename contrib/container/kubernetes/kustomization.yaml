@@ -1,16 +1,18 @@
-# A cluster of three nodes in three zones, and two gateways. It needs the secret
-# "skaidb"; see doc/manual/containers.md.
+# A cluster of three nodes in three zones, and two gateways. It needs the secrets
+# "skaidb" and "skaidb-tls"; see doc/manual/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
-  - nodes.yaml
-  - gateways.yaml
+  - skaidb.yaml
 images:
   - name: skaidb
     newName: skaidb # where you have pushed the image
     newTag: latest
-configMapGenerator:
-  # The nodes that create the cluster, and through which all others find it.
-  - name: skaidb
-    literals:
-      - nodes=skaidb-node-0.skaidb-node:7433,skaidb-node-1.skaidb-node:7433,skaidb-node-2.skaidb-node:7433
+patches:
+  # The number of nodes. Do not set the StatefulSet's "replicas".
+  - patch: |
+      apiVersion: apps/v1
+      kind: StatefulSet
+      metadata:
+        name: skaidb-node
+        annotations: {skaidb/replicas: "3"}

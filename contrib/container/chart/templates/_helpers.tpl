@@ -1,0 +1,151 @@
+{{/* The labels of a component. Selectors cannot change, so these are those of 0.4.0. */}}
+{{- define "skaidb.labels" -}}
+{app.kubernetes.io/name: {{ (first .).Release.Name | quote }}, app.kubernetes.io/component: {{ last . }}}
+{{- end }}
+
+{{- define "skaidb.tlsSecret" -}}
+{{ .Values.tls.secretName | default (print .Release.Name "-tls") }}
+{{- end }}
+
+{{- define "skaidb.monitoringSecret" -}}
+{{ .Values.monitoring.secretName | default (print .Release.Name "-monitoring") }}
+{{- end }}
+
+{{/* A variable's value, which Kubernetes must not expand. */}}
+{{- define "skaidb.value" -}}
+{{- if kindIs "bool" . }}{{ ternary "on" "off" . | quote }}
+{{- else if kindIs "string" . }}{{ replace "$" "$$" . | quote }}
+{{- else }}{{ toJson . | quote }}
+{{- end }}
+{{- end }}
+
+{{/* The variables for a list of the root and maps of options. The last value counts. */}}
+{{- define "skaidb.settings" -}}
+{{- $values := (first .).Values }}
+{{- $common := dict
+  "cluster.key_file" "/etc/skaidb/cluster.key"
+  "http_auth" true
+  "tls.cert_file" "/etc/skaidb-tls/tls.crt"
+  "tls.key_file" "/etc/skaidb-tls/tls.key"
+  "tls.ca_file" "/etc/skaidb-tls/ca.crt"
+  "tls.cluster" $values.tls.cluster
+  "tls.http" true }}
+{{- if $values.backup.credentialsSecret }}
+{{- $_ := set $common "s3.credentials_file" "/etc/skaidb-s3/credentials" }}
+{{- end }}
+{{- if $values.backup.keySecret }}
+{{- $_ := set $common "backup.key_file" "/etc/skaidb-backup/backup.key" }}
+{{- end }}
+{{- $variables := dict }}
+{{- range concat (list $common $values.settings) (rest .) }}
+{{- range $name, $value := . }}
+{{- $_ := set $variables (regexReplaceAll "[.-]" (upper $name) "_") $value }}
+{{- end }}
+{{- end }}
+{{- range $name, $value := $variables }}
+{{- if not (kindIs "invalid" $value) }}
+- {name: SKAIDB_{{ $name }}, value: {{ include "skaidb.value" $value }}}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The controller's gateway may run jobs too, so it gets the same options. */}}
+{{- define "skaidb.gatewaySettings" -}}
+{{- $own := dict
+  "cluster.id_file" "/var/tmp/cluster.id"
+  "hba_file" "/etc/skaidb-chart/pg_hba.conf"
+  "tls.clients" .Values.tls.clients }}
+{{- with .Values.backup }}
+{{- if .archive }}{{ $_ := set $own "archive" .archive }}{{ end }}
+{{- if .schedule }}
+{{- $_ := set $own "backup.schedule" .schedule }}
+{{- $_ := set $own "backup.to" (required "backup.schedule needs backup.to" .to) }}
+{{- end }}
+{{- end -}}
+- name: SKAIDB_SEEDS
+  valueFrom:
+    configMapKeyRef: {name: {{ .Release.Name }}, key: nodes}
+{{- include "skaidb.settings" (list . $own .Values.gateways.settings) }}
+{{- end }}
+
+{{/* The fields that all pods have, for a list of the root and a component's values. */}}
+{{- define "skaidb.pod" -}}
+enableServiceLinks: false
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 999
+  runAsGroup: 999
+  fsGroup: 999
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+{{- with (first .).Values.imagePullSecrets }}
+imagePullSecrets: {{ toJson . }}
+{{- end }}
+{{- with (last .).podSpec }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}
+
+{{/* The same for containers. It ends with the mounts, to which the caller may add. */}}
+{{- define "skaidb.container" -}}
+{{- $values := (first .).Values -}}
+image: {{ $values.image | quote }}
+imagePullPolicy: {{ $values.imagePullPolicy }}
+resources: {{ toJson (last .).resources }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+volumeMounts:
+  - {name: secret, mountPath: /etc/skaidb, readOnly: true}
+  - {name: tls, mountPath: /etc/skaidb-tls, readOnly: true}
+  - {name: chart, mountPath: /etc/skaidb-chart, readOnly: true}
+  - {name: run, mountPath: /var/run/postgresql}
+  - {name: tmp, mountPath: /tmp}
+  {{- if $values.backup.credentialsSecret }}
+  - {name: s3, mountPath: /etc/skaidb-s3, readOnly: true}
+  {{- end }}
+  {{- if $values.backup.keySecret }}
+  - {name: backup-key, mountPath: /etc/skaidb-backup, readOnly: true}
+  {{- end }}
+  {{- range $values.volumeMounts }}
+  - {{ toJson . }}
+  {{- end }}
+{{- end }}
+
+{{/* Their volumes, for a list of the root and the keys of the secret that the pod needs. */}}
+{{- define "skaidb.volumes" -}}
+{{- $root := first . -}}
+- name: secret
+  secret:
+    secretName: {{ $root.Values.secretName | default $root.Release.Name }}
+    defaultMode: 288 # 0440
+    items:
+      {{- range rest . }}
+      - {key: {{ . }}, path: {{ . }}}
+      {{- end }}
+- name: tls
+  secret: {secretName: {{ include "skaidb.tlsSecret" $root }}, defaultMode: 288}
+- name: chart
+  configMap: {name: {{ $root.Release.Name }}}
+- {name: run, emptyDir: {}}
+- {name: tmp, emptyDir: {}}
+{{- with $root.Values.backup.credentialsSecret }}
+- name: s3
+  secret: {secretName: {{ . }}, defaultMode: 288}
+{{- end }}
+{{- with $root.Values.backup.keySecret }}
+- name: backup-key
+  secret: {secretName: {{ . }}, defaultMode: 288}
+{{- end }}
+{{- range $root.Values.volumes }}
+- {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{/* A job cannot change, so other values give another name. */}}
+{{- define "skaidb.restoreJob" -}}
+{{- if .Values.restore.from }}
+{{- .Release.Name }}-restore-{{ include "skaidb.restorePod" . | sha256sum | trunc 8 }}
+{{- end }}
+{{- end }}

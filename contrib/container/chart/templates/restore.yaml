@@ -1,0 +1,48 @@
+{{- define "skaidb.restorePod" -}}
+{{- $first := print .Release.Name "-node-0" -}}
+{{- $own := dict "bootstrap" false "init_only" true "http_listen" "" "alias" $first
+  "advertise" (printf "%s.%s-node:7433" $first .Release.Name)
+  "restore" .Values.restore.from "restore_partial" .Values.restore.partial }}
+{{- with .Values.restore.until }}{{ $_ := set $own "until" . }}{{ end -}}
+restartPolicy: Never
+automountServiceAccountToken: false
+{{ include "skaidb.pod" (list . .Values.nodes) }}
+containers:
+  - name: restore
+    args: [node]
+    env:
+      {{- include "skaidb.settings" (list . .Values.nodes.settings $own) | trim | nindent 6 }}
+      {{- range .Values.nodes.env }}
+      - {{ toJson . }}
+      {{- end }}
+    {{- include "skaidb.container" (list . .Values.nodes) | nindent 4 }}
+      - {name: data, mountPath: /var/lib/postgresql/data}
+volumes:
+  {{- include "skaidb.volumes" (list . "cluster.key") | nindent 2 }}
+  - name: data
+    persistentVolumeClaim: {claimName: data-{{ $first }}}
+{{- end }}
+
+{{- with .Values.restore.from }}
+{{- if eq (trimSuffix "/" .) (trimSuffix "/" $.Values.backup.archive) }}
+{{- fail "a restored cluster needs a new address in backup.archive" }}
+{{- end -}}
+# Restores into the first node's volume, and refuses one that has data. The controller
+# starts the nodes when the job is complete.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ include "skaidb.restoreJob" $ }}
+  labels: {{ include "skaidb.labels" (list $ "restore") }}
+spec:
+  backoffLimit: 2
+  template:
+    metadata:
+      labels: {{ include "skaidb.labels" (list $ "restore") }}
+    spec:
+      {{- include "skaidb.restorePod" $ | nindent 6 }}
+{{- else }}
+{{- if or .Values.restore.until .Values.restore.partial }}
+{{- fail "restore.until and restore.partial need restore.from" }}
+{{- end }}
+{{- end }}

@@ -117,6 +117,7 @@ class Site:
             for w in self.kubelet.workers.values():
                 check(w.restarts < 4 or w.spec["containers"][0]["image"].endswith(
                     ":broken"), w.name, "keeps failing")
+                check("the setup is incomplete" not in w.log(), "the setup has failed")
             return condition()
         try:
             return wait_for(holds, 180, what, 1)
@@ -348,7 +349,8 @@ def scaling_down_drains_each_node_before_its_pod_stops():
     site.wait_rows("select survives from skaidb.survival where name = 't'", [("zone",)])
 
     site.deploy("--set=nodes.replicas=4")
-    site.wait_members(4)
+    site.wait_rows("select state from skaidb.cluster where alias = 'skaidb-node-3'",
+                   [("up",)])
     writer.verify()
 
 

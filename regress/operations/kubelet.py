@@ -256,7 +256,7 @@ class Kubelet(threading.Thread):
         self.engine, self.plane, self.namespace = engine, plane, namespace
         self.images, self.files, self.claims, self.workers = images, {}, {}, {}
         self.directories = collections.defaultdict(engine.volume)
-        self.is_on, self.errors = True, []
+        self.is_on, self.errors, self.hosts = True, [], None
         self.stopping = lambda worker: None  # is called before a pod gets SIGTERM
         engine.volume()  # so that the threads do not each create the engine's folder
         self.start()
@@ -309,7 +309,13 @@ class Kubelet(threading.Thread):
             if (service and w.pod and service["selector"].items() <= w.labels.items()
                     and (w.is_ready or service.get("publishNotReadyAddresses"))):
                 records[w.pod.name] = w.address
-        self.engine.dns.records = records
+        # The engine's DNS server is a thread of this busy program, so it answers late.
+        lines = "127.0.0.1 localhost\n" + "".join(sorted(
+            "%s %s\n" % (address, name) for name, address in records.items()))
+        if lines != self.hosts:
+            image, self.hosts = self.engine.image, lines
+            image.write("/etc/hosts.new", lines)
+            os.rename(image.root + "/etc/hosts.new", image.root + "/etc/hosts")
 
     def run(self):
         with self.recording_errors():

@@ -208,6 +208,10 @@ data:
     		--http-listen= --proxy-from= --archive= --backup-schedule= --drain-delay=0 \
     		--threads=1 --log-level=warn &
     	gateway=$!
+    	for _ in 1 2 3 4 5; do
+    		sleep 1
+    		! pg_isready -q || return 0
+    	done
     }
 
     stop_gateway() {
@@ -573,7 +577,7 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: "skaidb", app.kubernetes.io/component: controller}
       annotations:
-        skaidb/script: "810c52892d5c958332782ad25f0e49adc5c480eca69ffa0cfce30d4169b7439c"
+        skaidb/script: "a48d89a33c3458beeef011af4e3fb3953b3f65bd6644c4f114276f7192565e0c"
     spec:
       serviceAccountName: skaidb-controller
       enableServiceLinks: false

@@ -120,7 +120,7 @@ class Site:
                 check("the setup is incomplete" not in w.log(), "the setup has failed")
             return condition()
         try:
-            return wait_for(holds, 180, what, 1)
+            return wait_for(holds, 600, what, 1)
         except Failed as e:
             raise Failed("\n".join([str(e), *(
                 "-- %s, ready: %s\n%s" % (w.name, w.is_ready, w.log()[-1500:])

@@ -200,7 +200,8 @@ class Writer(threading.Thread):
                 self.site.ask("insert into t values (%d)" % n)
                 self.acknowledged.add(n)
             except psycopg2.Error as e:
-                if e.pgcode not in (None, "57P01"):
+                # A slow node can leave an outcome unknown. A lost quorum is 57P03.
+                if e.pgcode not in (None, "57P01", "40003"):
                     self.errors.append(e)
             if self.done.wait(0.5):
                 return

@@ -477,16 +477,35 @@ load_flag(struct conf *c, const struct flag *f, const char *next, bool *used)
 }
 
 static struct err *
+load_argument(struct conf *c, const char *flag, const char *next)
+{
+	if (!next)
+		return ERR(c->arena, ERRCODE_CONFIG_FILE_ERROR,
+		    "option %s needs a value", flag);
+	c->arguments[c->n_arguments++] =
+	    (struct conf_argument){next, strcmp(flag, "-c") != 0};
+	return NULL;
+}
+
+static struct err *
 load_flags(struct conf *c, int argc, char **argv)
 {
 	c->loading = CONF_FROM_FLAG;
+	c->arguments = NEW_N(c->arena, struct conf_argument, (size_t)argc + 1);
+	c->n_arguments = 0;
 	for (int i = 1; i < argc; i++) {
 		size_t n = strcspn(argv[i], "=");
 		struct flag f = {.text = argv[i], .name = {argv[i], n}};
+		const char *next = i + 1 < argc ? argv[i + 1] : NULL;
 		bool used = false;
 
 		if (take_action(c, argv[i]))
 			continue;
+		if (strcmp(argv[i], "-c") == 0 ||
+		    strcmp(argv[i], "--default") == 0) {
+			TRY(load_argument(c, argv[i++], next));
+			continue;
+		}
 		if (strncmp(argv[i], "--", 2) != 0)
 			return err_hint(
 			    ERR(c->arena, ERRCODE_CONFIG_FILE_ERROR,
@@ -494,7 +513,7 @@ load_flags(struct conf *c, int argc, char **argv)
 			    "Try --help.");
 		if (argv[i][n] == '=')
 			f.value = argv[i] + n + 1;
-		TRY(load_flag(c, &f, i + 1 < argc ? argv[i + 1] : NULL, &used));
+		TRY(load_flag(c, &f, next, &used));
 		i += used;
 	}
 	return NULL;

@@ -24,6 +24,7 @@ struct option {
 
 struct conf_online {
 	struct conf_policy policy;
+	struct conf_extras *extras; /* those of the conf */
 	conf_checker *checkers[CHECKERS_MAX];
 	size_t n_checkers;
 	bool has_file; /* that can be read again, unlike a pipe */
@@ -110,6 +111,7 @@ conf_manage(struct conf *c, const struct conf_policy *policy)
 	struct stat file;
 
 	o->policy = *policy;
+	o->extras = &c->extras;
 	o->has_file =
 	    c->path && stat(c->path, &file) == 0 && S_ISREG(file.st_mode);
 	o->options = NEW_N(c->arena, struct option, c->count);
@@ -120,6 +122,7 @@ conf_manage(struct conf *c, const struct conf_policy *policy)
 		    .initial = c->values[i].number};
 	for (size_t i = 0; i < c->count; i++)
 		log_missing_unit(c->arena, &c->items[i], &c->values[i]);
+	conf_extras_log(&c->extras);
 	o->texts = arena_new(NULL, "option values");
 	o->inputs = arena_new(NULL, "stored options");
 	pthread_mutexattr_init(&recursive);
@@ -421,16 +424,26 @@ take_file(const struct conf *c, const struct value *file)
 struct err *
 conf_reload(const struct conf *c, struct arena *a)
 {
-	const struct value *file;
+	struct conf_online *o = c->online;
+	const struct value *file = c->own;
+	struct conf_extras extras;
+	struct value *values;
 
-	if (!c->online || !c->online->has_file)
+	if (!o || (!o->has_file && !c->reader))
 		return NULL;
-	TRY(conf_read_file(c, a, &file));
-	TRY(vet_file(c, a, file));
-	for (size_t i = 0; i < c->count; i++)
+	if (o->has_file)
+		TRY(conf_read_file(c, a, &file));
+	values = arena_dup(a, file, c->count * sizeof *file);
+	TRY(conf_extras_read(c, a, values, &extras));
+	TRY(vet_file(c, a, values));
+	for (size_t i = 0; o->has_file && i < c->count; i++)
 		log_missing_unit(a, &c->items[i], &file[i]);
 	conf_lock(c);
-	take_file(c, file);
+	take_file(c, values);
+	if (conf_extras_replace(o->extras, o->texts, &extras)) {
+		conf_extras_log(&extras);
+		atomic_fetch_add(&o->generation, 1);
+	}
 	conf_unlock(c);
 	return NULL;
 }

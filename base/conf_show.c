@@ -19,6 +19,11 @@ show_help(const struct conf *c)
 	    "the variable, and the variable overrides the file.\n\n",
 	    c->program);
 	printf("  --config FILE\n      Read settings from this file.\n");
+	if (c->reader)
+		printf(
+		    "  -c NAME=VALUE\n      Set a parameter of PostgreSQL; "
+		    "config_file names a postgresql.conf.\n  --default "
+		    "NAME=VALUE\n      As -c, but that file overrides it.\n");
 	for (const struct conf_item *i = c->items; i->name; i++) {
 		printf("  %s", conf_flag(c->arena, i->name));
 		if (i->kind != CONF_BOOL)

@@ -340,6 +340,8 @@ program_main(struct program *p, int argc, char **argv)
 	atomic_store(&restart_argv, argv);
 	e = conf_load(a, p->name, p->items, argc, argv, &c);
 	if (!e)
+		e = conf_extend(c, p->reader);
+	if (!e)
 		e = set_log_level(a, c);
 	if (!e)
 		e = set_log_format(a, c);

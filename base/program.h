@@ -5,7 +5,7 @@
 
 #include <stdnoreturn.h>
 
-#include "base/conf.h"
+#include "base/conf_extra.h"
 #include "base/world.h"
 
 struct program {
@@ -25,6 +25,7 @@ struct program {
 	uint64_t stop_timeout_us;
 	/* base/conf_online.h. The items must include stored_settings. */
 	const struct conf_rule *rules;
+	conf_reader *reader; /* or NULL */
 };
 
 /* Exit status: `status` after a stop, 1 when it could not start, 2 for wrong

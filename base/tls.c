@@ -256,6 +256,8 @@ load(struct arena *a, const struct tls_files *f, SSL_CTX **out)
 	ASSERT(given(f->cert) == given(f->key) && (given(f->ca) || !f->mutual));
 	if (f->protocol)
 		tls_use_protocol(c, f->protocol);
+	if (f->only_13)
+		ASSERT(SSL_CTX_set_min_proto_version(c, TLS1_3_VERSION) == 1);
 	ERR_clear_error();
 	e = given(f->cert) ? load_certificate(a, c, f->cert) : NULL;
 	if (!e && given(f->key))

@@ -94,6 +94,9 @@ void tls_process_set(const struct tls_process *p);
 	    "TLS for SQL clients that connect over TCP: off, optional or "     \
 	    "required; empty: optional if tls.cert_file is set, otherwise "    \
 	    "off."},                                                           \
+	    {"tls.client_min_version", CONF_TEXT, "TLSv1.2", 0, 0, "VERSION",  \
+		"Oldest protocol version that SQL clients may use: TLSv1.2 "   \
+		"or TLSv1.3."},                                                \
 	{                                                                      \
 		"tls.client_ca_file", CONF_TEXT, "", 0, 0, "FILE",             \
 		    "PEM file with the certificate authorities that sign the " \
@@ -110,6 +113,7 @@ struct tls_files {
 	const char *ca; /* with it, peers are asked for a certificate */
 	const char *crl;
 	bool mutual;          /* a peer without a certificate is refused */
+	bool only_13;         /* so is one that lacks TLS 1.3 */
 	const char *protocol; /* for ALPN; NULL for none */
 };
 

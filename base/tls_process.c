@@ -110,6 +110,20 @@ read_mode(struct arena *a, const struct conf *c, const char *name,
 	    "Available values: off, optional, required.");
 }
 
+static struct err *
+read_version(struct arena *a, const struct conf *c, bool *only_13)
+{
+	const char *text = conf_text(c, "tls.client_min_version");
+
+	*only_13 = strcasecmp(text, "TLSv1.3") == 0;
+	if (*only_13 || strcasecmp(text, "TLSv1.2") == 0)
+		return NULL;
+	return err_hint(
+	    ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		"invalid value for tls.client_min_version: \"%s\"", text),
+	    "Available values: TLSv1.2, TLSv1.3.");
+}
+
 /* `user` is the setting that asks for the context. */
 static struct err *
 make(struct arena *a, const char *user, const struct tls_files *f,
@@ -147,7 +161,9 @@ tls_process_setup(struct arena *a, const struct conf *c, bool serves_clients)
 		f.ca = conf_text(c, "tls.client_ca_file");
 		p.client_ca = *f.ca != '\0';
 		f.protocol = TLS_POSTGRESQL;
+		TRY(read_version(a, c, &f.only_13));
 		TRY(make(a, "tls.clients", &f, &p.clients));
+		f.only_13 = false;
 		f.protocol = NULL;
 	}
 	if (p.cluster_mode != TLS_OFF) {

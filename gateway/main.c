@@ -8,6 +8,7 @@
 #include "gateway/auth/auth.h"
 #include "gateway/server.h"
 #include "gateway/session/statement_log.h"
+#include "gateway/settings/postgres_conf.h"
 #include "gateway/worker/pin.h"
 #include "gateway/worker/pin_file.h"
 
@@ -113,6 +114,7 @@ main(int argc, char **argv)
 	struct gateway g = {.program = {.name = "skaidb-gateway",
 				.items = items,
 				.rules = cl_option_rules,
+				.reader = gw_postgres_conf,
 				.start = start,
 				.stop = stop}};
 

@@ -26,6 +26,7 @@
 #include "gateway/session/session.h"
 #include "gateway/session/session_proxy.h"
 #include "gateway/session/statement_log.h"
+#include "gateway/settings/postgres_conf.h"
 #include "gateway/stats/counters.h"
 #include "gateway/stats/history.h"
 #include "gateway/system/skaidb/index_status.h"
@@ -535,6 +536,7 @@ server_listen(struct gw_server *s, struct arena *a)
 		TRY(stream_listen_fd(s->world, a, addr, accepted_ev, s,
 		    &s->listeners[s->n_listeners]));
 		s->n_listeners++;
+		TRY(gw_postgres_protect_socket(a, s->conf.settings, addr));
 		LOG(s->world, LOG_INFO, "server", "listen", "addr=%s", addr);
 	}
 	if (!s->n_listeners)

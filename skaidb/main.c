@@ -16,6 +16,7 @@
 #include "gateway/auth/auth.h"
 #include "gateway/server.h"
 #include "gateway/session/statement_log.h"
+#include "gateway/settings/postgres_conf.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
 #include "storage/engine/sizing.h"
@@ -252,6 +253,7 @@ main(int argc, char **argv)
 	struct skaidb s = {.program = {.name = "skaidb",
 			       .items = items,
 			       .rules = cl_option_rules,
+			       .reader = gw_postgres_conf,
 			       .start = start,
 			       .stop = stop}};
 

@@ -221,8 +221,11 @@ static struct err *
 secure(struct gw_client *l, struct arena *a, const struct wire_conninfo *c,
     const struct wire_host *host, uint64_t deadline_us)
 {
-	const struct tls_files files = {c->sslcert, c->sslkey, c->sslrootcert,
-	    c->sslcrl, false, c->direct_tls ? TLS_POSTGRESQL : NULL};
+	const struct tls_files files = {.cert = c->sslcert,
+	    .key = c->sslkey,
+	    .ca = c->sslrootcert,
+	    .crl = c->sslcrl,
+	    .protocol = c->direct_tls ? TLS_POSTGRESQL : NULL};
 	struct tls_context *ctx;
 	char answer = 'S';
 

@@ -4,6 +4,7 @@
 
 #include "cluster/options.h"
 #include "cluster/settings.h"
+#include "gateway/settings/postgres_conf.h"
 #include "gateway/settings/settings_base.h"
 #include "gateway/system/skaidb/facts.h"
 
@@ -67,18 +68,45 @@ gw_origin_name(enum conf_origin origin)
 	return names[origin];
 }
 
-/* A parameter that is also an option takes the option's value, because a flag
- * or a variable may override the stored one. */
+struct base {
+	struct arena *arena;
+	struct gw_base_value *values;
+	uint32_t n, cap;
+};
+
+static void
+add_value(struct base *b, struct gw_base_value x)
+{
+	b->values = arena_more(b->arena, b->values, b->n, &b->cap, sizeof x);
+	b->values[b->n++] = x;
+}
+
+static void
+add_extras(struct base *b, struct conf_extras list, enum conf_origin origin)
+{
+	for (uint32_t i = 0; i < list.n; i++) {
+		const struct conf_extra *x = &list.items[i];
+
+		if (x->origin == origin && gw_postgres_is_default(x))
+			add_value(b, (struct gw_base_value){x->name, x->text,
+					 gw_origin_name(origin)});
+	}
+}
+
+/* A later value overrides an earlier one. A parameter that is also an option
+ * takes the option's value, because a flag or a variable may override the
+ * stored one. */
 struct gw_base_value *
 gw_base_values(const struct gw_worker *w, struct arena *a, uint32_t *n)
 {
 	struct str list = cl_stored_settings(gw_worker_catalog(w)), key, value;
 	const struct conf *c = w->settings;
-	struct gw_base_value *all = NULL;
+	struct conf_extras extras =
+	    c ? conf_extras(c) : (struct conf_extras){.n = 0};
+	struct base all = {.arena = a};
 	struct conf_state x;
-	uint32_t cap = 0;
 
-	*n = 0;
+	add_extras(&all, extras, CONF_FROM_FILE);
 	if (c && !conf_uses_stored(c))
 		list = STR_NONE;
 	while (cl_options_next(&list, &key, &value)) {
@@ -87,20 +115,20 @@ gw_base_values(const struct gw_worker *w, struct arena *a, uint32_t *n)
 		if (gw_option_is_reserved(name) ||
 		    (c && conf_state_of(c, a, name, &x)))
 			continue;
-		all = arena_more(a, all, *n, &cap, sizeof *all);
-		all[(*n)++] = (struct gw_base_value){
-		    name, arena_cstr(a, value), CONF_CLUSTER_SOURCE};
+		add_value(&all, (struct gw_base_value){name,
+				    arena_cstr(a, value), CONF_CLUSTER_SOURCE});
 	}
+	add_extras(&all, extras, CONF_FROM_FLAG);
 	for (const struct conf_rule *r = cl_option_rules; c && r->name; r++) {
 		if (!gw_setting_name(NULL, r->name) ||
 		    !conf_state_of(c, a, r->name, &x) ||
 		    x.origin == CONF_FROM_DEFAULT)
 			continue;
-		all = arena_more(a, all, *n, &cap, sizeof *all);
-		all[(*n)++] = (struct gw_base_value){
-		    r->name, x.text, gw_origin_name(x.origin)};
+		add_value(&all, (struct gw_base_value){
+				    r->name, x.text, gw_origin_name(x.origin)});
 	}
-	return all;
+	*n = all.n;
+	return all.values;
 }
 
 struct gw_node_options *

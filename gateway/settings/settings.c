@@ -864,8 +864,6 @@ check_base(struct arena *a, const struct setting *d, const char **value)
 
 	if (strcmp(d->name, GW_VERSION_SETTING) == 0)
 		return err_hint(e, "Use ALTER CLUSTER SET (postgres_version).");
-	if (strcmp(d->name, "shared_buffers") == 0)
-		return err_hint(e, "Set storage.cache instead.");
 	/* An open session must not get another encoding than its client has
 	 * asked for. */
 	if (strcmp(d->name, "client_encoding") == 0)

@@ -37,6 +37,9 @@ struct setting {
 extern const struct setting gw_setting_table[];
 extern const size_t gw_setting_count;
 
+/* Whether the parameter can be set, and has no effect. */
+bool gw_setting_is_unused(const char *name);
+
 /* By kind; also what special checks fall back on. */
 struct err *gw_setting_check(struct arena *a, const struct setting *d,
     const char *text, const char *old, const char **out);

@@ -779,3 +779,14 @@ const struct setting gw_setting_table[] = {
 
 const size_t gw_setting_count =
     sizeof gw_setting_table / sizeof *gw_setting_table;
+
+bool
+gw_setting_is_unused(const char *name)
+{
+	for (size_t i = 0; i < gw_setting_count; i++)
+		if (strcasecmp(name, gw_setting_table[i].name) == 0)
+			return !(gw_setting_table[i].flags &
+				   SETTING_READONLY) &&
+			       strcmp(gw_setting_table[i].help, NO_EFFECT) == 0;
+	return false;
+}

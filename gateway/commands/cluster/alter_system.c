@@ -4,6 +4,8 @@
 #include "gateway/auth/auth.h"
 #include "gateway/commands/cluster/cluster.h"
 #include "gateway/schema/change.h"
+#include "gateway/settings/postgres_conf.h"
+#include "gateway/settings/postgres_ignored.h"
 #include "gateway/settings/program_options.h"
 #include "gateway/settings/settings_base.h"
 
@@ -15,6 +17,7 @@ struct assignment {
 	 * release has stored it. */
 	struct err *bad_name;
 	const char *unit_warning; /* or NULL */
+	struct gw_ignored ignored;
 };
 
 /* ---- checking ---- */
@@ -113,6 +116,39 @@ check(struct gw_portal *p, struct assignment *x)
 	else if (!strchr(x->name, '.') || gw_option_is_reserved(x->name))
 		return unknown_name(p, x->name);
 	return gw_setting_check_base(p->arena, x->name, x->value);
+}
+
+/* As check, but lets a parameter that only PostgreSQL needs be ignored. */
+static struct err *
+check_or_ignore(struct gw_portal *p, struct assignment *x)
+{
+	struct err *e = check(p, x);
+
+	if (!e || find_option(p->stmt.worker, p->arena, x->name))
+		return e;
+	TRY(gw_postgres_ignores(p->arena, x->name, x->value, &x->ignored));
+	if (!x->ignored.why && gw_postgres_is_local(x->name))
+		return local_option(p->arena, x->name);
+	return x->ignored.why ? NULL : e;
+}
+
+static struct err *
+value_text(struct arena *a, const struct sql_set *set, const char **out)
+{
+	struct buf all;
+
+	if (!gw_postgres_is_list(set->name))
+		return gw_setting_text(a, set->name, &set->args, out);
+	buf_init(&all, a);
+	for (uint32_t i = 0; i < set->args.n; i++) {
+		const char *item;
+
+		TRY(gw_setting_text(a, set->name,
+		    &(struct sql_exprs){&set->args.items[i], 1}, &item));
+		buf_printf(&all, "%s%s", i ? ", " : "", item);
+	}
+	*out = buf_cstr(&all);
+	return NULL;
 }
 
 /* ---- storing ---- */
@@ -261,15 +297,32 @@ report_gateway(struct gw_portal *p, const char *name)
 {
 	const struct conf *c = p->stmt.worker->settings;
 	struct conf_state x = {.refusal = NULL};
+	const char *pin = c ? gw_postgres_pinned_by(c, name) : NULL;
 
 	if (!c || cl_node_option(str_c(name)))
 		return;
 	if (!conf_state_of(c, p->arena, name, &x) && !conf_uses_stored(c))
 		x.refusal = "stored_settings is off";
+	if (pin)
+		x.refusal = arena_printf(p->arena, "%s overrides it", pin);
 	if (x.refusal)
 		gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
 		    "the value of \"%s\" is not used by this gateway: %s", name,
 		    x.refusal);
+}
+
+static void
+report_ignored(struct gw_portal *p, const char *name, struct gw_ignored how)
+{
+	const char *text = arena_printf(
+	    p->arena, "parameter \"%s\" is ignored: %s", name, how.why);
+
+	conf_log_ignored(name, CONF_CLUSTER_SOURCE, how.why, how.warns);
+	if (how.warns)
+		gw_session_warn(
+		    p->session, p->arena, ERRCODE_WARNING, "%s", text);
+	else
+		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION, "%s", text);
 }
 
 /* A gateway assumes the default for the nodes' own value of an option. */
@@ -318,13 +371,17 @@ gw_util_system(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_STORED_SETTINGS,
 	    "ALTER SYSTEM"));
 	if (set->kind == SQL_SET_VALUE)
-		TRY(gw_setting_text(p->arena, x.name, &set->args, &x.value));
+		TRY(value_text(p->arena, set, &x.value));
 	if (x.value && strchr(x.value, '\n'))
 		return ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "ALTER SYSTEM value must not contain a newline");
-	x.bad_name = x.name ? check(p, &x) : NULL;
+	x.bad_name = x.name ? check_or_ignore(p, &x) : NULL;
 	if (x.value && x.bad_name)
 		return x.bad_name;
+	if (x.value && x.ignored.why) {
+		report_ignored(p, x.name, x.ignored);
+		return NULL;
+	}
 	TRY(gw_change_run(&p->stmt, p->arena, decide, &x));
 	if (x.unit_warning)
 		gw_session_warn(

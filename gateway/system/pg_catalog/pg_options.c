@@ -6,10 +6,12 @@
 #include <strings.h>
 
 #include "base/conf_list.h"
+#include "base/utf8.h"
 #include "cluster/options.h"
 #include "cluster/roles.h"
 #include "cluster/settings.h"
 #include "gateway/session/identity.h"
+#include "gateway/settings/postgres_conf.h"
 #include "gateway/settings/program_options.h"
 #include "gateway/settings/settings_base.h"
 #include "gateway/system/relation.h"
@@ -114,7 +116,7 @@ note_origin(struct arena *a, const struct conf_state *x, bool shows_paths,
 		    context_of(x->rule ? x->rule->change : CONF_LOCAL);
 	if (is_preset)
 		row->info.source = source;
-	if (!shows_paths || x->origin != CONF_FROM_FILE ||
+	if (!shows_paths || x->origin != CONF_FROM_FILE || !colon ||
 	    strcmp(row->info.source, source) != 0)
 		return;
 	row->file =
@@ -284,6 +286,48 @@ emit_file(struct gw_fill *f, const struct conf *c, int *seqno)
 	    seqno);
 }
 
+/* Applications keep secrets in parameters of their own. */
+static bool
+is_secret(const char *name, const char *value)
+{
+	return !gw_setting_name(NULL, name) &&
+	       (sql_is_sensitive(str_c(name)) ||
+		   sql_is_sensitive(str_c(value)));
+}
+
+/* A file need not be in UTF-8. */
+static const char *
+repaired(struct arena *a, const char *text)
+{
+	return text ? utf8_repair(arena_strdup(a, text), strlen(text)).p : NULL;
+}
+
+/* The parameters of postgresql.conf, as they were last loaded. */
+static struct err *
+emit_extras(struct gw_fill *f, const struct conf *c, int *seqno)
+{
+	struct conf_extras list = conf_extras(c);
+
+	for (const struct conf_extra *x = list.items; list.n--; x++) {
+		const char *colon = strrchr(x->source, ':');
+		struct entry e = {.error = repaired(f->arena, x->ignored)};
+
+		if (x->origin != CONF_FROM_FILE || !colon)
+			continue;
+		e.file = repaired(
+		    f->arena, arena_printf(f->arena, "%.*s",
+				  (int)(colon - x->source), x->source));
+		e.line = (int)strtol(colon + 1, NULL, 10);
+		e.name = repaired(f->arena, x->name);
+		e.value = is_secret(x->name, x->text) || conf_is_secret(x->name)
+			      ? CONF_MASK
+			      : repaired(f->arena, x->text);
+		e.overridden = x->use == CONF_EXTRA_NONE;
+		TRY(emit_entry(f, &e, seqno));
+	}
+	return NULL;
+}
+
 /* Why this gateway does not use a stored entry, or NULL. */
 static const char *
 gateway_error(const struct conf *c, struct arena *a, const struct entry *x)
@@ -301,6 +345,8 @@ gateway_error(const struct conf *c, struct arena *a, const struct entry *x)
 	if (gw_option_is_reserved(x->name))
 		return "unrecognized configuration parameter";
 	e = gw_setting_check_base(a, x->name, x->value);
+	if (!e && c && gw_postgres_pinned_by(c, x->name))
+		return "the command line overrides it";
 	return e ? e->message : NULL;
 }
 
@@ -327,8 +373,10 @@ fill_files(struct gw_fill *f)
 	struct str name, value;
 	int seqno = 0, line = 0;
 
-	if (w->settings)
+	if (w->settings) {
+		TRY(emit_extras(f, w->settings, &seqno));
 		TRY(emit_file(f, w->settings, &seqno));
+	}
 	while (cl_options_next(&list, &name, &value)) {
 		struct entry x = {.file = CONF_CLUSTER_SOURCE,
 		    .name = arena_cstr(f->scratch, name),
@@ -338,9 +386,7 @@ fill_files(struct gw_fill *f)
 		x.error = gateway_error(w->settings, f->scratch, &x);
 		for (uint32_t i = 0; !x.error && i < n; i++)
 			x.error = node_error(f->scratch, &nodes[i], name);
-		/* Applications keep secrets in parameters of their own. */
-		if (!gw_setting_name(NULL, x.name) &&
-		    (sql_is_sensitive(name) || sql_is_sensitive(value)))
+		if (is_secret(x.name, x.value))
 			x.value = CONF_MASK;
 		TRY(emit_entry(f, &x, &seqno));
 	}

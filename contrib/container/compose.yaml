@@ -6,6 +6,7 @@ x-container: &container
   pull_policy: never
   restart: unless-stopped
   stop_grace_period: 30s
+  user: "999:999"
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

@@ -54,13 +54,32 @@ class Resolver(threading.Thread):
             self.socket.sendto(self.answer(query), sender)
 
 
+def read_stages():
+    """Maps the name of each stage to its instructions, with those that it inherits."""
+    with open(os.path.join(FILES, "Containerfile")) as f:
+        texts = f.read().replace("\\\n", "").split("\nFROM ")[1:]
+    stages = {}
+    for text in texts:
+        base, _, name = text.split()[:3]
+        stages[name] = stages.get(base, []) + re.findall(r"(?m)^([A-Z]+) (.*)", text)
+    return stages
+
+
+def settings_of(stage):
+    """Returns its variables and its user."""
+    pairs = " ".join(text for word, text in stage if word == "ENV").split()
+    return dict(pair.split("=") for pair in pairs), dict(stage).get("USER", "0:0")
+
+
 class Image:
+    """The last stage, which a build gives by default, with the files of all targets."""
+
     def __init__(self, folder):
-        with open(os.path.join(FILES, "Containerfile")) as f:
-            stage = f.read().replace("\\\n", "").split("\nFROM ")[-1]
-        last = dict(re.findall(r"(?m)^([A-Z]+) (.*)", stage))
-        self.env = dict(pair.split("=") for pair in last["ENV"].split())
-        self.user, self.volume = last["USER"], last["VOLUME"]
+        self.stages = read_stages()
+        *_, stage = self.stages.values()
+        last = dict(stage)
+        self.env, self.user = settings_of(stage)
+        self.volume = last["VOLUME"]
         self.entrypoint = json.loads(last["ENTRYPOINT"])
         self.command = json.loads(last["CMD"])
 
@@ -75,7 +94,7 @@ class Image:
         self.write("/etc/resolv.conf",
                    "nameserver %s\nsearch test\noptions ndots:5\n" % BRIDGE)
         if not built:
-            self.install(*last["COPY"].split())
+            self.install(self.stages["drop-in"])
 
     def write(self, path, text):
         if os.path.lexists(self.root + path):
@@ -83,8 +102,14 @@ class Image:
         with open(self.root + path, "w") as f:
             f.write(text)
 
-    def install(self, entrypoint, target):
-        shutil.copy(os.path.join(TOP, entrypoint), self.root + target)
+    def install(self, stage):
+        for word, text in stage:
+            if word == "COPY" and not text.startswith("--from"):
+                source, target = text.split()
+                self.write(target, "")  # A link would lead out of the overlay.
+                shutil.copy(os.path.join(TOP, source), self.root + target)
+            elif word == "RUN" and "apt-get" not in text:
+                sh("chroot", self.root, "sh", "-c", text)
         for name in "skaidb", "skaidb-storage", "skaidb-gateway":
             path = "/usr/local/bin/" + name
             self.write(path, "")
@@ -92,7 +117,9 @@ class Image:
         group = self.user.split(":")[1]
         self.write("/etc/passwd", "root:x:0:0::/root:\npostgres:x:%s::/:\n" % self.user)
         self.write("/etc/group", "root:x:0:\npostgres:x:%s:\n" % group)
-        self.env["LANG"] = "C.UTF-8"  # The machine may lack the image's locale.
+        locale = self.root + "/usr/lib/locale/" + self.env["LANG"]
+        if not os.path.exists(locale):
+            os.symlink("C.utf8", locale)
 
 
 class Engine:
@@ -135,14 +162,17 @@ class Engine:
 
 class Container:
     """`volumes` maps paths to directories, or to None for one that is new at each
-    start. `name` is its DNS name."""
+    start. `name` is its DNS name, and `target` a stage of the Containerfile."""
 
-    def __init__(self, engine, name, env, volumes, args=None, user=None):
+    def __init__(self, engine, name, env, volumes, args=None, user=None, target=None):
         self.engine, self.name, self.volumes = engine, name, volumes
         image = engine.image
-        self.env = {"PATH": ENVIRONMENT["PATH"], **image.env, **env}
+        own_env, own_user = (settings_of(image.stages[target]) if target
+                             else (image.env, image.user))
+        self.env = {"PATH": ENVIRONMENT["PATH"], **own_env, **env}
         self.argv = image.entrypoint + (args or image.command)
-        self.user = user or image.user
+        self.user = user or own_user
+        self.has_capabilities = True
         self.process = self.host = self.address = None
         self.log_file = os.path.join(engine.volume(), "log")
         engine.containers.append(self)
@@ -150,6 +180,7 @@ class Container:
     def as_user(self, argv):
         user, group = self.user.split(":")
         return ["setpriv", "--reuid", user, "--regid", group, "--clear-groups",
+                *([] if self.has_capabilities else ["--bounding-set=-all"]),
                 "--no-new-privs", "env", "-i",
                 *("%s=%s" % pair for pair in self.env.items()), *argv]
 

@@ -11,7 +11,7 @@ from container_engine import FILES, Container, Engine
 from control_plane import make_certificate
 from hosts import own_network, sh
 from kubelet import ZONE, Pod
-from lib import main
+from lib import TOP, main
 from claims import Failed, check, claim, equal
 
 import psycopg2
@@ -34,6 +34,10 @@ def ask(container, sql, user="postgres", database="postgres", password=PASSWORD)
         return cursor.fetchall() if cursor.description else None
     finally:
         c.close()
+
+
+def shown(container, *names, **login):
+    return [ask(container, "show " + name, **login)[0][0] for name in names]
 
 
 def refusal(*arguments, **login):
@@ -109,6 +113,130 @@ def the_image_takes_the_place_of_postgres():
         equal(db.run("cat", "/proc/1/comm"), "skaidb")
         check(PASSWORD not in db.log(), "the log has the password")
         equal(db.stop(), 0)
+
+
+@claim
+def the_drop_in_takes_a_volume_and_secrets_that_belong_to_root():
+    db = server({"POSTGRES_PASSWORD_FILE": "/run/secrets/password",
+                 "PGDATA": engine.image.volume + "/pgdata"},
+                {"1.sh": "id -u >$PGDATA/user; echo $HOME >>$PGDATA/user"},
+                target="drop-in",
+                args=["-l", "-c", "ssl_cert_file=/run/secrets/db.crt",
+                      "--ssl-key-file=/run/secrets/db.key"])
+    secrets = db.volumes["/run/secrets"]
+    sh(os.path.join(TOP, "contrib", "make-certificates"), secrets, "db", "localhost")
+    for file in os.scandir(secrets):
+        os.chmod(file, 0o400)
+    os.chmod(db.volumes[engine.image.volume], 0o700)
+    for ready_lines in 2, 1:
+        db.start().wait_log(READY, ready_lines)
+        equal(ask(db, "select ssl from pg_stat_ssl where pid = pg_backend_pid()"),
+              [(True,)])
+        equal(db.run("sh", "-c", "cat $PGDATA/user").split(),
+              ["999", "/var/lib/postgresql"])
+        status = db.run("grep", "-E", "^(Name|Uid|Gid|CapPrm)", "/proc/1/status")
+        equal(set(re.findall(r"\t(\w+)", status)), {"skaidb", "999", "0" * 16})
+        check(PASSWORD not in db.run("sh", "-c", "cat /proc/1/environ; "
+                                     "grep -rh . /run/postgresql/"),
+              "the server can read the password")
+        check(db.can("pg_isready") and db.can("pg_ctl", "status"), "it is not ready")
+        c = psycopg2.connect(host=db.address, user="postgres", password=PASSWORD)
+        c.cursor().execute("create table never (k int)")
+        equal(db.stop(), 0)
+        check("after_ms=2000" in db.log(), db.log())
+        c.close()
+
+
+@claim
+def containers_without_capabilities_need_the_unprivileged_user():
+    for more, runs in (({}, True), ({"target": "drop-in"}, False),
+                       ({"target": "drop-in", "user": "1234:0"}, True)):
+        db = server({"POSTGRES_PASSWORD": PASSWORD}, **more)
+        db.has_capabilities = False
+        if runs:
+            db.start().wait_log(READY, 2)
+            equal((ask(db, "select 1"), db.stop()), ([(1,)], 0))
+        else:
+            check(db.start().wait() and "as user 999:999" in db.log(), db.log())
+
+
+@claim
+def the_usual_arguments_apply_or_are_logged_as_ignored():
+    tuning = {"shared_buffers": "256MB", "wal_level": "logical", "max_wal_size": "4GB",
+              "random_page_cost": "1.1", "log_line_prefix": "%m [%p] ",
+              "shared_preload_libraries": "pg_stat_statements", "huge_pages": "off"}
+    db = server(
+        {"POSTGRES_PASSWORD": PASSWORD, "TZ": "Europe/Berlin", "LANG": "C.UTF-8",
+         "POSTGRES_INITDB_WALDIR": "/wal", "POSTGRES_HOST_AUTH_METHOD": "md5",
+         "POSTGRES_INITDB_ARGS": "-EUTF8 --auth-host md5 -N -c 'search_path=a, b'"},
+        {"1.sql": "alter system set wal_level = logical;"
+                  "alter system set max_replication_slots = 4;"
+                  "alter system set lock_timeout = '7s';"},
+        target="drop-in",
+        args=["sh", "-c", 'exec docker-entrypoint.sh postgres "$@"', "sh",
+              "-N", "500", "-FeB64", "-c", "work_mem=64MB", "--statement-timeout=1h",
+              "--log-min-duration-statement", "-1", "-capp.name=a=b", "-c", "ssl=on",
+              "-c", "ssl_cert_file=/etc/ssl/certs/ssl-cert-snakeoil.pem",
+              "-c", "ssl_key_file=/etc/ssl/private/ssl-cert-snakeoil.key",
+              *("-c%s=%s" % pair for pair in tuning.items())])
+    db.start().wait_log(READY, 2)
+    expected = {"max_connections": "500", "work_mem": "64MB", "datestyle": "ISO, DMY",
+                "statement_timeout": "1h", "app.name": "a=b", "ssl": "on",
+                "timezone": "Europe/Berlin", "search_path": "a, b", "fsync": "on",
+                "lock_timeout": "7s", "lc_collate": "C.UTF-8", "wal_level": "logical"}
+    equal(dict(zip(expected, shown(db, *expected))), expected)
+    setup, serving = db.log().split("PostgreSQL init process complete")
+    equal(set(re.findall(r'area=settings .*name="(\w+)"', serving)), {*tuning, "fsync"})
+    check('name="max_replication_slots" source="ALTER SYSTEM"' in setup, setup)
+    check("ignoring POSTGRES_INITDB_WALDIR" in setup, setup)
+    check(not db.can("psql", "-wh", "localhost", "-U", "postgres", "-c", ""))
+    db.run("setpriv", "--reuid=1234", "psql", "-U", "postgres", "-c", "")
+
+
+@claim
+def scripts_edit_and_reload_postgresql_conf():
+    db = server({"POSTGRES_PASSWORD": PASSWORD, "TZ": ":/usr/share/zoneinfo/Asia/Tokyo",
+                 "POSTGRES_INITDB_ARGS": "--locale-provider=icu --icu-locale=de-DE"}, {
+        "1.sh": """#!/bin/bash
+            . /usr/local/bin/docker-entrypoint.sh
+            cd "$PGDATA"
+            sed -i "s/^#log_statement = 'none'/log_statement = 'ddl'/" postgresql.conf
+            sed -i 's/^max_connections.*/max_connections = 42/' postgresql.conf
+            printf '%s\\n' work_mem=9MB archive_mode=on nonsense >>postgresql.conf
+            pg_ctl -D "$PGDATA" -m fast -w restart
+            docker_process_sql <<<"create table seen as
+                select current_setting('work_mem')"
+            test ! -e tried || exit 0
+            touch tried; echo lock_timeout=1 >>postgresql.conf; false
+            """})
+    equal(db.start().wait(), 1)
+    db.start().wait_log(READY, 2)
+    equal(ask(db, "select *, upper('ß') from seen"), [("9MB", "SS")])
+    equal(shown(db, "log_statement", "max_connections", "timezone", "lock_timeout"),
+          ["ddl", "42", "Asia/Tokyo", "0"])
+    equal(ask(db, "select name from pg_file_settings where not applied order by 1"),
+          [("archive_mode",), ("nonsense",)])
+    db.run("sh", "-c", "echo work_mem=10MB >>$PGDATA/postgresql.conf; pg_ctl reload")
+    wait_rows(db, "show work_mem", [("10MB",)])
+    check(not db.can("pg_ctl", "restart"), "a restart did nothing, and succeeded")
+
+
+@claim
+def a_mounted_config_file_chooses_the_addresses_and_rules():
+    db = server({"POSTGRES_PASSWORD": PASSWORD, "PGPORT": "6000"},
+                args=["postgres", "-c", "config_file=/own/postgresql.conf"])
+    own = db.volumes["/own"] = engine.volume({
+        "postgresql.conf": "hba_file = '/own/rules'\nwork_mem = 5MB\n",
+        "rules": "local all all trust\nhost all all all reject\n"})
+    db.start().wait_log(READY, 2)
+    equal(db.run("psql", "-Atc", "show listen_addresses"),
+          "unix:/var/run/postgresql/.s.PGSQL.6000,localhost:6000")
+    equal(db.stop(), 0)
+    with open(own + "/postgresql.conf", "a") as f:
+        f.write("listen_addresses = '*'\nport = 5432\nunix_socket_directories = /tmp")
+    db.start().wait_log(READY)
+    check("rejects connection" in refusal(db, ""))
+    equal(db.run("psql", "-h/tmp", "-p5432", "-Atc", "show work_mem"), "5MB")
 
 
 @claim
@@ -207,7 +335,7 @@ def rules_that_cannot_hold_stop_the_container():
     for script, reason in (
             ("echo 'host all all all ldap' >$PGDATA/pg_hba.conf", "pg_hba.conf:1: "),
             ("cd $PGDATA; echo include more >postgresql.conf;"
-             "echo unix_socket_permissions=0770 >more", "more: unix_socket_perm")):
+             "echo ssl_crl_dir=crl >more", "more:1: parameter")):
         db = server({"POSTGRES_PASSWORD": PASSWORD}, {"1.sh": script})
         check(db.start().wait() and reason in db.log(), db.log())
     *nodes, gateway = compose(
@@ -226,7 +354,12 @@ def mistakes_stop_the_container_with_a_reason():
             ({**good, "POSTGRES_PASSWORD_FILE": "/none"}, None, "cannot both be set"),
             ({"POSTGRES_PASSWORD_FILE": "/none"}, None, "could not read"),
             ({**good, "POSTGRES_INITDB_ARGS": "-E LATIN1"}, None, "-E is not"),
-            (good, ["-c", "ssl=on"], "-c ssl is not supported"),
+            (good, ["-c", "ssl=on"], "data/server.crt"),
+            (good, ["-c", "archive_mode=on"], "cannot be set"),
+            (good, ["--work-mme=1MB"], "unrecognized configuration parameter"),
+            (good, ["-N"], "needs a value"),
+            (good, ["-P"], "-P of postgres is not supported"),
+            ({**good, "SKAIDB_LISTEN": "0.0.0.0:1"}, ["-h", "::1"], "cannot both"),
             (good, ["-c", "shared_preload_libraries=set_user"], "restricts access"),
             (good, ["--no-such-option"], "unknown option"),
             ({**good, "PGDATA": "/old"}, None, "holds PostgreSQL's files"),
@@ -261,7 +394,7 @@ def compose(scripts):
             volumes[path] = engine.volume(scripts if path == SCRIPTS else None)
         env = {key: re.sub(r"\$\{(\w+):([-?])(.*?)\}", expand, value)
                for key, value in service["environment"].items()}
-        c = Container(engine, name, env, volumes, service["command"])
+        c = Container(engine, name, env, volumes, service["command"], service["user"])
         c.ready = lambda c=c, test=service["healthcheck"]["test"]: c.can(*test[1:])
         yield c
 
@@ -387,7 +520,8 @@ def kubernetes_pods_change_addresses_and_replace_a_lost_volume():
 @claim
 def a_cluster_with_a_failed_setup_admits_no_client():
     *nodes, gateway = compose({"1.sql": COUNTED, "2.sql": "select 1 / 0;"})
-    gateway.env["POSTGRES_USER"] = "app"
+    gateway.env.update(POSTGRES_USER="app", TZ="Asia/Tokyo")
+    gateway.argv += ["-c", "work_mem=7MB"]
     start(*nodes)
     equal(gateway.start().wait(), 1)
     check("2.sql failed" in gateway.log(), gateway.log())
@@ -404,6 +538,7 @@ def a_cluster_with_a_failed_setup_admits_no_client():
     gateway.run(*psql, repair)
     wait_ready(gateway)
     equal(ask(gateway, "select count(*) from runs", "app", "app"), [(1,)])
+    equal(shown(gateway, "timezone", "work_mem", user="app"), ["Asia/Tokyo", "7MB"])
 
 
 own_network()

@@ -20,7 +20,7 @@
  */
 #define EARLY_TIMEOUT_US 2000000u
 #define EARLY_PAUSE_US   30000000u
-/* Credentials are given up so long before they expire. */
+/* Requests stop using credentials this long before they expire. */
 #define MARGIN_US 60000000u
 
 static struct {

@@ -12,7 +12,7 @@
  * holds the next id (object_ids.h) and is written, with a stamp condition, by
  * every DDL that takes ids.
  *
- * A struct cl_catalog is an immutable snapshot; whoever holds one refs it.
+ * A struct cl_catalog is an immutable, reference-counted snapshot.
  * Each process has every object in memory, so tables and columns have their
  * fields in an order that leaves no padding. */
 #ifndef CLUSTER_CATALOG_H

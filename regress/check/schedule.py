@@ -4,6 +4,7 @@ Tests with real servers mostly wait, and fail if they starve. So several run at 
 up to the load that the processors can carry. Builds and tests that only compute
 take the remaining time, at the lowest priority."""
 import dataclasses
+import functools
 import os
 import re
 import shlex
@@ -12,6 +13,7 @@ import sys
 import time
 from pathlib import Path
 
+import calibration
 from results import FAILED, Results, outcomes
 from tests import COMPUTING_TIERS, HERE, SINGLE_TIERS, Batch
 
@@ -36,10 +38,20 @@ def load(batch: Batch) -> float:
     return batch.cpu_seconds / max(batch.seconds, 0.1)
 
 
+@functools.cache
+def libraries(tier: str) -> dict[str, str]:
+    """The tiers that install the product run it with the system's libraries."""
+    path = None if tier in ("operations", *SINGLE_TIERS) else \
+        calibration.library_path(Path(os.environ["SKAIDB_BUILD"]))
+    paths = [str(path), *filter(None, [os.environ.get("LD_LIBRARY_PATH")])]
+    return {"LD_LIBRARY_PATH": ":".join(paths)} if path else {}
+
+
 def repeat_command(batch: Batch) -> str:
     names = ("SKAIDB_" + x for x in ("BUILD", "QUICK", "VARIANT", "FULL", "LONG"))
-    return shlex.join([f"{name}={os.environ[name]}" for name in names
-                       if os.environ.get(name, "0") != "0"] + batch.argv())
+    settings = {name: os.environ[name] for name in names
+                if os.environ.get(name, "0") != "0"} | libraries(batch.tier)
+    return shlex.join([*map("=".join, settings.items()), *batch.argv()])
 
 
 class Schedule:
@@ -95,7 +107,8 @@ class Schedule:
         self.waiting.remove(batch)
         self.spawn(job, batch.argv(), SKAIDB_FIRST_PORT=str(job.first_port),
                    SKAIDB_POSTPONE="1" if batch.tier in CLAIM_TIERS else "",
-                   SKAIDB_BUILT="" if batch.tier in SINGLE_TIERS else built)
+                   SKAIDB_BUILT="" if batch.tier in SINGLE_TIERS else built,
+                   **libraries(batch.tier))
 
     def start_more(self) -> None:
         if self.builds and all(job.batch for job in self.jobs.values()):

@@ -7,6 +7,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import calibration
 import changed
 import tests
 from results import FAILED, NOT_RUN, PASSED, Results, outcomes
@@ -64,6 +65,15 @@ def a_change_selects_its_own_tests():
         "unit ci sql/t/plan_test", "lint rules")]
     equal(changed.chosen(batches, ["base/arena.c"]),
           {"unit ci base/t/arena_test", "lint rules"})
+
+
+@claim
+def only_the_calibration_loop_of_the_engine_is_shortened():
+    long, short = calibration.loop_test(10**8), calibration.loop_test(10**6)
+    equal(calibration.shortened(b"a" + long + b"body" + long),
+          b"a" + short + b"body" + short)
+    for other in long, long * 3, long + bytes(100) + long:
+        equal(calibration.shortened(other), None)
 
 
 @claim

@@ -83,6 +83,18 @@ gw_script_needs_c(struct str sql)
 
 /* ---- placeholders ---- */
 
+/* Quotes do not protect an identifier that stands in a comment. */
+static bool
+can_end_comment(struct str name)
+{
+	static const char *const marks[] = {"\n", "\r", "/*", "*/"};
+
+	for (size_t i = 0; name.len && i < sizeof marks / sizeof *marks; i++)
+		if (memmem(name.p, name.len, marks[i], strlen(marks[i])))
+			return true;
+	return false;
+}
+
 static struct err *
 put_value(struct buf *b, const struct gw_placeholder *p)
 {
@@ -97,6 +109,11 @@ put_value(struct buf *b, const struct gw_placeholder *p)
 			    "invalid character in extension %s: must not "
 			    "contain any of \"%s\"",
 			    p->noun, QUOTING_CHARACTERS);
+	if (can_end_comment(p->value))
+		return ERR(b->arena, ERRCODE_INVALID_TEXT_REPRESENTATION,
+		    "invalid character in extension %s: must not contain a "
+		    "line break, \"/*\" or \"*/\"",
+		    p->noun);
 	ex_put_ident(b, p->value);
 	return NULL;
 }

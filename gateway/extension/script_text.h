@@ -22,8 +22,9 @@ struct gw_placeholder {
 };
 
 /* Replaces the placeholders, and quotes identifiers. A placeholder may stand in
- * a literal or a function body, so an identifier that could end one is refused
- * (22P02). A replacement is not searched for further placeholders. */
+ * a literal, a comment or a function body, so an identifier that could end one
+ * is refused (22P02). A replacement is not searched for further placeholders.
+ */
 struct err *gw_script_expand(struct arena *a, struct str text,
     const struct gw_placeholder *list, uint32_t n, struct str *out);
 

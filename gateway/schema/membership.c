@@ -50,17 +50,18 @@ find_extension(struct gw_change *ch, uint32_t id, struct cl_object *copy)
 /* ---- objects that a script creates ---- */
 
 /* A session also publishes the changes of other transactions, without a view,
- * and creates the storage of large objects on first use. */
+ * and creates the storage of large objects on first use. A name with a database
+ * qualifier can create an object in another database. */
 void
 gw_membership_adopt(struct gw_change *ch)
 {
 	const uint32_t extension = gw_script_extension(ch->stmt);
-	const struct cl_object **changed;
+	const struct cl_object **changed, *x;
 	struct cl_catalog *after;
 	size_t n;
 
 	if (!extension || !ch->stmt->view || ch->unchecked ||
-	    !cl_find(ch->base, CL_EXTENSION, extension))
+	    !(x = cl_find(ch->base, CL_EXTENSION, extension)))
 		return;
 	changed = cl_ddl_objects(ch->ddl, &n);
 	after = cl_ddl_outcome(ch->ddl);
@@ -69,6 +70,7 @@ gw_membership_adopt(struct gw_change *ch)
 
 		if (o.deleted || o.unnamed || cl_id_is_temp(o.id) ||
 		    !cl_can_join_extension(o.kind) || same_in(ch->base, &o) ||
+		    cl_object_database(after, &o) != x->u.extension.database ||
 		    sql_schema_is_hidden(&o) ||
 		    sql_schema_is_hidden(cl_object_parent(after, &o)))
 			continue;
@@ -302,6 +304,12 @@ may_join(struct gw_change *ch, const struct cl_object *o,
 	const struct cl_object *other =
 	    cl_find(ch->catalog, CL_EXTENSION, o->extension);
 
+	/* Dropping the extension's database would drop the member. */
+	if (cl_object_database(ch->catalog, o) != x->database)
+		return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "cannot add %s to extension \"%.*s\" because it is in "
+		    "another database",
+		    describe(ch->own, ch->catalog, o), STR_FMT(x->name));
 	if (other)
 		return ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "%s is already a member of extension \"%.*s\"",

@@ -237,6 +237,20 @@ def objects_are_added_and_dropped():
 
 
 @claim
+def a_member_is_in_the_database_of_its_extension():
+    other = new_database()
+    other("create table kept (a int)", "insert into kept values (1)")
+    package("reaches", "", {"1": f"""set local skaidb.database_qualifiers = on;
+        alter table {other.database}.kept add b serial;"""})
+    db("create extension reaches")
+    db.fails("0A000", f"alter extension reaches add table {other.database}.kept",
+             "another database")
+    db("drop extension reaches cascade")
+    other("insert into kept values (2)")
+    equal(other("select a, b from kept order by a"), [(1, 1), (2, 2)])
+
+
+@claim
 def set_schema_moves_all_members_or_none():
     kit()
     package("fixed", "", {"1": "create table t ();"})
@@ -347,6 +361,19 @@ def bad_control_files_are_refused():
     equal(db("create extension latin", "select f()"), [("é",)])
     package("latin", "", {})
     db.fails("22021", "drop extension latin; create extension latin")
+
+
+@claim
+def a_name_cannot_end_a_comment_of_a_trusted_script():
+    package("noted", "trusted = true", {"1": """-- It goes to @extschema@.
+        /* Again: @extschema@. */ create table t ();"""})
+    db(f"grant create on database {db.database} to alice", "set role alice")
+    for schema in ("a\nalter role alice superuser; --", "a\rselect; --",
+                   "*/ alter role alice superuser; /*", "/*"):
+        db(f'create schema "{schema}"')
+        db.fails("22P02", f'create extension noted schema "{schema}"', "line break")
+    equal(db.one("select rolsuper from pg_roles where rolname = 'alice'"), False)
+    db('create schema "a -- * / b"', 'create extension noted schema "a -- * / b"')
 
 
 @claim

@@ -71,23 +71,7 @@ gw_log_decrypt(
 		return err_hint(ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 				    "could not decrypt the text"),
 		    "If the cluster key has changed, pass the former key as "
-		    "the "
-		    "second argument.");
+		    "the second argument.");
 	*text = str_of(p + HEADER, strnlen((char *)p + HEADER, len));
 	return NULL;
-}
-
-struct str
-gw_log_former_secret(struct arena *a, struct str cluster_key)
-{
-	static const uint8_t label[CL_NONCE] = "skaidb gateway secret";
-	static const uint8_t none[CL_NONCE];
-	uint8_t proof[CL_PROOF];
-	struct buf hex;
-
-	cl_proof(cluster_key, 'm', label, none, proof);
-	buf_init(&hex, a);
-	for (unsigned i = 0; i < CL_PROOF / 2; i++)
-		buf_printf(&hex, "%02x", proof[i]);
-	return buf_view(&hex);
 }

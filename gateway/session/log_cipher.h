@@ -20,7 +20,5 @@ struct str gw_log_encrypt(struct arena *a, struct str secret,
 /* 22023 if the input is malformed, altered, or was made with another key. */
 struct err *gw_log_decrypt(
     struct arena *a, struct str secret, struct str in, struct str *text);
-/* Returns what gw_worker_secret was under that cluster key. */
-struct str gw_log_former_secret(struct arena *a, struct str cluster_key);
 
 #endif

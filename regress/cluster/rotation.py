@@ -143,11 +143,18 @@ def the_embedded_server_changes_its_key():
             write(path, text)
             reload(cluster.gateways, "event=reload_failed", said)
         equal(listed(cluster, "cluster key"), first)
+        log_in(cluster.port, sql="select 1 as pwd", options="-c log_statement=all")
+        line, = lines(cluster.gateways[0], "event=encrypted_statement")
+        decrypt = "select skaidb.decrypt_log('%s'%%s)" % line.split('"')[-2]
         write(path, new + "\nprevious " + old)
         reload(cluster.gateways, "event=cluster_key_reloaded")
         await_unused_previous_key(cluster)
+        equal(cluster.query(decrypt % ""), [("select 1 as pwd",)])
         write(path, new)
         reload(cluster.gateways, "event=cluster_key_reloaded", "previous=none")
+        equal(cluster.refusal(decrypt % "").pgcode, "22023")
+        equal(cluster.query(decrypt % (", decode('%s', 'hex')" % old.strip())),
+              [("select 1 as pwd",)])
         equal(states(cluster, "cluster key"), [("current", 2)])
         check(listed(cluster, "cluster key") != first)
         equal([x for x in cluster.log_lines("gateway-1.log")[began:]

@@ -1,13 +1,14 @@
 /* What has happened lately: the views skaidb.failed_statements and
  * skaidb.metrics_history, and skaidb.decrypt_log() for the server log. */
 #include "base/utf8.h"
-#include "cluster/handshake.h"
 #include "cluster/roles.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/log_cipher.h"
 #include "gateway/stats/failures.h"
 #include "gateway/stats/history.h"
 #include "gateway/system/caller.h"
+#include "gateway/worker/peer_renewal.h"
+#include "gateway/worker/worker.h"
 
 static bool
 reads_all(struct gw_session *s)
@@ -114,10 +115,26 @@ static const struct gw_relation relations[] = {
 };
 GW_RELATIONS(recent);
 
+/* During a change of the key, the gateways write lines under both keys. */
+static struct err *
+decrypt_with(struct arena *a, const struct cl_keyring *keyring, struct str in,
+    struct str *text)
+{
+	const struct cl_cluster_keys *keys = cl_keyring_keys(keyring);
+	struct err *e =
+	    gw_log_decrypt(a, str_c(keys->current->salt_secret), in, text);
+
+	if (e && keys->previous)
+		e = gw_log_decrypt(
+		    a, str_c(keys->previous->salt_secret), in, text);
+	return e;
+}
+
 BODY(decrypt_log)
 {
+	const struct cl_keyring *keyring;
 	struct gw_caller call;
-	struct str secret, text;
+	struct str text;
 
 	TRY(gw_caller_of(ctx, &call));
 	if (!gw_session_info(call.session).superuser)
@@ -126,9 +143,13 @@ BODY(decrypt_log)
 	if (n > 1 && args[1].u.s.len < CL_KEY_MIN)
 		return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "a cluster key has at least %d bytes", CL_KEY_MIN);
-	secret = n > 1 ? gw_log_former_secret(ctx->arena, args[1].u.s)
-		       : gw_worker_secret(gw_session_worker(call.session));
-	TRY(gw_log_decrypt(ctx->arena, secret, args[0].u.s, &text));
+	if (n > 1)
+		keyring = cl_keyring_new(
+		    ctx->arena, (struct cl_key_file){.current = args[1].u.s});
+	else
+		keyring =
+		    gw_peers_keyring(gw_session_worker(call.session)->peers);
+	TRY(decrypt_with(ctx->arena, keyring, args[0].u.s, &text));
 	*out = val_str(
 	    EX_TEXT, utf8_repair(arena_cstr(ctx->arena, text), text.len));
 	return NULL;

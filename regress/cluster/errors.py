@@ -149,8 +149,14 @@ def no_error_shows_a_secret():
     with Server() as s:
         s.sql("create table account (token text unique check (token <> ''), n int "
               "not null default 0); insert into account values ('%s')" % SECRET)
+        s.sql("""create function find(p text, n int) returns void language plpgsql as $$
+            #print_strict_params on
+            begin select 1 from generate_series(1, n) where p <> '' into strict p;
+            end $$""")
         c = s.session()
         for sql in (
+                "select find(token, 0) from account",
+                "select find(token, 2) from account",
                 "create role postgres password '%s'",
                 "alter role postgres password %s",
                 "alter role postgres pasword '%s'",

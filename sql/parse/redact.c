@@ -472,6 +472,9 @@ sql_redact(
 
 /* ---- errors ---- */
 
+#define NO_DATA_FOUND "P0002"
+#define TOO_MANY_ROWS "P0003"
+
 static bool
 is_public(const struct err *e, struct str statement, struct str name)
 {
@@ -542,7 +545,8 @@ shown_part(struct arena *a, struct str text, size_t safe)
 	return buf_view(&b);
 }
 
-/* Details of the classes 22, 23 and 44 show values or whole rows. */
+/* Details of the classes 22, 23 and 44 show values or whole rows, and those of
+ * INTO STRICT can list parameters. */
 struct sql_shown_error
 sql_redact_error(
     struct arena *a, const struct err *e, struct str statement, bool sensitive)
@@ -565,7 +569,8 @@ sql_redact_error(
 	out.message = shown_part(a, message,
 	    quotes_values ? before_value(e, statement, message) : message.len);
 	if (quotes_values || str_eq(state, STR("23")) ||
-	    str_eq(state, STR("44")))
+	    str_eq(state, STR("44")) || err_is(e, NO_DATA_FOUND) ||
+	    err_is(e, TOO_MANY_ROWS))
 		return out;
 	text = clipped(e->detail);
 	out.detail = shown_part(a, text, text.len);

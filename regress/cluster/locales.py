@@ -136,6 +136,20 @@ TOWNS = """create table town (w text primary key check (w < 'Newark' or w > 'O')
     create table early partition of zone for values from (minvalue) to ('Newark');
     create table late partition of zone default;
     create table year (y int, w text) partition by range (y);
+    create table side (w text) partition by list ((w < 'Newark'));
+    create table first (w text, g text generated always as (least(w, 'Newark')) stored);
+    create function dot(w text) returns text immutable language plpgsql
+        as 'begin return w || ''.''; end';
+    create table plain (w text check (dot(w) <> ''),
+        g text generated always as (dot(w)) stored) partition by list (w);
+    alter table plain owner to pg_monitor;
+    create collation spelled (provider = icu, locale = 'en_US');
+    create table own (w text collate spelled,
+        g bool generated always as (w < 'a') stored)
+        partition by range (w);
+    create domain early_town as text check (value < 'Newark');
+    create table visit (w early_town);
+    create materialized view top as select min(w) from town where w > 'S';
     insert into town values ('New York'), ('Sanaa'), ('San Jose');
     insert into zone table town"""
 FORMER, PRESENT = [("San Jose",), ("Sanaa",)], [("Sanaa",), ("San Jose",)]
@@ -170,15 +184,21 @@ def a_database_from_level_10_keeps_its_order():
             check("Sort" not in str(database("set enable_sort = off", page)), name)
 
         new = admin.fresh("new")
-        new(f"restore table old.public.town from '{folder}' as public.town",
-            f"restore table old.public.year from '{folder}' as public.year")
+        restore = "restore table old.public.{0} from '%s' as public.{0}" % folder
+        for name in "town", "year", "plain", "own":
+            new(restore.format(name))
+        warning, = (x for x in new.link.notices if "may violate" in x)
+        check("town_w_check" in warning, warning)
         check_order(new, PRESENT)
         equal(new.state("insert into town values ('Sanaa')"), "23505")
-        sql = f"restore table old.public.zone from '{folder}' as public.zone"
-        equal(new.state(sql), "42804")
+        for name in "zone", "side", "first":
+            equal(new.state(restore.format(name)), "42804", name)
         # The bounds and checks of a table follow its own database.
         new("insert into old.town values ('New Ulm')",
-            "insert into old.zone values ('New Ulm')")
+            "insert into old.zone values ('New Ulm')",
+            "insert into old.visit values ('New Ulm')",
+            "refresh materialized view old.top")
+        equal(new("table old.top"), FORMER[:1])
         equal(new("select w from old.early order by w"), [("New Ulm",), ("New York",)])
         equal(new("select w from old.zone where w > 'Newark' and w < 'O' order by w"),
               [("New Ulm",), ("New York",)])

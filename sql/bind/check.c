@@ -305,6 +305,7 @@ conditions_of(
 	/* Binding checks EXECUTE, so each role has its own. */
 	const uint64_t key = (uint64_t)x->env.role << 32 | t->id;
 	struct sql_domains *d = x->cache;
+	struct cl_table *table;
 	struct arena *a;
 	struct err *e = NULL;
 
@@ -313,9 +314,12 @@ conditions_of(
 		return NULL;
 	a = arena_new(d->arena, "domain");
 	*out = NEW_N(a, struct expr *, t->n_checks);
+	/* The schema selects the order of the domain's own database. */
+	table = arena_dup(a, sql_domain_table(a, &t->base), sizeof *table);
+	table->schema = t->schema;
 	for (uint32_t i = 0; !e && i < t->n_checks; i++)
-		e = sql_check_bind(a, &x->env, sql_domain_table(a, &t->base),
-		    &t->checks[i], &(*out)[i]);
+		e = sql_check_bind(
+		    a, &x->env, table, &t->checks[i], &(*out)[i]);
 	if (!e) {
 		map_put(d->conditions, MAP_KEY(&key), *out);
 		return NULL;

@@ -4,12 +4,17 @@
 
 #include "cluster/definition.h"
 #include "expr/extension/extension.h"
+#include "expr/property.h"
+#include "expr/text/collation.h"
+#include "expr/text/order_key.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/schema/depend.h"
 #include "gateway/system/functions/definitions.h"
+#include "sql/bind/check.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/text_object.h"
+#include "sql/define/column_expr.h"
 #include "sql/partition/tree.h"
 #include "sql/print/print_object.h"
 
@@ -416,35 +421,122 @@ may_depend_on_case(const struct cl_object *o)
 	       t->partitioning.parent;
 }
 
-/* Whether the partition bounds of an object, if it has any, would have another
- * order in the database `into`. Its indexes record their own order. */
+/* A table that moves between ICU's order and the built-in one. */
+struct reordering {
+	struct arena *arena;
+	struct sql_env env;   /* of its database in the backup */
+	struct cl_locale now; /* of the database that gets it */
+	const struct expr *tree;
+	struct str order; /* of a sort key in the tree */
+};
+
 static bool
-changes_bounds(struct gw_restore *r, const struct cl_object *o,
+has_icu_collation_ev(const struct expr *e, void *arg)
+{
+	const struct reordering *x = arg;
+	struct cl_collation c;
+
+	if (!e->collation.id)
+		return false;
+	c = sql_collation(x->arena, x->env.catalog, e->collation.id);
+	return c.icu && str_eq(c.locale, x->order);
+}
+
+/* A locale of ICU may be spelled en_US too, and keeps its order. */
+static bool
+is_of_provider_icu(struct reordering *x)
+{
+	return (x->now.provider == CL_PROVIDER_ICU &&
+		   str_eq(x->now.name, x->order)) ||
+	       ex_any_node(x->tree, has_icu_collation_ev, x);
+}
+
+/* Whether e makes a sort key in an order that the new database replaces. */
+static bool
+is_changed_key_ev(const struct expr *e, void *arg)
+{
+	struct reordering *x = arg;
+
+	if (e->node != EX_CALL ||
+	    (e->u.func->id != EX_FN_ORDER_KEY &&
+		e->u.func->id != EX_FN_WITH_LOCALE(EX_FN_COLLATION_KEY) &&
+		e->u.func->id != EX_FN_KEY_WITH_NAMES) ||
+	    e->args[1]->node != EX_CONST)
+		return false;
+	x->order = e->args[1]->u.con.u.s;
+	if (!x->now.libc_order)
+		return cl_order_is_built_in(x->order);
+	return cl_order_is_built_in(cl_language_order(&x->now, x->order)) &&
+	       !is_of_provider_icu(x);
+}
+
+static bool
+depends_on_order(struct reordering *x, const struct expr *e)
+{
+	x->tree = e;
+	return ex_any_node(e, is_changed_key_ev, x);
+}
+
+/* Whether rows could belong in other partitions, or have other generated
+ * values. Indexes record their own order. */
+static bool
+changes_rows(struct reordering *x, const struct cl_table *t)
+{
+	struct sql_part_key key = {.n = 0};
+	struct expr *e;
+
+	if (t->partitioning.strategy &&
+	    sql_part_key_bind(x->arena, &x->env, t, t, &key))
+		return true;
+	for (uint32_t i = 0; i < key.n; i++)
+		if (depends_on_order(x, key.orders[i]))
+			return true;
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (t->columns[i].generated &&
+		    (sql_generated_bind(
+			 x->arena, &x->env, t, &t->columns[i], &e) ||
+			depends_on_order(x, e)))
+			return true;
+	return false;
+}
+
+static void
+warn_of_checks(
+    struct gw_restore *r, struct reordering *x, const struct cl_object *o)
+{
+	const struct cl_table *t = &o->u.table;
+	struct expr *e;
+
+	for (uint32_t i = 0; i < t->n_checks; i++)
+		if (!sql_check_bind(x->arena, &x->env, t, &t->checks[i], &e) &&
+		    depends_on_order(x, e))
+			gw_restore_report(r, true,
+			    "check constraint \"%.*s\" of %s compares text in "
+			    "another order in this database, and restored rows "
+			    "may violate it",
+			    STR_FMT(t->checks[i].name),
+			    gw_restore_describe(r, o));
+}
+
+/* Whether the object can go to the database `into`, which may differ in
+ * `libc_order`. */
+static bool
+keeps_its_rows(struct gw_restore *r, const struct cl_object *o,
     const struct cl_object *into)
 {
-	const struct sql_env env = {.catalog = r->source,
-	    .database = r->database->id,
-	    .ex = r->portal->env.ex};
-	const struct cl_locale *now = &into->u.database.locale;
-	const struct cl_table *t = &o->u.table;
-	struct sql_part_key key;
+	struct reordering x = {r->arena,
+	    {.catalog = r->source,
+		.database = r->database->id,
+		.ex = r->portal->env.ex},
+	    .now = into->u.database.locale};
 
-	if (o->kind != CL_TABLE || t->partitioning.strategy != 'r' ||
-	    now->libc_order == sql_locale(&env)->libc_order)
-		return false;
-	if (sql_part_key_bind(r->arena, &env, t, t, &key))
+	if (o->kind != CL_TABLE ||
+	    x.now.libc_order == sql_locale(&x.env)->libc_order)
 		return true;
-	for (uint32_t i = 0; i < key.n; i++) {
-		uint32_t id = key.values[i]->collation.id;
-		struct cl_collation c = sql_collation(r->arena, r->source, id);
-
-		if (key.orders[i] != key.values[i] &&
-		    !str_eq(sql_order_locale(r->arena, &env, id),
-			id ? sql_collation_order(now, &c)
-			   : cl_locale_order(now)))
-			return true;
-	}
-	return false;
+	if (changes_rows(&x, &o->u.table))
+		return false;
+	warn_of_checks(r, &x, o);
+	return true;
 }
 
 /* The keys, partitions and stored expressions of a table follow its database's
@@ -468,7 +560,7 @@ check_locale(struct gw_restore *r)
 			   cl_locale_order(then));
 	for (uint32_t at = 0; fits && (item = gw_restore_next(r, &at));)
 		fits = (same || !may_depend_on_case(&item->def)) &&
-		       !changes_bounds(r, &item->def, into);
+		       keeps_its_rows(r, &item->def, into);
 	if (fits)
 		return NULL;
 	return err_hint(ERR(r->arena, ERRCODE_DATATYPE_MISMATCH,

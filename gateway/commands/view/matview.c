@@ -245,9 +245,9 @@ prepare_query(
 		    "malformed definition of materialized view \"%.*s\"",
 		    STR_FMT(t->name));
 	select->u.select = stmts->u.create_view->query;
-	TRY(gw_without_position(
-	    sql_prepare(p->arena, sql_stored_env(p->arena, &p->env, t->query),
-		select, NULL, 0, &prepared)));
+	TRY(gw_without_position(sql_prepare(p->arena,
+	    sql_relation_env(p->arena, &p->env, t->schema, t->query), select,
+	    NULL, 0, &prepared)));
 	*q = (struct gw_table_query){prepared, NULL};
 	for (uint32_t i = 0; i < v.n_columns; i++)
 		if (prepared->n_columns != v.n_columns ||

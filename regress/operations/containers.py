@@ -148,6 +148,25 @@ def the_drop_in_takes_a_volume_and_secrets_that_belong_to_root():
 
 
 @claim
+def root_follows_no_link_that_postgres_has_left_in_the_volume():
+    inside = engine.image.volume
+    db = server({"POSTGRES_PASSWORD": PASSWORD, "PGDATA": inside + "/pgdata"},
+                target="drop-in", args=["--backup-key-file=%s/key" % inside])
+    volume = db.volumes[inside]
+    private = os.path.join(volume, "private")
+    os.mkdir(private, 0o700)
+    with open(os.path.join(private, "key"), "w") as f:
+        f.write("5a" * 32)
+    for name, target in ("pgdata", "private"), ("key", "private/key"):
+        os.symlink(target, os.path.join(volume, name))
+        os.lchown(os.path.join(volume, name), 999, 999)
+    os.chmod(volume, 0o777)  # The sticky bit may stop root from following them.
+    check(db.start().wait() and "cannot write to" in db.log(), db.log())
+    equal([os.stat(path).st_uid for path in (private, private + "/key")], [0, 0])
+    check("has a copy" not in db.log(), db.log())
+
+
+@claim
 def containers_without_capabilities_need_the_unprivileged_user():
     for more, runs in (({}, True), ({"target": "drop-in"}, False),
                        ({"target": "drop-in", "user": "1234:0"}, True)):

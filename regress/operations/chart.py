@@ -267,6 +267,24 @@ def the_operators_objects_have_the_alert_rules_and_their_jobs():
 # ---- updates and scaling ----
 
 @claim
+def an_update_that_waits_outlasts_a_change_of_the_cluster_key():
+    site = Site()
+    site.deploy()
+    site.wait_rollout()
+    site.wait_members(3)
+    site.ask("create table single (n int primary key) with (nodes = ['skaidb-node-2'])")
+    site.deploy("--set=nodes.settings.log_level=info")
+    site.wait_log("skaidb-node-2 may not stop yet: some of its shards have fewer")
+    for step, text in enumerate(("6b" * 32 + " previous " + "5a" * 32, "6b" * 32), 1):
+        site.put("secrets", "skaidb", {"cluster.key": text})
+        site.wait(lambda: all(w.log().count("cluster_key_reloaded") == step
+                              for w in site.pods("node") + site.pods("gateway")),
+                  "all pods have read the key file")
+    site.wait_rows("drop table if exists single", None)
+    site.wait_log("replacing skaidb-node-2")
+
+
+@claim
 def an_update_replaces_no_second_pod_while_one_is_down():
     site = Site({"broken": engine.volume({"skaidb-storage": "#!/bin/sh\nexit 1\n"})})
     os.chmod(site.kubelet.images["broken"], 0o755)

@@ -126,7 +126,7 @@ data:
     export PGOPTIONS='-c skaidb_client.internal=on'
 
     declare -A set object
-    gateway='' monitor_password='' notes='' reply='' answer=''
+    gateway='' secrets='' monitor_password='' notes='' reply='' answer=''
 
     # The log gets the notes of a pass only if they differ from those of the last one.
     note() { notes+="controller: $*"$'\n'; }
@@ -439,6 +439,14 @@ data:
 
     # ---- main ----
 
+    # The gateway runs as long as the controller waits for something. With a replaced
+    # cluster key or certificate it would wait forever.
+    follow_secrets() {
+    	local before=$secrets
+    	secrets=$(cksum /etc/skaidb*/*.{key,crt} 2>&1)
+    	[[ $secrets == "$before" ]] || stop_gateway
+    }
+
     pass() {
     	local replicas wanted
     	get set "$statefulset" || { note "could not read the StatefulSet $NODES"; return; }
@@ -457,6 +465,7 @@ data:
     logged=none
     while true; do
     	notes=''
+    	follow_secrets
     	pass
     	[[ $notes == "$logged" ]] || printf %s "${notes:-$'controller: nothing to do\n'}"
     	logged=$notes
@@ -577,7 +586,7 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: "skaidb", app.kubernetes.io/component: controller}
       annotations:
-        skaidb/script: "a48d89a33c3458beeef011af4e3fb3953b3f65bd6644c4f114276f7192565e0c"
+        skaidb/script: "c55f9075548f1f4ba46ce7972cd3d49b8e1e76b90df762a7e7cf71b0d1530491"
     spec:
       serviceAccountName: skaidb-controller
       enableServiceLinks: false

@@ -1,5 +1,7 @@
 /* The files of an extension. The input serves as a control file, as a script,
- * and as the middle parts of script names, one on each line. */
+ * and as the middle parts of script names, one on each line. It is also read as
+ * the lists that the catalog stores about members. */
+#include "cluster/extension_member.h"
 #include "gateway/extension/control.h"
 #include "gateway/extension/script_text.h"
 #include "gateway/extension/versions.h"
@@ -59,6 +61,21 @@ as_script_names(struct arena *a, struct str text)
 	}
 }
 
+static void
+as_member_lists(struct str bytes)
+{
+	struct cl_initial_acl x;
+	struct str condition;
+	struct cl_grant grant;
+	uint32_t oid;
+
+	for (struct str list = bytes; cl_config_next(&list, &oid, &condition);)
+		ASSERT(condition.len + list.len < bytes.len);
+	for (size_t at = 0; cl_initial_acl_next(bytes, &at, &x);)
+		for (uint32_t i = 0; cl_acl_entry(x.acl, i, &grant); i++)
+			ASSERT(i < bytes.len);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -67,6 +84,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	as_control_file(a, str_of(data, size));
 	as_script(a, str_of(data, size));
 	as_script_names(a, str_of(data, size));
+	as_member_lists(str_of(data, size));
 	arena_free(a);
 	return 0;
 }

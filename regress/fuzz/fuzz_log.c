@@ -1,7 +1,7 @@
 /* A record of the Raft log, and the entries in it. The same bytes are also read
  * as the index entries that the sandbox derives for a row, as a pack of old row
- * versions, as a list of tombstones, as a membership record, and as logged
- * locks. */
+ * versions, as a list of tombstones, as a membership record, as logged locks,
+ * and as a minute of the metrics history. */
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
@@ -12,6 +12,7 @@
 #include "storage/rows/history_pack.h"
 #include "storage/rows/history_walk.h"
 #include "storage/rows/tombstones.h"
+#include "storage/runtime/minutes.h"
 #include "storage/state/entry.h"
 #include "storage/state/lineage.h"
 #include "storage/state/logrun.h"
@@ -33,6 +34,20 @@ read_as_roster(struct str record)
 	if (st_roster_get(a, record, &r))
 		(void)st_lineage_check(r.lineage, r.lineage.processes);
 	arena_free(a);
+}
+
+/* Whatever was stored, a gateway counts only once. */
+static void
+read_as_minute(struct str record)
+{
+	const struct cl_minute in = {.gateways = 1};
+	struct buf once, twice;
+
+	buf_init(&once, arena_new(NULL, "fuzz"));
+	buf_init(&twice, once.arena);
+	if (st_minute_merge(&once, record, 7, &in))
+		ASSERT(!st_minute_merge(&twice, buf_view(&once), 7, &in));
+	arena_free(once.arena);
 }
 
 static void
@@ -237,6 +252,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	read_as_pack(record);
 	read_as_delta(record);
 	read_as_passed(record);
+	read_as_minute(record);
 	read_as_history(record, ST_HISTORY_PACK);
 	read_as_history(record, ST_HISTORY_CHANGES);
 	read_as_tombstones(record);

@@ -1,11 +1,13 @@
 /* Regular expressions, SQL/JSON paths and the patterns of ltree. An input is a
- * pattern, a newline and a text; it is tried in all these languages. */
+ * pattern, a newline and a text; it is tried in all these languages. Both
+ * parts also go through the built-in order. */
 #include "expr/extension/ltree/ltree.h"
 #include "expr/extension/pg_trgm/trigram.h"
 #include "expr/inverted/request.h"
 #include "expr/json/jsonb.h"
 #include "expr/json/jsonpath.h"
 #include "expr/text/are.h"
+#include "expr/text/libc_order.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -123,6 +125,34 @@ try_path(const struct ex_ctx *ctx, struct str pattern, struct str text)
 	}
 }
 
+static struct str
+sort_key(struct arena *a, struct str text)
+{
+	size_t n = ex_libc_sort_key(text, NULL, NULL, 0);
+	uint8_t *key = arena_alloc(a, n);
+
+	ASSERT(ex_libc_sort_key(text, NULL, key, n) == n && !memchr(key, 0, n));
+	return str_of(key, n);
+}
+
+/* The shortcuts must agree with the keys, whose first level ends with 1. */
+static void
+try_order(struct arena *a, struct str x, struct str y)
+{
+	const int letters = ex_libc_compare_letters(x, y);
+	struct str start = sort_key(a, ex_libc_stable_prefix(x));
+	struct buf both;
+
+	ASSERT(!letters ||
+	       (letters < 0) == (str_cmp(sort_key(a, x), sort_key(a, y)) < 0));
+	start.len =
+	    (size_t)((const char *)memchr(start.p, 1, start.len) - start.p);
+	buf_init(&both, a);
+	buf_str(&both, x);
+	buf_str(&both, y);
+	ASSERT(str_has_prefix(sort_key(a, buf_view(&both)), start));
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -145,6 +175,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	checks = 0;
 	for (size_t i = 0; i < sizeof indexed / sizeof *indexed; i++)
 		try_index(&ctx, indexed[i], pattern, text);
+	try_order(ctx.arena, pattern, text);
 	arena_free(ctx.arena);
 	return 0;
 }

@@ -3,7 +3,6 @@
 #include "expr/scalar/lsn.h"
 #include "gateway/replication/journal.h"
 #include "gateway/replication/slot.h"
-#include "sql/bind/compatibility.h"
 
 uint64_t
 gw_lag_bytes(struct gw_worker *w, struct arena *parent, uint32_t database,
@@ -36,7 +35,7 @@ gw_lag_between(const struct ex_env *env, struct arena *a, uint32_t database,
 	return bytes;
 }
 
-/* ---- copies of LSNs, for programs of 0.4.0 ---- */
+/* ---- copies of LSNs ---- */
 
 /* Enough for every column of every slot, read several times. */
 #define READINGS_MAX (32u * GW_SLOTS_MAX)
@@ -50,15 +49,6 @@ struct gw_lsn_readings {
 	} * items;
 	uint32_t n, cap;
 };
-
-static bool
-recognizes_copies(struct gw_session *s)
-{
-	uint32_t level =
-	    gw_settings_derived(gw_session_settings(s))->compat_level;
-
-	return level && level <= SQL_RELEASE_10;
-}
 
 static void
 note_reading(struct gw_session *s, const struct ex_env *env, uint32_t database,
@@ -92,10 +82,7 @@ struct val
 gw_lag_lsn(
     const struct ex_env *env, struct arena *a, uint32_t database, uint64_t lsn)
 {
-	struct gw_session *s = gw_session_of(env->arg);
-
-	if (recognizes_copies(s))
-		note_reading(s, env, database, lsn);
+	note_reading(gw_session_of(env->arg), env, database, lsn);
 	return ex_live_lsn(a, lsn, database);
 }
 
@@ -128,7 +115,7 @@ gw_lag_between_copies(const struct ex_env *env, struct arena *a, uint64_t lower,
 	uint32_t databases[GW_SLOTS_MAX], n;
 	bool is_behind;
 
-	if (!r || !recognizes_copies(s) || r->transaction_us != env->now_us ||
+	if (!r || r->transaction_us != env->now_us ||
 	    !find_readings(r, upper, databases, &n) ||
 	    !find_readings(r, lower, databases, &n))
 		return false;

@@ -13,8 +13,8 @@ uint64_t gw_lag_bytes(struct gw_worker *w, struct arena *a, uint32_t database,
 uint64_t gw_lag_between(const struct ex_env *env, struct arena *a,
     uint32_t database, uint64_t lower, uint64_t upper);
 
-/* Returns a live LSN. At compatibility level 10 or below, the transaction also
- * remembers its value, by which gw_lag_between_copies recognizes it. */
+/* Returns a live LSN. The transaction also remembers its value, by which
+ * gw_lag_between_copies recognizes it. */
 struct val gw_lag_lsn(
     const struct ex_env *env, struct arena *a, uint32_t database, uint64_t lsn);
 /* For ex_names.copied_lsn_bytes. */

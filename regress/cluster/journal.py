@@ -611,7 +611,7 @@ def lag_queries_give_the_bytes_of_the_unconfirmed_changes():
 
 
 @claim
-def subtraction_measures_by_the_source_of_an_lsn_and_not_by_its_value():
+def subtraction_measures_by_the_source_of_an_lsn_or_else_by_its_value():
     db, other = (fresh("create table t (id int primary key, v text)") for _ in "ab")
     for each in db, other:
         create_slot(each)
@@ -626,7 +626,7 @@ def subtraction_measures_by_the_source_of_an_lsn_and_not_by_its_value():
        "record; begin for r in table v loop return next r.x - r.y; end loop; end $$",
        "create type pair as (x pg_lsn, y pg_lsn)",
        "create table copy (x pg_lsn, y pg_lsn, d numeric generated always as (x - y) "
-       "stored, a pg_lsn[], p pair)")
+       "stored, a pg_lsn[], p pair, check (x - y = d))")
     for sql in ("select x - y from v", "select lags()",
                 "with w as materialized (table v order by y) select x - y from w",
                 "select max(x) - min(y) from v group by slot_name",
@@ -636,20 +636,19 @@ def subtraction_measures_by_the_source_of_an_lsn_and_not_by_its_value():
         wait_for(lambda sql=sql: [MB < n < 1.1 * MB for n, in db(sql)] == [True] * 2,
                  30, sql)
     db("begin", "insert into copy (x, y, a, p) select x, y, array[x, y], w::pair from "
-       "(select x, y from v) w")
+       "(select x, y from v) w", "commit")
     equal(db("select distinct (x - '0/0') - (y - '0/0') = all (array[d, x - y, "
              "a[1] - a[2], (p).x - (p).y]) from copy"), [(True,)])
-    equal(db("commit", "select count(distinct y) from v join copy using (y)"), [(1,)])
+    equal(db("select count(distinct y) from v join copy using (y)"), [(1,)])
     db("create function copied() returns numeric language plpgsql as $$ declare r "
-       "v%rowtype; begin select * into r from v; return r.x - r.y; end $$",
-       "set skaidb.compatibility_level = 10", "begin")
+       "v%rowtype; begin select * into r from v; return r.x - r.y; end $$", "begin")
     for sql in ("select copied()", "select (array[x])[1] - y from v limit 1",
                 "select pg_wal_lsn_diff('%s', '%s')" % db("select x, y from v")[0]):
-        # As in 0.4.0, a value that two slots have counts for both.
+        # A value that the slots of two databases have counts for both.
         wait_for(lambda sql=sql: 2 * MB < db.one(sql) < 2.2 * MB, 30, sql)
     equal(db("insert into copy select x, y from v "
              "returning d = (x - '0/0') - (y - '0/0')"), [(True,)] * 2)
-    db("rollback", "reset skaidb.compatibility_level")
+    db("rollback")
     db("create function gain() returns numeric language plpgsql as $$ declare earlier "
        "pg_lsn := pg_current_wal_lsn(); begin perform pg_create_logical_replication_"
        "slot('later', 'pgoutput'); return restart_lsn - earlier from "

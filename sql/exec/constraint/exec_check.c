@@ -64,20 +64,33 @@ checks_of(
 	return NULL;
 }
 
-/* A stored value must not depend on the LSNs that the session has read. */
+/* Room for an environment in which copies of LSNs subtract as plain numbers. */
+struct storing {
+	struct ex_names names;
+	struct ex_env env;
+};
+
+/* A stored value, and whether it is valid, must not depend on the LSNs that the
+ * session has read. The result points into *room. */
+static struct ex_ctx
+storing_ctx(struct ex_ctx ctx, struct storing *room)
+{
+	if (ctx.env && ctx.env->names) {
+		room->env = *ctx.env;
+		room->names = *ctx.env->names;
+		room->names.copied_lsn_bytes = NULL;
+		room->env.names = &room->names;
+		ctx.env = &room->env;
+	}
+	return ctx;
+}
+
 static struct err *
 generate(struct ex_ctx ctx, const struct expr *e, struct val *out)
 {
-	struct ex_names names;
-	struct ex_env env;
+	struct storing room;
 
-	if (ctx.env && ctx.env->names) {
-		env = *ctx.env;
-		names = *env.names;
-		names.copied_lsn_bytes = NULL;
-		env.names = &names;
-		ctx.env = &env;
-	}
+	ctx = storing_ctx(ctx, &room);
 	return ex_eval(&ctx, e, out);
 }
 
@@ -207,13 +220,14 @@ sql_check_conditions(struct sql_exec *x, const struct cl_table *t,
     const struct val *vals, const struct cl_check **violated)
 {
 	struct sql_table_checks *c;
+	struct storing room;
 	struct ex_ctx ctx;
 
 	*violated = NULL;
 	if (!t->n_checks)
 		return NULL;
 	TRY(checks_of(x, t, &c));
-	ctx = sql_ctx(x, c->scratch, vals, t->n_columns);
+	ctx = storing_ctx(sql_ctx(x, c->scratch, vals, t->n_columns), &room);
 	for (uint32_t i = 0; !*violated && i < t->n_checks; i++) {
 		bool fails;
 		struct err *e = sql_check_test(&ctx, c->conditions[i], &fails);

@@ -40,8 +40,6 @@ bool gw_relay_is_strict(const struct gw_relay *r);
  * still uncertain at the deadline. With deadline 0, callers wait only during
  * the first moments of an outage. */
 bool gw_relay_await_catalog(struct gw_relay *r, uint64_t deadline_us);
-/* How long a statement waits for the catalog lease: longer than an election. */
-#define GW_LEASE_WAIT_US 10000000u
 /* After a catalog change: waits until every worker knows of it or has lost its
  * lease. A cancel does not end the wait. */
 void gw_relay_announce_catalog(struct gw_relay *r);

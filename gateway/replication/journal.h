@@ -20,8 +20,8 @@ struct gw_services;
 struct err *gw_journal_start(
     struct gw_owner *o, struct arena *a, uint32_t slot, bool *waits);
 /* Precedes the choice of a position for a new slot that will read row versions.
- * Once *waits is false, no reachable shard commits a change that they do not
- * describe. */
+ * Once *waits is false, no shard commits a change that they do not describe.
+ * Fails with 57P03 if a table of a partial publication is unreachable. */
 struct err *gw_journal_fence_versions(
     struct gw_owner *o, struct arena *a, uint32_t slot, bool *waits);
 

@@ -23,6 +23,7 @@
 #include "gateway/replication/slot.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/session/services.h"
+#include "sql/constraint/published.h"
 
 #define UNCONFIRMED "A shard's leader did not confirm the replication slot."
 
@@ -122,10 +123,17 @@ find_old_writers(struct gw_owner *o, struct arena *a,
 	return NULL;
 }
 
-/* `only` is a placement, or NULL for all. */
+/* The tables of a database whose groups log a fence. */
+struct fenced {
+	uint32_t database;
+	const uint32_t *placement; /* NULL: any */
+	/* Only those of a publication that omits inserts, updates or deletes.
+	 */
+	bool partial;
+};
+
 static struct err *
-log_fence(struct gw_owner *o, struct arena *a, uint32_t database,
-    const uint32_t *only)
+log_fence(struct gw_owner *o, struct arena *a, struct fenced x)
 {
 	struct gw_stmt *s = gw_owner_stmt(o);
 	uint32_t *ids =
@@ -135,10 +143,12 @@ log_fence(struct gw_owner *o, struct arena *a, uint32_t database,
 	uint32_t n = 0;
 
 	for (size_t at = 0; (t = cl_each(s->catalog, CL_TABLE, &at));)
-		if (t->u.table.database == database && !t->unnamed &&
-		    (!only || t->u.table.placement == *only) &&
+		if (t->u.table.database == x.database && !t->unnamed &&
+		    (!x.placement || t->u.table.placement == *x.placement) &&
 		    !t->u.table.partitioning.strategy &&
-		    cl_is_publishable(s->catalog, &t->u.table))
+		    cl_is_publishable(s->catalog, &t->u.table) &&
+		    (!x.partial ||
+			sql_check_published_key(a, s->catalog, &t->u.table)))
 			ids[n++] = t->id;
 	e = gw_tell_groups(s, a, ids, n);
 	if (!err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
@@ -212,7 +222,7 @@ gw_journal_start(struct gw_owner *o, struct arena *a, uint32_t id, bool *waits)
 	first =
 	    slot->u.slot.fence != proven_fence(o->stmt.catalog, was.database);
 	if (first)
-		TRY(log_fence(o, a, was.database, NULL));
+		TRY(log_fence(o, a, (struct fenced){.database = was.database}));
 	from = was.position;
 	TRY(take_stamp(o, a, first, &from));
 	return change(o, a, (struct start){.id = id, .from = from});
@@ -256,7 +266,10 @@ has_sealed_ddl(
 	return false;
 }
 
-/* An unreachable shard must not keep the fence from the other placements. */
+/* A shard that is cut off with a gateway still takes writes. Under a partial
+ * publication these can be changes that row versions do not describe, so the
+ * slot needs such a shard. Any other one may be unreachable, and must not keep
+ * the fence from the other placements. */
 static struct err *
 log_fence_where_possible(struct gw_owner *o, struct arena *a, uint32_t database)
 {
@@ -265,8 +278,11 @@ log_fence_where_possible(struct gw_owner *o, struct arena *a, uint32_t database)
 	const struct cl_object *placement;
 
 	cl_catalog_keep(c, a);
+	if (!mutate("net_slot_skips_cut_off"))
+		TRY(log_fence(o, a, (struct fenced){database, NULL, true}));
 	for (size_t at = 0; (placement = cl_each(c, CL_PLACEMENT, &at));) {
-		struct err *e = log_fence(o, a, database, &placement->id);
+		struct err *e = log_fence(
+		    o, a, (struct fenced){database, &placement->id, false});
 
 		if (e && !err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
 			return e;

@@ -22,6 +22,8 @@
 #define RELAYING_MAX 16u
 #define CANCELS_MAX  4096u
 #define CANCEL_US    3000000u
+/* How long a statement waits for the catalog lease: longer than an election. */
+#define LEASE_WAIT_US 10000000u
 
 static void
 letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
@@ -225,7 +227,7 @@ gw_services_await_lease(struct gw_session *s, struct arena *a)
 	/* Such a session has chosen availability over the newest state. */
 	if (str_ieq(str_c(d->consistency), STR("one")))
 		return NULL;
-	wait = wait < GW_LEASE_WAIT_US ? wait : GW_LEASE_WAIT_US;
+	wait = wait < LEASE_WAIT_US ? wait : LEASE_WAIT_US;
 	timed = d->statement_timeout_us && d->statement_timeout_us <= wait;
 	if (gw_relay_await_catalog(gw_services_of(s->w)->relay,
 		world_mono_us(s->world) +

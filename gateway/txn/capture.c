@@ -8,7 +8,6 @@
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/xmin.h"
-#include "gateway/relay/relay.h"
 #include "gateway/txn/commit.h"
 #include "gateway/worker/router.h"
 #include "gateway/worker/view.h"
@@ -225,25 +224,6 @@ gw_capture_duties(const struct cl_catalog *c, const struct gw_overlay_table *t,
 		return duties;
 	duties = cl_net_fence_of(c, t->t->id, below);
 	return duties ? duties : CL_FENCE_LOWEST;
-}
-
-struct err *
-gw_capture_await_lease(struct gw_stmt *s, struct arena *a, struct gw_overlay *o)
-{
-	struct gw_worker *w = s->worker;
-	uint64_t until_us;
-
-	if (!gw_overlay_capture(o)->beyond_versions || !w->relay ||
-	    gw_level(w) < CL_FEATURE_NET_SLOT_FENCES ||
-	    mutate("net_slot_commit_unleased"))
-		return NULL;
-	until_us = world_mono_us(w->world) + GW_LEASE_WAIT_US;
-	if (gw_relay_await_catalog(w->relay,
-		until_us < s->deadline_us ? until_us : s->deadline_us))
-		return NULL;
-	return gw_stmt_unreached(s, a,
-	    "The catalog leader did not confirm the database's replication "
-	    "slots.");
 }
 
 struct err *

@@ -71,10 +71,6 @@ struct err *gw_capture_require(const struct gw_stmt *s, struct gw_overlay *o,
  */
 uint32_t gw_capture_duties(const struct cl_catalog *c,
     const struct gw_overlay_table *t, uint32_t below);
-/* A shard that is cut off logs no fence. So a change that row versions do not
- * describe is committed only under the catalog lease. Yields; 57P03. */
-struct err *gw_capture_await_lease(
-    struct gw_stmt *s, struct arena *a, struct gw_overlay *o);
 /* 40001 if the transaction has missed a change that a slot needs. */
 struct err *gw_capture_check(
     const struct gw_stmt *s, struct arena *a, struct gw_overlay *o);

@@ -343,19 +343,15 @@ gw_commit_parts(struct gw_stmt *s, struct arena *parent,
     const struct sql_env *env, struct gw_overlay_view v, struct gw_commit *out)
 {
 	struct arena *a = arena_new(parent, "commit");
-	bool unforwarded = false;
+	bool unforwarded =
+	    gw_overlay_size(v) &&
+	    gw_rekey_is_cut_off(s, a, gw_overlay_at(v, 0)->table->owner);
 
 	*out = (struct gw_commit){.stmt = s,
 	    .env = env,
 	    .rows = v,
 	    .view = v,
 	    .samples = gw_series_conditional(v)};
-	if (gw_overlay_size(v)) {
-		struct gw_overlay *o = gw_overlay_at(v, 0)->table->owner;
-
-		unforwarded = gw_rekey_is_cut_off(s, a, o);
-		TRY(gw_capture_await_lease(s, a, o));
-	}
 	TRY(derive_stored(s, a, unforwarded, out));
 	out->large = gw_commit_in_slices(
 	    s, gw_overlay_view_bytes(out->view), gw_overlay_size(out->view));

@@ -27,7 +27,7 @@ bit logged;
 bit changed[2];   /* the transaction is open, and has made its change */
 byte prepared;
 bit sealed;       /* the catalog says that the rewrite is committing */
-bit leased = 1;   /* a cut-off gateway still has the catalog lease */
+bit cut_off = 1;  /* another gateway and its shard reach only each other */
 bit started;      /* later commits are above the slot's start */
 
 active [2] proctype writer()
@@ -64,16 +64,13 @@ refused:
 done:	changed[_pid] = 0
 }
 
-/* This writer's shard is cut off too, and never logs the fence. Its commit is
- * taken to end before the creator gives up on that shard. */
+/* This writer's shard logs no fence until the partition heals. */
 active proctype isolated()
 {
-end:	atomic {
-#ifndef UNLEASED
-		leased;
-#endif
-		assert(!started)
-	}
+end:	do
+	:: atomic { cut_off -> assert(!started) }
+	:: cut_off = 0; break
+	od
 }
 
 active proctype rewrite()
@@ -105,7 +102,9 @@ active proctype creator()
 	known[0] == CREATED && !changed[0];
 #endif
 	catalog = FENCED;
-	leased = 0;
+#ifndef CUT_OFF_SKIPPED
+	!cut_off;
+#endif
 #ifndef SEALED_PASSED
 	!sealed;
 #endif

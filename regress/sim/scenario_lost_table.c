@@ -516,24 +516,37 @@ cut_off_gateway_and_shard(struct fleet *f)
 	}
 }
 
+/* The commit needs no catalog, so the slot must not begin without its shard. */
 static void
 commit_behind_partition(struct script *s)
 {
 	struct script_session *writer = script_session(s);
+	struct script_session *creator = script_at_first_gateway(s);
 
 	script_run(s, writer,
 	    "BEGIN; INSERT INTO fast VALUES (7, 0); "
 	    "UPDATE fast SET v = 1 WHERE k = 7");
 	cut_off_gateway_and_shard(s->fleet);
-	script_run(s, script_at_first_gateway(s), CREATE_SLOT("test_decoding"));
 	if (!s->abandoned) {
-		require(s, !script_run(s, writer, "COMMIT"),
-		    "a second change must not commit after the slot's start");
-		s->abandoned = strcmp(writer->result.sqlstate, "57P03") != 0;
+		require(s,
+		    !script_run(s, creator, CREATE_SLOT("test_decoding")),
+		    "a slot must not begin without a partially published "
+		    "table");
+		s->abandoned = strcmp(creator->result.sqlstate, "57P03") != 0;
 	}
+	script_run(s, writer, "COMMIT");
 	sim_net_heal(s->fleet->sim);
 	client_sleep(s->client, ROSTER_US);
-	expect_empty_slot(s);
+	insist(s, "DELETE FROM fast WHERE k = 7");
+}
+
+static void
+publish_updates(struct script *s, const char *tables)
+{
+	insist(s, arena_printf(sim_arena(s->client->run->sim),
+		      "DROP PUBLICATION IF EXISTS p; "
+		      "CREATE PUBLICATION p FOR %s WITH (publish = 'update')",
+		      tables));
 }
 
 /* The slot cannot start its journal, though the writer records its change. */
@@ -542,6 +555,7 @@ commit_beside_lost_shard(struct script *s)
 {
 	struct script_session *creator = script_at_first_gateway(s), *writer;
 
+	publish_updates(s, "TABLE fast");
 	s->abandoned |= !ledger_want_journals(s->client);
 	fleet_crash_node(&s->fleet->nodes[SCRIPT_ONE], false, OUTAGE_US);
 	state_of(s)->sealing = false;
@@ -559,6 +573,7 @@ commit_beside_lost_shard(struct script *s)
 	script_await(s, creator);
 	insist(s, DROP_SLOT);
 	client_sleep(s->client, OUTAGE_US);
+	publish_updates(s, "ALL TABLES");
 	s->abandoned |= !ledger_want_net_changes(s->client);
 }
 
@@ -566,8 +581,7 @@ static void
 setup_net_changes(struct client *c)
 {
 	setup(c);
-	insist(c->run->state,
-	    "CREATE PUBLICATION p FOR ALL TABLES WITH (publish = 'update')");
+	publish_updates(c->run->state, "ALL TABLES");
 	if (!ledger_want_net_changes(c))
 		run_fail(c->run, "net_change_slots could not be set");
 }

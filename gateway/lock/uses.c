@@ -23,10 +23,12 @@ struct access {
 struct use {
 	uint32_t oid;
 	struct access read, write, lock;
-	struct access change;    /* as `write`, but without mere row locks */
-	uint64_t load_statement; /* the last COPY */
+	struct access change;      /* as `write`, but without mere row locks */
+	uint64_t load_statement;   /* the last COPY */
+	uint64_t needed_statement; /* the last one that names it for its rows */
 	bool read_in_block, without_key, overtaken, replaced;
 	bool may_write_later;
+	bool passed_idle; /* a lasting gate, whose owner was idle */
 };
 
 struct gate {
@@ -180,6 +182,8 @@ gw_uses_add(struct gw_uses *u, uint32_t oid, unsigned to)
 	use->read_in_block |= (to & GW_TO_READ_IN_BLOCK) != 0;
 	if (to & GW_TO_WRITE && !(to & GW_TO_LOCK_ROWS))
 		(void)note_access(u, &use->change);
+	if (!(to & GW_TO_ONLY_INSERT))
+		use->needed_statement = u->statement;
 	if (to & GW_TO_LOAD)
 		use->load_statement = u->statement;
 	use->may_write_later |= (to & GW_TO_READ_THEN_WRITE) != 0;
@@ -366,12 +370,29 @@ loses_rows(const struct gw_uses *u, const struct use *x, unsigned wanted)
 	return wanted & GW_LOSES_ROWS && is_earlier(u, &x->read);
 }
 
-/* A reader that lasting gates do not stop has no stake in its rows. A stream of
- * such readers would otherwise fail every attempt of the change. */
-static enum gw_stake
-stake_of(
-    const struct gw_uses *u, const struct use *x, unsigned wanted, bool cursor)
+/* Whether a statement runs that needs none of the rows that the change takes.
+ */
+static bool
+runs_without_lost_rows(const struct gw_uses *u, const struct cl_users_get *m)
 {
+	for (uint32_t i = 0; i < u->n; i++)
+		if (u->items[i].needed_statement == u->statement &&
+		    gw_uses_wanted(m, u->items[i].oid) &
+			(GW_LOSES_ROWS | GW_SHOWS_OTHER_ROWS))
+			return false;
+	return u->portal && !mutate("idle_passer_awaited");
+}
+
+/* A reader that lasting gates do not stop has no stake in its rows. A stream of
+ * such readers would otherwise fail every attempt of the change. One that has
+ * passed an idle owner has none while its statement can do without them. */
+static enum gw_stake
+stake_of(const struct gw_uses *u, const struct use *x,
+    const struct cl_users_get *m, bool cursor)
+{
+	unsigned wanted = gw_uses_wanted(m, x->oid);
+	bool misses_rows = loses_rows(u, x, wanted) &&
+			   !(x->passed_idle && runs_without_lost_rows(u, m));
 	bool has_written =
 	    is_earlier(u, wanted & GW_HAS_CHANGED ? &x->change : &x->write);
 
@@ -382,8 +403,7 @@ stake_of(
 	    x->write.first_statement != u->statement)
 		return GW_STAKE_FAILURE;
 	if (lasting_uses(u, x) & GW_MAY_WRITE_LATER &&
-	    (loses_rows(u, x, wanted) ||
-		(cursor && wanted & GW_BREAKS_CURSORS)) &&
+	    (misses_rows || (cursor && wanted & GW_BREAKS_CURSORS)) &&
 	    !mutate("losing_reader_overtaken"))
 		return GW_STAKE_FAILURE;
 	return cursor || has_written ||
@@ -414,7 +434,7 @@ is_user(
 			continue;
 		out->oid = x->oid;
 		out->since = u->transaction;
-		stake = stake_of(u, x, wanted, cursor);
+		stake = stake_of(u, x, m, cursor);
 		if (stake > out->stake)
 			out->stake = (uint8_t)stake;
 	}
@@ -505,6 +525,8 @@ stops(const struct gate *g, struct gw_uses *u, uint32_t oid, unsigned to)
 		return false;
 	if (g->lasting && wanted & to & GW_TO_WRITE_VIEW)
 		return true;
+	if (wanted & GW_OWNER_IS_IDLE && g->lasting && is_newcomer(u, oid))
+		use_of(u, oid)->passed_idle = true;
 	if (g->lasting)
 		return wanted & to && !u->passes_lasting &&
 		       (to == GW_TO_INSERT_UNLOCKED || is_newcomer(u, oid));
@@ -653,7 +675,9 @@ struct err *
 gw_gates_await(struct gw_uses *u, struct gw_stmt *s, struct arena *a,
     uint32_t oid, unsigned to)
 {
-	struct gw_lock_wait logged = {.kind = "relation", .table = oid};
+	struct gw_lock_wait logged = {.kind = "relation",
+	    .table = oid,
+	    .since_level_11 = (to & GW_TO_WRITE_VIEW) != 0};
 	uint64_t timeout_at_us = gw_lock_timeout_at(s), pass_us = passes_at(s);
 	uint8_t owner[4];
 	uint8_t mode = to & GW_TO_WRITE ? CL_ROW_EXCLUSIVE : CL_ACCESS_SHARE;
@@ -682,7 +706,7 @@ gw_gates_await(struct gw_uses *u, struct gw_stmt *s, struct arena *a,
 	u->stopped_at = u->kept_out_by = u->cycles_seen = 0;
 	gw_uses_show_wait(u, NULL);
 	gw_lock_wait_end(&logged, !e);
-	return e;
+	return gw_lock_wait_explain(&logged, e);
 }
 
 /* ---- letters ---- */

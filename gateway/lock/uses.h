@@ -65,7 +65,10 @@ enum gw_intent {
 	GW_TO_LOCK_ROWS = 128, /* with GW_TO_WRITE, if it does no more */
 	/* With GW_TO_WRITE. No node knows of a view's change, so such a
 	   statement never passes a lasting gate. */
-	GW_TO_WRITE_VIEW = 256
+	GW_TO_WRITE_VIEW = 256,
+	GW_TO_ONLY_INSERT = 512, /* it needs none of the relation's rows */
+	/* Only in a lasting gate, where it replaces GW_TO_READ_THEN_WRITE. */
+	GW_OWNER_IS_IDLE = 1024
 };
 
 /* That wait has a mode of its own in lists of locks, by which the waits-for

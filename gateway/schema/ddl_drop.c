@@ -1,8 +1,10 @@
 /* DROP: finds everything that depends on the named objects (depend.h), reports
  * it as PostgreSQL does, and removes it in the same catalog change. */
+#include "base/log.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/definition.h"
 #include "cluster/hierarchy.h"
+#include "cluster/locks.h"
 #include "cluster/oid.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
@@ -380,6 +382,21 @@ list_dependents(const struct dropping *x, struct buf *lines)
 	return n;
 }
 
+/* The client gets PostgreSQL's error as it is, so the hint goes to the log. */
+static void
+log_needed_by_constant(const struct dropping *x)
+{
+	for (uint32_t i = 0; i < x->n; i++)
+		if (x->victims[i]->cause.by_constant &&
+		    !x->victims[i]->silent) {
+			LOG(x->ch->stmt->worker->world, LOG_INFO, "sql",
+			    "needed_by_constant", "pid=%u hint=\"%s\"",
+			    cl_session_pid(x->ch->stmt->ops->session),
+			    SQL_RELEASE_10_HINT);
+			return;
+		}
+}
+
 static struct err *
 in_use(const struct dropping *x, const char *dependents)
 {
@@ -389,6 +406,7 @@ in_use(const struct dropping *x, const char *dependents)
 	    "cannot drop desired object(s) because other objects depend on "
 	    "them");
 
+	log_needed_by_constant(x);
 	if (d->n == 1)
 		e = ERR(x->ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
 		    "cannot drop %s because other objects depend on it",
@@ -502,8 +520,9 @@ check_column(const struct dropping *x, const struct gw_dependency *d)
 	bool bound = cl_definitions_are_bound(x->ch->catalog, o);
 
 	if (stays_in_parent(x, d))
-		return ERR(x->ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "cannot drop %s because it is inherited", describe(x, d));
+		return sql_hint_release_10(ERR(x->ch->arena,
+		    ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "cannot drop %s because it is inherited", describe(x, d)));
 	if (o->kind == CL_TABLE &&
 	    cl_table_in_key(&o->u.table, o->u.table.columns[d->index].id))
 		return err_hint(

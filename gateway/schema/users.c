@@ -128,10 +128,13 @@ lasting_letter(struct gw_gate *g, struct arena *a)
 	g->idle_mark = mark;
 	for (uint32_t i = 0; i < g->n; i++) {
 		all[i] = g->extensions[i].relation;
-		if (g->idle_renewals >= IDLE_RENEWALS &&
-		    !mutate("idle_gate_closed"))
-			all[i].uses &= (uint16_t) ~(
-			    GW_TO_READ_THEN_WRITE | GW_TO_READ_LAZILY);
+		if (g->idle_renewals < IDLE_RENEWALS ||
+		    mutate("idle_gate_closed"))
+			continue;
+		if (all[i].uses & GW_TO_READ_THEN_WRITE)
+			all[i].uses |= GW_OWNER_IS_IDLE;
+		all[i].uses &=
+		    (uint16_t) ~(GW_TO_READ_THEN_WRITE | GW_TO_READ_LAZILY);
 	}
 	m.relations = all;
 	m.n_relations = merge_by_oid(all, g->n);
@@ -468,8 +471,9 @@ run_round(struct waiting *w, const struct cl_users_get *letter,
     uint64_t until_us, bool *drained)
 {
 	struct arena *a = arena_new(w->what->arena, "users");
-	struct gw_lock_wait logged = {
-	    .kind = "relation", .table = letter->relations->oid};
+	struct gw_lock_wait logged = {.kind = "relation",
+	    .table = letter->relations->oid,
+	    .since_level_11 = true};
 	struct round r = {.w = w,
 	    .arena = a,
 	    .letter = *letter,
@@ -489,7 +493,7 @@ run_round(struct waiting *w, const struct cl_users_get *letter,
 	gw_uses_show_wait(w->stmt->view->uses, NULL);
 	gw_lock_wait_end(&logged, *drained);
 	arena_free(a);
-	return e;
+	return gw_lock_wait_explain(&logged, e);
 }
 
 /* ---- all attempts ---- */

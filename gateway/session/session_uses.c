@@ -292,13 +292,14 @@ gw_portal_use(struct gw_portal *p, const struct cl_catalog *c,
 	    (s->nesting.portal ? s->nesting.portal : p)->run->number,
 	    is_in_snapshot(s), of_statement);
 	for (const struct sql_need *n = needs; n; n = n->next) {
+		unsigned to = intent_of(n, of_statement);
 		uint32_t oid = oid_of_need(c, n);
 
-		if (oid && gw_uses_replaced(s->relations, oid) &&
-		    n->privileges != CL_INSERT)
+		if (n->privileges == CL_INSERT)
+			to |= GW_TO_ONLY_INSERT;
+		else if (oid && gw_uses_replaced(s->relations, oid))
 			return replaced(p->arena, cl_relation_by_oid(c, oid));
-		added |= oid && gw_uses_add(s->relations, oid,
-				    intent_of(n, of_statement));
+		added |= oid && gw_uses_add(s->relations, oid, to);
 	}
 	*outdated = added && is_outdated(s, c);
 	if (map_count(s->portals) &&

@@ -16,6 +16,7 @@
 #include "gateway/session/speculate.h"
 #include "gateway/settings/settings_base.h"
 #include "gateway/worker/lock_wait.h"
+#include "sql/bind/compatibility.h"
 #include "sql/parse/lex.h"
 #include "sql/parse/redact.h"
 
@@ -657,6 +658,8 @@ gw_log_lock_wait(void *session, const struct gw_lock_wait *w, const char *event)
 	put_lock(&fields, w);
 	buf_printf(&fields, " waited_ms=%" PRIu64 ".%03u", us / 1000,
 	    (unsigned)(us % 1000));
+	if (w->since_level_11)
+		put_message(&fields, "hint", SQL_RELEASE_10_HINT);
 	gw_log_put_statement(&fields, s, gw_activity_lent_query(s), NULL);
 	end_line(s, event, &fields);
 }

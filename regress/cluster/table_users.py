@@ -349,6 +349,45 @@ REPLACEMENTS = (
 
 
 @claim
+def an_idle_change_commits_if_the_waiting_reader_needs_no_lost_rows():
+    for name, change in REPLACEMENTS:
+        owner = fresh()
+        owner.run("begin; alter table log add m int;" + change)
+        user = Session("begin; table " + name)
+        written = user.blocked("insert into log values (1)", owner)
+        equal((change, owner.run("commit"), written.result(), user.run("commit")),
+              (change, None, None, None))
+    owner = fresh()
+    owner.run("begin; truncate leaf1")
+    deleted = Session("begin; table tree").blocked("delete from tree", owner)
+    equal((owner.run("commit"), deleted.result()), ("40P01", None))
+
+
+@claim
+def a_wait_or_error_that_level_10_lacks_names_the_setting():
+    setting = "skaidb.compatibility_level = 10"
+    owner, reader = fresh(), Session("begin; " + COUNT)
+    for timeout in "lock_timeout", "statement_timeout":
+        error = cluster.refusal(f"set {timeout} = 500; truncate t")
+        check(setting in (error.diag.message_hint or ""), error)
+    equal(owner.run("create table p (t regclass default 'log'); drop table log"),
+          "2BP01")
+    result = owner.blocked("alter table t rename to hangs", by=reader)
+    for word in "needed_by_constant", "to hangs":
+        wait_for(lambda word=word: any(word in x and setting in x for x in
+                                       cluster.log_lines("gateway-1.log")), 30, word)
+    equal((reader.run("commit"), result.result()), (None, None))
+    reader.cur.execute("begin; table hangs")
+    cluster.query("alter system set " + setting, gateway=1)
+    try:
+        wait_for(lambda: owner.run("show skaidb.compatibility_level") == [("10",)], 30,
+                 "the open session has the setting")
+        equal(owner.run("alter table hangs rename to t"), None)
+    finally:
+        cluster.query("alter system reset skaidb.compatibility_level")
+
+
+@claim
 def a_change_yields_to_a_waiting_reader_that_would_lose_its_rows():
     owner, user = fresh(), Session()
     cursor = "declare c cursor for select id, random() from t; select"

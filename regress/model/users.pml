@@ -6,6 +6,7 @@ bool has_change[WORKERS];	/* what each worker has fetched */
 bool closed[WORKERS], needs_change[WORKERS];	/* its gate */
 bool uses[WORKERS], waits[WORKERS], overtaken[WORKERS];	/* its one session */
 bool lasting[WORKERS], was_idle;	/* the gate of a TRUNCATE, and its owner */
+bool needs_rows[WORKERS];	/* its write is more than an INSERT */
 bool truncates, failed;		/* the change; it has lost a deadlock */
 
 #if LOCKERS
@@ -68,6 +69,7 @@ active [WORKERS] proctype session() {
 
 	if
 	:: may_write = true
+	:: may_write = true; needs_rows[_pid] = true
 	:: skip
 	fi;
 	plan = has_change[_pid];
@@ -84,7 +86,7 @@ active [WORKERS] proctype session() {
 	:: atomic { may_write -> waits[_pid] = held };
 		atomic { !held -> waits[_pid] = false };
 		if
-		:: overtaken[_pid] && !truncates -> plan = changed
+		:: overtaken[_pid] && !(truncates && needs_rows[_pid]) -> plan = changed
 		:: else
 		fi;
 		assert(!held)		/* a hold would fail its write */
@@ -107,7 +109,13 @@ end:	do
 #elif defined(LOSER_OVERTAKEN)
 #define GONE(i) (!uses[i] || waits[i])
 #else
-#define GONE(i) (!uses[i] || (waits[i] && !truncates))
+#define GONE(i) (!uses[i] || (waits[i] && !(truncates && needs_rows[i])))
+#endif
+
+#if LOCKERS
+#define LOSES(i) true
+#else
+#define LOSES(i) needs_rows[i]
 #endif
 
 inline open_gates() {
@@ -127,7 +135,7 @@ inline exclude() {
 	:: for (i : 0 .. WORKERS - 1) {
 			if
 			:: GONE(i)
-			:: waits[i] && truncates -> goto deadlock
+			:: waits[i] && truncates && LOSES(i) -> goto deadlock
 			fi
 		};
 		drained = true;

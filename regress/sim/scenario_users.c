@@ -73,6 +73,24 @@ readers_of_reload(struct script *s)
 	script_await(s, user);
 }
 
+/* The user needs none of the rows that it has read, so both commit. */
+static void
+inserter_after_idle_reload(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *user = script_session(s);
+
+	script_run(s, owner, "BEGIN; " RELOAD);
+	script_run(s, user, "BEGIN; " COUNT);
+	script_send(s, user, "INSERT INTO one VALUES (2, 0); COMMIT");
+	expect_busy(s, user, 1000, true);
+	script_run(s, owner, "COMMIT");
+	script_await(s, user);
+	script_expect(s, script_run(s, owner, COUNT), "2",
+	    "the row goes to the reloaded table");
+	script_run(s, owner, "DELETE FROM one WHERE k = 2");
+}
+
 static void
 reader_before_reload(struct script *s)
 {
@@ -291,6 +309,7 @@ work(struct client *c)
 {
 	static const struct named_script all[] = {NAMED_SCRIPT(long_reader),
 	    NAMED_SCRIPT(late_users), NAMED_SCRIPT(readers_of_reload),
+	    NAMED_SCRIPT(inserter_after_idle_reload),
 	    NAMED_SCRIPT(reader_before_reload),
 	    NAMED_SCRIPT(reader_beside_queued_lock),
 	    NAMED_SCRIPT(writer_at_gate), NAMED_SCRIPT(abandoned_gate),

@@ -23,6 +23,13 @@ sql_written_for(
 	       sql_compatibility_includes(s.value, release);
 }
 
+struct err *
+sql_hint_release_10(struct err *e)
+{
+	return e->hint ? err_hint(e, "%s " SQL_RELEASE_10_HINT, e->hint)
+		       : err_hint(e, SQL_RELEASE_10_HINT);
+}
+
 bool
 sql_creates_exact_types(struct arena *a, const struct sql_env *env)
 {

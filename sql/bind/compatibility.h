@@ -25,6 +25,13 @@ bool sql_compatibility_includes(const char *value, enum sql_release release);
 bool sql_written_for(
     struct arena *a, const struct sql_env *env, enum sql_release release);
 
+/* For an error or a wait that a program of that release did not meet. */
+#define SQL_RELEASE_10_HINT                                                    \
+	"A program written for skaidb 0.4.0 keeps its behaviour "              \
+	"with " SQL_COMPATIBILITY_SETTING " = 10."
+/* Appends that sentence to the error's hint. Returns `e`. */
+struct err *sql_hint_release_10(struct err *e);
+
 /* Whether the session's new objects get the rules of CL_FEATURE_EXACT_TYPES. */
 bool sql_creates_exact_types(struct arena *a, const struct sql_env *env);
 /* Whether a domain, or an array of it, has them. The rules belong to the

@@ -326,9 +326,10 @@ check_constants_of(struct arena *a, const struct sql_env *env,
 		if (e &&
 		    (e->sqlstate[0] == '2' || err_is(e, ERRCODE_CANNOT_COERCE)))
 			return err_detail(
-			    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    sql_hint_release_10(ERR(a,
+				ERRCODE_FEATURE_NOT_SUPPORTED,
 				"cannot alter type of a column used by a row "
-				"constant"),
+				"constant")),
 			    "The definition of %s would fail: %s.",
 			    sql_describe_object(a, env->catalog, env, user),
 			    e->message);

@@ -185,9 +185,10 @@ check_usable(struct gw_alter_run *x, const struct cl_index *i)
 		for (uint32_t j = 0; j < k; j++)
 			if (i->columns[j].column == i->columns[k].column &&
 			    !sql_written_for(x->a, &x->p->env, SQL_RELEASE_10))
-				return ERR(x->a, ERRCODE_DUPLICATE_COLUMN,
-				    "index \"%.*s\" has a column twice",
-				    STR_FMT(i->name));
+				return sql_hint_release_10(
+				    ERR(x->a, ERRCODE_DUPLICATE_COLUMN,
+					"index \"%.*s\" has a column twice",
+					STR_FMT(i->name)));
 	return why ? err_detail(ERR(x->a, ERRCODE_WRONG_OBJECT_TYPE, "%s", why),
 			 "Cannot create a primary key or unique constraint "
 			 "using such an index.")

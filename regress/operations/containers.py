@@ -350,6 +350,19 @@ def a_fragment_of_rules_from_an_earlier_release_is_completed():
 
 
 @claim
+def parameters_that_an_earlier_release_ignored_apply_only_to_access():
+    db = server({"POSTGRES_PASSWORD": PASSWORD})
+    db.start().wait_log(READY, 2)
+    db.run("sh", "-c", "cd $PGDATA; rm .pg_hba.default pg_hba.conf; printf '%s\\n' "
+           "port=5555 'TimeZone = Japan' log_statement=ddl >postgresql.conf")
+    for zone in "UTC", "Japan":
+        equal(db.stop(), 0)
+        db.start().wait_log(READY)
+        equal(shown(db, "timezone", "log_statement"), [zone, "ddl"])
+        db.run("sh", "-c", "sed -i '/Japan/s/#0.4.0//' $PGDATA/postgresql.conf")
+
+
+@claim
 def rules_that_cannot_hold_stop_the_container():
     for script, reason in (
             ("echo 'host all all all ldap' >$PGDATA/pg_hba.conf", "pg_hba.conf:1: "),

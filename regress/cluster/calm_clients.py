@@ -14,10 +14,10 @@ import threading
 import time
 from typing import Any, Callable, Iterator
 
-import psycopg2
+import psycopg2.errors
 
 from lib import Cluster
-from claims import Failed, check, equal
+from claims import Failed, check, equal, wait_for
 
 LAYOUTS = ("range", "hash")
 INVOICES, JOBS, ACCOUNTS = 4, 40, 100
@@ -52,19 +52,28 @@ TABLE_MODES = {
 }
 
 
+class LostRowLock(Failed):
+    """Another client has passed a row lock. Its holder then rolls back."""
+
+
+LOST_LOCK = LostRowLock, psycopg2.errors.SerializationFailure
+
+
 class Session:
-    def __init__(self, clients: "Clients", gateway: int) -> None:
-        self.clients, self.gateway = clients, gateway
+    def __init__(self, clients: "Clients", number: int) -> None:
+        self.clients, self.number = clients, number
         self.layout = self.sql = self.lock = ""
         self.longest_at = time.monotonic() + random.uniform(0, 4 * clients.longest)
         self.connect()
 
     def connect(self) -> None:
+        self.gateway = self.clients.gateway_for(self.number)
         self.connection = self.clients.cluster.connect(
             self.gateway, options="-c skaidb.trace=on"
         )
         self.connection.notices = collections.deque(maxlen=200)
         self.cursor = self.connection.cursor()
+        self.clients.connected_to[self.number] = self.gateway
 
     def run(self, sql: str, lock: str = "") -> Any:
         """Returns the statement's first value. If it may wait for a `lock`, its
@@ -119,7 +128,8 @@ def close_invoice(s: Session) -> None:
     lines = s.run(f"select count(*) from line where invoice = {k}")
     s.linger()
     s.run(f"delete from line where invoice = {k}")
-    check(s.cursor.rowcount == lines, "a locked invoice has got a line")
+    if s.cursor.rowcount != lines:
+        raise LostRowLock("a locked invoice has got a line")
     s.run(f"update invoice set total = {total + lines} where id = {k}")
     s.commit("closed", lines)
 
@@ -133,7 +143,8 @@ def add_line(s: Session) -> None:
         return
     total = lock_invoice(s, k, mode)
     s.linger()
-    equal(s.run(f"select total from invoice where id = {k}"), total)
+    if s.run(f"select total from invoice where id = {k}") != total:
+        raise LostRowLock("a locked invoice has been closed")
     adds = random.random() < 0.8
     if adds:
         s.run(insert)
@@ -237,10 +248,32 @@ class Clients:
         self.released: dict[str, float] = {}
         self.table_modes: dict[str, list[str]] = {layout: [] for layout in LAYOUTS}
         self.chore = "the start"
+        # Below feature level 11, a change of leader loses row locks.
+        self.may_lose_locks = False
+        self.lost_locks = 0
+        self.gateways = list(range(len(cluster.gateways)))
+        self.connected_to: dict[int, int] = {}
         self.threads = [
             threading.Thread(target=self.work, args=x, daemon=True)
             for x in enumerate(WORK)
         ]
+
+    def gateway_for(self, session: int) -> int:
+        gateways = self.gateways
+        return gateways[session % len(gateways)]
+
+    @contextlib.contextmanager
+    def without_gateway(self, gateway: int) -> Iterator[None]:
+        """As behind a pool, each client leaves the gateway between two transactions."""
+        everyone = self.gateways
+        self.gateways = [g for g in everyone if g != gateway]
+        wait_for(
+            lambda: gateway not in self.connected_to.values(),
+            60 + 10 * self.longest,
+            "the clients leave the gateway",
+        )
+        yield
+        self.gateways = everyone
 
     def count(self, layout: str, total: str, amount: int) -> None:
         with self.mutex:
@@ -265,16 +298,21 @@ class Clients:
             self.slowest[self.chore] = max(before, (seconds, f"{s.layout}: {s.sql}"))
 
     def work(self, number: int, transaction: Callable[[Session], None]) -> None:
-        s = Session(self, number % len(self.cluster.gateways))
+        s = Session(self, number)
         while not self.over.wait(random.uniform(0, 2 * THINK_SECONDS)):
             try:
-                if s.connection.closed:
+                if s.connection.closed or s.gateway != self.gateway_for(number):
+                    s.connection.close()
                     s.connect()
                 s.layout, s.lock = random.choice(LAYOUTS), ""
                 s.run("set search_path = " + s.layout)
                 transaction(s)
             except (psycopg2.Error, Failed, LookupError, TypeError) as e:
-                self.report(s, f"{transaction.__name__}: {e!r}")
+                if self.may_lose_locks and isinstance(e, LOST_LOCK):
+                    with self.mutex:
+                        self.lost_locks += 1
+                else:
+                    self.report(s, f"{transaction.__name__}: {e!r}")
                 s.note_release()
                 s.connection.close()
         s.connection.close()

@@ -16,7 +16,7 @@ from claims import check, equal, wait_for
 from conversion import upgrade_and_convert
 from definitions import convert_definitions
 from ids_lib import ALL, SETTINGS, await_lap, oid, skip
-from lib import Cluster, Workload
+from lib import Cluster, Workload, free_ports
 from replication_lib import Database
 from restored import Restored
 from results import keep_results
@@ -24,6 +24,7 @@ from rotation_lib import await_unused_previous_key, new_key, read, set_keys, wri
 from steps import (FULL, HERE, NEW_LEVEL, answers_as_recorded, clock_set_back, pack,
                    psql, recording, recover_recorded, release_of,
                    restart_with_current_build, roll_under_load, unpacked)
+from under_clients import upgrade_under_clients
 
 LEVELS = 8, 9, 10
 
@@ -244,6 +245,13 @@ def a_rolling_upgrade_from_level_n_loses_nothing(old):
         check_upgraded(old, cluster)
 
 
+def calm_clients_lose_nothing_in_an_upgrade_from_level_n(old: Release) -> None:
+    with release_of(old.level):
+        cluster = Cluster(3, 2, options=("--http-port", str(free_ports())))
+    with cluster:
+        upgrade_under_clients(cluster)
+
+
 def a_change_of_the_cluster_key_waits_for_programs_of_level_n(old):
     with release_of(old.level):
         cluster = Cluster(3, 2, groups=4)
@@ -417,6 +425,7 @@ def tests(old):
         add(tables_of_level_n_are_converted_and_split_under_load)
     if FULL and old.level == 10:
         add(recorded_nodes_of_level_n_reuse_their_ids, programs=None)
+        add(calm_clients_lose_nothing_in_an_upgrade_from_level_n)
         add(a_change_of_the_cluster_key_waits_for_programs_of_level_n)
         add(stored_definitions_of_level_n_are_converted)
         add(indexes_of_level_n_keep_their_results)

@@ -378,12 +378,8 @@ static struct sql_phrase *
 collate(
     struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
 {
-	return sql_phrase_enclosed(
-	    p, sql_phrase(p, SQL_FORM_OTHER, "%p COLLATE %s",
-		   sql_phrase_operand(p, sql_print_settled(p, args[0], EX_TEXT),
-		       SQL_FORM_OTHER, 0),
-		   sql_stored_collation_name(
-		       p->arena, p->bind.env, e->u.collation)));
+	return sql_print_collated(p, args[0],
+	    sql_stored_collation_name(p->arena, p->bind.env, e->u.collation));
 }
 
 /* The left side of a comparison with the rows of a subquery. *op is qualified

@@ -39,6 +39,9 @@ struct sql_phrase {
 	/* Of a literal without a type: its text, or NULL for NULL. */
 	bool untyped;
 	const char *literal;
+	/* Of such a literal with COLLATE: the literal, and the collation. */
+	struct sql_phrase *collated;
+	const char *collation;
 	const char *name;             /* of a column */
 	struct sql_phrase *unlabeled; /* a constant or row without ::type */
 	struct sql_phrase **fields;   /* of ROW(...) */
@@ -142,6 +145,9 @@ struct sql_phrase *sql_print_settled(
 /* The same with a typmod, by which an interval literal is read. */
 struct sql_phrase *sql_print_settled_as(
     struct sql_printer *p, struct sql_phrase *x, uint32_t type, int32_t typmod);
+/* x COLLATE collation. A literal still takes the type of its context. */
+struct sql_phrase *sql_print_collated(
+    struct sql_printer *p, struct sql_phrase *x, const char *collation);
 /* The array of a domain that `domain` is, or is built on; or 0. */
 uint32_t sql_print_array_below(const struct sql_printer *p, uint32_t domain);
 /* As sql_print_settled_as, for a type that may have such an array. */

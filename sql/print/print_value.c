@@ -2,6 +2,7 @@
 #include <ctype.h>
 
 #include "expr/numeric/currency.h"
+#include "expr/text/collation.h"
 #include "sql/bind/stored_fields.h"
 #include "sql/bind/user_type.h"
 #include "sql/print/print_int.h"
@@ -155,9 +156,33 @@ is_concrete(uint32_t type)
 }
 
 struct sql_phrase *
+sql_print_collated(
+    struct sql_printer *p, struct sql_phrase *x, const char *collation)
+{
+	struct sql_phrase *typed = sql_print_settled(p, x, EX_TEXT);
+	struct sql_phrase *whole = sql_phrase_enclosed(
+	    p, sql_phrase(p, SQL_FORM_OTHER, "%p COLLATE %s",
+		   sql_phrase_operand(p, typed, SQL_FORM_OTHER, 0), collation));
+
+	whole->collated = x->untyped ? x : x->collated;
+	whole->collation = collation;
+	return whole;
+}
+
+struct sql_phrase *
 sql_print_settled_as(
     struct sql_printer *p, struct sql_phrase *x, uint32_t type, int32_t typmod)
 {
+	if (x->collated && is_concrete(type)) {
+		struct sql_phrase *typed =
+		    sql_print_settled_as(p, x->collated, type, typmod);
+
+		if (ex_type_is_collatable(type))
+			typed = sql_print_collated(p, typed, x->collation);
+		typed->value =
+		    (struct sql_traced_type){.type = type, .typmod = -1};
+		return typed;
+	}
 	if (!x->untyped || !is_concrete(type))
 		return x;
 	return typed_constant(
@@ -260,7 +285,7 @@ sql_print_coerced(struct sql_printer *p, struct sql_phrase *x, uint32_t type)
 	struct sql_traced_type to = {.type = type, .typmod = -1};
 	uint32_t from = x->value.type;
 
-	if (x->untyped)
+	if (x->untyped || x->collated)
 		return sql_print_settled(p, x, type);
 	if (!is_concrete(type) || !is_concrete(from) ||
 	    (from == type && !x->value.domain) ||

@@ -39,14 +39,22 @@ sql_print_xml(
 {
 	const struct sql_xml_piece *piece = sql_xml_syntax(p->arena, e);
 	struct sql_phrase *x = sql_phrase(p, SQL_FORM_CALL, "");
+	bool serializes = sql_xml_kind(e) == SQL_XML_SERIALIZE;
 
 	if (sql_xml_kind(e) == SQL_XML_IS_DOCUMENT)
 		return sql_phrase(p, SQL_FORM_TEST,
 		    p->pretty ? "%p IS DOCUMENT" : "(%p IS DOCUMENT)",
 		    sql_phrase_operand(
 			p, operand(p, piece, args), SQL_FORM_TEST, 0));
-	for (; piece; piece = piece->next)
+	for (; piece; piece = piece->next) {
+		if (serializes && !piece->next && !e->args[3]->u.boolean &&
+		    p->session->postgres_17)
+			sql_phrase_add(p, x, " NO INDENT");
 		sql_phrase_add(
 		    p, x, "%s%p", piece->words, operand(p, piece, args));
-	return x;
+	}
+	if (!serializes || args[2]->value.domain)
+		return x;
+	x->value = (struct sql_traced_type){.type = EX_TEXT, .typmod = -1};
+	return sql_print_cast(p, x, args[2]->value);
 }

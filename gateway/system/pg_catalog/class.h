@@ -126,6 +126,10 @@ const char *gw_language_name(uint32_t oid);
 #define GW_FN_DOMAIN_IN   2597u
 #define GW_FN_DOMAIN_RECV 2598u
 
+#define GW_FN_ARRAY_SUBSCRIPTS 6179u
+#define GW_FN_RAW_SUBSCRIPTS   6180u
+#define GW_FN_JSONB_SUBSCRIPTS 6098u
+
 struct gw_type_form {
 	uint32_t input, output, receive, send; /* OIDs in pg_proc, or 0 */
 	char align, storage;

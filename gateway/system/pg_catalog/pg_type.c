@@ -58,6 +58,15 @@ is_wanted(const struct gw_fill *f, const struct type_row *r)
 	return gw_wants_schema(f, r->schema);
 }
 
+static uint32_t
+subscript_handler(const struct type_row *r, int16_t length)
+{
+	if (r->element)
+		return length < 0 ? GW_FN_ARRAY_SUBSCRIPTS
+				  : GW_FN_RAW_SUBSCRIPTS;
+	return r->oid == EX_JSONB ? GW_FN_JSONB_SUBSCRIPTS : 0;
+}
+
 static struct err *
 emit_type(struct gw_fill *f, const struct type_row *r)
 {
@@ -82,6 +91,7 @@ emit_type(struct gw_fill *f, const struct type_row *r)
 	    ex_array_delimiter(
 		ex_type_elem(r->like) ? ex_type_elem(r->like) : r->like));
 	gw_set_int(f, "typrelid", r->relation);
+	gw_set_int(f, "typsubscript", subscript_handler(r, form.length));
 	gw_set_int(f, "typelem", r->element);
 	gw_set_int(f, "typarray", r->array);
 	gw_set_int(f, "typinput", form.input);

@@ -2,6 +2,7 @@
  * arrays and choose their decoders, and how PostgreSQL stores each type. */
 #include "expr/extension/extension.h"
 #include "expr/geometry/shape.h"
+#include "expr/json/jsonpath.h"
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
 #include "expr/scalar/xid_snapshot.h"
@@ -34,6 +35,8 @@ family_of(uint32_t type)
 {
 	if (ex_type_is_vector(type))
 		return type;
+	if (type == EX_REFCURSOR)
+		return EX_TEXT;
 	if (ex_type_elem(type))
 		return EX_ANYARRAY;
 	if (ex_type_kind(type) == EX_KIND_ENUM)
@@ -54,12 +57,30 @@ extension_storage(uint32_t type)
 		   : 'x';
 }
 
+/* The type of the values inside an array, range or multirange; or 0. */
+static uint32_t
+inner_type(uint32_t type, uint32_t family)
+{
+	struct arena *a;
+
+	if (type == family)
+		return 0;
+	if (family == EX_ANYMULTIRANGE)
+		return ex_multirange_range(type);
+	if (family != EX_ANYRANGE)
+		return ex_type_elem(type);
+	a = arena_new(NULL, "range type");
+	type = ex_range_subtype(a, type);
+	arena_free(a);
+	return type;
+}
+
 struct gw_type_form
 gw_type_form(uint32_t type)
 {
 	const struct ex_type *t = ex_type(type);
 	struct gw_type_form form = {.align = 'i', .storage = 'p'};
-	uint32_t family = family_of(type);
+	uint32_t family = family_of(type), inner = inner_type(type, family);
 
 	for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
 		if (forms[i].type != family)
@@ -77,8 +98,8 @@ gw_type_form(uint32_t type)
 	form.length = family == EX_ANYENUM ? 4 : t ? t->len : -1;
 	form.by_value = form.length > 0 && form.length <= 8 && type != EX_TID &&
 			type != EX_MACADDR && type != EX_MACADDR8;
-	if (family == EX_ANYARRAY && type != family &&
-	    gw_type_form(ex_type_elem(type)).align == 'd')
+	if ((form.by_value && form.length == 8) ||
+	    (inner && gw_type_form(inner).align == 'd'))
 		form.align = 'd';
 	return form;
 }
@@ -157,9 +178,24 @@ BODY(io_input)
 	IO(type, stem, n, in, out, recv, send, align, storage)                 \
 	FN_STABLE(send, stem "send", ex_io_output, EX_BYTEA, type),
 
+/* pg_type names these, but no SQL value has the type of their argument. */
+BODY(handler)
+{
+	UNUSED(args), UNUSED(n), UNUSED(out);
+	return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "this support function cannot be called directly");
+}
+
+#define SUBSCRIPTS(id, stem)                                                   \
+	FN_STABLE(                                                             \
+	    id, stem "_subscript_handler", handler, EX_INTERNAL, EX_INTERNAL)
+
 static const struct ex_func funcs[] = {
 #include "gateway/system/pg_catalog/type_io.def"
     READER(GW_FN_DOMAIN_IN, "domain_in", EX_ANY, 3, EX_CSTRING),
     READER(GW_FN_DOMAIN_RECV, "domain_recv", EX_ANY, 3, EX_INTERNAL),
+    SUBSCRIPTS(GW_FN_ARRAY_SUBSCRIPTS, "array"),
+    SUBSCRIPTS(GW_FN_RAW_SUBSCRIPTS, "raw_array"),
+    SUBSCRIPTS(GW_FN_JSONB_SUBSCRIPTS, "jsonb"),
 };
 GW_FUNCTIONS(type_io);

@@ -233,7 +233,8 @@
 /* An index whose order came from another ICU gets an entry table. */
 #define CL_FEATURE_OUTDATED_LOOKUPS 11u
 /* New domains, routines and definitions follow PostgreSQL's rules for type
- * modifiers and collations (doc/internals/level-raise.md). */
+ * modifiers and collations, and record the version that they were written for
+ * (doc/internals/level-raise.md). */
 #define CL_FEATURE_EXACT_TYPES 11u
 /* Replicas compare the values of their rows, and store that they are corrupt.
  */

@@ -209,6 +209,8 @@ cl_function_level(uint64_t id)
 		return CL_LEVEL_9;
 	if (id >= CL_FORMER_FUNCTIONS_FROM && id <= CL_FORMER_FUNCTIONS_TO)
 		return CL_FEATURE_CONVERSION;
+	if (id >= CL_FUNCTIONS_17_FROM && id <= CL_FUNCTIONS_17_TO)
+		return CL_FEATURE_EXACT_TYPES;
 	if (id >= CL_ZONED_FUNCTIONS_FROM && id <= CL_ZONED_FUNCTIONS_TO)
 		return CL_FEATURE_ZONED_CALLS;
 	if ((id >= CL_CONTENT_FUNCTIONS_FROM &&

@@ -25,6 +25,10 @@
 #define CL_FORMER_FUNCTIONS_FROM 3110000u
 #define CL_FORMER_FUNCTIONS_TO   3110099u
 
+/* The results of ex_form_17 (expr/corrected.h). */
+#define CL_FUNCTIONS_17_FROM 3110100u
+#define CL_FUNCTIONS_17_TO   3110199u
+
 /* The ids of functions that need CL_FEATURE_LOCALES. So do the ids from
  * CL_UTF8_VARIANTS on (ex_utf8_variant). */
 #define CL_LOCALE_FUNCTIONS_FROM 1063000u

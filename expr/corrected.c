@@ -44,3 +44,29 @@ ex_correct_call(const struct cl_catalog *catalog, struct expr *e)
 			e->u.func = ex_func(c->corrected);
 	}
 }
+
+/* `from` is 0 for version 15, and 1 for 17. */
+static const struct ex_func *
+other_form(const struct ex_func *f, int from)
+{
+	static const uint32_t forms[][2] = {{1739, EX_FN_NUMERIC_POWER_17},
+	    {2169, EX_FN_POWER_17}, {1738, EX_FN_POW_17},
+	    {320, EX_FN_WIDTH_BUCKET_17}};
+
+	for (size_t i = 0; i < sizeof forms / sizeof *forms; i++)
+		if (!f->stored && f->id == forms[i][from])
+			return ex_func(forms[i][!from]);
+	return f;
+}
+
+const struct ex_func *
+ex_form_17(const struct ex_func *f)
+{
+	return other_form(f, 0);
+}
+
+const struct ex_func *
+ex_form_15(const struct ex_func *f)
+{
+	return other_form(f, 1);
+}

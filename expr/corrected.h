@@ -3,17 +3,29 @@
 #ifndef EXPR_CORRECTED_H
 #define EXPR_CORRECTED_H
 
+#include "cluster/level.h"
+
 #define EX_FN_ENCODE           1946
 #define EX_FN_ENCODE_CORRECTED 1900101
 /* The cast of "char" to character. */
 #define EX_FN_CHAR_BPCHAR           860
 #define EX_FN_CHAR_BPCHAR_CORRECTED 1900102
 
-struct cl_catalog;
+#define EX_FN_NUMERIC_POWER_17 CL_FUNCTIONS_17_FROM
+#define EX_FN_POWER_17         (CL_FUNCTIONS_17_FROM + 1)
+#define EX_FN_POW_17           (CL_FUNCTIONS_17_FROM + 2)
+#define EX_FN_WIDTH_BUCKET_17  (CL_FUNCTIONS_17_FROM + 3)
+
+struct ex_func;
 struct expr;
 
 /* If e calls a function that was corrected at a feature level that the cluster
  * has reached, makes it call the corrected one. `catalog` may be NULL. */
 void ex_correct_call(const struct cl_catalog *catalog, struct expr *e);
+
+/* Where PostgreSQL 15 and 17 compute different results, each version has its
+ * own function. SQL names that of 15. These return f if there is no other. */
+const struct ex_func *ex_form_17(const struct ex_func *f);
+const struct ex_func *ex_form_15(const struct ex_func *f);
 
 #endif

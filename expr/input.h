@@ -26,4 +26,9 @@ struct err *ex_in_field(struct arena *a, const struct ex_env *env,
     const struct ex_field *f, enum ex_former_input former, struct str text,
     struct val *out);
 
+/* The warning for a precision above 6 of a time, timestamp or interval, which
+ * becomes 6. NULL for any other precision or type. */
+struct err *ex_precision_warning(
+    struct arena *a, uint32_t type, int32_t precision);
+
 #endif

@@ -34,7 +34,17 @@ struct ex_routines {
 	/* The owner of the innermost running routine, or 0. May be NULL. */
 	uint32_t (*owner)(const struct ex_routines *self, void *arg);
 	const struct ex_authors *authors; /* may be NULL */
+	/* Whether the innermost running routine, or else the session, follows
+	 * the rules of PostgreSQL 17 (sql/bind/version.h). May be NULL. */
+	bool (*follows_17)(const struct ex_routines *self, void *arg);
 };
+
+static inline bool
+ex_follows_17(const struct ex_env *env)
+{
+	return env && env->routines && env->routines->follows_17 &&
+	       env->routines->follows_17(env->routines, env->arg);
+}
 
 static inline struct err *
 ex_admit(const struct ex_env *env, struct arena *a, unsigned properties)

@@ -2,6 +2,7 @@
 #include "expr/datetime/interval_text.h"
 #include "expr/extension/extension.h"
 #include "expr/func.h"
+#include "expr/input.h"
 #include "expr/numeric/numeric.h"
 #include "expr/scalar/system_types.h"
 #include "expr/type_impl.h"
@@ -61,9 +62,28 @@ time_typmod(struct arena *a, const struct ex_type *t, const int32_t *args,
 		    "%s(%d)%s precision must not be negative",
 		    t->oid == EX_TIME ? "TIME" : "TIMESTAMP", args[0],
 		    t->oid == EX_TIMESTAMPTZ ? " WITH TIME ZONE" : "");
-	/* PostgreSQL reduces it with a warning. */
 	*out = args[0] > 6 ? 6 : args[0];
 	return NULL;
+}
+
+struct err *
+ex_precision_warning(struct arena *a, uint32_t type, int32_t precision)
+{
+	const char *name = type == EX_TIME || type == EX_TIMETZ ? "TIME"
+			   : type == EX_TIMESTAMP || type == EX_TIMESTAMPTZ
+			       ? "TIMESTAMP"
+			   : type == EX_INTERVAL ? "INTERVAL"
+						 : NULL;
+	struct err *w;
+
+	if (!name || precision <= 6)
+		return NULL;
+	w = ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+	    "%s(%d)%s precision reduced to maximum allowed, 6", name, precision,
+	    type == EX_TIMETZ || type == EX_TIMESTAMPTZ ? " WITH TIME ZONE"
+							: "");
+	w->severity = ERR_WARNING;
+	return w;
 }
 
 static const struct {

@@ -182,6 +182,11 @@ struct err *ex_jsonpath_convert(
 /* Whether a template has the fields TZ or OF. */
 bool ex_jsonpath_names_zone(struct str template);
 const char *ex_jsonpath_moment_type(const struct jp_moment *m);
+/* After such a method has succeeded: warns the session of a precision above 6.
+ */
+void ex_jsonpath_warn_of_precision(
+    struct arena *a, const struct ex_env *env, const struct jp_node *method);
+
 /* Compares moments that both have a date or both have none. `env` is NULL if
  * the time zone must not be used; then 0A000 if it is needed. */
 struct err *ex_jsonpath_moment_cmp(struct arena *a, const struct ex_env *env,

@@ -3,7 +3,9 @@
 #include <stdlib.h>
 
 #include "expr/datetime/zone_abbrev.h"
+#include "expr/input.h"
 #include "expr/json/jsonpath.h"
+#include "expr/scalar/reg.h"
 
 enum field {
 	YEAR,
@@ -475,6 +477,24 @@ ex_jsonpath_moment_as(struct arena *a, const struct ex_env *env,
 		TRY(round_seconds(a, method, m));
 	*out = item_of(a, m);
 	return NULL;
+}
+
+void
+ex_jsonpath_warn_of_precision(
+    struct arena *a, const struct ex_env *env, const struct jp_node *method)
+{
+	enum jp_kind k = method->kind;
+	uint32_t type = k == JP_TIME        ? EX_TIME
+			: k == JP_TIME_TZ   ? EX_TIMETZ
+			: k == JP_TIMESTAMP ? EX_TIMESTAMP
+					    : EX_TIMESTAMPTZ;
+	uint64_t digits;
+	struct err *w;
+
+	if (k != JP_DATETIME && method->left && env && env->names &&
+	    env->names->notice && str_u64(method->left->text, &digits) &&
+	    (w = ex_precision_warning(a, type, (int32_t)digits)))
+		env->names->notice(env->arg, w);
 }
 
 struct err *

@@ -666,6 +666,9 @@ to_moment(const struct step *s, struct jp_item v)
 	else
 		err = ex_jsonpath_moment_as(s->r->arena,
 		    s->r->q->uses_zone ? s->r->ctx->env : NULL, s->n, text, &v);
+	if (!err)
+		ex_jsonpath_warn_of_precision(
+		    s->r->arena, s->r->ctx->env, s->n);
 	if (err && err_is(err, ERRCODE_FEATURE_NOT_SUPPORTED))
 		return fatal(s->r, err);
 	return err ? err : emit(s, v);

@@ -1,4 +1,5 @@
 /* numeric: glue between values and numeric.h. */
+#include "expr/corrected.h"
 #include "expr/func_int.h"
 #include "expr/numeric/numeric.h"
 
@@ -30,6 +31,7 @@ BINARY(numeric_div, num_div)
 BINARY(numeric_div_trunc, num_div_trunc)
 BINARY(numeric_mod, num_mod)
 BINARY(numeric_power, num_power)
+BINARY(numeric_power_17, num_power_17)
 BINARY(numeric_log, num_log)
 UNARY(numeric_ceil, num_ceil)
 UNARY(numeric_floor, num_floor)
@@ -277,6 +279,10 @@ static const struct ex_func funcs[] = {
     FN(1728, "mod", numeric_mod, NUM, NUM, NUM),
     FN(2169, "power", numeric_power, NUM, NUM, NUM),
     FN(1738, "pow", numeric_power, NUM, NUM, NUM),
+    FN(EX_FN_NUMERIC_POWER_17, "skaidb.numeric_power_17", numeric_power_17, NUM,
+	NUM, NUM),
+    FN(EX_FN_POWER_17, "skaidb.power_17", numeric_power_17, NUM, NUM, NUM),
+    FN(EX_FN_POW_17, "skaidb.pow_17", numeric_power_17, NUM, NUM, NUM),
     FN(1736, "log", numeric_log, NUM, NUM, NUM),
     FN(1737, "numeric_log", numeric_log, NUM, NUM, NUM),
     FN(1973, "div", numeric_div_trunc, NUM, NUM, NUM),

@@ -547,8 +547,11 @@ log10_of(const struct num *base)
 	return log10(f) + p;
 }
 
+/* `y` is the exponent e as written. Version 15 shows 16 decimals, so a small
+ * power loses its digits. Version 17 shows 16 significant ones. */
 static struct err *
-power_int(struct arena *a, struct num *base, long e, struct str *out)
+power_int(struct arena *a, struct num *base, const struct num *y, long e,
+    bool as_17, struct str *out)
 {
 	double f = mpz_sgn(base->m) ? (double)e * log10_of(base) : 0;
 	struct num n;
@@ -557,8 +560,9 @@ power_int(struct arena *a, struct num *base, long e, struct str *out)
 	if (f > NUM_INT_DIGITS)
 		return num_overflow(a);
 	num_init(&n);
-	/* As PostgreSQL 15 has it: not by the size of the result. */
-	scale = clamp_display(SIG_DIGITS_MIN, base);
+	scale = clamp_display(SIG_DIGITS_MIN - (as_17 ? (long)f : 0), base);
+	if (as_17)
+		scale = clamp_display(scale, y);
 	if ((!mpz_sgn(base->m) && e != 0) || f + 1 < -scale)
 		return give_zero(a, &n, scale, out);
 	if (!power_exact(&n, base, e, scale))
@@ -617,7 +621,8 @@ power_real(struct arena *a, struct num *base, struct num *e, struct str *out)
 }
 
 static struct err *
-power_finite(struct arena *a, struct num *x, struct num *y, struct str *out)
+power_finite(
+    struct arena *a, struct num *x, struct num *y, bool as_17, struct str *out)
 {
 	struct num t;
 	long e;
@@ -630,7 +635,7 @@ power_finite(struct arena *a, struct num *x, struct num *y, struct str *out)
 		e = mpz_fits_sint_p(t.m) ? mpz_get_si(t.m) : LONG_MAX;
 		num_fini(&t);
 		if (e != LONG_MAX)
-			return power_int(a, x, e, out);
+			return power_int(a, x, y, e, as_17, out);
 	}
 	if (!mpz_sgn(x->m)) {
 		num_init(&t);
@@ -688,8 +693,8 @@ power_special(struct num *x, struct num *y, struct str one, struct str px,
 	return NUM_POSINF;
 }
 
-struct err *
-num_power(struct arena *a, struct str x, struct str y, struct str *out)
+static struct err *
+power(struct arena *a, struct str x, struct str y, bool as_17, struct str *out)
 {
 	struct err *e = NULL;
 	struct num p, q;
@@ -701,7 +706,7 @@ num_power(struct arena *a, struct str x, struct str y, struct str *out)
 	num_load(&p, x);
 	num_load(&q, y);
 	if (p.cls == NUM_FINITE && q.cls == NUM_FINITE) {
-		e = power_finite(a, &p, &q, out);
+		e = power_finite(a, &p, &q, as_17, out);
 	} else if (p.cls == NUM_NEGINF && !is_integer(&q) &&
 		   q.cls == NUM_FINITE) {
 		e = ERR(a, ERRCODE_INVALID_ARGUMENT_FOR_POWER_FUNCTION,
@@ -718,6 +723,18 @@ num_power(struct arena *a, struct str x, struct str y, struct str *out)
 	num_fini(&q);
 	guard_poll();
 	return e;
+}
+
+struct err *
+num_power(struct arena *a, struct str x, struct str y, struct str *out)
+{
+	return power(a, x, y, false, out);
+}
+
+struct err *
+num_power_17(struct arena *a, struct str x, struct str y, struct str *out)
+{
+	return power(a, x, y, true, out);
 }
 
 struct err *

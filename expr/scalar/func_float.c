@@ -5,6 +5,8 @@
 #include <float.h>
 #include <math.h>
 
+#include "expr/corrected.h"
+
 static struct err *
 overflow(const struct ex_ctx *ctx)
 {
@@ -454,12 +456,27 @@ BODY(float_atand)
 	return NULL;
 }
 
-BODY(float_width_bucket)
+/* The number of whole buckets between lo and x, which is within the bounds.
+ * Version 15 multiplies first. That rounds differently, and can overflow. */
+static int64_t
+buckets_before(double x, double lo, double hi, double count, bool as_17)
+{
+	double whole = count * (x - lo) / (hi - lo);
+	double scale = isinf(hi - lo) ? 0.5 : 1;
+
+	if (!as_17 && isfinite(whole))
+		return (int64_t)whole;
+	whole = count * ((x * scale - lo * scale) / (hi * scale - lo * scale));
+	return (int64_t)fmin(whole, count - 1);
+}
+
+static struct err *
+width_bucket(const struct ex_ctx *ctx, const struct val *args, bool as_17,
+    struct val *out)
 {
 	double x = args[0].u.d, lo = args[1].u.d, hi = args[2].u.d;
 	int64_t count = args[3].u.i, r;
 
-	UNUSED(n);
 	if (count <= 0)
 		return ERR(ctx->arena,
 		    ERRCODE_INVALID_ARGUMENT_FOR_WIDTH_BUCKET,
@@ -476,21 +493,29 @@ BODY(float_width_bucket)
 		return ERR(ctx->arena,
 		    ERRCODE_INVALID_ARGUMENT_FOR_WIDTH_BUCKET,
 		    "lower bound cannot equal upper bound");
-	if (lo < hi)
-		r = x < lo ? 0
-		    : x >= hi
-			? count + 1
-			: (int64_t)((double)count * (x - lo) / (hi - lo)) + 1;
+	if (lo < hi ? x < lo : x > lo)
+		r = 0;
+	else if (lo < hi ? x >= hi : x <= hi)
+		r = count + 1;
 	else
-		r = x > lo ? 0
-		    : x <= hi
-			? count + 1
-			: (int64_t)((double)count * (lo - x) / (lo - hi)) + 1;
+		r = buckets_before(x, lo, hi, (double)count, as_17) + 1;
 	if (r > INT32_MAX)
 		return ERR(ctx->arena, ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE,
 		    "integer out of range");
 	ex_set_int(out, r);
 	return NULL;
+}
+
+BODY(float_width_bucket)
+{
+	UNUSED(n);
+	return width_bucket(ctx, args, false, out);
+}
+
+BODY(float_width_bucket_17)
+{
+	UNUSED(n);
+	return width_bucket(ctx, args, true, out);
 }
 
 #define F4 EX_FLOAT4
@@ -569,6 +594,8 @@ static const struct ex_func funcs[] = {
     FN_ROBUST(1395, "abs", float_abs, F8, F8),
     FN(1610, "pi", float_pi, F8),
     FN(320, "width_bucket", float_width_bucket, EX_INT4, F8, F8, F8, EX_INT4),
+    FN(EX_FN_WIDTH_BUCKET_17, "skaidb.width_bucket_17", float_width_bucket_17,
+	EX_INT4, F8, F8, F8, EX_INT4),
     FN_ROBUST(311, "float8", float_cast, F8, F4),
     FN(312, "float4", float_cast, F4, F8),
     FN_ROBUST(236, "float4", int_float, F4, EX_INT2),

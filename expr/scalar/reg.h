@@ -88,4 +88,9 @@ const struct ex_cast *ex_cast_at(size_t n);
 /* Whether the OID is that of a type that exists. */
 bool ex_type_exists(struct arena *a, uint32_t oid);
 
+/* Adapts the result e of looking up a name, which may be NULL. Version 17
+ * reports the object as missing, and not its schema. */
+struct err *ex_reg_error(struct arena *a, const struct ex_env *env,
+    uint32_t reg, struct str text, struct err *e);
+
 #endif

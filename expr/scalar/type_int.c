@@ -5,6 +5,7 @@
 #include "expr/level.h"
 #include "expr/numeric/digits.h"
 #include "expr/scalar/oid.h"
+#include "expr/scalar/reg.h"
 #include "expr/type_impl.h"
 
 struct width {
@@ -139,8 +140,9 @@ regclass_in(struct arena *a, const struct ex_env *env, struct str text,
 		*out = val_int(EX_REGCLASS, 0);
 		return NULL;
 	}
-	TRY(env->relation_id(
-	    env->relation_arg ? env->relation_arg : env->arg, a, text, &id));
+	TRY(ex_reg_error(a, env, EX_REGCLASS, text,
+	    env->relation_id(env->relation_arg ? env->relation_arg : env->arg,
+		a, text, &id)));
 	*out = val_int(EX_REGCLASS, id);
 	return NULL;
 }

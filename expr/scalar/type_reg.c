@@ -2,6 +2,7 @@
 #include "cluster/catalog.h"
 #include "expr/fts/config.h"
 #include "expr/name_settings.h"
+#include "expr/routines.h"
 #include "expr/scalar/ordering.h"
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
@@ -181,6 +182,23 @@ find(
 	return NULL;
 }
 
+struct err *
+ex_reg_error(struct arena *a, const struct ex_env *env, uint32_t reg,
+    struct str text, struct err *e)
+{
+	if (!err_is(e, ERRCODE_INVALID_SCHEMA_NAME) || !ex_follows_17(env))
+		return e;
+	if (reg == EX_REGCLASS)
+		return ERR(a, ERRCODE_UNDEFINED_TABLE,
+		    "relation \"%.*s\" does not exist", STR_FMT(text));
+	if (is_routine(reg))
+		return ERR(a, ERRCODE_UNDEFINED_FUNCTION,
+		    is_operator(reg) ? "operator does not exist: %.*s"
+				     : "function \"%.*s\" does not exist",
+		    STR_FMT(text));
+	return e;
+}
+
 /* Collations and text search objects have notes of their own in stored SQL. */
 static struct err *
 find_literal(
@@ -209,7 +227,8 @@ reg_in(struct arena *a, const struct ex_env *env, struct str text,
 	if (!is_operator(reg) && str_eq(text, STR("-")))
 		text = STR("0");
 	if (!is_number(text))
-		return find_literal(a, env, text, out);
+		return ex_reg_error(
+		    a, env, reg, text, find_literal(a, env, text, out));
 	TRY(ex_in(a, env, EX_OID, typmod, text, out));
 	out->type = reg;
 	return NULL;
@@ -325,7 +344,7 @@ BODY(to_reg)
 	for (size_t i = 0; e && i < sizeof absent / sizeof *absent; i++)
 		if (err_is(e, absent[i]))
 			return NULL;
-	return e;
+	return err_is(e, ERRCODE_INVALID_NAME) && ex_follows_17(env) ? NULL : e;
 }
 
 /* To and from smallint and bigint; a smallint wraps as an integer does. */

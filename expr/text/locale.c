@@ -1,5 +1,7 @@
 #include "expr/text/locale.h"
 
+#include <unicode/uloc.h>
+
 #include "cluster/feature.h"
 #include "expr/text/collation.h"
 
@@ -80,4 +82,41 @@ ex_locale_read(
 		*out = (struct cl_locale){0};
 	out->libc_order = level >= CL_FEATURE_LIBC_ORDER;
 	return ex_locale_actual_version(a, out, &out->version);
+}
+
+bool
+ex_locale_tag(struct arena *a, struct str locale, struct str *out)
+{
+	char tag[ULOC_FULLNAME_CAPACITY];
+	UErrorCode status = U_ZERO_ERROR;
+	int32_t len = uloc_toLanguageTag(
+	    arena_cstr(a, locale), tag, sizeof tag, true, &status);
+
+	if (U_FAILURE(status))
+		return false;
+	*out = arena_str(a, str_of(tag, (size_t)len));
+	return true;
+}
+
+struct err *
+ex_locale_check_language(struct arena *a, struct str locale)
+{
+	char language[ULOC_LANG_CAPACITY] = "";
+	UErrorCode status = U_ZERO_ERROR;
+	size_t len = (size_t)uloc_getLanguage(
+	    arena_cstr(a, locale), language, sizeof language - 1, &status);
+
+	if (U_SUCCESS(status) && (!len || strcmp(language, "und") == 0 ||
+				     strcmp(language, "root") == 0))
+		return NULL;
+	for (int32_t i = 0; U_SUCCESS(status) && i < uloc_countAvailable();
+	     i++) {
+		const char *known = uloc_getAvailable(i);
+
+		if (strcspn(known, "_") == len && !memcmp(known, language, len))
+			return NULL;
+	}
+	return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+	    "ICU locale \"%.*s\" has unknown language \"%s\"", STR_FMT(locale),
+	    language);
 }

@@ -13,6 +13,10 @@ struct err *ex_locale_check_name(
     struct arena *a, const char *option, struct str name);
 /* Checks a locale of the provider builtin, and gives it its usual spelling. */
 struct err *ex_locale_check_builtin(struct arena *a, struct str *name);
+/* Spells an ICU locale as a language tag (BCP 47). False if it has none. */
+bool ex_locale_tag(struct arena *a, struct str locale, struct str *out);
+/* 22023 if ICU has no rules for the language of the locale. */
+struct err *ex_locale_check_language(struct arena *a, struct str locale);
 /* Returns the present version of the order; empty for byte order. 22023 if ICU
  * rejects the locale. */
 struct err *ex_locale_actual_version(

@@ -1,6 +1,7 @@
 /* Entering and leaving programs: calls and DO. */
 #include "gateway/plpgsql/call.h"
 #include "gateway/plpgsql/frame.h"
+#include "gateway/routine/routine.h"
 
 #define NO_RETURN "2F005"
 
@@ -132,7 +133,9 @@ struct err *
 gw_pl_do(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_routine *r = p->st->stmt->u.routine;
-	const struct pl_function fn = {.body = r->body, .returns = EX_VOID};
+	const struct pl_function fn = {.body = r->body,
+	    .returns = EX_VOID,
+	    .follows_17 = gw_follows_17(s)};
 	const struct gw_pl_call call = {.env = &p->ex,
 	    .enter = enter_ev,
 	    .end_transaction = end_transaction_ev,

@@ -9,6 +9,7 @@
 #include "gateway/session/nested.h"
 #include "gateway/session/speculate.h"
 #include "sql/ast/ast_trigger.h"
+#include "sql/bind/version.h"
 
 static struct gw_invocation
 invocation_of(const struct ex_ctx *ctx, const struct val *args)
@@ -118,10 +119,32 @@ running_owner(const struct ex_routines *self, void *arg)
 	return act ? act->owner : 0;
 }
 
-const struct ex_routines gw_routines = {
-    call_ev, &set_of_results, gw_admit_builtin, running_owner, NULL};
-const struct ex_routines gw_applied_routines = {
-    call_ev, &set_of_results, gw_admit_builtin, running_owner, &gw_authors};
+bool
+gw_follows_17(struct gw_session *s)
+{
+	const struct cl_routine *r = gw_routine_running(s);
+	const struct gw_derived *d =
+	    gw_settings_derived(gw_session_settings(s));
+
+	if (r)
+		return sql_routine_follows_17(r);
+	return d->postgres_17 &&
+	       (!d->compat_level ||
+		   d->compat_level >= CL_FEATURE_EXACT_TYPES) &&
+	       gw_level(gw_session_worker(s)) >= CL_FEATURE_EXACT_TYPES;
+}
+
+static bool
+follows_17_ev(const struct ex_routines *self, void *arg)
+{
+	(void)self;
+	return gw_follows_17(gw_session_of(arg));
+}
+
+const struct ex_routines gw_routines = {call_ev, &set_of_results,
+    gw_admit_builtin, running_owner, NULL, follows_17_ev};
+const struct ex_routines gw_applied_routines = {call_ev, &set_of_results,
+    gw_admit_builtin, running_owner, &gw_authors, follows_17_ev};
 
 static struct err *
 refuse_effects(void *arg, struct arena *a, unsigned properties)
@@ -134,7 +157,7 @@ refuse_effects(void *arg, struct arena *a, unsigned properties)
 }
 
 const struct ex_routines gw_no_routines = {
-    NULL, NULL, refuse_effects, NULL, NULL};
+    NULL, NULL, refuse_effects, NULL, NULL, follows_17_ev};
 
 struct err *
 gw_routine_trigger(void *arg, struct arena *a,

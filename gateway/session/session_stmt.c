@@ -18,6 +18,7 @@
 #include "gateway/txn/temp_fields.h"
 #include "sql/access/need.h"
 #include "sql/ast/event_tag.h"
+#include "sql/parse/lex.h"
 #include "sql/partition/cache.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/session_use.h"
@@ -38,6 +39,7 @@
 struct parse {
 	struct arena *arena;
 	struct str text;
+	bool follows_17;
 	struct sql_stmt *stmts;
 	size_t n;
 	struct err *e;
@@ -48,6 +50,8 @@ parse_run(void *arg)
 {
 	struct parse *p = arg;
 
+	if (p->follows_17)
+		p->text = sql_escapes_of_17(p->arena, p->text);
 	p->e = sql_parse(p->arena, p->text, &p->stmts, &p->n);
 }
 
@@ -55,12 +59,13 @@ struct err *
 gw_session_parse(struct gw_session *s, struct arena *a, struct str text,
     struct sql_stmt **stmts, size_t *n)
 {
-	struct parse p = {.text = text};
+	struct parse p = {.text = text, .follows_17 = gw_follows_17(s)};
 	bool idle = !s->running;
 
 	TRY(gw_check_backslash_quote(s->settings, a, text));
 	if (text.len < PARSE_HERE_MAX)
-		return sql_parse(a, text, stmts, n);
+		return sql_parse(a,
+		    p.follows_17 ? sql_escapes_of_17(a, text) : text, stmts, n);
 	p.arena = arena_new(NULL, "long statement");
 	arena_limit(p.arena, s->w->conf->session_memory);
 	arena_spill(p.arena, &s->w->conf->spill);

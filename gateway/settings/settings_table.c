@@ -468,6 +468,10 @@ const struct setting gw_setting_table[] = {
     UNUSED(INT, "hnsw.max_scan_tuples", "20000", 1, INT32_MAX),
     UNUSED(REAL, "hnsw.scan_mem_multiplier", "1", 1, 1000),
     SHOWN(BOOL, "hot_standby", "on", "Always on: a witness accepts queries."),
+    ENUM("icu_validation_level", "warning", 0,
+	"disabled,debug5,debug4,debug3,debug2,debug1,log,notice,warning,error",
+	"Sets how CREATE COLLATION reports an unknown ICU locale under "
+	"version 17."),
     SHOWN(
 	TEXT, "ident_file", "", "Shows this gateway's file of user name maps."),
     MS("idle_in_transaction_session_timeout", "0",

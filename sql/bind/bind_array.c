@@ -28,16 +28,19 @@ sql_warn_of_array_domains(
     struct sql_bind *b, struct expr *const *args, uint32_t n)
 {
 	const struct sql_env *env = b->env;
+	bool vectors = ex_type_is_vector(args[0]->type);
 	struct err *w;
 
 	if (!env->notice || (env->stored && !env->stored->recording))
 		return;
 	for (uint32_t i = 0; i < n; i++)
 		if (ex_type_elem(args[i]->type) &&
+		    !ex_type_is_vector(args[i]->type) &&
 		    (!args[i]->domain || args[i]->domain & EX_USER_ARRAY))
 			return;
 	w = ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "arrays of domains over arrays are not supported");
+	    "arrays of %s are not supported",
+	    vectors ? ex_type(args[0]->type)->name : "domains over arrays");
 	w->severity = ERR_WARNING;
 	env->notice(env->notice_arg,
 	    err_detail(w, "The result is a multidimensional array."));
@@ -51,14 +54,14 @@ sql_bind_array(struct sql_bind *b, const struct sql_expr *e, struct expr **args,
 	bool nested = false;
 	struct err *r;
 
-	for (uint32_t i = 0; i < n; i++) {
-		TRY(vector_as_array(b, &args[i]));
+	for (uint32_t i = 0; i < n; i++)
 		nested |= ex_type_elem(args[i]->type) != 0;
-	}
 	if (ex_type_is_vector(cast))
 		cast = 0;
 	if (nested && !cast)
 		sql_warn_of_array_domains(b, args, n);
+	for (uint32_t i = 0; i < n; i++)
+		TRY(vector_as_array(b, &args[i]));
 	if (!cast && n == 0)
 		return err_at(
 		    err_hint(ERR(b->arena, ERRCODE_INDETERMINATE_DATATYPE,

@@ -1,5 +1,6 @@
 /* Calls of functions. */
 #include "expr/property.h"
+#include "expr/text/collation.h"
 #include "expr/xml/xml.h"
 #include "sql/bind/bind_json.h"
 #include "sql/bind/bind_xml.h"
@@ -113,6 +114,12 @@ sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
 	if (f->id == FN_PG_TYPEOF && args[0]->domain) {
 		*out = ex_const(b->arena, val_int(EX_REGTYPE, args[0]->domain));
 		(*out)->position = position;
+		return NULL;
+	}
+	/* A literal has no collation until it has a type. */
+	if (f->id == EX_FN_COLLATION_FOR && args[0]->node == EX_CONST &&
+	    args[0]->type == EX_UNKNOWN && !args[0]->collation.is_explicit) {
+		*out = ex_const(b->arena, val_null(EX_TEXT));
 		return NULL;
 	}
 	TRY(sql_member_called(b, f->id));
@@ -387,6 +394,8 @@ sql_bind_value_func(
 	TRY(call_named(b, kinds[k].func, e->position, out));
 	if (!kinds[k].type)
 		return NULL;
+	sql_warn_of_precision(
+	    b->arena, b->env, kinds[k].type, e->u.value_func.precision, 0);
 	return sql_coerce(b, *out, kinds[k].type, e->u.value_func.precision,
 	    EX_EXPLICIT, out);
 }

@@ -18,6 +18,7 @@
 #include "sql/bind/trace.h"
 #include "sql/bind/user_value.h"
 #include "sql/bind/value.h"
+#include "sql/bind/version.h"
 #include "sql/routine/domains.h"
 
 struct bframe {
@@ -572,6 +573,7 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 	else
 		TRY(combine(f->e->kind)(c, f->e, f->args, f->n, out));
 	ex_correct_call(c->b->env->catalog, *out);
+	sql_choose_version(c->b, f->e, *out);
 	if ((*out)->domain)
 		sql_domain_collation(
 		    c->b, f->e, f->args, f->n, (*out)->domain, &collation);

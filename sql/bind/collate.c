@@ -7,6 +7,7 @@
 #include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
 #include "sql/access/need.h"
+#include "sql/ast/json.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/equality.h"
 #include "sql/bind/locale.h"
@@ -409,8 +410,8 @@ casts_collate_clause(const struct sql_expr *e)
 	return e->kind == SQL_E_COLLATE;
 }
 
-/* A cast always has the collation of its domain. A call has it only if none of
- * its arguments can have one. */
+/* A cast always has the collation of its domain, and so has an SQL/JSON
+ * construct. A call has it only if none of its arguments can have one. */
 void
 sql_domain_collation(struct sql_bind *b, const struct sql_expr *e,
     struct expr *const *args, uint32_t n, uint32_t domain,
@@ -428,6 +429,12 @@ sql_domain_collation(struct sql_bind *b, const struct sql_expr *e,
 		return;
 	}
 
+	if (own.id && e->kind == SQL_E_CALL && sql_json_of(e) &&
+	    sql_json_of(e)->type &&
+	    sql_domain_is_exact(b->env->catalog, domain)) {
+		*derived = own;
+		return;
+	}
 	if (!own.id || derived->is_explicit ||
 	    (e->kind != SQL_E_CAST && e->kind != SQL_E_CALL))
 		return;

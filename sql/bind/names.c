@@ -6,12 +6,14 @@
 #include <ctype.h>
 
 #include "expr/extension/extension.h"
+#include "expr/input.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/new_names.h"
 #include "sql/bind/standard_domain.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
+#include "sql/bind/value.h"
 #include "sql/parse/lex.h"
 #include "sql/routine/trigger_bind.h"
 
@@ -67,6 +69,33 @@ sql_type_resolve(struct arena *a, const struct sql_typename *t, uint32_t *type,
 	return e ? err_at(e, n->position) : NULL;
 }
 
+void
+sql_warn_of_precision(struct arena *a, const struct sql_env *env, uint32_t type,
+    int32_t precision, int position)
+{
+	if (env->notice && !(env->stored && !env->stored->recording)) {
+		struct err *w = ex_precision_warning(a, type, precision);
+
+		if (w)
+			env->notice(env->notice_arg, err_at(w, position));
+	}
+}
+
+static struct err *
+find_builtin(struct arena *a, const struct sql_env *env,
+    const struct sql_typename *t, struct sql_declared *out)
+{
+	uint32_t type;
+
+	TRY(sql_type_resolve(a, t, &out->type, &out->typmod));
+	type = t->dims ? ex_type_elem(out->type) : out->type;
+	/* An interval's first modifier lists its fields. */
+	if (t->n_mods == 1u + (type == EX_INTERVAL))
+		sql_warn_of_precision(
+		    a, env, type, t->mods[t->n_mods - 1], t->name.position);
+	return NULL;
+}
+
 struct err *
 sql_type_find(struct arena *a, const struct sql_env *env,
     const struct sql_typename *t, struct sql_declared *out)
@@ -83,7 +112,7 @@ sql_type_find(struct arena *a, const struct sql_env *env,
 	if (!system && !t->of_column && !t->setof)
 		e = sql_user_type_find(a, env, n, &oid);
 	if (!e && !oid)
-		return sql_type_resolve(a, t, &out->type, &out->typmod);
+		return find_builtin(a, env, t, out);
 	if (!e && ex_is_extension_type(oid))
 		e = ex_typmod_in(a, ex_type(oid), t->mods, t->n_mods, &typmod);
 	else if (!e && t->n_mods)

@@ -216,6 +216,24 @@ sql_has_exact_types(struct arena *a, const struct sql_env *env)
 		   .len > 0;
 }
 
+#define RULES_17 STR("rules_17")
+
+bool
+sql_stored_follows_17(struct sql_stored_names *s)
+{
+	bool is_new = s->recording && ex_follows_17(s->session->ex);
+
+	return label_rank_ev(s, EX_INT4, RULES_17, is_new ? STR("1") : STR(""))
+		   .len > 0;
+}
+
+bool
+sql_notes_17(const struct cl_reference *references, uint32_t n)
+{
+	return sql_stored_follows_17(
+	    &(struct sql_stored_names){.references = references, .n = n});
+}
+
 struct err *
 sql_stored_expr(struct arena *a, struct str text, const struct sql_expr **out)
 {

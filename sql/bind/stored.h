@@ -49,6 +49,9 @@ bool sql_sees_catalogs_17(const struct sql_env *env);
 bool sql_has_exact_types(struct arena *a, const struct sql_env *env);
 /* Whether a definition has that note. */
 bool sql_notes_exact_types(const struct cl_stored_sql *sql);
+/* For sql_follows_17 (version.h), and whether references have its note. */
+bool sql_stored_follows_17(struct sql_stored_names *s);
+bool sql_notes_17(const struct cl_reference *references, uint32_t n);
 
 /* Parses a stored expression.  XX001 if it is none. */
 struct err *sql_stored_expr(

@@ -117,4 +117,8 @@ struct err *sql_assign_part(struct sql_ectx *c, const char *column,
  * in 0.4.0. */
 bool sql_mixes_domains(const struct sql_bind *b);
 
+/* Warns if a time or an interval cannot have so many decimals. */
+void sql_warn_of_precision(struct arena *a, const struct sql_env *env,
+    uint32_t type, int32_t precision, int position);
+
 #endif

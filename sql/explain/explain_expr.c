@@ -1,5 +1,6 @@
 /* Bound expressions as text, the way EXPLAIN shows them. */
 #include "expr/array/syntax.h"
+#include "expr/corrected.h"
 #include "expr/extension/extension.h"
 #include "expr/guarded.h"
 #include "expr/op.h"
@@ -181,7 +182,7 @@ static void
 show_call(struct buf *b, struct shown *s, const struct expr *e)
 {
 	const struct ex_op *infix = e->n_args == 2 && e->u.func->n_args == 2
-					? ex_op_of(e->u.func)
+					? ex_op_of(ex_form_15(e->u.func))
 					: NULL;
 	const char *op = infix            ? infix->name
 			 : e->n_args == 1 ? prefix_name(e->u.func)
@@ -216,7 +217,7 @@ show_call(struct buf *b, struct shown *s, const struct expr *e)
 	}
 	if (search)
 		e = search;
-	buf_printf(b, "%s(", ex_member_name(e->u.func->name));
+	buf_printf(b, "%s(", ex_member_name(ex_form_15(e->u.func)->name));
 	list(b, s, e, 0, ", ");
 	buf_u8(b, ')');
 }

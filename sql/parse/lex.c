@@ -326,3 +326,42 @@ sql_token_name(struct arena *a, struct str text, struct sql_token t)
 	sql_name_cut(name);
 	return name;
 }
+
+bool
+sql_may_have_escaped_v(struct str text)
+{
+	return text.len && memmem(text.p, text.len, "\\v", 2);
+}
+
+void
+sql_replace_escaped_v(char *text, size_t len, char c)
+{
+	struct sql_lexer x = {str_of(text, len), 0};
+
+	for (struct sql_token t; (t = sql_lex_next(&x)).kind != SQL_TOK_END;) {
+		size_t to = t.start;
+
+		if (t.kind != SQL_TOK_LITERAL || (text[t.start] | 0x20) != 'e')
+			continue;
+		for (size_t i = t.start; i < t.end; i++) {
+			if (text[i] == '\\' && text[i + 1] == 'v')
+				text[++i] = c;
+			else if (text[i] == '\\')
+				text[to++] = text[i++];
+			text[to++] = text[i];
+		}
+		memset(text + to, ' ', t.end - to);
+	}
+}
+
+struct str
+sql_escapes_of_17(struct arena *a, struct str text)
+{
+	char *copy;
+
+	if (!sql_may_have_escaped_v(text))
+		return text;
+	copy = arena_cstr(a, text);
+	sql_replace_escaped_v(copy, text.len, '\v');
+	return str_of(copy, text.len);
+}

@@ -44,4 +44,13 @@ void sql_name_cut(char *name);
 /* What a STRING token means. */
 char *sql_token_string(struct arena *a, struct str text, struct sql_token t);
 
+/* Replaces the escape \v in each E'...' by the character c, in place. Blanks
+ * follow a literal that shrinks, so that every token keeps its offset. */
+void sql_replace_escaped_v(char *text, size_t len, char c);
+bool sql_may_have_escaped_v(struct str text);
+/* The parser reads E'\v' as the letter v, as PostgreSQL 15 does. Returns a text
+ * that has version 17's vertical tabs written out. So whatever the catalog
+ * stores of it means the same under both versions. */
+struct str sql_escapes_of_17(struct arena *a, struct str text);
+
 #endif

@@ -115,36 +115,6 @@ writable_text(struct raw_call *call)
 	return call->copy;
 }
 
-static bool
-has_escaped_v(struct str s)
-{
-	return memmem(s.p, s.len, "\\v", 2) != NULL;
-}
-
-/* In version 15, E'\v' is the letter v. */
-static void
-unescape_v(struct raw_call *call)
-{
-	struct sql_lexer x = {call->sql, 0};
-
-	for (struct sql_token t; (t = sql_lex_next(&x)).kind != SQL_TOK_END;) {
-		size_t to = t.start;
-		char *text;
-
-		if (t.kind != SQL_TOK_LITERAL ||
-		    (x.text.p[t.start] | 0x20) != 'e' ||
-		    !has_escaped_v(str_of(x.text.p + t.start, t.end - t.start)))
-			continue;
-		text = writable_text(call);
-		for (size_t i = t.start; i < t.end; i++) {
-			if (text[i] == '\\' && text[++i] != 'v')
-				text[to++] = '\\';
-			text[to++] = text[i];
-		}
-		memset(text + to, ' ', t.end - to);
-	}
-}
-
 /* After these words the library looks one token ahead, but does not skip
  * comments. Blanks the comments, and returns whether there were any. */
 static bool
@@ -221,8 +191,9 @@ try_grammar(struct raw_call *call, void (*run)(struct raw_call *call))
 static void
 run_first(struct raw_call *call)
 {
-	if (has_escaped_v(call->sql))
-		unescape_v(call);
+	/* In version 15, E'\v' is the letter v. */
+	if (sql_may_have_escaped_v(call->sql))
+		sql_replace_escaped_v(writable_text(call), call->sql.len, 'v');
 	run_grammar(call);
 }
 

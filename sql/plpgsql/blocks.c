@@ -352,7 +352,9 @@ sql_pl_parse(
 	struct pl_parser p = {.arena = a,
 	    .function = f,
 	    .program = NEW(a, struct pl_program),
-	    .lexer = {.text = str_c(f->body)},
+	    .lexer = {.text = f->follows_17
+				  ? sql_escapes_of_17(a, str_c(f->body))
+				  : str_c(f->body)},
 	    .line = 1,
 	    .conflict = f->conflict,
 	    .scope = &scope};

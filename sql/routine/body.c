@@ -4,6 +4,7 @@
 #include "sql/ast/ast_routine.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
+#include "sql/bind/version.h"
 #include "sql/parse/lex.h"
 #include "sql/routine/resolve.h"
 
@@ -48,9 +49,13 @@ struct err *
 sql_body_parse(struct arena *a, const struct cl_routine *r,
     struct sql_stmt **stmts, size_t *n)
 {
-	return sql_parse(a,
-	    r->standard_body ? plain_statements(a, r->body.text) : r->body.text,
-	    stmts, n);
+	struct str text = r->body.text;
+
+	if (r->standard_body)
+		text = plain_statements(a, text);
+	else if (sql_routine_follows_17(r))
+		text = sql_escapes_of_17(a, text);
+	return sql_parse(a, text, stmts, n);
 }
 
 /* ---- arguments ---- */

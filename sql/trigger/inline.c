@@ -9,6 +9,7 @@
 #include "expr/record/record.h"
 #include "expr/routines.h"
 #include "sql/bind/bind_int.h"
+#include "sql/bind/version.h"
 #include "sql/constraint/author.h"
 #include "sql/plpgsql/program.h"
 #include "sql/routine/effects.h"
@@ -230,6 +231,7 @@ struct inside {
 	struct ex_env ex;
 	struct sql_env env;
 	uint32_t owner;
+	bool follows_17;
 };
 
 static uint32_t
@@ -239,17 +241,27 @@ owner_inside(const struct ex_routines *self, void *arg)
 	return ((const struct inside *)self)->owner;
 }
 
+static bool
+follows_17_inside(const struct ex_routines *self, void *arg)
+{
+	(void)arg;
+	return ((const struct inside *)self)->follows_17;
+}
+
 /* Names must mean what they do while the function runs (bind/new_names.h). */
 static const struct sql_env *
 env_inside(const struct sql_exec *x, const struct cl_routine *r)
 {
 	struct inside *in = NEW(x->arena, struct inside);
 
-	*in = (struct inside){
-	    .ex = *x->env->ex, .env = *x->env, .owner = r->owner};
+	*in = (struct inside){.ex = *x->env->ex,
+	    .env = *x->env,
+	    .owner = r->owner,
+	    .follows_17 = sql_routine_follows_17(r)};
 	if (in->ex.routines)
 		in->routines = *in->ex.routines;
 	in->routines.owner = owner_inside;
+	in->routines.follows_17 = follows_17_inside;
 	in->ex.routines = &in->routines;
 	in->env.ex = &in->ex;
 	return &in->env;
@@ -275,6 +287,7 @@ inline_function(const struct sql_armed *t)
 		return NULL;
 	fn.name = arena_cstr(x->arena, o->u.routine.name);
 	fn.body = arena_cstr(x->arena, o->u.routine.body.text);
+	fn.follows_17 = sql_routine_follows_17(&o->u.routine);
 	if (sql_pl_parse(x->arena, &fn, &program) || program->block->vars ||
 	    program->block->branches)
 		return NULL;

@@ -1,10 +1,12 @@
 /* CREATE COLLATION and ALTER COLLATION ... REFRESH VERSION. */
 #include "expr/text/collation.h"
+#include "expr/name_settings.h"
 #include "expr/text/compiled_rules.h"
 #include "expr/text/locale.h"
 #include "gateway/commands/define/text_object.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/locale.h"
+#include "sql/bind/version.h"
 
 enum attribute {
 	FROM,
@@ -132,14 +134,53 @@ read_builtin(
 	return refuse_icu_options(a, given, c);
 }
 
+/* Returns e, sends it as a message or drops it, as icu_validation_level says.
+ */
 static struct err *
-read_icu(
-    struct arena *a, const struct sql_attribute **given, struct cl_collation *c)
+report_locale(struct gw_portal *p, struct err *e)
 {
+	if (!e || ex_setting_is(&p->ex, "icu_validation_level", "error"))
+		return e;
+	e->severity = ERR_WARNING;
+	if (ex_setting_is(&p->ex, "icu_validation_level", "notice"))
+		e->severity = ERR_NOTICE;
+	else if (!ex_setting_is(&p->ex, "icu_validation_level", "warning"))
+		return NULL;
+	gw_session_notice(p->session, e);
+	return NULL;
+}
+
+/* ICU takes the root order for a language that it does not know, so a mistyped
+ * locale would go unnoticed. */
+static struct err *
+standardize(struct gw_portal *p, struct str *locale)
+{
+	struct str written = *locale;
+
+	if (!ex_locale_tag(p->arena, written, locale))
+		TRY(report_locale(
+		    p, ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+			   "could not convert locale name \"%.*s\" to language "
+			   "tag",
+			   STR_FMT(written))));
+	if (!str_eq(written, *locale))
+		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
+		    "using standard form \"%.*s\" for ICU locale \"%.*s\"",
+		    STR_FMT(*locale), STR_FMT(written));
+	return report_locale(p, ex_locale_check_language(p->arena, *locale));
+}
+
+static struct err *
+read_icu(struct gw_portal *p, const struct sql_attribute **given,
+    struct cl_collation *c)
+{
+	struct arena *a = p->arena;
 	struct str rules = STR_NONE;
 
 	c->icu = true;
 	TRY(read_locale(a, given, LOCALE, &c->locale));
+	if (sql_follows_17(&p->env))
+		TRY(standardize(p, &c->locale));
 	if (given[RULES])
 		TRY(gw_attribute_text(a, given[RULES], &rules));
 	return ex_tailored(a, c->locale, rules, &c->locale);
@@ -165,9 +206,10 @@ read_libc(
 }
 
 static struct err *
-read_definition(
-    struct arena *a, const struct sql_attribute **given, struct cl_collation *c)
+read_definition(struct gw_portal *p, const struct sql_attribute **given,
+    struct cl_collation *c)
 {
+	struct arena *a = p->arena;
 	struct str provider = STR("libc"), text = STR("true");
 	struct val deterministic;
 
@@ -187,7 +229,7 @@ read_definition(
 	if (!str_ieq(provider, STR("icu")))
 		return ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
 		    "unrecognized collation provider: %.*s", STR_FMT(provider));
-	return read_icu(a, given, c);
+	return read_icu(p, given, c);
 }
 
 static struct err *
@@ -199,7 +241,7 @@ create(struct gw_portal *p, const struct sql_define *d)
 
 	TRY(sort_attributes(p->arena, d, given));
 	TRY(given[FROM] ? copy(p, given[FROM], c)
-			: read_definition(p->arena, given, c));
+			: read_definition(p, given, c));
 	if (c->builtin || given[RULES])
 		TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_LOCALES,
 		    "a collation with rules or the provider builtin"));

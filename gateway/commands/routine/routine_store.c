@@ -11,6 +11,7 @@
 #include "sql/bind/compatibility.h"
 #include "sql/bind/member_conflict.h"
 #include "sql/bind/new_names.h"
+#include "sql/bind/version.h"
 #include "sql/routine/aggregate.h"
 #include "sql/routine/call.h"
 
@@ -167,6 +168,12 @@ decide_store(struct gw_change *ch, void *arg)
 		: sql_creates_exact_types(ch->own, &env))
 		f->options = cl_options_set(
 		    ch->arena, f->options, STR(SQL_ROUTINE_EXACT), STR("1"));
+	/* Repeating a definition must not change the results that it gives. */
+	if (old && str_eq(old->u.routine.body.text, f->body.text)
+		? sql_routine_follows_17(&old->u.routine)
+		: sql_follows_17(&env))
+		f->options = cl_options_set(
+		    ch->arena, f->options, STR(SQL_ROUTINE_17), STR("1"));
 	o.id = f->id = old ? old->id : cl_ddl_ids_in(ch->ddl, f->schema, 1);
 	if (old)
 		TRY(gw_upgrade_guard_clause(

@@ -16,4 +16,4 @@ select int4in('42'), textout('a'), 'trigger'::regtype::oid, pg_typeof('1'::int2v
 create table stored (a int2vector, b oidvector, c xid, d tid, e pg_lsn primary key);
 insert into stored values ('1 2', '', '4', '(0,1)', 'FFFFFFFF/0'), (null, '5', '4294967295', '(9,9)', '0/1');
 select * from stored order by e;
-select cardinality(array(select a from stored where a is not null)) > 0;
+select cardinality(array(select a::int2[] from stored where a is not null)) > 0;

@@ -1,0 +1,109 @@
+#include "sql/bind/version.h"
+
+#include "expr/corrected.h"
+#include "sql/access/need.h"
+#include "sql/bind/stored.h"
+#include "sql/parse/lex.h"
+#include "sql/routine/aggregate.h"
+#include "sql/routine/call.h"
+
+bool
+sql_routine_follows_17(const struct cl_routine *r)
+{
+	return sql_aggregate_number(r, SQL_ROUTINE_17);
+}
+
+bool
+sql_follows_17(const struct sql_env *env)
+{
+	if (env->body)
+		return sql_routine_follows_17(env->body->callable->routine);
+	return env->stored ? sql_stored_follows_17(env->stored)
+			   : ex_follows_17(env->ex);
+}
+
+/* The names under which SQL can reach the functions of ex_form_17. */
+enum family { NO_FAMILY, POWERS, BUCKETS };
+
+static enum family
+family_of(struct str name)
+{
+	static const char *const powers[] = {
+	    "^", "pow", "power", "numeric_power"};
+
+	for (size_t i = 0; i < sizeof powers / sizeof *powers; i++)
+		if (str_ieq(name, str_c(powers[i])))
+			return POWERS;
+	return str_ieq(name, STR("width_bucket")) ? BUCKETS : NO_FAMILY;
+}
+
+static bool
+mentions(struct str sql, enum family family)
+{
+	struct sql_lexer x = {sql, 0};
+
+	for (struct sql_token t; (t = sql_lex_next(&x)).kind != SQL_TOK_END;)
+		if (family_of(str_of(sql.p + t.start, t.end - t.start)) ==
+		    family)
+			return true;
+	return false;
+}
+
+static bool
+index_mentions(const struct cl_index *x, enum family family)
+{
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		if (mentions(x->columns[i].expr_sql, family))
+			return true;
+	return mentions(x->where_sql, family);
+}
+
+/* Sets used[1] if an index or the partition key of the table names the family
+ * under version 17, and used[0] if one does under 15. */
+static void
+find_uses(const struct cl_catalog *c, uint32_t table, enum family family,
+    bool used[2])
+{
+	const struct cl_object *o = cl_find(c, CL_TABLE, table);
+	const struct cl_stored_sql *key =
+	    o ? o->u.table.partitioning.key : NULL;
+	const struct cl_index *x;
+
+	if (key && mentions(key->text, family))
+		used[sql_notes_17(key->references, key->n_references)] = true;
+	for (size_t at = 0; (x = cl_index_each(c, table, &at));)
+		if (index_mentions(x, family))
+			used[sql_notes_17(x->references, x->n_references)] =
+			    true;
+}
+
+/* A statement takes the other version if only that one can match the indexes
+ * and partition keys of its tables. Stored text cannot depend on those. */
+static bool
+chooses_17(const struct sql_bind *b, enum family family)
+{
+	bool wanted = sql_follows_17(b->env), used[2] = {false, false};
+
+	if (b->env->stored || b->env->body)
+		return wanted;
+	for (const struct sql_need *n = b->needs; n; n = n->next)
+		if (n->kind == CL_TABLE && !n->system)
+			find_uses(b->env->catalog, n->id, family, used);
+	return used[0] != used[1] ? used[1] : wanted;
+}
+
+void
+sql_choose_version(
+    struct sql_bind *b, const struct sql_expr *written, struct expr *bound)
+{
+	enum family family = NO_FAMILY;
+
+	if (written->kind == SQL_E_OP)
+		family = family_of(str_c(written->u.op.name));
+	else if (written->kind == SQL_E_CALL)
+		family = family_of(str_c(written->u.call->name.name));
+	/* Every use of a name takes the note, as find_uses sees only names. */
+	if (family != NO_FAMILY && chooses_17(b, family) &&
+	    bound->node == EX_CALL)
+		bound->u.func = ex_form_17(bound->u.func);
+}

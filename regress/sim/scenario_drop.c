@@ -1,6 +1,6 @@
-/* A gateway and a node miss a DROP TABLE or a TRUNCATE, and the gateway then
- * writes to the table. Only the gateway that runs the statement reaches both
- * sides. */
+/* A gateway and a node miss a DROP TABLE, a TRUNCATE or a new foreign key, and
+ * the gateway then writes to the table. Only the gateway that runs the
+ * statement reaches both sides. */
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
 
@@ -139,6 +139,46 @@ play_partition(struct script *s)
 	script_run(s, owner, "DROP TABLE parent");
 }
 
+/* The uninformed side deletes the parent of an existing row. `change` either
+ * fails, or stops that. */
+static void
+delete_parent_after(struct script *s, const char *change)
+{
+	struct script_session *writer = script_session(s),
+			      *owner = script_at_first_gateway(s);
+	struct sim_pg_result r;
+	uint64_t started;
+
+	script_run(s, owner, "DROP TABLE IF EXISTS child");
+	script_create(s, "child", SCRIPT_ONE, 1);
+	isolate_writer(s, writer, owner);
+	if (strstr(change, "VALIDATE"))
+		script_run(s, owner,
+		    "ALTER TABLE child ADD CONSTRAINT f FOREIGN KEY (k) "
+		    "REFERENCES doomed NOT VALID");
+	if (!s->abandoned &&
+	    client_query(&owner->client, &r, &started, "%s", change) &&
+	    r.status == SIM_PG_OK &&
+	    client_query(&writer->client, &r, &started, "DELETE FROM doomed") &&
+	    r.status == SIM_PG_OK)
+		run_fail(s->client->run, "a valid foreign key has an orphan");
+	sim_net_heal(s->fleet->sim);
+	script_run(s, owner, "DROP TABLE child");
+}
+
+static void
+play_foreign_key(struct script *s)
+{
+	delete_parent_after(
+	    s, "ALTER TABLE child ADD FOREIGN KEY (k) REFERENCES doomed");
+}
+
+static void
+play_validation(struct script *s)
+{
+	delete_parent_after(s, "ALTER TABLE child VALIDATE CONSTRAINT f");
+}
+
 /* An export waits for a shard without a quorum, but only until its deadline. */
 static void
 play_export(struct script *s)
@@ -180,12 +220,13 @@ check(struct client *c)
 		    c, "DROP at an unreachable node", play_unreachable, 3);
 	script_insist(c, "write after DROP of a partition", play_partition, 3);
 	script_insist(c, "an export without a quorum", play_export, 3);
+	script_insist(c, "DELETE after ADD FOREIGN KEY", play_foreign_key, 3);
+	script_insist(c, "DELETE after VALIDATE", play_validation, 3);
 }
 
 const struct scenario scenario_drop_missed = {
     .name = "drop_missed",
-    .claim =
-	"a node and a gateway that missed a DROP or TRUNCATE lose no write",
+    .claim = "a missed DROP, TRUNCATE or foreign key loses no write or parent",
     .clients = 1,
     .faults_not = CHAOS_ALL,
     .think_us = 1000,

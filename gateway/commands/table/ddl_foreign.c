@@ -1,5 +1,6 @@
 /* Foreign keys in the catalog: finding the key that one refers to, and the
  * sub-commands of ALTER TABLE. */
+#include "base/mutate.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "expr/index.h"
@@ -656,12 +657,27 @@ gone(struct arena *a)
 	    "the constraint was dropped while the statement ran");
 }
 
+/* A writer that lacks the constraint could add a child, or delete a parent,
+ * after the validation has passed that row. */
 static struct err *
 await_old_writes(struct gw_stmt *s, struct arena *a, uint32_t id)
 {
-	const struct cl_object *o = cl_find(gw_temp_newest(s), CL_FOREIGN, id);
+	const struct cl_catalog *c = gw_temp_newest(s);
+	const struct cl_object *o = cl_find(c, CL_FOREIGN, id);
+	const struct cl_table **parents;
+	uint32_t n_parents, *ids, n = 0;
 
-	return o ? gw_await_old_writes(s, a, o->u.foreign.table) : gone(a);
+	if (!o)
+		return gone(a);
+	parents = sql_part_tables(
+	    a, c, cl_catalog_table(c, o->u.foreign.parent), &n_parents);
+	ids = NEW_N(a, uint32_t, n_parents + 1);
+	ids[n++] = o->u.foreign.table;
+	for (uint32_t i = 0; i < n_parents && !mutate("parent_unannounced");
+	     i++)
+		if (parents[i]->id != ids[0])
+			ids[n++] = parents[i]->id;
+	return gw_await_writes_of(s, a, ids, n);
 }
 
 /* The caller has waited for old writes. */

@@ -281,6 +281,41 @@ def a_deadlock_fails_one_change():
 
 
 @claim
+def reindex_lets_a_writer_that_it_waits_for_change_the_table():
+    owner, writer = fresh(), Session()
+    for begin in "", "begin;":
+        for change in ("alter table t alter v type %s" % ("int" if begin else "bigint"),
+                       "alter table t add if not exists x int, alter spare set default 1",
+                       "create unique index on t (id)"):
+            writer.cur.execute("begin; update t set v = 0 where id = 1")
+            result = owner.blocked(begin + "reindex table t", by=writer)
+            equal((change, writer.run(change + "; commit"), result.result()),
+                  (change, None, None))
+            owner.run("commit")
+    writer.cur.execute("begin; update t set v = 0 where id = 1")
+    result = owner.blocked("begin; update other set v = 1; reindex table t", by=writer)
+    equal((writer.run("update other set v = 2; commit"), result.result()),
+          (None, "40P01"))
+
+
+@claim
+def reindex_starts_again_for_a_later_writer_that_changes_the_table():
+    owner, early, late = fresh(), Session(), Session()
+    index = "select oid, relname from pg_class where relname like 't_v%'"
+    before = owner.run(index)
+    for begin, wider in ("", "bigint"), ("begin;", "numeric"):
+        early.cur.execute("begin; update t set v = 0 where id = 1")
+        result = owner.blocked(begin + "reindex table t", by=early)
+        late.cur.execute("begin; update t set v = 0 where id = 2")
+        early.cur.execute("commit")
+        wait_for(lambda: cluster.query("select %s = any (pg_blocking_pids(%s))",
+                                       (late.pid, owner.pid))[0][0], 30, "it waits")
+        equal((late.run(f"alter table t alter spare type {wider}; commit"),
+               result.result(), owner.run("commit")), (None, None, None))
+        equal(owner.run(index), before)
+
+
+@claim
 def a_block_passes_a_reader_that_waits_for_its_earlier_change():
     owner = fresh()
     owner.run("begin; alter table t add later int")

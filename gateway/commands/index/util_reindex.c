@@ -16,16 +16,20 @@
 #include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/schema/affected.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/internal.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
+#include "gateway/worker/view.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/system.h"
 #include "sql/constraint/deferred.h"
 #include "sql/define/computed.h"
 #include "sql/partition/tree.h"
+
+#define ATTEMPTS_MAX 8u /* for one table, after deadlocks */
 
 struct reindexing {
 	struct gw_portal *p;
@@ -184,7 +188,33 @@ replace_indexes(struct reindexing *x, struct arena *a, uint32_t oid)
 	return NULL;
 }
 
-/* Other schema changes of the table wait meanwhile. */
+/* Whether the lock of an attempt that has failed with `e` may be all that the
+ * other side of a deadlock needs. A block cannot give up its hold. */
+static bool
+may_give_way(const struct reindexing *x, struct arena *a,
+    const struct cl_table *t, const struct err *e)
+{
+	const struct gw_stmt *s = &x->p->stmt;
+
+	return err_is(e, ERRCODE_DEADLOCK_DETECTED) && !x->concurrently &&
+	       gw_pending_awaits_users(s) && !s->remains &&
+	       !gw_view_holder(s->worker->view, s->worker, a, t->id);
+}
+
+/* Fails if the deadlock persists without the lock. */
+static struct err *
+await_writers(struct gw_portal *p, struct arena *a, const struct cl_table *t)
+{
+	struct gw_user_wait w = {.stmt = &p->stmt,
+	    .arena = a,
+	    .until_us = gw_pending_wait_limit(&p->stmt)};
+
+	gw_affected_writers(&w, p->env.catalog, t);
+	return gw_users_await(&w);
+}
+
+/* Other schema changes of the table wait meanwhile. One of them may come from
+ * a writer that the statement waits for, which then goes first. */
 static struct err *
 replace_all(struct reindexing *x, const struct cl_table *t)
 {
@@ -192,9 +222,19 @@ replace_all(struct reindexing *x, const struct cl_table *t)
 	struct arena *a = arena_new(x->p->arena, "reindex");
 	uint32_t before = gw_rowlocks_savepoint(gw_rowlocks_of(s));
 
-	TRY(gw_table_lock(s, a, t, CL_MAINTENANCE, false));
-	(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
-	TRY(replace_indexes(x, a, cl_table_oid(t)));
+	for (unsigned attempt = 1;; attempt++) {
+		struct err *e;
+
+		TRY(gw_table_lock(s, a, t, CL_MAINTENANCE, false));
+		(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
+		e = replace_indexes(x, a, cl_table_oid(t));
+		if (!e)
+			break;
+		if (attempt == ATTEMPTS_MAX || !may_give_way(x, a, t, e))
+			return e;
+		gw_rowlocks_back(s->locks, before);
+		TRY(await_writers(x->p, a, t));
+	}
 	if (!gw_pending_in_block(s))
 		gw_rowlocks_back(s->locks, before);
 	arena_free(a);

@@ -13,6 +13,7 @@
 #include "gateway/settings/settings_identity.h"
 #include "gateway/settings/settings_info.h"
 #include "gateway/worker/view.h"
+#include "sql/ast/ast_trigger.h"
 
 struct err *
 gw_results_add(struct gw_results *r, struct arena *a, struct val v)
@@ -338,7 +339,9 @@ gw_invoke(struct gw_invocation *in, struct arena *a, struct val *out)
 	TRY(gw_internal_check(in->session, a, in->routine));
 	if (!stmt)
 		return run_between_statements(in, a, out);
-	in->layout = gw_running_layout(in->session);
+	in->layout = in->trigger && in->trigger->layout
+			 ? in->trigger->layout
+			 : gw_running_layout(in->session);
 	if (!in->layout && in->trigger)
 		in->layout = stmt->catalog;
 	if (!in->layout)

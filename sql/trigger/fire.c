@@ -8,6 +8,7 @@
 #include "sql/constraint/foreign_route.h"
 #include "sql/define/column_expr.h"
 #include "sql/exec/meter.h"
+#include "sql/exec/modify/adopt.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/modify/system_values.h"
 #include "sql/partition/cache.h"
@@ -107,6 +108,7 @@ new_triggers(struct sql_exec *x, const struct cl_table *t, uint32_t event)
 	ts->table = t;
 	ts->event = event_of(x, cl_table_oid(t), event);
 	ts->data = sql_trigger_data_of(x->env->catalog, t, event);
+	ts->data.layout = x->planned ? x->env->catalog : NULL;
 	ts->fields = NEW_N(x->arena, uint32_t, t->n_columns + 1);
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		if (sql_column_visible(&t->columns[i]))
@@ -165,6 +167,8 @@ bind_when(struct sql_armed *t)
 		table, t->trigger->when, &t->when);
 
 	sql_author_leave(x->env->ex, entered);
+	if (!e)
+		e = sql_check_whole_rows(x, table, t->when);
 	if (!e)
 		t->when = sql_authored(
 		    x->arena, t->when, 2 * table->n_columns, author);
@@ -316,7 +320,8 @@ sql_triggers_of_action(struct sql_exec *x, const struct sql_foreign *k,
 	if (!firing->cascades)
 		firing->cascades = map_new(x->arena);
 	*out = map_get(firing->cascades, MAP_KEY(&key));
-	if (*out)
+	/* The statement may have adopted a new definition of the table. */
+	if (*out && (*out)->table == k->child)
 		return NULL;
 	TRY(open_action(x, k, update, k->child, out));
 	if (top != k->child)
@@ -349,6 +354,13 @@ bool
 sql_fires_stepwise(const struct sql_triggers *ts)
 {
 	return ts && ts->stepwise;
+}
+
+bool
+sql_fills_transitions(const struct sql_triggers *ts)
+{
+	return ts && (ts->event->old_rows || ts->event->new_rows ||
+			 sql_fills_transitions(ts->declaring));
 }
 
 bool

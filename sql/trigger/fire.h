@@ -63,6 +63,8 @@ struct err *sql_fire_queued(struct sql_exec *x);
 bool sql_fires_stepwise(const struct sql_triggers *ts);
 /* Whether triggers see the rows, which therefore have to be read whole. */
 bool sql_fires_on_rows(const struct sql_triggers *ts);
+/* Whether written rows are kept for transition tables. */
+bool sql_fills_transitions(const struct sql_triggers *ts);
 /* Whether a trigger of the statement needs sql_edit.xmin. */
 bool sql_triggers_read_versions(const struct sql_exec *x);
 /* Returns ch, or a copy with key_set if triggers may change the key. */

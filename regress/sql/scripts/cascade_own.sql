@@ -85,3 +85,20 @@ update head set id = 3 where id = 1;
 select count(*) from follows where hid = 3;
 drop table follows, head;
 drop table h, u, tree, d, s, g, c, p;
+
+-- A condition on the whole row cannot follow a change of columns during the cascade.
+create table duty (id int primary key);
+create table task (id int primary key references duty on delete cascade);
+create table shift (id int primary key, pad int, n int, task int references task on delete set null);
+create function unpad() returns trigger language plpgsql as 'begin alter table shift drop pad; return old; end';
+create trigger unpad before delete on task for each row execute function unpad();
+create function is_small(s shift) returns bool language plpgsql as 'begin return s.n < 5; end';
+insert into duty values (1);
+insert into task values (1);
+insert into shift values (1, 2, 3, 1);
+alter table shift add constraint small check (is_small(shift));
+delete from duty;
+alter table shift drop constraint small;
+create trigger same before update on shift for each row when (is_small(old)) execute function suppress_redundant_updates_trigger();
+delete from duty;
+table shift;

@@ -105,3 +105,32 @@ alter table shelf enable trigger obey;
 delete from shop where id in (0, 6);
 delete from shop where id = 0;
 select * from stall full join late using (id);
+
+-- During a cascade, a table changes that the cascade has written, and will write again.
+create table crew (id int primary key);
+create table shift (pad int, id int primary key, lead int references crew on delete set null,
+    n int, twice int generated always as (2 * coalesce(lead, 0)) stored);
+create table duty (id int primary key references crew on delete cascade, command text);
+alter table shift add duty int references duty on delete set null;
+create trigger obey before delete on duty for each row execute function obey();
+create function tally() returns trigger language plpgsql as 'begin new.n := new.n + 1; return new; end';
+create trigger tally before update on shift for each row execute function tally();
+insert into crew select generate_series(1, 6);
+insert into duty values (1, 'create index on shift (n)'), (2, 'alter table shift drop pad, add note int default 8'),
+    (3, 'alter table shift alter note type bigint'), (4, 'alter table shift add check (n < 2) not valid'),
+    (5, null), (6, 'create index on duty (command)');
+insert into shift (id, lead, n, duty) select id, id, id / 4, id from crew;
+delete from crew where id = 1;
+delete from crew where id = 2;
+delete from crew where id = 3;
+delete from crew where id = 4;
+select * from shift order by id;
+-- The action is still writing this table.
+delete from crew where id = 6;
+
+-- Triggers get their rows with the new columns, also where the cascade has not been before.
+alter table shift drop lead cascade;
+alter table shift add first int, add last int default 1;
+update duty set command = 'alter table shift drop first, add memo int default 2' where id = 5;
+delete from crew where id = 5;
+select * from shift where id = 5;

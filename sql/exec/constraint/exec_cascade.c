@@ -479,12 +479,15 @@ act_at_once(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
 struct err *
 sql_cascade(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 {
+	uint64_t queued = sql_events_queued(x);
+	struct sql_tie *t = g->tie;
 	struct sql_triggers *ts;
 	bool again = true;
 
-	g->tie->acted = true;
-	TRY(may_act(x->arena, g->tie->k, g->next != NULL));
-	TRY(sql_triggers_of_action(x, g->tie->k, g->next != NULL, &ts));
+	t->acting = true;
+	TRY(may_act(x->arena, t->k, g->next != NULL));
+	TRY(sql_triggers_of_action(x, t->k, g->next != NULL, &ts));
+	t->captured |= sql_fills_transitions(ts);
 	TRY(sql_fire_before_statement(ts));
 	for (int tries = 0; again; tries++) {
 		if (tries == SQL_RETRY_MAX)
@@ -492,7 +495,11 @@ sql_cascade(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 		TRY((g->exchange ? act_at_once : act_on_all)(
 		    x, g, n, ts, &again));
 	}
-	return sql_fire_after_statement(ts);
+	TRY(sql_fire_after_statement(ts));
+	if (sql_events_queued(x) > queued)
+		t->events_end = sql_events_queued(x);
+	t->acting = false;
+	return NULL;
 }
 
 /* ---- long ones, ahead of what they follow ----

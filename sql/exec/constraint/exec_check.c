@@ -10,6 +10,7 @@
 #include "sql/define/column_expr.h"
 #include "sql/define/computed.h"
 #include "sql/exec/exec_int.h"
+#include "sql/exec/modify/adopt.h"
 #include "sql/routine/computed_column.h"
 
 /* ---- rows that are written ---- */
@@ -54,9 +55,11 @@ checks_of(
 		struct expr **all =
 		    NEW_N(x->arena, struct expr *, t->n_checks + 1);
 
-		for (uint32_t i = 0; i < t->n_checks; i++)
+		for (uint32_t i = 0; i < t->n_checks; i++) {
 			TRY(sql_check_bind(
 			    x->arena, x->env, t, &t->checks[i], &all[i]));
+			TRY(sql_check_whole_rows(x, t, all[i]));
+		}
 		c->conditions = all;
 		c->scratch = arena_new(x->arena, "checks");
 	}

@@ -13,6 +13,7 @@
 #include "sql/constraint/foreign_route.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/exec/modify/adopt.h"
+#include "sql/trigger/fire.h"
 
 /* ---- a table's ---- */
 
@@ -223,8 +224,14 @@ has_same_keys(const struct sql_foreign *x, const struct sql_foreign *y)
 	return true;
 }
 
-/* Once an action has begun, its children are in memory by their old definition.
- */
+/* Whether rows of the child are in memory by their present definition. */
+static bool
+has_child_rows(const struct sql_exec *x, const struct sql_tie *t)
+{
+	return t->acting || t->n || t->references || t->captured ||
+	       sql_events_fired(x) < t->events_end;
+}
+
 bool
 sql_ties_suit(
     const struct sql_exec *x, struct arena *a, const struct cl_catalog *now)
@@ -239,8 +246,9 @@ sql_ties_suit(
 			    !has_same_keys(t->k, k)
 		      : t->n || t->released)
 			return false;
-		if (t->acted && !sql_table_is_unchanged(
-				    a, x->env->catalog, now, t->k->child->id))
+		if (has_child_rows(x, t) &&
+		    !sql_table_is_unchanged(
+			a, x->env->catalog, now, t->k->child->id))
 			return false;
 	}
 	return true;
@@ -254,6 +262,7 @@ sql_ties_reopen(struct sql_exec *x)
 		const struct cl_foreign *f = successor(x->env->catalog, t->k);
 
 		t->indexes = (struct sql_indexes){0};
+		t->assigned[0] = t->assigned[1] = NULL;
 		if (f)
 			TRY(sql_foreign_open_in(x->arena, x->env, f, &t->k));
 	}

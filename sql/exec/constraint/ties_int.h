@@ -17,9 +17,11 @@ struct sql_need {
 /* A foreign key that the statement has met, from either side. */
 struct sql_tie {
 	struct sql_foreign *k;
-	bool waits;    /* its checks are deferred */
-	bool released; /* a key of its parent has gone */
-	bool acted;    /* an action on its children has begun */
+	bool waits;          /* its checks are deferred */
+	bool released;       /* a key of its parent has gone */
+	bool acting;         /* an action on its children is running */
+	bool captured;       /* an action has filled transition tables */
+	uint64_t events_end; /* of the AFTER events that its actions queued */
 	struct sql_need *needs;
 	uint32_t n, cap;
 	struct map *needed;

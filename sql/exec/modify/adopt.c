@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
+#include "expr/record/layout.h"
 #include "sql/access/need.h"
 #include "sql/exec/exec_int.h"
 
@@ -41,6 +42,25 @@ sql_changed_in_use(struct arena *a, const struct cl_table *t)
 	    "cannot change table \"%.*s\" because it is being used by "
 	    "active queries in this session",
 	    STR_FMT(t->name));
+}
+
+static bool
+has_type_ev(const struct expr *e, void *type)
+{
+	return e->type == *(const uint32_t *)type;
+}
+
+struct err *
+sql_check_whole_rows(
+    const struct sql_exec *x, const struct cl_table *t, const struct expr *e)
+{
+	const struct ex_refit r = {.from = x->planned, .to = x->env->catalog};
+	uint32_t type = EX_USER_TYPE(EX_KIND_TABLE_ROW, cl_table_row_type(t));
+
+	return x->planned && sql_expr_any(e, has_type_ev, &type) &&
+		       ex_refit_changes(&r, type)
+		   ? sql_changed_in_use(x->arena, t)
+		   : NULL;
 }
 
 /* The tables that a change can write, through routing and foreign key actions.

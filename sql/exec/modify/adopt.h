@@ -14,6 +14,12 @@ bool sql_table_is_unchanged(struct arena *a, const struct cl_catalog *then,
 /* 55006, for one that is not. */
 struct err *sql_changed_in_use(struct arena *a, const struct cl_table *t);
 
+/* The same error if a check or trigger condition uses whole rows of a table
+ * that has other columns than in the plan. The statement would take them for
+ * rows of the plan's layout. */
+struct err *sql_check_whole_rows(
+    const struct sql_exec *x, const struct cl_table *t, const struct expr *e);
+
 /* Whether x runs with `env`, and `now` both concerns and suits it. */
 bool sql_run_should_adopt(const struct sql_exec *x, const struct sql_env *env,
     const struct cl_catalog *now);

@@ -191,6 +191,7 @@ note_effects(const struct sql_bind *b, const struct sql_stmt *inner,
     struct sql_prepared *p)
 {
 	p->plan->calls_routines = b->calls_routines;
+	p->plan->has_side_effects = b->has_side_effects;
 	if (p->plan->explain && !p->plan->analyze)
 		return;
 	p->writes = p->plan->change || p->plan->writing_ctes;

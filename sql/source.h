@@ -79,6 +79,15 @@ struct sql_read {
 		struct sql_read read;                                          \
 	}
 
+/* For a statement that locks in another order than others do. If a row of its
+ * get is locked, the source releases all locks since `mark`, waits for that row
+ * and locks it. The get then fails with `waited` set, and can be repeated. */
+struct sql_back_off {
+	uint32_t mark;  /* from sql_source_ops.lock_mark */
+	bool waited;    /* out */
+	struct str row; /* out: that row's key; empty for an index entry */
+};
+
 /* How a get locks its rows, and what COMMIT then checks. */
 struct sql_lock_req {
 	enum sql_row_lock strength;
@@ -88,6 +97,7 @@ struct sql_lock_req {
 	bool stays;  /* the rows must still exist at COMMIT */
 	/* The snapshot should precede a wait for one of several keys. */
 	bool early_snapshot;
+	struct sql_back_off *back_off; /* with SQL_ROW_WAIT; or NULL */
 };
 
 struct sql_get_req {
@@ -290,6 +300,12 @@ struct sql_source_ops {
 	 * 40001 if another transaction has changed one. May be NULL. */
 	struct err *(*trace)(struct sql_source *s, struct arena *a,
 	    struct sql_row_trace *rows, size_t n);
+	/* Returns a mark for the locks that are taken from now on, or 0 if a
+	 * get with `lock` takes none. May be NULL, together with the next. */
+	uint32_t (*lock_mark)(
+	    struct sql_source *s, const struct sql_lock_req *lock);
+	/* Releases those locks. The mark stays valid. */
+	void (*unlock_since)(struct sql_source *s, uint32_t mark);
 	struct err *(*scan_open)(struct sql_source *s, struct arena *a,
 	    const struct sql_scan_req *what, struct sql_scan **out);
 	/* The next row in `a`; *more false at the end. */

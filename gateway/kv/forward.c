@@ -191,6 +191,7 @@ trace_by_history(struct gw_stmt *s, struct arena *a, struct sql_row_trace *r)
 struct finding {
 	enum cl_occupant occupant;
 	bool marked; /* a row may have left its key without a record */
+	bool lost;   /* the key has a row, but no history that tells which */
 };
 
 static bool
@@ -222,8 +223,11 @@ ask_leaders(struct gw_stmt *s, struct arena *a,
 	for (size_t i = 0; i < n; i++) {
 		if (!has_history(&rows[i]))
 			continue;
-		if (rows[i].occupied)
+		if (rows[i].occupied) {
 			out[i].occupant = got++->occupant;
+			out[i].lost = out[i].occupant == CL_OCCUPANT_UNKNOWN &&
+				      !mutate("lost_history_trusted");
+		}
 		if (gw_forward_can_mark(rows[i].key))
 			out[i].marked = got++->occupant != CL_OCCUPANT_SAME &&
 					!mutate("forward_mark_ignored");
@@ -343,7 +347,7 @@ gw_forward_trace(
 		if (rows[i].fate != SQL_FATE_STAYED ||
 		    found[i].occupant == CL_OCCUPANT_SAME)
 			continue;
-		if (found[i].marked)
+		if (found[i].marked || found[i].lost)
 			rows[i].fate = SQL_FATE_UNKNOWN;
 		else if (found[i].occupant == CL_OCCUPANT_OTHER)
 			rows[i].fate = SQL_FATE_DELETED;

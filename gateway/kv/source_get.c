@@ -5,6 +5,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/row.h"
 #include "expr/table.h"
 #include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/conflicts.h"
@@ -23,6 +24,7 @@
 #include "gateway/lock/tablelock.h"
 #include "gateway/worker/lock_wait.h"
 #include "gateway/worker/retry.h"
+#include "sql/constraint/vanished.h"
 
 #include <stdlib.h>
 
@@ -209,6 +211,23 @@ occupant_at(const struct cl_rows *in, uint32_t r)
 		   : CL_OCCUPANT_UNKNOWN;
 }
 
+/* Whether a locked row is newer than the snapshot, and its leader lacks the
+ * history that would show whether it is still the same row. */
+static bool
+any_history_lost(const struct batch *b, const struct cl_rows *in)
+{
+	for (uint32_t r = 0; b->lock.since && r < in->n_rows; r++) {
+		struct cl_row_head head;
+
+		if (r < in->n_occupants &&
+		    occupant_at(in, r) == CL_OCCUPANT_UNKNOWN &&
+		    cl_row_head(in->rows[r].value, &head) &&
+		    head.stamp > b->lock.since)
+			return !mutate("lock_trusts_lost_history");
+	}
+	return false;
+}
+
 /* A node may answer only the first points, when rows are large. */
 static struct err *
 get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
@@ -254,6 +273,8 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 		g->wants[i].done = true;
 		g->left--;
 	}
+	if (any_history_lost(b, in))
+		return sql_vanished_error(g->arena, true);
 	if (!g->locks || !g->src->barred)
 		return NULL;
 	g->src->barred = false;
@@ -628,12 +649,28 @@ get_pause(struct get *g)
 
 /* What is only about to be written is left to the write. */
 static struct gw_rowlocks *
-locks_of(struct gw_stmt *s, const struct sql_get_req *what)
+locks_of(struct gw_stmt *s, const struct sql_lock_req *lock)
 {
-	if (!what->lock.strength)
+	if (!lock->strength)
 		return NULL;
-	return what->lock.relies || what->lock.always ? gw_rowlocks_of(s)
-						      : s->locks;
+	return lock->relies || lock->always ? gw_rowlocks_of(s) : s->locks;
+}
+
+/* A speculative pass takes its locks later, all at once. */
+uint32_t
+gw_source_lock_mark(struct sql_source *s, const struct sql_lock_req *lock)
+{
+	struct gw_stmt *stmt = gw_source_of(s)->stmt;
+	struct gw_rowlocks *locks = locks_of(stmt, lock);
+
+	return locks && !stmt->ops->guesses ? gw_rowlocks_savepoint(locks) : 0;
+}
+
+void
+gw_source_unlock_since(struct sql_source *s, uint32_t mark)
+{
+	ASSERT(mark);
+	gw_rowlocks_back(gw_source_of(s)->stmt->locks, mark);
 }
 
 static void
@@ -720,7 +757,7 @@ get_all(struct get *g)
 /* The next `n` from `at` on; *held: somebody has one of them, and none is
  * locked. */
 static struct err *
-get_part(const struct get *all, size_t at, size_t n, bool *held)
+get_part(const struct get *all, size_t at, size_t n, bool tries, bool *held)
 {
 	struct gw_rowlocks *locks = all->locks;
 	uint32_t before = gw_rowlocks_savepoint(locks);
@@ -731,7 +768,7 @@ get_part(const struct get *all, size_t at, size_t n, bool *held)
 	g.rows += at;
 	g.found += at;
 	g.n = g.left = n;
-	g.tries = n > 1;
+	g.tries = tries;
 	e = get_all(&g);
 	*held = g.tries && e && err_is(e, ERRCODE_LOCK_NOT_AVAILABLE);
 	if (!*held)
@@ -798,7 +835,7 @@ get_in_order(const struct get *all)
 
 		if (some > g.n - at)
 			some = g.n - at;
-		TRY(get_part(&g, at, some, &held));
+		TRY(get_part(&g, at, some, some > 1, &held));
 		if (held) {
 			TRY(snapshot_before_wait(&g));
 			some /= 2;
@@ -812,6 +849,41 @@ get_in_order(const struct get *all)
 		all->found[order[i].at] = g.found[i];
 	}
 	return NULL;
+}
+
+/* As sql_back_off describes it. The row to wait for is found by halves. */
+static struct err *
+get_or_back_off(const struct get *all)
+{
+	struct sql_back_off *back = all->what->lock.back_off;
+	struct get g;
+	size_t at = 0;
+	bool held;
+
+	TRY(get_part(all, 0, all->n, true, &held));
+	if (!held)
+		return NULL;
+	g = sorted(all, NEW_N(all->arena, struct placed, all->n));
+	for (size_t some = g.n; some > 1;) {
+		size_t half = some / 2;
+
+		TRY(get_part(&g, at, half, true, &held));
+		at += held ? 0 : half;
+		some = held ? half : some - half;
+	}
+	gw_rowlocks_back(g.locks, back->mark);
+	TRY(get_part(&g, at, 1, false, &held));
+	back->waited = true;
+	back->row = g.what->table->index ? STR_NONE : g.keys[at];
+	return sql_lost_race(g.arena);
+}
+
+static struct err *
+get_locking(struct get *g)
+{
+	if (g->n && g->what->lock.back_off)
+		return get_or_back_off(g);
+	return g->n > 1 ? get_in_order(g) : get_all(g);
 }
 
 static bool
@@ -1007,7 +1079,7 @@ gw_source_get(struct sql_source *s, struct arena *a,
 		if (!can_exist(keys[i]))
 			return get_possible(&g);
 	gw_stmt_progress(src->stmt);
-	g.locks = locks_of(src->stmt, what);
+	g.locks = locks_of(src->stmt, &what->lock);
 	if (g.locks)
 		TRY(gw_confirm_assumed(src->stmt->ops, a));
 	if (g.locks && n && (waits || what->lock.wait == SQL_ROW_SKIP))
@@ -1018,7 +1090,7 @@ gw_source_get(struct sql_source *s, struct arena *a,
 		TRY(gw_early_rows_fetch(src, a, &what->read));
 	if (!g.locks && n)
 		TRY(choose_snapshot(&g));
-	TRY(g.locks && n > 1 && waits ? get_in_order(&g) : get_all(&g));
+	TRY(g.locks && waits ? get_locking(&g) : get_all(&g));
 	if (g.locks)
 		mark_newer(&g);
 	if (g.locks && gw_source_locks_only_key(src->stmt, what))

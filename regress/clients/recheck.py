@@ -3,10 +3,8 @@
 import os
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, suppress
+from contextlib import closing
 from typing import Any, Callable
-
-from psycopg2.errors import DeadlockDetected
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
                                 "..", "lib"))
@@ -416,6 +414,12 @@ UPSERT = ("insert into rck values ({}, 1, 0) on conflict (tag)"
 RACERS, RACES = 6, 10
 
 
+def create_with_serial(more: str = "") -> None:
+    create("; create unique index on rck (tag); create sequence rck_id start 100"
+           " owned by rck.id; alter table rck alter id set default nextval('rck_id');"
+           + more)
+
+
 def race(step: Callable[[Any, int], None]) -> None:
     """Calls step(connection, unused key) in several sessions at once."""
     def racer(number: int) -> None:
@@ -424,7 +428,7 @@ def race(step: Callable[[Any, int], None]) -> None:
             for i in range(RACES):
                 step(c, (number + 1) * RACES + i)
 
-    create("; create unique index on rck (tag)")
+    create_with_serial()
     run(A, ROWS)
     with ThreadPoolExecutor(RACERS) as pool:
         list(pool.map(racer, range(RACERS)))
@@ -433,9 +437,8 @@ def race(step: Callable[[Any, int], None]) -> None:
 @claim
 def racing_upserts_spare_a_row_that_has_lost_their_value() -> None:
     def step(c: Any, key: int) -> None:
-        with suppress(DeadlockDetected):
-            equal(one(c, UPSERT.format(key)), 1)
-            run(c, "update rck set tag = -id where tag = 1")
+        equal(one(c, UPSERT.format(key)), 1)
+        run(c, "update rck set tag = -id where tag = 1")
 
     race(step)
 
@@ -445,6 +448,82 @@ def racing_upserts_inside_and_outside_blocks_do_not_deadlock() -> None:
     forms = UPSERT, f"begin; {UPSERT}; commit"
     race(lambda c, key: run(c, forms[key % 2].format(key)))
     equal(one(A, "select n from rck where id = 1"), RACERS * RACES)
+
+
+def upsert(values: str, more: str = "") -> str:
+    return (f"insert into rck (tag, n) values {values} on conflict (tag)"
+            f" do update set n = rck.n + 1 {more}")
+
+
+@claim
+def an_upsert_that_waits_for_a_row_leaves_its_value_to_the_holder() -> None:
+    create_with_serial()
+    for sql in ("begin;" + upsert("(1, 0)"), upsert("(1, 0)", "where rck.n < 9"),
+                "begin;" + upsert("(1, 0), (2, 0), (3, 0)"),
+                upsert("(1, 0), (2, 0), (3, 0)", "where rck.n < 9")):
+        for then, n in (("delete from rck where id = 1", 0),
+                        ("update rck set tag = 7 where id = 1", 0),
+                        (upsert("(1, 0)"), 7),
+                        (upsert("(3, 0)") + ";" + upsert("(2, 0), (1, 0)"), 7)):
+            run(A, ROWS)
+            run(A, "begin; update rck set n = 5 where id = 1")
+            later = Later(B, sql)
+            wait_for(lambda: one(A, WAITED), 20, sql)
+            run(A, then + "; commit")
+            equal(result(later), None, f"{sql} behind {then}")
+            run(B, "commit")
+            equal(one(A, "select n from rck where tag = 1"), n, f"{sql} behind {then}")
+
+
+@claim
+def an_upsert_that_waits_for_one_value_holds_no_other() -> None:
+    create_with_serial()
+    run(A, ROWS)
+    run(A, "begin; update rck set n = 5 where id = 1;" + upsert("(2, 0)"))
+    later = Later(B, "begin;" + upsert("(1, 0), (2, 0)"))
+    wait_for(lambda: one(A, WAITED), 20, "the upsert waits")
+    run(A, "delete from rck where id = 1; commit")
+    equal(result(later), None)
+    run(B, "commit")
+    equal(one(A, "select array_agg(n order by tag) from rck"), [0, 2])
+
+
+@claim
+def an_upsert_keeps_only_the_locks_that_it_has_reason_to_keep() -> None:
+    create_with_serial("alter table rck add held bool"
+                       " default pg_try_advisory_xact_lock(81)")
+    run(A, "insert into rck values (1, 1, 0, null), (2, 2, 0, null)")
+    run(B, "begin; select from rck where id = 2 for update")
+    run(A, "begin; update rck set n = 5 where id = 1")
+    later = Later(B, upsert("(1, 0)"))
+    wait_for(lambda: one(A, WAITED), 20, "the upsert waits")
+    run(A, "update rck set tag = 7 where id = 1; commit")
+    equal(result(later), None)
+    equal(one(A, "select pg_try_advisory_xact_lock(81)"), False)
+    equal(result(Later(A, "select id from rck for update skip locked")), [(1,)])
+    run(B, "commit")
+
+
+@claim
+def racing_upserts_do_not_deadlock_with_deletes() -> None:
+    def step(c: Any, key: int) -> None:
+        run(c, ("{}", "begin; {}; commit",
+                "begin; update rck set n = 0 where tag = 1;"
+                "delete from rck where tag = 1; commit")[key % 3]
+            .format(UPSERT.format(key)))
+
+    race(step)
+
+
+@claim
+def racing_batches_of_upserts_do_not_deadlock() -> None:
+    def step(c: Any, key: int) -> None:
+        tags = [1 + (key + i * 3) % 7 for i in range(4)]
+        sql = upsert(",".join(f"({tag}, 1)" for tag in sorted(tags)))
+        run(c, f"begin; {sql}; commit" if key % 2 else sql)
+
+    race(step)
+    equal(one(A, "select sum(n) from rck"), 4 * RACERS * RACES)
 
 
 main()

@@ -1,8 +1,9 @@
 /*
  * A statement follows its row through forwarding records
  * (doc/internals/row-recheck.md), while transactions update two rows, move them
- * and exchange their keys.  No row is deleted.  The model claims that the
- * statement either restarts or ends with the lock of its own row.
+ * and exchange their keys, or delete a row and insert another under its key.
+ * The leader may lose the history of a key.  The model claims that the statement
+ * restarts, or ends with the lock of its own row unless that was deleted.
  *
  * Each rule has a name here and is in force unless the model is made with -D
  * and that name; README.md explains the names.
@@ -14,6 +15,7 @@
 
 #define KEYS    3
 #define NO_KEY  KEYS
+#define DELETED (row[0] != WANTED && row[1] != WANTED && row[2] != WANTED)
 #define WANTED  1
 #define OTHER   2
 /* Keys 0 and 2 share a bucket. */
@@ -64,6 +66,7 @@ active proctype transactions()
 		pick(b);
 		if
 		:: a == b
+		:: a == b && row[a] -> row[a] = OTHER; replaced[a] = clock
 		:: a != b -> depart(a, b); depart(b, a)
 		:: a != b -> table_record = clock
 		:: a != b ->
@@ -84,9 +87,14 @@ active proctype transactions()
 active proctype statement()
 {
 	byte key, seen, since;
+	bit lost;
 
 restart:
 	atomic {
+		if
+		:: DELETED -> goto skipped
+		:: else
+		fi;
 		locked = 0;
 		key = (row[0] == WANTED -> 0 : (row[1] == WANTED -> 1 : 2));
 		seen = written[key];
@@ -95,7 +103,11 @@ restart:
 follow:
 	locked = locked | 1 << key;
 	if
-	:: row[key] && replaced[key] <= seen -> goto done
+	:: lost = 0
+	:: lost = row[key] && written[key] > seen
+	fi;
+	if
+	:: row[key] && replaced[key] <= seen && !lost -> goto done
 #ifdef OCCUPANT_TRUSTED
 	:: row[key] -> goto done
 #endif
@@ -116,7 +128,14 @@ follow:
 		   :: else
 		   fi;
 #endif
-		   goto done
+		   if
+#ifdef LOST_HISTORY_TRUSTED
+		   :: lost -> goto done
+#else
+		   :: lost -> goto restart
+#endif
+		   :: else -> goto skipped
+		   fi
 		:: else
 		fi;
 		if
@@ -136,6 +155,11 @@ follow:
 		key = BUCKET(key).target
 	}
 	goto follow;
+skipped:
+	assert(DELETED);
+	goto finished;
 done:
-	assert(row[key] == WANTED)
+	assert(row[key] == WANTED);
+finished:
+	skip
 }

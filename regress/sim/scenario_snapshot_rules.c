@@ -739,6 +739,65 @@ dropped_while_prepared(struct script *s)
 	check_backup(s, j, table);
 }
 
+/* ---- a key that has lost its history may have another row ---- */
+
+/* `sql` waits for the row with key 0, while that with key 1 is replaced.
+ * Its result must be `then` by its first snapshot, or `now` after a restart. */
+static void
+replace_during_wait(
+    struct script *s, const char *sql, const char *then, const char *now)
+{
+	struct script_session *holder = script_session(s),
+			      *waiter = script_session(s);
+	struct fleet_node *node = &s->fleet->nodes[SCRIPT_ONE];
+	const struct sim_pg_result *r;
+
+	/* Older levels do not look at the history. */
+	if (s->fleet->conf.level)
+		return;
+	script_create(s, "reused", SCRIPT_ONE, 1);
+	script_run(s, NULL,
+	    "DELETE FROM reused WHERE k <> 1; INSERT INTO reused VALUES (0, "
+	    "0)");
+	script_run(s, holder, "BEGIN; UPDATE reused SET v = 0 WHERE k = 0");
+	script_run(s, waiter, "BEGIN");
+	script_send(s, waiter, sql);
+	client_sleep(s->client, 200 * MS);
+	s->abandoned |= !waiter->busy;
+	script_run(s, NULL, "DELETE FROM reused WHERE k = 1");
+	script_run(s, NULL,
+	    "INSERT INTO reused VALUES (1, 1), (2, 2), (3, 0); "
+	    "UPDATE fast SET v = 10 WHERE k = 1");
+	/* A write on a full disk raises the table's horizon. */
+	node->disk.low_until = sim_now(s->fleet->sim) + 500 * MS;
+	client_sleep(s->client, 300 * MS);
+	script_run(s, NULL, "DELETE FROM reused WHERE k = 3");
+	client_sleep(s->client, 700 * MS);
+	script_run(s, holder, "ROLLBACK");
+	r = script_await(s, waiter);
+	if (r && !str_eq(sim_pg_value(r, 0, 0), str_c(then)))
+		script_expect(s, r, now, "a new row is not the deleted one");
+	script_run(s, waiter, "ROLLBACK");
+}
+
+static void
+replaced_before_recheck(struct script *s)
+{
+	replace_during_wait(s,
+	    "WITH changed AS (UPDATE reused SET v = v + 0 RETURNING v) "
+	    "SELECT sum(v) FROM changed",
+	    "0", "3");
+}
+
+static void
+replaced_before_lock(struct script *s)
+{
+	replace_during_wait(s,
+	    "SELECT (SELECT v FROM fast) + (SELECT sum(v) FROM "
+	    "(SELECT v FROM reused WHERE k IN (0, 1) FOR UPDATE) x)",
+	    "0", "11");
+}
+
 /* ---- the scenarios ---- */
 
 static const struct named_script scripts[] = {NAMED_SCRIPT(same_leader),
@@ -749,7 +808,8 @@ static const struct named_script scripts[] = {NAMED_SCRIPT(same_leader),
     NAMED_SCRIPT(rows_leave_early), NAMED_SCRIPT(gap_of_later_deletes),
     NAMED_SCRIPT(dropped_tombstone), NAMED_SCRIPT(index_after_snapshot),
     NAMED_SCRIPT(drop_during_backup), NAMED_SCRIPT(leader_dies),
-    NAMED_SCRIPT(leader_dies_with_bound)};
+    NAMED_SCRIPT(leader_dies_with_bound), NAMED_SCRIPT(replaced_before_recheck),
+    NAMED_SCRIPT(replaced_before_lock)};
 /* The hold of an import or a backup would hide failures of the first three. */
 static const struct named_script history_scripts[] = {
     NAMED_SCRIPT(block_outlives_partition), NAMED_SCRIPT(block_after_idle_time),

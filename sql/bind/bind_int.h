@@ -143,6 +143,7 @@ struct sql_plan {
 	bool writing_ctes;     /* a WITH query changes data */
 	bool triggers_run_sql; /* as in sql_prepared */
 	bool calls_routines;   /* in its own expressions */
+	bool has_side_effects; /* of built-in functions in those */
 	unsigned effects;      /* of its calls (routine/effects.h) */
 	bool settings_vary;    /* parameters may change while it runs */
 	uint32_t n_params;

@@ -206,6 +206,7 @@ struct sql_edit {
 	struct val *given;
 	struct str given_key;
 	const struct sql_arbiters *on;
+	uint32_t lock_mark; /* as in sql_batch, until its first lookup */
 	bool upsert;
 	bool leaves;   /* it is deleted here to move to another partition */
 	bool met;      /* when it was written, somebody had a key of `on` */
@@ -308,6 +309,9 @@ struct sql_batch {
 	struct arena *late_arena;
 	struct val **waiting;
 	uint32_t n_waiting, waiting_cap;
+	/* Precedes the lock that sql_draw_ahead has taken on the unique value
+	 * of the only waiting row; or 0. */
+	uint32_t lock_mark;
 	/* Rows that sql_conflicts left out after the source went stepwise. */
 	struct sql_edit **postponed;
 	uint32_t n_postponed;

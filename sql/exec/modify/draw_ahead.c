@@ -178,6 +178,20 @@ keep_arbiter(const struct sql_arbiters *on, struct sql_ahead *next)
 	return false;
 }
 
+/* DO UPDATE may have to release the lock that is taken ahead, and with it all
+ * later ones. So no default or check may take one in between. */
+static bool
+mark_locks(struct sql_batch *b, const struct sql_get_req *lookup)
+{
+	uint32_t mark = sql_lock_mark(b->x, lookup);
+
+	if (mark &&
+	    (b->x->plan->calls_routines || b->x->plan->has_side_effects))
+		return false;
+	b->lock_mark = mark;
+	return true;
+}
+
 struct err *
 sql_draw_ahead(struct sql_batch *b)
 {
@@ -198,9 +212,10 @@ sql_draw_ahead(struct sql_batch *b)
 		b->n_waiting, !upsert && sql_change_ends_writes(b->x), &next))
 		return NULL;
 	if (upsert) {
-		if (!keep_arbiter(&b->ch->arbiters, &next))
-			return NULL;
 		lookup = sql_conflict_lookup(b);
+		if (!keep_arbiter(&b->ch->arbiters, &next) ||
+		    !mark_locks(b, &lookup))
+			return NULL;
 		next.lookup = &lookup;
 	}
 	b->x->src->ops->ahead(b->x->src, b->late_arena, &next);

@@ -11,6 +11,10 @@
 #include "sql/exec/partition/route.h"
 #include "sql/trigger/fire.h"
 
+/* A batch that has backed off so often waits with its locks, or other writers
+ * could starve it. */
+#define BACK_OFFS_MAX 16u
+
 /* DO UPDATE: what becomes of the row that is there; *wanted false when WHERE
  * or a trigger says no. */
 static struct err *
@@ -62,29 +66,15 @@ static const struct sql_get_req to_stay = {.lock.strength = SQL_ROW_KEY_SHARE,
     .lock.wait = SQL_ROW_PEEK,
     .lock.always = true};
 
-/* A statement outside a block keeps the lock of a row that it has waited for.
- * It must not then wait for the entry, which a block locks before the row. A
- * batch does, or it could lose a race for each of its new values. */
-static struct sql_get_req
-entry_lookup(
-    const struct sql_exec *x, uint32_t n, const struct sql_get_req *how)
-{
-	struct sql_get_req lookup = *how;
-
-	if (n == 1 && !x->src->locks_rows && !how->lock.always)
-		lookup.lock.strength = SQL_ROW_FREE;
-	return lookup;
-}
-
 static struct err *
 look_up(struct sql_exec *x, const struct cl_table *t, struct arena *a,
-    struct sql_edit **es, uint32_t n, const struct sql_get_req *how)
+    struct sql_edit **es, uint32_t n, const struct sql_get_req *entries,
+    const struct sql_get_req *how)
 {
 	const struct sql_arbiters *on = es[0]->on;
 	struct sql_unique_row *rows = NEW_N(a, struct sql_unique_row, n);
 	struct sql_edit **met = NEW_N(a, struct sql_edit *, n + 1);
 	struct str *owners = NEW_N(a, struct str, n + 1);
-	struct sql_get_req entries = entry_lookup(x, n, how);
 	const struct sql_unique *u;
 	uint32_t k = 0;
 
@@ -106,7 +96,7 @@ look_up(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		rows[i] = (struct sql_unique_row){
 		    .vals = es[i]->old ? NULL : es[i]->given,
 		    .key = es[i]->key};
-	TRY(sql_unique_owners(u, x->src, a, on, rows, n, &entries, owners));
+	TRY(sql_unique_owners(u, x->src, a, on, rows, n, entries, owners));
 	for (uint32_t i = 0; i < n; i++) {
 		if (!owners[i].len)
 			continue;
@@ -118,6 +108,61 @@ look_up(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 			met[k++] = es[i];
 	}
 	return sql_read_edits(x, t, a, met, k, how);
+}
+
+uint32_t
+sql_lock_mark(const struct sql_exec *x, const struct sql_get_req *how)
+{
+	const struct sql_source_ops *ops = x->src->ops;
+
+	return ops->lock_mark ? ops->lock_mark(x->src, &how->lock) : 0;
+}
+
+static bool
+has_met(struct sql_edit *const *es, uint32_t n, struct str key)
+{
+	for (uint32_t i = 0; i < n; i++)
+		if (es[i]->old && str_eq(es[i]->key, key))
+			return true;
+	return false;
+}
+
+/* The lookup of DO UPDATE by a unique index. It locks the entries before their
+ * rows, but the holder of a row may yet need its entry. So it backs off, and
+ * waits for one lock at a time. A single upsert that has its row needs no lock
+ * on the entry. */
+static struct err *
+lock_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct sql_edit **es, uint32_t n, const struct sql_get_req *how)
+{
+	struct sql_back_off back = {
+	    .mark = es[0]->lock_mark ? es[0]->lock_mark : sql_lock_mark(x, how),
+	    .row = n == 1 && es[0]->old ? es[0]->key : STR_NONE};
+	struct sql_get_req backing_off = *how, unlocked = *how;
+
+	es[0]->lock_mark = 0;
+	if (!back.mark)
+		return look_up(x, t, a, es, n, how, how);
+	backing_off.lock.back_off = &back;
+	unlocked.lock.strength = SQL_ROW_FREE;
+	for (uint32_t i = 0; i < (n > 1 ? BACK_OFFS_MAX : SQL_RETRY_MAX); i++) {
+		const struct sql_get_req *entries =
+		    back.row.len ? &unlocked : how;
+		struct err *e;
+
+		back.waited = false;
+		e = look_up(x, t, a, es, n, n > 1 ? &backing_off : entries,
+		    &backing_off);
+		if (back.waited)
+			continue;
+		if (e || !back.row.len || has_met(es, n, back.row))
+			return e;
+		/* That row has lost its value. */
+		x->src->ops->unlock_since(x->src, back.mark);
+		back.row = STR_NONE;
+	}
+	x->src->ops->unlock_since(x->src, back.mark);
+	return look_up(x, t, a, es, n, how, how);
 }
 
 static bool
@@ -140,10 +185,10 @@ sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 {
 	const struct sql_unique *u;
 
-	TRY(look_up(x, t, a, es, n, how));
 	if (!es[0]->upsert || es[0]->on->pkey || es[0]->on->all ||
 	    t->partitioning.strategy)
-		return NULL;
+		return look_up(x, t, a, es, n, how, how);
+	TRY(lock_met(x, t, a, es, n, how));
 	TRY(sql_unique_of(x, t, &u));
 	for (int tries = 0; n; tries++) {
 		struct sql_edit **again = NEW_N(a, struct sql_edit *, n);
@@ -160,7 +205,7 @@ sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		before = NEW_N(a, struct sql_edit, k);
 		for (uint32_t i = 0; i < k; i++)
 			before[i] = *again[i];
-		TRY(look_up(x, t, a, again, k, how));
+		TRY(lock_met(x, t, a, again, k, how));
 		es = again;
 		n = 0;
 		for (uint32_t i = 0; i < k; i++)

@@ -107,14 +107,17 @@ keep_returning(struct sql_batch *b)
 	    run, return_rows(b, sql_sites_of_returning(run, b->ch)));
 }
 
-/* After a lost race, so that the next round does not lose again. */
+static const struct sql_get_req to_lock = {
+    .lock.strength = SQL_ROW_NO_KEY_UPDATE, .lock.always = true};
+
+/* After a lost race, so that the next round does not lose again. Its lookup may
+ * release these locks to back off, unless it works on a partition's copies. */
 static struct err *
 lock_rows(struct sql_batch *b, struct sql_edit **es, uint32_t n)
 {
-	static const struct sql_get_req how = {
-	    .lock.strength = SQL_ROW_NO_KEY_UPDATE, .lock.always = true};
-
-	return sql_read_edits(b->x, b->table, b->arena, es, n, &how);
+	if (!b->table->partitioning.strategy)
+		es[0]->lock_mark = sql_lock_mark(b->x, &to_lock);
+	return sql_read_edits(b->x, b->table, b->arena, es, n, &to_lock);
 }
 
 /* Outside a block, DO UPDATE computes rows before it has their locks. An error
@@ -145,7 +148,7 @@ resolve_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
 			met[k++] = es[i];
 		}
 	}
-	TRY(lock_rows(b, met, k));
+	TRY(sql_read_edits(x, b->table, b->arena, met, k, &to_lock));
 	for (uint32_t i = 0; i < k; i++)
 		if (!met[i]->old || met[i]->stamp != read[i])
 			return sql_conflicts(b, es, n);
@@ -347,6 +350,7 @@ add_row(struct sql_batch *b, const struct val *given)
 	    .given = vals,
 	    .given_key = key,
 	    .on = b->ch->conflict == SQL_DO_ERROR ? NULL : &b->ch->arbiters,
+	    .lock_mark = b->lock_mark,
 	    .upsert = b->ch->conflict == SQL_DO_UPDATE};
 	if (b->n == SQL_INSERT_BATCH || arena_bytes(b->arena) >= b->bytes_max ||
 	    is_stepwise(b))

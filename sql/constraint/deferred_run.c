@@ -101,7 +101,8 @@ check_parents(struct group *g, const struct sql_foreign *k)
 	for (uint32_t i = 0; i < g->n; i++)
 		if (rows[i] && !met[i])
 			return violated(g, i,
-			    sql_orphan_error(g->arena, g->env, k, rows[i]));
+			    sql_missing_parent_error(
+				g->arena, g->env, k, g->src, rows[i]));
 	return NULL;
 }
 

@@ -839,7 +839,7 @@ sql_foreign_validate_from(struct arena *a, const struct sql_env *env,
 		src->ops->scan_close(o.children.scan);
 	}
 	if (row)
-		e = sql_orphan_error(a, env, k, row);
+		e = sql_missing_parent_error(a, env, k, src, row);
 	if (e)
 		e = err_copy(a, e);
 	arena_free(own);

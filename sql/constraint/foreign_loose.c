@@ -1,9 +1,11 @@
 #include "sql/constraint/foreign_loose.h"
 
 #include "base/map.h"
+#include "cluster/hierarchy.h"
 #include "expr/text/collation.h"
 #include "expr/text/equality.h"
 #include "sql/constraint/foreign_locale.h"
+#include "sql/constraint/foreign_route.h"
 
 struct err *
 sql_foreign_class_values(struct arena *a, const struct sql_foreign *k,
@@ -141,4 +143,116 @@ sql_children_matching(const struct sql_foreign *k, struct sql_source *src,
     const struct sql_children_req *sought, bool *found)
 {
 	return any_unreplaced(k, k->matching, src, a, keys, sought, found);
+}
+
+/* ---- parents that the index misses ---- */
+
+static bool
+may_miss_parents(const struct sql_foreign *k)
+{
+	for (uint32_t i = 0;
+	     k->equality && k->f->by_columns && i < k->f->n_columns; i++)
+		if (k->equality[i].len &&
+		    !str_eq(k->equality[i], sql_foreign_locale(k, i)))
+			return true;
+	return false;
+}
+
+static struct err *
+find_spelling(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, struct sql_scan *scan, struct str wanted, bool *found)
+{
+	struct val *parent = NEW_N(a, struct val, k->parent->n_columns);
+	struct arena *scratch = arena_new(a, "row");
+
+	while (!*found) {
+		struct sql_row row;
+		struct buf has;
+		bool more;
+
+		arena_reset(scratch);
+		TRY(src->ops->check(src, scratch));
+		TRY(src->ops->scan_next(scan, scratch, &row, &more));
+		if (!more)
+			break;
+		for (uint32_t i = 0; i < k->f->n_columns; i++)
+			parent[k->ref_at[i]] = row.stored[i];
+		buf_init(&has, scratch);
+		TRY(sql_foreign_spelling(scratch, k, parent, k->ref_at, &has));
+		*found = str_eq(buf_view(&has), wanted);
+	}
+	return NULL;
+}
+
+/* k->parent is not partitioned. */
+static struct err *
+scan_parents(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, struct str wanted, bool *found)
+{
+	const struct sql_scan_req all = {.table = k->parent,
+	    .columns = k->f->refs,
+	    .n_columns = k->f->n_columns,
+	    .fresh = true,
+	    .anywhere = true};
+	struct sql_scan *scan;
+	struct err *e;
+
+	TRY(src->ops->scan_open(src, a, &all, &scan));
+	e = find_spelling(k, src, a, scan, wanted, found);
+	e = e ? err_copy(a, e) : NULL;
+	src->ops->scan_close(scan);
+	return e;
+}
+
+static struct err *
+has_equal_parent(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, const struct val *row, bool *found)
+{
+	const struct cl_table *const *tables = &k->parent;
+	struct buf wanted;
+	struct str key;
+	uint32_t n = 1;
+
+	TRY(sql_foreign_of_child(a, k, row, &key));
+	if (!key.len)
+		return NULL;
+	buf_init(&wanted, a);
+	TRY(sql_foreign_spelling(a, k, row, k->at, &wanted));
+	if (k->routes)
+		tables = cl_descendants(a, k->routes->catalog, k->parent, &n);
+	for (uint32_t i = 0; i < n && !*found; i++) {
+		const struct sql_foreign *in;
+
+		if (tables[i]->partitioning.strategy)
+			continue;
+		TRY(sql_foreign_in_partition(k, tables[i], &in));
+		TRY(scan_parents(in, src, a, buf_view(&wanted), found));
+	}
+	return NULL;
+}
+
+struct err *
+sql_missing_parent_error(struct arena *a, const struct sql_env *env,
+    const struct sql_foreign *k, struct sql_source *src, const struct val *row)
+{
+	bool found = false;
+	struct err *e;
+
+	if (may_miss_parents(k))
+		TRY(has_equal_parent(k, src, a, row, &found));
+	if (!found)
+		return sql_orphan_error(a, env, k, row);
+	e = ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "foreign key constraint \"%.*s\" cannot refer to a key in another "
+	    "spelling",
+	    STR_FMT(k->f->name));
+	err_detail(e,
+	    "Table \"%.*s\" has an equal key, but its unique index has another "
+	    "nondeterministic collation than its column.",
+	    STR_FMT(k->parent->name));
+	return err_hint(e,
+	    "Spell the key as the referenced row does. Or create a unique "
+	    "index "
+	    "with the column's collation or COLLATE \"C\", and add the foreign "
+	    "key again.");
 }

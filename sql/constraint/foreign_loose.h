@@ -45,4 +45,12 @@ struct err *sql_children_matching(const struct sql_foreign *k,
     struct sql_source *src, struct arena *a, const struct str *keys,
     const struct sql_children_req *sought, bool *found);
 
+/* The error for a child whose parent was not found. That is sql_orphan_error,
+ * unless the index has another nondeterministic collation than its column, and
+ * a scan finds a parent that the index has missed. The result is then 0A000:
+ * COMMIT knows a deleted parent only by its key, and could not find the child.
+ */
+struct err *sql_missing_parent_error(struct arena *a, const struct sql_env *env,
+    const struct sql_foreign *k, struct sql_source *src, const struct val *row);
+
 #endif

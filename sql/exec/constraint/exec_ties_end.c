@@ -99,7 +99,9 @@ check_needs(struct sql_exec *x)
 			k = t->k;
 		}
 	}
-	return first ? sql_orphan_error(x->arena, x->env, k, first->row) : NULL;
+	return first ? sql_missing_parent_error(
+			   x->arena, x->env, k, x->src, first->row)
+		     : NULL;
 }
 
 /* ---- children ---- */

@@ -192,8 +192,6 @@ note_effects(const struct sql_bind *b, const struct sql_stmt *inner,
 {
 	p->plan->calls_routines = b->calls_routines;
 	p->plan->has_side_effects = b->has_side_effects;
-	if (p->plan->explain && !p->plan->analyze)
-		return;
 	p->writes = p->plan->change || p->plan->writing_ctes;
 	p->indivisible = p->plan->writing_ctes || inner->kind == SQL_STMT_MERGE;
 	/* A row that changes its partition is deleted and inserted. */
@@ -227,6 +225,21 @@ note_call_effects(const struct sql_bind *b, struct sql_prepared *p)
 		plan->effects |= SQL_OTHERS_SET_CONFIG;
 	plan->settings_vary = plan->effects & SQL_SETS_CONFIG ||
 			      b->calls_routines || p->triggers_run_sql;
+}
+
+/* EXPLAIN without ANALYZE has no effects itself. Its plan gets them all the
+ * same, since they decide which conditions can select keys. */
+static void
+note_all_effects(const struct sql_bind *b, const struct sql_stmt *inner,
+    struct sql_prepared *p)
+{
+	struct sql_prepared explained = *p;
+
+	if (p->plan->explain && !p->plan->analyze)
+		p = &explained;
+	note_effects(b, inner, p);
+	sql_note_triggers(b->arena, b->env, p);
+	note_call_effects(b, p);
 }
 
 /* Rewriting replaces expressions without regard to their collations. */
@@ -323,9 +336,7 @@ prepare_query(
 	p->needs = b->needs;
 	p->n_new = b->n_new;
 	p->new_columns = b->new_columns;
-	note_effects(b, inner, p);
-	sql_note_triggers(b->arena, b->env, p);
-	note_call_effects(b, p);
+	note_all_effects(b, inner, p);
 	describe_plan(b->arena, p);
 	if (written)
 		restore_types(p, written, typmods);

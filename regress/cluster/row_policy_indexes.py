@@ -258,6 +258,43 @@ def dynamic_and_volatile_policies_leave_reads_by_key_short():
 
 
 @claim
+def explain_shows_whether_a_stable_condition_selects_a_key():
+    http = free_ports()
+    with Cluster(1, 1, options=("--http-port", str(http)), groups=1) as own:
+        owner, tenant = own.connect().cursor(), own.connect().cursor()
+        owner.execute("""create role tenant; create table t (id int primary key, o int);
+            insert into t select i, i % 2 from generate_series(1, 1500) i;
+            create function me() returns int stable language plpgsql
+                as 'begin return 100; end';
+            create function plain() returns int language plpgsql
+                as 'begin return 0; end';
+            create function setting() returns int language plpgsql
+                as $$ begin perform set_config('app.x', '1', true); return 0; end $$;
+            create function noting() returns trigger language plpgsql
+                as 'begin perform setting(); return new; end';
+            create trigger noting before update on t
+                for each row execute function noting();
+            alter table t enable row level security; grant select on t to tenant;
+            create policy own on t using (false); set app.id = 100""")
+        tenant.execute("set role tenant; set app.id = 100")
+
+        def check_plan(cur, sql, by_key):
+            plan = str(rows(cur, "explain " + sql))
+            read = rows_read(http + 1, cur, sql)
+            equal(("Seq Scan" not in plan, read < 1000), (by_key, by_key), sql + plan)
+
+        for key in "current_setting('app.id')::int", "me()":
+            query = "select id from t where id = " + key
+            for function in "plain", "setting":
+                owner.execute(f"alter policy own on t using (o = {function}())")
+                tenant.execute("select from pg_class limit 1")
+                check_plan(tenant, query, function == "plain")
+                check_plan(owner, f"{query} and o = {function}()", function == "plain")
+            check_plan(tenant, "select id from t where id = 100", True)
+            check_plan(owner, "update t set o = 0 where id = " + key, True)
+
+
+@claim
 def an_expression_key_prunes_partitions():
     admin.execute("""create table split (k int, owner int) partition by list (abs(k));
         create table one partition of split for values in (1);

@@ -1,6 +1,7 @@
 #include "sql/plan/conceal.h"
 
 #include "base/map.h"
+#include "expr/fold.h"
 #include "sql/access/need.h"
 #include "sql/plan/statistics.h"
 #include "sql/rewrite/replace.h"
@@ -123,10 +124,21 @@ sample_call(struct expr *e, void *run, struct expr **out)
 	return NULL;
 }
 
-struct expr *
-sql_conceal_calls(struct sql_exec *x, struct expr *e)
+static struct err *
+sample_invariant_call(struct expr *e, void *run, struct expr **out)
 {
-	struct sql_rewrite how = {.before = sample_call, .arg = x};
+	*out = NULL;
+	return e->node == EX_CALL && ex_may_read_settings(e->u.func)
+		   ? NULL
+		   : sample_call(e, run, out);
+}
+
+struct expr *
+sql_conceal_calls(struct sql_exec *x, struct expr *e, bool stable_per_row)
+{
+	struct sql_rewrite how = {
+	    .before = stable_per_row ? sample_invariant_call : sample_call,
+	    .arg = x};
 
 	return sql_rewritten(x->arena, e, &how);
 }

@@ -23,7 +23,9 @@ void sql_conceal(struct sql_exec *x);
 const struct sql_statistics *sql_conceal_statistics(struct sql_exec *x,
     const struct cl_table *t, const struct sql_statistics *s);
 /* Returns e with samples in place of the stable routines that folding would
- * run. A policy or view may call routines that the role cannot name. */
-struct expr *sql_conceal_calls(struct sql_exec *x, struct expr *e);
+ * run. A policy or view may call routines that the role cannot name. With
+ * `stable_per_row` folding is that of ex_fold_invariant. */
+struct expr *sql_conceal_calls(
+    struct sql_exec *x, struct expr *e, bool stable_per_row);
 
 #endif

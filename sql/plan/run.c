@@ -7,6 +7,7 @@
 #include "sql/bind/match.h"
 #include "sql/plan/conceal.h"
 #include "sql/plan/generic.h"
+#include "sql/plan/traits.h"
 #include "sql/rewrite/replace.h"
 #include "sql/routine/effects.h"
 
@@ -33,17 +34,20 @@ static struct expr *
 fold(struct sql_exec *x, struct expr *e, bool settings_vary)
 {
 	struct ex_ctx ctx = sql_ctx(x, x->arena, NULL, 0);
+	/* A sample in place of such a call would select a key that no run uses.
+	 */
+	bool stable_per_row = settings_vary && !sql_settings_stay(x);
 
 	if (e->node == EX_COLUMN || e->node == EX_CONST)
 		return e;
 	/* A subquery runs when its value is needed, not before. */
 	ctx.executor = NULL;
 	if (x->plan->generic || sql_calls_are_unknown(x))
-		e = sql_sample_unknowns(x, e);
+		e = sql_sample_unknowns(x, e, stable_per_row);
 	else if (x->explain && x->plan->nested.n_slots)
 		e = sql_sample_slots(x, e);
 	if (x->concealed)
-		e = sql_conceal_calls(x, e);
+		e = sql_conceal_calls(x, e, stable_per_row);
 	e = settings_vary ? ex_fold_invariant(&ctx, e) : ex_fold(&ctx, e);
 	return x->plan->nested.n_searches ? sql_fold_searches(x, e) : e;
 }

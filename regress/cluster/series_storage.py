@@ -4,6 +4,7 @@ with the same samples, before and after compaction, and chunks save space."""
 import io
 import os
 import random
+from concurrent.futures import ThreadPoolExecutor
 
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
@@ -159,6 +160,24 @@ def the_last_duplicate_of_a_long_copy_wins():
         equal(rows("select count(*), min(v) from big"), [(24000, 48000)])
         cur.execute("vacuum big")
     check(size("big") < 1000000, size("big"))
+
+
+@claim
+def vacuum_finishes_a_window_that_another_compaction_is_changing():
+    def vacuum(_):
+        own = single.connect().cursor()
+        own.execute("vacuum two")
+        own.execute("select rows from skaidb.tables where name = 'two'")
+        return own.fetchall()
+
+    with Cluster(0, 1, groups=1) as single, ThreadPoolExecutor(2) as pool:
+        single.query("create table two (s int, ts timestamptz, v int, pad text) "
+                     "with (series_key = 's')")
+        for v in 0, 1:
+            single.query("insert into two select 1, date_trunc('day', now()) + "
+                         "interval '2 days' + i * interval '10 ms', %d, "
+                         "repeat('x', 1000) from generate_series(0, 11999) i" % v)
+        equal(list(pool.map(vacuum, range(2))), [[(12000,)]] * 2)
 
 
 @claim

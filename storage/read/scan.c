@@ -293,13 +293,19 @@ tell_changes(
 		*out = (struct cl_page){.reason = (uint8_t)why};
 }
 
-/* For VACUUM. The resume key holds a whole row key. */
+/* For VACUUM. The resume key holds a whole row key. A node that has lost a
+ * group's leadership has skipped its windows, so the new leader must be asked.
+ */
 static struct err *
-compact_series(struct st_scan *s, struct cl_page *out)
+compact_series(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 {
 	if (!s->series)
 		return st_scan_malformed(s->arena, "no time-series table");
 	s->at.key = st_series_compact(s->node, s->arena, s->table, s->at.key);
+	if (!st_serving_end(on)) {
+		out->reason = (uint8_t)on->why;
+		return NULL;
+	}
 	s->at.begun = true;
 	out->done = !s->at.key.len;
 	return out->done ? NULL : write_resume(s, out);
@@ -517,7 +523,7 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 		return NULL;
 	}
 	if (m->flags & EX_SERIES_SCAN_COMPACT)
-		return compact_series(s, out);
+		return compact_series(s, &on, out);
 	TRY(scan_page(s, &on, out));
 	return is_raw(s) ? st_scan_delegate(ask, &on, true, out)
 			 : st_scan_at_follower(ask, index, &on, &s->as_of, out);

@@ -18,6 +18,9 @@
 /* Windows close and samples expire without writes. A table without writes is
  * searched again after so many sweep intervals. */
 #define IDLE_SWEEPS 120u
+/* VACUUM passes a window after so many conflicts in a row, since writers may
+ * never leave it alone. */
+#define CONFLICTS_MAX 16u
 
 struct compaction {
 	struct st_node *node;
@@ -25,6 +28,7 @@ struct compaction {
 	bool eager;
 	uint64_t search_us; /* out: time that has changed nothing */
 	bool missed;        /* out: a proposal has failed */
+	uint32_t conflicts; /* in a row, in the present window */
 };
 
 struct job {
@@ -85,7 +89,7 @@ applied_upto(const struct st_group *g)
 	return upto;
 }
 
-static bool
+static enum cl_outcome
 propose(struct st_group *g, struct st_gid gid, struct st_series_plan *p)
 {
 	struct cl_propose m = {.placement = gid.placement,
@@ -103,19 +107,22 @@ propose(struct st_group *g, struct st_gid gid, struct st_series_plan *p)
 	m.conds[m.n_conds++] =
 	    (struct cl_cond){CL_COND_SCHEMA, buf_view(&id), p->table->version};
 	st_propose_own(g->node, p->arena, &m);
-	return !st_propose(g->node, p->arena, &m, 0, &out) &&
-	       out.outcome == CL_APPLIED;
+	return st_propose(g->node, p->arena, &m, 0, &out) ? CL_REFUSED
+							  : out.outcome;
 }
 
-/* Takes one step in the window that the search has found. Returns whether it
- * has changed the window. */
+/* Takes one step in the window that the search has found. Returns whether
+ * the window has changed and needs another search. */
 static bool
 compact_window(struct compaction *c, struct job *j)
 {
 	struct st_entry empty = {.kind = ST_ENTRY_EMPTY};
 	struct st_group *g = lead(c->node, j->plan.window);
+	uint32_t conflicts = c->conflicts;
+	enum cl_outcome outcome;
 	struct st_gid gid;
 
+	c->conflicts = 0;
 	if (!g)
 		return false;
 	/* Rows may be newer than the log, as after a restore. */
@@ -130,10 +137,15 @@ compact_window(struct compaction *c, struct job *j)
 		j) != ENGINE_OK ||
 	    !j->plan.n_writes)
 		return false;
-	if (propose(g, gid, &j->plan))
+	outcome = propose(g, gid, &j->plan);
+	if (outcome == CL_APPLIED)
 		return true;
 	c->missed = true;
-	return false;
+	/* Another compaction may have taken this step, but not the next ones.
+	 */
+	if (c->eager && outcome == CL_FALSE && conflicts < CONFLICTS_MAX)
+		c->conflicts = conflicts + 1;
+	return c->conflicts > 0;
 }
 
 static struct str
@@ -175,14 +187,16 @@ take_turn(struct compaction *c, struct buf *at)
 		bool changed =
 		    found && j.plan.window.len && compact_window(c, &j);
 
-		if (!changed)
+		if (!changed) {
 			c->search_us += world_mono_us(n->world) - begun;
+			c->conflicts = 0;
+		}
 		at->len = 0;
 		if (found)
 			buf_str(at, changed ? j.plan.window : j.plan.next);
 		st_scratch_free(s);
 	} while (at->len && n->state == ST_NODE_SERVING &&
-		 world_mono_us(n->world) < until);
+		 (c->conflicts || world_mono_us(n->world) < until));
 }
 
 struct str

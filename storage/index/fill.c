@@ -21,6 +21,7 @@
 #include "storage/rows/folded.h"
 #include "storage/rows/history.h"
 #include "storage/rows/index_cost.h"
+#include "storage/rows/remains.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/yield.h"
@@ -966,23 +967,64 @@ retry_index(struct st_node *n, struct arena *a, const struct cl_catalog *c,
 	return all;
 }
 
+struct remains_job {
+	uint32_t table;
+	bool found;
+};
+
+static void
+remains_job(struct kv *kv, void *arg)
+{
+	struct remains_job *j = arg;
+
+	j->found = st_has_uncounted(kv, j->table);
+}
+
+/* Whether this node may still store a corrupt row of the index's table. */
+static bool
+has_corrupt_row(struct st_node *n, const struct cl_catalog *c, uint32_t index)
+{
+	const struct cl_index *def = cl_catalog_index(c, index);
+	struct remains_job j = {def ? def->table : 0, false};
+	const struct st_group *g;
+
+	for (size_t at = 0; (g = st_group_next(n, &at));)
+		if (g->resync.last_resort && st_slice_has(c, g->gid, j.table))
+			return true;
+	engine_run(n->engine, ENGINE_LANE_POOL, ENGINE_READ, remains_job, &j);
+	return j.found;
+}
+
 /* A row that exceeded a limit may be gone by now. It may also fit, because the
- * limits are stretched once the index is public (derive.h). The list may be
- * replaced meanwhile. The next pass finds what this one skips. */
+ * limits are stretched once the index is public (derive.h). A corrupt row may
+ * have been repaired, and st_fill_retry_failed interrupted. */
+static bool
+may_recover(struct st_node *n, const struct cl_catalog *c,
+    const struct st_unusable_index *x)
+{
+	return st_names_limit(x->failure) ||
+	       (str_has_prefix(x->failure, STR(ERRCODE_DATA_CORRUPTED)) &&
+		   !mutate("passed_failure_kept") &&
+		   !has_corrupt_row(n, c, x->index));
+}
+
+/* The list may be replaced meanwhile. The next pass finds what this one skips.
+ */
 static void
 retry_indexes(struct st_node *n, struct arena *a, const struct cl_catalog *c)
 {
 	for (uint32_t i = 0; n->index_health && i < n->index_health->n; i++) {
 		const struct st_unusable_index *x = &n->index_health->list[i];
-		struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&x->index));
+		const uint32_t index = x->index;
+		struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&index));
 
-		if (!st_names_limit(x->failure) || !s ||
-		    world_mono_us(n->world) < s->retry_us)
+		if (!s || world_mono_us(n->world) < s->retry_us ||
+		    !may_recover(n, c, x) || !retry_index(n, a, c, index) ||
+		    !(s = map_get(n->fill.seen, MAP_KEY(&index))))
 			continue;
 		s->retry_pause_us =
 		    s->retry_pause_us ? 2 * s->retry_pause_us : RETRY_US;
 		s->retry_us = world_mono_us(n->world) + s->retry_pause_us;
-		(void)retry_index(n, a, c, x->index);
 	}
 }
 

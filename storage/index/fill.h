@@ -47,7 +47,8 @@ void st_fill_retry_failed(struct st_node *n, struct arena *a);
 void st_fill_note_cleared(struct st_group *g, uint32_t index);
 /* In a fiber, periodically. A group that a split has made has no schema
  * versions in its log. Its replicas need them for their backfills, so its
- * leader appends them. Indexes that have exceeded a limit are rebuilt. */
+ * leader appends them. Indexes are rebuilt if they have exceeded a limit, or
+ * have failed over a corrupt row that is gone. */
 void st_fill_sweep(struct st_node *n, struct arena *a);
 /* In a fiber. A read has found the index incomplete, so the backfill reads the
  * group's record again and does not wait for housekeeping. */

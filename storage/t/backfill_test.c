@@ -4,6 +4,7 @@
 #include "regress/lib/cu.h"
 #include "storage/index/fill.h"
 #include "storage/index/unique_int.h"
+#include "storage/rows/remains.h"
 #include "storage/runtime/clock.h"
 #include "storage/t/node_rig.h"
 #include "storage/txn/prepare.h"
@@ -555,6 +556,81 @@ a_lost_chunk_fails_the_index(void)
 	nr_stop(&nr);
 }
 
+/* ---- corrupt rows ---- */
+
+/* As a Raft snapshot does for a row of which no replica is sound. */
+static void
+store_remains_job(struct kv *kv, void *arg)
+{
+	struct str key = *(struct str *)arg;
+	struct st_books b;
+
+	st_books_open(&b, kv, nr.r.arena, nr.node->catalog.snap,
+	    (struct st_gid){table->placement, 0, 1});
+	st_remains_put(&b, key, st_remains_of(kv, nr.r.arena, key));
+	st_books_close(&b);
+}
+
+static void
+remove_row_job(struct kv *kv, void *arg)
+{
+	kv_del(kv, KV_ROWS, *(struct str *)arg);
+}
+
+static void
+run_on_first_row(void (*job)(struct kv *kv, void *arg))
+{
+	struct str key = nr_key(&nr, table, 1, &(uint16_t){0});
+
+	MUST(engine_run(nr.node->engine, ST_LANE_META, ENGINE_WRITE, job,
+		 &key) == ENGINE_OK);
+	engine_sync(nr.node->engine);
+}
+
+static enum st_index_state
+state_after_sweeps(void)
+{
+	enum st_index_state state;
+	struct str why;
+
+	rig_sleep(&nr.r, 4 * nr.conf.sweep_interval_us);
+	st_fill_states(nr.node, nr.r.arena, index_id, &state, 1, &why);
+	return state;
+}
+
+static void
+fail_over_corrupt_row(void)
+{
+	struct cl_index x = on_n(false);
+
+	put(1, 7);
+	put(2, 8);
+	index_id = nr_index(&nr, &x);
+	MUST(nr_index_built(&nr, index_id) == CL_INDEX_PUBLIC);
+	run_on_first_row(store_remains_job);
+	CHECK(state_after_sweeps() == ST_INDEX_FAILED);
+	run_on_first_row(remove_row_job);
+}
+
+static void
+find_index_rebuilt(void)
+{
+	struct nr_scan s = {.table = table, .index = index_id};
+
+	CHECK(state_after_sweeps() == ST_INDEX_WHOLE);
+	CHECK(nr_scan(&nr, &s) == 1 && !s.reason);
+}
+
+static void
+an_index_is_rebuilt_once_its_corrupt_row_is_gone(void)
+{
+	start(1);
+	run(fail_over_corrupt_row);
+	rig_crash(&nr.r, 1);
+	run(find_index_rebuilt);
+	nr_stop(&nr);
+}
+
 /* ---- snapshots ---- */
 
 /* A follower can get here with a snapshot that is above the index's creation.
@@ -637,6 +713,8 @@ CU_MAIN("backfill",
 	an_index_refuses_snapshots_from_before_its_backfill},
     {"a_backfill_waits_for_the_chunks_of_a_row",
 	a_backfill_waits_for_the_chunks_of_a_row},
+    {"an_index_is_rebuilt_once_its_corrupt_row_is_gone",
+	an_index_is_rebuilt_once_its_corrupt_row_is_gone},
     {"a_lost_chunk_fails_the_index", a_lost_chunk_fails_the_index},
     {"a_round_does_not_pass_a_locked_row", a_round_does_not_pass_a_locked_row},
     {"a_round_notices_rows_that_change_after_its_read",

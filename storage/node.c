@@ -55,6 +55,7 @@
 #include "storage/repair/resync.h"
 #include "storage/repair/scrub.h"
 #include "storage/rows/derive_cache.h"
+#include "storage/rows/index_cost.h"
 #include "storage/runtime/analyses.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/conn.h"
@@ -365,6 +366,7 @@ start(struct st_node *n, struct arena *a)
 	st_generation_start(n);
 	n->introduced = true;
 	TRY(st_prune_start(n, a));
+	st_costly_text_load(n->engine);
 	st_snapshot_start(n);
 	st_clock_start(n);
 	st_log_start(n);

@@ -136,6 +136,35 @@ def restart(cluster):
     cluster.wait_works()
 
 
+@claim
+def a_restarted_node_remembers_costly_text():
+    with one_thread(1) as cluster:
+        cluster.query("create index on note (title)")
+        cluster.query(ROWS % (MARKS % 2000) % 20)
+        restart(cluster)
+        equal(beside_writes(cluster, "delete from note"), None)
+
+
+@claim
+def an_index_build_over_costly_text_delays_no_other_write():
+    with one_thread(1) as cluster:
+        cluster.query("""create collation alike
+                (provider = icu, locale = 'und-u-ks-level1', deterministic = false);
+            insert into note select g, g from generate_series(1, 2000) g;
+            update note set title = %s where id = 100""" % (MARKS % 8000))
+        equal(beside_writes(cluster, "create index on note (title collate alike)"),
+              "54000")
+        # The first slice, and then a sorted round, meets text that has a key.
+        cluster.query("""update note set title = id || %s where id in (100, 1000);
+            update note set title = 'x' || (
+                select string_agg(chr(1 + (random() * 7)::int), '')
+                from generate_series(1, 200000)) where id = 1500;
+            create index equal on note (title collate alike)""" % (MARKS % 600))
+        cluster.query("select bt_index_check('equal', true)")
+        equal(cluster.query("select id from note where title collate alike = 'X'"),
+              [(1500,)])
+
+
 def computes_in_sandbox(cluster):
     return "R" in cluster.gateways[0].children().values()
 

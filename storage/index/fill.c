@@ -311,7 +311,7 @@ run_computed(struct st_group *g, uint64_t lane, struct st_fill_slice *s,
 
 	/* The sandbox has the limit. This arena holds a large row twice. */
 	arena_limit(s->arena, 0);
-	if (s->part && !(s->round->inverted && s->part->rows))
+	if (s->part && !s->costly && !(s->round->inverted && s->part->rows))
 		return engine_run_slow(
 		    n->engine, lane, ENGINE_WRITE, st_fill_slice_job, s);
 	s->known = map_new(s->arena);
@@ -326,6 +326,25 @@ run_computed(struct st_group *g, uint64_t lane, struct st_fill_slice *s,
 	s->catalog = st_catalog_pin(n, s->arena);
 	return engine_run_slow(
 	    n->engine, lane, ENGINE_WRITE, st_fill_slice_job, s);
+}
+
+static enum engine_result
+run_jobs(const struct step *t, struct st_group *g, struct st_fill_slice *s)
+{
+	uint64_t lane = mutate("index_fill_out_of_lane")
+			    ? ST_LANE_META
+			    : st_group_lane(g->gid);
+	struct engine *engine = g->node->engine;
+	enum engine_result r;
+
+	if (engine_room(engine) == ENGINE_ROOM_TIGHT)
+		return ENGINE_FULL;
+	if (st_index_is_computed(t->def))
+		return run_computed(g, lane, s, t->seen);
+	r = engine_run(engine, lane, ENGINE_WRITE, st_fill_slice_job, s);
+	return r == ENGINE_ABORT && s->costly
+		   ? run_computed(g, lane, s, t->seen)
+		   : r;
 }
 
 /* The codes of vectors follow the order of the rows anyway. A costly expression
@@ -388,15 +407,7 @@ run_slice(struct step *t, struct st_group *g, struct st_fill_part *part)
 	    .sorts = is_sortable(t),
 	    .rows_max = SLICE_ROWS,
 	    .bytes_max = n->conf.resync_page};
-	uint64_t lane = mutate("index_fill_out_of_lane")
-			    ? ST_LANE_META
-			    : st_group_lane(g->gid);
-	enum engine_result r = engine_room(n->engine) == ENGINE_ROOM_TIGHT
-				   ? ENGINE_FULL
-			       : st_index_is_computed(def)
-				   ? run_computed(g, lane, &s, seen)
-				   : engine_run(n->engine, lane, ENGINE_WRITE,
-					 st_fill_slice_job, &s);
+	enum engine_result r = run_jobs(t, g, &s);
 
 	if (r == ENGINE_OK)
 		note_slice(t, g, &s);

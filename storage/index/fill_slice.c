@@ -48,6 +48,12 @@ fill_row(struct kv *kv, struct st_fill_slice *s, struct st_indexes *x,
 	struct cl_row_head h;
 	struct err *e;
 
+	if (i->collated && !i->computed &&
+	    st_row_is_costly_to_collate(s->catalog, i->def, key, value)) {
+		s->costly = true;
+		kv_abort(kv);
+		return false;
+	}
 	if (!cl_row_head(value, &h))
 		e = ERR(s->arena, ERRCODE_DATA_CORRUPTED, "a row is corrupt");
 	else if (h.flags & CL_ROW_TOMBSTONE)
@@ -211,6 +217,7 @@ st_fill_slice_job(struct kv *kv, void *arg)
 		if (x.list[i].def->id != s->index)
 			continue;
 		x.list[i].known = s->known;
+		x.list[i].computed |= s->known != NULL;
 		if (s->r.state == ST_INDEX_CLEAR)
 			clear_some(kv, s, x.list[i].def);
 		else if (s->part)
@@ -239,7 +246,7 @@ st_fill_look_ahead_job(struct kv *kv, void *arg)
 		if (x.list[i].def->id != s.index)
 			continue;
 		x.list[i].known = s.known;
-		x.list[i].looks_ahead = true;
+		x.list[i].looks_ahead = x.list[i].computed = true;
 		if (s.part)
 			fill_part(kv, &s, &x, &x.list[i]);
 		else

@@ -19,6 +19,9 @@ struct st_fill_slice {
 	struct st_fill_part *part;
 	bool sorts; /* a round follows if this slice leaves rows */
 	bool stays; /* out: the group is still in the round */
+	/* Out: the job has aborted at a row whose collated text would delay the
+	 * lane. With `known` it treats the index as a computed one instead. */
+	bool costly;
 	uint32_t rows, rows_max;
 	size_t bytes;
 };

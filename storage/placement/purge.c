@@ -13,6 +13,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/rows/books.h"
 #include "storage/rows/history.h"
+#include "storage/rows/index_cost.h"
 #include "storage/rows/remains.h"
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
@@ -103,6 +104,7 @@ static const struct leavings leavings[] = {
     {KV_META, 'F', table_dropped, 0, 0},
     {KV_META, ST_SKIPPED_RECORD, table_dropped, 0, 0},
     {KV_META, ST_UNCOUNTED_RECORD, table_dropped, 0, 0},
+    {KV_META, ST_COSTLY_TEXT_RECORD, table_dropped, 0, 0},
     {KV_META, ST_TALLY_RECORD, tally_dropped, 0, 0},
 };
 

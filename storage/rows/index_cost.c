@@ -1,13 +1,16 @@
 #include "storage/rows/index_cost.h"
 
 #include "base/guard.h"
+#include "cluster/feature.h"
 #include "cluster/key.h"
+#include "cluster/locale.h"
 #include "cluster/msg.h"
 #include "expr/func.h"
 #include "expr/large.h"
 #include "expr/pushdown/trust.h"
 #include "expr/text/collation.h"
 #include "expr/text/compiled_rules.h"
+#include "storage/engine/kv.h"
 #include "storage/rows/derive.h"
 
 #define LONG_BYTES (32u << 10)
@@ -121,8 +124,12 @@ st_index_cost(const struct cl_index *x)
 		return ST_COST_ANY;
 	if (str_eq(x->method, STR("hash")))
 		cost = higher(cost, ST_COST_READING);
-	for (uint32_t i = 0; i < x->n_columns; i++)
+	for (uint32_t i = 0; i < x->n_columns; i++) {
 		cost = higher(cost, cost_of_tree(x->columns[i].expr));
+		/* A text of any length can have a short equality key. */
+		if (x->columns[i].locale.len)
+			cost = higher(cost, ST_COST_BY_SIZE);
+	}
 	return higher(cost, cost_of_tree(x->where));
 }
 
@@ -159,9 +166,12 @@ st_row_is_long(struct str row)
 bool
 st_index_is_collated(const struct cl_index *x)
 {
-	for (uint32_t i = 0; i < x->n_columns; i++)
-		if (x->columns[i].order_locale.len || x->columns[i].locale.len)
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		struct str locale = locale_of(&x->columns[i]);
+
+		if (locale.len && !cl_order_is_built_in(locale))
 			return x->state != CL_INDEX_FAILED;
+	}
 	return false;
 }
 
@@ -209,8 +219,8 @@ cost_of_text(struct str text)
 		   : 0;
 }
 
-/* A longer value than a key is precomputed for its size, or is no whole key. A
- * value in chunks is not at hand, and counts as costly. */
+/* A long value is precomputed for its size, or is no whole key. A shorter one
+ * in chunks is not at hand, and counts as costly. */
 static size_t
 cost_of_large(struct cl_row_col col)
 {
@@ -221,7 +231,7 @@ cost_of_large(struct cl_row_col col)
 	if (!ex_large_get(col.v, &v) || v.size >= LONG_BYTES)
 		return 0;
 	if (v.chunk)
-		return v.size < CL_KEY_MAX ? cost_of_length(v.size) : 0;
+		return cost_of_length(v.size);
 	a = guard_arena("collation cost");
 	cost = ex_large_expand(a, &col) ? 0 : cost_of_text(col.v);
 	arena_free(a);
@@ -256,9 +266,70 @@ st_collation_cost(const struct cl_catalog *c, struct str key, struct str row)
 }
 
 bool
-st_table_had_costly_text(uint32_t table)
+st_row_is_costly_to_collate(const struct cl_catalog *c,
+    const struct cl_index *x, struct str key, struct str row)
 {
-	return had_costly_text[table % TABLE_CLASSES];
+	return st_collation_cost(c, key, row) ||
+	       (st_row_is_long(row) && st_index_cost(x) >= ST_COST_BY_SIZE);
+}
+
+bool
+st_index_may_have_costly_text(const struct cl_index *x)
+{
+	return (x->state == CL_INDEX_BUILDING ||
+		   had_costly_text[x->table % TABLE_CLASSES]) &&
+	       st_index_is_collated(x);
+}
+
+bool
+st_table_may_have_costly_text(const struct cl_catalog *c, uint32_t table)
+{
+	const struct cl_index *x;
+
+	for (size_t at = 0; (x = cl_index_each(c, table, &at));)
+		if (st_index_may_have_costly_text(x))
+			return true;
+	return false;
+}
+
+void
+st_costly_text_store(struct kv *kv, const struct cl_catalog *c, uint32_t table)
+{
+	struct buf key;
+	struct str none;
+
+	if (!had_costly_text[table % TABLE_CLASSES] || !cl_catalog_cluster(c) ||
+	    cl_catalog_cluster(c)->level < CL_FEATURE_PRECOMPUTE)
+		return;
+	buf_init(&key, kv_scratch(kv));
+	buf_u8(&key, ST_COSTLY_TEXT_RECORD);
+	buf_be32(&key, table);
+	if (!kv_get(kv, KV_META, buf_view(&key), &none))
+		kv_put(kv, KV_META, buf_view(&key), STR_NONE);
+}
+
+static void
+load_job(struct kv *kv, void *arg)
+{
+	static const char letter = ST_COSTLY_TEXT_RECORD;
+	const struct str prefix = str_of(&letter, 1);
+	struct kv_cur *c = kv_open(kv, KV_META);
+	struct str k, v;
+
+	(void)arg;
+	for (bool more = kv_seek(c, prefix, &k, &v);
+	     more && str_has_prefix(k, prefix); more = kv_next(c, &k, &v)) {
+		struct cur table = cur_of(str_skip(k, 1));
+
+		had_costly_text[cur_be32(&table) % TABLE_CLASSES] = true;
+	}
+	kv_close(c);
+}
+
+void
+st_costly_text_load(struct engine *e)
+{
+	engine_run(e, ENGINE_LANE_ANY, ENGINE_READ, load_job, NULL);
 }
 
 bool
@@ -289,5 +360,5 @@ bool
 st_index_is_slow(const struct cl_index *x)
 {
 	return st_index_is_computed(x) || st_index_lacks_rules(x) ||
-	       (st_table_had_costly_text(x->table) && st_index_is_collated(x));
+	       st_index_may_have_costly_text(x);
 }

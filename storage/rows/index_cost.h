@@ -3,7 +3,11 @@
 #ifndef STORAGE_ROWS_INDEX_COST_H
 #define STORAGE_ROWS_INDEX_COST_H
 
+#include "base/engine.h"
 #include "cluster/catalog.h"
+
+/* 'j' | table 4 -> nothing: st_collation_cost has found a row of the table. */
+#define ST_COSTLY_TEXT_RECORD 'j'
 
 enum st_index_cost {
 	ST_COST_NONE,    /* no row takes long */
@@ -28,9 +32,18 @@ bool st_table_is_collated(const struct cl_catalog *c, uint32_t table);
  * row may be empty, and `key` is that of KV_ROWS. */
 size_t st_collation_cost(
     const struct cl_catalog *c, struct str key, struct str row);
-/* Whether st_collation_cost has found such a row in the table since the process
- * started. Any write may then replace one. */
-bool st_table_had_costly_text(uint32_t table);
+/* Whether a stored row has such text, or a long one, for a collated index. */
+bool st_row_is_costly_to_collate(const struct cl_catalog *c,
+    const struct cl_index *x, struct str key, struct str row);
+/* Whether any write may replace such a row: st_collation_cost has found one in
+ * the table, or the index's backfill may yet do so. */
+bool st_index_may_have_costly_text(const struct cl_index *x);
+bool st_table_may_have_costly_text(const struct cl_catalog *c, uint32_t table);
+/* In a job that writes the table's indexes: makes that finding durable. */
+void st_costly_text_store(
+    struct kv *kv, const struct cl_catalog *c, uint32_t table);
+/* In a fiber, before the node applies writes: reads those records. */
+void st_costly_text_load(struct engine *e);
 /* Whether a collation of the index has rules that this process has yet to
  * compile. Until then, any row may take long. */
 bool st_index_lacks_rules(const struct cl_index *x);

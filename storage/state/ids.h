@@ -42,6 +42,7 @@
  *     C table (4) slot (2)       -> rows, bytes and digest (counts.h)
  *     F table (4) record (1)     -> its statistics (analyses.c)
  *     k table (4) group          -> the replica skipped writes (skipped.h)
+ *     j table (4)                -> it has costly text (index_cost.h)
  *     u row key                  -> a corrupt row, uncounted (remains.h)
  *     n OID (4)                  -> its cumulative counters (tallies.h)
  *     y minute of the day (2)    -> the cluster's figures (minutes.h)

@@ -184,9 +184,7 @@ is_costly_to_index(const struct evaluation *v)
 		    !changes_index(v->change, v->table, x))
 			continue;
 		cost = st_index_cost(x);
-		if (cost == ST_COST_ANY ||
-		    (st_index_is_collated(x) &&
-			st_table_had_costly_text(x->table)) ||
+		if (cost == ST_COST_ANY || st_index_may_have_costly_text(x) ||
 		    (cost == ST_COST_BY_SIZE && st_row_is_long(v->to.row)))
 			return true;
 	}

@@ -298,7 +298,7 @@ may_be_costly(
 {
 	enum st_index_cost cost = ST_COST_NONE;
 	uint32_t table = 0;
-	bool collated = false;
+	bool collated = false, any_row = false;
 
 	for (uint32_t i = 0; i < n; i++) {
 		const struct cl_write *w = &writes[i];
@@ -307,11 +307,12 @@ may_be_costly(
 			table = st_table_of_key(w->key);
 			cost = st_table_index_cost(c, table);
 			collated = st_table_is_collated(c, table);
+			any_row =
+			    collated && st_table_may_have_costly_text(c, table);
 		}
 		if (collated && st_write_changes_row(w) &&
 		    !cl_key_is_chunk(w->key) &&
-		    (st_table_had_costly_text(table) ||
-			st_collation_cost(c, w->key, w->value)))
+		    (any_row || st_collation_cost(c, w->key, w->value)))
 			return true;
 		if (cost != ST_COST_NONE && st_write_changes_row(w) &&
 		    (cost == ST_COST_ANY || cl_key_is_chunk(w->key) ||
@@ -359,7 +360,7 @@ part_may_be_costly(const struct st_group *g, const struct st_part *p)
 		uint32_t table = st_table_of_key(keys->first);
 		enum st_index_cost cost = st_table_index_cost(c, table);
 
-		if (st_table_had_costly_text(table))
+		if (st_table_may_have_costly_text(c, table))
 			return true;
 		if (cost == ST_COST_READING ? cl_key_is_chunk(keys->last)
 					    : cost != ST_COST_NONE)

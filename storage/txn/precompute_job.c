@@ -231,7 +231,7 @@ add_change(struct batch *b, struct str key)
 	struct str was, is;
 
 	if (w && !j->has_large && !may_take_long(b, key, w->value) &&
-	    !st_table_had_costly_text(b->index->def->table))
+	    !st_index_may_have_costly_text(b->index->def))
 		return;
 	was = stored_row(b, key);
 	is = w ? w->value : was;

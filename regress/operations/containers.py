@@ -6,6 +6,7 @@ import lzma
 import os
 import re
 import socket
+import tempfile
 
 from container_engine import FILES, Container, Engine
 from control_plane import make_certificate
@@ -145,6 +146,41 @@ def the_drop_in_takes_a_volume_and_secrets_that_belong_to_root():
         equal(db.stop(), 0)
         check("after_ms=2000" in db.log(), db.log())
         c.close()
+
+
+@claim
+def a_secret_that_belongs_to_root_changes_without_a_restart():
+    db = server({"POSTGRES_PASSWORD": PASSWORD,
+                 "SKAIDB_TLS_CERT_FILE": "/run/secrets/db.crt"}, target="drop-in",
+                args=["-l", "-c", "ssl_key_file=/run/secrets/db.key"])
+    secrets = db.volumes["/run/secrets"]
+
+    def renew():
+        """Replaces both files, and returns the name of the new authority's."""
+        folder = tempfile.mkdtemp(dir=secrets)
+        sh(os.path.join(TOP, "contrib", "make-certificates"), folder, "db", "localhost")
+        for name in "db.crt", "db.key":
+            os.chmod(os.path.join(folder, name), 0o400)
+            os.rename(os.path.join(folder, name), os.path.join(secrets, name))
+        return os.path.join(folder, "ca.crt")
+
+    def is_signed_by(authority):
+        try:
+            psycopg2.connect(host=db.address, user="postgres", password=PASSWORD,
+                             sslmode="verify-ca", sslrootcert=authority).close()
+        except psycopg2.OperationalError:
+            return False
+        return True
+
+    first = renew()
+    db.start().wait_log(READY, 2)
+    check(is_signed_by(first), db.log())
+    started = ask(db, "select pg_postmaster_start_time()")
+    second = renew()
+    engine.wait_for(lambda: is_signed_by(second), "the new certificate is in use", 0.5)
+    equal(ask(db, "select pg_postmaster_start_time()"), started)
+    equal(db.run("stat", "-c", "%u", "/proc/1"), "999")
+    equal(db.stop(), 0)
 
 
 @claim

@@ -1,4 +1,4 @@
-/* Conversations with another server through a library that blocks. They run on
+/* Calls that block on another server or on a file system. They run on
  * threads that the whole process shares. Each server has its own limits, so one
  * that hangs delays only its own callers. Unlike fiber_compute, the caller can
  * leave at any time. Real world only. */

@@ -7,10 +7,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/fiber.h"
+#include "base/blocking.h"
 #include "base/map.h"
 #include "expr/extension/extension.h"
 #include "gateway/extension/script_text.h"
+#include "gateway/worker/stmt.h"
 #include "gateway/worker/worker.h"
 
 #define CONTROL_BYTES_MAX (64u << 10)
@@ -18,7 +19,8 @@
 #define ENTRIES_MAX       100000u      /* of a directory */
 #define NAME_BYTES_MAX    63u
 
-/* Work for the other thread. It allocates only from `arena`. */
+/* Work for another thread, which may outlast the statement. So the job and all
+ * that it uses are in `arena`. */
 struct job {
 	struct err *(*run)(struct job *j);
 	struct arena *arena;
@@ -27,13 +29,22 @@ struct job {
 	struct map *listings; /* struct listing by directory */
 
 	const char *name;
-	struct gw_package *opened;
-	const struct gw_package *package;
+	struct gw_package *package;
 	struct gw_version_path path;
 	bool install;
 	struct gw_scripts scripts;
 	struct gw_offers offers;
 };
+
+static struct job *
+job_new(struct err *(*run)(struct job *j), const char *name)
+{
+	struct arena *a = arena_new(NULL, "extension files");
+	struct job *j = NEW(a, struct job);
+
+	*j = (struct job){run, a, .name = arena_strdup(a, name)};
+	return j;
+}
 
 static void
 run_ev(void *arg)
@@ -44,14 +55,31 @@ run_ev(void *arg)
 	j->err = j->run(j);
 }
 
+/* Logins and long statements need the worker's own thread, which a file system
+ * that hangs would take from them. After an error the job is gone. */
 static struct err *
-run_job(const struct gw_worker *w, struct arena *a, struct job *j)
+run_job(struct gw_stmt *s, struct arena *a, struct job *j)
 {
-	j->arena = arena_new(NULL, "extension files");
-	j->directories = arena_str(j->arena, str_c(w->conf->extension_path));
-	fiber_compute(w->world, run_ev, j);
-	arena_adopt(a, j->arena);
-	return j->err ? err_copy(a, j->err) : NULL;
+	const struct blocking_call call = {
+	    j->arena, "extension_path", run_ev, j};
+	struct world *w = s->worker->world;
+	enum blocking_result result = BLOCKING_DONE;
+
+	j->directories =
+	    arena_str(j->arena, str_c(s->worker->conf->extension_path));
+	gw_stmt_progress(s);
+	if (w->ops->compute) {
+		result = blocking_run(w, a, call, s->deadline_us);
+	} else {
+		run_ev(j);
+		arena_adopt(a, j->arena);
+	}
+	if (result == BLOCKING_DONE)
+		return j->err ? err_copy(a, j->err) : NULL;
+	if (result != BLOCKING_BUSY)
+		TRY(gw_stmt_check(s, a));
+	return ERR(a, ERRCODE_INSUFFICIENT_RESOURCES,
+	    "too many statements are waiting for the files in extension_path");
 }
 
 /* ---- files ---- */
@@ -239,18 +267,18 @@ open_package(struct job *j, const char *name, struct gw_package **out)
 static struct err *
 open_job(struct job *j)
 {
-	return open_package(j, j->name, &j->opened);
+	return open_package(j, j->name, &j->package);
 }
 
 struct err *
-gw_package_open(const struct gw_worker *w, struct arena *a, const char *name,
+gw_package_open(struct gw_stmt *s, struct arena *a, const char *name,
     struct gw_package **out)
 {
-	struct job j = {open_job, .name = name};
-	struct err *e = run_job(w, a, &j);
+	struct job *j = job_new(open_job, name);
 
-	*out = j.opened;
-	return e;
+	TRY(run_job(s, a, j));
+	*out = j->package;
+	return NULL;
 }
 
 /* ---- scripts ---- */
@@ -304,6 +332,7 @@ scripts_job(struct job *j)
 {
 	struct gw_scripts *all = &j->scripts;
 
+	TRY(open_job(j));
 	all->items = NEW_N(j->arena, struct gw_script, j->path.n);
 	for (uint32_t i = !j->install; i < j->path.n; i++) {
 		all->items[all->n] =
@@ -319,16 +348,19 @@ scripts_job(struct job *j)
 }
 
 struct err *
-gw_package_scripts(const struct gw_worker *w, struct arena *a,
-    const struct gw_package *p, struct gw_version_path path, bool install,
-    struct gw_scripts *out)
+gw_package_scripts(struct gw_stmt *s, struct arena *a, const char *name,
+    struct gw_version_path path, bool install, struct gw_scripts *out)
 {
-	struct job j = {
-	    scripts_job, .package = p, .path = path, .install = install};
-	struct err *e = run_job(w, a, &j);
+	struct job *j = job_new(scripts_job, name);
 
-	*out = j.scripts;
-	return e;
+	j->install = install;
+	j->path = (struct gw_version_path){
+	    NEW_N(j->arena, const char *, path.n), path.n};
+	for (uint32_t i = 0; i < path.n; i++)
+		j->path.names[i] = arena_strdup(j->arena, path.names[i]);
+	TRY(run_job(s, a, j));
+	*out = j->scripts;
+	return NULL;
 }
 
 /* ---- what can be installed ---- */
@@ -412,11 +444,12 @@ offers_job(struct job *j)
 	return NULL;
 }
 
-struct gw_offers
-gw_package_offers(const struct gw_worker *w, struct arena *a)
+struct err *
+gw_package_offers(struct gw_stmt *s, struct arena *a, struct gw_offers *out)
 {
-	struct job j = {.run = offers_job};
+	struct job *j = job_new(offers_job, "");
 
-	(void)run_job(w, a, &j);
-	return j.offers;
+	TRY(run_job(s, a, j));
+	*out = j->offers;
+	return NULL;
 }

@@ -1,15 +1,15 @@
 /* Reads the files of extensions from the directories of extension_path. A
  * *package* is an extension as its files describe it.
  *
- * All functions yield, because another thread reads the files. Their results
- * live in `a`. */
+ * All functions yield, because another thread reads the files. A cancel or the
+ * statement's deadline ends the wait (57014). Their results live in `a`. */
 #ifndef GATEWAY_EXTENSION_PACKAGE_H
 #define GATEWAY_EXTENSION_PACKAGE_H
 
 #include "gateway/extension/control.h"
 #include "gateway/extension/versions.h"
 
-struct gw_worker;
+struct gw_stmt;
 
 struct gw_package {
 	const char *name;
@@ -19,7 +19,7 @@ struct gw_package {
 };
 
 /* 0A000 if this gateway has no control file for the name. */
-struct err *gw_package_open(const struct gw_worker *w, struct arena *a,
+struct err *gw_package_open(struct gw_stmt *s, struct arena *a,
     const char *name, struct gw_package **out);
 
 struct gw_script {
@@ -36,8 +36,8 @@ struct gw_scripts {
 
 /* Reads the scripts along a path. With `install`, the first one installs the
  * path's first version. 0A000 if one of them needs code in C. */
-struct err *gw_package_scripts(const struct gw_worker *w, struct arena *a,
-    const struct gw_package *p, struct gw_version_path path, bool install,
+struct err *gw_package_scripts(struct gw_stmt *s, struct arena *a,
+    const char *name, struct gw_version_path path, bool install,
     struct gw_scripts *out);
 
 /* A version that can be installed. */
@@ -53,6 +53,7 @@ struct gw_offers {
 };
 
 /* Leaves out what needs C or has unreadable files, and the built-in names. */
-struct gw_offers gw_package_offers(const struct gw_worker *w, struct arena *a);
+struct err *gw_package_offers(
+    struct gw_stmt *s, struct arena *a, struct gw_offers *out);
 
 #endif

@@ -10,6 +10,7 @@
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/journal.h"
+#include "gateway/worker/access.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/member_conflict.h"
 #include "sql/bind/system.h"
@@ -298,6 +299,20 @@ check_relocatable(struct gw_change *ch, const struct cl_extension *x)
 	return NULL;
 }
 
+/* As in PostgreSQL, the owner of an extension may move any of its relations,
+ * but only those other members that it owns too. */
+static struct err *
+check_member_owner(struct gw_change *ch, const struct cl_extension *x,
+    const struct cl_object *o)
+{
+	if (cl_kinds[o->kind].is_relation ||
+	    gw_owns(ch->stmt, x->database, cl_object_owner(ch->catalog, o)))
+		return NULL;
+	return ERR(ch->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+	    "must be owner of %s %.*s", cl_object_noun(o),
+	    STR_FMT(cl_object_label(o)));
+}
+
 /* A sequence that a column owns moves with its table. */
 static struct err *
 move_member(struct gw_change *ch, const struct cl_extension *x,
@@ -314,6 +329,8 @@ move_member(struct gw_change *ch, const struct cl_extension *x,
 	if (cl_kinds[o.kind].parent != CL_SCHEMA ||
 	    (o.kind == CL_SEQUENCE && o.u.sequence.table))
 		return NULL;
+	if (cl_object_parent_id(&o) != e->id)
+		TRY(check_member_owner(ch, x, &o));
 	if (cl_object_parent_id(&o) != x->schema)
 		return err_detail(not_relocatable(ch, x),
 		    "Its %s \"%.*s\" is in another schema.", cl_object_noun(&o),

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Extensions written in SQL. The first gateway has their files, and the second none."""
+import concurrent.futures
 import contextlib
 import itertools
 import os
@@ -11,6 +12,7 @@ import psycopg2
 
 from lib import PG_BIN, Cluster, Process, ask, free_ports, main, program
 from claims import CannotRun, check, claim, equal, wait_for
+from preload import preload
 import waiting
 
 DEBIAN = pathlib.Path("/usr/share/postgresql", pathlib.Path(PG_BIN).parent.name,
@@ -267,6 +269,58 @@ def set_schema_moves_all_members_or_none():
           [(2, True)])
     db("create schema other", "alter table scratch set schema other")
     db.fails("0A000", "alter extension kit set schema public")
+
+
+@claim
+def set_schema_needs_the_owner_of_all_members_but_relations():
+    package("own", "relocatable = true\nsuperuser = false", {"1": function("f") + """
+        create table t (id serial); create view v as select 1; create sequence q;
+        create type e as enum (); create type c as (a int);
+        create collation plain (locale = 'C');"""})
+    db(f"grant create on database {db.database} to alice", "set role alice",
+       "create schema a", "create schema b", "create extension own schema a", "reset role",
+       *(f"alter {x} owner to bob" for x in ("table a.t", "view a.v", "sequence a.q")))
+    move = "alter extension own set schema b"
+    for member in "function a.f", "type a.e", "type a.c", "collation a.plain":
+        db(f"alter {member} owner to bob", "set role alice")
+        db.fails("42501", move, "must be owner of " + member.replace("a.", ""))
+        db("reset role", f"alter {member} owner to alice")
+    equal(db("set role alice", move, "select b.f()"), [("1",)])
+
+
+@claim
+def files_that_hang_delay_only_their_readers():
+    folder = pathlib.Path(scratch.name, "shared")
+    folder.mkdir()
+    (folder / "slow.control").write_text("default_version = '1'")
+    (folder / "slow--1.sql").write_text("select 1")
+    port = free_ports()
+    server = Process(f"{folder}.pid", [
+        program("skaidb"), f"--dir={folder}.data", f"--listen=127.0.0.1:{port}",
+        "--http-listen=", "--threads=1", f"--extension-path={folder}"])
+    hangs = preload(server, "hanging_directory", "SKAIDB_DIRECTORY_HANGS", 1)
+    server.start()
+    try:
+        wait_for(server.listens, 60, "the server listens")
+        reader, other = (Session("postgres", port - cluster.port) for _ in range(2))
+        listed = "select name from pg_available_extensions where name = 'slow'"
+        hangs[0] = 1
+        reader("set statement_timeout = 100")
+        for sql in (listed, "table pg_available_extension_versions", "create extension slow",
+                    "select pg_extension_update_paths('slow')"):
+            reader.fails("57014", sql, "timeout")
+        reader("reset statement_timeout")
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            cancelled = pool.submit(reader.fails, "57014", listed, "user request")
+            # Another thread parses a statement of this size.
+            cancel = """select pg_cancel_backend(pid) from pg_stat_activity
+                where state = 'active' and query ^@ 'select name'""" + " " * 2 ** 16
+            wait_for(lambda: other(cancel), 60, "the reader waits")
+            cancelled.result()
+        hangs[0] = 0
+        equal(reader(listed), [("slow",)])
+    finally:
+        server.kill()
 
 
 # ---- control files and versions ----

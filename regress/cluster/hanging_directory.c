@@ -1,4 +1,4 @@
-/* Preloaded into a node by restore_nodes.py: opening a path below a directory
+/* Preloaded into a server by preload.py: opening a path below a directory
  * "shared" waits for as long as the test says so in a mapped file. */
 #include <fcntl.h>
 #include <stdarg.h>

@@ -149,7 +149,7 @@ prepare(struct gw_portal *p, const struct gw_package *package,
     struct gw_version_path path, bool install, struct gw_scripts *out)
 {
 	TRY(gw_package_scripts(
-	    p->stmt.worker, p->arena, package, path, install, out));
+	    &p->stmt, p->arena, package->name, path, install, out));
 	TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_SQL_EXTENSIONS,
 	    "an extension that is not built in"));
 	for (uint32_t i = 0; i < out->n; i++)
@@ -161,7 +161,7 @@ static struct err *
 open_package(struct gw_portal *p, struct gw_extension_request *r,
     struct gw_package **out)
 {
-	TRY(gw_package_open(p->stmt.worker, p->arena, r->name, out));
+	TRY(gw_package_open(&p->stmt, p->arena, r->name, out));
 	if (!r->version)
 		r->version = (*out)->control.default_version;
 	if (!r->version)

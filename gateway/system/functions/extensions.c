@@ -42,7 +42,7 @@ SET_OPEN(paths_open)
 	if (ex_extension_named(args[0].u.s))
 		return NULL;
 	guard = guard_suspend();
-	e = gw_package_open(gw_session_worker(s), ctx->arena,
+	e = gw_package_open(gw_session_stmt(s), ctx->arena,
 	    arena_cstr(ctx->arena, args[0].u.s), &package);
 	guard_resume(guard);
 	if (!e)

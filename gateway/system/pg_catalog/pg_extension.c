@@ -137,15 +137,15 @@ fill_init_privs(struct gw_fill *f)
 /* ---- available extensions ---- */
 
 /* A function may read the view, and must not leave while files are read. */
-static struct gw_offers
-offers_of(const struct gw_fill *f)
+static struct err *
+find_offers(const struct gw_fill *f, struct gw_offers *out)
 {
 	struct guard_frame *guard = guard_suspend();
-	struct gw_offers offers =
-	    gw_package_offers(gw_session_worker(f->session), f->arena);
+	struct err *e =
+	    gw_package_offers(gw_session_stmt(f->session), f->arena, out);
 
 	guard_resume(guard);
-	return offers;
+	return e;
 }
 
 /* Empty if the package is not installed. */
@@ -162,9 +162,10 @@ installed_version(const struct gw_fill *f, const struct gw_package *p)
 static struct err *
 fill_packages(struct gw_fill *f)
 {
-	const struct gw_offers offers = offers_of(f);
 	const struct gw_package *shown = NULL;
+	struct gw_offers offers;
 
+	TRY(find_offers(f, &offers));
 	for (uint32_t i = 0; i < offers.n; i++) {
 		const struct gw_package *p = offers.items[i].package;
 		const char *usual = p->control.default_version;
@@ -187,8 +188,9 @@ fill_packages(struct gw_fill *f)
 static struct err *
 fill_package_versions(struct gw_fill *f)
 {
-	const struct gw_offers offers = offers_of(f);
+	struct gw_offers offers;
 
+	TRY(find_offers(f, &offers));
 	for (uint32_t i = 0; i < offers.n; i++) {
 		const struct gw_offer *o = &offers.items[i];
 		const struct gw_control *c = &o->control;

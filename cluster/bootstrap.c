@@ -23,6 +23,8 @@ create_cluster(struct cl_ddl *d, const struct cl_bootstrap *how)
 	    how->postgres_17 && how->level >= CL_FEATURE_POSTGRES_17;
 	if (how->level >= CL_FEATURE_SELF_REPAIR)
 		o.u.cluster.repair_after_s = CL_REPAIR_AFTER_S;
+	if (how->level >= CL_FEATURE_MOCK_SECRET)
+		o.u.cluster.mock_secret = how->mock_secret;
 	cl_ddl_create(d, &o);
 	m.u.member = (struct cl_member){.id = 1,
 	    .incarnation = how->incarnation,

@@ -129,6 +129,10 @@ struct cl_cluster {
 	struct str clock_steps; /* see storage/placement/clock_history.h */
 	int64_t lead_until_us;
 	struct cl_id_reuse reuse;
+	/* The secret for the SCRAM salts of roles that do not exist, from
+	 * CL_FEATURE_MOCK_SECRET on. Like real salts, it outlasts the cluster
+	 * key. It starts as that key's `salt_secret`, so no salt changes. */
+	struct str mock_secret;
 };
 
 #define CL_ALIAS_MAX     63u

@@ -288,6 +288,7 @@ static const struct field fields[] = {
 	IN_OBJECT(u.extension.n_unmovable)},
     [285] = {CL_EXTENSION, TEXT, IN_OBJECT(u.extension.config), 0},
     [286] = {CL_EXTENSION, TEXT, IN_OBJECT(u.extension.initial_acls), 0},
+    [296] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.mock_secret), 0},
 };
 
 /* By feature level: the first tag that needs it. */

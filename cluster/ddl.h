@@ -116,7 +116,8 @@ struct cl_bootstrap {
 	struct str user; /* empty, or a superuser with a database of its name */
 	struct str verifier; /* of the superusers' password, or empty */
 	uint32_t min_groups;
-	bool ordered; /* as in struct cl_cluster */
+	bool ordered; /* this and the next: as in struct cl_cluster */
+	struct str mock_secret;
 	struct cl_locale
 	    locale; /* of the databases, from CL_FEATURE_LOCALES on */
 };

@@ -271,6 +271,8 @@
 #define CL_FEATURE_SQL_EXTENSIONS 11u
 /* Nodes and gateways answer SECRETS_GET. */
 #define CL_FEATURE_SECRETS 11u
+/* The catalog has the secret for the SCRAM salts of unknown roles. */
+#define CL_FEATURE_MOCK_SECRET 11u
 /* Nodes answer CL_PAGE_CACHE. */
 #define CL_FEATURE_CACHE_PAGE 11u
 /* Gateways report the users of relations, and schema changes wait for them. */

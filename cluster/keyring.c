@@ -28,11 +28,23 @@ derive(struct str key, char letter, const uint8_t label[CL_NONCE],
 	cl_proof(key, letter, label, none, out);
 }
 
+static void
+derive_text(
+    struct str key, const uint8_t label[CL_NONCE], char out[CL_SECRET_TEXT])
+{
+	uint8_t derived[CL_PROOF];
+
+	derive(key, 'm', label, derived);
+	for (size_t i = 0; i < CL_SECRET_TEXT / 2; i++)
+		(void)snprintf(out + 2 * i, 3, "%02x", derived[i]);
+}
+
 static const struct cl_cluster_key *
 key_new(struct arena *a, struct str bytes)
 {
 	static const uint8_t id_label[CL_NONCE] = "skaidb key fingerprint";
 	static const uint8_t salt_label[CL_NONCE] = "skaidb gateway secret";
+	static const uint8_t log_label[CL_NONCE] = "skaidb log secret";
 	struct cl_cluster_key *k = NEW(a, struct cl_cluster_key);
 	uint8_t derived[CL_PROOF];
 	struct cur c = cur_of(str_of(derived, sizeof derived));
@@ -40,9 +52,8 @@ key_new(struct arena *a, struct str bytes)
 	k->bytes = arena_str(a, bytes);
 	derive(bytes, 'f', id_label, derived);
 	k->id = cur_be64(&c);
-	derive(bytes, 'm', salt_label, derived);
-	for (size_t i = 0; i < sizeof k->salt_secret / 2; i++)
-		(void)snprintf(k->salt_secret + 2 * i, 3, "%02x", derived[i]);
+	derive_text(bytes, salt_label, k->salt_secret);
+	derive_text(bytes, log_label, k->log_secret);
 	return k;
 }
 

@@ -7,12 +7,16 @@
 #include "base/world.h"
 #include "cluster/handshake.h"
 
+#define CL_SECRET_TEXT 33u /* hexadecimal digits and a zero byte */
+
 /* A key never changes, and lives as long as its keyring. */
 struct cl_cluster_key {
 	struct str bytes;
 	uint64_t id; /* a fingerprint, which does not reveal the key */
-	/* A secret for the SCRAM salts of roles that do not exist. */
-	char salt_secret[33];
+	/* A secret for the SCRAM salts of roles that do not exist. The catalog
+	 * may keep it, so it must protect nothing else. */
+	char salt_secret[CL_SECRET_TEXT];
+	char log_secret[CL_SECRET_TEXT]; /* encrypts statements in the log */
 };
 
 struct cl_cluster_keys {

@@ -52,7 +52,7 @@ every_table_gets_an_icu_version_and_a_free_key_name(void)
 	struct cl_ddl *d = cl_ddl_new(a, catalog_of_level_10(a));
 	struct cl_catalog *c;
 
-	CHECK(ex_raise_level(a, d, CL_FEATURE_CONVERSION));
+	CHECK(ex_raise_level(a, d, CL_FEATURE_CONVERSION, STR("s")));
 	c = cl_ddl_outcome(d);
 	CHECK(ex_converted_level(c) == CL_FEATURE_CONVERSION);
 	for (uint32_t i = 0; i < TABLES; i++) {
@@ -62,7 +62,8 @@ every_table_gets_an_icu_version_and_a_free_key_name(void)
 		CHECK(!cl_find_relation(c, t->schema, t->pkey_name));
 		CHECK(str_eq(t->pkey_alias, i ? STR("") : STR("t1")));
 	}
-	CHECK(!ex_raise_level(a, cl_ddl_new(a, c), CL_FEATURE_CONVERSION));
+	CHECK(!ex_raise_level(
+	    a, cl_ddl_new(a, c), CL_FEATURE_CONVERSION, STR("s")));
 	arena_free(a);
 }
 

@@ -267,7 +267,8 @@ ex_converted_level(const struct cl_catalog *c)
 }
 
 bool
-ex_raise_level(struct arena *a, struct cl_ddl *d, uint32_t level)
+ex_raise_level(
+    struct arena *a, struct cl_ddl *d, uint32_t level, struct str mock_secret)
 {
 	const struct cl_catalog *c = cl_ddl_outcome(d);
 	struct cl_object o = *cl_find(c, CL_CLUSTER, 0);
@@ -279,6 +280,8 @@ ex_raise_level(struct arena *a, struct cl_ddl *d, uint32_t level)
 	cl_ddl_in_turn(d); /* no object appears behind the steps */
 	cl_ddl_create_templates(d, c, level);
 	o.u.cluster.level = level;
+	if (level >= CL_FEATURE_MOCK_SECRET && !o.u.cluster.mock_secret.len)
+		o.u.cluster.mock_secret = arena_str(a, mock_secret);
 	cl_ddl_replace(d, &o);
 	before = cl_ddl_bytes(d);
 	/* An open transaction may still publish objects of the former level. */

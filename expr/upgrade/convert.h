@@ -7,8 +7,10 @@
 
 /* Adds the new level to a change, with as much of the conversion as fits. With
  * the present level, it continues an unfinished conversion. Returns false if it
- * has added nothing but an unchanged cluster object. */
-bool ex_raise_level(struct arena *a, struct cl_ddl *d, uint32_t level);
+ * has added nothing but an unchanged cluster object. `mock_secret` is for a
+ * cluster that has none yet. */
+bool ex_raise_level(
+    struct arena *a, struct cl_ddl *d, uint32_t level, struct str mock_secret);
 /* Converts the objects that a transaction has copied from a catalog of level
  * `from`. The keys of `ids` are theirs. Returns whether any has changed. */
 struct map;

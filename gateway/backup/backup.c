@@ -5,6 +5,7 @@
 #include "base/metrics.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/worker.h"
+#include "sql/parse/redact.h"
 
 #define LISTED_US (24 * 3600ull * 1000000) /* after the end */
 /* A full disk can invalidate the stamp of a backup. So can a table that changes
@@ -81,6 +82,9 @@ end_job(struct gw_job *j, const struct err *e)
 		gw_job_end(j, GW_BACKUP_RETRYING);
 		return;
 	}
+	if (e && !partial)
+		j->status.directory =
+		    sql_redact_urls(j->arena, j->status.directory);
 	j->held = 0;
 	j->lasts_us = LISTED_US;
 	gw_job_end(j, partial ? GW_BACKUP_PARTIAL

@@ -14,6 +14,7 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/retry.h"
 #include "gateway/worker/route.h"
+#include "sql/parse/redact.h"
 
 #define NO_QUORUM  "Most replicas of a Raft group do not answer."
 #define LOGGED_MAX 300u /* bytes of a directory or a message */
@@ -202,11 +203,16 @@ gw_job_succeeded(struct gw_job *j)
 void
 gw_job_set_error(struct gw_job *j, const struct err *e)
 {
-	j->error[0] = '\0';
-	if (e)
-		(void)snprintf(j->error, sizeof j->error, "%s%s%s", e->message,
-		    e->detail ? ": " : "", e->detail ? e->detail : "");
+	struct arena *a = arena_new(j->arena, "error text");
+	const char *text =
+	    !e          ? ""
+	    : e->detail ? arena_printf(a, "%s: %s", e->message, e->detail)
+			: e->message;
+
+	(void)snprintf(j->error, sizeof j->error, "%s",
+	    arena_cstr(a, sql_redact_urls(a, str_c(text))));
 	j->status.error = str_c(j->error);
+	arena_free(a);
 }
 
 void
@@ -230,10 +236,13 @@ gw_job_log_error(const struct gw_job *j, const char *event, const struct err *e)
 	struct buf b;
 
 	buf_init(&b, a);
-	log_put_text(&b, "directory", j->status.directory, LOGGED_MAX);
-	log_put_text(&b, "why", str_c(e->message), LOGGED_MAX);
+	log_put_text(&b, "directory", sql_redact_urls(a, j->status.directory),
+	    LOGGED_MAX);
+	log_put_text(
+	    &b, "why", sql_redact_urls(a, str_c(e->message)), LOGGED_MAX);
 	if (e->detail)
-		log_put_text(&b, "detail", str_c(e->detail), LOGGED_MAX);
+		log_put_text(&b, "detail", sql_redact_urls(a, str_c(e->detail)),
+		    LOGGED_MAX);
 	LOG(j->world, LOG_WARN, j->status.archive ? "archive" : "backup", event,
 	    "sqlstate=%s%s", e->sqlstate, buf_cstr(&b));
 	arena_free(a);

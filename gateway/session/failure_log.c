@@ -27,13 +27,20 @@ struct failure {
 	struct buf shown; /* the text without secrets */
 };
 
+/* The parser does not look into the body of a routine or a dynamic command. */
+static bool
+has_inner_syntax_error(const struct err *e)
+{
+	return e->context && err_is(e, ERRCODE_SYNTAX_ERROR);
+}
+
 static struct failure
 describe(
     struct gw_session *s, struct str text, bool parsed, const struct err *e)
 {
 	struct failure f = {s, arena_new(NULL, "failure"), e, .text = text};
 
-	f.invalid = !parsed;
+	f.invalid = !parsed || has_inner_syntax_error(e);
 	f.sensitive = f.invalid || text.len > SHORT_MAX ||
 		      gw_log_is_sensitive(s, f.arena, text);
 	buf_init(&f.shown, f.arena);

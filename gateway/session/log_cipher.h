@@ -4,7 +4,8 @@
  *
  * The form is base64 of a format byte, a salt of 32 bytes, the ciphertext and a
  * tag of 16 bytes. The cipher is AES-256-GCM, with a key that is derived from
- * gw_worker_secret and the salt. Zero bytes pad the text, to blur its length.
+ * gw_worker_log_secret and the salt. Zero bytes pad the text, to blur its
+ * length.
  */
 #ifndef GATEWAY_SESSION_LOG_CIPHER_H
 #define GATEWAY_SESSION_LOG_CIPHER_H

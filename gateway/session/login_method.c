@@ -195,7 +195,7 @@ scram(struct gw_session *s, struct str verifier, bool *ok)
 
 	world_random(s->world, nonce, sizeof nonce);
 	buf_init(&mock, l->arena);
-	buf_str(&mock, gw_worker_secret(s->w));
+	buf_str(&mock, gw_worker_mock_secret(s->w));
 	buf_str(&mock, l->user);
 	x = wire_scram_new(l->arena, verifier, buf_view(&mock), nonce);
 	if (binding.len)

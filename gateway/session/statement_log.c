@@ -241,7 +241,7 @@ log_encrypted(struct gw_session *s, const char *event, struct str text)
 		world_random(s->world, salt, sizeof salt);
 		buf_printf(&fields, " part=%u text=\"%.*s\"", n,
 		    STR_FMT(gw_log_encrypt(
-			fields.arena, gw_worker_secret(s->w), salt, part)));
+			fields.arena, gw_worker_log_secret(s->w), salt, part)));
 		end_line(s, event, &fields);
 		text = str_skip(text, part.len);
 		if (text.len)

@@ -74,6 +74,7 @@ gw_ended_add(
 	    .detail = gw_task_clipped(a, t->detail)};
 
 	if (e) {
+		x.detail = gw_task_clipped(a, sql_redact_urls(a, t->detail));
 		x.sqlstate = str_c(e->sqlstate);
 		x.message = gw_task_clipped(
 		    a, sql_redact_error(a, e, x.detail, false).message);

@@ -178,11 +178,27 @@ gw_worker_stopping(const struct gw_worker *w)
 	return w->stopping;
 }
 
-struct str
-gw_worker_secret(const struct gw_worker *w)
+static const struct cl_cluster_key *
+current_key(const struct gw_worker *w)
 {
-	return str_c(
-	    cl_keyring_keys(gw_peers_keyring(w->peers))->current->salt_secret);
+	return cl_keyring_keys(gw_peers_keyring(w->peers))->current;
+}
+
+struct str
+gw_worker_mock_secret(const struct gw_worker *w)
+{
+	const struct cl_cluster *cluster =
+	    cl_catalog_cluster(gw_catalog_now(w->catalog));
+
+	return cluster && cluster->mock_secret.len
+		   ? cluster->mock_secret
+		   : str_c(current_key(w)->salt_secret);
+}
+
+struct str
+gw_worker_log_secret(const struct gw_worker *w)
+{
+	return str_c(current_key(w)->log_secret);
 }
 
 /* The stored catalog may have only a part of a published transaction. */

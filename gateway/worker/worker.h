@@ -156,9 +156,11 @@ struct err *gw_worker_admit(
     struct gw_worker *w, struct arena *a, uint64_t deadline_us);
 /* Sessions end: between statements, with 57P01. */
 bool gw_worker_stopping(const struct gw_worker *w);
-/* Text that only this cluster knows, the same in all its gateways: for the
- * salt of roles that do not exist. */
-struct str gw_worker_secret(const struct gw_worker *w);
+/* Two texts that only this cluster knows, the same in all its gateways. The
+ * first gives the salts of roles that do not exist, and is valid until the
+ * fiber yields. The second encrypts statements, and follows the cluster key. */
+struct str gw_worker_mock_secret(const struct gw_worker *w);
+struct str gw_worker_log_secret(const struct gw_worker *w);
 /* Borrowed: ref it to keep it across a wait. */
 const struct cl_catalog *gw_worker_catalog(const struct gw_worker *w);
 

@@ -18,8 +18,8 @@ import pgwire
 SECRET = "swordfish"
 # A text of format 1, which was encrypted with a cluster key of 32 bytes 0xab.
 RECORDED = (
-    "Abw/prHOsE1rq02D7/jmDwT4zGCMW7JIFoayqDKuHWdMtZ8J+tXKTtGyCbkdkqSrjWh7cxdaSroU"
-    "bEBU9vzbvzw9w1UptQmo61SwvgmYtjc1CcbTFS3XEq9FAeUsj2cX1q2S8h0In2+JPiX0eQG6Di8=")
+    "AeJx96LNiGAOoMyRmLYfIIkFTxdoN7TnrP/7IV1kJGluvg0zwDQLEA9dpcp3DFt71OTcPB2WeG64"
+    "OC2G4RjD/S4esYpylYozysvRiZzslGaTx1XIw7YcFfXzVDwafzOvnVK2PmF2vDDjiXm1E7WPwG4=")
 scratch = tempfile.TemporaryDirectory(prefix="skaidb-errors.")
 
 
@@ -281,6 +281,27 @@ def a_sensitive_word_keeps_no_constant_out_of_the_log():
         with_key = "select skaidb.decrypt_log('%s', decode('%s', 'hex'))"
         equal(s.sql(with_key % (text, key)), [(first,)])
         equal(s.sql(with_key % (RECORDED, "ab" * 32)), [("select 'golden' as pwd",)])
+
+
+@claim
+def a_mistyped_password_and_a_signed_address_leave_no_trace():
+    with Server() as s:
+        c, texts = s.session(), []
+        for sql in ("create user x with pass %s", "create role x login %s",
+                    "crate user x in role a pasword %s"):
+            texts += [sql, "do $$ begin %s; end $$" % sql,
+                      "do $$ begin execute '%s'; end $$" % sql]
+        for url in "https://127.0.0.1/c?sig=%s", "https://u:%s@127.0.0.1/c", "s3://b/c?%s":
+            texts += ["backup to '%s'" % url, "restore database d from '%s'" % url]
+        for sql in texts:
+            s.failure(c, sql % SECRET)
+        equal(s.failure(c, texts[0] % SECRET)["statement"], "create user x with <redacted>")
+        wait_for(lambda: len(s.lines("failed", area="backup")) == 3, 60, "all are logged")
+        for view in ("skaidb.failed_statements", "skaidb.finished_jobs", "skaidb.backups",
+                     "pg_stat_activity"):
+            rows = s.sql("table " + view)
+            check(rows and SECRET not in str(rows), view, rows)
+        check(SECRET.encode() not in s.text, s.text)
 
 
 @claim

@@ -6,7 +6,10 @@ import collections
 import concurrent.futures
 import contextlib
 import os
+import re
+import socket
 import ssl
+import struct
 import subprocess
 import tempfile
 import threading
@@ -16,6 +19,7 @@ from unittest import mock
 
 import psycopg2
 
+from authentication_lib import receive, sasl_first
 from backup_lib import archived, new_path, now, wait_archived
 from claims import check, claim, equal, wait_for
 from lib import TOP, Cluster, Process, Workload, free_ports, main, program
@@ -165,6 +169,41 @@ def the_embedded_server_changes_its_key():
         check(not succeeds(cluster.port, "plain", "table skaidb.secrets"))
         cluster.query("grant pg_monitor to plain")
         check(succeeds(cluster.port, "plain", "table skaidb.secrets"))
+
+
+def salt_of(port, user):
+    """The salt that a login as this role is offered."""
+    with socket.create_connection(("127.0.0.1", port), 30) as sock:
+        body = struct.pack("!I", 3 << 16) + b"user\0%s\0\0" % user
+        sock.sendall(struct.pack("!I", len(body) + 4) + body)
+        receive(sock)
+        sock.sendall(sasl_first(b"SCRAM-SHA-256", b"n,,n=,r=nonce"))
+        return re.search(rb",s=([^,]+)", receive(sock))[1]
+
+
+@claim
+def the_salt_of_an_unknown_role_outlasts_the_key_and_an_upgrade():
+    seen = set()
+    for nodes, level in (0, None), (0, 10), (1, 10):
+        with tempfile.NamedTemporaryFile("w") as rules:
+            print("host all postgres all trust\nhost all all all scram-sha-256",
+                  file=rules, flush=True)
+            with mock.patch.dict(os.environ, SKAIDB_HBA_FILE=rules.name), Cluster(
+                    nodes, 1, groups=1, level=level) as cluster:
+                salts = [salt_of(cluster.port, name) for name in (b"ghost", b"spook")]
+                seen.update(salts)
+                if level:
+                    cluster.stop()
+                    cluster.settings = {}
+                    cluster.start()
+                    cluster.raise_level()
+                equal(salt_of(cluster.port, b"ghost"), salts[0])
+                path = (cluster.gateways[0].option("cluster-key-file") if nodes else
+                        os.path.join(cluster.dir, "data", "cluster.key"))
+                write(path, new_key() + " previous " + read(path))
+                reload(cluster.gateways, "event=cluster_key_reloaded")
+                equal(salt_of(cluster.port, b"ghost"), salts[0])
+    equal(len(seen), 6)
 
 
 @contextlib.contextmanager

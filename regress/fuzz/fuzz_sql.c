@@ -178,6 +178,7 @@ check_shown(struct arena *a, struct str text)
 	ASSERT(sql_before_password(text).len <= text.len);
 	for (int kind = SQL_TEXT_VALID; kind <= SQL_TEXT_MESSAGE; kind++)
 		sql_redact(&normal, text, (enum sql_text_kind)kind, 100);
+	(void)sql_redact_urls(a, text);
 	sql_outline(&normal, text);
 	e->detail = e->hint = e->context = e->message;
 	for (int sensitive = 0; sensitive < 2; sensitive++)

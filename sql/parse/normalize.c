@@ -289,10 +289,67 @@ sql_before_password(struct str text)
 	return text;
 }
 
+static bool
+is_any_word(struct str text, struct sql_token t, const char *words)
+{
+	struct str word;
+
+	for (size_t at = 0; t.kind == SQL_TOK_WORD &&
+			    (word = sql_next_word(str_c(words), &at)).len;)
+		if (str_ieq(word, str_of(text.p + t.start, t.end - t.start)))
+			return true;
+	return false;
+}
+
+static bool
+fits_role_options(struct str text, struct sql_token last, struct sql_token t)
+{
+	return t.kind == SQL_TOK_CHAR || sql_token_is_char(text, last, ',') ||
+	       (sql_token_is_char(text, last, '-') &&
+		   t.kind == SQL_TOK_NUMBER) ||
+	       is_any_word(text, last,
+		   "role user group admin to database exists until limit "
+		   "sysid") ||
+	       is_any_word(text, t,
+		   "with superuser nosuperuser createdb nocreatedb createrole "
+		   "nocreaterole inherit noinherit login nologin replication "
+		   "noreplication bypassrls nobypassrls connection limit valid "
+		   "until in role user group admin sysid encrypted unencrypted "
+		   "rename to database add drop not exists");
+}
+
+struct str
+sql_before_stray_value(struct str text, bool invalid)
+{
+	struct sql_lexer lexer = {.text = text};
+	struct sql_token last = {SQL_TOK_END, 0, 0}, t;
+	bool has_options = false;
+
+	for (size_t n = 0; (t = sql_lex_next(&lexer)).kind; last = t) {
+		n = sql_token_is_char(text, t, ';') ? 0 : n + 1;
+		if (n == 2)
+			has_options =
+			    is_any_word(text, t, "role user group login") &&
+			    (invalid ? !is_any_word(text, last, "select update")
+				     : is_any_word(text, last, "create alter"));
+		else if (n < 2 ||
+			 (has_options && is_any_word(text, t,
+					     "password set reset mapping")))
+			has_options = false;
+		else if (has_options && n > 3 &&
+			 !fits_role_options(text, last, t))
+			return str_of(text.p, last.end);
+		if (invalid && is_any_word(text, t, "pass pw"))
+			return str_of(text.p, t.end);
+	}
+	return text;
+}
+
 void
 sql_put_redacted(struct buf *out, struct str text)
 {
-	struct str shown = sql_before_password(text);
+	struct str shown =
+	    sql_before_password(sql_before_stray_value(text, false));
 
 	buf_str(out, shown);
 	if (shown.len < text.len)

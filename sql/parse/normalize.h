@@ -24,7 +24,11 @@ struct str sql_next_word(struct str text, size_t *at);
  * and including the word PASSWORD if a password may follow. The text need not
  * be valid SQL, and the statement may be inside a string or a function body. */
 struct str sql_before_password(struct str text);
-/* Appends that part, and SQL_REDACTED if it is not the whole text. */
+/* Returns the text before the first token that has no place in CREATE or ALTER
+ * ROLE, since a password may follow a wrong keyword, or none. With `invalid`,
+ * the text has a syntax error, so its verb may be misspelled too. */
+struct str sql_before_stray_value(struct str text, bool invalid);
+/* Appends the part that both allow, and SQL_REDACTED if text is left out. */
 void sql_put_redacted(struct buf *out, struct str text);
 
 #endif

@@ -457,6 +457,8 @@ sql_redact(
 	/* The rest of a message is not logged. A URL can begin before it. */
 	if (kind == SQL_TEXT_MESSAGE)
 		shown = text = head(text, max + 4 + URL_MAX);
+	if (kind == SQL_TEXT_INVALID)
+		shown = sql_before_stray_value(shown, true);
 	if (kind == SQL_TEXT_INVALID || kind == SQL_TEXT_MESSAGE)
 		shown = sql_before_password(
 		    head(shown, first_sign(shown, kind == SQL_TEXT_MESSAGE)));
@@ -468,6 +470,28 @@ sql_redact(
 					     : kind == SQL_TEXT_DYNAMIC);
 	if (shown.len < text.len && !masked)
 		buf_str(out, STR(" " SQL_SECRET));
+}
+
+struct str
+sql_redact_urls(struct arena *a, struct str text)
+{
+	size_t done = 0;
+	struct buf b;
+
+	buf_init(&b, a);
+	for (size_t at = 0; at < text.len; at++) {
+		if (!is_url_with_secret(str_skip(text, at)))
+			continue;
+		buf_str(&b, between(text, done, at));
+		buf_str(&b, STR("://" SQL_SECRET));
+		while (at < text.len && !is_one_of(text.p[at], " \t\r\n"))
+			at++;
+		/* The quote and the colon after a URL belong to the message. */
+		for (done = at; is_one_of(text.p[done - 1], "\":");)
+			done--;
+	}
+	buf_str(&b, str_skip(text, done));
+	return buf_view(&b);
 }
 
 /* ---- errors ---- */

@@ -29,7 +29,8 @@ enum sql_text_kind {
 	SQL_TEXT_SENSITIVE, /* the same, whatever it contains */
 	SQL_TEXT_DYNAMIC,   /* a computed command: masked as a sensitive body */
 	/* It has a syntax error, so its quotes may be misplaced or missing. It
-	 * is also cut at the first sign of a secret. */
+	 * is also cut at the first sign of a secret, or at a role's unknown
+	 * option. */
 	SQL_TEXT_INVALID,
 	SQL_TEXT_MESSAGE, /* no SQL: it is cut where a secret seems to begin */
 	SQL_TEXT_VERBATIM /* it keeps its secrets */
@@ -39,6 +40,9 @@ enum sql_text_kind {
  * be cut anywhere after that, so the caller has to shorten it. */
 void sql_redact(
     struct buf *out, struct str text, enum sql_text_kind kind, size_t max);
+
+/* Keeps only the scheme of each URL that has a user or a query. */
+struct str sql_redact_urls(struct arena *a, struct str text);
 
 /* The texts of an error without secrets. Each may be empty. */
 struct sql_shown_error {

@@ -92,6 +92,13 @@ passwords_are_cut_off(void)
 	    {"create table users (password text)", NULL},
 	    {"select password, 'password', 'x' from t", NULL},
 	    {"create role password_admin", NULL},
+	    {"create user a with pass x", "create user a with <redacted>"},
+	    {"create role a login connection limit -1 valid until 'x' in role "
+	     "b, c admin d; select 1, x",
+		NULL},
+	    {"alter role a in database b set c = d", NULL},
+	    {"alter group a add user b", NULL},
+	    {"select role, pass from t", NULL},
 	};
 	struct arena *a = arena_new(NULL, "t");
 	struct buf b;
@@ -145,8 +152,14 @@ static const struct {
 	"do $$alter user a identified with m by " X "$$"},
     {SQL_TEXT_VALID, "do 'for i in a..identified by 1+f()'",
 	"do $$for i in a..identified by " X "f()$$"},
-    {SQL_TEXT_INVALID, "create user a identified by x",
-	"create user a identified by " X},
+    {SQL_TEXT_INVALID, "create user a identified by x", "create user a " X},
+    {SQL_TEXT_INVALID, "grant a to b identified by x",
+	"grant a to b identified by " X},
+    {SQL_TEXT_INVALID, "begin; crate role a login my_secret",
+	"begin; crate role a login " X},
+    {SQL_TEXT_INVALID, "create role a 1234", "create role a " X},
+    {SQL_TEXT_INVALID, "set app.pass x", "set app.pass " X},
+    {SQL_TEXT_INVALID, "select role, a frm t", NULL},
     {SQL_TEXT_DYNAMIC, "call p('x', 1) -- y", "call p(" X ", " X ")"},
     {SQL_TEXT_VALID, "do 'alter role a password x'",
 	"do $$alter role a password " X "$$"},
@@ -173,7 +186,7 @@ static const struct {
     {SQL_TEXT_SENSITIVE, "execute p('x', 1)", "execute p(" X ", 1)"},
     {SQL_TEXT_INVALID, "alter role a password 'it's x'",
 	"alter role a password " X},
-    {SQL_TEXT_INVALID, "alter role a pasword 'x'", "alter role a pasword " X},
+    {SQL_TEXT_INVALID, "alter role a pasword 'x'", "alter role a " X},
     {SQL_TEXT_INVALID, "backup to s3://k:x@b", "backup to s3 " X},
     {SQL_TEXT_INVALID, "do $$ p := 'x'; password", "do " X},
     {SQL_TEXT_MESSAGE, "the password of 'a' has expired", NULL},
@@ -198,6 +211,22 @@ logs_get_no_secrets(void)
 		CHECK(is(&b, redactions[i].want ? redactions[i].want
 						: redactions[i].text));
 	}
+	arena_free(a);
+}
+
+static void
+addresses_lose_their_credentials(void)
+{
+	static const char *const cases[][2] = {
+	    {"open \"https://h/c?sig=x\": no", "open \"https://" X "\": no"},
+	    {"s3://k:x/y@b and s3://b/c", "s3://" X " and s3://b/c"},
+	    {"no credentials: /a?b", "no credentials: /a?b"},
+	};
+	struct arena *a = arena_new(NULL, "t");
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+		CHECK_STR(arena_cstr(a, sql_redact_urls(a, str_c(cases[i][0]))),
+		    cases[i][1]);
 	arena_free(a);
 }
 
@@ -283,6 +312,7 @@ CU_MAIN("normalize", {"an_outline_has_no_values", an_outline_has_no_values},
     {"nested_comments_end_the_search", nested_comments_end_the_search},
     {"an_error_quotes_only_what_its_statement_shows",
 	an_error_quotes_only_what_its_statement_shows},
+    {"addresses_lose_their_credentials", addresses_lose_their_credentials},
     {"logs_get_no_secrets", logs_get_no_secrets},
     {"constants_become_parameters", constants_become_parameters},
     {"the_id_depends_on_the_tokens", the_id_depends_on_the_tokens},

@@ -6,6 +6,7 @@
 #include "base/mutate.h"
 #include "cluster/ddl.h"
 #include "cluster/event_log.h"
+#include "cluster/keyring.h"
 #include "cluster/row.h"
 #include "cluster/succession.h"
 #include "expr/text/locale.h"
@@ -174,6 +175,12 @@ st_form(struct st_node *n, struct arena *a, const uint8_t *cluster)
 	return st_identity_save(n, a);
 }
 
+static struct str
+mock_secret(struct st_node *n)
+{
+	return str_c(cl_keyring_keys(st_keyring(n))->current->salt_secret);
+}
+
 static struct err *
 write_first_catalog(struct st_node *n, struct arena *a)
 {
@@ -182,6 +189,7 @@ write_first_catalog(struct st_node *n, struct arena *a)
 	    .postgres_17 = n->conf.postgres_version == 17,
 	    .min_groups = n->conf.min_groups,
 	    .ordered = strcmp(n->conf.sharding, "range") == 0,
+	    .mock_secret = mock_secret(n),
 	    .incarnation = n->id.incarnation,
 	    .alias = n->conf.alias[0] ? str_c(n->conf.alias) : STR("skai1"),
 	    .addr = st_own_addr(n),
@@ -881,9 +889,10 @@ is_current(const struct st_node *n, const struct cl_member *m)
 /* A cluster of one node has no rolling upgrade to wait for: its feature level
  * follows the node's build, unless the operator has set a lower one. */
 static void
-raise_level_alone(struct arena *a, struct cl_ddl *d, const struct cl_catalog *c,
-    const struct cl_member *own, uint32_t level)
+raise_level_alone(struct st_node *n, struct arena *a, struct cl_ddl *d,
+    const struct cl_catalog *c, const struct cl_member *own)
 {
+	const uint32_t level = n->conf.level;
 	size_t at = 0;
 
 	(void)cl_each(c, CL_MEMBER, &at);
@@ -891,7 +900,7 @@ raise_level_alone(struct arena *a, struct cl_ddl *d, const struct cl_catalog *c,
 	    cl_catalog_cluster(c)->level != own->level)
 		return;
 	/* This takes its turn, so it conflicts with a node that joins. */
-	(void)ex_raise_level(a, d, level);
+	(void)ex_raise_level(a, d, level, mock_secret(n));
 }
 
 struct err *
@@ -922,7 +931,7 @@ st_member_refresh(struct st_node *n, struct arena *a)
 		d = cl_ddl_new(a, c);
 		cl_ddl_require(d, CL_CLUSTER, 0);
 		cl_ddl_replace(d, &o);
-		raise_level_alone(a, d, c, &own->u.member, n->conf.level);
+		raise_level_alone(n, a, d, c, &own->u.member);
 		TRY(cl_ddl_propose(d, &p));
 		TRY(propose(n, a, &p, &done));
 		if (done.outcome == CL_APPLIED)

@@ -175,7 +175,8 @@ decide_level(struct gw_change *ch, void *arg)
 	TRY(check_objects(ch, *level));
 	if (*level < CL_FEATURE_MOVES && *level < o.u.cluster.level)
 		TRY(check_logs(ch));
-	(void)ex_raise_level(ch->own, ch->ddl, *level);
+	(void)ex_raise_level(
+	    ch->own, ch->ddl, *level, gw_worker_mock_secret(ch->stmt->worker));
 	/* ROLLBACK does not undo the level, so it must not undo the conversion.
 	 * Beside uncommitted definitions, the upgrader repeats that anyway. */
 	ch->unchecked = !cl_kind_count(ch->stored, CL_PENDING);

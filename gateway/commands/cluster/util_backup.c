@@ -87,7 +87,7 @@ gw_util_backup(struct gw_session *s, struct gw_portal *p)
 		    CL_FEATURE_BACKUP_SERVICES,
 		    "a backup to S3 or with encryption");
 	if (d.e) {
-		/* An invalid address may contain credentials. */
+		/* The credentials in an invalid address may have blanks. */
 		if (filestore_is_remote(d.path) && strchr(d.path, '@'))
 			d.path = "s3://";
 		if (!d.resumed)

@@ -93,8 +93,9 @@ decide_batch(struct gw_change *ch, void *arg)
 {
 	bool *changed = arg;
 
-	*changed = ex_raise_level(
-	    ch->own, ch->ddl, cl_catalog_cluster(ch->catalog)->level);
+	*changed = ex_raise_level(ch->own, ch->ddl,
+	    cl_catalog_cluster(ch->catalog)->level,
+	    gw_worker_mock_secret(ch->stmt->worker));
 	ch->nothing = !*changed;
 	ch->unchecked = true; /* the steps leave held objects alone */
 	return NULL;

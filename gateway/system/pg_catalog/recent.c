@@ -122,11 +122,11 @@ decrypt_with(struct arena *a, const struct cl_keyring *keyring, struct str in,
 {
 	const struct cl_cluster_keys *keys = cl_keyring_keys(keyring);
 	struct err *e =
-	    gw_log_decrypt(a, str_c(keys->current->salt_secret), in, text);
+	    gw_log_decrypt(a, str_c(keys->current->log_secret), in, text);
 
 	if (e && keys->previous)
 		e = gw_log_decrypt(
-		    a, str_c(keys->previous->salt_secret), in, text);
+		    a, str_c(keys->previous->log_secret), in, text);
 	return e;
 }
 

@@ -35,8 +35,8 @@ struct sql_waits {
 struct sql_env {
 	const struct cl_catalog *catalog;
 	uint32_t database;
-	/* The database whose locale applies instead, while a definition of one
-	 * of its relations is bound; or 0. */
+	/* The database whose locale applies instead, while a definition or a
+	 * routine's body of that database is bound; or 0. */
 	uint32_t locale_of;
 	const uint32_t *path; /* schema ids, in order of search */
 	uint32_t n_path;

@@ -1,5 +1,6 @@
 #include "gateway/commands/database_locale.h"
 
+#include "expr/func.h"
 #include "expr/text/compiled_rules.h"
 #include "expr/text/locale.h"
 #include "gateway/commands/command.h"
@@ -15,11 +16,12 @@ enum option {
 	ICU_RULES,
 	BUILTIN_LOCALE,
 	COLLATION_VERSION,
+	COMPATIBILITY_LEVEL,
 	N_OPTIONS
 };
 static const char *const names[N_OPTIONS] = {"locale", "lc_collate", "lc_ctype",
     "locale_provider", "icu_locale", "icu_rules", "builtin_locale",
-    "collation_version"};
+    "collation_version", "compatibility_level"};
 static const char *const providers[] = {[CL_PROVIDER_LIBC] = "libc",
     [CL_PROVIDER_ICU] = "icu",
     [CL_PROVIDER_BUILTIN] = "builtin"};
@@ -163,12 +165,37 @@ incompatible(
 	    what);
 }
 
-/* Whether an empty database gets the rules that came with this feature. */
-static bool
-takes_rules(struct gw_portal *p, uint32_t feature)
+/* Sets *level to the feature level whose rules for text the database gets. */
+static struct err *
+read_level(struct gw_portal *p, struct str given, const struct cl_locale *from,
+    bool empty, uint32_t *level)
 {
-	return gw_has_level(&p->stmt, feature) &&
-	       !sql_written_for(p->arena, &p->env, SQL_RELEASE_10);
+	int64_t n;
+
+	if (!given.len) {
+		bool newest =
+		    empty ? gw_has_level(&p->stmt, CL_FEATURE_LIBC_ORDER) &&
+				!sql_written_for(
+				    p->arena, &p->env, SQL_RELEASE_10)
+			  : from->libc_order;
+
+		*level = newest ? CL_FEATURE_LEVEL : SQL_RELEASE_10;
+		return NULL;
+	}
+	if (!str_i64(given, &n) || n < 1 || n > CL_FEATURE_LEVEL)
+		return ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "COMPATIBILITY_LEVEL must be a feature level from 1 to %d",
+		    CL_FEATURE_LEVEL);
+	*level = (uint32_t)n;
+	if (!empty && from->libc_order != (*level >= CL_FEATURE_LIBC_ORDER))
+		return err_hint(ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+				    "COMPATIBILITY_LEVEL is incompatible with "
+				    "that of the template database"),
+		    "Use template0 as template.");
+	return *level < CL_FEATURE_LIBC_ORDER
+		   ? NULL
+		   : gw_need_level(p->stmt.worker, p->arena,
+			 CL_FEATURE_LIBC_ORDER, "the built-in order");
 }
 
 struct err *
@@ -177,6 +204,7 @@ gw_database_locale(struct gw_portal *p, const struct sql_options *options,
 {
 	struct arena *a = p->arena;
 	struct str given[N_OPTIONS];
+	uint32_t level;
 
 	*out = (struct cl_locale){from->provider, arena_str(a, from->collate),
 	    arena_str(a, from->ctype), .name = arena_str(a, from->name)};
@@ -190,9 +218,9 @@ gw_database_locale(struct gw_portal *p, const struct sql_options *options,
 	if (out->provider != CL_PROVIDER_LIBC)
 		TRY(read_name(a, given, out));
 	/* Copied keys rely on the order and the case rules of the template. */
-	out->libc_order =
-	    empty ? takes_rules(p, CL_FEATURE_LIBC_ORDER) : from->libc_order;
-	if (empty ? takes_rules(p, CL_FEATURE_TURKIC_CASE) : from->turkic != 0)
+	TRY(read_level(p, given[COMPATIBILITY_LEVEL], from, empty, &level));
+	out->libc_order = level >= CL_FEATURE_LIBC_ORDER;
+	if (empty ? level >= CL_FEATURE_TURKIC_CASE : from->turkic != 0)
 		out->turkic = cl_locale_turkic(out);
 	TRY(ex_locale_actual_version(a, out, &out->version));
 	if (!str_eq(out->name, from->name))
@@ -210,6 +238,43 @@ gw_database_locale(struct gw_portal *p, const struct sql_options *options,
 	}
 	return gw_need_level(p->stmt.worker, a, CL_FEATURE_LOCALES,
 	    "a database with another locale than C");
+}
+
+static void
+put_option(struct buf *b, const char *name, struct str value)
+{
+	buf_printf(b, " %s '", name);
+	for (size_t i = 0; i < value.len; i++) {
+		if (value.p[i] == '\'')
+			buf_u8(b, '\'');
+		buf_u8(b, (uint8_t)value.p[i]);
+	}
+	buf_u8(b, '\'');
+}
+
+const char *
+gw_database_with_locale(
+    struct arena *a, struct str name, const struct cl_locale *l)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	buf_str(&b, STR("CREATE DATABASE "));
+	ex_quote_ident(&b, name, false);
+	buf_printf(&b, " TEMPLATE template0 LOCALE_PROVIDER %s",
+	    providers[l->provider % N_PROVIDERS]);
+	put_option(&b, "LC_COLLATE", l->collate.len ? l->collate : STR("C"));
+	put_option(&b, "LC_CTYPE", l->ctype.len ? l->ctype : STR("C"));
+	if (l->provider != CL_PROVIDER_LIBC)
+		put_option(&b,
+		    l->provider == CL_PROVIDER_ICU ? "ICU_LOCALE"
+						   : "BUILTIN_LOCALE",
+		    ex_tailored_locale(l->name));
+	if (ex_tailored_rules(l->name).len)
+		put_option(&b, "ICU_RULES", ex_tailored_rules(l->name));
+	buf_printf(&b, " COMPATIBILITY_LEVEL %u",
+	    l->libc_order ? CL_FEATURE_LIBC_ORDER : (unsigned)SQL_RELEASE_10);
+	return buf_cstr(&b);
 }
 
 struct refresh {

@@ -13,5 +13,8 @@ struct err *gw_database_locale(struct gw_portal *p,
     struct cl_locale *out);
 /* ALTER DATABASE ... REFRESH COLLATION VERSION */
 struct err *gw_refresh_database_locale(struct gw_portal *p, uint32_t database);
+/* Returns the statement that creates an empty database with this locale. */
+const char *gw_database_with_locale(
+    struct arena *a, struct str name, const struct cl_locale *l);
 
 #endif

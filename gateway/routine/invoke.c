@@ -14,6 +14,7 @@
 #include "gateway/settings/settings_info.h"
 #include "gateway/worker/view.h"
 #include "sql/ast/ast_trigger.h"
+#include "sql/bind/locale.h"
 
 struct err *
 gw_results_add(struct gw_results *r, struct arena *a, struct val v)
@@ -245,6 +246,7 @@ run_activation(struct gw_invocation *in, struct arena *a, struct val *out)
 	struct routine_run run = {.routine = r,
 	    .act = {.trigger = in->trigger,
 		.owner = r->owner,
+		.locale_of = sql_locale_of(in->layout, r->schema),
 		.event = in->event,
 		.read_only = r->volatility != CL_VOLATILE,
 		.procedure = r->form == CL_PROCEDURE && !definer &&

@@ -46,6 +46,8 @@ gw_activation_begin(
 
 	act->outer = outer;
 	act->stmt = s->stmt;
+	if (outer && !act->owner)
+		act->locale_of = outer->locale_of;
 	act->depth = outer ? outer->depth + 1 : 1;
 	if (act->depth > DEPTH_MAX || fiber_stack_left() < STACK_RESERVE)
 		return ERR(a, ERRCODE_STATEMENT_TOO_COMPLEX,
@@ -347,8 +349,8 @@ promote(struct gw_session *s, struct arena *a)
 	return e ? err_copy(a, e) : NULL;
 }
 
-/* The rows that a table rewrite has copied are not committed yet, even with
- * CONCURRENTLY. */
+/* The rows that a table rewrite or a restore has copied are not committed yet,
+ * even with CONCURRENTLY. */
 static bool
 is_rewriting(const struct gw_portal *p)
 {
@@ -356,7 +358,8 @@ is_rewriting(const struct gw_portal *p)
 
 	return gw_pending_active(&p->stmt) &&
 	       (kind == SQL_STMT_CREATE_INDEX || kind == SQL_STMT_REINDEX ||
-		   kind == SQL_STMT_ALTER_TABLE || kind == SQL_STMT_VACUUM);
+		   kind == SQL_STMT_ALTER_TABLE || kind == SQL_STMT_VACUUM ||
+		   kind == SQL_STMT_RESTORE);
 }
 
 struct err *

@@ -11,9 +11,10 @@ struct gw_activation {
 	const struct sql_trigger_data *trigger; /* or NULL */
 	const struct gw_ddl_event *event; /* of an event trigger, or NULL */
 	uint32_t owner;                   /* of a stored routine, or 0 */
-	bool read_only;                   /* STABLE or IMMUTABLE */
-	bool procedure; /* DO, or a procedure that may end transactions */
-	bool validates; /* its writes ignore validate_writes = off */
+	uint32_t locale_of; /* that routine's database, for sql_env */
+	bool read_only;     /* STABLE or IMMUTABLE */
+	bool procedure;     /* DO, or a procedure that may end transactions */
+	bool validates;     /* its writes ignore validate_writes = off */
 
 	struct gw_activation *outer;
 	struct gw_stmt *stmt; /* the one that ran at its start */

@@ -197,6 +197,17 @@ batch_bytes(const struct gw_conf *c)
 	return c->insert_batch < max ? c->insert_batch : max;
 }
 
+/* The database of the running routine, if that is not the session's; or 0.
+ * Tables store the results of routines, so these must not depend on the caller.
+ */
+static uint32_t
+foreign_locale(const struct gw_session *s)
+{
+	const struct gw_activation *act = s->nesting.routine;
+
+	return act && act->locale_of != s->database ? act->locale_of : 0;
+}
+
 void
 gw_session_env(struct gw_session *s, const struct cl_catalog *c,
     struct ex_env *ex, uint32_t path[16], struct sql_env *env)
@@ -235,6 +246,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 				       : VERSION_TEXT(GW_VERSION_15);
 	env->catalog = c;
 	env->database = s->database;
+	env->locale_of = foreign_locale(s);
 	env->role = s->superuser ? 0 : s->role;
 	gw_identity_set_path(s, env, path);
 	ex->schema = env->n_path ? sql_schema_name(c, env->path[0]) : STR_NONE;
@@ -309,6 +321,7 @@ gw_session_names_version(const struct gw_session *s)
 {
 	return s->uses + s->columns.version + gw_temp_version(s->temp) +
 	       ((uint64_t)gw_identity_definer(s) << 32) +
+	       foreign_locale(s) * UINT64_C(0x9e3779b97f4a7c15) +
 	       ((uint64_t)s->nesting.in_kept_call << 60) +
 	       ((uint64_t)reads_past(s) << 61) +
 	       ((uint64_t)(gw_identity_context(s) & GW_IN_CASCADE) << 62) +

@@ -4,8 +4,10 @@ import os
 import random
 import subprocess
 
+import psycopg2
+
 from lib import Cluster, main
-from claims import check, claim, equal
+from claims import Failed, check, claim, equal
 from manual_lib import Psql, blocks
 from replication_lib import Database, Postgres, compiled_locale, of_cluster
 
@@ -137,6 +139,8 @@ TOWNS = """create table town (w text primary key check (w < 'Newark' or w > 'O')
     create table late partition of zone default;
     create table year (y int, w text) partition by range (y);
     create table side (w text) partition by list ((w < 'Newark'));
+    create table west partition of side for values in (true);
+    create table east partition of side for values in (false);
     create table first (w text, g text generated always as (least(w, 'Newark')) stored);
     create function dot(w text) returns text immutable language plpgsql
         as 'begin return w || ''.''; end';
@@ -151,7 +155,36 @@ TOWNS = """create table town (w text primary key check (w < 'Newark' or w > 'O')
     create table visit (w early_town);
     create materialized view top as select min(w) from town where w > 'S';
     insert into town values ('New York'), ('Sanaa'), ('San Jose');
-    insert into zone table town"""
+    insert into zone table town;
+    insert into side table town;
+    insert into first table town"""
+# Neither function is inlined, and the second one runs a query.
+CALLS = """create role keeper;
+    create function lowest(w text, o text default least('Newark', 'New Ulm'))
+        returns text immutable language plpgsql as $$ begin
+        assert current_user = 'keeper'; return least(w, 'Newark') || '/' || o; end $$;
+    create function is_early(w text) returns bool immutable language sql
+        as $$ select (select w) < 'Newark' $$;
+    create function inlined(w text) returns bool immutable language sql
+        as $$ select w < 'Newark' $$;
+    create domain chosen as text default least('Newark', 'New Ulm');
+    create table calls (w text, g text generated always as (lowest(w)) stored,
+        i bool generated always as (inlined(w)) stored,
+        d text default least('Newark', 'New Ulm'), c chosen);
+    create index on calls (is_early(w));
+    create table routed (w text) partition by list (is_early(w));
+    create table routed_early partition of routed for values in (true);
+    create table routed_late partition of routed default;
+    alter table calls owner to keeper;
+    alter table routed owner to keeper"""
+# Each of these has rows or bounds that fit only the former order.
+UNFIT = """create table gap (w text) partition by range (w);
+    create table gap1 partition of gap for values from (minvalue) to ('Newark');
+    insert into gap values ('New York');
+    create table turned (w text) partition by range (w);
+    create table turned1 partition of turned for values from ('New York') to ('Newark');
+    create table twice (w text, g bool generated always as (w < 'Newark') stored unique);
+    insert into twice values ('New York'), ('Sanaa')"""
 FORMER, PRESENT = [("San Jose",), ("Sanaa",)], [("Sanaa",), ("San Jose",)]
 
 
@@ -187,12 +220,14 @@ def a_database_from_level_10_keeps_its_order():
         restore = "restore table old.public.{0} from '%s' as public.{0}" % folder
         for name in "town", "year", "plain", "own":
             new(restore.format(name))
-        warning, = (x for x in new.link.notices if "may violate" in x)
-        check("town_w_check" in warning, warning)
+        check(any("town_w_check" in x and "may violate" in x for x in new.link.notices))
         check_order(new, PRESENT)
         equal(new.state("insert into town values ('Sanaa')"), "23505")
-        for name in "zone", "side", "first":
-            equal(new.state(restore.format(name)), "42804", name)
+        new(*map(restore.format, ("zone", "side", "first")))
+        for name, part in ("zone", "late"), ("side", "east"):
+            equal(new(f"select tableoid::regclass::text from {name} "
+                      "where w = 'New York'"), [(part,)])
+        equal(new("select g from first where w = 'New York'"), [("Newark",)])
         # The bounds and checks of a table follow its own database.
         new("insert into old.town values ('New Ulm')",
             "insert into old.zone values ('New Ulm')",
@@ -207,6 +242,67 @@ def a_database_from_level_10_keeps_its_order():
         former = admin.fresh("former")
         former(TOWNS)
         check_order(former, FORMER)
+
+
+def check_calls(database, name, want):
+    """`name` is a table like that of CALLS, whose rows all have the town New York."""
+    equal(database(f"select distinct g, i from {name}"), [want])
+    count = f"select count(*) from {name}"
+    search = f"{count} where is_early(w) = {want[1]}"
+    check("Index" in str(database("set enable_seqscan = off", "explain " + search)))
+    equal(database(search), database(count))
+
+
+@claim
+def stored_values_follow_the_database_of_their_table():
+    former, present = ("New York/New Ulm", True), ("Newark/Newark", False)
+    with Cluster(0, 1, options=("--locale", "en_US.UTF-8")) as cluster:
+        admin = of_cluster(cluster)
+        admin("create database old compatibility_level 10")
+        old, new = Database(admin.ports, "old"), admin.fresh("new")
+        old(CALLS, "set role keeper", "insert into calls values ('New York')",
+            "insert into routed values ('New York')")
+        new("set role keeper", "insert into old.calls values ('New York')",
+            "insert into old.routed values ('New York')", "reset role",
+            "alter table old.routed add e text default least('Newark', 'New Ulm')")
+        check_calls(old, "calls", former)
+        equal(old("select distinct d, c from calls"), [("New Ulm", "New Ulm")])
+        equal(old("reset role", "table routed_early"), [("New York", "New Ulm")] * 2)
+
+        folder = os.path.join(cluster.dir, "backup")
+        restore = "restore table old.public.{0} from '%s' as public.{0}" % folder
+        old(UNFIT, f"backup to '{folder}'", "drop owned by keeper", "drop role keeper")
+        new("select pg_create_logical_replication_slot('s', 'test_decoding')",
+            restore.format("calls"), restore.format("routed"))
+        check_calls(Database(admin.ports, "new"), "calls", present)
+        check("Newark/Newark" in str(new(
+            "select data from pg_logical_slot_get_changes('s', null, null)")))
+        equal(new("select count(*) from routed_late"), [(2,)])
+
+        hints = set()
+        for name, code in ("gap", "23514"), ("turned", "42P17"), ("twice", "23505"):
+            hints.add(remedy(new, restore.format(name), code))
+            equal(new.state("table " + name), "42P01")
+        admin("create database c template template0 locale 'C'")
+        hints.add(remedy(Database(admin.ports, "c"), restore.format("gap"), "42804"))
+        statement, = hints
+        admin(statement)
+        again = Database(admin.ports, "restored_old")
+        again(*map(restore.format, ("gap", "turned", "twice", "calls")))
+        check_calls(again, "calls", former)
+        for clause in "0", "12", "11 template restored_old":
+            again.close()
+            equal(admin.state("create database d compatibility_level " + clause), "22023")
+
+
+def remedy(database, sql, code):
+    """Returns the statement in the hint of the error."""
+    try:
+        database(sql)
+    except psycopg2.Error as e:
+        equal(e.pgcode, code, e)
+        return e.diag.message_hint.partition(": ")[2]
+    raise Failed(sql + " succeeded")
 
 
 main()

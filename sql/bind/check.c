@@ -230,8 +230,8 @@ is_unread(const struct cl_column *column, const struct expr *e)
 }
 
 struct err *
-sql_default_bind(
-    struct sql_bind *b, const struct cl_column *column, struct expr **out)
+sql_default_bind(struct sql_bind *b, uint32_t schema,
+    const struct cl_column *column, struct expr **out)
 {
 	const struct cl_object *domain =
 	    column->domain & EX_USER_ARRAY
@@ -242,12 +242,14 @@ sql_default_bind(
 	struct err *e;
 
 	*out = NULL;
-	if (!column->default_sql.len && !column->generated && domain)
+	if (!column->default_sql.len && !column->generated && domain) {
 		column = &domain->u.type.base;
+		schema = domain->u.type.schema;
+	}
 	if (!column->default_sql.len)
 		return NULL;
 	TRY(sql_stored_expr(b->arena, column->default_sql, &tree));
-	b->env = sql_stored_env(b->arena, env,
+	b->env = sql_relation_env(b->arena, env, schema,
 	    &(struct cl_stored_sql){.n_references = column->n_default_types,
 		.references = column->default_types});
 	e = bind_value(b, tree, out);

@@ -33,10 +33,11 @@ struct err *sql_default_define(struct arena *a, const struct sql_env *env,
 /* As in PostgreSQL, DEFAULT NULL counts only if it has to be coerced. */
 bool sql_has_default(const struct cl_column *c);
 /* The column's default, or else that of its domain, which the caller
- * coerces to the column's type; *out NULL if there is none. */
+ * coerces to the column's type; *out NULL if there is none. `schema` is that of
+ * the column's table or view. */
 struct sql_bind;
-struct err *sql_default_bind(
-    struct sql_bind *b, const struct cl_column *column, struct expr **out);
+struct err *sql_default_bind(struct sql_bind *b, uint32_t schema,
+    const struct cl_column *column, struct expr **out);
 
 /* ---- the constraints of domains, bound once for each snapshot ---- */
 

@@ -14,6 +14,14 @@ sql_locale(const struct sql_env *env)
 	    env->catalog, env->locale_of ? env->locale_of : env->database);
 }
 
+uint32_t
+sql_locale_of(const struct cl_catalog *c, uint32_t schema)
+{
+	const struct cl_object *o = cl_find(c, CL_SCHEMA, schema);
+
+	return o ? o->u.schema.database : 0;
+}
+
 struct str
 sql_order_locale(struct arena *a, const struct sql_env *env, uint32_t collation)
 {

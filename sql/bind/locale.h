@@ -7,6 +7,8 @@
 #include "sql/sql.h"
 
 const struct cl_locale *sql_locale(const struct sql_env *env);
+/* Returns sql_env.locale_of for the objects of a schema. */
+uint32_t sql_locale_of(const struct cl_catalog *c, uint32_t schema);
 
 /* Returns the name of a collation's order (cluster/locale.h); empty for byte
  * order. It lives in `a` or in the catalog. */

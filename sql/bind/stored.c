@@ -12,6 +12,7 @@
 #include "sql/bind/bind_int.h"
 #include "sql/bind/column_use.h"
 #include "sql/bind/compatibility.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/stored_fields.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
@@ -137,10 +138,9 @@ struct sql_env *
 sql_relation_env(struct arena *a, const struct sql_env *env, uint32_t schema,
     const struct cl_stored_sql *s)
 {
-	const struct cl_object *o = cl_find(env->catalog, CL_SCHEMA, schema);
 	struct sql_env *copy = sql_stored_env(a, env, s);
 
-	copy->locale_of = o ? o->u.schema.database : 0;
+	copy->locale_of = sql_locale_of(env->catalog, schema);
 	return copy;
 }
 

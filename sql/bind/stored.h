@@ -28,7 +28,7 @@ struct sql_stored_names {
 struct sql_env *sql_recording_env(struct arena *a, const struct sql_env *env);
 struct sql_env *sql_stored_env(
     struct arena *a, const struct sql_env *env, const struct cl_stored_sql *s);
-/* The same for a definition of a relation in that schema. It keeps the order of
+/* The same for a definition of an object in that schema. It keeps the order of
  * its own database, also in a session of another one. */
 struct sql_env *sql_relation_env(struct arena *a, const struct sql_env *env,
     uint32_t schema, const struct cl_stored_sql *s);

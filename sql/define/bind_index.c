@@ -487,16 +487,26 @@ bind_method(struct indexing *x, const struct sql_create_index *ci)
 	return NULL;
 }
 
+/* The keys follow the order of the table's database. */
+static const struct sql_env *
+index_env(struct arena *a, const struct sql_env *env, const struct cl_table *t)
+{
+	struct sql_env *own = env->stored ? arena_dup(a, env, sizeof *env)
+					  : sql_recording_env(a, env);
+
+	own->locale_of = t->database;
+	return own;
+}
+
 struct err *
 sql_bind_index(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct sql_create_index *ci,
     struct cl_index *out, struct str **names)
 {
-	struct indexing x = {
-	    .b = {.arena = a,
-		.inline_all = true,
-		.literals = map_new(a),
-		.env = env->stored ? env : sql_recording_env(a, env)},
+	struct indexing x = {.b = {.arena = a,
+				 .inline_all = true,
+				 .literals = map_new(a),
+				 .env = index_env(a, env, t)},
 	    .t = t,
 	    .out = out};
 	uint32_t *include = NEW_N(a, uint32_t, ci->n_including + 1);

@@ -277,7 +277,7 @@ sql_default_convert(struct arena *a, const struct sql_env *env,
 	if (from->generated)
 		TRY(bind_stored(&b, t, from->generated, &e));
 	else if (from->default_sql.len)
-		TRY(sql_default_bind(&b, from, &e));
+		TRY(sql_default_bind(&b, t->schema, from, &e));
 	else
 		return NULL;
 	if (e->type == EX_UNKNOWN && e->node == EX_CONST && e->u.con.null)
@@ -298,11 +298,12 @@ sql_default_convert(struct arena *a, const struct sql_env *env,
 
 struct err *
 sql_default_expr(struct arena *a, const struct sql_env *env,
-    const struct cl_column *column, struct expr **out, bool *is_volatile)
+    const struct cl_table *t, const struct cl_column *column, struct expr **out,
+    bool *is_volatile)
 {
 	struct sql_bind b = {.arena = a, .env = env};
 
-	TRY(sql_default_bind(&b, column, out));
+	TRY(sql_default_bind(&b, t->schema, column, out));
 	*is_volatile = *out && sql_expr_volatile(*out);
 	return *out ? assign(&b, column, out) : NULL;
 }

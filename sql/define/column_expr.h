@@ -36,7 +36,8 @@ struct err *sql_default_convert(struct arena *a, const struct sql_env *env,
 /* Binds the column's default, or that of its domain. *out is NULL if there is
  * none. */
 struct err *sql_default_expr(struct arena *a, const struct sql_env *env,
-    const struct cl_column *column, struct expr **out, bool *is_volatile);
+    const struct cl_table *t, const struct cl_column *column, struct expr **out,
+    bool *is_volatile);
 
 /* The type that a value keeps in an open table: integers widen, strings are
  * text. */

@@ -415,7 +415,8 @@ sql_target_default(struct sql_bind *b, const struct sql_change *ch,
 		for (uint32_t i = 0; i < v->n_columns; i++) {
 			if (!reaches(p, k, i, index))
 				continue;
-			TRY(sql_default_bind(b, &v->columns[i], out));
+			TRY(sql_default_bind(
+			    b, v->schema, &v->columns[i], out));
 			if (*out && hides_default(b, &v->columns[i],
 					&ch->table->columns[index]))
 				return sql_assign(

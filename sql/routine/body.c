@@ -2,6 +2,7 @@
 #include "expr/domain.h"
 #include "expr/record/record.h"
 #include "sql/ast/ast_routine.h"
+#include "sql/bind/locale.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/version.h"
@@ -71,6 +72,7 @@ sql_body_env(
 		copy = sql_stored_env(a, env, &r->body);
 	else
 		copy = arena_dup(a, env, sizeof *env);
+	copy->locale_of = sql_locale_of(env->catalog, r->schema);
 	copy->body = body;
 	copy->no_params = true;
 	return copy;

@@ -180,7 +180,7 @@ struct passed {
 };
 
 static struct err *
-bind_default(struct sql_bind *b, const struct cl_stored_sql *s,
+bind_default(struct sql_bind *b, uint32_t schema, const struct cl_stored_sql *s,
     uint32_t declared, struct expr **out)
 {
 	struct sql_ectx c = {.b = b, .clause = "DEFAULT expressions"};
@@ -191,7 +191,7 @@ bind_default(struct sql_bind *b, const struct cl_stored_sql *s,
 
 	TRY(sql_check_stack(b->arena, 0));
 	TRY(sql_stored_expr(b->arena, s->text, &tree));
-	b->env = sql_stored_env(b->arena, env, s);
+	b->env = sql_relation_env(b->arena, env, schema, s);
 	e = sql_bind_expr(&c, tree, out);
 	if (!e)
 		sql_domain_input(
@@ -224,8 +224,8 @@ complete(struct sql_bind *b, const struct sql_match *m, struct expr **args,
 	for (uint32_t k = 0; k < r->n_args; k++) {
 		if (given[k] || !cl_arg_is_input(&r->args[k]))
 			continue;
-		TRY(bind_default(b, r->args[k].default_value, r->args[k].type,
-		    &p->values[p->n]));
+		TRY(bind_default(b, r->schema, r->args[k].default_value,
+		    r->args[k].type, &p->values[p->n]));
 		p->at[p->n] = k;
 		p->declared[p->n++] = r->args[k].type;
 	}

@@ -48,6 +48,9 @@ struct err *gw_partition_check_temp(struct arena *a, const char *verb,
 struct err *gw_partition_check_bound(struct arena *a, const struct sql_env *env,
     const struct sql_part_node *parent, struct str name,
     const struct sql_for_values *written, const struct sql_part_bound *bound);
+/* Whether the bounds of the node's partitions overlap or are empty, as they can
+ * be under another order of text. */
+bool gw_partition_bounds_overlap(const struct sql_part_node *node);
 
 /* ---- partition_inherit.c ---- */
 

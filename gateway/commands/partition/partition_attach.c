@@ -294,32 +294,12 @@ gw_partition_attach(struct gw_alter_run *x, const struct cl_table *t,
 
 /* ---- after a change of ICU ---- */
 
-static bool
-bounds_overlap(const struct sql_part_node *node)
-{
-	for (uint32_t i = 1; i < node->n_values; i++)
-		if (node->values[i].child != node->values[i - 1].child &&
-		    !sql_part_compare(
-			node->values[i].order, node->values[i - 1].order))
-			return true;
-	for (uint32_t i = 0; node->key.strategy == 'r' && i < node->n_bounded;
-	     i++) {
-		const struct sql_part_bound *b = &node->children[i]->bound;
-
-		if (sql_part_compare_ends(b->from, b->to, b->n) >= 0 ||
-		    (i && sql_part_compare_ends(node->children[i - 1]->bound.to,
-			      b->from, b->n) > 0))
-			return true;
-	}
-	return false;
-}
-
 /* Sets *found if a key of the tree follows another version of ICU. */
 static struct err *
 check_tree(struct arena *a, const struct sql_part_node *node, bool *found)
 {
 	*found |= node->key.other_icu;
-	if (node->key.other_icu && bounds_overlap(node))
+	if (node->key.other_icu && gw_partition_bounds_overlap(node))
 		return ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
 		    "partitions of table \"%.*s\" overlap or are empty under "
 		    "this version of ICU",

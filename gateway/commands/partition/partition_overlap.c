@@ -120,3 +120,23 @@ gw_partition_check_bound(struct arena *a, const struct sql_env *env,
 		STR_FMT(parent->children[parent->n_bounded]->table->name)),
 	    written->position);
 }
+
+bool
+gw_partition_bounds_overlap(const struct sql_part_node *node)
+{
+	for (uint32_t i = 1; i < node->n_values; i++)
+		if (node->values[i].child != node->values[i - 1].child &&
+		    !sql_part_compare(
+			node->values[i].order, node->values[i - 1].order))
+			return true;
+	for (uint32_t i = 0; node->key.strategy == 'r' && i < node->n_bounded;
+	     i++) {
+		const struct sql_part_bound *b = &node->children[i]->bound;
+
+		if (sql_part_compare_ends(b->from, b->to, b->n) >= 0 ||
+		    (i && sql_part_compare_ends(node->children[i - 1]->bound.to,
+			      b->from, b->n) > 0))
+			return true;
+	}
+	return false;
+}

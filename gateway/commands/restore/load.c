@@ -1,8 +1,8 @@
 /* Fills the copies. The rows of most tables are imported as they are stored
  * (on_nodes.h). The others are converted here: their keys, shards and chunks
- * are computed again, because their values may change. So are the rows that an
- * archive's segments change. Checks and foreign keys held in the backup, and
- * are not tested. */
+ * are computed again, because their values or the order of text may change. So
+ * are the rows that an archive's segments change. Checks and foreign keys held
+ * in the backup, and are not tested. */
 #include <xxhash.h>
 
 #include "cluster/loss.h"
@@ -11,15 +11,19 @@
 #include "expr/seq_row.h"
 #include "expr/series/layout.h"
 #include "expr/table.h"
-#include "gateway/commands/index/index_create.h"
+#include "gateway/commands/partition/partition.h"
 #include "gateway/commands/restore/on_nodes.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/commands/restore/samples.h"
+#include "gateway/routine/as_owner.h"
+#include "gateway/routine/routine.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/large_object.h"
 #include "sql/bind/user_type.h"
+#include "sql/define/column_expr.h"
+#include "sql/define/computed.h"
 #include "sql/partition/tree.h"
 
 /* A table or sequence and its copy. Their columns have the same positions. */
@@ -35,6 +39,9 @@ struct target {
 	 * table over whose columns the keys compute. */
 	const struct sql_part_node *tree;
 	const struct cl_table *layout;
+	/* Bound at the first use: by column, and the computed indexes. */
+	struct expr **generated;
+	struct sql_computed *computed;
 	uint64_t rows;
 };
 
@@ -117,7 +124,7 @@ moves_rows(struct gw_restore *r, const struct sql_part_key *key)
 	return false;
 }
 
-static void
+static struct err *
 mark_rerouted(struct load *l, const struct cl_table *layout,
     const struct sql_part_node *node, const struct sql_part_node *from)
 {
@@ -125,10 +132,16 @@ mark_rerouted(struct load *l, const struct cl_table *layout,
 
 	t->tree = from;
 	t->layout = layout;
-	if (!from && moves_rows(l->r, &node->key))
+	if (t->item->reroutes && gw_partition_bounds_overlap(node))
+		return ERR(l->r->arena, ERRCODE_INVALID_OBJECT_DEFINITION,
+		    "partitions of table \"%.*s\" overlap or are empty under "
+		    "this database's order of text",
+		    STR_FMT(node->table->name));
+	if (!from && (t->item->reroutes || moves_rows(l->r, &node->key)))
 		from = node;
 	for (uint32_t i = 0; i < node->n_children; i++)
-		mark_rerouted(l, layout, node->children[i], from);
+		TRY(mark_rerouted(l, layout, node->children[i], from));
+	return NULL;
 }
 
 static struct err *
@@ -147,12 +160,12 @@ prepare(struct load *l)
 		if (!t->partitioning.strategy || t->partitioning.parent)
 			continue;
 		TRY(sql_part_load(l->r->arena, l->env, t, &tree));
-		mark_rerouted(l, t, tree, NULL);
+		TRY(mark_rerouted(l, t, tree, NULL));
 	}
 	return NULL;
 }
 
-/* ---- partitions ---- */
+/* ---- partitions and stored results ---- */
 
 /* Arranges a row for another table of its tree, with a new hidden key. */
 static struct val *
@@ -179,28 +192,110 @@ rearrange(struct load *l, const struct cl_table *from, const struct val *row,
 	return out;
 }
 
+/* A row on its way to the table that gets it. */
+struct adapting {
+	struct load *load;
+	struct target *target;
+	struct val *row;
+};
+
 static struct err *
-reroute(struct load *l, struct target **t, struct val **row)
+reroute_ev(void *arg)
 {
+	struct adapting *x = arg;
+	struct load *l = x->load;
+	const struct target *t = x->target;
 	const struct sql_part_node *leaf;
-	struct sql_computed *computed;
 	const struct ex_ctx ctx = {.arena = l->row,
 	    .env = l->env->ex,
-	    .row = rearrange(l, (*t)->to, *row, (*t)->layout),
-	    .n_row = (*t)->layout->n_columns};
+	    .row = rearrange(l, t->to, x->row, t->layout),
+	    .n_row = t->layout->n_columns};
 
-	TRY(sql_part_descend(&ctx, (*t)->tree, &leaf));
+	TRY(sql_part_descend(&ctx, t->tree, &leaf));
 	if (leaf->key.strategy)
 		return ERR(l->row, ERRCODE_CHECK_VIOLATION,
 		    "no partition of relation \"%.*s\" found for a restored "
 		    "row",
 		    STR_FMT(leaf->table->name));
-	if (leaf->table->id == (*t)->to->id)
+	if (leaf->table->id == t->to->id)
 		return NULL;
-	*row = rearrange(l, (*t)->to, *row, leaf->table);
-	*t = map_get(l->copies, MAP_KEY(&leaf->table->id));
-	TRY(sql_computed_open(l->row, l->env, leaf->table, &computed));
-	return gw_computed_fill(l->row, l->env, leaf->table, computed, *row);
+	x->row = rearrange(l, t->to, x->row, leaf->table);
+	x->target = map_get(l->copies, MAP_KEY(&leaf->table->id));
+	return NULL;
+}
+
+static struct err *
+bind_results(struct load *l, struct target *t)
+{
+	struct arena *a = l->r->arena;
+
+	t->generated = NEW_N(a, struct expr *, t->to->n_columns);
+	for (uint32_t i = 0; l->r->reorders && i < t->to->n_columns; i++)
+		if (t->to->columns[i].generated)
+			TRY(sql_generated_bind(a, l->env, t->to,
+			    &t->to->columns[i], &t->generated[i]));
+	return sql_computed_open(a, l->env, t->to, &t->computed);
+}
+
+static struct err *
+recompute_ev(void *arg)
+{
+	const struct adapting *x = arg;
+	const struct target *t = x->target;
+	const struct ex_ctx ctx = {.arena = x->load->row,
+	    .env = x->load->env->ex,
+	    .row = x->row,
+	    .n_row = t->to->n_columns};
+
+	for (uint32_t i = 0; i < t->to->n_columns; i++) {
+		const struct cl_column *c = &t->to->columns[i];
+		struct val v;
+
+		if (!t->generated[i])
+			continue;
+		TRY(ex_eval(&ctx, t->generated[i], &v));
+		if (v.null && c->flags & CL_COL_NOT_NULL)
+			return ERR(ctx.arena, ERRCODE_NOT_NULL_VIOLATION,
+			    "generated column \"%.*s\" of a restored row is "
+			    "null",
+			    STR_FMT(c->name));
+		x->row[i] = v;
+	}
+	return sql_computed_fill(t->computed, ctx, x->row, STR(""));
+}
+
+/* Routines run only if the order of text changes. They then get the privileges
+ * of the table's owner, as in REINDEX, and not those of the caller. */
+static struct err *
+as_owner(const struct cl_table *t, gw_owner_action *action, struct adapting *x)
+{
+	struct gw_portal *p = x->load->r->portal;
+	struct sql_env own = p->env;
+	struct err *e;
+
+	if (!x->load->r->reorders)
+		return action(x);
+	p->ex.routines = &gw_routines;
+	e = gw_run_restricted_in(&own, t->owner, action, x);
+	p->ex.routines = NULL;
+	return e;
+}
+
+/* Finds the row's partition, and computes the results that may have changed. */
+static struct err *
+adapt(struct load *l, struct target **t, struct val **row)
+{
+	struct adapting x = {l, *t, *row};
+
+	if ((*t)->tree)
+		TRY(as_owner((*t)->tree->table, reroute_ev, &x));
+	if (x.target == *t && !(*t)->item->recomputes)
+		return NULL;
+	if (!x.target->generated)
+		TRY(bind_results(l, x.target));
+	*t = x.target;
+	*row = x.row;
+	return as_owner(x.target->to, recompute_ev, &x);
 }
 
 /* ---- one row ---- */
@@ -303,8 +398,7 @@ convert_values(void *arg, uint32_t id, const struct val *read)
 	l->r->large_object = false;
 	if (t->sequence)
 		ex_seq_vals(t->to->id, ex_seq_state_of(row), row);
-	if (t->tree)
-		TRY(reroute(l, &t, &row));
+	TRY(adapt(l, &t, &row));
 	TRY(write_row(l, t, row));
 	arena_reset(l->row);
 	return NULL;
@@ -340,7 +434,8 @@ keeps_rows(struct gw_restore *r, const struct target *t)
 	for (uint32_t i = 0; i < t->from.n_columns; i++)
 		if (!gw_restore_keeps(r, &t->from.columns[i]))
 			return false;
-	return !t->sequence && !t->tree && !ex_is_series(&t->from) &&
+	return !t->sequence && !t->tree && !t->item->recomputes &&
+	       !ex_is_series(&t->from) &&
 	       !gw_input_lacks_rows(r->input, t->from.id);
 }
 

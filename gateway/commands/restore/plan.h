@@ -18,10 +18,13 @@ struct gw_restore_item {
 	const struct cl_object *existing;
 	/* Another role's object of that name, which must not stand in. */
 	const struct cl_object *namesake;
-	bool requested;    /* the database or table, or a part of it */
-	bool needed;       /* by a copy */
-	bool as_type;      /* copies have values of its type */
-	bool incomplete;   /* the backup may lack rows of the copy */
+	bool requested;  /* the database or table, or a part of it */
+	bool needed;     /* by a copy */
+	bool as_type;    /* copies have values of its type */
+	bool incomplete; /* the backup may lack rows of the copy */
+	/* The order of text changes, and may affect the table's partition key,
+	 * or its generated columns and computed indexes. */
+	bool reroutes, recomputes;
 	uint32_t id;       /* of the copy */
 	struct map *ranks; /* of an existing enum: rank -> struct str */
 };
@@ -59,6 +62,7 @@ struct gw_restore {
 	struct err **reports;
 	uint32_t n_reports, reports_cap;
 	bool dangling; /* a value names an object that the cluster lacks */
+	bool reorders; /* an item has `reroutes` or `recomputes` */
 
 	/* The row is a large object's. The number of a missing role could be
 	 * another role's here, so the bootstrap superuser takes its place. */
@@ -94,6 +98,15 @@ struct err *gw_restore_report(struct gw_restore *r, bool warning,
 /* Describes an object of the backup: "table public.t". */
 const char *gw_restore_describe(
     const struct gw_restore *r, const struct cl_object *o);
+
+/* ---- locale.c ---- */
+
+/* For RESTORE TABLE: 42804 if the locale of the target database does not suit
+ * the copies. Otherwise notes what the load must compute again. */
+struct err *gw_restore_check_locale(struct gw_restore *r);
+/* Adds the remedy to an error of the load that another order may have caused.
+ * `e` may be NULL. */
+struct err *gw_restore_explain(const struct gw_restore *r, struct err *e);
 
 /* ---- match.c ---- */
 

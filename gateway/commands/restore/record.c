@@ -4,7 +4,7 @@
 #include "expr/table.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/kv/source.h"
-#include "gateway/schema/pending.h"
+#include "gateway/schema/pending_int.h"
 #include "gateway/txn/capture.h"
 #include "gateway/txn/commit.h"
 #include "gateway/worker/view.h"
@@ -59,13 +59,16 @@ static struct err *
 commit(struct gw_portal *p, struct arena *a, struct gw_overlay *o)
 {
 	struct gw_stmt *s = &p->stmt;
+	/* A routine of the load may have begun a block. */
+	struct gw_overlay *block = s->pending->block;
+	struct gw_reads *reads = s->pending->reads;
 	struct gw_commit c;
 	struct err *e;
 	bool open;
 
 	gw_pending_enter(s->pending, p->env.database, o, NULL);
 	e = gw_pending_prepare(s, a);
-	gw_pending_enter(s->pending, p->env.database, NULL, NULL);
+	gw_pending_enter(s->pending, p->env.database, block, reads);
 	TRY(e);
 	do {
 		TRY(gw_commit_parts(s, a, &p->env, gw_overlay_now(o), &c));

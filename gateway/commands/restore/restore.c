@@ -299,7 +299,8 @@ copy(struct gw_restore *r)
 	p->ex.routines = NULL;
 	if (!r->adopted)
 		TRY(create(r));
-	TRY(r->adopted ? load_rest(r) : gw_restore_load(r));
+	TRY(gw_restore_explain(
+	    r, r->adopted ? load_rest(r) : gw_restore_load(r)));
 	TRY(fence(r));
 	TRY(change(r, convert));
 	TRY(change(r, gw_restore_copy_marks));

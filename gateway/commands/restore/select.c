@@ -4,17 +4,11 @@
 
 #include "cluster/definition.h"
 #include "expr/extension/extension.h"
-#include "expr/property.h"
-#include "expr/text/collation.h"
-#include "expr/text/order_key.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/schema/depend.h"
 #include "gateway/system/functions/definitions.h"
-#include "sql/bind/check.h"
-#include "sql/bind/locale.h"
 #include "sql/bind/text_object.h"
-#include "sql/define/column_expr.h"
 #include "sql/partition/tree.h"
 #include "sql/print/print_object.h"
 
@@ -395,182 +389,6 @@ assign_ids(struct gw_restore *r, struct gw_change *ch)
 	return NULL;
 }
 
-/* Whether stored keys or results may depend on the rules of case. Any stored
- * expression counts, and any type that could contain citext. */
-static bool
-may_depend_on_case(const struct cl_object *o)
-{
-	const struct cl_table *t = &o->u.table;
-	const struct cl_index *x = &o->u.index;
-
-	if (o->kind == CL_INDEX)
-		return x->n_inputs || x->where_sql.len || x->inverted ||
-		       x->exclusion;
-	if (o->kind != CL_TABLE)
-		return false;
-	for (uint32_t i = 0; i < t->n_columns; i++) {
-		uint32_t type = t->columns[i].type;
-
-		if (ex_type_elem(type))
-			type = ex_type_elem(type);
-		if (t->columns[i].generated || t->columns[i].domain ||
-		    ex_is_citext(type) || ex_type_kind(type) > EX_KIND_ENUM)
-			return true;
-	}
-	return t->n_checks || t->partitioning.strategy ||
-	       t->partitioning.parent;
-}
-
-/* A table that moves between ICU's order and the built-in one. */
-struct reordering {
-	struct arena *arena;
-	struct sql_env env;   /* of its database in the backup */
-	struct cl_locale now; /* of the database that gets it */
-	const struct expr *tree;
-	struct str order; /* of a sort key in the tree */
-};
-
-static bool
-has_icu_collation_ev(const struct expr *e, void *arg)
-{
-	const struct reordering *x = arg;
-	struct cl_collation c;
-
-	if (!e->collation.id)
-		return false;
-	c = sql_collation(x->arena, x->env.catalog, e->collation.id);
-	return c.icu && str_eq(c.locale, x->order);
-}
-
-/* A locale of ICU may be spelled en_US too, and keeps its order. */
-static bool
-is_of_provider_icu(struct reordering *x)
-{
-	return (x->now.provider == CL_PROVIDER_ICU &&
-		   str_eq(x->now.name, x->order)) ||
-	       ex_any_node(x->tree, has_icu_collation_ev, x);
-}
-
-/* Whether e makes a sort key in an order that the new database replaces. */
-static bool
-is_changed_key_ev(const struct expr *e, void *arg)
-{
-	struct reordering *x = arg;
-
-	if (e->node != EX_CALL ||
-	    (e->u.func->id != EX_FN_ORDER_KEY &&
-		e->u.func->id != EX_FN_WITH_LOCALE(EX_FN_COLLATION_KEY) &&
-		e->u.func->id != EX_FN_KEY_WITH_NAMES) ||
-	    e->args[1]->node != EX_CONST)
-		return false;
-	x->order = e->args[1]->u.con.u.s;
-	if (!x->now.libc_order)
-		return cl_order_is_built_in(x->order);
-	return cl_order_is_built_in(cl_language_order(&x->now, x->order)) &&
-	       !is_of_provider_icu(x);
-}
-
-static bool
-depends_on_order(struct reordering *x, const struct expr *e)
-{
-	x->tree = e;
-	return ex_any_node(e, is_changed_key_ev, x);
-}
-
-/* Whether rows could belong in other partitions, or have other generated
- * values. Indexes record their own order. */
-static bool
-changes_rows(struct reordering *x, const struct cl_table *t)
-{
-	struct sql_part_key key = {.n = 0};
-	struct expr *e;
-
-	if (t->partitioning.strategy &&
-	    sql_part_key_bind(x->arena, &x->env, t, t, &key))
-		return true;
-	for (uint32_t i = 0; i < key.n; i++)
-		if (depends_on_order(x, key.orders[i]))
-			return true;
-	for (uint32_t i = 0; i < t->n_columns; i++)
-		if (t->columns[i].generated &&
-		    (sql_generated_bind(
-			 x->arena, &x->env, t, &t->columns[i], &e) ||
-			depends_on_order(x, e)))
-			return true;
-	return false;
-}
-
-static void
-warn_of_checks(
-    struct gw_restore *r, struct reordering *x, const struct cl_object *o)
-{
-	const struct cl_table *t = &o->u.table;
-	struct expr *e;
-
-	for (uint32_t i = 0; i < t->n_checks; i++)
-		if (!sql_check_bind(x->arena, &x->env, t, &t->checks[i], &e) &&
-		    depends_on_order(x, e))
-			gw_restore_report(r, true,
-			    "check constraint \"%.*s\" of %s compares text in "
-			    "another order in this database, and restored rows "
-			    "may violate it",
-			    STR_FMT(t->checks[i].name),
-			    gw_restore_describe(r, o));
-}
-
-/* Whether the object can go to the database `into`, which may differ in
- * `libc_order`. */
-static bool
-keeps_its_rows(struct gw_restore *r, const struct cl_object *o,
-    const struct cl_object *into)
-{
-	struct reordering x = {r->arena,
-	    {.catalog = r->source,
-		.database = r->database->id,
-		.ex = r->portal->env.ex},
-	    .now = into->u.database.locale};
-
-	if (o->kind != CL_TABLE ||
-	    x.now.libc_order == sql_locale(&x.env)->libc_order)
-		return true;
-	if (changes_rows(&x, &o->u.table))
-		return false;
-	warn_of_checks(r, &x, o);
-	return true;
-}
-
-/* The keys, partitions and stored expressions of a table follow its database's
- * locale. */
-static struct err *
-check_locale(struct gw_restore *r)
-{
-	const struct cl_object *schema =
-	    cl_find(r->target, CL_SCHEMA, r->schema);
-	const struct cl_object *into =
-	    schema ? cl_object_parent(r->target, schema)
-		   : gw_restore_item(r, r->database)->existing;
-	const struct cl_locale *then = &r->database->u.database.locale;
-	const struct gw_restore_item *item;
-	bool same, fits;
-
-	if (!into)
-		return NULL;
-	same = cl_locale_same(&into->u.database.locale, then);
-	fits = same || str_eq(cl_locale_order(&into->u.database.locale),
-			   cl_locale_order(then));
-	for (uint32_t at = 0; fits && (item = gw_restore_next(r, &at));)
-		fits = (same || !may_depend_on_case(&item->def)) &&
-		       keeps_its_rows(r, &item->def, into);
-	if (fits)
-		return NULL;
-	return err_hint(ERR(r->arena, ERRCODE_DATATYPE_MISMATCH,
-			    "database \"%.*s\" has another locale than the "
-			    "table had in the backup",
-			    STR_FMT(into->u.database.name)),
-	    "Restore it into a database with its old locale, or restore the "
-	    "whole database under another name.");
-}
-
 struct err *
 gw_restore_select(struct gw_restore *r, struct gw_change *ch)
 {
@@ -591,7 +409,7 @@ gw_restore_select(struct gw_restore *r, struct gw_change *ch)
 	for (bool again = true; again;)
 		TRY(leave_out_unmet(r, &again));
 	if (r->root->kind == CL_TABLE) {
-		TRY(check_locale(r));
+		TRY(gw_restore_check_locale(r));
 		report_dependents(r);
 	}
 	return assign_ids(r, ch);

@@ -40,7 +40,7 @@ set_missing(struct gw_edit *e, struct cl_column *c, bool *rewrite)
 	struct expr *value;
 	struct val v;
 
-	TRY(sql_default_expr(e->a, &e->env, c, &value, rewrite));
+	TRY(sql_default_expr(e->a, &e->env, e->table, c, &value, rewrite));
 	/* A NULL array has no elements to test. */
 	if (value || !(c->domain & EX_USER_ARRAY))
 		*rewrite |= has_constraints(e->env.catalog, c->domain);
@@ -142,7 +142,7 @@ fill_rows(struct gw_alter_run *x, const char *name)
 		gw_rewrite_generated(x->rewrite, c, value);
 		return NULL;
 	}
-	TRY(sql_default_expr(x->a, &x->p->env, c, &value, &is_volatile));
+	TRY(sql_default_expr(x->a, &x->p->env, x->t, c, &value, &is_volatile));
 	gw_rewrite_column(
 	    x->rewrite, c, value ? value : ex_const(x->a, val_null(c->type)));
 	return NULL;
@@ -184,7 +184,8 @@ is_single_step(struct gw_alter_run *x, const struct sql_column_def *d,
 			return false;
 	return !spec->sequence && !spec->generated && !c->domain &&
 	       !(c->flags & CL_COL_NOT_NULL) &&
-	       !sql_default_expr(x->a, &x->p->env, c, &value, &is_volatile) &&
+	       !sql_default_expr(
+		   x->a, &x->p->env, x->t, c, &value, &is_volatile) &&
 	       !value;
 }
 

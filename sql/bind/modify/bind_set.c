@@ -147,7 +147,8 @@ bind_default(struct setting *s, uint32_t index, struct expr **out)
 
 	if (!s->of_view || t->columns[index].flags & CL_COL_ALWAYS)
 		return sql_bind_default(s->c->b, t, index, out);
-	TRY(sql_default_bind(s->c->b, s->of_view, out));
+	TRY(sql_default_bind(
+	    s->c->b, s->ch->views->levels->view->schema, s->of_view, out));
 	return *out ? sql_assign(s->c->b, t, index, *out, out) : NULL;
 }
 

@@ -186,7 +186,7 @@ sql_bind_default(struct sql_bind *b, const struct cl_table *t, uint32_t index,
 
 	if (!c)
 		c = &t->columns[index];
-	TRY(sql_default_bind(b, c, out));
+	TRY(sql_default_bind(b, t->schema, c, out));
 	if (*out && c->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
 		ex_draw_for_identity(b->arena, *out);
 	return *out ? sql_assign(b, t, index, *out, out) : NULL;

@@ -62,6 +62,7 @@ static struct {
 	} hooks[RELOAD_HOOKS_MAX];
 	struct world *_Atomic world; /* once the program has started */
 	atomic_bool requested;
+	atomic_bool missed; /* SIGHUP came before the loop could handle it */
 	const struct conf *conf;
 } reload;
 
@@ -270,6 +271,14 @@ signal_ev(void *arg, int sig)
 	p->stop(p);
 }
 
+/* The start may already have read the files that the signal announces. */
+static void
+early_sighup(int sig)
+{
+	UNUSED(sig);
+	atomic_store(&reload.missed, true);
+}
+
 static bool
 has_item(const struct program *p, const char *name)
 {
@@ -282,9 +291,6 @@ has_item(const struct program *p, const char *name)
 static struct err *
 start(struct program *p, struct arena *a, const struct conf *c)
 {
-	/* Until there is a loop to handle it, SIGHUP must not end the process.
-	 */
-	(void)signal(SIGHUP, SIG_IGN);
 	/* Children from before program_restart. */
 	while (waitpid(-1, NULL, WNOHANG) > 0)
 		continue;
@@ -306,6 +312,8 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	atomic_store(&reload.world, p->world);
 	TRY(pid_write(a, conf_text(c, "pid_file")));
 	world_real_on_signal(p->world, signal_ev, p);
+	if (atomic_load(&reload.missed))
+		program_request_reload();
 	if (p->stop_timeout_us)
 		stop_timeout_start(p->stop_timeout_us);
 	return NULL;
@@ -337,6 +345,10 @@ program_main(struct program *p, int argc, char **argv)
 	int status = 0;
 
 	sandbox_main(argc, argv);
+	(void)sigaction(SIGHUP,
+	    &(struct sigaction){
+		.sa_handler = early_sighup, .sa_flags = SA_RESTART},
+	    NULL);
 	atomic_store(&restart_argv, argv);
 	e = conf_load(a, p->name, p->items, argc, argv, &c);
 	if (!e)

@@ -549,7 +549,10 @@ def finish_upgrade(site, writer, deploy):
         site.wait_rollout()
         equal(site.stops, one_at_a_time(2, 1, 0))
         site.stops.clear()
+        if mode == "optional":
+            equal(site.ask("select 1", sslmode="disable"), [(1,)])
         site.sslmode = "verify-full"
+    check("requires SSL" in failure(site.ask, "", sslmode="disable"))
     site.ask("alter cluster set feature level 11")
     equal(site.ask("select id, level from skaidb.cluster order by 1"),
           [(1, 11), (2, 11), (3, 11)])

@@ -43,9 +43,10 @@ gateways:
   replicas: 2
   service: {type: ClusterIP, annotations: {}}
   # The rule file. The first line lets "kubectl exec" log in as postgres.
+  # tls.clients decides whether the others must use TLS.
   hba: |
-    local   all all     peer
-    hostssl all all all scram-sha-256
+    local all all     peer
+    host  all all all scram-sha-256
   resources:
     requests: {cpu: 500m, memory: 2Gi}
     limits: {memory: 2Gi}

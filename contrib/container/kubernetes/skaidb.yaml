@@ -57,8 +57,8 @@ data:
   # The nodes that create the cluster, and through which all others find it.
   nodes: skaidb-node-0.skaidb-node:7433,skaidb-node-1.skaidb-node:7433,skaidb-node-2.skaidb-node:7433
   pg_hba.conf: |
-    local   all all     peer
-    hostssl all all all scram-sha-256
+    local all all     peer
+    host  all all all scram-sha-256
   start: |
     #!/usr/bin/env bash
     # Starts a node or a gateway in a pod, and reloads it when a mounted file changes.

@@ -4,10 +4,12 @@
  * only selects rows and computes from them is merged into the query around it,
  * as in PostgreSQL, so that its tables take part in join planning and in FOR
  * UPDATE. The planner pushes conditions into the subqueries that remain. */
+#include "expr/op.h"
 #include "sql/bind/bind_int.h"
 #include "sql/rewrite/having.h"
 #include "sql/rewrite/join_removal.h"
 #include "sql/rewrite/leakproof.h"
+#include "sql/rewrite/operands.h"
 #include "sql/rewrite/replace.h"
 
 static struct err *close_gaps(struct sql_bind *b, struct sql_query *q);
@@ -301,17 +303,30 @@ is_constant_row(const struct sql_bind *b, const struct sql_query *q,
 
 static struct err *note_columns(struct expr **e, void *arg);
 
+/* Counts, for each column of the base row, the conditions that read it. The
+ * query around q may add conditions on the outputs later. */
+static const uint32_t *
+tested_columns(struct sql_bind *b, struct sql_query *q)
+{
+	bool outermost = q == b->nest.queries[b->nest.n_queries - 1];
+	uint32_t *tested = NEW_N(b->arena, uint32_t, q->width + 1);
+
+	if (!outermost && !q->limit && !(q->grouped && !q->n_groups))
+		ASSERT(!sql_visit_select(q, note_columns, tested));
+	ASSERT(!visit_joins(q->from, note_columns, tested));
+	ASSERT(!q->where || !note_columns(&q->where, tested));
+	return tested;
+}
+
 /* Whether the right side of j is LATERAL (SELECT expressions), so that the join
  * only computes values for each left row. In a condition they would be
- * computed for more rows, so there they must be unable to fail. The query
- * around q may add conditions later. */
+ * computed for more rows, so there they must be unable to fail. */
 static bool
 only_computes(
     struct sql_bind *b, struct sql_query *q, const struct sql_join_node *j)
 {
 	const struct sql_rel *r = j->right->rel;
-	bool outermost = q == b->nest.queries[b->nest.n_queries - 1];
-	uint32_t *tested;
+	const uint32_t *tested;
 	bool always = !j->on || (j->on->node == EX_CONST &&
 				    !j->on->u.con.null && j->on->u.con.u.b);
 
@@ -322,11 +337,7 @@ only_computes(
 	    r->query->where || !sql_query_is_simple(r->query) ||
 	    b->calls_routines || b->nest.found.n_searches)
 		return false;
-	tested = NEW_N(b->arena, uint32_t, q->width + 1);
-	if (!outermost && !q->limit && !(q->grouped && !q->n_groups))
-		ASSERT(!sql_visit_select(q, note_columns, tested));
-	ASSERT(!visit_joins(q->from, note_columns, tested));
-	ASSERT(!q->where || !note_columns(&q->where, tested));
+	tested = tested_columns(b, q);
 	for (uint32_t i = 0; i < r->n_cols; i++) {
 		const struct expr *e =
 		    without_slots(b->arena, r->lateral, r->query->outs[i].expr);
@@ -376,11 +387,11 @@ has_rel(const struct sql_join_node *j, const struct sql_rel *r)
 		   : has_rel(j->left, r) || has_rel(j->right, r);
 }
 
-/* Whether the right side of j is a LATERAL subquery that only selects rows of
- * one table by columns of the left side. As a join it may see other rows, so
- * its conditions and outputs must be unable to fail. */
+/* Whether the right side of j is a LATERAL subquery over one table that reads
+ * only columns of the left side. As a join it may see other rows, so all
+ * conditions must be unable to fail. */
 static bool
-is_plain_join(const struct sql_bind *b, const struct sql_query *q,
+is_lateral_scan(const struct sql_bind *b, const struct sql_query *q,
     const struct sql_join_node *j, struct place at)
 {
 	const struct sql_rel *r = j->right->rel, *from;
@@ -399,15 +410,105 @@ is_plain_join(const struct sql_bind *b, const struct sql_query *q,
 		    !has_rel(j->left, from))
 			return false;
 	}
+	return (!r->query->where || sql_is_leakproof(without_slots(b->arena,
+					r->lateral, r->query->where))) &&
+	       (!j->on || sql_is_leakproof(j->on)) &&
+	       (!q->where || sql_is_leakproof(q->where));
+}
+
+/* Whether such a subquery only selects rows, with outputs that cannot fail. */
+static bool
+is_plain_join(const struct sql_bind *b, const struct sql_query *q,
+    const struct sql_join_node *j, struct place at)
+{
+	const struct sql_rel *r = j->right->rel;
+
+	if (!is_lateral_scan(b, q, j, at) || !r->query->where)
+		return false;
 	for (uint32_t i = 0; i < r->n_used; i++)
 		if (!sql_is_leakproof(without_slots(b->arena, r->lateral,
 			r->query->outs[r->cols[r->used[i]].id].expr)))
 			return false;
-	return r->query->where &&
-	       sql_is_leakproof(
-		   without_slots(b->arena, r->lateral, r->query->where)) &&
-	       (!j->on || sql_is_leakproof(j->on)) &&
-	       (!q->where || sql_is_leakproof(q->where));
+	return true;
+}
+
+/* Returns a table column among the outputs of the subquery r that a conjunct of
+ * `condition` compares for equality, or NULL. */
+static struct expr *
+join_column(struct arena *a, const struct sql_rel *r, struct expr *condition)
+{
+	struct sql_operands all = {0};
+
+	if (condition)
+		all = sql_operands_of(a, condition, EX_AND);
+	for (uint32_t i = 0; i < all.n; i++) {
+		const struct expr *e = all.items[i];
+		const struct ex_op *op = e->node == EX_CALL && e->n_args == 2
+					     ? ex_op_of(e->u.func)
+					     : NULL;
+
+		if (!op || !e->u.func->strict || strcmp(op->name, "=") != 0)
+			continue;
+		for (uint32_t k = 0; k < 2 * r->n_cols; k++) {
+			const struct expr *side = e->args[k % 2];
+			struct expr *out = r->query->outs[k / 2].expr;
+
+			if (side->node == EX_COLUMN && out->node == EX_COLUMN &&
+			    side->u.col + 1 == r->cols[k / 2].pos)
+				return out;
+		}
+	}
+	return NULL;
+}
+
+/* Returns CASE WHEN column IS NOT NULL THEN e END. */
+static struct expr *
+if_joined(struct arena *a, struct expr *column, struct expr *e)
+{
+	struct expr **args = NEW_N(a, struct expr *, 3), *x;
+
+	args[2] = column;
+	args[0] = ex_op(a, EX_IS_NOT_NULL, EX_BOOL, args + 2, 1);
+	args[1] = e;
+	x = ex_op(a, EX_CASE, e->type, args, 2);
+	x->typmod = e->typmod;
+	x->domain = e->domain;
+	x->shape = e->shape;
+	x->collation = e->collation;
+	return x;
+}
+
+/* Prepares the merging of a LATERAL subquery that reads the left side only in
+ * its outputs. It would otherwise scan its table once for each left row. The
+ * outputs are computed after the join, so no condition may read them. Under a
+ * left join, the compared column tells whether the table had a row. */
+static bool
+defer_outputs(struct sql_bind *b, struct sql_query *q,
+    const struct sql_join_node *j, struct place at)
+{
+	const struct sql_rel *r = j->right->rel;
+	const uint32_t *tested;
+	struct expr *column;
+
+	if ((j->kind != SQL_FROM_INNER && j->kind != SQL_FROM_LEFT) ||
+	    b->calls_routines ||
+	    !is_lateral_scan(b, q, j, (struct place){at.condition, false}) ||
+	    (r->query->where && sql_reads_slots(r->lateral, r->query->where)))
+		return false;
+	column = join_column(b->arena, r,
+	    at.nullable ? j->on : sql_both(b->arena, j->on, q->where));
+	tested = tested_columns(b, q);
+	for (uint32_t i = 0; column && i < r->n_cols; i++)
+		if (r->cols[i].pos && tested[r->cols[i].pos - 1] &&
+		    r->query->outs[i].expr->node != EX_COLUMN)
+			return false;
+	for (uint32_t i = 0; column && at.nullable && i < r->n_cols; i++) {
+		struct expr **e = &r->query->outs[i].expr;
+
+		if ((*e)->node != EX_COLUMN)
+			*e = if_joined(b->arena, column, *e);
+	}
+	return column != NULL;
 }
 
 static struct err *
@@ -437,7 +538,8 @@ merge_all(struct sql_bind *b, struct sql_query *q, struct sql_join_node *j,
 	if (at.condition == &q->where && !sql_query_locks(q)) {
 		if (only_computes(b, q, j))
 			return inline_values(b, q, j, at.condition);
-		if (is_plain_join(b, q, j, right))
+		if (is_plain_join(b, q, j, right) ||
+		    defer_outputs(b, q, j, right))
 			return merge(b, q, j->right, right);
 	}
 	return merge_all(b, q, j->right, right);

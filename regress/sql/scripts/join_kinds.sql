@@ -66,3 +66,18 @@ select count(*) from generate_series(1, 9000) a
   where not exists (select from generate_series(1, 6000) b where b * 2 = a);
 select count(*) from generate_series(1, 40) a
   where exists (select from generate_series(1, 6000) b where b % 2 = a % 3 and b > a * 200);
+-- a LATERAL subquery that reads the left side only in its outputs
+create table tariff (id int primary key, zone int, fee int);
+insert into tariff values (1, 10, 4), (2, 10, 0), (3, 20, null), (4, null, 9), (5, 99, 0);
+create table parcel (id int primary key, zone int, weight int);
+insert into parcel values (1, 10, 8), (2, 20, 6), (3, 30, 2), (4, null, 1);
+select p.id, s.* from parcel p left join lateral (select t.zone, coalesce(t.fee, p.weight) as due, p.weight, 'flat'::varchar(6) as kind
+  from tariff t) s on s.zone = p.zone order by 1, due;
+select p.id, sum(share) from parcel p left join lateral (select zone, p.weight / fee as share from tariff where id <> 2) s
+  on p.zone = s.zone group by 1 order by 1;
+select p.id, share from parcel p, lateral (select zone, p.weight / fee as share from tariff where id <> 2) s
+  where p.zone = s.zone order by 1;
+select p.id, due from parcel p left join lateral (select zone, coalesce(fee, p.weight) as due from tariff) s on s.zone = p.zone
+  where due is null or due > 4 order by 1;
+select * from (select p.id, due from parcel p left join lateral (select zone, fee + p.weight as due from tariff) s on s.zone = p.zone) o
+  where due > 8;

@@ -62,3 +62,5 @@ select steps(q), q from unnest(array[
 select steps('with recursive r(n) as (select 0 union all
     select (select min(a) from t where a > n) from r where n < 30) select * from r');
 explain (costs off) select exists (select from t group by j);
+-- the table is scanned once, though the outputs read the left side
+explain (costs off) select l.id, s.total from t l left join lateral (select r.a, l.a + r.id as total from t r) s on s.a = l.id;

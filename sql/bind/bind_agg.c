@@ -2,6 +2,7 @@
 #include "expr/agg/agg_series.h"
 #include "expr/level.h"
 #include "expr/new_names.h"
+#include "expr/text/collation.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/equality.h"
@@ -614,6 +615,11 @@ bind_call(struct sql_ectx *c, const struct sql_expr *e,
 	}
 	if (keyed)
 		*out = sql_collated_value(c->b, *out);
+	/* mode() and percentile_disc() return one of the sorted values. */
+	if (g.out.agg->kind == EX_AGG_ORDERED && g.written[n]->collation.id &&
+	    ex_type_is_collatable((*out)->type) &&
+	    sql_has_exact_types(g.arena, c->b->env))
+		*out = sql_with_collation(c->b, *out, g.written[n]->collation);
 	return NULL;
 }
 

@@ -37,6 +37,9 @@ bind_using(struct sql_bind *b, const char *op, uint32_t type, bool *desc)
 	    found.args[0] != type)
 		return sql_unsupported_at(
 		    a, 0, "ordering operators of another type");
+	if (!found.user && (strcmp(op, "*<") == 0 || strcmp(op, "*>") == 0))
+		return sql_unsupported_at(
+		    a, 0, "ordering operators that compare record images");
 	if (!found.user && sql_can_sort(type) &&
 	    (*desc || strcmp(op, "<") == 0 || strcmp(op, "~<~") == 0 ||
 		strcmp(op, "#<#") == 0))

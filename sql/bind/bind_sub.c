@@ -4,6 +4,7 @@
 #include "sql/ast/json.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/operator.h"
+#include "sql/bind/stored.h"
 #include "sql/bind/value.h"
 #include "sql/routine/domains.h"
 
@@ -58,6 +59,10 @@ sql_output_name(const struct sql_bind *b, const struct sql_expr *e)
 		source =
 		    source->args[source->kind == SQL_E_CASE ? source->n_args - 1
 							    : 0];
+	/* Older definitions may refer to t.*::text by the name of the type. */
+	if (source->kind == SQL_E_COLUMN && source->u.column.star &&
+	    source->u.column.n && sql_has_exact_types(b->arena, b->env))
+		return source->u.column.parts[source->u.column.n - 1];
 	if (source->kind == SQL_E_SUBQUERY &&
 	    sql_json_is_array_query(source->u.query.select))
 		return sql_figure_colname(e);

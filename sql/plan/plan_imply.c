@@ -44,6 +44,12 @@ struct bound {
 };
 
 static bool
+is_integer(uint32_t type)
+{
+	return type == EX_INT2 || type == EX_INT4 || type == EX_INT8;
+}
+
+static bool
 read_bound(const struct expr *e, struct bound *b)
 {
 	const char *op = e->node == EX_CALL && e->n_args == 2
@@ -54,7 +60,9 @@ read_bound(const struct expr *e, struct bound *b)
 	    (op[1] && strcmp(op + 1, "=") != 0))
 		return false;
 	if (e->args[1]->node != EX_CONST || e->args[1]->u.con.null ||
-	    e->args[0]->type != e->args[1]->type ||
+	    (e->args[0]->type != e->args[1]->type &&
+		!(is_integer(e->args[0]->type) &&
+		    is_integer(e->args[1]->type))) ||
 	    !ex_type(e->args[1]->type)->cmp)
 		return false;
 	*b = (struct bound){.x = e->args[0],
@@ -62,6 +70,8 @@ read_bound(const struct expr *e, struct bound *b)
 	    .lower = op[0] != '<',
 	    .upper = op[0] != '>',
 	    .incl = op[0] == '=' || op[1] == '='};
+	if (is_integer(b->v.type))
+		b->v.type = EX_INT8;
 	return true;
 }
 

@@ -51,7 +51,12 @@ sql_move_having(struct arena *a, struct sql_query *q)
 	struct sql_operands all, kept = {0}, moved = {0};
 	struct expr **row;
 
-	if (!q->having || !q->n_groups || q->n_sets)
+	if (!q->having || q->n_sets)
+		return;
+	/* The only group exists without rows, and no aggregate reads any. */
+	if (!q->n_groups && !q->n_aggs)
+		q->where = ex_const(a, val_bool(false));
+	if (!q->n_groups)
 		return;
 	row = NEW_N(a, struct expr *, q->n_aggs + q->n_groups);
 	memcpy(row + q->n_aggs, q->groups, q->n_groups * sizeof *row);

@@ -123,10 +123,6 @@ check_attributes(struct definition *d)
 	if (attribute(d, "", "hypothetical"))
 		return invalid(
 		    d, "only ordered-set aggregates can be hypothetical");
-	if (attribute(d, "", "serialfunc") || attribute(d, "", "deserialfunc"))
-		return invalid(d, "serialization functions may be specified "
-				  "only when the aggregate transition data "
-				  "type is internal");
 	for (size_t k = 0; known[k]; k++) {
 		bool given = attribute(d, "", known[k]) != NULL;
 
@@ -195,6 +191,10 @@ read_state(struct definition *d, struct method *m)
 	if (type == EX_INTERNAL)
 		return ERR(d->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "aggregate transition data type internal is not supported");
+	if (attribute(d, "", "serialfunc") || attribute(d, "", "deserialfunc"))
+		return invalid(d, "serialization functions may be specified "
+				  "only when the aggregate transition data "
+				  "type is internal");
 	if (ex_type_kind(type) == EX_KIND_BUILTIN &&
 	    ex_type(type)->category == 'P' && !ex_type_is_polymorphic(type))
 		return ERR(d->arena, ERRCODE_INVALID_FUNCTION_DEFINITION,

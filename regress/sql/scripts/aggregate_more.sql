@@ -57,3 +57,11 @@ select sum(n order by max(id)) from am_obs;
 select count(distinct '1'::json);
 select min(array[id::text::json]), count(*) from am_obs;
 drop table am_obs;
+-- HAVING without groups and aggregates reads no row
+create table am_none (n int);
+insert into am_none values (0), (5);
+select 'once' from am_none where 10 / n > 1 having true;
+select 'never' from am_none where 10 / n > 1 having false;
+select (select o.n from am_none where 10 / n > 1 having o.n > 0) from am_none o order by 1;
+select count(*) from am_none where n > 1 having true;
+drop table am_none;

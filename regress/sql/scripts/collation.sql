@@ -67,3 +67,5 @@ select 'a' collate "C" = 'a' collate "POSIX";
 select ('a' collate "C") collate "POSIX" = 'a' collate "POSIX", null collate "C" is null;
 select pg_collation_for(coalesce('a' collate "POSIX", 'b')), pg_collation_for('a' collate "POSIX");
 select distinct pg_collation_for(x) from (select 'a' collate "POSIX" union select 'b') s (x);
+select pg_collation_for(mode() within group (order by x)), percentile_disc(1) within group (order by x) < 'b'
+  from (values ('Z' collate "de-x-icu"), ('a')) v (x);

@@ -96,3 +96,8 @@ select parsed('1_0');
 drop table plain;
 alter function parsed reset all;
 select parsed('1_0');
+-- a whole row under a cast had the name of the type, which a view of that time may use
+set skaidb.compatibility_level = 10;
+create view row_as_text as select s.text from (select v.*::text from (values (1, 2)) v) s;
+reset skaidb.compatibility_level;
+table row_as_text;

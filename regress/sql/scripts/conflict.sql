@@ -54,3 +54,10 @@ insert into many values (1, 1) on conflict (id desc) do nothing;
 insert into many values (1, 1) on conflict (id asc) do nothing;
 insert into many values (1, 1) on conflict (id nulls first) do nothing;
 insert into many values (1, 1) on conflict (id, (n + 1) nulls last) do nothing;
+-- a narrower bound implies an index's predicate, whatever the sizes of the integers
+create table seat (number bigint, deck bigint);
+create unique index on seat (number) where deck >= 2;
+insert into seat values (7, 3);
+insert into seat values (7, 4) on conflict (number) where deck > 2 do update set deck = excluded.deck returning *;
+insert into seat values (7, 5) on conflict (number) where deck > 5000000000 do nothing;
+insert into seat values (7, 6) on conflict (number) where deck > 0 do nothing;

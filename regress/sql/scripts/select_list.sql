@@ -45,3 +45,5 @@ select g, nextval('sl_seq') from generate_series(1, 9) g where currval('sl_seq')
 select nextval('sl_seq');
 drop sequence sl_seq;
 drop table sl_run;
+-- a whole row keeps the name of its table under a cast
+select v.*::text, (select v.*::text), (v.*)::text collate "C" from (values (1, 2)) v;

@@ -30,4 +30,13 @@ void gw_cursor_remove(struct gw_portal *c, struct str name);
 struct err *gw_cursor_next(
     struct gw_portal *c, struct arena *a, struct val **vals);
 
+/* The text that pg_cursors and pg_prepared_statements show. */
+static inline struct str
+gw_statement_source(const struct gw_statement *st)
+{
+	return st->source.len ? st->source
+	       : st->stmt     ? st->stmt->text
+			      : STR("");
+}
+
 #endif

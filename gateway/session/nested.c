@@ -498,6 +498,7 @@ gw_nested_end_transaction(
     struct gw_session *s, struct arena *a, bool commit, bool chain)
 {
 	struct gw_portal *p = s->nesting.portal;
+	const uint64_t ended = s->blocks_ended;
 	struct err *e, *beginning;
 
 	if (!s->nesting.routine->may_commit)
@@ -511,8 +512,9 @@ gw_nested_end_transaction(
 	TRY(keep_loop_rows(s, a));
 	e = run_control(
 	    s, a, commit ? SQL_TXN_COMMIT : SQL_TXN_ROLLBACK, chain);
-	/* now() is the start of the new transaction. */
-	p->ex.statement_us = p->ex.clock_us(s);
 	beginning = promote(s, a);
+	/* now() moves on, but statement_timestamp() does not. */
+	if (s->blocks_ended != ended)
+		s->txn_start_us = p->ex.clock_us(s);
 	return e ? e : beginning;
 }

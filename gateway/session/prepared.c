@@ -1,6 +1,11 @@
 /* PREPARE, EXECUTE and DEALLOCATE. These statements share their names with the
  * prepared statements of the protocol, as in PostgreSQL. */
+#include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
+
+/* pg_prepared_statements and pg_cursors show the client's whole query. The
+ * limit keeps each statement of a long script from copying that script. */
+#define SURROUNDING_TEXT_MAX 1024u
 
 void
 gw_session_deallocate_all(struct gw_session *s)
@@ -36,6 +41,7 @@ given_types(struct gw_portal *p, const struct sql_prepare_stmt *ps,
 struct err *
 gw_util_reparse(struct gw_portal *p, struct gw_statement *st)
 {
+	const struct str query = gw_activity_lent_query(p->session);
 	struct sql_stmt *stmts;
 	size_t n;
 
@@ -43,6 +49,10 @@ gw_util_reparse(struct gw_portal *p, struct gw_statement *st)
 	    p->session, st->arena, p->st->stmt->text, &stmts, &n));
 	ASSERT(n == 1 && stmts[0].kind == p->st->stmt->kind);
 	st->stmt = &stmts[0];
+	if (!gw_nested_routine(p->session) &&
+	    query.len > p->st->stmt->text.len &&
+	    query.len <= p->st->stmt->text.len + SURROUNDING_TEXT_MAX)
+		st->source = arena_str(st->arena, query);
 	if (stmts[0].kind == SQL_STMT_PREPARE) {
 		/* Parameters were counted over the whole of it. */
 		stmts[0].u.prepare.stmt->n_params = stmts[0].n_params;

@@ -178,8 +178,7 @@ list_cursors(struct gw_fill *f)
 		const struct gw_portal *p = value;
 
 		gw_set_str(f, "name", name);
-		gw_set_str(
-		    f, "statement", p->st->stmt ? p->st->stmt->text : STR(""));
+		gw_set_str(f, "statement", gw_statement_source(p->st));
 		gw_set_bool(f, "is_holdable", p->run->hold);
 		gw_set_bool(f, "is_binary", p->run->binary);
 		gw_set_bool(

@@ -7,6 +7,7 @@
 #include "gateway/session/text_objects.h"
 #include "gateway/settings/program_options.h"
 #include "gateway/settings/settings_checks.h"
+#include "sql/bind/compatibility.h"
 
 const char *
 gw_session_show(const struct gw_session *s, struct arena *a, const char *name)
@@ -43,6 +44,17 @@ warn_if_invalid(
 		gw_session_warn(s, a, e->sqlstate, "%s", e->message);
 }
 
+/* Under version 15 and in 0.4.0, RESET changes a transaction's mode at any
+ * time. */
+static bool
+checks_reset(const struct gw_session *s)
+{
+	const struct gw_derived *d = gw_settings_derived(s->settings);
+
+	return d->postgres_17 &&
+	       (!d->compat_level || d->compat_level > SQL_RELEASE_10);
+}
+
 struct err *
 gw_session_set(struct gw_session *s, struct arena *a, const char *name,
     const char *value, bool local)
@@ -54,7 +66,8 @@ gw_session_set(struct gw_session *s, struct arena *a, const char *name,
 		    "cannot set parameter \"%s\" within security-definer "
 		    "function",
 		    name);
-	if (value && s->txn != GW_TXN_IDLE && gw_txn_is_property(name))
+	if (s->txn != GW_TXN_IDLE && gw_txn_is_property(name) &&
+	    (value || checks_reset(s)))
 		return gw_txn_property(s, a, name, value);
 	if (value)
 		warn_if_invalid(s, a, name, value);

@@ -208,12 +208,26 @@ foreign_locale(const struct gw_session *s)
 	return act && act->locale_of != s->database ? act->locale_of : 0;
 }
 
+/* A routine's statements have the timestamp of the client's statement. */
+static int64_t
+statement_time(struct gw_session *s)
+{
+	const struct gw_activation *routine = s->nesting.routine;
+
+	for (const struct gw_portal *top = s->nesting.portal; routine && top;
+	     top = top->run->outer)
+		for (const struct gw_portal *p = top; p; p = p->inner)
+			if (&p->stmt == routine->stmt && p->ex.statement_us)
+				return p->ex.statement_us;
+	return wall_clock(s);
+}
+
 void
 gw_session_env(struct gw_session *s, const struct cl_catalog *c,
     struct ex_env *ex, uint32_t path[16], struct sql_env *env)
 {
 	*ex = gw_settings_derived(s->settings)->ex;
-	ex->statement_us = wall_clock(s);
+	ex->statement_us = statement_time(s);
 	ex->now_us = s->txn == GW_TXN_IDLE ? ex->statement_us : s->txn_start_us;
 	ex->clock_us = wall_clock;
 	ex->mono_us = mono_clock;

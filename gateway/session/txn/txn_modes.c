@@ -51,6 +51,9 @@ gw_txn_property(
 	e = too_late(s, a, name);
 	if (e)
 		TRY(gw_setting_set(s->settings, a, name, was, GW_SET_LOCAL));
+	if (e && !value)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "parameter \"%s\" cannot be reset", name);
 	return e;
 }
 

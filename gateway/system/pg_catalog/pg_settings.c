@@ -2,7 +2,7 @@
 #include "cluster/options.h"
 #include "expr/array/array.h"
 #include "gateway/schema/ddl_settings.h"
-#include "gateway/session/portal.h"
+#include "gateway/session/cursor.h"
 #include "gateway/system/caller.h"
 #include "gateway/system/pg_catalog/pg_options.h"
 
@@ -143,7 +143,7 @@ fill_prepared(struct gw_fill *f)
 		    st->plan ? st->plan->prepared : NULL;
 
 		gw_set_str(f, "name", name);
-		gw_set_str(f, "statement", st->stmt ? st->stmt->text : STR(""));
+		gw_set_str(f, "statement", gw_statement_source(st));
 		gw_set_int(f, "prepare_time",
 		    gw_timestamp_of((uint64_t)st->prepared_us));
 		gw_set_ints(f, "parameter_types", pr ? pr->params : NULL,

@@ -86,3 +86,7 @@ rollback to s;
 fetch 1 from a;
 close b;
 rollback;
+-- the views show the query as the client sent it
+prepare shown as select 1 /* to the end */ ;
+declare shown no scroll cursor with hold for select 2;
+select statement from pg_prepared_statements where name = 'shown' union all select statement from pg_cursors where name = 'shown';

@@ -104,3 +104,22 @@ INSERT INTO load SELECT late(i, true), repeat('x', 4000) FROM generate_series(1,
 SELECT (SELECT count(*) FROM load), steps();
 INSERT INTO load SELECT late(i, false), repeat('x', 4000) FROM generate_series(1, 3000) i;
 SELECT (SELECT count(*) FROM load), steps();
+-- statement_timestamp() is that of the client's statement, also after COMMIT.
+CREATE FUNCTION nested_time() RETURNS timestamptz LANGUAGE plpgsql AS $$
+BEGIN
+    PERFORM pg_sleep(0.002);
+    RETURN (SELECT statement_timestamp() FROM (SELECT count(*) FROM load) s);
+END $$;
+SELECT nested_time() = statement_timestamp() AS same;
+DO $$
+DECLARE
+    sent timestamptz := statement_timestamp();
+    begun timestamptz := now();
+BEGIN
+    FOR i IN 1..3 LOOP
+        PERFORM pg_sleep(0.002);
+        IF i = 1 THEN COMMIT; ELSIF i = 2 THEN ROLLBACK; ELSE COMMIT AND CHAIN; END IF;
+        RAISE NOTICE '% % %', statement_timestamp() = sent, nested_time() = sent, now() > begun;
+        begun := now();
+    END LOOP;
+END $$;

@@ -1,4 +1,5 @@
 /* Control flow: blocks, exception handlers and conditionals. */
+#include "expr/input.h"
 #include "gateway/plpgsql/frame.h"
 #include "gateway/session/assumption.h"
 #include "gateway/session/failure_log.h"
@@ -13,11 +14,21 @@
 
 /* ---- blocks ---- */
 
+/* Before version 16, a bound cursor has the name of its variable. Now OPEN
+ * chooses one, so that a recursive call can open the same cursor. */
+static bool
+names_cursors(struct pl_frame *f)
+{
+	return !gw_settings_derived(gw_session_settings(f->session))
+		    ->postgres_17 ||
+	       ex_has_former_rules(NULL);
+}
+
 static struct err *
 initialize(struct pl_frame *f, struct arena *a, const struct pl_var *var)
 {
 	TRY(gw_pl_declare(f, a, var));
-	if (var->cursor)
+	if (var->cursor && names_cursors(f))
 		return gw_pl_store(
 		    f, a, var, val_str(EX_REFCURSOR, str_c(var->name)));
 	if (var->initial)

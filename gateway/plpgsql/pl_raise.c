@@ -219,6 +219,8 @@ diagnostic(struct pl_frame *f, struct arena *a, int item)
 
 	if (item == PL_ROW_COUNT)
 		return val_int(EX_INT8, (int64_t)f->row_count);
+	if (item == PL_ROUTINE_OID)
+		return val_int(EX_OID, f->in->routine);
 	if (item == PL_CALL_STACK)
 		text = gw_pl_stack(f, a, NULL);
 	else if (item == PL_CONTEXT)

@@ -109,6 +109,20 @@ check_row(struct pl_frame *f, struct arena *a, uint32_t type, struct val v)
 		: "returned record type does not match expected record type");
 }
 
+/* In a set of a composite type, NULL becomes a row of NULLs. */
+static struct err *
+row_of_nulls(struct arena *a, uint32_t type, struct val *out)
+{
+	struct ex_user_type row;
+	struct val *fields;
+
+	TRY(ex_user_type_fields(a, type, &row));
+	fields = NEW_N(a, struct val, row.shape.n + 1);
+	for (uint32_t i = 0; i < row.shape.n; i++)
+		fields[i] = val_null(row.shape.fields[i].type);
+	return ex_record_make(a, type, NULL, fields, row.shape.n, out);
+}
+
 struct err *
 gw_pl_return(struct pl_frame *f, struct arena *a, const struct pl_sql *sql)
 {
@@ -118,6 +132,9 @@ gw_pl_return(struct pl_frame *f, struct arena *a, const struct pl_sql *sql)
 	TRY(sql ? gw_pl_eval(f, a, sql, 0, &v) : outputs(f, a, &v));
 	if (sql && !v.null && ex_type_is_record(type))
 		TRY(check_row(f, a, type, v));
+	if (sql && v.null && f->function->returns_set && type != EX_RECORD &&
+	    ex_type_is_record(type))
+		TRY(row_of_nulls(a, type, &v));
 	if (!f->function->procedure && !f->call->for_event)
 		TRY(gw_pl_convert(f, a, type, &v));
 	TRY(gw_pl_export(f, a, &v));

@@ -7,6 +7,7 @@
 #include "gateway/plpgsql/frame.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/locale.h"
+#include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
 
 /* How many of the latest shapes of records are searched for an equal one. */
@@ -77,6 +78,27 @@ gw_pl_text(struct pl_frame *f, struct arena *a, struct val v, const char *null)
 
 /* ---- declarations ---- */
 
+/* A system table has no row type. */
+static struct err *
+type_without_row(struct arena *a, const struct sql_env *env,
+    const struct pl_var *var, struct sql_declared *out)
+{
+	const struct sql_virtual *system =
+	    sql_find_virtual(a, env, &var->table);
+
+	if (!system)
+		return ERR(a, ERRCODE_UNDEFINED_TABLE,
+		    "relation \"%s\" does not exist", var->table.name);
+	if (var->kind == PL_TYPE_ROW)
+		return err_hint(
+		    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"%%ROWTYPE is not supported for system table \"%s\"",
+			var->table.name),
+		    "Declare the variable as record.");
+	*out = (struct sql_declared){.typmod = -1};
+	return sql_system_column_type(a, system, var->column, &out->type);
+}
+
 static struct err *
 type_of_relation(struct pl_frame *f, struct arena *a, const struct pl_var *var,
     struct sql_declared *out)
@@ -93,8 +115,7 @@ type_of_relation(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 	    (o->kind == CL_TABLE || o->kind == CL_VIEW))
 		oid = sql_type_oid(o);
 	if (!ex_type_is_record(oid))
-		return ERR(a, ERRCODE_UNDEFINED_TABLE,
-		    "relation \"%s\" does not exist", var->table.name);
+		return type_without_row(a, &env.sql, var, out);
 	*out = sql_type_declared(env.sql.catalog, oid);
 	if (var->kind == PL_TYPE_ROW)
 		return NULL;
@@ -116,7 +137,7 @@ type_of_relation(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 }
 
 static struct err *
-resolve_type(struct pl_frame *f, struct arena *a, const struct pl_var *var,
+written_type(struct pl_frame *f, struct arena *a, const struct pl_var *var,
     struct sql_declared *out)
 {
 	struct gw_env env;
@@ -136,6 +157,36 @@ resolve_type(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 	default:
 		return gw_pl_type(f, a, var->oid, out);
 	}
+}
+
+static struct err *
+resolve_type(struct pl_frame *f, struct arena *a, const struct pl_var *var,
+    struct sql_declared *out)
+{
+	struct sql_declared array;
+	uint32_t element;
+
+	TRY(written_type(f, a, var, out));
+	if (!var->is_array || (ex_type_elem(out->type) && !out->domain) ||
+	    out->domain & EX_USER_ARRAY)
+		return NULL;
+	element = out->domain ? out->domain : out->type;
+	if (element == EX_RECORD)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "variable \"%s\" has pseudo-type record[]", var->name);
+	if (!ex_type_array(element))
+		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+		    "could not find array type for data type %s",
+		    ex_type_format(a, element, -1));
+	array = sql_type_declared(
+	    gw_txn_catalog(f->session), ex_type_array(element));
+	if (!array.type)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "arrays of domains over arrays are not supported");
+	if (!out->domain)
+		array.typmod = out->typmod;
+	*out = array;
+	return NULL;
 }
 
 static void

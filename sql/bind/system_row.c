@@ -69,3 +69,17 @@ sql_builtin_type_object(uint32_t oid)
 		   ? row_type_of(ex_user_type_id(oid))
 		   : sql_standard_domain(oid);
 }
+
+struct err *
+sql_system_column_type(struct arena *a, const struct sql_virtual *table,
+    const char *column, uint32_t *type)
+{
+	for (uint32_t i = 0; i < table->n_columns; i++) {
+		*type = table->columns[i].type;
+		if (strcmp(table->columns[i].name, column) == 0)
+			return NULL;
+	}
+	return ERR(a, ERRCODE_UNDEFINED_COLUMN,
+	    "column \"%s\" of relation \"%s\" does not exist", column,
+	    table->name);
+}

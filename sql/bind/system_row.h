@@ -15,5 +15,8 @@ uint32_t sql_system_row_in(
     const struct cl_catalog *c, uint32_t schema, struct str name);
 /* The row type or standard domain with this OID or array type OID, or NULL. */
 const struct cl_object *sql_builtin_type_object(uint32_t oid);
+/* The type of a system table's column, for %TYPE; 42703. */
+struct err *sql_system_column_type(struct arena *a,
+    const struct sql_virtual *table, const char *column, uint32_t *type);
 
 #endif

@@ -20,9 +20,12 @@ declare_arguments(struct pl_parser *p, struct pl_cursor *c)
 
 	do {
 		const char *name;
+		bool shadows;
 
 		TRY(sql_pl_name(p, &name));
+		shadows = sql_pl_lookup(p, &name, 1, &(uint32_t){0}) != NULL;
 		TRY(sql_pl_declare(p, name, 0, arg));
+		(*arg)->shadows = shadows;
 		TRY(sql_pl_type(p, ", )", *arg));
 		arg = &(*arg)->next;
 		c->n_args++;

@@ -32,6 +32,20 @@ sql_pl_declare(
 	return NULL;
 }
 
+/* As in SQL, the number and the sizes of the dimensions are ignored. */
+static struct err *
+array_bounds(struct pl_parser *p, struct pl_var *v)
+{
+	v->is_array = sql_pl_accept(p, "array");
+	while (sql_pl_accept(p, "[")) {
+		v->is_array = true;
+		if (p->token.kind == SQL_TOK_NUMBER)
+			sql_pl_advance(p);
+		TRY(sql_pl_expect(p, "]"));
+	}
+	return NULL;
+}
+
 /* Parses name%TYPE or name%ROWTYPE; consumes nothing if neither follows. */
 static struct err *
 copied_type(struct pl_parser *p, struct pl_var *v)
@@ -50,6 +64,7 @@ copied_type(struct pl_parser *p, struct pl_var *v)
 	}
 	v->kind = sql_pl_at(p, "rowtype") ? PL_TYPE_ROW : PL_TYPE_COLUMN;
 	TRY(sql_pl_expect(p, "type rowtype"));
+	TRY(array_bounds(p, v));
 	if (v->kind == PL_TYPE_COLUMN) {
 		v->like = sql_pl_lookup(p, names, n, &used);
 		if (v->like && used == n) {

@@ -87,8 +87,8 @@ mark_variable(
 		e->u.column.variable = add_param(p, sql, v, cap);
 }
 
-/* Makes $n a reference to its variable, which has the call's collation and the
- * argument's domain. */
+/* Makes $n a reference to its variable, which has the call's collation, and the
+ * argument's domain or fields. */
 static void
 name_parameter(struct pl_parser *p, struct pl_sql *sql, struct sql_expr *e)
 {
@@ -126,11 +126,13 @@ bind_current_of(struct pl_parser *p, struct pl_sql *sql, struct sql_stmt *s)
 }
 
 static bool
-is_of_domain(const struct pl_function *f, uint32_t param)
+is_domain_or_record(const struct pl_function *f, uint32_t param)
 {
-	return param && param <= f->n_args &&
-	       ex_type_kind(f->args[param - 1].type & ~EX_USER_ARRAY) ==
-		   EX_KIND_DOMAIN;
+	uint32_t type =
+	    param && param <= f->n_args ? f->args[param - 1].type : 0;
+
+	return type == EX_RECORD ||
+	       ex_type_kind(type & ~EX_USER_ARRAY) == EX_KIND_DOMAIN;
 }
 
 static struct err *
@@ -148,7 +150,8 @@ bind_variables(
 		if (columns->items[i]->kind != SQL_E_PARAM)
 			mark_variable(p, sql, columns->items[i], &cap);
 		else if (p->function->collation ||
-			 is_of_domain(p->function, columns->items[i]->u.param))
+			 is_domain_or_record(
+			     p->function, columns->items[i]->u.param))
 			name_parameter(p, sql, columns->items[i]);
 	return NULL;
 }

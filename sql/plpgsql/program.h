@@ -89,6 +89,7 @@ struct pl_var {
 	const struct pl_var *like;
 	struct sql_name table;
 	const char *column;
+	bool is_array; /* %TYPE[] or %ROWTYPE[] */
 	bool constant, not_null;
 	bool shadows; /* a declaration hides an outer variable */
 	const struct sql_name *collation; /* or NULL */
@@ -152,6 +153,7 @@ enum pl_item {
 	PL_SCHEMA,
 	PL_CONTEXT,
 	PL_ROW_COUNT,
+	PL_ROUTINE_OID,
 	PL_CALL_STACK
 };
 #define PL_RAISE_OPTIONS PL_CONTEXT

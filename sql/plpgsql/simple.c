@@ -353,7 +353,8 @@ diagnostics(struct pl_parser *p, struct pl_stmt *s)
 	static const char *const items[] = {"RETURNED_SQLSTATE", "MESSAGE_TEXT",
 	    "PG_EXCEPTION_DETAIL", "PG_EXCEPTION_HINT", "COLUMN_NAME",
 	    "CONSTRAINT_NAME", "PG_DATATYPE_NAME", "TABLE_NAME", "SCHEMA_NAME",
-	    "PG_EXCEPTION_CONTEXT", "ROW_COUNT", "PG_CONTEXT"};
+	    "PG_EXCEPTION_CONTEXT", "ROW_COUNT", "PG_ROUTINE_OID",
+	    "PG_CONTEXT"};
 	struct pl_target **t = &s->targets;
 
 	s->kind = PL_DIAGNOSTICS;
@@ -370,7 +371,7 @@ diagnostics(struct pl_parser *p, struct pl_stmt *s)
 			return sql_pl_error(
 			    p, "unrecognized GET DIAGNOSTICS item");
 		if (item != PL_CALL_STACK &&
-		    s->stacked == (item == PL_ROW_COUNT))
+		    s->stacked == (item >= PL_ROW_COUNT))
 			return ERR(p->arena, ERRCODE_SYNTAX_ERROR,
 			    "diagnostics item %s is not allowed in GET %s "
 			    "DIAGNOSTICS",

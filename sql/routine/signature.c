@@ -6,6 +6,7 @@
 #include "sql/bind/extension.h"
 #include "sql/bind/new_names.h"
 #include "sql/bind/system.h"
+#include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
 #include "sql/routine/aggregate.h"
@@ -166,8 +167,13 @@ column_type(struct arena *a, const struct sql_env *env,
 	struct err *e = sql_find_relation(a, env, &table, &o);
 
 	if (e && (sql_type_find(a, env, &row, &found) ||
-		     !(o = sql_type_object(env->catalog, found.type))))
-		return e;
+		     !(o = sql_type_object(env->catalog, found.type)))) {
+		const struct sql_virtual *system =
+		    sql_find_virtual(a, env, &table);
+
+		return system ? sql_system_column_type(a, system, n->name, oid)
+			      : e;
+	}
 	if (o->kind == CL_TABLE)
 		shape = o->u.table;
 	if (o->kind == CL_VIEW || o->kind == CL_TYPE) {

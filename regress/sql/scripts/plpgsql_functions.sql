@@ -79,3 +79,23 @@ DROP FUNCTION lower(text);
 DISCARD TEMP;
 EXECUTE ask;
 DROP TABLE member;
+-- The fields of a record argument, by its number.
+CREATE TYPE dose AS (grams int, unit text);
+CREATE FUNCTION pg_temp.unit_of(record) RETURNS text LANGUAGE plpgsql AS 'BEGIN RETURN $1.unit; END';
+SELECT pg_temp.unit_of(ROW(3, 'tea')::dose);
+-- In a set, a composite NULL is a row of NULLs.
+CREATE FUNCTION pg_temp.doses() RETURNS SETOF dose LANGUAGE plpgsql AS
+    'DECLARE d dose; BEGIN RETURN NEXT d; RETURN NEXT NULL; d.grams := 1; RETURN NEXT d; END';
+SELECT pg_temp.doses();
+SET plpgsql.extra_errors = 'shadowed_variables';
+\set VERBOSITY sqlstate
+CREATE FUNCTION pg_temp.hides(n int) RETURNS void LANGUAGE plpgsql AS 'DECLARE c CURSOR (n int) FOR SELECT n; BEGIN END';
+-- The types of a system table's columns.
+CREATE FUNCTION pg_temp.kind_of(relation pg_class.oid%TYPE) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+    kind pg_catalog.pg_class.relkind%TYPE := (SELECT relkind FROM pg_class WHERE oid = relation);
+    label pg_class.relname%TYPE := 'x';
+BEGIN
+    RETURN concat_ws(' ', kind, pg_typeof(kind), pg_typeof(relation), pg_typeof(label), pg_collation_for(label));
+END $$;
+SELECT pg_temp.kind_of('dose'::regclass);

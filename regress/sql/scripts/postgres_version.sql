@@ -51,3 +51,33 @@ table t;
 reset role;
 drop table t;
 drop role v17_ann, v17_readers, v17_other, v17_admin;
+-- OPEN names a bound cursor, so a recursive call can open it again
+create function levels(n int) returns int language plpgsql as $$
+declare
+    below cursor for select n - 1 as rest where n > 0;
+begin
+    for r in below loop
+        return 1 + levels(r.rest);
+    end loop;
+    return 0;
+end $$;
+select levels(3);
+do $$ declare c cursor for select 1; begin raise notice '%', c; end $$;
+-- RESET cannot weaken a transaction that has begun to read
+begin isolation level serializable, read only;
+select 1;
+savepoint s;
+reset transaction_isolation;
+rollback to s;
+set transaction_read_only to default;
+rollback to s;
+select current_setting('transaction_isolation'), current_setting('transaction_read_only');
+rollback;
+-- but a program of 0.4.0 keeps both
+set skaidb.compatibility_level = 10;
+do $$ declare c cursor for select 1; begin raise notice '%', c; end $$;
+begin read only;
+select 1;
+reset transaction_read_only;
+show transaction_read_only;
+rollback;

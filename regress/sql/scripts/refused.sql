@@ -28,3 +28,6 @@ drop type pair;
 select ts_rewrite('a', 'select ''a''::tsquery, ''b''::tsquery');
 create text search dictionary mine (template = synonym, synonyms = mine);
 create schema granted grant usage on schema public to public;
+select v from (values (1.0), (1.00)) v order by v using *<;
+create aggregate mean(numeric) (stype = internal, sfunc = numeric_avg_accum, serialfunc = numeric_avg_serialize);
+do $$ declare c pg_class%rowtype; begin end $$;

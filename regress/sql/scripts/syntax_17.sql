@@ -65,3 +65,23 @@ alter operator === (int, int) set (hashes = false);
 alter operator === (int, int) set (negator = <>);
 select oprcom = oid, oprnegate::regoper, oprcanhash from pg_operator where oprname = '===';
 vacuum (skip_database_stats, process_main, buffer_usage_limit '1MB') g;
+-- PL/pgSQL: arrays of copied types, and the routine's own OID
+create table shelf (label varchar(3), width positive, tags text[]);
+create function inventory(sample anyelement) returns text language plpgsql as $$
+declare
+    labels shelf.label%type[] := array['ab   '];
+    widths shelf.width%type array;
+    tags shelf.tags%type[2][];
+    shelves shelf%rowtype array[4] := array[row('x', 2, null)];
+    samples sample%type[] := array[sample];
+    own regprocedure;
+begin
+    get diagnostics own = pg_routine_oid;
+    return concat_ws(' ', own, labels, pg_typeof(widths), pg_typeof(tags), shelves[1].width, pg_typeof(samples));
+end $$;
+select inventory(1.5), inventory(true);
+do $$ declare o oid; begin get diagnostics o = pg_routine_oid; raise notice '%', o; end $$;
+\set VERBOSITY sqlstate
+do $$ declare widths shelf.width%type[] := array[-1]; begin end $$;
+do $$ declare r record; rs r%type[]; begin end $$;
+do $$ declare o oid; begin null; exception when others then get stacked diagnostics o = pg_routine_oid; end $$;

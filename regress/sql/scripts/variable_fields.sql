@@ -115,3 +115,20 @@ begin;
 update crate set s.h = 0 where k = 1;
 alter type size drop attribute w;
 commit;
+-- A field that was assigned before its type changed is cast when it is stored. PostgreSQL refuses that.
+create type reading as (amount text);
+do $$
+declare
+    good reading := row('12');
+    bad reading[] := array[row('twelve')];
+begin
+    alter type reading alter attribute amount type int;
+    create table readings (r reading, rs reading[]);
+    insert into readings (r) values (good);
+    begin
+        insert into readings (rs) values (bad);
+    exception when invalid_text_representation then
+        raise notice '%', sqlerrm;
+    end;
+end $$;
+select (r).amount + 1, rs from readings;

@@ -89,4 +89,4 @@ rollback;
 -- the views show the query as the client sent it
 prepare shown as select 1 /* to the end */ ;
 declare shown no scroll cursor with hold for select 2;
-select statement from pg_prepared_statements where name = 'shown' union all select statement from pg_cursors where name = 'shown';
+select statement from pg_prepared_statements where name = 'shown' union all select statement from pg_cursors where name = 'shown' order by 1;

@@ -217,3 +217,50 @@ const struct scenario scenario_failover_wide = {
     .work = wide_work,
     .check = check,
 };
+
+/* ---- a kill while all groups are idle ---- */
+
+#define IDLE_ROWS 48u
+/* A lease, two elections and a commit. */
+#define IDLE_LIMIT_US (18 * SECOND / 10)
+
+/* The sweeper would elect the leaders too. */
+static void
+idle_shape(struct fleet_conf *f)
+{
+	wide_shape(f);
+	f->slots = f->min_groups = 32;
+	f->sweep_interval_us = 5 * SECOND;
+}
+
+/* One transaction meets the dead node's groups one after the other. The node
+ * returns before, among or after their elections. */
+static void
+idle_work(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct fleet_node *n = &f->nodes[rng_below(&c->rng, f->conf.nodes)];
+
+	for (uint32_t i = 0; i < f->conf.nodes; i++)
+		f->nodes[i].disk.flush_us = SECOND / 25;
+	/* A node that has returned gets its groups back after 10 s. */
+	client_sleep(c, 18 * SECOND);
+	if (c->run->phase != RUN_WORK)
+		return;
+	n->down_us = rng_between(&c->rng, 1, 4 * SECOND);
+	sim_at(f->sim, sim_now(f->sim), kill_ev, n);
+	increment(c, 0, IDLE_ROWS, IDLE_LIMIT_US);
+}
+
+const struct scenario scenario_failover_idle = {
+    .name = "failover_idle",
+    .claim = "the idle groups of a dead leader hold their elections together",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = 100000,
+    .replication = 3,
+    .shape = idle_shape,
+    .setup = wide_setup,
+    .work = idle_work,
+    .check = check,
+};

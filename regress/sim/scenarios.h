@@ -46,7 +46,7 @@ extern const struct scenario scenario_lossy_link, scenario_stand_in,
     scenario_sourceless, scenario_full_history, scenario_sick_progress,
     scenario_overload, scenario_maintenance;
 extern const struct scenario scenario_ddl_race;
-extern const struct scenario scenario_failover;
+extern const struct scenario scenario_failover, scenario_failover_idle;
 extern const struct scenario scenario_feed, scenario_feed_move,
     scenario_feed_merge, scenario_feed_overwrite, scenario_feed_upgrade,
     scenario_slot_seal;

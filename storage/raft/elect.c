@@ -239,6 +239,24 @@ campaign_and_pause(struct st_group *g)
 		g->again_us = until;
 }
 
+/* Whether the process that this replica last voted for or followed has fallen
+ * silent, or has been replaced by a restart. */
+static bool
+has_lost_leader(const struct st_group *g)
+{
+	const struct st_ballot *b = &g->promise;
+	struct st_node *n = g->node;
+
+	if (!b->member || st_config_alone(g))
+		return false;
+	if (b->member == n->id.member)
+		return b->incarnation < n->id.incarnation;
+	return !st_link_alive(n, b->member) ||
+	       b->incarnation < st_link_get(n, b->member)->incarnation;
+}
+
+static void replace_lost_leaders(struct st_node *n);
+
 /* Waits, or campaigns; true when it is worth another look. */
 static bool
 stand(struct st_group *g, uint64_t asked_us, uint64_t until)
@@ -251,6 +269,12 @@ stand(struct st_group *g, uint64_t asked_us, uint64_t until)
 	if (at <= now && !majority_alive(g))
 		at = now + ALIVE_CHECK_US;
 	if (at <= now) {
+		/* The request may need that leader's other groups next. */
+		if (has_lost_leader(g) && !n->n_successions &&
+		    !mutate("lost_leaders_replaced_in_turn")) {
+			CODE_PROBE("lost_leaders_replaced", true);
+			replace_lost_leaders(n);
+		}
 		campaign_and_pause(g);
 		return true;
 	}
@@ -516,7 +540,7 @@ st_groups_lead(struct st_node *n, const struct st_gid *gids, size_t count,
 	return all;
 }
 
-/* ---- after a leader's shutdown ---- */
+/* ---- after a leader's shutdown or crash ---- */
 
 struct orphans {
 	struct st_node *node;
@@ -535,11 +559,13 @@ succeed_fiber(void *arg)
 	    world_mono_us(n->world) + LEAD_WAIT_US,
 	    NEW_N(o->arena, struct st_refusal, o->count + 1));
 	arena_free(o->arena);
+	n->n_successions--;
 	st_background_end(n);
 }
 
-void
-st_groups_succeed(struct st_node *n, uint32_t leader)
+/* Starts the elections of all such groups together, in the background. */
+static void
+replace_lost_leaders(struct st_node *n)
 {
 	struct arena *a = arena_new(n->arena, "orphans");
 	struct orphans *o = NEW(a, struct orphans);
@@ -547,15 +573,25 @@ st_groups_succeed(struct st_node *n, uint32_t leader)
 
 	*o = (struct orphans){
 	    n, a, NEW_N(a, struct st_gid, map_count(n->groups) + 1), 0};
+	for (size_t at = 0; (g = st_group_next(n, &at));)
+		if (st_group_headless(g) && has_lost_leader(g))
+			o->gids[o->count++] = g->gid;
+	n->n_successions++;
+	st_background(n, "succeed", succeed_fiber, o);
+}
+
+void
+st_groups_succeed(struct st_node *n, uint32_t leader)
+{
+	struct st_group *g;
+
 	for (size_t at = 0; (g = st_group_next(n, &at));) {
 		if ((g->leader ? g->leader : g->promise.member) != leader)
 			continue;
 		g->leader = 0;
 		cond_broadcast(&g->changed);
-		if (st_group_headless(g))
-			o->gids[o->count++] = g->gid;
 	}
-	st_background(n, "succeed", succeed_fiber, o);
+	replace_lost_leaders(n);
 }
 
 bool

@@ -83,6 +83,7 @@ struct st_catalog_state {
 	struct cond changed;
 	uint64_t burst_until_us; /* see st_catalog_in_burst */
 	uint32_t n_waiting;      /* fibers in st_catalog_wait */
+	bool decoding;           /* a fiber is in st_catalog_adopt */
 	struct cond wanted;      /* such a fiber has begun to wait */
 	/* Of those who may know the catalog, by their order. */
 	uint32_t asked_first;
@@ -161,10 +162,11 @@ struct st_node {
 	struct list listeners;
 	struct list conns;
 	uint32_t n_conns, n_uncounted_conns;
-	size_t n_requests;  /* fibers that serve one */
-	size_t n_fibers;    /* background ones */
-	struct cond idle;   /* one of the two fell to 0 */
-	struct cond wakeup; /* the state changed, or a sweep is wanted */
+	size_t n_requests;      /* fibers that serve one */
+	size_t n_fibers;        /* background ones */
+	struct cond idle;       /* one of the two fell to 0 */
+	struct cond wakeup;     /* the state changed, or a sweep is wanted */
+	uint32_t n_successions; /* fibers that replace lost leaders (elect.c) */
 	struct list peers;
 	struct cl_router *router;     /* peer.c; NULL before the first call */
 	struct map *callbacks;        /* callback.c; may be NULL */

@@ -16,6 +16,9 @@
 /* A sender that sees net_backlog above this waits for `drained`. */
 #define NET_BACKLOG_HIGH (4u << 20)
 
+/* Connecting, with any TLS handshake, fails after this time. */
+#define NET_CONNECT_US 5000000u
+
 struct net_events {
 	void (*opened)(void *owner);                  /* connect only */
 	void (*frame)(void *owner, struct str frame); /* valid in the call */
@@ -25,6 +28,10 @@ struct net_events {
 	/* The backlog went below half of the high mark after net_backlog had
 	 * been above it. May be NULL. */
 	void (*drained)(void *owner);
+	/* Connect only: the other machine has accepted, and the TLS handshake
+	 * begins. The owner should let it end, since a busy peer would be no
+	 * faster with a new one. May be NULL. */
+	void (*securing)(void *owner);
 };
 
 /* `a` only for the error. */

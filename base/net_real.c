@@ -21,10 +21,9 @@
  * step of the loop, so that callbacks on the way here still find them, and a
  * frame stays readable in the call that closes its connection. */
 
-#define CONN_MAGIC       0x434f4e4eu
-#define NET_LIST_MAGIC   0x4e4c5354u
-#define CONNECT_LIMIT_US 5000000u
-#define HANDSHAKE_BYTES  65536u
+#define CONN_MAGIC      0x434f4e4eu
+#define NET_LIST_MAGIC  0x4e4c5354u
+#define HANDSHAKE_BYTES 65536u
 /* Pause before looking again at an opening that is too short to tell. */
 #define PEEK_AGAIN_US 10000u
 /* How often a TLS connection looks whether the TLS files have changed. */
@@ -565,7 +564,7 @@ real_net_accept(struct world *w, int fd, struct net_security security)
 	} else {
 		peek_later(c, NULL);
 		timer_set(c->world, &c->limit,
-		    world_mono_us(c->world) + CONNECT_LIMIT_US, limit_ev, c);
+		    world_mono_us(c->world) + NET_CONNECT_US, limit_ev, c);
 	}
 	return c;
 }
@@ -658,10 +657,13 @@ connected(struct net_conn *c)
 		return;
 	}
 	why = addr_split(c->peer, host, &port);
-	if (why)
+	if (why) {
 		lost(c, why);
-	else
-		sock_start_tls(&c->sock, c->tls, host, HANDSHAKE_BYTES);
+		return;
+	}
+	sock_start_tls(&c->sock, c->tls, host, HANDSHAKE_BYTES);
+	if (c->ev->securing)
+		c->ev->securing(c->owner);
 }
 
 static void
@@ -759,8 +761,7 @@ real_net_connect(struct world *w, struct arena *a, const char *addr,
 	} else {
 		c->lookup = addr_lookup(w, addr, looked_up, c);
 	}
-	timer_set(
-	    w, &c->limit, world_mono_us(w) + CONNECT_LIMIT_US, limit_ev, c);
+	timer_set(w, &c->limit, world_mono_us(w) + NET_CONNECT_US, limit_ev, c);
 	*out = c;
 	return NULL;
 }

@@ -26,7 +26,8 @@ enum {
 	EVENT_ACCEPTED = 1,
 	EVENT_OPENED = 2,
 	EVENT_DRAINED = 4,
-	EVENT_CLOSED = 8
+	EVENT_CLOSED = 8,
+	EVENT_SECURING = 16
 };
 enum { ORDER_CONNECT = 1, ORDER_ACCEPT = 2, ORDER_CLOSE = 4 };
 
@@ -206,6 +207,12 @@ report(struct proxy *p, unsigned events)
 }
 
 static void
+securing_ev(void *arg)
+{
+	report(arg, EVENT_SECURING);
+}
+
+static void
 opened_ev(void *arg)
 {
 	report(arg, EVENT_OPENED);
@@ -248,8 +255,10 @@ flushed_ev(void *arg)
 		report(p, EVENT_DRAINED);
 }
 
-static const struct net_events real_events = {
-    .opened = opened_ev, .frame = frame_ev, .closed = closed_ev};
+static const struct net_events real_events = {.opened = opened_ev,
+    .frame = frame_ev,
+    .closed = closed_ev,
+    .securing = securing_ev};
 
 static void
 open_real(struct proxy *p)
@@ -467,6 +476,8 @@ deliver(struct proxy *p)
 	p->delivering.flags = 0;
 	if (events & EVENT_ACCEPTED)
 		offer(p);
+	if (!p->dead && events & EVENT_SECURING && p->ev->securing)
+		p->ev->securing(p->owner);
 	if (!p->dead && events & EVENT_OPENED)
 		p->ev->opened(p->owner);
 	if (!p->dead && events & EVENT_DRAINED &&

@@ -1,15 +1,23 @@
 #include "cluster/credentials.h"
 
 #include "base/mutate.h"
+#include "base/tls.h"
 #include "base/tls_trust.h"
 
 #define PAUSE_MIN_US 500000u
 #define PAUSE_MAX_US 8000000u
+/* With the handshake, a renewal must take less than the 10 s for which a
+ * connection to a distrusted node stays open. */
+#define SPREAD_US 4000000u
 
 struct cl_credentials
-cl_credentials_begin(void)
+cl_credentials_begin(struct world *w)
 {
-	return (struct cl_credentials){.tls_generation = tls_generation()};
+	struct cl_credentials c = {.tls_generation = tls_generation()};
+
+	if (tls_process()->cluster_mode != TLS_OFF)
+		c.renewal_delay_us = world_random_below(w, SPREAD_US);
+	return c;
 }
 
 bool
@@ -32,7 +40,8 @@ cl_renewal_begin(struct cl_renewal *x, const struct cl_credentials *c,
 	    mutate("connection_never_renewed"))
 		return false;
 	if (x->generation != keys->generation + tls)
-		*x = (struct cl_renewal){.generation = keys->generation + tls};
+		*x = (struct cl_renewal){.generation = keys->generation + tls,
+		    .due_us = now_us + c->renewal_delay_us};
 	if (now_us < x->due_us)
 		return false;
 	x->pause_us = x->pause_us ? 2 * x->pause_us : PAUSE_MIN_US;

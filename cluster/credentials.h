@@ -3,6 +3,7 @@
 #ifndef CLUSTER_CREDENTIALS_H
 #define CLUSTER_CREDENTIALS_H
 
+#include "base/world.h"
 #include "cluster/keyring.h"
 
 struct cl_credentials {
@@ -10,10 +11,13 @@ struct cl_credentials {
 	const struct cl_cluster_key
 	    *via_key; /* of a forwarding node, or NULL */
 	uint64_t tls_generation;
+	/* From a change of the secrets to the first attempt at a renewal. It is
+	 * random with TLS, so that the handshakes do not all come at once. */
+	uint64_t renewal_delay_us;
 };
 
 /* For a connection that is about to be opened. */
-struct cl_credentials cl_credentials_begin(void);
+struct cl_credentials cl_credentials_begin(struct world *w);
 /* Whether a key has left the keyring. The connection must then be closed. */
 bool cl_credentials_revoked(
     const struct cl_credentials *c, const struct cl_keyring *r);

@@ -185,6 +185,17 @@ probe_failed_ev(void *arg)
 	probe_ended(TAKE(struct route, arg, ROUTE_MAGIC), false);
 }
 
+/* A busy node is slow to answer on any route. So each search that has failed
+ * gives the next one more time for its TLS handshakes. */
+static void
+probe_securing_ev(void *owner)
+{
+	struct route *t = TAKE(struct route, owner, ROUTE_MAGIC);
+
+	set_timer(
+	    t, STEP_US + (t->broken ? 2 * t->pause_us : 0), probe_failed_ev);
+}
+
 static void
 probe_opened_ev(void *owner)
 {
@@ -228,7 +239,8 @@ probe_begin(struct route *t, uint32_t via)
 {
 	static const struct net_events events = {.opened = probe_opened_ev,
 	    .frame = probe_frame_ev,
-	    .closed = probe_closed_ev};
+	    .closed = probe_closed_ev,
+	    .securing = probe_securing_ev};
 	struct cl_router *r = t->router;
 	struct arena *a = arena_new(r->arena, "probe");
 	const char *addr = cl_dial_via(&t->dial, r, a, t->addr, via);

@@ -132,7 +132,7 @@ a_rotation_keeps_the_key_in_use_and_outdates_connections(void)
 {
 	struct arena *a = vec_arena();
 	struct cl_keyring *r = cl_keyring_new(a, file_of(a, KEY_A));
-	struct cl_credentials old = cl_credentials_begin();
+	struct cl_credentials old = cl_credentials_begin(NULL);
 	struct cl_renewal pace = {0};
 
 	old.key = cl_keyring_keys(r)->current;
@@ -147,6 +147,11 @@ a_rotation_keeps_the_key_in_use_and_outdates_connections(void)
 	CHECK(cl_renewal_begin(&pace, &old, r, 1));
 	CHECK(!cl_renewal_begin(&pace, &old, r, 2));
 	CHECK(cl_renewal_begin(&pace, &old, r, 1000000));
+	pace = (struct cl_renewal){0};
+	old.renewal_delay_us = 300;
+	CHECK(!cl_renewal_begin(&pace, &old, r, 1));
+	CHECK(!cl_renewal_begin(&pace, &old, r, 300));
+	CHECK(cl_renewal_begin(&pace, &old, r, 301));
 	CHECK(cl_keyring_rotate(r, a, "f", file_of(a, KEY_A)) != NULL);
 
 	CHECK(!cl_keyring_rotate(r, a, "f", file_of(a, KEY_B)));

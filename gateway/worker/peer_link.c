@@ -155,15 +155,31 @@ link_check_silence(struct gw_link *l)
 }
 
 static void
+link_count_failure(struct gw_link *l)
+{
+	l->failed_us = world_mono_us(l->peer->all->world);
+	if (!l->failures++)
+		l->down_us = l->failed_us;
+}
+
+/* The requests go elsewhere, but a TLS handshake continues until the
+ * connection's own limit. */
+static void
 link_check_greeting(struct gw_link *l)
 {
 	uint64_t may = l->peer->all->conf.greet_us;
 	uint64_t silent = world_watch_us(l->peer->all->world) - l->heard_us;
 
-	if (silent >= may)
-		gw_link_break(l, "does not answer");
-	else
+	if (silent < may) {
 		link_timer_in(l, may - silent);
+	} else if (l->securing) {
+		link_count_failure(l);
+		link_expect(l, may);
+		(void)snprintf(l->why, sizeof l->why, "does not answer");
+		gw_call_end_all(l, l->why);
+	} else {
+		gw_link_break(l, "does not answer");
+	}
 }
 
 static void
@@ -192,7 +208,7 @@ link_down(struct gw_link *l, enum gw_link_state to, const char *why)
 	(void)snprintf(l->why, sizeof l->why, "%s", why);
 	l->conn = NULL;
 	l->ping_request = 0;
-	l->suspected = false;
+	l->suspected = l->securing = false;
 	timer_clear(w, &l->timer);
 	link_move(l, to);
 	if (conn)
@@ -207,9 +223,7 @@ gw_link_break(struct gw_link *l, const char *why)
 	struct gw_peers *all = l->peer->all;
 	uint64_t pause;
 
-	if (!l->failures++)
-		l->down_us = world_mono_us(all->world);
-	l->failed_us = world_mono_us(all->world);
+	link_count_failure(l);
 	link_down(l, GW_LINK_BACKOFF, why);
 	cl_route_failed(&all->router, l->peer->addr);
 	pause = gw_backoff_us(&all->conf, l->failures,
@@ -263,7 +277,7 @@ gw_link_want(struct gw_link *l)
 	if (l->state != GW_LINK_IDLE)
 		return;
 	arena_reset(all->in);
-	l->credentials = cl_credentials_begin();
+	l->credentials = cl_credentials_begin(all->world);
 	e = net_connect(all->world, all->in,
 	    cl_dial_begin(&l->dial, &all->router, all->in, l->peer->addr),
 	    &link_events, l, &l->conn);
@@ -343,10 +357,19 @@ link_greet(struct gw_link *l)
 }
 
 static void
+link_securing_ev(void *owner)
+{
+	TAKE(struct gw_link, owner, GW_LINK_MAGIC)->securing = true;
+}
+
+static void
 link_opened_ev(void *owner)
 {
 	struct gw_link *l = TAKE(struct gw_link, owner, GW_LINK_MAGIC);
 
+	if (l->securing)
+		link_expect(l, l->peer->all->conf.greet_us);
+	l->securing = false;
 	if (l->dial.state == CL_DIAL_THROUGH)
 		link_greet(l);
 	else
@@ -608,4 +631,5 @@ static const struct net_events link_events = {
     .frame = gw_link_frame_ev,
     .closed = link_closed_ev,
     .drained = link_drained_ev,
+    .securing = link_securing_ev,
 };

@@ -3,12 +3,15 @@
 both ends log then, reloading under load, and switching a running cluster over."""
 import os
 import re
+import select
 import shutil
 import signal
 import socket
+import socketserver
 import ssl
 import struct
 import subprocess
+import threading
 import time
 import urllib.request
 
@@ -318,6 +321,57 @@ def a_killed_node_returns():
     load.wait_more(30)
     load.stop()
     load.verify_copies()
+
+
+class SlowHandshakes(socketserver.ThreadingTCPServer):
+    """A proxy on loopback. It delays each TLS hello, as a busy node would."""
+    daemon_threads = True
+    request_queue_size = 64
+
+    def __init__(self, seconds):
+        super().__init__(("127.0.0.1", free_ports(1)), None)
+        self.seconds, self.target = seconds, free_ports(1)
+        self.options = {"--listen": "127.0.0.1:%d" % self.target,
+                        "--advertise": "127.0.0.1:%d" % self.server_address[1]}
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def finish_request(self, caller, _):
+        try:
+            hello = caller.recv(65536)
+            if select.select([caller], [], [], self.seconds)[0]:
+                return  # the caller has given up
+            with socket.create_connection(("127.0.0.1", self.target)) as node:
+                node.sendall(hello)
+                other = {caller: node, node: caller}
+                for s in other:
+                    s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                while data := (s := select.select(other, [], [])[0][0]).recv(65536):
+                    other[s].sendall(data)
+        except OSError:
+            pass
+
+    def __exit__(self, *_):
+        self.shutdown()
+        self.server_close()
+
+
+@claim
+def a_handshake_may_outlast_the_request_that_began_it():
+    """A heartbeat waits for 0.5 s, and a gateway's request for 1.5 s."""
+    with SlowHandshakes(2) as proxy:
+        first = lone_node("first", proxy.options)
+        seed = proxy.options["--advertise"]
+        second = start("second", first.argv, {
+            "--dir": os.path.join(cluster.dir, "second"), "--alias": "second",
+            "--advertise": "", "--http-listen": "127.0.0.1:%d" % free_ports(1),
+            "--join": seed})
+        g = gateway("patient", {"--seeds": seed, "--threads": "1"})
+        wait_for(lambda: lines(g, "event=up", "addr=" + seed), 90,
+                 "the gateway connects")
+        wait_for(lambda: lines(second, "event=serving"), 90, "the node joins")
+        wait_for(lambda: metric(second, "skaidb_node_heartbeats_total") >
+                 metric(second, "skaidb_node_heartbeats_unanswered_total") + 10, 90,
+                 "heartbeats are answered", 0.5)
 
 
 @claim

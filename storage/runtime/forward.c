@@ -13,6 +13,16 @@ pass(struct st_forward *f, struct net_conn *from, struct net_conn *to,
 		net_pause(f->world, from, true);
 }
 
+/* The connection's own limit ends the handshake. */
+static void
+securing_ev(void *owner)
+{
+	struct st_forward *f = owner;
+
+	f->until_us = WORLD_FOREVER;
+	cond_broadcast(&f->changed);
+}
+
 static void
 opened_ev(void *owner)
 {
@@ -51,7 +61,7 @@ drained_ev(void *owner)
 }
 
 static const struct net_events events = {
-    opened_ev, frame_ev, closed_ev, drained_ev};
+    opened_ev, frame_ev, closed_ev, drained_ev, securing_ev};
 
 struct err *
 st_forward_take(
@@ -71,13 +81,12 @@ struct err *
 st_forward_open(
     struct st_forward *f, struct arena *a, struct str addr, bool *unreachable)
 {
-	uint64_t until = world_mono_us(f->world) + CONNECT_US;
-
+	f->until_us = world_mono_us(f->world) + CONNECT_US;
 	cond_init(&f->changed, f->world);
 	TRY(net_connect(
 	    f->world, a, arena_cstr(a, addr), &events, f, &f->target));
 	while (f->target && !f->open &&
-	       cond_wait(&f->changed, until) == WAKE_EVENT)
+	       cond_wait(&f->changed, f->until_us) == WAKE_EVENT)
 		continue;
 	if (f->target && f->open)
 		return NULL;

@@ -14,6 +14,7 @@ struct st_forward {
 
 	struct net_conn *target; /* NULL once closed */
 	bool open;
+	uint64_t until_us; /* by when it must be open */
 	struct cond changed;
 };
 

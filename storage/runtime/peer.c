@@ -18,6 +18,8 @@
 /* A detour takes more round trips to open than a heartbeat waits for. */
 #define DETOUR_US 2000000u
 #define RENEW_US  5000000u
+/* From the start of TLS to READY. */
+#define SECURED_US (2 * NET_CONNECT_US)
 
 /*   CONNECTING -> GREETING -> PROVING -> OPEN
  *        |            |          |        |
@@ -167,6 +169,16 @@ greet(struct peer *p)
 	p->state = PEER_GREETING;
 	send(p, a, 0, CL_MSG_HELLO, &h);
 	arena_free(a);
+}
+
+/* The attempt now outlasts the calls that wait for it. Otherwise no handshake
+ * could take longer than a heartbeat waits. */
+static void
+securing_ev(void *owner)
+{
+	struct peer *p = TAKE(struct peer, owner, PEER_MAGIC);
+
+	p->dial_until_us = world_mono_us(p->node->world) + SECURED_US;
 }
 
 static void
@@ -381,6 +393,7 @@ static const struct net_events events = {
     .opened = opened_ev,
     .frame = frame_ev,
     .closed = closed_ev,
+    .securing = securing_ev,
 };
 
 /* ---- routes ---- */
@@ -499,7 +512,7 @@ take_callback(struct peer *p, struct arena *a, uint64_t deadline_us)
 	if (p->state == PEER_CLOSED) {
 		p->net = st_callback_take(n, str_c(p->addr), &events, p);
 		p->dial = (struct cl_dial){.state = CL_DIAL_THROUGH};
-		p->credentials = cl_credentials_begin();
+		p->credentials = cl_credentials_begin(n->world);
 		greet(p);
 	}
 	return NULL;
@@ -518,7 +531,7 @@ connect_peer(struct peer *p, struct arena *a, uint64_t deadline_us)
 		    cl_dial_begin(&p->dial, router_of(n), a, p->addr);
 		struct err *e;
 
-		p->credentials = cl_credentials_begin();
+		p->credentials = cl_credentials_begin(n->world);
 		e = net_connect(n->world, a, addr, &events, p, &p->net);
 		if (e) {
 			cl_route_failed(n->router, p->addr);

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "base/priority.h"
 #include "cluster/catalog_link.h"
 #include "cluster/key.h"
 #include "expr/extension/vector/code.h"
@@ -821,7 +822,7 @@ plan(struct st_task_page *p)
 static void
 survey(struct st_node *n)
 {
-	const struct cl_catalog *c = n->catalog.snap;
+	struct cl_catalog *c = cl_catalog_ref(n->catalog.snap);
 	uint64_t since = n->catalog.slots_version == n->fill.slots_version
 			     ? n->fill.surveyed_version
 			     : 0;
@@ -830,16 +831,19 @@ survey(struct st_node *n)
 
 	n->fill.surveyed_version = cl_catalog_version(c);
 	n->fill.slots_version = n->catalog.slots_version;
-	while ((o = cl_catalog_next_change(c, CL_INDEX, since, &at)))
+	while ((o = cl_catalog_next_change(c, CL_INDEX, since, &at))) {
 		if (o->deleted)
 			free_seen(map_del(n->fill.seen, MAP_KEY(&o->id)));
 		else if (!is_complete(n, o->id))
 			(void)st_resident_add(n, ST_LOCAL_BACKFILL, o->id,
 			    o->u.index.state == CL_INDEX_BUILDING);
+		(void)priority_poll(world_mono_us(n->world));
+	}
 	/* Below the floor, the catalog does not list deletions. */
 	if (since < cl_catalog_floor(c) ||
 	    map_count(n->fill.seen) > cl_kind_count(c, CL_INDEX))
 		forget_dropped(n);
+	cl_catalog_unref(c);
 	st_folding_survey(n, since);
 }
 
@@ -1152,10 +1156,12 @@ st_fill_sweep(struct st_node *n, struct arena *a)
 	size_t at = 0;
 
 	while (leads && n->state == ST_NODE_SERVING &&
-	       (o = cl_catalog_next_change(c, CL_INDEX, since, &at)))
+	       (o = cl_catalog_next_change(c, CL_INDEX, since, &at))) {
 		if (!o->deleted && o->u.index.version &&
 		    o->u.index.state == CL_INDEX_PUBLIC)
 			done &= announce_index(n, c, &o->u.index);
+		(void)priority_poll(world_mono_us(n->world));
+	}
 	n->fill.announced_leads = leads;
 	n->fill.announced_version = done ? cl_catalog_version(c) : since;
 	retry_indexes(n, a, c);

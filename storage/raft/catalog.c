@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
+#include "base/priority.h"
 #include "cluster/catalog_build.h"
 #include "cluster/event_log.h"
 #include "cluster/key.h"
@@ -22,12 +23,13 @@
 #include "storage/rows/counts.h"
 #include "storage/runtime/dropped.h"
 
-#define PAGE_BYTES    (2u << 20)
-#define WAIT_MAX_US   30000000u
-#define PAGED_MAX     64u
-#define PAGED_US      10000000u /* between the requests for two pages */
-#define BURST_US      20000u    /* at most, between the changes of a burst */
-#define POLL_PAUSE_US 10000u
+#define PAGE_BYTES      (2u << 20)
+#define WAIT_MAX_US     30000000u
+#define PAGED_MAX       64u
+#define PAGED_US        10000000u /* between the requests for two pages */
+#define BURST_US        20000u    /* at most, between the changes of a burst */
+#define POLL_PAUSE_US   10000u
+#define DECODED_AT_ONCE 256u /* objects */
 
 /* A snapshot of several pages is kept for the requests that follow the first,
  * so that a fetch ends however often the catalog changes. */
@@ -365,8 +367,17 @@ rows_job(struct kv *kv, void *arg)
 	kv_close(c);
 }
 
+/* Whether the node has by another way got a catalog as new as `c`. */
+static bool
+is_overtaken(const struct st_node *n, const struct cl_catalog *c)
+{
+	return cl_catalog_version(c) <= cl_catalog_version(n->catalog.snap);
+}
+
+/* It yields, because a large catalog takes seconds. */
 static struct err *
-add_rows(struct cl_catalog *c, struct arena *a, const struct rows_job *j)
+add_rows(struct st_node *n, struct cl_catalog *c, struct arena *a,
+    const struct rows_job *j)
 {
 	struct arena *row = arena_new(a, "catalog row");
 	struct cl_object o;
@@ -374,7 +385,8 @@ add_rows(struct cl_catalog *c, struct arena *a, const struct rows_job *j)
 	if (j->missing > 0 && !mutate("catalog_rows_uncounted"))
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
 		    "a row of the catalog is corrupt or missing");
-	for (const struct piece *p = j->rows; p; p = p->next) {
+	for (const struct piece *p = j->rows; p && !is_overtaken(n, c);
+	     p = p->next) {
 		arena_reset(row);
 		TRY(cl_object_row_read(row, p->key, p->value, &o));
 		/* Only the newest change's number is kept on disk; who has an
@@ -382,6 +394,7 @@ add_rows(struct cl_catalog *c, struct arena *a, const struct rows_job *j)
 		o.version = cl_catalog_version(c);
 		if (!o.deleted)
 			cl_catalog_add(c, &(const struct cl_object *){&o}, 1);
+		(void)priority_poll(world_mono_us(n->world));
 	}
 	return NULL;
 }
@@ -407,8 +420,8 @@ st_catalog_rebuild(struct st_node *n, struct arena *a, struct st_group *g)
 		    "a row of the catalog is corrupt or missing");
 	c = cl_catalog_derive(NULL, g->catalog_version);
 	cl_catalog_keep(c, s->arena);
-	e = add_rows(c, s->arena, &j);
-	if (!e && g->catalog_version > cl_catalog_version(n->catalog.snap))
+	e = add_rows(n, c, s->arena, &j);
+	if (!e && !is_overtaken(n, c))
 		set(n, cl_catalog_ref(c));
 	e = e ? err_copy(a, e) : NULL;
 	st_scratch_free(s);
@@ -489,14 +502,28 @@ st_catalog_adopt(struct st_node *n, struct arena *a, uint64_t version,
     bool full, const struct cl_object_change *changes, size_t n_changes)
 {
 	struct cl_catalog *c;
-	struct err *e;
+	struct err *e = NULL;
+	bool yielded = false;
 
+	/* Several fibers may have fetched the same large catalog. */
+	while (n->catalog.decoding)
+		cond_wait_hard(&n->catalog.changed);
 	/* By another way this node knows more already. */
 	if (version <= cl_catalog_version(n->catalog.snap))
 		return NULL;
 	c = cl_catalog_derive(full ? NULL : n->catalog.snap, version);
-	e = cl_catalog_add_changes(c, a, changes, n_changes);
-	if (e)
+	n->catalog.decoding = true;
+	for (size_t at = 0; !e && at < n_changes; at += DECODED_AT_ONCE) {
+		size_t left = n_changes - at;
+
+		yielded |= at && priority_poll(world_mono_us(n->world));
+		e = cl_catalog_add_changes(c, a, changes + at,
+		    left < DECODED_AT_ONCE ? left : DECODED_AT_ONCE);
+	}
+	n->catalog.decoding = false;
+	if (yielded)
+		cond_broadcast(&n->catalog.changed);
+	if (e || is_overtaken(n, c))
 		cl_catalog_unref(c);
 	else
 		set(n, c);

@@ -16,6 +16,7 @@ static struct script {
 	bool stays;        /* without pages it is idle, and does not end */
 	uint64_t idle_us;  /* 0: until it is woken */
 	uint64_t plan_us;
+	uint64_t busy_us; /* that a plan computes without a wait */
 	uint32_t plans;
 	bool freed;
 	uint64_t last_us; /* when its last page began */
@@ -61,6 +62,7 @@ plan(struct st_task_page *p)
 		arena_cleanup(p->unit->arena, freed_ev, s);
 	p->unit->state = s;
 	s->plans++;
+	nr.r.now_us += s->busy_us;
 	if (s->plan_us)
 		pass(s->plan_us);
 	if (has_page)
@@ -327,7 +329,32 @@ no_page_begins_once_the_node_is_stopping(void)
 	run(stopping);
 }
 
+static void
+many_idle_units(void)
+{
+	uint64_t longest = 0;
+
+	for (int id = 'a'; id <= 'z'; id++)
+		add((char)id, (struct script){.stays = true, .busy_us = 1000});
+	while (!scripts['z'].plans) {
+		uint64_t before = now();
+
+		pass(1);
+		if (now() - before > longest)
+			longest = now() - before;
+	}
+	CHECK(longest < 10000);
+}
+
+static void
+a_pass_over_idle_units_lets_other_fibers_run(void)
+{
+	run(many_idle_units);
+}
+
 CU_MAIN("resident",
+    {"a_pass_over_idle_units_lets_other_fibers_run",
+	a_pass_over_idle_units_lets_other_fibers_run},
     {"units_take_turns_of_equal_time", units_take_turns_of_equal_time},
     {"awaited_units_go_first_and_starve_no_other",
 	awaited_units_go_first_and_starve_no_other},

@@ -1,6 +1,7 @@
 #include "storage/task/resident.h"
 
 #include "base/arena_sized.h"
+#include "base/priority.h"
 
 struct unit {
 	struct st_resident public;
@@ -193,10 +194,15 @@ runner(void *arg)
 			release(q, &q->delayed, false);
 		}
 		u = take_next(q);
-		if (u)
+		if (u) {
 			end_turn(q, u, run_turn(q, u));
-		else
+			/* A turn need not wait, and each index of a new node
+			 * has one after every wake-up. */
+			(void)priority_poll(now_us(q));
+		} else {
 			cond_wait(&q->wake, q->due_us);
+			priority_reset();
+		}
 	}
 	st_background_end(n);
 }

@@ -35,7 +35,8 @@ enum st_unit_plan {
 struct st_resident_def {
 	const char *name; /* of the fiber */
 	/* Adds the units that should exist. It runs between turns, at the start
-	 * and after st_residents_wake, and must not wait. May be NULL. */
+	 * and after st_residents_wake, and may yield but not wait. May be NULL.
+	 */
 	void (*survey)(struct st_node *n);
 	/* Prepares the next page of p->unit, and sets p->urgent and p->arg for
 	 * it. It may wait briefly. No pause precedes it, so an idle unit costs

@@ -209,3 +209,10 @@ engine_sync(struct engine *e)
 	engine_flush(e, flushed_ev, &w);
 	wait(&w);
 }
+
+void
+engine_checkpoint(struct engine *e)
+{
+	if (e->ops->checkpoint)
+		e->ops->checkpoint(e);
+}

@@ -140,6 +140,8 @@ struct engine_ops {
 	/* In a fiber: changes the size of the cache, and returns false if that
 	 * fails. Only the engine of the programs has it. */
 	bool (*resize)(struct engine *e, uint64_t cache_bytes);
+	void (*checkpoint)(
+	    struct engine *e); /* NULL: it has no log to replay */
 };
 
 struct engine {
@@ -196,5 +198,8 @@ void engine_run_prefetch(
     struct engine *e, void (*run)(struct kv *kv, void *arg), void *arg);
 /* In a fiber: the flush barrier. */
 void engine_sync(struct engine *e);
+/* In a fiber: stores what jobs have committed so far, so that the next start
+ * need not replay it from the log. Jobs may go on. */
+void engine_checkpoint(struct engine *e);
 
 #endif

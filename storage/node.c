@@ -711,6 +711,8 @@ drain_fiber(void *arg)
 	} else {
 		LOG(n->world, LOG_WARN, "node", "not_drained",
 		    "requests=%zu fibers=%zu", n->n_requests, n->n_fibers);
+		/* Those fibers may still use the engine, so it stays open. */
+		engine_checkpoint(n->engine);
 	}
 	LOG(n->world, LOG_INFO, "node", "stopped", "member=%u", n->id.member);
 	if (n->events.stopped)

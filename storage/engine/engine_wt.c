@@ -564,6 +564,13 @@ wt_resize(struct engine *base, uint64_t cache_bytes)
 	return st_wt_resize(&engine_wt(base)->store, cache_bytes);
 }
 
+static void
+wt_checkpoint(struct engine *base)
+{
+	fiber_compute(
+	    base->world, st_wt_checkpoint_once, &engine_wt(base)->store);
+}
+
 static const struct engine_ops wt_engine_ops = {
     .submit = wt_submit,
     .flush = wt_flush,
@@ -572,6 +579,7 @@ static const struct engine_ops wt_engine_ops = {
     .headroom = wt_headroom,
     .surplus = wt_surplus,
     .resize = wt_resize,
+    .checkpoint = wt_checkpoint,
 };
 
 static struct engine_wt *

@@ -11,10 +11,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/log.h"
 #include "base/world_real.h"
 #include "storage/engine/engine_wt_int.h"
 
 #define CHECK_MS 100
+/* Recovery takes about 3 us for each key, however short it is and however well
+ * the log compresses it. So a key counts as at least this much log. */
+#define KEY_BYTES 64u
 
 struct st_wt_checkpointer {
 	struct st_wt *store;
@@ -60,6 +64,38 @@ measure_log(const char *dir, uint64_t first)
 	return size;
 }
 
+int
+st_wt_checkpoint(struct st_wt *e, WT_SESSION *s, const char *config)
+{
+	atomic_store(&e->logged_keys, 0);
+	return s->checkpoint(s, config);
+}
+
+void
+st_wt_checkpoint_once(void *store)
+{
+	struct st_wt *e = store;
+	WT_SESSION *s;
+	int r = e->conn->open_session(e->conn, NULL, NULL, &s);
+
+	if (r == 0) {
+		r = st_wt_checkpoint(e, s, NULL);
+		(void)s->close(s, NULL);
+	}
+	if (r != 0)
+		LOG(NULL, LOG_WARN, "engine", "checkpoint_failed",
+		    "error=\"%s\"", wiredtiger_strerror(r));
+}
+
+static bool
+is_due(struct st_wt *e, uint64_t log_bytes)
+{
+	uint64_t limit = e->conf.checkpoint_log_bytes;
+
+	return atomic_load(&e->logged_keys) >= limit / KEY_BYTES ||
+	       (log_bytes && log_bytes + e->conf.log_file_bytes / 2 >= limit);
+}
+
 static void
 checkpointer_main(void *arg)
 {
@@ -72,12 +108,9 @@ checkpointer_main(void *arg)
 	int r = conn->open_session(conn, NULL, NULL, &s);
 
 	while (r == 0 && poll(&stop, 1, CHECK_MS) <= 0) {
-		uint64_t bytes = measure_log(conf->dir, first).bytes;
-
-		if (!bytes || bytes + conf->log_file_bytes / 2 <
-				  conf->checkpoint_log_bytes)
+		if (!is_due(c->store, measure_log(conf->dir, first).bytes))
 			continue;
-		r = s->checkpoint(s, NULL);
+		r = st_wt_checkpoint(c->store, s, NULL);
 		first = measure_log(conf->dir, first).newest;
 	}
 	if (r != 0)

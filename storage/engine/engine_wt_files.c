@@ -91,7 +91,7 @@ compact(void *arg)
 
 	if (e->conn->open_session(e->conn, NULL, NULL, &s) != 0)
 		return true;
-	r = s->checkpoint(s, "force=true");
+	r = st_wt_checkpoint(e, s, "force=true");
 	for (int f = 0; r == 0 && f < KV_FILES; f++) {
 		if (st_space_interrupted(e->space)) {
 			finished = false;
@@ -171,7 +171,7 @@ repack(void *arg)
 		return;
 	r = set_dirty_target(e, 1);
 	if (r == 0)
-		r = s->checkpoint(s, NULL);
+		r = st_wt_checkpoint(e, s, NULL);
 	if (r != 0)
 		LOG(NULL, LOG_WARN, "engine", "checkpoint_failed",
 		    "error=\"%s\"", wiredtiger_strerror(r));

@@ -45,6 +45,8 @@ struct st_wt {
 	struct st_horizon_writer horizon; /* of the thread that flushes */
 	/* Bytes committed since the last mark; at least one for each job. */
 	_Atomic uint64_t committed;
+	/* Keys written or deleted since the last checkpoint began. */
+	_Atomic uint64_t logged_keys;
 	struct st_prefill *prefill;
 	struct st_wt_checkpointer *checkpointer;
 	struct st_wt_relief *relief;
@@ -106,6 +108,10 @@ _Noreturn void st_wt_die(const struct st_wt *e, const char *what, int r);
 
 /* ---- engine_wt_checkpoint.c ---- */
 
+/* Any thread: takes a checkpoint, and returns WiredTiger's result. */
+int st_wt_checkpoint(struct st_wt *e, WT_SESSION *s, const char *config);
+/* The same in a session of its own, for a struct st_wt. It logs an error. */
+void st_wt_checkpoint_once(void *store);
 struct st_wt_checkpointer *st_wt_checkpointer_start(struct st_wt *e);
 void st_wt_checkpointer_stop(struct st_wt_checkpointer *c);
 

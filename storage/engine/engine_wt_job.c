@@ -446,6 +446,7 @@ transact(struct wt_kv *kv, const struct engine_job *job)
 	if (r != 0)
 		st_wt_die(kv->store, "commit", r);
 	atomic_fetch_add(&kv->store->committed, kv->churn.written + 1);
+	atomic_fetch_add(&kv->store->logged_keys, kv->churn.keys);
 	kv->churn.dropped = kv->kv.dropped;
 	kv->churn.written += kv->kv.pruned;
 	st_space_note(kv->store->space, &kv->churn);
@@ -486,8 +487,9 @@ give_up(struct st_wt *e, unsigned tries)
 }
 
 /* A transaction pins the pages that it changes. If those fill the cache, the
- * engine rolls it back, however often it is tried. So a retry may exceed the
- * cache, by no more than the pages of one job. */
+ * engine stalls it for seconds and then rolls it back, however often it is
+ * tried. So a large job, and any retry, may exceed the cache by its own pages.
+ */
 static void
 allow_exceeding_cache(struct wt_kv *kv, bool allowed)
 {
@@ -498,6 +500,21 @@ allow_exceeding_cache(struct wt_kv *kv, bool allowed)
 		st_wt_die(kv->store, "reconfigure", r);
 }
 
+/* Outside a transaction, a search first helps to evict pages until the cache is
+ * within its limits. */
+static void
+await_room(struct wt_kv *kv)
+{
+	WT_CURSOR *c = kv->reader[KV_META];
+	int r;
+
+	set_key(c, STR("\xff"));
+	r = c->search(c);
+	if (r != WT_NOTFOUND)
+		(void)fine(kv, "search", r);
+	(void)c->reset(c);
+}
+
 void
 st_wt_run(struct wt_kv *kv, struct engine_job *job)
 {
@@ -506,8 +523,14 @@ st_wt_run(struct wt_kv *kv, struct engine_job *job)
 	    e->conf.conflict_us ? e->conf.conflict_us : CONFLICT_US;
 	uint64_t paused = 0;
 	unsigned pause = 1000, tries;
+	/* Durable jobs only append to the logs, or write a few records. */
+	bool large = job->kind == ENGINE_WRITE && !job->light && !job->durable;
 
 	metric_inc(M_ENGINE_JOBS);
+	if (large) {
+		await_room(kv);
+		allow_exceeding_cache(kv, true);
+	}
 	for (tries = 1; !attempt(kv, job); tries++) {
 		metric_inc(M_ENGINE_RETRIES);
 		if (tries == 1) {
@@ -524,10 +547,10 @@ st_wt_run(struct wt_kv *kv, struct engine_job *job)
 		if (pause < PAUSE_MAX_US)
 			pause += pause / 8;
 	}
-	if (tries > 1) {
+	if (large || tries > 1)
 		allow_exceeding_cache(kv, false);
+	if (tries > 1)
 		st_change_buffer_note_retry(e->change_buffer, -1);
-	}
 	job->result = kv_result(&kv->kv, job->kind);
 }
 

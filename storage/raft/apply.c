@@ -39,11 +39,11 @@
 #define FULL_PAUSE_US    100000u
 /* A job of no more than this is light: one batch of single-row writes. */
 /* A posting takes about 500 bytes until its job commits. */
-#define CACHE_A_POSTING  2000u
-#define POSTINGS_LEAST   (1u << 20)
-#define POSTINGS_RETRIED (1u << 14)
-#define LIGHT_WRITES     64u
-#define LIGHT_BYTES      (32u << 10)
+#define CACHE_A_POSTING    2000u
+#define EXTRA_POSTINGS_MIN (1u << 17)
+#define EXTRA_POSTINGS_MAX (1u << 20)
+#define LIGHT_WRITES       64u
+#define LIGHT_BYTES        (32u << 10)
 /* See any_has_computed_index. */
 #define SEARCHED_INDEXES 1000u
 /* For a part whose rows are not in memory. */
@@ -138,8 +138,8 @@ struct job {
 	size_t bytes;    /* of the entries, and the rows they change */
 	uint32_t n_changes;
 	uint64_t dropped; /* tombstones; filled by the job */
-	uint64_t postings_cached, postings_extra; /* the budget is their sum */
-	struct st_postings_budget postings;       /* filled by the job */
+	uint64_t postings_max;
+	struct st_postings_budget postings; /* filled by the job */
 };
 
 /* Whether the row on this disk may be another group's by now, although this
@@ -343,12 +343,7 @@ apply_rows(struct kv *kv, struct job *j)
 		: NULL;
 	b.takes_departed = j->overtaken != NULL;
 	st_books_history(&b, j->history, j->history_index);
-	j->postings = (struct st_postings_budget){
-	    .left = j->postings_cached + j->postings_extra};
-	/* The engine may roll back every attempt that exceeds its cache. So a
-	 * retry gets less, and leaves the index to a backfill. */
-	if (j->postings_extra > POSTINGS_RETRIED)
-		j->postings_extra /= 8;
+	j->postings = (struct st_postings_budget){.left = j->postings_max};
 	b.budget = &j->postings;
 	b.precomputed = j->precomputed;
 	b.changed = j->changed;
@@ -798,6 +793,19 @@ submit(struct st_node *n, struct job *j)
 	return engine_run(n->engine, lane, ENGINE_WRITE, apply_job, j);
 }
 
+/* The engine lets a job exceed its cache, so this limit bounds the memory. The
+ * postings beyond it are left to a backfill. */
+static uint64_t
+postings_max(uint64_t cache_bytes)
+{
+	uint64_t cached = cache_bytes / CACHE_A_POSTING, extra = 2 * cached;
+
+	if (extra < EXTRA_POSTINGS_MIN)
+		extra = EXTRA_POSTINGS_MIN;
+	return cached +
+	       (extra < EXTRA_POSTINGS_MAX ? extra : EXTRA_POSTINGS_MAX);
+}
+
 static bool
 run(struct st_group *g, struct job *j, bool rows, bool record)
 {
@@ -807,8 +815,7 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 	arena_limit(j->arena, 0);
 	j->analyses = n->analyses;
 	j->precomputed = n->precomputed;
-	j->postings_cached = n->conf.cache_bytes / CACHE_A_POSTING;
-	j->postings_extra = POSTINGS_LEAST;
+	j->postings_max = postings_max(n->conf.cache_bytes);
 	j->with_rows = rows;
 	j->with_record = record;
 	for (;;) {

@@ -2,6 +2,7 @@
  * following the catalog, requests in frames, and what is refused. */
 #include <stdio.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -16,6 +17,7 @@
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
 #include "storage/runtime/peer.h"
+#include "storage/runtime/record.h"
 #include "storage/t/cluster_rig.h"
 
 static void
@@ -82,6 +84,46 @@ a_node_without_the_others_stops_in_time(void)
 {
 	on_cluster(left_alone);
 	on_cluster(elected_alone);
+}
+
+static off_t
+size_of_meta_file(struct rig *r)
+{
+	struct stat st;
+
+	MUST(stat(arena_printf(r->arena, "%s/meta.wt", nr.conf.dir), &st) == 0);
+	return st.st_size;
+}
+
+/* The record reaches its file only with a checkpoint. */
+static void
+left_with_a_fiber(struct rig *r)
+{
+	static uint8_t record[64 << 10];
+	uint64_t until = soon();
+	off_t before;
+
+	nr.conf.drain_us = 200000;
+	nr_node(&nr);
+	world_random(r->world, record, sizeof record);
+	before = size_of_meta_file(r);
+	MUST(st_record_put(nr.node, STR("~"), str_of(record, sizeof record)) ==
+	     ENGINE_OK);
+	nr.node->n_fibers++;
+	st_node_stop(nr.node);
+	while (!nr.told.stopped && world_mono_us(r->world) < until)
+		rig_sleep(r, 1000);
+	MUST(nr.told.stopped && !st_node_closed(nr.node));
+	CHECK(size_of_meta_file(r) >= before + (off_t)sizeof record);
+	while (nr.node->n_fibers > 1 && world_mono_us(r->world) < until)
+		rig_sleep(r, 1000);
+	engine_close(nr.node->engine);
+}
+
+static void
+a_stop_that_is_not_drained_takes_a_checkpoint(void)
+{
+	on_cluster(left_with_a_fiber);
 }
 
 static void
@@ -658,6 +700,8 @@ a_directory_has_one_node_and_one_cluster(void)
 CU_MAIN("cluster",
     {"a_node_joins_and_follows_the_catalog",
 	a_node_joins_and_follows_the_catalog},
+    {"a_stop_that_is_not_drained_takes_a_checkpoint",
+	a_stop_that_is_not_drained_takes_a_checkpoint},
     {"a_node_without_the_others_stops_in_time",
 	a_node_without_the_others_stops_in_time},
     {"a_node_without_the_key_does_not_join",

@@ -2,8 +2,10 @@
 #include <sched.h>
 #include <stdatomic.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/metrics.h"
 #include "regress/lib/cu.h"
 #include "storage/t/rig.h"
 
@@ -929,7 +931,98 @@ quick_jobs_pass_long_ones(void)
 	with_threads(beside_long_jobs);
 }
 
-CU_MAIN("engine", {"put_get_delete", put_get_delete},
+/* ---- WiredTiger's cache and log ---- */
+
+struct stride {
+	uint32_t first, step, n;
+	struct str value;
+	unsigned attempts;
+};
+
+static void
+stride_job(struct kv *kv, void *arg)
+{
+	struct stride *s = arg;
+
+	s->attempts++;
+	for (uint32_t i = 0; i < s->n && !kv_failed(kv); i++) {
+		uint32_t key = __builtin_bswap32(s->first + i * s->step);
+
+		kv_put(kv, KV_ROWS, str_of(&key, sizeof key), s->value);
+	}
+}
+
+static void
+on_small_cache(void (*test)(struct rig *r))
+{
+	struct rig r;
+
+	rig_start(&r, RIG_WT);
+	r.conf.cache_bytes = 8u << 20;
+	rig_open(&r);
+	rig_run(&r, test);
+	rig_stop(&r);
+}
+
+/* The table has 24 MB, and the last job changes every other row. */
+static void
+change_all_pages(struct rig *r)
+{
+	enum { ROWS = 24000, BATCH = 500, SPACING = 2 };
+	static const char row[1000];
+	struct stride s = {.step = 1, .n = BATCH, .value = {row, sizeof row}};
+
+	for (; s.first < ROWS; s.first += BATCH)
+		MUST(write_with(r, 1, stride_job, &s) == ENGINE_OK);
+	s = (struct stride){0, SPACING, ROWS / SPACING, s.value, 0};
+	CHECK(write_with(r, 1, stride_job, &s) == ENGINE_OK);
+	CHECK(s.attempts == 1);
+}
+
+static void
+a_job_beyond_the_cache_runs_once(void)
+{
+	on_small_cache(change_all_pages);
+}
+
+static struct timespec
+last_checkpoint(struct rig *r)
+{
+	struct stat st;
+
+	MUST(stat(arena_printf(r->arena, "%s/WiredTiger.turtle", r->dir),
+		 &st) == 0);
+	return st.st_mtim;
+}
+
+/* These keys take a quarter of checkpoint_log_bytes at most, and their jobs are
+ * too small for a bulk load. */
+static void
+write_short_keys(struct rig *r)
+{
+	struct stride s = {.step = 1, .n = 1000, .value = STR("")};
+	struct timespec before = last_checkpoint(r), now = before;
+
+	for (; s.first < r->conf.checkpoint_log_bytes / 60; s.first += s.n)
+		MUST(write_with(r, 1, stride_job, &s) == ENGINE_OK);
+	for (int i = 0; i < RIG_WAIT_MS && !memcmp(&now, &before, sizeof now);
+	     i += 10) {
+		rig_sleep(r, 10000);
+		now = last_checkpoint(r);
+	}
+	CHECK(memcmp(&now, &before, sizeof now) != 0);
+}
+
+static void
+many_short_keys_start_a_checkpoint(void)
+{
+	on_small_cache(write_short_keys);
+}
+
+CU_MAIN("engine",
+    {"a_job_beyond_the_cache_runs_once", a_job_beyond_the_cache_runs_once},
+    {"many_short_keys_start_a_checkpoint", many_short_keys_start_a_checkpoint},
+    {"put_get_delete", put_get_delete},
     {"a_value_read_survives_a_write", a_value_read_survives_a_write},
     {"an_aborted_job_changes_nothing", an_aborted_job_changes_nothing},
     {"cursors_walk_in_key_order", cursors_walk_in_key_order},

@@ -15,10 +15,13 @@
 #include "gateway/schema/users.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
+#include "sql/exec/modify/adopt.h"
 
 /* How long a change that came first is waited for. */
 #define NEWS_US 2000000u
-#define PAUSES  4 /* before tries that follow a lost race */
+/* Tries during which a function may change the catalog. */
+#define DISTURBED_MAX 2
+#define PAUSES        4 /* before tries that follow a lost race */
 
 /* What one try has come to. */
 enum result { DONE, LOST_RACE, DECIDE_AGAIN, NOT_PROPOSABLE };
@@ -194,6 +197,88 @@ gw_change_await_winner(
 	return gw_stmt_check(s, a);
 }
 
+void
+gw_change_pin(struct gw_stmt *s, struct gw_pinned_table *pin)
+{
+	if (!s->pending)
+		return;
+	pin->by = s;
+	pin->outer = s->pending->pinned;
+	s->pending->pinned = pin;
+}
+
+void
+gw_change_unpin(struct gw_stmt *s, const struct gw_pinned_table *pin)
+{
+	if (!s->pending)
+		return;
+	ASSERT(s->pending->pinned == pin);
+	s->pending->pinned = pin->outer;
+}
+
+/* The id of the table that the changed object is, or is an index of; or 0. */
+static uint32_t
+table_of(const struct gw_change *ch, const struct cl_object *o)
+{
+	const struct cl_index *old;
+
+	if (o->kind != CL_INDEX)
+		return o->kind == CL_TABLE ? o->id : 0;
+	old = cl_catalog_index(ch->base, o->id);
+	return old ? old->table : o->u.index.table;
+}
+
+static struct err *
+check_unpinned(struct gw_change *ch, const struct gw_pinned_table *pin)
+{
+	const struct cl_table *t = cl_catalog_table(ch->base, pin->table);
+	size_t n;
+	const struct cl_object **changed = cl_ddl_objects(ch->ddl, &n);
+
+	for (size_t i = 0; t && i < n; i++) {
+		uint32_t id = table_of(ch, changed[i]);
+
+		if (id && (id == pin->table || id == pin->copy))
+			return sql_changed_in_use(ch->arena, t);
+	}
+	return NULL;
+}
+
+static struct err *
+check_pins(struct gw_change *ch)
+{
+	const struct gw_pending *p = ch->stmt->pending;
+
+	for (const struct gw_pinned_table *pin = p ? p->pinned : NULL; pin;
+	     pin = pin->outer)
+		if (pin->by != ch->stmt)
+			TRY(check_unpinned(ch, pin));
+	return NULL;
+}
+
+/* `decide` may call a function that runs DDL, which outdates the try. */
+static struct err *
+decide_try(struct gw_change *ch,
+    struct err *(*decide)(struct gw_change *ch, void *arg), void *arg,
+    unsigned *disturbed)
+{
+	const struct gw_pending *p = ch->stmt->pending;
+	uint32_t before = p ? p->changes : 0;
+
+	TRY(decide(ch, arg));
+	if (p && p->changes != before) {
+		ch->waited = ++*disturbed <= DISTURBED_MAX;
+		return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "a function that this statement evaluates cannot change "
+		    "the catalog at every call");
+	}
+	if (ch->nothing)
+		return NULL;
+	TRY(check_pins(ch));
+	gw_membership_adopt(ch);
+	return gw_published_check(ch, ch->base);
+}
+
 static void
 begin_try(struct gw_change *ch)
 {
@@ -213,6 +298,7 @@ run(struct gw_stmt *s, struct arena *a, struct gw_change_locks *own,
     struct err *(*decide)(struct gw_change *ch, void *arg), void *arg)
 {
 	bool confirmed = false, was_valid = false;
+	unsigned disturbed = 0;
 
 	for (unsigned tries = 1;; tries++) {
 		uint64_t version = gw_catalog_version(s->worker->catalog);
@@ -221,11 +307,7 @@ run(struct gw_stmt *s, struct arena *a, struct gw_change_locks *own,
 		struct err *e;
 
 		begin_try(&ch);
-		e = decide(&ch, arg);
-		if (!e && !ch.nothing) {
-			gw_membership_adopt(&ch);
-			e = gw_published_check(&ch, ch.base);
-		}
+		e = decide_try(&ch, decide, arg, &disturbed);
 		if (e && ch.waited) {
 			arena_free(ch.own);
 			TRY(gw_stmt_check(s, a));
@@ -254,8 +336,11 @@ run(struct gw_stmt *s, struct arena *a, struct gw_change_locks *own,
 			if (is_behind(s, version))
 				e = NULL;
 		}
-		if (result == DONE && !e && !ch.nothing)
+		if (result == DONE && !e && !ch.nothing) {
 			gw_journal_change(&ch, ch.base);
+			if (s->pending && !cl_ddl_only_temp(ch.ddl))
+				s->pending->changes++;
+		}
 		arena_free(ch.own);
 		if (e || result == DONE)
 			return e;

@@ -2,9 +2,11 @@
 
 #include "expr/fold.h"
 #include "expr/index.h"
+#include "gateway/schema/change.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
 #include "sql/bind/check.h"
+#include "sql/bind/system.h"
 
 const struct cl_check *
 gw_checks_find(const struct cl_check *list, uint32_t n, struct str name)
@@ -80,6 +82,35 @@ gw_checks_name(struct arena *a, const struct cl_check *list, uint32_t n,
 	return name;
 }
 
+struct str
+gw_not_null_name(
+    struct arena *a, const struct sql_env *env, const struct cl_type *t)
+{
+	struct str name = t->base.name;
+
+	if (!env->postgres_17 || t->form != CL_DOMAIN ||
+	    !(t->base.flags & CL_COL_NOT_NULL))
+		return STR_NONE;
+	if (!name.len)
+		name = gw_object_name(a, t->name, STR_NONE, GW_NOT_NULL_LABEL);
+	for (unsigned i = 1; gw_checks_find(t->checks, t->n_checks, name); i++)
+		name = gw_object_name(a, t->name, STR_NONE,
+		    arena_printf(a, GW_NOT_NULL_LABEL "%u", i));
+	return name;
+}
+
+struct str
+gw_not_null_by_oid(struct arena *a, const struct sql_env *env, uint32_t oid)
+{
+	uint32_t owner, number;
+	const struct cl_object *o;
+
+	for (uint32_t at = 0; sql_part_each(oid, &at, &owner, &number);)
+		if (!number && (o = cl_find(env->catalog, CL_TYPE, owner)))
+			return gw_not_null_name(a, env, &o->u.type);
+	return STR_NONE;
+}
+
 bool
 gw_check_is_portable(const struct cl_check *c, const struct expr *condition)
 {
@@ -95,6 +126,7 @@ struct err *
 gw_validate_rows(struct gw_stmt *s, struct arena *a, const struct sql_env *env,
     const struct sql_validation *v, bool *violated)
 {
+	struct gw_pinned_table pin = {.table = v->table->id};
 	uint32_t role = s->as_role;
 	struct err *e;
 
@@ -102,7 +134,9 @@ gw_validate_rows(struct gw_stmt *s, struct arena *a, const struct sql_env *env,
 	 */
 	TRY(gw_await_old_writes(s, a, v->table->id));
 	s->as_role = 0;
+	gw_change_pin(s, &pin);
 	e = sql_validate_rows(a, env, gw_stmt_source(s, a, env), v, violated);
+	gw_change_unpin(s, &pin);
 	s->as_role = role;
 	return e;
 }

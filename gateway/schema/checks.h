@@ -17,6 +17,15 @@ void gw_checks_remove(struct arena *a, const struct cl_check **list,
 /* OWNER_COLUMN_check, with a number if the list has that name already. */
 struct str gw_checks_name(struct arena *a, const struct cl_check *list,
     uint32_t n, struct str owner, struct str column);
+/* Under version 17, NOT NULL of a domain is a constraint. Returns its name, or
+ * nothing if there is none. Its OID is sql_part_oid(t->id, 0). */
+#define GW_NOT_NULL_LABEL "not_null"
+struct sql_env;
+struct str gw_not_null_name(
+    struct arena *a, const struct sql_env *env, const struct cl_type *t);
+/* The name of the constraint with this OID, or nothing. */
+struct str gw_not_null_by_oid(
+    struct arena *a, const struct sql_env *env, uint32_t oid);
 
 struct expr;
 /* Whether a session of another role, with other settings, gets the same
@@ -25,7 +34,6 @@ bool gw_check_is_portable(
     const struct cl_check *c, const struct expr *condition);
 
 struct gw_stmt;
-struct sql_env;
 struct sql_validation;
 /* sql_validate_rows over the committed rows, whatever the role may read. */
 struct err *gw_validate_rows(struct gw_stmt *s, struct arena *a,

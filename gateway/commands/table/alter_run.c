@@ -175,8 +175,14 @@ decide(struct gw_change *ch, void *arg)
 static struct err *
 decide_ev(struct gw_change *ch, void *arg)
 {
-	struct err *e = decide(ch, arg);
+	const struct editing *x = arg;
+	struct gw_pinned_table pin = {.table = x->e.run->t->id};
+	struct err *e;
 
+	/* An edit may evaluate a default or a partition's bound. */
+	gw_change_pin(ch->stmt, &pin);
+	e = decide(ch, arg);
+	gw_change_unpin(ch->stmt, &pin);
 	return e ? err_copy(ch->arena, e) : NULL;
 }
 

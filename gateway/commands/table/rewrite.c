@@ -25,6 +25,7 @@ struct running {
 	uint32_t *held; /* tables whose writers wait */
 	uint32_t n_held, held_cap;
 	struct sql_env env; /* with the catalog after the last change */
+	struct gw_pinned_table pin;
 };
 
 static struct err *
@@ -462,6 +463,7 @@ run(struct running *x)
 	TRY(change(x, decide_create));
 	if (!x->r->id)
 		return NULL;
+	x->pin.copy = x->r->id;
 	TRY(gw_rewrite_find_checks(x->r));
 	TRY(copy(x));
 	x->task->info.phase = STR("swapping tables");
@@ -499,7 +501,10 @@ gw_rewrite_run(struct gw_stmt *s, struct gw_rewrite *r, uint32_t *id)
 	x.task->info.phase = STR("initializing");
 	s->as_role = 0;
 	s->consistency = CL_QUORUM;
+	x.pin.table = r->bound->id;
+	gw_change_pin(s, &x.pin);
 	e = run(&x);
+	gw_change_unpin(s, &x.pin);
 	gw_task_end(x.task, e);
 	/* Only the undoing of the transaction, by another gateway that has
 	 * taken this one for dead, can drop either table. */

@@ -204,6 +204,10 @@
 #define CL_FEATURE_STORED_SERIAL 11u
 /* Every DROP of a table commits only after its shards refuse writes. */
 #define CL_FEATURE_FENCE_BEFORE_DROP 11u
+/* A partitioned table may have exclusion constraints. */
+#define CL_FEATURE_PARTITIONED_EXCLUSION 11u
+/* A domain's base.name may hold the name of its NOT NULL constraint. */
+#define CL_FEATURE_NAMED_NOT_NULL 11u
 /* Subscriptions store run_as_owner. */
 #define CL_FEATURE_RUN_AS_OWNER 11u
 /* A slot stores whether its consumer expects omitted values. */

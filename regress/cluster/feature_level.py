@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """What each feature level refuses, and what raising it does to stored data."""
 import re
+import subprocess
 import tempfile
 from contextlib import closing
 from pathlib import Path
@@ -92,6 +93,44 @@ def kept_names_bind_superusers_only_in_the_routines_of_their_owner():
         cluster.query("alter system set skaidb.kept_names = off")
         equal(cluster.query("set role app;" + call), [(-1905060026, "<a/>", 7)])
         equal(cluster.query("set role maker;" + call), [(7, "mine", 7)])
+
+
+STAYS = """create extension btree_gist;
+    create table stay (id int generated always as identity, room int, nights int4range,
+        exclude using gist (room with =, nights with &&)) partition by list (room);
+    create table stay_1 partition of stay for values in (1);
+    create table others partition of stay default partition by hash (room);
+    create table other partition of others for values with (modulus 1, remainder 0);
+    insert into stay (room, nights) values (1, '[1,3)'), (2, '[1,3)')"""
+ATTACHED = """select conname, conislocal, indisvalid from pg_constraint
+    join pg_index on indexrelid = conindid where contype = 'x' order by 1"""
+
+
+@claim
+def exclusion_of_a_partitioned_table_needs_level_11_and_is_restored():
+    with tempfile.TemporaryDirectory() as folder, Cluster(2, 1, level=10) as cluster:
+        equal(cluster.refusal(STAYS).pgcode, "55000")
+        cluster.stop()
+        cluster.settings = {}
+        cluster.start()
+        cluster.wait_works()
+        raise_level(cluster)
+        cluster.query(STAYS)
+        cluster.query(f"backup to '{folder}/b'")
+        cluster.query(f"restore database postgres from '{folder}/b' as restored")
+        cluster.query("create database loaded")
+        at = ["-h", "127.0.0.1", "-p", str(cluster.port), "-U", "postgres"]
+        subprocess.run(["pg_dump", *at, "-Fc", "-f", f"{folder}/d", "postgres"],
+                       check=True)
+        subprocess.run(["pg_restore", *at, "-e", "-d", "loaded", f"{folder}/d"],
+                       check=True)
+        attached = cluster.query(ATTACHED)
+        equal(sorted(row[1:] for row in attached), [(False, True)] * 3 + [(True, True)])
+        for use in ("use restored;", "use loaded;"):
+            equal(cluster.query(use + ATTACHED), attached)
+            add = use + "insert into other (room, nights) values (2, '%s') returning id"
+            equal(cluster.refusal(add % "[2,4)").pgcode, "23P01")
+            check(cluster.query(add % "[3,4)")[0][0] > 2, "the identity continues")
 
 
 @claim

@@ -30,25 +30,46 @@ has_insert_trigger(
 	return false;
 }
 
+const struct cl_table *
+sql_part_identity_owner(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_column *c)
+{
+	const struct cl_table *above = t;
+
+	if (!t->partitioning.parent || !c || !(c->flags & CL_COL_NOT_NULL) ||
+	    c->generated || sql_has_default(c))
+		return NULL;
+	while ((above = sql_part_parent(env->catalog, above))) {
+		const struct cl_column *own = cl_table_column(above, c->name);
+
+		if (own && own->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
+			break;
+	}
+	if (!above || sql_written_for(a, env, SQL_RELEASE_10) ||
+	    (!env->postgres_17 && has_insert_trigger(a, env, t)))
+		return NULL;
+	return above;
+}
+
 const struct cl_column *
 sql_part_identity(const struct sql_bind *b, const struct cl_table *t,
     const struct cl_column *c)
 {
-	const struct sql_env *env = b->env;
-	const struct cl_column *shared = NULL;
-	const struct cl_table *above = t;
+	const struct cl_table *owner =
+	    sql_part_identity_owner(b->arena, b->env, t, c);
 
-	if (!t->partitioning.parent || !(c->flags & CL_COL_NOT_NULL) ||
-	    c->generated || sql_has_default(c))
-		return NULL;
-	while (!shared && (above = sql_part_parent(env->catalog, above))) {
-		const struct cl_column *own = cl_table_column(above, c->name);
+	return owner ? cl_table_column(owner, c->name) : NULL;
+}
 
-		if (own && own->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
-			shared = own;
-	}
-	if (!shared || sql_written_for(b->arena, env, SQL_RELEASE_10) ||
-	    (!env->postgres_17 && has_insert_trigger(b->arena, env, t)))
-		return NULL;
-	return shared;
+uint32_t
+sql_shown_identity(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_column *c)
+{
+	const struct cl_table *owner =
+	    t && env->postgres_17 ? sql_part_identity_owner(a, env, t, c)
+				  : NULL;
+
+	if (owner)
+		c = cl_table_column(owner, c->name);
+	return c->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY);
 }

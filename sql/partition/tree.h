@@ -166,8 +166,16 @@ struct err *sql_part_constraint(struct arena *a, const struct sql_env *env,
 
 /* ---- identity.c ---- */
 
-/* The identity column of an ancestor that column c of t shares, or NULL. */
+/* The ancestor whose identity column c of t shares, or NULL. */
+const struct cl_table *sql_part_identity_owner(struct arena *a,
+    const struct sql_env *env, const struct cl_table *t,
+    const struct cl_column *c);
+/* That ancestor's column, or NULL. */
 const struct cl_column *sql_part_identity(const struct sql_bind *b,
+    const struct cl_table *t, const struct cl_column *c);
+/* CL_COL_ALWAYS, CL_COL_IDENTITY or 0, as the catalogs show it: version 17
+ * includes a shared identity. t is NULL for a column of another relation. */
+uint32_t sql_shown_identity(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_column *c);
 
 /* ---- prune.c ---- */

@@ -100,6 +100,7 @@ gw_constraint_name(struct gw_change *ch, const struct cl_table *t,
 	struct str name = gw_object_name(ch->own, t->name, columns, label);
 
 	for (unsigned i = 1; gw_name_taken(ch, t->schema, name) ||
+			     gw_checks_find(t->checks, t->n_checks, name) ||
 			     is_foreign_key_name(ch->catalog, t->schema, name);
 	     i++)
 		name = gw_object_name(ch->own, t->name, columns,
@@ -261,16 +262,18 @@ gw_index_choose_name(struct gw_change *ch, const struct cl_table *t,
     const struct gw_index_def *def, struct str *out)
 {
 	const struct cl_index *x = def->index;
+	uint32_t n = x->n_columns + x->n_include;
 
 	*out = def->name;
 	if (x->copy_of)
 		*out = gw_relation_name(
 		    ch, t->schema, x->name, STR_NONE, "ccnew", NULL);
+	else if (!def->name.len && x->exclusion)
+		*out = gw_constraint_name(
+		    ch, t, gw_columns_name(ch->own, def->parts, n), "excl");
 	else if (!def->name.len)
 		*out = gw_relation_name(ch, t->schema, t->name,
-		    gw_columns_name(
-			ch->own, def->parts, x->n_columns + x->n_include),
-		    x->exclusion ? "excl" : "idx", NULL);
+		    gw_columns_name(ch->own, def->parts, n), "idx", NULL);
 	else if (gw_name_taken(ch, t->schema, def->name))
 		return gw_taken_error(ch, def->name);
 	return x->exclusion ? gw_constraint_name_free(ch, t, *out) : NULL;

@@ -162,14 +162,17 @@ create_validated(struct gw_portal *p, const struct cl_table *t,
 }
 
 struct err *
-gw_exclusion_allowed(struct arena *a, const struct cl_table *t)
+gw_exclusion_allowed(
+    const struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 {
 	TRY(sql_series_refuse(a, t, "EXCLUDE"));
-	if (!t->open && !t->partitioning.strategy)
+	if (t->open)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "exclusion constraints are not supported on open tables");
+	if (!t->partitioning.strategy)
 		return NULL;
-	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "exclusion constraints are not supported on %s tables",
-	    t->open ? "open" : "partitioned");
+	return gw_need_level(s->worker, a, CL_FEATURE_PARTITIONED_EXCLUSION,
+	    "an exclusion constraint on a partitioned table");
 }
 
 static struct err *
@@ -210,7 +213,7 @@ gw_exclusion_add(struct gw_portal *p, uint32_t oid,
 	bool created;
 
 	TRY(gw_partition_refresh(p, oid, out));
-	if ((e = gw_exclusion_allowed(p->arena, *out)))
+	if ((e = gw_exclusion_allowed(&p->stmt, p->arena, *out)))
 		return err_at(e, c->position);
 	TRY(gw_check_tablespace(p->arena, c->tablespace));
 	TRY(check_method(p->arena, c->index->method));
@@ -221,7 +224,8 @@ gw_exclusion_add(struct gw_portal *p, uint32_t oid,
 	TRY(sql_bind_exclusion(p->arena, &p->env, c, &index));
 	def.parts = parts;
 	TRY(gw_index_create(p, *out, &def, &created));
-	return gw_partition_refresh(p, oid, out);
+	TRY(gw_partition_refresh(p, oid, out));
+	return gw_partition_check_keys(p, *out);
 }
 
 /* ---- any index ---- */
@@ -233,7 +237,7 @@ gw_index_create(struct gw_portal *p, const struct cl_table *t,
 	if (sql_index_is_computed(def->index) && !t->partitioning.strategy)
 		return create_by_rewrite(p, t, def, created);
 	*created = true;
-	return def->index->exclusion
+	return def->index->exclusion && !t->partitioning.strategy
 		   ? create_validated(p, t, def)
 		   : gw_ddl_create_index(&p->stmt, p->arena, def, created);
 }

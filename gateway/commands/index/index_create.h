@@ -23,8 +23,9 @@ struct err *gw_index_rewrite(struct gw_portal *p, struct gw_rewrite *r);
  * table as it is then. The statement's DDL must be a transaction. */
 struct err *gw_exclusion_add(struct gw_portal *p, uint32_t oid,
     const struct sql_constraint *c, const struct cl_table **out);
-/* 0A000 if the table cannot have exclusion constraints. */
-struct err *gw_exclusion_allowed(struct arena *a, const struct cl_table *t);
+/* 0A000 or 55000 if the table cannot have exclusion constraints. */
+struct err *gw_exclusion_allowed(
+    const struct gw_stmt *s, struct arena *a, const struct cl_table *t);
 
 /* As sql_computed_fill, with the privileges of the table's owner. */
 struct err *gw_computed_fill(struct arena *a, const struct sql_env *env,

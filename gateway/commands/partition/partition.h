@@ -57,7 +57,8 @@ bool gw_partition_bounds_overlap(const struct sql_part_node *node);
 /* The table with this OID in the newest snapshot, which the portal gets. */
 struct err *gw_partition_refresh(
     struct gw_portal *p, uint32_t oid, const struct cl_table **out);
-/* 0A000 if a unique key of t does not include its partition key. */
+/* 0A000 if a unique key or an exclusion constraint of t does not include its
+ * partition key. */
 struct err *gw_partition_check_keys(
     struct gw_portal *p, const struct cl_table *t);
 /* Gives a new partition the keys, indexes and foreign keys of its parent. */

@@ -103,6 +103,16 @@ check_on_partition(struct gw_alter_run *x, const struct cl_table *parent,
 	if (c && c->generated && cmd->kind == SQL_ALTER_DROP_EXPRESSION)
 		return ERR(x->a, BAD_TABLE,
 		    "cannot drop generation expression from inherited column");
+	if (c &&
+	    (cmd->kind == SQL_ALTER_SET_IDENTITY ||
+		(cmd->kind == SQL_ALTER_DROP_IDENTITY && !cmd->if_exists)) &&
+	    x->p->env.postgres_17 &&
+	    sql_part_identity_owner(
+		x->a, &x->p->env, x->t, cl_table_column(x->t, c->name)))
+		return ERR(x->a, BAD_TABLE, "cannot %s of a partition",
+		    cmd->kind == SQL_ALTER_SET_IDENTITY
+			? "change identity column"
+			: "drop identity from a column");
 	if (c && c->flags & CL_COL_NOT_NULL &&
 	    cmd->kind == SQL_ALTER_DROP_NOT_NULL)
 		return ERR(x->a, BAD_TABLE,
@@ -155,7 +165,8 @@ may_add_alone(const struct cl_table *const *all, uint32_t n,
 	     i++)
 		if (!is_not_null_below(all, n, c->columns[i]))
 			return false;
-	return c->kind == SQL_CON_PRIMARY_KEY || c->kind == SQL_CON_UNIQUE;
+	return c->kind == SQL_CON_PRIMARY_KEY || c->kind == SQL_CON_UNIQUE ||
+	       c->kind == SQL_CON_EXCLUDE;
 }
 
 /* Dropping a key or a foreign key reaches the partitions even with ONLY. */
@@ -205,7 +216,6 @@ check_on_parent(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	uint32_t n;
 	const struct cl_table **all =
 	    sql_part_tables(x->a, x->p->env.catalog, x->t, &n);
-	struct gw_column_spec spec;
 
 	for (uint32_t i = 0; i < n; i++)
 		TRY(check_not_in_key(x, all[i], cmd));
@@ -225,15 +235,7 @@ check_on_parent(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 		    "referencing relation \"%s\"",
 		    x->stmt->only ? "use ONLY for" : "add NOT VALID",
 		    STR_FMT(x->t->name), cmd->constraint->ref_table.name);
-	if (n > 1 && x->stmt->only)
-		TRY(check_only(x, all, n, cmd));
-	if (n == 1 || cmd->kind != SQL_ALTER_ADD_COLUMN)
-		return NULL;
-	TRY(gw_column_read(x->p, x->t, cmd->column, &spec));
-	return spec.sequence ? sql_unsupported_at(x->a, 0,
-				   "new serial or identity columns in tables "
-				   "that have partitions")
-			     : NULL;
+	return n > 1 && x->stmt->only ? check_only(x, all, n, cmd) : NULL;
 }
 
 /* ---- recursion ---- */

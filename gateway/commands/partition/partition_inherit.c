@@ -95,6 +95,34 @@ compares_alike(struct gw_portal *p, const struct sql_part_key *key,
 	return true;
 }
 
+/* Rows that conflict must be in the same partition. Returns 0A000 if the
+ * constraint compares a column of the key only by other operators than "=". */
+static struct err *
+check_operators(struct arena *a, const struct cl_table *t,
+    const struct sql_part_key *key, const struct cl_index *x,
+    const uint32_t *ids)
+{
+	for (uint32_t i = 0; i < key->n; i++) {
+		const struct cl_index_column *other = NULL;
+		bool equal = false;
+
+		for (uint32_t k = 0; key->columns[i] && k < x->n_columns; k++)
+			if (ids[k] != key->columns[i])
+				continue;
+			else if (str_eq(x->columns[k].excludes, STR("=")))
+				equal = true;
+			else
+				other = &x->columns[k];
+		if (other && !equal)
+			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "cannot match partition key to index on column "
+			    "\"%.*s\" using non-equal operator \"%.*s\"",
+			    STR_FMT(cl_table_column_id(t, other->column)->name),
+			    STR_FMT(other->excludes));
+	}
+	return NULL;
+}
+
 struct err *
 gw_partition_check_keys(struct gw_portal *p, const struct cl_table *t)
 {
@@ -114,9 +142,13 @@ gw_partition_check_keys(struct gw_portal *p, const struct cl_table *t)
 			ids[i] = compares_alike(p, &key, &x->columns[i])
 				     ? x->columns[i].column
 				     : 0;
-		if (x->unique)
+		if (x->exclusion)
+			TRY(check_operators(p->arena, t, &key, x, ids));
+		if (x->unique || x->exclusion)
 			TRY(check_key(p->arena, t, &key, ids, x->n_columns,
-			    x->primary ? "PRIMARY KEY" : "UNIQUE"));
+			    x->primary  ? "PRIMARY KEY"
+			    : x->unique ? "UNIQUE"
+					: "EXCLUDE"));
 	}
 	return NULL;
 }
@@ -216,7 +248,8 @@ same_index(
 	    i->n_columns == own->n_columns && i->unique == own->unique &&
 	    i->primary == own->primary && (own->constraint || !i->constraint) &&
 	    i->nulls_not_distinct == own->nulls_not_distinct &&
-	    i->deferrable == own->deferrable && !own->exclusion &&
+	    i->deferrable == own->deferrable &&
+	    i->exclusion == own->exclusion &&
 	    i->where_computed == own->where_computed &&
 	    (!i->where_computed ||
 		same_text(x, i, i->where_sql, own, own->where_sql)) &&
@@ -240,7 +273,8 @@ same_index(
 		       !c->expr_sql.len == !d->expr_sql.len &&
 		       c->collation == d->collation &&
 		       c->default_collation == d->default_collation &&
-		       str_eq(c->opclass, d->opclass);
+		       str_eq(c->opclass, d->opclass) &&
+		       str_eq(c->excludes, d->excludes);
 	}
 	return same;
 }
@@ -293,6 +327,7 @@ add_index(struct pair *x, const struct cl_index *from)
 	i.table = x->child->id;
 	i.oid = i.inherited_from = 0;
 	i.entries = NULL;
+	i.constraint_comment = STR_NONE;
 	i.entries_supplied = i.precedes_pkey = false;
 	TRY(gw_index_create(x->p, x->child, &def, &created));
 	return refresh(x);
@@ -304,7 +339,8 @@ inherit_index(struct pair *x, const struct cl_index *i)
 	const struct cl_index *own = equivalent_index(x, i);
 
 	if (!own)
-		TRY(i->constraint ? add_key(x, i) : add_index(x, i));
+		TRY(i->constraint && !i->exclusion ? add_key(x, i)
+						   : add_index(x, i));
 	own = equivalent_index(x, i);
 	if (!own)
 		return sql_unsupported_at(
@@ -343,16 +379,16 @@ gw_partition_attach_index(struct gw_portal *p,
 		why = "Its table is not a partition of the indexed table.";
 	else if (attached || (child.index && child.index->inherited_from))
 		why = "One of them is already attached to another index.";
-	else if (i ? !child.index || !same_index(&x, i, child.index)
-		   : child.index || !same_row_key(&x))
-		why = "The index definitions do not match.";
-	if (why)
+	if (why || (i ? !child.index || !same_index(&x, i, child.index)
+		      : child.index || !same_row_key(&x)))
 		return err_detail(
-		    ERR(x.a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    ERR(x.a,
+			why ? ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE
+			    : ERRCODE_INVALID_OBJECT_DEFINITION,
 			"cannot attach index \"%s\" as a partition of index "
 			"\"%s\"",
 			name->name, own),
-		    "%s", why);
+		    "%s", why ? why : "The index definitions do not match.");
 	return i ? link_to(&x, CL_INDEX, child.index->id, cl_index_oid(i))
 		 : NULL;
 }
@@ -410,15 +446,25 @@ names_of(
 	return names;
 }
 
+static bool
+has_constraint(
+    const struct cl_catalog *c, const struct cl_table *t, struct str name)
+{
+	const struct cl_object *i = cl_find_name(c, CL_INDEX, t->schema, name);
+
+	return cl_find_name(c, CL_FOREIGN, t->id, name) ||
+	       gw_checks_find(t->checks, t->n_checks, name) ||
+	       (cl_table_has_key(t) && str_eq(t->pkey_name, name)) ||
+	       (i && i->u.index.constraint && i->u.index.table == t->id);
+}
+
 static struct err *
 inherit_foreign(struct pair *x, const struct cl_foreign *f)
 {
 	const struct cl_catalog *c = x->p->env.catalog;
 	const struct cl_foreign *own = equivalent_foreign(x, f);
 	struct gw_add_foreign add = {.env = &x->p->env,
-	    .def = {cl_find_name(c, CL_FOREIGN, x->child->id, f->name)
-			? STR_NONE
-			: f->name,
+	    .def = {has_constraint(c, x->child, f->name) ? STR_NONE : f->name,
 		names_of(x->a, x->parent, f->columns, f->n_columns),
 		f->n_columns, f->parent,
 		names_of(x->a, cl_catalog_table(c, f->parent), f->refs,

@@ -1,12 +1,14 @@
 /* ADD COLUMN. Existing rows get a constant default as the column's missing
  * value, without being written. Any other value needs a table rewrite, as does
  * SET EXPRESSION. */
+#include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "expr/table.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/routine/event.h"
 #include "gateway/schema/stale_index.h"
+#include "sql/bind/check.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/column_expr.h"
@@ -18,6 +20,7 @@ struct adding {
 	struct gw_column_spec spec;
 	bool rewrite; /* each row gets a value of its own, or must be checked */
 	bool skipped;
+	struct str draws; /* a partition's values come from this default */
 	struct gw_reshaping *stored; /* values of the row type, or NULL */
 };
 
@@ -61,6 +64,11 @@ define_value(struct gw_edit *e, struct adding *x, struct cl_column *c)
 	struct cl_stored_sql *generated = NEW(e->a, struct cl_stored_sql);
 
 	x->rewrite = true;
+	if (x->draws.len) {
+		c->default_sql = gw_is_identity(c) ? STR_NONE : x->draws;
+		c->flags &= ~(CL_COL_ALWAYS | CL_COL_IDENTITY);
+		return NULL;
+	}
 	if (x->spec.sequence)
 		return gw_edit_add_sequence(e, c, x->spec.sequence);
 	if (!x->spec.generated) {
@@ -127,10 +135,32 @@ append_column(struct gw_edit *e)
 	return plan_row_type(e, x, c);
 }
 
+/* The default that draws from the sequence which the statement has just given
+ * to that column of an ancestor. It is empty if x->t is no partition. */
+static struct str
+shared_sequence(struct gw_alter_run *x, const char *name)
+{
+	const struct cl_catalog *c = x->p->env.catalog;
+	const struct cl_table *t = x->t;
+	const struct cl_object *o;
+
+	while ((t = sql_part_parent(c, t))) {
+		const struct cl_column *own = cl_table_column(t, str_c(name));
+
+		for (size_t at = 0;
+		     own && (o = cl_linked(c, CL_LINK_SEQUENCES, t->id, &at));)
+			if (o->u.sequence.column == own->id)
+				return str_c(sql_default_sequence(x->a, o->id));
+	}
+	return STR_NONE;
+}
+
+/* `draws` replaces the column's default, unless it is empty. */
 static struct err *
-fill_rows(struct gw_alter_run *x, const char *name)
+fill_rows(struct gw_alter_run *x, const char *name, struct str draws)
 {
 	const struct cl_column *c;
+	struct cl_column source;
 	struct expr *value;
 	bool is_volatile;
 
@@ -142,7 +172,11 @@ fill_rows(struct gw_alter_run *x, const char *name)
 		gw_rewrite_generated(x->rewrite, c, value);
 		return NULL;
 	}
-	TRY(sql_default_expr(x->a, &x->p->env, x->t, c, &value, &is_volatile));
+	source = *c;
+	if (draws.len)
+		source.default_sql = draws;
+	TRY(sql_default_expr(
+	    x->a, &x->p->env, x->t, &source, &value, &is_volatile));
 	gw_rewrite_column(
 	    x->rewrite, c, value ? value : ex_const(x->a, val_null(c->type)));
 	return NULL;
@@ -196,6 +230,8 @@ gw_alter_add_column(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	const struct cl_column *c;
 
 	TRY(gw_column_read(x->p, x->t, cmd->column, &add.spec));
+	if (add.spec.sequence)
+		add.draws = shared_sequence(x, cmd->name);
 	if (!is_single_step(x, cmd->column, &add.spec))
 		TRY(gw_alter_atomic(x));
 	TRY(gw_alter_edit(x, cmd, append_column, &add));
@@ -208,7 +244,7 @@ gw_alter_add_column(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	append_constraints(x, cmd->column);
 	c = cl_table_column(x->t, str_c(cmd->name));
 	if (add.rewrite)
-		TRY(fill_rows(x, cmd->name));
+		TRY(fill_rows(x, cmd->name, add.draws));
 	else if (c && c->flags & CL_COL_NOT_NULL && !c->missing.len)
 		TRY(gw_alter_check_not_null(x, cmd->name));
 	if (!add.stale.n)
@@ -237,5 +273,5 @@ gw_alter_set_expression(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	TRY(gw_alter_atomic(x));
 	TRY(gw_alter_edit_column(x, cmd, set_expression, NULL));
-	return fill_rows(x, cmd->name);
+	return fill_rows(x, cmd->name, STR_NONE);
 }

@@ -237,7 +237,7 @@ copy_index(struct gw_change *ch, const struct gw_like *like, struct cl_table *t,
 	struct gw_index_def def = {.index = &x};
 
 	if (x.exclusion)
-		TRY(gw_exclusion_allowed(ch->arena, t));
+		TRY(gw_exclusion_allowed(ch->stmt, ch->arena, t));
 	copy_keys(ch->own, like, t, &x);
 	if (sql_index_is_computed(&x)) {
 		struct cl_object o = *cl_ddl_find(ch->ddl, CL_TABLE, t->id);

@@ -752,23 +752,30 @@ make_checks(struct making *m)
 
 /* An identity column gets a sequence of its own, with the same options. */
 static void
-copy_identity(struct making *m, const struct gw_like *like, uint32_t from)
+copy_identity(
+    struct making *m, const struct gw_like *like, const struct cl_column *from)
 {
-	const struct cl_object *o;
-	size_t at = 0;
+	const struct sql_env *env = &m->p->env;
+	const struct cl_table *t = cl_catalog_table(env->catalog, like->id);
+	uint32_t identity = sql_shown_identity(m->a, env, t, from);
+	const struct cl_sequence *source;
+	struct cl_sequence q;
 
-	while ((o = cl_linked(
-		    m->p->env.catalog, CL_LINK_SEQUENCES, like->id, &at))) {
-		struct cl_sequence q = o->u.sequence;
-
-		if (!q.identity || q.column != from)
-			continue;
-		q.first = q.start;
-		q.name = q.acl = STR_NONE;
-		q.oid = 0;
-		m->sequences[m->t->n_sequences++] =
-		    (struct gw_column_sequence){m->t->n_columns, q};
+	if (identity && !gw_is_identity(from)) {
+		t = sql_part_identity_owner(m->a, env, t, from);
+		from = cl_table_column(t, from->name);
 	}
+	source = identity ? gw_identity_sequence(env->catalog, t->id, from->id)
+			  : NULL;
+	if (!source)
+		return;
+	q = *source;
+	q.first = q.start;
+	q.name = q.acl = STR_NONE;
+	q.oid = 0;
+	m->columns[m->t->n_columns].flags |= identity;
+	m->sequences[m->t->n_sequences++] =
+	    (struct gw_column_sequence){m->t->n_columns, q};
 }
 
 static struct err *
@@ -776,7 +783,6 @@ copy_column(
     struct making *m, const struct gw_like *like, const struct cl_column *from)
 {
 	struct cl_column *c = &m->columns[m->t->n_columns];
-	uint32_t identity = from->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY);
 	struct sql_pinned drawn = {.ids = &(uint32_t){0}, .n = 1};
 	size_t at = 0;
 
@@ -794,14 +800,12 @@ copy_column(
 	c->comment = like->clause->comments ? c->comment : STR_NONE;
 	c->storage = like->clause->storage ? c->storage : 0;
 	c->compression = like->clause->compression ? c->compression : 0;
-	if (identity || !like->clause->defaults) {
+	if (gw_is_identity(from) || !like->clause->defaults) {
 		c->default_sql = STR_NONE;
 		c->n_default_types = 0;
 	}
-	if (identity && like->clause->identity) {
-		c->flags |= identity;
-		copy_identity(m, like, from->id);
-	}
+	if (like->clause->identity)
+		copy_identity(m, like, from);
 	while ((drawn.ids[0] = sql_default_next_sequence(c->default_sql, &at)))
 		TRY(note_uses(m, &drawn));
 	m->t->n_columns++;
@@ -811,6 +815,12 @@ copy_column(
 static struct err *
 copy_check(struct making *m, const struct gw_like *like, struct cl_check check)
 {
+	/* The dump of such a table would not restore. */
+	if (m->ct->partition_by &&
+	    !sql_written_for(m->a, &m->p->env, SQL_RELEASE_10))
+		TRY(gw_partition_check_inherits(m->a, m->t->name,
+		    &(struct sql_constraint){.kind = SQL_CON_CHECK,
+			.no_inherit = check.no_inherit}));
 	check.validated = true;
 	check.inherited = false;
 	if (!like->clause->comments)

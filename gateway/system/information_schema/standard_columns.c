@@ -8,6 +8,7 @@
 #include "sql/bind/standard_domain.h"
 #include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
+#include "sql/partition/tree.h"
 #include "sql/rewrite/target.h"
 
 /* ---- types ---- */
@@ -159,7 +160,7 @@ static void
 set_identity(
     struct gw_fill *f, const struct cl_table *t, const struct cl_column *column)
 {
-	bool identity = column->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY);
+	uint32_t identity = sql_shown_identity(f->scratch, f->env, t, column);
 	const struct cl_object *o = NULL;
 	size_t at = 0;
 
@@ -169,9 +170,10 @@ set_identity(
 		if (o->u.sequence.identity &&
 		    o->u.sequence.column == column->id)
 			break;
-	if (o) {
+	if (identity)
 		gw_set_text(f, "identity_generation",
-		    column->flags & CL_COL_ALWAYS ? "ALWAYS" : "BY DEFAULT");
+		    identity & CL_COL_ALWAYS ? "ALWAYS" : "BY DEFAULT");
+	if (o) {
 		gw_set_digits(f, "identity_start", o->u.sequence.start);
 		gw_set_digits(f, "identity_increment", o->u.sequence.increment);
 		gw_set_digits(f, "identity_maximum", o->u.sequence.max);

@@ -9,6 +9,7 @@
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/pg_stats.h"
 #include "sql/bind/locale.h"
+#include "sql/partition/tree.h"
 #include "sql/rewrite/value_types.h"
 
 /* ---- pg_attribute ---- */
@@ -63,6 +64,8 @@ emit_attribute(struct gw_fill *f, const struct cl_table *t, uint32_t oid,
 	bool dropped = c->flags & CL_COL_DROPPED;
 	uint32_t parents =
 	    t && !dropped ? cl_column_parents(f->catalog, t, c->name) : 0;
+	uint32_t identity =
+	    dropped ? 0 : sql_shown_identity(f->scratch, f->env, t, c);
 
 	gw_set_int(f, "attrelid", oid);
 	gw_set_str(f, "attname",
@@ -78,9 +81,9 @@ emit_attribute(struct gw_fill *f, const struct cl_table *t, uint32_t oid,
 	gw_set_bool(f, "atthasdef", gw_has_default(c));
 	if (t && !t->partitioning.strategy && !dropped && c->missing.len)
 		TRY(set_missing(f, t, c));
-	if (!dropped && c->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
+	if (identity)
 		gw_set_char(
-		    f, "attidentity", c->flags & CL_COL_ALWAYS ? 'a' : 'd');
+		    f, "attidentity", identity & CL_COL_ALWAYS ? 'a' : 'd');
 	if (!dropped && c->generated)
 		gw_set_char(f, "attgenerated", 's');
 	gw_set_bool(f, "attisdropped", dropped);

@@ -81,7 +81,6 @@ CREATE TABLE bad (a int, EXCLUDE (a WITH <));
 CREATE TABLE bad (a int, EXCLUDE (a WITH <>));
 CREATE TABLE bad (a int[], EXCLUDE USING gin (a WITH &&));
 CREATE TABLE bad (a int, EXCLUDE (b WITH =));
-CREATE TABLE bad (a int, EXCLUDE (a WITH =)) PARTITION BY LIST (a);
 CREATE TEMP TABLE bad (a int, EXCLUDE (a WITH <));
 SELECT to_regclass('bad');
 

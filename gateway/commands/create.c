@@ -2,6 +2,7 @@
 
 #include "expr/text/collation.h"
 #include "gateway/routine/as_owner.h"
+#include "gateway/session/identity.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/compatibility.h"
@@ -11,18 +12,6 @@
 #include "sql/bind/user_type.h"
 
 #define CLEANUP_US 5000000u
-
-/* Whether the search path begins with pg_temp, which may not exist yet. */
-static bool
-path_starts_with_temp(const struct gw_session *s)
-{
-	const char *path =
-	    gw_settings_derived(gw_session_settings(s))->search_path;
-	size_t start = strspn(path, " \"");
-
-	return str_eq(str_of(path + start, strcspn(path + start, " ,\"")),
-	    STR("pg_temp"));
-}
 
 static struct err *
 named_schema(
@@ -64,7 +53,7 @@ gw_creation_schema(struct gw_portal *p, const struct sql_name *n,
 	*schema = 0;
 	if (n->schema ? strcmp(n->schema, "pg_temp") == 0 ||
 			    strcmp(n->schema, SQL_TEMP_SCHEMA_NAME) == 0
-		      : temporary || path_starts_with_temp(s)) {
+		      : temporary || gw_identity_path_is_temp(s)) {
 		TRY(gw_restricted_refuse(p, "create temporary table"));
 		TRY(gw_may_create_temp(&p->stmt, p->arena, p->env.database));
 		gw_temp_open_schema(p->stmt.temp, p->env.database);

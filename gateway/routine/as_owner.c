@@ -1,7 +1,13 @@
 #include "gateway/routine/as_owner.h"
 
+#include "cluster/catalog_kind.h"
+#include "cluster/privilege.h"
+#include "cluster/roles.h"
+#include "expr/func.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/nested.h"
 #include "gateway/session/txn/txn_deferred.h"
+#include "gateway/system/acl.h"
 #include "sql/bind/system.h"
 
 /* Gives an environment from gw_session_env the session's current role. It is
@@ -15,8 +21,7 @@ follow_role(struct gw_session *s, const struct sql_env *shared)
 	env->role = gw_session_info(s).superuser ? 0 : gw_session_info(s).role;
 	gw_identity_renew_path(s, env);
 	ex->user = gw_session_info(s).user;
-	ex->schema = env->n_path ? sql_schema_name(env->catalog, env->path[0])
-				 : STR_NONE;
+	ex->schema = gw_identity_schema(s, env);
 }
 
 static struct err *
@@ -67,6 +72,81 @@ gw_run_restricted_in(
 	env->deferred = gw_deferred_of(s);
 	return e;
 }
+
+/* ---- the search path of maintenance ---- */
+
+struct trusting {
+	const struct sql_env *env;
+	uint32_t caller, owner;
+	struct buf path;
+};
+
+/* The owner's own sessions search `public` too, whoever may create there. */
+static bool
+is_trusted(const struct trusting *x, uint32_t schema)
+{
+	const struct cl_catalog *c = x->env->catalog;
+	const struct cl_object *o = cl_find(c, CL_SCHEMA, schema);
+
+	if (cl_id_is_temp(schema))
+		return false;
+	if (!o || str_eq(o->u.schema.name, STR("public")))
+		return true;
+	return (cl_object_owner(c, o) == x->owner ||
+		   cl_role_is_superuser(c, cl_object_owner(c, o))) &&
+	       !cl_may(c, x->caller, CL_SCHEMA, schema, CL_CREATE);
+}
+
+/* Runs as the owner, for whom "$user" and USAGE count. */
+static struct err *
+list_trusted_ev(void *arg)
+{
+	struct trusting *x = arg;
+	const struct sql_env *env = x->env;
+
+	for (uint32_t i = 0; i < env->n_path; i++)
+		if (is_trusted(x, env->path[i])) {
+			ex_quote_ident(&x->path,
+			    sql_schema_name(env->catalog, env->path[i]), true);
+			buf_str(&x->path, STR(", "));
+		}
+	buf_str(&x->path, STR("pg_temp"));
+	return NULL;
+}
+
+static struct err *
+set_path(struct gw_portal *p, const char *path)
+{
+	struct ex_setting call = {"search_path", path, true, true};
+
+	TRY(gw_session_setting(p->env.ex->arg, p->arena, &call));
+	follow_role(p->session, &p->env);
+	return NULL;
+}
+
+struct err *
+gw_maintenance_begin(struct gw_portal *p, uint32_t owner, const char **outer)
+{
+	struct trusting x = {&p->env, p->env.role, owner, {0}};
+
+	*outer = NULL;
+	if (!x.caller || gw_acts_for(&p->env, owner))
+		return NULL;
+	buf_init(&x.path, p->arena);
+	TRY(run_as(&p->env, owner, GW_RESTRICTED, list_trusted_ev, &x));
+	*outer = arena_strdup(p->arena,
+	    gw_setting_get(gw_session_settings(p->session), "search_path"));
+	return set_path(p, buf_cstr(&x.path));
+}
+
+void
+gw_maintenance_end(struct gw_portal *p, const char *outer)
+{
+	if (outer)
+		(void)set_path(p, outer);
+}
+
+/* ---- what restricted code may not do ---- */
 
 struct err *
 gw_restricted_refuse(struct gw_portal *p, const char *what)

@@ -23,6 +23,14 @@ struct err *gw_run_restricted(
 struct err *gw_run_restricted_in(
     struct sql_env *env, uint32_t owner, gw_owner_action *action, void *arg);
 
+/* A role that may only maintain a table must not choose the objects that the
+ * owner's code finds. For such a caller, this removes the schemas that it could
+ * control from search_path, and puts pg_temp last. *outer is for the matching
+ * gw_maintenance_end, which is due unless this fails. */
+struct err *gw_maintenance_begin(
+    struct gw_portal *p, uint32_t owner, const char **outer);
+void gw_maintenance_end(struct gw_portal *p, const char *outer);
+
 /* 42501 inside a security-restricted operation; `what` follows "cannot". */
 struct err *gw_restricted_refuse(struct gw_portal *p, const char *what);
 /* The same if the portal's statement would change the session's state. */

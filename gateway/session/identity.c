@@ -523,6 +523,24 @@ gw_identity_set_path(
 			: last->ids;
 }
 
+bool
+gw_identity_path_is_temp(const struct gw_session *s)
+{
+	const char *path = gw_settings_derived(s->settings)->search_path;
+
+	path += strspn(path, " \"");
+	return str_eq(str_of(path, strcspn(path, " ,\"")), STR("pg_temp"));
+}
+
+struct str
+gw_identity_schema(const struct gw_session *s, const struct sql_env *env)
+{
+	if (gw_identity_path_is_temp(s))
+		return STR(SQL_TEMP_SCHEMA_NAME);
+	return env->n_path ? sql_schema_name(env->catalog, env->path[0])
+			   : STR_NONE;
+}
+
 void
 gw_identity_renew_path(struct gw_session *s, struct sql_env *env)
 {

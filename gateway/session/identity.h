@@ -55,6 +55,11 @@ bool gw_identity_has(struct gw_session *s, uint32_t role);
  * the session. */
 void gw_identity_set_path(
     struct gw_session *s, struct sql_env *env, uint32_t room[GW_PATH_ROOM]);
+/* Whether the search path begins with pg_temp, which may not exist yet. */
+bool gw_identity_path_is_temp(const struct gw_session *s);
+/* current_schema() for the path in env. It is empty if there is none. */
+struct str gw_identity_schema(
+    const struct gw_session *s, const struct sql_env *env);
 /* Updates env->path after a change of the role, and leaves the old ids intact.
  */
 void gw_identity_renew_path(struct gw_session *s, struct sql_env *env);

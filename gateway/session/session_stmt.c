@@ -263,7 +263,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	env->locale_of = foreign_locale(s);
 	env->role = s->superuser ? 0 : s->role;
 	gw_identity_set_path(s, env, path);
-	ex->schema = env->n_path ? sql_schema_name(c, env->path[0]) : STR_NONE;
+	ex->schema = gw_identity_schema(s, env);
 	env->find_virtual = gw_system_find;
 	env->current_of = gw_session_current_of;
 	env->may_visit = gw_login_may_visit;

@@ -16,6 +16,7 @@
 #include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/routine/as_owner.h"
 #include "gateway/schema/affected.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/session/identity.h"
@@ -298,6 +299,16 @@ needs_rewrite(const struct reindexing *x, const struct cl_table *t)
 	return lacks_pkey_order(x->p, t);
 }
 
+static struct err *
+rebuild_table(struct reindexing *x, const struct cl_table *t)
+{
+	bool rewrites = needs_rewrite(x, t);
+
+	if (!rewrites)
+		TRY(replace_all(x, t));
+	return rewrites || x->rewrites ? rebuild(x, t->id) : NULL;
+}
+
 /* A partitioned table has its rows, and its index entries, in its partitions.
  */
 static struct err *
@@ -308,12 +319,13 @@ rebuild_tree(struct reindexing *x, const struct cl_table *t)
 	    sql_part_tables(x->p->arena, x->p->env.catalog, t, &n);
 
 	for (uint32_t i = 0; i < n; i++) {
-		bool rewrites = needs_rewrite(x, tree[i]);
+		const char *path;
+		struct err *e;
 
-		if (!rewrites)
-			TRY(replace_all(x, tree[i]));
-		if (rewrites || x->rewrites)
-			TRY(rebuild(x, tree[i]->id));
+		TRY(gw_maintenance_begin(x->p, tree[i]->owner, &path));
+		e = rebuild_table(x, tree[i]);
+		gw_maintenance_end(x->p, path);
+		TRY(e);
 	}
 	return NULL;
 }
@@ -366,6 +378,18 @@ gw_reindex_table(struct gw_portal *p, const struct cl_table *t)
 }
 
 static struct err *
+verify(struct gw_portal *p, const struct cl_table *t)
+{
+	const char *path;
+	struct err *e;
+
+	TRY(gw_maintenance_begin(p, t->owner, &path));
+	e = gw_upgrade_verify(p, t);
+	gw_maintenance_end(p, path);
+	return e;
+}
+
+static struct err *
 reindex_named_table(struct reindexing *x, const struct sql_name *name)
 {
 	struct gw_portal *p = x->p;
@@ -378,8 +402,9 @@ reindex_named_table(struct reindexing *x, const struct sql_name *name)
 		    "\"%s\" is not a table or materialized view", name->name);
 	TRY(gw_target_must_maintain(p, &(struct gw_target){.object = o}));
 	if (x->verify)
-		return gw_upgrade_verify(p, &o->u.table);
+		return verify(p, &o->u.table);
 	if (!cl_table_has_key(&o->u.table) &&
+	    !o->u.table.partitioning.strategy &&
 	    !cl_index_each(p->env.catalog, o->id, &at))
 		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
 		    "table \"%s\" has no indexes to reindex", name->name);

@@ -12,6 +12,7 @@
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_series.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/routine/as_owner.h"
 #include "gateway/schema/pending.h"
 #include "gateway/session/context.h"
 #include "gateway/stats/row_counts.h"
@@ -93,16 +94,18 @@ rewrite(struct gw_portal *p, uint32_t table)
 	struct arena *a = arena_new(p->arena, "vacuum");
 	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(&p->stmt));
 	const struct cl_table *t = cl_catalog_table(c, table);
+	const char *path = NULL;
+	struct err *e = t ? gw_maintenance_begin(p, t->owner, &path) : NULL;
 	struct sql_env env = p->env;
-	struct err *e = NULL;
 
 	cl_catalog_keep(c, a);
 	env.catalog = c;
-	if (t) {
+	if (t && !e) {
 		struct gw_rewrite *r = gw_rewrite_new(a, &env, t);
 
 		gw_rewrite_force(r);
 		e = gw_rewrite_run(&p->stmt, r, &table);
+		gw_maintenance_end(p, path);
 		/* An indexed function that runs SQL starts a block, which then
 		 * commits this table and the remaining ones. */
 		if (!gw_txn_info(p->session).in_block)
@@ -201,8 +204,11 @@ process(struct gw_portal *p, const struct cl_table *t, const char *verb,
 		const struct cl_table **all =
 		    sql_part_tables(p->arena, p->env.catalog, t, &n);
 
-		TRY(full && !t->series.window_us ? rewrite(p, t->id)
-						 : refresh(p->session, p, t));
+		if (!full || t->series.window_us)
+			TRY(refresh(p->session, p, t));
+		else
+			for (uint32_t i = 0; i < n; i++)
+				TRY(rewrite(p, all[i]->id));
 		for (uint32_t i = 0; i < n; i++)
 			count_vacuum(p, all[i], full);
 		return analyzes(p) ? gw_util_analyze(p, t, columns) : NULL;

@@ -301,8 +301,14 @@ struct err *
 gw_matview_fill(struct gw_portal *p, uint32_t view, uint32_t owner,
     const struct gw_table_query *query)
 {
-	return gw_run_restricted(
+	const char *path;
+	struct err *e;
+
+	TRY(gw_maintenance_begin(p, owner, &path));
+	e = gw_run_restricted(
 	    p, owner, fill_ev, &(struct filling){p, view, query});
+	gw_maintenance_end(p, path);
+	return e;
 }
 
 /* Deletes the newest rows. A block with a snapshot first deletes those that it

@@ -1,0 +1,48 @@
+-- skaidb: a role with MAINTAIN does not choose the objects that the owner's code finds
+\set VERBOSITY terse
+\pset format unaligned
+create role path_owner;
+create role path_keeper;
+create schema shop authorization path_owner;
+create schema mine authorization path_keeper;
+grant usage on schema shop, mine to public;
+set search_path = mine, shop;
+set role path_owner;
+create table shop.rate as select 2 as r;
+create function shop.factor() returns int language plpgsql as 'begin return (select r from rate); end';
+create function shop.scaled(int) returns int immutable language plpgsql as
+    $$ declare n int := factor(); begin raise info 'factor %', n; return $1 * n; end $$;
+create table shop.sale as select 1 as n;
+create index on sale (scaled(n));
+create materialized view shop.total as select scaled(5);
+grant maintain, select on sale, total to path_keeper;
+
+set role path_keeper;
+create function factor() returns int language sql return 100;
+create temp table rate as select 1000 as r;
+grant select on rate to public;
+refresh materialized view total;
+table total;
+reindex table sale;
+vacuum full sale;
+show search_path;
+begin;
+refresh materialized view total;
+select factor();
+commit;
+show search_path;
+
+-- The path also returns after an error.
+set role path_owner;
+update shop.rate set r = 2147483647;
+set role path_keeper;
+refresh materialized view total;
+show search_path;
+
+-- The owner's own path applies in full.
+set role path_owner;
+refresh materialized view total;
+reset role;
+set client_min_messages = warning;
+drop owned by path_owner, path_keeper cascade;
+drop role path_owner, path_keeper;

@@ -183,6 +183,19 @@ verifier_matches(struct str text, struct str password)
 }
 
 bool
+verifier_is_empty(struct str text)
+{
+	struct verifier given, empty;
+	uint8_t client[KEY];
+
+	if (!verifier_parse(text, &given))
+		return false;
+	empty = given;
+	return verifier_derive(STR(""), &empty, client) &&
+	       memcmp(empty.stored_key, given.stored_key, KEY) == 0;
+}
+
+bool
 verifier_derive(struct str password, struct verifier *v, uint8_t client[KEY])
 {
 	struct arena *a = arena_new(NULL, "password");

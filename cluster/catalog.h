@@ -642,7 +642,8 @@ struct cl_type {
 	const struct cl_label *labels;
 	uint32_t n_fields; /* of a composite type */
 	const struct cl_column *fields;
-	/* A range's subtype; a domain's base type, NOT NULL and default. */
+	/* A range's subtype; a domain's base type, NOT NULL and default. The
+	 * name is empty, or the one that was given to NOT NULL. */
 	struct cl_column base;
 	struct str multirange; /* of a range: the name of its multirange */
 	uint32_t subtype_diff; /* of a range: the OID of a function, or 0 */

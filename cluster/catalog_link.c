@@ -119,6 +119,7 @@ link_names(const struct update *u, const struct cl_object *o, struct str name)
 			link_name(u, o->u.table.checks[i].name);
 	} else if (o->kind == CL_TYPE) {
 		link_inner_name(u, o->u.type.schema, o->u.type.multirange);
+		link_name(u, o->u.type.base.name);
 		for (uint32_t i = 0; i < o->u.type.n_checks; i++)
 			link_name(u, o->u.type.checks[i].name);
 	}

@@ -85,6 +85,8 @@ BODY(size_bytes)
 	struct err *e;
 
 	UNUSED(n);
+	if (str_ieq(name, STR("B")))
+		name = STR_NONE;
 	while (name.len && unit < N_UNITS && !str_ieq(name, str_c(units[unit])))
 		unit++;
 	if (len)

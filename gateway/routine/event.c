@@ -12,6 +12,10 @@ fires(const struct gw_portal *p, const struct cl_event_trigger *t)
 	struct str tag = str_c(sql_tag(p->st->stmt));
 	bool listed = !t->n_tags;
 
+	if (strcmp(gw_setting_get(
+		       gw_session_settings(p->session), "event_triggers"),
+		"on") != 0)
+		return false;
 	if (t->enabled != 'A' && t->enabled != (p->env.replica ? 'R' : 'O'))
 		return false;
 	if (t->event == CL_TABLE_REWRITE &&

@@ -67,7 +67,6 @@ static const struct rule rules[] = {
     {"scram_iterations", "4096", false, "SCRAM uses 4096 iterations"},
     {"allow_alter_system", "on", false,
 	"superusers can always run ALTER SYSTEM"},
-    {"event_triggers", "on", false, "event triggers cannot be turned off"},
     {"krb_* gss_accept_delegation", NULL, false, "GSSAPI is not supported"},
     {"ssl_ciphers", "HIGH* DEFAULT* ALL*", true,
 	"TLS uses only ciphers with forward secrecy, and AES-GCM or ChaCha20"},

@@ -442,6 +442,8 @@ const struct setting gw_setting_table[] = {
     UNUSED_BOOL("enable_tidscan", "on"),
     BOOL("escape_string_warning", "on",
 	"Warn about backslash escapes in ordinary string literals."),
+    {"event_triggers", SETTING_BOOL, "on", SETTING_SUPERUSER, 0, 0, NULL, NULL,
+	"Enables event triggers."},
     FIXED(BOOL, "exit_on_error", "off"),
     INT("extra_float_digits", "1", -15, 3,
 	"Sets the number of digits displayed for floating-point values."),

@@ -5,6 +5,7 @@
 
 #include "cluster/roles.h"
 #include "expr/array/array.h"
+#include "expr/type_impl.h"
 
 /* In the order in which an aclitem lists them. */
 static const char letters[] = "arwdDxtXUCTcsAm";
@@ -148,22 +149,37 @@ gw_set_acl(struct gw_fill *f, const char *column, struct str stored)
 	return gw_set_acl_list(f, column, &acl);
 }
 
+/* The privilege with this name, or 0. */
+static uint32_t
+right_named(struct str name)
+{
+	for (uint32_t i = 0; letters[i]; i++)
+		if (str_ieq(name, str_c(words[i])))
+			return 1u << i;
+	return str_ieq(name, STR("TEMP")) ? CL_TEMPORARY : 0;
+}
+
 BODY(makeaclitem)
 {
 	struct cl_grant g = {(uint32_t)args[0].u.i, (uint32_t)args[1].u.i, 0};
+	struct str list = args[2].u.s;
 	struct gw_caller call;
 
 	UNUSED(n);
 	TRY(gw_caller_of(ctx, &call));
-	for (uint32_t i = 0; letters[i]; i++)
-		if (str_ieq(args[2].u.s, str_c(words[i])))
-			g.rights = 1u << i;
-	if (str_ieq(args[2].u.s, STR("TEMP")))
-		g.rights = CL_TEMPORARY;
-	if (!g.rights)
-		return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "unrecognized privilege type: \"%.*s\"",
-		    STR_FMT(args[2].u.s));
+	for (size_t i = 0, start = 0; i <= list.len; i++) {
+		struct str name;
+
+		if (i < list.len && list.p[i] != ',')
+			continue;
+		name = ex_trim(str_of(list.p + start, i - start));
+		if (!right_named(name))
+			return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+			    "unrecognized privilege type: \"%.*s\"",
+			    STR_FMT(name));
+		g.rights |= right_named(name);
+		start = i + 1;
+	}
 	g.rights |= args[3].u.b ? CL_GRANT_OPTION(g.rights) : 0;
 	ex_set_str(out, item_of(ctx->arena, call.catalog, g).u.s);
 	return NULL;
@@ -311,8 +327,8 @@ emit_default(struct gw_fill *f, uint32_t oid, uint32_t role,
 	return gw_emit(f);
 }
 
-static struct err *
-fill_defaults(struct gw_fill *f)
+struct err *
+gw_each_default_acl(struct gw_fill *f, gw_default_acl_visitor *visit)
 {
 	uint32_t oid = FIRST_DEFAULT_OID;
 	const struct cl_object *o;
@@ -323,13 +339,19 @@ fill_defaults(struct gw_fill *f)
 		     cl_defaults_next(o->u.role.default_acl, &at, &d);)
 			if (d.database == f->env->database &&
 			    cl_defaults_live(f->catalog, &d))
-				TRY(emit_default(f, oid++, o->id, &d));
+				TRY(visit(f, oid++, o->id, &d));
 	return NULL;
 }
 
+static struct err *
+fill_defaults(struct gw_fill *f)
+{
+	return gw_each_default_acl(f, emit_default);
+}
+
 static const struct gw_relation relations[] = {
-    {GW_TABLE(826, "pg_default_acl", 10088, 10087), .fill = fill_defaults,
-	.rows = 5,
+    {GW_TABLE(GW_PG_DEFAULT_ACL, "pg_default_acl", 10088, 10087),
+	.fill = fill_defaults, .rows = 5,
 	.columns = "oid oid!, defaclrole oid!, defaclnamespace oid!, "
 		   "defaclobjtype char!, defaclacl aclitem[]!"},
 };

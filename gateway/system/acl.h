@@ -15,6 +15,14 @@ struct err *gw_set_acl_list(
 struct err *gw_acl_array(struct arena *a, const struct sql_env *env,
     const struct cl_acl *acl, struct val *out);
 
+#define GW_PG_DEFAULT_ACL 826
+
+/* Visits the rows of pg_default_acl. `role` creates the objects. */
+typedef struct err *gw_default_acl_visitor(struct gw_fill *f, uint32_t oid,
+    uint32_t role, const struct cl_default_acl *d);
+struct err *gw_each_default_acl(
+    struct gw_fill *f, gw_default_acl_visitor *visit);
+
 /* Describes a row of pg_class, also a system relation or an index. */
 struct cl_securable gw_class_securable(
     struct arena *a, const struct sql_env *env, const struct gw_class *c);

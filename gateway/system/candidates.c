@@ -4,6 +4,7 @@
 
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
+#include "gateway/schema/checks.h"
 #include "sql/bind/large_object.h"
 #include "sql/bind/user_type.h"
 
@@ -111,6 +112,23 @@ gw_with_name(struct gw_fill *f, struct str name)
 		add_named(f, &list, str_skip(name, 1));
 	}
 	add_named(f, &list, name);
+	return sorted(list);
+}
+
+struct gw_candidates
+gw_with_constraint(struct gw_fill *f, struct str name)
+{
+	const struct str label = STR("_" GW_NOT_NULL_LABEL);
+	struct gw_candidates list = gw_with_name(f, name);
+
+	for (size_t i = 1; f->env->postgres_17 && i < name.len; i++) {
+		if (!str_has_prefix(str_skip(name, i), label))
+			continue;
+		/* The name of the domain may have been cut. */
+		if (name.len >= ARRAY_NAME_CUT)
+			return gw_in_database(f);
+		add_named(f, &list, str_of(name.p, i));
+	}
 	return sorted(list);
 }
 

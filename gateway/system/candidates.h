@@ -21,6 +21,8 @@ struct gw_candidates gw_of_kind(struct gw_fill *f, enum cl_kind kind);
 /* The objects that have this name or OID, or a part with it, such as a primary
  * key, a CHECK constraint or an array type. */
 struct gw_candidates gw_with_name(struct gw_fill *f, struct str name);
+/* The same, and the domains whose NOT NULL may be named after them so. */
+struct gw_candidates gw_with_constraint(struct gw_fill *f, struct str name);
 struct gw_candidates gw_with_oid(struct gw_fill *f, uint32_t oid);
 /* Chooses among the three above. The key of the lookup, if there is one, must
  * be the name or OID of an object or part. */

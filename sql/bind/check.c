@@ -42,6 +42,19 @@ sql_check_self_contained(
 	return NULL;
 }
 
+struct err *
+sql_refuse_tableoid(struct arena *a, const struct cl_table *t,
+    const struct sql_expr *e, const char *in)
+{
+	const struct sql_expr *found = sql_expr_find_column(a, e, "tableoid");
+
+	if (!found || !t->name.len || cl_table_column(t, STR("tableoid")))
+		return NULL;
+	return err_at(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			  "tableoid is not supported in %s", in),
+	    found->position);
+}
+
 /* ---- checks ---- */
 
 const struct cl_table *
@@ -105,6 +118,7 @@ sql_check_define(struct arena *a, const struct sql_env *env,
 
 	*column = STR_NONE;
 	TRY(sql_check_self_contained(a, e, "check constraint"));
+	TRY(sql_refuse_tableoid(a, t, e, "check constraints"));
 	e = sql_canonical(a, env, t, e, false);
 	TRY(bind_condition(a, recording, t, e, &bound));
 	if (!sql_expr_any(bound, note_column_ev, &position) &&

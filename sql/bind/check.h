@@ -7,6 +7,9 @@
 /* 0A000 if the expression has a subquery; `in` names the clause. */
 struct err *sql_check_self_contained(
     struct arena *a, const struct sql_expr *root, const char *in);
+/* 0A000 if an expression over a row of t reads the system column tableoid. */
+struct err *sql_refuse_tableoid(struct arena *a, const struct cl_table *t,
+    const struct sql_expr *e, const char *in);
 
 /* A table whose only column is VALUE: what the checks of a domain are bound
  * against. */

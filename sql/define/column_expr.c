@@ -94,6 +94,7 @@ sql_generated_define(struct arena *a, const struct sql_env *env,
 		return sql_unsupported_at(
 		    a, e->position, "generated columns of open tables");
 	TRY(sql_check_self_contained(a, e, "column generation expression"));
+	TRY(sql_refuse_tableoid(a, t, e, GENERATION));
 	e = sql_canonical(a, env, t, e, false);
 	TRY(bind_over_row(&b, t, e, GENERATION, &bound));
 	TRY(check_inputs(a, t, e));

@@ -692,6 +692,7 @@ alter_domain(struct conv *c, const AlterDomainStmt *q)
 	case 'C':
 		if (castNode(Constraint, q->def)->contype == CONSTR_NOTNULL) {
 			s->action = SQL_DOMAIN_SET_NOT_NULL;
+			s->label = dup(c, castNode(Constraint, q->def)->conname);
 			break;
 		}
 		s->action = SQL_DOMAIN_ADD_CONSTRAINT;

@@ -604,11 +604,13 @@ sql_fire_before_row(struct sql_triggers *ts, struct arena *a,
 		return NULL;
 	call = ts->x->firing->scratch;
 	arena_reset(call);
-	for (uint32_t i = 0; old && next && i < ts->table->n_columns; i++)
-		if (ts->table->columns[i].generated)
-			next[i] = val_null(ts->table->columns[i].type);
-	for (uint32_t i = 0; !e && *keep && i < ts->before_row.n; i++)
+	for (uint32_t i = 0; !e && *keep && i < ts->before_row.n; i++) {
+		for (uint32_t k = 0; old && next && k < ts->table->n_columns;
+		     k++)
+			if (ts->table->columns[k].generated)
+				next[k] = val_null(ts->table->columns[k].type);
 		e = fire_row(&ts->before_row.items[i], call, edit, keep);
+	}
 	if (e)
 		return err_copy(ts->x->arena, e);
 	ts->x->firing->skipped |= old && !*keep;

@@ -1,4 +1,5 @@
 /* CREATE ROLE, ALTER ROLE and ALTER ROLE ... RENAME TO. */
+#include "base/fiber.h"
 #include "expr/type.h"
 #include "gateway/commands/access/role_change.h"
 #include "gateway/session/identity.h"
@@ -14,6 +15,30 @@ is_md5(const char *text)
 	       strspn(text + 3, "0123456789abcdef") == 32;
 }
 
+struct probing {
+	const char *verifier;
+	bool empty;
+};
+
+static void
+probe(void *arg)
+{
+	struct probing *x = arg;
+
+	x->empty = verifier_is_empty(str_c(x->verifier));
+}
+
+/* A client may have hashed the password, with many iterations. Can yield. */
+static bool
+is_empty_password(struct gw_session *s, const char *text)
+{
+	struct probing x = {text, !*text};
+
+	if (wire_scram_is_verifier(str_c(text)))
+		fiber_compute(gw_session_worker(s)->world, probe, &x);
+	return x.empty;
+}
+
 static struct err *
 set_password(struct gw_session *s, struct arena *a, struct cl_role *role,
     const struct sql_option *o)
@@ -25,7 +50,7 @@ set_password(struct gw_session *s, struct arena *a, struct cl_role *role,
 	if (o->kind == SQL_OPT_NONE) /* PASSWORD NULL */
 		return NULL;
 	TRY(sql_option_text(a, o, &text));
-	if (!*text) {
+	if (is_empty_password(s, text)) {
 		struct err *e = ERR(a, ERRCODE_WARNING,
 		    "empty string is not a valid password, clearing "
 		    "password");

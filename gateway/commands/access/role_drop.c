@@ -265,6 +265,15 @@ check_drop(struct gw_roles *x, const struct cl_role *role)
 	return check_dependents(x, role);
 }
 
+static bool
+is_repeated(const struct sql_drop *d, uint32_t i)
+{
+	for (uint32_t k = 0; k < i; k++)
+		if (strcmp(d->names.items[k].name, d->names.items[i].name) == 0)
+			return true;
+	return false;
+}
+
 static struct err *
 decide_drop(struct gw_roles *x)
 {
@@ -276,6 +285,8 @@ decide_drop(struct gw_roles *x)
 		const struct cl_object *o;
 		struct err *e = gw_roles_named(x, d->names.items[i].name, &o);
 
+		if (e && is_repeated(d, i))
+			continue;
 		if (e && !d->if_exists)
 			return e;
 		if (e) {

@@ -94,12 +94,17 @@ read_option(struct arena *a, const struct sql_option *o,
 	    {"failover", &unsupported}, {"run_as_owner", &s->run_as_owner},
 	    /* Only superusers own subscriptions, so this changes nothing. */
 	    {"password_required", &ignored}};
+	const char *text;
 	size_t i = 0;
 
 	while (strcmp(o->name, flags[i].name) != 0)
 		if (++i == sizeof flags / sizeof *flags)
 			return read_text_option(a, o, s);
-	TRY(sql_option_bool(a, o, flags[i].value));
+	if (flags[i].value == &s->streaming && !sql_option_text(a, o, &text) &&
+	    strcasecmp(text, "parallel") == 0)
+		s->streaming = true;
+	else
+		TRY(sql_option_bool(a, o, flags[i].value));
 	return unsupported
 		   ? ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 			 "subscriptions with %s are not supported", o->name)

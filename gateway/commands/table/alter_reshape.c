@@ -333,6 +333,9 @@ check_constants_of(struct arena *a, const struct sql_env *env,
 			    "The definition of %s would fail: %s.",
 			    sql_describe_object(a, env->catalog, env, user),
 			    e->message);
+		/* No value of the domain could be tested any more. */
+		if (e && user->kind == CL_TYPE && d->part == CL_SUB_CHECK)
+			return gw_without_position(e);
 	}
 	return NULL;
 }

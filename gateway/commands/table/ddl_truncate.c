@@ -150,14 +150,15 @@ gw_truncate_list(struct gw_stmt *s, struct arena *a, const struct cl_catalog *c,
 		while ((f = cl_foreign_to_rows(c, parent->id, &at))) {
 			const struct cl_table *child =
 			    cl_catalog_table(c, f->table);
+			uint32_t first = out->n;
 
 			if (!child || is_listed(out, child->id))
 				continue;
 			if (!t->cascade)
 				return referenced(a, child->name, parent->name);
-			if (!t->told)
-				notice(s, a, child);
 			TRY(list(&l, child, !child->partitioning.strategy));
+			while (!t->told && first < out->n)
+				notice(s, a, out->tables[first++]);
 		}
 	}
 	return t->restart ? check_sequences(&l) : NULL;

@@ -41,6 +41,16 @@ name_free(struct arena *a, const struct cl_type *t, struct str name)
 	    STR_FMT(name), STR_FMT(t->name));
 }
 
+/* A name for NOT NULL, as far as the catalog can store it. */
+static struct str
+storable_name(const struct gw_portal *p, const char *name)
+{
+	return p->env.postgres_17 &&
+		       gw_has_level(&p->stmt, CL_FEATURE_NAMED_NOT_NULL)
+		   ? str_c(name)
+		   : STR_NONE;
+}
+
 static struct err *
 not_possible(struct arena *a, const struct sql_constraint *c)
 {
@@ -83,13 +93,14 @@ define_default(struct gw_portal *p, const struct cl_type *t,
     const struct sql_expr *e, struct cl_column *base)
 {
 	struct sql_pinned sequences;
+	struct str name = base->name;
 
 	base->default_sql = STR_NONE;
 	base->n_default_types = 0;
 	base->name = t->name;
 	if (e && e->kind != SQL_E_NULL)
 		TRY(sql_default_define(p->arena, &p->env, e, base, &sequences));
-	base->name = STR_NONE;
+	base->name = name;
 	return NULL;
 }
 
@@ -140,6 +151,7 @@ gw_define_domain(
 			null = true;
 		} else if (c->kind == SQL_CON_NOT_NULL) {
 			t->base.flags |= CL_COL_NOT_NULL;
+			t->base.name = storable_name(p, c->name);
 		} else if (c->kind != SQL_CON_DEFAULT) {
 			TRY(define_check(p, t, c, &check));
 			gw_checks_put(
@@ -164,8 +176,9 @@ struct edit {
 	enum sql_type_action action;
 	struct cl_column base; /* with the new default */
 	struct cl_check check; /* the one that is added, or only its name */
-	struct str new_name;
+	struct str new_name;   /* of a check, or of NOT NULL */
 	bool not_valid;
+	bool of_not_null; /* RENAME CONSTRAINT */
 };
 
 static struct err *
@@ -206,8 +219,10 @@ edit_domain(struct arena *a, struct cl_type *t, void *arg)
 		return NULL;
 	case SQL_DOMAIN_SET_NOT_NULL:
 		t->base.flags |= CL_COL_NOT_NULL;
-		return NULL;
+		t->base.name = x->new_name;
+		return name_free(a, t, x->new_name);
 	case SQL_DOMAIN_DROP_NOT_NULL:
+		t->base.name = STR_NONE;
 		t->base.flags &= ~CL_COL_NOT_NULL;
 		return NULL;
 	case SQL_DOMAIN_ADD_CONSTRAINT:
@@ -215,7 +230,10 @@ edit_domain(struct arena *a, struct cl_type *t, void *arg)
 		gw_checks_put(a, &t->checks, &t->n_checks, &x->check);
 		return NULL;
 	default:
-		return edit_check(a, t, x);
+		if (!x->of_not_null)
+			return edit_check(a, t, x);
+		t->base.name = x->new_name;
+		return name_free(a, t, x->new_name);
 	}
 }
 
@@ -488,12 +506,14 @@ gw_alter_domain(struct gw_portal *p, const struct sql_alter_type *at,
 	    .check.name = str_c(at->label)};
 	const struct cl_check *old =
 	    gw_checks_find(t->checks, t->n_checks, x.check.name);
+	struct str not_null = gw_not_null_name(p->arena, &p->env, t);
 
 	switch (at->action) {
 	case SQL_DOMAIN_DEFAULT:
 		TRY(define_default(p, t, at->expr, &x.base));
 		break;
 	case SQL_DOMAIN_SET_NOT_NULL:
+		x.new_name = storable_name(p, at->label);
 		return set_not_null(p, t, x);
 	case SQL_DOMAIN_ADD_CONSTRAINT:
 		return add_check(p, t, at->constraint);
@@ -504,7 +524,9 @@ gw_alter_domain(struct gw_portal *p, const struct sql_alter_type *at,
 		return old ? validate_check(p, t, old)
 			   : no_constraint(p->arena, t, at->label);
 	case SQL_DOMAIN_DROP_CONSTRAINT:
-		if (old || !at->if_exists)
+		if (not_null.len && str_eq(not_null, x.check.name))
+			x.action = SQL_DOMAIN_DROP_NOT_NULL;
+		if (old || !at->if_exists || x.action != at->action)
 			break;
 		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION, "%s, skipping",
 		    no_constraint(p->arena, t, at->label)->message);
@@ -512,6 +534,11 @@ gw_alter_domain(struct gw_portal *p, const struct sql_alter_type *at,
 	case SQL_DOMAIN_RENAME_CONSTRAINT:
 		x.check.name = str_c(at->other);
 		x.new_name = str_c(at->label);
+		x.of_not_null = not_null.len && str_eq(not_null, x.check.name);
+		if (x.of_not_null)
+			TRY(gw_need_level(p->stmt.worker, p->arena,
+			    CL_FEATURE_NAMED_NOT_NULL,
+			    "renaming a NOT NULL constraint"));
 		break;
 	default:
 		break;

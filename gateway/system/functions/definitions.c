@@ -5,6 +5,7 @@
 #include "cluster/options.h"
 #include "expr/search/analyzer.h"
 #include "expr/search/search.h"
+#include "gateway/schema/checks.h"
 #include "gateway/system/describing.h"
 #include "gateway/system/dump.h"
 #include "gateway/system/functions/definitions.h"
@@ -428,6 +429,8 @@ DEFINITION_BODY(get_constraintdef)
 		buf_printf(&b, "CHECK (%.*s)%s%s", STR_FMT(text),
 		    check->no_inherit ? " NO INHERIT" : "",
 		    check->validated ? "" : " NOT VALID");
+	} else if (gw_not_null_by_oid(ctx->arena, &call.env, oid).len) {
+		buf_str(&b, STR("NOT NULL"));
 	} else if ((o = gw_foreign_by_oid(call.catalog, oid))) {
 		gw_put_foreign_key(&p, &b, &o->u.foreign);
 	} else if (gw_trigger_constraint_text(call.catalog, oid)) {

@@ -2,6 +2,7 @@
 #include "cluster/catalog_kind.h"
 #include "expr/fts/config.h"
 #include "expr/scalar/reg.h"
+#include "gateway/schema/checks.h"
 #include "gateway/system/describing.h"
 #include "gateway/system/functions/regclass.h"
 #include "gateway/system/objects.h"
@@ -77,9 +78,12 @@ constraint(struct arena *a, const struct sql_env *env, uint32_t oid)
 {
 	const struct cl_object *o;
 	const struct cl_check *check = sql_check_by_oid(env->catalog, oid, &o);
+	struct str not_null = gw_not_null_by_oid(a, env, oid);
 	const struct cl_table *t;
 	struct gw_pg_class c;
 
+	if (not_null.len)
+		return named(a, "constraint", not_null);
 	if (check)
 		return o->kind == CL_TYPE ? named(a, "constraint", check->name)
 					  : constraint_on(a, env, check->name,

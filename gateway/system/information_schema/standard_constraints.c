@@ -1,4 +1,5 @@
 /* information_schema: constraints. A NOT NULL column counts as a check. */
+#include "gateway/schema/checks.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/information_schema/standard.h"
 #include "sql/bind/standard_domain.h"
@@ -304,7 +305,11 @@ each_check_of_domain(
 {
 	const struct cl_type *t = &o->u.type;
 	struct gw_class c = {.schema = t->schema, .name = t->name, .object = o};
+	const struct cl_column value = {.name = STR("VALUE")};
+	struct str name = gw_not_null_name(f->arena, f->env, t);
 
+	if (name.len)
+		TRY(fn(f, &(struct constraint){&c, name, .not_null = &value}));
 	for (uint32_t i = 0; i < t->n_checks; i++)
 		TRY(fn(f, &(struct constraint){
 			      &c, t->checks[i].name, .check = &t->checks[i]}));

@@ -2,6 +2,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "expr/scalar/reg.h"
+#include "gateway/schema/checks.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/partitions.h"
 #include "gateway/system/pg_catalog/triggers.h"
@@ -23,7 +24,7 @@ begin(struct gw_fill *f, uint32_t oid, struct str name, uint32_t schema,
 	gw_set_char(f, "confdeltype", ' ');
 	gw_set_char(f, "confmatchtype", ' ');
 	gw_set_bool(f, "conislocal", true);
-	gw_set_bool(f, "connoinherit", kind != 'c');
+	gw_set_bool(f, "connoinherit", kind != 'c' && kind != 'n');
 }
 
 /* ---- primary keys, unique and exclusion constraints ---- */
@@ -126,6 +127,21 @@ emit_checks(struct gw_fill *f, const struct cl_object *o, uint32_t schema,
 		TRY(gw_emit(f));
 	}
 	return NULL;
+}
+
+static struct err *
+emit_of_domain(struct gw_fill *f, const struct cl_object *o)
+{
+	const struct cl_type *t = &o->u.type;
+	struct str name;
+
+	TRY(emit_checks(f, o, t->schema, t->checks, t->n_checks));
+	name = gw_not_null_name(f->scratch, f->env, t);
+	if (!name.len)
+		return NULL;
+	begin(f, sql_part_oid(t->id, 0), name, t->schema, 'n');
+	gw_set_int(f, "contypid", sql_type_oid(o));
+	return gw_emit(f);
 }
 
 /* ---- foreign keys ---- */
@@ -295,7 +311,12 @@ fill_constraint(struct gw_fill *f)
 		return fill_of_index(f, oid);
 	if (by_table && oid)
 		return fill_of_table(f, oid, own);
-	list = all ? gw_in_database(f) : gw_candidates(f);
+	if (all)
+		list = gw_in_database(f);
+	else if (val_has_bytes(f->key->value.type))
+		list = gw_with_constraint(f, f->key->value.u.s);
+	else
+		list = gw_candidates(f);
 	TRY(gw_each_class_in(f, &list, emit_of_class));
 	for (uint32_t i = 0; i < list.n; i++) {
 		const struct cl_object *o = list.items[i];
@@ -308,8 +329,7 @@ fill_constraint(struct gw_fill *f)
 			TRY(emit_trigger(f, &o->u.trigger));
 		if (o->kind == CL_TYPE &&
 		    gw_schema_is_local(f->env, o->u.type.schema))
-			TRY(emit_checks(f, o, o->u.type.schema,
-			    o->u.type.checks, o->u.type.n_checks));
+			TRY(emit_of_domain(f, o));
 	}
 	return NULL;
 }

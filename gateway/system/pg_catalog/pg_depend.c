@@ -12,6 +12,7 @@
 #include "gateway/largeobject/object.h"
 #include "gateway/schema/depend.h"
 #include "gateway/session/context.h"
+#include "gateway/system/acl.h"
 #include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/stored_routines.h"
@@ -20,6 +21,7 @@
 #include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/definition.h"
+#include "sql/partition/tree.h"
 #include "sql/print/print.h"
 
 enum {
@@ -27,7 +29,8 @@ enum {
 	AUTOMATIC = 'a',
 	INTERNAL = 'i',
 	EXTENSION = 'e',
-	PARTITION = 'P'
+	PARTITION = 'P',
+	PARTITION_TABLE = 'S'
 };
 
 struct address {
@@ -181,8 +184,8 @@ on_read_columns(struct listing *l, struct address x, const struct cl_need *need,
 		return any;
 	}
 	if (on->kind == CL_TABLE)
-		(void)on_used_columns(l, x, need, on);
-	return cl_object_relation(l->f->catalog, l->o) == on;
+		any = on_used_columns(l, x, need, on);
+	return any || cl_object_relation(l->f->catalog, l->o) == on;
 }
 
 static char
@@ -322,6 +325,17 @@ of_type(struct listing *l, struct address x, const struct cl_type *t)
 }
 
 static void
+of_partition_key(struct listing *l, const struct cl_table *t)
+{
+	for (uint32_t i = 0; t->partitioning.strategy && i < t->n_columns; i++)
+		if (sql_column_visible(&t->columns[i]) &&
+		    sql_part_key_reads(
+			l->arena, t, arena_cstr(l->arena, t->columns[i].name)))
+			add(l, address_of(l->o, t->columns[i].id),
+			    address_of(l->o, 0), INTERNAL);
+}
+
+static void
 of_parts(struct listing *l, const struct cl_object *o)
 {
 	struct address x = address_of(o, 0);
@@ -333,6 +347,13 @@ of_parts(struct listing *l, const struct cl_object *o)
 		    l, part_address(o, CL_SUB_CHECK, i), &checks[i].condition);
 	if (o->kind == CL_TABLE || o->kind == CL_VIEW)
 		of_relation(l);
+	if (o->kind == CL_TABLE && is_wanted(l->f, x))
+		of_partition_key(l, &o->u.table);
+	if (o->kind == CL_INDEX && o->u.index.inherited_from)
+		add(l, x,
+		    address_of(
+			cl_find(l->f->catalog, CL_TABLE, o->u.index.table), 0),
+		    PARTITION_TABLE);
 	if (o->kind == CL_TYPE)
 		of_type(l, x, &o->u.type);
 	if (o->kind == CL_INDEX && o->u.index.constraint)
@@ -658,6 +679,16 @@ large_object_needs(void *fill, struct arena *a, const struct val *row)
 }
 
 static struct err *
+default_acl_needs(struct gw_fill *f, uint32_t oid, uint32_t role,
+    const struct cl_default_acl *d)
+{
+	const struct address x = object(GW_PG_DEFAULT_ACL, oid);
+
+	TRY(needs_role(f, x, 0, role, 'o'));
+	return needs_grantees(f, x, 0, role, d->acl);
+}
+
+static struct err *
 fill_shdepend(struct gw_fill *f)
 {
 	const struct cl_object *o;
@@ -665,6 +696,7 @@ fill_shdepend(struct gw_fill *f)
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_DATABASE, &at));)
 		TRY(needs_roles(f, o));
 	TRY(each_below(f, f->env->database, needs_roles));
+	TRY(gw_each_default_acl(f, default_acl_needs));
 	return gw_lo_scan(f->source, f->arena,
 	    sql_lo_relation(gw_session_stmt(f->session)->catalog,
 		f->env->database, "objects"),

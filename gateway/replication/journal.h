@@ -3,6 +3,7 @@
 #ifndef GATEWAY_REPLICATION_JOURNAL_H
 #define GATEWAY_REPLICATION_JOURNAL_H
 
+#include "cluster/journal.h"
 #include "gateway/replication/owner.h"
 
 struct gw_services;
@@ -36,9 +37,22 @@ bool gw_journal_probe(struct gw_worker *w, struct arena *a, bool *has_pieces);
  * if it has counted only some of them, because all would take long. */
 bool gw_journal_count(struct gw_worker *w, struct arena *a, uint32_t database,
     cl_stamp since, cl_stamp until, uint64_t *bytes);
-/* The same after compression, which it measures in a sample of the pieces. */
-bool gw_journal_count_stored(struct gw_worker *w, struct arena *a,
-    uint32_t database, cl_stamp since, cl_stamp until, uint64_t *bytes);
+
+/* A count of a database's records after compression, which it measures in a
+ * sample of the pieces. It takes any number of steps. */
+struct gw_journal_usage {
+	uint32_t database;
+	/* Records after `stored` count, as unconfirmed from `confirmed` on. */
+	cl_stamp stored, confirmed, until;
+	uint64_t confirmed_bytes, unconfirmed_bytes;
+	cl_stamp newest;            /* of the counted records */
+	struct cl_journal_key last; /* zeroed before the first step */
+	bool done;
+};
+/* Counts some more pieces. After a failure it returns false, and *u is as it
+ * was. */
+bool gw_journal_usage_step(
+    struct gw_worker *w, struct arena *a, struct gw_journal_usage *u);
 
 /* ---- journal_size.c ---- */
 

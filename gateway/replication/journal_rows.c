@@ -11,9 +11,10 @@
 #define BATCH_ROWS    512u
 #define PURGE_BATCHES 128u /* of one call */
 #define SAMPLE_PIECES 128u
+#define STEP_PIECES   16384u
 /* Time limits of the reads that give up. */
 #define GLANCE_US  1000000u
-#define SAMPLE_US  5000000u
+#define STEP_US    10000000u
 #define EARLIER_US 200000u
 
 struct piece {
@@ -303,9 +304,11 @@ add_pieces(struct gw_stmt *s, struct arena *a, struct tally *t, cl_stamp first,
 
 /* Only a commit that was in flight at `since` has earlier keys. Another slot
  * may retain very many of those, so the search for it is short and optional. */
-static bool
-count(struct gw_worker *w, struct arena *a, struct tally t, uint64_t *bytes)
+bool
+gw_journal_count(struct gw_worker *w, struct arena *a, uint32_t database,
+    cl_stamp since, cl_stamp until, uint64_t *bytes)
 {
+	struct tally t = {database, since, .until = cl_stamp_ceil(until)};
 	struct glance g;
 	bool complete =
 	    glance_begin(&g, w, a) &&
@@ -314,32 +317,90 @@ count(struct gw_worker *w, struct arena *a, struct tally t, uint64_t *bytes)
 	if (complete)
 		(void)add_pieces(
 		    glance_for(&g, EARLIER_US), g.arena, &t, 0, t.since);
-	/* An unknown size must not make a slot look like the largest. */
-	if (complete && t.n_large &&
-	    subtract_savings(glance_for(&g, SAMPLE_US), g.arena, &t)) {
-		complete = false;
-		t.bytes = 0;
-	}
 	glance_end(&g);
 	*bytes = t.bytes;
 	return complete;
 }
 
-bool
-gw_journal_count(struct gw_worker *w, struct arena *a, uint32_t database,
-    cl_stamp since, cl_stamp until, uint64_t *bytes)
+static struct str
+key_after_last(struct arena *a, const struct gw_journal_usage *u)
 {
-	return count(w, a,
-	    (struct tally){database, since, .until = cl_stamp_ceil(until)},
-	    bytes);
+	struct buf b;
+
+	if (u->last.database != u->database)
+		return cl_journal_bound(a, u->database, 0);
+	buf_init(&b, a);
+	cl_journal_key_put(&b, &u->last);
+	return cl_key_after(a, buf_view(&b));
+}
+
+/* Ends early between two pieces, so that even a slow step makes progress. */
+static struct err *
+walk_on(struct gw_stmt *s, struct arena *a, struct gw_journal_usage *u,
+    struct tally *confirmed, struct tally *unconfirmed)
+{
+	struct world *w = s->worker->world;
+	struct sql_source *src = gw_source_new(a, s);
+	const struct sql_scan_req what = {.table = &ex_outcomes,
+	    .in_snapshot = true,
+	    .start = key_after_last(a, u),
+	    .end = cl_journal_bound(a, u->database, u->until),
+	    .ordered = true,
+	    .all_at_once = true};
+	struct arena *scratch = arena_new(a, "piece");
+	uint64_t end_us = WORLD_FOREVER;
+	struct cl_journal_key key;
+	struct sql_scan *scan;
+	struct sql_row row;
+	struct err *e = NULL;
+	bool more = true;
+
+	TRY(src->ops->scan_open(src, a, &what, &scan));
+	for (uint32_t n = 0;
+	     n < STEP_PIECES && world_mono_us(w) < end_us &&
+	     !(e = src->ops->scan_next(scan, scratch, &row, &more)) && more &&
+	     !(e = gw_stmt_breathe(s, scratch));
+	     n++, arena_reset(scratch)) {
+		if (!n)
+			end_us = world_mono_us(w) + GLANCE_US;
+		if (!cl_journal_key_get(row.key, &key))
+			continue;
+		u->last = key;
+		if (row.stamp <= u->stored || row.stamp > u->until)
+			continue;
+		add_piece(w, row.stamp > u->confirmed ? unconfirmed : confirmed,
+		    &key);
+		if (row.stamp > u->newest)
+			u->newest = row.stamp;
+	}
+	u->done = !more;
+	if (e)
+		e = err_copy(a, e);
+	src->ops->scan_close(scan);
+	return e;
 }
 
 bool
-gw_journal_count_stored(struct gw_worker *w, struct arena *a, uint32_t database,
-    cl_stamp since, cl_stamp until, uint64_t *bytes)
+gw_journal_usage_step(
+    struct gw_worker *w, struct arena *a, struct gw_journal_usage *u)
 {
-	return count(w, a,
-	    (struct tally){database, since, cl_stamp_ceil(until),
-		.sample = NEW_N(a, struct cl_journal_key, SAMPLE_PIECES)},
-	    bytes);
+	struct gw_journal_usage next = *u;
+	struct tally parts[2] = {{0}};
+	struct glance g;
+	bool ok = glance_begin(&g, w, a);
+
+	for (struct tally *t = parts; t < parts + 2; t++)
+		t->sample =
+		    NEW_N(g.arena, struct cl_journal_key, SAMPLE_PIECES);
+	ok = ok && !walk_on(glance_for(&g, STEP_US), g.arena, &next, &parts[0],
+		       &parts[1]);
+	for (struct tally *t = parts; ok && t < parts + 2; t++)
+		ok = !t->n_large ||
+		     !subtract_savings(glance_for(&g, STEP_US), g.arena, t);
+	glance_end(&g);
+	next.confirmed_bytes += parts[0].bytes;
+	next.unconfirmed_bytes += parts[1].bytes;
+	if (ok)
+		*u = next;
+	return ok;
 }

@@ -7,6 +7,7 @@
 #include "gateway/kv/expiry.h"
 #include "gateway/replication/apply.h"
 #include "gateway/replication/journal.h"
+#include "gateway/replication/largest.h"
 #include "gateway/replication/slot.h"
 #include "gateway/worker/options.h"
 #include "gateway/worker/view.h"
@@ -30,6 +31,7 @@ struct keeper {
 	uint64_t purged, sweep_at_us;
 	uint64_t measure_at_us;
 	uint64_t probe_at_us; /* for a journal without slots */
+	struct gw_largest largest;
 };
 
 struct pass {
@@ -182,48 +184,6 @@ confirmed_of(const struct pass *p, const struct cl_object *o)
 	return gw_slot_confirmed(&o->u.slot, &s);
 }
 
-/* The slot with the most unconfirmed bytes as stored, or the oldest of those
- * that have too many to count. It is 0 if a slot retains even more that it has
- * confirmed. It is also 0 if no slot explains a journal of that size, as when a
- * replica has not applied the last purge yet. */
-static uint32_t
-largest_slot(struct keeper *k, struct pass *p, uint64_t journal_bytes)
-{
-	cl_stamp now = cl_stamp_of_us(gw_peers_time_us(k->worker->peers));
-	/* The counts omit the overhead of rows, which can be nearly half. */
-	uint64_t most =
-	    journal_bytes / cl_kind_count(p->catalog, CL_REPLICATION_SLOT) / 4;
-	const struct cl_object *o;
-	uint32_t largest = 0;
-
-	for (size_t at = 0;
-	     (o = cl_each(p->catalog, CL_REPLICATION_SLOT, &at));) {
-		const struct cl_replication_slot *s = &o->u.slot;
-		cl_stamp from = confirmed_of(p, o);
-		uint64_t unconfirmed = 0, confirmed = 0;
-
-		if (!s->journal_from || cl_slot_loss(p->catalog, s).len)
-			continue;
-		if (from < now &&
-		    !gw_journal_count_stored(k->worker, p->arena, s->database,
-			from, now, &unconfirmed) &&
-		    unconfirmed)
-			unconfirmed = UINT64_MAX - from;
-		if (from > s->position)
-			(void)gw_journal_count_stored(k->worker, p->arena,
-			    s->database, s->position, from, &confirmed);
-		if (unconfirmed > most) {
-			most = unconfirmed;
-			largest = o->id;
-		}
-		if (confirmed > most) {
-			most = confirmed;
-			largest = 0;
-		}
-	}
-	return largest;
-}
-
 /* Senders store their positions rarely, and only those let the journal shrink.
  */
 static void
@@ -250,8 +210,10 @@ limit_journal(struct keeper *k, struct pass *p)
 	uint32_t victim;
 	uint64_t bytes;
 
-	if (!p->slots)
+	if (!p->slots) {
 		metric_set(M_GW_JOURNAL_BYTES, 0);
+		gw_largest_reset(&k->largest);
+	}
 	if (!w->settings || !p->slots || gw_level(w) < CL_FEATURE_JOURNAL ||
 	    world_mono_us(w->world) < k->measure_at_us)
 		return;
@@ -265,9 +227,13 @@ limit_journal(struct keeper *k, struct pass *p)
 	k->measure_at_us =
 	    world_mono_us(w->world) +
 	    (room == GW_ROOM_AMPLE && !why ? MEASURE_US : PASS_US);
-	if (!why || !purged)
+	if (!why)
+		gw_largest_reset(&k->largest);
+	if (!why || !purged ||
+	    !gw_largest_find(&k->largest, w,
+		&(struct gw_largest_input){p->catalog, &p->reports, bytes},
+		&victim))
 		return;
-	victim = largest_slot(k, p, bytes);
 	if (victim)
 		(void)gw_slot_invalidate(&k->owner, p->arena, victim, why);
 	else

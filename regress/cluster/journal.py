@@ -396,6 +396,39 @@ def slots_are_compared_by_their_compressed_size():
 
 
 @claim
+def a_slot_that_is_slow_to_count_is_not_taken_for_the_largest():
+    """Database `many` has more pieces than one step counts."""
+    with Source(1, groups=1, slot_journal_size="8MB") as cluster:
+        top = of_cluster(cluster)
+        many, big = top.fresh("many"), top.fresh("big")
+        for db in many, big:
+            db("create table t (v text)")
+            create_slot(db)
+        many("""do $$ begin for i in 1..20000 loop
+            insert into t values (''); commit; end loop; end $$""")
+        grow = "insert into t select %s from generate_series(1, %%d)" % LARGE
+        lost = "select slot_name from pg_replication_slots where wal_status = 'lost'"
+
+        def lost_beside_a_slow_node():
+            """The node runs for a hundredth of the time."""
+            cluster.nodes[0].pause()
+            time.sleep(0.3)
+            cluster.nodes[0].resume()
+            return top(lost)
+
+        big(grow % 26)
+        wait_for(lost_beside_a_slow_node, 240, "a slot is lost", pause=0.003)
+        equal(top(lost), [("big",)])
+        big("select pg_drop_replication_slot('big')")
+        # Only its last pieces make this slot the largest.
+        many(grow % 12)
+        create_slot(big)
+        big(grow % 14)
+        wait_for(lambda: top(lost), 60, "a second slot is lost")
+        equal(top(lost), [("many",)])
+
+
+@claim
 def a_consumer_that_keeps_up_keeps_its_slot():
     with Source(0, slot_journal_size="4MB") as server:
         db = Database([server.port])

@@ -283,6 +283,8 @@
 #define CL_FEATURE_TABLE_USERS 11u
 /* Followers compute costly index entries before the append. */
 #define CL_FEATURE_PRECOMPUTE 11u
+/* Nodes compile the rules of a collation before it is defined. */
+#define CL_FEATURE_COMPILE_RULES 11u
 /* Freeze and Adopt entries list their key ranges. */
 #define CL_FEATURE_LOGGED_RANGES 11u
 /* Row locks follow their rows to other nodes, and COMMIT verifies them. */

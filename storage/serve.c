@@ -2,6 +2,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "cluster/secret_list.h"
+#include "expr/text/compiled_rules.h"
 #include "storage/detour.h"
 #include "storage/exchange/exchange.h"
 #include "storage/facts.h"
@@ -797,6 +798,16 @@ serve_precompute(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_rules(struct st_request *r, void *msg)
+{
+	const struct cl_rules_compile *m = msg;
+	struct cl_rules_state out = {ex_rules_request(m->locale)};
+
+	st_reply(r, CL_MSG_RULES_STATE, &out);
+	return NULL;
+}
+
+static struct err *
 serve_resolve(struct st_request *r, void *msg)
 {
 	const struct cl_resolve *m = msg;
@@ -962,6 +973,7 @@ static const struct {
     {CL_MSG_COMMIT, serve_commit},
     {CL_MSG_PREPARE, serve_prepare},
     {CL_MSG_PRECOMPUTE, serve_precompute},
+    {CL_MSG_RULES_COMPILE, serve_rules},
     {CL_MSG_RESOLVE, serve_resolve},
     {CL_MSG_RESOLVE_ALL, serve_resolve_all},
     {CL_MSG_OUTCOME_GET, serve_outcome},

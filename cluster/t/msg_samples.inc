@@ -194,6 +194,8 @@ static const struct sample {
 	&(const struct cl_values){{"n", 1}, {"d", 1},
 	    .groups = (struct cl_log_index[]){{2, 3}}, .n_groups = 1},
 	"016e 0164 01 0200 0300000000000000"},
+    {CL_MSG_RULES_COMPILE, &(const struct cl_rules_compile){{"l", 1}}, "016c"},
+    {CL_MSG_RULES_STATE, &(const struct cl_rules_state){1}, "01"},
     {CL_MSG_PRECOMPUTE,
 	&(const struct cl_precompute){1, 2, 3, 4, 5, 6, 7, 8, 9,
 	    .parts = (struct cl_part_ref[]){{10}}, .n_parts = 1,

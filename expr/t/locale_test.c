@@ -1,4 +1,7 @@
 /* What keys store of a locale: the tables of C.UTF-8, and order keys. */
+#include "base/fiber.h"
+#include "base/guard.h"
+#include "base/world_real.h"
 #include "cluster/key.h"
 #include "cluster/msg.h"
 #include "expr/extension/citext/citext.h"
@@ -246,11 +249,54 @@ a_version_needs_no_compiled_rules(void)
 	calc_fini();
 }
 
+/* ICU adds all equivalent spellings of these strings, which takes long. */
+#define SLOW_RULES                                                             \
+	STR("und\n&a<ÅÅÅ<ÅÅΆ<ÅΆÅ<ÅΆΆ<ÄÅÅ<ÄÅΆ<ÄΆÅ<ÄΆΆ<ÖÅÅ<ÖÅΆ<ÖΆÅ<ÖΆΆ")
+
+static void
+collate_in_background(void *world)
+{
+	const struct ex_ctx ctx = {.arena = calc_arena()};
+	struct buf key;
+
+	CHECK(!ex_sort_key(&ctx, val_str(EX_TEXT, SLOW_RULES),
+	    val_str(EX_TEXT, STR("b")), &key));
+	world_real_stop(world);
+}
+
+static void
+note_whether_pending(void *pending)
+{
+	*(bool *)pending = ex_rules_are_pending(SLOW_RULES);
+}
+
+static void
+a_fiber_without_a_statement_yields_for_rules(void)
+{
+	struct world *w = world_real_new("test", NULL);
+	bool ran_meanwhile = false;
+
+	guard_ticks = 1; /* as in a server */
+	ex_rules_let_fibers_sleep(w);
+	fiber_spawn(w, "first", FIBER_STACK_GATEWAY, collate_in_background, w);
+	fiber_spawn(w, "second", FIBER_STACK_GATEWAY, note_whether_pending,
+	    &ran_meanwhile);
+	world_real_run(w);
+	CHECK(ran_meanwhile && !ex_rules_are_pending(SLOW_RULES));
+	ex_rules_let_fibers_sleep(NULL);
+	guard_ticks = 0;
+	world_real_free(w);
+	ex_collations_fini();
+	calc_fini();
+}
+
 CU_MAIN("locale", {"the_tables_never_change", the_tables_never_change},
     {"malformed_bytes_are_copied", malformed_bytes_are_copied},
     {"variants_have_fixed_ids", variants_have_fixed_ids},
     {"citext_keys_are_folded_text", citext_keys_are_folded_text},
     {"a_version_needs_no_compiled_rules", a_version_needs_no_compiled_rules},
+    {"a_fiber_without_a_statement_yields_for_rules",
+	a_fiber_without_a_statement_yields_for_rules},
     {"the_built_in_order_never_changes", the_built_in_order_never_changes},
     {"order_keys_are_golden", order_keys_are_golden},
     {"prefixes_and_comparisons_agree_with_keys",

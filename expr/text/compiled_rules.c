@@ -2,26 +2,34 @@
 
 #include <pthread.h>
 
+#include "base/fiber.h"
 #include "base/guard_offload.h"
 #include "base/sandbox.h"
+#include "cluster/catalog.h"
 #include "expr/text/collation.h"
 
-#define ENTRIES      128u
-#define DETACHED_MAX 8u
+#define ENTRIES  1024u
+#define SLEEP_US 2000u
+
+/* While an entry is COMPILING, no other thread changes its locale. */
+enum state { QUEUED, COMPILING, COMPILED };
 
 struct entry {
 	size_t len; /* 0: the entry is free */
-	char locale[EX_LOCALE_MAX + 1 + EX_RULES_MAX];
-	bool compiling; /* meanwhile no other thread changes the entry */
-	bool detached;
-	UCollator *icu; /* NULL after a failure */
+	enum state state;
+	bool in_catalog; /* at some time; other entries are replaced first */
+	UCollator *icu;  /* NULL after a failure */
 	UErrorCode status;
+	char locale[EX_LOCALE_MAX + 1 + EX_RULES_MAX];
 };
+
+static _Thread_local struct world *sleeps_in;
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* for all below */
 static pthread_cond_t compiled = PTHREAD_COND_INITIALIZER;
 static struct entry entries[ENTRIES];
-static unsigned next_victim, n_detached;
+static unsigned n_used, next_victim;
+static bool queue_has_thread;
 
 static bool
 fits(struct str tailored)
@@ -32,28 +40,39 @@ fits(struct str tailored)
 static struct entry *
 find(struct str tailored)
 {
-	for (struct entry *e = entries; e < entries + ENTRIES; e++)
+	for (struct entry *e = entries; e < entries + n_used; e++)
 		if (str_eq(tailored, str_of(e->locale, e->len)))
 			return e;
 	return NULL;
 }
 
-/* Returns an entry that the caller must compile, or NULL if all are busy. */
 static struct entry *
-claim(struct str tailored)
+victim(void)
 {
-	for (unsigned i = 0; i < ENTRIES; i++) {
+	if (n_used < ENTRIES)
+		return &entries[n_used++];
+	for (unsigned i = 0; i < 2 * ENTRIES; i++) {
 		struct entry *e = &entries[next_victim++ % ENTRIES];
 
-		if (e->compiling)
-			continue;
-		if (e->icu)
-			ucol_close(e->icu);
-		*e = (struct entry){.len = tailored.len, .compiling = true};
-		memcpy(e->locale, tailored.p, tailored.len);
-		return e;
+		if (e->state != COMPILING && (!e->in_catalog || i >= ENTRIES))
+			return e;
 	}
 	return NULL;
+}
+
+/* A new entry is QUEUED. Returns NULL if all entries are being compiled. */
+static struct entry *
+find_or_add(struct str tailored)
+{
+	struct entry *e = find(tailored);
+
+	if (e || !(e = victim()))
+		return e;
+	if (e->icu)
+		ucol_close(e->icu);
+	*e = (struct entry){.len = tailored.len, .state = QUEUED};
+	memcpy(e->locale, tailored.p, tailored.len);
+	return e;
 }
 
 static void *
@@ -66,11 +85,20 @@ compile(void *arg)
 	pthread_mutex_lock(&lock);
 	e->icu = U_SUCCESS(status) ? icu : NULL;
 	e->status = status;
-	e->compiling = false;
-	n_detached -= e->detached;
+	e->state = COMPILED;
 	pthread_cond_broadcast(&compiled);
 	pthread_mutex_unlock(&lock);
 	return NULL;
+}
+
+/* The caller has the lock, which this releases meanwhile. */
+static void
+compile_in_place(struct entry *e)
+{
+	e->state = COMPILING;
+	pthread_mutex_unlock(&lock);
+	(void)compile(e);
+	pthread_mutex_lock(&lock);
 }
 
 UCollator *
@@ -84,14 +112,11 @@ ex_rules_open(struct str tailored, UErrorCode *status)
 		return NULL;
 	}
 	pthread_mutex_lock(&lock);
-	while (!(e = find(tailored)) || e->compiling) {
-		if (e || !(e = claim(tailored))) {
+	while (!(e = find_or_add(tailored)) || e->state != COMPILED) {
+		if (e && e->state == QUEUED)
+			compile_in_place(e);
+		else
 			pthread_cond_wait(&compiled, &lock);
-			continue;
-		}
-		pthread_mutex_unlock(&lock);
-		(void)compile(e);
-		pthread_mutex_lock(&lock);
 	}
 	*status = e->status;
 	icu = e->icu ? ucol_clone(e->icu, status) : NULL;
@@ -125,26 +150,28 @@ ex_rules_are_pending(struct str locale)
 		return false;
 	pthread_mutex_lock(&lock);
 	e = find(locale);
-	pending = !e || e->compiling;
+	pending = !e || e->state != COMPILED;
 	pthread_mutex_unlock(&lock);
 	return pending;
 }
 
-/* Does nothing if the rules have an entry, or if too many threads compile. */
-static void
-start_compiling(struct str tailored)
+bool
+ex_rules_request(struct str locale)
 {
-	struct entry *e = NULL;
+	struct entry *e;
+	bool starts;
 
+	if (!ex_rules_are_pending(locale))
+		return false;
 	pthread_mutex_lock(&lock);
-	if (!find(tailored) && n_detached < DETACHED_MAX &&
-	    (e = claim(tailored))) {
-		e->detached = true;
-		n_detached++;
-	}
+	e = find_or_add(locale);
+	starts = e && e->state == QUEUED;
+	if (starts)
+		e->state = COMPILING;
 	pthread_mutex_unlock(&lock);
-	if (e)
+	if (starts)
 		guard_detach(compile, e);
+	return ex_rules_are_pending(locale);
 }
 
 static struct err *
@@ -152,19 +179,85 @@ await(void *arg)
 {
 	const struct str *locale = arg;
 
-	while (guard_may_pause() && ex_rules_are_pending(*locale)) {
-		start_compiling(*locale);
+	while (guard_may_pause() && ex_rules_request(*locale))
 		guard_pause();
-	}
 	return NULL;
+}
+
+void
+ex_rules_let_fibers_sleep(struct world *w)
+{
+	sleeps_in = w;
 }
 
 struct err *
 ex_rules_await(struct arena *a, struct str locale)
 {
-	return ex_rules_are_pending(locale)
-		   ? guard_run_ambient(a, await, &locale)
-		   : NULL;
+	struct world *w = sleeps_in;
+
+	if (!ex_rules_are_pending(locale))
+		return NULL;
+	TRY(guard_run_ambient(a, await, &locale));
+	while (w && fiber_self() && ex_rules_request(locale))
+		if (fiber_sleep(w, world_mono_us(w) + SLEEP_US) == WAKE_CANCEL)
+			fiber_yield(w);
+	return NULL;
+}
+
+/* ---- the rules of a catalog ---- */
+
+/* One thread suffices, since rules that are awaited get one of their own. */
+static void *
+compile_queue(void *arg)
+{
+	(void)arg;
+	pthread_mutex_lock(&lock);
+	for (struct entry *e = entries; e < entries + n_used;) {
+		if (e->state != QUEUED) {
+			e++;
+			continue;
+		}
+		compile_in_place(e);
+		e = entries;
+	}
+	queue_has_thread = false;
+	pthread_mutex_unlock(&lock);
+	return NULL;
+}
+
+static void
+enqueue(struct str locale)
+{
+	struct entry *e;
+	bool starts;
+
+	if (!ex_tailored_rules(locale).len || !fits(locale))
+		return;
+	pthread_mutex_lock(&lock);
+	e = find_or_add(locale);
+	if (e)
+		e->in_catalog = true;
+	starts = e && e->state == QUEUED && !queue_has_thread;
+	queue_has_thread |= starts;
+	pthread_mutex_unlock(&lock);
+	if (starts)
+		guard_detach(compile_queue, NULL);
+}
+
+/* Indexes and expressions take their rules from these two kinds of object. */
+void
+ex_rules_follow(const struct cl_catalog *c, uint64_t since)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0;
+	     (o = cl_catalog_next_change(c, CL_DATABASE, since, &at));)
+		if (!o->deleted)
+			enqueue(o->u.database.locale.name);
+	for (size_t at = 0;
+	     (o = cl_catalog_next_change(c, CL_COLLATION, since, &at));)
+		if (!o->deleted)
+			enqueue(o->u.collation.locale);
 }
 
 /* ---- definitions ---- */

@@ -1,9 +1,10 @@
 #include "gateway/commands/database_locale.h"
 
 #include "expr/func.h"
-#include "expr/text/compiled_rules.h"
 #include "expr/text/locale.h"
+#include "expr/text/tailoring.h"
 #include "gateway/commands/command.h"
+#include "gateway/kv/rules.h"
 #include "gateway/schema/ddl_int.h"
 #include "sql/bind/compatibility.h"
 
@@ -224,7 +225,7 @@ gw_database_locale(struct gw_portal *p, const struct sql_options *options,
 		out->turkic = cl_locale_turkic(out);
 	TRY(ex_locale_actual_version(a, out, &out->version));
 	if (!str_eq(out->name, from->name))
-		TRY(ex_rules_check(a, out->name));
+		TRY(gw_rules_prepare(&p->stmt, a, out->name));
 	if (!empty && !cl_locale_same(out, from))
 		return incompatible(a, out, from);
 	if (out->version.len && (given[COLLATION_VERSION].len || !empty))

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "cluster/catalog_build.h"
+#include "expr/text/compiled_rules.h"
 #include "gateway/worker/catalog_pace.h"
 #include "gateway/worker/catalog_share.h"
 #include "gateway/worker/options.h"
@@ -295,6 +296,8 @@ catalog_install(struct gw_catalog *c)
 	if (!next)
 		return;
 	version = cl_catalog_version(next);
+	ex_rules_let_fibers_sleep(c->world);
+	ex_rules_follow(next, gw_catalog_version(c));
 	cl_catalog_unref(c->now);
 	c->now = next;
 	if (version > c->wanted)

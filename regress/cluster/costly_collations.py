@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Text and rules that are costly for ICU delay only their own statement."""
+import os
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -187,6 +188,7 @@ def the_first_use_of_rules_delays_no_other_write():
             create table ruled (id int primary key, title text collate odd);
             insert into ruled values (1, 'b'), (2, 'z')""")
         equal(beside_writes(cluster, "create index plain on ruled (title)"), None)
+        restart(cluster)
         equal(beside_writes(cluster, "set statement_timeout = '200ms';"
                             "insert into ruled values (3, 'x')"), "57014")
         restart(cluster)
@@ -197,6 +199,43 @@ def the_first_use_of_rules_delays_no_other_write():
                     "insert into ruled values (3, 'a')"):
             equal(beside_writes(cluster, sql), None)
         equal(cluster.query("select id from ruled order by title"), [(3,), (2,), (1,)])
+
+
+def processor_seconds(process):
+    with open("/proc/%d/stat" % process.pid) as f:
+        fields = f.read().rsplit(")", 1)[1].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def work_of(processes, action):
+    before = [processor_seconds(p) for p in processes]
+    action()
+    return [processor_seconds(p) - b for p, b in zip(processes, before)]
+
+
+@claim
+def servers_compile_rules_before_their_first_use():
+    def use(table):
+        cluster.query("""create table {0} (title text collate odd unique);
+            create index on {0} (title desc);
+            insert into {0} values ('a'), ('b')""".format(table))
+
+    with Cluster(3, 1, groups=1) as cluster:
+        nodes = cluster.nodes
+        compiling = min(work_of(
+            nodes, lambda: cluster.query(DEFINE % ("odd", rules(70)))))
+        used = work_of(nodes, lambda: use("first"))
+        check(max(used) < compiling / 2, "definition", compiling, "s, use", used)
+        # No statement uses the rules after this start.
+        for server in nodes[2], cluster.gateways[0]:
+            server.terminate()
+            server.start()
+            wait_for(lambda: processor_seconds(server) > compiling / 2 and
+                     work_of([server], lambda: time.sleep(2)) < [0.1],
+                     120, server.name + " compiles them")
+        cluster.wait_works()
+        used = work_of([nodes[2], cluster.gateways[0]], lambda: use("second"))
+        check(max(used) < compiling / 2, "definition", compiling, "s, use", used)
 
 
 @claim

@@ -8,6 +8,7 @@
 #include "cluster/catalog_build.h"
 #include "cluster/event_log.h"
 #include "cluster/key.h"
+#include "expr/text/compiled_rules.h"
 #include "storage/engine/checksums.h"
 #include "storage/engine/damage.h"
 #include "storage/engine/kv.h"
@@ -160,6 +161,7 @@ set(struct st_node *n, struct cl_catalog *c)
 		c = st_witness_view(n, last_view, c);
 	missed = n->witness && st_witness_misses_arrival(n, c);
 	st_dropped_note(n, n->catalog.snap, c);
+	ex_rules_follow(c, cl_catalog_version(n->catalog.snap));
 	cl_catalog_unref(n->catalog.snap);
 	n->catalog.snap = c;
 	if (n->engine && n->engine->checksums &&

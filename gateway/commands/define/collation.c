@@ -1,9 +1,10 @@
 /* CREATE COLLATION and ALTER COLLATION ... REFRESH VERSION. */
 #include "expr/text/collation.h"
 #include "expr/name_settings.h"
-#include "expr/text/compiled_rules.h"
 #include "expr/text/locale.h"
+#include "expr/text/tailoring.h"
 #include "gateway/commands/define/text_object.h"
+#include "gateway/kv/rules.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/version.h"
@@ -248,7 +249,7 @@ create(struct gw_portal *p, const struct sql_define *d)
 	TRY(sql_collation_version(
 	    p->arena, sql_locale(&p->env), c, &c->version));
 	if (given[RULES])
-		TRY(ex_rules_check(p->arena, c->locale));
+		TRY(gw_rules_prepare(&p->stmt, p->arena, c->locale));
 	if (given[RULES_VERSION])
 		TRY(gw_attribute_text(
 		    p->arena, given[RULES_VERSION], &c->version));

@@ -275,7 +275,7 @@ signal_ev(void *arg, int sig)
 static void
 early_sighup(int sig)
 {
-	UNUSED(sig);
+	(void)sig;
 	atomic_store(&reload.missed, true);
 }
 

@@ -103,7 +103,7 @@ take_welcome(struct cl_dial *d, struct arena *a, struct net_conn *c,
 		d->key = cl_keyring_recognize(
 		    d->router->keyring, d->nonce, nonce, w->proof);
 	if (!d->key)
-		return ERR(a, ERRCODE_CONNECTION_FAILURE,
+		return ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
 		    "the forwarding node does not know the cluster key");
 	cl_proof(d->key->bytes, 'c', d->nonce, nonce, proof);
 	d->state = CL_DIAL_PROVING;

@@ -14,6 +14,7 @@ import struct
 import subprocess
 import tempfile
 import threading
+import time
 import urllib.error
 import urllib.request
 from unittest import mock
@@ -321,6 +322,23 @@ def a_node_may_be_down_during_a_change_of_the_key():
 
 
 # ---- TLS ----
+
+@claim
+def nodes_pause_between_handshakes_that_keep_failing():
+    """Without a pause, two nodes make over 20 attempts in a second."""
+    with Cluster(nodes=3, gateways=1, groups=1, options=("--tls",)) as cluster:
+        host, port = cluster.nodes[2].option("listen").split(":")
+        cluster.gateways[0].kill()
+        cluster.nodes[2].terminate(90)
+        with socket.create_server((host, int(port))) as server:
+            server.settimeout(60)
+            times = []
+            while len(times) < 80:
+                with server.accept()[0] as connection:
+                    connection.recv(4096)
+                times.append(time.monotonic())
+        check(times[-1] - times[40] > 4, "40 attempts took", times[-1] - times[40])
+
 
 def certificates(directory, *names):
     """Each name gets a server's certificate, and postgres a client's."""

@@ -20,6 +20,9 @@
 #define RENEW_US  5000000u
 /* From the start of TLS to READY. */
 #define SECURED_US (2 * NET_CONNECT_US)
+/* The pause after repeated refusals doubles, up to 1.6 s. */
+#define REFUSED_US        100000u
+#define REFUSED_DOUBLINGS 4u
 
 /*   CONNECTING -> GREETING -> PROVING -> OPEN
  *        |            |          |        |
@@ -73,6 +76,9 @@ struct peer {
 	struct net_conn *net;
 	struct cl_dial dial;
 	uint64_t dial_until_us; /* the timeout of the attempt */
+	bool securing;          /* the attempt has begun TLS */
+	uint32_t refusals;      /* since the connection was last open */
+	uint64_t next_dial_us;
 	struct cond changed;
 	uint64_t heard_us; /* when the last frame came */
 	uint64_t beat_us;  /* the round trip of the last heartbeat */
@@ -139,6 +145,18 @@ drop_route(struct peer *p, const char *why)
 	drop(p, why);
 }
 
+/* A wrong key or certificate stays wrong, and each attempt costs both nodes a
+ * TLS handshake. During the pause, calls fail as if the other node were down.
+ */
+static void
+count_refusal(struct peer *p)
+{
+	if (p->refusals)
+		p->next_dial_us = world_mono_us(p->node->world) +
+				  (REFUSED_US << (p->refusals - 1));
+	p->refusals += p->refusals <= REFUSED_DOUBLINGS;
+}
+
 static void
 send(struct peer *p, struct arena *a, uint64_t request, enum cl_msg_kind kind,
     const void *msg)
@@ -178,6 +196,7 @@ securing_ev(void *owner)
 {
 	struct peer *p = TAKE(struct peer, owner, PEER_MAGIC);
 
+	p->securing = true;
 	p->dial_until_us = world_mono_us(p->node->world) + SECURED_US;
 }
 
@@ -274,6 +293,7 @@ handshake(struct peer *p, struct arena *a, const struct cl_frame *f)
 			st_life_met(p->node, p->member, p->incarnation,
 			    str_of(p->life, ST_LIFE));
 		p->state = PEER_OPEN;
+		p->refusals = 0;
 		cond_broadcast(&p->changed);
 		return NULL;
 	}
@@ -355,6 +375,8 @@ take_frame(struct peer *p, struct str bytes)
 		/* A refusal in the handshake tells more than a lost
 		 * connection. */
 		memcpy(p->why_code, e->sqlstate, 6);
+		if (err_is(e, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION))
+			count_refusal(p);
 	}
 	arena_free(a);
 }
@@ -372,6 +394,8 @@ frame_ev(void *owner, struct str bytes)
 	}
 	a = arena_new(p->node->arena, "frame");
 	e = cl_dial_frame(&p->dial, a, p->net, bytes);
+	if (e && err_is(e, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION))
+		count_refusal(p);
 	if (e)
 		drop_route(p, e->message);
 	else if (p->dial.state == CL_DIAL_THROUGH)
@@ -386,6 +410,8 @@ closed_ev(void *owner, const char *why)
 
 	if (p->state != PEER_OPEN)
 		cl_route_failed(p->node->router, p->addr);
+	if (p->state != PEER_OPEN && p->securing)
+		count_refusal(p);
 	ended(p, why ? why : "closed");
 }
 
@@ -522,16 +548,21 @@ static struct err *
 connect_peer(struct peer *p, struct arena *a, uint64_t deadline_us)
 {
 	struct st_node *n = p->node;
+	bool pauses = world_mono_us(n->world) < p->next_dial_us;
 
-	if (p->state == PEER_CLOSED &&
+	/* Like a failed connect, this lets other fibers run. */
+	if (pauses && p->state == PEER_CLOSED)
+		(void)cond_wait(&p->changed, world_mono_us(n->world) + 1000);
+	if (!pauses && p->state == PEER_CLOSED &&
 	    st_peer_via(n, str_c(p->addr)) == CL_VIA_CALLBACK)
 		TRY(take_callback(p, a, deadline_us));
-	if (p->state == PEER_CLOSED) {
+	if (!pauses && p->state == PEER_CLOSED) {
 		const char *addr =
 		    cl_dial_begin(&p->dial, router_of(n), a, p->addr);
 		struct err *e;
 
 		p->credentials = cl_credentials_begin(n->world);
+		p->securing = false;
 		e = net_connect(n->world, a, addr, &events, p, &p->net);
 		if (e) {
 			cl_route_failed(n->router, p->addr);

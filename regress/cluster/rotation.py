@@ -212,20 +212,20 @@ def the_salt_of_an_unknown_role_outlasts_the_key_and_an_upgrade():
 def a_signal_during_the_start_reloads_afterwards():
     """The pid file is a pipe, so the start cannot end before the test reads it."""
     with Cluster(nodes=1, gateways=1) as cluster:
-        key, pid_file = (os.path.join(cluster.dir, "late." + x) for x in ("key", "pid"))
+        key, pipe = (os.path.join(cluster.dir, "late." + x) for x in ("key", "pipe"))
         old = read(cluster.gateways[0].option("cluster-key-file")).strip()
         write(key, old)
-        os.mkfifo(pid_file)
-        late = Process(pid_file, replace_options(
+        os.mkfifo(pipe)
+        late = Process(os.path.join(cluster.dir, "late.pid"), replace_options(
             cluster.gateways[0].argv, listen="127.0.0.1:%d" % free_ports(1),
-            http_listen="", threads=1, pid_file=pid_file, cluster_key_file=key))
+            http_listen="", threads=1, pid_file=pipe, cluster_key_file=key))
         late.start()
         try:
             wait_for(lambda: read("/proc/%d/wchan" % late.pid) == "wait_for_partner",
                      60, "the gateway opens its pid file")
             write(key, new_key() + " previous " + old)
             late.signal(signal.SIGHUP)
-            read(pid_file)
+            read(pipe)
             wait_for(lambda: lines(late, "event=cluster_key_reloaded"), 60,
                      "the gateway reads the new key")
         finally:

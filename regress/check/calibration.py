@@ -10,17 +10,16 @@ from pathlib import Path
 LIBRARY = "libwiredtiger.so.0"
 
 
-def loop_test(rounds: int) -> bytes:
-    """The instruction that compares the counter with its last value."""
-    return b"\x48\x3d" + struct.pack("<I", rounds - 1)
+def loop(rounds: int) -> bytes:
+    """The machine code of a loop that only counts in a volatile variable."""
+    count = bytes.fromhex("488b442418 4883c001 4889442418 488b442418")
+    return count + b"\x48\x3d" + struct.pack("<I", rounds - 1) + b"\x76\xe5"
 
 
 def shortened(code: bytes) -> bytes | None:
-    """None unless the two tests of the loop are the only ones with its bound."""
-    old = loop_test(100_000_000)
-    if code.count(old) != 2 or code.rfind(old) - code.find(old) > 32:
-        return None
-    return code.replace(old, loop_test(1_000_000))
+    """None unless the library has that loop exactly once."""
+    old = loop(100_000_000)
+    return code.replace(old, loop(1_000_000)) if code.count(old) == 1 else None
 
 
 def library_path(builds: Path) -> Path | None:

@@ -69,10 +69,9 @@ def a_change_selects_its_own_tests():
 
 @claim
 def only_the_calibration_loop_of_the_engine_is_shortened():
-    long, short = calibration.loop_test(10**8), calibration.loop_test(10**6)
-    equal(calibration.shortened(b"a" + long + b"body" + long),
-          b"a" + short + b"body" + short)
-    for other in long, long * 3, long + bytes(100) + long:
+    long, short = calibration.loop(10**8), calibration.loop(10**6)
+    equal(calibration.shortened(long[-8:] + long + b"z"), long[-8:] + short + b"z")
+    for other in long[-8:], long * 2:
         equal(calibration.shortened(other), None)
 
 

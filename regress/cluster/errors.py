@@ -291,14 +291,17 @@ def a_mistyped_password_and_a_signed_address_leave_no_trace():
                     "crate user x in role a pasword %s"):
             texts += [sql, "do $$ begin %s; end $$" % sql,
                       "do $$ begin execute '%s'; end $$" % sql]
-        for url in "https://127.0.0.1/c?sig=%s", "https://u:%s@127.0.0.1/c", "s3://b/c?%s":
+        for url in ("https://127.0.0.1/c?sig=%s", "https://u:%s@127.0.0.1/c",
+                    "s3://b/c?%s"):
             texts += ["backup to '%s'" % url, "restore database d from '%s'" % url]
         for sql in texts:
             s.failure(c, sql % SECRET)
-        equal(s.failure(c, texts[0] % SECRET)["statement"], "create user x with <redacted>")
-        wait_for(lambda: len(s.lines("failed", area="backup")) == 3, 60, "all are logged")
-        for view in ("skaidb.failed_statements", "skaidb.finished_jobs", "skaidb.backups",
-                     "pg_stat_activity"):
+        equal(s.failure(c, texts[0] % SECRET)["statement"],
+              "create user x with <redacted>")
+        wait_for(lambda: len(s.lines("failed", area="backup")) == 3, 60,
+                 "all are logged")
+        for view in ("skaidb.failed_statements", "skaidb.finished_jobs",
+                     "skaidb.backups", "pg_stat_activity"):
             rows = s.sql("table " + view)
             check(rows and SECRET not in str(rows), view, rows)
         check(SECRET.encode() not in s.text, s.text)

@@ -278,7 +278,8 @@ def set_schema_needs_the_owner_of_all_members_but_relations():
         create type e as enum (); create type c as (a int);
         create collation plain (locale = 'C');"""})
     db(f"grant create on database {db.database} to alice", "set role alice",
-       "create schema a", "create schema b", "create extension own schema a", "reset role",
+       "create schema a", "create schema b", "create extension own schema a",
+       "reset role",
        *(f"alter {x} owner to bob" for x in ("table a.t", "view a.v", "sequence a.q")))
     move = "alter extension own set schema b"
     for member in "function a.f", "type a.e", "type a.c", "collation a.plain":
@@ -306,8 +307,8 @@ def files_that_hang_delay_only_their_readers():
         listed = "select name from pg_available_extensions where name = 'slow'"
         hangs[0] = 1
         reader("set statement_timeout = 100")
-        for sql in (listed, "table pg_available_extension_versions", "create extension slow",
-                    "select pg_extension_update_paths('slow')"):
+        for sql in (listed, "table pg_available_extension_versions",
+                    "create extension slow", "select pg_extension_update_paths('slow')"):
             reader.fails("57014", sql, "timeout")
         reader("reset statement_timeout")
         with concurrent.futures.ThreadPoolExecutor(1) as pool:

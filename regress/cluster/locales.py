@@ -183,7 +183,8 @@ UNFIT = """create table gap (w text) partition by range (w);
     insert into gap values ('New York');
     create table turned (w text) partition by range (w);
     create table turned1 partition of turned for values from ('New York') to ('Newark');
-    create table twice (w text, g bool generated always as (w < 'Newark') stored unique);
+    create table twice (w text,
+        g bool generated always as (w < 'Newark') stored unique);
     insert into twice values ('New York'), ('Sanaa')"""
 FORMER, PRESENT = [("San Jose",), ("Sanaa",)], [("Sanaa",), ("San Jose",)]
 
@@ -292,7 +293,8 @@ def stored_values_follow_the_database_of_their_table():
         check_calls(again, "calls", former)
         for clause in "0", "12", "11 template restored_old":
             again.close()
-            equal(admin.state("create database d compatibility_level " + clause), "22023")
+            equal(admin.state("create database d compatibility_level " + clause),
+                  "22023")
 
 
 def remedy(database, sql, code):

@@ -285,7 +285,8 @@ def reindex_lets_a_writer_that_it_waits_for_change_the_table():
     owner, writer = fresh(), Session()
     for begin in "", "begin;":
         for change in ("alter table t alter v type %s" % ("int" if begin else "bigint"),
-                       "alter table t add if not exists x int, alter spare set default 1",
+                       "alter table t add if not exists x int, "
+                       "alter spare set default 1",
                        "create unique index on t (id)"):
             writer.cur.execute("begin; update t set v = 0 where id = 1")
             result = owner.blocked(begin + "reindex table t", by=writer)

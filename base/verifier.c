@@ -9,6 +9,8 @@
 
 #define KEY            VERIFIER_KEY
 #define ITERATIONS_MAX 10000000
+/* Any role can set its own verifier, and the probe delays others' logins. */
+#define PROBED_ITERATIONS_MAX 65536
 
 struct str
 verifier_base64(struct arena *a, const void *p, size_t n)
@@ -188,7 +190,8 @@ verifier_is_empty(struct str text)
 	struct verifier given, empty;
 	uint8_t client[KEY];
 
-	if (!verifier_parse(text, &given))
+	if (!verifier_parse(text, &given) ||
+	    given.iterations > PROBED_ITERATIONS_MAX)
 		return false;
 	empty = given;
 	return verifier_derive(STR(""), &empty, client) &&

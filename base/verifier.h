@@ -26,7 +26,8 @@ bool verifier_parse(struct str text, struct verifier *out);
 /* Takes milliseconds of CPU time, also if `text` is no verifier: the time does
  * not reveal whether a role exists. Thread-safe. */
 bool verifier_matches(struct str text, struct str password);
-/* Whether it was made from the empty password. Thread-safe, and as slow. */
+/* Whether it was made from the empty password. False if its iterations would
+ * take more than tens of milliseconds. Thread-safe. */
 bool verifier_is_empty(struct str text);
 
 /* ---- shared with the SCRAM exchange ---- */

@@ -308,7 +308,8 @@ def files_that_hang_delay_only_their_readers():
         hangs[0] = 1
         reader("set statement_timeout = 100")
         for sql in (listed, "table pg_available_extension_versions",
-                    "create extension slow", "select pg_extension_update_paths('slow')"):
+                    "create extension slow",
+                    "select pg_extension_update_paths('slow')"):
             reader.fails("57014", sql, "timeout")
         reader("reset statement_timeout")
         with concurrent.futures.ThreadPoolExecutor(1) as pool:

@@ -165,7 +165,7 @@ struct pl_frame {
 	struct arena *refitted;
 	struct pl_former *former; /* by pl_var.index */
 	struct err *unfit;        /* why a variable could not be converted */
-	bool has_older_values;    /* the layout has changed during this run */
+	bool has_older_values;    /* it may have values of another layout */
 };
 
 /* ---- pl_cache.c ---- */

@@ -91,6 +91,21 @@ gw_pl_retype_fields(
 	return failure;
 }
 
+struct err *
+gw_pl_retype_arguments(struct gw_session *s, struct arena *a,
+    const struct cl_catalog *layout, uint32_t n, const struct val **args)
+{
+	struct pl_frame *f = gw_pl_state(s)->innermost;
+	struct val *copy;
+
+	if (!n || !f || !f->has_older_values || layout != f->layout)
+		return NULL;
+	copy = arena_dup(a, *args, n * sizeof *copy);
+	TRY(gw_pl_retype_fields(f, a, n, &copy));
+	*args = copy;
+	return NULL;
+}
+
 /* ---- former fields ---- */
 
 const struct val *

@@ -132,3 +132,31 @@ begin
     end;
 end $$;
 select (r).amount + 1, rs from readings;
+-- So it is if another routine stores it, or if it comes from an older cursor.
+create type gauge as (amount text);
+set check_function_bodies = off;
+create function keep_sql(k int, x gauge) returns int language sql as 'insert into gauges values (k, x) returning 1';
+create function keep_pl(k int, x gauge) returns int language plpgsql as 'begin insert into gauges values (k, x); return 1; end';
+begin;
+declare older cursor for select row('3')::gauge g;
+do $$
+declare
+    g gauge := row('1');
+    n int;
+begin
+    alter type gauge alter attribute amount type int;
+    create table gauges (k int, g gauge);
+    n := keep_sql(1, g);
+    perform keep_pl(2, g);
+    n := keep_pl(3, g);
+end $$;
+do $$
+declare
+    c refcursor := 'older';
+    r record;
+begin
+    fetch c into r;
+    insert into gauges values (4, r.g);
+end $$;
+commit;
+select k, (g).amount + 1 from gauges order by k;

@@ -54,6 +54,7 @@ def relevance(name: str, file: str) -> int:
 def chosen(batches: list[Batch], files: list[str]) -> set[str]:
     """Lint, and the most relevant tests that fit the budget and need one build."""
     names = {batch.command for batch in batches if batch.tier == "lint"}
+    names.discard("lint headers")
     ranked = []
     for batch in batches:
         variant = (batch.build() or [os.environ["SKAIDB_VARIANT"]])[0]

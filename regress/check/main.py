@@ -1,5 +1,5 @@
 """Installs what is missing, builds, runs the tests, and records each result. By
-default it runs the quick check: the same tests on every machine, in about ten minutes
+default it runs the quick check: the same tests on every machine, within 15 minutes
 on two cores. The exit status is 0 if no test has failed or is still to run."""
 import argparse
 import os
@@ -87,7 +87,7 @@ def prepare(args: argparse.Namespace) -> Path:
 
 
 def selected(args: argparse.Namespace) -> list[Batch]:
-    whole = ("unit", "model", "sql") if args.changed else ()
+    whole = ("lint", "unit", "model", "sql") if args.changed else ()
     batches = [batch for tier in args.tier
                for batch in tests.listed(tier, "full" if tier in whole else args.depth)]
     if args.changed:

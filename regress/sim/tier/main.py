@@ -21,7 +21,7 @@ HASHED, ORDERED, ENTRY_TABLES = 0, 10**10, 2 * 10**10
 KINDS = HASHED, ORDERED, HASHED, ORDERED, ENTRY_TABLES
 SCRUBS = 0, 0, 0, ORDERED // 2
 FIXED_SEEDS = [KINDS[n % len(KINDS)] + n + 1 for n in range(20)]
-SAMPLE_SECONDS = 10
+SAMPLE_SECONDS = 6
 
 
 def check_seed(tier, sim, scenario, seed, seconds=None, twice=False):

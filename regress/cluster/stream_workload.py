@@ -371,7 +371,7 @@ class Workload:
                           "serializable")
         end = "rollback" if self.r.random() < 0.08 else "commit"
         body = self.body()
-        # These can fail with one snapshot (doc/manual/known-issues.md).
+        # These can fail with one snapshot.
         text = " ".join(step.sql for step in body)
         if "rollback to" in text and ("partition high" in text or " n type " in text):
             level = "read committed"

@@ -250,7 +250,7 @@ class Writer(threading.Thread):
         try:
             while self.allowed.acquire() and not self.over:
                 steps = self.workload.transaction(in_block=True)
-                # Some fail for ever at that level (known-issues.md).
+                # Some fail for ever at that level.
                 steps[0] = Step(steps[0].sql.replace("serializable", "repeatable read"))
                 steps.insert(
                     1, Step("insert into done values (%d)" % len(self.transactions)))

@@ -360,11 +360,17 @@ has_true_time(const struct script *s)
 static void
 await_true_time(struct script *s)
 {
-	for (uint32_t i = 0; i < s->fleet->conf.gateways; i++)
-		sim_clock_drift(s->fleet->gateways[i].host, -500000);
-	do
+	bool first = true;
+
+	do {
+		/* The end of the work phase resets all clocks. */
+		if (first || s->client->run->phase != RUN_WORK)
+			for (uint32_t i = 0; i < s->fleet->conf.gateways; i++)
+				sim_clock_drift(
+				    s->fleet->gateways[i].host, -500000);
+		first = false;
 		client_sleep(s->client, REST_US);
-	while (!has_true_time(s));
+	} while (!has_true_time(s));
 	client_sleep(s->client, REST_US);
 	fleet_heal(s->fleet);
 }

@@ -851,7 +851,7 @@ get_in_order(const struct get *all)
 	return NULL;
 }
 
-/* As sql_back_off describes it. The row to wait for is found by halves. */
+/* Implements sql_back_off. A binary search finds the row to wait for. */
 static struct err *
 get_or_back_off(const struct get *all)
 {

@@ -81,7 +81,8 @@ struct trusting {
 	struct buf path;
 };
 
-/* The owner's own sessions search `public` too, whoever may create there. */
+/* `public` counts as trusted whatever its privileges are, because the owner's
+ * own sessions search it too. */
 static bool
 is_trusted(const struct trusting *x, uint32_t schema)
 {

@@ -47,7 +47,9 @@ gw_scan_inherits_suspicion(const struct sql_scan *sc)
 	       world_mono_us(stmt->worker->world) < stmt->ops->suspect_until_us;
 }
 
-/* Eager scans run beside those of other partitions. */
+/* Several groups count even if one node seems to lead them all, since the
+ * gateway's record of leaders may be stale. Eager scans run beside those of
+ * other partitions. */
 static bool
 feed_fans_out(const struct feed *st)
 {
@@ -60,7 +62,7 @@ feed_fans_out(const struct feed *st)
 		if (other->leader != st->leader && !replaced)
 			return true;
 	}
-	return sc->what->eager && st->others;
+	return st->others && (st->msg.n_slots > 1 || sc->what->eager);
 }
 
 void

@@ -134,19 +134,28 @@ def a_fatal_request_ends_one_node_and_no_gateway():
 @claim
 @with_faults
 def a_fatal_scan_of_all_leaders_ends_no_node():
-    def has_several_leaders():
-        return len({cluster.leader("select * from t where k = %d" % k)
-                    for k in range(1, 13)}) > 1
-
     with loaded(sharding="hash") as cluster:
         cluster.query("update t set bad = 1")
         for i, sql in enumerate(SCANS + (STEP, REWRITE)):
-            wait_for(has_several_leaders, 60, "the leaders are spread")
             fails(cluster, having(sql, ("node kill", "node overrun")[i % 2]))
             check(all(n.alive() for n in cluster.nodes), "a node has ended:", sql)
             equal(cluster.query("select sum(v) from t"), [(40,)])
             # The nodes forget what they suspect.
             restart(cluster, cluster.nodes)
+
+
+@claim
+@with_faults
+def a_fatal_scan_of_several_groups_with_one_leader_ends_no_node():
+    def has_one_leader():
+        return len({cluster.leader("select * from t where k = %d" % k)
+                    for k in range(1, 41)}) == 1
+
+    with loaded(sharding="hash", options=("--zones", "a,b,c")) as cluster:
+        cluster.query("alter table t set (leader_zone = 'b')")
+        wait_for(has_one_leader, 120, "one node leads all groups")
+        fails(cluster, having(SCANS[0], "node kill"))
+        check(all(n.alive() for n in cluster.nodes), "a node has ended")
 
 
 @claim

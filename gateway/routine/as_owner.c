@@ -81,8 +81,25 @@ struct trusting {
 	struct buf path;
 };
 
-/* `public` counts as trusted whatever its privileges are, because the owner's
- * own sessions search it too. */
+/* The schema's owner can grant itself the privilege, and a member of a role can
+ * use SET ROLE. */
+static bool
+caller_can_create_in(const struct trusting *x, const struct cl_object *schema)
+{
+	const struct cl_catalog *c = x->env->catalog;
+	uint32_t n;
+	const uint32_t *roles =
+	    cl_role_closure(x->path.arena, c, x->caller, CL_ALL_ROLES, &n);
+
+	for (uint32_t i = 0; i < n; i++)
+		if (cl_may(c, roles[i], CL_SCHEMA, schema->id, CL_CREATE))
+			return true;
+	return cl_role_is_member_in(
+	    c, x->env->database, x->caller, cl_object_owner(c, schema));
+}
+
+/* `public` may have any owner, because the owner's own sessions search it too.
+ */
 static bool
 is_trusted(const struct trusting *x, uint32_t schema)
 {
@@ -91,11 +108,12 @@ is_trusted(const struct trusting *x, uint32_t schema)
 
 	if (cl_id_is_temp(schema))
 		return false;
-	if (!o || str_eq(o->u.schema.name, STR("public")))
+	if (!o)
 		return true;
-	return (cl_object_owner(c, o) == x->owner ||
+	return (str_eq(o->u.schema.name, STR("public")) ||
+		   cl_object_owner(c, o) == x->owner ||
 		   cl_role_is_superuser(c, cl_object_owner(c, o))) &&
-	       !cl_may(c, x->caller, CL_SCHEMA, schema, CL_CREATE);
+	       !caller_can_create_in(x, o);
 }
 
 /* Runs as the owner, for whom "$user" and USAGE count. */

@@ -32,6 +32,29 @@ select factor();
 commit;
 show search_path;
 
+-- The schema public stays in the path until the caller can create objects there.
+reset role;
+create role path_maker;
+grant path_maker to path_keeper with inherit false;
+create function public.factor() returns int language sql return 7;
+set search_path = public, shop;
+set role path_keeper;
+reindex table sale;
+reset role;
+grant create on schema public to path_keeper;
+set role path_keeper;
+reindex table sale;
+reset role;
+revoke create on schema public from path_keeper;
+grant create on schema public to path_maker;
+set role path_keeper;
+reindex table sale;
+reset role;
+drop function public.factor();
+drop owned by path_maker;
+drop role path_maker;
+set search_path = mine, shop;
+
 -- The path also returns after an error.
 set role path_owner;
 update shop.rate set r = 2147483647;

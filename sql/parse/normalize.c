@@ -264,6 +264,43 @@ starts_with_string(struct str rest)
 	       (t.kind == SQL_TOK_BROKEN && t.start > 0);
 }
 
+static bool
+names_credential(struct str word)
+{
+	return str_ieq(word, STR("sig")) || str_ieq(word, STR("signature")) ||
+	       str_ieq(word, STR("token")) || str_ieq(word, STR("password")) ||
+	       str_ieq(word, STR("secret_access_key")) ||
+	       str_ieq(word, STR("aws_secret_access_key"));
+}
+
+/* Whether the text after a scheme continues a URL that has a password, or a
+ * parameter with a signature or token. Stopping at the next URL keeps the
+ * search linear. */
+static bool
+has_url_credentials(struct str rest)
+{
+	bool has_colon = false, in_host = true, in_query = false;
+	size_t name = 0;
+
+	if (!str_has_prefix(rest, STR("://")))
+		return false;
+	for (size_t i = 3; i < rest.len && !strchr(" \t\r\n'\"", rest.p[i]) &&
+			   !str_has_prefix(str_skip(rest, i), STR("://"));
+	     i++) {
+		const char c = rest.p[i];
+
+		if ((c == '@' && has_colon && !in_query) ||
+		    (c == '=' && in_query &&
+			names_credential(str_of(rest.p + name, i - name))))
+			return true;
+		has_colon |= c == ':' && in_host;
+		in_host &= c != '/';
+		in_query |= c == '?';
+		name = is_letter(c) ? name : i + 1;
+	}
+	return false;
+}
+
 struct str
 sql_before_password(struct str text)
 {
@@ -277,7 +314,8 @@ sql_before_password(struct str text)
 		    (defines_role || starts_with_string(str_skip(text, at))))
 			return str_of(text.p, at);
 		/* A connection string may have a password in several forms. */
-		if (subscribes && str_ieq(word, STR("connection")))
+		if ((subscribes && str_ieq(word, STR("connection"))) ||
+		    has_url_credentials(str_skip(text, at)))
 			return str_of(text.p, at);
 		subscribes |= str_ieq(word, STR("subscription")) && defines;
 		defines_role |= defines && (str_ieq(word, STR("role")) ||
@@ -301,8 +339,9 @@ is_any_word(struct str text, struct sql_token t, const char *words)
 	return false;
 }
 
-static bool
-fits_role_options(struct str text, struct sql_token last, struct sql_token t)
+bool
+sql_fits_role_options(
+    struct str text, struct sql_token last, struct sql_token t)
 {
 	return t.kind == SQL_TOK_CHAR || sql_token_is_char(text, last, ',') ||
 	       (sql_token_is_char(text, last, '-') &&
@@ -337,7 +376,7 @@ sql_before_stray_value(struct str text, bool invalid)
 					     "password set reset mapping")))
 			has_options = false;
 		else if (has_options && n > 3 &&
-			 !fits_role_options(text, last, t))
+			 !sql_fits_role_options(text, last, t))
 			return str_of(text.p, last.end);
 		if (invalid && is_any_word(text, t, "pass pw"))
 			return str_of(text.p, t.end);

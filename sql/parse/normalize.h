@@ -3,6 +3,7 @@
 #define SQL_PARSE_NORMALIZE_H
 
 #include "base/buf.h"
+#include "sql/parse/lex.h"
 
 /* What stands for a password and for all text after it. */
 #define SQL_REDACTED " <redacted>"
@@ -21,9 +22,13 @@ uint64_t sql_hash_text(struct str text);
  * and comments, and moves *at to its end. */
 struct str sql_next_word(struct str text, size_t *at);
 /* Returns the part of the text that may be shown: all of it, or the part up to
- * and including the word PASSWORD if a password may follow. The text need not
- * be valid SQL, and the statement may be inside a string or a function body. */
+ * and including the word PASSWORD if a password may follow, or the scheme of a
+ * URL with credentials. The text need not be valid SQL, and the statement may
+ * be inside a string or a function body. */
 struct str sql_before_password(struct str text);
+/* Whether the token t has a place after `last` among the options of a role. */
+bool sql_fits_role_options(
+    struct str text, struct sql_token last, struct sql_token t);
 /* Returns the text before the first token that has no place in CREATE or ALTER
  * ROLE, since a password may follow a wrong keyword, or none. With `invalid`,
  * the text has a syntax error, so its verb may be misspelled too. */

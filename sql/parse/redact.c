@@ -102,11 +102,35 @@ first_sign(struct str text, bool in_message)
 	return NOWHERE;
 }
 
+/* The parser has not checked a body, so the word PASSWORD may be misspelled
+ * there. */
+static bool
+has_role_in_body(struct str text)
+{
+	struct str last = STR_NONE;
+	bool has_body = false;
+
+	for (size_t at = 0; at < text.len;) {
+		struct str word = sql_next_word(text, &at);
+
+		if (has_body &&
+		    (str_ieq(last, STR("create")) ||
+			str_ieq(last, STR("alter"))) &&
+		    (str_ieq(word, STR("role")) || str_ieq(word, STR("user"))))
+			return true;
+		has_body |= str_ieq(word, STR("do")) ||
+			    str_ieq(word, STR("function")) ||
+			    str_ieq(word, STR("procedure"));
+		last = word;
+	}
+	return false;
+}
+
 bool
 sql_is_sensitive(struct str text)
 {
 	return text.len > SQL_SENSITIVE_SCAN ||
-	       first_sign(text, false) != NOWHERE;
+	       first_sign(text, false) != NOWHERE || has_role_in_body(text);
 }
 
 static struct str
@@ -153,10 +177,12 @@ put_unpadded(struct buf *out, struct str text, size_t max)
 struct context {
 	struct sql_token before[4]; /* the latest first */
 	bool sets, has_role, has_routine, has_secret_name;
-	bool in_do;    /* the statement begins with DO LANGUAGE */
-	bool named;    /* it follows a sensitive name */
-	bool assigned; /* it is the value of such a name */
-	bool computed; /* it is in a PL/pgSQL assignment to such a name */
+	uint32_t
+	    n_role_tokens; /* from ROLE on, while only its options follow */
+	bool in_do;        /* the statement begins with DO LANGUAGE */
+	bool named;        /* it follows a sensitive name */
+	bool assigned;     /* it is the value of such a name */
+	bool computed;     /* it is in a PL/pgSQL assignment to such a name */
 };
 
 static bool
@@ -165,10 +191,21 @@ is_string(struct sql_token t)
 	return t.kind == SQL_TOK_STRING || t.kind == SQL_TOK_LITERAL;
 }
 
+/* Other words than a role's options can follow these. */
+static bool
+ends_role_options(struct str text, struct sql_token t)
+{
+	return sql_token_is_word(text, t, "password") ||
+	       sql_token_is_word(text, t, "identified") ||
+	       sql_token_is_word(text, t, "set") ||
+	       sql_token_is_word(text, t, "reset") ||
+	       sql_token_is_word(text, t, "mapping");
+}
+
 static void
 advance(struct context *c, struct str text, struct sql_token t, bool masked)
 {
-	bool equals = sql_token_is_char(text, t, '=');
+	bool equals = sql_token_is_char(text, t, '='), had_role = c->has_role;
 
 	c->computed |=
 	    c->has_secret_name &&
@@ -186,6 +223,10 @@ advance(struct context *c, struct str text, struct sql_token t, bool masked)
 			   sql_token_is_word(text, c->before[1], "alter")) &&
 		       (sql_token_is_word(text, t, "role") ||
 			   sql_token_is_word(text, t, "user"));
+	if (ends_role_options(text, t))
+		c->n_role_tokens = 0;
+	else if (c->n_role_tokens || c->has_role != had_role)
+		c->n_role_tokens++;
 	if (c->assigned && (sql_token_is_char(text, t, '-') ||
 			       sql_token_is_char(text, t, '+')))
 		return;
@@ -374,6 +415,17 @@ is_misquoted(const struct context *c, struct str text, struct sql_token t)
 				       memchr(name.p, ':', name.len))));
 }
 
+/* Whether a token in a body may be a role's password after a wrong keyword, or
+ * after none. A placeholder of format() and a function call stay visible. */
+static bool
+is_stray(const struct context *c, struct sql_lexer ahead, struct sql_token t)
+{
+	return c->n_role_tokens > 1 && !ends_role_options(ahead.text, t) &&
+	       !sql_token_is_char(ahead.text, c->before[0], '%') &&
+	       !sql_fits_role_options(ahead.text, c->before[0], t) &&
+	       is_bare_value(ahead, t);
+}
+
 /* Skips the rest of a value whose quotes are missing, or were not doubled as in
  * 'PASSWORD 'x-1''. The hidden token t has just been read. */
 static void
@@ -419,7 +471,8 @@ put_masked(struct buf *out, struct str text, size_t end, unsigned depth)
 		masked =
 		    may_be_secret(&c, lexer, t) ||
 		    (t.kind == SQL_TOK_NUMBER && (depth || c.has_routine)) ||
-		    (depth && is_misquoted(&c, text, t));
+		    (depth &&
+			(is_misquoted(&c, text, t) || is_stray(&c, lexer, t)));
 		put_gap(out, between(text, at, t.start), false);
 		if (is_string(t) && depth < DEPTH_MAX && !foreign &&
 		    expects_code(&c, text))

@@ -99,6 +99,12 @@ passwords_are_cut_off(void)
 	    {"alter role a in database b set c = d", NULL},
 	    {"alter group a add user b", NULL},
 	    {"select role, pass from t", NULL},
+	    {"backup to 's3://b/a?X-Amz-Date=1&X-Amz-Signature=x'",
+		"backup to 's3 <redacted>"},
+	    {"restore t from 's3://id:x/y@b/a'",
+		"restore t from 's3 <redacted>"},
+	    {"select 'https://h:80/a?design=1&to=b@c', 'ftp://me@h/sig=1'",
+		NULL},
 	};
 	struct arena *a = arena_new(NULL, "t");
 	struct buf b;
@@ -160,6 +166,13 @@ static const struct {
     {SQL_TEXT_INVALID, "create role a 1234", "create role a " X},
     {SQL_TEXT_INVALID, "set app.pass x", "set app.pass " X},
     {SQL_TEXT_INVALID, "select role, a frm t", NULL},
+    {SQL_TEXT_VALID, "do $$create role a pasword 'x' login; drop table t$$",
+	"do $$create role a " X " " X " login; drop table t$$"},
+    {SQL_TEXT_VALID, "do 'alter user a with x-y; alter role a set b = c'",
+	"do $$alter user a with " X "-" X "; alter role a set b = c$$"},
+    {SQL_TEXT_VALID, "do $$execute format('create role %I admin b', r)$$",
+	"do $$execute format($q1$create role %I admin b$q1$, r)$$"},
+    {SQL_TEXT_VALID, "create role a valid until '2030-01-01'", NULL},
     {SQL_TEXT_DYNAMIC, "call p('x', 1) -- y", "call p(" X ", " X ")"},
     {SQL_TEXT_VALID, "do 'alter role a password x'",
 	"do $$alter role a password " X "$$"},

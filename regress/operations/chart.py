@@ -15,7 +15,7 @@ from container_engine import BRIDGE, FILES, Engine
 from control_plane import PORT, ControlPlane, forward, install, make_certificate
 from hosts import own_network, sh
 from kubelet import Kubelet
-from lib import TOP, main
+from lib import TOP, main, program
 from claims import CannotRun, Failed, check, claim, equal, wait_for
 
 import psycopg2
@@ -238,12 +238,22 @@ def the_plain_manifests_are_those_of_the_chart():
 
 
 @claim
+def the_chart_knows_the_options_of_the_programs():
+    for kind, name in ("node", "skaidb-storage"), ("gateway", "skaidb-gateway"):
+        equal(sh("cat", os.path.join(CHART, "files", kind + "-options")),
+              sh(os.path.join(TOP, "contrib", "dev", "chart-options"), program(name)),
+              "see contrib/dev/chart-options")
+
+
+@claim
 def bad_values_are_refused_with_a_reason():
     render()
     for values, reason in (
             ("nodes.replicas=2", "must be 0, or from 3"),
             ("nodes.replicas=33", "must be 0, or from 3"),
             ("nodes.replica=4", "replica"), ("tls.cluster=off", "required"),
+            (r"settings.storage\.cahce=1GB", 'no option "storage.cahce"'),
+            ("nodes.settings.drain_delay=1s", 'a node has no option "drain_delay"'),
             ("backup.schedule=@daily", "needs backup.to"),
             ("restore.until=2027-01-01", "need restore.from"),
             ("restore.from=s3://b/a,backup.archive=s3://b/a/", "new address")):

@@ -11,7 +11,8 @@ secretName: ""
 initdbConfigMap: ""
 
 # Options of nodes and gateways, such as {s3.endpoint: "https://s3.example.com"}.
-# Like nodes.settings and gateways.settings, they override ALTER SYSTEM.
+# Like nodes.settings and gateways.settings, they override ALTER SYSTEM. An unknown
+# name is an error.
 settings: {}
 # Further volumes of all pods, such as a shared directory for the archive.
 volumes: []

@@ -19,6 +19,22 @@
 {{- end }}
 {{- end }}
 
+{{/*
+A program ignores the variables that it does not know, so the chart checks the names.
+For a list of the root, the name of a value, its map of options, and the programs.
+*/}}
+{{- define "skaidb.checkOptions" -}}
+{{- $known := list }}
+{{- range slice . 3 }}
+{{- $known = concat $known (($ | first).Files.Lines (printf "files/%s-options" .)) }}
+{{- end }}
+{{- range $name, $_ := index . 2 }}
+{{- if not (has (printf "--%s" (regexReplaceAll "[._]" (lower $name) "-")) $known) }}
+{{- fail (printf "%s: a %s has no option %q" (index $ 1) (join " or " (slice $ 3)) $name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* The variables for a list of the root and maps of options. The last value counts. */}}
 {{- define "skaidb.settings" -}}
 {{- $values := (first .).Values }}

@@ -4,6 +4,9 @@
 {{- if or (has $replicas (list 1 2)) (gt $replicas (int .Values.nodes.maxReplicas)) }}
 {{- fail "nodes.replicas must be 0, or from 3 to nodes.maxReplicas" }}
 {{- end }}
+{{- include "skaidb.checkOptions" (list . "settings" .Values.settings "node" "gateway") }}
+{{- include "skaidb.checkOptions" (list . "nodes.settings" .Values.nodes.settings "node") }}
+{{- include "skaidb.checkOptions" (list . "gateways.settings" .Values.gateways.settings "gateway") }}
 {{- if gt (len .Release.Name) 40 }}
 {{- fail "the release's name may have at most 40 characters" }}
 {{- end -}}

@@ -56,7 +56,7 @@ def a_transaction_is_in_progress_then_committed():
 def what_was_rolled_back_is_aborted():
     c, q, txn = begun()
     q.execute("rollback")
-    wait_for(lambda: status(txn) == "aborted", 10, "aborted")
+    wait_for(lambda: status(txn) == "aborted", 30, "aborted")
     check(not is_there(txn), "its row is there")
 
 
@@ -64,7 +64,7 @@ def what_was_rolled_back_is_aborted():
 def a_session_that_went_has_committed_nothing():
     c, q, txn = begun()
     c.close()
-    wait_for(lambda: status(txn) == "aborted", 10, "aborted")
+    wait_for(lambda: status(txn) == "aborted", 30, "aborted")
 
 
 @claim

@@ -13,7 +13,7 @@ begin
 end $$;
 create function replaced() returns int language sql as $$ select ascii(E'\v') $$;
 create table rate (id int primary key, r numeric, mark text default E'\v',
-    g numeric generated always as (pow(r, 30)) stored);
+    g numeric generated always as (pow(r, 30)) stored) with (sharding = 'range');
 create unique index rate_cube on rate ((r ^ 3));
 create index rate_pl on rate (pl_15(r));
 insert into rate values (1, 0.25);

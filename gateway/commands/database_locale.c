@@ -205,7 +205,7 @@ gw_database_locale(struct gw_portal *p, const struct sql_options *options,
 {
 	struct arena *a = p->arena;
 	struct str given[N_OPTIONS];
-	uint32_t level;
+	uint32_t level = 0;
 
 	*out = (struct cl_locale){from->provider, arena_str(a, from->collate),
 	    arena_str(a, from->ctype), .name = arena_str(a, from->name)};

@@ -216,6 +216,7 @@ last_numbers(struct rig *r)
 	CHECK(other.node->id.member == CL_ID_TEMP - 1);
 	start_second(&refused, "third", true);
 	CHECK(refused.told.failed && strstr(refused.told.why, "no member ids"));
+	stop_second(&refused);
 
 	CHECK(worker_number(&other, 1, last) == last);
 	for (uint16_t i = 0; i < 2; i++) {

@@ -292,6 +292,22 @@ def check_outcomes(rounds):
 
 
 @claim
+def the_first_leader_of_a_group_reports_a_rollback_at_once():
+    """Only a later leader waits for the gateways to report their locks."""
+    def after_rollback():
+        cursor.execute("begin; select skaidb.txn_id()")
+        txn, = cursor.fetchone()
+        cursor.execute("rollback")
+        cursor.execute("select skaidb.txn_status(%s)", (txn,))
+        return cursor.fetchone()[0]
+
+    with Cluster(1, 1, sharding="hash") as cluster:
+        cursor = cluster.connect().cursor()
+        answers = [after_rollback() for _ in range(16)]
+        check(answers.count("aborted") >= 8, answers)
+
+
+@claim
 def the_outcome_of_a_commit_without_an_answer_is_known():
     check_outcomes(rounds=0)
 

@@ -474,6 +474,7 @@ st_lock_transfer_inherit(struct st_group *g)
 	}
 	t->origin = last;
 	t->term = term;
+	t->is_first = !g->last;
 	t->revoked_at = 0;
 	t->unguarded = g->txns && !list_empty(st_txns_parts(g->txns));
 	return g->node->state <= ST_NODE_SERVING;

@@ -365,13 +365,14 @@ static bool
 may_live(struct st_node *n, const struct cl_lock *m)
 {
 	const struct cl_point *p = m->points;
-	const struct st_group *g;
+	struct st_group *g;
 
 	if (mode_of(m) != CL_LOCK_WAIT || m->wait_us || !m->n_points ||
 	    !is_outcome(p->key))
 		return false;
 	g = st_group_find(n, p->placement, p->slot);
-	return g && world_mono_us(n->world) < g->led_us + CL_ROWS_REPORT_US;
+	return g && !st_tenure_of(g)->is_first &&
+	       world_mono_us(n->world) < g->led_us + CL_ROWS_REPORT_US;
 }
 
 static struct err *

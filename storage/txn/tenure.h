@@ -20,7 +20,8 @@ struct st_tenure {
 	/* The term whose locks those are, and the term that it had them from.
 	 */
 	struct st_ballot term, origin;
-	bool revoked; /* a lock was revoked, and the log has yet to say so */
+	bool is_first; /* the log was empty, so no earlier leader had locks */
+	bool revoked;  /* a lock was revoked, and the log has yet to say so */
 	uint64_t revoked_at; /* the index of the last such entry in this term */
 	/* A commit in progress may rely on a lock that is not in the table. */
 	bool unguarded;

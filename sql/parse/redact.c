@@ -177,12 +177,12 @@ put_unpadded(struct buf *out, struct str text, size_t max)
 struct context {
 	struct sql_token before[4]; /* the latest first */
 	bool sets, has_role, has_routine, has_secret_name;
-	uint32_t
-	    n_role_tokens; /* from ROLE on, while only its options follow */
-	bool in_do;        /* the statement begins with DO LANGUAGE */
-	bool named;        /* it follows a sensitive name */
-	bool assigned;     /* it is the value of such a name */
-	bool computed;     /* it is in a PL/pgSQL assignment to such a name */
+	bool in_do;    /* the statement begins with DO LANGUAGE */
+	bool named;    /* it follows a sensitive name */
+	bool assigned; /* it is the value of such a name */
+	bool computed; /* it is in a PL/pgSQL assignment to such a name */
+	/* Counts from ROLE on, while only a role's options may follow. */
+	uint32_t n_role_tokens;
 };
 
 static bool
@@ -191,7 +191,7 @@ is_string(struct sql_token t)
 	return t.kind == SQL_TOK_STRING || t.kind == SQL_TOK_LITERAL;
 }
 
-/* Other words than a role's options can follow these. */
+/* What follows one of these words is not a list of a role's options. */
 static bool
 ends_role_options(struct str text, struct sql_token t)
 {

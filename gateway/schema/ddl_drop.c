@@ -13,6 +13,7 @@
 #include "gateway/schema/membership.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/stale_index.h"
+#include "gateway/worker/worker.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/user_type.h"
 #include "sql/constraint/foreign_route.h"

@@ -120,6 +120,12 @@ leaf_writes(const void *arg, const struct cl_table *t)
 	return gw_stats_written(arg, t->id);
 }
 
+static uint64_t
+leaf_has_other_loader(const void *arg, const struct cl_table *t)
+{
+	return gw_stats_has_other_loader(arg, t->id);
+}
+
 static bool
 has_outgrown(uint64_t rows, uint64_t before)
 {
@@ -440,11 +446,15 @@ gw_shared_statistics(
 			  s->begun_us >= e->rest_until_us);
 	/* Other statements go on with the old statistics, if there are any. */
 	bool waits = wanted || !e->held;
-	/* Growth that this gateway has not counted may be a load that is still
-	 * being applied, for which a reader is not to wait. */
+	/* A reader is not to wait for another session's load, which may still
+	 * be being applied. Growth that this gateway has not counted may be
+	 * one.
+	 */
 	uint64_t counted = written - e->written;
-	bool is_loading = e->current && e->held && rows > counted &&
-			  has_outgrown(rows - counted, e->rows);
+	bool is_loading =
+	    wanted && e->current && e->held &&
+	    ((rows > counted && has_outgrown(rows - counted, e->rows)) ||
+		gw_sum_leaves(s->catalog, t, leaf_has_other_loader, s));
 
 	while (waits && (wanted || e->busy)) {
 		if (wanted && !e->busy && z->checks < CHECKS_MAX) {

@@ -163,7 +163,7 @@ count_writes(struct gw_stmt *s, struct gw_overlay_view v)
 
 		n = gw_overlay_count(v, table, STR_NONE, STR_NONE);
 		if (gw_overlay_from(v, table, STR_NONE, false))
-			gw_stats_wrote(s->worker->stats, table, n);
+			gw_stats_loaded(s, table, n);
 	}
 	s->applied += size;
 }

@@ -33,6 +33,9 @@
 
 struct gw_write_counts {
 	_Atomic uint64_t rows[ENTRIES];
+	/* The session of the last bulk write if that was a load; otherwise 0.
+	 */
+	_Atomic uint64_t loader[ENTRIES];
 };
 
 struct entry {
@@ -84,11 +87,44 @@ gw_stats_wrote(struct gw_stats *st, uint32_t table, uint64_t n)
 {
 	atomic_fetch_add_explicit(
 	    &st->writes->rows[table % ENTRIES], n, memory_order_relaxed);
+	if (n % WRITES_EXPIRE >= WRITES_BULK)
+		atomic_store_explicit(&st->writes->loader[table % ENTRIES], 0,
+		    memory_order_relaxed);
 	st->unreported[table % ENTRIES] += n % WRITES_EXPIRE;
 	if (st->watcher && st->unreported[table % ENTRIES] >= WRITES_REPORTED) {
 		st->unreported[table % ENTRIES] = 0;
 		st->watcher(st->watcher_arg, table);
 	}
+}
+
+static uint64_t
+session_of(const struct gw_stmt *s)
+{
+	uint64_t id;
+
+	memcpy(&id, s->ops->session, sizeof id);
+	return id;
+}
+
+void
+gw_stats_loaded(const struct gw_stmt *s, uint32_t table, uint64_t n)
+{
+	struct gw_stats *st = s->worker->stats;
+
+	gw_stats_wrote(st, table, n);
+	if (n >= WRITES_BULK)
+		atomic_store_explicit(&st->writes->loader[table % ENTRIES],
+		    session_of(s), memory_order_relaxed);
+}
+
+bool
+gw_stats_has_other_loader(const struct gw_stmt *s, uint32_t table)
+{
+	uint64_t loader = atomic_load_explicit(
+	    &s->worker->stats->writes->loader[table % ENTRIES],
+	    memory_order_relaxed);
+
+	return loader && loader != session_of(s);
 }
 
 uint64_t

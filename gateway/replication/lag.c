@@ -48,6 +48,7 @@ struct gw_lsn_readings {
 		uint32_t database;
 	} * items;
 	uint32_t n, cap;
+	bool has_warned; /* of a value that several databases have */
 };
 
 static void
@@ -62,8 +63,10 @@ note_reading(struct gw_session *s, const struct ex_env *env, uint32_t database,
 	if (!caches->lsns)
 		caches->lsns = NEW(caches->arena, struct gw_lsn_readings);
 	r = caches->lsns;
-	if (r->transaction_us != env->now_us)
+	if (r->transaction_us != env->now_us) {
 		r->n = 0;
+		r->has_warned = false;
+	}
 	r->transaction_us = env->now_us;
 	while (at < r->n &&
 	       (r->items[at].lsn != lsn || r->items[at].database != database))
@@ -111,7 +114,7 @@ gw_lag_between_copies(const struct ex_env *env, struct arena *a, uint64_t lower,
     uint64_t upper, uint64_t *bytes)
 {
 	struct gw_session *s = gw_session_of(env->arg);
-	const struct gw_lsn_readings *r = gw_session_caches(s)->lsns;
+	struct gw_lsn_readings *r = gw_session_caches(s)->lsns;
 	uint32_t databases[GW_SLOTS_MAX], n;
 	bool is_behind;
 
@@ -125,6 +128,13 @@ gw_lag_between_copies(const struct ex_env *env, struct arena *a, uint64_t lower,
 	*bytes = 0;
 	for (uint32_t i = 0; i < n; i++)
 		*bytes += gw_lag_between(env, a, databases[i], lower, upper);
+	if (n > 1 && *bytes && !r->has_warned) {
+		r->has_warned = true;
+		gw_session_warn(s, a, ERRCODE_WARNING,
+		    "slots of %u databases have this LSN, so the difference "
+		    "counts the changes of all of them",
+		    n);
+	}
 	if (is_behind && !*bytes)
 		*bytes = 1;
 	return n > 0;

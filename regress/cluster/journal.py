@@ -679,6 +679,7 @@ def subtraction_measures_by_the_source_of_an_lsn_or_else_by_its_value():
                 "select pg_wal_lsn_diff('%s', '%s')" % db("select x, y from v")[0]):
         # A value that the slots of two databases have counts for both.
         wait_for(lambda sql=sql: 2 * MB < db.one(sql) < 2.2 * MB, 30, sql)
+    equal(sum("slots of 2 databases have this LSN" in n for n in db.link.notices), 1)
     equal(db("insert into copy select x, y from v "
              "returning d = (x - '0/0') - (y - '0/0')"), [(True,)] * 2)
     db("rollback")

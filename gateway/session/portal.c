@@ -19,6 +19,7 @@
 #include "gateway/session/restart.h"
 #include "gateway/session/session_uses.h"
 #include "gateway/session/speculate.h"
+#include "gateway/session/tid_handles.h"
 #include "gateway/session/timing.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/session/txn/txn_route.h"
@@ -467,6 +468,15 @@ may_wait_for_stream(const struct gw_portal *p)
 	       kind != SQL_STMT_SHOW;
 }
 
+static bool
+names_xmin(const struct sql_prepared *pr)
+{
+	for (const struct sql_need *n = pr->needs; n; n = n->next)
+		if (n->xmin)
+			return true;
+	return false;
+}
+
 static struct err *
 open_once(struct gw_session *s, struct gw_portal *p)
 {
@@ -480,6 +490,8 @@ open_once(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_txn_may_insert(s, p));
 	TRY(authorize(s, p));
 	TRY(check_views(s, p));
+	if (names_xmin(p->plan->prepared))
+		gw_explain_xmin(s, p->arena);
 	if (may_wait_for_stream(p))
 		gw_stream_stop(s->overlay);
 	gw_session_begin(s, p);

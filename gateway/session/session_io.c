@@ -271,18 +271,27 @@ gw_session_error(struct gw_session *s, const struct err *e)
 	gw_charset_error(&s->out, gw_session_charset(s), e);
 }
 
-void
-gw_session_notice(void *session, struct err *e)
+bool
+gw_session_try_notice(struct gw_session *s, const struct err *e)
 {
-	struct gw_session *s = gw_session_of(session);
 	enum err_severity least =
 	    gw_settings_derived(s->settings)->min_messages;
 	bool wanted = e->severity == ERR_INFO || least == ERR_NOTICE ||
 		      (least == ERR_WARNING && e->severity == ERR_WARNING);
 
-	if (wanted && !gw_speculation_refuse(s, s->msg_arena) &&
-	    gw_assumption_allows_notice(s))
-		gw_session_error(s, e);
+	if (!wanted)
+		return true;
+	if (gw_speculation_refuse(s, s->msg_arena) ||
+	    !gw_assumption_allows_notice(s))
+		return false;
+	gw_session_error(s, e);
+	return true;
+}
+
+void
+gw_session_notice(void *session, struct err *e)
+{
+	(void)gw_session_try_notice(gw_session_of(session), e);
 }
 
 void

@@ -24,6 +24,9 @@ void gw_session_flush(struct gw_session *s);
  * away or cancelled while it had to be waited for. What the client took is
  * progress of the statement. */
 struct err *gw_session_push(struct gw_session *s, struct arena *a);
+/* As gw_session_notice. Returns false if the statement will restart and must
+ * give the notice again. */
+bool gw_session_try_notice(struct gw_session *s, const struct err *e);
 
 /* The client's encoding; UTF-8 until the startup parameters are applied. */
 const struct ex_charset *gw_session_charset(const struct gw_session *s);

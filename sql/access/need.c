@@ -2,6 +2,7 @@
 
 #include "cluster/options.h"
 #include "cluster/roles.h"
+#include "cluster/system_column.h"
 #include "sql/access/member.h"
 
 #define OF_COLUMNS (CL_SELECT | CL_INSERT | CL_UPDATE | CL_REFERENCES)
@@ -30,6 +31,7 @@ sql_need_column(struct sql_need *need, uint32_t column, uint32_t privilege)
 	if (!need)
 		return;
 	need->privileges |= privilege;
+	need->xmin |= column == CL_COLUMN_XMIN;
 	if (column && column < need->n_columns)
 		need->columns[column] |= (uint8_t)privilege;
 	else

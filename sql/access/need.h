@@ -24,6 +24,7 @@ struct sql_need {
 	uint32_t function; /* of an extension: the member that is called */
 	/* If set, the need is of this system relation instead. */
 	const struct sql_virtual *system;
+	bool xmin; /* the statement names that system column */
 };
 
 /* A need of the relation without privileges so far. */

@@ -1,4 +1,7 @@
 -- Each version that a transaction writes under one key has its own ctid.
+set client_min_messages = warning; -- for the notice about xmin, which PostgreSQL lacks
+do $$begin create table first_use (n int); perform xmin from first_use; drop table first_use; end$$;
+reset client_min_messages;
 CREATE TABLE plain (id int PRIMARY KEY, n int, body text);
 CREATE UNIQUE INDEX ON plain (n);
 CREATE TABLE child (id int REFERENCES plain ON UPDATE CASCADE);

@@ -1,4 +1,7 @@
 -- Triggers and RETURNING recognize the rows of their own transaction by xmin.
+set client_min_messages = warning; -- for the notice about xmin, which PostgreSQL lacks
+do $$begin create table first_use (n int); perform xmin from first_use; drop table first_use; end$$;
+reset client_min_messages;
 create table price (id int primary key, cents int);
 create table split_price (like price including all) partition by range (id);
 create table split_price_rest partition of split_price default;

@@ -1,4 +1,7 @@
 -- ctid, xmin and xmax. Their values differ from PostgreSQL's, and are never shown.
+set client_min_messages = warning; -- for the notice about xmin, which PostgreSQL lacks
+do $$begin create table first_use (n int); perform xmin from first_use; drop table first_use; end$$;
+reset client_min_messages;
 create table dup (v int, note text);
 insert into dup values (1, 'first'), (2, 'first');
 insert into dup values (1, 'second'), (1, 'third'), (3, 'first'), (3, 'second');

@@ -1,4 +1,7 @@
 -- Transaction ids and snapshots.
+set client_min_messages = warning; -- for the notice about xmin, which PostgreSQL lacks
+do $$begin create table first_use (n int); perform xmin from first_use; drop table first_use; end$$;
+reset client_min_messages;
 select s, pg_snapshot_xmin(s), pg_snapshot_xmax(s), array(select pg_snapshot_xip(s)), pg_snapshot_send(s)
 from unnest('{7:7:,"40:50:40,44,44,49"}'::pg_snapshot[]) s;
 select g from generate_series(39, 46) g where txid_visible_in_snapshot(g, '40:45:40,43');

@@ -1,4 +1,7 @@
 -- The system columns of OLD and NEW identify the row, whatever changes it.
+set client_min_messages = warning; -- for the notice about xmin, which PostgreSQL lacks
+do $$begin create table first_use (n int); perform xmin from first_use; drop table first_use; end$$;
+reset client_min_messages;
 create table owner (id int primary key);
 create table item (id int primary key, n int, owner int references owner on update cascade on delete cascade);
 create table part (id int primary key, n int) partition by range (id);

@@ -53,3 +53,22 @@ select id from t where xmin::text::bigint >= 0 order by xmin::text;
 select max(version) = min(version) from versions;
 reset skaidb.compatibility_level;
 select max(version) = min(version) from versions;
+
+-- The server cannot follow a value further, so a session's first use gives a notice.
+\set VERBOSITY terse
+\c
+select id, ctid = ctid from t;
+select count(xmin) from t;
+select count(xmin) from t;
+\c
+select count(*) from versions;
+\c
+insert into t values (3) returning xmin is null;
+\c
+create table copies (version xid);
+create function keep() returns trigger language plpgsql as $$begin insert into copies values (old.xmin); return old; end$$;
+create trigger keep before delete on t for each row execute function keep();
+delete from t;
+\c
+set skaidb.compatibility_level = 10;
+select count(xmin) from t;

@@ -128,7 +128,9 @@ def print_tests(sim):
     print("--listed")
     long = os.environ.get("SKAIDB_LONG") == "1"
     if not long and os.environ.get("SKAIDB_FULL") != "1":
-        print(*("--sample " + name for name in sim.scenarios()), sep="\n")
+        # The low bits of the number choose the kind of the run.
+        half = (name for name in sim.scenarios() if number_of(name) & 0x100)
+        print(*("--sample " + name for name in half), sep="\n")
         return
     print("--steps", f"--fresh {1200 if long else 60}", sep="\n")
     for name in sim.scenarios():

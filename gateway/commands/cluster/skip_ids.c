@@ -43,7 +43,8 @@ skip_temporary(struct cl_id_range *free, uint32_t n)
 BODY(skip_ids)
 {
 	int64_t count = args[1].u.i;
-	uint32_t most = count < UINT32_MAX ? (uint32_t)count : UINT32_MAX, left;
+	uint32_t most = count < UINT32_MAX ? (uint32_t)count : UINT32_MAX;
+	uint32_t left = 0;
 	struct arena *a = ctx->arena;
 	struct gw_session *s;
 

@@ -73,6 +73,10 @@ def rebuild_outdated_indexes(cluster):
             for index, _, schema, *_, failure, _ in db("show indexes"):
                 if "library version mismatch" in (failure or ""):
                     db(f'reindex index concurrently "{schema}"."{index}"')
+            if db.one("select datcollversion <> pg_database_collation_actual_version("
+                      "oid) from pg_database where datname = current_database()"):
+                db(f'reindex database "{name}"',
+                   f'alter database "{name}" refresh collation version')
 
 
 def without_the_resent_value(output):

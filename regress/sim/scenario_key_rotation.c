@@ -29,6 +29,7 @@ struct rotation {
 	 * change. */
 	struct cl_key_file files[PROCESSES];
 	uint64_t added;
+	uint64_t lost_replies;
 };
 
 /* ---- the key files ---- */
@@ -174,6 +175,44 @@ outsider_connect(struct client *c, const struct fleet_node *n, struct str key)
 
 /* ---- key_rotation: by the manual, and without faults ---- */
 
+struct reply_watch {
+	struct gw_call_observer observer;
+	struct rotation *rotation;
+};
+
+static void
+call_begun_ev(
+    struct gw_call_observer *o, const struct gw_call *call, uint32_t member)
+{
+	(void)o, (void)call, (void)member;
+}
+
+/* A gateway also ends calls whose replies it no longer needs: without a reason,
+ * or to ask for a newer catalog. A connection's end always gives a reason. */
+static void
+call_ended_ev(struct gw_call_observer *o, const struct gw_call *call)
+{
+	CONTAINER(o, struct reply_watch, observer)->rotation->lost_replies +=
+	    call->result == GW_UNKNOWN && call->why &&
+	    strcmp(call->why, "poll given up") != 0;
+}
+
+static void
+watch_replies(struct client *c)
+{
+	const struct fleet *f = c->run->fleet;
+
+	for (uint32_t i = 0; i < f->conf.gateways; i++) {
+		struct reply_watch *w =
+		    NEW(sim_arena(c->run->sim), struct reply_watch);
+
+		*w = (struct reply_watch){
+		    {.begun = call_begun_ev, .ended = call_ended_ev},
+		    c->run->state};
+		gw_peers_observe(f->gateways[i].worker->peers, &w->observer);
+	}
+}
+
 /* As skaidb.secrets counts them. */
 static uint32_t
 on_previous_key(struct client *c)
@@ -194,11 +233,12 @@ on_previous_key(struct client *c)
 static void
 rotate(struct client *c)
 {
+	const struct rotation *x = c->run->state;
 	const struct fleet *f = c->run->fleet;
 	const struct fleet_node *n =
 	    &f->nodes[rng_below(&c->rng, f->conf.nodes)];
 	uint64_t broken = metric_total(M_GW_LINKS_BROKEN);
-	uint64_t unknown = metric_total(M_GW_CALLS_UNKNOWN);
+	uint64_t lost = x->lost_replies;
 	struct cl_key_file file = next_key(c);
 	const struct outsider *o;
 
@@ -217,7 +257,7 @@ rotate(struct client *c)
 	if (o->conn || outsider_connect(c, n, file.previous)->conn)
 		run_fail(c->run, "the removed key still gives access");
 	if (metric_total(M_GW_LINKS_BROKEN) != broken ||
-	    metric_total(M_GW_CALLS_UNKNOWN) != unknown)
+	    x->lost_replies != lost)
 		run_fail(c->run, "a gateway has lost a link or a reply");
 }
 
@@ -239,6 +279,7 @@ calm_setup(struct client *c)
 	    "CREATE TABLE counter (k int PRIMARY KEY, v int); "
 	    "INSERT INTO counter SELECT generate_series(0, %u), 0",
 	    ROWS - 1);
+	watch_replies(c);
 }
 
 static bool

@@ -110,6 +110,42 @@ child_beside_reindex(struct script *s)
 	script_run(s, NULL, "DROP TABLE child; DROP INDEX u");
 }
 
+/* Each commit lets the statement take its next step. The writer's gateway
+ * learns of that step only after the next transaction has begun. */
+static void
+writer_follows_change(struct script *s)
+{
+	struct script_session *writer = script_session(s);
+	struct script_session *owner = script_session(s);
+	struct delay *d = NEW(sim_arena(s->fleet->sim), struct delay);
+	const char *begin = "BEGIN; INSERT INTO child VALUES (0)";
+
+	owner->client.by_gateway = 1;
+	script_run(s, NULL, CREATE);
+	script_run(s, NULL, "CREATE TABLE child (v int REFERENCES one (v))");
+	script_run(s, writer, begin);
+	*d = (struct delay){s->fleet->gateways[1].host, 0};
+	sim_net_gate(s->fleet->sim, gate_ev, d);
+	script_send(s, owner, "REINDEX INDEX CONCURRENTLY u");
+	for (bool more = true; more && !s->abandoned;) {
+		client_sleep(s->client, LATE_US);
+		more = owner->busy;
+		d->kind = more ? CL_MSG_CATALOG : 0;
+		if (!script_run(s, writer, "COMMIT"))
+			run_fail(s->client->run, "%s: the writer failed: %s",
+			    s->name, writer->result.message);
+		if (!more)
+			break;
+		client_sleep(s->client, LATE_US / 4);
+		script_send(s, writer, begin);
+		client_sleep(s->client, LATE_US / 8);
+		d->kind = 0;
+		script_await(s, writer);
+	}
+	script_await(s, owner);
+	script_run(s, NULL, "DROP TABLE child; DROP INDEX u");
+}
+
 /* Below level 11, a plain barrier does not wait for the gateways. A writer
  * that has waited there gets its row lock before the new catalog. */
 static void
@@ -154,6 +190,7 @@ work(struct client *c)
 	play(c, "atomic_learns_late", atomic_learns_late);
 	play(c, "copy_begins_late", copy_begins_late);
 	play(c, "child_beside_reindex", child_beside_reindex);
+	play(c, "writer_follows_change", writer_follows_change);
 	play(c, "waiter_learns_late", waiter_learns_late);
 }
 

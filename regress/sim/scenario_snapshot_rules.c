@@ -741,8 +741,9 @@ dropped_while_prepared(struct script *s)
 
 /* ---- a key that has lost its history may have another row ---- */
 
-/* `sql` waits for the row with key 0, while that with key 1 is replaced.
- * Its result must be `then` by its first snapshot, or `now` after a restart. */
+/* `sql` waits for the row with key 0, while those with keys 1 and 4 are
+ * replaced. Only the history of key 1 is lost. The last value of the result
+ * must be `then` by its first snapshot, or `now` after a restart. */
 static void
 replace_during_wait(
     struct script *s, const char *sql, const char *then, const char *now)
@@ -757,8 +758,8 @@ replace_during_wait(
 		return;
 	script_create(s, "reused", SCRIPT_ONE, 1);
 	script_run(s, NULL,
-	    "DELETE FROM reused WHERE k <> 1; INSERT INTO reused VALUES (0, "
-	    "0)");
+	    "DELETE FROM reused WHERE k <> 1; "
+	    "INSERT INTO reused VALUES (0, 0), (4, 0)");
 	script_run(s, holder, "BEGIN; UPDATE reused SET v = 0 WHERE k = 0");
 	script_run(s, waiter, "BEGIN");
 	script_send(s, waiter, sql);
@@ -773,9 +774,12 @@ replace_during_wait(
 	client_sleep(s->client, 300 * MS);
 	script_run(s, NULL, "DELETE FROM reused WHERE k = 3");
 	client_sleep(s->client, 700 * MS);
+	script_run(s, NULL, "DELETE FROM reused WHERE k = 4");
+	script_run(s, NULL, "INSERT INTO reused VALUES (4, 4)");
 	script_run(s, holder, "ROLLBACK");
 	r = script_await(s, waiter);
-	if (r && !str_eq(sim_pg_value(r, 0, 0), str_c(then)))
+	if (r && !(r->n_rows &&
+		     str_eq(sim_pg_value(r, r->n_rows - 1, 0), str_c(then))))
 		script_expect(s, r, now, "a new row is not the deleted one");
 	script_run(s, waiter, "ROLLBACK");
 }
@@ -786,7 +790,7 @@ replaced_before_recheck(struct script *s)
 	replace_during_wait(s,
 	    "WITH changed AS (UPDATE reused SET v = v + 0 RETURNING v) "
 	    "SELECT sum(v) FROM changed",
-	    "0", "3");
+	    "0", "7");
 }
 
 static void
@@ -796,6 +800,16 @@ replaced_before_lock(struct script *s)
 	    "SELECT (SELECT v FROM fast) + (SELECT sum(v) FROM "
 	    "(SELECT v FROM reused WHERE k IN (0, 1) FOR UPDATE) x)",
 	    "0", "11");
+}
+
+/* The statement locks these keys without reading them first. It must not skip
+ * one new row and change the other. */
+static void
+replaced_before_update(struct script *s)
+{
+	replace_during_wait(s,
+	    "UPDATE reused SET v = v + 0 WHERE k IN (0, 1, 4) RETURNING v", "0",
+	    "4");
 }
 
 /* ---- the scenarios ---- */
@@ -809,7 +823,7 @@ static const struct named_script scripts[] = {NAMED_SCRIPT(same_leader),
     NAMED_SCRIPT(dropped_tombstone), NAMED_SCRIPT(index_after_snapshot),
     NAMED_SCRIPT(drop_during_backup), NAMED_SCRIPT(leader_dies),
     NAMED_SCRIPT(leader_dies_with_bound), NAMED_SCRIPT(replaced_before_recheck),
-    NAMED_SCRIPT(replaced_before_lock)};
+    NAMED_SCRIPT(replaced_before_lock), NAMED_SCRIPT(replaced_before_update)};
 /* The hold of an import or a backup would hide failures of the first three. */
 static const struct named_script history_scripts[] = {
     NAMED_SCRIPT(block_outlives_partition), NAMED_SCRIPT(block_after_idle_time),

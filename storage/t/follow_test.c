@@ -364,6 +364,70 @@ a_leader_that_voted_for_another_is_not_waited_for(void)
 	on_cluster(deposed);
 }
 
+/* No request reaches this node, so only the other's canvass can tell it that
+ * the group needs a leader. */
+static void
+canvassed_by_shorter_log(struct rig *r)
+{
+	struct cl_group_index c = {.epoch = 1, .round = 10};
+	struct cl_vote canvass = {.epoch = 1, .round = 50, .member = 3};
+	struct cl_appended appended;
+	struct cl_voted out;
+	struct cl_append m;
+	struct st_group *g;
+	struct second s;
+
+	/* The sweeper would elect a leader too. */
+	nr.conf.sweep_interval_us = UINT64_C(3600000000);
+	canvass.placement = c.placement = both_members(&s).placement;
+	m = entries_of(r->arena, &c, s.node->id.incarnation);
+	MUST(!st_append_serve(nr.node, r->arena, 2, &m,
+	    st_node_catalog_version(nr.node), &appended));
+	g = st_group_find(nr.node, c.placement, c.slot);
+	stand_as_third(&c);
+	for (int i = 0; i < RIG_WAIT_MS && !st_group_is_leader(g); i++) {
+		MUST(
+		    !st_vote_serve(nr.node, r->arena, 3, &canvass, true, &out));
+		MUST(!out.granted);
+		rig_sleep(r, 1000);
+	}
+	CHECK(st_group_is_leader(g));
+	stop_second(&s);
+	nr_node_stop(&nr);
+}
+
+static void
+the_longer_log_stands_in_for_a_candidate_that_cannot_win(void)
+{
+	on_cluster(canvassed_by_shorter_log);
+}
+
+static void
+asked_for_a_vote(struct rig *r)
+{
+	struct cl_vote m = {
+	    .epoch = 1, .round = 50, .member = 2, .last_round = 49, .last = 9};
+	struct cl_voted out = {0};
+	uint64_t asked_us = 0;
+
+	m.incarnation = second_is_gone(&m.placement);
+	for (int i = 0; i < RIG_WAIT_MS && !out.granted; i++) {
+		rig_sleep(r, 1000);
+		asked_us = world_mono_us(r->world);
+		MUST(!st_vote_serve(nr.node, r->arena, 2, &m, false, &out));
+	}
+	CHECK(out.granted);
+	CHECK(st_group_find(nr.node, m.placement, m.slot)->again_us >
+	      asked_us + 100000);
+	nr_node_stop(&nr);
+}
+
+static void
+a_voter_postpones_its_own_campaign(void)
+{
+	on_cluster(asked_for_a_vote);
+}
+
 /* The second node has this one's vote, sends heartbeats, and does not lead. */
 static void
 bound_to_idle_node(struct rig *r)
@@ -787,6 +851,9 @@ CU_MAIN("follow",
 	a_leader_believes_a_copy_only_of_the_same_entry},
     {"a_leader_that_voted_for_another_is_not_waited_for",
 	a_leader_that_voted_for_another_is_not_waited_for},
+    {"the_longer_log_stands_in_for_a_candidate_that_cannot_win",
+	the_longer_log_stands_in_for_a_candidate_that_cannot_win},
+    {"a_voter_postpones_its_own_campaign", a_voter_postpones_its_own_campaign},
     {"a_bound_replica_redirects_until_it_sees_a_later_term",
 	a_bound_replica_redirects_until_it_sees_a_later_term},
     {"the_last_promise_is_kept_after_any_number_of_leaders",

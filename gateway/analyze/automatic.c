@@ -446,10 +446,9 @@ gw_shared_statistics(
 			  s->begun_us >= e->rest_until_us);
 	/* Other statements go on with the old statistics, if there are any. */
 	bool waits = wanted || !e->held;
-	/* A reader is not to wait for another session's load, which may still
-	 * be being applied. Growth that this gateway has not counted may be
-	 * one.
-	 */
+	/* A reader is not to wait for another session's load, which the nodes
+	 * may still be applying. Growth that this gateway has not counted may
+	 * come from such a load too. */
 	uint64_t counted = written - e->written;
 	bool is_loading =
 	    wanted && e->current && e->held &&

@@ -33,8 +33,7 @@
 
 struct gw_write_counts {
 	_Atomic uint64_t rows[ENTRIES];
-	/* The session of the last bulk write if that was a load; otherwise 0.
-	 */
+	/* The session of the last bulk write; 0 if that was no load. */
 	_Atomic uint64_t loader[ENTRIES];
 };
 

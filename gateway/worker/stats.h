@@ -22,8 +22,7 @@ void gw_stats_share(struct gw_stats *st, struct gw_write_counts *shared);
 void gw_stats_wrote(struct gw_stats *st, uint32_t table, uint64_t n);
 /* The same for a large transaction, which the nodes apply after its commit. */
 void gw_stats_loaded(const struct gw_stmt *s, uint32_t table, uint64_t n);
-/* Whether the table's last bulk write was another session's large transaction.
- */
+/* Whether the table's last bulk write was such a load by another session. */
 bool gw_stats_has_other_loader(const struct gw_stmt *s, uint32_t table);
 /* Returns the rows that the gateway has written to the table, or more. */
 uint64_t gw_stats_written(const struct gw_stats *st, uint32_t table);

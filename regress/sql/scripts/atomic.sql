@@ -42,9 +42,7 @@ copy org from stdin;
 t1	5	copied
 t2	5	not
 \.
-copy audit from stdin;
-1	x
-\.
+\copy audit from '/dev/null'
 -- what was proven goes on
 copy org from stdin;
 t1	6	copied

@@ -25,8 +25,7 @@ select * from skaidb.nothing;
 insert into skaidb.groups (slot) values (1);
 update skaidb.groups set slot = 1;
 delete from skaidb.groups where slot = 1;
-copy skaidb.groups from stdin;
-\.
+\copy skaidb.groups from '/dev/null'
 drop table skaidb.groups;
 drop table if exists skaidb.groups;
 create table skaidb.groups (id int primary key);

@@ -30,8 +30,7 @@ x	eight	8
 copy t from stdin;
 1	dup	1
 \.
-copy nope from stdin;
-\.
+\copy nope from '/dev/null'
 copy t to stdout with (format nope);
 copy t (nope) to stdout;
 copy t to stdout with (delimiter 'ab');

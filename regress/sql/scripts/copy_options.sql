@@ -13,9 +13,9 @@ copy t from stdin where t.n is not null;
 11	y	1
 \.
 select * from t order by id;
-copy t from stdin where nope > 1;
-copy t from stdin where count(*) > 1;
-copy t from stdin where n;
+\copy t from '/dev/null' where nope > 1
+\copy t from '/dev/null' where count(*) > 1
+\copy t from '/dev/null' where n
 copy t to stdout where n > 1;
 -- the two bytes of é, read as LATIN1, and written as LATIN1 again
 copy t (id, name) from stdin with (encoding 'latin1');

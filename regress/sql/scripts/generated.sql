@@ -69,5 +69,4 @@ create table bad (a int generated always as (1) stored generated always as (1) s
 create table bad (a date, b text generated always as (a || '!') stored);
 create table joined (a int, b text generated always as (a || '!') stored);
 insert into joined values (1) returning b;
-copy joined from stdin where b <> '';
-\.
+\copy joined from '/dev/null' where b <> ''

@@ -41,8 +41,7 @@ insert into skaidb.transactions (state) values ('open');
 insert into __txnlog__ (name) values ('x');
 update __txnlog__ set name = 'x';
 delete from __txnlog__;
-copy __txnlog__ from stdin;
-\.
+\copy __txnlog__ from '/dev/null'
 create table __txnlog__ (id int primary key);
 drop table __txnlog__;
 alter table __txnlog__ set (replication = 1);
@@ -51,8 +50,7 @@ create index on __txnlog__ (name);
 insert into __fkref__child__renamed (shared) values (1);
 update __fkref__child__renamed set shared = 1;
 delete from __fkref__child__renamed;
-copy __fkref__child__renamed from stdin;
-\.
+\copy __fkref__child__renamed from '/dev/null'
 drop table if exists __fkref__child__renamed;
 alter table __fkref__child__renamed set (replication = 1);
 -- A database shows the logs of its tables.

@@ -17,7 +17,7 @@
 #include "sql/access/need.h"
 
 #define ANSWER_US 1500000u /* on top of the request's own wait */
-/* NOWAIT still lets writes in flight, and releases on their way, complete. */
+/* NOWAIT still lets releases that are on their way arrive. */
 #define NOWAIT_US 50000u
 /* How long the first attempt of a concurrent schema change delays writers. */
 #define PAUSE_US        20000u

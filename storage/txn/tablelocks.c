@@ -12,6 +12,9 @@
 /* A session's wait stays visible between two of its requests. */
 #define WAIT_GAP_US 200000u
 #define FEW_TABLES  8u
+/* How long even the shortest wait lets writes in flight complete. With the wait
+ * for key leases, it stays within the time that a gateway allows an answer. */
+#define IN_FLIGHT_US 750000u
 
 struct barrier {
 	struct list link; /* st_rowlocks.barriers */
@@ -454,12 +457,22 @@ is_drained(struct st_node *n, const struct barrier *b)
 		   !has_writes_in_flight(n, b->table));
 }
 
-/* Waits for the writers that were there before the barrier. */
+static bool
+waits_for_session(struct st_node *n, const struct barrier *b)
+{
+	return find_users(n, wait_of(b), &b->holder->by, false, NULL) ||
+	       is_giving_way(n, b, NULL);
+}
+
+/* Waits for the writers that were there before the barrier. A commit can be
+ * acknowledged before the groups have applied it. Its keys are then no lock
+ * that a client could know of, so they must not fail NOWAIT. */
 static enum cl_lock_state
 drain(struct st_node *n, struct barrier *b, uint64_t wait_us)
 {
 	struct st_table_wait what = wait_of(b);
-	uint64_t until = world_mono_us(n->world) + wait_us, step = POLL_MIN_US;
+	uint64_t begun = world_mono_us(n->world), until = begun + wait_us;
+	uint64_t step = POLL_MIN_US;
 	struct st_holder *h = b->holder;
 
 	b->yields &= wait_us > 0;
@@ -470,7 +483,8 @@ drain(struct st_node *n, struct barrier *b, uint64_t wait_us)
 	       (!is_drained(n, b) || is_giving_way(n, b, NULL))) {
 		uint64_t now = world_mono_us(n->world);
 
-		if (now >= until) {
+		if (now >= until &&
+		    (now >= begun + IN_FLIGHT_US || waits_for_session(n, b))) {
 			struct st_blockers writers = {.n = 0};
 
 			st_rowlocks_forget(n);

@@ -3,7 +3,7 @@
 #include "expr/func.h"
 #include "expr/scalar/tid.h"
 #include "gateway/plpgsql/frame.h"
-#include "gateway/session/tid_handles.h"
+#include "gateway/session/txn/txn_xid.h"
 #include "sql/ast/ast_trigger.h"
 #include "sql/bind/system.h"
 #include "sql/bind/version.h"
@@ -180,7 +180,7 @@ system_variables(
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "this statement cannot provide the system columns of OLD");
 	if (d->system_fields & SQL_SYSTEM_FIELD(CL_COLUMN_XMIN))
-		gw_explain_xmin(f->session, a);
+		gw_txn_explain_xmin(f->session, a);
 	for (size_t i = 0; i < CL_SYSTEM_COLUMNS; i++)
 		TRY(gw_pl_lend(
 		    f, a, vars[i], absent ? val_null(v[i].type) : v[i]));

@@ -19,7 +19,6 @@
 #include "gateway/session/restart.h"
 #include "gateway/session/session_uses.h"
 #include "gateway/session/speculate.h"
-#include "gateway/session/tid_handles.h"
 #include "gateway/session/timing.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/session/txn/txn_route.h"
@@ -27,6 +26,7 @@
 #include "gateway/session/txn/txn_series.h"
 #include "gateway/session/txn/txn_snapshot.h"
 #include "gateway/session/txn/txn_travel.h"
+#include "gateway/session/txn/txn_xid.h"
 #include "gateway/txn/guess.h"
 #include "gateway/txn/reads.h"
 #include "gateway/txn/stream.h"
@@ -491,7 +491,7 @@ open_once(struct gw_session *s, struct gw_portal *p)
 	TRY(authorize(s, p));
 	TRY(check_views(s, p));
 	if (names_xmin(p->plan->prepared))
-		gw_explain_xmin(s, p->arena);
+		gw_txn_explain_xmin(s, p->arena);
 	if (may_wait_for_stream(p))
 		gw_stream_stop(s->overlay);
 	gw_session_begin(s, p);

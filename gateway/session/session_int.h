@@ -253,6 +253,7 @@ struct gw_session {
 	 * busy then; otherwise 0 (id_reuse.c). */
 	uint64_t busy_at_listing;
 	bool has_written; /* a statement that has ended (txn/txn_xid.h) */
+	bool xmin_explained;
 	struct gw_uses *relations;  /* that its transaction uses */
 	struct gw_doom_watch *doom; /* NULL before its first read set */
 	const struct gw_layout_scope *layout; /* the innermost, or NULL */

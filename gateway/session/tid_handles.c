@@ -2,8 +2,6 @@
 
 #include "gateway/kv/xmin.h"
 #include "gateway/session/session_int.h"
-#include "gateway/session/session_io.h"
-#include "sql/bind/compatibility.h"
 
 /* With more handles than this, all are dropped when a transaction ends. */
 #define KEPT_MAX    65536u
@@ -26,7 +24,6 @@ struct gw_tid_handles {
 	uint64_t first;     /* the handle of entries[0]; 0: not chosen yet */
 	uint32_t revisions; /* that the transaction has used */
 	bool exhausted;
-	bool xmin_explained;
 };
 
 static struct err *
@@ -164,21 +161,4 @@ gw_tid_handles_end_txn(struct gw_tid_handles *h)
 	h->entries = NULL;
 	h->first += h->n;
 	h->n = h->cap = 0;
-}
-
-void
-gw_explain_xmin(struct gw_session *s, struct arena *a)
-{
-	struct gw_env room;
-	struct err *e;
-
-	if (s->tids->xmin_explained ||
-	    sql_written_for(a, gw_env_now(s, &room), SQL_RELEASE_10))
-		return;
-	e = err_hint(ERR(a, ERRCODE_SUCCESSFUL_COMPLETION,
-			 "values of xmin have no order"),
-	    "Compare them only for equality. To find changed rows, store "
-	    "pg_current_xact_id() in a column, or use logical replication.");
-	e->severity = ERR_NOTICE;
-	s->tids->xmin_explained = gw_session_try_notice(s, e);
 }

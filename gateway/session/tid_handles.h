@@ -15,8 +15,4 @@ const struct ex_row_ids *gw_tid_handles_start(struct gw_session *s);
 struct err *gw_tid_handles_check(struct gw_tid_handles *h, struct arena *a);
 void gw_tid_handles_end_txn(struct gw_tid_handles *h);
 
-/* Tells the client, once in a session, that xmin has no order. The planner
- * refuses queries that rely on one, but cannot follow a value further. */
-void gw_explain_xmin(struct gw_session *s, struct arena *a);
-
 #endif

@@ -7,10 +7,12 @@
 #include "gateway/schema/ddl.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/session_io.h"
 #include "gateway/session/tid_handles.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/txn/capture.h"
 #include "gateway/txn/xid.h"
+#include "sql/bind/compatibility.h"
 
 #define UNIX_US_AT_2000 INT64_C(946684800000000)
 /* The most that an id can be ahead of a gateway's clock. */
@@ -187,6 +189,23 @@ gw_txn_xmin_age(struct gw_session *s, int64_t now_us, uint64_t xmin)
 		exponent++;
 	age += exponent << (AGE_BITS - 1);
 	return now > xmin ? (int32_t)age : -(int32_t)age;
+}
+
+void
+gw_txn_explain_xmin(struct gw_session *s, struct arena *a)
+{
+	struct gw_env room;
+	struct err *e;
+
+	if (s->xmin_explained ||
+	    sql_written_for(a, gw_env_now(s, &room), SQL_RELEASE_10))
+		return;
+	e = err_hint(ERR(a, ERRCODE_SUCCESSFUL_COMPLETION,
+			 "values of xmin have no order"),
+	    "Compare them only for equality. To find changed rows, store "
+	    "pg_current_xact_id() in a column, or use logical replication.");
+	e->severity = ERR_NOTICE;
+	s->xmin_explained = gw_session_try_notice(s, e);
 }
 
 bool

@@ -26,6 +26,9 @@ struct err *gw_txn_xid_status(
 /* Returns a number that grows with the time since an xmin, and is 0 for the
  * transaction's own. */
 int32_t gw_txn_xmin_age(struct gw_session *s, int64_t now_us, uint64_t xmin);
+/* Tells the client, once in a session, that xmin has no order. The planner
+ * refuses queries that rely on one, but cannot follow a value further. */
+void gw_txn_explain_xmin(struct gw_session *s, struct arena *a);
 bool gw_txn_is_own_xid(const struct gw_session *s, uint32_t xid);
 
 /* Call this when the block's write set is otherwise complete. */

@@ -40,7 +40,8 @@ struct sql_env {
 	uint32_t locale_of;
 	const uint32_t *path; /* schema ids, in order of search */
 	uint32_t n_path;
-	uint32_t role;         /* whose privileges count; 0: a superuser's */
+	uint32_t role;   /* whose privileges count; 0: a superuser's */
+	bool skips_temp; /* pg_temp is searched only if the path lists it */
 	bool refuses_policies; /* row_security is off */
 	bool in_cascade;       /* FORCE ROW LEVEL SECURITY has no effect */
 	bool postgres_17; /* the version that the session sees; otherwise 15 */

@@ -38,7 +38,7 @@ uint32_t gw_identity_definer(const struct gw_session *s);
 uint32_t gw_identity_caller(const struct gw_session *s);
 
 /* The operations (routine/as_owner.h) that the running code is inside. */
-enum gw_context { GW_IN_CASCADE = 1, GW_RESTRICTED = 2 };
+enum gw_context { GW_IN_CASCADE = 1, GW_RESTRICTED = 2, GW_FOR_MAINTAINER = 4 };
 unsigned gw_identity_context(const struct gw_session *s);
 void gw_identity_set_context(struct gw_session *s, unsigned context);
 

@@ -294,6 +294,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	/* A policy must not drop a part of the publisher's transaction. */
 	env->in_cascade =
 	    env->applies || gw_identity_context(s) & GW_IN_CASCADE;
+	env->skips_temp = gw_identity_context(s) & GW_FOR_MAINTAINER;
 	env->cascade_as = gw_cascade_as;
 	env->run_trigger = gw_routine_trigger;
 	env->run_steps = gw_run_steps;
@@ -336,6 +337,8 @@ gw_session_names_version(const struct gw_session *s)
 	return s->uses + s->columns.version + gw_temp_version(s->temp) +
 	       ((uint64_t)gw_identity_definer(s) << 32) +
 	       foreign_locale(s) * UINT64_C(0x9e3779b97f4a7c15) +
+	       ((uint64_t) !!(gw_identity_context(s) & GW_FOR_MAINTAINER)
+		   << 59) +
 	       ((uint64_t)s->nesting.in_kept_call << 60) +
 	       ((uint64_t)reads_past(s) << 61) +
 	       ((uint64_t)(gw_identity_context(s) & GW_IN_CASCADE) << 62) +

@@ -149,7 +149,9 @@ const struct cl_object *
 sql_visible_relation(const struct sql_env *env, struct str name)
 {
 	const struct cl_object *o =
-	    cl_find_relation(env->catalog, CL_SCHEMA_TEMP, name);
+	    env->skips_temp
+		? NULL
+		: cl_find_relation(env->catalog, CL_SCHEMA_TEMP, name);
 
 	for (uint32_t i = 0; o && i < env->n_path; i++)
 		if (env->path[i] == CL_SCHEMA_TEMP)

@@ -75,7 +75,7 @@ sql_schemas_for(const struct sql_env *env, const char *qualifier)
 		s.n = s.n_first = s.first[0] != 0;
 		return s;
 	}
-	if (!on_path(env, CL_SCHEMA_TEMP) &&
+	if (!env->skips_temp && !on_path(env, CL_SCHEMA_TEMP) &&
 	    cl_find(env->catalog, CL_SCHEMA, CL_SCHEMA_TEMP))
 		s.first[s.n_first++] = CL_SCHEMA_TEMP;
 	if (!on_path(env, SQL_SCHEMA_CATALOG))

@@ -319,12 +319,12 @@ rebuild_tree(struct reindexing *x, const struct cl_table *t)
 	    sql_part_tables(x->p->arena, x->p->env.catalog, t, &n);
 
 	for (uint32_t i = 0; i < n; i++) {
-		const char *path;
+		struct gw_maintenance outer;
 		struct err *e;
 
-		TRY(gw_maintenance_begin(x->p, tree[i]->owner, &path));
+		TRY(gw_maintenance_begin(x->p, tree[i]->owner, &outer));
 		e = rebuild_table(x, tree[i]);
-		gw_maintenance_end(x->p, path);
+		gw_maintenance_end(x->p, &outer);
 		TRY(e);
 	}
 	return NULL;
@@ -380,12 +380,12 @@ gw_reindex_table(struct gw_portal *p, const struct cl_table *t)
 static struct err *
 verify(struct gw_portal *p, const struct cl_table *t)
 {
-	const char *path;
+	struct gw_maintenance outer;
 	struct err *e;
 
-	TRY(gw_maintenance_begin(p, t->owner, &path));
+	TRY(gw_maintenance_begin(p, t->owner, &outer));
 	e = gw_upgrade_verify(p, t);
-	gw_maintenance_end(p, path);
+	gw_maintenance_end(p, &outer);
 	return e;
 }
 

@@ -94,8 +94,8 @@ rewrite(struct gw_portal *p, uint32_t table)
 	struct arena *a = arena_new(p->arena, "vacuum");
 	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(&p->stmt));
 	const struct cl_table *t = cl_catalog_table(c, table);
-	const char *path = NULL;
-	struct err *e = t ? gw_maintenance_begin(p, t->owner, &path) : NULL;
+	struct gw_maintenance outer;
+	struct err *e = t ? gw_maintenance_begin(p, t->owner, &outer) : NULL;
 	struct sql_env env = p->env;
 
 	cl_catalog_keep(c, a);
@@ -105,7 +105,7 @@ rewrite(struct gw_portal *p, uint32_t table)
 
 		gw_rewrite_force(r);
 		e = gw_rewrite_run(&p->stmt, r, &table);
-		gw_maintenance_end(p, path);
+		gw_maintenance_end(p, &outer);
 		/* An indexed function that runs SQL starts a block, which then
 		 * commits this table and the remaining ones. */
 		if (!gw_txn_info(p->session).in_block)

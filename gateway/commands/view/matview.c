@@ -301,13 +301,13 @@ struct err *
 gw_matview_fill(struct gw_portal *p, uint32_t view, uint32_t owner,
     const struct gw_table_query *query)
 {
-	const char *path;
+	struct gw_maintenance outer;
 	struct err *e;
 
-	TRY(gw_maintenance_begin(p, owner, &path));
+	TRY(gw_maintenance_begin(p, owner, &outer));
 	e = gw_run_restricted(
 	    p, owner, fill_ev, &(struct filling){p, view, query});
-	gw_maintenance_end(p, path);
+	gw_maintenance_end(p, &outer);
 	return e;
 }
 

@@ -55,6 +55,36 @@ drop owned by path_maker;
 drop role path_maker;
 set search_path = mine, shop;
 
+-- The caller cannot put a schema before pg_catalog, or supply a missing name with a temporary object.
+create function public.lower(text) returns text language sql return 'replaced';
+set role path_owner;
+create function shop.low() returns text language plpgsql as $$ begin return lower('A'::text); end $$;
+create materialized view shop.word as select low();
+grant maintain, select on word to path_keeper;
+set role path_keeper;
+set search_path = public, pg_catalog;
+refresh materialized view shop.word;
+table shop.word;
+reset role;
+create function public.factor() returns int language plpgsql as 'begin return (select r from rate); end';
+set role path_keeper;
+refresh materialized view shop.total;
+reset role;
+drop function public.lower(text), public.factor();
+
+-- SET ROLE does not hide what the session's role can create.
+create role path_member in role path_keeper;
+grant create on schema public to path_member;
+set session authorization path_member;
+create function public.factor() returns int language sql return 9;
+set search_path = public, shop;
+set role path_keeper;
+reindex table sale;
+reset session authorization;
+drop owned by path_member;
+drop role path_member;
+set search_path = mine, shop;
+
 -- The path also returns after an error.
 set role path_owner;
 update shop.rate set r = 2147483647;

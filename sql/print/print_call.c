@@ -350,7 +350,8 @@ special_syntax(struct sql_printer *p, const struct sql_expr *e,
 	if (c->arg_names || c->variadic || !e->n_args)
 		return NULL;
 	for (uint32_t i = 0; i < e->n_args; i++)
-		args[i] = args[i]->untyped ? coerced[i] : args[i];
+		args[i] = args[i]->untyped || args[i]->collated ? coerced[i]
+								: args[i];
 	if (!strcmp(name, "extract") && e->n_args == 2 &&
 	    e->args[0]->kind == SQL_E_STRING &&
 	    !e->args[0]->u.text[strspn(

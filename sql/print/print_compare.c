@@ -254,8 +254,10 @@ quantified(struct sql_printer *p, struct sql_op op, bool all,
 {
 	const uint32_t domain = array->value.domain;
 	struct sql_declared types[2] = {type_of(left),
-	    {array->untyped ? EX_UNKNOWN : ex_type_elem(array->value.type), -1,
-		domain & EX_USER_ARRAY ? domain & ~EX_USER_ARRAY : 0}};
+	    {array->untyped || array->collated
+		    ? EX_UNKNOWN
+		    : ex_type_elem(array->value.type),
+		-1, domain & EX_USER_ARRAY ? domain & ~EX_USER_ARRAY : 0}};
 	struct sql_shown_op shown = {op.name, 0};
 
 	if (types[0].type)

@@ -270,7 +270,7 @@ when(struct sql_printer *p, struct sql_phrase *operand, struct sql_phrase *x)
 	if (!operand)
 		return sql_print_settled(p, x, EX_BOOL);
 	(void)sql_print_resolve(p, sql_bare_op("="), pair);
-	return x->untyped ? pair[1] : x;
+	return x->untyped || x->collated ? pair[1] : x;
 }
 
 static struct sql_phrase *

@@ -33,6 +33,16 @@ SET search_path = '';
 SELECT pg_get_viewdef(oid) FROM pg_class WHERE relname IN ('v01', 'v02', 'v03', 'v04', 'v06', 'v07', 'v14') ORDER BY relname;
 RESET search_path;
 
+-- A literal with COLLATE takes its type from the context.
+CREATE TABLE padded (c char(4), t text, d date);
+CREATE VIEW collated AS SELECT CASE c WHEN 'a ' COLLATE "C" THEN 1 END AS a, c = ANY ('{a}' COLLATE "C") AS b,
+  c IN ('a ' COLLATE "C", 'b') AS e, nullif(c, 'a ' COLLATE "C") AS f, coalesce(c, 'a ' COLLATE "C") AS g,
+  c IS DISTINCT FROM 'a ' COLLATE "C" AS h, c BETWEEN ('a ' COLLATE "C") AND 'b' AS i, greatest(c, 'a ' COLLATE "C") AS j,
+  ARRAY[c, 'a ' COLLATE "C"] AS k, (c, t) < ('a ' COLLATE "C", 'b') AS l, position(('a' COLLATE "C") IN t) AS m,
+  t <> ALL ('{a}' COLLATE "C") AS n, d = '2020-01-01' COLLATE "C" AS o FROM padded;
+SELECT pg_get_viewdef('collated');
+DROP TABLE padded CASCADE;
+
 -- A printed definition gives the rows of its view.
 INSERT INTO thing (id, label, n, m, p, tags, d) VALUES (1, 'ab', 2, 'fine', (1, 'x'), '{a}', 1), (2, 'b', 0, 'sad', NULL, NULL, 2);
 INSERT INTO u VALUES (1, 1, 'p', 7), (3, 1, 'q', 8);

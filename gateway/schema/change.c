@@ -216,6 +216,18 @@ gw_change_unpin(struct gw_stmt *s, const struct gw_pinned_table *pin)
 	s->pending->pinned = pin->outer;
 }
 
+struct err *
+gw_change_may_write(
+    const struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+{
+	for (const struct gw_pinned_table *pin = s->pending ? s->pending->pinned
+							    : NULL;
+	     pin; pin = pin->outer)
+		if (pin->copy && pin->table == t->id)
+			return sql_changed_in_use(a, t);
+	return NULL;
+}
+
 /* The id of the table that the changed object is, or is an index of; or 0. */
 static uint32_t
 table_of(const struct gw_change *ch, const struct cl_object *o)
@@ -249,10 +261,13 @@ check_pins(struct gw_change *ch)
 {
 	const struct gw_pending *p = ch->stmt->pending;
 
-	for (const struct gw_pinned_table *pin = p ? p->pinned : NULL; pin;
-	     pin = pin->outer)
-		if (pin->by != ch->stmt)
-			TRY(check_unpinned(ch, pin));
+	for (struct gw_pinned_table *pin = p ? p->pinned : NULL; pin;
+	     pin = pin->outer) {
+		if (pin->by == ch->stmt)
+			continue;
+		TRY(check_unpinned(ch, pin));
+		pin->nested_ddl = true;
+	}
 	return NULL;
 }
 

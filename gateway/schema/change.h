@@ -46,11 +46,16 @@ struct gw_pinned_table {
 	uint32_t table;
 	uint32_t copy; /* the new table of a rewrite, or 0 */
 	const struct gw_stmt *by;
+	bool nested_ddl; /* a function has changed other objects */
 	struct gw_pinned_table *outer;
 };
 
 /* Pins nest, and each is valid until gw_change_unpin. */
 void gw_change_pin(struct gw_stmt *s, struct gw_pinned_table *pin);
 void gw_change_unpin(struct gw_stmt *s, const struct gw_pinned_table *pin);
+/* 55006 if the session is copying the table, since the copy would lack what a
+ * function writes to it. */
+struct err *gw_change_may_write(
+    const struct gw_stmt *s, struct arena *a, const struct cl_table *t);
 
 #endif

@@ -14,6 +14,7 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/lock/uses.h"
+#include "gateway/schema/change.h"
 #include "gateway/txn/capture.h"
 #include "gateway/txn/capture_rows.h"
 #include "gateway/txn/commit.h"
@@ -778,6 +779,8 @@ write_check(struct writing *wr)
 			if (wr->os->src.stmt->atomic_locks)
 				TRY(gw_table_register_child(
 				    wr->os->src.stmt, wr->arena, w->table->id));
+			TRY(gw_change_may_write(
+			    wr->os->src.stmt, wr->arena, w->table));
 			TRY(may_write(wr, w->table));
 		}
 		TRY(gw_overlay_pinned(wr->os, wr->arena, w->table, &p));

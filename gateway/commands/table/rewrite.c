@@ -6,6 +6,7 @@
 #include "cluster/oid.h"
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/inherit/inherit.h"
+#include "gateway/commands/table/alter.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/kv/source.h"
 #include "gateway/schema/pending_int.h"
@@ -332,14 +333,38 @@ name_added(struct gw_change *ch, const struct gw_rewrite *r)
 	return NULL;
 }
 
+/* A function of the copy may have created a view or another object that relies
+ * on a column's old type. */
+static struct err *
+check_new_users(
+    struct gw_change *ch, const struct running *x, const struct cl_object *old)
+{
+	struct sql_env env = x->env;
+
+	env.catalog = ch->catalog;
+	for (uint32_t i = 0; i < x->r->bound->n_columns; i++) {
+		const struct cl_column *was = &x->r->bound->columns[i];
+		const struct cl_column *is = &x->r->columns[i];
+
+		if (was->type != is->type || was->typmod != is->typmod ||
+		    was->domain != is->domain ||
+		    was->collation != is->collation)
+			TRY(gw_check_type_users(ch->arena, &env, old, i));
+	}
+	return NULL;
+}
+
 static struct err *
 decide_swap(struct gw_change *ch, void *arg)
 {
-	const struct gw_rewrite *r = ((struct running *)arg)->r;
+	const struct running *x = arg;
+	const struct gw_rewrite *r = x->r;
 	struct gw_renumbering *m = gw_renumbering_new(ch);
 	struct cl_object old;
 
 	TRY(find_old(ch, r, &old));
+	if (x->pin.nested_ddl)
+		TRY(check_new_users(ch, x, &old));
 	if (r->key_index)
 		drop_key_index(ch, r);
 	drop_pkey_order(ch, r);

@@ -65,3 +65,22 @@ drop table beside;
 create table part partition of parent for values in (run());
 table t;
 select indexname from pg_indexes where tablename = 't' order by 1;
+
+-- The new table would lack a write to the old one, and break a new view of the old column.
+create table other (n int);
+set test.command = 'delete from t';
+vacuum full t;
+drop index computed;
+select * from outcomes(array['create index on t (same(c))', 'alter table t alter c type text using run()'],
+    array['insert into t values (7, 7, 7, 7)', 'update t set b = 5',
+    'delete from t', 'delete from t where a = 77', 'insert into other values (1)',
+    'create or replace view of_b as select b from t', 'create or replace view of_c as select c from t'])
+    order by statement collate "C";
+set test.command = 'update t set b = 5';
+set skaidb.statement_atomicity = off;
+alter table t alter c type text using run();
+reset skaidb.statement_atomicity;
+set test.command = 'delete from own';
+create index on own (same(a));
+table t;
+table own;

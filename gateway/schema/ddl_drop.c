@@ -283,6 +283,26 @@ collect(struct dropping *x, const struct cl_object *named,
 	}
 }
 
+/* A partition loses a column with any table above it. */
+static bool
+column_goes(const struct dropping *x, const struct cl_object *o, uint32_t index)
+{
+	const struct cl_table *t = &o->u.table;
+
+	if (find_victim(x, o->id, CL_SUB_COLUMN, index))
+		return true;
+	while (o->kind == CL_TABLE && t->partitioning.parent &&
+	       (t = cl_table_by_oid(x->ch->catalog, t->partitioning.parent))) {
+		const struct cl_column *c =
+		    cl_table_column(t, o->u.table.columns[index].name);
+
+		if (c && find_victim(x, t->id, CL_SUB_COLUMN,
+			     (uint32_t)(c - t->columns)))
+			return true;
+	}
+	return false;
+}
+
 /* A part is of no interest if its whole object goes, nor a default if its
  * column does. */
 static bool
@@ -291,7 +311,7 @@ is_covered(const struct dropping *x, const struct gw_dependency *d)
 	return d->part != CL_SUB_WHOLE &&
 	       (find_victim(x, d->object->id, CL_SUB_WHOLE, 0) ||
 		   (d->part == CL_SUB_DEFAULT &&
-		       find_victim(x, d->object->id, CL_SUB_COLUMN, d->index)));
+		       column_goes(x, d->object, d->index)));
 }
 
 /* ---- messages ---- */

@@ -38,6 +38,20 @@ def one_victim(*waits):
     equal([e.pgcode for e in (w.end() for w in waits) if e], ["40P01"])
 
 
+@claim
+def upserts_go_on_while_a_partitioned_table_is_reindexed():
+    c = fresh("create table u (tag int unique, n int) partition by list (tag)",
+              "create table rest partition of u default")
+    for tag, how in enumerate(("table concurrently u", "index u_tag_key")):
+        reader = user("begin", "declare c cursor for table u")
+        reindex = blocked(c, "reindex " + how, reader)
+        upsert = (f"insert into u values ({tag}, 1) on conflict (tag) "
+                  "do update set n = u.n + 1 returning n")
+        equal([one(writer(), upsert) for _ in range(2)], [1, 2])
+        run(reader, "commit")
+        equal(reindex.end(), None)
+
+
 class Copy:
     """A COPY that has begun, and gets its rows from end()."""
 

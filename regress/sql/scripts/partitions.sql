@@ -218,3 +218,20 @@ ROLLBACK TO apart;
 SELECT count(*) FROM resplit;
 COMMIT;
 DROP TABLE resplit, resplit_3;
+
+-- An upsert ignores a second index that the partitions lack, and a serial column goes with all its defaults.
+CREATE TABLE tallied (tag int UNIQUE, n serial) PARTITION BY LIST (tag);
+CREATE TABLE tallied_1 PARTITION OF tallied DEFAULT PARTITION BY LIST (tag);
+CREATE TABLE tallied_2 PARTITION OF tallied_1 DEFAULT;
+CREATE UNIQUE INDEX ON ONLY tallied (tag);
+INSERT INTO tallied VALUES (1);
+INSERT INTO tallied VALUES (1) ON CONFLICT (tag) DO UPDATE SET n = 7 RETURNING *;
+ALTER TABLE tallied DROP n;
+SELECT *, to_regclass('tallied_n_seq') FROM tallied_2;
+DROP TABLE tallied;
+CREATE TABLE elder (k int, n serial);
+CREATE TABLE heir () INHERITS (elder);
+ALTER TABLE ONLY elder DROP n;
+ALTER TABLE elder DROP n;
+TABLE heir;
+DROP TABLE elder, heir;

@@ -35,7 +35,8 @@ struct piece {
 
 /* ---- arbiters ---- */
 
-/* A key that was added with ONLY may be missing in the partition. */
+/* The partition may lack a key that was added with ONLY, and has nothing below
+ * the copy that REINDEX makes of a parent's index. It needs one arbiter. */
 static struct err *
 map_arbiters(
     struct sql_exec *x, const struct sql_arbiters *on, struct sql_leaf *l)
@@ -59,7 +60,7 @@ map_arbiters(
 		if (index)
 			own->indexes[own->n++] = index;
 	}
-	if (!on->all && (own->n < on->n || (on->pkey && !same_key)))
+	if (!on->all && ((on->n && !own->n) || (on->pkey && !same_key)))
 		return ERR(x->arena, ERRCODE_INVALID_COLUMN_REFERENCE,
 		    "there is no unique or exclusion constraint matching the "
 		    "ON CONFLICT specification");

@@ -5,6 +5,7 @@
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/prediction.h"
+#include "sql/routine/call.h"
 #include "sql/routine/effects.h"
 #include "sql/trigger/fire.h"
 
@@ -325,13 +326,6 @@ sql_insert_is_plain(const struct sql_inserter *in)
 	       !(in->plan.effects & SQL_TOUCHES_TARGET);
 }
 
-static bool
-is_routine_call(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_CALL && e->u.func->stored;
-}
-
 bool
 sql_copy_calls_routines(const struct sql_inserter *in)
 {
@@ -339,7 +333,7 @@ sql_copy_calls_routines(const struct sql_inserter *in)
 
 	env.no_predictions = true;
 	return sql_routine_effects(in->arena, &env, in->exec->needs) ||
-	       (in->where && sql_expr_any(in->where, is_routine_call, NULL));
+	       (in->where && sql_expr_calls_routines(in->where));
 }
 
 struct err *

@@ -42,10 +42,6 @@ struct gw_pl_call {
  * trigger, a row of the table's type or NULL. */
 struct err *gw_pl_call(struct gw_session *s, struct arena *a,
     const struct gw_pl_call *call, struct val *out);
-/* For a call of a routine that may store its arguments: casts each field whose
- * type has changed while the innermost PL/pgSQL call held the value. */
-struct err *gw_pl_retype_arguments(struct gw_session *s, struct arena *a,
-    const struct cl_catalog *layout, uint32_t n, const struct val **args);
 /* Checks the argument types, the result type and the syntax of the body. */
 struct err *gw_pl_check(
     struct gw_session *s, struct arena *a, const struct cl_routine *routine);

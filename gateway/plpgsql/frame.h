@@ -165,7 +165,6 @@ struct pl_frame {
 	struct arena *refitted;
 	struct pl_former *former; /* by pl_var.index */
 	struct err *unfit;        /* why a variable could not be converted */
-	bool has_older_values;    /* it may have values of another layout */
 };
 
 /* ---- pl_cache.c ---- */
@@ -245,9 +244,6 @@ struct err *gw_pl_import_row(const struct pl_frame *f, struct arena *a,
     const struct cl_catalog *from, uint32_t n, struct val **vals);
 struct err *gw_pl_export(
     const struct pl_frame *f, struct arena *a, struct val *v);
-/* Casts each field in n values whose type has changed since its assignment. */
-struct err *gw_pl_retype_fields(
-    struct pl_frame *f, struct arena *a, uint32_t n, struct val **vals);
 /* Returns pl_former.named of variable i, or NULL. */
 const struct val *gw_pl_former_fields(const struct pl_frame *f, uint32_t i);
 /* Returns a copy in a new arena under `a`. */

@@ -245,8 +245,6 @@ gw_pl_fetch(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	}
 	TRY(run_command(f, a, &stmt, &rows));
 	f->row_count = rows.processed;
-	/* The cursor may be older than a field's type. */
-	f->has_older_values = true;
 	if (s->targets)
 		TRY(gw_pl_assign_row(f, a, s->targets, &rows.shape,
 		    rows.domains, rows.n ? rows.first->vals : NULL));

@@ -46,66 +46,6 @@ gw_pl_export(const struct pl_frame *f, struct arena *a, struct val *v)
 	    f->session, a, f->layout, f->call->layout, v);
 }
 
-/* ---- fields that have changed their type ---- */
-
-struct retyping {
-	const struct ex_env *ex;
-	struct err **failure;
-};
-
-static void
-retype_ev(const void *arg, struct arena *a, uint32_t type, struct val **fields,
-    uint32_t *n)
-{
-	const struct retyping *r = arg;
-	struct ex_user_type row;
-
-	if (!ex_user_type(a, type, &row))
-		return;
-	for (uint32_t i = 0; i < *n && i < row.shape.n && !*r->failure; i++) {
-		const struct ex_field *to = &row.shape.fields[i];
-		struct val *v = &(*fields)[i];
-
-		if (v->type != to->type)
-			*r->failure = sql_pl_convert(a, r->ex, *v,
-			    (struct sql_declared){to->type, to->typmod,
-				row.domains ? row.domains[i] : 0},
-			    v);
-	}
-}
-
-struct err *
-gw_pl_retype_fields(
-    struct pl_frame *f, struct arena *a, uint32_t n, struct val **vals)
-{
-	struct err *failure = NULL;
-	struct retyping r = {.failure = &failure};
-
-	if (!n || !f->has_older_values ||
-	    f->layout != gw_txn_catalog(f->session))
-		return NULL;
-	r.ex = gw_pl_settings(f);
-	*vals = arena_dup(a, *vals, n * sizeof **vals);
-	for (uint32_t i = 0; i < n && !failure; i++)
-		TRY(ex_records_edit(a, retype_ev, &r, &(*vals)[i]));
-	return failure;
-}
-
-struct err *
-gw_pl_retype_arguments(struct gw_session *s, struct arena *a,
-    const struct cl_catalog *layout, uint32_t n, const struct val **args)
-{
-	struct pl_frame *f = gw_pl_state(s)->innermost;
-	struct val *copy;
-
-	if (!n || !f || !f->has_older_values || layout != f->layout)
-		return NULL;
-	copy = arena_dup(a, *args, n * sizeof *copy);
-	TRY(gw_pl_retype_fields(f, a, n, &copy));
-	*args = copy;
-	return NULL;
-}
-
 /* ---- former fields ---- */
 
 const struct val *
@@ -217,7 +157,6 @@ gw_pl_follow_layout(struct pl_frame *f)
 	struct cl_catalog *before = f->layout;
 
 	f->layout = cl_catalog_ref(gw_txn_catalog(f->session));
-	f->has_older_values |= before != f->layout;
 	for (uint32_t i = 0; before != f->layout && i < f->program->n_vars;
 	     i++) {
 		struct pl_former was = {.layout = before};

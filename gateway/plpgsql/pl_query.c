@@ -209,9 +209,6 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 	TRY(gw_statement_plan(s, st, a));
 	TRY(gw_pl_check_writes(f, a, st));
 	pr = st->plan->prepared;
-	/* Only a write may fail for a field that no longer fits its type. */
-	if (pr->writes || pr->utility)
-		TRY(gw_pl_retype_fields(f, a, st->n_given, &params));
 	pauses = is_read_in_batches(f, st->plan, rows);
 	if (pauses)
 		TRY(arena_room(a, sql_row_bytes(params, st->n_given)));

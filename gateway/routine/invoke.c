@@ -331,22 +331,12 @@ run_newest(struct gw_invocation *in, struct arena *a, struct val *out)
 	return e;
 }
 
-static uint32_t
-count_inputs(const struct cl_routine *r)
-{
-	uint32_t n = 0;
-
-	for (uint32_t i = 0; i < r->n_args; i++)
-		n += cl_arg_is_input(&r->args[i]);
-	return n;
-}
-
 struct err *
 gw_invoke(struct gw_invocation *in, struct arena *a, struct val *out)
 {
 	const struct gw_stmt *stmt = gw_session_stmt(in->session);
 	struct cl_catalog *present = NULL;
-	struct err *e = NULL;
+	struct err *e;
 
 	TRY(gw_internal_check(in->session, a, in->routine));
 	if (!stmt)
@@ -359,13 +349,10 @@ gw_invoke(struct gw_invocation *in, struct arena *a, struct val *out)
 	if (!in->layout)
 		in->layout = present =
 		    cl_catalog_ref(gw_txn_catalog(in->session));
-	if (in->callable && in->routine->volatility == CL_VOLATILE)
-		e = gw_pl_retype_arguments(in->session, a, in->layout,
-		    count_inputs(in->routine), &in->args);
-	if (!e && stmt->view && stmt->view->txn &&
+	if (stmt->view && stmt->view->txn &&
 	    in->routine->language == CL_LANGUAGE_PLPGSQL)
 		e = run_newest(in, a, out);
-	else if (!e)
+	else
 		e = run_activation(in, a, out);
 	cl_catalog_unref(present);
 	return e ? e : gw_redefined_adopt(in->session);

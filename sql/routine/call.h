@@ -96,5 +96,7 @@ const struct cl_table **sql_tables_affected(struct arena *a,
     const struct sql_env *env, const struct cl_table *t, uint32_t *n);
 /* Whether checking a value of this declared type may run a routine. */
 bool sql_type_calls_routines(const struct cl_catalog *c, uint32_t type);
+/* Whether a bound expression has a call of a stored routine. */
+bool sql_expr_calls_routines(const struct expr *e);
 
 #endif

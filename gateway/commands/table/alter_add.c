@@ -12,6 +12,7 @@
 #include "sql/bind/compatibility.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/column_expr.h"
+#include "sql/exec/modify/fields.h"
 
 #define MISSING_MAX 2048u /* bytes */
 
@@ -50,6 +51,7 @@ set_missing(struct gw_edit *e, struct cl_column *c, bool *rewrite)
 	if (*rewrite || !value)
 		return NULL;
 	TRY(ex_eval(&ctx, value, &v));
+	TRY(sql_fit_fields(e->a, &e->env, &v));
 	c->missing = ex_table_missing(e->a, v);
 	/* Every snapshot of the catalog holds the value. */
 	*rewrite = c->missing.len > MISSING_MAX;

@@ -1,6 +1,7 @@
 /* The gateway's part in converting the rows of a table rewrite: what only a
  * session can bind or compute, and the errors for duplicates. */
 #include "expr/index.h"
+#include "expr/record/layout.h"
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "sql/ast/columns.h"
@@ -8,6 +9,8 @@
 #include "sql/bind/compatibility.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
+#include "sql/exec/modify/fields.h"
+#include "sql/routine/call.h"
 
 struct gw_converter {
 	const struct gw_rewrite *r;
@@ -171,6 +174,23 @@ gw_converter_duplicate(
 
 /* ---- one row ---- */
 
+/* Only a routine can return a value that is older than its fields' types. */
+static struct err *
+fit_results(const struct gw_converter *c, struct val *row)
+{
+	for (uint32_t i = 0; c->def.n_columns && i < c->core.to->n_columns;
+	     i++) {
+		const struct expr *e;
+
+		if (!ex_may_hold_records(row[i].type))
+			continue;
+		e = gw_rewrite_value_of(c->r, c->core.to->columns[i].id).expr;
+		if (e && sql_expr_calls_routines(e))
+			TRY(sql_fit_fields(c->scratch, c->env, &row[i]));
+	}
+	return NULL;
+}
+
 struct err *
 gw_convert_row(struct gw_converter *c, const struct sql_row *old,
     struct str *key, struct str *value)
@@ -182,6 +202,7 @@ gw_convert_row(struct gw_converter *c, const struct sql_row *old,
 
 	arena_reset(c->scratch);
 	TRY(ex_convert_values(core, c->scratch, old->stored, &row));
+	TRY(fit_results(c, row));
 	if (core->adds_hidden_key) {
 		c->target->ops->hidden_key(
 		    c->target, core->to, &block, &counter);

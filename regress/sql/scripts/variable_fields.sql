@@ -160,3 +160,55 @@ begin
 end $$;
 commit;
 select k, (g).amount + 1 from gauges order by k;
+
+-- The cast does not depend on the value's route, or on the kind of write.
+create type dial as (x int, y varchar(9));
+create function migrate() returns int language plpgsql as $$
+begin
+    alter type dial alter attribute x type text;
+    create table dials (k int primary key, d dial);
+    create table parted_dials (k int, d dial) partition by list (k);
+    create table all_dials partition of parted_dials default;
+    return 1;
+end $$;
+create function put(v dial, k int) returns void language plpgsql as $$
+begin
+    insert into dials values (k, v), (2, null);
+    update dials set d = v where dials.k = 2;
+    insert into dials values (3, null);
+    insert into dials values (3, v) on conflict on constraint dials_pkey do update set d = excluded.d;
+    insert into parted_dials values (4, v), (5, null);
+    update parted_dials set d = v where d is null;
+end $$;
+declare held cursor with hold for select (34, 'b')::dial v from generate_series(1, 1);
+select put((12, 'a'), migrate());
+create function from_held() returns dial language plpgsql as $$
+    declare c refcursor := 'held'; r record; begin fetch c into r; return r.v; end $$;
+update dials set d = from_held() where k = 1;
+select k, (d).x || '!', d = ('12', 'a')::dial from (table dials union all table parted_dials) d order by k;
+create type tag as (name varchar(9), weight numeric);
+do $$
+declare
+    fits tag := ('ab', 1.26);
+    long tag := ('abcdefgh', 1);
+begin
+    alter type tag alter attribute name type varchar(2), alter attribute weight type numeric(3, 1);
+    create table tags (t tag);
+    insert into tags values (fits);
+    begin
+        insert into tags values (long);
+    exception when string_data_right_truncation then
+        raise notice '%', sqlerrm;
+    end;
+end $$;
+table tags;
+create type level as (n int);
+declare levels scroll cursor with hold for select row(5)::level v from generate_series(1, 1);
+alter type level alter attribute n type text;
+create function old_level() returns level language plpgsql as $$
+    declare c refcursor := 'levels'; r record; begin fetch first from c into r; return r.v; end $$;
+create function stable_level() returns level stable language plpgsql as 'begin return old_level(); end';
+create table tanks as select old_level() a, 1 b;
+alter table tanks alter b type level using old_level(), add c level default old_level();
+alter table tanks add d level default stable_level();
+select (a).n || (b).n || (c).n || (d).n from tanks;

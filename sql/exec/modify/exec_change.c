@@ -10,6 +10,7 @@
 #include "expr/table.h"
 #include "sql/access/need.h"
 #include "sql/exec/constraint/exec_check.h"
+#include "sql/exec/modify/fields.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/modify/system_values.h"
 #include "sql/exec/partition/route.h"
@@ -312,6 +313,7 @@ sql_check_update(struct sql_exec *x, const struct sql_change *ch,
 
 	if (ch->table->partitioning.strategy)
 		return sql_route_update(x, ch, a, e);
+	TRY(sql_fit_row(x, ch->table, a, e->old, e->next));
 	TRY(sql_compute_generated(x, ch->table, ch->assigned, a, e->next));
 	TRY(sql_check_domains(x, ch, e->old, e->next));
 	TRY(sql_check_policies(x, ch, SQL_CHECK_UPDATED, a, e->next));

@@ -5,6 +5,7 @@
 #include "sql/bind/modify/series_rules.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
+#include "sql/exec/modify/fields.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/modify/system_values.h"
 #include "sql/exec/nested.h"
@@ -290,6 +291,7 @@ sql_check_insert(struct sql_exec *x, const struct sql_change *ch,
 	if (t->partitioning.strategy)
 		return sql_route_insert(x, ch, a, e);
 	fill_hidden(x, t, e->next);
+	TRY(sql_fit_row(x, t, a, NULL, e->next));
 	TRY(sql_compute_generated(x, t, NULL, a, e->next));
 	TRY(sql_check_domains(x, ch, NULL, e->next));
 	TRY(sql_check_policies(x, ch, SQL_CHECK_INSERTED, a, e->next));

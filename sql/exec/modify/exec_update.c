@@ -6,6 +6,7 @@
 #include "cluster/row.h"
 #include "expr/large.h"
 #include "expr/pushdown/change.h"
+#include "expr/record/layout.h"
 #include "expr/table.h"
 #include "sql/access/usage.h"
 #include "sql/bind/check.h"
@@ -72,7 +73,8 @@ stands_alone(const struct sending *s)
 		    set->source == SQL_ASSIGN_FIELD)
 			return false;
 		col = &t->columns[set->index];
-		if (col->domain || sql_unique_needs(c, t, col->id) ||
+		if (col->domain || ex_may_hold_records(col->type) ||
+		    sql_unique_needs(c, t, col->id) ||
 		    cl_entry_tables_read(c, t->id, col->id) ||
 		    sql_foreign_needs(c, t, col->id))
 			return false;

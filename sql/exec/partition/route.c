@@ -6,6 +6,7 @@
 #include "sql/bind/check.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/adopt.h"
+#include "sql/exec/modify/fields.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/partition/route_int.h"
 #include "sql/partition/cache.h"
@@ -379,6 +380,7 @@ sql_route_insert(struct sql_exec *x, const struct sql_change *ch,
 {
 	struct sql_leaf *l;
 
+	TRY(sql_fit_row(x, ch->table, a, NULL, e->next));
 	TRY(sql_check_domains(x, ch, NULL, e->next));
 	TRY(route(x, ch->table, e->next, &l));
 	if (!l->admitted && x->env->may_route)
@@ -444,6 +446,7 @@ sql_route_update(struct sql_exec *x, const struct sql_change *ch,
 	TRY(prepare_update(x, ch, from));
 	if (e->member)
 		return update_member(x, ch, from, a, e);
+	TRY(sql_fit_row(x, ch->table, a, e->old, e->next));
 	TRY(sql_check_domains(x, ch, e->old, e->next));
 	TRY(route_again(x, from, e, &to));
 	TRY(check_policies(x, ch, to, a, e, SQL_CHECK_UPDATED, to == from));

@@ -203,8 +203,8 @@ gw_change_pin(struct gw_stmt *s, struct gw_pinned_table *pin)
 	if (!s->pending)
 		return;
 	pin->by = s;
-	pin->outer = s->pending->pinned;
-	s->pending->pinned = pin;
+	pin->outer = s->pending->view->pinned;
+	s->pending->view->pinned = pin;
 }
 
 void
@@ -212,20 +212,8 @@ gw_change_unpin(struct gw_stmt *s, const struct gw_pinned_table *pin)
 {
 	if (!s->pending)
 		return;
-	ASSERT(s->pending->pinned == pin);
-	s->pending->pinned = pin->outer;
-}
-
-struct err *
-gw_change_may_write(
-    const struct gw_stmt *s, struct arena *a, const struct cl_table *t)
-{
-	for (const struct gw_pinned_table *pin = s->pending ? s->pending->pinned
-							    : NULL;
-	     pin; pin = pin->outer)
-		if (pin->copy && pin->table == t->id)
-			return sql_changed_in_use(a, t);
-	return NULL;
+	ASSERT(s->pending->view->pinned == pin);
+	s->pending->view->pinned = pin->outer;
 }
 
 /* The id of the table that the changed object is, or is an index of; or 0. */
@@ -261,7 +249,7 @@ check_pins(struct gw_change *ch)
 {
 	const struct gw_pending *p = ch->stmt->pending;
 
-	for (struct gw_pinned_table *pin = p ? p->pinned : NULL; pin;
+	for (struct gw_pinned_table *pin = p ? p->view->pinned : NULL; pin;
 	     pin = pin->outer) {
 		if (pin->by == ch->stmt)
 			continue;

@@ -4,6 +4,7 @@
 
 #include "cluster/ddl.h"
 #include "gateway/schema/ddl.h"
+#include "gateway/worker/view.h"
 
 /* One try: the newest catalog, and the builder against it. */
 struct gw_change {
@@ -39,23 +40,8 @@ struct gw_change {
 struct err *gw_change_run(struct gw_stmt *s, struct arena *a,
     struct err *(*decide)(struct gw_change *ch, void *arg), void *arg);
 
-/* A table for which a schema change evaluates expressions. Their functions may
- * run DDL. The statement would overlook that, so it fails with 55006 if it
- * touches the table or its indexes. */
-struct gw_pinned_table {
-	uint32_t table;
-	uint32_t copy; /* the new table of a rewrite, or 0 */
-	const struct gw_stmt *by;
-	bool nested_ddl; /* a function has changed other objects */
-	struct gw_pinned_table *outer;
-};
-
 /* Pins nest, and each is valid until gw_change_unpin. */
 void gw_change_pin(struct gw_stmt *s, struct gw_pinned_table *pin);
 void gw_change_unpin(struct gw_stmt *s, const struct gw_pinned_table *pin);
-/* 55006 if the session is copying the table, since the copy would lack what a
- * function writes to it. */
-struct err *gw_change_may_write(
-    const struct gw_stmt *s, struct arena *a, const struct cl_table *t);
 
 #endif

@@ -41,7 +41,6 @@ reset(struct gw_pending *p)
 	    .ops = p->ops,
 	    .view = p->view,
 	    .rebind = p->rebind,
-	    .pinned = p->pinned,
 	    .changes = p->changes,
 	    .manner = p->manner,
 	    .asks_workers = p->asks_workers,

@@ -52,8 +52,7 @@ struct gw_pending {
 	struct gw_gate *gate;         /* of COMMIT, or NULL */
 	struct gw_gate *lasting_gate; /* or NULL */
 
-	struct gw_rebind *rebind;       /* gw_rebind_enter */
-	struct gw_pinned_table *pinned; /* the innermost; gw_change_pin */
+	struct gw_rebind *rebind; /* gw_rebind_enter */
 	uint32_t
 	    changes; /* counts the session's, except of temporary objects */
 	/* A direct load is replacing its table; it has done so. */

@@ -58,3 +58,15 @@ gw_nested_ddl_adopt(const struct gw_overlay_source *os, struct arena *a,
 	*t = newest;
 	return NULL;
 }
+
+struct err *
+gw_nested_ddl_check_write(
+    const struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+{
+	const struct gw_pinned_table *pin = s->view ? s->view->pinned : NULL;
+
+	for (; pin; pin = pin->outer)
+		if (pin->copy && pin->table == t->id)
+			return sql_changed_in_use(a, t);
+	return NULL;
+}

@@ -10,5 +10,9 @@
 struct err *gw_nested_ddl_adopt(const struct gw_overlay_source *os,
     struct arena *a, const struct sql_write *w, size_t n,
     const struct cl_table **t);
+/* The reverse: returns 55006 if a rewrite of t has called the routine, because
+ * the new table would lack what that routine writes. */
+struct err *gw_nested_ddl_check_write(
+    const struct gw_stmt *s, struct arena *a, const struct cl_table *t);
 
 #endif

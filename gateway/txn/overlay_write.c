@@ -14,7 +14,6 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/lock/uses.h"
-#include "gateway/schema/change.h"
 #include "gateway/txn/capture.h"
 #include "gateway/txn/capture_rows.h"
 #include "gateway/txn/commit.h"
@@ -779,7 +778,7 @@ write_check(struct writing *wr)
 			if (wr->os->src.stmt->atomic_locks)
 				TRY(gw_table_register_child(
 				    wr->os->src.stmt, wr->arena, w->table->id));
-			TRY(gw_change_may_write(
+			TRY(gw_nested_ddl_check_write(
 			    wr->os->src.stmt, wr->arena, w->table));
 			TRY(may_write(wr, w->table));
 		}

@@ -3,9 +3,9 @@
  * session's rows that has an empty source beneath it. */
 #include "gateway/kv/exchange.h"
 #include "gateway/kv/xmin.h"
-#include "gateway/schema/change.h"
 #include "gateway/txn/departure.h"
 #include "gateway/txn/exclusion.h"
+#include "gateway/txn/nested_ddl.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/temp_nested.h"
 #include "sql/constraint/ahead.h"
@@ -272,7 +272,7 @@ write_row(struct router *r, struct arena *a, struct sql_write *w)
 	const struct gw_overlay_source *os = gw_overlay_source_of(r->temp);
 	struct str value;
 
-	TRY(gw_change_may_write(r->src.stmt, a, w->table));
+	TRY(gw_nested_ddl_check_write(r->src.stmt, a, w->table));
 	w->result =
 	    judge(w, gw_overlay_get(gw_temp_rows(temp), w->table->id, w->key));
 	if (w->result != SQL_WRITE_DONE)

@@ -6,12 +6,24 @@
 #include "cluster/pending.h"
 #include "gateway/worker/stmt.h"
 
+/* A table for which a schema change evaluates expressions. Their functions may
+ * run DDL. The statement would overlook that, so it fails with 55006 if it
+ * touches the table or its indexes. */
+struct gw_pinned_table {
+	uint32_t table;
+	uint32_t copy; /* the new table of a rewrite, or 0 */
+	const struct gw_stmt *by;
+	bool nested_ddl; /* a function has changed other objects */
+	struct gw_pinned_table *outer;
+};
+
 struct gw_view {
 	uint32_t txn; /* whose changes it shows: a CL_PENDING record, or 0 */
 	/* The transaction whose hold made gw_view_may_write fail, or 0. */
 	uint32_t blocker;
 	struct cl_derived cached;
 	struct gw_uses *uses; /* of its session (lock/uses.h), or NULL */
+	struct gw_pinned_table *pinned; /* the innermost; gw_change_pin */
 };
 
 /* A view without a transaction, which lives as long as `a`. */

@@ -48,12 +48,14 @@ gw_scan_inherits_suspicion(const struct sql_scan *sc)
 }
 
 /* Several groups count even if one node seems to lead them all, since the
- * gateway's record of leaders may be stale. Eager scans run beside those of
- * other partitions. */
+ * gateway's record of leaders may be stale. After a change of leaders they can
+ * each have a feed of their own. Eager scans run beside those of other
+ * partitions. */
 static bool
 feed_fans_out(const struct feed *st)
 {
 	const struct sql_scan *sc = st->scan;
+	bool several = sc->what->eager;
 
 	for (size_t i = 0; i < sc->n; i++) {
 		const struct feed *other = sc->feeds[i];
@@ -61,8 +63,10 @@ feed_fans_out(const struct feed *st)
 
 		if (other->leader != st->leader && !replaced)
 			return true;
+		several |= other->msg.n_slots > 1 ||
+			   other->msg.slots[0].slot != st->msg.slots[0].slot;
 	}
-	return st->others && (st->msg.n_slots > 1 || sc->what->eager);
+	return st->others && several;
 }
 
 void

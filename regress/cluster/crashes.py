@@ -17,6 +17,8 @@ from claims import check, claim, equal, wait_for
 from fault_function import with_faults
 from restored import Restored
 
+import psycopg2
+
 TABLES = """create table t (k int primary key, bad int, v int);
     create index on t (v);
     insert into t select g, (g = 7)::int, g % 3 from generate_series(1, 40) g;
@@ -156,6 +158,25 @@ def a_fatal_scan_of_several_groups_with_one_leader_ends_no_node():
         wait_for(has_one_leader, 120, "one node leads all groups")
         fails(cluster, having(SCANS[0], "node kill"))
         check(all(n.alive() for n in cluster.nodes), "a node has ended")
+
+
+@claim
+@with_faults
+def a_fatal_scan_that_follows_new_leaders_ends_no_node():
+    """After a restart, the gateway finds each group's leader separately."""
+    with loaded(groups=2, sharding="hash") as cluster:
+        cluster.query("update t set bad = 1")
+        c = cluster.connect().cursor()
+        for attempt in range(10):
+            c.execute("select sum(v) from t")
+            restart(cluster, cluster.nodes)
+            try:
+                c.execute(having(SCANS[2], "node kill"))
+            except psycopg2.InternalError:
+                pass
+            else:
+                check(False, "the scan succeeded")
+            check(all(n.alive() for n in cluster.nodes), "a node has ended", attempt)
 
 
 @claim

@@ -54,13 +54,15 @@ def seen(c: Cluster, sql: str) -> tuple:
 def an_index_build_is_listed_and_cancelled() -> None:
     with loaded(10 * ROWS) as c:
         build = Background(c, f"create index slow on t ({SLOW})")
+        # The total lacks a shard for as long as that has no leader.
         equal(
             seen(
                 c,
-                "select pid, relid::regclass::text, command, tuples_total "
-                "from pg_stat_progress_create_index where tuples_done > 0",
+                "select pid, relid::regclass::text, command "
+                "from pg_stat_progress_create_index "
+                f"where tuples_done > 0 and tuples_total = {10 * ROWS}",
             ),
-            (build.pid, "t", "CREATE INDEX", 10 * ROWS),
+            (build.pid, "t", "CREATE INDEX"),
         )
         job, *rest = seen(c, "select id, kind, relname, detail from skaidb.jobs")
         equal(rest, ["index", "t", "slow"])

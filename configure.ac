@@ -1,5 +1,5 @@
 dnl Tests only what the code or the build branches on.
-AC_INIT([skaidb], [0.5.0])
+AC_INIT([skaidb], [0.6.0])
 AC_PREREQ([2.69])
 AC_CONFIG_SRCDIR([base/arena.h])
 AC_CONFIG_AUX_DIR([build-aux])

@@ -11,6 +11,7 @@
 #define CL_LEVEL_8  8u
 #define CL_LEVEL_9  9u
 #define CL_LEVEL_10 10u
+#define CL_LEVEL_11 11u
 
 /* The level of the first release with a feature. Messages name only these. */
 #define CL_RELEASED_LEVEL(feature)                                             \
@@ -312,5 +313,10 @@
 #define CL_FEATURE_WATCHED_PARTS 11u
 /* Nodes probe each other, and report their delay and their overload. */
 #define CL_FEATURE_PROGRESS 11u
+
+/* ---- 0.6.0 ---- */
+
+/* A raise records the compatibility level that each database had. */
+#define CL_FEATURE_KEPT_COMPATIBILITY 12u
 
 #endif

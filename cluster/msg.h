@@ -17,7 +17,7 @@
 #define CL_FORMAT        4
 #define CL_FRAME_HEADER  40
 #define CL_FRAME_TRAILER 8
-#define CL_FEATURE_LEVEL 11
+#define CL_FEATURE_LEVEL 12
 
 #define CL_KEY_MAX   8192u
 #define CL_VALUE_MAX (3u << 20)

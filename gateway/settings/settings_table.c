@@ -637,7 +637,7 @@ const struct setting gw_setting_table[] = {
     SHOWN(BLOCKS, "shared_buffers", "128MB", NO_EFFECT),
     SHOWN(TEXT, "shared_preload_libraries", "",
 	"Always empty: no library can be loaded."),
-    ENUM(SQL_COMPATIBILITY_SETTING, "current", 0, "2,8,9,10,11,current",
+    ENUM(SQL_COMPATIBILITY_SETTING, "current", 0, "2,8,9,10,11,12,current",
 	"Selects the behaviour of the release with this feature level, for "
 	"programs that were written for it."),
     ENUM("skaidb.consistency", "quorum", 0, "one,quorum,all",

@@ -30,7 +30,7 @@ PG_BIN = os.path.join(
             [os.path.join(TOP, "contrib", "system-version"), "postgresql"])), "")
 # What contrib/check --long sets: more and longer rounds.
 LONG = os.environ.get("SKAIDB_LONG") == "1"
-RAISE_LEVEL = "alter cluster set feature level 11"
+RAISE_LEVEL = "alter cluster set feature level 12"
 
 
 def long_claim(function):

@@ -563,7 +563,7 @@ def finish_upgrade(site, writer, deploy):
             equal(site.ask("select 1", sslmode="disable"), [(1,)])
         site.sslmode = "verify-full"
     check("requires SSL" in failure(site.ask, "", sslmode="disable"))
-    site.ask("alter cluster set feature level 11")
+    site.ask("alter cluster set feature level 12")
     equal(site.ask("select id, level from skaidb.cluster order by 1"),
           [(1, 11), (2, 11), (3, 11)])
     equal(site.ask("select distinct setting from skaidb.settings "

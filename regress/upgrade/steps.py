@@ -19,7 +19,7 @@ from replication_lib import Database
 
 HERE = Path(__file__).resolve().parent
 FULL = LONG or os.environ.get("SKAIDB_FULL") == "1"
-NEW_LEVEL = 11
+NEW_LEVEL = 12
 # Nodes know each other by address, so the nodes of an archive listen on the ports
 # after this one.
 ARCHIVE_PORT = 19430

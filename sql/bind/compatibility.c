@@ -30,6 +30,13 @@ sql_hint_release_10(struct err *e)
 		       : err_hint(e, SQL_RELEASE_10_HINT);
 }
 
+struct err *
+sql_hint_release_11(struct err *e)
+{
+	return e->hint ? err_hint(e, "%s " SQL_RELEASE_11_HINT, e->hint)
+		       : err_hint(e, SQL_RELEASE_11_HINT);
+}
+
 bool
 sql_creates_exact_types(struct arena *a, const struct sql_env *env)
 {

@@ -15,7 +15,8 @@ enum sql_release {
 	SQL_RELEASE_2 = 2,
 	SQL_RELEASE_8 = 8,
 	SQL_RELEASE_9 = 9,
-	SQL_RELEASE_10 = 10
+	SQL_RELEASE_10 = 10,
+	SQL_RELEASE_11 = 11
 };
 
 /* Whether this value of the parameter names the release or an earlier one. */
@@ -29,8 +30,12 @@ bool sql_written_for(
 #define SQL_RELEASE_10_HINT                                                    \
 	"A program written for skaidb 0.4.0 keeps its behaviour "              \
 	"with " SQL_COMPATIBILITY_SETTING " = 10."
-/* Appends that sentence to the error's hint. Returns `e`. */
+#define SQL_RELEASE_11_HINT                                                    \
+	"A program written for skaidb 0.5.0 keeps its behaviour "              \
+	"with " SQL_COMPATIBILITY_SETTING " = 11."
+/* These append that sentence to the error's hint, and return `e`. */
 struct err *sql_hint_release_10(struct err *e);
+struct err *sql_hint_release_11(struct err *e);
 
 /* Whether the session's new objects get the rules of CL_FEATURE_EXACT_TYPES. */
 bool sql_creates_exact_types(struct arena *a, const struct sql_env *env);

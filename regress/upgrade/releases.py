@@ -26,7 +26,12 @@ from steps import (FULL, HERE, NEW_LEVEL, answers_as_recorded, clock_set_back, p
                    restart_with_current_build, roll_under_load, unpacked)
 from under_clients import upgrade_under_clients
 
-LEVELS = 8, 9, 10
+LEVELS = 8, 9, 10, 11
+# Level 11 installs an extension from files. Its nodes store even small unique indexes
+# once, for which a table must be in one group.
+LEVEL_11_SETTINGS = {"SKAIDB_EXTENSION_PATH": str(HERE / "level11"),
+                     "SKAIDB_PRESPLIT_TABLES": "off",
+                     "SKAIDB_STORAGE_UNIQUE_FOLD_PERCENT": "0"}
 
 
 class Release:
@@ -43,6 +48,12 @@ class Release:
     def scripts(self, name):
         names = (f"level{n}/{name}" for n in LEVELS if n <= self.level)
         return [x for x in names if (HERE / (x + ".sql")).exists()]
+
+    @contextlib.contextmanager
+    def programs(self):
+        settings = LEVEL_11_SETTINGS if self.level >= 11 else {}
+        with release_of(self.level), mock.patch.dict(os.environ, settings):
+            yield
 
     def run(self, cluster, name):
         for script in self.scripts(name):
@@ -68,9 +79,18 @@ def await_entry_tables(cluster):
         180, "the entry tables are built", pause=0.5)
 
 
+def await_folded_indexes(cluster):
+    """The embedded server has no option for that."""
+    for node in cluster.nodes:
+        wait_for(lambda node=node: any(
+            " event=folded " in line and "rivet" in line
+            for line in cluster.log_lines(node.name + ".log")),
+            120, node.name + " stores a unique index once", pause=0.5)
+
+
 def start_old(old, cluster):
     cluster.stop()
-    with release_of(old.level):
+    with old.programs():
         cluster.start()
 
 
@@ -81,7 +101,7 @@ def old_cluster(old, nodes, gateways=1, directory=None):
     with tempfile.TemporaryDirectory(prefix="skaidb-upgrade.") as scratch:
         top = Path(directory or scratch)
         zones = ("--zones", "a,b,c") if nodes and old.level >= 9 else ()
-        with release_of(old.level):
+        with old.programs():
             cluster = Cluster(nodes, gateways, dir=str(top), groups=4, options=zones,
                               sharding="range")
         with cluster:
@@ -90,6 +110,8 @@ def old_cluster(old, nodes, gateways=1, directory=None):
             old.run(cluster, "load")
             if old.level >= 10:
                 await_entry_tables(cluster)
+            if old.level >= 11:
+                await_folded_indexes(cluster)
             # The restart puts the load into a checkpoint and into a base backup.
             cluster.settings.update(SKAIDB_ARCHIVE=str(top / "archive"),
                                     SKAIDB_ARCHIVE_INTERVAL="200ms")
@@ -135,6 +157,7 @@ def check_upgraded(old, cluster):
         wait_for(lambda: not cluster.refusal(raising), 60, "the level is raised")
     lowering = "alter cluster set feature level %d" % old.level
     equal(cluster.refusal(lowering).pgcode, "55000")
+    equal(cluster.query("show skaidb.compatibility_level"), [(str(old.level),)])
     cluster.query("insert into stage values (3)")
     equal(cluster.query("repair cluster")[0][2], 0, "replicas that differ")
     if FULL:
@@ -249,7 +272,7 @@ def calm_clients_lose_nothing_in_an_upgrade_from_level_n(old: Release) -> None:
     with release_of(old.level):
         cluster = Cluster(3, 2, options=("--http-port", str(free_ports())))
     with cluster:
-        upgrade_under_clients(cluster)
+        upgrade_under_clients(cluster, old.level)
 
 
 def a_change_of_the_cluster_key_waits_for_programs_of_level_n(old):
@@ -425,9 +448,10 @@ def tests(old):
         add(tables_of_level_n_are_converted_and_split_under_load)
     if FULL and old.level == 10:
         add(recorded_nodes_of_level_n_reuse_their_ids, programs=None)
-        add(calm_clients_lose_nothing_in_an_upgrade_from_level_n)
         add(a_change_of_the_cluster_key_waits_for_programs_of_level_n)
         add(stored_definitions_of_level_n_are_converted)
         add(indexes_of_level_n_keep_their_results)
         add(repetitive_files_of_level_n_do_not_grow)
+    if FULL and old.level >= 10:
+        add(calm_clients_lose_nothing_in_an_upgrade_from_level_n)
     return found

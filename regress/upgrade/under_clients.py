@@ -1,7 +1,7 @@
 """A rolling upgrade beside the clients of the calm test (regress/cluster/calm.py),
 which never retry. SKAIDB_CALM_DELAY is the limit for a statement, as there.
 
-Until the level is raised, a node's restart loses its row locks, as in 0.4.0. Their
+Below level 11, a node's restart loses its row locks, as in 0.4.0. Their
 holders may then roll back. No other error is allowed, and all totals must be right."""
 import os
 import urllib.request
@@ -43,13 +43,13 @@ def upgrade_node(cluster: Cluster, number: int, node: Process) -> None:
     wait_for(lambda: is_ready(node), PATIENCE, f"node {number} is ready", pause=0.2)
 
 
-def upgrade_under_clients(cluster: Cluster) -> None:
-    """The cluster runs the previous release, and has two gateways and HTTP."""
+def upgrade_under_clients(cluster: Cluster, level: int) -> None:
+    """The cluster runs the release of that level, and has two gateways and HTTP."""
     cluster.wait_voters(3)
     cluster.wait_replicas(3)
     # After a lost lock, a statement can wait for a client that it does not expect.
     with Clients(cluster, longest=LONGEST, delay=DELAY + LONGEST) as clients:
-        clients.may_lose_locks = True
+        clients.may_lose_locks = level < 11
         await_progress(clients)
         for number, node in enumerate(cluster.nodes, 1):
             with clients.during(f"the upgrade of node {number}"):

@@ -289,6 +289,7 @@ static const struct field fields[] = {
     [285] = {CL_EXTENSION, TEXT, IN_OBJECT(u.extension.config), 0},
     [286] = {CL_EXTENSION, TEXT, IN_OBJECT(u.extension.initial_acls), 0},
     [296] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.mock_secret), 0},
+    [320] = {CL_DATABASE, NUMBER, IN_OBJECT(u.database.kept_level), 0},
 };
 
 /* By feature level: the first tag that needs it. */
@@ -299,7 +300,8 @@ static const uint16_t first_tags[] = {[CL_FEATURE_OPTIONAL_FIELDS] = 1,
     [CL_FEATURE_ROUTINES] = 77,
     [CL_LEVEL_9] = 113,
     [CL_FEATURE_ALL_INDEX_CLASSES] = 164,
-    [CL_FEATURE_SLOT_OMITS_VALUES] = 211};
+    [CL_FEATURE_SLOT_OMITS_VALUES] = 211,
+    [CL_FEATURE_KEPT_COMPATIBILITY] = 297};
 
 #define N_TAGS (sizeof fields / sizeof *fields)
 

@@ -9,6 +9,10 @@
 /* The last level whose rules for values differ from the present ones. */
 #define EX_FORMER_VALUES CL_LEVEL_9
 
+/* Whether a session's level, or 0 for the cluster's, can change the result of
+ * an immutable function. Later levels differ only in statements that write. */
+#define EX_CHANGES_RESULTS(level) ((level) && (level) <= CL_LEVEL_10)
+
 /* Takes the next word off *text, also out of a string or comment. Returns an
  * empty one at the end. */
 struct str ex_next_word(struct str *text);

@@ -12,6 +12,7 @@
 #include "expr/text/collation.h"
 #include "expr/upgrade/compat.h"
 #include "expr/upgrade/former.h"
+#include "expr/upgrade/kept_level.h"
 #include "expr/upgrade/reach.h"
 
 /* Keeps one change well within the size of a log entry. */
@@ -182,6 +183,24 @@ mark_unbound(struct conversion *x, struct cl_object *o)
 	return false;
 }
 
+static bool
+keep_database_level(struct conversion *x, struct cl_object *o)
+{
+	struct cl_database *db = &o->u.database;
+	bool pinned = ex_pin_current(x->arena, &db->settings, x->from);
+
+	if (db->kept_level)
+		return pinned;
+	db->kept_level = ex_release_level(x->from);
+	return true;
+}
+
+static bool
+keep_role_level(struct conversion *x, struct cl_object *o)
+{
+	return ex_pin_current(x->arena, &o->u.role.settings, x->from);
+}
+
 /* A step runs when the cluster passes its level. It returns whether it has
  * changed its copy of the object, and leaves a converted object alone. */
 static const struct step {
@@ -216,7 +235,12 @@ static const struct step {
     {CL_FEATURE_BOUND_DEFINITIONS, CL_TRIGGER, mark_unbound},
     {CL_FEATURE_BOUND_DEFINITIONS, CL_POLICY, mark_unbound},
     {CL_FEATURE_BOUND_DEFINITIONS, CL_PUBLICATION_TABLE, mark_unbound},
+    {CL_FEATURE_KEPT_COMPATIBILITY, CL_DATABASE, keep_database_level},
+    {CL_FEATURE_KEPT_COMPATIBILITY, CL_ROLE, keep_role_level},
 };
+
+_Static_assert(CL_FEATURE_LEVEL == CL_FEATURE_KEPT_COMPATIBILITY,
+    "a new level must repeat keep_database_level and keep_role_level");
 
 /* ---- running them ---- */
 
@@ -266,6 +290,22 @@ ex_converted_level(const struct cl_catalog *c)
 					: cluster->level;
 }
 
+/* A single node raises its level without a client, so the event log has it. */
+static void
+keep_cluster_level(struct conversion *x, struct cl_object *o)
+{
+	(void)ex_pin_current(x->arena, &o->u.cluster.settings, x->from);
+	cl_ddl_replace(x->ddl, o);
+	(void)cl_ddl_log(
+	    x->ddl, &(struct cl_logged_event){.category = CL_EVENT_JOB,
+			.command = STR("UPGRADE"),
+			.objects = STR("cluster"),
+			.statement = str_c(arena_printf(x->arena,
+			    "existing databases keep " EX_COMPAT_SETTING
+			    " %u by default",
+			    ex_release_level(x->from)))});
+}
+
 bool
 ex_raise_level(
     struct arena *a, struct cl_ddl *d, uint32_t level, struct str mock_secret)
@@ -283,6 +323,8 @@ ex_raise_level(
 	if (level >= CL_FEATURE_MOCK_SECRET && !o.u.cluster.mock_secret.len)
 		o.u.cluster.mock_secret = arena_str(a, mock_secret);
 	cl_ddl_replace(d, &o);
+	if (changed && level >= CL_FEATURE_KEPT_COMPATIBILITY)
+		keep_cluster_level(&x, &o);
 	before = cl_ddl_bytes(d);
 	/* An open transaction may still publish objects of the former level. */
 	complete = run_steps(&x) && !cl_kind_count(c, CL_PENDING);

@@ -202,13 +202,16 @@ serves_immutable(const struct gw_activation *act)
 static __attribute__((noinline)) struct str
 settings_of(struct gw_session *s, struct arena *a, const struct cl_routine *r)
 {
+	uint32_t level =
+	    gw_settings_derived(gw_session_settings(s))->compat_level;
+
 	if (r->settings.len) {
 		struct cl_routine pinned = {.settings = r->settings};
 
 		if (ex_routine_confirm_pin(a, &pinned))
 			return pinned.settings;
 	}
-	if (!gw_settings_derived(gw_session_settings(s))->compat_level ||
+	if (!EX_CHANGES_RESULTS(level) ||
 	    (r->volatility != CL_IMMUTABLE &&
 		!serves_immutable(gw_nested_routine(s))) ||
 	    !ex_routine_follows_level(r))

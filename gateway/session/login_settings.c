@@ -8,6 +8,7 @@
 #include "expr/name_settings.h"
 #include "expr/text/locale.h"
 #include "expr/upgrade/compat.h"
+#include "expr/upgrade/kept_level.h"
 #include "gateway/auth/auth.h"
 #include "gateway/schema/ddl_settings.h"
 #include "gateway/session/identity.h"
@@ -174,6 +175,24 @@ sees_17(struct gw_session *s, struct arena *a)
 	return cl_catalog_cluster(c)->postgres_17;
 }
 
+/* Puts the database's kept level first, so that all other values replace it. */
+static struct gw_base_value *
+base_values(const struct gw_session *s, struct arena *a, uint32_t *n)
+{
+	uint32_t kept = ex_kept_level(gw_worker_catalog(s->w), s->database);
+	struct gw_base_value *values = gw_base_values(s->w, a, n), *all;
+
+	if (!kept)
+		return values;
+	all = NEW_N(a, struct gw_base_value, *n + 1);
+	all[0] = (struct gw_base_value){
+	    EX_COMPAT_SETTING, arena_printf(a, "%u", kept), "upgrade"};
+	for (uint32_t i = 0; i < *n; i++)
+		all[i + 1] = values[i];
+	++*n;
+	return all;
+}
+
 void
 gw_settings_follow(struct gw_session *s)
 {
@@ -186,7 +205,7 @@ gw_settings_follow(struct gw_session *s)
 	if (number == gw_settings_base(s->settings))
 		return;
 	a = arena_new(s->arena, "base settings");
-	values = gw_base_values(s->w, a, &n);
+	values = base_values(s, a, &n);
 	for (uint32_t i = 0; i < n; i++)
 		if (takes_default(s, values[i].name))
 			values[taken++] = values[i];

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """What each feature level refuses, and what raising it does to stored data."""
+import os
 import re
 import subprocess
 import tempfile
@@ -11,6 +12,9 @@ from claims import check, claim, equal, wait_for
 from manual_lib import page_text
 from restored import Source
 from s3_lib import MockS3
+
+# kept_level.py tests the default, at which sessions keep their former behaviour.
+os.environ["PGOPTIONS"] = "-c skaidb.compatibility_level=current"
 
 DEFINITIONS = (
     "create function f() returns int language sql return 1",
@@ -61,7 +65,7 @@ def a_role_keeps_the_names_that_it_used_below_level_10():
             cluster.settings = {}
             cluster.start()
             cluster.wait_works()
-            wait_for(lambda: not cluster.refusal("alter cluster set feature level 11"),
+            wait_for(lambda: not cluster.refusal("alter cluster set feature level 12"),
                      60, "the feature level is raised")
             cluster.query("alter role maker login")
             cluster.query("set role maker; create domain circle as text")
@@ -84,7 +88,7 @@ def kept_names_bind_superusers_only_in_the_routines_of_their_owner():
         cluster.settings = {}
         cluster.start()
         cluster.wait_works()
-        wait_for(lambda: not cluster.refusal("alter cluster set feature level 11"),
+        wait_for(lambda: not cluster.refusal("alter cluster set feature level 12"),
                  60, "the feature level is raised")
         equal(cluster.query("set role app;" + call), [(7, "mine", 7)])
         equal(cluster.query(call), [(-1905060026, "<a/>", 7)])
@@ -213,7 +217,7 @@ def the_stored_forms_of_postgresql_17_need_level_10():
         cluster.stop()
         cluster.settings = {}
         cluster.start()
-        wait_for(lambda: not cluster.refusal("alter cluster set feature level 11"), 60,
+        wait_for(lambda: not cluster.refusal("alter cluster set feature level 12"), 60,
                  "the feature level is raised")
         for sql in statements:
             cluster.query(sql)
@@ -394,13 +398,13 @@ def store_as_0_4_0_left_it(cluster):
     cluster.query(STORED_RESULTS.split(";\n")[0].replace("create", "create or replace"))
 
 
-def raise_level(cluster, level=11):
+def raise_level(cluster, level=12):
     """Returns the warnings."""
-    wait_for(lambda: all(11 in row for row in cluster.query("show cluster")), 60,
+    wait_for(lambda: all(12 in row for row in cluster.query("show cluster")), 60,
              "the nodes have announced their level")
     with closing(cluster.connect()) as link:
         link.cursor().execute(f"alter cluster set feature level {level}")
-        return "".join(link.notices)
+        return "".join(x for x in link.notices if x.startswith("WARNING"))
 
 
 @claim

@@ -218,10 +218,10 @@ def slots_of_level_9_keep_their_values_and_may_keep_net_changes():
            *("insert into %s values (1, 0, %s)" % (t, LARGE) for t in "tfw"),
            "insert into t values (5, 0, left(%s, 6000))" % LARGE,
            create % "old", create % "net")
-        restart(server.gateways[0], "--feature-level=11", "--net-change-slots=x, net*")
+        restart(server.gateways[0], "--feature-level=12", "--net-change-slots=x, net*")
         server.wait_works()
         db.close()
-        wait_for(lambda: not db.state("alter cluster set feature level 11"), 60,
+        wait_for(lambda: not db.state("alter cluster set feature level 12"), 60,
                  "the level is raised")
         wait_for(lambda: db("select from skaidb.replication_slots where name = 'old' "
                             "and confirmed_lsn < (pg_replication_slot_advance('old', "

@@ -1,6 +1,7 @@
 #include "sql/bind/compatibility.h"
 
 #include "cluster/feature.h"
+#include "expr/level.h"
 #include "sql/bind/user_type.h"
 
 bool
@@ -18,8 +19,12 @@ sql_written_for(
 	struct ex_setting s = {.name = SQL_COMPATIBILITY_SETTING};
 	const struct ex_env *ex = env->ex;
 
-	return !env->stored && ex && ex->setting &&
-	       !ex->setting(ex->arg, a, &s) &&
+	if (env->stored)
+		return false;
+	/* No value can ask for a release above the cluster's level. */
+	if (release >= SQL_RELEASE_11 && !ex_has_level(release + 1))
+		return true;
+	return ex && ex->setting && !ex->setting(ex->arg, a, &s) &&
 	       sql_compatibility_includes(s.value, release);
 }
 

@@ -1,6 +1,7 @@
 /* A template is restored like a backup, but from the cluster's own catalog and
  * from a snapshot of its rows. */
 #include "gateway/commands/restore/template.h"
+#include "expr/upgrade/kept_level.h"
 
 #include "cluster/catalog_link.h"
 #include "expr/seq_row.h"
@@ -271,13 +272,28 @@ find_template(struct gw_portal *p, const struct cl_catalog *c,
 }
 
 /* A standard template may have been dropped. */
-static const struct cl_locale *
-template_locale(const struct cl_catalog *c, const char *name)
+static uint32_t
+template_id(const struct cl_catalog *c, const char *name)
 {
 	const struct cl_object *o =
 	    cl_find_name(c, CL_DATABASE, 0, str_c(name ? name : "template1"));
 
-	return cl_database_locale(c, o ? o->id : CL_DB_POSTGRES);
+	return o ? o->id : CL_DB_POSTGRES;
+}
+
+/* A program that creates databases must find its behaviour in them too. */
+static struct err *
+inherit(struct gw_restore *r, struct cl_database *db, const char *name,
+    const struct sql_options *options)
+{
+	struct gw_portal *p = r->portal;
+	const struct cl_catalog *c = r->source ? r->source : p->env.catalog;
+	uint32_t template = template_id(c, name);
+
+	if (gw_has_level(&p->stmt, CL_FEATURE_KEPT_COMPATIBILITY))
+		db->kept_level = ex_kept_level(c, template);
+	return gw_database_locale(
+	    p, options, cl_database_locale(c, template), !r->root, &db->locale);
 }
 
 static struct err *
@@ -316,9 +332,7 @@ gw_create_from_template(struct gw_portal *p, struct cl_database *db,
 		TRY(newest_catalog(p, &r.source));
 		TRY(find_template(p, r.source, name, &r.root));
 	}
-	TRY(gw_database_locale(p, options,
-	    template_locale(r.source ? r.source : p->env.catalog, name),
-	    !r.root, &db->locale));
+	TRY(inherit(&r, db, name, options));
 	if (!r.root)
 		return gw_ddl_create_database(&p->stmt, p->arena, db);
 	r.database = r.root;

@@ -113,7 +113,9 @@ may_replace(
 	return e;
 }
 
-/* A script that defines a function again must not change its stored results. */
+/* A script that defines a function again must not change its stored results.
+ * The cluster's own level needs no clause, which its older gateways would
+ * refuse. */
 static void
 fix_level(
     struct gw_portal *p, const struct cl_object *old, struct cl_routine *f)
@@ -125,7 +127,8 @@ fix_level(
 		return;
 	if (old)
 		gw_upgrade_copy_clause(p->arena, &old->u.routine, f);
-	else if (level && f->volatility == CL_IMMUTABLE)
+	else if (EX_CHANGES_RESULTS(level) && f->volatility == CL_IMMUTABLE &&
+		 level < gw_level(p->stmt.worker))
 		ex_routine_set_level(p->arena, f, level);
 }
 

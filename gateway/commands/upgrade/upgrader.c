@@ -10,7 +10,9 @@
 #include "expr/func.h"
 #include "expr/name_settings.h"
 #include "expr/new_names.h"
+#include "expr/upgrade/compat.h"
 #include "expr/upgrade/convert.h"
+#include "expr/upgrade/kept_level.h"
 #include "gateway/commands/command.h"
 #include "gateway/replication/client.h"
 #include "gateway/replication/owner.h"
@@ -434,15 +436,36 @@ warn_of_kept_names(struct gw_portal *p)
 		}
 }
 
+static void
+report_kept_level(struct gw_portal *p, uint32_t from)
+{
+	struct err *e = ERR(p->arena, ERRCODE_SUCCESSFUL_COMPLETION,
+	    "existing databases and their copies keep their compatibility "
+	    "level");
+
+	e->severity = ERR_NOTICE;
+	err_detail(e,
+	    "Unless a setting or an earlier upgrade says otherwise, that is "
+	    "%u.",
+	    ex_release_level(from));
+	gw_session_notice(p->session,
+	    err_hint(e,
+		"To use this release's behaviour, set " EX_COMPAT_SETTING
+		" = current with ALTER SYSTEM, ALTER DATABASE or ALTER ROLE."));
+}
+
 /* The level is raised whatever happens afterwards, so that is no error. */
 struct err *
 gw_upgrade_raise(struct gw_portal *p, uint32_t level)
 {
+	uint32_t from = gw_level(p->stmt.worker);
 	struct err *e;
 
-	if (level > gw_level(p->stmt.worker))
+	if (level > from)
 		TRY(gw_await_open_commits(&p->stmt, p->arena, DRAIN_US));
 	TRY(gw_ddl_level(&p->stmt, p->arena, level));
+	if (level > from && level >= CL_FEATURE_KEPT_COMPATIBILITY)
+		report_kept_level(p, from);
 	e = complete(p);
 	if (e)
 		gw_session_warn(p->session, p->arena, ERRCODE_WARNING,

@@ -31,11 +31,12 @@ def parse(lines):
     return accepted
 
 
-def between(want, got):
+def between(want, got, numbers):
     if want == got:
         return []
     changes = difflib.SequenceMatcher(None, want, got, autojunk=False).get_opcodes()
-    return [[f"@ {a + 1}"] + ["-" + x for x in want[a:b]] + ["+" + x for x in got[c:d]]
+    return [(a, [f"@ {numbers[a]}", *("-" + x for x in want[a:b]),
+                 *("+" + x for x in got[c:d])])
             for kind, a, b, c, d in changes if kind != "equal"]
 
 
@@ -45,15 +46,16 @@ def covers(accepted, difference):
         for a, line in zip(accepted, difference))
 
 
-def compare(want, got, accepted):
-    """Returns the lines of a report, which is empty if the test passes."""
+def compare(want, got, accepted, numbers=None):
+    """Returns the lines of a report, which is empty if the test passes. `numbers` are
+    those of the wanted lines in the release's file."""
     report, unused = [], list(accepted)
-    for difference in between(want, got):
+    numbers = numbers or range(1, len(want) + 1)
+    for start, difference in between(want, got, [*numbers, max(numbers, default=0) + 1]):
         match = next((x for x in unused if covers(x, difference)), None)
         if match:
             unused.remove(match)
         else:
-            start = int(difference[0][2:]) - 1
             context = ["  " + x for x in want[max(0, start - 4):start]]
             report += ["not accepted:", *context, *difference]
     for difference in unused:

@@ -391,6 +391,19 @@ reaches(const struct sql_view_path *p, uint32_t k, uint32_t i, uint32_t index)
 	return i == index;
 }
 
+bool
+sql_view_has_default(const struct sql_change *ch, uint32_t index)
+{
+	const struct sql_view_path *p = ch->views;
+
+	for (uint32_t k = 0; p && k < p->n; k++)
+		for (uint32_t i = 0; i < p->levels[k].view->n_columns; i++)
+			if (sql_has_default(&p->levels[k].view->columns[i]) &&
+			    reaches(p, k, i, index))
+				return true;
+	return false;
+}
+
 /* Whether the default of a view's column comes before that of the table. In
  * PostgreSQL a domain's does, and DEFAULT NULL does not; 0.4.0 had the reverse.
  */

@@ -76,6 +76,8 @@ struct err *sql_view_column_named(struct arena *a, const struct sql_change *ch,
 /* 0A000 if INSERT would give a default to a column that is not updatable. */
 struct err *sql_view_check_defaults(
     struct arena *a, const struct sql_change *ch);
+/* Whether a view has a default for column `index` of ch->table. */
+bool sql_view_has_default(const struct sql_change *ch, uint32_t index);
 /* Binds the default that INSERT gives column `index` of ch->table: that of the
  * outermost view that has one, or else the table's. *out may be NULL. */
 struct err *sql_target_default(struct sql_bind *b, const struct sql_change *ch,

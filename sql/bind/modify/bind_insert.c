@@ -1,6 +1,7 @@
 /* INSERT. */
 #include "sql/bind/breathe.h"
 #include "sql/bind/change.h"
+#include "sql/bind/modify/always.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/routine.h"
 #include "sql/bind/stored.h"
@@ -20,6 +21,7 @@ struct named {
 	uint32_t of_view;      /* its index in the view that is named */
 	/* After the last column: why the view's next one takes no value. */
 	struct err *refusal;
+	bool given, defaulted; /* some row has a value for it, or DEFAULT */
 };
 
 static struct err *
@@ -145,24 +147,15 @@ need_columns(struct sql_bind *b, const struct cl_table *t,
 
 #define IS_IDENTITY (CL_COL_ALWAYS | CL_COL_IDENTITY)
 
-/* A value that the statement gives a column: only OVERRIDING lets it have its
- * way where the column is always generated. */
+/* An INSERT with many rows is checked only once for each column. */
 static struct err *
-check_always(struct sql_bind *b, const struct cl_column *col,
+check_always(struct sql_bind *b, const struct cl_table *t, struct named *x,
     enum sql_overriding overriding)
 {
-	struct err *e;
-
-	if (!col || !sql_needs_writable(b->env) ||
-	    (!col->generated && (!(col->flags & CL_COL_ALWAYS) ||
-				    overriding != SQL_OVERRIDING_NONE)))
+	if (!x->col || x->given || !sql_needs_writable(b->env))
 		return NULL;
-	e = sql_always_error(b->arena, col,
-	    "cannot insert a non-DEFAULT value into column \"%.*s\"",
-	    STR_FMT(col->name));
-	return col->generated
-		   ? e
-		   : err_hint(e, "Use OVERRIDING SYSTEM VALUE to override.");
+	x->given = true;
+	return sql_may_insert(b->arena, b->env, t, x->col, overriding);
 }
 
 /* OVERRIDING USER VALUE: what is given is computed and left aside. */
@@ -223,13 +216,15 @@ insert_part(struct sql_ectx *c, const struct cl_table *t,
  * stands in two columns of different types is an error. */
 static struct err *
 insert_row(struct sql_ectx *c, struct sql_change *ch,
-    const struct sql_insert *s, const struct named *cols,
-    const struct sql_exprs *row, struct expr **out)
+    const struct sql_insert *s, struct named *cols, const struct sql_exprs *row,
+    struct expr **out)
 {
 	for (uint32_t i = 0; i < row->n; i++) {
-		if (row->items[i]->kind == SQL_E_DEFAULT)
+		if (row->items[i]->kind == SQL_E_DEFAULT) {
+			cols[i].defaulted = true;
 			continue;
-		TRY(check_always(c->b, cols[i].col, s->overriding));
+		}
+		TRY(check_always(c->b, ch->table, &cols[i], s->overriding));
 		TRY(sql_bind_expr(c, row->items[i], &out[i]));
 	}
 	for (uint32_t i = 0; i < row->n; i++)
@@ -245,7 +240,7 @@ insert_row(struct sql_ectx *c, struct sql_change *ch,
 /* VALUES: each value is coerced in its row, DEFAULT included. */
 static struct err *
 insert_values(struct sql_ectx *c, struct sql_change *ch,
-    const struct sql_insert *s, const struct named *cols, uint32_t n_cols)
+    const struct sql_insert *s, struct named *cols, uint32_t n_cols)
 {
 	const struct sql_select *v = s->source;
 	struct sql_query *q = NEW(c->b->arena, struct sql_query);
@@ -311,7 +306,7 @@ query_part(struct sql_bind *b, struct sql_change *ch, const struct named *cols,
 /* Any other query: its row is computed first and coerced after. */
 static struct err *
 insert_query(struct sql_bind *b, struct sql_change *ch,
-    const struct sql_insert *s, const struct named *cols, uint32_t n_cols)
+    const struct sql_insert *s, struct named *cols, uint32_t n_cols)
 {
 	const struct cl_table *t = ch->table;
 	struct sql_query *q;
@@ -327,7 +322,7 @@ insert_query(struct sql_bind *b, struct sql_change *ch,
 		struct sql_out *o = &q->outs[i];
 		uint32_t index = (uint32_t)(cols[i].col - t->columns);
 
-		TRY(check_always(b, cols[i].col, s->overriding));
+		TRY(check_always(b, t, &cols[i], s->overriding));
 		if (cols[i].part) {
 			TRY(query_part(b, ch, cols, i));
 			continue;
@@ -384,7 +379,7 @@ as_select(struct arena *a, const struct sql_insert *s)
 
 static struct err *
 insert_source(struct sql_bind *b, struct sql_change *ch,
-    const struct sql_insert *s, const struct named *cols, uint32_t n_cols)
+    const struct sql_insert *s, struct named *cols, uint32_t n_cols)
 {
 	struct sql_query *none = NEW(b->arena, struct sql_query);
 	struct sql_scope scope = {.query = none};
@@ -495,6 +490,34 @@ bind_defaults(
 	return NULL;
 }
 
+/* Whether some row gets the default of c, if the first n columns are listed. */
+static bool
+takes_default(const struct cl_column *c, const struct named *cols, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		if (cols[i].col == c)
+			return cols[i].defaulted;
+	return true;
+}
+
+/* To the table, the default of a view is a value that the statement gives. */
+static struct err *
+check_view_defaults(struct sql_bind *b, const struct sql_insert *s,
+    const struct sql_change *ch, const struct named *cols, uint32_t n)
+{
+	const struct cl_table *t = ch->table;
+
+	if (!ch->views)
+		return NULL;
+	TRY(sql_view_check_defaults(b->arena, ch));
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (sql_view_has_default(ch, i) && sql_needs_writable(b->env) &&
+		    takes_default(&t->columns[i], cols, n))
+			TRY(sql_may_take_view_default(b->arena, b->env, t,
+			    &t->columns[i], s->overriding));
+	return NULL;
+}
+
 struct err *
 sql_bind_merge_insert(
     struct sql_ectx *c, const struct sql_when *w, struct sql_change *ch)
@@ -515,7 +538,7 @@ sql_bind_merge_insert(
 	need_columns(c->b, t, sql_target_need(c->scope), cols, row->n);
 	for (uint32_t i = 0; mapped && i < row->n; i++)
 		sql_view_need(ch, cols[i].of_view, CL_INSERT);
-	TRY(sql_view_check_defaults(c->b->arena, ch));
+	TRY(check_view_defaults(c->b, w->insert, ch, cols, row->n));
 	for (uint32_t i = 0; i < row->n; i++)
 		if (cols[i].col)
 			ch->defaults[cols[i].col - t->columns] = values[i];
@@ -544,7 +567,7 @@ bind_insert(
 	TRY(mapped ? view_columns(b, ch, s, &cols, &n_cols)
 		   : insert_columns(b, ch->table, s, &cols, &n_cols));
 	TRY(insert_source(b, ch, s, cols, n_cols));
-	TRY(sql_view_check_defaults(b->arena, ch));
+	TRY(check_view_defaults(b, s, ch, cols, ch->n_targets));
 	need_columns(b, ch->table, ch->need, cols, ch->n_targets);
 	for (uint32_t i = 0; mapped && i < ch->n_targets; i++)
 		sql_view_need(ch, cols[i].of_view, CL_INSERT);

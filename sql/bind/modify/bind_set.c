@@ -1,6 +1,7 @@
 /* Binds the SET clause of UPDATE, ON CONFLICT DO UPDATE and MERGE. */
 #include "sql/bind/change.h"
 #include "sql/bind/check.h"
+#include "sql/bind/modify/always.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/value.h"
@@ -145,7 +146,8 @@ bind_default(struct setting *s, uint32_t index, struct expr **out)
 {
 	const struct cl_table *t = s->ch->table;
 
-	if (!s->of_view || t->columns[index].flags & CL_COL_ALWAYS)
+	if (!s->of_view ||
+	    sql_is_always(s->c->b->arena, s->c->b->env, t, &t->columns[index]))
 		return sql_bind_default(s->c->b, t, index, out);
 	TRY(sql_default_bind(
 	    s->c->b, s->ch->views->levels->view->schema, s->of_view, out));
@@ -168,8 +170,8 @@ set_column(struct setting *s, const struct sql_assign *a, uint32_t index,
 		    "multiple assignments to same column \"%.*s\"",
 		    STR_FMT(col->name));
 	if (value && sql_needs_writable(b->env) &&
-	    !(b->env->applies && col->flags & CL_COL_ALWAYS))
-		TRY(sql_may_set(b->arena, col));
+	    !(b->env->applies && !col->generated))
+		TRY(sql_may_set(b->arena, b->env, ch->table, col));
 	if (a->part)
 		TRY(sql_set_part(s->c, ch->table, index, a,
 		    k < ch->n_set

@@ -2,12 +2,11 @@
 #include "expr/extension/extension.h"
 #include "sql/bind/change.h"
 
-#include <stdarg.h>
-
 #include "cluster/level.h"
 #include "expr/scalar/identity.h"
 #include "sql/bind/check.h"
 #include "sql/bind/domain_input.h"
+#include "sql/bind/modify/exact_cast.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/system_column.h"
@@ -117,6 +116,7 @@ sql_assign_new(struct sql_bind *b, const struct cl_table *t, const char *name,
 	/* A NULL needs no column to be read as NULL. */
 	if (is_null_const(*e))
 		return NULL;
+	*e = sql_require_exact_cast(b, t, str_c(name), type, *e);
 	TRY(sql_coerce(b, *e, type, -1, EX_ASSIGNMENT, e));
 	TRY(check_open_type(b->arena, t, type));
 	note_new(b, t, name, (*e)->type);
@@ -168,8 +168,9 @@ sql_assign(struct sql_bind *b, const struct cl_table *t, uint32_t index,
 	sql_domain_input(b, e, col->domain);
 	if (e->type == EX_UNKNOWN || e->type == col->type ||
 	    sql_can_cast(b->env, e->type, col->type, EX_ASSIGNMENT))
-		return sql_coerce(
-		    b, e, col->type, col->typmod, EX_ASSIGNMENT, out);
+		return sql_coerce(b,
+		    sql_require_exact_cast(b, t, col->name, col->type, e),
+		    col->type, col->typmod, EX_ASSIGNMENT, out);
 	r = ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
 	    "column \"%.*s\" is of type %s but expression is of type %s",
 	    STR_FMT(col->name), ex_type_format(b->arena, col->type, -1),
@@ -193,32 +194,6 @@ sql_bind_default(struct sql_bind *b, const struct cl_table *t, uint32_t index,
 }
 
 /* ---- errors ---- */
-
-struct err *
-sql_always_error(
-    struct arena *a, const struct cl_column *col, const char *fmt, ...)
-{
-	char *text;
-	va_list ap;
-
-	va_start(ap, fmt);
-	text = arena_vprintf(a, fmt, ap);
-	va_end(ap);
-	return err_detail(ERR(a, ERRCODE_GENERATED_ALWAYS, "%s", text),
-	    "Column \"%.*s\" is %s.", STR_FMT(col->name),
-	    col->generated ? "a generated column"
-			   : "an identity column defined as GENERATED ALWAYS");
-}
-
-struct err *
-sql_may_set(struct arena *a, const struct cl_column *col)
-{
-	if (!(col->flags & CL_COL_ALWAYS) && !col->generated)
-		return NULL;
-	return sql_always_error(a, col,
-	    "column \"%.*s\" can only be updated to DEFAULT",
-	    STR_FMT(col->name));
-}
 
 struct err *
 sql_no_such_column(struct sql_bind *b, const struct cl_table *t,

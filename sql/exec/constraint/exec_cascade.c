@@ -2,6 +2,7 @@
  * it, or lose it. */
 #include "base/map.h"
 #include "expr/table.h"
+#include "sql/bind/modify/always.h"
 #include "sql/constraint/foreign_loose.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/constraint/ties_int.h"
@@ -24,7 +25,8 @@ is_set(const struct cl_foreign *f, uint32_t id, bool update)
 /* What no UPDATE may do to the child, no action may: whether there are children
  * or not, as in PostgreSQL. */
 static struct err *
-may_act(struct arena *a, const struct sql_foreign *k, bool update)
+may_act(struct arena *a, const struct sql_env *env, const struct sql_foreign *k,
+    bool update)
 {
 	enum cl_action what = update ? k->f->on_update : k->f->on_delete;
 
@@ -32,7 +34,8 @@ may_act(struct arena *a, const struct sql_foreign *k, bool update)
 		return NULL;
 	for (uint32_t i = 0; i < k->f->n_columns; i++)
 		if (is_set(k->f, k->f->columns[i], update))
-			TRY(sql_may_set(a, &k->child->columns[k->at[i]]));
+			TRY(sql_may_set(
+			    a, env, k->child, &k->child->columns[k->at[i]]));
 	return NULL;
 }
 
@@ -485,7 +488,7 @@ sql_cascade(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 	bool again = true;
 
 	t->acting = true;
-	TRY(may_act(x->arena, t->k, g->next != NULL));
+	TRY(may_act(x->arena, x->env, t->k, g->next != NULL));
 	TRY(sql_triggers_of_action(x, t->k, g->next != NULL, &ts));
 	t->captured |= sql_fills_transitions(ts);
 	TRY(sql_fire_before_statement(ts));
@@ -624,7 +627,7 @@ parents_ahead(struct sql_exec *x, struct sql_tie *t, struct page *p,
 		k += !e && keys[k].len > 0;
 	}
 	if (k && !e)
-		e = may_act(a, t->k, false);
+		e = may_act(a, x->env, t->k, false);
 	for (uint32_t at = 0, most; at < k && !e; at += most) {
 		most = sql_children_most(&keys[at], k - at);
 		e = keys_ahead(x, t, p, &parents[at], &keys[at], most);

@@ -643,7 +643,9 @@ def children_do_not_go_ahead_of_a_parent_that_stays():
 def who_has_waited_for_a_key_of_several_types_still_finds_it():
     if os.environ.get("CLIENTS_ORACLE"):
         return
-    a, b = connect(), alone()
+    level = "skaidb.compatibility_level = 11"  # at which 9 finds 9.0
+    a, b = connect(), alone(level)
+    run(a, "set " + level)
     run(b, "drop table if exists lck_mixed",
         "create table lck_mixed (primary key (id))",
         "insert into lck_mixed (id, n) values (9.0, 0)",

@@ -119,7 +119,7 @@ class Model:
     def compare(self):
         self.run("select k::text, u::text, g::text from m",
                  sorted(tuple(SHOWN[r[c]] for c in "kug") for r in self.rows))
-        for c in "ug" if self.rows else "":
+        for c in "kug" if self.rows else "":
             v = self.random.choice(self.rows)[c]
             want = [(int(r["n"]),) for r in self.rows if SHOWN[r[c]] == SHOWN[v]]
             self.run("select n from m where %s = %s" % (c, v), sorted(want))

@@ -3,6 +3,7 @@
 #include "expr/op.h"
 #include "expr/scalar/oid.h"
 #include "expr/text/order_key.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/plan/plan_int.h"
 
 const char *
@@ -119,10 +120,30 @@ is_open(const struct sql_key *k, const struct sql_key_col *c)
 
 /* ---- equality ---- */
 
+/* Programs of release 0.5.0 rely on a lookup in a mixed primary key to find 1.0
+ * by 1. Every other comparison of a mixed column is one of texts. */
+static bool
+finds_equal_numbers(struct sql_exec *x, const struct cl_table *t, uint32_t id)
+{
+	return cl_table_in_key(t, id) &&
+	       sql_session_is_for_11(x->arena, x->env);
+}
+
+/* Numbers and texts have their own probes. Any other value, such as a date
+ * beside a timestamp, is converted to the only type that the column has. */
+static bool
+needs_probes(const struct sql_key *k, const struct sql_key_col *c)
+{
+	const struct ex_type *t = ex_type(c->type);
+
+	return is_open(k, c) && (c->type == EX_UNKNOWN || t->category == 'N' ||
+				    t->category == 'S');
+}
+
 /* The values of a column that equal one of vs. False: cannot tell. */
 static bool
 eq_values(struct sql_key *k, struct sql_key_col *c, const struct val *vs,
-    uint32_t n, bool any, struct val *eq, uint32_t *n_eq)
+    uint32_t n, bool as_text, struct val *eq, uint32_t *n_eq)
 {
 	*n_eq = 0;
 	for (uint32_t i = 0; i < n; i++) {
@@ -130,9 +151,9 @@ eq_values(struct sql_key *k, struct sql_key_col *c, const struct val *vs,
 
 		if (vs[i].null)
 			continue;
-		if (is_open(k, c)) {
-			*n_eq +=
-			    sql_probes(k->x, c->col, vs[i], any, &eq[*n_eq]);
+		if (needs_probes(k, c)) {
+			*n_eq += sql_probes(
+			    k->x, c->col, vs[i], as_text, &eq[*n_eq]);
 			continue;
 		}
 		f = sql_fit(k->x, vs[i], c->type, &eq[*n_eq]);
@@ -147,16 +168,17 @@ static void
 note_eq(struct sql_key *k, struct sql_key_col *c, const struct val *vs,
     uint32_t n, struct sql_conj *conj)
 {
-	/* In a key numbers are equal as numbers, also beside texts. */
-	bool any = k->index && is_open(k, c) && c->col->flags & CL_COL_MIXED &&
-		   !cl_table_in_key(k->t, c->col->id);
+	/* The key 1 of type numeric may be shown as 1.0, so a filter remains.
+	 */
+	bool as_text = is_open(k, c) && c->col->flags & CL_COL_MIXED &&
+		       !finds_equal_numbers(k->x, k->t, c->col->id);
 	uint32_t per = is_open(k, c) ? SQL_PROBES_MAX : 1, n_eq;
 	struct val *eq;
 
 	if (n > SQL_POINTS_MAX)
 		return;
 	eq = NEW_N(k->x->arena, struct val, n * per + 1);
-	if (!eq_values(k, c, vs, n, any, eq, &n_eq))
+	if (!eq_values(k, c, vs, n, as_text, eq, &n_eq))
 		return;
 	/* Two conditions on one column: the shorter list leads, the other
 	 * stays a filter. */
@@ -168,7 +190,7 @@ note_eq(struct sql_key *k, struct sql_key_col *c, const struct val *vs,
 	c->eq = eq;
 	c->n_eq = n_eq;
 	c->eq_conj = conj;
-	c->eq_loose = any;
+	c->eq_loose = as_text;
 }
 
 static bool
@@ -546,7 +568,7 @@ equated(const struct expr *e)
 	return e->args[at];
 }
 
-/* In a key of several types 9 finds 9.0, which it does not equal as text. A
+/* With finds_equal_numbers 9 finds 9.0, which it does not equal as text. A
  * row's key never changes, so all that is left to ask is whether an outer join
  * has dropped the row since. */
 struct expr *
@@ -567,7 +589,7 @@ sql_retest(struct sql_exec *x, const struct sql_query *q, struct expr *e)
 		es[i] = conjs.items[i].e;
 		if (c && sql_query_column(q, c->u.col, &r, &col) &&
 		    col->mixed && r->kind == SQL_REL_TABLE &&
-		    cl_table_in_key(r->table, col->id))
+		    finds_equal_numbers(x, r->table, col->id))
 			es[i] = ex_op(x->arena, EX_IS_NOT_NULL, EX_BOOL,
 			    arena_dup(x->arena, &c, sizeof c), 1);
 	}

@@ -2,6 +2,8 @@
  *
  * A constant takes part only when it means the same as a value of the column's
  * own type: `intcol = 5.5` has no such value, and nothing matches. */
+#include "expr/table.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/plan/plan_int.h"
 
 static bool
@@ -118,74 +120,70 @@ probe(struct sql_exec *x, struct val v, uint32_t type, struct val *eq,
 	eq[(*n)++] = out;
 }
 
-/* One value of each type that this text can be read as. */
+/* Lists the values, one of each type, that a mixed column shows as this text.
+ */
 static uint32_t
-probe_text(struct sql_exec *x, struct val v, struct val *eq)
+probe_shown(struct sql_exec *x, struct str text, struct val *eq)
 {
 	uint32_t n = 0;
 
-	v.type = EX_TEXT;
 	for (unsigned tag = CL_TAG_BOOL; tag <= CL_TAG_MAX; tag++) {
 		uint32_t type = ex_type_of_tag((enum cl_tag)tag);
+		struct val shown;
 
-		if (type == EX_TEXT)
-			eq[n++] = v;
-		else if (ex_type(type) && ex_type(type)->key_enc &&
-			 !ex_in(x->arena, &ex_env_default, type, -1, v.u.s,
-			     &eq[n]))
-			n++;
+		if (!ex_type(type) || !ex_type(type)->key_enc ||
+		    ex_in(x->arena, &ex_env_default, type, -1, text, &eq[n]))
+			continue;
+		shown = eq[n];
+		n += !ex_table_as_text(x->arena, &shown) &&
+		     str_eq(shown.u.s, text);
 	}
 	return n;
 }
 
-/* Values that are no numbers and that a column of several types shows as just
- * this text. */
+/* Lists the number v in each type that has it. */
 static uint32_t
-probe_shown(struct sql_exec *x, struct val v, struct val *eq)
+probe_numbers(struct sql_exec *x, struct val v, struct val *eq)
 {
-	struct val all[SQL_PROBES_MAX], text;
-	uint32_t n_all = probe_text(x, v, all), n = 0;
+	static const uint32_t numbers[] = {
+	    EX_INT8, EX_FLOAT4, EX_FLOAT8, EX_NUMERIC};
+	uint32_t n = 0;
 
-	for (uint32_t i = 0; i < n_all; i++)
-		if (ex_type(all[i].type)->category != 'S' &&
-		    !is_number(all[i].type) &&
-		    convert(x, all[i], EX_TEXT, &text) &&
-		    str_eq(text.u.s, v.u.s))
+	if (is_int(v.type))
+		v.type = EX_INT8;
+	for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
+		probe(x, v, numbers[i], eq, &n);
+	return n;
+}
+
+/* Lists the values that release 0.5.0 tries beside the text v itself. */
+static uint32_t
+probe_as_released(struct sql_exec *x, struct val v, struct val *eq)
+{
+	struct val all[SQL_PROBES_MAX];
+	uint32_t n = 0;
+
+	if (!ex_in(x->arena, x->env->ex, EX_NUMERIC, -1, v.u.s, all))
+		return probe_numbers(x, all[0], eq);
+	for (uint32_t i = probe_shown(x, v.u.s, all); i-- > 0;)
+		if (ex_type(all[i].type)->category != 'S')
 			eq[n++] = all[i];
 	return n;
 }
 
 uint32_t
 sql_probes(struct sql_exec *x, const struct cl_column *col, struct val v,
-    bool any, struct val *eq)
+    bool as_text, struct val *eq)
 {
-	static const uint32_t numbers[] = {
-	    EX_INT8, EX_FLOAT4, EX_FLOAT8, EX_NUMERIC};
-	struct val num;
-	uint32_t n = 0;
-
-	if (any && is_text(v.type))
-		return probe_text(x, v, eq);
-	if (is_text(v.type)) {
+	if (is_number(v.type))
+		return probe_numbers(x, v, eq);
+	if (is_text(v.type))
 		v.type = EX_TEXT;
-		eq[n++] = v;
-		/* The text of a column of several types may stand for a value
-		 * of another one. */
-		if (!(col->flags & CL_COL_MIXED))
-			return n;
-		if (ex_in(x->arena, x->env->ex, EX_NUMERIC, -1, v.u.s, &num))
-			return n + probe_shown(x, v, eq + n);
-		v = num;
-	}
-	if (!is_number(v.type)) {
-		eq[n++] = v;
-		return n;
-	}
-	if (is_int(v.type))
-		v.type = EX_INT8;
-	for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
-		probe(x, v, numbers[i], eq, &n);
-	return n;
+	*eq = v;
+	if (v.type != EX_TEXT || !(col->flags & CL_COL_MIXED))
+		return 1;
+	return as_text ? probe_shown(x, v.u.s, eq)
+		       : 1 + probe_as_released(x, v, eq + 1);
 }
 
 /* ---- what others ask ---- */
@@ -253,11 +251,11 @@ sql_key_values(struct arena *a, const struct sql_env *env,
 		return NULL;
 	}
 	own = stored(v);
-	n = sql_probes(&x, kv->column, as_text(&x, kv->column, v), false, eq);
+	n = sql_probes(&x, kv->column, as_text(&x, kv->column, v),
+	    !sql_session_is_for_11(a, env), eq);
 	kv->vals[kv->n++] = own;
-	for (uint32_t i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n && kv->n < SQL_KEY_VALUES_MAX; i++)
 		if (eq[i].type != own.type)
 			kv->vals[kv->n++] = eq[i];
-	ASSERT(kv->n <= SQL_KEY_VALUES_MAX);
 	return NULL;
 }

@@ -214,11 +214,11 @@ enum sql_fit {
 enum sql_fit sql_fit(
     struct sql_exec *x, struct val v, uint32_t type, struct val *out);
 /* Every encoding under which a value equal to v may have been stored in a
- * column of an open table; at most SQL_PROBES_MAX. `any`: of what reads as the
- * text v, since the column holds values of several types. */
+ * column of an open table; at most SQL_PROBES_MAX. A mixed column is compared
+ * with a text, and unless `as_text` also finds the numbers that equal it. */
 #define SQL_PROBES_MAX 32
 uint32_t sql_probes(struct sql_exec *x, const struct cl_column *col,
-    struct val v, bool any, struct val *eq);
+    struct val v, bool as_text, struct val *eq);
 
 /* ---- plan_cond.c ---- */
 /* What a condition says of a key. */

@@ -408,7 +408,9 @@ equality_on_open_keys_means_what_it_means_in_sql(void)
 	    "INSERT 0 1\n");
 	memsource_count_reset(&f.mem);
 	CHECK_STR(fixture_run(&f, "SELECT v FROM o WHERE id = 1 ORDER BY v"),
-	    "|int\n|numeric\nSELECT 2\n");
+	    "|int\nSELECT 1\n");
+	CHECK_STR(fixture_run(&f, "SELECT v FROM o WHERE id = 1.0"),
+	    "|numeric\nSELECT 1\n");
 	CHECK(f.mem.scans == 0);
 	fixture_fini(&f);
 }

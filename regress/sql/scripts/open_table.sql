@@ -78,7 +78,8 @@ commit;
 select * from grows where d = 5;
 drop table grows;
 
--- Keys of several types are equal as numbers, by whichever index.
+-- For a program of 0.5.0, keys of several types are equal as numbers, by whichever index.
+set skaidb.compatibility_level = 11;
 create table ot (primary key (t, id));
 insert into ot (t, id, v) values (1, 1, 'a'), (1.0, 2, 'a'), ('1', 3, 'a'),
     ('a', 4, 'a'), (2.50, 5, 'a');
@@ -87,3 +88,4 @@ create index on ot (t, v);
 select id, t from ot where t = 1 and v = 'a' order by id;
 select id, t from ot where t = 1.0 and v = 'a' order by id;
 drop table ot;
+reset skaidb.compatibility_level;

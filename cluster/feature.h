@@ -318,5 +318,9 @@
 
 /* A raise records the compatibility level that each database had. */
 #define CL_FEATURE_KEPT_COMPATIBILITY 12u
+/* A condition may mark expressions that are NULL where they fail. */
+#define CL_FEATURE_NULL_ON_ERROR 12u
+/* A drop asks the gateways whether temporary tables store its types. */
+#define CL_FEATURE_TEMP_TYPE_USERS 12u
 
 #endif

@@ -16,6 +16,7 @@
 #include "expr/expr_int.h"
 #include "expr/guarded.h"
 #include "expr/lenient.h"
+#include "expr/null_on_error.h"
 #include "expr/property.h"
 #include "expr/pushdown/sandboxed.h"
 #include "expr/scalar/oid.h"
@@ -763,6 +764,8 @@ ex_test(const struct ex_ctx *ctx, const struct expr *e, bool *out)
 		const struct expr *conjunct = is_and ? e->args[i] : e;
 		struct err *failed = ex_eval(ctx, conjunct, &v);
 
+		if (failed)
+			failed = ex_eval_with_nulls(ctx, conjunct, failed, &v);
 		if (failed && ex_tolerates(conjunct, failed))
 			continue;
 		TRY(failed);

@@ -338,7 +338,6 @@ check_inverted(
 {
 	struct val columns[CL_INDEX_COLUMNS_MAX];
 	size_t bytes = 0;
-	struct err *e;
 	bool in;
 
 	for (uint32_t i = 0; i < x->index->n_inputs; i++)
@@ -346,8 +345,7 @@ check_inverted(
 			bytes += vals[i].u.s.len;
 	if (!x->may_fail && !x->where && bytes <= SHORT_BYTES)
 		return NULL;
-	e = ex_index_values(a, x, vals, columns, &in);
-	return ex_gist_tolerates(x->index, e) ? NULL : e;
+	return ex_index_values(a, x, vals, columns, &in);
 }
 
 /* From the values of x->ids. */
@@ -359,8 +357,11 @@ put_key(struct arena *a, const struct ex_index *x, const struct val *vals,
 	size_t before = out->len, sort_keys = 0, size;
 
 	memset(columns, 0, x->index->n_columns * sizeof *columns);
-	if (x->index->inverted)
-		return check_inverted(a, x, vals);
+	if (x->index->inverted) {
+		struct err *e = check_inverted(a, x, vals);
+
+		return ex_gist_tolerates(x->index, e) ? NULL : e;
+	}
 	if (ex_index_is_stored(x->index))
 		TRY(ex_index_values(a, x, vals, columns, in));
 	if (!*in)
@@ -412,6 +413,19 @@ ex_index_key(struct arena *a, const struct ex_index *x, const struct val *vals,
 {
 	*in = false;
 	return put_key(a, x, values_of(a, x, vals), pk, out, in);
+}
+
+struct err *
+ex_index_check_row(struct arena *a, const struct ex_index *x,
+    const struct val *vals, struct str pk)
+{
+	struct buf key;
+	bool in;
+
+	if (x->index->inverted)
+		return check_inverted(a, x, values_of(a, x, vals));
+	buf_init(&key, a);
+	return ex_index_key(a, x, vals, pk, &key, &in);
 }
 
 struct err *

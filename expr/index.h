@@ -45,6 +45,10 @@ struct err *ex_index_key(struct arena *a, const struct ex_index *x,
 /* The same of a stored row. */
 struct err *ex_index_row_key(struct arena *a, const struct ex_index *x,
     struct str pk, struct str row, struct buf *out, bool *in);
+/* Fails for a new row as ex_index_key does, and also with the errors that a
+ * gist index tolerates in a stored one (inverted/gist.h). */
+struct err *ex_index_check_row(struct arena *a, const struct ex_index *x,
+    const struct val *vals, struct str pk);
 
 /* ---- for inverted indexes, whose rows have no key (inverted/inverted.h) ----
  */

@@ -131,14 +131,19 @@ ex_gist_lacks_entries(const struct cl_index *x)
 /* Every replica has to get the same postings, so the row alone must cause the
  * error. */
 bool
+ex_gist_tolerates_error(const struct err *e)
+{
+	return e && (strncmp(e->sqlstate, "22", 2) == 0 ||
+			strncmp(e->sqlstate, "23", 2) == 0 ||
+			err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED) ||
+			err_is(e, ERRCODE_SYNTAX_ERROR) ||
+			err_is(e, ERRCODE_PROGRAM_LIMIT_EXCEEDED));
+}
+
+bool
 ex_gist_tolerates(const struct cl_index *x, const struct err *e)
 {
-	return e && ex_index_is_gist(x) &&
-	       (strncmp(e->sqlstate, "22", 2) == 0 ||
-		   strncmp(e->sqlstate, "23", 2) == 0 ||
-		   err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED) ||
-		   err_is(e, ERRCODE_SYNTAX_ERROR) ||
-		   err_is(e, ERRCODE_PROGRAM_LIMIT_EXCEEDED));
+	return ex_gist_tolerates_error(e) && ex_index_is_gist(x);
 }
 
 /* ---- coordinates ---- */

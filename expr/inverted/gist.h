@@ -36,8 +36,16 @@ bool ex_gist_lacks_entries(const struct cl_index *x);
 /* Whether x is such an index, and takes a row although an expression
  * or the predicate has failed with e, which may be NULL. Earlier releases
  * evaluate neither, and accept such a row. It gets the posting
- * EX_POSTING_ALWAYS. */
+ * EX_POSTING_ALWAYS. Gateways refuse new ones above compatibility level 11. */
 bool ex_gist_tolerates(const struct cl_index *x, const struct err *e);
+/* The same for any such index. */
+bool ex_gist_tolerates_error(const struct err *e);
+/* Whether x is such an index, has entries, and evaluates anything. */
+static inline bool
+ex_gist_may_tolerate(const struct cl_index *x)
+{
+	return x->inverted && x->n_inputs && ex_index_is_gist(x);
+}
 /* Maps a value that is not NULL to a number that never falls as values rise. */
 uint64_t ex_gist_coordinate(struct arena *scratch, struct val v);
 /* Returns the terms of row[column], which is not NULL. `row` has the values of

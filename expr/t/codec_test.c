@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "expr/lenient.h"
+#include "expr/null_on_error.h"
 #include "expr/t/calc.h"
 #include "regress/lib/cu.h"
 
@@ -315,6 +316,27 @@ hostile_bytes_are_survived(void)
 }
 
 static void
+null_on_error_mark_is_encoded(void)
+{
+	struct arena *a = calc_arena();
+	struct val zero = val_int(EX_INT4, 0);
+	struct ex_ctx ctx = {
+	    .arena = a, .env = &ex_env_default, .row = &zero, .n_row = 1};
+	struct expr *n = col(0, EX_INT4), *flag = col(0, EX_BOOL), *back;
+	struct expr *marked = ex_null_on_error(a, call("/", n, n));
+	bool passes;
+
+	CHECK(str_eq(encoded(ex_null_on_error(
+			 a, ex_op(a, EX_IS_TRUE, EX_BOOL, &flag, 1))),
+	    unhex("010d1083808080040102100000")));
+	MUST(!ex_decode(a, encoded(call("=", marked, n)), &back));
+	CHECK(!ex_test(&ctx, back, &passes) && !passes);
+	CHECK(err_is(ex_test(&ctx, call("=", marked, call("%", n, n)), &passes),
+	    ERRCODE_DIVISION_BY_ZERO));
+	calc_fini();
+}
+
+static void
 lenient_mark_is_encoded(void)
 {
 	struct arena *a = calc_arena();
@@ -337,6 +359,7 @@ lenient_mark_is_encoded(void)
 }
 
 CU_MAIN("codec", {"lenient_mark_is_encoded", lenient_mark_is_encoded},
+    {"null_on_error_mark_is_encoded", null_on_error_mark_is_encoded},
     {"bytes_never_change", bytes_never_change},
     {"what_is_decoded_is_what_was_encoded",
 	what_is_decoded_is_what_was_encoded},

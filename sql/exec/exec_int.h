@@ -181,6 +181,7 @@ struct sql_indexes {
 	struct ex_index **items;
 	uint32_t n;
 	bool open;
+	bool warned; /* of a row that a gist index tolerates */
 	struct arena *scratch;
 };
 /* `key`: the row's primary key. Fails as an index's expression does, and with

@@ -3,6 +3,7 @@
 #include "expr/corrected.h"
 #include "expr/extension/extension.h"
 #include "expr/guarded.h"
+#include "expr/null_on_error.h"
 #include "expr/op.h"
 #include "expr/record/record.h"
 #include "expr/text/order_key.h"
@@ -147,7 +148,9 @@ show_cast(struct buf *b, struct shown *s, const struct expr *e)
 {
 	buf_u8(b, '(');
 	show(b, s, e->args[0]);
-	buf_printf(b, ")::%s", ex_type_format(s->arena, e->type, e->typmod));
+	buf_printf(b, ")::%s",
+	    ex_type_format(s->arena, e->type,
+		e->typmod == EX_TYPMOD_NULL_ON_ERROR ? -1 : e->typmod));
 }
 
 static const char *

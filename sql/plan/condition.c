@@ -1,6 +1,7 @@
 #include "sql/plan/condition.h"
 
 #include "expr/scalar/integer.h"
+#include "sql/plan/gist_failure.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/simplify.h"
 #include "sql/plan/timing.h"
@@ -136,6 +137,7 @@ split(struct sql_exec *x, const struct sql_query *q, struct expr *e,
     unsigned depth, struct sql_conjs *out)
 {
 	const struct expr *written = e;
+	uint64_t rels;
 
 	if (e->node == EX_AND && depth < REASONING_DEPTH_MAX * 8) {
 		for (uint32_t i = 0; i < e->n_args; i++)
@@ -163,8 +165,11 @@ split(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 		for (uint32_t i = 0; i < common.n; i++)
 			split(x, q, common.items[i], depth + 1, out);
 	}
-	sql_conjs_add(
-	    x, out, (struct sql_conj){.e = e, .rels = sql_rels_of(q, e)});
+	rels = sql_rels_of(q, e);
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		if (rels >> i & 1)
+			e = sql_mark_gist_failures(x, q->rels[i], e);
+	sql_conjs_add(x, out, (struct sql_conj){.e = e, .rels = rels});
 }
 
 void

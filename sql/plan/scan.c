@@ -8,6 +8,7 @@
 #include "sql/plan/append.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/fallible.h"
+#include "sql/plan/gist_failure.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/plan_tid.h"
 #include "sql/plan/plan_vector.h"
@@ -232,6 +233,12 @@ plan_scan(struct sql_scan_spec *s, const struct sql_query *q,
 			mine[n++] = conjs->items[i];
 			conjs->items[i].taken = true;
 		}
+	/* The conditions were split for the parent, which may lack the index.
+	 */
+	for (uint32_t i = 0;
+	     i < n && (r->table->partitioning.parent || r->table->n_parents);
+	     i++)
+		mine[i].e = sql_mark_gist_failures(x, r, mine[i].e);
 	if (!s->access.key) {
 		TRY(sql_tell_reach(x, r, mine, n));
 		TRY(sql_plan_access(x, q, r, mine, n, &s->access));

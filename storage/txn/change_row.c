@@ -156,15 +156,12 @@ has_index_keys(const struct evaluation *v)
 
 	while ((x = cl_index_each(v->catalog, t->id, &at))) {
 		struct ex_index *open;
-		struct buf key;
-		bool in;
 
 		if (x->state == CL_INDEX_FAILED ||
 		    !changes_index(v->change, t, x))
 			continue;
-		buf_init(&key, a);
 		if (x->entries || ex_index_open(a, t, x, &open) ||
-		    ex_index_key(a, open, v->to.vals, v->pk, &key, &in))
+		    ex_index_check_row(a, open, v->to.vals, v->pk))
 			return false;
 	}
 	return true;

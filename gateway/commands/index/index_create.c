@@ -2,17 +2,23 @@
 
 #include "base/mutate.h"
 #include "cluster/oid.h"
+#include "expr/index.h"
+#include "expr/inverted/gist.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/routine/as_owner.h"
+#include "gateway/schema/checks.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/session/txn/txn_schema.h"
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/superseded.h"
 #include "gateway/worker/worker.h"
+#include "sql/bind/check.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/modify/series_rules.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/constraint/exclusion.h"
 #include "sql/define/bind_exclusion.h"
 
@@ -228,6 +234,37 @@ gw_exclusion_add(struct gw_portal *p, uint32_t oid,
 	return gw_partition_check_keys(p, *out);
 }
 
+/* ---- gist indexes ---- */
+
+static struct err *
+check_row_ev(void *arg, const struct ex_ctx *row)
+{
+	struct err *e = ex_index_check_row(row->arena, arg, row->row, STR(""));
+
+	return ex_gist_tolerates_error(e) ? sql_hint_release_11(e) : e;
+}
+
+/* The nodes tolerate a row on which the index fails, so the build would not
+ * report it. One that is written during the build stays, and harms no search.
+ */
+static struct err *
+check_gist_rows(struct gw_portal *p, const struct cl_table *t,
+    const struct gw_index_def *def)
+{
+	struct sql_validation v = {.table = t, .visit = check_row_ev};
+	struct ex_index *index;
+
+	if (!ex_gist_may_tolerate(def->index) || def->index->exclusion ||
+	    t->partitioning.strategy ||
+	    sql_session_is_for_11(p->arena, &p->env) ||
+	    (def->name.len &&
+		cl_find_relation(p->env.catalog, t->schema, def->name)))
+		return NULL;
+	TRY(ex_index_open(p->arena, t, def->index, &index));
+	v.arg = index;
+	return gw_validate_rows(&p->stmt, p->arena, &p->env, &v, &(bool){0});
+}
+
 /* ---- any index ---- */
 
 struct err *
@@ -237,6 +274,7 @@ gw_index_create(struct gw_portal *p, const struct cl_table *t,
 	if (sql_index_is_computed(def->index) && !t->partitioning.strategy)
 		return create_by_rewrite(p, t, def, created);
 	*created = true;
+	TRY(check_gist_rows(p, t, def));
 	return def->index->exclusion && !t->partitioning.strategy
 		   ? create_validated(p, t, def)
 		   : gw_ddl_create_index(&p->stmt, p->arena, def, created);

@@ -82,7 +82,8 @@ MOVE ALL near;
 SELECT count(*) - :ROW_COUNT AS passed FROM plain;
 ROLLBACK;
 
--- A brin index refuses no row.
+-- A brin index refuses no row of a program of 0.5.0.
+SET skaidb.compatibility_level = 11;
 CREATE INDEX ON t USING brin ((100 / n), s);
 INSERT INTO t (id, n, s) VALUES (0, 0, repeat('z', 20000));
 DROP INDEX t_s_idx;
@@ -90,6 +91,7 @@ SELECT id FROM t WHERE s > 'y';
 -- A new type changes how the entries are stored.
 ALTER TABLE t ALTER f TYPE text;
 UPDATE t SET f = s WHERE id = 0;
+RESET skaidb.compatibility_level;
 EXPLAIN (COSTS OFF) SELECT id FROM t WHERE f > 'y';
 SELECT id FROM t WHERE f > 'y';
 ALTER TABLE t ADD EXCLUDE USING gist (b WITH &&);

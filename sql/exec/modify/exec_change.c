@@ -5,10 +5,12 @@
 #include "base/utf8.h"
 #include "expr/guarded.h"
 #include "expr/index.h"
+#include "expr/inverted/gist.h"
 #include "expr/large.h"
 #include "expr/record/record.h"
 #include "expr/table.h"
 #include "sql/access/need.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/fields.h"
 #include "sql/exec/modify/modify.h"
@@ -411,13 +413,18 @@ sql_check_indexes(struct sql_exec *x, struct sql_indexes *ix,
 	if (!ix->open)
 		TRY(open_indexes(x, ix, t));
 	for (uint32_t i = 0; i < ix->n; i++) {
-		struct buf out;
-		bool in;
+		const struct cl_index *index =
+		    ex_index_definition(ix->items[i]);
+		struct err *e;
 
 		arena_reset(ix->scratch);
-		buf_init(&out, ix->scratch);
-		TRY(ex_index_key(
-		    ix->scratch, ix->items[i], vals, key, &out, &in));
+		e = ex_index_check_row(ix->scratch, ix->items[i], vals, key);
+		if (!ex_gist_tolerates(index, e)) {
+			TRY(e);
+		} else if (!ix->warned) {
+			TRY(sql_refuse_or_warn(ix->scratch, x->env, e));
+			ix->warned = true;
+		}
 	}
 	return NULL;
 }

@@ -6,6 +6,8 @@
 #include "cluster/roles.h"
 #include "expr/array/array.h"
 #include "expr/type_impl.h"
+#include "gateway/session/txn/txn_definitions.h"
+#include "sql/bind/compatibility.h"
 
 /* In the order in which an aclitem lists them. */
 static const char letters[] = "arwdDxtXUCTcsAm";
@@ -101,7 +103,23 @@ item_of(struct arena *a, const struct cl_catalog *c, struct cl_grant g)
 	return item(a, c, g.grantee, modes, g.grantor);
 }
 
-/* pg_dump 15 fails on the letter of MAINTAIN. */
+/* pg_dump 15 ignores the letter of MAINTAIN, and cannot be told from
+ * pg_dump 17. It reads all access lists, but parses only those that it dumps.
+ * So it gets an item that does not parse, and that its error message then
+ * shows. */
+static struct val
+dumped_maintain(struct arena *a, const struct sql_env *env, struct cl_grant g)
+{
+	if (sql_written_for(a, env, SQL_RELEASE_11))
+		return item_of(a, env->catalog, g);
+	return val_str(EX_ACLITEM,
+	    STR("version 15 cannot express a grant of MAINTAIN: set "
+		"skaidb.postgres_version to 17 for the database, or run "
+		"pg_dump "
+		"17 with " SQL_COMPATIBILITY_SETTING " 11"));
+}
+
+/* Under version 15 an owner may always maintain its table. */
 struct err *
 gw_acl_array(struct arena *a, const struct sql_env *env,
     const struct cl_acl *acl, struct val *out)
@@ -112,6 +130,12 @@ gw_acl_array(struct arena *a, const struct sql_env *env,
 	for (uint32_t i = 0; i < acl->n; i++) {
 		struct cl_grant g = acl->items[i];
 
+		if (!env->postgres_17 && g.rights & CL_MAINTAIN &&
+		    g.grantee != g.grantor &&
+		    gw_query_dumps(gw_session_of(env->ex->arg))) {
+			items[n++] = dumped_maintain(a, env, g);
+			continue;
+		}
 		if (env->postgres_17)
 			cl_grant_show_maintain(&g, true);
 		else

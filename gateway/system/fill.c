@@ -9,6 +9,7 @@
 #include "gateway/system/postgres_17.h"
 #include "gateway/system/relation.h"
 #include "sql/access/need.h"
+#include "sql/bind/compatibility.h"
 
 #define ROWS_PER_BREATH 256u
 #define NAMED_FEW       16u /* objects; a scan has a higher fixed cost */
@@ -405,5 +406,9 @@ gw_caller_of(const struct ex_ctx *ctx, struct gw_caller *out)
 	out->session = s;
 	out->catalog = gw_session_catalog(s);
 	gw_session_env(s, out->catalog, &out->ex, out->path, &out->env);
+	/* pg_dump hides warnings, so it must get no placeholders. */
+	if (gw_query_dumps(s) &&
+	    !sql_written_for(ctx->arena, &out->env, SQL_RELEASE_11))
+		out->env.notice = NULL;
 	return NULL;
 }

@@ -117,7 +117,7 @@ claim_a_dump_with_all_identifiers_quoted_restores() {
 	is_restored dump_to
 }
 
-claim_objects_that_an_open_table_invalidated_do_not_prevent_a_dump() {
+claim_an_invalid_object_fails_a_dump_or_on_request_gets_a_placeholder() {
 	[[ -n ${CLIENTS_ORACLE:-} ]] && return
 	same "$(fresh dump_placed && q dump_placed <<-'S'
 		create table event (primary key (id));
@@ -130,13 +130,42 @@ claim_objects_that_an_open_table_invalidated_do_not_prevent_a_dump() {
 		insert into event (id, size) values (2, 'large');
 	S
 	)" ''
-	PGOPTIONS='' pg_dump -v -d dump_placed -f "$dir/invalid.sql" 2>"$dir/warnings"
+	local only
+	for only in --table=doubled --table=note '--exclude-table=*'; do
+		same "$(PGAPPNAME=nightly pg_dump -d dump_placed "$only" 2>&1 >/dev/null |
+			grep -c 'error:.*no longer valid')" 1
+	done
+	same "$(pg_dump -d dump_placed -t event 2>&1 >/dev/null)" ''
+	same "$(psql -X -d dump_placed -c '\d+ doubled' 2>&1 | grep -c 'View definition')" 1
+	PGOPTIONS='-c skaidb.compatibility_level=11' pg_dump -v -d dump_placed \
+		-f "$dir/invalid.sql" 2>"$dir/warnings"
 	same "$(grep -c 'no longer valid' "$dir/warnings")" 4
 	same "$(fresh dump_to && q dump_to -1 -f "$dir/invalid.sql" -o /dev/null)" ''
 	same "$(q dump_to -c 'table doubled' | grep -c 'ERROR.*size \* 2 as twice')" 1
 	same "$(q dump_to -c 'select total()' | grep -c ERROR)" 1
 	same "$(q dump_to -c 'create or replace view doubled as select id, id * 2 as twice from event' \
 		-c 'select sum(twice) from doubled')" 6
+}
+
+claim_a_dump_under_version_15_does_not_omit_maintain() {
+	[[ -n ${CLIENTS_ORACLE:-} ]] && return
+	same "$(fresh dump_placed && q dump_placed <<-'S'
+		alter database dump_placed set skaidb.postgres_version = 15;
+		create table kept (id int);
+		create table plain (id int);
+		grant all on plain to public;
+		grant maintain on kept to public;
+	S
+	)" ''
+	local lost='error:.*grant of MAINTAIN' option
+	same "$(pg_dump -d dump_placed 2>&1 >/dev/null | grep -c "$lost")" 1
+	for option in --no-privileges --data-only --table=plain; do
+		same "$(pg_dump -d dump_placed "$option" 2>&1 >/dev/null)" ''
+	done
+	same "$(PGOPTIONS='-c skaidb.compatibility_level=11' pg_dump -d dump_placed 2>&1 >/dev/null)" ''
+	same "$(q dump_placed -c '\dp kept' | grep -c MAINTAIN)" 0
+	q dump_placed -c 'drop table kept' -c 'alter default privileges grant maintain on tables to public'
+	same "$(pg_dump -d dump_placed 2>&1 >/dev/null | grep -c "$lost")" 1
 }
 
 claim_roles_are_dumped_with_their_passwords() {

@@ -1,6 +1,7 @@
 #include "sql/print/print_invalid.h"
 
 #include "base/map.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/stored.h"
 
 /* Whether the text reads an open table, directly or through views. */
@@ -48,10 +49,11 @@ is_type_error(const struct err *e)
 	return false;
 }
 
-/* Warns, and returns a condition whose error message shows the text. */
-static const char *
+/* Warns, and sets *out to a condition whose error message shows the text. */
+static struct err *
 failing_condition(const struct sql_print *how, const char *kind,
-    struct str name, const struct cl_stored_sql *s, const struct err *cause)
+    struct str name, const struct cl_stored_sql *s, const struct err *cause,
+    const char **out)
 {
 	struct arena *a = how->arena;
 	struct err *w = ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -60,13 +62,16 @@ failing_condition(const struct sql_print *how, const char *kind,
 	const char *text =
 	    arena_printf(a, "%s; it was: %.*s", w->message, STR_FMT(s->text));
 
+	*out = arena_printf(
+	    a, "(%s::text)::boolean", sql_print_literal(a, str_c(text)));
+	if (!how->env->notice)
+		return sql_hint_release_11(err_hint(
+		    w, "Replace or drop it, or leave it out of the dump."));
 	w->severity = ERR_WARNING;
 	err_detail(w, "Its definition is shown as a placeholder that fails "
 		      "when it is used.");
-	if (how->env->notice)
-		how->env->notice(how->env->notice_arg, w);
-	return arena_printf(
-	    a, "(%s::text)::boolean", sql_print_literal(a, str_c(text)));
+	how->env->notice(how->env->notice_arg, w);
+	return NULL;
 }
 
 bool
@@ -81,10 +86,13 @@ sql_print_invalid_view(const struct sql_print *how, const struct cl_view *v,
     struct err *e, struct str *out)
 {
 	struct arena *a = how->arena;
+	const char *condition;
 	struct buf b;
 
 	if (!sql_view_is_invalid(how, v, e))
 		return e;
+	TRY(failing_condition(
+	    how, "view", v->name, &v->definition, e, &condition));
 	buf_init(&b, a);
 	buf_str(&b, STR(" SELECT"));
 	for (uint32_t i = 0; i < v->n_columns; i++) {
@@ -95,8 +103,7 @@ sql_print_invalid_view(const struct sql_print *how, const struct cl_view *v,
 			      : sql_print_type(a, c->type, c->typmod),
 		    sql_print_ident(a, c->name));
 	}
-	buf_printf(&b, "\n  WHERE %s;",
-	    failing_condition(how, "view", v->name, &v->definition, e));
+	buf_printf(&b, "\n  WHERE %s;", condition);
 	*out = buf_view(&b);
 	return NULL;
 }
@@ -105,10 +112,13 @@ struct err *
 sql_print_invalid_policy(const struct sql_print *how, const struct cl_table *t,
     const struct cl_stored_sql *condition, struct err *e, struct str *out)
 {
+	const char *text;
+
 	if (!is_type_error(e) || !(t->open || reads_open_table(how, condition)))
 		return e;
-	*out = str_c(
-	    failing_condition(how, "a policy on table", t->name, condition, e));
+	TRY(failing_condition(
+	    how, "a policy on table", t->name, condition, e, &text));
+	*out = str_c(text);
 	return NULL;
 }
 
@@ -116,13 +126,15 @@ struct err *
 sql_print_invalid_body(const struct sql_print *how, const struct cl_routine *f,
     struct err *e, struct str *out)
 {
+	const char *condition;
+
 	if (!is_type_error(e) || !reads_open_table(how, &f->body))
 		return e;
+	TRY(failing_condition(
+	    how, "routine", f->name, &f->body, e, &condition));
 	/* A quoted body: a restore does not check its result type. */
 	*out = str_c(arena_printf(how->arena, "AS %s",
-	    sql_print_literal(
-		how->arena, str_c(arena_printf(how->arena, "SELECT %s",
-				failing_condition(
-				    how, "routine", f->name, &f->body, e))))));
+	    sql_print_literal(how->arena,
+		str_c(arena_printf(how->arena, "SELECT %s", condition)))));
 	return NULL;
 }

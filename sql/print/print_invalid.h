@@ -1,7 +1,7 @@
 /* Placeholders for stored SQL that no longer binds.
  *
  * Any write can change the type of an open table's column, and so invalidate a
- * view, a policy or a function. That must not prevent a dump. Such an object is
+ * view, a policy or a function. Such an object is
  * printed as SQL that has the same result types and fails when it runs, as the
  * object does. A literal in that SQL preserves the original text. */
 #ifndef SQL_PRINT_PRINT_INVALID_H
@@ -15,7 +15,7 @@ bool sql_view_is_invalid(
 
 /* Each takes the result `e` of printing the object. If an open table can be the
  * cause of that error, it sends a warning, sets *out and returns NULL.
- * Otherwise it returns e. */
+ * Otherwise it returns e. Without env->notice, the warning is an error. */
 struct err *sql_print_invalid_view(const struct sql_print *how,
     const struct cl_view *v, struct err *e, struct str *out);
 struct err *sql_print_invalid_policy(const struct sql_print *how,

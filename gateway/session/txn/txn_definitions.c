@@ -166,6 +166,14 @@ gw_described(const struct gw_session *s)
 }
 
 bool
+gw_query_dumps(const struct gw_session *s)
+{
+	const struct gw_portal *p = running_portal(s);
+
+	return p && p->run->dumping;
+}
+
+bool
 gw_names_are_fixed(const struct gw_session *s)
 {
 	const struct gw_portal *p = running_portal(s);

@@ -20,6 +20,9 @@ void gw_describing_end(struct gw_session *s);
 /* These definitions between the two calls; otherwise NULL. */
 const struct cl_catalog *gw_described(const struct gw_session *s);
 
+/* Whether the running query is one of pg_dump, under any application name. */
+bool gw_query_dumps(const struct gw_session *s);
+
 /* The catalog by which reg* values and user-defined types are converted to and
  * from text. For pg_dump it is the snapshot's throughout a query. */
 const struct cl_catalog *gw_names_catalog(struct gw_session *s);

@@ -45,6 +45,9 @@ struct err *gw_pl_call(struct gw_session *s, struct arena *a,
 /* Checks the argument types, the result type and the syntax of the body. */
 struct err *gw_pl_check(
     struct gw_session *s, struct arena *a, const struct cl_routine *routine);
+/* Checks that the types of its variables exist under the present settings. */
+struct err *gw_pl_check_types(
+    struct gw_session *s, struct arena *a, const struct cl_routine *routine);
 gw_command gw_pl_do;
 /* Whether RAISE or ASSERT has made the error, so that a routine may have chosen
  * its texts. */

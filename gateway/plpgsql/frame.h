@@ -20,6 +20,7 @@ struct pl_slot {
 	uint64_t epoch;               /* of the instance, when resolved */
 	const struct ex_shape *shape; /* of an assigned `record` */
 	uint32_t origin; /* the type of the row that a `record` was assigned */
+	bool unassigned; /* it shows the value of pl_var.namesake */
 	/* The fields of a composite type as of row_epoch, in row_arena. */
 	struct ex_user_type row;
 	struct arena *row_arena;
@@ -64,6 +65,8 @@ struct pl_instance {
 	struct str qualifier;
 	struct pl_function declared;
 	uint32_t trigger;
+	/* The maintenance under whose settings it was compiled, or 0. */
+	uint64_t maintenance;
 	struct str old_table, new_table;
 	struct pl_slot *slots;    /* by pl_var.index */
 	struct val *values;       /* by pl_var.index */

@@ -2,6 +2,7 @@
  * the cache and puts it back at its end, so a recursive call, or one after the
  * routine was replaced, gets another instance. */
 #include "gateway/plpgsql/frame.h"
+#include "gateway/session/identity.h"
 #include "gateway/settings/settings_checks.h"
 
 #define IDLE_MAX 256u
@@ -30,6 +31,14 @@ take(struct gw_pl_state *state, struct pl_instance *in)
 	state->bytes -= in->bytes;
 }
 
+static uint64_t
+maintenance_of(const struct gw_session *s)
+{
+	const struct gw_maintenance *m = gw_identity_maintenance(s);
+
+	return m ? m->number : 0;
+}
+
 struct pl_instance *
 gw_pl_take(struct gw_session *s,
     bool (*fits)(const struct pl_instance *in, const void *arg),
@@ -42,7 +51,7 @@ gw_pl_take(struct gw_session *s,
 		struct pl_instance *in =
 		    LIST_ENTRY(l, struct pl_instance, link);
 
-		if (fits(in, arg)) {
+		if (in->maintenance == maintenance_of(s) && fits(in, arg)) {
 			take(state, in);
 			return in;
 		}
@@ -83,6 +92,7 @@ gw_pl_compile(struct gw_session *s, struct arena *a,
 
 	in->arena = own;
 	in->refs = 1;
+	in->maintenance = maintenance_of(s);
 	in->function = sql_pl_function_copy(own, fn);
 	read_options(s, &in->function);
 	e = gw_check_body_quotes(gw_session_settings(s), own, str_c(fn->body));

@@ -46,6 +46,14 @@ store_arguments(struct pl_frame *f, struct arena *a)
 			? gw_pl_lend(f, a, var, *args++)
 			: gw_pl_declare(f, a, var));
 	}
+	for (uint32_t i = 0; i < fn->n_args; i++) {
+		const struct pl_var *var = f->program->vars[i];
+
+		/* It stays NULL if its type cannot hold the value. */
+		if (var->namesake)
+			f->slots[i].unassigned = !gw_pl_set(
+			    f, a, var, f->values[var->namesake->index]);
+	}
 	gw_pl_set_found(f, false);
 	for (uint32_t i = 0; f->call->for_event && i < 2; i++)
 		TRY(gw_pl_lend(f, a,

@@ -35,7 +35,9 @@ outputs(struct pl_frame *f, struct arena *a, struct val *out)
 
 	for (uint32_t i = 0; i < fn->n_args; i++)
 		if (fn->args[i].out)
-			vals[n++] = f->values[i];
+			vals[n++] = f->slots[i].unassigned
+					? val_null(f->values[i].type)
+					: f->values[i];
 	*out = n ? vals[0] : val_str(EX_VOID, STR(""));
 	if (n > 1 || (n && fn->procedure))
 		return ex_record_make(a, EX_RECORD, &shape, vals, n, out);

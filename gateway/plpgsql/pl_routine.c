@@ -253,54 +253,68 @@ check_signature(struct arena *a, const struct cl_routine *r)
 	return NULL;
 }
 
+typedef struct err *variable_check(
+    struct pl_frame *f, struct arena *a, const struct pl_var *v);
+
 static struct err *
-check_variable(struct pl_frame *f, struct arena *a, const struct pl_var *v)
+check_shadowing(struct pl_frame *f, struct arena *a, const struct pl_var *v)
 {
-	if (v->shadows)
-		TRY(gw_pl_extra_check(f, "shadowed_variables",
-		    ERR(a, ERRCODE_DUPLICATE_ALIAS,
-			"variable \"%s\" shadows a previously defined variable",
-			v->name)));
-	/* The SET clauses may change what the names of types mean. */
-	if (v->kind == PL_TYPE_KNOWN || v->kind == PL_TYPE_VARIABLE ||
-	    f->call->routine->settings.len)
+	if (!v->shadows)
+		return NULL;
+	return gw_pl_extra_check(f, "shadowed_variables",
+	    ERR(a, ERRCODE_DUPLICATE_ALIAS,
+		"variable \"%s\" shadows a previously defined variable",
+		v->name));
+}
+
+static struct err *
+check_type(struct pl_frame *f, struct arena *a, const struct pl_var *v)
+{
+	if (v->kind == PL_TYPE_KNOWN || v->kind == PL_TYPE_VARIABLE)
 		return NULL;
 	return gw_pl_declare(f, a, v);
 }
 
 static struct err *
-check_variables(struct pl_frame *f, struct arena *a)
+check_variables(struct gw_session *s, struct arena *a,
+    const struct cl_routine *routine, variable_check *check)
 {
-	for (uint32_t i = 0; i < f->program->n_vars; i++) {
-		const struct pl_var *v = f->program->vars[i];
-		struct err *e = check_variable(f, a, v);
+	struct gw_pl_call call = {.routine = routine};
+	struct pl_function fn = function_of(a, &call);
+	struct pl_instance *in;
+	struct err *e = NULL;
+	struct pl_frame f;
 
+	TRY(gw_pl_compile(s, a, &fn, &in));
+	gw_pl_frame_init(&f, s, in, &call);
+	for (uint32_t i = 0; !e && i < f.program->n_vars; i++) {
+		const struct pl_var *v = f.program->vars[i];
+
+		e = check(&f, a, v);
 		if (!e)
 			continue;
 		e->position = 0;
-		return err_context(e,
+		err_context(e,
 		    "compilation of PL/pgSQL function \"%s\" near line %d",
-		    f->function->name, v->line);
+		    fn.name, v->line);
 	}
-	return NULL;
+	gw_pl_discard(in);
+	return e;
 }
 
 struct err *
 gw_pl_check(
     struct gw_session *s, struct arena *a, const struct cl_routine *routine)
 {
-	struct gw_pl_call call = {.routine = routine};
-	struct pl_function fn = function_of(a, &call);
-	struct pl_instance *in;
-	struct pl_frame f;
-	struct err *e;
-
 	TRY(check_signature(a, routine));
 	if (gw_pl_setting_is(s, "check_function_bodies", "off"))
 		return NULL;
-	TRY(gw_pl_compile(s, a, &fn, &in));
-	gw_pl_frame_init(&f, s, in, &call);
-	e = check_variables(&f, a);
-	gw_pl_discard(in);
-	return e;
+	return check_variables(s, a, routine, check_shadowing);
+}
+
+struct err *
+gw_pl_check_types(
+    struct gw_session *s, struct arena *a, const struct cl_routine *routine)
+{
+	return check_variables(s, a, routine, check_type);
 }

@@ -390,6 +390,7 @@ gw_pl_store(
 		    "null value cannot be assigned to variable \"%s\" declared "
 		    "NOT NULL",
 		    var->name);
+	f->slots[var->index].unassigned = false;
 	if (f->former)
 		gw_pl_set_former(f, var->index, (struct pl_former){0});
 	if (v.null || !val_has_bytes(v.type)) {
@@ -414,6 +415,7 @@ gw_pl_reset_variable(
 	    slot->shape != was->shape || f->values[i].type != v.type;
 	slot->shape = was->shape;
 	slot->origin = was->origin;
+	slot->unassigned = was->unassigned;
 	if (was->arena)
 		v.u.s = keep_bytes(f, slot, v.u.s);
 	f->values[i] = v;

@@ -23,22 +23,6 @@ struct err *gw_run_restricted(
 struct err *gw_run_restricted_in(
     struct sql_env *env, uint32_t owner, gw_owner_action *action, void *arg);
 
-/* What the session had before a maintenance operation. */
-struct gw_maintenance {
-	const char *path; /* NULL: nothing has changed */
-	unsigned context;
-};
-
-/* A role that may only maintain a table must not choose the objects that the
- * owner's code finds. For such a caller, this removes the schemas that it could
- * control from search_path, including pg_temp, and puts pg_catalog first.
- * *outer is for the matching gw_maintenance_end, which is due unless this
- * fails. */
-struct err *gw_maintenance_begin(
-    struct gw_portal *p, uint32_t owner, struct gw_maintenance *outer);
-void gw_maintenance_end(
-    struct gw_portal *p, const struct gw_maintenance *outer);
-
 /* 42501 inside a security-restricted operation; `what` follows "cannot". */
 struct err *gw_restricted_refuse(struct gw_portal *p, const char *what);
 /* The same if the portal's statement would change the session's state. */

@@ -5,6 +5,7 @@
 #include "expr/upgrade/former.h"
 #include "gateway/plpgsql/call.h"
 #include "gateway/routine/invocation.h"
+#include "gateway/routine/maintenance.h"
 #include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/internal.h"
@@ -61,6 +62,15 @@ declared_oid(struct sql_declared t)
 	return t.domain ? t.domain : t.type;
 }
 
+static __attribute__((noinline)) struct err *
+check_maintenance(struct gw_session *s, struct arena *a)
+{
+	struct gw_env env;
+
+	gw_env_now(s, &env);
+	return gw_maintenance_check(a, &env.sql);
+}
+
 static struct err *
 run_body(struct gw_invocation *in, struct arena *a, struct val *out)
 {
@@ -75,6 +85,8 @@ run_body(struct gw_invocation *in, struct arena *a, struct val *out)
 	    .emit = emit_ev,
 	    .arg = in};
 
+	if (gw_identity_maintenance(in->session))
+		TRY(check_maintenance(in->session, a));
 	if (in->routine->language == CL_LANGUAGE_SQL)
 		return gw_sql_body_run(in, a, out);
 	if (f) {
@@ -143,10 +155,29 @@ restore_settings(
 	return first;
 }
 
+struct err *
+gw_routine_with_settings(struct gw_session *s, struct arena *a,
+    const struct cl_routine *r, struct err *(*action)(void *arg), void *arg)
+{
+	struct saved_setting *saved = NULL;
+	struct gw_settings_span span;
+	struct err *e, *restoring;
+
+	gw_settings_span_begin(gw_session_settings(s), &span);
+	e = apply_settings(s, a, r->settings, &saved);
+	if (!e)
+		e = action(arg);
+	restoring = restore_settings(s, a, saved);
+	if (gw_settings_span_end(gw_session_settings(s)))
+		gw_session_settings_changed(s);
+	return e ? e : restoring;
+}
+
 /* Each activation with an owner is part of one of these. */
 struct routine_run {
 	struct gw_activation act; /* first */
 	const struct cl_routine *routine;
+	uint64_t path_version; /* of the caller */
 };
 
 static const struct cl_routine *
@@ -177,6 +208,43 @@ gw_routine_keeps_results(const struct gw_session *s)
 			return true;
 	}
 	return false;
+}
+
+static bool
+has_chosen_path(const struct gw_session *s, const struct routine_run *run)
+{
+	struct str list = run->routine->settings, name, value;
+
+	while (cl_options_next(&list, &name, &value))
+		if (str_ieq(name, STR("search_path")))
+			return true;
+	return run->path_version !=
+	       gw_settings_derived(gw_session_settings(s))->path_version;
+}
+
+/* A routine's choice is that of the nearest definer around it. Without one, the
+ * routine is a table's code, which runs as the current role. */
+bool
+gw_routine_path_is_trusted(const struct gw_session *s, bool session,
+    bool (*trusts)(void *arg, uint32_t role), void *arg)
+{
+	bool chosen = false, has_definer = false;
+
+	for (const struct gw_activation *act = gw_nested_routine(s); act;
+	     act = act->outer) {
+		const struct cl_routine *r = routine_of(act);
+
+		chosen |=
+		    r && has_chosen_path(s, (const struct routine_run *)act);
+		if (!r || !r->security_definer)
+			continue;
+		if (!trusts(arg, r->owner))
+			return false;
+		if (chosen)
+			return true;
+		has_definer = true;
+	}
+	return session || (chosen && !has_definer);
 }
 
 /* Whether an immutable function is running, and neither it nor a routine that
@@ -247,6 +315,8 @@ run_activation(struct gw_invocation *in, struct arena *a, struct val *out)
 	const struct cl_routine *r = in->routine;
 	bool definer = r->security_definer;
 	struct routine_run run = {.routine = r,
+	    .path_version =
+		gw_settings_derived(gw_session_settings(s))->path_version,
 	    .act = {.trigger = in->trigger,
 		.owner = r->owner,
 		.locale_of = sql_locale_of(in->layout, r->schema),

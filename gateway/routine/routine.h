@@ -23,6 +23,14 @@ bool gw_follows_17(struct gw_session *s);
 /* Whether one of the running routines is immutable and not exact, so that an
  * index may hold what an earlier release has computed with it. */
 bool gw_routine_keeps_results(const struct gw_session *s);
+/* Whether the search path of code that runs as another role was chosen by a
+ * role that `trusts` accepts: by a SET clause or a SET inside its routine, or
+ * by the session itself if `session` is true. */
+bool gw_routine_path_is_trusted(const struct gw_session *s, bool session,
+    bool (*trusts)(void *arg, uint32_t role), void *arg);
+/* Runs the action under the SET clauses of a routine that is not running. */
+struct err *gw_routine_with_settings(struct gw_session *s, struct arena *a,
+    const struct cl_routine *r, struct err *(*action)(void *arg), void *arg);
 
 /* The CALL statement. */
 gw_command gw_routine_call;

@@ -38,6 +38,7 @@ struct gw_identity {
 	uint32_t acting;  /* gw_identity_act_as */
 	uint32_t definer; /* gw_identity_set_definer */
 	unsigned context; /* bits of enum gw_context */
+	struct gw_maintenance *maintenance;
 	struct str login_name, session_name;
 	/* Every name that it has had. Open portals still point to old ones. */
 	struct map *names;
@@ -358,6 +359,21 @@ gw_identity_set_context(struct gw_session *s, unsigned context)
 	s->identity->context = context;
 }
 
+struct gw_maintenance *
+gw_identity_maintenance(const struct gw_session *s)
+{
+	return s->identity ? s->identity->maintenance : NULL;
+}
+
+void
+gw_identity_set_maintenance(struct gw_session *s, struct gw_maintenance *m)
+{
+	s->uses++;
+	if (m && !m->number)
+		m->number = s->uses;
+	s->identity->maintenance = m;
+}
+
 uint32_t
 gw_identity_login_role(const struct gw_session *s)
 {
@@ -388,7 +404,8 @@ gw_identity_has(struct gw_session *s, uint32_t role)
 /* Reads the next name of a search path, and returns its schema or 0. Earlier
  * releases did not fold unquoted names, so that spelling is tried second. */
 static uint32_t
-next_schema(struct gw_session *s, const struct cl_catalog *c, const char **at)
+next_schema(struct gw_session *s, const struct cl_catalog *c, struct str user,
+    const char **at)
 {
 	static const char separators[] = " ,\t\n\r\f";
 	const char *start = *at + strspn(*at, separators);
@@ -410,8 +427,7 @@ next_schema(struct gw_session *s, const struct cl_catalog *c, const char **at)
 	if (!len)
 		return 0;
 	id = sql_schema_id(c, s->database,
-	    str_eq(str_of(name, len), STR("$user")) ? s->user
-						    : str_of(name, len));
+	    str_eq(str_of(name, len), STR("$user")) ? user : str_of(name, len));
 	return id || quoted ? id
 			    : sql_schema_id(c, s->database, str_of(start, len));
 }
@@ -441,11 +457,19 @@ intern_path(struct gw_session *s, const uint32_t *ids, uint32_t n)
 static uint32_t
 next_usable(struct gw_session *s, const struct cl_catalog *c, const char **at)
 {
-	while (**at) {
-		uint32_t id = next_schema(s, c, at);
+	const struct gw_maintenance *m = gw_identity_maintenance(s);
+	const struct cl_role *owner = m && m->definer == s->identity->definer
+					  ? cl_catalog_role(c, m->owner)
+					  : NULL;
+	const uint32_t role = owner ? owner->id : s->superuser ? 0 : s->role;
 
-		if (id && (s->superuser || !cl_find(c, CL_SCHEMA, id) ||
-			      cl_may(c, s->role, CL_SCHEMA, id, CL_USAGE)))
+	while (**at) {
+		uint32_t id =
+		    next_schema(s, c, owner ? owner->name : s->user, at);
+
+		if (id && !(m && id == CL_SCHEMA_TEMP) &&
+		    (!role || !cl_find(c, CL_SCHEMA, id) ||
+			cl_may(c, role, CL_SCHEMA, id, CL_USAGE)))
 			return id;
 	}
 	return 0;

@@ -38,9 +38,23 @@ uint32_t gw_identity_definer(const struct gw_session *s);
 uint32_t gw_identity_caller(const struct gw_session *s);
 
 /* The operations (routine/as_owner.h) that the running code is inside. */
-enum gw_context { GW_IN_CASCADE = 1, GW_RESTRICTED = 2, GW_FOR_MAINTAINER = 4 };
+enum gw_context { GW_IN_CASCADE = 1, GW_RESTRICTED = 2 };
 unsigned gw_identity_context(const struct gw_session *s);
 void gw_identity_set_context(struct gw_session *s, unsigned context);
+
+/* Maintenance under the settings of a table's owner (routine/maintenance.h).
+ * The search path then leaves out pg_temp. */
+struct gw_maintenance {
+	uint32_t owner, database;
+	/* While this is the definer, the path is resolved for the owner. */
+	uint32_t definer;
+	uint64_t number; /* identifies it within the session; never 0 */
+};
+/* The innermost one, or NULL. */
+struct gw_maintenance *gw_identity_maintenance(const struct gw_session *s);
+/* Numbers a new one, and makes all cached plans bind again. */
+void gw_identity_set_maintenance(
+    struct gw_session *s, struct gw_maintenance *m);
 
 uint32_t gw_identity_login_role(const struct gw_session *s);
 uint32_t gw_identity_session_role(const struct gw_session *s);

@@ -2,6 +2,7 @@
 #include "expr/datetime/datetime.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/routine/as_owner.h"
+#include "gateway/routine/maintenance.h"
 #include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/internal.h"
@@ -294,7 +295,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	/* A policy must not drop a part of the publisher's transaction. */
 	env->in_cascade =
 	    env->applies || gw_identity_context(s) & GW_IN_CASCADE;
-	env->skips_temp = gw_identity_context(s) & GW_FOR_MAINTAINER;
+	env->skips_temp = gw_identity_maintenance(s);
 	env->cascade_as = gw_cascade_as;
 	env->run_trigger = gw_routine_trigger;
 	env->run_steps = gw_run_steps;
@@ -337,8 +338,6 @@ gw_session_names_version(const struct gw_session *s)
 	return s->uses + s->columns.version + gw_temp_version(s->temp) +
 	       ((uint64_t)gw_identity_definer(s) << 32) +
 	       foreign_locale(s) * UINT64_C(0x9e3779b97f4a7c15) +
-	       ((uint64_t) !!(gw_identity_context(s) & GW_FOR_MAINTAINER)
-		   << 59) +
 	       ((uint64_t)s->nesting.in_kept_call << 60) +
 	       ((uint64_t)reads_past(s) << 61) +
 	       ((uint64_t)(gw_identity_context(s) & GW_IN_CASCADE) << 62) +
@@ -435,7 +434,9 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	env.for_cursor = st->for_cursor;
 	env.old_snapshot = reads_past(s);
 	s->names_catalog = false;
-	e = gw_session_prepare(s, &env, st, p);
+	e = gw_maintenance_check(a, &env);
+	if (!e)
+		e = gw_session_prepare(s, &env, st, p);
 	if (!e)
 		e = gw_temp_fields_check(
 		    gw_temp_fields(s->temp), a, p->catalog, p->prepared->needs);

@@ -4,7 +4,6 @@
 #include <strings.h>
 #include <xxhash.h>
 
-#include "base/buf.h"
 #include "base/conf.h"
 #include "base/map.h"
 #include "expr/name_settings.h"
@@ -12,6 +11,7 @@
 #include "gateway/settings/settings_base.h"
 #include "gateway/settings/settings_checks.h"
 #include "gateway/settings/settings_identity.h"
+#include "gateway/settings/settings_saved.h"
 #include "sql/bind/compatibility.h"
 #include "sql/plan/methods.h"
 
@@ -20,7 +20,8 @@
 struct slot_text {
 	char *p;
 	size_t cap;
-	bool set; /* it comes from SET, and not from the default */
+	bool set;       /* it comes from SET, and not from the default */
+	bool undefined; /* a custom parameter that has been set aside */
 };
 
 struct value {
@@ -85,6 +86,7 @@ put(struct gw_settings *s, struct slot_text *t, const char *text)
 		t->p = arena_alloc(s->arena, t->cap);
 	}
 	memmove(t->p, text, n);
+	t->undefined = false;
 	s->reported = false;
 }
 
@@ -93,12 +95,14 @@ copy(struct gw_settings *s, struct slot_text *to, struct slot_text from)
 {
 	put(s, to, from.p);
 	to->set = from.set;
+	to->undefined = from.undefined;
 }
 
 static struct slot_text
 saved(struct arena *a, struct slot_text t)
 {
-	return (struct slot_text){.p = arena_strdup(a, t.p), .set = t.set};
+	t.p = arena_strdup(a, t.p);
+	return t;
 }
 
 static size_t
@@ -669,6 +673,14 @@ gw_setting_set(struct gw_settings *s, struct arena *a, const char *name,
 	return NULL;
 }
 
+const struct setting *
+gw_setting_find(const char *name)
+{
+	size_t i = find(name);
+
+	return i == SIZE_MAX ? NULL : &gw_setting_table[i];
+}
+
 bool
 gw_setting_needs_superuser(struct str name)
 {
@@ -756,7 +768,7 @@ gw_setting_get(const struct gw_settings *s, const char *name)
 {
 	const struct value *v = value_of(s, name);
 
-	return v ? v->now.p : NULL;
+	return v && !v->now.undefined ? v->now.p : NULL;
 }
 
 const char *
@@ -943,6 +955,89 @@ gw_settings_base(const struct gw_settings *s)
 	return s->base;
 }
 
+/* ---- another role's defaults ---- */
+
+struct gw_saved_settings {
+	struct gw_saved_settings *next;
+	struct value *value; /* NULL in the head of the list */
+	struct value was;
+	bool (*selects)(const char *name);
+};
+
+/* The assignment lets savepoints and spans record the caller's value. */
+static void
+set_aside(struct gw_settings *s, struct arena *a,
+    struct gw_saved_settings *head, struct value *v, const char *dflt)
+{
+	struct gw_saved_settings x = {head->next, v, *v, NULL};
+
+	x.was.now = saved(a, v->now);
+	x.was.reset = saved(a, v->reset);
+	x.was.kept = v->changed_in_txn ? saved(a, v->kept) : x.was.now;
+	head->next = arena_dup(a, &x, sizeof x);
+	assign(s, v, dflt ? dflt : "", GW_SET_DEFAULT);
+	v->now.undefined = !dflt;
+}
+
+struct gw_saved_settings *
+gw_settings_set_aside(
+    struct gw_settings *s, struct arena *a, bool (*selects)(const char *name))
+{
+	struct gw_saved_settings *head = NEW(a, struct gw_saved_settings);
+	struct str name;
+	void *custom;
+
+	ASSERT(s->in_txn);
+	head->selects = selects;
+	for (size_t i = 0; i < gw_setting_count; i++)
+		if (selects(gw_setting_table[i].name))
+			set_aside(s, a, head, &s->values[i],
+			    gw_setting_table[i].dflt);
+	for (size_t at = 0; map_next(s->custom, &at, &name, &custom);)
+		if (selects(arena_cstr(a, name)))
+			set_aside(s, a, head, custom, NULL);
+	derive(s);
+	return head;
+}
+
+void
+gw_settings_take_back(
+    struct gw_settings *s, struct arena *a, const struct gw_saved_settings *x)
+{
+	struct str name;
+	void *custom;
+
+	/* This lasts only for those that the other role has defined. */
+	for (size_t at = 0; map_next(s->custom, &at, &name, &custom);) {
+		struct value *v = custom;
+
+		if (!x->selects(arena_cstr(a, name)))
+			continue;
+		put(s, &v->reset, "");
+		v->above_base = false;
+		copy(s, &v->now,
+		    (struct slot_text){v->reset.p, .undefined = true});
+		copy(s, &v->kept, v->now);
+	}
+	while ((x = x->next)) {
+		copy(s, &x->value->now, x->was.now);
+		copy(s, &x->value->reset, x->was.reset);
+		copy(s, &x->value->kept, x->was.kept);
+		x->value->source = x->was.source;
+		x->value->above_base = x->was.above_base;
+	}
+	derive(s);
+}
+
+bool
+gw_setting_is_personal(const struct gw_settings *s, const char *name)
+{
+	const struct value *v = value_of(s, name);
+
+	return v->now.set ||
+	       (v->above_base && !str_eq(str_c(v->source), STR("database")));
+}
+
 /* ---- transactions ---- */
 
 void
@@ -1085,82 +1180,4 @@ gw_settings_report(struct gw_settings *s,
 		put(s, &v->reported, v->now.p);
 	}
 	s->reported = true;
-}
-
-/* One value of SET as text. */
-static struct err *
-arg_text(struct arena *a, const struct sql_expr *e, const char **out)
-{
-	switch (e->kind) {
-	case SQL_E_STRING:
-	case SQL_E_NUMERIC:
-		*out = e->u.text;
-		return NULL;
-	case SQL_E_INT:
-		*out = arena_printf(a, "%lld", (long long)e->u.integer);
-		return NULL;
-	case SQL_E_BOOL:
-		*out = e->u.boolean ? "true" : "false";
-		return NULL;
-	case SQL_E_CAST: /* SET TIME ZONE INTERVAL '...' */
-		*out = arena_printf(a, "INTERVAL '%s'", e->args[0]->u.text);
-		return NULL;
-	default:
-		return ERR(a, ERRCODE_SYNTAX_ERROR,
-		    "the value of a configuration parameter must be a "
-		    "constant");
-	}
-}
-
-/* In a list, a name that is no plain identifier keeps its quotes. */
-static void
-put_list_item(struct buf *b, const char *text)
-{
-	bool plain = *text && !(*text >= '0' && *text <= '9');
-
-	for (const char *p = text; *p && plain; p++)
-		plain = (*p >= 'a' && *p <= 'z') || (*p >= '0' && *p <= '9') ||
-			*p == '_';
-	if (plain) {
-		buf_str(b, str_c(text));
-		return;
-	}
-	buf_u8(b, '"');
-	for (const char *p = text; *p; p++) {
-		if (*p == '"')
-			buf_u8(b, '"');
-		buf_u8(b, (uint8_t)*p);
-	}
-	buf_u8(b, '"');
-}
-
-struct err *
-gw_setting_text(struct arena *a, const char *name, const struct sql_exprs *args,
-    const char **out)
-{
-	size_t i = find(name);
-	const struct setting *d = i == SIZE_MAX ? NULL : &gw_setting_table[i];
-	bool list = d && (d->flags & SETTING_LIST);
-	struct buf b;
-
-	ASSERT(args->n > 0);
-	if (args->n > 1 && !list)
-		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "SET %s takes only one argument", name);
-	if (!list || strcmp(d->name, "search_path") != 0)
-		if (args->n == 1)
-			return arg_text(a, args->items[0], out);
-	buf_init(&b, a);
-	for (uint32_t k = 0; k < args->n; k++) {
-		const char *text;
-
-		TRY(arg_text(a, args->items[k], &text));
-		buf_str(&b, k ? STR(", ") : STR(""));
-		if (strcmp(d->name, "search_path") == 0)
-			put_list_item(&b, text);
-		else
-			buf_str(&b, str_c(text));
-	}
-	*out = buf_cstr(&b);
-	return NULL;
 }

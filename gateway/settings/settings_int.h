@@ -37,6 +37,8 @@ struct setting {
 extern const struct setting gw_setting_table[];
 extern const size_t gw_setting_count;
 
+/* NULL for a custom or unknown parameter. */
+const struct setting *gw_setting_find(const char *name);
 /* Whether the parameter can be set, and has no effect. */
 bool gw_setting_is_unused(const char *name);
 

@@ -603,7 +603,12 @@ def a_verification_finds_the_settings_of_the_writers():
                 create index on public.{schema} (day(t));
                 insert into public.{schema} values ('1/2/2020'), ('x')""")
         cluster.query("""create role guest; grant create on schema open to guest;
-            alter function once_open.step owner to guest""")
+            alter function once_open.step owner to guest;
+            create role settler; alter role settler set search_path = open;
+            grant usage on schema open to settler; set search_path = open;
+            create table public.usual as table public.open;
+            create index on public.usual (day(t));
+            alter table public.usual owner to settler""")
         restart(cluster, SKAIDB_FEATURE_LEVEL="0")
         raise_level(cluster)
         equal(column(cluster, INVALID), ["once_open_day_idx", "open_day_idx"])

@@ -284,6 +284,18 @@ trigger_variables(struct pl_parser *p)
 	return NULL;
 }
 
+/* The input argument that has the name of output i; otherwise i. */
+static uint32_t
+input_namesake(const struct pl_function *f, uint32_t i)
+{
+	for (uint32_t k = 0; f->args[i].name && !f->args[i].in && k < f->n_args;
+	     k++)
+		if (f->args[k].in && f->args[k].name &&
+		    strcmp(f->args[k].name, f->args[i].name) == 0)
+			return k;
+	return i;
+}
+
 static struct err *
 implicit_variables(struct pl_parser *p)
 {
@@ -293,13 +305,19 @@ implicit_variables(struct pl_parser *p)
 	for (uint32_t i = 0; i < f->n_args; i++) {
 		TRY(sql_pl_declare(p, arena_printf(p->arena, "$%u", i + 1),
 		    f->args[i].type, &v));
-		if (f->args[i].name) {
+		if (f->args[i].name && !p->nameless[i]) {
 			struct pl_name n = {
 			    f->args[i].name, v, p->scope->names};
 
 			v->name = n.name;
 			p->scope->names = arena_dup(p->arena, &n, sizeof n);
 		}
+	}
+	for (uint32_t i = 0; i < f->n_args; i++) {
+		uint32_t in = input_namesake(f, i);
+
+		if (in != i && !p->nameless[i] && (in < i || p->nameless[in]))
+			p->program->vars[i]->namesake = p->program->vars[in];
 	}
 	if (f->polymorphic_result)
 		TRY(sql_pl_declare(p, "$0", f->returns, &v));
@@ -344,9 +362,9 @@ body(struct pl_parser *p)
 					    : sql_pl_error(p, "syntax error");
 }
 
-struct err *
-sql_pl_parse(
-    struct arena *a, const struct pl_function *f, struct pl_program **out)
+static struct err *
+parse(struct arena *a, const struct pl_function *f, const bool *nameless,
+    bool *assigned, struct pl_program **out)
 {
 	struct pl_scope scope = {.label = f->name};
 	struct pl_parser p = {.arena = a,
@@ -357,7 +375,9 @@ sql_pl_parse(
 				  : str_c(f->body)},
 	    .line = 1,
 	    .conflict = f->conflict,
-	    .scope = &scope};
+	    .scope = &scope,
+	    .nameless = nameless,
+	    .assigned = assigned};
 	struct err *e = body(&p);
 
 	*out = p.program;
@@ -368,6 +388,32 @@ sql_pl_parse(
 	return err_context(e,
 	    "compilation of PL/pgSQL function \"%s\" near line %d",
 	    f->name ? f->name : "inline_code_block", sql_pl_line(&p));
+}
+
+/* Earlier releases accepted an input and an output with one name. With equal
+ * types, the name means the output (see pl_var.namesake). Otherwise it does so
+ * only if the output comes later and the body assigns to it. */
+struct err *
+sql_pl_parse(
+    struct arena *a, const struct pl_function *f, struct pl_program **out)
+{
+	bool *nameless = NEW_N(a, bool, f->n_args + 1);
+	bool *assigned = NEW_N(a, bool, f->n_args + 1);
+	bool again = false;
+
+	for (uint32_t i = 0; i < f->n_args; i++) {
+		uint32_t in = input_namesake(f, i);
+
+		nameless[in] |= in != i && f->args[in].type == f->args[i].type;
+	}
+	TRY(parse(a, f, nameless, assigned, out));
+	for (uint32_t i = 0; i < f->n_args; i++) {
+		uint32_t in = input_namesake(f, i);
+
+		if (in < i && !nameless[in] && !assigned[i])
+			again = nameless[i] = true;
+	}
+	return again ? parse(a, f, nameless, assigned, out) : NULL;
 }
 
 struct pl_function

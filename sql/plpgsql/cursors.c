@@ -73,6 +73,7 @@ cursor_variable(struct pl_parser *p, struct pl_stmt *s)
 		TRY(sql_pl_name(p, &names[n++]));
 	while (n < 2 && sql_pl_accept(p, "."));
 	s->cursor = sql_pl_lookup(p, names, n, &used);
+	sql_pl_note_assigned(p, s->cursor);
 	if (!s->cursor)
 		return ERR(p->arena, ERRCODE_SYNTAX_ERROR,
 		    "\"%s\" is not a known variable", names[0]);

@@ -153,6 +153,9 @@ bind_variables(
 			 is_domain_or_record(
 			     p->function, columns->items[i]->u.param))
 			name_parameter(p, sql, columns->items[i]);
+	for (uint32_t i = 0;
+	     sql->stmt->kind == SQL_STMT_CALL && i < sql->n_params; i++)
+		sql_pl_note_assigned(p, sql->params[i].var);
 	return NULL;
 }
 
@@ -232,6 +235,7 @@ sql_pl_target(struct pl_parser *p, struct pl_target **out)
 	if (t->var->constant)
 		return ERR(p->arena, "22005",
 		    "variable \"%s\" is declared CONSTANT", t->var->name);
+	sql_pl_note_assigned(p, t->var);
 	while (n > used) {
 		struct pl_step step = {.field = names[--n], .next = t->path};
 

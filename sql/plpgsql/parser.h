@@ -31,7 +31,18 @@ struct pl_parser {
 	struct pl_scope *scope;
 	uint32_t depth, vars_cap;
 	enum sql_name_conflict conflict;
+	/* By argument: whether the body may assign to it, and whether its name
+	 * is left to another argument. */
+	bool *assigned;
+	const bool *nameless;
 };
+
+static inline void
+sql_pl_note_assigned(struct pl_parser *p, const struct pl_var *v)
+{
+	if (v && v->index < p->function->n_args)
+		p->assigned[v->index] = true;
+}
 
 /* ---- scan.c ---- */
 

@@ -92,6 +92,9 @@ struct pl_var {
 	bool is_array; /* %TYPE[] or %ROWTYPE[] */
 	bool constant, not_null;
 	bool shadows; /* a declaration hides an outer variable */
+	/* Of an output argument: the input of the same name, whose
+	 * value it shows until it is assigned; or NULL. */
+	const struct pl_var *namesake;
 	const struct sql_name *collation; /* or NULL */
 	struct pl_cursor *cursor;         /* or NULL */
 	struct pl_sql *initial;           /* or NULL */

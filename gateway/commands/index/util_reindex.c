@@ -16,7 +16,6 @@
 #include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
-#include "gateway/routine/as_owner.h"
 #include "gateway/schema/affected.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/session/identity.h"
@@ -318,15 +317,8 @@ rebuild_tree(struct reindexing *x, const struct cl_table *t)
 	const struct cl_table **tree =
 	    sql_part_tables(x->p->arena, x->p->env.catalog, t, &n);
 
-	for (uint32_t i = 0; i < n; i++) {
-		struct gw_maintenance outer;
-		struct err *e;
-
-		TRY(gw_maintenance_begin(x->p, tree[i]->owner, &outer));
-		e = rebuild_table(x, tree[i]);
-		gw_maintenance_end(x->p, &outer);
-		TRY(e);
-	}
+	for (uint32_t i = 0; i < n; i++)
+		TRY(rebuild_table(x, tree[i]));
 	return NULL;
 }
 
@@ -378,18 +370,6 @@ gw_reindex_table(struct gw_portal *p, const struct cl_table *t)
 }
 
 static struct err *
-verify(struct gw_portal *p, const struct cl_table *t)
-{
-	struct gw_maintenance outer;
-	struct err *e;
-
-	TRY(gw_maintenance_begin(p, t->owner, &outer));
-	e = gw_upgrade_verify(p, t);
-	gw_maintenance_end(p, &outer);
-	return e;
-}
-
-static struct err *
 reindex_named_table(struct reindexing *x, const struct sql_name *name)
 {
 	struct gw_portal *p = x->p;
@@ -402,7 +382,7 @@ reindex_named_table(struct reindexing *x, const struct sql_name *name)
 		    "\"%s\" is not a table or materialized view", name->name);
 	TRY(gw_target_must_maintain(p, &(struct gw_target){.object = o}));
 	if (x->verify)
-		return verify(p, &o->u.table);
+		return gw_upgrade_verify(p, &o->u.table);
 	if (!cl_table_has_key(&o->u.table) &&
 	    !o->u.table.partitioning.strategy &&
 	    !cl_index_each(p->env.catalog, o->id, &at))

@@ -2,7 +2,10 @@
 #include "gateway/commands/create.h"
 #include "gateway/commands/routine/routine.h"
 #include "gateway/plpgsql/call.h"
+#include "gateway/routine/routine.h"
+#include "gateway/session/identity.h"
 #include "gateway/settings/settings_checks.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/trace.h"
 #include "sql/parse/lex.h"
@@ -190,25 +193,96 @@ read_body(
 	return f->standard_body ? bind_standard_body(p, f) : NULL;
 }
 
-/* Runs once the catalog has the routine, because the body may call it. */
+/* ---- the check of a body ---- */
+
+struct checking {
+	struct gw_portal *p;
+	struct sql_env env;
+	const struct cl_routine *routine;
+};
+
 static struct err *
-check_body(
-    struct gw_portal *p, const struct sql_env *env, const struct cl_routine *f)
+check_names_ev(void *arg)
+{
+	struct checking *x = arg;
+	struct gw_portal *p = x->p;
+	const struct cl_routine *f = x->routine;
+
+	if (!checks_bodies(p->session))
+		return NULL;
+	if (f->language == CL_LANGUAGE_PLPGSQL)
+		return gw_pl_check_types(p->session, p->arena, f);
+	gw_identity_renew_path(p->session, &x->env);
+	return in_body(p, f, sql_body_check(p->arena, &x->env, f));
+}
+
+/* An error that release 0.5.0 did not give is a warning for its programs. */
+static struct err *
+refuse_or_warn(struct gw_portal *p, struct err *e)
+{
+	if (!e || str_has_prefix(str_c(e->sqlstate), STR("57")))
+		return e;
+	if (!sql_written_for(p->arena, &p->env, SQL_RELEASE_11))
+		return sql_hint_release_11(e);
+	e->severity = ERR_WARNING;
+	gw_session_notice(p->session, e);
+	return NULL;
+}
+
+/* PL/pgSQL has one name space for inputs and outputs. A dump must restore, so
+ * without check_function_bodies this only warns. */
+static struct err *
+check_argument_names(struct gw_portal *p, const struct cl_routine *f)
+{
+	for (uint32_t i = 0; i < f->n_args; i++)
+		for (uint32_t k = 0; k < i && f->args[i].name.len; k++) {
+			struct err *e;
+
+			if (!str_eq(f->args[k].name, f->args[i].name))
+				continue;
+			e = ERR(p->arena, ERRCODE_INVALID_FUNCTION_DEFINITION,
+			    "parameter name \"%.*s\" used more than once",
+			    STR_FMT(f->args[i].name));
+			if (checks_bodies(p->session))
+				return refuse_or_warn(p, e);
+			e->severity = ERR_WARNING;
+			gw_session_notice(p->session, e);
+		}
+	return NULL;
+}
+
+static struct err *
+check_syntax(struct gw_portal *p, const struct cl_routine *f)
 {
 	struct gw_session *s = p->session;
 	struct sql_stmt *stmts;
 	size_t n;
 
-	if (f->language == CL_LANGUAGE_PLPGSQL)
+	if (f->language == CL_LANGUAGE_PLPGSQL) {
+		TRY(check_argument_names(p, f));
 		return gw_pl_check(s, p->arena, f);
-	if (!checks_bodies(s) || f->standard_body)
+	}
+	if (!checks_bodies(s))
 		return NULL;
 	TRY(gw_check_body_quotes(
 	    gw_session_settings(s), p->arena, f->body.text));
-	/* The SET clauses may change what the body's names mean. */
-	return in_body(p, f,
-	    f->settings.len ? sql_parse(p->arena, f->body.text, &stmts, &n)
-			    : sql_body_check(p->arena, env, f));
+	return in_body(p, f, sql_parse(p->arena, f->body.text, &stmts, &n));
+}
+
+/* Runs once the catalog has the routine, because the body may call it. */
+static struct err *
+check_body(
+    struct gw_portal *p, const struct sql_env *env, const struct cl_routine *f)
+{
+	struct checking x = {p, *env, f};
+
+	if (f->standard_body)
+		return NULL;
+	TRY(check_syntax(p, f));
+	if (!f->settings.len || !checks_bodies(p->session))
+		return check_names_ev(&x);
+	return refuse_or_warn(p, gw_routine_with_settings(p->session, p->arena,
+				     f, check_names_ev, &x));
 }
 
 struct err *

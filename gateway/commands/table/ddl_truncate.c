@@ -258,14 +258,19 @@ refresh_indexes(struct gw_change *ch, const struct gw_renumbering *m,
 		const struct cl_object *made =
 		    cl_ddl_find(ch->ddl, CL_INDEX, gw_renumbered(m, old->id));
 		struct cl_object o;
+		struct err *e;
 
-		if (!made || !old->n_references)
+		/* The table keeps its hidden columns. */
+		if (!made || !old->n_references || sql_index_is_computed(old))
 			continue;
 		o = *made;
-		TRY(gw_index_refresh(ch->arena, &env, t, &o.u.index, false));
-		/* The table keeps its hidden columns. */
-		if (!sql_index_is_computed(old) &&
-		    !sql_index_is_computed(&o.u.index))
+		e = gw_index_refresh(ch->arena, &env, t, &o.u.index, false);
+		/* A body that may not be bound for this caller stays as it is.
+		 */
+		if (err_is(e, ERRCODE_INSUFFICIENT_PRIVILEGE))
+			continue;
+		TRY(e);
+		if (!sql_index_is_computed(&o.u.index))
 			cl_ddl_replace(ch->ddl, &o);
 	}
 	return NULL;

@@ -9,12 +9,14 @@
 #include "gateway/commands/table/alter.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/kv/source.h"
+#include "gateway/routine/maintenance.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/schema/renumber.h"
 #include "gateway/txn/temp.h"
 #include "sql/constraint/exclusion.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/foreign_route.h"
+#include "sql/define/computed.h"
 #include "sql/partition/tree.h"
 
 struct running {
@@ -470,8 +472,9 @@ check_exclusions(struct running *x)
 /* ---- all of it ---- */
 
 static struct err *
-run(struct running *x)
+run_ev(void *arg)
 {
+	struct running *x = arg;
 	const struct cl_table *t = x->r->bound;
 	struct gw_ops *ops = x->stmt->ops;
 
@@ -498,6 +501,19 @@ run(struct running *x)
 	if (x->r->cascaded && ops->notice)
 		ops->notice(ops->notice_arg, x->r->cascaded);
 	return NULL;
+}
+
+/* An inlined function may have been replaced by one that must be called. */
+static bool
+may_run_routines(const struct gw_rewrite *r)
+{
+	const struct cl_index *x;
+
+	for (size_t at = 0;
+	     (x = cl_index_each(r->env->catalog, r->bound->id, &at));)
+		if (sql_index_is_computed(x) || gw_index_calls_routine(x))
+			return true;
+	return r->added && sql_index_is_computed(r->added->index);
 }
 
 static struct str
@@ -528,7 +544,9 @@ gw_rewrite_run(struct gw_stmt *s, struct gw_rewrite *r, uint32_t *id)
 	s->consistency = CL_QUORUM;
 	x.pin.table = r->bound->id;
 	gw_change_pin(s, &x.pin);
-	e = run(&x);
+	e = may_run_routines(r)
+		? gw_maintain(r->arena, &x.env, r->bound, run_ev, &x)
+		: run_ev(&x);
 	gw_change_unpin(s, &x.pin);
 	gw_task_end(x.task, e);
 	/* Only the undoing of the transaction, by another gateway that has

@@ -8,6 +8,7 @@
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/rewrite_int.h"
+#include "gateway/routine/maintenance.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/published.h"
@@ -274,8 +275,8 @@ has_expressions(const struct cl_index *x)
 }
 
 /* An index holds the inlined body, which may have been replaced since. */
-static bool
-calls_routine(const struct cl_index *x)
+bool
+gw_index_calls_routine(const struct cl_index *x)
 {
 	for (uint32_t i = 0; i < x->n_references; i++)
 		if (x->references[i].kind == CL_ROUTINE)
@@ -326,10 +327,9 @@ drop_collate(struct cl_index_column *key)
 	key->default_collation = false;
 }
 
-/* Binds the columns, expressions and predicate again, for the new types. */
 static struct err *
-rebind_index(struct arena *a, const struct sql_env *env,
-    const struct cl_table *t, struct cl_index *x)
+bind_keys(struct arena *a, const struct sql_env *env, const struct cl_table *t,
+    struct cl_index *x)
 {
 	struct cl_index_column *columns =
 	    arena_dup(a, x->columns, x->n_columns * sizeof *columns);
@@ -372,6 +372,35 @@ rebind_index(struct arena *a, const struct sql_env *env,
 	x->where_sql = bound.where_sql;
 	x->where_computed = bound.where_computed;
 	return x->exclusion ? sql_exclusion_check_operators(a, env, x) : NULL;
+}
+
+struct rebinding {
+	struct arena *arena;
+	struct sql_env env;
+	const struct cl_table *table;
+	struct cl_index *index;
+};
+
+static struct err *
+rebind_ev(void *arg)
+{
+	const struct rebinding *b = arg;
+
+	TRY(gw_maintenance_check(b->arena, &b->env));
+	return bind_keys(b->arena, &b->env, b->table, b->index);
+}
+
+/* Binds the columns, expressions and predicate again, for the new types.
+ * Inlining resolves the names in the bodies of functions. */
+static struct err *
+rebind_index(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, struct cl_index *x)
+{
+	struct rebinding b = {a, *env, t, x};
+
+	return gw_index_calls_routine(x)
+		   ? gw_maintain(a, &b.env, t, rebind_ev, &b)
+		   : bind_keys(a, env, t, x);
 }
 
 static struct cl_index *
@@ -484,8 +513,9 @@ gw_index_refresh(struct arena *a, const struct sql_env *env,
 	/* Such expressions may hold a text search definition or ICU's version.
 	 */
 	bool versioned = x->n_inputs && x->term_libraries.len;
-	struct err *e =
-	    versioned || calls_routine(x) ? rebind_index(a, env, t, x) : NULL;
+	struct err *e = versioned || gw_index_calls_routine(x)
+			    ? rebind_index(a, env, t, x)
+			    : NULL;
 
 	if (!e || (!required && is_unindexable(e)))
 		return NULL;

@@ -82,6 +82,7 @@ struct err *gw_rewrite_create(
  */
 struct err *gw_index_refresh(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, struct cl_index *x, bool required);
+bool gw_index_calls_routine(const struct cl_index *x);
 
 /* ---- rewrite_key.c ---- */
 

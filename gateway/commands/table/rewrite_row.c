@@ -4,6 +4,7 @@
 #include "expr/record/layout.h"
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/table/rewrite_int.h"
+#include "gateway/routine/maintenance.h"
 #include "sql/ast/columns.h"
 #include "sql/bind/check.h"
 #include "sql/bind/compatibility.h"
@@ -106,6 +107,8 @@ gw_converter_new(const struct gw_rewrite *r, struct arena *a,
 	plan_columns(c, a);
 	TRY(plan_checks(c, a, to));
 	TRY(ex_converter_open(a, env->catalog, env->ex, &c->def, &c->core));
+	if (sql_table_has_computed(to))
+		TRY(gw_maintenance_check(a, env));
 	return sql_computed_open(
 	    a, env, gw_rewrite_typed(a, r, to), &c->computed_indexes);
 }

@@ -31,5 +31,8 @@ struct gw_made_name {
 struct err *gw_foreign_read(struct gw_portal *p, const struct sql_constraint *c,
     const char *column, const struct gw_made_name *made,
     struct gw_foreign_def *out);
+/* Whether `n`, which has the name of `made`, would find it if it existed. */
+bool gw_names_new_relation(struct gw_portal *p, const struct sql_name *n,
+    const struct gw_made_name *made);
 
 #endif

@@ -3,7 +3,9 @@
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/table/table.h"
 #include "gateway/schema/ddl.h"
+#include "gateway/session/identity.h"
 #include "sql/bind/compatibility.h"
+#include "sql/bind/system.h"
 
 static struct err *
 unsupported(
@@ -134,19 +136,39 @@ names_of(struct arena *a, const char *const *names, uint32_t n)
 }
 
 static bool
-names_new_table(const struct gw_portal *p, const struct sql_name *n,
+has_relation(const struct sql_env *env, uint32_t schema, struct str name)
+{
+	const struct cl_object *o =
+	    cl_find_name(env->catalog, CL_TYPE, schema, name);
+
+	return cl_find_relation(env->catalog, schema, name) ||
+	       (o && o->u.type.form == CL_COMPOSITE);
+}
+
+bool
+gw_names_new_relation(struct gw_portal *p, const struct sql_name *n,
     const struct gw_made_name *made)
 {
-	const struct cl_object *schema;
+	struct sql_env env = p->env;
+	struct sql_schemas path;
 
-	if (!made || strcmp(n->name, made->name) != 0)
-		return false;
 	/* The first temporary table creates its schema. */
-	if (made->schema == CL_SCHEMA_TEMP)
-		return !n->schema || strcmp(n->schema, "pg_temp") == 0;
-	schema = cl_find(p->env.catalog, CL_SCHEMA, made->schema);
-	return schema &&
-	       (!n->schema || str_eq(schema->u.schema.name, str_c(n->schema)));
+	if (made->schema == CL_SCHEMA_TEMP) {
+		env.catalog = gw_txn_catalog(p->session);
+		gw_identity_renew_path(p->session, &env);
+	}
+	path = sql_schemas_for(&env, n->schema);
+	for (uint32_t i = 0; i < path.n; i++) {
+		const uint32_t schema = sql_schema_at(&path, i);
+
+		if (schema == made->schema)
+			return true;
+		if (sql_schema_is_system(schema)
+			? sql_find_virtual(p->arena, &env, n) != NULL
+			: has_relation(&env, schema, str_c(n->name)))
+			return false;
+	}
+	return false;
 }
 
 /* *id 0: the table that is being made. */
@@ -154,13 +176,23 @@ static struct err *
 find_parent(struct gw_portal *p, const struct sql_name *n,
     const struct gw_made_name *made, uint32_t *id)
 {
+	const bool namesake = made && strcmp(n->name, made->name) == 0;
 	const struct cl_object *o;
 	struct err *e;
 
 	*id = 0;
-	if (names_new_table(p, n, made))
+	TRY(gw_without_position(sql_check_database(p->arena, &p->env, n)));
+	if (namesake && gw_names_new_relation(p, n, made))
 		return NULL;
 	e = sql_find_relation(p->arena, &p->env, n, &o);
+	/* Earlier releases also found a new table that is not on the path. */
+	if (namesake && !n->schema && err_is(e, ERRCODE_UNDEFINED_TABLE)) {
+		if (sql_written_for(p->arena, &p->env, SQL_RELEASE_11))
+			return NULL;
+		sql_hint_release_11(
+		    err_hint(e, "The new table's schema is not on the search "
+				"path, so qualify its name."));
+	}
 	if (e) {
 		e->position = 0;
 		return e;

@@ -7,9 +7,9 @@
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/index/index.h"
-#include "gateway/commands/index/index_create.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/partition/partition.h"
+#include "gateway/commands/table/postponed.h"
 #include "gateway/commands/table/series_options.h"
 #include "gateway/commands/view/matview.h"
 #include "gateway/schema/checks.h"
@@ -1133,24 +1133,14 @@ describe(struct making *m)
 }
 
 static struct err *
-add_exclusions(struct making *m, uint32_t oid)
-{
-	const struct sql_constraints *all = &m->ct->constraints;
-	const struct cl_table *t;
-
-	for (uint32_t i = 0; i < all->n; i++)
-		if (all->items[i].kind == SQL_CON_EXCLUDE)
-			TRY(gw_exclusion_add(m->p, oid, &all->items[i], &t));
-	return NULL;
-}
-
-static struct err *
 create(struct making *m, bool *created)
 {
 	const struct sql_table_as *as = m->ct->as;
+	struct sql_alter_table later;
 	struct gw_table_query query;
 	uint32_t id;
 
+	TRY(gw_create_postpone(m->p, m->t->schema, &m->ct, &later));
 	TRY(gw_partition_expand(m->p, &m->ct, m->t));
 	TRY(gw_inherit_parents(m->p, m->ct, m->t));
 	TRY(describe(m));
@@ -1164,11 +1154,10 @@ create(struct making *m, bool *created)
 	if (*created)
 		TRY(gw_partition_created(m->p, m->ct, id));
 	if (*created)
-		TRY(add_exclusions(m, id));
+		TRY(gw_create_complete(m->p, id, m->ct, &later));
 	if (!*created || !as || as->no_data)
 		return NULL;
-	return as->materialized ? gw_matview_fill(m->p, id,
-				      gw_session_info(m->s).role, &query)
+	return as->materialized ? gw_matview_fill(m->p, id, &query)
 				: gw_table_query_run(m->p, &query, id);
 }
 

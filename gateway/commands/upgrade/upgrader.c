@@ -6,7 +6,6 @@
 #include "base/log.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
-#include "cluster/roles.h"
 #include "expr/func.h"
 #include "expr/name_settings.h"
 #include "expr/new_names.h"
@@ -132,26 +131,9 @@ quoted(struct arena *a, struct str name)
 	return buf_cstr(&b);
 }
 
-/* The functions run as the table's owner, so the path has no schema of a role
- * that lacks the owner's privileges. */
-static const char *
-path_for(struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
-{
-	const struct cl_object *schemas[] = {cl_find(c, CL_SCHEMA, t->schema),
-	    cl_find_name(c, CL_SCHEMA, t->database, STR("public"))};
-	const char *path = "pg_catalog";
-
-	for (size_t i = 0; i < 2; i++)
-		if (schemas[i] && cl_role_is_member(c,
-				      cl_object_owner(c, schemas[i]), t->owner))
-			path = arena_printf(a, "%s, %s", path,
-			    quoted(a, cl_object_label(schemas[i])));
-	return path;
-}
-
 static struct err *
 log_in(struct gw_client *client, struct arena *a, const struct cl_catalog *c,
-    uint32_t database, const char *path)
+    uint32_t database)
 {
 	const struct cl_object *db = cl_find(c, CL_DATABASE, database);
 	const struct cl_object *role;
@@ -162,10 +144,8 @@ log_in(struct gw_client *client, struct arena *a, const struct cl_catalog *c,
 	if (!db || !role)
 		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "no superuser can connect to the database");
-	TRY(gw_client_open_upgrade(
-	    client, a, role->u.role.name, db->u.database.name));
-	return gw_client_query(
-	    client, a, arena_printf(a, "SET search_path = %s", path), NULL);
+	return gw_client_open_upgrade(
+	    client, a, role->u.role.name, db->u.database.name);
 }
 
 /* A verification leaves the indexes unverified if they are to be rebuilt. */
@@ -222,7 +202,7 @@ upgrade_table(struct upgrader *u, struct arena *a, const struct cl_catalog *c,
 
 	client->waiting = check_ev;
 	client->arg = u;
-	e = log_in(client, a, c, t->database, path_for(a, c, t));
+	e = log_in(client, a, c, t->database);
 	if (!e) {
 		e = verify_and_rebuild(client, a, c, t);
 		is_final = e && !gw_upgrade_may_retry(e);
@@ -247,8 +227,11 @@ bind_schema(struct upgrader *u, struct arena *a, const struct cl_catalog *c,
 
 	client->waiting = check_ev;
 	client->arg = u;
-	e = log_in(
-	    client, a, c, s->database, arena_printf(a, "%s, public", name));
+	e = log_in(client, a, c, s->database);
+	if (!e)
+		e = gw_client_query(client, a,
+		    arena_printf(a, "SET search_path = %s, public", name),
+		    NULL);
 	if (!e)
 		e = gw_client_query(client, a,
 		    arena_printf(a, "REINDEX (VERIFY) SCHEMA %s", name), NULL);

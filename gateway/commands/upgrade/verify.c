@@ -19,10 +19,11 @@
 #include "expr/user_type.h"
 #include "gateway/commands/command.h"
 #include "gateway/replication/owner.h"
-#include "gateway/routine/as_owner.h"
+#include "gateway/routine/maintenance.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
+#include "gateway/session/identity.h"
 #include "gateway/session/internal.h"
 #include "gateway/session/nested.h"
 #include "gateway/settings/settings_info.h"
@@ -154,6 +155,7 @@ test(struct gw_portal *p, struct probe *k, enum rules r,
 	bool violated;
 	struct val v;
 
+	TRY(gw_maintenance_check(ctx->arena, &p->env));
 	if (k->result == CL_RESULT_INDEXES)
 		return test_index(p, k, r, ctx);
 	if (k->result == CL_RESULT_CHECKS && k->column)
@@ -192,6 +194,12 @@ judge(struct gw_portal *p, struct probe *k, const struct ex_ctx *ctx)
 	ex_user_types_use(&former);
 	then = test(p, k, FORMER, ctx);
 	ex_user_types_use(session);
+	/* A role that only maintains the table must not put it in doubt by
+	 * making its code fail. */
+	if (then && !k->differs && k->result & RELIED_ON &&
+	    gw_identity_maintenance(p->session) &&
+	    !gw_session_upgrades(p->session))
+		return now;
 	k->unexplained |= then != NULL;
 	if (then)
 		return gw_upgrade_may_retry(then) ? then : NULL;
@@ -432,8 +440,9 @@ results_to_verify(const struct verification *v)
 }
 
 static struct err *
-scan_leaves(struct verification *v)
+scan_leaves_ev(void *arg)
 {
+	struct verification *v = arg;
 	struct gw_portal *p = v->portal;
 	uint32_t n;
 	const struct cl_table **tree =
@@ -447,6 +456,14 @@ scan_leaves(struct verification *v)
 		TRY(gw_run_restricted(p, v->table->owner, scan_ev, v));
 	}
 	return NULL;
+}
+
+static struct err *
+scan_leaves(struct verification *v)
+{
+	struct gw_portal *p = v->portal;
+
+	return gw_maintain(p->arena, &p->env, v->table, scan_leaves_ev, v);
 }
 
 static bool

@@ -12,7 +12,6 @@
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_series.h"
 #include "gateway/lock/tablelock.h"
-#include "gateway/routine/as_owner.h"
 #include "gateway/schema/pending.h"
 #include "gateway/session/context.h"
 #include "gateway/stats/row_counts.h"
@@ -94,18 +93,16 @@ rewrite(struct gw_portal *p, uint32_t table)
 	struct arena *a = arena_new(p->arena, "vacuum");
 	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(&p->stmt));
 	const struct cl_table *t = cl_catalog_table(c, table);
-	struct gw_maintenance outer;
-	struct err *e = t ? gw_maintenance_begin(p, t->owner, &outer) : NULL;
 	struct sql_env env = p->env;
+	struct err *e = NULL;
 
 	cl_catalog_keep(c, a);
 	env.catalog = c;
-	if (t && !e) {
+	if (t) {
 		struct gw_rewrite *r = gw_rewrite_new(a, &env, t);
 
 		gw_rewrite_force(r);
 		e = gw_rewrite_run(&p->stmt, r, &table);
-		gw_maintenance_end(p, &outer);
 		/* An indexed function that runs SQL starts a block, which then
 		 * commits this table and the remaining ones. */
 		if (!gw_txn_info(p->session).in_block)

@@ -4,7 +4,7 @@
 #include "gateway/commands/target.h"
 #include "gateway/kv/propose.h"
 #include "gateway/lock/tablelock.h"
-#include "gateway/routine/as_owner.h"
+#include "gateway/routine/maintenance.h"
 #include "gateway/schema/depend.h"
 #include "gateway/session/session_uses.h"
 #include "gateway/session/txn/txn_schema.h"
@@ -248,6 +248,9 @@ prepare_query(
 	TRY(gw_without_position(sql_prepare(p->arena,
 	    sql_relation_env(p->arena, &p->env, t->schema, t->query), select,
 	    NULL, 0, &prepared)));
+	for (const struct sql_need *x = prepared->needs; x; x = x->next)
+		if (x->kind == CL_ROUTINE)
+			TRY(gw_maintenance_check(p->arena, &p->env));
 	*q = (struct gw_table_query){prepared, NULL};
 	for (uint32_t i = 0; i < v.n_columns; i++)
 		if (prepared->n_columns != v.n_columns ||
@@ -282,7 +285,7 @@ begin_query(struct gw_portal *p, uint32_t view, struct gw_table_query *q)
 
 struct filling {
 	struct gw_portal *p;
-	uint32_t view;
+	const struct cl_table *view;
 	const struct gw_table_query *query;
 };
 
@@ -293,22 +296,30 @@ fill_ev(void *arg)
 	struct gw_table_query stored;
 
 	if (!f->query)
-		TRY(begin_query(f->p, f->view, &stored));
-	return gw_table_query_run(f->p, f->query ? f->query : &stored, f->view);
+		TRY(begin_query(f->p, f->view->id, &stored));
+	return gw_table_query_run(
+	    f->p, f->query ? f->query : &stored, f->view->id);
+}
+
+static struct err *
+fill_as_owner_ev(void *arg)
+{
+	const struct filling *f = arg;
+
+	return gw_run_restricted(f->p, f->view->owner, fill_ev, arg);
 }
 
 struct err *
-gw_matview_fill(struct gw_portal *p, uint32_t view, uint32_t owner,
-    const struct gw_table_query *query)
+gw_matview_fill(
+    struct gw_portal *p, uint32_t view, const struct gw_table_query *query)
 {
-	struct gw_maintenance outer;
-	struct err *e;
+	struct cl_catalog *c = cl_catalog_ref(gw_txn_catalog(p->session));
+	struct filling f = {p, cl_catalog_table(c, view), query};
 
-	TRY(gw_maintenance_begin(p, owner, &outer));
-	e = gw_run_restricted(
-	    p, owner, fill_ev, &(struct filling){p, view, query});
-	gw_maintenance_end(p, &outer);
-	return e;
+	cl_catalog_keep(c, p->arena);
+	if (!f.view)
+		return gw_propose_stale(&p->stmt, p->arena);
+	return gw_maintain(p->arena, &p->env, f.view, fill_as_owner_ev, &f);
 }
 
 /* Deletes the newest rows. A block with a snapshot first deletes those that it
@@ -354,7 +365,7 @@ gw_util_refresh(struct gw_session *s, struct gw_portal *p)
 	p->spent = true;
 	if (r.no_data)
 		return NULL;
-	TRY(gw_matview_fill(p, t->id, t->owner, NULL));
+	TRY(gw_matview_fill(p, t->id, NULL));
 	p->tag = sql_tag(p->st->stmt);
 	return NULL;
 }

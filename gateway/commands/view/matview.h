@@ -14,7 +14,7 @@ struct err *gw_matview_check_alter(struct gw_portal *p,
     const char *(*name_of)(const struct sql_alter_cmd *));
 /* Inserts the rows of `query`, or of the view's stored query if that is NULL,
  * in a security-restricted operation. */
-struct err *gw_matview_fill(struct gw_portal *p, uint32_t view, uint32_t owner,
-    const struct gw_table_query *query);
+struct err *gw_matview_fill(
+    struct gw_portal *p, uint32_t view, const struct gw_table_query *query);
 
 #endif

@@ -1,0 +1,173 @@
+#include "gateway/commands/table/postponed.h"
+
+#include "gateway/commands/index/index_create.h"
+#include "gateway/commands/partition/partition.h"
+#include "gateway/commands/table/alter.h"
+#include "gateway/commands/table/table.h"
+#include "gateway/schema/pending.h"
+#include "gateway/session/identity.h"
+#include "sql/bind/compatibility.h"
+
+struct splitting {
+	struct gw_portal *p;
+	struct gw_made_name table;
+	struct sql_alter_table *later;
+	uint32_t cap;
+};
+
+/* ---- names in an expression ---- */
+
+/* A sequence's name is chosen with the table, so this accepts all that it could
+ * get. Postponing an expression without need does not change its meaning. */
+static bool
+names_new_relation(const struct splitting *x, const struct sql_name *n)
+{
+	const struct gw_made_name made = {n->name, x->table.schema};
+	const size_t len = strlen(x->table.name);
+
+	if (strncmp(n->name, x->table.name, len) != 0 ||
+	    (n->name[len] &&
+		(n->name[len] != '_' || !strstr(n->name + len, "_seq"))))
+		return false;
+	return !cl_find_relation(
+		   x->p->env.catalog, made.schema, str_c(made.name)) &&
+	       gw_names_new_relation(x->p, n, &made);
+}
+
+static bool
+is_object_type(const struct sql_typename *t)
+{
+	return t && (strcmp(t->name.name, "regclass") == 0 ||
+			strcmp(t->name.name, "regtype") == 0);
+}
+
+/* Whether a literal as the first argument of `e` is the name of an object. */
+static bool
+takes_name(const struct sql_expr *e)
+{
+	const char *f = e->kind == SQL_E_CALL ? e->u.call->name.name : "";
+
+	if (e->kind == SQL_E_CAST)
+		return is_object_type(e->u.type);
+	return !strcmp(f, "nextval") || !strcmp(f, "currval") ||
+	       !strcmp(f, "setval");
+}
+
+static bool
+is_new_name(const struct splitting *x, const struct sql_expr *e)
+{
+	struct sql_name n;
+
+	return e->kind == SQL_E_STRING &&
+	       !sql_name_read(x->p->arena, str_c(e->u.text), &n) &&
+	       names_new_relation(x, &n);
+}
+
+/* With `any_literal`, the expression belongs to a column of a reg* type. */
+static bool
+needs_table(
+    const struct splitting *x, const struct sql_expr *e, bool any_literal)
+{
+	const struct sql_expr **todo = NULL;
+	uint32_t n = 0, cap = 0;
+
+	for (; e; e = n ? todo[--n] : NULL) {
+		if ((any_literal && is_new_name(x, e)) ||
+		    (e->n_args && takes_name(e) && is_new_name(x, e->args[0])))
+			return true;
+		for (uint32_t i = 0; i < e->n_args; i++) {
+			todo = arena_more(x->p->arena, todo, n, &cap,
+			    sizeof(const struct sql_expr *));
+			todo[n] = e->args[i];
+			n += e->args[i] != NULL;
+		}
+	}
+	return false;
+}
+
+/* ---- before and after the creation ---- */
+
+/* `column` is NULL for the table's own constraints. */
+static struct err *
+split(struct splitting *x, struct sql_constraints *list,
+    const struct sql_column_def *column)
+{
+	struct arena *a = x->p->arena;
+	const struct sql_constraints all = *list;
+	struct sql_alter_table *later = x->later;
+
+	*list = (struct sql_constraints){
+	    NEW_N(a, struct sql_constraint, all.n + 1), 0};
+	for (struct sql_constraint *c = all.items; c < all.items + all.n; c++) {
+		bool needs = needs_table(
+		    x, c->expr, column && is_object_type(column->type));
+
+		if (needs && c->kind == SQL_CON_GENERATED &&
+		    !sql_written_for(a, &x->p->env, SQL_RELEASE_11))
+			return sql_hint_release_11(err_at(
+			    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				"a generation expression that names the new "
+				"table is not supported"),
+			    c->position));
+		if (!needs ||
+		    (c->kind != SQL_CON_DEFAULT && c->kind != SQL_CON_CHECK)) {
+			list->items[list->n++] = *c;
+			continue;
+		}
+		later->cmds = arena_more(a, later->cmds, later->n_cmds, &x->cap,
+		    sizeof *later->cmds);
+		later->cmds[later->n_cmds++] =
+		    column && c->kind == SQL_CON_DEFAULT
+			? (struct sql_alter_cmd){.kind = SQL_ALTER_SET_DEFAULT,
+			      .name = column->name,
+			      .expr = c->expr}
+			: (struct sql_alter_cmd){
+			      .kind = SQL_ALTER_ADD_CONSTRAINT,
+			      .constraint = c};
+	}
+	return NULL;
+}
+
+struct err *
+gw_create_postpone(struct gw_portal *p, uint32_t schema,
+    const struct sql_create_table **ct, struct sql_alter_table *later)
+{
+	struct sql_create_table *copy = arena_dup(p->arena, *ct, sizeof **ct);
+	struct splitting x = {p, {copy->table.name, schema}, later, 0};
+
+	*later = (struct sql_alter_table){
+	    .object = SQL_OBJ_TABLE, .table = copy->table};
+	if (!copy->n_columns || !gw_pending_possible(&p->stmt))
+		return NULL;
+	copy->columns = arena_dup(
+	    p->arena, copy->columns, copy->n_columns * sizeof *copy->columns);
+	for (uint32_t i = 0; i < copy->n_columns; i++)
+		TRY(split(
+		    &x, &copy->columns[i].constraints, &copy->columns[i]));
+	TRY(split(&x, &copy->constraints, NULL));
+	if (!later->n_cmds)
+		return NULL;
+	*ct = copy;
+	return cl_id_is_temp(schema) ? NULL
+				     : gw_pending_begin(&p->stmt, p->arena);
+}
+
+struct err *
+gw_create_complete(struct gw_portal *p, uint32_t oid,
+    const struct sql_create_table *ct, const struct sql_alter_table *later)
+{
+	const struct sql_constraints *all = &ct->constraints;
+	struct gw_alter_run x = {.p = p, .a = p->arena, .stmt = later};
+
+	for (uint32_t i = 0; i < all->n; i++)
+		if (all->items[i].kind == SQL_CON_EXCLUDE)
+			TRY(gw_exclusion_add(p, oid, &all->items[i], &x.t));
+	if (!later->n_cmds)
+		return NULL;
+	TRY(gw_partition_refresh(p, oid, &x.t));
+	/* The first temporary table has created its schema. */
+	gw_identity_renew_path(p->session, &p->env);
+	for (uint32_t i = 0; i < later->n_cmds; i++)
+		gw_alter_append(&x, &later->cmds[i]);
+	return gw_alter_run_commands(&x);
+}

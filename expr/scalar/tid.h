@@ -25,13 +25,16 @@ struct ex_row_ids {
 	struct str (*resolve)(void *arg, uint64_t handle);
 	/* Whether the session is loading a dump. */
 	bool (*restores)(void *arg);
-	/* Makes the rows that the transaction writes keep the xmin below. */
+	/* Makes the rows that the transaction writes keep the xmin below. This
+	 * and read_xmin may yield. */
 	void (*store_xmin)(void *arg);
 	uint64_t (*xmin)(void *arg);
 	/* Starts a write to the table, and returns the revision of its rows. */
 	uint32_t (*next_revision)(void *arg, const struct cl_table *t);
 	void *arg;
 	uint32_t revision; /* the last result of next_revision */
+	/* A trigger will read the xmin or ctid of rows that exist already. */
+	void (*read_xmin)(void *arg);
 };
 
 /* Returns those of the calling fiber's session, or NULL. */

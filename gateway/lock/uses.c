@@ -421,6 +421,10 @@ is_user(
 	*out = (struct cl_user){.pid = pid_of(u), .since = u->statement};
 	if (m->gate && u->admitted_at == m->gate && m->n_relations)
 		out->oid = m->relations->oid;
+	for (uint32_t i = 0; i < m->n_relations; i++)
+		if (m->relations[i].uses & GW_STORES_TYPE &&
+		    u->session->stores_type(u->arg, m->relations[i].oid))
+			out->oid = m->relations[i].oid;
 	for (uint32_t i = 0; i < u->n; i++) {
 		const struct use *x = &u->items[i];
 		unsigned wanted = gw_uses_wanted(m, x->oid);

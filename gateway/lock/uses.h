@@ -23,6 +23,9 @@ enum gw_use {
 	GW_MAY_WRITE_LATER = 128, /* read with GW_TO_READ_THEN_WRITE */
 	GW_WRITES_UNLOCKED = 256, /* by COPY, or in a block without a key */
 	GW_HAS_CHANGED = 512,     /* has written, and not only locked rows */
+	/* A temporary table stores the type that has this id in its OID. Such a
+	 * use outlasts transactions, so nothing waits for it. */
+	GW_STORES_TYPE = 2048,
 	GW_WRITERS = GW_HAS_WRITTEN | GW_IS_WRITING,
 	GW_ALL_USERS = GW_WRITERS | GW_HAS_READ | GW_IS_READING | GW_IN_SNAPSHOT
 };
@@ -82,6 +85,7 @@ struct gw_uses_ops {
 	bool (*has_cursor)(void *arg, uint32_t oid); /* that names it */
 	bool (*can_restart)(void *arg);              /* the running statement */
 	bool (*waits_early)(void *arg);
+	bool (*stores_type)(void *arg, uint32_t id);
 };
 
 /* Lives in `a`, and needs gw_uses_close before that is freed. */

@@ -13,8 +13,10 @@
 #include "gateway/schema/membership.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/stale_index.h"
+#include "gateway/schema/temp_users.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/compatibility.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/bind/user_type.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/define/column_expr.h"
@@ -439,6 +441,25 @@ in_use(const struct dropping *x, const char *dependents)
 }
 
 static struct err *
+check_temporary_tables(const struct dropping *x)
+{
+	struct gw_change *ch = x->ch;
+	const struct cl_object **whole;
+	uint32_t n = 0;
+
+	if (!x->d->env || x->d->cascade || x->d->kind == CL_DATABASE)
+		return NULL;
+	whole = NEW_N(ch->own, const struct cl_object *, x->n + 1);
+	for (uint32_t i = 0; i < x->n; i++)
+		if (x->victims[i]->cause.part == CL_SUB_WHOLE)
+			whole[n++] = x->victims[i]->cause.object;
+	if (!gw_temp_users_any(ch->stmt, ch->own, x->d->env, whole, n))
+		return NULL;
+	return sql_refuse_or_warn(
+	    ch->arena, x->d->env, in_use(x, GW_TEMP_USER_DETAIL));
+}
+
+static struct err *
 report(const struct dropping *x)
 {
 	struct arena *a = x->ch->arena;
@@ -450,6 +471,7 @@ report(const struct dropping *x)
 	n = x->d->kind == CL_DATABASE ? 0 : list_dependents(x, &lines);
 	if (n && !x->d->cascade)
 		return in_use(x, buf_cstr(&lines));
+	TRY(check_temporary_tables(x));
 	if (!n || !x->d->notice)
 		return NULL;
 	if (n == 1)

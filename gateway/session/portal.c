@@ -511,6 +511,9 @@ open_once(struct gw_session *s, struct gw_portal *p)
 	/* Their routines may run after the statement's last write. */
 	if (pr->triggers_run_sql || (pr->calls_routines && pr->indivisible))
 		TRY(gw_nested_block(s, p->arena));
+	if (!pr->utility && pr->plan->nested.system_columns &&
+	    gw_txn_xid_is_due(s))
+		TRY(gw_txn_xid_before_xmin(s, p->arena));
 	TRY(gw_travel_open(s, p));
 	TRY(gw_txn_snapshot(s, p));
 	if (p->stmt.snapshot && p->stmt.snapshot->lasting)

@@ -422,6 +422,10 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	struct sql_env env;
 	struct err *e;
 
+	/* A rollback to a savepoint, or an older catalog, needs the old rows.
+	 */
+	if (!s->nesting.portal && !s->n_savepoints && !gw_kept_catalog(s))
+		gw_temp_follow_fields(s->temp);
 	gw_follow_applied_table(s, st);
 	if (!st->stmt || (is_current(s, st->plan) && !borrows_columns(st)))
 		return NULL;

@@ -8,6 +8,7 @@
 #include "gateway/session/activity.h"
 #include "gateway/session/restart.h"
 #include "gateway/session/txn/txn_nested.h"
+#include "gateway/txn/temp.h"
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
 
@@ -151,11 +152,17 @@ waits_early(void *arg)
 	       (!level || level >= CL_FEATURE_TABLE_USERS);
 }
 
+static bool
+stores_type(void *arg, uint32_t id)
+{
+	return gw_temp_stores_type(gw_session_of(arg)->temp, id);
+}
+
 void
 gw_session_uses_open(struct gw_session *s)
 {
 	static const struct gw_uses_ops ops = {
-	    has_cursor_on, can_restart, waits_early};
+	    has_cursor_on, can_restart, waits_early, stores_type};
 
 	s->relations = gw_pending_view(s->pending)->uses =
 	    gw_uses_open(s->w, s->arena, &s->ops, &ops, s);

@@ -2,6 +2,7 @@
 
 #include "gateway/kv/xmin.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/txn/txn_xid.h"
 
 /* With more handles than this, all are dropped when a transaction ends. */
 #define KEPT_MAX    65536u
@@ -105,10 +106,32 @@ restores_ev(void *arg)
 		   "off") == 0;
 }
 
+/* Without an id the transaction chooses an xmin, so an error can be ignored. */
+static void
+take_id(struct gw_session *s)
+{
+	struct arena *a = arena_new(s->arena, "transaction id");
+
+	(void)gw_txn_xid_before_xmin(s, a);
+	arena_free(a);
+}
+
 static void
 store_xmin_ev(void *arg)
 {
-	((struct gw_tid_handles *)arg)->session->ops.stores_xmin = true;
+	struct gw_session *s = ((struct gw_tid_handles *)arg)->session;
+
+	take_id(s);
+	s->ops.stores_xmin = true;
+}
+
+static void
+read_xmin_ev(void *arg)
+{
+	struct gw_session *s = ((struct gw_tid_handles *)arg)->session;
+
+	if (gw_txn_xid_is_due(s))
+		take_id(s);
 }
 
 static uint64_t
@@ -135,7 +158,7 @@ gw_tid_handles_start(struct gw_session *s)
 	struct gw_tid_handles *h = NEW(s->arena, struct gw_tid_handles);
 
 	h->hook = (struct ex_row_ids){handle_ev, resolve_ev, restores_ev,
-	    store_xmin_ev, xmin_ev, next_revision_ev, h, 0};
+	    store_xmin_ev, xmin_ev, next_revision_ev, h, 0, read_xmin_ev};
 	h->session = s;
 	s->tids = h;
 	return &h->hook;

@@ -356,7 +356,8 @@ gw_overlay_overwrite(const struct gw_row_change *c, struct str value)
 			 ? (char *)(uintptr_t)c->value.p
 			 : arena_alloc_raw(o->changes, value.len);
 
-	ASSERT(c->table->is_sequence && c->value.len && value.len);
+	ASSERT(c->table->is_sequence || cl_id_is_temp(c->table->t->id));
+	ASSERT(c->value.len && value.len);
 	stored_of(c)->change.value = guard_copy(room, value);
 	o->sent.intact &= !c->table->sent;
 }

@@ -105,8 +105,8 @@ struct err *gw_overlay_put(struct gw_overlay *o, const struct gw_row_change *c);
 /* The same with c->seq, for another form of the same change. */
 struct err *gw_overlay_put_as(
     struct gw_overlay *o, const struct gw_row_change *c);
-/* Gives a sequence's change another value in every state that has the change,
- * so only a cut of the change itself undoes that. */
+/* Gives the change of a sequence or temporary table another value in every
+ * state that has the change, so only a cut of the change itself undoes that. */
 void gw_overlay_overwrite(const struct gw_row_change *c, struct str value);
 /* Whether a change that is `large` was ever put. */
 bool gw_overlay_has_large(const struct gw_overlay *o);

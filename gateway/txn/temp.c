@@ -5,6 +5,7 @@
 #include "cluster/definition.h"
 #include "cluster/id_census.h"
 #include "cluster/oid.h"
+#include "cluster/system_column.h"
 #include "expr/upgrade/compat.h"
 #include "expr/upgrade/convert.h"
 #include "gateway/txn/overlay.h"
@@ -55,6 +56,8 @@ struct gw_temp {
 	struct saved_value *saved; /* in this transaction, oldest first */
 	uint32_t n_saved, saved_cap;
 	struct gw_temp_fields fields;
+	uint64_t
+	    fields_version; /* of the catalog that the rows have followed */
 };
 
 static void
@@ -425,6 +428,30 @@ gw_temp_put_at(struct gw_temp *t, uint32_t table, struct str key,
 	return gw_overlay_put(t->rows, &c);
 }
 
+/* The first row with another xmin is from an earlier transaction. */
+void
+gw_temp_replace_xmin(struct gw_temp *t, uint64_t from, uint64_t to)
+{
+	const struct gw_row_change *c =
+	    t->rows ? gw_overlay_newest(t->rows) : NULL;
+	struct arena *a = arena_new(t->arena, "row");
+
+	for (; c; c = c->older) {
+		struct str data =
+		    str_of(c->value.p, cl_row_data_bytes(c->value));
+
+		if (data.len == c->value.len)
+			continue;
+		if (cl_row_xmin(c->value) != from)
+			break;
+		gw_overlay_overwrite(c, cl_row_with_revision(a, data, to,
+					    cl_row_revision(c->value)));
+		gw_overlay_paged_in(t->rows, c->value.len);
+		arena_reset(a);
+	}
+	arena_free(a);
+}
+
 /* The next table, or index with entries, after *id. */
 static bool
 next_row_owner(const struct gw_temp *t, uint32_t *id)
@@ -576,6 +603,54 @@ gw_temp_end(struct gw_temp *t, bool committed)
 		forget_dropped_sequences(t);
 	t->dropped = false;
 	t->committed.transaction++;
+	t->committed = gw_temp_mark(t);
+}
+
+/* ---- types that other sessions change ---- */
+
+struct stored_type {
+	uint32_t id;
+	bool found;
+};
+
+static void
+find_type_ev(void *arg, const struct cl_need *need)
+{
+	struct stored_type *x = arg;
+
+	x->found |= need->kind == CL_TYPE && !need->reference &&
+		    need->part == CL_SUB_COLUMN &&
+		    ex_type_kind(*need->number) != EX_KIND_BUILTIN &&
+		    ex_user_type_id(*need->number) == x->id;
+}
+
+bool
+gw_temp_stores_type(const struct gw_temp *t, uint32_t id)
+{
+	struct stored_type x = {id, gw_temp_fields_have(&t->fields, id)};
+	const struct cl_object *o;
+
+	for (uint32_t i = 0; i < t->n_states && !x.found; i++)
+		for (size_t at = 0; (o = cl_each(t->states[i], CL_TABLE, &at));)
+			cl_each_need(o, find_type_ev, &x);
+	return x.found;
+}
+
+void
+gw_temp_follow_fields(struct gw_temp *t)
+{
+	struct cl_catalog *all;
+
+	if (!t->fields.n ||
+	    t->fields_version == gw_catalog_version(t->worker->catalog) ||
+	    t->n_states != t->committed.states ||
+	    gw_overlay_now(t->rows).root != t->committed.rows.view.root)
+		return;
+	t->fields_version = gw_catalog_version(t->worker->catalog);
+	all = cl_catalog_ref(
+	    gw_temp_catalog(t, gw_catalog_now(t->worker->catalog)));
+	gw_temp_fields_follow(t, t->arena, t->worker->world, all);
+	cl_catalog_unref(all);
 	t->committed = gw_temp_mark(t);
 }
 

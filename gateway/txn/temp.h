@@ -42,6 +42,13 @@ bool gw_temp_forget_listed(
 /* Creates, replaces or deletes objects, which are copied. */
 void gw_temp_apply(
     struct gw_temp *t, const struct cl_object *const *objects, size_t n);
+/* Whether a temporary table stores the type that has this id in its OID, now or
+ * after a rollback. Does not yield. */
+bool gw_temp_stores_type(const struct gw_temp *t, uint32_t id);
+/* Gives the stored records the fields of the newest catalog (temp_fields.h),
+ * for good. So it does nothing once the transaction has changed a temporary
+ * object, and the caller must hold no mark. May yield. */
+void gw_temp_follow_fields(struct gw_temp *t);
 /* Drops all objects (DISCARD TEMP). */
 void gw_temp_discard(struct gw_temp *t);
 
@@ -80,6 +87,9 @@ bool gw_temp_has(const struct gw_temp *t, uint32_t table, struct str key);
  * the session's memory is exhausted. */
 struct err *gw_temp_put(
     struct gw_temp *t, uint32_t table, struct str key, struct str value);
+/* Gives the rows that the transaction has written with one xmin another, also
+ * in the states of its savepoints. */
+void gw_temp_replace_xmin(struct gw_temp *t, uint64_t from, uint64_t to);
 /* A number for a hidden key, higher than all before it. */
 uint64_t gw_temp_row_number(struct gw_temp *t);
 /* The state of a temporary sequence. */

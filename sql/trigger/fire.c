@@ -152,6 +152,8 @@ need_system_fields(struct sql_armed *t, bool after_row)
 	x->firing->reads_versions = true;
 	if (after_row && t->of->data.event != CL_TRIGGER_DELETE)
 		ids->store_xmin(ids->arg);
+	else
+		ids->read_xmin(ids->arg);
 }
 
 static struct err *

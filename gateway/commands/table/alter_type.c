@@ -7,6 +7,7 @@
 #include "gateway/routine/event.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending.h"
+#include "gateway/schema/temp_users.h"
 #include "sql/bind/check.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/column_expr.h"
@@ -189,6 +190,8 @@ bind_one(struct gw_alter_run *x, const struct sql_alter_cmd *cmd,
 {
 	struct retyping *r = &all->items[all->n];
 	const struct sql_env *env = &x->p->env;
+	const struct cl_object *table =
+	    cl_find(env->catalog, CL_TABLE, x->t->id);
 
 	r->from = cl_table_column(x->t, str_c(cmd->name));
 	if (!r->from)
@@ -216,9 +219,9 @@ bind_one(struct gw_alter_run *x, const struct sql_alter_cmd *cmd,
 	all->n++;
 	TRY(sql_default_convert(x->a, env, x->t, r->from, &r->to));
 	r->in_place = keeps_values(x, r, cmd->expr);
-	return gw_check_type_users(x->a, env,
-	    cl_find(env->catalog, CL_TABLE, x->t->id),
-	    (uint32_t)(r->from - x->t->columns));
+	TRY(gw_check_type_users(
+	    x->a, env, table, (uint32_t)(r->from - x->t->columns)));
+	return gw_temp_users_check_retype(&x->p->stmt, x->a, env, table);
 }
 
 /* ---- the change ---- */

@@ -6,6 +6,7 @@
 #include "gateway/schema/depend_drop.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/stale_index.h"
+#include "gateway/schema/temp_users.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
@@ -135,8 +136,10 @@ release_field(struct gw_change *ch, struct changing *x, uint32_t i)
 	x->cascaded[i] = NULL;
 	if (!c || cmd->kind == SQL_ALTER_ADD_COLUMN)
 		return NULL;
-	if (cmd->kind == SQL_ALTER_COLUMN_TYPE)
-		return gw_check_type_users(ch->arena, &env, o, c->id - 1);
+	if (cmd->kind == SQL_ALTER_COLUMN_TYPE) {
+		TRY(gw_check_type_users(ch->arena, &env, o, c->id - 1));
+		return gw_temp_users_check_retype(ch->stmt, ch->arena, &env, o);
+	}
 	TRY(gw_drop_field(ch, o, c->id - 1,
 	    &(struct gw_drop){.env = &env,
 		.cascade = cmd->cascade,

@@ -2,17 +2,21 @@
 
 #include <inttypes.h>
 
+#include "base/guard.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/xmin.h"
 #include "gateway/schema/ddl.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_io.h"
+#include "gateway/session/speculate.h"
 #include "gateway/session/tid_handles.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/txn/capture.h"
+#include "gateway/txn/temp.h"
 #include "gateway/txn/xid.h"
 #include "sql/bind/compatibility.h"
+#include "sql/bind/new_refusal.h"
 
 #define UNIX_US_AT_2000 INT64_C(946684800000000)
 /* The most that an id can be ahead of a gateway's clock. */
@@ -68,6 +72,32 @@ gw_txn_xid_note(struct gw_session *s, const struct gw_portal *p)
 	    (p->done && stmt->kind != SQL_STMT_COPY && gw_utility_writes(stmt));
 }
 
+static bool
+is_for_release_11(struct gw_session *s, struct arena *a)
+{
+	struct gw_env room;
+
+	return sql_session_is_for_11(a, gw_env_now(s, &room));
+}
+
+/* Makes the id the transaction's xmin, unless the client may have seen another.
+ * At compatibility level 11 it may have, in a temporary table, without a trace.
+ */
+static void
+adopt_as_xmin(struct gw_session *s, struct arena *a)
+{
+	if (s->ops.stores_xmin && s->ops.xmin) {
+		gw_session_warn(s, a, ERRCODE_WARNING,
+		    "the xmin of this transaction's rows differs from its id, "
+		    "because it was read first");
+		return;
+	}
+	if (s->ops.xmin && !is_for_release_11(s, a))
+		gw_temp_replace_xmin(s->temp, s->ops.xmin, gw_txn_xid(s));
+	s->ops.xmin = gw_txn_xid(s);
+	s->ops.stores_xmin = true;
+}
+
 struct err *
 gw_txn_xid_assign(struct gw_session *s, struct arena *a)
 {
@@ -82,11 +112,26 @@ gw_txn_xid_assign(struct gw_session *s, struct arena *a)
 	if (!s->xid)
 		s->xid = NEW(s->arena, struct gw_txn_xid);
 	TRY(gw_xid_register(s->stmt, a, s->locks, &s->xid->id));
-	/* An xmin that the client may have seen has to stay. */
-	if (!s->ops.stores_xmin || !s->ops.xmin)
-		s->ops.xmin = gw_txn_xid(s);
-	s->ops.stores_xmin = true;
+	adopt_as_xmin(s, a);
 	return NULL;
+}
+
+/* An id costs a commit, which a single statement is spared because no later one
+ * can ask. For a program of release 0.5.0 that commit would be a new wait. */
+struct err *
+gw_txn_xid_before_xmin(struct gw_session *s, struct arena *a)
+{
+	struct guard_frame *guard;
+	struct err *e;
+
+	if (s->txn == GW_TXN_IDLE || s->ops.stores_xmin || gw_txn_xid(s) ||
+	    is_for_release_11(s, a))
+		return NULL;
+	TRY(gw_speculation_refuse(s, a));
+	guard = guard_suspend();
+	e = gw_txn_xid_assign(s, a);
+	guard_resume(guard);
+	return e;
 }
 
 struct err *

@@ -17,6 +17,9 @@ bool gw_txn_xid_is_due(const struct gw_session *s);
 void gw_txn_xid_note(struct gw_session *s, const struct gw_portal *p);
 /* Gives it one, unless it has one. A statement outside a block is promoted. */
 struct err *gw_txn_xid_assign(struct gw_session *s, struct arena *a);
+/* Call this before a statement can read the xmin or ctid of the transaction's
+ * own rows. It assigns the id, which that xmin could not follow afterwards. */
+struct err *gw_txn_xid_before_xmin(struct gw_session *s, struct arena *a);
 /* Describes the running statement's snapshot. */
 struct err *gw_txn_xid_snapshot(
     struct gw_session *s, struct arena *a, struct ex_xid_snapshot *out);

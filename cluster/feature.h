@@ -220,8 +220,6 @@
 #define CL_FEATURE_WHEREABOUTS 11u
 /* ALTER SYSTEM stores the former values of retentions. */
 #define CL_FEATURE_RETENTION_GRACE 11u
-/* Roles record the names that they have taken from built-ins of PostgreSQL. */
-#define CL_FEATURE_RESERVED_NAMES 11u
 /* The functions of extensions have privileges. */
 #define CL_FEATURE_EXTENSION_ACLS 11u
 /* cl_foreign.by_columns. */
@@ -322,5 +320,7 @@
 #define CL_FEATURE_NULL_ON_ERROR 12u
 /* A drop asks the gateways whether temporary tables store its types. */
 #define CL_FEATURE_TEMP_TYPE_USERS 12u
+/* A database lists the built-ins' names that its own objects keep. */
+#define CL_FEATURE_OVERRIDABLE_NAMES 12u
 
 #endif

@@ -7,6 +7,7 @@
 
 #define EX_DATABASE_QUALIFIERS "skaidb.database_qualifiers"
 #define EX_KEPT_NAMES          "skaidb.kept_names"
+#define EX_OVERRIDABLE_NAMES   "skaidb.overridable_names"
 #define EX_PREFER_USER_OBJECTS "skaidb.prefer_user_objects"
 
 /* False where there is no session. */

@@ -1,167 +1,176 @@
 #include "expr/new_names.h"
 
 #include "cluster/catalog_kind.h"
-#include "cluster/feature.h"
-#include "cluster/level.h"
-#include "cluster/roles.h"
-#include "expr/agg/agg.h"
+#include "cluster/options.h"
+#include "cluster/settings.h"
+#include "expr/name_settings.h"
 #include "expr/op.h"
-#include "expr/register.h"
+#include "expr/upgrade/convert.h"
+#include "expr/xml/xml.h"
 
-bool
-ex_is_new_type(uint32_t type)
-{
-	return cl_type_level(type) == CL_FEATURE_GEOMETRY;
-}
-
-bool
-ex_is_new_function(const struct ex_func *f)
-{
-	for (uint32_t i = 0; i < f->n_args; i++)
-		if (ex_is_new_type(f->args[i]))
-			return true;
-	return ex_is_new_type(f->ret) ||
-	       cl_function_level(f->id) == CL_FEATURE_GEOMETRY;
-}
-
-bool
-ex_is_new_aggregate(const struct ex_agg *g)
-{
-	return cl_function_level(g->id) == CL_FEATURE_NEWER_FUNCTIONS;
-}
-
-#define TYPE(name)         {name, EX_RESERVED_TYPE, {0}},
-#define CALL(name, n, ...) {name, n, {__VA_ARGS__}},
-static const struct ex_reserved reserved[] = {
-#include "expr/reserved_names.def"
+#define NO_POSTGRES UINT32_MAX
+#define ENTRY(kind_, postgres_, level_, names_, ...)                           \
+	{.kind = (kind_),                                                      \
+	    .postgres = (postgres_),                                           \
+	    .level = (level_),                                                 \
+	    .names = (names_),                                                 \
+	    __VA_ARGS__},
+#define ROUTINES(v, l, names) ENTRY(EX_NAME_OF_ROUTINE, v, l, names, .id = 0)
+#define TYPES(v, l, names)    ENTRY(EX_NAME_OF_TYPE, v, l, names, .id = 0)
+#define OVERLOAD(v, l, name, id_)                                              \
+	ENTRY(EX_NAME_OF_ROUTINE, v, l, name, .id = id_)
+#define OPERATOR(v, l, name, id_)                                              \
+	ENTRY(EX_NAME_OF_OPERATOR, v, l, name, .id = id_)
+#define IMPLIED(v, l, names, ...)                                              \
+	ENTRY(EX_NAME_IMPLIED, v, l, names,                                    \
+	    .n_args = sizeof(uint32_t[]){__VA_ARGS__} / sizeof(uint32_t),      \
+	    .args = {__VA_ARGS__})
+static const struct ex_new_name table[] = {
+#include "expr/new_names.def"
 };
-#define N_RESERVED (sizeof reserved / sizeof *reserved)
+#define TABLE_END (table + sizeof table / sizeof *table)
 
-const struct ex_reserved *
-ex_reserved_named(struct str name, size_t *n)
+/* Spaces and commas separate the names. */
+static bool
+is_listed(struct str list, struct str name)
 {
-	size_t low = 0, high = N_RESERVED;
+	size_t start = 0;
 
-	while (low < high) {
-		size_t middle = (low + high) / 2;
-
-		if (str_cmp(str_c(reserved[middle].name), name) < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	while (high < N_RESERVED && str_eq(str_c(reserved[high].name), name))
-		high++;
-	*n = high - low;
-	return reserved + low;
-}
-
-/* Both levels can take one name, for different arguments. A prefix in the
- * role's list tells them apart. */
-static struct str
-prefix_of(uint32_t level)
-{
-	return level == CL_FEATURE_GEOMETRY ? STR("") : STR("reserved ");
-}
-
-bool
-ex_role_had_name(const struct cl_role *r, struct str name, uint32_t level)
-{
-	const struct str prefix = prefix_of(level);
-	struct cur in = cur_of(r->kept_names);
-
-	while (cur_ok(&in) && in.left) {
-		struct str kept = cur_lenstr(&in);
-
-		if (str_has_prefix(kept, prefix) &&
-		    str_eq(str_skip(kept, prefix.len), name))
+	for (size_t i = 0; name.len && i <= list.len; i++) {
+		if (i < list.len && list.p[i] != ' ' && list.p[i] != ',')
+			continue;
+		if (str_eq(str_of(list.p + start, i - start), name))
 			return true;
+		start = i + 1;
 	}
 	return false;
 }
+
+/* An array type shares the entry and the listed name of its elements. */
+static struct str
+listed_form(enum ex_name_kind kind, struct str name)
+{
+	return str_skip(
+	    name, kind == EX_NAME_OF_TYPE && str_has_prefix(name, STR("_")));
+}
+
+const struct ex_new_name *
+ex_new_name(enum ex_name_kind kind, struct str name, uint32_t id)
+{
+	name = listed_form(kind, name);
+	for (const struct ex_new_name *x = table; x < TABLE_END; x++)
+		if (x->kind == kind && (!x->id || x->id == id) &&
+		    is_listed(str_c(x->names), name))
+			return x;
+	return NULL;
+}
+
+/* ---- the list of a database ---- */
+
+static struct str
+list_of(const struct cl_database *db)
+{
+	struct str settings = db->settings, name, value;
+
+	while (cl_options_next(&settings, &name, &value))
+		if (str_eq(name, STR(EX_OVERRIDABLE_NAMES)))
+			return value;
+	return STR("");
+}
+
+struct str
+ex_overridable_names(const struct cl_catalog *c, uint32_t database)
+{
+	const struct cl_object *o = cl_find(c, CL_DATABASE, database);
+
+	return o ? list_of(&o->u.database) : STR("");
+}
+
+bool
+ex_keeps_names(const struct cl_catalog *c)
+{
+	struct str settings = cl_stored_settings(c), name, value;
+	struct arena *a = arena_new(NULL, "setting");
+	bool keeps = true;
+	struct val on;
+
+	while (cl_options_next(&settings, &name, &value))
+		if (str_eq(name, STR(EX_KEPT_NAMES)) &&
+		    !ex_in(a, &ex_env_default, EX_BOOL, -1, value, &on))
+			keeps = on.u.b;
+	arena_free(a);
+	return keeps;
+}
+
+bool
+ex_is_overridable(const struct cl_catalog *c, uint32_t database,
+    const struct ex_new_name *x, struct str name)
+{
+	return x->level &&
+	       ((ex_converted_level(c) < x->level && ex_keeps_names(c)) ||
+		   is_listed(ex_overridable_names(c, database),
+		       listed_form(x->kind, name)));
+}
+
+bool
+ex_make_overridable(struct arena *a, struct cl_database *db, struct str name)
+{
+	const struct str list = list_of(db);
+
+	if (is_listed(list, name))
+		return false;
+	db->settings =
+	    cl_options_set(a, db->settings, STR(EX_OVERRIDABLE_NAMES),
+		str_c(arena_printf(a, "%.*s%s%.*s", STR_FMT(list),
+		    list.len ? ", " : "", STR_FMT(name))));
+	return true;
+}
+
+/* ---- users' objects ---- */
 
 static bool
-names_new_function(struct str name)
+has_implied_types(const struct cl_object *o, const struct ex_new_name *x)
 {
-	const struct ex_func *f;
-	const struct ex_agg *g;
+	const struct cl_routine *r = &o->u.routine;
+	uint32_t n = 0;
 
-	for (size_t at = 0; (g = ex_agg_at(at)); at++)
-		if (str_eq(name, str_c(g->name)) && ex_is_new_aggregate(g))
-			return true;
-	if (!ex_func_count(name))
-		return false;
-	for (size_t at = 0; (f = ex_func_at(at)); at++)
-		if (str_eq(name, str_c(f->name)) && ex_is_new_function(f))
-			return true;
-	return false;
+	if (o->kind == CL_OPERATOR)
+		return !memcmp(o->u.op.args, x->args, sizeof o->u.op.args);
+	for (uint32_t i = 0; i < r->n_args; i++)
+		if (cl_arg_is_input(&r->args[i]) &&
+		    (n == x->n_args || r->args[i].type != x->args[n++]))
+			return false;
+	return n == x->n_args;
 }
 
-/* Returns the name of o if a new built-in has taken it, or else nothing. */
-static struct str
-taken_name(const struct cl_object *o)
+/* A routine can take calls whatever its types are. An operator needs those of
+ * the built-in. */
+bool
+ex_competes(const struct cl_object *o, const struct ex_new_name *x)
 {
-	const struct ex_type *t;
 	const struct ex_op *op;
 
+	if (o->kind != CL_ROUTINE && o->kind != CL_OPERATOR)
+		return x->kind == EX_NAME_OF_TYPE;
+	if (x->kind == EX_NAME_IMPLIED)
+		return has_implied_types(o, x);
 	if (o->kind == CL_ROUTINE)
-		return names_new_function(o->u.routine.name) ? o->u.routine.name
-							     : STR_NONE;
-	if (o->kind == CL_OPERATOR) {
-		op =
-		    ex_op_exact(o->u.op.name, o->u.op.args[0], o->u.op.args[1]);
-		return op && ex_is_new_function(ex_func(op->func))
-			   ? o->u.op.name
-			   : STR_NONE;
-	}
-	t = ex_type_by_name(cl_object_label(o));
-	return t && ex_is_new_type(t->oid) ? cl_object_label(o) : STR_NONE;
+		return x->kind == EX_NAME_OF_ROUTINE;
+	op = ex_op_exact(o->u.op.name, o->u.op.args[0], o->u.op.args[1]);
+	return x->kind == EX_NAME_OF_OPERATOR && op && op->func == x->id;
 }
 
-static struct str
-reserved_name(const struct cl_object *o)
+struct str
+ex_contested_name(const struct cl_object *o, uint32_t from, uint32_t to)
 {
-	struct str name = o->kind == CL_ROUTINE    ? o->u.routine.name
-			  : o->kind == CL_OPERATOR ? o->u.op.name
-						   : cl_object_label(o);
-	size_t n;
+	const struct str name = o->kind == CL_ROUTINE    ? o->u.routine.name
+				: o->kind == CL_OPERATOR ? o->u.op.name
+							 : cl_object_label(o);
 
-	(void)ex_reserved_named(name, &n);
-	return n ? name : STR_NONE;
-}
-
-void
-ex_new_name_record(struct arena *a, struct cl_ddl *d,
-    const struct cl_catalog *c, const struct cl_object *of, uint32_t level)
-{
-	struct str name =
-	    level == CL_FEATURE_GEOMETRY ? taken_name(of) : reserved_name(of);
-	uint32_t owner = cl_object_owner(c, of);
-	const struct cl_object *old = cl_ddl_find(d, CL_ROLE, owner);
-	struct cl_object o;
-	struct buf names;
-
-	/* Only its own transaction may change a held role. */
-	if (!name.len || !old || cl_ddl_find(d, CL_HOLD, owner) ||
-	    cl_predefined_role(owner) || old->u.role.superuser ||
-	    ex_role_had_name(&old->u.role, name, level))
-		return;
-	o = *old;
-	buf_init(&names, a);
-	buf_str(&names, o.u.role.kept_names);
-	buf_lenstr(&names, str_c(arena_printf(a, "%.*s%.*s",
-			       STR_FMT(prefix_of(level)), STR_FMT(name))));
-	o.u.role.kept_names = buf_view(&names);
-	cl_ddl_replace(d, &o);
-}
-
-bool
-ex_has_kept_name(const struct cl_catalog *c, const struct cl_object *o)
-{
-	const struct cl_role *r = cl_catalog_role(c, cl_object_owner(c, o));
-
-	return r && r->kept_names.len &&
-	       (ex_role_had_name(r, taken_name(o), CL_FEATURE_GEOMETRY) ||
-		   ex_role_had_name(
-		       r, reserved_name(o), CL_FEATURE_RESERVED_NAMES));
+	for (const struct ex_new_name *x = table; x < TABLE_END; x++)
+		if (x->level > from && x->level <= to &&
+		    is_listed(str_c(x->names), listed_form(x->kind, name)) &&
+		    ex_competes(o, x))
+			return listed_form(x->kind, name);
+	return STR("");
 }

@@ -1,35 +1,56 @@
-/* The names that the built-ins of feature level 10 have taken, those that are
- * reserved for PostgreSQL's built-ins, and the roles that used them first (see
- * sql/bind/new_names.h). */
+/* The table of built-ins whose names users' objects can have taken first, and
+ * the names that each database has left to such objects. The rule that uses
+ * both is in sql/bind/new_names.h. Nodes have the table too, because they
+ * convert the catalog when they raise the feature level. */
 #ifndef EXPR_NEW_NAMES_H
 #define EXPR_NEW_NAMES_H
 
-#include "cluster/ddl.h"
-#include "expr/func.h"
+#include "cluster/catalog.h"
 
-struct ex_agg;
-
-bool ex_is_new_type(uint32_t type);
-bool ex_is_new_function(const struct ex_func *f);
-bool ex_is_new_aggregate(const struct ex_agg *g);
-
-/* A built-in object of PostgreSQL that skaidb lacks. */
-#define EX_RESERVED_ARGS_MAX 8
-#define EX_RESERVED_TYPE     UINT32_MAX
-struct ex_reserved {
-	const char *name;
-	uint32_t n; /* arguments; EX_RESERVED_TYPE for a type or relation */
-	uint16_t args[EX_RESERVED_ARGS_MAX];
+enum ex_name_kind {
+	EX_NAME_OF_ROUTINE,
+	EX_NAME_OF_OPERATOR,
+	EX_NAME_OF_TYPE, /* or of a system relation */
+	EX_NAME_IMPLIED
 };
-/* Returns the entries with this name, and their number in *n. */
-const struct ex_reserved *ex_reserved_named(struct str name, size_t *n);
 
-/* If `level` takes the object's name, notes that name in its owner. */
-void ex_new_name_record(struct arena *a, struct cl_ddl *d,
-    const struct cl_catalog *c, const struct cl_object *of, uint32_t level);
-/* Whether the role had the name when feature level `level` took it. */
-bool ex_role_had_name(const struct cl_role *r, struct str name, uint32_t level);
-/* Whether the object has such a name of its owner. */
-bool ex_has_kept_name(const struct cl_catalog *c, const struct cl_object *o);
+#define EX_IMPLIED_ARGS_MAX 2
+
+struct ex_new_name {
+	enum ex_name_kind kind;
+	uint32_t postgres; /* the first version that has it, or UINT32_MAX */
+	/* From this feature level on, it takes its name in each database that
+	 * has no object of that name. 0: it has always had it. */
+	uint32_t level;
+	const char *names; /* separated by spaces */
+	uint32_t id;       /* of the function; 0: all that have these names */
+	uint32_t n_args, args[EX_IMPLIED_ARGS_MAX]; /* for EX_NAME_IMPLIED */
+};
+
+/* Returns the entry of a built-in, or NULL. `id` is that of the function or
+ * aggregate, also for an operator. The name of an array type finds the entry of
+ * its elements. */
+const struct ex_new_name *ex_new_name(
+    enum ex_name_kind kind, struct str name, uint32_t id);
+
+/* The value of skaidb.overridable_names in a database's settings. */
+struct str ex_overridable_names(const struct cl_catalog *c, uint32_t database);
+/* False if ALTER SYSTEM has turned skaidb.kept_names off. A raise then lists no
+ * name. */
+bool ex_keeps_names(const struct cl_catalog *c);
+/* Whether the entry's built-in of this name is newer than the database's
+ * objects: the database lists the name, or a raise to its level yet may. */
+bool ex_is_overridable(const struct cl_catalog *c, uint32_t database,
+    const struct ex_new_name *x, struct str name);
+
+/* Whether `o`, which has one of the entry's names, could hide its built-in. */
+bool ex_competes(const struct cl_object *o, const struct ex_new_name *x);
+/* Returns the name of `o` if a built-in takes it at a level above `from` and up
+ * to `to`; otherwise an empty string. */
+struct str ex_contested_name(
+    const struct cl_object *o, uint32_t from, uint32_t to);
+/* Adds a name to the database's list. Returns false if it is there already. */
+bool ex_make_overridable(
+    struct arena *a, struct cl_database *db, struct str name);
 
 #endif

@@ -31,8 +31,6 @@ struct ex_routines {
 	 * virtual table, which has no properties. A routine that runs
 	 * speculatively returns an error to prevent it. May be NULL. */
 	struct err *(*admit)(void *arg, struct arena *a, unsigned properties);
-	/* The owner of the innermost running routine, or 0. May be NULL. */
-	uint32_t (*owner)(const struct ex_routines *self, void *arg);
 	const struct ex_authors *authors; /* may be NULL */
 	/* Whether the innermost running routine, or else the session, follows
 	 * the rules of PostgreSQL 17 (sql/bind/version.h). May be NULL. */

@@ -68,6 +68,9 @@ struct ex_names {
 	    struct str text, uint32_t id);
 	const bool *(*written_fields)(struct arena *a,
 	    struct sql_stored_names *s, uint32_t type, uint32_t *n);
+	/* Whether the unqualified input of this reg* type finds a stored
+	 * routine instead of the built-in function or aggregate. */
+	bool (*is_overridden)(void *arg, uint32_t reg, uint32_t id);
 };
 
 /* regproc, regprocedure, regoper and regoperator.  The writer appends nothing

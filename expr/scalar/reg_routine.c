@@ -55,10 +55,11 @@ next_routine(struct walk *w, struct routine *out)
 }
 
 /* Counts the routines with this name and, unless types is NULL, these argument
- * types.  *id is that of one of them. */
+ * types.  *id is that of one of them.  Those that the search path of `session`
+ * overrides are left out, unless it is NULL. */
 static unsigned
-count_matches(uint32_t reg, const char *name, const uint32_t *types, uint32_t n,
-    uint32_t *id)
+count_matches(const struct ex_env *session, uint32_t reg, const char *name,
+    const uint32_t *types, uint32_t n, uint32_t *id)
 {
 	struct walk w = walk_of(reg);
 	unsigned count = 0;
@@ -67,7 +68,9 @@ count_matches(uint32_t reg, const char *name, const uint32_t *types, uint32_t n,
 	while (next_routine(&w, &r)) {
 		if (strcmp(r.name, name) != 0 ||
 		    (types && (r.n != n || memcmp(r.args, types,
-					       n * sizeof *types) != 0)))
+					       n * sizeof *types) != 0)) ||
+		    (session &&
+			session->names->is_overridden(session->arg, reg, r.id)))
 			continue;
 		*id = r.id;
 		count++;
@@ -79,7 +82,7 @@ unsigned
 ex_routine_count(
     const char *name, const uint32_t *types, uint32_t n, uint32_t *id)
 {
-	return count_matches(EX_REGPROCEDURE, name, types, n, id);
+	return count_matches(NULL, EX_REGPROCEDURE, name, types, n, id);
 }
 
 /* ---- input ---- */
@@ -166,11 +169,12 @@ ex_routine_find(struct arena *a, const struct ex_env *env, uint32_t reg,
 		count = env->names->operators(env->arg, a, schema, name,
 		    has_arguments(reg) ? types : NULL, id);
 	else if (!schema || strcmp(schema, "pg_catalog") == 0)
-		count = count_matches(
-		    reg, name, has_arguments(reg) ? types : NULL, n, id);
-	else if (strcmp(schema, "skaidb") == 0)
-		count = count_matches(reg, arena_printf(a, "skaidb.%s", name),
+		count = count_matches(schema ? NULL : env, reg, name,
 		    has_arguments(reg) ? types : NULL, n, id);
+	else if (strcmp(schema, "skaidb") == 0)
+		count =
+		    count_matches(NULL, reg, arena_printf(a, "skaidb.%s", name),
+			has_arguments(reg) ? types : NULL, n, id);
 	if (!is_operator && (!count || !has_arguments(reg)))
 		count += env->names->in_schemas(env->arg, a, schema, name,
 		    has_arguments(reg) ? types : NULL, n, id);
@@ -207,7 +211,7 @@ ex_routine_put(struct buf *b, uint32_t reg, uint32_t id)
 			return;
 	} while (r.id != id);
 	if (!has_arguments(reg) && !ex_extension_of_name(r.name) &&
-	    count_matches(reg, r.name, NULL, 0, &id) > 1)
+	    count_matches(NULL, reg, r.name, NULL, 0, &id) > 1)
 		buf_str(b, STR("pg_catalog."));
 	if (w.operators || str_has_prefix(str_c(r.name), STR("skaidb.")))
 		buf_str(b, str_c(r.name));

@@ -5,9 +5,11 @@
 #include "cluster/catalog_link.h"
 #include "cluster/definition.h"
 #include "cluster/event_log.h"
+#include "cluster/roles.h"
 #include "cluster/templates.h"
 #include "expr/index.h"
 #include "expr/index_libraries.h"
+#include "expr/name_settings.h"
 #include "expr/new_names.h"
 #include "expr/text/collation.h"
 #include "expr/upgrade/compat.h"
@@ -18,13 +20,13 @@
 /* Keeps one change well within the size of a log entry. */
 #define BATCH_BYTES (1u << 20)
 #define STEM_MAX    52u /* leaves room for a number in a name */
+#define EVERY_LEVEL 0u  /* of a step that runs in each raise */
 
 struct conversion {
 	struct arena *arena;
 	struct cl_ddl *ddl;
 	const struct map *only; /* NULL: all objects, in batches */
 	uint32_t from, to;
-	uint32_t level; /* of the running step */
 
 	/* Both include the changes of the earlier steps. */
 	const struct cl_catalog *catalog;
@@ -71,6 +73,15 @@ reach_of(struct conversion *x)
 	return x->reach;
 }
 
+/* Only its own transaction may change an object that has a hold. */
+static bool
+may_convert(const struct conversion *x, uint32_t id)
+{
+	if (x->only)
+		return map_get(x->only, MAP_KEY(&id));
+	return !cl_id_is_temp(id) && !cl_find(x->catalog, CL_HOLD, id);
+}
+
 /* ---- the steps ---- */
 
 static bool
@@ -98,10 +109,27 @@ record_icu(struct conversion *x, struct cl_object *o)
 	return true;
 }
 
+/* The name goes into the list of the object's database. A superuser's object
+ * needs no entry, and one would open the name to every role. */
 static bool
 keep_name(struct conversion *x, struct cl_object *o)
 {
-	ex_new_name_record(x->arena, x->ddl, x->catalog, o, x->level);
+	const struct str name = ex_contested_name(o, x->from, x->to);
+	const struct cl_object *old;
+	struct cl_object db;
+
+	if (!name.len || o->unnamed || !ex_keeps_names(x->catalog) ||
+	    cl_role_is_superuser(x->catalog, cl_object_owner(x->catalog, o)))
+		return false;
+	old =
+	    cl_ddl_find(x->ddl, CL_DATABASE, cl_object_database(x->catalog, o));
+	if (!old || !may_convert(x, old->id))
+		return false;
+	db = *old;
+	if (!ex_make_overridable(x->arena, &db.u.database, name))
+		return false;
+	cl_ddl_replace(x->ddl, &db);
+	report(x, o, "keeps its name by " EX_OVERRIDABLE_NAMES);
 	return false;
 }
 
@@ -211,16 +239,12 @@ static const struct step {
     {CL_FEATURE_NUMBER_FORMS, CL_ROUTINE, keep_results},
     {CL_FEATURE_CONVERSION, CL_TABLE, mark_unverified},
     {CL_FEATURE_CONVERSION, CL_ROUTINE, confirm_pin},
-    {CL_FEATURE_GEOMETRY, CL_TABLE, keep_name},
-    {CL_FEATURE_GEOMETRY, CL_VIEW, keep_name},
-    {CL_FEATURE_GEOMETRY, CL_TYPE, keep_name},
-    {CL_FEATURE_GEOMETRY, CL_ROUTINE, keep_name},
-    {CL_FEATURE_GEOMETRY, CL_OPERATOR, keep_name},
-    {CL_FEATURE_RESERVED_NAMES, CL_TABLE, keep_name},
-    {CL_FEATURE_RESERVED_NAMES, CL_VIEW, keep_name},
-    {CL_FEATURE_RESERVED_NAMES, CL_TYPE, keep_name},
-    {CL_FEATURE_RESERVED_NAMES, CL_ROUTINE, keep_name},
-    {CL_FEATURE_RESERVED_NAMES, CL_OPERATOR, keep_name},
+    {EVERY_LEVEL, CL_TABLE, keep_name},
+    {EVERY_LEVEL, CL_VIEW, keep_name},
+    {EVERY_LEVEL, CL_SEQUENCE, keep_name},
+    {EVERY_LEVEL, CL_TYPE, keep_name},
+    {EVERY_LEVEL, CL_ROUTINE, keep_name},
+    {EVERY_LEVEL, CL_OPERATOR, keep_name},
     {CL_FEATURE_INDEX_LIBRARIES, CL_INDEX, record_libraries},
     {CL_FEATURE_LOCALES, CL_TABLE, record_icu},
     /* 0.4.0 stopped after 1,000 tables. */
@@ -244,15 +268,6 @@ _Static_assert(CL_FEATURE_LEVEL == CL_FEATURE_KEPT_COMPATIBILITY,
 
 /* ---- running them ---- */
 
-/* Only its own transaction may change an object that has a hold. */
-static bool
-may_convert(const struct conversion *x, uint32_t id)
-{
-	if (x->only)
-		return map_get(x->only, MAP_KEY(&id));
-	return !cl_id_is_temp(id) && !cl_find(x->catalog, CL_HOLD, id);
-}
-
 /* Returns false if the batch is full before the end. */
 static bool
 run_steps(struct conversion *x)
@@ -261,11 +276,12 @@ run_steps(struct conversion *x)
 	     s < steps + sizeof steps / sizeof *steps; s++) {
 		const struct cl_object *old;
 
-		if (s->level <= x->from || s->level > x->to)
+		if (s->level == EVERY_LEVEL
+			? x->from == x->to
+			: s->level <= x->from || s->level > x->to)
 			continue;
 		x->catalog = cl_ddl_outcome(x->ddl);
 		x->reach = NULL;
-		x->level = s->level;
 		for (size_t at = 0;
 		     (old = cl_each(x->catalog, s->kind, &at));) {
 			struct cl_object o = *old;

@@ -103,17 +103,12 @@ static struct err *
 type_of_relation(struct pl_frame *f, struct arena *a, const struct pl_var *var,
     struct sql_declared *out)
 {
-	const struct cl_object *o;
 	struct ex_user_type row;
 	struct gw_env env;
 	uint32_t oid;
 
 	gw_env_now(f->session, &env);
 	TRY(sql_user_type_find(a, &env.sql, &var->table, &oid));
-	/* A reserved type name such as line does not hide a table. */
-	if (!oid && !sql_find_relation(a, &env.sql, &var->table, &o) &&
-	    (o->kind == CL_TABLE || o->kind == CL_VIEW))
-		oid = sql_type_oid(o);
 	if (!ex_type_is_record(oid))
 		return type_without_row(a, &env.sql, var, out);
 	*out = sql_type_declared(env.sql.catalog, oid);

@@ -110,14 +110,6 @@ close_ev(void *state)
 }
 
 static const struct ex_set set_of_results = {open_ev, next_ev, close_ev};
-static uint32_t
-running_owner(const struct ex_routines *self, void *arg)
-{
-	const struct gw_activation *act = gw_nested_routine(gw_session_of(arg));
-
-	(void)self;
-	return act ? act->owner : 0;
-}
 
 bool
 gw_follows_17(struct gw_session *s)
@@ -141,10 +133,10 @@ follows_17_ev(const struct ex_routines *self, void *arg)
 	return gw_follows_17(gw_session_of(arg));
 }
 
-const struct ex_routines gw_routines = {call_ev, &set_of_results,
-    gw_admit_builtin, running_owner, NULL, follows_17_ev};
-const struct ex_routines gw_applied_routines = {call_ev, &set_of_results,
-    gw_admit_builtin, running_owner, &gw_authors, follows_17_ev};
+const struct ex_routines gw_routines = {
+    call_ev, &set_of_results, gw_admit_builtin, NULL, follows_17_ev};
+const struct ex_routines gw_applied_routines = {
+    call_ev, &set_of_results, gw_admit_builtin, &gw_authors, follows_17_ev};
 
 static struct err *
 refuse_effects(void *arg, struct arena *a, unsigned properties)
@@ -157,7 +149,7 @@ refuse_effects(void *arg, struct arena *a, unsigned properties)
 }
 
 const struct ex_routines gw_no_routines = {
-    NULL, NULL, refuse_effects, NULL, NULL, follows_17_ev};
+    NULL, NULL, refuse_effects, NULL, follows_17_ev};
 
 struct err *
 gw_routine_trigger(void *arg, struct arena *a,

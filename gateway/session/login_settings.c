@@ -6,6 +6,7 @@
 #include "cluster/options.h"
 #include "cluster/roles.h"
 #include "expr/name_settings.h"
+#include "expr/new_names.h"
 #include "expr/text/locale.h"
 #include "expr/upgrade/compat.h"
 #include "expr/upgrade/kept_level.h"
@@ -150,6 +151,7 @@ apply_defaults(struct gw_session *s, struct arena *a,
 		struct err *e;
 
 		if (str_eq(name, STR(GW_VERSION_SETTING)) ||
+		    str_eq(name, STR(EX_OVERRIDABLE_NAMES)) ||
 		    !(str_ieq(name, STR("role"))
 			    ? takes_role(s, key, value)
 			    : takes_default(s, arena_cstr(a, name))))
@@ -175,22 +177,16 @@ sees_17(struct gw_session *s, struct arena *a)
 	return cl_catalog_cluster(c)->postgres_17;
 }
 
-/* Puts the database's kept level first, so that all other values replace it. */
-static struct gw_base_value *
-base_values(const struct gw_session *s, struct arena *a, uint32_t *n)
+/* The binder reads the list from the catalog; this copy is for SHOW. */
+static void
+show_overridable(struct gw_session *s, struct arena *a)
 {
-	uint32_t kept = ex_kept_level(gw_worker_catalog(s->w), s->database);
-	struct gw_base_value *values = gw_base_values(s->w, a, n), *all;
+	const struct str names =
+	    ex_overridable_names(gw_worker_catalog(s->w), s->database);
 
-	if (!kept)
-		return values;
-	all = NEW_N(a, struct gw_base_value, *n + 1);
-	all[0] = (struct gw_base_value){
-	    EX_COMPAT_SETTING, arena_printf(a, "%u", kept), "upgrade"};
-	for (uint32_t i = 0; i < *n; i++)
-		all[i + 1] = values[i];
-	++*n;
-	return all;
+	if (names.len)
+		gw_setting_preset(
+		    s->settings, EX_OVERRIDABLE_NAMES, arena_cstr(a, names));
 }
 
 void
@@ -225,6 +221,7 @@ gw_settings_login(struct gw_session *s)
 	apply_presets(s, a);
 	if (sees_17(s, a))
 		gw_settings_show_17(s->settings);
+	show_overridable(s, a);
 	gw_settings_follow(s);
 	gw_settings_trust(s->settings, true);
 	apply_defaults(

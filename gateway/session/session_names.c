@@ -243,6 +243,32 @@ in_schemas(void *arg, struct arena *a, const char *schema, const char *name,
 	return in_catalog(s, &written, types, n, id);
 }
 
+static bool
+is_overridden(void *arg, uint32_t reg, uint32_t id)
+{
+	struct gw_env env;
+
+	return sql_built_in_is_overridden(
+	    gw_names_env(gw_session_of(arg), &env), id, reg == EX_REGPROC);
+}
+
+/* Returns the qualified name of a function of pg_catalog if its bare name would
+ * find a stored routine; otherwise NULL. */
+static const char *
+overridden_name(
+    struct arena *a, const struct sql_env *env, uint32_t reg, uint32_t id)
+{
+	struct buf b;
+
+	if (!sql_built_in_is_overridden(env, id, reg == EX_REGPROC))
+		return NULL;
+	buf_init(&b, a);
+	ex_routine_put(&b, reg, id);
+	return str_has_prefix(buf_view(&b), STR("pg_catalog."))
+		   ? buf_cstr(&b)
+		   : arena_printf(a, "pg_catalog.%s", buf_cstr(&b));
+}
+
 static const char *
 routine_name(void *arg, struct arena *a, uint32_t reg, uint32_t id)
 {
@@ -253,17 +279,21 @@ routine_name(void *arg, struct arena *a, uint32_t reg, uint32_t id)
 	uint32_t found = 0;
 
 	gw_identity_for_output(s, gw_names_env(s, &env));
-	if (!cl_find(env.sql.catalog, CL_ROUTINE, id))
-		return id < CL_ID_FIRST
-			   ? NULL
-			   : sql_member_routine_name(a, &env.sql, reg, id);
+	if (!cl_find(env.sql.catalog, CL_ROUTINE, id)) {
+		const char *member =
+		    id < CL_ID_FIRST
+			? NULL
+			: sql_member_routine_name(a, &env.sql, reg, id);
+
+		return member ? member : overridden_name(a, &env.sql, reg, id);
+	}
 	f = gw_stored_routine(&env.sql, id);
 	if (!f || reg == EX_REGPROCEDURE)
 		return f ? sql_routine_name(a, env.sql.catalog, &env.sql, f)
 			 : NULL;
 	bare = (struct sql_name){.name = arena_cstr(a, f->name)};
 	if (sql_routine_count(&env.sql, &bare, NULL, 0, &found) == 1 &&
-	    found == id && !ex_func_count(f->name))
+	    found == id && !sql_built_in_holds_name(&env.sql, f->name))
 		return sql_print_ident(a, f->name);
 	return gw_qualified_name(a, env.sql.catalog, f->schema, f->name);
 }
@@ -301,4 +331,4 @@ operators(void *arg, struct arena *a, const char *schema, const char *name,
 const struct ex_names gw_session_names = {split, find, name_of, gw_dump_type,
     in_schemas, gw_session_notice, routine_or_operator_name, operators,
     &gw_text_objects, gw_lag_between, gw_lag_between_copies, sql_stored_recall,
-    sql_stored_remember, sql_written_fields};
+    sql_stored_remember, sql_written_fields, is_overridden};

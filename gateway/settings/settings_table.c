@@ -660,8 +660,8 @@ const struct setting gw_setting_table[] = {
 	"Makes the system catalogs describe tables in the form that pg_dump "
 	"needs; auto means on if application_name is pg_dump."),
     {EX_KEPT_NAMES, SETTING_BOOL, "on", SETTING_SUPERUSER, 0, 0, NULL, NULL,
-	"Lets a role that had the name of a built-in object before an upgrade "
-	"hide that object from other roles."},
+	"With off in ALTER SYSTEM, a raise of the feature level adds no "
+	"name to " EX_OVERRIDABLE_NAMES "."},
     {"skaidb.log_secrets", SETTING_BOOL, "off", SETTING_SUPERUSER, 0, 0, NULL,
 	NULL,
 	"Makes log_statement log all constants and parameters, including "
@@ -669,6 +669,10 @@ const struct setting gw_setting_table[] = {
     BOOL("skaidb.network_costs", "on",
 	"Lets plans depend on the number of nodes and the measured latency; "
 	"with off, the planner assumes three nearby nodes."),
+    {EX_OVERRIDABLE_NAMES, SETTING_TEXT, "",
+	SETTING_READONLY | SETTING_SUPERUSER | SETTING_LIST, 0, 0, NULL, NULL,
+	"Lists the names of newer built-in objects that users' objects hide in "
+	"this database. ALTER DATABASE sets it."},
     ENUM(GW_VERSION_SETTING, "15", SETTING_READONLY | SETTING_SUPERUSER,
 	"15,17",
 	"Shows the version of PostgreSQL that the session sees. ALTER CLUSTER "

@@ -8,6 +8,7 @@
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/virtual.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/new_names.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system_row.h"
 
@@ -251,6 +252,7 @@ const struct gw_system *
 gw_system_visible(const struct sql_env *env, struct str name)
 {
 	const struct gw_system *s = gw_system_by_name(SQL_SCHEMA_CATALOG, name);
+	const struct gw_system *yielding = NULL;
 	struct sql_schemas path;
 
 	if (!s)
@@ -260,13 +262,17 @@ gw_system_visible(const struct sql_env *env, struct str name)
 		return s;
 	path = sql_schemas_for(env, NULL);
 	for (uint32_t i = 0; i < path.n; i++) {
-		if (sql_schema_at(&path, i) == s->schema)
+		const uint32_t schema = sql_schema_at(&path, i);
+
+		if (schema == s->schema && !sql_type_yields(env, name))
 			return s;
-		if (cl_find_relation(
-			env->catalog, sql_schema_at(&path, i), name))
-			break;
+		if (schema == s->schema)
+			yielding = s;
+		else if (!(yielding && schema == CL_SCHEMA_TEMP) &&
+			 cl_find_relation(env->catalog, schema, name))
+			return NULL;
 	}
-	return NULL;
+	return yielding;
 }
 
 /* The other views of schema skaidb are left out, because they must answer

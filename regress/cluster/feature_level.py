@@ -49,54 +49,65 @@ def all_are_refused(cluster):
     equal(cluster.query("table t"), [(1, 0)])
 
 
+TAKES_NAMES = """set role maker; create table box (id int primary key);
+    create function radius(int) returns int language sql return $1;
+    create function text(xml) returns text return 'mine';
+    create function boxes() returns setof box language plpgsql as
+    'declare b box; begin b.id := 1; return next b; end'"""
+MAKER = "create role maker; grant create on schema public to maker"
+
+
 @claim
-def a_role_keeps_the_names_that_it_used_below_level_10():
-    call = "set role app; select boxes()::text, radius('5'), '0,0,1'::circle::text"
+def a_database_keeps_the_names_that_its_objects_had_before_the_built_ins():
+    call = """select boxes()::text, radius('5'), text('<a/>'::xml),
+        '0,0,1'::circle::text"""
+    wanted = [("(1)", 5, "mine", "<(0,0),1>")]
     for nodes in (1, 2):  # a single node raises the level by itself
-        with Cluster(nodes, 1, level=9) as cluster:
-            cluster.query("""create role maker; create role app;
-                grant create on schema public to maker""")
-            cluster.query("""set role maker; create table box (id int primary key);
-                create function radius(int) returns int language sql return $1;
-                create function boxes() returns setof box language plpgsql as
-                'declare b box; begin b.id := 1; return next b; end'""")
-            equal(cluster.query(call), [("(1)", 5, "<(0,0),1>")])
+        with (tempfile.TemporaryDirectory() as to,
+              Cluster(nodes, 1, level=11) as cluster):
+            cluster.query(MAKER)
+            cluster.query(TAKES_NAMES)
+            equal(cluster.query(call), wanted)
+            cluster.query(f"backup to '{to}/b'")
             cluster.stop()
             cluster.settings = {}
             cluster.start()
             cluster.wait_works()
-            wait_for(lambda: not cluster.refusal("alter cluster set feature level 12"),
-                     60, "the feature level is raised")
-            cluster.query("alter role maker login")
+            warnings = raise_level(cluster, 12)
+            check("box, radius, text" in warnings, warnings)
             cluster.query("set role maker; create domain circle as text")
-            equal(cluster.query(call), [("(1)", 5, "<(0,0),1>")])
+            equal(cluster.query(call), wanted)
+            cluster.query(f"restore database postgres from '{to}/b' as restored")
+            cluster.query("create database copied template restored")
+            at = ["-h", "127.0.0.1", "-p", str(cluster.port), "-U", "postgres"]
+            subprocess.run(["pg_dump", *at, "-Fc", "-f", f"{to}/d", "copied"],
+                           check=True)
+            cluster.query("drop database copied")
+            subprocess.run(["pg_restore", *at, "-eC", "-d", "postgres", f"{to}/d"],
+                           check=True)
+            for database in "restored", "copied":
+                with closing(cluster.connect()) as link, link.cursor() as cursor:
+                    cursor.execute("use " + database)
+                    cursor.execute(call)
+                    equal(cursor.fetchall(), wanted, database)
+            equal(cluster.query("show skaidb.overridable_names"),
+                  [("box, radius, text",)])
 
 
 @claim
-def kept_names_bind_superusers_only_in_the_routines_of_their_owner():
-    call = "select hashint4(1), text('<a/>'::xml), inside()"
-    with Cluster(1, 1, level=9) as cluster:
-        cluster.query("""create role maker; create role app;
-            grant create on schema public to maker""")
-        cluster.query("""set role maker;
-            create function hashint4(int) returns int return 7;
-            create function text(xml) returns text return 'mine';
-            create function inside() returns int language plpgsql as
-            'begin return hashint4(1); end'""")
-        equal(cluster.query(call), [(7, "mine", 7)])
+def without_kept_names_only_the_objects_of_superusers_keep_theirs():
+    with Cluster(1, 1, level=11) as cluster:
+        cluster.query(MAKER)
+        cluster.query(TAKES_NAMES)
+        cluster.query("create function hashint4(int) returns int return 7")
+        cluster.query("alter system set skaidb.kept_names = false")
         cluster.stop()
         cluster.settings = {}
         cluster.start()
         cluster.wait_works()
-        wait_for(lambda: not cluster.refusal("alter cluster set feature level 12"),
-                 60, "the feature level is raised")
-        equal(cluster.query("set role app;" + call), [(7, "mine", 7)])
-        equal(cluster.query(call), [(-1905060026, "<a/>", 7)])
-        equal(sorted(re.findall(r'"public.(\w+)"', raise_level(cluster))),
-              ["hashint4", "text"])
-        cluster.query("alter system set skaidb.kept_names = off")
-        equal(cluster.query("set role app;" + call), [(-1905060026, "<a/>", 7)])
-        equal(cluster.query("set role maker;" + call), [(7, "mine", 7)])
+        raise_level(cluster, 12)
+        equal(cluster.query("set role maker; select hashint4(1), text('<a/>'::xml)"),
+              [(7, "<a/>")])
 
 
 STAYS = """create extension btree_gist;
@@ -537,7 +548,7 @@ def a_database_that_accepts_no_connections_is_verified():
         cluster.query("alter database closed set skaidb.compatibility_level = 9")
         cluster.query("alter database closed allow_connections false")
         restart(cluster, SKAIDB_FEATURE_LEVEL="0")
-        check("background" not in raise_level(cluster), "the raise is incomplete")
+        check("background" not in raise_level(cluster, 12), "the raise is incomplete")
         equal(cluster.refusal("use closed").pgcode, "55000")
         equal(column(cluster, """select statement from skaidb.events where command =
             'UPGRADE' and datname = 'closed' and objects = 'table public.indexed'"""),

@@ -1,7 +1,7 @@
 /* Calls of aggregates, of window functions and of GROUPING(). */
+#include "cluster/level.h"
 #include "expr/agg/agg_series.h"
 #include "expr/level.h"
-#include "expr/new_names.h"
 #include "expr/text/collation.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
@@ -205,7 +205,7 @@ find_built_in(struct binding *g)
 	TRY(sql_find_agg(g->arena, env, schema, &form, &g->out.agg));
 	/* Every gateway binds stored text again. */
 	if (env->stored && env->stored->recording &&
-	    ex_is_new_aggregate(g->out.agg))
+	    cl_function_level(g->out.agg->id) == CL_FEATURE_NEWER_FUNCTIONS)
 		TRY(ex_need_level(g->arena, CL_FEATURE_NEWER_FUNCTIONS,
 		    "storing this expression"));
 	return sql_member_use(

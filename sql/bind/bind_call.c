@@ -234,7 +234,7 @@ cast_or_field(struct sql_bind *b, const struct sql_expr *e, struct str name,
 
 	if ((!f || f->args[0] != arg->type) &&
 	    ex_func_is_cast(name, arg->type, &type) &&
-	    (!ex_is_new_type(type) ||
+	    (!ex_new_name(EX_NAME_OF_TYPE, name, 0) ||
 		sql_means_builtin_type(b->env, &e->u.call->name)))
 		return sql_coerce(b, arg, type, -1, EX_EXPLICIT, out);
 	if (f || e->u.call->name.schema)

@@ -2,12 +2,11 @@
 
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
-#include "cluster/roles.h"
 #include "expr/agg/agg.h"
+#include "expr/new_names.h"
 #include "expr/op.h"
 #include "expr/register.h"
 #include "sql/bind/extension.h"
-#include "sql/bind/new_names.h"
 #include "sql/bind/user_type.h"
 
 /* Whether the inputs of r are the first `least` to `most` of these types. */
@@ -37,8 +36,21 @@ is_member_named(const struct ex_extension *x, const char *full, struct str name)
 	       str_eq(name, str_c(ex_member_name(full)));
 }
 
+/* A member that is newer than the database's objects leaves its name free. */
 static bool
-has_routine(const struct ex_extension *x, const struct cl_routine *r)
+takes_name(const struct cl_catalog *c, const struct cl_routine *r, uint32_t id)
+{
+	const struct ex_new_name *x =
+	    ex_new_name(EX_NAME_OF_ROUTINE, r->name, id);
+	const struct cl_object *in = cl_find(c, CL_SCHEMA, r->schema);
+
+	return !x || !in ||
+	       !ex_is_overridable(c, in->u.schema.database, x, r->name);
+}
+
+static bool
+has_routine(const struct cl_catalog *c, const struct ex_extension *x,
+    const struct cl_routine *r)
 {
 	const struct ex_func *f;
 
@@ -49,25 +61,26 @@ has_routine(const struct ex_extension *x, const struct cl_routine *r)
 		if (is_member_named(x, f->name, r->name) &&
 		    takes(r, f->args, f->n_args - (f->defaults ? 0u : f->n_opt),
 			f->n_args))
-			return true;
+			return takes_name(c, r, f->id);
 	for (size_t i = 0; i < x->n_aggs; i++) {
 		const struct ex_agg *g = &x->aggs[i];
 
 		if (is_member_named(x, g->name, r->name) &&
 		    takes(r, g->args, g->n_args, g->n_args))
-			return true;
+			return takes_name(c, r, g->id);
 	}
 	return false;
 }
 
 static bool
-duplicates(const struct ex_extension *x, const struct cl_object *o)
+duplicates(const struct cl_catalog *c, const struct ex_extension *x,
+    const struct cl_object *o)
 {
 	const struct ex_op *op;
 
 	switch (o->kind) {
 	case CL_ROUTINE:
-		return has_routine(x, &o->u.routine);
+		return has_routine(c, x, &o->u.routine);
 	case CL_OPERATOR:
 		op =
 		    ex_op_exact(o->u.op.name, o->u.op.args[0], o->u.op.args[1]);
@@ -91,7 +104,7 @@ duplicates_installed(const struct cl_catalog *c, const struct cl_object *o)
 
 	for (size_t i = 0; schema && (x = ex_extension_at(i)); i++)
 		if (sql_member_schema(&env, x) == schema->id &&
-		    duplicates(x, o))
+		    duplicates(c, x, o))
 			return true;
 	return false;
 }
@@ -128,7 +141,7 @@ sql_extension_fits(struct arena *a, const struct cl_catalog *c,
 
 	for (size_t at = 0;
 	     x && (o = cl_linked(c, CL_LINK_CHILDREN, schema, &at));)
-		if (duplicates(x, o))
+		if (duplicates(c, x, o))
 			return conflict(a, o);
 	for (uint32_t i = 0; x && i < EX_EXTENSION_TYPES_MAX; i++) {
 		uint32_t oid = EX_EXTENSION_TYPE(i), other;
@@ -145,19 +158,10 @@ sql_extension_fits(struct arena *a, const struct cl_catalog *c,
 }
 
 bool
-sql_may_replace_member(const struct sql_env *env, uint32_t owner)
-{
-	return owner == env->role ||
-	       cl_role_is_superuser(env->catalog, owner) ||
-	       sql_prefers_user_objects(env);
-}
-
-bool
 sql_routine_replaces_member(
     const struct sql_env *env, const struct cl_routine *r)
 {
 	const struct cl_object o = {.kind = CL_ROUTINE, .u.routine = *r};
 
-	return sql_may_replace_member(env, r->owner) &&
-	       duplicates_installed(env->catalog, &o);
+	return duplicates_installed(env->catalog, &o);
 }

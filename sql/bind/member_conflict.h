@@ -16,10 +16,8 @@ struct err *sql_member_name_free(
 struct err *sql_extension_fits(struct arena *a, const struct cl_catalog *c,
     struct str extension, uint32_t schema);
 
-/* Earlier releases accepted such duplicates. One still stands in for the member
- * if its owner is a superuser or the current role, who gain nothing by that. */
-bool sql_may_replace_member(const struct sql_env *env, uint32_t owner);
-/* Whether the routine is a duplicate that stands in for the member. */
+/* Whether the routine is such a duplicate. Earlier releases accepted them, so
+ * one stands in for the member, for every role. */
 bool sql_routine_replaces_member(
     const struct sql_env *env, const struct cl_routine *r);
 

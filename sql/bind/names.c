@@ -8,7 +8,6 @@
 #include "expr/extension/extension.h"
 #include "expr/input.h"
 #include "sql/bind/locale.h"
-#include "sql/bind/new_names.h"
 #include "sql/bind/standard_domain.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
@@ -156,12 +155,8 @@ sql_visible_relation(const struct sql_env *env, struct str name)
 	for (uint32_t i = 0; o && i < env->n_path; i++)
 		if (env->path[i] == CL_SCHEMA_TEMP)
 			o = NULL;
-	for (uint32_t i = 0; !o && i < env->n_path; i++) {
+	for (uint32_t i = 0; !o && i < env->n_path; i++)
 		o = cl_find_relation(env->catalog, env->path[i], name);
-		if (o && str_has_prefix(name, STR("pg_")) &&
-		    sql_object_yields(env, o, name))
-			o = NULL;
-	}
 	return o;
 }
 

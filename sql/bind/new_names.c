@@ -4,13 +4,10 @@
 #include "cluster/feature.h"
 #include "cluster/roles.h"
 #include "expr/name_settings.h"
-#include "expr/resolve_parts.h"
-#include "expr/routines.h"
+#include "expr/op.h"
 #include "expr/upgrade/convert.h"
+#include "sql/bind/stored.h"
 #include "sql/bind/system.h"
-#include "sql/bind/user_type.h"
-#include "sql/routine/call.h"
-#include "sql/routine/resolve.h"
 
 bool
 sql_prefers_user_objects(const struct sql_env *env)
@@ -18,138 +15,153 @@ sql_prefers_user_objects(const struct sql_env *env)
 	return ex_setting_is(env->ex, EX_PREFER_USER_OBJECTS, "on");
 }
 
-/* The owner of the routine whose text is being bound, or 0. */
-static uint32_t
-code_owner(const struct sql_env *env)
-{
-	const struct ex_routines *routines = env->ex ? env->ex->routines : NULL;
-
-	if (env->body)
-		return env->body->callable->routine->owner;
-	return routines && routines->owner
-		   ? routines->owner(routines, env->ex->arg)
-		   : 0;
-}
-
-/* Below the level, gateways must agree with those of the earlier release. */
+/* Gateways of earlier releases do not ask for the version. */
 static bool
-keeps(
-    const struct sql_env *env, uint32_t owner, struct str name, uint32_t level)
+version_lacks(const struct sql_env *env, const struct ex_new_name *x)
 {
-	const struct cl_catalog *c = env->catalog;
-	const struct cl_role *r = cl_catalog_role(c, owner);
-
-	return ex_converted_level(c) < level ||
-	       cl_role_is_member(c, owner, env->role) ||
-	       owner == code_owner(env) ||
-	       (r && env->role && ex_role_had_name(r, name, level) &&
-		   !ex_setting_is(env->ex, EX_KEPT_NAMES, "off")) ||
-	       sql_prefers_user_objects(env);
+	return x->postgres > (env->postgres_17 ? 17u : 15u) &&
+	       ex_converted_level(env->catalog) >= CL_FEATURE_OVERRIDABLE_NAMES;
 }
 
-bool
-sql_keeps_name(
-    const struct sql_env *env, uint32_t schema, uint32_t owner, struct str name)
+/* Whether a program from before the built-in could have these arguments. */
+static bool
+could_predate(const struct ex_new_name *x, const uint32_t *types, uint32_t n)
 {
-	return schema != CL_SCHEMA_TEMP &&
-	       keeps(env, owner, name, CL_FEATURE_GEOMETRY);
-}
+	for (uint32_t i = 0; i < n; i++) {
+		const struct ex_type *t =
+		    ex_type_kind(types[i]) == EX_KIND_BUILTIN
+			? ex_type(types[i])
+			: NULL;
+		const struct ex_new_name *of_type =
+		    t ? ex_new_name(EX_NAME_OF_TYPE, str_c(t->name), 0) : NULL;
 
-/* A table with a column of the built-in type was not written for an earlier
- * release. */
-bool
-sql_type_keeps_name(
-    const struct sql_env *env, const struct cl_object *o, uint32_t builtin)
-{
-	for (uint32_t i = 0; o->kind == CL_TABLE && i < o->u.table.n_columns;
-	     i++)
-		if (o->u.table.columns[i].type == builtin)
+		if (of_type && of_type->level >= x->level)
 			return false;
-	return sql_keeps_name(env, cl_object_parent_id(o),
-	    cl_object_owner(env->catalog, o), cl_object_label(o));
+	}
+	return x->level != 0;
 }
 
-/* ---- reserved names ---- */
+struct rivals {
+	const struct cl_catalog *catalog;
+	const struct ex_new_name *entry;
+	uint32_t n, n_of_superusers;
+};
+
+static void
+count(struct rivals *r, const struct cl_object *o)
+{
+	if (!o || !ex_competes(o, r->entry))
+		return;
+	r->n++;
+	r->n_of_superusers +=
+	    cl_role_is_superuser(r->catalog, cl_object_owner(r->catalog, o));
+}
+
+static void
+count_schema(struct rivals *r, uint32_t schema, struct str name)
+{
+	const struct cl_catalog *c = r->catalog;
+	const struct cl_operator *op;
+	const struct cl_routine *f;
+
+	for (size_t at = 0; (f = cl_routine_each(c, schema, name, &at));)
+		count(r, cl_find(c, CL_ROUTINE, f->id));
+	for (size_t at = 0; (op = cl_operator_each(c, schema, name, &at));)
+		count(r, cl_find(c, CL_OPERATOR, op->id));
+	name = str_skip(name, str_has_prefix(name, STR("_")));
+	count(r, cl_find_name(c, CL_TYPE, schema, name));
+	count(r, cl_find_relation(c, schema, name));
+}
+
+/* Whether the path has objects that compete with the built-in, and superusers
+ * own all of them. Every role trusts those already. */
+static bool
+is_taken_by_superusers(
+    const struct sql_env *env, const struct ex_new_name *x, struct str name)
+{
+	struct rivals r = {env->catalog, x, 0, 0};
+
+	for (uint32_t i = 0; i < env->n_path; i++)
+		if (env->path[i] != CL_SCHEMA_TEMP)
+			count_schema(&r, env->path[i], name);
+	return r.n && r.n == r.n_of_superusers;
+}
+
+/* The rule. x may be NULL. */
+static bool
+yields(const struct sql_env *env, const struct ex_new_name *x, struct str name,
+    const uint32_t *types, uint32_t n)
+{
+	if (!x)
+		return false;
+	return version_lacks(env, x) ||
+	       (could_predate(x, types, n) &&
+		   (ex_is_overridable(env->catalog, env->database, x, name) ||
+		       is_taken_by_superusers(env, x, name) ||
+		       sql_prefers_user_objects(env)));
+}
+
+bool
+sql_function_yields(const struct sql_env *env, struct str name, uint32_t id,
+    const uint32_t *types, uint32_t n)
+{
+	return yields(
+	    env, ex_new_name(EX_NAME_OF_ROUTINE, name, id), name, types, n);
+}
+
+/* A text that was stored before the built-in took its name has no note. */
+bool
+sql_call_yields(struct arena *a, const struct sql_env *env, struct str name,
+    uint32_t id, const uint32_t *types, uint32_t n)
+{
+	const struct ex_new_name *x = ex_new_name(EX_NAME_OF_ROUTINE, name, id);
+	const bool now = yields(env, x, name, types, n);
+
+	if (!x || !env->stored)
+		return now;
+	return sql_stored_choice(env->stored,
+	    str_c(arena_printf(a, "yields_%u", id)), could_predate(x, types, n),
+	    now);
+}
+
+bool
+sql_operator_yields(const struct sql_env *env, const struct ex_op *op)
+{
+	const struct str name = str_c(op->name);
+
+	return yields(env, ex_new_name(EX_NAME_OF_OPERATOR, name, op->func),
+	    name, NULL, 0);
+}
+
+bool
+sql_type_yields(const struct sql_env *env, struct str name)
+{
+	if (str_eq(name, STR("xml")))
+		return sql_prefers_user_objects(env);
+	return yields(
+	    env, ex_new_name(EX_NAME_OF_TYPE, name, 0), name, NULL, 0);
+}
 
 static bool
-may_take_reserved(
-    const struct sql_env *env, uint32_t schema, uint32_t owner, struct str name)
+precedes_catalog(const struct sql_env *env, uint32_t schema)
 {
 	const struct sql_schemas path = sql_schemas_for(env, NULL);
 
-	/* Only a schema that the path itself lists before pg_catalog counts. */
 	for (uint32_t i = 0; sql_schema_at(&path, i) != SQL_SCHEMA_CATALOG; i++)
-		if (i >= path.n_first && sql_schema_at(&path, i) == schema)
+		if (sql_schema_at(&path, i) == schema)
 			return true;
-	return keeps(env, owner, name, CL_FEATURE_RESERVED_NAMES);
-}
-
-static uint32_t
-base_type(const struct sql_env *env, uint32_t type)
-{
-	return ex_type_kind(type) == EX_KIND_DOMAIN
-		   ? sql_type_declared(env->catalog, type).type
-		   : type;
-}
-
-static bool
-loses_to(struct arena *a, const struct sql_env *env, const struct sql_rival *r,
-    const struct ex_reserved *x)
-{
-	uint32_t given[EX_RESERVED_ARGS_MAX], *types;
-	bool same = true, exact = true;
-	struct ex_candidates list;
-
-	ex_candidates_init(&list, a, r->n);
-	types = ex_candidate_add(&list, x);
-	for (uint32_t i = 0; i < r->n; i++) {
-		types[i] = x->args[i];
-		given[i] = base_type(env, r->given[i]);
-		same &= r->declared[i] == x->args[i];
-		exact &= r->declared[i] == r->given[i];
-	}
-	if (same || exact)
-		return same;
-	types = ex_candidate_add(&list, r);
-	for (uint32_t i = 0; i < r->n; i++)
-		types[i] = base_type(env, r->declared[i]);
-	switch (ex_resolve(&list, given)) {
-	case EX_RESOLVED:
-		return list.best == x;
-	case EX_AMBIGUOUS:
-		return true;
-	default:
-		return false;
-	}
-}
-
-bool
-sql_yields_to_reserved(const struct sql_env *env, const struct sql_rival *r)
-{
-	size_t n;
-	const struct ex_reserved *x = ex_reserved_named(r->name, &n);
-	bool loses = false;
-	struct arena *a;
-
-	if (!n || may_take_reserved(env, r->schema, r->owner, r->name))
-		return false;
-	a = arena_new(NULL, "reserved names");
-	for (size_t i = 0; i < n && !loses; i++)
-		loses = x[i].n == r->n && loses_to(a, env, r, &x[i]);
-	arena_free(a);
-	return loses;
-}
-
-bool
-sql_object_yields(
-    const struct sql_env *env, const struct cl_object *o, struct str name)
-{
-	size_t n;
-	const struct ex_reserved *x = ex_reserved_named(name, &n);
-
-	for (size_t i = 0; i < n; i++)
-		if (x[i].n == EX_RESERVED_TYPE)
-			return !may_take_reserved(env, cl_object_parent_id(o),
-			    cl_object_owner(env->catalog, o), name);
 	return false;
+}
+
+bool
+sql_loses_to_implied(const struct sql_env *env, const struct sql_rival *r)
+{
+	const struct ex_new_name *x = ex_new_name(EX_NAME_IMPLIED, r->name, 0);
+	const size_t size = r->n * sizeof *r->given;
+
+	if (!x || x->n_args != r->n || yields(env, x, r->name, NULL, 0))
+		return false;
+	if (!memcmp(r->declared, x->args, size))
+		return !precedes_catalog(env, r->schema);
+	return !memcmp(r->given, x->args, size);
 }

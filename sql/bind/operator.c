@@ -1,13 +1,10 @@
 #include "sql/bind/operator.h"
 
 #include "cluster/catalog_kind.h"
-#include "cluster/feature.h"
-#include "cluster/level.h"
 #include "expr/op.h"
 #include "expr/scalar/reg.h"
 #include "sql/access/need.h"
 #include "sql/bind/extension.h"
-#include "sql/bind/member_conflict.h"
 #include "sql/bind/new_names.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
@@ -65,19 +62,7 @@ add(struct search *s, struct sql_operator op, uint32_t rank)
 }
 
 static bool
-yields_to_member(const struct sql_env *env, const struct cl_operator *op)
-{
-	const struct ex_op *member =
-	    ex_op_exact(op->name, op->args[0], op->args[1]);
-
-	return member &&
-	       sql_member_schema(env, ex_extension_of_op(member)) ==
-		   op->schema &&
-	       !sql_may_replace_member(env, op->owner);
-}
-
-static bool
-yields_to_reserved(const struct search *s, const struct cl_operator *op)
+loses_to_implied(const struct search *s, const struct cl_operator *op)
 {
 	const uint32_t skip = !op->args[0];
 	uint32_t given[2] = {op->args[0], op->args[1]};
@@ -92,9 +77,9 @@ yields_to_reserved(const struct search *s, const struct cl_operator *op)
 	for (uint32_t i = 0; !skip && i < 2; i++)
 		if (given[i] == EX_UNKNOWN && given[1 - i] == op->args[i])
 			given[i] = op->args[i];
-	return sql_yields_to_reserved(
-	    s->env, &(struct sql_rival){op->name, op->schema, op->owner,
-			2 - skip, op->args + skip, given + skip});
+	return sql_loses_to_implied(
+	    s->env, &(struct sql_rival){op->name, op->schema, 2 - skip,
+			op->args + skip, given + skip});
 }
 
 static void
@@ -105,7 +90,7 @@ add_schema(struct search *s, uint32_t schema, uint32_t rank)
 
 	while ((op = cl_operator_each(
 		    s->env->catalog, schema, str_c(s->name.name), &at)))
-		if (!yields_to_member(s->env, op) && !yields_to_reserved(s, op))
+		if (!loses_to_implied(s, op))
 			add(s, of_user(op), rank);
 }
 
@@ -159,9 +144,7 @@ rank_of(const struct search *s, const struct ex_op *op)
 
 	for (uint32_t i = 0; i < s->n_users; i++)
 		if (s->list[i].op.user && takes(&s->list[i].op, args) &&
-		    cl_function_level(op->func) == CL_FEATURE_GEOMETRY &&
-		    sql_keeps_name(s->env, s->list[i].op.user->schema,
-			s->list[i].op.user->owner, str_c(op->name)))
+		    sql_operator_yields(s->env, op))
 			return 0;
 	return sql_member_rank(s->env, ex_extension_of_op(op), s->name.schema);
 }

@@ -234,6 +234,21 @@ sql_notes_17(const struct cl_reference *references, uint32_t n)
 	    &(struct sql_stored_names){.references = references, .n = n});
 }
 
+bool
+sql_stored_choice(
+    struct sql_stored_names *s, struct str label, bool usual, bool now)
+{
+	const bool takes_note = s->recording && now != usual;
+	const struct str note = label_rank_ev(s, EX_INT4, label,
+	    str_c(!takes_note ? ""
+		  : now       ? "1"
+			      : "0"));
+
+	if (s->recording)
+		return now;
+	return note.len ? str_eq(note, STR("1")) : usual;
+}
+
 struct err *
 sql_stored_expr(struct arena *a, struct str text, const struct sql_expr **out)
 {

@@ -52,6 +52,10 @@ bool sql_notes_exact_types(const struct cl_stored_sql *sql);
 /* For sql_follows_17 (version.h), and whether references have its note. */
 bool sql_stored_follows_17(struct sql_stored_names *s);
 bool sql_notes_17(const struct cl_reference *references, uint32_t n);
+/* Keeps a decision of the binder under this label. A recording text gets `now`,
+ * and a note if that is not `usual`. Later it gets the same answer again. */
+bool sql_stored_choice(
+    struct sql_stored_names *s, struct str label, bool usual, bool now);
 
 /* Parses a stored expression.  XX001 if it is none. */
 struct err *sql_stored_expr(

@@ -138,15 +138,6 @@ temp_type_hides(const struct sql_env *env, uint32_t type)
 			 : cl_role_is_superuser(env->catalog, owner);
 }
 
-static bool
-yields(const struct sql_env *env, uint32_t type, struct str name)
-{
-	const struct cl_object *o = sql_type_object(env->catalog, type);
-
-	return o && sql_object_yields(
-			env, o, str_skip(name, str_has_prefix(name, STR("_"))));
-}
-
 /* The first type of this name in the path, apart from the built-in base types.
  */
 static uint32_t
@@ -161,27 +152,33 @@ visible_type(const struct sql_env *env, struct str name, bool with_temp,
 		*schema = sql_schema_at(&path, i);
 		if (with_temp || *schema != CL_SCHEMA_TEMP)
 			oid = type_or_array(env, *schema, name);
-		if (oid && !sql_schema_is_system(*schema) &&
-		    yields(env, oid, name))
+		/* sql_system_row_find finds it after the whole path. */
+		if (oid && *schema == SQL_SCHEMA_CATALOG &&
+		    sql_type_yields(env, name))
 			oid = 0;
 	}
 	return oid;
 }
 
+/* Whether the path has a type to which the built-in one yields. A table with a
+ * column of the built-in type is not older than that type. */
 static bool
-hides_new_builtin(const struct sql_env *env, struct str name)
+overrides_builtin(const struct sql_env *env, struct str name)
 {
-	const struct ex_type *t = ex_type_by_name(name);
 	const struct cl_object *o;
 	uint32_t schema;
 
-	if (!t ||
-	    !(ex_is_new_type(t->oid) ||
-		(str_eq(name, STR("xml")) && sql_prefers_user_objects(env))))
+	if (!sql_type_yields(env, name))
 		return false;
 	o = sql_type_object(
 	    env->catalog, visible_type(env, name, true, &schema));
-	return o && sql_type_keeps_name(env, o, t->oid);
+	if (!o || schema == CL_SCHEMA_TEMP)
+		return false;
+	for (uint32_t i = 0; o->kind == CL_TABLE && i < o->u.table.n_columns;
+	     i++)
+		if (o->u.table.columns[i].type == ex_type_by_name(name)->oid)
+			return false;
+	return true;
 }
 
 /* Whether a user's type hides the built-in one of this name. Stored defaults
@@ -200,7 +197,7 @@ hides_builtin(const struct sql_env *env, struct str name)
 				temp_type_hides(env, type)))
 			return !str_eq(name, STR("regclass"));
 	}
-	return hides_new_builtin(env, name);
+	return overrides_builtin(env, name);
 }
 
 /* A spelling such as integer is a keyword, and no name in pg_catalog. */
@@ -338,6 +335,10 @@ sql_object_name(struct arena *a, const struct cl_catalog *c,
 	}
 	if (!env || cl_name_kind(o->kind) != CL_TABLE)
 		return shown_name(a, c, schema, name, true);
+	if (str_has_prefix(name, STR("pg_")) &&
+	    sql_find_virtual(
+		a, env, &(struct sql_name){.name = arena_cstr(a, name)}))
+		return shown_name(a, c, schema, name, false);
 	seen = sql_visible_relation(env, name);
 	if (seen)
 		(void)cl_object_name(seen, &found, &same);

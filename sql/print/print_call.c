@@ -391,6 +391,24 @@ type_called(struct sql_printer *p, const struct sql_expr *e,
 	return sql_print_type(p->arena, type, -1);
 }
 
+/* Whether the call casts to a built-in type, and its bare name would find a
+ * user's type or routine. */
+static bool
+is_hidden_cast(struct sql_printer *p, const struct sql_expr *e,
+    struct sql_phrase *const *args)
+{
+	const struct sql_name bare = {.name = e->u.call->name.name};
+	const uint32_t *given;
+	uint32_t type;
+
+	if (e->n_args != 1)
+		return false;
+	given = &args[0]->value.type;
+	return ex_func_is_cast(str_c(bare.name), *given, &type) &&
+	       (!sql_means_builtin_type(p->session, &bare) ||
+		   is_hidden(p, e, given, given));
+}
+
 static void
 add_arguments(struct sql_printer *p, struct sql_phrase *x,
     const struct sql_expr *e, struct sql_phrase *const *args,
@@ -471,6 +489,8 @@ sql_print_call(
 		    ex_is_extension_type(sql_traced_type(p->trace, e)->type))
 			return sql_print_cast(
 			    p, args[0], *sql_traced_type(p->trace, e));
+		if (is_hidden_cast(p, e, args))
+			schema = "pg_catalog";
 	}
 	x = system ? special_syntax(p, e, given, args) : NULL;
 	if (x)

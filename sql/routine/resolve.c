@@ -214,9 +214,9 @@ add_routine(struct search *s, const struct cl_routine *r, uint32_t rank)
 	if (!assign(s, &m))
 		return;
 	if (!rank || s->call->name.schema ||
-	    !sql_yields_to_reserved(
-		s->b->env, &(struct sql_rival){r->name, r->schema, r->owner,
-			       s->n, m.declared, s->given}))
+	    !sql_loses_to_implied(
+		s->b->env, &(struct sql_rival){
+			       r->name, r->schema, s->n, m.declared, s->given}))
 		add(s, &m);
 }
 
@@ -275,21 +275,13 @@ add_routines(struct search *s)
 	return sql_require_schema(s->b->arena, env, schema);
 }
 
-/* Whether the call keeps the meaning that it had before a new function or
- * aggregate was built in. */
+/* A built-in that yields is no candidate. It gets the call only if no routine
+ * takes the arguments. */
 static bool
-yields_to_routines(const struct search *s)
+yields(const struct search *s, uint32_t id)
 {
-	for (uint32_t i = 0; i < s->n; i++)
-		if (ex_is_new_type(s->types[i]))
-			return false;
-	/* Stored SQL has rank 0, and one meaning for all roles. */
-	for (const struct sql_match *m = s->matches;
-	     m < s->matches + s->n_matches; m++)
-		if (m->rank && !sql_keeps_name(s->b->env, m->routine->schema,
-				   m->routine->owner, m->routine->name))
-			return false;
-	return true;
+	return sql_call_yields(s->b->arena, s->b->env,
+	    str_c(s->call->name.name), id, s->types, s->n);
 }
 
 static bool
@@ -314,14 +306,13 @@ add_built_in(struct search *s)
 	const struct ex_agg *g;
 
 	if (ex_agg_exists(form.name) && s->n <= EX_AGG_ARGS_MAX &&
-	    !sql_find_agg(a, env, schema, &form, &g) &&
-	    !(ex_is_new_aggregate(g) && yields_to_routines(s))) {
+	    !sql_find_agg(a, env, schema, &form, &g) && !yields(s, g->id)) {
 		m.rank =
 		    sql_member_rank(env, ex_extension_of_name(g->name), schema);
 		memcpy(m.declared, g->args, s->n * sizeof *g->args);
 		add(s, &m);
 	} else if (!sql_find_function(a, env, schema, &form, &f) &&
-		   !(ex_is_new_function(f) && yields_to_routines(s))) {
+		   !yields(s, f->id)) {
 		m.rank =
 		    is_of_large_objects(form.name) &&
 			    sql_prefers_user_objects(env)

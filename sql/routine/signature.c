@@ -1,5 +1,6 @@
 #include "sql/routine/signature.h"
 
+#include "expr/agg/agg.h"
 #include "expr/func.h"
 #include "expr/register.h"
 #include "sql/access/need.h"
@@ -53,6 +54,43 @@ find_built_in(const struct sql_env *env, uint32_t schema, struct str name,
 	return NULL;
 }
 
+static bool
+yields(const struct sql_env *env, struct str name, uint32_t id,
+    const struct types *t)
+{
+	return sql_function_yields(
+	    env, name, id, t ? t->items : NULL, t ? t->n : 0);
+}
+
+/* Whether a built-in aggregate that does not yield has this name and, unless t
+ * is NULL, these types. */
+static bool
+has_aggregate(const struct sql_env *env, struct str name, const struct types *t)
+{
+	const struct ex_agg *g;
+
+	if (!ex_agg_exists(name))
+		return false;
+	for (size_t at = 0; (g = ex_agg_at(at)); at++)
+		if (str_eq(str_c(g->name), name) &&
+		    (!t || same_types(t, g->args, g->n_args)) &&
+		    !yields(env, name, g->id, t))
+			return true;
+	return false;
+}
+
+bool
+sql_built_in_holds_name(const struct sql_env *env, struct str name)
+{
+	const struct ex_func *f;
+
+	for (size_t at = 0;
+	     (f = find_built_in(env, SQL_SCHEMA_CATALOG, name, NULL, &at));)
+		if (!yields(env, name, f->id, NULL))
+			return true;
+	return has_aggregate(env, name, NULL);
+}
+
 /* ---- names ---- */
 
 const struct cl_routine *
@@ -79,9 +117,10 @@ is_hidden(const struct sql_env *env, const struct sql_schemas *path, uint32_t n,
 
 	for (uint32_t i = 0; i < n; i++) {
 		uint32_t schema = sql_schema_at(path, i);
-		size_t at = 0;
+		const struct ex_func *g =
+		    find_built_in(env, schema, f->name, &t, &(size_t){0});
 
-		if (find_built_in(env, schema, f->name, &t, &at) ||
+		if ((g && !yields(env, f->name, g->id, &t)) ||
 		    (schema != CL_SCHEMA_TEMP &&
 			cl_find_name(
 			    env->catalog, CL_ROUTINE, schema, f->signature)))
@@ -99,13 +138,35 @@ sql_routine_is_visible(const struct sql_env *env, const struct cl_routine *f)
 			      : f->schema;
 	struct types t = types_of(f, false);
 
-	for (uint32_t i = 0; i < path.n; i++)
+	for (uint32_t i = 0; i < path.n; i++) {
 		if (sql_schema_at(&path, i) == schema)
 			return !is_hidden(env, &path, i, f) &&
-			       !sql_yields_to_reserved(
-				   env, &(struct sql_rival){f->name, f->schema,
-					    f->owner, t.n, t.items, t.items});
+			       !sql_loses_to_implied(
+				   env, &(struct sql_rival){f->name, schema,
+					    t.n, t.items, t.items});
+		if (sql_schema_at(&path, i) == SQL_SCHEMA_CATALOG &&
+		    has_aggregate(env, f->name, &t))
+			break;
+	}
 	return false;
+}
+
+bool
+sql_built_in_is_overridden(const struct sql_env *env, uint32_t id, bool by_name)
+{
+	const struct ex_func *f = ex_func(id);
+	const struct ex_agg *g = f ? NULL : ex_agg(id);
+	struct sql_name name = {0};
+	uint32_t found;
+
+	if (!f && !g)
+		return false;
+	name.name = ex_member_name(f ? f->name : g->name);
+	if (!sql_routine_count(env, &name, NULL, 0, &found))
+		return false;
+	return (by_name && yields(env, str_c(name.name), id, NULL)) ||
+	       sql_routine_count(env, &name, f ? f->args : g->args,
+		   f ? f->n_args : g->n_args, &found);
 }
 
 static void
@@ -284,6 +345,27 @@ matches(const struct search *s, const struct cl_routine *f)
 		   same_types(&s->inputs, all.items, all.n));
 }
 
+/* Counts the built-in functions of the schema that yield, or the others. */
+static void
+search_built_ins(struct search *s, uint32_t schema, bool yielding)
+{
+	const struct types *t = s->sig->any_args ? NULL : &s->inputs;
+	const struct str name = str_c(s->sig->name.name);
+	const struct ex_func *g;
+
+	if (t ? s->n_found : s->word == SQL_WORD_PROCEDURE)
+		return;
+	for (size_t at = 0;
+	     (g = find_built_in(s->env, schema, name, t, &at));) {
+		if (yields(s->env, name, g->id, t) != yielding)
+			continue;
+		s->built_in = g;
+		s->n_found++;
+		if (t)
+			break;
+	}
+}
+
 static void
 search_schema(struct search *s, uint32_t position)
 {
@@ -291,8 +373,7 @@ search_schema(struct search *s, uint32_t position)
 	struct str name = str_c(s->sig->name.name);
 	uint32_t schema = sql_schema_at(&s->path, position);
 	const struct cl_routine *f;
-	const struct ex_func *g;
-	size_t each[2] = {0}, at;
+	size_t each[2] = {0};
 
 	if (schema == CL_SCHEMA_TEMP && !s->sig->name.schema)
 		return;
@@ -302,17 +383,8 @@ search_schema(struct search *s, uint32_t position)
 			s->found = f;
 			s->n_found++;
 		}
-	if (s->sig->any_args ? s->word == SQL_WORD_PROCEDURE ||
-				   (s->found && s->found->schema == schema)
-			     : s->n_found)
-		return;
-	for (at = 0; (g = find_built_in(s->env, schema, name,
-			  s->sig->any_args ? NULL : &s->inputs, &at));) {
-		s->built_in = g;
-		s->n_found++;
-		if (!s->sig->any_args)
-			break;
-	}
+	if (!s->found || s->found->schema != schema)
+		search_built_ins(s, schema, false);
 }
 
 /* The name as the statement wrote it, with the types if it gave any. */
@@ -364,6 +436,8 @@ find_one(struct search *s)
 	TRY(read_path(s));
 	for (uint32_t i = 0; i < s->path.n; i++)
 		search_schema(s, i);
+	for (uint32_t i = 0; i < s->path.n && !s->n_found; i++)
+		search_built_ins(s, sql_schema_at(&s->path, i), true);
 	return s->n_found == 1 ? NULL : not_unique(s);
 }
 

@@ -26,6 +26,13 @@ const struct cl_routine *sql_routine_each(
 /* Whether its name without a schema means it. Temporary routines never are. */
 bool sql_routine_is_visible(
     const struct sql_env *env, const struct cl_routine *f);
+/* Whether pg_catalog has a function or aggregate of this name that does not
+ * yield (bind/new_names.h). */
+bool sql_built_in_holds_name(const struct sql_env *env, struct str name);
+/* Whether the bare name of a built-in function or aggregate finds a stored
+ * routine instead. With `by_name`, the name comes without argument types. */
+bool sql_built_in_is_overridden(
+    const struct sql_env *env, uint32_t id, bool by_name);
 /* "f(integer,text)", qualified unless it is visible. env may be NULL. */
 const char *sql_routine_name(struct arena *a, const struct cl_catalog *c,
     const struct sql_env *env, const struct cl_routine *f);

@@ -83,7 +83,7 @@ add(struct lookup *x, struct candidate c)
 }
 
 static void
-add_built_in(struct lookup *x, uint32_t schema)
+add_built_in(struct lookup *x, uint32_t schema, bool yielding)
 {
 	const struct ex_func *f;
 
@@ -93,7 +93,10 @@ add_built_in(struct lookup *x, uint32_t schema)
 
 		if (f->n_args != x->n || f->variadic || f->ret == EX_ANY ||
 		    strcmp(ex_member_name(f->name), x->name->name) != 0 ||
-		    sql_member_schema(x->env, sql_extension_of(f)) != schema)
+		    sql_member_schema(x->env, sql_extension_of(f)) != schema ||
+		    yielding != sql_function_yields(x->env,
+				    str_c(x->name->name), f->id, f->args,
+				    f->n_args))
 			continue;
 		memcpy(c.declared, f->args, x->n * sizeof *f->args);
 		add(x, c);
@@ -107,7 +110,7 @@ add_schema(struct lookup *x, uint32_t schema)
 	size_t at[2] = {0};
 
 	if (schema)
-		add_built_in(x, schema);
+		add_built_in(x, schema, false);
 	while ((r = sql_routine_each(
 		    x->env->catalog, schema, str_c(x->name->name), at))) {
 		struct candidate c = {
@@ -118,10 +121,9 @@ add_schema(struct lookup *x, uint32_t schema)
 			if (cl_arg_is_input(&r->args[k]) && n++ < x->n)
 				c.declared[n - 1] = r->args[k].type;
 		if (n == x->n && r->form == CL_FUNCTION &&
-		    (x->name->schema ||
-			!sql_yields_to_reserved(
-			    x->env, &(struct sql_rival){r->name, schema,
-					r->owner, n, c.declared, c.declared})))
+		    (x->name->schema || !sql_loses_to_implied(x->env,
+					    &(struct sql_rival){r->name, schema,
+						n, c.declared, c.declared})))
 			add(x, c);
 	}
 }
@@ -131,19 +133,19 @@ add_candidates(struct lookup *x)
 {
 	const struct sql_env *env = x->env;
 	const char *schema = x->name->schema;
-	const struct sql_schemas path = sql_schemas_for(env, NULL);
-	uint32_t id;
+	const struct sql_schemas path = sql_schemas_for(env, schema);
 
 	ex_candidates_init(&x->list, x->arena, x->n);
-	for (uint32_t i = 0; !schema && i < path.n; i++)
-		if (sql_schema_at(&path, i) != CL_SCHEMA_TEMP)
+	for (uint32_t i = 0; i < path.n; i++)
+		if (schema || sql_schema_at(&path, i) != CL_SCHEMA_TEMP)
 			add_schema(x, sql_schema_at(&path, i));
+	for (uint32_t i = 0; i < path.n; i++)
+		add_built_in(x, sql_schema_at(&path, i), true);
 	if (!schema)
 		return NULL;
 	TRY(sql_check_database(x->arena, env, x->name));
-	id = sql_schema_id(env->catalog, env->database, str_c(schema));
-	add_schema(x, id);
-	return sql_require_schema(x->arena, env, id);
+	return sql_require_schema(
+	    x->arena, env, path.n ? sql_schema_at(&path, 0) : 0);
 }
 
 static struct err *

@@ -230,16 +230,8 @@ struct inside {
 	struct ex_routines routines; /* first */
 	struct ex_env ex;
 	struct sql_env env;
-	uint32_t owner;
 	bool follows_17;
 };
-
-static uint32_t
-owner_inside(const struct ex_routines *self, void *arg)
-{
-	(void)arg;
-	return ((const struct inside *)self)->owner;
-}
 
 static bool
 follows_17_inside(const struct ex_routines *self, void *arg)
@@ -248,7 +240,7 @@ follows_17_inside(const struct ex_routines *self, void *arg)
 	return ((const struct inside *)self)->follows_17;
 }
 
-/* Names must mean what they do while the function runs (bind/new_names.h). */
+/* The function's text keeps the rules of its version (bind/version.h). */
 static const struct sql_env *
 env_inside(const struct sql_exec *x, const struct cl_routine *r)
 {
@@ -256,11 +248,9 @@ env_inside(const struct sql_exec *x, const struct cl_routine *r)
 
 	*in = (struct inside){.ex = *x->env->ex,
 	    .env = *x->env,
-	    .owner = r->owner,
 	    .follows_17 = sql_routine_follows_17(r)};
 	if (in->ex.routines)
 		in->routines = *in->ex.routines;
-	in->routines.owner = owner_inside;
 	in->routines.follows_17 = follows_17_inside;
 	in->ex.routines = &in->routines;
 	in->env.ex = &in->ex;

@@ -1,4 +1,5 @@
 /* ALTER ROLE ... SET and ALTER DATABASE ... SET, and their RESET. */
+#include "expr/name_settings.h"
 #include "gateway/commands/access/role_commands.h"
 #include "gateway/schema/ddl_settings.h"
 #include "gateway/session/identity.h"
@@ -63,18 +64,36 @@ find_key(struct gw_portal *p, const struct sql_alter_set *x,
 			     "database", o->u.database.name);
 }
 
-/* The version decides what CREATEROLE allows, so only superusers choose it. */
+/* Some parameters must be the same for all roles in a database. They affect
+ * access, so only superusers choose them. */
 static struct err *
-set_version(struct gw_portal *p, struct gw_defaults_key key, const char *value)
+check_database_wide(
+    struct gw_portal *p, struct gw_defaults_key key, const char *name)
 {
 	if (key.role)
 		return ERR(p->arena, ERRCODE_CANT_CHANGE_RUNTIME_PARAM,
-		    "parameter \"%s\" cannot be set for a role",
-		    GW_VERSION_SETTING);
+		    "parameter \"%s\" cannot be set for a role", name);
 	if (!gw_session_info(p->session).superuser)
 		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
-		    "permission denied to set parameter \"%s\"",
-		    GW_VERSION_SETTING);
+		    "permission denied to set parameter \"%s\"", name);
+	return NULL;
+}
+
+static struct err *
+set_overridable(
+    struct gw_portal *p, struct gw_defaults_key key, const char *value)
+{
+	TRY(check_database_wide(p, key, EX_OVERRIDABLE_NAMES));
+	TRY(gw_need_level(p->stmt.worker, p->arena,
+	    CL_FEATURE_OVERRIDABLE_NAMES, EX_OVERRIDABLE_NAMES));
+	return gw_ddl_set_default(
+	    &p->stmt, p->arena, key, EX_OVERRIDABLE_NAMES, value);
+}
+
+static struct err *
+set_version(struct gw_portal *p, struct gw_defaults_key key, const char *value)
+{
+	TRY(check_database_wide(p, key, GW_VERSION_SETTING));
 	if (value && strcmp(value, "15") != 0 && strcmp(value, "17") != 0)
 		return err_hint(
 		    ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
@@ -116,6 +135,8 @@ gw_util_set_default(struct gw_session *s, struct gw_portal *p)
 	}
 	if (str_ieq(str_c(name), STR(GW_VERSION_SETTING)))
 		return set_version(p, key, value);
+	if (str_ieq(str_c(name), STR(EX_OVERRIDABLE_NAMES)))
+		return set_overridable(p, key, value);
 	TRY(gw_setting_validate(gw_session_settings(s), p->arena, name, value));
 	if (gw_setting_name(gw_session_settings(s), name))
 		name = gw_setting_name(gw_session_settings(s), name);

@@ -4,6 +4,9 @@
 #include "expr/upgrade/kept_level.h"
 
 #include "cluster/catalog_link.h"
+#include "cluster/options.h"
+#include "expr/name_settings.h"
+#include "expr/new_names.h"
 #include "expr/seq_row.h"
 #include "gateway/commands/database_locale.h"
 #include "gateway/commands/restore/plan.h"
@@ -307,6 +310,19 @@ await_sessions(struct gw_portal *p, const struct cl_object *template)
 	return e;
 }
 
+/* A copy has no other setting of its template, but its objects keep their
+ * names. */
+static void
+inherit_names(struct arena *a, const struct cl_catalog *c, uint32_t template,
+    struct cl_database *db)
+{
+	const struct str names = ex_overridable_names(c, template);
+
+	if (names.len)
+		db->settings = cl_options_set(
+		    a, db->settings, STR(EX_OVERRIDABLE_NAMES), names);
+}
+
 struct err *
 gw_create_from_template(struct gw_portal *p, struct cl_database *db,
     const char *name, const struct sql_options *options)
@@ -335,6 +351,7 @@ gw_create_from_template(struct gw_portal *p, struct cl_database *db,
 	TRY(inherit(&r, db, name, options));
 	if (!r.root)
 		return gw_ddl_create_database(&p->stmt, p->arena, db);
+	inherit_names(p->arena, r.source, r.root->id, db);
 	r.database = r.root;
 	p->spent = true;
 	p->stmt.as_role = p->env.role = 0;

@@ -8,7 +8,7 @@
 #include "gateway/schema/depend.h"
 #include "sql/access/need.h"
 #include "sql/bind/extension.h"
-#include "sql/bind/member_conflict.h"
+#include "sql/bind/new_names.h"
 #include "sql/bind/system.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/routine/trigger_bind.h"
@@ -286,13 +286,13 @@ find_function(struct creating *x)
 		TRY(sql_require_schema(x->a, &x->env, schema));
 		f = without_inputs(c, schema, n->name);
 	}
+	if (rank &&
+	    sql_function_yields(&x->env, str_c(n->name), built_in, NULL, 0))
+		rank = UINT32_MAX;
 	for (uint32_t i = 0; !schema && !f && i < x->env.n_path; i++)
 		if (x->env.path[i] != CL_SCHEMA_TEMP &&
 		    (!rank || i + 2 <= rank))
 			f = without_inputs(c, x->env.path[i], n->name);
-	if (f && rank && f->schema == sql_member_schema(&x->env, extension) &&
-	    !sql_may_replace_member(&x->env, f->owner))
-		f = NULL;
 	if (!f && rank && !extension) {
 		x->trigger.routine = built_in;
 		return NULL;

@@ -206,7 +206,9 @@ find_subtype_diff(
 	if (dot)
 		name.schema = arena_cstr(a, str_of(text, (size_t)(dot - text)));
 	shown = arena_printf(a, "%s(%s, %s)", text, shown, shown);
-	if ((f = builtin_function(a, &name, types))) {
+	f = builtin_function(a, &name, types);
+	if (f && (name.schema ||
+		     !sql_built_in_is_overridden(&p->env, f->id, false))) {
 		t->subtype_diff = f->id;
 		returns = f->ret;
 		immutable = f->volatility == EX_IMMUTABLE;

@@ -392,31 +392,21 @@ warn_of_outdated(struct gw_portal *p)
 
 /* Only the administrator can tell a program's object from a trap. */
 static void
-warn_of_kept_names(struct gw_portal *p)
+warn_of_overridable(struct gw_portal *p)
 {
-	static const enum cl_kind kinds[] = {
-	    CL_TABLE, CL_VIEW, CL_TYPE, CL_ROUTINE, CL_OPERATOR};
 	const struct cl_catalog *c = pin_catalog(p->stmt.worker, p->arena);
-	const struct cl_object *o, *db;
+	const struct cl_object *db;
 
-	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
-		for (size_t at = 0; (o = cl_each(c, kinds[i], &at));) {
-			if (o->unnamed || !ex_has_kept_name(c, o))
-				continue;
-			db = cl_find(c, CL_DATABASE, cl_object_database(c, o));
-			if (db)
-				gw_session_warn(p->session, p->arena,
-				    ERRCODE_WARNING,
-				    "%s \"%.*s.%.*s\" of database \"%.*s\" can "
-				    "hide a built-in object from other roles, "
-				    "unless %s is off",
-				    cl_object_noun(o),
-				    STR_FMT(sql_schema_name(
-					c, cl_object_parent_id(o))),
-				    STR_FMT(cl_object_label(o)),
-				    STR_FMT(db->u.database.name),
-				    EX_KEPT_NAMES);
-		}
+	for (size_t at = 0; (db = cl_each(c, CL_DATABASE, &at));) {
+		const struct str names = ex_overridable_names(c, db->id);
+
+		if (names.len)
+			gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
+			    "in database \"%.*s\", users' objects hide the "
+			    "built-in ones of these names (%s): %.*s",
+			    STR_FMT(db->u.database.name), EX_OVERRIDABLE_NAMES,
+			    STR_FMT(names));
+	}
 }
 
 static void
@@ -454,6 +444,6 @@ gw_upgrade_raise(struct gw_portal *p, uint32_t level)
 		gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
 		    "the upgrade continues in the background: %s", e->message);
 	warn_of_outdated(p);
-	warn_of_kept_names(p);
+	warn_of_overridable(p);
 	return NULL;
 }

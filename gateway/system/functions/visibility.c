@@ -13,39 +13,41 @@
 #include "sql/routine/signature.h"
 
 static bool
-has_relation(const struct cl_catalog *c, uint32_t schema, struct str name)
+has_relation(const struct sql_env *env, uint32_t schema, struct str name)
 {
+	const struct cl_catalog *c = env->catalog;
 	const struct cl_object *type;
 
 	if (sql_schema_is_system(schema))
-		return gw_system_by_name(schema, name) != NULL;
+		return gw_system_by_name(schema, name) &&
+		       !sql_type_yields(env, name);
 	type = cl_find_name(c, CL_TYPE, schema, name);
 	return cl_find_relation(c, schema, name) ||
 	       (type && type->u.type.form == CL_COMPOSITE);
 }
 
 static bool
-has_type(const struct cl_catalog *c, uint32_t schema, struct str name)
+has_type(const struct sql_env *env, uint32_t schema, struct str name)
 {
 	const struct ex_type *t = ex_type_by_name(name);
 
 	if (schema == SQL_SCHEMA_CATALOG)
 		return t && str_eq(str_c(t->name), name) &&
-		       !ex_is_new_type(t->oid);
-	return sql_type_in_schema(c, schema, name) != 0;
+		       !sql_type_yields(env, name);
+	return sql_type_in_schema(env->catalog, schema, name) != 0;
 }
 
 /* Whether the path reaches `schema` before another schema that has the name. */
 static bool
 comes_first(const struct sql_env *env, uint32_t schema, struct str name,
-    bool (*has)(const struct cl_catalog *, uint32_t, struct str))
+    bool (*has)(const struct sql_env *, uint32_t, struct str))
 {
 	const struct sql_schemas path = sql_schemas_for(env, NULL);
 
 	for (uint32_t i = 0; i < path.n; i++) {
 		if (sql_schema_at(&path, i) == schema)
 			return true;
-		if (has(env->catalog, sql_schema_at(&path, i), name))
+		if (has(env, sql_schema_at(&path, i), name))
 			break;
 	}
 	return false;
@@ -59,7 +61,10 @@ DEFINITION_BODY(table_is_visible)
 	UNUSED(n);
 	TRY(gw_caller_of(ctx, &call));
 	c = gw_class_of(ctx->arena, &call.env, (uint32_t)args[0].u.i);
-	if (c.kind)
+	if (c.kind && c.schema == SQL_SCHEMA_CATALOG &&
+	    sql_type_yields(&call.env, c.name))
+		ex_set_bool(out, gw_system_visible(&call.env, c.name) != NULL);
+	else if (c.kind)
 		ex_set_bool(out,
 		    comes_first(&call.env, c.schema, c.name, has_relation));
 	return NULL;
@@ -103,8 +108,9 @@ BODY(type_is_visible)
 		&(struct sql_name){.name = arena_cstr(ctx->arena, name)}))
 		ex_set_bool(out, schema == SQL_SCHEMA_CATALOG);
 	else if (schema == SQL_SCHEMA_CATALOG &&
-		 ex_is_new_type((uint32_t)args[0].u.i))
-		ex_set_bool(out, false);
+		 sql_type_yields(&call.env, name))
+		ex_set_bool(out, !ex_type_by_name(name) &&
+				     gw_system_visible(&call.env, name));
 	else
 		ex_set_bool(
 		    out, comes_first(&call.env, schema, name, has_type));
@@ -124,11 +130,16 @@ BODY(function_is_visible)
 	struct gw_caller call;
 
 	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
+	if (sql_built_in_is_overridden(
+		&call.env, (uint32_t)args[0].u.i, false)) {
+		ex_set_bool(out, false);
+		return NULL;
+	}
 	if (!x && (f || g)) {
 		ex_set_bool(out, !f || !strchr(f->name, '.'));
 		return NULL;
 	}
-	TRY(gw_caller_of(ctx, &call));
 	stored = gw_stored_routine(&call.env, (uint32_t)args[0].u.i);
 	if (stored)
 		ex_set_bool(out, sql_routine_is_visible(&call.env, stored));

@@ -1,9 +1,73 @@
--- skaidb: users' objects keep the names that the geometric built-ins have taken.
+-- skaidb: what a name means if a user's object and a newer built-in both have it.
 \pset format unaligned
 \pset tuples_only on
+\set VERBOSITY sqlstate
 CREATE ROLE new_names_a;
 CREATE ROLE new_names_b;
 GRANT CREATE ON SCHEMA public TO new_names_a;
+ALTER DATABASE :"DBNAME" OWNER TO new_names_a;
+
+-- As in PostgreSQL, a built-in that version 15 has comes before an ordinary role's object, for every role.
+SET ROLE new_names_a;
+CREATE DOMAIN circle AS text;
+CREATE FUNCTION hashint8(bigint) RETURNS int RETURN 44;
+CREATE FUNCTION hashint4(numeric) RETURNS int RETURN 45;
+CREATE FUNCTION slope(point, point) RETURNS int RETURN 43;
+CREATE OPERATOR + (FUNCTION = public.slope, LEFTARG = point, RIGHTARG = point);
+CREATE FUNCTION text(xml) RETURNS text RETURN 'mine';
+CREATE FUNCTION "like"(name, text) RETURNS bool RETURN false;
+CREATE FUNCTION to_json(anyelement) RETURNS json LANGUAGE sql AS $$ SELECT '0'::json $$;
+CREATE FUNCTION never(char, char) RETURNS bool RETURN false;
+CREATE OPERATOR ~<~ (FUNCTION = never, LEFTARG = char, RIGHTARG = char);
+\set names 'SELECT ''0,0,1''::circle AS a, circle(''0,0,1'') AS b, hashint8(1), point(1, 1) + point(1, 1) AS c, '
+\set names :names 'text(''<a/>''::xml), "like"(name ''a'', text ''a''), char ''a'' ~<~ char ''b'' AS d'
+:names, to_json(1);
+CREATE VIEW built_in AS :names, hashint4(1) AS e, hashint4(1.5) AS f;
+CREATE TABLE hashes (k int DEFAULT 1, n int DEFAULT hashint4(1) + hashint4(1.5),
+    CHECK (hashint4(k) <> hashint4(k::numeric)));
+SET ROLE new_names_b;
+:names, to_json(1);
+RESET ROLE;
+:names, to_json(1);
+SET search_path = public, pg_catalog;
+:names, 'hashint8(bigint)'::regprocedure::oid = 949, 949::regprocedure, pg_function_is_visible(949);
+RESET search_path;
+
+-- A superuser's objects come first for every role, while no other role's compete.
+CREATE TYPE polygon AS (corners int);
+CREATE FUNCTION hashint2(numeric) RETURNS int RETURN 46;
+CREATE OPERATOR - (FUNCTION = public.slope, LEFTARG = point, RIGHTARG = point);
+SET ROLE new_names_a;
+SELECT '(3)'::polygon, hashint2(1::int2), point(1, 1) - point(1, 1);
+CREATE FUNCTION hashint2(int2) RETURNS int RETURN 47;
+SELECT hashint2(1::int2);
+RESET ROLE;
+DROP TYPE polygon;
+
+-- Only a superuser can leave those names to the objects of a database.
+SET ROLE new_names_a;
+ALTER DATABASE :"DBNAME" SET skaidb.overridable_names = 'circle';
+SET skaidb.prefer_user_objects = on;
+SET skaidb.compatibility_level = 9;
+:names;
+RESET skaidb.compatibility_level;
+RESET ROLE;
+SET skaidb.overridable_names = 'circle';
+ALTER ROLE new_names_a SET skaidb.overridable_names = 'circle';
+ALTER DATABASE :"DBNAME" SET skaidb.overridable_names =
+    'circle, hashint8, hashint4, +, text, like, ~<~, box, polygon, radius, area, width, to_json, lower';
+:names;
+SET ROLE new_names_b;
+:names, to_json(1);
+SET ROLE new_names_a;
+CREATE VIEW own AS :names;
+CREATE FUNCTION lower(text) RETURNS text RETURN 'mine';
+SELECT lower('A');
+TABLE built_in;
+ALTER TABLE hashes RENAME k TO j;
+INSERT INTO hashes DEFAULT VALUES RETURNING n;
+SELECT pg_get_viewdef('built_in');
+
 CREATE VIEW earlier AS SELECT box '(1,1),(0,0)' AS b;
 CREATE TABLE box (id int PRIMARY KEY, width int);
 INSERT INTO box VALUES (1, 7);
@@ -12,16 +76,11 @@ CREATE FUNCTION boxes() RETURNS SETOF box LANGUAGE plpgsql AS
 $$ DECLARE b box; BEGIN SELECT * INTO b FROM box; RETURN NEXT b; END $$;
 CREATE FUNCTION area(box) RETURNS int LANGUAGE sql AS 'SELECT $1.width * 2';
 CREATE FUNCTION radius(int) RETURNS int LANGUAGE sql AS 'SELECT $1';
-CREATE FUNCTION hashint4(int) RETURNS int LANGUAGE sql AS 'SELECT 42';
-CREATE FUNCTION slope(point, point) RETURNS int LANGUAGE sql AS 'SELECT 43';
-CREATE OPERATOR - (FUNCTION = public.slope, LEFTARG = point, RIGHTARG = point);
-SET ROLE new_names_b;
-SELECT b, area(b), b.area, width(b) FROM boxes() b;
-SELECT json_populate_record(NULL::box, '{"id": 2}'), '{"(3,4)"}'::box[];
-SELECT radius('5'), hashint4(1), slope(point(0, 0), point(1, 1)), point(0, 0) - point(1, 1);
-SELECT typtype, oid::regtype, pg_type_is_visible(oid) FROM pg_type WHERE typname = 'box' ORDER BY 1;
-SELECT area(box(point(0, 0), point(2, 2))), radius(circle '<(0,0),3>'), pg_catalog.hashint4(1);
 RESET ROLE;
+SELECT b, area(b), b.area, width(b), radius('5') FROM boxes() b;
+SELECT json_populate_record(NULL::box, '{"id": 2}'), '{"(3,4)"}'::box[];
+SELECT typtype, oid::regtype, pg_type_is_visible(oid) FROM pg_type WHERE typname = 'box' ORDER BY 1;
+SELECT area(box(point(0, 0), point(2, 2))), radius(pg_catalog.circle '<(0,0),3>'), pg_catalog.hashint4(1);
 SELECT b, pg_get_viewdef('earlier') FROM earlier;
 
 -- A dump has an empty path, and a table that uses the built-in type does not hide it.
@@ -30,80 +89,65 @@ SELECT '(1,1),(0,0)'::box, 'public.box'::regtype;
 RESET search_path;
 CREATE TABLE polygon (id int PRIMARY KEY, outline polygon);
 INSERT INTO polygon VALUES (1, polygon '(0,0),(1,1),(1,0)') RETURNING *;
-
--- An ordinary role's objects hide nothing from other roles.
-SET ROLE new_names_a;
-CREATE DOMAIN circle AS text;
-CREATE FUNCTION hashint8(bigint) RETURNS int LANGUAGE sql AS 'SELECT 44';
-CREATE OPERATOR + (FUNCTION = public.slope, LEFTARG = point, RIGHTARG = point);
-\set names 'SELECT ''0,0,1''::circle AS a, circle(''0,0,1'') AS b, hashint8(1), point(1, 1) + point(1, 1)'
-:names;
-CREATE VIEW own AS :names;
-SET ROLE new_names_b;
-:names;
-RESET ROLE;
-:names;
+ALTER DATABASE :"DBNAME" RESET skaidb.overridable_names;
 TABLE own;
--- Nor do those of the database's owner.
-ALTER DATABASE :"DBNAME" OWNER TO new_names_a;
-SET ROLE new_names_b;
-:names;
-RESET ROLE;
-ALTER DATABASE :"DBNAME" OWNER TO postgres;
-SET client_min_messages = warning;
-DROP OWNED BY new_names_a CASCADE;
-DROP ROLE new_names_a, new_names_b;
+SELECT hashint8(1), '(1,1),(0,0)'::box;
 
--- The names of built-ins that only PostgreSQL has follow the same rule.
-\set VERBOSITY sqlstate
-CREATE ROLE new_names_a;
-CREATE ROLE new_names_b;
-GRANT CREATE ON SCHEMA public TO new_names_a;
-CREATE EXTENSION fuzzystrmatch;
+-- A built-in that version 15 lacks is found after the path, also by DDL.
+SELECT 'uuidv4'::regproc, 'uuidv7()'::regprocedure;
+SET ROLE new_names_a;
+CREATE FUNCTION uuidv7() RETURNS int RETURN 7;
+CREATE FUNCTION time_bucket(interval, timestamp) RETURNS int RETURN 8;
+CREATE FUNCTION rate(numeric) RETURNS int RETURN 9;
+CREATE FUNCTION random(int, int) RETURNS int RETURN 10;
+CREATE AGGREGATE any_value(anyelement) (SFUNC = array_append, STYPE = anyarray);
+CREATE AGGREGATE draw(int) (SFUNC = random, STYPE = int, INITCOND = 1);
+CREATE VIEW pg_stat_io AS SELECT 11 AS mine;
+RESET ROLE;
+CREATE VIEW newer AS SELECT uuidv7(), time_bucket('1 day', timestamp '2020-01-01'), any_value(1), draw(1),
+    uuid_extract_version(pg_catalog.uuidv7()) AS version, (TABLE pg_stat_io);
+TABLE newer;
+SELECT pg_get_viewdef('newer'), pg_table_is_visible('pg_stat_io'::regclass);
+SELECT pronamespace::regnamespace, oid::regprocedure, pg_function_is_visible(oid),
+    oid::regprocedure::text::regprocedure = oid, oid = to_regproc(proname)
+FROM pg_proc WHERE proname IN ('uuidv7', 'any_value') ORDER BY proname, pronamespace, pronargs;
+COMMENT ON FUNCTION uuidv7() IS 'mine';
+REVOKE EXECUTE ON FUNCTION uuidv7 FROM PUBLIC;
+ALTER FUNCTION uuidv7() STABLE;
+SELECT obj_description(oid), provolatile, has_function_privilege('new_names_b', 'uuidv7()', 'EXECUTE')
+FROM pg_proc WHERE oid = 'public.uuidv7'::regproc;
+DROP VIEW newer;
+DROP FUNCTION uuidv7(), time_bucket(interval, timestamp), rate;
+DROP FUNCTION uuidv7();
+
+-- A name that skaidb does not implement hides nothing.
 SET ROLE new_names_a;
 CREATE TABLE line (k int, note text);
-CREATE DOMAIN pg_class AS int;
 CREATE VIEW pg_wait_events AS SELECT 1;
+CREATE VIEW pg_am AS SELECT 1;
+CREATE FUNCTION to_ascii(text) RETURNS text RETURN 'mine';
 GRANT ALL ON line, pg_wait_events TO PUBLIC;
-CREATE FUNCTION text(xml) RETURNS text RETURN 'mine';
-CREATE FUNCTION "like"(name, text) RETURNS bool RETURN false;
-CREATE FUNCTION never(char, char) RETURNS bool RETURN false;
-CREATE OPERATOR ~<~ (FUNCTION = never, LEFTARG = char, RIGHTARG = char);
-CREATE FUNCTION to_ascii(varchar) RETURNS text RETURN 'overload';
-CREATE FUNCTION in_sql() RETURNS text LANGUAGE sql AS $$ SELECT text('<a/>'::xml) $$;
-CREATE FUNCTION fill() RETURNS trigger LANGUAGE plpgsql AS
-$$ BEGIN NEW.note := text('<a/>'::xml); RETURN NEW; END $$;
-CREATE TRIGGER fill BEFORE INSERT ON line FOR EACH ROW EXECUTE FUNCTION fill();
-\set calls 'SELECT text(''<a/>''::xml), "like"(name ''a'', text ''a''), char ''a'' ~<~ char ''b'' AS less'
-:calls, '(1,a)'::line, 2::pg_class, to_ascii('a'), (TABLE pg_wait_events);
 SET ROLE new_names_b;
-:calls, '(1,a)'::public.line, in_sql(), to_ascii(varchar 'a');
-SELECT NULL::line;
-SELECT 2::pg_class;
-SELECT to_ascii('a');
-TABLE pg_wait_events;
+SELECT '(1,a)'::line, pg_typeof(NULL::line), to_ascii('a'), (TABLE pg_wait_events), 'public.pg_am'::regclass;
 DO $$ DECLARE l line%ROWTYPE; k line.k%TYPE; BEGIN l.k := k; END $$;
-INSERT INTO line SELECT generate_series(1, 300);
-SELECT DISTINCT note, pg_typeof(line) FROM line;
-SET skaidb.prefer_user_objects = on;
+SELECT NULL::lseg;
 RESET ROLE;
-PREPARE calls AS :calls;
-EXECUTE calls;
-SET search_path = public, pg_catalog;
-EXECUTE calls;
-RESET search_path;
-EXECUTE calls;
 
 -- A setting restores the rules of the level 9 release.
+CREATE EXTENSION fuzzystrmatch;
 SET skaidb.prefer_user_objects = on;
-EXECUTE calls;
+SET skaidb.kept_names = off;
+:names;
 SET ROLE new_names_a;
 CREATE DOMAIN xml AS int;
-CREATE DOMAIN circle AS int;
 CREATE FUNCTION lo_get(oid) RETURNS int RETURN 3;
 CREATE FUNCTION soundex(text) RETURNS int RETURN 4;
 SET ROLE new_names_b;
-SELECT 1::xml, 2::circle, lo_get(0), soundex('a');
+SELECT 1::xml, lo_get(0), soundex('a');
 RESET ROLE;
+RESET skaidb.prefer_user_objects;
+SELECT '<a/>'::xml, soundex('a');
+ALTER DATABASE :"DBNAME" OWNER TO postgres;
+SET client_min_messages = warning;
 DROP OWNED BY new_names_a CASCADE;
 DROP ROLE new_names_a, new_names_b;
